@@ -85,12 +85,12 @@ type Node struct {
 	client *client.Client
 	log    *slog.Logger
 
-	life    context.Context // lifetime of the handlers
-	stop    context.CancelFunc
-	mu      sync.Mutex
-	closed  bool
-	serving sync.WaitGroup
-	failed  chan error
+	handlerCtx context.Context // lifetime of the handlers
+	stop       context.CancelFunc
+	mu         sync.Mutex
+	closed     bool
+	serving    sync.WaitGroup
+	failed     chan error
 
 	closing     sync.Once
 	drain       context.Context // canceled to stop waiting for work in flight
@@ -118,7 +118,7 @@ func Open(ctx context.Context, o Options) (*Node, error) {
 	}
 	n := &Node{node: running, log: o.Logger, failed: make(chan error, 1), done: make(chan struct{})}
 	n.drain, n.cancelDrain = context.WithCancel(context.Background())
-	n.life, n.stop = context.WithCancel(context.Background())
+	n.handlerCtx, n.stop = context.WithCancel(context.Background())
 	if n.client, err = newClient(&c, running); err != nil {
 		return nil, errors.Join(err, n.Close(ctx))
 	}
@@ -126,7 +126,7 @@ func Open(ctx context.Context, o Options) (*Node, error) {
 		select {
 		case err := <-running.Failed():
 			n.fail(clientError(err))
-		case <-n.life.Done():
+		case <-n.handlerCtx.Done():
 		}
 	})
 	return n, nil
@@ -197,12 +197,12 @@ func (n *Node) Handle(ctx context.Context, s client.Service) error {
 	if s.Logger == nil {
 		s.Logger = n.log.With("service", s.Name)
 	}
-	life, stop := context.WithCancel(n.life)
+	lifetimeCtx, stop := context.WithCancel(n.handlerCtx)
 	ended := make(chan error, 1)
-	if !n.begin(func() {
+	if !n.spawn(func() {
 		err := error(&client.Error{Code: client.CodeInternal, Message: "OnAttach of service " + s.Name + " called runtime.Goexit"})
 		defer func() { stop(); ended <- err }() // also runs on runtime.Goexit
-		err = n.serve(life, s, attached)
+		err = n.serve(lifetimeCtx, s, attached)
 	}) {
 		stop()
 		return errClosed()
@@ -226,8 +226,8 @@ func errClosed() error {
 	return (&client.Error{Code: client.CodeUnavailable, Message: "node is closed"}).Because(net.ErrClosed)
 }
 
-// begin runs work in a goroutine that Close waits for. It returns false if the node is closed.
-func (n *Node) begin(work func()) bool {
+// spawn runs work in a goroutine that Close waits for. It returns false if the node is closed.
+func (n *Node) spawn(work func()) bool {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	if !n.closed {
@@ -236,8 +236,8 @@ func (n *Node) begin(work func()) bool {
 	return !n.closed
 }
 
-func (n *Node) serve(life context.Context, s client.Service, attached <-chan struct{}) error {
-	err := client.ServeLocal(life, n.attach, s)
+func (n *Node) serve(lifetimeCtx context.Context, s client.Service, attached <-chan struct{}) error {
+	err := client.ServeLocal(lifetimeCtx, n.attach, s)
 	select {
 	case <-attached:
 		if err != nil {

@@ -44,12 +44,12 @@ func counters(hang <-chan struct{}) *client.Entity[count, add, added] {
 	}
 }
 
-// small holds settings that keep the data directory small.
-var small = map[string]string{"limits.commit_bytes": "2MiB", "limits.commit_events": "256", "limits.segment_bytes": "16MiB"}
+// smallLimits holds settings that keep the data directory small.
+var smallLimits = map[string]string{"limits.commit_bytes": "2MiB", "limits.commit_events": "256", "limits.segment_bytes": "16MiB"}
 
 func open(t *testing.T, data string) *gesta.Node {
 	t.Helper()
-	n, err := gesta.Open(t.Context(), gesta.Options{Data: data, Settings: small})
+	n, err := gesta.Open(t.Context(), gesta.Options{Data: data, Settings: smallLimits})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -151,7 +151,7 @@ func TestNodeUnderLoad(t *testing.T) {
 	}
 }
 
-func TestOpenRefuses(t *testing.T) {
+func TestOpenErrors(t *testing.T) {
 	for name, o := range map[string]gesta.Options{
 		"no directory":    {},
 		"unknown setting": {Data: t.TempDir(), Settings: map[string]string{"limits.nothing": "1"}},
@@ -192,7 +192,7 @@ func TestErrorsNameOptions(t *testing.T) {
 }
 
 // Close returns when its context is done, regardless of the caller, concurrent calls and hanging handlers.
-func TestCloseEndsWithItsContext(t *testing.T) {
+func TestCloseHonorsContext(t *testing.T) {
 	for name, caller := range map[string]func(n *gesta.Node, close func()){
 		"a program": func(_ *gesta.Node, close func()) { close() },
 		"several": func(_ *gesta.Node, close func()) {
@@ -204,7 +204,7 @@ func TestCloseEndsWithItsContext(t *testing.T) {
 		},
 		"a handler's OnAttach": func(n *gesta.Node, close func()) {
 			closed := make(chan struct{}, 1)
-			_ = n.Handle(t.Context(), client.Service{Name: "late", Kinds: []client.Kind{late()}, OnAttach: func(string) { close(); closed <- struct{}{} }})
+			_ = n.Handle(t.Context(), client.Service{Name: "late", Kinds: []client.Kind{unservedKind()}, OnAttach: func(string) { close(); closed <- struct{}{} }})
 			<-closed
 		},
 	} {
@@ -212,7 +212,7 @@ func TestCloseEndsWithItsContext(t *testing.T) {
 			t.Parallel()
 			hang := make(chan struct{})
 			kind, data := counters(hang), t.TempDir()
-			n, err := gesta.Open(t.Context(), gesta.Options{Data: data, Settings: small})
+			n, err := gesta.Open(t.Context(), gesta.Options{Data: data, Settings: smallLimits})
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -247,14 +247,14 @@ func TestCloseEndsWithItsContext(t *testing.T) {
 	}
 }
 
-// late returns a kind that no other service serves.
-func late() client.Kind {
+// unservedKind returns a kind that no other service serves.
+func unservedKind() client.Kind {
 	kind := counters(nil)
 	kind.Kind = "late"
 	return kind
 }
 
-func TestErrorsKeepTheirCauses(t *testing.T) {
+func TestErrorsWrapCauses(t *testing.T) {
 	n := open(t, t.TempDir())
 	if _, err := gesta.Open(t.Context(), gesta.Options{Data: t.TempDir(), GRPC: n.Addr()}); client.CodeOf(err) != client.CodeUnavailable || !errors.Is(err, syscall.EADDRINUSE) {
 		t.Errorf("an address in use: %v", err)

@@ -7,9 +7,9 @@ import (
 	"google.golang.org/protobuf/types/known/wrapperspb"
 )
 
-// acting returns a counter whose command Add emits an event and the actions at index N.
-func acting(actions ...[]Action) Service {
-	e := counting(nil)
+// serviceWithActions returns a counter whose command Add emits an event and the actions at index N.
+func serviceWithActions(actions ...[]Action) Service {
+	e := counterKind(nil)
 	e.Sends = []string{"counter", "other"}
 	e.Decide = func(_ counter, c add, _ *About) (Decision[added], error) {
 		return Decision[added]{Events: []added{{1}}, Actions: actions[c.N]}, nil
@@ -18,15 +18,15 @@ func acting(actions ...[]Action) Service {
 }
 
 func TestServeEncodesActions(t *testing.T) {
-	inBothWays(t, func(t *testing.T, play player) {
+	forEachTransport(t, func(t *testing.T, play scriptRunner) {
 		shared := Send("other", "k", "Do", nil).With("a", "1")
-		play(t, acting(
+		play(t, serviceWithActions(
 			[]Action{shared.With("b", "2").OnFailure("Add"), shared.With("b", "3"), shared},
 			[]Action{Timer("t", time.Unix(5, 1), "Add", add{7}), Timer("", time.Unix(6, 0), "Do", wrapperspb.Bool(true)).To("other", "k"), Cancel("t")},
 			nil,
 		), `
 sends other
-> {"tasks":[`+adds(1, "a", 0, 1, 2)+`]}
+> {"tasks":[`+addTask(1, "a", 0, 1, 2)+`]}
 < {"task_id":1,"revision":3,"decisions":[`+
 			`{"acceptance":{"actions":[`+
 			`{"name":"","send":{"kind":"other","key":"k","command":"Do","payload":null,"at_unix_nanos":0,"metadata":{"a":"1","b":"2"},"on_failure":"Add"}},`+
@@ -41,8 +41,8 @@ sends other
 
 // An action that cannot be encoded fails only its command, and the events of that decision are not folded.
 func TestServeIsolatesInvalidActions(t *testing.T) {
-	inBothWays(t, func(t *testing.T, play player) {
-		play(t, acting(
+	forEachTransport(t, func(t *testing.T, play scriptRunner) {
+		play(t, serviceWithActions(
 			[]Action{Send("other", "k", "Do", func() {})},
 			[]Action{Timer("t", time.Unix(5, 0), "Ad", nil)},
 			[]Action{Send("other", "k", "Do", nil).OnFailure("Ad")},
@@ -52,7 +52,7 @@ func TestServeIsolatesInvalidActions(t *testing.T) {
 			[]Action{Send("other", "k", "Do", nil).With("a", "\xff")},
 			nil,
 		), `
-> {"tasks":[`+adds(1, "a", 0, 1, 2, 3, 4, 5, 6, 7)+`]}
+> {"tasks":[`+addTask(1, "a", 0, 1, 2, 3, 4, 5, 6, 7)+`]}
 < {"task_id":1,"kept":true,"revision":1,"decisions":[`+
 			`{"failure":{"message":"*cannot encode*"}},{"failure":{"message":"*no such command*"}},{"failure":{"message":"*no failure command*"}},`+
 			`{"failure":{"message":"*1970 and 2262*"}},{"failure":{"message":"*1970 and 2262*"}},`+

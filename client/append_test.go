@@ -17,7 +17,7 @@ import (
 	"github.com/gesta-db/gesta/test/testkit"
 )
 
-func one(id string) []Event { return []Event{{ID: id, Type: "T", Data: []byte("{}")}} }
+func oneEvent(id string) []Event { return []Event{{ID: id, Type: "T", Data: []byte("{}")}} }
 
 func TestAppendReturnsPosition(t *testing.T) {
 	f := newFake(t)
@@ -30,7 +30,7 @@ func TestAppendReturnsPosition(t *testing.T) {
 		t.Errorf("%+v", res)
 	}
 	res, err = c.Commit(t.Context(), []Append{
-		{Topic: "orders", Key: "1", Expect: Revision(2), Events: one("x")}, {Topic: "orders", Key: "2", Events: one("y")},
+		{Topic: "orders", Key: "1", Expect: Revision(2), Events: oneEvent("x")}, {Topic: "orders", Key: "2", Events: oneEvent("y")},
 	})
 	if err != nil || len(res.Streams) != 2 || res.Streams[0].LastRevision != 3 || res.Streams[1].FirstOffset != 4 {
 		t.Errorf("%+v %v", res, err)
@@ -44,18 +44,18 @@ func TestAppendReturnsPosition(t *testing.T) {
 func TestPermanentErrorsAreNotRetried(t *testing.T) {
 	for _, code := range []Code{CodeInvalid, CodeConflict, CodeNotFound, CodeTooLarge, CodeNoSpace, CodeRejected, CodeForbidden, CodeCorrupt, CodeInternal} {
 		f := newFake(t)
-		f.script = func(int, *gestav1.AppendCall) action { return action{refuse: string(code)} }
+		f.script = func(int, *gestav1.AppendCall) action { return action{reject: string(code)} }
 		c := newClient(t, Options{}, f)
-		_, err := c.Append(t.Context(), Append{Topic: "t", Events: one("a")})
-		if CodeOf(err) != code || len(f.arrivals()) != 1 {
-			t.Errorf("%s: %v after %d calls", code, err, len(f.arrivals()))
+		_, err := c.Append(t.Context(), Append{Topic: "t", Events: oneEvent("a")})
+		if CodeOf(err) != code || len(f.receivedIDs()) != 1 {
+			t.Errorf("%s: %v after %d calls", code, err, len(f.receivedIDs()))
 		}
 	}
 }
 
-func TestConflictCarriesTheActualRevision(t *testing.T) {
+func TestConflictReportsActualRevision(t *testing.T) {
 	c := newClient(t, Options{}, newFake(t))
-	_, err := c.Append(t.Context(), Append{Topic: "t", Expect: Exists(), Events: one("a")})
+	_, err := c.Append(t.Context(), Append{Topic: "t", Expect: Exists(), Events: oneEvent("a")})
 	var e *Error
 	if !errors.As(err, &e) || e.Code != CodeConflict || e.Details["actual_revision"] != "9" {
 		t.Errorf("%#v", err)
@@ -67,7 +67,7 @@ func TestTransientErrorsAreRetriedWithSameID(t *testing.T) {
 		f := newFake(t)
 		f.script = func(n int, _ *gestav1.AppendCall) action {
 			if n < 3 {
-				return action{refuse: string(code)}
+				return action{reject: string(code)}
 			}
 			return action{}
 		}
@@ -75,7 +75,7 @@ func TestTransientErrorsAreRetriedWithSameID(t *testing.T) {
 		if _, err := c.Append(t.Context(), Append{Topic: "t", Events: []Event{{Type: "A"}}}); err != nil {
 			t.Errorf("%s: %v", code, err)
 		}
-		if got := f.arrivals(); len(got) != 4 || got[0] == "" || len(slices.Compact(got)) != 1 {
+		if got := f.receivedIDs(); len(got) != 4 || got[0] == "" || len(slices.Compact(got)) != 1 {
 			t.Errorf("%s: arrived with %q", code, got)
 		}
 	}
@@ -86,7 +86,7 @@ func TestBrokenStreamWritesOnce(t *testing.T) {
 		f := newFake(t)
 		f.script = func(n int, _ *gestav1.AppendCall) action { return action{hang: n == 0, skip: n == 0 && skip} }
 		c := newClient(t, Options{}, f)
-		res, err := c.Append(t.Context(), Append{Topic: "t", Events: one("a")})
+		res, err := c.Append(t.Context(), Append{Topic: "t", Events: oneEvent("a")})
 		if err != nil || res.Repeated == skip || res.Streams[0].FirstRevision != 1 {
 			t.Errorf("skip %v: %+v %v", skip, res, err)
 		}
@@ -100,21 +100,21 @@ func TestNextAddressIsTried(t *testing.T) {
 	testkit.VirtualTime(t, func(t *testing.T) {
 		for _, code := range []Code{CodeNoLeader, CodeUnavailable} {
 			a, b := newFake(t), newFake(t)
-			a.script = func(int, *gestav1.AppendCall) action { return action{refuse: string(code)} }
+			a.script = func(int, *gestav1.AppendCall) action { return action{reject: string(code)} }
 			c := newClient(t, Options{}, a, b)
 			for i := range 3 {
-				if _, err := c.Append(t.Context(), Append{Topic: "t", Events: one(strconv.Itoa(i))}); err != nil {
+				if _, err := c.Append(t.Context(), Append{Topic: "t", Events: oneEvent(strconv.Itoa(i))}); err != nil {
 					t.Errorf("%s: %v", code, err)
 				}
 			}
-			if len(a.arrivals()) != 1 || len(b.arrivals()) != 3 {
-				t.Errorf("%s: %d and %d calls arrived", code, len(a.arrivals()), len(b.arrivals()))
+			if len(a.receivedIDs()) != 1 || len(b.receivedIDs()) != 3 {
+				t.Errorf("%s: %d and %d calls arrived", code, len(a.receivedIDs()), len(b.receivedIDs()))
 			}
 		}
 		dead, alive := newFake(t), newFake(t)
 		dead.server.Stop()
 		c := newClient(t, Options{}, dead, alive)
-		if _, err := c.Append(t.Context(), Append{Topic: "t", Events: one("a")}); err != nil {
+		if _, err := c.Append(t.Context(), Append{Topic: "t", Events: oneEvent("a")}); err != nil {
 			t.Error(err)
 		}
 	})
@@ -151,13 +151,13 @@ func TestNoFailoverFromLastNode(t *testing.T) {
 		dead.server.Stop()
 		alone.script = func(_ int, call *gestav1.AppendCall) action {
 			<-time.After(call.GetTimeout().AsDuration() + replyLatency)
-			return action{refuse: "no_leader"}
+			return action{reject: "no_leader"}
 		}
 		c := newClient(t, Options{Timeout: appendRPC.silence + time.Second}, alone, dead)
-		if _, err := c.Append(t.Context(), Append{Topic: "t", Events: one("a")}); CodeOf(err) != CodeNoLeader || !errors.Is(err, context.DeadlineExceeded) {
+		if _, err := c.Append(t.Context(), Append{Topic: "t", Events: oneEvent("a")}); CodeOf(err) != CodeNoLeader || !errors.Is(err, context.DeadlineExceeded) {
 			t.Error(err)
 		}
-		if seen := alone.arrivals(); len(seen) != 1 {
+		if seen := alone.receivedIDs(); len(seen) != 1 {
 			t.Errorf("sent %v", seen)
 		}
 	})
@@ -167,13 +167,13 @@ func TestAppendTimeout(t *testing.T) {
 	testkit.VirtualTime(t, func(t *testing.T) {
 		silent := func(int, *gestav1.AppendCall) action { return action{silent: true} }
 		refuse := func(code string) func(int, *gestav1.AppendCall) action {
-			return func(int, *gestav1.AppendCall) action { return action{refuse: code} }
+			return func(int, *gestav1.AppendCall) action { return action{reject: code} }
 		}
 		lostThenBusy := func(n int, _ *gestav1.AppendCall) action {
 			if n == 0 {
 				return action{hang: true, skip: true}
 			}
-			return action{refuse: "busy"}
+			return action{reject: "busy"}
 		}
 		cases := []struct {
 			name   string
@@ -197,7 +197,7 @@ func TestAppendTimeout(t *testing.T) {
 					defer cancel()
 				}
 				began := time.Now()
-				a := Append{Topic: "t", Events: one("a")}
+				a := Append{Topic: "t", Events: oneEvent("a")}
 				var err error
 				if strings.HasPrefix(how, "started") {
 					_, err = c.Start(ctx, []Append{a}).Wait(context.Background())
@@ -219,11 +219,11 @@ func TestCanceledBeforeSend(t *testing.T) {
 	c := newClient(t, Options{}, newFake(t))
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
-	_, err := c.Append(ctx, Append{Topic: "t", Events: one("a")})
+	_, err := c.Append(ctx, Append{Topic: "t", Events: oneEvent("a")})
 	if CodeOf(err) != CodeUnavailable || !errors.Is(err, context.Canceled) {
 		t.Error(err)
 	}
-	if _, err := c.Start(ctx, []Append{{Topic: "t", Events: one("a")}}).Wait(t.Context()); CodeOf(err) != CodeUnavailable {
+	if _, err := c.Start(ctx, []Append{{Topic: "t", Events: oneEvent("a")}}).Wait(t.Context()); CodeOf(err) != CodeUnavailable {
 		t.Error(err)
 	}
 }
@@ -240,12 +240,12 @@ func TestCanceledInFlight(t *testing.T) {
 	c := newClient(t, Options{}, f)
 	ctx, cancel := context.WithCancel(t.Context())
 	go func() { <-arrived; cancel() }()
-	_, err := c.Append(ctx, Append{Topic: "t", Events: one("a")})
+	_, err := c.Append(ctx, Append{Topic: "t", Events: oneEvent("a")})
 	if CodeOf(err) != CodeUnknownOutcome || !errors.Is(err, context.Canceled) {
 		t.Error(err)
 	}
 	// The session survives, and the abandoned slot is not confused with the next call's.
-	if res, err := c.Append(t.Context(), Append{Topic: "t", Events: one("b")}); err != nil || res.Streams[0].FirstRevision != 2 {
+	if res, err := c.Append(t.Context(), Append{Topic: "t", Events: oneEvent("b")}); err != nil || res.Streams[0].FirstRevision != 2 {
 		t.Errorf("%+v %v", res, err)
 	}
 	if f.opened != 1 {
@@ -260,7 +260,7 @@ func TestTimeoutIsSentToServer(t *testing.T) {
 		ctx, cancel := context.WithTimeout(t.Context(), 90*time.Second)
 		defer cancel()
 		for _, ctx := range []context.Context{t.Context(), ctx} {
-			if _, err := c.Append(ctx, Append{Topic: "t", Events: one("")}); err != nil {
+			if _, err := c.Append(ctx, Append{Topic: "t", Events: oneEvent("")}); err != nil {
 				t.Fatal(err)
 			}
 		}
@@ -281,7 +281,7 @@ func TestManyCallers(t *testing.T) {
 		wg.Go(func() {
 			key := strconv.Itoa(i)
 			for n := range uint64(each) {
-				res, err := c.Append(t.Context(), Append{Topic: "t", Key: key, Expect: Revision(n), Events: one(fmt.Sprint(i, ".", n))})
+				res, err := c.Append(t.Context(), Append{Topic: "t", Key: key, Expect: Revision(n), Events: oneEvent(fmt.Sprint(i, ".", n))})
 				if err != nil || res.Streams[0].LastRevision != n+1 {
 					t.Errorf("caller %d, append %d: %+v %v", i, n, res, err)
 					return
@@ -332,7 +332,7 @@ func TestTooLargeIsNotSent(t *testing.T) {
 	if _, err := c.Append(t.Context(), a); CodeOf(err) != CodeTooLarge {
 		t.Error(err)
 	}
-	if _, err := c.Start(t.Context(), []Append{a}).Wait(t.Context()); CodeOf(err) != CodeTooLarge || len(f.arrivals()) != 0 {
+	if _, err := c.Start(t.Context(), []Append{a}).Wait(t.Context()); CodeOf(err) != CodeTooLarge || len(f.receivedIDs()) != 0 {
 		t.Error(err)
 	}
 }
@@ -344,11 +344,11 @@ func TestCloseFailsCallsInFlight(t *testing.T) {
 	c := newClient(t, Options{}, f)
 	errs := make(chan error, 1)
 	go func() {
-		_, err := c.Append(context.Background(), Append{Topic: "t", Events: one("a")})
+		_, err := c.Append(context.Background(), Append{Topic: "t", Events: oneEvent("a")})
 		errs <- err
 	}()
 	<-arrived
-	p := c.Start(context.Background(), []Append{{Topic: "t", Events: one("b")}})
+	p := c.Start(context.Background(), []Append{{Topic: "t", Events: oneEvent("b")}})
 	<-arrived
 	c.Close()
 	if err := <-errs; CodeOf(err) != CodeUnknownOutcome {
@@ -357,7 +357,7 @@ func TestCloseFailsCallsInFlight(t *testing.T) {
 	if _, err := p.Wait(t.Context()); CodeOf(err) != CodeUnknownOutcome {
 		t.Error(err)
 	}
-	if _, err := c.Append(t.Context(), Append{Topic: "t", Events: one("c")}); CodeOf(err) != CodeUnavailable {
+	if _, err := c.Append(t.Context(), Append{Topic: "t", Events: oneEvent("c")}); CodeOf(err) != CodeUnavailable {
 		t.Error(err)
 	}
 	if err := c.Close(); err != nil {
@@ -369,7 +369,7 @@ func TestStreamErrors(t *testing.T) {
 	f := newFake(t)
 	c := newClient(t, Options{}, f)
 	f.server.Stop()
-	if _, err := c.Append(t.Context(), Append{Topic: "t", Events: one("a")}); CodeOf(err) != CodeUnavailable {
+	if _, err := c.Append(t.Context(), Append{Topic: "t", Events: oneEvent("a")}); CodeOf(err) != CodeUnavailable {
 		t.Errorf("no server: %v", err)
 	}
 	for code, want := range map[codes.Code]Code{

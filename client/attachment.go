@@ -72,9 +72,9 @@ const (
 )
 
 // run connects with open and serves tasks until the connection closes. Canceling ctx starts a graceful drain; canceling
-// life, the client's lifetime, closes the connection at once.
-func (a *attachment) run(ctx, life context.Context, open connectFunc) error {
-	connCtx, cancel := context.WithCancel(life)
+// lifetimeCtx, the client's lifetime, closes the connection at once.
+func (a *attachment) run(ctx, lifetimeCtx context.Context, open connectFunc) error {
+	connCtx, cancel := context.WithCancel(lifetimeCtx)
 	a.cancel, a.runners, a.done = cancel, map[*runner]struct{}{}, make(chan struct{})
 	defer cancel()
 	stopDialing := context.AfterFunc(ctx, cancel) // before the handshake, there is nothing to drain
@@ -181,10 +181,10 @@ func (a *attachment) send(o *outbox) {
 // handler rather than the server initiated the drain.
 func (a *attachment) startDrain(own bool) {
 	a.mu.Lock()
-	begun := a.draining
+	draining := a.draining
 	a.draining = true
 	a.serverDraining = a.serverDraining || !own
-	if !begun {
+	if !draining {
 		a.drainTimer = time.AfterFunc(a.service.DrainTimeout, a.abort)
 	}
 	a.mu.Unlock()

@@ -27,24 +27,24 @@ type lane struct {
 	// queueCount mirrors len(queues), so that it can be read without the lock.
 	queueCount atomic.Int32
 
-	mu            sync.Mutex
-	queue         []*call
-	session       *session // the current session, whose slots hold the sent calls
-	inFlightBytes int      // total weight of the admitted calls
-	live          int      // number of incomplete calls
-	waiting       []*waiter
-	queues        map[streamKey]*streamQueue // streams that have calls made with Start in flight
-	pendings      map[*Pending]struct{}
-	started       bool
-	closed        bool
-	sweeping      bool
-	used          bool // a call was queued since the last call of busy
-	silences      int  // sessions abandoned as unresponsive since the last reply
-	sweeper       *time.Timer
+	mu                sync.Mutex
+	queue             []*call
+	session           *session // the current session, whose slots hold the sent calls
+	inFlightBytes     int      // total weight of the admitted calls
+	live              int      // number of incomplete calls
+	waiting           []*waiter
+	queues            map[streamKey]*streamQueue // streams that have calls made with Start in flight
+	pendings          map[*Pending]struct{}
+	started           bool
+	closed            bool
+	sweeping          bool
+	used              bool // a call was queued since the last call of busy
+	unresponsiveCount int  // sessions abandoned as unresponsive since the last reply
+	sweeper           *time.Timer
 
 	wake         chan struct{} // signals the sender
 	stopped      chan struct{} // closed when the sender has returned
-	taken        []*call       // owned by the sender
+	sending      []*call       // owned by the sender
 	outageState  outage        // owned by the sender
 	authFailures authFailures  // owned by the receiver while one runs, otherwise by the sender
 }
@@ -106,7 +106,7 @@ func (l *lane) submit(ctx context.Context, k *call) *Error {
 	l.mu.Lock()
 	if l.closed {
 		l.mu.Unlock()
-		return closedError(unwritten)
+		return closedError(notWrittenSuffix)
 	}
 	if err := ctx.Err(); err != nil {
 		l.mu.Unlock()
@@ -120,7 +120,7 @@ func (l *lane) submit(ctx context.Context, k *call) *Error {
 		if l.closed {
 			l.release(k.weight())
 			l.mu.Unlock()
-			return closedError(unwritten)
+			return closedError(notWrittenSuffix)
 		}
 	} else {
 		l.inFlightBytes += k.weight()
@@ -265,7 +265,7 @@ func (l *lane) close() {
 	if started {
 		<-l.stopped
 	}
-	l.failQueued(closedError(unwritten))
+	l.failQueued(closedError(notWrittenSuffix))
 	l.mu.Lock()
 	pendings := make([]*Pending, 0, len(l.pendings))
 	for p := range l.pendings {
@@ -284,5 +284,5 @@ func closedError(suffix string) *Error {
 	return &Error{Code: CodeUnavailable, Message: "client is closed" + suffix, cause: errClosed, final: true}
 }
 
-// unwritten is the message suffix for a write that was certainly not sent.
-const unwritten = "; nothing was written"
+// notWrittenSuffix is the message suffix for a write that was certainly not sent.
+const notWrittenSuffix = "; nothing was written"

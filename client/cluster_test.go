@@ -39,27 +39,27 @@ func (c *testCluster) leader(cl *Client) (name string) {
 
 // writers append numbered events until they are stopped, each to its own stream.
 type writers struct {
-	stop   atomic.Bool
-	run    sync.WaitGroup
-	mu     sync.Mutex
-	acked  map[string][]string // by stream, in call order
-	open   map[string]bool     // IDs with an unknown outcome
-	failed []error
+	stop    atomic.Bool
+	run     sync.WaitGroup
+	mu      sync.Mutex
+	acked   map[string][]string // by stream, in call order
+	unknown map[string]bool     // IDs with an unknown outcome
+	failed  []error
 }
 
 func (w *writers) start(c *Client, n int, timeout time.Duration) {
-	w.acked, w.open = map[string][]string{}, map[string]bool{}
+	w.acked, w.unknown = map[string][]string{}, map[string]bool{}
 	for i := range n {
 		key := fmt.Sprint("k", i)
 		w.run.Go(func() {
 			for at := 0; !w.stop.Load(); at++ {
-				w.one(c, key, fmt.Sprintf("%s-%06d", key, at), timeout)
+				w.appendOne(c, key, fmt.Sprintf("%s-%06d", key, at), timeout)
 			}
 		})
 	}
 }
 
-func (w *writers) one(c *Client, key, id string, timeout time.Duration) {
+func (w *writers) appendOne(c *Client, key, id string, timeout time.Duration) {
 	ctx, cancel := context.WithTimeout(context.Background(), timeout)
 	defer cancel()
 	_, err := c.Append(ctx, Append{Topic: "orders", Key: key, Events: []Event{{ID: id, Type: "T"}}})
@@ -69,7 +69,7 @@ func (w *writers) one(c *Client, key, id string, timeout time.Duration) {
 	case "":
 		w.acked[key] = append(w.acked[key], id)
 	case CodeUnknownOutcome:
-		w.open[id] = true
+		w.unknown[id] = true
 		w.failed = append(w.failed, err)
 	default:
 		w.failed = append(w.failed, err)
@@ -102,7 +102,7 @@ func (w *writers) verify(t *testing.T, c *Client) (events int) {
 			delete(is, id)
 		}
 		for id := range is {
-			if !w.open[id] {
+			if !w.unknown[id] {
 				t.Errorf("%s was rejected but is stored", id)
 			}
 		}
@@ -126,7 +126,7 @@ func TestLeaderDiscovery(t *testing.T) {
 	t.Parallel()
 	c := startTestCluster(t)
 	for _, name := range []string{"n1", "n2", "n3"} {
-		cl := newClient(t, Options{Addrs: []string{c.nodes[name].addr}, Timeout: longEnough})
+		cl := newClient(t, Options{Addrs: []string{c.nodes[name].addr}, Timeout: longTimeout})
 		leader := ""
 		testkit.Eventually(t, "appends go to the leader", func() bool {
 			leader = c.leader(cl) // leadership may move while the cluster settles
@@ -148,10 +148,10 @@ func TestLeaderDiscovery(t *testing.T) {
 func TestRollingRestartFailsNoCall(t *testing.T) {
 	t.Parallel()
 	c := startTestCluster(t)
-	cl := newClient(t, Options{Addrs: []string{c.nodes["n1"].addr}, Timeout: longEnough})
+	cl := newClient(t, Options{Addrs: []string{c.nodes["n1"].addr}, Timeout: longTimeout})
 	c.leader(cl)
 	var w writers
-	w.start(cl, 8, longEnough)
+	w.start(cl, 8, longTimeout)
 	for _, name := range []string{"n1", "n2", "n3"} {
 		before := w.count()
 		testkit.Eventually(t, "appends continue", func() bool { return w.count() > before+20 })
@@ -173,7 +173,7 @@ func TestRollingRestartFailsNoCall(t *testing.T) {
 func TestLeaderCrashReportsAccurateOutcomes(t *testing.T) {
 	t.Parallel()
 	c := startTestCluster(t)
-	cl := newClient(t, Options{Addrs: []string{c.nodes["n1"].addr}, Timeout: longEnough})
+	cl := newClient(t, Options{Addrs: []string{c.nodes["n1"].addr}, Timeout: longTimeout})
 	was := c.leader(cl)
 	var w writers
 	w.start(cl, 8, 5*time.Second)
@@ -191,7 +191,7 @@ func TestLeaderCrashReportsAccurateOutcomes(t *testing.T) {
 func TestRemoveOnlyKnownNode(t *testing.T) {
 	t.Parallel()
 	c := startTestCluster(t)
-	cl := newClient(t, Options{Addrs: []string{c.nodes["n1"].addr}, Timeout: longEnough})
+	cl := newClient(t, Options{Addrs: []string{c.nodes["n1"].addr}, Timeout: longTimeout})
 	c.leader(cl)
 	if err := cl.RemoveNode(t.Context(), "n1"); err != nil {
 		t.Fatal(err)

@@ -10,10 +10,10 @@ import (
 
 // A forced recovery splits one of three nodes into its own cluster. The client stays with the other two, even after
 // trying the recovered node. Once they are gone, one call reports the switch and the client uses the recovered node.
-func TestAClientDoesNotMixClusters(t *testing.T) {
+func TestClientDoesNotMixClusters(t *testing.T) {
 	t.Parallel()
 	c := startTestCluster(t)
-	cl := newClient(t, Options{Addrs: []string{c.nodes["n3"].addr, c.nodes["n1"].addr, c.nodes["n2"].addr}, Timeout: longEnough})
+	cl := newClient(t, Options{Addrs: []string{c.nodes["n3"].addr, c.nodes["n1"].addr, c.nodes["n2"].addr}, Timeout: longTimeout})
 	c.leader(cl)
 	put := func() error {
 		_, err := cl.Append(t.Context(), Append{Topic: "orders", Key: "a", Events: []Event{{Type: "T"}}})
@@ -59,7 +59,7 @@ func TestAClientDoesNotMixClusters(t *testing.T) {
 		}
 		select {
 		case <-s.ended:
-		case <-time.After(longEnough):
+		case <-time.After(longTimeout):
 			t.Fatal("the client switched clusters without failing a call")
 		}
 	}

@@ -109,11 +109,11 @@ func (c *connection) renew(ctx context.Context) {
 		return
 	}
 	fresh, err := grpc.NewClient(passthrough+c.addr, c.options...)
-	answers := err == nil && respondsOn(ctx, fresh)
+	responsive := err == nil && respondsOn(ctx, fresh)
 	c.mu.Lock()
 	c.renewing = false
 	spare := fresh
-	if answers && !c.closed {
+	if responsive && !c.closed {
 		spare = c.conn.Swap(fresh)
 	}
 	c.mu.Unlock()

@@ -38,12 +38,12 @@ func dialVia(ctx context.Context, proxy *url.URL, addr string) (net.Conn, error)
 	if err != nil {
 		return nil, &proxyError{proxy.Host, err}
 	}
-	through, err := tunnel(ctx, conn, proxy, addr)
+	tunneled, err := tunnel(ctx, conn, proxy, addr)
 	if err != nil {
 		conn.Close()
 		return nil, &proxyError{proxy.Host, err}
 	}
-	return through, nil
+	return tunneled, nil
 }
 
 // proxyError is a failure to connect to or through a proxy.
@@ -79,12 +79,12 @@ func tunnel(ctx context.Context, conn net.Conn, proxy *url.URL, addr string) (ne
 		return nil, err
 	}
 	read := bufio.NewReader(conn)
-	answer, err := http.ReadResponse(read, q)
+	resp, err := http.ReadResponse(read, q)
 	if err != nil {
 		return nil, err
 	}
-	if answer.StatusCode != http.StatusOK {
-		return nil, fmt.Errorf("CONNECT failed with status %s", answer.Status)
+	if resp.StatusCode != http.StatusOK {
+		return nil, fmt.Errorf("CONNECT failed with status %s", resp.Status)
 	}
 	if read.Buffered() > 0 { // the server has already sent data
 		return &buffered{conn, read}, nil

@@ -68,8 +68,8 @@ func TestProxy(t *testing.T) {
 	if _, err := io.WriteString(conn, "GET / HTTP/1.0\r\n\r\n"); err != nil {
 		t.Fatal(err)
 	}
-	if answer, err := io.ReadAll(conn); err != nil || !strings.Contains(string(answer), "404 Not Found") {
-		t.Errorf("%s %v", answer, err)
+	if resp, err := io.ReadAll(conn); err != nil || !strings.Contains(string(resp), "404 Not Found") {
+		t.Errorf("%s %v", resp, err)
 	}
 }
 

@@ -197,11 +197,11 @@ func (ns *nodes) updateLeaders(status ClusterStatus) (leaders map[uint32]*node, 
 			continue
 		}
 		leaders[shard] = n
-		moved = moved || !n.leads
-		n.leads = true
+		moved = moved || !n.isLeader
+		n.isLeader = true
 	}
 	for _, n := range ns.all {
-		n.leads = n.leads && contains(leaders, n)
+		n.isLeader = n.isLeader && contains(leaders, n)
 	}
 	if n := ns.find(mainLeader(led)); n != nil && n.usable() {
 		ns.leader = n

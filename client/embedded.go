@@ -18,8 +18,8 @@ func ServeLocal(ctx context.Context, attach Attach, s Service) error {
 	if err != nil {
 		return err
 	}
-	never := func(*Error, bool) bool { return false }
-	return s.attach(ctx, context.Background(), never, func(ctx context.Context) (handlerConn, *gestav1.Welcome, string, error) {
+	noRetry := func(*Error, bool) bool { return false }
+	return s.attach(ctx, context.Background(), noRetry, func(ctx context.Context) (handlerConn, *gestav1.Welcome, string, error) {
 		link, w, err := attach(ctx, h)
 		if err != nil {
 			return nil, nil, "", err

@@ -17,11 +17,11 @@ import (
 	"github.com/gesta-db/gesta/api/wire"
 )
 
-// player runs a script against a service and returns the service's log.
-type player func(t *testing.T, s Service, script string) string
+// scriptRunner runs a script against a service and returns the service's log.
+type scriptRunner func(t *testing.T, s Service, script string) string
 
-// inBothWays runs the same test with a handler attached over gRPC and with one attached in-process.
-func inBothWays(t *testing.T, test func(t *testing.T, play player)) {
+// forEachTransport runs the same test with a handler attached over gRPC and with one attached in-process.
+func forEachTransport(t *testing.T, test func(t *testing.T, play scriptRunner)) {
 	t.Run("stream", func(t *testing.T) {
 		test(t, func(t *testing.T, s Service, script string) string {
 			return serveScript(t, s, script, func(ctx context.Context, c *Client, _ string, s Service) error { return c.Serve(ctx, s) })

@@ -47,7 +47,7 @@ func appendStream(c *wire.Codec, a *Append, add eventDefaults) {
 	for i := range a.States {
 		size += len(a.States[i].Data)
 	}
-	c.BeginStream(a.Topic, a.Key, a.Expect.onWire(), size)
+	c.BeginStream(a.Topic, a.Key, a.Expect.toWire(), size)
 	c.BeginAt(a.FirstRevision)
 	for i := range a.States {
 		s := &a.States[i]
@@ -75,8 +75,8 @@ func sizeEvent(e *Event, add eventDefaults) int {
 	return n
 }
 
-// onWire converts the expectation to its protocol form.
-func (e Expect) onWire() wire.Expectation {
+// toWire converts the expectation to its protocol form.
+func (e Expect) toWire() wire.Expectation {
 	switch e.rule {
 	case ruleNone:
 		return wire.Expectation{State: gestav1.StreamState_STREAM_STATE_NONE}

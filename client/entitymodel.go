@@ -88,7 +88,7 @@ func (m *model[S, C, E]) addCommands() error {
 			return m.invalid("command %s: %w", name, err)
 		}
 		m.commands[name] = &f
-		if _, twice := m.names[f.typ]; twice {
+		if _, duplicate := m.names[f.typ]; duplicate {
 			m.names[f.typ] = "" // the type is ambiguous
 		} else {
 			m.names[f.typ] = name

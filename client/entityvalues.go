@@ -105,12 +105,12 @@ func (d *Entity[S, C, E]) ReadCommand(name string, p Payload) (command C, err er
 // Send encodes and executes a command. id is its idempotency key; if it is empty, only the client's own retries are
 // deduplicated. It returns the same errors as [Client.Execute].
 func (d *Entity[S, C, E]) Send(ctx context.Context, c *Client, key string, command C, id string) (Outcome, error) {
-	ask, err := d.Command(key, command)
+	call, err := d.Command(key, command)
 	if err != nil {
 		return Outcome{}, err
 	}
-	ask.ID = id
-	return c.Execute(ctx, ask)
+	call.ID = id
+	return c.Execute(ctx, call)
 }
 
 // State returns an entity's decoded state and its revision. It returns the same errors as [Client.State].

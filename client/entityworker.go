@@ -177,12 +177,12 @@ func (ew *entityWorker[S, C, E]) finish(w *scratch, copy any, t *handling.Task, 
 	return &a.Result
 }
 
-// measureAfter is how many bytes of events may be folded before the size of the state is measured again.
-const measureAfter = 16 << 10
+// remeasureBytes is how many bytes of events may be folded before the size of the state is measured again.
+const remeasureBytes = 16 << 10
 
 // measure encodes the state to update its size estimate if many events have been folded since it was last encoded.
 func (ew *entityWorker[S, C, E]) measure(w *scratch, h *entityCopy[S]) {
-	if h.foldedBytes < measureAfter+2*h.stateBytes {
+	if h.foldedBytes < remeasureBytes+2*h.stateBytes {
 		return
 	}
 	if err := ew.stateData(w, h); err != nil {

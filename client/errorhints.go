@@ -10,9 +10,9 @@ import (
 )
 
 const (
-	httpPort       = " looks like an HTTP port; use the gRPC port (7070 by default)"
-	notTrusted     = " has a certificate signed by an untrusted authority; pass the CA file with --tls-ca (in Go: Options.TLS)"
-	ownCertificate = " requires a trusted client certificate (in Go: Options.TLS)"
+	httpPort               = " looks like an HTTP port; use the gRPC port (7070 by default)"
+	hintUntrustedCA        = " has a certificate signed by an untrusted authority; pass the CA file with --tls-ca (in Go: Options.TLS)"
+	hintClientCertRequired = " requires a trusted client certificate (in Go: Options.TLS)"
 )
 
 // hints maps substrings of transport errors to advice for the user. The first match wins.
@@ -25,11 +25,11 @@ var hints = []struct{ substring, advice string }{
 	{"unexpected HTTP status code", httpPort},
 	{"unexpected content-type", httpPort},
 	{"connection refused", " refused the connection; check that a server is running there, or start one with: gesta serve"},
-	{"certificate signed by unknown authority", notTrusted}, // also matches untyped errors from the system verifier
-	{"certificate is not trusted", notTrusted},
-	{"tls: certificate required", ownCertificate},
-	{"tls: bad certificate", ownCertificate},
-	{"tls: unknown certificate authority", ownCertificate},
+	{"certificate signed by unknown authority", hintUntrustedCA}, // also matches untyped errors from the system verifier
+	{"certificate is not trusted", hintUntrustedCA},
+	{"tls: certificate required", hintClientCertRequired},
+	{"tls: bad certificate", hintClientCertRequired},
+	{"tls: unknown certificate authority", hintClientCertRequired},
 	{"first record does not look like a TLS handshake", " does not use TLS; connect without TLS, or configure a certificate on the server"},
 	{"error reading server preface", " did not respond as a gRPC server; it may be another service, or require TLS"},
 	{"no such host", " cannot be resolved; check the host name"},

@@ -2,22 +2,22 @@ package client
 
 import "testing"
 
-type several struct {
+type multiAdd struct {
 	By  []int
 	End bool
 }
 
 // With every_state, decisions include the state after each event until the size budget is exhausted.
-func TestEveryState(t *testing.T) { inBothWays(t, everyState) }
+func TestEveryState(t *testing.T) { forEachTransport(t, testEveryState) }
 
-func everyState(t *testing.T, play player) {
+func testEveryState(t *testing.T, play scriptRunner) {
 	type sum struct {
 		N    int
 		Text string `json:",omitempty"`
 	}
-	kind := &Entity[sum, several, added]{
+	kind := &Entity[sum, multiAdd, added]{
 		Kind: "sum",
-		Decide: func(_ sum, c several, _ *About) (d Decision[added], err error) {
+		Decide: func(_ sum, c multiAdd, _ *About) (d Decision[added], err error) {
 			for _, by := range c.By {
 				d.Events = append(d.Events, added{by})
 			}
@@ -30,7 +30,7 @@ func everyState(t *testing.T, play player) {
 			}
 			return s
 		},
-		Commands: Commands[several]{"Add": {}}, Events: Events[added]{"Added": {0: {}}},
+		Commands: Commands[multiAdd]{"Add": {}}, Events: Events[added]{"Added": {0: {}}},
 	}
 	play(t, Service{Kinds: []Kind{kind}}, `
 > {"tasks":[{"id":1,"kind":"sum","key":"k","session":1,"base":"TASK_BASE_COLD","state_at":1,"every_state":true,"commands":[{"name":"Add","payload":{"data":{"By":[1,2,3]}}},{"name":"Add","payload":{"data":{"By":[]}}},{"name":"Add","payload":{"data":{"By":[4]}}},{"name":"Add","payload":{"data":{"By":[5,6],"End":true}}}]}]}

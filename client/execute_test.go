@@ -97,7 +97,7 @@ func newFakeEntities(t testing.TB) (*fakeEntities, *Client) {
 
 func TestExecute(t *testing.T) {
 	s, c := newFakeEntities(t)
-	kind := counting(nil)
+	kind := counterKind(nil)
 	out, err := kind.Send(t.Context(), c, "k", add{5}, "id-1")
 	if err != nil {
 		t.Fatal(err)
@@ -138,7 +138,7 @@ func TestExecute(t *testing.T) {
 
 // BenchmarkWorker executes hot single-command tasks in frames of 64, as an attachment does, without a connection.
 func BenchmarkWorker(b *testing.B) {
-	kind := counting(nil)
+	kind := counterKind(nil)
 	w, err := newWorker([]Kind{kind}, 1<<30)
 	if err != nil {
 		b.Fatal(err)

@@ -46,9 +46,9 @@ type fake struct {
 	frames     int
 	breakAfter []int
 	reads      []*gestav1.ReadRequest
-	refuseRead []error
-	refused    func(left int) // optional; called for each error from refuseRead
-	more       chan struct{}  // closed and replaced when the log grows
+	rejectRead []error
+	refused    func(left int) // optional; called for each error from rejectRead
+	appended   chan struct{}  // closed and replaced when the log grows
 	topics     []string
 	before     *gestav1.AppendReply
 	after      *gestav1.AppendReply
@@ -56,14 +56,14 @@ type fake struct {
 
 // action is a fault to inject into a call.
 type action struct {
-	refuse string // reject with this code, without processing
-	unsure bool   // process, but answer with unknown_outcome
-	skip   bool   // neither process nor answer
-	silent bool   // process, but do not answer
-	hang   bool   // break the stream, after processing unless skip is set
-	last   bool   // answer after the other calls of the frame
-	before bool   // answer just before the stream's next call
-	after  bool   // answer just after the stream's next call
+	reject         string // reject with this code, without processing
+	unknownOutcome bool   // process, but answer with unknown_outcome
+	skip           bool   // neither process nor answer
+	silent         bool   // process, but do not answer
+	hang           bool   // break the stream, after processing unless skip is set
+	last           bool   // answer after the other calls of the frame
+	before         bool   // answer just before the stream's next call
+	after          bool   // answer just after the stream's next call
 }
 
 func newFake(t testing.TB) *fake { return newFakeWith(t, nil) }
@@ -76,7 +76,7 @@ func init() { monotonicEpoch = time.Unix(0, 0) }
 
 // newFakeWith is like newFake, with additional services.
 func newFakeWith(t testing.TB, extra func(*grpc.Server)) *fake {
-	f := &fake{heads: map[string]uint64{}, ids: map[string]uint64{}, frames: 2, more: make(chan struct{}), extra: extra}
+	f := &fake{heads: map[string]uint64{}, ids: map[string]uint64{}, frames: 2, appended: make(chan struct{}), extra: extra}
 	f.serve(t, testkit.Listen(t, ""))
 	return f
 }
@@ -107,7 +107,7 @@ func newClient(t testing.TB, o Options, fakes ...*fake) *Client {
 	if testkit.IsVirtual(t) {
 		o.Dial = testkit.Dialer(t)
 	} else if o.Timeout == 0 {
-		o.Timeout = longEnough
+		o.Timeout = longTimeout
 	}
 	c, err := New(o)
 	if err != nil {
@@ -162,12 +162,12 @@ func (f *fake) frame(in *gestav1.AppendStreamRequest) (*gestav1.AppendStreamResp
 		reply := &gestav1.AppendReply{CallId: call.GetCallId()}
 		switch {
 		case a.skip:
-		case a.refuse != "":
-			reply.Outcome = &gestav1.AppendReply_Error{Error: &gestav1.Error{Code: a.refuse, Message: "so says the script"}}
+		case a.reject != "":
+			reply.Outcome = &gestav1.AppendReply_Error{Error: &gestav1.Error{Code: a.reject, Message: "so says the script"}}
 		default:
 			f.process(call.GetRequest(), reply)
 		}
-		if a.unsure {
+		if a.unknownOutcome {
 			reply.Outcome = &gestav1.AppendReply_Error{Error: &gestav1.Error{Code: "unknown_outcome", Message: "who knows"}}
 		}
 		if a.hang {
@@ -264,8 +264,8 @@ func (f *fake) write(s *gestav1.StreamAppend) *gestav1.StreamOutcome {
 		f.ids[name+"\x00"+e.GetId()] = uint64(len(f.log))
 	}
 	o.LastRevision, o.LastOffset = f.heads[name], uint64(len(f.log))
-	close(f.more)
-	f.more = make(chan struct{})
+	close(f.appended)
+	f.appended = make(chan struct{})
 	return o
 }
 
@@ -281,8 +281,8 @@ func (f *fake) stream(name string) (ids []string) {
 	return ids
 }
 
-// arrivals returns the first event ID of each call received.
-func (f *fake) arrivals() []string {
+// receivedIDs returns the first event ID of each call received.
+func (f *fake) receivedIDs() []string {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	return slices.Clone(f.seen)
@@ -297,8 +297,8 @@ func (f *fake) fill(topic, key string, n int) {
 	}
 }
 
-// revive restarts a stopped server at its previous address.
-func revive(t *testing.T, f *fake) {
+// restartFake restarts a stopped server at its previous address.
+func restartFake(t *testing.T, f *fake) {
 	t.Helper()
 	f.serve(t, relisten(t, f))
 }

@@ -15,13 +15,13 @@ import (
 
 // nextError returns the next scripted error, or nil if there is none. f.mu must be held.
 func (f *fake) nextError() error {
-	if len(f.refuseRead) == 0 {
+	if len(f.rejectRead) == 0 {
 		return nil
 	}
-	err := f.refuseRead[0]
-	f.refuseRead = f.refuseRead[1:]
+	err := f.rejectRead[0]
+	f.rejectRead = f.rejectRead[1:]
 	if f.refused != nil {
-		f.refused(len(f.refuseRead))
+		f.refused(len(f.rejectRead))
 	}
 	return err
 }
@@ -46,7 +46,7 @@ func (f *fake) Read(r *gestav1.ReadRequest, s grpc.ServerStreamingServer[gestav1
 	}
 	for {
 		f.mu.Lock()
-		out, more := &gestav1.ReadResponse{Shard: 1, History: 7}, f.more
+		out, more := &gestav1.ReadResponse{Shard: 1, History: 7}, f.appended
 		for len(out.GetEvents()) < frames && next >= 1 && next <= uint64(len(f.log)) && sent+len(out.GetEvents()) != breakAfter &&
 			(r.GetLimit() == 0 || sent+len(out.GetEvents()) < int(r.GetLimit())) {
 			if e := f.log[next-1]; matches(r, e) {

@@ -48,7 +48,7 @@ func (l *lane) admit(ctx context.Context, k *call) *Error {
 	if err := ctx.Err(); err != nil {
 		return abandonedError(false, err)
 	}
-	return closedError(unwritten)
+	return closedError(notWrittenSuffix)
 }
 
 // release frees n bytes of capacity and admits the waiters that fit. l.mu must be held.

@@ -23,7 +23,7 @@ type relay struct {
 	dial     func(context.Context, string) (net.Conn, error)
 	mu       sync.Mutex
 	frozen   chan struct{} // freezes the connections that are accepted from now on
-	gone     sync.WaitGroup
+	wg       sync.WaitGroup
 }
 
 // freeze silences all current and future connections.
@@ -33,8 +33,8 @@ func (r *relay) freeze() {
 	close(r.frozen)
 }
 
-// forget silences the current connections, like a firewall that has dropped them. New connections work.
-func (r *relay) forget() {
+// blackhole silences the current connections, like a firewall that has dropped them. New connections work.
+func (r *relay) blackhole() {
 	r.freeze()
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -46,7 +46,7 @@ func newRelay(t *testing.T, to *fake) *relay {
 	l := testkit.Listen(t, "")
 	r := &relay{listener: l, to: to.addr, dial: testkit.Dialer(t), frozen: make(chan struct{})}
 	ctx, end := context.WithCancel(context.Background())
-	r.gone.Go(func() {
+	r.wg.Go(func() {
 		for {
 			conn, err := l.Accept()
 			if err != nil {
@@ -55,14 +55,14 @@ func newRelay(t *testing.T, to *fake) *relay {
 			r.mu.Lock()
 			frozen := r.frozen
 			r.mu.Unlock()
-			r.gone.Go(func() { r.carry(ctx, conn, frozen) })
+			r.wg.Go(func() { r.forward(ctx, conn, frozen) })
 		}
 	})
-	t.Cleanup(func() { _ = l.Close(); end(); r.gone.Wait() })
+	t.Cleanup(func() { _ = l.Close(); end(); r.wg.Wait() })
 	return r
 }
 
-func (r *relay) carry(ctx context.Context, in net.Conn, frozen <-chan struct{}) {
+func (r *relay) forward(ctx context.Context, in net.Conn, frozen <-chan struct{}) {
 	defer in.Close()
 	out, err := r.dial(ctx, r.to)
 	if err != nil {
@@ -70,9 +70,9 @@ func (r *relay) carry(ctx context.Context, in net.Conn, frozen <-chan struct{}) 
 	}
 	defer out.Close()
 	defer context.AfterFunc(ctx, func() { _, _ = in.Close(), out.Close() })()
-	var ways sync.WaitGroup
+	var wg sync.WaitGroup
 	for _, rpc := range [][2]net.Conn{{in, out}, {out, in}} {
-		ways.Go(func() {
+		wg.Go(func() {
 			buffer := make([]byte, 32<<10)
 			for {
 				n, err := rpc[0].Read(buffer)
@@ -89,7 +89,7 @@ func (r *relay) carry(ctx context.Context, in net.Conn, frozen <-chan struct{}) 
 			}
 		})
 	}
-	ways.Wait()
+	wg.Wait()
 }
 
 // within limits the virtual time that the client may take to detect a frozen node.
@@ -202,7 +202,7 @@ func (f *fake) put(t *testing.T, ids ...string) {
 	t.Helper()
 	c := newClient(t, Options{}, f)
 	for _, id := range ids {
-		if _, err := c.Append(t.Context(), Append{Topic: "t", Events: one(id)}); err != nil {
+		if _, err := c.Append(t.Context(), Append{Topic: "t", Events: oneEvent(id)}); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -211,8 +211,8 @@ func (f *fake) put(t *testing.T, ids ...string) {
 // fakeRuntime accepts every handler and reports each attachment.
 type fakeRuntime struct {
 	gestav1.UnimplementedRuntimeServer
-	came chan string
-	name string
+	attached chan string
+	name     string
 }
 
 func (a *fakeRuntime) Attach(s grpc.BidiStreamingServer[gestav1.HandlerFrame, gestav1.ServerFrame]) error {
@@ -222,7 +222,7 @@ func (a *fakeRuntime) Attach(s grpc.BidiStreamingServer[gestav1.HandlerFrame, ge
 	if err := s.Send(&gestav1.ServerFrame{Welcome: &gestav1.Welcome{NodeId: a.name}}); err != nil {
 		return err
 	}
-	a.came <- a.name
+	a.attached <- a.name
 	_, err := s.Recv()
 	if err == io.EOF {
 		return nil
@@ -234,7 +234,7 @@ func TestHandlerFailsOverFromFrozenNode(t *testing.T) {
 	testkit.VirtualTime(t, func(t *testing.T) {
 		came := make(chan string, 8)
 		serve := func(name string) func(*grpc.Server) {
-			return func(s *grpc.Server) { gestav1.RegisterRuntimeServer(s, &fakeRuntime{came: came, name: name}) }
+			return func(s *grpc.Server) { gestav1.RegisterRuntimeServer(s, &fakeRuntime{attached: came, name: name}) }
 		}
 		first, second := newFakeWith(t, serve("first")), newFakeWith(t, serve("second"))
 		r := newRelay(t, first)
@@ -271,7 +271,7 @@ func TestQueuedCallsSurviveBrokenMigration(t *testing.T) {
 		c := newClient(t, Options{}, first, second)
 		outcome := make(chan error, 3)
 		send := func(key string) {
-			_, err := c.Append(t.Context(), Append{Topic: "t", Key: key, Events: one(key)})
+			_, err := c.Append(t.Context(), Append{Topic: "t", Key: key, Events: oneEvent(key)})
 			outcome <- err
 		}
 		go send("a")

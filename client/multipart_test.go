@@ -9,7 +9,7 @@ import (
 // An evicted multipart task leaks nothing, whether or not its parts were executed before the eviction.
 func TestEvictedMultipartTaskLeaksNothing(t *testing.T) {
 	for _, doneFirst := range []bool{true, false} {
-		w, err := newWorker([]Kind{counting(nil)}, 1<<30)
+		w, err := newWorker([]Kind{counterKind(nil)}, 1<<30)
 		if err != nil {
 			t.Fatal(err)
 		}

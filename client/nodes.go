@@ -28,8 +28,8 @@ type node struct {
 	// by nodes.mu.
 	verified     bool
 	lastResponse atomicTime // when the node last sent an awaited message
-	// leads is true if the node leads a shard and has not failed since the last refresh. Guarded by nodes.mu.
-	leads bool
+	// isLeader is true if the node leads a shard and has not failed since the last refresh. Guarded by nodes.mu.
+	isLeader bool
 	// removed is true once the node is no longer a member of the cluster.
 	removed atomic.Bool
 }
@@ -81,7 +81,7 @@ func (ns *nodes) current() *node {
 func (ns *nodes) writeTarget(preferred *node) *node {
 	ns.mu.Lock()
 	defer ns.mu.Unlock()
-	if preferred != nil && preferred.leads && preferred.usable() && preferred.conn.GetState() != connectivity.TransientFailure {
+	if preferred != nil && preferred.isLeader && preferred.usable() && preferred.conn.GetState() != connectivity.TransientFailure {
 		return preferred
 	}
 	if ns.leader != nil && ns.leader.usable() && ns.leader.conn.GetState() != connectivity.TransientFailure {
@@ -100,7 +100,7 @@ func (ns *nodes) markFailed(n *node) {
 func (ns *nodes) stopUsing(n *node) {
 	ns.mu.Lock()
 	defer ns.mu.Unlock()
-	n.leads = false
+	n.isLeader = false
 	if ns.leader == n {
 		ns.leader = nil
 	}

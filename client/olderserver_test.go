@@ -10,18 +10,18 @@ import (
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
 )
 
-type upgraded struct {
+type upgradedServer struct {
 	gestav1.UnimplementedResourcesServer
 }
 
-func (upgraded) ListResources(context.Context, *gestav1.ListResourcesRequest) (*gestav1.ListResourcesResponse, error) {
+func (upgradedServer) ListResources(context.Context, *gestav1.ListResourcesRequest) (*gestav1.ListResourcesResponse, error) {
 	return &gestav1.ListResourcesResponse{Change: 7}, nil
 }
 
 // During a rolling upgrade, the client finds a node that implements the call. If there is none, the error says to
 // upgrade.
 func TestUnimplementedCallTriesOtherNodes(t *testing.T) {
-	newer := newFakeWith(t, func(s *grpc.Server) { gestav1.RegisterResourcesServer(s, upgraded{}) })
+	newer := newFakeWith(t, func(s *grpc.Server) { gestav1.RegisterResourcesServer(s, upgradedServer{}) })
 	c := newClient(t, Options{}, newFake(t), newFake(t), newer)
 	if _, change, err := c.Resources(t.Context(), ""); err != nil || change != 7 {
 		t.Errorf("%d, %v", change, err)

@@ -30,7 +30,7 @@ type Pending struct {
 type pendingState uint8
 
 const (
-	pendingBehind pendingState = iota // waiting for earlier calls on its streams
+	pendingQueued pendingState = iota // waiting for earlier calls on its streams
 	pendingSent                       // queued or in flight
 	pendingHeld                       // waiting to be resent
 	pendingDone

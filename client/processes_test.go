@@ -12,8 +12,8 @@ import (
 	"github.com/gesta-db/gesta/test/testkit"
 )
 
-// longEnough is a call timeout that only a broken cluster exceeds.
-const longEnough = testkit.Timeout
+// longTimeout is a call timeout that only a broken cluster exceeds.
+const longTimeout = testkit.Timeout
 
 // testCluster is a cluster of three gesta processes on fixed ports. The client's tests must not import the server, or
 // every program that uses the client would download the server's dependencies.

@@ -179,7 +179,7 @@ func TestReadResumesAfterDisconnect(t *testing.T) {
 			f := newFake(t)
 			f.fill("t", "a", 30)
 			f.breakAfter = []int{0, 3, 0, 8, 1}
-			f.refuseRead = []error{failure(codes.Unavailable, "no_leader", "wait", nil)}
+			f.rejectRead = []error{failure(codes.Unavailable, "no_leader", "wait", nil)}
 			c := newClient(t, Options{}, f)
 			got := offsets(t, c.Read(t.Context(), ShardScope(1), ReadOptions{Backwards: backwards, Limit: limit}))
 			n := uint64(30)
@@ -264,7 +264,7 @@ func TestFollowFromEndAcrossDisconnect(t *testing.T) {
 		if first {
 			first = false
 			f.mu.Lock()
-			f.refuseRead = []error{failure(codes.Unavailable, "no_leader", "wait", nil)}
+			f.rejectRead = []error{failure(codes.Unavailable, "no_leader", "wait", nil)}
 			f.mu.Unlock()
 			f.server.Stop() // break the stream before any event is read
 			close(stopped)
@@ -281,7 +281,7 @@ func TestFollowFromEndAcrossDisconnect(t *testing.T) {
 	}()
 	<-stopped
 	f.fill("t", "a", 1)
-	revive(t, f)
+	restartFake(t, f)
 	if err := <-again; err != nil {
 		t.Error(err)
 	}
@@ -300,7 +300,7 @@ func TestReadErrors(t *testing.T) {
 	if _, again := r.Next(); again != err {
 		t.Errorf("the second Next returned %v", again)
 	}
-	f.refuseRead = []error{failure(codes.OutOfRange, "trimmed", "gone", map[string]string{"first": "7"})}
+	f.rejectRead = []error{failure(codes.OutOfRange, "trimmed", "gone", map[string]string{"first": "7"})}
 	if _, err := c.Read(t.Context(), ShardScope(1), ReadOptions{}).Next(); CodeOf(err) != CodeTrimmed {
 		t.Error(err)
 	}
@@ -313,7 +313,7 @@ func TestReadErrors(t *testing.T) {
 	}
 }
 
-func TestReadEndsWithItsContext(t *testing.T) {
+func TestReadHonorsContext(t *testing.T) {
 	f := newFake(t)
 	c := newClient(t, Options{}, f)
 	ctx, cancel := context.WithCancel(t.Context())
@@ -324,7 +324,7 @@ func TestReadEndsWithItsContext(t *testing.T) {
 	}
 }
 
-func TestReadGivesUpWithoutContact(t *testing.T) {
+func TestReadFailsWithoutConnection(t *testing.T) {
 	testkit.VirtualTime(t, func(t *testing.T) {
 		f := newFake(t)
 		f.frames = 1

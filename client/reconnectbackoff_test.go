@@ -36,7 +36,7 @@ func (l *logCounter) count(text string) int {
 	return strings.Count(l.all.String(), text)
 }
 
-func TestAFollowerOutlivesItsServer(t *testing.T) {
+func TestFollowSurvivesServerRestart(t *testing.T) {
 	testkit.VirtualTime(t, func(t *testing.T) {
 		f := newFake(t)
 		f.fill("t", "a", 1)
@@ -62,7 +62,7 @@ func TestAFollowerOutlivesItsServer(t *testing.T) {
 		case <-time.After(10 * c.opts.Timeout):
 		}
 		f.fill("t", "a", 1)
-		revive(t, f)
+		restartFake(t, f)
 		if err := <-next; err != nil {
 			t.Error(err)
 		}
@@ -72,12 +72,12 @@ func TestAFollowerOutlivesItsServer(t *testing.T) {
 	})
 }
 
-func TestAFollowerWaitsForItsTopic(t *testing.T) {
+func TestFollowWaitsForTopic(t *testing.T) {
 	t.Parallel()
 	for from, want := range map[string]string{"": "", "end": "start", "start": "start", "5": "5"} {
 		f := newFake(t)
 		missing := failure(codes.NotFound, "not_found", "there is no topic t", map[string]string{"topic": "t"})
-		f.refuseRead = []error{missing, missing}
+		f.rejectRead = []error{missing, missing}
 		lives := 0
 		c := newClient(t, Options{}, f)
 		r := c.Read(t.Context(), TopicScope("t"), ReadOptions{From: from, Follow: true, OnLive: func() { lives++ }})
@@ -96,11 +96,11 @@ func TestAFollowerWaitsForItsTopic(t *testing.T) {
 	}
 }
 
-func TestAReadOfAMissingTopicEnds(t *testing.T) {
+func TestReadOfMissingTopicEnds(t *testing.T) {
 	f := newFake(t)
 	c := newClient(t, Options{}, f)
 	for _, o := range []ReadOptions{{}, {Follow: true, From: "pos:x"}, {Follow: true, From: "id:x"}} {
-		f.refuseRead = []error{failure(codes.NotFound, "not_found", "there is no topic t", map[string]string{"topic": "t"})}
+		f.rejectRead = []error{failure(codes.NotFound, "not_found", "there is no topic t", map[string]string{"topic": "t"})}
 		r := c.Read(t.Context(), TopicScope("t"), o)
 		if _, err := r.Next(); CodeOf(err) != CodeNotFound {
 			t.Errorf("%+v: %v", o, err)
@@ -109,7 +109,7 @@ func TestAReadOfAMissingTopicEnds(t *testing.T) {
 	}
 }
 
-func TestASilentConnectionIsReplaced(t *testing.T) {
+func TestSilentConnectionIsReplaced(t *testing.T) {
 	t.Parallel()
 	for name, use := range map[string]func(*testing.T, *Client, *fake) func() error{
 		"follower": func(t *testing.T, c *Client, f *fake) func() error {
@@ -138,17 +138,17 @@ func TestASilentConnectionIsReplaced(t *testing.T) {
 			return put
 		},
 		"question": func(t *testing.T, c *Client, _ *fake) func() error {
-			ask := func() error {
+			call := func() error {
 				_, err := c.Status(t.Context())
 				if CodeOf(err) == CodeUnsupported { // the fake responded
 					return nil
 				}
 				return err
 			}
-			if err := ask(); err != nil {
+			if err := call(); err != nil {
 				t.Fatal(err)
 			}
-			return ask
+			return call
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -156,9 +156,9 @@ func TestASilentConnectionIsReplaced(t *testing.T) {
 				f := newFake(t)
 				f.fill("t", "a", 1)
 				r := newRelay(t, f)
-				c := newClient(t, Options{Addrs: []string{r.listener.Addr().String()}, Timeout: longEnough})
+				c := newClient(t, Options{Addrs: []string{r.listener.Addr().String()}, Timeout: longTimeout})
 				again := use(t, c, f)
-				r.forget()
+				r.blackhole()
 				began := time.Now()
 				if err := again(); err != nil {
 					t.Fatal(err)

@@ -139,10 +139,10 @@ func (ls *lanes) laneTo(n *node) *lane {
 	all := *ls.all.Load()
 	var free *lane
 	for _, l := range all[1:] {
-		switch home := l.preferred.Load(); {
-		case home == n:
+		switch preferred := l.preferred.Load(); {
+		case preferred == n:
 			return l
-		case home.removed.Load():
+		case preferred.removed.Load():
 			free = l
 		}
 	}

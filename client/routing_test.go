@@ -66,7 +66,7 @@ func (c *testCluster) spreadTopic(cl *Client, name string) (leaderOf func(key st
 func TestAppendsAreRoutedToPartitionLeaders(t *testing.T) {
 	t.Parallel()
 	c := startTestCluster(t)
-	cl := newClient(t, Options{Addrs: []string{c.nodes["n1"].addr}, Timeout: longEnough})
+	cl := newClient(t, Options{Addrs: []string{c.nodes["n1"].addr}, Timeout: longTimeout})
 	leaderOf := c.spreadTopic(cl, "orders")
 	var keys []string
 	for i := range 8 {

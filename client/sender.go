@@ -75,9 +75,9 @@ func (l *lane) flush(s *session) *session {
 // guaranteed only within one session, so the session must first receive all of its replies. wait is true if the sender
 // must send nothing until then, and left is true if the session was closed.
 func (l *lane) migrate(s *session) (wait, left bool) {
-	elsewhere := l.target() != s.node
+	targetChanged := l.target() != s.node
 	l.mu.Lock()
-	s.migrating = elsewhere || s.staleToken
+	s.migrating = targetChanged || s.staleToken
 	moving, idle := s.migrating, s.idle()
 	l.mu.Unlock()
 	if !moving || !idle {
@@ -101,8 +101,8 @@ func (l *lane) queued() bool {
 func (l *lane) take(s *session) []*call {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	clear(l.taken)
-	l.taken = l.taken[:0]
+	clear(l.sending)
+	l.sending = l.sending[:0]
 	n, size := 0, 0
 	for n < len(l.queue) && size < frameTarget {
 		k := l.queue[n]
@@ -115,12 +115,12 @@ func (l *lane) take(s *session) []*call {
 			break
 		}
 		k.state = callSent
-		s.take(k)
-		l.taken = append(l.taken, k)
+		s.assignSlot(k)
+		l.sending = append(l.sending, k)
 		size += k.weight()
 	}
 	l.queue = slices.Delete(l.queue, 0, n)
-	return l.taken
+	return l.sending
 }
 
 // maxServerTimeout is the longest timeout sent to the server. A call with a later deadline is resent.

@@ -124,10 +124,10 @@ func (c *Client) Serve(ctx context.Context, s Service) error {
 	})
 }
 
-// attach keeps the service attached until ctx or life, the client's lifetime, is done. After an error, it calls
+// attach keeps the service attached until ctx or lifetimeCtx, the client's lifetime, is done. After an error, it calls
 // renewed, which refreshes a rejected token and reports whether to retry. welcomed is true if the failed attachment had
 // completed its handshake.
-func (s *Service) attach(ctx, life context.Context, renewed func(e *Error, welcomed bool) bool, open connectFunc) error {
+func (s *Service) attach(ctx, lifetimeCtx context.Context, renewed func(e *Error, welcomed bool) bool, open connectFunc) error {
 	w, err := newWorker(s.Kinds, s.CacheBytes)
 	if err != nil {
 		return err
@@ -135,12 +135,12 @@ func (s *Service) attach(ctx, life context.Context, renewed func(e *Error, welco
 	var outageState outage
 	for {
 		a := &attachment{service: s, worker: w}
-		err := a.run(ctx, life, open)
+		err := a.run(ctx, lifetimeCtx, open)
 		w.reset()
 		if ctx.Err() != nil {
 			return nil
 		}
-		if life.Err() != nil {
+		if lifetimeCtx.Err() != nil {
 			return closedError("")
 		}
 		if e := (*Error)(nil); errors.As(err, &e) && renewed(e, a.welcomed) {

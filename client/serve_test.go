@@ -26,8 +26,8 @@ type add struct{ N int }
 
 type added struct{ N int }
 
-// counting returns a counter kind. Special command values make it panic, fail, retry, block or delete.
-func counting(block <-chan struct{}) *Entity[counter, add, added] {
+// counterKind returns a counter kind. Special command values make it panic, fail, retry, block or delete.
+func counterKind(block <-chan struct{}) *Entity[counter, add, added] {
 	return &Entity[counter, add, added]{
 		Kind: "counter",
 		Decide: func(s counter, c add, about *About) (Decision[added], error) {
@@ -68,7 +68,7 @@ func serveScript(t *testing.T, s Service, script string, serve func(ctx context.
 		t.Fatal(err)
 	}
 	defer server.Close()
-	server.Timeout = longEnough
+	server.Timeout = longTimeout
 	c, err := New(Options{Addrs: []string{server.Addr()}})
 	if err != nil {
 		t.Fatal(err)
@@ -107,8 +107,8 @@ func (l *lockedText) String() string {
 	return l.text.String()
 }
 
-// adds returns a cold task that adds numbers to a new counter.
-func adds(id int, key string, numbers ...int) string {
+// addTask returns a cold task that adds numbers to a new counter.
+func addTask(id int, key string, numbers ...int) string {
 	var commands []string
 	for _, n := range numbers {
 		commands = append(commands, fmt.Sprintf(`{"id":"c","name":"Add","payload":{"data":{"N":%d}}}`, n))
@@ -116,18 +116,18 @@ func adds(id int, key string, numbers ...int) string {
 	return fmt.Sprintf(`{"id":%d,"kind":"counter","key":%q,"session":%d,"base":"TASK_BASE_COLD","commands":[%s]}`, id, key, id, strings.Join(commands, ","))
 }
 
-func TestServeIsolatesPanics(t *testing.T) { inBothWays(t, containsPanics) }
+func TestServeIsolatesPanics(t *testing.T) { forEachTransport(t, testIsolatesPanics) }
 
-func containsPanics(t *testing.T, play player) {
-	log := play(t, Service{Kinds: []Kind{counting(nil)}}, `
+func testIsolatesPanics(t *testing.T, play scriptRunner) {
+	log := play(t, Service{Kinds: []Kind{counterKind(nil)}}, `
 # a panic in Decide fails only that command
-> {"tasks":[`+adds(1, "a", 1, -1, -2, -3, 2)+`]}
+> {"tasks":[`+addTask(1, "a", 1, -1, -2, -3, 2)+`]}
 < {"task_id":1,"kept":true,"revision":2,"decisions":[{"acceptance":{"events":["*"]}},{"failure":{"message":"*"}},{"failure":{"message":"a fault"}},{"retry":{"after":"1.500s","message":"soon"}},{"acceptance":{"events":["*"],"reply":{"data":3}}}]}
 # a panic in Fold invalidates the state
-> {"tasks":[`+adds(2, "b", 1, 13, 2)+`]}
+> {"tasks":[`+addTask(2, "b", 1, 13, 2)+`]}
 < {"task_id":2,"kept":false,"decisions":[{"acceptance":{"events":["*"]}},{"failure":{"message":"*"}},{"retry":{"after":"0.001s"}}]}
 # after a deletion, the remaining commands return to the server
-> {"tasks":[`+adds(3, "c", -5, 2)+`]}
+> {"tasks":[`+addTask(3, "c", -5, 2)+`]}
 < {"task_id":3,"kept":false,"decisions":[{"acceptance":{"delete":true}},{"retry":{"after":"0.001s"}}]}
 > {"tasks":[{"id":4,"kind":"counter","key":"d","session":9,"revision":1,"base":"TASK_BASE_COLD","events":[{"revision":1,"event":{"type":"Added","data":{"N":13}}}],"commands":[{"name":"Add"}]}]}
 < {"task_id":4,"failure":{"message":"*"}}
@@ -139,12 +139,12 @@ credit 11
 }
 
 // A hanging command blocks neither the rest of its frame nor later frames.
-func TestServeHangs(t *testing.T) { inBothWays(t, hangs) }
+func TestServeHangs(t *testing.T) { forEachTransport(t, testHangs) }
 
-func hangs(t *testing.T, play player) {
+func testHangs(t *testing.T, play scriptRunner) {
 	block := make(chan struct{})
 	var released atomic.Bool
-	kind := counting(block)
+	kind := counterKind(block)
 	decide := kind.Decide
 	kind.Decide = func(s counter, c add, about *About) (Decision[added], error) {
 		if c.N == 99 && released.CompareAndSwap(false, true) {
@@ -153,12 +153,12 @@ func hangs(t *testing.T, play player) {
 		return decide(s, c, about)
 	}
 	play(t, Service{Kinds: []Kind{kind}}, `
-> {"tasks":[`+adds(1, "before", 1)+`,`+adds(2, "hangs", -4)+`,`+adds(3, "also", -4)+`,`+adds(4, "behind", 1)+`]}
+> {"tasks":[`+addTask(1, "before", 1)+`,`+addTask(2, "hangs", -4)+`,`+addTask(3, "also", -4)+`,`+addTask(4, "behind", 1)+`]}
 < {"task_id":1,"kept":true}
 < {"task_id":4,"kept":true}
-> {"tasks":[`+adds(5, "later", 1)+`,`+adds(6, "hangs, too", -4)+`]}
+> {"tasks":[`+addTask(5, "later", 1)+`,`+addTask(6, "hangs, too", -4)+`]}
 < {"task_id":5,"kept":true}
-> {"tasks":[`+adds(7, "last", 99)+`]}
+> {"tasks":[`+addTask(7, "last", 99)+`]}
 < {"task_id":7,"kept":true}
 < {"task_id":2,"kept":true}
 < {"task_id":3,"kept":true}
@@ -169,22 +169,22 @@ drain
 }
 
 // Entities over the cache budget are evicted, least recently used first, and then reported as missing.
-func TestServeBudget(t *testing.T) { inBothWays(t, budget) }
+func TestServeBudget(t *testing.T) { forEachTransport(t, testBudget) }
 
-func budget(t *testing.T, play player) {
+func testBudget(t *testing.T, play scriptRunner) {
 	var script strings.Builder
 	for i := range 8 {
-		fmt.Fprintf(&script, "> {\"tasks\":[%s]}\n< {\"task_id\":%d,\"kept\":true}\n", adds(i+1, fmt.Sprint("k", i), 1), i+1)
+		fmt.Fprintf(&script, "> {\"tasks\":[%s]}\n< {\"task_id\":%d,\"kept\":true}\n", addTask(i+1, fmt.Sprint("k", i), 1), i+1)
 	}
 	hot := `{"id":%d,"kind":"counter","key":"k%d","session":%d,"revision":1,"base":"TASK_BASE_HOT","commands":[{"name":"Add","payload":{"data":{"N":1}}}]}`
 	fmt.Fprintf(&script, "> {\"tasks\":["+hot+","+hot+"]}\n", 20, 0, 1, 21, 7, 8)
 	script.WriteString("< {\"task_id\":20,\"missing\":true}\n< {\"task_id\":21,\"missing\":false,\"kept\":true,\"revision\":2}\n")
-	play(t, Service{Kinds: []Kind{counting(nil)}, CacheBytes: 4 * 270}, script.String())
+	play(t, Service{Kinds: []Kind{counterKind(nil)}, CacheBytes: 4 * 270}, script.String())
 }
 
-func TestServeProtobuf(t *testing.T) { inBothWays(t, protobufs) }
+func TestServeProtobuf(t *testing.T) { forEachTransport(t, testProtobuf) }
 
-func protobufs(t *testing.T, play player) {
+func testProtobuf(t *testing.T, play scriptRunner) {
 	kind := &Entity[*wrapperspb.Int64Value, *wrapperspb.Int64Value, *wrapperspb.Int64Value]{
 		Kind: "number",
 		Decide: func(s, c *wrapperspb.Int64Value, _ *About) (Decision[*wrapperspb.Int64Value], error) {
@@ -214,10 +214,10 @@ func protobufs(t *testing.T, play player) {
 	}
 }
 
-func TestOldStates(t *testing.T) { inBothWays(t, oldStates) }
+func TestOldStates(t *testing.T) { forEachTransport(t, testOldStates) }
 
-func oldStates(t *testing.T, play player) {
-	kind := counting(nil)
+func testOldStates(t *testing.T, play scriptRunner) {
+	kind := counterKind(nil)
 	kind.StateVersion = 2
 	kind.OldStates = map[uint32]func([]byte) (counter, error){1: func([]byte) (counter, error) { return counter{40}, nil }}
 	play(t, Service{Kinds: []Kind{kind}}, `
@@ -232,15 +232,15 @@ func oldStates(t *testing.T, play player) {
 `)
 }
 
-// refusing is a server that rejects one attachment for each of its errors, and then records the handler's frames.
-type refusing struct {
+// rejectingRuntime is a server that rejects one attachment for each of its errors, and then records the handler's frames.
+type rejectingRuntime struct {
 	gestav1.UnimplementedRuntimeServer
 	mu     sync.Mutex
 	errs   []error
 	frames chan *gestav1.HandlerFrame
 }
 
-func (r *refusing) Attach(s grpc.BidiStreamingServer[gestav1.HandlerFrame, gestav1.ServerFrame]) error {
+func (r *rejectingRuntime) Attach(s grpc.BidiStreamingServer[gestav1.HandlerFrame, gestav1.ServerFrame]) error {
 	if _, err := s.Recv(); err != nil {
 		return err
 	}
@@ -264,8 +264,8 @@ func (r *refusing) Attach(s grpc.BidiStreamingServer[gestav1.HandlerFrame, gesta
 	}
 }
 
-func serveRefusing(t *testing.T, refused ...error) (*refusing, *Client) {
-	r := &refusing{errs: refused, frames: make(chan *gestav1.HandlerFrame, 16)}
+func serveRejecting(t *testing.T, refused ...error) (*rejectingRuntime, *Client) {
+	r := &rejectingRuntime{errs: refused, frames: make(chan *gestav1.HandlerFrame, 16)}
 	f := newFakeWith(t, func(s *grpc.Server) { gestav1.RegisterRuntimeServer(s, r) })
 	return r, newClient(t, Options{}, f)
 }
@@ -273,10 +273,10 @@ func serveRefusing(t *testing.T, refused ...error) (*refusing, *Client) {
 // Serve retries until a server accepts it, and sends Drain and Goodbye when its context is done.
 func TestServeRetriesAndDrains(t *testing.T) {
 	testkit.VirtualTime(t, func(t *testing.T) {
-		r, c := serveRefusing(t, failure(codes.Unavailable, "unavailable", "starting", nil), failure(codes.ResourceExhausted, "busy", "too many", nil))
+		r, c := serveRejecting(t, failure(codes.Unavailable, "unavailable", "starting", nil), failure(codes.ResourceExhausted, "busy", "too many", nil))
 		ctx, stop := context.WithCancel(t.Context())
 		var node string
-		err := c.Serve(ctx, Service{Name: "s", Kinds: []Kind{counting(nil)}, OnAttach: func(n string) { node = n; stop() }})
+		err := c.Serve(ctx, Service{Name: "s", Kinds: []Kind{counterKind(nil)}, OnAttach: func(n string) { node = n; stop() }})
 		if err != nil || node != "n1" {
 			t.Fatal(err, node)
 		}
@@ -289,13 +289,13 @@ func TestServeRetriesAndDrains(t *testing.T) {
 	})
 }
 
-func TestServeRefused(t *testing.T) {
-	_, c := serveRefusing(t, failure(codes.AlreadyExists, "exists", "another service serves it", nil))
-	if err := c.Serve(t.Context(), Service{Name: "s", Kinds: []Kind{counting(nil)}}); CodeOf(err) != CodeExists {
+func TestServeRejected(t *testing.T) {
+	_, c := serveRejecting(t, failure(codes.AlreadyExists, "exists", "another service serves it", nil))
+	if err := c.Serve(t.Context(), Service{Name: "s", Kinds: []Kind{counterKind(nil)}}); CodeOf(err) != CodeExists {
 		t.Error(err)
 	}
 	for _, kinds := range [][]Kind{
-		{counting(nil), counting(nil)},
+		{counterKind(nil), counterKind(nil)},
 		{&Entity[counter, add, added]{Kind: "k"}},
 		{&Entity[any, add, added]{Kind: "k", Decide: func(any, add, *About) (d Decision[added], err error) { return }, Fold: func(s any, _ added) any { return s }}},
 		{&Entity[int, any, added]{Kind: "k", Decide: func(int, any, *About) (d Decision[added], err error) { return }, Fold: func(s int, _ added) int { return s }, Commands: Commands[any]{"N": nil}}},

@@ -26,7 +26,7 @@ type session struct {
 	token      *secret // the token with which it was opened
 	renewed    bool    // it ended because of its token, and a newer token is available
 	staleToken bool    // a call was rejected and a newer token is available; guarded by the lane's lock
-	leave      bool    // switch to another node; set by the receiver before it closes ended
+	switchNode bool    // switch to another node; set by the receiver before it closes ended
 	migrating  bool    // the sender replaces the session once it is idle; guarded by the lane's lock
 
 	// Guarded by the lane's lock.
@@ -108,8 +108,8 @@ func (l *lane) connect() (*session, *Error) {
 	return nil, e
 }
 
-// take assigns a free slot to a call that is about to be sent.
-func (s *session) take(k *call) {
+// assignSlot assigns a free slot to a call that is about to be sent.
+func (s *session) assignSlot(k *call) {
 	if s.idle() {
 		s.lastResponse = time.Now()
 	}
@@ -122,8 +122,8 @@ func (s *session) take(k *call) {
 	s.slots = append(s.slots, k)
 }
 
-// answered frees the slot of a reply and returns its call, or nil if the call was abandoned.
-func (s *session) answered(id uint64) (*call, error) {
+// releaseSlot frees the slot of a reply and returns its call, or nil if the call was abandoned.
+func (s *session) releaseSlot(id uint64) (*call, error) {
 	if id >= uint64(len(s.slots)) || s.slots[id] == nil {
 		return nil, wire.ErrMalformed
 	}
@@ -150,29 +150,29 @@ func (l *lane) receive(s *session) {
 		if replies, s.err = wire.ReadReplies(in.data, replies); s.err != nil {
 			return
 		}
-		calls, s.err = l.answered(s, replies, calls[:0])
+		calls, s.err = l.releaseSlots(s, replies, calls[:0])
 		for i, k := range calls {
 			if k != nil {
-				s.leave = l.deliver(s, k, &replies[i]) || s.leave
+				s.switchNode = l.deliver(s, k, &replies[i]) || s.switchNode
 			}
 		}
 		clear(calls)
 		l.wakeIfIdle(s)
-		if s.leave {
+		if s.switchNode {
 			return
 		}
 	}
 }
 
-// answered frees the slots of replies and appends their calls, nil if abandoned, to calls.
-func (l *lane) answered(s *session, replies []wire.Reply, calls []*call) ([]*call, error) {
+// releaseSlots frees the slots of replies and appends their calls, nil if abandoned, to calls.
+func (l *lane) releaseSlots(s *session, replies []wire.Reply, calls []*call) ([]*call, error) {
 	l.client.markResponded()
 	s.node.lastResponse.touch()
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	s.lastResponse, l.silences, l.authFailures = time.Now(), 0, 0
+	s.lastResponse, l.unresponsiveCount, l.authFailures = time.Now(), 0, 0
 	for i := range replies {
-		k, err := s.answered(replies[i].ID)
+		k, err := s.releaseSlot(replies[i].ID)
 		if err != nil {
 			return calls, err
 		}
@@ -185,13 +185,13 @@ func (l *lane) answered(s *session, replies []wire.Reply, calls []*call) ([]*cal
 }
 
 // deliver completes a call with its reply, and reports whether the lane should switch to another node.
-func (l *lane) deliver(s *session, k *call, r *wire.Reply) (leave bool) {
+func (l *lane) deliver(s *session, k *call, r *wire.Reply) (switchNode bool) {
 	res, err := outcome(r, l.rpc, k)
 	if err == nil {
 		l.client.affinity.succeeded()
 	}
 	if err != nil && l.client.nodes.count() > 1 {
-		leave = err.Code == CodeNoLeader || err.Code == CodeUnavailable && l.rpc.failsOver(err)
+		switchNode = err.Code == CodeNoLeader || err.Code == CodeUnavailable && l.rpc.failsOver(err)
 	}
 	// retry on a session with the new token
 	if err != nil && l.authFailures.shouldRetry(l.client.ctx, l.client, err, s.token, false) {
@@ -201,7 +201,7 @@ func (l *lane) deliver(s *session, k *call, r *wire.Reply) (leave bool) {
 		l.mu.Unlock()
 	}
 	l.complete(k, res, err)
-	return leave
+	return switchNode
 }
 
 // idle reports whether all calls of the session have been answered. The lane's lock must be held.
@@ -263,7 +263,7 @@ func (s *session) failure(k *call) *Error {
 	if s.silent {
 		return &Error{Code: CodeUnknownOutcome, Message: s.addr + " stopped responding; the write may have been committed"}
 	}
-	if s.leave || errors.Is(s.err, io.EOF) {
+	if s.switchNode || errors.Is(s.err, io.EOF) {
 		return &Error{Code: CodeUnknownOutcome, Message: s.addr + " closed the connection before responding; the write may have been committed"}
 	}
 	if errors.Is(s.err, wire.ErrMalformed) {

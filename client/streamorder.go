@@ -109,7 +109,7 @@ func (l *lane) enter(ctx context.Context, p *Pending, streams []Append) *Error {
 	defer l.mu.Unlock()
 	if l.closed {
 		l.release(p.call.weight())
-		return closedError(unwritten)
+		return closedError(notWrittenSuffix)
 	}
 	l.live++
 	l.pendings[p] = struct{}{}
@@ -142,7 +142,7 @@ func (l *lane) join(p *Pending, streams []Append) {
 // advance sends the call if the ordering rules of streamQueue allow it now, and reports whether it did.
 func (l *lane) advance(p *Pending) bool {
 	switch p.state {
-	case pendingBehind:
+	case pendingQueued:
 		for _, sq := range p.queues {
 			if sq.calls[sq.front] != p {
 				return false
@@ -249,11 +249,11 @@ func (p *Pending) terminalError(err *Error) *Error {
 	return e
 }
 
-// overtake handles the calls ahead of p in its streams, after the server accepted p (surely is true) or may have.
+// overtake handles the calls ahead of p in its streams, after the server accepted p (certain is true) or may have.
 // Earlier calls that were rejected fail now, because resending them would change the order. Earlier calls without a
-// response are marked as overtaken only if surely is true. Otherwise both calls were in flight when the connection
+// response are marked as overtaken only if certain is true. Otherwise both calls were in flight when the connection
 // broke, and they are resent in order.
-func (l *lane) overtake(p *Pending, surely bool) {
+func (l *lane) overtake(p *Pending, certain bool) {
 	var refused []*Pending
 	for _, sq := range p.queues {
 		for _, q := range sq.calls {
@@ -264,10 +264,10 @@ func (l *lane) overtake(p *Pending, surely bool) {
 				continue // its expected revision prevents reordering
 			}
 			held := q.state == pendingHeld
-			if held && (surely || q.tried.last.Code != CodeUnknownOutcome) {
+			if held && (certain || q.tried.last.Code != CodeUnknownOutcome) {
 				refused = append(refused, q)
 			}
-			q.overtaken = q.overtaken || surely
+			q.overtaken = q.overtaken || certain
 		}
 	}
 	for _, q := range refused {
@@ -311,7 +311,7 @@ func (l *lane) recall(lost []*call) (queues []*streamQueue) {
 		if p == nil || p.resent || k.state != callQueued {
 			return false
 		}
-		k.state, p.state = callNew, pendingBehind
+		k.state, p.state = callNew, pendingQueued
 		for _, sq := range p.queues {
 			sq.sent--
 		}

@@ -15,7 +15,7 @@ import (
 // Pipelined appends with consecutive expected revisions all succeed despite transient failures.
 func TestPipelinedExpectationsSurviveFailures(t *testing.T) {
 	for name, a := range map[string]action{
-		"busy": {refuse: "busy"}, "unknown": {refuse: "unknown_outcome"}, "broken before": {hang: true, skip: true}, "broken after": {hang: true},
+		"busy": {reject: "busy"}, "unknown": {reject: "unknown_outcome"}, "broken before": {hang: true, skip: true}, "broken after": {hang: true},
 	} {
 		f := newFake(t)
 		f.script = func(n int, _ *gestav1.AppendCall) action {
@@ -29,7 +29,7 @@ func TestPipelinedExpectationsSurviveFailures(t *testing.T) {
 		var want []string
 		for i := range 50 {
 			want = append(want, strconv.Itoa(i))
-			ps = append(ps, c.Start(t.Context(), []Append{{Topic: "t", Expect: Revision(uint64(i)), Events: one(want[i])}}))
+			ps = append(ps, c.Start(t.Context(), []Append{{Topic: "t", Expect: Revision(uint64(i)), Events: oneEvent(want[i])}}))
 		}
 		for i, p := range ps {
 			if res, err := p.Wait(t.Context()); err != nil || res.Streams[0].LastRevision != uint64(i+1) {
@@ -46,7 +46,7 @@ func TestPipelinedExpectationsSurviveFailures(t *testing.T) {
 }
 
 // When a connection breaks, queued calls do not overtake those in flight, and all are written in order.
-func TestTheQueueDoesNotOvertake(t *testing.T) {
+func TestQueuedAppendsDoNotOvertake(t *testing.T) {
 	for _, skip := range []bool{false, true} {
 		f := newFake(t)
 		f.script = func(n int, _ *gestav1.AppendCall) action { return action{hang: n == 5, skip: skip && n == 5} }
@@ -70,7 +70,7 @@ func TestTheQueueDoesNotOvertake(t *testing.T) {
 
 // A rejected append is not retried after a later one has been accepted, unless it has an exact expected revision.
 func TestOvertakenAppendIsNotRetried(t *testing.T) {
-	for _, refusal := range []action{{refuse: "busy", before: true}, {refuse: "busy", after: true}} {
+	for _, refusal := range []action{{reject: "busy", before: true}, {reject: "busy", after: true}} {
 		f := newFake(t)
 		f.script = func(n int, call *gestav1.AppendCall) action {
 			if n == 0 {
@@ -80,7 +80,7 @@ func TestOvertakenAppendIsNotRetried(t *testing.T) {
 		}
 		c := newClient(t, Options{}, f)
 		start := func(id string, x Expect) *Pending {
-			return c.Start(t.Context(), []Append{{Topic: "t", Expect: x, Events: one(id)}})
+			return c.Start(t.Context(), []Append{{Topic: "t", Expect: x, Events: oneEvent(id)}})
 		}
 		first, second := start("1", Any()), start("2", Any())
 		if _, err := second.Wait(t.Context()); err != nil {
@@ -112,15 +112,15 @@ func TestPossiblyOvertakenAppendIsNotRetried(t *testing.T) {
 	f.script = func(n int, call *gestav1.AppendCall) action {
 		switch n {
 		case 0:
-			return action{refuse: "busy", before: true}
+			return action{reject: "busy", before: true}
 		case 1:
-			return action{unsure: true}
+			return action{unknownOutcome: true}
 		}
 		return action{}
 	}
 	c := newClient(t, Options{}, f)
-	first := c.Start(t.Context(), []Append{{Topic: "t", Events: one("1")}})
-	second := c.Start(t.Context(), []Append{{Topic: "t", Events: one("2")}})
+	first := c.Start(t.Context(), []Append{{Topic: "t", Events: oneEvent("1")}})
+	second := c.Start(t.Context(), []Append{{Topic: "t", Events: oneEvent("2")}})
 	_, err := first.Wait(t.Context())
 	res, ok := second.Wait(t.Context())
 	if CodeOf(err) != CodeBusy || ok != nil || !res.Repeated || len(f.stream("t/")) != 1 {
@@ -133,22 +133,22 @@ func TestOrderUnderRandomFailures(t *testing.T) {
 	for seed := range uint64(40) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			t.Parallel()
-			orderUnderFailures(t, rand.New(rand.NewPCG(seed, 1)))
+			testOrderUnderFailures(t, rand.New(rand.NewPCG(seed, 1)))
 		})
 	}
 }
 
-func orderUnderFailures(t *testing.T, r *rand.Rand) {
+func testOrderUnderFailures(t *testing.T, r *rand.Rand) {
 	a := newFake(t)
 	a.script = func(_ int, call *gestav1.AppendCall) action {
 		if strings.HasSuffix(firstID(call), "7") {
-			return action{refuse: "invalid", last: true}
+			return action{reject: "invalid", last: true}
 		}
 		switch n := r.IntN(100); {
 		case n < 8:
-			return action{refuse: []string{"busy", "no_leader", "unavailable"}[r.IntN(3)]}
+			return action{reject: []string{"busy", "no_leader", "unavailable"}[r.IntN(3)]}
 		case n < 10:
-			return action{unsure: true}
+			return action{unknownOutcome: true}
 		case n < 13:
 			return action{hang: true, skip: r.IntN(2) == 0}
 		case n < 20:
@@ -169,7 +169,7 @@ func orderUnderFailures(t *testing.T, r *rand.Rand) {
 	for n := range 150 {
 		var streams []Append
 		for _, k := range plan.Perm(4)[:1+plan.IntN(2)] {
-			streams = append(streams, Append{Topic: "t", Key: strconv.Itoa(k), Events: one(fmt.Sprintf("%04d", n))})
+			streams = append(streams, Append{Topic: "t", Key: strconv.Itoa(k), Events: oneEvent(fmt.Sprintf("%04d", n))})
 		}
 		if plan.IntN(10) == 0 {
 			_, _ = c.Append(ctx, streams[0]) // its outcome must not disturb the order of the others

@@ -47,12 +47,12 @@ const finalAckTimeout = 2 * time.Second
 
 // run handles deliveries until ctx is done or the connection closes, and then waits for the running handlers.
 func (s *subscriber) run(ctx context.Context, name string) error {
-	life, cancel := context.WithCancel(withTraceMetadata(context.WithoutCancel(ctx)))
+	lifetimeCtx, cancel := context.WithCancel(withTraceMetadata(context.WithoutCancel(ctx)))
 	defer cancel()
 	defer s.client.health.watch(s.node, cancel)()
 	defer context.AfterFunc(s.client.ctx, cancel)()
 	var err error
-	s.stream, err = s.node.conn.NewStream(life, &consumeDesc, gestav1.Subscriptions_Consume_FullMethodName, grpc.ForceCodecV2(rawCodec{}))
+	s.stream, err = s.node.conn.NewStream(lifetimeCtx, &consumeDesc, gestav1.Subscriptions_Consume_FullMethodName, grpc.ForceCodecV2(rawCodec{}))
 	if err == nil {
 		err = s.send(&gestav1.ConsumeRequest{Name: name, Max: proto.Uint32(uint32(s.concurrency))})
 	}
@@ -63,7 +63,7 @@ func (s *subscriber) run(ctx context.Context, name string) error {
 	sent := make(chan struct{})
 	go func() {
 		defer close(sent)
-		s.sendAll(life)
+		s.sendAll(lifetimeCtx)
 	}()
 	defer context.AfterFunc(ctx, func() { s.leave(cancel) })()
 	err = s.receive(tasks)
@@ -116,12 +116,12 @@ func (s *subscriber) send(q *gestav1.ConsumeRequest) error {
 }
 
 // sendAll sends verdicts until the stream ends, batching those that accumulate during a send.
-func (s *subscriber) sendAll(life context.Context) {
+func (s *subscriber) sendAll(lifetimeCtx context.Context) {
 	for {
 		select {
 		case <-s.ready:
 			runtime.Gosched() // let the handlers of the same frame finish, so that their verdicts share a message
-		case <-life.Done():
+		case <-lifetimeCtx.Done():
 			return
 		}
 		s.mu.Lock()

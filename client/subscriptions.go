@@ -117,21 +117,21 @@ func (c *Client) ResumeLane(ctx context.Context, name string, lane uint32) error
 // PauseWithoutPolicy pauses a subscription and suspends its on_error policy. Once it is resumed, failures are retried
 // indefinitely, until ResumeWithPolicy is called. Errors: CodeNotFound.
 func (c *Client) PauseWithoutPolicy(ctx context.Context, name string) error {
-	with := false
-	return c.pause(ctx, &gestav1.PauseSubscriptionRequest{Name: name, Paused: true, WithPolicy: &with})
+	withPolicy := false
+	return c.pause(ctx, &gestav1.PauseSubscriptionRequest{Name: name, Paused: true, WithPolicy: &withPolicy})
 }
 
 // ResumeWithoutPolicy is like ResumeSubscription, and suspends the on_error policy until ResumeWithPolicy is called.
 // For a subscription with disabled: true, it takes effect once that setting is removed. Errors: CodeNotFound.
 func (c *Client) ResumeWithoutPolicy(ctx context.Context, name string) error {
-	with := false
-	return c.pause(ctx, &gestav1.PauseSubscriptionRequest{Name: name, WithPolicy: &with})
+	withPolicy := false
+	return c.pause(ctx, &gestav1.PauseSubscriptionRequest{Name: name, WithPolicy: &withPolicy})
 }
 
 // ResumeWithPolicy is like ResumeSubscription, and restores the on_error policy. Errors: CodeNotFound.
 func (c *Client) ResumeWithPolicy(ctx context.Context, name string) error {
-	with := true
-	return c.pause(ctx, &gestav1.PauseSubscriptionRequest{Name: name, WithPolicy: &with})
+	withPolicy := true
+	return c.pause(ctx, &gestav1.PauseSubscriptionRequest{Name: name, WithPolicy: &withPolicy})
 }
 
 // ResumeFromFork is like ResumeSubscription, and also continues the lanes in the state "ahead" from the point at which a

@@ -34,7 +34,7 @@ type guard struct {
 func newGuarded(t *testing.T, token string) (*guard, *fake) {
 	t.Helper()
 	g := &guard{token: token, changed: make(chan struct{})}
-	f := &fake{heads: map[string]uint64{}, ids: map[string]uint64{}, frames: 2, more: make(chan struct{})}
+	f := &fake{heads: map[string]uint64{}, ids: map[string]uint64{}, frames: 2, appended: make(chan struct{})}
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
@@ -142,7 +142,7 @@ func TestExpiredTokenIsRefreshed(t *testing.T) {
 }
 
 // If refreshing the token does not help, the error is returned without retrying indefinitely.
-func TestRefusedTokenIsReturned(t *testing.T) {
+func TestRejectedTokenErrorIsReturned(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "token")
 	writeToken(t, file, "wrong")
 	minted := 0
@@ -170,7 +170,7 @@ func TestRefusedTokenIsReturned(t *testing.T) {
 }
 
 // If the source fails, the client keeps the previous token. Without one, the call fails with the source's error.
-func TestTokenSourceThatFails(t *testing.T) {
+func TestTokenSourceError(t *testing.T) {
 	_, f := newGuarded(t, "right")
 	file := filepath.Join(t.TempDir(), "token")
 	c := newClient(t, Options{TokenSource: TokenFile(file)}, f)

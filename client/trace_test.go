@@ -10,17 +10,17 @@ import (
 )
 
 const (
-	someTrace  = "00-4bf92f3577b34da6a3ce929d0e0e4736-00f067aa0ba902b7-01"
-	otherTrace = "00-0af7651916cd43dd8448eb211c80319c-b7ad6b7169203331-00"
+	testTraceparent  = "00-4bf92f3577b34da6a3ce929d0e0e4736-00f067aa0ba902b7-01"
+	otherTraceparent = "00-0af7651916cd43dd8448eb211c80319c-b7ad6b7169203331-00"
 )
 
-func TestEventsKeepTheTraceparent(t *testing.T) {
+func TestEventsStoreTraceparent(t *testing.T) {
 	streams := []Append{{Topic: "t", Key: "k", Events: []Event{
 		{Type: "A"},
 		{Type: "B", ID: "b", Metadata: map[string]string{"actor": "me", "z": ""}, Tags: []string{"x"}},
-		{Type: "C", Metadata: map[string]string{"traceparent": otherTrace}},
+		{Type: "C", Metadata: map[string]string{"traceparent": otherTraceparent}},
 	}}}
-	for given, want := range map[string]string{someTrace: someTrace, "nonsense": "", "": ""} {
+	for given, want := range map[string]string{testTraceparent: testTraceparent, "nonsense": "", "": ""} {
 		k := new(callPool).get()
 		if err := k.encode(WithTraceparent(t.Context(), given), streams, nil); err != nil {
 			t.Fatal(err)
@@ -32,7 +32,7 @@ func TestEventsKeepTheTraceparent(t *testing.T) {
 		for i, e := range q.GetStreams()[0].GetEvents() {
 			wanted, own := want, len(streams[0].Events[i].Metadata)
 			if i == 2 {
-				wanted = otherTrace
+				wanted = otherTraceparent
 			} else if want != "" {
 				own++
 			}
@@ -48,8 +48,8 @@ func TestEventsKeepTheTraceparent(t *testing.T) {
 
 // This checks only that the traceparent is sent. A node test checks that the server's spans join the trace.
 func TestCallsSendTraceparent(t *testing.T) {
-	ctx := withTraceMetadata(WithTraceparent(t.Context(), someTrace))
-	if m, _ := metadata.FromOutgoingContext(ctx); len(m["traceparent"]) != 1 || m["traceparent"][0] != someTrace {
+	ctx := withTraceMetadata(WithTraceparent(t.Context(), testTraceparent))
+	if m, _ := metadata.FromOutgoingContext(ctx); len(m["traceparent"]) != 1 || m["traceparent"][0] != testTraceparent {
 		t.Error(m)
 	}
 	if withTraceMetadata(t.Context()) != t.Context() {

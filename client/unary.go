@@ -94,8 +94,8 @@ func attemptOnce[M any](ctx context.Context, c *Client, kind callKind, n *node, 
 		err  error
 	}
 	var other attemptResult // set if answered is done and ctx is not
-	answered, giveUp := context.WithCancel(ctx)
-	defer giveUp()
+	attemptCtx, cancelAttempt := context.WithCancel(ctx)
+	defer cancelAttempt()
 	late := time.AfterFunc(hedgeDelay, func() {
 		if other.node = c.nodes.alternative(n); other.node == nil {
 			c.checkConnection(n)
@@ -104,11 +104,11 @@ func attemptOnce[M any](ctx context.Context, c *Client, kind callKind, n *node, 
 		c.nodes.markFailed(n)
 		other.m, other.err = call(ctx, other.node.conn)
 		if other.err == nil || !c.failure(ctx, other.node.addr, kind, other.err).retryable() {
-			giveUp()
+			cancelAttempt()
 		}
 	})
-	m, err := call(answered, n.conn)
-	if err == nil || late.Stop() || answered.Err() == nil || ctx.Err() != nil {
+	m, err := call(attemptCtx, n.conn)
+	if err == nil || late.Stop() || attemptCtx.Err() == nil || ctx.Err() != nil {
 		return m, n, err
 	}
 	return other.m, other.node, other.err

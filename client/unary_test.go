@@ -124,21 +124,21 @@ func TestUnaryRetries(t *testing.T) {
 	f := newFake(t)
 	c := newClient(t, Options{}, f)
 	busy := failure(codes.ResourceExhausted, "busy", "later", nil)
-	f.refuseRead = []error{busy, busy, failure(codes.Unavailable, "no_leader", "wait", nil)}
+	f.rejectRead = []error{busy, busy, failure(codes.Unavailable, "no_leader", "wait", nil)}
 	if h, err := c.Head(t.Context(), "t", "k"); err != nil || h.Position != "p" {
 		t.Errorf("%+v %v", h, err)
 	}
-	f.refuseRead = []error{status.Error(codes.Unavailable, "the wire was cut")}
+	f.rejectRead = []error{status.Error(codes.Unavailable, "the wire was cut")}
 	if _, err := c.CreateTopic(t.Context(), "a"); CodeOf(err) != CodeUnknownOutcome {
 		t.Errorf("a write whose answer was lost: %v", err)
 	}
-	f.refuseRead = []error{status.Error(codes.Unavailable, "the wire was cut")}
+	f.rejectRead = []error{status.Error(codes.Unavailable, "the wire was cut")}
 	if _, err := c.Head(t.Context(), "t", "k"); err != nil {
 		t.Errorf("a read whose answer was lost: %v", err)
 	}
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
-	f.refuseRead, f.refused = slices.Repeat([]error{busy}, 1000), func(left int) {
+	f.rejectRead, f.refused = slices.Repeat([]error{busy}, 1000), func(left int) {
 		if left == 996 {
 			cancel()
 		}
@@ -147,36 +147,36 @@ func TestUnaryRetries(t *testing.T) {
 		t.Errorf("busy until the caller's deadline: %v", err)
 	}
 	f.refused = nil
-	f.refuseRead = []error{busy, status.Error(codes.DeadlineExceeded, "the server's clock was first")}
+	f.rejectRead = []error{busy, status.Error(codes.DeadlineExceeded, "the server's clock was first")}
 	if _, err := c.Head(t.Context(), "t", "k"); CodeOf(err) != CodeBusy || !errors.Is(err, context.DeadlineExceeded) {
 		t.Errorf("busy until the timeout: %v", err)
 	}
 }
 
 // The client waits for a starting node, unless NoWait is set.
-func TestAStartingNodeIsWaitedFor(t *testing.T) {
+func TestWaitsForStartingNode(t *testing.T) {
 	starting := failure(codes.Unavailable, "unavailable", "it waits for n2", map[string]string{"reason": "starting"})
 	for _, noWait := range []bool{false, true} {
 		f := newFake(t)
 		c := newClient(t, Options{NoWait: noWait}, f)
-		f.refuseRead = []error{starting, starting}
+		f.rejectRead = []error{starting, starting}
 		_, err := c.Head(t.Context(), "t", "k")
-		if noWait && (CodeOf(err) != CodeUnavailable || err.Error() != "unavailable: it waits for n2" || len(f.refuseRead) != 1) || !noWait && err != nil {
+		if noWait && (CodeOf(err) != CodeUnavailable || err.Error() != "unavailable: it waits for n2" || len(f.rejectRead) != 1) || !noWait && err != nil {
 			t.Errorf("no wait %v: %v", noWait, err)
 		}
 	}
 }
 
-// promptly limits the real time that a call may take if it must not be retried until its timeout, longEnough.
-const promptly = longEnough / 4
+// failFastLimit limits the real time that a call may take if it must not be retried until its timeout, longTimeout.
+const failFastLimit = longTimeout / 4
 
-// everyCall makes one call of each kind, and checks that each fails promptly with the given hint.
-func everyCall(t *testing.T, name string, o Options, substring string) {
+// checkAllCallsFail makes one call of each kind, and checks that each fails promptly with the given hint.
+func checkAllCallsFail(t *testing.T, name string, o Options, substring string) {
 	t.Helper()
 	c := newClient(t, o)
 	began := time.Now()
-	_, appended := c.Append(t.Context(), Append{Topic: "t", Events: one("a")})
-	_, started := c.Start(t.Context(), []Append{{Topic: "t", Events: one("a")}}).Wait(t.Context())
+	_, appended := c.Append(t.Context(), Append{Topic: "t", Events: oneEvent("a")})
+	_, started := c.Start(t.Context(), []Append{{Topic: "t", Events: oneEvent("a")}}).Wait(t.Context())
 	_, read := c.Read(t.Context(), ShardScope(1), ReadOptions{}).Next()
 	_, asked := c.Status(t.Context())
 	_, created := c.CreateTopic(t.Context(), "t")
@@ -185,7 +185,7 @@ func everyCall(t *testing.T, name string, o Options, substring string) {
 			t.Errorf("%s, call %d: %v", name, i, err)
 		}
 	}
-	if took := time.Since(began); took > promptly {
+	if took := time.Since(began); took > failFastLimit {
 		t.Errorf("%s: took %v to fail", name, took)
 	}
 }
@@ -205,12 +205,12 @@ func TestErrorNearDeadlineIsReturned(t *testing.T) {
 				ctx, cancel := context.WithTimeout(t.Context(), limit)
 				defer cancel()
 				leaderless := failure(codes.Unavailable, "no_leader", "no leader", nil)
-				f.refuseRead = []error{leaderless, leaderless}
+				f.rejectRead = []error{leaderless, leaderless}
 				f.refused = func(int) { <-time.After(limit - deadlineMargin(limit) + replyLatency) }
 				if err := call(ctx, c); CodeOf(err) != CodeNoLeader || !errors.Is(err, context.DeadlineExceeded) {
 					t.Error(err)
 				}
-				if len(f.refuseRead) != 1 {
+				if len(f.rejectRead) != 1 {
 					t.Error("the call was retried")
 				}
 			})
@@ -221,22 +221,22 @@ func TestErrorNearDeadlineIsReturned(t *testing.T) {
 func TestHints(t *testing.T) {
 	web := httptest.NewServer(http.NotFoundHandler())
 	defer web.Close()
-	everyCall(t, "an HTTP port", Options{Addrs: []string{web.Listener.Addr().String()}}, "looks like an HTTP port")
+	checkAllCallsFail(t, "an HTTP port", Options{Addrs: []string{web.Listener.Addr().String()}}, "looks like an HTTP port")
 
 	secure := httptest.NewTLSServer(http.NotFoundHandler())
 	defer secure.Close()
-	everyCall(t, "a TLS port", Options{Addrs: []string{secure.Listener.Addr().String()}}, "TLS")
+	checkAllCallsFail(t, "a TLS port", Options{Addrs: []string{secure.Listener.Addr().String()}}, "TLS")
 	known := httptest.NewUnstartedServer(http.NotFoundHandler())
 	known.EnableHTTP2 = true
 	known.StartTLS()
 	defer known.Close()
 	_, _ = x509.SystemCertPool() // loading it during the handshake would count toward the connect timeout
-	everyCall(t, "an unknown authority", Options{Addrs: []string{known.Listener.Addr().String()}, TLS: &tls.Config{}}, "--tls-ca")
+	checkAllCallsFail(t, "an unknown authority", Options{Addrs: []string{known.Listener.Addr().String()}, TLS: &tls.Config{}}, "--tls-ca")
 
 	f := newFake(t)
-	everyCall(t, "no TLS there", Options{Addrs: []string{f.addr}, TLS: &tls.Config{InsecureSkipVerify: true}}, "does not use TLS")
+	checkAllCallsFail(t, "no TLS there", Options{Addrs: []string{f.addr}, TLS: &tls.Config{InsecureSkipVerify: true}}, "does not use TLS")
 
-	everyCall(t, "no server", Options{Addrs: []string{testkit.FreeAddr(t)}}, "gesta serve")
+	checkAllCallsFail(t, "no server", Options{Addrs: []string{testkit.FreeAddr(t)}}, "gesta serve")
 
 	other := grpc.NewServer()
 	l, err := net.Listen("tcp", "127.0.0.1:0")
@@ -246,7 +246,7 @@ func TestHints(t *testing.T) {
 	served := make(chan struct{})
 	go func() { defer close(served); _ = other.Serve(l) }()
 	defer func() { other.Stop(); <-served }()
-	everyCall(t, "another gRPC server", Options{Addrs: []string{l.Addr().String()}}, "gesta version")
+	checkAllCallsFail(t, "another gRPC server", Options{Addrs: []string{l.Addr().String()}}, "gesta version")
 }
 
 func TestTokenAndTLS(t *testing.T) {
@@ -257,11 +257,11 @@ func TestTokenAndTLS(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	f := &fake{heads: map[string]uint64{}, ids: map[string]uint64{}, more: make(chan struct{})}
+	f := &fake{heads: map[string]uint64{}, ids: map[string]uint64{}, appended: make(chan struct{})}
 	f.serve(t, l, grpc.Creds(credentials.NewServerTLSFromCert(&web.TLS.Certificates[0])))
 	trust := web.Client().Transport.(*http.Transport).TLSClientConfig
 	c := newClient(t, Options{TLS: trust, Token: "secret"}, f)
-	if _, err := c.Append(t.Context(), Append{Topic: "t", Events: one("a")}); err != nil {
+	if _, err := c.Append(t.Context(), Append{Topic: "t", Events: oneEvent("a")}); err != nil {
 		t.Fatal(err)
 	}
 	if got := f.meta.Get("authorization"); len(got) != 1 || got[0] != "Bearer secret" {
@@ -269,7 +269,7 @@ func TestTokenAndTLS(t *testing.T) {
 	}
 	f = newFake(t)
 	c = newClient(t, Options{Token: "secret"}, f)
-	if _, err := c.Append(t.Context(), Append{Topic: "t", Events: one("a")}); err != nil || len(f.meta.Get("authorization")) != 1 {
+	if _, err := c.Append(t.Context(), Append{Topic: "t", Events: oneEvent("a")}); err != nil || len(f.meta.Get("authorization")) != 1 {
 		t.Errorf("to loopback in plain text: %v", err)
 	}
 }

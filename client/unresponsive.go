@@ -10,9 +10,9 @@ import (
 )
 
 const (
-	// maxSilences limits how often a lane doubles the time that it waits for a reply before failing over. The time
+	// maxUnresponsiveCount limits how often a lane doubles the time that it waits for a reply before failing over. The time
 	// doubles after each failover, because all nodes may be slow.
-	maxSilences = 3
+	maxUnresponsiveCount = 3
 	// leaderProbeTimeout is how long an unresponsive node has to return the cluster status.
 	leaderProbeTimeout = 500 * time.Millisecond
 )
@@ -21,7 +21,7 @@ const (
 // partitioned or gone. If no other node is reachable, the lane keeps waiting as long as the connection works: the node
 // may be the last one running and eventually report that it has no leader. l.mu must be held.
 func (l *lane) checkUnresponsive(s *session, now time.Time) {
-	if s.probing || s.silent || s.idle() || now.Sub(s.lastResponse) <= l.rpc.silence<<l.silences {
+	if s.probing || s.silent || s.idle() || now.Sub(s.lastResponse) <= l.rpc.silence<<l.unresponsiveCount {
 		return
 	}
 	s.probing = true
@@ -42,12 +42,12 @@ func (l *lane) resolveUnresponsive(s *session, leaderless bool) {
 	now := time.Now()
 	s.probing = false
 	switch {
-	case l.session != s || s.idle() || now.Sub(s.lastResponse) <= l.rpc.silence<<l.silences: // closed or responded meanwhile
+	case l.session != s || s.idle() || now.Sub(s.lastResponse) <= l.rpc.silence<<l.unresponsiveCount: // closed or responded meanwhile
 	case leaderless:
 		s.lastResponse = now
 	default:
 		s.silent = true
-		l.silences = min(l.silences+1, maxSilences)
+		l.unresponsiveCount = min(l.unresponsiveCount+1, maxUnresponsiveCount)
 		s.cancel()
 	}
 }
@@ -58,8 +58,8 @@ func (c *Client) leaderless(n *node, others []*node) bool {
 	ctx, cancel := context.WithTimeout(context.WithValue(c.ctx, internalCall{}, true), leaderProbeTimeout)
 	defer cancel()
 	missing := func(g ClusterGroup) bool { return g.Leader == "" }
-	here := fetchGroups(ctx, n)
-	if !slices.ContainsFunc(here, missing) {
+	groups := fetchGroups(ctx, n)
+	if !slices.ContainsFunc(groups, missing) {
 		return false
 	}
 	status := make([][]ClusterGroup, len(others))
@@ -72,7 +72,7 @@ func (c *Client) leaderless(n *node, others []*node) bool {
 	for _, g := range slices.Concat(status...) {
 		led[g.Shard] = led[g.Shard] || !missing(g)
 	}
-	return !slices.ContainsFunc(here, func(g ClusterGroup) bool { return missing(g) && led[g.Shard] })
+	return !slices.ContainsFunc(groups, func(g ClusterGroup) bool { return missing(g) && led[g.Shard] })
 }
 
 // fetchGroups returns n's view of the Raft groups, or nil if the call fails.

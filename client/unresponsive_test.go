@@ -41,14 +41,14 @@ func TestNoFailoverWhileLeaderless(t *testing.T) {
 				waits, other := newFakeWith(t, withLeader(c.here)), newFakeWith(t, withLeader(c.there))
 				waits.script = func(_ int, call *gestav1.AppendCall) action {
 					<-time.After(call.GetTimeout().AsDuration() + replyLatency)
-					return action{refuse: "no_leader"}
+					return action{reject: "no_leader"}
 				}
 				client := newClient(t, Options{Timeout: 2*appendRPC.silence + time.Second}, waits, other)
-				_, err := client.Append(t.Context(), Append{Topic: "t", Events: one("a")})
+				_, err := client.Append(t.Context(), Append{Topic: "t", Events: oneEvent("a")})
 				if CodeOf(err) != c.want || err != nil && !errors.Is(err, context.DeadlineExceeded) {
 					t.Error(err)
 				}
-				if left := len(other.arrivals()) > 0; left != (c.want == "") {
+				if left := len(other.receivedIDs()) > 0; left != (c.want == "") {
 					t.Errorf("left: %v", left)
 				}
 			})

@@ -57,7 +57,7 @@ func startTLSFake(t *testing.T, config *tls.Config) string {
 	if err != nil {
 		t.Fatal(err)
 	}
-	f := &fake{heads: map[string]uint64{}, ids: map[string]uint64{}, frames: 2, more: make(chan struct{})}
+	f := &fake{heads: map[string]uint64{}, ids: map[string]uint64{}, frames: 2, appended: make(chan struct{})}
 	f.serve(t, l, grpc.Creds(credentials.NewTLS(config)))
 	return f.addr
 }
@@ -98,25 +98,25 @@ func TestConnectionErrorsAreDiagnosed(t *testing.T) {
 		advice string
 		cause  func(error) bool
 	}{
-		"no listener":          {testkit.FreeAddr(t), nil, "refused the connection", func(err error) bool { return errors.Is(err, syscall.ECONNREFUSED) && isA[*net.OpError](err) }},
+		"no listener":          {testkit.FreeAddr(t), nil, "refused the connection", func(err error) bool { return errors.Is(err, syscall.ECONNREFUSED) && isErrorType[*net.OpError](err) }},
 		"plain to HTTP":        {startNotFoundServer(t, nil), nil, "looks like an HTTP port", nil},
 		"plain to HTTPS":       {startNotFoundServer(t, &tls.Config{Certificates: []tls.Certificate{good}}), nil, "requires TLS", nil},
 		"plain to TLS":         {startTLSFake(t, &tls.Config{Certificates: []tls.Certificate{good}}), nil, "requires TLS", nil},
-		"TLS to plain":         {newFake(t).addr, trusting(trusted), "does not use TLS", isA[tls.RecordHeaderError]},
-		"TLS to HTTP":          {startNotFoundServer(t, nil), trusting(trusted), "looks like an HTTP port", isA[tls.RecordHeaderError]},
+		"TLS to plain":         {newFake(t).addr, trusting(trusted), "does not use TLS", isErrorType[tls.RecordHeaderError]},
+		"TLS to HTTP":          {startNotFoundServer(t, nil), trusting(trusted), "looks like an HTTP port", isErrorType[tls.RecordHeaderError]},
 		"TLS to HTTPS":         {startNotFoundServer(t, &tls.Config{Certificates: []tls.Certificate{good}}), trusting(trusted), "looks like an HTTP port", nil},
-		"an unknown authority": {startTLSFake(t, &tls.Config{Certificates: []tls.Certificate{good}}), trusting(otherRoots), "untrusted authority", isA[x509.UnknownAuthorityError]},
-		"another name":         {startTLSFake(t, &tls.Config{Certificates: []tls.Certificate{other}}), trusting(otherRoots), "not valid for this host name", isA[x509.HostnameError]},
-		"an old certificate":   {startTLSFake(t, &tls.Config{Certificates: []tls.Certificate{old}}), trusting(oldRoots), "has expired", isA[x509.CertificateInvalidError]},
+		"an unknown authority": {startTLSFake(t, &tls.Config{Certificates: []tls.Certificate{good}}), trusting(otherRoots), "untrusted authority", isErrorType[x509.UnknownAuthorityError]},
+		"another name":         {startTLSFake(t, &tls.Config{Certificates: []tls.Certificate{other}}), trusting(otherRoots), "not valid for this host name", isErrorType[x509.HostnameError]},
+		"an old certificate":   {startTLSFake(t, &tls.Config{Certificates: []tls.Certificate{old}}), trusting(oldRoots), "has expired", isErrorType[x509.CertificateInvalidError]},
 		"no own certificate":   {startTLSFake(t, &tls.Config{Certificates: []tls.Certificate{good}, ClientAuth: tls.RequireAnyClientCert}), trusting(trusted), "requires a trusted client certificate", nil},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			c := newClient(t, Options{Addrs: []string{want.addr}, TLS: want.tls, Timeout: longEnough})
+			c := newClient(t, Options{Addrs: []string{want.addr}, TLS: want.tls, Timeout: longTimeout})
 			for call, do := range map[string]func() error{
-				"append": func() error { _, err := c.Append(t.Context(), Append{Topic: "t", Events: one("a")}); return err },
+				"append": func() error { _, err := c.Append(t.Context(), Append{Topic: "t", Events: oneEvent("a")}); return err },
 				"start": func() error {
-					_, err := c.Start(t.Context(), []Append{{Topic: "t", Events: one("a")}}).Wait(t.Context())
+					_, err := c.Start(t.Context(), []Append{{Topic: "t", Events: oneEvent("a")}}).Wait(t.Context())
 					return err
 				},
 				"read": func() error { _, err := c.Read(t.Context(), TopicScope("t"), ReadOptions{}).Next(); return err },
@@ -129,7 +129,7 @@ func TestConnectionErrorsAreDiagnosed(t *testing.T) {
 			} {
 				began := time.Now()
 				err := do()
-				if took := time.Since(began); took > promptly {
+				if took := time.Since(began); took > failFastLimit {
 					t.Errorf("%s took %v", call, took)
 				}
 				if CodeOf(err) != CodeUnavailable || !strings.Contains(err.Error(), want.advice) {
@@ -160,7 +160,7 @@ func TestProxyStatusCodes(t *testing.T) {
 				if _, err := c.CreateTopic(t.Context(), "x"); CodeOf(err) != want {
 					t.Errorf("a change: %v, want %s", err, want)
 				}
-				if _, err := c.Append(t.Context(), Append{Topic: "t", Events: one("a")}); CodeOf(err) != want {
+				if _, err := c.Append(t.Context(), Append{Topic: "t", Events: oneEvent("a")}); CodeOf(err) != want {
 					t.Errorf("an append: %v, want %s", err, want)
 				}
 			})
@@ -168,7 +168,7 @@ func TestProxyStatusCodes(t *testing.T) {
 	}
 }
 
-func isA[E error](err error) bool {
+func isErrorType[E error](err error) bool {
 	var e E
 	return errors.As(err, &e)
 }

@@ -24,8 +24,8 @@ import (
 	"github.com/gesta-db/gesta"
 )
 
-// small holds limits that keep the data directory small and quick to create.
-var small = map[string]string{
+// smallLimits holds limits that keep the data directory small and quick to create.
+var smallLimits = map[string]string{
 	"limits.event_bytes": "256KiB", "limits.state_bytes": "256KiB", "limits.commit_bytes": "512KiB", "limits.commit_events": "256", "limits.segment_bytes": "5MiB",
 }
 
@@ -33,7 +33,7 @@ var small = map[string]string{
 // data directory of a closed node or to override individual settings. The node's warnings go to the test's output.
 func Open(t testing.TB, changes ...func(*gesta.Options)) *gesta.Node {
 	t.Helper()
-	o := gesta.Options{Settings: maps.Clone(small), Logger: slog.New(slog.NewTextHandler(t.Output(), &slog.HandlerOptions{Level: slog.LevelWarn}))}
+	o := gesta.Options{Settings: maps.Clone(smallLimits), Logger: slog.New(slog.NewTextHandler(t.Output(), &slog.HandlerOptions{Level: slog.LevelWarn}))}
 	o.Settings["timers.test_clock"] = "true"
 	for _, change := range changes {
 		change(&o)

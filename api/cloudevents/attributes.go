@@ -98,7 +98,7 @@ func (w *attributes) source(r *eventwire.Recorded) {
 		w.text(attrSource, r.Source)
 		return
 	}
-	grown := append(w.buf, unstated...)
+	grown := append(w.buf, placeholderSource...)
 	if r.Topic != "" {
 		grown = append(append(append(grown, ':'), r.Topic...), '/')
 		grown = appendEscaped(grown, r.Key)

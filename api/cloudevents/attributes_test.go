@@ -69,7 +69,7 @@ func TestAttributesRoundTrip(t *testing.T) {
 		}
 	}
 	back, err := ParseAttributes(each, r.Data)
-	if d := cmp.Diff(r.Event, back.Event, sameButEmpty); err != nil || d != "" || back.Key != r.Key || back.Revision != 3 {
+	if d := cmp.Diff(r.Event, back.Event, equateEmpty); err != nil || d != "" || back.Key != r.Key || back.Revision != 3 {
 		t.Errorf("%+v, %v\n%s", back, err, d)
 	}
 	if _, err := ParseAttributes(func(yield func(string, string) bool) { yield("id", "7") }, nil); !errors.Is(err, ErrMalformed) {

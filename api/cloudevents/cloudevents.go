@@ -43,12 +43,12 @@ import (
 	"github.com/gesta-db/gesta/api/jsondata"
 )
 
-// unstated is the prefix of the placeholder source for events that have none.
-const unstated = "urn:gesta:unstated"
+// placeholderSource is the prefix of the placeholder source for events that have none.
+const placeholderSource = "urn:gesta:unstated"
 
-// isUnstated reports whether source is the placeholder, with or without a stream suffix.
-func isUnstated(source string) bool {
-	return source == unstated || strings.HasPrefix(source, unstated+":")
+// isPlaceholderSource reports whether source is the placeholder, with or without a stream suffix.
+func isPlaceholderSource(source string) bool {
+	return source == placeholderSource || strings.HasPrefix(source, placeholderSource+":")
 }
 
 // The reserved attributes.

@@ -16,14 +16,14 @@ import (
 	"github.com/gesta-db/gesta/api/jsondata"
 )
 
-var sameButEmpty = cmp.Options{cmpopts.EquateEmpty()}
+var equateEmpty = cmp.Options{cmpopts.EquateEmpty()}
 
 // diff compares two events, ignoring insignificant whitespace in JSON data.
 func diff(a, b eventwire.Event) string {
 	if jsondata.Same(a.Data, b.Data) {
 		b.Data = a.Data
 	}
-	return cmp.Diff(a, b, sameButEmpty)
+	return cmp.Diff(a, b, equateEmpty)
 }
 
 func TestParse(t *testing.T) {
@@ -72,13 +72,13 @@ func TestParse(t *testing.T) {
 		if err != nil || key != c.key {
 			t.Errorf("%s: key %q, %v", name, key, err)
 		}
-		if d := cmp.Diff(c.want, e, sameButEmpty); d != "" {
+		if d := cmp.Diff(c.want, e, equateEmpty); d != "" {
 			t.Errorf("%s: %s", name, d)
 		}
 	}
 }
 
-func TestParseRefuses(t *testing.T) {
+func TestParseErrors(t *testing.T) {
 	const head = `{"specversion":"1.0","source":"s","type":"T"`
 	for line, message := range map[string]string{
 		"":                                     "empty",
@@ -159,7 +159,7 @@ func TestDataForms(t *testing.T) {
 		if !strings.Contains(string(line), c.form) {
 			t.Errorf("%q as %q: %s", c.data, c.contentType, line)
 		}
-		if _, e, err := ParseJSON(line); err != nil || string(e.Data) != either(c.back, c.data) {
+		if _, e, err := ParseJSON(line); err != nil || string(e.Data) != firstNonEmpty(c.back, c.data) {
 			t.Errorf("%q as %q came back as %q, %v", c.data, c.contentType, e.Data, err)
 		}
 	}
@@ -181,7 +181,7 @@ func TestLargeIntegersAreStrings(t *testing.T) {
 
 // Extensions keep their types: numbers and booleans stay unquoted, and strings that resemble them stay quoted. Standard
 // extensions get their defined type even if they arrived as strings.
-func TestExtensionsKeepTheirTypes(t *testing.T) {
+func TestExtensionTypesArePreserved(t *testing.T) {
 	const attributes = `"big":"3000000000","deprecated":true,"n":-5,"partitionkey":"12","sampledrate":30,"sequence":"7","severitynumber":"x","urgent":false}`
 	_, e, err := ParseJSON([]byte(`{"specversion":"1.0","source":"s","type":"T",` + attributes))
 	if err != nil {
@@ -256,7 +256,7 @@ func TestParseTime(t *testing.T) {
 	}
 }
 
-func either(a, b string) string {
+func firstNonEmpty(a, b string) string {
 	if a != "" {
 		return a
 	}

@@ -211,7 +211,7 @@ func (p *parser) finish() error {
 		return malformed("source is empty")
 	case p.seen[attrData] && p.seen[attrDataBase64]:
 		return malformed("data and data_base64 are mutually exclusive")
-	case isUnstated(p.event.Source):
+	case isPlaceholderSource(p.event.Source):
 		p.event.Source = ""
 	}
 	if _, given := p.event.Metadata[eventwire.AttributeTypes]; !given && len(p.typed) > 0 {

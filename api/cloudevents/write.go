@@ -53,7 +53,7 @@ func appendSource(dst []byte, r *eventwire.Recorded) []byte {
 	if r.Source != "" {
 		return appendText(dst, attrSource, r.Source)
 	}
-	dst = append(append(appendName(dst, attrSource), '"'), unstated...)
+	dst = append(append(appendName(dst, attrSource), '"'), placeholderSource...)
 	if r.Topic != "" {
 		dst = append(append(append(dst, ':'), r.Topic...), '/')
 		dst = appendEscaped(dst, r.Key)

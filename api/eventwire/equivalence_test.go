@@ -74,9 +74,9 @@ func stateToProto(s *State) *gestav1.CarriedState {
 	return &gestav1.CarriedState{Type: s.Type, Version: s.Version, ContentType: s.ContentType, Data: s.Data}
 }
 
-var sameButEmpty = cmp.Options{cmpopts.EquateEmpty()}
+var equateEmpty = cmp.Options{cmpopts.EquateEmpty()}
 
-func TestEventIsWrittenAsTheGeneratedCodeDoes(t *testing.T) {
+func TestEventEncodingMatchesGeneratedCode(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		e := anyEvent(t)
 		want, err := deterministic.Marshal(toProto(&e))
@@ -94,7 +94,7 @@ func TestEventIsWrittenAsTheGeneratedCodeDoes(t *testing.T) {
 		if err := DecodeEvent(want, &back); err != nil {
 			t.Fatal(err)
 		}
-		if d := cmp.Diff(e, back, sameButEmpty); d != "" {
+		if d := cmp.Diff(e, back, equateEmpty); d != "" {
 			t.Fatal(d)
 		}
 		id, typ, err := ViewEvent(want)
@@ -107,7 +107,7 @@ func TestEventIsWrittenAsTheGeneratedCodeDoes(t *testing.T) {
 	})
 }
 
-func TestRecordedEventIsWrittenAsTheGeneratedCodeDoes(t *testing.T) {
+func TestRecordedEncodingMatchesGeneratedCode(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		e := anyEvent(t)
 		offset, revision := rapid.Uint64().Draw(t, "offset"), rapid.Uint64().Draw(t, "revision")
@@ -143,7 +143,7 @@ func TestRecordedEventIsWrittenAsTheGeneratedCodeDoes(t *testing.T) {
 			t.Fatal(err)
 		}
 		wantRecorded := Recorded{Event: e, Offset: offset, Revision: revision, Topic: topic, Key: key, RecordedTime: time.Unix(0, recorded).UTC(), Begins: begins, EndsCommit: ends, State: state}
-		if d := cmp.Diff(wantRecorded, r, sameButEmpty); d != "" {
+		if d := cmp.Diff(wantRecorded, r, equateEmpty); d != "" {
 			t.Fatal(d)
 		}
 		var v View
@@ -151,7 +151,7 @@ func TestRecordedEventIsWrittenAsTheGeneratedCodeDoes(t *testing.T) {
 			t.Fatal(err)
 		}
 		wantView := View{Event: event, ID: []byte(e.ID), Type: []byte(e.Type), Topic: []byte(topic), Key: []byte(key), Offset: offset, Revision: revision, Recorded: recorded, Begins: begins, EndsCommit: ends}
-		if d := cmp.Diff(wantView, v, sameButEmpty); d != "" {
+		if d := cmp.Diff(wantView, v, equateEmpty); d != "" {
 			t.Fatal(d)
 		}
 	})
@@ -184,7 +184,7 @@ func FuzzDecodeEvent(f *testing.F) {
 		if countField(b, 6) > 1 || p.GetTime().CheckValid() != nil {
 			want.Time, e.Time = time.Time{}, time.Time{} // the server, not this package, rejects invalid times
 		}
-		if d := cmp.Diff(want, e, sameButEmpty); d != "" {
+		if d := cmp.Diff(want, e, equateEmpty); d != "" {
 			t.Fatal(d)
 		}
 		again := AppendEvent(nil, &e)
@@ -223,7 +223,7 @@ func FuzzDecodeRecorded(f *testing.F) {
 			want.State = &State{Type: s.GetType(), Version: s.GetVersion(), ContentType: s.GetContentType(), Data: s.GetData()}
 		}
 		want.Time, r.Time = time.Time{}, time.Time{} // covered by FuzzDecodeEvent
-		if d := cmp.Diff(want, r, sameButEmpty); d != "" {
+		if d := cmp.Diff(want, r, equateEmpty); d != "" {
 			t.Fatal(d)
 		}
 		canonical, err := deterministic.Marshal(&p)

@@ -79,15 +79,15 @@ func TestViewRejectsUnorderedFields(t *testing.T) {
 	}
 }
 
-// hot returns an event like those of the benchmarks, with an ID, a type and 256 bytes of data.
-func hot() (event, recorded []byte) {
+// benchmarkEvent returns an event like those of the benchmarks, with an ID, a type and 256 bytes of data.
+func benchmarkEvent() (event, recorded []byte) {
 	e := Event{ID: "0190f5c2-7d3e-7c40-8000-0123456789ab", Type: "OrderPlaced", Data: bytes.Repeat([]byte("x"), 256)}
 	event = AppendEvent(nil, &e)
 	return event, AppendRecorded(nil, event, 123456, 3, []byte("orders"), []byte("order-000123456"), 1700000000123456789)
 }
 
 func TestAllocations(t *testing.T) {
-	event, recorded := hot()
+	event, recorded := benchmarkEvent()
 	dst := make([]byte, 0, 1024)
 	topic, key := []byte("orders"), []byte("order-000123456")
 	full := samples()[2]
@@ -111,7 +111,7 @@ func TestAllocations(t *testing.T) {
 }
 
 func BenchmarkAppendRecorded(b *testing.B) {
-	event, recorded := hot()
+	event, recorded := benchmarkEvent()
 	dst := make([]byte, 0, 2*len(recorded))
 	topic, key := []byte("orders"), []byte("order-000123456")
 	b.ReportAllocs()
@@ -130,7 +130,7 @@ func BenchmarkAppendEvent(b *testing.B) {
 }
 
 func BenchmarkDecodeRecorded(b *testing.B) {
-	_, recorded := hot()
+	_, recorded := benchmarkEvent()
 	var r Recorded
 	b.ReportAllocs()
 	for b.Loop() {
@@ -141,7 +141,7 @@ func BenchmarkDecodeRecorded(b *testing.B) {
 }
 
 func BenchmarkAliasRecorded(b *testing.B) {
-	_, recorded := hot()
+	_, recorded := benchmarkEvent()
 	var r Recorded
 	b.ReportAllocs()
 	for b.Loop() {
@@ -152,7 +152,7 @@ func BenchmarkAliasRecorded(b *testing.B) {
 }
 
 func BenchmarkViewRecorded(b *testing.B) {
-	_, recorded := hot()
+	_, recorded := benchmarkEvent()
 	var v View
 	b.ReportAllocs()
 	for b.Loop() {

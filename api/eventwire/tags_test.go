@@ -28,7 +28,7 @@ func TestWalkTags(t *testing.T) {
 	}
 }
 
-func TestWalkTagsBroken(t *testing.T) {
+func TestWalkTagsMalformed(t *testing.T) {
 	b := AppendEvent(nil, &Event{ID: "1", Type: "T", Tags: []string{"first", "second"}})
 	for n := range b {
 		w := WalkTags(b[:n])

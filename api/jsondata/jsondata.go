@@ -97,7 +97,7 @@ func isUnicode(contentType string) bool {
 
 // beginsLikeJSON reports whether the first non-whitespace character is { or [, in any supported encoding.
 func beginsLikeJSON(data []byte) bool {
-	for _, mark := range [][]byte{markUTF8, markLittle, markBig} {
+	for _, mark := range [][]byte{bomUTF8, bomUTF16LE, bomUTF16BE} {
 		data = bytes.TrimPrefix(data, mark)
 	}
 	data = bytes.TrimLeft(data, " \t\r\n\x00")
@@ -115,9 +115,9 @@ func invalidJSON(text []byte) error {
 		return fmt.Errorf("is not valid JSON: %w", err)
 	}
 	before := text[:max(wrong.Offset-1, 0)]
-	place := fmt.Sprintf("column %d", utf8.RuneCount(before[bytes.LastIndexByte(before, '\n')+1:])+1)
+	location := fmt.Sprintf("column %d", utf8.RuneCount(before[bytes.LastIndexByte(before, '\n')+1:])+1)
 	if lines := bytes.Count(before, []byte("\n")); lines > 0 {
-		place = fmt.Sprintf("line %d, %s", lines+1, place)
+		location = fmt.Sprintf("line %d, %s", lines+1, location)
 	}
-	return fmt.Errorf("is not valid JSON: %s: %w", place, wrong)
+	return fmt.Errorf("is not valid JSON: %s: %w", location, wrong)
 }

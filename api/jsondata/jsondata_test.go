@@ -10,8 +10,8 @@ import (
 	"unicode/utf8"
 )
 
-// in16 encodes text as UTF-16 with a byte order mark.
-func in16(text string, order binary.AppendByteOrder) string {
+// encodeUTF16 encodes text as UTF-16 with a byte order mark.
+func encodeUTF16(text string, order binary.AppendByteOrder) string {
 	b := order.AppendUint16(nil, 0xfeff)
 	for _, unit := range utf16.Encode([]rune(text)) {
 		b = order.AppendUint16(b, unit)
@@ -26,9 +26,9 @@ func TestClassify(t *testing.T) {
 		"blanks stay":                 {data: "\n{\r\n \"a\": 1 }\n", kept: "\n{\r\n \"a\": 1 }\n", contentType: TypeJSON},
 		"a mark":                      {data: "\ufeff{}\n", kept: "{}\n", contentType: TypeJSON},
 		"a mark, declared":            {data: "\ufeff[1]", declared: "application/x+json", kept: "[1]", contentType: "application/x+json"},
-		"UTF-16":                      {data: in16(`{"a":"é𝄞"}`, binary.LittleEndian), kept: `{"a":"é𝄞"}`, contentType: TypeJSON},
-		"UTF-16, big end first":       {data: in16(`{"a":"é𝄞"}`, binary.BigEndian), declared: TypeJSON, kept: `{"a":"é𝄞"}`, contentType: TypeJSON},
-		"broken in UTF-16":            {data: in16(" {", binary.BigEndian), wrong: "is not valid JSON"},
+		"UTF-16":                      {data: encodeUTF16(`{"a":"é𝄞"}`, binary.LittleEndian), kept: `{"a":"é𝄞"}`, contentType: TypeJSON},
+		"UTF-16, big end first":       {data: encodeUTF16(`{"a":"é𝄞"}`, binary.BigEndian), declared: TypeJSON, kept: `{"a":"é𝄞"}`, contentType: TypeJSON},
+		"broken in UTF-16":            {data: encodeUTF16(" {", binary.BigEndian), wrong: "is not valid JSON"},
 		"broken":                      {data: "\n{\"a\":1,}", wrong: "line 2, column 8"},
 		"broken list":                 {data: "[INFO] started", wrong: "is not valid JSON"},
 		"a log line":                  {data: "[INFO] started", declared: "text/plain", kept: "[INFO] started", contentType: "text/plain"},
@@ -40,7 +40,7 @@ func TestClassify(t *testing.T) {
 		"a mark, and Latin-1":         {data: "\ufeff\"\xe9\"", declared: TypeJSON, wrong: "byte 5 is 0xe9"},
 		"text":                        {data: "hello", kept: "hello", contentType: TypeText},
 		"text with a mark":            {data: "\ufeffhello", kept: "\ufeffhello", contentType: TypeText},
-		"text in UTF-16":              {data: in16("héllo", binary.LittleEndian), kept: "héllo", contentType: TypeText},
+		"text in UTF-16":              {data: encodeUTF16("héllo", binary.LittleEndian), kept: "héllo", contentType: TypeText},
 		"Latin-1 declared as text":    {data: "caf\xe9", declared: "text/plain", wrong: "is not valid UTF-8"},
 		"Latin-1 in its charset":      {data: "caf\xe9", declared: "text/plain; charset=ISO-8859-1", kept: "caf\xe9", contentType: "text/plain; charset=ISO-8859-1"},
 		"a page that names its own":   {data: "<meta charset=latin1>\xe9", declared: "text/html", kept: "<meta charset=latin1>\xe9", contentType: "text/html"},
@@ -101,7 +101,7 @@ func TestSame(t *testing.T) {
 		same bool
 	}{
 		{`{"a":1}`, "\ufeff{ \"a\" : 1 }\n", true},
-		{`{"a":1}`, in16("{\"a\":1}\r\n", binary.LittleEndian), true},
+		{`{"a":1}`, encodeUTF16("{\"a\":1}\r\n", binary.LittleEndian), true},
 		{`{"a":"x y"}`, `{"a":"xy"}`, false},
 		{`1`, `1.0`, false},
 		{`{`, `{`, false},

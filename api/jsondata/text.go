@@ -11,21 +11,21 @@ import (
 
 // The byte order marks that identify an encoding.
 var (
-	markUTF8   = []byte("\xef\xbb\xbf")
-	markLittle = []byte("\xff\xfe")
-	markBig    = []byte("\xfe\xff")
+	bomUTF8    = []byte("\xef\xbb\xbf")
+	bomUTF16LE = []byte("\xff\xfe")
+	bomUTF16BE = []byte("\xfe\xff")
 )
 
 // Text validates text and returns it in UTF-8 without a byte order mark. For UTF-8 input, the result is a slice of
 // data.
 func Text(data []byte) ([]byte, error) {
 	switch {
-	case bytes.HasPrefix(data, markLittle):
-		return fromUTF16(data[len(markLittle):], binary.LittleEndian)
-	case bytes.HasPrefix(data, markBig):
-		return fromUTF16(data[len(markBig):], binary.BigEndian)
+	case bytes.HasPrefix(data, bomUTF16LE):
+		return fromUTF16(data[len(bomUTF16LE):], binary.LittleEndian)
+	case bytes.HasPrefix(data, bomUTF16BE):
+		return fromUTF16(data[len(bomUTF16BE):], binary.BigEndian)
 	}
-	text := bytes.TrimPrefix(data, markUTF8)
+	text := bytes.TrimPrefix(data, bomUTF8)
 	if !utf8.Valid(text) {
 		at := firstInvalid(data)
 		return nil, fmt.Errorf("is not valid UTF-8: byte %d is 0x%02x; save or send it as UTF-8", at+1, data[at])

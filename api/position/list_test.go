@@ -19,7 +19,7 @@ var goldenLists = map[string]List{
 	},
 }
 
-func someList() *rapid.Generator[List] {
+func anyList() *rapid.Generator[List] {
 	return rapid.Custom(func(t *rapid.T) List {
 		l := rapid.SliceOfNDistinct(rapid.Custom(func(t *rapid.T) Position {
 			return Position{Shard: rapid.Uint32Range(0, 70).Draw(t, "shard"), History: rapid.Uint64().Draw(t, "history"), Offset: rapid.Uint64().Draw(t, "offset")}
@@ -31,7 +31,7 @@ func someList() *rapid.Generator[List] {
 
 func TestListRoundTrip(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		l := someList().Draw(t, "list")
+		l := anyList().Draw(t, "list")
 		got, err := ParseList(l.String())
 		if err != nil || !slices.Equal(got, l) {
 			t.Fatalf("%v came back as %v, %v", l, got, err)
@@ -67,24 +67,24 @@ func TestGoldenLists(t *testing.T) {
 	}
 }
 
-func TestEveryTypoInAListIsFound(t *testing.T) {
+func TestEveryTypoInListIsDetected(t *testing.T) {
 	const letters = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_=+ "
 	for token := range goldenLists {
 		for i := range token {
 			for _, c := range letters {
 				if changed := token[:i] + string(c) + token[i+1:]; changed != token {
-					mustRefuseList(t, changed)
+					mustRejectList(t, changed)
 				}
 			}
-			mustRefuseList(t, token[:i]+token[i+1:])
-			mustRefuseList(t, token[:i])
+			mustRejectList(t, token[:i]+token[i+1:])
+			mustRejectList(t, token[:i])
 		}
 	}
-	mustRefuseList(t, "")
-	mustRefuseList(t, strings.Repeat("A", 1<<16))
+	mustRejectList(t, "")
+	mustRejectList(t, strings.Repeat("A", 1<<16))
 }
 
-func mustRefuseList(t *testing.T, token string) {
+func mustRejectList(t *testing.T, token string) {
 	t.Helper()
 	if l, err := ParseList(token); err == nil {
 		t.Errorf("%q was parsed as %+v", token, l)
@@ -111,7 +111,7 @@ func TestNonCanonicalListToken(t *testing.T) {
 	}
 }
 
-func TestTheLongestListIsRead(t *testing.T) {
+func TestParseLongestList(t *testing.T) {
 	var l List
 	for i := range uint32(MaxShards) {
 		l = append(l, Position{Shard: math.MaxUint32 - MaxShards + i, History: math.MaxUint64, Offset: math.MaxUint64})

@@ -90,7 +90,7 @@ func seal(dst, b []byte) []byte {
 func Parse(token string) (Position, error) {
 	var buf [maxSize + 2]byte
 	if len(token) > maxToken {
-		return Position{}, severalOr(token)
+		return Position{}, multiShardError(token)
 	}
 	n, err := encoding.Decode(buf[:], append(make([]byte, 0, maxToken), token...))
 	if err != nil {
@@ -101,7 +101,7 @@ func Parse(token string) (Position, error) {
 		return Position{}, err
 	}
 	if b[1] != 1 {
-		return Position{}, severalOr(token)
+		return Position{}, multiShardError(token)
 	}
 	p, rest, ok := parseEntry(b[2:])
 	if !ok || len(rest) > 0 {
@@ -145,8 +145,8 @@ func parseEntry(b []byte) (p Position, rest []byte, ok bool) {
 // shortest reports whether a uvarint has its minimal encoding, with no trailing zero byte.
 func shortest(b []byte) bool { return len(b) == 1 || b[len(b)-1] != 0 }
 
-// severalOr returns ErrSeveral for a valid multi-shard token, and the parse error otherwise.
-func severalOr(token string) error {
+// multiShardError returns ErrSeveral for a valid multi-shard token, and the parse error otherwise.
+func multiShardError(token string) error {
 	l, err := ParseList(token)
 	if err != nil {
 		return err

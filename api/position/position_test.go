@@ -38,29 +38,29 @@ func TestGolden(t *testing.T) {
 	}
 }
 
-func TestEveryTypoIsFound(t *testing.T) {
+func TestEveryTypoIsDetected(t *testing.T) {
 	const letters = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_=+ "
 	for _, p := range golden {
 		token := p.String()
 		for i := range token {
 			for _, c := range letters {
 				if changed := token[:i] + string(c) + token[i+1:]; changed != token {
-					mustRefuse(t, changed)
+					mustReject(t, changed)
 				}
 			}
-			mustRefuse(t, token[:i]+token[i+1:])
-			mustRefuse(t, token[:i]+"A"+token[i:])
-			mustRefuse(t, token[:i])
+			mustReject(t, token[:i]+token[i+1:])
+			mustReject(t, token[:i]+"A"+token[i:])
+			mustReject(t, token[:i])
 		}
-		mustRefuse(t, token+"A")
-		mustRefuse(t, token+token)
-		mustRefuse(t, " "+token)
+		mustReject(t, token+"A")
+		mustReject(t, token+token)
+		mustReject(t, " "+token)
 	}
-	mustRefuse(t, "")
-	mustRefuse(t, strings.Repeat("A", 1<<16))
+	mustReject(t, "")
+	mustReject(t, strings.Repeat("A", 1<<16))
 }
 
-func mustRefuse(t *testing.T, token string) {
+func mustReject(t *testing.T, token string) {
 	t.Helper()
 	if p, err := Parse(token); err == nil {
 		t.Errorf("%q was parsed as %+v", token, p)

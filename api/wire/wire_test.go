@@ -103,7 +103,7 @@ func differs(m proto.Message, got, want []byte) string {
 }
 
 // Later parts of a multipart task omit the entity and its base.
-func TestPartsOfTasks(t *testing.T) {
+func TestMultipartTasks(t *testing.T) {
 	part := &handling.Task{ID: 2, Kind: "k", Key: "b", Session: 5, Revision: 9, Base: handling.Cold, Follows: true, More: true}
 	s := ServerFrame{Frame: handling.Frame{Tasks: []*handling.Task{part}}}
 	if want := encode(t, &gestav1.ServerFrame{Tasks: []*gestav1.Task{{Id: 2, More: true}}}); !bytes.Equal(s.Append(nil), want) {
@@ -217,7 +217,7 @@ func TestAllocations(t *testing.T) {
 	var out []byte
 	var replies []Reply
 	reply := Reply{ID: 7, Appended: &AppendResponse{Streams: make([]StreamOutcome, 1)}}
-	answer := reply.Append(nil)
+	resp := reply.Append(nil)
 	for name, c := range map[string]struct {
 		most float64
 		do   func()
@@ -231,7 +231,7 @@ func TestAllocations(t *testing.T) {
 		"writing results": {0, func() { out = AppendResult(out[:0], one) }},
 		"writing calls":   {0, func() { out = AppendCall(out[:0], 1, frame, time.Second) }},
 		"writing replies": {0, func() { out = reply.Append(out[:0]) }},
-		"reading replies": {0, func() { replies, _ = ReadReplies(answer, replies) }},
+		"reading replies": {0, func() { replies, _ = ReadReplies(resp, replies) }},
 	} {
 		c.do()
 		if n := testing.AllocsPerRun(100, c.do); n > c.most {

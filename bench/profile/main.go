@@ -125,7 +125,7 @@ func withCluster(nodes int, work func(*cluster) error) error {
 
 // run runs a gesta command in this process.
 func (c *cluster) run(args ...string) error {
-	w := cli.Process("profile")
+	w := cli.ProcessEnvironment("profile")
 	w.Out = io.Discard
 	if code := cli.Run(c.ctx, args, w); code != 0 {
 		return fmt.Errorf("gesta %s: exit code %d", strings.Join(args, " "), code)

@@ -307,8 +307,8 @@ func (r *clientRun) reply(st clientStep) (action, error) {
 	return r.request.reply(object)
 }
 
-// always repeats the last response for each further attempt, until the current call ends.
-func (r *clientRun) always(st clientStep) error {
+// respondAlways repeats the last response for each further attempt, until the current call ends.
+func (r *clientRun) respondAlways(st clientStep) error {
 	c, err := r.current()
 	if err != nil || r.lastResponse.keyword == "" {
 		return errors.New("always requires a call in progress and a response to repeat")

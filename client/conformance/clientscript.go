@@ -97,7 +97,7 @@ var clientKeywords = map[string]stepSyntax{
 	"finish":      {do: (*clientRun).respond},
 	"cut":         {do: (*clientRun).respond},
 	"hang":        {do: (*clientRun).respond},
-	"always":      {words: []wordKind{numberWord}, do: (*clientRun).always},
+	"always":      {words: []wordKind{numberWord}, do: (*clientRun).respondAlways},
 	"eventually":  {words: []wordKind{serverWord, methodWord}, object: true, do: (*clientRun).eventually},
 	"steadily":    {words: []wordKind{serverWord, methodWord, durationWord}, object: true, do: (*clientRun).steadily},
 	"quiet":       {words: []wordKind{durationWord}, do: (*clientRun).quiet},

@@ -65,29 +65,29 @@ func (c Case[S, C, E]) Asked(about client.About) Case[S, C, E] {
 func (c Case[S, C, E]) State() S {
 	c.t.Helper()
 	s := c.fold(c.events)
-	c.throughSnapshot(s)
+	c.roundTripState(s)
 	return s
 }
 
 // When decides a command and returns the result.
 func (c Case[S, C, E]) When(command C) *Answer[S, C, E] {
 	c.t.Helper()
-	if c.gone() {
+	if c.isDeleted() {
 		c.t.Fatalf("entity is deleted; the server returns gone unless the kind sets NewLife")
 	}
 	c.prepareAbout(command)
 	state, untouched := c.fold(c.events), c.fold(c.events)
 	if !same(state, untouched) {
-		c.t.Fatalf("Fold is not deterministic: the same events produced\n%s\nand\n%s", c.show(state), c.show(untouched))
+		c.t.Fatalf("Fold is not deterministic: the same events produced\n%s\nand\n%s", c.formatState(state), c.formatState(untouched))
 	}
 	d, err := c.decide(state, command)
 	if !same(state, untouched) {
-		c.t.Fatalf("Decide modified the state; before:\n%s\nafter:\n%s", c.show(untouched), c.show(state))
+		c.t.Fatalf("Decide modified the state; before:\n%s\nafter:\n%s", c.formatState(untouched), c.formatState(state))
 	}
 	a := &Answer[S, C, E]{Case: c, decision: d, err: err}
 	c.checkSameDecision(a, "on a second call with the same state (Decide is not deterministic)", state, command)
-	c.checkSameDecision(a, "on a state folded from encoded and decoded events", c.fold(c.throughLog(c.events)), command)
-	c.checkSameDecision(a, "on a state restored from a snapshot", c.throughSnapshot(untouched), command)
+	c.checkSameDecision(a, "on a state folded from encoded and decoded events", c.fold(c.roundTripEvents(c.events)), command)
+	c.checkSameDecision(a, "on a state restored from a snapshot", c.roundTripState(untouched), command)
 	if err == nil {
 		a.actions = c.writeActions(d.Actions)
 		a.checkActions()
@@ -96,8 +96,8 @@ func (c Case[S, C, E]) When(command C) *Answer[S, C, E] {
 	return a
 }
 
-// gone reports whether the entity has been deleted and cannot be recreated.
-func (c Case[S, C, E]) gone() bool { return c.before > 0 && !c.entity.NewLife }
+// isDeleted reports whether the entity has been deleted and cannot be recreated.
+func (c Case[S, C, E]) isDeleted() bool { return c.before > 0 && !c.entity.NewLife }
 
 // prepareAbout sets the About for a command.
 func (c *Case[S, C, E]) prepareAbout(command C) {
@@ -161,8 +161,8 @@ func (c Case[S, C, E]) write(e E) (client.Event, error) {
 	return written, err
 }
 
-// throughLog encodes and decodes events.
-func (c Case[S, C, E]) throughLog(events []E) []E {
+// roundTripEvents encodes and decodes events.
+func (c Case[S, C, E]) roundTripEvents(events []E) []E {
 	c.t.Helper()
 	read := make([]E, len(events))
 	for i, e := range events {
@@ -177,7 +177,7 @@ func (c Case[S, C, E]) throughLog(events []E) []E {
 	return read
 }
 
-func (c Case[S, C, E]) throughSnapshot(s S) S {
+func (c Case[S, C, E]) roundTripState(s S) S {
 	c.t.Helper()
 	written, err := c.entity.WriteState(s)
 	var read S
@@ -190,8 +190,8 @@ func (c Case[S, C, E]) throughSnapshot(s S) S {
 	return read
 }
 
-// written encodes the events of a decision and checks for duplicate IDs.
-func (c Case[S, C, E]) written(events []E) []client.Event {
+// encodeEvents encodes the events of a decision and checks for duplicate IDs.
+func (c Case[S, C, E]) encodeEvents(events []E) []client.Event {
 	c.t.Helper()
 	all := make([]client.Event, len(events))
 	for i, e := range events {
@@ -213,7 +213,7 @@ func (c Case[S, C, E]) describe(d client.Decision[E], err error) string {
 		return "error: " + err.Error()
 	}
 	var b strings.Builder
-	for _, e := range c.written(d.Events) {
+	for _, e := range c.encodeEvents(d.Events) {
 		fmt.Fprintf(&b, "event %s (version %d): %s\n", e.Type, e.SchemaVersion, e.Data)
 		if c.entity.Envelope != nil {
 			fmt.Fprintf(&b, "  with id %q, time %v, source %q, tags %q, metadata %q\n", e.ID, e.Time, e.Source, e.Tags, e.Metadata)
@@ -233,7 +233,7 @@ func (c Case[S, C, E]) describe(d client.Decision[E], err error) string {
 	return b.String()
 }
 
-func (c Case[S, C, E]) show(s S) string {
+func (c Case[S, C, E]) formatState(s S) string {
 	written, err := c.entity.WriteState(s)
 	if err != nil {
 		return err.Error()
@@ -326,14 +326,14 @@ func (a *Answer[S, C, E]) Deletes() *Answer[S, C, E] {
 // would fill in the fields that are still empty.
 func (a *Answer[S, C, E]) Written() []client.Event {
 	a.Case.t.Helper()
-	return a.Case.written(a.decision.Events)
+	return a.Case.encodeEvents(a.decision.Events)
 }
 
 // State asserts that the entity's state after the command equals want.
 func (a *Answer[S, C, E]) State(want S) *Answer[S, C, E] {
 	a.Case.t.Helper()
 	if got := a.Case.State(); !same(want, got) {
-		a.Case.t.Fatalf("got state:\n%s\nwant:\n%s", a.Case.show(got), a.Case.show(want))
+		a.Case.t.Fatalf("got state:\n%s\nwant:\n%s", a.Case.formatState(got), a.Case.formatState(want))
 	}
 	return a
 }

@@ -101,7 +101,7 @@ func (k *Kind[S, C, E]) caseOf(key string) Case[S, C, E] {
 // receive implements receiver.
 func (k *Kind[S, C, E]) receive(m *message, about client.About) error {
 	k.world.t.Helper()
-	if k.caseOf(m.Key).gone() {
+	if k.caseOf(m.Key).isDeleted() {
 		return errGone
 	}
 	command, err := k.entity.ReadCommand(m.Command, client.Payload{ContentType: m.Payload.ContentType, Type: m.Payload.Type, Data: m.Payload.Data})

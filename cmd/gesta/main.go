@@ -13,7 +13,7 @@ import (
 var version string
 
 func main() {
-	os.Exit(cli.Main(os.Args[1:], cli.Process(buildVersion())))
+	os.Exit(cli.Main(os.Args[1:], cli.ProcessEnvironment(buildVersion())))
 }
 
 // buildVersion returns the release version. It falls back to the module version recorded by the go command, which

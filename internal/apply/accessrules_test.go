@@ -9,13 +9,13 @@ import (
 	"github.com/gesta-db/gesta/internal/server/admin"
 )
 
-// ruled is a Store with one rule.
-type ruled struct {
+// singleRuleStore is a Store with one rule.
+type singleRuleStore struct {
 	Store
 	spec string
 }
 
-func (r ruled) Declared(string) ([]resource.Resource, uint64, <-chan struct{}) {
+func (r singleRuleStore) Resources(string) ([]resource.Resource, uint64, <-chan struct{}) {
 	return []resource.Resource{{Kind: resource.KindAccess, Name: "admins", Versions: []resource.Version{{Spec: []byte(r.spec)}}}}, 0, nil
 }
 
@@ -23,7 +23,7 @@ func (r ruled) Declared(string) ([]resource.Resource, uint64, <-chan struct{}) {
 func TestLockoutCheckOnDeletion(t *testing.T) {
 	var left []authz.Rule
 	s := New(Options{
-		Store: ruled{spec: `{"subjects":["token:ops","user:corp/ann","group:corp/admins","user:corporate/bob"],"actions":["admin"]}`},
+		Store: singleRuleStore{spec: `{"subjects":["token:ops","user:corp/ann","group:corp/admins","user:corporate/bob"],"actions":["admin"]}`},
 		CheckRules: func(_ admin.Caller, rules, _ []authz.Rule, _ bool) (map[string][]string, error) {
 			left = rules
 			return nil, nil

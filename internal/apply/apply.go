@@ -40,16 +40,16 @@ func (s *Server) ApplyResources(ctx context.Context, q *gestav1.ApplyResourcesRe
 	if err := checkExpressions(ctx, all); err != nil {
 		return nil, err
 	}
-	effects, change, err := s.apply(ctx, all, applyOptions{dry: q.GetDryRun(), force: q.GetForce(), now: q.GetNow(), expect: q.Expect, written: written})
+	effects, change, err := s.apply(ctx, all, applyOptions{dryRun: q.GetDryRun(), force: q.GetForce(), skipGracePeriod: q.GetNow(), expect: q.Expect, written: written})
 	return &gestav1.ApplyResourcesResponse{Effects: effects, Change: change}, err
 }
 
 // applyOptions controls how resources are applied.
 type applyOptions struct {
-	dry, force bool
-	rollback   bool    // the resources restore an earlier version
-	now        bool    // new retention policies apply without a grace period
-	expect     *uint64 // the resource version that must be current; nil for any
+	dryRun, force   bool
+	rollback        bool    // the resources restore an earlier version
+	skipGracePeriod bool    // new retention policies apply without a grace period
+	expect          *uint64 // the resource version that must be current; nil for any
 	// written holds the schema versions as they appeared in the files.
 	written map[string]map[string]resource.SchemaVersion
 }
@@ -83,17 +83,17 @@ func (s *Server) applyOnce(
 	if err := s.store.Refresh(ctx); err != nil {
 		return nil, 0, err
 	}
-	all, expect, err := s.reveal(all)
+	all, expect, err := s.restoreSecrets(all)
 	if err != nil {
 		return nil, 0, err
 	}
-	a := resource.Application{
+	a := resource.ChangeSet{
 		Expect: cmp.Or(opts.expect, expect), Actor: actorOf(admin.CallerOf(ctx)), Salt: strings.ToLower(rand.Text()[:8]), Time: time.Now().UTC(),
 	}
 	for _, d := range all {
-		item := resource.Item{Kind: d.Kind, Name: d.Name, Was: d.Was, Spec: d.Spec, Now: opts.now}
+		item := resource.Item{Kind: d.Kind, Name: d.Name, PreviousName: d.PreviousName, Spec: d.Spec, SkipGracePeriod: opts.skipGracePeriod}
 		if s, is := d.Body.(*resource.Source); is {
-			item.Topics, item.Together = s.Topics(), s.IsExternal()
+			item.Topics, item.SingleShard = s.Topics(), s.IsExternal()
 		}
 		a.Items = append(a.Items, item)
 	}
@@ -104,13 +104,13 @@ func (s *Server) applyOnce(
 	if err != nil {
 		return nil, 0, err
 	}
-	answer := make([]*gestav1.ResourceEffect, len(effects))
+	resp := make([]*gestav1.ResourceEffect, len(effects))
 	for i := range effects {
-		if answer[i], err = s.effect(ctx, &effects[i], &a.Items[i], all[i]); err != nil {
+		if resp[i], err = s.effect(ctx, &effects[i], &a.Items[i], all[i]); err != nil {
 			return nil, 0, err
 		}
 	}
-	if err := s.checkRederivations(ctx, all, effects, a.Items, answer, opts); err != nil {
+	if err := s.checkRederivations(ctx, all, effects, a.Items, resp, opts); err != nil {
 		return nil, 0, err
 	}
 	if err := s.checkTableLoops(effects); err != nil {
@@ -119,77 +119,77 @@ func (s *Server) applyOnce(
 	if err := s.checkBackedTopicsEmpty(effects); err != nil {
 		return nil, 0, err
 	}
-	s.noteTopics(all, effects, answer)
-	noteEmptyScopes(all, answer)
-	s.noteKafkaLoops(effects, answer)
-	if err := s.checkAccessRules(ctx, effects, answer, opts); err != nil {
+	s.noteTopics(all, effects, resp)
+	noteEmptyScopes(all, resp)
+	s.noteKafkaLoops(effects, resp)
+	if err := s.checkAccessRules(ctx, effects, resp, opts); err != nil {
 		return nil, 0, err
 	}
-	if err := s.tryAll(ctx, all, effects, answer, opts); err != nil {
+	if err := s.checkAll(ctx, all, effects, resp, opts); err != nil {
 		return nil, 0, err
 	}
-	if err := s.checkSchemaEdits(ctx, all, effects, answer, opts); err != nil {
+	if err := s.checkSchemaEdits(ctx, all, effects, resp, opts); err != nil {
 		return nil, 0, err
 	}
-	if err := s.validateStoredEvents(ctx, all, effects, answer); err != nil {
+	if err := s.validateStoredEvents(ctx, all, effects, resp); err != nil {
 		return nil, 0, err
 	}
-	if err := s.noteMigrations(ctx, all, effects, answer); err != nil {
+	if err := s.noteMigrations(ctx, all, effects, resp); err != nil {
 		return nil, 0, err
 	}
 	if err := s.checkKeyCompaction(ctx, all, effects); err != nil {
 		return nil, 0, err
 	}
-	if err := s.noteRemovals(ctx, all, effects, answer, opts.dry); err != nil {
+	if err := s.noteRemovals(ctx, all, effects, resp, opts.dryRun); err != nil {
 		return nil, 0, err
 	}
-	if err := s.trials(ctx, all, effects, answer, opts.dry); err != nil {
+	if err := s.trials(ctx, all, effects, resp, opts.dryRun); err != nil {
 		return nil, 0, err
 	}
-	if err := s.prepareBackups(ctx, all, effects, answer, opts); err != nil {
+	if err := s.prepareBackups(ctx, all, effects, resp, opts); err != nil {
 		return nil, 0, err
 	}
-	if opts.dry || !resource.Changes(effects) {
-		_, change, _ := s.store.Declared("")
-		return answer, change, nil
+	if opts.dryRun || !resource.HasChanges(effects) {
+		_, change, _ := s.store.Resources("")
+		return resp, change, nil
 	}
 	if err := s.checkSchemaSupport(ctx, all, effects); err != nil {
 		return nil, 0, err
 	}
 	before := planned - 1
 	a.Expect = &before
-	_, change, err := s.store.Declare(ctx, a)
+	_, change, err := s.store.ApplyResources(ctx, a)
 	if err != nil {
 		return nil, 0, err
 	}
-	s.awaitEnforcement(ctx, all, effects, answer, change)
-	if s.Taken != nil && slices.ContainsFunc(effects, changesRunningWorkers) {
-		s.Taken(ctx)
+	s.awaitEnforcement(ctx, all, effects, resp, change)
+	if s.WaitApplied != nil && slices.ContainsFunc(effects, changesRunningWorkers) {
+		s.WaitApplied(ctx)
 	}
-	return answer, change, nil
+	return resp, change, nil
 }
 
 // changesRunningWorkers reports whether an effect changes the behavior of existing subscriptions or sources.
 func changesRunningWorkers(e resource.Effect) bool {
-	return (e.Now.Kind == resource.KindSubscription || e.Now.Kind == resource.KindSource) && e.Action == resource.Changed ||
-		e.Now.Kind == resource.KindSchema && e.Action != resource.Unchanged
+	return (e.New.Kind == resource.KindSubscription || e.New.Kind == resource.KindSource) && e.Action == resource.Changed ||
+		e.New.Kind == resource.KindSchema && e.Action != resource.Unchanged
 }
 
-// reveal replaces redaction markers with the stored passwords. It also returns the resource version that they were read
+// restoreSecrets replaces redaction markers with the stored passwords. It also returns the resource version that they were read
 // from.
-func (s *Server) reveal(all []*resource.Declaration) (full []*resource.Declaration, at *uint64, err error) {
-	_, change, _ := s.store.Declared("")
+func (s *Server) restoreSecrets(all []*resource.Declaration) (full []*resource.Declaration, at *uint64, err error) {
+	_, change, _ := s.store.Resources("")
 	var problems resource.Problems
 	for _, d := range all {
 		r, known := s.store.Resource(d.Kind, d.Name)
-		if !known && d.Was != "" {
-			r, known = s.store.Resource(d.Kind, d.Was)
+		if !known && d.PreviousName != "" {
+			r, known = s.store.Resource(d.Kind, d.PreviousName)
 		}
 		var was []byte
 		if known {
 			was = r.Version().Spec
 		}
-		shown, missing := d.Reveal(was)
+		shown, missing := d.RestoreSecrets(was)
 		full, problems = append(full, shown), append(problems, missing...)
 	}
 	return full, &change, problems.Err()
@@ -210,9 +210,9 @@ func actorOf(caller admin.Caller) string {
 func (s *Server) effect(
 	ctx context.Context, e *resource.Effect, item *resource.Item, d *resource.Declaration,
 ) (*gestav1.ResourceEffect, error) {
-	answer := &gestav1.ResourceEffect{Kind: d.Kind, Name: d.Name, Action: e.Action}
-	if e.Was != nil {
-		answer.Differences = differences(d.Kind, e.Was.Version().Spec, d.Spec)
+	resp := &gestav1.ResourceEffect{Kind: d.Kind, Name: d.Name, Action: e.Action}
+	if e.Old != nil {
+		resp.Differences = differences(d.Kind, e.Old.Version().Spec, d.Spec)
 	}
-	return answer, s.setStart(ctx, e, item, d, answer)
+	return resp, s.setStart(ctx, e, item, d, resp)
 }

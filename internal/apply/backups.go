@@ -13,7 +13,7 @@ import (
 // effect. An unchanged backup is prepared too, so that applying it again creates a repository that is missing, but a
 // failure is then only a note.
 func (s *Server) prepareBackups(
-	ctx context.Context, all []*resource.Declaration, effects []resource.Effect, answer []*gestav1.ResourceEffect, opts applyOptions,
+	ctx context.Context, all []*resource.Declaration, effects []resource.Effect, resp []*gestav1.ResourceEffect, opts applyOptions,
 ) error {
 	var problems resource.Problems
 	for i, d := range all {
@@ -21,21 +21,21 @@ func (s *Server) prepareBackups(
 			continue
 		}
 		unchanged := effects[i].Action == resource.Unchanged
-		if err := s.MayReach(admin.CallerOf(ctx)); err != nil && unchanged {
+		if err := s.AuthorizeExternal(admin.CallerOf(ctx)); err != nil && unchanged {
 			continue
 		} else if err != nil {
 			return err
 		}
-		notes, err := s.PrepareBackup(ctx, &effects[i].Now, opts.dry)
+		notes, err := s.PrepareBackup(ctx, &effects[i].New, opts.dryRun)
 		if !unchanged {
-			answer[i].Notes = append(answer[i].Notes, notes...)
+			resp[i].Notes = append(resp[i].Notes, notes...)
 		}
 		switch {
 		case err == nil:
 		case !unchanged && errs.CodeOf(err) == errs.Invalid:
 			problems.Add(d.Problem("to", "cannot be used: %s", err))
-		case unchanged || opts.dry || opts.force:
-			answer[i].Notes = append(answer[i].Notes, err.Error()+"; apply the backup again once this is fixed")
+		case unchanged || opts.dryRun || opts.force:
+			resp[i].Notes = append(resp[i].Notes, err.Error()+"; apply the backup again once this is fixed")
 		default:
 			problems.Add(d.Problem("to", "failed its check: %s; pass --force to apply it anyway", err))
 		}

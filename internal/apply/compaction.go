@@ -21,8 +21,8 @@ func (s *Server) checkKeyCompaction(ctx context.Context, all []*resource.Declara
 			continue
 		}
 		service := ""
-		if s.Serves != nil {
-			service = s.Serves(d.Name)
+		if s.HandlerService != nil {
+			service = s.HandlerService(d.Name)
 		}
 		keyless, err := s.newestOf(ctx, event.ReadSpec{Scope: event.ScopeStream, Topic: []byte(d.Name)})
 		if err != nil {
@@ -35,7 +35,7 @@ func (s *Server) checkKeyCompaction(ctx context.Context, all []*resource.Declara
 		switch {
 		case service != "":
 			problems.Add(d.Problem("keep", "cannot be newest: service %s has a handler for this kind of entity, which needs earlier events; compact by snapshot instead, for example {state: order/3}", service))
-		case last != nil && event.Caused(last):
+		case last != nil && event.HasCausationID(last):
 			problems.Add(d.Problem("keep", "cannot be newest: the topic's events were produced by a handler, which needs earlier events; compact by snapshot instead, for example {state: order/3}"))
 		case keyless != nil:
 			problems.Add(d.Problem("keep", "cannot be newest: the topic has events without a key, and only one of them would be retained; append them with keys to another topic, or limit retention with keep.age, keep.bytes or keep.events instead"))

@@ -66,7 +66,7 @@ func TestKeyCompactionIsRejected(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		s := New(Options{Log: &c.log, Serves: func(string) string { return c.service }})
+		s := New(Options{Log: &c.log, HandlerService: func(string) string { return c.service }})
 		err = s.checkKeyCompaction(t.Context(), all, []resource.Effect{{Action: resource.Created}})
 		if c.refused == "" && err == nil {
 			continue
@@ -80,13 +80,13 @@ func TestKeyCompactionIsRejected(t *testing.T) {
 // TestSnapshotMismatchIsNoted checks the note for compaction by a snapshot type that the handler does not write.
 func TestSnapshotMismatchIsNoted(t *testing.T) {
 	for state, noted := range map[string]bool{"order/4": false, "order/3": true, "ordre/4": true, "": false} {
-		s := New(Options{Writes: func(string) (string, uint32) { return "order", 4 }})
-		if got := s.snapshotMismatch("orders", &resource.Keep{State: state}); strings.Contains(got, "writes snapshots of type order/4") != noted {
+		s := New(Options{SnapshotType: func(string) (string, uint32) { return "order", 4 }})
+		if got := s.snapshotMismatch("orders", &resource.RetentionPolicy{State: state}); strings.Contains(got, "writes snapshots of type order/4") != noted {
 			t.Errorf("%s: %q", state, got)
 		}
 	}
-	s := New(Options{Writes: func(string) (string, uint32) { return "", 0 }})
-	if got := s.snapshotMismatch("orders", &resource.Keep{State: "order/3"}); got != "no connected handler reports its snapshot type; entities without a snapshot of type order/3 are not compacted" {
+	s := New(Options{SnapshotType: func(string) (string, uint32) { return "", 0 }})
+	if got := s.snapshotMismatch("orders", &resource.RetentionPolicy{State: "order/3"}); got != "no connected handler reports its snapshot type; entities without a snapshot of type order/3 are not compacted" {
 		t.Errorf("without a handler: %q", got)
 	}
 }

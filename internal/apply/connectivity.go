@@ -13,40 +13,40 @@ import (
 	"github.com/gesta-db/gesta/internal/server/admin"
 )
 
-// attempt is the check of one changed resource, with the nodes' results.
-type attempt struct {
+// connectivityCheck is the check of one changed resource, with the nodes' results.
+type connectivityCheck struct {
 	declaration *resource.Declaration   // the resource as submitted
 	planned     resource.Resource       // the resource as it would be stored
-	answer      *gestav1.ResourceEffect // receives the notes
-	found       []*finding
+	effect      *gestav1.ResourceEffect // receives the notes
+	findings    []*finding
 	err         error
 }
 
-// untriedKinds lists the kinds that tryAll skips. They depend on no other system, except for backups; see prepareBackups.
-var untriedKinds = []string{resource.KindAccess, resource.KindSchema, resource.KindBackup}
+// uncheckedKinds lists the kinds that checkAll skips. They depend on no other system, except for backups; see prepareBackups.
+var uncheckedKinds = []string{resource.KindAccess, resource.KindSchema, resource.KindBackup}
 
-// tryAll checks that the caller may apply each changed resource, and that the systems it names are usable. A failed
+// checkAll checks that the caller may apply each changed resource, and that the systems it names are usable. A failed
 // check is an error, unless this is a dry run or forced, in which case it is a note.
-func (s *Server) tryAll(
-	ctx context.Context, all []*resource.Declaration, effects []resource.Effect, answer []*gestav1.ResourceEffect,
+func (s *Server) checkAll(
+	ctx context.Context, all []*resource.Declaration, effects []resource.Effect, resp []*gestav1.ResourceEffect,
 	opts applyOptions,
 ) error {
-	var attempts []*attempt
+	var attempts []*connectivityCheck
 	for i, d := range all {
-		if d.Kind == resource.KindTopic && !isExternal(d.Body) || slices.Contains(untriedKinds, d.Kind) || effects[i].Action == resource.Unchanged {
+		if d.Kind == resource.KindTopic && !isExternal(d.Body) || slices.Contains(uncheckedKinds, d.Kind) || effects[i].Action == resource.Unchanged {
 			continue
 		}
 		if isExternal(d.Body) {
-			if err := s.MayReach(admin.CallerOf(ctx)); err != nil {
+			if err := s.AuthorizeExternal(admin.CallerOf(ctx)); err != nil {
 				return err
 			}
 		}
-		attempts = append(attempts, &attempt{declaration: d, planned: effects[i].Now, answer: answer[i]})
+		attempts = append(attempts, &connectivityCheck{declaration: d, planned: effects[i].New, effect: resp[i]})
 	}
-	s.try(ctx, attempts, s.readingAfter(effects))
+	s.runChecks(ctx, attempts, s.schemaViewAfter(effects))
 	var problems resource.Problems
 	for _, a := range attempts {
-		a.report(&problems, opts.dry || opts.force)
+		a.report(&problems, opts.dryRun || opts.force)
 	}
 	return problems.Err()
 }
@@ -60,14 +60,14 @@ func isExternal(body any) bool {
 // checkConcurrency limits how many resources are checked against external systems at once.
 const checkConcurrency = 16
 
-// try checks the resources concurrently on their nodes, and stores the results in the attempts.
-func (s *Server) try(ctx context.Context, attempts []*attempt, by event.Reading) {
+// runChecks checks the resources concurrently on their nodes, and stores the results in the attempts.
+func (s *Server) runChecks(ctx context.Context, attempts []*connectivityCheck, by event.SchemaView) {
 	slots := make(chan struct{}, checkConcurrency)
 	var wg sync.WaitGroup
 	for _, a := range attempts {
 		slots <- struct{}{}
 		wg.Go(func() {
-			a.found, a.err = s.tryNodes(ctx, a.declaration.Body, a.planned, by)
+			a.findings, a.err = s.checkOnNodes(ctx, a.declaration.Body, a.planned, by)
 			<-slots
 		})
 	}
@@ -88,21 +88,21 @@ func connectionField(body any) string {
 }
 
 // report converts the findings to problems, or to notes if failures are accepted.
-func (a *attempt) report(problems *resource.Problems, accepted bool) {
+func (a *connectivityCheck) report(problems *resource.Problems, accepted bool) {
 	if a.err != nil {
 		problems.Add(a.declaration.Problem(connectionField(a.declaration.Body), "cannot be used: %s", a.err))
 		return
 	}
-	for _, f := range a.found {
+	for _, f := range a.findings {
 		if f.Notes != "" {
-			a.answer.Notes = append(a.answer.Notes, strings.Split(f.Notes, "\n")...)
+			a.effect.Notes = append(a.effect.Notes, strings.Split(f.Notes, "\n")...)
 		}
 		switch {
 		case f.Code == errs.Invalid:
 			problems.Add(a.declaration.Problem(connectionField(a.declaration.Body), "cannot be used: %s", f))
 		case f.Code == "" && !f.unreachable:
 		case accepted, f.unreachable && isExternal(a.declaration.Body): // other nodes can run the resource
-			a.answer.Notes = append(a.answer.Notes, f.String())
+			a.effect.Notes = append(a.effect.Notes, f.String())
 		default:
 			problems.Add(a.declaration.Problem(connectionField(a.declaration.Body),
 				"failed its check: %s; pass --force to apply it anyway", f))

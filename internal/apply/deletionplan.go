@@ -34,7 +34,7 @@ func (s *Server) PlanResourceDeletion(ctx context.Context, q *gestav1.PlanResour
 		return nil, err
 	}
 	plan := &gestav1.PlanResourceDeletionResponse{Notes: deletionNotes[r.Kind]}
-	_, plan.Change, _ = s.store.Declared(r.Kind)
+	_, plan.Change, _ = s.store.Resources(r.Kind)
 	switch r.Kind {
 	case resource.KindTopic:
 		for name, events := range s.log.Topics {

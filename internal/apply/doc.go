@@ -18,7 +18,7 @@
 //     its topics that share a starting position.
 //   - To try a resource is to check on each node that its sink or upstream system is usable (connectivity.go). A trial
 //     tests a subscription's expressions on recent events (trial.go).
-//   - A schema view (event.Reading) defines how stored events are migrated to their newest version on read.
+//   - A schema view (event.SchemaView) defines how stored events are migrated to their newest version on read.
 //
 // The checks take three parallel slices with one element per resource: the declarations (all), their effects (effects)
 // and the API messages that collect the notes (answer).

@@ -18,9 +18,9 @@ func TestEmptyScopeWarns(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		answer := []*gestav1.ResourceEffect{{}}
-		if noteEmptyScopes(all, answer); len(answer[0].Notes) != want {
-			t.Errorf("%q: got notes %q, want %d", rule, answer[0].Notes, want)
+		resp := []*gestav1.ResourceEffect{{}}
+		if noteEmptyScopes(all, resp); len(resp[0].Notes) != want {
+			t.Errorf("%q: got notes %q, want %d", rule, resp[0].Notes, want)
 		}
 	}
 }

@@ -57,7 +57,7 @@ func (c *expressions) check(field, text string, s *resource.Subscription) error 
 	if field == "where" {
 		return c.where(text, s.WithState)
 	}
-	splits := s.To != nil && s.To.Rows() != nil && s.To.Rows().Split != ""
+	splits := s.To != nil && s.To.TableMapping() != nil && s.To.TableMapping().Split != ""
 	isList := strings.HasSuffix(field, ".split") && strings.Count(field, ".") == 2
 	l := c.valuesOf(variables{state: s.WithState, item: splits && !isList})
 	if strings.HasSuffix(field, ".delete") && strings.Count(field, ".") == 2 {

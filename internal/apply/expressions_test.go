@@ -10,10 +10,10 @@ import (
 	"github.com/gesta-db/gesta/internal/resource"
 )
 
-// TestWhereIsOneLanguage checks that an apply accepts exactly the filters that a worker can run, and that other
+// TestApplyAndWorkersAcceptSameFilters checks that an apply accepts exactly the filters that a worker can run, and that other
 // conditions, such as delete, evaluate identically.
-func TestWhereIsOneLanguage(t *testing.T) {
-	encoded, v := paid(t)
+func TestApplyAndWorkersAcceptSameFilters(t *testing.T) {
+	encoded, v := paidEvent(t)
 	var scope filter.Scope
 	scope.Set(&v, nil)
 	worker, values := filter.New(), filter.NewValues(false)
@@ -50,14 +50,14 @@ func TestWhereIsOneLanguage(t *testing.T) {
 				t.Errorf("%s: %v", text, err)
 				continue
 			}
-			if holds, _ := condition.Holds(&scope); holds != runs {
+			if holds, _ := condition.IsTrue(&scope); holds != runs {
 				t.Errorf("%s is %v, and %v as delete", text, runs, holds)
 			}
 		}
 	}
 }
 
-func paid(t *testing.T) (encoded []byte, v eventwire.View) {
+func paidEvent(t *testing.T) (encoded []byte, v eventwire.View) {
 	t.Helper()
 	e := eventwire.Event{
 		ID: "e-1", Type: "OrderPaid", ContentType: "application/json", Tags: []string{"eu"}, Metadata: map[string]string{"actor": "ada"},

@@ -26,7 +26,7 @@ func NewFlows(store Store, topics func() []string) *Flows {
 // ListFlows returns the sources and subscriptions with their topics. It does not refresh the store, so that it also
 // works without a quorum.
 func (s *Flows) ListFlows(context.Context, *gestav1.ListFlowsRequest) (*gestav1.ListFlowsResponse, error) {
-	all, _, _ := s.store.Declared("")
+	all, _, _ := s.store.Resources("")
 	list := flowsOf(all)
 	topics := s.topics()
 	for _, f := range slices.Concat(list.Sources, list.Subscriptions) {

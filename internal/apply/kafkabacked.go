@@ -10,8 +10,8 @@ import (
 func (s *Server) checkBackedTopicsEmpty(effects []resource.Effect) error {
 	converted := map[string]bool{}
 	for i := range effects {
-		if e := &effects[i]; isKafkaBacked(&e.Now) && !isKafkaBacked(e.Was) {
-			converted[e.Now.Name] = true
+		if e := &effects[i]; isKafkaBacked(&e.New) && !isKafkaBacked(e.Old) {
+			converted[e.New.Name] = true
 		}
 	}
 	if len(converted) == 0 {

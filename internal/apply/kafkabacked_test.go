@@ -36,7 +36,7 @@ func TestTopicWithEventsCannotBecomeBacked(t *testing.T) {
 			}
 			return &resource.Resource{Kind: resource.KindTopic, Name: c.name, Versions: []resource.Version{{Spec: []byte(spec)}}}
 		}
-		if err := s.checkBackedTopicsEmpty([]resource.Effect{{Was: topic(c.was), Now: *topic(c.now)}}); (err != nil) != c.rejected {
+		if err := s.checkBackedTopicsEmpty([]resource.Effect{{Old: topic(c.was), New: *topic(c.now)}}); (err != nil) != c.rejected {
 			t.Errorf("%+v: %v", c, err)
 		}
 	}

@@ -8,15 +8,15 @@ import (
 	"github.com/gesta-db/gesta/internal/resource"
 )
 
-// one is a Store with one resource.
-type one struct {
+// singleResourceStore is a Store with one resource.
+type singleResourceStore struct {
 	Store
-	of resource.Resource
+	resource resource.Resource
 }
 
-func (o one) Declared(kind string) (all []resource.Resource, change uint64, changed <-chan struct{}) {
-	if kind == o.of.Kind {
-		all = []resource.Resource{o.of}
+func (o singleResourceStore) Resources(kind string) (all []resource.Resource, change uint64, changed <-chan struct{}) {
+	if kind == o.resource.Kind {
+		all = []resource.Resource{o.resource}
 	}
 	return all, 0, nil
 }
@@ -26,7 +26,7 @@ func TestKafkaLoopsAreNoted(t *testing.T) {
 		return resource.Resource{Kind: kind, Name: name, Versions: []resource.Version{{Spec: []byte(spec)}}}
 	}
 	in := made(resource.KindSource, "in", `{"topic":"orders","kafka":{"brokers":["a:1","k:9092"],"topic":"shop"}}`)
-	s := New(Options{Store: one{of: in}})
+	s := New(Options{Store: singleResourceStore{resource: in}})
 	for spec, noted := range map[string]bool{
 		`{"topic":"orders","to":{"kafka":{"brokers":["k:9092"],"topic":"shop"}}}`:                                       true,
 		`{"topic":"*","to":{"kafka":{"brokers":["k:9092"],"topic":"shop"}}}`:                                            true,
@@ -35,9 +35,9 @@ func TestKafkaLoopsAreNoted(t *testing.T) {
 		`{"topic":"orders","to":{"kafka":{"brokers":["other:9092"],"topic":"shop"}}}`:                                   false,
 		`{"topic":"invoices","to":{"kafka":{"brokers":["k:9092"],"topic":"shop"}}}`:                                     false,
 	} {
-		answer := []*gestav1.ResourceEffect{{}}
-		s.noteKafkaLoops([]resource.Effect{{Action: resource.Created, Now: made(resource.KindSubscription, "out", spec)}}, answer)
-		if got := strings.Join(answer[0].GetNotes(), "\n"); strings.HasPrefix(got, "source in reads Kafka topic shop, which subscription out writes to") != noted {
+		resp := []*gestav1.ResourceEffect{{}}
+		s.noteKafkaLoops([]resource.Effect{{Action: resource.Created, New: made(resource.KindSubscription, "out", spec)}}, resp)
+		if got := strings.Join(resp[0].GetNotes(), "\n"); strings.HasPrefix(got, "source in reads Kafka topic shop, which subscription out writes to") != noted {
 			t.Errorf("%s: %q", spec, got)
 		}
 	}

@@ -12,22 +12,22 @@ import (
 	"github.com/gesta-db/gesta/internal/schema/registry"
 )
 
-// readingAfter returns the schema view that applies after the effects.
-func (s *Server) readingAfter(effects []resource.Effect) registry.Reading {
-	return registry.ReadingBy(s.resourcesAfter(resource.KindSchema, effects))
+// schemaViewAfter returns the schema view that applies after the effects.
+func (s *Server) schemaViewAfter(effects []resource.Effect) registry.SchemaView {
+	return registry.SchemaViewOf(s.resourcesAfter(resource.KindSchema, effects))
 }
 
 // noteMigrations adds notes for the operator if existing events will be migrated differently, or will reach readers in
 // several versions.
 func (s *Server) noteMigrations(ctx context.Context, all []*resource.Declaration, effects []resource.Effect,
-	answer []*gestav1.ResourceEffect) error {
+	resp []*gestav1.ResourceEffect) error {
 	for i, d := range all {
 		spec, is := d.Body.(*resource.EventSchema)
 		if !is || effects[i].Action == resource.Unchanged {
 			continue
 		}
 		was := &resource.EventSchema{} // has no versions
-		if r := effects[i].Was; r != nil {
+		if r := effects[i].Old; r != nil {
 			if before, err := r.Schema(); err == nil && sameEvents(before, spec) {
 				was = before
 			}
@@ -36,7 +36,7 @@ func (s *Server) noteMigrations(ctx context.Context, all []*resource.Declaration
 		if err != nil {
 			return err
 		}
-		answer[i].Notes = append(append(answer[i].Notes, notes...), s.noteRemovedFields(d.Name, was, spec, all)...)
+		resp[i].Notes = append(append(resp[i].Notes, notes...), s.noteRemovedFields(d.Name, was, spec, all)...)
 	}
 	return nil
 }
@@ -46,7 +46,7 @@ func (s *Server) migrationNotes(
 	ctx context.Context, name string, was, now *resource.EventSchema, all []*resource.Declaration,
 ) (notes []string, err error) {
 	c, _ := registry.Compile(name, now) // already validated
-	numbers, noted := now.Numbers(), false
+	numbers, noted := now.VersionNumbers(), false
 	for i, number := range numbers[1:] {
 		v, _ := now.Version(number)
 		before, known := was.Version(number)
@@ -55,7 +55,7 @@ func (s *Server) migrationNotes(
 		if !changed && !missing {
 			continue
 		}
-		old, err := registry.Below(ctx, s.log, c, number)
+		old, err := registry.HasEventsBelow(ctx, s.log, c, number)
 		switch {
 		case err != nil:
 			return nil, err
@@ -94,7 +94,7 @@ func (s *Server) staleDataNotes(of *resource.EventSchema, version uint32, all []
 	for _, d := range s.readers(of, all, false) {
 		switch b := d.Body.(type) {
 		case *resource.Subscription:
-			if b.To.Rows() != nil {
+			if b.To.TableMapping() != nil {
 				notes = append(notes, "  `gesta subscriptions rebuild "+d.Name+"` rebuilds its table")
 			}
 		case *resource.Source:
@@ -119,10 +119,10 @@ func (s *Server) readers(
 				form, types = b.Events.Schema, b.Events.Types
 			}
 		}
-		if from == nil || !from.Reads(of.Topic) || form == resource.Stored && !stored {
+		if from == nil || !from.Reads(of.Topic) || form == resource.SchemaStored && !stored {
 			continue
 		}
-		if len(types) == 0 || slices.ContainsFunc(types, of.Names) {
+		if len(types) == 0 || slices.ContainsFunc(types, of.HasType) {
 			readers = append(readers, d)
 		}
 	}

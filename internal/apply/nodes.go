@@ -28,8 +28,8 @@ const checkTimeout = 5 * time.Second
 // remoteCheckTimeout is how long another node may take to check a resource.
 const remoteCheckTimeout = checkTimeout + time.Second
 
-// methodTry is the peer method that checks whether a resource would currently work on a node.
-var methodTry = peer.NewMethod[resource.Resource, outcome]("resources.try")
+// methodCheck is the peer method that checks whether a resource would currently work on a node.
+var methodCheck = peer.NewMethod[resource.Resource, outcome]("resources.try")
 
 // outcome is the result of one node's check. Code is empty on success.
 type outcome struct {
@@ -42,16 +42,16 @@ type outcome struct {
 
 // ServePeers registers the handlers for other nodes' requests.
 func (s *Server) ServePeers(mux *peer.Mux) {
-	methodTry.Handle(mux, func(ctx context.Context, r resource.Resource) (outcome, error) {
+	methodCheck.Handle(mux, func(ctx context.Context, r resource.Resource) (outcome, error) {
 		if len(r.Versions) == 0 {
 			return outcome{}, errs.New(errs.Unsupported, "this node cannot parse the resource: it has no version")
 		}
-		return s.tryLocal(ctx, &r, nil), nil
+		return s.checkLocal(ctx, &r, nil), nil
 	})
 }
 
-// tryLocal checks a resource on this node. by is the schema view to use, or nil for the current one.
-func (s *Server) tryLocal(ctx context.Context, r *resource.Resource, by event.Reading) (o outcome) {
+// checkLocal checks a resource on this node. by is the schema view to use, or nil for the current one.
+func (s *Server) checkLocal(ctx context.Context, r *resource.Resource, by event.SchemaView) (o outcome) {
 	var notes []string
 	err := errs.Guard(func() (err error) {
 		notes, err = s.tryConnector(ctx, r, by)
@@ -66,7 +66,7 @@ func (s *Server) tryLocal(ctx context.Context, r *resource.Resource, by event.Re
 }
 
 // tryConnector checks the external system that a resource connects to.
-func (s *Server) tryConnector(ctx context.Context, r *resource.Resource, by event.Reading) (notes []string, err error) {
+func (s *Server) tryConnector(ctx context.Context, r *resource.Resource, by event.SchemaView) (notes []string, err error) {
 	switch r.Kind {
 	case resource.KindSource, resource.KindTopic:
 		return s.TrySource(ctx, r, by, checkTimeout)
@@ -128,8 +128,8 @@ func ownerOf(name string, all []string) ([]string, error) {
 		name, strings.Join(all, ", "))
 }
 
-// tryNodes checks a resource concurrently on every node that may run it.
-func (s *Server) tryNodes(ctx context.Context, body any, r resource.Resource, by event.Reading) ([]*finding, error) {
+// checkOnNodes checks a resource concurrently on every node that may run it.
+func (s *Server) checkOnNodes(ctx context.Context, body any, r resource.Resource, by event.SchemaView) ([]*finding, error) {
 	nodes, err := s.nodesFor(body)
 	if err != nil {
 		return nil, err
@@ -140,10 +140,10 @@ func (s *Server) tryNodes(ctx context.Context, body any, r resource.Resource, by
 	for i, node := range nodes {
 		wg.Go(func() {
 			if node == s.Self {
-				found[i] = s.tryLocal(ctx, &r, by)
+				found[i] = s.checkLocal(ctx, &r, by)
 				return
 			}
-			found[i] = s.tryRemote(ctx, node, &r)
+			found[i] = s.checkRemote(ctx, node, &r)
 		})
 	}
 	wg.Wait()
@@ -168,9 +168,9 @@ func groupOutcomes(nodes []string, found []outcome) (all []*finding) {
 	return all
 }
 
-// tryRemote checks a resource on another node. It ignores nodes of older versions, which lack the method.
-func (s *Server) tryRemote(ctx context.Context, node string, r *resource.Resource) outcome {
-	o, err := methodTry.Send(ctx, s.Nodes.Sender(node).WithTimeout(remoteCheckTimeout), *r)
+// checkRemote checks a resource on another node. It ignores nodes of older versions, which lack the method.
+func (s *Server) checkRemote(ctx context.Context, node string, r *resource.Resource) outcome {
+	o, err := methodCheck.Send(ctx, s.Nodes.Sender(node).WithTimeout(remoteCheckTimeout), *r)
 	if err != nil && errs.CodeOf(err) != errs.Unsupported {
 		return outcome{unreachable: true}
 	}

@@ -22,7 +22,7 @@ import (
 // happens after a rollback, when an input topic is added again, and when the source is deleted and applied again.
 func (s *Server) checkRederivations(
 	ctx context.Context, all []*resource.Declaration, effects []resource.Effect, items []resource.Item,
-	answer []*gestav1.ResourceEffect, opts applyOptions,
+	resp []*gestav1.ResourceEffect, opts applyOptions,
 ) error {
 	var problems resource.Problems
 	for i, d := range all {
@@ -43,7 +43,7 @@ func (s *Server) checkRederivations(
 		}
 		repeats := fmt.Sprintf("topic %s already has results for events of %s, which would be derived twice", spec.Topic, topic)
 		if opts.force && !opts.rollback {
-			answer[i].Notes = append(answer[i].Notes, "warning: "+repeats)
+			resp[i].Notes = append(resp[i].Notes, "warning: "+repeats)
 			continue
 		}
 		problems.Add(d.Problem("from", "is too early: %s; to continue after them, apply the source with from: time:%s; "+
@@ -57,19 +57,19 @@ type freshStart struct {
 	output string
 	reads  func(topic string) bool
 	from   string // a position token, or "" for the start
-	// was is the source before the change, or nil. If recreated is set, it loses its checkpoint.
-	was       *resource.Resource
+	// previous is the source before the change, or nil. If recreated is set, it loses its checkpoint.
+	previous  *resource.Resource
 	recreated bool
 }
 
 // freshStartOf returns nil if the source continues from its checkpoint for all topics.
 func freshStartOf(e *resource.Effect, item *resource.Item, spec *resource.Source) *freshStart {
-	f := &freshStart{output: spec.Topic, reads: spec.Events.Reads, from: item.From, was: e.Was, recreated: item.Recreate}
-	if e.Was == nil || item.Recreate {
+	f := &freshStart{output: spec.Topic, reads: spec.Events.Reads, from: item.From, previous: e.Old, recreated: item.Recreate}
+	if e.Old == nil || item.Recreate {
 		return f
 	}
 	added := len(item.Scopes) - 1
-	if added < max(len(e.Was.Scopes), 1) {
+	if added < max(len(e.Old.Scopes), 1) {
 		return nil
 	}
 	f.from, f.reads = item.Scopes[added].From, func(topic string) bool { return resource.ScopeOf(item.Scopes, topic) == added }
@@ -112,11 +112,11 @@ func (s *Server) findRederived(ctx context.Context, f *freshStart) (topic string
 // derivedUntil returns when the last retained version that derived the output from an input topic was replaced, or the
 // zero time if there is no such version.
 func (f *freshStart) derivedUntil(input string) time.Time {
-	if f.was == nil {
+	if f.previous == nil {
 		return time.Time{}
 	}
 	replaced := time.Now()
-	for _, v := range slices.Backward(f.was.Versions) {
+	for _, v := range slices.Backward(f.previous.Versions) {
 		body, _ := resource.Parse(resource.KindSource, v.Spec)
 		if spec, is := body.(*resource.Source); is && spec.Topic == f.output && spec.Events != nil && spec.Events.Reads(input) {
 			return replaced
@@ -130,10 +130,10 @@ func (f *freshStart) derivedUntil(input string) time.Time {
 // which some were derived, it returns the time just after the last such input event.
 func (s *Server) orphanedInputs(ctx context.Context, f *freshStart, topics []string) (map[string]time.Time, error) {
 	running := map[string]bool{}
-	sources, _, _ := s.store.Declared(resource.KindSource)
+	sources, _, _ := s.store.Resources(resource.KindSource)
 	for i := range sources {
 		r := &sources[i]
-		if spec, err := r.Source(); err == nil && spec.Topic == f.output && !(f.recreated && r.ID == f.was.ID) {
+		if spec, err := r.Source(); err == nil && spec.Topic == f.output && !(f.recreated && r.ID == f.previous.ID) {
 			running[r.ID[strings.LastIndexByte(r.ID, '_')+1:]] = true
 		}
 	}

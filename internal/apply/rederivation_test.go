@@ -42,12 +42,12 @@ func (l *shortLog) Read(_ context.Context, of event.ReadSpec) (event.Reader, err
 	return r, nil
 }
 
-type declaredSources struct {
+type sourceStore struct {
 	Store
 	all []resource.Resource
 }
 
-func (s declaredSources) Declared(string) ([]resource.Resource, uint64, <-chan struct{}) {
+func (s sourceStore) Resources(string) ([]resource.Resource, uint64, <-chan struct{}) {
 	return s.all, 0, nil
 }
 
@@ -94,12 +94,12 @@ func TestRederivationIsRejected(t *testing.T) {
 		"added":       {was: history("sold_1_salt", "orders"), inputs: "orders, refunds", item: added("orders", "refunds")},
 		"edited":      {was: history("sold_1_salt", "orders"), inputs: "orders"},
 	} {
-		store := declaredSources{}
+		store := sourceStore{}
 		if c.was != nil {
 			store.all = []resource.Resource{*c.was}
 		}
 		err := New(Options{Log: log, Store: store}).checkRederivations(t.Context(), []*resource.Declaration{source(c.inputs)},
-			[]resource.Effect{{Was: c.was}}, []resource.Item{c.item}, []*gestav1.ResourceEffect{{}}, c.opts)
+			[]resource.Effect{{Old: c.was}}, []resource.Item{c.item}, []*gestav1.ResourceEffect{{}}, c.opts)
 		if (err == nil) != (c.want == "") || err != nil && !strings.Contains(err.Error(), c.want) {
 			t.Errorf("%s: got %v, want %q", name, err, c.want)
 		}
@@ -107,9 +107,9 @@ func TestRederivationIsRejected(t *testing.T) {
 }
 
 // storedNames is a schema view without aliases.
-type storedNames struct{ event.Reading }
+type storedNames struct{ event.SchemaView }
 
-func (storedNames) Names(_ []byte, types [][]byte) [][]byte { return types }
+func (storedNames) WithAliases(_ []byte, types [][]byte) [][]byte { return types }
 
 func TestUnusedStatements(t *testing.T) {
 	s := New(Options{Log: &shortLog{topics: []string{"orders"}, ids: []string{"a"}}})

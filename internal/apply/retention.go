@@ -15,33 +15,33 @@ import (
 type Removal struct {
 	Events uint64
 	Bytes  int64
-	// Silent lists the shards for which no estimate is available.
-	Silent []uint32
-	// Least is the minimum retention time that the deduplication window imposes.
-	Least time.Duration
+	// UnavailableShards lists the shards for which no estimate is available.
+	UnavailableShards []uint32
+	// MinRetention is the minimum retention time that the deduplication window imposes.
+	MinRetention time.Duration
 }
 
 // noteRemovals adds notes on which events changed retention policies will delete, and when.
-func (s *Server) noteRemovals(ctx context.Context, all []*resource.Declaration, effects []resource.Effect, answer []*gestav1.ResourceEffect, dry bool) error {
+func (s *Server) noteRemovals(ctx context.Context, all []*resource.Declaration, effects []resource.Effect, resp []*gestav1.ResourceEffect, dry bool) error {
 	for i, d := range all {
 		t, is := d.Body.(*resource.Topic)
-		if !is || t.Keep == nil || effects[i].Action == resource.Unchanged || s.Removes == nil {
+		if !is || t.Keep == nil || effects[i].Action == resource.Unchanged || s.EstimateRemoval == nil {
 			continue
 		}
-		r, err := s.Removes(ctx, d.Name, t.Keep)
+		r, err := s.EstimateRemoval(ctx, d.Name, t.Keep)
 		if err != nil {
 			return errs.New(errs.CodeOf(err), "cannot determine which events topic %s would delete: %w", d.Name, err)
 		}
 		if note := s.snapshotMismatch(d.Name, t.Keep); note != "" {
-			answer[i].Notes = append(answer[i].Notes, note)
+			resp[i].Notes = append(resp[i].Notes, note)
 		}
-		answer[i].Notes = append(answer[i].Notes, r.notes(t.Keep, effects[i].Now.Retention, dry)...)
+		resp[i].Notes = append(resp[i].Notes, r.notes(t.Keep, effects[i].New.Retention, dry)...)
 	}
 	return nil
 }
 
 // notes describes for the operator what policy k deletes, and when.
-func (r *Removal) notes(k *resource.Keep, when *resource.RetentionState, dry bool) (notes []string) {
+func (r *Removal) notes(k *resource.RetentionPolicy, when *resource.RetentionState, dry bool) (notes []string) {
 	verb := "will be"
 	if dry {
 		verb = "would be"
@@ -63,22 +63,22 @@ func (r *Removal) notes(k *resource.Keep, when *resource.RetentionState, dry boo
 	default:
 		notes = append(notes, fmt.Sprintf("%s %s permanently deleted immediately", what, verb))
 	}
-	if len(r.Silent) > 0 {
-		notes = append(notes, "cannot determine the deletions on "+shardsText(r.Silent)+": no leader is reachable")
+	if len(r.UnavailableShards) > 0 {
+		notes = append(notes, "cannot determine the deletions on "+shardsText(r.UnavailableShards)+": no leader is reachable")
 	}
-	if k.Age > 0 && time.Duration(k.Age) < r.Least {
-		notes = append(notes, fmt.Sprintf("events are retained for at least %s (the deduplication window)", resource.Duration(r.Least)))
+	if k.Age > 0 && time.Duration(k.Age) < r.MinRetention {
+		notes = append(notes, fmt.Sprintf("events are retained for at least %s (the deduplication window)", resource.Duration(r.MinRetention)))
 	}
 	return notes
 }
 
 // snapshotMismatch returns a warning if compaction requires a snapshot type that the topic's handler is not known to
 // write, and "" otherwise.
-func (s *Server) snapshotMismatch(topic string, k *resource.Keep) string {
-	if k.State == "" || s.Writes == nil {
+func (s *Server) snapshotMismatch(topic string, k *resource.RetentionPolicy) string {
+	if k.State == "" || s.SnapshotType == nil {
 		return ""
 	}
-	state, version := s.Writes(topic)
+	state, version := s.SnapshotType(topic)
 	if state == "" {
 		return "no connected handler reports its snapshot type; entities without a snapshot of type " + k.State + " are not compacted"
 	}
@@ -89,7 +89,7 @@ func (s *Server) snapshotMismatch(topic string, k *resource.Keep) string {
 }
 
 // compactionText describes what compaction will delete. It returns "" if the policy has no compaction.
-func compactionText(k *resource.Keep, when *resource.RetentionState, verb string) string {
+func compactionText(k *resource.RetentionPolicy, when *resource.RetentionState, verb string) string {
 	by := ""
 	switch {
 	case k.Newest:
@@ -103,7 +103,7 @@ func compactionText(k *resource.Keep, when *resource.RetentionState, verb string
 	default:
 		return ""
 	}
-	text := fmt.Sprintf(by, verb, resource.Duration(k.Behind()))
+	text := fmt.Sprintf(by, verb, resource.Duration(k.CompactionDelay()))
 	if when != nil && when.From.After(time.Now()) {
 		text += fmt.Sprintf(", starting at %s, or immediately with --now", when.From.UTC().Format(time.RFC3339))
 	}

@@ -10,7 +10,7 @@ import (
 // The note on compaction by snapshot must state how many newer snapshots are required.
 func TestCompactionTextCountsSnapshots(t *testing.T) {
 	for states, want := range map[int]string{0: "a newer snapshot exists", 1: "a newer snapshot exists", 3: "3 newer snapshots exist"} {
-		if text := compactionText(&resource.Keep{State: "order/3", States: states}, nil, "will be"); !strings.HasSuffix(text, want) {
+		if text := compactionText(&resource.RetentionPolicy{State: "order/3", States: states}, nil, "will be"); !strings.HasSuffix(text, want) {
 			t.Errorf("states: %d: %s", states, text)
 		}
 	}

@@ -25,7 +25,7 @@ func (s *Server) RollbackResource(ctx context.Context, q *gestav1.RollbackResour
 	if err != nil {
 		return nil, err
 	}
-	effects, change, err := s.apply(ctx, []*resource.Declaration{d}, applyOptions{dry: q.GetDryRun(), force: true, rollback: true, expect: q.Expect})
+	effects, change, err := s.apply(ctx, []*resource.Declaration{d}, applyOptions{dryRun: q.GetDryRun(), force: true, rollback: true, expect: q.Expect})
 	if err != nil {
 		return nil, err
 	}

@@ -20,7 +20,7 @@ const maxAttachmentBytes = 16 << 20
 
 // checkSize rejects resources that exceed the limits of one apply, before they are compiled.
 func checkSize(all []*resource.Declaration) error {
-	var a resource.Application
+	var a resource.ChangeSet
 	for _, d := range all {
 		a.Items = append(a.Items, resource.Item{Spec: d.Spec})
 	}
@@ -67,17 +67,17 @@ func (s *Server) keepStoredDescriptors(all []*resource.Declaration) {
 // awaitEnforcement waits until the shards enforce the changed schemas, and adds notes with the position from which they
 // do.
 func (s *Server) awaitEnforcement(ctx context.Context, all []*resource.Declaration, effects []resource.Effect,
-	answer []*gestav1.ResourceEffect, change uint64) {
+	resp []*gestav1.ResourceEffect, change uint64) {
 	var refusing []*gestav1.ResourceEffect
 	for i, d := range all {
 		if effects[i].Action != resource.Unchanged && enforcesSchema(d.Body) {
-			refusing = append(refusing, answer[i])
+			refusing = append(refusing, resp[i])
 		}
 	}
-	if len(refusing) == 0 || s.Enter == nil {
+	if len(refusing) == 0 || s.WaitSchemaEnforced == nil {
 		return
 	}
-	from, left := s.Enter(ctx, change)
+	from, left := s.WaitSchemaEnforced(ctx, change)
 	for _, a := range refusing {
 		if from != "" {
 			a.Notes = append(a.Notes, "events that violate the schema are rejected starting at position "+from)
@@ -102,7 +102,7 @@ func enforcesSchema(body any) bool {
 
 // validateStoredEvents validates existing events against the changed schemas and adds the results as notes.
 func (s *Server) validateStoredEvents(
-	ctx context.Context, all []*resource.Declaration, effects []resource.Effect, answer []*gestav1.ResourceEffect,
+	ctx context.Context, all []*resource.Declaration, effects []resource.Effect, resp []*gestav1.ResourceEffect,
 ) error {
 	for i, d := range all {
 		spec, is := d.Body.(*resource.EventSchema)
@@ -110,11 +110,11 @@ func (s *Server) validateStoredEvents(
 			continue
 		}
 		c, _ := registry.Compile(d.Name, spec) // already validated
-		found, err := registry.Try(ctx, s.log, c)
+		found, err := registry.ValidateSample(ctx, s.log, c)
 		if err != nil {
 			return err
 		}
-		answer[i].Notes = slices.Concat(answer[i].Notes, c.Ignored(), found.Notes(c), c.Costs())
+		resp[i].Notes = slices.Concat(resp[i].Notes, c.Ignored(), found.Notes(c), c.SlowPathNotes())
 	}
 	return nil
 }
@@ -146,28 +146,28 @@ func versionsOf(all []*resource.Declaration) map[string]map[string]resource.Sche
 
 // checkSchemaEdits rejects edits that would make valid events invalid or leave them without a schema.
 func (s *Server) checkSchemaEdits(
-	ctx context.Context, all []*resource.Declaration, effects []resource.Effect, answer []*gestav1.ResourceEffect, opts applyOptions,
+	ctx context.Context, all []*resource.Declaration, effects []resource.Effect, resp []*gestav1.ResourceEffect, opts applyOptions,
 ) error {
 	for i, d := range all {
 		spec, is := d.Body.(*resource.EventSchema)
 		if !is || effects[i].Action != resource.Changed {
 			continue
 		}
-		before, err := effects[i].Was.Schema()
+		before, err := effects[i].Old.Schema()
 		if err != nil {
 			continue // written by a newer version
 		}
 		err = s.checkTypeNames(ctx, d.Name, before, spec, effects)
 		if err == nil && sameEvents(before, spec) {
-			edit := registry.Edit{Written: opts.written[d.Name],
+			edit := registry.Edit{SourceVersions: opts.written[d.Name],
 				Readers: func(field string) []string { return s.readersOf(spec, field, all) }}
-			edit.Was, _ = registry.Compile(d.Name, before)
-			edit.Now, _ = registry.Compile(d.Name, spec)
+			edit.Old, _ = registry.Compile(d.Name, before)
+			edit.New, _ = registry.Compile(d.Name, spec)
 			err = edit.CheckCompatibility(ctx, s.log)
 		}
 		if errs.CodeOf(err) == errs.Invalid && opts.force && !opts.rollback {
 			first, _, _ := strings.Cut(errs.As(err).Message, "\n")
-			answer[i].Notes = append(answer[i].Notes, "forced: "+first)
+			resp[i].Notes = append(resp[i].Notes, "forced: "+first)
 		} else if err != nil {
 			return err
 		}
@@ -177,12 +177,12 @@ func (s *Server) checkSchemaEdits(
 
 // withExisting returns the given resources followed by all stored ones that they do not replace.
 func (s *Server) withExisting(all []*resource.Declaration) []*resource.Declaration {
-	declared, _, _ := s.store.Declared("")
+	declared, _, _ := s.store.Resources("")
 	for i := range declared {
 		r := &declared[i]
 		replaced := slices.ContainsFunc(all, func(d *resource.Declaration) bool {
 			return d.Kind == r.Kind &&
-				(d.Name == r.Name || d.Was == r.Name)
+				(d.Name == r.Name || d.PreviousName == r.Name)
 		})
 		if d, err := resource.FromSpec(r.Kind, r.Name, r.Version().Spec); err == nil && !replaced {
 			all = append(slices.Clip(all), d)
@@ -201,9 +201,9 @@ func fieldUsers(of []*resource.Declaration, field string) (readers []string) {
 	reads := regexp.MustCompile(`(^|[^\w.])` + regexp.QuoteMeta(field) + `($|\W)`)
 	for _, d := range of {
 		var places []string
-		d.Expressions(func(place string, x resource.Expression) {
+		d.Expressions(func(path string, x resource.Expression) {
 			if reads.MatchString(string(x)) {
-				places = append(places, place)
+				places = append(places, path)
 			}
 		})
 		if len(places) > 0 {

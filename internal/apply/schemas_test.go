@@ -41,7 +41,7 @@ func TestUnprunedDescriptorsAreKeptUntilTheSchemaChanges(t *testing.T) {
 		return all
 	}
 	old := read(`versions: {0: {message: M, descriptors: "` + base64.StdEncoding.EncodeToString(whole) + `"}}`)[0]
-	if old, err = old.With(old.Body); err != nil {
+	if old, err = old.WithBody(old.Body); err != nil {
 		t.Fatal(err)
 	}
 	s := &Server{store: oneResource{spec: old.Spec}}

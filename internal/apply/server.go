@@ -24,14 +24,14 @@ import (
 type Store interface {
 	// Refresh waits until all changes that were committed before the call are visible on this node.
 	Refresh(ctx context.Context) error
-	// Declared returns the resources of a kind, sorted by name, and the current resource version. An empty kind selects
+	// Resources returns the resources of a kind, sorted by name, and the current resource version. An empty kind selects
 	// all.
-	Declared(kind string) (all []resource.Resource, change uint64, changed <-chan struct{})
+	Resources(kind string) (all []resource.Resource, change uint64, changed <-chan struct{})
 	Resource(kind, name string) (resource.Resource, bool)
-	// Plan returns the effects that Declare would have now.
-	Plan(a resource.Application) (effects []resource.Effect, change uint64, err error)
-	Declare(ctx context.Context, a resource.Application) (effects []resource.Effect, change uint64, err error)
-	Withdraw(ctx context.Context, kind, name string, expect *uint64) error
+	// Plan returns the effects that ApplyResources would have now.
+	Plan(a resource.ChangeSet) (effects []resource.Effect, change uint64, err error)
+	ApplyResources(ctx context.Context, a resource.ChangeSet) (effects []resource.Effect, change uint64, err error)
+	DeleteResource(ctx context.Context, kind, name string, expect *uint64) error
 }
 
 // Log provides access to the stored events.
@@ -50,15 +50,15 @@ type Log interface {
 type Options struct {
 	Store Store
 	Log   Log
-	// MayReach returns an error if the caller may not apply resources that connect to external systems.
-	MayReach func(caller admin.Caller) error
+	// AuthorizeExternal returns an error if the caller may not apply resources that connect to external systems.
+	AuthorizeExternal func(caller admin.Caller) error
 	// CheckRules validates the resulting access rules, and returns notes for the applied ones. Unless force is set, it
 	// rejects rules that would lock out the caller. It may be nil.
 	CheckRules func(caller admin.Caller, rules, declared []authz.Rule, force bool) (notes map[string][]string, err error)
 	// TrySource checks on this node that the upstream of a source or Kafka-backed topic would work. The notes are
 	// warnings for the operator. An Invalid error means that the resource itself is wrong. by is the schema view to
 	// use, or nil for the current one. TrySink and TryIssuer do the same for a subscription and an OIDC issuer.
-	TrySource func(ctx context.Context, r *resource.Resource, by event.Reading, timeout time.Duration) (notes []string, err error)
+	TrySource func(ctx context.Context, r *resource.Resource, by event.SchemaView, timeout time.Duration) (notes []string, err error)
 	TrySink   func(ctx context.Context, s *resource.Subscription, timeout time.Duration) (notes []string, err error)
 	TryIssuer func(ctx context.Context, i *resource.Issuer) (notes []string, err error)
 	// PrepareBackup checks the store of a backup on all nodes and, unless dryRun is set, creates its repository. The
@@ -66,20 +66,20 @@ type Options struct {
 	PrepareBackup func(ctx context.Context, r *resource.Resource, dryRun bool) (notes []string, err error)
 	// RemoveSource pauses a source and drops the objects that it created upstream.
 	RemoveSource func(ctx context.Context, name string) error
-	// Enter waits until a schema change has been written to the shards' logs. It returns the position from which the
+	// WaitSchemaEnforced waits until a schema change has been written to the shards' logs. It returns the position from which the
 	// change is enforced, and the shards that have not confirmed it. It may be nil.
-	Enter func(ctx context.Context, change uint64) (from string, left []uint32)
+	WaitSchemaEnforced func(ctx context.Context, change uint64) (from string, left []uint32)
 	// AllowExtendedSchema returns an error unless all nodes can compile every JSON Schema that this one can. It may be nil.
 	AllowExtendedSchema func(ctx context.Context) error
-	// Serves returns the service that has a handler for an entity kind, or "" if there is none. It may be nil.
-	Serves func(kind string) string
-	// Writes returns the snapshot type and version that a kind's newest handler writes, or "" if they are unknown. It
+	// HandlerService returns the service that has a handler for an entity kind, or "" if there is none. It may be nil.
+	HandlerService func(kind string) string
+	// SnapshotType returns the snapshot type and version that a kind's newest handler writes, or "" if they are unknown. It
 	// may be nil.
-	Writes func(kind string) (state string, version uint32)
-	// Removes estimates what a retention policy would delete now. It may be nil.
-	Removes func(ctx context.Context, topic string, k *resource.Keep) (Removal, error)
-	// Taken waits briefly until subscriptions and sources run the current resource version. It may be nil.
-	Taken func(ctx context.Context)
+	SnapshotType func(kind string) (state string, version uint32)
+	// EstimateRemoval estimates what a retention policy would delete now. It may be nil.
+	EstimateRemoval func(ctx context.Context, topic string, k *resource.RetentionPolicy) (Removal, error)
+	// WaitApplied waits briefly until subscriptions and sources run the current resource version. It may be nil.
+	WaitApplied func(ctx context.Context)
 	// Self is this node's name in Nodes.
 	Self   string
 	Nodes  Nodes
@@ -107,7 +107,7 @@ func (s *Server) ListResources(ctx context.Context, q *gestav1.ListResourcesRequ
 	if err := s.store.Refresh(ctx); err != nil {
 		return nil, err
 	}
-	all, change, _ := s.store.Declared(q.GetKind())
+	all, change, _ := s.store.Resources(q.GetKind())
 	list := &gestav1.ListResourcesResponse{Change: change}
 	for i := range all {
 		if resource.CheckName(all[i].Kind, all[i].Name) == nil { // omit internal resources, which cannot be applied
@@ -136,7 +136,7 @@ func (s *Server) find(ctx context.Context, kind, name string) (resource.Resource
 	}
 	r, ok := s.store.Resource(kind, name)
 	if !ok {
-		all, _, _ := s.store.Declared(kind)
+		all, _, _ := s.store.Resources(kind)
 		var names []string
 		for i := range all {
 			names = append(names, all[i].Name)
@@ -187,7 +187,7 @@ func (s *Server) ListResourceVersions(ctx context.Context, q *gestav1.ListResour
 // differences returns the fields that differ between two specs of a resource, as API messages.
 func differences(kind string, was, now []byte) (all []*gestav1.ResourceDifference) {
 	for _, d := range resource.Differences(kind, was, now) {
-		all = append(all, &gestav1.ResourceDifference{Field: d.Field, WasJson: d.Was, NowJson: d.Now})
+		all = append(all, &gestav1.ResourceDifference{Field: d.Field, WasJson: d.Old, NowJson: d.New})
 	}
 	return all
 }
@@ -202,7 +202,7 @@ func (s *Server) DeleteResource(ctx context.Context, q *gestav1.DeleteResourceRe
 		return nil, err
 	}
 	if q.GetKind() == resource.KindTopic { // deleting the topic also deletes its resource
-		if _, version, _ := s.store.Declared(r.Kind); q.Expect != nil && q.GetExpect() != version {
+		if _, version, _ := s.store.Resources(r.Kind); q.Expect != nil && q.GetExpect() != version {
 			return nil, errs.New(errs.Conflict, "resources were modified concurrently (version %d, expected %d); review them and retry",
 				version, q.GetExpect()).With("actual", fmt.Sprint(version))
 		}
@@ -214,12 +214,12 @@ func (s *Server) DeleteResource(ctx context.Context, q *gestav1.DeleteResourceRe
 	if err := s.cleanUpUpstream(ctx, q); err != nil {
 		return nil, err
 	}
-	return &gestav1.DeleteResourceResponse{}, s.store.Withdraw(ctx, q.GetKind(), q.GetName(), q.Expect)
+	return &gestav1.DeleteResourceResponse{}, s.store.DeleteResource(ctx, q.GetKind(), q.GetName(), q.Expect)
 }
 
 // cleanUpUpstream drops the upstream objects of a source that is being deleted.
 func (s *Server) cleanUpUpstream(ctx context.Context, q *gestav1.DeleteResourceRequest) error {
-	_, change, _ := s.store.Declared(q.GetKind())
+	_, change, _ := s.store.Resources(q.GetKind())
 	if q.GetKind() != resource.KindSource || q.GetForce() || q.Expect != nil && q.GetExpect() != change {
 		return nil
 	}

@@ -47,7 +47,7 @@ func (s *Server) resolveStart(
 // resolve returns the position just before the first event that a starting point selects in a shard.
 func (s *Server) resolve(ctx context.Context, shard uint32, point event.Point) (position.Position, error) {
 	if point.Kind == event.AtPosition {
-		at, ok := point.Place().In(shard)
+		at, ok := point.FullPosition().In(shard)
 		if !ok {
 			return position.Position{Shard: shard}, nil // the shard was created later
 		}

@@ -17,7 +17,7 @@ const anyType = "*"
 // statementKey returns the key of the custom statements that run for an event type. The subscription must have a SQL
 // sink.
 func statementKey(spec *resource.Subscription, typ string) string {
-	if _, own := spec.To.Rows().Statements[typ]; own || strings.HasPrefix(typ, "gesta.") {
+	if _, own := spec.To.TableMapping().Statements[typ]; own || strings.HasPrefix(typ, "gesta.") {
 		return typ
 	}
 	return anyType
@@ -25,8 +25,8 @@ func statementKey(spec *resource.Subscription, typ string) string {
 
 // unusedStatements returns a warning for each custom statement whose event type the subscription excludes, or that none
 // of its topics' recent events has.
-func (s *Server) unusedStatements(ctx context.Context, spec *resource.Subscription, by event.Reading) (notes []string) {
-	table := spec.To.Rows()
+func (s *Server) unusedStatements(ctx context.Context, spec *resource.Subscription, by event.SchemaView) (notes []string) {
+	table := spec.To.TableMapping()
 	if table == nil || len(table.Statements) == 0 {
 		return nil
 	}
@@ -38,7 +38,7 @@ func (s *Server) unusedStatements(ctx context.Context, spec *resource.Subscripti
 	}
 	known := slices.Sorted(maps.Keys(seen))
 	for _, name := range slices.Sorted(maps.Keys(table.Statements)) {
-		occurs := slices.ContainsFunc(by.Names(nil, toBytes([]string{name})), func(n []byte) bool { return seen[string(n)] })
+		occurs := slices.ContainsFunc(by.WithAliases(nil, toBytes([]string{name})), func(n []byte) bool { return seen[string(n)] })
 		switch {
 		case name == anyType || name == event.Tombstone:
 		case len(spec.Types) > 0 && !slices.Contains(spec.Types, name):

@@ -12,7 +12,7 @@ import (
 func (s *Server) checkTableLoops(effects []resource.Effect) error {
 	changes := func(kind, name string) bool {
 		return slices.ContainsFunc(effects, func(e resource.Effect) bool {
-			return e.Now.Kind == kind && e.Now.Name == name && e.Action != resource.Unchanged
+			return e.New.Kind == kind && e.New.Name == name && e.Action != resource.Unchanged
 		})
 	}
 	into := map[string]*resource.Source{}
@@ -30,10 +30,10 @@ func (s *Server) checkTableLoops(effects []resource.Effect) error {
 			continue // written by a newer version
 		}
 		for name, in := range into {
-			table, itself := out.Feeds(in)
+			table, loops := out.FeedbackLoop(in)
 			switch {
-			case !itself || !changes(resource.KindSource, name) && !changes(resource.KindSubscription, r.Name):
-			case out.Mirrors():
+			case !loops || !changes(resource.KindSource, name) && !changes(resource.KindSubscription, r.Name):
+			case out.IsMirror():
 				return errs.New(errs.Invalid, "subscription %s would create a loop: it mirrors the tables of source %s into the database "+
 					"that the source captures; mirror them into another database", r.Name, name).With("subscription", r.Name).With("source", name)
 			default:

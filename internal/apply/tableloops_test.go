@@ -7,18 +7,18 @@ import (
 	"github.com/gesta-db/gesta/internal/resource"
 )
 
-func TestTablesThatFeedThemselves(t *testing.T) {
+func TestTableFeedbackLoops(t *testing.T) {
 	made := func(kind, name, spec string) resource.Resource {
 		return resource.Resource{Kind: kind, Name: name, Versions: []resource.Version{{Spec: []byte(spec)}}}
 	}
 	in := made(resource.KindSource, "in", `{"topic":"orders","mysql":{"url":"mysql://db/shop","tables":["orders"]}}`)
-	s := New(Options{Store: one{of: in}})
+	s := New(Options{Store: singleResourceStore{resource: in}})
 	for table, code := range map[string]errs.Code{"orders": errs.Invalid, "copies": ""} {
 		out := made(resource.KindSubscription, "out", `{"topic":"orders","to":{"mysql":{"url":"mysql://db/shop","table":"`+table+`"}}}`)
-		if err := s.checkTableLoops([]resource.Effect{{Action: resource.Created, Now: out}}); (err == nil) != (code == "") || err != nil && errs.CodeOf(err) != code {
+		if err := s.checkTableLoops([]resource.Effect{{Action: resource.Created, New: out}}); (err == nil) != (code == "") || err != nil && errs.CodeOf(err) != code {
 			t.Errorf("%s: %v", table, err)
 		}
-		if err := s.checkTableLoops([]resource.Effect{{Action: resource.Unchanged, Now: out}}); err != nil {
+		if err := s.checkTableLoops([]resource.Effect{{Action: resource.Unchanged, New: out}}); err != nil {
 			t.Errorf("an existing loop blocks unrelated changes: %v", err)
 		}
 	}

@@ -12,7 +12,7 @@ import (
 
 // noteTopics warns if a subscription or derived topic names a topic that does not exist. The name may be misspelled, in
 // which case no event would ever arrive. It also warns about a mirror whose topics no source writes to.
-func (s *Server) noteTopics(all []*resource.Declaration, effects []resource.Effect, answer []*gestav1.ResourceEffect) {
+func (s *Server) noteTopics(all []*resource.Declaration, effects []resource.Effect, resp []*gestav1.ResourceEffect) {
 	var known map[string]bool
 	var sources []*resource.Source
 	for i, d := range all {
@@ -23,14 +23,14 @@ func (s *Server) noteTopics(all []*resource.Declaration, effects []resource.Effe
 		if known == nil {
 			known, sources = s.topicsWith(all), s.tableSourcesAfter(effects)
 		}
-		if out, is := d.Body.(*resource.Subscription); is && out.Mirrors() && !slices.ContainsFunc(sources, out.MayRead) {
-			answer[i].Notes = append(answer[i].Notes, "warning: no PostgreSQL or MySQL source captures tables into "+
+		if out, is := d.Body.(*resource.Subscription); is && out.IsMirror() && !slices.ContainsFunc(sources, out.MayRead) {
+			resp[i].Notes = append(resp[i].Notes, "warning: no PostgreSQL or MySQL source captures tables into "+
 				strings.Join(spec.Patterns(), ", ")+"; a mirror copies only such tables")
 		}
 		for _, name := range spec.Patterns() {
 			expected := func(in *resource.Source) bool { return in.HasPatterns() && in.MayWrite(name) }
 			if !strings.Contains(name, "*") && !known[name] && !slices.ContainsFunc(sources, expected) {
-				answer[i].Notes = append(answer[i].Notes, "topic "+name+" does not exist yet"+
+				resp[i].Notes = append(resp[i].Notes, "topic "+name+" does not exist yet"+
 					suggest.DidYouMean(name, slices.Sorted(maps.Keys(known))))
 			}
 		}

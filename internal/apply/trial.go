@@ -30,7 +30,7 @@ const (
 // trial tests a subscription's expressions on stored events.
 type trial struct {
 	spec            *resource.Subscription
-	by              event.Reading
+	schemaView      event.SchemaView
 	migrationErrors exprResult         // events that cannot be migrated
 	where           *filter.Expression // nil if all events match
 	filterErrors    exprResult         // events on which the filter fails
@@ -42,18 +42,18 @@ type trial struct {
 // exprResult holds an expression and its results in a trial.
 type exprResult struct {
 	*filter.Value
-	kind      string // the event type that it applies to; empty means all
-	evaluated int    // number of events on which it was evaluated
-	absent    int    // number of events that lack a field that it reads
-	failed    int
-	why       string // describes the first failure
+	kind         string // the event type that it applies to; empty means all
+	evaluated    int    // number of events on which it was evaluated
+	absent       int    // number of events that lack a field that it reads
+	failed       int
+	firstFailure string // describes the first failure
 }
 
 // runTrial tests a subscription's expressions on its most recent events, and returns notes on the results.
-func (s *Server) runTrial(ctx context.Context, d *resource.Declaration, spec *resource.Subscription, by event.Reading, dry bool) ([]string, error) {
+func (s *Server) runTrial(ctx context.Context, d *resource.Declaration, spec *resource.Subscription, by event.SchemaView, dry bool) ([]string, error) {
 	ctx, cancel := context.WithTimeout(ctx, trialTimeout)
 	defer cancel()
-	t := &trial{spec: spec, by: by}
+	t := &trial{spec: spec, schemaView: by}
 	language := filter.NewValues(spec.WithState)
 	if spec.Where != "" {
 		var err error
@@ -81,14 +81,14 @@ func (s *Server) runTrial(ctx context.Context, d *resource.Declaration, spec *re
 // trials adds the trial results of each changed subscription to its effect. Outside of a dry run, it reports only
 // problems, uses a short timeout and never fails.
 func (s *Server) trials(
-	ctx context.Context, all []*resource.Declaration, effects []resource.Effect, answer []*gestav1.ResourceEffect, dry bool,
+	ctx context.Context, all []*resource.Declaration, effects []resource.Effect, resp []*gestav1.ResourceEffect, dry bool,
 ) error {
 	if !dry {
 		var cancel context.CancelFunc
 		ctx, cancel = context.WithTimeout(ctx, applyTrialTimeout)
 		defer cancel()
 	}
-	by := s.readingAfter(effects)
+	by := s.schemaViewAfter(effects)
 	for i, d := range all {
 		spec, is := d.Body.(*resource.Subscription)
 		if !is || effects[i].Action == resource.Unchanged {
@@ -98,13 +98,13 @@ func (s *Server) trials(
 		if err != nil && dry {
 			return err
 		}
-		answer[i].Notes = append(answer[i].Notes, notes...)
+		resp[i].Notes = append(resp[i].Notes, notes...)
 	}
 	return nil
 }
 
 // misspelledTypes returns a note for each selected type that no recent event has, if a similar type exists.
-func (s *Server) misspelledTypes(ctx context.Context, spec *resource.Subscription, by event.Reading) (notes []string) {
+func (s *Server) misspelledTypes(ctx context.Context, spec *resource.Subscription, by event.SchemaView) (notes []string) {
 	if len(spec.Types) == 0 {
 		return nil
 	}
@@ -114,7 +114,7 @@ func (s *Server) misspelledTypes(ctx context.Context, spec *resource.Subscriptio
 	}
 	known := slices.Sorted(maps.Keys(seen))
 	for _, name := range spec.Types {
-		has := slices.ContainsFunc(by.Names(nil, toBytes([]string{name})), func(n []byte) bool { return seen[string(n)] })
+		has := slices.ContainsFunc(by.WithAliases(nil, toBytes([]string{name})), func(n []byte) bool { return seen[string(n)] })
 		if nearest := suggest.DidYouMean(name, known); !has && nearest != "" {
 			notes = append(notes, "none of the latest events has type "+name+nearest)
 		}
@@ -159,7 +159,7 @@ func (t *trial) testShard(ctx context.Context, log Log, shard uint32) error {
 	types := toBytes(t.spec.Types)
 	r, err := log.Read(ctx, event.ReadSpec{
 		Scope: event.ScopeAll, Shard: shard, From: event.Point{Kind: event.End}, Backwards: true, Limit: trialEvents,
-		Types: t.by.Names(nil, types), Tags: toBytes(t.spec.Tags), KeyPrefix: []byte(t.spec.KeyPrefix),
+		Types: t.schemaView.WithAliases(nil, types), Tags: toBytes(t.spec.Tags), KeyPrefix: []byte(t.spec.KeyPrefix),
 	})
 	if err != nil {
 		return err
@@ -193,22 +193,22 @@ func toBytes(all []string) (out [][]byte) {
 func (t *trial) testEvent(recorded []byte, types [][]byte) error {
 	var v eventwire.View
 	if err := eventwire.ViewRecorded(recorded, &v); err != nil || t.read == trialEvents || !t.spec.Reads(string(v.Topic)) ||
-		len(types) > 0 && !t.by.Is(&v, types) {
+		len(types) > 0 && !t.schemaView.HasType(&v, types) {
 		return err
 	}
 	t.read++
-	v.JSON = t.by.Data
-	if t.spec.Schema != resource.Stored {
+	v.JSON = t.schemaView.DataAsJSON
+	if t.spec.Schema != resource.SchemaStored {
 		var err error
-		if recorded, err = t.by.Latest(recorded, &v); err != nil {
+		if recorded, err = t.schemaView.Latest(recorded, &v); err != nil {
 			t.migrationErrors.fail(&v, err)
 			return nil
 		}
 	}
 	t.scope.Set(&v, nil)
-	defer t.scope.Forget()
+	defer t.scope.Reset()
 	if t.where != nil {
-		wanted, err := t.where.Answer(recorded, &v)
+		wanted, err := t.where.MatchStrict(recorded, &v)
 		if err != nil {
 			t.filterErrors.fail(&v, err)
 		}
@@ -234,8 +234,8 @@ func (t *trial) testEvent(recorded []byte, types [][]byte) error {
 
 // fail records that the expression failed on event v.
 func (x *exprResult) fail(v *eventwire.View, err error) {
-	if x.failed++; x.why == "" {
-		x.why = fmt.Sprintf("%s at offset %d: %s", v.Type, v.Offset, err)
+	if x.failed++; x.firstFailure == "" {
+		x.firstFailure = fmt.Sprintf("%s at offset %d: %s", v.Type, v.Offset, err)
 	}
 }
 
@@ -248,14 +248,14 @@ func (t *trial) notes(dry bool) (notes []string) {
 		notes = append(notes, fmt.Sprintf("of the latest %d events in its topics, %d match", t.read, t.matched))
 	}
 	if u := &t.migrationErrors; u.failed > 0 {
-		notes = append(notes, fmt.Sprintf("%d of them cannot be migrated and would not be delivered, for example %s", u.failed, u.why))
+		notes = append(notes, fmt.Sprintf("%d of them cannot be migrated and would not be delivered, for example %s", u.failed, u.firstFailure))
 	}
 	if u := &t.filterErrors; u.failed > 0 {
-		notes = append(notes, fmt.Sprintf("the filter in where cannot be evaluated for %d of them, which would be skipped, for example %s", u.failed, u.why))
+		notes = append(notes, fmt.Sprintf("the filter in where cannot be evaluated for %d of them, which would be skipped, for example %s", u.failed, u.firstFailure))
 	}
 	for _, x := range t.values {
 		if x.failed > 0 {
-			notes = append(notes, fmt.Sprintf("%s cannot be evaluated for %d of them, for example %s", x.Field(), x.failed, x.why))
+			notes = append(notes, fmt.Sprintf("%s cannot be evaluated for %d of them, for example %s", x.Field(), x.failed, x.firstFailure))
 		}
 		if x.absent > 0 && x.absent == x.evaluated {
 			notes = append(notes, fmt.Sprintf("%s is %s, which is missing from all of them", x.Field(), x))

@@ -18,12 +18,12 @@ func (s *Server) checkTypeNames(
 	for _, typ := range append([]string{was.Type}, was.Aliases...) {
 		described := func(r resource.Resource) bool {
 			other, err := r.Schema()
-			return err == nil && other.Topic == was.Topic && other.Names(typ)
+			return err == nil && other.Topic == was.Topic && other.HasType(typ)
 		}
 		if slices.ContainsFunc(after, described) {
 			continue
 		}
-		example, err := registry.Named(ctx, s.log, was.Topic, typ)
+		example, err := registry.FindEventOfType(ctx, s.log, was.Topic, typ)
 		if err != nil {
 			return err
 		}
@@ -37,13 +37,13 @@ func (s *Server) checkTypeNames(
 // withoutSchema returns the error for an edit of the named schema that leaves events of type typ without a schema.
 // example identifies one such event.
 func withoutSchema(name, typ, example string, was, now *resource.EventSchema) error {
-	advice := "to keep the schema of topic " + was.Topic + ", create a schema with another name for the new topic"
+	hint := "to keep the schema of topic " + was.Topic + ", create a schema with another name for the new topic"
 	if was.Topic == now.Topic {
 		names, _ := json.Marshal(append(slices.Clone(now.Aliases), typ))
-		advice = "if that is a former name of the type, add aliases: " + string(names)
+		hint = "if that is a former name of the type, add aliases: " + string(names)
 	}
 	return errs.New(errs.Invalid, "schema %s: events of type %s would no longer have a schema, for example %s\n  %s\n"+
-		"pass --force to apply anyway; those events are then read as stored", name, typ, example, advice).
+		"pass --force to apply anyway; those events are then read as stored", name, typ, example, hint).
 		With("schema", name).With("field", "type")
 }
 
@@ -58,7 +58,7 @@ func (s *Server) checkSchemaDeletion(ctx context.Context, r *resource.Resource) 
 		return nil
 	}
 	for _, typ := range append([]string{spec.Type}, spec.Aliases...) {
-		example, err := registry.Named(ctx, s.log, spec.Topic, typ)
+		example, err := registry.FindEventOfType(ctx, s.log, spec.Topic, typ)
 		if err != nil {
 			return err
 		}

@@ -21,9 +21,9 @@ const (
 	idleInterval = 5 * time.Minute
 	// cursorInterval is the minimum time between uploads of the named cursors. An older cursor only repeats events.
 	cursorInterval = time.Minute
-	// checkWait is how long a new coordinator waits for a shard whose requests fail before it commits without that shard.
+	// checkTimeout is how long a new coordinator waits for a shard whose requests fail before it commits without that shard.
 	// It outlasts the elections after a start.
-	checkWait = time.Minute
+	checkTimeout = time.Minute
 	// maxRequested limits the segments, and the spans to repair, in one request.
 	maxRequested = 256
 	// maxUncovered limits the committed ends of a shard that wait for the recovery point to pass them.
@@ -37,7 +37,7 @@ type Coordinator struct {
 	Repository        *repository.Repository
 	Timeline, Cluster string
 	// Export is meta.Meta.Export.
-	Export func(ctx context.Context, known uint64) (meta.Exported, error)
+	Export func(ctx context.Context, known uint64) (meta.ExportedState, error)
 	Now    func() time.Time
 
 	// catalog is the committed state, or nil if it must be loaded. ranges caches its restorable times.
@@ -52,7 +52,7 @@ type Coordinator struct {
 	// next holds the uncommitted changes that belong to no shard.
 	next repository.Checkpoint
 	// state is the last state that was read. uploadedState and uploadedCursors identify what the catalog or next has.
-	state           meta.Exported
+	state           meta.ExportedState
 	uploadedState   [sha256.Size]byte
 	uploadedCursors []byte
 }
@@ -158,19 +158,19 @@ func (p *shardProgress) updateCovered(recoveryPoint time.Time) {
 
 // setState records a meta state, and starts a chain for each shard that is new or has a new history. It discards the
 // uncommitted reports of a shard that has lost its quorum, because they may describe the log of the next history.
-func (c *Coordinator) setState(state meta.Exported) {
+func (c *Coordinator) setState(state meta.ExportedState) {
 	if state.State != nil {
 		c.state = state
 	}
 	for _, s := range c.state.Shards {
 		id := repository.ChainID{Shard: s.Number, History: s.History}
-		if p := c.shards[s.Number]; p != nil && p.end.Chain == id && !s.Lost {
+		if p := c.shards[s.Number]; p != nil && p.end.Chain == id && !s.LossAccepted {
 			continue
 		}
 		p := &shardProgress{end: c.committedEnd(id)}
 		p.erasuresAfter = p.end.Offset
 		p.updateCovered(c.recoveryPoint())
-		if s.Lost {
+		if s.LossAccepted {
 			p.failure = "the shard is being recovered from the loss of its quorum"
 		}
 		c.shards[s.Number] = p
@@ -326,7 +326,7 @@ func (c *Coordinator) Commit(ctx context.Context, force bool) error {
 // only one shard, and must add nothing to the timeline before that shard reports. A shard that stays unavailable must
 // not stop the backup of the others.
 func (c *Coordinator) mayCommit() (checked bool) {
-	waited := c.Now().Sub(c.loaded).Abs() >= checkWait
+	waited := c.Now().Sub(c.loaded).Abs() >= checkTimeout
 	for _, p := range c.shards {
 		if !p.checked && p.end.Index > 0 && (p.failure == "" || !waited) {
 			return false

@@ -11,8 +11,8 @@ import (
 	"github.com/gesta-db/gesta/internal/base/vfs"
 )
 
-// divergenceAdvice follows the reason in the status of a diverged backup.
-const divergenceAdvice = ". This cluster, or another one that writes to the repository, is a clone or an old copy. " +
+// divergenceRemedy follows the reason in the status of a diverged backup.
+const divergenceRemedy = ". This cluster, or another one that writes to the repository, is a clone or an old copy. " +
 	"To continue, run gesta backup resume --new-timeline"
 
 // maxReasonBytes limits how much of a saved reason is read.
@@ -58,7 +58,7 @@ func (s *session) saveDivergence(reason string) {
 // Warnings reports a backup that has stopped because it diverged. It does not name the backup, because readiness checks
 // need no credentials.
 func (s *Server) Warnings() []string {
-	for _, b := range s.Known() {
+	for _, b := range s.CachedStatuses() {
 		if b.GetState() == Diverged {
 			return []string{"a backup has stopped because this cluster's log differs from the one in its repository (gesta backup status)"}
 		}

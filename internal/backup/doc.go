@@ -23,7 +23,7 @@
 //   - A cluster whose log does not continue the timeline, such as a clone or an old copy, stops as diverged. Its
 //     nodes record that in their data directories, so only a new timeline or location ends the state.
 //   - A new coordinator commits nothing until every shard's log has been compared with the backup. It waits only
-//     checkWait for a shard whose requests fail.
+//     checkTimeout for a shard whose requests fail.
 //   - A backup's memory for uploads is bounded regardless of the number of shards: each node uploads at most
 //     chunkSlots chunks and one segment at a time.
 package backup

@@ -85,9 +85,9 @@ func backupResource(secrets string) resource.Resource {
 
 func fakeSecret(name string) (string, error) { return "the value of the secret " + name, nil }
 
-func (c *fakeCluster) Export(context.Context, uint64) (meta.Exported, error) {
+func (c *fakeCluster) Export(context.Context, uint64) (meta.ExportedState, error) {
 	index := c.index.Load()
-	return meta.Exported{
+	return meta.ExportedState{
 		Index: index, Shards: []meta.Shard{{Number: 1}, {Number: 2}}, State: fmt.Append(nil, index), Digest: [32]byte{byte(index)}, Cursors: []byte("[]"),
 	}, nil
 }
@@ -116,7 +116,9 @@ func (c *fakeCluster) start(shards ...uint32) {
 	}
 }
 
-func (c *fakeCluster) lead(shard uint32) { go c.server.Lead(c.server.ctx, shard, &c.logs[shard-1]) }
+func (c *fakeCluster) lead(shard uint32) {
+	go c.server.RunOnLeader(c.server.ctx, shard, &c.logs[shard-1])
+}
 
 func (c *fakeCluster) stop() {
 	c.server.Close(context.Background())
@@ -126,7 +128,7 @@ func (c *fakeCluster) stop() {
 // wantState lets all retries and waits pass, and then checks the state.
 func (c *fakeCluster) wantState(state, reason string) *gestav1.BackupStatus {
 	c.t.Helper()
-	<-time.After(2 * checkWait)
+	<-time.After(2 * checkTimeout)
 	st := c.status()
 	if st.GetState() != state || !strings.Contains(st.GetReason(), reason) {
 		c.t.Fatalf("got the status %v, want the state %s and the reason %q", st, state, reason)
@@ -188,12 +190,12 @@ func TestDivergenceIsPermanent(t *testing.T) {
 func TestCloneWithOneMatchingShard(t *testing.T) {
 	for name, start := range map[string]func(*fakeCluster){
 		"slow shard": func(clone *fakeCluster) {
-			clone.logs[1].delay = checkWait + time.Second
+			clone.logs[1].delay = checkTimeout + time.Second
 			clone.start(1, 2)
 		},
 		"late election": func(clone *fakeCluster) {
 			clone.start(1)
-			<-time.After(checkWait / 2)
+			<-time.After(checkTimeout / 2)
 			clone.lead(2)
 		},
 	} {

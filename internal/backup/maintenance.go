@@ -117,7 +117,7 @@ func (r *runner) startExpiry(ctx context.Context, catalog *repository.Catalog) {
 // startVerification starts the daily verification or, if manual is not nil, one of all objects.
 func (r *runner) startVerification(ctx context.Context, catalog *repository.Catalog, manual *verification) {
 	m, repo := &r.maintenance, r.c.Repository
-	o := repository.VerifyOptions{Pace: r.session.o.Pace}
+	o := repository.VerifyOptions{Limiter: r.session.o.Limiter}
 	if manual != nil {
 		o = repository.VerifyOptions{All: true, Progress: func(done, total int64) {
 			manual.read.Store(done)

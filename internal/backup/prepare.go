@@ -31,7 +31,7 @@ func closeStore(store objects.Store) {
 
 // repositoryOptions returns the options of a backup's repository, once for each of its keys.
 func (s *Server) repositoryOptions(store objects.Store, spec *resource.Backup) (all []repository.Options, err error) {
-	o := repository.Options{Store: store, Origin: event.FoundedCluster(s.o.Cluster()), NoFencing: spec.UnsafeNoFencing, Now: s.o.Clock.Now}
+	o := repository.Options{Store: store, Origin: event.OriginalCluster(s.o.Cluster()), NoFencing: spec.UnsafeNoFencing, Now: s.o.Clock.Now}
 	if spec.Encryption == nil {
 		return []repository.Options{o}, nil
 	}

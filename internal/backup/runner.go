@@ -22,8 +22,8 @@ const (
 	shipTimeout   = 2 * time.Minute
 	commitTimeout = 2 * time.Minute
 	loadTimeout   = 10 * time.Minute
-	// reportWait is how long a round waits for a slow shipper before it commits the reports of the others.
-	reportWait = maxShipTime + time.Second
+	// reportTimeout is how long a round waits for a slow shipper before it commits the reports of the others.
+	reportTimeout = maxShipTime + time.Second
 	// catchUpInterval is the interval between rounds while a shipper is behind or a caller waits for a restore point.
 	catchUpInterval = 250 * time.Millisecond
 	// retryInterval is the interval between rounds while the backup is not running. After quickRetries rounds in a row
@@ -151,7 +151,7 @@ func (r *runner) round(ctx context.Context) error {
 				p.through = p.through.Add(clockMargin)
 			}
 		}
-		if (!p.create || r.c.Covers(p.through)) && r.takePoint(p) {
+		if (!p.create || r.c.Covers(p.through)) && r.claimPoint(p) {
 			err := r.changePoint(ctx, p)
 			if p.done <- err; !r.c.confirmed() {
 				return err
@@ -213,7 +213,7 @@ func (r *runner) collectReports(ctx context.Context) {
 			r.session.server.start(func() { r.ship(ctx, request) })
 		}
 	}
-	timeout := time.NewTimer(reportWait)
+	timeout := time.NewTimer(reportTimeout)
 	defer timeout.Stop()
 	for len(awaited) > 0 {
 		select {
@@ -274,8 +274,8 @@ func (r *runner) pendingPoints() []*pointChange {
 	return slices.Clone(r.points)
 }
 
-// takePoint removes a change from the pending ones, and reports whether it was still there.
-func (r *runner) takePoint(p *pointChange) bool {
+// claimPoint removes a change from the pending ones, and reports whether it was still there.
+func (r *runner) claimPoint(p *pointChange) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	n := len(r.points)
@@ -327,7 +327,7 @@ func (r *runner) requestPoint(ctx context.Context, name string, create bool) (re
 	case <-ctx.Done():
 	case <-r.stopped:
 	}
-	if r.takePoint(p) {
+	if r.claimPoint(p) {
 		return repository.Point{}, errs.New(errs.Unavailable, "timed out before restore point %q could be created or deleted; nothing was changed: %s", name, describeState(r.status.Load()))
 	}
 	select {

@@ -45,9 +45,9 @@ var (
 // Meta is the part of meta.Meta that backups use.
 type Meta interface {
 	Refresh(ctx context.Context) error
-	Declared(kind string) (all []resource.Resource, change uint64, changed <-chan struct{})
+	Resources(kind string) (all []resource.Resource, change uint64, changed <-chan struct{})
 	Members() []meta.Member
-	Export(ctx context.Context, known uint64) (meta.Exported, error)
+	Export(ctx context.Context, known uint64) (meta.ExportedState, error)
 	Pause(ctx context.Context, kind, name string, on bool) error
 	StartTimeline(ctx context.Context, name, timeline string) error
 }
@@ -74,10 +74,10 @@ type Options struct {
 	// Secret returns the value of a secret. Secrets detects rotations, and may be nil.
 	Secret  func(name string) (string, error)
 	Secrets *supervisor.Secrets
-	// Pace limits the rate of segment uploads and daily verifications. It may be nil.
-	Pace   repository.Pace
-	Clock  clock.Clock
-	Logger *slog.Logger
+	// Limiter limits the rate of segment uploads and daily verifications. It may be nil.
+	Limiter repository.RateLimiter
+	Clock   clock.Clock
+	Logger  *slog.Logger
 }
 
 // Server runs a node's part of all backups, and implements the Backups service.
@@ -88,9 +88,9 @@ type Server struct {
 	ctx    context.Context
 	cancel context.CancelFunc
 
-	mu       sync.Mutex
-	sessions map[string]*session // by the backup's name
-	leads    map[uint32]*leadership
+	mu          sync.Mutex
+	sessions    map[string]*session // by the backup's name
+	leaderships map[uint32]*leadership
 
 	divergenceMu sync.Mutex // held to write a session's divergenceFile
 
@@ -99,9 +99,9 @@ type Server struct {
 	workers sync.WaitGroup
 }
 
-// NewServer starts a Server. It writes to no repository on its own until Lead is called.
+// NewServer starts a Server. It writes to no repository on its own until RunOnLeader is called.
 func NewServer(o Options) *Server {
-	s := &Server{o: o, leads: map[uint32]*leadership{}}
+	s := &Server{o: o, leaderships: map[uint32]*leadership{}}
 	s.ctx, s.cancel = context.WithCancel(context.Background())
 	s.ServePeers(&s.local)
 	s.start(s.follow)
@@ -153,20 +153,20 @@ func (s *Server) tryRefresh(ctx context.Context) {
 	_ = s.o.Meta.Refresh(ctx)
 }
 
-// Known is a backup's status as this node last learned it.
-type Known struct {
+// CachedStatus is a backup's status as this node last learned it.
+type CachedStatus struct {
 	*gestav1.BackupStatus
 	// Created is the time of the resource's oldest retained version.
 	Created time.Time
 }
 
-// Known returns the last known status of each backup without calling another node, so it works without a coordinator.
-func (s *Server) Known() (all []Known) {
+// CachedStatuses returns the last known status of each backup without calling another node, so it works without a coordinator.
+func (s *Server) CachedStatuses() (all []CachedStatus) {
 	sessions := s.all()
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for _, one := range sessions {
-		all = append(all, Known{BackupStatus: one.lastStatusLocked(), Created: one.resource.Versions[0].Time})
+		all = append(all, CachedStatus{BackupStatus: one.lastStatusLocked(), Created: one.resource.Versions[0].Time})
 	}
 	return all
 }

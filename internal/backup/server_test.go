@@ -41,12 +41,12 @@ func (n *fakeNode) Members() []meta.Member        { return nil }
 func (n *fakeNode) Self() uint64                  { return 1 }
 func (n *fakeNode) Leader(uint32) uint64          { return 1 }
 
-func (n *fakeNode) Declared(string) ([]resource.Resource, uint64, <-chan struct{}) {
+func (n *fakeNode) Resources(string) ([]resource.Resource, uint64, <-chan struct{}) {
 	return []resource.Resource{n.backup}, 1, nil
 }
 
-func (n *fakeNode) Export(context.Context, uint64) (meta.Exported, error) {
-	return meta.Exported{Index: n.index.Load(), Shards: []meta.Shard{{Number: 1}}, State: []byte("{}"), Digest: [32]byte{1}, Cursors: []byte("[]")}, nil
+func (n *fakeNode) Export(context.Context, uint64) (meta.ExportedState, error) {
+	return meta.ExportedState{Index: n.index.Load(), Shards: []meta.Shard{{Number: 1}}, State: []byte("{}"), Digest: [32]byte{1}, Cursors: []byte("[]")}, nil
 }
 
 func (n *fakeNode) Settle(context.Context) (uint64, error) { return 1, nil }
@@ -86,7 +86,7 @@ func testServer(t *testing.T, test func(*testing.T, *fakeNode)) {
 		})
 		defer n.server.Close(context.Background())
 		n.apply()
-		go n.server.Lead(t.Context(), 1, n)
+		go n.server.RunOnLeader(t.Context(), 1, n)
 		<-time.After(time.Minute)
 		_, err := n.server.CreateRestorePoint(t.Context(), &gestav1.CreateRestorePointRequest{Point: "first"})
 		n.must(err)

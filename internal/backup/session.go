@@ -129,15 +129,15 @@ func (s *Server) start(work func()) {
 	}
 }
 
-// Lead makes the log of a shard that this node leads available until ctx is done.
-func (s *Server) Lead(ctx context.Context, shard uint32, log Log) {
+// RunOnLeader makes the log of a shard that this node leads available until ctx is done.
+func (s *Server) RunOnLeader(ctx context.Context, shard uint32, log Log) {
 	s.mu.Lock()
-	s.leads[shard] = &leadership{ctx: ctx, log: log}
+	s.leaderships[shard] = &leadership{ctx: ctx, log: log}
 	s.mu.Unlock()
 	s.reconcile()
 	<-ctx.Done()
 	s.mu.Lock()
-	delete(s.leads, shard)
+	delete(s.leaderships, shard)
 	s.mu.Unlock()
 }
 
@@ -146,7 +146,7 @@ func (s *Server) Lead(ctx context.Context, shard uint32, log Log) {
 func (s *Server) reconcile() <-chan struct{} {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	all, _, changed := s.o.Meta.Declared(resource.KindBackup)
+	all, _, changed := s.o.Meta.Resources(resource.KindBackup)
 	if len(all) == 0 && len(s.sessions) == 0 {
 		return changed
 	}
@@ -164,7 +164,7 @@ func (s *Server) reconcile() <-chan struct{} {
 			current = s.newSession(r, d.Body.(*resource.Backup), want, cluster, current)
 		}
 		next[r.Name] = current
-		if term := s.leads[coordinatorShard]; term != nil && term != current.runnerTerm {
+		if term := s.leaderships[coordinatorShard]; term != nil && term != current.runnerTerm {
 			ctx, _ := current.during(term)
 			coordinator := newRunner(ctx, current)
 			current.runner, current.runnerTerm = coordinator, term
@@ -264,7 +264,7 @@ func (s *session) fetchStatus(ctx context.Context) *gestav1.BackupStatus {
 		}
 	}
 	if st.State == Diverged && st.Timeline == s.timeline && st.Location == s.spec.To.String() {
-		s.saveDivergence(strings.TrimSuffix(st.Reason, divergenceAdvice)) // this node may run the next coordinator
+		s.saveDivergence(strings.TrimSuffix(st.Reason, divergenceRemedy)) // this node may run the next coordinator
 	}
 	s.known.Store(st)
 	return st
@@ -339,7 +339,7 @@ func (s *session) shipper(repo *repository.Repository, chain repository.ChainID)
 	server := s.server
 	server.mu.Lock()
 	defer server.mu.Unlock()
-	term, w := server.leads[chain.Shard], s.shippers[chain.Shard]
+	term, w := server.leaderships[chain.Shard], s.shippers[chain.Shard]
 	switch {
 	case term == nil:
 		return nil, errs.New(errs.NoLeader, "the shard's leader is changing")
@@ -350,7 +350,7 @@ func (s *session) shipper(repo *repository.Repository, chain repository.ChainID)
 	}
 	w = &shipperWorker{term: term, wakeCh: make(chan struct{}, 1), Shipper: Shipper{
 		Repository: repo, Timeline: s.timeline, Chain: chain, Log: term.log, Now: s.o.Clock.Now, ChunkBytes: repository.ChunkBytes,
-		ChunkSlots: s.chunkSlots, SegmentSlots: s.segmentSlots, Pace: s.o.Pace,
+		ChunkSlots: s.chunkSlots, SegmentSlots: s.segmentSlots, Limiter: s.o.Limiter,
 	}}
 	w.ctx, w.cancel = s.during(term)
 	s.shippers[chain.Shard] = w

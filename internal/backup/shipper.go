@@ -127,9 +127,9 @@ type Shipper struct {
 	Now        func() time.Time
 	// ChunkBytes is the size at which a chunk ends.
 	ChunkBytes uint64
-	// ChunkSlots, SegmentSlots and Pace are shared with the node's other shippers. They may be nil.
+	// ChunkSlots, SegmentSlots and Limiter are shared with the node's other shippers. They may be nil.
 	ChunkSlots, SegmentSlots Slots
-	Pace                     repository.Pace
+	Limiter                  repository.RateLimiter
 
 	mu       sync.Mutex
 	queue    []uint64             // the segments to upload, by first index
@@ -352,7 +352,7 @@ func (s *Shipper) UploadSegment(ctx context.Context) bool {
 	var segment repository.Segment
 	err := s.SegmentSlots.run(ctx, func() (err error) {
 		defer errs.Recover(&err)
-		segment, err = s.Repository.PutSegment(ctx, s.Timeline, s.Chain, s.Log.Files(), first, s.Pace)
+		segment, err = s.Repository.PutSegment(ctx, s.Timeline, s.Chain, s.Log.Files(), first, s.Limiter)
 		return err
 	})
 	deleted := false

@@ -78,7 +78,7 @@ func countDamaged(c *repository.Catalog) (n uint32) {
 func (c *Coordinator) condition(failure error) (state, reason string) {
 	switch {
 	case c.diverged != "":
-		return Diverged, c.diverged + divergenceAdvice
+		return Diverged, c.diverged + divergenceRemedy
 	case failure != nil:
 		return Retrying, failure.Error()
 	}

@@ -112,7 +112,7 @@ type exitPanic int
 
 // Main runs one command line and returns the exit code. The first SIGINT or SIGTERM cancels the command, and a second
 // one terminates the process.
-func Main(args []string, w World) int {
+func Main(args []string, w Environment) int {
 	ctx, release := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer release()
 	context.AfterFunc(ctx, release)
@@ -120,7 +120,7 @@ func Main(args []string, w World) int {
 }
 
 // Run is like Main, but cancels the command when ctx is done instead of on a signal.
-func Run(ctx context.Context, args []string, w World) (code int) {
+func Run(ctx context.Context, args []string, w Environment) (code int) {
 	a := &command.App{Env: w.Env, Ctx: ctx}
 	defer func() {
 		if e, ok := recover().(exitPanic); ok {
@@ -240,7 +240,7 @@ func isEmpty(v reflect.Value) bool {
 func checkUTF8(args []string) error {
 	for _, arg := range args {
 		if !utf8.ValidString(arg) {
-			return command.WithHint(errs.New(errs.Invalid, "argument %s is not valid UTF-8", display.Visible(arg)), "pass binary data as @FILE, or as - for standard input")
+			return command.WithHint(errs.New(errs.Invalid, "argument %s is not valid UTF-8", display.EscapeForTerminal(arg)), "pass binary data as @FILE, or as - for standard input")
 		}
 	}
 	return nil

@@ -155,7 +155,7 @@ func TestRestoreFromDirectory(t *testing.T) {
 func TestRestoreFromS3(t *testing.T) {
 	r := newRestoreTest(t)
 	server, err := servers.StartS3()
-	servers.Need(t, err)
+	servers.Require(t, err)
 	t.Cleanup(server.Stop)
 	r.write("s3", server.AccessKeyID+":"+server.SecretAccessKey+"\n")
 	r.backUp(fmt.Sprintf("{s3: {bucket: %s, prefix: acme/gesta, endpoint: %q, credentials: {secret: s3}}}", server.Bucket, server.Endpoint), "")

@@ -9,7 +9,7 @@ import (
 )
 
 // The welcome message has commands that work when copied.
-func TestWelcome(t *testing.T) {
+func TestBanner(t *testing.T) {
 	usual := servecmd.BannerText("gesta", &node.Config{Data: "./gesta-data"}, "127.0.0.1:7070", "127.0.0.1:7080")
 	if !strings.Contains(usual, "\n  gesta read orders\n") || !strings.Contains(usual, "http://127.0.0.1:7080/docs") || strings.Count(usual, "\n") != 9 ||
 		!strings.Contains(usual, "Console: http://127.0.0.1:7080/console/\n") {

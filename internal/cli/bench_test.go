@@ -10,8 +10,8 @@ import (
 	"github.com/gesta-db/gesta/internal/cli/bench"
 )
 
-// TestKeepDisk runs on a log of a few small segments. Erasing a stream rewrites exactly the segments that contain it.
-func TestKeepDisk(t *testing.T) {
+// TestRetentionDisk runs on a log of a few small segments. Erasing a stream rewrites exactly the segments that contain it.
+func TestRetentionDisk(t *testing.T) {
 	dir := t.TempDir()
 	open := func(ctx context.Context, data string) (bench.Node, error) {
 		return gesta.Open(ctx, gesta.Options{Data: data, Settings: map[string]string{
@@ -19,13 +19,13 @@ func TestKeepDisk(t *testing.T) {
 			"limits.event_bytes": "64KiB", "limits.state_bytes": "64KiB", "limits.reply_bytes": "64KiB",
 		}})
 	}
-	r, err := bench.KeepDisk(t.Context(), bench.KeepDiskConfig{
+	r, err := bench.RetentionDisk(t.Context(), bench.RetentionDiskConfig{
 		Open: open, Dir: dir, MiB: 24, MinMiB: 24, Duration: 100 * time.Millisecond, Updates: 20_000, Keys: 10, Rounds: 1, Timeout: time.Second,
 	})
 	if err != nil {
 		t.Fatal(err)
 	}
-	if len(r.Rounds) != 1 || r.Touched != 1 || r.Segments < 5 || r.Updates < 20_000 || r.Keys != 10 || r.Newest == 0 || r.Left == 0 || r.Open <= 0 {
+	if len(r.Rounds) != 1 || r.Touched != 1 || r.Segments < 5 || r.Updates < 20_000 || r.Keys != 10 || r.NewestBytes == 0 || r.RemainingBytes == 0 || r.OpenMs <= 0 {
 		t.Fatalf("got %+v", r)
 	}
 	if one := r.Rounds[0]; one.Segments < 2 || one.Copy <= 0 || one.Rewrite <= 0 {

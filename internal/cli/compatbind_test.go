@@ -40,7 +40,7 @@ func TestModesBoundToLoopback(t *testing.T) {
 		args := append(strings.Fields("as "+mode+" --bind 127.0.0.1 --grpc 127.0.0.1:0 --http 127.0.0.1:0 --data"), t.TempDir())
 		ended := make(chan int, 1)
 		go func() {
-			ended <- Run(ctx, args, World{Env: command.Env{Out: io.Discard, Err: &log, Environ: []string{"PORT=0", "PROMETHEUS_PORT=0", "COS_PORT=0"}}})
+			ended <- Run(ctx, args, Environment{Env: command.Env{Out: io.Discard, Err: &log, Environ: []string{"PORT=0", "PROMETHEUS_PORT=0", "COS_PORT=0"}}})
 		}()
 		testkit.Eventually(t, "the node is ready", func() bool { return len(ended) > 0 || strings.Contains(log.String(), `"msg":"ready"`) })
 		stop()

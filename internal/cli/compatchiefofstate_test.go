@@ -69,7 +69,7 @@ func startAsChiefOfState(t *testing.T, wantText string, environ ...string) (cosp
 	ended := make(chan int, 1)
 	go func() {
 		ended <- Run(ctx, []string{"as", "chief-of-state", "run", "--probes", "127.0.0.1:0", "--grpc", "127.0.0.1:0", "--http", "127.0.0.1:0", "--data", data},
-			World{Env: command.Env{Out: io.Discard, Err: output, Environ: append(environ, "COS_ADDRESS=127.0.0.1", "COS_PORT=0")}})
+			Environment{Env: command.Env{Out: io.Discard, Err: output, Environ: append(environ, "COS_ADDRESS=127.0.0.1", "COS_PORT=0")}})
 		output.Close()
 	}()
 	t.Cleanup(func() {
@@ -114,14 +114,14 @@ func TestPortInUseNamesVariable(t *testing.T) {
 	_, port, _ := net.SplitHostPort(l.Addr().String())
 	var output strings.Builder
 	code := Run(t.Context(), []string{"as", "chief-of-state", "--probes", "127.0.0.1:0", "--grpc", "127.0.0.1:0", "--http", "127.0.0.1:0", "--data", t.TempDir()},
-		World{Env: command.Env{Out: io.Discard, Err: &output, Environ: []string{"COS_ADDRESS=127.0.0.1", "COS_PORT=" + port}}})
+		Environment{Env: command.Env{Out: io.Discard, Err: &output, Environ: []string{"COS_ADDRESS=127.0.0.1", "COS_PORT=" + port}}})
 	if code == 0 || !strings.Contains(output.String(), "choose another address for COS_PORT") {
 		t.Errorf("%d %s", code, output.String())
 	}
 }
 
-// configured returns the node configuration that results from the given environment.
-func configured(t *testing.T, environ ...string) (node.Config, error) {
+// configFromEnv returns the node configuration that results from the given environment.
+func configFromEnv(t *testing.T, environ ...string) (node.Config, error) {
 	t.Helper()
 	s, _, err := chiefofstate.ParseSettings(environ)
 	if err != nil {
@@ -132,27 +132,27 @@ func configured(t *testing.T, environ ...string) (node.Config, error) {
 }
 
 func TestChiefOfStateDiscoverySettings(t *testing.T) {
-	c, err := configured(t)
+	c, err := configFromEnv(t)
 	if err != nil || c.Cluster.PeerListen != "" || !c.Insecure || c.Limits.StateBytes <= 4<<20 || c.LogLevel != "info" {
 		t.Errorf("one node: %+v, %v", c, err)
 	}
-	c, err = configured(t, "COS_REPLICA_COUNT=3", "COS_SERVICE_NAME=bank", "POD_IP=10.0.0.7", "LOG_LEVEL=ERROR")
+	c, err = configFromEnv(t, "COS_REPLICA_COUNT=3", "COS_SERVICE_NAME=bank", "POD_IP=10.0.0.7", "LOG_LEVEL=ERROR")
 	if k := c.Cluster; err != nil || k.Discover != "dns:bank:7090" || k.Founders != 3 || k.PeerAdvertise != "10.0.0.7:7090" || c.LogLevel != "error" {
 		t.Errorf("three nodes: %+v, %v", c, err)
 	}
-	c, err = configured(t, "COS_SERVICE_NAME=localhost")
+	c, err = configFromEnv(t, "COS_SERVICE_NAME=localhost")
 	if k := c.Cluster; err != nil || k.Discover != "dns:localhost:7090" || k.Founders != 1 || k.PeerAdvertise == "" {
 		t.Errorf("one node with a resolvable service name: %+v, %v", c, err)
 	}
-	c, err = configured(t, "COS_DEPLOYMENT_MODE=kubernetes", "COS_KUBERNETES_APP_LABEL=bank")
+	c, err = configFromEnv(t, "COS_DEPLOYMENT_MODE=kubernetes", "COS_KUBERNETES_APP_LABEL=bank")
 	if k := c.Cluster; err != nil || k.Discover != "kubernetes:app=bank,port=7090" || k.Founders != 1 {
 		t.Errorf("in Kubernetes: %+v, %v", c, err)
 	}
-	c, err = configured(t, "COS_REPLICA_COUNT=3", "GESTA_PEER_LISTEN=127.0.0.1:0", "GESTA_JOIN=10.0.0.1:7090", "GESTA_LOG_LEVEL=debug", "LOG_LEVEL=ERROR")
+	c, err = configFromEnv(t, "COS_REPLICA_COUNT=3", "GESTA_PEER_LISTEN=127.0.0.1:0", "GESTA_JOIN=10.0.0.1:7090", "GESTA_LOG_LEVEL=debug", "LOG_LEVEL=ERROR")
 	if k := c.Cluster; err != nil || k.Discover != "" || k.Founders != 0 || c.LogLevel != "debug" {
 		t.Errorf("explicit Gesta settings: %+v, %v", c, err)
 	}
-	if _, err = configured(t, "COS_DEPLOYMENT_MODE=kubernetes"); errs.CodeOf(err) != errs.Invalid || errs.As(err).Details["field"] != "COS_KUBERNETES_APP_LABEL" {
+	if _, err = configFromEnv(t, "COS_DEPLOYMENT_MODE=kubernetes"); errs.CodeOf(err) != errs.Invalid || errs.As(err).Details["field"] != "COS_KUBERNETES_APP_LABEL" {
 		t.Errorf("without a label: %v", err)
 	}
 }
@@ -193,9 +193,9 @@ func TestLargeMessagesPass(t *testing.T) {
 	defer handler.Stop()
 	client := asChiefOfState(t, l.Addr().(*net.TCPAddr).Port)
 	for i, what := range []string{"LargeEvent", "LargeState", "LargeState", "Small", "LargeEvent"} {
-		answer, err := client.ProcessCommand(t.Context(), &cospb.ProcessCommandRequest{EntityId: "a", Command: &anypb.Any{TypeUrl: "test/" + what}})
-		if err != nil || int(answer.GetMeta().GetRevisionNumber()) != i+1 || (what == "LargeState") != (len(answer.GetState().GetValue()) == maxPayload) {
-			t.Fatalf("%d. %s: revision %d, a state of %d bytes, %v", i+1, what, answer.GetMeta().GetRevisionNumber(), len(answer.GetState().GetValue()), err)
+		resp, err := client.ProcessCommand(t.Context(), &cospb.ProcessCommandRequest{EntityId: "a", Command: &anypb.Any{TypeUrl: "test/" + what}})
+		if err != nil || int(resp.GetMeta().GetRevisionNumber()) != i+1 || (what == "LargeState") != (len(resp.GetState().GetValue()) == maxPayload) {
+			t.Fatalf("%d. %s: revision %d, a state of %d bytes, %v", i+1, what, resp.GetMeta().GetRevisionNumber(), len(resp.GetState().GetValue()), err)
 		}
 	}
 }

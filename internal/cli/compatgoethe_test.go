@@ -11,7 +11,7 @@ import (
 )
 
 // Goethe's variables take precedence over a container image's GESTA_DATA for the data directory.
-func TestSettingsOfGoethe(t *testing.T) {
+func TestGoetheSettings(t *testing.T) {
 	for want, environ := range map[string]string{
 		"/a": "STORAGE_FILE=/a", "/b": "GOETHE_STORAGE_FILE=/b STORAGE_FILE=/a GESTA_DATA=/c", "/c": "GESTA_DATA=/c",
 	} {

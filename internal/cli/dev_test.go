@@ -17,7 +17,7 @@ import (
 	"github.com/gesta-db/gesta/internal/cli/command"
 )
 
-func TestDevNamesTheAddressThatIsInUse(t *testing.T) {
+func TestDevReportsAddressInUse(t *testing.T) {
 	taken, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
@@ -45,7 +45,7 @@ func TestDevCommands(t *testing.T) {
 		t.Fatal(err)
 	}
 	var out, fault bytes.Buffer
-	w := World{Env: command.Env{In: strings.NewReader("kill 1\nstart 1\nstop 1\nstart 1\nstart 2\nstatus\nquit\n"), Out: &out, Err: &fault, Width: 80, Environ: os.Environ(), Program: program}}
+	w := Environment{Env: command.Env{In: strings.NewReader("kill 1\nstart 1\nstop 1\nstart 1\nstart 2\nstatus\nquit\n"), Out: &out, Err: &fault, Width: 80, Environ: os.Environ(), Program: program}}
 	args := []string{"dev", "--nodes=1", "--data=" + t.TempDir(), "--grpc=127.0.0.1:0", "--http=127.0.0.1:0", "--peer=127.0.0.1:0"}
 	if code := Run(t.Context(), args, w); code != 0 {
 		t.Fatalf("exit code %d\n%s%s", code, &out, &fault)
@@ -74,7 +74,7 @@ func devCommand(t *testing.T, dir string) *exec.Cmd {
 	return cmd
 }
 
-func TestDevLeavesNoNodeBehindWhenItIsKilled(t *testing.T) {
+func TestKilledDevLeavesNoProcesses(t *testing.T) {
 	if runtime.GOOS != "linux" {
 		t.Skip("only Linux kills child processes when their parent exits")
 	}

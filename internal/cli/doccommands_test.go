@@ -15,15 +15,15 @@ import (
 )
 
 var (
-	fence   = regexp.MustCompile("(?ms)^ *```(\\w*)$(.*?)^ *```$")
-	named   = regexp.MustCompile("`gesta ([^`]+)`")
-	shown   = regexp.MustCompile(`(?m)(?:^ *|[|;&(] *| /)gesta ((?:'[^']*'|"[^"]*"|[^|;&>#'"\n])*)`)
-	argWord = regexp.MustCompile(`(?:'[^']*'|"[^"]*"|[^\s'"])+`)
+	fence           = regexp.MustCompile("(?ms)^ *```(\\w*)$(.*?)^ *```$")
+	inlineCommandRE = regexp.MustCompile("`gesta ([^`]+)`")
+	shellCommandRE  = regexp.MustCompile(`(?m)(?:^ *|[|;&(] *| /)gesta ((?:'[^']*'|"[^"]*"|[^|;&>#'"\n])*)`)
+	argWord         = regexp.MustCompile(`(?:'[^']*'|"[^"]*"|[^\s'"])+`)
 )
 
 // Every command in the documentation exists, with the arguments and flags shown. Console blocks are skipped, because
 // test/doctest runs them.
-func TestPagesNameCommands(t *testing.T) {
+func TestDocumentedCommandsParse(t *testing.T) {
 	parser, err := kong.New(newGrammar(), kong.Name("gesta"), groups, kong.Bind(&command.App{}),
 		kong.Writers(io.Discard, io.Discard), kong.Exit(func(int) {}))
 	if err != nil {
@@ -62,12 +62,12 @@ func commandLines(t *testing.T, page string) (lines []string) {
 	}
 	for _, block := range fence.FindAllStringSubmatch(string(text), -1) {
 		if block[1] == "sh" {
-			for _, m := range shown.FindAllStringSubmatch(strings.ReplaceAll(block[2], "\\\n", " "), -1) {
+			for _, m := range shellCommandRE.FindAllStringSubmatch(strings.ReplaceAll(block[2], "\\\n", " "), -1) {
 				lines = append(lines, m[1])
 			}
 		}
 	}
-	for _, m := range named.FindAllStringSubmatch(fence.ReplaceAllString(string(text), ""), -1) {
+	for _, m := range inlineCommandRE.FindAllStringSubmatch(fence.ReplaceAllString(string(text), ""), -1) {
 		line, _, _ := strings.Cut(strings.ReplaceAll(m[1], "\n", " "), " > ")
 		lines = append(lines, line)
 	}

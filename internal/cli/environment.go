@@ -12,24 +12,24 @@ import (
 	"github.com/gesta-db/gesta/internal/node"
 )
 
-// World is the process in which a command line runs. Tests supply their own.
-type World struct {
+// Environment is the process in which a command line runs. Tests supply their own.
+type Environment struct {
 	command.Env
 	Node []node.Option // extra options for servers, such as a simulated disk or clock
 }
 
-// Process returns the World of the current process.
-func Process(version string) World {
-	return World{Env: command.Env{
+// ProcessEnvironment returns the Environment of the current process.
+func ProcessEnvironment(version string) Environment {
+	return Environment{Env: command.Env{
 		In: os.Stdin, Out: os.Stdout, Err: os.Stderr,
 		OutTerminal: term.IsTerminal(int(os.Stdout.Fd())),
 		ErrTerminal: term.IsTerminal(int(os.Stderr.Fd())),
 		Width:       terminalWidth(),
-		Plain:       os.Getenv("NO_COLOR") != "" || os.Getenv("TERM") == "dumb",
+		NoColor:     os.Getenv("NO_COLOR") != "" || os.Getenv("TERM") == "dumb",
 		Environ:     os.Environ(),
 		Version:     version,
 		Program:     program(),
-		Called:      os.Args[0],
+		InvokedAs:   os.Args[0],
 	}}
 }
 

@@ -106,7 +106,7 @@ func TestHelpHidesFormerNames(t *testing.T) {
 	root := testParser(t).Model.Node
 	var help bytes.Buffer
 	walk(root, nil, func(path []string, _ *kong.Node) {
-		Run(t.Context(), append(path, "--help"), World{Env: command.Env{Out: &help, Err: &help}})
+		Run(t.Context(), append(path, "--help"), Environment{Env: command.Env{Out: &help, Err: &help}})
 	})
 	help.WriteString(fmt.Sprint(bashCompletion(root), fishCompletion(root), manual(root, "")))
 	text := strings.ReplaceAll(help.String(), `\-`, "-")

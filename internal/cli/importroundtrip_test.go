@@ -103,7 +103,7 @@ func TestEditedFileIsNotImportedTwice(t *testing.T) {
 			want[fmt.Sprintf(`{"k":"k%d","n":%d}`, key, n)]++
 			return fmt.Sprintf(row, key, n)
 		}
-		for range 2*importcmd.ShortStream + 50 {
+		for range 2*importcmd.MaxCachedStreamEvents + 50 {
 			lines = append(lines, newLine())
 		}
 		for round := range 3 {

@@ -5,7 +5,7 @@ import (
 	"testing"
 )
 
-func TestImportRowsThatAreReadDifferently(t *testing.T) {
+func TestImportRowsParsedDifferently(t *testing.T) {
 	addr := testServer(t)
 	importCSV(t, addr, "id,zip\na,12345\n", "", 0)
 	const grown, renamed = "id,zip\na,12345\nb,01234\n", "id,code\na,12345\nb,01234\n"

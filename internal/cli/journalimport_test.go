@@ -44,14 +44,14 @@ type journalFixture struct {
 func newJournalFixture(t testing.TB) journalFixture {
 	t.Helper()
 	server, err := servers.StartPostgres("fsync=off")
-	servers.Need(t, err)
+	servers.Require(t, err)
 	t.Cleanup(server.Stop)
 	db, err := pgx.Connect(t.Context(), server.URL)
 	if err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { _ = db.Close(context.Background()) })
-	j, err := cosjournal.New(t.Context(), db, "public", cosjournal.Newest)
+	j, err := cosjournal.New(t.Context(), db, "public", cosjournal.LatestVersion)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -68,7 +68,7 @@ func newJournalFixture(t testing.TB) journalFixture {
 // run runs a command line with the Chief of State environment variables.
 func (o journalFixture) run(ctx context.Context, args ...string) outcome {
 	var out, err bytes.Buffer
-	w := World{Env: command.Env{Out: &out, Err: &err, Width: 80, Version: "v0.0.0-test", Environ: o.environ}}
+	w := Environment{Env: command.Env{Out: &out, Err: &err, Width: 80, Version: "v0.0.0-test", Environ: o.environ}}
 	code := Run(ctx, args, w)
 	return outcome{code, out.String(), err.String()}
 }
@@ -76,7 +76,7 @@ func (o journalFixture) run(ctx context.Context, args ...string) outcome {
 // TestImportJournal imports a journal and compares it row by row with the server's log.
 func TestImportJournal(t *testing.T) {
 	o, addr := newJournalFixture(t), testServer(t)
-	if err := o.Use(t.Context(), 20, 30); err != nil {
+	if err := o.Populate(t.Context(), 20, 30); err != nil {
 		t.Fatal(err)
 	}
 	if dry := o.run(t.Context(), "import-journal", "--dry-run", "--addr", addr); dry.code != 0 ||
@@ -99,7 +99,7 @@ func TestImportJournal(t *testing.T) {
 	if err := json.Unmarshal([]byte(got.out), &total); err != nil {
 		t.Fatal(err)
 	}
-	if total.New != total.Events || total.States == 0 || total.Entities != 20+int64(len(cosjournal.OddIDs))+1 ||
+	if total.New != total.Events || total.States == 0 || total.Entities != 20+int64(len(cosjournal.UnusualIDs))+1 ||
 		len(total.ReadSides) != 4 {
 		t.Errorf("%+v", total)
 	}
@@ -157,7 +157,7 @@ func (o journalFixture) startReplacement(t *testing.T, dir string, writeSide int
 	go func() {
 		ended <- Run(ctx, []string{"as", "chief-of-state", "--probes", "127.0.0.1:0", "--grpc", "127.0.0.1:0",
 			"--http", "127.0.0.1:0",
-			"--data", dir}, World{Env: command.Env{Out: io.Discard, Err: output, Environ: environ}})
+			"--data", dir}, Environment{Env: command.Env{Out: io.Discard, Err: output, Environ: environ}})
 		output.Close()
 	}()
 	t.Cleanup(func() {
@@ -216,7 +216,7 @@ func TestReadSidesResumeAfterImport(t *testing.T) {
 
 func checkReadSidesResume(t *testing.T, importHasDefinitions bool) {
 	o := newJournalFixture(t)
-	if err := o.Use(t.Context(), 20, 12); err != nil {
+	if err := o.Populate(t.Context(), 20, 12); err != nil {
 		t.Fatal(err)
 	}
 	r := &readHandler{got: map[string][]string{}}
@@ -243,7 +243,7 @@ func checkReadSidesResume(t *testing.T, importHasDefinitions bool) {
 		t.Fatal(err)
 	}
 	defer c.Close()
-	untilRunning(t, c, "half", "all")
+	awaitRunning(t, c, "half", "all")
 	for _, name := range []string{"half", "all"} {
 		if err := c.WaitForSubscription(t.Context(), name, ""); err != nil {
 			t.Fatal(err)
@@ -270,8 +270,8 @@ func checkReadSidesResume(t *testing.T, importHasDefinitions bool) {
 	}
 }
 
-// untilRunning waits until all lanes of the named subscriptions are running.
-func untilRunning(t *testing.T, c *client.Client, names ...string) {
+// awaitRunning waits until all lanes of the named subscriptions are running.
+func awaitRunning(t *testing.T, c *client.Client, names ...string) {
 	t.Helper()
 	tick, late := time.NewTicker(20*time.Millisecond), time.After(time.Minute)
 	defer tick.Stop()
@@ -344,7 +344,7 @@ func (appendingHandler) HandleEvent(_ context.Context, q *cospb.HandleEventReque
 // After an import, each entity has its previous state and accepts further commands.
 func TestEntitiesContinueAfterImport(t *testing.T) {
 	o := newJournalFixture(t)
-	if err := o.Use(t.Context(), 5, 12); err != nil {
+	if err := o.Populate(t.Context(), 5, 12); err != nil {
 		t.Fatal(err)
 	}
 	addr, opened := o.startReplacement(t, t.TempDir(), serveGRPC(t, func(s *grpc.Server) {
@@ -391,9 +391,9 @@ func TestEntitiesContinueAfterImport(t *testing.T) {
 
 // An import into a server that is already serving is rejected before anything is written. It succeeds after the server
 // is restarted with the journal's settings.
-func TestImportIntoAServerThatServes(t *testing.T) {
+func TestImportIntoServingNode(t *testing.T) {
 	o, dir := newJournalFixture(t), t.TempDir()
-	if err := o.Use(t.Context(), 2, 6); err != nil {
+	if err := o.Populate(t.Context(), 2, 6); err != nil {
 		t.Fatal(err)
 	}
 	write := serveGRPC(t, func(s *grpc.Server) { cospb.RegisterWriteSideHandlerServiceServer(s, appendingHandler{}) })
@@ -414,7 +414,7 @@ func TestImportIntoAServerThatServes(t *testing.T) {
 		if got := o.run(t.Context(), "import-journal", "--addr", addr); got.code != 5 || !strings.Contains(got.err, "COS_DB_HOST") {
 			t.Errorf("%+v", got)
 		}
-		if _, err := c.Topic(t.Context(), journal.Marks); client.CodeOf(err) != client.CodeNotFound {
+		if _, err := c.Topic(t.Context(), journal.MarkerTopic); client.CodeOf(err) != client.CodeNotFound {
 			t.Errorf("the import started: %v", err)
 		}
 	})

@@ -17,7 +17,7 @@ import (
 func runWithEnv(t *testing.T, environ []string, in io.Reader, args ...string) outcome {
 	t.Helper()
 	var out, err bytes.Buffer
-	code := Run(t.Context(), args, World{Env: command.Env{In: in, Out: &out, Err: &err, Width: 80, Version: "v0.0.0-test", Environ: environ}})
+	code := Run(t.Context(), args, Environment{Env: command.Env{In: in, Out: &out, Err: &err, Width: 80, Version: "v0.0.0-test", Environ: environ}})
 	return outcome{code, out.String(), err.String()}
 }
 

@@ -33,10 +33,10 @@ func TestMigrationFromChiefOfState(t *testing.T) {
 	tick := time.NewTicker(20 * time.Millisecond)
 	defer tick.Stop()
 	for timeout := time.After(time.Minute); ; {
-		answer, err := chief.GetState(t.Context(), &cospb.GetStateRequest{EntityId: "acc-1"})
+		resp, err := chief.GetState(t.Context(), &cospb.GetStateRequest{EntityId: "acc-1"})
 		if err == nil {
-			if !proto.Equal(answer.GetState(), want) || answer.GetMeta().GetRevisionNumber() != 3 {
-				t.Errorf("%v", answer)
+			if !proto.Equal(resp.GetState(), want) || resp.GetMeta().GetRevisionNumber() != 3 {
+				t.Errorf("%v", resp)
 			}
 			return
 		}

@@ -42,7 +42,7 @@ type outcome struct {
 func runCommand(t *testing.T, terminal bool, in io.Reader, args ...string) outcome {
 	t.Helper()
 	var out, err bytes.Buffer
-	w := World{Env: command.Env{In: in, Out: &out, Err: &err, OutTerminal: terminal, ErrTerminal: false, Width: 80, Version: "v0.0.0-test"}}
+	w := Environment{Env: command.Env{In: in, Out: &out, Err: &err, OutTerminal: terminal, ErrTerminal: false, Width: 80, Version: "v0.0.0-test"}}
 	code := Run(t.Context(), args, w)
 	return outcome{code, out.String(), err.String()}
 }
@@ -65,7 +65,7 @@ func numbered(n int) io.Reader {
 	return strings.NewReader(b.String())
 }
 
-func TestTerminalShowsAPage(t *testing.T) {
+func TestTerminalOutputIsPaged(t *testing.T) {
 	addr := testServer(t)
 	mustRun(t, false, numbered(250), "import", "-", "--topic", "t", "--addr", addr)
 
@@ -94,7 +94,7 @@ func TestTerminalShowsAPage(t *testing.T) {
 	}
 }
 
-func TestImportKeepsTheOrderOfTheFile(t *testing.T) {
+func TestImportPreservesFileOrder(t *testing.T) {
 	addr := testServer(t)
 	mustRun(t, false, numbered(6000), "import", "-", "--topic", "t", "--addr", addr)
 	got := mustRun(t, false, nil, "read", "t", "-o", "json", "--addr", addr)
@@ -124,20 +124,20 @@ func TestEventDataIsEscapedForTerminals(t *testing.T) {
 	}
 }
 
-// following reads the output of a long-running command line by line.
-type following struct {
+// outputFollower reads the output of a long-running command line by line.
+type outputFollower struct {
 	lines *bufio.Scanner
 	end   context.CancelFunc
 	done  chan int
 }
 
-func follow(t *testing.T, args ...string) *following {
+func follow(t *testing.T, args ...string) *outputFollower {
 	t.Helper()
 	ctx, cancel := context.WithCancel(t.Context())
 	r, w := io.Pipe()
-	f := &following{lines: bufio.NewScanner(r), end: cancel, done: make(chan int, 1)}
+	f := &outputFollower{lines: bufio.NewScanner(r), end: cancel, done: make(chan int, 1)}
 	go func() {
-		f.done <- Run(ctx, args, World{Env: command.Env{Out: w, Err: io.Discard, Width: 80}})
+		f.done <- Run(ctx, args, Environment{Env: command.Env{Out: w, Err: io.Discard, Width: 80}})
 		w.Close()
 	}()
 	t.Cleanup(cancel)
@@ -145,14 +145,14 @@ func follow(t *testing.T, args ...string) *following {
 }
 
 // next reads one line and checks that it contains text.
-func (f *following) next(t *testing.T, text string) {
+func (f *outputFollower) next(t *testing.T, text string) {
 	t.Helper()
 	if !f.lines.Scan() || !strings.Contains(f.lines.Text(), text) {
 		t.Fatalf("got %q, want a line with %q", f.lines.Text(), text)
 	}
 }
 
-func TestFollowShowsEachEventAsItComes(t *testing.T) {
+func TestFollowPrintsEventsImmediately(t *testing.T) {
 	addr := testServer(t)
 	add := func(n int) {
 		mustRun(t, false, nil, "append", "t/k", "Counted", fmt.Sprintf(`{"n":%d}`, n), "--addr", addr)
@@ -174,7 +174,7 @@ func TestFollowShowsEachEventAsItComes(t *testing.T) {
 	}
 }
 
-func TestFollowOfAnEmptyStreamWaits(t *testing.T) {
+func TestFollowWaitsOnEmptyStream(t *testing.T) {
 	addr := testServer(t)
 	mustRun(t, false, nil, "topics", "create", "t", "--addr", addr)
 	f := follow(t, "read", "t/k", "-o", "json", "--tail", "3", "-f", "--addr", addr)
@@ -222,11 +222,11 @@ func TestInterruptedImportReportsProgress(t *testing.T) {
 	ctx, interrupt := context.WithCancel(t.Context())
 	in, feeder := io.Pipe() // stays open, so the import is waiting for input when interrupted
 	defer feeder.Close()
-	stderr := &watched{text: "created topic", seen: make(chan struct{})}
+	stderr := &signalingWriter{text: "created topic", seen: make(chan struct{})}
 	ended := make(chan int)
 	var out bytes.Buffer
 	go func() {
-		ended <- Run(ctx, []string{"import", "-", "--topic", "t", "--addr", addr}, World{Env: command.Env{In: in, Out: &out, Err: stderr, Width: 80}})
+		ended <- Run(ctx, []string{"import", "-", "--topic", "t", "--addr", addr}, Environment{Env: command.Env{In: in, Out: &out, Err: stderr, Width: 80}})
 	}()
 	if _, err := io.Copy(feeder, numbered(3)); err != nil {
 		t.Fatal(err)
@@ -241,8 +241,8 @@ func TestInterruptedImportReportsProgress(t *testing.T) {
 	}
 }
 
-// watched is a writer that signals when a given text has been written.
-type watched struct {
+// signalingWriter is a writer that signals when a given text has been written.
+type signalingWriter struct {
 	mu       sync.Mutex
 	b        bytes.Buffer
 	text     string
@@ -251,7 +251,7 @@ type watched struct {
 	next     io.Writer // receives a copy of later writes
 }
 
-func (w *watched) Write(p []byte) (int, error) {
+func (w *signalingWriter) Write(p []byte) (int, error) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.b.Write(p)
@@ -265,13 +265,13 @@ func (w *watched) Write(p []byte) (int, error) {
 	return len(p), nil
 }
 
-func (w *watched) String() string {
+func (w *signalingWriter) String() string {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	return w.b.String()
 }
 
-func TestOversizeLineStopsBeforeTheRest(t *testing.T) {
+func TestOversizedLineStopsImport(t *testing.T) {
 	addr := testServer(t)
 	great := fmt.Sprintf(`{"specversion":"1.0","source":"s","type":"T","subject":"k","data":"%s"}`+"\n", strings.Repeat("x", 2<<20))
 	lines := io.MultiReader(numbered(3), strings.NewReader(great), numbered(5))
@@ -288,7 +288,7 @@ func TestServerStopsOnSignalDuringStartup(t *testing.T) {
 	ctx, interrupt := context.WithCancel(t.Context())
 	interrupt()
 	var stderr bytes.Buffer
-	w := World{Env: command.Env{Out: io.Discard, Err: &stderr, Width: 80}}
+	w := Environment{Env: command.Env{Out: io.Discard, Err: &stderr, Width: 80}}
 	if code := Run(ctx, []string{"serve", "--data", filepath.Join(t.TempDir(), "data"), "--grpc", "127.0.0.1:0", "--http", "127.0.0.1:0"}, w); code != 0 {
 		t.Errorf("exit code %d, output %s", code, &stderr)
 	}

@@ -28,7 +28,7 @@ import (
 // TestMain puts the test binary on the PATH as gesta, for the scripts and for the nodes that gesta dev starts.
 func TestMain(m *testing.M) {
 	testscript.Main(m, map[string]func(){
-		"gesta": func() { os.Exit(Main(os.Args[1:], Process("v0.0.0-test"))) },
+		"gesta": func() { os.Exit(Main(os.Args[1:], ProcessEnvironment("v0.0.0-test"))) },
 	})
 }
 
@@ -142,10 +142,10 @@ type (
 
 // scriptPost implements "post PATH JSON", which writes the response body to standard output regardless of the status.
 func scriptPost(ts *testscript.TestScript, _ bool, args []string) {
-	answer, err := http.Post("http://"+ts.Getenv("HTTP_ADDR")+args[0], "application/json", strings.NewReader(args[1]))
+	resp, err := http.Post("http://"+ts.Getenv("HTTP_ADDR")+args[0], "application/json", strings.NewReader(args[1]))
 	ts.Check(err)
-	defer answer.Body.Close()
-	_, err = io.Copy(ts.Stdout(), answer.Body)
+	defer resp.Body.Close()
+	_, err = io.Copy(ts.Stdout(), resp.Body)
 	ts.Check(err)
 }
 
@@ -199,12 +199,12 @@ func isReady(ctx context.Context, addr string) bool {
 	if err != nil {
 		return false
 	}
-	answer, err := http.DefaultClient.Do(request)
+	resp, err := http.DefaultClient.Do(request)
 	if err != nil {
 		return false
 	}
-	answer.Body.Close()
-	return answer.StatusCode == http.StatusOK
+	resp.Body.Close()
+	return resp.StatusCode == http.StatusOK
 }
 
 // scriptFlip implements "flip FILE OFFSET", which flips one bit of a file.

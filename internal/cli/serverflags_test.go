@@ -35,7 +35,7 @@ func parseOnly(t *testing.T, a *command.App, args ...string) *kong.Context {
 	return parsed
 }
 
-func TestHelpShowsTheDefaultsOfEachMode(t *testing.T) {
+func TestHelpShowsModeDefaults(t *testing.T) {
 	for mode, defaults := range serverCommands() {
 		help := map[string]string{}
 		for _, f := range parseOnly(t, &command.App{}, strings.Fields(mode)...).Selected().Flags {

@@ -13,24 +13,24 @@ import (
 	"github.com/gesta-db/gesta/test/testkit"
 )
 
-// restartable is a server that can be stopped and restarted at the same address.
-type restartable struct {
+// restartableServer is a server that can be stopped and restarted at the same address.
+type restartableServer struct {
 	config node.Config
 	node   *node.Node
 }
 
-func newRestartable(t *testing.T) *restartable {
+func newRestartableServer(t *testing.T) *restartableServer {
 	t.Helper()
 	c := node.DefaultConfig()
 	c.Data, c.GRPC, c.HTTP = filepath.Join(t.TempDir(), "data"), testkit.FreeAddr(t), "127.0.0.1:0"
 	c.Limits.CommitBytes, c.Limits.CommitEvents, c.Limits.SegmentBytes = 2<<20, 256, 16<<20
-	m := &restartable{config: c}
+	m := &restartableServer{config: c}
 	m.start(t)
 	t.Cleanup(func() { m.stop(t) })
 	return m
 }
 
-func (m *restartable) start(t *testing.T) {
+func (m *restartableServer) start(t *testing.T) {
 	t.Helper()
 	var err error
 	if m.node, err = node.Start(context.Background(), m.config); err != nil {
@@ -38,28 +38,28 @@ func (m *restartable) start(t *testing.T) {
 	}
 }
 
-func (m *restartable) stop(t *testing.T) {
+func (m *restartableServer) stop(t *testing.T) {
 	t.Helper()
 	if err := m.node.Close(context.Background()); err != nil {
 		t.Error(err)
 	}
 }
 
-// running is a command that runs in the background.
-type running struct {
-	out   *watched
-	err   *watched
+// backgroundCommand is a command that runs in the background.
+type backgroundCommand struct {
+	out   *signalingWriter
+	err   *signalingWriter
 	ended chan int
 }
 
-func run(t *testing.T, in io.Reader, awaited string, args ...string) *running {
+func run(t *testing.T, in io.Reader, awaited string, args ...string) *backgroundCommand {
 	t.Helper()
-	r := &running{
-		out: &watched{text: "specversion", seen: make(chan struct{})}, err: &watched{text: awaited, seen: make(chan struct{})},
+	r := &backgroundCommand{
+		out: &signalingWriter{text: "specversion", seen: make(chan struct{})}, err: &signalingWriter{text: awaited, seen: make(chan struct{})},
 		ended: make(chan int, 1),
 	}
 	go func() {
-		r.ended <- Run(t.Context(), args, World{Env: command.Env{In: in, Out: r.out, Err: r.err, Width: 80}})
+		r.ended <- Run(t.Context(), args, Environment{Env: command.Env{In: in, Out: r.out, Err: r.err, Width: 80}})
 		if pipe, ok := in.(io.Closer); ok {
 			_ = pipe.Close() // unblocks any writer
 		}
@@ -68,14 +68,14 @@ func run(t *testing.T, in io.Reader, awaited string, args ...string) *running {
 }
 
 func TestImportSurvivesServerRestart(t *testing.T) {
-	server := newRestartable(t)
+	server := newRestartableServer(t)
 	in, feeder := io.Pipe()
 	r := run(t, in, "created topic", "import", "-", "--topic", "t", "--addr", server.config.GRPC)
 	if _, err := io.Copy(feeder, numbered(3)); err != nil {
 		t.Fatal(err)
 	}
 	<-r.err.seen
-	waits := &watched{text: "gesta: ", seen: make(chan struct{})}
+	waits := &signalingWriter{text: "gesta: ", seen: make(chan struct{})}
 	r.err.forward(waits)
 	server.stop(t)
 	line := `{"specversion":"1.0","source":"s","type":"Late","subject":"k"}` + "\n"
@@ -97,7 +97,7 @@ func TestImportSurvivesServerRestart(t *testing.T) {
 
 func TestFollowerWaitsForTopicAndServer(t *testing.T) {
 	testkit.Slow(t, "waits for a timeout")
-	server := newRestartable(t)
+	server := newRestartableServer(t)
 	addr := server.config.GRPC
 	r := run(t, nil, "lost its connection", "read", "t", "--follow", "--from", "end", "--cursor", "c", "-o", "json", "--addr", addr)
 	for seen := false; !seen; { // repeat, because the follower may have started after the first event
@@ -118,14 +118,14 @@ func TestFollowerWaitsForTopicAndServer(t *testing.T) {
 		t.Errorf("the follower with --timeout exited with %d: %s", code, limited.err)
 	}
 	server.start(t)
-	second := &watched{text: "Second", seen: make(chan struct{})}
+	second := &signalingWriter{text: "Second", seen: make(chan struct{})}
 	r.out.forward(second)
 	mustRun(t, false, nil, "append", "t/k", "Second", "{}", "--addr", addr)
 	<-second.seen
 }
 
 // forward copies all future writes to another writer.
-func (w *watched) forward(to io.Writer) {
+func (w *signalingWriter) forward(to io.Writer) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.next = to

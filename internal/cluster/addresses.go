@@ -63,7 +63,7 @@ func (b *addressBook) learned() map[uint64]string {
 func (b *addressBook) Addr(replica uint64) (string, bool) {
 	var registered string
 	if m, err := b.roster.openedMeta(); err == nil {
-		if _, gone := m.Gone(replica); gone {
+		if _, removed := m.RemovedReplica(replica); removed {
 			return "", false
 		}
 		o, _ := m.Member(replica)
@@ -99,6 +99,6 @@ func (b *addressBook) addrMismatch(replica uint64) bool {
 // registered one. It returns false for removed nodes.
 func (b *addressBook) isUnresolved(id uint64) bool {
 	_, known := b.Addr(id)
-	_, gone := b.roster.meta.Gone(id)
-	return (!known || b.addrMismatch(id)) && !gone && id != 0 && id != b.roster.self
+	_, removed := b.roster.meta.RemovedReplica(id)
+	return (!known || b.addrMismatch(id)) && !removed && id != 0 && id != b.roster.self
 }

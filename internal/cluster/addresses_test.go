@@ -19,8 +19,8 @@ func newRoster(t *testing.T, o *Options, members ...meta.Member) *roster {
 }
 
 var (
-	node1 = meta.Member{Node: "n1", Replica: 1, Peer: "n1:7090", Feature: Feature}
-	node2 = meta.Member{Node: "n2", Replica: 2, Peer: "n2:7090", Feature: Feature}
+	node1 = meta.Member{Node: "n1", Replica: 1, Peer: "n1:7090", Feature: MaxFeatureLevel}
+	node2 = meta.Member{Node: "n2", Replica: 2, Peer: "n2:7090", Feature: MaxFeatureLevel}
 )
 
 // A self-reported address overrides the registered one, which overrides one that a third node reported.

@@ -36,7 +36,7 @@ type bootstrapper struct {
 
 // bootstrapOrJoin assigns the data directory to a cluster, unless it already belongs to one.
 func (b *bootstrapper) bootstrapOrJoin(ctx context.Context) error {
-	f := b.o.Forming
+	f := b.o.Bootstrap
 	switch {
 	case b.roster.Identity().Cluster != "":
 		return nil
@@ -70,7 +70,7 @@ func (b *bootstrapper) adopt(cluster string, founders []Founder) error {
 // proposeEnforcedMode records in the meta group that this node bootstrapped the cluster with access control enforced.
 // It retries until there is a leader and all founders have started.
 func (b *bootstrapper) proposeEnforcedMode() {
-	for b.roster.meta.BeginClosed(b.life.ctx) != nil {
+	for b.roster.meta.InitEnforcedMode(b.life.ctx) != nil {
 		if retry.Sleep(b.life.ctx, reconcileInterval) != nil {
 			return
 		}
@@ -119,7 +119,7 @@ func (b *bootstrapper) bootstrapStatic(ctx context.Context) error {
 func (b *bootstrapper) staticRound(ctx context.Context) (missing []string, err error) {
 	all := []Founder{b.roster.selfAsFounder()}
 	var last error
-	for _, s := range b.o.Forming.Initial {
+	for _, s := range b.o.Bootstrap.Initial {
 		if s.Node == b.o.Self.Node {
 			continue
 		}
@@ -151,8 +151,8 @@ func (b *bootstrapper) checkSeed(s Seed, p *probeInfo) error {
 		return errs.New(errs.Invalid, "--initial-members lists node %s at %s, but node %s is running there; give every node the same list and its own --node-id", s.Node, s.Addr, p.Node).With("field", "initial_members")
 	case p.Replica == b.roster.self:
 		return errs.New(errs.Invalid, "node %s at %s has the same data directory ID as this node; start each node with its own empty directory", s.Node, s.Addr).With("field", "data")
-	case p.Cluster == "" && !slices.Equal(p.Initial, b.o.Forming.initialNames()):
-		return errs.New(errs.Invalid, "node %s was started with --initial-members %v, but this node with %v; give every node the same list", s.Node, p.Initial, b.o.Forming.initialNames()).With("field", "initial_members")
+	case p.Cluster == "" && !slices.Equal(p.Initial, b.o.Bootstrap.initialNames()):
+		return errs.New(errs.Invalid, "node %s was started with --initial-members %v, but this node with %v; give every node the same list", s.Node, p.Initial, b.o.Bootstrap.initialNames()).With("field", "initial_members")
 	}
 	return nil
 }
@@ -178,7 +178,7 @@ func deriveClusterID(all []Founder) (cluster string) {
 }
 
 // initialNames returns the sorted names of the initial members.
-func (f *Forming) initialNames() []string {
+func (f *BootstrapConfig) initialNames() []string {
 	var names []string
 	for _, s := range f.Initial {
 		names = append(names, s.Node)

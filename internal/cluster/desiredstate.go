@@ -19,12 +19,12 @@ func (r *reconciler) updateDesiredState() error {
 	ctx, cancel := r.life.proposeContext()
 	defer cancel()
 	shards, members := r.roster.meta.Shards(), r.roster.meta.Members()
-	if _, founded := r.roster.meta.Shard(firstShard); !founded {
+	if _, bootstrapped := r.roster.meta.Shard(firstShard); !bootstrapped {
 		return r.createFirstShard(ctx)
 	}
 	before := slices.Clone(shards)
 	for i, s := range shards {
-		shards[i].Replicas = place(s, members, shards, r.roster.isRemoved, r.roster.isReachable)
+		shards[i].Replicas = placeReplicas(s, members, shards, r.roster.isRemoved, r.roster.isReachable)
 	}
 	leaders := chooseLeaders(shards, members)
 	for i, s := range shards {
@@ -50,10 +50,10 @@ const founderWaitTimeout = 3 * time.Second
 // createFirstShard creates the cluster's initial shard on the founders.
 func (r *reconciler) createFirstShard(ctx context.Context) error {
 	members, registered := r.founderMembers()
-	if !registered && len(members) > r.o.Factor && r.o.Clock.Now().Sub(r.life.openedAt) < founderWaitTimeout {
+	if !registered && len(members) > r.o.ReplicationFactor && r.o.Clock.Now().Sub(r.life.openedAt) < founderWaitTimeout {
 		return nil
 	}
-	s, err := r.roster.placeNewShard(meta.Shard{Number: firstShard, Factor: r.o.Factor}, members)
+	s, err := r.roster.placeNewShard(meta.Shard{Number: firstShard, Factor: r.o.ReplicationFactor}, members)
 	if err != nil {
 		return err
 	}
@@ -69,7 +69,7 @@ func (r *reconciler) founderMembers() (members []meta.Member, registered bool) {
 	registered = true
 	for _, id := range ids {
 		m, known := r.roster.meta.Member(id)
-		if _, gone := r.roster.meta.Gone(id); gone {
+		if _, removed := r.roster.meta.RemovedReplica(id); removed {
 			continue
 		}
 		m.Replica, registered = id, registered && known
@@ -81,11 +81,11 @@ func (r *reconciler) founderMembers() (members []meta.Member, registered bool) {
 // raiseFeatureLevel raises the feature level to the highest one that every member supports and that needs no operator
 // request. It waits for all founders, which are members even before they register.
 func (r *reconciler) raiseFeatureLevel(ctx context.Context) error {
-	level := min(r.roster.meta.Lowest(), meta.FeatureAutomatic)
-	if level <= r.roster.meta.Feature() || len(r.roster.AbsentFounders()) > 0 {
+	level := min(r.roster.meta.SupportedFeatureLevel(), meta.FeatureAutomatic)
+	if level <= r.roster.meta.FeatureLevel() || len(r.roster.AbsentFounders()) > 0 {
 		return nil
 	}
-	if err := r.roster.meta.Raise(ctx, level); err != nil {
+	if err := r.roster.meta.RaiseFeatureLevel(ctx, level); err != nil {
 		return err
 	}
 	r.o.Logger.Info("raised the cluster feature level; older versions can no longer join", "feature_level", level)

@@ -29,7 +29,7 @@ func (b *bootstrapper) bootstrapByDiscovery(ctx context.Context) error {
 // discoveryRound probes every discovered node once. The new nodes with the lowest replica IDs become the founders, but
 // only after all nodes report the same choice, so that a node discovered late cannot bootstrap a second cluster.
 func (b *bootstrapper) discoveryRound(ctx context.Context) (reason string, err error) {
-	addrs, err := b.o.Forming.Join(ctx)
+	addrs, err := b.o.Bootstrap.Join(ctx)
 	if err != nil {
 		return fmt.Sprintf("discovering other nodes: %v", err), nil
 	}
@@ -37,21 +37,21 @@ func (b *bootstrapper) discoveryRound(ctx context.Context) (reason string, err e
 	if err != nil || b.roster.Identity().Cluster != "" {
 		return "", err
 	}
-	required := b.o.Forming.Count
+	required := b.o.Bootstrap.Count
 	if len(present) < required || len(present) == 1 && len(silent) > 0 {
 		b.prober.choose(nil)
 		return fmt.Sprintf("found %d of the %d nodes required to bootstrap the cluster; waiting for %s", len(present), required, cmp.Or(strings.Join(silent, ", "), "others")), nil
 	}
-	founding := make([]Founder, required)
-	for i := range founding {
-		founding[i] = present[i].Founder
+	founders := make([]Founder, required)
+	for i := range founders {
+		founders[i] = present[i].Founder
 	}
-	chosen := founderIDs(founding)
+	chosen := founderIDs(founders)
 	b.prober.choose(chosen)
 	if slices.ContainsFunc(present, func(p candidate) bool { return p.Replica != b.roster.self && !slices.Equal(p.chosen, chosen) }) || !slices.Contains(chosen, b.roster.self) {
 		return "waiting for all nodes to agree on the initial members", nil
 	}
-	return "", b.adopt(deriveClusterID(founding), founding)
+	return "", b.adopt(deriveClusterID(founders), founders)
 }
 
 // candidate is a new node and the founders that it has chosen.
@@ -92,5 +92,5 @@ func (b *bootstrapper) adoptOrJoin(ctx context.Context, p *probeInfo) error {
 	if slices.Contains(founderIDs(p.Founders), b.roster.self) {
 		return b.adopt(p.Cluster, p.Founders)
 	}
-	return b.join(ctx, b.o.Forming.Join)
+	return b.join(ctx, b.o.Bootstrap.Join)
 }

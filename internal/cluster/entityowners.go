@@ -10,11 +10,11 @@ import (
 	"github.com/gesta-db/gesta/internal/event"
 )
 
-// Owner returns the replica ID of the node that runs an entity, and whether that is this node. It uses rendezvous
+// EntityOwner returns the replica ID of the node that runs an entity, and whether that is this node. It uses rendezvous
 // hashing over the handler processes that serve the kind on live nodes, so when a process or node joins or leaves, only
 // the entities that it gains or loses move. If there are no handlers, it returns true and 0, since one may still attach
 // here. Nodes may disagree briefly; correctness relies on the conditions of each commit, not on ownership.
-func (t *healthTracker) Owner(kind, key string) (local bool, node uint64) {
+func (t *healthTracker) EntityOwner(kind, key string) (local bool, node uint64) {
 	best, maxWeight := uint64(0), uint64(0)
 	for _, s := range (*t.serving.Load())[kind].nodes {
 		for n := range s.processes {
@@ -38,16 +38,18 @@ func (t *healthTracker) AllowsRecreate(kind string) bool {
 	return (*t.serving.Load())[kind].allowsRecreate
 }
 
-// Writes returns the type and version of the states that a kind's handlers write, using the newest version if they
+// WrittenState returns the type and version of the states that a kind's handlers write, using the newest version if they
 // differ. The type is empty if no handler is known.
-func (t *healthTracker) Writes(kind string) (state string, version uint32) {
+func (t *healthTracker) WrittenState(kind string) (state string, version uint32) {
 	k := (*t.serving.Load())[kind]
 	return k.state, k.version
 }
 
-// Reads returns the snapshot formats (state versions) that every handler of an entity kind can load, across all builds,
+// ReadableStates returns the snapshot formats (state versions) that every handler of an entity kind can load, across all builds,
 // or nil if the kind is not served.
-func (t *healthTracker) Reads(kind string) *event.States { return (*t.serving.Load())[kind].reads }
+func (t *healthTracker) ReadableStates(kind string) *event.SnapshotSelector {
+	return (*t.serving.Load())[kind].reads
+}
 
 // kindInfo describes the handlers of an entity kind. Only the service that has served the kind the longest counts. Two
 // services can start at the same time on nodes that have not yet exchanged health reports.
@@ -58,8 +60,8 @@ type kindInfo struct {
 	allowsRecreate bool
 	state          string // state type and its newest version
 	version        uint32
-	reads          *event.States // the state versions that every handler can load
-	nodes          []handlerNode // sorted by node
+	reads          *event.SnapshotSelector // the state versions that every handler can load
+	nodes          []handlerNode           // sorted by node
 }
 
 // handlerNode is a node with the number of handler processes that are attached to it for one entity kind.
@@ -85,7 +87,7 @@ func handlersByKind(nodes []Node) map[string]kindInfo {
 	for _, n := range nodes {
 		for _, s := range n.Health.Serving {
 			k, known := serving[s.Kind]
-			if n.Silent || known && !servedLonger(s.Since, n.Member.Replica, k.since, k.firstNode) {
+			if n.Unresponsive || known && !servedLonger(s.Since, n.Member.Replica, k.since, k.firstNode) {
 				continue
 			}
 			serving[s.Kind] = kindInfo{
@@ -97,7 +99,7 @@ func handlersByKind(nodes []Node) map[string]kindInfo {
 	for _, n := range nodes {
 		for _, s := range n.Health.Serving {
 			k := serving[s.Kind]
-			if n.Silent || s.Service != k.service {
+			if n.Unresponsive || s.Service != k.service {
 				continue
 			}
 			k.reads = s.intersectReads(k.reads)
@@ -118,8 +120,8 @@ func handlersByKind(nodes []Node) map[string]kindInfo {
 
 // intersectReads returns the subset of the given states that this node's handlers can also read. Nil stands for all
 // states.
-func (s *Serving) intersectReads(states *event.States) *event.States {
-	own := event.States{Type: s.State, Versions: s.Reads}
+func (s *ServiceHandlers) intersectReads(states *event.SnapshotSelector) *event.SnapshotSelector {
+	own := event.SnapshotSelector{Type: s.State, Versions: s.ReadableVersions}
 	if own.Versions == nil {
 		own.Versions = []uint32{s.Version}
 	}

@@ -12,7 +12,7 @@ import (
 // TestCommonReadableStates checks the state versions that all builds of a service can read across nodes, including an
 // older node that reports only the version that it writes.
 func TestCommonReadableStates(t *testing.T) {
-	node := func(id uint64, serving ...Serving) Node {
+	node := func(id uint64, serving ...ServiceHandlers) Node {
 		n := Node{Member: meta.Member{Replica: id}}
 		reported, err := json.Marshal(Health{Serving: serving})
 		if err == nil {
@@ -24,11 +24,11 @@ func TestCommonReadableStates(t *testing.T) {
 		return n
 	}
 	at := time.Unix(1, 0)
-	newer := Serving{Kind: "order", Service: "orders", Processes: 1, Since: at, State: "order", Version: 4, Reads: []uint32{4, 3}}
-	older := Serving{Kind: "order", Service: "orders", Since: at, State: "order", Version: 3}
+	newer := ServiceHandlers{Kind: "order", Service: "orders", Processes: 1, Since: at, State: "order", Version: 4, ReadableVersions: []uint32{4, 3}}
+	older := ServiceHandlers{Kind: "order", Service: "orders", Since: at, State: "order", Version: 3}
 	// its builds have no version in common
-	apart := Serving{Kind: "order", Service: "orders", Processes: 2, Since: at, State: "order", Version: 4, Reads: []uint32{}}
-	other := Serving{Kind: "order", Service: "others", Since: at.Add(time.Hour), State: "other", Version: 1}
+	apart := ServiceHandlers{Kind: "order", Service: "orders", Processes: 2, Since: at, State: "order", Version: 4, ReadableVersions: []uint32{}}
+	other := ServiceHandlers{Kind: "order", Service: "others", Since: at.Add(time.Hour), State: "other", Version: 1}
 	for _, c := range []struct {
 		nodes []Node
 		want  []uint32

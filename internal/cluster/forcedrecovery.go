@@ -43,8 +43,8 @@ func (h *Host) completeRecovery(ctx context.Context) error {
 	if err := h.AutoPause(ctx); err != nil {
 		return err
 	}
-	if h.o.DropTokens {
-		if err := h.roster.meta.DropTokens(ctx); err != nil {
+	if h.o.RevokeTokens {
+		if err := h.roster.meta.RevokeAllTokens(ctx); err != nil {
 			return err
 		}
 	}
@@ -55,7 +55,7 @@ func (h *Host) completeRecovery(ctx context.Context) error {
 // external systems, and deleting events under a retention policy. Erasures continue.
 func (h *Host) AutoPause(ctx context.Context) error {
 	m := h.roster.meta
-	if err := m.PauseOutward(ctx); err != nil {
+	if err := m.PauseExternal(ctx); err != nil {
 		return err
 	}
 	if topics := m.RetentionTopics(false); len(topics) > 0 {

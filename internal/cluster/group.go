@@ -22,13 +22,13 @@ type group struct {
 type groupControl interface {
 	ChangeConf(...replica.ConfChange) error
 	Transfer(to uint64) error
-	// Settled returns the group's replicas, provided that no configuration change is in progress. Otherwise it returns
+	// StableMembers returns the group's replicas, provided that no configuration change is in progress. Otherwise it returns
 	// an error.
-	Settled() ([]replica.Member, error)
+	StableMembers() ([]replica.Member, error)
 }
 
-// leads reports whether the local replica is the group's leader.
-func (g *group) leads() bool { return g.status.Role == replica.Leader }
+// isLeader reports whether the local replica is the group's leader.
+func (g *group) isLeader() bool { return g.status.Role == replica.Leader }
 
 // groupName returns "the meta group" or "shard N", for use in messages.
 func groupName(number uint32) string {

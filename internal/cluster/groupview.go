@@ -14,12 +14,12 @@ type GroupView struct {
 	// Leader is the leading node. If it is empty, no leader is known and there is no report on the group.
 	Leader           string
 	Voters, Learners []string // node names
-	// Lost lists the unresponsive voters.
-	Lost []string
-	// Behind lists the responsive voters that lag behind the leader. They cannot help to commit until they catch up.
-	Behind []string
-	// Tolerates is the number of arbitrary node failures that the group can survive, or -1 if it has no quorum now.
-	Tolerates int
+	// Unresponsive lists the unresponsive voters.
+	Unresponsive []string
+	// Lagging lists the responsive voters that lag behind the leader. They cannot help to commit until they catch up.
+	Lagging []string
+	// FailureTolerance is the number of arbitrary node failures that the group can survive, or -1 if it has no quorum now.
+	FailureTolerance int
 	// Converged is set if the replicas and the number of voters match the desired state.
 	Converged bool
 }
@@ -61,7 +61,7 @@ func (v *GroupView) checkChangeable() error {
 
 // checkQuorum returns an error if the shard cannot commit now.
 func (v *GroupView) checkQuorum() error {
-	if v.Tolerates < 0 {
+	if v.FailureTolerance < 0 {
 		return errs.New(errs.Conflict, "a majority of the replicas of shard %d is unreachable or not storing new entries; restore their nodes, or free disk space on them", v.Number)
 	}
 	return nil
@@ -69,13 +69,13 @@ func (v *GroupView) checkQuorum() error {
 
 // viewOf finds the newest leader's report on a group and compares it with the desired state.
 func viewOf(number uint32, nodes []Node, wanted []string, maxVoters int) GroupView {
-	v, term := GroupView{Number: number, Tolerates: -1}, uint64(0)
+	v, term := GroupView{Number: number, FailureTolerance: -1}, uint64(0)
 	lost := map[string]bool{}
 	var reported []ReplicaHealth
 	changing := false
 	for i := range nodes {
 		n := &nodes[i]
-		if lost[n.Member.Node] = n.Silent; lost[n.Member.Node] {
+		if lost[n.Member.Node] = n.Unresponsive; lost[n.Member.Node] {
 			continue
 		}
 		for _, s := range n.Health.Shards {
@@ -92,17 +92,17 @@ func viewOf(number uint32, nodes []Node, wanted []string, maxVoters int) GroupVi
 		v.Voters = append(v.Voters, r.Node)
 		switch {
 		case !r.Active || lost[r.Node]:
-			v.Lost = append(v.Lost, r.Node)
+			v.Unresponsive = append(v.Unresponsive, r.Node)
 		case r.Behind:
-			v.Behind = append(v.Behind, r.Node)
+			v.Lagging = append(v.Lagging, r.Node)
 		}
 	}
 	if v.Leader == "" {
 		return v
 	}
-	v.Tolerates = max(len(v.Voters)-len(v.Lost)-len(v.Behind)-(len(v.Voters)/2+1), -1)
+	v.FailureTolerance = max(len(v.Voters)-len(v.Unresponsive)-len(v.Lagging)-(len(v.Voters)/2+1), -1)
 	if changing { // The outgoing voters must also agree, and the report does not include their number.
-		v.Tolerates = min(v.Tolerates, 0)
+		v.FailureTolerance = min(v.FailureTolerance, 0)
 	}
 	v.Converged = !changing && len(reported) == len(wanted) && len(v.Voters) >= voterCount(len(wanted), maxVoters) &&
 		!slices.ContainsFunc(reported, func(r ReplicaHealth) bool { return !slices.Contains(wanted, r.Node) })

@@ -19,8 +19,8 @@ func TestViewDuringJointConsensus(t *testing.T) {
 		report.Changing = changing
 		nodes[0].Health.Shards = []ShardHealth{report}
 		v := viewOf(1, nodes, wanted, len(wanted))
-		if v.Converged == changing || (v.Tolerates == 1) == changing {
-			t.Errorf("changing %v: settled %v, tolerates %d", changing, v.Converged, v.Tolerates)
+		if v.Converged == changing || (v.FailureTolerance == 1) == changing {
+			t.Errorf("changing %v: settled %v, tolerates %d", changing, v.Converged, v.FailureTolerance)
 		}
 	}
 }
@@ -36,8 +36,8 @@ func TestViewExcludesLaggingReplicas(t *testing.T) {
 			report.Replicas = append(report.Replicas, ReplicaHealth{Node: name, Active: true, Behind: i > 2-behind})
 		}
 		nodes[0].Health.Shards = []ShardHealth{report}
-		if v := viewOf(1, nodes, wanted, len(wanted)); v.Tolerates != tolerates || len(v.Behind) != behind {
-			t.Errorf("with %d behind, tolerates = %d: %+v", behind, v.Tolerates, v)
+		if v := viewOf(1, nodes, wanted, len(wanted)); v.FailureTolerance != tolerates || len(v.Lagging) != behind {
+			t.Errorf("with %d behind, tolerates = %d: %+v", behind, v.FailureTolerance, v)
 		}
 	}
 }

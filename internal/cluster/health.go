@@ -22,14 +22,14 @@ type Health struct {
 	Memory      uint64        `json:"memory_bytes"`
 	Load        Load          `json:"load"`
 	// Serving lists the entity kinds that the node's handlers serve.
-	Serving []Serving `json:"serving,omitempty"`
+	Serving []ServiceHandlers `json:"serving,omitempty"`
 	// Stopping is set when the node is shutting down and accepts no new work.
 	Stopping bool          `json:"stopping,omitempty"`
 	Shards   []ShardHealth `json:"shards,omitempty"` // the meta group is number 0
 }
 
-// Serving describes the handlers of one service for one entity kind on a node.
-type Serving struct {
+// ServiceHandlers describes the handlers of one service for one entity kind on a node.
+type ServiceHandlers struct {
 	Kind    string `json:"kind"`
 	Service string `json:"service"`
 	// Processes is the number of processes that accept commands, which excludes draining ones.
@@ -40,16 +40,16 @@ type Serving struct {
 	AllowsRecreate bool `json:"new_life,omitempty"`
 	// State and Version identify the states that the handlers write. Reads lists the versions that all of them can
 	// read; older nodes leave it nil.
-	State   string   `json:"state,omitempty"`
-	Version uint32   `json:"version,omitempty"`
-	Reads   []uint32 `json:"reads,omitzero"`
+	State            string   `json:"state,omitempty"`
+	Version          uint32   `json:"version,omitempty"`
+	ReadableVersions []uint32 `json:"reads,omitzero"`
 }
 
 // Load is a node's load, averaged over the last few seconds.
 type Load struct {
 	// Appends is the rate of successful appends per second. Processors is the number of CPUs kept busy.
-	Appends    float64 `json:"appends_per_second"`
-	Processors float64 `json:"processors"`
+	Appends float64 `json:"appends_per_second"`
+	CPUs    float64 `json:"processors"`
 	// AppendLatency is the mean duration of those appends, or 0 if there were none.
 	AppendLatency time.Duration `json:"append_nanos,omitempty"`
 }

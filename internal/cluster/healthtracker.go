@@ -12,9 +12,9 @@ import (
 	"github.com/gesta-db/gesta/internal/replica"
 )
 
-// silenceTimeout is how long a node may go without a health report before it counts as down. Nodes report once a
+// reportTimeout is how long a node may go without a health report before it counts as down. Nodes report once a
 // second.
-const silenceTimeout = 3 * time.Second
+const reportTimeout = 3 * time.Second
 
 // healthTracker stores the latest health report of every node, and derives from them which nodes are alive, which node
 // leads each group and which nodes have handlers for each entity kind. It is safe for concurrent use.
@@ -26,12 +26,12 @@ type healthTracker struct {
 	ownHealth   Health
 	peerReports map[uint64]peerReport // by replica ID
 
-	// reportsMu serializes digestReports and guards the two maps below. Acquire it before mu.
+	// reportsMu serializes recomputeFromReports and guards the two maps below. Acquire it before mu.
 	reportsMu     sync.Mutex
 	placements    map[uint32]placementRecord // by shard
 	leaderReports map[uint32]leaderReport    // by group; the latest report of its newest leader, however old
 
-	// digestReports replaces these maps, so that appends and commands can read them without a lock.
+	// recomputeFromReports replaces these maps, so that appends and commands can read them without a lock.
 	serving atomic.Pointer[map[string]kindInfo] // by entity kind
 	leaders atomic.Pointer[map[uint32]uint64]   // by group, as reported by the other nodes
 
@@ -65,15 +65,15 @@ type Node struct {
 	// Self is set for this node. For other nodes, ReportedAt is when the latest report arrived, or zero.
 	Self       bool
 	ReportedAt time.Time
-	// Silent is set if the node is unreachable or has not reported recently.
-	Silent bool
-	Link   Link
+	// Unresponsive is set if the node is unreachable or has not reported recently.
+	Unresponsive bool
+	Link         Link
 }
 
 // Problems returns a node's problems. It ignores the last report of a silent node, which is stale.
 func (n *Node) Problems() []string {
 	switch {
-	case !n.Silent:
+	case !n.Unresponsive:
 		return n.Health.Reasons
 	case n.Link.Reason != "":
 		return []string{fmt.Sprintf("unreachable at %s: %s", n.Link.Addr, n.Link.Reason)}
@@ -98,7 +98,7 @@ func (t *healthTracker) recordOwn(own Health) {
 	t.mu.Lock()
 	t.ownHealth = own
 	t.mu.Unlock()
-	t.digestReports()
+	t.recomputeFromReports()
 }
 
 // RecordReport records a peer's encoded health report and its time of arrival. It ignores a malformed report.
@@ -110,7 +110,7 @@ func (t *healthTracker) RecordReport(replica uint64, body []byte, at time.Time) 
 	t.mu.Lock()
 	t.peerReports[replica] = peerReport{got, at, t.peerReports[replica].link}
 	t.mu.Unlock()
-	t.digestReports()
+	t.recomputeFromReports()
 }
 
 // RecordLink records the state of the connection to a peer.
@@ -142,7 +142,7 @@ func (t *healthTracker) Nodes() []Node {
 	t.mu.RUnlock()
 	for i := range nodes {
 		n := &nodes[i]
-		n.Silent = !n.Self && (now.Sub(n.ReportedAt) > silenceTimeout || !t.o.Transport.Connected(n.Member.Replica))
+		n.Unresponsive = !n.Self && (now.Sub(n.ReportedAt) > reportTimeout || !t.o.Transport.Connected(n.Member.Replica))
 	}
 	return nodes
 }
@@ -153,12 +153,12 @@ func (t *healthTracker) inContact(id uint64) bool {
 	t.mu.RLock()
 	at := t.peerReports[id].at
 	t.mu.RUnlock()
-	return t.roster.isReachable(id) && (id == t.roster.self || t.o.Clock.Now().Sub(at) <= silenceTimeout)
+	return t.roster.isReachable(id) && (id == t.roster.self || t.o.Clock.Now().Sub(at) <= reportTimeout)
 }
 
-// silentPeers returns the nodes that are reachable but send no health reports. They may still be dialing a previous
+// unresponsivePeers returns the nodes that are reachable but send no health reports. They may still be dialing a previous
 // address of this node.
-func (t *healthTracker) silentPeers() (ids []uint64) {
+func (t *healthTracker) unresponsivePeers() (ids []uint64) {
 	for _, id := range t.roster.others() {
 		if t.roster.isReachable(id) && !t.inContact(id) {
 			ids = append(ids, id)
@@ -167,9 +167,9 @@ func (t *healthTracker) silentPeers() (ids []uint64) {
 	return ids
 }
 
-// digestReports recomputes everything that is derived from the nodes' health reports: each group's leader and latest
+// recomputeFromReports recomputes everything that is derived from the nodes' health reports: each group's leader and latest
 // leader report, and the handlers of each entity kind. It also notes when a shard's desired placement changes.
-func (t *healthTracker) digestReports() {
+func (t *healthTracker) recomputeFromReports() {
 	t.reportsMu.Lock()
 	defer t.reportsMu.Unlock()
 	nodes := t.Nodes()
@@ -225,21 +225,21 @@ func remoteLeaders(nodes []Node) map[uint32]uint64 {
 
 // reportedReplicas returns a group's replicas as reported by its newest leader, and whether that report is recent.
 func (t *healthTracker) reportedReplicas(number uint32) (rs []ReplicaHealth, known bool) {
-	t.digestReports()
+	t.recomputeFromReports()
 	t.reportsMu.Lock()
 	defer t.reportsMu.Unlock()
 	w := t.leaderReports[number]
-	return w.Replicas, len(w.Replicas) > 0 && t.o.Clock.Now().Sub(w.at) <= silenceTimeout
+	return w.Replicas, len(w.Replicas) > 0 && t.o.Clock.Now().Sub(w.at) <= reportTimeout
 }
 
 // shardsWith returns the shards that may include a node's replica: those that are placed on it, those whose last
 // leader listed it, and those whose placement changed too recently for the reports to reflect it.
 func (t *healthTracker) shardsWith(member meta.Member) (numbers []uint32) {
-	t.digestReports()
+	t.recomputeFromReports()
 	t.reportsMu.Lock()
 	defer t.reportsMu.Unlock()
 	for _, s := range t.roster.meta.Shards() {
-		recent := t.o.Clock.Now().Sub(t.placements[s.Number].at) < 2*silenceTimeout
+		recent := t.o.Clock.Now().Sub(t.placements[s.Number].at) < 2*reportTimeout
 		if slices.Contains(s.Replicas, member.Replica) || recent ||
 			slices.ContainsFunc(t.leaderReports[s.Number].Replicas, func(r ReplicaHealth) bool { return r.Node == member.Node }) {
 			numbers = append(numbers, s.Number)
@@ -258,7 +258,7 @@ func (t *healthTracker) IsolatedFor() time.Duration {
 	if at == nil || t.inContact(t.roster.meta.Status().Leader) {
 		return 0
 	}
-	if elapsed := t.o.Clock.Now().Sub(*at); elapsed > silenceTimeout {
+	if elapsed := t.o.Clock.Now().Sub(*at); elapsed > reportTimeout {
 		return elapsed
 	}
 	return 0

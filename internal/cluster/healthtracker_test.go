@@ -25,7 +25,7 @@ func TestHealthReportsExpire(t *testing.T) {
 	check := func(when string, want bool) {
 		t.Helper()
 		_, recent := tracker.reportedReplicas(1)
-		inContact, silent := tracker.inContact(2), len(tracker.silentPeers()) > 0
+		inContact, silent := tracker.inContact(2), len(tracker.unresponsivePeers()) > 0
 		if recent != want || inContact != want || silent == want {
 			t.Errorf("%s: recent leader report %t, in contact %t, silent %t", when, recent, inContact, silent)
 		}
@@ -39,7 +39,7 @@ func TestHealthReportsExpire(t *testing.T) {
 		t.Fatal(err)
 	}
 	tracker.RecordReport(2, report, now.Now())
-	now.Advance(silenceTimeout)
+	now.Advance(reportTimeout)
 	check("at the timeout", true)
 	now.Advance(time.Nanosecond)
 	check("after the timeout", false)

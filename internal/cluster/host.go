@@ -77,19 +77,19 @@ func New(o Options) *Host {
 	}
 	h.repairer = repairer{
 		o: &h.o, life: &h.life, roster: &h.roster, rpc: &h.peerRPC,
-		scrubLimiter:   shard.Budget(scrubRate),
-		catchUpLimiter: shard.Varying(func() int64 { return catchUpRate(h.Nodes()) }),
+		scrubLimiter:   shard.NewRateLimiter(scrubRate),
+		catchUpLimiter: shard.NewDynamicRateLimiter(func() int64 { return catchUpRate(h.Nodes()) }),
 	}
 	h.manager = replicaManager{
 		o: &h.o, life: &h.life, roster: &h.roster, health: &h.healthTracker, rpc: &h.peerRPC,
 		replicas: &h.replicaSet, repairer: &h.repairer,
-		topics: topicMarker{o: &h.o, life: &h.life, roster: &h.roster}, turns: replica.NewWriteScheduler(),
+		topics: topicMarker{o: &h.o, life: &h.life, roster: &h.roster}, scheduler: replica.NewWriteScheduler(),
 		dropped: map[uint32]bool{}, movedShards: map[uint32]movedShard{},
 	}
 
 	h.leaderManager = leaderManager{
 		o: &h.o, life: &h.life, roster: &h.roster, health: &h.healthTracker, replicas: &h.replicaSet,
-		leads: map[uint32]leadership{},
+		leaderships: map[uint32]leadership{},
 	}
 	h.members = memberManager{
 		o: &h.o, roster: &h.roster, groups: &h.groupTracker, leaders: &h.leaderManager,
@@ -153,16 +153,16 @@ func (h *Host) Open(ctx context.Context) error {
 	h.roster.meta, err = meta.Open(meta.Options{
 		FS: h.o.FS, Dir: h.o.Dir("meta"), Clock: h.o.Clock, Logger: h.o.Logger.With("group", "meta"),
 		Replica: id.Replica, Voters: h.roster.initialVoters(metaGroup, voters),
-		Topics: h.o.Limits.Topics, Closed: id.AccessEnforced,
-		Send: h.peerRPC.sender(metaGroup), Forward: h.peerRPC.proposeAt, Borrow: h.peerRPC.fetchMetaState,
+		MaxTopics: h.o.Limits.Topics, AccessEnforced: id.AccessEnforced,
+		Send: h.peerRPC.sender(metaGroup), Forward: h.peerRPC.proposeAt, FetchState: h.peerRPC.fetchMetaState,
 		Poisoned: h.o.Listener.poisoned, Changed: h.life.wake,
-		Hold:     func() error { return h.roster.recordGroup(metaGroup) },
-		Complete: func() bool { return len(h.roster.AbsentFounders()) == 0 },
+		RecordReplica:      func() error { return h.roster.recordGroup(metaGroup) },
+		FoundersRegistered: func() bool { return len(h.roster.AbsentFounders()) == 0 },
 	})
 	if err != nil {
 		return err
 	}
-	if level, own := h.roster.meta.Feature(), h.o.Self.Feature; level > own {
+	if level, own := h.roster.meta.FeatureLevel(), h.o.Self.Feature; level > own {
 		err := errs.New(errs.Unsupported, "cluster uses feature level %d, but this version of gesta supports only %d; run the previously installed version or a newer one", level, own)
 		return errors.Join(err, h.roster.meta.Close())
 	}
@@ -228,7 +228,7 @@ func (h *Host) Drain(ctx context.Context) error {
 				if h.leaderManager.prepareTransfer(&g) {
 					_ = g.control.Transfer(next)
 				}
-			case g.leads() && g.Members == nil: // a newly elected leader does not know its followers' progress yet
+			case g.isLeader() && g.Members == nil: // a newly elected leader does not know its followers' progress yet
 				pending++
 			case !h.leaderManager.expectsSuccessor(&g):
 			case wait.keepWaiting(g.number):

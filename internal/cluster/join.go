@@ -63,7 +63,7 @@ func (b *bootstrapper) joinRound(ctx context.Context, seeds func(context.Context
 			continue
 		}
 		var got joinResponse
-		if got, reason = methodJoin.Send(ctx, b.rpc.addr(addr), joinRequest{Member: b.o.Self, Wait: b.o.Forming.Wait}); reason != nil {
+		if got, reason = methodJoin.Send(ctx, b.rpc.addr(addr), joinRequest{Member: b.o.Self, Wait: b.o.Bootstrap.Wait}); reason != nil {
 			if isPermanent(reason) {
 				return false, reason
 			}
@@ -98,7 +98,7 @@ func (b *bootstrapper) handleJoin(ctx context.Context, j joinRequest) (joinRespo
 		return joinResponse{}, err
 	}
 	// Otherwise the new node would serve unauthenticated callers until it learned that access control is enforced.
-	if err := m.BeginClosed(ctx); err != nil {
+	if err := m.InitEnforcedMode(ctx); err != nil {
 		return joinResponse{}, err
 	}
 	if err := m.PutMember(ctx, j.Member); err != nil {
@@ -107,9 +107,9 @@ func (b *bootstrapper) handleJoin(ctx context.Context, j joinRequest) (joinRespo
 	return joinResponse{Cluster: p.Cluster, Founders: p.Founders, Members: p.Members}, nil
 }
 
-// errForeignCluster returns the error for a node whose data directory belongs to cluster theirs instead of ours.
-func errForeignCluster(node, theirs, ours string) *errs.Error {
-	return errs.New(errs.Invalid, "node %s belongs to cluster %s, not %s; to move a node to another cluster, start it with an empty data directory", node, theirs, ours)
+// errForeignCluster returns the error for a node whose data directory belongs to cluster remoteID instead of localID.
+func errForeignCluster(node, remoteID, localID string) *errs.Error {
+	return errs.New(errs.Invalid, "node %s belongs to cluster %s, not %s; to move a node to another cluster, start it with an empty data directory", node, remoteID, localID)
 }
 
 // checkJoin validates a joining node against the name and address with which it was added. Current and former members
@@ -117,12 +117,12 @@ func errForeignCluster(node, theirs, ours string) *errs.Error {
 func (b *bootstrapper) checkJoin(m *meta.Meta, j *joinRequest) error {
 	o := &j.Member
 	_, known := m.Member(o.Replica)
-	_, gone := m.Gone(o.Replica)
-	if _, taken := b.roster.memberNamed(o.Node); known || gone || taken {
+	_, removed := m.RemovedReplica(o.Replica)
+	if _, taken := b.roster.memberNamed(o.Node); known || removed || taken {
 		return nil
 	}
-	e, expected := m.IsExpected(o.Node)
-	switch occupant := m.At(o.Peer); {
+	e, expected := m.ExpectedNode(o.Node)
+	switch occupant := m.NodeAt(o.Peer); {
 	case expected && e.Peer != o.Peer:
 		return errs.New(errs.Invalid, "node %s was added with address %s but advertises %s; start it with --peer-advertise %s, or add it again with the correct address", o.Node, e.Peer, o.Peer, e.Peer).With("field", "peer_advertise")
 	case occupant != "" && occupant != o.Node:
@@ -142,10 +142,10 @@ func (b *bootstrapper) checkFoundersRegistered() error {
 	return nil
 }
 
-// Expect implements gesta cluster add: it allows a node to join later under the given name and address. The node need
+// AddExpectedNode implements gesta cluster add: it allows a node to join later under the given name and address. The node need
 // not be running yet, but if the address answers, it must be that node, and its data directory must not belong to
 // another cluster.
-func (b *bootstrapper) Expect(ctx context.Context, node, addr string) error {
+func (b *bootstrapper) AddExpectedNode(ctx context.Context, node, addr string) error {
 	m, err := b.roster.openedMeta()
 	if err != nil {
 		return err
@@ -165,5 +165,5 @@ func (b *bootstrapper) Expect(ctx context.Context, node, addr string) error {
 	case p.Cluster != "" && p.Cluster != b.roster.Identity().Cluster:
 		return errForeignCluster(node, p.Cluster, b.roster.Identity().Cluster).With("field", "peer_address")
 	}
-	return m.Expect(ctx, node, addr)
+	return m.AddExpectedNode(ctx, node, addr)
 }

@@ -40,7 +40,7 @@ func (gt *groupTracker) sampleGroup(g *group) {
 		gt.o.Listener.elected(g.number, g.status.Term-t.term)
 		t.term = g.status.Term
 	}
-	if !g.leads() {
+	if !g.isLeader() {
 		t.samples = nil
 		return
 	}

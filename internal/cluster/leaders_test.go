@@ -31,7 +31,7 @@ func TestRemoteLeaders(t *testing.T) {
 func openMeta(t *testing.T, voters ...uint64) *meta.Meta {
 	t.Helper()
 	m, err := meta.Open(meta.Options{
-		FS: crashfs.New(1), Dir: "meta", Replica: 1, Voters: voters, Topics: 1,
+		FS: crashfs.New(1), Dir: "meta", Replica: 1, Voters: voters, MaxTopics: 1,
 		Clock: clock.System(), Logger: slog.New(slog.DiscardHandler),
 	})
 	if err != nil {

@@ -19,8 +19,8 @@ type leaderManager struct {
 	health   *healthTracker
 	replicas *replicaSet
 
-	leads   map[uint32]leadership      // by group; used only by the reconciler's goroutine
-	lowDisk atomic.Pointer[errs.Error] // set while the disk is nearly full
+	leaderships map[uint32]leadership      // by group; used only by the reconciler's goroutine
+	lowDisk     atomic.Pointer[errs.Error] // set while the disk is nearly full
 }
 
 // minLeadTime is how long a leader waits before it hands leadership back to the preferred leader. The health report
@@ -37,10 +37,10 @@ type leadership struct {
 // ledFor returns how long this node has led a group in the current term. Only reconciler.run may call it.
 func (lm *leaderManager) ledFor(g *group) time.Duration {
 	now := lm.o.Clock.Now()
-	if lm.leads[g.number].term != g.status.Term {
-		lm.leads[g.number] = leadership{g.status.Term, now}
+	if lm.leaderships[g.number].term != g.status.Term {
+		lm.leaderships[g.number] = leadership{g.status.Term, now}
 	}
-	return now.Sub(lm.leads[g.number].since)
+	return now.Sub(lm.leaderships[g.number].since)
 }
 
 // transferLeadership hands a locally led group to its preferred leader, or to any eligible voter if this node should
@@ -70,7 +70,7 @@ func (lm *leaderManager) prepareTransfer(g *group) bool {
 // successor returns the best voter that is fit to take over, or 0 if this node is not the leader or there is no such
 // voter.
 func (lm *leaderManager) successor(g *group) uint64 {
-	if !g.leads() {
+	if !g.isLeader() {
 		return 0
 	}
 	return g.Successor(lm.unfitLeaders(true))
@@ -109,7 +109,7 @@ func (w *successorWait) keepWaiting(group uint32) bool {
 // can be ineligible for a moment: it lags under load, and Raft marks every follower inactive at each quorum check.
 func (lm *leaderManager) expectsSuccessor(g *group) bool {
 	unfit := lm.unfitLeaders(true)
-	return g.leads() && slices.ContainsFunc(g.Members, func(m replica.Member) bool {
+	return g.isLeader() && slices.ContainsFunc(g.Members, func(m replica.Member) bool {
 		return m.ID != g.Self && !m.Learner && !m.Snapshot && !unfit[m.ID] && lm.health.inContact(m.ID)
 	})
 }

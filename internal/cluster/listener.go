@@ -8,7 +8,7 @@ type Listener struct {
 	Elected func(group uint32, terms uint64)
 	// Repaired reports that a corrupt segment was replaced with another replica's copy. Damaged reports corruption that
 	// the scrubber found and could not repair.
-	Repaired, Damaged func(shard uint32)
+	Repaired, OnCorruption func(shard uint32)
 	// Poisoned reports a failed write or sync of the meta group's log. Shards have their own listeners.
 	Poisoned func(error)
 }
@@ -27,10 +27,10 @@ func (l *Listener) repaired(shard uint32) {
 	}
 }
 
-// damaged calls Damaged if it is set. l may be nil.
-func (l *Listener) damaged(shard uint32) {
-	if l != nil && l.Damaged != nil {
-		l.Damaged(shard)
+// corrupted calls OnCorruption if it is set. l may be nil.
+func (l *Listener) corrupted(shard uint32) {
+	if l != nil && l.OnCorruption != nil {
+		l.OnCorruption(shard)
 	}
 }
 

@@ -67,7 +67,7 @@ func (mm *memberManager) desiredReplicas(g *group) (ids []uint64, maxVoters int)
 		return s.Replicas, len(s.Replicas)
 	}
 	for _, m := range g.Members { // keep founders that have not registered yet
-		if _, gone := mm.roster.meta.Gone(m.ID); !gone {
+		if _, removed := mm.roster.meta.RemovedReplica(m.ID); !removed {
 			ids = append(ids, m.ID)
 		}
 	}

@@ -9,7 +9,7 @@ import (
 
 // A departing voter and its replacement change in one step. If the old voter were already lost, a group that counted
 // both would lose its quorum with the next failure.
-func TestVotersAreExchangedInOneStep(t *testing.T) {
+func TestVotersAreSwappedInOneStep(t *testing.T) {
 	const last = 5000
 	voter := func(id uint64, active bool) replica.Member {
 		return replica.Member{ID: id, Active: active, Match: last}
@@ -49,7 +49,7 @@ func TestVotersWaitForTheirReplacement(t *testing.T) {
 }
 
 // Voters without a replacement are removed together, once the remaining voters are caught up and one of them leads.
-func TestAShardShrinksInOneStep(t *testing.T) {
+func TestShardShrinksInOneStep(t *testing.T) {
 	const last = 5000
 	voter := func(id, match uint64, active bool) replica.Member {
 		return replica.Member{ID: id, Active: active, Match: match}

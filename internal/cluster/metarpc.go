@@ -70,17 +70,17 @@ func (c *peerRPC) handleMetaState(ctx context.Context, _ struct{}) (json.RawMess
 	if err != nil {
 		return nil, err
 	}
-	return m.Lend(ctx)
+	return m.EncodeState(ctx)
 }
 
 // retryAtLeader sends an RPC with an empty JSON response to the meta group's leader, which may be this node. It waits
 // for a leader as long as a meta proposal would.
 func (c *peerRPC) retryAtLeader(ctx context.Context, method string, body []byte) ([]byte, error) {
-	for began, outcomeUnknown := time.Now(), false; ; {
+	for startedAt, outcomeUnknown := time.Now(), false; ; {
 		response, err := c.callLeader(ctx, method, body)
 		switch errs.CodeOf(err) {
 		case errs.NoLeader:
-			if !outcomeUnknown && time.Since(began) > meta.LeaderTimeout {
+			if !outcomeUnknown && time.Since(startedAt) > meta.LeaderTimeout {
 				return nil, err
 			}
 		case errs.UnknownOutcome: // the request is safe to repeat

@@ -44,9 +44,9 @@ func (rm *replicaManager) stillInGroup(number uint32) bool {
 	if err != nil {
 		return false
 	}
-	counts, removed := conf.Counts(rm.roster.self), rm.droppedByLeader(number)
+	counts, removed := conf.IsMember(rm.roster.self), rm.droppedByLeader(number)
 	if _, led := rm.health.reportedReplicas(number); !led && !counts { // The remaining replicas may not know of the removal yet.
-		return rm.o.Clock.Now().Sub(rm.life.openedAt) > 2*silenceTimeout
+		return rm.o.Clock.Now().Sub(rm.life.openedAt) > 2*reportTimeout
 	}
 	rm.dropped[number] = removed && !counts
 	return !removed
@@ -103,10 +103,10 @@ func (rm *replicaManager) remoteProgress(number uint32) (oldest, newest uint64, 
 // deleteLog deletes the log of a replica that has moved elsewhere, and releases the caller's claim on its directory.
 func (rm *replicaManager) deleteLog(number uint32) {
 	defer rm.replicas.unclaim(number)
-	gone, err := shard.Leave(rm.shardOptions(number))
+	removed, err := shard.DeleteReplica(rm.shardOptions(number))
 	if err != nil {
 		rm.o.Logger.Warn("failed to delete the directory of a moved shard; retrying at the next start", "shard", number, "error", err)
-	} else if gone {
+	} else if removed {
 		rm.o.Logger.Info("deleted the directory of a moved shard", "shard", number)
 	}
 }

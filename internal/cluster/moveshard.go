@@ -34,7 +34,7 @@ func (a *admin) MoveShard(ctx context.Context, number uint32, from, to string) e
 // retryBriefly retries a precondition check for a few seconds, because a node that has just started or a newly elected
 // leader has not sent a health report yet.
 func retryBriefly(ctx context.Context, check func() error) error {
-	timeout := time.After(silenceTimeout)
+	timeout := time.After(reportTimeout)
 	for {
 		err := check()
 		if err == nil {
@@ -66,7 +66,7 @@ func (a *admin) withReplicaMoved(s meta.Shard, from, to string) (meta.Shard, err
 		return s, errs.New(errs.Invalid, "node %s has no replica of shard %d", from, s.Number).With("field", "from_node_id")
 	case slices.Contains(s.Replicas, target.Replica):
 		return s, errs.New(errs.Invalid, "node %s already has a replica of shard %d", to, s.Number).With("field", "to_node_id")
-	case !target.Leads():
+	case !target.CanLead():
 		return s, errs.New(errs.Conflict, "node %s is draining or stopping and cannot receive a replica; undrain it first (gesta cluster undrain %s)", to, to).With("node", to)
 	}
 	s.Replicas = append(slices.DeleteFunc(slices.Clone(s.Replicas), func(id uint64) bool { return id == source.Replica }), target.Replica)
@@ -82,14 +82,14 @@ func (a *admin) withReplicaMoved(s meta.Shard, from, to string) (meta.Shard, err
 func (a *admin) checkMove(s meta.Shard, from, to string) error {
 	nodes := a.health.Nodes()
 	i := slices.IndexFunc(nodes, func(n Node) bool { return n.Member.Node == to })
-	if i < 0 || nodes[i].Silent {
+	if i < 0 || nodes[i].Unresponsive {
 		return errs.New(errs.Conflict, "node %s is unreachable; start it first", to).With("node", to)
 	}
 	v := a.health.viewShard(s, nodes)
 	if err := v.checkChangeable(); err != nil {
 		return err
 	}
-	if v.Tolerates == 0 && len(v.Voters) > 1 && slices.Contains(v.Voters, from) && !slices.Contains(v.Lost, from) {
+	if v.FailureTolerance == 0 && len(v.Voters) > 1 && slices.Contains(v.Voters, from) && !slices.Contains(v.Unresponsive, from) {
 		// Moving away from a lost node is allowed, because that repairs the shard.
 		return errs.New(errs.Conflict, "cannot move the replica: shard %d cannot tolerate another failure, and its quorum depends on node %s; restore the other replicas first", s.Number, from).With("node", from)
 	}

@@ -37,9 +37,9 @@ type Transport interface {
 // Seed is the name and address of an initial member.
 type Seed struct{ Node, Addr string }
 
-// Forming configures how a new data directory bootstraps or joins a cluster. It does not affect a directory that
+// BootstrapConfig configures how a new data directory bootstraps or joins a cluster. It does not affect a directory that
 // already belongs to one.
-type Forming struct {
+type BootstrapConfig struct {
 	// Initial lists the nodes that bootstrap the cluster together, including this one.
 	Initial []Seed
 	// Join returns the addresses of nodes to join. It may be nil.
@@ -47,7 +47,7 @@ type Forming struct {
 	// Count is the number of discovered nodes that bootstrap a cluster if they find no existing one. If it is 0, this
 	// node only joins.
 	Count int
-	// Wait makes the node join only after it has been added with Expect.
+	// Wait makes the node join only after it has been added with AddExpectedNode.
 	Wait bool
 }
 
@@ -86,7 +86,7 @@ type Options struct {
 	FS vfs.FS
 	// Dir returns a path within the data directory.
 	Dir func(parts ...string) string
-	// Self describes this node to the others. Its Feature is the highest level that this node supports.
+	// Self describes this node to the others. Its MaxFeatureLevel is the highest level that this node supports.
 	Self     meta.Member
 	Identity Identity
 	// EnforceAccess enforces access control from the start if this node bootstraps a cluster.
@@ -96,11 +96,11 @@ type Options struct {
 	SaveCluster func(cluster string, founders []Founder, closed bool) error
 	// SaveGroup durably adds a group to the directory's identity.
 	SaveGroup func(group uint32) error
-	Forming   Forming
-	// Factor is the replication factor of a shard.
-	Factor    int
-	Limits    *limits.Limits
-	Transport Transport
+	Bootstrap BootstrapConfig
+	// ReplicationFactor is the replication factor of a shard.
+	ReplicationFactor int
+	Limits            *limits.Limits
+	Transport         Transport
 	// Shard returns the options for a local shard replica. The host fills in the voters and the transport.
 	Shard  func(number uint32) shard.Options
 	Clock  clock.Clock
@@ -110,8 +110,8 @@ type Options struct {
 	// Recovered is set if a forced recovery made this directory the cluster's only member. Open completes the recovery
 	// and then calls it.
 	Recovered func() error
-	// DropTokens revokes all tokens when a forced recovery completes.
-	DropTokens bool
+	// RevokeTokens revokes all tokens when a forced recovery completes.
+	RevokeTokens bool
 	// Yield, if set, stops the work that runs on a shard's local leader and reports whether leadership can be
 	// transferred. It must not block. It is called before every transfer attempt, and again soon after it returns
 	// false.
@@ -126,8 +126,8 @@ const reconcileInterval = 200 * time.Millisecond
 // metaGroup is the group number of the meta group. A shard's group number is its shard number.
 const metaGroup = 0
 
-// Feature is the highest feature level that this release supports.
-const Feature = meta.Feature
+// MaxFeatureLevel is the highest feature level that this release supports.
+const MaxFeatureLevel = meta.MaxFeatureLevel
 
 // NoPeers is the Transport of a node that has no peers.
 type NoPeers struct{}

@@ -114,18 +114,18 @@ func (rs *replicaSet) handleInstalled(_ context.Context, in installResult) (stru
 
 // handleDigests serves methodDigests: it lists the local replica's sealed segments with their hashes, for a peer's
 // scrubber to compare.
-func (rs *replicaSet) handleDigests(_ context.Context, q shardRequest) ([]shard.Piece, error) {
+func (rs *replicaSet) handleDigests(_ context.Context, q shardRequest) ([]shard.SealedSegment, error) {
 	s := rs.Local(q.Shard)
 	if s == nil {
 		return nil, errs.New(errs.Unavailable, "node %s has no replica of shard %d", rs.o.Self.Node, q.Shard)
 	}
-	pieces := []shard.Piece{}
+	segments := []shard.SealedSegment{}
 	for _, seg := range s.Segments() {
 		if seg.Sealed {
-			pieces = append(pieces, shard.Piece{First: seg.First, Last: seg.Last, Bytes: seg.Bytes, Generation: seg.Generation, Digest: seg.Digest})
+			segments = append(segments, shard.SealedSegment{First: seg.First, Last: seg.Last, Bytes: seg.Bytes, Generation: seg.Generation, Digest: seg.Digest})
 		}
 	}
-	return pieces, nil
+	return segments, nil
 }
 
 // handleOffer serves methodOffer: it returns a manifest of the local replica's sealed segments, from which a peer can
@@ -135,7 +135,7 @@ func (rs *replicaSet) handleOffer(_ context.Context, q shardRequest) ([]byte, er
 	if s == nil {
 		return nil, errs.New(errs.Unavailable, "node %s has no replica of shard %d", rs.o.Self.Node, q.Shard)
 	}
-	m, err := s.Offer()
+	m, err := s.Manifest()
 	if err != nil {
 		return nil, err
 	}

@@ -9,10 +9,10 @@ import (
 
 // Placement is computed on the meta group's leader, by pure functions of the meta group's state.
 
-// place chooses the nodes for a shard's replicas. Existing replicas stay unless their node was removed. Missing ones go
+// placeReplicas chooses the nodes for a shard's replicas. Existing replicas stay unless their node was removed. Missing ones go
 // to eligible nodes that are not draining, preferring zones without a replica of the shard and then nodes with few
 // replicas.
-func place(s meta.Shard, members []meta.Member, shards []meta.Shard, removed, eligible func(uint64) bool) []uint64 {
+func placeReplicas(s meta.Shard, members []meta.Member, shards []meta.Shard, removed, eligible func(uint64) bool) []uint64 {
 	kept := slices.DeleteFunc(slices.Clone(s.Replicas), removed)
 	for len(kept) < s.Factor {
 		best, ok := bestNodeForReplica(kept, members, shards, eligible)
@@ -75,10 +75,10 @@ func replicaCounts(shards []meta.Shard) map[uint64]int {
 // majority of the initial voters is not reachable, it also returns the unreachable replicas.
 func initialPlacement(s meta.Shard, members []meta.Member, shards []meta.Shard, reachable func(uint64) bool) (placed meta.Shard, missing []uint64) {
 	none, all := func(uint64) bool { return false }, func(uint64) bool { return true }
-	s.Replicas = place(s, members, shards, none, reachable)
+	s.Replicas = placeReplicas(s, members, shards, none, reachable)
 	alive := len(s.Replicas)
 	order := slices.Clone(s.Replicas)
-	s.Replicas = place(s, members, shards, none, all)
+	s.Replicas = placeReplicas(s, members, shards, none, all)
 	for _, id := range s.Replicas {
 		if !slices.Contains(order, id) {
 			order = append(order, id)
@@ -115,19 +115,19 @@ func bestNodeForReplica(chosen []uint64, members []meta.Member, shards []meta.Sh
 // chooseLeaders returns the preferred leader of each shard. It spreads leaders over the nodes that are not draining and
 // moves as few as possible. A pinned leader stays as long as it is able to lead.
 func chooseLeaders(shards []meta.Shard, members []meta.Member) map[uint32]uint64 {
-	able := map[uint64]bool{}
+	eligible := map[uint64]bool{}
 	for _, m := range members {
-		able[m.Replica] = m.Leads()
+		eligible[m.Replica] = m.CanLead()
 	}
 	led, chosen := map[uint64]int{}, map[uint32]uint64{}
 	for _, s := range shards {
-		if s.Leader != 0 && able[s.Leader] && slices.Contains(s.Replicas, s.Leader) {
+		if s.Leader != 0 && eligible[s.Leader] && slices.Contains(s.Replicas, s.Leader) {
 			chosen[s.Number] = s.Leader
 			led[s.Leader]++
 		}
 	}
 	for _, s := range shards {
-		best, ok := replicaLeadingFewest(s, able, led)
+		best, ok := replicaLeadingFewest(s, eligible, led)
 		previous, settled := chosen[s.Number]
 		switch {
 		case !ok:
@@ -145,9 +145,9 @@ func chooseLeaders(shards []meta.Shard, members []meta.Member) map[uint32]uint64
 
 // replicaLeadingFewest returns the shard's replica whose node leads the fewest shards according to led, among the nodes
 // that are able to lead. It returns false if there is none.
-func replicaLeadingFewest(s meta.Shard, able map[uint64]bool, led map[uint64]int) (best uint64, ok bool) {
+func replicaLeadingFewest(s meta.Shard, eligible map[uint64]bool, led map[uint64]int) (best uint64, ok bool) {
 	for _, r := range s.Replicas {
-		if able[r] && (!ok || led[r] < led[best] || led[r] == led[best] && r < best) {
+		if eligible[r] && (!ok || led[r] < led[best] || led[r] == led[best] && r < best) {
 			best, ok = r, true
 		}
 	}

@@ -8,7 +8,7 @@ import (
 )
 
 // Leaders are spread over the nodes, but pinned leaders stay as long as they can lead.
-func TestPinnedLeadersStay(t *testing.T) {
+func TestPinnedLeadersAreNotMoved(t *testing.T) {
 	all := []uint64{1, 2, 3}
 	members := []meta.Member{{Replica: 1, Node: "n1"}, {Replica: 2, Node: "n2"}, {Replica: 3, Node: "n3"}}
 	shards := func(pinned bool) (s []meta.Shard) {
@@ -69,21 +69,21 @@ func TestNewShardsArePlacedOnReachableNodes(t *testing.T) {
 }
 
 // A removed node's replica is reassigned to a reachable node, or waits for one.
-func TestLostReplicasAreNotPlacedOnSilentNodes(t *testing.T) {
+func TestLostReplicasAreNotPlacedOnUnresponsiveNodes(t *testing.T) {
 	members := []meta.Member{{Replica: 1}, {Replica: 2}, {Replica: 4}}
 	s := meta.Shard{Factor: 3, Replicas: []uint64{1, 2, 3}}
-	gone := func(id uint64) bool { return id == 3 }
-	if got := place(s, members, nil, gone, func(id uint64) bool { return id != 4 }); !slices.Equal(got, []uint64{1, 2}) {
+	removed := func(id uint64) bool { return id == 3 }
+	if got := placeReplicas(s, members, nil, removed, func(id uint64) bool { return id != 4 }); !slices.Equal(got, []uint64{1, 2}) {
 		t.Errorf("placed on %v", got)
 	}
-	if got := place(s, members, nil, gone, func(uint64) bool { return true }); !slices.Equal(got, []uint64{1, 2, 4}) {
+	if got := placeReplicas(s, members, nil, removed, func(uint64) bool { return true }); !slices.Equal(got, []uint64{1, 2, 4}) {
 		t.Errorf("placed on %v", got)
 	}
 }
 
 // A shrinking shard drops replicas on draining or lost nodes first, and then those that add the least diversity. The
 // leader stays if possible.
-func TestWhichReplicasStay(t *testing.T) {
+func TestShrinkChoosesReplicas(t *testing.T) {
 	all := []uint64{1, 2, 3, 4, 5}
 	zones := []string{"a", "a", "b", "b", "c"}
 	for _, c := range []struct {

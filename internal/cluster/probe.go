@@ -41,9 +41,9 @@ type prober struct {
 }
 
 // choose records this node's choice of founders, which probes report.
-func (pr *prober) choose(with []uint64) {
+func (pr *prober) choose(founders []uint64) {
 	pr.mu.Lock()
-	pr.chosen = with
+	pr.chosen = founders
 	pr.mu.Unlock()
 }
 
@@ -69,7 +69,7 @@ func (pr *prober) probeInfo() probeInfo {
 	id := pr.roster.Identity()
 	p := probeInfo{
 		Node: pr.o.Self.Node, Replica: id.Replica, Cluster: id.Cluster, Founders: id.Founders,
-		Initial: pr.o.Forming.initialNames(), Members: pr.addrs.learned(),
+		Initial: pr.o.Bootstrap.initialNames(), Members: pr.addrs.learned(),
 	}
 	pr.mu.RLock()
 	p.Chosen = pr.chosen
@@ -90,14 +90,14 @@ func (pr *prober) probeInfo() probeInfo {
 // then pauses, which limits how often the reconciler can start it.
 func (pr *prober) discoverPeers() {
 	var addrs []string
-	for _, s := range pr.o.Forming.Initial {
+	for _, s := range pr.o.Bootstrap.Initial {
 		addrs = append(addrs, s.Addr)
 	}
 	for _, m := range pr.roster.meta.Members() {
 		addrs = append(addrs, m.Peer)
 	}
 	addrs = slices.AppendSeq(addrs, maps.Values(pr.addrs.learned()))
-	if join := pr.o.Forming.Join; join != nil {
+	if join := pr.o.Bootstrap.Join; join != nil {
 		found, err := join(pr.life.ctx)
 		logFailure(pr.o.Logger, "discover cluster nodes", err)
 		addrs = append(addrs, found...)
@@ -126,5 +126,5 @@ func (pr *prober) announceTo(ids []uint64) {
 			_, _ = pr.probe(pr.life.ctx, addr) // an unresponsive node is probed again later
 		}
 	}
-	_ = retry.Sleep(pr.life.ctx, silenceTimeout)
+	_ = retry.Sleep(pr.life.ctx, reportTimeout)
 }

@@ -38,7 +38,7 @@ type startupProgress struct {
 // so that a rolling restart does not stop the next node while appends depend on entries that this one lacks.
 func (rd *readiness) trackStartup() {
 	numbers := append(slices.Collect(maps.Keys(rd.replicas.openReplicas())), metaGroup)
-	if _, founded := rd.roster.meta.Shard(firstShard); !founded {
+	if _, bootstrapped := rd.roster.meta.Shard(firstShard); !bootstrapped {
 		numbers = append(numbers, firstShard) // not created yet
 	}
 	rd.mu.Lock()
@@ -52,17 +52,17 @@ func (rd *readiness) trackStartup() {
 // trackCatchUp waits until a group's local replica has caught up, or no longer needs to, and records that in the
 // startup progress.
 func (rd *readiness) trackCatchUp(number uint32) {
-	done, caught := rd.waitCaughtUp(number)
+	done, caughtUp := rd.waitCaughtUp(number)
 	for !done {
 		if retry.Sleep(rd.life.ctx, reconcileInterval) != nil {
 			return
 		}
-		done, caught = rd.waitCaughtUp(number)
+		done, caughtUp = rd.waitCaughtUp(number)
 	}
 	rd.mu.Lock()
 	defer rd.mu.Unlock()
 	delete(rd.startup.behind, number)
-	if caught && rd.startup.since.IsZero() {
+	if caughtUp && rd.startup.since.IsZero() {
 		rd.startup.since = rd.o.Clock.Now()
 	}
 }
@@ -70,11 +70,11 @@ func (rd *readiness) trackCatchUp(number uint32) {
 // waitCaughtUp waits until a group's local replica has every entry that was committed at the time of the call, and then
 // returns true for both results. It does not wait for a replica that has moved, has stopped or is not a voter, because
 // no append depends on it; only done is true then. If done is false, the caller should retry.
-func (rd *readiness) waitCaughtUp(number uint32) (done, caught bool) {
+func (rd *readiness) waitCaughtUp(number uint32) (done, caughtUp bool) {
 	if number == metaGroup {
-		caught = rd.roster.meta.Refresh(rd.life.ctx) == nil
+		caughtUp = rd.roster.meta.Refresh(rd.life.ctx) == nil
 		running, _ := rd.roster.meta.Ready()
-		return caught || !running, caught
+		return caughtUp || !running, caughtUp
 	}
 	sh, known := rd.roster.meta.Shard(number)
 	if known && !slices.Contains(sh.Replicas, rd.roster.self) {
@@ -87,8 +87,8 @@ func (rd *readiness) waitCaughtUp(number uint32) (done, caught bool) {
 	if !slices.Contains(s.Status().Conf.Voters, rd.roster.self) {
 		return true, false
 	}
-	caught = s.Barrier(rd.life.ctx) == nil
-	return caught || rd.replicas.Local(number) == s && !s.Running(), caught
+	caughtUp = s.Barrier(rd.life.ctx) == nil
+	return caughtUp || rd.replicas.Local(number) == s && !s.Running(), caughtUp
 }
 
 // Ready reports whether this node can serve requests, and if not, why. It considers only this node. A leaderless shard
@@ -98,7 +98,7 @@ func (rd *readiness) Ready() (bool, []string) {
 	if err != nil {
 		return false, []string{err.Error()}
 	}
-	if reason := rd.secededReasons(); len(reason) > 0 {
+	if reason := rd.recoveredMemberReasons(); len(reason) > 0 {
 		return false, reason
 	}
 	var reason []string
@@ -106,7 +106,7 @@ func (rd *readiness) Ready() (bool, []string) {
 	case rd.roster.IsSingleNode():
 		reason = rd.replicas.groupProblems() // no other node can serve these groups
 	case rd.isIsolated():
-		reason = append(reason, rd.isolationReason(m.Size()))
+		reason = append(reason, rd.isolationReason(m.MemberCount()))
 	default:
 		reason = append(rd.catchUpReasons(), rd.stoppedReplicaReasons()...)
 		// The next node to restart would dial the old address.
@@ -117,9 +117,9 @@ func (rd *readiness) Ready() (bool, []string) {
 	return len(reason) == 0, reason
 }
 
-// secededReasons describes the members that gesta recover turned into separate clusters. Such a cluster supersedes this
+// recoveredMemberReasons describes the members that gesta recover turned into separate clusters. Such a cluster supersedes this
 // one, so clients should go there.
-func (rd *readiness) secededReasons() (reason []string) {
+func (rd *readiness) recoveredMemberReasons() (reason []string) {
 	for _, id := range rd.roster.others() {
 		if node := rd.roster.displayName(id); rd.o.Transport.LeftByRecovery(id) {
 			reason = append(reason, fmt.Sprintf("node %s was split into a new cluster by gesta recover. Stop this node and join it to that cluster with an empty data directory; to keep this cluster instead, stop node %s and remove it here (gesta cluster remove %s)", node, node, node))

@@ -42,9 +42,9 @@ type reconciler struct {
 func (r *reconciler) run() {
 	tick := time.NewTicker(reconcileInterval)
 	defer tick.Stop()
-	began := r.o.Clock.Now()
-	lastContact := began // last contact with the meta group's leader
-	r.health.recordLeaderContact(began)
+	startedAt := r.o.Clock.Now()
+	lastContact := startedAt // last contact with the meta group's leader
+	r.health.recordLeaderContact(startedAt)
 	var discovering, announcing atomic.Bool
 	for {
 		select {
@@ -62,7 +62,7 @@ func (r *reconciler) run() {
 				discovering.Store(false)
 			})
 		}
-		if silentPeers := r.health.silentPeers(); len(silentPeers) > 0 && announcing.CompareAndSwap(false, true) {
+		if silentPeers := r.health.unresponsivePeers(); len(silentPeers) > 0 && announcing.CompareAndSwap(false, true) {
 			r.life.running.Go(func() {
 				r.prober.announceTo(silentPeers)
 				announcing.Store(false)
@@ -92,7 +92,7 @@ func (r *reconciler) reconcile() {
 	r.addrs.learnSalvagedAddrs()
 	r.o.Transport.SetPeers(r.peers())
 	r.manager.staggerTicks()
-	r.health.digestReports()
+	r.health.recomputeFromReports()
 	logFailure(r.o.Logger, "register this node", r.register())
 	logFailure(r.o.Logger, "recover a shard from its surviving replica", r.rescuer.recoverAsSurvivor())
 	r.manager.openShards()
@@ -103,12 +103,12 @@ func (r *reconciler) reconcile() {
 	}
 	for _, g := range r.groups.local() {
 		r.groups.sampleGroup(&g)
-		if g.leads() {
+		if g.isLeader() {
 			r.groups.recordActive(&g)
 			logFailure(r.o.Logger, "change Raft group membership", r.members.reconcileMembers(&g))
 			r.leaders.transferLeadership(&g)
 		}
-		r.leaders.refuseAppends(&g, r.leaders.successor(&g))
+		r.leaders.rejectAppends(&g, r.leaders.successor(&g))
 	}
 }
 
@@ -118,7 +118,7 @@ func (r *reconciler) peers() []uint64 {
 	ids := r.roster.others()
 	for _, g := range r.groups.local() {
 		for _, id := range slices.Concat([]uint64{g.status.Leader}, g.conf.Voters, g.conf.VotersOutgoing, g.conf.Learners) {
-			if _, gone := r.roster.meta.Gone(id); id != 0 && id != r.roster.self && !gone && !slices.Contains(ids, id) {
+			if _, removed := r.roster.meta.RemovedReplica(id); id != 0 && id != r.roster.self && !removed && !slices.Contains(ids, id) {
 				ids = append(ids, id)
 			}
 		}
@@ -171,7 +171,7 @@ func (r *reconciler) registerWithin(ctx context.Context) error {
 	if known && previous == now || r.roster.meta.Status().Leader == 0 {
 		return nil
 	}
-	if node, gone := r.roster.meta.Gone(r.roster.self); gone {
+	if node, removed := r.roster.meta.RemovedReplica(r.roster.self); removed {
 		r.notifyRemoved(node)
 		return nil
 	}

@@ -56,8 +56,8 @@ func (mm *memberManager) handleRemovalLock(_ context.Context, q removalLockReque
 		return nil, nil
 	}
 	for _, g := range mm.groups.local() {
-		if g.number == q.Group && g.leads() {
-			ms, err := g.control.Settled()
+		if g.number == q.Group && g.isLeader() {
+			ms, err := g.control.StableMembers()
 			if err == nil && g.shrinksOnto(q.Replica, q.Wanted) {
 				err = errs.New(errs.Busy, "cannot remove the replica yet: the replication factor of %s is being reduced, which needs this replica as a voter; retry when the change completes", groupName(g.number))
 			}
@@ -80,7 +80,7 @@ func (g *Group) shrinksOnto(id uint64, wanted []uint64) bool {
 // isRemovalLocked reports whether a group's membership is frozen. The caller must hold mm.mu.
 func (mm *memberManager) isRemovalLocked(group uint32) (locked bool) {
 	for key, lock := range mm.removalLocks {
-		if _, gone := mm.roster.meta.Gone(lock.id); gone || mm.o.Clock.Now().Sub(lock.at) > removalLockTimeout {
+		if _, removed := mm.roster.meta.RemovedReplica(lock.id); removed || mm.o.Clock.Now().Sub(lock.at) > removalLockTimeout {
 			delete(mm.removalLocks, key)
 		} else if key.group == group {
 			locked = true

@@ -59,7 +59,7 @@ func (nr *nodeRemover) handleRemove(ctx context.Context, n removeRequest) (struc
 		return struct{}{}, errs.New(errs.NoLeader, "node %s was removed and no longer leads the meta group; retry", nr.o.Self.Node)
 	}
 	member, ok := nr.roster.memberNamed(n.Node)
-	if _, expected := m.IsExpected(n.Node); expected && !ok {
+	if _, expected := m.ExpectedNode(n.Node); expected && !ok {
 		return struct{}{}, m.RemoveMember(ctx, n.Node, 0, nil)
 	}
 	founder, absent := nr.roster.absentFounder(n.Node)
@@ -102,9 +102,9 @@ func (nr *nodeRemover) checkRemoval(ctx context.Context, member meta.Member, gro
 	if len(nr.roster.meta.Members()) == 1 {
 		return errs.New(errs.Conflict, "cannot remove node %s: it is the only node in the cluster; stop it instead", member.Node).With("node", member.Node)
 	}
-	began := nr.o.Clock.Now()
+	startedAt := nr.o.Clock.Now()
 	err := forEachGroup(ctx, groups, func(ctx context.Context, number uint32) error { return nr.checkGroup(ctx, number, member) })
-	if err == nil && nr.o.Clock.Now().Sub(began) > removalLockTimeout/2 {
+	if err == nil && nr.o.Clock.Now().Sub(startedAt) > removalLockTimeout/2 {
 		err = errs.New(errs.Busy, "cannot remove node %s: checking that its Raft groups keep their quorum took too long, and their membership may have changed meanwhile; retry", member.Node).With("node", member.Node)
 	}
 	return err
@@ -178,7 +178,7 @@ func (nr *nodeRemover) checkGroup(ctx context.Context, number uint32, member met
 func (nr *nodeRemover) groupsWith(member meta.Member) []uint32 {
 	numbers := append([]uint32{metaGroup}, nr.health.shardsWith(member)...)
 	for _, g := range nr.groups.local() {
-		if g.conf.Counts(member.Replica) && !slices.Contains(numbers, g.number) {
+		if g.conf.IsMember(member.Replica) && !slices.Contains(numbers, g.number) {
 			numbers = append(numbers, g.number)
 		}
 	}
@@ -188,7 +188,7 @@ func (nr *nodeRemover) groupsWith(member meta.Member) []uint32 {
 // lockForRemoval freezes a group's membership for the removal of replica id (see removallock.go) and returns the
 // members. It retries briefly until the group has a leader and a stable membership.
 func (nr *nodeRemover) lockForRemoval(ctx context.Context, number uint32, id uint64) (ms []replica.Member, err error) {
-	for timeout := time.After(silenceTimeout); ; {
+	for timeout := time.After(reportTimeout); ; {
 		s, _ := nr.roster.meta.Shard(number)
 		ms, err = nr.requestRemovalLock(ctx, removalLockRequest{Group: number, Attempt: nr.attempt, Replica: id, Wanted: s.Replicas})
 		if code := errs.CodeOf(err); code != errs.NoLeader && code != errs.Busy {

@@ -21,7 +21,7 @@ const (
 const (
 	// catchUpRateBusy limits this node's segment fetches, in bytes per second across all shards, while clients are
 	// appending anywhere in the cluster. It leaves most of the CPU and of a typical disk to appends and heartbeats. On
-	// a slower disk, at most two chunks are queued ahead of them; see vfs.Push.
+	// a slower disk, at most two chunks are queued ahead of them; see vfs.StartWriteback.
 	catchUpRateBusy = 128 << 20
 	// catchUpRateIdle is the limit while the cluster is idle. It leaves heartbeats enough CPU and bandwidth on a fast
 	// network.
@@ -51,8 +51,8 @@ type repairer struct {
 	roster *roster
 	rpc    *peerRPC
 
-	catchUpLimiter shard.Pace // limits segment fetches; see catchUpRate
-	scrubLimiter   shard.Pace // limits the scrubbers' reads
+	catchUpLimiter shard.RateLimiter // limits segment fetches; see catchUpRate
+	scrubLimiter   shard.RateLimiter // limits the scrubbers' reads
 }
 
 // peerSource fetches segments from another replica.
@@ -74,15 +74,15 @@ func (r *repairer) Source(number uint32, replica uint64) shard.Source {
 
 // Digests lists a shard's sealed segments with their hashes, for every other replica that responds. It fails only if
 // none does.
-func (r *repairer) Digests(ctx context.Context, number uint32) (map[uint64][]shard.Piece, error) {
-	all, last := map[uint64][]shard.Piece{}, error(nil)
+func (r *repairer) Digests(ctx context.Context, number uint32) (map[uint64][]shard.SealedSegment, error) {
+	all, last := map[uint64][]shard.SealedSegment{}, error(nil)
 	for _, id := range r.roster.OtherReplicas(number) {
-		pieces, err := methodDigests.Send(ctx, r.rpc.node(id).WithTimeout(digestsTimeout), shardRequest{number})
+		segments, err := methodDigests.Send(ctx, r.rpc.node(id).WithTimeout(digestsTimeout), shardRequest{number})
 		if err != nil {
 			last = err
 			continue
 		}
-		all[id] = pieces
+		all[id] = segments
 	}
 	if len(all) == 0 {
 		return nil, last
@@ -118,20 +118,20 @@ func (r *repairer) fetchSegments(o *shard.Options, number uint32, m shard.Manife
 			sources = append(sources, peerSource{r.o.Transport, id, number})
 		}
 	}
-	return shard.Fetch(r.life.ctx, shard.FetchOptions{FS: o.FS, Dir: o.Dir, Manifest: m, Sources: sources, Pace: r.catchUpLimiter})
+	return shard.Fetch(r.life.ctx, shard.FetchOptions{FS: o.FS, Dir: o.Dir, Manifest: m, Sources: sources, Limiter: r.catchUpLimiter})
 }
 
 // scrubOptions returns the options for scrubbing or repairing a shard. Peers is nil if the shard has no other replica.
 func (r *repairer) scrubOptions(o *shard.Options) shard.ScrubOptions {
 	s := shard.ScrubOptions{
-		FS: o.FS, Dir: o.Dir, Number: o.Number, Pace: r.scrubLimiter, CatchUp: r.catchUpLimiter, Every: scrubInterval, Logger: o.Logger,
+		FS: o.FS, Dir: o.Dir, Number: o.Number, Limiter: r.scrubLimiter, CatchUpLimiter: r.catchUpLimiter, Interval: scrubInterval, Logger: o.Logger,
 		Repaired: func(first uint64) {
 			o.Logger.Info("repaired a corrupt segment from another replica", "segment", first)
 			r.o.Listener.repaired(o.Number)
 		},
-		Damaged: func(err error) {
+		OnCorruption: func(err error) {
 			o.Logger.Error("cannot repair a corrupt segment", "error", err)
-			r.o.Listener.damaged(o.Number)
+			r.o.Listener.corrupted(o.Number)
 		},
 	}
 	if len(r.roster.OtherReplicas(o.Number)) > 0 {

@@ -11,7 +11,7 @@ import (
 )
 
 // The scrub rate limit applies to the whole node, however many shards it has.
-func TestShardsShareTheScrubbersBudget(t *testing.T) {
+func TestShardsShareScrubRateLimit(t *testing.T) {
 	h := New(Options{Transport: NoPeers{}})
 	defer h.life.stop()
 	h.meta = openMeta(t, 1)
@@ -19,7 +19,7 @@ func TestShardsShareTheScrubbersBudget(t *testing.T) {
 		soon, cancel := context.WithTimeout(t.Context(), timeout)
 		defer cancel()
 		s := h.repairer.scrubOptions(&shard.Options{Config: shard.Config{Number: number}})
-		return s.Pace(soon, bytes)
+		return s.Limiter(soon, bytes)
 	}
 	if err := pace(1, scrubRate/8, testkit.Timeout); err != nil {
 		t.Fatal(err)
@@ -31,7 +31,7 @@ func TestShardsShareTheScrubbersBudget(t *testing.T) {
 }
 
 // Appends on any node throttle catching up. In an idle cluster it runs at full speed.
-func TestCatchingUpGivesWayToAppends(t *testing.T) {
+func TestCatchUpYieldsToAppends(t *testing.T) {
 	load := func(appends ...float64) (nodes []Node) {
 		for _, a := range appends {
 			nodes = append(nodes, Node{Health: Health{Load: Load{Appends: a}}})

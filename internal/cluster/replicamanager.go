@@ -22,8 +22,8 @@ type replicaManager struct {
 	replicas *replicaSet
 	repairer *repairer
 
-	topics topicMarker
-	turns  *replica.WriteScheduler // schedules the Raft ticks of all local shards
+	topics    topicMarker
+	scheduler *replica.WriteScheduler // schedules the Raft ticks of all local shards
 
 	// Only Host.Open and then the reconciler's goroutine use these maps, which are keyed by shard.
 	dropped     map[uint32]bool // set if the group has removed the replica whose directory is still here
@@ -76,18 +76,18 @@ func (rm *replicaManager) recordOpenResult(s meta.Shard, err error) error {
 	return err
 }
 
-// shardOptions completes Options.Shard with the initial voters and the callbacks that connect a replica to the cluster.
+// shardOptions completes Options.ShardState with the initial voters and the callbacks that connect a replica to the cluster.
 func (rm *replicaManager) shardOptions(number uint32) shard.Options {
 	sh, _ := rm.roster.meta.Shard(number)
 	o := rm.o.Shard(number)
-	o.Voters, o.Hold = rm.roster.initialVoters(number, sh.Initial), func() error { return rm.roster.recordGroup(number) }
+	o.Voters, o.RecordReplica = rm.roster.initialVoters(number, sh.Initial), func() error { return rm.roster.recordGroup(number) }
 	o.Send, o.Salvage = rm.rpc.sender(number), true // a sole replica never salvages
 	rm.replicas.updateLineage(sh)
 	o.Lineage = rm.replicas.lineage(number)
-	o.Used, o.Use = rm.roster.meta.Used, rm.topics.markUsed
-	o.Node = rm.roster.displayName
-	o.Scheduler = rm.turns
-	o.Offered = func(m shard.Manifest) { rm.onSnapshotOffer(number, m) }
+	o.TopicUsed, o.MarkTopicsUsed = rm.roster.meta.Used, rm.topics.markUsed
+	o.NodeName = rm.roster.displayName
+	o.Scheduler = rm.scheduler
+	o.OnSnapshotOffer = func(m shard.Manifest) { rm.onSnapshotOffer(number, m) }
 	return o
 }
 
@@ -98,9 +98,9 @@ func (rm *replicaManager) startReplica(number uint32, allowRepair bool) error {
 	var scrubber atomic.Pointer[shard.Scrubber]
 	if l := o.Listener; l != nil {
 		listener := *l
-		listener.Damaged = func(err error) {
-			if l.Damaged != nil {
-				l.Damaged(err)
+		listener.OnCorruption = func(err error) {
+			if l.OnCorruption != nil {
+				l.OnCorruption(err)
 			}
 			if s := scrubber.Load(); s != nil {
 				s.Suspect(err)
@@ -115,8 +115,8 @@ func (rm *replicaManager) startReplica(number uint32, allowRepair bool) error {
 	if err != nil {
 		return err
 	}
-	if sh, _ := rm.roster.meta.Shard(number); sh.Lost && sh.Survivor == rm.roster.self {
-		s.Refuse("rescue", errRescueInProgress(sh))
+	if sh, _ := rm.roster.meta.Shard(number); sh.LossAccepted && sh.Survivor == rm.roster.self {
+		s.RejectAppends("rescue", errRescueInProgress(sh))
 	}
 	ctx, stop := context.WithCancel(rm.life.ctx)
 	scrubs := shard.NewScrubber(rm.repairer.scrubOptions(&o), s)
@@ -130,5 +130,5 @@ func (rm *replicaManager) startReplica(number uint32, allowRepair bool) error {
 func (rm *replicaManager) staggerTicks() {
 	ids := append(rm.roster.others(), rm.roster.self)
 	slices.Sort(ids)
-	rm.turns.Shift(shard.TickEvery * time.Duration(slices.Index(ids, rm.roster.self)) / time.Duration(len(ids)))
+	rm.scheduler.SetPhase(shard.TickInterval * time.Duration(slices.Index(ids, rm.roster.self)) / time.Duration(len(ids)))
 }

@@ -20,12 +20,12 @@ import (
 // slowPeers is a transport whose peers respond only when the test allows it.
 type slowPeers struct {
 	NoPeers
-	asked, response chan struct{}
+	called, response chan struct{}
 }
 
 func (s slowPeers) Call(context.Context, uint64, string, []byte) ([]byte, error) {
 	select {
-	case s.asked <- struct{}{}:
+	case s.called <- struct{}{}:
 	default:
 	}
 	<-s.response
@@ -52,7 +52,7 @@ func corruptLog(t *testing.T, dir string) {
 // TestRepairRunsInBackground opens a corrupt shard whose peers are slow. The node must not block, and must report the
 // replica as neither stopped nor absent.
 func TestRepairRunsInBackground(t *testing.T) {
-	dir, net := t.TempDir(), slowPeers{asked: make(chan struct{}, 1), response: make(chan struct{})}
+	dir, net := t.TempDir(), slowPeers{called: make(chan struct{}, 1), response: make(chan struct{})}
 	corruptLog(t, dir)
 	h := New(Options{
 		Transport: net, Logger: slog.New(slog.DiscardHandler), Clock: clock.System(), Identity: Identity{Replica: 1, Groups: []uint32{1}},
@@ -68,7 +68,7 @@ func TestRepairRunsInBackground(t *testing.T) {
 	if !h.isClaimed(1) || h.Stopped(1) != nil {
 		t.Fatalf("openShards waited for the repair: %v", h.Stopped(1))
 	}
-	<-net.asked
+	<-net.called
 	if _, err := h.rescuer.handleSurvivorInfo(t.Context(), shardRequest{1}); errs.CodeOf(err) != errs.Unavailable {
 		t.Errorf("survivor query during the repair returned %v, want unavailable", err)
 	}

@@ -147,8 +147,8 @@ func (rs *replicaSet) checkAnyShardOpen() error {
 	return nil
 }
 
-// Serving waits until a shard's local replica is serving, has failed to open, or ctx is done.
-func (rs *replicaSet) Serving(ctx context.Context, number uint32) error {
+// WaitServing waits until a shard's local replica is serving, has failed to open, or ctx is done.
+func (rs *replicaSet) WaitServing(ctx context.Context, number uint32) error {
 	tick := time.NewTicker(reconcileInterval / 20)
 	defer tick.Stop()
 	for rs.Local(number) == nil {
@@ -237,7 +237,7 @@ func (rs *replicaSet) leaderOf(number uint32) (leader uint64, open bool) {
 func (rs *replicaSet) diskLatency() (slowest time.Duration) {
 	for _, s := range rs.openReplicas() {
 		if st := s.Status(); st.Stopped == nil {
-			slowest = max(slowest, st.Pace)
+			slowest = max(slowest, st.WriteLatency)
 		}
 	}
 	return slowest

@@ -56,12 +56,12 @@ func (a *admin) withFactor(s meta.Shard, factor int) (meta.Shard, error) {
 	}
 	silent := func(id uint64) bool {
 		i := slices.IndexFunc(nodes, func(n Node) bool { return n.Member.Replica == id })
-		return i < 0 || nodes[i].Silent || slices.Contains(v.Lost, nodes[i].Member.Node)
+		return i < 0 || nodes[i].Unresponsive || slices.Contains(v.Unresponsive, nodes[i].Member.Node)
 	}
 	leader, _ := a.roster.memberNamed(v.Leader)
 	members, shards := a.roster.meta.Members(), a.roster.meta.Shards()
 	s.Factor = factor
-	s.Replicas = place(s, members, shards, a.roster.isRemoved, a.roster.isReachable)
+	s.Replicas = placeReplicas(s, members, shards, a.roster.isRemoved, a.roster.isReachable)
 	if len(s.Replicas) <= factor {
 		return s, nil
 	}

@@ -38,10 +38,10 @@ const rescueTimeout = 10 * time.Second
 
 // survivorInfo describes a node's replica of a leaderless shard.
 type survivorInfo struct {
-	// Held is set if the node has a replica of the shard. Otherwise the other fields are zero.
-	Held bool `json:"held"`
-	// Led is set if the shard has a leader after all.
-	Led bool `json:"led"`
+	// HasReplica is set if the node has a replica of the shard. Otherwise the other fields are zero.
+	HasReplica bool `json:"held"`
+	// HasLeader is set if the shard has a leader after all.
+	HasLeader bool `json:"led"`
 	// Orphaned is set if too many of the replica's voters were removed from the cluster for it ever to have a leader.
 	Orphaned bool `json:"orphaned"`
 	// Term and Last are the term and index of the replica's last log entry.
@@ -52,7 +52,7 @@ type survivorInfo struct {
 // isNewerThan reports whether r's log is more up to date than o's, by Raft's election rule. If so, r has every entry
 // that o may know to be acknowledged.
 func (r *survivorInfo) isNewerThan(o *survivorInfo) bool {
-	return r.Held && (!o.Held || r.Term > o.Term || r.Term == o.Term && r.Last > o.Last)
+	return r.HasReplica && (!o.HasReplica || r.Term > o.Term || r.Term == o.Term && r.Last > o.Last)
 }
 
 // handleSurvivorInfo serves methodSurvivorInfo: it describes the local replica of a shard that is being rescued. It
@@ -65,14 +65,14 @@ func (re *rescuer) handleSurvivorInfo(ctx context.Context, q shardRequest) (surv
 	if s == nil {
 		return survivorInfo{}, re.replicas.Stopped(q.Shard) // A replica that fails to open may have more entries than any other.
 	}
-	term, last, err := s.Newest()
+	term, last, err := s.LastEntry()
 	leader := s.Leader()
-	_, gone := re.roster.meta.Gone(leader)
+	_, removed := re.roster.meta.RemovedReplica(leader)
 	conf := s.Status().Conf
 	// A leader does not notice at once that it has lost its quorum.
 	orphaned := re.roster.quorumRemoved(conf.Voters) || re.roster.quorumRemoved(conf.VotersOutgoing)
-	led := leader != 0 && !gone && !orphaned && hasConfirmedLeader(ctx, s)
-	return survivorInfo{Held: true, Led: led, Orphaned: orphaned, Term: term, Last: last}, err
+	led := leader != 0 && !removed && !orphaned && hasConfirmedLeader(ctx, s)
+	return survivorInfo{HasReplica: true, HasLeader: led, Orphaned: orphaned, Term: term, Last: last}, err
 }
 
 // hasConfirmedLeader reports whether a shard has a leader that a quorum still follows. A leader that has just lost its
@@ -86,7 +86,7 @@ func hasConfirmedLeader(ctx context.Context, s *shard.Shard) bool {
 // rescue chooses the surviving replica for every shard whose data loss was accepted.
 func (re *rescuer) rescue(ctx context.Context) error {
 	for _, s := range re.roster.meta.Shards() {
-		if _, gone := re.roster.meta.Gone(s.Survivor); !s.Lost || s.Survivor != 0 && !gone {
+		if _, removed := re.roster.meta.RemovedReplica(s.Survivor); !s.LossAccepted || s.Survivor != 0 && !removed {
 			continue
 		}
 		if err := re.rescueShard(ctx, s.Number); err != nil {
@@ -107,7 +107,7 @@ func (re *rescuer) rescueShard(ctx context.Context, number uint32) error {
 			re.o.Logger.Warn("cannot recover shard until every node has reported the state of its replica; start the unreachable node, or remove it from the cluster too", "shard", number, "error", err)
 		}
 		return nil
-	case best.Led:
+	case best.HasLeader:
 		return re.roster.meta.RescueShard(ctx, number, false, 0)
 	case best.Orphaned:
 		return re.roster.meta.RescueShard(ctx, number, true, node)
@@ -123,7 +123,7 @@ func (re *rescuer) bestSurvivor(ctx context.Context, number uint32) (node uint64
 		if err != nil {
 			return 0, best, fmt.Errorf("node %s: %w", m.Node, err)
 		}
-		if r.Led {
+		if r.HasLeader {
 			return 0, r, nil
 		}
 		if r.isNewerThan(&best) {
@@ -137,7 +137,7 @@ func (re *rescuer) bestSurvivor(ctx context.Context, number uint32) (node uint64
 // crash.
 func (re *rescuer) recoverAsSurvivor() error {
 	for _, s := range re.roster.meta.Shards() {
-		if !s.Lost || s.Survivor != re.roster.self || re.replicas.isClaimed(s.Number) {
+		if !s.LossAccepted || s.Survivor != re.roster.self || re.replicas.isClaimed(s.Number) {
 			continue
 		}
 		if err := re.recoverShardAlone(s); err != nil {
@@ -165,7 +165,7 @@ func (re *rescuer) recoverShardAlone(s meta.Shard) error {
 	if err := re.fork(ctx, s); err != nil {
 		return err
 	}
-	re.replicas.Local(s.Number).Refuse("rescue", nil)
+	re.replicas.Local(s.Number).RejectAppends("rescue", nil)
 	return nil
 }
 

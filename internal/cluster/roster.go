@@ -93,18 +93,18 @@ func (r *roster) FeatureLevel() uint32 {
 	if err != nil {
 		return 0
 	}
-	return m.Feature()
+	return m.FeatureLevel()
 }
 
 // AccessEnforced reports whether access control is in enforced mode, according to this node's copy of the metadata.
 func (r *roster) AccessEnforced() bool {
 	m, err := r.openedMeta()
-	return err == nil && m.Access().Closed
+	return err == nil && m.Access().Enforced
 }
 
 // IsSingleNode reports whether this is the only node in the cluster, in which case every leader is local.
 func (r *roster) IsSingleNode() bool {
-	switch r.meta.Size() {
+	switch r.meta.MemberCount() {
 	case 0: // the meta group has no state yet
 		founders := r.Identity().Founders
 		return len(founders) == 0 || len(founders) == 1 && founders[0].Replica == r.self
@@ -134,7 +134,7 @@ func (r *roster) others() (ids []uint64) {
 		}
 	}
 	for _, id := range founderIDs(r.Identity().Founders) { // some may not have registered yet
-		if _, gone := r.meta.Gone(id); !gone && id != r.self && !slices.Contains(ids, id) {
+		if _, removed := r.meta.RemovedReplica(id); !removed && id != r.self && !slices.Contains(ids, id) {
 			ids = append(ids, id)
 		}
 	}
@@ -154,15 +154,15 @@ func (r *roster) OtherReplicas(number uint32) []uint64 {
 
 // isRemoved reports whether the node with this replica ID was removed from the cluster.
 func (r *roster) isRemoved(id uint64) bool {
-	_, gone := r.meta.Gone(id)
-	return gone
+	_, removed := r.meta.RemovedReplica(id)
+	return removed
 }
 
 // quorumRemoved reports whether the voters that have not been removed from the cluster are too few for a majority.
 func (r *roster) quorumRemoved(voters []uint64) bool {
 	left := 0
 	for _, id := range voters {
-		if _, gone := r.meta.Gone(id); !gone {
+		if _, removed := r.meta.RemovedReplica(id); !removed {
 			left++
 		}
 	}
@@ -183,7 +183,7 @@ func (r *roster) Admit(node string, replica uint64) error {
 	if err != nil {
 		return nil // membership is not known yet
 	}
-	if name, gone := m.Gone(replica); gone {
+	if name, removed := m.RemovedReplica(replica); removed {
 		return errs.New(errs.Unavailable, "node %s was removed from the cluster; use another node. It can rejoin as a new node with an empty data directory", name).With("node", name)
 	}
 	if previous, ok := r.memberNamed(node); ok && previous.Replica != replica {
@@ -196,7 +196,7 @@ func (r *roster) Admit(node string, replica uint64) error {
 func (r *roster) AbsentFounders() (absent []Founder) {
 	for _, f := range r.Identity().Founders {
 		_, known := r.meta.Member(f.Replica)
-		if _, gone := r.meta.Gone(f.Replica); !known && !gone {
+		if _, removed := r.meta.RemovedReplica(f.Replica); !known && !removed {
 			absent = append(absent, f)
 		}
 	}
@@ -217,7 +217,7 @@ func (r *roster) absentFounder(node string) (Founder, bool) {
 // first. The quorum check covered the groups in checked, with the given shard placements; see
 // meta.Meta.RemoveMember.
 func (r *roster) removeAbsentFounder(ctx context.Context, f Founder, placements map[uint32][]uint64, checked ...uint32) error {
-	if err := r.meta.PutMember(ctx, meta.Member{Node: f.Node, Replica: f.Replica, Peer: f.Peer, Feature: r.meta.Feature()}); err != nil {
+	if err := r.meta.PutMember(ctx, meta.Member{Node: f.Node, Replica: f.Replica, Peer: f.Peer, Feature: r.meta.FeatureLevel()}); err != nil {
 		return err
 	}
 	return r.meta.RemoveMember(ctx, f.Node, f.Replica, placements, checked...)
@@ -229,7 +229,7 @@ func (r *roster) displayName(id uint64) string {
 	if n := r.Name(id); n != "" || id == 0 {
 		return n
 	}
-	if n, gone := r.meta.Gone(id); gone {
+	if n, removed := r.meta.RemovedReplica(id); removed {
 		return n + " (removed)"
 	}
 	for _, f := range r.Identity().Founders {
@@ -265,14 +265,14 @@ func (r *roster) PeerHosts() []string {
 		for _, o := range m.Members() {
 			addrs = append(addrs, o.Peer)
 		}
-		for _, e := range m.Expected() {
+		for _, e := range m.ExpectedNodes() {
 			addrs = append(addrs, e.Peer)
 		}
 	}
 	for _, f := range r.Identity().Founders {
 		addrs = append(addrs, f.Peer)
 	}
-	for _, s := range r.o.Forming.Initial {
+	for _, s := range r.o.Bootstrap.Initial {
 		addrs = append(addrs, s.Addr)
 	}
 	return HostsOf(addrs)

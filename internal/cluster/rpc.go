@@ -24,7 +24,7 @@ var (
 	methodMetaState    = peer.NewMethod[struct{}, json.RawMessage]("cluster.lend")
 
 	methodInstalled    = peer.NewMethod[installResult, struct{}]("shard.installed")
-	methodDigests      = peer.NewMethod[shardRequest, []shard.Piece]("shard.digests")
+	methodDigests      = peer.NewMethod[shardRequest, []shard.SealedSegment]("shard.digests")
 	methodOffer        = peer.NewMethod[shardRequest, []byte]("shard.offer") // an encoded shard.Manifest
 	methodSurvivorInfo = peer.NewMethod[shardRequest, survivorInfo]("shard.remnant")
 )

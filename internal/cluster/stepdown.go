@@ -11,9 +11,9 @@ import (
 // because the leader assigns recorded times.
 const maxClockSkew = time.Second
 
-// LowDisk reports that this node's disk is nearly full or, if the error is nil, that it has space again. The node
+// SetLowDisk reports that this node's disk is nearly full or, if the error is nil, that it has space again. The node
 // transfers its leadership. Shards that no other node can lead reject appends with the error.
-func (lm *leaderManager) LowDisk(reason *errs.Error) {
+func (lm *leaderManager) SetLowDisk(reason *errs.Error) {
 	lm.lowDisk.Store(reason)
 	lm.life.wake()
 }
@@ -83,18 +83,18 @@ func clocksDiffer(a, b *Node) bool {
 	return (a.Link.ClockOffset-b.Link.ClockOffset).Abs()-(a.Link.RoundTrip+b.Link.RoundTrip)/2 > maxClockSkew
 }
 
-// refuseAppends makes a local shard reject appends while the disk is nearly full, unless this node is about to transfer
+// rejectAppends makes a local shard reject appends while the disk is nearly full, unless this node is about to transfer
 // its leadership to successor. It accepts them again once there is space.
-func (lm *leaderManager) refuseAppends(g *group, successor uint64) {
+func (lm *leaderManager) rejectAppends(g *group, successor uint64) {
 	s := lm.replicas.Local(g.number)
 	if s == nil || g.number == metaGroup {
 		return
 	}
 	reason := lm.lowDisk.Load()
-	if reason != nil && g.leads() && successor != 0 {
+	if reason != nil && g.isLeader() && successor != 0 {
 		return // leadership is about to move to the successor
 	}
-	s.Refuse("disk", reason)
+	s.RejectAppends("disk", reason)
 }
 
 // isDiskFull reports whether the node's reported free disk space is below its minimum.
@@ -113,7 +113,7 @@ func (lm *leaderManager) unfitLeaders(mustStepDown bool) map[uint64]bool {
 	ids, nodes, own := map[uint64]bool{}, lm.health.Nodes(), lm.replicas.diskLatency()
 	for _, n := range nodes {
 		slower := isSlowDisk(n.Health.DiskLatency) || isSlowDisk(own) && n.Health.DiskLatency > own/minDiskSpeedup
-		ids[n.Member.Replica] = !n.Member.Leads() || n.isDiskFull() || n.isMetaStopped() || !n.Self && (slower && !mustStepDown || isClockSkewed(&n, nodes))
+		ids[n.Member.Replica] = !n.Member.CanLead() || n.isDiskFull() || n.isMetaStopped() || !n.Self && (slower && !mustStepDown || isClockSkewed(&n, nodes))
 	}
 	return ids
 }

@@ -184,7 +184,7 @@ func (d *Dir) Identity() Identity {
 // SetCluster durably records the cluster to which the directory belongs. closed is true if this node bootstrapped the
 // cluster in enforced mode.
 func (d *Dir) SetCluster(id string, founders []cluster.Founder, closed bool) error {
-	return d.updateIdentity(func(i *Identity) { i.ClusterID, i.Founders, i.Closed = id, founders, closed })
+	return d.updateIdentity(func(i *Identity) { i.ClusterID, i.Founders, i.AccessEnforced = id, founders, closed })
 }
 
 // AddGroup durably records that the directory has a replica of a Raft group.

@@ -17,7 +17,7 @@ import (
 func TestIdentityRoundTrip(t *testing.T) {
 	for n := range 20 {
 		i := newIdentity("")
-		i.Closed = n%2 == 1
+		i.AccessEnforced = n%2 == 1
 		i.ClusterID, i.Founders = "c1", []cluster.Founder{{Replica: i.Incarnation, Node: "n1", Peer: "127.0.0.1:7090"}, {Replica: 7, Node: "n2"}, {Replica: 8}}
 		i.Groups = []uint32{0, 1}
 		got, err := decodeIdentity("node.yaml", i.encode())
@@ -146,7 +146,7 @@ func TestIdentityIsDurable(t *testing.T) {
 				return // every operation has been tested
 			}
 			disk = disk.CrashKeepAll()
-			disk.Forget()
+			disk.EvictCleanPages()
 			shown, err := Open(disk, "data", "")
 			if err != nil {
 				t.Fatal(err)

@@ -39,8 +39,8 @@ type Identity struct {
 	ClusterID string `yaml:"cluster_id"`
 	// Founders are the nodes that bootstrapped the cluster. They are the initial voters of the meta group.
 	Founders []cluster.Founder `yaml:"-"`
-	// Closed is true if this node bootstrapped its cluster in enforced mode.
-	Closed bool `yaml:"closed"`
+	// AccessEnforced is true if this node bootstrapped its cluster in enforced mode.
+	AccessEnforced bool `yaml:"closed"`
 	// Groups lists every Raft group of which the directory has ever had a replica: 0 for the meta group, and otherwise
 	// the shard number.
 	Groups []uint32 `yaml:"groups,flow"`
@@ -75,7 +75,7 @@ func mustRead(b []byte) { _, _ = rand.Read(b) }
 func (i Identity) encode() []byte {
 	body := fmt.Sprintf("# Who this node is, and what it has had replicas of. Do not edit it, nor copy it to another node.\nformat: %d\nnode_id: %s\nincarnation: %q\ncluster_id: %q\nfounders: [%s]\ngroups: [%s]\n",
 		i.Format, i.NodeID, strconv.FormatUint(i.Incarnation, 16), i.ClusterID, strings.Join(formatFounders(i.Founders), ", "), strings.Join(formatGroups(i.Groups), ", "))
-	if i.Closed {
+	if i.AccessEnforced {
 		body += "closed: true\n"
 	}
 	return fmt.Appendf(nil, "%scheck: %q\n", body, checksumOf(body))
@@ -135,8 +135,8 @@ func decodeIdentity(name string, text []byte) (Identity, error) {
 	return f.Identity, nil
 }
 
-func corruptIdentity(name, why string) error {
-	return errs.New(errs.Corrupt, "%s is corrupt (%s); restore this file from the latest backup of the data directory", name, why).With("file", name)
+func corruptIdentity(name, reason string) error {
+	return errs.New(errs.Corrupt, "%s is corrupt (%s); restore this file from the latest backup of the data directory", name, reason).With("file", name)
 }
 
 func readIdentity(fsys vfs.FS, dir string) (Identity, error) {

@@ -74,7 +74,7 @@ type Tokens int
 
 // The policies for tokens in a forced recovery.
 const (
-	AskTokens Tokens = iota // fail if the directory contains tokens
+	RequireTokenPolicy Tokens = iota // fail if the directory contains tokens
 	KeepTokens
 	DropTokens
 )
@@ -116,7 +116,7 @@ func Recover(fsys vfs.FS, dir string, how Recovery) (shards []uint32, err error)
 // checkPeersUnreachable returns an error if any other member's address accepts connections. If both halves of a cluster
 // served requests, they would acknowledge different events at the same offsets.
 func (d *Dir) checkPeersUnreachable(dial dialer) error {
-	members, _ := meta.In(d.fs, d.Path("meta"))
+	members, _ := meta.ReadTopology(d.fs, d.Path("meta"))
 	members = slices.DeleteFunc(members, func(m meta.Member) bool { return m.Replica == d.identity.Incarnation })
 	if m := reachableMember(dial, members); m != nil {
 		return errs.New(errs.Conflict, "node %s of this cluster is reachable at %s. If a majority of the nodes can still run, start them instead to avoid data loss; otherwise stop that node first. If the address belongs to another process, or you want two separate clusters, run gesta recover with --allow-reachable-nodes", m.Node, m.Peer).
@@ -152,7 +152,7 @@ func reachableMember(dial dialer, members []meta.Member) (found *meta.Member) {
 // lost, although other nodes may still have them. Leftover files of a shard that was moved away are stale and do not
 // count.
 func (d *Dir) checkAllShardsPresent() error {
-	members, shards := meta.In(d.fs, d.Path("meta"))
+	members, shards := meta.ReadTopology(d.fs, d.Path("meta"))
 	held, err := d.fs.List(d.Path("shards"))
 	if err != nil && !isNotExist(err) {
 		return err
@@ -183,8 +183,8 @@ func (d *Dir) checkAllShardsPresent() error {
 // checkTokenPolicy returns an error if the directory contains tokens and the operator has not chosen to keep or drop
 // them.
 func (d *Dir) checkTokenPolicy(policy Tokens) error {
-	tokens := meta.AccessIn(d.fs, d.Path("meta")).Tokens
-	if policy != AskTokens || len(tokens) == 0 {
+	tokens := meta.ReadAccess(d.fs, d.Path("meta")).Tokens
+	if policy != RequireTokenPolicy || len(tokens) == 0 {
 		return nil
 	}
 	var all []string
@@ -227,7 +227,7 @@ func (d *Dir) ResumeRecovery(dial dialer, own string) (bool, error) {
 	}
 	var suffix [4]byte
 	mustRead(suffix[:])
-	return true, d.SetCluster(event.RecoveredCluster(d.identity.ClusterID, hex.EncodeToString(suffix[:])), d.identity.Founders, d.identity.Closed)
+	return true, d.SetCluster(event.RecoveredCluster(d.identity.ClusterID, hex.EncodeToString(suffix[:])), d.identity.Founders, d.identity.AccessEnforced)
 }
 
 // FinishRecovery removes the marker of a forced recovery.

@@ -23,8 +23,8 @@ const (
 	restoredName = "restored"
 )
 
-// Repeat is an erasure that a restore has undone. It is stored in the restored data directory.
-type Repeat struct {
+// UndoneErasure is an erasure that a restore has undone. It is stored in the restored data directory.
+type UndoneErasure struct {
 	Topic string `json:"topic"`
 	Key   string `json:"key"`
 	// Event is the ID of the event to erase. If it is empty, the whole stream is erased.
@@ -33,7 +33,7 @@ type Repeat struct {
 
 // restoredFile is the work that a restore leaves for the node's first start.
 type restoredFile struct {
-	Erasures []Repeat `json:"erasures"`
+	Erasures []UndoneErasure `json:"erasures"`
 }
 
 // RestoreDir is a locked data directory into which a backup is being restored.
@@ -92,7 +92,7 @@ func (r *RestoreDir) Replica() uint64 { return r.dir.identity.Incarnation }
 
 // Finish completes a restore whose meta group and shards are durable. It gives the directory an identity in the cluster
 // that was backed up, and has the first start perform a forced recovery and repeat the erasures.
-func (r *RestoreDir) Finish(clusterID string, shards []uint32, how Recovery, erasures []Repeat) error {
+func (r *RestoreDir) Finish(clusterID string, shards []uint32, how Recovery, erasures []UndoneErasure) error {
 	d := r.dir
 	work, err := json.Marshal(restoredFile{Erasures: erasures})
 	if err != nil {
@@ -141,9 +141,9 @@ func (d *Dir) nameRestoredNode(nodeID string) error {
 	})
 }
 
-// RepeatErasures passes repeat the erasures that were requested after the time to which the directory was restored, and
+// ReapplyErasures passes reapply the erasures that were requested after the time to which the directory was restored, and
 // returns their number. Call it before clients are admitted. After a crash, it passes them again with the same id.
-func (d *Dir) RepeatErasures(ctx context.Context, repeat func(ctx context.Context, id string, all []Repeat) error) (int, error) {
+func (d *Dir) ReapplyErasures(ctx context.Context, reapply func(ctx context.Context, id string, all []UndoneErasure) error) (int, error) {
 	text, err := d.readFile(restoredName)
 	if isNotExist(err) {
 		return 0, nil
@@ -153,7 +153,7 @@ func (d *Dir) RepeatErasures(ctx context.Context, repeat func(ctx context.Contex
 		return 0, errs.New(errs.Corrupt, "cannot read the erasures to repeat from %s: %w; restore the backup again", d.Path(restoredName), err).With("file", d.Path(restoredName))
 	}
 	id := "restore-" + strconv.FormatUint(d.Identity().Incarnation, 16)
-	if err := repeat(ctx, id, work.Erasures); err != nil {
+	if err := reapply(ctx, id, work.Erasures); err != nil {
 		return 0, fmt.Errorf("repeat the erasures after a restore: %w", err)
 	}
 	return len(work.Erasures), d.remove(restoredName)

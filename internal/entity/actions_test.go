@@ -19,7 +19,7 @@ import (
 // decideWith executes call on a kind with the given sends, and lets the handler accept it as d. It returns the commit, if
 // there is one.
 func decideWith(t *testing.T, sends []string, call *Call, d Decision) *event.Commit {
-	s := newStage(t, &gestav1.EntityKind{Sends: sends, Commands: []*gestav1.CommandType{{Name: "C"}, {Name: "Failed"}}})
+	s := newHarness(t, &gestav1.EntityKind{Sends: sends, Commands: []*gestav1.CommandType{{Name: "C"}, {Name: "Failed"}}})
 	call.Kind, call.Key, call.Command, call.ID, call.Received = "k", "a", "C", "c", s.now
 	s.core.Execute(call)
 	s.settle()
@@ -31,24 +31,24 @@ func decideWith(t *testing.T, sends []string, call *Call, d Decision) *event.Com
 	return nil
 }
 
-// acting returns a decision with one event and the given actions.
-func acting(actions ...handling.Action) Decision {
+// decisionWithActions returns a decision with one event and the given actions.
+func decisionWithActions(actions ...handling.Action) Decision {
 	return Decision{Events: [][]byte{eventwire.AppendEvent(nil, &eventwire.Event{Type: "T"})}, ActionList: actions}
 }
 
-// stageTime is the time at which a stage starts.
-var stageTime = time.Unix(1_700_000_000, 0)
+// harnessTime is the time at which a stage starts.
+var harnessTime = time.Unix(1_700_000_000, 0)
 
 func TestActionsAreCommittedWithDecision(t *testing.T) {
 	timer := func(name string, after time.Duration) handling.Action {
-		return handling.Action{Name: name, Send: &handling.SendCommand{Command: "C", At: stageTime.Add(after).UnixNano()}}
+		return handling.Action{Name: name, Send: &handling.SendCommand{Command: "C", At: harnessTime.Add(after).UnixNano()}}
 	}
 	charge := handling.SendCommand{Kind: "payment", Key: "p", Command: "Charge", OnFailure: "Failed", Metadata: map[string]string{"actor": "saga", "m": "v"}}
 	call := &Call{
 		Hops: 4, Receipt: &event.Receipt{Key: "pair", ID: "r"},
 		Metadata: []event.Pair{{Name: "actor", Value: "ann"}, {Name: "correlation_id", Value: "x"}, {Name: "private", Value: "y"}},
 	}
-	c := decideWith(t, []string{"k", "payment"}, call, acting(
+	c := decideWith(t, []string{"k", "payment"}, call, decisionWithActions(
 		handling.Action{Send: &charge}, timer("twice", time.Hour), handling.Action{Send: &handling.SendCommand{Kind: "payment", Key: "p", Command: "Confirm"}},
 		timer("twice", time.Second), timer("cancelled", time.Hour), handling.Action{Name: "cancelled", Cancel: true},
 		timer("", -time.Hour), handling.Action{Name: "now", Send: &handling.SendCommand{Command: "C"}},
@@ -82,13 +82,13 @@ func TestActionsAreCommittedWithDecision(t *testing.T) {
 		after time.Duration
 		hops  int
 	}{"twice": {time.Second, 1}, "": {0, 5}, "now": {0, 5}} {
-		if a := stored["C"+name]; a.To != from || a.Due != stageTime.Add(want.after).UnixNano() || a.Hops != want.hops {
+		if a := stored["C"+name]; a.To != from || a.Due != harnessTime.Add(want.after).UnixNano() || a.Hops != want.hops {
 			t.Errorf("timer %q is %+v, want %+v", name, a, want)
 		}
 	}
 }
 
-func TestInvalidActionsFailTheirCommand(t *testing.T) {
+func TestInvalidActionsFailCommand(t *testing.T) {
 	send := func(change func(*handling.SendCommand)) handling.Action {
 		s := &handling.SendCommand{Kind: "k", Key: "b", Command: "C"}
 		change(s)
@@ -103,25 +103,25 @@ func TestInvalidActionsFailTheirCommand(t *testing.T) {
 		code    errs.Code
 		message string
 	}{
-		{d: acting(send(func(s *handling.SendCommand) { s.Kind = "payment" })), message: "cannot send to kind payment: the handler does not declare it in sends"},
+		{d: decisionWithActions(send(func(s *handling.SendCommand) { s.Kind = "payment" })), message: "cannot send to kind payment: the handler does not declare it in sends"},
 		{d: Decision{ActionList: []handling.Action{valid}}, message: "cannot be stored without events"},
-		{d: acting(handling.Action{Name: "n"}), message: "must either send a command or cancel a timer"},
-		{d: acting(handling.Action{Name: "n", Cancel: true, Send: valid.Send}), message: "must either send a command or cancel a timer"},
-		{d: acting(handling.Action{Cancel: true}), message: "name is required"},
-		{d: acting(handling.Action{Name: "\xff", Cancel: true}), message: "not valid UTF-8"},
-		{d: acting(send(func(s *handling.SendCommand) { s.Kind = "" })), message: "send.kind is required"},
-		{d: acting(valid, send(func(s *handling.SendCommand) { s.Key = "" })), message: "actions[1].send.key is required"},
-		{d: acting(send(func(s *handling.SendCommand) { s.Command = "" })), message: "send.command is required"},
-		{d: acting(send(func(s *handling.SendCommand) { s.At = -1 })), message: "out of range"},
-		{d: acting(send(func(s *handling.SendCommand) { s.OnFailure = "Faild" })), message: `"Faild", which is not a command of kind k`},
-		{d: acting(send(func(s *handling.SendCommand) { s.Payload.ContentType = "json" })), message: "not a media type"},
-		{d: acting(send(func(s *handling.SendCommand) { s.Metadata = map[string]string{"": "v"} })), message: "send.metadata"},
+		{d: decisionWithActions(handling.Action{Name: "n"}), message: "must either send a command or cancel a timer"},
+		{d: decisionWithActions(handling.Action{Name: "n", Cancel: true, Send: valid.Send}), message: "must either send a command or cancel a timer"},
+		{d: decisionWithActions(handling.Action{Cancel: true}), message: "name is required"},
+		{d: decisionWithActions(handling.Action{Name: "\xff", Cancel: true}), message: "not valid UTF-8"},
+		{d: decisionWithActions(send(func(s *handling.SendCommand) { s.Kind = "" })), message: "send.kind is required"},
+		{d: decisionWithActions(valid, send(func(s *handling.SendCommand) { s.Key = "" })), message: "actions[1].send.key is required"},
+		{d: decisionWithActions(send(func(s *handling.SendCommand) { s.Command = "" })), message: "send.command is required"},
+		{d: decisionWithActions(send(func(s *handling.SendCommand) { s.At = -1 })), message: "out of range"},
+		{d: decisionWithActions(send(func(s *handling.SendCommand) { s.OnFailure = "Faild" })), message: `"Faild", which is not a command of kind k`},
+		{d: decisionWithActions(send(func(s *handling.SendCommand) { s.Payload.ContentType = "json" })), message: "not a media type"},
+		{d: decisionWithActions(send(func(s *handling.SendCommand) { s.Metadata = map[string]string{"": "v"} })), message: "send.metadata"},
 		{d: Decision{Delete: true, ActionList: []handling.Action{{Name: "n", Send: valid.Send}}}, message: "sets a timer, but the decision deletes"},
-		{d: acting(handling.Action{Name: strings.Repeat("n", 257), Cancel: true}), code: errs.TooLarge, message: "257 bytes"},
-		{d: acting(sized(handling.MaxActionBytes + 1)), code: errs.TooLarge, message: "payload has 65537 bytes"},
-		{d: acting(slices.Repeat([]handling.Action{valid}, 101)...), code: errs.TooLarge, message: "101 entries"},
-		{d: acting(slices.Repeat([]handling.Action{sized(handling.MaxActionBytes)}, 65)...), code: errs.TooLarge, message: "commit_bytes"},
-		{d: acting(valid), hops: handling.MaxHops, code: errs.TooLarge, message: "endless loop"},
+		{d: decisionWithActions(handling.Action{Name: strings.Repeat("n", 257), Cancel: true}), code: errs.TooLarge, message: "257 bytes"},
+		{d: decisionWithActions(sized(handling.MaxActionBytes + 1)), code: errs.TooLarge, message: "payload has 65537 bytes"},
+		{d: decisionWithActions(slices.Repeat([]handling.Action{valid}, 101)...), code: errs.TooLarge, message: "101 entries"},
+		{d: decisionWithActions(slices.Repeat([]handling.Action{sized(handling.MaxActionBytes)}, 65)...), code: errs.TooLarge, message: "commit_bytes"},
+		{d: decisionWithActions(valid), hops: handling.MaxHops, code: errs.TooLarge, message: "endless loop"},
 	} {
 		if c.code == "" {
 			c.code = errs.Internal
@@ -132,10 +132,10 @@ func TestInvalidActionsFailTheirCommand(t *testing.T) {
 		}
 	}
 	call := &Call{}
-	if decideWith(t, nil, call, acting(valid)); errs.CodeOf(call.Err) != errs.Unsupported {
+	if decideWith(t, nil, call, decisionWithActions(valid)); errs.CodeOf(call.Err) != errs.Unsupported {
 		t.Errorf("without sends: %v", call.Err)
 	}
-	for _, d := range []Decision{acting(slices.Repeat([]handling.Action{valid}, 100)...), acting(sized(handling.MaxActionBytes)), {Delete: true, ActionList: []handling.Action{valid}}} {
+	for _, d := range []Decision{decisionWithActions(slices.Repeat([]handling.Action{valid}, 100)...), decisionWithActions(sized(handling.MaxActionBytes)), {Delete: true, ActionList: []handling.Action{valid}}} {
 		if call := (&Call{Hops: handling.MaxHops - 1}); decideWith(t, []string{"k"}, call, d) == nil {
 			t.Errorf("at a limit: %v", call.Err)
 		}

@@ -13,31 +13,31 @@ import (
 
 // actor simulates a handler process.
 type actor struct {
-	w        *world
-	a        *Attachment
-	sessions map[string]*copyOf
-	tasks    []*Task
-	partial  map[uint64]*Task
-	inFlight map[string]holding
-	answered []uint64
-	left     bool
-	forgets  bool // keeps no sessions
-	build    uint32
+	w         *simulation
+	a         *Attachment
+	sessions  map[string]*sessionState
+	tasks     []*Task
+	partial   map[uint64]*Task
+	inFlight  map[string]inFlightTask
+	answered  []uint64
+	detached  bool
+	stateless bool // keeps no sessions
+	build     uint32
 }
 
-type copyOf struct {
+type sessionState struct {
 	session uint64
 	tally
 }
 
-// holding is a task in flight at a handler, with its start time.
-type holding struct {
+// inFlightTask is a task in flight at a handler, with its start time.
+type inFlightTask struct {
 	id, session uint64
 	since       time.Time
 }
 
 // checkHandlers asserts that handlers have no sessions or partial loads that the core does not know about.
-func (w *world) checkHandlers() {
+func (w *simulation) checkHandlers() {
 	w.t.Helper()
 	for _, h := range w.handlers {
 		for key, s := range h.sessions {
@@ -57,19 +57,19 @@ func (w *world) checkHandlers() {
 	}
 }
 
-func (w *world) attach() *actor {
+func (w *simulation) attach() *actor {
 	build := uint32(2)
 	if w.builds && w.chance(50) {
 		build = 1
 	}
-	h := &actor{w: w, build: build, sessions: map[string]*copyOf{}, partial: map[uint64]*Task{}, inFlight: map[string]holding{}, forgets: w.rand.IntN(4) == 0}
+	h := &actor{w: w, build: build, sessions: map[string]*sessionState{}, partial: map[uint64]*Task{}, inFlight: map[string]inFlightTask{}, stateless: w.rand.IntN(4) == 0}
 	hello := &Hello{Service: "things", Process: fmt.Sprint("p", w.rand.IntN(3)), Credit: 1 + w.rand.IntN(5), Kinds: []KindConfig{h.kind(testKind), h.kind("others")}}
 	a, err := w.core.Attach(hello)
 	if err != nil {
 		w.t.Fatal(err)
 	}
 	for _, s := range a.bindings {
-		s.capabilities = capabilities{oneByOne: w.single, foldsOnce: w.once && s.kind.name != testKind}
+		s.capabilities = capabilities{singleCommand: w.singleCommand, foldsOnce: w.foldsOnce && s.kind.name != testKind}
 	}
 	h.a = a
 	w.handlers = append(w.handlers, h)
@@ -90,12 +90,12 @@ func (h *actor) kind(name string) KindConfig {
 	}
 	return KindConfig{
 		Name: name, Commands: commands, Events: map[string]EventType{"did": {Versions: versions}, "foreign": {Versions: []uint32{0}}},
-		State: "tally", Version: h.build, States: event.States{Type: "tally", Versions: states}, SnapshotInterval: every,
-		Idle: 30 * time.Second, Timeout: testTimeout, NewLife: !h.w.mortal, CheckReplay: h.w.checks, Concurrency: 2, Queue: 50, EntityQueue: 20,
+		State: "tally", Version: h.build, States: event.SnapshotSelector{Type: "tally", Versions: states}, SnapshotInterval: every,
+		Idle: 30 * time.Second, Timeout: testTimeout, AllowRecreate: !h.w.noRecreate, CheckReplay: h.w.checks, Concurrency: 2, Queue: 50, EntityQueue: 20,
 	}
 }
 
-func (h *actor) leave() { h.end(h.w.core.Detach) }
+func (h *actor) detach() { h.end(h.w.core.Detach) }
 
 // crash disconnects the handler unexpectedly.
 func (h *actor) crash() {
@@ -104,7 +104,7 @@ func (h *actor) crash() {
 }
 
 func (h *actor) end(how func(*Attachment, string)) {
-	h.left = true
+	h.detached = true
 	how(h.a, "left")
 	for i, o := range h.w.handlers {
 		if o == h {
@@ -154,14 +154,14 @@ func (h *actor) receive(f *Frame) {
 }
 
 func (h *actor) begin(t *Task) {
-	if h.w.single && len(t.Commands) > 1 {
-		h.w.t.Fatalf("a OneByOne handler got %d commands", len(t.Commands))
+	if h.w.singleCommand && len(t.Commands) > 1 {
+		h.w.t.Fatalf("a SingleCommand handler got %d commands", len(t.Commands))
 	}
 	if t.Session != 0 {
 		if had, ok := h.inFlight[t.Key]; ok && (t.Base != Cold || h.w.now.Sub(had.since) < testTimeout) {
 			h.w.t.Fatalf("entity %s has two tasks in flight", t.Key)
 		}
-		h.inFlight[t.Key] = holding{t.ID, t.Session, h.w.now}
+		h.inFlight[t.Key] = inFlightTask{t.ID, t.Session, h.w.now}
 	}
 	h.tasks = append(h.tasks, t)
 }
@@ -178,11 +178,11 @@ func (h *actor) work() {
 	if h.inFlight[t.Key].id == t.ID {
 		delete(h.inFlight, t.Key)
 	}
-	h.w.core.Result(h.a, h.answer(t))
+	h.w.core.Result(h.a, h.result(t))
 	h.answered = append(h.answered, t.ID)
 }
 
-func (h *actor) answer(t *Task) *Result {
+func (h *actor) result(t *Task) *Result {
 	w := h.w
 	switch {
 	case w.chance(1):
@@ -200,9 +200,9 @@ func (h *actor) answer(t *Task) *Result {
 	if s == nil {
 		return &Result{TaskID: t.ID, Missing: true}
 	}
-	r := &Result{TaskID: t.ID, Kept: !h.forgets && !w.chance(2)}
+	r := &Result{TaskID: t.ID, Kept: !h.stateless && !w.chance(2)}
 	if t.WantState {
-		r.State = s.written(h.build)
+		r.State = s.encode(h.build)
 	}
 	for _, c := range t.Commands {
 		r.Decisions = append(r.Decisions, h.decide(t, s, c))
@@ -216,11 +216,11 @@ func (h *actor) answer(t *Task) *Result {
 	return r
 }
 
-func (h *actor) copy(t *Task) *copyOf {
+func (h *actor) copy(t *Task) *sessionState {
 	s := h.sessions[t.Key]
 	switch t.Base {
 	case Cold:
-		s = &copyOf{session: t.Session}
+		s = &sessionState{session: t.Session}
 		if t.Carried != nil {
 			var err error
 			if s.tally, err = readTally(t.Carried); err != nil || s.Revision != t.CarriedAt || t.Carried.Version > h.build {
@@ -260,7 +260,7 @@ func (h *actor) copy(t *Task) *copyOf {
 	return s
 }
 
-func (h *actor) decide(t *Task, s *copyOf, c *Command) Decision {
+func (h *actor) decide(t *Task, s *sessionState, c *Command) Decision {
 	w := h.w
 	if w.chance(1) {
 		return Decision{Verdict: Later, After: time.Duration(w.rand.IntN(1000)) * time.Millisecond}
@@ -275,7 +275,7 @@ func (h *actor) decide(t *Task, s *copyOf, c *Command) Decision {
 	}
 	for i := range n {
 		if t.EveryState && i > 0 {
-			d.EarlierStates = append(d.EarlierStates, *s.written(h.build))
+			d.EarlierStates = append(d.EarlierStates, *s.encode(h.build))
 		}
 		typ := "did"
 		if w.chance(1) {
@@ -295,7 +295,7 @@ func (h *actor) decide(t *Task, s *copyOf, c *Command) Decision {
 	}
 	d.Reply = &event.Payload{Data: []byte(fmt.Sprint(s.Sum))}
 	if c.ReturnState || t.StateAt > 0 && s.Revision >= t.StateAt {
-		d.State = s.written(h.build)
+		d.State = s.encode(h.build)
 	}
 	return d
 }

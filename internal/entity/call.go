@@ -29,9 +29,9 @@ type Call struct {
 	Receipt *event.Receipt
 	// Hops is the number of consecutive actions that led to the command, or 0 if it was not sent by an action.
 	Hops int
-	// Expected is the revision that the entity must have, if Expects is set.
-	Expected uint64
-	Expects  bool
+	// Expected is the revision that the entity must have, if HasExpected is set.
+	Expected    uint64
+	HasExpected bool
 	// ReturnState requests the state after the command.
 	ReturnState bool
 	// JSON requests the reply and the state as JSON if they are Protobuf messages that the handler has described.
@@ -44,8 +44,8 @@ type Call struct {
 	Crashes int
 	// Received is the arrival time, and Deadline is when the caller stops waiting.
 	Received, Deadline time.Time
-	// Shift is how far the clock of handlers and timers has been advanced for testing. It does not affect timeouts.
-	Shift time.Duration
+	// ClockShift is how far the clock of handlers and timers has been advanced for testing. It does not affect timeouts.
+	ClockShift time.Duration
 	// Done is called once, on the dispatcher's goroutine, after Outcome and Err are set. It must not block.
 	Done func(*Call)
 	// User is for the caller's own use.
@@ -61,7 +61,7 @@ type Call struct {
 func (c *Call) Cancel() { c.canceled.Store(true) }
 
 // presentedTime returns the arrival time on the clock of handlers and timers.
-func (c *Call) presentedTime() time.Time { return c.Received.Add(c.Shift) }
+func (c *Call) presentedTime() time.Time { return c.Received.Add(c.ClockShift) }
 
 // deadlineNanos returns the deadline in Unix nanoseconds, or 0 if there is none.
 func (c *Call) deadlineNanos() int64 {

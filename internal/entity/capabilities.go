@@ -6,21 +6,21 @@ import "github.com/gesta-db/gesta/internal/base/errs"
 type (
 	// Stateless is a Handler that keeps no sessions.
 	Stateless interface{ Stateless() }
-	// OneByOne is a Handler that accepts one command per task, so that a caller does not wait for the commands of
+	// SingleCommand is a Handler that accepts one command per task, so that a caller does not wait for the commands of
 	// others.
-	OneByOne interface{ OneByOne() }
+	SingleCommand interface{ SingleCommand() }
 	// FoldsOnce is a Handler that folds an event only when deciding it. A decision is stored only with a state for each
 	// of its events, and states are never recomputed from stored events.
 	FoldsOnce interface{ FoldsOnce() }
 )
 
-// capabilities records which of the marker interfaces OneByOne and FoldsOnce a handler implements.
-type capabilities struct{ oneByOne, foldsOnce bool }
+// capabilities records which of the marker interfaces SingleCommand and FoldsOnce a handler implements.
+type capabilities struct{ singleCommand, foldsOnce bool }
 
-// detectCapabilities records which of the marker interfaces Stateless, OneByOne and FoldsOnce h implements.
+// detectCapabilities records which of the marker interfaces Stateless, SingleCommand and FoldsOnce h implements.
 func (b *binding) detectCapabilities(h Handler) {
 	_, b.stateless = h.(Stateless)
-	_, b.oneByOne = h.(OneByOne)
+	_, b.singleCommand = h.(SingleCommand)
 	_, b.foldsOnce = h.(FoldsOnce)
 }
 

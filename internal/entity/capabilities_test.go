@@ -10,8 +10,8 @@ import (
 	"github.com/gesta-db/gesta/internal/event"
 )
 
-// decided makes the handler accept its task with the given number of events, each with a state of size bytes.
-func (s *stage) decided(events, size int) *Result {
+// acceptWithStates makes the handler accept its task with the given number of events, each with a state of size bytes.
+func (s *harness) acceptWithStates(events, size int) *Result {
 	s.Helper()
 	if len(s.tasks) != 1 {
 		s.Fatalf("the handler has %d tasks", len(s.tasks))
@@ -42,12 +42,12 @@ func TestFoldsOnce(t *testing.T) {
 		"too large alone":   {events: 1, size: 3500, code: errs.TooLarge},
 		"an older cluster":  {events: 2, size: 100, older: true, code: errs.Unavailable},
 	} {
-		s := newStage(t, everyEvent())
+		s := newHarness(t, kindWithSnapshotPerEvent())
 		s.core.cfg.Limits.CommitBytes, s.core.cfg.Limits.StateBytes = 5000, 3000
 		s.core.cfg.EveryState = func() bool { return !c.older }
 		s.att.bindings[0].foldsOnce = true
 		call := s.send("a")
-		s.decided(c.events, c.size)
+		s.acceptWithStates(c.events, c.size)
 		commits := s.core.Take().Commits
 		if got := errs.CodeOf(call.Err); got != c.code || (len(commits) == 1) != (c.code == "") {
 			t.Errorf("%s: %d commits, %v", name, len(commits), call.Err)
@@ -57,7 +57,7 @@ func TestFoldsOnce(t *testing.T) {
 
 // A past-state query for a FoldsOnce handler is answered with the stored state.
 func TestFoldsOnceUsesStoredState(t *testing.T) {
-	s := newStage(t, everyEvent())
+	s := newHarness(t, kindWithSnapshotPerEvent())
 	s.att.bindings[0].foldsOnce = true
 	s.events = [][]byte{eventwire.AppendRecorded(nil, eventwire.AppendEvent(nil, &eventwire.Event{ID: "1", Type: "E"}), 1, 1, []byte("k"), []byte("a"), 1)}
 	s.snapshot = &event.State{Version: 1, Payload: event.Payload{Type: "S", Data: []byte("kept")}}
@@ -69,10 +69,10 @@ func TestFoldsOnceUsesStoredState(t *testing.T) {
 	}
 }
 
-// A OneByOne handler gets an entity's next command only after it has answered the previous one.
-func TestOneByOne(t *testing.T) {
-	s := newStage(t, &gestav1.EntityKind{})
-	s.att.bindings[0].oneByOne = true
+// A SingleCommand handler gets an entity's next command only after it has answered the previous one.
+func TestSingleCommand(t *testing.T) {
+	s := newHarness(t, &gestav1.EntityKind{})
+	s.att.bindings[0].singleCommand = true
 	s.send("a")
 	s.send("a")
 	s.send("a")
@@ -80,17 +80,17 @@ func TestOneByOne(t *testing.T) {
 		if len(s.tasks) != 1 || len(s.tasks[0].Commands) != 1 {
 			t.Fatalf("%d tasks are in flight", len(s.tasks))
 		}
-		s.answers(true)
+		s.respond(true)
 	}
 }
 
 // A canceled command is dropped, unless it has already been sent to the handler.
 func TestCanceledCommand(t *testing.T) {
-	s := newStage(t, &gestav1.EntityKind{})
+	s := newHarness(t, &gestav1.EntityKind{})
 	first, second, third := s.send("a"), s.send("a"), s.send("a")
 	first.Cancel()
 	second.Cancel()
-	s.answers(true)
+	s.respond(true)
 	s.failed(first, errs.Rejected, "rejection_code", "no")
 	if errs.CodeOf(second.Err) != errs.Unavailable || third.Err != nil {
 		t.Errorf("%v, %v", second.Err, third.Err)
@@ -98,13 +98,13 @@ func TestCanceledCommand(t *testing.T) {
 	if len(s.tasks) != 1 || len(s.tasks[0].Commands) != 1 {
 		t.Fatalf("a canceled command was sent: %d tasks", len(s.tasks))
 	}
-	s.answers(true)
+	s.respond(true)
 	s.failed(third, errs.Rejected, "rejection_code", "no")
 }
 
 // An entity is loaded only once for a stateless handler, even if its commands write nothing.
 func TestLoadedStateIsCachedForStatelessHandler(t *testing.T) {
-	s := newStage(t, everyEvent())
+	s := newHarness(t, kindWithSnapshotPerEvent())
 	s.att.bindings[0].stateless = true
 	s.snapshot = &event.State{Version: 1, Payload: event.Payload{Type: "S", Data: []byte("kept")}}
 	s.events = [][]byte{nil}

@@ -23,9 +23,9 @@ type command struct {
 	call       *Call
 	entity     *entity
 	phase      phase
-	answered   bool     // the caller has its response, although a task or write may be in flight
+	responded  bool     // the caller has its response, although a task or write may be in flight
 	suspect    bool     // may have crashed a handler, so it is sent in a task of its own
-	tries      int      // number of its decisions that were discarded
+	attempts   int      // number of its decisions that were discarded
 	id         string   // the caller's ID, or a generated one
 	digest     [32]byte // hash of the name and payload; zero until it is needed
 	duplicates []*Call  // retries with the same ID that wait for this command's outcome
@@ -40,18 +40,18 @@ type command struct {
 	reply     *event.Payload
 	state     *event.State // the state to return to the caller, if requested
 	err       error
-	confirm   *Confirmation // the confirmation that covers it
-	original  *event.Known  // the original outcome, if the command is a duplicate
-	confirmed bool          // can be answered without a further confirmation
-	redo      bool          // not decided; only holds its place in a broken entity's decided queue
-	due       time.Time     // when a delayed command is retried
+	confirm   *Confirmation        // the confirmation that covers it
+	original  *event.CommandResult // the original outcome, if the command is a duplicate
+	confirmed bool                 // can be answered without a further confirmation
+	redo      bool                 // not decided; only holds its place in a broken entity's decided queue
+	due       time.Time            // when a delayed command is retried
 }
 
 // resetDecision discards the command's decision and counts the attempt, so that the command can be queued and decided
 // again.
 func (cmd *command) resetDecision() {
 	if !cmd.redo {
-		cmd.tries++
+		cmd.attempts++
 	}
 	cmd.phase, cmd.write, cmd.reply, cmd.state, cmd.err, cmd.confirm, cmd.confirmed, cmd.redo = phaseQueued, nil, nil, nil, nil, nil, false, false
 }

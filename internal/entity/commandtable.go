@@ -27,7 +27,7 @@ type idKey struct {
 // cmd if their content differs.
 func (t *commandTable) join(first, cmd *command) {
 	if first.digest != cmd.digest {
-		t.out.answer(cmd.call, errIDReused(cmd.call.ID))
+		t.out.complete(cmd.call, errIDReused(cmd.call.ID))
 		return
 	}
 	first.duplicates = append(first.duplicates, cmd.call)
@@ -41,16 +41,16 @@ func errIDReused(id string) error {
 // end finishes a command with outcome o or error err. It answers the caller, unless that has already happened, and any
 // waiting duplicates, and then removes the command.
 func (t *commandTable) end(cmd *command, o Outcome, err error) {
-	if !cmd.answered {
-		cmd.answered, cmd.call.Outcome = true, o
-		t.out.answer(cmd.call, err)
+	if !cmd.responded {
+		cmd.responded, cmd.call.Outcome = true, o
+		t.out.complete(cmd.call, err)
 	}
 	if o.Repeated = o.Repeated || cmd.write != nil; err != nil {
 		o = Outcome{}
 	}
 	for _, duplicate := range cmd.duplicates {
 		duplicate.Outcome = o
-		t.out.answer(duplicate, err)
+		t.out.complete(duplicate, err)
 	}
 	cmd.duplicates = nil
 	t.drop(cmd)
@@ -75,11 +75,11 @@ func (t *commandTable) drop(cmd *command) {
 // for them. It reports whether any command remains.
 func (t *commandTable) pruneQueue(e *entity) bool {
 	for first := e.queue.first; first != nil; first = e.queue.first {
-		if !first.answered && first.call.canceled.Load() {
-			first.answered = true
-			t.out.answer(first.call, errs.New(errs.Unavailable, "the caller canceled before the command was executed; nothing was written"))
+		if !first.responded && first.call.canceled.Load() {
+			first.responded = true
+			t.out.complete(first.call, errs.New(errs.Unavailable, "the caller canceled before the command was executed; nothing was written"))
 		}
-		if !first.answered || len(first.duplicates) > 0 {
+		if !first.responded || len(first.duplicates) > 0 {
 			return true
 		}
 		t.drop(e.queue.pop())
@@ -122,9 +122,9 @@ func (t *commandTable) endIfResolved(e *entity, cmd *command) bool {
 	}
 	w := &cmd.write.call
 	switch {
-	case w.Err == nil && w.Outcome.Repeated:
+	case w.Err == nil && w.Outcome.Duplicate:
 		t.end(cmd, duplicateOutcome(&w.Outcome), nil)
-	case w.Err == nil && w.Outcome.Overtaken:
+	case w.Err == nil && w.Outcome.Interleaved:
 		o := duplicateOutcome(&w.Outcome)
 		o.Reply, o.Repeated, o.Overtaken = cmd.reply, false, true
 		t.end(cmd, o, nil)
@@ -132,8 +132,8 @@ func (t *commandTable) endIfResolved(e *entity, cmd *command) bool {
 		t.endCommitted(e, cmd)
 	case errs.CodeOf(w.Err) != errs.Conflict, event.IsReceiptConflict(w.Err):
 		t.end(cmd, Outcome{}, mapSchemaViolation(w.Err))
-	case cmd.tries >= maxConflictRetries:
-		t.end(cmd, Outcome{}, errs.New(errs.Busy, "concurrent writes to %s/%s conflicted with the command %d times; nothing was written; retry later", e.kind.name, e.key, cmd.tries))
+	case cmd.attempts >= maxConflictRetries:
+		t.end(cmd, Outcome{}, errs.New(errs.Busy, "concurrent writes to %s/%s conflicted with the command %d times; nothing was written; retry later", e.kind.name, e.key, cmd.attempts))
 	default:
 		return false
 	}
@@ -155,7 +155,7 @@ func (t *commandTable) expireDuplicates(cmd *command) {
 	kept := cmd.duplicates[:0]
 	for _, duplicate := range cmd.duplicates {
 		if !duplicate.Deadline.IsZero() && t.now.After(duplicate.Deadline) {
-			t.out.answer(duplicate, errs.New(errs.UnknownOutcome, "deadline exceeded while the same command was executing for another caller; it may have been committed; retry with the same ID"))
+			t.out.complete(duplicate, errs.New(errs.UnknownOutcome, "deadline exceeded while the same command was executing for another caller; it may have been committed; retry with the same ID"))
 			continue
 		}
 		kept = append(kept, duplicate)
@@ -171,11 +171,11 @@ func (t *commandTable) halt(cause error) {
 			err = errs.New(errs.UnknownOutcome, "the node stopped while the command was executing; it may have been committed; retry with the same ID")
 		}
 		for _, call := range append(slices.Clip(cmd.duplicates), cmd.call) {
-			if call != cmd.call || !cmd.answered {
-				t.out.answer(call, err)
+			if call != cmd.call || !cmd.responded {
+				t.out.complete(call, err)
 			}
 		}
-		cmd.answered, cmd.duplicates = true, nil
+		cmd.responded, cmd.duplicates = true, nil
 	}
 }
 

@@ -76,9 +76,9 @@ func (cb *commitBuilder) rejectDecision(b *binding, e *entity, cmd *command, err
 // prepare fills in commit w from decision d: the events and actions, the command ID and reply for deduplication, and
 // any snapshots. It returns an error if an event or action is invalid or the commit is too large.
 func (cb *commitBuilder) prepare(b *binding, e *entity, cmd *command, d *Decision, w *write) error {
-	stamp := event.Stamp{ID: cmd.id, Time: cmd.call.presentedTime(), Metadata: cmd.call.Metadata, Cause: cmd.id}
+	stamp := event.Stamp{ID: cmd.id, Time: cmd.call.presentedTime(), Metadata: cmd.call.Metadata, CausationID: cmd.id}
 	if b.conf.Events != nil {
-		stamp.Declared = b.conf.readsEvent
+		stamp.AllowsType = b.conf.readsEvent
 	}
 	events, size, err := cb.stamper.Prepare(&stamp, d.Events, d.Delete, w.event[:0], &cb.cfg.Limits)
 	if err != nil {
@@ -149,7 +149,7 @@ func (cb *commitBuilder) addEarlierStates(b *binding, d *Decision, w *write) {
 		}
 	}
 	w.commit.EarlierStates = states
-	if size := w.commit.EarlierBytes(); size <= cb.cfg.Limits.CommitBytes-w.commit.Bytes {
+	if size := w.commit.EarlierStatesBytes(); size <= cb.cfg.Limits.CommitBytes-w.commit.Bytes {
 		w.commit.Bytes += size
 	} else {
 		w.commit.EarlierStates = nil

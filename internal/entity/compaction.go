@@ -4,8 +4,8 @@ import "github.com/gesta-db/gesta/internal/base/errs"
 
 // Compaction is the compaction policy of an entity topic. The zero value retains all events.
 type Compaction struct {
-	// Newest is true if only the newest event of each stream is retained.
-	Newest bool
+	// NewestOnly is true if only the newest event of each stream is retained.
+	NewestOnly bool
 	// State and Version identify the snapshot that is retained together with all later events. It is authoritative,
 	// since earlier events are deleted.
 	State   string
@@ -20,7 +20,7 @@ func (d *Dispatcher) checkCompaction(k *KindConfig, h *Hello) error {
 	}
 	policy := d.cfg.Compaction(k.Name)
 	switch {
-	case policy.Newest:
+	case policy.NewestOnly:
 		return errs.New(errs.Unsupported, "topic %s is compacted to the newest event of each key, but a handler needs all events or a snapshot; configure the topic to retain snapshots (keep: {state: TYPE/VERSION}) or all events, or give the entity kind another name", k.Name).
 			With("kind", k.Name).With("topic", k.Name)
 	case policy.State != "" && !k.States.Has(policy.State, policy.Version):

@@ -10,7 +10,7 @@ import (
 
 // A handler is rejected if it cannot load entities from a compacted topic, and the error names the topic.
 func TestCheckCompaction(t *testing.T) {
-	k := &KindConfig{Name: "orders", States: event.States{Type: "order", Versions: []uint32{4, 3}}}
+	k := &KindConfig{Name: "orders", States: event.SnapshotSelector{Type: "order", Versions: []uint32{4, 3}}}
 	for _, c := range []struct {
 		kept    Compaction
 		refused string
@@ -19,7 +19,7 @@ func TestCheckCompaction(t *testing.T) {
 		{Compaction{State: "order", Version: 3}, ""},
 		{Compaction{State: "order", Version: 2}, "topic orders is compacted to snapshots of type order/2"},
 		{Compaction{State: "cart", Version: 3}, "cannot read"},
-		{Compaction{Newest: true}, "topic orders is compacted to the newest event"},
+		{Compaction{NewestOnly: true}, "topic orders is compacted to the newest event"},
 	} {
 		d := &Dispatcher{cfg: Config{Compaction: func(kind string) Compaction {
 			if kind != "orders" {

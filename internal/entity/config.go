@@ -14,9 +14,9 @@ type Config struct {
 	Listener *Listener // may be nil
 	// IDPrefix is the prefix of the IDs that are generated for commands without one. It must be unique to this core.
 	IDPrefix string
-	// ServedElsewhere reports whether another node has a handler for a kind, so that commands need not wait for one
+	// ServedRemotely reports whether another node has a handler for a kind, so that commands need not wait for one
 	// here. It is nil on a single node.
-	ServedElsewhere func(kind string) bool
+	ServedRemotely func(kind string) bool
 	// EveryState reports whether a commit may store a snapshot with each of its events, which all nodes must support.
 	// nil means false.
 	EveryState func() bool

@@ -110,11 +110,11 @@ func (c *Core) Tick() {
 // redirectWaiting fails the calls that are waiting for a handler with ReasonMoved, if their kind has no handler on this
 // node but has one on another.
 func (c *Core) redirectWaiting() {
-	if c.cfg.ServedElsewhere == nil {
+	if c.cfg.ServedRemotely == nil {
 		return
 	}
 	for _, k := range c.entities.kinds {
-		if len(k.bindings) > 0 || len(k.waiting) == 0 && len(k.folds) == 0 || !c.cfg.ServedElsewhere(k.name) {
+		if len(k.bindings) > 0 || len(k.waiting) == 0 && len(k.folds) == 0 || !c.cfg.ServedRemotely(k.name) {
 			continue
 		}
 		err := errs.New(errs.Unavailable, "the handlers for entity kind %s have moved to other nodes; the command was not executed; retry", k.name).With("reason", ReasonMoved)

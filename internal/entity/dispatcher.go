@@ -16,7 +16,7 @@ type Log interface {
 	// lookups, and retains the calls but not the slice. It may be called concurrently for disjoint sets of entities.
 	Submit(calls []*event.Call, done func(*event.Call))
 	// Load reads an entity's snapshot and events. It may access the disk or another node.
-	Load(ctx context.Context, spec event.LoadSpec) (event.Loaded, error)
+	Load(ctx context.Context, spec event.LoadSpec) (event.LoadResult, error)
 	// Shard returns the shard of an entity's stream.
 	Shard(topic, key []byte) uint32
 	// Lookup fills in each request with the newest revision of its stream and the outcomes of its command IDs. All
@@ -107,16 +107,16 @@ func (d *Dispatcher) Execute(calls []*Call) {
 	var buf [512]byte
 	names := buf[:0]
 	for _, call := range calls {
-		if call.ID == "" || call.Command == "" || !d.answerDuplicate(call, &names) {
+		if call.ID == "" || call.Command == "" || !d.completeDuplicate(call, &names) {
 			queued = append(queued, call)
 		}
 	}
 	d.post(func(in *inbox) { in.calls = append(in.calls, queued...) })
 }
 
-// answerDuplicate answers a command whose ID the local log already has, and reports whether it did. It can miss a
+// completeDuplicate answers a command whose ID the local log already has, and reports whether it did. It can miss a
 // duplicate, which the log then detects on commit. names is a scratch buffer that avoids allocating for the lookup.
-func (d *Dispatcher) answerDuplicate(call *Call, names *[]byte) bool {
+func (d *Dispatcher) completeDuplicate(call *Call, names *[]byte) bool {
 	b := append(append(append((*names)[:0], call.Kind...), call.Key...), call.ID...)
 	*names = b
 	key, id := len(call.Kind), len(call.Kind)+len(call.Key)

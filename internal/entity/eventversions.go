@@ -53,7 +53,7 @@ func (t *topicVersions) add(typ []byte, v uint32, e []byte) {
 	if t.seen[eventVersion{string(typ), v}] { // this lookup does not allocate
 		return
 	}
-	t.seen[eventVersion{string(typ), v}] = event.Caused(e)
+	t.seen[eventVersion{string(typ), v}] = event.HasCausationID(e)
 }
 
 // checkReadable scans the topic of kind k, and returns an error that lists the event versions which earlier handlers

@@ -45,11 +45,11 @@ func TestEveryState(t *testing.T) {
 		"every second, at most": {d: of(3, state("1"), state("2")), every: 2, carried: "last"},
 		"an older cluster":      {d: of(3, state("1"), state("2")), older: true, carried: "last"},
 	} {
-		kind := everyEvent()
+		kind := kindWithSnapshotPerEvent()
 		if c.every > 0 {
-			kind.Snapshots = everySo(uint32(c.every))
+			kind.Snapshots = snapshotEvery(uint32(c.every))
 		}
-		s := newStage(t, kind)
+		s := newHarness(t, kind)
 		s.core.cfg.Limits.CommitBytes = 5000
 		s.core.cfg.EveryState = func() bool { return !c.older }
 		s.core.Execute(&Call{Kind: "k", Key: "a", Command: "C", Received: s.now})
@@ -73,7 +73,7 @@ func TestEveryState(t *testing.T) {
 		if got := fmt.Sprint(carried); got != "["+c.carried+"]" {
 			t.Errorf("%s: the commit has states %s, want %s", name, got, c.carried)
 		}
-		if size := commits[0].Commit.Bytes; size > 5000 || size < commits[0].Commit.EarlierBytes() {
+		if size := commits[0].Commit.Bytes; size > 5000 || size < commits[0].Commit.EarlierStatesBytes() {
 			t.Errorf("%s: the commit counts as %d bytes", name, size)
 		}
 	}

@@ -26,7 +26,7 @@ type executor struct {
 func (x *executor) execute(call *Call) {
 	k := x.entities.kind(call.Kind)
 	if err := k.admit(call); err != nil {
-		x.out.answer(call, err)
+		x.out.complete(call, err)
 		x.entities.removeKindIfUnused(k)
 		return
 	}
@@ -35,7 +35,7 @@ func (x *executor) execute(call *Call) {
 		e = x.entities.newEntity(k, call.Key)
 	}
 	if e.numCommands >= k.entityQueueLimit() {
-		x.out.answer(call, errs.New(errs.Busy, "%d commands are queued for entity %s/%s; the command was not executed; retry later", e.numCommands, k.name, e.key).With("limit", "entity_queue"))
+		x.out.complete(call, errs.New(errs.Busy, "%d commands are queued for entity %s/%s; the command was not executed; retry later", e.numCommands, k.name, e.key).With("limit", "entity_queue"))
 		return
 	}
 	cmd := &command{call: call, entity: e}
@@ -98,7 +98,7 @@ func (x *executor) advance(e *entity) {
 	case e.session != 0:
 		x.sendTask(e, b, &Task{Kind: e.kind.name, Key: e.key, Session: e.session, Revision: e.revision, Base: Hot})
 	case e.cachedState != nil:
-		x.sendTask(e, b, coldTask(e, x.newID(), &event.Loaded{Base: e.revision, Carried: e.cachedState}))
+		x.sendTask(e, b, coldTask(e, x.newID(), &event.LoadResult{Base: e.revision, Snapshot: e.cachedState}))
 	case e.decided.first == nil:
 		x.load(e, b)
 	}
@@ -131,7 +131,7 @@ func (x *executor) failQueued(e *entity, err error) {
 func (x *executor) requeueDelayed() {
 	kept := x.delayed[:0]
 	for _, cmd := range x.delayed {
-		if x.now.Before(cmd.due) && !cmd.answered {
+		if x.now.Before(cmd.due) && !cmd.responded {
 			kept = append(kept, cmd)
 			continue
 		}
@@ -150,15 +150,15 @@ func (x *executor) expire() {
 	for cmd, next := x.commands.pending.first, (*command)(nil); cmd != nil; cmd = next {
 		next = cmd.nextPending
 		x.commands.expireDuplicates(cmd)
-		if cmd.answered {
+		if cmd.responded {
 			continue
 		}
 		err := cmd.expiryError(x.now)
 		if err == nil {
 			continue
 		}
-		cmd.answered = true
-		x.out.answer(cmd.call, err)
+		cmd.responded = true
+		x.out.complete(cmd.call, err)
 		if cmd.phase == phaseQueued && cmd.entity.awaitsHandler {
 			stuck[cmd.entity.kind] = true
 		}
@@ -176,7 +176,7 @@ func (x *executor) pruneWaiting(k *kind) {
 	for _, e := range waiting {
 		var left commandQueue
 		for cmd := e.queue.pop(); cmd != nil; cmd = e.queue.pop() {
-			if cmd.answered && len(cmd.duplicates) == 0 {
+			if cmd.responded && len(cmd.duplicates) == 0 {
 				x.commands.drop(cmd)
 				continue
 			}

@@ -11,12 +11,12 @@ import (
 	"github.com/gesta-db/gesta/internal/event"
 )
 
-// decides sends a command and makes the handler answer with an event and a state. It returns the call and its commit,
+// executeWithState sends a command and makes the handler answer with an event and a state. It returns the call and its commit,
 // if any.
-func (s *stage) decides(state *event.State, ask func(*Call)) (*Call, *event.Call) {
+func (s *harness) executeWithState(state *event.State, send func(*Call)) (*Call, *event.Call) {
 	s.Helper()
 	c := &Call{Kind: "k", Key: "a", Command: "C", Received: s.now}
-	ask(c)
+	send(c)
 	s.core.Execute(c)
 	s.settle()
 	if len(s.tasks) != 1 {
@@ -41,39 +41,39 @@ func (s *stage) decides(state *event.State, ask func(*Call)) (*Call, *event.Call
 	return c, w
 }
 
-func everyEvent() *gestav1.EntityKind {
-	return &gestav1.EntityKind{State: &gestav1.StateType{Name: "S", Version: 1}, Snapshots: everySo(1)}
+func kindWithSnapshotPerEvent() *gestav1.EntityKind {
+	return &gestav1.EntityKind{State: &gestav1.StateType{Name: "S", Version: 1}, Snapshots: snapshotEvery(1)}
 }
 
-func everySo(events uint32) *gestav1.SnapshotPolicy {
+func snapshotEvery(events uint32) *gestav1.SnapshotPolicy {
 	return &gestav1.SnapshotPolicy{Policy: &gestav1.SnapshotPolicy_Every{Every: events}}
 }
 
 // A decision with an oversized state is written without it, unless the caller requested the state.
 func TestLargeState(t *testing.T) {
-	s := newStage(t, everyEvent())
+	s := newHarness(t, kindWithSnapshotPerEvent())
 	large := func() *event.State {
 		return &event.State{Version: 1, Payload: event.Payload{Type: "S", Data: make([]byte, s.core.cfg.Limits.StateBytes+1)}}
 	}
 	for range 3 {
-		if c, w := s.decides(large(), func(*Call) {}); c.Err != nil || w == nil || w.Commit.State != nil {
+		if c, w := s.executeWithState(large(), func(*Call) {}); c.Err != nil || w == nil || w.Commit.State != nil {
 			t.Fatalf("%v %+v", c.Err, w)
 		}
 	}
 	if s.counts["state"] != 3 || !strings.Contains(s.log.String(), "state_bytes") {
 		t.Errorf("counted %v, logged %s", s.counts, s.log.String())
 	}
-	if c, w := s.decides(large(), func(c *Call) { c.ReturnState = true }); errs.CodeOf(c.Err) != errs.TooLarge || w != nil {
+	if c, w := s.executeWithState(large(), func(c *Call) { c.ReturnState = true }); errs.CodeOf(c.Err) != errs.TooLarge || w != nil {
 		t.Errorf("%v %+v", c.Err, w)
 	}
 }
 
 // A snapshot that does not fit in a commit is postponed to a later one.
-func TestSnapshotThatDoesNotFit(t *testing.T) {
-	s := newStage(t, everyEvent())
+func TestOversizedSnapshot(t *testing.T) {
+	s := newHarness(t, kindWithSnapshotPerEvent())
 	s.core.cfg.Limits.CommitBytes = 1000
 	for _, n := range []int{990, 100} {
-		c, w := s.decides(&event.State{Version: 1, Payload: event.Payload{Type: "S", Data: make([]byte, n)}}, func(*Call) {})
+		c, w := s.executeWithState(&event.State{Version: 1, Payload: event.Payload{Type: "S", Data: make([]byte, n)}}, func(*Call) {})
 		if c.Err != nil || w == nil || (w.Commit.State != nil) != (n == 100) {
 			t.Fatalf("%d bytes: %v %+v", n, c.Err, w)
 		}
@@ -82,9 +82,9 @@ func TestSnapshotThatDoesNotFit(t *testing.T) {
 
 // A handler that returns undeclared state types is notified once, and every occurrence is counted.
 func TestUndeclaredStateType(t *testing.T) {
-	s := newStage(t, everyEvent())
+	s := newHarness(t, kindWithSnapshotPerEvent())
 	for range 3 {
-		if c, w := s.decides(&event.State{Version: 1, Payload: event.Payload{Type: "T"}}, func(*Call) {}); c.Err != nil || w == nil || w.Commit.State != nil {
+		if c, w := s.executeWithState(&event.State{Version: 1, Payload: event.Payload{Type: "T"}}, func(*Call) {}); c.Err != nil || w == nil || w.Commit.State != nil {
 			t.Fatalf("%v %+v", c.Err, w)
 		}
 	}
@@ -95,7 +95,7 @@ func TestUndeclaredStateType(t *testing.T) {
 
 // Fault messages are rate-limited, and the number of suppressed messages is logged.
 func TestFaultLogIsRateLimited(t *testing.T) {
-	s := newStage(t, &gestav1.EntityKind{})
+	s := newHarness(t, &gestav1.EntityKind{})
 	for i := range 100 {
 		s.send(fmt.Sprint(i))
 		s.core.Result(s.att, &Result{TaskID: s.tasks[0].ID, Kept: true, Decisions: []Decision{{Verdict: Failed}}})

@@ -150,14 +150,14 @@ func (fr *foldRunner) applyCache(f *fold, l *LoadRequest) bool {
 		return false
 	case l.Result.Base == f.cachedStart.revision:
 		// Otherwise the entity was deleted in between, and the load starts there.
-		l.Result.Carried, f.verifiedBase = f.cachedStart.state, f.cachedStart.revision
+		l.Result.Snapshot, f.verifiedBase = f.cachedStart.state, f.cachedStart.revision
 	}
 	return true
 }
 
 // precedes reports whether the loaded events continue the stream that the cached state was computed from. They do not
 // after the topic was deleted, whether or not it was created again.
-func (s *foldedState) precedes(got *event.Loaded) bool {
+func (s *foldedState) precedes(got *event.LoadResult) bool {
 	if len(got.Events) == 0 {
 		return got.Position == s.position
 	}

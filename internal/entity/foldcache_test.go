@@ -12,9 +12,9 @@ import (
 // A scan of consecutive revisions folds each event once. Another handler does not reuse those results.
 func TestScanContinuesFromPreviousResult(t *testing.T) {
 	kind := &gestav1.EntityKind{State: &gestav1.StateType{Name: "S", Version: 1}}
-	s := newStage(t, kind)
+	s := newHarness(t, kind)
 	e := eventwire.AppendEvent(nil, &eventwire.Event{ID: "e", Type: "E"})
-	ask := func(revision uint64) *Call {
+	send := func(revision uint64) *Call {
 		for uint64(len(s.events)) < revision {
 			s.events = append(s.events, eventwire.AppendRecorded(nil, e, 1, uint64(len(s.events))+1, []byte("k"), nil, 0))
 		}
@@ -25,20 +25,20 @@ func TestScanContinuesFromPreviousResult(t *testing.T) {
 	}
 	state := stateOf(1)
 	for revision := uint64(1); revision < 5; revision++ {
-		c := ask(revision)
+		c := send(revision)
 		if len(s.tasks) != 1 || len(s.tasks[0].Events) != 1 || s.tasks[0].CarriedAt != revision-1 {
 			t.Fatalf("at %d: %+v", revision, s.tasks)
 		}
-		if s.makes(state); c.Err != nil || c.Outcome.State != state || c.Outcome.Revision != revision {
+		if s.respondWithState(state); c.Err != nil || c.Outcome.State != state || c.Outcome.Revision != revision {
 			t.Fatalf("at %d: %+v %v", revision, c.Outcome, c.Err)
 		}
 	}
-	if c := ask(4); len(s.tasks) != 0 || c.Outcome.State != state || c.Outcome.Revision != 4 {
+	if c := send(4); len(s.tasks) != 0 || c.Outcome.State != state || c.Outcome.Revision != 4 {
 		t.Fatalf("repeated read: %+v %+v %v", s.tasks, c.Outcome, c.Err)
 	}
 	s.core.Detach(s.att, "it goes")
 	s.att = s.attach(kind)
-	if ask(4); len(s.tasks) != 1 || len(s.tasks[0].Events) != 4 || s.tasks[0].Carried != nil {
+	if send(4); len(s.tasks) != 1 || len(s.tasks[0].Events) != 4 || s.tasks[0].Carried != nil {
 		t.Fatalf("a new process reused another's result: %+v", s.tasks)
 	}
 }

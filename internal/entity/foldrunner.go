@@ -53,7 +53,7 @@ type foldRunner struct {
 func (fr *foldRunner) query(call *Call, at uint64) {
 	k := fr.entities.kind(call.Kind)
 	if k.queued >= k.queueLimit() {
-		fr.out.answer(call, errs.New(errs.Busy, "cannot compute the entity's state: %d commands are queued for entity kind %s; retry later", k.queued, k.name).With("limit", "queue"))
+		fr.out.complete(call, errs.New(errs.Busy, "cannot compute the entity's state: %d commands are queued for entity kind %s; retry later", k.queued, k.name).With("limit", "queue"))
 		return
 	}
 	f := &fold{call: call, kind: k, revision: at, fromEvents: call.FromEvents}
@@ -85,11 +85,11 @@ func (fr *foldRunner) start(f *fold) {
 // plan prepares a fold for an attempt on handler b, and returns the specification of its first load. The load starts
 // from a snapshot, a cached result or the first event.
 func (fr *foldRunner) plan(f *fold, b *binding) event.LoadSpec {
-	spec := event.LoadSpec{Topic: f.kind.topic, Key: []byte(f.call.Key), AtMost: f.revision, Accept: b.conf.States, Bytes: maxPartBytes}
+	spec := event.LoadSpec{Topic: f.kind.topic, Key: []byte(f.call.Key), MaxRevision: f.revision, Accept: b.conf.States, MaxBytes: maxPartBytes}
 	f.binding, f.cacheEntry, f.cachedStart = b, nil, foldedState{}
 	switch {
 	case f.seeksEarlySnapshot():
-		spec.Bytes = 1 // only the snapshot is needed
+		spec.MaxBytes = 1 // only the snapshot is needed
 	case f.want != nil:
 		spec.Below = f.revision
 	case !b.foldsOnce:
@@ -98,7 +98,7 @@ func (fr *foldRunner) plan(f *fold, b *binding) event.LoadSpec {
 		f.chooseBase(&spec, fr.now)
 	}
 	if f.fromEvents {
-		spec.Accept = event.States{}
+		spec.Accept = event.SnapshotSelector{}
 	}
 	return spec
 }
@@ -119,7 +119,7 @@ func (fr *foldRunner) end(f *fold, o *Outcome, err error) {
 	if o != nil {
 		f.call.Outcome = *o
 	}
-	fr.out.answer(f.call, err)
+	fr.out.complete(f.call, err)
 	fr.entities.removeKindIfUnused(f.kind)
 }
 
@@ -129,7 +129,7 @@ func (fr *foldRunner) end(f *fold, o *Outcome, err error) {
 func (fr *foldRunner) loaded(l *LoadRequest) (released bool) {
 	f, got := l.fold, &l.Result
 	restart := !fr.applyCache(f, l)
-	if l.Err == nil && !l.binding.conf.NewLife && hasEventsAfterTombstone(l) {
+	if l.Err == nil && !l.binding.conf.AllowRecreate && hasEventsAfterTombstone(l) {
 		got.Deleted, got.Events, got.More = true, nil, false
 		got.Revision = max(got.Revision, f.revision)
 	}
@@ -167,8 +167,8 @@ func (fr *foldRunner) loaded(l *LoadRequest) (released bool) {
 		fr.end(f, nil, errs.New(errs.NotFound, "entity %s/%s has no revision %d; its current revision is %d", f.kind.name, f.call.Key, f.revision, got.Revision).With("actual_revision", strconv.FormatUint(got.Revision, 10)))
 	case got.Deleted:
 		fr.end(f, nil, errs.New(errs.Gone, "entity %s/%s was deleted at revision %d", f.kind.name, f.call.Key, got.Base).With("revision", strconv.FormatUint(got.Base, 10)))
-	case l.taskID == 0 && len(got.Events) == 0 && l.binding.conf.producesState(got.Carried):
-		fr.end(f, &Outcome{Revision: got.Revision, Position: got.Position, State: got.Carried}, nil)
+	case l.taskID == 0 && len(got.Events) == 0 && l.binding.conf.producesState(got.Snapshot):
+		fr.end(f, &Outcome{Revision: got.Revision, Position: got.Position, State: got.Snapshot}, nil)
 	default:
 		fr.send(l)
 		return true
@@ -191,7 +191,7 @@ func (fr *foldRunner) send(l *LoadRequest) {
 	t := &Task{ID: l.taskID, Kind: f.kind.name, Key: f.call.Key, Revision: got.Revision, Events: got.Events, WantState: true, Follows: l.taskID != 0}
 	if l.taskID == 0 {
 		t.ID = fr.newID()
-		t.Base, t.Carried, t.CarriedAt = Cold, got.Carried, got.Base
+		t.Base, t.Carried, t.CarriedAt = Cold, got.Snapshot, got.Base
 	}
 	f.call.Outcome = Outcome{Revision: got.Revision, Position: got.Position}
 	fr.emit(l.binding, f, t)

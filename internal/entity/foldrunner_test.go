@@ -10,9 +10,9 @@ import (
 	"github.com/gesta-db/gesta/internal/event"
 )
 
-// older returns a stage whose log has a version 1 snapshot, and whose handler reads it but writes version 2.
-func older(t *testing.T) *stage {
-	s := newStage(t, &gestav1.EntityKind{CheckReplay: true, State: &gestav1.StateType{Name: "S", Version: 2, Reads: []uint32{1}}})
+// newHarnessWithOldSnapshot returns a stage whose log has a version 1 snapshot, and whose handler reads it but writes version 2.
+func newHarnessWithOldSnapshot(t *testing.T) *harness {
+	s := newHarness(t, &gestav1.EntityKind{CheckReplay: true, State: &gestav1.StateType{Name: "S", Version: 2, Reads: []uint32{1}}})
 	e := eventwire.AppendEvent(nil, &eventwire.Event{ID: "e", Type: "E"})
 	s.events = [][]byte{eventwire.AppendRecorded(nil, e, 1, 1, []byte("k"), nil, 0)}
 	s.snapshot = stateOf(1)
@@ -25,12 +25,12 @@ func stateOf(version uint32) *event.State {
 
 // check_replay skips a snapshot of an older version, which cannot be recomputed.
 func TestReplayOfOlderStates(t *testing.T) {
-	s := older(t)
+	s := newHarnessWithOldSnapshot(t)
 	s.send("a")
 	if len(s.tasks) != 1 || len(s.tasks[0].Commands) != 1 || s.tasks[0].Carried.Version != 1 {
 		t.Fatalf("the entity is not served from its older state: %+v", s.tasks)
 	}
-	s = older(t)
+	s = newHarnessWithOldSnapshot(t)
 	s.snapshot = stateOf(2)
 	s.send("a")
 	if len(s.tasks) != 1 || !s.tasks[0].WantState || len(s.tasks[0].Events) != 1 {
@@ -39,20 +39,20 @@ func TestReplayOfOlderStates(t *testing.T) {
 }
 
 // A past state is returned in the handler's current version, even if the snapshot is older.
-func TestStateInTheNewestVersion(t *testing.T) {
-	s := older(t)
-	ask := func() *Call {
+func TestStateUsesNewestVersion(t *testing.T) {
+	s := newHarnessWithOldSnapshot(t)
+	send := func() *Call {
 		c := &Call{Kind: "k", Key: "a", Received: s.now, Deadline: s.now.Add(time.Minute)}
 		s.core.Fold(c, 1)
 		s.settle()
 		return c
 	}
-	c := ask()
+	c := send()
 	if len(s.tasks) != 1 || !s.tasks[0].WantState || s.tasks[0].Carried.Version != 1 {
 		t.Fatalf("the handler got no task: %+v %+v", s.tasks, c.Outcome)
 	}
-	for _, c := range []*Call{c, ask()} {
-		s.makes(stateOf(2))
+	for _, c := range []*Call{c, send()} {
+		s.respondWithState(stateOf(2))
 		s.snapshot = stateOf(2)
 		if s.settle(); c.Err != nil || c.Outcome.State == nil || c.Outcome.State.Version != 2 {
 			t.Errorf("%+v %v", c.Outcome, c.Err)
@@ -60,29 +60,29 @@ func TestStateInTheNewestVersion(t *testing.T) {
 	}
 }
 
-// makes has the handler answer its oldest task with a state.
-func (s *stage) makes(state *event.State) {
+// respondWithState has the handler answer its oldest task with a state.
+func (s *harness) respondWithState(state *event.State) {
 	s.Helper()
 	if len(s.tasks) == 0 || !s.tasks[0].WantState {
 		s.Fatalf("no task requests a state: %+v", s.tasks)
 	}
 	t := s.tasks[0]
 	s.tasks = s.tasks[1:]
-	s.core.Result(s.at[t.ID], &Result{TaskID: t.ID, State: state})
+	s.core.Result(s.handlerByTask[t.ID], &Result{TaskID: t.ID, State: state})
 	s.settle()
 }
 
 // If a snapshot does not match the current fold, a past-state query folds all events, or fails with check_replay.
 func TestStaleSnapshotIsNotUsed(t *testing.T) {
 	for _, strict := range []bool{false, true} {
-		s := newStage(t, &gestav1.EntityKind{CheckReplay: strict, State: &gestav1.StateType{Name: "S", Version: 1}})
-		s.events = older(t).events
+		s := newHarness(t, &gestav1.EntityKind{CheckReplay: strict, State: &gestav1.StateType{Name: "S", Version: 1}})
+		s.events = newHarnessWithOldSnapshot(t).events
 		s.snapshot = stateOf(1)
 		c := &Call{Kind: "k", Key: "a", Received: s.now, Deadline: s.now.Add(time.Minute)}
 		s.core.Fold(c, 1)
 		s.settle()
 		now := &event.State{Version: 1, Payload: event.Payload{Type: "S", Data: []byte("recomputed")}}
-		s.makes(now)
+		s.respondWithState(now)
 		if strict {
 			s.failed(c, errs.Internal, "reason", "replay")
 			continue
@@ -90,7 +90,7 @@ func TestStaleSnapshotIsNotUsed(t *testing.T) {
 		if len(s.tasks) != 1 || s.tasks[0].Carried != nil || len(s.tasks[0].Events) != 1 {
 			t.Fatalf("not all events are folded: %+v", s.tasks)
 		}
-		s.makes(now)
+		s.respondWithState(now)
 		if c.Err != nil || c.Outcome.State != now {
 			t.Errorf("%+v %v", c.Outcome, c.Err)
 		}

@@ -60,12 +60,12 @@ type KindConfig struct {
 	// State and Version identify the states that the handler writes, and States those that it reads.
 	State   string
 	Version uint32
-	States  event.States
+	States  event.SnapshotSelector
 	// SnapshotInterval is the number of events between snapshots. 0 disables snapshots.
 	SnapshotInterval uint64
 	Idle             time.Duration // how long an entity without work stays in memory
 	Timeout          time.Duration // how long the handler may take for a task
-	NewLife          bool          // a command may recreate a deleted entity
+	AllowRecreate    bool          // a command may recreate a deleted entity
 	CheckReplay      bool          // verify a snapshot before commands are decided on it
 	Concurrency      int           // maximum tasks and loads in flight
 	Queue            int           // maximum unfinished calls for the kind
@@ -162,8 +162,8 @@ func readKind(m *gestav1.EntityKind, field string) (*KindConfig, error) {
 		return nil, invalidField(field+".name", "%v", err)
 	}
 	k := &KindConfig{Name: m.Name, State: m.GetState().GetName(), Version: m.GetState().GetVersion(),
-		NewLife: m.NewLife, CheckReplay: m.CheckReplay, SnapshotInterval: defaultSnapshotInterval}
-	k.States = event.States{Type: k.State, Versions: append([]uint32{k.Version}, m.GetState().GetReads()...)}
+		AllowRecreate: m.NewLife, CheckReplay: m.CheckReplay, SnapshotInterval: defaultSnapshotInterval}
+	k.States = event.SnapshotSelector{Type: k.State, Versions: append([]uint32{k.Version}, m.GetState().GetReads()...)}
 	if len(k.State) > maxTextBytes || len(k.States.Versions) > maxNames+1 || k.State == event.Tombstone {
 		return nil, invalidField(field+".state", "is invalid: its name is too long or is the reserved type gesta.deleted, or it lists too many versions in reads")
 	}
@@ -263,10 +263,10 @@ func (k *KindConfig) readBounds(m *gestav1.EntityKind, field string) (err error)
 	return err
 }
 
-// boundedValue returns v, or byDefault if v is 0. It returns an error that names field if v exceeds limit.
-func boundedValue(field string, v uint32, byDefault, limit int) (int, error) {
+// boundedValue returns v, or fallback if v is 0. It returns an error that names field if v exceeds limit.
+func boundedValue(field string, v uint32, fallback, limit int) (int, error) {
 	if v == 0 {
-		return byDefault, nil
+		return fallback, nil
 	}
 	if int64(v) > int64(limit) {
 		return 0, invalidField(field, "is %d; the maximum is %d", v, limit)

@@ -31,7 +31,7 @@ type handlerPool struct {
 func (p *handlerPool) Attach(h *Hello) (*Attachment, error) {
 	for i := range h.Kinds {
 		if k := p.entities.kinds[h.Kinds[i].Name]; k != nil && k.attached > 0 && k.service != h.Service {
-			return nil, ErrServed(k.name, k.service, h.Service)
+			return nil, ErrServiceConflict(k.name, k.service, h.Service)
 		}
 	}
 	a := &Attachment{hello: h, id: p.newID(), credit: h.Credit, tasks: map[uint64]*activeTask{}}
@@ -227,16 +227,16 @@ func (p *handlerPool) Displace(kind, service string) {
 	}
 	for _, a := range slices.Clone(p.attachments) {
 		if slices.ContainsFunc(a.bindings, func(b *binding) bool { return b.kind == k }) {
-			err := ErrServed(kind, service, a.hello.Service)
+			err := ErrServiceConflict(kind, service, a.hello.Service)
 			p.Detach(a, err.Error())
 			p.out.step.End = append(p.out.step.End, Detachment{a, err})
 		}
 	}
 }
 
-// ErrServed returns the error for a handler of service other that tried to attach for a kind, while the service named
+// ErrServiceConflict returns the error for a handler of service other that tried to attach for a kind, while the service named
 // by already serves that kind.
-func ErrServed(kind, by, other string) error {
+func ErrServiceConflict(kind, by, other string) error {
 	return errs.New(errs.Exists, "entity kind %s is already served by service %s, so service %s cannot attach; stop the first service, or give the entity kind another name", kind, by, other).With("kind", kind).With("service", by)
 }
 

@@ -56,7 +56,7 @@ func (d *Dispatcher) ConvertToJSON(call *Call) {
 // option).
 func (d *Dispatcher) AllowsRecreate(kind string) bool {
 	conf, ok := d.configs.Load(kind)
-	return ok && conf.(*KindConfig).NewLife
+	return ok && conf.(*KindConfig).AllowRecreate
 }
 
 // StateType returns the type and version of the states that the newest handler of a kind produces, or zero values if no
@@ -79,16 +79,16 @@ func (d *Dispatcher) DescribedEvents(kind string) (all []*gestav1.DescribedEvent
 		if !conf.Schema.Has(e.Type) {
 			continue
 		}
-		if only, err := conf.Schema.Only(e.Type); err == nil {
+		if only, err := conf.Schema.Subset(e.Type); err == nil {
 			all = append(all, &gestav1.DescribedEvent{Type: name, Versions: e.Versions, Message: e.Type, Descriptors: only})
 		}
 	}
 	return all
 }
 
-// StateInJSON returns a state as JSON. It returns false unless the state is JSON or a Protobuf message that the kind's
+// StateAsJSON returns a state as JSON. It returns false unless the state is JSON or a Protobuf message that the kind's
 // newest handler has described.
-func (d *Dispatcher) StateInJSON(kind string, s *event.State) (*event.State, bool) {
+func (d *Dispatcher) StateAsJSON(kind string, s *event.State) (*event.State, bool) {
 	if isJSON(s.ContentType) {
 		return s, true
 	}

@@ -5,9 +5,9 @@ import "time"
 // Listener receives notifications for metrics. Any field may be nil, and no callback may block.
 type Listener struct {
 	// Executed is called for each completed command and state query.
-	Executed func(kind string, took time.Duration, repeated bool, err error)
+	Executed func(kind string, elapsed time.Duration, repeated bool, err error)
 	// Loaded is called after an entity is loaded, with the number of events and the duration.
-	Loaded func(kind string, events int, took time.Duration)
+	Loaded func(kind string, events int, elapsed time.Duration)
 	// Evicted is called when an entity is evicted from memory, with the reason "idle" or "budget".
 	Evicted func(kind, reason string)
 	// Reset is called when an entity must be reloaded from the log.

@@ -15,7 +15,7 @@ type LoadRequest struct {
 	// Barrier requests a linearizable read, which includes every write acknowledged before it started.
 	Barrier bool
 	// Result and Err are set by the caller that performs the read.
-	Result event.Loaded
+	Result event.LoadResult
 	Err    error
 
 	entity      *entity  // nil for a fold
@@ -46,13 +46,13 @@ func (l *LoadRequest) release() {
 // needsReplayCheck reports whether an entity's load starts from a snapshot that must first be verified, because the
 // kind has the check_replay option. A snapshot of another state version cannot be recomputed and is not verified.
 func (l *LoadRequest) needsReplayCheck() bool {
-	return l.binding.conf.CheckReplay && l.taskID == 0 && l.entity.verifiedAt != l.Result.Base && l.binding.conf.producesState(l.Result.Carried)
+	return l.binding.conf.CheckReplay && l.taskID == 0 && l.entity.verifiedAt != l.Result.Base && l.binding.conf.producesState(l.Result.Snapshot)
 }
 
 // load requests the snapshot and events that handler b needs for an entity, or only the missing events if its session
 // is stale. It reserves credit and a concurrency slot first, so that the loaded data does not wait in memory.
 func (x *executor) load(e *entity, b *binding) {
-	l := &LoadRequest{entity: e, binding: b, Barrier: e.barrier, startedAt: x.now, Spec: event.LoadSpec{Topic: e.kind.topic, Key: e.keyBytes, Accept: b.conf.States, Bytes: maxPartBytes}}
+	l := &LoadRequest{entity: e, binding: b, Barrier: e.barrier, startedAt: x.now, Spec: event.LoadSpec{Topic: e.kind.topic, Key: e.keyBytes, Accept: b.conf.States, MaxBytes: maxPartBytes}}
 	if e.hasStaleSession() {
 		l.warmSession, l.Spec.After = e.session, e.revision
 	}
@@ -68,8 +68,8 @@ func (x *executor) load(e *entity, b *binding) {
 func (x *executor) loaded(l *LoadRequest) {
 	e := l.entity
 	keepsBinding := l.keepsBinding()
-	if l.Err == nil && !l.binding.conf.NewLife && hasEventsAfterTombstone(l) {
-		l.Result = event.Loaded{Head: l.Result.Head, Revision: l.Result.Head.Revision, Position: l.Result.Position, Deleted: true}
+	if l.Err == nil && !l.binding.conf.AllowRecreate && hasEventsAfterTombstone(l) {
+		l.Result = event.LoadResult{Head: l.Result.Head, Revision: l.Result.Head.Revision, Position: l.Result.Position, Deleted: true}
 	}
 	if l.Err == nil && keepsBinding {
 		if l.needsReplayCheck() {
@@ -104,7 +104,7 @@ func (x *executor) loaded(l *LoadRequest) {
 		x.advance(e)
 		return
 	}
-	if l.warmSession != 0 && (e.session != l.warmSession || l.Result.More || l.Result.Revision < e.revision || l.Result.Carried != nil) {
+	if l.warmSession != 0 && (e.session != l.warmSession || l.Result.More || l.Result.Revision < e.revision || l.Result.Snapshot != nil) {
 		x.entities.dropSession(e) // too far behind, or the events do not continue the session; load cold
 		e.barrier = true
 		x.advance(e)
@@ -138,7 +138,7 @@ func (x *executor) reassignUnreadable(l *LoadRequest, unreadable []eventVersion)
 func (x *executor) verifySnapshot(e *entity, l *LoadRequest) {
 	e.verifying = true
 	call := &Call{Kind: e.kind.name, Key: e.key, Received: x.now, Deadline: x.now.Add(l.binding.conf.Timeout)}
-	x.folds.recompute(call, &fold{kind: e.kind, revision: l.Result.Base, want: l.Result.Carried}, func(same bool, err error) {
+	x.folds.recompute(call, &fold{kind: e.kind, revision: l.Result.Base, want: l.Result.Snapshot}, func(same bool, err error) {
 		e.verifying = false
 		switch {
 		case err != nil:
@@ -166,7 +166,7 @@ func (x *executor) sendLoaded(e *entity, b *binding, l *LoadRequest) {
 		return
 	case l.taskID == 0:
 		if b.stateless && len(l.Result.Events) == 0 && !e.deleted {
-			x.entities.cacheState(e, l.Result.Carried)
+			x.entities.cacheState(e, l.Result.Snapshot)
 		}
 		x.sendTask(e, b, coldTask(e, x.newID(), &l.Result))
 		return

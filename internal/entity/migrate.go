@@ -9,11 +9,11 @@ import (
 // Implementations must be safe for concurrent use. Values must be comparable, and equal only if they migrate events in
 // the same way.
 type Migrations interface {
-	// For migrates a recorded event, whose view is v, to the first type and version that reads accepts, and updates v.
+	// MigrateFor migrates a recorded event, whose view is v, to the first type and version that reads accepts, and updates v.
 	// It returns the event unchanged if reads already accepts it or no migration leads to an accepted version.
-	For(recorded []byte, v *eventwire.View, reads func(typ []byte, version uint32) bool) ([]byte, error)
-	// Leads reports whether a chain of migrations converts events of a type and version to one that reads accepts.
-	Leads(topic, typ []byte, version uint32, reads func(typ []byte, version uint32) bool) bool
+	MigrateFor(recorded []byte, v *eventwire.View, reads func(typ []byte, version uint32) bool) ([]byte, error)
+	// CanMigrate reports whether a chain of migrations converts events of a type and version to one that reads accepts.
+	CanMigrate(topic, typ []byte, version uint32, reads func(typ []byte, version uint32) bool) bool
 }
 
 // migrate upcasts the loaded events to versions that the handler reads. A handler that declares no events gets them as
@@ -30,7 +30,7 @@ func (d *Dispatcher) migrate(l *LoadRequest) error {
 		if eventwire.ViewRecorded(recorded, &v) != nil {
 			continue // the handler reports the malformed event
 		}
-		migrated, err := migrations.For(recorded, &v, conf.accepts)
+		migrated, err := migrations.MigrateFor(recorded, &v, conf.accepts)
 		if err != nil {
 			return errs.New(errs.Unavailable, "%w; the command was not executed; fix the migration in the schema", err).
 				With("reason", "unreadable").With("kind", conf.Name)

@@ -15,27 +15,27 @@ import (
 	"google.golang.org/protobuf/types/known/durationpb"
 )
 
-// stage is a manually stepped core with one handler. Its log is empty and accepts everything, and the test supplies the
+// harness is a manually stepped core with one handler. Its log is empty and accepts everything, and the test supplies the
 // handler's results.
-type stage struct {
+type harness struct {
 	*testing.T
-	core     *Core
-	log      strings.Builder
-	counts   map[string]int // faults by type
-	now      time.Time
-	att      *Attachment
-	tasks    []*Task // unanswered tasks
-	evicts   []Evict
-	events   [][]byte               // the events of every entity
-	snapshot *event.State           // the snapshot after them
-	at       map[uint64]*Attachment // handlers by task ID
-	faults   int
-	breaker  []bool // each change of the circuit breaker
+	core          *Core
+	log           strings.Builder
+	counts        map[string]int // faults by type
+	now           time.Time
+	att           *Attachment
+	tasks         []*Task // unanswered tasks
+	evicts        []Evict
+	events        [][]byte               // the events of every entity
+	snapshot      *event.State           // the snapshot after them
+	handlerByTask map[uint64]*Attachment // handlers by task ID
+	faults        int
+	breaker       []bool // each change of the circuit breaker
 }
 
-func newStage(t *testing.T, kind *gestav1.EntityKind) *stage {
+func newHarness(t *testing.T, kind *gestav1.EntityKind) *harness {
 	t.Helper()
-	s := &stage{T: t, now: time.Unix(1_700_000_000, 0), at: map[uint64]*Attachment{}, counts: map[string]int{}}
+	s := &harness{T: t, now: time.Unix(1_700_000_000, 0), handlerByTask: map[uint64]*Attachment{}, counts: map[string]int{}}
 	lim := limits.Default()
 	s.core = New(Config{Limits: lim, Logger: slog.New(slog.NewTextHandler(&s.log, nil)), IDPrefix: "t", Listener: &Listener{
 		Breaker: func(_ string, open bool) { s.breaker = append(s.breaker, open) }, Faulted: func(_, what string) { s.counts[what]++ }}})
@@ -45,7 +45,7 @@ func newStage(t *testing.T, kind *gestav1.EntityKind) *stage {
 }
 
 // attach adds a handler.
-func (s *stage) attach(kind *gestav1.EntityKind) *Attachment {
+func (s *harness) attach(kind *gestav1.EntityKind) *Attachment {
 	s.Helper()
 	lim := limits.Default()
 	kind.Name = "k"
@@ -62,16 +62,16 @@ func (s *stage) attach(kind *gestav1.EntityKind) *Attachment {
 }
 
 // send executes a command on an entity.
-func (s *stage) send(key string) *Call { return s.command(key, "C") }
+func (s *harness) send(key string) *Call { return s.command(key, "C") }
 
-func (s *stage) command(key, name string) *Call {
+func (s *harness) command(key, name string) *Call {
 	c := &Call{Kind: "k", Key: key, Command: name, Received: s.now, Deadline: s.now.Add(time.Minute)}
 	s.core.Execute(c)
 	s.settle()
 	return c
 }
 
-func (s *stage) settle() {
+func (s *harness) settle() {
 	for {
 		step := s.core.Take()
 		if len(step.Loads)+len(step.Confirms)+len(step.Send) == 0 {
@@ -79,12 +79,12 @@ func (s *stage) settle() {
 		}
 		for _, l := range step.Loads {
 			n := uint64(len(s.events))
-			l.Result = event.Loaded{Events: s.events, Revision: n, Head: event.Head{Revision: n}}
+			l.Result = event.LoadResult{Events: s.events, Revision: n, Head: event.Head{Revision: n}}
 			if s.snapshot != nil && l.Spec.Below == 0 && l.Spec.Accept.Type != "" {
-				l.Result.Events, l.Result.Base, l.Result.Carried = nil, n, s.snapshot
+				l.Result.Events, l.Result.Base, l.Result.Snapshot = nil, n, s.snapshot
 			}
 			if after := l.Spec.After; after > 0 {
-				l.Result.Base, l.Result.Events, l.Result.Carried = after, s.events[min(after, n):], nil
+				l.Result.Base, l.Result.Events, l.Result.Snapshot = after, s.events[min(after, n):], nil
 			}
 			s.core.Loaded(l)
 		}
@@ -97,15 +97,15 @@ func (s *stage) settle() {
 			s.tasks = append(s.tasks, f.Tasks...)
 			s.evicts = append(s.evicts, f.Evicts...)
 			for _, t := range f.Tasks {
-				s.at[t.ID] = a
+				s.handlerByTask[t.ID] = a
 			}
 			s.faults += len(f.Faults)
 		}
 	}
 }
 
-// answers makes the handler answer its oldest task with a rejection if ok is true, and with a failure otherwise.
-func (s *stage) answers(ok bool) {
+// respond makes the handler answer its oldest task with a rejection if ok is true, and with a failure otherwise.
+func (s *harness) respond(ok bool) {
 	s.Helper()
 	if len(s.tasks) == 0 {
 		s.Fatal("the handler has no task")
@@ -116,19 +116,19 @@ func (s *stage) answers(ok bool) {
 	if ok {
 		r.Kept, r.Revision, r.Decisions = true, t.Revision, slices.Repeat([]Decision{{Verdict: Rejected, Code: "no"}}, len(t.Commands))
 	}
-	s.core.Result(s.at[t.ID], r)
-	s.core.Grant(s.at[t.ID], len(t.Commands))
+	s.core.Result(s.handlerByTask[t.ID], r)
+	s.core.Grant(s.handlerByTask[t.ID], len(t.Commands))
 	s.settle()
 }
 
-func (s *stage) wait(d time.Duration) {
+func (s *harness) wait(d time.Duration) {
 	s.now = s.now.Add(d)
 	s.core.At(s.now)
 	s.core.Tick()
 	s.settle()
 }
 
-func (s *stage) failed(c *Call, code errs.Code, detail, value string) {
+func (s *harness) failed(c *Call, code errs.Code, detail, value string) {
 	s.Helper()
 	if e := errs.As(c.Err); c.Err == nil || e.Code != code || e.Details[detail] != value {
 		s.Fatalf("%v %v; want %s with %s %s", c.Err, e, code, detail, value)
@@ -138,25 +138,25 @@ func (s *stage) failed(c *Call, code errs.Code, detail, value string) {
 // The breaker opens after 16 consecutive failures. It then admits one task at a time, at growing intervals, until one
 // succeeds.
 func TestBreaker(t *testing.T) {
-	s := newStage(t, &gestav1.EntityKind{Timeout: durationpb.New(100 * time.Millisecond)})
+	s := newHarness(t, &gestav1.EntityKind{Timeout: durationpb.New(100 * time.Millisecond)})
 	for i := range breakerThreshold {
 		c := s.send(fmt.Sprint(i))
-		s.answers(false)
+		s.respond(false)
 		s.failed(c, errs.Internal, "reason", "handler_failed")
 	}
 	s.failed(s.send("refused"), errs.Unavailable, "reason", "circuit_breaker")
 	s.wait(minBreakerBackoff)
 	s.send("tried")
 	s.failed(s.send("concurrent"), errs.Unavailable, "reason", "circuit_breaker")
-	s.answers(false)
+	s.respond(false)
 	s.wait(minBreakerBackoff)
 	s.failed(s.send("too early"), errs.Unavailable, "reason", "circuit_breaker")
 	s.wait(minBreakerBackoff)
 	c := s.send("tried again")
-	s.answers(true)
+	s.respond(true)
 	s.failed(c, errs.Rejected, "rejection_code", "no")
 	c = s.send("served")
-	s.answers(true)
+	s.respond(true)
 	s.failed(c, errs.Rejected, "rejection_code", "no")
 	if !slices.Equal(s.breaker, []bool{true, false}) {
 		t.Errorf("breaker transitions: %v", s.breaker)
@@ -165,14 +165,14 @@ func TestBreaker(t *testing.T) {
 
 // A repeatedly failing entity opens only its own breaker, regardless of its command rate.
 func TestPoisonedEntity(t *testing.T) {
-	s := newStage(t, &gestav1.EntityKind{})
-	poisoned := func() { s.send("poisoned"); s.answers(false) }
+	s := newHarness(t, &gestav1.EntityKind{})
+	poisoned := func() { s.send("poisoned"); s.respond(false) }
 	for range breakerThreshold {
 		poisoned()
 	}
 	s.failed(s.send("poisoned"), errs.Unavailable, "reason", "circuit_breaker")
 	c := s.send("sound")
-	s.answers(true)
+	s.respond(true)
 	s.failed(c, errs.Rejected, "rejection_code", "no")
 	s.wait(minBreakerBackoff)
 	poisoned()
@@ -181,7 +181,7 @@ func TestPoisonedEntity(t *testing.T) {
 	s.wait(minBreakerBackoff)
 	for range 2 {
 		c = s.send("poisoned")
-		s.answers(true)
+		s.respond(true)
 		s.failed(c, errs.Rejected, "rejection_code", "no")
 	}
 	if s.breaker != nil {
@@ -191,10 +191,10 @@ func TestPoisonedEntity(t *testing.T) {
 
 // A success resets the failure count.
 func TestBreakerCountsConsecutiveFailures(t *testing.T) {
-	s := newStage(t, &gestav1.EntityKind{})
+	s := newHarness(t, &gestav1.EntityKind{})
 	for i := range 4 * breakerThreshold {
 		s.send(fmt.Sprint(i))
-		s.answers(i%breakerThreshold == 0)
+		s.respond(i%breakerThreshold == 0)
 	}
 	if s.breaker != nil {
 		t.Errorf("the breaker opened after %d consecutive failures", breakerThreshold-1)
@@ -202,7 +202,7 @@ func TestBreakerCountsConsecutiveFailures(t *testing.T) {
 }
 
 func TestConcurrency(t *testing.T) {
-	s := newStage(t, &gestav1.EntityKind{Concurrency: 2})
+	s := newHarness(t, &gestav1.EntityKind{Concurrency: 2})
 	for i := range 5 {
 		s.send(fmt.Sprint(i))
 	}
@@ -210,19 +210,19 @@ func TestConcurrency(t *testing.T) {
 		if len(s.tasks) != min(left, 2) {
 			t.Fatalf("%d entities are in flight", len(s.tasks))
 		}
-		s.answers(true)
+		s.respond(true)
 	}
 }
 
 func TestQueues(t *testing.T) {
-	s := newStage(t, &gestav1.EntityKind{Queue: 4, EntityQueue: 2})
+	s := newHarness(t, &gestav1.EntityKind{Queue: 4, EntityQueue: 2})
 	s.send("a")
 	s.send("a")
 	s.failed(s.send("a"), errs.Busy, "limit", "entity_queue")
 	s.send("b")
 	s.send("c")
 	s.failed(s.send("d"), errs.Busy, "limit", "queue")
-	s.answers(true)
+	s.respond(true)
 	if c := s.send("d"); c.Err != nil {
 		t.Error(c.Err)
 	}
@@ -230,7 +230,7 @@ func TestQueues(t *testing.T) {
 
 // A task fails after its timeout, and a late result is a fault without effect.
 func TestTimeout(t *testing.T) {
-	s := newStage(t, &gestav1.EntityKind{Timeout: durationpb.New(time.Second)})
+	s := newHarness(t, &gestav1.EntityKind{Timeout: durationpb.New(time.Second)})
 	c := s.send("a")
 	s.wait(900 * time.Millisecond)
 	if c.Err != nil {
@@ -238,11 +238,11 @@ func TestTimeout(t *testing.T) {
 	}
 	s.wait(100 * time.Millisecond)
 	s.failed(c, errs.Unavailable, "reason", "handler_timeout")
-	s.answers(true)
+	s.respond(true)
 	if s.faults != 1 {
 		t.Errorf("%d faults", s.faults)
 	}
 	c = s.send("a")
-	s.answers(true)
+	s.respond(true)
 	s.failed(c, errs.Rejected, "rejection_code", "no")
 }

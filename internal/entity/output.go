@@ -46,8 +46,8 @@ func (o *output) take() Step {
 	return out
 }
 
-// answer completes a call with err, or with the outcome already set in it if err is nil, and reports it to the metrics.
-func (o *output) answer(call *Call, err error) {
+// complete completes a call with err, or with the outcome already set in it if err is nil, and reports it to the metrics.
+func (o *output) complete(call *Call, err error) {
 	call.Err = err
 	if notify := o.cfg.Listener.Executed; notify != nil {
 		notify(call.Kind, o.now.Sub(call.Received), call.Outcome.Repeated, err)
@@ -105,12 +105,12 @@ func (o *output) sendPart(l *LoadRequest, t *Task) {
 			l.session = o.newID()
 			l.entity.snapshotAt = l.Result.Base
 		}
-		t.Base, t.Session, t.Carried, t.CarriedAt = Cold, l.session, l.Result.Carried, l.Result.Base
+		t.Base, t.Session, t.Carried, t.CarriedAt = Cold, l.session, l.Result.Snapshot, l.Result.Base
 		t.Revision = l.Result.Head.Revision
-		if l.Spec.AtMost > 0 {
-			t.Revision = l.Spec.AtMost
+		if l.Spec.MaxRevision > 0 {
+			t.Revision = l.Spec.MaxRevision
 		}
-		l.Spec.AtMost = t.Revision // exclude events appended during the load
+		l.Spec.MaxRevision = t.Revision // exclude events appended during the load
 	} else {
 		t.Follows = true
 	}
@@ -125,7 +125,7 @@ func (o *output) resumeParts(a *Attachment) {
 	parts := a.parts
 	a.parts = nil
 	for _, l := range parts {
-		l.Result = event.Loaded{}
+		l.Result = event.LoadResult{}
 		o.step.Loads = append(o.step.Loads, l)
 	}
 }

@@ -18,16 +18,16 @@ import (
 // pastModel is a Core with one stream and one handler. The state is a hash of the revisions folded and of a salt, so
 // changing the salt changes the fold of every event.
 type pastModel struct {
-	*stage
-	every      uint64 // the snapshot interval; 0 means never
-	version    uint32
-	salt       uint64
-	stateless  bool
-	migrations Migrations
-	pieceSize  int // events per load
+	*harness
+	snapshotInterval uint64 // the snapshot interval; 0 means never
+	version          uint32
+	salt             uint64
+	stateless        bool
+	migrations       Migrations
+	partSize         int // events per load
 
 	head, trimmed uint64 // events up to trimmed are gone
-	begins        uint64 // the first revision after the topic was deleted and created again
+	firstRevision uint64 // the first revision after the topic was deleted and created again
 	tombstones    map[uint64]bool
 	snapshots     map[uint64]*event.State
 
@@ -36,7 +36,7 @@ type pastModel struct {
 }
 
 func newPastModel(t *testing.T, every uint64, stateless bool) *pastModel {
-	m := &pastModel{stage: newStage(t, &gestav1.EntityKind{}), every: every, version: 1, stateless: stateless, pieceSize: 4096,
+	m := &pastModel{harness: newHarness(t, &gestav1.EntityKind{}), snapshotInterval: every, version: 1, stateless: stateless, partSize: 4096,
 		tombstones: map[uint64]bool{}, snapshots: map[uint64]*event.State{}, partial: map[uint64]uint64{}}
 	m.reattach()
 	return m
@@ -44,8 +44,8 @@ func newPastModel(t *testing.T, every uint64, stateless bool) *pastModel {
 
 // reattach replaces the handler with one that has the model's current settings.
 func (m *pastModel) reattach() {
-	policy := &gestav1.SnapshotPolicy{Policy: &gestav1.SnapshotPolicy_Every{Every: uint32(m.every)}}
-	if m.every == 0 {
+	policy := &gestav1.SnapshotPolicy{Policy: &gestav1.SnapshotPolicy_Every{Every: uint32(m.snapshotInterval)}}
+	if m.snapshotInterval == 0 {
 		policy.Policy = &gestav1.SnapshotPolicy_Never{Never: true}
 	}
 	m.core.Detach(m.att, "redeployed")
@@ -67,8 +67,8 @@ func decodePast(s *event.State) (state uint64) {
 }
 
 // base returns the newest tombstone or accepted snapshot at or below a revision.
-func (m *pastModel) base(atMost uint64, accept event.States) (uint64, *event.State) {
-	for r := atMost; r > m.trimmed && r >= m.begins; r-- {
+func (m *pastModel) base(atMost uint64, accept event.SnapshotSelector) (uint64, *event.State) {
+	for r := atMost; r > m.trimmed && r >= m.firstRevision; r-- {
 		if s := m.snapshots[r]; m.tombstones[r] || s != nil && accept.Has(s.Type, s.Version) {
 			return r, s
 		}
@@ -77,17 +77,17 @@ func (m *pastModel) base(atMost uint64, accept event.States) (uint64, *event.Sta
 }
 
 // foldTo returns the state at a revision, starting from the newest accepted snapshot.
-func (m *pastModel) foldTo(at uint64, accept event.States) uint64 {
+func (m *pastModel) foldTo(at uint64, accept event.SnapshotSelector) uint64 {
 	base, snapshot := m.base(at, accept)
 	state := decodePast(snapshot)
-	for r := max(base+1, m.begins); r <= at; r++ {
+	for r := max(base+1, m.firstRevision); r <= at; r++ {
 		state = m.step(state, r)
 	}
 	return state
 }
 
-func (m *pastModel) readable() event.States {
-	return event.States{Type: "S", Versions: []uint32{m.version}}
+func (m *pastModel) readable() event.SnapshotSelector {
+	return event.SnapshotSelector{Type: "S", Versions: []uint32{m.version}}
 }
 
 // write appends events as commands do: it builds on the newest snapshot, whichever fold wrote it.
@@ -96,47 +96,47 @@ func (m *pastModel) write(n int) {
 	last, _ := m.base(m.head, m.readable())
 	for range n {
 		m.head++
-		if state = m.step(state, m.head); m.every > 0 && m.head >= last+m.every {
+		if state = m.step(state, m.head); m.snapshotInterval > 0 && m.head >= last+m.snapshotInterval {
 			m.snapshots[m.head], last = m.encode(state), m.head
 		}
 	}
 }
 
 // load implements Log.Load.
-func (m *pastModel) load(spec event.LoadSpec) (event.Loaded, error) {
-	upTo := min(spec.AtMost, m.head)
-	got := event.Loaded{Head: event.Head{Revision: m.head}, Base: spec.After}
+func (m *pastModel) load(spec event.LoadSpec) (event.LoadResult, error) {
+	upTo := min(spec.MaxRevision, m.head)
+	got := event.LoadResult{Head: event.Head{Revision: m.head}, Base: spec.After}
 	if spec.After == 0 {
 		atMost := upTo
 		if spec.Below > 0 {
 			atMost = min(atMost, spec.Below-1)
 		}
-		got.Base, got.Carried = m.base(atMost, spec.Accept)
+		got.Base, got.Snapshot = m.base(atMost, spec.Accept)
 	}
 	if got.Base < m.trimmed || upTo <= m.trimmed {
-		return event.Loaded{}, errs.New(errs.Trimmed, "trimmed")
+		return event.LoadResult{}, errs.New(errs.Trimmed, "trimmed")
 	}
-	if upTo < m.begins {
-		return event.Loaded{}, errs.New(errs.NotFound, "the stream begins later")
+	if upTo < m.firstRevision {
+		return event.LoadResult{}, errs.New(errs.NotFound, "the stream begins later")
 	}
 	got.Revision, got.Deleted = got.Base, m.tombstones[got.Base] && got.Base == upTo
-	if got.Revision+1 < m.begins {
+	if got.Revision+1 < m.firstRevision {
 		if spec.After > 0 {
-			return event.Loaded{}, errs.New(errs.Trimmed, "trimmed")
+			return event.LoadResult{}, errs.New(errs.Trimmed, "trimmed")
 		}
-		got.Revision = m.begins - 1
+		got.Revision = m.firstRevision - 1
 	}
 	for n := 0; got.Revision < upTo; n++ {
-		if got.More = n >= min(m.pieceSize, spec.Bytes); got.More {
+		if got.More = n >= min(m.partSize, spec.MaxBytes); got.More {
 			break
 		}
 		got.Revision++
 		e := &eventwire.Event{ID: "e", Type: "E"}
 		if got.Deleted = m.tombstones[got.Revision]; got.Deleted {
-			e.Type, got.Base, got.Carried, got.Events = event.Tombstone, got.Revision, nil, nil
+			e.Type, got.Base, got.Snapshot, got.Events = event.Tombstone, got.Revision, nil, nil
 		}
 		recorded := eventwire.AppendRecorded(nil, eventwire.AppendEvent(nil, e), got.Revision, got.Revision, []byte("k"), []byte("a"), 0)
-		if got.Revision == m.begins {
+		if got.Revision == m.firstRevision {
 			recorded = eventwire.AppendBegins(recorded)
 		}
 		got.Events = append(got.Events, recorded)
@@ -204,7 +204,7 @@ func (m *pastModel) expect(at uint64) {
 		}
 		return
 	}
-	want := m.foldTo(at, event.States{})
+	want := m.foldTo(at, event.SnapshotSelector{})
 	if c.Err != nil || c.Outcome.Revision != at || decodePast(c.Outcome.State) != want {
 		m.Fatalf("revision %d: got state %d at revision %d (%v), want %d", at, decodePast(c.Outcome.State), c.Outcome.Revision, c.Err, want)
 	}
@@ -239,7 +239,7 @@ func TestPastStatesMatchPlainFold(t *testing.T) {
 			m.write(25)
 			// Commands that run after an unversioned change build on old snapshots. Only the early snapshot reveals
 			// that, so the model writes after such a change only while the stream has a usable early snapshot.
-			hasEarly, changed := m.every > 0, false
+			hasEarly, changed := m.snapshotInterval > 0, false
 			at := uint64(1)
 			for range 150 {
 				switch n := r.IntN(100); {
@@ -249,18 +249,18 @@ func TestPastStatesMatchPlainFold(t *testing.T) {
 					m.changeFold(r.IntN(3) == 0)
 					changed = true
 				case n < 16:
-					m.salt, m.version, m.every = m.salt+1, m.version+1, intervals[r.IntN(4)]
+					m.salt, m.version, m.snapshotInterval = m.salt+1, m.version+1, intervals[r.IntN(4)]
 					m.reattach()
 					hasEarly, changed = false, false
 				case n < 18 && !changed:
-					m.every = intervals[r.IntN(4)]
+					m.snapshotInterval = intervals[r.IntN(4)]
 					m.reattach()
 					hasEarly = false
 				case n < 20:
 					m.head++
 					m.tombstones[m.head] = true
 				case n < 24:
-					m.pieceSize = 1 + r.IntN(50)
+					m.partSize = 1 + r.IntN(50)
 				case n < 60:
 					at = at%m.head + 1
 					m.expect(at)
@@ -341,7 +341,7 @@ func TestPastStateOfRecreatedTopic(t *testing.T) {
 		m := newPastModel(t, 10, false)
 		m.write(25)
 		m.expect(at)
-		m.begins = m.head + 1
+		m.firstRevision = m.head + 1
 		m.write(30)
 		m.expect(28)
 		m.expect(55)

@@ -65,7 +65,7 @@ func (k *KindConfig) meets(n requirements) bool {
 // canLoad reports whether the handler folds or skips events of a type and version, either as stored or after a schema
 // migration.
 func (k *KindConfig) canLoad(typ []byte, version uint32) bool {
-	return k.accepts(typ, version) || k.migrations != nil && k.migrations().Leads([]byte(k.Name), typ, version, k.accepts)
+	return k.accepts(typ, version) || k.migrations != nil && k.migrations().CanMigrate([]byte(k.Name), typ, version, k.accepts)
 }
 
 // accepts reports whether the handler has declared that it folds or skips events of a type and version.

@@ -13,13 +13,13 @@ import (
 
 // service simulates handler processes that crash on any command whose name starts with "poison".
 type service struct {
-	*stage
+	*harness
 	alive []*Attachment
 	dead  int
 }
 
 func newService(t *testing.T, processes int) *service {
-	s := &service{stage: newStage(t, &gestav1.EntityKind{})}
+	s := &service{harness: newHarness(t, &gestav1.EntityKind{})}
 	s.alive = []*Attachment{s.att}
 	for range processes - 1 {
 		s.alive = append(s.alive, s.attach(&gestav1.EntityKind{}))
@@ -31,12 +31,12 @@ func newService(t *testing.T, processes int) *service {
 func (s *service) work() {
 	for len(s.tasks) > 0 {
 		t := s.tasks[0]
-		if !slices.Contains(s.alive, s.at[t.ID]) {
+		if !slices.Contains(s.alive, s.handlerByTask[t.ID]) {
 			s.tasks = s.tasks[1:]
 		} else if slices.ContainsFunc(t.Commands, func(c *Command) bool { return strings.HasPrefix(c.Name, "poison") }) {
-			s.crash(s.at[t.ID])
+			s.crash(s.handlerByTask[t.ID])
 		} else {
-			s.answers(true)
+			s.respond(true)
 		}
 	}
 }
@@ -45,7 +45,7 @@ func (s *service) work() {
 func (s *service) crash(a *Attachment) {
 	s.dead++
 	s.alive = slices.DeleteFunc(s.alive, func(o *Attachment) bool { return o == a })
-	s.tasks = slices.DeleteFunc(s.tasks, func(t *Task) bool { return s.at[t.ID] == a })
+	s.tasks = slices.DeleteFunc(s.tasks, func(t *Task) bool { return s.handlerByTask[t.ID] == a })
 	s.core.Lost(a, "it crashed")
 	s.settle()
 }
@@ -54,7 +54,7 @@ func (s *service) restart() {
 	s.alive = append(s.alive, s.attach(&gestav1.EntityKind{}))
 }
 
-func (s *service) ask(key, command, id string) *Call {
+func (s *service) execute(key, command, id string) *Call {
 	c := &Call{Kind: "k", Key: key, Command: command, ID: id, Received: s.now, Deadline: s.now.Add(time.Minute)}
 	s.core.Execute(c)
 	return c
@@ -72,11 +72,11 @@ func TestPoisonCrashesTwoProcesses(t *testing.T) {
 	s := newService(t, 4)
 	var others []*Call
 	for i := range 50 {
-		others = append(others, s.ask(fmt.Sprint(i), "C", ""))
+		others = append(others, s.execute(fmt.Sprint(i), "C", ""))
 	}
-	others = append(others, s.ask("a", "C", ""))
-	c := s.ask("a", "poison", "id")
-	others = append(others, s.ask("a", "C", ""))
+	others = append(others, s.execute("a", "C", ""))
+	c := s.execute("a", "poison", "id")
+	others = append(others, s.execute("a", "C", ""))
 	s.settle()
 	s.work()
 	s.failed(c, errs.Internal, "reason", "handler_failed")
@@ -85,7 +85,7 @@ func TestPoisonCrashesTwoProcesses(t *testing.T) {
 	}
 	for i := range 100 { // the client retries, with the same or new IDs, while a supervisor restarts processes
 		s.restart()
-		c := s.ask("a", "poison", []string{"id", "", fmt.Sprint(i)}[i%3])
+		c := s.execute("a", "poison", []string{"id", "", fmt.Sprint(i)}[i%3])
 		s.settle()
 		s.work()
 		s.failed(c, errs.Internal, "reason", "handler_failed")
@@ -100,7 +100,7 @@ func TestPoisonCrashesTwoProcesses(t *testing.T) {
 // A quarantined command is retried after a while, at the cost of one process. A new build gets it immediately.
 func TestQuarantineExpires(t *testing.T) {
 	s := newService(t, 4)
-	try := func() { s.ask("a", "poison", "id"); s.settle(); s.work() }
+	try := func() { s.execute("a", "poison", "id"); s.settle(); s.work() }
 	try()
 	s.restart()
 	s.restart()
@@ -121,7 +121,7 @@ func TestQuarantineExpires(t *testing.T) {
 		t.Fatal(err)
 	}
 	s.alive = []*Attachment{a}
-	c := s.ask("a", "poison", "id")
+	c := s.execute("a", "poison", "id")
 	if s.settle(); len(s.tasks) != 1 {
 		t.Fatal("the command was not sent to the new build:", c.Err)
 	}
@@ -133,7 +133,7 @@ func TestLastProcessIsProtected(t *testing.T) {
 		s := newService(t, processes)
 		var poisons []*Call
 		for i := range 12 {
-			poisons = append(poisons, s.ask(fmt.Sprint("p", i%6), fmt.Sprint("poison", i), ""))
+			poisons = append(poisons, s.execute(fmt.Sprint("p", i%6), fmt.Sprint("poison", i), ""))
 		}
 		for range 100 {
 			s.settle()
@@ -159,7 +159,7 @@ func TestRollingRestartLosesNothing(t *testing.T) {
 	for round := range 10 {
 		var calls []*Call
 		for i := range 100 {
-			calls = append(calls, s.ask(fmt.Sprint(i), "C", fmt.Sprint(round)))
+			calls = append(calls, s.execute(fmt.Sprint(i), "C", fmt.Sprint(round)))
 		}
 		s.settle()
 		s.crash(s.alive[0])
@@ -185,7 +185,7 @@ func TestPoisonedHistory(t *testing.T) {
 		s.core.Execute(c)
 		s.settle()
 		for len(s.tasks) > 0 {
-			s.crash(s.at[s.tasks[0].ID])
+			s.crash(s.handlerByTask[s.tasks[0].ID])
 		}
 		if c.Err == nil {
 			t.Fatal("the call did not fail")
@@ -203,24 +203,24 @@ func TestHangingCommand(t *testing.T) {
 	work := func() {
 		for i := 0; i < len(s.tasks); {
 			task := s.tasks[i]
-			if a := s.at[task.ID]; hangs[a] || len(task.Commands) > 0 && task.Commands[0].Name == "poison" {
+			if a := s.handlerByTask[task.ID]; hangs[a] || len(task.Commands) > 0 && task.Commands[0].Name == "poison" {
 				hangs[a] = true
 				i++
 				continue
 			}
 			s.tasks[0], s.tasks[i] = s.tasks[i], s.tasks[0]
-			s.answers(true)
+			s.respond(true)
 			i = 0
 		}
 	}
 	for range 5 {
-		c := s.ask("a", "poison", "id")
+		c := s.execute("a", "poison", "id")
 		s.settle()
 		work()
 		s.wait(time.Second)
 		var others []*Call
 		for i := range 20 {
-			others = append(others, s.ask(fmt.Sprint(i), "C", ""))
+			others = append(others, s.execute(fmt.Sprint(i), "C", ""))
 		}
 		s.settle()
 		for range 110 {
@@ -243,7 +243,7 @@ func TestHangingCommand(t *testing.T) {
 func TestPoisonedName(t *testing.T) {
 	s := newService(t, 6)
 	for i := range 20 {
-		c := s.ask(fmt.Sprint(i), "poison", "")
+		c := s.execute(fmt.Sprint(i), "poison", "")
 		s.settle()
 		s.work()
 		if c.Err == nil {

@@ -13,7 +13,7 @@ import (
 // TestReceiptIsCommittedWithDecision checks that a receipt is the last stream of its command's commit, and that only a
 // conflict on the entity's own stream leads to a new decision.
 func TestReceiptIsCommittedWithDecision(t *testing.T) {
-	s := newStage(t, &gestav1.EntityKind{})
+	s := newHarness(t, &gestav1.EntityKind{})
 	receipt := &event.Receipt{Key: "pair", Expected: 3, ID: "r", Data: []byte("{}")}
 	send := func() *Call {
 		c := &Call{Kind: "k", Key: "a", Command: "C", ID: "c", Received: s.now, Receipt: receipt}

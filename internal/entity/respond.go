@@ -36,7 +36,7 @@ func (x *executor) committed(call *event.Call) {
 	if e.pendingWrites--; e.lastWrite == w.cmd {
 		e.lastWrite = nil
 	}
-	if !e.broken && (call.Err != nil || call.Outcome.Repeated || call.Outcome.Overtaken || w.lastRevision() != w.cmd.revision) {
+	if !e.broken && (call.Err != nil || call.Outcome.Duplicate || call.Outcome.Interleaved || w.lastRevision() != w.cmd.revision) {
 		x.invalidate(e) // immediately, so that nothing more is decided on the invalid state
 	} else {
 		x.respond(e)
@@ -93,7 +93,7 @@ func (x *executor) confirmed(q *Confirmation) {
 		x.respond(e)
 		return
 	}
-	x.answerDuplicates(q)
+	x.completeDuplicates(q)
 	if q.Head != q.revision {
 		switch next := e.nextWrite(); {
 		case next == nil:
@@ -109,15 +109,15 @@ func (x *executor) confirmed(q *Confirmation) {
 	x.respond(e)
 }
 
-// answerDuplicates answers the commands for which a confirmation found that their ID was used before. They get the
+// completeDuplicates answers the commands for which a confirmation found that their ID was used before. They get the
 // outcome of the original instead of their new decision.
-func (x *executor) answerDuplicates(q *Confirmation) {
-	for i := range q.Known {
-		k := &q.Known[i]
-		cmd := q.commands[k.Place]
+func (x *executor) completeDuplicates(q *Confirmation) {
+	for i := range q.Results {
+		k := &q.Results[i]
+		cmd := q.commands[k.Index]
 		cmd.original = k
 	}
-	if len(q.Known) == 0 {
+	if len(q.Results) == 0 {
 		return
 	}
 	var rest commandQueue

@@ -24,9 +24,9 @@ func TestSimulation(t *testing.T) {
 			s = *seed
 		}
 		ok := t.Run(fmt.Sprint(s), func(t *testing.T) {
-			w := newWorld(t, s)
-			w.deletes, w.mortal, w.checks, w.builds = s%3 == 0, s%6 == 0, s%4 == 0, s%5 < 3
-			w.once, w.single, w.compacts = s%4 == 2, s%8 < 3, s%7 < 4
+			w := newSimulation(t, s)
+			w.deletes, w.noRecreate, w.checks, w.builds = s%3 == 0, s%6 == 0, s%4 == 0, s%5 < 3
+			w.foldsOnce, w.singleCommand, w.compacts = s%4 == 2, s%8 < 3, s%7 < 4
 			w.run(1500)
 			for k, n := range w.counts {
 				sum[k] += n
@@ -46,28 +46,28 @@ func TestSimulation(t *testing.T) {
 }
 
 // run takes random steps, then stops injecting faults and runs until the system is idle.
-func (w *world) run(steps int) {
+func (w *simulation) run(steps int) {
 	w.attach()
-	w.absorb()
+	w.applyStep()
 	for range steps {
 		w.step()
-		w.absorb()
+		w.applyStep()
 		w.checkHandlers()
 	}
-	w.calm = true
+	w.noFaults = true
 	w.handlers = append([]*actor(nil), w.handlers...)
 	for len(w.handlers) > 0 {
-		w.handlers[0].leave()
-		w.absorb()
+		w.handlers[0].detach()
+		w.applyStep()
 	}
-	w.attach().forgets = false
-	w.absorb()
+	w.attach().stateless = false
+	w.applyStep()
 	for range 200 {
 		for _, q := range w.retry {
 			w.send(q)
 		}
 		w.retry = nil
-		w.absorb()
+		w.applyStep()
 		w.settle()
 		w.advance(time.Second)
 		if len(w.calls) == 0 && len(w.retry) == 0 {
@@ -78,7 +78,7 @@ func (w *world) run(steps int) {
 }
 
 // checkIdle asserts that every call has been answered and that all idle entities are evicted.
-func (w *world) checkIdle() {
+func (w *simulation) checkIdle() {
 	w.t.Helper()
 	w.settle()
 	w.checkHandlers()
@@ -86,22 +86,22 @@ func (w *world) checkIdle() {
 		w.t.Fatalf("%d calls have no answer; %+v", len(w.calls), st)
 	}
 	w.advance(time.Minute)
-	w.handlers[0].leave()
-	w.absorb()
+	w.handlers[0].detach()
+	w.applyStep()
 	if st := w.core.Stats(); !reflect.DeepEqual(st, Stats{}) || len(w.core.entities.kinds) != 0 || len(w.core.commands.byID) != 0 {
 		w.t.Fatalf("left behind: %+v, %d kinds, %d ids", st, len(w.core.entities.kinds), len(w.core.commands.byID))
 	}
 }
 
-func (w *world) advance(by time.Duration) {
+func (w *simulation) advance(by time.Duration) {
 	w.now = w.now.Add(by)
 	w.core.At(w.now)
 	w.core.Tick()
-	w.absorb()
+	w.applyStep()
 }
 
 // settle completes all work in flight.
-func (w *world) settle() {
+func (w *simulation) settle() {
 	for range 10_000 {
 		switch {
 		case len(w.inFlight) > 0:
@@ -109,25 +109,25 @@ func (w *world) settle() {
 		case len(w.outcomes) > 0:
 			w.outcome()
 		case len(w.loads) > 0:
-			w.oneLoad(0)
+			w.completeLoad(0)
 		case len(w.confirms) > 0:
-			w.oneConfirm(0)
+			w.completeConfirm(0)
 		default:
 			busy := false
 			for _, h := range w.handlers {
 				busy = busy || len(h.tasks) > 0
 				h.work()
 			}
-			if w.absorb(); !busy && len(w.loads) == 0 {
+			if w.applyStep(); !busy && len(w.loads) == 0 {
 				return
 			}
 		}
-		w.absorb()
+		w.applyStep()
 	}
 	w.t.Fatal("the simulation does not become idle")
 }
 
-func (w *world) outcome() {
+func (w *simulation) outcome() {
 	call := w.outcomes[0]
 	w.outcomes = w.outcomes[1:]
 	if u, _ := call.User.(*write); u != nil {
@@ -135,23 +135,23 @@ func (w *world) outcome() {
 	}
 }
 
-func (w *world) oneLoad(i int) {
+func (w *simulation) completeLoad(i int) {
 	l := w.loads[i]
 	w.loads = append(w.loads[:i], w.loads[i+1:]...)
 	w.load(l)
 }
 
-func (w *world) oneConfirm(i int) {
+func (w *simulation) completeConfirm(i int) {
 	q := w.confirms[i]
 	w.confirms = append(w.confirms[:i], w.confirms[i+1:]...)
 	w.confirm(q)
 }
 
 // step performs one random action.
-func (w *world) step() {
+func (w *simulation) step() {
 	switch n := w.rand.IntN(100); {
 	case n < 20:
-		w.ask()
+		w.sendCommand()
 	case n < 45:
 		if len(w.handlers) > 0 {
 			w.handlers[w.rand.IntN(len(w.handlers))].work()
@@ -166,21 +166,21 @@ func (w *world) step() {
 		}
 	case n < 83:
 		if len(w.loads) > 0 {
-			w.oneLoad(w.rand.IntN(len(w.loads)))
+			w.completeLoad(w.rand.IntN(len(w.loads)))
 		}
 	case n < 91:
 		if len(w.confirms) > 0 {
-			w.oneConfirm(w.rand.IntN(len(w.confirms)))
+			w.completeConfirm(w.rand.IntN(len(w.confirms)))
 		}
 	case n < 92:
 		key := w.key()
-		w.foreign(key)
+		w.appendExternal(key)
 		for w.compacts && w.chance(60) {
-			w.foreign(key)
+			w.appendExternal(key)
 		}
 	case n < 93:
 		if w.chance(30) {
-			w.lose()
+			w.loseLeadership()
 		}
 	case n < 97:
 		w.advance(time.Duration(w.rand.IntN(400)) * time.Millisecond)
@@ -193,12 +193,12 @@ func (w *world) step() {
 	}
 }
 
-func (w *world) churnHandlers() {
+func (w *simulation) churnHandlers() {
 	switch {
 	case len(w.handlers) == 0 || len(w.handlers) < 3 && w.chance(20):
 		w.attach()
 	case w.chance(10):
-		w.handlers[w.rand.IntN(len(w.handlers))].leave()
+		w.handlers[w.rand.IntN(len(w.handlers))].detach()
 	case w.chance(10):
 		w.handlers[w.rand.IntN(len(w.handlers))].crash()
 	case w.chance(15):

@@ -33,14 +33,14 @@ func (f *fold) needsVerification(l *LoadRequest) bool {
 	if f.cacheEntry == nil || f.trustSnapshots || l.taskID != 0 {
 		return false
 	}
-	return l.binding.conf.producesState(l.Result.Carried) && f.verifiedBase != l.Result.Base && !f.cacheEntry.verified[l.Result.Base]
+	return l.binding.conf.producesState(l.Result.Snapshot) && f.verifiedBase != l.Result.Base && !f.cacheEntry.verified[l.Result.Base]
 }
 
 // verify checks that the handler still reproduces the snapshot that a read would start from, and one near the start of
 // the stream, and then restarts the read. After a mismatch the read folds all events, or fails if the kind has
 // check_replay. Such a kind needs no second check, because its commands never build on a snapshot that fails
 // verification.
-func (fr *foldRunner) verify(f *fold, got *event.Loaded) {
+func (fr *foldRunner) verify(f *fold, got *event.LoadResult) {
 	entry, base := f.cacheEntry, got.Base
 	strict := f.kind.conf != nil && f.kind.conf.CheckReplay
 	limit := entry.binding.conf.earlyLimit()
@@ -63,13 +63,13 @@ func (fr *foldRunner) verify(f *fold, got *event.Loaded) {
 	}
 	// A check runs on another handler if this one detaches or cannot read the events. Its result then counts for this
 	// read only.
-	run := func(check *fold, then func(same bool, err error)) {
+	run := func(check *fold, done func(same bool, err error)) {
 		fr.recompute(f.call, check, func(same bool, err error) {
 			cacheable = cacheable && check.binding == entry.binding
-			then(same, err)
+			done(same, err)
 		})
 	}
-	run(&fold{kind: f.kind, revision: base, want: got.Carried, fromEvents: !strict && base <= limit}, func(same bool, err error) {
+	run(&fold{kind: f.kind, revision: base, want: got.Snapshot, fromEvents: !strict && base <= limit}, func(same bool, err error) {
 		if err != nil || !same || strict || base <= limit || entry.earlyChecked || f.finished {
 			finish(same, err)
 			return
@@ -128,11 +128,11 @@ func (f *fold) seeksEarlySnapshot() bool { return f.early && f.want == nil }
 // verifyEarlySnapshot continues the check of a snapshot near the start of the stream: it recomputes the snapshot that
 // load l found from the first event. It ends the check if there is no snapshot of the current state version.
 func (fr *foldRunner) verifyEarlySnapshot(f *fold, l *LoadRequest) {
-	if !l.binding.conf.producesState(l.Result.Carried) {
+	if !l.binding.conf.producesState(l.Result.Snapshot) {
 		fr.end(f, nil, nil)
 		return
 	}
-	f.revision, f.want, f.fromEvents = l.Result.Base, l.Result.Carried, true
+	f.revision, f.want, f.fromEvents = l.Result.Base, l.Result.Snapshot, true
 	fr.start(f)
 }
 

@@ -23,9 +23,9 @@ type Serving struct {
 	AllowsRecreate bool      // deleted entities may be recreated
 	// State and Version identify the states that the newest handler writes. Reads lists the versions that all handlers
 	// read.
-	State   string
-	Version uint32
-	Reads   []uint32
+	State            string
+	Version          uint32
+	ReadableVersions []uint32
 }
 
 // Stats returns the current statistics.
@@ -36,8 +36,8 @@ func (c *Core) Stats() Stats {
 		s.InFlight += k.inFlight
 		if k.attached > 0 {
 			s.Serving = append(s.Serving, Serving{
-				Kind: k.name, Service: k.service, Processes: len(k.bindings), Since: k.servedSince, AllowsRecreate: k.conf.NewLife,
-				State: k.conf.State, Version: k.conf.Version, Reads: k.commonStateVersions(),
+				Kind: k.name, Service: k.service, Processes: len(k.bindings), Since: k.servedSince, AllowsRecreate: k.conf.AllowRecreate,
+				State: k.conf.State, Version: k.conf.Version, ReadableVersions: k.commonStateVersions(),
 			})
 		}
 	}

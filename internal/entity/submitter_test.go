@@ -20,8 +20,8 @@ type slowLog struct {
 }
 
 func (l *slowLog) Submit(calls []*event.Call, done func(*event.Call)) { l.submit(calls, done) }
-func (l *slowLog) Load(context.Context, event.LoadSpec) (event.Loaded, error) {
-	return event.Loaded{}, nil
+func (l *slowLog) Load(context.Context, event.LoadSpec) (event.LoadResult, error) {
+	return event.LoadResult{}, nil
 }
 func (l *slowLog) Shard(_, _ []byte) uint32                              { return 1 }
 func (l *slowLog) Lookup(context.Context, uint32, []*event.Lookup) error { return nil }
@@ -35,8 +35,8 @@ func (l *slowLog) Versions(context.Context, string, string, func([]byte, uint32,
 
 // acceptingHandler immediately accepts every command with one event.
 type acceptingHandler struct {
-	asked chan string // keys of the received tasks
-	in    chan *Attached
+	received chan string // keys of the received tasks
+	in       chan *Attached
 }
 
 func (h *acceptingHandler) End(error) {}
@@ -50,11 +50,11 @@ func (h *acceptingHandler) Send(f Frame) {
 			r.Decisions = append(r.Decisions, Decision{Verdict: Accepted, Events: [][]byte{e}})
 		}
 		a.Results([]*Result{r}, len(t.Commands))
-		h.asked <- t.Key
+		h.received <- t.Key
 	}
 }
 
-func within[T any](t *testing.T, what string, c <-chan T) (v T) {
+func receiveWithTimeout[T any](t *testing.T, what string, c <-chan T) (v T) {
 	t.Helper()
 	select {
 	case v = <-c:
@@ -79,7 +79,7 @@ func TestSlowSubmitBlocksNoOtherEntity(t *testing.T) {
 	d := Open(Config{Limits: limits.Default(), Logger: slog.New(slog.DiscardHandler), IDPrefix: "t"}, log, clock.System())
 	defer d.Close()
 	defer find()
-	h := &acceptingHandler{asked: make(chan string, 2), in: make(chan *Attached, 1)}
+	h := &acceptingHandler{received: make(chan string, 2), in: make(chan *Attached, 1)}
 	kind := KindConfig{Name: "k", State: "s", Timeout: time.Hour, Idle: time.Hour, Concurrency: 9, Queue: 9, EntityQueue: 9}
 	a, err := d.Attach(t.Context(), &Hello{Service: "s", Credit: 9, Kinds: []KindConfig{kind}}, h)
 	if err != nil {
@@ -92,14 +92,14 @@ func TestSlowSubmitBlocksNoOtherEntity(t *testing.T) {
 		d.Execute([]*Call{{Kind: "k", Key: key, Command: "do", Received: now, Deadline: now.Add(time.Hour), Done: func(c *Call) { answered <- c }}})
 	}
 	execute("a")
-	within(t, "the commit of a", submitting)
+	receiveWithTimeout(t, "the commit of a", submitting)
 	execute("b")
 	for range 2 {
-		within(t, "a question to the handler", h.asked)
+		receiveWithTimeout(t, "a question to the handler", h.received)
 	}
 	find()
 	for range 2 {
-		if c := within(t, "an answer", answered); c.Err != nil {
+		if c := receiveWithTimeout(t, "an answer", answered); c.Err != nil {
 			t.Errorf("%s: %v", c.Key, c.Err)
 		}
 	}

@@ -57,8 +57,8 @@ func (t *activeTask) abandonSession() {
 
 // coldTask returns a task that makes the handler start a new session from base, which holds a snapshot or cached state
 // and the events after it.
-func coldTask(e *entity, session uint64, base *event.Loaded) *Task {
-	return &Task{Kind: e.kind.name, Key: e.key, Session: session, Revision: e.revision, Base: Cold, Carried: base.Carried, CarriedAt: base.Base, Events: base.Events}
+func coldTask(e *entity, session uint64, base *event.LoadResult) *Task {
+	return &Task{Kind: e.kind.name, Key: e.key, Session: session, Revision: e.revision, Base: Cold, Carried: base.Snapshot, CarriedAt: base.Base, Events: base.Events}
 }
 
 // sendTask adds an entity's queued commands to t and sends it to handler b. If no command needs the handler, it sends
@@ -94,12 +94,12 @@ func (x *executor) sendTask(e *entity, b *binding, t *Task) {
 // handler's credit. Commands that fail precheck or cannot be encoded go straight to the decided queue.
 func (x *executor) fillTask(e *entity, b *binding, t *Task, active *activeTask) {
 	room := min(maxTaskCommands, b.attachment.credit)
-	if b.oneByOne {
+	if b.singleCommand {
 		room = 1
 	}
 	for size := 0; active.numCommands < room && size < maxTaskBytes && x.commands.pruneQueue(e); {
 		cmd := e.queue.first
-		if active.numCommands > 0 && (cmd.call.Expects || cmd.call.Command == "") {
+		if active.numCommands > 0 && (cmd.call.HasExpected || cmd.call.Command == "") {
 			return // it depends on the outcome of the earlier commands
 		}
 		if x.crashes.nonEmpty.Load() && x.crashes.isSuspect(cmd) && e.kind.trial != cmd || active.numCommands > 0 && active.commands.first.suspect {

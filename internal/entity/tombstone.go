@@ -6,7 +6,7 @@ import (
 )
 
 // tombstoneID returns the ID of the event that deleted an entity, or nil if it is not deleted.
-func tombstoneID(l *event.Loaded) []byte {
+func tombstoneID(l *event.LoadResult) []byte {
 	var v eventwire.View
 	if !l.Deleted || len(l.Events) == 0 || eventwire.ViewRecorded(l.Events[0], &v) != nil {
 		return nil
@@ -21,7 +21,7 @@ func hasEventsAfterTombstone(l *LoadRequest) bool {
 	if got.Deleted || got.Revision == 0 {
 		return false
 	}
-	if l.Spec.After == 0 && got.Base > 0 && got.Carried == nil {
+	if l.Spec.After == 0 && got.Base > 0 && got.Snapshot == nil {
 		return true // only a tombstone lets a load start mid-stream without a snapshot
 	}
 	var v eventwire.View

@@ -35,7 +35,7 @@ func TestDetachFreesConcurrencySlots(t *testing.T) {
 		t.Fatalf("%d loads at once", len(s.Loads))
 	}
 	first := s.Loads[0]
-	first.Result = event.Loaded{}
+	first.Result = event.LoadResult{}
 	c.Loaded(first)
 	s = c.Take()
 	if len(s.Send) != 1 || len(s.Loads) != 0 {

@@ -63,9 +63,9 @@ func (m *builder) begin(streams, events, size int) (list []Prepared, err error) 
 	case streams == 0:
 		return nil, m.reject("streams", invalid("must contain at least one stream"))
 	case streams > m.lim.CommitStreams:
-		return nil, m.reject("streams", over("commit_streams", streams, m.lim.CommitStreams, "streams"))
+		return nil, m.reject("streams", overLimit("commit_streams", streams, m.lim.CommitStreams, "streams"))
 	case events > m.lim.CommitEvents:
-		return nil, m.reject("events", over("commit_events", events, m.lim.CommitEvents, "events in total"))
+		return nil, m.reject("events", overLimit("commit_events", events, m.lim.CommitEvents, "events in total"))
 	}
 	if m.traceparent != nil {
 		size += events * traceparentOverhead
@@ -103,7 +103,7 @@ func (m *builder) setCommandID(id []byte) error {
 }
 
 // prepare validates one event and encodes it canonically.
-func (m *builder) prepare(p *parts, to *Prepared) error {
+func (m *builder) prepare(p *eventFields, to *Prepared) error {
 	if m.traceparent != nil {
 		p.trace(m.traceparent)
 	}
@@ -164,7 +164,7 @@ func (m *builder) checkCommit() error {
 	m.stream = -1
 	c := m.commit
 	if c.Bytes > m.lim.CommitBytes {
-		return m.reject("events", over("commit_bytes", c.Bytes, m.lim.CommitBytes, "bytes in total"))
+		return m.reject("events", overLimit("commit_bytes", c.Bytes, m.lim.CommitBytes, "bytes in total"))
 	}
 	for i := range c.Streams {
 		if err := m.checkIDs(i); err != nil {
@@ -219,5 +219,5 @@ func (m *builder) reject(name string, p *problem) error {
 	case name != "":
 		path += "." + name
 	}
-	return p.in(path)
+	return p.forField(path)
 }

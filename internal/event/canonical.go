@@ -14,7 +14,7 @@ import (
 )
 
 // check validates an event against the limits and naming rules, and sorts its metadata.
-func (p *parts) check(lim *limits.Limits, s *dupFinder) (name string, bad *problem) {
+func (p *eventFields) check(lim *limits.Limits, s *dupFinder) (name string, bad *problem) {
 	if bad := idProblem(p.id, lim); bad != nil {
 		return "id", bad
 	}
@@ -25,7 +25,7 @@ func (p *parts) check(lim *limits.Limits, s *dupFinder) (name string, bad *probl
 		return "schema_version", invalid("must be at most %[2]d, got %[1]d", p.schemaVersion, uint32(math.MaxUint32))
 	}
 	if len(p.data) > lim.EventBytes {
-		return "data", over("event_bytes", len(p.data), lim.EventBytes, "bytes")
+		return "data", overLimit("event_bytes", len(p.data), lim.EventBytes, "bytes")
 	}
 	if len(p.contentType) > 0 {
 		if bad := contentTypeProblem(p.contentType); bad != nil {
@@ -35,7 +35,7 @@ func (p *parts) check(lim *limits.Limits, s *dupFinder) (name string, bad *probl
 	if bad := sourceProblem(p.source); bad != nil {
 		return "source", bad
 	}
-	if p.timed {
+	if p.hasTime {
 		if bad := p.timeProblem(); bad != nil {
 			return "time", bad
 		}
@@ -49,13 +49,13 @@ func (p *parts) check(lim *limits.Limits, s *dupFinder) (name string, bad *probl
 // The first and last valid seconds of a timestamp: 0001-01-01T00:00:01Z and 9999-12-31T23:59:59Z. The second before the
 // first means "no time" in the libraries of several languages.
 const (
-	firstSecond = -62135596799
-	lastSecond  = 253402300799
+	minUnixSeconds = -62135596799
+	maxUnixSeconds = 253402300799
 )
 
 // timeProblem validates the event's time.
-func (p *parts) timeProblem() *problem {
-	if p.seconds < firstSecond || p.seconds > lastSecond {
+func (p *eventFields) timeProblem() *problem {
+	if p.seconds < minUnixSeconds || p.seconds > maxUnixSeconds {
 		return invalid("must be between the years 1 and 9999")
 	}
 	if p.nanos < 0 || p.nanos > 999_999_999 {
@@ -65,9 +65,9 @@ func (p *parts) timeProblem() *problem {
 }
 
 // metadataProblem sorts the event's metadata by name and validates it.
-func (p *parts) metadataProblem(lim *limits.Limits) *problem {
+func (p *eventFields) metadataProblem(lim *limits.Limits) *problem {
 	if len(p.metadata) > lim.MetadataEntries {
-		return over("metadata_entries", len(p.metadata), lim.MetadataEntries, "entries")
+		return overLimit("metadata_entries", len(p.metadata), lim.MetadataEntries, "entries")
 	}
 	if !slices.IsSortedFunc(p.metadata, byName) {
 		slices.SortStableFunc(p.metadata, byName)
@@ -85,7 +85,7 @@ func (p *parts) metadataProblem(lim *limits.Limits) *problem {
 		}
 	}
 	if size > lim.MetadataBytes {
-		return over("metadata_bytes", size, lim.MetadataBytes, "bytes")
+		return overLimit("metadata_bytes", size, lim.MetadataBytes, "bytes")
 	}
 	return nil
 }
@@ -93,12 +93,12 @@ func (p *parts) metadataProblem(lim *limits.Limits) *problem {
 func byName(a, b pair) int { return bytes.Compare(a.name, b.name) }
 
 // checkTags validates the event's tags. On failure, name is the field that has the problem.
-func (p *parts) checkTags(lim *limits.Limits, s *dupFinder) (name string, bad *problem) {
+func (p *eventFields) checkTags(lim *limits.Limits, s *dupFinder) (name string, bad *problem) {
 	if len(p.tags) == 0 {
 		return "", nil
 	}
 	if len(p.tags) > lim.Tags {
-		return "tags", over("tags", len(p.tags), lim.Tags, "tags")
+		return "tags", overLimit("tags", len(p.tags), lim.Tags, "tags")
 	}
 	for i, tag := range p.tags {
 		if len(tag) == 0 {
@@ -117,13 +117,13 @@ func (p *parts) checkTags(lim *limits.Limits, s *dupFinder) (name string, bad *p
 }
 
 // append appends the canonical encoding, which equals the output of eventwire.AppendEvent. The metadata must be sorted.
-func (p *parts) append(dst []byte) []byte {
+func (p *eventFields) append(dst []byte) []byte {
 	dst = appendBytes(dst, 1, p.id)
 	dst = appendBytes(dst, 2, p.typ)
 	dst = appendVarint(dst, 3, p.schemaVersion)
 	dst = appendBytes(dst, 4, p.contentType)
 	dst = appendBytes(dst, 5, p.data)
-	if p.timed {
+	if p.hasTime {
 		dst = append(dst, 6<<3|2, byte(sizeVarint(uint64(p.seconds))+sizeVarint(uint64(p.nanos))))
 		dst = appendVarint(dst, 1, uint64(p.seconds))
 		dst = appendVarint(dst, 2, uint64(p.nanos))

@@ -6,8 +6,8 @@ import (
 	"github.com/gesta-db/gesta/api/eventwire"
 )
 
-// Caused reports whether an encoded gesta.v1.Event has a causation ID, as the events decided by handlers do.
-func Caused(event []byte) bool {
+// HasCausationID reports whether an encoded gesta.v1.Event has a causation ID, as the events decided by handlers do.
+func HasCausationID(event []byte) bool {
 	if !bytes.Contains(event, []byte(CausationID)) {
 		return false
 	}

@@ -6,11 +6,11 @@ import "strings"
 // a new cluster with the same logs. The new ID is the original one followed by a dash and a suffix.
 
 // RecoveredCluster returns the ID of the cluster that a forced recovery creates from cluster. suffix must be unique.
-func RecoveredCluster(cluster, suffix string) string { return FoundedCluster(cluster) + "-" + suffix }
+func RecoveredCluster(cluster, suffix string) string { return OriginalCluster(cluster) + "-" + suffix }
 
-// FoundedCluster returns a cluster's original ID from before any forced recovery. The logs contain this ID, and all
+// OriginalCluster returns a cluster's original ID from before any forced recovery. The logs contain this ID, and all
 // clusters with a common origin share it.
-func FoundedCluster(cluster string) string {
-	founded, _, _ := strings.Cut(cluster, "-")
-	return founded
+func OriginalCluster(cluster string) string {
+	original, _, _ := strings.Cut(cluster, "-")
+	return original
 }

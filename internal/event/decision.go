@@ -18,12 +18,12 @@ const CausationID = "causation_id"
 // CheckMetadata validates a command's metadata, sorted by name, against the limits for event metadata, to which it will
 // be added. The error is errs.Invalid or errs.TooLarge.
 func CheckMetadata(pairs []Pair, lim *limits.Limits) error {
-	p := parts{metadata: make([]pair, 0, len(pairs))}
+	p := eventFields{metadata: make([]pair, 0, len(pairs))}
 	for _, m := range pairs {
 		p.metadata = append(p.metadata, pair{[]byte(m.Name), []byte(m.Value)})
 	}
 	if bad := p.metadataProblem(lim); bad != nil {
-		return bad.in("metadata")
+		return bad.forField("metadata")
 	}
 	return nil
 }
@@ -32,17 +32,17 @@ func CheckMetadata(pairs []Pair, lim *limits.Limits) error {
 // the field.
 func CheckCommand(key, command, id string, p *Payload, lim *limits.Limits) error {
 	if key == "" {
-		return invalid("is required").in("key")
+		return invalid("is required").forField("key")
 	}
 	if bad := textProblem([]byte(key), "key_bytes", lim.KeyBytes); bad != nil {
-		return bad.in("key")
+		return bad.forField("key")
 	}
 	if bad := typeProblem([]byte(command), lim); bad != nil {
-		return bad.in("command")
+		return bad.forField("command")
 	}
 	if id != "" {
 		if bad := idProblem([]byte(id), lim); bad != nil {
-			return bad.in("id")
+			return bad.forField("id")
 		}
 	}
 	return CheckPayload("payload", p, "event_bytes", lim.EventBytes)
@@ -52,15 +52,15 @@ func CheckCommand(key, command, id string, p *Payload, lim *limits.Limits) error
 // field.
 func CheckPayload(field string, p *Payload, limit string, maximum int) error {
 	if len(p.Data) > maximum {
-		return over(limit, len(p.Data), maximum, "bytes").in(field)
+		return overLimit(limit, len(p.Data), maximum, "bytes").forField(field)
 	}
 	if p.ContentType != "" {
 		if bad := contentTypeProblem([]byte(p.ContentType)); bad != nil {
-			return bad.in(field + ".content_type")
+			return bad.forField(field + ".content_type")
 		}
 	}
 	if bad := textProblem([]byte(p.Type), "type", maxPayloadTypeBytes); bad != nil {
-		return bad.in(field + ".type")
+		return bad.forField(field + ".type")
 	}
 	return nil
 }
@@ -75,10 +75,10 @@ type Stamp struct {
 	// Time is when the command arrived.
 	Time time.Time
 	// Metadata is the command's metadata, sorted by name. Cause is the command's ID.
-	Metadata []Pair
-	Cause    string
-	// Declared reports whether the handler may emit an event type. If it is nil, all types are allowed.
-	Declared func(typ []byte, version uint32) bool
+	Metadata    []Pair
+	CausationID string
+	// AllowsType reports whether the handler may emit an event type. If it is nil, all types are allowed.
+	AllowsType func(typ []byte, version uint32) bool
 }
 
 // Stamper prepares the events of decisions. It reuses its buffers and is not safe for concurrent use.
@@ -99,7 +99,7 @@ func (s *Stamper) Prepare(st *Stamp, raw [][]byte, end bool, list []Prepared, li
 		n++
 	}
 	if n > lim.CommitEvents {
-		return nil, 0, over("commit_events", n, lim.CommitEvents, "events").in("events")
+		return nil, 0, overLimit("commit_events", n, lim.CommitEvents, "events").forField("events")
 	}
 	rawBytes := 0
 	for _, b := range raw {
@@ -118,14 +118,14 @@ func (s *Stamper) Prepare(st *Stamp, raw [][]byte, end bool, list []Prepared, li
 		events, slab, err = s.tombstone(st, len(raw), events, slab, lim)
 	}
 	if len(slab) > lim.CommitBytes {
-		return nil, 0, over("commit_bytes", len(slab), lim.CommitBytes, "bytes in total").in("events")
+		return nil, 0, overLimit("commit_bytes", len(slab), lim.CommitBytes, "bytes in total").forField("events")
 	}
 	return events, len(slab), s.checkUniqueIDs(events, err)
 }
 
 // maxOverhead returns an upper bound for the bytes that st adds to an event.
 func (s *Stamper) maxOverhead(st *Stamp) int {
-	n := len(st.ID) + len(st.Cause) + len(CausationID) + 64
+	n := len(st.ID) + len(st.CausationID) + len(CausationID) + 64
 	for _, m := range st.Metadata {
 		n += len(m.Name) + len(m.Value) + 10
 	}
@@ -135,13 +135,13 @@ func (s *Stamper) maxOverhead(st *Stamp) int {
 // prepare validates the decision's event b, which has index i. It appends its canonical encoding to slab and the event
 // to events, and returns both.
 func (s *Stamper) prepare(st *Stamp, i int, b []byte, events []Prepared, slab []byte, lim *limits.Limits) ([]Prepared, []byte, error) {
-	p := parts{metadata: s.metadata[:0], tags: s.tags[:0]}
+	p := eventFields{metadata: s.metadata[:0], tags: s.tags[:0]}
 	name, bad := p.scan(b)
 	s.scratch = s.scratch[:0]
 	if bad == nil && string(p.typ) == Tombstone {
 		name, bad = "type", invalid("%s is reserved; to delete the entity, set the decision's delete field instead", Tombstone)
 	}
-	if bad == nil && st.Declared != nil && !st.Declared(p.typ, uint32(p.schemaVersion)) {
+	if bad == nil && st.AllowsType != nil && !st.AllowsType(p.typ, uint32(p.schemaVersion)) {
 		name, bad = "type", invalid("%.80q (version %d) was not declared by the handler; list it in the events of the Hello message that the handler sends when it attaches", p.typ, p.schemaVersion)
 	}
 	if bad == nil {
@@ -150,7 +150,7 @@ func (s *Stamper) prepare(st *Stamp, i int, b []byte, events []Prepared, slab []
 	}
 	s.metadata, s.tags = p.metadata, p.tags
 	if bad != nil {
-		return nil, nil, bad.in("events[" + strconv.Itoa(i) + "]." + name)
+		return nil, nil, bad.forField("events[" + strconv.Itoa(i) + "]." + name)
 	}
 	start := len(slab)
 	slab = p.append(slab)
@@ -160,25 +160,25 @@ func (s *Stamper) prepare(st *Stamp, i int, b []byte, events []Prepared, slab []
 }
 
 // complete fills in the defaults for the fields that the event leaves empty.
-func (s *Stamper) complete(st *Stamp, i int, p *parts) {
+func (s *Stamper) complete(st *Stamp, i int, p *eventFields) {
 	if len(p.id) == 0 {
 		s.scratch = strconv.AppendInt(append(append(s.scratch, st.ID...), '/'), int64(i), 10)
 		p.id = s.scratch
 	}
-	if !p.timed && !st.Time.IsZero() {
-		p.timed, p.seconds, p.nanos = true, st.Time.Unix(), int64(st.Time.Nanosecond())
+	if !p.hasTime && !st.Time.IsZero() {
+		p.hasTime, p.seconds, p.nanos = true, st.Time.Unix(), int64(st.Time.Nanosecond())
 	}
 	own := len(p.metadata)
 	for _, m := range st.Metadata {
 		s.add(p, own, m.Name, m.Value)
 	}
-	if st.Cause != "" {
-		s.add(p, len(p.metadata), CausationID, st.Cause)
+	if st.CausationID != "" {
+		s.add(p, len(p.metadata), CausationID, st.CausationID)
 	}
 }
 
 // add adds a metadata entry unless one of the first own entries has the same name.
-func (s *Stamper) add(p *parts, own int, name, value string) {
+func (s *Stamper) add(p *eventFields, own int, name, value string) {
 	for _, m := range p.metadata[:own] {
 		if string(m.name) == name {
 			return
@@ -197,14 +197,14 @@ func (s *Stamper) copyString(text string) []byte {
 // tombstone is like prepare for the tombstone that ends a decision which deletes the entity.
 func (s *Stamper) tombstone(st *Stamp, i int, events []Prepared, slab []byte, lim *limits.Limits) ([]Prepared, []byte, error) {
 	own := *st
-	own.Declared = nil
-	p := parts{metadata: s.metadata[:0], tags: s.tags[:0], typ: []byte(Tombstone)}
+	own.AllowsType = nil
+	p := eventFields{metadata: s.metadata[:0], tags: s.tags[:0], typ: []byte(Tombstone)}
 	s.scratch = s.scratch[:0]
 	s.complete(&own, i, &p)
 	name, bad := p.check(lim, &s.seen)
 	s.metadata, s.tags = p.metadata, p.tags
 	if bad != nil {
-		return nil, nil, bad.in("tombstone." + name)
+		return nil, nil, bad.forField("tombstone." + name)
 	}
 	start := len(slab)
 	slab = p.append(slab)

@@ -12,8 +12,8 @@ import (
 // current note.
 const Decisions = "@decisions"
 
-// note is the data of an event in the Decisions topic.
-type note struct {
+// decisionNote is the data of an event in the Decisions topic.
+type decisionNote struct {
 	Source   string   `json:"source,omitempty"`
 	ID       string   `json:"id"`
 	Command  []byte   `json:"command,omitempty"`
@@ -41,24 +41,24 @@ func (c *Commit) DecisionData() *DecisionData {
 	return b
 }
 
-// NewNote returns the commit that stores the decision data of another commit. id must be unique.
-func NewNote(id string, of *Commit, b *DecisionData) *Commit {
+// NewDecisionNote returns the commit that stores the decision data of another commit. id must be unique.
+func NewDecisionNote(id string, of *Commit, b *DecisionData) *Commit {
 	s := &of.Streams[0]
-	n := note{
+	n := decisionNote{
 		Source: string(SourceOf(s.Events[0].Bytes)), ID: string(s.Events[0].ID), Command: b.CommandID, Digest: b.Digest[:], Reply: b.Reply,
 		State: b.State, Revision: b.Revision,
 	}
 	data, _ := json.Marshal(&n) // cannot fail for strings and bytes
-	return NewSystem(Decisions, NoteKey(s.Topic, s.Key), Expect{}, &Event{ID: id, Type: "decided", ContentType: "application/json", Data: data}, nil)
+	return NewSystem(Decisions, DecisionNoteKey(s.Topic, s.Key), Expect{}, &Event{ID: id, Type: "decided", ContentType: "application/json", Data: data}, nil)
 }
 
-// NoteKey returns the key of the Decisions stream for a stream.
-func NoteKey(topic, key []byte) string { return string(topic) + "/" + string(key) }
+// DecisionNoteKey returns the key of the Decisions stream for a stream.
+func DecisionNoteKey(topic, key []byte) string { return string(topic) + "/" + string(key) }
 
-// ReadNote decodes a recorded event created by NewNote and reports whether it belongs to e.
-func ReadNote(recorded []byte, e *Prepared) (b *DecisionData, belongs bool, err error) {
+// ParseDecisionNote decodes a recorded event created by NewDecisionNote and reports whether it belongs to e.
+func ParseDecisionNote(recorded []byte, e *Prepared) (b *DecisionData, matches bool, err error) {
 	var r eventwire.Recorded
-	var n note
+	var n decisionNote
 	if err := eventwire.DecodeRecorded(recorded, &r); err != nil {
 		return nil, false, err
 	}

@@ -147,7 +147,7 @@ func (m *builder) decodeStream(b []byte, s *Append) error {
 			return m.reject("", unknownField(&f))
 		}
 	}
-	if err := m.beginAt(s, first); err != nil {
+	if err := m.setFirstRevision(s, first); err != nil {
 		return err
 	}
 	return m.setStream(s, topic, key)
@@ -214,7 +214,7 @@ func (m *builder) decodeStreamEvents(b []byte, list []Prepared) (n int, err erro
 			continue
 		}
 		m.event = n
-		p := parts{metadata: m.metadata[:0], tags: m.tags[:0]} // on the stack
+		p := eventFields{metadata: m.metadata[:0], tags: m.tags[:0]} // on the stack
 		name, bad := p.scan(f.Bytes)
 		if bad != nil {
 			return n, m.reject(name, bad)

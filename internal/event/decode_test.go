@@ -36,7 +36,7 @@ func request(topic, key string, events ...*gestav1.Event) *gestav1.AppendRequest
 	return &gestav1.AppendRequest{Streams: []*gestav1.StreamAppend{{Topic: topic, Key: key, Events: events}}}
 }
 
-func full() *gestav1.Event {
+func fullEvent() *gestav1.Event {
 	return &gestav1.Event{
 		Id: "e1", Type: "Placed", SchemaVersion: 3, ContentType: "application/json", Data: []byte(`{"a":1}`),
 		Time: &timestamppb.Timestamp{Seconds: 1710657328, Nanos: 5}, Source: "/shop",
@@ -48,7 +48,7 @@ func TestDecodeAppendRequest(t *testing.T) {
 	m := &gestav1.AppendRequest{
 		CommandId: "cmd", NoCreate: true,
 		Streams: []*gestav1.StreamAppend{
-			{Topic: "orders", Key: "o-7", Events: []*gestav1.Event{full(), ev("e2", "Paid")}, Expectation: &gestav1.Expectation{Rule: &gestav1.Expectation_Revision{Revision: 5}}},
+			{Topic: "orders", Key: "o-7", Events: []*gestav1.Event{fullEvent(), ev("e2", "Paid")}, Expectation: &gestav1.Expectation{Rule: &gestav1.Expectation_Revision{Revision: 5}}},
 			{Topic: "stock", Events: []*gestav1.Event{ev("e1", "Taken")}, Expectation: &gestav1.Expectation{Rule: &gestav1.Expectation_State{State: gestav1.StreamState_STREAM_STATE_EXISTS}}},
 		},
 	}
@@ -105,7 +105,7 @@ func mustEqual(t *testing.T, c *Commit, m *gestav1.AppendRequest) {
 	}
 }
 
-func TestEventsWithoutIDGetOne(t *testing.T) {
+func TestMissingEventIDsAreGenerated(t *testing.T) {
 	m := request("t", "k", ev("", "A"), ev("mine", "B"), ev("", "C"))
 	c, err := FromProto(m, testLimits(), counter())
 	if err != nil {
@@ -140,9 +140,9 @@ func ids(c *Commit) string {
 	return strings.Join(list, " ")
 }
 
-func TestDecodeRefuses(t *testing.T) {
+func TestDecodeRejectsInvalidRequests(t *testing.T) {
 	with := func(change func(*gestav1.Event)) *gestav1.AppendRequest {
-		e := full()
+		e := fullEvent()
 		change(e)
 		return request("t", "k", ev("e0", "T"), e)
 	}
@@ -197,8 +197,8 @@ func TestDecodeRefuses(t *testing.T) {
 		"long content type":         {with(func(e *gestav1.Event) { e.ContentType = "a/" + long[:256] }), errs.TooLarge, "streams[0].events[1].content_type", "content_type_bytes"},
 		"bad source":                {with(func(e *gestav1.Event) { e.Source = "a b" }), errs.Invalid, "streams[0].events[1].source", ""},
 		"long source":               {with(func(e *gestav1.Event) { e.Source = long[:1025] }), errs.TooLarge, "streams[0].events[1].source", "source_bytes"},
-		"time before years":         {with(func(e *gestav1.Event) { e.Time.Seconds = firstSecond - 1 }), errs.Invalid, "streams[0].events[1].time", ""},
-		"time after years":          {with(func(e *gestav1.Event) { e.Time.Seconds = lastSecond + 1 }), errs.Invalid, "streams[0].events[1].time", ""},
+		"time before years":         {with(func(e *gestav1.Event) { e.Time.Seconds = minUnixSeconds - 1 }), errs.Invalid, "streams[0].events[1].time", ""},
+		"time after years":          {with(func(e *gestav1.Event) { e.Time.Seconds = maxUnixSeconds + 1 }), errs.Invalid, "streams[0].events[1].time", ""},
 		"negative nanos":            {with(func(e *gestav1.Event) { e.Time.Nanos = -1 }), errs.Invalid, "streams[0].events[1].time", ""},
 		"too many nanos":            {with(func(e *gestav1.Event) { e.Time.Nanos = 1e9 }), errs.Invalid, "streams[0].events[1].time", ""},
 		"nameless metadata":         {with(func(e *gestav1.Event) { e.Metadata[""] = "x" }), errs.Invalid, "streams[0].events[1].metadata", ""},
@@ -214,11 +214,11 @@ func TestDecodeRefuses(t *testing.T) {
 		"too many tags": {with(func(e *gestav1.Event) { e.Tags = strings.Split(strings.Repeat("x,", 32)+"x", ",") }), errs.TooLarge, "streams[0].events[1].tags", "tags"},
 	} {
 		_, err := FromProto(c.m, testLimits(), counter())
-		mustRefuse(t, name, err, c.code, c.field, c.limit)
+		mustReject(t, name, err, c.code, c.field, c.limit)
 	}
 }
 
-func mustRefuse(t *testing.T, name string, err error, code errs.Code, field, limit string) {
+func mustReject(t *testing.T, name string, err error, code errs.Code, field, limit string) {
 	t.Helper()
 	if err == nil {
 		t.Errorf("%s: accepted", name)
@@ -230,8 +230,8 @@ func mustRefuse(t *testing.T, name string, err error, code errs.Code, field, lim
 	}
 }
 
-// TestDecodeRefusesWire covers encodings that the generated code cannot produce but a caller can send.
-func TestDecodeRefusesWire(t *testing.T) {
+// TestDecodeRejectsMalformedEncoding covers encodings that the generated code cannot produce but a caller can send.
+func TestDecodeRejectsMalformedEncoding(t *testing.T) {
 	str := func(b []byte, number protowire.Number, v string) []byte {
 		return protowire.AppendString(protowire.AppendTag(b, number, protowire.BytesType), v)
 	}
@@ -268,11 +268,11 @@ func TestDecodeRefusesWire(t *testing.T) {
 		"tag not UTF-8":       {event(str(nil, 9, "\xff")), errs.Invalid, "streams[0].events[0].tags[0]"},
 	} {
 		_, err := DecodeAppendRequest(c.b, testLimits(), counter())
-		mustRefuse(t, name, err, c.code, c.field, "")
+		mustReject(t, name, err, c.code, c.field, "")
 	}
 }
 
-func TestChecks(t *testing.T) {
+func TestCheckFunctions(t *testing.T) {
 	for _, name := range []string{"a", "orders", "a.b_c-9", "...", strings.Repeat("x", 128)} {
 		if err := CheckTopic(name); err != nil {
 			t.Error(err)
@@ -298,20 +298,20 @@ func TestDigest(t *testing.T) {
 		}
 		return c.Digest()
 	}
-	first := digest(request("t", "k", full(), ev("2", "T")))
-	expecting := request("t", "k", full(), ev("2", "T"))
+	first := digest(request("t", "k", fullEvent(), ev("2", "T")))
+	expecting := request("t", "k", fullEvent(), ev("2", "T"))
 	expecting.Streams[0].Expectation = &gestav1.Expectation{Rule: &gestav1.Expectation_Revision{Revision: 5}}
 	if digest(expecting) != first {
 		t.Error("an expectation changed the digest")
 	}
 	for name, m := range map[string]*gestav1.AppendRequest{
-		"key":    request("t", "l", full(), ev("2", "T")),
-		"topic":  request("u", "k", full(), ev("2", "T")),
-		"shift":  request("tk", "", full(), ev("2", "T")),
-		"id":     request("t", "k", full(), ev("3", "T")),
-		"type":   request("t", "k", full(), ev("2", "U")),
-		"fewer":  request("t", "k", full()),
-		"others": {Streams: append(request("t", "k", full()).GetStreams(), request("t", "l", ev("2", "T")).GetStreams()...)},
+		"key":    request("t", "l", fullEvent(), ev("2", "T")),
+		"topic":  request("u", "k", fullEvent(), ev("2", "T")),
+		"shift":  request("tk", "", fullEvent(), ev("2", "T")),
+		"id":     request("t", "k", fullEvent(), ev("3", "T")),
+		"type":   request("t", "k", fullEvent(), ev("2", "U")),
+		"fewer":  request("t", "k", fullEvent()),
+		"others": {Streams: append(request("t", "k", fullEvent()).GetStreams(), request("t", "l", ev("2", "T")).GetStreams()...)},
 	} {
 		if digest(m) == first {
 			t.Errorf("another %s did not change the digest", name)
@@ -342,7 +342,7 @@ func TestExpectMet(t *testing.T) {
 // canonical bytes are stable.
 func FuzzDecodeAppendRequest(f *testing.F) {
 	for _, m := range []*gestav1.AppendRequest{
-		request("orders", "o-7", full(), ev("", "T")),
+		request("orders", "o-7", fullEvent(), ev("", "T")),
 		{CommandId: "c", NoCreate: true, Streams: append(request("a", "", ev("", "T")).GetStreams(), request("b", "", ev("1", "T")).GetStreams()...)},
 	} {
 		b, err := deterministic.Marshal(m)
@@ -377,7 +377,7 @@ func FuzzDecodeAppendRequest(f *testing.F) {
 // TestPooledBuildersAreReset checks that no data leaks from one request into the next.
 func TestPooledBuildersAreReset(t *testing.T) {
 	for range 3 {
-		if _, err := FromProto(request("t", "k", full()), testLimits(), counter()); err != nil {
+		if _, err := FromProto(request("t", "k", fullEvent()), testLimits(), counter()); err != nil {
 			t.Fatal(err)
 		}
 		c, err := FromProto(request("t", "k", ev("1", "T")), testLimits(), counter())

@@ -28,7 +28,7 @@ func (c *Commit) digest() (digest [32]byte) {
 		w.part(s.Key)
 		w.number(len(s.Events))
 		for j := range s.Events {
-			before, _, after := content(s.Events[j].Bytes)
+			before, _, after := splitAtTraceparent(s.Events[j].Bytes)
 			w.number(len(before) + len(after))
 			w.Write(before)
 			w.Write(after)

@@ -10,7 +10,7 @@
 //     stream's newest revision. A [Call] is a commit in flight.
 //   - An entity is a stream whose events a handler decides in response to commands. A decision is the handler's result:
 //     events, a reply and optionally a snapshot.
-//   - A snapshot ([State], [Carried]) is an entity's state, stored in the log with an event. A tombstone is the event
+//   - A snapshot ([State], [Snapshot]) is an entity's state, stored in the log with an event. A tombstone is the event
 //     that deletes a stream. A recreated stream (NewLife) continues after its tombstone.
 //   - An entry is one Raft log entry. It consists of records, which hold the events and other parts of its commits.
 //   - A [Removal] is the record that deletes events from the log. An [Erasure] is a request to delete a stream's events

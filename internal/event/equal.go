@@ -17,8 +17,8 @@ func SameContent(a, b []byte) bool {
 
 // sameIgnoringTrace reports whether two canonical events are equal apart from their traceparents.
 func sameIgnoringTrace(a, b []byte) bool {
-	a1, _, a2 := content(a)
-	b1, _, b2 := content(b)
+	a1, _, a2 := splitAtTraceparent(a)
+	b1, _, b2 := splitAtTraceparent(b)
 	if len(a1)+len(a2) != len(b1)+len(b2) {
 		return false
 	}
@@ -33,22 +33,22 @@ func sameIgnoringTrace(a, b []byte) bool {
 // sameIgnoringWhitespace compares the data as JSON if the content type is JSON or empty, and all other fields exactly.
 // It also treats untyped text as equal to text with the default content type, which the first release did not add.
 func sameIgnoringWhitespace(a, b []byte) bool {
-	var x, y parts
+	var x, y eventFields
 	if !x.read(a) || !y.read(b) {
 		return false
 	}
 	dataX, dataY := x.data, y.data
 	x.data, y.data = nil, nil
 	if bytes.Equal(dataX, dataY) && jsondata.Value(dataX) == nil {
-		x.contentType, y.contentType = untyped(x.contentType), untyped(y.contentType)
+		x.contentType, y.contentType = normalizeContentType(x.contentType), normalizeContentType(y.contentType)
 		return bytes.Equal(x.append(nil), y.append(nil))
 	}
 	return (len(x.contentType) == 0 || jsondata.IsType(string(x.contentType))) &&
 		bytes.Equal(x.append(nil), y.append(nil)) && jsondata.Same(dataX, dataY)
 }
 
-// untyped returns nil for the content type that is assigned to text by default.
-func untyped(contentType []byte) []byte {
+// normalizeContentType returns nil for the content type that is assigned to text by default.
+func normalizeContentType(contentType []byte) []byte {
 	if string(contentType) == jsondata.TypeText {
 		return nil
 	}
@@ -56,7 +56,7 @@ func untyped(contentType []byte) []byte {
 }
 
 // read decodes an event and drops the metadata that is not part of its content.
-func (p *parts) read(b []byte) bool {
+func (p *eventFields) read(b []byte) bool {
 	_, bad := p.scan(b)
 	p.metadata = slices.DeleteFunc(p.metadata, func(m pair) bool {
 		switch string(m.name) {

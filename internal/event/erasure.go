@@ -33,12 +33,12 @@ func RemovesHistory(event []byte) bool {
 // EndsStream reports whether the event deletes its stream, so that only a recreation can follow.
 func (p *Prepared) EndsStream() bool { return string(p.Type) == Tombstone && !RemovesHistory(p.Bytes) }
 
-// NewRemoval returns the commit that erases a stream's history. id must be unique.
-func NewRemoval(topic, key, id string, expect Expect, at time.Time) *Commit {
+// NewErasureTombstone returns the commit that erases a stream's history. id must be unique.
+func NewErasureTombstone(topic, key, id string, expect Expect, at time.Time) *Commit {
 	b := eventwire.AppendEvent(nil, &Event{ID: id, Type: Tombstone, Time: at, Metadata: map[string]string{RemovesHistoryName: "true"}})
 	return &Commit{
 		Streams: []Append{{Topic: []byte(topic), Key: []byte(key), Expect: expect, Events: []Prepared{{ID: []byte(id), Type: []byte(Tombstone), Bytes: b}}}},
-		State:   &State{Payload: Payload{Type: Tombstone}}, NewLife: [][]byte{[]byte(topic)}, Bytes: len(b),
+		State:   &State{Payload: Payload{Type: Tombstone}}, RecreateTopics: [][]byte{[]byte(topic)}, Bytes: len(b),
 	}
 }
 

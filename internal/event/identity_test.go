@@ -93,9 +93,9 @@ func TestWhitespaceIsNotContent(t *testing.T) {
 	}
 }
 
-// TestTypesOfAttributesAreNotContent checks that an event stored without attribute types is recognized as a duplicate
+// TestAttributeTypesAreNotContent checks that an event stored without attribute types is recognized as a duplicate
 // of one that has them.
-func TestTypesOfAttributesAreNotContent(t *testing.T) {
+func TestAttributeTypesAreNotContent(t *testing.T) {
 	of := func(metadata map[string]string, trace string) *Commit {
 		c, err := traced(t, request("t", "k", &gestav1.Event{Id: "1", Type: "T", Data: []byte("1"), Metadata: metadata}), testLimits(), trace)
 		if err != nil {

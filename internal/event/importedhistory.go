@@ -13,8 +13,8 @@ import (
 // exact integers in JSON.
 const MaxFirstRevision = 1 << 52
 
-// beginAt makes an append start its stream at revision first. It does nothing if first is 0.
-func (m *builder) beginAt(s *Append, first uint64) error {
+// setFirstRevision makes an append start its stream at revision first. It does nothing if first is 0.
+func (m *builder) setFirstRevision(s *Append, first uint64) error {
 	switch {
 	case first == 0:
 		return nil
@@ -119,10 +119,10 @@ func (m *builder) attachStates(states []State) error {
 	}
 	if c.Bytes += len(c.State.Data); last > 0 {
 		c.EarlierStates = states[:last:last]
-		c.Bytes += c.EarlierBytes()
+		c.Bytes += c.EarlierStatesBytes()
 	}
 	if c.Bytes > m.lim.CommitBytes {
-		return m.reject("states", over("commit_bytes", c.Bytes, m.lim.CommitBytes, "bytes in total, including events"))
+		return m.reject("states", overLimit("commit_bytes", c.Bytes, m.lim.CommitBytes, "bytes in total, including events"))
 	}
 	return nil
 }

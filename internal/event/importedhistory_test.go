@@ -12,7 +12,7 @@ import (
 	"github.com/gesta-db/gesta/internal/base/limits"
 )
 
-func past(first uint64, events []string, states ...*gestav1.CarriedState) *gestav1.StreamAppend {
+func importedStream(first uint64, events []string, states ...*gestav1.CarriedState) *gestav1.StreamAppend {
 	s := &gestav1.StreamAppend{Topic: "bank", Key: "a", FirstRevision: first, States: states}
 	for _, typ := range events {
 		s.Events = append(s.Events, &gestav1.Event{Type: typ})
@@ -20,11 +20,11 @@ func past(first uint64, events []string, states ...*gestav1.CarriedState) *gesta
 	return s
 }
 
-func sum(data string) *gestav1.CarriedState {
+func sumSnapshot(data string) *gestav1.CarriedState {
 	return &gestav1.CarriedState{Type: "Sum", Version: 2, ContentType: "text/plain", Data: []byte(data)}
 }
 
-func asked(t *testing.T, streams ...*gestav1.StreamAppend) (*Commit, error) {
+func decodeAppends(t *testing.T, streams ...*gestav1.StreamAppend) (*Commit, error) {
 	t.Helper()
 	b, err := proto.Marshal(&gestav1.AppendRequest{Streams: streams})
 	if err != nil {
@@ -39,7 +39,7 @@ func asked(t *testing.T, streams ...*gestav1.StreamAppend) (*Commit, error) {
 
 // TestHistoryIsAccepted decodes appends of imported histories, with first revisions and snapshots.
 func TestHistoryIsAccepted(t *testing.T) {
-	c, err := asked(t, past(57, []string{"A", "B", "C"}, sum("1"), sum("2"), sum("3")))
+	c, err := decodeAppends(t, importedStream(57, []string{"A", "B", "C"}, sumSnapshot("1"), sumSnapshot("2"), sumSnapshot("3")))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -47,54 +47,54 @@ func TestHistoryIsAccepted(t *testing.T) {
 		return State{Version: 2, Payload: Payload{Type: "Sum", ContentType: "text/plain", Data: []byte(data)}}
 	}
 	last := state("3")
-	if s := c.Streams[0]; s.FirstRevision != 57 || s.Expect != (Expect{Kind: None}) || !c.BringsHistory() {
+	if s := c.Streams[0]; s.FirstRevision != 57 || s.Expect != (Expect{Kind: None}) || !c.ImportsHistory() {
 		t.Fatalf("%+v", s)
 	}
 	if d := cmp.Diff([]any{&last, []State{state("1"), state("2")}}, []any{c.State, c.EarlierStates}); d != "" {
 		t.Fatal(d)
 	}
-	if c, err = asked(t, past(0, []string{"A", "B"}, sum("2"))); err != nil || c.BringsHistory() || string(c.State.Data) != "2" || c.EarlierStates != nil {
+	if c, err = decodeAppends(t, importedStream(0, []string{"A", "B"}, sumSnapshot("2"))); err != nil || c.ImportsHistory() || string(c.State.Data) != "2" || c.EarlierStates != nil {
 		t.Fatalf("one state is that after the last event: %+v, %v", c, err)
 	}
-	if c, err = asked(t, past(1, []string{"A"})); err != nil || c.BringsHistory() || c.Streams[0].Expect != (Expect{Kind: None}) {
+	if c, err = decodeAppends(t, importedStream(1, []string{"A"})); err != nil || c.ImportsHistory() || c.Streams[0].Expect != (Expect{Kind: None}) {
 		t.Fatalf("a stream that begins at 1 is any new stream: %+v, %v", c, err)
 	}
-	if c, err = asked(t, past(0, []string{"A", Tombstone}, sum("1"), &gestav1.CarriedState{})); err != nil || c.State.Type != Tombstone || len(c.EarlierStates) != 1 {
+	if c, err = decodeAppends(t, importedStream(0, []string{"A", Tombstone}, sumSnapshot("1"), &gestav1.CarriedState{})); err != nil || c.State.Type != Tombstone || len(c.EarlierStates) != 1 {
 		t.Fatalf("a deletion leads to no state: %+v, %v", c, err)
 	}
 }
 
 // TestHistoryIsRejected checks that the error for an invalid imported history names the field.
 func TestHistoryIsRejected(t *testing.T) {
-	history := past(57, []string{"A"})
+	history := importedStream(57, []string{"A"})
 	history.Expectation = &gestav1.Expectation{Rule: &gestav1.Expectation_Revision{Revision: 56}}
-	second := past(0, []string{"A"}, sum("1"))
+	second := importedStream(0, []string{"A"}, sumSnapshot("1"))
 	second.Key = "b"
 	for name, q := range map[string]struct {
 		streams []*gestav1.StreamAppend
 		code    errs.Code
 		field   string
 	}{
-		"too high":          {[]*gestav1.StreamAppend{past(MaxFirstRevision+1, []string{"A"})}, errs.Invalid, "streams[0].first_revision"},
+		"too high":          {[]*gestav1.StreamAppend{importedStream(MaxFirstRevision+1, []string{"A"})}, errs.Invalid, "streams[0].first_revision"},
 		"with events":       {[]*gestav1.StreamAppend{history}, errs.Invalid, "streams[0].expectation"},
-		"too few states":    {[]*gestav1.StreamAppend{past(0, []string{"A", "B", "C"}, sum("1"), sum("2"))}, errs.Invalid, "streams[0].states"},
-		"too many states":   {[]*gestav1.StreamAppend{past(0, []string{"A"}, sum("1"), sum("2"))}, errs.Invalid, "streams[0].states"},
-		"another stream's":  {[]*gestav1.StreamAppend{past(0, []string{"A"}), second}, errs.Invalid, "streams[1].states"},
-		"a large state":     {[]*gestav1.StreamAppend{past(0, []string{"A"}, sum(strings.Repeat("x", 101)))}, errs.TooLarge, "streams[0].states[0]"},
-		"after a deletion":  {[]*gestav1.StreamAppend{past(0, []string{Tombstone}, sum("1"))}, errs.Invalid, "streams[0].states[0]"},
-		"the server's type": {[]*gestav1.StreamAppend{past(0, []string{"A"}, &gestav1.CarriedState{Type: Tombstone})}, errs.Invalid, "streams[0].states[0]"},
-		"an empty state":    {[]*gestav1.StreamAppend{past(0, []string{"A"}, &gestav1.CarriedState{})}, errs.Invalid, "streams[0].states[0]"},
+		"too few states":    {[]*gestav1.StreamAppend{importedStream(0, []string{"A", "B", "C"}, sumSnapshot("1"), sumSnapshot("2"))}, errs.Invalid, "streams[0].states"},
+		"too many states":   {[]*gestav1.StreamAppend{importedStream(0, []string{"A"}, sumSnapshot("1"), sumSnapshot("2"))}, errs.Invalid, "streams[0].states"},
+		"another stream's":  {[]*gestav1.StreamAppend{importedStream(0, []string{"A"}), second}, errs.Invalid, "streams[1].states"},
+		"a large state":     {[]*gestav1.StreamAppend{importedStream(0, []string{"A"}, sumSnapshot(strings.Repeat("x", 101)))}, errs.TooLarge, "streams[0].states[0]"},
+		"after a deletion":  {[]*gestav1.StreamAppend{importedStream(0, []string{Tombstone}, sumSnapshot("1"))}, errs.Invalid, "streams[0].states[0]"},
+		"the server's type": {[]*gestav1.StreamAppend{importedStream(0, []string{"A"}, &gestav1.CarriedState{Type: Tombstone})}, errs.Invalid, "streams[0].states[0]"},
+		"an empty state":    {[]*gestav1.StreamAppend{importedStream(0, []string{"A"}, &gestav1.CarriedState{})}, errs.Invalid, "streams[0].states[0]"},
 	} {
-		_, err := asked(t, q.streams...)
+		_, err := decodeAppends(t, q.streams...)
 		if errs.CodeOf(err) != q.code || errs.As(err).Details["field"] != q.field {
 			t.Errorf("%s: %v, want %s about %s", name, err, q.code, q.field)
 		}
 	}
-	many := past(0, nil)
+	many := importedStream(0, nil)
 	for range 12 {
-		many.Events, many.States = append(many.Events, &gestav1.Event{Type: "A"}), append(many.States, sum(strings.Repeat("x", 90)))
+		many.Events, many.States = append(many.Events, &gestav1.Event{Type: "A"}), append(many.States, sumSnapshot(strings.Repeat("x", 90)))
 	}
-	if _, err := asked(t, many); errs.CodeOf(err) != errs.TooLarge || errs.As(err).Details["limit"] != "commit_bytes" {
+	if _, err := decodeAppends(t, many); errs.CodeOf(err) != errs.TooLarge || errs.As(err).Details["limit"] != "commit_bytes" {
 		t.Errorf("states that are too large together: %v", err)
 	}
 }

@@ -37,16 +37,16 @@ func InterleavedKey(of *Append) string {
 	return InterleavedPrefix(of.Topic) + base64.RawURLEncoding.EncodeToString(h.Sum(nil)[:18])
 }
 
-// NewOvertaking returns the commit that records the outcome of an append that an interleaved write displaced. id must
+// NewInterleavedWrite returns the commit that records the outcome of an append that an interleaved write displaced. id must
 // be unique.
-func NewOvertaking(id string, of *Append, o *Outcome) *Commit {
+func NewInterleavedWrite(id string, of *Append, o *Outcome) *Commit {
 	s, at := &o.Streams[0], o.Position
 	data, _ := json.Marshal(interleavedAppend{s.FirstRevision, s.FirstOffset, at.Shard, at.History}) // cannot fail for numbers
 	return NewSystem(InterleavedWrites, InterleavedKey(of), Expect{}, &Event{ID: id, Type: "overtaken", ContentType: "application/json", Data: data}, nil)
 }
 
-// ReadOvertaking decodes the outcome from a recorded event created by NewOvertaking.
-func ReadOvertaking(recorded []byte) (o Outcome, err error) {
+// ParseInterleavedWrite decodes the outcome from a recorded event created by NewInterleavedWrite.
+func ParseInterleavedWrite(recorded []byte) (o Outcome, err error) {
 	var r eventwire.Recorded
 	var kept interleavedAppend
 	if err := eventwire.DecodeRecorded(recorded, &r); err != nil {
@@ -56,6 +56,6 @@ func ReadOvertaking(recorded []byte) (o Outcome, err error) {
 		return o, errs.New(errs.Corrupt, "cannot decode the stored result of an interleaved Kafka append in internal stream %s: %w", r.Key, err)
 	}
 	o.Streams = []StreamOutcome{{FirstRevision: kept.Revision, LastRevision: kept.Revision, FirstOffset: kept.Offset, LastOffset: kept.Offset}}
-	o.Position, o.Repeated = position.Position{Shard: kept.Shard, History: kept.History, Offset: kept.Offset}, true
+	o.Position, o.Duplicate = position.Position{Shard: kept.Shard, History: kept.History, Offset: kept.Offset}, true
 	return o, nil
 }

@@ -13,46 +13,46 @@ const Tombstone = "gesta.deleted"
 // LoadSpec requests the snapshot and events that make up an entity's state.
 type LoadSpec struct {
 	Topic, Key []byte
-	// AtMost is the last revision to load, or 0 for the newest.
-	AtMost uint64
+	// MaxRevision is the last revision to load, or 0 for the newest.
+	MaxRevision uint64
 	// Accept selects the snapshots that the load may start from. The zero value accepts none, so all events are read.
 	// Two kinds are always accepted: a tombstone's snapshot, and the snapshot at the first event of a stream that
 	// starts above revision 1, which is the only record of the earlier events.
-	Accept States
+	Accept SnapshotSelector
 	// Below, if not 0, excludes snapshots at this revision and later.
 	Below uint64
 	// After, if not 0, continues a load after this revision. No snapshot is looked up.
 	After uint64
-	// Bytes limits the size of the events in one result. At least one event is returned.
-	Bytes int
-	// StateAlone requests only the snapshot at revision AtMost, if there is one.
-	StateAlone bool
+	// MaxBytes limits the size of the events in one result. At least one event is returned.
+	MaxBytes int
+	// SnapshotOnly requests only the snapshot at revision MaxRevision, if there is one.
+	SnapshotOnly bool
 	// Barrier makes the result include everything that was acknowledged before the call.
 	Barrier bool
 }
 
-// States selects snapshots of one type in the given versions. All selects every snapshot, for callers on the shard's
+// SnapshotSelector selects snapshots of one type in the given versions. All selects every snapshot, for callers on the shard's
 // own node.
-type States struct {
+type SnapshotSelector struct {
 	Type     string
 	Versions []uint32
 	All      bool
 }
 
 // Has reports whether a snapshot of this type and version is selected.
-func (s *States) Has(typ string, version uint32) bool {
+func (s *SnapshotSelector) Has(typ string, version uint32) bool {
 	return s.All || typ == s.Type && slices.Contains(s.Versions, version)
 }
 
-// Loaded is the result of a load, which may be partial.
-type Loaded struct {
-	// Head is the head of the stream, regardless of AtMost.
+// LoadResult is the result of a load, which may be partial.
+type LoadResult struct {
+	// Head is the head of the stream, regardless of MaxRevision.
 	Head Head
-	// Base is the revision that Events follow: that of Carried, that of a tombstone (after which there is no state),
+	// Base is the revision that Events follow: that of Snapshot, that of a tombstone (after which there is no state),
 	// After, or 0.
 	Base uint64
-	// Carried is the snapshot to start from, or nil if there is none.
-	Carried *State
+	// Snapshot is the snapshot to start from, or nil if there is none.
+	Snapshot *State
 	// Events are the encoded gesta.v1.RecordedEvent messages after Base. The caller owns them. The first can be a
 	// tombstone, so take the revision from the last one.
 	Events [][]byte
@@ -72,13 +72,13 @@ type Lookup struct {
 	IDs []string
 	// Head and Known are the results. Head is the stream's newest revision at some time after the query was made. Known
 	// lists the commands whose IDs have been used.
-	Head  uint64
-	Known []Known
+	Head    uint64
+	Results []CommandResult
 }
 
-// Known is the stored result of an earlier command.
-type Known struct {
-	Place   int // index of its ID in Lookup.IDs
+// CommandResult is the stored result of an earlier command.
+type CommandResult struct {
+	Index   int // index of its ID in Lookup.IDs
 	Outcome Outcome
 	Digest  [32]byte // digest of the original request
 }

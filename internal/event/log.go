@@ -20,7 +20,7 @@ type Log interface {
 	// Counts divides the interval [from, to) into equal buckets and counts a topic's events in each.
 	Counts(ctx context.Context, topic []byte, from, to time.Time, buckets int) ([]uint64, error)
 	// Load loads an entity. It may read the disk.
-	Load(ctx context.Context, spec LoadSpec) (Loaded, error)
+	Load(ctx context.Context, spec LoadSpec) (LoadResult, error)
 	// Lookup fills in the results of each query.
 	Lookup(ctx context.Context, lookups []*Lookup) error
 }

@@ -15,8 +15,8 @@ type CommitSpec struct {
 	CommandID string
 	// NoCreate rejects the commit if a topic does not exist yet.
 	NoCreate bool
-	// NewLife allows appending after a tombstone, for copying streams that were recreated.
-	NewLife bool
+	// AllowRecreate allows appending after a tombstone, for copying streams that were recreated.
+	AllowRecreate bool
 	// Traceparent is added to events that have none in their metadata. It is ignored if it is malformed or would exceed
 	// the limits, so tracing never makes an append fail.
 	Traceparent string
@@ -27,9 +27,9 @@ type CommitSpec struct {
 	Reply *Payload
 	// State is the snapshot of the first stream after the commit.
 	State *State
-	// RestsOn is the ID of the event at the first stream's expected revision, if the decision depends on that exact
+	// ExpectedID is the ID of the event at the first stream's expected revision, if the decision depends on that exact
 	// event. It becomes Commit.ExpectedID.
-	RestsOn string
+	ExpectedID string
 }
 
 // AppendSpec describes the events that a commit adds to one stream.
@@ -38,8 +38,8 @@ type AppendSpec struct {
 	Expect     Expect
 	// Events must not be empty. Events without an ID are assigned one as in DecodeAppendRequest.
 	Events []Event
-	// Further, if not nil, holds additional metadata for each event. Its names must differ from the event's own.
-	Further [][]Pair
+	// ExtraMetadata, if not nil, holds additional metadata for each event. Its names must differ from the event's own.
+	ExtraMetadata [][]Pair
 }
 
 // Event is an event as its producer supplies it.
@@ -50,7 +50,7 @@ type Event = eventwire.Event
 // of Request, Reply and State.
 func New(spec *CommitSpec, lim *limits.Limits, newID func() string) (*Commit, error) {
 	traceparent := eventwire.CheckTraceparent(spec.Traceparent)
-	return orUntraced(traceparent, func(traceparent []byte) (*Commit, error) {
+	return buildWithTraceFallback(traceparent, func(traceparent []byte) (*Commit, error) {
 		m := newBuilder(lim, newID, traceparent)
 		defer m.release()
 		return m.make(spec)
@@ -97,7 +97,7 @@ func (spec *CommitSpec) measure() (events, size int) {
 				size += generatedIDBytes
 			}
 		}
-		for _, further := range s.Further {
+		for _, further := range s.ExtraMetadata {
 			for _, p := range further {
 				size += len(p.Name) + len(p.Value) + pairOverhead
 			}
@@ -117,28 +117,28 @@ func (m *builder) copyNames(spec *CommitSpec) error {
 		if to.Expect.Kind = s.Expect.Kind; s.Expect.Kind == Exact {
 			to.Expect.Revision = s.Expect.Revision
 		}
-		if err := m.setStream(to, raw(s.Topic), raw(s.Key)); err != nil {
+		if err := m.setStream(to, unsafeBytes(s.Topic), unsafeBytes(s.Key)); err != nil {
 			return err
 		}
 	}
 	m.stream = -1
-	if m.commit.NoCreate = spec.NoCreate; spec.NewLife {
+	if m.commit.NoCreate = spec.NoCreate; spec.AllowRecreate {
 		m.commit.allowRecreation()
 	}
 	if spec.CommandID == "" {
 		return nil
 	}
-	return m.setCommandID(raw(spec.CommandID))
+	return m.setCommandID(unsafeBytes(spec.CommandID))
 }
 
 // copyEvents validates and encodes a stream's events into the start of list, and returns the rest of list.
 func (m *builder) copyEvents(s *AppendSpec, list []Prepared) (rest []Prepared, err error) {
 	for i := range s.Events {
 		m.event = i
-		p := m.partsOf(&s.Events[i])
-		if s.Further != nil {
-			for _, one := range s.Further[i] {
-				p.metadata = append(p.metadata, pair{raw(one.Name), raw(one.Value)})
+		p := m.fieldsOf(&s.Events[i])
+		if s.ExtraMetadata != nil {
+			for _, one := range s.ExtraMetadata[i] {
+				p.metadata = append(p.metadata, pair{unsafeBytes(one.Name), unsafeBytes(one.Value)})
 			}
 		}
 		if err := m.prepare(&p, &list[i]); err != nil {
@@ -148,21 +148,21 @@ func (m *builder) copyEvents(s *AppendSpec, list []Prepared) (rest []Prepared, e
 	return m.endStream(list, len(s.Events))
 }
 
-// partsOf returns an event's fields. They alias e.
-func (m *builder) partsOf(e *Event) parts {
-	p := parts{
-		id: raw(e.ID), typ: raw(e.Type), schemaVersion: uint64(e.SchemaVersion),
-		contentType: raw(e.ContentType), data: e.Data, source: raw(e.Source),
+// fieldsOf returns an event's fields. They alias e.
+func (m *builder) fieldsOf(e *Event) eventFields {
+	p := eventFields{
+		id: unsafeBytes(e.ID), typ: unsafeBytes(e.Type), schemaVersion: uint64(e.SchemaVersion),
+		contentType: unsafeBytes(e.ContentType), data: e.Data, source: unsafeBytes(e.Source),
 		metadata: m.metadata[:0], tags: m.tags[:0],
 	}
 	if !e.Time.IsZero() {
-		p.timed, p.seconds, p.nanos = true, e.Time.Unix(), int64(e.Time.Nanosecond())
+		p.hasTime, p.seconds, p.nanos = true, e.Time.Unix(), int64(e.Time.Nanosecond())
 	}
 	for name, value := range e.Metadata {
-		p.metadata = append(p.metadata, pair{raw(name), raw(value)})
+		p.metadata = append(p.metadata, pair{unsafeBytes(name), unsafeBytes(value)})
 	}
 	for _, tag := range e.Tags {
-		p.tags = append(p.tags, raw(tag))
+		p.tags = append(p.tags, unsafeBytes(tag))
 	}
 	return p
 }
@@ -170,11 +170,11 @@ func (m *builder) partsOf(e *Event) parts {
 // copyDecision validates and sets the fields of a commit that results from a command.
 func (m *builder) copyDecision(spec *CommitSpec) error {
 	c := m.commit
-	if c.Request, c.Reply, c.State = spec.Request, spec.Reply, spec.State; spec.RestsOn != "" {
+	if c.Request, c.Reply, c.State = spec.Request, spec.Reply, spec.State; spec.ExpectedID != "" {
 		if c.Streams[0].Expect.Kind != Exact {
 			return m.reject("rests_on", invalid("requires an exact expected revision on the first stream"))
 		}
-		c.ExpectedID = []byte(spec.RestsOn)
+		c.ExpectedID = []byte(spec.ExpectedID)
 	}
 	if c.Reply != nil {
 		if spec.CommandID == "" {
@@ -194,5 +194,5 @@ func (m *builder) copyDecision(spec *CommitSpec) error {
 	return nil
 }
 
-// raw returns the bytes of a string without copying. They must not be modified.
-func raw(text string) []byte { return unsafe.Slice(unsafe.StringData(text), len(text)) }
+// unsafeBytes returns the bytes of a string without copying. They must not be modified.
+func unsafeBytes(text string) []byte { return unsafe.Slice(unsafe.StringData(text), len(text)) }

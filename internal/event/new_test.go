@@ -17,9 +17,9 @@ import (
 	"github.com/gesta-db/gesta/internal/base/limits"
 )
 
-// onWire returns the equivalent encoded gesta.v1.AppendRequest. The generated code would reject strings that are not
+// encodeSpec returns the equivalent encoded gesta.v1.AppendRequest. The generated code would reject strings that are not
 // UTF-8.
-func onWire(spec *CommitSpec) (b []byte) {
+func encodeSpec(spec *CommitSpec) (b []byte) {
 	text := func(dst []byte, number protowire.Number, v string) []byte {
 		if v == "" {
 			return dst
@@ -41,39 +41,39 @@ func onWire(spec *CommitSpec) (b []byte) {
 		}
 		b = protowire.AppendBytes(append(b, 1<<3|2), stream)
 	}
-	return flag(flag(text(b, 2, spec.CommandID), 3, spec.NoCreate), 4, spec.NewLife)
+	return flag(flag(text(b, 2, spec.CommandID), 3, spec.NoCreate), 4, spec.AllowRecreate)
 }
 
-// mostly usually draws from the valid values, and occasionally from all of them.
-func mostly[T any](t *rapid.T, name string, sound, all []T) T {
+// drawMostlyValid usually draws from the valid values, and occasionally from all of them.
+func drawMostlyValid[T any](t *rapid.T, name string, valid, all []T) T {
 	if rapid.IntRange(0, 40).Draw(t, name+" may be wrong") == 0 {
-		return rapid.SampledFrom(append(slices.Clip(sound), all...)).Draw(t, name)
+		return rapid.SampledFrom(append(slices.Clip(valid), all...)).Draw(t, name)
 	}
-	return rapid.SampledFrom(sound).Draw(t, name)
+	return rapid.SampledFrom(valid).Draw(t, name)
 }
 
 func drawEvent(t *rapid.T) Event {
 	long := strings.Repeat("x", 2000)
 	e := Event{
-		ID:            mostly(t, "id", []string{"", "1", "2", "3", "4", "5", "é"}, []string{"\xff", long}),
-		Type:          mostly(t, "type", []string{"Placed", "Paid"}, []string{"", Tombstone, "\xff", long}),
+		ID:            drawMostlyValid(t, "id", []string{"", "1", "2", "3", "4", "5", "é"}, []string{"\xff", long}),
+		Type:          drawMostlyValid(t, "type", []string{"Placed", "Paid"}, []string{"", Tombstone, "\xff", long}),
 		SchemaVersion: rapid.Uint32Range(0, 300).Draw(t, "version"),
-		ContentType:   mostly(t, "content type", []string{"", "application/json"}, []string{"json", "a/\n", long}),
+		ContentType:   drawMostlyValid(t, "content type", []string{"", "application/json"}, []string{"json", "a/\n", long}),
 		Data:          rapid.SliceOfN(rapid.Byte(), 0, 200).Draw(t, "data"),
-		Source:        mostly(t, "source", []string{"", "/shop"}, []string{"a b", "\xff", long}),
-		Time: mostly(t, "time", []time.Time{{}, time.Unix(0, 0), time.Unix(-5, 7), time.Unix(1710657328, 5)},
-			[]time.Time{time.Unix(firstSecond-1, 1), time.Unix(lastSecond+1, 0)}),
+		Source:        drawMostlyValid(t, "source", []string{"", "/shop"}, []string{"a b", "\xff", long}),
+		Time: drawMostlyValid(t, "time", []time.Time{{}, time.Unix(0, 0), time.Unix(-5, 7), time.Unix(1710657328, 5)},
+			[]time.Time{time.Unix(minUnixSeconds-1, 1), time.Unix(maxUnixSeconds+1, 0)}),
 	}
 	names := []string{"actor", "correlation_id", eventwire.Traceparent}
 	for range rapid.IntRange(0, 3).Draw(t, "metadata") {
 		if e.Metadata == nil {
 			e.Metadata = map[string]string{}
 		}
-		value := mostly(t, "value", []string{"", "me"}, []string{"\xff", strings.Repeat(long, 9)})
-		e.Metadata[mostly(t, "name", names, []string{"", "\xff"})] = value
+		value := drawMostlyValid(t, "value", []string{"", "me"}, []string{"\xff", strings.Repeat(long, 9)})
+		e.Metadata[drawMostlyValid(t, "name", names, []string{"", "\xff"})] = value
 	}
 	for range rapid.IntRange(0, 2).Draw(t, "tags") {
-		e.Tags = append(e.Tags, mostly(t, "tag", []string{"a", "b", "c", "d", "e", "f"}, []string{"", "\xff", long}))
+		e.Tags = append(e.Tags, drawMostlyValid(t, "tag", []string{"a", "b", "c", "d", "e", "f"}, []string{"", "\xff", long}))
 	}
 	return e
 }
@@ -81,19 +81,19 @@ func drawEvent(t *rapid.T) Event {
 func drawSpec(t *rapid.T) *CommitSpec {
 	traceparents := []string{"", "00-4bf92f3577b34da6a3ce929d0e0e4736-00f067aa0ba902b7-01", "wrong"}
 	spec := &CommitSpec{
-		CommandID:   mostly(t, "command", []string{"", "c-1"}, []string{"\xff", strings.Repeat("c", 300)}),
-		NoCreate:    rapid.Bool().Draw(t, "no create"),
-		NewLife:     rapid.Bool().Draw(t, "new life"),
-		Traceparent: rapid.SampledFrom(traceparents).Draw(t, "traceparent"),
+		CommandID:     drawMostlyValid(t, "command", []string{"", "c-1"}, []string{"\xff", strings.Repeat("c", 300)}),
+		NoCreate:      rapid.Bool().Draw(t, "no create"),
+		AllowRecreate: rapid.Bool().Draw(t, "new life"),
+		Traceparent:   rapid.SampledFrom(traceparents).Draw(t, "traceparent"),
 	}
-	for range mostly(t, "streams", []int{1, 1, 2, 3}, []int{0, 9}) {
+	for range drawMostlyValid(t, "streams", []int{1, 1, 2, 3}, []int{0, 9}) {
 		s := AppendSpec{
-			Topic: mostly(t, "topic", []string{"orders", "stock"}, []string{"", "A", strings.Repeat("t", 129)}),
-			Key:   mostly(t, "key", []string{"a", "b", "c", "d", "e", ""}, []string{"\xff", strings.Repeat("k", 1025)}),
-			Expect: mostly(t, "expect", []Expect{{}, {Kind: None}, {Kind: Exists}, {Kind: Exact}, {Kind: Exact, Revision: 3}},
+			Topic: drawMostlyValid(t, "topic", []string{"orders", "stock"}, []string{"", "A", strings.Repeat("t", 129)}),
+			Key:   drawMostlyValid(t, "key", []string{"a", "b", "c", "d", "e", ""}, []string{"\xff", strings.Repeat("k", 1025)}),
+			Expect: drawMostlyValid(t, "expect", []Expect{{}, {Kind: None}, {Kind: Exists}, {Kind: Exact}, {Kind: Exact, Revision: 3}},
 				[]Expect{{Kind: None, Revision: 5}, {Kind: 4}}),
 		}
-		for range mostly(t, "events", []int{1, 1, 2, 3}, []int{0, 20}) {
+		for range drawMostlyValid(t, "events", []int{1, 1, 2, 3}, []int{0, 20}) {
 			s.Events = append(s.Events, drawEvent(t))
 		}
 		spec.Streams = append(spec.Streams, s)
@@ -101,16 +101,16 @@ func drawSpec(t *rapid.T) *CommitSpec {
 	return spec
 }
 
-// TestNewIsDecode checks that New and DecodeAppendRequest return the same commit or the same error for equivalent
+// TestNewMatchesDecode checks that New and DecodeAppendRequest return the same commit or the same error for equivalent
 // input.
-func TestNewIsDecode(t *testing.T) {
+func TestNewMatchesDecode(t *testing.T) {
 	lim := limits.Default()
 	lim.CommitStreams, lim.CommitEvents, lim.CommitBytes, lim.MetadataEntries = 8, 16, 4000, 2
 	refused, made := map[errs.Code]int{}, 0
 	rapid.Check(t, func(t *rapid.T) {
 		spec := drawSpec(t)
 		got, gotErr := New(spec, &lim, counter())
-		want, wantErr := DecodeTraced(onWire(spec), &lim, counter(), spec.Traceparent)
+		want, wantErr := DecodeTraced(encodeSpec(spec), &lim, counter(), spec.Traceparent)
 		if (gotErr == nil) != (wantErr == nil) || gotErr != nil && !sameError(gotErr, wantErr) {
 			t.Fatalf("New: %v\non the wire: %v", gotErr, wantErr)
 		}
@@ -129,18 +129,18 @@ func TestNewIsDecode(t *testing.T) {
 	}
 }
 
-// TestFurtherMetadata checks that Further is equivalent to metadata in the events themselves.
-func TestFurtherMetadata(t *testing.T) {
+// TestExtraMetadata checks that ExtraMetadata is equivalent to metadata in the events themselves.
+func TestExtraMetadata(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		spec := drawSpec(t)
 		want, refused := New(spec, testLimits(), counter())
 		for i := range spec.Streams {
 			s := &spec.Streams[i]
-			s.Further = make([][]Pair, len(s.Events))
+			s.ExtraMetadata = make([][]Pair, len(s.Events))
 			for j := range s.Events {
 				for name, value := range s.Events[j].Metadata {
 					if name != "actor" {
-						s.Further[j] = append(s.Further[j], Pair{Name: name, Value: value})
+						s.ExtraMetadata[j] = append(s.ExtraMetadata[j], Pair{Name: name, Value: value})
 					}
 				}
 				s.Events[j].Metadata = maps.Clone(s.Events[j].Metadata)
@@ -162,8 +162,8 @@ func sameError(a, b error) bool {
 	return x.Code == y.Code && x.Message == y.Message && cmp.Equal(x.Details, y.Details)
 }
 
-// TestNewKeepsNothing checks that the caller can reuse the memory of its events.
-func TestNewKeepsNothing(t *testing.T) {
+// TestNewCopiesInput checks that the caller can reuse the memory of its events.
+func TestNewCopiesInput(t *testing.T) {
 	data := []byte("first")
 	spec := &CommitSpec{Streams: []AppendSpec{{Topic: "t", Events: []Event{{ID: "1", Type: "T", Data: data}}}}}
 	c, err := New(spec, testLimits(), nil)
@@ -176,8 +176,8 @@ func TestNewKeepsNothing(t *testing.T) {
 	}
 }
 
-// TestNewTakesDecisions checks that a commit's reply and snapshot are validated and counted in its size.
-func TestNewTakesDecisions(t *testing.T) {
+// TestNewValidatesReplyAndSnapshot checks that a commit's reply and snapshot are validated and counted in its size.
+func TestNewValidatesReplyAndSnapshot(t *testing.T) {
 	lim := testLimits()
 	digest := RequestDigest("Do", &Payload{})
 	spec := func(change func(*CommitSpec)) *CommitSpec {
@@ -185,7 +185,7 @@ func TestNewTakesDecisions(t *testing.T) {
 			Streams: []AppendSpec{{
 				Topic: "t", Key: "k", Expect: Expect{Kind: Exact, Revision: 4}, Events: []Event{{ID: "1", Type: "T"}},
 			}},
-			CommandID: "c", Request: &digest, RestsOn: "0",
+			CommandID: "c", Request: &digest, ExpectedID: "0",
 			Reply: &Payload{Data: make([]byte, 10)}, State: &State{Payload: Payload{Data: make([]byte, 100)}},
 		}
 		change(s)
@@ -214,7 +214,7 @@ func TestNewTakesDecisions(t *testing.T) {
 		"rests_on without an exact revision": {func(s *CommitSpec) { s.Streams[0].Expect = Expect{} }, errs.Invalid, "rests_on", ""},
 	} {
 		_, err := New(spec(r.change), lim, nil)
-		mustRefuse(t, name, err, r.code, r.field, r.limit)
+		mustReject(t, name, err, r.code, r.field, r.limit)
 	}
 }
 

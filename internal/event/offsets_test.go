@@ -16,7 +16,7 @@ func TestOffsetsGrow(t *testing.T) {
 			want[offset] = true
 			first, last = min(first, offset), max(last, offset)
 		}
-		for _, set := range []Offsets{o, o.Tight()} {
+		for _, set := range []Offsets{o, o.Shrunk()} {
 			for offset := range uint64(6000) {
 				if set.Has(offset) != want[offset] {
 					t.Fatalf("seed %d: %d is in it: %v", seed, offset, set.Has(offset))
@@ -26,7 +26,7 @@ func TestOffsetsGrow(t *testing.T) {
 				t.Fatalf("seed %d: %d to %d", seed, set.Len(), set.Last())
 			}
 		}
-		if tight := o.Tight(); tight.First() != first {
+		if tight := o.Shrunk(); tight.First() != first {
 			t.Fatalf("seed %d: begins at %d, not %d", seed, tight.First(), first)
 		}
 	}

@@ -61,8 +61,8 @@ const (
 // Base returns the kind without the EndOfCommit and EndOfSegment flags.
 func (k Kind) Base() Kind { return k &^ (EndOfCommit | EndOfSegment) }
 
-// Ends reports whether the record is its commit's last.
-func (k Kind) Ends() bool { return k&EndOfCommit != 0 }
+// EndsCommit reports whether the record is its commit's last.
+func (k Kind) EndsCommit() bool { return k&EndOfCommit != 0 }
 
 // String returns the kind's name for use in messages.
 func (k Kind) String() string {
@@ -242,8 +242,8 @@ type SnapshotRecord struct {
 	State
 }
 
-// AppendCarried appends the payload to dst.
-func AppendCarried(dst []byte, c *SnapshotRecord) []byte {
+// AppendSnapshot appends the payload to dst.
+func AppendSnapshot(dst []byte, c *SnapshotRecord) []byte {
 	dst = append(dst, recordFormat)
 	dst = binary.LittleEndian.AppendUint64(dst, c.Revision)
 	dst = binary.LittleEndian.AppendUint32(dst, c.Version)
@@ -252,9 +252,9 @@ func AppendCarried(dst []byte, c *SnapshotRecord) []byte {
 	return appendPayload(dst, &c.Payload)
 }
 
-// DecodeCarried decodes the output of AppendCarried. Topic, Key and Data alias b. The error is errs.Corrupt, or
+// DecodeSnapshot decodes the output of AppendSnapshot. Topic, Key and Data alias b. The error is errs.Corrupt, or
 // errs.Unsupported for a newer format.
-func DecodeCarried(b []byte) (SnapshotRecord, error) {
+func DecodeSnapshot(b []byte) (SnapshotRecord, error) {
 	r := payloadReader{b: b, kind: KindState}
 	r.format()
 	c := SnapshotRecord{Revision: r.u64()}

@@ -32,7 +32,7 @@ func goldenReply() Payload {
 	return Payload{ContentType: "application/json", Type: "R", Data: []byte("{}")}
 }
 
-func goldenCarried() SnapshotRecord {
+func goldenSnapshot() SnapshotRecord {
 	return SnapshotRecord{Topic: []byte("orders"), Key: []byte("o"), Revision: 300, State: State{Version: 3, Payload: Payload{ContentType: "b", Type: "S", Data: []byte{1, 2, 3}}}}
 }
 
@@ -57,9 +57,9 @@ func TestGoldenRecords(t *testing.T) {
 	if r, err := DecodeReply(AppendReply(nil, &reply)); err != nil || cmp.Diff(reply, r) != "" {
 		t.Errorf("%+v %v", r, err)
 	}
-	state := goldenCarried()
-	mustHex(t, AppendCarried(nil, &state), "01"+"2c01000000000000"+"03000000"+"066f7264657273"+"016f"+"0162"+"0153"+"03"+"010203")
-	if c, err := DecodeCarried(AppendCarried(nil, &state)); err != nil || cmp.Diff(state, c) != "" {
+	state := goldenSnapshot()
+	mustHex(t, AppendSnapshot(nil, &state), "01"+"2c01000000000000"+"03000000"+"066f7264657273"+"016f"+"0162"+"0153"+"03"+"010203")
+	if c, err := DecodeSnapshot(AppendSnapshot(nil, &state)); err != nil || cmp.Diff(state, c) != "" {
 		t.Errorf("%+v %v", c, err)
 	}
 	settings := goldenSettings()
@@ -100,7 +100,7 @@ func TestRecordsRoundTrip(t *testing.T) {
 }
 
 func TestCorruptRecords(t *testing.T) {
-	prelude, command, settings, reply, state := Prelude{Term: 1}, goldenCommand(), goldenSettings(), goldenReply(), goldenCarried()
+	prelude, command, settings, reply, state := Prelude{Term: 1}, goldenCommand(), goldenSettings(), goldenReply(), goldenSnapshot()
 	for name, c := range map[string]struct {
 		payload []byte
 		decode  func([]byte) error
@@ -109,7 +109,7 @@ func TestCorruptRecords(t *testing.T) {
 		"command":  {AppendCommand(nil, &command), func(b []byte) error { _, err := DecodeCommand(b); return err }},
 		"settings": {AppendSettings(nil, &settings), func(b []byte) error { _, err := DecodeSettings(b); return err }},
 		"reply":    {AppendReply(nil, &reply), func(b []byte) error { _, err := DecodeReply(b); return err }},
-		"state":    {AppendCarried(nil, &state), func(b []byte) error { _, err := DecodeCarried(b); return err }},
+		"state":    {AppendSnapshot(nil, &state), func(b []byte) error { _, err := DecodeSnapshot(b); return err }},
 	} {
 		for n := range c.payload {
 			if code := errs.CodeOf(c.decode(c.payload[:n])); code != errs.Corrupt {
@@ -131,20 +131,20 @@ func TestCorruptRecords(t *testing.T) {
 
 func TestKinds(t *testing.T) {
 	for k, want := range map[Kind]string{KindPrelude: "prelude", KindEvent | EndOfCommit: "event", KindCommand: "command", KindSettings | EndOfCommit: "settings", KindReply: "reply", KindState: "state", 6 | EndOfCommit: "kind 6"} {
-		if k.String() != want || k.Ends() != (k > 0x80) || k.Base() > 9 {
-			t.Errorf("%d: %s %v %d", uint8(k), k, k.Ends(), k.Base())
+		if k.String() != want || k.EndsCommit() != (k > 0x80) || k.Base() > 9 {
+			t.Errorf("%d: %s %v %d", uint8(k), k, k.EndsCommit(), k.Base())
 		}
 	}
 }
 
 // FuzzRecords checks that arbitrary bytes are either rejected with an error code or decode to a value that round-trips.
 func FuzzRecords(f *testing.F) {
-	prelude, command, settings, reply, state := Prelude{Term: 2, FirstOffset: 3, Events: 4, Recorded: 5}, goldenCommand(), goldenSettings(), goldenReply(), goldenCarried()
+	prelude, command, settings, reply, state := Prelude{Term: 2, FirstOffset: 3, Events: 4, Recorded: 5}, goldenCommand(), goldenSettings(), goldenReply(), goldenSnapshot()
 	f.Add(AppendPrelude(nil, &prelude))
 	f.Add(AppendCommand(nil, &command))
 	f.Add(AppendSettings(nil, &settings))
 	f.Add(AppendReply(nil, &reply))
-	f.Add(AppendCarried(nil, &state))
+	f.Add(AppendSnapshot(nil, &state))
 	f.Fuzz(func(t *testing.T, b []byte) {
 		if p, err := DecodePrelude(b); mustCode(t, err) && !bytes.Equal(AppendPrelude(nil, &p), b) {
 			t.Fatalf("%x reads as %+v", b, p)
@@ -164,8 +164,8 @@ func FuzzRecords(f *testing.F) {
 				t.Fatalf("%+v came back as %+v, %v", p, again, err)
 			}
 		}
-		if c, err := DecodeCarried(b); mustCode(t, err) {
-			if again, err := DecodeCarried(AppendCarried(nil, &c)); err != nil || cmp.Diff(c, again, cmpopts.EquateEmpty()) != "" {
+		if c, err := DecodeSnapshot(b); mustCode(t, err) {
+			if again, err := DecodeSnapshot(AppendSnapshot(nil, &c)); err != nil || cmp.Diff(c, again, cmpopts.EquateEmpty()) != "" {
 				t.Fatalf("%+v came back as %+v, %v", c, again, err)
 			}
 		}
@@ -189,8 +189,8 @@ func BenchmarkAppendPrelude(b *testing.B) {
 	}
 }
 
-// TestRequestDigestStays pins the digest that is stored with commands.
-func TestRequestDigestStays(t *testing.T) {
+// TestRequestDigestIsStable pins the digest that is stored with commands.
+func TestRequestDigestIsStable(t *testing.T) {
 	d := RequestDigest("withdraw", &Payload{ContentType: "application/json", Type: "W", Data: []byte("{}")})
 	mustHex(t, d[:], "c61b9df4071aeae8bc14481be87cf5bff0d8f229a98f3636842df78fb797d400")
 }

@@ -19,35 +19,35 @@ type Removal struct {
 	// Entry is the first retained entry, and Offset is the offset of the first retained event. Earlier segments are
 	// deleted entirely. Both are 0 if no segment is.
 	Entry, Offset uint64
-	// Losses lists the topics that have had events deleted, sorted by name.
-	Losses []Loss
-	// Listed refers to earlier removals for the segments whose deleted events they list. Lists holds the lists in this
+	// Topics lists the topics that have had events deleted, sorted by name.
+	Topics []TopicRemoval
+	// ListRefs refers to earlier removals for the segments whose deleted events they list. Lists holds the lists in this
 	// removal. Both are sorted by segment, and no segment is in both.
-	Listed []Listed
-	Lists  []List
+	ListRefs []RemovalListRef
+	Lists    []RemovalList
 }
 
-// Loss summarizes the events that were deleted from a topic.
-type Loss struct {
+// TopicRemoval summarizes the events that were deleted from a topic.
+type TopicRemoval struct {
 	Topic string
 	// Offset is the offset of the newest deleted event.
 	Offset uint64
 	// Floor is the highest revision of any stream that was deleted entirely. A new stream starts above it.
 	Floor uint64
-	// Closed is the topic's newest offset at the time the topic was deleted, or 0 if it never was. Its events up to
+	// DeletedUpTo is the topic's newest offset at the time the topic was deleted, or 0 if it never was. Its events up to
 	// that offset are ignored.
-	Closed uint64
-	// Expired is the offset up to which retention has deleted all of the topic's events from segments that remain in
+	DeletedUpTo uint64
+	// ExpiredUpTo is the offset up to which retention has deleted all of the topic's events from segments that remain in
 	// the log, or 0. Expiry is the number of the removal that last advanced it. A shard numbers such removals from 1.
-	Expired, Expiry uint64
+	ExpiredUpTo, Expiry uint64
 }
 
-// Listed identifies the removal that has the newest list for a segment. Both are entry indexes; a segment is identified
+// RemovalListRef identifies the removal that has the newest list for a segment. Both are entry indexes; a segment is identified
 // by its first.
-type Listed struct{ Segment, Removal uint64 }
+type RemovalListRef struct{ Segment, Removal uint64 }
 
-// List holds all deleted events of a retained segment, including those from earlier removals.
-type List struct {
+// RemovalList holds all deleted events of a retained segment, including those from earlier removals.
+type RemovalList struct {
 	Segment uint64
 	// Erase requires the segment to be rewritten soon, however little space that frees.
 	Erase bool
@@ -57,18 +57,18 @@ type List struct {
 	// Relisted means that an earlier removal already listed everything to erase. A file that was rewritten for that
 	// removal need not be rewritten soon.
 	Relisted bool
-	// Gone holds the offsets of the deleted events.
-	Gone Offsets
+	// Offsets holds the offsets of the deleted events.
+	Offsets Offsets
 }
 
-// The encoded flags of a List.
+// The encoded flags of a RemovalList.
 const (
 	listErase = 1 << iota
 	listHold
 	listRepeated
 )
 
-// expiryFormat is the format of a removal record that ends with Expired and Expiry for each loss. Releases below
+// expiryFormat is the format of a removal record that ends with ExpiredUpTo and Expiry for each loss. Releases below
 // feature level 6 reject it, so it is used only if they are set.
 const expiryFormat = recordFormat + 1
 
@@ -79,13 +79,13 @@ func AppendRemoval(dst []byte, o *Removal) []byte {
 	settings := AppendSettings(nil, &o.Settings)
 	dst = append(binary.AppendUvarint(dst, uint64(len(settings))), settings...)
 	dst = binary.AppendUvarint(binary.AppendUvarint(dst, o.Entry), o.Offset)
-	dst = binary.AppendUvarint(dst, uint64(len(o.Losses)))
-	for _, l := range o.Losses {
+	dst = binary.AppendUvarint(dst, uint64(len(o.Topics)))
+	for _, l := range o.Topics {
 		dst = append(binary.AppendUvarint(dst, uint64(len(l.Topic))), l.Topic...)
-		dst = binary.AppendUvarint(binary.AppendUvarint(binary.AppendUvarint(dst, l.Offset), l.Floor), l.Closed)
+		dst = binary.AppendUvarint(binary.AppendUvarint(binary.AppendUvarint(dst, l.Offset), l.Floor), l.DeletedUpTo)
 	}
-	dst = binary.AppendUvarint(dst, uint64(len(o.Listed)))
-	for _, l := range o.Listed {
+	dst = binary.AppendUvarint(dst, uint64(len(o.ListRefs)))
+	for _, l := range o.ListRefs {
 		dst = binary.AppendUvarint(binary.AppendUvarint(dst, l.Segment), l.Removal)
 	}
 	dst = binary.AppendUvarint(dst, uint64(len(o.Lists)))
@@ -100,14 +100,14 @@ func AppendRemoval(dst []byte, o *Removal) []byte {
 		if o.Lists[i].Relisted {
 			flags |= listRepeated
 		}
-		dst = o.Lists[i].Gone.append(append(binary.AppendUvarint(dst, o.Lists[i].Segment), flags))
+		dst = o.Lists[i].Offsets.append(append(binary.AppendUvarint(dst, o.Lists[i].Segment), flags))
 	}
-	if !slices.ContainsFunc(o.Losses, func(l Loss) bool { return l.Expired > 0 }) {
+	if !slices.ContainsFunc(o.Topics, func(l TopicRemoval) bool { return l.ExpiredUpTo > 0 }) {
 		return dst
 	}
 	dst[format] = expiryFormat
-	for _, l := range o.Losses {
-		dst = binary.AppendUvarint(binary.AppendUvarint(dst, l.Expired), l.Expiry)
+	for _, l := range o.Topics {
+		dst = binary.AppendUvarint(binary.AppendUvarint(dst, l.ExpiredUpTo), l.Expiry)
 	}
 	return dst
 }
@@ -132,20 +132,20 @@ func DecodeRemoval(b []byte) (Removal, error) {
 	number := func() uint64 { return r.uvarint(math.MaxUint64) }
 	o.Entry, o.Offset = number(), number()
 	for n := r.uvarint(uint64(len(r.b))); n > 0 && r.err == nil; n-- {
-		o.Losses = append(o.Losses, Loss{Topic: string(r.bytes()), Offset: number(), Floor: number(), Closed: number()})
+		o.Topics = append(o.Topics, TopicRemoval{Topic: string(r.bytes()), Offset: number(), Floor: number(), DeletedUpTo: number()})
 	}
 	for n := r.uvarint(uint64(len(r.b))); n > 0 && r.err == nil; n-- {
-		o.Listed = append(o.Listed, Listed{Segment: number(), Removal: number()})
+		o.ListRefs = append(o.ListRefs, RemovalListRef{Segment: number(), Removal: number()})
 	}
 	for n := r.uvarint(uint64(len(r.b))); n > 0 && r.err == nil; n-- {
 		segment, flags := number(), r.uvarint(listErase|listHold|listRepeated)
-		o.Lists = append(o.Lists, List{
-			Segment: segment, Erase: flags&listErase != 0, Hold: flags&listHold != 0, Relisted: flags&listRepeated != 0, Gone: r.offsets(),
+		o.Lists = append(o.Lists, RemovalList{
+			Segment: segment, Erase: flags&listErase != 0, Hold: flags&listHold != 0, Relisted: flags&listRepeated != 0, Offsets: r.offsets(),
 		})
 	}
 	if hasExpiry {
-		for i := range o.Losses {
-			o.Losses[i].Expired, o.Losses[i].Expiry = number(), number()
+		for i := range o.Topics {
+			o.Topics[i].ExpiredUpTo, o.Topics[i].Expiry = number(), number()
 		}
 	}
 	return o, r.end()
@@ -174,8 +174,8 @@ func (o *Offsets) Put(offset uint64) {
 	o.Add(offset)
 }
 
-// Tight returns a copy of the set with the smallest possible range.
-func (o *Offsets) Tight() (t Offsets) {
+// Shrunk returns a copy of the set with the smallest possible range.
+func (o *Offsets) Shrunk() (t Offsets) {
 	last := o.Last()
 	o.runs(func(first, n uint64) {
 		if t.bits == nil {

@@ -2,11 +2,11 @@ package event
 
 import "github.com/gesta-db/gesta/api/wire"
 
-// parts holds an event's fields. They alias the request.
-type parts struct {
+// eventFields holds an event's fields. They alias the request.
+type eventFields struct {
 	id, typ, contentType, data, source []byte
 	schemaVersion                      uint64
-	timed                              bool // the event has a time
+	hasTime                            bool // the event has a time
 	seconds, nanos                     int64
 	metadata                           []pair
 	tags                               [][]byte
@@ -17,7 +17,7 @@ type pair struct{ name, value []byte }
 
 // scan decodes an event's fields. As protobuf specifies, the last value of a repeated scalar field wins. On failure,
 // name is the field that has the problem.
-func (p *parts) scan(b []byte) (name string, bad *problem) {
+func (p *eventFields) scan(b []byte) (name string, bad *problem) {
 	var f wire.Field
 	for len(b) > 0 {
 		rest, ok := f.Next(b)
@@ -33,7 +33,7 @@ func (p *parts) scan(b []byte) (name string, bad *problem) {
 }
 
 // setField stores one decoded field of an event. On failure, name is the field that has the problem.
-func (p *parts) setField(f *wire.Field) (name string, bad *problem) {
+func (p *eventFields) setField(f *wire.Field) (name string, bad *problem) {
 	switch {
 	case f.Is(1, wire.Bytes):
 		p.id = f.Bytes
@@ -60,8 +60,8 @@ func (p *parts) setField(f *wire.Field) (name string, bad *problem) {
 }
 
 // scanTime decodes the event's time from a google.protobuf.Timestamp.
-func (p *parts) scanTime(b []byte) *problem {
-	p.timed = true
+func (p *eventFields) scanTime(b []byte) *problem {
+	p.hasTime = true
 	var f wire.Field
 	for len(b) > 0 {
 		rest, ok := f.Next(b)
@@ -81,7 +81,7 @@ func (p *parts) scanTime(b []byte) *problem {
 }
 
 // scanPair decodes one metadata entry and adds it to the event.
-func (p *parts) scanPair(b []byte) *problem {
+func (p *eventFields) scanPair(b []byte) *problem {
 	var f wire.Field
 	var entry pair
 	for len(b) > 0 {

@@ -7,12 +7,12 @@ import (
 	"github.com/gesta-db/gesta/api/eventwire"
 )
 
-// Checked is the result of validating a commit against the registered schemas.
-type Checked struct {
-	// By is the newest resource version that was known during validation.
-	By uint64
-	// Refusal is the reason why the commit is rejected, or nil if it is valid.
-	Refusal error
+// SchemaCheck is the result of validating a commit against the registered schemas.
+type SchemaCheck struct {
+	// Version is the newest resource version that was known during validation.
+	Version uint64
+	// Err is the reason why the commit is rejected, or nil if it is valid.
+	Err error
 	// Done, if not nil, is called with the result of the commit.
 	Done func(*Call)
 }
@@ -27,8 +27,8 @@ const schemasKey = "schemas"
 // SchemasStream returns the stream in which a shard records the version of the newest schema change.
 func SchemasStream() (topic, key []byte) { return []byte(Cursors), []byte(schemasKey) }
 
-// NewSchemas returns the commit that records a schema change in a shard's log.
-func NewSchemas(change uint64) *Commit {
+// NewSchemaChange returns the commit that records a schema change in a shard's log.
+func NewSchemaChange(change uint64) *Commit {
 	return NewSystem(Cursors, schemasKey, Expect{}, &eventwire.Event{ID: strconv.FormatUint(change, 10),
 		Type: "schemas.changed"}, nil)
 }
@@ -36,9 +36,9 @@ func NewSchemas(change uint64) *Commit {
 // maxLeadingZeros limits how often one change can be written within the deduplication window.
 const maxLeadingZeros = 64
 
-// RewriteSchemas returns a commit that rewrites a schema change, given the ID of the event that recorded it. The ID is
+// RewriteSchemaChange returns a commit that rewrites a schema change, given the ID of the event that recorded it. The ID is
 // parsed as a number, so a leading zero gives a new event ID for the same version.
-func RewriteSchemas(id string) *Commit {
+func RewriteSchemaChange(id string) *Commit {
 	if change := strings.TrimLeft(id, "0"); len(id)-len(change) < maxLeadingZeros {
 		id = "0" + id
 	} else {
@@ -49,8 +49,8 @@ func RewriteSchemas(id string) *Commit {
 	return c
 }
 
-// SchemasIn returns the version of the schema change that an event records, or 0 for any other event.
-func SchemasIn(topic, key, id []byte) uint64 {
+// SchemaChangeVersion returns the version of the schema change that an event records, or 0 for any other event.
+func SchemaChangeVersion(topic, key, id []byte) uint64 {
 	if !IsSystem(topic) || string(key) != schemasKey {
 		return 0
 	}

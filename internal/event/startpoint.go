@@ -110,8 +110,8 @@ func parseToken(token string) (position.Position, position.List, error) {
 	return l[0], l[1:], nil
 }
 
-// Place returns the point's position in all of its shards.
-func (p *Point) Place() position.List {
+// FullPosition returns the point's position in all of its shards.
+func (p *Point) FullPosition() position.List {
 	return append(position.List{p.Position}, p.Others...)
 }
 
@@ -127,14 +127,14 @@ func parseID(id string) (Point, error) {
 func parseTime(s string) (Point, error) {
 	for _, layout := range []string{time.RFC3339Nano, time.DateOnly} {
 		if t, err := time.Parse(layout, s); err == nil {
-			return Point{Kind: AtTime, Time: withinNanos(t.UTC())}, nil
+			return Point{Kind: AtTime, Time: clampToUnixNanos(t.UTC())}, nil
 		}
 	}
 	return Point{}, invalidPoint("time:"+s, "use 2006-01-02T15:04:05Z (or an offset such as +02:00) or 2006-01-02 (UTC)")
 }
 
-// withinNanos clamps t to the range of Unix nanoseconds. No event is outside that range.
-func withinNanos(t time.Time) time.Time {
+// clampToUnixNanos clamps t to the range of Unix nanoseconds. No event is outside that range.
+func clampToUnixNanos(t time.Time) time.Time {
 	first, last := time.Unix(0, math.MinInt64+1).UTC(), time.Unix(0, math.MaxInt64-1).UTC()
 	switch {
 	case t.Before(first):

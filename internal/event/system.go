@@ -44,7 +44,7 @@ func NewSystem(topic, key string, expect Expect, e *Event, state *State) *Commit
 // With appends the streams of other to c, so that both are written atomically. other must not have a command ID.
 func (c *Commit) With(other *Commit) *Commit {
 	c.Streams = append(c.Streams, other.Streams...)
-	c.NewLife = append(c.NewLife, other.NewLife...)
+	c.RecreateTopics = append(c.RecreateTopics, other.RecreateTopics...)
 	c.Bytes += other.Bytes
 	c.NotBefore = max(c.NotBefore, other.NotBefore)
 	return c

@@ -20,7 +20,7 @@ func (m *builder) checkDeletions(events []Prepared) error {
 }
 
 // deletionProblem validates an event of type Tombstone.
-func (m *builder) deletionProblem(p *parts) (name string, bad *problem) {
+func (m *builder) deletionProblem(p *eventFields) (name string, bad *problem) {
 	switch {
 	case len(p.data) > 0:
 		return "data", invalid("has %d bytes, but must be empty for a %s event; put the data in an event of another type", len(p.data), Tombstone)
@@ -34,14 +34,14 @@ func (m *builder) deletionProblem(p *parts) (name string, bad *problem) {
 func (c *Commit) allowRecreation() {
 	for i := range c.Streams {
 		if topic := c.Streams[i].Topic; !c.allowsRecreation(topic) {
-			c.NewLife = append(c.NewLife, topic)
+			c.RecreateTopics = append(c.RecreateTopics, topic)
 		}
 	}
 }
 
 // allowsRecreation reports whether the commit may recreate deleted streams of a topic.
 func (c *Commit) allowsRecreation(topic []byte) bool {
-	return slices.ContainsFunc(c.NewLife, func(t []byte) bool { return bytes.Equal(t, topic) })
+	return slices.ContainsFunc(c.RecreateTopics, func(t []byte) bool { return bytes.Equal(t, topic) })
 }
 
 // MayFollowDeletion reports whether an append may continue a deleted stream. It may if the entity kind allows

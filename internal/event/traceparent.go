@@ -16,13 +16,13 @@ const traceparentOverhead = 4 + 2 + len(eventwire.Traceparent) + eventwire.Trace
 // metadata. The traceparent is ignored if it is malformed or would exceed the limits, so tracing never makes an append
 // fail.
 func DecodeTraced(b []byte, lim *limits.Limits, newID func() string, traceparent string) (*Commit, error) {
-	return orUntraced(eventwire.CheckTraceparent(traceparent), func(traceparent []byte) (*Commit, error) {
+	return buildWithTraceFallback(eventwire.CheckTraceparent(traceparent), func(traceparent []byte) (*Commit, error) {
 		return decode(b, lim, newID, traceparent)
 	})
 }
 
-// orUntraced builds a commit with the traceparent, and retries without it if the commit exceeds a limit.
-func orUntraced(traceparent string, do func(traceparent []byte) (*Commit, error)) (*Commit, error) {
+// buildWithTraceFallback builds a commit with the traceparent, and retries without it if the commit exceeds a limit.
+func buildWithTraceFallback(traceparent string, do func(traceparent []byte) (*Commit, error)) (*Commit, error) {
 	if traceparent == "" {
 		return do(nil)
 	}
@@ -34,7 +34,7 @@ func orUntraced(traceparent string, do func(traceparent []byte) (*Commit, error)
 }
 
 // trace adds the caller's traceparent to an event that has none.
-func (p *parts) trace(traceparent []byte) {
+func (p *eventFields) trace(traceparent []byte) {
 	for _, m := range p.metadata {
 		if string(m.name) == eventwire.Traceparent {
 			return
@@ -47,20 +47,20 @@ var traceparentName = []byte(eventwire.Traceparent)
 
 // Traceparent returns the event's traceparent, or "" if it has none.
 func (p *Prepared) Traceparent() string {
-	_, entry, _ := content(p.Bytes)
+	_, entry, _ := splitAtTraceparent(p.Bytes)
 	if entry == nil {
 		return ""
 	}
-	var at parts
+	var at eventFields
 	if at.scanPair(entry) != nil {
 		return ""
 	}
 	return eventwire.CheckTraceparent(string(at.metadata[0].value))
 }
 
-// content splits a canonical event around its traceparent entry. entry is nil if there is none. It also removes the
+// splitAtTraceparent splits a canonical event around its traceparent entry. entry is nil if there is none. It also removes the
 // attribute types entry, so that events stored before that entry was introduced still compare equal.
-func content(b []byte) (before, entry, after []byte) {
+func splitAtTraceparent(b []byte) (before, entry, after []byte) {
 	var f, name wire.Field
 	for rest := b; len(rest) > 0; {
 		next, ok := f.Next(rest)
@@ -76,7 +76,7 @@ func content(b []byte) (before, entry, after []byte) {
 			case eventwire.Traceparent:
 				return b[:len(b)-len(rest)], f.Bytes, next
 			case eventwire.AttributeTypes:
-				return content(slices.Concat(b[:len(b)-len(rest)], next))
+				return splitAtTraceparent(slices.Concat(b[:len(b)-len(rest)], next))
 			}
 		}
 		rest = next

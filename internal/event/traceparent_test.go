@@ -28,10 +28,10 @@ func traced(t testing.TB, m *gestav1.AppendRequest, lim *limits.Limits, tracepar
 	return DecodeTraced(b, lim, counter(), traceparent)
 }
 
-func TestTheCallersTraceparentIsKept(t *testing.T) {
-	own := full()
+func TestCallerTraceparentIsStored(t *testing.T) {
+	own := fullEvent()
 	own.Metadata["traceparent"] = otherTrace
-	m := request("t", "k", full(), own, ev("e3", "T"))
+	m := request("t", "k", fullEvent(), own, ev("e3", "T"))
 	own.Id = "e2"
 	c, err := traced(t, m, testLimits(), someTrace)
 	if err != nil {
@@ -48,7 +48,7 @@ func TestTheCallersTraceparentIsKept(t *testing.T) {
 }
 
 func TestMalformedTraceparentIsIgnored(t *testing.T) {
-	m := request("t", "k", full())
+	m := request("t", "k", fullEvent())
 	c, err := traced(t, m, testLimits(), "00-nothing")
 	if err != nil || c.Streams[0].Events[0].Traceparent() != "" {
 		t.Fatal(err)
@@ -62,8 +62,8 @@ func TestMalformedTraceparentIsIgnored(t *testing.T) {
 }
 
 // A request that fits the limits only without the traceparent is accepted without it.
-func TestATraceparentNeverMakesAnAppendFail(t *testing.T) {
-	m := request("t", "k", full())
+func TestTraceparentNeverFailsAppend(t *testing.T) {
+	m := request("t", "k", fullEvent())
 	for name, shrink := range map[string]func(*limits.Limits){
 		"entries": func(l *limits.Limits) { l.MetadataEntries = 3 },
 		"bytes":   func(l *limits.Limits) { l.MetadataBytes = 10 },
@@ -123,7 +123,7 @@ func TestTraceparentsAreNotContent(t *testing.T) {
 }
 
 func FuzzSameContent(f *testing.F) {
-	c, err := traced(f, request("t", "k", full()), testLimits(), someTrace)
+	c, err := traced(f, request("t", "k", fullEvent()), testLimits(), someTrace)
 	if err != nil {
 		f.Fatal(err)
 	}

@@ -33,9 +33,9 @@ type Commit struct {
 	// when the decision depends on that exact event, because an event from another writer would also satisfy the
 	// revision.
 	ExpectedID []byte
-	// NewLife lists the topics in which the commit may recreate deleted streams, because the entity kind allows it or
+	// RecreateTopics lists the topics in which the commit may recreate deleted streams, because the entity kind allows it or
 	// the commit copies such streams.
-	NewLife [][]byte
+	RecreateTopics [][]byte
 	// AlreadyStored skips the check for duplicate event IDs. It is set for events that are already stored in another
 	// system, and for those whose IDs were just generated. Expectations are still checked.
 	AlreadyStored bool
@@ -52,17 +52,17 @@ type Commit struct {
 	Bytes int
 }
 
-// BringsHistory reports whether the commit uses a feature of imported histories: a stream that starts above revision 1,
+// ImportsHistory reports whether the commit uses a feature of imported histories: a stream that starts above revision 1,
 // or a snapshot after every event. All cluster members must support these before the commit is written.
-func (c *Commit) BringsHistory() bool {
+func (c *Commit) ImportsHistory() bool {
 	return len(c.EarlierStates) > 0 || slices.ContainsFunc(c.Streams, func(s Append) bool { return s.FirstRevision > 0 })
 }
 
 // stateOverhead is the size of a snapshot record beyond its data and names.
 const stateOverhead = 64
 
-// EarlierBytes returns the size of EarlierStates in the log, where each includes the stream's topic and key.
-func (c *Commit) EarlierBytes() (size int) {
+// EarlierStatesBytes returns the size of EarlierStates in the log, where each includes the stream's topic and key.
+func (c *Commit) EarlierStatesBytes() (size int) {
 	names := len(c.Streams[0].Topic) + len(c.Streams[0].Key)
 	for i := range c.EarlierStates {
 		s := &c.EarlierStates[i]
@@ -91,8 +91,8 @@ type Append struct {
 // DecisionData is the command ID, reply and snapshot that belong to a decision's single event on a Kafka-backed topic.
 // They are stored when the event is read back from Kafka.
 type DecisionData struct {
-	// At is the event's index in its Append.
-	At int
+	// EventIndex is the event's index in its Append.
+	EventIndex int
 	// CommandID, Digest and Reply come from the original commit.
 	CommandID []byte
 	Digest    [32]byte
@@ -144,8 +144,8 @@ type Expect struct {
 	Revision uint64
 }
 
-// OnWire converts the condition to a gesta.v1.Expectation.
-func (e Expect) OnWire() wire.Expectation {
+// ToProto converts the condition to a gesta.v1.Expectation.
+func (e Expect) ToProto() wire.Expectation {
 	switch e.Kind {
 	case None:
 		return wire.Expectation{State: gestav1.StreamState_STREAM_STATE_NONE}
@@ -178,13 +178,13 @@ type Outcome struct {
 	Streams []StreamOutcome
 	// Position is the position of the commit's last event.
 	Position position.Position
-	// Repeated is set if the commit or its events were duplicates. The outcome is then that of the original write.
-	Repeated bool
+	// Duplicate is set if the commit or its events were duplicates. The outcome is then that of the original write.
+	Duplicate bool
 	// Reply is the original reply if the command ID was a duplicate.
 	Reply *Payload
-	// Overtaken is set if the stream did not meet the expectation because of an interleaved write to a Kafka-backed
+	// Interleaved is set if the stream did not meet the expectation because of an interleaved write to a Kafka-backed
 	// topic. The commit was written anyway.
-	Overtaken bool
+	Interleaved bool
 }
 
 // Call is a commit that is in flight in a shard.
@@ -196,30 +196,30 @@ type Call struct {
 	Done    func(*Call)
 	Outcome Outcome
 	Err     error
-	// Tenure, if not nil, must still be valid when the commit is validated. Otherwise nothing is written and Err is
+	// FencingToken, if not nil, must still be valid when the commit is validated. Otherwise nothing is written and Err is
 	// errs.NoLeader.
-	Tenure *Tenure
-	// Try validates the commit without writing it. If it would be accepted, Outcome and Err stay empty. The events are
+	FencingToken *FencingToken
+	// DryRun validates the commit without writing it. If it would be accepted, Outcome and Err stay empty. The events are
 	// then written to another system first and may arrive later than expected, so duplicates are detected for as long
 	// as the index has their IDs.
-	Try bool
+	DryRun bool
 	// User is for the submitter's own use.
 	User any
 	// Shard is for the shard's own use while the call is in flight.
 	Shard any
 }
 
-// Tenure is a fencing token for a worker that runs on a shard's leader. It is valid for at most the leader's term.
-type Tenure struct {
-	Term uint64
-	over atomic.Bool
+// FencingToken is a fencing token for a worker that runs on a shard's leader. It is valid for at most the leader's term.
+type FencingToken struct {
+	Term    uint64
+	revoked atomic.Bool
 }
 
-// End invalidates the tenure before the term ends.
-func (t *Tenure) End() { t.over.Store(true) }
+// Revoke invalidates the token before the term ends.
+func (t *FencingToken) Revoke() { t.revoked.Store(true) }
 
-// Lasts reports whether the tenure is valid in the given term.
-func (t *Tenure) Lasts(term uint64) bool { return t.Term == term && !t.over.Load() }
+// ValidIn reports whether the token is valid in the given term.
+func (t *FencingToken) ValidIn(term uint64) bool { return t.Term == term && !t.revoked.Load() }
 
 // Head identifies the last event of a stream. It is zero for a stream without events.
 type Head struct {
@@ -255,8 +255,8 @@ type ReadSpec struct {
 	// Topic is set for ScopeStream and ScopeTopic, Key for ScopeStream.
 	Topic, Key []byte
 	From       Point
-	// Needs describes the deleted events that make the read fail.
-	Needs Needs
+	// Requirements describes the deleted events that make the read fail.
+	Requirements ReadRequirements
 	// Backwards reads newest first.
 	Backwards bool
 	// Follow waits for new events at the end. It cannot be combined with Backwards.

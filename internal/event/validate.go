@@ -26,20 +26,20 @@ func invalid(format string, args ...any) *problem {
 	return &problem{code: errs.Invalid, text: fmt.Sprintf(format, args...)}
 }
 
-// over returns the errs.TooLarge problem for a value with got units that exceeds the named limit.
-func over(limit string, got, maximum int, unit string) *problem {
+// overLimit returns the errs.TooLarge problem for a value with got units that exceeds the named limit.
+func overLimit(limit string, got, maximum int, unit string) *problem {
 	return &problem{code: errs.TooLarge, text: fmt.Sprintf("has %d %s, exceeding the %s limit of %d", got, unit, limit, maximum), limit: limit, max: maximum}
 }
 
-// overFixed is like over for a limit that is not configurable.
-func overFixed(limit string, got, maximum int) *problem {
-	p := over(limit, got, maximum, "bytes")
+// overFixedLimit is like over for a limit that is not configurable.
+func overFixedLimit(limit string, got, maximum int) *problem {
+	p := overLimit(limit, got, maximum, "bytes")
 	p.text = fmt.Sprintf("has %d bytes, exceeding the fixed limit of %d", got, maximum)
 	return p
 }
 
-// in converts the problem to an error that names the field and any exceeded limit.
-func (p *problem) in(field string) error {
+// forField converts the problem to an error that names the field and any exceeded limit.
+func (p *problem) forField(field string) error {
 	e := errs.New(p.code, "%s %s", field, p.text).With("field", field)
 	if p.limit != "" {
 		e = e.With("limit", p.limit).With("max", strconv.Itoa(p.max))
@@ -51,7 +51,7 @@ func (p *problem) in(field string) error {
 // or "..", which URL normalization would remove. The error is errs.Invalid or errs.TooLarge.
 func CheckTopic(name string) error {
 	if p := topicProblem([]byte(name), maxTopicBytes); p != nil {
-		return p.in("topic")
+		return p.forField("topic")
 	}
 	return nil
 }
@@ -60,7 +60,7 @@ func CheckTopic(name string) error {
 // errs.Invalid or errs.TooLarge.
 func CheckKey(key string, lim *limits.Limits) error {
 	if p := textProblem([]byte(key), "key_bytes", lim.KeyBytes); p != nil {
-		return p.in("key")
+		return p.forField("key")
 	}
 	return nil
 }
@@ -68,7 +68,7 @@ func CheckKey(key string, lim *limits.Limits) error {
 // CheckID validates an event or command ID, which may be empty. The error is errs.Invalid or errs.TooLarge.
 func CheckID(id string, lim *limits.Limits) error {
 	if p := idProblem([]byte(id), lim); p != nil {
-		return p.in("id")
+		return p.forField("id")
 	}
 	return nil
 }
@@ -80,18 +80,18 @@ func topicProblem(name []byte, maximum int) *problem {
 	case len(name) == 0:
 		return invalid("must not be empty; use a-z, 0-9, '.', '_' and '-'")
 	case len(name) > maximum:
-		return over("topic_bytes", len(name), maximum, "bytes")
+		return overLimit("topic_bytes", len(name), maximum, "bytes")
 	case string(name) == "." || string(name) == "..":
 		return invalid("%q cannot be used in URLs; choose another name", string(name))
 	}
-	if i := notInTopic(name); i >= 0 {
+	if i := indexInvalidTopicByte(name); i >= 0 {
 		return invalid("%q has invalid character %q at byte %d; use only a-z, 0-9, '.', '_' and '-' ('/' is reserved for namespaces)", string(name), firstRune(name[i:]), i)
 	}
 	return nil
 }
 
-// notInTopic returns the index of the first byte that is invalid in a topic name, or -1.
-func notInTopic(name []byte) int {
+// indexInvalidTopicByte returns the index of the first byte that is invalid in a topic name, or -1.
+func indexInvalidTopicByte(name []byte) int {
 	for i, c := range name {
 		if (c < 'a' || c > 'z') && (c < '0' || c > '9') && c != '.' && c != '_' && c != '-' {
 			return i
@@ -108,7 +108,7 @@ func firstRune(b []byte) string {
 // textProblem validates a string that may be empty.
 func textProblem(b []byte, limit string, maximum int) *problem {
 	if len(b) > maximum {
-		return over(limit, len(b), maximum, "bytes")
+		return overLimit(limit, len(b), maximum, "bytes")
 	}
 	if !utf8.Valid(b) {
 		return invalid("is not valid UTF-8")
@@ -139,7 +139,7 @@ const (
 // contentTypeProblem validates a nonempty media type.
 func contentTypeProblem(v []byte) *problem {
 	if len(v) > maxContentTypeBytes {
-		return overFixed("content_type_bytes", len(v), maxContentTypeBytes)
+		return overFixedLimit("content_type_bytes", len(v), maxContentTypeBytes)
 	}
 	slash := bytes.IndexByte(v, '/')
 	if slash <= 0 || slash == len(v)-1 || !printable(v, ' ') {
@@ -151,7 +151,7 @@ func contentTypeProblem(v []byte) *problem {
 // sourceProblem validates an event's source attribute, which may be empty.
 func sourceProblem(v []byte) *problem {
 	if len(v) > maxSourceBytes {
-		return overFixed("source_bytes", len(v), maxSourceBytes)
+		return overFixedLimit("source_bytes", len(v), maxSourceBytes)
 	}
 	if !utf8.Valid(v) || hasSpace(v) {
 		return invalid("%.80q is not a URI reference: it contains whitespace or control characters", v)

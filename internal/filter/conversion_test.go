@@ -22,7 +22,7 @@ func TestUnconvertiblePayloadIsAnError(t *testing.T) {
 			t.Fatal(err)
 		}
 		_, matchErr := condition.Match(nil, s.view)
-		_, answerErr := condition.Answer(nil, s.view)
+		_, answerErr := condition.MatchStrict(nil, s.view)
 		_, valueErr := compiled(t, text).Eval(s)
 		for _, err := range []error{matchErr, answerErr, valueErr} {
 			reported := errs.CodeOf(err) == errs.Invalid && strings.Contains(err.Error(), "to JSON: a field is truncated; ")

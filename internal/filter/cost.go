@@ -12,7 +12,7 @@ import (
 
 func programOptions() []cel.ProgramOption {
 	return []cel.ProgramOption{
-		cel.EvalOptions(cel.OptOptimize), cel.OptimizeRegex(regexFirst), cel.CostTracking(steps{}), cel.CostLimit(maxSteps), cel.InterruptCheckFrequency(64),
+		cel.EvalOptions(cel.OptOptimize), cel.OptimizeRegex(precompiledRegex), cel.CostTracking(steps{}), cel.CostLimit(maxSteps), cel.InterruptCheckFrequency(64),
 		cel.CustomDecoratorV2(replaceOperator),
 	}
 }
@@ -85,7 +85,7 @@ func callSteps(function string, args []ref.Val) uint64 {
 	case operators.Add:
 		return 1 + length(args[0]) + length(args[1]) + digitSteps(args[0]) + digitSteps(args[1])
 	case overloads.Matches:
-		// regexFirst checks the program's cost separately, against the same limit
+		// precompiledRegex checks the program's cost separately, against the same limit
 		return 1 + length(args[0])*bytesPerStep/charsPerStep
 	}
 	if f, ok := functions[function]; ok {
@@ -181,16 +181,16 @@ func weigh(v ref.Val, left *uint64) {
 		weighAll(v.Iterator(), left, func(element ref.Val) { weigh(element, left) })
 	default:
 		if n, ok := textBytes(v); ok {
-			take(left, uint64(n/bytesPerStep))
+			chargeSteps(left, uint64(n/bytesPerStep))
 		}
 	}
 }
 
 func weighAll(it traits.Iterator, left *uint64, one func(ref.Val)) {
 	for it.HasNext() == types.True && *left > 0 {
-		take(left, 1)
+		chargeSteps(left, 1)
 		one(it.Next())
 	}
 }
 
-func take(left *uint64, n uint64) { *left -= min(n, *left) }
+func chargeSteps(left *uint64, n uint64) { *left -= min(n, *left) }

@@ -136,7 +136,7 @@ func toInteger(to *types.Type) func(args ...ref.Val) ref.Val {
 	return func(args ...ref.Val) ref.Val {
 		switch v := args[0].(type) {
 		case types.Double:
-			if size := math.Abs(float64(v)); size >= exactBelow && size < 1<<64 {
+			if size := math.Abs(float64(v)); size >= maxExactInteger && size < 1<<64 {
 				return longDouble{v, shortest(float64(v))}.ConvertToType(to)
 			}
 		case types.Int, types.Uint, longDouble, types.String, types.Timestamp, types.Duration:

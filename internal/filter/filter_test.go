@@ -49,14 +49,14 @@ func match(t testing.TB, text string, e eventwire.Recorded) (bool, error) {
 	return x.Match(b, &v)
 }
 
-// TestAnswer verifies that Answer reports the evaluation failures that Match treats as no match.
-func TestAnswer(t *testing.T) {
+// TestMatchStrict verifies that MatchStrict reports the evaluation failures that Match treats as no match.
+func TestMatchStrict(t *testing.T) {
 	b := recorded(order())
 	var v eventwire.View
 	if err := eventwire.ViewRecorded(b, &v); err != nil {
 		t.Fatal(err)
 	}
-	for text, why := range map[string]string{
+	for text, reason := range map[string]string{
 		`data.total > 100`: "", `data.total > 500`: "", `data.nothing == 1 || data.paid`: "", `has(data.nothing)`: "",
 		`data.nothing == 1`: "no such key: nothing", `data.total > "1"`: "no such overload", `data.total`: "not a boolean",
 	} {
@@ -64,11 +64,11 @@ func TestAnswer(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		_, err = x.Answer(b, &v)
-		if (err != nil) != (why != "") || err != nil && !strings.Contains(err.Error(), why) {
+		_, err = x.MatchStrict(b, &v)
+		if (err != nil) != (reason != "") || err != nil && !strings.Contains(err.Error(), reason) {
 			t.Errorf("%s: %v", text, err)
 		}
-		if ok, err := x.Match(b, &v); err != nil || ok && why != "" {
+		if ok, err := x.Match(b, &v); err != nil || ok && reason != "" {
 			t.Errorf("%s matches: %v %v", text, ok, err)
 		}
 	}
@@ -157,7 +157,7 @@ func TestWithoutTime(t *testing.T) {
 	}
 }
 
-func TestRefuses(t *testing.T) {
+func TestCompileErrors(t *testing.T) {
 	for text, want := range map[string]string{
 		"":                                "omit it",
 		" \n":                             "omit it",
@@ -286,8 +286,8 @@ func TestExpensiveParsing(t *testing.T) {
 	}
 }
 
-// TestStopped verifies that a limit error names the limit and the event.
-func TestStopped(t *testing.T) {
+// TestLimitErrorNamesLimitAndEvent verifies that a limit error names the limit and the event.
+func TestLimitErrorNamesLimitAndEvent(t *testing.T) {
 	e := order()
 	e.Data = []byte(`{"l": [` + strings.Repeat("1,", 2000) + `1]}`)
 	_, err := match(t, `data.l.all(a, data.l.all(b, a == b))`, e)
@@ -312,8 +312,8 @@ func (s *suspended) ContextEval(ctx context.Context, vars any) (ref.Val, *cel.Ev
 	return s.Program.ContextEval(ctx, vars)
 }
 
-// TestSuspended verifies that no result depends on how long the evaluation took.
-func TestSuspended(t *testing.T) {
+// TestResultIsIndependentOfEvaluationTime verifies that no result depends on how long the evaluation took.
+func TestResultIsIndependentOfEvaluationTime(t *testing.T) {
 	x, err := language.Compile("data.items.exists(i, i == 99)")
 	if err != nil {
 		t.Fatal(err)
@@ -326,7 +326,7 @@ func TestSuspended(t *testing.T) {
 		t.Fatal(err)
 	}
 	x.program = &suspended{x.program, 2}
-	if ok, err := x.Answer(encoded, &v); !ok || err != nil {
+	if ok, err := x.MatchStrict(encoded, &v); !ok || err != nil {
 		t.Errorf("%v %v", ok, err)
 	}
 	value, err := values.Value(x.String(), "where")

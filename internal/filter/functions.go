@@ -28,8 +28,8 @@ func params(all ...*cel.Type) []*cel.Type { return all }
 
 var functions = map[string]function{
 	"round": {params(cel.DynType, cel.IntType), 1, cel.DoubleType, rounding(halfAwayFromZero), roundSteps},
-	"floor": {params(cel.DynType, cel.IntType), 1, cel.DoubleType, rounding(down), roundSteps},
-	"ceil":  {params(cel.DynType, cel.IntType), 1, cel.DoubleType, rounding(up), roundSteps},
+	"floor": {params(cel.DynType, cel.IntType), 1, cel.DoubleType, rounding(roundDown), roundSteps},
+	"ceil":  {params(cel.DynType, cel.IntType), 1, cel.DoubleType, rounding(roundUp), roundSteps},
 	"abs":   {params(cel.DynType), 0, cel.DoubleType, abs, roundSteps},
 	"sum":   {params(cel.ListType(cel.DynType)), 0, cel.DoubleType, sum, sumSteps},
 
@@ -95,8 +95,8 @@ func rounding(away func(rest *big.Rat) bool) func([]ref.Val) ref.Val {
 }
 
 func halfAwayFromZero(rest *big.Rat) bool { return new(big.Rat).Abs(rest).Cmp(big.NewRat(1, 2)) >= 0 }
-func down(rest *big.Rat) bool             { return rest.Sign() < 0 }
-func up(rest *big.Rat) bool               { return rest.Sign() > 0 }
+func roundDown(rest *big.Rat) bool        { return rest.Sign() < 0 }
+func roundUp(rest *big.Rat) bool          { return rest.Sign() > 0 }
 
 func notFinite(v ref.Val) ref.Val {
 	if isNumber(v) {

@@ -140,8 +140,8 @@ func (l *Language) check(text string) (*cel.Ast, error) {
 	return checked, nil
 }
 
-func invalid(why string) *errs.Error {
-	return errs.New(errs.Invalid, "%s", why).With("field", "where")
+func invalid(reason string) *errs.Error {
+	return errs.New(errs.Invalid, "%s", reason).With("field", "where")
 }
 
 // maxMessageBytes limits the length of a compiler message, in which the parser may list every expected token.

@@ -16,7 +16,7 @@ func doubled(x string, n int) string {
 	return x
 }
 
-func TestExpensiveCompilationsAreRefused(t *testing.T) {
+func TestExpensiveCompilationsAreRejected(t *testing.T) {
 	l := New()
 	for name, text := range map[string]string{
 		"chained loops":  "size([1]" + strings.Repeat(".map(x,{x:x})", 28) + ") > 0",
@@ -48,7 +48,7 @@ func TestOrdinaryExpressionsCompile(t *testing.T) {
 	}
 }
 
-func TestLoopInsideAnObject(t *testing.T) {
+func TestLoopInsideObject(t *testing.T) {
 	x, err := values.Value(`{"n": data.n.filter(x, x > 1).map(x, x * 2.0)}`, "f")
 	if err != nil {
 		t.Fatal(err)
@@ -119,11 +119,11 @@ func TestPanicsBecomeErrors(t *testing.T) {
 		}
 		_, err = condition.Match(nil, s.view)
 		wantPanic("Match "+text, err)
-		_, err = condition.Answer(nil, s.view)
+		_, err = condition.MatchStrict(nil, s.view)
 		wantPanic("Answer "+text, err)
 		value, _ := values.Condition(text, "f")
 		s.Set(s.view, nil)
-		_, err = value.Holds(s)
+		_, err = value.IsTrue(s)
 		wantPanic("Holds "+text, err)
 	}
 }

@@ -37,20 +37,20 @@ func (x *Expression) Match(_ []byte, v *eventwire.View) (bool, error) {
 	return ok, err
 }
 
-// Answer is like Match, but it also returns an error if the expression fails, for example on a missing field. It has no
+// MatchStrict is like Match, but it also returns an error if the expression fails, for example on a missing field. It has no
 // time limit, because its callers act on the result permanently.
-func (x *Expression) Answer(_ []byte, v *eventwire.View) (bool, error) { return x.eval(v, false) }
+func (x *Expression) MatchStrict(_ []byte, v *eventwire.View) (bool, error) { return x.eval(v, false) }
 
 func (x *Expression) eval(v *eventwire.View, timed bool) (bool, error) {
 	x.vars = vars{view: v}
-	defer x.vars.forget()
+	defer x.vars.reset()
 	result, _, err := evaluate(x.program, &x.vars, timed)
 	switch {
 	case x.vars.err != nil:
 		return false, errs.New(errs.Corrupt, "the event at offset %d cannot be decoded: %w", v.Offset, x.vars.err)
 	case err == nil:
 		if _, is := result.(types.Bool); !is {
-			return false, errNoBool
+			return false, errNotBool
 		}
 		return result == types.True, nil
 	case exceededLimit(err) && x.vars.unconvertible != nil:
@@ -85,8 +85,8 @@ func exceededLimit(err error) bool {
 	return errors.As(err, &cancelled) || errors.Is(err, interpreter.InterruptError{})
 }
 
-// errNoBool is the failure of an expression whose dynamically typed result is not a boolean.
-var errNoBool = types.WrapErr(errors.New("the value is not a boolean")).(*types.Err)
+// errNotBool is the failure of an expression whose dynamically typed result is not a boolean.
+var errNotBool = types.WrapErr(errors.New("the value is not a boolean")).(*types.Err)
 
 // failed reports whether err is an ordinary CEL evaluation error, which means that the expression has no value for the
 // event.
@@ -108,8 +108,8 @@ type vars struct {
 	unconvertible error
 }
 
-// forget drops all references to the event, whose memory belongs to the reader.
-func (a *vars) forget() { *a = vars{err: nil} }
+// reset drops all references to the event, whose memory belongs to the reader.
+func (a *vars) reset() { *a = vars{err: nil} }
 
 // Parent returns nil, because there is no enclosing activation.
 func (a *vars) Parent() interpreter.Activation { return nil }
@@ -171,7 +171,7 @@ func (a *vars) decode() *eventwire.Event {
 
 func (a *vars) payload(e *eventwire.Event) any {
 	if !a.parsed {
-		if doc := a.translated(e); a.unconvertible != nil {
+		if doc := a.convertedPayload(e); a.unconvertible != nil {
 			abort("the payload cannot be converted")
 		} else if doc != nil {
 			a.data = parse(&eventwire.Event{Data: doc})
@@ -183,9 +183,9 @@ func (a *vars) payload(e *eventwire.Event) any {
 	return a.data
 }
 
-// translated returns a non-JSON payload converted to JSON. It returns nil if the payload is already JSON or cannot be
+// convertedPayload returns a non-JSON payload converted to JSON. It returns nil if the payload is already JSON or cannot be
 // converted.
-func (a *vars) translated(e *eventwire.Event) []byte {
+func (a *vars) convertedPayload(e *eventwire.Event) []byte {
 	if a.override != nil {
 		return a.override
 	}

@@ -8,10 +8,10 @@ import (
 )
 
 // Name is a string template with embedded expressions, used for example for an event's type.
-type Name struct{ pieces []namePiece }
+type Name struct{ parts []namePart }
 
-// namePiece is either literal text or an expression.
-type namePiece struct {
+// namePart is either literal text or an expression.
+type namePart struct {
 	text  string
 	value *Value
 }
@@ -21,25 +21,25 @@ type namePiece struct {
 func (l *Language) Name(field string, parts iter.Seq2[string, string]) (*Name, error) {
 	n := new(Name)
 	for text, expression := range parts {
-		p := namePiece{text: text}
+		p := namePart{text: text}
 		if expression != "" {
 			var err error
 			if p.value, err = l.Value(expression, field); err != nil {
 				return nil, err
 			}
 		}
-		n.pieces = append(n.pieces, p)
+		n.parts = append(n.parts, p)
 	}
 	return n, nil
 }
 
 // Eval renders the template. It returns the same errors as Value.Name.
 func (n *Name) Eval(s *Scope) (string, error) {
-	if len(n.pieces) == 1 && n.pieces[0].value == nil {
-		return n.pieces[0].text, nil
+	if len(n.parts) == 1 && n.parts[0].value == nil {
+		return n.parts[0].text, nil
 	}
 	var name strings.Builder
-	for _, p := range n.pieces {
+	for _, p := range n.parts {
 		if p.value != nil {
 			var err error
 			if p.text, err = p.value.Name(s); err != nil {

@@ -124,11 +124,11 @@ func method[T any](call func(T, ref.Val) ref.Val) func(a, b ref.Val) ref.Val {
 	}
 }
 
-func ordered(holds func(order types.Int) bool) func(a, b ref.Val) ref.Val {
+func ordered(predicate func(order types.Int) bool) func(a, b ref.Val) ref.Val {
 	return method(func(a traits.Comparer, b ref.Val) ref.Val {
 		result := a.Compare(nearest(b))
 		if order, ok := result.(types.Int); ok {
-			return types.Bool(holds(order))
+			return types.Bool(predicate(order))
 		}
 		return result
 	})
@@ -165,9 +165,9 @@ func contains(v, in ref.Val) ref.Val {
 }
 
 // every reports whether a condition holds for all elements of a list or all keys of a map.
-func every(all traits.Iterable, holds func(ref.Val) bool) bool {
+func every(all traits.Iterable, predicate func(ref.Val) bool) bool {
 	for it := all.Iterator(); it.HasNext() == types.True; {
-		if !holds(it.Next()) {
+		if !predicate(it.Next()) {
 			return false
 		}
 	}

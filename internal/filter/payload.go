@@ -104,21 +104,21 @@ func numbers(v any) any {
 	return v
 }
 
-// exactBelow is 2^53, above which doubles cannot represent every integer.
-const exactBelow = 1 << 53
+// maxExactInteger is 2^53, above which doubles cannot represent every integer.
+const maxExactInteger = 1 << 53
 
-// longestExact limits the length of a number that is parsed exactly, because parsing takes quadratic time.
-const longestExact = 1000
+// maxExactLength limits the length of a number that is parsed exactly, because parsing takes quadratic time.
+const maxExactLength = 1000
 
 // number converts a JSON number. Values below 2^53 become doubles. Larger integers become int64 or uint64, even if a
 // double could hold them exactly, because a double would also compare equal to neighboring integers. All other values
 // become doubles. A double keeps any digits that it cannot represent (see longDouble).
 func number(n json.Number) any {
 	f, _ := n.Float64()
-	if len(n) <= exactDigits && math.Abs(f) < exactBelow {
+	if len(n) <= exactDigits && math.Abs(f) < maxExactInteger {
 		return f
 	}
-	if math.Abs(f) < exactBelow || math.Abs(f) > 1<<64 || len(n) > longestExact {
+	if math.Abs(f) < maxExactInteger || math.Abs(f) > 1<<64 || len(n) > maxExactLength {
 		return withDigits(f, n.String())
 	}
 	exact, ok := new(big.Rat).SetString(n.String())

@@ -58,9 +58,9 @@ func checkRegex(pattern string) error {
 	return nil
 }
 
-// regexFirst replaces a call to matches with one that uses a precompiled pattern and rejects input that would exceed
+// precompiledRegex replaces a call to matches with one that uses a precompiled pattern and rejects input that would exceed
 // the step limit.
-var regexFirst = &interpreter.RegexOptimization{
+var precompiledRegex = &interpreter.RegexOptimization{
 	Function: overloads.Matches, RegexIndex: 1,
 	Factory: func(call interpreter.InterpretableCall, pattern string) (interpreter.InterpretableCall, error) {
 		compiled, err := regexp.Compile(pattern)

@@ -352,5 +352,5 @@ func appendList(doc []byte, l traits.Lister, limit int) (_ []byte, err error) {
 	return append(doc, ']'), nil
 }
 
-// Whole returns a Result for an integer.
-func Whole(n int64) Result { return Result{Kind: Number, Text: strconv.FormatInt(n, 10)} }
+// IntResult returns a Result for an integer.
+func IntResult(n int64) Result { return Result{Kind: Number, Text: strconv.FormatInt(n, 10)} }

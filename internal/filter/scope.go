@@ -64,7 +64,7 @@ func (t *tree) value() any {
 }
 
 // Set resets the scope for another event. state is a JSON document, or nil if there is none. Neither may be modified
-// until the next call to Set or Forget.
+// until the next call to Set or Reset.
 func (s *Scope) Set(v *eventwire.View, state []byte) {
 	*s = Scope{vars: vars{view: v}, state: tree{doc: document("", state)}}
 	s.opaque = state != nil && s.state.doc == nil
@@ -74,7 +74,7 @@ func (s *Scope) Set(v *eventwire.View, state []byte) {
 func (s *Scope) SetItem(doc []byte) { s.item, s.items = tree{doc: doc}, s.items+1 }
 
 // SetData replaces the event's payload with a JSON document, which must not be modified until the next call to Set,
-// SetData or Forget.
+// SetData or Reset.
 func (s *Scope) SetData(doc []byte) {
 	s.rawRead, s.parsed, s.unconvertible, s.data, s.override = false, false, nil, nil, doc
 	s.Usage = Usage{}
@@ -84,15 +84,15 @@ func (s *Scope) SetData(doc []byte) {
 var errOpaque = errs.New(errs.Invalid, "expressions cannot read the entity state because it is not JSON; "+
 	"make the handler write JSON, or provide the Protobuf schema in its hello message (field descriptors) when it attaches")
 
-// Forget drops all references to the event.
-func (s *Scope) Forget() { *s = Scope{} }
+// Reset drops all references to the event.
+func (s *Scope) Reset() { *s = Scope{} }
 
 // payload returns the event's data as a JSON document, or nil if it is not JSON.
 func (s *Scope) payload() []byte {
 	if !s.rawRead {
 		s.rawRead = true
 		e := s.decode()
-		if s.raw = s.translated(e); s.raw == nil {
+		if s.raw = s.convertedPayload(e); s.raw == nil {
 			s.raw = document(e.ContentType, e.Data)
 		}
 	}
@@ -116,8 +116,8 @@ func (s *Scope) ResolveName(name string) (any, bool) {
 
 var _ interpreter.Activation = (*Scope)(nil)
 
-// Mentions reports whether the event's JSON data contains text anywhere.
-func (s *Scope) Mentions(text string) bool { return bytes.Contains(s.payload(), []byte(text)) }
+// DataContains reports whether the event's JSON data contains text anywhere.
+func (s *Scope) DataContains(text string) bool { return bytes.Contains(s.payload(), []byte(text)) }
 
 // Payload returns the event's data as JSON, text or bytes, whichever applies.
 func (s *Scope) Payload() Result {

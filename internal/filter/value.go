@@ -19,8 +19,8 @@ import (
 type Value struct {
 	text, field string
 	root        node
-	kind        Kind
-	whole       bool
+	eventType   Kind
+	isInteger   bool
 	reads       map[string]bool // the variables that the expression reads
 }
 
@@ -144,11 +144,11 @@ func (x *Value) Field() string { return x.field }
 
 // Kind returns the kind of the expression's results and whether they are integers. It returns None if the kind depends
 // on the event.
-func (x *Value) Kind() (kind Kind, whole bool) { return x.kind, x.whole }
+func (x *Value) Kind() (kind Kind, whole bool) { return x.eventType, x.isInteger }
 
-// Last returns the final member name of a plain path, such as total for data.total. For other expressions it returns
+// LastMember returns the final member name of a plain path, such as total for data.total. For other expressions it returns
 // "".
-func (x *Value) Last() string {
+func (x *Value) LastMember() string {
 	p, ok := x.root.(path)
 	if !ok || len(p.steps) == 0 {
 		return ""
@@ -156,9 +156,9 @@ func (x *Value) Last() string {
 	return p.steps[len(p.steps)-1].name
 }
 
-// OfStream reports whether the expression has the same value for all events of a stream, and whether it reads the
+// IsConstantPerStream reports whether the expression has the same value for all events of a stream, and whether it reads the
 // stream's key.
-func (x *Value) OfStream() (same, named bool) {
+func (x *Value) IsConstantPerStream() (same, named bool) {
 	for name := range x.reads {
 		if name != "key" && name != "topic" {
 			return false, false
@@ -191,8 +191,8 @@ func (x *Value) evaluate(s *Scope) (result Result, err error) {
 	return result, err
 }
 
-// Holds reports whether a condition is true. A condition that reads a missing field is false.
-func (x *Value) Holds(s *Scope) (bool, error) {
+// IsTrue reports whether a condition is true. A condition that reads a missing field is false.
+func (x *Value) IsTrue(s *Scope) (bool, error) {
 	result, err := x.Eval(s)
 	switch {
 	case err != nil:

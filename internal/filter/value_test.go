@@ -113,7 +113,7 @@ func TestValueSkipsRegistryPrefix(t *testing.T) {
 	}
 }
 
-func TestValueFails(t *testing.T) {
+func TestValueEvalErrors(t *testing.T) {
 	s := scope(t, order(), "")
 	for _, text := range []string{`1 / (revision - 7)`, `data.total + "x"`, `data.total ? 1 : 2`, `1.0 / 0.0`, `{1: 2}`, `type(data)`, `int(key)`} {
 		x, err := values.Value(text, "columns.c")
@@ -127,7 +127,7 @@ func TestValueFails(t *testing.T) {
 	}
 }
 
-func TestValueRefuses(t *testing.T) {
+func TestValueCompileErrors(t *testing.T) {
 	for text, want := range map[string]string{
 		" ": "empty", "data.": "line 1", "total": "undeclared", "key +": "line 1", strings.Repeat("x", MaxBytes+1): "at most",
 		`{"a": data.x.matches(key)}`: "string literal",
@@ -155,7 +155,7 @@ func TestCondition(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if got, err := x.Holds(s); err != nil || got != want {
+		if got, err := x.IsTrue(s); err != nil || got != want {
 			t.Errorf("%s: %v %v", text, got, err)
 		}
 	}
@@ -163,7 +163,7 @@ func TestCondition(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if _, err := x.Holds(s); err == nil {
+	if _, err := x.IsTrue(s); err == nil {
 		t.Error("a number was accepted as a condition")
 	}
 }

@@ -19,14 +19,14 @@ func (g *Gateway) Admin() *admin.Servers { return &g.admin }
 // registerAdminServers registers the admin API services that this package implements.
 func (g *Gateway) registerAdminServers(o *Options) {
 	gestav1.RegisterTopicsServer(&g.admin, topicsServer{
-		topics: &g.topicManager, log: o.Log, auth: o.Authorizer, limits: o.Limits, clock: o.Clock, retention: o.Keep,
+		topics: &g.topicManager, log: o.Log, auth: o.Authorizer, limits: o.Limits, clock: o.Clock, retention: o.Retention,
 	})
 	gestav1.RegisterCursorsServer(&g.admin, cursorsServer{
 		cursors: o.Cursors, catalog: o.Topics, log: o.Log, admission: &g.admission, auth: o.Authorizer,
 	})
 	if o.Entities != nil {
 		gestav1.RegisterHandlersServer(&g.admin, handlersServer{
-			router: &g.entityRouter, auth: o.Authorizer, self: o.Identity.NodeID, others: o.Entities.Others,
+			router: &g.entityRouter, auth: o.Authorizer, self: o.Identity.NodeID, otherMembers: o.Entities.OtherMembers,
 		})
 	}
 	gestav1.RegisterNodeServer(&g.admin, nodeServer{gateway: g, catalog: o.Topics, log: o.Log, clock: o.Clock})
@@ -35,7 +35,7 @@ func (g *Gateway) registerAdminServers(o *Options) {
 // Call authorizes and serves an admin API call. A blocking call, such as a consumer's pull, is canceled when the caller
 // loses its permission.
 func (g *Gateway) Call(ctx context.Context, caller Caller, c *admin.Call, request proto.Message) (proto.Message, error) {
-	grant, err := g.auth.Grant(caller, c.Needs, c.Topic(request))
+	grant, err := g.auth.Grant(caller, c.Permission, c.Topic(request))
 	if err != nil {
 		return nil, err
 	}
@@ -68,7 +68,7 @@ func (g *Gateway) Allow(caller Caller, action Action, topic []byte) error {
 // Sees reports whether the caller may perform the action. Use it instead of Allow to decide whether an item appears in
 // a response.
 func (g *Gateway) Sees(caller Caller, action Action, topic []byte) bool {
-	return g.auth.Sees(caller, action, topic)
+	return g.auth.IsAllowed(caller, action, topic)
 }
 
 // Grant authorizes a long-lived call. The call must end when the grant is revoked, and must release the grant.
@@ -76,8 +76,8 @@ func (g *Gateway) Grant(caller Caller, action Action, topic []byte) (*authz.Gran
 	return g.auth.Grant(caller, action, topic)
 }
 
-// As returns a connection for the generated admin API clients. Calls on it run as the given caller.
-func (g *Gateway) As(caller Caller) admin.Conn {
+// AdminConn returns a connection for the generated admin API clients. Calls on it run as the given caller.
+func (g *Gateway) AdminConn(caller Caller) admin.Conn {
 	return func(ctx context.Context, c *admin.Call, request proto.Message) (proto.Message, error) {
 		return g.Call(ctx, caller, c, request)
 	}

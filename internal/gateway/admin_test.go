@@ -14,7 +14,7 @@ import (
 func TestAdminCalls(t *testing.T) {
 	caller := gateway.Caller{Name: "eve"}
 	for _, c := range admin.Calls() {
-		o := gateway.Options{Cursors: gatewaytest.NewCursors(), Authorizer: denier{action: c.Needs}}
+		o := gateway.Options{Cursors: gatewaytest.NewCursors(), Authorizer: denier{action: c.Permission}}
 		if _, err := open(t, o, "a").Call(t.Context(), caller, c, c.NewRequest()); errs.CodeOf(err) != errs.Forbidden {
 			t.Errorf("%s: %v", c.RPC, err)
 		}

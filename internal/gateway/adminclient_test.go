@@ -10,11 +10,11 @@ import (
 // Helpers that call the admin API through the gateway.
 
 func (f fixture) topicsOf(caller gateway.Caller) gestav1.TopicsClient {
-	return gestav1.NewTopicsClient(f.As(caller))
+	return gestav1.NewTopicsClient(f.AdminConn(caller))
 }
 
 func (f fixture) cursorsOf(caller gateway.Caller) gestav1.CursorsClient {
-	return gestav1.NewCursorsClient(f.As(caller))
+	return gestav1.NewCursorsClient(f.AdminConn(caller))
 }
 
 func (f fixture) CreateTopic(ctx context.Context, caller gateway.Caller, name string, l gateway.Layout) (*gestav1.Topic, error) {

@@ -14,8 +14,8 @@ type admission struct {
 	draining atomic.Bool
 }
 
-// Refuse makes every append fail with err, before it reaches the log, until Refuse(nil) is called.
-func (a *admission) Refuse(err *errs.Error) { a.appendErr.Store(err) }
+// RejectAppends makes every append fail with err, before it reaches the log, until RejectAppends(nil) is called.
+func (a *admission) RejectAppends(err *errs.Error) { a.appendErr.Store(err) }
 
 // Drain rejects new appends and reads. Calls in flight continue.
 func (a *admission) Drain() { a.draining.Store(true) }

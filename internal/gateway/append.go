@@ -48,20 +48,20 @@ type Call struct {
 // appender authorizes appends, creates their topics if necessary and submits them to the router. It is safe for
 // concurrent use.
 type appender struct {
-	log       *router.Router
-	topics    *topicManager
-	admission *admission
-	auth      Authorizer
-	clock     clock.Clock
-	listener  Listener
-	forms     Forms                   // may be nil
-	tracer    Tracer                  // may be nil
-	reserved  func(topic []byte) bool // see Options.Reserved; may be nil
-	// mayRecreate reports whether deleted entities of a kind may be recreated.
-	mayRecreate func(kind string) bool
-	// histories holds Options.Histories. It becomes nil permanently once the cluster accepts imported history.
-	histories atomic.Pointer[func(ctx context.Context) error]
-	finish    func(*event.Call) // onCallDone, cached because a method value allocates
+	log        *router.Router
+	topics     *topicManager
+	admission  *admission
+	auth       Authorizer
+	clock      clock.Clock
+	listener   Listener
+	converter  PayloadConverter        // may be nil
+	tracer     Tracer                  // may be nil
+	isReserved func(topic []byte) bool // see Options.IsReserved; may be nil
+	// canRecreate reports whether deleted entities of a kind may be recreated.
+	canRecreate func(kind string) bool
+	// enableImport holds Options.EnableHistoryImport. It becomes nil permanently once the cluster accepts imported history.
+	enableImport atomic.Pointer[func(ctx context.Context) error]
+	finish       func(*event.Call) // onCallDone, cached because a method value allocates
 }
 
 // Submit queues one caller's calls in order and returns when each is queued or done. It blocks, at most until ctx ends,
@@ -74,11 +74,11 @@ func (a *appender) Submit(ctx context.Context, caller Caller, calls []*Call) {
 	for _, c := range calls {
 		a.start(c, now)
 		err := a.check(caller, c.Commit)
-		if err == nil && a.forms != nil {
-			a.forms.Encode(c.Commit)
+		if err == nil && a.converter != nil {
+			a.converter.Encode(c.Commit)
 		}
 		var shard uint32
-		if allow := a.histories.Load(); err == nil && allow != nil && c.Commit.BringsHistory() {
+		if allow := a.enableImport.Load(); err == nil && allow != nil && c.Commit.ImportsHistory() {
 			a.topics.flush(&b)
 			a.topics.orderMu.RUnlock()
 			err = a.enableHistoryImport(ctx, c, *allow)
@@ -112,7 +112,7 @@ func (a *appender) Append(ctx context.Context, caller Caller, commit *event.Comm
 	if a.tracer == nil {
 		return a.append(ctx, caller, commit)
 	}
-	ctx, span := a.tracer.Step(ctx, "commit")
+	ctx, span := a.tracer.StartChildSpan(ctx, "commit")
 	annotateCommit(span, commit)
 	outcome, created, err = a.append(ctx, caller, commit)
 	if err == nil {
@@ -181,7 +181,7 @@ func (a *appender) check(caller Caller, commit *event.Commit) error {
 		if err := a.auth.Authorize(caller, authz.Append, topic); err != nil {
 			return err
 		}
-		if a.reserved != nil && a.reserved(topic) {
+		if a.isReserved != nil && a.isReserved(topic) {
 			return errs.New(errs.Forbidden, "cannot append to topic %s: it is configured with \"writers: handler\", so only its entity handler can write events; send a command instead (gesta send)", topic).
 				With("topic", string(topic))
 		}
@@ -218,7 +218,7 @@ func (a *appender) enableHistoryImport(ctx context.Context, c *Call, allow func(
 	if err := allow(ctx); err != nil {
 		return err
 	}
-	a.histories.Store(nil)
+	a.enableImport.Store(nil)
 	return nil
 }
 

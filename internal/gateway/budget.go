@@ -21,10 +21,10 @@ type Budget struct {
 	freed chan struct{} // created by a waiter; closed and cleared when bytes are released
 }
 
-// Memory holds the budgets shared by all connections of a node: Requests for requests, and Answers for responses. They
+// Memory holds the budgets shared by all connections of a node: Requests for requests, and Responses for responses. They
 // are separate so that clients that stop reading cannot block other clients' writes.
 type Memory struct {
-	Requests, Answers *Budget
+	Requests, Responses *Budget
 }
 
 // Approximate bytes of memory per byte in flight. A commit exists four times: as received, in its storage encoding, in
@@ -39,8 +39,8 @@ const (
 func NewMemory(limit int64, l *limits.Limits) *Memory {
 	minBytes := 2 * int64(l.CommitBytes)
 	return &Memory{
-		Requests: newSharedBudget(max(limit/2/requestCost, minBytes)),
-		Answers:  newSharedBudget(max(limit/2/responseCost, minBytes)),
+		Requests:  newSharedBudget(max(limit/2/requestCost, minBytes)),
+		Responses: newSharedBudget(max(limit/2/responseCost, minBytes)),
 	}
 }
 
@@ -68,15 +68,15 @@ func NewReplies(l *limits.Limits) *Budget {
 // Acquire reserves n bytes without blocking, or returns a Busy error. A request larger than the whole budget is
 // admitted if nothing else is in flight.
 func (b *Budget) Acquire(n int) error {
-	full, _ := b.take(int64(n))
+	full, _ := b.reserve(int64(n))
 	if full == nil {
 		return nil
 	}
-	return full.busy()
+	return full.busyError()
 }
 
-// busy returns the Busy error that reports this budget as exhausted.
-func (b *Budget) busy() error {
+// busyError returns the Busy error that reports this budget as exhausted.
+func (b *Budget) busyError() error {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if b.setting == "memory_limit" {
@@ -89,7 +89,7 @@ func (b *Budget) busy() error {
 // Wait blocks until it has reserved n bytes or ctx ends.
 func (b *Budget) Wait(ctx context.Context, n int) error {
 	for {
-		full, freed := b.take(int64(n))
+		full, freed := b.reserve(int64(n))
 		if full == nil {
 			return nil
 		}
@@ -122,9 +122,9 @@ func (b *Budget) Add(n int) {
 	}
 }
 
-// take reserves n bytes. On failure it returns the exhausted budget and a channel that is closed when that budget next
+// reserve reserves n bytes. On failure it returns the exhausted budget and a channel that is closed when that budget next
 // releases bytes.
-func (b *Budget) take(n int64) (full *Budget, freed <-chan struct{}) {
+func (b *Budget) reserve(n int64) (full *Budget, freed <-chan struct{}) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if b.used > 0 && b.used+n > b.limit {
@@ -134,7 +134,7 @@ func (b *Budget) take(n int64) (full *Budget, freed <-chan struct{}) {
 		return b, b.freed
 	}
 	if b.shared != nil {
-		if full, freed := b.shared.take(n); full != nil {
+		if full, freed := b.shared.reserve(n); full != nil {
 			return full, freed
 		}
 	}

@@ -75,10 +75,10 @@ func TestBudgetsShareParent(t *testing.T) {
 	if other.Used() != 0 {
 		t.Fatal("bytes rejected by the shared budget were charged to the connection")
 	}
-	took := make(chan error, 1)
-	go func() { took <- other.Wait(t.Context(), 7) }()
+	elapsed := make(chan error, 1)
+	go func() { elapsed <- other.Wait(t.Context(), 7) }()
 	one.Release(7)
-	if err := <-took; err != nil || shared.Used() != 7 {
+	if err := <-elapsed; err != nil || shared.Used() != 7 {
 		t.Fatal(err, shared.Used())
 	}
 	if err := one.WaitUntil(t.Context(), 7, time.Now()); errs.CodeOf(err) != errs.Busy {

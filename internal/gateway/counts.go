@@ -29,7 +29,7 @@ func (t topicsServer) Counts(ctx context.Context, q *gestav1.CountsRequest) (*ge
 	if err := event.CheckTopic(q.GetTopic()); err != nil {
 		return nil, err
 	}
-	topic, err := t.log.Existing(ctx, []byte(q.GetTopic()))
+	topic, err := t.log.ExistingTopic(ctx, []byte(q.GetTopic()))
 	if err != nil {
 		return nil, err
 	}

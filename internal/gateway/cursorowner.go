@@ -41,8 +41,8 @@ func (c cursorsServer) authorize(caller Caller, cursor Cursor) error {
 
 // mayView reports whether the caller may see the cursor's position.
 func (c cursorsServer) mayView(caller Caller, cursor Cursor) bool {
-	return !cursor.isForeign(caller) || c.auth.Sees(caller, authz.Observe, nil) ||
-		c.auth.Sees(caller, authz.ShareCursor, []byte(cursor.Name))
+	return !cursor.isForeign(caller) || c.auth.IsAllowed(caller, authz.Observe, nil) ||
+		c.auth.IsAllowed(caller, authz.ShareCursor, []byte(cursor.Name))
 }
 
 // authorizeChange authorizes a change of the named cursor, and reports whether it exists. Unless the caller owns it,

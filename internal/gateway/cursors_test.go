@@ -19,8 +19,8 @@ func TestInMemoryCursorsContract(t *testing.T) {
 	gatewaytest.CursorsContract(t, gatewaytest.NewCursors())
 }
 
-// withCursors opens a gateway over a shard with the given number of events.
-func withCursors(t *testing.T, o gateway.Options, events int) fixture {
+// fixtureWithCursors opens a gateway over a shard with the given number of events.
+func fixtureWithCursors(t *testing.T, o gateway.Options, events int) fixture {
 	t.Helper()
 	o.Cursors = gatewaytest.NewCursors()
 	f := open(t, o, "a")
@@ -37,8 +37,8 @@ func token(offset uint64) string {
 	return position.Position{Shard: gateway.FirstShard, History: gatewaytest.History, Offset: offset}.String()
 }
 
-func TestCursorMoves(t *testing.T) {
-	f := withCursors(t, gateway.Options{}, 2)
+func TestSetCursor(t *testing.T) {
+	f := fixtureWithCursors(t, gateway.Options{}, 2)
 	nowhere, first, second := "", token(1), token(2)
 	if _, err := f.GetCursor(t.Context(), anonymous, "billing"); errs.CodeOf(err) != errs.NotFound || errs.As(err).Details["cursor"] != "billing" {
 		t.Fatal(err)
@@ -68,7 +68,7 @@ func TestCursorMoves(t *testing.T) {
 }
 
 func TestCursorNames(t *testing.T) {
-	f := withCursors(t, gateway.Options{}, 1)
+	f := fixtureWithCursors(t, gateway.Options{}, 1)
 	for name, want := range map[string]errs.Code{
 		"": errs.Invalid, "..": errs.Invalid, "Billing": errs.Invalid, "a/b": errs.Invalid, "ä": errs.Invalid, "a b": errs.Invalid,
 		strings.Repeat("x", 129): errs.TooLarge, strings.Repeat("x", 128): "", "a.b_c-9": "",
@@ -89,7 +89,7 @@ func TestCursorNames(t *testing.T) {
 
 // A cursor cannot be set to a position from which no read could resume.
 func TestCursorPositions(t *testing.T) {
-	f := withCursors(t, gateway.Options{}, 3)
+	f := fixtureWithCursors(t, gateway.Options{}, 3)
 	other := position.Position{Shard: gateway.FirstShard, History: gatewaytest.History + 1, Offset: 1}
 	elsewhere := position.Position{Shard: gateway.FirstShard + 1, History: gatewaytest.History, Offset: 1}
 	mistyped := []byte(token(3))
@@ -112,8 +112,8 @@ func TestCursorPositions(t *testing.T) {
 	}
 }
 
-func TestCursorPages(t *testing.T) {
-	f := withCursors(t, gateway.Options{}, 1)
+func TestCursorPagination(t *testing.T) {
+	f := fixtureWithCursors(t, gateway.Options{}, 1)
 	for _, name := range []string{"b", "ac", "ab", "a"} {
 		if _, _, err := f.SetCursor(t.Context(), anonymous, name, token(1), nil); err != nil {
 			t.Fatal(err)
@@ -133,7 +133,7 @@ func TestCursorPages(t *testing.T) {
 
 // While the disk is full or the node is draining, cursors can be read but not changed.
 func TestCursorChangesRejectedWhenFullOrDraining(t *testing.T) {
-	f := withCursors(t, gateway.Options{}, 2)
+	f := fixtureWithCursors(t, gateway.Options{}, 2)
 	set := func() error { _, _, err := f.SetCursor(t.Context(), anonymous, "c", token(2), nil); return err }
 	if err := set(); err != nil {
 		t.Fatal(err)
@@ -153,9 +153,9 @@ func TestCursorChangesRejectedWhenFullOrDraining(t *testing.T) {
 			t.Error(err)
 		}
 	}
-	f.Refuse(errs.New(errs.NoSpace, "full"))
+	f.RejectAppends(errs.New(errs.NoSpace, "full"))
 	refused(errs.NoSpace)
-	f.Refuse(nil)
+	f.RejectAppends(nil)
 	if err := set(); err != nil {
 		t.Fatal(err)
 	}
@@ -166,7 +166,7 @@ func TestCursorChangesRejectedWhenFullOrDraining(t *testing.T) {
 func TestCursorsAreAuthorized(t *testing.T) {
 	caller := gateway.Caller{Name: "eve"}
 	for action, calls := range map[gateway.Action][]func(context.Context, fixture) error{
-		authz.Bookmark: {
+		authz.UseCursors: {
 			func(ctx context.Context, f fixture) error { _, err := f.GetCursor(ctx, caller, "c"); return err },
 			func(_ context.Context, f fixture) error { _, _, err := f.ListCursors(caller, "", "", 0); return err },
 			func(ctx context.Context, f fixture) error {
@@ -177,7 +177,7 @@ func TestCursorsAreAuthorized(t *testing.T) {
 		},
 	} {
 		for i, call := range calls {
-			f := withCursors(t, gateway.Options{Authorizer: denier{action: action}}, 1)
+			f := fixtureWithCursors(t, gateway.Options{Authorizer: denier{action: action}}, 1)
 			if _, err := f.cursors.SetCursor(t.Context(), "c", token(0), "", nil); err != nil {
 				t.Fatal(err)
 			}
@@ -187,17 +187,17 @@ func TestCursorsAreAuthorized(t *testing.T) {
 			if c, ok := f.cursors.Cursor("c"); !ok || c.Position != token(0) {
 				t.Errorf("action %d, call %d: a forbidden call changed %+v", action, i, c)
 			}
-			if err := call(t.Context(), withOne(t)); err != nil {
+			if err := call(t.Context(), fixtureWithCursor(t)); err != nil {
 				t.Errorf("action %d, call %d, allowed: %v", action, i, err)
 			}
 		}
 	}
 }
 
-// withOne returns a fixture with one cursor and no access control.
-func withOne(t *testing.T) fixture {
+// fixtureWithCursor returns a fixture with one cursor and no access control.
+func fixtureWithCursor(t *testing.T) fixture {
 	t.Helper()
-	f := withCursors(t, gateway.Options{}, 1)
+	f := fixtureWithCursors(t, gateway.Options{}, 1)
 	if _, err := f.cursors.SetCursor(t.Context(), "c", token(0), "", nil); err != nil {
 		t.Fatal(err)
 	}

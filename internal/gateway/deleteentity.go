@@ -14,9 +14,9 @@ type Deletion struct {
 	Kind, Key string
 	// ID is the optional idempotency key. A retry with the same ID returns the first outcome.
 	ID string
-	// Expected is the revision that the entity must have. It applies only if Expects is set.
-	Expected uint64
-	Expects  bool
+	// Expected is the revision that the entity must have. It applies only if HasExpected is set.
+	Expected    uint64
+	HasExpected bool
 	// Metadata is stored with the tombstone.
 	Metadata []event.Pair
 }
@@ -58,7 +58,7 @@ func (es *entityService) DeleteEntity(ctx context.Context, caller Caller, d *Del
 // deleteWithRetry retries the deletion on conflicts, unless the caller set an expected revision.
 func (es *entityService) deleteWithRetry(ctx context.Context, d *Deletion) (o event.Outcome, err error) {
 	for range maxDeleteAttempts {
-		if o, err = es.deleteOnce(ctx, d); errs.CodeOf(err) != errs.Conflict || d.Expects {
+		if o, err = es.deleteOnce(ctx, d); errs.CodeOf(err) != errs.Conflict || d.HasExpected {
 			return o, err
 		}
 	}
@@ -71,13 +71,13 @@ func (es *entityService) findPriorDeletion(ctx context.Context, d *Deletion) (o 
 		return o, false, nil
 	}
 	lookup := event.Lookup{Topic: []byte(d.Kind), Key: []byte(d.Key), IDs: []string{d.ID}}
-	if err := es.log.Lookup(ctx, es.log.ShardOf(lookup.Topic, lookup.Key), []*event.Lookup{&lookup}); err != nil || len(lookup.Known) == 0 {
+	if err := es.log.Lookup(ctx, es.log.ShardOf(lookup.Topic, lookup.Key), []*event.Lookup{&lookup}); err != nil || len(lookup.Results) == 0 {
 		return o, false, err
 	}
-	if lookup.Known[0].Digest != event.RequestDigest(event.Tombstone, &event.Payload{}) {
+	if lookup.Results[0].Digest != event.RequestDigest(event.Tombstone, &event.Payload{}) {
 		return o, false, errs.New(errs.Invalid, "ID %q was already used for a different request; use a new ID", d.ID).With("field", "id")
 	}
-	return lookup.Known[0].Outcome, true, nil
+	return lookup.Results[0].Outcome, true, nil
 }
 
 // deleteOnce appends a tombstone at the entity's current revision. It returns a Conflict error if that is not the
@@ -89,11 +89,11 @@ func (es *entityService) deleteOnce(ctx context.Context, d *Deletion) (o event.O
 		return o, err
 	case h.Revision == 0:
 		return o, errs.New(errs.NotFound, "entity %s/%s has no events", d.Kind, d.Key)
-	case d.Expects && d.Expected != h.Revision:
+	case d.HasExpected && d.Expected != h.Revision:
 		return o, errs.New(errs.Conflict, "entity %s/%s is at revision %d, expected revision %d; reload it and retry", d.Kind, d.Key, h.Revision, d.Expected).
 			With("topic", d.Kind).With("key", d.Key).With("actual_revision", strconv.FormatUint(h.Revision, 10))
 	}
-	l, err := es.log.Load(ctx, event.LoadSpec{Topic: []byte(d.Kind), Key: []byte(d.Key), AtMost: h.Revision, After: h.Revision - 1, Bytes: 1})
+	l, err := es.log.Load(ctx, event.LoadSpec{Topic: []byte(d.Kind), Key: []byte(d.Key), MaxRevision: h.Revision, After: h.Revision - 1, MaxBytes: 1})
 	if err != nil {
 		return o, err
 	}
@@ -116,7 +116,7 @@ func (es *entityService) tombstone(d *Deletion, revision uint64) (*event.Commit,
 		id = es.router.ids.next()
 	}
 	var s event.Stamper
-	events, size, err := s.Prepare(&event.Stamp{ID: id, Time: es.clock.Now(), Metadata: d.Metadata, Cause: id}, nil, true, nil, es.limits)
+	events, size, err := s.Prepare(&event.Stamp{ID: id, Time: es.clock.Now(), Metadata: d.Metadata, CausationID: id}, nil, true, nil, es.limits)
 	if err != nil {
 		return nil, err
 	}

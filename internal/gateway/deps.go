@@ -23,8 +23,8 @@ type Topics interface {
 	// ResumeRetention resumes the paused retention policy of a topic, or of all topics if name is empty. It returns the
 	// topics that were paused.
 	ResumeRetention(ctx context.Context, name string) (resumed []string, err error)
-	// Count returns the number of topics.
-	Count() int
+	// TopicCount returns the number of topics.
+	TopicCount() int
 }
 
 // FirstShard is the initial shard of every cluster and the default shard for topics.
@@ -42,8 +42,8 @@ type Layout struct {
 	Partitions int
 	// Colocate names a topic whose shards to use, so that equal keys map to the same shard.
 	Colocate string
-	// Again allows recreating a topic that was deleted with its events. Appends never set it.
-	Again bool
+	// AllowRecreate allows recreating a topic that was deleted with its events. Appends never set it.
+	AllowRecreate bool
 }
 
 // Caller is the origin of a request, and Action is the operation that it requests.
@@ -58,8 +58,8 @@ type (
 type Authorizer interface {
 	// Authorize returns nil if the action is allowed, and an Unauthenticated or Forbidden error otherwise.
 	Authorize(caller Caller, action Action, topic []byte) error
-	// Sees reports whether the action is allowed. It is used to filter items out of a response.
-	Sees(caller Caller, action Action, topic []byte) bool
+	// IsAllowed reports whether the action is allowed. It is used to filter items out of a response.
+	IsAllowed(caller Caller, action Action, topic []byte) bool
 	// Grant authorizes a long-lived call, which must end when the grant is revoked.
 	Grant(caller Caller, action Action, topic []byte) (*authz.Grant, error)
 }
@@ -70,8 +70,8 @@ type AllowAll struct{}
 // Authorize always returns nil.
 func (AllowAll) Authorize(Caller, Action, []byte) error { return nil }
 
-// Sees always returns true.
-func (AllowAll) Sees(Caller, Action, []byte) bool { return true }
+// IsAllowed always returns true.
+func (AllowAll) IsAllowed(Caller, Action, []byte) bool { return true }
 
 // Grant returns a grant that is never revoked.
 func (AllowAll) Grant(Caller, Action, []byte) (*authz.Grant, error) { return &authz.Grant{}, nil }
@@ -79,7 +79,7 @@ func (AllowAll) Grant(Caller, Action, []byte) (*authz.Grant, error) { return &au
 // Listener holds callbacks for metrics and logging. Any of them may be nil, and none may block.
 type Listener struct {
 	// AppendDone receives each append's duration, event count, size and error.
-	AppendDone func(took time.Duration, events, bytes int, err error)
+	AppendDone func(elapsed time.Duration, events, bytes int, err error)
 	// ReadStarted and ReadEnded are called at the start and end of each read.
 	ReadStarted func()
 	ReadEnded   func()

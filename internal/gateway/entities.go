@@ -17,8 +17,8 @@ import (
 
 // Placement maps entities to the nodes that run them.
 type Placement interface {
-	// Owner reports whether this node runs the entity and, if not, which node does.
-	Owner(kind, key string) (local bool, node uint64)
+	// EntityOwner reports whether this node runs the entity and, if not, which node does.
+	EntityOwner(kind, key string) (local bool, node uint64)
 	// Service returns the service that serves a kind in the cluster and its node, as far as this node knows. The
 	// service is empty if there is none.
 	Service(kind string) (service string, node uint64)
@@ -32,18 +32,18 @@ type EntityOptions struct {
 	Listener  *entity.Listener
 	Placement Placement // if nil, all entities run on this node
 	Nodes     Nodes     // nil if there are no other nodes
-	// Others returns the replica IDs of the other members by node ID. It may be nil if there are none.
-	Others func() map[string]uint64
+	// OtherMembers returns the replica IDs of the other members by node ID. It may be nil if there are none.
+	OtherMembers func() map[string]uint64
 
 	// The next three functions configure the dispatcher. See the fields of entity.Config with the same names.
 	EveryState func() bool
-	Kept       func(kind string) entity.Compaction
+	Compaction func(kind string) entity.Compaction
 	Migrations func() entity.Migrations
 
 	// EnableActions prepares the cluster to deliver actions to the given kinds. If it is nil, actions are not supported.
 	EnableActions func(ctx context.Context, kinds []string) error
 
-	// ClockShift returns the value for entity.Call.Shift. It is nil without a test clock.
+	// ClockShift returns the value for entity.Call.ClockShift. It is nil without a test clock.
 	ClockShift func() time.Duration
 
 	// IDs is the prefix of generated command IDs. No other process may ever use the same prefix.
@@ -96,10 +96,10 @@ func errNoEntities() error {
 // Execute submits one caller's commands in order. Each call's Done is called once with the result. For accepted calls,
 // it is not called before Execute returns.
 func (es *entityService) Execute(caller Caller, calls []*entity.Call) {
-	now, shift := es.clock.Now(), es.router.shift()
+	now, shift := es.clock.Now(), es.router.testClockOffset()
 	accepted := calls[:0:len(calls)]
 	for _, c := range calls {
-		c.Received, c.Shift = now, shift
+		c.Received, c.ClockShift = now, shift
 		if c.Deadline.IsZero() {
 			c.Deadline = now.Add(DefaultTimeout)
 		}
@@ -185,30 +185,30 @@ func (es *entityService) CompleteState(ctx context.Context, c *entity.Call) erro
 	return nil
 }
 
-// Writes returns the state type and version written by the kind's newest handler on this node. The type is empty if it
+// StateType returns the state type and version written by the kind's newest handler on this node. The type is empty if it
 // is unknown.
-func (es *entityService) Writes(kind string) (state string, version uint32) {
+func (es *entityService) StateType(kind string) (state string, version uint32) {
 	if es.dispatcher == nil {
 		return "", 0
 	}
 	return es.dispatcher.StateType(kind)
 }
 
-// Described returns the Protobuf message descriptions of a topic's events from the newest handler on this node.
-func (es *entityService) Described(topic string) []*gestav1.DescribedEvent {
+// DescribedEvents returns the Protobuf message descriptions of a topic's events from the newest handler on this node.
+func (es *entityService) DescribedEvents(topic string) []*gestav1.DescribedEvent {
 	if es.dispatcher == nil {
 		return nil
 	}
 	return es.dispatcher.DescribedEvents(topic)
 }
 
-// StateInJSON returns a state as JSON. It succeeds if the state is already JSON, or is a Protobuf message that a
+// StateAsJSON returns a state as JSON. It succeeds if the state is already JSON, or is a Protobuf message that a
 // handler on this node has described.
-func (es *entityService) StateInJSON(kind string, s *event.State) (*event.State, bool) {
+func (es *entityService) StateAsJSON(kind string, s *event.State) (*event.State, bool) {
 	if es.dispatcher == nil {
 		return nil, false
 	}
-	return es.dispatcher.StateInJSON(kind, s)
+	return es.dispatcher.StateAsJSON(kind, s)
 }
 
 // checkNames validates the kind and key of an entity.

@@ -70,16 +70,16 @@ func (er *entityRouter) open(o *EntityOptions, l *limits.Limits, log *entityLog)
 	}
 	er.placement, er.nodes, er.ids.prefix, er.clockShift = o.Placement, o.Nodes, o.IDs, o.ClockShift
 	c := entity.Config{
-		Limits: *l, Logger: o.Logger, Listener: o.Listener, IDPrefix: o.IDs + "c", EveryState: o.EveryState, Compaction: o.Kept, Migrations: o.Migrations,
+		Limits: *l, Logger: o.Logger, Listener: o.Listener, IDPrefix: o.IDs + "c", EveryState: o.EveryState, Compaction: o.Compaction, Migrations: o.Migrations,
 	}
 	if er.clustered() {
-		c.ServedElsewhere, c.Redispatch = er.servedRemotely, er.redispatch
+		c.ServedRemotely, c.Redispatch = er.servedRemotely, er.redispatch
 	}
 	er.dispatcher = entity.Open(c, log, er.clock)
 }
 
-// shift returns how far the test clock is ahead.
-func (er *entityRouter) shift() time.Duration {
+// testClockOffset returns how far the test clock is ahead.
+func (er *entityRouter) testClockOffset() time.Duration {
 	if er.clockShift == nil {
 		return 0
 	}
@@ -91,7 +91,7 @@ func (er *entityRouter) owner(kind, key string) (local bool, node uint64) {
 	if !er.clustered() {
 		return true, 0
 	}
-	return er.placement.Owner(kind, key)
+	return er.placement.EntityOwner(kind, key)
 }
 
 // clustered reports whether entities can run on other nodes.
@@ -146,7 +146,7 @@ func (er *entityRouter) checkService(ctx context.Context, h *entity.Hello) error
 		return nil
 	}
 	for end := er.clock.Now().Add(serviceConflictWait); ; {
-		err := er.servedByAnother(h)
+		err := er.checkServiceConflict(h)
 		if err == nil || !er.clock.Now().Before(end) {
 			return err
 		}
@@ -156,12 +156,12 @@ func (er *entityRouter) checkService(ctx context.Context, h *entity.Hello) error
 	}
 }
 
-// servedByAnother returns an error if a service other than h's serves one of h's kinds in the cluster.
-func (er *entityRouter) servedByAnother(h *entity.Hello) error {
+// checkServiceConflict returns an error if a service other than h's serves one of h's kinds in the cluster.
+func (er *entityRouter) checkServiceConflict(h *entity.Hello) error {
 	for i := range h.Kinds {
 		kind := h.Kinds[i].Name
 		if service, _ := er.placement.Service(kind); service != "" && service != h.Service {
-			return entity.ErrServed(kind, service, h.Service)
+			return entity.ErrServiceConflict(kind, service, h.Service)
 		}
 	}
 	return nil
@@ -274,7 +274,7 @@ func (er *entityRouter) ExecuteForPeer(body []byte, deadline time.Time, done fun
 	c := callOf(q)
 	c.Crashes, c.RequestContext, c.Receipt = int(lost.GetLosses()), lost.GetAside(), receiptOf(lost.GetReceipt())
 	c.Hops = int(lost.GetHops())
-	c.Received, c.Shift, c.Deadline, c.Forwarded = er.clock.Now(), er.shift(), deadline, true
+	c.Received, c.ClockShift, c.Deadline, c.Forwarded = er.clock.Now(), er.testClockOffset(), deadline, true
 	c.Done = func(c *entity.Call) {
 		response, err := proto.Marshal(replyOf(c))
 		if err != nil {

@@ -22,7 +22,7 @@ type remoteNodes struct {
 	response func(node uint64, q *gestav1.ExecuteRequest) (*gestav1.ExecuteReply, error)
 }
 
-func (o *remoteNodes) Owner(string, string) (bool, uint64)                          { return false, o.owner }
+func (o *remoteNodes) EntityOwner(string, string) (bool, uint64)                    { return false, o.owner }
 func (o *remoteNodes) AllowsRecreate(string) bool                                   { return false }
 func (o *remoteNodes) Service(string) (string, uint64)                              { return "", 0 }
 func (o *remoteNodes) Call(context.Context, uint64, string, []byte) ([]byte, error) { return nil, nil }
@@ -37,7 +37,7 @@ func (o *remoteNodes) Execute(node uint64, body []byte, _ time.Time, done func([
 	done(response, err)
 }
 
-func refusal(code errs.Code, reason string) *gestav1.ExecuteReply {
+func errorReply(code errs.Code, reason string) *gestav1.ExecuteReply {
 	return &gestav1.ExecuteReply{Outcome: &gestav1.ExecuteReply_Error{Error: &gestav1.Error{Code: string(code), Details: map[string]string{"reason": reason}}}}
 }
 
@@ -59,7 +59,7 @@ func (o *remoteNodes) send(names ...string) (codes []errs.Code) {
 }
 
 // Commands that a node redirects, or that were not delivered, are resent in order to the entity's current owner.
-func TestCommandsFollowTheirEntityInOrder(t *testing.T) {
+func TestRedirectedCommandsStayInOrder(t *testing.T) {
 	testkit.Bubble(t, func(t *testing.T) {
 		o := &remoteNodes{owner: 1}
 		var got []string
@@ -70,12 +70,12 @@ func TestCommandsFollowTheirEntityInOrder(t *testing.T) {
 			}
 			switch q.GetCommand() {
 			case "1":
-				return refusal(errs.Unavailable, entity.ReasonMoved), nil
+				return errorReply(errs.Unavailable, entity.ReasonMoved), nil
 			case "2":
 				return nil, errs.New(errs.Unavailable, "it did not get there")
 			}
 			o.owner = 2
-			return refusal(errs.Unavailable, "draining"), nil
+			return errorReply(errs.Unavailable, "draining"), nil
 		}
 		if codes := o.send("1", "2", "3"); fmt.Sprint(codes) != "[  ]" || fmt.Sprint(got) != "[1 2 3]" {
 			t.Error(codes, got)
@@ -96,7 +96,7 @@ func TestRemoteOutcomesAreNotRetried(t *testing.T) {
 				return nil, errs.New(errs.Busy, "too much")
 			}
 			// a handler's rejection that happens to use the same reason
-			return refusal(errs.Rejected, entity.ReasonMoved), nil
+			return errorReply(errs.Rejected, entity.ReasonMoved), nil
 		}}
 		if codes := o.send("lost", "full", "refused"); fmt.Sprint(codes) != "[unknown_outcome busy rejected]" || times != 3 {
 			t.Error(codes, times)

@@ -82,23 +82,23 @@ func (es *entityService) States(ctx context.Context, caller Caller, q *StatesQue
 	if s.Next, s.To, err = q.bounds(s.Head); err != nil {
 		return s, err
 	}
-	folding, cancel := context.WithTimeout(ctx, statesTimeout)
+	foldCtx, cancel := context.WithTimeout(ctx, statesTimeout)
 	defer cancel()
 	for bytes := 0; s.Next <= s.To; {
-		if len(s.States) > 0 && (folding.Err() != nil || !q.HasRoom(bytes)) {
+		if len(s.States) > 0 && (foldCtx.Err() != nil || !q.HasRoom(bytes)) {
 			return s, nil
 		}
 		group := make([]RevisionState, min(concurrentStates, s.To-s.Next+1))
 		failed := make([]error, len(group))
 		var all sync.WaitGroup
 		for i := range group {
-			all.Go(func() { group[i], failed[i] = es.stateAfter(ctx, folding, q, s.Next+uint64(i), s.Handler) })
+			all.Go(func() { group[i], failed[i] = es.stateAfter(ctx, foldCtx, q, s.Next+uint64(i), s.Handler) })
 		}
 		all.Wait()
 		if err := cmp.Or(failed...); err != nil {
 			return s, err
 		}
-		if len(s.States) > 0 && folding.Err() != nil { // the next request gives the handler more time for this group
+		if len(s.States) > 0 && foldCtx.Err() != nil { // the next request gives the handler more time for this group
 			return s, nil
 		}
 		for _, one := range group {
@@ -136,11 +136,11 @@ func (es *entityService) hasHandler(kind string) bool {
 		slices.ContainsFunc(es.dispatcher.Kinds(), func(k *gestav1.ServedKind) bool { return k.GetName() == kind })
 }
 
-// stateAfter returns the state after one revision. The context folding limits the wait for the handler.
-func (es *entityService) stateAfter(ctx, folding context.Context, q *StatesQuery, revision uint64, hasHandler bool) (RevisionState, error) {
+// stateAfter returns the state after one revision. The context foldCtx limits the wait for the handler.
+func (es *entityService) stateAfter(ctx, foldCtx context.Context, q *StatesQuery, revision uint64, hasHandler bool) (RevisionState, error) {
 	reason := "no handler is attached, and no snapshot is stored at this revision"
 	if hasHandler {
-		o, err := es.router.fold(folding, &StateQuery{Kind: q.Kind, Key: q.Key, Revision: revision, JSON: true})
+		o, err := es.router.fold(foldCtx, &StateQuery{Kind: q.Kind, Key: q.Key, Revision: revision, JSON: true})
 		switch {
 		case err == nil:
 			return RevisionState{Revision: revision, Origin: OriginHandler, State: o.State}, nil
@@ -158,14 +158,14 @@ func (es *entityService) stateAfter(ctx, folding context.Context, q *StatesQuery
 	case typ == event.Tombstone:
 		return RevisionState{Revision: revision, Origin: OriginDeleted}, nil
 	}
-	l, err := es.log.Load(ctx, event.LoadSpec{Topic: []byte(q.Kind), Key: []byte(q.Key), AtMost: revision, StateAlone: true})
-	if err != nil || l.Carried == nil {
+	l, err := es.log.Load(ctx, event.LoadSpec{Topic: []byte(q.Kind), Key: []byte(q.Key), MaxRevision: revision, SnapshotOnly: true})
+	if err != nil || l.Snapshot == nil {
 		return RevisionState{Revision: revision, Origin: OriginUnavailable, Reason: reason}, err
 	}
-	if converted, ok := es.dispatcher.StateInJSON(q.Kind, l.Carried); ok {
-		l.Carried = converted
+	if converted, ok := es.dispatcher.StateAsJSON(q.Kind, l.Snapshot); ok {
+		l.Snapshot = converted
 	}
-	return RevisionState{Revision: revision, Origin: OriginSnapshot, State: l.Carried}, nil
+	return RevisionState{Revision: revision, Origin: OriginSnapshot, State: l.Snapshot}, nil
 }
 
 // typeAt returns the type of the entity's event at a revision, or "" if the stream has no such event.

@@ -5,8 +5,8 @@ import (
 	"github.com/gesta-db/gesta/internal/event"
 )
 
-// Forms converts events between JSON and the Protobuf messages that their schemas describe.
-type Forms interface {
+// PayloadConverter converts events between JSON and the Protobuf messages that their schemas describe.
+type PayloadConverter interface {
 	// AsJSON returns a recorded event with its Protobuf payload converted to JSON. Other events are returned unchanged.
 	AsJSON(recorded []byte) []byte
 	// Data converts a Protobuf payload to JSON for expressions. See eventwire.View.JSON.
@@ -20,17 +20,17 @@ type Forms interface {
 // Latest returns the migrator that converts events to their latest schema version on read, or nil if there is no schema
 // support.
 func (s *readService) Latest() event.Migrator {
-	if s.forms == nil {
+	if s.formConverter == nil {
 		return nil
 	}
-	return s.forms
+	return s.formConverter
 }
 
 // AsJSON returns an encoded recorded event for display. If a schema describes its payload as a Protobuf message, the
 // payload is converted to JSON.
 func (s *readService) AsJSON(recorded []byte) []byte {
-	if s.forms == nil {
+	if s.formConverter == nil {
 		return recorded
 	}
-	return s.forms.AsJSON(recorded)
+	return s.formConverter.AsJSON(recorded)
 }

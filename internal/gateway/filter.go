@@ -51,8 +51,8 @@ func (s *readService) ApplyFilter(spec *event.ReadSpec, f Filter) (err error) {
 
 // Matches evaluates an expression from ApplyFilter on an event and its view, as a shard would.
 func (s *readService) Matches(where event.Predicate, recorded []byte, v *eventwire.View) (bool, error) {
-	if s.forms != nil {
-		v.JSON = s.forms.Data
+	if s.formConverter != nil {
+		v.JSON = s.formConverter.Data
 	}
 	return where.Match(recorded, v)
 }

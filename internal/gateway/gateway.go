@@ -21,16 +21,16 @@ type Options struct {
 	Log     *router.Router
 	Topics  Topics
 	Cursors Cursors
-	// Reserved reports whether only the entity handler may append to a topic. If nil, no topic is reserved.
-	Reserved func(topic []byte) bool
-	// Keep returns a topic's retention policy and, if all is set, its status on each shard. If nil, all events are
+	// IsReserved reports whether only the entity handler may append to a topic. If nil, no topic is reserved.
+	IsReserved func(topic []byte) bool
+	// Retention returns a topic's retention policy and, if all is set, its status on each shard. If nil, all events are
 	// retained.
-	Keep func(ctx context.Context, t *Topic, all bool) *gestav1.TopicKeep
-	// Forms converts Protobuf events to and from JSON. If nil, events are not converted.
-	Forms Forms
-	// Histories enables commits that import history (see event.Commit.BringsHistory), or returns the reason why the
+	Retention func(ctx context.Context, t *Topic, all bool) *gestav1.TopicKeep
+	// Converter converts Protobuf events to and from JSON. If nil, events are not converted.
+	Converter PayloadConverter
+	// EnableHistoryImport enables commits that import history (see event.Commit.ImportsHistory), or returns the reason why the
 	// cluster cannot accept them yet. If nil, they are always accepted.
-	Histories func(ctx context.Context) error
+	EnableHistoryImport func(ctx context.Context) error
 	// ClusterReady reports whether this node has caught up with the cluster and can serve calls. The strings are the
 	// reasons if it cannot, and warnings otherwise. If nil, the node counts as caught up.
 	ClusterReady func() (bool, []string)
@@ -94,15 +94,15 @@ func New(o Options) *Gateway {
 	}
 	g.appender = appender{
 		log: o.Log, topics: &g.topicManager, admission: &g.admission, auth: o.Authorizer, clock: o.Clock,
-		listener: *o.Listener, forms: o.Forms, tracer: o.Tracer, reserved: o.Reserved,
-		mayRecreate: g.entityRouter.allowsRecreate, finish: g.appender.onCallDone,
+		listener: *o.Listener, converter: o.Converter, tracer: o.Tracer, isReserved: o.IsReserved,
+		canRecreate: g.entityRouter.allowsRecreate, finish: g.appender.onCallDone,
 	}
-	if o.Histories != nil {
-		g.appender.histories.Store(&o.Histories)
+	if o.EnableHistoryImport != nil {
+		g.appender.enableImport.Store(&o.EnableHistoryImport)
 	}
 	g.readService = readService{
 		log: o.Log, admission: &g.admission, auth: o.Authorizer, limits: o.Limits, listener: *o.Listener,
-		forms: o.Forms, language: sync.OnceValue(filter.New),
+		formConverter: o.Converter, language: sync.OnceValue(filter.New),
 	}
 	g.entityRouter = entityRouter{admission: &g.admission, clock: o.Clock}
 	if o.Entities != nil {
@@ -131,8 +131,8 @@ func (o *Options) setDefaults() {
 	if o.Listener == nil {
 		o.Listener = &Listener{}
 	}
-	if o.Keep == nil {
-		o.Keep = func(context.Context, *Topic, bool) *gestav1.TopicKeep { return nil }
+	if o.Retention == nil {
+		o.Retention = func(context.Context, *Topic, bool) *gestav1.TopicKeep { return nil }
 	}
 }
 

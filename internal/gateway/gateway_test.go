@@ -83,7 +83,7 @@ func TestNoCreate(t *testing.T) {
 	if errs.CodeOf(err) != errs.NotFound || !strings.Contains(err.Error(), "gesta topics create orders") {
 		t.Fatal(err)
 	}
-	if f.topics.Count() != 0 || f.shard.Status().LastOffset != 0 {
+	if f.topics.TopicCount() != 0 || f.shard.Status().LastOffset != 0 {
 		t.Fatal("events were written unexpectedly")
 	}
 }
@@ -122,8 +122,8 @@ func TestConcurrentAppendsCreateTopicOnce(t *testing.T) {
 		})
 	}
 	wg.Wait()
-	if len(made) != 1 || f.topics.Made() != 1 {
-		t.Fatalf("reported %v, created %d", made, f.topics.Made())
+	if len(made) != 1 || f.topics.CreatedCount() != 1 {
+		t.Fatalf("reported %v, created %d", made, f.topics.CreatedCount())
 	}
 }
 
@@ -192,14 +192,14 @@ func TestAdmissionErrors(t *testing.T) {
 		}
 		return err
 	}
-	f.Refuse(errs.New(errs.NoSpace, "full"))
+	f.RejectAppends(errs.New(errs.NoSpace, "full"))
 	if errs.CodeOf(put()) != errs.NoSpace || read() != nil {
 		t.Fatal("with a full disk, want appends rejected and reads allowed")
 	}
 	if ready, checks := f.Ready(); ready || checks[1].OK {
 		t.Fatalf("ready while full: %+v", checks)
 	}
-	f.Refuse(nil)
+	f.RejectAppends(nil)
 	if put() != nil {
 		t.Fatal("still full")
 	}
@@ -240,10 +240,10 @@ func TestEveryCallIsAuthorized(t *testing.T) {
 			return err
 		}, func(f fixture) error { _, _, err := f.Head(t.Context(), caller, []byte("a"), nil); return err },
 			func(f fixture) error { _, _, err := f.ListStreams(caller, "a", "", "", false, 0); return err }},
-		authz.Admin:    {func(f fixture) error { return f.DeleteTopic(t.Context(), caller, "a") }},
-		authz.Greet:    {func(f fixture) error { _, err := status(f, caller); return err }},
-		authz.Find:     {func(f fixture) error { _, _, err := f.ListTopics(caller, "", "", 0); return err }},
-		authz.Describe: {func(f fixture) error { _, err := f.DescribeTopic(caller, "a"); return err }},
+		authz.Admin:       {func(f fixture) error { return f.DeleteTopic(t.Context(), caller, "a") }},
+		authz.GetIdentity: {func(f fixture) error { _, err := status(f, caller); return err }},
+		authz.Discover:    {func(f fixture) error { _, _, err := f.ListTopics(caller, "", "", 0); return err }},
+		authz.Describe:    {func(f fixture) error { _, err := f.DescribeTopic(caller, "a"); return err }},
 	} {
 		for i, act := range do {
 			if err := act(open(t, gateway.Options{Authorizer: denier{action: action}}, "a")); errs.CodeOf(err) != errs.Forbidden {
@@ -270,7 +270,7 @@ type topicHider struct {
 	hidden string
 }
 
-func (b topicHider) Sees(_ gateway.Caller, _ gateway.Action, topic []byte) bool {
+func (b topicHider) IsAllowed(_ gateway.Caller, _ gateway.Action, topic []byte) bool {
 	return string(topic) != b.hidden
 }
 
@@ -475,7 +475,7 @@ func TestListener(t *testing.T) {
 }
 
 func status(f fixture, caller gateway.Caller) (*gestav1.StatusResponse, error) {
-	return gestav1.NewNodeClient(f.As(caller)).Status(context.Background(), &gestav1.StatusRequest{})
+	return gestav1.NewNodeClient(f.AdminConn(caller)).Status(context.Background(), &gestav1.StatusRequest{})
 }
 
 func TestReadyAndStatus(t *testing.T) {

@@ -77,7 +77,7 @@ func (es *entityService) watchGrants(ctx context.Context, caller Caller, grants 
 		grantCtx, end = k.WithContext(grantCtx)
 		defer end()
 	}
-	if until := caller.Identity.Until; !until.IsZero() {
+	if until := caller.Identity.Expires; !until.IsZero() {
 		remaining := until.Sub(es.clock.Now())
 		drain := func() { a.Drain("handler credentials expire soon; attach again with new ones") }
 		defer time.AfterFunc(remaining-min(remaining/10, maxEarlyDrain), drain).Stop()
@@ -97,7 +97,7 @@ func (es *entityService) watchGrants(ctx context.Context, caller Caller, grants 
 	}
 }
 
-// grantKinds returns a Serve grant for each kind and an Execute grant for each other kind that it sends actions to, or
+// grantKinds returns a StartServerSpan grant for each kind and an Execute grant for each other kind that it sends actions to, or
 // the error for the first permission that the caller lacks.
 func (es *entityService) grantKinds(caller Caller, kinds []entity.KindConfig) (grants []*authz.Grant, err error) {
 	grant := func(action Action, kind string) {

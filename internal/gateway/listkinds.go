@@ -25,10 +25,10 @@ const listKindsTimeout = time.Second
 // handlersServer implements the Handlers service.
 type handlersServer struct {
 	gestav1.UnimplementedHandlersServer
-	router *entityRouter
-	auth   Authorizer
-	self   string
-	others func() map[string]uint64 // may be nil
+	router       *entityRouter
+	auth         Authorizer
+	self         string
+	otherMembers func() map[string]uint64 // may be nil
 }
 
 // ListKinds merges the handlers of all nodes, for the kinds that the caller may see.
@@ -37,7 +37,7 @@ func (h handlersServer) ListKinds(ctx context.Context, q *gestav1.ListKindsReque
 	caller, merged := admin.CallerOf(ctx), map[string]*gestav1.ServedKind{}
 	for node, kinds := range byNode {
 		for _, k := range kinds {
-			if !strings.HasPrefix(k.GetName(), q.GetPrefix()) || !h.auth.Sees(caller, authz.Describe, []byte(k.GetName())) {
+			if !strings.HasPrefix(k.GetName(), q.GetPrefix()) || !h.auth.IsAllowed(caller, authz.Describe, []byte(k.GetName())) {
 				continue
 			}
 			into := cmp.Or(merged[k.GetName()], &gestav1.ServedKind{Name: k.GetName()})
@@ -65,14 +65,14 @@ func (h handlersServer) ListKinds(ctx context.Context, q *gestav1.ListKindsReque
 // collect returns the handlers of each node that responds, and the sorted IDs of the other nodes.
 func (h handlersServer) collect(ctx context.Context) (byNode map[string][]*gestav1.ServedKind, unreachable []string) {
 	byNode = map[string][]*gestav1.ServedKind{h.self: h.router.dispatcher.Kinds()}
-	if h.others == nil || !h.router.clustered() {
+	if h.otherMembers == nil || !h.router.clustered() {
 		return byNode, nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, listKindsTimeout)
 	defer cancel()
 	var mu sync.Mutex
 	var calls sync.WaitGroup
-	for node, replica := range h.others() {
+	for node, replica := range h.otherMembers() {
 		calls.Go(func() {
 			r, err := methodKinds.Send(ctx, peer.To(h.router.nodes, replica), peer.Empty{})
 			mu.Lock()

@@ -27,13 +27,13 @@ func (n *kindsByNode) Call(ctx context.Context, node uint64, _ string, _ []byte)
 	return proto.Marshal(&gestav1.ListKindsResponse{Kinds: n.kinds[node]})
 }
 
-// hideKind allows everything except seeing one kind.
-type hideKind struct {
+// kindHider allows everything except seeing one kind.
+type kindHider struct {
 	AllowAll
 	kind string
 }
 
-func (h hideKind) Sees(_ Caller, action Action, kind []byte) bool {
+func (h kindHider) IsAllowed(_ Caller, action Action, kind []byte) bool {
 	return action == authz.Describe && string(kind) != h.kind
 }
 
@@ -49,8 +49,8 @@ func TestListKindsMergesNodesAndHidesKinds(t *testing.T) {
 		dispatcher := entity.Open(entity.Config{}, nil, clock.System())
 		defer dispatcher.Close()
 		server := handlersServer{
-			router: &entityRouter{dispatcher: dispatcher, placement: nodes, nodes: nodes}, auth: hideKind{kind: "audit"}, self: "n1",
-			others: func() map[string]uint64 { return map[string]uint64{"n2": 2, "n3": 3, "n4": 4} },
+			router: &entityRouter{dispatcher: dispatcher, placement: nodes, nodes: nodes}, auth: kindHider{kind: "audit"}, self: "n1",
+			otherMembers: func() map[string]uint64 { return map[string]uint64{"n2": 2, "n3": 3, "n4": 4} },
 		}
 		got, err := server.ListKinds(t.Context(), &gestav1.ListKindsRequest{Prefix: "a"})
 		want := &gestav1.ListKindsResponse{UnreachableNodes: []string{"n4"}, Kinds: []*gestav1.ServedKind{{

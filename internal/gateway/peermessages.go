@@ -21,7 +21,7 @@ func requestOf(c *entity.Call) *gestav1.ExecuteRequest {
 		Kind: c.Kind, Key: c.Key, Command: c.Command, Id: c.ID, ReturnState: c.ReturnState, AsJson: c.JSON,
 		Payload: &gestav1.Payload{ContentType: c.Payload.ContentType, Type: c.Payload.Type, Data: c.Payload.Data},
 	}
-	if c.Expects {
+	if c.HasExpected {
 		q.ExpectedRevision = &c.Expected
 	}
 	if len(c.Metadata) > 0 {
@@ -36,7 +36,7 @@ func requestOf(c *entity.Call) *gestav1.ExecuteRequest {
 // callOf converts a forwarded request to a command.
 func callOf(q *gestav1.ExecuteRequest) *entity.Call {
 	c := &entity.Call{
-		Kind: q.GetKind(), Key: q.GetKey(), Command: q.GetCommand(), ID: q.GetId(), ReturnState: q.GetReturnState(), JSON: q.GetAsJson(), Expected: q.GetExpectedRevision(), Expects: q.ExpectedRevision != nil,
+		Kind: q.GetKind(), Key: q.GetKey(), Command: q.GetCommand(), ID: q.GetId(), ReturnState: q.GetReturnState(), JSON: q.GetAsJson(), Expected: q.GetExpectedRevision(), HasExpected: q.ExpectedRevision != nil,
 		Payload: event.Payload{ContentType: q.GetPayload().GetContentType(), Type: q.GetPayload().GetType(), Data: q.GetPayload().GetData()},
 	}
 	for _, name := range slices.Sorted(maps.Keys(q.GetMetadata())) {

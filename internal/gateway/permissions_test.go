@@ -21,19 +21,19 @@ import (
 func TestCursorOwnership(t *testing.T) {
 	long := "user:corp/" + strings.Repeat("x", 200)
 	read := []authz.Action{authz.Read}
-	guard := gatewaytest.Closed(
+	guard := gatewaytest.NewEnforcingGuard(
 		authz.Rule{Subjects: []string{authz.Anyone}, Actions: read, Topics: []string{"a"}},
 		authz.Rule{Subjects: []string{"token:sharer"}, Actions: read, Topics: []string{"a"}, Cursors: []string{"team-*"}},
 		authz.Rule{Subjects: []string{"token:observer"}, Actions: []authz.Action{authz.Observe}},
 		authz.Rule{Subjects: []string{"token:admin"}, Actions: []authz.Action{authz.Admin}},
 	)
-	f := withCursors(t, gateway.Options{Authorizer: guard}, 0)
+	f := fixtureWithCursors(t, gateway.Options{Authorizer: guard}, 0)
 	subjects := []string{"", "token:a", "token:b", long + "1", long + "2", "token:sharer", "token:observer", "token:admin"}
 	names := []string{"export", "team-1", "team-2"}
 	owners, random := map[string]string{}, rand.New(rand.NewPCG(1, 2))
 	for step := range 2000 {
 		subject, name := subjects[random.IntN(len(subjects))], names[random.IntN(len(names))]
-		caller := gateway.Caller{Identity: authz.Named(subject)}
+		caller := gateway.Caller{Identity: authz.NewIdentity(subject)}
 		mayChange := func(name string) bool {
 			return owners[name] == "" || owners[name] == subject || subject == "token:admin" || subject == "token:sharer" && name != "export"
 		}
@@ -92,8 +92,8 @@ func TestLimitedOperateOnEveryCall(t *testing.T) {
 	} {
 		c.rule.Subjects, c.rule.Actions = []string{"token:a"}, []authz.Action{authz.Operate}
 		guard := &gatewaytest.Guard{}
-		guard.Set(authz.NewPolicy(authz.PolicySpec{Closed: true, Rules: []authz.Rule{c.rule}, Workers: workers}))
-		f, caller := withCursors(t, gateway.Options{Authorizer: guard}, 0), gateway.Caller{Identity: authz.Named("token:a")}
+		guard.Set(authz.NewPolicy(authz.PolicySpec{Enforced: true, Rules: []authz.Rule{c.rule}, Workers: workers}))
+		f, caller := fixtureWithCursors(t, gateway.Options{Authorizer: guard}, 0), gateway.Caller{Identity: authz.NewIdentity("token:a")}
 		for _, call := range admin.Calls() {
 			allowed := map[protoreflect.Name]string{"Subscriptions": c.subscriptions, "Sources": c.sources}[call.Method.Parent().Name()]
 			for name := range strings.FieldsSeq("mine mine@rebuild other wide missing -") {
@@ -101,8 +101,8 @@ func TestLimitedOperateOnEveryCall(t *testing.T) {
 				if field := call.Method.Input().Fields().ByName("name"); field != nil {
 					request.ProtoReflect().Set(field, protoreflect.ValueOfString(strings.Trim(name, "-")))
 				}
-				want := call.Needs == authz.Greet || call.Needs == authz.Find ||
-					call.Needs == authz.Operate && slices.Contains(strings.Fields(allowed), name)
+				want := call.Permission == authz.GetIdentity || call.Permission == authz.Discover ||
+					call.Permission == authz.Operate && slices.Contains(strings.Fields(allowed), name)
 				if _, err := f.Call(t.Context(), caller, call, request); (errs.CodeOf(err) != errs.Forbidden) != want {
 					t.Errorf("%+v: %s on %s: %v", c.rule, call.RPC, name, err)
 				}

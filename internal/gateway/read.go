@@ -16,13 +16,13 @@ import (
 
 // readService authorizes reads, compiles their filters and converts their events. It is safe for concurrent use.
 type readService struct {
-	log       *router.Router
-	admission *admission
-	auth      Authorizer
-	limits    *limits.Limits
-	listener  Listener
-	forms     Forms                   // may be nil
-	language  func() *filter.Language // initialized on first use
+	log           *router.Router
+	admission     *admission
+	auth          Authorizer
+	limits        *limits.Limits
+	listener      Listener
+	formConverter PayloadConverter        // may be nil
+	language      func() *filter.Language // initialized on first use
 }
 
 // Read starts reading a stream, a topic or, with ScopeAll, the given shard. If spec requests commits, the last event

@@ -7,7 +7,7 @@ import (
 	"github.com/gesta-db/gesta/internal/event"
 )
 
-// mayRecreate reports whether the kind's handlers, on this or another node, allow deleted entities to be recreated.
+// canRecreate reports whether the kind's handlers, on this or another node, allow deleted entities to be recreated.
 func (er *entityRouter) allowsRecreate(kind string) bool {
 	return er.dispatcher != nil && er.dispatcher.AllowsRecreate(kind) || er.placement != nil && er.placement.AllowsRecreate(kind)
 }
@@ -17,14 +17,14 @@ func (er *entityRouter) allowsRecreate(kind string) bool {
 // advance would slow down every append.
 func (a *appender) retryAsRecreate(c *Call) bool {
 	kind := errs.As(c.inner.Err).Details["topic"]
-	if slices.ContainsFunc(c.inner.Commit.NewLife, func(k []byte) bool { return string(k) == kind }) || !a.mayRecreate(kind) {
+	if slices.ContainsFunc(c.inner.Commit.RecreateTopics, func(k []byte) bool { return string(k) == kind }) || !a.canRecreate(kind) {
 		return false
 	}
 	commit := *c.inner.Commit
-	commit.NewLife = append(slices.Clip(commit.NewLife), []byte(kind))
-	gone := c.inner.Err
+	commit.RecreateTopics = append(slices.Clip(commit.RecreateTopics), []byte(kind))
+	goneErr := c.inner.Err
 	c.inner = event.Call{Commit: &commit, Deadline: c.Deadline, Done: a.finish, User: c}
-	go a.resubmit(c, gone)
+	go a.resubmit(c, goneErr)
 	return true
 }
 

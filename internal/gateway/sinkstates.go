@@ -21,7 +21,7 @@ func (st SinkStates) After(
 	ctx context.Context, kind, key string, revision uint64, snapshot *event.State,
 ) (*event.State, error) {
 	if snapshot != nil && !st.IsOutdated(kind, snapshot) {
-		if s, ok := st.Gateway.StateInJSON(kind, snapshot); ok {
+		if s, ok := st.Gateway.StateAsJSON(kind, snapshot); ok {
 			return s, nil
 		}
 	}
@@ -33,5 +33,5 @@ func (st SinkStates) After(
 // other nodes may be up to a second old.
 func (st SinkStates) IsOutdated(kind string, s *event.State) bool {
 	newer := func(state string, version uint32) bool { return s.Type == state && s.Version < version }
-	return newer(st.Gateway.Writes(kind)) || newer(st.ClusterWrites(kind))
+	return newer(st.Gateway.StateType(kind)) || newer(st.ClusterWrites(kind))
 }

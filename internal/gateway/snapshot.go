@@ -11,8 +11,8 @@ import (
 // loadSnapshot returns the snapshot that was committed with the event at revision, or nil if there is none. The shard
 // may be on another node.
 func (s *readService) loadSnapshot(ctx context.Context, topic, key []byte, revision uint64) (*event.State, error) {
-	l, err := s.log.Load(ctx, event.LoadSpec{Topic: topic, Key: key, AtMost: revision, StateAlone: true})
-	return l.Carried, err
+	l, err := s.log.Load(ctx, event.LoadSpec{Topic: topic, Key: key, MaxRevision: revision, SnapshotOnly: true})
+	return l.Snapshot, err
 }
 
 // WithState returns the encoded recorded event with its snapshot attached, if the event's commit included one.

@@ -16,11 +16,11 @@ import (
 
 // States of a node, as reported in gestav1.ClusterNode.State.
 const (
-	NodeReady    = "ready"
-	NodeNotReady = "not_ready"
-	NodeDraining = "draining"
-	NodeStopping = "stopping"
-	NodeSilent   = "silent" // no message received for several seconds
+	NodeReady        = "ready"
+	NodeNotReady     = "not_ready"
+	NodeDraining     = "draining"
+	NodeStopping     = "stopping"
+	NodeUnresponsive = "silent" // no message received for several seconds
 )
 
 // Disk describes the volume of the data directory: its free space, the required minimum and its size, in bytes.
@@ -103,10 +103,10 @@ func (n nodeServer) Status(ctx context.Context, _ *gestav1.StatusRequest) (*gest
 	if open := g.identity.CORSAnyOrigin; open {
 		s.CorsAnyOrigin = &open
 	}
-	if !g.auth.Sees(admin.CallerOf(ctx), authz.Observe, nil) {
+	if !g.auth.IsAllowed(admin.CallerOf(ctx), authz.Observe, nil) {
 		return s, nil
 	}
-	s.Uptime, s.Reasons, s.Topics = durationpb.New(n.clock.Now().Sub(g.identity.Started)), reasons(checks), uint32(n.catalog.Count())
+	s.Uptime, s.Reasons, s.Topics = durationpb.New(n.clock.Now().Sub(g.identity.Started)), reasons(checks), uint32(n.catalog.TopicCount())
 	if d := g.disk.Load(); d != nil {
 		s.DiskFreeBytes, s.DiskFloorBytes = d.Free, d.Floor
 	}

@@ -43,7 +43,7 @@ func (m *topicManager) HasTopic(name []byte) bool {
 func (m *topicManager) lookupTopic(ctx context.Context, name []byte) (Topic, error) {
 	ctx, cancel := context.WithTimeout(ctx, topicRefreshTimeout)
 	defer cancel()
-	return m.log.Existing(ctx, name)
+	return m.log.ExistingTopic(ctx, name)
 }
 
 // locate returns the shard of a commit. The result known is false if a topic does not exist or is being created or
@@ -105,7 +105,7 @@ func (m *topicManager) deleteTopic(ctx context.Context, name string) error {
 		return err
 	}
 	defer m.names.unlock(name)
-	t, err := m.log.Existing(ctx, []byte(name))
+	t, err := m.log.ExistingTopic(ctx, []byte(name))
 	if err != nil {
 		return err
 	}

@@ -44,7 +44,7 @@ func (t topicsServer) CreateTopic(ctx context.Context, q *gestav1.CreateTopicReq
 	if err := t.topics.checkTopicChange(name); err != nil {
 		return nil, err
 	}
-	l := Layout{Shards: q.GetShards(), Partitions: int(q.GetPartitions()), Colocate: q.GetColocate(), Again: true}
+	l := Layout{Shards: q.GetShards(), Partitions: int(q.GetPartitions()), Colocate: q.GetColocate(), AllowRecreate: true}
 	if err := t.checkLayout(l); err != nil {
 		return nil, err
 	}
@@ -125,7 +125,7 @@ func (t topicsServer) ListTopics(ctx context.Context, q *gestav1.ListTopicsReque
 	list := &gestav1.ListTopicsResponse{More: more}
 	caller := admin.CallerOf(ctx)
 	for _, one := range found {
-		if !t.auth.Sees(caller, authz.Describe, []byte(one.Name)) {
+		if !t.auth.IsAllowed(caller, authz.Describe, []byte(one.Name)) {
 			continue
 		}
 		events, err := t.log.TopicEvents(&one)

@@ -56,29 +56,29 @@ var (
 	benchTypes = [][]byte{[]byte("Registered"), []byte("Renamed"), []byte("Moved"), []byte("Blocked"), []byte("Released"), []byte("Left")}
 )
 
-// filled is an index with several ingested segments and one active table.
-type filled struct {
+// benchIndex is an index with several ingested segments and one active table.
+type benchIndex struct {
 	ix  *Index
 	h   *history
 	dir string
 	ids []uint64 // a sample of the ingested IDs
 }
 
-func fill(b testing.TB, segments, streams int) *filled {
-	f := &filled{dir: b.TempDir(), h: newHistory(streams)}
+func fill(b testing.TB, segments, streams int) *benchIndex {
+	f := &benchIndex{dir: b.TempDir(), h: newHistory(streams)}
 	f.open(b)
 	var building, ingesting time.Duration
 	var bytes int64
 	for range segments {
 		segment := f.segment(b, benchEvents)
 		file := filepath.Join(f.dir, fmt.Sprintf("%d.idx", segment))
-		began := cpuTime()
+		startedAt := cpuTime()
 		built, err := f.ix.Build(segment, file)
 		ok(b, err)
-		building += cpuTime() - began
-		began = cpuTime()
+		building += cpuTime() - startedAt
+		startedAt = cpuTime()
 		ok(b, f.ix.Ingest(segment, file))
-		ingesting += cpuTime() - began
+		ingesting += cpuTime() - startedAt
 		bytes += built.Bytes
 	}
 	f.segment(b, benchEvents/2)
@@ -89,13 +89,13 @@ func fill(b testing.TB, segments, streams int) *filled {
 	return f
 }
 
-func (f *filled) open(b testing.TB) {
+func (f *benchIndex) open(b testing.TB) {
 	ix, err := Open(Options{Dir: filepath.Join(f.dir, "index"), BlockCacheBytes: 64 << 20, HeadsCacheBytes: 128 << 20})
 	ok(b, err)
 	f.ix = ix
 }
 
-func (f *filled) segment(b testing.TB, events int) uint64 {
+func (f *benchIndex) segment(b testing.TB, events int) uint64 {
 	segment := f.h.entry
 	f.ix.Begin(segment)
 	for range events / 100 {
@@ -116,10 +116,10 @@ func ok(b testing.TB, err error) {
 	}
 }
 
-var shared = map[int]*filled{}
+var shared = map[int]*benchIndex{}
 
 // sharedIndex returns an index that is filled once for all read-only benchmarks.
-func sharedIndex(b *testing.B, streams int) *filled {
+func sharedIndex(b *testing.B, streams int) *benchIndex {
 	if shared[streams] == nil {
 		dir, err := os.MkdirTemp("", "index-bench")
 		ok(b, err)
@@ -133,8 +133,8 @@ func sharedIndex(b *testing.B, streams int) *filled {
 
 // reportCPU adds the CPU time per operation to the benchmark's output.
 func reportCPU(b *testing.B) {
-	began := cpuTime()
-	b.Cleanup(func() { b.ReportMetric(float64((cpuTime()-began).Nanoseconds())/float64(b.N), "cpu-ns/op") })
+	startedAt := cpuTime()
+	b.Cleanup(func() { b.ReportMetric(float64((cpuTime()-startedAt).Nanoseconds())/float64(b.N), "cpu-ns/op") })
 }
 
 var benchDirs []string

@@ -9,8 +9,8 @@ const (
 	filterBlock = 64
 	// filterProbes is the number of bits that a stream sets in its block.
 	filterProbes = 6
-	// filterPiece is the number of filter bytes stored under one key.
-	filterPiece = 32 << 10
+	// filterChunkBytes is the number of filter bytes stored under one key.
+	filterChunkBytes = 32 << 10
 )
 
 // bloom is a blocked Bloom filter over stream hashes.
@@ -68,12 +68,12 @@ func (b bloom) appendBytes(dst []byte) []byte {
 }
 
 // load copies one stored piece of the filter into place, starting at word at.
-func (b bloom) load(at int, piece []byte) error {
-	if len(piece)%8 != 0 || at+len(piece)/8 > len(b) {
+func (b bloom) load(at int, chunk []byte) error {
+	if len(chunk)%8 != 0 || at+len(chunk)/8 > len(b) {
 		return errMalformed
 	}
-	for i := 0; i < len(piece); i += 8 {
-		b[at+i/8] = binary.LittleEndian.Uint64(piece[i:])
+	for i := 0; i < len(chunk); i += 8 {
+		b[at+i/8] = binary.LittleEndian.Uint64(chunk[i:])
 	}
 	return nil
 }

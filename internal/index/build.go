@@ -14,8 +14,8 @@ import (
 	"github.com/gesta-db/gesta/internal/base/errs"
 )
 
-// Built describes a table that was written.
-type Built struct {
+// BuiltTable describes a table that was written.
+type BuiltTable struct {
 	SegmentSummary
 	Bytes int64
 }
@@ -27,26 +27,26 @@ const writeCategory = vfs.DiskWriteCategory("gesta-index")
 // same bytes. Build may run concurrently with readers and with Add on later segments.
 //
 // It returns errs.Internal if the segment has no in-memory table, errs.NoSpace, or a file system error.
-func (ix *Index) Build(segment uint64, file string) (Built, error) {
-	began := time.Now()
+func (ix *Index) Build(segment uint64, file string) (BuiltTable, error) {
+	startedAt := time.Now()
 	t := ix.view.Load().table(segment)
 	if t == nil {
-		return Built{}, errs.New(errs.Internal, "internal error: cannot build the index file of segment %d: the segment is missing from the in-memory index", segment)
+		return BuiltTable{}, errs.New(errs.Internal, "internal error: cannot build the index file of segment %d: the segment is missing from the in-memory index", segment)
 	}
 	t.freeze()
-	return ix.buildFrom(t, file, began)
+	return ix.buildFrom(t, file, startedAt)
 }
 
-// buildFrom writes the frozen table t to file and notifies the listener. began is the start of the reported duration.
-func (st *store) buildFrom(t *table, file string, began time.Time) (Built, error) {
+// buildFrom writes the frozen table t to file and notifies the listener. startedAt is the start of the reported duration.
+func (st *store) buildFrom(t *table, file string, startedAt time.Time) (BuiltTable, error) {
 	b := &builder{t: t}
 	size, err := st.writeTable(file, b)
 	if err != nil {
-		return Built{}, wrapNoSpace(fmt.Errorf("write index table %s: %w", file, err))
+		return BuiltTable{}, wrapNoSpace(fmt.Errorf("write index table %s: %w", file, err))
 	}
-	built := Built{SegmentSummary: b.layout.SegmentSummary, Bytes: size}
+	built := BuiltTable{SegmentSummary: b.layout.SegmentSummary, Bytes: size}
 	if l := st.o.Listener; l != nil && l.Built != nil {
-		l.Built(built, time.Since(began))
+		l.Built(built, time.Since(startedAt))
 	}
 	return built, nil
 }
@@ -148,7 +148,7 @@ func (b *builder) describe(ids []sortItem) {
 		b.lists = append(b.lists, b.t.topics[topic].rows)
 	}
 	b.layout.terms = uint64(b.t.terms.rows.len())
-	if until := b.t.terms.until; until != 0 {
+	if until := b.t.terms.firstUnindexed; until != 0 {
 		b.layout.unindexed = b.layout.LastOffset + 1 - until
 	}
 }
@@ -241,7 +241,7 @@ func (b *builder) entry(i uint32, s *streamRow, inline *[]byte) streamEntry {
 // collect loads a stream's postings into b.postingBuf, oldest first.
 func (b *builder) collect(s *streamRow) {
 	b.postingBuf = b.postingBuf[:0]
-	for i := s.first; i != none; {
+	for i := s.first; i != noRow; {
 		r := b.t.rows.at(i)
 		b.postingBuf = append(b.postingBuf, relPosting{offset: uint64(r.offset), revision: s.firstRevision + uint64(r.revision)})
 		i = r.next
@@ -336,9 +336,9 @@ func (b *builder) filter() error {
 		f.add(b.t.states.streams.at(i).hash)
 	}
 	rest := f.appendBytes(nil)
-	for piece := uint16(0); len(rest) > 0; piece++ {
-		n := min(len(rest), filterPiece)
-		b.key = appendShort(b.key[:0], b.t.segment, kindFilter, piece)
+	for chunk := uint16(0); len(rest) > 0; chunk++ {
+		n := min(len(rest), filterChunkBytes)
+		b.key = appendShort(b.key[:0], b.t.segment, kindFilter, chunk)
 		if err := b.put(b.key, rest[:n]); err != nil {
 			return err
 		}

@@ -141,9 +141,9 @@ func TestCachesBounded(t *testing.T) {
 	ok(t, ix.Close())
 }
 
-// TestNothingIsCompacted checks that the key layout avoids all Pebble compactions.
-func TestNothingIsCompacted(t *testing.T) {
-	s := newSmall(6, 200)
+// TestNoPebbleCompactions checks that the key layout avoids all Pebble compactions.
+func TestNoPebbleCompactions(t *testing.T) {
+	s := newSmallLog(6, 200)
 	ix, err := s.open(vfs.NewMem())
 	ok(t, err)
 	ok(t, s.run(ix))
@@ -156,7 +156,7 @@ func TestNothingIsCompacted(t *testing.T) {
 
 // TestReingest ingests a segment's table a second time, replacing the first.
 func TestReingest(t *testing.T) {
-	s := newSmall(3, 200)
+	s := newSmallLog(3, 200)
 	ix, err := s.open(vfs.NewMem())
 	ok(t, err)
 	ok(t, s.run(ix))
@@ -195,7 +195,7 @@ func TestHashesDiffer(t *testing.T) {
 // TestHeadsWarm reopens an index. The first lookup reloads the heads, after which a miss proves absence again if they
 // all fit.
 func TestHeadsWarm(t *testing.T) {
-	s := newSmall(4, 200)
+	s := newSmallLog(4, 200)
 	fs := vfs.NewMem()
 	ix, err := s.open(fs)
 	ok(t, err)
@@ -219,7 +219,7 @@ func TestHeadsWarm(t *testing.T) {
 // TestHeadsFromPeerTables reopens an index and ingests tables built elsewhere, as a lagging replica does. A cache miss
 // must then not prove absence, and cached heads must be the newest.
 func TestHeadsFromPeerTables(t *testing.T) {
-	s := newSmall(3, 200)
+	s := newSmallLog(3, 200)
 	fs := vfs.NewMem()
 	ix, err := s.open(fs)
 	ok(t, err)

@@ -44,8 +44,8 @@ func (d *Draft) AddState(topic, key []byte, revision uint64, loc Loc) {
 
 // Write atomically writes the table to a synced file. past describes the compaction that produced the segment and its
 // newest removal record, and is stored in the table's SegmentSummary.
-func (d *Draft) Write(file string, past RemovalInfo) (Built, error) {
-	d.t.past = past
+func (d *Draft) Write(file string, past RemovalInfo) (BuiltTable, error) {
+	d.t.removalInfo = past
 	d.t.freeze()
 	return d.ix.buildFrom(d.t, file, d.began)
 }
@@ -81,10 +81,10 @@ func (st *store) Verify(segment uint64, file string) (*Replacement, error) {
 	return &Replacement{of: s, file: file}, nil
 }
 
-// Exchange replaces a segment's table after compaction. Compaction preserves stream heads, so cached heads and merged
+// ReplaceTable replaces a segment's table after compaction. Compaction preserves stream heads, so cached heads and merged
 // tables remain valid. The caller must ensure that Settle has returned and that no read, merge or ingestion runs
 // concurrently.
-func (ix *Index) Exchange(r *Replacement) error {
+func (ix *Index) ReplaceTable(r *Replacement) error {
 	ix.ingestMu.Lock()
 	defer ix.ingestMu.Unlock()
 	if err := ix.ingestFile(r.of, r.file); err != nil {

@@ -13,7 +13,7 @@ import (
 // TestConcurrentReaders reads continuously while events are added, segments roll, and tables are built, ingested and
 // merged. Each read must return, in order, all events that existed when it began.
 func TestConcurrentReaders(t *testing.T) {
-	s := newSmall(8, 200)
+	s := newSmallLog(8, 200)
 	// too small for the heads
 	ix, err := Open(Options{Dir: "index", FS: vfs.NewMem(), BlockCacheBytes: 1 << 20, HeadsCacheBytes: 64 << 10})
 	ok(t, err)
@@ -25,7 +25,7 @@ func TestConcurrentReaders(t *testing.T) {
 	}
 	stop := make(chan struct{})
 	var readers, sealer, merger sync.WaitGroup
-	for _, read := range []func(*testing.T, *Index, []Event, int){readHead, readStream, readTopic, readIDHash, readPlace, readList, reloadFilters} {
+	for _, read := range []func(*testing.T, *Index, []Event, int){readHead, readStream, readTopic, readIDHash, readLocation, readList, reloadFilters} {
 		readers.Go(func() {
 			for n := 0; ; n++ {
 				select {
@@ -162,7 +162,7 @@ func readIDHash(t *testing.T, ix *Index, known []Event, n int) {
 	}
 }
 
-func readPlace(t *testing.T, ix *Index, known []Event, n int) {
+func readLocation(t *testing.T, ix *Index, known []Event, n int) {
 	e := known[n*31%len(known)]
 	if loc, err := ix.Locate(e.Offset); err != nil || loc != e.Loc {
 		t.Errorf("locate %d: %+v %v, want %+v", e.Offset, loc, err, e.Loc)
@@ -187,9 +187,9 @@ func reloadFilters(t *testing.T, ix *Index, _ []Event, _ int) {
 	}
 }
 
-// TestSameBytes checks that equal segments produce identical tables, however their events were batched.
-func TestSameBytes(t *testing.T) {
-	s := newSmall(2, 700)
+// TestTablesAreDeterministic checks that equal segments produce identical tables, however their events were batched.
+func TestTablesAreDeterministic(t *testing.T) {
+	s := newSmallLog(2, 700)
 	for i := range s.batches[1] {
 		for j := range s.batches[1][i] {
 			s.batches[1][i][j].Tags = []uint64{uint64(j % 7), uint64(i*50+j) << 40}
@@ -209,7 +209,7 @@ func TestSameBytes(t *testing.T) {
 		}
 		_, err = ix.Build(s.firsts[1], file(1))
 		ok(t, err)
-		if ix.current.terms.until == 0 {
+		if ix.current.terms.firstUnindexed == 0 {
 			t.Fatal("all events have terms")
 		}
 		tables[i] = contents(t, fs, file(1))

@@ -182,7 +182,7 @@ func (c *cursor) rankRuns(s *segment, number uint32, offset uint64) (uint64, err
 	if !ok {
 		return 0, err
 	}
-	in := input{b: v}
+	in := decoder{b: v}
 	n := in.uvarint()
 	if c.runs, err = readRuns(c.runs[:0], keySuffix(c.it.Key()), v); err != nil {
 		return 0, c.readError(err)

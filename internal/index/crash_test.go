@@ -16,18 +16,18 @@ import (
 	"github.com/gesta-db/gesta/test/testkit"
 )
 
-// small is a log of a few short segments, as the shard would add them.
-type small struct {
+// smallLog is a log of a few short segments, as the shard would add them.
+type smallLog struct {
 	events  int // per segment
 	firsts  []uint64
 	batches [][][]Event
 }
 
-func newSmall(segments, events int) *small { return newSmallOf(events/5, segments, events) }
+func newSmallLog(segments, events int) *smallLog { return newSmallLogOf(events/5, segments, events) }
 
-func newSmallOf(streams, segments, events int) *small {
+func newSmallLogOf(streams, segments, events int) *smallLog {
 	h := newHistory(streams)
-	s := &small{events: events}
+	s := &smallLog{events: events}
 	for range segments {
 		s.firsts = append(s.firsts, h.entry)
 		var batches [][]Event
@@ -39,7 +39,7 @@ func newSmallOf(streams, segments, events int) *small {
 	return s
 }
 
-func (s *small) open(fs vfs.FS) (*Index, error) {
+func (s *smallLog) open(fs vfs.FS) (*Index, error) {
 	ix, err := Open(Options{Dir: "index", FS: fs, BlockCacheBytes: 1 << 20, HeadsCacheBytes: 1 << 20})
 	if err == nil {
 		ix.width = 2
@@ -47,7 +47,7 @@ func (s *small) open(fs vfs.FS) (*Index, error) {
 	return ix, err
 }
 
-func (s *small) add(ix *Index, i int) {
+func (s *smallLog) add(ix *Index, i int) {
 	ix.Begin(s.firsts[i])
 	for _, b := range s.batches[i] {
 		ix.Add(b)
@@ -66,7 +66,7 @@ func mergeAll(ix *Index) error {
 }
 
 // run adds, seals and merges all segments until something fails.
-func (s *small) run(ix *Index) error {
+func (s *smallLog) run(ix *Index) error {
 	for i := range s.firsts {
 		s.add(ix, i)
 		if i+1 < len(s.firsts) {
@@ -87,7 +87,7 @@ func (s *small) run(ix *Index) error {
 
 // recover does what the shard does at startup: it trusts the ingested segments, ingests existing table files and adds
 // the rest.
-func (s *small) recover(t testing.TB, ix *Index) (ingested int) {
+func (s *smallLog) recover(t testing.TB, ix *Index) (ingested int) {
 	in := ix.Ingested()
 	for i := range s.firsts {
 		if slices.ContainsFunc(in, func(m SegmentSummary) bool { return m.Segment == s.firsts[i] }) {
@@ -105,7 +105,7 @@ func (s *small) recover(t testing.TB, ix *Index) (ingested int) {
 }
 
 // check looks up every event through every API.
-func (s *small) check(t testing.TB, ix *Index) {
+func (s *smallLog) check(t testing.TB, ix *Index) {
 	t.Helper()
 	heads := map[string]Head{}
 	for i := range s.batches {
@@ -128,7 +128,7 @@ func (s *small) check(t testing.TB, ix *Index) {
 	}
 }
 
-func (s *small) checkEvent(t testing.TB, ix *Index, e *Event) {
+func (s *smallLog) checkEvent(t testing.TB, ix *Index, e *Event) {
 	t.Helper()
 	want := Posting{Offset: e.Offset, Revision: e.Revision, Loc: e.Loc}
 	var got [1]Posting
@@ -144,7 +144,7 @@ func (s *small) checkEvent(t testing.TB, ix *Index, e *Event) {
 
 // TestCrash cuts the power at every write operation, keeping all, some or none of the unsynced data.
 func TestCrash(t *testing.T) {
-	s := newSmall(3, 150)
+	s := newSmallLog(3, 150)
 	for _, percent := range []int{0, 50, 100} {
 		t.Run(fmt.Sprintf("%d%%", percent), func(t *testing.T) {
 			random := rand.New(rand.NewPCG(7, uint64(percent)))
@@ -163,7 +163,7 @@ func TestCrash(t *testing.T) {
 }
 
 // crashes returns the disk after a power failure before each operation of a run.
-func crashes(t *testing.T, s *small, percent int, random *rand.Rand) []*vfs.MemFS {
+func crashes(t *testing.T, s *smallLog, percent int, random *rand.Rand) []*vfs.MemFS {
 	mem := vfs.NewCrashableMem()
 	var mu sync.Mutex
 	var disks []*vfs.MemFS
@@ -191,7 +191,7 @@ func crashes(t *testing.T, s *small, percent int, random *rand.Rand) []*vfs.MemF
 
 // TestIngestedIsDurable checks that the segments that Ingested reports survive the loss of all unsynced data.
 func TestIngestedIsDurable(t *testing.T) {
-	s := newSmall(2, 150)
+	s := newSmallLog(2, 150)
 	mem := vfs.NewCrashableMem()
 	ix, err := s.open(mem)
 	ok(t, err)
@@ -209,7 +209,7 @@ func TestIngestedIsDurable(t *testing.T) {
 
 // TestFailure fails each write operation, once and permanently, and then continues with a healthy disk.
 func TestFailure(t *testing.T) {
-	s := newSmall(2, 150)
+	s := newSmallLog(2, 150)
 	for _, forever := range []bool{false, true} {
 		for nth := 0; ; nth += underRace {
 			if !failAt(t, s, nth, forever) {
@@ -220,7 +220,7 @@ func TestFailure(t *testing.T) {
 }
 
 // failAt fails the nth operation and reports whether there was one.
-func failAt(t *testing.T, s *small, nth int, forever bool) bool {
+func failAt(t *testing.T, s *smallLog, nth int, forever bool) bool {
 	mem := vfs.NewMem()
 	var mu sync.Mutex
 	n, failing := 0, true
@@ -262,7 +262,7 @@ func failAt(t *testing.T, s *small, nth int, forever bool) bool {
 }
 
 // finish adds the segments that a failed run did not reach.
-func (s *small) finish(ix *Index) {
+func (s *smallLog) finish(ix *Index) {
 	last, _ := ix.Last()
 	for i := range s.firsts {
 		if s.batches[i][0][0].Offset > last {
@@ -273,7 +273,7 @@ func (s *small) finish(ix *Index) {
 
 // TestFlippedTable flips each byte of a table. Either the corruption is detected or all reads are still correct.
 func TestFlippedTable(t *testing.T) {
-	s := newSmall(1, 50)
+	s := newSmallLog(1, 50)
 	mem := vfs.NewMem()
 	ix, err := s.open(mem)
 	ok(t, err)
@@ -313,7 +313,7 @@ func TestFlippedTable(t *testing.T) {
 // reports corruption and the next Open starts over.
 func TestCorruptDirectory(t *testing.T) {
 	testkit.Slow(t, "corrupts every file of an index")
-	s := newSmall(2, 150)
+	s := newSmallLog(2, 150)
 	origin := vfs.NewMem()
 	ix, err := s.open(origin)
 	ok(t, err)
@@ -325,12 +325,12 @@ func TestCorruptDirectory(t *testing.T) {
 		good := contents(t, origin, "index/"+name)
 		step := max(1, len(good)*underRace/20)
 		for i := 0; i < len(good); i += step {
-			s.damage(t, origin, "index/"+name, good, i)
+			s.corrupt(t, origin, "index/"+name, good, i)
 		}
 	}
 }
 
-func (s *small) damage(t *testing.T, origin *vfs.MemFS, name string, good []byte, at int) {
+func (s *smallLog) corrupt(t *testing.T, origin *vfs.MemFS, name string, good []byte, at int) {
 	disk := vfs.NewMem()
 	copied, err := vfs.Clone(origin, disk, "", "")
 	if ok(t, err); !copied {
@@ -356,7 +356,7 @@ func (s *small) damage(t *testing.T, origin *vfs.MemFS, name string, good []byte
 }
 
 // readable reports whether all reads succeed.
-func (s *small) readable(ix *Index) bool {
+func (s *smallLog) readable(ix *Index) bool {
 	it := ix.Topic(benchTopic, 0, false)
 	var scratch [100]Posting
 	for n, err := it.Next(scratch[:]); n > 0 || err != nil; n, err = it.Next(scratch[:]) {

@@ -162,8 +162,8 @@ func (c *cursor) hashes(s *segment) ([]uint64, error) {
 		}
 		key := c.it.Key()
 		top := uint64(key[keyPrefixLen])<<8 | uint64(key[keyPrefixLen+1])
-		err = readIDs(v, 0, s.idWidth, func(print uint32, _ uint64) {
-			all = append(all, top<<(64-s.idBits)|uint64(print)<<(32-s.idBits))
+		err = readIDs(v, 0, s.idWidth, func(fingerprint uint32, _ uint64) {
+			all = append(all, top<<(64-s.idBits)|uint64(fingerprint)<<(32-s.idBits))
 		})
 		if err != nil {
 			return nil, c.readError(err)

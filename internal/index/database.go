@@ -55,8 +55,8 @@ func openPebble(st *store) (database, error) {
 	}
 	p := &pebbleDB{store: st, cache: pebble.NewCache(st.o.BlockCacheBytes), lock: lock}
 	o := &pebble.Options{
-		FS: st.fs, Cache: p.cache, Lock: lock, FormatMajorVersion: format, DisableWAL: true, ReadOnly: st.o.ReadOnly,
-		MemTableSize: memoryTable, MaxOpenFiles: openTables,
+		FS: st.fs, Cache: p.cache, Lock: lock, FormatMajorVersion: pebbleFormat, DisableWAL: true, ReadOnly: st.o.ReadOnly,
+		MemTableSize: memTableBytes, MaxOpenFiles: maxOpenTables,
 		DisableAutomaticCompactions: true,
 		DisableTableStats:           true, // only compactions need them, and they open every table at startup
 		Logger:                      pebbleLog{st},

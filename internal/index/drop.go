@@ -19,7 +19,7 @@ func (ix *Index) Drop(first, front uint64) {
 	sealed := slices.DeleteFunc(slices.Clone(v.sealed), func(s *segment) bool { return s.Segment < first })
 	active := slices.DeleteFunc(slices.Clone(v.active), func(t *table) bool { return t.segment < first })
 	next := newView(sealed, active, v.merged)
-	next.first, next.front = first, front
+	next.first, next.firstOffset = first, front
 	ix.view.Store(next)
 	ix.generation.Add(1)
 }

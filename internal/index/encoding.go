@@ -10,14 +10,14 @@ import (
 // cause is a bug or corruption that the checksum missed. Either way the index must be rebuilt.
 var errMalformed = errors.New("malformed index value")
 
-// input decodes the fields of a value. After the first failure, all reads return zero.
-type input struct {
-	b   []byte
-	bad bool
+// decoder decodes the fields of a value. After the first failure, all reads return zero.
+type decoder struct {
+	b         []byte
+	malformed bool
 }
 
 // uvarint decodes an unsigned varint.
-func (in *input) uvarint() uint64 {
+func (in *decoder) uvarint() uint64 {
 	if len(in.b) > 0 && in.b[0] < 0x80 {
 		v := in.b[0]
 		in.b = in.b[1:]
@@ -33,7 +33,7 @@ func (in *input) uvarint() uint64 {
 }
 
 // bytes returns the next n bytes, which alias the value.
-func (in *input) bytes(n uint64) []byte {
+func (in *decoder) bytes(n uint64) []byte {
 	if n > uint64(len(in.b)) {
 		in.fail()
 		return nil
@@ -44,7 +44,7 @@ func (in *input) bytes(n uint64) []byte {
 }
 
 // byte decodes one byte.
-func (in *input) byte() byte {
+func (in *decoder) byte() byte {
 	if b := in.bytes(1); b != nil {
 		return b[0]
 	}
@@ -52,7 +52,7 @@ func (in *input) byte() byte {
 }
 
 // uint64 decodes a big-endian 64-bit number.
-func (in *input) uint64() uint64 {
+func (in *decoder) uint64() uint64 {
 	if b := in.bytes(8); b != nil {
 		return binary.BigEndian.Uint64(b)
 	}
@@ -60,11 +60,11 @@ func (in *input) uint64() uint64 {
 }
 
 // fail marks the value as malformed and discards the rest of it.
-func (in *input) fail() { in.bad, in.b = true, nil }
+func (in *decoder) fail() { in.malformed, in.b = true, nil }
 
 // err returns errMalformed if any read has failed.
-func (in *input) err() error {
-	if in.bad {
+func (in *decoder) err() error {
+	if in.malformed {
 		return errMalformed
 	}
 	return nil
@@ -91,10 +91,10 @@ func appendColumn(dst []byte, values []uint64) []byte {
 }
 
 // column decodes len(dst) numbers into dst.
-func (in *input) column(dst []uint64) {
+func (in *decoder) column(dst []uint64) {
 	width, lowest := uint64(in.byte()), in.uvarint()
 	b := in.bytes(width * uint64(len(dst)))
-	if in.bad || width > 8 {
+	if in.malformed || width > 8 {
 		in.fail()
 		return
 	}

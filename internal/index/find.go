@@ -21,11 +21,11 @@ type Finder struct {
 	q           Query
 	types, tags []uint64
 	or          []uint64 // the hash of OrType
-	in          locator  // finds the segments of the query's stream, if it has one
+	locator     locator  // finds the segments of the query's stream, if it has one
 	backwards   bool
-	at, whole   uint64 // the next offset to examine, and the end of the range left to the caller
+	at, scanEnd uint64 // the next offset to examine, and the end of the range left to the caller
 	plan        plan
-	of          *segment // the segment that plan is for
+	planSegment *segment // the segment that plan is for
 }
 
 // Find returns a Finder that starts at offset from or, backward, at the last offset at or before it. The query's slices
@@ -33,7 +33,7 @@ type Finder struct {
 func (ix *Index) Find(q Query, from uint64, backwards bool) *Finder {
 	f := &Finder{ix: ix, q: q, at: from, backwards: backwards}
 	if q.HasKey {
-		f.in = locator{ix: ix, hash: streamHash(q.Topic, q.Key), topic: q.Topic, key: q.Key}
+		f.locator = locator{ix: ix, hash: streamHash(q.Topic, q.Key), topic: q.Topic, key: q.Key}
 	}
 	for _, t := range q.Types {
 		f.types = append(f.types, TypeHash(t))
@@ -54,13 +54,13 @@ func (f *Finder) At() uint64 { return f.at }
 // ScanEnd returns, after a call to Next that found nothing, the end of a range that the caller must scan itself. The
 // range starts at the Finder's previous position, and every event in it is a candidate, so listing them would be slower
 // than reading them in order. It returns 0 if there is no such range. A backward search always lists the events.
-func (f *Finder) ScanEnd() uint64 { return f.whole }
+func (f *Finder) ScanEnd() uint64 { return f.scanEnd }
 
 // Next fills dst with the next candidates and returns their number. n can be 0 for a part of the log without
 // candidates; more reports whether the log continues. A read failure is errs.Corrupt or a file system error, and the
 // next call resumes where the last successful one ended.
 func (f *Finder) Next(dst []Posting) (n int, more bool, err error) {
-	f.whole = 0
+	f.scanEnd = 0
 	v := f.ix.view.Load()
 	u := f.nextSegment(v)
 	switch {
@@ -149,7 +149,7 @@ func (f *Finder) deferToScan(list offsetSource, m SegmentSummary) bool {
 	if r, ok := list.(run); !ok || f.backwards || r.last() != m.LastOffset || r.first > f.at {
 		return false
 	}
-	f.whole = m.LastOffset
+	f.scanEnd = m.LastOffset
 	f.skipSegment(m)
 	return true
 }
@@ -172,11 +172,11 @@ func (f *Finder) inSegment(s *segment, dst []Posting) (int, error) {
 		return 0, err
 	}
 	defer c.release()
-	if f.of != s {
+	if f.planSegment != s {
 		if f.plan, err = f.segmentPlan(c, s); err != nil {
 			return 0, err
 		}
-		f.of = s
+		f.planSegment = s
 	}
 	at, list, n := f.at, f.plan.source(), 0
 	if f.deferToScan(list, s.SegmentSummary) {

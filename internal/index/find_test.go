@@ -34,7 +34,7 @@ func (m *model) drawQuery(t *rapid.T) (q Query) {
 	return q
 }
 
-func (q *Query) answeredBy(e *Event) bool {
+func (q *Query) matchesEvent(e *Event) bool {
 	if q.Topic != nil && !bytes.Equal(e.Topic, q.Topic) || q.HasKey && !bytes.Equal(e.Key, q.Key) || !bytes.HasPrefix(e.Key, q.KeyPrefix) {
 		return false
 	}
@@ -61,7 +61,7 @@ func (m *model) checkFind(t *rapid.T) {
 		found := map[uint64]bool{}
 		for at := from; ; {
 			n, more, err := f.Next(scratch)
-			m.no(err)
+			m.must(err)
 			for i := range m.events {
 				if o := m.events[i].Offset; f.ScanEnd() > 0 && o >= at && o <= f.ScanEnd() {
 					found[o] = true
@@ -87,7 +87,7 @@ func (m *model) checkFind(t *rapid.T) {
 		}
 		for i := range m.events {
 			e := &m.events[i]
-			if q.answeredBy(e) && (!backwards && e.Offset >= from || backwards && e.Offset <= from) && !found[e.Offset] {
+			if q.matchesEvent(e) && (!backwards && e.Offset >= from || backwards && e.Offset <= from) && !found[e.Offset] {
 				t.Fatalf("%s: lacks %d", what, e.Offset)
 			}
 		}
@@ -112,7 +112,7 @@ func (m *model) checkCounts(t *rapid.T) {
 		}
 	}
 	got, err := m.ix.Counts(topic, times)
-	m.no(err)
+	m.must(err)
 	if !slices.Equal(got, want) {
 		t.Fatalf("Counts(%s, %d): %d, want %d", topic, times, got, want)
 	}
@@ -140,8 +140,8 @@ func TestManyUniqueTags(t *testing.T) {
 		ix.Add(batch)
 	}
 	s := &ix.current.terms
-	if n := s.rows.len(); s.used > s.budget || n > uint32(s.budget/termCost) || s.until == 0 {
-		t.Fatalf("%d terms of %d bytes, until %d", n, s.used, s.until)
+	if n := s.rows.len(); s.used > s.budget || n > uint32(s.budget/termCost) || s.firstUnindexed == 0 {
+		t.Fatalf("%d terms of %d bytes, until %d", n, s.used, s.firstUnindexed)
 	}
 	for _, sealed := range []bool{false, true} {
 		if sealed {

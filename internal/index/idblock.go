@@ -37,7 +37,7 @@ func appendID(dst []byte, e sortItem, base uint64, bits, width uint8) []byte {
 }
 
 // readIDs calls f with the fingerprint and offset of each ID in a bucket, in fingerprint order.
-func readIDs(value []byte, base uint64, width uint8, f func(print uint32, offset uint64)) error {
+func readIDs(value []byte, base uint64, width uint8, f func(fingerprint uint32, offset uint64)) error {
 	step := fingerprintBytes + int(width)
 	if len(value)%step != 0 {
 		return errMalformed
@@ -56,15 +56,15 @@ func idOffset(entry []byte, width uint8) uint64 {
 }
 
 // findIDs appends the offsets of the bucket's IDs that have the given fingerprint.
-func findIDs(dst []uint64, value []byte, base uint64, width uint8, print uint32) ([]uint64, error) {
+func findIDs(dst []uint64, value []byte, base uint64, width uint8, fingerprint uint32) ([]uint64, error) {
 	step := fingerprintBytes + int(width)
 	if len(value)%step != 0 {
 		return dst, errMalformed
 	}
 	for ; len(value) > 0; value = value[step:] {
-		if p := binary.BigEndian.Uint32(value); p == print {
+		if p := binary.BigEndian.Uint32(value); p == fingerprint {
 			dst = append(dst, base+idOffset(value, width))
-		} else if p > print {
+		} else if p > fingerprint {
 			break
 		}
 	}

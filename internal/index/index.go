@@ -68,10 +68,10 @@ type Options struct {
 type Listener struct {
 	// Discarded is called when an unusable directory is emptied.
 	Discarded func(dir string, reason error)
-	// Damaged is called when corruption is found. The next Open empties the directory.
-	Damaged func(dir string, reason error)
+	// OnCorruption is called when corruption is found. The next Open empties the directory.
+	OnCorruption func(dir string, reason error)
 	// Built is called after a table is written.
-	Built func(Built, time.Duration)
+	Built func(BuiltTable, time.Duration)
 	// Ingested is called after a table is ingested.
 	Ingested func(SegmentSummary, time.Duration)
 }
@@ -156,7 +156,7 @@ func (ix *Index) SetRemovalInfo(p RemovalInfo) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if p.Generation > 0 {
-		t.past.Generation, t.past.EndOffset, t.past.EndTime = p.Generation, p.EndOffset, p.EndTime
+		t.removalInfo.Generation, t.removalInfo.EndOffset, t.removalInfo.EndTime = p.Generation, p.EndOffset, p.EndTime
 	}
-	t.past.Removal = max(t.past.Removal, p.Removal)
+	t.removalInfo.Removal = max(t.removalInfo.Removal, p.Removal)
 }

@@ -15,8 +15,8 @@ import (
 )
 
 const (
-	// incoming is the name of the link through which a table is passed to Pebble, which then removes it.
-	incoming = "incoming.sst"
+	// incomingFileName is the name of the link through which a table is passed to Pebble, which then removes it.
+	incomingFileName = "incoming.sst"
 	// minFreeBytes is the free disk space that is required, because Pebble cannot recover from a truncated manifest.
 	minFreeBytes = 8 << 20
 )
@@ -30,7 +30,7 @@ const (
 // directory is corrupt and will be emptied by the next Open. After any failure, the active table remains and reads
 // continue to work.
 func (ix *Index) Ingest(segment uint64, file string) error {
-	began := time.Now()
+	startedAt := time.Now()
 	<-ix.warm.ids
 	s, err := ix.verify(segment, file)
 	if err != nil {
@@ -45,7 +45,7 @@ func (ix *Index) Ingest(segment uint64, file string) error {
 		return err
 	}
 	if l := ix.o.Listener; l != nil && l.Ingested != nil {
-		l.Ingested(s.SegmentSummary, time.Since(began))
+		l.Ingested(s.SegmentSummary, time.Since(startedAt))
 	}
 	return nil
 }
@@ -114,7 +114,7 @@ func (ix *Index) ingestFile(s *segment, file string) error {
 	if du, err := ix.fs.GetDiskUsage(ix.o.Dir); err == nil && du.AvailBytes < minFreeBytes {
 		return errs.New(errs.NoSpace, "only %d bytes are free on the disk of %s, but %d are required; free space and retry", du.AvailBytes, ix.o.Dir, minFreeBytes)
 	}
-	tmp := ix.fs.PathJoin(ix.o.Dir, incoming)
+	tmp := ix.fs.PathJoin(ix.o.Dir, incomingFileName)
 	if err := ix.fs.Remove(tmp); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}

@@ -19,7 +19,7 @@ func (c *cursor) topic(s *segment, topic []byte) (topicEntry, bool, error) {
 	if !ok {
 		return topicEntry{}, false, err
 	}
-	in := input{b: v}
+	in := decoder{b: v}
 	e := topicEntry{number: uint32(in.uvarint()), events: in.uvarint(), streams: in.uvarint()}
 	return e, true, c.readError(in.err())
 }
@@ -31,10 +31,10 @@ func (ix *Index) TopicEvents(topic []byte) (uint64, error) {
 	for _, t := range v.active {
 		n += t.topicEvents(topic)
 	}
-	apart, from := v.sealed[v.covered:], 0
+	unmerged, from := v.sealed[v.covered:], 0
 	for i, m := range v.merged {
 		if i == 0 && v.dropped > 0 || v.outdated[i] > 0 {
-			apart = slices.Concat(v.sealed[from:from+v.coveredCount(i)], apart)
+			unmerged = slices.Concat(v.sealed[from:from+v.coveredCount(i)], unmerged)
 		} else {
 			n += m.topics[string(topic)]
 		}
@@ -45,7 +45,7 @@ func (ix *Index) TopicEvents(topic []byte) (uint64, error) {
 		return 0, err
 	}
 	defer c.release()
-	for _, s := range apart {
+	for _, s := range unmerged {
 		if v.table(s.Segment) != nil {
 			continue
 		}
@@ -121,11 +121,11 @@ func (ix *Index) list(q *listQuery) ([]StreamHead, error) {
 		if u.sealed == nil {
 			continue // active tables were listed above
 		}
-		some, err := c.list(u.sealed, q)
+		batch, err := c.list(u.sealed, q)
 		if err != nil {
 			return nil, err
 		}
-		all = q.merge(all, some)
+		all = q.merge(all, batch)
 	}
 	return all, nil
 }
@@ -191,35 +191,35 @@ func (c *cursor) walk(s *segment, q *listQuery, f func(*streamEntry) bool) error
 				return nil
 			}
 		}
-		if c.block.in.bad {
+		if c.block.in.malformed {
 			return c.readError(errMalformed)
 		}
 	}
 	return c.readError(c.it.Error())
 }
 
-// listSlice is the number of streams examined per lock acquisition.
-const listSlice = 1024
+// listBatchSize is the number of streams examined per lock acquisition.
+const listBatchSize = 1024
 
 // list returns a table's matching streams in key order. It holds at most twice the limit in memory.
 func (t *table) list(q *listQuery) []StreamHead {
 	l := tableList{q: q}
-	for at, more := uint32(0), true; more; at += listSlice {
-		more = t.listSome(&l, at)
+	for at, more := uint32(0), true; more; at += listBatchSize {
+		more = t.listBatch(&l, at)
 	}
 	l.truncate()
 	return l.out
 }
 
-// listSome offers up to listSlice streams, from position at on, to l. It returns false if there were none left.
-func (t *table) listSome(l *tableList, at uint32) bool {
+// listBatch offers up to listBatchSize streams, from position at on, to l. It returns false if there were none left.
+func (t *table) listBatch(l *tableList, at uint32) bool {
 	defer t.runlock(t.rlock())
 	topic, ok := t.byTopic[string(l.q.topic)]
 	n := t.streams.len()
 	if !ok || at >= n {
 		return false
 	}
-	for i := at; i < min(n, at+listSlice); i++ {
+	for i := at; i < min(n, at+listBatchSize); i++ {
 		if s := t.streams.at(i); s.topic == topic {
 			l.offer(t.key(s), t.headOf(s))
 		}

@@ -11,7 +11,7 @@ func (ix *Index) LocateNear(offset uint64, backwards bool) (Loc, error) {
 		u = v.from(0)
 	}
 	for !u.none() {
-		p, ok, err := ix.near(u, offset, backwards)
+		p, ok, err := ix.locateNear(u, offset, backwards)
 		if ok || err != nil {
 			return p.loc, err
 		}
@@ -27,10 +27,10 @@ func (ix *Index) LocateNear(offset uint64, backwards bool) (Loc, error) {
 	return Loc{}, errNoEvent(offset)
 }
 
-// near implements LocateNear for one segment. It returns false if the segment has no event in that direction.
-func (st *store) near(u segmentRef, offset uint64, backwards bool) (location, bool, error) {
+// locateNear implements LocateNear for one segment. It returns false if the segment has no event in that direction.
+func (st *store) locateNear(u segmentRef, offset uint64, backwards bool) (location, bool, error) {
 	if u.table != nil {
-		p, ok := u.table.near(offset, backwards)
+		p, ok := u.table.locateNear(offset, backwards)
 		return p, ok, nil
 	}
 	if m := u.summary(); m.Events == 0 || !backwards && m.LastOffset < offset || backwards && m.FirstOffset > offset {
@@ -59,8 +59,8 @@ func (st *store) near(u segmentRef, offset uint64, backwards bool) (location, bo
 	return locations[i-1], true, nil
 }
 
-// near implements LocateNear for an active table. It returns false if the table has no event in that direction.
-func (t *table) near(offset uint64, backwards bool) (location, bool) {
+// locateNear implements LocateNear for an active table. It returns false if the table has no event in that direction.
+func (t *table) locateNear(offset uint64, backwards bool) (location, bool) {
 	defer t.runlock(t.rlock())
 	n, i := t.rows.len(), t.atOffset(offset)
 	if backwards && (i == n || t.base+uint64(t.rows.at(i).offset) > offset) {

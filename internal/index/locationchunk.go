@@ -63,7 +63,7 @@ type locationChunk struct {
 // decode decodes the output of appendLocations. segment is the segment's first entry, and first is the chunk's first
 // offset.
 func (c *locationChunk) decode(segment, first uint64, value []byte) error {
-	in := input{b: value}
+	in := decoder{b: value}
 	n := in.uvarint()
 	if n == 0 || n > locationsPerChunk {
 		return errMalformed
@@ -88,7 +88,7 @@ func (c *locationChunk) decode(segment, first uint64, value []byte) error {
 		c.p[i+1].time = c.p[i].time + int64(d)
 	}
 	c.records(&in, scratch[:n])
-	if in.bad {
+	if in.malformed {
 		c.p = c.p[:0]
 	}
 	return in.err()
@@ -96,7 +96,7 @@ func (c *locationChunk) decode(segment, first uint64, value []byte) error {
 
 // records decodes the sizes and byte offsets of the chunk's records. all is a scratch buffer with one element per
 // event.
-func (c *locationChunk) records(in *input, all []uint64) {
+func (c *locationChunk) records(in *decoder, all []uint64) {
 	in.column(all)
 	for i, size := range all {
 		c.p[i].loc.Size = uint32(size)
@@ -138,7 +138,7 @@ type column struct {
 }
 
 // columnOf skips over a column of n numbers and returns it undecoded.
-func (in *input) columnOf(n uint64) (c column) {
+func (in *decoder) columnOf(n uint64) (c column) {
 	c.width, c.lowest = uint64(in.byte()), in.uvarint()
 	if c.b = in.bytes(c.width * n); c.width > 8 {
 		in.fail()
@@ -192,7 +192,7 @@ func (c *column) zeroRunStart(i uint64) uint64 {
 
 // locIn returns the location of one event in a chunk without decoding the others.
 func locIn(chunk []byte, segment, first, offset uint64) (Loc, bool, error) {
-	in := input{b: chunk}
+	in := decoder{b: chunk}
 	n := in.uvarint()
 	if n == 0 || n > locationsPerChunk || offset < first {
 		return Loc{}, false, errMalformed
@@ -200,8 +200,8 @@ func locIn(chunk []byte, segment, first, offset uint64) (Loc, bool, error) {
 	entry := in.uvarint()
 	in.uint64()
 	steps, entries, _ := in.columnOf(n-1), in.columnOf(n-1), in.columnOf(n-1)
-	sizes, leaps := in.columnOf(n), in.columnOf(n)
-	if in.bad {
+	sizes, gaps := in.columnOf(n), in.columnOf(n)
+	if in.malformed {
 		return Loc{}, false, errMalformed
 	}
 	i, at := uint64(0), first
@@ -217,6 +217,6 @@ func locIn(chunk []byte, segment, first, offset uint64) (Loc, bool, error) {
 		return Loc{}, false, nil
 	}
 	begin := entries.zeroRunStart(i) // the first event of the same entry
-	off := leaps.sum(begin, i+1) + sizes.sum(begin, i)
+	off := gaps.sum(begin, i+1) + sizes.sum(begin, i)
 	return Loc{Entry: segment + entry + entries.sum(0, i), Off: uint32(off), Size: uint32(sizes.at(i))}, true, nil
 }

@@ -40,7 +40,7 @@ type locationGroup struct {
 
 // load selects the last chunk that starts at or before offset.
 func (g *locationGroup) load(s *segment, first uint64, value []byte, offset uint64) error {
-	in := input{b: value}
+	in := decoder{b: value}
 	*g = locationGroup{first: first, last: first + in.uvarint(), value: g.value, locations: g.locations}
 	n := in.uvarint()
 	if n == 0 || n > chunksPerKey {
@@ -62,14 +62,14 @@ func (g *locationGroup) load(s *segment, first uint64, value []byte, offset uint
 	}
 	in.bytes(skip)
 	g.value = append(g.value[:0], in.bytes(size)...)
-	if !in.bad {
+	if !in.malformed {
 		g.of = s
 	}
 	return in.err()
 }
 
-// holds reports whether offset is in the chunk's range.
-func (g *locationGroup) holds(s *segment, offset uint64) bool {
+// contains reports whether offset is in the chunk's range.
+func (g *locationGroup) contains(s *segment, offset uint64) bool {
 	return g.of == s && g.from <= offset && offset <= g.to
 }
 
@@ -107,7 +107,7 @@ func (g *locationGroup) loc(offset uint64) (Loc, bool, error) {
 
 // location returns an event's record location and recorded time.
 func (c *cursor) location(s *segment, offset uint64) (location, bool, error) {
-	if ok, err := c.seekGroup(s, offset); !ok || !c.group.holds(s, offset) {
+	if ok, err := c.seekGroup(s, offset); !ok || !c.group.contains(s, offset) {
 		return location{}, false, err
 	}
 	p, ok, err := c.group.find(offset)
@@ -116,7 +116,7 @@ func (c *cursor) location(s *segment, offset uint64) (location, bool, error) {
 
 // loc returns an event's record location.
 func (c *cursor) loc(s *segment, offset uint64) (Loc, bool, error) {
-	if ok, err := c.seekGroup(s, offset); !ok || !c.group.holds(s, offset) {
+	if ok, err := c.seekGroup(s, offset); !ok || !c.group.contains(s, offset) {
 		return Loc{}, false, err
 	}
 	loc, ok, err := c.group.loc(offset)
@@ -126,7 +126,7 @@ func (c *cursor) loc(s *segment, offset uint64) (Loc, bool, error) {
 // seekGroup loads the last chunk that starts at or before offset. That is usually under the current key or the next
 // one.
 func (c *cursor) seekGroup(s *segment, offset uint64) (bool, error) {
-	if c.group.holds(s, offset) {
+	if c.group.contains(s, offset) {
 		return true, nil
 	}
 	if c.group.of == s && offset >= c.group.first {
@@ -156,7 +156,7 @@ func (c *cursor) nearGroup(s *segment, offset uint64) (bool, error) {
 	if err := c.group.load(s, keySuffix(c.it.Key()), v, offset); err != nil {
 		return false, c.readError(err)
 	}
-	return c.group.holds(s, offset), nil
+	return c.group.contains(s, offset), nil
 }
 
 // firstFrom returns the first event at or after offset, which must not exceed the segment's last offset.

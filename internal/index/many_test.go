@@ -12,7 +12,7 @@ import (
 // every segment.
 func TestManySegments(t *testing.T) {
 	const segments, few = 64, 16
-	s, o := newSmall(segments, 50), Options{Dir: "index", FS: vfs.NewMem(), BlockCacheBytes: 1 << 20, HeadsCacheBytes: 1 << 20, IDWindow: 1}
+	s, o := newSmallLog(segments, 50), Options{Dir: "index", FS: vfs.NewMem(), BlockCacheBytes: 1 << 20, HeadsCacheBytes: 1 << 20, IDWindow: 1}
 	ix, err := Open(o)
 	ok(t, err)
 	ok(t, s.run(ix))
@@ -69,7 +69,7 @@ func TestIDWindowOfManySegments(t *testing.T) {
 	w, random := newIDWindow(window), rand.New(rand.NewPCG(1, 1))
 	offset := uint64(0)
 	add := func(segments, events int) (first []uint64, all []*segment) {
-		var some []segmentHashes
+		var batch []segmentHashes
 		for range segments {
 			s := &segment{}
 			s.Segment, s.FirstOffset, s.Events = offset+1, offset+1, uint64(events)
@@ -80,9 +80,9 @@ func TestIDWindowOfManySegments(t *testing.T) {
 				hashes[i] = random.Uint64()
 			}
 			slices.Sort(hashes)
-			some, first, all = append(some, segmentHashes{s, hashes}), append(first, hashes[0]), append(all, s)
+			batch, first, all = append(batch, segmentHashes{s, hashes}), append(first, hashes[0]), append(all, s)
 		}
-		for group := range slices.Chunk(some, 100) {
+		for group := range slices.Chunk(batch, 100) {
 			w.add(group...)
 		}
 		return first, all

@@ -23,12 +23,12 @@ const (
 
 // mergeJob describes the inputs of a merge: either unmerged segments or merged tables.
 type mergeJob struct {
-	from     int // position of the first segment in view.sealed
-	segments []*segment
-	at       int // position of the first table in view.merged
-	tables   []*mergedTable
-	dropped  int    // dropped segments under the first table
-	front    uint64 // offset of the first retained event
+	from        int // position of the first segment in view.sealed
+	segments    []*segment
+	at          int // position of the first table in view.merged
+	tables      []*mergedTable
+	dropped     int    // dropped segments under the first table
+	firstOffset uint64 // offset of the first retained event
 }
 
 // toMerge returns the next merge job, or false if there is none. Unmerged segments have priority, because lookups must
@@ -39,7 +39,7 @@ func (v *view) toMerge(width int) (mergeJob, bool) {
 	if len(next) >= width && !slices.ContainsFunc(next[:width], inMemory) {
 		return mergeJob{from: v.covered, segments: next[:width], at: len(v.merged)}, true
 	}
-	job := mergeJob{dropped: v.dropped, front: v.front}
+	job := mergeJob{dropped: v.dropped, firstOffset: v.firstOffset}
 	for ; job.at < len(v.merged); job.at++ {
 		if job.tables = similarSizedPrefix(v.merged[job.at:]); len(job.tables) >= width {
 			n := 0

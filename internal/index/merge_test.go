@@ -13,15 +13,15 @@ import (
 	"github.com/gesta-db/gesta/internal/base/errs"
 )
 
-// grown is a freshly reopened index of many 100-event segments, with tiny caches, on a disk that counts operations.
-type grown struct {
-	*small
+// largeIndex is a freshly reopened index of many 100-event segments, with tiny caches, on a disk that counts operations.
+type largeIndex struct {
+	*smallLog
 	ix           *Index
 	reads, opens atomic.Int64
 }
 
-func grow(t *testing.T, segments int, merge bool) *grown {
-	g := &grown{small: newSmallOf(50*segments, segments, 100)}
+func newLargeIndex(t *testing.T, segments int, merge bool) *largeIndex {
+	g := &largeIndex{smallLog: newSmallLogOf(50*segments, segments, 100)}
 	fs := errorfs.Wrap(vfs.NewMem(), errorfs.InjectorFunc(func(op errorfs.Op) error {
 		switch op.Kind {
 		case errorfs.OpFileRead, errorfs.OpFileReadAt:
@@ -58,7 +58,7 @@ func grow(t *testing.T, segments int, merge bool) *grown {
 }
 
 // cost returns the numbers of file reads and opens that f causes.
-func (g *grown) cost(f func()) (reads, opens int64) {
+func (g *largeIndex) cost(f func()) (reads, opens int64) {
 	reads, opens = g.reads.Load(), g.opens.Load()
 	f()
 	return g.reads.Load() - reads, g.opens.Load() - opens
@@ -69,7 +69,7 @@ func (g *grown) cost(f func()) (reads, opens int64) {
 func TestCostStaysSmall(t *testing.T) {
 	const asked = 200
 	for _, segments := range []int{8, 340} {
-		g := grow(t, segments, true)
+		g := newLargeIndex(t, segments, true)
 		v := g.ix.view.Load()
 		if n := len(v.merged) + len(v.sealed) - v.covered; n > 12 {
 			t.Errorf("%d segments: a stream lookup checks %d tables", segments, n)
@@ -107,7 +107,7 @@ func TestCostStaysSmall(t *testing.T) {
 // TestMergeOnDisk merges on the real file system, where merged tables are memory-mapped. It replaces tables that are
 // being read, and reads a corrupt one.
 func TestMergeOnDisk(t *testing.T) {
-	s, dir := newSmall(8, 200), t.TempDir()
+	s, dir := newSmallLog(8, 200), t.TempDir()
 	o := Options{Dir: filepath.Join(dir, "index"), BlockCacheBytes: 1 << 20, HeadsCacheBytes: 64 << 10}
 	ix, err := Open(o)
 	ok(t, err)

@@ -74,7 +74,7 @@ func readID(b []byte) streamID {
 
 // decode decodes the part of an entry that follows the ID and the length.
 func (h *mergedStream) decode(body []byte) error {
-	in := input{b: body}
+	in := decoder{b: body}
 	tag := in.uvarint()
 	h.head, h.states, h.in = Head{Revision: tag >> 1, Offset: in.uvarint()}, tag&1 != 0, h.in[:0]
 	for next := uint32(0); len(in.b) > 0; next++ {
@@ -167,11 +167,11 @@ func (m *mergedTable) find(id streamID, h *mergedStream) (ok bool, err error) {
 
 // find looks up a stream in a bucket.
 func (h *mergedStream) find(id streamID, bucket []byte) (bool, error) {
-	in := input{b: bucket}
+	in := decoder{b: bucket}
 	for len(in.b) > idBytes {
 		at := readID(in.bytes(idBytes))
 		body := in.bytes(in.uvarint())
-		if at == id && !in.bad {
+		if at == id && !in.malformed {
 			h.id = id
 			return true, h.decode(body)
 		}

@@ -56,9 +56,9 @@ func (m *mergedFooter) append(dst []byte) []byte {
 
 // decode decodes a footer. magic is the string at the end of the file, which selects the format version.
 func (m *mergedFooter) decode(b []byte, magic string) error {
-	in := input{b: b}
+	in := decoder{b: b}
 	m.streams, m.lines, m.linesAt = in.uvarint(), uint32(in.uvarint()), int64(in.uvarint())
-	for n := in.uvarint(); n > 0 && !in.bad; n-- {
+	for n := in.uvarint(); n > 0 && !in.malformed; n-- {
 		s := SegmentSummary{Segment: in.uvarint()}
 		s.FirstOffset, s.LastOffset, s.Events = in.uvarint(), in.uvarint(), in.uvarint()
 		s.FirstTime, s.LastTime = int64(in.uvarint()), int64(in.uvarint())
@@ -162,11 +162,11 @@ func (m *mergedTable) matches(sealed []*segment, dropped int) bool {
 	return len(covers) > 0 && len(covers) <= len(sealed) && slices.EqualFunc(covers, sealed[:len(covers)], same)
 }
 
-// outdated counts the segments that were compacted after the table was built. under lists the table's retained
+// outdated counts the segments that were compacted after the table was built. covered lists the table's retained
 // segments, which are its last ones.
-func (m *mergedTable) outdated(under []*segment) (n int) {
-	covers := m.covers[len(m.covers)-len(under):]
-	for i, s := range under {
+func (m *mergedTable) outdated(covered []*segment) (n int) {
+	covers := m.covers[len(m.covers)-len(covered):]
+	for i, s := range covered {
 		if covers[i].Generation != s.Generation {
 			n++
 		}

@@ -11,19 +11,19 @@ import (
 
 // mergeSource iterates over the streams of one merge input in ID order.
 type mergeSource struct {
-	base    uint32 // position of its first segment in the output table
-	dropped uint32 // number of its segments that were dropped; they end before offset front
-	front   uint64
-	in      input                  // the undecoded rest of the current chunk
-	more    func() ([]byte, error) // returns the next chunk; nil if there is only one
-	at      mergedStream           // the current stream
-	ended   bool
+	base        uint32 // position of its first segment in the output table
+	dropped     uint32 // number of its segments that were dropped; they end before offset front
+	firstOffset uint64
+	in          decoder                // the undecoded rest of the current chunk
+	more        func() ([]byte, error) // returns the next chunk; nil if there is only one
+	at          mergedStream           // the current stream
+	ended       bool
 }
 
 // next advances to the next stream that occurs in a retained segment, or sets ended.
 func (s *mergeSource) next() error {
 	for {
-		if err := s.read(); err != nil || s.ended || s.dropped == 0 || s.at.dropSegments(s.dropped, s.front) {
+		if err := s.read(); err != nil || s.ended || s.dropped == 0 || s.at.dropSegments(s.dropped, s.firstOffset) {
 			return err
 		}
 	}
@@ -48,7 +48,7 @@ func (s *mergeSource) read() error {
 	}
 	id := s.in.bytes(idBytes)
 	body := s.in.bytes(s.in.uvarint())
-	if s.in.bad {
+	if s.in.malformed {
 		return errMalformed
 	}
 	s.at.id = readID(id)
@@ -185,10 +185,10 @@ func (c *cursor) eachTopic(s *segment, f func(name []byte, events uint64)) error
 		if err != nil || !inRange {
 			return err
 		}
-		in := input{b: v}
+		in := decoder{b: v}
 		in.uvarint()
 		f(c.it.Key()[keyPrefixLen:], in.uvarint())
-		if in.bad {
+		if in.malformed {
 			return c.readError(errMalformed)
 		}
 	}

@@ -108,7 +108,7 @@ func (w *mergeWriter) sources(job mergeJob) ([]*mergeSource, error) {
 		if err := w.addTopics(c, m, covered, dropped > 0 || m.outdated(covered) > 0); err != nil {
 			return nil, err
 		}
-		inputs = append(inputs, &mergeSource{base: base, dropped: uint32(dropped), front: job.front, more: m.buckets()})
+		inputs = append(inputs, &mergeSource{base: base, dropped: uint32(dropped), firstOffset: job.firstOffset, more: m.buckets()})
 		base += uint32(len(m.covers) - dropped)
 	}
 	if len(job.tables) > 0 {
@@ -122,7 +122,7 @@ func (w *mergeWriter) sources(job mergeJob) ([]*mergeSource, error) {
 		if err != nil {
 			return nil, err
 		}
-		inputs = append(inputs, &mergeSource{base: base, in: input{b: b}})
+		inputs = append(inputs, &mergeSource{base: base, in: decoder{b: b}})
 		base++
 	}
 	return inputs, nil

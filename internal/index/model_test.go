@@ -21,7 +21,7 @@ type model struct {
 	segments []uint64 // first entry of each; the last is active
 	ends     []int    // cumulative event count at the end of each segment except the last
 	cmdEnds  []int
-	states   []carried
+	states   []modelSnapshot
 	stEnds   []int
 	sealed   int // number of ingested segments
 	entry    uint64
@@ -29,8 +29,8 @@ type model struct {
 	removed
 }
 
-// carried is a snapshot in the log.
-type carried struct {
+// modelSnapshot is a snapshot in the log.
+type modelSnapshot struct {
 	topic, key []byte
 	revision   uint64
 	loc        Loc
@@ -40,7 +40,7 @@ type command struct{ hash, offset uint64 }
 
 func (m *model) open() {
 	ix, err := Open(Options{Dir: "index", FS: m.fs, BlockCacheBytes: 1 << 20, HeadsCacheBytes: 1 << 20, IDWindow: m.window})
-	m.no(err)
+	m.must(err)
 	m.ix = ix
 	ix.width = 2
 	if m.first > 0 {
@@ -53,11 +53,11 @@ func (m *model) merge(t *rapid.T) {
 	for more, all := true, rapid.Bool().Draw(t, "all"); more; more = more && all {
 		var err error
 		more, err = m.ix.Merge(nil)
-		m.no(err)
+		m.must(err)
 	}
 }
 
-func (m *model) no(err error) {
+func (m *model) must(err error) {
 	if err != nil {
 		m.t.Fatalf("unexpected error: %+v", err)
 	}
@@ -111,9 +111,9 @@ func (m *model) add(t *rapid.T) {
 	m.entry++
 }
 
-// carry adds a snapshot for a stream with or without events.
-func (m *model) carry(t *rapid.T) {
-	c := carried{loc: Loc{Entry: m.entry, Off: uint32(rapid.IntRange(0, 1<<20).Draw(t, "off")), Size: uint32(len(m.states))}}
+// addSnapshot adds a snapshot for a stream with or without events.
+func (m *model) addSnapshot(t *rapid.T) {
+	c := modelSnapshot{loc: Loc{Entry: m.entry, Off: uint32(rapid.IntRange(0, 1<<20).Draw(t, "off")), Size: uint32(len(m.states))}}
 	c.topic, c.key = m.pick(t)
 	c.revision = m.revision(c.topic, c.key)
 	m.states = append(m.states, c)
@@ -124,14 +124,14 @@ func (m *model) carry(t *rapid.T) {
 func (m *model) checkState(t *rapid.T) {
 	topic, key := m.pick(t)
 	atMost := rapid.SampledFrom([]uint64{^uint64(0), 0, 1, 5, 40}).Draw(t, "at most")
-	var want *carried
+	var want *modelSnapshot
 	for i := range m.states {
 		if c := &m.states[i]; bytes.Equal(c.topic, topic) && bytes.Equal(c.key, key) && c.revision <= atMost {
 			want = c
 		}
 	}
 	revision, loc, ok, err := m.ix.State(topic, key, atMost)
-	m.no(err)
+	m.must(err)
 	if ok != (want != nil) || ok && (revision != want.revision || loc != want.loc) {
 		t.Fatalf("State(%s/%s, %d): %d %+v %v, want %+v", topic, key, atMost, revision, loc, ok, want)
 	}
@@ -175,24 +175,24 @@ func (m *model) seal(t *rapid.T) {
 		t.Skip("nothing to seal")
 	}
 	_, err := m.ix.Build(m.segments[m.sealed], m.file(m.sealed))
-	m.no(err)
-	m.no(m.ix.Ingest(m.segments[m.sealed], m.file(m.sealed)))
+	m.must(err)
+	m.must(m.ix.Ingest(m.segments[m.sealed], m.file(m.sealed)))
 	m.sealed++
 }
 
 func (m *model) reopen(*rapid.T) {
-	m.no(m.ix.Close())
+	m.must(m.ix.Close())
 	m.open()
 	m.restore()
 }
 
-// lose deletes the index directory and ingests the table files again.
-func (m *model) lose(*rapid.T) {
-	m.no(m.ix.Close())
-	m.no(m.fs.RemoveAll("index"))
+// loseIndex deletes the index directory and ingests the table files again.
+func (m *model) loseIndex(*rapid.T) {
+	m.must(m.ix.Close())
+	m.must(m.fs.RemoveAll("index"))
 	m.open()
 	for i := range m.sealed {
-		m.no(m.ix.Ingest(m.segments[i], m.file(i)))
+		m.must(m.ix.Ingest(m.segments[i], m.file(i)))
 	}
 	m.restore()
 }
@@ -238,7 +238,7 @@ func (m *model) check(t *rapid.T) {
 	if len(m.events) > 0 {
 		e := rapid.SampledFrom(m.events).Draw(t, "located")
 		loc, err := m.ix.Locate(e.Offset)
-		m.no(err)
+		m.must(err)
 		if loc != e.Loc {
 			t.Fatalf("Locate(%d): %+v, want %+v", e.Offset, loc, e.Loc)
 		}
@@ -264,7 +264,7 @@ func (m *model) checkStream(t *rapid.T) {
 		}
 	}
 	got, ok, err := m.ix.Head(topic, key)
-	m.no(err)
+	m.must(err)
 	if got != head || ok != (head.Revision > 0) {
 		t.Fatalf("Head(%s/%s): %+v, want %+v", topic, key, got, head)
 	}
@@ -282,7 +282,7 @@ func (m *model) checkTopic(t *rapid.T) {
 		}
 	}
 	n, err := m.ix.TopicEvents(topic)
-	m.no(err)
+	m.must(err)
 	if n != uint64(len(all)) {
 		t.Fatalf("TopicEvents(%s): %d, want %d", topic, n, len(all))
 	}
@@ -318,7 +318,7 @@ func (m *model) compare(t *rapid.T, what string, it *Iter, want []Posting) {
 	scratch := make([]Posting, rapid.SampledFrom([]int{1, 3, 64, 1000}).Draw(t, "room"))
 	for {
 		n, err := it.Next(scratch)
-		m.no(err)
+		m.must(err)
 		if n == 0 {
 			break
 		}
@@ -335,7 +335,7 @@ func (m *model) checkIDs(t *rapid.T) {
 	}
 	e := rapid.SampledFrom(m.events).Draw(t, "id")
 	all, err := m.ix.FindIDs(e.Topic, e.Key, e.ID, nil)
-	m.no(err)
+	m.must(err)
 	if slices.Sort(all); !slices.Equal(all, m.offsetsOf(e.ID)) {
 		t.Fatalf("FindIDs: %v, want %v", all, m.offsetsOf(e.ID))
 	}
@@ -351,7 +351,7 @@ func (m *model) checkIDs(t *rapid.T) {
 		}
 	}
 	got, err := m.ix.SealedIDs(hash, nil)
-	m.no(err)
+	m.must(err)
 	got = m.ix.ActiveIDs(hash, got)
 	for _, o := range recent {
 		if !slices.Contains(got, o) {
@@ -364,7 +364,7 @@ func (m *model) checkIDs(t *rapid.T) {
 		}
 	}
 	none, err := m.ix.SealedIDs(hash+1, nil)
-	m.no(err)
+	m.must(err)
 	if none = m.ix.ActiveIDs(hash+1, none); len(m.offsetsOf(hash+1)) == 0 && len(m.ix.view.Load().sealed) == 0 && len(none) > 0 {
 		t.Fatalf("an unknown ID was found at %v", none)
 	}
@@ -394,7 +394,7 @@ func (m *model) checkTime(t *rapid.T) {
 		}
 	}
 	got, err := m.ix.AtTime(at)
-	m.no(err)
+	m.must(err)
 	if got != want {
 		t.Fatalf("AtTime(%d): %d, want %d", at, got, want)
 	}
@@ -420,7 +420,7 @@ func (m *model) checkList(t *rapid.T) {
 	})
 	limit := rapid.SampledFrom([]int{1, 5, 1000}).Draw(t, "limit")
 	list, more, err := m.ix.Streams(topic, prefix, after, hasAfter, limit)
-	m.no(err)
+	m.must(err)
 	var got []string
 	for _, s := range list {
 		got = append(got, fmt.Sprintf("%s %+v", s.Key, s.Head))
@@ -438,9 +438,9 @@ func TestModel(t *testing.T) {
 		m.segments = []uint64{1}
 		m.ix.Begin(1)
 		t.Repeat(map[string]func(*rapid.T){
-			"add": m.add, "add more": m.add, "carry": m.carry, "carry more": m.carry, "roll": m.roll, "seal": m.seal, "seal more": m.seal, "merge": m.merge, "reopen": m.reopen, "lose": m.lose,
+			"add": m.add, "add more": m.add, "carry": m.addSnapshot, "carry more": m.addSnapshot, "roll": m.roll, "seal": m.seal, "seal more": m.seal, "merge": m.merge, "reopen": m.reopen, "lose": m.loseIndex,
 			"compact": m.compact, "compact more": m.compact, "drop": m.drop, "free": m.free, "": m.check,
 		})
-		m.no(m.ix.Close())
+		m.must(m.ix.Close())
 	})
 }

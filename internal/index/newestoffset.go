@@ -16,7 +16,7 @@ func (ix *Index) NewestExcluding(topics []string, last uint64) (uint64, error) {
 			return 0, err
 		}
 		if last > u.summary().LastOffset || excluded <= u.summary().LastOffset-first {
-			if left, err := ix.newestBut(u, topics, last); left >= first || err != nil {
+			if left, err := ix.newestExcludingIn(u, topics, last); left >= first || err != nil {
 				return left, err
 			}
 		}
@@ -48,13 +48,13 @@ func (ix *Index) eventsIn(u segmentRef, topics []string) (n uint64, err error) {
 	return n, nil
 }
 
-// newestButPostings is the number of postings that newestBut reads at a time.
-const newestButPostings = 256
+// newestExcludingPostings is the number of postings that newestExcludingIn reads at a time.
+const newestExcludingPostings = 256
 
-// newestBut implements NewestExcluding for one segment. The result is below the segment's first offset if there is no such
+// newestExcludingIn implements NewestExcluding for one segment. The result is below the segment's first offset if there is no such
 // event.
-func (ix *Index) newestBut(u segmentRef, topics []string, last uint64) (uint64, error) {
-	buffers := make([][newestButPostings]Posting, len(topics))
+func (ix *Index) newestExcludingIn(u segmentRef, topics []string, last uint64) (uint64, error) {
+	buffers := make([][newestExcludingPostings]Posting, len(topics))
 	newest := make([][]Posting, len(topics)) // per topic, the newest postings up to last
 	read := func(i int) error {
 		it := Iter{ix: ix, q: streamQuery{topic: []byte(topics[i]), backwards: true}, from: last}

@@ -31,14 +31,14 @@ func appendRuns(dst []byte, before uint64, runs []run) []byte {
 
 // readRuns decodes the output of appendRuns into dst, which must be empty. first is the offset from the key.
 func readRuns(dst []run, first uint64, value []byte) ([]run, error) {
-	in := input{b: value}
+	in := decoder{b: value}
 	in.uvarint()
 	for len(in.b) > 0 {
 		if len(dst) > 0 {
 			first += in.uvarint()
 		}
 		n := in.uvarint()
-		if in.bad || n == 0 {
+		if in.malformed || n == 0 {
 			return dst, errMalformed
 		}
 		dst = append(dst, run{first, n})

@@ -11,16 +11,16 @@ import (
 	"github.com/gesta-db/gesta/internal/base/errs"
 )
 
-// format is the pinned Pebble format version. It only increases, and the index is rebuilt rather than migrated.
-const format = pebble.FormatTableFormatV6
+// pebbleFormat is the pinned Pebble format version. It only increases, and the index is rebuilt rather than migrated.
+const pebbleFormat = pebble.FormatTableFormatV6
 
-// discardFile is the name of a marker file that makes the next Open discard a corrupt index.
-const discardFile = "DISCARD"
+// discardFileName is the name of a marker file that makes the next Open discard a corrupt index.
+const discardFileName = "DISCARD"
 
 const (
-	tableBlock  = 8 << 10
-	openTables  = 512
-	memoryTable = 256 << 10 // minimal, because all data arrives by ingestion
+	tableBlockBytes = 8 << 10
+	maxOpenTables   = 512
+	memTableBytes   = 256 << 10 // minimal, because all data arrives by ingestion
 )
 
 // Open opens the index or creates an empty one. Corruption is not an error: Open empties the directory and notifies the
@@ -37,17 +37,17 @@ func Open(o Options) (*Index, error) {
 	}
 	err := ix.open()
 	if err != nil && isDiscardable(err) && !o.ReadOnly {
-		err = ix.startOver(err)
+		err = ix.recreate(err)
 	}
 	if err != nil {
-		return nil, openFailed(o.Dir, err)
+		return nil, errOpenFailed(o.Dir, err)
 	}
 	return ix, nil
 }
 
 // open opens the directory, loads the summaries of its tables, and starts loading the caches in the background.
 func (ix *Index) open() error {
-	if _, err := ix.fs.Stat(ix.fs.PathJoin(ix.o.Dir, discardFile)); err == nil {
+	if _, err := ix.fs.Stat(ix.fs.PathJoin(ix.o.Dir, discardFileName)); err == nil {
 		return errDiscard
 	}
 	if err := ix.openDB(); err != nil {
@@ -104,8 +104,8 @@ func (st *store) findSegments() ([]*segment, error) {
 	return sealed, err
 }
 
-// startOver empties the directory and opens a new index.
-func (ix *Index) startOver(reason error) error {
+// recreate empties the directory and opens a new index.
+func (ix *Index) recreate(reason error) error {
 	if l := ix.o.Listener; l != nil && l.Discarded != nil {
 		l.Discarded(ix.o.Dir, reason)
 	}
@@ -139,8 +139,8 @@ func Remove(fs vfs.FS, dir string) error {
 	return fs.RemoveAll(dir)
 }
 
-// openFailed adds an error code and a remedy to a failure of Open.
-func openFailed(dir string, err error) error {
+// errOpenFailed adds an error code and a remedy to a failure of Open.
+func errOpenFailed(dir string, err error) error {
 	switch {
 	case errors.Is(err, errInUse):
 		return errs.New(errs.Unavailable, "index directory %s is in use; stop the other process: %w", dir, err)

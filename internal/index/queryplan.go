@@ -183,7 +183,7 @@ func (f *Finder) planNames(c *cursor, p *plan, s *segment) error {
 
 // planStream requires the query's stream in an ingested segment, unless its list is too long to be useful.
 func (f *Finder) planStream(c *cursor, p *plan, s *segment) error {
-	if held, err := f.in.sealed(f.ix.view.Load(), s.Segment, false); err != nil || held != s {
+	if held, err := f.locator.sealed(f.ix.view.Load(), s.Segment, false); err != nil || held != s {
 		p.none = true
 		return err
 	}
@@ -270,7 +270,7 @@ func (f *Finder) tablePlan(t *table, m SegmentSummary) *plan {
 	defer t.runlock(t.rlock())
 	p := &plan{all: run{m.FirstOffset, m.LastOffset + 1 - m.FirstOffset}}
 	var unindexed run
-	if until := t.terms.until; until != 0 && until <= m.LastOffset {
+	if until := t.terms.firstUnindexed; until != 0 && until <= m.LastOffset {
 		unindexed = run{until, m.LastOffset + 1 - until}
 	}
 	_ = f.planFilter(p, func(p *plan, hashes []uint64) error { // cannot fail for an in-memory table
@@ -315,7 +315,7 @@ func (t *table) planTerms(p *plan, hashes []uint64, unindexed run) {
 
 // planStream adds a stream's rows if there are few enough to be useful.
 func (t *table) planStream(p *plan, f *Finder) {
-	i, ok := t.findStream(f.in.hash, f.q.Topic, f.q.Key)
+	i, ok := t.findStream(f.locator.hash, f.q.Topic, f.q.Key)
 	if !ok {
 		p.none = true
 		return
@@ -325,7 +325,7 @@ func (t *table) planStream(p *plan, f *Finder) {
 		return
 	}
 	rows := make([]uint32, 0, s.count)
-	for at := s.first; at != none; at = t.rows.at(at).next {
+	for at := s.first; at != noRow; at = t.rows.at(at).next {
 		rows = append(rows, at)
 	}
 	p.require(uint64(len(rows)), rowList{t, rows})

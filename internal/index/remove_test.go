@@ -56,12 +56,12 @@ func (m *model) compact(t *rapid.T) {
 	}
 	m.generation++
 	_, err := d.Write(m.file(at), RemovalInfo{Generation: m.generation, EndOffset: end, EndTime: ended})
-	m.no(err)
+	m.must(err)
 	r, err := m.ix.Verify(m.segments[at], m.file(at))
-	m.no(err)
+	m.must(err)
 	m.ix.WaitLoaded()
 	hits := m.cached()
-	m.no(m.ix.Exchange(r))
+	m.must(m.ix.ReplaceTable(r))
 	if m.cached() != hits {
 		t.Fatalf("%d heads were cached, %d are after an exchange", hits, m.cached())
 	}
@@ -108,7 +108,7 @@ func (m *model) drop(t *rapid.T) {
 
 func (m *model) free(*rapid.T) {
 	m.ix.WaitLoaded()
-	m.no(m.ix.Free())
+	m.must(m.ix.Free())
 }
 
 // checkNear calls LocateNear for an offset whose event may have been removed.
@@ -134,7 +134,7 @@ func (m *model) checkNear(t *rapid.T) {
 // TestCompactedUnderMerged compacts the segments under merged tables one by one. The tables must remain, also across a
 // restart, until half of their segments are compacted, and counts must reflect the remaining events.
 func TestCompactedUnderMerged(t *testing.T) {
-	s := newSmall(8, 200)
+	s := newSmallLog(8, 200)
 	o := Options{Dir: "index", FS: vfs.NewMem(), BlockCacheBytes: 1 << 20, HeadsCacheBytes: 64 << 10}
 	ix, err := Open(o)
 	ok(t, err)
@@ -160,7 +160,7 @@ func TestCompactedUnderMerged(t *testing.T) {
 			r, err := ix.Verify(s.firsts[4+i], file(4+i))
 			ok(t, err)
 			ix.WaitLoaded()
-			ok(t, ix.Exchange(r))
+			ok(t, ix.ReplaceTable(r))
 			all -= 199
 			if v := ix.view.Load(); len(v.merged) != 2 || v.outdated[1] != i+1 {
 				t.Fatalf("%d merged tables, outdated: %v", len(v.merged), v.outdated)
@@ -182,9 +182,9 @@ func TestCompactedUnderMerged(t *testing.T) {
 	ok(t, ix.Close())
 }
 
-// TestMarkVersion checks that a table has the newer version only if its segment has removals, so that a downgrade
+// TestTableVersion checks that a table has the newer version only if its segment has removals, so that a downgrade
 // rebuilds as little as possible.
-func TestMarkVersion(t *testing.T) {
+func TestTableVersion(t *testing.T) {
 	for want, past := range map[byte]RemovalInfo{tableVersion: {}, compactedTableVersion: {Removal: 7}} {
 		if got := (&layout{SegmentSummary: SegmentSummary{RemovalInfo: past}}).append(nil)[0]; got != want {
 			t.Errorf("%+v has version %d, want %d", past, got, want)

@@ -32,7 +32,7 @@ func (sc *sealedCaches) SealedHead(topic, key []byte) (Head, bool, error) {
 		}
 		sc.heads.put(hash, topic, key, h, generation)
 	}
-	if h.Offset < v.front { // the whole stream was dropped
+	if h.Offset < v.firstOffset { // the whole stream was dropped
 		return Head{}, false, nil
 	}
 	return h, h.Revision > 0, nil
@@ -104,7 +104,7 @@ func (sc *sealedCaches) idsIn(in []*segment, hash uint64, dst []uint64) ([]uint6
 			return dst, err
 		}
 	}
-	front := sc.views.view.Load().front
+	front := sc.views.view.Load().firstOffset
 	return slices.DeleteFunc(dst, func(offset uint64) bool { return offset < front }), nil
 }
 

@@ -55,9 +55,9 @@ func (c *cursor) state(s *segment, topic, key []byte, atMost uint64) (uint64, Lo
 	if !ok {
 		return 0, Loc{}, false, err
 	}
-	in := input{b: v}
+	in := decoder{b: v}
 	loc := Loc{Entry: s.Segment + in.uvarint(), Off: uint32(in.uvarint()), Size: uint32(in.uvarint())}
-	return keySuffix(c.it.Key()), loc, !in.bad, c.readError(in.err())
+	return keySuffix(c.it.Key()), loc, !in.malformed, c.readError(in.err())
 }
 
 // appendStateKey appends a snapshot key. The topic and key are length-prefixed, so the snapshots of different streams
@@ -105,7 +105,7 @@ func (t *table) addState(topic, key []byte, revision uint64, loc Loc) {
 	defer t.mu.Unlock()
 	s := t.stateStream(streamHash(topic, key), topic, key)
 	r := stateRow{revision: revision, entry: uint32(loc.Entry - t.segment), off: loc.Off, size: loc.Size, before: s.last}
-	if s.last != none {
+	if s.last != noRow {
 		if last := t.states.rows.at(s.last); last.revision == revision {
 			r.before = last.before
 			*last = r
@@ -123,7 +123,7 @@ func (t *table) stateStream(hash uint64, topic, key []byte) *stateStream {
 	if t.states.by.words == nil {
 		t.states.by = newSlots(0)
 	}
-	s := stateStream{hash: hash, names: t.keys.add(slices.Concat(topic, key)), keyLen: uint16(len(key)), topicLen: uint8(len(topic)), last: none}
+	s := stateStream{hash: hash, names: t.keys.add(slices.Concat(topic, key)), keyLen: uint16(len(key)), topicLen: uint8(len(topic)), last: noRow}
 	i := t.states.streams.push(s)
 	t.states.by.put(hash, i, func(i uint32) uint64 { return t.states.streams.at(i).hash })
 	return t.states.streams.at(i)
@@ -161,7 +161,7 @@ func (t *table) state(hash uint64, topic, key []byte, atMost uint64) (uint64, Lo
 	if s == nil {
 		return 0, Loc{}, false
 	}
-	for i := s.last; i != none; {
+	for i := s.last; i != noRow; {
 		r := t.states.rows.at(i)
 		if r.revision <= atMost {
 			return r.revision, Loc{Entry: t.segment + uint64(r.entry), Off: r.off, Size: r.size}, true
@@ -198,7 +198,7 @@ func (b *builder) compareStates(x, y *stateStream) int {
 func (b *builder) statesOf(s *stateStream) error {
 	topic, key := b.t.stateNames(s)
 	var rows []uint32
-	for i := s.last; i != none; i = b.t.states.rows.at(i).before {
+	for i := s.last; i != noRow; i = b.t.states.rows.at(i).before {
 		rows = append(rows, i)
 	}
 	for _, i := range slices.Backward(rows) {

@@ -47,17 +47,17 @@ func (st *store) closeDB() error {
 
 // tableOptions returns the options for all tables. Fixed options keep the output deterministic.
 func tableOptions() sstable.WriterOptions {
-	o := &pebble.Options{FormatMajorVersion: format}
+	o := &pebble.Options{FormatMajorVersion: pebbleFormat}
 	for i := range o.Levels {
-		o.Levels[i].BlockSize = tableBlock
+		o.Levels[i].BlockSize = tableBlockBytes
 	}
 	o.EnsureDefaults()
-	return o.MakeWriterOptions(6, format.MaxTableFormat())
+	return o.MakeWriterOptions(6, pebbleFormat.MaxTableFormat())
 }
 
 // readerOptions returns the options for reading a table file outside the database.
 func readerOptions() sstable.ReaderOptions {
-	o := &pebble.Options{FormatMajorVersion: format}
+	o := &pebble.Options{FormatMajorVersion: pebbleFormat}
 	o.EnsureDefaults()
 	return o.MakeReaderOptions()
 }
@@ -82,14 +82,14 @@ func (st *store) markCorrupt(reason error) {
 	if !st.o.ReadOnly {
 		st.writeDiscardFile()
 	}
-	if l := st.o.Listener; l != nil && l.Damaged != nil {
-		l.Damaged(st.o.Dir, reason)
+	if l := st.o.Listener; l != nil && l.OnCorruption != nil {
+		l.OnCorruption(st.o.Dir, reason)
 	}
 }
 
 // writeDiscardFile creates the marker file that makes the next Open discard the index.
 func (st *store) writeDiscardFile() {
-	if f, err := st.fs.Create(st.fs.PathJoin(st.o.Dir, discardFile), writeCategory); err == nil {
+	if f, err := st.fs.Create(st.fs.PathJoin(st.o.Dir, discardFileName), writeCategory); err == nil {
 		// if the marker is lost, the corruption is detected again
 		_ = errors.Join(f.Sync(), f.Close(), syncDir(st.fs, st.o.Dir))
 	}

@@ -80,13 +80,13 @@ func commonPrefix(a, b []byte) int {
 
 // blockReader iterates over a block. key and entry are valid until the next call.
 type blockReader struct {
-	in    input
+	in    decoder
 	key   []byte
 	entry streamEntry
 }
 
 // reset positions the reader before the first stream of a block.
-func (r *blockReader) reset(block []byte) { r.in, r.key = input{b: block}, r.key[:0] }
+func (r *blockReader) reset(block []byte) { r.in, r.key = decoder{b: block}, r.key[:0] }
 
 // next decodes the next stream. It returns false at the end, or if the block is malformed; see r.in.err.
 func (r *blockReader) next() bool {
@@ -110,7 +110,7 @@ func (r *blockReader) next() bool {
 	case r.entry.count > 1:
 		r.entry.inline = r.in.bytes(r.in.uvarint())
 	}
-	return !r.in.bad
+	return !r.in.malformed
 }
 
 // find advances to key and reports whether the block contains it.
@@ -139,7 +139,7 @@ func appendInline(dst []byte, postings []relPosting, gaps bool) []byte {
 
 // inlinePostings appends the entry's inline postings, newest first.
 func (e *streamEntry) inlinePostings(dst []relPosting) ([]relPosting, error) {
-	in := input{b: e.inline}
+	in := decoder{b: e.inline}
 	at := relPosting{offset: e.lastOffset, revision: e.lastRevision}
 	dst = append(dst, at)
 	for range e.count - 1 {
@@ -150,7 +150,7 @@ func (e *streamEntry) inlinePostings(dst []relPosting) ([]relPosting, error) {
 			at.revision--
 		}
 		dst = append(dst, at)
-		if in.bad {
+		if in.malformed {
 			break
 		}
 	}
@@ -173,7 +173,7 @@ func appendPostings(dst []byte, postings []relPosting, gaps bool) []byte {
 // readPostings appends the postings that appendPostings encoded. first is the revision from the key, and gaps is the
 // stream's flag of that name.
 func readPostings(dst []relPosting, value []byte, first uint64, gaps bool) ([]relPosting, error) {
-	in := input{b: value}
+	in := decoder{b: value}
 	n := in.uvarint()
 	at := relPosting{revision: first, offset: in.uvarint()}
 	for i := range n {
@@ -184,7 +184,7 @@ func readPostings(dst []relPosting, value []byte, first uint64, gaps bool) ([]re
 				at.revision += in.uvarint() - 1
 			}
 		}
-		if in.bad {
+		if in.malformed {
 			break
 		}
 		dst = append(dst, at)

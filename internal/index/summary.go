@@ -78,7 +78,7 @@ func (l *layout) append(dst []byte) []byte {
 
 // decode decodes the output of append for the given segment.
 func (l *layout) decode(segment uint64, value []byte) error {
-	in := input{b: value}
+	in := decoder{b: value}
 	version := in.byte()
 	if version != tableVersion && version != compactedTableVersion {
 		return errMalformed

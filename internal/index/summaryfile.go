@@ -79,9 +79,9 @@ func (st *store) savedSummaries() map[tableID]*segment {
 	if err != nil || end < len(summaryFileMagic) || string(b[:len(summaryFileMagic)]) != summaryFileMagic || crc32.Checksum(b[:end], castagnoli) != binary.LittleEndian.Uint32(b[end:]) {
 		return all
 	}
-	for in := (input{b: b[len(summaryFileMagic):end]}); len(in.b) > 0; {
+	for in := (decoder{b: b[len(summaryFileMagic):end]}); len(in.b) > 0; {
 		id, s := tableID{in.uvarint(), in.uvarint()}, &segment{}
-		if s.decode(in.uvarint(), in.bytes(in.uvarint())) != nil || in.bad {
+		if s.decode(in.uvarint(), in.bytes(in.uvarint())) != nil || in.malformed {
 			break
 		}
 		all[id] = s

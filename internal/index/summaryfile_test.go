@@ -7,10 +7,10 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 )
 
-// TestMarksOfEmptiedDirectory leaves only the summary file in a partly emptied directory. Tables of another log, which
+// TestStaleSummaryFileIsIgnored leaves only the summary file in a partly emptied directory. Tables of another log, which
 // reuse the old file numbers, must get their own summaries.
-func TestMarksOfEmptiedDirectory(t *testing.T) {
-	mem, s := vfs.NewCrashableMem(), newSmall(3, 50)
+func TestStaleSummaryFileIsIgnored(t *testing.T) {
+	mem, s := vfs.NewCrashableMem(), newSmallLog(3, 50)
 	ix, err := s.open(mem)
 	ok(t, err)
 	ok(t, s.run(ix))

@@ -16,22 +16,22 @@ type table struct {
 	frozen  atomic.Bool
 	mu      sync.RWMutex
 
-	base     uint64 // offset of the first event; 0 while the table is empty
-	rows     chunks[row]
-	streams  chunks[streamRow]
-	commands chunks[commandRow]
-	byStream slots
-	byID     slots // positions in rows, or in commands if commandBit is set
-	keys     arena
-	states   states
-	terms    terms
-	topics   []topicRow
-	byTopic  map[string]uint32
-	past     RemovalInfo
+	base        uint64 // offset of the first event; 0 while the table is empty
+	rows        chunks[row]
+	streams     chunks[streamRow]
+	commands    chunks[commandRow]
+	byStream    slots
+	byID        slots // positions in rows, or in commands if commandBit is set
+	keys        arena
+	states      states
+	terms       terms
+	topics      []topicRow
+	byTopic     map[string]uint32
+	removalInfo RemovalInfo
 }
 
-// none is the row number that means "no row".
-const none = ^uint32(0)
+// noRow is the row number that means "no row".
+const noRow = ^uint32(0)
 
 // commandBit marks a position in byID as a command.
 const commandBit = 1 << 31
@@ -124,7 +124,7 @@ func (t *table) addOne(e *Event) {
 	s := t.streams.at(si)
 	i := t.rows.push(row{
 		time: e.Time, hash: e.ID, entry: uint32(e.Loc.Entry - t.segment), off: e.Loc.Off, size: e.Loc.Size,
-		offset: uint32(e.Offset - t.base), revision: uint32(e.Revision - s.firstRevision), prev: s.last, next: none, stream: si,
+		offset: uint32(e.Offset - t.base), revision: uint32(e.Revision - s.firstRevision), prev: s.last, next: noRow, stream: si,
 	})
 	t.chain(s, i, e)
 	t.topics[s.topic].rows = append(t.topics[s.topic].rows, i)
@@ -134,7 +134,7 @@ func (t *table) addOne(e *Event) {
 
 // chain appends row i to its stream's linked list.
 func (t *table) chain(s *streamRow, i uint32, e *Event) {
-	if s.last == none {
+	if s.last == noRow {
 		s.first = i
 	} else {
 		t.rows.at(s.last).next = i
@@ -152,7 +152,7 @@ func (t *table) newStream(hash uint64, e *Event) uint32 {
 	t.topics[topic].streams++
 	si := t.streams.push(streamRow{
 		hash: hash, firstRevision: e.Revision, key: t.keys.add(e.Key), keyLen: uint16(len(e.Key)), topic: topic,
-		first: none, last: none,
+		first: noRow, last: noRow,
 	})
 	t.byStream.put(hash, si, func(i uint32) uint64 { return t.streams.at(i).hash })
 	return si
@@ -210,25 +210,25 @@ func (t *table) isStream(i uint32, topic, key []byte) bool {
 func (t *table) key(s *streamRow) []byte { return t.keys.at(s.key, int(s.keyLen)) }
 
 // arena stores short byte strings in pieces that never move.
-type arena struct{ pieces [][]byte }
+type arena struct{ pages [][]byte }
 
-// pieceBits limits a piece, and therefore a string, to 64 KiB, far more than the longest key.
-const pieceBits = 16
+// arenaPageBits limits a piece, and therefore a string, to 64 KiB, far more than the longest key.
+const arenaPageBits = 16
 
 // add copies b into the arena and returns its position.
 func (a *arena) add(b []byte) uint32 {
-	n := len(a.pieces)
-	if n == 0 || len(a.pieces[n-1])+len(b) > cap(a.pieces[n-1]) {
-		a.pieces = append(a.pieces, make([]byte, 0, 1<<pieceBits))
+	n := len(a.pages)
+	if n == 0 || len(a.pages[n-1])+len(b) > cap(a.pages[n-1]) {
+		a.pages = append(a.pages, make([]byte, 0, 1<<arenaPageBits))
 		n++
 	}
-	at := len(a.pieces[n-1])
-	a.pieces[n-1] = append(a.pieces[n-1], b...)
-	return uint32(n-1)<<pieceBits | uint32(at)
+	at := len(a.pages[n-1])
+	a.pages[n-1] = append(a.pages[n-1], b...)
+	return uint32(n-1)<<arenaPageBits | uint32(at)
 }
 
 // at returns the n bytes at a position that add returned.
 func (a *arena) at(pos uint32, n int) []byte {
-	at := int(pos & (1<<pieceBits - 1))
-	return a.pieces[pos>>pieceBits][at : at+n : at+n]
+	at := int(pos & (1<<arenaPageBits - 1))
+	return a.pages[pos>>arenaPageBits][at : at+n : at+n]
 }

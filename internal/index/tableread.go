@@ -108,7 +108,7 @@ func (t *table) streamRows(q *streamQuery, from uint64, dst []Posting) int {
 	}
 	i := t.startRow(t.streams.at(si), from, q.backwards)
 	n := 0
-	for ; n < len(dst) && i != none; n++ {
+	for ; n < len(dst) && i != noRow; n++ {
 		r := t.rows.at(i)
 		dst[n] = t.posting(r)
 		i = r.next
@@ -125,25 +125,25 @@ func (t *table) startRow(s *streamRow, from uint64, backwards bool) uint32 {
 	if from < s.firstRevision {
 		from = s.firstRevision
 		if backwards {
-			return none
+			return noRow
 		}
 	}
 	if from > last {
 		if backwards {
 			return s.last
 		}
-		return none
+		return noRow
 	}
 	want := uint32(from - s.firstRevision)
 	if want <= uint32(last-s.firstRevision)/2 {
-		return t.walkUp(s.first, want, backwards)
+		return t.walkForward(s.first, want, backwards)
 	}
-	return t.walkDown(s.last, want, backwards)
+	return t.walkBackward(s.last, want, backwards)
 }
 
-// walkUp follows a stream forward from row i to the relative revision want. If that revision is missing, it returns the
+// walkForward follows a stream forward from row i to the relative revision want. If that revision is missing, it returns the
 // next row in the direction of the read.
-func (t *table) walkUp(i, want uint32, backwards bool) uint32 {
+func (t *table) walkForward(i, want uint32, backwards bool) uint32 {
 	for t.rows.at(i).revision < want {
 		i = t.rows.at(i).next
 	}
@@ -153,8 +153,8 @@ func (t *table) walkUp(i, want uint32, backwards bool) uint32 {
 	return i
 }
 
-// walkDown is like walkUp, but follows the stream backward from row i.
-func (t *table) walkDown(i, want uint32, backwards bool) uint32 {
+// walkBackward is like walkForward, but follows the stream backward from row i.
+func (t *table) walkBackward(i, want uint32, backwards bool) uint32 {
 	for t.rows.at(i).revision > want {
 		i = t.rows.at(i).prev
 	}
@@ -201,7 +201,7 @@ func (t *table) topicEvents(topic []byte) uint64 {
 // summary returns the segment summary for the table's current contents.
 func (t *table) summary() SegmentSummary {
 	defer t.runlock(t.rlock())
-	m := SegmentSummary{Segment: t.segment, Events: uint64(t.rows.len()), RemovalInfo: t.past}
+	m := SegmentSummary{Segment: t.segment, Events: uint64(t.rows.len()), RemovalInfo: t.removalInfo}
 	if m.Events > 0 {
 		first, last := t.rows.at(0), t.rows.at(t.rows.len()-1)
 		m.FirstOffset, m.LastOffset = t.base, t.base+uint64(last.offset)

@@ -31,7 +31,7 @@ func (e *termEntry) append(dst []byte, step uint64, offsets []uint64) []byte {
 
 // findTerm searches a block for a hash.
 func findTerm(block []byte, hash uint64) (termEntry, bool, error) {
-	in := input{b: block}
+	in := decoder{b: block}
 	for at := uint64(0); len(in.b) > 0; {
 		at += in.uvarint()
 		tag := in.uvarint()
@@ -47,8 +47,8 @@ func findTerm(block []byte, hash uint64) (termEntry, bool, error) {
 				in.uvarint()
 			}
 		}
-		if in.bad || at >= hash {
-			return e, at == hash && !in.bad, in.err()
+		if in.malformed || at >= hash {
+			return e, at == hash && !in.malformed, in.err()
 		}
 	}
 	return termEntry{}, false, nil
@@ -56,8 +56,8 @@ func findTerm(block []byte, hash uint64) (termEntry, bool, error) {
 
 // runs returns the entry's inline offsets as runs, with base added.
 func (e *termEntry) runs(base uint64) ([]run, error) {
-	in, runs := input{b: e.offsets}, make([]run, 0, e.count)
-	for at := base; e.count > uint64(len(runs)) && !in.bad; {
+	in, runs := decoder{b: e.offsets}, make([]run, 0, e.count)
+	for at := base; e.count > uint64(len(runs)) && !in.malformed; {
 		at += in.uvarint()
 		runs = append(runs, run{at, 1})
 	}

@@ -23,8 +23,8 @@ type terms struct {
 	by     slots
 	budget int
 	used   int
-	// until is the first offset whose terms are not indexed, or 0 if all are.
-	until uint64
+	// firstUnindexed is the first offset whose terms are not indexed, or 0 if all are.
+	firstUnindexed uint64
 }
 
 // termRow is one term. Most tags occur on a single event, which is stored inline.
@@ -46,11 +46,11 @@ func (r *termRow) rows() []uint32 {
 // produce equal tables.
 func (t *table) addTerms(e *Event, i uint32) {
 	s := &t.terms
-	if s.until != 0 {
+	if s.firstUnindexed != 0 {
 		return
 	}
 	if s.used+(1+len(e.Tags))*(termCost+postingCost) > s.budget {
-		s.until = e.Offset
+		s.firstUnindexed = e.Offset
 		return
 	}
 	s.add(TypeHash(e.Type), i)

@@ -30,8 +30,8 @@ type view struct {
 	covered   int            // number of segments under merged tables; none has an active table
 	// dropped is the number of dropped segments under the first merged table. After a Drop, first is the first retained
 	// segment and front the offset of its first event. Nothing earlier is returned to readers.
-	dropped      int
-	first, front uint64
+	dropped            int
+	first, firstOffset uint64
 }
 
 // newView returns a view of the given tables and computes its derived fields. It omits merged tables whose segments
@@ -70,7 +70,7 @@ func summariesOf(all []*segment) []SegmentSummary {
 // withTables returns a view with the given tables and the same drop boundary.
 func (v *view) withTables(sealed []*segment, active []*table, merged []*mergedTable) *view {
 	next := newView(sealed, active, merged)
-	next.first, next.front = v.first, v.front
+	next.first, next.firstOffset = v.first, v.firstOffset
 	return next
 }
 

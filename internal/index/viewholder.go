@@ -30,8 +30,8 @@ func (vh *viewHolder) sealed(number uint64) *segment {
 	return all[i]
 }
 
-// Front returns the first retained segment, or 0 if none was dropped.
-func (vh *viewHolder) Front() uint64 { return vh.view.Load().first }
+// FirstRetainedSegment returns the first retained segment, or 0 if none was dropped.
+func (vh *viewHolder) FirstRetainedSegment() uint64 { return vh.view.Load().first }
 
 // Ingested returns the ingested segments, oldest first. The slice is shared and must not be modified.
 func (vh *viewHolder) Ingested() []SegmentSummary { return vh.view.Load().summaries() }

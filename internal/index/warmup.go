@@ -66,8 +66,8 @@ func (sc *sealedCaches) warmIDs(sealed []*segment) error {
 	}
 	defer c.release()
 	newest := sealed[len(sealed)-1].LastOffset
-	var some []segmentHashes
-	gathered := 0
+	var batch []segmentHashes
+	collected := 0
 	for _, s := range sealed {
 		if sc.warm.stop.Load() {
 			return nil
@@ -79,13 +79,13 @@ func (sc *sealedCaches) warmIDs(sealed []*segment) error {
 		if err != nil {
 			return err
 		}
-		some, gathered = append(some, segmentHashes{s, hashes}), gathered+len(hashes)
-		if gathered >= warmBatchIDs {
-			sc.ids.add(some...)
-			some, gathered = nil, 0
+		batch, collected = append(batch, segmentHashes{s, hashes}), collected+len(hashes)
+		if collected >= warmBatchIDs {
+			sc.ids.add(batch...)
+			batch, collected = nil, 0
 		}
 	}
-	sc.ids.add(some...)
+	sc.ids.add(batch...)
 	return nil
 }
 

@@ -93,7 +93,7 @@ func run(t *testing.T, fsys vfs.FS, dir string) (events int) {
 // createMeta creates some topics and updates a cursor until there is a meta snapshot.
 func createMeta(ctx context.Context, t *testing.T, fsys vfs.FS, dir string) {
 	t.Helper()
-	m, err := meta.Open(meta.Options{FS: fsys, Dir: filepath.Join(dir, MetaDir), Replica: 1, Voters: []uint64{1}, Topics: 10, Clock: clock.System(), Logger: slog.New(slog.DiscardHandler)})
+	m, err := meta.Open(meta.Options{FS: fsys, Dir: filepath.Join(dir, MetaDir), Replica: 1, Voters: []uint64{1}, MaxTopics: 10, Clock: clock.System(), Logger: slog.New(slog.DiscardHandler)})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -153,7 +153,7 @@ func TestIntactDirectory(t *testing.T) {
 	events := run(t, vfs.OS(), dir)
 	for _, indexed := range []bool{true, false} {
 		r := check(t, vfs.OS(), dir)
-		if !r.Sound() || len(r.Findings) != 0 || len(r.Shards) != 1 || r.Topics != 2 {
+		if !r.Intact() || len(r.Findings) != 0 || len(r.Shards) != 1 || r.Topics != 2 {
 			t.Fatalf("%+v", r)
 		}
 		s := r.Shards[0]
@@ -166,8 +166,8 @@ func TestIntactDirectory(t *testing.T) {
 	}
 }
 
-// named reports whether a finding names the file. A doubtful finding counts only for the newest segment.
-func named(r *Report, file string, newest bool) bool {
+// namesFile reports whether a finding names the file. A doubtful finding counts only for the newest segment.
+func namesFile(r *Report, file string, newest bool) bool {
 	return slices.ContainsFunc(r.Findings, func(f Finding) bool { return f.File == file && (!f.Doubtful || newest) })
 }
 
@@ -203,9 +203,9 @@ func newest(names []string) map[string]bool {
 	return is
 }
 
-// TestFlips flips bytes throughout the log, the hard states, the meta group and its snapshot. Each must be reported
+// TestBitFlips flips bytes throughout the log, the hard states, the meta group and its snapshot. Each must be reported
 // with its file.
-func TestFlips(t *testing.T) {
+func TestBitFlips(t *testing.T) {
 	testkit.Slow(t, "corrupts every file of a data directory")
 	disk, dir, _ := simulate(t)
 	names := files(t, disk, ShardDir(dir, ShardsDir, 1), filepath.Join(dir, MetaDir))
@@ -224,12 +224,12 @@ func TestFlips(t *testing.T) {
 			}
 			n++
 			r := check(t, one, dir)
-			if !named(&r, name, is[name]) {
+			if !namesFile(&r, name, is[name]) {
 				t.Errorf("%s, byte %d of %d: %+v", filepath.Base(name), at, len(whole), r.Findings)
 			}
 			// repaired by the next start
 			healed := slices.Contains([]string{"hardstate", "openings"}, filepath.Base(name))
-			if filepath.Dir(name) == filepath.Join(dir, MetaDir) && !healed && !r.Sound() && !strings.Contains(r.Findings[0].Message, "so restore its directory") {
+			if filepath.Dir(name) == filepath.Join(dir, MetaDir) && !healed && !r.Intact() && !strings.Contains(r.Findings[0].Message, "so restore its directory") {
 				t.Errorf("%s, byte %d: the finding has no remedy: %+v", filepath.Base(name), at, r.Findings)
 			}
 		}
@@ -258,7 +258,7 @@ func TestTruncated(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			if r := check(t, one, dir); !named(&r, name, false) && !unwritten(whole[length:]) {
+			if r := check(t, one, dir); !namesFile(&r, name, false) && !unwritten(whole[length:]) {
 				t.Errorf("%s cut to %d of %d bytes: %+v", filepath.Base(name), length, len(whole), r.Findings)
 			}
 		}
@@ -275,7 +275,7 @@ func TestTruncated(t *testing.T) {
 		if emptySegment(t, disk, name) {
 			continue // an empty last segment holds no data to lose
 		}
-		if r := check(t, one, dir); r.Sound() {
+		if r := check(t, one, dir); r.Intact() {
 			t.Errorf("%s (file %d) removed: nothing is found", filepath.Base(name), i)
 		}
 	}
@@ -305,8 +305,8 @@ func unwritten(b []byte) bool {
 	return !slices.ContainsFunc(b, func(x byte) bool { return x != 0 })
 }
 
-// TestPowerCut cuts the power during a write. At most that batch may be reported, and only as doubtful.
-func TestPowerCut(t *testing.T) {
+// TestPowerFailure cuts the power during a write. At most that batch may be reported, and only as doubtful.
+func TestPowerFailure(t *testing.T) {
 	disk, dir := crashfs.New(1), t.TempDir()
 	if err := os.MkdirAll(ShardDir(dir, ShardsDir, 1), 0o755); err != nil {
 		t.Fatal(err)
@@ -333,7 +333,7 @@ func TestPowerCut(t *testing.T) {
 		one := disk.Clone()
 		one.Reseed(seed)
 		r := check(t, one.Crash(), dir)
-		if n := r.Shards[0].Events; !r.Sound() || n != acked && n != acked+1 {
+		if n := r.Shards[0].Events; !r.Intact() || n != acked && n != acked+1 {
 			t.Fatalf("seed %d: %+v", seed, r)
 		}
 		doubts += len(r.Findings)
@@ -368,7 +368,7 @@ func TestIndexCorruption(t *testing.T) {
 				t.Fatal(err)
 			}
 			n++
-			if r := check(t, vfs.OS(), dir); !named(&r, name, false) {
+			if r := check(t, vfs.OS(), dir); !namesFile(&r, name, false) {
 				t.Errorf("%s, byte %d of %d: %+v", filepath.Base(name), at, len(whole), r.Findings)
 			}
 		}
@@ -376,7 +376,7 @@ func TestIndexCorruption(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	if r := check(t, vfs.OS(), dir); !r.Sound() {
+	if r := check(t, vfs.OS(), dir); !r.Intact() {
 		t.Fatalf("after the repair: %+v", r.Findings)
 	}
 	t.Logf("%d flips in %d files", n, len(names))
@@ -422,7 +422,7 @@ func TestUnusableDirectory(t *testing.T) {
 	if err := lock.Close(); err != nil {
 		t.Fatal(err)
 	}
-	if r, err := Check(Options{FS: disk, Dir: "data"}); err != nil || r.Sound() {
+	if r, err := Check(Options{FS: disk, Dir: "data"}); err != nil || r.Intact() {
 		t.Fatalf("a directory without a shard: %+v, %v", r, err)
 	}
 }

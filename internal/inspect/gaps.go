@@ -13,9 +13,9 @@ import (
 type gaps struct {
 	o      seglog.Options
 	sealed []seglog.Segment
-	first  uint64       // offset of the first retained event
-	next   int          // index in sealed of the next segment to enter
-	lists  []event.List // deleted events, from the previous event's segment on
+	first  uint64              // offset of the first retained event
+	next   int                 // index in sealed of the next segment to enter
+	lists  []event.RemovalList // deleted events, from the previous event's segment on
 }
 
 // findGaps determines which events were removed from a log. g is nil if none were. why describes a problem with the
@@ -92,8 +92,8 @@ func removalIn(e seglog.Entry) *event.Removal {
 	if e.Type != seglog.TypeRecords || len(e.Data) == 0 {
 		return nil
 	}
-	f := shard.Fold{Compacted: true}
-	if f.Entry(e) != nil {
+	f := shard.EntryDecoder{Compacted: true}
+	if f.Decode(e) != nil {
 		return nil
 	}
 	return f.Removal
@@ -122,11 +122,11 @@ func (g *gaps) enter(segment string) {
 func (g *gaps) explained(from, to uint64) uint64 {
 	offset := max(from, min(g.first, to))
 	for ; offset < to; offset++ {
-		gone := false
+		removed := false
 		for i := range g.lists {
-			gone = gone || g.lists[i].Gone.Has(offset)
+			removed = removed || g.lists[i].Offsets.Has(offset)
 		}
-		if !gone {
+		if !removed {
 			break
 		}
 	}

@@ -38,14 +38,14 @@ func remove(t *testing.T, dir string, events int) (removal uint64) {
 		t.Fatal(err)
 	}
 	if err := s.Remove(ctx, func(r *event.Removal) error {
-		lists := []event.List{{Segment: segs[2].First, Erase: true}, {Segment: segs[3].First, Erase: true}}
+		lists := []event.RemovalList{{Segment: segs[2].First, Erase: true}, {Segment: segs[3].First, Erase: true}}
 		for i := range lists {
 			from := r.Offset + uint64(20*i)
-			lists[i].Gone = event.NewOffsets(from, from+9)
+			lists[i].Offsets = event.NewOffsets(from, from+9)
 			for offset := from; offset < from+9; offset += 3 {
-				lists[i].Gone.Add(offset)
+				lists[i].Offsets.Add(offset)
 			}
-			r.Losses[0].Offset = from + 9
+			r.Topics[0].Offset = from + 9
 		}
 		r.Lists = lists
 		return nil
@@ -74,7 +74,7 @@ func TestRemovals(t *testing.T) {
 	removal := remove(t, dir, run(t, vfs.OS(), dir))
 	r := check(t, vfs.OS(), dir)
 	s := r.Shards[0]
-	if !r.Sound() || len(r.Findings) != 0 || s.FirstOffset == 1 || s.Events >= s.LastOffset-s.FirstOffset+1 || s.Indexed == 0 || s.Streams != 7 {
+	if !r.Intact() || len(r.Findings) != 0 || s.FirstOffset == 1 || s.Events >= s.LastOffset-s.FirstOffset+1 || s.Indexed == 0 || s.Streams != 7 {
 		t.Fatalf("%+v", r)
 	}
 	o := seglog.Options{FS: vfs.OS(), Dir: ShardDir(dir, ShardsDir, 1), Shard: 1, SegmentBytes: 8 << 10}
@@ -102,7 +102,7 @@ func TestRemovals(t *testing.T) {
 	if err := l.Close(); err != nil {
 		t.Fatal(err)
 	}
-	finds(t, dir, "events before offset")
+	wantFinding(t, dir, "events before offset")
 	if l, _, err = seglog.Open(o); err != nil {
 		t.Fatal(err)
 	}
@@ -112,10 +112,10 @@ func TestRemovals(t *testing.T) {
 	if err := l.Close(); err != nil {
 		t.Fatal(err)
 	}
-	finds(t, dir, "no removal record accounts for the earlier entries")
+	wantFinding(t, dir, "no removal record accounts for the earlier entries")
 }
 
-func finds(t *testing.T, dir, what string) {
+func wantFinding(t *testing.T, dir, what string) {
 	t.Helper()
 	r := check(t, vfs.OS(), dir)
 	for _, f := range r.Findings {

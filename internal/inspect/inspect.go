@@ -61,8 +61,8 @@ type Report struct {
 	Findings []Finding `json:"findings"`
 }
 
-// Sound reports whether there is no corruption. Doubtful findings do not count.
-func (r *Report) Sound() bool {
+// Intact reports whether there is no corruption. Doubtful findings do not count.
+func (r *Report) Intact() bool {
 	for _, f := range r.Findings {
 		if !f.Doubtful {
 			return false
@@ -79,8 +79,8 @@ type Options struct {
 	Progress func(shard uint32, bytes int64)
 }
 
-// orDenied adds the remedy to a permission error.
-func orDenied(dir string, err error) error {
+// withPermissionHint adds the remedy to a permission error.
+func withPermissionHint(dir string, err error) error {
 	if errors.Is(err, fs.ErrPermission) {
 		return errs.New(errs.Invalid, "permission denied for %s; run this command as the node's user (%w)", dir, err)
 	}
@@ -96,11 +96,11 @@ func Check(o Options) (Report, error) {
 		return r, errs.New(errs.NotFound, "%s is not a data directory: it has no %q subdirectory; pass the directory given to gesta serve --data", o.Dir, ShardsDir)
 	}
 	if err != nil {
-		return r, orDenied(o.Dir, err)
+		return r, withPermissionHint(o.Dir, err)
 	}
 	lock, err := o.FS.Lock(filepath.Join(o.Dir, LockFile))
 	if errors.Is(err, fs.ErrPermission) {
-		return r, orDenied(o.Dir, err)
+		return r, withPermissionHint(o.Dir, err)
 	}
 	if err != nil {
 		return r, errs.New(errs.Unavailable, "%s is in use; stop the node first, or check a copy (%w)", o.Dir, err)
@@ -120,7 +120,7 @@ func Check(o Options) (Report, error) {
 	}
 	// A node in a cluster may have no shards.
 	if dir := filepath.Join(o.Dir, ShardsDir); shards == 0 && !replica.HasPeers(o.FS, filepath.Join(o.Dir, MetaDir)) {
-		r.Findings = append(r.Findings, Finding{File: dir, Message: "directory contains no shards; " + replica.Remedy})
+		r.Findings = append(r.Findings, Finding{File: dir, Message: "directory contains no shards; " + replica.LostStateRemedy})
 	}
 	return r, r.meta(o)
 }
@@ -128,17 +128,17 @@ func Check(o Options) (Report, error) {
 // meta checks the meta group's directory.
 func (r *Report) meta(o Options) error {
 	dir, before := filepath.Join(o.Dir, MetaDir), len(r.Findings)
-	n, damages, err := meta.Verify(o.FS, dir)
+	n, corruptions, err := meta.Verify(o.FS, dir)
 	r.Topics = n
-	r.addCorruption(damages)
+	r.addCorruption(corruptions)
 	r.add(err, dir)
-	advice := "; this file belongs to the meta group and has no other replica, so restore its directory from the latest intact backup"
+	remedy := "; this file belongs to the meta group and has no other replica, so restore its directory from the latest intact backup"
 	if replica.HasPeers(o.FS, dir) {
-		advice = "; this file belongs to the meta group, so start the node to repair it from the other members"
+		remedy = "; this file belongs to the meta group, so start the node to repair it from the other members"
 	}
 	for i := range r.Findings[before:] {
 		if f := &r.Findings[before+i]; !f.Doubtful && f.File != dir {
-			f.Message += advice
+			f.Message += remedy
 		}
 	}
 	r.add(replica.VerifyState(o.FS, dir), dir)
@@ -148,7 +148,7 @@ func (r *Report) meta(o Options) error {
 
 func (r *Report) addCorruption(ds []seglog.Corruption) {
 	for _, d := range ds {
-		r.Findings = append(r.Findings, Finding{File: d.File, Offset: d.Offset, Message: d.Reason, Doubtful: d.Doubtful})
+		r.Findings = append(r.Findings, Finding{File: d.File, Offset: d.Offset, Message: d.Reason, Doubtful: d.MaybeTorn})
 	}
 }
 

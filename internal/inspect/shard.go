@@ -18,12 +18,12 @@ import (
 
 // checker replays one shard's log and compares the index with it.
 type checker struct {
-	o     Options
-	all   *Report
-	shard Shard
-	dir   string
-	fold  shard.Fold
-	heads map[string]head
+	o       Options
+	all     *Report
+	shard   Shard
+	dir     string
+	decoder shard.EntryDecoder
+	heads   map[string]head
 	// indexed is the last offset of the ingested segments. A running node indexes later events in memory.
 	index   *index.Index
 	indexed uint64
@@ -38,7 +38,7 @@ type head struct{ revision, offset uint64 }
 
 func newChecker(o Options, all *Report, number uint32) *checker {
 	c := &checker{o: o, all: all, dir: ShardDir(o.Dir, ShardsDir, number), heads: map[string]head{}}
-	c.shard.Number, c.fold.Shard = number, number
+	c.shard.Number, c.decoder.Shard = number, number
 	return c
 }
 
@@ -64,7 +64,7 @@ func (c *checker) check() error {
 	}
 	c.all.addCorruption(report.Corruptions)
 	if len(report.Segments) == 0 && len(report.Corruptions) == 0 {
-		c.report(Finding{File: c.dir, Message: "directory contains no log segments; " + replica.Remedy})
+		c.report(Finding{File: c.dir, Message: "directory contains no log segments; " + replica.LostStateRemedy})
 	}
 	c.all.add(replica.VerifyState(c.o.FS, c.dir), c.dir)
 	c.all.add(replica.VerifyRunHistory(c.o.FS, c.dir), c.dir)
@@ -86,9 +86,9 @@ func (c *checker) check() error {
 func (c *checker) findGaps(log seglog.Options) error {
 	gaps, why, err := findGaps(log)
 	if why != "" {
-		c.report(Finding{File: c.dir, Message: why + "; " + replica.Remedy})
+		c.report(Finding{File: c.dir, Message: why + "; " + replica.LostStateRemedy})
 	}
-	c.gaps, c.fold.Compacted = gaps, gaps != nil
+	c.gaps, c.decoder.Compacted = gaps, gaps != nil
 	return err
 }
 
@@ -141,7 +141,7 @@ func (c *checker) entry(e seglog.Entry, segment string, pos int64) error {
 	if c.stopped || e.Type != seglog.TypeRecords || len(e.Data) == 0 {
 		return nil
 	}
-	if err := c.fold.Entry(e); err != nil {
+	if err := c.decoder.Decode(e); err != nil {
 		c.stopped = true
 		c.report(Finding{File: segment, Offset: pos, Message: errs.As(err).Message})
 		return nil
@@ -149,8 +149,8 @@ func (c *checker) entry(e seglog.Entry, segment string, pos int64) error {
 	if c.gaps != nil {
 		c.gaps.enter(segment)
 	}
-	for i := range c.fold.Events {
-		c.event(&c.fold.Events[i], segment, pos)
+	for i := range c.decoder.Events {
+		c.event(&c.decoder.Events[i], segment, pos)
 	}
 	return nil
 }
@@ -166,7 +166,7 @@ func (c *checker) event(e *index.Event, segment string, pos int64) {
 	c.shard.Events++
 	stream := string(e.Topic) + "\x00" + string(e.Key)
 	before, known := c.heads[stream]
-	if !known && slices.Contains(c.fold.Begins, e.Offset) {
+	if !known && slices.Contains(c.decoder.StreamStarts, e.Offset) {
 		before.revision = e.Revision - 1
 	}
 	removed := c.missing > before.offset && e.Revision > before.revision

@@ -94,7 +94,7 @@ func definitionOf(e *subscription.Event) (*tabledef.Table, error) {
 	switch string(e.View.Type) {
 	case typeRead, typeInserted, typeUpdated, typeDeleted, typeTruncated:
 		if e.Table == nil {
-			return nil, rejected("", "", "event %d of topic %s has no table definition, because an older release or "+
+			return nil, rejectedFailure("", "", "event %d of topic %s has no table definition, because an older release or "+
 				"another producer wrote it; restart the subscription from the end, then run `gesta sources resync`",
 				e.View.Offset, e.View.Topic)
 		}
@@ -139,7 +139,7 @@ func (l *lane[C]) prepare(ctx context.Context, b *batch) error {
 		}
 	}
 	for _, t := range b.tables {
-		t.layout, l.due[t.mirrored] = t.mirrored.layout, true
+		t.layout, l.unfinished[t.mirrored] = t.mirrored.layout, true
 	}
 	return nil
 }

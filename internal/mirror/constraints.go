@@ -114,14 +114,14 @@ func (t *tableBatch) relayout(altered *Table, removed *obstacles) error {
 			!slices.ContainsFunc(removed.labels[b.Name], missing)
 	})
 	if !usable {
-		return blocked(t.Name.String(), "", "table %s was modified concurrently", t.Name)
+		return blockedFailure(t.Name.String(), "", "table %s was modified concurrently", t.Name)
 	}
 	t.layout, t.mirrored.layout = now, now
 	return nil
 }
 
-// tighten adds the awaited NOT NULL constraints that no row violates.
-func (l *lane[C]) tighten(ctx context.Context, t *mirrored) error {
+// addPendingNotNull adds the awaited NOT NULL constraints that no row violates.
+func (l *lane[C]) addPendingNotNull(ctx context.Context, t *mirrored) error {
 	var ready []string
 	err := l.fenced(ctx, func(c C) error {
 		if err := l.describe(ctx, c, t); err != nil {

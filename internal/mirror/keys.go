@@ -53,7 +53,7 @@ func (y *layout) possibleKey(key tabledef.Row) bool {
 	for i, v := range key {
 		f := y.fields[i]
 		if f.Labels != nil && f.Source.Kind == tabledef.Enum && !slices.Contains(f.Labels, string(Text(v))) ||
-			!f.Source.CanSpell(y.engine, string(Text(v))) {
+			!f.Source.CanFormat(y.engine, string(Text(v))) {
 			return false
 		}
 	}

@@ -25,8 +25,8 @@ type lane[C sqlsink.Conn] struct {
 	tables map[string]*mirrored
 	// foreign holds the names of the records that belonged to other lanes when tables was read.
 	foreign map[string]bool
-	// due holds the tables that finish must examine.
-	due map[*mirrored]bool
+	// unfinished holds the tables that finish must examine.
+	unfinished map[*mirrored]bool
 }
 
 // mirrored is a table's record together with what the lane has derived from it.
@@ -80,7 +80,7 @@ func (l *lane[C]) readRecords(ctx context.Context, c C) error {
 	if err != nil {
 		return err
 	}
-	l.naming, l.tables, l.due = l.dialect.Naming(c), map[string]*mirrored{}, map[*mirrored]bool{}
+	l.naming, l.tables, l.unfinished = l.dialect.Naming(c), map[string]*mirrored{}, map[*mirrored]bool{}
 	l.foreign = map[string]bool{}
 	for _, data := range all {
 		r, err := decodeRecord(data)
@@ -105,7 +105,7 @@ func (l *lane[C]) remember(r *record) *mirrored {
 		l.tables[name] = m
 	}
 	m.record, m.layout, m.nullRows = r, nil, nil
-	l.due[m] = true
+	l.unfinished[m] = true
 	return m
 }
 
@@ -223,7 +223,7 @@ func (l *lane[C]) alter(ctx context.Context, key string, f func(*migration[C]) e
 	case m.record != nil && m.Owner.ID == l.id.Subscription && m.Owner.Shard == l.id.Shard:
 		l.remember(m.record)
 	default:
-		delete(l.due, l.tables[key])
+		delete(l.unfinished, l.tables[key])
 		delete(l.tables, key)
 	}
 	return nil
@@ -233,7 +233,7 @@ func (l *lane[C]) alter(ctx context.Context, key string, f func(*migration[C]) e
 func (l *lane[C]) alterOwn(ctx context.Context, t *mirrored, f func(*migration[C]) error) error {
 	return l.alter(ctx, l.naming.recordName(t.Name), func(m *migration[C]) error {
 		if m.record == nil || m.Owner != t.Owner {
-			return subscription.ErrMoved
+			return subscription.ErrCheckpointConflict
 		}
 		if err := m.describe(); err != nil {
 			return err
@@ -249,7 +249,7 @@ const finishRetry = time.Minute
 // No batch depends on this work, so a failure only postpones it. Postponed reports the cause.
 func (l *lane[C]) finish(ctx context.Context) {
 	l.events = 0
-	for _, m := range slices.Collect(maps.Keys(l.due)) {
+	for _, m := range slices.Collect(maps.Keys(l.unfinished)) {
 		if time.Now().Before(m.retryAt) {
 			continue
 		}
@@ -258,16 +258,16 @@ func (l *lane[C]) finish(ctx context.Context) {
 			err = l.alterOwn(ctx, m, (*migration[C]).run)
 		}
 		if err == nil && m.unfinished() && !m.Definition.Dropped {
-			err = l.tighten(ctx, m)
+			err = l.addPendingNotNull(ctx, m)
 		}
 		switch {
-		case errors.Is(err, subscription.ErrMoved) || ctx.Err() != nil:
+		case errors.Is(err, subscription.ErrCheckpointConflict) || ctx.Err() != nil:
 			return
 		case err != nil:
 			m.layout, m.retryAt, m.failure = nil, time.Now().Add(finishRetry), err
 		default:
 			m.failure = nil
-			delete(l.due, m)
+			delete(l.unfinished, m)
 		}
 	}
 	l.publishFailures()
@@ -277,7 +277,7 @@ func (l *lane[C]) finish(ctx context.Context) {
 // publishFailures updates the result of Postponed.
 func (l *lane[C]) publishFailures() {
 	var failed []subscription.PostponedChange
-	for m := range l.due {
+	for m := range l.unfinished {
 		if m.failure != nil {
 			failed = append(failed, subscription.PostponedChange{Table: m.Name.String(), Cause: m.failure})
 		}

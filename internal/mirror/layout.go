@@ -70,7 +70,7 @@ func (l *lane[C]) describe(ctx context.Context, c C, m *mirrored) error {
 		return err
 	}
 	if t == nil || m.lost(t.ID) {
-		return subscription.ErrMoved
+		return subscription.ErrCheckpointConflict
 	}
 	m.layout, err = newLayout(m.record, t)
 	return err

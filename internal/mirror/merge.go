@@ -76,7 +76,7 @@ func (m *merger) run() error {
 		if err != nil {
 			var column unknownColumn
 			errors.As(err, &column)
-			return rejected(m.Name.String(), string(column), "cannot apply event %d of topic %s: %v; skip the event, "+
+			return rejectedFailure(m.Name.String(), string(column), "cannot apply event %d of topic %s: %v; skip the event, "+
 				"then run `gesta sources resync %s`", e.View.Offset, e.View.Topic, err, e.def.Source)
 		}
 	}

@@ -33,10 +33,10 @@ func (m *migration[C]) readRecord(key string) error {
 
 func (m *migration[C]) save() error { return m.lane.save(m.ctx, m.conn, m.record) }
 
-// describe reads the table from the catalog. It returns ErrMoved if the table is lost, so that Load reports that.
+// describe reads the table from the catalog. It returns ErrCheckpointConflict if the table is lost, so that Load reports that.
 func (m *migration[C]) describe() (err error) {
 	if m.table, err = m.lane.dialect.Describe(m.ctx, m.conn, m.Name); err == nil && m.lost(m.currentID()) {
-		return subscription.ErrMoved
+		return subscription.ErrCheckpointConflict
 	}
 	return err
 }
@@ -54,17 +54,17 @@ func (m *migration[C]) step(s Step) error {
 		return err
 	}
 	if err := m.lane.dialect.Alter(m.ctx, m.conn, m.table, s); err != nil || s.Op == DropTable {
-		return m.blameTarget(err)
+		return m.targetFailure(err)
 	}
 	return m.describe()
 }
 
-// blameTarget attributes an unclear error of a schema change to the target. Skipping an event would not help, because
+// targetFailure attributes an unclear error of a schema change to the target. Skipping an event would not help, because
 // the table's later rows need the same change.
-func (m *migration[C]) blameTarget(err error) error {
+func (m *migration[C]) targetFailure(err error) error {
 	var f *subscription.Failure
-	if err == nil || subscription.Classified(err) || !errors.As(m.lane.dialect.Failure(err), &f) ||
-		f.Fault != subscription.FaultUnclear {
+	if err == nil || subscription.IsClassified(err) || !errors.As(m.lane.dialect.Failure(err), &f) ||
+		f.Fault != subscription.FaultUnknown {
 		return err
 	}
 	f.Fault = subscription.FaultSink
@@ -74,7 +74,7 @@ func (m *migration[C]) blameTarget(err error) error {
 // follow applies def to a table that has a record, unless that has a later definition.
 func (m *migration[C]) follow(by owner, def *tabledef.Table, e *subscription.Event) error {
 	if m.Owner.ID != by.ID || m.Definition.Dropped || def.Dropped { // in these cases, a lost table is not an error
-		if err := m.describe(); errors.Is(err, subscription.ErrMoved) {
+		if err := m.describe(); errors.Is(err, subscription.ErrCheckpointConflict) {
 			m.forgetTable()
 		} else if err != nil {
 			return err
@@ -107,13 +107,13 @@ func (m *migration[C]) run() error {
 }
 
 func (m *migration[C]) dropTable() error {
-	if err := m.describe(); err != nil && !errors.Is(err, subscription.ErrMoved) {
+	if err := m.describe(); err != nil && !errors.Is(err, subscription.ErrCheckpointConflict) {
 		return err
 	}
-	if ours := m.Exists && !m.lost(m.currentID()); ours && !m.lane.allowDrop {
+	if owned := m.Exists && !m.lost(m.currentID()); owned && !m.lane.allowDrop {
 		m.Incomplete = false
 		return m.save()
-	} else if ours {
+	} else if owned {
 		if err := m.step(Step{Op: DropTable}); err != nil {
 			return err
 		}
@@ -133,7 +133,7 @@ func (m *migration[C]) createTable() error {
 	def := m.Definition
 	if m.table == nil {
 		if m.lane.noCreate {
-			return sqlsink.Missing(m.Name.String(), m.Name.String())
+			return sqlsink.MissingTableFailure(m.Name.String(), m.Name.String())
 		}
 		t := &Table{Name: m.Name, Key: def.Key}
 		m.forgetTable()
@@ -152,7 +152,7 @@ func (m *migration[C]) createTable() error {
 			return err
 		}
 		if m.table == nil {
-			return blocked(m.Name.String(), "", "table %s was created, but is not in the catalog", m.Name)
+			return blockedFailure(m.Name.String(), "", "table %s was created, but is not in the catalog", m.Name)
 		}
 	}
 	m.Exists, m.Mark = true, m.table.ID.Mark
@@ -167,15 +167,15 @@ func (m *migration[C]) recoverSteps() error {
 			l.Target = l.Renaming
 		}
 		now := columnByID(m.Definition, l.Source.ID)
-		if m.table.Column(l.Target) == nil && now != nil && !l.Kept && m.table.Column(now.Name) != nil &&
+		if m.table.Column(l.Target) == nil && now != nil && !l.Retained && m.table.Column(now.Name) != nil &&
 			m.linkTo(now.Name) == nil {
 			l.Target = now.Name // an operator has already renamed it
 		}
 		switch {
 		case m.table.Column(l.Target) != nil:
-			l.Adding, l.Renaming, l.Kept = false, "", l.Kept && now == nil
+			l.Adding, l.Renaming, l.Retained = false, "", l.Retained && now == nil
 			links = append(links, l)
-		case now != nil && !l.Adding && !l.Kept:
+		case now != nil && !l.Adding && !l.Retained:
 			return missingColumn(m.record, l)
 		}
 	}
@@ -184,7 +184,7 @@ func (m *migration[C]) recoverSteps() error {
 }
 
 func missingColumn(r *record, l *link) error {
-	return blocked(r.Name.String(), l.Target, "column %s of table %s is missing in the target; add it with the type %s, "+
+	return blockedFailure(r.Name.String(), l.Target, "column %s of table %s is missing in the target; add it with the type %s, "+
 		"then run `gesta sources resync %s` to copy its values again", l.Target, r.Name, l.Type, r.Definition.Source)
 }
 
@@ -241,7 +241,7 @@ func (m *migration[C]) addKey() error {
 		return nil
 	}
 	if !m.MustRekey {
-		return blocked(m.Name.String(), "", "table %s has no unique index on (%s), which is the key in the source; "+
+		return blockedFailure(m.Name.String(), "", "table %s has no unique index on (%s), which is the key in the source; "+
 			"create one in the target", m.Name, strings.Join(key, ", "))
 	}
 	for _, name := range key {

@@ -12,7 +12,7 @@ import (
 // dropColumns drops the columns that the source has dropped, or makes them nullable so that they cannot block a row.
 func (m *migration[C]) dropColumns() error {
 	for _, l := range slices.Clone(m.Columns) {
-		if l.Kept || columnByID(m.Definition, l.Source.ID) != nil {
+		if l.Retained || columnByID(m.Definition, l.Source.ID) != nil {
 			continue
 		}
 		if m.lane.allowDrop && len(m.table.Columns) > 1 {
@@ -25,7 +25,7 @@ func (m *migration[C]) dropColumns() error {
 			return err
 		}
 		// With allow_drop, this is the last column, which addColumns drops as soon as there is another one.
-		l.Kept, l.AwaitsNotNull = !m.lane.allowDrop, false
+		l.Retained, l.AwaitsNotNull = !m.lane.allowDrop, false
 	}
 	return nil
 }
@@ -54,7 +54,7 @@ func (m *migration[C]) renameColumns() error {
 		if l.Target != c.Name && (l.Source.Name != c.Name || naming.fold(l.Target) != naming.fold(c.Name)) {
 			other, err := m.vacate(c.Name)
 			if other != nil {
-				return blocked(m.Name.String(), other.Name, "column %s of table %s cannot be renamed to %s, because the "+
+				return blockedFailure(m.Name.String(), other.Name, "column %s of table %s cannot be renamed to %s, because the "+
 					"target has its own column with that name; rename or drop that column", l.Target, m.Name, c.Name)
 			}
 			if err == nil {
@@ -157,7 +157,7 @@ func (m *migration[C]) retype(l *link, c *tabledef.Column, to string) error {
 	case !errors.Is(err, ErrConversion):
 		return err
 	case !snapshotFollows:
-		return blocked(m.Name.String(), l.Target, "column %s of table %s cannot be converted to %s; convert it in the target",
+		return blockedFailure(m.Name.String(), l.Target, "column %s of table %s cannot be converted to %s; convert it in the target",
 			l.Target, m.Name, to)
 	case slices.Contains(m.Definition.Key, c.Name) || slices.Contains(m.table.Key, l.Target):
 		m.MustClear = true

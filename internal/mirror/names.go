@@ -82,29 +82,29 @@ func (n Naming) check(def *tabledef.Table) error {
 	name, source := n.target(def), def.QualifiedName()
 	switch {
 	case !n.fits(name.Schema) || !n.fits(name.Table):
-		return blocked(source, "", "the name %s exceeds the target's limit of %s; %s", name, n.limit(), exclude)
+		return blockedFailure(source, "", "the name %s exceeds the target's limit of %s; %s", name, n.limit(), exclude)
 	case name.Schema == n.DefaultSchema && slices.Contains(internalTables, strings.ToLower(name.Table)):
-		return blocked(source, "", "the name %s is reserved in the target; %s", name, exclude)
+		return blockedFailure(source, "", "the name %s is reserved in the target; %s", name, exclude)
 	case len(def.Columns) == 0:
-		return blocked(source, "", "table %s has no captured columns; %s", source, exclude)
+		return blockedFailure(source, "", "table %s has no captured columns; %s", source, exclude)
 	}
 	seen := make(map[string]string, len(def.Columns))
 	for _, c := range def.Columns {
 		other, taken := seen[n.fold(c.Name)]
 		switch seen[n.fold(c.Name)] = c.Name; {
 		case taken:
-			return blocked(source, c.Name, "the target does not distinguish the columns %s and %s of %s; %s",
+			return blockedFailure(source, c.Name, "the target does not distinguish the columns %s and %s of %s; %s",
 				other, c.Name, source, exclude)
 		case !n.fits(c.Name):
-			return blocked(source, c.Name, "the name of column %s exceeds the target's limit of %s; %s",
+			return blockedFailure(source, c.Name, "the name of column %s exceeds the target's limit of %s; %s",
 				c.Name, n.limit(), exclude)
 		case !knownType(&c.Type):
-			return blocked(source, c.Name, "column %s has a type of the unknown kind %q; upgrade this node", c.Name, c.Type.Kind)
+			return blockedFailure(source, c.Name, "column %s has a type of the unknown kind %q; upgrade this node", c.Name, c.Type.Kind)
 		}
 	}
 	for _, key := range def.Key {
 		if def.Index(key) < 0 {
-			return blocked(source, key, "key column %s of %s is not captured; %s", key, source, exclude)
+			return blockedFailure(source, key, "key column %s of %s is not captured; %s", key, source, exclude)
 		}
 	}
 	return nil

@@ -61,8 +61,8 @@ type link struct {
 	// Type is the last result of ColumnTypes. An adopted column can have another type.
 	Type string `json:"type"`
 	// Adopted is set if the mirror found the column in the target. Kept is set if the source has dropped it.
-	Adopted bool `json:"adopted,omitempty"`
-	Kept    bool `json:"kept,omitempty"`
+	Adopted  bool `json:"adopted,omitempty"`
+	Retained bool `json:"kept,omitempty"`
 	// Adding and Renaming note a step that may or may not have happened. Renaming is the new name.
 	Adding   bool   `json:"adding,omitempty"`
 	Renaming string `json:"renaming,omitempty"`
@@ -85,7 +85,7 @@ func (p position) before(q position) bool {
 func decodeRecord(data []byte) (*record, error) {
 	r := &record{}
 	if err := json.Unmarshal(data, r); err != nil || r.Definition == nil || slices.Contains(r.Columns, nil) {
-		return nil, blocked(recordsTable, "", "table %s has an invalid row (%.100q); delete that row", recordsTable, data)
+		return nil, blockedFailure(recordsTable, "", "table %s has an invalid row (%.100q); delete that row", recordsTable, data)
 	}
 	return r, nil
 }
@@ -147,7 +147,7 @@ func (r *record) advance(def *tabledef.Table, at position) {
 			return 0
 		}
 		for _, l := range r.Columns {
-			if l.Source.ID = id(&l.Source); l.Kept {
+			if l.Source.ID = id(&l.Source); l.Retained {
 				l.Source.ID = 0
 			}
 		}
@@ -220,15 +220,15 @@ func (r *record) checkWriter(by owner, def *tabledef.Table) error {
 	was, name := r.Definition, r.Name.String()
 	switch o := r.Owner; {
 	case o.ID != by.ID && (o.Subscription != by.Subscription || o.Cluster != by.Cluster):
-		return blocked(name, "", "table %s is mirrored by subscription %s of cluster %s; %s",
+		return blockedFailure(name, "", "table %s is mirrored by subscription %s of cluster %s; %s",
 			name, o.Subscription, o.Cluster, remedy)
 	case was.Dropped && o.Shard == by.Shard:
 		return nil
 	case o.Shard != by.Shard || was.Source != def.Source:
-		return blocked(name, "", "table %s of source %s cannot be mirrored, because %s is the copy of %s of source %s; %s",
+		return blockedFailure(name, "", "table %s of source %s cannot be mirrored, because %s is the copy of %s of source %s; %s",
 			def.QualifiedName(), def.Source, name, was.QualifiedName(), was.Source, remedy)
 	case !sameTable(was, def):
-		return blocked(name, "", "tables %s and %s would both be mirrored to %s; mirror them to different databases, "+
+		return blockedFailure(name, "", "tables %s and %s would both be mirrored to %s; mirror them to different databases, "+
 			"or leave one out of the subscription's topics", was.QualifiedName(), def.QualifiedName(), name)
 	}
 	return nil
@@ -238,15 +238,15 @@ func sameTable(a, b *tabledef.Table) bool {
 	return a.Name == b.Name && (a.Schema == b.Schema || a.DefaultSchema && b.DefaultSchema)
 }
 
-// blocked returns the failure for a problem that an operator must resolve in the target or the configuration.
-func blocked(table, column, format string, args ...any) *subscription.Failure {
+// blockedFailure returns the failure for a problem that an operator must resolve in the target or the configuration.
+func blockedFailure(table, column, format string, args ...any) *subscription.Failure {
 	return &subscription.Failure{Fault: subscription.FaultSink, Table: table, Column: column,
 		Message: fmt.Sprintf(format, args...)}
 }
 
-// rejected returns the failure for an event that cannot be applied.
-func rejected(table, column, format string, args ...any) *subscription.Failure {
-	f := blocked(table, column, format, args...)
+// rejectedFailure returns the failure for an event that cannot be applied.
+func rejectedFailure(table, column, format string, args ...any) *subscription.Failure {
+	f := blockedFailure(table, column, format, args...)
 	f.Fault = subscription.FaultEvent
 	return f
 }

@@ -24,7 +24,7 @@ func (l *lane[C]) write(ctx context.Context, c C, b *batch) error {
 	if lost, err := l.lostTables(ctx, c, records); err != nil {
 		return err
 	} else if len(lost) > 0 {
-		return subscription.ErrMoved
+		return subscription.ErrCheckpointConflict
 	}
 	if err := l.dialect.SuspendTriggers(ctx, c, tables); err != nil {
 		return err
@@ -271,5 +271,5 @@ func (t *tableBatch) explain(r *Rows, err error) error {
 	if key != nil {
 		row = "the row with " + strings.Join(key, ", ")
 	}
-	return rejected(t.Name.String(), column, "cannot store the value of %s: %s", row, invalid.Reason)
+	return rejectedFailure(t.Name.String(), column, "cannot store the value of %s: %s", row, invalid.Reason)
 }

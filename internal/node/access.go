@@ -32,26 +32,26 @@ func (c *Config) loopbackOnly(o *options) bool {
 // initAuthn creates the authentication server. It must run before the gateway is created.
 func (n *Node) initAuthn(o *options) {
 	host, peers, log := n.engine.host, n.engine.peers, n.log.With("part", "access")
-	issuers := oidc.New(oidc.Options{Now: o.clock.Now, Load: n.dataDir.LoadKeys, Keep: n.dataDir.StoreKeys, Logger: log})
+	issuers := oidc.New(oidc.Options{Now: o.clock.Now, Load: n.dataDir.LoadKeys, Store: n.dataDir.StoreKeys, Logger: log})
 	var anonymous []string
 	if n.config.CompatSubject == "" {
 		for _, d := range o.extraServers {
 			anonymous = append(anonymous, d.Name)
 		}
 	}
-	with := authn.Options{
-		Store: host.Meta(), Enforcer: &n.authorizer, Clock: o.clock, Own: n.access.Admin.TokenSource, Self: n.ID(), Ran: !n.dataDir.Fresh, Issuers: issuers,
-		Others: n.engine.callMembers, MayChange: n.access.CheckAccessChange, Logger: log,
-		Known:     func() bool { return peers == nil || host.AccessKnown() },
-		Obstacles: func() []string { return authn.EnforcementWarnings(n.ID(), anonymous, issuers.Problems()) },
-		Refused: func(r authz.Refusal) {
-			n.metrics.refused.WithLabelValues(r.Action).Add(float64(r.Count))
+	opts := authn.Options{
+		Store: host.Meta(), Enforcer: &n.authorizer, Clock: o.clock, AdminTokenSource: n.access.Admin.TokenSource, NodeID: n.ID(), Restarted: !n.dataDir.Fresh, Issuers: issuers,
+		CallPeers: n.engine.callMembers, AuthorizeChange: n.access.CheckAccessChange, Logger: log,
+		StateLoaded:         func() bool { return peers == nil || host.AccessKnown() },
+		EnforcementBlockers: func() []string { return authn.EnforcementWarnings(n.ID(), anonymous, issuers.Problems()) },
+		OnDenial: func(r authz.Denial) {
+			n.metrics.rejected.WithLabelValues(r.Action).Add(float64(r.Count))
 			n.log.Warn("request denied", "caller", r.Subject, "addr", r.Addr, "program", r.Program, "action", r.Action, "topic", r.Topic, "reason", r.Reason, "times", r.Count)
 		},
 	}
 	if peers != nil {
-		with.Unproved = func() string { return peers.auth.Problem(n.certificates.peerLeaf()) }
+		opts.MissingPeerCredentials = func() string { return peers.auth.Problem(n.certificates.peerLeaf()) }
 	}
-	n.authn = authn.New(with)
+	n.authn = authn.New(opts)
 	n.authn.Update()
 }

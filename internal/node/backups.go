@@ -33,14 +33,14 @@ func (n *Node) startBackups(o *options) {
 			}
 			return o.readSecret(name)
 		},
-		Secrets: o.secrets, Pace: shard.Budget(backupBytesPerSecond), Clock: o.clock, Logger: n.log.With("part", "backup"),
+		Secrets: o.secrets, Limiter: shard.NewRateLimiter(backupBytesPerSecond), Clock: o.clock, Logger: n.log.With("part", "backup"),
 	})
-	n.metrics.backupMetrics(n.backups.Known, o.clock.Now)
-	gestav1.RegisterBackupsServer(n.gate.Admin(), n.backups)
+	n.metrics.backupMetrics(n.backups.CachedStatuses, o.clock.Now)
+	gestav1.RegisterBackupsServer(n.gateway.Admin(), n.backups)
 	n.backups.ServePeers(&n.engine.mux)
-	n.engine.router.Leads(func(ctx context.Context, lead router.Lead) {
+	n.engine.router.RegisterWorker(func(ctx context.Context, lead router.LeaderHandle) {
 		if replica := n.engine.host.Local(lead.Shard); replica != nil {
-			n.backups.Lead(ctx, lead.Shard, leaderLog{replica.BackupLog(), replica, lead.Term})
+			n.backups.RunOnLeader(ctx, lead.Shard, leaderLog{replica.BackupLog(), replica, lead.Term})
 		}
 	})
 }
@@ -53,7 +53,9 @@ type leaderLog struct {
 }
 
 // Settle waits until everything that the leader has proposed is applied, and returns the applied index.
-func (l leaderLog) Settle(ctx context.Context) (uint64, error) { return l.replica.Settle(ctx, l.term) }
+func (l leaderLog) Settle(ctx context.Context) (uint64, error) {
+	return l.replica.WaitProposalsApplied(ctx, l.term)
+}
 
 // backupNodes provides backups with access to the other nodes.
 type backupNodes struct{ otherNodes }
@@ -85,7 +87,7 @@ var backupDocs = []metricDoc{
 		Help: "1 for the backup's current state and 0 for the others: starting, uploading, running, retrying, paused or diverged."},
 }
 
-func (m *metrics) backupMetrics(known func() []backup.Known, now func() time.Time) {
+func (m *metrics) backupMetrics(known func() []backup.CachedStatus, now func() time.Time) {
 	m.group(backupDocs, func(emit func(int, float64, ...string)) {
 		for _, b := range known() {
 			recovered, verified := b.Created, b.Created

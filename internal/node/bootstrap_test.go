@@ -9,7 +9,7 @@ import (
 )
 
 // A node that has been notified of its removal repeatedly can still be closed when a listener fails.
-func TestARemovedNodeStops(t *testing.T) {
+func TestRemovedNodeStops(t *testing.T) {
 	n, err := Start(testContext(t), testConfig(t, t.TempDir()))
 	if err != nil {
 		t.Fatal(err)

@@ -45,10 +45,10 @@ func (cs *certificates) expiryWarnings() (notes []string) {
 			continue
 		}
 		end := c.leaf.NotAfter.UTC().Format(time.RFC3339)
-		switch ended, soon := cs.expiryState(c.leaf); {
+		switch ended, expiresSoon := cs.expiryState(c.leaf); {
 		case ended:
 			notes = append(notes, fmt.Sprintf("the certificate in %s expired at %s and %s reject it; replace the file (no restart is needed)", c.setting, end, c.audience))
-		case soon:
+		case expiresSoon:
 			notes = append(notes, fmt.Sprintf("the certificate in %s expires at %s; replace the file (no restart is needed)", c.setting, end))
 		}
 	}
@@ -57,7 +57,7 @@ func (cs *certificates) expiryWarnings() (notes []string) {
 
 // expiryState reports whether c has expired or expires soon. The warning period is at most a quarter of the lifetime,
 // because short-lived certificates are renewed automatically.
-func (cs *certificates) expiryState(c *x509.Certificate) (ended, soon bool) {
+func (cs *certificates) expiryState(c *x509.Certificate) (ended, expiresSoon bool) {
 	left := c.NotAfter.Sub(cs.clock.Now())
 	return left <= 0, left <= min(expiryWarningPeriod, c.NotAfter.Sub(c.NotBefore)/4)
 }
@@ -72,7 +72,7 @@ func (cs *certificates) caExpiryWarning(setting string) []string {
 	if signer == nil {
 		return nil
 	}
-	if ended, soon := cs.expiryState(signer); ended || soon {
+	if ended, expiresSoon := cs.expiryState(signer); ended || expiresSoon {
 		return []string{fmt.Sprintf("the CA in tls.peer_ca that signed %s expires at %s, after which nodes reject every certificate that it signed; "+
 			"add a new CA to the file on every node, then install certificates signed by the new CA", setting, signer.NotAfter.UTC().Format(time.RFC3339))}
 	}

@@ -130,10 +130,10 @@ func (cs *certificates) server(requestCert bool) *tls.Config {
 		return &pair, nil
 	}}
 	if requestCert && cs.keys.clientCAs != nil {
-		asking := c.Clone()
-		asking.NextProtos, asking.ClientAuth = []string{"h2", "http/1.1"}, tls.VerifyClientCertIfGiven
+		withClientAuth := c.Clone()
+		withClientAuth.NextProtos, withClientAuth.ClientAuth = []string{"h2", "http/1.1"}, tls.VerifyClientCertIfGiven
 		c.GetConfigForClient = func(hello *tls.ClientHelloInfo) (*tls.Config, error) {
-			now := asking.Clone()
+			now := withClientAuth.Clone()
 			now.ClientCAs = cs.current().clientCAs
 			now.VerifyConnection = func(state tls.ConnectionState) error {
 				if expiry := authz.CertificateExpiry(&state); !expiry.IsZero() {
@@ -222,7 +222,7 @@ func readCAs(setting, file string) (pool *x509.CertPool, text string, err error)
 	if file == "" {
 		return nil, "", nil
 	}
-	pem, err := readSmall(file)
+	pem, err := readSmallFile(file)
 	if err != nil {
 		return nil, "", invalidSetting(setting, "cannot be read: %w", err)
 	}
@@ -235,11 +235,11 @@ func readCAs(setting, file string) (pool *x509.CertPool, text string, err error)
 
 // readPair is like tls.LoadX509KeyPair, but limits the size of the files.
 func readPair(cert, key string) (pair tls.Certificate, err error) {
-	certPEM, err := readSmall(cert)
+	certPEM, err := readSmallFile(cert)
 	if err != nil {
 		return pair, err
 	}
-	keyPEM, err := readSmall(key)
+	keyPEM, err := readSmallFile(key)
 	if err != nil {
 		return pair, err
 	}

@@ -27,7 +27,7 @@ func presentedCert(t *testing.T, addr string) string {
 	return string(conn.ConnectionState().PeerCertificates[0].Raw)
 }
 
-func replace(t *testing.T, name, by string) {
+func replaceFile(t *testing.T, name, by string) {
 	t.Helper()
 	text, err := os.ReadFile(by)
 	if err == nil {
@@ -43,7 +43,7 @@ func replace(t *testing.T, name, by string) {
 
 // A certificate that is renewed at run time is presented on both listeners and to peers. An unusable one is ignored and
 // logged once.
-func TestCertificatesAreRenewedWhileTheNodeRuns(t *testing.T) {
+func TestCertificateReload(t *testing.T) {
 	var logged strings.Builder
 	at := clock.NewManual(time.Now())
 	c := testConfig(t, t.TempDir())
@@ -60,13 +60,13 @@ func TestCertificatesAreRenewedWhileTheNodeRuns(t *testing.T) {
 	}
 	first := expect("at first", false, "")
 	cert, key := certificate(t)
-	replace(t, c.TLSCert, cert)
+	replaceFile(t, c.TLSCert, cert)
 	expect("at once", true, first)
 	at.Advance(reloadCheckInterval)
 	expect("without its key", true, first)
 	at.Advance(reloadCheckInterval)
 	expect("still without its key", true, first)
-	replace(t, c.TLSKey, key)
+	replaceFile(t, c.TLSKey, key)
 	at.Advance(reloadCheckInterval)
 	second := expect("renewed", false, first)
 	if got := strings.Count(logged.String(), "failed to reload"); got != 1 {
@@ -80,8 +80,8 @@ func TestCertificatesAreRenewedWhileTheNodeRuns(t *testing.T) {
 	peers := s.peers()
 	was := peers()
 	third, key := certificate(t)
-	replace(t, c.TLSCert, third)
-	replace(t, c.TLSKey, key)
+	replaceFile(t, c.TLSCert, third)
+	replaceFile(t, c.TLSKey, key)
 	at.Advance(reloadCheckInterval)
 	if now := peers(); string(now.Certificates[0].Certificate[0]) == second || now.RootCAs.Equal(was.RootCAs) || now.ClientCAs.Equal(was.ClientCAs) {
 		t.Error("peers still use the old certificate or the old CA")
@@ -110,8 +110,8 @@ func TestPeerCertificateKeyUsage(t *testing.T) {
 	}
 	was := s.peers()().Certificates[0].Leaf
 	cert, key := by.Sign(public)
-	replace(t, c.Cluster.PeerCert, cert)
-	replace(t, c.Cluster.PeerKey, key)
+	replaceFile(t, c.Cluster.PeerCert, cert)
+	replaceFile(t, c.Cluster.PeerKey, key)
 	at.Advance(reloadCheckInterval)
 	if now := s.peers()().Certificates[0].Leaf; !now.Equal(was) || !logged.has("clientAuth") {
 		t.Error("an unusable certificate was loaded, or the reason was not logged")
@@ -143,13 +143,13 @@ func TestPreviousCAGracePeriod(t *testing.T) {
 	}
 	checkTrust("at first", old, true)
 	checkTrust("at first", next, false)
-	replace(t, c.Cluster.PeerCA, next.File)
+	replaceFile(t, c.Cluster.PeerCA, next.File)
 	at.Advance(reloadCheckInterval)
 	checkTrust("changed", old, true)
 	checkTrust("changed", next, true)
 	cert, key := next.Sign(&x509.Certificate{IPAddresses: []net.IP{net.IPv4(127, 0, 0, 1)}})
-	replace(t, c.TLSCert, cert)
-	replace(t, c.TLSKey, key)
+	replaceFile(t, c.TLSCert, cert)
+	replaceFile(t, c.TLSKey, key)
 	at.Advance(caGracePeriod / 2)
 	checkTrust("after the node's own renewal", old, true)
 	at.Advance(caGracePeriod / 2)
@@ -170,7 +170,7 @@ func TestCertificateExpiryWarnings(t *testing.T) {
 	at := clock.NewManual(time.Now())
 	n := start(t, c, WithClock(at), WithLogger(slog.New(slog.NewTextHandler(logged, nil))))
 	// A node with a peer address starts before its shard has a leader, and reports that among its health reasons.
-	if err := n.engine.host.Serving(testContext(t), gateway.FirstShard); err != nil {
+	if err := n.engine.host.WaitServing(testContext(t), gateway.FirstShard); err != nil {
 		t.Fatal(err)
 	}
 	expect := func(when, wantText string) {
@@ -202,8 +202,8 @@ func TestCertificateExpiryWarnings(t *testing.T) {
 	}
 	end = end.Add(1000 * time.Hour)
 	cert, key := sign()
-	replace(t, c.TLSCert, cert)
-	replace(t, c.TLSKey, key)
+	replaceFile(t, c.TLSCert, cert)
+	replaceFile(t, c.TLSKey, key)
 	at.Advance(reloadCheckInterval)
 	if n.certificates.peerCertExpired() != "" {
 		t.Error("the new certificate was not loaded")

@@ -156,7 +156,7 @@ func (c *Config) seeds() (seeds []cluster.Seed, err error) {
 }
 
 // bootstrapOptions returns how a node with a new data directory bootstraps or joins its cluster.
-func (c *Config) bootstrapOptions(discover func(string) (func(context.Context) ([]string, error), error)) (f cluster.Forming, err error) {
+func (c *Config) bootstrapOptions(discover func(string) (func(context.Context) ([]string, error), error)) (f cluster.BootstrapConfig, err error) {
 	if f.Initial, err = c.seeds(); err != nil {
 		return f, err
 	}
@@ -196,11 +196,11 @@ func mayBeSameAddress(a, b string) bool {
 }
 
 // advertised returns the configured address if there is one, and otherwise the listener's bound address.
-func advertised(set string, listens net.Listener) string {
-	if set != "" || listens == nil {
+func advertised(set string, ln net.Listener) string {
+	if set != "" || ln == nil {
 		return set
 	}
-	return listens.Addr().String()
+	return ln.Addr().String()
 }
 
 // checkAdvertised rejects an address that other nodes cannot dial, such as a wildcard host or port 0.

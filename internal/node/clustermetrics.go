@@ -85,8 +85,8 @@ func (c *clusterMetrics) link(replica uint64, class transport.Class, name func(u
 func (m *metrics) peerListener(name func(uint64) string) *transport.Listener {
 	c := &m.cluster
 	return &transport.Listener{
-		Connected: func(to uint64, class transport.Class) { c.link(to, class, name) },
-		Lost:      func(to uint64, class transport.Class, _ error) { c.link(to, class, name).lost.Inc() },
+		Connected:    func(to uint64, class transport.Class) { c.link(to, class, name) },
+		Disconnected: func(to uint64, class transport.Class, _ error) { c.link(to, class, name).lost.Inc() },
 		Sent: func(to uint64, class transport.Class, messages, bytes int) {
 			w := c.link(to, class, name)
 			w.sent.Add(float64(messages))
@@ -100,8 +100,8 @@ func (m *metrics) peerListener(name func(uint64) string) *transport.Listener {
 		Dropped: func(to uint64, class transport.Class, messages int) {
 			c.link(to, class, name).dropped.Add(float64(messages))
 		},
-		Refused:   func(reason string) { c.rejected.WithLabelValues(reason).Inc() },
-		RoundTrip: func(_ uint64, took time.Duration) { c.roundTrip.Observe(took.Seconds()) },
+		Rejected:  func(reason string) { c.rejected.WithLabelValues(reason).Inc() },
+		RoundTrip: func(_ uint64, elapsed time.Duration) { c.roundTrip.Observe(elapsed.Seconds()) },
 		Forwarded: func(_ uint64, bytes int, err error) {
 			code := "ok"
 			if err != nil {
@@ -118,17 +118,17 @@ func (m *metrics) peerListener(name func(uint64) string) *transport.Listener {
 func (m *metrics) clusterListener() *cluster.Listener {
 	c := &m.cluster
 	return &cluster.Listener{
-		Elected:  func(group uint32, terms uint64) { c.elections.WithLabelValues(shardLabel(group)).Add(float64(terms)) },
-		Repaired: func(uint32) { c.repaired.Inc() },
-		Damaged:  func(uint32) { c.corrupt.Inc() },
-		Poisoned: func(error) { m.poisoned.Set(1) },
+		Elected:      func(group uint32, terms uint64) { c.elections.WithLabelValues(shardLabel(group)).Add(float64(terms)) },
+		Repaired:     func(uint32) { c.repaired.Inc() },
+		OnCorruption: func(uint32) { c.corrupt.Inc() },
+		Poisoned:     func(error) { m.poisoned.Set(1) },
 	}
 }
 
 func shardLabel(number uint32) string { return strconv.FormatUint(uint64(number), 10) }
 
 // nodeStates lists all node states. Each is exported even when no node is in that state.
-var nodeStates = []string{gateway.NodeReady, gateway.NodeNotReady, gateway.NodeDraining, gateway.NodeStopping, gateway.NodeSilent}
+var nodeStates = []string{gateway.NodeReady, gateway.NodeNotReady, gateway.NodeDraining, gateway.NodeStopping, gateway.NodeUnresponsive}
 
 // clusterGauges registers the gauges that describe the cluster as this node sees it.
 func (m *metrics) clusterGauges(host *cluster.Host, status *clusteradmin.Server) {
@@ -167,7 +167,7 @@ func emitNodeGauges(nodes []*gestav1.ClusterNode, emit func(int, float64, ...str
 		states[n.State]++
 		led := 0
 		for _, r := range n.Replicas {
-			if r.Role == "leader" && n.State != gateway.NodeSilent {
+			if r.Role == "leader" && n.State != gateway.NodeUnresponsive {
 				led++
 			}
 		}

@@ -9,7 +9,7 @@ func (n *Node) clusterReady() (bool, []string) {
 	ok, reasons := host.Ready()
 	if ok {
 		reasons = slices.Concat(reasons, host.Meta().PauseWarnings())
-		if n.starting.gate.Load() != nil { // n.backups may not be set earlier
+		if n.starting.gateway.Load() != nil { // n.backups may not be set earlier
 			reasons = append(reasons, n.backups.Warnings()...)
 		}
 		return ok, reasons

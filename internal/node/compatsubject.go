@@ -11,8 +11,8 @@ func (c *Config) compatIdentity() *authz.Identity {
 	if c.CompatSubject == "" {
 		return nil
 	}
-	caller := authz.Named(c.CompatSubject)
-	caller.By = "the compat_subject setting"
+	caller := authz.NewIdentity(c.CompatSubject)
+	caller.AuthMethod = "the compat_subject setting"
 	return caller
 }
 

@@ -59,13 +59,13 @@ func TestSettingsRoundTrip(t *testing.T) {
 	if err := os.WriteFile(path, []byte(file.String()), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	for way, s := range map[string]Sources{"file": {File: path}, "environment": {Env: env}, "flags": {Flags: flags}} {
+	for sourceName, s := range map[string]Sources{"file": {File: path}, "environment": {Env: env}, "flags": {Flags: flags}} {
 		got, err := LoadConfig(s)
 		if err != nil {
-			t.Fatalf("%s: %v", way, err)
+			t.Fatalf("%s: %v", sourceName, err)
 		}
 		if got != c {
-			t.Errorf("%s:\n%+v\nwant\n%+v", way, got, c)
+			t.Errorf("%s:\n%+v\nwant\n%+v", sourceName, got, c)
 		}
 	}
 }
@@ -92,7 +92,7 @@ func TestNamesAreUnique(t *testing.T) {
 	}
 }
 
-func TestFlagsWinOverEnvironmentOverFile(t *testing.T) {
+func TestSettingPrecedence(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "gesta.yaml")
 	if err := os.WriteFile(path, []byte("log:\n  level: debug\ndrain_timeout: 1s\ndata: file\n"), 0o600); err != nil {
 		t.Fatal(err)
@@ -103,7 +103,7 @@ func TestFlagsWinOverEnvironmentOverFile(t *testing.T) {
 	}
 }
 
-func TestEmptyFileIsTheDefaults(t *testing.T) {
+func TestEmptyFileUsesDefaults(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "gesta.yaml")
 	if err := os.WriteFile(path, []byte("# nothing\n"), 0o600); err != nil {
 		t.Fatal(err)
@@ -236,7 +236,7 @@ func TestLoggers(t *testing.T) {
 	}
 }
 
-func TestSettingsAreLoggedAndSecretsAreNot(t *testing.T) {
+func TestLoggedSettingsOmitSecrets(t *testing.T) {
 	c := DefaultConfig()
 	c.Limits.EventBytes = 4096
 	var out bytes.Buffer

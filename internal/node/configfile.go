@@ -21,8 +21,8 @@ import (
 // so a larger one indicates a wrong path.
 const maxConfigFileSize = 1 << 20
 
-// readSmall reads a file of at most maxConfigFileSize bytes.
-func readSmall(path string) ([]byte, error) {
+// readSmallFile reads a file of at most maxConfigFileSize bytes.
+func readSmallFile(path string) ([]byte, error) {
 	f, err := os.Open(path)
 	if err != nil {
 		return nil, err
@@ -36,7 +36,7 @@ func readSmall(path string) ([]byte, error) {
 }
 
 func (c *Config) readFile(path string) error {
-	text, err := readSmall(path)
+	text, err := readSmallFile(path)
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
 		return errs.New(errs.NotFound, "configuration file %s does not exist", path).With("file", path)
@@ -110,7 +110,7 @@ func (r *fileReader) entry(name string, key, value *yaml.Node) error {
 	if !ok {
 		return r.errorAt(key.Line, "unknown setting %q%s", name, suggest.DidYouMean(name, fileNames()))
 	}
-	if line, twice := r.seen[name]; twice {
+	if line, duplicate := r.seen[name]; duplicate {
 		return r.errorAt(key.Line, "duplicate setting %s (first set on line %d)", name, line)
 	}
 	r.seen[name] = key.Line

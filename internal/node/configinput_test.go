@@ -58,7 +58,7 @@ func TestConfigFileSyntax(t *testing.T) {
 	}
 }
 
-func TestConfigFileMistakes(t *testing.T) {
+func TestConfigFileErrors(t *testing.T) {
 	for text, wantText := range map[string]string{
 		"data: a\n---\ngrpc: 127.0.0.1:1\n":          ":3: unexpected second YAML document (the first starts on line 1)",
 		"data: [a]\n":                                ":1: data must be a single value (path)",

@@ -68,8 +68,8 @@ func (c *Config) readEnv(environ []string) error {
 			continue
 		}
 		if !ok {
-			if meant := misspelledEnv(name); meant != "" {
-				return errs.New(errs.Invalid, "unknown environment variable %s; did you mean %s?", name, meant).With("field", name)
+			if suggestion := misspelledEnv(name); suggestion != "" {
+				return errs.New(errs.Invalid, "unknown environment variable %s; did you mean %s?", name, suggestion).With("field", name)
 			}
 			c.unknownEnv += " " + name
 			continue
@@ -89,7 +89,7 @@ func (c *Config) readEnv(environ []string) error {
 // misspelledEnv returns the setting's variable that an unknown variable was probably meant to be, or "" if there is
 // none. Applications have GESTA_ variables of their own, so the test is stricter than suggest.DidYouMean. It ignores
 // case and underscores, and accepts a typo, an added suffix such as _FILE, or an omitted section such as LIMITS_.
-func misspelledEnv(name string) (meant string) {
+func misspelledEnv(name string) (suggestion string) {
 	fold := func(s string) string { return strings.ReplaceAll(strings.ToUpper(s), "_", "") }
 	word, best := fold(strings.TrimPrefix(name, "GESTA_")), 3
 	for _, env := range append(envNames(), "GESTA_CONFIG") {
@@ -104,10 +104,10 @@ func misspelledEnv(name string) (meant string) {
 			continue // short names differ from unrelated words by few letters
 		}
 		if distance < best {
-			meant, best = env, distance
+			suggestion, best = env, distance
 		}
 	}
-	return meant
+	return suggestion
 }
 
 // serviceLink matches the variables that Kubernetes injects for every service, and Docker for every linked container,

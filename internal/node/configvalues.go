@@ -128,8 +128,8 @@ func sizeText(n int64) string {
 	return strconv.FormatInt(n, 10)
 }
 
-// roughSize formats a size approximately for display, for example "1.2 GiB".
-func roughSize(n uint64) string {
+// approxSizeText formats a size approximately for display, for example "1.2 GiB".
+func approxSizeText(n uint64) string {
 	for _, unit := range sizeUnits {
 		if n >= uint64(unit.bytes) && unit.bytes > 1 {
 			return strconv.FormatFloat(float64(n)/float64(unit.bytes), 'f', 1, 64) + " " + unit.name

@@ -24,9 +24,9 @@ type connLimiter struct {
 	log   *slog.Logger
 	open  atomic.Int64
 
-	mu      sync.Mutex
-	refused int
-	logged  time.Time
+	mu       sync.Mutex
+	rejected int
+	logged   time.Time
 }
 
 // newConnLimiter returns a limiter for a process whose open file limit is files. Zero means unlimited.
@@ -70,13 +70,13 @@ func (l *countedListener) Accept() (net.Conn, error) {
 func (c *connLimiter) recordRejection() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.refused++
+	c.rejected++
 	if !c.logged.IsZero() && time.Since(c.logged) < rejectLogInterval {
 		return
 	}
 	c.log.Warn("rejecting client connections because the open file limit was reached; raise the limit, for example with LimitNOFILE",
-		"connections", c.open.Load(), "most", c.limit, "refused", c.refused)
-	c.refused, c.logged = 0, time.Now()
+		"connections", c.open.Load(), "most", c.limit, "refused", c.rejected)
+	c.rejected, c.logged = 0, time.Now()
 }
 
 type countedConn struct {

@@ -32,15 +32,15 @@ func (l *corruptionLog) report(err error) {
 		"file", e.Details["file"], "offset", e.Details["offset"], "error", err)
 }
 
-func (l *corruptionLog) markSeen(place string) bool {
+func (l *corruptionLog) markSeen(location string) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if l.seen[place] || len(l.seen) == maxCorruptLocations {
+	if l.seen[location] || len(l.seen) == maxCorruptLocations {
 		return false
 	}
 	if l.seen == nil {
 		l.seen = map[string]bool{}
 	}
-	l.seen[place] = true
+	l.seen[location] = true
 	return true
 }

@@ -18,9 +18,9 @@ func TestCorruptionIsLoggedOnce(t *testing.T) {
 	m := newMetrics()
 	l := shardListener(slog.New(slog.NewTextHandler(&out, nil)), m)
 	for i := range 10 {
-		l.Damaged(fmt.Errorf("read: %w", errs.New(errs.Corrupt, "damaged").With("file", "a.seg").With("offset", fmt.Sprint(i%2))))
+		l.OnCorruption(fmt.Errorf("read: %w", errs.New(errs.Corrupt, "damaged").With("file", "a.seg").With("offset", fmt.Sprint(i%2))))
 	}
-	l.Damaged(errors.New("damage without a place"))
+	l.OnCorruption(errors.New("damage without a place"))
 	if n := strings.Count(out.String(), "level=ERROR"); n != 3 || !strings.Contains(out.String(), "file=a.seg offset=1") {
 		t.Fatalf("%d lines:\n%s", n, out.String())
 	}

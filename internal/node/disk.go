@@ -31,9 +31,9 @@ func (n *Node) awaitSpace(ctx context.Context, fs vfs.FS) error {
 			return nil
 		}
 		if !waited {
-			why := fmt.Sprintf("the volume of %s is full; free up disk space and the node resumes automatically", n.config.Data)
-			n.starting.waitReason.Store(&why)
-			n.log.Error("cannot open the log: "+why, "free", roughSize(free), "needed", sizeText(minStartupSpace))
+			reason := fmt.Sprintf("the volume of %s is full; free up disk space and the node resumes automatically", n.config.Data)
+			n.starting.waitReason.Store(&reason)
+			n.log.Error("cannot open the log: "+reason, "free", approxSizeText(free), "needed", sizeText(minStartupSpace))
 		}
 		select {
 		case <-tick.C:
@@ -48,7 +48,7 @@ type diskMonitor struct {
 	fs      vfs.FS
 	dir     string
 	minFree uint64
-	gate    *gateway.Gateway
+	gateway *gateway.Gateway
 	low     func(*errs.Error) // transfers leadership and rejects the remaining appends; if nil, the gateway rejects them
 	log     *slog.Logger
 	last    atomic.Pointer[gateway.Disk]
@@ -70,31 +70,31 @@ func (m *diskMonitor) poll() {
 	m.failed = false
 	d := gateway.Disk{Free: free, Floor: m.minFree, Total: vfs.Capacity(m.fs, m.dir)}
 	m.last.Store(&d)
-	m.gate.SetDisk(d)
+	m.gateway.SetDisk(d)
 	switch {
 	case free < m.minFree:
 		m.rejectAppends(free)
 	case m.below && free >= m.minFree+m.minFree/16:
 		m.below = false
 		m.setLowSpace(nil)
-		m.log.Info("free disk space recovered; accepting appends again", "free", roughSize(free))
+		m.log.Info("free disk space recovered; accepting appends again", "free", approxSizeText(free))
 	}
 }
 
 func (m *diskMonitor) rejectAppends(free uint64) {
 	m.setLowSpace(errs.New(errs.NoSpace, "only %d MiB is free on the volume of %s, less than min_free_disk (%d MiB); free up disk space and appends resume automatically", free>>20, m.dir, m.minFree>>20).With("dir", m.dir))
 	if !m.below {
-		m.log.Error("disk is nearly full; rejecting appends until space is freed", "free", roughSize(free), "floor", sizeText(int64(m.minFree)))
+		m.log.Error("disk is nearly full; rejecting appends until space is freed", "free", approxSizeText(free), "floor", sizeText(int64(m.minFree)))
 	}
 	m.below = true
 }
 
-func (m *diskMonitor) setLowSpace(why *errs.Error) {
+func (m *diskMonitor) setLowSpace(reason *errs.Error) {
 	if m.low != nil {
-		m.low(why)
+		m.low(reason)
 		return
 	}
-	m.gate.Refuse(why)
+	m.gateway.RejectAppends(reason)
 }
 
 func (m *diskMonitor) disk() gateway.Disk {

@@ -38,76 +38,76 @@ type engine struct {
 
 // openEngine creates the cluster host and connects it to the peer transport. It does not open the host, because opening
 // may have to wait for other nodes.
-func openEngine(f *datadir.Dir, c *Config, l listeners, m *metrics, with *options, removed func(error)) (*engine, error) {
-	log := with.log
-	self, err := c.member(f, l, *with)
+func openEngine(f *datadir.Dir, c *Config, l listeners, m *metrics, opts *options, removed func(error)) (*engine, error) {
+	log := opts.log
+	self, err := c.member(f, l, *opts)
 	if err != nil {
 		return nil, err
 	}
-	forming, err := c.bootstrapOptions(discover)
+	bootstrap, err := c.bootstrapOptions(discover)
 	if err != nil {
 		return nil, err
 	}
 	if f.Identity().ClusterID == "" { // after bootstrap, the list is only a source of peer addresses
-		if err := checkListed(self, forming.Initial); err != nil {
+		if err := checkListed(self, bootstrap.Initial); err != nil {
 			return nil, err
 		}
-		if err := c.checkBootstrap(&forming); err != nil {
+		if err := c.checkBootstrap(&bootstrap); err != nil {
 			return nil, err
 		}
 	}
-	recovering, err := f.ResumeRecovery(with.network.Dial, self.Peer)
+	recovering, err := f.ResumeRecovery(opts.network.Dial, self.Peer)
 	if err != nil {
 		return nil, fmt.Errorf("forced recovery: %w", err)
 	}
 	e, i := &engine{}, f.Identity()
 	o := cluster.Options{
-		FS: with.fs, Dir: f.Path, Self: self, Forming: forming, Factor: int(c.Cluster.Replication), Limits: &c.Limits, Transport: cluster.NoPeers{},
-		Identity:      cluster.Identity{Node: i.NodeID, Replica: i.Incarnation, Cluster: i.ClusterID, Founders: i.Founders, Groups: i.Groups, AccessEnforced: i.Closed},
-		EnforceAccess: c.StartsEnforced(), SaveCluster: f.SetCluster, SaveGroup: f.AddGroup, Clock: with.clock, Logger: log, Listener: m.clusterListener(), Removed: removed,
+		FS: opts.fs, Dir: f.Path, Self: self, Bootstrap: bootstrap, ReplicationFactor: int(c.Cluster.Replication), Limits: &c.Limits, Transport: cluster.NoPeers{},
+		Identity:      cluster.Identity{Node: i.NodeID, Replica: i.Incarnation, Cluster: i.ClusterID, Founders: i.Founders, Groups: i.Groups, AccessEnforced: i.AccessEnforced},
+		EnforceAccess: c.StartsEnforced(), SaveCluster: f.SetCluster, SaveGroup: f.AddGroup, Clock: opts.clock, Logger: log, Listener: m.clusterListener(), Removed: removed,
 		Yield: func(shard uint32) bool { return e.router.Yield(shard) },
 		Shard: func(number uint32) shard.Options {
-			o := shardOptions(f, c, m, with, number)
-			o.Leads = func(s *shard.Shard, term uint64) { e.router.Leading(number, s, term) }
-			o.Divert, o.Elsewhere = e.backed.Take, e.backed.Has
-			o.Check, o.JSON, o.Names = e.schemas.Check, e.schemas.Data, e.schemas.Names
+			o := shardOptions(f, c, m, opts, number)
+			o.OnLeadership = func(s *shard.Shard, term uint64) { e.router.SetLeaderTerm(number, s, term) }
+			o.Divert, o.IsKafkaBacked = e.backed.Intercept, e.backed.Has
+			o.CheckSchemas, o.JSON, o.TypeAliases = e.schemas.Check, e.schemas.Data, e.schemas.WithAliases
 			return o
 		},
 	}
 	if recovering {
-		o.Recovered, o.DropTokens = f.FinishRecovery, f.DropTokens
+		o.Recovered, o.RevokeTokens = f.FinishRecovery, f.DropTokens
 	}
 	if l.byName("peer") != nil {
-		if e.peers, err = newPeers(&e.mux, c, f, with, m); err != nil {
+		if e.peers, err = newPeers(&e.mux, c, f, opts, m); err != nil {
 			return nil, err
 		}
 		o.Transport = hostTransport{e.peers.transport}
 	}
 	e.host = cluster.New(o)
 	if e.peers != nil {
-		e.peers.host, e.peers.auth = e.host, peerauth.New(e.host, forming.Join, with.clock)
+		e.peers.host, e.peers.auth = e.host, peerauth.New(e.host, bootstrap.Join, opts.clock)
 	}
 	e.schemas = registry.New(resourceStore{e.host}, log.With("part", "schemas"))
 	e.shards = shards{e.host}
-	e.backed = e.newBackedTopics(c, with)
-	e.router = router.New(e.routerOptions(c, m, with))
+	e.backed = e.newBackedTopics(c, opts)
+	e.router = router.New(e.routerOptions(c, m, opts))
 	return e, nil
 }
 
 // newBackedTopics creates the component that handles appends to Kafka-backed topics.
-func (e *engine) newBackedTopics(c *Config, with *options) *backed.Topics {
+func (e *engine) newBackedTopics(c *Config, opts *options) *backed.Topics {
 	return backed.New(backed.Options{
-		Declared: func(kind string) ([]resource.Resource, uint64, <-chan struct{}) { return e.host.Meta().Declared(kind) },
-		Backed:   func() map[string]uint32 { return e.host.Meta().Backed() },
-		Open:     with.backedWriter, Limits: &c.Limits, Logger: with.log.With("part", "backed"),
+		Resources: func(kind string) ([]resource.Resource, uint64, <-chan struct{}) { return e.host.Meta().Resources(kind) },
+		Backed:    func() map[string]uint32 { return e.host.Meta().KafkaBackedTopics() },
+		Open:      opts.backedWriter, Limits: &c.Limits, Logger: opts.log.With("part", "backed"),
 	})
 }
 
 // routerOptions returns the options with which the router locates shards.
-func (e *engine) routerOptions(c *Config, m *metrics, with *options) router.Options {
+func (e *engine) routerOptions(c *Config, m *metrics, opts *options) router.Options {
 	o := router.Options{
-		Cluster: e.shards, Topics: e.shards, Self: e.host.Identity().Replica, Limits: &c.Limits, Clock: with.clock,
-		Logger: with.log.With("part", "router"), Panicked: m.workerPanics.Inc,
+		Cluster: e.shards, Topics: e.shards, Self: e.host.Identity().Replica, Limits: &c.Limits, Clock: opts.clock,
+		Logger: opts.log.With("part", "router"), Panicked: m.workerPanics.Inc,
 	}
 	if e.peers != nil {
 		o.Transport = e.peers.transport
@@ -133,9 +133,9 @@ func discover(setting string) (func(context.Context) ([]string, error), error) {
 }
 
 // member returns the membership record that this node advertises to the cluster.
-func (c *Config) member(f *datadir.Dir, l listeners, with options) (meta.Member, error) {
+func (c *Config) member(f *datadir.Dir, l listeners, opts options) (meta.Member, error) {
 	m := meta.Member{
-		Node: f.Identity().NodeID, Replica: f.Identity().Incarnation, Zone: c.Cluster.Zone, Version: with.version, Feature: with.feature,
+		Node: f.Identity().NodeID, Replica: f.Identity().Incarnation, Zone: c.Cluster.Zone, Version: opts.version, Feature: opts.feature,
 		GRPC: advertised(c.Cluster.Advertise, l.byName("grpc")), HTTP: advertised(c.Cluster.HTTPAdvertise, l.byName("http")), Peer: advertised(c.Cluster.PeerAdvertise, l.byName("peer")),
 	}
 	if l.byName("peer") == nil {
@@ -145,18 +145,18 @@ func (c *Config) member(f *datadir.Dir, l listeners, with options) (meta.Member,
 	return m, checkAdvertised("peer_advertise", m.Peer)
 }
 
-func shardOptions(f *datadir.Dir, c *Config, m *metrics, with *options, number uint32) shard.Options {
-	log := with.log.With("group", "shard", "shard", number)
+func shardOptions(f *datadir.Dir, c *Config, m *metrics, opts *options, number uint32) shard.Options {
+	log := opts.log.With("group", "shard", "shard", number)
 	name := fmt.Sprintf("%04d", number)
 	o := shard.Options{
 		Config: shard.Config{
-			Number: number, Cluster: event.FoundedCluster(f.Identity().ClusterID), Replica: f.Identity().Incarnation, Limits: c.Limits,
+			Number: number, Cluster: event.OriginalCluster(f.Identity().ClusterID), Replica: f.Identity().Incarnation, Limits: c.Limits,
 			NewHistory: newHistory, Logger: log, Listener: shardListener(log, m),
 		},
-		FS: with.fs, Dir: f.Path("shards", name), IndexDir: f.Path("index", name), Clock: with.clock,
+		FS: opts.fs, Dir: f.Path("shards", name), IndexDir: f.Path("index", name), Clock: opts.clock,
 		LogListener: m.logListener(), IndexListener: indexListener(m.indexListener(), log),
 	}
-	with.shard(&o)
+	opts.shard(&o)
 	return o
 }
 
@@ -171,16 +171,16 @@ func newHistory() uint64 {
 
 // shardListener returns a listener that logs the shard events that matter to operators.
 func shardListener(log *slog.Logger, m *metrics) *shard.Listener {
-	lastLogged, damage := time.Now(), &corruptionLog{log: log, count: m.corruption}
+	lastLogged, corruption := time.Now(), &corruptionLog{log: log, count: m.corruption}
 	return &shard.Listener{
-		Damaged: damage.report,
+		OnCorruption: corruption.report,
 		Loading: func(done, of int, since time.Duration) {
 			if since > time.Second && (time.Since(lastLogged) > time.Second || done == of) {
 				lastLogged = time.Now()
 				log.Info("loading the index", "segments", done, "of", of, "took", since.Round(time.Millisecond).String())
 			}
 		},
-		Cut: func(c seglog.Cut) {
+		Truncated: func(c seglog.Truncation) {
 			log.Warn("truncated a corrupt batch at the end of the log; a torn write is harmless, but disk corruption may have lost acknowledged events",
 				"file", c.File, "offset", c.Offset, "bytes", c.Bytes, "highest_index", c.HighestIndex, "reason", c.Reason)
 		},
@@ -238,7 +238,7 @@ func (t topicStore) EnsureTopic(ctx context.Context, name string, l gateway.Layo
 // revisions and states, raising the cluster's level if possible.
 func requireImportFeature(group *meta.Meta) func(context.Context) error {
 	return func(ctx context.Context) error {
-		return group.Require(ctx, meta.FeatureResources, "appending with first_revision or per-event states")
+		return group.RequireFeatureLevel(ctx, meta.FeatureResources, "appending with first_revision or per-event states")
 	}
 }
 

@@ -22,12 +22,12 @@ import (
 func newCommandIDPrefix() string { return strings.ToLower(rand.Text()[:13]) }
 
 func (n *Node) newGRPCServer() Server {
-	p := n.parts
+	p := n.components
 	n.grpc = grpcserver.New(grpcserver.Options{
-		Gateway: p.Starting, Limits: p.Limits, Memory: p.Memory, TLS: p.TLS, Plain: p.Plain, TraceEvery: uint64(n.config.TraceEvery),
+		Gateway: p.Starting, Limits: p.Limits, Memory: p.Memory, TLS: p.TLS, AllowPlaintext: p.AllowPlaintext, TraceSampleInterval: uint64(n.config.TraceEvery),
 		Attach: func(caller gateway.Caller, frames *grpcserver.Frames) error {
 			return remote.Serve(frames, func(ctx context.Context, hello *gestav1.Hello, h entity.Handler) (*entity.Attached, *gestav1.Welcome, error) {
-				return n.gate.Attach(ctx, caller, hello, h)
+				return n.gateway.Attach(ctx, caller, hello, h)
 			})
 		},
 		Consume: func(c *grpcserver.Consumer) error { return n.consumers.ServeConsumer(c) },
@@ -38,32 +38,32 @@ func (n *Node) newGRPCServer() Server {
 // Attach attaches an in-process handler. It returns the same errors as the gateway's Attach.
 func (n *Node) Attach(ctx context.Context, hello *gestav1.Hello) (handling.Link, *gestav1.Welcome, error) {
 	return local.Open(ctx, hello, func(ctx context.Context, hello *gestav1.Hello, h entity.Handler) (*entity.Attached, *gestav1.Welcome, error) {
-		return n.gate.Attach(ctx, gateway.Caller{Name: "in process", Identity: authz.Server()}, hello, h)
+		return n.gateway.Attach(ctx, gateway.Caller{Name: "in process", Identity: authz.Server()}, hello, h)
 	})
 }
 
 // entityMetrics holds the metrics for entities and their handlers.
 type entityMetrics struct {
-	kinds    perKindMetrics
-	repeated prometheus.Counter
-	seconds  prometheus.Histogram
-	loads    prometheus.Histogram
-	loaded   prometheus.Counter
-	idle     prometheus.Counter
-	budget   prometheus.Counter
-	resets   prometheus.Counter
-	handlers prometheus.Gauge
+	kinds      perKindMetrics
+	duplicates prometheus.Counter
+	seconds    prometheus.Histogram
+	loads      prometheus.Histogram
+	loaded     prometheus.Counter
+	idle       prometheus.Counter
+	budget     prometheus.Counter
+	resets     prometheus.Counter
+	handlers   prometheus.Gauge
 }
 
 func (m *metrics) entityMetrics() {
 	e := &m.entity
 	e.kinds.commands = m.counterVec("gesta_commands_total", "Entity commands and state queries, by result: ok or an error code. In all entity metrics, the kind label has the value (other) for entity kinds that have never had a handler on this node, and for kinds beyond the first 100.", "kind", "code")
-	e.repeated = m.counter("gesta_commands_repeated_total", "Duplicate commands that returned their original result.")
+	e.duplicates = m.counter("gesta_commands_repeated_total", "Duplicate commands that returned their original result.")
 	e.seconds = m.histogram("gesta_command_seconds", "Command latency from arrival to result, in seconds.", latencyBuckets)
 	e.loads = m.histogram("gesta_entity_load_seconds", "Time to load an entity for a handler, in seconds.", latencyBuckets)
 	e.loaded = m.counter("gesta_entity_load_events_total", "Events read to load entities, excluding snapshots.")
-	forgotten := m.counterVec("gesta_entities_forgotten_total", "Entities evicted from memory, by cause: the kind's idle timeout (idle) or the cache size limit (budget).", "why")
-	e.idle, e.budget = forgotten.WithLabelValues("idle"), forgotten.WithLabelValues("budget")
+	evicted := m.counterVec("gesta_entities_forgotten_total", "Entities evicted from memory, by cause: the kind's idle timeout (idle) or the cache size limit (budget).", "why")
+	e.idle, e.budget = evicted.WithLabelValues("idle"), evicted.WithLabelValues("budget")
 	e.resets = m.counter("gesta_entity_resets_total", "Times that an entity was reloaded from the log because an append was lost or another writer changed its stream.")
 	e.kinds.faults = m.counterVec("gesta_handler_faults_total", "Handler faults, by cause: an invalid result (result), an error or timeout (failure), or a snapshot that could not be stored (state).", "kind", "what")
 	e.kinds.opened = m.counterVec("gesta_handler_breakers_opened_total", "Times that a handler process's circuit breaker opened after repeated failures.", "kind")
@@ -87,20 +87,20 @@ func (n *Node) entityListener() *entity.Listener {
 func (m *metrics) entityListener() *entity.Listener {
 	e := &m.entity
 	return &entity.Listener{
-		Executed: func(kind string, took time.Duration, repeated bool, err error) {
-			e.seconds.Observe(took.Seconds())
+		Executed: func(kind string, elapsed time.Duration, repeated bool, err error) {
+			e.seconds.Observe(elapsed.Seconds())
 			if repeated {
-				e.repeated.Inc()
+				e.duplicates.Inc()
 			}
 			e.kinds.executed(kind, err)
 		},
-		Loaded: func(kind string, events int, took time.Duration) {
+		Loaded: func(kind string, events int, elapsed time.Duration) {
 			e.kinds.served(kind)
-			e.loads.Observe(took.Seconds())
+			e.loads.Observe(elapsed.Seconds())
 			e.loaded.Add(float64(events))
 		},
-		Evicted: func(_, why string) {
-			if why == "idle" {
+		Evicted: func(_, reason string) {
+			if reason == "idle" {
 				e.idle.Inc()
 			} else {
 				e.budget.Inc()

@@ -28,13 +28,13 @@ var (
 func (n *Node) entitySinks() (*outbox.Outbox, func(string, *resource.Subscription, runner.Log) (subscription.Sink, error)) {
 	receipts := inbox.LogStore{Router: n.engine.router, Meta: n.engine.host.Meta()}
 	execute := func(ctx context.Context, c *entity.Call) (entity.Outcome, error) {
-		return n.gate.ExecuteOne(ctx, subscriptionCaller, c)
+		return n.gateway.ExecuteOne(ctx, subscriptionCaller, c)
 	}
 	actions := outbox.New(outbox.Options{
 		Execute: execute, Receipts: inbox.CreatingStore{LogStore: receipts}, Finished: n.metrics.actionMetrics(), Logger: n.log.With("part", "actions"),
 	})
 	return actions, func(id string, s *resource.Subscription, log runner.Log) (subscription.Sink, error) {
-		lead, _ := log.(router.Lead)
+		lead, _ := log.(router.LeaderHandle)
 		if s.Topic == event.Outbox {
 			return actions.Sink(lead.Shard), nil
 		}

@@ -109,7 +109,7 @@ func limitField(row limits.Row) Field {
 	}
 	return Field{
 		Name: "limits." + row.Name, Kind: kind, Default: row.Text(row.Default),
-		Help: "limit: " + row.What, Reason: row.Reason, Range: row.Text(row.Min) + " to " + row.Text(row.Max),
+		Help: "limit: " + row.Description, Reason: row.Reason, Range: row.Text(row.Min) + " to " + row.Text(row.Max),
 		Get: func(c *Config) string { return row.Text(row.Get(&c.Limits)) },
 		Set: func(c *Config, s string) error {
 			v, err := parse(s)

@@ -93,7 +93,7 @@ var shardGauges = []metricDoc{
 	{Name: "gesta_shard_removal_age_seconds", Help: "Age of the oldest segment deletion or erasure that has not been applied to this node's files yet; 0 if there is none.", Labels: byShard},
 }
 
-func shardValues(s *gestav1.ShardStatus, queued int64, removals shard.Removals, stopped bool) []float64 {
+func shardValues(s *gestav1.ShardStatus, queued int64, removals shard.RemovalStatus, stopped bool) []float64 {
 	lag := max(s.CommitIndex, s.AppliedIndex) - s.AppliedIndex
 	values := []float64{boolToFloat(stopped), boolToFloat(s.Role == "leader")}
 	for _, n := range []uint64{s.Term, s.LastIndex, s.CommitIndex, s.AppliedIndex, lag, s.LastOffset, s.Segments, s.UnsealedSegments, s.LogBytes, s.IndexBytes} {

@@ -42,8 +42,8 @@ func (h HTTPConfig) settings() httpserver.Settings {
 
 func (n *Node) newHTTPServer() Server {
 	return httpserver.New(httpserver.Options{
-		Gateway: n.starting, Metrics: n.metrics.handler(), TLS: n.parts.WebTLS, Plain: n.parts.Plain, Logger: n.log,
-		Settings: n.config.Web.settings(), Memory: n.parts.Memory, CheckHost: n.parts.CheckHost, Console: n.console,
+		Gateway: n.starting, Metrics: n.metrics.handler(), TLS: n.components.WebTLS, AllowPlaintext: n.components.AllowPlaintext, Logger: n.log,
+		Settings: n.config.Web.settings(), Memory: n.components.Memory, CheckHost: n.components.CheckHost, Console: n.console,
 		Version: func() httpserver.Version {
 			i := n.dataDir.Identity()
 			return httpserver.Version{Version: n.version, Go: runtime.Version(), OS: runtime.GOOS, Arch: runtime.GOARCH, Node: i.NodeID, Cluster: i.ClusterID}
@@ -74,7 +74,7 @@ func (n *Node) newHostCheck(o *options) func(*http.Request) error {
 		policy.Hosts = append(policy.Hosts, strings.ToLower(host))
 	}
 	return func(r *http.Request) error {
-		if n.authorizer.Policy().Closed {
+		if n.authorizer.Policy().Enforced {
 			return nil
 		}
 		return policy.Check(r)
@@ -84,8 +84,8 @@ func (n *Node) newHostCheck(o *options) func(*http.Request) error {
 // httpTimeouts returns the HTTP settings that are durations.
 func httpTimeouts() []Field {
 	d := httpserver.DefaultSettings()
-	one := func(name string, otherwise time.Duration, help, reason string, at func(*Config) *time.Duration) Field {
-		return duration(Field{Name: name, Default: otherwise.String(), Range: httpTimeoutRange, Help: help, Reason: reason}, at)
+	one := func(name string, fallback time.Duration, help, reason string, at func(*Config) *time.Duration) Field {
+		return duration(Field{Name: name, Default: fallback.String(), Range: httpTimeoutRange, Help: help, Reason: reason}, at)
 	}
 	write := one("http_write_timeout", d.WriteTimeout, "timeout for producing and writing an HTTP response. For a streaming response, it applies to each chunk",
 		"an append can wait up to 10 s for its result", func(c *Config) *time.Duration { return &c.Web.WriteTimeout })

@@ -39,7 +39,7 @@ func TestHostCheckAppliesInPermissiveMode(t *testing.T) {
 	n.config.HTTP, n.config.Insecure, n.config.Cluster.HTTPAdvertise = ":7080", true, "N1.example.test:7080"
 	check := n.newHostCheck(newOptions(nil))
 	for _, enforced := range []bool{false, true} {
-		n.authorizer.Set(authz.NewPolicy(authz.PolicySpec{Closed: enforced}))
+		n.authorizer.Set(authz.NewPolicy(authz.PolicySpec{Enforced: enforced}))
 		for host, allowed := range map[string]bool{"n2:7080": true, "n1.example.test:7080": true, "evil.test:7080": enforced} {
 			if err := check(&http.Request{Host: host, Header: http.Header{"User-Agent": {"Mozilla/5.0"}}}); (err == nil) != allowed {
 				t.Errorf("enforced %t, host %s: %v", enforced, host, err)

@@ -26,7 +26,7 @@ func (c *Config) checkInitialAccess() error {
 
 // checkBootstrap refuses to bootstrap a multi-node cluster in enforced mode without mutual TLS, because the nodes would
 // reject each other.
-func (c *Config) checkBootstrap(f *cluster.Forming) error {
+func (c *Config) checkBootstrap(f *cluster.BootstrapConfig) error {
 	if c.StartsEnforced() && max(len(f.Initial), f.Count) > 1 && c.Cluster.PeerCA == "" {
 		return invalidSetting("initial_access", "is %s, which requires nodes to authenticate each other; set tls.cert, tls.key and tls.peer_ca on every node, or set initial_access to permissive", c.InitialAccess)
 	}
@@ -35,7 +35,7 @@ func (c *Config) checkBootstrap(f *cluster.Forming) error {
 
 // warnIfPermissive logs a warning if initial_access requests enforced mode but the existing cluster is permissive.
 func (c *Config) warnIfPermissive(log *slog.Logger, p *authz.Policy) {
-	if c.StartsEnforced() && !p.Closed && !p.Unknown {
+	if c.StartsEnforced() && !p.Enforced && !p.NotLoaded {
 		log.Warn("access control is disabled: initial_access applies only to a new cluster; run gesta access enable to enforce it")
 	}
 }

@@ -10,7 +10,7 @@ import (
 )
 
 // Only kinds that have a handler get their own label value, up to a limit.
-func TestMetricsNameKinds(t *testing.T) {
+func TestMetricsAreLabeledByKind(t *testing.T) {
 	m := newMetrics()
 	l := m.entityListener()
 	l.Executed("made-up", 0, false, errs.New(errs.Unavailable, "no handler is attached"))

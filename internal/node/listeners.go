@@ -50,7 +50,7 @@ func builtinListeners() []listenerSpec {
 		{"grpc", "grpc", stageClients, (*Node).newGRPCServer, "canceled in-flight gRPC requests"},
 		{"http", "http", stageClients, (*Node).newHTTPServer, "canceled in-flight HTTP requests"},
 		{"peer", "peer_listen", stagePeers, (*Node).newPeerServer, ""},
-		{"admin", "admin", stageAlways, (*Node).newAdminServer, ""},
+		{"admin", "admin", stageAlways, (*Node).newProfileServer, ""},
 	}
 }
 

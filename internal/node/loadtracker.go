@@ -41,9 +41,9 @@ func (t *loadTracker) load() cluster.Load {
 		return cluster.Load{}
 	}
 	from, to := t.samples[0], t.samples[len(t.samples)-1]
-	took := to.at.Sub(from.at).Seconds()
+	elapsed := to.at.Sub(from.at).Seconds()
 	appends := to.appends - from.appends
-	l := cluster.Load{Appends: float64(appends) / took, Processors: (to.cpu - from.cpu).Seconds() / took}
+	l := cluster.Load{Appends: float64(appends) / elapsed, CPUs: (to.cpu - from.cpu).Seconds() / elapsed}
 	if appends > 0 {
 		l.AppendLatency = (to.waited - from.waited) / time.Duration(appends)
 	}

@@ -13,17 +13,17 @@ func TestLoadCoversRecentWindow(t *testing.T) {
 		b.record(sample{at.Add(after), appends, time.Duration(appends*appends) * time.Millisecond, processor})
 	}
 	note(0, 5, time.Second)
-	if l := b.load(); l.Appends != 0 || l.Processors != 0 {
+	if l := b.load(); l.Appends != 0 || l.CPUs != 0 {
 		t.Errorf("after one sample: %+v", l)
 	}
 	note(2*time.Second, 25, 2*time.Second)
-	if l := b.load(); l.Appends != 10 || l.Processors != 0.5 || l.AppendLatency != 30*time.Millisecond {
+	if l := b.load(); l.Appends != 10 || l.CPUs != 0.5 || l.AppendLatency != 30*time.Millisecond {
 		t.Errorf("after two seconds: %+v", l)
 	}
 	for i := range 20 {
 		note(time.Duration(3+i)*time.Second, 25, 2*time.Second)
 	}
-	if l := b.load(); l.Appends != 0 || l.Processors != 0 || l.AppendLatency != 0 || len(b.samples) > 11 {
+	if l := b.load(); l.Appends != 0 || l.CPUs != 0 || l.AppendLatency != 0 || len(b.samples) > 11 {
 		t.Errorf("after twenty idle seconds: %+v of %d samples", l, len(b.samples))
 	}
 }

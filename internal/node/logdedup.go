@@ -74,12 +74,12 @@ func (s *recentLines) observe(now time.Time, message, rest string) (missed int, 
 	if len(s.lines) >= maxTrackedLines {
 		s.evict(now)
 	}
-	line, alike := s.stats(message+"\x00"+rest, now), s.stats(message, now)
-	if line.times > 0 || alike.times >= maxLinesPerMessage {
+	line, similar := s.stats(message+"\x00"+rest, now), s.stats(message, now)
+	if line.times > 0 || similar.times >= maxLinesPerMessage {
 		line.suppressed++
 		return 0, true
 	}
-	line.times, alike.times = 1, alike.times+1
+	line.times, similar.times = 1, similar.times+1
 	missed, line.suppressed = line.suppressed, 0
 	return missed, false
 }
@@ -111,11 +111,11 @@ func (s *recentLines) evict(now time.Time) {
 
 // WithAttrs implements slog.Handler.
 func (h *dedupHandler) WithAttrs(attrs []slog.Attr) slog.Handler {
-	with := h.attrsKey
+	key := h.attrsKey
 	for _, a := range attrs {
-		with += "\x00" + a.String()
+		key += "\x00" + a.String()
 	}
-	return &dedupHandler{h.Handler.WithAttrs(attrs), with, h.recent}
+	return &dedupHandler{h.Handler.WithAttrs(attrs), key, h.recent}
 }
 
 // WithGroup implements slog.Handler.

@@ -21,16 +21,16 @@ func newTimedLogger(t *testing.T) *timedLogger {
 	return s
 }
 
-func (s *timedLogger) logAt(level slog.Level, text string, shard int, why string) {
+func (s *timedLogger) logAt(level slog.Level, text string, shard int, reason string) {
 	r := slog.NewRecord(s.now, level, text, 0)
-	r.Add("error", why)
+	r.Add("error", reason)
 	if err := s.log.With("shard", shard).Handler().Handle(s.t.Context(), r); err != nil {
 		s.t.Fatal(err)
 	}
 }
 
 // A repeated error is logged once a minute with its repeat count, and a new error is logged immediately.
-func TestRepeatsAreLoggedOnceAMinute(t *testing.T) {
+func TestDuplicateLinesAreSuppressed(t *testing.T) {
 	s := newTimedLogger(t)
 	for range 600 { // two minutes
 		s.logAt(slog.LevelError, "not sealed", 1, "no space left on device")

@@ -39,7 +39,7 @@ type metrics struct {
 	readSeconds prometheus.Histogram
 
 	topicsCreated, topicsDeleted prometheus.Counter
-	refused                      *prometheus.CounterVec
+	rejected                     *prometheus.CounterVec
 
 	syncSeconds, writeBytes, writeEntries prometheus.Histogram
 	prepareSeconds                        prometheus.Histogram
@@ -97,9 +97,9 @@ func (m *metrics) gatewayMetrics() {
 	m.readSeconds = m.histogram("gesta_read_batch_seconds", "Time to fetch the next batch for a read that has not caught up, in seconds.", latencyBuckets)
 	m.topicsCreated = m.counter("gesta_topics_created_total", "Topics created.")
 	m.topicsDeleted = m.counter("gesta_topics_deleted_total", "Topics deleted.")
-	m.refused = m.counterVec("gesta_access_refused_total", "Requests denied by access control, by action.", "action")
+	m.rejected = m.counterVec("gesta_access_refused_total", "Requests denied by access control, by action.", "action")
 	for _, action := range authz.Actions() {
-		m.refused.WithLabelValues(action)
+		m.rejected.WithLabelValues(action)
 	}
 }
 
@@ -146,15 +146,15 @@ func (m *metrics) gatewayListener() *gateway.Listener {
 }
 
 // appendDone records the result of an append. It is on the hot path.
-func (m *metrics) appendDone(took time.Duration, events, bytes int, err error) {
-	m.appendSeconds.Observe(took.Seconds())
+func (m *metrics) appendDone(elapsed time.Duration, events, bytes int, err error) {
+	m.appendSeconds.Observe(elapsed.Seconds())
 	if err != nil {
 		m.appends[errs.RowOf(errs.CodeOf(err)).Code].Inc()
 		return
 	}
 	m.appendedOK.Inc()
 	m.appendCount.Add(1)
-	m.appendNanos.Add(int64(took))
+	m.appendNanos.Add(int64(elapsed))
 	m.appendEvents.Add(float64(events))
 	m.appendBytes.Add(float64(bytes))
 }
@@ -162,24 +162,24 @@ func (m *metrics) appendDone(took time.Duration, events, bytes int, err error) {
 // logListener returns the callbacks that record the activity of a segment log in metrics.
 func (m *metrics) logListener() *seglog.Listener {
 	return &seglog.Listener{
-		Synced: func(took time.Duration, bytes, entries int) {
-			m.syncSeconds.Observe(took.Seconds())
+		Synced: func(elapsed time.Duration, bytes, entries int) {
+			m.syncSeconds.Observe(elapsed.Seconds())
 			m.writeBytes.Observe(float64(bytes))
 			m.writeEntries.Observe(float64(entries))
 		},
-		Rolled:    func(uint64) { m.rolled.Inc() },
-		Prepared:  func(took time.Duration) { m.prepareSeconds.Observe(took.Seconds()) },
-		Sealed:    func(uint64) { m.sealed.Inc() },
-		Truncated: func(uint64) { m.truncated.Inc() },
-		Cut:       func(seglog.Cut) { m.cuts.Inc() },
-		Poisoned:  func(error) { m.poisoned.Set(1) },
+		Rolled:        func(uint64) { m.rolled.Inc() },
+		Preallocated:  func(elapsed time.Duration) { m.prepareSeconds.Observe(elapsed.Seconds()) },
+		Sealed:        func(uint64) { m.sealed.Inc() },
+		Truncated:     func(uint64) { m.truncated.Inc() },
+		TailTruncated: func(seglog.Truncation) { m.cuts.Inc() },
+		Poisoned:      func(error) { m.poisoned.Set(1) },
 	}
 }
 
 func (m *metrics) indexListener() *index.Listener {
 	return &index.Listener{
 		Discarded: func(string, error) { m.indexDiscarded.Inc() },
-		Built:     func(_ index.Built, took time.Duration) { m.indexBuild.Observe(took.Seconds()) },
-		Ingested:  func(_ index.SegmentSummary, took time.Duration) { m.indexIngest.Observe(took.Seconds()) },
+		Built:     func(_ index.BuiltTable, elapsed time.Duration) { m.indexBuild.Observe(elapsed.Seconds()) },
+		Ingested:  func(_ index.SegmentSummary, elapsed time.Duration) { m.indexIngest.Observe(elapsed.Seconds()) },
 	}
 }

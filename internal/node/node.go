@@ -36,13 +36,13 @@ import (
 
 // Node is a running server.
 type Node struct {
-	config  Config
-	log     *slog.Logger
-	version string
-	console fs.FS // nil if the node serves no console
-	metrics *metrics
-	parts   *Parts
-	dataDir *datadir.Dir
+	config     Config
+	log        *slog.Logger
+	version    string
+	console    fs.FS // nil if the node serves no console
+	metrics    *metrics
+	components *Components
+	dataDir    *datadir.Dir
 	// adminAuth is atomic because the admin listener starts before it is set.
 	adminAuth    atomic.Pointer[authn.AdminAuth]
 	access       authn.Authorizer
@@ -50,7 +50,7 @@ type Node struct {
 	certificates *certificates  // nil without TLS
 	authn        *authn.Server
 	engine       *engine
-	gate         *gateway.Gateway
+	gateway      *gateway.Gateway
 	states       gateway.SinkStates
 	disk         *diskMonitor
 	load         loadTracker
@@ -83,8 +83,8 @@ type Node struct {
 
 // Start opens the data directory and serves requests until Close is called. It returns once the node accepts appends.
 // If a step fails or ctx is done first, Start releases everything that it opened and returns the error.
-func Start(ctx context.Context, c Config, with ...Option) (*Node, error) {
-	o := newOptions(with)
+func Start(ctx context.Context, c Config, opts ...Option) (*Node, error) {
+	o := newOptions(opts)
 	if err := c.Validate(); err != nil {
 		return nil, err
 	}
@@ -117,9 +117,9 @@ func (n *Node) open(ctx context.Context, o *options) (err error) {
 		return err
 	}
 	n.clients = newConnLimiter(openFilesLimit(), n.log)
-	n.parts = &Parts{
+	n.components = &Components{
 		Starting: n.starting, Limits: &c.Limits, Memory: gateway.NewMemory(c.inFlightLimit(), &c.Limits),
-		TLS: o.certificates.server(true), WebTLS: o.certificates.server(c.Web.ClientCertificates), Plain: c.prefersTLS(), Logger: n.log, Caller: c.compatIdentity(),
+		TLS: o.certificates.server(true), WebTLS: o.certificates.server(c.Web.ClientCertificates), AllowPlaintext: c.prefersTLS(), Logger: n.log, Caller: c.compatIdentity(),
 		CheckHost: n.newHostCheck(o),
 	}
 	n.serve(stageAlways)
@@ -150,7 +150,7 @@ func (n *Node) open(ctx context.Context, o *options) (err error) {
 		return err
 	}
 	n.sources = n.newSources(o)
-	n.openGate(o)
+	n.openGateway(o)
 	n.serveResources(o.sinks)
 	n.openMetrics()
 	if n.engine.peers == nil {
@@ -158,7 +158,7 @@ func (n *Node) open(ctx context.Context, o *options) (err error) {
 			return invalidSetting("peer_listen", "is not set, but this node must reach other voters (%s); start it with its previous peer address, or see gesta recover if the other nodes are permanently lost", strings.Join(others, ", "))
 		}
 		// On a standalone node, wait for the first shard. No other node can take over its leadership afterward.
-		if err := n.engine.host.Serving(ctx, gateway.FirstShard); err != nil {
+		if err := n.engine.host.WaitServing(ctx, gateway.FirstShard); err != nil {
 			return err
 		}
 	}
@@ -173,7 +173,7 @@ func (n *Node) open(ctx context.Context, o *options) (err error) {
 	actions := n.startTimers(o)
 	n.startRetention(o, actions.CountPending)
 	n.startSchemas()
-	repeated, err := n.dataDir.RepeatErasures(ctx, n.erasures.Repeat)
+	repeated, err := n.dataDir.ReapplyErasures(ctx, n.erasures.Reapply)
 	if repeated > 0 {
 		n.log.Info("repeated the erasures that were requested after the restored time", "erasures", repeated)
 	}
@@ -182,12 +182,12 @@ func (n *Node) open(ctx context.Context, o *options) (err error) {
 	}
 	n.authn.AwaitKnown(ctx, meta.LeaderTimeout)
 	c.warnIfPermissive(n.log, n.authorizer.Policy())
-	n.listeners.open(n.gate)
-	n.starting.gate.Store(n.gate)
+	n.listeners.open(n.gateway)
+	n.starting.gateway.Store(n.gateway)
 	n.startBackground()
 	n.startWebhooks(hooks)
 	for _, workers := range o.workers {
-		n.engine.router.Leads(workers(n.gate, n.parts))
+		n.engine.router.RegisterWorker(workers(n.gateway, n.components))
 	}
 	for _, d := range o.extraServers {
 		n.log.Info("listening", "door", d.Name, "addr", n.listeners.addr(d.Name))
@@ -227,31 +227,31 @@ func (n *Node) startPush(ctx context.Context, version string) {
 	}
 }
 
-func (n *Node) openGate(o *options) {
+func (n *Node) openGateway(o *options) {
 	i := n.engine.host.Identity()
 	group := n.engine.host.Meta()
 	n.initAuthn(o)
 	n.timerControl = &timers.Controller{Meta: group, Router: n.engine.router, Others: n.engine.callOthers, TestClock: n.config.Timers.TestClock, Clock: o.clock}
 	n.timerControl.ServePeers(&n.engine.mux)
 	n.policies = retention.NewPolicies(group)
-	n.gate = gateway.New(gateway.Options{
-		Histories: requireImportFeature(group),
-		Forms:     n.engine.schemas,
-		Keep: func(ctx context.Context, t *gateway.Topic, all bool) *gestav1.TopicKeep {
+	n.gateway = gateway.New(gateway.Options{
+		EnableHistoryImport: requireImportFeature(group),
+		Converter:           n.engine.schemas,
+		Retention: func(ctx context.Context, t *gateway.Topic, all bool) *gestav1.TopicKeep {
 			return n.retention.Describe(ctx, t, all)
 		},
 		Authorizer: n.access, Authenticator: n.authn,
-		Log: n.engine.router, Topics: topicStore{group}, Cursors: cursorStore{group}, Reserved: group.Reserved, ClusterReady: n.clusterReady, Limits: &n.config.Limits, Clock: o.clock, Listener: n.metrics.gatewayListener(), Tracer: n.push.Tracer(), Checks: o.checks,
+		Log: n.engine.router, Topics: topicStore{group}, Cursors: cursorStore{group}, IsReserved: group.Reserved, ClusterReady: n.clusterReady, Limits: &n.config.Limits, Clock: o.clock, Listener: n.metrics.gatewayListener(), Tracer: n.push.Tracer(), Checks: o.checks,
 		Identity: gateway.Identity{
 			NodeID: i.Node, ClusterID: i.Cluster, ClusterName: n.config.Cluster.Name, Version: o.version, Started: time.Now(),
 			CORSAnyOrigin: slices.Contains(splitList(n.config.Web.CORSOrigins), "*"),
 		},
 		Entities: &gateway.EntityOptions{
 			Logger: n.log.With("part", "entities"), Listener: n.entityListener(), IDs: newCommandIDPrefix(),
-			Placement: n.engine.host, Nodes: n.engine.entityPeers(), Others: n.engine.otherReplicas,
+			Placement: n.engine.host, Nodes: n.engine.entityPeers(), OtherMembers: n.engine.otherReplicas,
 			EveryState: func() bool { return n.engine.host.FeatureLevel() >= meta.FeatureResources },
-			Kept:       n.policies.Compaction,
-			Migrations: func() entity.Migrations { return n.engine.schemas.Reading() },
+			Compaction: n.policies.Compaction,
+			Migrations: func() entity.Migrations { return n.engine.schemas.View() },
 
 			EnableActions: func(ctx context.Context, kinds []string) error {
 				ctx, cancel := context.WithTimeout(ctx, gateway.DefaultTimeout)
@@ -261,13 +261,13 @@ func (n *Node) openGate(o *options) {
 			ClockShift: n.timerControl.CommandShift(),
 		},
 	})
-	n.states = gateway.SinkStates{Gateway: n.gate, Caller: subscriptionCaller, ClusterWrites: n.engine.host.Writes}
-	gestav1.RegisterClusterServer(n.gate.Admin(), n.clusterAdmin())
-	gestav1.RegisterAccessServer(n.gate.Admin(), n.authn)
+	n.states = gateway.SinkStates{Gateway: n.gateway, Caller: subscriptionCaller, ClusterWrites: n.engine.host.WrittenState}
+	gestav1.RegisterClusterServer(n.gateway.Admin(), n.clusterAdmin())
+	gestav1.RegisterAccessServer(n.gateway.Admin(), n.authn)
 	n.authn.ServePeers(&n.engine.mux)
-	n.disk = &diskMonitor{fs: o.fs, dir: n.config.Data, minFree: uint64(n.config.MinFreeDisk), gate: n.gate, log: n.log}
+	n.disk = &diskMonitor{fs: o.fs, dir: n.config.Data, minFree: uint64(n.config.MinFreeDisk), gateway: n.gateway, log: n.log}
 	if n.engine.peers != nil {
-		n.disk.low = n.engine.host.LowDisk
+		n.disk.low = n.engine.host.SetLowDisk
 		n.engine.peers.health.Store(n.localHealth)
 	}
 	n.disk.poll()
@@ -282,17 +282,17 @@ func (n *Node) clusterAdmin() *clusteradmin.Server {
 
 // localHealth returns the parts of this node's health that package cluster cannot determine by itself.
 func (n *Node) localHealth() cluster.Health {
-	h := cluster.Health{Started: n.gate.Identity().Started, Load: n.load.load()}
-	ready, checks := n.gate.Ready()
+	h := cluster.Health{Started: n.gateway.Identity().Started, Load: n.load.load()}
+	ready, checks := n.gateway.Ready()
 	h.Ready, h.Reasons = ready, append(n.certificates.expiryWarnings(), n.engine.peers.rejections()...)
 	for _, c := range checks {
 		if !c.OK {
 			h.Reasons = append(h.Reasons, c.Reason)
 		}
 	}
-	n.gate.EvictConflictingHandlers()
-	for _, s := range n.gate.EntityStats().Serving {
-		h.Serving = append(h.Serving, cluster.Serving(s))
+	n.gateway.EvictConflictingHandlers()
+	for _, s := range n.gateway.EntityStats().Serving {
+		h.Serving = append(h.Serving, cluster.ServiceHandlers(s))
 	}
 	d := n.disk.disk()
 	h.Disk = cluster.Disk{Free: d.Free, MinFree: d.Floor, Total: d.Total}
@@ -303,10 +303,10 @@ func (n *Node) openMetrics() {
 	shards := n.engine.shards
 	n.metrics.gauges(gaugeSources{
 		shards: shards.values,
-		topics: n.engine.host.Meta().Count, disk: n.disk.disk, connections: n.listeners.connections, streams: n.grpc.Streams,
+		topics: n.engine.host.Meta().TopicCount, disk: n.disk.disk, connections: n.listeners.connections, streams: n.grpc.Streams,
 		index:    shards.index,
 		freed:    shards.freed,
-		entities: n.gate.EntityStats,
+		entities: n.gateway.EntityStats,
 	})
 	n.metrics.clusterGauges(n.engine.host, n.clusterAdmin())
 	n.metrics.expiryGauge(n.certificates)
@@ -326,7 +326,7 @@ func (n *Node) startBackground() {
 	ctx, stop := context.WithCancel(context.Background())
 	n.stopBackground = stop
 	publishReadiness := func() {
-		ready, _ := n.gate.Ready()
+		ready, _ := n.gateway.Ready()
 		n.listeners.setReady(ready)
 	}
 	publishReadiness()
@@ -370,8 +370,8 @@ func (n *Node) Connect() *rpc.Direct { return n.grpc.Connect(n.Addr()) }
 // AdminAddr returns the address of the pprof listener, or "" if it is disabled.
 func (n *Node) AdminAddr() string { return n.listeners.addr("admin") }
 
-// Gate returns the gateway to which the node's servers pass requests.
-func (n *Node) Gate() *gateway.Gateway { return n.gate }
+// Gateway returns the gateway to which the node's servers pass requests.
+func (n *Node) Gateway() *gateway.Gateway { return n.gateway }
 
 // ID returns the node ID.
 func (n *Node) ID() string { return n.dataDir.Identity().NodeID }
@@ -394,15 +394,15 @@ func (n *Node) close(ctx context.Context) error {
 	began := time.Now()
 	n.log.Info("draining", "timeout", n.config.DrainTimeout.String())
 	n.stopBackground()
-	n.gate.Drain()
-	n.gate.DrainEntities()
+	n.gateway.Drain()
+	n.gateway.DrainEntities()
 	n.engine.router.Drain(ctx)
 	if err := n.engine.host.Drain(ctx); err != nil {
 		n.log.Warn("failed to transfer leadership", "error", err)
 	}
 	n.closeServers(ctx, stageClients)
 	n.stopWebhooks()
-	n.gate.CloseEntities()
+	n.gateway.CloseEntities()
 	n.closeServers(ctx, stageAlways)
 	if err := n.push.Close(ctx); err != nil { // must precede closing the components that the metrics read
 		n.log.Warn("failed to export the final traces or metrics", "error", err)
@@ -431,8 +431,8 @@ func (n *Node) abortStart() {
 	n.closeServers(canceled, stageAlways)
 	n.listeners.release()
 	_ = n.push.Close(canceled)
-	if n.gate != nil {
-		n.gate.CloseEntities()
+	if n.gateway != nil {
+		n.gateway.CloseEntities()
 	}
 	n.backups.Close(canceled)
 	if n.engine != nil {

@@ -52,9 +52,9 @@ func testContext(t *testing.T) context.Context {
 	return ctx
 }
 
-func start(t *testing.T, c Config, with ...Option) *Node {
+func start(t *testing.T, c Config, opts ...Option) *Node {
 	t.Helper()
-	n, err := Start(testContext(t), c, append([]Option{scannedLog()}, with...)...)
+	n, err := Start(testContext(t), c, append([]Option{scannedLog()}, opts...)...)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -156,7 +156,7 @@ func TestReadyVersionAndMetrics(t *testing.T) {
 	}
 }
 
-func TestRefusedStartsLeaveNothingBehind(t *testing.T) {
+func TestFailedStartReleasesResources(t *testing.T) {
 	taken, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
@@ -210,7 +210,7 @@ func TestDrainEndsReadsAndReportsNotReady(t *testing.T) {
 	if _, err := s.Recv(); err == nil || !strings.Contains(err.Error(), "shutting down") {
 		t.Fatal(err)
 	}
-	if ready, checks := n.gate.Ready(); ready || checks[2].OK {
+	if ready, checks := n.gateway.Ready(); ready || checks[2].OK {
 		t.Fatal(checks)
 	}
 }
@@ -228,7 +228,7 @@ func TestMinFreeDiskRejectsAppends(t *testing.T) {
 	disk := &fullDisk{FS: vfs.OS(), free: 1 << 40}
 	var out strings.Builder
 	n := start(t, testConfig(t, t.TempDir()))
-	w := &diskMonitor{fs: disk, dir: n.config.Data, minFree: 256 << 20, gate: n.gate, log: slog.New(slog.NewTextHandler(&out, nil))}
+	w := &diskMonitor{fs: disk, dir: n.config.Data, minFree: 256 << 20, gateway: n.gateway, log: slog.New(slog.NewTextHandler(&out, nil))}
 	n.stopBackground() // the test polls manually from here on
 	log := dial(t, n)
 	put(t, log, "orders", "1")
@@ -240,7 +240,7 @@ func TestMinFreeDiskRejectsAppends(t *testing.T) {
 		if (failed != nil) != refused || refused && !strings.Contains(failed.Error(), "min_free_disk") {
 			t.Fatalf("with %d free: %v", free, failed)
 		}
-		if ready, _ := n.gate.Ready(); ready == refused {
+		if ready, _ := n.gateway.Ready(); ready == refused {
 			t.Fatalf("with %d free ready is %v", free, ready)
 		}
 	}
@@ -253,7 +253,7 @@ func TestMinFreeDiskRejectsAppends(t *testing.T) {
 	}
 }
 
-func TestRunEndsWhenItIsStoppedBeforeItServes(t *testing.T) {
+func TestRunStopsDuringStartup(t *testing.T) {
 	c := testConfig(t, t.TempDir())
 	ctx, stop := context.WithCancel(testContext(t))
 	stop()
@@ -344,7 +344,7 @@ func TestStartingIsNotReady(t *testing.T) {
 	}
 	r := new(readiness)
 	topics := gatewaytest.NewTopics()
-	r.gate.Store(gateway.New(gateway.Options{Log: gatewaytest.Log(topics, gatewaytest.NewShard()), Topics: topics}))
+	r.gateway.Store(gateway.New(gateway.Options{Log: gatewaytest.Log(topics, gatewaytest.NewShard()), Topics: topics}))
 	if ready, checks := r.Ready(); !ready {
 		t.Fatal(fmt.Sprint(checks))
 	}

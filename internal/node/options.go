@@ -73,13 +73,13 @@ func WithSecrets(read func(name string) (string, error)) Option {
 	return func(o *options) { o.secrets, o.readSecret = supervisor.NewSecrets(read), read }
 }
 
-func newOptions(with []Option) *options {
+func newOptions(opts []Option) *options {
 	o := &options{
 		version: "unknown", log: slog.New(slog.DiscardHandler), fs: vfs.OS(), clock: clock.System(), network: osNetwork{},
-		feature: cluster.Feature, shard: func(*shard.Options) {},
+		feature: cluster.MaxFeatureLevel, shard: func(*shard.Options) {},
 		retention: func(*retention.Options) {}, sinkUsage: func() SinkUsage { return SinkUsage{} }, onListen: func(*Node) {},
 	}
-	for _, set := range with {
+	for _, set := range opts {
 		set(o)
 	}
 	o.log = deduplicated(o.log)
@@ -93,9 +93,9 @@ func WithVersion(v string) Option { return func(o *options) { o.version = v } }
 // once a minute.
 func WithLogger(l *slog.Logger) Option { return func(o *options) { o.log = l } }
 
-// WithGreeting registers a function that is called as soon as the node's addresses are known, before the first log
+// WithOnListen registers a function that is called as soon as the node's addresses are known, before the first log
 // line.
-func WithGreeting(greet func(*Node)) Option { return func(o *options) { o.onListen = greet } }
+func WithOnListen(onListen func(*Node)) Option { return func(o *options) { o.onListen = onListen } }
 
 // WithFS makes the node store its data on fsys instead of the operating system's file system.
 func WithFS(fsys vfs.FS) Option { return func(o *options) { o.fs = fsys } }
@@ -117,31 +117,31 @@ func WithRetention(change func(*retention.Options)) Option {
 	return func(o *options) { o.retention = change }
 }
 
-// Parts holds the shared components that a node provides to extensions. Supplying protocols as extensions lets a
+// Components holds the shared components that a node provides to extensions. Supplying protocols as extensions lets a
 // program link only the ones that it uses.
-type Parts struct {
-	Starting rpc.Starting // reports why the node is not ready before the gateway exists
-	Limits   *limits.Limits
-	Memory   *gateway.Memory // memory budget for requests and responses, shared by all connections
-	TLS      *tls.Config     // for clients; nil means plaintext
-	WebTLS   *tls.Config     // for HTTP, where client certificates are opt-in; nil means plaintext
-	Plain    bool            // accept plaintext in addition to TLS
-	Logger   *slog.Logger
-	Caller   *authz.Identity // identity of compatibility clients without credentials; may be nil
+type Components struct {
+	Starting       rpc.Starting // reports why the node is not ready before the gateway exists
+	Limits         *limits.Limits
+	Memory         *gateway.Memory // memory budget for requests and responses, shared by all connections
+	TLS            *tls.Config     // for clients; nil means plaintext
+	WebTLS         *tls.Config     // for HTTP, where client certificates are opt-in; nil means plaintext
+	AllowPlaintext bool            // accept plaintext in addition to TLS
+	Logger         *slog.Logger
+	Caller         *authz.Identity // identity of compatibility clients without credentials; may be nil
 	// CheckHost returns an error for an HTTP request that may be a DNS rebinding attack.
 	CheckHost func(*http.Request) error
 }
 
 // RPC returns the options for a gRPC server that uses these components.
-func (p *Parts) RPC() rpc.Options {
-	return rpc.Options{Starting: p.Starting, Limits: p.Limits, Memory: p.Memory, TLS: p.TLS, Plain: p.Plain, Caller: p.Caller}
+func (p *Components) RPC() rpc.Options {
+	return rpc.Options{Starting: p.Starting, Limits: p.Limits, Memory: p.Memory, TLS: p.TLS, AllowPlaintext: p.AllowPlaintext, Caller: p.Caller}
 }
 
 // ExtraServer describes an additional listener for clients that use another protocol.
 type ExtraServer struct {
 	Name string // used in logs and errors
 	Addr string // HOST:PORT; port 0 selects a free port
-	New  func(*Parts) Server
+	New  func(*Components) Server
 	// Setting is the name of the setting that controls the address, for use in errors. It defaults to Name.
 	Setting string
 }
@@ -152,8 +152,8 @@ func WithServer(d ExtraServer) Option {
 }
 
 // Workers is called once the node is serving, and returns a function to run on the leader of each shard. See
-// router.Router.Leads for that function's arguments.
-type Workers func(g *gateway.Gateway, p *Parts) func(context.Context, router.Lead)
+// router.Router.RegisterWorker for that function's arguments.
+type Workers func(g *gateway.Gateway, p *Components) func(context.Context, router.LeaderHandle)
 
 // WithWorkers runs a worker for every shard for as long as the node leads that shard.
 func WithWorkers(w Workers) Option { return func(o *options) { o.workers = append(o.workers, w) } }
@@ -167,7 +167,7 @@ func WithCheck(check func() gateway.Check) Option {
 func (o *options) addresses() (all []address) {
 	for _, d := range o.extraServers {
 		e := listenerSpec{name: d.Name, setting: cmp.Or(d.Setting, d.Name), stage: stageClients, abortMessage: "canceled in-flight " + d.Name + " requests"}
-		e.newServer = func(n *Node) Server { return d.New(n.parts) }
+		e.newServer = func(n *Node) Server { return d.New(n.components) }
 		all = append(all, address{e, d.Addr})
 	}
 	return all

@@ -18,7 +18,7 @@ import (
 
 // extraServer returns the option for an extra listener that serves only the standard gRPC services.
 func extraServer(addr string) Option {
-	return WithServer(ExtraServer{Name: "other", Addr: addr, New: func(p *Parts) Server { return rpc.New(p.RPC()) }})
+	return WithServer(ExtraServer{Name: "other", Addr: addr, New: func(p *Components) Server { return rpc.New(p.RPC()) }})
 }
 
 func TestExtraServer(t *testing.T) {
@@ -68,11 +68,11 @@ func TestExtraServerAddressValidation(t *testing.T) {
 
 func TestExtraWorkers(t *testing.T) {
 	led, left := make(chan uint32, 1), make(chan struct{})
-	n := start(t, testConfig(t, t.TempDir()), WithWorkers(func(g *gateway.Gateway, _ *Parts) func(context.Context, router.Lead) {
+	n := start(t, testConfig(t, t.TempDir()), WithWorkers(func(g *gateway.Gateway, _ *Components) func(context.Context, router.LeaderHandle) {
 		if ready, checks := g.Ready(); !ready {
 			t.Errorf("the node is not ready: %v", checks)
 		}
-		return func(ctx context.Context, l router.Lead) {
+		return func(ctx context.Context, l router.LeaderHandle) {
 			led <- l.Shard
 			<-ctx.Done()
 			close(left)

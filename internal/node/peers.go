@@ -28,24 +28,24 @@ type peers struct {
 	host      *cluster.Host
 	health    healthSource // supplies this node's own health
 	auth      *peerauth.Authenticator
-	gate      atomic.Pointer[gateway.Gateway]
+	gateway   atomic.Pointer[gateway.Gateway]
 	mux       *peer.Mux
 }
 
-func newPeers(mux *peer.Mux, c *Config, f *datadir.Dir, with *options, m *metrics) (*peers, error) {
+func newPeers(mux *peer.Mux, c *Config, f *datadir.Dir, opts *options, m *metrics) (*peers, error) {
 	p := &peers{mux: mux}
 	i := f.Identity()
 	var err error
 	p.transport, err = transport.New(transport.Options{
-		Self:     transport.Self{Cluster: i.ClusterID, Node: i.NodeID, Incarnation: i.Incarnation, Feature: with.feature, Version: with.version},
-		Resolver: func(id uint64) (string, bool) { return p.host.Addr(id) },
-		Agreed:   func(id uint64) (string, bool) { return p.host.ConfirmedAddr(id) },
-		Handler:  p, Listener: m.peerListener(p.name), TLS: with.certificates.peers(), Plain: c.prefersTLS(), Limits: &c.Limits, Logger: with.log.With("part", "peers"), Clock: with.clock, Dial: with.network.Dial,
-		Level: func() uint32 { return p.host.FeatureLevel() },
-		Heard: func(from uint64, health []byte, at time.Time) { p.host.RecordReport(from, health, at) },
-		Admit: func(from transport.Peer) error { return p.host.Admit(from.Node, from.Incarnation) },
-		Where: p.where, Latest: p.latest,
-		Prove: func(ctx context.Context, state *tls.ConnectionState) error { return p.auth.Check(ctx, state) },
+		Self:          transport.Self{Cluster: i.ClusterID, Node: i.NodeID, Incarnation: i.Incarnation, Feature: opts.feature, Version: opts.version},
+		Resolver:      func(id uint64) (string, bool) { return p.host.Addr(id) },
+		ConfirmedAddr: func(id uint64) (string, bool) { return p.host.ConfirmedAddr(id) },
+		Handler:       p, Listener: m.peerListener(p.name), TLS: opts.certificates.peers(), AllowPlaintext: c.prefersTLS(), Limits: &c.Limits, Logger: opts.log.With("part", "peers"), Clock: opts.clock, Dial: opts.network.Dial,
+		Level:         func() uint32 { return p.host.FeatureLevel() },
+		OnHealth:      func(from uint64, health []byte, at time.Time) { p.host.RecordReport(from, health, at) },
+		Admit:         func(from transport.Peer) error { return p.host.Admit(from.Node, from.Incarnation) },
+		CompileFilter: p.where, Migrator: p.latest,
+		Authenticate: func(ctx context.Context, state *tls.ConnectionState) error { return p.auth.Check(ctx, state) },
 	})
 	return p, err
 }
@@ -87,7 +87,7 @@ func (s peerServer) Serve(l net.Listener) error { return s.transport.Serve(l) }
 
 // Open lets peers call the gateway. Calls to the cluster host are served before that.
 func (s peerServer) Open(g *gateway.Gateway) {
-	s.gate.Store(g)
+	s.gateway.Store(g)
 	g.ServePeers(s.mux)
 }
 
@@ -112,14 +112,14 @@ func (p *peers) Health() []byte {
 }
 
 // rejections describes the peer connections that this node has recently rejected. p may be nil.
-func (p *peers) rejections() (why []string) {
+func (p *peers) rejections() (reason []string) {
 	if p == nil {
 		return nil
 	}
-	for _, r := range p.transport.Refused() {
-		why = append(why, fmt.Sprintf("rejected node %s connecting from %s: %s", cmp.Or(r.Node, "(unknown ID)"), r.Addr, r.Why))
+	for _, r := range p.transport.Rejections() {
+		reason = append(reason, fmt.Sprintf("rejected node %s connecting from %s: %s", cmp.Or(r.Node, "(unknown ID)"), r.Addr, r.Reason))
 	}
-	return why
+	return reason
 }
 
 // Call serves a peer's request.
@@ -142,8 +142,8 @@ func (p *peers) Submit(_ transport.Peer, shard uint32, calls []*event.Call) {
 
 // Execute runs a forwarded command on an entity that this node hosts.
 func (p *peers) Execute(_ transport.Peer, body []byte, deadline time.Time, done func([]byte, error)) {
-	if gate := p.gate.Load(); gate != nil {
-		gate.ExecuteForPeer(body, deadline, done)
+	if gw := p.gateway.Load(); gw != nil {
+		gw.ExecuteForPeer(body, deadline, done)
 		return
 	}
 	done(nil, errs.New(errs.Unavailable, "the node that hosts the entity is starting and did not execute the command; retry shortly"))
@@ -158,21 +158,21 @@ var errStarting = errs.New(errs.Unavailable, "the node that hosts the shard is s
 
 // latest returns the migrator that upcasts events for a peer's read.
 func (p *peers) latest() (event.Migrator, error) {
-	gate := p.gate.Load()
-	if gate == nil {
+	gw := p.gateway.Load()
+	if gw == nil {
 		return nil, errStarting
 	}
-	return gate.Latest(), nil
+	return gw.Latest(), nil
 }
 
 // where compiles the filter expression of a peer's read.
 func (p *peers) where(text string) (event.Predicate, error) {
-	gate := p.gate.Load()
-	if gate == nil {
+	gw := p.gateway.Load()
+	if gw == nil {
 		return nil, errStarting
 	}
 	var spec event.ReadSpec
-	err := gate.ApplyFilter(&spec, gateway.Filter{Where: text})
+	err := gw.ApplyFilter(&spec, gateway.Filter{Where: text})
 	return spec.Where, err
 }
 
@@ -201,8 +201,8 @@ func (s segmentFile) Identity() []byte { return s.Digest[:] }
 // hostTransport adapts the peer transport to the interface that the cluster host uses.
 type hostTransport struct{ *transport.Transport }
 
-// Fetch streams a file from a peer, starting at offset from, and calls take for each chunk.
-func (t hostTransport) Fetch(ctx context.Context, to uint64, group uint32, name string, from int64, take func([]byte) error) error {
+// Fetch streams a file from a peer, starting at offset from, and calls consume for each chunk.
+func (t hostTransport) Fetch(ctx context.Context, to uint64, group uint32, name string, from int64, consume func([]byte) error) error {
 	f, err := t.Transport.Fetch(ctx, to, group, name, transport.Resume{Offset: from})
 	if err != nil {
 		return err
@@ -211,14 +211,14 @@ func (t hostTransport) Fetch(ctx context.Context, to uint64, group uint32, name 
 	stop := context.AfterFunc(ctx, f.Close)
 	defer stop()
 	for {
-		piece, err := f.Next()
+		chunk, err := f.Next()
 		if err == io.EOF {
 			return nil
 		}
 		if err != nil {
 			return err
 		}
-		if err := take(piece); err != nil {
+		if err := consume(chunk); err != nil {
 			return err
 		}
 	}
@@ -237,7 +237,7 @@ func (p *peers) recheckLoop(ctx context.Context) {
 		case <-ctx.Done():
 			return
 		case <-tick.C:
-			p.transport.Review(ctx)
+			p.transport.Reauthenticate(ctx)
 		}
 	}
 }

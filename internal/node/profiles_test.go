@@ -30,7 +30,7 @@ func TestProfiles(t *testing.T) {
 		"symbol":                 "num_symbols: 1",
 		"nothing":                "Unknown profile",
 	} {
-		if status, body := ask(t, "http://"+n.AdminAddr()+"/debug/pprof/"+path, ""); !strings.Contains(body, want) {
+		if status, body := httpGet(t, "http://"+n.AdminAddr()+"/debug/pprof/"+path, ""); !strings.Contains(body, want) {
 			t.Errorf("%s: %d %.80q", path, status, body)
 		}
 	}

@@ -51,12 +51,12 @@ func freePort(addr string) bool {
 
 // profileServer serves pprof profiles for the lifetime of the node.
 type profileServer struct {
-	server *http.Server
-	gate   atomic.Pointer[gateway.Gateway]  // authorizes requests; nil during startup
-	tokens *atomic.Pointer[authn.AdminAuth] // authorizes requests during startup
+	server  *http.Server
+	gateway atomic.Pointer[gateway.Gateway]  // authorizes requests; nil during startup
+	tokens  *atomic.Pointer[authn.AdminAuth] // authorizes requests during startup
 }
 
-func (n *Node) newAdminServer() Server {
+func (n *Node) newProfileServer() Server {
 	d := &profileServer{tokens: &n.adminAuth}
 	// There is no write timeout, because the client chooses how long a profile takes.
 	d.server = &http.Server{Handler: rejectHostNames(d.requireAdmin(profiles())), ReadHeaderTimeout: 5 * time.Second, IdleTimeout: time.Minute}
@@ -72,7 +72,7 @@ func (s *profileServer) Serve(l net.Listener) error {
 }
 
 // Open starts applying access control to profile requests.
-func (s *profileServer) Open(g *gateway.Gateway) { s.gate.Store(g) }
+func (s *profileServer) Open(g *gateway.Gateway) { s.gateway.Store(g) }
 
 // Close stops the server and aborts in-flight requests.
 func (s *profileServer) Close(context.Context) error { return s.server.Close() }
@@ -108,8 +108,8 @@ func (s *profileServer) requireAdmin(next http.Handler) http.Handler {
 // node's admin tokens, with which an operator can diagnose a slow start.
 func (s *profileServer) authorize(r *http.Request) error {
 	caller := gateway.Caller{Addr: r.RemoteAddr}
-	gate := s.gate.Load()
-	if gate == nil {
+	gw := s.gateway.Load()
+	if gw == nil {
 		caller.ReadHeaders(r.Header.Values)
 		if tokens := s.tokens.Load(); tokens != nil && tokens.IsAdmin(caller) {
 			return nil
@@ -117,8 +117,8 @@ func (s *profileServer) authorize(r *http.Request) error {
 		return errs.New(errs.Unavailable, "the node is starting and has not loaded the access rules; retry later, or send the token in %s", authn.TokenName)
 	}
 	var err error
-	if caller.Identity, err = gate.Identify(r.Context(), authz.NewCredential(r.Header.Values, r.TLS, r.RemoteAddr)); err != nil {
+	if caller.Identity, err = gw.Identify(r.Context(), authz.NewCredential(r.Header.Values, r.TLS, r.RemoteAddr)); err != nil {
 		return err
 	}
-	return gate.Allow(caller, authz.Admin, nil)
+	return gw.Allow(caller, authz.Admin, nil)
 }

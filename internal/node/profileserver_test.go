@@ -18,11 +18,11 @@ func TestProfilesAreServedOnAdminAddress(t *testing.T) {
 	n := start(t, c)
 	defer http.DefaultClient.CloseIdleConnections()
 	for path, want := range map[string]string{"/debug/pprof/": "goroutine", "/debug/pprof/goroutine?debug=1": "goroutine profile", "/metrics": "404"} {
-		if status, body := ask(t, "http://"+n.AdminAddr()+path, ""); !strings.Contains(body, want) {
+		if status, body := httpGet(t, "http://"+n.AdminAddr()+path, ""); !strings.Contains(body, want) {
 			t.Errorf("%s: %d %.80s", path, status, body)
 		}
 	}
-	if status, _ := ask(t, "http://"+n.AdminAddr()+"/debug/pprof/", "evil.example:80"); status != http.StatusForbidden {
+	if status, _ := httpGet(t, "http://"+n.AdminAddr()+"/debug/pprof/", "evil.example:80"); status != http.StatusForbidden {
 		t.Errorf("a foreign host name got status %d", status)
 	}
 	for path := range map[string]bool{"/debug/pprof/": true, "/debug/pprof/heap": true} {
@@ -32,7 +32,7 @@ func TestProfilesAreServedOnAdminAddress(t *testing.T) {
 	}
 }
 
-func ask(t *testing.T, url, host string) (status int, body string) {
+func httpGet(t *testing.T, url, host string) (status int, body string) {
 	t.Helper()
 	q, err := http.NewRequestWithContext(testContext(t), http.MethodGet, url, nil)
 	if err != nil {
@@ -83,7 +83,7 @@ func TestAdminAddressValidation(t *testing.T) {
 
 // TestAdminCalls checks that every call of the admin API has a server.
 func TestAdminCalls(t *testing.T) {
-	servers := start(t, testConfig(t, t.TempDir())).Gate().Admin()
+	servers := start(t, testConfig(t, t.TempDir())).Gateway().Admin()
 	for _, c := range calls.Calls() {
 		if !servers.Has(c) {
 			t.Errorf("%s has no server", c.RPC)
@@ -93,7 +93,7 @@ func TestAdminCalls(t *testing.T) {
 
 func TestProfilesRequireAdminTokenDuringStartup(t *testing.T) {
 	n := &Node{}
-	handler := n.newAdminServer().(*profileServer).server.Handler
+	handler := n.newProfileServer().(*profileServer).server.Handler
 	status := func(authorization ...string) int {
 		r, w := httptest.NewRequest(http.MethodGet, "http://127.0.0.1/debug/pprof/cmdline", nil), httptest.NewRecorder()
 		r.Header["Authorization"] = authorization

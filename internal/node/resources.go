@@ -21,36 +21,36 @@ import (
 // serveResources registers the API for applying resources. See declaration.Options for the callbacks.
 func (n *Node) serveResources(sinks map[string]subscription.Factory) {
 	server := declaration.New(declaration.Options{
-		Store: n.engine.host.Meta(), Log: applyLog{n.engine.router, n.engine.shards, n.gate}, MayReach: n.access.CheckExternalAccess, CheckRules: n.authn.Declare,
+		Store: n.engine.host.Meta(), Log: applyLog{n.engine.router, n.engine.shards, n.gateway}, AuthorizeExternal: n.access.CheckExternalAccess, CheckRules: n.authn.ValidateRules,
 		Self: n.ID(), Nodes: resourceNodes{otherNodes{n.engine}},
-		TrySource: n.sources.Check, TryIssuer: oidc.Try, Logger: n.log,
+		TrySource: n.sources.Check, TryIssuer: oidc.CheckIssuer, Logger: n.log,
 		TrySink: func(ctx context.Context, s *resource.Subscription, timeout time.Duration) ([]string, error) {
 			return subscription.CheckSink(ctx, sinks[s.To.Kind()], s, timeout)
 		},
 		AllowExtendedSchema: func(ctx context.Context) error {
-			return n.engine.host.Meta().Require(ctx, meta.FeatureMirrors,
+			return n.engine.host.Meta().RequireFeatureLevel(ctx, meta.FeatureMirrors,
 				"a JSON Schema with ignored keywords or formats, ECMA-262 patterns, or references by $id")
 		},
 		PrepareBackup: func(ctx context.Context, r *resource.Resource, dryRun bool) ([]string, error) {
 			return n.backups.Prepare(ctx, r, dryRun)
 		},
-		Enter: func(ctx context.Context, change uint64) (string, []uint32) {
+		WaitSchemaEnforced: func(ctx context.Context, change uint64) (string, []uint32) {
 			log := n.engine.router
 			from, left := registry.Await(ctx, change, log.Shards(), func(shard uint32) (registry.Loader, error) { return log.Shard(shard) })
 			return from.String(), left
 		},
-		Taken: func(ctx context.Context) { n.consumers.Taken(ctx) },
-		Removes: func(ctx context.Context, topic string, k *resource.Keep) (r declaration.Removal, err error) {
-			r.Least = n.config.Limits.IDWindow
-			r.Events, r.Bytes, r.Silent, err = n.retention.Forecast(ctx, topic, k)
+		WaitApplied: func(ctx context.Context) { n.consumers.WaitApplied(ctx) },
+		EstimateRemoval: func(ctx context.Context, topic string, k *resource.RetentionPolicy) (r declaration.Removal, err error) {
+			r.MinRetention = n.config.Limits.IDWindow
+			r.Events, r.Bytes, r.UnavailableShards, err = n.retention.Forecast(ctx, topic, k)
 			return r, err
 		},
-		Writes:       n.engine.host.Writes,
-		Serves:       func(kind string) string { service, _ := n.engine.host.Service(kind); return service },
-		RemoveSource: func(ctx context.Context, name string) error { return n.sourceServer.Remove(ctx, name) },
+		SnapshotType:   n.engine.host.WrittenState,
+		HandlerService: func(kind string) string { service, _ := n.engine.host.Service(kind); return service },
+		RemoveSource:   func(ctx context.Context, name string) error { return n.sourceServer.Remove(ctx, name) },
 	})
-	gestav1.RegisterResourcesServer(n.gate.Admin(), server)
-	gestav1.RegisterFlowsServer(n.gate.Admin(), declaration.NewFlows(n.engine.host.Meta(), n.engine.host.Meta().TopicNames))
+	gestav1.RegisterResourcesServer(n.gateway.Admin(), server)
+	gestav1.RegisterFlowsServer(n.gateway.Admin(), declaration.NewFlows(n.engine.host.Meta(), n.engine.host.Meta().TopicNames))
 	server.ServePeers(&n.engine.mux)
 }
 
@@ -80,8 +80,8 @@ func (r resourceNodes) Sender(node string) peer.Sender {
 // applyLog is the view of the event log against which resources are validated.
 type applyLog struct {
 	*router.Router
-	shards shards
-	gate   *gateway.Gateway
+	shards  shards
+	gateway *gateway.Gateway
 }
 
 // Shards returns the numbers of all shards.
@@ -89,7 +89,7 @@ func (l applyLog) Shards() []uint32 { return l.shards.Shards() }
 
 // Topics yields the name and event count of each topic.
 func (l applyLog) Topics(yield func(string, uint64) bool) {
-	topics := gestav1.NewTopicsClient(l.gate.As(serverCaller))
+	topics := gestav1.NewTopicsClient(l.gateway.AdminConn(serverCaller))
 	for q, more := (&gestav1.ListTopicsRequest{Limit: gateway.MaxPageSize}), true; more; {
 		page, err := topics.ListTopics(context.Background(), q)
 		if err != nil {
@@ -106,6 +106,6 @@ func (l applyLog) Topics(yield func(string, uint64) bool) {
 
 // DeleteTopic deletes a topic with the permissions of the caller who is applying resources.
 func (l applyLog) DeleteTopic(ctx context.Context, caller gateway.Caller, name string) error {
-	_, err := gestav1.NewTopicsClient(l.gate.As(caller)).DeleteTopic(ctx, &gestav1.DeleteTopicRequest{Name: name})
+	_, err := gestav1.NewTopicsClient(l.gateway.AdminConn(caller)).DeleteTopic(ctx, &gestav1.DeleteTopicRequest{Name: name})
 	return err
 }

@@ -17,49 +17,51 @@ func (n *Node) startRetention(o *options, countActions func(context.Context, act
 	find := holders.New(holders.Options{
 		Host: host, Router: n.engine.router, Subscriptions: n.subscriptions, Consumers: n.consumers, Backups: n.backups, SinkResidue: o.sinkResidue, Logger: n.log,
 	})
-	with := retention.Options{
-		Rules: n.policies.ForShard, Refresh: group.Refresh, Ready: func() bool { return group.Feature() >= meta.FeatureRemovals },
-		Readers: find.PendingReaders, Carry: holders.CarryCursor, Forgets: n.policies.IsOrphaned,
-		Dropped: group.Dropped, Closed: group.TopicClosed, CountActions: countActions,
+	opts := retention.Options{
+		Policies: n.policies.ForShard, Refresh: group.Refresh, Ready: func() bool { return group.FeatureLevel() >= meta.FeatureRemovals },
+		Readers: find.PendingReaders, CarryCursor: holders.RewriteCheckpoint, IsOrphanedCursor: n.policies.IsOrphaned,
+		DroppedTopics: group.DroppedTopics, TopicClosed: group.TopicClosed, CountActions: countActions,
 		AllowExpiry: func(ctx context.Context) error {
-			return group.Require(ctx, meta.FeatureMirrors, "deleting expired events from segments that other topics still use")
+			return group.RequireFeatureLevel(ctx, meta.FeatureMirrors, "deleting expired events from segments that other topics still use")
 		},
 		Clock: o.clock, Logger: n.log.With("part", "retention"),
 	}
-	o.retention(&with)
-	here := retention.New(with)
+	o.retention(&opts)
+	here := retention.New(opts)
 	n.metrics.retentionMetrics(here)
-	n.engine.router.Leads(func(ctx context.Context, lead router.Lead) {
+	n.engine.router.RegisterWorker(func(ctx context.Context, lead router.LeaderHandle) {
 		if replica := host.Local(lead.Shard); replica != nil {
-			here.Lead(ctx, lead.Shard, lead, replica)
+			here.RunOnLeader(ctx, lead.Shard, lead, replica)
 		}
 	})
 	server := retention.NewServer(here, n.engine.callOthers)
 	server.ServePeers(&n.engine.mux)
 	topics := &retention.Topics{
-		Meta: group, Router: n.engine.router, Policies: n.policies, Server: server, Reads: host.Reads, FlushBackups: n.backups.Flush,
+		Meta: group, Router: n.engine.router, Policies: n.policies, Server: server, Reads: host.ReadableStates, FlushBackups: n.backups.Flush,
 		CheckDeletion: func(ctx context.Context, log *router.Shard, topic string) error {
 			return n.sources.CheckTopicDeletion(ctx, log, topic)
 		},
 	}
 	n.retention = topics
 	n.erasures = retention.NewErasures(here, retention.ErasureOptions{
-		Topic: topics.Place, TopicEvents: topics.Events, DropTopic: topics.Drop, UsersOf: group.UsersOf, Removed: group.Removed,
+		Topic: topics.Place, TopicEvents: topics.Events, DropTopic: topics.Drop, UsersOf: group.UsersOf, Removed: group.RemovedNodes,
 		Replicas: find.Replicas, ErasedUpTo: find.ErasedUpTo, Readers: find.ErasureReaders, Lineage: find.Lineage(), Files: find.SinkFiles, Backups: find.BackupCopies,
-		Reimports: n.sourceServer.Reimports, Self: n.ID(), Others: n.engine.callOthers, Limits: &n.config.Limits,
-		Allow: func(ctx context.Context) error { return group.Require(ctx, meta.FeatureRemovals, "deleting events") },
+		Reimports: n.sourceServer.PendingReimports, Self: n.ID(), CallPeers: n.engine.callOthers, Limits: &n.config.Limits,
+		RequireFeatureLevel: func(ctx context.Context) error {
+			return group.RequireFeatureLevel(ctx, meta.FeatureRemovals, "deleting events")
+		},
 	})
-	gestav1.RegisterErasuresServer(n.gate.Admin(), n.erasures)
+	gestav1.RegisterErasuresServer(n.gateway.Admin(), n.erasures)
 	n.erasures.ServePeers(&n.engine.mux)
 }
 
 func (m *metrics) retentionMetrics(r *retention.Retention) {
 	m.gaugeFunc("gesta_keep_held_bytes", "Bytes of expired events that cannot be deleted yet because of a retention hold. Covers the shards that this node leads.", func() float64 {
-		bytes, _ := r.Held()
+		bytes, _ := r.BlockedUsage()
 		return float64(bytes)
 	})
 	m.gaugeFunc("gesta_keep_hold_used_ratio", "Largest fraction of a retention hold's time limit that any lagging reader has used up. At 1, the expired events are deleted even though the reader has not processed them.", func() float64 {
-		_, used := r.Held()
+		_, used := r.BlockedUsage()
 		return used
 	})
 }

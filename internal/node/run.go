@@ -11,8 +11,8 @@ import (
 // Run runs a dedicated server process: it tunes the Go runtime's memory settings, starts a node, serves until ctx is
 // done, and then drains the node. The caller cancels ctx on the first SIGINT or SIGTERM; a second signal during the
 // drain stops the node immediately. Run returns nil after a requested shutdown, even if the node was not ready yet.
-func Run(ctx context.Context, c Config, with ...Option) error {
-	return run(ctx, nextSignal, c, with...)
+func Run(ctx context.Context, c Config, opts ...Option) error {
+	return run(ctx, nextSignal, c, opts...)
 }
 
 // nextSignal returns a context that is canceled by the next SIGINT or SIGTERM.
@@ -20,9 +20,9 @@ func nextSignal() (context.Context, context.CancelFunc) {
 	return signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 }
 
-func run(ctx context.Context, next func() (context.Context, context.CancelFunc), c Config, with ...Option) error {
+func run(ctx context.Context, next func() (context.Context, context.CancelFunc), c Config, opts ...Option) error {
 	c.TuneMemory()
-	n, err := Start(ctx, c, with...)
+	n, err := Start(ctx, c, opts...)
 	if errors.Is(err, context.Canceled) && ctx.Err() != nil {
 		return nil
 	}

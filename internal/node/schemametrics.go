@@ -19,13 +19,13 @@ var schemaDocs = []metricDoc{
 const noSchemaLabel = "(none)"
 
 // schemaMetrics registers the per-schema validation counters.
-func (m *metrics) schemaMetrics(tallies func() []registry.Tally) {
+func (m *metrics) schemaMetrics(tallies func() []registry.ViolationCount) {
 	m.group(schemaDocs, func(emit func(int, float64, ...string)) {
 		sums := map[string][2]float64{noSchemaLabel: {}}
 		for _, t := range tallies() {
 			name := cmp.Or(t.Schema, noSchemaLabel)
 			s := sums[name]
-			sums[name] = [2]float64{s[0] + float64(t.Written), s[1] + float64(t.Refused)}
+			sums[name] = [2]float64{s[0] + float64(t.Written), s[1] + float64(t.Rejected)}
 		}
 		for name, s := range sums {
 			for i, v := range s {

@@ -17,21 +17,21 @@ type resourceStore struct{ host *cluster.Host }
 // Refresh waits until every change committed before the call is visible on this node.
 func (s resourceStore) Refresh(ctx context.Context) error { return s.host.Meta().Refresh(ctx) }
 
-// Change returns the latest resource version that is visible on this node.
-func (s resourceStore) Change() uint64 { return s.host.Meta().Change() }
+// ResourceVersion returns the latest resource version that is visible on this node.
+func (s resourceStore) ResourceVersion() uint64 { return s.host.Meta().ResourceVersion() }
 
-// Declared returns the resources of a kind, the resource version, and a channel that is closed on the next change.
-func (s resourceStore) Declared(kind string) ([]resource.Resource, uint64, <-chan struct{}) {
-	return s.host.Meta().Declared(kind)
+// Resources returns the resources of a kind, the resource version, and a channel that is closed on the next change.
+func (s resourceStore) Resources(kind string) ([]resource.Resource, uint64, <-chan struct{}) {
+	return s.host.Meta().Resources(kind)
 }
 
 // startSchemas registers the schema API, and starts recording schema changes in the shards that this node leads.
 func (n *Node) startSchemas() {
-	book := n.engine.schemas
-	server := registry.NewServer(book, n.engine.router, n.engine.callOthers)
-	server.Described = n.gate.Described
-	gestav1.RegisterSchemasServer(n.gate.Admin(), server)
+	schemas := n.engine.schemas
+	server := registry.NewServer(schemas, n.engine.router, n.engine.callOthers)
+	server.DescribedEvents = n.gateway.DescribedEvents
+	gestav1.RegisterSchemasServer(n.gateway.Admin(), server)
 	server.ServePeers(&n.engine.mux)
-	n.metrics.schemaMetrics(book.Tallies)
-	n.engine.router.Leads(func(ctx context.Context, lead router.Lead) { book.Lead(ctx, lead) })
+	n.metrics.schemaMetrics(schemas.ViolationCounts)
+	n.engine.router.RegisterWorker(func(ctx context.Context, lead router.LeaderHandle) { schemas.RunOnLeader(ctx, lead) })
 }

@@ -59,9 +59,9 @@ func (s shards) Status(number uint32) *gestav1.ShardStatus {
 func (s shards) values() map[uint32][]float64 {
 	all := map[uint32][]float64{0: {boolToFloat(s.Stopped(0) != nil)}} // the meta group has only the first gauge
 	for _, number := range s.Shards() {
-		queued, removals := int64(0), shard.Removals{}
+		queued, removals := int64(0), shard.RemovalStatus{}
 		if l := s.Local(number); l != nil {
-			queued, removals = l.Status().Queued, l.Removals()
+			queued, removals = l.Status().Queued, l.RemovalStatus()
 		}
 		all[number] = shardValues(s.Status(number), queued, removals, s.Stopped(number) != nil)
 	}
@@ -72,7 +72,7 @@ func (s shards) values() map[uint32][]float64 {
 func (s shards) freed() (bytes int64) {
 	for _, number := range s.Shards() {
 		if l := s.Local(number); l != nil {
-			bytes += l.Removals().Freed
+			bytes += l.RemovalStatus().Freed
 		}
 	}
 	return bytes

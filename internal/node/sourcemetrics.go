@@ -47,7 +47,7 @@ func (s *sourceSum) add(part *gestav1.SourceStatus) {
 // sumSources aggregates per-shard statuses by source. parts must be sorted by source name. The first element of the
 // result covers all sources beyond maxLabeledSources.
 func sumSources(parts []*gestav1.SourceStatus) []*sourceSum {
-	all := []*sourceSum{{name: runner.Others, states: map[string]int{}}}
+	all := []*sourceSum{{name: runner.OtherSubscriptions, states: map[string]int{}}}
 	for _, part := range parts {
 		sum := all[len(all)-1]
 		switch {

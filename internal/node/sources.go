@@ -31,14 +31,14 @@ func (n *Node) newSources(o *options) *source.Sources {
 	maps.Copy(factories, o.sources)
 	factories["events"] = derived.New(derivedInput{n.engine.router, topics})
 	return source.NewSources(source.Options{
-		Declared: group.Declared, Factories: factories, Topics: topics, Limits: &n.config.Limits,
-		BackedFactory: o.backedReader, Observer: n.engine.backed.Observer, Leads: n.engine.shards.leads, Secrets: o.secrets,
+		Resources: group.Resources, Factories: factories, Topics: topics, Limits: &n.config.Limits,
+		BackedFactory: o.backedReader, Observer: n.engine.backed.Observer, IsLeader: n.engine.shards.leads, Secrets: o.secrets,
 		BackedUp: func(number uint32) uint64 {
 			s, _ := group.Shard(number)
 			return n.backups.Covered(repository.ChainID{Shard: number, History: s.History})
 		},
-		Cluster: func() string { return event.FoundedCluster(n.dataDir.Identity().ClusterID) }, Logger: n.log.With("part", "capture"),
-		Validate: schemas.Validate, Encode: schemas.EncodeData, JSON: schemas.Data, Reading: func() event.Reading { return schemas.Reading() },
+		Cluster: func() string { return event.OriginalCluster(n.dataDir.Identity().ClusterID) }, Logger: n.log.With("part", "capture"),
+		Validate: schemas.Validate, Encode: schemas.EncodeData, JSON: schemas.Data, SchemaView: func() event.SchemaView { return schemas.View() },
 	})
 }
 
@@ -46,10 +46,10 @@ func (n *Node) newSources(o *options) *source.Sources {
 func (n *Node) startSources() {
 	n.metrics.sourceMetrics(n.sources.Status)
 	n.sourceServer = source.NewServer(n.sources, n.engine.host.Meta(), n.engine.callOthers)
-	gestav1.RegisterSourcesServer(n.gate.Admin(), n.sourceServer)
+	gestav1.RegisterSourcesServer(n.gateway.Admin(), n.sourceServer)
 	n.sourceServer.ServePeers(&n.engine.mux)
-	n.engine.router.Leads(func(ctx context.Context, lead router.Lead) { n.sources.Lead(ctx, lead.Shard, lead) })
-	n.engine.router.Leads(func(ctx context.Context, lead router.Lead) { n.engine.backed.Lead(ctx, lead.Shard, lead) })
+	n.engine.router.RegisterWorker(func(ctx context.Context, lead router.LeaderHandle) { n.sources.Lead(ctx, lead.Shard, lead) })
+	n.engine.router.RegisterWorker(func(ctx context.Context, lead router.LeaderHandle) { n.engine.backed.Lead(ctx, lead.Shard, lead) })
 }
 
 // derivedInput is the view of the event log from which derived topics read.

@@ -15,7 +15,7 @@ import (
 func TestSubscriptionMetrics(t *testing.T) {
 	m := newMetrics()
 	m.subscriptionMetrics(func(context.Context, int) []*runner.Summary {
-		return []*runner.Summary{{Subscription: runner.Others}, {
+		return []*runner.Summary{{Subscription: runner.OtherSubscriptions}, {
 			Subscription: "mails", States: map[string]int{subscription.Stopped: 1, subscription.Running: 2}, Lag: 7, Parked: 3,
 			Undelivered: time.Now().Add(-time.Hour), Delivered: 10, Attempts: 5, Failures: 4, Skipped: 2, FilterErrors: 6,
 		}}

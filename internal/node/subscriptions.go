@@ -18,7 +18,7 @@ import (
 // Subscriptions learn of erasures through these optional interfaces.
 var (
 	_ router.RemovalSource   = (*shard.Shard)(nil)
-	_ runner.RemovalReporter = router.Lead{}
+	_ runner.RemovalReporter = router.LeaderHandle{}
 )
 
 // WithSinks sets the available sink connectors, keyed by their names in a subscription's `to` field.
@@ -61,21 +61,21 @@ func (n *Node) startSubscriptions(o *options) {
 	actions, openEntitySink := n.entitySinks()
 	n.outbox = actions
 	n.subscriptions = runner.NewSubscriptions(runner.Options{
-		Mine: n.engine.host.OwnsFiles, Leads: n.engine.shards.leads, Secrets: o.secrets,
-		Declared: n.engine.host.Meta().Declared, Topics: n.engine.host.Meta().SubscribedTopics, Factories: o.sinks, Shard: n.engine.shards.load, Logger: n.log.With("part", "delivery"),
+		IsLocalNode: n.engine.host.OwnsFiles, IsLeader: n.engine.shards.leads, Secrets: o.secrets,
+		Resources: n.engine.host.Meta().Resources, Topics: n.engine.host.Meta().SubscribedTopics, Factories: o.sinks, ShardState: n.engine.shards.load, Logger: n.log.With("part", "delivery"),
 		Store: n.engine.host.Meta(), Nodes: otherNodes{n.engine}, Memory: n.config.memoryLimit() / deliveryShare,
 		Compile: func(text string) (runner.Condition, error) { return language().Compile(text) },
-		JSON:    n.engine.schemas.Data, Reading: func() event.Reading { return n.engine.schemas.Reading() },
-		WaitOtherWorkers: func(ctx context.Context) { n.sources.Taken(ctx) },
-		State:            n.states.After, Commands: openEntitySink, Cluster: func() string { return event.FoundedCluster(n.dataDir.Identity().ClusterID) },
+		JSON:    n.engine.schemas.Data, SchemaView: func() event.SchemaView { return n.engine.schemas.View() },
+		WaitOtherWorkers: func(ctx context.Context) { n.sources.WaitApplied(ctx) },
+		State:            n.states.After, Commands: openEntitySink, Cluster: func() string { return event.OriginalCluster(n.dataDir.Identity().ClusterID) },
 	})
 	n.metrics.subscriptionMetrics(n.subscriptions.Summaries)
 	n.metrics.sinkUsageMetrics(o.sinkUsage)
 	server := subscriptionadmin.NewServer(n.subscriptions, n.engine.host.Meta(), n.engine.callOthers)
 	n.consumers = server
 	n.verifier = n.newVerifier(o)
-	gestav1.RegisterSubscriptionsServer(n.gate.Admin(), subscriptionsAPI{server, n.verifier})
+	gestav1.RegisterSubscriptionsServer(n.gateway.Admin(), subscriptionsAPI{server, n.verifier})
 	server.ServePeers(&n.engine.mux)
 	n.verifier.ServePeers(&n.engine.mux)
-	n.engine.router.Leads(func(ctx context.Context, lead router.Lead) { n.subscriptions.Lead(ctx, lead.Shard, lead) })
+	n.engine.router.RegisterWorker(func(ctx context.Context, lead router.LeaderHandle) { n.subscriptions.Lead(ctx, lead.Shard, lead) })
 }

@@ -48,21 +48,21 @@ func (n *Node) startTimers(o *options) *actionadmin.Server {
 	lateness := n.metrics.timerLateness()
 	n.timers = timers.New(timers.Options{
 		Control: n.timerControl.Control, Refresh: group.Refresh, Pause: group.PauseTimersForClock,
-		Fired:        func(late time.Duration) { lateness.Observe(late.Seconds()) },
-		TopicDeleted: func(topic string, shard uint32) bool { return slices.Contains(group.Dropped()[topic], shard) },
+		Fired:        func(delay time.Duration) { lateness.Observe(delay.Seconds()) },
+		TopicDeleted: func(topic string, shard uint32) bool { return slices.Contains(group.DroppedTopics()[topic], shard) },
 		MaxClockJump: n.config.Timers.MaxClockJump, Clock: o.clock, Logger: n.log.With("part", "timers"),
 	})
 	n.metrics.timerGauges(n.timers, n.timerControl.Control)
-	n.engine.router.Leads(func(ctx context.Context, lead router.Lead) {
+	n.engine.router.RegisterWorker(func(ctx context.Context, lead router.LeaderHandle) {
 		if replica := n.engine.host.Local(lead.Shard); replica != nil {
-			n.timers.Lead(ctx, lead.Shard, timers.Log{Replica: replica, Submit: lead.Submit})
+			n.timers.RunOnLeader(ctx, lead.Shard, timers.Log{Replica: replica, Submit: lead.Submit})
 		}
 	})
 	server := actionadmin.NewServer(actionadmin.Options{
-		Router: n.engine.router, Meta: n.engine.host.Meta(), Gateway: n.gate, Outbox: n.outbox, Subscriptions: n.consumers,
+		Router: n.engine.router, Meta: n.engine.host.Meta(), Gateway: n.gateway, Outbox: n.outbox, Subscriptions: n.consumers,
 		Limits: &n.config.Limits, Now: o.clock.Now, TimerNow: n.timerControl.Now, Advance: n.timerControl.Advance,
 	})
-	gestav1.RegisterActionsServer(n.gate.Admin(), server)
+	gestav1.RegisterActionsServer(n.gateway.Admin(), server)
 	return server
 }
 

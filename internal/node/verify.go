@@ -29,7 +29,7 @@ func (a subscriptionsAPI) VerifySubscription(
 // newVerifier returns the server that compares mirrors with their sources.
 func (n *Node) newVerifier(o *options) *verify.Server {
 	return verify.NewServer(verify.Options{
-		Store: n.engine.host.Meta(), Sources: n.sourceServer, Subscriptions: n.consumers, Mine: n.engine.host.OwnsFiles,
+		Store: n.engine.host.Meta(), Sources: n.sourceServer, Subscriptions: n.consumers, IsLocalNode: n.engine.host.OwnsFiles,
 		Logger: n.log.With("part", "verify"),
 		OpenSource: func(ctx context.Context, r *resource.Resource, s *resource.Source) (tabledef.SourceReader, error) {
 			return n.sources.ReadTables(ctx, r, s, func(ctx context.Context) ([]*tabledef.Table, error) {
@@ -43,6 +43,6 @@ func (n *Node) newVerifier(o *options) *verify.Server {
 		OpenMirror: func(ctx context.Context, id string, s *resource.Subscription) (tabledef.RowReader, error) {
 			return subscription.ReadMirrorTables(ctx, o.sinks[s.To.Kind()], id, s)
 		},
-		Others: n.engine.callOthers,
+		CallPeers: n.engine.callOthers,
 	})
 }

@@ -25,7 +25,7 @@ func (c *Config) readWebhooks() ([]webhook.Config, error) {
 	if c.Webhooks == "" {
 		return nil, nil
 	}
-	text, err := readSmall(c.Webhooks)
+	text, err := readSmallFile(c.Webhooks)
 	if err != nil {
 		return nil, invalidSetting("webhooks", "cannot be read: %w", err)
 	}
@@ -44,7 +44,7 @@ func (n *Node) startWebhooks(all []webhook.Config) {
 		c.Reload = n.config.readWebhooks
 		n.serving.Go(func() {
 			webhook.Serve(ctx, c, func(ctx context.Context, hello *gestav1.Hello, h entity.Handler) (*entity.Attached, *gestav1.Welcome, error) {
-				return n.gate.Attach(ctx, gateway.Caller{Name: "webhook", Addr: c.URL, Identity: authz.Server()}, hello, h)
+				return n.gateway.Attach(ctx, gateway.Caller{Name: "webhook", Addr: c.URL, Identity: authz.Server()}, hello, h)
 			}, n.log)
 		})
 	}

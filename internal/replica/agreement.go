@@ -27,14 +27,14 @@ const (
 // agreement records how far a peer's log is known to match this one in the current term.
 type agreement struct {
 	upTo uint64 // highest locally committed index that the peer is known to have
-	// needed is the local commit index at the first request. asked is the index in the outstanding request.
-	needed, asked uint64
+	// needed is the local commit index at the first request. requested is the index in the outstanding request.
+	needed, requested uint64
 	// held is the message that waits for the response. forgotten is a run ID that the peer remembers and this replica
 	// does not; it also waits for the response (see stale.go).
 	held      *pb.Message
 	forgotten uint64
-	differs   bool // the logs are known to have diverged
-	tries     int  // requests sent since the last response
+	diverged  bool // the logs are known to have diverged
+	attempts  int  // requests sent since the last response
 }
 
 // agreement returns the record of how far a peer's log is known to match this one, and creates it if there is none.
@@ -52,42 +52,42 @@ func (c *logComparer) agreement(id uint64) *agreement {
 func (c *logComparer) agrees(m *pb.Message) bool {
 	a := c.agreement(m.GetFrom())
 	_, stamped := stampOf(m)
-	if a.upTo >= c.state.commit || c.runs.peers[m.GetFrom()] == 0 || a.tries >= maxUnstampedTries && !stamped {
+	if a.upTo >= c.state.commit || c.runs.peers[m.GetFrom()] == 0 || a.attempts >= maxUnstampedAttempts && !stamped {
 		return true
 	}
 	a.held = m
-	c.askCommitted(m.GetFrom())
+	c.queryCommitted(m.GetFrom())
 	return false
 }
 
-// maxUnstampedTries limits the queries to a peer whose message has no stamp, because it may have been downgraded. A
+// maxUnstampedAttempts limits the queries to a peer whose message has no stamp, because it may have been downgraded. A
 // peer that sends stamps understands the query, so it is retried without limit.
-const maxUnstampedTries = 10
+const maxUnstampedAttempts = 10
 
-// mayLead reports whether to accept a message from a leader whose log has not yet been compared with this one in the
+// mayAcceptLeader reports whether to accept a message from a leader whose log has not yet been compared with this one in the
 // leader's term. After the comparison, the replica follows that leader.
-func (c *logComparer) mayLead(m *pb.Message) bool {
+func (c *logComparer) mayAcceptLeader(m *pb.Message) bool {
 	compared := c.matched.leader == m.GetFrom() && c.matched.term == m.GetTerm()
 	return m.GetTerm() < c.state.term || compared || c.agreement(m.GetFrom()).upTo > 0 || c.agrees(m)
 }
 
-// askCommitted asks a peer whether it has the newest entry that is committed here.
-func (c *logComparer) askCommitted(id uint64) {
+// queryCommitted asks a peer whether it has the newest entry that is committed here.
+func (c *logComparer) queryCommitted(id uint64) {
 	c.agreement(id).needed = c.state.commit
-	c.askEntry(id, c.state.commit)
+	c.queryEntry(id, c.state.commit)
 }
 
-// askEntry asks a peer for the fingerprint of its entry at index.
-func (c *logComparer) askEntry(id, index uint64) {
+// queryEntry asks a peer for the fingerprint of its entry at index.
+func (c *logComparer) queryEntry(id, index uint64) {
 	a := c.agreement(id)
-	a.asked = index
-	a.tries++
+	a.requested = index
+	a.attempts++
 	c.control.send(id, binary.LittleEndian.AppendUint64(bytes.Clone(entryRequestPrefix), index))
 }
 
 // mayElect reports whether a candidate passes the checks that this package adds to Raft's own voting rules.
 func (c *logComparer) mayElect(m *pb.Message) bool {
-	if m.GetTerm() <= c.runs.voted {
+	if m.GetTerm() <= c.runs.lastVoteTerm {
 		return false
 	}
 	s, stamped := stampOf(m)
@@ -109,7 +109,7 @@ func (r *Replica) handleEntryQuery(m *pb.Message) (taken bool) {
 	b, ok := bytes.CutPrefix(m.GetContext(), entryResponsePrefix)
 	if ok && len(b) >= 21 {
 		index, committed := binary.LittleEndian.Uint64(b), binary.LittleEndian.Uint64(b[8:])
-		r.entryReported(m.GetFrom(), entryReport{index, committed, binary.LittleEndian.Uint32(b[16:]), b[20]})
+		r.handleEntryReport(m.GetFrom(), entryReport{index, committed, binary.LittleEndian.Uint32(b[16:]), b[20]})
 	}
 	return ok
 }
@@ -135,19 +135,19 @@ func (c *logComparer) reportEntry(to, index uint64) {
 	c.control.send(to, append(binary.LittleEndian.AppendUint32(b, t.fingerprint), t.status))
 }
 
-// entryReported handles a response and then processes the message that was held for it.
-func (r *Replica) entryReported(from uint64, t entryReport) {
+// handleEntryReport handles a response and then processes the message that was held for it.
+func (r *Replica) handleEntryReport(from uint64, t entryReport) {
 	a := r.comparer.agreement(from)
-	if t.index == 0 || t.index != a.asked {
+	if t.index == 0 || t.index != a.requested {
 		return
 	}
 	// Check that the peer's shorter log is a prefix of this one.
 	if t.status == absent && t.committed > 0 && t.committed < t.index {
-		r.comparer.askEntry(from, t.committed)
+		r.comparer.queryEntry(from, t.committed)
 		return
 	}
 	held, forgotten, whole := a.held, a.forgotten, t.index == a.needed && t.status != absent
-	a.asked, a.tries, a.held, a.forgotten = 0, 0, nil, 0
+	a.requested, a.attempts, a.held, a.forgotten = 0, 0, nil, 0
 	if t.status == present && fingerprintsDiffer(t.fingerprint, r.log.fingerprint(t.index)) {
 		if r.comparer.warnDiverged(from, t.index); t.committed >= t.index && isFromLeader(held) {
 			r.store.failed = r.comparer.divergedError(from, t.index)
@@ -161,7 +161,7 @@ func (r *Replica) entryReported(from uint64, t entryReport) {
 		r.comparer.warnDiverged(from, t.index+1)
 		return
 	}
-	a.upTo, a.differs = max(a.upTo, t.index), false
+	a.upTo, a.diverged = max(a.upTo, t.index), false
 	if held != nil {
 		r.Step(held)
 	}

@@ -19,14 +19,14 @@ import (
 type Disk struct {
 	Log   *seglog.Log
 	State *StateFile
-	// Cut describes the possibly torn last batch that was truncated when the log was opened, if any.
-	Cut *seglog.Cut
+	// Truncation describes the possibly torn last batch that was truncated when the log was opened, if any.
+	Truncation *seglog.Truncation
 
 	fs  vfs.FS
 	dir string
 
 	commit   uint64 // the highest commit index found at open
-	loadable uint64 // see Loadable
+	loadable uint64 // see LoadableIndex
 }
 
 // OpenDisk opens a replica's directory. A new replica starts with the given voters. With no voters the replica must
@@ -46,8 +46,8 @@ func OpenDisk(o seglog.Options, voters []uint64) (*Disk, error) {
 		_ = log.Close()
 		return nil, err
 	}
-	d := &Disk{Log: log, State: state, Cut: rec.Cut, fs: o.FS, dir: o.Dir, commit: rec.Commit}
-	if err := d.recoverState(rec.Doubt, rec.AtCut); err != nil {
+	d := &Disk{Log: log, State: state, Truncation: rec.Truncation, fs: o.FS, dir: o.Dir, commit: rec.Commit}
+	if err := d.recoverState(rec.MaxLostIndex, rec.AtTruncation); err != nil {
 		_ = d.Close()
 		return nil, err
 	}
@@ -57,13 +57,13 @@ func OpenDisk(o seglog.Options, voters []uint64) (*Disk, error) {
 // hasPeers reports whether the hard state lists several voters, both before and after any change in progress.
 func hasPeers(fsys vfs.FS, dir string) bool {
 	c, err := ReadConf(fsys, dir)
-	return err == nil && c.Several()
+	return err == nil && c.HasMultipleVoters()
 }
 
-// Remedy explains how to recover a replica that has lost its durable state. A copy of the directory also lacks
+// LostStateRemedy explains how to recover a replica that has lost its durable state. A copy of the directory also lacks
 // the acknowledgements and votes since it was made. On a single node that loses those events. In a cluster it can make
 // the group lose entries that it counts as stored here.
-const Remedy = "on a single node, restore the data directory from the latest intact backup; in a cluster, remove the node " +
+const LostStateRemedy = "on a single node, restore the data directory from the latest intact backup; in a cluster, remove the node " +
 	"(gesta cluster remove) and restart it with an empty data directory, never with a copy"
 
 // checkNotLost returns an error if dir has no log although it once held a replica. That is the case if the replica is
@@ -81,7 +81,7 @@ func checkNotLost(fsys vfs.FS, dir string, isNew bool) error {
 	if state {
 		problem = "has Raft hard state but no log segments"
 	}
-	return errs.New(errs.Corrupt, "%s %s; %s", dir, problem, Remedy).With("file", dir).With("offset", "0")
+	return errs.New(errs.Corrupt, "%s %s; %s", dir, problem, LostStateRemedy).With("file", dir).With("offset", "0")
 }
 
 // recoverState persists the voting restriction caused by a truncation and computes the commit and loadable indexes.
@@ -91,7 +91,7 @@ func (d *Disk) recoverState(lostUpTo uint64, cut bool) error {
 	st := d.State.Load()
 	// Record the restriction even if the configuration has one voter. That voter may be another replica, and this
 	// replica's promotion may be in an entry that it has not applied or has lost.
-	if lostUpTo > st.Doubt || lostUpTo > 0 && cut {
+	if lostUpTo > st.MaxLostIndex || lostUpTo > 0 && cut {
 		if err := d.State.Update(func(h *HardState) { h.restrict(lostUpTo, d.end()) }); err != nil {
 			return err
 		}
@@ -147,8 +147,8 @@ func (d *Disk) isConf(i uint64) (bool, error) {
 	return es[0].Type != seglog.TypeRecords, nil
 }
 
-// Loadable returns the index up to which the state machine must load the log itself before it opens the replica.
-func (d *Disk) Loadable() uint64 { return d.loadable }
+// LoadableIndex returns the index up to which the state machine must load the log itself before it opens the replica.
+func (d *Disk) LoadableIndex() uint64 { return d.loadable }
 
 // Close closes the log and the hard state.
 func (d *Disk) Close() error { return errors.Join(d.Log.Close(), d.State.close()) }
@@ -283,10 +283,10 @@ func (r *Replica) applyConf(e *pb.Entry) {
 	}
 	r.rebase(v2.GetContext())
 	conf, sealed := confOf(r.node.ApplyConfChange(cc)), r.cfg.Disk.sealed()
-	if err := r.cfg.Disk.State.Update(func(h *HardState) { h.change(conf, e.GetIndex(), sealed) }); err != nil {
+	if err := r.cfg.Disk.State.Update(func(h *HardState) { h.setConf(conf, e.GetIndex(), sealed) }); err != nil {
 		// The next open applies the entry again (see Disk.recoverState). Until then Raft's configuration differs from
 		// the hard state, so the replica must stop.
 		r.store.failed = fmt.Errorf("save Raft configuration: %w", err)
 	}
-	r.restriction.voters, r.sole = conf.allVoters(), conf.sole(r.cfg.ID)
+	r.restriction.voters, r.soleVoter = conf.allVoters(), conf.isSoleVoter(r.cfg.ID)
 }

@@ -45,7 +45,7 @@ func TestPumpWaitsForSpace(t *testing.T) {
 		}
 		stored <- ws
 	})
-	p.Full = func(err error) { full <- err }
+	p.OnDiskFull = func(err error) { full <- err }
 	free, err := disk.Free(".")
 	if err != nil {
 		t.Fatal(err)
@@ -81,8 +81,8 @@ func TestPumpWaitsForSpace(t *testing.T) {
 	}
 }
 
-// TestPumpStopsAtAFailure checks that a failed sync is reported once and that nothing more is stored.
-func TestPumpStopsAtAFailure(t *testing.T) {
+// TestPumpStopsOnFailure checks that a failed sync is reported once and that nothing more is stored.
+func TestPumpStopsOnFailure(t *testing.T) {
 	faults := faultfs.New(crashfs.New(1))
 	d := openDisk(t, faults)
 	failed := make(chan error, 100)
@@ -127,8 +127,8 @@ func TestStoreIsIdempotent(t *testing.T) {
 	}
 }
 
-// TestLogGone checks that a directory with a hard state but no segments is not treated as a new replica.
-func TestLogGone(t *testing.T) {
+// TestMissingLogIsDetected checks that a directory with a hard state but no segments is not treated as a new replica.
+func TestMissingLogIsDetected(t *testing.T) {
 	disk := crashfs.New(1)
 	if err := openDisk(t, disk).Close(); err != nil {
 		t.Fatal(err)
@@ -150,9 +150,9 @@ func TestLogGone(t *testing.T) {
 	}
 }
 
-// TestOpensThroughEveryCrash cuts the power at every operation of the first open and checks that the next open
+// TestOpenCrashAtEveryStep cuts the power at every operation of the first open and checks that the next open
 // succeeds.
-func TestOpensThroughEveryCrash(t *testing.T) {
+func TestOpenCrashAtEveryStep(t *testing.T) {
 	for n := 1; ; n++ {
 		disk := crashfs.New(uint64(n))
 		faults := faultfs.New(disk)
@@ -209,9 +209,9 @@ func TestVerifyStateNamesEachCopy(t *testing.T) {
 	}
 }
 
-// TestNoSalvageInASoleHalf checks that a log is not salvaged while its replica is the sole voter of the old half of a
+// TestNoSalvageAsSoleOutgoingVoter checks that a log is not salvaged while its replica is the sole voter of the old half of a
 // joint configuration, because no other replica may have the lost entries.
-func TestNoSalvageInASoleHalf(t *testing.T) {
+func TestNoSalvageAsSoleOutgoingVoter(t *testing.T) {
 	one, two, three := newMember(t, 1, 1), newMember(t, 2, 1), newMember(t, 3, 1)
 	one.elect(one, two, three)
 	one.change(ConfChange{AddLearner, 2}, ConfChange{AddLearner, 3})
@@ -259,8 +259,8 @@ func TestSalvageNeedsPeers(t *testing.T) {
 			}
 			continue
 		}
-		if err != nil || d.Log.Last() != 1 || d.Cut == nil || d.RestrictionIndex() < 5 {
-			t.Fatalf("%v, last %d, cut %+v, restriction %d", err, d.Log.Last(), d.Cut, d.RestrictionIndex())
+		if err != nil || d.Log.Last() != 1 || d.Truncation == nil || d.RestrictionIndex() < 5 {
+			t.Fatalf("%v, last %d, cut %+v, restriction %d", err, d.Log.Last(), d.Truncation, d.RestrictionIndex())
 		}
 		if err := d.Close(); err != nil {
 			t.Fatal(err)
@@ -277,7 +277,7 @@ func TestRestrictionIsRecordedAtNextOpen(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	if err := m.disk.State.Update(func(h *HardState) { h.Doubt, h.DoubtTerm = 1000, 1 }); err != nil {
+	if err := m.disk.State.Update(func(h *HardState) { h.MaxLostIndex, h.MaxLostTerm = 1000, 1 }); err != nil {
 		t.Fatal(err)
 	}
 	segs := m.disk.Log.Segments()
@@ -287,7 +287,7 @@ func TestRestrictionIsRecordedAtNextOpen(t *testing.T) {
 		t.Fatal(err)
 	}
 	l, rec, err := seglog.Open(seglog.Options{FS: m.fs, Dir: "log", Shard: 1, SegmentBytes: 4 << 10})
-	if err != nil || rec.Cut == nil {
+	if err != nil || rec.Truncation == nil {
 		t.Fatalf("nothing was truncated: %+v, %v", rec, err)
 	}
 	if err := l.Close(); err != nil {

@@ -15,13 +15,13 @@ import (
 // peers about committed entries (agreement.go). If both sides have committed different entries, it stops the replica by
 // setting store.failed.
 type logComparer struct {
-	cfg      *Config
-	state    *raftState
-	store    *storage
-	log      *logView
-	control  *controlQueue
-	runs     *runHistory // only read
-	confirms *confirms
+	cfg       *Config
+	state     *raftState
+	store     *storage
+	log       *logView
+	control   *controlQueue
+	runs      *runHistory // only read
+	readIndex *readIndexRequests
 
 	matched    matched
 	counted    map[uint64]uint64     // per replica, the first run whose acks this leader counted in its term
@@ -56,26 +56,26 @@ func (c *logComparer) compareEntries(m *pb.Message) (accept bool) {
 		peerStamp.last = math.MaxUint64
 	}
 	if known := c.knownBefore(m, peerStamp); peerStamp.last < known {
-		return c.conflicts(m, known)
+		return c.handleConflict(m, known)
 	}
 	prev := m.GetIndex()
-	mine, ok := c.log.termAt(prev)
+	localTerm, ok := c.log.termAt(prev)
 	ok = ok && prev <= c.log.last
-	if ok && (mine != m.GetLogTerm() && prev <= c.state.commit || mine == m.GetLogTerm() && fingerprintsDiffer(peerStamp.fingerprint, c.log.fingerprint(prev))) {
-		return c.conflicts(m, prev)
+	if ok && (localTerm != m.GetLogTerm() && prev <= c.state.commit || localTerm == m.GetLogTerm() && fingerprintsDiffer(peerStamp.fingerprint, c.log.fingerprint(prev))) {
+		return c.handleConflict(m, prev)
 	}
 	if at := c.firstConflict(m); at > 0 {
-		return c.conflicts(m, at)
+		return c.handleConflict(m, at)
 	}
 	if c.matched.leader != m.GetFrom() || c.matched.term != m.GetTerm() {
-		if !(ok && mine == m.GetLogTerm()) && prev > c.state.commit {
+		if !(ok && localTerm == m.GetLogTerm()) && prev > c.state.commit {
 			return true
 		}
 		c.matched = matched{leader: m.GetFrom(), term: m.GetTerm()}
 	}
 	// Entries from consecutive messages may not be in the log yet. Entries after a gap are not compared, because Raft
 	// rejects them.
-	if prev <= max(c.matched.upTo, c.state.commit) || ok && mine == m.GetLogTerm() {
+	if prev <= max(c.matched.upTo, c.state.commit) || ok && localTerm == m.GetLogTerm() {
 		c.matched.upTo = max(c.matched.upTo, prev+uint64(len(m.GetEntries())))
 	}
 	return true
@@ -87,7 +87,7 @@ func (c *logComparer) knownBefore(m *pb.Message, peerStamp stamp) uint64 {
 	switch {
 	case m.GetTerm() > c.state.term:
 		return c.state.commit
-	case peerStamp.counts != 0 && peerStamp.counts == c.runs.current():
+	case peerStamp.countedRun != 0 && peerStamp.countedRun == c.runs.current():
 		// The leader has had a response from this run.
 		return max(c.state.commitAtTermChange, c.cfg.Disk.commit)
 	}
@@ -100,13 +100,13 @@ func (c *logComparer) compareReadIndex(m *pb.Message) (accept bool) {
 	if len(m.GetEntries()) != 1 {
 		return true
 	}
-	n, ok := c.confirms.number(m.GetEntries()[0].GetData())
-	known := c.confirms.committed[n]
-	delete(c.confirms.committed, n)
+	n, ok := c.readIndex.number(m.GetEntries()[0].GetData())
+	known := c.readIndex.committed[n]
+	delete(c.readIndex.committed, n)
 	if s, _ := stampOf(m); m.GetIndex() <= c.state.commit && fingerprintsDiffer(s.fingerprint, c.log.fingerprint(m.GetIndex())) {
-		return c.conflicts(m, m.GetIndex())
+		return c.handleConflict(m, m.GetIndex())
 	}
-	return !ok || m.GetIndex() >= known || c.conflicts(m, known)
+	return !ok || m.GetIndex() >= known || c.handleConflict(m, known)
 }
 
 // firstConflict compares the entries of m with the local entries at the same indexes and returns the first index that
@@ -156,13 +156,13 @@ func (c *logComparer) acceptAck(m *pb.Message) bool {
 	if s, _ := stampOf(m); c.counted[m.GetFrom()] == 0 {
 		c.counted[m.GetFrom()] = max(s.runID, 1)
 	}
-	return !c.agreement(m.GetFrom()).differs
+	return !c.agreement(m.GetFrom()).diverged
 }
 
-// conflicts handles a local entry that is different or missing in the leader's log. If the leader has committed that
+// handleConflict handles a local entry that is different or missing in the leader's log. If the leader has committed that
 // index, the histories have diverged and this replica stops. Until then the replica only ignores the leader, which may
 // still be replaced by one that has the entry.
-func (c *logComparer) conflicts(m *pb.Message, at uint64) (accept bool) {
+func (c *logComparer) handleConflict(m *pb.Message, at uint64) (accept bool) {
 	committed := m.GetCommit()
 	if m.GetType() == pb.MsgReadIndexResp {
 		committed = m.GetIndex()
@@ -176,20 +176,20 @@ func (c *logComparer) conflicts(m *pb.Message, at uint64) (accept bool) {
 // warnDiverged records that a peer's log differs from this one, and logs it once per term.
 func (c *logComparer) warnDiverged(id, at uint64) {
 	a := c.agreement(id)
-	if !a.differs {
+	if !a.diverged {
 		c.cfg.Logger.Error("committed log has diverged from another replica's, so replication between them has stopped; a data directory was probably restored from a stale copy", "replica", c.cfg.name(id), "index", at)
 	}
-	a.differs = true
+	a.diverged = true
 }
 
-// Differs is the error detail that is set when a replica stops because its log has diverged from the group's. Its value
+// DivergedAtDetail is the error detail that is set when a replica stops because its log has diverged from the group's. Its value
 // is the first index known to differ.
-const Differs = "differs_at"
+const DivergedAtDetail = "differs_at"
 
 // divergedError returns the error that stops a replica whose committed entry at index at differs from the leader's.
 func (c *logComparer) divergedError(leader, at uint64) error {
 	return errs.New(errs.Internal, "committed log has diverged from that of the leader %s at entry %d, probably because a data directory was "+
 		"restored from a stale copy and the group continued without this node's entries. This replica is stopped and "+
 		"its directory is left unchanged. To discard the entries that only this node has, back up its data directory, "+
-		"remove the node (gesta cluster remove) and restart it with an empty one", c.cfg.name(leader), at).With(Differs, strconv.FormatUint(at, 10))
+		"remove the node (gesta cluster remove) and restart it with an empty one", c.cfg.name(leader), at).With(DivergedAtDetail, strconv.FormatUint(at, 10))
 }

@@ -13,7 +13,7 @@
 //     the log is idle, and proves that the batch was synced. A sealed segment is a log file that is no longer appended
 //     to.
 //   - A voting restriction limits the votes of a replica that may have lost acknowledged entries. Stored fields call
-//     it Doubt.
+//     it MaxLostIndex.
 //   - A run is one incarnation of a replica, from Open to Close, with a random run ID. The file that stores the IDs
 //     is named "openings".
 //   - A stale copy is a replica directory that was restored from an earlier copy.
@@ -137,7 +137,7 @@
 //
 // # Lagging replicas
 //
-// For Raft, the log begins a few segments before the active one (Config.Behind). Everything earlier is sealed, and
+// For Raft, the log begins a few segments before the active one (Config.CatchUpSegments). Everything earlier is sealed, and
 // therefore committed and applied, and remains available to readers. A leader offers a snapshot to a replica that is
 // further behind. The snapshot consists of the state machine's data (Config.Snapshot) and the configuration as of its
 // last entry. The hard state retains configurations back to the newest sealed segment, so adding a replica, which is
@@ -151,7 +151,7 @@
 // election timeouts offers again, and the response reveals the replica's position.
 //
 // Install discards the part of the log that diverges from the offered one. Let (i, t) be the offered entry, which is
-// committed and missing from the log. (The owner checks this with Disk.Holds after closing the replica, because the log
+// committed and missing from the log. (The owner checks this with Disk.HasEntry after closing the replica, because the log
 // may have caught up.) Suppose that an entry above i in this log is committed, now or later, by a leader that counted
 // this replica's acknowledgement. That leader and all later ones have the entry, and have or will have (i, t). Two logs
 // that share an entry are identical up to it, so this log would have (i, t). It does not, so no such entry is needed,
@@ -164,7 +164,7 @@
 // # Corruption
 //
 // If a peer needs entries from a corrupt sealed segment, the log is treated as beginning after that segment, and the
-// peer is offered a snapshot. Corruption in entries that this replica needs itself stops the replica (Output.Damage).
+// peer is offered a snapshot. Corruption in entries that this replica needs itself stops the replica (Output.Fatal).
 //
 // If the last segment is corrupt before its last batch, the log does not open, unless the group has several voters and
 // seglog.Options.Salvage is set. Then the log is truncated at the corruption. The truncated entries may have been

@@ -12,13 +12,13 @@ import (
 // entries.
 func HasPeers(fsys vfs.FS, dir string) bool { return hasPeers(fsys, dir) }
 
-// Forget prepares a replica whose log does not open to restart with an empty log. The group must have several voters,
+// PrepareLogReset prepares a replica whose log does not open to restart with an empty log. The group must have several voters,
 // and the directory must not be open. Forget keeps and returns the hard state, with a voting restriction that covers
 // everything the log could have held. The replica then fetches the committed entries from its peers and stays
 // restricted until it has caught up. Forget returns errs.Corrupt if the log is missing entirely, because then the loss
 // cannot be bounded.
-func Forget(o seglog.Options) (HardState, error) {
-	upTo, err := seglog.Highest(o)
+func PrepareLogReset(o seglog.Options) (HardState, error) {
+	upTo, err := seglog.HighestIndex(o)
 	if err != nil {
 		return HardState{}, err
 	}
@@ -30,12 +30,12 @@ func Forget(o seglog.Options) (HardState, error) {
 	return s.Load(), errors.Join(err, s.close())
 }
 
-// Leave prepares a replica that its group no longer uses for the deletion of its log. The directory must not be open.
+// PrepareLogDeletion prepares a replica that its group no longer uses for the deletion of its log. The directory must not be open.
 // Leave keeps and returns the hard state. Until the log has caught up again, the replica has a voting restriction and
 // does not report its log; see the package comment. held is false, and the directory is unchanged, if the log is empty
 // or the replica believes that it is the sole voter.
-func Leave(o seglog.Options, id uint64) (h HardState, held bool, err error) {
-	if c, err := ReadConf(o.FS, o.Dir); err != nil || c.sole(id) {
+func PrepareLogDeletion(o seglog.Options, id uint64) (h HardState, held bool, err error) {
+	if c, err := ReadConf(o.FS, o.Dir); err != nil || c.isSoleVoter(id) {
 		return h, false, err
 	}
 	d, err := OpenDisk(o, nil)
@@ -44,7 +44,7 @@ func Leave(o seglog.Options, id uint64) (h HardState, held bool, err error) {
 	}
 	if last := d.Log.Last(); last > 0 {
 		held = true
-		err = d.State.Update(func(h *HardState) { h.Doubt, h.DoubtTerm = max(last, h.Doubt), h.Term|silenced })
+		err = d.State.Update(func(h *HardState) { h.MaxLostIndex, h.MaxLostTerm = max(last, h.MaxLostIndex), h.Term|logDeletedFlag })
 	}
 	return d.State.Load(), held && err == nil, errors.Join(err, d.Close())
 }

@@ -186,8 +186,8 @@ func TestSoleVoterSendsOnlyDurableEntries(t *testing.T) {
 	}
 }
 
-// TestSeveralVotersSendAtOnce checks that a leader with other voters sends entries concurrently with its own write.
-func TestSeveralVotersSendAtOnce(t *testing.T) {
+// TestLeaderSendsEntriesDuringOwnWrite checks that a leader with other voters sends entries concurrently with its own write.
+func TestLeaderSendsEntriesDuringOwnWrite(t *testing.T) {
 	one, two := newMember(t, 1, 1, 2), newMember(t, 2, 1, 2)
 	one.elect(one, two)
 	one.propose()
@@ -222,9 +222,9 @@ func TestEntriesCorruptedInTransit(t *testing.T) {
 	}
 }
 
-// TestRemovalIsDecidedByBoth checks that a voter is removed through a joint configuration, so that the remaining voters
+// TestVoterRemovalUsesJointConsensus checks that a voter is removed through a joint configuration, so that the remaining voters
 // have the entries it helped commit.
-func TestRemovalIsDecidedByBoth(t *testing.T) {
+func TestVoterRemovalUsesJointConsensus(t *testing.T) {
 	one, two, three := newMember(t, 1, 1, 2, 3), newMember(t, 2, 1, 2, 3), newMember(t, 3, 1, 2, 3)
 	one.elect(one, two, three)
 	one.change(ConfChange{Remove, 3})
@@ -330,13 +330,13 @@ func TestRestrictionWithOneKnownVoter(t *testing.T) {
 		t.Fatal(err)
 	}
 	two.open()
-	if d := two.r.VotingRestriction(); two.disk.Log.Last() >= last || d.UpTo < last || len(d.Unheard) != 1 {
+	if d := two.r.VotingRestriction(); two.disk.Log.Last() >= last || d.UpTo < last || len(d.Unreported) != 1 {
 		t.Fatalf("log ends at %d of %d, with restriction %+v", two.disk.Log.Last(), last, d)
 	}
 }
 
-// TestNewVoterIsJoint checks that even a single new voter is added through a joint configuration.
-func TestNewVoterIsJoint(t *testing.T) {
+// TestVoterAdditionUsesJointConsensus checks that even a single new voter is added through a joint configuration.
+func TestVoterAdditionUsesJointConsensus(t *testing.T) {
 	one, two := newMember(t, 1, 1), newMember(t, 2, 1)
 	one.elect(one, two)
 	one.change(ConfChange{AddLearner, 2})
@@ -348,9 +348,9 @@ func TestNewVoterIsJoint(t *testing.T) {
 	}
 }
 
-// TestInstallKeepsANewerGroup installs a snapshot that is older than a configuration that was applied before the log
+// TestInstallKeepsNewerConf installs a snapshot that is older than a configuration that was applied before the log
 // lost its tail.
-func TestInstallKeepsANewerGroup(t *testing.T) {
+func TestInstallKeepsNewerConf(t *testing.T) {
 	one := newMember(t, 1, 1)
 	st := one.disk.State.Load()
 	st.Conf, st.ConfIndex = Conf{Voters: []uint64{1, 2, 3}}, 9
@@ -369,7 +369,7 @@ func TestInstallKeepsANewerGroup(t *testing.T) {
 }
 
 // A removed learner gets no further messages, so the commit of its removal must be sent immediately.
-func TestARemovedLearnerLearnsOfIt(t *testing.T) {
+func TestRemovedLearnerIsNotified(t *testing.T) {
 	one, two, three := newMember(t, 1, 1, 2), newMember(t, 2, 1, 2), newMember(t, 3, 1, 2)
 	one.elect(one, two)
 	one.change(ConfChange{AddLearner, 3})
@@ -377,7 +377,7 @@ func TestARemovedLearnerLearnsOfIt(t *testing.T) {
 	if !slices.Contains(three.r.Conf().Learners, 3) {
 		t.Fatal("replica 3 is not a learner")
 	}
-	one.r.Follows(true)
+	one.r.SetMoreProposals(true)
 	one.change(ConfChange{Remove, 3})
 	settle(one, two, three)
 	if c := three.r.Conf(); slices.Contains(c.Learners, 3) {

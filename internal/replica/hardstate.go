@@ -32,21 +32,21 @@ type Conf struct {
 	AutoLeave                                      bool
 }
 
-// Several reports whether no voter decides alone, even in one half of a joint configuration. Every committed entry is
+// HasMultipleVoters reports whether no voter decides alone, even in one half of a joint configuration. Every committed entry is
 // then on at least two replicas.
-func (c *Conf) Several() bool { return len(c.Voters) > 1 && len(c.VotersOutgoing) != 1 }
+func (c *Conf) HasMultipleVoters() bool { return len(c.Voters) > 1 && len(c.VotersOutgoing) != 1 }
 
 // HardState is the durable state that is stored outside the log.
 type HardState struct {
 	Term, Vote uint64
-	// Doubt and DoubtTerm are the voting restriction: the highest index and term that a truncated batch may have held;
+	// MaxLostIndex and MaxLostTerm are the voting restriction: the highest index and term that a truncated batch may have held;
 	// see the package comment.
-	Doubt, DoubtTerm uint64
+	MaxLostIndex, MaxLostTerm uint64
 	// ConfIndex is the entry that created Conf, or 0 for the initial configuration.
 	ConfIndex uint64
 	Conf      Conf
-	// Past lists the configurations before Conf, oldest first, as far back as a snapshot may need them; see ConfAt.
-	Past []PastConf
+	// PastConfs lists the configurations before Conf, oldest first, as far back as a snapshot may need them; see ConfAt.
+	PastConfs []PastConf
 }
 
 // PastConf is a configuration and the index that created it. One without voters is a placeholder for discarded
@@ -61,7 +61,7 @@ func (h *HardState) ConfAt(i uint64) (Conf, uint64, bool) {
 	if h.ConfIndex <= i {
 		return h.Conf, h.ConfIndex, true
 	}
-	for _, p := range slices.Backward(h.Past) {
+	for _, p := range slices.Backward(h.PastConfs) {
 		if p.Index <= i {
 			return p.Conf, p.Index, len(p.Conf.Voters) > 0
 		}
@@ -69,42 +69,42 @@ func (h *HardState) ConfAt(i uint64) (Conf, uint64, bool) {
 	return Conf{}, 0, false
 }
 
-// silenced is a flag in DoubtTerm. It marks a replica that has deleted its log and must not report it; see the package
+// logDeletedFlag is a flag in MaxLostTerm. It marks a replica that has deleted its log and must not report it; see the package
 // comment.
-const silenced = 1 << 63
+const logDeletedFlag = 1 << 63
 
-// lost returns the upper bound of the entries that the log may have lost.
-func (h *HardState) lost() logEnd { return logEnd{h.DoubtTerm &^ silenced, h.Doubt} }
+// lostUpTo returns the upper bound of the entries that the log may have lost.
+func (h *HardState) lostUpTo() logEnd { return logEnd{h.MaxLostTerm &^ logDeletedFlag, h.MaxLostIndex} }
 
 // restrict starts or extends the voting restriction. It records that the log, which now ends at end, may have lost
 // entries up to upTo. None of them has a later term than the hard state, which is saved before the entries of its term.
 func (h *HardState) restrict(upTo uint64, end logEnd) {
-	silent := h.DoubtTerm & silenced // a silenced replica stays silenced until it has caught up
-	if h.lost().within(end) {
+	silent := h.MaxLostTerm & logDeletedFlag // a silenced replica stays silenced until it has caught up
+	if h.lostUpTo().within(end) {
 		silent = 0
 	}
-	h.DoubtTerm = max(h.Term, 1) | silent // 0 would lift the restriction; see ForceSingleMember
-	h.Doubt = max(upTo, h.Doubt)
+	h.MaxLostTerm = max(h.Term, 1) | silent // 0 would lift the restriction; see ForceSingleMember
+	h.MaxLostIndex = max(upTo, h.MaxLostIndex)
 }
 
-// maxPast limits the past configurations, so that the state fits in a slot with any allowed number of members.
-const maxPast = 8
+// maxPastConfs limits the past configurations, so that the state fits in a slot with any allowed number of members.
+const maxPastConfs = 8
 
-// change sets a new configuration and retains the past ones that a snapshot at or after index sealed may need. If there
+// setConf sets a new configuration and retains the past ones that a snapshot at or after index sealed may need. If there
 // are too many, it drops those in the middle. The oldest belongs to the newest sealed segment, which is offered until
 // another is sealed, and the next segment to be sealed ends after the newest.
-func (h *HardState) change(c Conf, index, sealed uint64) {
-	h.Past = append(slices.Clone(h.Past), PastConf{h.ConfIndex, h.Conf})
+func (h *HardState) setConf(c Conf, index, sealed uint64) {
+	h.PastConfs = append(slices.Clone(h.PastConfs), PastConf{h.ConfIndex, h.Conf})
 	h.Conf, h.ConfIndex = c, index
-	for len(h.Past) > 1 && h.Past[1].Index <= sealed {
-		h.Past = h.Past[1:]
+	for len(h.PastConfs) > 1 && h.PastConfs[1].Index <= sealed {
+		h.PastConfs = h.PastConfs[1:]
 	}
-	for len(h.Past) > 2 && (len(h.Past) > maxPast || len(encodeState(*h)) > slotBytes-slotHeader) {
-		h.Past[1].Conf = Conf{}
-		h.Past = slices.Delete(h.Past, 2, 3)
+	for len(h.PastConfs) > 2 && (len(h.PastConfs) > maxPastConfs || len(encodeState(*h)) > slotBytes-slotHeader) {
+		h.PastConfs[1].Conf = Conf{}
+		h.PastConfs = slices.Delete(h.PastConfs, 2, 3)
 	}
-	for len(h.Past) > 0 && len(encodeState(*h)) > slotBytes-slotHeader {
-		h.Past = h.Past[1:]
+	for len(h.PastConfs) > 0 && len(encodeState(*h)) > slotBytes-slotHeader {
+		h.PastConfs = h.PastConfs[1:]
 	}
 }
 
@@ -235,7 +235,7 @@ func (s *StateFile) write(slot []byte) error {
 }
 
 // read loads the newest intact copy and returns the offsets of the corrupt ones.
-func (s *StateFile) read() (damaged []int64, err error) {
+func (s *StateFile) read() (corrupt []int64, err error) {
 	b := make([]byte, slotBytes)
 	for at := int64(0); at < 2*slotBytes; at += slotBytes {
 		n, _ := s.file.ReadAt(b, at)
@@ -244,15 +244,15 @@ func (s *StateFile) read() (damaged []int64, err error) {
 			return nil, err
 		}
 		if err != nil {
-			damaged = append(damaged, at)
+			corrupt = append(corrupt, at)
 		} else if seq >= s.seq {
 			s.seq, s.current = seq, h
 		}
 	}
-	if len(damaged) == 2 {
-		return nil, errs.New(errs.Corrupt, "Raft hard state file %s stores the term and vote twice, and both copies are corrupt, so this replica's vote is unknown; %s", s.name, Remedy).With("file", s.name).With("offset", "0")
+	if len(corrupt) == 2 {
+		return nil, errs.New(errs.Corrupt, "Raft hard state file %s stores the term and vote twice, and both copies are corrupt, so this replica's vote is unknown; %s", s.name, LostStateRemedy).With("file", s.name).With("offset", "0")
 	}
-	return damaged, nil
+	return corrupt, nil
 }
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
@@ -264,12 +264,12 @@ const slotHeader = 24
 func encodeState(h HardState) []byte {
 	p := binary.LittleEndian.AppendUint64(nil, h.Term)
 	p = binary.LittleEndian.AppendUint64(p, h.Vote)
-	p = binary.LittleEndian.AppendUint64(p, h.Doubt)
-	p = binary.LittleEndian.AppendUint64(p, h.DoubtTerm)
+	p = binary.LittleEndian.AppendUint64(p, h.MaxLostIndex)
+	p = binary.LittleEndian.AppendUint64(p, h.MaxLostTerm)
 	p = binary.LittleEndian.AppendUint64(p, h.ConfIndex)
 	p = h.Conf.Append(p)
-	p = binary.LittleEndian.AppendUint32(p, uint32(len(h.Past)))
-	for _, past := range h.Past {
+	p = binary.LittleEndian.AppendUint32(p, uint32(len(h.PastConfs)))
+	for _, past := range h.PastConfs {
 		p = binary.LittleEndian.AppendUint64(p, past.Index)
 		p = past.Conf.Append(p)
 	}
@@ -287,8 +287,8 @@ func (c *Conf) Append(p []byte) []byte {
 	return append(p, b2u(c.AutoLeave))
 }
 
-// TakeConf decodes a configuration from the start of p and returns the remaining bytes, or false if p is invalid.
-func TakeConf(p []byte) (c Conf, rest []byte, ok bool) {
+// DecodeConf decodes a configuration from the start of p and returns the remaining bytes, or false if p is invalid.
+func DecodeConf(p []byte) (c Conf, rest []byte, ok bool) {
 	for _, ids := range []*[]uint64{&c.Voters, &c.Learners, &c.VotersOutgoing, &c.LearnersNext} {
 		if len(p) < 4 || uint64(len(p)-4) < 8*uint64(binary.LittleEndian.Uint32(p)) {
 			return c, nil, false
@@ -354,9 +354,9 @@ func decodeState(p []byte, format uint32) (h HardState, ok bool) {
 		return h, false
 	}
 	h.Term, h.Vote = binary.LittleEndian.Uint64(p), binary.LittleEndian.Uint64(p[8:])
-	h.Doubt, h.DoubtTerm = binary.LittleEndian.Uint64(p[16:]), binary.LittleEndian.Uint64(p[24:])
+	h.MaxLostIndex, h.MaxLostTerm = binary.LittleEndian.Uint64(p[16:]), binary.LittleEndian.Uint64(p[24:])
 	h.ConfIndex = binary.LittleEndian.Uint64(p[32:])
-	if h.Conf, p, ok = TakeConf(p[40:]); !ok {
+	if h.Conf, p, ok = DecodeConf(p[40:]); !ok {
 		return h, false
 	}
 	if format == 1 {
@@ -372,10 +372,10 @@ func decodeState(p []byte, format uint32) (h HardState, ok bool) {
 			return h, false
 		}
 		past := PastConf{Index: binary.LittleEndian.Uint64(p)}
-		if past.Conf, p, ok = TakeConf(p[8:]); !ok {
+		if past.Conf, p, ok = DecodeConf(p[8:]); !ok {
 			return h, false
 		}
-		h.Past = append(h.Past, past)
+		h.PastConfs = append(h.PastConfs, past)
 	}
 	return h, len(p) == 0
 }
@@ -427,13 +427,13 @@ func VerifyState(fsys vfs.FS, dir string) error {
 	}
 	defer f.Close()
 	s := &StateFile{file: f, name: name}
-	damaged, err := s.read()
+	corrupt, err := s.read()
 	if err != nil {
 		return err
 	}
-	if len(damaged) > 0 {
+	if len(corrupt) > 0 {
 		return errs.New(errs.Corrupt, "Raft hard state file %s stores the term and vote twice, and one copy is corrupt; start the node to repair it from the intact copy", name).
-			With("file", name).With("offset", strconv.FormatInt(damaged[0], 10))
+			With("file", name).With("offset", strconv.FormatInt(corrupt[0], 10))
 	}
 	if size, err := f.Size(); err == nil && size != 2*slotBytes {
 		return errs.New(errs.Corrupt, "%s has %d bytes, expected %d; the trailing data was not written by Gesta", name, size, 2*slotBytes).
@@ -444,5 +444,5 @@ func VerifyState(fsys vfs.FS, dir string) error {
 
 // missingState returns the error for a directory that has a log but no hard state.
 func missingState(name string) error {
-	return errs.New(errs.Corrupt, "%s is missing although the log exists, so this replica's vote is unknown; %s", name, Remedy).With("file", name)
+	return errs.New(errs.Corrupt, "%s is missing although the log exists, so this replica's vote is unknown; %s", name, LostStateRemedy).With("file", name)
 }

@@ -32,7 +32,7 @@ func TestStateSurvivesEveryCrash(t *testing.T) {
 			if err := s.Update(func(h *HardState) { *h = before }); err != nil {
 				t.Fatal(err)
 			}
-			after := HardState{Term: 5, Vote: 1, Doubt: 77, Conf: Conf{Voters: []uint64{1, 2}}}
+			after := HardState{Term: 5, Vote: 1, MaxLostIndex: 77, Conf: Conf{Voters: []uint64{1, 2}}}
 			faults.FailNth(stop)
 			saveErr := s.Update(func(h *HardState) { *h = after })
 			got, err := openState(disk.Crash(), "d/hardstate", false, nil)
@@ -84,7 +84,7 @@ func saveAndFail(t *testing.T, seed uint64, fails, stop int) {
 	}
 	disk = disk.CrashKeepAll()
 	if seed%3 > 0 {
-		disk.Forget()
+		disk.EvictCleanPages()
 	}
 	faults = faultfs.New(disk)
 	faults.FailNth(stop)
@@ -99,8 +99,8 @@ func saveAndFail(t *testing.T, seed uint64, fails, stop int) {
 	}
 }
 
-// TestStateOneCopyIsEnough flips every byte of one copy, then of both.
-func TestStateOneCopyIsEnough(t *testing.T) {
+// TestStateToleratesOneCorruptCopy flips every byte of one copy, then of both.
+func TestStateToleratesOneCorruptCopy(t *testing.T) {
 	want := HardState{Term: 9, Vote: 3, Conf: Conf{Voters: []uint64{3}}}
 	for offset := range int64(100) {
 		disk := crashfs.New(1)
@@ -145,12 +145,12 @@ func TestStateRoundTrip(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		ids := rapid.SliceOfN(rapid.Uint64(), 0, 9)
 		h := HardState{
-			Term: rapid.Uint64().Draw(t, "term"), Vote: rapid.Uint64().Draw(t, "vote"), Doubt: rapid.Uint64().Draw(t, "lostUpTo"), ConfIndex: rapid.Uint64().Draw(t, "conf"),
+			Term: rapid.Uint64().Draw(t, "term"), Vote: rapid.Uint64().Draw(t, "vote"), MaxLostIndex: rapid.Uint64().Draw(t, "lostUpTo"), ConfIndex: rapid.Uint64().Draw(t, "conf"),
 			Conf: Conf{Voters: ids.Draw(t, "voters"), Learners: ids.Draw(t, "learners"), AutoLeave: rapid.Bool().Draw(t, "auto")},
 		}
 		seq := rapid.Uint64().Draw(t, "seq")
 		gotSeq, got, err := decodeSlot(encodeSlot(seq, h))
-		if err != nil || gotSeq != seq || got.Term != h.Term || got.Doubt != h.Doubt || len(got.Conf.Voters) != len(h.Conf.Voters) || len(got.Conf.Learners) != len(h.Conf.Learners) {
+		if err != nil || gotSeq != seq || got.Term != h.Term || got.MaxLostIndex != h.MaxLostIndex || len(got.Conf.Voters) != len(h.Conf.Voters) || len(got.Conf.Learners) != len(h.Conf.Learners) {
 			t.Fatalf("%+v became %+v (%v)", h, got, err)
 		}
 	})
@@ -187,7 +187,7 @@ func TestStateOfFormat1(t *testing.T) {
 func TestPastConfigurations(t *testing.T) {
 	h := HardState{Conf: Conf{Voters: []uint64{1}}}
 	for i := uint64(1); i <= 5; i++ {
-		h.change(Conf{Voters: []uint64{1, i + 1}}, 10*i, 25)
+		h.setConf(Conf{Voters: []uint64{1, i + 1}}, 10*i, 25)
 	}
 	for at, want := range map[uint64]uint64{20: 20, 29: 20, 30: 30, 49: 40, 50: 50, 99: 50} {
 		if _, got, ok := h.ConfAt(at); !ok || got != want {
@@ -198,10 +198,10 @@ func TestPastConfigurations(t *testing.T) {
 		t.Fatal("want no configuration from before the newest sealed segment")
 	}
 	for i := range uint64(100) {
-		h.change(Conf{Voters: make([]uint64, 60)}, 100+i, 0)
+		h.setConf(Conf{Voters: make([]uint64, 60)}, 100+i, 0)
 	}
-	if _, got, err := decodeSlot(encodeSlot(1, h)); err != nil || !cmp.Equal(got, h) || len(h.Past) == 0 {
-		t.Fatalf("%d past configurations, %v", len(h.Past), err)
+	if _, got, err := decodeSlot(encodeSlot(1, h)); err != nil || !cmp.Equal(got, h) || len(h.PastConfs) == 0 {
+		t.Fatalf("%d past configurations, %v", len(h.PastConfs), err)
 	}
 }
 
@@ -212,14 +212,14 @@ func TestManyChangesInOneSegment(t *testing.T) {
 	voters := func(i uint64) Conf { return Conf{Voters: []uint64{1, i}} }
 	const sealed = 12
 	for i := uint64(10); i < 100; i++ {
-		h.change(voters(i), i, sealed)
+		h.setConf(voters(i), i, sealed)
 		for at := uint64(sealed); at <= i; at++ {
 			if c, index, ok := h.ConfAt(at); ok && (index != at || !cmp.Equal(c, voters(at))) {
 				t.Fatalf("after the change at %d, the configuration at %d is reported as %v from %d", i, at, c, index)
 			}
 		}
-		if _, _, ok := h.ConfAt(sealed); i > sealed && !ok || len(h.Past) > maxPast {
-			t.Fatalf("after the change at %d, the configuration at %d is known: %v; %d are kept", i, sealed, ok, len(h.Past))
+		if _, _, ok := h.ConfAt(sealed); i > sealed && !ok || len(h.PastConfs) > maxPastConfs {
+			t.Fatalf("after the change at %d, the configuration at %d is known: %v; %d are kept", i, sealed, ok, len(h.PastConfs))
 		}
 	}
 	if _, _, ok := h.ConfAt(96); !ok {
@@ -228,10 +228,10 @@ func TestManyChangesInOneSegment(t *testing.T) {
 }
 
 // An outgoing voter is still a member. Closing it could leave the group without a majority.
-func TestConfCounts(t *testing.T) {
+func TestConfIsMember(t *testing.T) {
 	c := Conf{Voters: []uint64{2}, Learners: []uint64{3}, VotersOutgoing: []uint64{1, 2}, LearnersNext: []uint64{4}}
 	for id := range uint64(6) {
-		if got, want := c.Counts(id), id >= 1 && id <= 4; got != want {
+		if got, want := c.IsMember(id), id >= 1 && id <= 4; got != want {
 			t.Errorf("%d: %v, want %v", id, got, want)
 		}
 	}

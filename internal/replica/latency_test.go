@@ -28,11 +28,11 @@ func TestHungMarkIsDetected(t *testing.T) {
 		const hang = 8 * time.Second
 		faults.Fail(faultfs.Rule{Op: faultfs.SyncData, Delay: hang, Times: 1})
 		<-time.After(idleMarkDelay + hang/2)
-		if got := p.Pace(); got != hang/2 {
+		if got := p.Latency(); got != hang/2 {
 			t.Errorf("the latency during the hang is %v, want %v", got, hang/2)
 		}
 		<-time.After(hang)
-		if got := p.Pace(); got != hang/4 {
+		if got := p.Latency(); got != hang/4 {
 			t.Errorf("the latency after the hang is %v, want %v", got, hang/4)
 		}
 	})
@@ -42,42 +42,42 @@ func TestHungMarkIsDetected(t *testing.T) {
 func TestWriteLatency(t *testing.T) {
 	var p writeLatency
 	now := time.Now()
-	write := func(took time.Duration, times int) {
+	write := func(elapsed time.Duration, times int) {
 		for range times {
 			p.begin(now)
-			now = now.Add(took)
-			p.end(took)
+			now = now.Add(elapsed)
+			p.end(elapsed)
 		}
 	}
-	if got := p.now(now); got != 0 {
+	if got := p.estimate(now); got != 0 {
 		t.Errorf("before the first write: %v", got)
 	}
 	write(time.Millisecond, 20)
 	write(300*time.Millisecond, 1)
-	if got := p.now(now); got > 100*time.Millisecond {
+	if got := p.estimate(now); got > 100*time.Millisecond {
 		t.Errorf("after one slow write: %v", got)
 	}
 	write(300*time.Millisecond, 10)
-	if got := p.now(now); got < 250*time.Millisecond {
+	if got := p.estimate(now); got < 250*time.Millisecond {
 		t.Errorf("a disk that stays slow: %v", got)
 	}
 	write(time.Millisecond, 20)
 	p.begin(now)
-	if got := p.now(now.Add(stallThreshold)); got > 10*time.Millisecond {
+	if got := p.estimate(now.Add(stallThreshold)); got > 10*time.Millisecond {
 		t.Errorf("during a write: %v", got)
 	}
-	if got := p.now(now.Add(5 * time.Second)); got != 5*time.Second {
+	if got := p.estimate(now.Add(5 * time.Second)); got != 5*time.Second {
 		t.Errorf("a write that hangs: %v", got)
 	}
 	p.end(5 * time.Second)
-	if got := p.now(now.Add(10 * time.Second)); got < time.Second || got > 2*time.Second {
+	if got := p.estimate(now.Add(10 * time.Second)); got < time.Second || got > 2*time.Second {
 		t.Errorf("after it: %v", got)
 	}
-	if got := p.now(now.Add(time.Hour)); got != 0 {
+	if got := p.estimate(now.Add(time.Hour)); got != 0 {
 		t.Errorf("an hour after the newest write: %v", got)
 	}
 	now = now.Add(time.Hour)
-	if write(time.Millisecond, 1); p.now(now) > time.Millisecond {
-		t.Errorf("after a quick write much later: %v", p.now(now))
+	if write(time.Millisecond, 1); p.estimate(now) > time.Millisecond {
+		t.Errorf("after a quick write much later: %v", p.estimate(now))
 	}
 }

@@ -47,7 +47,7 @@ func (p *logReporter) handleLogQuery(m *pb.Message) (taken bool) {
 		return false
 	}
 	if nonce, ok := bytes.CutPrefix(m.GetContext(), logRequestPrefix); ok {
-		if p.restriction.silent(p.log.end()) {
+		if p.restriction.withholdsLogReport(p.log.end()) {
 			return true
 		}
 		p.addLogQuery(m.GetFrom(), nonce)

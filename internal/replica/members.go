@@ -44,8 +44,8 @@ func (r *Replica) Members() []Member {
 	return ms
 }
 
-// sole reports whether id is the only voter of the configuration, or of either half of a joint configuration.
-func (c *Conf) sole(id uint64) bool {
+// isSoleVoter reports whether id is the only voter of the configuration, or of either half of a joint configuration.
+func (c *Conf) isSoleVoter(id uint64) bool {
 	return slices.Equal(c.Voters, []uint64{id}) || slices.Equal(c.VotersOutgoing, []uint64{id})
 }
 
@@ -56,8 +56,8 @@ func (c *Conf) allVoters() []uint64 {
 	return slices.Compact(all)
 }
 
-// Counts reports whether a replica is a member of the group. An outgoing voter is still a member.
-func (c *Conf) Counts(id uint64) bool {
+// IsMember reports whether a replica is a member of the group. An outgoing voter is still a member.
+func (c *Conf) IsMember(id uint64) bool {
 	return slices.Contains(c.allVoters(), id) || slices.Contains(c.Learners, id) || slices.Contains(c.LearnersNext, id)
 }
 
@@ -67,7 +67,7 @@ func (c *Conf) Counts(id uint64) bool {
 // their promotion, for each other.
 func (r *Replica) mustHold(m *pb.Message) bool {
 	es := m.GetEntries()
-	return r.sole && m.GetType() == pb.MsgApp && len(es) > 0 && es[len(es)-1].GetIndex() > r.store.last
+	return r.soleVoter && m.GetType() == pb.MsgApp && len(es) > 0 && es[len(es)-1].GetIndex() > r.store.last
 }
 
 // releaseHeld removes and returns the held messages whose entries are now durable.
@@ -111,7 +111,7 @@ func (r *Replica) ChangeConf(changes ...ConfChange) (err error) {
 	if r.role != Leader {
 		return errNotLeader
 	}
-	if r.changing() {
+	if r.confChangePending() {
 		return errs.New(errs.Busy, "a membership change is in progress; retry when it completes")
 	}
 	cc := &pb.ConfChangeV2{Context: contextOf(r.Conf())}
@@ -142,15 +142,15 @@ func (r *Replica) ChangeConf(changes ...ConfChange) (err error) {
 	return nil
 }
 
-// Settled returns the members if the membership is stable. It returns errs.Busy during a change, and errs.NoLeader if
+// StableMembers returns the members if the membership is stable. It returns errs.Busy during a change, and errs.NoLeader if
 // this replica is not the leader or has not yet applied an entry of its own term.
-func (r *Replica) Settled() ([]Member, error) {
+func (r *Replica) StableMembers() ([]Member, error) {
 	switch {
 	case r.stopped():
 		return nil, r.store.failed
 	case r.role != Leader || r.appliedTerm != r.term:
 		return nil, errNotLeader
-	case r.changing():
+	case r.confChangePending():
 		return nil, errs.New(errs.Busy, "a membership change is in progress; retry when it completes")
 	}
 	return r.Members(), nil
@@ -160,14 +160,14 @@ func (r *Replica) Settled() ([]Member, error) {
 // Raft would demote a voter that is added as a learner.
 func (r *Replica) hasEffect(c ConfChange) bool {
 	conf := r.Conf()
-	votes, learns := slices.Contains(conf.Voters, c.ID), slices.Contains(conf.Learners, c.ID)
+	isVoter, isLearner := slices.Contains(conf.Voters, c.ID), slices.Contains(conf.Learners, c.ID)
 	switch c.Change {
 	case AddLearner:
-		return !votes && !learns
+		return !isVoter && !isLearner
 	case AddVoter:
-		return !votes
+		return !isVoter
 	}
-	return votes || learns
+	return isVoter || isLearner
 }
 
 // changesVoters reports whether c changes the set of voters.
@@ -175,8 +175,8 @@ func (r *Replica) changesVoters(c ConfChange) bool {
 	return c.Change == AddVoter || c.Change == Remove && slices.Contains(r.Conf().Voters, c.ID)
 }
 
-// changing reports whether a change is proposed but not applied, or the group is in a joint configuration.
-func (r *Replica) changing() bool {
+// confChangePending reports whether a change is proposed but not applied, or the group is in a joint configuration.
+func (r *Replica) confChangePending() bool {
 	return r.pendingConfIndex > r.applied || len(r.Conf().VotersOutgoing) > 0
 }
 

@@ -24,7 +24,7 @@ func TestRaftPanicStopsReplica(t *testing.T) {
 	}
 	one.r.Tick()
 	out, more := one.r.Ready()
-	if errs.CodeOf(out.Damage) != errs.Internal || !strings.Contains(out.Damage.Error(), "out of range") || more || out.Write != nil || len(out.Messages) > 0 {
+	if errs.CodeOf(out.Fatal) != errs.Internal || !strings.Contains(out.Fatal.Error(), "out of range") || more || out.Write != nil || len(out.Messages) > 0 {
 		t.Fatalf("%+v, more %v", out, more)
 	}
 	if _, _, err := one.r.Propose(nil); err == nil {

@@ -15,13 +15,13 @@ const idleMarkDelay = 10 * time.Millisecond
 
 // Pump stores writes on its own goroutine. Writes that arrive during an fsync form the next batch (group commit).
 type Pump struct {
-	disk  *Disk
-	wrote func([]*Write, error)
+	disk      *Disk
+	onWritten func([]*Write, error)
 	// Scheduler schedules this group's writes among the groups of the node. It is optional and must be set before Run.
 	Scheduler *WriteScheduler
-	// Full is called with the error when writes start waiting for disk space, and with nil when they resume. It is
+	// OnDiskFull is called with the error when writes start waiting for disk space, and with nil when they resume. It is
 	// optional and must be set before Run.
-	Full func(error)
+	OnDiskFull func(error)
 
 	latency writeLatency
 
@@ -36,7 +36,7 @@ type Pump struct {
 // NewPump returns a pump that calls wrote with the writes that have become durable, in order, or with the error that
 // stops the pump.
 func NewPump(d *Disk, wrote func([]*Write, error)) *Pump {
-	return &Pump{disk: d, wrote: wrote, wake: make(chan struct{}, 1), stop: make(chan struct{})}
+	return &Pump{disk: d, onWritten: wrote, wake: make(chan struct{}, 1), stop: make(chan struct{})}
 }
 
 // Add queues writes without blocking. The queue is bounded by the group's limit on uncommitted entries.
@@ -92,7 +92,7 @@ func (p *Pump) Run() {
 		case <-idle.C:
 			err := p.mark()
 			if err != nil && !p.disk.isRetryable(err) {
-				p.wrote(nil, err)
+				p.onWritten(nil, err)
 				return
 			}
 			if err != nil {
@@ -105,11 +105,11 @@ func (p *Pump) Run() {
 // mark writes a durable mark. A stalled mark blocks all later writes, so it counts toward the latency. A quick one does
 // not, because it may not have touched the disk.
 func (p *Pump) mark() error {
-	began := time.Now()
-	p.latency.begin(began)
+	startedAt := time.Now()
+	p.latency.begin(startedAt)
 	err := p.disk.Mark(p.commit)
-	if took := time.Since(began); took > stallThreshold {
-		p.latency.end(took)
+	if elapsed := time.Since(startedAt); elapsed > stallThreshold {
+		p.latency.end(elapsed)
 	} else {
 		p.latency.discard()
 	}
@@ -125,21 +125,21 @@ func (p *Pump) drain() error {
 			p.Scheduler.release(turn)
 			return nil
 		}
-		began, stores := time.Now(), slices.ContainsFunc(ws, func(w *Write) bool { return !w.Empty() })
+		startedAt, stores := time.Now(), slices.ContainsFunc(ws, func(w *Write) bool { return !w.Empty() })
 		if stores { // a commit index alone is stored with the next batch
-			p.latency.begin(began)
+			p.latency.begin(startedAt)
 		}
 		err := p.store(ws)
 		if stores {
-			p.latency.end(time.Since(began))
+			p.latency.end(time.Since(startedAt))
 		}
 		p.Scheduler.release(turn)
 		if err != nil {
-			p.wrote(nil, err)
+			p.onWritten(nil, err)
 			return err
 		}
 		p.commit = ws[len(ws)-1].commit
-		p.wrote(ws, nil)
+		p.onWritten(ws, nil)
 	}
 	return nil
 }
@@ -166,8 +166,8 @@ func (p *Pump) store(ws []*Write) error {
 }
 
 func (p *Pump) notifyFull(err error) {
-	if p.Full != nil {
-		p.Full(err)
+	if p.OnDiskFull != nil {
+		p.OnDiskFull(err)
 	}
 }
 
@@ -178,51 +178,51 @@ const latencyExpiry = time.Minute
 // stallThreshold is the duration after which an unfinished write counts toward the latency.
 const stallThreshold = time.Second
 
-// Pace returns the typical latency of recent writes, or the duration of the current write if it has stalled. It returns
+// Latency returns the typical latency of recent writes, or the duration of the current write if it has stalled. It returns
 // 0 if there has been no recent write.
-func (p *Pump) Pace() time.Duration { return p.latency.now(time.Now()) }
+func (p *Pump) Latency() time.Duration { return p.latency.estimate(time.Now()) }
 
 // writeLatency estimates a disk's write latency.
 type writeLatency struct {
-	mu      sync.Mutex
-	began   time.Time // start of the current write; zero if there is none
-	ended   time.Time // end of the last write
-	typical time.Duration
+	mu        sync.Mutex
+	startedAt time.Time // start of the current write; zero if there is none
+	endedAt   time.Time // end of the last write
+	typical   time.Duration
 }
 
 // begin records the start of a write. It discards an estimate that has expired.
 func (p *writeLatency) begin(at time.Time) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if at.Sub(p.ended) > latencyExpiry {
+	if at.Sub(p.endedAt) > latencyExpiry {
 		p.typical = 0
 	}
-	p.began = at
+	p.startedAt = at
 }
 
 // end adds a write to the moving average with a weight of one quarter, so that a single outlier fades quickly.
-func (p *writeLatency) end(took time.Duration) {
+func (p *writeLatency) end(elapsed time.Duration) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.began, p.ended = time.Time{}, p.began.Add(took)
-	p.typical += (took - p.typical) / 4
+	p.startedAt, p.endedAt = time.Time{}, p.startedAt.Add(elapsed)
+	p.typical += (elapsed - p.typical) / 4
 }
 
 // discard ends a write without adding it to the moving average.
 func (p *writeLatency) discard() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.began = time.Time{}
+	p.startedAt = time.Time{}
 }
 
-// now returns the estimate at the given time; see Pump.Pace.
-func (p *writeLatency) now(at time.Time) time.Duration {
+// estimate returns the estimate at the given time; see Pump.Latency.
+func (p *writeLatency) estimate(at time.Time) time.Duration {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if took := at.Sub(p.began); !p.began.IsZero() && took > stallThreshold {
-		return max(p.typical, took)
+	if elapsed := at.Sub(p.startedAt); !p.startedAt.IsZero() && elapsed > stallThreshold {
+		return max(p.typical, elapsed)
 	}
-	if at.Sub(p.ended) > latencyExpiry {
+	if at.Sub(p.endedAt) > latencyExpiry {
 		return 0
 	}
 	return p.typical

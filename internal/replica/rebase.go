@@ -46,7 +46,7 @@ func (r *Replica) rebase(context []byte) {
 		step(pb.ConfChangeAddLearnerNode, id)
 	}
 	for _, id := range slices.Concat(own.Voters, own.Learners) {
-		if !base.Counts(id) {
+		if !base.IsMember(id) {
 			step(pb.ConfChangeRemoveNode, id)
 		}
 	}

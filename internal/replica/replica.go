@@ -25,17 +25,17 @@ type Config struct {
 	EntryBytes, UncommittedBytes uint64
 	// CacheBytes limits the newest entries that are cached for peers, for applying and for readers at the tail.
 	CacheBytes int
-	// Behind is the number of segments before the active one that peers can receive as entries. A peer that is further
+	// CatchUpSegments is the number of segments before the active one that peers can receive as entries. A peer that is further
 	// behind is offered a snapshot. The default is 4.
-	Behind int
+	CatchUpSegments int
 	// Snapshot returns the snapshot to offer, without reading the disk. If it is nil or fails, the peer waits and the
 	// call is retried.
 	Snapshot func() (Snapshot, error)
 	// Name returns a replica's display name. If it is nil, the ID is used.
 	Name func(uint64) string
-	// Damaged, if not nil, is called when a read for a peer finds corruption.
-	Damaged func(error)
-	Logger  *slog.Logger
+	// OnCorruption, if not nil, is called when a read for a peer finds corruption.
+	OnCorruption func(error)
+	Logger       *slog.Logger
 }
 
 // name returns a replica's display name.
@@ -83,9 +83,9 @@ type Output struct {
 	Messages []*pb.Message
 	// Offers are snapshots that leaders offer because this replica is too far behind; see the package comment.
 	Offers []Snapshot
-	// Damage is set when the replica has stopped because it cannot read entries that it needs or Raft's state is
+	// Fatal is set when the replica has stopped because it cannot read entries that it needs or Raft's state is
 	// inconsistent. No output produced since then may be stored or sent.
-	Damage error
+	Fatal error
 }
 
 // Replica is one member of a Raft group. It is not safe for concurrent use and starts no goroutines.
@@ -102,26 +102,26 @@ type Replica struct {
 	reporter    logReporter
 	comparer    logComparer
 	restriction restriction
-	confirms    confirms
+	readIndex   readIndexRequests
 
 	// held are outgoing messages whose entries are not yet durable here; see mustHold.
-	held []*pb.Message
-	sole bool // this replica is the only voter
+	held      []*pb.Message
+	soleVoter bool // this replica is the only voter
 
 	// These fields detect stale copies; see stale.go. An unsaved run history is stored with the next write, which also
 	// releases the answers that depend on it.
-	runs         runHistory
-	unsaved      bool
-	saving       int // number of writes in flight that contain the run history
-	answers      []*pb.Message
-	unrecognized map[uint64]*pb.Message // per peer, a message that waits until its run is verified
-	greetings    greetings
-	forgotten    int // number of own runs that peers knew and the directory did not
+	runs          runHistory
+	unsaved       bool
+	saving        int // number of writes in flight that contain the run history
+	runResponses  []*pb.Message
+	unrecognized  map[uint64]*pb.Message // per peer, a message that waits until its run is verified
+	announcements announcements
+	forgotten     int // number of own runs that peers knew and the directory did not
 
 	offers  []Snapshot     // received snapshot offers
 	offered map[uint64]int // per replica, ticks since it was offered a snapshot
 
-	follows          bool   // see Follows
+	moreProposals    bool   // see SetMoreProposals
 	pendingConfIndex uint64 // the index of this leader's last proposed configuration change
 	warnTicks        int    // ticks until the next warning about corruption in transit
 	// The term and vote in the last write that had a hard state.
@@ -142,32 +142,32 @@ type raftState struct {
 // newReplica returns a replica without a Raft node, with its components connected.
 func newReplica(cfg Config, m Machine) *Replica {
 	r := &Replica{
-		cfg: cfg, store: newStorage(cfg), m: m, confirms: newConfirms(), offered: map[uint64]int{},
-		raftState:    raftState{applied: cfg.Disk.Loadable(), commit: cfg.Disk.commit},
-		unrecognized: map[uint64]*pb.Message{}, greetings: greetings{answered: map[uint64]bool{}},
+		cfg: cfg, store: newStorage(cfg), m: m, readIndex: newReadIndexRequests(), offered: map[uint64]int{},
+		raftState:    raftState{applied: cfg.Disk.LoadableIndex(), commit: cfg.Disk.commit},
+		unrecognized: map[uint64]*pb.Message{}, announcements: announcements{acked: map[uint64]bool{}},
 	}
 	r.log = logView{store: r.store, last: cfg.Disk.Log.Last(), lastTerm: cfg.Disk.end().term}
 	r.control = controlQueue{id: cfg.ID, state: &r.raftState}
 	r.reporter = logReporter{
-		id: cfg.ID, nonce: r.confirms.nonce[:], state: &r.raftState, store: r.store, log: &r.log,
+		id: cfg.ID, nonce: r.readIndex.nonce[:], state: &r.raftState, store: r.store, log: &r.log,
 		control: &r.control, restriction: &r.restriction,
 	}
 	r.comparer = logComparer{
 		cfg: &r.cfg, state: &r.raftState, store: r.store, log: &r.log, control: &r.control,
-		runs: &r.runs, confirms: &r.confirms,
+		runs: &r.runs, readIndex: &r.readIndex,
 		counted: map[uint64]uint64{}, agreements: map[uint64]*agreement{},
 	}
 	return r
 }
 
-// Open creates a replica from the contents of its disk. The state machine must load the entries up to Disk.Loadable
+// Open creates a replica from the contents of its disk. The state machine must load the entries up to Disk.LoadableIndex
 // itself; Apply starts after them.
 func Open(cfg Config, m Machine) (_ *Replica, err error) {
 	r := newReplica(cfg, m)
 	defer r.guard(&err)
 	hs := cfg.Disk.State.Load()
 	r.term, r.savedTerm, r.savedVote = hs.Term, hs.Term, hs.Vote
-	r.restriction, r.sole = newRestriction(cfg.ID, hs), hs.Conf.sole(cfg.ID)
+	r.restriction, r.soleVoter = newRestriction(cfg.ID, hs), hs.Conf.isSoleVoter(cfg.ID)
 	if err := r.recordRun(); err != nil {
 		return nil, err
 	}
@@ -194,10 +194,10 @@ func Open(cfg Config, m Machine) (_ *Replica, err error) {
 		return nil, fmt.Errorf("replica: open group: %w", err)
 	}
 	r.node = node
-	if d := r.VotingRestriction(); d.Older {
-		cfg.Logger.Error(staleCopyMessage, "waits_for", d.Unheard)
-	} else if d.UpTo > 0 && hs.Conf.Several() {
-		cfg.Logger.Warn("end of the log was lost, possibly including acknowledged entries; this replica cannot lead, and votes only after reaching the other voters or catching up", "up_to_index", d.UpTo, "waits_for", d.Unheard)
+	if d := r.VotingRestriction(); d.StaleCopy {
+		cfg.Logger.Error(staleCopyMessage, "waits_for", d.Unreported)
+	} else if d.UpTo > 0 && hs.Conf.HasMultipleVoters() {
+		cfg.Logger.Warn("end of the log was lost, possibly including acknowledged entries; this replica cannot lead, and votes only after reaching the other voters or catching up", "up_to_index", d.UpTo, "waits_for", d.Unreported)
 	}
 	if len(hs.Conf.Voters) == 1 && hs.Conf.Voters[0] == cfg.ID {
 		// A sole voter does not need to wait for an election timeout.
@@ -218,7 +218,7 @@ func (r *Replica) Tick() {
 	r.node.Tick()
 	r.leaveJoint()
 	r.reporter.queryLogs()
-	r.greet()
+	r.announceRun()
 	r.restriction.transferTicks = max(0, r.restriction.transferTicks-1)
 	r.warnTicks = max(0, r.warnTicks-1)
 }
@@ -254,7 +254,7 @@ func (r *Replica) Step(m *pb.Message) {
 			return
 		}
 	case pb.MsgHeartbeat:
-		if !r.comparer.mayLead(m) {
+		if !r.comparer.mayAcceptLeader(m) {
 			return
 		}
 	case pb.MsgSnap:
@@ -279,7 +279,7 @@ func (r *Replica) Step(m *pb.Message) {
 
 // handleControl handles side-channel messages, and reports whether m was one.
 func (r *Replica) handleControl(m *pb.Message) (taken bool) {
-	return m.GetType() == pb.MsgPreVote && (r.reporter.handleLogQuery(m) || r.handleEntryQuery(m) || r.handleRunQuery(m) || r.handleGreeting(m))
+	return m.GetType() == pb.MsgPreVote && (r.reporter.handleLogQuery(m) || r.handleEntryQuery(m) || r.handleRunQuery(m) || r.handleAnnouncement(m))
 }
 
 // verify checks the checksums of a leader's entries, so that this replica acknowledges exactly the proposed data.
@@ -340,9 +340,9 @@ func (r *Replica) Next() uint64 { return r.log.last + 1 }
 // Ready applies committed entries to the state machine and returns the data to store and send. Call it until it returns
 // false.
 func (r *Replica) Ready() (out Output, more bool) {
-	defer r.guard(&out.Damage)
+	defer r.guard(&out.Fatal)
 	if r.stopped() {
-		return Output{Damage: r.store.failed}, false
+		return Output{Fatal: r.store.failed}, false
 	}
 	if !r.node.HasReady() && len(r.control.outbox) == 0 && len(r.offers) == 0 && !r.unsaved {
 		return Output{}, false
@@ -386,15 +386,15 @@ func (r *Replica) Ready() (out Output, more bool) {
 		r.apply(apply)
 	}
 	for _, rs := range rd.ReadStates {
-		if n, ok := r.confirms.number(rs.RequestCtx); ok {
+		if n, ok := r.readIndex.number(rs.RequestCtx); ok {
 			r.m.Confirmed(n, rs.Index)
 		}
 	}
 	return out, true
 }
 
-// Follows declares whether more proposals are imminent; see isRedundantCommit.
-func (r *Replica) Follows(more bool) { r.follows = more }
+// SetMoreProposals declares whether more proposals are imminent; see isRedundantCommit.
+func (r *Replica) SetMoreProposals(more bool) { r.moreProposals = more }
 
 // isRedundantCommit reports whether m only announces a new commit index while more entries are in flight or imminent.
 // Such a message can be dropped, because the next entries, the commit of the in-flight ones or the next heartbeat carry
@@ -405,7 +405,7 @@ func (r *Replica) Follows(more bool) { r.follows = more }
 // replica gets no further messages, not even heartbeats.
 func (r *Replica) isRedundantCommit(m *pb.Message) bool {
 	return r.role == Leader && m.GetType() == pb.MsgApp && len(m.Entries) == 0 && m.GetIndex() == r.log.last &&
-		(r.follows || r.commit < r.log.last) && r.appliedTerm == r.term && !r.changing()
+		(r.moreProposals || r.commit < r.log.last) && r.appliedTerm == r.term && !r.confChangePending()
 }
 
 // observe updates the replica's copy of Raft's state from rd, and notifies the state machine of a new term, role or

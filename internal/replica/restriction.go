@@ -13,7 +13,7 @@ type restriction struct {
 	id         uint64            // this replica's ID
 	upTo       logEnd            // upper bound of the truncated entries; zero if none
 	voters     []uint64          // the voters of the newest applied configuration, including outgoing ones
-	logDeleted bool              // the log was deleted; see Leave
+	logDeleted bool              // the log was deleted; see PrepareLogDeletion
 	logs       map[uint64]logEnd // log ends that other voters have reported since this open
 	// committed is the highest commit index that any voter reported. A log that ends before it, whatever its term, was
 	// written by illegitimate leaders that a stale copy voted for.
@@ -23,7 +23,7 @@ type restriction struct {
 	logTicks      int    // ticks until the next request for the voters' logs
 	own           logEnd // the log end in this replica's latest pre-vote
 	transferTicks int    // ticks until the next leadership transfer request
-	turn          int    // rotates the target of the transfer
+	nextTarget    int    // rotates the target of the transfer
 	// stale is enabled while the directory is a stale copy, in which case the loss has no upper bound.
 	stale staleCopy
 }
@@ -49,7 +49,7 @@ func (a logEnd) within(end logEnd) bool {
 
 // newRestriction returns the voting restriction that the hard state of replica id records.
 func newRestriction(id uint64, h HardState) restriction {
-	return restriction{id: id, upTo: h.lost(), logDeleted: h.DoubtTerm&silenced != 0, voters: h.Conf.allVoters(), logs: map[uint64]logEnd{}, openTerm: h.Term}
+	return restriction{id: id, upTo: h.lostUpTo(), logDeleted: h.MaxLostTerm&logDeletedFlag != 0, voters: h.Conf.allVoters(), logs: map[uint64]logEnd{}, openTerm: h.Term}
 }
 
 // isVote reports whether m requests a vote or a pre-vote.
@@ -61,7 +61,7 @@ func isVote(m *pb.Message) bool {
 func (d *restriction) recordReport(m *pb.Message) {
 	d.logs[m.GetFrom()] = logEnd{m.GetLogTerm(), m.GetIndex()}
 	d.committed = max(d.committed, m.GetCommit())
-	d.stale.others = max(d.stale.others, m.GetTerm()-1) // like a pre-vote, a report carries the next term
+	d.stale.maxReportedTerm = max(d.stale.maxReportedTerm, m.GetTerm()-1) // like a pre-vote, a report carries the next term
 }
 
 // mayAccept reports whether m may be passed to Raft. It rejects a vote request that could elect a log without the
@@ -73,10 +73,10 @@ func (d *restriction) mayAccept(m *pb.Message, own logEnd) bool {
 		return true
 	case isVote(m):
 		end := logEnd{m.GetLogTerm(), m.GetIndex()}
-		return !d.stale.on && !end.less(d.upTo) || d.newest(end) && d.stale.mayVoteIn(m.GetTerm())
+		return !d.stale.active && !end.less(d.upTo) || d.hasNewestLog(end) && d.stale.mayVoteIn(m.GetTerm())
 	case m.GetType() == pb.MsgPreVoteResp && !m.GetReject():
 		// The replica would start an election without sending vote requests, and deny its vote in that term to others.
-		return d.newest(d.own)
+		return d.hasNewestLog(d.own)
 	}
 	return !d.mayCountLost(m)
 }
@@ -85,7 +85,7 @@ func (d *restriction) mayAccept(m *pb.Message, own logEnd) bool {
 // count truncated entries as stored here, and Raft cannot reset its match index. Another leader, or the same one in a
 // new term, starts from scratch.
 func (d *restriction) mayCountLost(m *pb.Message) bool {
-	if d.stale.on {
+	if d.stale.active {
 		return d.stale.mayCountLost(m)
 	}
 	switch m.GetType() {
@@ -105,8 +105,8 @@ func (d *restriction) requestTransfer(m *pb.Message) *pb.Message {
 	}
 	d.transferTicks = transferRetryTicks * max(1, len(d.voters))
 	targets := slices.DeleteFunc(slices.Clone(d.voters), func(v uint64) bool { return v == d.id || v == m.GetFrom() })
-	d.turn++
-	if i := d.turn % (len(targets) + 1); i > 0 {
+	d.nextTarget++
+	if i := d.nextTarget % (len(targets) + 1); i > 0 {
 		return &pb.Message{Type: pb.MsgTransferLeader.Enum(), To: new(m.GetFrom()), From: new(targets[i-1]), Term: new(m.GetTerm())}
 	}
 	return &pb.Message{Type: pb.MsgAppResp.Enum(), To: new(m.GetFrom()), From: new(d.id), Term: new(m.GetTerm() + 1), Reject: new(true)}
@@ -118,11 +118,11 @@ func (d *restriction) maySend(m *pb.Message, own logEnd) bool {
 	if m.GetType() == pb.MsgPreVote {
 		d.own = logEnd{m.GetLogTerm(), m.GetIndex()}
 	}
-	return m.GetType() != pb.MsgVote || d.lifted(own) || d.newest(logEnd{m.GetLogTerm(), m.GetIndex()}) && d.stale.mayVoteIn(m.GetTerm())
+	return m.GetType() != pb.MsgVote || d.lifted(own) || d.hasNewestLog(logEnd{m.GetLogTerm(), m.GetIndex()}) && d.stale.mayVoteIn(m.GetTerm())
 }
 
 // lifted reports whether the restriction no longer applies to a replica whose log ends at own.
-func (d *restriction) lifted(own logEnd) bool { return !d.stale.on && d.complete(own) }
+func (d *restriction) lifted(own logEnd) bool { return !d.stale.active && d.complete(own) }
 
 // complete reports whether the log has recovered every entry that it may have lost.
 func (d *restriction) complete(own logEnd) bool { return d.upTo.within(own) }
@@ -137,12 +137,12 @@ func (d *restriction) unreported() (ids []uint64) {
 	return ids
 }
 
-// silent reports whether the replica has deleted its log and not caught up since. It must not report its log end until
+// withholdsLogReport reports whether the replica has deleted its log and not caught up since. It must not report its log end until
 // it has.
-func (d *restriction) silent(own logEnd) bool { return d.logDeleted && !d.complete(own) }
+func (d *restriction) withholdsLogReport(own logEnd) bool { return d.logDeleted && !d.complete(own) }
 
-// newest reports whether every other voter has reported its log and none is newer than end.
-func (d *restriction) newest(end logEnd) bool {
+// hasNewestLog reports whether every other voter has reported its log and none is newer than end.
+func (d *restriction) hasNewestLog(end logEnd) bool {
 	return len(d.unreported()) == 0 && end.index >= d.committed && !slices.ContainsFunc(d.voters, func(v uint64) bool {
 		return v != d.id && end.less(d.logs[v]) && d.logs[v].index >= d.committed
 	})
@@ -152,27 +152,27 @@ func (d *restriction) newest(end logEnd) bool {
 type VotingRestriction struct {
 	// UpTo is the highest index that may have been lost. It is 0 if there is none or the replica has caught up.
 	UpTo uint64
-	// Unheard lists the voters that must report their logs before the replica votes for a log that ends before UpTo.
-	Unheard []uint64
-	// Older is set if the directory is a stale copy, so that the loss has no upper bound.
-	Older bool
-	// Differ lists the replicas whose committed entries were found to differ from this one's in the current term.
-	Differ []uint64
+	// Unreported lists the voters that must report their logs before the replica votes for a log that ends before UpTo.
+	Unreported []uint64
+	// StaleCopy is set if the directory is a stale copy, so that the loss has no upper bound.
+	StaleCopy bool
+	// Diverged lists the replicas whose committed entries were found to differ from this one's in the current term.
+	Diverged []uint64
 }
 
 // VotingRestriction returns the state of this replica's voting restriction, and the peers whose logs have diverged from its own.
 func (r *Replica) VotingRestriction() (d VotingRestriction) {
 	for id, a := range r.comparer.agreements {
-		if a.differs {
-			d.Differ = append(d.Differ, id)
+		if a.diverged {
+			d.Diverged = append(d.Diverged, id)
 		}
 	}
-	slices.Sort(d.Differ)
+	slices.Sort(d.Diverged)
 	if r.restriction.lifted(r.log.end()) {
 		return d
 	}
-	d.UpTo, d.Unheard, d.Older = r.restriction.upTo.index, r.restriction.unreported(), r.restriction.stale.on
-	if d.Older {
+	d.UpTo, d.Unreported, d.StaleCopy = r.restriction.upTo.index, r.restriction.unreported(), r.restriction.stale.active
+	if d.StaleCopy {
 		d.UpTo = math.MaxUint64
 	}
 	return d

@@ -15,7 +15,7 @@ func vote(kind pb.MessageType, from, logTerm, index uint64) *pb.Message {
 // TestRestrictionWithholdsVotes follows the voting restriction step by step for voter 1, which may have lost entries up
 // to 10.
 func TestRestrictionWithholdsVotes(t *testing.T) {
-	d := newRestriction(1, HardState{Doubt: 10, DoubtTerm: 3, Conf: Conf{Voters: []uint64{1, 2, 3}}})
+	d := newRestriction(1, HardState{MaxLostIndex: 10, MaxLostTerm: 3, Conf: Conf{Voters: []uint64{1, 2, 3}}})
 	ask := func(kind pb.MessageType, from, term, index uint64) bool {
 		m := vote(kind, from, term, index)
 		d.recordReport(m)
@@ -47,7 +47,7 @@ func TestRestrictionWithholdsVotes(t *testing.T) {
 // TestRestrictionOnAllVoters checks that a group whose members all truncated a batch can still elect a leader: once all
 // have reported, the newest log wins.
 func TestRestrictionOnAllVoters(t *testing.T) {
-	d := newRestriction(1, HardState{Doubt: 10, DoubtTerm: 3, Conf: Conf{Voters: []uint64{1, 2, 3}}})
+	d := newRestriction(1, HardState{MaxLostIndex: 10, MaxLostTerm: 3, Conf: Conf{Voters: []uint64{1, 2, 3}}})
 	for _, m := range []*pb.Message{vote(pb.MsgPreVote, 2, 3, 8), vote(pb.MsgPreVote, 3, 2, 9)} {
 		d.recordReport(m)
 	}
@@ -62,16 +62,16 @@ func TestRestrictionOnAllVoters(t *testing.T) {
 // TestNoRestrictionNoFilter checks that no message is filtered without a truncation, or after catching up.
 func TestNoRestrictionNoFilter(t *testing.T) {
 	fresh := newRestriction(1, HardState{Conf: Conf{Voters: []uint64{1, 2, 3}}})
-	settled := newRestriction(1, HardState{Doubt: 10, DoubtTerm: 3, Conf: Conf{Voters: []uint64{1, 2, 3}}})
+	settled := newRestriction(1, HardState{MaxLostIndex: 10, MaxLostTerm: 3, Conf: Conf{Voters: []uint64{1, 2, 3}}})
 	if !fresh.mayAccept(vote(pb.MsgVote, 2, 1, 1), logEnd{}) || !settled.mayAccept(vote(pb.MsgVote, 2, 1, 1), logEnd{3, 10}) {
 		t.Fatal("a vote was withheld without a restriction")
 	}
 }
 
-// TestRestrictionAsksBothHalves checks that outgoing voters are queried during a change from 1, 2, 3 to 1, 4, 5. Voters
+// TestRestrictionQueriesOutgoingVoters checks that outgoing voters are queried during a change from 1, 2, 3 to 1, 4, 5. Voters
 // 1 and 2 alone may have committed the change and everything before it.
-func TestRestrictionAsksBothHalves(t *testing.T) {
-	d := newRestriction(1, HardState{Doubt: 10, DoubtTerm: 3, Conf: Conf{Voters: []uint64{1, 4, 5}, VotersOutgoing: []uint64{1, 2, 3}}})
+func TestRestrictionQueriesOutgoingVoters(t *testing.T) {
+	d := newRestriction(1, HardState{MaxLostIndex: 10, MaxLostTerm: 3, Conf: Conf{Voters: []uint64{1, 4, 5}, VotersOutgoing: []uint64{1, 2, 3}}})
 	for _, from := range []uint64{3, 4, 5} {
 		d.recordReport(vote(pb.MsgPreVote, from, 3, 7))
 	}
@@ -87,7 +87,7 @@ func TestRestrictionAsksBothHalves(t *testing.T) {
 // TestTransferTargetRotates checks that transfer requests name each voter in turn, because the first may have been
 // removed.
 func TestTransferTargetRotates(t *testing.T) {
-	d := newRestriction(1, HardState{Term: 3, Doubt: 10, DoubtTerm: 3, Conf: Conf{Voters: []uint64{1, 2, 3, 4}}})
+	d := newRestriction(1, HardState{Term: 3, MaxLostIndex: 10, MaxLostTerm: 3, Conf: Conf{Voters: []uint64{1, 2, 3, 4}}})
 	beat := &pb.Message{Type: pb.MsgHeartbeat.Enum(), From: new(uint64(2)), To: new(uint64(1)), Term: new(uint64(3))}
 	var asked []uint64
 	for range 4 {
@@ -115,7 +115,7 @@ func TestLogQueries(t *testing.T) {
 	one, two := newMember(t, 1, 1, 2), newMember(t, 2, 3)
 	open := func() (question *pb.Message) {
 		st := one.disk.State.Load()
-		st.Doubt, st.DoubtTerm = 2, 1
+		st.MaxLostIndex, st.MaxLostTerm = 2, 1
 		if err := one.disk.State.Update(func(h *HardState) { *h = st }); err != nil {
 			t.Fatal(err)
 		}
@@ -139,10 +139,10 @@ func TestLogQueries(t *testing.T) {
 	}
 	stale := report(open())
 	fresh := report(open())
-	if one.r.Step(stale); len(one.r.VotingRestriction().Unheard) != 1 {
+	if one.r.Step(stale); len(one.r.VotingRestriction().Unreported) != 1 {
 		t.Fatal("a response to a request from before the restart was accepted")
 	}
-	if one.r.Step(fresh); len(one.r.VotingRestriction().Unheard) != 0 {
+	if one.r.Step(fresh); len(one.r.VotingRestriction().Unreported) != 0 {
 		t.Fatal("a valid response was ignored")
 	}
 	if two.r.Step(fresh); len(two.ready()) != 0 {
@@ -155,7 +155,7 @@ func TestLogQueries(t *testing.T) {
 func TestRestrictedReplicaStaysInItsTerm(t *testing.T) {
 	one := newMember(t, 1, 1, 2, 3)
 	st := one.disk.State.Load()
-	st.Doubt, st.DoubtTerm = 2, 1
+	st.MaxLostIndex, st.MaxLostTerm = 2, 1
 	if err := one.disk.State.Update(func(h *HardState) { *h = st }); err != nil {
 		t.Fatal(err)
 	}
@@ -199,7 +199,7 @@ func TestLeaderReportsSentEntries(t *testing.T) {
 	if n := entries(two.ready()); n != 1 {
 		t.Fatalf("%d entries were sent", n)
 	}
-	question := one.r.reporter.logMessage(2, logRequestPrefix, one.r.confirms.nonce[:], logEnd{})
+	question := one.r.reporter.logMessage(2, logRequestPrefix, one.r.readIndex.nonce[:], logEnd{})
 	two.r.Step(question)
 	if last := reportedIndex(two.ready()); last != 0 {
 		t.Fatalf("leader reported a log up to %d, but has sent up to %d", last, two.r.Status().Last)
@@ -227,8 +227,8 @@ func TestRestrictionEndsInALaterTerm(t *testing.T) {
 	one.elect(one, two, three)
 	one.propose()
 	settle(one, two, three)
-	two.reopen(func(h *HardState) { h.restrict(h.Doubt+1000, two.disk.end()) })
-	if d := two.r.VotingRestriction(); d.UpTo != 1000 || len(d.Unheard) != 2 {
+	two.reopen(func(h *HardState) { h.restrict(h.MaxLostIndex+1000, two.disk.end()) })
+	if d := two.r.VotingRestriction(); d.UpTo != 1000 || len(d.Unreported) != 2 {
 		t.Fatalf("replica lost entries, but its restriction is %+v", d)
 	}
 	one.r.Transfer(3)

@@ -35,11 +35,11 @@ type runHistory struct {
 	seq uint64 // incremented on every save; selects the slot
 	// past lists the IDs of this directory's runs, oldest first. The last is the current one.
 	past []uint64
-	// since is the number of runs since, and including, the one that detected a stale copy. It is 0 if the directory is
+	// staleRuns is the number of runs since, and including, the one that detected a stale copy. It is 0 if the directory is
 	// not stale or has caught up.
-	since int
-	// voted is the last term in which the replica may have cast a forgotten vote. It votes only in later terms.
-	voted uint64
+	staleRuns int
+	// lastVoteTerm is the last term in which the replica may have cast a forgotten vote. It votes only in later terms.
+	lastVoteTerm uint64
 	// peers maps each peer to the ID of its newest run.
 	peers map[uint64]uint64
 }
@@ -51,24 +51,24 @@ func (o runHistory) clone() runHistory {
 }
 
 // recent returns the runs since the stale copy was detected. Everything acknowledged in them is stored.
-func (o *runHistory) recent() []uint64 { return o.past[len(o.past)-o.since:] }
+func (o *runHistory) recent() []uint64 { return o.past[len(o.past)-o.staleRuns:] }
 
 // begin adds the ID of a new run, which becomes the current one.
 func (o *runHistory) begin(runID uint64) {
 	o.past = append(o.past, runID)
-	if o.since > 0 {
-		o.since++
+	if o.staleRuns > 0 {
+		o.staleRuns++
 	}
 	if n := len(o.past); n > maxPastRuns {
 		o.past = slices.Delete(o.past, 0, n-maxPastRuns)
-		o.since = min(o.since, maxPastRuns)
+		o.staleRuns = min(o.staleRuns, maxPastRuns)
 	}
 }
 
 // addForgotten adds a run that the directory did not record, and marks the directory as stale from the current run on.
 func (o *runHistory) addForgotten(runID uint64) {
-	o.since = max(o.since, 1)
-	o.past = slices.Insert(o.past, len(o.past)-o.since, runID)
+	o.staleRuns = max(o.staleRuns, 1)
+	o.past = slices.Insert(o.past, len(o.past)-o.staleRuns, runID)
 }
 
 // recordPeer records the ID of a peer's newest run.
@@ -82,8 +82,8 @@ func (o *runHistory) recordPeer(peer, runID uint64) {
 // encode returns the history as one slot, including its checksum.
 func (o *runHistory) encode() []byte {
 	p := binary.LittleEndian.AppendUint64(make([]byte, 4, runSlotBytes), o.seq)
-	p = binary.LittleEndian.AppendUint64(p, o.voted)
-	p = binary.LittleEndian.AppendUint32(p, uint32(o.since))
+	p = binary.LittleEndian.AppendUint64(p, o.lastVoteTerm)
+	p = binary.LittleEndian.AppendUint32(p, uint32(o.staleRuns))
 	p = binary.LittleEndian.AppendUint32(p, uint32(len(o.past)))
 	for _, runID := range o.past {
 		p = binary.LittleEndian.AppendUint64(p, runID)
@@ -102,10 +102,10 @@ func decodeRuns(p []byte) (o runHistory, ok bool) {
 	if len(p) != runSlotBytes || binary.LittleEndian.Uint32(p) != crc32.Checksum(p[4:], castagnoli) {
 		return o, false
 	}
-	o.seq, o.voted = binary.LittleEndian.Uint64(p[4:]), binary.LittleEndian.Uint64(p[12:])
-	o.since, p = int(binary.LittleEndian.Uint32(p[20:])), p[24:]
+	o.seq, o.lastVoteTerm = binary.LittleEndian.Uint64(p[4:]), binary.LittleEndian.Uint64(p[12:])
+	o.staleRuns, p = int(binary.LittleEndian.Uint32(p[20:])), p[24:]
 	past := int(binary.LittleEndian.Uint32(p))
-	if p = p[4:]; past > maxPastRuns || o.since > past {
+	if p = p[4:]; past > maxPastRuns || o.staleRuns > past {
 		return o, false
 	}
 	for range past {
@@ -148,14 +148,14 @@ func loadRuns(fsys vfs.FS, dir string) (o runHistory, err error) {
 func saveRuns(fsys vfs.FS, dir string, o runHistory) error {
 	name := filepath.Join(dir, runsFileName)
 	f, err := fsys.Open(name)
-	made := errors.Is(err, fs.ErrNotExist)
-	if made {
+	created := errors.Is(err, fs.ErrNotExist)
+	if created {
 		f, err = fsys.Create(name)
 	}
 	if err != nil {
 		return err
 	}
-	if made { // allocate both slots now, so that later writes succeed on a full disk
+	if created { // allocate both slots now, so that later writes succeed on a full disk
 		_, err = f.WriteAt(make([]byte, 2*runSlotBytes), 0)
 	}
 	if err == nil {
@@ -164,7 +164,7 @@ func saveRuns(fsys vfs.FS, dir string, o runHistory) error {
 	if err == nil {
 		err = f.SyncData()
 	}
-	if err = errors.Join(err, f.Close()); err == nil && made {
+	if err = errors.Join(err, f.Close()); err == nil && created {
 		err = fsys.SyncDir(dir)
 	}
 	return err

@@ -18,13 +18,13 @@ func ForceSingleMember(o seglog.Options, id uint64) error {
 	err = d.State.Update(func(h *HardState) {
 		// Supersede all configuration changes in the log, committed or not. A replica that receives segments of this
 		// log also starts from this configuration and learns later changes from the entries that follow; see rebase.
-		alone := Conf{Voters: []uint64{id}}
-		h.Conf, h.ConfIndex, h.Past = alone, d.Log.Last(), []PastConf{{Conf: alone}}
+		soleConf := Conf{Voters: []uint64{id}}
+		h.Conf, h.ConfIndex, h.PastConfs = soleConf, d.Log.Last(), []PastConf{{Conf: soleConf}}
 		// lift the restriction, but keep its index so that the truncation in the log does not restore it
-		h.DoubtTerm = 0
+		h.MaxLostTerm = 0
 	})
-	if o, e := loadRuns(d.fs, d.dir); e != nil || o.since > 0 { // accept the loss of the forgotten entries
-		o.since = 0
+	if o, e := loadRuns(d.fs, d.dir); e != nil || o.staleRuns > 0 { // accept the loss of the forgotten entries
+		o.staleRuns = 0
 		o.seq++
 		err = errors.Join(err, e, saveRuns(d.fs, d.dir, o))
 	}

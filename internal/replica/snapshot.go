@@ -20,9 +20,9 @@ type Snapshot struct {
 	Data        []byte
 }
 
-// segmentsBehind is the default for Config.Behind. It leaves some room so that entries written during a snapshot
+// defaultCatchUpSegments is the default for Config.CatchUpSegments. It leaves some room so that entries written during a snapshot
 // transfer are still available when the transfer ends.
-const segmentsBehind = 4
+const defaultCatchUpSegments = 4
 
 // offerRetryTimeouts is the number of election timeouts after which an unanswered snapshot is offered again. Both the
 // offer and its completion report can be lost.
@@ -32,11 +32,11 @@ const offerRetryTimeouts = 5
 // applied, and remain available to readers. Compacted entries are never sent, because their content differs from the
 // original with the same index and term.
 func (s *storage) first() uint64 {
-	n := s.cfg.Behind
+	n := s.cfg.CatchUpSegments
 	if n == 0 {
-		n = segmentsBehind
+		n = defaultCatchUpSegments
 	}
-	return max(s.log.First(), s.log.SealedBefore(n), s.log.Compacted()+1, s.broken)
+	return max(s.log.First(), s.log.SealedBefore(n), s.log.Compacted()+1, s.firstAfterCorruption)
 }
 
 // Snapshot returns the state machine's snapshot with the configuration as of its last entry.
@@ -63,12 +63,12 @@ func (s *storage) Snapshot() (*pb.Snapshot, error) {
 // it is attributed to the segment that contains lo.
 func (s *storage) unreadable(lo uint64, err error) error {
 	name, corrupt := filepath.Base(errs.As(err).Details["file"]), errs.CodeOf(err) == errs.Corrupt
-	if corrupt && s.cfg.Damaged != nil {
-		s.cfg.Damaged(err)
+	if corrupt && s.cfg.OnCorruption != nil {
+		s.cfg.OnCorruption(err)
 	}
 	for _, seg := range s.log.Segments() {
 		if seg.Sealed && seg.Last >= lo && (seg.Name == name || !corrupt) {
-			s.broken = seg.Last + 1
+			s.firstAfterCorruption = seg.Last + 1
 			return raft.ErrCompacted
 		}
 	}
@@ -125,8 +125,8 @@ func (d *Disk) ConfAt(i uint64) (Conf, uint64, bool) {
 	return st.ConfAt(i)
 }
 
-// Holds reports whether the log has the entry with this index and term, and therefore all entries before it.
-func (d *Disk) Holds(index, term uint64) bool {
+// HasEntry reports whether the log has the entry with this index and term, and therefore all entries before it.
+func (d *Disk) HasEntry(index, term uint64) bool {
 	if index < d.Log.First() {
 		return index > 0 && index <= d.commit
 	}
@@ -137,8 +137,8 @@ func (d *Disk) Holds(index, term uint64) bool {
 // RestrictionIndex returns the index of the voting restriction, which is the highest index that a truncated batch may have held.
 // It returns 0 once the log has reached that index; see the package comment.
 func (d *Disk) RestrictionIndex() uint64 {
-	if st := d.State.Load(); st.Doubt > d.Log.Last() && st.DoubtTerm != 0 {
-		return st.Doubt
+	if st := d.State.Load(); st.MaxLostIndex > d.Log.Last() && st.MaxLostTerm != 0 {
+		return st.MaxLostIndex
 	}
 	return 0
 }
@@ -160,7 +160,7 @@ type Installation struct {
 }
 
 // Install replaces a replica's log with one that ends at a committed entry. The directory must not be open. Install is
-// idempotent and must be repeated after a crash; see seglog.Assemble. The caller must have checked with Holds that the
+// idempotent and must be repeated after a crash; see seglog.Assemble. The caller must have checked with HasEntry that the
 // log lacks that entry. The package comment explains why the replaced entries are not needed.
 func Install(o seglog.Options, in Installation) error {
 	if err := seglog.Assemble(o, in.Assembly); err != nil {
@@ -172,7 +172,7 @@ func Install(o seglog.Options, in Installation) error {
 	}
 	err = s.Update(func(h *HardState) {
 		if h.ConfIndex < in.ConfIndex || h.ConfIndex == 0 {
-			h.Conf, h.ConfIndex, h.Past = in.Conf, in.ConfIndex, nil
+			h.Conf, h.ConfIndex, h.PastConfs = in.Conf, in.ConfIndex, nil
 		} // otherwise a newer configuration was applied before the log lost its tail
 		if h.Term < in.Term {
 			// The log must never have an entry from a term that the hard state has not seen.

@@ -42,15 +42,15 @@ func TestCorruptionStopsReplica(t *testing.T) {
 	}
 	for range 100 {
 		out, more := r.Ready()
-		if out.Damage != nil {
-			if errs.CodeOf(out.Damage) != errs.Corrupt {
-				t.Fatal(out.Damage)
+		if out.Fatal != nil {
+			if errs.CodeOf(out.Fatal) != errs.Corrupt {
+				t.Fatal(out.Fatal)
 			}
 			if _, _, err := r.Propose([]byte{}); err == nil {
 				t.Fatal("a corrupt replica accepts proposals")
 			}
 			r.Tick()
-			if out, more := r.Ready(); out.Damage == nil || more {
+			if out, more := r.Ready(); out.Fatal == nil || more {
 				t.Fatal("the corruption error was not sticky")
 			}
 			_ = d.Close()
@@ -130,9 +130,9 @@ func TestUnneededOffer(t *testing.T) {
 	}
 }
 
-// TestAnOfferIsAnswered offers a follower a snapshot that it has already installed, after it compared an older message
+// TestSnapshotOfferGetsResponse offers a follower a snapshot that it has already installed, after it compared an older message
 // from the leader. It must acknowledge the whole snapshot, or the leader would offer it forever.
-func TestAnOfferIsAnswered(t *testing.T) {
+func TestSnapshotOfferGetsResponse(t *testing.T) {
 	a, b := newMember(t, 1, 1, 2), newMember(t, 2, 1, 2)
 	a.elect(a, b)
 	for range 5 {
@@ -167,7 +167,7 @@ func TestReplicationResumesAfterInstall(t *testing.T) {
 		settle(a, c)
 	}
 	offer := Snapshot{Index: a.r.Status().Last, Term: a.r.Status().Term}
-	a.r.store.broken = offer.Index + 1 // make the earlier entries unavailable
+	a.r.store.firstAfterCorruption = offer.Index + 1 // make the earlier entries unavailable
 	a.r.store.cfg.Snapshot = func() (Snapshot, error) { return offer, nil }
 	for range 10 {
 		a.r.Tick()

@@ -27,19 +27,19 @@ var runRequestPrefix, runResponsePrefix = []byte("opn?"), []byte("opn!")
 // After it is opened, a replica greets the other voters: it announces its run ID until they confirm that they have
 // stored it, because a follower sends nothing else to other followers. A replica that is greeted by a peer that has not
 // yet confirmed greets that peer again.
-var greetingPrefix, greetingResponsePrefix = []byte("hey?"), []byte("hey!")
+var announcementPrefix, announcementResponsePrefix = []byte("hey?"), []byte("hey!")
 
-// greetIntervalTicks is the interval between greetings and maxGreetings their maximum number. Versions without
+// announceIntervalTicks is the interval between greetings and maxAnnouncements their maximum number. Versions without
 // greetings never respond.
 const (
-	greetIntervalTicks = 5
-	maxGreetings       = 20
+	announceIntervalTicks = 5
+	maxAnnouncements      = 20
 )
 
-// greetings tracks the announcements of the current run ID.
-type greetings struct {
+// announcements tracks the announcements of the current run ID.
+type announcements struct {
 	sent, ticks int             // greetings sent, and ticks until the next one
-	answered    map[uint64]bool // the peers that have confirmed the run ID
+	acked       map[uint64]bool // the peers that have confirmed the run ID
 }
 
 // maxForgotten limits the unknown runs that a replica adopts while it is open. Exceeding it means that another process
@@ -48,20 +48,20 @@ const maxForgotten = 16
 
 // staleCopy is the state of a replica that is running from a stale copy of its directory.
 type staleCopy struct {
-	on bool // the directory is a stale copy that has not caught up
+	active bool // the directory is a stale copy that has not caught up
 	// recent lists the runs since the copy was detected.
 	recent []uint64
 	// leader is the leader that was accepted in term. A leader is rejected if its term is at most floor, or if its term
 	// is at most term and its messages have no stamp.
 	leader, term, floor uint64
-	// others is the highest term in which another voter reported its log. Any forgotten vote that counted was cast in
+	// maxReportedTerm is the highest term in which another voter reported its log. Any forgotten vote that counted was cast in
 	// this term or an earlier one.
-	others uint64
+	maxReportedTerm uint64
 }
 
 // mayVoteIn reports whether the replica cannot have a forgotten vote in term. All other voters must have reported their
 // logs.
-func (o *staleCopy) mayVoteIn(term uint64) bool { return !o.on || term > o.others }
+func (o *staleCopy) mayVoteIn(term uint64) bool { return !o.active || term > o.maxReportedTerm }
 
 // RunIDs returns the ID of the current run and the newest durably recorded run ID of each peer. peers is nil while a
 // change is not yet durable.
@@ -80,18 +80,18 @@ func (r *Replica) recordRun() error {
 	if err != nil {
 		return fmt.Errorf("replica: read startup history: %w", err)
 	}
-	o.begin(max(binary.LittleEndian.Uint64(r.confirms.nonce[:]), 2))
+	o.begin(max(binary.LittleEndian.Uint64(r.readIndex.nonce[:]), 2))
 	o.seq++
 	err = saveRuns(d.fs, d.dir, o)
-	if vfs.IsNoSpace(err) && o.since == 0 {
+	if vfs.IsNoSpace(err) && o.staleRuns == 0 {
 		r.cfg.Logger.Warn("no disk space to record the replica's startup; a stale copy of its directory may go undetected", "error", err)
 		o.past, err = nil, nil
 	}
 	if err != nil {
 		return fmt.Errorf("replica: save startup history: %w", err)
 	}
-	if r.runs = o; o.since > 0 {
-		r.restriction.stale = staleCopy{on: true, recent: o.recent(), term: r.term}
+	if r.runs = o; o.staleRuns > 0 {
+		r.restriction.stale = staleCopy{active: true, recent: o.recent(), term: r.term}
 	}
 	return nil
 }
@@ -104,8 +104,8 @@ func (r *Replica) withRuns(w *Write) *Write {
 	r.runs.seq++
 	o := r.runs
 	w.runs = &o
-	w.responses = append(w.responses, r.answers...)
-	r.answers, r.unsaved = nil, false
+	w.responses = append(w.responses, r.runResponses...)
+	r.runResponses, r.unsaved = nil, false
 	r.saving++
 	return w
 }
@@ -117,16 +117,16 @@ func (r *Replica) recognizes(m *pb.Message) bool {
 	if !stamped || s.runID == 0 {
 		return true
 	}
-	if !r.knows(m.GetFrom(), s.runID) {
+	if !r.isKnownRun(m.GetFrom(), s.runID) {
 		r.unrecognized[m.GetFrom()] = m
 		return false
 	}
 	return true
 }
 
-// knows reports whether runID is the newest known run of a peer. It accepts the first run that it sees. For any other
+// isKnownRun reports whether runID is the newest known run of a peer. It accepts the first run that it sees. For any other
 // unknown run, it asks the peer about the one on record.
-func (r *Replica) knows(from, runID uint64) bool {
+func (r *Replica) isKnownRun(from, runID uint64) bool {
 	known, met := r.runs.peers[from]
 	switch {
 	case known == runID:
@@ -141,34 +141,34 @@ func (r *Replica) knows(from, runID uint64) bool {
 	return false
 }
 
-// greet announces the current run ID to the voters that have not confirmed it.
-func (r *Replica) greet() {
-	if r.greetings.ticks--; r.greetings.ticks > 0 || r.greetings.sent == maxGreetings || r.runs.current() == 0 {
+// announceRun announces the current run ID to the voters that have not confirmed it.
+func (r *Replica) announceRun() {
+	if r.announcements.ticks--; r.announcements.ticks > 0 || r.announcements.sent == maxAnnouncements || r.runs.current() == 0 {
 		return
 	}
-	r.greetings.ticks = greetIntervalTicks
-	r.greetings.sent++
+	r.announcements.ticks = announceIntervalTicks
+	r.announcements.sent++
 	for _, id := range r.restriction.voters {
-		if id != r.cfg.ID && !r.greetings.answered[id] {
-			r.control.send(id, binary.LittleEndian.AppendUint64(bytes.Clone(greetingPrefix), r.runs.current()))
+		if id != r.cfg.ID && !r.announcements.acked[id] {
+			r.control.send(id, binary.LittleEndian.AppendUint64(bytes.Clone(announcementPrefix), r.runs.current()))
 		}
 	}
 }
 
-// handleGreeting handles greetings and their responses, and reports whether m was one.
-func (r *Replica) handleGreeting(m *pb.Message) (taken bool) {
+// handleAnnouncement handles greetings and their responses, and reports whether m was one.
+func (r *Replica) handleAnnouncement(m *pb.Message) (taken bool) {
 	from := m.GetFrom()
-	if b, ok := bytes.CutPrefix(m.GetContext(), greetingPrefix); ok && len(b) >= 8 {
-		if r.knows(from, binary.LittleEndian.Uint64(b)) && r.saving == 0 && !r.unsaved && r.runs.current() != 0 {
-			r.control.send(from, append(bytes.Clone(greetingResponsePrefix), b[:8]...))
+	if b, ok := bytes.CutPrefix(m.GetContext(), announcementPrefix); ok && len(b) >= 8 {
+		if r.isKnownRun(from, binary.LittleEndian.Uint64(b)) && r.saving == 0 && !r.unsaved && r.runs.current() != 0 {
+			r.control.send(from, append(bytes.Clone(announcementResponsePrefix), b[:8]...))
 		}
-		// The peer is up and may have missed the last greeting.
-		r.greetings.sent = min(r.greetings.sent, maxGreetings-1)
+		// The peer is up and may have missed the last announcement.
+		r.announcements.sent = min(r.announcements.sent, maxAnnouncements-1)
 		return true
 	}
-	b, ok := bytes.CutPrefix(m.GetContext(), greetingResponsePrefix)
+	b, ok := bytes.CutPrefix(m.GetContext(), announcementResponsePrefix)
 	if ok && len(b) >= 8 && binary.LittleEndian.Uint64(b) == r.runs.current() {
-		r.greetings.answered[from] = true
+		r.announcements.acked[from] = true
 	}
 	return ok
 }
@@ -224,7 +224,7 @@ func (r *Replica) checkOwnRun(from, runID, committed uint64, fingerprint uint32)
 		r.adoptForgottenRun(from, runID)
 	default: // the peer is ahead; check that the logs match
 		r.comparer.agreement(from).forgotten = runID
-		r.comparer.askCommitted(from)
+		r.comparer.queryCommitted(from)
 	}
 }
 
@@ -244,7 +244,7 @@ func (r *Replica) adoptForgottenRun(from, runID uint64) {
 	}
 	r.runs = r.runs.clone()
 	r.runs.addForgotten(runID)
-	r.answers = append(r.answers, r.control.message(from, r.runResponse(runID)))
+	r.runResponses = append(r.runResponses, r.control.message(from, r.runResponse(runID)))
 	r.becomeStale()
 }
 
@@ -261,7 +261,7 @@ const staleCopyMessage = "replica directory is a stale copy that lacks previousl
 // becomeStale starts an unbounded voting restriction. It stops the replica if it is the sole voter or cannot save that
 // state.
 func (r *Replica) becomeStale() {
-	if r.sole { // it would continue alone
+	if r.soleVoter { // it would continue alone
 		r.store.failed = errs.New(errs.Internal, "replica directory is a stale copy from when this was the group's only replica; "+
 			"remove the node (gesta cluster remove) and restart it with an empty data directory")
 		return
@@ -270,15 +270,15 @@ func (r *Replica) becomeStale() {
 		r.store.failed = errs.New(errs.NoSpace, "replica directory is a stale copy, and there is no disk space to record that; free space and restart the node")
 		return
 	}
-	if r.runs.since == 0 {
+	if r.runs.staleRuns == 0 {
 		r.runs = r.runs.clone()
-		r.runs.since = 1
+		r.runs.staleRuns = 1
 	}
-	if !r.restriction.stale.on {
+	if !r.restriction.stale.active {
 		r.cfg.Logger.Error(staleCopyMessage)
 	}
 	o := &r.restriction.stale
-	o.on, o.recent, o.leader, o.term = true, r.runs.recent(), 0, r.term
+	o.active, o.recent, o.leader, o.term = true, r.runs.recent(), 0, r.term
 	r.unsaved = true
 }
 
@@ -286,13 +286,13 @@ func (r *Replica) becomeStale() {
 // forgotten acknowledgement.
 func (r *Replica) maybeCatchUp(e *pb.Entry) {
 	o := &r.restriction.stale
-	if !o.on || e.GetTerm() != r.term || r.role != Leader && (o.leader == 0 || o.term != e.GetTerm()) {
+	if !o.active || e.GetTerm() != r.term || r.role != Leader && (o.leader == 0 || o.term != e.GetTerm()) {
 		return
 	}
 	r.cfg.Logger.Info("replica caught up and rejoined the quorum")
 	r.restriction.stale = staleCopy{}
 	r.runs = r.runs.clone()
-	r.runs.since, r.runs.voted, r.unsaved = 0, r.term, true
+	r.runs.staleRuns, r.runs.lastVoteTerm, r.unsaved = 0, r.term, true
 }
 
 // mayCountLost reports whether m comes from a leader that may count forgotten acknowledgements.
@@ -305,7 +305,7 @@ func (o *staleCopy) mayCountLost(m *pb.Message) bool {
 		return false
 	}
 	s, stamped := stampOf(m)
-	if m.GetTerm() <= o.floor || stamped && s.counts != 0 && !slices.Contains(o.recent, s.counts) ||
+	if m.GetTerm() <= o.floor || stamped && s.countedRun != 0 && !slices.Contains(o.recent, s.countedRun) ||
 		!stamped && m.GetTerm() <= o.term && o.leader != m.GetFrom() {
 		return true
 	}

@@ -10,7 +10,7 @@ import (
 // even after all voters have reported their logs.
 func TestStaleCopyVotesInALaterTerm(t *testing.T) {
 	d := newRestriction(1, HardState{Term: 2, Conf: Conf{Voters: []uint64{1, 2, 3}}})
-	d.stale.on = true
+	d.stale.active = true
 	log := func(kind pb.MessageType, from, term uint64) *pb.Message {
 		return &pb.Message{Type: kind.Enum(), From: new(from), To: new(uint64(1)), Term: new(term), LogTerm: new(uint64(2)), Index: new(uint64(9))}
 	}

@@ -19,9 +19,9 @@ type stamp struct {
 	// last is the sender's last index. fingerprint identifies the entry at the message's index, and is 0 if unknown.
 	last        uint64
 	fingerprint uint32
-	// counts is set by a leader to the first run of the recipient whose acknowledgements it has counted in its term, or
+	// countedRun is set by a leader to the first run of the recipient whose acknowledgements it has counted in its term, or
 	// 0 if there is none yet.
-	counts uint64
+	countedRun uint64
 }
 
 // stampPrefix marks the context of a message as a stamp.
@@ -36,7 +36,7 @@ func (s stamp) bytes() []byte {
 	b = binary.LittleEndian.AppendUint64(b, s.runID)
 	b = binary.LittleEndian.AppendUint64(b, s.last)
 	b = binary.LittleEndian.AppendUint32(b, s.fingerprint)
-	return binary.LittleEndian.AppendUint64(b, s.counts)
+	return binary.LittleEndian.AppendUint64(b, s.countedRun)
 }
 
 // stampOf decodes the stamp of m. It ignores trailing bytes, which later versions may add.
@@ -46,7 +46,7 @@ func stampOf(m *pb.Message) (s stamp, ok bool) {
 		return s, false
 	}
 	u64 := binary.LittleEndian.Uint64
-	return stamp{runID: u64(b), last: u64(b[8:]), fingerprint: binary.LittleEndian.Uint32(b[16:]), counts: u64(b[20:])}, true
+	return stamp{runID: u64(b), last: u64(b[8:]), fingerprint: binary.LittleEndian.Uint32(b[16:]), countedRun: u64(b[20:])}, true
 }
 
 // stamp adds this replica's stamp to a Raft message. Heartbeats and the vote requests of a leadership transfer use the
@@ -58,9 +58,9 @@ func (c *logComparer) stamp(m *pb.Message) {
 	s := stamp{runID: c.runs.current(), last: c.log.last}
 	switch m.GetType() {
 	case pb.MsgApp:
-		s.fingerprint, s.counts = c.log.fingerprint(m.GetIndex()), c.counted[m.GetTo()]
+		s.fingerprint, s.countedRun = c.log.fingerprint(m.GetIndex()), c.counted[m.GetTo()]
 	case pb.MsgSnap:
-		s.fingerprint, s.counts = c.log.fingerprint(m.GetSnapshot().GetMetadata().GetIndex()), c.counted[m.GetTo()]
+		s.fingerprint, s.countedRun = c.log.fingerprint(m.GetSnapshot().GetMetadata().GetIndex()), c.counted[m.GetTo()]
 	case pb.MsgPreVote, pb.MsgVote, pb.MsgReadIndexResp:
 		s.fingerprint = c.log.fingerprint(m.GetIndex())
 	case pb.MsgAppResp, pb.MsgPreVoteResp, pb.MsgVoteResp:

@@ -13,10 +13,10 @@ type storage struct {
 	log   *seglog.Log
 	last  uint64 // the last durable index
 	cache cache
-	// broken is the first index after a corrupt sealed segment, where the log begins for peers. failed is an
+	// firstAfterCorruption is the first index after a corrupt sealed segment, where the log begins for peers. failed is an
 	// unrecoverable error.
-	broken uint64
-	failed error
+	firstAfterCorruption uint64
+	failed               error
 }
 
 func newStorage(cfg Config) *storage {

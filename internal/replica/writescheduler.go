@@ -7,11 +7,11 @@ import (
 )
 
 const (
-	// turnWait is the longest that a group waits for its turn. A disk with slower fsyncs performs better with many in
+	// maxSlotWait is the longest that a group waits for its turn. A disk with slower fsyncs performs better with many in
 	// parallel.
-	turnWait = time.Millisecond
-	// sharedFor is how long the disk counts as shared after two groups wrote concurrently.
-	sharedFor = 100 * time.Millisecond
+	maxSlotWait = time.Millisecond
+	// sharedDiskWindow is how long the disk counts as shared after two groups wrote concurrently.
+	sharedDiskWindow = 100 * time.Millisecond
 )
 
 // WriteScheduler limits the groups of a node that write concurrently to the number of processors. More would only compete for
@@ -19,7 +19,7 @@ const (
 type WriteScheduler struct {
 	slots   chan struct{} // semaphore with one slot per concurrent writer
 	epoch   time.Time     // start of the hour in which the node started; ticks are aligned to it
-	phase   atomic.Int64  // see Shift
+	phase   atomic.Int64  // see SetPhase
 	storing atomic.Int32  // groups that are writing or waiting to
 	shared  atomic.Int64  // time since epoch of the last concurrent write; 0 if none
 }
@@ -30,10 +30,10 @@ func NewWriteScheduler() *WriteScheduler {
 	return &WriteScheduler{slots: make(chan struct{}, max(2, runtime.GOMAXPROCS(0))), epoch: now.Add(-time.Duration(now.UnixNano() % int64(time.Hour)))}
 }
 
-// Shift makes this node tick earlier than the clock's period boundaries by the given duration. Nodes with different
+// SetPhase makes this node tick earlier than the clock's period boundaries by the given duration. Nodes with different
 // shifts and synchronized clocks never tick together. Otherwise two replicas could time out on the same tick and split
 // the vote.
-func (t *WriteScheduler) Shift(by time.Duration) { t.phase.Store(int64(by)) }
+func (t *WriteScheduler) SetPhase(by time.Duration) { t.phase.Store(int64(by)) }
 
 // Shared reports whether several groups have recently written concurrently.
 func (t *WriteScheduler) Shared() bool {
@@ -41,12 +41,12 @@ func (t *WriteScheduler) Shared() bool {
 		return false
 	}
 	at := t.shared.Load()
-	return at != 0 && time.Since(t.epoch)-time.Duration(at) < sharedFor
+	return at != 0 && time.Since(t.epoch)-time.Duration(at) < sharedDiskWindow
 }
 
-// Until returns the time until the next tick of the given period. All groups of a node tick together, so that their
+// UntilNextTick returns the time until the next tick of the given period. All groups of a node tick together, so that their
 // heartbeats share frames and the process wakes once. For a nil *WriteScheduler it returns period.
-func (t *WriteScheduler) Until(period time.Duration) time.Duration {
+func (t *WriteScheduler) UntilNextTick(period time.Duration) time.Duration {
 	if t == nil {
 		return period
 	}
@@ -66,7 +66,7 @@ func (t *WriteScheduler) acquire() (taken bool) {
 		return true
 	default:
 	}
-	late := time.NewTimer(turnWait)
+	late := time.NewTimer(maxSlotWait)
 	defer late.Stop()
 	select {
 	case t.slots <- struct{}{}:

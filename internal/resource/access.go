@@ -37,8 +37,8 @@ func (a *Access) check(report reportFunc) {
 		report("subjects", "is empty; list at least one subject, for example token:billing")
 	}
 	for _, s := range a.Subjects {
-		if what := CheckSubject(s); what != "" {
-			report("subjects", "contains %.80q, %s", authz.RedactSecrets(s), what)
+		if message := CheckSubject(s); message != "" {
+			report("subjects", "contains %.80q, %s", authz.RedactSecrets(s), message)
 		}
 	}
 	if len(a.Actions) == 0 {
@@ -46,21 +46,21 @@ func (a *Access) check(report reportFunc) {
 	}
 	r := a.Rule("")
 	topicScoped := slices.ContainsFunc(r.Actions, authz.Action.TopicScoped)
-	operates := slices.Contains(r.Actions, authz.Operate)
+	canOperate := slices.Contains(r.Actions, authz.Operate)
 	const clusterWide = "; observe and admin always apply to the whole cluster"
 	switch {
 	case topicScoped && len(a.Topics) == 0:
 		report("topics", `is missing; list the topics, or use ["*"] for all`)
-	case !topicScoped && !operates && len(a.Topics) > 0:
+	case !topicScoped && !canOperate && len(a.Topics) > 0:
 		report("topics", "is set, but none of the actions applies to topics: it limits only read, append, execute, serve and operate"+clusterWide)
 	}
 	switch consumes := slices.Contains(r.Actions, authz.Consume); {
 	case consumes && len(a.Subscriptions) == 0:
 		report("subscriptions", `is missing; list the subscriptions that may be consumed, or use ["*"] for all`)
-	case !consumes && !operates && len(a.Subscriptions) > 0:
+	case !consumes && !canOperate && len(a.Subscriptions) > 0:
 		report("subscriptions", "is set, but consume is not among the actions: it limits only consume and operate"+clusterWide)
 	}
-	if !operates && len(a.Sources) > 0 {
+	if !canOperate && len(a.Sources) > 0 {
 		report("sources", "is set, but operate is not among the actions: it limits only operate"+clusterWide)
 	}
 	if !slices.Contains(r.Actions, authz.Read) && len(a.Cursors) > 0 {
@@ -81,7 +81,7 @@ func (a *Access) check(report reportFunc) {
 // CheckSubject describes what is wrong with a subject name. It returns "" if the name is valid.
 func CheckSubject(s string) string {
 	kind, name, _ := strings.Cut(s, ":")
-	issuer, person, named := strings.Cut(name, "/")
+	issuer, user, named := strings.Cut(name, "/")
 	switch {
 	case s == authz.Anyone:
 		return ""
@@ -93,7 +93,7 @@ func CheckSubject(s string) string {
 		return "which is not a valid subject; use token:NAME, cert:NAME, user:ISSUER/NAME, group:ISSUER/NAME or anyone"
 	case name == "":
 		return "which has no name"
-	case (kind == "user" || kind == "group") && (!named || issuer == "" || person == ""):
+	case (kind == "user" || kind == "group") && (!named || issuer == "" || user == ""):
 		return "which does not specify an issuer; use " + kind + ":ISSUER/NAME"
 	}
 	return ""
@@ -142,7 +142,7 @@ func WorkerTopics(all []Resource) map[string][]string {
 
 // ExtendsAccess reports whether the application has an access rule or issuer that releases without mirrors would
 // misread: they would grant a limited operate on the whole cluster, and ignore shared cursors and an audience claim.
-func (a *Application) ExtendsAccess() bool {
+func (a *ChangeSet) ExtendsAccess() bool {
 	return slices.ContainsFunc(a.Items, func(d Item) bool {
 		if d.Kind != KindAccess && d.Kind != KindIssuer {
 			return false

@@ -18,7 +18,7 @@ type Backup struct {
 	// Every is the interval between uploads, from 1s to 1h. If all nodes are lost, so are the writes of about this long.
 	Every Duration `json:"every,omitempty" default:"5s"`
 	// Keep specifies how long backups are retained.
-	Keep *BackupKeep `json:"keep,omitempty" default:"{}"`
+	Keep *BackupRetention `json:"keep,omitempty" default:"{}"`
 	// Encryption encrypts all objects before they are uploaded. It cannot be added to or removed from an existing
 	// repository. Default: no encryption.
 	Encryption *BackupEncryption `json:"encryption,omitempty"`
@@ -50,8 +50,8 @@ type BackupS3 struct {
 	Credentials Text `json:"credentials,omitzero"`
 }
 
-// BackupKeep is the retention policy of a backup.
-type BackupKeep struct {
+// BackupRetention is the retention policy of a backup.
+type BackupRetention struct {
 	// Window is how far back any time can be restored. The minimum is 1h.
 	Window Duration `json:"window,omitempty" default:"14d"`
 	// Monthly is the number of months for which one restore point is kept in addition to the window.
@@ -67,9 +67,9 @@ type BackupEncryption struct {
 
 // The limits of a backup's intervals.
 const (
-	minBackupEvery  = Duration(time.Second)
-	maxBackupEvery  = Duration(time.Hour)
-	minBackupWindow = Duration(time.Hour)
+	minBackupInterval = Duration(time.Second)
+	maxBackupInterval = Duration(time.Hour)
+	minBackupWindow   = Duration(time.Hour)
 )
 
 // Backup parses the current version of a backup, with defaults applied.
@@ -112,8 +112,8 @@ func (b *Backup) check(report reportFunc) {
 	case !path.IsAbs(dir) && !windowsPath.MatchString(dir):
 		report("to.directory", "is %.80q; it must be an absolute path that is valid on every node", dir)
 	}
-	if b.Every < minBackupEvery || b.Every > maxBackupEvery {
-		report("every", "is %s; it must be between %s and %s", b.Every, minBackupEvery, maxBackupEvery)
+	if b.Every < minBackupInterval || b.Every > maxBackupInterval {
+		report("every", "is %s; it must be between %s and %s", b.Every, minBackupInterval, maxBackupInterval)
 	}
 	if b.Keep.Window < minBackupWindow {
 		report("keep.window", "is %s; the minimum is %s", b.Keep.Window, minBackupWindow)

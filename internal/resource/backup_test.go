@@ -19,7 +19,7 @@ func TestBackupDefaults(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if b.Every != Duration(5*time.Second) || *b.Keep != (BackupKeep{Window: Duration(14 * 24 * time.Hour)}) || b.Encryption != nil {
+	if b.Every != Duration(5*time.Second) || *b.Keep != (BackupRetention{Window: Duration(14 * 24 * time.Hour)}) || b.Encryption != nil {
 		t.Errorf("defaults are %+v, keep %+v", b, b.Keep)
 	}
 }

@@ -6,5 +6,5 @@ const (
 	TypeRefused   = "gesta.refused"  // an upstream change could not be represented as an event
 )
 
-// NamesNoRow reports whether events of a type refer to no row. Sinks with one row per key skip them.
-func NamesNoRow(typ string) bool { return typ == TypeTruncated || typ == TypeRefused }
+// IsRowless reports whether events of a type refer to no row. Sinks with one row per key skip them.
+func IsRowless(typ string) bool { return typ == TypeTruncated || typ == TypeRefused }

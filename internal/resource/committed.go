@@ -103,9 +103,9 @@ func (s *Source) checkCommitted(report reportFunc) {
 	}
 }
 
-// ServesCommitted reports whether the application contains a resource with one of the fields that the Committed
+// UsesCommitted reports whether the application contains a resource with one of the fields that the Committed
 // compatibility mode needs.
-func (a *Application) ServesCommitted() bool {
+func (a *ChangeSet) UsesCommitted() bool {
 	return slices.ContainsFunc(a.Items, func(d Item) bool {
 		if d.Kind != KindSource {
 			return false // such a webhook also has per_commit, which requires the same feature level

@@ -34,16 +34,16 @@ func (s *Source) rows() *rowSource {
 	return nil
 }
 
-// Outbox reports whether the source reads a transactional outbox.
-func (s *Source) Outbox() bool {
+// IsOutbox reports whether the source reads a transactional outbox.
+func (s *Source) IsOutbox() bool {
 	rows := s.rows()
 	return rows != nil && rows.outbox != ""
 }
 
-// Rereads reports whether the source resyncs automatically after a gap.
-func (s *Source) Rereads() bool {
+// ResyncsOnGap reports whether the source resyncs automatically after a gap.
+func (s *Source) ResyncsOnGap() bool {
 	rows := s.rows()
-	return rows != nil && rows.onGap == Resync
+	return rows != nil && rows.onGap == OnGapResync
 }
 
 // SplitDatabase splits a MySQL table name into database and table. An empty database means the one in the URL.
@@ -71,7 +71,7 @@ func (r *rowSource) check(s *Source, report reportFunc) {
 		report(r.system+".outbox", "cannot be combined with tables; create a separate source for each")
 	case !outbox && len(r.tables) == 0:
 		report(r.system+".tables", "is missing; list the tables to capture, or set outbox")
-	case outbox && r.onGap == Resync:
+	case outbox && r.onGap == OnGapResync:
 		report(r.system+".on_gap", "cannot be resync for an outbox, because its earlier rows are deleted and cannot be read again; remove on_gap")
 	case outbox && len(r.excludedColumns) > 0:
 		report(r.system+".exclude_columns", "is not supported with outbox")
@@ -95,13 +95,13 @@ func (r *rowSource) checkTables(s *Source, report reportFunc) {
 			report(field, "is %.80q; expected %s", name, r.table)
 		case slices.Contains(r.tables[:i], name):
 			report(field, "is %.80q, which is a duplicate", name)
-		case IsPattern(table) && s.Single() == "" && !strings.Contains(s.Topic, "{"+NameTable+"}"):
+		case IsPattern(table) && s.SingleTopic() == "" && !strings.Contains(s.Topic, "{"+NameTable+"}"):
 			report(field, "is a pattern whose tables would map to the same topic; add {table} to the topic name, or remove its placeholders")
 		case IsPattern(name):
 			continue // the source checks the topics of the matching tables
-		case s.Single() == "" && topics[topic] != "":
+		case s.SingleTopic() == "" && topics[topic] != "":
 			report(field, "maps to topic %s, as does %s; add {schema} to the topic name, or create two sources", topic, topics[topic])
-		case s.Single() == "" && event.CheckTopic(topic) != nil:
+		case s.SingleTopic() == "" && event.CheckTopic(topic) != nil:
 			report(field, "maps to the invalid topic name %.160q; change the topic template", topic)
 		}
 		topics[topic] = name

@@ -50,7 +50,7 @@ func (s *Subscription) setDefaults() {
 	if s.To.countSinks() == 0 {
 		s.To.Consumers = &Consumers{}
 	}
-	strict := s.Order == Strict
+	strict := s.Order == OrderStrict
 	if s.Concurrency == 0 {
 		switch {
 		case strict:
@@ -62,19 +62,19 @@ func (s *Subscription) setDefaults() {
 		}
 	}
 	if s.OnError == "" {
-		if s.OnError = Park; strict || s.Mirrors() {
-			s.OnError = Wait
+		if s.OnError = OnErrorPark; strict || s.IsMirror() {
+			s.OnError = OnErrorWait
 		}
 	}
 }
 
-// Begin returns the starting point. By default, SQL sinks, Kafka sinks and subscriptions with state need the full
+// StartingPoint returns the starting point. By default, SQL sinks, Kafka sinks and subscriptions with state need the full
 // history. Others start at the end, so that a new webhook does not receive years of old events.
-func (s *Subscription) Begin() string {
+func (s *Subscription) StartingPoint() string {
 	switch {
 	case s.From != "":
 		return s.From
-	case s.WithState, s.To.Rows() != nil, s.To.Kafka != nil:
+	case s.WithState, s.To.TableMapping() != nil, s.To.Kafka != nil:
 		return "start"
 	}
 	return "end"
@@ -89,12 +89,12 @@ const consumersConcurrency, maxConcurrency = 1000, 256
 
 // The values of Order, OnError and Writers.
 const (
-	Handler   = "handler"
-	Strict    = "strict"
-	Park      = "park"
-	ParkEvent = "park_event"
-	Skip      = "skip"
-	Stop      = "stop"
-	Wait      = "wait"
-	Stored    = "stored"
+	WritersHandler   = "handler"
+	OrderStrict      = "strict"
+	OnErrorPark      = "park"
+	OnErrorParkEvent = "park_event"
+	OnErrorSkip      = "skip"
+	OnErrorStop      = "stop"
+	OnErrorWait      = "wait"
+	SchemaStored     = "stored"
 )

@@ -10,7 +10,7 @@ import (
 // Difference is a field whose value has changed. The values are JSON, and nil if the field is absent.
 type Difference struct {
 	Field    string
-	Was, Now json.RawMessage
+	Old, New json.RawMessage
 }
 
 // Differences compares two specs of a kind and returns the changed fields, sorted by name. Values are redacted as by
@@ -20,7 +20,7 @@ func Differences(kind string, was, now json.RawMessage) []Difference {
 	before, after := fields(Redact(kind, was)), fields(Redact(kind, now))
 	for i := range found {
 		d := &found[i]
-		d.Was, d.Now = before[d.Field], after[d.Field]
+		d.Old, d.New = before[d.Field], after[d.Field]
 	}
 	return found
 }
@@ -39,7 +39,7 @@ func differences(a, b map[string]json.RawMessage) []Difference {
 	var found []Difference
 	for _, field := range slices.Sorted(maps.Keys(all)) {
 		if !bytes.Equal(a[field], b[field]) {
-			found = append(found, Difference{Field: field, Was: a[field], Now: b[field]})
+			found = append(found, Difference{Field: field, Old: a[field], New: b[field]})
 		}
 	}
 	return found

@@ -30,7 +30,7 @@ func (s *EventSchema) check(report reportFunc) {
 		report("versions", "is empty; define at least one version, for example 0: {json: {type: object}}")
 	}
 	s.checkAliases(report)
-	first := s.Numbers()
+	first := s.VersionNumbers()
 	for _, name := range slices.Sorted(maps.Keys(s.Versions)) {
 		field := join("versions", name)
 		if n, err := strconv.ParseUint(name, 10, 32); err != nil || strconv.FormatUint(n, 10) != name {
@@ -87,11 +87,13 @@ func (v *SchemaVersion) check(field string, report reportFunc) {
 	}
 }
 
-// Names reports whether typ is the schema's type or one of its aliases.
-func (s *EventSchema) Names(typ string) bool { return typ == s.Type || slices.Contains(s.Aliases, typ) }
+// HasType reports whether typ is the schema's type or one of its aliases.
+func (s *EventSchema) HasType(typ string) bool {
+	return typ == s.Type || slices.Contains(s.Aliases, typ)
+}
 
-// Numbers returns the version numbers in ascending order.
-func (s *EventSchema) Numbers() (all []uint32) {
+// VersionNumbers returns the version numbers in ascending order.
+func (s *EventSchema) VersionNumbers() (all []uint32) {
 	for name := range s.Versions {
 		if n, err := strconv.ParseUint(name, 10, 32); err == nil {
 			all = append(all, uint32(n))
@@ -116,8 +118,8 @@ func (r *Resource) Schema() (*EventSchema, error) {
 	return body.(*EventSchema), nil
 }
 
-// With returns a copy of d with a different body of the same kind.
-func (d *Declaration) With(body any) (*Declaration, error) {
+// WithBody returns a copy of d with a different body of the same kind.
+func (d *Declaration) WithBody(body any) (*Declaration, error) {
 	spec, err := json.Marshal(body)
 	if err != nil {
 		return nil, err

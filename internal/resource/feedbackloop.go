@@ -6,11 +6,11 @@ import (
 	"strings"
 )
 
-// Feeds reports whether the subscription feeds itself through a table: it writes the table, and the source captures it
+// FeedbackLoop reports whether the subscription feeds itself through a table: it writes the table, and the source captures it
 // into a topic that the subscription reads. A subscription with a filter is assumed to exclude those events. For a
 // mirror, table is empty, and the result is true if it writes to a database that the source captures.
-func (s *Subscription) Feeds(in *Source) (table string, itself bool) {
-	from, to := in.rows(), s.To.Rows()
+func (s *Subscription) FeedbackLoop(in *Source) (table string, loops bool) {
+	from, to := in.rows(), s.To.TableMapping()
 	if from == nil || to == nil || to.Table == "" && !to.Mirror || s.Where != "" || s.To.Kind() != from.system {
 		return "", false
 	}
@@ -80,9 +80,9 @@ func hostOf(u *url.URL) string {
 	if u.Port() != "" {
 		return strings.ToLower(u.Host)
 	}
-	usual := "5432"
+	defaultPort := "5432"
 	if u.Scheme == "mysql" || u.Scheme == "mariadb" {
-		usual = "3306"
+		defaultPort = "3306"
 	}
-	return strings.ToLower(u.Host) + ":" + usual
+	return strings.ToLower(u.Host) + ":" + defaultPort
 }

@@ -2,7 +2,7 @@ package resource
 
 import "testing"
 
-func TestFeeds(t *testing.T) {
+func TestFeedbackLoop(t *testing.T) {
 	const my, pg = "mysql: {url: 'mysql://a:x@db/shop', tables: [orders]}", "postgres: {url: 'postgres://a@db/shop', tables: [orders]}"
 	for _, c := range []struct {
 		source, subscription string
@@ -24,8 +24,8 @@ func TestFeeds(t *testing.T) {
 	} {
 		in := read(t, "kind: source\nname: a\ntopic: shop-orders\n"+c.source)[0].Body.(*Source)
 		out := read(t, "kind: subscription\nname: b\n"+c.subscription)[0].Body.(*Subscription)
-		if _, itself := out.Feeds(in); itself != c.itself {
-			t.Errorf("%s\n%s\nfeeds itself: %v", c.source, c.subscription, itself)
+		if _, loops := out.FeedbackLoop(in); loops != c.itself {
+			t.Errorf("%s\n%s\nfeeds itself: %v", c.source, c.subscription, loops)
 		}
 	}
 }

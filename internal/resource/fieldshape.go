@@ -69,7 +69,7 @@ func shapeOf(t reflect.Type) *shape {
 		return &shape{scalar: text, object: fieldsOf(reflect.TypeFor[secret]())}
 	case reflect.TypeFor[Column]():
 		return &shape{scalar: expression, object: fieldsOf(t)}
-	case reflect.TypeFor[Keep]():
+	case reflect.TypeFor[RetentionPolicy]():
 		return &shape{scalar: text, enum: []string{KeepNewest}, object: fieldsOf(t)}
 	case reflect.TypeFor[Columns]():
 		return &shape{scalar: expression, mapValues: shapeOf(reflect.TypeFor[Column]())}

@@ -65,8 +65,8 @@ func objectSchema(fields []field) map[string]any {
 	members, required := map[string]any{}, []string(nil)
 	for _, f := range fields {
 		s := f.shape.schema()
-		if about := comments()[f.goType+"."+f.goName]; about != "" {
-			s["description"] = about
+		if doc := comments()[f.goType+"."+f.goName]; doc != "" {
+			s["description"] = doc
 		}
 		if f.defaultText != "" && f.defaultText != noFields {
 			s["default"] = f.defaultText
@@ -138,7 +138,7 @@ func (s *shape) scalarSchema() map[string]any {
 
 // comments returns the descriptions of the embedded types and their fields, keyed by Type and Type.Field.
 var comments = sync.OnceValue(func() map[string]string {
-	about := map[string]string{}
+	doc := map[string]string{}
 	files, _ := source.ReadDir(".")
 	for _, f := range files {
 		text, _ := source.ReadFile(f.Name())
@@ -148,25 +148,25 @@ var comments = sync.OnceValue(func() map[string]string {
 		}
 		for _, d := range parsed.Decls {
 			if types, is := d.(*ast.GenDecl); is && types.Tok == token.TYPE {
-				collectDescriptions(types, about)
+				collectDescriptions(types, doc)
 			}
 		}
 	}
-	return about
+	return doc
 })
 
-// collectDescriptions stores the doc comments of a type declaration and its fields in about.
-func collectDescriptions(types *ast.GenDecl, about map[string]string) {
+// collectDescriptions stores the doc comments of a type declaration and its fields in doc.
+func collectDescriptions(types *ast.GenDecl, doc map[string]string) {
 	for _, spec := range types.Specs {
 		t := spec.(*ast.TypeSpec)
-		about[t.Name.Name] = description(t.Name.Name, types.Doc)
+		doc[t.Name.Name] = description(t.Name.Name, types.Doc)
 		s, is := t.Type.(*ast.StructType)
 		if !is {
 			continue
 		}
 		for _, f := range s.Fields.List {
 			if len(f.Names) > 0 {
-				about[t.Name.Name+"."+f.Names[0].Name] = description(f.Names[0].Name, f.Doc)
+				doc[t.Name.Name+"."+f.Names[0].Name] = description(f.Names[0].Name, f.Doc)
 			}
 		}
 	}

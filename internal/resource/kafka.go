@@ -99,8 +99,8 @@ type Kafka struct {
 	Cursors string `json:"cursors,omitempty" default:"gesta-cursors"`
 }
 
-// Exact reports whether records are written in transactions.
-func (k *Kafka) Exact() bool { return k.ExactlyOnce == nil || *k.ExactlyOnce }
+// IsExactlyOnce reports whether records are written in transactions.
+func (k *Kafka) IsExactlyOnce() bool { return k.ExactlyOnce == nil || *k.ExactlyOnce }
 
 func (k *Kafka) check(s *Subscription, report reportFunc) {
 	if k == nil {

@@ -9,7 +9,7 @@ import (
 func TestKafka(t *testing.T) {
 	const good = "kind: subscription\nname: a\ntopic: b\nto: {kafka: {brokers: ['k:9092'], topic: orders}}"
 	s := read(t, good)[0].Body.(*Subscription)
-	if !s.IsExternal() || s.To.Kind() != "kafka" || s.Begin() != "start" || !s.To.Kafka.Exact() || s.To.Kafka.Cursors != "gesta-cursors" || s.To.Kafka.Compression != "lz4" {
+	if !s.IsExternal() || s.To.Kind() != "kafka" || s.StartingPoint() != "start" || !s.To.Kafka.IsExactlyOnce() || s.To.Kafka.Cursors != "gesta-cursors" || s.To.Kafka.Compression != "lz4" {
 		t.Errorf("%+v", s.To.Kafka)
 	}
 	for _, c := range []struct{ old, new, problem string }{

@@ -59,7 +59,7 @@ func parseOffsets(text string) (map[int32]int64, error) {
 		if err != nil || at < 0 {
 			return nil, errKafkaFrom
 		}
-		if _, twice := all[int32(p)]; twice {
+		if _, duplicate := all[int32(p)]; duplicate {
 			return nil, fmt.Errorf("partition %d has two offsets", p)
 		}
 		all[int32(p)] = at

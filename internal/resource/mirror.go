@@ -1,11 +1,11 @@
 package resource
 
-// Mirrors reports whether the subscription keeps copies of captured tables.
-func (s *Subscription) Mirrors() bool {
+// IsMirror reports whether the subscription keeps copies of captured tables.
+func (s *Subscription) IsMirror() bool {
 	if s.To == nil {
 		return false
 	}
-	rows := s.To.Rows()
+	rows := s.To.TableMapping()
 	return rows != nil && rows.Mirror
 }
 
@@ -25,10 +25,10 @@ func (s *Subscription) checkMirror(report reportFunc) {
 	if s.Lanes > 1 {
 		report("lanes", "is %d, but a mirror applies transactions in order, in one lane; remove lanes", s.Lanes)
 	}
-	if s.Order == Strict {
+	if s.Order == OrderStrict {
 		report("order", "cannot be strict for a mirror, which delivers whole transactions in log order; remove order")
 	}
-	if s.OnError != Wait && s.OnError != Stop {
+	if s.OnError != OnErrorWait && s.OnError != OnErrorStop {
 		report("on_error", "cannot be %s for a mirror, because that would apply a part of a transaction; use wait or stop", s.OnError)
 	}
 }

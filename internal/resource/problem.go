@@ -14,10 +14,10 @@ const maxProblems = 50
 
 // Problem describes an invalid field of a resource and how to fix it.
 type Problem struct {
-	File  string
-	Line  int // 0 if the problem has no line
-	Field string
-	What  string
+	File    string
+	Line    int // 0 if the problem has no line
+	Field   string
+	Message string
 }
 
 // String formats the problem on one line.
@@ -33,9 +33,9 @@ func (p Problem) String() string {
 		where += ": "
 	}
 	if p.Field == "" {
-		return where + p.What
+		return where + p.Message
 	}
-	return where + strings.Join(strings.Fields(p.Field), " ") + " " + p.What // a field name may contain line breaks
+	return where + strings.Join(strings.Fields(p.Field), " ") + " " + p.Message // a field name may contain line breaks
 }
 
 // Problems collects problems, so that they can be reported together.

@@ -33,8 +33,8 @@ type File struct {
 // Declaration is a parsed resource that satisfies the rules of its kind.
 type Declaration struct {
 	Kind, Name string
-	// Was is the previous name, for a rename.
-	Was string
+	// PreviousName is the previous name, for a rename.
+	PreviousName string
 	// Spec holds all other fields as JSON, without default values.
 	Spec json.RawMessage
 	// Body is Spec decoded into the kind's type, such as *Topic or *Subscription, with defaults applied.
@@ -46,11 +46,11 @@ type Declaration struct {
 
 // Problem returns a Problem for a field of d, with its file and line.
 func (d *Declaration) Problem(field, format string, args ...any) Problem {
-	return Problem{File: d.file, Line: d.lines.lineOf(field), Field: field, What: fmt.Sprintf(format, args...)}
+	return Problem{File: d.file, Line: d.lines.lineOf(field), Field: field, Message: fmt.Sprintf(format, args...)}
 }
 
-// Sets reports whether the YAML contains a field, even with an empty value, which Spec and Body omit.
-func (d *Declaration) Sets(field string) bool {
+// HasField reports whether the YAML contains a field, even with an empty value, which Spec and Body omit.
+func (d *Declaration) HasField(field string) bool {
 	_, ok := d.lines[field]
 	return ok
 }
@@ -79,7 +79,7 @@ type reader struct {
 // file parses all YAML documents in a file. It stops at the first syntax error.
 func (r *reader) file(f File) {
 	report := func(line int, format string, args ...any) {
-		r.problems.Add(Problem{File: f.Name, Line: line, What: fmt.Sprintf(format, args...)})
+		r.problems.Add(Problem{File: f.Name, Line: line, Message: fmt.Sprintf(format, args...)})
 	}
 	text, err := jsondata.Text(f.Text)
 	if err != nil {
@@ -104,8 +104,8 @@ func (r *reader) file(f File) {
 			return
 		}
 		if err != nil {
-			line, what := explainSyntaxError(text, err)
-			report(line, "%s", what)
+			line, message := explainSyntaxError(text, err)
+			report(line, "%s", message)
 			return
 		}
 		if len(doc.Content) > 0 && doc.Content[0].Tag != "!!null" {
@@ -185,7 +185,7 @@ func (r *reader) document(file string, n *yaml.Node) {
 	if len(r.problems) > before {
 		return
 	}
-	d, err := k.declare(spec)
+	d, err := k.newDeclaration(spec)
 	if err != nil {
 		c.report(n.Line, "", "%s", err)
 		return
@@ -228,11 +228,11 @@ func (r *reader) accept(d *Declaration) {
 	if len(d.Spec) > MaxBytes {
 		report("", "the resource has %d bytes; it can have at most %d, which is a fixed limit", len(d.Spec), MaxBytes)
 	}
-	if d.Was == d.Name {
+	if d.PreviousName == d.Name {
 		report("was", "is the same as name; specify the previous name of the %s, or omit it", d.Kind)
 	}
 	if first := r.first[d.Kind+"/"+d.Name]; first != nil {
-		report("name", "is already used by another %s (%s)", d.Kind, Problem{File: first.file, Line: first.lines.lineOf("name"), What: "here"})
+		report("name", "is already used by another %s (%s)", d.Kind, Problem{File: first.file, Line: first.lines.lineOf("name"), Message: "here"})
 	}
 	d.Body.(body).check(report)
 	if len(r.problems) == before {
@@ -310,11 +310,11 @@ type body interface {
 
 func (k *kind) shape() *shape { return shapeOf(k.body) }
 
-// declare builds a Declaration from parsed fields. It encodes the spec again from the Go type to make it canonical.
-func (k *kind) declare(members map[string]any) (*Declaration, error) {
+// newDeclaration builds a Declaration from parsed fields. It encodes the spec again from the Go type to make it canonical.
+func (k *kind) newDeclaration(members map[string]any) (*Declaration, error) {
 	d := &Declaration{Kind: k.name}
 	d.Name, _ = members["name"].(string)
-	d.Was, _ = members["was"].(string)
+	d.PreviousName, _ = members["was"].(string)
 	for _, f := range commonFields {
 		delete(members, f.name)
 	}

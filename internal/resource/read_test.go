@@ -13,7 +13,7 @@ import (
 	"github.com/gesta-db/gesta/internal/base/errs"
 )
 
-const two = `kind: subscription
+const twoResources = `kind: subscription
 name: order-table
 topic: orders
 from: start
@@ -47,14 +47,14 @@ func specs(all []*Declaration) string {
 }
 
 func TestRead(t *testing.T) {
-	found := read(t, two)
+	found := read(t, twoResources)
 	want := `subscription order-table {"topic":"orders","from":"start","to":{"postgres":{"url":{"secret":"orders-db"},"table":"orders","upsert":{"id":"key"},` +
 		`"columns":{"paid_at":"recorded","total":{"value":"data.total","type":"numeric"}}}}}` + "\ntopic orders " + `{"writers":"handler"}`
 	if got := specs(found); got != want {
 		t.Errorf("got\n%s\nwant\n%s", got, want)
 	}
 	s := found[0].Body.(*Subscription)
-	if s.Order != "stream" || s.Concurrency != defaultConcurrency || s.Retry.Attempts != 5 || s.Retry.AtLeast != Duration(time.Minute) || s.OnError != Park ||
+	if s.Order != "stream" || s.Concurrency != defaultConcurrency || s.Retry.Attempts != 5 || s.Retry.AtLeast != Duration(time.Minute) || s.OnError != OnErrorPark ||
 		s.To.Postgres.OnLoss != "stop" || s.Hold != Duration(7*24*time.Hour) {
 		t.Errorf("defaults: %+v", s)
 	}
@@ -67,21 +67,21 @@ func TestRead(t *testing.T) {
 }
 
 // The result must not depend on the file's encoding, line endings or indentation.
-func TestReadAsSaved(t *testing.T) {
-	want := specs(read(t, two))
+func TestReadIgnoresEncodingAndWhitespace(t *testing.T) {
+	want := specs(read(t, twoResources))
 	utf16LE := []byte{0xff, 0xfe}
-	for _, u := range utf16.Encode([]rune(two)) {
+	for _, u := range utf16.Encode([]rune(twoResources)) {
 		utf16LE = binary.LittleEndian.AppendUint16(utf16LE, u)
 	}
 	for name, text := range map[string]string{
-		"a mark":             "\ufeff" + two,
-		"CRLF":               strings.ReplaceAll(two, "\n", "\r\n"),
+		"a mark":             "\ufeff" + twoResources,
+		"CRLF":               strings.ReplaceAll(twoResources, "\n", "\r\n"),
 		"UTF-16":             string(utf16LE),
-		"tabs":               strings.ReplaceAll(two, "  ", "\t"),
-		"no last line end":   strings.TrimSpace(two),
-		"spaces at line end": strings.ReplaceAll(two, "\n", "  \n"),
-		"empty documents":    "---\n# nothing\n---\n" + two + "---\n",
-		"defaults written out": strings.Replace(two, "from: start", "from: start\norder: stream\nlanes: 1\nhold: 168h\nretry: {attempts: 5}\n"+
+		"tabs":               strings.ReplaceAll(twoResources, "  ", "\t"),
+		"no last line end":   strings.TrimSpace(twoResources),
+		"spaces at line end": strings.ReplaceAll(twoResources, "\n", "  \n"),
+		"empty documents":    "---\n# nothing\n---\n" + twoResources + "---\n",
+		"defaults written out": strings.Replace(twoResources, "from: start", "from: start\norder: stream\nlanes: 1\nhold: 168h\nretry: {attempts: 5}\n"+
 			"with_state: false", 1),
 	} {
 		found, err := Read(File{Text: []byte(text)})
@@ -98,7 +98,7 @@ func TestReadJSON(t *testing.T) {
 	}
 }
 
-func TestReadSharesParts(t *testing.T) {
+func TestReadAnchorsAndAliases(t *testing.T) {
 	found := read(t, `
 kind: subscription
 name: a
@@ -126,7 +126,7 @@ to:
 }
 
 // All mistakes must be reported together, each with its line and a remedy.
-func TestReadRefuses(t *testing.T) {
+func TestReadErrors(t *testing.T) {
 	begin := "kind: subscription\nname: a\ntopic: b\n"
 	for _, c := range []struct{ text, want string }{
 		{"name: a", "f.yaml:1: kind is missing"},
@@ -235,7 +235,7 @@ func TestCommonMistakes(t *testing.T) {
 }
 
 // In string fields, words that YAML would parse as another type must remain strings.
-func TestWordsStayText(t *testing.T) {
+func TestStringFieldsAreNotCoerced(t *testing.T) {
 	found := read(t, "kind: subscription\nname: no\ntopic: 2024-01-31\ntypes: [NO, on, 1.10, 007, 1e3, 12:30]\nwhere: true # all\nwith_state: True\n---\n\ufeffkind: topic\nname: 1.0")
 	want := `subscription no {"topic":"2024-01-31","types":["NO","on","1.10","007","1e3","12:30"],"where":"true","with_state":true}` + "\ntopic 1.0 {}"
 	if got := specs(found); got != want {
@@ -244,7 +244,7 @@ func TestWordsStayText(t *testing.T) {
 }
 
 // An error must not quote a password.
-func TestAnAddressIsNotRepeated(t *testing.T) {
+func TestErrorsOmitPasswords(t *testing.T) {
 	_, err := Read(File{"f.yaml", []byte("kind: subscription\nname: a\ntopic: b\nto: {postgres: {url: 'postgres://u:pass%zz@h', table: t}}")})
 	if err == nil || strings.Contains(err.Error(), "pass%") {
 		t.Error(err)

@@ -8,11 +8,11 @@ import (
 	"strings"
 )
 
-// Passwords belong in secrets. A password that is written inline anyway is replaced with Hidden when the resource is
+// Passwords belong in secrets. A password that is written inline anyway is replaced with Redacted when the resource is
 // displayed. Applying the displayed form preserves the stored password.
 
-// Hidden is the redaction marker for a password.
-const Hidden = "***"
+// Redacted is the redaction marker for a password.
+const Redacted = "***"
 
 var (
 	// passwordIn matches the user:password@ part of a URL.
@@ -31,16 +31,16 @@ func redactValue(field string, t Text) Text {
 	case t.Value == "":
 		return t
 	case isKafkaCredential(field), strings.HasPrefix(field, "to.http.sign"), strings.HasPrefix(field, "to.http.headers.") && credentialHeader.MatchString(field):
-		t.Value = Hidden
+		t.Value = Redacted
 	default:
-		t.Value = tokenIn.ReplaceAllString(t.Value, "${1}"+Hidden+"${2}")
-		t.Value = passwordIn.ReplaceAllString(t.Value, "${1}"+Hidden+"@")
-		t.Value = parameterIn.ReplaceAllString(t.Value, "${1}"+Hidden)
+		t.Value = tokenIn.ReplaceAllString(t.Value, "${1}"+Redacted+"${2}")
+		t.Value = passwordIn.ReplaceAllString(t.Value, "${1}"+Redacted+"@")
+		t.Value = parameterIn.ReplaceAllString(t.Value, "${1}"+Redacted)
 	}
 	return t
 }
 
-// Redact returns a spec for display, in which each inline password or other credential is replaced with Hidden.
+// Redact returns a spec for display, in which each inline password or other credential is replaced with Redacted.
 func Redact(kind string, spec json.RawMessage) json.RawMessage {
 	shown, err := eachText(kind, spec, redactValue)
 	if err != nil {
@@ -49,10 +49,10 @@ func Redact(kind string, spec json.RawMessage) json.RawMessage {
 	return shown
 }
 
-// Reveal replaces each redaction marker with the password from was, the current spec. It reports a problem if no
+// RestoreSecrets replaces each redaction marker with the password from was, the current spec. It reports a problem if no
 // password is stored or the address has changed, so that a password is never sent to a different server.
-func (d *Declaration) Reveal(was json.RawMessage) (*Declaration, Problems) {
-	if !strings.Contains(string(d.Spec), Hidden) {
+func (d *Declaration) RestoreSecrets(was json.RawMessage) (*Declaration, Problems) {
+	if !strings.Contains(string(d.Spec), Redacted) {
 		return d, nil
 	}
 	known := map[string]Text{}
@@ -67,7 +67,7 @@ func (d *Declaration) Reveal(was json.RawMessage) (*Declaration, Problems) {
 	}
 	var problems Problems
 	spec, err := eachText(d.Kind, d.Spec, func(field string, t Text) Text {
-		if !strings.Contains(t.Value, Hidden) {
+		if !strings.Contains(t.Value, Redacted) {
 			return t
 		}
 		if old, exists := known[field]; exists && redactValue(field, old) == t {
@@ -75,7 +75,7 @@ func (d *Declaration) Reveal(was json.RawMessage) (*Declaration, Problems) {
 		}
 		name, _, _ := strings.Cut(field, "[")
 		problems.Add(d.Problem(name, "contains the redaction marker %s, but no password is stored for this value; "+
-			"specify the password, or refer to a secret with the whole value: {secret: NAME}", Hidden))
+			"specify the password, or refer to a secret with the whole value: {secret: NAME}", Redacted))
 		return t
 	})
 	if err != nil || len(problems) > 0 {

@@ -8,8 +8,8 @@ import (
 	"go.yaml.in/yaml/v3"
 )
 
-// secretive is a resource with a password in every field that can hold one.
-const secretive = `kind: subscription
+// resourceWithPasswords is a resource with a password in every field that can hold one.
+const resourceWithPasswords = `kind: subscription
 name: a
 topic: b
 to:
@@ -19,10 +19,10 @@ to:
     sign: [wOnder-1, wOnder-2]
 `
 
-// TestPasswordsAreHidden checks that passwords are redacted, and are preserved when the redacted form is applied again.
-func TestPasswordsAreHidden(t *testing.T) {
+// TestPasswordsAreRedacted checks that passwords are redacted, and are preserved when the redacted form is applied again.
+func TestPasswordsAreRedacted(t *testing.T) {
 	for _, text := range []string{
-		secretive,
+		resourceWithPasswords,
 		"kind: subscription\nname: a\ntopic: b\nto: {http: {url: 'https://wOnder@hook.example/a'}}",
 		"kind: subscription\nname: a\ntopic: b\nto: {http: {url: 'https://wOnder:@hook.example'}}",
 		"kind: subscription\nname: a\ntopic: b\nto: {postgres: {url: 'postgres://ann:w%40nder:wOnder@db:5432/x', table: t}}",
@@ -34,7 +34,7 @@ func TestPasswordsAreHidden(t *testing.T) {
 	} {
 		full := read(t, text)[0]
 		shown := Redact(full.Kind, full.Spec)
-		if strings.Contains(string(shown), "nder") || !strings.Contains(string(shown), Hidden) {
+		if strings.Contains(string(shown), "nder") || !strings.Contains(string(shown), Redacted) {
 			t.Errorf("%s", shown)
 		}
 		var fields map[string]any
@@ -47,20 +47,20 @@ func TestPasswordsAreHidden(t *testing.T) {
 			t.Fatal(err)
 		}
 		again := read(t, string(printed))[0]
-		kept, problems := again.Reveal(full.Spec)
+		kept, problems := again.RestoreSecrets(full.Spec)
 		if len(problems) > 0 || string(kept.Spec) != string(full.Spec) {
 			t.Errorf("%v\n%s\n%s", problems, kept.Spec, full.Spec)
 		}
-		if _, problems := again.Reveal(nil); len(problems) == 0 || !strings.Contains(problems.Err().Error(), "{secret: NAME}") {
+		if _, problems := again.RestoreSecrets(nil); len(problems) == 0 || !strings.Contains(problems.Err().Error(), "{secret: NAME}") {
 			t.Errorf("without a stored version: %v", problems)
 		}
 	}
 }
 
 // A stored password must never be sent to a different address.
-func TestHiddenPasswordsStayWithTheirAddress(t *testing.T) {
-	full := read(t, secretive)[0]
-	shown := strings.NewReplacer("Bearer wOnder", "'***'", "wOnder-1, wOnder-2", "'***', '***'", "wOnder", "***").Replace(secretive)
+func TestRedactedPasswordRequiresSameAddress(t *testing.T) {
+	full := read(t, resourceWithPasswords)[0]
+	shown := strings.NewReplacer("Bearer wOnder", "'***'", "wOnder-1, wOnder-2", "'***', '***'", "wOnder", "***").Replace(resourceWithPasswords)
 	for _, c := range []struct{ old, new, problem string }{
 		{"'2'", "'3'", ""},
 		{"topic: b", "topic: c", ""},
@@ -69,33 +69,33 @@ func TestHiddenPasswordsStayWithTheirAddress(t *testing.T) {
 		{"['***', '***']", "['***']", "a.yaml:8: to.http.sign contains the redaction marker ***"},
 	} {
 		text := strings.Replace(shown, c.old, c.new, 1)
-		_, problems := read(t, text)[0].Reveal(full.Spec)
+		_, problems := read(t, text)[0].RestoreSecrets(full.Spec)
 		if err := problems.Err(); (err == nil) != (c.problem == "") || err != nil && !strings.Contains(err.Error(), c.problem) {
 			t.Errorf("%s for %s: %v", c.new, c.old, err)
 		}
 	}
 }
 
-// TestHiddenPasswordsStayWithTheirBrokers checks that changing the brokers requires the password.
-func TestHiddenPasswordsStayWithTheirBrokers(t *testing.T) {
+// TestRedactedPasswordRequiresSameBrokers checks that changing the brokers requires the password.
+func TestRedactedPasswordRequiresSameBrokers(t *testing.T) {
 	const text = "kind: subscription\nname: a\ntopic: b\nto: {kafka: {brokers: ['k:9092'], topic: t, sasl: {mechanism: PLAIN, user: ann, password: wOnder}}}"
 	full := read(t, text)[0]
 	for _, c := range []struct {
 		old, new string
 		refused  bool
 	}{{"topic: t", "topic: u", false}, {"k:9092", "other:9092", true}} {
-		_, problems := read(t, strings.NewReplacer("wOnder", "'***'", c.old, c.new).Replace(text))[0].Reveal(full.Spec)
+		_, problems := read(t, strings.NewReplacer("wOnder", "'***'", c.old, c.new).Replace(text))[0].RestoreSecrets(full.Spec)
 		if err := problems.Err(); (err != nil) != c.refused || c.refused && !strings.Contains(err.Error(), "to.kafka.sasl.password contains the redaction marker ***") {
 			t.Errorf("%s for %s: %v", c.new, c.old, err)
 		}
 	}
 }
 
-func TestDifferencesHidePasswords(t *testing.T) {
-	was := read(t, secretive)[0].Spec
-	now := read(t, strings.Replace(secretive, "ann:wOnder", "ann:clOver", 1))[0].Spec
+func TestDifferencesRedactPasswords(t *testing.T) {
+	was := read(t, resourceWithPasswords)[0].Spec
+	now := read(t, strings.Replace(resourceWithPasswords, "ann:wOnder", "ann:clOver", 1))[0].Spec
 	all := Differences(KindSubscription, was, now)
-	if len(all) != 1 || all[0].Field != "to.http.url" || string(all[0].Was) != string(all[0].Now) || strings.Contains(string(all[0].Now), "Over") {
+	if len(all) != 1 || all[0].Field != "to.http.url" || string(all[0].Old) != string(all[0].New) || strings.Contains(string(all[0].New), "Over") {
 		t.Errorf("%s", all)
 	}
 }

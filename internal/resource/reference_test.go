@@ -40,7 +40,7 @@ replaced by its value for the event. These types have a special syntax:
 | secret | ~{secret: NAME}~, a reference to a [secret](../guides/managing-resources.md#secrets). Each node reads the value from the file ~NAME~ in its secrets directory, or from an environment variable: ~GESTA_SECRET_ORDERS_DB~ for the name ~orders-db~. |
 `
 
-// referenceExamples holds a minimal example of each kind, without the kind line. TestPagesDeclare validates them.
+// referenceExamples holds a minimal example of each kind, without the kind line. TestDocumentedResourcesAreValid validates them.
 var referenceExamples = map[string]string{
 	"topic": `name: orders
 keep: {age: 30d}`,
@@ -102,12 +102,12 @@ func referencePage(t *testing.T) string {
 		strings.Join(links, ", "), nameDescription, wasDescription)
 	for i := range kinds {
 		k := &kinds[i]
-		about, example := comments()[k.body.Name()], referenceExamples[k.name]
-		if about == "" || example == "" {
+		doc, example := comments()[k.body.Name()], referenceExamples[k.name]
+		if doc == "" || example == "" {
 			t.Errorf("kind %s needs a description and an example", k.name)
 		}
 		fmt.Fprintf(&page, "\n## %s\n\n%s\n\n```yaml\nkind: %s\n%s\n```\n\n",
-			strings.ToUpper(k.name[:1])+k.name[1:], markdown(about), k.name, example)
+			strings.ToUpper(k.name[:1])+k.name[1:], markdown(doc), k.name, example)
 		page.WriteString("| Field | Type | Default | Description |\n|---|---|---|---|\n")
 		writeFieldRows(t, &page, "", k.shape())
 	}
@@ -127,8 +127,8 @@ func writeFieldRows(t *testing.T, page *strings.Builder, parent string, s *shape
 	}
 	for _, f := range s.object {
 		path := join(parent, f.name)
-		about, fallback, _ := strings.Cut(comments()[f.goType+"."+f.goName], " Default: ")
-		if about == "" {
+		doc, fallback, _ := strings.Cut(comments()[f.goType+"."+f.goName], " Default: ")
+		if doc == "" {
 			t.Errorf("field %s.%s needs a comment", f.goType, f.goName)
 		}
 		switch {
@@ -143,7 +143,7 @@ func writeFieldRows(t *testing.T, page *strings.Builder, parent string, s *shape
 		default:
 			fallback = "–"
 		}
-		fmt.Fprintf(page, "| `%s` | %s | %s | %s |\n", path, referenceType(f.shape), fallback, markdown(about))
+		fmt.Fprintf(page, "| `%s` | %s | %s | %s |\n", path, referenceType(f.shape), fallback, markdown(doc))
 		writeFieldRows(t, page, path, f.shape)
 	}
 }

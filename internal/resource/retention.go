@@ -7,8 +7,8 @@ import (
 	"time"
 )
 
-// Keep is a topic's retention and compaction policy. The oldest events are deleted when any limit is exceeded.
-type Keep struct {
+// RetentionPolicy is a topic's retention and compaction policy. The oldest events are deleted when any limit is exceeded.
+type RetentionPolicy struct {
 	// Age is how long events are retained, measured from their recorded time, such as 30d. The minimum is 1m. Default:
 	// no limit.
 	Age Duration `json:"age,omitempty"`
@@ -35,47 +35,47 @@ type Keep struct {
 const (
 	// KeepNewest is the short form of a Keep that sets only Newest.
 	KeepNewest = "newest"
-	// defaultKeepAfter is the default of Keep.After.
-	defaultKeepAfter = 7 * 24 * time.Hour
+	// defaultCompactionDelay is the default of Keep.After.
+	defaultCompactionDelay = 7 * 24 * time.Hour
 	// minAge and minBytes are the lowest limits. Below them, events could be deleted before they can be read.
 	minAge   = Duration(time.Minute)
 	minBytes = Size(1 << 20)
-	// KeepGrace is the delay before a new or stricter policy takes effect, which leaves time to notice a mistake.
-	KeepGrace = time.Hour
+	// RetentionGracePeriod is the delay before a new or stricter policy takes effect, which leaves time to notice a mistake.
+	RetentionGracePeriod = time.Hour
 )
 
 // UnmarshalJSON accepts an object or the string "newest".
-func (k *Keep) UnmarshalJSON(b []byte) error {
-	if *k = (Keep{}); firstByte(b) == '"' {
+func (k *RetentionPolicy) UnmarshalJSON(b []byte) error {
+	if *k = (RetentionPolicy{}); firstByte(b) == '"' {
 		k.Newest = true
 		return nil
 	}
-	type plain Keep
+	type plain RetentionPolicy
 	return json.Unmarshal(b, (*plain)(k))
 }
 
 // MarshalJSON uses the short form for a Keep that sets only Newest.
-func (k Keep) MarshalJSON() ([]byte, error) {
-	if k == (Keep{Newest: true}) {
+func (k RetentionPolicy) MarshalJSON() ([]byte, error) {
+	if k == (RetentionPolicy{Newest: true}) {
 		return json.Marshal(KeepNewest)
 	}
-	type plain Keep
+	type plain RetentionPolicy
 	return json.Marshal(plain(k))
 }
 
 // Limited reports whether the policy has an age, size or count limit.
-func (k *Keep) Limited() bool { return k.Age > 0 || k.Bytes > 0 || k.Events > 0 }
+func (k *RetentionPolicy) Limited() bool { return k.Age > 0 || k.Bytes > 0 || k.Events > 0 }
 
-// Behind returns After, or its default.
-func (k *Keep) Behind() time.Duration {
+// CompactionDelay returns After, or its default.
+func (k *RetentionPolicy) CompactionDelay() time.Duration {
 	if k.After == nil {
-		return defaultKeepAfter
+		return defaultCompactionDelay
 	}
 	return time.Duration(*k.After)
 }
 
 // StateType returns the snapshot type and version in State, or zero values if it is empty.
-func (k *Keep) StateType() (name string, version uint32) {
+func (k *RetentionPolicy) StateType() (name string, version uint32) {
 	name, number, _ := cutLast(k.State, "/")
 	n, _ := strconv.ParseUint(number, 10, 32) // already validated
 	return name, uint32(n)
@@ -89,13 +89,13 @@ func cutLast(text, at string) (before, after string, found bool) {
 	return text, "", false
 }
 
-func (k *Keep) check(report reportFunc) {
+func (k *RetentionPolicy) check(report reportFunc) {
 	if k == nil {
 		return
 	}
 	name, version := k.StateType()
 	switch {
-	case *k == Keep{} || k.After != nil && *k == Keep{After: k.After}:
+	case *k == RetentionPolicy{} || k.After != nil && *k == RetentionPolicy{After: k.After}:
 		report("keep", "has no limit; set age, bytes, events, newest or state, or omit keep to retain all events")
 	case k.Age > 0 && k.Age < minAge:
 		report("keep.age", "is %s; it must be at least %s, for example 30d", k.Age, minAge)
@@ -112,24 +112,24 @@ func (k *Keep) check(report reportFunc) {
 	}
 }
 
-// stricter reports whether k deletes any event that than retains. A nil policy retains everything.
-func (k *Keep) stricter(than *Keep) bool {
+// stricter reports whether k deletes any event that other retains. A nil policy retains everything.
+func (k *RetentionPolicy) stricter(other *RetentionPolicy) bool {
 	if k == nil {
 		return false
 	}
-	if than == nil {
-		than = &Keep{}
+	if other == nil {
+		other = &RetentionPolicy{}
 	}
 	less := func(now, was int64) bool { return now > 0 && (was == 0 || now < was) }
-	return less(int64(k.Age), int64(than.Age)) || less(int64(k.Bytes), int64(than.Bytes)) || less(int64(k.Events), int64(than.Events)) ||
-		k.Newest && !than.Newest || k.State != "" && (k.State != than.State || max(k.States, 1) < max(than.States, 1)) || (k.Newest || k.State != "") && k.Behind() < than.Behind()
+	return less(int64(k.Age), int64(other.Age)) || less(int64(k.Bytes), int64(other.Bytes)) || less(int64(k.Events), int64(other.Events)) ||
+		k.Newest && !other.Newest || k.State != "" && (k.State != other.State || max(k.States, 1) < max(other.States, 1)) || (k.Newest || k.State != "") && k.CompactionDelay() < other.CompactionDelay()
 }
 
 // RetentionState records when a topic's retention policy takes effect.
 type RetentionState struct {
 	// From is when the current policy takes effect. Before is the policy until then, or nil if all events are retained.
-	From   time.Time `json:"from"`
-	Before *Keep     `json:"before,omitempty"`
+	From   time.Time        `json:"from"`
+	Before *RetentionPolicy `json:"before,omitempty"`
 	// ForcedAt is when an operator last skipped the grace period.
 	ForcedAt time.Time `json:"said,omitzero"`
 	// Paused suspends the policy after a recovery or restore. Applying another policy does not change it.
@@ -137,8 +137,8 @@ type RetentionState struct {
 }
 
 // next returns the state after the retention policy changes, at the given time, from was to policy. A stricter
-// policy takes effect after KeepGrace, unless immediately is set.
-func (s *RetentionState) next(was, policy *Keep, at time.Time, immediately bool) *RetentionState {
+// policy takes effect after RetentionGracePeriod, unless immediately is set.
+func (s *RetentionState) next(was, policy *RetentionPolicy, at time.Time, immediately bool) *RetentionState {
 	if policy == nil {
 		return nil
 	}
@@ -152,15 +152,15 @@ func (s *RetentionState) next(was, policy *Keep, at time.Time, immediately bool)
 	case immediately:
 		next.ForcedAt = at
 	case policy.stricter(was):
-		next.From, next.Before = at.Add(KeepGrace), was
+		next.From, next.Before = at.Add(RetentionGracePeriod), was
 	}
 	return next
 }
 
-// keepOf returns the retention policy in a topic's spec, or nil if there is none.
-func keepOf(spec []byte) *Keep {
+// retentionPolicyOf returns the retention policy in a topic's spec, or nil if there is none.
+func retentionPolicyOf(spec []byte) *RetentionPolicy {
 	var t struct {
-		Keep *Keep `json:"keep"`
+		Keep *RetentionPolicy `json:"keep"`
 	}
 	_ = json.Unmarshal(spec, &t) // already validated
 	return t.Keep
@@ -172,13 +172,13 @@ func (r *Resource) UpdateRetention(was *Resource, at time.Time, immediately bool
 	if r.Kind != KindTopic {
 		return
 	}
-	policy := keepOf(r.Version().Spec)
+	policy := retentionPolicyOf(r.Version().Spec)
 	if policy == nil && r.Retention == nil {
 		return
 	}
-	var before *Keep
+	var before *RetentionPolicy
 	if was != nil {
-		before = keepOf(was.Version().Spec)
+		before = retentionPolicyOf(was.Version().Spec)
 	}
 	r.Retention = r.Retention.next(before, policy, at, immediately)
 }

@@ -7,7 +7,7 @@ import (
 	"time"
 )
 
-func TestKeep(t *testing.T) {
+func TestRetentionPolicy(t *testing.T) {
 	for text, want := range map[string]string{
 		"{age: 30d, bytes: 10GiB, events: 1000000}": `{"age":"30d","bytes":"10GiB","events":1000000}`,
 		"newest":                           `"newest"`,
@@ -56,12 +56,12 @@ func TestKeep(t *testing.T) {
 			t.Errorf("%s: %s", text, got)
 		}
 	}
-	var k Keep
+	var k RetentionPolicy
 	if err := json.Unmarshal([]byte(`{"state":"shop/order/3"}`), &k); err != nil {
 		t.Fatal(err)
 	}
-	if name, version := k.StateType(); name != "shop/order" || version != 3 || k.Behind() != 7*24*time.Hour {
-		t.Errorf("%s %d after %s", name, version, k.Behind())
+	if name, version := k.StateType(); name != "shop/order" || version != 3 || k.CompactionDelay() != 7*24*time.Hour {
+		t.Errorf("%s %d after %s", name, version, k.CompactionDelay())
 	}
 }
 

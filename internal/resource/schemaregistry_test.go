@@ -31,14 +31,14 @@ func TestSchemaRegistrySettings(t *testing.T) {
 		all, err := Read(File{Name: "a.yaml", Text: []byte(strings.Replace(c.resource, "FIELDS", c.fields, 1))})
 		if (err == nil) != (c.problem == "") || err != nil && !strings.Contains(err.Error(), c.problem) {
 			t.Errorf("%s: %v", c.fields, err)
-		} else if err == nil && !(&Application{Items: []Item{{Kind: all[0].Kind, Spec: all[0].Spec}}}).ExtendsKafka() {
+		} else if err == nil && !(&ChangeSet{Items: []Item{{Kind: all[0].Kind, Spec: all[0].Spec}}}).ExtendsKafka() {
 			t.Errorf("%s does not raise the feature level", c.fields)
 		}
 	}
 }
 
-// TestHiddenPasswordsStayWithTheirRegistry checks that changing the registry's URL requires the password.
-func TestHiddenPasswordsStayWithTheirRegistry(t *testing.T) {
+// TestRedactedPasswordRequiresSameRegistry checks that changing the registry's URL requires the password.
+func TestRedactedPasswordRequiresSameRegistry(t *testing.T) {
 	for _, credential := range []string{"user: ann, password: wOnder", "token: wOnder"} {
 		text := "{kind: source, name: a, topic: a, kafka: {brokers: ['k:9092'], topic: t, schema_registry: {url: 'http://r', " + credential + "}}}"
 		full := read(t, text)[0]
@@ -46,7 +46,7 @@ func TestHiddenPasswordsStayWithTheirRegistry(t *testing.T) {
 			t.Errorf("not redacted: %s", shown)
 		}
 		for old, refused := range map[string]bool{"k:9092": false, "http://r": true} {
-			_, problems := read(t, strings.NewReplacer("wOnder", "'***'", old, old+"1").Replace(text))[0].Reveal(full.Spec)
+			_, problems := read(t, strings.NewReplacer("wOnder", "'***'", old, old+"1").Replace(text))[0].RestoreSecrets(full.Spec)
 			if err := problems.Err(); (err != nil) != refused {
 				t.Errorf("after changing %s: %v", old, err)
 			}

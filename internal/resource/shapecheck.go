@@ -19,7 +19,7 @@ type checker struct {
 
 // report records a problem with the field at path.
 func (c *checker) report(line int, path, format string, args ...any) {
-	c.problems.Add(Problem{File: c.file, Line: line, Field: path, What: fmt.Sprintf(format, args...)})
+	c.problems.Add(Problem{File: c.file, Line: line, Field: path, Message: fmt.Sprintf(format, args...)})
 }
 
 // value converts a node to JSON types and records any problems.
@@ -185,7 +185,7 @@ func (c *checker) suggest(name string, fields []field, empty []member) string {
 	if name == "deny" {
 		return "; rules can only allow access, and anything that no rule allows is denied"
 	}
-	if before, _, glued := strings.Cut(name, ":"); glued {
+	if before, _, hasColon := strings.Cut(name, ":"); hasColon {
 		return "; add a space after the colon of " + before
 	}
 	if above := emptyParent(name, fields, empty); above != "" {
@@ -242,14 +242,14 @@ func (c *checker) members(path string, n *yaml.Node) (all []member) {
 	seen, merged := map[string]int{}, []*yaml.Node(nil)
 	for i := 0; i+1 < len(n.Content); i += 2 {
 		key, value := n.Content[i], n.Content[i+1]
-		switch line, twice := seen[key.Value]; {
+		switch line, duplicate := seen[key.Value]; {
 		case key.Tag == "!!merge":
 			merged = append(merged, value)
 			continue
 		case key.Kind != yaml.ScalarNode || key.Style&yaml.TaggedStyle != 0:
 			c.report(key.Line, path, "has a key that is not a plain string; quote it")
 			continue
-		case twice:
+		case duplicate:
 			between := ""
 			if path == "" && key.Value == "kind" {
 				between = "; separate resources with a --- line"

@@ -2,7 +2,7 @@ package resource
 
 import "github.com/gesta-db/gesta/internal/base/errs"
 
-// The limits on an Application. It is a single entry in the meta group's log, and blocks the group while it is
+// The limits on an ChangeSet. It is a single entry in the meta group's log, and blocks the group while it is
 // validated.
 const (
 	MaxApplyBytes     = 1 << 20
@@ -12,7 +12,7 @@ const (
 )
 
 // CheckSize returns an error if the application exceeds a limit.
-func (a *Application) CheckSize() error {
+func (a *ChangeSet) CheckSize() error {
 	if n := len(a.Items); n > MaxApplyResources {
 		return errs.New(errs.TooLarge, "the request has %d resources; at most %d can be applied at once, which is a fixed limit; apply them in parts", n, MaxApplyResources).
 			With("limit", "apply_resources")

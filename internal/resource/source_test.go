@@ -5,21 +5,21 @@ import (
 	"testing"
 )
 
-const shop = `kind: source
+const shopSource = `kind: source
 name: shop
 topic: "shop.{table}"
 postgres: {url: {secret: shop-db}, tables: [public.Orders, sales.users], exclude_columns: [sales.users.password], wal_limit: 10240MiB}
 `
 
 func TestReadSource(t *testing.T) {
-	d := read(t, shop)[0]
+	d := read(t, shopSource)[0]
 	want := `source shop {"topic":"shop.{table}","postgres":{"url":{"secret":"shop-db"},"tables":["public.Orders","sales.users"],` +
 		`"exclude_columns":["sales.users.password"],"wal_limit":"10GiB"}}`
 	if got := specs([]*Declaration{d}); got != want {
 		t.Errorf("got\n%s\nwant\n%s", got, want)
 	}
 	s := d.Body.(*Source)
-	if s.From != FromStart || s.Postgres.OnGap != "stop" || s.Postgres.WALLimit != 10<<30 || s.Single() != "" {
+	if s.From != FromStart || s.Postgres.OnGap != "stop" || s.Postgres.WALLimit != 10<<30 || s.SingleTopic() != "" {
 		t.Errorf("defaults: %+v", s.Postgres)
 	}
 	if got := strings.Join(s.Topics(), " "); got != "shop.orders shop.users" {
@@ -28,7 +28,7 @@ func TestReadSource(t *testing.T) {
 }
 
 // The existing rows of an outbox can be read only with order_by.
-func TestOutboxBegins(t *testing.T) {
+func TestOutboxStartingPoint(t *testing.T) {
 	for order, want := range map[string]string{"": FromEnd, ", order_by: id": FromStart} {
 		text := `{kind: source, name: a, topic: "{aggregatetype}", postgres: {url: "postgres://h/d", outbox: outbox` + order + `}}`
 		if s := read(t, text)[0].Body.(*Source); s.From != want || s.TopicOf(map[string]string{NameAggregateType: "Order Line"}) != "order-line" {

@@ -19,8 +19,8 @@ const (
 	FromEnd   = "end"
 )
 
-// Resync is the value of OnGap that reads all tables again.
-const Resync = "resync"
+// OnGapResync is the value of OnGap that reads all tables again.
+const OnGapResync = "resync"
 
 // The placeholders in a source's topic name.
 const (
@@ -33,7 +33,7 @@ func (s *Source) setDefaults() {
 	if s.From != "" {
 		return
 	}
-	if s.From = FromStart; s.Outbox() && s.rows().orderBy == "" {
+	if s.From = FromStart; s.IsOutbox() && s.rows().orderBy == "" {
 		s.From = FromEnd
 	}
 }
@@ -59,8 +59,8 @@ func (s *Source) IsExternal() bool { return s.Events == nil }
 // placeholder matches a placeholder in a source's topic name, such as {table}.
 var placeholder = regexp.MustCompile(`\{([^{}]*)\}`)
 
-// Single returns the topic that receives all events, or "" if the topic depends on the event.
-func (s *Source) Single() string {
+// SingleTopic returns the topic that receives all events, or "" if the topic depends on the event.
+func (s *Source) SingleTopic() string {
 	if placeholder.MatchString(s.Topic) {
 		return ""
 	}
@@ -126,7 +126,7 @@ func (s *Source) Topics() (all []string) {
 	if all != nil {
 		return all
 	}
-	if topic := s.Single(); topic != "" {
+	if topic := s.SingleTopic(); topic != "" {
 		return []string{topic}
 	}
 	rows := s.rows()
@@ -189,7 +189,7 @@ func (s *Source) check(report reportFunc) {
 func (s *Source) checkTopicName(report reportFunc) {
 	known := []string{}
 	switch {
-	case s.Outbox():
+	case s.IsOutbox():
 		known = []string{NameAggregateType}
 	case s.rows() != nil:
 		known = []string{NameSchema, NameTable}

@@ -80,8 +80,8 @@ func (r *Resource) Source() (*Source, error) {
 	return body.(*Source), nil
 }
 
-// Application is an atomic change to several resources.
-type Application struct {
+// ChangeSet is an atomic change to several resources.
+type ChangeSet struct {
 	Items []Item `json:"items,omitempty"`
 	// Expect, if not nil, is the resource version that must be current.
 	Expect *uint64   `json:"expect,omitempty"`
@@ -89,20 +89,22 @@ type Application struct {
 	Time   time.Time `json:"time"`
 	// Salt makes the generated IDs unique across clusters. It has at most 10 bytes from a-z and 0-9.
 	Salt string `json:"salt,omitempty"`
-	// Topics is the maximum number of topics in the cluster, or 0 for no limit.
-	Topics int `json:"topics,omitempty"`
+	// MaxTopics is the maximum number of topics in the cluster, or 0 for no limit.
+	MaxTopics int `json:"topics,omitempty"`
 }
 
 // HasKafkaBacked reports whether the application contains a Kafka-backed topic.
-func (a *Application) HasKafkaBacked() bool {
+func (a *ChangeSet) HasKafkaBacked() bool {
 	return a.anyTopic(func(t *Topic) bool { return t.Kafka != nil })
 }
 
-// Removes reports whether the application contains a topic with a retention policy.
-func (a *Application) Removes() bool { return a.anyTopic(func(t *Topic) bool { return t.Keep != nil }) }
+// HasRetention reports whether the application contains a topic with a retention policy.
+func (a *ChangeSet) HasRetention() bool {
+	return a.anyTopic(func(t *Topic) bool { return t.Keep != nil })
+}
 
-// Replicates reports whether the application contains a mirror, or a source that selects tables by a pattern.
-func (a *Application) Replicates() bool {
+// HasMirrorOrTablePattern reports whether the application contains a mirror, or a source that selects tables by a pattern.
+func (a *ChangeSet) HasMirrorOrTablePattern() bool {
 	return slices.ContainsFunc(a.Items, func(d Item) bool {
 		if d.Kind != KindSource && d.Kind != KindSubscription {
 			return false
@@ -111,7 +113,7 @@ func (a *Application) Replicates() bool {
 		case *Source:
 			return body.HasPatterns()
 		case *Subscription:
-			return body.Mirrors()
+			return body.IsMirror()
 		}
 		return false
 	})
@@ -119,7 +121,7 @@ func (a *Application) Replicates() bool {
 
 // ExtendsKafka reports whether the application contains a resource that uses a schema registry, structured CloudEvents,
 // SASL extensions or MSK IAM.
-func (a *Application) ExtendsKafka() bool {
+func (a *ChangeSet) ExtendsKafka() bool {
 	return slices.ContainsFunc(a.Items, func(d Item) bool {
 		if d.Kind != KindSource && d.Kind != KindSubscription && d.Kind != KindTopic {
 			return false
@@ -134,7 +136,7 @@ func (a *Application) ExtendsKafka() bool {
 }
 
 // anyTopic reports whether the application contains a topic that satisfies the predicate.
-func (a *Application) anyTopic(predicate func(*Topic) bool) bool {
+func (a *ChangeSet) anyTopic(predicate func(*Topic) bool) bool {
 	return slices.ContainsFunc(a.Items, func(d Item) bool {
 		if d.Kind != KindTopic {
 			return false
@@ -146,32 +148,32 @@ func (a *Application) anyTopic(predicate func(*Topic) bool) bool {
 
 // Item is the desired state of one resource.
 type Item struct {
-	Kind string          `json:"kind"`
-	Name string          `json:"name"`
-	Was  string          `json:"was,omitempty"`
-	Spec json.RawMessage `json:"spec"`
+	Kind         string          `json:"kind"`
+	Name         string          `json:"name"`
+	PreviousName string          `json:"was,omitempty"`
+	Spec         json.RawMessage `json:"spec"`
 	// From sets Resource.From for a new or restarted resource.
 	From string `json:"from,omitempty"`
 	// Topics lists the known destination topics of a source. Missing ones are created.
 	Topics []string `json:"topics,omitempty"`
-	// Together requires all topics that the source writes to be on one shard.
-	Together bool `json:"together,omitempty"`
+	// SingleShard requires all topics that the source writes to be on one shard.
+	SingleShard bool `json:"together,omitempty"`
 	// Scopes sets Resource.Scopes. Nil leaves them unchanged.
 	Scopes []Scope `json:"scopes,omitempty"`
 	// Paused creates a new resource in the paused state.
 	Paused bool `json:"paused,omitempty"`
 	// Recreate restarts the resource with a new ID, because its checkpoints do not apply to the new definition.
 	Recreate bool `json:"anew,omitempty"`
-	// Now skips the grace period of a topic's retention policy.
-	Now bool `json:"now,omitempty"`
+	// SkipGracePeriod skips the grace period of a topic's retention policy.
+	SkipGracePeriod bool `json:"now,omitempty"`
 }
 
-// Effect is the effect of an Application on one resource.
+// Effect is the effect of an ChangeSet on one resource.
 type Effect struct {
 	Action string
-	// Was is the previous state, or nil for a new resource.
-	Was *Resource
-	Now Resource
+	// Old is the previous state, or nil for a new resource.
+	Old *Resource
+	New Resource
 }
 
 // The actions of an Effect.
@@ -182,8 +184,8 @@ const (
 	Unchanged = "unchanged"
 )
 
-// Changes reports whether any of the effects modifies a resource.
-func Changes(effects []Effect) bool {
+// HasChanges reports whether any of the effects modifies a resource.
+func HasChanges(effects []Effect) bool {
 	for i := range effects {
 		if effects[i].Action != Unchanged {
 			return true

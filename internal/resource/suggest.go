@@ -42,9 +42,9 @@ func suggestDuration(text string) string {
 	n, unit, ok := splitQuantity(text)
 	if ok && unit != "" {
 		for _, s := range durationUnits {
-			meant := fmt.Sprint(n*s.factor) + s.unit
-			if _, err := ParseDuration(meant); slices.Contains(s.names, unit) && err == nil {
-				return meant
+			suggestion := fmt.Sprint(n*s.factor) + s.unit
+			if _, err := ParseDuration(suggestion); slices.Contains(s.names, unit) && err == nil {
+				return suggestion
 			}
 		}
 	}

@@ -103,7 +103,7 @@ func (t *TableSelector) Selects(schema, table string) bool {
 // Routes reports whether the source writes a table's events to a topic, with or without a key prefix.
 func (t *TableSelector) Routes(schema, table, topic string, prefixed bool) bool {
 	s := t.source
-	shared := s.Single() != "" && (len(t.listed) > 1 || len(t.patterns) > 0)
+	shared := s.SingleTopic() != "" && (len(t.listed) > 1 || len(t.patterns) > 0)
 	if rows := s.CommittedRowsOf(schema, table); rows != nil {
 		shared = len(rows.Tables) > 1
 	}
@@ -125,13 +125,13 @@ func (s *Source) HasPatterns() bool {
 }
 
 // CapturesTables reports whether the source captures tables, as opposed to an outbox, Kafka or other topics.
-func (s *Source) CapturesTables() bool { return s.rows() != nil && !s.Outbox() }
+func (s *Source) CapturesTables() bool { return s.rows() != nil && !s.IsOutbox() }
 
 // TopicPatterns returns names and patterns that match the topics of Topics, and those of the tables that the source can
 // select by a pattern.
 func (s *Source) TopicPatterns() []string {
 	all := s.Topics()
-	if !s.HasPatterns() || s.Single() != "" {
+	if !s.HasPatterns() || s.SingleTopic() != "" {
 		return all
 	}
 	rows := s.rows()

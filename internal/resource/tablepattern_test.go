@@ -86,8 +86,8 @@ func TestMirrorValidation(t *testing.T) {
 	mirror := func(outer, inner string) string {
 		return `{kind: subscription, name: m, topic: "shop.*", ` + outer + `to: {sqlite: {` + inner + `file: a.db, mirror: true}}}`
 	}
-	if s := read(t, mirror("", ""))[0].Body.(*Subscription); s.OnError != Wait || s.Begin() != FromStart {
-		t.Errorf("on_error = %s, from = %s", s.OnError, s.Begin())
+	if s := read(t, mirror("", ""))[0].Body.(*Subscription); s.OnError != OnErrorWait || s.StartingPoint() != FromStart {
+		t.Errorf("on_error = %s, from = %s", s.OnError, s.StartingPoint())
 	}
 	for _, setting := range []string{"on_error: wait", "on_error: stop", "lanes: 1"} {
 		wantProblem(t, mirror(setting+", ", "allow_drop: true, "), "")
@@ -120,7 +120,7 @@ func TestLoopsThroughPatternsAndMirrors(t *testing.T) {
 		{"postgres", `tables: ["*"], exclude_tables: [log]`, "shop.*", "shop", "table: log", false},
 	} {
 		out := read(t, `{kind: subscription, name: m, topic: "`+c.topic+`", to: {`+c.system+`: {url: "`+c.system+`://db/`+c.database+`", `+c.sink+`}}}`)
-		if _, loop := out[0].Body.(*Subscription).Feeds(sourceWith(t, "shop.{table}", c.system, c.settings)); loop != c.loop {
+		if _, loop := out[0].Body.(*Subscription).FeedbackLoop(sourceWith(t, "shop.{table}", c.system, c.settings)); loop != c.loop {
 			t.Errorf("%+v: loop = %v", c, loop)
 		}
 	}

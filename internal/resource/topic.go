@@ -23,7 +23,7 @@ type Topic struct {
 	Kafka *KafkaTopic `json:"kafka,omitempty"`
 	// Keep is the retention and compaction policy. `keep: newest` is short for `keep: {newest: true}`. Default: retain
 	// all events.
-	Keep *Keep `json:"keep,omitempty"`
+	Keep *RetentionPolicy `json:"keep,omitempty"`
 }
 
 // IsExternal reports whether the topic uses an external system, through the nodes' network and secrets.

@@ -36,7 +36,7 @@ func TestRescope(t *testing.T) {
 }
 
 // Matching a pattern must not take exponential time.
-func TestPatternsAreQuick(t *testing.T) {
+func TestPatternMatchingIsNotExponential(t *testing.T) {
 	if authz.Matches(strings.Repeat("*a", 60)+"b", strings.Repeat("a", 120)) {
 		t.Error("it matches")
 	}

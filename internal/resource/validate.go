@@ -38,7 +38,7 @@ func (t *Topic) check(report reportFunc) {
 
 func (s *Subscription) check(report reportFunc) {
 	s.checkScope(report)
-	if s.Mirrors() {
+	if s.IsMirror() {
 		s.checkMirror(report)
 	} else {
 		s.checkOrder(report)
@@ -127,14 +127,14 @@ func (s *Subscription) checkScope(report reportFunc) {
 
 // checkOrder validates the fields that depend on order: concurrency and on_error.
 func (s *Subscription) checkOrder(report reportFunc) {
-	strict := s.Order == Strict
+	strict := s.Order == OrderStrict
 	if strict && s.Concurrency > 1 {
 		report("concurrency", "is %d, but order: strict delivers one event at a time; remove one of the two", s.Concurrency)
 	}
-	if strict && s.OnError == Park {
+	if strict && s.OnError == OnErrorPark {
 		report("on_error", "cannot be park with order: strict; use wait, park_event, skip or stop")
 	}
-	if !strict && s.OnError == Wait {
+	if !strict && s.OnError == OnErrorWait {
 		report("on_error", "can be wait only with order: strict; use park, park_event, skip or stop")
 	}
 }
@@ -178,8 +178,8 @@ func (t *To) Kind() string {
 	return ""
 }
 
-// Rows returns the table mapping of a SQL sink, or nil for other sinks.
-func (t *To) Rows() *Table {
+// TableMapping returns the table mapping of a SQL sink, or nil for other sinks.
+func (t *To) TableMapping() *Table {
 	switch {
 	case t.Postgres != nil:
 		return &t.Postgres.Table
@@ -250,11 +250,11 @@ func (t *Table) check(at string, report reportFunc) {
 		report(at+"on_loss", "can be refill only with upsert, because refilling could otherwise write duplicate rows; set upsert, or remove on_loss")
 	}
 	for name := range t.Columns.Each {
-		if _, twice := t.Upsert[name]; twice {
+		if _, duplicate := t.Upsert[name]; duplicate {
 			report(at+"columns."+name, "is already listed in upsert")
 		}
 	}
-	if _, known := t.Columns.Each[t.Version]; t.Version != "" && t.Columns.Members == "" && !known && !Grows(t.Version) {
+	if _, known := t.Columns.Each[t.Version]; t.Version != "" && t.Columns.Members == "" && !known && !IsMonotonic(t.Version) {
 		report(at+"version", "is %.60q, which is not listed in columns%s", t.Version, suggest.DidYouMean(t.Version, keys(t.Columns.Each)))
 	}
 	for kind, list := range t.Statements {
@@ -264,9 +264,9 @@ func (t *Table) check(at string, report reportFunc) {
 	}
 }
 
-// Grows reports whether name is an event attribute that increases monotonically. Such an attribute can be the version
+// IsMonotonic reports whether name is an event attribute that increases monotonically. Such an attribute can be the version
 // column without being listed in columns.
-func Grows(name string) bool {
+func IsMonotonic(name string) bool {
 	return slices.Contains([]string{"revision", "offset", "recorded", "time"}, name)
 }
 
@@ -298,7 +298,7 @@ func (h *HTTP) check(s *Subscription, report reportFunc) {
 	case !h.PerCommit:
 	case h.Batch > 0:
 		report("to.http.batch", "cannot be combined with per_commit, which determines the events of each request; remove one of them")
-	case s.Order != Strict:
+	case s.Order != OrderStrict:
 		report("to.http.per_commit", "requires strict order, because a commit can span several streams; add `order: strict`")
 	}
 }

@@ -16,11 +16,11 @@ import (
 var atLine = regexp.MustCompile(`^line (\d+): `)
 
 // explainSyntaxError returns the line and message of a YAML error, with a hint about its likely cause.
-func explainSyntaxError(text []byte, err error) (line int, what string) {
-	what = strings.TrimPrefix(err.Error(), "yaml: ")
-	if m := atLine.FindStringSubmatch(what); m != nil {
+func explainSyntaxError(text []byte, err error) (line int, message string) {
+	message = strings.TrimPrefix(err.Error(), "yaml: ")
+	if m := atLine.FindStringSubmatch(message); m != nil {
 		line, _ = strconv.Atoi(m[1])
-		what = what[len(m[0]):]
+		message = message[len(m[0]):]
 	}
 	lines := strings.Split(string(text), "\n")
 	near := []int{line, line + 1, line - 1} // the parser's line number can be off by one
@@ -31,11 +31,11 @@ func explainSyntaxError(text []byte, err error) (line int, what string) {
 		if at < 1 || at > len(lines) {
 			continue
 		}
-		if advice := cmp.Or(hintForLine(lines[at-1], what), indentHint(lines, at)); advice != "" {
-			return at, "invalid YAML (" + what + "): " + advice
+		if hint := cmp.Or(hintForLine(lines[at-1], message), indentHint(lines, at)); hint != "" {
+			return at, "invalid YAML (" + message + "): " + hint
 		}
 	}
-	return line, "invalid YAML on or before this line (" + what + `): quote values that contain ": ", " #" or a quote, ` +
+	return line, "invalid YAML on or before this line (" + message + `): quote values that contain ": ", " #" or a quote, ` +
 		"or that start with one of ! & * { [ % @"
 }
 
@@ -48,9 +48,9 @@ func lineNumbers(lines []string) (all []int) {
 }
 
 // hintForLine returns the advice for a line, or "" if it shows no known mistake.
-func hintForLine(line, what string) string {
+func hintForLine(line, message string) string {
 	for _, s := range commonMistakes {
-		if found := s.pattern.FindStringSubmatch(line); found != nil && strings.Contains(what, s.only) {
+		if found := s.pattern.FindStringSubmatch(line); found != nil && strings.Contains(message, s.only) {
 			return fmt.Sprintf(s.advice, found[len(found)-1])
 		}
 	}

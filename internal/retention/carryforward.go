@@ -27,9 +27,9 @@ func (f *trimmer) carryForward(ctx context.Context, segment uint64) error {
 		case s.Key == checkpointKey:
 			err = f.tracker.write(ctx, f.Log)
 		case s.Key == string(schemas):
-			err = f.reappend(ctx, s.Topic, s.Key, func(r *eventwire.Recorded) *event.Commit { return event.RewriteSchemas(r.ID) })
-		case !f.Forgets(s.Key):
-			err = f.Carry(ctx, f.Log, s.Key)
+			err = f.reappend(ctx, s.Topic, s.Key, func(r *eventwire.Recorded) *event.Commit { return event.RewriteSchemaChange(r.ID) })
+		case !f.IsOrphanedCursor(s.Key):
+			err = f.CarryCursor(ctx, f.Log, s.Key)
 		}
 		if err != nil {
 			return err

@@ -13,9 +13,9 @@ import (
 const (
 	// jumpThreshold is the largest deviation from the expected time that does not count as a clock jump.
 	jumpThreshold = time.Minute
-	// After a jump, the clock must stay stable for the size of the jump, but at most maxDistrust, before it is trusted
+	// After a jump, the clock must stay stable for the size of the jump, but at most maxUntrustedPeriod, before it is trusted
 	// again.
-	maxDistrust = 24 * time.Hour
+	maxUntrustedPeriod = 24 * time.Hour
 	// checkpointInterval is how often the current time is written to the log while a policy depends on it. The next
 	// leader uses it to detect that its own clock differs.
 	checkpointInterval = 10 * time.Minute
@@ -30,10 +30,10 @@ const checkpointKey = "retention"
 // checkpoint is the retention state that is stored in the log.
 type checkpoint struct {
 	Time time.Time `json:"time"`
-	// Doubt is when the clock last jumped, or zero if it is trusted. Doubts lists the jumps that are not trusted yet;
+	// JumpedAt is when the clock last jumped, or zero if it is trusted. Doubts lists the jumps that are not trusted yet;
 	// older versions do not write it.
-	Doubt  time.Time   `json:"doubt,omitzero"`
-	Doubts []clockJump `json:"doubts,omitempty"`
+	JumpedAt time.Time   `json:"doubt,omitzero"`
+	Jumps    []clockJump `json:"doubts,omitempty"`
 	// Trimmed is when expired events were last deleted.
 	Trimmed time.Time `json:"trimmed,omitzero"`
 	// Scans holds each topic's compaction scan progress. All superseded events found up to that point have been
@@ -44,8 +44,8 @@ type checkpoint struct {
 // clockJump is a jump of the wall clock. A long downtime looks the same, because no process measured the elapsed time.
 // Off is the size of the jump. Left is how long the clock must stay stable before the jump is trusted.
 type clockJump struct {
-	Off  time.Duration `json:"off"`
-	Left time.Duration `json:"left"`
+	Size      time.Duration `json:"off"`
+	Remaining time.Duration `json:"left"`
 }
 
 // clockTracker detects wall clock jumps, including those between one leader and the next.
@@ -76,23 +76,23 @@ func (k *clockTracker) observe(now, monotonic time.Time) {
 
 // recordJump records that the clock jumped by off at the given time.
 func (k *clockTracker) recordJump(now time.Time, off time.Duration) {
-	if len(k.Doubts) == maxJumps {
-		first, second := k.Doubts[0], k.Doubts[1]
-		k.Doubts = append([]clockJump{{saturatingAdd(first.Off, second.Off), max(first.Left, second.Left)}}, k.Doubts[2:]...)
+	if len(k.Jumps) == maxJumps {
+		first, second := k.Jumps[0], k.Jumps[1]
+		k.Jumps = append([]clockJump{{saturatingAdd(first.Size, second.Size), max(first.Remaining, second.Remaining)}}, k.Jumps[2:]...)
 	}
-	k.Doubt, k.Doubts = now, append(k.Doubts, clockJump{off, min(off, maxDistrust)})
+	k.JumpedAt, k.Jumps = now, append(k.Jumps, clockJump{off, min(off, maxUntrustedPeriod)})
 }
 
 // recordStable credits a period of stable time to the outstanding jumps.
 func (k *clockTracker) recordStable(passed time.Duration) {
 	var left []clockJump
-	for _, d := range k.Doubts {
-		if d.Left -= max(passed, 0); d.Left > 0 {
+	for _, d := range k.Jumps {
+		if d.Remaining -= max(passed, 0); d.Remaining > 0 {
 			left = append(left, d)
 		}
 	}
-	if k.Doubts = left; left == nil {
-		k.Doubt = time.Time{}
+	if k.Jumps = left; left == nil {
+		k.JumpedAt = time.Time{}
 	}
 }
 
@@ -101,8 +101,8 @@ func saturatingAdd(a, b time.Duration) time.Duration { return a + min(b, math.Ma
 
 // maxAhead returns how far the clock may be ahead. Age-based deletion is delayed by this amount.
 func (k *clockTracker) maxAhead() (all time.Duration) {
-	for _, d := range k.Doubts {
-		all = saturatingAdd(all, d.Off)
+	for _, d := range k.Jumps {
+		all = saturatingAdd(all, d.Size)
 	}
 	return all
 }
@@ -110,15 +110,15 @@ func (k *clockTracker) maxAhead() (all time.Duration) {
 // trustedAt returns when the clock will be trusted if it does not jump again.
 func (k *clockTracker) trustedAt() time.Time {
 	left := time.Duration(0)
-	for _, d := range k.Doubts {
-		left = max(left, d.Left)
+	for _, d := range k.Jumps {
+		left = max(left, d.Remaining)
 	}
 	return k.Time.Add(left)
 }
 
 // due reports whether a new checkpoint should be written, given the checkpoint before the latest observation.
 func (k *clockTracker) due(was checkpoint) bool {
-	return k.Doubt != was.Doubt || k.Trimmed != was.Trimmed || k.Time.Sub(k.written) >= checkpointInterval
+	return k.JumpedAt != was.JumpedAt || k.Trimmed != was.Trimmed || k.Time.Sub(k.written) >= checkpointInterval
 }
 
 // read loads the checkpoint that the previous leader wrote.
@@ -135,9 +135,9 @@ func (k *clockTracker) read(ctx context.Context, w *Worker) error {
 // be unbounded.
 func (k *clockTracker) decode(data []byte) error {
 	err := json.Unmarshal(data, &k.checkpoint)
-	if !k.Doubt.IsZero() && len(k.Doubts) == 0 {
-		k.Doubts = []clockJump{{math.MaxInt64, maxDistrust}}
-		k.recordStable(k.Time.Sub(k.Doubt))
+	if !k.JumpedAt.IsZero() && len(k.Jumps) == 0 {
+		k.Jumps = []clockJump{{math.MaxInt64, maxUntrustedPeriod}}
+		k.recordStable(k.Time.Sub(k.JumpedAt))
 	}
 	return err
 }

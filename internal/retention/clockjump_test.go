@@ -13,12 +13,12 @@ const day = 24 * time.Hour
 // fakeClock drives a clockTracker with a wall clock and a monotonic clock.
 type fakeClock struct {
 	clockTracker
-	shown, counted time.Time
+	wall, monotonic time.Time
 }
 
 func newFakeClock() *fakeClock {
-	w := &fakeClock{shown: noon, counted: noon}
-	w.observe(w.shown, w.counted)
+	w := &fakeClock{wall: noon, monotonic: noon}
+	w.observe(w.wall, w.monotonic)
 	return w
 }
 
@@ -26,19 +26,19 @@ func newFakeClock() *fakeClock {
 func (w *fakeClock) run(d time.Duration) {
 	for ; d > 0; d -= 5 * time.Minute {
 		step := min(d, 5*time.Minute)
-		w.shown, w.counted = w.shown.Add(step), w.counted.Add(step)
-		w.observe(w.shown, w.counted)
+		w.wall, w.monotonic = w.wall.Add(step), w.monotonic.Add(step)
+		w.observe(w.wall, w.monotonic)
 	}
 }
 
 // jump changes only the wall clock.
 func (w *fakeClock) jump(d time.Duration) {
-	w.shown = w.shown.Add(d)
-	w.observe(w.shown, w.counted)
+	w.wall = w.wall.Add(d)
+	w.observe(w.wall, w.monotonic)
 }
 
-// off simulates downtime. The next leader knows only the last checkpoint.
-func (w *fakeClock) off(t *testing.T, d time.Duration) {
+// downtime simulates downtime. The next leader knows only the last checkpoint.
+func (w *fakeClock) downtime(t *testing.T, d time.Duration) {
 	t.Helper()
 	data, err := json.Marshal(w.checkpoint)
 	if err != nil {
@@ -47,8 +47,8 @@ func (w *fakeClock) off(t *testing.T, d time.Duration) {
 	if w.clockTracker = (clockTracker{}); w.decode(data) != nil {
 		t.Fatalf("cannot decode checkpoint %s", data)
 	}
-	w.shown = w.shown.Add(d)
-	w.observe(w.shown, w.counted)
+	w.wall = w.wall.Add(d)
+	w.observe(w.wall, w.monotonic)
 }
 
 // TestClockJumps checks that a jump delays deletion by its size, and is distrusted for that long, up to a day.
@@ -68,7 +68,7 @@ func TestClockJumps(t *testing.T) {
 		w := newFakeClock()
 		w.jump(c.jump)
 		w.run(c.after)
-		if got := w.maxAhead(); got != c.ahead || w.Doubt.IsZero() != (got == 0) {
+		if got := w.maxAhead(); got != c.ahead || w.JumpedAt.IsZero() != (got == 0) {
 			t.Errorf("%s after a jump of %s the clock may be ahead by %s, want %s", c.after, c.jump, got, c.ahead)
 		}
 	}
@@ -76,20 +76,20 @@ func TestClockJumps(t *testing.T) {
 	w.jump(365 * day)
 	w.run(time.Hour)
 	w.jump(10 * time.Minute)
-	if w.run(time.Hour); w.maxAhead() != 365*day || !w.trustedAt().Equal(w.shown.Add(22*time.Hour)) {
+	if w.run(time.Hour); w.maxAhead() != 365*day || !w.trustedAt().Equal(w.wall.Add(22*time.Hour)) {
 		t.Errorf("after a small jump, the one-year jump is trusted at %s, ahead by %s", w.trustedAt(), w.maxAhead())
 	}
 }
 
-// TestNodeOffAtNight runs a node for nine hours a day. Events must still expire, less than two nights late.
-func TestNodeOffAtNight(t *testing.T) {
+// TestExpiryWithDailyDowntime runs a node for nine hours a day. Events must still expire, less than two nights late.
+func TestExpiryWithDailyDowntime(t *testing.T) {
 	w := newFakeClock()
 	for range 30 {
 		w.run(9 * time.Hour)
 		if w.maxAhead() > 15*time.Hour {
 			t.Fatalf("in the evening, deletion is delayed by %s", w.maxAhead())
 		}
-		if w.off(t, 15*time.Hour); w.maxAhead() > 30*time.Hour {
+		if w.downtime(t, 15*time.Hour); w.maxAhead() > 30*time.Hour {
 			t.Fatalf("in the morning, deletion is delayed by %s", w.maxAhead())
 		}
 	}
@@ -105,8 +105,8 @@ func TestManyJumps(t *testing.T) {
 		w.jump(100 * day)
 		w.jump(-time.Hour)
 	}
-	if len(w.Doubts) > maxJumps || w.maxAhead() < 270*365*day {
-		t.Errorf("%d jumps are recorded, totaling %s", len(w.Doubts), w.maxAhead())
+	if len(w.Jumps) > maxJumps || w.maxAhead() < 270*365*day {
+		t.Errorf("%d jumps are recorded, totaling %s", len(w.Jumps), w.maxAhead())
 	}
 	if w.run(day); w.maxAhead() != 0 {
 		t.Errorf("after a day the clock may still be ahead by %s", w.maxAhead())

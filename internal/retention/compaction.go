@@ -17,12 +17,12 @@ type compactor struct {
 	*Worker
 	scanned      map[string]scanState // by topic
 	system       systemStreams
-	selected     shard.Selection          // superseded events that are not removed yet
-	selectedBy   map[string]shard.Portion // by topic with readers, the newest segment whose scan may have selected events
-	since        time.Time                // when the first event was selected
-	urgent       bool                     // set if an operator requested immediate deletion
-	open         map[string]*openUsage    // by topic
-	lossWarnings map[string]lossWarning   // by topic
+	selected     shard.Selection               // superseded events that are not removed yet
+	selectedBy   map[string]shard.SegmentStats // by topic with readers, the newest segment whose scan may have selected events
+	since        time.Time                     // when the first event was selected
+	urgent       bool                          // set if an operator requested immediate deletion
+	open         map[string]*openUsage         // by topic
+	lossWarnings map[string]lossWarning        // by topic
 	// restored is set once the previous leader's scan progress has been loaded.
 	restored bool
 }
@@ -30,18 +30,18 @@ type compactor struct {
 // scanState records the last segment scanned for a topic, and the policy and compaction mode used.
 type scanState struct {
 	segment uint64
-	rule    Rule
+	policy  Policy
 	mode    *shard.CompactionMode
 }
 
 // sameCompaction reports whether two policies supersede the same events.
-func (r *Rule) sameCompaction(other *Rule) bool {
+func (r *Policy) sameCompaction(other *Policy) bool {
 	return r.Newest == other.Newest && r.State == other.State && r.Spares == other.Spares && r.After == other.After
 }
 
 // newCompactJob returns the job that deletes superseded events.
 func newCompactJob(w *Worker) func(context.Context) error {
-	c := &compactor{Worker: w, scanned: map[string]scanState{}, selectedBy: map[string]shard.Portion{}, system: newSystemStreams(), open: map[string]*openUsage{}, lossWarnings: map[string]lossWarning{}}
+	c := &compactor{Worker: w, scanned: map[string]scanState{}, selectedBy: map[string]shard.SegmentStats{}, system: newSystemStreams(), open: map[string]*openUsage{}, lossWarnings: map[string]lossWarning{}}
 	return c.round
 }
 
@@ -60,53 +60,53 @@ const (
 
 // round scans the segments that are due, and removes the selected events if that is worthwhile.
 func (c *compactor) round(ctx context.Context) error {
-	portions, err := c.Shard.Portions()
-	if err != nil || len(portions) == 0 {
+	stats, err := c.Shard.SegmentStats()
+	if err != nil || len(stats) == 0 {
 		return err
 	}
-	c.topics.forgetBefore(portions[0].Segment)
-	rules, err := c.rules(ctx)
+	c.topics.evictBefore(stats[0].Segment)
+	policies, err := c.policies(ctx)
 	if err != nil {
 		return err
 	}
-	if c.resetIfRulesChanged(rules); !c.restored && len(rules) > len(event.SystemTopics) {
-		c.restoreProgress(rules)
+	if c.resetIfPoliciesChanged(policies); !c.restored && len(policies) > len(event.SystemTopics) {
+		c.restoreProgress(policies)
 	}
-	waiting, err := c.readersOfDue(ctx, rules, portions)
+	waiting, err := c.readersOfDue(ctx, policies, stats)
 	if err != nil {
 		return err
 	}
-	for i := range portions {
-		if err := c.scan(ctx, &portions[i], rules, waiting); err != nil {
+	for i := range stats {
+		if err := c.scan(ctx, &stats[i], policies, waiting); err != nil {
 			return err
 		}
 		if c.selected.Len() >= maxPendingEvents {
-			if err := c.remove(ctx, portions); err != nil || c.selected.Len() > 0 {
+			if err := c.remove(ctx, stats); err != nil || c.selected.Len() > 0 {
 				return err
 			}
 		}
 	}
-	if err := c.updateStatus(rules, &waiting, portions); err != nil {
+	if err := c.updateStatus(policies, &waiting, stats); err != nil {
 		return err
 	}
 	c.saveProgress()
-	if rolled, err := c.roll(ctx, portions, rules); rolled || err != nil {
-		c.Again(fastRoundInterval) // compact the new segment together with the others
+	if rolled, err := c.roll(ctx, stats, policies); rolled || err != nil {
+		c.ScheduleRound(fastRoundInterval) // compact the new segment together with the others
 		return err
 	}
-	if c.worthRemoving(portions) {
-		return c.remove(ctx, portions)
+	if c.worthRemoving(stats) {
+		return c.remove(ctx, stats)
 	}
 	return nil
 }
 
-// rules returns the compaction policies that are currently in effect. System topics always have one.
-func (c *compactor) rules(ctx context.Context) (map[string]*Rule, error) {
-	all := map[string]*Rule{}
+// policies returns the compaction policies that are currently in effect. System topics always have one.
+func (c *compactor) policies(ctx context.Context) (map[string]*Policy, error) {
+	all := map[string]*Policy{}
 	for _, topic := range event.SystemTopics {
-		all[topic] = &systemRule
+		all[topic] = &systemPolicy
 	}
-	all[event.Outbox] = &outboxRule
+	all[event.Outbox] = &outboxPolicy
 	now := c.Clock.Now()
 	for topic := range c.Rules {
 		r := c.Rules[topic]
@@ -120,11 +120,11 @@ func (c *compactor) rules(ctx context.Context) (map[string]*Rule, error) {
 	return all, c.updateClock(ctx)
 }
 
-// resetIfRulesChanged discards the selection if a policy that produced it no longer applies, so that those events are
+// resetIfPoliciesChanged discards the selection if a policy that produced it no longer applies, so that those events are
 // kept.
-func (c *compactor) resetIfRulesChanged(rules map[string]*Rule) {
+func (c *compactor) resetIfPoliciesChanged(policies map[string]*Policy) {
 	for topic, at := range c.scanned {
-		if r := rules[topic]; r == nil || !r.sameCompaction(&at.rule) {
+		if r := policies[topic]; r == nil || !r.sameCompaction(&at.policy) {
 			c.reset()
 			return
 		}
@@ -139,18 +139,18 @@ func (c *compactor) reset() {
 
 // clearSelection discards the selected events but keeps the scan progress.
 func (c *compactor) clearSelection() {
-	c.selected, c.selectedBy, c.since, c.urgent = shard.Selection{}, map[string]shard.Portion{}, time.Time{}, false
+	c.selected, c.selectedBy, c.since, c.urgent = shard.Selection{}, map[string]shard.SegmentStats{}, time.Time{}, false
 }
 
 // scan selects the events that a segment's events supersede, for the topics that are due.
-func (c *compactor) scan(ctx context.Context, e *shard.Portion, rules map[string]*Rule, waiting laggingReaders) error {
+func (c *compactor) scan(ctx context.Context, e *shard.SegmentStats, policies map[string]*Policy, waiting laggingReaders) error {
 	if !e.Sealed {
 		return nil
 	}
 	due := map[string]*shard.CompactionMode{}
 	has := false
 	err := c.topicsIn(e, func(topic string, events uint64) {
-		r := rules[topic]
+		r := policies[topic]
 		if r == nil || events == 0 {
 			return
 		}
@@ -171,8 +171,8 @@ func (c *compactor) scan(ctx context.Context, e *shard.Portion, rules map[string
 		return err
 	}
 	for topic, mode := range due {
-		c.urgent = c.urgent || rules[topic].ForcedAt.UnixNano() > e.Begins
-		c.scanned[topic] = scanState{e.Segment, *rules[topic], mode}
+		c.urgent = c.urgent || policies[topic].ForcedAt.UnixNano() > e.FirstTime
+		c.scanned[topic] = scanState{e.Segment, *policies[topic], mode}
 		if hasReaders(topic) {
 			c.selectedBy[topic] = *e
 		}
@@ -185,13 +185,13 @@ func (c *compactor) scan(ctx context.Context, e *shard.Portion, rules map[string
 
 // due returns the compaction mode with which to scan a segment for a topic. It returns nil if the segment is too new,
 // is still needed by a reader, or was already scanned.
-func (c *compactor) due(topic string, r *Rule, e *shard.Portion, waiting laggingReaders) *shard.CompactionMode {
+func (c *compactor) due(topic string, r *Policy, e *shard.SegmentStats, waiting laggingReaders) *shard.CompactionMode {
 	at, known := c.scanned[topic]
 	if !known {
 		at.mode = r.mode()
 	}
-	age, ahead := c.Clock.Now().Sub(time.Unix(0, e.Ends)), c.tracker.maxAhead()
-	if r.ForcedAt.After(c.tracker.Doubt) { // an operator has confirmed the clock since the jump
+	age, ahead := c.Clock.Now().Sub(time.Unix(0, e.LastTime)), c.tracker.maxAhead()
+	if r.ForcedAt.After(c.tracker.JumpedAt) { // an operator has confirmed the clock since the jump
 		ahead = 0
 	}
 	if e.Segment <= at.segment || age < minAge || r.After > 0 && age-ahead < r.After || waiting.anyBlocks(topic, e) {
@@ -201,22 +201,22 @@ func (c *compactor) due(topic string, r *Rule, e *shard.Portion, waiting lagging
 }
 
 // mode translates the policy into the shard's compaction mode.
-func (r *Rule) mode() *shard.CompactionMode {
+func (r *Policy) mode() *shard.CompactionMode {
 	switch {
-	case r == &systemRule:
+	case r == &systemPolicy:
 		return &systemMode
 	case r.Newest:
 		return &shard.CompactionMode{Newest: true}
 	}
-	return &shard.CompactionMode{States: event.States{Type: r.State.Type, Versions: []uint32{r.State.Version}}, Spares: r.Spares}
+	return &shard.CompactionMode{States: event.SnapshotSelector{Type: r.State.Type, Versions: []uint32{r.State.Version}}, Spares: r.Spares}
 }
 
 // remove deletes the selected events, unless a reader now needs them.
-func (c *compactor) remove(ctx context.Context, portions []shard.Portion) error {
-	if current, err := c.rulesAreCurrent(ctx); !current {
+func (c *compactor) remove(ctx context.Context, stats []shard.SegmentStats) error {
+	if current, err := c.policiesAreCurrent(ctx); !current {
 		return err
 	}
-	waiting, err := c.readersOfSelected(ctx, portions)
+	waiting, err := c.readersOfSelected(ctx, stats)
 	if err != nil {
 		return err
 	}
@@ -238,29 +238,29 @@ func (c *compactor) remove(ctx context.Context, portions []shard.Portion) error 
 }
 
 // worthRemoving reports whether the selection is worth a removal. A request for immediate deletion skips the wait.
-func (c *compactor) worthRemoving(portions []shard.Portion) bool {
+func (c *compactor) worthRemoving(stats []shard.SegmentStats) bool {
 	all, system := c.selected.Bytes()
-	if system >= minSystemBytes || all-system >= c.removalThreshold(portions) {
+	if system >= minSystemBytes || all-system >= c.removalThreshold(stats) {
 		return true
 	}
 	return all > system && (c.Clock.Now().Sub(c.since) >= smallCompactDelay || c.urgent)
 }
 
 // updateStatus reports the readers that block compaction, and the policies that name a state that is never written.
-func (c *compactor) updateStatus(rules map[string]*Rule, waiting *laggingReaders, portions []shard.Portion) error {
-	holders, err := c.findBlockers(rules, waiting, portions)
+func (c *compactor) updateStatus(policies map[string]*Policy, waiting *laggingReaders, stats []shard.SegmentStats) error {
+	holders, err := c.findBlockers(policies, waiting, stats)
 	if err != nil {
 		return err
 	}
-	why := map[string]string{}
+	reason := map[string]string{}
 	for _, h := range holders {
-		why[h.Replaced] = whyHeld + h.Kind + " " + h.Name
+		reason[h.CompactedTopic] = reasonBlockedBy + h.Kind + " " + h.Name
 	}
-	for topic, r := range rules {
+	for topic, r := range policies {
 		if mode := c.scanned[topic].mode; r.State != (State{}) && mode != nil && mode.Examined > 0 && mode.Found == 0 {
-			why[topic] = fmt.Sprintf("no state %s/%d is written", r.State.Type, r.State.Version)
+			reason[topic] = fmt.Sprintf("no state %s/%d is written", r.State.Type, r.State.Version)
 		}
 	}
-	c.parent.setCompactionStatus(c.Number, compactionStatus{holders, why})
+	c.parent.setCompactionStatus(c.Number, compactionStatus{holders, reason})
 	return nil
 }

@@ -29,7 +29,7 @@ type fixture struct {
 	s       *shard.Shard
 	w       *Worker
 	clock   *clock.Manual
-	readers []Waiting
+	readers []LaggingReader
 	jobs    []*job
 }
 
@@ -80,9 +80,9 @@ func (x *fixture) open() {
 	}
 	o := Options{
 		Clock: x.clock, Logger: slog.New(slog.DiscardHandler),
-		Readers: func(context.Context, uint32, Log, uint64) ([]Waiting, error) { return x.readers, nil },
+		Readers: func(context.Context, uint32, Log, uint64) ([]LaggingReader, error) { return x.readers, nil },
 	}
-	x.w = &Worker{Options: o, Number: 1, Log: retryingLog{s}, Shard: s, Logger: o.Logger, parent: New(o), Rules: map[string]Rule{}}
+	x.w = &Worker{Options: o, Number: 1, Log: retryingLog{s}, Shard: s, Logger: o.Logger, parent: New(o), Rules: map[string]Policy{}}
 	x.jobs = newJobs(x.w)
 }
 
@@ -113,15 +113,15 @@ func retryOnTimeout(do func() error) error {
 // settle waits until all full segments are sealed.
 func (x *fixture) settle() {
 	x.t.Helper()
-	for began := time.Now(); ; runtime.Gosched() {
-		all, err := x.s.Portions()
+	for startedAt := time.Now(); ; runtime.Gosched() {
+		all, err := x.s.SegmentStats()
 		if err != nil {
 			x.t.Fatal(err)
 		}
 		if len(all) == len(x.s.Segments()) {
 			return
 		}
-		if time.Since(began) > time.Minute {
+		if time.Since(startedAt) > time.Minute {
 			x.t.Fatal("segments are not sealed")
 		}
 	}
@@ -194,8 +194,8 @@ func TestKeepNewest(t *testing.T) {
 	}
 	x.put("other", "a", "1", 10, nil)
 	x.put("other", "a", "2", 10, nil)
-	x.w.Rules["beats"] = Rule{Newest: true, After: time.Hour, ForcedAt: x.clock.Now().Add(time.Second)}
-	x.readers = []Waiting{{
+	x.w.Rules["beats"] = Policy{Newest: true, After: time.Hour, ForcedAt: x.clock.Now().Add(time.Second)}
+	x.readers = []LaggingReader{{
 		// created after the events were older than the hold
 		Kind: "subscription", Name: "slow", Hold: time.Hour, Since: x.clock.Now().Add(5 * time.Hour),
 		Reads: func(topic string) bool { return topic == "beats" }, Position: 7,
@@ -255,8 +255,8 @@ func TestKeepState(t *testing.T) {
 		x.put(event.Cursors, "schemas", fmt.Sprint(i), 100, nil)
 		x.put(event.Decisions, "", fmt.Sprint(i), 100, nil)
 	}
-	x.w.Rules["orders"] = Rule{State: State{Type: "order", Version: 3}, Spares: 1, After: time.Hour, ForcedAt: x.clock.Now().Add(time.Second)}
-	x.w.Rules["misspelt"] = Rule{State: State{Type: "ordre", Version: 3}, Spares: 1, ForcedAt: x.clock.Now().Add(time.Second)}
+	x.w.Rules["orders"] = Policy{State: State{Type: "order", Version: 3}, Spares: 1, After: time.Hour, ForcedAt: x.clock.Now().Add(time.Second)}
+	x.w.Rules["misspelt"] = Policy{State: State{Type: "ordre", Version: 3}, Spares: 1, ForcedAt: x.clock.Now().Add(time.Second)}
 	x.put("misspelt", "a", "1", 100, state(3))
 	for range 5 {
 		x.round(time.Hour)
@@ -296,7 +296,7 @@ func TestKeepStateOfBusyEntity(t *testing.T) {
 			x.put("orders", "a", fmt.Sprint(i), 300, &event.State{Version: 3, Payload: event.Payload{Type: "order", Data: []byte("{}")}})
 		}
 	}
-	x.w.Rules["orders"] = Rule{State: State{Type: "order", Version: 3}, Spares: 300, After: time.Hour, ForcedAt: x.clock.Now().Add(time.Second)}
+	x.w.Rules["orders"] = Policy{State: State{Type: "order", Version: 3}, Spares: 300, After: time.Hour, ForcedAt: x.clock.Now().Add(time.Second)}
 	put(0, 300)
 	x.settle()
 	x.clock.Advance(2 * time.Hour)
@@ -310,7 +310,7 @@ func TestKeepStateOfBusyEntity(t *testing.T) {
 // TestKeepStateAfterErasure erases an event that had a snapshot. Compaction must no longer rely on that snapshot.
 func TestKeepStateAfterErasure(t *testing.T) {
 	x := newFixture(t)
-	reads := event.States{Type: "order", Versions: []uint32{3}}
+	reads := event.SnapshotSelector{Type: "order", Versions: []uint32{3}}
 	for i := 1; i <= 90; i++ {
 		var carried *event.State
 		if i%30 == 0 {
@@ -320,7 +320,7 @@ func TestKeepStateAfterErasure(t *testing.T) {
 	}
 	x.put("orders", "a", "last", 10, nil)
 	x.mustErase(eraseRequest{Topic: "orders", Key: "a", Event: "60", Reads: &reads})
-	x.w.Rules["orders"] = Rule{State: State{Type: "order", Version: 3}, Spares: 1, After: time.Hour, ForcedAt: x.clock.Now().Add(time.Second)}
+	x.w.Rules["orders"] = Policy{State: State{Type: "order", Version: 3}, Spares: 1, After: time.Hour, ForcedAt: x.clock.Now().Add(time.Second)}
 	for range 5 {
 		x.round(time.Hour)
 	}
@@ -336,14 +336,14 @@ func supersededBeats(t *testing.T) *fixture {
 	for i := range 100 {
 		x.put("beats", "a", fmt.Sprint(i), 800, nil)
 	}
-	x.w.Rules["beats"] = Rule{Newest: true, After: time.Hour}
+	x.w.Rules["beats"] = Policy{Newest: true, After: time.Hour}
 	x.round(2 * time.Hour)
 	x.round(time.Minute)
 	return x
 }
 
-// TestWithdrawnRule withdraws a policy after it has selected events but before they are removed. The events must stay.
-func TestWithdrawnRule(t *testing.T) {
+// TestRemovedPolicyKeepsSelectedEvents withdraws a policy after it has selected events but before they are removed. The events must stay.
+func TestRemovedPolicyKeepsSelectedEvents(t *testing.T) {
 	x := supersededBeats(t)
 	if got := x.revisions("beats", "a"); len(got) != 100 {
 		t.Fatalf("%d events are left", len(got))
@@ -355,7 +355,7 @@ func TestWithdrawnRule(t *testing.T) {
 	if got := x.revisions("beats", "a"); len(got) != 100 {
 		t.Errorf("%d events are left without a policy", len(got))
 	}
-	x.w.Rules["beats"] = Rule{Newest: true, After: time.Hour}
+	x.w.Rules["beats"] = Policy{Newest: true, After: time.Hour}
 	for range 3 {
 		x.round(48 * time.Hour)
 	}
@@ -374,38 +374,38 @@ func TestNextLeaderResumesScan(t *testing.T) {
 		}
 	}
 	put(0)
-	rule := Rule{Newest: true, After: time.Hour, ForcedAt: x.clock.Now().Add(time.Second)}
-	x.w.Rules["beats"] = rule
+	policy := Policy{Newest: true, After: time.Hour, ForcedAt: x.clock.Now().Add(time.Second)}
+	x.w.Rules["beats"] = policy
 	for range 3 {
 		x.round(2 * time.Hour)
 	}
 	if got := x.revisions("beats", "0"); len(got) > 10 {
 		t.Fatalf("%d events are left", len(got))
 	}
-	next := func(rule Rule) uint64 {
+	next := func(policy Policy) uint64 {
 		t.Helper()
 		if err := x.s.Close(); err != nil {
 			t.Fatal(err)
 		}
 		x.open()
-		x.w.Rules["beats"] = rule
+		x.w.Rules["beats"] = policy
 		c := &compactor{Worker: x.w, scanned: map[string]scanState{}, system: newSystemStreams(), open: map[string]*openUsage{}}
-		rules, err := c.rules(t.Context())
+		policies, err := c.policies(t.Context())
 		if err != nil {
 			t.Fatal(err)
 		}
-		c.restoreProgress(rules)
+		c.restoreProgress(policies)
 		return c.scanned["beats"].segment
 	}
-	if at := next(rule); at == 0 {
+	if at := next(policy); at == 0 {
 		t.Error("the next leader rescans from the start")
 	}
-	other := rule
+	other := policy
 	other.After = 2 * time.Hour
 	if at := next(other); at != 0 {
 		t.Errorf("with another policy, the scan resumes after segment %d", at)
 	}
-	next(rule)
+	next(policy)
 	put(1000)
 	for range 4 {
 		x.round(48 * time.Hour)
@@ -422,11 +422,11 @@ func TestNextLeaderResumesScan(t *testing.T) {
 func TestReadersAreQueriedOnlyWhenNeeded(t *testing.T) {
 	x := newFixture(t)
 	asked := 0
-	x.w.Readers = func(context.Context, uint32, Log, uint64) ([]Waiting, error) {
+	x.w.Readers = func(context.Context, uint32, Log, uint64) ([]LaggingReader, error) {
 		asked++
 		return nil, nil
 	}
-	x.w.Rules["beats"] = Rule{Newest: true, After: time.Hour, ForcedAt: x.clock.Now().Add(time.Second)}
+	x.w.Rules["beats"] = Policy{Newest: true, After: time.Hour, ForcedAt: x.clock.Now().Add(time.Second)}
 	for i := range 100 {
 		x.put("beats", "a", fmt.Sprint(i), 800, nil)
 	}
@@ -439,8 +439,8 @@ func TestReadersAreQueriedOnlyWhenNeeded(t *testing.T) {
 	if asked == 0 {
 		t.Fatal("readers were never queried")
 	}
-	for began := time.Now(); x.s.Segments()[0].Generation == 0; x.round(0) { // until the first segment is empty
-		if time.Since(began) > time.Minute {
+	for startedAt := time.Now(); x.s.Segments()[0].Generation == 0; x.round(0) { // until the first segment is empty
+		if time.Since(startedAt) > time.Minute {
 			t.Fatal("files were not rewritten")
 		}
 	}

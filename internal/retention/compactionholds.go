@@ -10,20 +10,20 @@ import (
 
 // laggingReaders lists the readers of a shard that may not have received all events, as of one round.
 type laggingReaders struct {
-	all []Waiting
+	all []LaggingReader
 	now time.Time // a lower bound for the current time
 }
 
 // eachDue calls f for every topic with readers and every segment that would be due for a scan if no reader blocked it,
 // oldest segment first.
-func (c *compactor) eachDue(rules map[string]*Rule, portions []shard.Portion, f func(topic string, e *shard.Portion)) error {
-	due := func(topic string, e *shard.Portion) bool {
-		rule := rules[topic]
-		return rule != nil && hasReaders(topic) && c.due(topic, rule, e, laggingReaders{}) != nil
+func (c *compactor) eachDue(policies map[string]*Policy, stats []shard.SegmentStats, f func(topic string, e *shard.SegmentStats)) error {
+	due := func(topic string, e *shard.SegmentStats) bool {
+		policy := policies[topic]
+		return policy != nil && hasReaders(topic) && c.due(topic, policy, e, laggingReaders{}) != nil
 	}
-	for i := range portions {
-		e, some := &portions[i], false
-		for topic := range rules {
+	for i := range stats {
+		e, some := &stats[i], false
+		for topic := range policies {
 			some = some || e.Sealed && due(topic, e)
 		}
 		if !some {
@@ -41,34 +41,34 @@ func (c *compactor) eachDue(rules map[string]*Rule, portions []shard.Portion, f 
 }
 
 // readersOfDue returns the readers that have not received the segments that are due for a scan.
-func (c *compactor) readersOfDue(ctx context.Context, rules map[string]*Rule, portions []shard.Portion) (r laggingReaders, err error) {
+func (c *compactor) readersOfDue(ctx context.Context, policies map[string]*Policy, stats []shard.SegmentStats) (r laggingReaders, err error) {
 	r.now = c.Clock.Now().Add(-c.tracker.maxAhead())
 	upTo := uint64(0)
-	err = c.eachDue(rules, portions, func(_ string, e *shard.Portion) { upTo = max(upTo, e.LastOffset) })
+	err = c.eachDue(policies, stats, func(_ string, e *shard.SegmentStats) { upTo = max(upTo, e.LastOffset) })
 	if err == nil && upTo > 0 {
-		err = c.loadReaders(ctx, &r, upTo, portions)
+		err = c.loadReaders(ctx, &r, upTo, stats)
 	}
 	return r, err
 }
 
 // loadReaders stores in r the readers that have not processed all events up to an offset.
-func (c *compactor) loadReaders(ctx context.Context, r *laggingReaders, upTo uint64, portions []shard.Portion) (err error) {
+func (c *compactor) loadReaders(ctx context.Context, r *laggingReaders, upTo uint64, stats []shard.SegmentStats) (err error) {
 	if r.all, err = c.Readers(ctx, c.Number, c.Log, upTo); err != nil {
 		return err
 	}
 	for i := range r.all {
 		reader := &r.all[i]
 		expired := func(recorded int64) bool { return !r.holdApplies(reader, recorded) }
-		for _, h := range reader.Held {
+		for _, h := range reader.Parked {
 			if !expired(h.Recorded) {
 				continue
 			}
-			next, some, err := c.nextHeld(h, portions, expired)
+			next, some, err := c.nextParked(h, stats, expired)
 			if err != nil {
 				return err
 			}
 			if some {
-				reader.Held = append(reader.Held, next)
+				reader.Parked = append(reader.Parked, next)
 			}
 		}
 	}
@@ -76,7 +76,7 @@ func (c *compactor) loadReaders(ctx context.Context, r *laggingReaders, upTo uin
 }
 
 // readersOfSelected returns the readers that have not received the segments that produced the current selection.
-func (c *compactor) readersOfSelected(ctx context.Context, portions []shard.Portion) (r laggingReaders, err error) {
+func (c *compactor) readersOfSelected(ctx context.Context, stats []shard.SegmentStats) (r laggingReaders, err error) {
 	upTo := uint64(0)
 	for _, e := range c.selectedBy {
 		upTo = max(upTo, e.LastOffset)
@@ -85,7 +85,7 @@ func (c *compactor) readersOfSelected(ctx context.Context, portions []shard.Port
 		return r, nil
 	}
 	r.now = c.Clock.Now().Add(-c.tracker.maxAhead())
-	err = c.loadReaders(ctx, &r, upTo, portions)
+	err = c.loadReaders(ctx, &r, upTo, stats)
 	return r, err
 }
 
@@ -101,8 +101,8 @@ func (c *compactor) selectionIsBlocked(r *laggingReaders) bool {
 }
 
 // anyBlocks reports whether any reader with an unexpired hold needs an event of the topic in or before segment e.
-func (r *laggingReaders) anyBlocks(topic string, e *shard.Portion) bool {
-	return slices.ContainsFunc(r.all, func(reader Waiting) bool {
+func (r *laggingReaders) anyBlocks(topic string, e *shard.SegmentStats) bool {
+	return slices.ContainsFunc(r.all, func(reader LaggingReader) bool {
 		_, _, waits := r.blocks(&reader, topic, e)
 		return waits
 	})
@@ -110,14 +110,14 @@ func (r *laggingReaders) anyBlocks(topic string, e *shard.Portion) bool {
 
 // blocks is like anyBlocks for one reader. It also returns the recorded times of the first and last events that
 // determine the hold.
-func (r *laggingReaders) blocks(reader *Waiting, topic string, e *shard.Portion) (first, last int64, waits bool) {
+func (r *laggingReaders) blocks(reader *LaggingReader, topic string, e *shard.SegmentStats) (first, last int64, waits bool) {
 	if !reader.Reads(topic) {
 		return 0, 0, false
 	}
-	if reader.Position < e.LastOffset && r.holdApplies(reader, e.Ends) {
-		return e.Begins, e.Ends, true
+	if reader.Position < e.LastOffset && r.holdApplies(reader, e.LastTime) {
+		return e.FirstTime, e.LastTime, true
 	}
-	for _, h := range reader.Held {
+	for _, h := range reader.Parked {
 		if h.Topic == topic && h.Offset <= e.LastOffset && r.holdApplies(reader, h.Recorded) {
 			return h.Recorded, h.Recorded, true
 		}
@@ -126,17 +126,17 @@ func (r *laggingReaders) blocks(reader *Waiting, topic string, e *shard.Portion)
 }
 
 // holdApplies reports whether a reader's hold still covers an event with the given recorded time.
-func (r *laggingReaders) holdApplies(reader *Waiting, recorded int64) bool {
+func (r *laggingReaders) holdApplies(reader *LaggingReader, recorded int64) bool {
 	return reader.Actions || r.now.Sub(reader.holdStart(recorded)) < reader.Hold
 }
 
 // findBlockers returns the readers that block compaction: for each topic, those that need its first unscanned segment.
-func (c *compactor) findBlockers(rules map[string]*Rule, r *laggingReaders, portions []shard.Portion) (all []Blocker, err error) {
+func (c *compactor) findBlockers(policies map[string]*Policy, r *laggingReaders, stats []shard.SegmentStats) (all []Blocker, err error) {
 	if len(r.all) == 0 {
 		return nil, nil
 	}
 	logged := map[string]bool{}
-	err = c.eachDue(rules, portions, func(topic string, e *shard.Portion) {
+	err = c.eachDue(policies, stats, func(topic string, e *shard.SegmentStats) {
 		if logged[topic] {
 			return
 		}
@@ -144,7 +144,7 @@ func (c *compactor) findBlockers(rules map[string]*Rule, r *laggingReaders, port
 		for i := range r.all {
 			reader := &r.all[i]
 			if first, last, waits := r.blocks(reader, topic, e); waits {
-				b := Blocker{Kind: reader.Kind, Name: reader.Name, Replaced: topic, Since: reader.holdStart(first)}
+				b := Blocker{Kind: reader.Kind, Name: reader.Name, CompactedTopic: topic, Since: reader.holdStart(first)}
 				if !reader.Actions {
 					b.Until = reader.holdStart(last).Add(reader.Hold)
 				}
@@ -158,7 +158,7 @@ func (c *compactor) findBlockers(rules map[string]*Rule, r *laggingReaders, port
 // lossWarning records the last data loss warning for a topic: the policy, and the readers that had not received the
 // deleted events.
 type lossWarning struct {
-	by      Rule
+	policy  Policy
 	readers map[string]bool
 }
 
@@ -166,15 +166,15 @@ type lossWarning struct {
 func (c *compactor) warnOfLoss(r *laggingReaders) {
 	for topic := range c.selectedBy {
 		newest, logged := c.selected.Newest(topic), c.lossWarnings[topic]
-		now := lossWarning{c.scanned[topic].rule, map[string]bool{}}
+		now := lossWarning{c.scanned[topic].policy, map[string]bool{}}
 		for i := range r.all {
 			reader := &r.all[i]
 			name := reader.Kind + " " + reader.Name
-			late := reader.Position < newest || slices.ContainsFunc(reader.Held, func(h Held) bool { return h.Topic == topic && h.Offset <= newest })
+			late := reader.Position < newest || slices.ContainsFunc(reader.Parked, func(h ParkedEvent) bool { return h.Topic == topic && h.Offset <= newest })
 			if !late || !reader.Reads(topic) || now.readers[name] {
 				continue
 			}
-			if now.readers[name] = true; !logged.readers[name] || !logged.by.sameCompaction(&now.by) {
+			if now.readers[name] = true; !logged.readers[name] || !logged.policy.sameCompaction(&now.policy) {
 				c.Logger.Warn("compacting undelivered events: a reader has lagged or kept them parked for longer than its retention hold",
 					"topic", topic, "reader", name, "hold", reader.Hold.String())
 			}

@@ -20,13 +20,13 @@ type openUsage struct {
 
 // roll seals the open segment if some topic's events in it are old enough and worth compacting. A quiet topic would
 // never fill it.
-func (c *compactor) roll(ctx context.Context, portions []shard.Portion, rules map[string]*Rule) (rolled bool, err error) {
-	open := &portions[len(portions)-1]
+func (c *compactor) roll(ctx context.Context, stats []shard.SegmentStats, policies map[string]*Policy) (rolled bool, err error) {
+	open := &stats[len(stats)-1]
 	if open.Sealed || open.LastOffset < open.FirstOffset {
 		return false, nil
 	}
-	threshold := c.removalThreshold(portions)
-	for topic, r := range rules {
+	threshold := c.removalThreshold(stats)
+	for topic, r := range policies {
 		if event.IsSystem([]byte(topic)) {
 			continue
 		}
@@ -42,7 +42,7 @@ func (c *compactor) roll(ctx context.Context, portions []shard.Portion, rules ma
 }
 
 // measureOpen updates a topic's usage of the open segment, continuing from the previous count.
-func (c *compactor) measureOpen(ctx context.Context, topic string, open *shard.Portion) (*openUsage, error) {
+func (c *compactor) measureOpen(ctx context.Context, topic string, open *shard.SegmentStats) (*openUsage, error) {
 	has := c.open[topic]
 	if has == nil || has.segment != open.Segment {
 		has = &openUsage{segment: open.Segment, TopicSize: shard.TopicSize{Next: open.FirstOffset}, since: c.Clock.Now()}
@@ -66,11 +66,11 @@ func (c *compactor) measureOpen(ctx context.Context, topic string, open *shard.P
 
 // shouldRoll reports whether a topic's events in the open segment are old enough to supersede others, and justify
 // sealing it.
-func (c *compactor) shouldRoll(open *shard.Portion, has *openUsage, r *Rule, threshold int64) bool {
+func (c *compactor) shouldRoll(open *shard.SegmentStats, has *openUsage, r *Policy, threshold int64) bool {
 	now := c.Clock.Now()
-	quiet, age := now.Sub(has.since) >= max(r.After, minAge), now.Sub(time.Unix(0, open.Begins))
+	quiet, age := now.Sub(has.since) >= max(r.After, minAge), now.Sub(time.Unix(0, open.FirstTime))
 	if has.Bytes >= threshold {
 		return quiet || age >= max(r.After, smallCompactDelay)
 	}
-	return quiet && r.ForcedAt.UnixNano() > open.Begins || age >= max(r.After, maxOpenAge)
+	return quiet && r.ForcedAt.UnixNano() > open.FirstTime || age >= max(r.After, maxOpenAge)
 }

@@ -18,9 +18,9 @@ import (
 const (
 	// lineageTimeout limits the search for derived copies, so that an unavailable shard does not block an erasure.
 	lineageTimeout = 10 * time.Second
-	// propagationWait is how long an immediate erasure waits for sources to propagate it. Files that receive the
+	// propagationTimeout is how long an immediate erasure waits for sources to propagate it. Files that receive the
 	// tombstone later are rewritten on the usual schedule.
-	propagationWait = 5 * time.Second
+	propagationTimeout = 5 * time.Second
 )
 
 // derivedCopy identifies the streams of a derived topic that an erasure reaches.
@@ -69,7 +69,7 @@ func (s *Erasures) eraseCopies(ctx context.Context, q eraseRequest, copies []der
 	if q.Dry {
 		return nil
 	}
-	waiting, cancel := context.WithTimeout(ctx, propagationWait)
+	waiting, cancel := context.WithTimeout(ctx, propagationTimeout)
 	defer cancel()
 	for _, c := range copies {
 		if c.followed && (!q.Now || c.paused) {
@@ -137,8 +137,8 @@ func (l *Lineage) holders(ctx context.Context, input string, erasures []eraseRes
 			all[i] = append(all[i], Holder{HolderTopic, "*", "some topics could not be checked for derived events: " + err.Error()})
 		}
 		for _, o := range outputs {
-			if why := l.copyReason(ctx, &erasures[i].Erasure, &o); why != "" {
-				all[i] = append(all[i], Holder{HolderTopic, o.topic, why})
+			if reason := l.copyReason(ctx, &erasures[i].Erasure, &o); reason != "" {
+				all[i] = append(all[i], Holder{HolderTopic, o.topic, reason})
 			}
 			if o.erasesOthers() && erasures[i].Event == "" {
 				all[i] = append(all[i], Holder{HolderTopic, o.topic, erasesOthersReason})

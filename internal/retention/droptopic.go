@@ -12,7 +12,7 @@ import (
 // newDropTopicsJob returns the job that removes the events of deleted topics.
 func newDropTopicsJob(w *Worker) func(context.Context) error {
 	return func(ctx context.Context) error {
-		if w.Dropped == nil || len(w.droppedTopics()) == 0 {
+		if w.DroppedTopics == nil || len(w.droppedTopics()) == 0 {
 			return nil
 		}
 		if err := w.refresh(ctx); err != nil { // After downtime, this node may not know that a topic was recreated.
@@ -25,7 +25,7 @@ func newDropTopicsJob(w *Worker) func(context.Context) error {
 			if err := w.dropActions(ctx, topic); err != nil {
 				return err
 			}
-			if err := w.Closed(ctx, topic, w.Number); err != nil {
+			if err := w.TopicClosed(ctx, topic, w.Number); err != nil {
 				return err
 			}
 		}
@@ -35,7 +35,7 @@ func newDropTopicsJob(w *Worker) func(context.Context) error {
 
 // droppedTopics returns the deleted topics that still have events in this shard.
 func (w *Worker) droppedTopics() (topics []string) {
-	for topic, shards := range w.Dropped() {
+	for topic, shards := range w.DroppedTopics() {
 		if slices.Contains(shards, w.Number) {
 			topics = append(topics, topic)
 		}
@@ -58,19 +58,19 @@ func (s *Erasures) DeleteTopic(ctx context.Context, q *gestav1.ErasuresDeleteTop
 	if err != nil || q.GetDryRun() {
 		return a, err
 	}
-	if err := s.o.Allow(ctx); err != nil {
+	if err := s.o.RequireFeatureLevel(ctx); err != nil {
 		return nil, err
 	}
 	if err := s.o.DropTopic(ctx, name); err != nil {
 		return nil, err
 	}
-	ctx, cancel := context.WithTimeout(ctx, removalWait)
+	ctx, cancel := context.WithTimeout(ctx, removalTimeout)
 	defer cancel()
 	for {
 		for _, w := range s.r.workers.all() {
 			w.wake()
 		}
-		if a.Done = len(s.r.o.Dropped()[name]) == 0; a.Done {
+		if a.Done = len(s.r.o.DroppedTopics()[name]) == 0; a.Done {
 			return a, nil
 		}
 		if retry.Sleep(ctx, dropPollInterval) != nil {

@@ -11,12 +11,12 @@ import (
 func TestRecreatedTopicIsKept(t *testing.T) {
 	x := newFixture(t)
 	dropped := map[string][]uint32{"a": {1}, "b": {1}, "elsewhere": {2}}
-	x.w.Dropped = func() map[string][]uint32 { return dropped }
+	x.w.DroppedTopics = func() map[string][]uint32 { return dropped }
 	x.w.Refresh = func(context.Context) error {
 		dropped = map[string][]uint32{"b": {1}}
 		return nil
 	}
-	x.w.Closed = func(_ context.Context, topic string, _ uint32) error {
+	x.w.TopicClosed = func(_ context.Context, topic string, _ uint32) error {
 		delete(dropped, topic)
 		return nil
 	}

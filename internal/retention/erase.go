@@ -32,7 +32,7 @@ type eraseRequest struct {
 	// Dry only reports the events that would be removed.
 	Dry bool `json:",omitempty"`
 	// Reads lists the states from which the topic's handlers can load an entity, or is nil if no handler is known.
-	Reads *event.States `json:",omitempty"`
+	Reads *event.SnapshotSelector `json:",omitempty"`
 	// ID identifies the request and becomes the ID of its tombstones, so that a retry does not delete newer events. It
 	// is empty if the request is never retried.
 	ID string `json:",omitempty"`
@@ -88,15 +88,15 @@ func (w *Worker) eraseStream(ctx context.Context, q *eraseRequest) (e event.Eras
 		// The events may have expired, in which case sinks and derived topics still need the tombstone. The log records
 		// only whether any stream of the topic has. A stream that a source may import again needs a receipt. Timers and
 		// actions outlive their sender's events, and are removed with the tombstone.
-		floor := w.Shard.Floor([]byte(q.Topic))
+		floor := w.Shard.RevisionFloor([]byte(q.Topic))
 		if q.actions == 0 && (floor == 0 && len(q.reimport) == 0 || !q.Erase) {
 			return e, 0, nil
 		}
 		e.End = floor + 1
-		commit = event.NewRemoval(q.Topic, q.Key, cmp.Or(q.ID, newID()), event.Expect{Kind: event.None}, w.Clock.Now())
+		commit = event.NewErasureTombstone(q.Topic, q.Key, cmp.Or(q.ID, newID()), event.Expect{Kind: event.None}, w.Clock.Now())
 	default:
 		e.End = newest.Revision + 1
-		commit = event.NewRemoval(q.Topic, q.Key, cmp.Or(q.ID, newID()), event.Expect{Kind: event.Exact, Revision: newest.Revision}, w.Clock.Now())
+		commit = event.NewErasureTombstone(q.Topic, q.Key, cmp.Or(q.ID, newID()), event.Expect{Kind: event.Exact, Revision: newest.Revision}, w.Clock.Now())
 	}
 	extent, err := w.Shard.Extent(shard.Span{Topic: []byte(q.Topic), Key: []byte(q.Key), First: 1, End: e.End})
 	if err != nil {
@@ -223,15 +223,15 @@ func (w *Worker) checkNotNeeded(q *eraseRequest, revision uint64, last *eventwir
 	if q.Key == "" { // every entity has a key
 		return nil
 	}
-	reads, known := event.States{}, q.Reads != nil
+	reads, known := event.SnapshotSelector{}, q.Reads != nil
 	if known {
 		reads = *q.Reads
 	}
-	covered, _, err := w.Shard.StateOf([]byte(q.Topic), []byte(q.Key), reads)
+	covered, _, err := w.Shard.NewestSnapshot([]byte(q.Topic), []byte(q.Key), reads)
 	if err != nil || revision < covered {
 		return err
 	}
-	newest, snapshot, err := w.Shard.StateOf([]byte(q.Topic), []byte(q.Key), event.States{All: true})
+	newest, snapshot, err := w.Shard.NewestSnapshot([]byte(q.Topic), []byte(q.Key), event.SnapshotSelector{All: true})
 	if err != nil {
 		return err
 	}
@@ -257,7 +257,7 @@ func (w *Worker) fromHandler(r *eventwire.Recorded) (bool, error) {
 		if id == "" {
 			continue
 		}
-		if is, err := w.Shard.Commanded([]byte(r.Topic), []byte(r.Key), []byte(id)); is || err != nil {
+		if is, err := w.Shard.HasCommand([]byte(r.Topic), []byte(r.Key), []byte(id)); is || err != nil {
 			return is, err
 		}
 	}
@@ -265,7 +265,7 @@ func (w *Worker) fromHandler(r *eventwire.Recorded) (bool, error) {
 }
 
 // statesText formats states in the type/version notation of resources.
-func statesText(s *event.States) string {
+func statesText(s *event.SnapshotSelector) string {
 	if s.Type == "" || len(s.Versions) == 0 {
 		return "none"
 	}

@@ -68,8 +68,8 @@ func TestEarlierErasureDeadlineIsKept(t *testing.T) {
 	}
 }
 
-// refused returns the error for erasing an event, and fails the test if the erasure succeeds.
-func (x *fixture) refused(key, id string, reads *event.States) string {
+// eraseMustFail returns the error for erasing an event, and fails the test if the erasure succeeds.
+func (x *fixture) eraseMustFail(key, id string, reads *event.SnapshotSelector) string {
 	x.t.Helper()
 	_, _, err := x.w.execute(x.t.Context(), &eraseRequest{Topic: "orders", Key: key, Event: id, Erase: true, Reads: reads})
 	if errs.CodeOf(err) != errs.Conflict {
@@ -89,17 +89,17 @@ func TestEraseEventCoveredBySnapshot(t *testing.T) {
 		x.put("orders", "a", fmt.Sprint(i+1), 10, s)
 		x.put("orders", "plain", fmt.Sprint(i+1), 10, nil)
 	}
-	reads := &event.States{Type: "order", Versions: []uint32{4, 3}}
+	reads := &event.SnapshotSelector{Type: "order", Versions: []uint32{4, 3}}
 	for _, id := range []string{"3", "4"} {
-		if why := x.refused("a", id, reads); !strings.Contains(why, "order/4 or order/3") || !strings.Contains(why, "order/5 at revision 5") {
-			t.Error(why)
+		if reason := x.eraseMustFail("a", id, reads); !strings.Contains(reason, "order/4 or order/3") || !strings.Contains(reason, "order/5 at revision 5") {
+			t.Error(reason)
 		}
 	}
-	if why := x.refused("a", "1", nil); !strings.Contains(why, "start the handler and retry") {
-		t.Error(why)
+	if reason := x.eraseMustFail("a", "1", nil); !strings.Contains(reason, "start the handler and retry") {
+		t.Error(reason)
 	}
-	if why := x.refused("plain", "1", reads); !strings.Contains(why, "has no snapshot") {
-		t.Error(why)
+	if reason := x.eraseMustFail("plain", "1", reads); !strings.Contains(reason, "has no snapshot") {
+		t.Error(reason)
 	}
 	x.mustErase(eraseRequest{Topic: "orders", Key: "a", Event: "1", Reads: reads})
 	x.mustErase(eraseRequest{Topic: "orders", Key: "plain", Event: "2"})
@@ -131,8 +131,8 @@ func TestEraseEventOfUnservedEntity(t *testing.T) {
 			x.append(c)
 		}
 	}
-	x.refused("a", "c1/0", nil)
-	x.refused("own", "1", nil)
+	x.eraseMustFail("a", "c1/0", nil)
+	x.eraseMustFail("own", "1", nil)
 	end := event.NewSystem("orders", "a", event.Expect{}, &event.Event{ID: "c3/0", Type: event.Tombstone}, &event.State{Payload: event.Payload{Type: event.Tombstone}})
 	end.CommandID, end.Request = []byte("c3"), &[32]byte{1}
 	x.append(end)
@@ -188,13 +188,13 @@ func (l *pairingLog) Append(ctx context.Context, c *event.Commit) (event.Outcome
 	return l.Log.Append(ctx, c)
 }
 
-// TestRequestsOfOneCall checks that several streams are removed concurrently, and that several events are removed
+// TestBatchedEraseRequests checks that several streams are removed concurrently, and that several events are removed
 // either all or not at all.
-func TestRequestsOfOneCall(t *testing.T) {
+func TestBatchedEraseRequests(t *testing.T) {
 	x := newFixture(t)
 	defer x.w.parent.workers.add(x.w)()
-	place := Place{ShardOf: func(string) uint32 { return 1 }}
-	s := NewErasures(x.w.parent, ErasureOptions{Topic: func(context.Context, string) (Place, error) { return place, nil }})
+	info := TopicInfo{ShardOf: func(string) uint32 { return 1 }}
+	s := NewErasures(x.w.parent, ErasureOptions{Topic: func(context.Context, string) (TopicInfo, error) { return info, nil }})
 	for _, id := range []string{"1", "2", "3"} {
 		x.put("a", "1", id, 10, nil)
 		x.put("a", "2", id, 10, nil)
@@ -209,7 +209,7 @@ func TestRequestsOfOneCall(t *testing.T) {
 	x.w.Log = &pairingLog{Log: x.s, both: make(chan struct{})}
 	ctx, cancel := context.WithTimeout(t.Context(), testkit.Timeout)
 	defer cancel()
-	if all, err := s.executeLocal(ctx, &place, []eraseRequest{{Topic: "a", Key: "1"}, {Topic: "a", Key: "2"}}); err != nil || len(all) != 2 {
+	if all, err := s.executeLocal(ctx, &info, []eraseRequest{{Topic: "a", Key: "1"}, {Topic: "a", Key: "2"}}); err != nil || len(all) != 2 {
 		t.Errorf("%+v, %v", all, err)
 	}
 }

@@ -60,7 +60,7 @@ func (w *Worker) countActions(ctx context.Context, sender action.Entity) uint64 
 	if w.CountActions == nil || !errors.Is(w.eachActionStream(sender, func(string, event.StreamHead) error { return errFound }), errFound) {
 		return 0
 	}
-	ctx, cancel := context.WithTimeout(ctx, refreshWait)
+	ctx, cancel := context.WithTimeout(ctx, refreshTimeout)
 	defer cancel()
 	n, err := w.CountActions(ctx, sender)
 	if err != nil {

@@ -92,8 +92,8 @@ func (e *eraseJob) nextBatch() (hide, erase []*event.Erasure, err error) {
 	if hide, erase = e.due(); len(erase) == 0 || e.lastRewrite.IsZero() {
 		return hide, erase, nil
 	}
-	portions, err := e.w.Shard.Portions()
-	if err != nil || e.w.Clock.Now().Sub(e.lastRewrite) >= erasePause(e.w.fragmentation(portions)) {
+	stats, err := e.w.Shard.SegmentStats()
+	if err != nil || e.w.Clock.Now().Sub(e.lastRewrite) >= erasePause(e.w.fragmentation(stats)) {
 		return hide, erase, err
 	}
 	for _, one := range erase {
@@ -108,26 +108,26 @@ func (e *eraseJob) nextBatch() (hide, erase []*event.Erasure, err error) {
 // the segment is sealed. A deletion, such as the one that a derived topic makes of an erased stream, may be blocking an
 // earlier erasure. The first roll for that is immediate, and further ones back off.
 func (e *eraseJob) rollIfOverdue(ctx context.Context) error {
-	waits, erases := e.w.Shard.RemovalOpen()
+	waits, erases := e.w.Shard.PendingRemovals()
 	if !waits {
 		return nil
 	}
-	portions, err := e.w.Shard.Portions()
-	if err != nil || len(portions) == 0 {
+	stats, err := e.w.Shard.SegmentStats()
+	if err != nil || len(stats) == 0 {
 		return err
 	}
 	now := e.w.Clock.Now()
-	open := &portions[len(portions)-1]
-	old := open.Begins > 0 && now.Sub(time.Unix(0, open.Begins)) >= maxDeletionDelay
-	blocked := erases && e.w.Shard.Removed() != e.sealing
-	if open.Sealed || !old && !(blocked && now.Sub(e.lastRewrite) >= max(erasePause(e.w.fragmentation(portions)), e.rollPause)) {
+	open := &stats[len(stats)-1]
+	old := open.FirstTime > 0 && now.Sub(time.Unix(0, open.FirstTime)) >= maxDeletionDelay
+	blocked := erases && e.w.Shard.LastRemoval() != e.sealing
+	if open.Sealed || !old && !(blocked && now.Sub(e.lastRewrite) >= max(erasePause(e.w.fragmentation(stats)), e.rollPause)) {
 		return nil
 	}
 	e.lastRewrite, e.rollPause = now, min(2*e.rollPause+time.Second, maxRollPause)
 	if err := e.w.Shard.Remove(ctx, emptyRemoval); err != nil {
 		return err
 	}
-	e.sealing = e.w.Shard.Removed()
+	e.sealing = e.w.Shard.LastRemoval()
 	return nil
 }
 
@@ -249,7 +249,7 @@ func (e *eraseJob) remove(ctx context.Context, all []*event.Erasure, erase bool)
 		}
 		err := s.RemoveSelected(ctx, &x, erase)
 		if err == nil && erase {
-			e.sealing, e.rollPause = s.Removed(), 0
+			e.sealing, e.rollPause = s.LastRemoval(), 0
 		}
 		x = shard.Selection{Hold: !erase}
 		return err
@@ -274,7 +274,7 @@ func (e *eraseJob) remove(ctx context.Context, all []*event.Erasure, erase bool)
 	}
 	for _, one := range all {
 		if one.Removed = true; erase {
-			one.Removal = max(s.Removed(), 1)
+			one.Removal = max(s.LastRemoval(), 1)
 		}
 	}
 	return e.recordProgress(ctx, all)

@@ -17,8 +17,8 @@ import (
 	"github.com/gesta-db/gesta/internal/event"
 )
 
-// Place describes where a topic's streams are stored.
-type Place struct {
+// TopicInfo describes where a topic's streams are stored.
+type TopicInfo struct {
 	// ShardOf returns the shard of a stream.
 	ShardOf func(key string) uint32
 	// Shards lists all of the topic's shards.
@@ -26,7 +26,7 @@ type Place struct {
 	// Kafka is the Kafka topic that backs this topic, or empty if there is none.
 	Kafka string
 	// Reads lists the states from which handlers can load the topic's entities, or is nil if no handler is known.
-	Reads *event.States
+	Reads *event.SnapshotSelector
 }
 
 // Holder is a party that may still have a copy of erased events.
@@ -51,11 +51,11 @@ type Reader struct {
 	Shard      uint32
 	Offset     uint64
 	Reads      func(topic string) bool
-	// Holds reports whether the reader has parked a stream after a failed event. It is nil if no stream is parked.
-	Holds func(topic, key string) bool
-	// Remains describes output of the reader that a stream deletion does not reach, and how to clean it up. It is empty
+	// HasParked reports whether the reader has parked a stream after a failed event. It is nil if no stream is parked.
+	HasParked func(topic, key string) bool
+	// Residue describes output of the reader that a stream deletion does not reach, and how to clean it up. It is empty
 	// if no such output is known.
-	Remains string
+	Residue string
 	// Restarted is when the reader was last restarted, or zero. A restart can move Offset past an undelivered tombstone,
 	// and Remedy describes how to remove the stream's data in that case.
 	Restarted time.Time
@@ -65,12 +65,12 @@ type Reader struct {
 // ErasureOptions configures the Erasures service.
 type ErasureOptions struct {
 	// Topic looks up a topic.
-	Topic func(ctx context.Context, name string) (Place, error)
-	// Allow waits until every cluster member supports removal records, or returns an error that names one that does
+	Topic func(ctx context.Context, name string) (TopicInfo, error)
+	// RequireFeatureLevel waits until every cluster member supports removal records, or returns an error that names one that does
 	// not.
-	Allow func(ctx context.Context) error
-	// Others sends a request to all other nodes.
-	Others peer.Broadcaster
+	RequireFeatureLevel func(ctx context.Context) error
+	// CallPeers sends a request to all other nodes.
+	CallPeers peer.Broadcaster
 	// Replicas returns the nodes that hold a replica of each shard. Self is this node's name.
 	Replicas func() map[uint32][]string
 	Self     string
@@ -111,13 +111,13 @@ func NewErasures(r *Retention, o ErasureOptions) *Erasures { return &Erasures{r:
 const (
 	// maxErasuresPerCall limits the number of keys or event IDs in one call.
 	maxErasuresPerCall = 1_000
-	// leaderWait is how long a call waits for the leaders of the shards that it needs. leaderRetryInterval is the pause
+	// leaderTimeout is how long a call waits for the leaders of the shards that it needs. leaderRetryInterval is the pause
 	// between attempts.
-	leaderWait          = 15 * time.Second
+	leaderTimeout       = 15 * time.Second
 	leaderRetryInterval = 50 * time.Millisecond
-	// removalWait is how long a leader waits for the events to be hidden before it replies that the removal is in
+	// removalTimeout is how long a leader waits for the events to be hidden before it replies that the removal is in
 	// progress.
-	removalWait = 10 * time.Second
+	removalTimeout = 10 * time.Second
 )
 
 // eraseResult is an erasure as reported by its shard's leader.
@@ -207,12 +207,12 @@ func parseEraseRequest(q *gestav1.EraseRequest) (all []eraseRequest, err error) 
 // execute sends the requests to the leaders of their shards, and retries until each has a result.
 func (s *Erasures) execute(ctx context.Context, requests []eraseRequest) ([]eraseResult, error) {
 	topic := requests[0].Topic
-	place, err := s.topic(ctx, topic)
+	info, err := s.topic(ctx, topic)
 	if err != nil {
 		return nil, err
 	}
 	for i := range requests {
-		if requests[i].Reads = place.Reads; requests[i].Key == "" && requests[i].Event == "" {
+		if requests[i].Reads = info.Reads; requests[i].Key == "" && requests[i].Event == "" {
 			return nil, errs.New(errs.Invalid, "key is required: events without a key cannot be deleted as a stream; erase them by ID, or delete the topic").With("field", "key")
 		}
 		if err := cmp.Or(event.CheckKey(requests[i].Key, s.o.Limits), event.CheckID(requests[i].ID, s.o.Limits)); err != nil {
@@ -220,11 +220,11 @@ func (s *Erasures) execute(ctx context.Context, requests []eraseRequest) ([]eras
 		}
 	}
 	if !requests[0].Dry {
-		if err := s.o.Allow(ctx); err != nil {
+		if err := s.o.RequireFeatureLevel(ctx); err != nil {
 			return nil, err
 		}
 	}
-	ctx, cancel := context.WithTimeout(ctx, leaderWait)
+	ctx, cancel := context.WithTimeout(ctx, leaderTimeout)
 	defer cancel()
 	all := make([]eraseResult, len(requests))
 	open := make([]int, len(requests))
@@ -251,27 +251,27 @@ func (s *Erasures) execute(ctx context.Context, requests []eraseRequest) ([]eras
 			return all, nil
 		}
 		if retry.Sleep(ctx, leaderRetryInterval) != nil {
-			return nil, errs.New(errs.NoLeader, "shard %d has no leader to delete %s/%s; retry", place.ShardOf(requests[open[0]].Key), topic, requests[open[0]].Key)
+			return nil, errs.New(errs.NoLeader, "shard %d has no leader to delete %s/%s; retry", info.ShardOf(requests[open[0]].Key), topic, requests[open[0]].Key)
 		}
 	}
 }
 
 // topic looks up a topic, and rejects a Kafka-backed one, whose events cannot be deleted here.
-func (s *Erasures) topic(ctx context.Context, name string) (Place, error) {
+func (s *Erasures) topic(ctx context.Context, name string) (TopicInfo, error) {
 	if err := event.CheckTopic(name); err != nil {
-		return Place{}, err
+		return TopicInfo{}, err
 	}
-	place, err := s.o.Topic(ctx, name)
-	if err == nil && place.Kafka != "" {
+	info, err := s.o.Topic(ctx, name)
+	if err == nil && info.Kafka != "" {
 		err = errs.New(errs.Unsupported, "topic %s is Kafka-backed, so deleted events would be ingested again; delete them in Kafka with a tombstone or the topic's retention policy", name).With("topic", name)
 	}
-	return place, err
+	return info, err
 }
 
 // handleRequests executes the requests for the shards that this node leads. Requests for individual events are
 // validated first, so that one invalid request rejects them all.
 func (s *Erasures) handleRequests(ctx context.Context, requests []eraseRequest) (all []eraseResult, err error) {
-	place, err := s.o.Topic(ctx, requests[0].Topic)
+	info, err := s.o.Topic(ctx, requests[0].Topic)
 	if err != nil {
 		return nil, err
 	}
@@ -280,21 +280,21 @@ func (s *Erasures) handleRequests(ctx context.Context, requests []eraseRequest) 
 		for i := range tries {
 			tries[i].Dry = true
 		}
-		if _, err := s.executeLocal(ctx, &place, tries); err != nil {
+		if _, err := s.executeLocal(ctx, &info, tries); err != nil {
 			return nil, err
 		}
 	}
-	if err := s.findReimports(ctx, &place, requests); err != nil {
+	if err := s.findReimports(ctx, &info, requests); err != nil {
 		return nil, err
 	}
-	if all, err = s.executeLocal(ctx, &place, requests); err != nil {
+	if all, err = s.executeLocal(ctx, &info, requests); err != nil {
 		return nil, err
 	}
 	newest := map[uint32]uint64{}
 	for i := range all {
 		newest[all[i].Shard] = max(newest[all[i].Shard], all[i].offset)
 	}
-	ctx, cancel := context.WithTimeout(ctx, removalWait)
+	ctx, cancel := context.WithTimeout(ctx, removalTimeout)
 	defer cancel()
 	for shard, offset := range newest {
 		w := s.r.workers.get(shard)
@@ -312,12 +312,12 @@ func (s *Erasures) handleRequests(ctx context.Context, requests []eraseRequest) 
 const maxConcurrentRequests = 64
 
 // executeLocal executes the requests whose shards this node leads.
-func (s *Erasures) executeLocal(ctx context.Context, place *Place, requests []eraseRequest) (all []eraseResult, err error) {
+func (s *Erasures) executeLocal(ctx context.Context, info *TopicInfo, requests []eraseRequest) (all []eraseResult, err error) {
 	var mu sync.Mutex // guards all and err
 	var wg sync.WaitGroup
-	began, slots := s.r.o.Clock.Now(), make(chan struct{}, maxConcurrentRequests)
+	startedAt, slots := s.r.o.Clock.Now(), make(chan struct{}, maxConcurrentRequests)
 	for i := range requests {
-		q, number := &requests[i], place.ShardOf(requests[i].Key)
+		q, number := &requests[i], info.ShardOf(requests[i].Key)
 		w := s.r.workers.get(number)
 		if w == nil {
 			continue
@@ -333,7 +333,7 @@ func (s *Erasures) executeLocal(ctx context.Context, place *Place, requests []er
 			case failed != nil:
 				err = cmp.Or(err, failed)
 			default:
-				before := !q.duplicate && !e.Requested.IsZero() && e.Requested.Before(began)
+				before := !q.duplicate && !e.Requested.IsZero() && e.Requested.Before(startedAt)
 				all = append(all, eraseResult{Erasure: e, Shard: number, Asked: e.End > 0, Dry: q.Dry, Before: before, offset: offset})
 			}
 		})
@@ -360,18 +360,18 @@ func (s *Erasures) ServePeers(mux *peer.Mux) {
 
 // fanOut runs a request on this node and all others. It skips unreachable nodes; any other error fails the call.
 func fanOut[Q any](ctx context.Context, s *Erasures, method peer.Method[Q, []eraseResult], q Q, serve func(context.Context, Q) ([]eraseResult, error)) ([]eraseResult, error) {
-	answers, err := askAll(ctx, s, method, q, serve)
+	answers, err := fanOutByNode(ctx, s, method, q, serve)
 	return slices.Concat(answers...), err
 }
 
-// askAll is like fanOut, but returns each node's results separately.
-func askAll[Q any](ctx context.Context, s *Erasures, method peer.Method[Q, []eraseResult], q Q, serve func(context.Context, Q) ([]eraseResult, error)) ([][]eraseResult, error) {
+// fanOutByNode is like fanOut, but returns each node's results separately.
+func fanOutByNode[Q any](ctx context.Context, s *Erasures, method peer.Method[Q, []eraseResult], q Q, serve func(context.Context, Q) ([]eraseResult, error)) ([][]eraseResult, error) {
 	local, err := serve(ctx, q)
 	if err != nil {
 		return nil, err
 	}
 	all := [][]eraseResult{local}
-	for _, a := range method.Broadcast(ctx, s.o.Others, q) {
+	for _, a := range method.Broadcast(ctx, s.o.CallPeers, q) {
 		switch errs.CodeOf(a.Err) {
 		case errs.Unavailable, errs.UnknownOutcome, errs.NoLeader, errs.Unsupported:
 			continue

@@ -19,12 +19,12 @@ func (f *trimmer) allowExpiry(ctx context.Context, topics []string, c *trimPlan)
 	if len(topics) == 0 || f.AllowExpiry == nil {
 		return nil
 	}
-	ctx, cancel := context.WithTimeout(ctx, refreshWait)
+	ctx, cancel := context.WithTimeout(ctx, refreshTimeout)
 	defer cancel()
 	err := f.AllowExpiry(ctx)
 	if err != nil {
 		for _, topic := range topics {
-			c.reasons[topic] = WhyUpgrade
+			c.reasons[topic] = ReasonUpgradeIncomplete
 		}
 	}
 	return err
@@ -44,29 +44,29 @@ func (f *trimmer) expire(ctx context.Context, p *logState, c *trimPlan, topics [
 			return err
 		}
 	}
-	if current, err := f.rulesAreCurrent(ctx); !current {
+	if current, err := f.policiesAreCurrent(ctx); !current {
 		return err
 	}
 	bytes, _ := x.Bytes()
-	x.Deferred = bytes < f.removalThreshold(p.portions) && !f.mayAddSegment(p) && f.Shard.Status().Refusal == nil
+	x.Deferred = bytes < f.removalThreshold(p.allSegments) && !f.mayAddSegment(p) && f.Shard.Status().Rejection == nil
 	if err := f.Shard.RemoveSelected(ctx, &x, false); err != nil {
 		return err
 	}
 	f.tracker.Trimmed = p.now
 	f.Logger.Info("deleting expired events", "events", x.Len(), "bytes", bytes, "topics", topics)
-	f.Again(fastRoundInterval)
+	f.ScheduleRound(fastRoundInterval)
 	return f.tracker.write(ctx, f.Log)
 }
 
 // mayAddSegment reports whether the open segment is old enough to be sealed early, given that it may stay in the log
 // forever. The wait grows with the number of small segments, up to maxDeletionDelay.
 func (f *trimmer) mayAddSegment(p *logState) bool {
-	n := time.Duration(f.fragmentation(p.portions))
+	n := time.Duration(f.fragmentation(p.allSegments))
 	if n == 0 {
 		return true
 	}
 	open := &p.segments[len(p.segments)-1]
-	return open.Begins > 0 && p.now.Sub(time.Unix(0, open.Begins)) >= min(n*n, maxDeletionDelay/time.Minute)*time.Minute
+	return open.FirstTime > 0 && p.now.Sub(time.Unix(0, open.FirstTime)) >= min(n*n, maxDeletionDelay/time.Minute)*time.Minute
 }
 
 // settledSegments tracks the segments that a round need not examine, so that its cost does not grow with the events
@@ -80,9 +80,9 @@ type settledSegments struct {
 }
 
 // begin starts a round, and reports whether any topic has a limit.
-func (t *settledSegments) begin(rules map[string]Rule) bool {
+func (t *settledSegments) begin(policies map[string]Policy) bool {
 	limited := map[string]bool{}
-	for topic, r := range rules {
+	for topic, r := range policies {
 		if r.limited() {
 			limited[topic] = true
 		}

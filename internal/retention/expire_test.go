@@ -29,7 +29,7 @@ func (x *fixture) share(pairs, order, beat int) *fixture {
 		x.put("orders", "a", fmt.Sprint(i), order, nil)
 		x.put("beats", "a", fmt.Sprint(i), beat, nil)
 	}
-	x.w.Rules["beats"] = Rule{Age: 2 * day}
+	x.w.Rules["beats"] = Policy{Age: 2 * day}
 	return x
 }
 
@@ -93,7 +93,7 @@ func (x *fixture) fileBytes(before uint64) (sum int64) {
 // reopen restarts the shard with the same policies. If rebuild is set, it deletes the index first.
 func (x *fixture) reopen(rebuild bool) {
 	x.t.Helper()
-	rules := x.w.Rules
+	policies := x.w.Rules
 	err := x.s.Close()
 	if err == nil && rebuild {
 		err = os.RemoveAll(x.o.IndexDir)
@@ -102,7 +102,7 @@ func (x *fixture) reopen(rebuild bool) {
 		x.t.Fatal(err)
 	}
 	x.open()
-	x.w.Rules = rules
+	x.w.Rules = policies
 }
 
 // TestExpiryFreesSharedSegments measures the space that retention frees if every segment also has events that are kept
@@ -165,8 +165,8 @@ func TestSmallExpiryRewritesNothing(t *testing.T) {
 		t.Errorf("%d events in %d streams are listed: %v", n, len(streams), err)
 	}
 	x.put("beats", "a", "0", 10, nil) // the ID of an expired event
-	l, err := x.s.Load(t.Context(), event.LoadSpec{Topic: []byte("beats"), Key: []byte("a"), Accept: event.States{All: true}, Bytes: 1000})
-	if err != nil || l.Carried != nil || len(l.Events) != 1 || l.Revision != 52 {
+	l, err := x.s.Load(t.Context(), event.LoadSpec{Topic: []byte("beats"), Key: []byte("a"), Accept: event.SnapshotSelector{All: true}, MaxBytes: 1000})
+	if err != nil || l.Snapshot != nil || len(l.Events) != 1 || l.Revision != 52 {
 		t.Errorf("the stream loads as %+v, %v", l, err)
 	}
 }
@@ -176,7 +176,9 @@ func TestReadsAcrossExpiry(t *testing.T) {
 	x := newSharedFixture(t, 5, 100, 100)
 	x.expire()
 	topic := func(name string) event.ReadSpec { return event.ReadSpec{Scope: event.ScopeTopic, Topic: []byte(name)} }
-	all := func(n event.Needs) event.ReadSpec { return event.ReadSpec{Scope: event.ScopeAll, Needs: n} }
+	all := func(n event.ReadRequirements) event.ReadSpec {
+		return event.ReadSpec{Scope: event.ScopeAll, Requirements: n}
+	}
 	const trimmed = -1
 	for name, c := range map[string]struct {
 		spec   event.ReadSpec
@@ -187,11 +189,11 @@ func TestReadsAcrossExpiry(t *testing.T) {
 		"stream":               {event.ReadSpec{Scope: event.ScopeStream, Topic: []byte("beats"), Key: []byte("a")}, 2, trimmed},
 		"after the last":       {topic("beats"), 10, 0},
 		"other topic":          {topic("orders"), 2, 4},
-		"shard":                {all(event.Needs{}), 2, 4},
-		"pattern":              {all(event.Needs{Topics: []string{"*"}}), 2, trimmed},
-		"other pattern":        {all(event.Needs{Topics: []string{"o*"}}), 2, 4},
-		"exception":            {all(event.Needs{Topics: []string{"*"}, Except: []string{"beats"}}), 2, 4},
-		"started after expiry": {all(event.Needs{Topics: []string{"*"}, Accepted: 1}), 2, 4},
+		"shard":                {all(event.ReadRequirements{}), 2, 4},
+		"pattern":              {all(event.ReadRequirements{Topics: []string{"*"}}), 2, trimmed},
+		"other pattern":        {all(event.ReadRequirements{Topics: []string{"o*"}}), 2, 4},
+		"exception":            {all(event.ReadRequirements{Topics: []string{"*"}, Except: []string{"beats"}}), 2, 4},
+		"started after expiry": {all(event.ReadRequirements{Topics: []string{"*"}, AcceptedExpiry: 1}), 2, 4},
 	} {
 		got, err := x.readAfter(c.spec, c.after)
 		if c.events == trimmed && event.ExpiryOf(err) != 1 || c.events != trimmed && (err != nil || len(got) != c.events) {
@@ -209,7 +211,7 @@ func TestReadsAcrossExpiry(t *testing.T) {
 	if _, err := overtaken.Next(t.Context()); errs.CodeOf(err) != errs.Trimmed {
 		t.Errorf("an open read returned %v", err)
 	}
-	if _, err := x.readAfter(all(event.Needs{Topics: []string{"*"}, Accepted: 1}), 2); event.ExpiryOf(err) != 2 {
+	if _, err := x.readAfter(all(event.ReadRequirements{Topics: []string{"*"}, AcceptedExpiry: 1}), 2); event.ExpiryOf(err) != 2 {
 		t.Errorf("a read that accepts only the first expiry returned %v", err)
 	}
 }
@@ -218,10 +220,10 @@ func TestReadsAcrossExpiry(t *testing.T) {
 func TestHoldsApplyByTopic(t *testing.T) {
 	x := newSharedFixture(t, 5, 100, 100)
 	x.w.Rules["orders"] = x.w.Rules["beats"]
-	x.readers = []Waiting{{Kind: "subscription", Name: "slow", Hold: 30 * day, Reads: func(topic string) bool { return topic == "orders" }}}
+	x.readers = []LaggingReader{{Kind: "subscription", Name: "slow", Hold: 30 * day, Reads: func(topic string) bool { return topic == "orders" }}}
 	x.expire()
 	s := x.w.parent.Status()[0]
-	if len(x.revisions("orders", "a")) != 5 || len(x.revisions("beats", "a")) != 0 || len(s.Holders) != 1 || s.Holders[0].Topic != "orders" {
+	if len(x.revisions("orders", "a")) != 5 || len(x.revisions("beats", "a")) != 0 || len(s.Blockers) != 1 || s.Blockers[0].Topic != "orders" {
 		t.Errorf("%d orders and %d beats are left: %+v", len(x.revisions("orders", "a")), len(x.revisions("beats", "a")), s)
 	}
 }
@@ -235,8 +237,8 @@ func TestExpiryWaits(t *testing.T) {
 	x.w.tracker.observedAt = x.w.tracker.observedAt.Add(-3 * day)
 	trim := newTrimJob(x.w)
 	testkit.Eventually(t, "the expiry is refused", func() bool { return errs.CodeOf(trim(t.Context())) == errs.Unsupported })
-	if why := x.w.parent.Status()[0].Topics["beats"]; why != WhyUpgrade {
-		t.Errorf("the reason is %q", why)
+	if reason := x.w.parent.Status()[0].Topics["beats"]; reason != ReasonUpgradeIncomplete {
+		t.Errorf("the reason is %q", reason)
 	}
 	changed := make(chan struct{})
 	close(changed)
@@ -258,13 +260,13 @@ func TestSettledSegmentsAreSkipped(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		return len(p.segments), len(p.portions)
+		return len(p.segments), len(p.allSegments)
 	}
 	examined()
 	if n, all := examined(); n != 2 || all < 5 {
 		t.Errorf("%d of %d segments are examined", n, all)
 	}
-	x.w.Rules["orders"] = Rule{Age: day}
+	x.w.Rules["orders"] = Policy{Age: day}
 	if n, all := examined(); n != all {
 		t.Errorf("%d of %d segments are examined for a new limit", n, all)
 	}
@@ -278,7 +280,7 @@ func TestExpiriesShareSegments(t *testing.T) {
 	l.SegmentBytes, l.IDWindow = 128<<10, time.Second
 	x := newMemoryFixture(t, l, 1)
 	x.put("orders", "a", "1", 10, nil)
-	x.w.Rules["beats"] = Rule{Age: time.Minute}
+	x.w.Rules["beats"] = Policy{Age: time.Minute}
 	for i := range 100 {
 		x.put("beats", "a", fmt.Sprint(i), 10, nil)
 		x.round(time.Minute)

@@ -25,7 +25,7 @@ func (s *Erasures) eraseExpired(ctx context.Context, erasures []eraseResult) err
 	if len(except) == 0 {
 		return nil
 	}
-	ctx, cancel := context.WithTimeout(ctx, leaderWait)
+	ctx, cancel := context.WithTimeout(ctx, leaderTimeout)
 	defer cancel()
 	if _, err := fanOut(ctx, s, methodExpired, except, s.handleExpired); err != nil {
 		return fmt.Errorf("the events of %s were erased, but expired copies may remain on other shards; repeat the request: %w", erasures[0].Topic, err)

@@ -23,7 +23,7 @@ func newExpiredFixture(t *testing.T, key string) *fixture {
 	x := newFixture(t)
 	x.append(event.NewSystem("beats", key, event.Expect{}, &event.Event{ID: "note", Type: "put", Data: []byte(expiredMarker)}, nil))
 	x.share(2, 3000, 10).expire()
-	if x.s.Expired("beats") == 0 || !x.hasMarker() {
+	if x.s.ExpiredUpTo("beats") == 0 || !x.hasMarker() {
 		t.Fatal("the event has not expired, or is no longer on disk")
 	}
 	return x
@@ -94,10 +94,10 @@ func TestErasureReachesExpiredCopies(t *testing.T) {
 	t.Run("other shard", func(t *testing.T) {
 		x := newExpiredFixture(t, "b")
 		defer x.w.parent.workers.add(x.w)()
-		s := NewErasures(x.w.parent, ErasureOptions{Others: func(context.Context, string, []byte) []peer.Result[peer.Raw] { return nil }})
-		other, before := x.w.Number+1, x.s.Removed()
+		s := NewErasures(x.w.parent, ErasureOptions{CallPeers: func(context.Context, string, []byte) []peer.Result[peer.Raw] { return nil }})
+		other, before := x.w.Number+1, x.s.LastRemoval()
 		for _, e := range []eraseResult{{Shard: other}, {Shard: other, Asked: true, Dry: true}, {Shard: x.w.Number, Asked: true}} {
-			if err := s.eraseExpired(t.Context(), []eraseResult{e}); err != nil || x.s.Removed() != before {
+			if err := s.eraseExpired(t.Context(), []eraseResult{e}); err != nil || x.s.LastRemoval() != before {
 				t.Fatalf("%+v caused a removal: %v", e, err)
 			}
 		}

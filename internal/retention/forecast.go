@@ -15,14 +15,14 @@ type Forecast struct {
 }
 
 // Forecast returns the effect of a policy on each of the topic's shards that this node leads.
-func (r *Retention) Forecast(ctx context.Context, topic string, keep *resource.Keep, shards []uint32) (all []Forecast, err error) {
-	rule := *ruleOf(keep, len(shards))
+func (r *Retention) Forecast(ctx context.Context, topic string, keep *resource.RetentionPolicy, shards []uint32) (all []Forecast, err error) {
+	policy := *policyOf(keep, len(shards))
 	for _, number := range shards {
 		w := r.workers.get(number)
 		if w == nil {
 			continue
 		}
-		f, err := w.forecast(ctx, topic, rule)
+		f, err := w.forecast(ctx, topic, policy)
 		if err != nil {
 			return nil, err
 		}
@@ -32,20 +32,20 @@ func (r *Retention) Forecast(ctx context.Context, topic string, keep *resource.K
 }
 
 // forecast plans a trim of the shard as if the topic had the given policy, without deleting anything.
-func (w *Worker) forecast(ctx context.Context, topic string, rule Rule) (Forecast, error) {
-	if !rule.limited() {
+func (w *Worker) forecast(ctx context.Context, topic string, policy Policy) (Forecast, error) {
+	if !policy.limited() {
 		return Forecast{Shard: w.Number}, nil // the policy trims nothing
 	}
 	scratch := Worker{Options: w.Options, Number: w.Number, Log: w.Log, Shard: w.Shard, Logger: w.Logger, parent: w.parent}
 	scratch.tracker.Time = wall(w.Clock.Now()).Add(minAge)
-	rules := map[string]Rule{topic: rule}
-	others, _ := w.Options.Rules(w.Number)
+	policies := map[string]Policy{topic: policy}
+	others, _ := w.Options.Policies(w.Number)
 	for name, other := range others {
 		if name != topic {
-			rules[name] = other
+			policies[name] = other
 		}
 	}
-	scratch.Rules = rules
+	scratch.Rules = policies
 	f := &trimmer{Worker: &scratch, usages: map[string]map[uint64]*cachedUsage{}}
 	p, err := f.inspect(ctx)
 	result := Forecast{Shard: w.Number}

@@ -17,16 +17,16 @@ import (
 // held until their own holds expire.
 func TestParkedStreamHoldsLaterEvents(t *testing.T) {
 	for _, alone := range []bool{false, true} {
-		r := newRig(t)
+		r := newTrimFixture(t)
 		r.append("beats", 1000)
 		r.clock.Advance(50 * time.Minute)
 		r.append("beats", 1000)
 		r.settle()
 		r.clock.Advance(20 * time.Minute)
-		r.rules["beats"] = Rule{Events: 100, ForcedAt: noon.Add(365 * day)}
-		r.readers = []Waiting{{
+		r.policies["beats"] = Policy{Events: 100, ForcedAt: noon.Add(365 * day)}
+		r.readers = []LaggingReader{{
 			Kind: "subscription", Name: "slow", Hold: time.Hour, Reads: func(string) bool { return true }, Position: 2000,
-			Held: []Held{{Offset: 1, Recorded: noon.UnixNano(), Topic: "beats", Key: "0", Alone: alone}},
+			Parked: []ParkedEvent{{Offset: 1, Recorded: noon.UnixNano(), Topic: "beats", Key: "0", EventOnly: alone}},
 		}}
 		r.round()
 		if n := r.events("beats"); n == 2000 || alone != (n < 950) {
@@ -39,7 +39,7 @@ func TestParkedStreamHoldsLaterEvents(t *testing.T) {
 // are removed.
 func TestNewSubscriptionBlocksSelectedEvents(t *testing.T) {
 	x := supersededBeats(t)
-	x.readers = []Waiting{{Kind: "subscription", Name: "new", Hold: 7 * day, Since: x.clock.Now(), Reads: func(string) bool { return true }}}
+	x.readers = []LaggingReader{{Kind: "subscription", Name: "new", Hold: 7 * day, Since: x.clock.Now(), Reads: func(string) bool { return true }}}
 	for range 3 {
 		x.round(30 * time.Hour)
 	}
@@ -62,9 +62,9 @@ func TestLaggingReaderBlocksCompaction(t *testing.T) {
 	testkit.Slow(t, "writes and rewrites many segments")
 	x, log := newFixture(t), &bytes.Buffer{}
 	x.w.Logger = slog.New(slog.NewTextHandler(log, nil))
-	x.w.Rules["beats"] = Rule{Newest: true, After: time.Hour, ForcedAt: x.clock.Now().Add(365 * day)}
-	x.readers = []Waiting{{Kind: "subscription", Name: "slow", Hold: day, Reads: func(topic string) bool { return topic == "beats" }}}
-	began := x.clock.Now()
+	x.w.Rules["beats"] = Policy{Newest: true, After: time.Hour, ForcedAt: x.clock.Now().Add(365 * day)}
+	x.readers = []LaggingReader{{Kind: "subscription", Name: "slow", Hold: day, Reads: func(topic string) bool { return topic == "beats" }}}
+	startedAt := x.clock.Now()
 	write := func(from int) {
 		for i := range 100 {
 			x.put("beats", "a", fmt.Sprint(from+i), 800, nil)
@@ -73,20 +73,20 @@ func TestLaggingReaderBlocksCompaction(t *testing.T) {
 	write(0)
 	x.round(2 * time.Hour)
 	s := x.w.parent.Status()[0]
-	if len(s.Holders) != 1 || s.Topics["beats"] != "held back by subscription slow" {
+	if len(s.Blockers) != 1 || s.Topics["beats"] != "held back by subscription slow" {
 		t.Fatalf("status = %+v", s)
 	}
-	h := s.Holders[0]
-	if h.Name != "slow" || h.Replaced != "beats" || h.Since.Before(began) || !h.Until.Equal(h.Since.Add(day)) {
+	h := s.Blockers[0]
+	if h.Name != "slow" || h.CompactedTopic != "beats" || h.Since.Before(startedAt) || !h.Until.Equal(h.Since.Add(day)) {
 		t.Errorf("holder = %+v", h)
 	}
 	late := x.readers[0]
 	ahead := late // another lane of the same subscription
 	ahead.Position = 1 << 40
 	for i, c := range []struct {
-		readers []Waiting
+		readers []LaggingReader
 		want    int
-	}{{[]Waiting{late, ahead}, 1}, {[]Waiting{late, ahead}, 1}, {[]Waiting{late}, 1}, {nil, 1}, {[]Waiting{late}, 2}} {
+	}{{[]LaggingReader{late, ahead}, 1}, {[]LaggingReader{late, ahead}, 1}, {[]LaggingReader{late}, 1}, {nil, 1}, {[]LaggingReader{late}, 2}} {
 		x.readers = c.readers
 		for range 3 {
 			x.round(day)
@@ -101,9 +101,9 @@ func TestLaggingReaderBlocksCompaction(t *testing.T) {
 	}
 }
 
-// TestRuleWithdrawnDuringTrim withdraws a policy while cursors are being carried forward for a trim. The events must
+// TestPolicyRemovedDuringTrim withdraws a policy while cursors are being carried forward for a trim. The events must
 // stay.
-func TestRuleWithdrawnDuringTrim(t *testing.T) {
+func TestPolicyRemovedDuringTrim(t *testing.T) {
 	x := newFixture(t)
 	x.put(event.Cursors, "x/1", "1", 10, &event.State{Version: 1, Payload: event.Payload{Type: "cursor", Data: []byte("{}")}})
 	for i := range 200 {
@@ -112,14 +112,14 @@ func TestRuleWithdrawnDuringTrim(t *testing.T) {
 	changed, carried := make(chan struct{}), 0
 	x.w.changed = changed
 	x.w.Refresh = func(context.Context) error { return nil }
-	x.w.Forgets = func(string) bool { return false }
-	x.w.Carry = func(context.Context, Log, string) error {
+	x.w.IsOrphanedCursor = func(string) bool { return false }
+	x.w.CarryCursor = func(context.Context, Log, string) error {
 		if carried++; carried == 1 {
 			close(changed)
 		}
 		return nil
 	}
-	x.w.Rules["beats"] = Rule{Events: 10, ForcedAt: x.clock.Now().Add(365 * day)}
+	x.w.Rules["beats"] = Policy{Events: 10, ForcedAt: x.clock.Now().Add(365 * day)}
 	x.round(2 * time.Minute)
 	if got := x.revisions("beats", "a"); len(got) != 200 || carried == 0 {
 		t.Errorf("%d events are left, after %d cursors", len(got), carried)

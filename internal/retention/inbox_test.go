@@ -22,7 +22,7 @@ func TestCompactionKeepsNewestCommandReceipt(t *testing.T) {
 	for i := range 250 { // user events make the removal worthwhile
 		x.put("beats", "a", fmt.Sprint(i), 800, nil)
 	}
-	x.w.Rules["beats"] = Rule{Newest: true, ForcedAt: x.clock.Now().Add(time.Second)}
+	x.w.Rules["beats"] = Policy{Newest: true, ForcedAt: x.clock.Now().Add(time.Second)}
 	for range 4 {
 		x.round(time.Hour)
 	}
@@ -34,14 +34,14 @@ func TestCompactionKeepsNewestCommandReceipt(t *testing.T) {
 
 // A trim deletes a command receipt with its segment, after which the stream counts as empty.
 func TestTrimDeletesCommandReceipts(t *testing.T) {
-	r := newRig(t)
+	r := newTrimFixture(t)
 	if _, err := r.f.Log.Append(t.Context(), commandReceipt(0)); err != nil {
 		t.Fatal(err)
 	}
 	r.append("beats", 2000)
 	r.settle()
 	r.clock.Advance(2 * time.Minute)
-	r.rules["beats"] = Rule{Events: 100}
+	r.policies["beats"] = Policy{Events: 100}
 	r.round()
 	if got, err := r.f.newest(t.Context(), event.Inbox, "pair"); got != nil || err != nil {
 		t.Fatalf("newest receipt = %+v, %v; want none", got, err)

@@ -38,12 +38,12 @@ func (j *job) round(ctx context.Context, log *slog.Logger) {
 	if ctx.Err() != nil {
 		return
 	}
-	why := ""
+	reason := ""
 	if err != nil {
-		why = err.Error()
+		reason = err.Error()
 	}
-	if why != "" && why != j.failed {
+	if reason != "" && reason != j.failed {
 		log.Warn("retention job failed; retrying", "job", j.name, "error", err)
 	}
-	j.failed = why
+	j.failed = reason
 }

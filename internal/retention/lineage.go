@@ -45,7 +45,7 @@ func (o *output) erasesOthers() bool { return o.followed && !o.exclusive }
 
 // outputs returns the outputs of a topic, sorted by name. After an error, the list is incomplete.
 func (l *Lineage) outputs(ctx context.Context, input string) (all []output, err error) {
-	found, written := l.declaredOutputs(input)
+	found, written := l.configuredOutputs(input)
 	for _, topic := range l.Topics() {
 		if topic == input || found[topic] != nil {
 			continue
@@ -64,9 +64,9 @@ func (l *Lineage) outputs(ctx context.Context, input string) (all []output, err 
 	return all, err
 }
 
-// declaredOutputs returns the outputs of a topic according to the retained versions of the sources. written holds the
+// configuredOutputs returns the outputs of a topic according to the retained versions of the sources. written holds the
 // output topics of all those versions, whatever their input.
-func (l *Lineage) declaredOutputs(input string) (found map[string]*output, written map[string]bool) {
+func (l *Lineage) configuredOutputs(input string) (found map[string]*output, written map[string]bool) {
 	found, written = map[string]*output{}, map[string]bool{}
 	shared, rekeying := map[string]bool{}, map[string]bool{}
 	for _, r := range l.Sources() {

@@ -27,7 +27,7 @@ func TestListingWaitsForEveryShard(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			testkit.VirtualTime(t, func(t *testing.T) {
 				round := -1
-				s := NewErasures(&Retention{}, ErasureOptions{Others: func(context.Context, string, []byte) []peer.Result[peer.Raw] {
+				s := NewErasures(&Retention{}, ErasureOptions{CallPeers: func(context.Context, string, []byte) []peer.Result[peer.Raw] {
 					round = min(round+1, len(c.rounds)-1)
 					return c.rounds[round]
 				}})

@@ -35,7 +35,7 @@ func BenchmarkManySegments(b *testing.B) {
 		x.o.Dir, x.o.IndexDir = filepath.Join(*manyDir, "log"), filepath.Join(*manyDir, "index")
 		x.open()
 	}
-	x.w.Rules["keys"] = Rule{Newest: true}
+	x.w.Rules["keys"] = Policy{Newest: true}
 	for n := x.s.Status().Segments; n < *manySegments; n = x.s.Status().Segments {
 		x.beat(n, min(*manySegments, n+500))
 		x.round(2 * time.Minute)
@@ -91,17 +91,17 @@ func (x *fixture) shrink() {
 
 func (x *fixture) measure(b *testing.B) {
 	took := func(what string, n int, do func()) {
-		began := cpuTime()
+		startedAt := cpuTime()
 		for range n {
 			do()
 		}
-		b.ReportMetric((cpuTime()-began).Seconds()*1000/float64(n), what+"-ms")
+		b.ReportMetric((cpuTime()-startedAt).Seconds()*1000/float64(n), what+"-ms")
 	}
 	if err := x.s.Close(); err != nil {
 		b.Fatal(err)
 	}
 	took("open", 1, x.open)
-	x.w.Rules["keys"] = Rule{Newest: true}
+	x.w.Rules["keys"] = Policy{Newest: true}
 	took("first-round", 1, func() { x.round(time.Minute) })
 	took("read", 1, func() { x.readAll("keys") })
 	took("other-topic", 1, func() { x.readAll("nowhere") })

@@ -19,10 +19,10 @@ import (
 type modelEvent struct {
 	id string // empty for a tombstone
 	// folded is the stream's state after this event. carried is set if its commit stores that state as a snapshot.
-	folded  string
-	carried bool
-	// replaced means that the event may be compacted. removed means that it must be hidden once the jobs have run.
-	replaced, removed bool
+	folded      string
+	hasSnapshot bool
+	// superseded means that the event may be compacted. removed means that it must be hidden once the jobs have run.
+	superseded, removed bool
 }
 
 // modelStream is a stream that starts at revision 1.
@@ -69,7 +69,7 @@ func (s *modelStream) folded() string {
 
 // wrote records an event and marks the events that it supersedes.
 func (s *modelStream) wrote(id string, carried bool) {
-	one := modelEvent{id: id, carried: carried}
+	one := modelEvent{id: id, hasSnapshot: carried}
 	if id != "" {
 		one.folded = foldID(s.folded(), id)
 	}
@@ -77,7 +77,7 @@ func (s *modelStream) wrote(id string, carried bool) {
 	last := len(s.all) - 1
 	if s.topic == "states" {
 		for states := 0; last >= 0; last-- {
-			if s.all[last].carried {
+			if s.all[last].hasSnapshot {
 				if states++; states == 2 {
 					break
 				}
@@ -85,7 +85,7 @@ func (s *modelStream) wrote(id string, carried bool) {
 		}
 	}
 	for i := 0; i < last && s.topic != "all"; i++ {
-		s.all[i].replaced = true
+		s.all[i].superseded = true
 	}
 }
 
@@ -139,8 +139,8 @@ func (m *model) checkBeats() (n int) {
 	return n
 }
 
-// repeat retries an old event. It is written again if it has been removed.
-func (m *model) repeat(s *modelStream) {
+// retry retries an old event. It is written again if it has been removed.
+func (m *model) retry(s *modelStream) {
 	if len(s.all) == 0 {
 		return
 	}
@@ -149,10 +149,10 @@ func (m *model) repeat(s *modelStream) {
 		return
 	}
 	o, err := m.w.Log.Append(m.t.Context(), event.NewSystem(s.topic, s.key, event.Expect{}, m.eventOf(one.id), nil))
-	if m.logStep("repeat %s of %s: %t, %v", one.id, s, o.Repeated, err); err != nil {
+	if m.logStep("repeat %s of %s: %t, %v", one.id, s, o.Duplicate, err); err != nil {
 		m.fail("a retry failed")
 	}
-	if !o.Repeated {
+	if !o.Duplicate {
 		s.wrote(one.id, false)
 	}
 }
@@ -188,7 +188,7 @@ func (m *model) removeEvent(s *modelStream) {
 	}
 	w := eraseRequest{Topic: s.topic, Key: s.key, Event: one.id, Erase: true}
 	if s.topic == "states" {
-		w.Reads = &event.States{Type: "order", Versions: []uint32{3}}
+		w.Reads = &event.SnapshotSelector{Type: "order", Versions: []uint32{3}}
 	}
 	e, _, err := m.w.execute(m.t.Context(), &w)
 	if m.logStep("remove event %s of %s: %+v, %v", one.id, s, e, err); err == nil && e.First > 0 {
@@ -204,9 +204,9 @@ func (m *model) restart() {
 	if err := m.s.Close(); err != nil {
 		m.fail("%v", err)
 	}
-	rules := m.w.Rules
+	policies := m.w.Rules
 	m.open()
-	m.w.Rules = rules
+	m.w.Rules = policies
 }
 
 // check reads and loads every stream. If removed is set, all requested removals must have taken effect.
@@ -222,7 +222,7 @@ func (m *model) check(removed bool) {
 			switch at := uint64(i + 1); {
 			case there[at] && one.removed && removed:
 				m.fail("%s has revision %d, which was removed", s, at)
-			case !there[at] && !one.removed && (!one.replaced || i == len(s.all)-1):
+			case !there[at] && !one.removed && (!one.superseded || i == len(s.all)-1):
 				m.fail("%s has lost revision %d", s, at)
 			}
 		}
@@ -240,8 +240,8 @@ func (m *model) check(removed bool) {
 func (m *model) load(s *modelStream, at int) {
 	m.t.Helper()
 	state, spec := "", event.LoadSpec{
-		Topic: []byte(s.topic), Key: []byte(s.key), AtMost: uint64(at), Bytes: 2000,
-		Accept: event.States{Type: "order", Versions: []uint32{3}},
+		Topic: []byte(s.topic), Key: []byte(s.key), MaxRevision: uint64(at), MaxBytes: 2000,
+		Accept: event.SnapshotSelector{Type: "order", Versions: []uint32{3}},
 	}
 	for more := true; more; {
 		l, err := m.s.Load(m.t.Context(), spec)
@@ -251,8 +251,8 @@ func (m *model) load(s *modelStream, at int) {
 		if err != nil {
 			m.fail("%s cannot be loaded at revision %d: %v", s, at, err)
 		}
-		if l.Carried != nil {
-			state = string(l.Carried.Data)
+		if l.Snapshot != nil {
+			state = string(l.Snapshot.Data)
 		}
 		for _, recorded := range l.Events {
 			var v eventwire.View
@@ -281,9 +281,9 @@ func TestModel(t *testing.T) {
 			}
 		}
 		at := m.clock.Now().Add(10_000 * time.Hour)
-		m.w.Rules["newest"] = Rule{Newest: true, After: time.Hour, ForcedAt: at}
-		m.w.Rules["states"] = Rule{State: State{Type: "order", Version: 3}, Spares: 1, After: time.Hour, ForcedAt: at}
-		m.w.Rules["beats"] = Rule{Age: time.Hour, ForcedAt: at}
+		m.w.Rules["newest"] = Policy{Newest: true, After: time.Hour, ForcedAt: at}
+		m.w.Rules["states"] = Policy{State: State{Type: "order", Version: 3}, Spares: 1, After: time.Hour, ForcedAt: at}
+		m.w.Rules["beats"] = Policy{Age: time.Hour, ForcedAt: at}
 		for range 300 {
 			if m.r.IntN(3) == 0 {
 				m.beat()
@@ -297,7 +297,7 @@ func TestModel(t *testing.T) {
 			case n < 85:
 				m.removeEvent(s)
 			case n < 90:
-				m.repeat(s)
+				m.retry(s)
 			case n < 92:
 				m.restart()
 				m.check(false)

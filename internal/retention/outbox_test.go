@@ -11,9 +11,9 @@ import (
 )
 
 // actionReader returns the reader of a kind's actions, which has delivered those up to an offset except the held ones.
-func actionReader(position uint64, held ...Held) []Waiting {
-	return []Waiting{{
-		Kind: "subscription", Name: "@actions.payment", Actions: true, Hold: time.Hour, Position: position, Held: held,
+func actionReader(position uint64, held ...ParkedEvent) []LaggingReader {
+	return []LaggingReader{{
+		Kind: "subscription", Name: "@actions.payment", Actions: true, Hold: time.Hour, Position: position, Parked: held,
 		Reads: func(topic string) bool { return topic == event.Outbox },
 	}}
 }
@@ -26,7 +26,7 @@ func outboxEvent(id int) *event.Commit {
 func TestTrimKeepsPendingActions(t *testing.T) {
 	testkit.Slow(t, "writes and rewrites many segments")
 	for _, parked := range []bool{false, true} {
-		r := newRig(t)
+		r := newTrimFixture(t)
 		r.append("beats", 1000)
 		o, err := r.f.Log.Append(t.Context(), outboxEvent(1))
 		if err != nil {
@@ -34,19 +34,19 @@ func TestTrimKeepsPendingActions(t *testing.T) {
 		}
 		r.append("beats", 1000)
 		if r.readers = actionReader(o.Position.Offset - 1); parked {
-			r.readers = actionReader(5000, Held{Offset: o.Position.Offset, Topic: event.Outbox, Key: "pair"})
+			r.readers = actionReader(5000, ParkedEvent{Offset: o.Position.Offset, Topic: event.Outbox, Key: "pair"})
 		}
-		r.rules["beats"] = Rule{Events: 100, ForcedAt: noon.Add(1000 * day)}
+		r.policies["beats"] = Policy{Events: 100, ForcedAt: noon.Add(1000 * day)}
 		var s Status
 		for range 4 {
 			r.settle()
 			r.clock.Advance(100 * day)
 			s = r.round()
 		}
-		if cut := r.s.Cut().Offset; cut < 2 || cut > o.Position.Offset || r.events("beats") > 700 {
+		if cut := r.s.TrimPoint().Offset; cut < 2 || cut > o.Position.Offset || r.events("beats") > 700 {
 			t.Fatalf("parked = %v: the log starts at offset %d and has %d events; the action is at offset %d", parked, cut, r.events("beats"), o.Position.Offset)
 		}
-		if len(s.Holders) != 1 || s.Holders[0].Name != "@actions.payment" || !s.Holders[0].Until.IsZero() || s.Holders[0].Bytes == 0 {
+		if len(s.Blockers) != 1 || s.Blockers[0].Name != "@actions.payment" || !s.Blockers[0].Until.IsZero() || s.Blockers[0].Bytes == 0 {
 			t.Errorf("parked = %v: the status is %+v", parked, s)
 		}
 	}
@@ -57,7 +57,7 @@ func (x *fixture) makeRemovalWorthwhile() {
 	for i := range 250 {
 		x.put("beats", "a", fmt.Sprint(x.clock.Now().Unix(), i), 800, nil)
 	}
-	x.w.Rules["beats"] = Rule{Newest: true, ForcedAt: x.clock.Now().Add(time.Second)}
+	x.w.Rules["beats"] = Policy{Newest: true, ForcedAt: x.clock.Now().Add(time.Second)}
 }
 
 func TestCompactionKeepsPendingAndRecentActions(t *testing.T) {
@@ -68,13 +68,13 @@ func TestCompactionKeepsPendingAndRecentActions(t *testing.T) {
 	}
 	for _, c := range []struct {
 		name    string
-		readers []Waiting
+		readers []LaggingReader
 		step    time.Duration
 		want    []uint64
 	}{
 		{"recent", nil, time.Hour, []uint64{1, 2, 3}},
 		{"undelivered", actionReader(0), 30 * day, []uint64{1, 2, 3}},
-		{"parked", actionReader(1<<40, Held{Offset: 1, Topic: event.Outbox, Key: "pair"}), 30 * day, []uint64{1, 2, 3}},
+		{"parked", actionReader(1<<40, ParkedEvent{Offset: 1, Topic: event.Outbox, Key: "pair"}), 30 * day, []uint64{1, 2, 3}},
 		{"delivered", nil, time.Hour, []uint64{3}},
 	} {
 		x.readers = c.readers
@@ -111,15 +111,15 @@ func TestCommandIDOutlivesItsActions(t *testing.T) {
 	}
 	testkit.Eventually(t, "the first segment is rewritten", func() bool {
 		x.round(time.Second)
-		portions, err := x.s.Portions()
-		return err == nil && portions[0].Generation > 0
+		stats, err := x.s.SegmentStats()
+		return err == nil && stats[0].Generation > 0
 	})
 	if got := x.revisions(event.Timers, "t"); !slices.Equal(got, []uint64{2}) {
 		t.Fatalf("the timer events %v remain", got)
 	}
 	for _, retry := range []*event.Commit{decision(), decision(timer("1")), decision(timer("3"), outboxEvent(1))} {
 		o, err := x.w.Log.Append(t.Context(), retry)
-		if err != nil || !o.Repeated || o.Reply == nil || len(o.Streams) != len(retry.Streams) || o.Position.Offset != o.Streams[0].LastOffset {
+		if err != nil || !o.Duplicate || o.Reply == nil || len(o.Streams) != len(retry.Streams) || o.Position.Offset != o.Streams[0].LastOffset {
 			t.Errorf("a retry with %d streams has the outcome %+v, %v", len(retry.Streams), o, err)
 		}
 	}

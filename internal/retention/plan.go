@@ -16,7 +16,7 @@ const minAge = time.Minute
 // segmentInfo describes a segment and each topic's usage of it. It omits system topics; see outbox.go for the one
 // that can block deletion.
 type segmentInfo struct {
-	shard.Portion
+	shard.SegmentStats
 	topics map[string]usage
 	// others counts the events of topics without a policy, in the open segment only.
 	others uint64
@@ -35,32 +35,32 @@ type logState struct {
 	now time.Time
 	// safeNow is a lower bound for the current time, against which ages are measured. It is earlier than now while the
 	// clock may be ahead.
-	safeNow time.Time
-	rules   map[string]Rule
+	safeNow  time.Time
+	policies map[string]Policy
 	// segments lists the log's segments, oldest first, except the settled ones (see settledSegments). The last one is
 	// open, and nothing is deleted from it.
-	segments []segmentInfo
-	portions []shard.Portion // all segments
-	size     int64           // of all segments
-	window   event.Settings  // defines the deduplication window
+	segments    []segmentInfo
+	allSegments []shard.SegmentStats // all segments
+	size        int64                // of all segments
+	window      event.Settings       // defines the deduplication window
 }
 
 // Reasons why no more of a topic's events can be deleted.
 const (
-	WhyEverything = "keeps everything"
-	WhyLimit      = "limit not reached"
-	WhyNew        = "rule is new"
-	WhyClock      = "clock is not steady"
-	WhyWindow     = "ids are remembered"
-	WhySegment    = "segment has newer events"
-	WhyUpgrade    = "cluster upgrade is incomplete"
-	whyHeld       = "held back by " // followed by the name of the blocker
+	ReasonKeepsEverything   = "keeps everything"
+	ReasonLimitNotReached   = "limit not reached"
+	ReasonNewPolicy         = "rule is new"
+	ReasonClockUntrusted    = "clock is not steady"
+	ReasonDedupWindow       = "ids are remembered"
+	ReasonNewerEvents       = "segment has newer events"
+	ReasonUpgradeIncomplete = "cluster upgrade is incomplete"
+	reasonBlockedBy         = "held back by " // followed by the name of the blocker
 )
 
 // deletable returns the number of leading segments in which a topic's policy keeps no events, and the reason why it
 // keeps those in the next.
-func (p *logState) deletable(topic string) (n int, why string) {
-	rule, ruled := p.rules[topic]
+func (p *logState) deletable(topic string) (n int, reason string) {
+	policy, hasPolicy := p.policies[topic]
 	var rest usage
 	for i := range p.segments {
 		s := p.segments[i].topics[topic]
@@ -72,17 +72,17 @@ func (p *logState) deletable(topic string) (n int, why string) {
 		switch {
 		case !has:
 			continue
-		case !ruled || !rule.limited():
-			return i, WhyEverything
+		case !hasPolicy || !policy.limited():
+			return i, ReasonKeepsEverything
 		}
-		if why := p.keepReason(&rule, &p.segments[i], s, rest); why != "" {
-			return i, why
+		if reason := p.keepReason(&policy, &p.segments[i], s, rest); reason != "" {
+			return i, reason
 		}
-		if !p.now.Before(rule.From) {
+		if !p.now.Before(policy.EffectiveFrom) {
 			continue
 		}
-		if before := rule.Before; before == nil || !before.limited() || p.keepReason(before, &p.segments[i], s, rest) != "" {
-			return i, WhyNew
+		if before := policy.Previous; before == nil || !before.limited() || p.keepReason(before, &p.segments[i], s, rest) != "" {
+			return i, ReasonNewPolicy
 		}
 	}
 	return len(p.segments), ""
@@ -90,10 +90,10 @@ func (p *logState) deletable(topic string) (n int, why string) {
 
 // keepReason returns the reason why a policy keeps a topic's events in a segment, or "" if they may be deleted. rest is
 // the topic's usage in all later segments.
-func (p *logState) keepReason(r *Rule, s *segmentInfo, has, rest usage) string {
-	ended := p.now.Sub(time.Unix(0, s.Ends))
+func (p *logState) keepReason(r *Policy, s *segmentInfo, has, rest usage) string {
+	ended := p.now.Sub(time.Unix(0, s.LastTime))
 	if ended < minAge {
-		return WhyLimit
+		return ReasonLimitNotReached
 	}
 	if r.Events > 0 && rest.events >= r.Events || r.Bytes > 0 && rest.bytes >= r.Bytes {
 		return ""
@@ -101,21 +101,21 @@ func (p *logState) keepReason(r *Rule, s *segmentInfo, has, rest usage) string {
 	switch {
 	case r.Age == 0 || ended < r.Age:
 		if p.limitExceededWithin(r, s, usage{has.events + rest.events, has.bytes + rest.bytes}) {
-			return WhySegment
+			return ReasonNewerEvents
 		}
-		return WhyLimit
-	case p.safeNow.Sub(time.Unix(0, s.Ends)) < r.Age:
-		return WhyClock
+		return ReasonLimitNotReached
+	case p.safeNow.Sub(time.Unix(0, s.LastTime)) < r.Age:
+		return ReasonClockUntrusted
 	case p.inDedupWindow(s, ended):
-		return WhyWindow
+		return ReasonDedupWindow
 	}
 	return ""
 }
 
 // limitExceededWithin reports whether a limit falls inside a segment. left is the topic's usage in this and all later
 // segments.
-func (p *logState) limitExceededWithin(r *Rule, s *segmentInfo, left usage) bool {
-	return r.Events > 0 && left.events > r.Events || r.Bytes > 0 && left.bytes > r.Bytes || r.Age > 0 && p.now.Sub(time.Unix(0, s.Begins)) >= r.Age
+func (p *logState) limitExceededWithin(r *Policy, s *segmentInfo, left usage) bool {
+	return r.Events > 0 && left.events > r.Events || r.Bytes > 0 && left.bytes > r.Bytes || r.Age > 0 && p.now.Sub(time.Unix(0, s.FirstTime)) >= r.Age
 }
 
 // inDedupWindow reports whether a segment's event IDs may still be in the deduplication window. If those events were
@@ -151,9 +151,9 @@ type trimPlan struct {
 	expired, released map[string]int
 	// segments is the number of leading segments that all topics have released, which can be deleted whole.
 	segments int
-	holders  []Blocker         // the readers that block the deletion of expired events
+	blockers []Blocker         // the readers that block the deletion of expired events
 	reasons  map[string]string // by topic, the reason why no more is deleted
-	forever  bool              // set if some topic keeps all events
+	keepsAll bool              // set if some topic keeps all events
 }
 
 // Blocker is a reader that blocks the deletion of expired or superseded events.
@@ -164,8 +164,8 @@ type Blocker struct {
 	Bytes int64  `json:"bytes"`
 	// Topic names the topic whose expired events are blocked. Older releases leave it empty.
 	Topic string `json:"topic,omitempty"`
-	// Replaced is set instead of Topic if the topic's compaction is blocked, in which case the size is not reported.
-	Replaced string `json:"replaced,omitempty"`
+	// CompactedTopic is set instead of Topic if the topic's compaction is blocked, in which case the size is not reported.
+	CompactedTopic string `json:"replaced,omitempty"`
 	// Since is the recorded time of the first blocked event. Until is when the reader's retention hold expires, or zero
 	// if it never does.
 	Since time.Time `json:"since"`
@@ -177,11 +177,11 @@ func (p *logState) plan(readers []blocker) trimPlan {
 	open := len(p.segments) - 1
 	c := trimPlan{segments: open, expired: map[string]int{}, reasons: map[string]string{}}
 	for name := range p.topics() {
-		n, why := p.deletable(name)
-		if c.expired[name] = min(n, open); why == WhyEverything {
-			c.forever = true
+		n, reason := p.deletable(name)
+		if c.expired[name] = min(n, open); reason == ReasonKeepsEverything {
+			c.keepsAll = true
 		} else {
-			c.reasons[name] = why
+			c.reasons[name] = reason
 		}
 	}
 	c.released = maps.Clone(c.expired)
@@ -194,11 +194,11 @@ func (p *logState) plan(readers []blocker) trimPlan {
 		if !p.hasEvents(r.topic, n, c.expired[r.topic]) {
 			continue
 		}
-		c.holders = append(c.holders, Blocker{
+		c.blockers = append(c.blockers, Blocker{
 			Kind: r.Kind, Name: r.Name, Topic: r.topic, Bytes: p.topicBytes(r.topic, n, c.expired[r.topic]), Since: r.since, Until: r.until,
 		})
 		if n < c.released[r.topic] {
-			c.released[r.topic], c.reasons[r.topic] = n, whyHeld+r.Kind+" "+r.Name
+			c.released[r.topic], c.reasons[r.topic] = n, reasonBlockedBy+r.Kind+" "+r.Name
 		}
 	}
 	for _, n := range c.released {

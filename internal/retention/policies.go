@@ -16,7 +16,7 @@ type Policies struct {
 	mu               sync.Mutex
 	resourcesChanged <-chan struct{}
 	layoutChanged    <-chan struct{}
-	byShard          map[uint32]map[string]Rule
+	byShard          map[uint32]map[string]Policy
 	ids              map[string]bool // IDs of all existing resources
 }
 
@@ -24,7 +24,7 @@ type Policies struct {
 func NewPolicies(m *meta.Meta) *Policies { return &Policies{meta: m} }
 
 // ForShard returns the retention rules for a shard, keyed by topic, and a channel that is closed when resources change.
-func (p *Policies) ForShard(shard uint32) (map[string]Rule, <-chan struct{}) {
+func (p *Policies) ForShard(shard uint32) (map[string]Policy, <-chan struct{}) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.refresh()
@@ -36,25 +36,25 @@ func (p *Policies) refresh() {
 	if p.resourcesChanged != nil && !closed(p.resourcesChanged) && !closed(p.layoutChanged) {
 		return
 	}
-	all, _, declared := p.meta.Declared("")
+	all, _, declared := p.meta.Resources("")
 	topics, laid := p.meta.TopicShards()
 	p.resourcesChanged, p.layoutChanged = declared, laid
-	p.byShard, p.ids = map[uint32]map[string]Rule{}, map[string]bool{}
+	p.byShard, p.ids = map[uint32]map[string]Policy{}, map[string]bool{}
 	for i := range all {
 		r := &all[i]
 		p.ids[r.ID] = true
 		if r.Kind != resource.KindTopic {
 			continue
 		}
-		rule := RuleOf(r, len(topics[r.Name]))
+		policy := PolicyOf(r, len(topics[r.Name]))
 		for _, shard := range topics[r.Name] {
-			if rule == nil {
+			if policy == nil {
 				continue
 			}
 			if p.byShard[shard] == nil {
-				p.byShard[shard] = map[string]Rule{}
+				p.byShard[shard] = map[string]Policy{}
 			}
-			p.byShard[shard][r.Name] = *rule
+			p.byShard[shard][r.Name] = *policy
 		}
 	}
 }
@@ -88,7 +88,7 @@ func (p *Policies) Compaction(kind string) (kept entity.Compaction) {
 		return kept
 	}
 	if t, err := r.Topic(); err == nil && t.Keep != nil {
-		kept.Newest = t.Keep.Newest
+		kept.NewestOnly = t.Keep.Newest
 		kept.State, kept.Version = t.Keep.StateType()
 	}
 	return kept

@@ -48,7 +48,7 @@ const (
 
 // ListErasures returns erasure receipts.
 func (s *Erasures) ListErasures(ctx context.Context, q *gestav1.ListErasuresRequest) (*gestav1.ListErasuresResponse, error) {
-	place, err := s.topic(ctx, q.GetTopic())
+	info, err := s.topic(ctx, q.GetTopic())
 	if err != nil {
 		return nil, err
 	}
@@ -56,7 +56,7 @@ func (s *Erasures) ListErasures(ctx context.Context, q *gestav1.ListErasuresRequ
 		return nil, errs.New(errs.TooLarge, "cannot list erasures: limit must be at most %d, and at most %d keys can be given", maxPage, maxErasuresPerCall)
 	}
 	p := listRequest{Topic: q.GetTopic(), Keys: q.GetKeys(), After: q.GetAfter(), Limit: cmp.Or(int(q.GetLimit()), defaultPage), Coverage: true}
-	all, err := s.listShards(ctx, p, place.Shards)
+	all, err := s.listShards(ctx, p, info.Shards)
 	if err != nil {
 		return nil, err
 	}
@@ -78,10 +78,10 @@ func (s *Erasures) ListErasures(ctx context.Context, q *gestav1.ListErasuresRequ
 // listShards lists the erasures of all nodes. It retries until the leader of each given shard has responded, because a
 // partial list would deny that an erasure exists.
 func (s *Erasures) listShards(ctx context.Context, q listRequest, shards []uint32) ([]eraseResult, error) {
-	ctx, cancel := context.WithTimeout(ctx, leaderWait)
+	ctx, cancel := context.WithTimeout(ctx, leaderTimeout)
 	defer cancel()
 	for {
-		answers, err := askAll(ctx, s, methodList, q, s.handleList)
+		answers, err := fanOutByNode(ctx, s, methodList, q, s.handleList)
 		if err != nil {
 			return nil, err
 		}
@@ -199,7 +199,7 @@ func (w *Worker) listFrom(ctx context.Context, q *listRequest, prefix string, al
 // collectFileProgress asks every node for its fileProgress.
 func (s *Erasures) collectFileProgress(ctx context.Context) map[string]fileProgress {
 	all := map[string]fileProgress{s.o.Self: s.localProgress(ctx)}
-	for _, f := range methodFiles.Collect(ctx, s.o.Others, peer.Empty{}) {
+	for _, f := range methodFiles.Collect(ctx, s.o.CallPeers, peer.Empty{}) {
 		all[f.Node] = f
 	}
 	return all
@@ -233,8 +233,8 @@ func (s *Erasures) collectClusterState(ctx context.Context, all []eraseResult) *
 // receipt returns the state of an erasure and the parties that may still have its events.
 func (o *clusterState) receipt(f *eraseResult) (state string, holders []Holder) {
 	for _, node := range o.replicas[f.Shard] {
-		if why := f.nodeCopyReason(node, o.files); why != "" {
-			holders = append(holders, Holder{HolderNode, node, why})
+		if reason := f.nodeCopyReason(node, o.files); reason != "" {
+			holders = append(holders, Holder{HolderNode, node, reason})
 		}
 	}
 	switch {
@@ -255,8 +255,8 @@ func (o *clusterState) receipt(f *eraseResult) (state string, holders []Holder) 
 	for i := range o.readers {
 		r := &o.readers[i]
 		known := func(h Holder) bool { return h.Kind == r.Kind && h.Name == r.Name }
-		if why := f.readerCopyReason(r); why != "" && !slices.ContainsFunc(holders, known) {
-			holders = append(holders, Holder{r.Kind, r.Name, why})
+		if reason := f.readerCopyReason(r); reason != "" && !slices.ContainsFunc(holders, known) {
+			holders = append(holders, Holder{r.Kind, r.Name, reason})
 		}
 	}
 	for _, node := range slices.Sorted(maps.Keys(o.files)) {
@@ -274,7 +274,7 @@ func (f *eraseResult) readerCopyReason(r *Reader) string {
 		return ""
 	case f.Event != "":
 		return "may have received the event and is not notified of its erasure; clean up its output manually"
-	case r.Holds != nil && r.Holds(f.Topic, f.Key):
+	case r.HasParked != nil && r.HasParked(f.Topic, f.Key):
 		return fmt.Sprintf("the stream is parked after a failed event; run \"gesta subscriptions replay %s %s\" to deliver the deletion", r.Name,
 			usertext.ShellWord(f.Topic+"/"+f.Key))
 	case !had:
@@ -282,7 +282,7 @@ func (f *eraseResult) readerCopyReason(r *Reader) string {
 	case f.precedes(r.Restarted):
 		return "was restarted after the deletion was requested and may have skipped it; " + r.Remedy
 	}
-	return r.Remains
+	return r.Residue
 }
 
 // precedes reports whether the stream may have been deleted before a restart, whose time has millisecond precision.

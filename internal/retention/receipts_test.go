@@ -24,14 +24,14 @@ func TestReaderCopyReason(t *testing.T) {
 		want string
 	}{
 		{&stream, Reader{Shard: 3, Offset: 10}, ""},
-		{&stream, Reader{Shard: 3, Offset: 10, Remains: "look there"}, "look there"},
-		{&stream, Reader{Shard: 3, Offset: 9, Remains: "look there"}, "has not reached the deletion"},
-		{&stream, Reader{Shard: 3, Offset: 10, Name: "table", Holds: holds}, "gesta subscriptions replay table people/1"},
+		{&stream, Reader{Shard: 3, Offset: 10, Residue: "look there"}, "look there"},
+		{&stream, Reader{Shard: 3, Offset: 9, Residue: "look there"}, "has not reached the deletion"},
+		{&stream, Reader{Shard: 3, Offset: 10, Name: "table", HasParked: holds}, "gesta subscriptions replay table people/1"},
 		{&stream, Reader{Shard: 3, Offset: 10, Restarted: requested.Truncate(time.Millisecond), Remedy: "rebuild"}, "may have skipped it; rebuild"},
 		{&stream, Reader{Shard: 3, Offset: 10, Restarted: requested.Add(-time.Minute)}, ""},
 		{&repeated, Reader{Shard: 3, Offset: 10, Restarted: requested.Add(-time.Minute)}, "may have skipped it"},
 		{&stream, Reader{Shard: 4}, ""},
-		{&single, Reader{Shard: 3, Offset: 9, Remains: "look there"}, ""},
+		{&single, Reader{Shard: 3, Offset: 9, Residue: "look there"}, ""},
 		{&single, Reader{Shard: 3, Offset: 10}, "may have received the event"},
 	} {
 		c.r.Reads = reads

@@ -16,13 +16,13 @@ import (
 
 // findReimports determines the sources that may import the streams again that the requests erase on this node. It must
 // be called before the streams are read, so that an erasure covers all that a source has imported while catching up.
-func (s *Erasures) findReimports(ctx context.Context, place *Place, requests []eraseRequest) error {
+func (s *Erasures) findReimports(ctx context.Context, info *TopicInfo, requests []eraseRequest) error {
 	if s.o.Reimports == nil || !requests[0].erasesStream() {
 		return nil
 	}
 	var earlier []string
 	for i := range requests {
-		w := s.r.workers.get(place.ShardOf(requests[i].Key))
+		w := s.r.workers.get(info.ShardOf(requests[i].Key))
 		if w == nil {
 			continue
 		}

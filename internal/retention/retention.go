@@ -18,15 +18,15 @@ type Log interface {
 	Append(ctx context.Context, commit *event.Commit) (event.Outcome, error)
 	Submit(calls []*event.Call)
 	Read(ctx context.Context, spec event.ReadSpec) (event.Reader, error)
-	Load(ctx context.Context, spec event.LoadSpec) (event.Loaded, error)
+	Load(ctx context.Context, spec event.LoadSpec) (event.LoadResult, error)
 	Head(ctx context.Context, topic, key []byte) (event.Head, position.Position, error)
 	Streams(topic, prefix, after []byte, hasAfter bool, limit int) (streams []event.StreamHead, more bool, err error)
 }
 
 // Options configures a Retention.
 type Options struct {
-	// Rules returns the policies of a shard's topics, by topic. The channel is closed when they may have changed.
-	Rules func(shard uint32) (all map[string]Rule, changed <-chan struct{})
+	// Policies returns the policies of a shard's topics, by topic. The channel is closed when they may have changed.
+	Policies func(shard uint32) (all map[string]Policy, changed <-chan struct{})
 	// Refresh waits until this node has seen every resource applied before the call. It may be nil if the node is
 	// always up to date.
 	Refresh func(ctx context.Context) error
@@ -36,15 +36,15 @@ type Options struct {
 	// a shared segment. It may be nil.
 	AllowExpiry func(ctx context.Context) error
 	// Readers returns the readers that may not have processed a shard's events up to an offset.
-	Readers func(ctx context.Context, shard uint32, log Log, upTo uint64) ([]Waiting, error)
-	// Carry re-appends the state of a cursor stream, so that its earlier events can be deleted. Forgets reports whether
+	Readers func(ctx context.Context, shard uint32, log Log, upTo uint64) ([]LaggingReader, error)
+	// CarryCursor re-appends the state of a cursor stream, so that its earlier events can be deleted. Forgets reports whether
 	// the stream's owner no longer exists.
-	Carry   func(ctx context.Context, log Log, key string) error
-	Forgets func(key string) bool
-	// Dropped returns the topics that were deleted with their events, and the shards that still have some. Closed
+	CarryCursor      func(ctx context.Context, log Log, key string) error
+	IsOrphanedCursor func(key string) bool
+	// DroppedTopics returns the topics that were deleted with their events, and the shards that still have some. Closed
 	// records that a shard has none left.
-	Dropped func() map[string][]uint32
-	Closed  func(ctx context.Context, topic string, shard uint32) error
+	DroppedTopics func() map[string][]uint32
+	TopicClosed   func(ctx context.Context, topic string, shard uint32) error
 	// CountActions returns the number of an entity's pending timers and undelivered actions. It may be nil.
 	CountActions func(ctx context.Context, sender action.Entity) (uint64, error)
 	Clock        clock.Clock
@@ -61,7 +61,7 @@ type Retention struct {
 	compaction map[uint32]compactionStatus
 }
 
-// New returns a Retention. It is idle until Lead is called.
+// New returns a Retention. It is idle until RunOnLeader is called.
 func New(o Options) *Retention {
 	return &Retention{o: o, status: map[uint32]*Status{}, compaction: map[uint32]compactionStatus{}}
 }
@@ -69,8 +69,8 @@ func New(o Options) *Retention {
 // roundInterval is the longest interval between two rounds.
 const roundInterval = 5 * time.Second
 
-// refreshWait limits how long a job waits for up-to-date policies, so that it does not block the other jobs.
-const refreshWait = 5 * time.Second
+// refreshTimeout limits how long a job waits for up-to-date policies, so that it does not block the other jobs.
+const refreshTimeout = 5 * time.Second
 
 // Worker is the state shared by the jobs of one shard during one term.
 type Worker struct {
@@ -81,7 +81,7 @@ type Worker struct {
 	Shard  *shard.Shard
 	Logger *slog.Logger
 	// Rules holds the policies of the shard's topics for the current round.
-	Rules map[string]Rule
+	Rules map[string]Policy
 
 	parent      *Retention
 	changed     <-chan struct{} // closed when the policies may have changed
@@ -100,12 +100,12 @@ func (w *Worker) wake() {
 	}
 }
 
-// Again schedules the next round no later than the given delay.
-func (w *Worker) Again(in time.Duration) { w.nextRoundIn = min(w.nextRoundIn, in) }
+// ScheduleRound schedules the next round no later than the given delay.
+func (w *Worker) ScheduleRound(in time.Duration) { w.nextRoundIn = min(w.nextRoundIn, in) }
 
-// rulesAreCurrent reports whether the round's policies still apply. After downtime, a node may have stale policies that
+// policiesAreCurrent reports whether the round's policies still apply. After downtime, a node may have stale policies that
 // would delete too much.
-func (w *Worker) rulesAreCurrent(ctx context.Context) (bool, error) {
+func (w *Worker) policiesAreCurrent(ctx context.Context) (bool, error) {
 	if err := w.refresh(ctx); err != nil {
 		return false, err
 	}
@@ -122,19 +122,19 @@ func (w *Worker) refresh(ctx context.Context) error {
 	if w.Refresh == nil {
 		return nil
 	}
-	ctx, cancel := context.WithTimeout(ctx, refreshWait)
+	ctx, cancel := context.WithTimeout(ctx, refreshTimeout)
 	defer cancel()
 	return w.Refresh(ctx)
 }
 
-// Lead runs the jobs on a shard's leader until ctx is done.
-func (r *Retention) Lead(ctx context.Context, number uint32, log Log, replica *shard.Shard) {
+// RunOnLeader runs the jobs on a shard's leader until ctx is done.
+func (r *Retention) RunOnLeader(ctx context.Context, number uint32, log Log, replica *shard.Shard) {
 	w := &Worker{Options: r.o, Number: number, Log: log, Shard: replica, Logger: r.o.Logger.With("shard", number), parent: r, wakeCh: make(chan struct{}, 1)}
 	all := newJobs(w)
 	defer r.workers.add(w)()
-	defer r.forget(number)
+	defer r.dropStatus(number)
 	for ctx.Err() == nil {
-		w.Rules, w.changed = r.o.Rules(number)
+		w.Rules, w.changed = r.o.Policies(number)
 		w.nextRoundIn = roundInterval
 		if r.o.Ready() {
 			for _, j := range all {

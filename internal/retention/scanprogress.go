@@ -17,11 +17,11 @@ const maxScanCheckpoints = 1000
 
 // restoreProgress loads the previous leader's scan progress for the policies that have not changed. The clock tracker
 // must have read the checkpoint already.
-func (c *compactor) restoreProgress(rules map[string]*Rule) {
+func (c *compactor) restoreProgress(policies map[string]*Policy) {
 	c.restored = true
 	for topic, s := range c.tracker.Scans {
-		by := Rule{Newest: s.Newest, State: s.State, Spares: s.Spares, After: s.After}
-		if r := rules[topic]; r != nil && r.sameCompaction(&by) && c.scanned[topic].segment < s.Segment {
+		by := Policy{Newest: s.Newest, State: s.State, Spares: s.Spares, After: s.After}
+		if r := policies[topic]; r != nil && r.sameCompaction(&by) && c.scanned[topic].segment < s.Segment {
 			c.scanned[topic] = scanState{s.Segment, by, r.mode()}
 		}
 	}
@@ -37,6 +37,6 @@ func (c *compactor) saveProgress() {
 		if len(c.tracker.Scans) == maxScanCheckpoints {
 			return
 		}
-		c.tracker.Scans[topic] = scanCheckpoint{at.segment, at.rule.Newest, at.rule.State, at.rule.Spares, at.rule.After}
+		c.tracker.Scans[topic] = scanCheckpoint{at.segment, at.policy.Newest, at.policy.State, at.policy.Spares, at.policy.After}
 	}
 }

@@ -13,13 +13,13 @@ import (
 // Server serves retention status and forecasts. A node handles the shards that it leads and asks the other nodes for
 // the rest.
 type Server struct {
-	local  *Retention
-	others peer.Broadcaster
+	local     *Retention
+	callPeers peer.Broadcaster
 }
 
 // NewServer returns a Server.
-func NewServer(here *Retention, others peer.Broadcaster) *Server {
-	return &Server{local: here, others: others}
+func NewServer(local *Retention, others peer.Broadcaster) *Server {
+	return &Server{local: local, callPeers: others}
 }
 
 // Methods of the RPCs between nodes.
@@ -30,9 +30,9 @@ var (
 
 // forecastRequest is the request of methodForecast.
 type forecastRequest struct {
-	Topic  string         `json:"topic"`
-	Keep   *resource.Keep `json:"keep"`
-	Shards []uint32       `json:"shards"`
+	Topic  string                    `json:"topic"`
+	Keep   *resource.RetentionPolicy `json:"keep"`
+	Shards []uint32                  `json:"shards"`
 }
 
 // ServePeers registers the handlers for other nodes' requests about the shards that this node leads.
@@ -48,17 +48,17 @@ func (s *Server) ServePeers(mux *peer.Mux) {
 
 // Status returns the status of every shard that has a policy and whose leader responds.
 func (s *Server) Status(ctx context.Context) []Status {
-	return mergeShards(s.local.Status(), methodStatus.Collect(ctx, s.others, peer.Empty{}), func(a *Status) uint32 { return a.Shard })
+	return mergeShards(s.local.Status(), methodStatus.Collect(ctx, s.callPeers, peer.Empty{}), func(a *Status) uint32 { return a.Shard })
 }
 
 // Forecast returns the effect of a policy on each of the topic's shards whose leader responds.
-func (s *Server) Forecast(ctx context.Context, topic string, keep *resource.Keep, shards []uint32) ([]Forecast, error) {
-	here, err := s.local.Forecast(ctx, topic, keep, shards)
-	if err != nil || len(here) == len(shards) {
-		return here, err
+func (s *Server) Forecast(ctx context.Context, topic string, keep *resource.RetentionPolicy, shards []uint32) ([]Forecast, error) {
+	local, err := s.local.Forecast(ctx, topic, keep, shards)
+	if err != nil || len(local) == len(shards) {
+		return local, err
 	}
-	others := methodForecast.Collect(ctx, s.others, forecastRequest{topic, keep, shards})
-	return mergeShards(here, others, func(a *Forecast) uint32 { return a.Shard }), nil
+	others := methodForecast.Collect(ctx, s.callPeers, forecastRequest{topic, keep, shards})
+	return mergeShards(local, others, func(a *Forecast) uint32 { return a.Shard }), nil
 }
 
 // mergeShards combines this node's results with those of the others, and returns one per shard, sorted by shard.

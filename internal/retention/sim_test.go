@@ -44,19 +44,19 @@ func TestSimulation(t *testing.T) {
 type simulation struct {
 	*fixture
 	*rand.Rand
-	topics  []string
-	readers []*subscriber
-	kept    []simEvent // retained after the last round, plus later appends
-	heads   map[stream]simEvent
-	last    uint64 // the newest offset seen
-	// portions is the log as it was before the last round.
-	portions []shard.Portion
-	ids      int
-	jumps    []clockJump
-	jumped   time.Time
-	latest   time.Time // the latest safe time so far; events selected then may be removed later
-	ruled    bool      // the worker observed the clock in the last round
-	warned   map[string]bool
+	topics   []string
+	readers  []*subscriber
+	retained []simEvent // retained after the last round, plus later appends
+	heads    map[stream]simEvent
+	last     uint64 // the newest offset seen
+	// segmentStats is the log as it was before the last round.
+	segmentStats  []shard.SegmentStats
+	ids           int
+	jumps         []clockJump
+	jumped        time.Time
+	latest        time.Time // the latest safe time so far; events selected then may be removed later
+	clockObserved bool      // the worker observed the clock in the last round
+	warned        map[string]bool
 	// compacted holds the topics that have had a compaction policy.
 	compacted map[string]bool
 }
@@ -94,9 +94,9 @@ func newSimulation(t *testing.T, seed uint64) *simulation {
 	w := &simulation{fixture: newMemoryFixture(t, l, seed), Rand: rand.New(rand.NewPCG(seed, 1)), heads: map[stream]simEvent{}, warned: map[string]bool{}}
 	w.compacted = map[string]bool{}
 	w.topics = []string{"a", "b", "c"}[:1+w.IntN(3)]
-	w.rig()
+	w.connectWorker()
 	for _, topic := range w.topics {
-		w.declare(topic)
+		w.setPolicy(topic)
 	}
 	if seed%2 == 0 { // no segment can be trimmed
 		w.topics = append(w.topics, forever)
@@ -109,24 +109,24 @@ func newSimulation(t *testing.T, seed uint64) *simulation {
 // forever is a topic that never has a policy.
 const forever = "forever"
 
-// rig connects a worker as the server would.
-func (w *simulation) rig() {
-	rules := w.w.Rules
-	w.w.Readers = func(_ context.Context, _ uint32, _ Log, upTo uint64) (all []Waiting, err error) {
+// connectWorker connects a worker as the server would.
+func (w *simulation) connectWorker() {
+	policies := w.w.Rules
+	w.w.Readers = func(_ context.Context, _ uint32, _ Log, upTo uint64) (all []LaggingReader, err error) {
 		for _, s := range w.readers {
-			if r := s.waiting(upTo); r.Position < upTo || len(r.Held) > 0 {
+			if r := s.waiting(upTo); r.Position < upTo || len(r.Parked) > 0 {
 				all = append(all, r)
 			}
 		}
 		return all, nil
 	}
-	w.w.Forgets = func(key string) bool { return key == "gone/1" }
-	w.w.Carry = func(_ context.Context, _ Log, key string) error {
+	w.w.IsOrphanedCursor = func(key string) bool { return key == "gone/1" }
+	w.w.CarryCursor = func(_ context.Context, _ Log, key string) error {
 		w.cursor(key)
 		return nil
 	}
 	w.w.Logger = slog.New(listener{slog.DiscardHandler, w.warned})
-	w.w.Rules = rules
+	w.w.Rules = policies
 }
 
 func (w *simulation) logf(format string, a ...any) {
@@ -168,29 +168,29 @@ func (w *simulation) step() {
 			w.cursor([]string{"x/1", "x/2", "gone/1"}[w.IntN(3)])
 		}
 	case 6, 7:
-		w.cut(1 + w.IntN(3))
+		w.sealSegments(1 + w.IntN(3))
 	case 8:
 		w.subscribe()
 	case 9, 10, 11:
 		w.advance()
 	case 12:
-		w.declare(w.topics[w.IntN(len(w.topics))])
+		w.setPolicy(w.topics[w.IntN(len(w.topics))])
 	case 13:
 		w.jump()
 	case 14:
 		w.logf("the worker restarts")
-		rules := w.w.Rules
+		policies := w.w.Rules
 		if err := w.s.Close(); err != nil {
 			w.t.Fatal(err)
 		}
 		w.open()
-		w.w.Rules = rules
-		w.rig()
+		w.w.Rules = policies
+		w.connectWorker()
 	case 15:
 		return
 	}
 	for range w.IntN(4) {
-		w.pass([]time.Duration{0, time.Second, 2 * time.Minute, time.Hour, 5 * time.Hour, 30 * time.Hour}[w.IntN(6)])
+		w.advanceTime([]time.Duration{0, time.Second, 2 * time.Minute, time.Hour, 5 * time.Hour, 30 * time.Hour}[w.IntN(6)])
 	}
 }
 
@@ -212,8 +212,8 @@ func (w *simulation) cursor(key string) {
 	w.put(event.Cursors, key, fmt.Sprint(w.ids), 200, whole)
 }
 
-// cut seals segments, all but the first without events.
-func (w *simulation) cut(segments int) {
+// sealSegments seals segments, all but the first without events.
+func (w *simulation) sealSegments(segments int) {
 	w.logf("%d segments are sealed", segments)
 	for range segments {
 		if err := w.s.Remove(w.t.Context(), emptyRemoval); err != nil {
@@ -222,13 +222,13 @@ func (w *simulation) cut(segments int) {
 	}
 }
 
-// declare changes a topic's policy, effective now or in an hour.
-func (w *simulation) declare(topic string) {
+// setPolicy changes a topic's policy, effective now or in an hour.
+func (w *simulation) setPolicy(topic string) {
 	if topic == forever {
 		return
 	}
-	before, ruled := w.w.Rules[topic]
-	r := Rule{Spares: 1}
+	before, hasPolicy := w.w.Rules[topic]
+	r := Policy{Spares: 1}
 	if w.IntN(2) == 0 {
 		r.Age = []time.Duration{time.Minute, time.Hour, 24 * time.Hour}[w.IntN(3)]
 	}
@@ -245,9 +245,9 @@ func (w *simulation) declare(topic string) {
 	case w.IntN(2) == 0:
 		r.ForcedAt = now
 	default:
-		r.From = now.Add(time.Hour)
-		if before.Before = nil; ruled && w.IntN(2) == 0 {
-			r.Before = &before
+		r.EffectiveFrom = now.Add(time.Hour)
+		if before.Previous = nil; hasPolicy && w.IntN(2) == 0 {
+			r.Previous = &before
 		}
 	}
 	if delete(w.w.Rules, topic); r.limited() || r.compacts() {
@@ -260,27 +260,27 @@ func (w *simulation) declare(topic string) {
 func (w *simulation) jump() {
 	off := []time.Duration{-time.Hour, -48 * time.Hour, 2 * time.Hour, 10 * 24 * time.Hour, 365 * 24 * time.Hour}[w.IntN(5)]
 	w.logf("the clock jumps by %s", off)
-	w.pass(0)
+	w.advanceTime(0)
 	w.clock.Advance(off)
-	if w.ruled {
-		w.jumps, w.jumped = append(w.jumps, clockJump{off.Abs(), min(off.Abs(), maxDistrust)}), w.clock.Now()
+	if w.clockObserved {
+		w.jumps, w.jumped = append(w.jumps, clockJump{off.Abs(), min(off.Abs(), maxUntrustedPeriod)}), w.clock.Now()
 	}
-	w.pass(0)
+	w.advanceTime(0)
 }
 
-// pass advances time and runs a round.
-func (w *simulation) pass(d time.Duration) {
+// advanceTime advances time and runs a round.
+func (w *simulation) advanceTime(d time.Duration) {
 	w.t.Helper()
 	w.logf("%s later", d)
 	var left []clockJump
 	for _, j := range w.jumps {
-		if j.Left -= d; j.Left > 0 {
+		if j.Remaining -= d; j.Remaining > 0 {
 			left = append(left, j)
 		}
 	}
-	w.jumps, w.ruled = left, len(w.w.Rules) > 0
-	was := w.kept
-	w.chart()
+	w.jumps, w.clockObserved = left, len(w.w.Rules) > 0
+	was := w.retained
+	w.recordSegments()
 	w.round(d)
 	w.reload()
 	w.checkRemovals(was)

@@ -25,7 +25,7 @@ func (w *simulation) read() error {
 		return err
 	}
 	defer r.Close()
-	w.kept = nil
+	w.retained = nil
 	for {
 		b, err := r.Next(w.t.Context())
 		if errors.Is(err, io.EOF) {
@@ -40,14 +40,14 @@ func (w *simulation) read() error {
 				w.t.Fatal(err)
 			}
 			if !event.IsSystem(v.Topic) {
-				w.take(simEvent{stream{string(v.Topic), string(v.Key)}, v.Offset, v.Revision, time.Unix(0, v.Recorded), int64(len(e))})
+				w.record(simEvent{stream{string(v.Topic), string(v.Key)}, v.Offset, v.Revision, time.Unix(0, v.Recorded), int64(len(e))})
 			}
 		}
 	}
 }
 
-// take records an event and checks that no revision is reused.
-func (w *simulation) take(f simEvent) {
+// record records an event and checks that no revision is reused.
+func (w *simulation) record(f simEvent) {
 	w.t.Helper()
 	if head := w.heads[f.stream]; f.offset > w.last {
 		if f.revision <= head.revision {
@@ -55,11 +55,11 @@ func (w *simulation) take(f simEvent) {
 		}
 		w.heads[f.stream], w.last = f, f.offset
 	}
-	w.kept = append(w.kept, f)
+	w.retained = append(w.retained, f)
 }
 
-// sure returns a lower bound for the current time.
-func (w *simulation) sure() time.Time {
+// safeNow returns a lower bound for the current time.
+func (w *simulation) safeNow() time.Time {
 	now := w.clock.Now()
 	for _, r := range w.w.Rules {
 		if !r.ForcedAt.Before(w.jumped) {
@@ -67,7 +67,7 @@ func (w *simulation) sure() time.Time {
 		}
 	}
 	for _, j := range w.jumps {
-		now = now.Add(-j.Off)
+		now = now.Add(-j.Size)
 	}
 	return now
 }
@@ -77,24 +77,24 @@ func (w *simulation) sure() time.Time {
 func (w *simulation) checkRemovals(was []simEvent) {
 	w.t.Helper()
 	stays := map[uint64]bool{}
-	for _, f := range w.kept {
+	for _, f := range w.retained {
 		stays[f.offset] = true
 	}
-	w.latest = later(w.latest, w.sure())
+	w.latest = later(w.latest, w.safeNow())
 	gone := 0
 	for i, f := range was {
 		if stays[f.offset] {
 			continue
 		}
 		gone++
-		if rule := w.w.Rules[f.topic]; !w.lets(&rule, f, was[i+1:]) {
-			w.t.Fatalf("%v was deleted, but the policy %+v keeps it", f, rule)
+		if policy := w.w.Rules[f.topic]; !w.allowsDeletion(&policy, f, was[i+1:]) {
+			w.t.Fatalf("%v was deleted, but the policy %+v keeps it", f, policy)
 		}
 		for _, s := range w.readers {
 			if !s.wants(f) {
 				continue
 			}
-			if waited := w.sure().Sub(later(f.recorded, s.since)); waited < s.hold {
+			if waited := w.safeNow().Sub(later(f.recorded, s.since)); waited < s.hold {
 				w.t.Fatalf("%v was deleted, but %+v had held it for only %s", f, s, waited)
 			}
 			if !w.warned["subscription "+s.name] {
@@ -103,7 +103,7 @@ func (w *simulation) checkRemovals(was []simEvent) {
 		}
 	}
 	if gone > 0 {
-		w.logf("%d events were deleted, %d remain", gone, len(w.kept))
+		w.logf("%d events were deleted, %d remain", gone, len(w.retained))
 	}
 }
 
@@ -114,17 +114,17 @@ func later(a, b time.Time) time.Time {
 	return b
 }
 
-// lets reports whether a policy allows an event to be deleted, given the events after it.
-func (w *simulation) lets(r *Rule, f simEvent, behind []simEvent) bool {
-	now, sure := w.clock.Now(), w.sure()
-	if now.Before(r.From) {
-		before := r.Before
+// allowsDeletion reports whether a policy allows an event to be deleted, given the events after it.
+func (w *simulation) allowsDeletion(r *Policy, f simEvent, behind []simEvent) bool {
+	now, sure := w.clock.Now(), w.safeNow()
+	if now.Before(r.EffectiveFrom) {
+		before := r.Previous
 		if before == nil {
 			return false
 		}
 		old := *before
-		old.From = time.Time{}
-		if !w.lets(&old, f, behind) {
+		old.EffectiveFrom = time.Time{}
+		if !w.allowsDeletion(&old, f, behind) {
 			return false
 		}
 	}
@@ -140,9 +140,9 @@ func (w *simulation) lets(r *Rule, f simEvent, behind []simEvent) bool {
 			return true
 		}
 	}
-	window := w.s.Window()
+	window := w.s.DedupWindow()
 	const notes = 5 // checkpoints that the round may have written since
-	forgotten := age >= window.IDWindow || w.portions[len(w.portions)-1].LastOffset+notes-f.offset >= window.IDWindowEvents
+	forgotten := age >= window.IDWindow || w.segmentStats[len(w.segmentStats)-1].LastOffset+notes-f.offset >= window.IDWindowEvents
 	return age >= minAge && (r.Events > 0 && events >= r.Events || r.Bytes > 0 && bytes >= r.Bytes || r.Age > 0 && sure.Sub(f.recorded) >= r.Age && forgotten)
 }
 
@@ -151,9 +151,9 @@ const eventOverhead, segmentOverhead = 400, 5000
 
 // segmentOf returns the segment that contained an offset before the last round.
 func (w *simulation) segmentOf(offset uint64) uint64 {
-	for i := range w.portions {
-		if offset <= w.portions[i].LastOffset {
-			return w.portions[i].Segment
+	for i := range w.segmentStats {
+		if offset <= w.segmentStats[i].LastOffset {
+			return w.segmentStats[i].Segment
 		}
 	}
 	return 0
@@ -163,14 +163,14 @@ func (w *simulation) segmentOf(offset uint64) uint64 {
 func (w *simulation) end() {
 	w.readers = nil
 	for range 8 {
-		w.pass(25 * time.Hour)
-		w.pass(2 * time.Minute)
+		w.advanceTime(25 * time.Hour)
+		w.advanceTime(2 * time.Minute)
 	}
-	w.chart()
-	sealed, portions := uint64(0), w.portions
-	for i := range portions {
-		if portions[i].Sealed {
-			sealed = portions[i].LastOffset
+	w.recordSegments()
+	sealed, stats := uint64(0), w.segmentStats
+	for i := range stats {
+		if stats[i].Sealed {
+			sealed = stats[i].LastOffset
 		}
 	}
 	w.checkCompacted(sealed)
@@ -190,8 +190,8 @@ func (w *simulation) end() {
 
 // checkExpired checks that the first segment with events of a topic is open, or has one that the policy keeps.
 func (w *simulation) checkExpired(topic string) {
-	for _, p := range w.portions {
-		in := slices.DeleteFunc(slices.Clone(w.kept), func(f simEvent) bool {
+	for _, p := range w.segmentStats {
+		in := slices.DeleteFunc(slices.Clone(w.retained), func(f simEvent) bool {
 			return f.topic != topic || f.offset < p.FirstOffset || f.offset > p.LastOffset
 		})
 		if len(in) == 0 {
@@ -212,7 +212,7 @@ func (w *simulation) checkResume(was []simEvent) {
 		of := func(all []simEvent) []simEvent {
 			return slices.DeleteFunc(slices.Clone(all), func(f simEvent) bool { return f.topic != topic })
 		}
-		before, kept := of(was), of(w.kept)
+		before, kept := of(was), of(w.retained)
 		w.compacted[topic] = w.compacted[topic] || w.w.Rules[topic].Newest
 		if n, err := w.s.TopicEvents([]byte(topic)); err != nil || n < uint64(len(kept)) || n > uint64(len(kept)) && !w.compacted[topic] {
 			w.t.Fatalf("%s has %d events, but %d are counted: %v", topic, len(kept), n, err)
@@ -232,10 +232,10 @@ func (w *simulation) checkResume(was []simEvent) {
 
 // limitKeeps reports whether the size or count limits keep an event, regardless of time.
 func (w *simulation) limitKeeps(f simEvent) bool {
-	rule := w.w.Rules[f.topic]
-	rule.Newest = false
-	i := slices.Index(w.kept, f)
-	behind := slices.DeleteFunc(slices.Clone(w.kept[i+1:]), func(b simEvent) bool { return b.topic != f.topic })
+	policy := w.w.Rules[f.topic]
+	policy.Newest = false
+	i := slices.Index(w.retained, f)
+	behind := slices.DeleteFunc(slices.Clone(w.retained[i+1:]), func(b simEvent) bool { return b.topic != f.topic })
 	segment := uint64(0)
 	for i := range behind { // their exact size is unknown
 		if behind[i].bytes -= eventOverhead; w.segmentOf(behind[i].offset) != segment {
@@ -243,15 +243,15 @@ func (w *simulation) limitKeeps(f simEvent) bool {
 			behind[i].bytes -= segmentOverhead
 		}
 	}
-	return !w.lets(&rule, f, behind)
+	return !w.allowsDeletion(&policy, f, behind)
 }
 
-// chart records the current segments.
-func (w *simulation) chart() {
+// recordSegments records the current segments.
+func (w *simulation) recordSegments() {
 	w.t.Helper()
 	w.settle()
 	var err error
-	if w.portions, err = w.s.Portions(); err != nil {
+	if w.segmentStats, err = w.s.SegmentStats(); err != nil {
 		w.t.Fatal(err)
 	}
 }
@@ -259,7 +259,7 @@ func (w *simulation) chart() {
 // checkCompacted checks that no event remains that is superseded by an event up to the given offset.
 func (w *simulation) checkCompacted(sealed uint64) {
 	newest := map[stream]simEvent{}
-	for _, f := range slices.Backward(w.kept) {
+	for _, f := range slices.Backward(w.retained) {
 		if f.offset > sealed || f.key == "" || !w.w.Rules[f.topic].Newest {
 			continue
 		}

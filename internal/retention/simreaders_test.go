@@ -12,27 +12,27 @@ type subscriber struct {
 	since    time.Time
 	reads    map[string]bool
 	position uint64
-	parked   map[stream]place
+	parked   map[stream]parkedItem
 }
 
-// place identifies a parked stream or a single parked event.
-type place struct {
+// parkedItem identifies a parked stream or a single parked event.
+type parkedItem struct {
 	simEvent
-	alone bool
+	eventOnly bool
 }
 
 // wants reports whether the subscriber has not received an event.
 func (s *subscriber) wants(f simEvent) bool {
 	at, parked := s.parked[f.stream]
-	return s.reads[f.topic] && (f.offset > s.position || parked && (f.offset == at.offset || f.offset > at.offset && !at.alone))
+	return s.reads[f.topic] && (f.offset > s.position || parked && (f.offset == at.offset || f.offset > at.offset && !at.eventOnly))
 }
 
 // waiting returns the subscriber as the server would report it.
-func (s *subscriber) waiting(upTo uint64) Waiting {
-	r := Waiting{Kind: "subscription", Name: s.name, Hold: s.hold, Since: s.since, Reads: func(topic string) bool { return s.reads[topic] }, Position: s.position}
+func (s *subscriber) waiting(upTo uint64) LaggingReader {
+	r := LaggingReader{Kind: "subscription", Name: s.name, Hold: s.hold, Since: s.since, Reads: func(topic string) bool { return s.reads[topic] }, Position: s.position}
 	for _, at := range s.parked {
 		if at.offset <= upTo {
-			r.Held = append(r.Held, Held{Offset: at.offset, Recorded: at.recorded.UnixNano(), Topic: at.topic, Key: at.key, Alone: at.alone})
+			r.Parked = append(r.Parked, ParkedEvent{Offset: at.offset, Recorded: at.recorded.UnixNano(), Topic: at.topic, Key: at.key, EventOnly: at.eventOnly})
 		}
 	}
 	return r
@@ -47,7 +47,7 @@ func (w *simulation) subscribe() {
 	w.ids++
 	s := &subscriber{
 		name: fmt.Sprint("s", w.ids), hold: []time.Duration{time.Hour, 24 * time.Hour, 7 * 24 * time.Hour}[w.IntN(3)], since: w.clock.Now(), reads: map[string]bool{},
-		parked: map[stream]place{},
+		parked: map[stream]parkedItem{},
 	}
 	for _, topic := range w.topics {
 		s.reads[topic] = w.IntN(3) > 0
@@ -63,11 +63,11 @@ func (w *simulation) advance() {
 		w.subscribe()
 	}
 	s := w.readers[w.IntN(len(w.readers))]
-	portions, err := w.s.Portions()
+	stats, err := w.s.SegmentStats()
 	if err != nil {
 		w.t.Fatal(err)
 	}
-	to, p := w.last, portions[w.IntN(len(portions))]
+	to, p := w.last, stats[w.IntN(len(stats))]
 	switch w.IntN(4) {
 	case 0:
 		to = p.LastOffset
@@ -81,9 +81,9 @@ func (w *simulation) advance() {
 			delete(s.parked, at)
 		}
 	}
-	for _, f := range w.kept {
+	for _, f := range w.retained {
 		if _, parked := s.parked[f.stream]; !parked && s.reads[f.topic] && f.offset > s.position && f.offset <= to && w.IntN(40) == 0 {
-			s.parked[f.stream] = place{f, w.IntN(3) == 0}
+			s.parked[f.stream] = parkedItem{f, w.IntN(3) == 0}
 		}
 	}
 	s.position = max(s.position, to)

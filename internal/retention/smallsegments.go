@@ -24,10 +24,10 @@ const (
 )
 
 // fragmentation returns the number of small segments as a multiple of smallSegmentAllowance.
-func (w *Worker) fragmentation(portions []shard.Portion) int {
+func (w *Worker) fragmentation(stats []shard.SegmentStats) int {
 	small, limit := 0, w.Shard.Settings().SegmentBytes/smallSegmentDivisor
-	for i := range portions {
-		if portions[i].Sealed && portions[i].Bytes < limit {
+	for i := range stats {
+		if stats[i].Sealed && stats[i].Bytes < limit {
 			small++
 		}
 	}
@@ -40,12 +40,12 @@ func erasePause(fragmentation int) time.Duration {
 }
 
 // removalThreshold returns the number of bytes that justifies a removal or a new segment.
-func (w *Worker) removalThreshold(portions []shard.Portion) int64 {
+func (w *Worker) removalThreshold(stats []shard.SegmentStats) int64 {
 	sum := int64(0)
-	for i := range portions {
-		sum += portions[i].Bytes
+	for i := range stats {
+		sum += stats[i].Bytes
 	}
-	fragmentation := int64(w.fragmentation(portions))
+	fragmentation := int64(w.fragmentation(stats))
 	fragmented := min(minCompactBytes*fragmentation*fragmentation, w.Shard.Settings().SegmentBytes)
 	return min(max(sum/compactDivisor, minCompactBytes, fragmented), maxCompactBytes)
 }

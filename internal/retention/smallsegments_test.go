@@ -49,8 +49,8 @@ func TestDeletionsShareSegments(t *testing.T) {
 	for range 3 {
 		x.round(24 * time.Hour)
 	}
-	for began := time.Now(); x.s.Segments()[0].Generation == 0; x.round(0) {
-		if time.Since(began) > time.Minute {
+	for startedAt := time.Now(); x.s.Segments()[0].Generation == 0; x.round(0) {
+		if time.Since(startedAt) > time.Minute {
 			t.Fatal("files were not rewritten")
 		}
 	}
@@ -94,7 +94,7 @@ func TestDeletionDoesNotDelayErasure(t *testing.T) {
 	x.w.Log = &deletingLog{Log: x.w.Log, delete: func() { x.remove(eraseRequest{Topic: "copies", Key: "ann"}) }}
 	testkit.Eventually(t, "the erasure is complete", func() bool {
 		x.round(0)
-		_, erases := x.s.RemovalOpen()
+		_, erases := x.s.PendingRemovals()
 		return !erases
 	})
 }
@@ -115,14 +115,14 @@ func (l *deletingLog) Append(ctx context.Context, c *event.Commit) (event.Outcom
 
 // TestTrimsShareSegments checks that, once there are many segments, a trim frees more of them than it creates.
 func TestTrimsShareSegments(t *testing.T) {
-	r := newRig(t)
+	r := newTrimFixture(t)
 	for _, x := range []struct {
 		all, gone int
 		worth     bool
 	}{{maxRolls, 1, true}, {2 * maxRolls, 1, false}, {2 * maxRolls, 2, true}} {
-		p := &logState{now: noon, size: int64(100 * x.all), portions: make([]shard.Portion, x.all)}
+		p := &logState{now: noon, size: int64(100 * x.all), allSegments: make([]shard.SegmentStats, x.all)}
 		for range x.all {
-			p.segments = append(p.segments, segmentInfo{Portion: shard.Portion{Sealed: true, Bytes: 100}, topics: map[string]usage{"beats": {events: 1}}})
+			p.segments = append(p.segments, segmentInfo{SegmentStats: shard.SegmentStats{Sealed: true, Bytes: 100}, topics: map[string]usage{"beats": {events: 1}}})
 		}
 		if got := r.f.worthTrimming(p, x.gone); got != x.worth {
 			t.Errorf("%d of %d segments are worth a removal: %v", x.gone, x.all, got)

@@ -51,11 +51,11 @@ func TestManySparesAreNotRead(t *testing.T) {
 		t.Fatal(err)
 	}
 	x.open()
-	all, err := x.s.Portions()
+	all, err := x.s.SegmentStats()
 	if err != nil {
 		t.Fatal(err)
 	}
-	mode := &shard.CompactionMode{States: event.States{Type: "order", Versions: []uint32{3}}, Spares: spares}
+	mode := &shard.CompactionMode{States: event.SnapshotSelector{Type: "order", Versions: []uint32{3}}, Spares: spares}
 	var found shard.Selection
 	before := disk.read.Load()
 	if err := x.s.SelectSuperseded(t.Context(), all[len(all)-2].Segment, func(_, _ []byte) *shard.CompactionMode { return mode }, &found); err != nil {

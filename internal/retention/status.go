@@ -16,12 +16,12 @@ type Status struct {
 	// Bytes is the size of the log. Due is the part that will be deleted next.
 	Bytes int64 `json:"bytes,omitempty"`
 	Due   int64 `json:"due,omitempty"`
-	// Doubt is when the clock jumped, or zero if it is trusted. Age-based deletion is delayed by the size of the jump
-	// until the time in Trusted, or until an operator confirms the clock.
-	Doubt   time.Time `json:"doubt,omitzero"`
-	Trusted time.Time `json:"trusted,omitzero"`
-	// Holders lists the readers that block deletion.
-	Holders []Blocker `json:"holders,omitempty"`
+	// ClockJumpedAt is when the clock jumped, or zero if it is trusted. Age-based deletion is delayed by the size of the jump
+	// until the time in ClockTrustedAt, or until an operator confirms the clock.
+	ClockJumpedAt  time.Time `json:"doubt,omitzero"`
+	ClockTrustedAt time.Time `json:"trusted,omitzero"`
+	// Blockers lists the readers that block deletion.
+	Blockers []Blocker `json:"holders,omitempty"`
 	// Topics holds, for each topic, the reason why no more is deleted.
 	Topics map[string]string `json:"topics,omitempty"`
 }
@@ -35,15 +35,15 @@ func (f *trimmer) report(p *logState, c trimPlan) {
 		delete(r.status, f.Number)
 		return
 	}
-	s := &Status{Shard: f.Number, Trimmed: f.tracker.Trimmed, Bytes: p.size, Due: p.bytes(0, c.segments), Holders: c.holders, Topics: c.reasons}
+	s := &Status{Shard: f.Number, Trimmed: f.tracker.Trimmed, Bytes: p.size, Due: p.bytes(0, c.segments), Blockers: c.blockers, Topics: c.reasons}
 	for _, topic := range p.expiring(&c) {
 		s.Due += p.topicBytes(topic, c.segments, c.released[topic])
 	}
 	if p.safeNow.Before(p.now) {
-		s.Doubt, s.Trusted = f.tracker.Doubt, f.tracker.trustedAt()
+		s.ClockJumpedAt, s.ClockTrustedAt = f.tracker.JumpedAt, f.tracker.trustedAt()
 	}
 	for i := range p.segments {
-		if begins := p.segments[i].Begins; begins != 0 && len(p.segments[i].topics) > 0 {
+		if begins := p.segments[i].FirstTime; begins != 0 && len(p.segments[i].topics) > 0 {
 			s.Oldest = time.Unix(0, begins)
 			break
 		}
@@ -53,8 +53,8 @@ func (f *trimmer) report(p *logState, c trimPlan) {
 
 // compactionStatus lists the readers that block compaction and, for each topic, the reason why no more is compacted.
 type compactionStatus struct {
-	holders []Blocker
-	why     map[string]string
+	blockers []Blocker
+	reasons  map[string]string
 }
 
 func (r *Retention) setCompactionStatus(shard uint32, n compactionStatus) {
@@ -63,8 +63,8 @@ func (r *Retention) setCompactionStatus(shard uint32, n compactionStatus) {
 	r.compaction[shard] = n
 }
 
-// forget discards the status of a shard that this node no longer leads.
-func (r *Retention) forget(shard uint32) {
+// dropStatus discards the status of a shard that this node no longer leads.
+func (r *Retention) dropStatus(shard uint32) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	delete(r.status, shard)
@@ -77,9 +77,9 @@ func (r *Retention) Status() (all []Status) {
 	defer r.mu.Unlock()
 	for shard, s := range r.status {
 		one, more := *s, r.compaction[shard]
-		one.Holders = mergeLanes(slices.Concat(s.Holders, more.holders))
+		one.Blockers = mergeLanes(slices.Concat(s.Blockers, more.blockers))
 		one.Topics = maps.Clone(s.Topics)
-		maps.Copy(one.Topics, more.why)
+		maps.Copy(one.Topics, more.reasons)
 		all = append(all, one)
 	}
 	return all
@@ -89,7 +89,7 @@ func (r *Retention) Status() (all []Status) {
 func mergeLanes(all []Blocker) (some []Blocker) {
 	for _, k := range all {
 		same := func(o Blocker) bool {
-			return o.Kind == k.Kind && o.Name == k.Name && o.Topic == k.Topic && o.Replaced == k.Replaced
+			return o.Kind == k.Kind && o.Name == k.Name && o.Topic == k.Topic && o.CompactedTopic == k.CompactedTopic
 		}
 		i := slices.IndexFunc(some, same)
 		if i < 0 {
@@ -105,13 +105,13 @@ func mergeLanes(all []Blocker) (some []Blocker) {
 	return some
 }
 
-// Held returns the size of the expired events whose deletion is blocked, and the largest fraction of its retention hold
+// BlockedUsage returns the size of the expired events whose deletion is blocked, and the largest fraction of its retention hold
 // that any reader has used. At 1, events are deleted before the reader has received them.
-func (r *Retention) Held() (bytes int64, used float64) {
+func (r *Retention) BlockedUsage() (bytes int64, used float64) {
 	now := r.o.Clock.Now()
 	for _, s := range r.Status() {
 		largest := map[string]int64{} // by topic
-		for _, k := range s.Holders {
+		for _, k := range s.Blockers {
 			if largest[k.Topic] = max(largest[k.Topic], k.Bytes); !k.Until.IsZero() {
 				used = max(used, float64(now.Sub(k.Since))/float64(k.Until.Sub(k.Since)))
 			}

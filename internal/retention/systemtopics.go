@@ -11,17 +11,17 @@ import (
 // changes since then. Table definitions are all kept, because they describe older row events. Every other system stream
 // keeps only its newest event, except that the outbox has a policy of its own; see outbox.go.
 
-// systemRule is the policy of the system topics. systemMode is a sentinel that defers the choice to systemStreams.
+// systemPolicy is the policy of the system topics. systemMode is a sentinel that defers the choice to systemStreams.
 var (
-	systemRule = Rule{Newest: true}
-	systemMode shard.CompactionMode
+	systemPolicy = Policy{Newest: true}
+	systemMode   shard.CompactionMode
 )
 
 // systemStreams holds the compaction modes of system streams.
 type systemStreams struct{ cursor, newest shard.CompactionMode }
 
 func newSystemStreams() systemStreams {
-	return systemStreams{shard.CompactionMode{States: event.States{All: true}}, shard.CompactionMode{Newest: true}}
+	return systemStreams{shard.CompactionMode{States: event.SnapshotSelector{All: true}}, shard.CompactionMode{Newest: true}}
 }
 
 // modeFor returns the compaction mode of a system stream, or nil to keep its events. A cursor's key has two parts.

@@ -9,7 +9,7 @@ import (
 func TestTrimSparesRecentCopiesOfTimers(t *testing.T) {
 	p := &logState{}
 	for last := uint64(100); last <= 500; last += 100 {
-		p.segments = append(p.segments, segmentInfo{Portion: shard.Portion{FirstOffset: last - 99, LastOffset: last}})
+		p.segments = append(p.segments, segmentInfo{SegmentStats: shard.SegmentStats{FirstOffset: last - 99, LastOffset: last}})
 	}
 	for _, c := range []struct {
 		copies timerCopies

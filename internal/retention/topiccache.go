@@ -28,7 +28,7 @@ type topicCount struct {
 }
 
 // topicsIn calls f with the name and event count of every topic in a sealed segment.
-func (w *Worker) topicsIn(e *shard.Portion, f func(topic string, events uint64)) error {
+func (w *Worker) topicsIn(e *shard.SegmentStats, f func(topic string, events uint64)) error {
 	all, known := w.topics.by[e.Segment]
 	if !known || all.generation != e.Generation {
 		all = segmentTopics{generation: e.Generation}
@@ -37,7 +37,7 @@ func (w *Worker) topicsIn(e *shard.Portion, f func(topic string, events uint64))
 		}); err != nil {
 			return err
 		}
-		w.topics.remember(e.Segment, all)
+		w.topics.put(e.Segment, all)
 	}
 	for _, t := range all.topics {
 		f(t.name, t.events)
@@ -58,9 +58,9 @@ func (o *topicCache) name(topic []byte) string {
 	return name
 }
 
-// remember caches the topics of a segment if there is room.
-func (o *topicCache) remember(segment uint64, all segmentTopics) {
-	o.forget(segment)
+// put caches the topics of a segment if there is room.
+func (o *topicCache) put(segment uint64, all segmentTopics) {
+	o.evict(segment)
 	if size := len(all.topics) + 1; o.sum+size <= maxCachedTopics {
 		if o.by == nil {
 			o.by = map[uint64]segmentTopics{}
@@ -69,23 +69,23 @@ func (o *topicCache) remember(segment uint64, all segmentTopics) {
 	}
 }
 
-// forget evicts a segment.
-func (o *topicCache) forget(segment uint64) {
+// evict evicts a segment.
+func (o *topicCache) evict(segment uint64) {
 	if was, known := o.by[segment]; known {
 		delete(o.by, segment)
 		o.sum -= len(was.topics) + 1
 	}
 }
 
-// forgetBefore evicts the segments that have been trimmed.
-func (o *topicCache) forgetBefore(first uint64) {
+// evictBefore evicts the segments that have been trimmed.
+func (o *topicCache) evictBefore(first uint64) {
 	if first == o.first {
 		return
 	}
 	o.first = first
 	for segment := range o.by {
 		if segment < first {
-			o.forget(segment)
+			o.evict(segment)
 		}
 	}
 }

@@ -14,7 +14,7 @@ func TestRoundsOfManySegments(t *testing.T) {
 		x.put("beats", fmt.Sprint(i), fmt.Sprint(i), 3000, nil)
 	}
 	x.put("other", "a", "1", 10, nil)
-	x.w.Rules["beats"] = Rule{Events: 1 << 30, Newest: true, ForcedAt: x.clock.Now()}
+	x.w.Rules["beats"] = Policy{Events: 1 << 30, Newest: true, ForcedAt: x.clock.Now()}
 	for range 3 {
 		x.round(2 * time.Minute)
 	}

@@ -23,7 +23,7 @@ type Topics struct {
 	Policies *Policies
 	Server   *Server
 	// Reads returns the states from which a kind's handlers can load its entities, or nil if no handler is known.
-	Reads func(kind string) *event.States
+	Reads func(kind string) *event.SnapshotSelector
 	// CheckDeletion returns an error if a source writes to a topic. log is the topic's first shard.
 	CheckDeletion func(ctx context.Context, log *router.Shard, topic string) error
 	// FlushBackups waits until the backups contain every acknowledged write.
@@ -44,11 +44,11 @@ func (ts *Topics) Describe(ctx context.Context, t *router.Topic, all bool) *gest
 	if err != nil || spec.Keep == nil {
 		return nil
 	}
-	rule, err := json.Marshal(spec.Keep)
+	policy, err := json.Marshal(spec.Keep)
 	if err != nil {
 		return nil
 	}
-	k := &gestav1.TopicKeep{RuleJson: rule}
+	k := &gestav1.TopicKeep{RuleJson: policy}
 	if r.Retention != nil {
 		k.From, k.Paused = timestamppb.New(r.Retention.From), r.Retention.Paused
 	}
@@ -68,10 +68,10 @@ func (ts *Topics) Describe(ctx context.Context, t *router.Topic, all bool) *gest
 func shardRetention(s *Status, topic string) *gestav1.ShardKeep {
 	m := &gestav1.ShardKeep{
 		Shard: s.Shard, Trimmed: timeMessage(s.Trimmed), Oldest: timeMessage(s.Oldest), Bytes: uint64(s.Bytes), DueBytes: uint64(s.Due), Waits: s.Topics[topic],
-		ClockJumped: timeMessage(s.Doubt), ClockTrusted: timeMessage(s.Trusted),
+		ClockJumped: timeMessage(s.ClockJumpedAt), ClockTrusted: timeMessage(s.ClockTrustedAt),
 	}
-	for _, h := range s.Holders {
-		if of := cmp.Or(h.Topic, h.Replaced); of != "" && of != topic {
+	for _, h := range s.Blockers {
+		if of := cmp.Or(h.Topic, h.CompactedTopic); of != "" && of != topic {
 			continue
 		}
 		m.Holders = append(m.Holders, &gestav1.KeepHolder{Kind: h.Kind, Name: h.Name, Bytes: uint64(h.Bytes), Since: timeMessage(h.Since), Until: timeMessage(h.Until)})
@@ -83,7 +83,7 @@ func shardRetention(s *Status, topic string) *gestav1.ShardKeep {
 const forecastTimeout = 5 * time.Second
 
 // Forecast estimates how much of a topic the policy k would delete now. silent lists the shards without an estimate.
-func (ts *Topics) Forecast(ctx context.Context, topic string, k *resource.Keep) (events uint64, bytes int64, silent []uint32, err error) {
+func (ts *Topics) Forecast(ctx context.Context, topic string, k *resource.RetentionPolicy) (events uint64, bytes int64, silent []uint32, err error) {
 	ctx, cancel := context.WithTimeout(ctx, forecastTimeout)
 	defer cancel()
 	shards := ts.Meta.ShardsOf(topic)
@@ -97,31 +97,31 @@ func (ts *Topics) Forecast(ctx context.Context, topic string, k *resource.Keep) 
 }
 
 // Place returns where the streams of a topic are stored.
-func (ts *Topics) Place(ctx context.Context, topic string) (Place, error) {
-	t, err := ts.Router.Existing(ctx, []byte(topic))
+func (ts *Topics) Place(ctx context.Context, topic string) (TopicInfo, error) {
+	t, err := ts.Router.ExistingTopic(ctx, []byte(topic))
 	if err != nil {
-		return Place{}, err
+		return TopicInfo{}, err
 	}
 	shardOf := func(key string) uint32 { return t.ShardOf([]byte(key)) }
-	return Place{ShardOf: shardOf, Shards: t.Shards(), Kafka: t.Kafka, Reads: ts.readableStates(topic)}, nil
+	return TopicInfo{ShardOf: shardOf, Shards: t.Shards(), Kafka: t.Kafka, Reads: ts.readableStates(topic)}, nil
 }
 
 // readableStates returns the snapshot type and versions from which a topic's entities are loaded, or nil if they are
 // unknown. If no handler reports them, it falls back to the state that the topic's retention policy keeps, which every
 // handler must be able to read.
-func (ts *Topics) readableStates(topic string) *event.States {
+func (ts *Topics) readableStates(topic string) *event.SnapshotSelector {
 	if reads := ts.Reads(topic); reads != nil {
 		return reads
 	}
 	if kept := ts.Policies.Compaction(topic); kept.State != "" {
-		return &event.States{Type: kept.State, Versions: []uint32{kept.Version}}
+		return &event.SnapshotSelector{Type: kept.State, Versions: []uint32{kept.Version}}
 	}
 	return nil
 }
 
 // Events counts the events of a topic.
 func (ts *Topics) Events(ctx context.Context, topic string) (uint64, error) {
-	t, err := ts.Router.Existing(ctx, []byte(topic))
+	t, err := ts.Router.ExistingTopic(ctx, []byte(topic))
 	if err != nil {
 		return 0, err
 	}
@@ -130,7 +130,7 @@ func (ts *Topics) Events(ctx context.Context, topic string) (uint64, error) {
 
 // Drop deletes a topic with its events, unless a source writes to it.
 func (ts *Topics) Drop(ctx context.Context, topic string) error {
-	t, err := ts.Router.Existing(ctx, []byte(topic))
+	t, err := ts.Router.ExistingTopic(ctx, []byte(topic))
 	if err != nil {
 		return err
 	}

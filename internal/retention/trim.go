@@ -28,8 +28,8 @@ type trimmer struct {
 // cachedUsage is the cached event count and size of a topic in one segment.
 type cachedUsage struct {
 	shard.TopicSize
-	generation, hides uint64 // the segment's Generation and Hides when it was measured
-	whole             bool   // the segment is sealed and has been measured to its end
+	generation, hiddenRemoval uint64 // the segment's Generation and Hides when it was measured
+	whole                     bool   // the segment is sealed and has been measured to its end
 }
 
 // newTrimJob returns the job that enforces age, size and count limits.
@@ -81,14 +81,14 @@ func (f *trimmer) round(ctx context.Context) error {
 	}
 	f.timerCopies.limit(p, &c)
 	expiring := p.expiring(&c)
-	refused := f.allowExpiry(ctx, expiring, &c)
+	expiryErr := f.allowExpiry(ctx, expiring, &c)
 	switch f.report(p, c); {
 	case f.worthTrimming(p, c.segments):
 		return f.trim(ctx, p, c.segments)
-	case len(expiring) > 0 && refused == nil:
+	case len(expiring) > 0 && expiryErr == nil:
 		return f.expire(ctx, p, &c, expiring)
 	}
-	return cmp.Or(f.roll(ctx, p, c.forever), refused)
+	return cmp.Or(f.roll(ctx, p, c.keepsAll), expiryErr)
 }
 
 // updateClock checks the clock for jumps and writes a checkpoint to the log if one is due.
@@ -108,17 +108,17 @@ func (w *Worker) updateClock(ctx context.Context) error {
 
 // inspect collects the state of the log that a trim decision needs.
 func (f *trimmer) inspect(ctx context.Context) (*logState, error) {
-	portions, err := f.Shard.Portions()
+	stats, err := f.Shard.SegmentStats()
 	if err != nil {
 		return nil, err
 	}
-	p := &logState{now: f.tracker.Time, rules: f.Rules, window: f.Shard.Window(), safeNow: f.safeNow(), portions: portions}
+	p := &logState{now: f.tracker.Time, policies: f.Rules, window: f.Shard.DedupWindow(), safeNow: f.safeNow(), allSegments: stats}
 	limited := f.settled.begin(f.Rules)
-	for _, e := range portions {
+	for _, e := range stats {
 		if p.size += e.Bytes; f.settled.has(e.Segment) {
 			continue
 		}
-		s := segmentInfo{Portion: e, topics: map[string]usage{}}
+		s := segmentInfo{SegmentStats: e, topics: map[string]usage{}}
 		if e.Sealed {
 			err = f.topicsIn(&e, func(topic string, events uint64) {
 				if event.IsSystem([]byte(topic)) {
@@ -127,7 +127,7 @@ func (f *trimmer) inspect(ctx context.Context) (*logState, error) {
 					s.topics[topic] = usage{events: events}
 				}
 			})
-			if err == nil && e.Hides > 0 && limited {
+			if err == nil && e.HiddenRemoval > 0 && limited {
 				err = f.excludeHidden(ctx, &s)
 			}
 		} else {
@@ -147,12 +147,12 @@ func (f *trimmer) inspect(ctx context.Context) (*logState, error) {
 // nor count toward a limit.
 func (f *trimmer) excludeHidden(ctx context.Context, s *segmentInfo) error {
 	for topic := range s.topics {
-		if f.Shard.Expired(topic) >= s.FirstOffset { // an expiry covers all of a topic's events in a segment
+		if f.Shard.ExpiredUpTo(topic) >= s.FirstOffset { // an expiry covers all of a topic's events in a segment
 			delete(s.topics, topic)
 			continue
 		}
 		measure := f.usageOfFirst
-		if rule := f.Rules[topic]; rule.hasSizeLimit() || rule.Before != nil && rule.Before.hasSizeLimit() {
+		if policy := f.Rules[topic]; policy.hasSizeLimit() || policy.Previous != nil && policy.Previous.hasSizeLimit() {
 			measure = f.usageOf
 		}
 		w, err := measure(ctx, topic, s)
@@ -170,7 +170,7 @@ func (f *trimmer) excludeHidden(ctx context.Context, s *segmentInfo) error {
 // clock jump has confirmed that the clock is right.
 func (f *trimmer) safeNow() time.Time {
 	for _, r := range f.Rules {
-		if !r.ForcedAt.Before(f.tracker.Doubt) {
+		if !r.ForcedAt.Before(f.tracker.JumpedAt) {
 			return f.tracker.Time
 		}
 	}
@@ -212,7 +212,7 @@ func (f *trimmer) measureBytes(ctx context.Context, p *logState) error {
 	for i := range p.segments {
 		s := &p.segments[i]
 		for topic, has := range s.topics {
-			if rule := f.Rules[topic]; !s.Sealed || rule.Bytes == 0 && (rule.Before == nil || rule.Before.Bytes == 0) {
+			if policy := f.Rules[topic]; !s.Sealed || policy.Bytes == 0 && (policy.Previous == nil || policy.Previous.Bytes == 0) {
 				continue
 			}
 			var err error
@@ -235,14 +235,14 @@ func (f *trimmer) measureBytes(ctx context.Context, p *logState) error {
 // bytesOf returns a topic's share of a sealed segment's size. A topic that is alone in the segment is charged for all
 // of it, except the share of system events such as cursors.
 func (f *trimmer) bytesOf(ctx context.Context, topic string, s *segmentInfo) (int64, error) {
-	if len(s.topics) == 1 && s.system == 0 && s.Hides == 0 {
+	if len(s.topics) == 1 && s.system == 0 && s.HiddenRemoval == 0 {
 		return s.Bytes, nil
 	}
 	has, err := f.usageOf(ctx, topic, s)
 	if err != nil {
 		return 0, err
 	}
-	if len(s.topics) > 1 || s.Hides > 0 {
+	if len(s.topics) > 1 || s.HiddenRemoval > 0 {
 		return has.Bytes, nil
 	}
 	all := has.Bytes
@@ -275,8 +275,8 @@ func (f *trimmer) countUpTo(ctx context.Context, topic string, s *segmentInfo, l
 		f.usages[topic] = by
 	}
 	w := by[s.Segment]
-	if w == nil || w.generation != s.Generation || w.hides != s.Hides || w.Next > s.LastOffset+1 {
-		w = &cachedUsage{generation: s.Generation, hides: s.Hides, TopicSize: shard.TopicSize{Next: s.FirstOffset, RetainedOnly: s.Hides > 0}}
+	if w == nil || w.generation != s.Generation || w.hiddenRemoval != s.HiddenRemoval || w.Next > s.LastOffset+1 {
+		w = &cachedUsage{generation: s.Generation, hiddenRemoval: s.HiddenRemoval, TopicSize: shard.TopicSize{Next: s.FirstOffset, RetainedOnly: s.HiddenRemoval > 0}}
 		by[s.Segment] = w
 	}
 	more := !w.whole && w.Next <= s.LastOffset
@@ -300,8 +300,8 @@ func (f *trimmer) worthTrimming(p *logState, n int) bool {
 	if !some && n < maxRolls {
 		return false
 	}
-	fewer := n > 1 || len(p.portions) <= maxRolls // Otherwise each trim would just create a segment for a later trim.
-	return p.bytes(0, n) >= p.size/minTrimDivisor || fewer && p.now.Sub(f.trimmed) >= smallTrimDelay || f.Shard.Status().Refusal != nil
+	reducesSegments := n > 1 || len(p.allSegments) <= maxRolls // Otherwise each trim would just create a segment for a later trim.
+	return p.bytes(0, n) >= p.size/minTrimDivisor || reducesSegments && p.now.Sub(f.trimmed) >= smallTrimDelay || f.Shard.Status().Rejection != nil
 }
 
 // trim deletes the first n segments.
@@ -318,10 +318,10 @@ func (f *trimmer) trim(ctx context.Context, p *logState, n int) error {
 	if err := f.carryForward(ctx, segment); err != nil {
 		return err
 	}
-	if current, err := f.rulesAreCurrent(ctx); !current { // Carrying many cursors takes time, so check the policies again.
+	if current, err := f.policiesAreCurrent(ctx); !current { // Carrying many cursors takes time, so check the policies again.
 		return err
 	}
-	if err := f.Shard.TrimForgetting(ctx, segment, f.Forgets); err != nil {
+	if err := f.Shard.TrimDroppingCursors(ctx, segment, f.IsOrphanedCursor); err != nil {
 		return err
 	}
 	f.trimmed, f.tracker.Trimmed = p.now, p.now
@@ -331,8 +331,8 @@ func (f *trimmer) trim(ctx context.Context, p *logState, n int) error {
 			events += s.events
 		}
 	}
-	f.Logger.Info("deleting expired events", "events", events, "bytes", p.bytes(0, n), "first_kept_offset", f.Shard.Cut().Offset)
-	f.Again(fastRoundInterval)
+	f.Logger.Info("deleting expired events", "events", events, "bytes", p.bytes(0, n), "first_kept_offset", f.Shard.TrimPoint().Offset)
+	f.ScheduleRound(fastRoundInterval)
 	return f.tracker.write(ctx, f.Log)
 }
 
@@ -348,24 +348,24 @@ func (f *trimmer) roll(ctx context.Context, p *logState, forever bool) error {
 	full, grows := false, open.LastOffset > f.last
 	f.last = open.LastOffset
 	for topic, has := range open.topics {
-		rule := f.Rules[topic]
-		shared, every = shared || !rule.limited(), every && rule.Age > 0
-		if rule.Age > 0 {
-			shortest, longest = min(cmp.Or(shortest, rule.Age), rule.Age), max(longest, rule.Age)
+		policy := f.Rules[topic]
+		shared, every = shared || !policy.limited(), every && policy.Age > 0
+		if policy.Age > 0 {
+			shortest, longest = min(cmp.Or(shortest, policy.Age), policy.Age), max(longest, policy.Age)
 		}
-		full = full || rule.Bytes > 0 && has.bytes >= rule.Bytes/4 || rule.Events > 0 && has.events >= max(rule.Events/4, minRollEvents)
-		if grows && rule.hasSizeLimit() {
-			f.Again(fastRoundInterval)
+		full = full || policy.Bytes > 0 && has.bytes >= policy.Bytes/4 || policy.Events > 0 && has.events >= max(policy.Events/4, minRollEvents)
+		if grows && policy.hasSizeLimit() {
+			f.ScheduleRound(fastRoundInterval)
 		}
 	}
 	old := func(age time.Duration) bool {
-		return age > 0 && p.now.Sub(time.Unix(0, open.Begins)) >= max(age/10, minAge)
+		return age > 0 && p.now.Sub(time.Unix(0, open.FirstTime)) >= max(age/10, minAge)
 	}
 	forTrim := !shared && (every && old(longest) || full && open.Bytes >= p.size/maxRolls)
 	forExpiry := (old(shortest) || shared && full) && f.mayAddSegment(p)
 	if !forTrim && !forExpiry {
 		return nil
 	}
-	f.Again(fastRoundInterval) // the segment's events may have expired already
+	f.ScheduleRound(fastRoundInterval) // the segment's events may have expired already
 	return f.Shard.Remove(ctx, emptyRemoval)
 }

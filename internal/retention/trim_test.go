@@ -17,25 +17,25 @@ import (
 	"github.com/gesta-db/gesta/test/testkit"
 )
 
-// rig is a shard with small segments and a trim job.
-type rig struct {
-	t     *testing.T
-	o     shard.Options
-	clock *clock.Manual
-	s     *shard.Shard
-	f     *trimmer
-	rules map[string]Rule
+// trimFixture is a shard with small segments and a trim job.
+type trimFixture struct {
+	t        *testing.T
+	o        shard.Options
+	clock    *clock.Manual
+	s        *shard.Shard
+	f        *trimmer
+	policies map[string]Policy
 	// readers are the readers that block deletion.
-	readers []Waiting
+	readers []LaggingReader
 	n       int
 }
 
-func newRig(t *testing.T) *rig {
+func newTrimFixture(t *testing.T) *trimFixture {
 	l := limits.Default()
 	l.SegmentBytes, l.EntryBytes, l.CommitBytes, l.CommitEvents = 64<<10, 16<<10, 16<<10, 64
 	l.IDWindowEvents, l.IDWindow = 1000, time.Hour
 	l.HeadsCacheBytes, l.BlockCacheBytes = 1<<20, 1<<20
-	r := &rig{t: t, clock: clock.NewManual(noon), rules: map[string]Rule{}}
+	r := &trimFixture{t: t, clock: clock.NewManual(noon), policies: map[string]Policy{}}
 	r.o = shard.Options{
 		Config: shard.Config{Number: 1, Cluster: "test", Replica: 1, Limits: l, NewHistory: func() uint64 { return 7 }, Logger: slog.New(slog.DiscardHandler),
 			Listener: &shard.Listener{}},
@@ -45,7 +45,7 @@ func newRig(t *testing.T) *rig {
 	return r.open()
 }
 
-func (r *rig) open() *rig {
+func (r *trimFixture) open() *trimFixture {
 	var err error
 	if r.s, err = shard.Open(r.o); err != nil {
 		r.t.Fatal(err)
@@ -55,24 +55,24 @@ func (r *rig) open() *rig {
 	}
 	of := New(Options{
 		Clock: r.clock, Logger: slog.New(slog.DiscardHandler),
-		Readers: func(context.Context, uint32, Log, uint64) ([]Waiting, error) { return r.readers, nil },
-		Carry:   func(context.Context, Log, string) error { return nil }, Forgets: func(string) bool { return false },
+		Readers:     func(context.Context, uint32, Log, uint64) ([]LaggingReader, error) { return r.readers, nil },
+		CarryCursor: func(context.Context, Log, string) error { return nil }, IsOrphanedCursor: func(string) bool { return false },
 	})
 	w := &Worker{Options: of.o, Number: 1, Log: retryingLog{r.s}, Shard: r.s, Logger: of.o.Logger, parent: of}
 	r.f = &trimmer{Worker: w, usages: map[string]map[uint64]*cachedUsage{}}
 	return r
 }
 
-func (r *rig) close() {
+func (r *trimFixture) close() {
 	if r.s != nil {
 		_ = r.s.Close()
 		r.s = nil
 	}
 }
 
-func (r *rig) round() Status {
+func (r *trimFixture) round() Status {
 	r.t.Helper()
-	r.f.Rules = r.rules
+	r.f.Rules = r.policies
 	if err := r.f.round(r.t.Context()); err != nil {
 		r.t.Fatal(err)
 	}
@@ -83,7 +83,7 @@ func (r *rig) round() Status {
 }
 
 // append writes events of about 200 bytes.
-func (r *rig) append(topic string, events int) {
+func (r *trimFixture) append(topic string, events int) {
 	r.t.Helper()
 	for ; events > 0; events -= 50 {
 		s := event.AppendSpec{Topic: topic, Key: fmt.Sprint(r.n % 7)}
@@ -102,10 +102,10 @@ func (r *rig) append(topic string, events int) {
 }
 
 // settle waits until all segments but the newest are sealed and the trimmed ones are deleted from disk.
-func (r *rig) settle() {
+func (r *trimFixture) settle() {
 	r.t.Helper()
-	for began := time.Now(); ; runtime.Gosched() {
-		all, err := r.s.Portions()
+	for startedAt := time.Now(); ; runtime.Gosched() {
+		all, err := r.s.SegmentStats()
 		if err != nil {
 			r.t.Fatal(err)
 		}
@@ -113,13 +113,13 @@ func (r *rig) settle() {
 		if open := &all[len(all)-1]; (open.Sealed || st.UnsealedSegments <= 1) && st.Segments == len(all) {
 			return
 		}
-		if time.Since(began) > time.Minute {
+		if time.Since(startedAt) > time.Minute {
 			r.t.Fatalf("segments are not sealed: %+v", st)
 		}
 	}
 }
 
-func (r *rig) events(topic string) uint64 {
+func (r *trimFixture) events(topic string) uint64 {
 	n, err := r.s.TopicEvents([]byte(topic))
 	if err != nil {
 		r.t.Fatal(err)
@@ -130,8 +130,8 @@ func (r *rig) events(topic string) uint64 {
 // TestLogStaysUnderItsLimit writes many times the size limit, with restarts in between.
 func TestLogStaysUnderItsLimit(t *testing.T) {
 	testkit.Slow(t, "writes and rewrites many segments")
-	r := newRig(t)
-	r.rules["beats"] = Rule{Bytes: 1 << 20}
+	r := newTrimFixture(t)
+	r.policies["beats"] = Policy{Bytes: 1 << 20}
 	for i := range 40 {
 		r.append("beats", 1000)
 		r.settle()
@@ -154,18 +154,18 @@ func TestLogStaysUnderItsLimit(t *testing.T) {
 // TestReadersBlockTrimming checks that a lagging reader's events stay until its hold expires, regardless of the limits.
 // A parked event blocks trimming on its own.
 func TestReadersBlockTrimming(t *testing.T) {
-	r := newRig(t)
+	r := newTrimFixture(t)
 	r.append("beats", 2000)
 	r.settle()
 	r.clock.Advance(2 * time.Minute)
-	r.rules["beats"] = Rule{Events: 100, ForcedAt: noon.Add(365 * 24 * time.Hour)}
+	r.policies["beats"] = Policy{Events: 100, ForcedAt: noon.Add(365 * 24 * time.Hour)}
 	all := func(topic string) bool { return topic == "beats" }
-	r.readers = []Waiting{{Kind: "subscription", Name: "slow", Hold: time.Hour, Reads: all}}
-	if s := r.round(); r.events("beats") != 2000 || len(s.Holders) != 1 || s.Holders[0].Bytes == 0 {
+	r.readers = []LaggingReader{{Kind: "subscription", Name: "slow", Hold: time.Hour, Reads: all}}
+	if s := r.round(); r.events("beats") != 2000 || len(s.Blockers) != 1 || s.Blockers[0].Bytes == 0 {
 		t.Fatalf("%d events are left: %+v", r.events("beats"), s)
 	}
 	r.readers[0].Reads = func(string) bool { return false }
-	r.readers[0].Position, r.readers[0].Held = 2000, []Held{{Offset: 1, Recorded: r.clock.Now().UnixNano(), Topic: "beats", Key: "0"}}
+	r.readers[0].Position, r.readers[0].Parked = 2000, []ParkedEvent{{Offset: 1, Recorded: r.clock.Now().UnixNano(), Topic: "beats", Key: "0"}}
 	if r.round(); r.events("beats") != 2000 {
 		t.Fatalf("%d events are left with one parked event", r.events("beats"))
 	}
@@ -178,7 +178,7 @@ func TestReadersBlockTrimming(t *testing.T) {
 // TestReadersBlockTrimmingWithEmptySegments checks that readers are queried up to the last event to be deleted, even if
 // an empty segment follows it.
 func TestReadersBlockTrimmingWithEmptySegments(t *testing.T) {
-	r := newRig(t)
+	r := newTrimFixture(t)
 	r.append("beats", 2000)
 	for range 2 {
 		if err := r.s.Remove(t.Context(), emptyRemoval); err != nil {
@@ -188,14 +188,14 @@ func TestReadersBlockTrimmingWithEmptySegments(t *testing.T) {
 	r.append("beats", 200)
 	r.settle()
 	r.clock.Advance(2 * time.Minute)
-	r.rules["beats"] = Rule{Events: 100, ForcedAt: noon.Add(365 * 24 * time.Hour)}
-	r.f.Readers = func(_ context.Context, _ uint32, _ Log, upTo uint64) (all []Waiting, err error) {
+	r.policies["beats"] = Policy{Events: 100, ForcedAt: noon.Add(365 * 24 * time.Hour)}
+	r.f.Readers = func(_ context.Context, _ uint32, _ Log, upTo uint64) (all []LaggingReader, err error) {
 		if upTo > 7 {
-			all = []Waiting{{Kind: "subscription", Name: "slow", Hold: time.Hour, Reads: func(string) bool { return true }, Position: 7}}
+			all = []LaggingReader{{Kind: "subscription", Name: "slow", Hold: time.Hour, Reads: func(string) bool { return true }, Position: 7}}
 		}
 		return all, nil
 	}
-	if s := r.round(); r.events("beats") != 2200 || len(s.Holders) != 1 {
+	if s := r.round(); r.events("beats") != 2200 || len(s.Blockers) != 1 {
 		t.Errorf("%d events are left: %+v", r.events("beats"), s)
 	}
 }
@@ -203,39 +203,39 @@ func TestReadersBlockTrimmingWithEmptySegments(t *testing.T) {
 // TestReadersAreNotQueriedWhenNothingIsDue checks that readers are left alone once the expired events are deleted, even
 // though their segments remain.
 func TestReadersAreNotQueriedWhenNothingIsDue(t *testing.T) {
-	r := newRig(t)
+	r := newTrimFixture(t)
 	r.append("orders", 50)
 	r.append("beats", 2000)
 	r.settle()
 	r.clock.Advance(2 * time.Minute)
-	r.rules["beats"] = Rule{Events: 100}
+	r.policies["beats"] = Policy{Events: 100}
 	r.round()
 	r.settle()
-	r.f.Readers = func(context.Context, uint32, Log, uint64) ([]Waiting, error) {
+	r.f.Readers = func(context.Context, uint32, Log, uint64) ([]LaggingReader, error) {
 		t.Error("readers were queried")
 		return nil, nil
 	}
-	if s := r.round(); len(s.Holders) != 0 || r.events("beats") > 1000 || r.events("orders") != 50 {
+	if s := r.round(); len(s.Blockers) != 0 || r.events("beats") > 1000 || r.events("orders") != 50 {
 		t.Errorf("%d events are left: %+v", r.events("beats"), s)
 	}
 }
 
-// TestHoldersReportExpiry checks the reported time at which events are deleted without a reader: when the hold on the
+// TestBlockersReportHoldExpiry checks the reported time at which events are deleted without a reader: when the hold on the
 // newest event of their segment expires.
-func TestHoldersReportExpiry(t *testing.T) {
-	r := newRig(t)
+func TestBlockersReportHoldExpiry(t *testing.T) {
+	r := newTrimFixture(t)
 	r.append("beats", 100)
 	r.clock.Advance(30 * time.Minute)
 	r.append("beats", 1900)
 	r.settle()
 	r.clock.Advance(2 * time.Minute)
-	r.rules["beats"] = Rule{Events: 100, ForcedAt: noon.Add(365 * 24 * time.Hour)}
-	r.readers = []Waiting{{Kind: "subscription", Name: "slow", Hold: time.Hour, Reads: func(string) bool { return true }}}
+	r.policies["beats"] = Policy{Events: 100, ForcedAt: noon.Add(365 * 24 * time.Hour)}
+	r.readers = []LaggingReader{{Kind: "subscription", Name: "slow", Hold: time.Hour, Reads: func(string) bool { return true }}}
 	s := r.round()
-	if len(s.Holders) != 1 || !s.Holders[0].Since.Equal(noon) {
+	if len(s.Blockers) != 1 || !s.Blockers[0].Since.Equal(noon) {
 		t.Fatalf("%+v", s)
 	}
-	r.clock.Advance(s.Holders[0].Until.Sub(r.clock.Now()) - time.Second)
+	r.clock.Advance(s.Blockers[0].Until.Sub(r.clock.Now()) - time.Second)
 	if r.round(); r.events("beats") != 2000 {
 		t.Errorf("%d events are left before the hold expires", r.events("beats"))
 	}
@@ -247,21 +247,21 @@ func TestHoldersReportExpiry(t *testing.T) {
 
 // TestRemovalsNeedNoSpace trims the log while appends are rejected because the disk is nearly full.
 func TestRemovalsNeedNoSpace(t *testing.T) {
-	r := newRig(t)
+	r := newTrimFixture(t)
 	r.append("beats", 2000)
 	r.settle()
 	r.clock.Advance(2 * time.Minute)
-	r.s.Refuse("disk", errs.New(errs.NoSpace, "nearly full"))
-	r.rules["beats"] = Rule{Events: 100}
+	r.s.RejectAppends("disk", errs.New(errs.NoSpace, "nearly full"))
+	r.policies["beats"] = Policy{Events: 100}
 	if r.round(); r.events("beats") > 1000 {
 		t.Errorf("%d events are left", r.events("beats"))
 	}
 }
 
-// TestStaleRulesRemoveNothing simulates a leader that was down and still has a stricter policy than the current one.
-func TestStaleRulesRemoveNothing(t *testing.T) {
-	r := newRig(t)
-	r.rules["beats"] = Rule{Events: 100}
+// TestStalePoliciesRemoveNothing simulates a leader that was down and still has a stricter policy than the current one.
+func TestStalePoliciesRemoveNothing(t *testing.T) {
+	r := newTrimFixture(t)
+	r.policies["beats"] = Policy{Events: 100}
 	r.append("beats", 5000)
 	r.settle()
 	r.clock.Advance(time.Hour)
@@ -287,8 +287,8 @@ func TestStaleRulesRemoveNothing(t *testing.T) {
 
 // TestRoundInterval checks that rounds are frequent while a log grows toward a limit, and rare while it is idle.
 func TestRoundInterval(t *testing.T) {
-	r := newRig(t)
-	r.rules["beats"] = Rule{Events: 1 << 20}
+	r := newTrimFixture(t)
+	r.policies["beats"] = Policy{Events: 1 << 20}
 	for i, want := range []time.Duration{fastRoundInterval, roundInterval, fastRoundInterval, roundInterval} {
 		if i%2 == 0 {
 			r.append("beats", 10)

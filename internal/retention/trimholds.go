@@ -9,8 +9,8 @@ import (
 	"github.com/gesta-db/gesta/internal/shard"
 )
 
-// Waiting is a reader of a shard that has not processed all events yet.
-type Waiting struct {
+// LaggingReader is a reader of a shard that has not processed all events yet.
+type LaggingReader struct {
 	// Kind is subscription or source.
 	Kind, Name string
 	// Hold is the reader's retention hold: how long deletion waits for it.
@@ -23,55 +23,57 @@ type Waiting struct {
 	Reads func(topic string) bool
 	// Position is the offset up to which all events are processed, except those in Held.
 	Position uint64
-	// Held lists the events before Position that the reader still needs, because they or their streams are parked.
-	Held []Held
+	// Parked lists the events before Position that the reader still needs, because they or their streams are parked.
+	Parked []ParkedEvent
 }
 
 // holdStart returns when the reader's hold starts for an event with the given recorded time.
-func (w *Waiting) holdStart(recorded int64) time.Time {
+func (w *LaggingReader) holdStart(recorded int64) time.Time {
 	if t := time.Unix(0, recorded); t.After(w.Since) {
 		return t
 	}
 	return w.Since
 }
 
-// Held is a parked event. Recorded is its recorded time in Unix nanoseconds, or 0 if unknown.
-type Held struct {
+// ParkedEvent is a parked event. Recorded is its recorded time in Unix nanoseconds, or 0 if unknown.
+type ParkedEvent struct {
 	Offset   uint64
 	Recorded int64
-	// Topic and Key identify the event's stream. All later events of the stream are held too, unless Alone is set.
+	// Topic and Key identify the event's stream. All later events of the stream are held too, unless EventOnly is set.
 	Topic, Key string
-	Alone      bool
+	EventOnly  bool
 }
 
-// nextHeld is called when the hold on a parked event has expired. It returns the first event of the same stream in a
+// nextParked is called when the hold on a parked event has expired. It returns the first event of the same stream in a
 // segment whose hold has not expired, or false if there is none. expired reports whether the hold on an event with the
 // given recorded time has expired.
-func (w *Worker) nextHeld(h Held, portions []shard.Portion, expired func(recorded int64) bool) (next Held, some bool, err error) {
-	i := slices.IndexFunc(portions, func(e shard.Portion) bool { return e.LastOffset > h.Offset && e.Ends > 0 && !expired(e.Ends) })
-	if i < 0 || h.Alone {
+func (w *Worker) nextParked(h ParkedEvent, stats []shard.SegmentStats, expired func(recorded int64) bool) (next ParkedEvent, some bool, err error) {
+	i := slices.IndexFunc(stats, func(e shard.SegmentStats) bool {
+		return e.LastOffset > h.Offset && e.LastTime > 0 && !expired(e.LastTime)
+	})
+	if i < 0 || h.EventOnly {
 		return h, false, nil
 	}
-	at, err := w.Shard.StreamFrom(portions[i].Segment, h.Topic, h.Key)
+	at, err := w.Shard.StreamFrom(stats[i].Segment, h.Topic, h.Key)
 	if at == 0 || err != nil {
 		return h, false, err
 	}
-	for i < len(portions)-1 && portions[i].LastOffset < at {
+	for i < len(stats)-1 && stats[i].LastOffset < at {
 		i++
 	}
-	h.Offset, h.Recorded = max(at, h.Offset), portions[i].Ends
+	h.Offset, h.Recorded = max(at, h.Offset), stats[i].LastTime
 	return h, true, nil
 }
 
 // blocker is a reader that blocks the deletion of a topic's events. from is the first offset that it needs. Its hold
 // runs from since to until, after which the topic's events in that segment are deleted.
 type blocker struct {
-	Waiting
-	topic string
-	from  uint64
-	since time.Time
-	until time.Time
-	late  bool // set if the hold on some undelivered events has expired
+	LaggingReader
+	topic       string
+	from        uint64
+	since       time.Time
+	until       time.Time
+	holdExpired bool // set if the hold on some undelivered events has expired
 }
 
 // warnState tracks the warnings about the readers that the last round found.
@@ -92,11 +94,11 @@ func (f *trimmer) findBlockers(ctx context.Context, p *logState, c *trimPlan) (a
 			continue
 		}
 		for i := range found {
-			r := blocker{Waiting: found[i], topic: topic}
+			r := blocker{LaggingReader: found[i], topic: topic}
 			if err := f.findFirstNeeded(p, n, &r); err != nil {
 				return nil, err
 			}
-			if r.late {
+			if r.holdExpired {
 				f.warnOfLoss(&r, logged)
 			}
 			if r.from > 0 {
@@ -112,26 +114,26 @@ func (f *trimmer) findBlockers(ctx context.Context, p *logState, c *trimPlan) (a
 // findFirstNeeded finds the oldest event of r's topic in the first n segments that the reader needs and whose hold has
 // not expired, and stores it in r. A segment is held as long as its newest event is.
 func (f *trimmer) findFirstNeeded(p *logState, n int, r *blocker) error {
-	expired := func(recorded int64) bool { return p.safeNow.Sub(r.Waiting.holdStart(recorded)) >= r.Hold }
-	take := func(offset uint64, recorded, last int64) {
+	expired := func(recorded int64) bool { return p.safeNow.Sub(r.LaggingReader.holdStart(recorded)) >= r.Hold }
+	record := func(offset uint64, recorded, last int64) {
 		if r.from == 0 || offset < r.from {
-			r.from, r.since, r.until = offset, r.Waiting.holdStart(recorded), r.Waiting.holdStart(last).Add(r.Hold)
+			r.from, r.since, r.until = offset, r.LaggingReader.holdStart(recorded), r.LaggingReader.holdStart(last).Add(r.Hold)
 		}
 	}
-	for _, h := range r.Held {
+	for _, h := range r.Parked {
 		switch {
 		case h.Topic != r.topic || h.Offset > p.segments[n-1].LastOffset:
 		case expired(h.Recorded):
-			r.late = true
-			next, some, err := f.nextHeld(h, p.portions, expired)
+			r.holdExpired = true
+			next, some, err := f.nextParked(h, p.allSegments, expired)
 			if err != nil {
 				return err
 			}
 			if some && next.Offset <= p.segments[n-1].LastOffset {
-				take(next.Offset, next.Recorded, next.Recorded)
+				record(next.Offset, next.Recorded, next.Recorded)
 			}
 		default:
-			take(h.Offset, h.Recorded, h.Recorded)
+			record(h.Offset, h.Recorded, h.Recorded)
 		}
 	}
 	if !r.Reads(r.topic) {
@@ -147,10 +149,10 @@ func (f *trimmer) findFirstNeeded(p *logState, n int, r *blocker) error {
 		case err != nil:
 			return err
 		case offset == 0 || offset > s.LastOffset:
-		case expired(s.Ends):
-			r.late = true
+		case expired(s.LastTime):
+			r.holdExpired = true
 		default:
-			take(offset, max(recorded, s.Begins), s.Ends)
+			record(offset, max(recorded, s.FirstTime), s.LastTime)
 		}
 	}
 	return nil

@@ -9,7 +9,7 @@ import (
 // TestLimitsCountRetainedEvents removes a few events without rewriting a file. Limits must count only the remaining
 // events, and a topic without any must block nothing.
 func TestLimitsCountRetainedEvents(t *testing.T) {
-	r := newRig(t)
+	r := newTrimFixture(t)
 	r.append("orders", 1)
 	r.append("beats", 1999)
 	r.settle()
@@ -22,7 +22,7 @@ func TestLimitsCountRetainedEvents(t *testing.T) {
 	if err := r.s.RemoveSelected(t.Context(), &x, false); err != nil || x.Len() != 20 {
 		t.Fatalf("%d events are selected: %v", x.Len(), err)
 	}
-	r.f.Rules = map[string]Rule{"beats": {Events: 100}}
+	r.f.Rules = map[string]Policy{"beats": {Events: 100}}
 	p, err := r.f.inspect(t.Context())
 	if err != nil {
 		t.Fatal(err)

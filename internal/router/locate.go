@@ -83,10 +83,10 @@ func (r *Router) Head(ctx context.Context, topic, key []byte) (event.Head, posit
 }
 
 // Load reads an entity.
-func (r *Router) Load(ctx context.Context, spec event.LoadSpec) (event.Loaded, error) {
+func (r *Router) Load(ctx context.Context, spec event.LoadSpec) (event.LoadResult, error) {
 	s, err := r.Shard(r.ShardOf(spec.Topic, spec.Key))
 	if err != nil {
-		return event.Loaded{}, err
+		return event.LoadResult{}, err
 	}
 	return s.Load(ctx, spec)
 }

@@ -27,12 +27,12 @@ type multiReader struct {
 	tasks   sync.WaitGroup
 	results chan *shardReader // shards with a new result; never full
 
-	begun  bool           // every shard has reported its starting position
-	ready  []*shardReader // shards with a batch, in arrival order
-	taken  *shardReader   // the shard whose batch the caller holds
-	left   uint64         // events remaining until the limit
-	ended  bool           // the read has ended
-	others position.List  // buffer for otherPositions
+	started   bool           // every shard has reported its starting position
+	ready     []*shardReader // shards with a batch, in arrival order
+	current   *shardReader   // the shard whose batch the caller holds
+	remaining uint64         // events remaining until the limit
+	ended     bool           // the read has ended
+	others    position.List  // buffer for otherPositions
 }
 
 // shardReader is the read of one shard.
@@ -56,7 +56,7 @@ type shardReader struct {
 // readAll starts a read of several shards.
 func (r *Router) readAll(ctx context.Context, shards []uint32, spec event.ReadSpec) (event.Reader, error) {
 	ctx, stop := context.WithCancel(ctx)
-	all := &multiReader{spec: spec, stop: stop, left: spec.Limit, results: make(chan *shardReader, len(shards))}
+	all := &multiReader{spec: spec, stop: stop, remaining: spec.Limit, results: make(chan *shardReader, len(shards))}
 	for _, number := range shards {
 		s, err := r.Shard(number)
 		if err != nil {
@@ -86,7 +86,7 @@ func (r *multiReader) open(ctx context.Context) error {
 		spec := r.spec
 		spec.ReportEnd = !spec.Backwards // get each shard's position even if it has no events
 		if spec.From.Kind == event.AtPosition {
-			spec.From.Position, _ = r.spec.From.Place().In(p.shard)
+			spec.From.Position, _ = r.spec.From.FullPosition().In(p.shard)
 			spec.From.Others = nil
 		}
 		if spec.Where != nil {
@@ -173,20 +173,20 @@ func (r *multiReader) Next(ctx context.Context) (event.Batch, error) {
 
 // requestNext asks the shard whose batch has been consumed for its next one.
 func (r *multiReader) requestNext() {
-	if p := r.taken; p != nil && !p.pending && !p.done && !r.ended {
+	if p := r.current; p != nil && !p.pending && !p.done && !r.ended {
 		p.next <- struct{}{}
 	}
-	r.taken = nil
+	r.current = nil
 }
 
 // nextShard returns the shard whose batch is next, or nil if all are finished.
 func (r *multiReader) nextShard(ctx context.Context) (*shardReader, error) {
-	if r.spec.Order == event.ByRecorded || !r.begun {
+	if r.spec.Order == event.ByRecorded || !r.started {
 		if err := r.waitAll(ctx); err != nil {
 			return nil, err
 		}
 	}
-	r.begun = true
+	r.started = true
 	if r.spec.Order == event.ByRecorded {
 		return r.earliest(), nil
 	}
@@ -278,18 +278,18 @@ func (r *multiReader) before(a, b *shardReader) bool {
 
 // emit builds the caller's batch from a shard's. ok is false if there is nothing to report.
 func (r *multiReader) emit(p *shardReader) (b event.Batch, ok bool, err error) {
-	r.taken = p
+	r.current = p
 	b, p.pending = p.batch, false
 	if r.spec.Order == event.ByRecorded {
 		if b.Events, err = r.leadingEvents(p); err != nil {
 			return b, false, err
 		}
 	}
-	if r.spec.Limit > 0 && uint64(len(b.Events)) >= r.left {
-		b.Events, r.ended = b.Events[:r.left], true
+	if r.spec.Limit > 0 && uint64(len(b.Events)) >= r.remaining {
+		b.Events, r.ended = b.Events[:r.remaining], true
 		p.pending = len(b.Events) < len(p.batch.Events)
 	}
-	if r.left -= min(r.left, uint64(len(b.Events))); p.pending {
+	if r.remaining -= min(r.remaining, uint64(len(b.Events))); p.pending {
 		if p.at, err = r.after(b.Events[len(b.Events)-1], p.reached); err != nil {
 			return b, false, err
 		}

@@ -50,7 +50,7 @@ func (r *Router) scope(ctx context.Context, spec *event.ReadSpec) (shards []uint
 	if spec.Scope == event.ScopeAll {
 		return []uint32{spec.Shard}, checkSingleShard(spec, spec.Shard, "the requested log")
 	}
-	t, err := r.Existing(ctx, spec.Topic)
+	t, err := r.ExistingTopic(ctx, spec.Topic)
 	switch {
 	case err != nil:
 		return nil, err
@@ -69,7 +69,7 @@ func checkSingleShard(spec *event.ReadSpec, shard uint32, what string) error {
 	if spec.From.Kind != event.AtPosition || len(spec.From.Others) == 0 {
 		return nil
 	}
-	place := spec.From.Place()
+	place := spec.From.FullPosition()
 	p, ok := place.In(shard)
 	if !ok || spec.Scope != event.ScopeStream {
 		return errs.New(errs.Invalid,
@@ -86,7 +86,7 @@ func checkSameShards(spec *event.ReadSpec, t *Topic) error {
 	if spec.From.Kind != event.AtPosition {
 		return nil
 	}
-	place := spec.From.Place()
+	place := spec.From.FullPosition()
 	fits := len(place) == len(t.Partitions)
 	for _, shard := range t.Partitions {
 		_, ok := place.In(shard)

@@ -28,7 +28,7 @@ func TestAppendAndRead(t *testing.T) {
 	if len(shards) != 2 {
 		t.Errorf("the keys were routed to shards %v", shards)
 	}
-	topic, err := r.Existing(t.Context(), []byte("orders"))
+	topic, err := r.ExistingTopic(t.Context(), []byte("orders"))
 	if err != nil {
 		t.Fatal(err)
 	}

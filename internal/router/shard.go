@@ -94,7 +94,7 @@ func (s *Shard) Read(ctx context.Context, spec event.ReadSpec) (event.Reader, er
 	return s.r.o.Transport.Read(ctx, to, s.number, spec)
 }
 
-// LastRemoval is like Lead.LastRemoval, and returns 0 if no local replica is running. The result is never exact, because
+// LastRemoval is like LeaderHandle.LastRemoval, and returns 0 if no local replica is running. The result is never exact, because
 // an open reader may be served by another node.
 func (s *Shard) LastRemoval() (entry uint64, exact bool) {
 	entry, _ = lastRemoval(s.local())
@@ -138,7 +138,7 @@ func (s *Shard) Counts(ctx context.Context, topic []byte, from, to time.Time, bu
 }
 
 // Load reads an entity.
-func (s *Shard) Load(ctx context.Context, spec event.LoadSpec) (loaded event.Loaded, err error) {
+func (s *Shard) Load(ctx context.Context, spec event.LoadSpec) (loaded event.LoadResult, err error) {
 	err = s.query(ctx, func(ctx context.Context, l event.Log) error {
 		loaded, err = l.Load(ctx, spec)
 		return err

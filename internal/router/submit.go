@@ -62,7 +62,7 @@ func (s *Shard) Submit(calls []*event.Call) {
 	for q.retries > 0 {
 		q.retried.Wait()
 	}
-	calls, refused := s.admit(calls)
+	calls, rejected := s.admit(calls)
 	store := make([]forwardedCall, len(calls))
 	for i, c := range calls {
 		f := &store[i]
@@ -70,8 +70,8 @@ func (s *Shard) Submit(calls []*event.Call) {
 		*f = forwardedCall{shard: s, call: c, done: c.Done, user: c.User, sequence: q.sequence}
 		c.Done, c.User = onCallDone, f
 	}
-	parks := len(q.parked) > 0
-	if parks {
+	mustPark := len(q.parked) > 0
+	if mustPark {
 		for i := range store {
 			q.parked = append(q.parked, &store[i])
 		}
@@ -79,10 +79,10 @@ func (s *Shard) Submit(calls []*event.Call) {
 		q.sent += len(calls)
 	}
 	q.mu.Unlock()
-	if !parks {
+	if !mustPark {
 		s.send(calls)
 	}
-	s.refuse(refused)
+	s.rejectBusy(rejected)
 }
 
 // Append submits one commit to this shard and waits for its outcome.
@@ -93,7 +93,7 @@ func (s *Shard) Append(ctx context.Context, commit *event.Commit) (event.Outcome
 // admit limits the bytes queued on this node, since the leader's own limit does not apply while there is no leader. It
 // rejects the first call that does not fit and all later ones, which preserves their order. The caller must hold the
 // queue's lock.
-func (s *Shard) admit(calls []*event.Call) (taken, refused []*event.Call) {
+func (s *Shard) admit(calls []*event.Call) (taken, rejected []*event.Call) {
 	for i, c := range calls {
 		if s.queue.bytes+int64(c.Commit.Bytes) > s.r.o.Limits.UncommittedBytes {
 			return calls[:i], calls[i:]
@@ -103,8 +103,8 @@ func (s *Shard) admit(calls []*event.Call) (taken, refused []*event.Call) {
 	return calls, nil
 }
 
-// refuse fails the calls that admit rejected with errs.Busy.
-func (s *Shard) refuse(calls []*event.Call) {
+// rejectBusy fails the calls that admit rejected with errs.Busy.
+func (s *Shard) rejectBusy(calls []*event.Call) {
 	const why = "%d MiB of appends are queued on this node for the leader of shard %d; nothing was written; retry later"
 	for _, c := range calls {
 		c.Err = errs.New(errs.Busy, why, s.r.o.Limits.UncommittedBytes>>20, s.number).With("limit", "uncommitted_bytes")
@@ -167,14 +167,14 @@ func (s *Shard) watch() {
 func (s *Shard) recall() {
 	leader, q := s.r.o.Cluster.Leader(s.number), &s.queue
 	q.mu.Lock()
-	asked := q.target
-	stale := leader != 0 && asked != 0 && leader != asked
+	target := q.target
+	stale := leader != 0 && target != 0 && leader != target
 	if stale {
 		q.target = 0
 	}
 	q.mu.Unlock()
 	if stale {
-		s.r.o.Transport.Recall(asked, s.number)
+		s.r.o.Transport.Recall(target, s.number)
 	}
 }
 
@@ -266,7 +266,7 @@ func (s *Shard) takeParked() (calls []*event.Call, late []*forwardedCall) {
 func (f *forwardedCall) complete() {
 	c := f.call
 	if f.maybeWritten && c.Err == nil && c.Commit.Request == nil {
-		c.Outcome.Repeated = false
+		c.Outcome.Duplicate = false
 	}
 	if f.maybeWritten && c.Err != nil && !isFinal(c.Err) {
 		c.Err = errs.New(errs.UnknownOutcome,

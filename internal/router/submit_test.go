@@ -44,9 +44,9 @@ func TestDuplicateCommandIsReportedAfterRetry(t *testing.T) {
 	for _, command := range []*[32]byte{nil, {1}} {
 		var got bool
 		commit := &event.Commit{CommandID: []byte("c1"), Request: command}
-		c := &event.Call{Commit: commit, Outcome: event.Outcome{Repeated: true}}
+		c := &event.Call{Commit: commit, Outcome: event.Outcome{Duplicate: true}}
 		f := &forwardedCall{shard: &Shard{number: 1}, call: c, maybeWritten: true}
-		f.done = func(c *event.Call) { got = c.Outcome.Repeated }
+		f.done = func(c *event.Call) { got = c.Outcome.Duplicate }
 		f.complete()
 		if got != (command != nil) {
 			t.Errorf("a command %v: repeated is %v", command != nil, got)
@@ -91,18 +91,18 @@ func TestRemoteTarget(t *testing.T) {
 // slowLog has no leader at first, and then performs slow lookups.
 type slowLog struct {
 	Replica
-	led    atomic.Bool
-	begun  atomic.Bool
-	taking chan struct{} // closed when it starts to accept a call
-	mu     sync.Mutex
-	taken  []int
+	led       atomic.Bool
+	begun     atomic.Bool
+	accepting chan struct{} // closed when it starts to accept a call
+	mu        sync.Mutex
+	taken     []int
 }
 
 func (*slowLog) Running() bool { return true }
 
 func (l *slowLog) Submit(calls []*event.Call) {
 	if l.led.Load() && !l.begun.Swap(true) {
-		close(l.taking)
+		close(l.accepting)
 		time.Sleep(time.Second)
 	}
 	l.mu.Lock()
@@ -128,7 +128,7 @@ func (h localCluster) Replica(uint32) Replica { return h.log }
 // New appends do not overtake those that are being resent.
 func TestResentAppendsStayInOrder(t *testing.T) {
 	testkit.Bubble(t, func(t *testing.T) {
-		log := &slowLog{taking: make(chan struct{})}
+		log := &slowLog{accepting: make(chan struct{})}
 		s, err := New(Options{Cluster: localCluster{log: log}, Self: 1, Limits: &limits.Limits{UncommittedBytes: 100}}).Shard(FirstShard)
 		if err != nil {
 			t.Fatal(err)
@@ -141,7 +141,7 @@ func TestResentAppendsStayInOrder(t *testing.T) {
 		submit(1)
 		submit(2)
 		log.led.Store(true)
-		<-log.taking
+		<-log.accepting
 		submit(3)
 		ended.Wait()
 		if want := []int{1, 2, 3}; !slices.Equal(log.taken, want) {

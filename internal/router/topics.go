@@ -61,8 +61,8 @@ func (r *Router) Topic(ctx context.Context, name []byte) (Topic, bool, error) {
 	return t, ok, nil
 }
 
-// Existing is like Topic, but returns errs.NotFound for a missing topic.
-func (r *Router) Existing(ctx context.Context, name []byte) (Topic, error) {
+// ExistingTopic is like Topic, but returns errs.NotFound for a missing topic.
+func (r *Router) ExistingTopic(ctx context.Context, name []byte) (Topic, error) {
 	t, ok, err := r.Topic(ctx, name)
 	if err == nil && !ok {
 		err = errNoTopic(name)

@@ -12,13 +12,13 @@ import (
 )
 
 const (
-	// handoverWait limits how long a planned leadership transfer waits for the shard's workers.
-	handoverWait = time.Second
-	// resumeAfter is the delay after the last transfer attempt before the workers restart on a shard that this node
+	// transferWaitTimeout limits how long a planned leadership transfer waits for the shard's workers.
+	transferWaitTimeout = time.Second
+	// resumeDelay is the delay after the last transfer attempt before the workers restart on a shard that this node
 	// still leads. It is a few times the duration of an attempt.
-	resumeAfter = 3 * time.Second
-	// stuckAfter is how long a worker may outlive its term before a warning is logged.
-	stuckAfter = 10 * time.Second
+	resumeDelay = 3 * time.Second
+	// stuckWorkerThreshold is how long a worker may outlive its term before a warning is logged.
+	stuckWorkerThreshold = 10 * time.Second
 )
 
 // workerSupervisor runs the workers of the shards that this node leads.
@@ -32,9 +32,9 @@ type workerSupervisor struct {
 	closed  bool
 }
 
-// worker is a function registered with Leads.
+// worker is a function registered with RegisterWorker.
 type worker struct {
-	work func(context.Context, Lead)
+	work func(context.Context, LeaderHandle)
 	last map[uint32]*run // the latest run by shard; the next one waits for it
 }
 
@@ -44,18 +44,18 @@ type term struct {
 	number  uint64 // the Raft term
 	replica Replica
 
-	ctx     context.Context
-	end     context.CancelFunc
-	runs    []*run
-	yielded time.Time   // time of the first transfer attempt, or zero
-	tried   time.Time   // time of the latest transfer attempt
-	resume  *time.Timer // restarts the workers if the transfer fails
+	ctx             context.Context
+	cancel          context.CancelFunc
+	runs            []*run
+	firstTransferAt time.Time   // time of the first transfer attempt, or zero
+	lastTransferAt  time.Time   // time of the latest transfer attempt
+	resume          *time.Timer // restarts the workers if the transfer fails
 }
 
 // run is the execution of one worker in one term.
 type run struct {
-	tenure event.Tenure
-	done   chan struct{}
+	token event.FencingToken
+	done  chan struct{}
 }
 
 // ended reports whether the worker has returned.
@@ -68,29 +68,29 @@ func (r *run) ended() bool {
 	}
 }
 
-// Leads registers a worker that runs for every shard that this node leads, each in its own goroutine. It starts once
+// RegisterWorker registers a worker that runs for every shard that this node leads, each in its own goroutine. It starts once
 // the leader serves appends: immediately for shards that are already led, and again in every later term.
 //
 // The worker's context is canceled when leadership is lost, before it is transferred, and before the node stops. The
-// worker may then still write its checkpoint through its Lead. It is given at most a second, after which the Lead
+// worker may then still write its checkpoint through its LeaderHandle. It is given at most a second, after which the LeaderHandle
 // rejects writes. A worker never runs twice concurrently for the same shard. A panic stops only that worker, until the
 // next term.
-func (r *Router) Leads(work func(context.Context, Lead)) {
+func (r *Router) RegisterWorker(work func(context.Context, LeaderHandle)) {
 	l := &r.leads
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	w := &worker{work: work, last: map[uint32]*run{}}
 	l.workers = append(l.workers, w)
 	for _, t := range l.terms {
-		if t.yielded.IsZero() && !l.closed {
+		if t.firstTransferAt.IsZero() && !l.closed {
 			l.start(t, w)
 		}
 	}
 }
 
-// Leading records that the local replica leads a shard in the given term, or no longer leads it if the term is 0. It
+// SetLeaderTerm records that the local replica leads a shard in the given term, or no longer leads it if the term is 0. It
 // does not block.
-func (r *Router) Leading(shard uint32, replica Replica, number uint64) {
+func (r *Router) SetLeaderTerm(shard uint32, replica Replica, number uint64) {
 	l := &r.leads
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -118,11 +118,11 @@ func (r *Router) Yield(shard uint32) bool {
 		return true
 	}
 	t.stop()
-	if t.tried = time.Now(); t.yielded.IsZero() {
-		t.yielded = t.tried
+	if t.lastTransferAt = time.Now(); t.firstTransferAt.IsZero() {
+		t.firstTransferAt = t.lastTransferAt
 	}
-	t.resume = time.AfterFunc(resumeAfter, func() { l.resume(t) })
-	if t.busy() && time.Since(t.yielded) < handoverWait {
+	t.resume = time.AfterFunc(resumeDelay, func() { l.resume(t) })
+	if t.busy() && time.Since(t.firstTransferAt) < transferWaitTimeout {
 		return false
 	}
 	t.fence()
@@ -133,14 +133,14 @@ func (r *Router) Yield(shard uint32) bool {
 // transfer would, or until ctx is done.
 func (r *Router) Drain(ctx context.Context) {
 	l := &r.leads
-	ctx, cancel := context.WithTimeout(ctx, handoverWait)
+	ctx, cancel := context.WithTimeout(ctx, transferWaitTimeout)
 	defer cancel()
 	for _, run := range l.close() {
 		select {
 		case <-run.done:
 		case <-ctx.Done():
 		}
-		run.tenure.End()
+		run.token.Revoke()
 	}
 }
 
@@ -158,8 +158,8 @@ func (l *workerSupervisor) close() (runs []*run) {
 
 // startAll starts all workers for a term. The caller must hold l.mu.
 func (l *workerSupervisor) startAll(t *term) {
-	t.ctx, t.end = context.WithCancel(context.Background())
-	t.runs, t.yielded = nil, time.Time{}
+	t.ctx, t.cancel = context.WithCancel(context.Background())
+	t.runs, t.firstTransferAt = nil, time.Time{}
 	for _, w := range l.workers {
 		l.start(t, w)
 	}
@@ -169,14 +169,14 @@ func (l *workerSupervisor) startAll(t *term) {
 func (l *workerSupervisor) start(t *term, w *worker) {
 	before, ctx := w.last[t.shard], t.ctx
 	r := &run{done: make(chan struct{})}
-	r.tenure.Term = t.number
+	r.token.Term = t.number
 	w.last[t.shard], t.runs = r, append(t.runs, r)
 	go func() {
 		defer close(r.done)
-		defer r.tenure.End()
+		defer r.token.Revoke()
 		l.awaitPrevious(before, t)
 		if ctx.Err() == nil {
-			l.run(ctx, w, Lead{Shard: t.shard, Term: t.number, replica: t.replica, tenure: &r.tenure})
+			l.run(ctx, w, LeaderHandle{Shard: t.shard, Term: t.number, replica: t.replica, token: &r.token})
 		}
 	}()
 }
@@ -188,30 +188,30 @@ func (l *workerSupervisor) awaitPrevious(before *run, t *term) {
 	}
 	select {
 	case <-before.done:
-	case <-time.After(stuckAfter):
+	case <-time.After(stuckWorkerThreshold):
 		l.log.Warn("shard worker from the previous term is still running; waiting for it to stop",
-			"shard", t.shard, "ended_term", before.tenure.Term, "term", t.number)
+			"shard", t.shard, "ended_term", before.token.Term, "term", t.number)
 		<-before.done
 	}
 }
 
 // run runs a worker and contains its panics.
-func (l *workerSupervisor) run(ctx context.Context, w *worker, lead Lead) {
+func (l *workerSupervisor) run(ctx context.Context, w *worker, handle LeaderHandle) {
 	defer func() {
 		if why := recover(); why != nil {
 			l.log.Error("shard worker panicked; it will restart after the next leader change",
-				"shard", lead.Shard, "term", lead.Term, "panic", why, "stack", string(debug.Stack()))
+				"shard", handle.Shard, "term", handle.Term, "panic", why, "stack", string(debug.Stack()))
 			l.panicked()
 		}
 	}()
-	w.work(ctx, lead)
+	w.work(ctx, handle)
 }
 
 // resume restarts the workers of a term after a failed leadership transfer.
 func (l *workerSupervisor) resume(t *term) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if l.terms[t.shard] == t && !l.closed && time.Since(t.tried) >= resumeAfter {
+	if l.terms[t.shard] == t && !l.closed && time.Since(t.lastTransferAt) >= resumeDelay {
 		t.fence() // the old runs have had their time to finish
 		l.startAll(t)
 	}
@@ -219,7 +219,7 @@ func (l *workerSupervisor) resume(t *term) {
 
 // stop cancels the term's workers.
 func (t *term) stop() {
-	t.end()
+	t.cancel()
 	if t.resume != nil {
 		t.resume.Stop()
 	}
@@ -228,7 +228,7 @@ func (t *term) stop() {
 // fence rejects all further writes of the term's workers.
 func (t *term) fence() {
 	for _, r := range t.runs {
-		r.tenure.End()
+		r.token.Revoke()
 	}
 }
 

@@ -15,16 +15,16 @@ import (
 	"github.com/gesta-db/gesta/test/testkit"
 )
 
-// ledLog accepts appends that are bound to its current term.
-type ledLog struct {
+// leaderLog accepts appends that are bound to its current term.
+type leaderLog struct {
 	Replica
 	term  atomic.Uint64
 	taken atomic.Int64
 }
 
-func (l *ledLog) Submit(calls []*event.Call) {
+func (l *leaderLog) Submit(calls []*event.Call) {
 	for _, c := range calls {
-		if !c.Tenure.Lasts(l.term.Load()) {
+		if !c.FencingToken.ValidIn(l.term.Load()) {
 			c.Err = errs.New(errs.NoLeader, "over")
 		} else {
 			l.taken.Add(1)
@@ -33,29 +33,29 @@ func (l *ledLog) Submit(calls []*event.Call) {
 	}
 }
 
-// led makes the router's node the leader of shard 1 in a term.
-func led(r *Router, l *ledLog, term uint64) {
+// becomeLeader makes the router's node the leader of shard 1 in a term.
+func becomeLeader(r *Router, l *leaderLog, term uint64) {
 	l.term.Store(term)
-	r.Leading(1, l, term)
+	r.SetLeaderTerm(1, l, term)
 }
 
-func newLeads() *Router { return New(Options{Logger: slog.New(slog.DiscardHandler)}) }
+func newWorkerRouter() *Router { return New(Options{Logger: slog.New(slog.DiscardHandler)}) }
 
-// spans records the terms in which a worker ran, and fails the test if two run concurrently.
-type spans struct {
+// workerRecorder records the terms in which a worker ran, and fails the test if two run concurrently.
+type workerRecorder struct {
 	t       *testing.T
 	mu      sync.Mutex
 	running int
 	terms   []uint64
-	leads   []Lead
+	handles []LeaderHandle
 }
 
-func (s *spans) work(ctx context.Context, lead Lead) {
+func (s *workerRecorder) work(ctx context.Context, handle LeaderHandle) {
 	s.mu.Lock()
 	if s.running++; s.running > 1 {
 		s.t.Error("two workers run for one shard")
 	}
-	s.terms, s.leads = append(s.terms, lead.Term), append(s.leads, lead)
+	s.terms, s.handles = append(s.terms, handle.Term), append(s.handles, handle)
 	s.mu.Unlock()
 	<-ctx.Done()
 	s.mu.Lock()
@@ -63,7 +63,7 @@ func (s *spans) work(ctx context.Context, lead Lead) {
 	s.mu.Unlock()
 }
 
-func (s *spans) expect(running int, terms ...uint64) {
+func (s *workerRecorder) expect(running int, terms ...uint64) {
 	s.t.Helper()
 	synctest.Wait()
 	s.mu.Lock()
@@ -73,33 +73,33 @@ func (s *spans) expect(running int, terms ...uint64) {
 	}
 }
 
-func writes(t *testing.T, l Lead) error {
+func writes(t *testing.T, l LeaderHandle) error {
 	_, err := l.Append(t.Context(), &event.Commit{})
 	return err
 }
 
-func TestWorkLastsForATerm(t *testing.T) {
+func TestWorkerRunsOncePerTerm(t *testing.T) {
 	testkit.Bubble(t, func(t *testing.T) {
-		r, log, early, late := newLeads(), &ledLog{}, &spans{t: t}, &spans{t: t}
-		r.Leads(early.work)
+		r, log, early, late := newWorkerRouter(), &leaderLog{}, &workerRecorder{t: t}, &workerRecorder{t: t}
+		r.RegisterWorker(early.work)
 		early.expect(0)
-		led(r, log, 3)
+		becomeLeader(r, log, 3)
 		early.expect(1, 3)
-		r.Leads(late.work)
+		r.RegisterWorker(late.work)
 		late.expect(1, 3)
-		if err := writes(t, early.leads[0]); err != nil {
+		if err := writes(t, early.handles[0]); err != nil {
 			t.Error(err)
 		}
-		led(r, log, 0)
+		becomeLeader(r, log, 0)
 		early.expect(0, 3)
-		led(r, log, 5)
+		becomeLeader(r, log, 5)
 		early.expect(1, 3, 5)
-		led(r, log, 6) // without a notification that term 5 ended
+		becomeLeader(r, log, 6) // without a notification that term 5 ended
 		early.expect(1, 3, 5, 6)
 		r.Drain(t.Context())
-		led(r, log, 7)
+		becomeLeader(r, log, 7)
 		late.expect(0, 3, 5, 6)
-		for _, l := range early.leads {
+		for _, l := range early.handles {
 			log.term.Store(l.Term)
 			if err := writes(t, l); errs.CodeOf(err) != errs.NoLeader {
 				t.Errorf("the Lead of term %d can still write after the term: %v", l.Term, err)
@@ -109,59 +109,59 @@ func TestWorkLastsForATerm(t *testing.T) {
 }
 
 // A leadership transfer waits until the worker has written its checkpoint.
-func TestAHandoverWaitsForWorkers(t *testing.T) {
+func TestTransferWaitsForWorkers(t *testing.T) {
 	testkit.Bubble(t, func(t *testing.T) {
-		r, log := newLeads(), &ledLog{}
-		if led(r, log, 2); !r.Yield(1) || !r.Yield(2) {
+		r, log := newWorkerRouter(), &leaderLog{}
+		if becomeLeader(r, log, 2); !r.Yield(1) || !r.Yield(2) {
 			t.Error("a transfer waits although there are no workers")
 		}
-		led(r, log, 0) // otherwise the worker would also start in term 2
-		var lead Lead
-		r.Leads(func(ctx context.Context, l Lead) {
-			lead = l
+		becomeLeader(r, log, 0) // otherwise the worker would also start in term 2
+		var handle LeaderHandle
+		r.RegisterWorker(func(ctx context.Context, l LeaderHandle) {
+			handle = l
 			<-ctx.Done()
-			time.Sleep(handoverWait / 2)
+			time.Sleep(transferWaitTimeout / 2)
 			if err := writes(t, l); err != nil {
 				t.Errorf("a worker could not write its checkpoint: %v", err)
 			}
 		})
-		led(r, log, 3)
+		becomeLeader(r, log, 3)
 		synctest.Wait()
 		if r.Yield(1) {
 			t.Error("a handover does not wait")
 		}
-		time.Sleep(handoverWait * 3 / 4)
+		time.Sleep(transferWaitTimeout * 3 / 4)
 		if !r.Yield(1) {
 			t.Error("a handover waits for a worker that has returned")
 		}
-		if err := writes(t, lead); errs.CodeOf(err) != errs.NoLeader {
+		if err := writes(t, handle); errs.CodeOf(err) != errs.NoLeader {
 			t.Errorf("a worker that has returned writes: %v", err)
 		}
-		led(r, log, 0)
+		becomeLeader(r, log, 0)
 	})
 }
 
 // A stuck worker delays a transfer only briefly, and cannot write afterward.
-func TestHandoverTimesOut(t *testing.T) {
+func TestTransferWaitTimesOut(t *testing.T) {
 	testkit.Bubble(t, func(t *testing.T) {
-		r, log, release := newLeads(), &ledLog{}, make(chan struct{})
-		var lead Lead
-		r.Leads(func(_ context.Context, l Lead) {
-			lead = l
+		r, log, release := newWorkerRouter(), &leaderLog{}, make(chan struct{})
+		var handle LeaderHandle
+		r.RegisterWorker(func(_ context.Context, l LeaderHandle) {
+			handle = l
 			<-release
 		})
-		led(r, log, 3)
+		becomeLeader(r, log, 3)
 		synctest.Wait()
-		for began := time.Now(); !r.Yield(1); time.Sleep(handoverWait / 10) {
-			if time.Since(began) > handoverWait {
+		for began := time.Now(); !r.Yield(1); time.Sleep(transferWaitTimeout / 10) {
+			if time.Since(began) > transferWaitTimeout {
 				t.Fatal("the handover still waits")
 			}
 		}
-		if err := writes(t, lead); errs.CodeOf(err) != errs.NoLeader {
+		if err := writes(t, handle); errs.CodeOf(err) != errs.NoLeader {
 			t.Errorf("a stuck worker can still write: %v", err)
 		}
 		began := time.Now()
-		if r.Drain(t.Context()); time.Since(began) > handoverWait {
+		if r.Drain(t.Context()); time.Since(began) > transferWaitTimeout {
 			t.Error("the router waits longer than a handover")
 		}
 		close(release)
@@ -169,23 +169,23 @@ func TestHandoverTimesOut(t *testing.T) {
 }
 
 // After a failed transfer, the shard's workers restart.
-func TestWorkResumesWhenTheLeadershipStays(t *testing.T) {
+func TestWorkersResumeAfterFailedTransfer(t *testing.T) {
 	testkit.Bubble(t, func(t *testing.T) {
-		r, log, s := newLeads(), &ledLog{}, &spans{t: t}
-		r.Leads(s.work)
-		led(r, log, 3)
+		r, log, s := newWorkerRouter(), &leaderLog{}, &workerRecorder{t: t}
+		r.RegisterWorker(s.work)
+		becomeLeader(r, log, 3)
 		s.expect(1, 3)
 		for range 20 {
 			r.Yield(1)
-			time.Sleep(resumeAfter / 4)
+			time.Sleep(resumeDelay / 4)
 		}
 		s.expect(0, 3)
-		time.Sleep(resumeAfter)
+		time.Sleep(resumeDelay)
 		s.expect(1, 3, 3)
-		if err := writes(t, s.leads[0]); errs.CodeOf(err) != errs.NoLeader {
+		if err := writes(t, s.handles[0]); errs.CodeOf(err) != errs.NoLeader {
 			t.Errorf("the first worker can still write after the second has started: %v", err)
 		}
-		if err := writes(t, s.leads[1]); err != nil {
+		if err := writes(t, s.handles[1]); err != nil {
 			t.Error(err)
 		}
 		r.Drain(t.Context())
@@ -195,18 +195,18 @@ func TestWorkResumesWhenTheLeadershipStays(t *testing.T) {
 // A stuck worker cannot write once its successors start, even if the transfer was never retried.
 func TestStuckWorkerIsFenced(t *testing.T) {
 	testkit.Bubble(t, func(t *testing.T) {
-		r, log, release := newLeads(), &ledLog{}, make(chan struct{})
-		var stuck Lead
-		r.Leads(func(_ context.Context, l Lead) {
+		r, log, release := newWorkerRouter(), &leaderLog{}, make(chan struct{})
+		var stuck LeaderHandle
+		r.RegisterWorker(func(_ context.Context, l LeaderHandle) {
 			stuck = l
 			<-release
 		})
-		led(r, log, 3)
+		becomeLeader(r, log, 3)
 		synctest.Wait()
 		if r.Yield(1) {
 			t.Fatal("a handover does not wait")
 		}
-		time.Sleep(2 * resumeAfter)
+		time.Sleep(2 * resumeDelay)
 		if err := writes(t, stuck); errs.CodeOf(err) != errs.NoLeader {
 			t.Errorf("a stuck worker can still write long after it was stopped: %v", err)
 		}
@@ -215,16 +215,16 @@ func TestStuckWorkerIsFenced(t *testing.T) {
 	})
 }
 
-func TestAPanicStaysInItsWorker(t *testing.T) {
+func TestWorkerPanicIsContained(t *testing.T) {
 	testkit.Bubble(t, func(t *testing.T) {
 		var panics atomic.Int64
 		r := New(Options{Logger: slog.New(slog.DiscardHandler), Panicked: func() { panics.Add(1) }})
-		log, s := &ledLog{}, &spans{t: t}
-		r.Leads(func(context.Context, Lead) { panic("a fault") })
-		r.Leads(s.work)
-		led(r, log, 3)
+		log, s := &leaderLog{}, &workerRecorder{t: t}
+		r.RegisterWorker(func(context.Context, LeaderHandle) { panic("a fault") })
+		r.RegisterWorker(s.work)
+		becomeLeader(r, log, 3)
 		s.expect(1, 3)
-		led(r, log, 4)
+		becomeLeader(r, log, 4)
 		s.expect(1, 3, 4)
 		if panics.Load() != 2 {
 			t.Errorf("%d panics were counted, want one in each term", panics.Load())

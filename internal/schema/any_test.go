@@ -59,8 +59,8 @@ func TestMessagesWithoutJSON(t *testing.T) {
 		bytesField(4, "\xff"):                         "data.s is not valid UTF-8",
 		"\x22\x05":                                    "a field is truncated",
 	} {
-		if _, ok := m.JSON([]byte(data), true); ok || !strings.Contains(m.WhyNoJSON([]byte(data)), want) {
-			t.Errorf("%q: converted=%t, reason %q, want %q", data, ok, m.WhyNoJSON([]byte(data)), want)
+		if _, ok := m.JSON([]byte(data), true); ok || !strings.Contains(m.JSONFailureReason([]byte(data)), want) {
+			t.Errorf("%q: converted=%t, reason %q, want %q", data, ok, m.JSONFailureReason([]byte(data)), want)
 		}
 	}
 }

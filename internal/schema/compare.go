@@ -18,12 +18,12 @@ import (
 type Change struct {
 	// Field is the path of the affected field, starting with "data".
 	Field string
-	// Was and Now describe the field's old and new constraints.
-	Was, Now string
+	// Old and New describe the field's old and new constraints.
+	Old, New string
 	// Renamed reports that the field was removed and a field of the same type was added.
 	Renamed bool
-	// As is the path of the added field, if it is the only candidate.
-	As string
+	// RenamedTo is the path of the added field, if it is the only candidate.
+	RenamedTo string
 }
 
 // maxCompareSteps bounds the comparison of two schemas. Recursive schemas can have millions of pairs of subschemas,
@@ -31,7 +31,7 @@ type Change struct {
 const maxCompareSteps = 20_000_000
 
 // tooComplexToCompare is reported in place of the differences if a comparison exceeds maxCompareSteps.
-var tooComplexToCompare = Change{Field: root, Was: "a schema", Now: "too complex to compare, so it may be incompatible"}
+var tooComplexToCompare = Change{Field: root, Old: "a schema", New: "too complex to compare, so it may be incompatible"}
 
 // pairSteps is the cost of comparing a pair of subschemas. Its path stays in memory meanwhile, so each byte counts.
 func pairSteps(path string) int { return 50 + len(path) }
@@ -40,12 +40,12 @@ func pairSteps(path string) int { return 50 + len(path) }
 type compareMode uint8
 
 const (
-	// exactly makes no assumptions.
-	exactly compareMode = iota
-	// declaredFields assumes that data has no fields that only the new schema declares.
-	declaredFields
-	// keepingNames is like declaredFields, but also reports fields that appear to have been renamed.
-	keepingNames
+	// compareExact makes no assumptions.
+	compareExact compareMode = iota
+	// compareDeclaredFields assumes that data has no fields that only the new schema declares.
+	compareDeclaredFields
+	// compareDetectRenames is like compareDeclaredFields, but also reports fields that appear to have been renamed.
+	compareDetectRenames
 )
 
 // comparison compares a JSON Schema with its replacement.
@@ -64,12 +64,14 @@ type comparison struct {
 
 // BreakingChanges lists the differences that may make next reject data that s accepts. A new optional field is not
 // reported, although existing data could have a field of that name; the caller checks stored events for that.
-func (s *JSON) BreakingChanges(next *JSON) []Change { return compareJSON(s, next, keepingNames) }
+func (s *JSON) BreakingChanges(next *JSON) []Change {
+	return compareJSON(s, next, compareDetectRenames)
+}
 
 // ForwardBreakingChanges lists the differences that make next accept data that a reader who knows only s does not
 // expect.
 func (s *JSON) ForwardBreakingChanges(next *JSON) []Change {
-	return compareJSON(next, s, declaredFields)
+	return compareJSON(next, s, compareDeclaredFields)
 }
 
 // compareJSON lists the differences that may make now reject data that was accepts.
@@ -96,7 +98,7 @@ func compareJSON(was, now *JSON, mode compareMode) []Change {
 	})
 }
 
-func change(path, was, now string) []Change { return []Change{{Field: path, Was: was, Now: now}} }
+func change(path, was, now string) []Change { return []Change{{Field: path, Old: was, New: now}} }
 
 // compare returns no changes only if all values of was are in now. The result is meaningless once the meter is exhausted.
 func (c *comparison) compare(path string, was, now term) []Change {
@@ -128,7 +130,7 @@ func (c *comparison) compare(path string, was, now term) []Change {
 // within reports whether all values of a are in b, without any assumptions.
 func (c *comparison) within(a, b term) bool {
 	mode := c.mode
-	c.mode = exactly
+	c.mode = compareExact
 	changes := c.compare("", a, b)
 	c.mode = mode
 	return len(changes) == 0
@@ -300,7 +302,7 @@ func (t term) summary() string {
 	}
 	var names []string
 	for _, name := range []string{"string", "number", "integer", "boolean", "array", "object", "null"} {
-		if kind := kindNamed[name]; t.kinds&kind&^isInteger != 0 || kind == isInteger && t.kinds&kindNamed["number"] == isInteger {
+		if kind := kindsByName[name]; t.kinds&kind&^isInteger != 0 || kind == isInteger && t.kinds&kindsByName["number"] == isInteger {
 			names = append(names, name)
 		}
 	}

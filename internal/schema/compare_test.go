@@ -37,7 +37,7 @@ func TestBreakingChanges(t *testing.T) {
 	} {
 		got := ""
 		for _, c := range parsed(t, was).BreakingChanges(parsed(t, now)) {
-			got = c.Field + " | " + c.Was + " | " + c.Now
+			got = c.Field + " | " + c.Old + " | " + c.New
 			break
 		}
 		if got != want {

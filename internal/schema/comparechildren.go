@@ -90,13 +90,13 @@ func (c *comparison) mentioned(t term) map[string]bool {
 // assumedAbsent reports whether the comparison assumes that the objects of was lack a field that the new schema
 // declares, because the old one says nothing about it.
 func (c *comparison) assumedAbsent(was term, mentioned map[string]bool, name string) bool {
-	return c.mode != exactly && !mentioned[name] && len(c.field(was, name, oldSide).classes) == 0
+	return c.mode != compareExact && !mentioned[name] && len(c.field(was, name, oldSide).classes) == 0
 }
 
 // differInOptionalTag reports whether two alternatives of a tagged union are disjoint although their tag is optional, as
 // generators write it for a tag with a default. An object without the tag then lacks a field that other requires.
 func (c *comparison) differInOptionalTag(t, other term) bool {
-	if c.mode == exactly || t.kinds&other.kinds != isObject || !other.has(func(k *class) bool {
+	if c.mode == compareExact || t.kinds&other.kinds != isObject || !other.has(func(k *class) bool {
 		return slices.ContainsFunc(sorted(c.declared([]*class{k})), func(name string) bool {
 			tag := c.field(t, name, oldSide)
 			_, finite := tag.candidates()
@@ -150,7 +150,7 @@ func describeField(values term, required bool) string {
 // renames returns a change for each removed field that has the type of a new one, and the names of those new fields. It
 // prefers a new field that is equally required or optional.
 func (c *comparison) renames(path string, was, now term) (changes map[string]Change, newNames map[string]bool) {
-	if c.mode != keepingNames {
+	if c.mode != compareDetectRenames {
 		return nil, nil
 	}
 	type signature struct {
@@ -159,7 +159,7 @@ func (c *comparison) renames(path string, was, now term) (changes map[string]Cha
 	}
 	// only groups the fields that t declares and other does not.
 	only := func(t, other term) map[signature][]string {
-		groups, required, kept := map[signature][]string{}, c.required(t), c.declared(slices.Concat(c.reachable(other), other.around))
+		groups, required, kept := map[signature][]string{}, c.required(t), c.declared(slices.Concat(c.reachable(other), other.enclosing))
 		for _, name := range sorted(c.declared(t.classes)) {
 			if !kept[name] {
 				s := signature{c.field(t, name, oldSide).kinds, required[name]}
@@ -174,10 +174,10 @@ func (c *comparison) renames(path string, was, now term) (changes map[string]Cha
 		candidates := slices.Concat(added[s], added[signature{s.kinds, !s.required}])
 		for i := 0; i < len(removed) && len(candidates) > 0 && c.spend(pairSteps(path)); i++ {
 			as := memberPath(path, candidates[0])
-			one := Change{Field: memberPath(path, removed[i]), Was: describeField(c.field(was, removed[i], oldSide), s.required),
-				Now: "removed; " + as + " is new and of the same type", Renamed: true}
+			one := Change{Field: memberPath(path, removed[i]), Old: describeField(c.field(was, removed[i], oldSide), s.required),
+				New: "removed; " + as + " is new and of the same type", Renamed: true}
 			if len(removed) == 1 && len(added[s]) == 1 {
-				one.As = as
+				one.RenamedTo = as
 			}
 			changes[removed[i]], newNames[candidates[0]] = one, true
 		}

@@ -94,7 +94,7 @@ func TestIncompatibleEdits(t *testing.T) {
 		{`{}`, `{"properties": {"a": {"$ref": "#/properties/a"}}}`, "data | a schema | cannot be compared"},
 	} {
 		changes := parsed(t, shorthand.Replace(c[0])).BreakingChanges(parsed(t, shorthand.Replace(c[1])))
-		if len(changes) == 0 || !strings.HasPrefix(changes[0].Field+" | "+changes[0].Was+" | "+changes[0].Now, c[2]) {
+		if len(changes) == 0 || !strings.HasPrefix(changes[0].Field+" | "+changes[0].Old+" | "+changes[0].New, c[2]) {
 			t.Errorf("%s to %s\n got %v\nwant %s", c[0], c[1], changes, c[2])
 		}
 	}
@@ -109,7 +109,7 @@ func TestIncompatibleEdits(t *testing.T) {
 func TestLargeUnionIsCompared(t *testing.T) {
 	union := func(n int, more string) *JSON {
 		return parsed(t, shorthand.Replace(`{"oneOf": [`+
-			each(n, `{OBJ {"by": {"const": {i}}, "id": STR, "f{i}": INT`+more+`}, "required": ["by", "id"]},`)+`NULL]}`))
+			repeatFormat(n, `{OBJ {"by": {"const": {i}}, "id": STR, "f{i}": INT`+more+`}, "required": ["by", "id"]},`)+`NULL]}`))
 	}
 	if changes := union(100, "").BreakingChanges(union(101, `, "note": STR`)); changes != nil {
 		t.Error(changes)
@@ -121,7 +121,7 @@ func TestCombinationsOfUnionsAreBounded(t *testing.T) {
 		t.Skip("uses the whole step budget")
 	}
 	unions := func(more string) *JSON {
-		return parsed(t, `{"allOf": [`+each(40, `{"anyOf": [{"required": ["a{i}"]}, {"required": ["b{i}"]}`+more+`]},`)+`{}]}`)
+		return parsed(t, `{"allOf": [`+repeatFormat(40, `{"anyOf": [{"required": ["a{i}"]}, {"required": ["b{i}"]}`+more+`]},`)+`{}]}`)
 	}
 	if got := unions("").BreakingChanges(unions(`, {"required": ["c"]}`)); got != nil && got[0] != tooComplexToCompare {
 		t.Errorf("2^40 combinations of alternatives: %v", got)
@@ -138,7 +138,7 @@ func (g generator) edit(doc any) {
 		for _, name := range slices.Sorted(maps.Keys(object)) {
 			switch named, _ := object[name].(map[string]any); keywords[name].content {
 			case plainValue:
-			case namedSchemas, namedOrNames:
+			case namedSchemas, namedSchemasOrNames:
 				for _, key := range slices.Sorted(maps.Keys(named)) {
 					list = append(list, named[key])
 				}
@@ -217,7 +217,7 @@ func TestCompatibleEditsAreSound(t *testing.T) {
 
 // checkSoundness returns 1 if the edit is compatible, and 0 otherwise.
 func checkSoundness(t *testing.T, g generator, was, now *JSON) int {
-	exact := compareJSON(was, now, exactly) == nil
+	exact := compareJSON(was, now, compareExact) == nil
 	if !exact && was.BreakingChanges(now) != nil {
 		return 0
 	}

@@ -47,7 +47,7 @@ type messageComparison struct {
 // record records a breaking change, with descriptions of the old and the new definition.
 func (c *messageComparison) record(path, was, now string) {
 	if c.spend(pairSteps(path) + len(was) + len(now)) {
-		c.changes = append(c.changes, Change{Field: path, Was: was, Now: now})
+		c.changes = append(c.changes, Change{Field: path, Old: was, New: now})
 	}
 }
 

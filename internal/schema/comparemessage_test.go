@@ -305,16 +305,16 @@ func TestMessageChangesNameTheField(t *testing.T) {
 	const source = `message M0 { B b = 1; } message B { string payer = 1; string payee = 2; E e = 3; } enum E { X = 0; Y = 1; }`
 	was := messageM0(t, source)
 	for edit, want := range map[[2]string]Change{
-		{"payer = 1; string payee = 2", "payer = 2; string payee = 1"}: {Field: "data.b.payer", Was: "field number 1", Now: "field number 2"},
-		{"Y = 1", "Z = 1; Y = 2"}:                                      {Field: "data.b.e", Was: "Y = 1", Now: "Y = 2"},
-		{"string payee = 2;", "oneof o { string payee = 2; }"}:         {Field: "data.b.payee", Was: "not in a oneof", Now: "in oneof o"},
+		{"payer = 1; string payee = 2", "payer = 2; string payee = 1"}: {Field: "data.b.payer", Old: "field number 1", New: "field number 2"},
+		{"Y = 1", "Z = 1; Y = 2"}:                                      {Field: "data.b.e", Old: "Y = 1", New: "Y = 2"},
+		{"string payee = 2;", "oneof o { string payee = 2; }"}:         {Field: "data.b.payee", Old: "not in a oneof", New: "in oneof o"},
 	} {
 		if got := was.BreakingChanges(messageM0(t, strings.Replace(source, edit[0], edit[1], 1))); len(got) == 0 || got[0] != want {
 			t.Errorf("%s: got %v, want %v", edit[1], got, want)
 		}
 	}
 	renamed := messageM0(t, strings.Replace(source, "X = 0; Y = 1;", "option allow_alias = true; X = 0; Z = 1; Y = 1;", 1))
-	if got := was.BreakingChanges(renamed); len(got) != 1 || got[0].Was != "Y = 1" {
+	if got := was.BreakingChanges(renamed); len(got) != 1 || got[0].Old != "Y = 1" {
 		t.Errorf("an alias before the existing name: got %v", got)
 	}
 	extended := messageM0(t, strings.Replace(source, "Y = 1; }", "Y = 1; Z = 2; }", 1))

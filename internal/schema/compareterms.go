@@ -16,8 +16,8 @@ type term struct {
 	excluded []*class
 	// open lists the unions of the classes for which no alternative has been chosen.
 	open []*union
-	// around holds the classes that the term is an alternative or a branch of. They only determine which fields are declared.
-	around []*class
+	// enclosing holds the classes that the term is an alternative or a branch of. They only determine which fields are declared.
+	enclosing []*class
 }
 
 // anything is the term without constraints.
@@ -65,13 +65,13 @@ func (c *comparison) choose(t term, u *union, i int) term {
 
 // branch returns the term for an alternative or a conditional subschema of t.
 func (c *comparison) branch(t term, k *class) term {
-	return c.andClass(term{kinds: allKinds, around: slices.Concat(t.around, t.classes)}, k)
+	return c.andClass(term{kinds: allKinds, enclosing: slices.Concat(t.enclosing, t.classes)}, k)
 }
 
 // appendKey appends an encoding that identifies the term.
 func (t term) appendKey(key []byte) []byte {
 	key = append(key, byte(t.kinds))
-	for _, list := range [][]*class{t.classes, t.excluded, t.around} {
+	for _, list := range [][]*class{t.classes, t.excluded, t.enclosing} {
 		for _, k := range list {
 			key = binary.AppendUvarint(key, uint64(k.id+1))
 		}

@@ -23,7 +23,7 @@ func stored(t *testing.T, files map[string]string) ([]byte, *Message) {
 		if set, err = Parse(description); err != nil {
 			t.Fatal(err)
 		}
-		only, err := set.Only("M")
+		only, err := set.Subset("M")
 		if err != nil || round > 0 && !bytes.Equal(only, description) {
 			t.Fatalf("storing the descriptors again fails or changes them: %v", err)
 		}
@@ -38,8 +38,8 @@ func TestLargeDescriptorsArePruned(t *testing.T) {
 		"rules.proto": `syntax = "proto2"; package rules; import "google/protobuf/descriptor.proto";
 			extend google.protobuf.FieldOptions { optional Rules field = 50001; optional string meaning = 50002; }
 			message Violation { optional string rule = 1 [(meaning) = "the rule"]; }
-			message Rules {` + each(200, `optional bool rule{i} = {n} [(meaning) = "`+strings.Repeat("text ", 50)+`"];`) + `}`,
-		"common.proto": proto3 + `import public "money.proto";` + each(400, "message Unused{i} { string some_field = 1; }"),
+			message Rules {` + repeatFormat(200, `optional bool rule{i} = {n} [(meaning) = "`+strings.Repeat("text ", 50)+`"];`) + `}`,
+		"common.proto": proto3 + `import public "money.proto";` + repeatFormat(400, "message Unused{i} { string some_field = 1; }"),
 		"money.proto": proto3 + `import "google/protobuf/timestamp.proto"; enum Currency { EUR = 0; }
 			message Outer { message Money { Currency currency = 1; google.protobuf.Timestamp at = 2; } }`,
 		"coupon.proto": proto3 + `message Coupon { string code = 1; }`,
@@ -77,7 +77,7 @@ func TestLanguageFeatures(t *testing.T) {
 	for language, option := range map[string]string{
 		"java": "utf8_validation = VERIFY", "cpp": "string_type = VIEW", "go": "legacy_unmarshal_json_enum = true",
 	} {
-		for _, padding := range []string{"", each(400, "message Unused{i} { string some_field = 1; }")} {
+		for _, padding := range []string{"", repeatFormat(400, "message Unused{i} { string some_field = 1; }")} {
 			_, m := stored(t, map[string]string{"a.proto": fmt.Sprintf(`edition = "2023"; import "google/protobuf/%s_features.proto";
 				option features.(pb.%[1]s).%s; option features.field_presence = IMPLICIT; message M { string a = 1; } %s`, language, option, padding)})
 			if got, _ := m.JSON(nil, false); string(got) != `{"a":""}` {

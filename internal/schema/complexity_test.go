@@ -14,8 +14,8 @@ import (
 	"github.com/gesta-db/gesta/internal/base/errs"
 )
 
-// each concatenates format for 0 to n-1. The format can refer to the number, and to the next one modulo n.
-func each(n int, format string) string {
+// repeatFormat concatenates format for 0 to n-1. The format can refer to the number, and to the next one modulo n.
+func repeatFormat(n int, format string) string {
 	var b strings.Builder
 	for i := range n {
 		b.WriteString(strings.NewReplacer("{i}", fmt.Sprint(i), "{n}", fmt.Sprint(i+1), "{next}", fmt.Sprint((i+1)%n)).Replace(format))
@@ -23,7 +23,7 @@ func each(n int, format string) string {
 	return b.String()
 }
 
-func TestSchemasThatAreExpensiveToCompile(t *testing.T) {
+func TestSchemaComplexityLimits(t *testing.T) {
 	for name, text := range map[string]string{
 		"deep":        strings.Repeat(`{"not":`, 5000) + "{}" + strings.Repeat("}", 5000),
 		"long name":   `{"$defs": {"` + strings.Repeat("x", 30_000) + `": {"allOf": [` + strings.Repeat("{},", 9000) + `{}]}}}`,
@@ -35,7 +35,7 @@ func TestSchemasThatAreExpensiveToCompile(t *testing.T) {
 			t.Errorf("%s: got %v, want too_large", name, err)
 		}
 	}
-	ordinary := `{"properties": {` + each(200, `"p{i}": {"pattern": "^[\\p{L} ]{1,255}$"},`) + `"last": {}}}`
+	ordinary := `{"properties": {` + repeatFormat(200, `"p{i}": {"pattern": "^[\\p{L} ]{1,255}$"},`) + `"last": {}}}`
 	if err := new(Complexity).Add([]byte(ordinary)); err != nil {
 		t.Error(err)
 	}
@@ -64,7 +64,7 @@ func mustCompile(t *testing.T, source string) *Message {
 	return m
 }
 
-func TestSourcesThatAreExpensiveToCompile(t *testing.T) {
+func TestSourceComplexityLimits(t *testing.T) {
 	for name, source := range map[string]string{
 		"nested messages": strings.Repeat("message M {", 100_000),
 		"nested options":  "option (a) = " + strings.Repeat("{a:", 100_000),
@@ -76,7 +76,7 @@ func TestSourcesThatAreExpensiveToCompile(t *testing.T) {
 			t.Errorf("%s: got %v, want a limit", name, err)
 		}
 	}
-	mustCompile(t, "// "+strings.Repeat("{ it's a comment", 50_000)+"\nmessage M0 {"+each(500, "string f{i} = {n};")+"}")
+	mustCompile(t, "// "+strings.Repeat("{ it's a comment", 50_000)+"\nmessage M0 {"+repeatFormat(500, "string f{i} = {n};")+"}")
 
 	file := &descriptorpb.FileDescriptorProto{Name: new("a.proto"), Package: new(strings.Repeat("a", 10_000))}
 	description, _ := proto.Marshal(&descriptorpb.FileDescriptorSet{File: []*descriptorpb.FileDescriptorProto{file}})
@@ -85,10 +85,10 @@ func TestSourcesThatAreExpensiveToCompile(t *testing.T) {
 	}
 }
 
-func TestMessagesThatAreExpensiveToConvert(t *testing.T) {
+func TestMessageConversionLimits(t *testing.T) {
 	m := mustCompile(t, `import "google/protobuf/any.proto";
 		message M0 { repeated Wide wide = 1; google.protobuf.Any any = 2; }
-		message Wide {`+each(1000, "string field{i} = {n};")+"}")
+		message Wide {`+repeatFormat(1000, "string field{i} = {n};")+"}")
 	field := func(number protowire.Number, value []byte) []byte {
 		return protowire.AppendBytes(protowire.AppendTag(nil, number, protowire.BytesType), value)
 	}
@@ -113,7 +113,7 @@ func TestMessagesThatAreExpensiveToConvert(t *testing.T) {
 
 func TestComparisonsAreBounded(t *testing.T) {
 	ring := func(n int, first string) *JSON {
-		text := `{"$defs": {` + each(n, `"d{i}": {"properties": {"next": {"$ref": "#/$defs/d{next}"}}},`) +
+		text := `{"$defs": {` + repeatFormat(n, `"d{i}": {"properties": {"next": {"$ref": "#/$defs/d{next}"}}},`) +
 			`"x": {}}, "properties": {"a": {"$ref": "#/$defs/d0"}}}`
 		return parsed(t, strings.Replace(text, `"next":`, first+`"next":`, 1))
 	}
@@ -123,12 +123,12 @@ func TestComparisonsAreBounded(t *testing.T) {
 	if got := ring(300, "").BreakingChanges(ring(301, "")); got != nil {
 		t.Errorf("equivalent JSON rings: %v", got)
 	}
-	chain := mustCompile(t, each(2000, "message M{i} { M{next} the_next_message_in_a_very_long_chain = 1; }"))
+	chain := mustCompile(t, repeatFormat(2000, "message M{i} { M{next} the_next_message_in_a_very_long_chain = 1; }"))
 	if got := chain.BreakingChanges(chain); !slices.Equal(got, []Change{tooComplexToCompare}) {
 		t.Errorf("a long Protobuf chain: %d changes", len(got))
 	}
 	diamonds := func(last string) *Message {
-		return mustCompile(t, each(60, "message M{i} { M{n} a = 1; M{n} b = 2; }")+"message M60 { int32 "+last+" = 1; }")
+		return mustCompile(t, repeatFormat(60, "message M{i} { M{n} a = 1; M{n} b = 2; }")+"message M60 { int32 "+last+" = 1; }")
 	}
 	if got := diamonds("x").Renamed(diamonds("x")); got != nil {
 		t.Errorf("2^60 paths without a rename: %v", got)

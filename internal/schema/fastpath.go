@@ -54,8 +54,8 @@ const (
 	isAny = 0xff
 )
 
-// kindNamed maps the type names of JSON Schema to sets of types.
-var kindNamed = map[string]kinds{
+// kindsByName maps the type names of JSON Schema to sets of types.
+var kindsByName = map[string]kinds{
 	"null": isNull, "boolean": isBool, "string": isString, "integer": isInteger, "number": isInteger | isNumber, "array": isArray, "object": isObject,
 }
 
@@ -123,24 +123,24 @@ func (r *fastRule) addAssertion(n *node, keyword string) bool {
 	case "maxLength":
 		r.maxLength = *n.MaxLength
 	case "minimum":
-		r.low = max(r.low, inwards(n.Minimum, 1))
+		r.low = max(r.low, conservativeBound(n.Minimum, 1))
 	case "maximum":
-		r.high = min(r.high, inwards(n.Maximum, -1))
+		r.high = min(r.high, conservativeBound(n.Maximum, -1))
 	case "exclusiveMinimum":
-		r.low = max(r.low, math.Nextafter(inwards(n.ExclusiveMinimum, 1), math.Inf(1)))
+		r.low = max(r.low, math.Nextafter(conservativeBound(n.ExclusiveMinimum, 1), math.Inf(1)))
 	case "exclusiveMaximum":
-		r.high = min(r.high, math.Nextafter(inwards(n.ExclusiveMaximum, -1), math.Inf(-1)))
+		r.high = min(r.high, math.Nextafter(conservativeBound(n.ExclusiveMaximum, -1), math.Inf(-1)))
 	default:
 		return false
 	}
 	return true
 }
 
-// Slow lists the places at which only the full validator can decide, which is much slower. Each is preceded by the
+// SlowPaths lists the places at which only the full validator can decide, which is much slower. Each is preceded by the
 // keyword that causes it.
-func (s *JSON) Slow() []string { return s.table.slowAt(root, map[*fastRule]bool{}) }
+func (s *JSON) SlowPaths() []string { return s.table.slowAt(root, map[*fastRule]bool{}) }
 
-// slowAt implements JSON.Slow for the entry at path and its descendants.
+// slowAt implements JSON.SlowPaths for the entry at path and its descendants.
 func (r *fastRule) slowAt(path string, seen map[*fastRule]bool) (all []string) {
 	if r == nil || seen[r] {
 		return nil
@@ -170,9 +170,9 @@ func (r *fastRule) addEnum(list []any) bool {
 	return true
 }
 
-// inwards converts a bound to a float. Unless the bound compares exactly as a float, it is moved by a margin in the given
+// conservativeBound converts a bound to a float. Unless the bound compares exactly as a float, it is moved by a margin in the given
 // direction: 1 for a minimum, and -1 for a maximum.
-func inwards(bound *big.Rat, direction float64) float64 {
+func conservativeBound(bound *big.Rat, direction float64) float64 {
 	f, _ := bound.Float64()
 	if math.IsInf(f, 0) {
 		return f

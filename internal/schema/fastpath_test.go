@@ -22,12 +22,12 @@ func TestFastPathHasNoFalsePositives(t *testing.T) {
 		}
 		for range 5 {
 			doc, _ := json.Marshal(anyValue(2).Draw(t, "data"))
-			neverWrong(t, s, doc)
+			checkNoFalsePositive(t, s, doc)
 		}
 	})
 }
 
-func neverWrong(t rapid.TB, s *JSON, doc []byte) {
+func checkNoFalsePositive(t rapid.TB, s *JSON, doc []byte) {
 	if s.table.certainlyValid(doc) {
 		if m := s.validateFully(jsondata.Value(doc)); m != nil {
 			t.Fatalf("%q\nthe fast path accepted it, but the library reports: %s", doc, m.Error())
@@ -36,13 +36,13 @@ func neverWrong(t rapid.TB, s *JSON, doc []byte) {
 }
 
 func TestFastPathRejectsMalformedJSON(t *testing.T) {
-	for _, text := range []string{`{}`, usual} {
+	for _, text := range []string{`{}`, typicalSchema} {
 		s := parsed(t, text)
 		rapid.Check(t, func(t *rapid.T) {
 			doc, _ := json.Marshal(anyValue(2).Draw(t, "data"))
 			for range 20 {
-				neverWrong(t, s, corrupted(t, doc))
-				neverWrong(t, s, corrupted(t, []byte(order)))
+				checkNoFalsePositive(t, s, corruptJSON(t, doc))
+				checkNoFalsePositive(t, s, corruptJSON(t, []byte(order)))
 			}
 		})
 	}
@@ -50,16 +50,16 @@ func TestFastPathRejectsMalformedJSON(t *testing.T) {
 
 func FuzzQuickCheck(f *testing.F) {
 	all, _ := ParseJSON([]byte(`{}`), nil)
-	orders, _ := ParseJSON([]byte(usual), nil)
+	orders, _ := ParseJSON([]byte(typicalSchema), nil)
 	f.Add([]byte(order))
 	f.Fuzz(func(t *testing.T, doc []byte) {
-		neverWrong(t, all, doc)
-		neverWrong(t, orders, doc)
+		checkNoFalsePositive(t, all, doc)
+		checkNoFalsePositive(t, orders, doc)
 	})
 }
 
-// corrupted inserts valid and invalid JSON fragments into a document, or replaces parts of it with them.
-func corrupted(t *rapid.T, doc []byte) []byte {
+// corruptJSON inserts valid and invalid JSON fragments into a document, or replaces parts of it with them.
+func corruptJSON(t *rapid.T, doc []byte) []byte {
 	for range rapid.IntRange(1, 3).Draw(t, "pieces") {
 		piece := rapid.SampledFrom([]string{
 			"", " ", "\t", ",", ":", "{", "}", "[", "]", `"`, `\`, `\n`, `\x`, `\u00e4`, `\u00g4`, `\ud834`, `\ud834\udd1e`, "ä", "\xe4", "\x01", "\x00", "0", "1", "-", ".", "e", "E+2",
@@ -104,7 +104,7 @@ func TestFastPathNumbers(t *testing.T) {
 				t.Fatal(problem[0].Error())
 			}
 			for _, doc := range []string{limit, limit + "0", limit + ".0", limit + "1", limit[:len(limit)-1], "0", numbers.Draw(t, "number")} {
-				neverWrong(t, s, []byte(doc))
+				checkNoFalsePositive(t, s, []byte(doc))
 			}
 		}
 	})
@@ -128,7 +128,7 @@ func TestFastPathCountsCharacters(t *testing.T) {
 	}
 }
 
-const usual = `{"type": "object", "required": ["buyer", "total"], "properties": {"buyer": {"type": "string", "maxLength": 100},
+const typicalSchema = `{"type": "object", "required": ["buyer", "total"], "properties": {"buyer": {"type": "string", "maxLength": 100},
 	"total": {"type": "number", "minimum": 0}, "state": {"enum": ["open", "paid"]}, "at": {"type": "string", "format": "date-time"},
 	"items": {"type": "array", "items": {"$ref": "#/$defs/item"}}}, "$defs": {"item": {"type": "object", "required": ["sku"], "properties": {
 	"sku": {"type": "string"}, "price": {"type": "number"}, "n": {"type": "integer"}}}}}`
@@ -137,7 +137,7 @@ const order = `{"buyer": "Ann Example", "total": 1234.5, "state": "open", "at": 
 	{"sku": "tv-1", "price": 900.5, "n": 1}, {"sku": "cable", "price": 8, "n": 2}, {"sku": "phone", "price": 326, "n": 1}]}`
 
 func TestFastPathHandlesCommonCases(t *testing.T) {
-	s := parsed(t, usual)
+	s := parsed(t, typicalSchema)
 	if !s.table.certainlyValid([]byte(order)) {
 		t.Error("the fast path did not accept a typical event")
 	}
@@ -154,26 +154,26 @@ func TestFastPathHandlesCommonCases(t *testing.T) {
 }
 
 func TestSlowKeywordsAreListed(t *testing.T) {
-	if slow := parsed(t, usual).Slow(); slow != nil {
+	if slow := parsed(t, typicalSchema).SlowPaths(); slow != nil {
 		t.Errorf("the usual: %q", slow)
 	}
 	named := parsed(t, `{"$id": "https://shop.example/order", "properties": {"id": {"type": "string"}, "anchor": true, "of": {"$ref": "#/$defs/id"}},
 		"$defs": {"id": {"type": "integer"}}}`)
-	if slow := named.Slow(); slow != nil || !named.table.certainlyValid([]byte(`{"id": "a", "of": 1}`)) || named.table.certainlyValid([]byte(`{"id": "a", "of": "b"}`)) {
+	if slow := named.SlowPaths(); slow != nil || !named.table.certainlyValid([]byte(`{"id": "a", "of": 1}`)) || named.table.certainlyValid([]byte(`{"id": "a", "of": "b"}`)) {
 		t.Errorf("fields that are named like keywords: %q", slow)
 	}
-	if slow := parsed(t, `{"properties": {"a": {"$id": "https://shop.example/a", "$ref": "#"}}}`).Slow(); slow == nil {
+	if slow := parsed(t, `{"properties": {"a": {"$id": "https://shop.example/a", "$ref": "#"}}}`).SlowPaths(); slow == nil {
 		t.Error("the fast path ignored a nested $id, which changes how references resolve")
 	}
 	s := parsed(t, `{"properties": {"sku": {"pattern": "^a"}, "pay": {"oneOf": [{}]}, "items": {"items": {"$ref": "#/$defs/a"}},
 		"tree": {"$ref": "#"}}, "$defs": {"a": {"properties": {"n": {"multipleOf": 2}}}}}`)
-	if got := strings.Join(s.Slow(), ", "); got != "multipleOf at data.items[].n, oneOf at data.pay, pattern at data.sku" {
+	if got := strings.Join(s.SlowPaths(), ", "); got != "multipleOf at data.items[].n, oneOf at data.pay, pattern at data.sku" {
 		t.Error(got)
 	}
 }
 
 func BenchmarkCheck(b *testing.B) {
-	s, _ := ParseJSON([]byte(usual), nil)
+	s, _ := ParseJSON([]byte(typicalSchema), nil)
 	data := []byte(order)
 	b.Run("quick", func(b *testing.B) {
 		for b.Loop() {

@@ -15,8 +15,8 @@ var formats = []string{
 	"regex", "relative-json-pointer", "semver", "time", "uri", "uri-reference", "uri-template", "uuid",
 }
 
-// ownFormats replaces the library's checks that accept invalid strings or reject valid ones.
-var ownFormats = map[string]func(string) bool{
+// formatOverrides replaces the library's checks that accept invalid strings or reject valid ones.
+var formatOverrides = map[string]func(string) bool{
 	"date-time":     validDateTime,
 	"time":          validTime,
 	"duration":      validDuration,

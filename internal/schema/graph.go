@@ -144,7 +144,7 @@ func newNode(s *jsonschema.Schema) *node {
 	if s.Types != nil && !s.Types.IsEmpty() {
 		n.types = 0
 		for _, name := range s.Types.ToStrings() {
-			n.types |= kindNamed[name]
+			n.types |= kindsByName[name]
 		}
 	}
 	if s.Const != nil {

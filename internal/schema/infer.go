@@ -41,7 +41,7 @@ func (d *Draft) Add(data []byte) (form string, ok bool) {
 	if longNumber(data) >= 0 || decoder.Decode(&v) != nil {
 		return "", false
 	}
-	d.learn(&d.root, v)
+	d.observe(&d.root, v)
 	object, is := v.(map[string]any)
 	if !is {
 		return typeOf(v), true
@@ -70,8 +70,8 @@ func typeOf(v any) string {
 	return "number"
 }
 
-// learn records a sample value, and recursively its contents, in the shape of its location.
-func (d *Draft) learn(l *shape, v any) {
+// observe records a sample value, and recursively its contents, in the shape of its location.
+func (d *Draft) observe(l *shape, v any) {
 	if l.kinds == nil {
 		l.kinds = map[string]int{}
 	}
@@ -83,7 +83,7 @@ func (d *Draft) learn(l *shape, v any) {
 		}
 		for i := range v {
 			if l.items != nil {
-				d.learn(l.items, v[i])
+				d.observe(l.items, v[i])
 			}
 		}
 	case map[string]any:
@@ -91,7 +91,7 @@ func (d *Draft) learn(l *shape, v any) {
 		for name, value := range v {
 			if f := d.field(l, name); f != nil {
 				f.seen++
-				d.learn(f, value)
+				d.observe(f, value)
 			}
 		}
 	}

@@ -52,7 +52,7 @@ func parseJSON(text []byte, refs map[string][]byte) (*JSON, []Violation) {
 	s := &JSON{documents: map[string]any{}}
 	all := linter{reported: map[[2]string]bool{}}
 	names := append([]string{mainDocument}, slices.Sorted(maps.Keys(refs))...)
-	addresses := newAddressBook(names)
+	addresses := newDocumentURLs(names)
 	for _, name := range names {
 		body, path := text, ""
 		if name != mainDocument {
@@ -64,12 +64,12 @@ func parseJSON(text []byte, refs map[string][]byte) (*JSON, []Violation) {
 		}
 		s.documents[name], all.draft = doc, draftOf(doc)
 		all.schema(path, doc)
-		if err := c.AddResource(addresses.of(name).String(), doc); err != nil {
+		if err := c.AddResource(addresses.url(name).String(), doc); err != nil {
 			return nil, []Violation{{Field: path, Rule: "is not a valid document name"}}
 		}
 	}
 	s.ignored, s.relinked = all.ignored, addresses.link(s.documents)
-	compiled, err := c.Compile(addresses.of(mainDocument).String())
+	compiled, err := c.Compile(addresses.url(mainDocument).String())
 	if err != nil {
 		return nil, []Violation{all.explain(err)}
 	}
@@ -85,7 +85,7 @@ func parseJSON(text []byte, refs map[string][]byte) (*JSON, []Violation) {
 func newCompiler() *jsonschema.Compiler {
 	c := jsonschema.NewCompiler()
 	c.UseRegexpEngine(compilePattern)
-	for name, valid := range ownFormats {
+	for name, valid := range formatOverrides {
 		c.RegisterFormat(&jsonschema.Format{Name: name, Validate: func(v any) error {
 			if text, ok := v.(string); ok && !valid(text) {
 				return errFormat

@@ -36,7 +36,7 @@ func walkSchemas(doc any, address *url.URL, visit func(object map[string]any, ba
 		for name, value := range object {
 			named, _ := value.(map[string]any)
 			switch content := keywords[name].content; {
-			case content == namedSchemas || content == namedOrNames:
+			case content == namedSchemas || content == namedSchemasOrNames:
 				for _, s := range named {
 					walk(s, base)
 				}
@@ -103,7 +103,7 @@ func externalRefs(doc any, address *url.URL) (all []externalRef) {
 func References(doc []byte) (names []string) {
 	var v any
 	_ = json.Unmarshal(jsondata.Value(doc), &v) // it continues after a number that is out of range
-	for _, ref := range externalRefs(v, addressBook{}.of(mainDocument)) {
+	for _, ref := range externalRefs(v, documentURLs{}.url(mainDocument)) {
 		if ref.file != "" {
 			names = append(names, ref.file)
 		}
@@ -115,21 +115,21 @@ func References(doc []byte) (names []string) {
 // unnamedDirectory stands for a directory above the main document, whose name is not stored.
 const unnamedDirectory = "~dir~/"
 
-// addressBook assigns URLs to the documents of a schema, whose names are paths relative to the main document.
-type addressBook struct {
+// documentURLs assigns URLs to the documents of a schema, whose names are paths relative to the main document.
+type documentURLs struct {
 	// depth is the number of directories above the main document that the names reach.
 	depth int
 }
 
-func newAddressBook(names []string) (b addressBook) {
+func newDocumentURLs(names []string) (b documentURLs) {
 	for _, name := range names {
 		b.depth = max(b.depth, strings.Count(name, "../"))
 	}
 	return b
 }
 
-// of returns the URL under which the library knows the named document.
-func (b addressBook) of(name string) *url.URL {
+// url returns the URL under which the library knows the named document.
+func (b documentURLs) url(name string) *url.URL {
 	if name == mainDocument {
 		name = "main"
 	}
@@ -140,10 +140,10 @@ func (b addressBook) of(name string) *url.URL {
 
 // link rewrites the references that denote a document by its $id or its file, so that they use the document's address.
 // It reports whether there were any.
-func (b addressBook) link(documents map[string]any) (changed bool) {
+func (b documentURLs) link(documents map[string]any) (changed bool) {
 	known, byID := map[string]bool{}, map[string]string{}
 	for _, name := range slices.Sorted(maps.Keys(documents)) {
-		address := b.of(name)
+		address := b.url(name)
 		object, _ := documents[name].(map[string]any)
 		id := baseOf(object, draftOf(object), address).String()
 		if _, duplicate := byID[id]; duplicate {
@@ -154,7 +154,7 @@ func (b addressBook) link(documents map[string]any) (changed bool) {
 		known[address.String()] = true
 	}
 	for name, doc := range documents {
-		address := b.of(name)
+		address := b.url(name)
 		for _, ref := range externalRefs(doc, address) {
 			to := byID[ref.target]
 			if to == "" && ref.file != "" {

@@ -11,12 +11,12 @@ import (
 type content uint8
 
 const (
-	plainValue   content = iota
-	oneSchema            // a schema
-	schemaList           // a list of schemas
-	namedSchemas         // an object of schemas
-	oneOrSeveral         // a schema or a list of schemas
-	namedOrNames         // an object whose values are schemas or lists of names
+	plainValue          content = iota
+	oneSchema                   // a schema
+	schemaList                  // a list of schemas
+	namedSchemas                // an object of schemas
+	schemaOrList                // a schema or a list of schemas
+	namedSchemasOrNames         // an object whose values are schemas or lists of names
 )
 
 // keyword describes a JSON Schema keyword and the range of drafts that define it. A bound of 0 is open.
@@ -37,14 +37,14 @@ var keywords = map[string]keyword{
 	"multipleOf": {}, "maximum": {}, "exclusiveMaximum": {}, "minimum": {}, "exclusiveMinimum": {},
 	"minLength": {}, "maxLength": {}, "pattern": {}, "contentEncoding": {}, "contentMediaType": {}, "contentSchema": {content: oneSchema},
 
-	"items": {content: oneOrSeveral}, "prefixItems": {content: schemaList, from: 2020}, "additionalItems": {content: oneSchema,
+	"items": {content: schemaOrList}, "prefixItems": {content: schemaList, from: 2020}, "additionalItems": {content: oneSchema,
 		until: 2019}, "unevaluatedItems": {content: oneSchema, from: 2019},
 	"contains": {content: oneSchema,
 		from: 6}, "minContains": {from: 2019}, "maxContains": {from: 2019}, "minItems": {}, "maxItems": {}, "uniqueItems": {},
 
 	"properties": {content: namedSchemas}, "patternProperties": {content: namedSchemas}, "additionalProperties": {content: oneSchema}, "unevaluatedProperties": {content: oneSchema, from: 2019},
 	"propertyNames": {content: oneSchema, from: 6}, "required": {}, "minProperties": {}, "maxProperties": {},
-	"dependencies": {content: namedOrNames}, "dependentRequired": {from: 2019}, "dependentSchemas": {content: namedSchemas,
+	"dependencies": {content: namedSchemasOrNames}, "dependentRequired": {from: 2019}, "dependentSchemas": {content: namedSchemas,
 		from: 2019},
 
 	"allOf": {content: schemaList}, "anyOf": {content: schemaList}, "oneOf": {content: schemaList}, "not": {content: oneSchema}, "if": {content: oneSchema, from: 7}, "then": {content: oneSchema, from: 7}, "else": {content: oneSchema, from: 7},
@@ -86,9 +86,9 @@ type linter struct {
 type Ignored struct {
 	// Path locates its first occurrence in the schema, and Reason completes a sentence that starts with Path.
 	Path, Reason string
-	// Name is the keyword or format. If it is unknown, Known lists the names that may have been meant.
-	Name  string
-	Known []string
+	// Name is the keyword or format. If it is unknown, ValidNames lists the names that may have been meant.
+	Name       string
+	ValidNames []string
 }
 
 // reference is a $ref and its path in the schema.
@@ -98,7 +98,7 @@ type reference struct{ path, to string }
 func (l *linter) report(path, name, reason string, known []string) {
 	if key := [2]string{name, reason}; !l.reported[key] {
 		l.reported[key] = true
-		l.ignored = append(l.ignored, Ignored{Path: path, Reason: reason, Name: name, Known: known})
+		l.ignored = append(l.ignored, Ignored{Path: path, Reason: reason, Name: name, ValidNames: known})
 	}
 }
 
@@ -153,13 +153,13 @@ func (l *linter) descend(path string, has content, v any) {
 	object, isObject := v.(map[string]any)
 	items, isArray := v.([]any)
 	switch {
-	case has == oneSchema, has == oneOrSeveral && !isArray:
+	case has == oneSchema, has == schemaOrList && !isArray:
 		l.schema(path, v)
-	case (has == schemaList || has == oneOrSeveral) && isArray:
+	case (has == schemaList || has == schemaOrList) && isArray:
 		for i := range items {
 			l.schema(itemPath(path, i), items[i])
 		}
-	case (has == namedSchemas || has == namedOrNames) && isObject:
+	case (has == namedSchemas || has == namedSchemasOrNames) && isObject:
 		for _, name := range slices.Sorted(maps.Keys(object)) {
 			l.schema(memberPath(path, name), object[name])
 		}

@@ -146,8 +146,8 @@ func (m *Message) validate(data []byte) *Violation {
 
 var errTruncated = &Violation{Rule: "is not a valid Protobuf message: a field is truncated"}
 
-// Unknown returns the encoded top-level fields of data that the message does not define.
-func (m *Message) Unknown(data []byte) (fields []byte) {
+// UnknownFields returns the encoded top-level fields of data that the message does not define.
+func (m *Message) UnknownFields(data []byte) (fields []byte) {
 	for len(data) > 0 {
 		number, _, n := protowire.ConsumeField(data)
 		if n < 0 {
@@ -226,13 +226,13 @@ func (s *slot) checkPacked(b []byte) *Violation {
 	return nil
 }
 
-// maxUnprunedBytes is the size up to which Only keeps whole files. Small schemas thus have the same descriptors in all
+// maxUnprunedBytes is the size up to which Subset keeps whole files. Small schemas thus have the same descriptors in all
 // releases, and applying them again after an upgrade changes nothing.
 const maxUnprunedBytes = 8 << 10
 
-// Only returns a canonical descriptor set that contains only the file of the named message and its imports. If those
+// Subset returns a canonical descriptor set that contains only the file of the named message and its imports. If those
 // are large, it contains only the definitions that the message needs.
-func (s *Set) Only(name string) ([]byte, error) {
+func (s *Set) Subset(name string) ([]byte, error) {
 	m, ok := s.message(name)
 	if !ok {
 		return nil, fmt.Errorf("has no message %.80q; available messages: %s", name, cmp.Or(strings.Join(s.messages(), ", "), "none"))

@@ -94,7 +94,7 @@ func TestWireCheckAgreesWithLibrary(t *testing.T) {
 
 func TestDescriptorsAreCanonical(t *testing.T) {
 	s, _ := placed(t)
-	one, err := s.Only("shop.Placed")
+	one, err := s.Subset("shop.Placed")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -104,7 +104,7 @@ func TestDescriptorsAreCanonical(t *testing.T) {
 	if err != nil || !bytes.Equal(one, other) {
 		t.Errorf("comments and whitespace change the descriptors: %v", err)
 	}
-	if _, err := s.Only("shop.Placd"); err == nil || !strings.Contains(err.Error(),
+	if _, err := s.Subset("shop.Placd"); err == nil || !strings.Contains(err.Error(),
 		"available messages: shop.Money, shop.Placed") {
 		t.Errorf("an unknown message: %v", err)
 	}

@@ -136,7 +136,7 @@ func (m *Message) FromJSON(text []byte) (data []byte, problem *Violation) {
 	problem = &Violation{Field: e.Details["field"], Rule: "has a value that is invalid for " + m.name + ""}
 	if strings.Contains(e.Message, "unknown field") { // the library's message may quote values, so it is not passed on
 		problem.Rule = "is not a field of " + m.name
-		problem.Known = m.Fields()
+		problem.ValidNames = m.Fields()
 	}
 	return nil, problem
 }
@@ -144,8 +144,8 @@ func (m *Message) FromJSON(text []byte) (data []byte, problem *Violation) {
 // TooLarge reports whether data exceeds the limits on a decoded message, in which case JSON does not convert it.
 func (m *Message) TooLarge(data []byte) bool { return m.set.checkSize(data, m.descriptor) != nil }
 
-// WhyNoJSON returns the reason why JSON does not convert data. The reason contains no values from the data.
-func (m *Message) WhyNoJSON(data []byte) string {
+// JSONFailureReason returns the reason why JSON does not convert data. The reason contains no values from the data.
+func (m *Message) JSONFailureReason(data []byte) string {
 	if problem := m.Check(data); problem != nil {
 		return problem.Error()
 	}

@@ -196,7 +196,7 @@ func TestRecursiveAlternativesTakeLinearSteps(t *testing.T) {
 	}
 }
 
-func TestValidationBeyondTheLimitsIsRefused(t *testing.T) {
+func TestValidationLimits(t *testing.T) {
 	list := func(n int, element string) string { return "[" + strings.Repeat(element+",", n) + element + "]" }
 	const dynamic = `{"properties": {"next": {"$dynamicRef": "#n"}}}`
 	for name, c := range map[string]struct{ schema, data string }{
@@ -236,7 +236,7 @@ func TestLargeOrdinaryDocumentsAreValid(t *testing.T) {
 	}
 }
 
-func TestPanicIsNotAVerdict(t *testing.T) {
+func TestValidatorPanicIsReported(t *testing.T) {
 	s := parsed(t, `{"not": {"format": "uri"}}`)
 	s.graph.root.Not.Format = &jsonschema.Format{Validate: func(any) error { panic("boom") }}
 	if m := s.Check([]byte(`"x"`)); m == nil || m.Code() != errs.Internal || errs.AsPanic(m) == nil {
@@ -245,7 +245,7 @@ func TestPanicIsNotAVerdict(t *testing.T) {
 }
 
 func FuzzValidator(f *testing.F) {
-	f.Add([]byte(usual), []byte(order))
+	f.Add([]byte(typicalSchema), []byte(order))
 	f.Add([]byte(`{"anyOf": [{"items": {"$ref": "#"}}], "unevaluatedItems": false}`), []byte(`[[1e3]]`))
 	f.Fuzz(func(t *testing.T, text, data []byte) {
 		if new(Complexity).Add(text) != nil {

@@ -15,8 +15,8 @@ type Violation struct {
 	Field string
 	// Rule completes a sentence that starts with Field, for example "is missing".
 	Rule string
-	// Known lists the valid names to suggest if the last name in Field is unknown.
-	Known []string
+	// ValidNames lists the valid names to suggest if the last name in Field is unknown.
+	ValidNames []string
 	// Limit is set if validation was abandoned because it exceeded this limit.
 	Limit string
 	// Panic is set if validation was abandoned because it panicked. It wraps an *errs.Panic.

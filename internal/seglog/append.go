@@ -73,8 +73,8 @@ func (l *Log) reserveNextSegment(entries []Entry) error {
 	used := l.tail.used
 	for i := range entries {
 		if used >= l.tail.head.segmentBytes {
-			l.preparing.Lock()
-			defer l.preparing.Unlock()
+			l.preallocating.Lock()
+			defer l.preallocating.Unlock()
 			return l.ensureSpare(2 * pageBytes)
 		}
 		used = entries[i].usedAfter(used, l.tail.head.segmentBytes)
@@ -93,12 +93,12 @@ func (l *Log) appendBatch(entries []Entry, digests []uint32, commit uint64) (n i
 
 // write makes one batch durable at the end of the active segment and publishes it to readers. See tail.encode for the
 // arguments.
-func (l *Log) write(kind uint8, entries []Entry, digests []uint32, commit, note uint64) error {
+func (l *Log) write(kind uint8, entries []Entry, digests []uint32, commit, markerIndex uint64) error {
 	t := l.tail
 	if err := l.ensureSpace(t, entries); err != nil {
 		return err
 	}
-	l.buf = t.encode(l.buf, kind, entries, digests, commit, note)
+	l.buf = t.encode(l.buf, kind, entries, digests, commit, markerIndex)
 	began := now(l.o.Listener)
 	if _, err := t.file.f.WriteAt(l.padToPage(t.end), t.end); err != nil {
 		return l.poison("write to "+t.file.path, err)
@@ -108,8 +108,8 @@ func (l *Log) write(kind uint8, entries []Entry, digests []uint32, commit, note 
 	}
 	t.advance(l.buf, kind, entries)
 	l.publish()
-	l.clearDoubtIfPassed()
-	l.noteSynced(began, entries)
+	l.clearMaxLostIndexIfPassed()
+	l.notifySynced(began, entries)
 	return nil
 }
 
@@ -123,17 +123,17 @@ func (l *Log) padToPage(at int64) []byte {
 	return padded
 }
 
-// clearDoubtIfPassed clears the doubt once the log has grown past the highest index that a truncated batch may have
+// clearMaxLostIndexIfPassed clears the lost index once the log has grown past the highest index that a truncated batch may have
 // held.
-func (l *Log) clearDoubtIfPassed() {
-	if l.tail.last >= l.doubt {
-		l.doubt = 0
+func (l *Log) clearMaxLostIndexIfPassed() {
+	if l.tail.last >= l.maxLostIndex {
+		l.maxLostIndex = 0
 	}
 }
 
-// noteSynced notifies the listener that the batch in l.buf is durable, and releases that buffer if it is unusually
+// notifySynced notifies the listener that the batch in l.buf is durable, and releases that buffer if it is unusually
 // large.
-func (l *Log) noteSynced(began time.Time, entries []Entry) {
+func (l *Log) notifySynced(began time.Time, entries []Entry) {
 	if l.o.Listener.Synced != nil {
 		l.o.Listener.Synced(time.Since(began), len(l.buf), len(entries))
 	}
@@ -169,8 +169,8 @@ func (l *Log) ensureSpace(t *tail, entries []Entry) error {
 // roll starts the next segment with one batch of entries and returns how many it wrote. The file is renamed into place
 // only after the header and the batch are durable, so a segment never appears without its beginning.
 func (l *Log) roll(entries []Entry, digests []uint32, commit uint64) (n int, err error) {
-	l.preparing.Lock()
-	defer l.preparing.Unlock()
+	l.preallocating.Lock()
+	defer l.preallocating.Unlock()
 	if err := l.ensureSpare(2 * pageBytes); err != nil {
 		return 0, err
 	}
@@ -194,8 +194,8 @@ func (l *Log) roll(entries []Entry, digests []uint32, commit uint64) (n int, err
 	t.advance(l.buf, batchEntries, entries[:n])
 	t.marked = true
 	l.adopt(t)
-	l.clearDoubtIfPassed()
-	l.noteSynced(began, entries[:n])
+	l.clearMaxLostIndexIfPassed()
+	l.notifySynced(began, entries[:n])
 	if l.o.Listener.Rolled != nil {
 		l.o.Listener.Rolled(h.first)
 	}
@@ -206,8 +206,8 @@ func (l *Log) roll(entries []Entry, digests []uint32, commit uint64) (n int, err
 func (t *tail) nextHeader(l *Log) header {
 	return header{
 		version: Version, shard: t.head.shard, first: t.last + 1, salt: l.o.Salt(), segmentBytes: t.head.segmentBytes,
-		maxBatch: uint32(l.o.MaxBatchEntries), prevFirst: t.head.first, prevEnd: t.end, prevTerm: t.term, kept: l.kept,
-		doubt: l.doubt,
+		maxBatch: uint32(l.o.MaxBatchEntries), prevFirst: t.head.first, prevEnd: t.end, prevTerm: t.term, logFirst: l.logFirst,
+		maxLostIndex: l.maxLostIndex,
 	}
 }
 

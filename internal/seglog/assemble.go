@@ -18,8 +18,8 @@ type Assembly struct {
 	// Index and Term identify the last entry of the newest segment or, without segments, the entry after which the log
 	// continues.
 	Index, Term uint64
-	// Doubt is preserved if it is above Index; see Recovery.
-	Doubt uint64
+	// MaxLostIndex is preserved if it is above Index; see Recovery.
+	MaxLostIndex uint64
 	// Idle means that no appends are expected soon, so the new empty segment is not preallocated.
 	Idle bool
 }
@@ -31,7 +31,7 @@ func Assemble(o Options, a Assembly) error {
 	if err := o.normalize(); err != nil {
 		return err
 	}
-	l := &Log{o: o, kept: 1}
+	l := &Log{o: o, logFirst: 1}
 	if err := prepareDir(&l.o); err != nil {
 		return err
 	}
@@ -104,10 +104,10 @@ func removeExcept(o *Options, firsts []uint64) error {
 // them.
 func emptyTailHeader(o *Options, a Assembly) (header, error) {
 	h := header{
-		version: Version, shard: o.Shard, first: a.Index + 1, segmentBytes: o.SegmentBytes, prevTerm: a.Term, kept: a.Index + 1,
+		version: Version, shard: o.Shard, first: a.Index + 1, segmentBytes: o.SegmentBytes, prevTerm: a.Term, logFirst: a.Index + 1,
 	}
-	if a.Doubt > a.Index {
-		h.doubt = a.Doubt
+	if a.MaxLostIndex > a.Index {
+		h.maxLostIndex = a.MaxLostIndex
 	}
 	for i, first := range a.Segments {
 		f, s, err := openSealed(o, segmentName(first))
@@ -116,7 +116,7 @@ func emptyTailHeader(o *Options, a Assembly) (header, error) {
 		}
 		_ = f.file.release()
 		if i == 0 {
-			h.kept = first
+			h.logFirst = first
 		} else if first != h.first {
 			return h, errs.New(errs.Invalid, "seglog: cannot assemble a log from segment files: entries %d to %d are missing", h.first, first-1)
 		}

@@ -59,9 +59,9 @@ func copyFile(t *testing.T, from, to vfs.FS, fromName, toName string) {
 
 const incoming = "data/0001/incoming"
 
-// behind creates a lagging log: a prefix of another log, sealed with different batches, followed by its own suffix. The
+// laggingLog creates a lagging log: a prefix of another log, sealed with different batches, followed by its own suffix. The
 // segments that it lacks are in a separate directory.
-func behind(t *testing.T) (disk *crashfs.FS, a Assembly, want []Entry) {
+func laggingLog(t *testing.T) (disk *crashfs.FS, a Assembly, want []Entry) {
 	t.Helper()
 	all := entriesFor(0, 150, 3)
 	ahead := crashfs.New(1)
@@ -83,11 +83,11 @@ func behind(t *testing.T) (disk *crashfs.FS, a Assembly, want []Entry) {
 	return disk, a, all[:a.Index]
 }
 
-// TestAssembleThroughEveryCrash cuts the power at every operation and checks that repeating Assemble always completes
+// TestAssembleCrashAtEveryStep cuts the power at every operation and checks that repeating Assemble always completes
 // the log.
-func TestAssembleThroughEveryCrash(t *testing.T) {
-	made, a, want := behind(t)
-	a.Doubt = a.Index + 7
+func TestAssembleCrashAtEveryStep(t *testing.T) {
+	made, a, want := laggingLog(t)
+	a.MaxLostIndex = a.Index + 7
 	for n := 1; ; n++ {
 		disk := made.Clone()
 		faults := faultfs.New(disk)
@@ -98,10 +98,10 @@ func TestAssembleThroughEveryCrash(t *testing.T) {
 				t.Fatalf("operation %d: %v", n, err)
 			}
 			l, rec := mustOpen(t, testOptions(crashed))
-			if rec.Doubt != a.Doubt || rec.Commit != a.Index || rec.Cut != nil {
+			if rec.MaxLostIndex != a.MaxLostIndex || rec.Commit != a.Index || rec.Truncation != nil {
 				t.Fatalf("operation %d: %+v", n, rec)
 			}
-			checkHolds(t, l, want)
+			checkEntries(t, l, want)
 			mustAppend(t, l, 30, 5) // the log accepts appends
 			if err := l.Close(); err != nil {
 				t.Fatal(err)
@@ -114,9 +114,9 @@ func TestAssembleThroughEveryCrash(t *testing.T) {
 	}
 }
 
-// TestAssembleRefusesGaps passes too few segments, or the wrong last entry.
-func TestAssembleRefusesGaps(t *testing.T) {
-	made, a, _ := behind(t)
+// TestAssembleRejectsGaps passes too few segments, or the wrong last entry.
+func TestAssembleRejectsGaps(t *testing.T) {
+	made, a, _ := laggingLog(t)
 	for name, change := range map[string]func(*Assembly){
 		"a gap":        func(a *Assembly) { a.Segments = append(append([]uint64{}, a.Segments[:1]...), a.Segments[2:]...) },
 		"another end":  func(a *Assembly) { a.Index++ },
@@ -135,9 +135,9 @@ func TestAssembleRefusesGaps(t *testing.T) {
 	}
 }
 
-// TestAssembleNothing resets a log to continue after an entry that it never had.
-func TestAssembleNothing(t *testing.T) {
-	disk, _, _ := behind(t)
+// TestAssembleWithoutSegments resets a log to continue after an entry that it never had.
+func TestAssembleWithoutSegments(t *testing.T) {
+	disk, _, _ := laggingLog(t)
 	if err := Assemble(testOptions(disk), Assembly{Index: 1000, Term: 9}); err != nil {
 		t.Fatal(err)
 	}
@@ -152,8 +152,8 @@ func TestAssembleNothing(t *testing.T) {
 	}
 }
 
-// TestReplaceThroughEveryCrash replaces a segment with another replica's file while a reader holds the old one.
-func TestReplaceThroughEveryCrash(t *testing.T) {
+// TestReplaceCrashAtEveryStep replaces a segment with another replica's file while a reader holds the old one.
+func TestReplaceCrashAtEveryStep(t *testing.T) {
 	all := entriesFor(0, 120, 3)
 	peer, made := crashfs.New(1), crashfs.New(2)
 	list := sealedLog(t, testOptions(peer), all, 7)
@@ -181,7 +181,7 @@ func TestReplaceThroughEveryCrash(t *testing.T) {
 			if _, err := held.file.read(make([]byte, 10), 0); err != nil {
 				t.Fatalf("read in progress: %v", err)
 			}
-			checkHolds(t, l, all)
+			checkEntries(t, l, all)
 		}
 		_ = held.file.release()
 		for _, crashed := range []*crashfs.FS{disk.CrashKeepSynced(), disk.CrashKeepAll(), disk.Crash()} {
@@ -201,8 +201,8 @@ func TestReplaceThroughEveryCrash(t *testing.T) {
 	}
 }
 
-// TestReplaceRefusesOtherEntries checks that a replacement must have the same entries.
-func TestReplaceRefusesOtherEntries(t *testing.T) {
+// TestReplaceRejectsDifferentEntries checks that a replacement must have the same entries.
+func TestReplaceRejectsDifferentEntries(t *testing.T) {
 	peer, disk := crashfs.New(1), crashfs.New(2)
 	list := sealedLog(t, testOptions(peer), entriesFor(0, 120, 4), 7)
 	sealedLog(t, testOptions(disk), entriesFor(0, 120, 3), 3)
@@ -213,9 +213,9 @@ func TestReplaceRefusesOtherEntries(t *testing.T) {
 	wantCode(t, l.Replace(2, incoming), errs.Invalid)
 }
 
-// TestSoundPrefixOfEveryLength truncates a sealed segment file at every length. The reported prefix must be intact and
+// TestIntactPrefixAtEveryLength truncates a sealed segment file at every length. The reported prefix must be intact and
 // include the last complete batch.
-func TestSoundPrefixOfEveryLength(t *testing.T) {
+func TestIntactPrefixAtEveryLength(t *testing.T) {
 	disk := crashfs.New(1)
 	o := testOptions(disk)
 	s := sealedLog(t, o, entriesFor(0, 120, 4), 3)[1]
@@ -251,8 +251,8 @@ func TestSoundPrefixOfEveryLength(t *testing.T) {
 	}
 }
 
-// TestBehindCountsSealedSegments checks that Behind never skips an unsealed segment.
-func TestBehindCountsSealedSegments(t *testing.T) {
+// TestSealedBefore checks that Behind never skips an unsealed segment.
+func TestSealedBefore(t *testing.T) {
 	l, _ := mustOpen(t, testOptions(crashfs.New(1)))
 	defer l.Close()
 	if l.SealedBefore(0) != 1 || l.SealedBefore(4) != 1 {

@@ -52,7 +52,7 @@ func benchAppend(b *testing.B, o Options, events int) {
 	defer close(rolled)
 	go func() {
 		for range rolled {
-			_ = l.Prepare()
+			_ = l.Preallocate()
 		}
 	}()
 	rolled <- true
@@ -108,7 +108,7 @@ func BenchmarkDisk(b *testing.B) {
 	}
 }
 
-func BenchmarkPrepare(b *testing.B) {
+func BenchmarkPreallocate(b *testing.B) {
 	b.SetBytes(fullBytes(64 << 20))
 	dir := b.TempDir()
 	for b.Loop() {

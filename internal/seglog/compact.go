@@ -17,8 +17,8 @@ type Compaction struct {
 	// Keep is called for every entry in order and returns the data to retain: either e.Data, or new bytes that remain
 	// valid until the next call returns. If it returns no data, the entry reads as empty from then on.
 	Keep func(e Entry) ([]byte, error)
-	// Pace, if not nil, is called with the number of bytes read. An error aborts the compaction.
-	Pace func(bytes int) error
+	// Throttle, if not nil, is called with the number of bytes read. An error aborts the compaction.
+	Throttle func(bytes int) error
 }
 
 // Compact writes the retained data of a sealed segment to a new, durable file. The log is unchanged until Replace
@@ -160,8 +160,8 @@ func (w *compactor) run() (*segment, error) {
 				return nil, err
 			}
 		}
-		if w.c.Pace != nil {
-			if err := w.c.Pace(size); err != nil {
+		if w.c.Throttle != nil {
+			if err := w.c.Throttle(size); err != nil {
 				return nil, err
 			}
 		}
@@ -230,7 +230,7 @@ func (w *compactor) write() error {
 		return tempFileError(t, err)
 	}
 	w.out = w.out[:0]
-	if err := vfs.Push(t.file.f, t.end-n, n); err != nil {
+	if err := vfs.StartWriteback(t.file.f, t.end-n, n); err != nil {
 		return tempFileError(t, err)
 	}
 	return nil

@@ -25,7 +25,7 @@ func TestConcurrentReaders(t *testing.T) {
 	}
 	all.Go(func() {
 		for alive(stop) {
-			if err := l.Prepare(); err != nil {
+			if err := l.Preallocate(); err != nil {
 				t.Error(err)
 				return
 			}
@@ -145,7 +145,7 @@ func readFirstRecord(l *Log, e Entry) error {
 }
 
 // A random record costs one file read, and neighboring records cost none.
-func TestReadsOfTheFile(t *testing.T) {
+func TestFileReadCount(t *testing.T) {
 	disk := crashfs.New(1)
 	o := testOptions(disk)
 	o.SegmentBytes = 64 << 10

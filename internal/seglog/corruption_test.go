@@ -10,8 +10,8 @@ import (
 	"github.com/gesta-db/gesta/test/testkit"
 )
 
-// threeKinds creates a small log with a sealed segment, a full one, and an active one that ends without a mark.
-func threeKinds(t *testing.T) (disk *crashfs.FS, list []Segment, want []Entry, lastBatch int64) {
+// mixedLog creates a small log with a sealed segment, a full one, and an active one that ends without a mark.
+func mixedLog(t *testing.T) (disk *crashfs.FS, list []Segment, want []Entry, lastBatch int64) {
 	t.Helper()
 	disk = crashfs.New(1)
 	l, _ := mustOpen(t, testOptions(disk))
@@ -33,8 +33,8 @@ func threeKinds(t *testing.T) (disk *crashfs.FS, list []Segment, want []Entry, l
 
 // outcome is the result of opening a corrupt log: an error, a truncated last batch, or neither.
 type outcome struct {
-	corrupt *errs.Error
-	cut     *Cut
+	corrupt   *errs.Error
+	truncated *Truncation
 }
 
 // openCorrupt opens a corrupt log and checks that it never returns wrong data.
@@ -46,7 +46,7 @@ func openCorrupt(t *testing.T, disk *crashfs.FS, want []Entry) outcome {
 		return outcome{corrupt: errs.As(err)}
 	}
 	defer l.Close()
-	out := outcome{cut: rec.Cut}
+	out := outcome{truncated: rec.Truncation}
 	r := l.NewReader(1 << 12)
 	for i := range min(uint64(len(want)), l.Last()) {
 		for _, read := range []func(uint64) (Entry, error){r.Entry, one(l)} {
@@ -59,10 +59,10 @@ func openCorrupt(t *testing.T, disk *crashfs.FS, want []Entry) outcome {
 			}
 		}
 	}
-	if rec.Cut != nil && rec.Cut.HighestIndex < uint64(len(want)) {
-		t.Fatalf("the cut %+v may have lost up to %d", rec.Cut, len(want))
+	if rec.Truncation != nil && rec.Truncation.HighestIndex < uint64(len(want)) {
+		t.Fatalf("the cut %+v may have lost up to %d", rec.Truncation, len(want))
 	}
-	if rec.Cut == nil && l.Last() != uint64(len(want)) {
+	if rec.Truncation == nil && l.Last() != uint64(len(want)) {
 		t.Fatalf("entries %d to %d were lost silently", l.Last()+1, len(want))
 	}
 	return out
@@ -100,7 +100,7 @@ func reported(t *testing.T, disk *crashfs.FS, path string, out outcome) {
 func TestFlipOfEveryByte(t *testing.T) {
 	testkit.Slow(t, "corrupts every byte of a log")
 	t.Parallel()
-	good, list, want, lastBatch := threeKinds(t)
+	good, list, want, lastBatch := mixedLog(t)
 	for i, s := range list {
 		path := filepath.Join("data/0001", s.Name)
 		b, err := good.Bytes(path)
@@ -120,13 +120,13 @@ func TestFlipOfEveryByte(t *testing.T) {
 			before := disk.Clone()
 			out := openCorrupt(t, disk, want)
 			reported(t, before, path, out)
-			if out.cut != nil {
+			if out.truncated != nil {
 				cuts++
 				if i < 2 || at < lastBatch {
-					t.Fatalf("a flip at %d of %s caused a truncation: %+v", at, s.Name, out.cut)
+					t.Fatalf("a flip at %d of %s caused a truncation: %+v", at, s.Name, out.truncated)
 				}
 			}
-			if out.cut == nil && out.corrupt == nil && i > 0 {
+			if out.truncated == nil && out.corrupt == nil && i > 0 {
 				t.Fatalf("a flip at %d of %s is not noticed", at, s.Name)
 			}
 			if t.Failed() {
@@ -139,10 +139,10 @@ func TestFlipOfEveryByte(t *testing.T) {
 	}
 }
 
-func TestFileCutAtEveryLength(t *testing.T) {
+func TestFileTruncatedAtEveryLength(t *testing.T) {
 	testkit.Slow(t, "truncates a log at every length")
 	t.Parallel()
-	good, list, want, _ := threeKinds(t)
+	good, list, want, _ := mixedLog(t)
 	for _, s := range list {
 		path := filepath.Join("data/0001", s.Name)
 		b, err := good.Bytes(path)
@@ -164,7 +164,7 @@ func TestFileCutAtEveryLength(t *testing.T) {
 				continue // an interrupted seal can cause this, and no data is missing
 			}
 			if out.corrupt == nil {
-				t.Fatalf("%s cut to %d bytes of %d is not noticed: %+v", s.Name, size, len(b), out.cut)
+				t.Fatalf("%s cut to %d bytes of %d is not noticed: %+v", s.Name, size, len(b), out.truncated)
 			}
 			reported(t, before, path, out)
 		}
@@ -173,7 +173,7 @@ func TestFileCutAtEveryLength(t *testing.T) {
 
 // A file that grew batch by batch is also protected: wherever it is truncated, a remaining header records a larger
 // size.
-func TestGrownFileCutAtEveryLength(t *testing.T) {
+func TestGrownFileTruncatedAtEveryLength(t *testing.T) {
 	disk := crashfs.New(1)
 	o := testOptions(disk)
 	l, _ := mustOpen(t, o)
@@ -204,14 +204,14 @@ func TestGrownFileCutAtEveryLength(t *testing.T) {
 			t.Fatal(err)
 		}
 		if out := openCorrupt(t, cut, want); out.corrupt == nil {
-			t.Fatalf("cut to %d bytes of %d is not noticed: %+v", size, len(b), out.cut)
+			t.Fatalf("cut to %d bytes of %d is not noticed: %+v", size, len(b), out.truncated)
 		}
 	}
 }
 
 // Verify reports every corrupt location and still visits the intact entries between them.
 func TestVerifyReportsAllCorruption(t *testing.T) {
-	disk, list, want, _ := threeKinds(t)
+	disk, list, want, _ := mixedLog(t)
 	for _, s := range list {
 		path := filepath.Join("data/0001", s.Name)
 		for _, at := range []int64{pageBytes + 20, s.Bytes - 100} {
@@ -232,14 +232,14 @@ func TestVerifyReportsAllCorruption(t *testing.T) {
 		t.Fatalf("%d of %d visited, %+v, %v", visited, len(want), r, err)
 	}
 	for _, d := range r.Corruptions {
-		if d.Offset < pageBytes || d.Doubtful || d.Reason == "" {
+		if d.Offset < pageBytes || d.MaybeTorn || d.Reason == "" {
 			t.Errorf("%+v", d)
 		}
 	}
 }
 
-// The doubt survives crashes, reopening, a roll and a truncation until the log has grown past it.
-func TestDoubtIsDurable(t *testing.T) {
+// The lost index survives crashes, reopening, a roll and a truncation until the log has grown past it.
+func TestMaxLostIndexIsDurable(t *testing.T) {
 	disk := crashfs.New(1)
 	o := testOptions(disk)
 	l, _ := mustOpen(t, o)
@@ -250,8 +250,8 @@ func TestDoubtIsDurable(t *testing.T) {
 		t.Fatal(err)
 	}
 	l, rec := mustOpen(t, o)
-	if rec.Cut == nil || rec.Cut.HighestIndex != 14 || rec.Cut.File != path || rec.Cut.Offset != end || rec.Doubt != 14 || l.Last() != 10 {
-		t.Fatalf("%+v %+v", rec, rec.Cut)
+	if rec.Truncation == nil || rec.Truncation.HighestIndex != 14 || rec.Truncation.File != path || rec.Truncation.Offset != end || rec.MaxLostIndex != 14 || l.Last() != 10 {
+		t.Fatalf("%+v %+v", rec, rec.Truncation)
 	}
 	o.FS = disk.CrashKeepSynced()
 	for _, do := range []func(){
@@ -263,25 +263,25 @@ func TestDoubtIsDurable(t *testing.T) {
 	} {
 		do()
 		l, rec = mustOpen(t, o)
-		if rec.Cut != nil || rec.Doubt != 14 {
-			t.Fatalf("after the cut: %+v %+v", rec, rec.Cut)
+		if rec.Truncation != nil || rec.MaxLostIndex != 14 {
+			t.Fatalf("after the cut: %+v %+v", rec, rec.Truncation)
 		}
 	}
 	mustAppend(t, l, 6, 3)
-	if _, rec = mustOpen(t, o); rec.Doubt != 0 {
-		t.Fatalf("the log has %d entries, and is in doubt up to %d", l.Last(), rec.Doubt)
+	if _, rec = mustOpen(t, o); rec.MaxLostIndex != 0 {
+		t.Fatalf("the log has %d entries, and is in doubt up to %d", l.Last(), rec.MaxLostIndex)
 	}
 	if err := l.Truncate(12); err != nil {
 		t.Fatal(err)
 	}
-	if _, rec = mustOpen(t, o); rec.Doubt != 0 {
-		t.Fatalf("doubt %d has reappeared", rec.Doubt)
+	if _, rec = mustOpen(t, o); rec.MaxLostIndex != 0 {
+		t.Fatalf("doubt %d has reappeared", rec.MaxLostIndex)
 	}
 }
 
-// Every truncation raises the doubt, even a smaller one, so that a caller that crashed before acting on it can detect
+// Every truncation raises the lost index, even a smaller one, so that a caller that crashed before acting on it can detect
 // it.
-func TestEveryCutRaisesTheDoubt(t *testing.T) {
+func TestEveryTruncationRaisesMaxLostIndex(t *testing.T) {
 	disk := crashfs.New(1)
 	o := testOptions(disk)
 	l, _ := mustOpen(t, o)
@@ -295,15 +295,15 @@ func TestEveryCutRaisesTheDoubt(t *testing.T) {
 			t.Fatal(err)
 		}
 		var rec Recovery
-		if l, rec = mustOpen(t, o); rec.Cut == nil || rec.Doubt <= doubt {
-			t.Fatalf("a cut up to %+v leaves the doubt at %d, which was %d before", rec.Cut, rec.Doubt, doubt)
+		if l, rec = mustOpen(t, o); rec.Truncation == nil || rec.MaxLostIndex <= doubt {
+			t.Fatalf("a cut up to %+v leaves the doubt at %d, which was %d before", rec.Truncation, rec.MaxLostIndex, doubt)
 		}
-		doubt = rec.Doubt
+		doubt = rec.MaxLostIndex
 	}
 }
 
 // If the batch header is unreadable, the bound is the maximum batch size.
-func TestCutOfUnreadableHeader(t *testing.T) {
+func TestTruncationAtUnreadableHeader(t *testing.T) {
 	disk := crashfs.New(1)
 	o := testOptions(disk)
 	l, _ := mustOpen(t, o)
@@ -315,8 +315,8 @@ func TestCutOfUnreadableHeader(t *testing.T) {
 	}
 	o.MaxBatchEntries = 1 // the value recorded in the file applies
 	_, rec := mustOpen(t, o)
-	if rec.Cut == nil || rec.Cut.HighestIndex != 3+8 {
-		t.Fatalf("%+v", rec.Cut)
+	if rec.Truncation == nil || rec.Truncation.HighestIndex != 3+8 {
+		t.Fatalf("%+v", rec.Truncation)
 	}
 }
 
@@ -395,7 +395,7 @@ func TestMissingMarkIsCorrupt(t *testing.T) {
 }
 
 // Bytes of a log that a client stores in that same log are never taken for a batch.
-func TestStoredBatchesAreNotBatches(t *testing.T) {
+func TestPayloadIsNeverParsedAsBatch(t *testing.T) {
 	disk := crashfs.New(1)
 	o := testOptions(disk)
 	o.SegmentBytes *= 4
@@ -419,7 +419,7 @@ func TestStoredBatchesAreNotBatches(t *testing.T) {
 			t.Fatal(err)
 		}
 		o.FS = bad
-		if _, rec, err := Open(o); err != nil || rec.Cut == nil {
+		if _, rec, err := Open(o); err != nil || rec.Truncation == nil {
 			t.Fatalf("with padding %d: %v %v", pad, rec, err)
 		}
 	}

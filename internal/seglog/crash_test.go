@@ -57,14 +57,14 @@ func script() []step {
 	add(3, 1)
 	mark()
 	add(20, 1)
-	do("prepare", (*Log).Prepare)
+	do("prepare", (*Log).Preallocate)
 	add(40, 2) // rolls onto the prepared file
 	add(60, 2) // rolls without one
 	truncate(uint64(len(have)) - 70)
 	add(5, 3)
 	mark()
 	truncate(uint64(len(have)) - 2)
-	do("prepare", (*Log).Prepare)
+	do("prepare", (*Log).Preallocate)
 	add(30, 4)
 	truncate(uint64(len(have)) - 3) // rewrites onto the prepared file
 	commit = uint64(len(have))
@@ -114,7 +114,7 @@ func (x *expectation) check(l *Log) error {
 	if l.First() > max(x.trim, 1) {
 		return fmt.Errorf("the log starts at %d, but was trimmed only below %d", l.First(), x.trim)
 	}
-	return holds(l, x.have[min(int(l.First()-1), n):n])
+	return compareEntries(l, x.have[min(int(l.First()-1), n):n])
 }
 
 // runSteps runs the script until a call fails and returns the valid contents of the log at that point.
@@ -129,8 +129,8 @@ func runSteps(l *Log, steps []step) (x expectation, at step, err error) {
 	return x, step{}, nil
 }
 
-// survives opens the log after a crash, checks it, appends to it and reopens it.
-func survives(t *testing.T, disk *crashfs.FS, x *expectation) {
+// checkRecovery opens the log after a crash, checks it, appends to it and reopens it.
+func checkRecovery(t *testing.T, disk *crashfs.FS, x *expectation) {
 	t.Helper()
 	o := testOptions(disk)
 	l, rec, err := Open(o)
@@ -138,14 +138,14 @@ func survives(t *testing.T, disk *crashfs.FS, x *expectation) {
 		t.Fatalf("open after a crash: %v", err)
 	}
 	if err := x.check(l); err != nil {
-		t.Fatalf("%v (%v)", err, rec.Cut)
+		t.Fatalf("%v (%v)", err, rec.Truncation)
 	}
-	if rec.Commit > l.Last() || rec.Cut != nil && (rec.Cut.HighestIndex < l.Last() || rec.Doubt < rec.Cut.HighestIndex && rec.Doubt != 0) {
-		t.Fatalf("recovery %v, %v", rec, rec.Cut)
+	if rec.Commit > l.Last() || rec.Truncation != nil && (rec.Truncation.HighestIndex < l.Last() || rec.MaxLostIndex < rec.Truncation.HighestIndex && rec.MaxLostIndex != 0) {
+		t.Fatalf("recovery %v, %v", rec, rec.Truncation)
 	}
 	n := int(l.Last())
-	if n > x.min && rec.Cut != nil && rec.Cut.HighestIndex < uint64(x.min) {
-		t.Fatalf("a cut of at most %d lost acknowledged entries", rec.Cut.HighestIndex)
+	if n > x.min && rec.Truncation != nil && rec.Truncation.HighestIndex < uint64(x.min) {
+		t.Fatalf("a cut of at most %d lost acknowledged entries", rec.Truncation.HighestIndex)
 	}
 	more := entriesFor(uint64(n), 40, 50)
 	if err := l.Append(more, uint64(n)); err != nil {
@@ -153,15 +153,15 @@ func survives(t *testing.T, disk *crashfs.FS, x *expectation) {
 	}
 	want := append(slices.Clone(x.have[l.First()-1:n]), more...)
 	sealFull(t, l)
-	checkHolds(t, l, want)
+	checkEntries(t, l, want)
 	again := disk.CrashKeepSynced()
 	o.FS = again
 	mustVerify(t, o, l.Last())
 	l, rec = mustOpen(t, o)
-	if rec.Cut != nil {
-		t.Fatalf("acknowledged entries were truncated: %v", rec.Cut)
+	if rec.Truncation != nil {
+		t.Fatalf("acknowledged entries were truncated: %v", rec.Truncation)
 	}
-	checkHolds(t, l, want)
+	checkEntries(t, l, want)
 }
 
 func sealFull(t *testing.T, l *Log) {
@@ -177,7 +177,7 @@ func sealFull(t *testing.T, l *Log) {
 
 // The power is cut at every write, sync and directory change of the script, with several outcomes each. That covers
 // every boundary between two operations.
-func TestPowerCutAnywhere(t *testing.T) {
+func TestPowerFailureAtEveryStep(t *testing.T) {
 	testkit.Slow(t, "cuts the power at every disk operation")
 	t.Parallel()
 	steps := script()
@@ -211,7 +211,7 @@ func TestPowerCutAnywhere(t *testing.T) {
 			case 1:
 				after = disk.Clone().CrashKeepAll()
 			}
-			t.Run(fmt.Sprintf("%s/%d/%d", at.name, n, i), func(t *testing.T) { survives(t, after, &x) })
+			t.Run(fmt.Sprintf("%s/%d/%d", at.name, n, i), func(t *testing.T) { checkRecovery(t, after, &x) })
 		}
 		if t.Failed() {
 			return
@@ -220,7 +220,7 @@ func TestPowerCutAnywhere(t *testing.T) {
 }
 
 // One operation fails and the process keeps running. Everything that the log then reports must be true.
-func TestAnyOperationFails(t *testing.T) {
+func TestFaultAtEveryStep(t *testing.T) {
 	steps := script()
 	for n := 1; ; n += sample {
 		disk := crashfs.New(uint64(n))
@@ -233,21 +233,21 @@ func TestAnyOperationFails(t *testing.T) {
 			return
 		}
 		faulty.Heal()
-		t.Run(fmt.Sprintf("%s/%d", at.name, n), func(t *testing.T) { failsWell(t, l, o, &x, at, err) })
+		t.Run(fmt.Sprintf("%s/%d", at.name, n), func(t *testing.T) { checkFailure(t, l, o, &x, at, err) })
 		if t.Failed() {
 			return
 		}
 	}
 }
 
-func failsWell(t *testing.T, l *Log, o Options, x *expectation, at step, failed error) {
+func checkFailure(t *testing.T, l *Log, o Options, x *expectation, at step, failed error) {
 	if code := errs.CodeOf(failed); code != errs.Unavailable {
 		t.Fatalf("%s fails with %s: %v", at.name, code, failed)
 	}
 	if poison := l.usable(); poison != nil && at.name != "close" {
 		for _, call := range []func() error{
 			func() error { return l.Append(entriesFor(l.Last(), 1, 60), 0) }, func() error { return l.Mark(0) },
-			func() error { return l.Truncate(1) }, func() error { return l.Trim(60) }, l.Prepare,
+			func() error { return l.Truncate(1) }, func() error { return l.Trim(60) }, l.Preallocate,
 			func() error { return l.Seal(1) },
 		} {
 			if err := call(); !errors.Is(err, poison) {
@@ -266,15 +266,15 @@ func failsWell(t *testing.T, l *Log, o Options, x *expectation, at step, failed 
 		}
 	}
 	l, rec := mustOpen(t, o)
-	if rec.Cut != nil && rec.Cut.HighestIndex <= uint64(x.min) && len(x.have) > x.min {
-		t.Fatalf("cut %v though %d were acknowledged", rec.Cut, x.min)
+	if rec.Truncation != nil && rec.Truncation.HighestIndex <= uint64(x.min) && len(x.have) > x.min {
+		t.Fatalf("cut %v though %d were acknowledged", rec.Truncation, x.min)
 	}
 	if err := x.check(l); err != nil {
 		t.Fatal(err)
 	}
 }
 
-// The power is cut, or the disk fails briefly, while Open truncates a torn batch. The doubt must survive, nothing else
+// The power is cut, or the disk fails briefly, while Open truncates a torn batch. The lost index must survive, nothing else
 // may be lost, and the remains of the batch must never reappear.
 func TestFaultsDuringRecovery(t *testing.T) {
 	wide := func(disk vfs.FS) Options {
@@ -313,19 +313,19 @@ func TestFaultsDuringRecovery(t *testing.T) {
 			}
 			after := disk.Clone().Crash()
 			if seed%4 > 1 {
-				after = killed(disk)
+				after = afterProcessCrash(disk)
 			}
 			l, rec := mustOpen(t, wide(after))
-			checkHolds(t, l, have)
-			if rec.Doubt < 13 || rec.Doubt > 6+8+1 || rec.Cut != nil && rec.Cut.Offset != end && rec.Cut.Offset != end+batchHeader {
-				t.Fatalf("after a crash at operation %d: %+v %+v", n, rec, rec.Cut)
+			checkEntries(t, l, have)
+			if rec.MaxLostIndex < 13 || rec.MaxLostIndex > 6+8+1 || rec.Truncation != nil && rec.Truncation.Offset != end && rec.Truncation.Offset != end+batchHeader {
+				t.Fatalf("after a crash at operation %d: %+v %+v", n, rec, rec.Truncation)
 			}
-			if rec.Cut != nil {
+			if rec.Truncation != nil {
 				cuts++
 			}
 			mustAppend(t, l, 1, 2)
-			if _, rec = mustOpen(t, wide(after.CrashKeepSynced())); rec.Cut != nil || rec.Doubt < 13 {
-				t.Fatalf("after a crash at operation %d, opened again: %+v %+v", n, rec, rec.Cut)
+			if _, rec = mustOpen(t, wide(after.CrashKeepSynced())); rec.Truncation != nil || rec.MaxLostIndex < 13 {
+				t.Fatalf("after a crash at operation %d, opened again: %+v %+v", n, rec, rec.Truncation)
 			}
 		}
 	}

@@ -32,7 +32,7 @@
 //   - An entry is one Raft log entry. It consists of records, each with its own checksum, so that one event can be read
 //     and verified alone. A batch is the entries of one write, after a header.
 //   - A mark is a batch without entries. It proves that all earlier batches were written completely.
-//   - A cut is the truncation of an invalid last batch by Open. The doubt is the highest index that such a batch may
+//   - Open truncates an invalid last batch. The lost index is the highest index that such a batch may
 //     have held. It stays on disk until the log has grown past it, and tells the replica which entries it may have
 //     lost.
 //   - The active segment is the last one, and the tail is the writer's state for it. Starting the next segment is a

@@ -22,7 +22,7 @@ func (l *Log) makeDurable(dir *segmentDir, sc *scan) error {
 	if err := vfs.Rewrite(t.file.f, sc.newest.before.end, t.end); err != nil {
 		return recoveryError("rewrite the last batch of", t.file.path, err)
 	}
-	if sc.newest.kind == batchCut {
+	if sc.newest.kind == batchTruncation {
 		return l.zeroTail(t, t.size) // also clear the remains of the truncated batch
 	}
 	return syncFile(t.file)

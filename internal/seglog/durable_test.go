@@ -12,11 +12,11 @@ import (
 	"github.com/gesta-db/gesta/test/testkit"
 )
 
-// killed returns the disk after a process crash. All written data is readable, except for evicted pages that a failed
+// afterProcessCrash returns the disk after a process crash. All written data is readable, except for evicted pages that a failed
 // sync left unwritten.
-func killed(disk *crashfs.FS) *crashfs.FS {
+func afterProcessCrash(disk *crashfs.FS) *crashfs.FS {
 	after := disk.CrashKeepAll()
-	after.Forget()
+	after.EvictCleanPages()
 	return after
 }
 
@@ -44,16 +44,16 @@ func TestOpenedLogIsDurable(t *testing.T) {
 			after := was.CrashKeepAll()
 			forgets := faultfs.New(after)
 			if i > 0 { // evict at some point during Open
-				forgets.Fail(faultfs.Rule{Op: faultfs.Read, After: (n + i) % 6, Times: 1, Block: after.Forget})
+				forgets.Fail(faultfs.Rule{Op: faultfs.Read, After: (n + i) % 6, Times: 1, Block: after.EvictCleanPages})
 			}
 			t.Run(fmt.Sprintf("%s/%d/%d", at.name, n, i), func(t *testing.T) {
 				l, rec := mustOpen(t, testOptions(forgets))
 				shown := l.Segments()
 				again, secondRec := mustOpen(t, testOptions(after.Clone().CrashKeepSynced()))
-				if !slices.Equal(again.Segments(), shown) || secondRec.Cut != nil || secondRec.Doubt != rec.Doubt {
-					t.Fatalf("first open:\n%+v\n%+v\nafter the power failure:\n%+v\n%+v, %+v", shown, rec, again.Segments(), secondRec, secondRec.Cut)
+				if !slices.Equal(again.Segments(), shown) || secondRec.Truncation != nil || secondRec.MaxLostIndex != rec.MaxLostIndex {
+					t.Fatalf("first open:\n%+v\n%+v\nafter the power failure:\n%+v\n%+v, %+v", shown, rec, again.Segments(), secondRec, secondRec.Truncation)
 				}
-				survives(t, after, &x)
+				checkRecovery(t, after, &x)
 			})
 		}
 		if t.Failed() {

@@ -36,35 +36,35 @@ func TestMissingFileIsCorrupt(t *testing.T) {
 	}
 }
 
-// counted is a file system that counts open files.
-type counted struct {
+// countingFS is a file system that counts open files.
+type countingFS struct {
 	vfs.FS
-	now, most int
+	current, peak int
 }
 
-func (c *counted) Open(name string) (vfs.File, error) {
+func (c *countingFS) Open(name string) (vfs.File, error) {
 	f, err := c.FS.Open(name)
 	if err != nil {
 		return nil, err
 	}
-	c.now++
-	c.most = max(c.most, c.now)
-	return &countedFile{f, c}, nil
+	c.current++
+	c.peak = max(c.peak, c.current)
+	return &countingFile{f, c}, nil
 }
 
-type countedFile struct {
+type countingFile struct {
 	vfs.File
-	of *counted
+	of *countingFS
 }
 
-func (f *countedFile) Close() error {
-	f.of.now--
+func (f *countingFile) Close() error {
+	f.of.current--
 	return f.File.Close()
 }
 
-// TestFewFilesAreOpen opens and verifies a log with more segments than the open file limit.
-func TestFewFilesAreOpen(t *testing.T) {
-	disk := &counted{FS: crashfs.New(1)}
+// TestOpenFileLimit opens and verifies a log with more segments than the open file limit.
+func TestOpenFileLimit(t *testing.T) {
+	disk := &countingFS{FS: crashfs.New(1)}
 	o := testOptions(disk)
 	l, _ := mustOpen(t, o)
 	for term := uint64(1); len(l.Segments()) < 20; term++ {
@@ -84,7 +84,7 @@ func TestFewFilesAreOpen(t *testing.T) {
 		t.Fatal(err)
 	}
 	mustVerify(t, o, last)
-	if disk.most > 4 || disk.now > 0 {
-		t.Errorf("%d files were open, and %d still are", disk.most, disk.now)
+	if disk.peak > 4 || disk.current > 0 {
+		t.Errorf("%d files were open, and %d still are", disk.peak, disk.current)
 	}
 }

@@ -70,7 +70,7 @@ func FuzzDecoders(f *testing.F) {
 
 // After any overwrite of a file, the log either opens without the affected data or names the file, and never returns
 // wrong data.
-func FuzzDamagedFiles(f *testing.F) {
+func FuzzCorruptFiles(f *testing.F) {
 	disk := crashfs.New(1)
 	l, _ := mustOpen(f, testOptions(disk))
 	for len(l.Segments()) < 3 {
@@ -105,7 +105,7 @@ func FuzzDamagedFiles(f *testing.F) {
 		if err != nil {
 			return
 		}
-		if rec.Cut == nil && l.Last() != uint64(len(want)) && !isZero(with) {
+		if rec.Truncation == nil && l.Last() != uint64(len(want)) && !isZero(with) {
 			t.Fatalf("the log silently ends at %d", l.Last())
 		}
 		for i := range min(l.Last(), uint64(len(want))) {

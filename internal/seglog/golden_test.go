@@ -37,7 +37,7 @@ func goldenLog(t *testing.T) (*crashfs.FS, *Log, []Entry) {
 	if err := disk.Flip(l.tail.file.path, end+batchHeader); err != nil {
 		t.Fatal(err)
 	}
-	l, _ = mustOpen(t, o) // writes a cut marker
+	l, _ = mustOpen(t, o) // writes a truncation marker
 	mustAppend(t, l, 1, 10)
 	return disk, l, entries(t, l)
 }
@@ -78,8 +78,8 @@ func TestGoldenFormat1(t *testing.T) {
 	o := testOptions(vfs.OS())
 	o.Dir = dirName
 	opened, rec := mustOpen(t, o)
-	checkHolds(t, opened, want)
-	if rec.Doubt == 0 || rec.Commit != 40 {
+	checkEntries(t, opened, want)
+	if rec.MaxLostIndex == 0 || rec.Commit != 40 {
 		t.Errorf("recovery of format 1: %+v", rec)
 	}
 	if err := opened.Close(); err != nil {

@@ -38,8 +38,8 @@ type header struct {
 	prevFirst    uint64 // first index of the previous segment; 0 if none
 	prevEnd      int64  // end of the previous segment's batches
 	prevTerm     uint64 // term of the entry before first
-	kept         uint64 // first index of the log when the file was created
-	doubt        uint64 // the log's doubt when the file was created; see Recovery.Doubt
+	logFirst     uint64 // first index of the log when the file was created
+	maxLostIndex uint64 // the log's lost index when the file was created; see Recovery.MaxLostIndex
 }
 
 // encode returns the header as one sector, including its checksum.
@@ -49,7 +49,7 @@ func (h *header) encode() []byte {
 	le.PutUint32(b[8:], h.version)
 	for i, v := range []uint64{
 		h.shard, h.first, h.salt, uint64(h.segmentBytes), uint64(h.maxBatch), h.generation, uint64(h.size), uint64(h.durableEnd),
-		h.prevFirst, uint64(h.prevEnd), h.prevTerm, h.kept, h.doubt,
+		h.prevFirst, uint64(h.prevEnd), h.prevTerm, h.logFirst, h.maxLostIndex,
 	} {
 		le.PutUint64(b[16+8*i:], v)
 	}
@@ -78,7 +78,7 @@ func decodeHeader(b []byte) (h header, ok bool) {
 	h = header{
 		version: h.version, shard: v(0), first: v(1), salt: v(2), segmentBytes: int64(v(3)), maxBatch: uint32(v(4)),
 		generation: v(5), size: int64(v(6)), durableEnd: int64(v(7)), prevFirst: v(8), prevEnd: int64(v(9)), prevTerm: v(10),
-		kept: v(11), doubt: v(12),
+		logFirst: v(11), maxLostIndex: v(12),
 	}
 	return h, isZero(b[16+8*13:sectorBytes]) && (h.version == Version) == (h.generation == 0)
 }

@@ -29,9 +29,9 @@ type Options struct {
 	// errs.Corrupt. The lost entries may have been acknowledged and committed. The caller must be able to fetch them
 	// elsewhere, and must distrust its log up to Cut.HighestIndex.
 	Salvage bool
-	// Since makes Open ignore the segments before the one that starts at this index. They may be corrupt or missing,
+	// StartSegment makes Open ignore the segments before the one that starts at this index. They may be corrupt or missing,
 	// and are left unchanged.
-	Since uint64
+	StartSegment uint64
 	// Salt returns the random salt of each new segment. If it is nil, crypto/rand is used. Simulations set it for
 	// determinism.
 	Salt     func() uint64
@@ -75,13 +75,13 @@ func randomSalt() uint64 {
 // Listener receives notifications from the log. The functions run on the calling goroutine with locks held, so they
 // must return quickly and must not call the log. Any field may be nil.
 type Listener struct {
-	Synced    func(took time.Duration, bytes, entries int) // a batch is durable
-	Rolled    func(first uint64)                           // a new segment received its first batch
-	Prepared  func(took time.Duration)                     // the next segment's file is ready
-	Sealed    func(first uint64)
-	Truncated func(from uint64)
-	Cut       func(Cut)
-	Poisoned  func(error)
+	Synced        func(elapsed time.Duration, bytes, entries int) // a batch is durable
+	Rolled        func(first uint64)                              // a new segment received its first batch
+	Preallocated  func(elapsed time.Duration)                     // the next segment's file is ready
+	Sealed        func(first uint64)
+	Truncated     func(from uint64)
+	TailTruncated func(Truncation)
+	Poisoned      func(error)
 }
 
 // Log is an open segment log. Append, Mark, Truncate, Trim and Close are for a single writer. Prepare, Seal and any
@@ -92,17 +92,17 @@ type Log struct {
 	o       Options
 	failure atomic.Pointer[errs.Error] // set once the log is poisoned or closed
 
-	writing   sync.Mutex // serializes the writer's calls
-	sealing   sync.Mutex // serializes Seal and segment removal; acquire after writing
-	preparing sync.Mutex // guards next; acquire after writing
+	writing       sync.Mutex // serializes the writer's calls
+	sealing       sync.Mutex // serializes Seal and segment removal; acquire after writing
+	preallocating sync.Mutex // guards next; acquire after writing
 
-	tail    *tail    // the active segment
-	next    *spare   // a zero-filled file for the next segment, or nil
-	kept    uint64   // the first index of the log, as recorded on disk
-	doubt   uint64   // see Recovery.Doubt
-	buf     []byte   // the encoded batch, reused between writes
-	digests []uint32 // of the entries being appended; see validate
-	closed  bool
+	tail         *tail    // the active segment
+	next         *spare   // a zero-filled file for the next segment, or nil
+	logFirst     uint64   // the first index of the log, as recorded on disk
+	maxLostIndex uint64   // see Recovery.MaxLostIndex
+	buf          []byte   // the encoded batch, reused between writes
+	digests      []uint32 // of the entries being appended; see validate
+	closed       bool
 }
 
 // usable returns the error that poisoned the log, if any.
@@ -199,8 +199,8 @@ func (l *Log) Close() error {
 	l.failure.CompareAndSwap(nil, errs.New(errs.Unavailable, "seglog: the log in %s is closed", l.o.Dir))
 	l.sealing.Lock()
 	defer l.sealing.Unlock()
-	l.preparing.Lock()
-	defer l.preparing.Unlock()
+	l.preallocating.Lock()
+	defer l.preallocating.Unlock()
 	if l.next != nil {
 		l.next.discard(l.o.FS)
 		l.next = nil
@@ -216,7 +216,7 @@ func (l *Log) Close() error {
 // now returns the current time if the listener measures durations, and otherwise the zero time without reading the
 // clock.
 func now(l *Listener) time.Time {
-	if l.Synced == nil && l.Prepared == nil {
+	if l.Synced == nil && l.Preallocated == nil {
 		return time.Time{}
 	}
 	return time.Now()

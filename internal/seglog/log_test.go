@@ -69,15 +69,15 @@ func sameEntry(a, b Entry) bool {
 	return a.Index == b.Index && a.Term == b.Term && a.Type == b.Type && bytes.Equal(a.Data, b.Data)
 }
 
-// checkHolds reads the whole log through every API and checks that it contains exactly want.
-func checkHolds(t testing.TB, l *Log, want []Entry) {
+// checkEntries reads the whole log through every API and checks that it contains exactly want.
+func checkEntries(t testing.TB, l *Log, want []Entry) {
 	t.Helper()
-	if err := holds(l, want); err != nil {
+	if err := compareEntries(l, want); err != nil {
 		t.Fatal(err)
 	}
 }
 
-func holds(l *Log, want []Entry) error {
+func compareEntries(l *Log, want []Entry) error {
 	if len(want) == 0 {
 		if l.Last() >= l.First() {
 			return fmt.Errorf("entries %d to %d in a log that should be empty", l.First(), l.Last())
@@ -164,9 +164,9 @@ func TestAppendAndRead(t *testing.T) {
 			t.Fatal(err)
 		}
 		if i == 20 {
-			checkHolds(t, l, want)
+			checkEntries(t, l, want)
 		}
-		if err := l.Prepare(); err != nil {
+		if err := l.Preallocate(); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -175,7 +175,7 @@ func TestAppendAndRead(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	checkHolds(t, l, want)
+	checkEntries(t, l, want)
 	list := l.Segments()
 	if len(list) < 6 || !list[2].Sealed || list[3].Sealed || !list[3].Full {
 		t.Fatalf("segments: %v", list)
@@ -184,21 +184,21 @@ func TestAppendAndRead(t *testing.T) {
 		t.Fatal(err)
 	}
 	l, rec = mustOpen(t, o)
-	if rec.Cut != nil || rec.Doubt != 0 || rec.Commit == 0 || rec.Commit > l.Last() {
+	if rec.Truncation != nil || rec.MaxLostIndex != 0 || rec.Commit == 0 || rec.Commit > l.Last() {
 		t.Fatalf("recovery of a closed log: %v", rec)
 	}
-	checkHolds(t, l, want)
+	checkEntries(t, l, want)
 	mustVerify(t, o, l.Last())
 	wantCode(t, l.Append(entriesFor(l.Last()+1, 1, 99), 0), errs.Invalid)
 	wantCode(t, l.Append([]Entry{{Index: l.Last() + 1, Term: 1}}, 0), errs.Invalid)
 	wantCode(t, l.Append([]Entry{{Index: l.Last() + 1, Term: 99, Data: []byte("not framed")}}, 0), errs.Invalid)
 	wantCode(t, l.Append([]Entry{{Index: l.Last() + 1, Term: 99, Type: 200}}, 0), errs.Unsupported)
 	wantCode(t, l.Append([]Entry{{Index: l.Last() + 1, Term: 99, Type: 1, Data: make([]byte, minSegmentBytes)}}, 0), errs.TooLarge)
-	checkHolds(t, l, want)
+	checkEntries(t, l, want)
 }
 
 // Segments end at the same entries regardless of batching, so replicas have the same segments and digests.
-func TestSegmentsAreAFunctionOfTheEntries(t *testing.T) {
+func TestSegmentBoundariesAreDeterministic(t *testing.T) {
 	all := entriesFor(0, 400, 3)
 	var want []Segment
 	for step := 1; step < 90; step += 11 {
@@ -272,17 +272,17 @@ func TestTruncateAndAppendOtherEntries(t *testing.T) {
 		if err := l.Truncate(from); err != nil {
 			t.Fatal(err)
 		}
-		checkHolds(t, l, entriesFor(0, int(from-1), 1))
+		checkEntries(t, l, entriesFor(0, int(from-1), 1))
 		wantCode(t, errOf(l.Term(from)), errs.NotFound)
 		mustVerify(t, o, from-1)
 		if err := l.Close(); err != nil {
 			t.Fatal(err)
 		}
 		l, _ = mustOpen(t, o)
-		checkHolds(t, l, entriesFor(0, int(from-1), 1))
+		checkEntries(t, l, entriesFor(0, int(from-1), 1))
 	}
 	mustAppend(t, l, 50, 2)
-	checkHolds(t, l, entriesFor(0, 50, 2))
+	checkEntries(t, l, entriesFor(0, 50, 2))
 }
 
 func errOf[T any](_ T, err error) error { return err }
@@ -302,7 +302,7 @@ func TestTruncateRejectsCommittedEntries(t *testing.T) {
 	}
 }
 
-func TestTrimKeepsTheTermBefore(t *testing.T) {
+func TestTrimKeepsPreviousTerm(t *testing.T) {
 	o := testOptions(crashfs.New(1))
 	l, _ := mustOpen(t, o)
 	for term := range uint64(30) {
@@ -330,7 +330,7 @@ func TestTrimKeepsTheTermBefore(t *testing.T) {
 	}
 }
 
-func TestSealRefusesTheLastSegment(t *testing.T) {
+func TestSealRejectsActiveSegment(t *testing.T) {
 	l, _ := mustOpen(t, testOptions(crashfs.New(1)))
 	mustAppend(t, l, 200, 1)
 	list := l.Segments()
@@ -344,7 +344,7 @@ func TestSealRefusesTheLastSegment(t *testing.T) {
 	wantCode(t, l.Truncate(list[0].Last), errs.Internal)
 }
 
-func TestMissingSegmentsAreNamed(t *testing.T) {
+func TestMissingSegmentsAreReported(t *testing.T) {
 	o := testOptions(crashfs.New(1))
 	l, _ := mustOpen(t, o)
 	mustAppend(t, l, 300, 1)
@@ -404,7 +404,7 @@ func TestNewerFormatIsUnsupported(t *testing.T) {
 	wantCode(t, err, errs.Unsupported)
 }
 
-func TestForeignFilesStay(t *testing.T) {
+func TestUnknownFilesAreKept(t *testing.T) {
 	disk := crashfs.New(1)
 	o := testOptions(disk)
 	if err := disk.MkdirAll(o.Dir); err != nil {
@@ -423,7 +423,7 @@ func TestForeignFilesStay(t *testing.T) {
 	}
 }
 
-func TestAnotherShardIsNotOpened(t *testing.T) {
+func TestOpenRejectsOtherShard(t *testing.T) {
 	o := testOptions(crashfs.New(1))
 	l, _ := mustOpen(t, o)
 	mustAppend(t, l, 3, 1)

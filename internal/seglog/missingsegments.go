@@ -34,7 +34,7 @@ func Gaps(o Options) ([]Gap, error) {
 	if err := sc.run(); err != nil {
 		return nil, err
 	}
-	return gapsBefore(&o, names, last.head, max(sc.kept, 1))
+	return gapsBefore(&o, names, last.head, max(sc.logFirst, 1))
 }
 
 // gapsBefore walks backward from the last segment, following each header's link to the previous segment.
@@ -78,9 +78,9 @@ func checkOne(o *Options, name string, next *header) (header, error) {
 	return f.head, err
 }
 
-// Fill moves a sealed segment from directory from into a gap. The log must not be open, and the caller must have synced
+// FillGap moves a sealed segment from directory from into a gap. The log must not be open, and the caller must have synced
 // and fully verified the file. Fill returns errs.Invalid if the segment does not match the gap.
-func Fill(o Options, g Gap, from string) error {
+func FillGap(o Options, g Gap, from string) error {
 	in := o
 	in.Dir = from
 	s, err := Describe(in, g.First)

@@ -60,8 +60,8 @@ func TestGapsAreFilledFromAPeer(t *testing.T) {
 			copyFile(t, peer, disk, filepath.Join("data/0001", Name(g.First)), filepath.Join(incoming, Name(g.First)))
 			wrong := g
 			wrong.Term++
-			wantCode(t, Fill(testOptions(disk), wrong, incoming), errs.Invalid)
-			if err := Fill(testOptions(disk), g, incoming); err != nil {
+			wantCode(t, FillGap(testOptions(disk), wrong, incoming), errs.Invalid)
+			if err := FillGap(testOptions(disk), g, incoming); err != nil {
 				t.Fatal(err)
 			}
 			filled++
@@ -70,10 +70,10 @@ func TestGapsAreFilledFromAPeer(t *testing.T) {
 			t.Errorf("%s: %d gaps filled, want %d", name, filled, len(damage))
 		}
 		l, rec := mustOpen(t, testOptions(disk))
-		if rec.Cut != nil {
+		if rec.Truncation != nil {
 			t.Fatalf("%s: %+v", name, rec)
 		}
-		checkHolds(t, l, append(all[:150:150], entriesFor(150, 40, 3)...))
+		checkEntries(t, l, append(all[:150:150], entriesFor(150, 40, 3)...))
 		if err := l.Close(); err != nil {
 			t.Fatal(err)
 		}
@@ -83,7 +83,7 @@ func TestGapsAreFilledFromAPeer(t *testing.T) {
 // TestGapAtTheEnd checks that the last segment is never reported as a gap, because only this replica may have
 // acknowledged its entries.
 func TestGapAtTheEnd(t *testing.T) {
-	disk, list, _, _ := threeKinds(t)
+	disk, list, _, _ := mixedLog(t)
 	if err := disk.Flip(filepath.Join("data/0001", list[len(list)-1].Name), 20); err != nil {
 		t.Fatal(err)
 	}
@@ -91,9 +91,9 @@ func TestGapAtTheEnd(t *testing.T) {
 	wantCode(t, err, errs.Corrupt)
 }
 
-// TestOpenSinceASegment skips corruption at the start of the log and then drops it permanently. Until then the files
+// TestOpenFromStartSegment skips corruption at the start of the log and then drops it permanently. Until then the files
 // are unchanged.
-func TestOpenSinceASegment(t *testing.T) {
+func TestOpenFromStartSegment(t *testing.T) {
 	all := entriesFor(0, 150, 3)
 	made := crashfs.New(1)
 	list := sealedLog(t, testOptions(made), all, 3)
@@ -113,7 +113,7 @@ func TestOpenSinceASegment(t *testing.T) {
 		faults := faultfs.New(disk)
 		faults.FailNth(n)
 		o := testOptions(disk)
-		o.FS, o.Since = faults, first
+		o.FS, o.StartSegment = faults, first
 		l, _, err := Open(o)
 		if err == nil {
 			if l.First() != first || l.Last() != 150 {
@@ -134,7 +134,7 @@ func TestOpenSinceASegment(t *testing.T) {
 		}
 	}
 	o := testOptions(made)
-	o.Since = 1_000_000
+	o.StartSegment = 1_000_000
 	_, _, err := Open(o)
 	wantCode(t, err, errs.Corrupt)
 }

@@ -21,14 +21,14 @@ type model struct {
 }
 
 // A log behaves like a slice under any sequence of operations, including closes, process crashes and power failures.
-func TestLogIsASlice(t *testing.T) {
+func TestLogMatchesModel(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		m := &model{disk: crashfs.New(rapid.Uint64().Draw(t, "seed")), first: 1, term: 1}
 		m.open(t)
 		t.Repeat(map[string]func(*rapid.T){
 			"append":   m.append,
 			"mark":     m.mark,
-			"prepare":  func(t *rapid.T) { m.ok(t, m.l.Prepare()) },
+			"prepare":  func(t *rapid.T) { m.ok(t, m.l.Preallocate()) },
 			"truncate": m.truncate,
 			"seal":     m.seal,
 			"trim":     m.trim,
@@ -51,8 +51,8 @@ func (m *model) last() uint64 { return m.first - 1 + uint64(len(m.have)) }
 func (m *model) open(t *rapid.T) {
 	l, rec, err := Open(testOptions(m.disk))
 	m.ok(t, err)
-	if rec.Cut != nil || rec.Doubt != 0 {
-		t.Fatalf("durable entries were truncated: %+v", rec.Cut)
+	if rec.Truncation != nil || rec.MaxLostIndex != 0 {
+		t.Fatalf("durable entries were truncated: %+v", rec.Truncation)
 	}
 	if rec.Commit > l.Last() {
 		t.Fatalf("commit %d of %d", rec.Commit, l.Last())

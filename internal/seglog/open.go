@@ -9,8 +9,8 @@ import (
 	"github.com/gesta-db/gesta/internal/base/errs"
 )
 
-// Cut describes a corrupt last batch that Open truncated.
-type Cut struct {
+// Truncation describes a corrupt last batch that Open truncated.
+type Truncation struct {
 	File          string
 	Offset, Bytes int64
 	HighestIndex  uint64 // the highest index that the batch may have held
@@ -19,13 +19,13 @@ type Cut struct {
 
 // Recovery is the result of the crash recovery in Open.
 type Recovery struct {
-	Cut *Cut // nil unless this Open truncated a batch
-	// Doubt is the highest index that a batch truncated by this or an earlier Open may have held, or 0 if that is not
+	Truncation *Truncation // nil unless this Open truncated a batch
+	// MaxLostIndex is the highest index that a batch truncated by this or an earlier Open may have held, or 0 if that is not
 	// above Last(). It is stored in the log until the log grows past it, and increases with every further truncation.
-	Doubt uint64
-	// AtCut is set if nothing has been written since this or an earlier Open truncated a batch.
-	AtCut  bool
-	Commit uint64 // the highest commit index found, clamped to Last()
+	MaxLostIndex uint64
+	// AtTruncation is set if nothing has been written since this or an earlier Open truncated a batch.
+	AtTruncation bool
+	Commit       uint64 // the highest commit index found, clamped to Last()
 }
 
 // Open opens a log, or creates one with first index 1 if the directory has none. It returns errs.Corrupt with the file
@@ -36,7 +36,7 @@ func Open(o Options) (*Log, Recovery, error) {
 	if err := o.normalize(); err != nil {
 		return nil, Recovery{}, err
 	}
-	l := &Log{o: o, kept: 1}
+	l := &Log{o: o, logFirst: 1}
 	l.segmentSet = segmentSet{dir: o.Dir, files: fileCache{fs: o.FS, limit: cmp.Or(o.OpenFiles, defaultOpen)}}
 	if err := prepareDir(&l.o); err != nil {
 		return nil, Recovery{}, err
@@ -74,7 +74,7 @@ func (l *Log) create() (*Log, Recovery, error) {
 	if err := syncParents(&l.o); err != nil {
 		return nil, Recovery{}, err
 	}
-	h := header{version: Version, shard: l.o.Shard, first: 1, segmentBytes: l.o.SegmentBytes, kept: 1}
+	h := header{version: Version, shard: l.o.Shard, first: 1, segmentBytes: l.o.SegmentBytes, logFirst: 1}
 	if err := l.begin(h, fullBytes(h.segmentBytes)); err != nil {
 		if l.next != nil {
 			l.next.discard(l.o.FS)
@@ -135,25 +135,25 @@ func (l *Log) load(dir *segmentDir) (Recovery, error) {
 	if err != nil {
 		return Recovery{}, err
 	}
-	l.kept, l.doubt = max(l.kept, sc.kept), sc.doubt
+	l.logFirst, l.maxLostIndex = max(l.logFirst, sc.logFirst), sc.maxLostIndex
 	full, err := l.loadFull(dir)
 	if err != nil {
 		return Recovery{}, err
 	}
 	l.tail = sc.tail
-	l.noteCompacted(full...)
+	l.recordCompacted(full...)
 	l.state.Store(newState(full, sc.tail.view()))
 	rec := Recovery{Commit: commitOf(full, sc.tail)}
 	if sc.stop != nil && sc.stop.definite {
-		rec.Cut, err = l.salvage(sc)
+		rec.Truncation, err = l.salvage(sc)
 	} else {
-		rec.Cut, err = l.recover(sc)
+		rec.Truncation, err = l.recover(sc)
 	}
 	if err != nil {
 		return Recovery{}, err
 	}
-	l.clearDoubtIfPassed()
-	rec.Doubt, rec.AtCut = l.doubt, rec.Cut != nil || sc.newest.kind == batchCut
+	l.clearMaxLostIndexIfPassed()
+	rec.MaxLostIndex, rec.AtTruncation = l.maxLostIndex, rec.Truncation != nil || sc.newest.kind == batchTruncation
 	rec.Commit = min(rec.Commit, l.tail.last)
 	l.tail.commit = max(l.tail.commit, rec.Commit)
 	return rec, nil
@@ -173,7 +173,7 @@ func (l *Log) scanLast(last *segmentFile) (*scan, error) {
 
 // loadFull removes trimmed segments and loads all others except the last.
 func (l *Log) loadFull(dir *segmentDir) ([]*segment, error) {
-	kept := max(l.kept, l.o.Since)
+	kept := max(l.logFirst, l.o.StartSegment)
 	if err := dir.dropBelow(kept); err != nil {
 		return nil, err
 	}
@@ -204,29 +204,29 @@ func commitOf(full []*segment, t *tail) uint64 {
 	return commit
 }
 
-// recover truncates a torn last batch, if there is one. It overwrites the batch header with a cut marker first, so that
+// recover truncates a torn last batch, if there is one. It overwrites the batch header with a truncation marker first, so that
 // the truncation is known for as long as any of the batch remains.
-func (l *Log) recover(sc *scan) (*Cut, error) {
+func (l *Log) recover(sc *scan) (*Truncation, error) {
 	if sc.stop == nil {
 		return nil, nil
 	}
-	cut := sc.cut()
-	if err := l.noteCut(cut.HighestIndex); err != nil {
+	cut := sc.truncation()
+	if err := l.writeTruncationMarker(cut.HighestIndex); err != nil {
 		return nil, err
 	}
 	if err := l.zeroTail(l.tail, sc.dataEnd); err != nil {
 		return nil, err
 	}
-	if l.o.Listener.Cut != nil {
-		l.o.Listener.Cut(*cut)
+	if l.o.Listener.TailTruncated != nil {
+		l.o.Listener.TailTruncated(*cut)
 	}
 	return cut, nil
 }
 
-// cut describes the loss from truncating the batch after the last valid one.
-func (s *scan) cut() *Cut {
+// truncation describes the loss from truncating the batch after the last valid one.
+func (s *scan) truncation() *Truncation {
 	t := s.tail
-	c := &Cut{File: t.file.path, Offset: t.end, Bytes: s.dataEnd - t.end, Reason: s.stop.reason}
+	c := &Truncation{File: t.file.path, Offset: t.end, Bytes: s.dataEnd - t.end, Reason: s.stop.reason}
 	if s.torn.kind != 0 {
 		c.HighestIndex = t.last + uint64(s.torn.count)
 	} else {
@@ -235,18 +235,18 @@ func (s *scan) cut() *Cut {
 	return c
 }
 
-// noteCut writes a cut marker in place of the truncated batch, so that the doubt survives a crash before the caller has
+// writeTruncationMarker writes a truncation marker in place of the truncated batch, so that the lost index survives a crash before the caller has
 // acted on it.
-func (l *Log) noteCut(highest uint64) error {
-	l.raiseDoubt(highest)
-	return l.write(batchCut, nil, nil, 0, l.doubt)
+func (l *Log) writeTruncationMarker(highest uint64) error {
+	l.raiseMaxLostIndex(highest)
+	return l.write(batchTruncation, nil, nil, 0, l.maxLostIndex)
 }
 
-// raiseDoubt raises the doubt after a truncation. The doubt increases with every truncation, however small, so that a
+// raiseMaxLostIndex raises the lost index after a truncation. The lost index increases with every truncation, however small, so that a
 // caller that crashed before acting on one can tell that it happened.
-func (l *Log) raiseDoubt(highest uint64) {
-	if l.doubt > 0 {
-		highest = max(highest, l.doubt+1)
+func (l *Log) raiseMaxLostIndex(highest uint64) {
+	if l.maxLostIndex > 0 {
+		highest = max(highest, l.maxLostIndex+1)
 	}
-	l.doubt = highest
+	l.maxLostIndex = highest
 }

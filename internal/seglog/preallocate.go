@@ -57,15 +57,15 @@ func writeZeros(f vfs.File, from, to int64) error {
 	return nil
 }
 
-// Prepare creates the next segment's file, zero-filled to its full size and durable, so that appends only overwrite. It
+// Preallocate creates the next segment's file, zero-filled to its full size and durable, so that appends only overwrite. It
 // can take as long as writing a segment. Call it after each roll, concurrently with Append. It does nothing if the file
 // exists. A failure (errs.NoSpace or errs.Unavailable) leaves the log unchanged.
-func (l *Log) Prepare() error {
+func (l *Log) Preallocate() error {
 	if err := l.usable(); err != nil {
 		return err
 	}
-	l.preparing.Lock()
-	defer l.preparing.Unlock()
+	l.preallocating.Lock()
+	defer l.preallocating.Unlock()
 	if err := l.usable(); err != nil {
 		return err // closed while waiting for the lock
 	}
@@ -77,8 +77,8 @@ func (l *Log) Prepare() error {
 	if err := l.ensureSpare(size); err != nil {
 		return err
 	}
-	if l.o.Listener.Prepared != nil {
-		l.o.Listener.Prepared(time.Since(began))
+	if l.o.Listener.Preallocated != nil {
+		l.o.Listener.Preallocated(time.Since(began))
 	}
 	return nil
 }
@@ -107,8 +107,8 @@ func (l *Log) ensureSpare(size int64) error {
 // shrinkSpare frees space from the next segment's file when the disk is full, so that in-flight entries, and the
 // entries that free disk space, can still be stored.
 func (l *Log) shrinkSpare(bytes int64) bool {
-	l.preparing.Lock()
-	defer l.preparing.Unlock()
+	l.preallocating.Lock()
+	defer l.preallocating.Unlock()
 	return l.next != nil && l.next.size-bytes >= 2*pageBytes && l.next.truncate(l.next.size-bytes) == nil
 }
 

@@ -8,8 +8,8 @@ type readBuffer struct {
 	storage []byte // backing storage for buf
 }
 
-// holds returns the n bytes at pos if they are in the read buffer.
-func (w *readBuffer) holds(f *file, pos int64, n int) ([]byte, bool) {
+// cached returns the n bytes at pos if they are in the read buffer.
+func (w *readBuffer) cached(f *file, pos int64, n int) ([]byte, bool) {
 	if w.file != f || pos < w.pos || pos+int64(n) > w.pos+int64(len(w.buf)) {
 		return nil, false
 	}
@@ -34,7 +34,7 @@ func (w *readBuffer) load(f *file, pos int64, n int) error {
 // get returns n bytes at pos, or fewer at the end of the file. On a miss it reads up to ahead bytes, but not beyond
 // end.
 func (w *readBuffer) get(f *file, pos int64, n int, ahead, end int64) ([]byte, error) {
-	if b, ok := w.holds(f, pos, n); ok {
+	if b, ok := w.cached(f, pos, n); ok {
 		return b, nil
 	}
 	if err := w.load(f, pos, max(n, int(min(ahead, end-pos)))); err != nil {

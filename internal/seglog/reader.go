@@ -50,7 +50,7 @@ func (r *Reader) bytes(s *segment, index uint64, at, n int64) ([]byte, error) {
 	if at+n > s.end {
 		return nil, s.corrupt(at, "%d-byte record of entry %d extends past the end of the segment", n, index)
 	}
-	if b, ok := r.w.holds(s.file, at, int(n)); ok {
+	if b, ok := r.w.cached(s.file, at, int(n)); ok {
 		r.lo, r.hi = at, at+n
 		return b, nil
 	}
@@ -58,7 +58,7 @@ func (r *Reader) bytes(s *segment, index uint64, at, n int64) ([]byte, error) {
 	if err := r.w.load(s.file, from, int(to-from)); err != nil {
 		return nil, err
 	}
-	if b, ok := r.w.holds(s.file, at, int(n)); ok {
+	if b, ok := r.w.cached(s.file, at, int(n)); ok {
 		return b, nil
 	}
 	return nil, s.corrupt(at, "file is truncated within a record of entry %d", index)
@@ -95,7 +95,7 @@ func (r *Reader) Entry(index uint64) (Entry, error) {
 	if pos == 0 {
 		return s.removedEntry(index), nil
 	}
-	if _, ok := r.w.holds(s.file, pos, EntryHeader); !ok {
+	if _, ok := r.w.cached(s.file, pos, EntryHeader); !ok {
 		r.adjustEntryReadAhead(s, pos)
 	}
 	e, err := r.segments.entryOf(s, &r.w, index, int64(r.ahead))

@@ -54,14 +54,14 @@ func EndRecord(dst []byte, start int, shard, index uint64) {
 	le.PutUint32(rec[4:], recordSum(recordSeed(shard, index), rec[8:]))
 }
 
-// Rolls is a flag in the kind of an entry's second record. It makes the entry end its segment regardless of the
+// RollFlag is a flag in the kind of an entry's second record. It makes the entry end its segment regardless of the
 // segment's size.
-const Rolls = 0x40
+const RollFlag = 0x40
 
 // endsSegment reports whether an entry with this data ends its segment.
 func endsSegment(data []byte) bool {
 	at := recordLength(data)
-	return at > 0 && at+RecordHeader <= int64(len(data)) && data[at+8]&Rolls != 0
+	return at > 0 && at+RecordHeader <= int64(len(data)) && data[at+8]&RollFlag != 0
 }
 
 // Records iterates over the records in an entry's data. It checks only the framing; see VerifyRecords.

@@ -8,13 +8,13 @@ import (
 
 // salvage rewrites the last segment up to the corruption. It needs a new header, because the old one may record the
 // corrupt data as durable or the file as longer. A crash leaves either the old or the new file.
-func (l *Log) salvage(sc *scan) (*Cut, error) {
-	cut := &Cut{File: sc.tail.file.path, Offset: sc.tail.end, Bytes: max(sc.dataEnd, sc.recordedSize) - sc.tail.end, Reason: sc.stop.reason}
+func (l *Log) salvage(sc *scan) (*Truncation, error) {
+	cut := &Truncation{File: sc.tail.file.path, Offset: sc.tail.end, Bytes: max(sc.dataEnd, sc.recordedSize) - sc.tail.end, Reason: sc.stop.reason}
 	var err error
 	if cut.HighestIndex, err = sc.maxPossibleIndex(); err != nil {
 		return nil, err
 	}
-	l.raiseDoubt(cut.HighestIndex)
+	l.raiseMaxLostIndex(cut.HighestIndex)
 	seg := l.state.Load().active
 	t, err := l.rewrite(seg, seg.last+1)
 	if err != nil {
@@ -28,8 +28,8 @@ func (l *Log) salvage(sc *scan) (*Cut, error) {
 	if err := seg.file.release(); err != nil {
 		return nil, errs.New(errs.Unavailable, "seglog: close %s: %w", seg.file.path, err)
 	}
-	if l.o.Listener.Cut != nil {
-		l.o.Listener.Cut(*cut)
+	if l.o.Listener.TailTruncated != nil {
+		l.o.Listener.TailTruncated(*cut)
 	}
 	return cut, nil
 }
@@ -69,9 +69,9 @@ func (s *scan) minWrittenEnd() int64 {
 	return s.tail.head.durableEnd
 }
 
-// Highest returns the highest index that a log which does not open can have held, based on its files. It cannot
+// HighestIndex returns the highest index that a log which does not open can have held, based on its files. It cannot
 // detect that the last file is missing entirely. It returns errs.Corrupt if there are no files.
-func Highest(o Options) (uint64, error) {
+func HighestIndex(o Options) (uint64, error) {
 	if err := o.normalize(); err != nil {
 		return 0, err
 	}

@@ -11,7 +11,7 @@ import (
 
 // salvaged opens a corrupt log with Salvage. It checks that the log is a prefix of the written entries, that the loss
 // is reported, and that the next open still knows it.
-func salvaged(t *testing.T, disk *crashfs.FS, want []Entry) *Cut {
+func salvaged(t *testing.T, disk *crashfs.FS, want []Entry) *Truncation {
 	t.Helper()
 	o := testOptions(disk)
 	o.Salvage = true
@@ -21,27 +21,27 @@ func salvaged(t *testing.T, disk *crashfs.FS, want []Entry) *Cut {
 		return nil
 	}
 	last := uint64(len(want))
-	if l.Last() < last && (rec.Cut == nil || rec.Cut.HighestIndex < last || rec.Doubt < last) {
-		t.Fatalf("the log ends with %d of %d: %+v, doubt %d", l.Last(), last, rec.Cut, rec.Doubt)
+	if l.Last() < last && (rec.Truncation == nil || rec.Truncation.HighestIndex < last || rec.MaxLostIndex < last) {
+		t.Fatalf("the log ends with %d of %d: %+v, doubt %d", l.Last(), last, rec.Truncation, rec.MaxLostIndex)
 	}
-	checkHolds(t, l, want[:l.Last()])
+	checkEntries(t, l, want[:l.Last()])
 	if err := l.Close(); err != nil {
 		t.Fatal(err)
 	}
 	l, again := mustOpen(t, testOptions(disk))
-	if again.Cut != nil || again.Doubt != rec.Doubt {
+	if again.Truncation != nil || again.MaxLostIndex != rec.MaxLostIndex {
 		t.Fatalf("opened again: %+v, before %+v", again, rec)
 	}
 	mustAppend(t, l, 30, 20)
 	if err := l.Close(); err != nil {
 		t.Fatal(err)
 	}
-	return rec.Cut
+	return rec.Truncation
 }
 
 // TestSalvage corrupts the last segment at every offset after its header page, and truncates its file at every length.
 func TestSalvage(t *testing.T) {
-	made, list, want, _ := threeKinds(t)
+	made, list, want, _ := mixedLog(t)
 	active := list[len(list)-1]
 	path := filepath.Join("data/0001", active.Name)
 	sure := 0
@@ -81,9 +81,9 @@ func TestSalvage(t *testing.T) {
 	}
 }
 
-// TestSalvageThroughEveryCrash cuts the power at every operation of a salvage and checks that the next open repeats it.
-func TestSalvageThroughEveryCrash(t *testing.T) {
-	made, list, want, _ := threeKinds(t)
+// TestSalvageCrashAtEveryStep cuts the power at every operation of a salvage and checks that the next open repeats it.
+func TestSalvageCrashAtEveryStep(t *testing.T) {
+	made, list, want, _ := mixedLog(t)
 	active := list[len(list)-1]
 	if err := made.Flip(filepath.Join("data/0001", active.Name), HeaderBytes+100); err != nil {
 		t.Fatal(err)
@@ -102,8 +102,8 @@ func TestSalvageThroughEveryCrash(t *testing.T) {
 			o := testOptions(crashed)
 			o.Salvage = true
 			l, rec := mustOpen(t, o)
-			if rec.Doubt < uint64(len(want)) {
-				t.Fatalf("operation %d: doubt %d, want at least %d", n, rec.Doubt, len(want))
+			if rec.MaxLostIndex < uint64(len(want)) {
+				t.Fatalf("operation %d: doubt %d, want at least %d", n, rec.MaxLostIndex, len(want))
 			}
 			if err := l.Close(); err != nil {
 				t.Fatal(err)

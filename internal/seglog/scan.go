@@ -24,8 +24,8 @@ type scan struct {
 	tail         *tail       // the state after the valid batches so far
 	length       int64       // file size
 	recordedSize int64       // the largest file size that a header records
-	kept         uint64      // the log's first index, as recorded so far
-	doubt        uint64      // as recorded so far; see Recovery.Doubt
+	logFirst     uint64      // the log's first index, as recorded so far
+	maxLostIndex uint64      // as recorded so far; see Recovery.MaxLostIndex
 	stop         *corruption // nil if only zeros follow the batches
 	torn         batch       // the header at tail.end, if it is readable
 	dataEnd      int64       // end of the last nonzero byte after tail.end, or tail.end
@@ -51,7 +51,7 @@ type stagedEntry struct {
 
 // newScan starts a scan of a file. Consecutive scans can share w.
 func newScan(f *file, name string, h header, w *readBuffer) *scan {
-	s := &scan{w: w, tail: newTail(f, name, h), recordedSize: h.size, kept: h.kept, doubt: h.doubt}
+	s := &scan{w: w, tail: newTail(f, name, h), recordedSize: h.size, logFirst: h.logFirst, maxLostIndex: h.maxLostIndex}
 	s.newest.before = *s.tail
 	if s.length, s.failed = f.f.Size(); s.failed != nil {
 		s.failed = errs.New(errs.Unavailable, "seglog: cannot get the size of %s: %w", f.path, s.failed)
@@ -63,7 +63,7 @@ func newScan(f *file, name string, h header, w *readBuffer) *scan {
 func (s *scan) run() error {
 	for s.failed == nil && s.stop == nil && s.batch() {
 	}
-	s.classifyRest()
+	s.classifyTrailingBytes()
 	s.tail.size = min(s.recordedSize, s.length) &^ (pageBytes - 1) // any growth beyond that may not be durable
 	s.w, s.staged = nil, nil
 	return s.failed
@@ -97,8 +97,8 @@ func (s *scan) batch() bool {
 	}
 	s.torn = h
 	s.recordedSize = max(s.recordedSize, h.size)
-	if why := t.checkBatch(&h); why != "" {
-		return s.stopAt(true, t.end, "%s", why)
+	if reason := t.checkBatch(&h); reason != "" {
+		return s.stopAt(true, t.end, "%s", reason)
 	}
 	if !s.entries(&h) {
 		return false
@@ -112,7 +112,7 @@ func (s *scan) batch() bool {
 	s.newest = lastBatch{kind: h.kind, before: before}
 	t.seq, t.end, t.commit = h.seq, t.end+batchHeader+int64(h.length), h.commit
 	t.marked = h.kind != batchEntries || t.end <= t.head.durableEnd
-	s.note(&h)
+	s.applyMarker(&h)
 	return true
 }
 
@@ -129,24 +129,24 @@ func (t *tail) checkBatch(h *batch) string {
 	if h.seq != t.seq+1 || h.first != t.last+1 && !(t.head.generation > 0 && h.first > t.last) || h.synced != t.end || h.commit < t.commit {
 		return fmt.Sprintf("found batch %d at entry %d, expected batch %d at entry %d", h.seq, h.first, t.seq+1, t.last+1)
 	}
-	bare := h.kind >= batchMark && h.kind <= batchTrim && h.count == 0 && h.length == 0
+	isMarker := h.kind >= batchMark && h.kind <= batchTrim && h.count == 0 && h.length == 0
 	filled := h.kind == batchEntries && h.count > 0 && h.count <= t.head.maxBatch && h.length%8 == 0
-	if !bare && !filled {
+	if !isMarker && !filled {
 		return fmt.Sprintf("invalid batch of kind %d with %d entries in %d bytes", h.kind, h.count, h.length)
 	}
 	return ""
 }
 
-// note updates the doubt and the log's first index after the valid batch h.
-func (s *scan) note(h *batch) {
-	if s.tail.last >= s.doubt {
-		s.doubt = 0
+// applyMarker updates the lost index and the log's first index after the valid batch h.
+func (s *scan) applyMarker(h *batch) {
+	if s.tail.last >= s.maxLostIndex {
+		s.maxLostIndex = 0
 	}
 	switch h.kind {
-	case batchCut:
-		s.doubt = max(s.doubt, h.note)
+	case batchTruncation:
+		s.maxLostIndex = max(s.maxLostIndex, h.markerIndex)
 	case batchTrim:
-		s.kept = max(s.kept, h.note)
+		s.logFirst = max(s.logFirst, h.markerIndex)
 	}
 }
 
@@ -219,8 +219,8 @@ func (w *readBuffer) entry(f *file, shard, index uint64, pos, end, ahead, limit 
 	return e, nil, nil
 }
 
-// classifyRest decides whether the bytes after the last valid batch are free space, a torn write or corruption.
-func (s *scan) classifyRest() {
+// classifyTrailingBytes decides whether the bytes after the last valid batch are free space, a torn write or corruption.
+func (s *scan) classifyTrailingBytes() {
 	t := s.tail
 	s.findDataEnd()
 	switch {
@@ -245,7 +245,7 @@ func (s *scan) classifyRest() {
 // end of those batches if only zeros follow.
 func (s *scan) findDataEnd() {
 	s.dataEnd = s.tail.end
-	s.eachRest(func(pos int64, b []byte) bool {
+	s.eachTrailingChunk(func(pos int64, b []byte) bool {
 		if !isZero(b) {
 			s.dataEnd = pos + int64(lastNonZero(b)) + 1
 		}
@@ -262,8 +262,8 @@ func (s *scan) wrapStop(definite bool, reason string) {
 	s.stop.reason = reason + ": " + s.stop.reason
 }
 
-// eachRest visits the bytes after the last valid batch, in chunks that start at multiples of 8.
-func (s *scan) eachRest(visit func(pos int64, b []byte) bool) {
+// eachTrailingChunk visits the bytes after the last valid batch, in chunks that start at multiples of 8.
+func (s *scan) eachTrailingChunk(visit func(pos int64, b []byte) bool) {
 	for pos := s.tail.end; pos < s.length; {
 		b := s.get(pos, int(min(scanAhead, s.length-pos)))
 		if len(b) == 0 || !visit(pos, b) {
@@ -279,7 +279,7 @@ func (s *scan) nextValidHeader() int64 { return s.validHeaderAfter(s.tail.end) }
 // validHeaderAfter returns the offset of the first valid batch header after end, which is beyond the valid batches, or
 // 0.
 func (s *scan) validHeaderAfter(end int64) (at int64) {
-	s.eachRest(func(pos int64, b []byte) bool {
+	s.eachTrailingChunk(func(pos int64, b []byte) bool {
 		for i := 0; i+4 <= len(b) && at == 0; i += 8 {
 			if here := pos + int64(i); here > end && le.Uint32(b[i:]) == batchMagic && s.batchAt(here) {
 				at = here

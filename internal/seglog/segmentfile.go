@@ -15,13 +15,13 @@ type segmentDir struct {
 
 // segmentFile is a segment file with its decoded header page.
 type segmentFile struct {
-	name   string
-	file   *file
-	head   header
-	seal   seal
-	sealed bool
-	foot   func() (*footer, error) // set if the footer was read with the header page
-	bad    bool                    // Verify found the header page corrupt
+	name    string
+	file    *file
+	head    header
+	seal    seal
+	sealed  bool
+	foot    func() (*footer, error) // set if the footer was read with the header page
+	corrupt bool                    // Verify found the header page corrupt
 }
 
 // close closes all the files.
@@ -50,7 +50,7 @@ func listSegments(o *Options) ([]string, error) {
 func readSegmentDir(o *Options, cache *fileCache) (*segmentDir, error) {
 	names, err := listSegments(o)
 	if err == nil {
-		names, err = o.skipBeforeSince(names)
+		names, err = o.skipBeforeStart(names)
 	}
 	if err != nil {
 		return nil, err
@@ -223,7 +223,7 @@ func (s *scan) tornFooter(w *readBuffer) (bool, error) {
 		return false, nil
 	}
 	torn := true
-	s.eachRest(func(pos int64, b []byte) bool {
+	s.eachTrailingChunk(func(pos int64, b []byte) bool {
 		at := min(pos-s.tail.end, int64(len(foot)))
 		torn = partOf(b, foot[at:])
 		return torn

@@ -118,8 +118,8 @@ func (ss *segmentSet) sealedAt(first uint64) (*segment, error) {
 // replicated, because they differ from the originals with the same index and term.
 func (ss *segmentSet) Compacted() uint64 { return ss.compactedTo.Load() }
 
-// noteCompacted updates Compacted for segments that were loaded or replaced.
-func (ss *segmentSet) noteCompacted(all ...*segment) {
+// recordCompacted updates Compacted for segments that were loaded or replaced.
+func (ss *segmentSet) recordCompacted(all ...*segment) {
 	for _, s := range all {
 		if s.compacted() && s.last > ss.compactedTo.Load() {
 			ss.compactedTo.Store(s.last)
@@ -132,7 +132,7 @@ func (ss *segmentSet) replace(seg *segment) {
 	ss.publishing.Lock()
 	defer ss.publishing.Unlock()
 	s := ss.state.Load()
-	ss.noteCompacted(seg)
+	ss.recordCompacted(seg)
 	full := slices.Clone(s.full)
 	for i := range full {
 		if full[i].head.first == seg.head.first {

@@ -6,21 +6,21 @@ import (
 	"github.com/gesta-db/gesta/internal/base/errs"
 )
 
-// skipBeforeSince drops the names of the segments before Options.Since.
-func (o *Options) skipBeforeSince(names []string) ([]string, error) {
+// skipBeforeStart drops the names of the segments before Options.StartSegment.
+func (o *Options) skipBeforeStart(names []string) ([]string, error) {
 	for len(names) > 0 {
-		if first, _ := parseName(names[0]); first >= o.Since {
+		if first, _ := parseName(names[0]); first >= o.StartSegment {
 			return names, nil
 		}
 		names = names[1:]
 	}
-	if o.Since > 0 {
-		return nil, corrupt(filepath.Join(o.Dir, segmentName(o.Since)), 0, "file is missing")
+	if o.StartSegment > 0 {
+		return nil, corrupt(filepath.Join(o.Dir, segmentName(o.StartSegment)), 0, "file is missing")
 	}
 	return names, nil
 }
 
-// DropSkipped removes the segments that Open skipped because of Options.Since, and durably records the new first index.
+// DropSkipped removes the segments that Open skipped because of Options.StartSegment, and durably records the new first index.
 // It removes the files first, because a corrupt one would fail the next Open. A crash in between leaves a gap that is
 // detected again; see Gaps.
 func (l *Log) DropSkipped() error {
@@ -45,6 +45,6 @@ func (l *Log) DropSkipped() error {
 	if err := syncDirs(&l.o, l.o.Dir); err != nil {
 		return err
 	}
-	l.kept = max(l.kept, first)
-	return l.write(batchTrim, nil, nil, l.tail.commit, l.kept)
+	l.logFirst = max(l.logFirst, first)
+	return l.write(batchTrim, nil, nil, l.tail.commit, l.logFirst)
 }

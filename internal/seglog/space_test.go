@@ -26,20 +26,20 @@ func TestDiskFullThenFreed(t *testing.T) {
 		}
 		want = append(want, more...)
 	}
-	wantCode(t, l.Prepare(), errs.NoSpace)
-	checkHolds(t, l, want)
+	wantCode(t, l.Preallocate(), errs.NoSpace)
+	checkEntries(t, l, want)
 	disk.SetCapacity(1 << 30)
 	more := entriesFor(l.Last(), 100, 1)
 	if err := l.Append(more, 0); err != nil {
 		t.Fatal(err)
 	}
 	want = append(want, more...)
-	checkHolds(t, l, want)
+	checkEntries(t, l, want)
 	l, rec := mustOpen(t, o)
-	if rec.Cut != nil {
-		t.Fatal(rec.Cut)
+	if rec.Truncation != nil {
+		t.Fatal(rec.Truncation)
 	}
-	checkHolds(t, l, want)
+	checkEntries(t, l, want)
 }
 
 // Any write that hits a full disk returns errs.NoSpace, and all acknowledged entries are present after reopening.
@@ -90,7 +90,7 @@ func TestSyncThatFailsWithNoSpacePoisons(t *testing.T) {
 	if l.Last() != 2 {
 		t.Fatal("readers see entries that may not be durable")
 	}
-	checkHolds(t, l, entriesFor(0, 2, 1))
+	checkEntries(t, l, entriesFor(0, 2, 1))
 }
 
 // On a disk that others have filled, the active segment takes the space that it needs from the next segment's file.
@@ -98,7 +98,7 @@ func TestSpareFileYieldsSpace(t *testing.T) {
 	disk := crashfs.New(1)
 	l, _ := mustOpen(t, testOptions(disk))
 	mustAppend(t, l, 1, 1)
-	if err := l.Prepare(); err != nil {
+	if err := l.Preallocate(); err != nil {
 		t.Fatal(err)
 	}
 	free, err := disk.Free(".")
@@ -112,14 +112,14 @@ func TestSpareFileYieldsSpace(t *testing.T) {
 		}
 	}
 	for range 2 {
-		wantCode(t, l.Prepare(), errs.NoSpace)
+		wantCode(t, l.Preallocate(), errs.NoSpace)
 	}
 	want := entriesFor(0, int(l.Last()), 1)
-	checkHolds(t, l, want)
+	checkEntries(t, l, want)
 	disk.SetCapacity(crashfs.DefaultCapacity)
-	if err := l.Prepare(); err != nil {
+	if err := l.Preallocate(); err != nil {
 		t.Fatal(err)
 	}
 	l, _ = mustOpen(t, testOptions(disk.Crash()))
-	checkHolds(t, l, want)
+	checkEntries(t, l, want)
 }

@@ -59,16 +59,16 @@ func (t *tail) requiredSize(entries []Entry) int64 {
 	return alignPage(need + growthStep(t.head.segmentBytes))
 }
 
-// encode encodes the next batch, overwriting b. digests holds the result of Entry.digest for each entry. note is the
-// batch header's extra value: the doubt for batchCut, the log's new first index for batchTrim, and otherwise 0.
-func (t *tail) encode(b []byte, kind uint8, entries []Entry, digests []uint32, commit, note uint64) []byte {
+// encode encodes the next batch, overwriting b. digests holds the result of Entry.digest for each entry. markerIndex is the
+// batch header's extra value: the lost index for batchTruncation, the log's new first index for batchTrim, and otherwise 0.
+func (t *tail) encode(b []byte, kind uint8, entries []Entry, digests []uint32, commit, markerIndex uint64) []byte {
 	b = append(b[:0], zeros[:batchHeader]...)
 	for i := range entries {
 		b = entries[i].appendTo(b, t.head.shard, digests[i])
 	}
 	h := batch{
 		kind: kind, seq: t.seq + 1, first: t.last + 1, count: uint32(len(entries)), length: uint32(len(b) - batchHeader),
-		commit: max(commit, t.commit), note: note, synced: t.end, size: t.size,
+		commit: max(commit, t.commit), markerIndex: markerIndex, synced: t.end, size: t.size,
 	}
 	h.encode(b, &t.head, t.end)
 	return b

@@ -23,9 +23,9 @@ func (l *Log) Trim(before uint64) error {
 		return nil
 	}
 	rest := s.all()[n:]
-	l.kept = rest[0].head.first
-	if err := l.write(batchTrim, nil, nil, l.tail.commit, l.kept); err != nil {
-		l.kept = s.first()
+	l.logFirst = rest[0].head.first
+	if err := l.write(batchTrim, nil, nil, l.tail.commit, l.logFirst); err != nil {
+		l.logFirst = s.first()
 		return err
 	}
 	l.dropFirst(n)
@@ -33,8 +33,8 @@ func (l *Log) Trim(before uint64) error {
 }
 
 // removeAll removes files that are no longer visible to readers. After a crash, Open removes the rest.
-func (l *Log) removeAll(gone []*segment) error {
-	for _, s := range gone {
+func (l *Log) removeAll(removed []*segment) error {
+	for _, s := range removed {
 		_ = s.file.release()
 		if err := l.o.FS.Remove(s.file.path); err != nil {
 			return errs.New(errs.Unavailable, "seglog: remove trimmed segment %s: %w; retrying at the next open", s.file.path, err)

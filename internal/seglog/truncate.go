@@ -24,8 +24,8 @@ func (l *Log) Truncate(from uint64) error {
 	}
 	l.sealing.Lock()
 	defer l.sealing.Unlock()
-	l.preparing.Lock()
-	defer l.preparing.Unlock()
+	l.preallocating.Lock()
+	defer l.preallocating.Unlock()
 	s := l.state.Load()
 	if from < s.first() || from <= l.tail.commit || s.find(from).foot != nil {
 		return errs.New(errs.Internal, "seglog: internal error: cannot truncate entry %d: it is committed or sealed (commit index %d)",
@@ -55,8 +55,8 @@ func (l *Log) truncate(s *state, from uint64) error {
 		return err
 	}
 	l.publishState(newState(all[:kept:kept], t.view()), t.tail)
-	for _, gone := range all[kept:] {
-		_ = gone.file.release()
+	for _, removed := range all[kept:] {
+		_ = removed.file.release()
 	}
 	return nil
 }
@@ -123,7 +123,7 @@ func (l *Log) openTempFile(seg *segment) (*rewritten, error) {
 		}
 	}
 	h := seg.head
-	h.salt, h.maxBatch, h.kept, h.doubt = l.o.Salt(), uint32(l.o.MaxBatchEntries), l.kept, l.doubt
+	h.salt, h.maxBatch, h.logFirst, h.maxLostIndex = l.o.Salt(), uint32(l.o.MaxBatchEntries), l.logFirst, l.maxLostIndex
 	t := newTail(newFile(sp.f, seg.file.path), seg.name, h)
 	t.size, t.commit = sp.size, l.tail.commit
 	return &rewritten{tail: t, from: sp.path}, nil

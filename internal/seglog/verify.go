@@ -14,9 +14,9 @@ type Corruption struct {
 	File   string
 	Offset int64
 	Reason string
-	// Doubtful is set if the corruption is in the last batch and may be a torn write. The next Open truncates and
+	// MaybeTorn is set if the corruption is in the last batch and may be a torn write. The next Open truncates and
 	// reports it.
-	Doubtful bool
+	MaybeTorn bool
 }
 
 // Report is the result of Verify.
@@ -52,7 +52,7 @@ func Verify(o Options, visit func(e Entry, segment string, pos int64) error) (Re
 		}
 		c.files = append(c.files, f)
 		open.manage(f.file)
-		if f.bad = err != nil; f.bad && !c.noteCorrupt(err) {
+		if f.corrupt = err != nil; f.corrupt && !c.recordCorruption(err) {
 			return Report{}, err
 		}
 	}
@@ -69,8 +69,8 @@ type verifier struct {
 	w     readBuffer
 }
 
-// noteCorrupt adds err to the report and returns true if it is a corruption error.
-func (c *verifier) noteCorrupt(err error) bool {
+// recordCorruption adds err to the report and returns true if it is a corruption error.
+func (c *verifier) recordCorruption(err error) bool {
 	e := errs.As(err)
 	if e.Code != errs.Corrupt {
 		return false
@@ -99,11 +99,11 @@ func (c *verifier) verifyAll() error {
 	if err != nil {
 		return err
 	}
-	for len(c.files) > 1 && !c.files[1].bad && c.files[1].head.first <= last.kept {
+	for len(c.files) > 1 && !c.files[1].corrupt && c.files[1].head.first <= last.logFirst {
 		_ = c.files[0].file.release() // the next Open completes the trim
 		c.files = c.files[1:]
 	}
-	c.checkChain(last.kept)
+	c.checkChain(last.logFirst)
 	for i := range c.files {
 		if err := c.verifySegment(i, last); err != nil {
 			return err
@@ -115,7 +115,7 @@ func (c *verifier) verifyAll() error {
 // scanLast scans the last segment, which records the log's first index.
 func (c *verifier) scanLast() (*scan, error) {
 	f := c.files[len(c.files)-1]
-	if f.bad {
+	if f.corrupt {
 		return &scan{}, nil
 	}
 	if _, err := f.file.acquire(); err != nil {
@@ -129,15 +129,15 @@ func (c *verifier) scanLast() (*scan, error) {
 // checkChain reports missing segments.
 func (c *verifier) checkChain(kept uint64) {
 	first := c.files[0]
-	if !first.bad && kept > 0 && first.head.first != kept {
+	if !first.corrupt && kept > 0 && first.head.first != kept {
 		c.report(first.file.path, 0, "earlier segments are missing (starting at entry "+strconv.FormatUint(kept, 10)+")")
 	}
 	for i, f := range c.files[1:] {
-		if before, _ := parseName(c.files[i].name); !f.bad && f.head.prevFirst != before {
+		if before, _ := parseName(c.files[i].name); !f.corrupt && f.head.prevFirst != before {
 			c.report(f.file.path, 0, "previous segment "+segmentName(f.head.prevFirst)+" is missing")
 		}
 	}
-	if end := c.files[len(c.files)-1]; !end.bad && end.sealed {
+	if end := c.files[len(c.files)-1]; !end.corrupt && end.sealed {
 		c.report(end.file.path, 0, "segment is sealed, but the next segment is missing")
 	}
 }
@@ -145,7 +145,7 @@ func (c *verifier) checkChain(kept uint64) {
 // verifySegment verifies one file, if its header page is intact, and checks it against the next segment's header.
 func (c *verifier) verifySegment(i int, last *scan) error {
 	f := c.files[i]
-	if f.bad {
+	if f.corrupt {
 		return nil
 	}
 	if _, err := f.file.acquire(); err != nil {
@@ -172,7 +172,7 @@ func (c *verifier) findBatchesEnd(w *batchWalker, i int, last *scan) error {
 	f := w.f
 	if f.sealed {
 		foot, err := loadFooter(f.file, &f.head, f.seal)
-		if err != nil && !c.noteCorrupt(err) {
+		if err != nil && !c.recordCorruption(err) {
 			return err
 		}
 		w.view, w.limit = nil, f.seal.footer
@@ -193,14 +193,14 @@ func (c *verifier) findBatchesEnd(w *batchWalker, i int, last *scan) error {
 		return nil
 	}
 	if i < len(c.files)-1 {
-		if next := c.files[i+1]; !next.bad && sc.tail.end == next.head.prevEnd {
+		if next := c.files[i+1]; !next.corrupt && sc.tail.end == next.head.prevEnd {
 			if torn, err := sc.tornFooter(&c.w); err != nil || torn {
 				return err
 			}
 		}
 	}
 	c.report(f.file.path, sc.stop.offset, sc.stop.reason)
-	c.r.Corruptions[len(c.r.Corruptions)-1].Doubtful = !sc.stop.definite && i == len(c.files)-1
+	c.r.Corruptions[len(c.r.Corruptions)-1].MaybeTorn = !sc.stop.definite && i == len(c.files)-1
 	w.known = sc.stop.offset
 	w.limit = sc.length
 	return nil
@@ -216,7 +216,7 @@ func (c *verifier) checkEnd(w *batchWalker, i int) {
 	if v := w.view; v != nil && (v.last != t.last || v.foot.digest != t.sum.digest() || !slices.Equal(v.runs, t.runs) || v.used != t.used) {
 		c.report(path, v.foot.at, "footer does not match the segment's entries")
 	}
-	if i == len(c.files)-1 || c.files[i+1].bad {
+	if i == len(c.files)-1 || c.files[i+1].corrupt {
 		return
 	}
 	if next := c.files[i+1].head; w.view == nil && t.end != next.prevEnd || t.last != next.first-1 || t.term != next.prevTerm {
@@ -320,8 +320,8 @@ func (w *batchWalker) resync() bool {
 // verifyBatch verifies the batch with header h and its entries, and advances past it even if they are corrupt.
 func (w *batchWalker) verifyBatch(h *batch) error {
 	t := w.tail
-	if why := t.checkBatch(h); why != "" {
-		w.report(t.end, why)
+	if reason := t.checkBatch(h); reason != "" {
+		w.report(t.end, reason)
 		t.last = h.first - 1
 	}
 	t.skipRemoved(h.first)
@@ -369,7 +369,7 @@ func (w *batchWalker) checkPosition(index uint64, pos int64) error {
 	}
 	at, err := w.view.position(&w.cache, index)
 	if err != nil {
-		return w.noteCorruptBlock(err)
+		return w.recordCorruptBlock(err)
 	}
 	if at != pos {
 		w.report(w.view.foot.at, "footer table lists entry "+strconv.FormatUint(index, 10)+" at the wrong position")
@@ -377,13 +377,13 @@ func (w *batchWalker) checkPosition(index uint64, pos int64) error {
 	return nil
 }
 
-// noteCorruptBlock reports a corrupt position block once, although each of its entries runs into it.
-func (w *batchWalker) noteCorruptBlock(err error) error {
+// recordCorruptBlock reports a corrupt position block once, although each of its entries runs into it.
+func (w *batchWalker) recordCorruptBlock(err error) error {
 	var e *errs.Error
 	if errors.As(err, &e) && e.Details["offset"] == strconv.FormatInt(w.known, 10) {
 		return nil
 	}
-	if !w.c.noteCorrupt(err) {
+	if !w.c.recordCorruption(err) {
 		return err
 	}
 	w.known = w.c.r.Corruptions[len(w.c.r.Corruptions)-1].Offset

@@ -17,16 +17,16 @@ type admission struct {
 	limit  int64        // the maximum of queued
 	queued atomic.Int64 // total size in bytes of the appends in progress
 
-	mu       sync.Mutex
-	refusals map[string]*errs.Error // the current reasons to reject appends, by cause; guarded by mu
-	// refusal is one of refusals, or nil if there are none. It is read without mu.
-	refusal atomic.Pointer[errs.Error]
+	mu         sync.Mutex
+	rejections map[string]*errs.Error // the current reasons to reject appends, by cause; guarded by mu
+	// rejection is one of refusals, or nil if there are none. It is read without mu.
+	rejection atomic.Pointer[errs.Error]
 }
 
 // admit reserves queue space for a call, which release or finish must return. It fails if appends are being rejected,
 // or with errs.Busy if the queue is full.
 func (a *admission) admit(call *event.Call) error {
-	if e := a.refusal.Load(); e != nil && !(call.Commit.FreesSpace && e.Code == errs.NoSpace) {
+	if e := a.rejection.Load(); e != nil && !(call.Commit.FreesSpace && e.Code == errs.NoSpace) {
 		return e
 	}
 	if n := a.queued.Add(int64(call.Commit.Bytes)); n > a.limit {
@@ -60,19 +60,19 @@ func (a *admission) finishAll(ds []completion) {
 	}
 }
 
-// refuse makes appends fail with e. A nil e lifts the rejection for that cause. If several causes apply, appends fail
+// reject makes appends fail with e. A nil e lifts the rejection for that cause. If several causes apply, appends fail
 // with the error of the one whose name sorts last.
-func (a *admission) refuse(cause string, e *errs.Error) {
+func (a *admission) reject(cause string, e *errs.Error) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	if e == nil {
-		delete(a.refusals, cause)
+		delete(a.rejections, cause)
 	} else {
-		a.refusals[cause] = e
+		a.rejections[cause] = e
 	}
 	var last *errs.Error
-	for _, c := range slices.Sorted(maps.Keys(a.refusals)) {
-		last = a.refusals[c]
+	for _, c := range slices.Sorted(maps.Keys(a.rejections)) {
+		last = a.rejections[c]
 	}
-	a.refusal.Store(last)
+	a.rejection.Store(last)
 }

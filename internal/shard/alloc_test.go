@@ -10,7 +10,7 @@ import (
 
 // TestReadAllocations checks that reading does not allocate per event, but only a few times per batch.
 func TestReadAllocations(t *testing.T) {
-	r := newRig(t)
+	r := newFixture(t)
 	r.o.Limits.SegmentBytes = 8 << 20
 	r.open().mustServe()
 	defer r.close()
@@ -47,7 +47,7 @@ func TestReadAllocations(t *testing.T) {
 
 // TestValidationAllocations limits the allocations per event in validation and entry building.
 func TestValidationAllocations(t *testing.T) {
-	r := newRig(t)
+	r := newFixture(t)
 	r.o.Limits.SegmentBytes, r.o.Limits.EntryBytes = 64<<20, 1<<20
 	r.open().mustServe()
 	defer r.close()

@@ -29,8 +29,8 @@ type appliedState struct {
 // applyRecords decodes a committed entry and adds its contents to the index, the caches and the removal state. It fails
 // if the entry's term, first offset or time contradicts the values for which the leader validated it.
 func (a *appliedState) applyRecords(e replica.Entry) error {
-	f := Fold{Shard: a.shard, LastOffset: a.lastOffset, LastTime: a.lastTime, Events: a.scratch}
-	if err := f.Entry(e); err != nil {
+	f := EntryDecoder{Shard: a.shard, LastOffset: a.lastOffset, LastTime: a.lastTime, Events: a.scratch}
+	if err := f.Decode(e); err != nil {
 		return err
 	}
 	if f.Settings != nil {
@@ -44,7 +44,7 @@ func (a *appliedState) applyRecords(e replica.Entry) error {
 	a.tail.add(e, a.lastOffset+1, f.LastOffset)
 	a.tail.watch.notify(f.Events)
 	a.recordLastEvent(f.Events)
-	a.recordSchemaVersion(f.Schemas)
+	a.recordSchemaVersion(f.SchemaVersion)
 	a.lastOffset, a.lastTime = f.LastOffset, f.LastTime
 	clear(f.Events) // they point into the entry
 	a.scratch = f.Events[:0]

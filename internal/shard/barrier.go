@@ -4,13 +4,13 @@ import (
 	"github.com/gesta-db/gesta/internal/replica"
 )
 
-// Query queues a barrier, which completes once every previously acknowledged write is applied locally.
-func (c *Core) Query(q *readBarrier) { c.confirms.parked = append(c.confirms.parked, q) }
+// QueueBarrier queues a barrier, which completes once every previously acknowledged write is applied locally.
+func (c *Core) QueueBarrier(q *readBarrier) { c.confirms.parked = append(c.confirms.parked, q) }
 
 // unpark starts to confirm the read barriers that were waiting for a leader (parked): locally on a serving leader, or
 // through the leader on a follower. While there is no leader, they keep waiting.
 func (c *Core) unpark() {
-	if len(c.confirms.parked) == 0 || !c.canValidate() && !c.follows() {
+	if len(c.confirms.parked) == 0 || !c.canValidate() && !c.followsLeader() {
 		return
 	}
 	qs := c.confirms.parked
@@ -21,12 +21,12 @@ func (c *Core) unpark() {
 		}
 		return
 	}
-	c.confirms.askLeader(qs)
+	c.confirms.requestCommitIndex(qs)
 	c.ready()
 }
 
-// follows reports whether this replica is a follower that knows its leader.
-func (c *Core) follows() bool {
+// followsLeader reports whether this replica is a follower that knows its leader.
+func (c *Core) followsLeader() bool {
 	s := c.rep.Status()
 	return s.Role == replica.Follower && s.Leader != 0 && s.Leader != c.cfg.Replica
 }

@@ -31,7 +31,7 @@ type lingerState struct {
 func (c *Config) nodeIsShared() bool { return c.Shared != nil && c.Shared() }
 
 // maxInFlight returns the number of proposed but uncommitted entries at which validation pauses. If the limit is only
-// temporary, it sets Step.Again to the time when it ends.
+// temporary, it sets Step.AdvanceAfter to the time when it ends.
 func (c *Core) maxInFlight() int {
 	n := len(c.inFlight)
 	if n == 0 || !c.cfg.nodeIsShared() {
@@ -42,7 +42,7 @@ func (c *Core) maxInFlight() int {
 		return n + pipelineDepth
 	}
 	if len(c.queue) > 0 {
-		c.out.Again = left
+		c.out.AdvanceAfter = left
 	}
 	return 1
 }
@@ -61,6 +61,6 @@ func (c *Core) shouldLinger() bool {
 	if left <= 0 || len(c.inFlight) > 0 || len(c.queue) == 0 || len(c.queue) >= c.linger.tasks || !c.cfg.nodeIsShared() {
 		return false
 	}
-	c.out.Again = left
+	c.out.AdvanceAfter = left
 	return true
 }

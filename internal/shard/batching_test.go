@@ -24,8 +24,8 @@ func (g *group) propose(m *member, id string) *event.Call {
 	return call
 }
 
-// taken removes the messages in flight and returns those of one type.
-func (g *group) taken(kind pb.MessageType) (ms []*pb.Message) {
+// takeMessages removes the messages in flight and returns those of one type.
+func (g *group) takeMessages(kind pb.MessageType) (ms []*pb.Message) {
 	for _, m := range g.net {
 		if m.GetType() == kind {
 			ms = append(ms, m)
@@ -45,7 +45,7 @@ func TestCommitNoticesArePiggybacked(t *testing.T) {
 	g.net = nil
 	g.propose(leader, "a")
 	g.propose(leader, "b")
-	sent := g.taken(pb.MsgApp)
+	sent := g.takeMessages(pb.MsgApp)
 	follower := g.member(sent[0].GetTo())
 	notices := 0
 	for _, m := range sent {
@@ -55,13 +55,13 @@ func TestCommitNoticesArePiggybacked(t *testing.T) {
 		follower.s.Receive(m)
 		g.step(follower)
 		g.step(follower)
-		acks := g.taken(pb.MsgAppResp)
+		acks := g.takeMessages(pb.MsgAppResp)
 		if len(acks) != 1 {
 			t.Fatalf("%d acknowledgements of one message", len(acks))
 		}
 		leader.s.Receive(acks[0])
 		g.step(leader)
-		notices = len(g.taken(pb.MsgApp))
+		notices = len(g.takeMessages(pb.MsgApp))
 		st := leader.s.Status()
 		if st.Commit != acks[0].GetIndex() {
 			t.Fatalf("%d is committed, want %d", st.Commit, acks[0].GetIndex())
@@ -93,7 +93,7 @@ func groupOnSharedNode(t *testing.T, busy bool) (*group, *member) {
 }
 
 // On a node with other busy shards, a leader delays its next entry until the previous one commits, but not for long.
-func TestOneEntryAtATimeAmongBusyShards(t *testing.T) {
+func TestNoPipeliningOnBusyNode(t *testing.T) {
 	for _, shared := range []bool{false, true} {
 		t.Run(fmt.Sprint(shared), func(t *testing.T) {
 			g, leader := groupOnSharedNode(t, shared)
@@ -105,7 +105,7 @@ func TestOneEntryAtATimeAmongBusyShards(t *testing.T) {
 			if got := leader.s.Status().Last - before; got != want {
 				t.Errorf("%d entries for 5 commits, want %d", got, want)
 			}
-			if again := leader.s.core.Advance(g.now).Again; (again == maxPipelineWait) != shared {
+			if again := leader.s.core.Advance(g.now).AdvanceAfter; (again == maxPipelineWait) != shared {
 				t.Errorf("it wants to be stepped again after %v", again)
 			}
 			g.now = g.now.Add(maxPipelineWait)
@@ -133,13 +133,13 @@ func TestNextEntryLingers(t *testing.T) {
 	entries := func() uint64 { return leader.s.Status().Last }
 	commit := func(took time.Duration) {
 		g.now = g.now.Add(took)
-		for _, m := range g.taken(pb.MsgApp) {
+		for _, m := range g.takeMessages(pb.MsgApp) {
 			follower := g.member(m.GetTo())
 			follower.s.Receive(m)
 			g.step(follower)
 			g.step(follower)
 		}
-		for _, m := range g.taken(pb.MsgAppResp) {
+		for _, m := range g.takeMessages(pb.MsgAppResp) {
 			leader.s.Receive(m)
 		}
 		g.step(leader)
@@ -153,7 +153,7 @@ func TestNextEntryLingers(t *testing.T) {
 	if st := leader.s.Status(); st.Commit != first || st.Last != first {
 		t.Fatalf("committed %d of %d, want both %d: one waits for others", st.Commit, st.Last, first)
 	}
-	if reported := g.taken(pb.MsgApp); len(reported) != 0 {
+	if reported := g.takeMessages(pb.MsgApp); len(reported) != 0 {
 		t.Errorf("%d commit notices were sent although more entries follow", len(reported))
 	}
 	submit("6", "7") // 3 of the 5 known callers are enough
@@ -177,7 +177,7 @@ func TestNextEntryLingers(t *testing.T) {
 }
 
 // An idle group stores nothing, however long it runs. Its heartbeats cause no sync.
-func TestAnIdleGroupStoresNothing(t *testing.T) {
+func TestIdleGroupWritesNothing(t *testing.T) {
 	g := newGroup(t, 3)
 	g.append()
 	g.until("all replicas are in sync", g.inSync)

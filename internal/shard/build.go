@@ -130,12 +130,12 @@ func (c *Core) writeStream(b *builder, t *task, i int, h pendingHead, last bool)
 	attached := s.Decisions
 	for j := range s.Events {
 		revision++
-		if len(attached) > 0 && attached[0].At == j {
+		if len(attached) > 0 && attached[0].EventIndex == j {
 			b.writeAttachments(s, &attached[0], revision)
 			attached = attached[1:]
 		}
 		p.lastOffset++
-		c.recordSchemaVersion(event.SchemasIn(s.Topic, s.Key, s.Events[j].ID))
+		c.recordSchemaVersion(event.SchemaChangeVersion(s.Topic, s.Key, s.Events[j].ID))
 		kind := byte(event.KindEvent)
 		if last && j == len(s.Events)-1 {
 			kind |= byte(event.EndOfCommit)
@@ -158,8 +158,8 @@ func (c *Core) writeStream(b *builder, t *task, i int, h pendingHead, last bool)
 // writeCommand writes the record for a commit's command ID and, if there is one, its reply. The record does not cover a
 // decision's actions, which follow its events, because compaction may delete them within the deduplication window.
 func (b *builder) writeCommand(commit *event.Commit) {
-	var room [1]uint32
-	cmd := event.Command{Topic: commit.Streams[0].Topic, Key: commit.Streams[0].Key, ID: commit.CommandID, Digest: commit.Digest(), Events: room[:0]}
+	var buf [1]uint32
+	cmd := event.Command{Topic: commit.Streams[0].Topic, Key: commit.Streams[0].Key, ID: commit.CommandID, Digest: commit.Digest(), Events: buf[:0]}
 	for i := range commit.Streams {
 		if i > 0 && commit.Streams[i].HoldsActions() {
 			break
@@ -203,9 +203,9 @@ func (b *builder) writeStates(commit *event.Commit, revision uint64) {
 
 // writeState writes a record with the entity snapshot of stream s at a revision.
 func (b *builder) writeState(s *event.Append, revision uint64, state *event.State) {
-	carried := event.SnapshotRecord{Topic: s.Topic, Key: s.Key, Revision: revision, State: *state}
+	snapshots := event.SnapshotRecord{Topic: s.Topic, Key: s.Key, Revision: revision, State: *state}
 	start := len(b.data)
-	b.data = event.AppendCarried(seglog.BeginRecord(b.data, byte(event.KindState)), &carried)
+	b.data = event.AppendSnapshot(seglog.BeginRecord(b.data, byte(event.KindState)), &snapshots)
 	seglog.EndRecord(b.data, start, b.shard, b.proposal.index)
 }
 

@@ -21,30 +21,30 @@ import (
 
 // cluster is three running, connected replicas on the real disk, one of which may be cut off.
 type cluster struct {
-	t      *testing.T
-	dir    string
-	mu     sync.Mutex
-	shards map[uint64]*Shard
-	deaf   atomic.Uint64
-	offers chan Manifest
+	t        *testing.T
+	dir      string
+	mu       sync.Mutex
+	shards   map[uint64]*Shard
+	isolated atomic.Uint64
+	offers   chan Manifest
 }
 
 func (c *cluster) send(ms []*pb.Message) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for _, m := range ms {
-		if to := c.shards[m.GetTo()]; to != nil && m.GetTo() != c.deaf.Load() && m.GetFrom() != c.deaf.Load() {
+		if to := c.shards[m.GetTo()]; to != nil && m.GetTo() != c.isolated.Load() && m.GetFrom() != c.isolated.Load() {
 			to.Deliver([]*pb.Message{m})
 		}
 	}
 }
 
 func (c *cluster) options(id uint64) Options {
-	o := newRig(c.t).o
-	o.Replica, o.Voters, o.Send, o.tune, o.Behind = id, []uint64{1, 2, 3}, c.send, nil, 1
+	o := newFixture(c.t).o
+	o.Replica, o.Voters, o.Send, o.tune, o.CatchUpSegments = id, []uint64{1, 2, 3}, c.send, nil, 1
 	o.FS, o.Clock = vfs.OS(), clock.System()
 	o.Dir, o.IndexDir = c.shardDir(id), filepath.Join(c.dir, fmt.Sprint(id), "index")
-	o.Offered = func(m Manifest) {
+	o.OnSnapshotOffer = func(m Manifest) {
 		select {
 		case c.offers <- m:
 		default:
@@ -81,7 +81,7 @@ func (c *cluster) leader() (leader *Shard) {
 	c.t.Helper()
 	testkit.Eventually(c.t, "a leader", func() bool {
 		for id, s := range c.shards {
-			if id != c.deaf.Load() && s.Status().Serving {
+			if id != c.isolated.Load() && s.Status().Serving {
 				leader = s
 			}
 		}
@@ -93,7 +93,7 @@ func (c *cluster) leader() (leader *Shard) {
 // dirSource serves segments from a directory on the real disk.
 type dirSource string
 
-func (d dirSource) Fetch(_ context.Context, name string, from int64, take func([]byte) error) error {
+func (d dirSource) Fetch(_ context.Context, name string, from int64, onChunk func([]byte) error) error {
 	f, err := OpenSegment(vfs.OS(), string(d), 1, name)
 	if err != nil {
 		return err
@@ -103,11 +103,11 @@ func (d dirSource) Fetch(_ context.Context, name string, from int64, take func([
 	if err != nil {
 		return err
 	}
-	return take(b[from:])
+	return onChunk(b[from:])
 }
 
-// TestRunningShardsShip leaves one of three running replicas behind, and handles its snapshot offer as a host would.
-func TestRunningShardsShip(t *testing.T) {
+// TestRunningShardCatchesUpBySegments leaves one of three running replicas behind, and handles its snapshot offer as a host would.
+func TestRunningShardCatchesUpBySegments(t *testing.T) {
 	c := &cluster{t: t, dir: t.TempDir(), shards: map[uint64]*Shard{}, offers: make(chan Manifest, 1)}
 	for id := uint64(1); id <= 3; id++ {
 		c.open(id)
@@ -121,8 +121,8 @@ func TestRunningShardsShip(t *testing.T) {
 	if c.leader() == c.shards[slow] {
 		slow = 2
 	}
-	c.deaf.Store(slow)
-	sealed := func(s *Shard) int { return len(s.Pieces()) }
+	c.isolated.Store(slow)
+	sealed := func(s *Shard) int { return len(s.SealedSegments()) }
 	n := 0
 	add := func() {
 		t.Helper()
@@ -141,9 +141,9 @@ func TestRunningShardsShip(t *testing.T) {
 	for sealed(c.leader()) < 6 {
 		add()
 	}
-	c.deaf.Store(0)
+	c.isolated.Store(0)
 	m := <-c.offers
-	f := FetchOptions{FS: vfs.OS(), Dir: c.shardDir(slow), Manifest: m, Sources: []Source{dirSource(c.shardDir(m.Sender))}, Pace: Budget(100 << 20)}
+	f := FetchOptions{FS: vfs.OS(), Dir: c.shardDir(slow), Manifest: m, Sources: []Source{dirSource(c.shardDir(m.Sender))}, Limiter: NewRateLimiter(100 << 20)}
 	if err := Fetch(t.Context(), f); err != nil {
 		t.Fatal(err)
 	}
@@ -153,12 +153,12 @@ func TestRunningShardsShip(t *testing.T) {
 		t.Fatal(done, err)
 	}
 	for _, p := range m.Segments {
-		mine, err := os.ReadFile(IndexFile(c.shardDir(slow), p.First))
+		local, err := os.ReadFile(IndexFile(c.shardDir(slow), p.First))
 		if err != nil {
 			t.Fatal(err)
 		}
-		theirs, err := os.ReadFile(IndexFile(c.shardDir(m.Sender), p.First))
-		if err != nil || string(mine) != string(theirs) {
+		remote, err := os.ReadFile(IndexFile(c.shardDir(m.Sender), p.First))
+		if err != nil || string(local) != string(remote) {
 			t.Fatalf("the index table of %d did not come along: %v", p.First, err)
 		}
 	}

@@ -25,11 +25,11 @@ const compactDir = "compact"
 // compactionTask describes a segment that is due for compaction, because its file still contains removed events.
 type compactionTask struct {
 	segment seglog.Segment
-	removal uint64      // entry index of the segment's newest removal record; the generation of the new file
-	list    *event.List // the events to drop
+	removal uint64             // entry index of the segment's newest removal record; the generation of the new file
+	list    *event.RemovalList // the events to drop
 }
 
-// nextCompaction returns the oldest segment to compact, or false if there is none. worth reports whether dropping a
+// nextCompaction returns the oldest segment to compact, or false if there is none. shouldCompact reports whether dropping a
 // list of events justifies rewriting the segment.
 //
 // The removal record must be in a sealed segment on this replica, and with it the events that supersede the removed
@@ -37,7 +37,7 @@ type compactionTask struct {
 //
 // The segment's table must have been ingested, which happens after the segment is sealed. Until then, sealSegment owns
 // the table file that compaction overwrites.
-func nextCompaction(log *seglog.Log, ix *index.Index, l *removalView, worth func(seglog.Segment, *event.List) bool) (compactionTask, bool) {
+func nextCompaction(log *seglog.Log, ix *index.Index, l *removalView, shouldCompact func(seglog.Segment, *event.RemovalList) bool) (compactionTask, bool) {
 	if len(l.hidden) == 0 {
 		return compactionTask{}, false
 	}
@@ -45,7 +45,7 @@ func nextCompaction(log *seglog.Log, ix *index.Index, l *removalView, worth func
 	for i := range l.hidden {
 		list := &l.hidden[i]
 		removal := l.newestFor(list.Segment)
-		if s, ok := log.Segment(list.Segment); ok && s.First <= ingested && removal > s.Generation && removal < sealed && worth(s, list) {
+		if s, ok := log.Segment(list.Segment); ok && s.First <= ingested && removal > s.Generation && removal < sealed && shouldCompact(s, list) {
 			return compactionTask{segment: s, removal: removal, list: list}, true
 		}
 	}
@@ -61,44 +61,44 @@ type compactor struct {
 	shard        uint64
 	removed      *removalState
 	tail         *tailCache
-	pace         func(bytes int) error    // called as bytes are read, to throttle the rewrite; may be nil
+	throttle     func(bytes int) error    // called as bytes are read, to throttle the rewrite; may be nil
 	excludeReads func(func() error) error // runs its argument while no read is in progress
 }
 
 // run rewrites a segment without the removed events and returns the new segment.
-func (c *compactor) run(d compactionTask) (made seglog.Segment, err error) {
+func (c *compactor) run(d compactionTask) (result seglog.Segment, err error) {
 	in := filepath.Join(c.dir, compactDir)
 	if err := c.fs.MkdirAll(in); err != nil {
-		return made, diskError(err, in)
+		return result, diskError(err, in)
 	}
 	after := d.segment
 	after.Generation = d.removal
 	f := &asyncIndexer{tableBuilder: c.newTableBuilder(after.First), segment: after}
-	w := &entryRewriter{shard: c.shard, gone: &d.list.Gone, uncompacted: d.segment.Generation == 0}
-	made, err = c.log.Compact(seglog.Compaction{First: after.First, Generation: d.removal, To: in, Pace: c.pace, Keep: func(e seglog.Entry) ([]byte, error) {
+	w := &entryRewriter{shard: c.shard, removed: &d.list.Offsets, uncompacted: d.segment.Generation == 0}
+	result, err = c.log.Compact(seglog.Compaction{First: after.First, Generation: d.removal, To: in, Throttle: c.throttle, Keep: func(e seglog.Entry) ([]byte, error) {
 		left, err := w.keep(e)
 		if err == nil {
 			err = f.enqueue(e, left)
 		}
 		return left, err
 	}})
-	if filed := f.wait(); err == nil {
-		err = filed
+	if indexErr := f.wait(); err == nil {
+		err = indexErr
 	}
 	if err != nil {
-		return made, err
+		return result, err
 	}
-	if err := c.swap(made, in); err != nil || !d.list.Erase {
-		return made, err
+	if err := c.swap(result, in); err != nil || !d.list.Erase {
+		return result, err
 	}
 	// Delete any copy that was fetched while this replica was behind.
-	return made, dropObsoleteFetches(seglog.Options{FS: c.fs, Dir: c.dir, Shard: c.shard})
+	return result, dropObsoleteFetches(seglog.Options{FS: c.fs, Dir: c.dir, Shard: c.shard})
 }
 
-// swap replaces a segment's file with the file of made in the directory in, and switches the index to the matching
+// swap replaces a segment's file with the file of result in the directory in, and switches the index to the matching
 // table, which must already be written. Readers see both change at once.
-func (c *compactor) swap(made seglog.Segment, in string) error {
-	r, err := c.ix.Verify(made.First, IndexFile(c.dir, made.First))
+func (c *compactor) swap(result seglog.Segment, in string) error {
+	r, err := c.ix.Verify(result.First, IndexFile(c.dir, result.First))
 	if err != nil {
 		return err
 	}
@@ -108,19 +108,19 @@ func (c *compactor) swap(made seglog.Segment, in string) error {
 	if err := errors.Join(c.fs.RemoveAll(before), c.fs.MkdirAll(before)); err != nil {
 		return diskError(err, before)
 	}
-	err = c.fs.Link(filepath.Join(c.dir, made.Name), filepath.Join(before, made.Name))
+	err = c.fs.Link(filepath.Join(c.dir, result.Name), filepath.Join(before, result.Name))
 	if err != nil && !errors.Is(err, fs.ErrNotExist) { // a missing file is being repaired
 		return diskError(err, before)
 	}
 	return c.excludeReads(func() error {
-		if err := c.log.Replace(made.First, in); err != nil {
+		if err := c.log.Replace(result.First, in); err != nil {
 			return err
 		}
-		if err := c.ix.Exchange(r); err != nil {
-			return c.undoSwap(made, before, err)
+		if err := c.ix.ReplaceTable(r); err != nil {
+			return c.undoSwap(result, before, err)
 		}
-		c.tail.drop(made.Last + 1)
-		c.removed.markCompacted(made.First, made.Generation)
+		c.tail.drop(result.Last + 1)
+		c.removed.markCompacted(result.First, result.Generation)
 		return nil
 	})
 }
@@ -129,18 +129,18 @@ func (c *compactor) swap(made seglog.Segment, in string) error {
 const backupDir = "before"
 
 // undoSwap restores a segment's old file from the directory before, after the index has rejected the new table with the
-// error why, typically for lack of space. It returns why, or errs.Corrupt if the file cannot be restored.
-func (c *compactor) undoSwap(made seglog.Segment, before string, why error) error {
-	if err := c.log.Replace(made.First, before); err != nil {
-		return errs.New(errs.Corrupt, "index no longer matches segment %s: updating the index after compaction failed (%w), and so did restoring the old segment file (%v)", made.Name, why, err).With("file", IndexFile(c.dir, made.First)).With("offset", "0")
+// error reason, typically for lack of space. It returns reason, or errs.Corrupt if the file cannot be restored.
+func (c *compactor) undoSwap(result seglog.Segment, before string, reason error) error {
+	if err := c.log.Replace(result.First, before); err != nil {
+		return errs.New(errs.Corrupt, "index no longer matches segment %s: updating the index after compaction failed (%w), and so did restoring the old segment file (%v)", result.Name, reason, err).With("file", IndexFile(c.dir, result.First)).With("offset", "0")
 	}
-	return why
+	return reason
 }
 
 // entryRewriter strips removed events from entries.
 type entryRewriter struct {
 	shard       uint64
-	gone        *event.Offsets // offsets of the events to strip
+	removed     *event.Offsets // offsets of the events to strip
 	uncompacted bool           // never compacted before, so offsets are consecutive
 	data        []byte         // the rewritten entry; reused
 	commit      []record       // the records of the current commit
@@ -152,7 +152,7 @@ type record struct {
 	kind    event.Kind
 	raw     []byte // including the header
 	payload []byte
-	gone    bool // the record is to be dropped
+	removed bool // the record is to be dropped
 }
 
 // keep returns the data that remains of an entry in the compacted segment, or nil if nothing does. The result is valid
@@ -172,7 +172,7 @@ func (r *entryRewriter) strip(e seglog.Entry) ([]byte, error) {
 	}
 	n := uint64(0)
 	for i := range uint64(p.Events) {
-		if r.gone.Has(p.FirstOffset + i) {
+		if r.removed.Has(p.FirstOffset + i) {
 			n++
 		}
 	}
@@ -190,7 +190,7 @@ func (r *entryRewriter) strip(e seglog.Entry) ([]byte, error) {
 		if err := r.add(&w, e.Data); err != nil {
 			return nil, err
 		}
-		if event.Kind(w.Kind()).Ends() {
+		if event.Kind(w.Kind()).EndsCommit() {
 			if err := r.endCommit(e.Index); err != nil {
 				return nil, err
 			}
@@ -213,7 +213,7 @@ func (r *entryRewriter) add(w *seglog.Records, data []byte) error {
 			}
 			offset = v.Offset
 		}
-		rec.gone, r.next = r.gone.Has(offset), offset+1
+		rec.removed, r.next = r.removed.Has(offset), offset+1
 	}
 	r.commit = append(r.commit, rec)
 	return nil
@@ -226,7 +226,7 @@ func (r *entryRewriter) endCommit(index uint64) (err error) {
 	defer func() { r.commit = r.commit[:0] }()
 	some, last := false, -1
 	for i := range r.commit {
-		if rec := &r.commit[i]; rec.gone && !some {
+		if rec := &r.commit[i]; rec.removed && !some {
 			v, err := viewOf(rec.payload)
 			if err != nil {
 				return err
@@ -238,20 +238,20 @@ func (r *entryRewriter) endCommit(index uint64) (err error) {
 		rec := &r.commit[i]
 		switch rec.kind.Base() {
 		case event.KindCommand, event.KindReply:
-			rec.gone = some
+			rec.removed = some
 		case event.KindState:
-			if rec.gone, err = r.stateIsGone(rec); err != nil {
+			if rec.removed, err = r.isSnapshotRemoved(rec); err != nil {
 				return err
 			}
 		}
-		if !rec.gone {
+		if !rec.removed {
 			last = i
 		}
 	}
 	for i := range r.commit {
 		switch rec := &r.commit[i]; {
-		case rec.gone:
-		case i == last && !rec.kind.Ends():
+		case rec.removed:
+		case i == last && !rec.kind.EndsCommit():
 			r.data = seglog.AppendRecord(r.data, r.shard, index, byte(rec.kind|event.EndOfCommit), rec.payload)
 		default:
 			r.data = append(r.data, rec.raw...)
@@ -260,15 +260,15 @@ func (r *entryRewriter) endCommit(index uint64) (err error) {
 	return nil
 }
 
-// stateIsGone reports whether a snapshot record must be dropped, because the event at its revision is removed.
-func (r *entryRewriter) stateIsGone(state *record) (bool, error) {
-	c, err := event.DecodeCarried(state.payload)
+// isSnapshotRemoved reports whether a snapshot record must be dropped, because the event at its revision is removed.
+func (r *entryRewriter) isSnapshotRemoved(state *record) (bool, error) {
+	c, err := event.DecodeSnapshot(state.payload)
 	if err != nil {
 		return false, err
 	}
 	for i := range r.commit {
 		e := &r.commit[i]
-		if !e.gone || e.kind.Base() != event.KindEvent {
+		if !e.removed || e.kind.Base() != event.KindEvent {
 			continue
 		}
 		v, err := viewOf(e.payload)

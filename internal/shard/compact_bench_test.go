@@ -10,9 +10,9 @@ import (
 // or not it is still present.
 func recompaction(s *Shard, from uint64) compactionTask {
 	m := s.ix.Ingested()[0]
-	list := &event.List{Segment: m.Segment, Gone: event.NewOffsets(m.FirstOffset, m.LastOffset)}
+	list := &event.RemovalList{Segment: m.Segment, Offsets: event.NewOffsets(m.FirstOffset, m.LastOffset)}
 	for offset := m.FirstOffset + from%100; offset <= m.LastOffset; offset += 100 {
-		list.Gone.Add(offset)
+		list.Offsets.Add(offset)
 	}
 	seg := s.Segments()[0]
 	return compactionTask{segment: seg, removal: max(seg.Generation, seg.Last) + 1, list: list}
@@ -30,7 +30,7 @@ func sealed(b *testing.B) *Shard {
 func BenchmarkCompact(b *testing.B) {
 	s := sealed(b)
 	c := s.maint.newCompactor()
-	c.pace = nil
+	c.throttle = nil
 	for i := uint64(0); b.Loop(); i++ {
 		b.SetBytes(s.Segments()[0].Bytes)
 		if _, err := c.run(recompaction(s, i)); err != nil {

@@ -57,19 +57,21 @@ func (k *maintainer) deleteTrimmed(before uint64) {
 	k.wake()
 }
 
-// compact rewrites the segments that contain removed events and for which worth returns true. A failure is logged, and
+// compact rewrites the segments that contain removed events and for which shouldCompact returns true. A failure is logged, and
 // that segment is skipped until the next call.
-func (k *maintainer) compact(worth func(seglog.Segment, *event.List) bool) {
+func (k *maintainer) compact(shouldCompact func(seglog.Segment, *event.RemovalList) bool) {
 	k.compactMu.Lock()
 	defer k.compactMu.Unlock()
 	c, failed := k.newCompactor(), map[uint64]bool{}
 	for {
-		d, ok := nextCompaction(k.s.disk.Log, k.s.ix, k.s.removed.load(), func(s seglog.Segment, list *event.List) bool { return !failed[s.First] && worth(s, list) })
+		d, ok := nextCompaction(k.s.disk.Log, k.s.ix, k.s.removed.load(), func(s seglog.Segment, list *event.RemovalList) bool {
+			return !failed[s.First] && shouldCompact(s, list)
+		})
 		if !ok || k.stopped() {
 			return
 		}
-		began := time.Now()
-		made, err := c.run(d)
+		startedAt := time.Now()
+		result, err := c.run(d)
 		if err != nil {
 			if k.stopped() {
 				return
@@ -78,8 +80,8 @@ func (k *maintainer) compact(worth func(seglog.Segment, *event.List) bool) {
 			k.s.o.Logger.Error("failed to compact segment; retrying", "segment", d.segment.Name, "error", k.s.reportCorruption(err))
 			continue
 		}
-		k.freedBytes.Add(d.segment.Bytes - made.Bytes)
-		k.s.o.Logger.Info("compacted segment", "segment", d.segment.Name, "events", d.list.Gone.Len(), "bytes", d.segment.Bytes-made.Bytes, "took", time.Since(began).Round(time.Millisecond).String())
+		k.freedBytes.Add(d.segment.Bytes - result.Bytes)
+		k.s.o.Logger.Info("compacted segment", "segment", d.segment.Name, "events", d.list.Offsets.Len(), "bytes", d.segment.Bytes-result.Bytes, "took", time.Since(startedAt).Round(time.Millisecond).String())
 	}
 }
 
@@ -87,7 +89,7 @@ func (k *maintainer) compact(worth func(seglog.Segment, *event.List) bool) {
 func (k *maintainer) newCompactor() *compactor {
 	return &compactor{
 		log: k.s.disk.Log, ix: k.s.ix, fs: k.s.o.FS, dir: k.s.o.Dir, shard: uint64(k.s.o.Number),
-		removed: k.s.removed, tail: k.s.tail, pace: k.pace, excludeReads: k.exclusively,
+		removed: k.s.removed, tail: k.s.tail, throttle: k.throttle, excludeReads: k.exclusively,
 	}
 }
 
@@ -112,7 +114,7 @@ func (k *maintainer) exclusively(do func() error) error {
 // contains events to be erased, if a quarter of its events are removed (by size, if some have expired), or if the lists
 // of hidden events use too much memory. Compaction is delayed while a follower still needs the segment (see
 // followerGracePeriod), and may be delayed for deduplication (see maxHoldTime).
-func (k *maintainer) compactionPolicy() func(seglog.Segment, *event.List) bool {
+func (k *maintainer) compactionPolicy() func(seglog.Segment, *event.RemovalList) bool {
 	events, inDedupWindow, bytes := map[uint64]uint64{}, map[uint64]bool{}, 0
 	since := k.s.o.Clock.Now().Add(-min(k.s.Settings().IDWindow, maxHoldTime)).UnixNano()
 	for _, m := range k.s.ix.Ingested() {
@@ -120,14 +122,14 @@ func (k *maintainer) compactionPolicy() func(seglog.Segment, *event.List) bool {
 		events[m.Segment], inDedupWindow[m.Segment] = m.Events, newest > since
 	}
 	for i := range k.s.removed.load().hidden {
-		bytes += k.s.removed.load().hidden[i].Gone.Bytes()
+		bytes += k.s.removed.load().hidden[i].Offsets.Bytes()
 	}
 	expired := k.s.removed.load().newestExpired()
-	maps.DeleteFunc(k.shares, func(segment uint64, _ hiddenShare) bool { return k.s.removed.load().hiddenIn(segment) == nil })
+	maps.DeleteFunc(k.hiddenFractions, func(segment uint64, _ hiddenFraction) bool { return k.s.removed.load().hiddenIn(segment) == nil })
 	firstRecent := k.s.disk.Log.SealedBefore(recentSegments)
 	maps.DeleteFunc(k.firstConsidered, func(segment uint64, _ time.Time) bool { return segment < firstRecent })
-	return func(s seglog.Segment, list *event.List) bool {
-		if s.First >= firstRecent && k.neededByFollower(s.Last) && k.waitedFor(s.First) < followerGracePeriod {
+	return func(s seglog.Segment, list *event.RemovalList) bool {
+		if s.First >= firstRecent && k.neededByFollower(s.Last) && k.pendingFor(s.First) < followerGracePeriod {
 			return false
 		}
 		erases := k.s.removed.load().awaitsErasure(s.First)
@@ -140,20 +142,20 @@ func (k *maintainer) compactionPolicy() func(seglog.Segment, *event.List) bool {
 		if m, ok := k.s.ix.Summary(s.First); ok && m.Events > 0 && m.FirstOffset <= expired {
 			return k.hidesQuarter(&m, list)
 		}
-		return 4*list.Gone.Len() >= events[s.First]
+		return 4*list.Offsets.Len() >= events[s.First]
 	}
 }
 
 // maxHoldTime limits how long compaction is delayed for the sake of deduplication. A removal can ask (with
-// event.List.Hold) that its events stay in the segment file during the deduplication window, so that a late retry of
+// event.RemovalList.Hold) that its events stay in the segment file during the deduplication window, so that a late retry of
 // their append is still recognized as a duplicate. If the window is longer than this, they are compacted away sooner.
 const maxHoldTime = 24 * time.Hour
 
 // recentSegments is the number of segments before the active one to which followerGracePeriod applies.
 const recentSegments = 4
 
-// waitedFor returns how long ago a segment was first considered for compaction.
-func (k *maintainer) waitedFor(segment uint64) time.Duration {
+// pendingFor returns how long ago a segment was first considered for compaction.
+func (k *maintainer) pendingFor(segment uint64) time.Duration {
 	if k.firstConsidered == nil {
 		k.firstConsidered = map[uint64]time.Time{}
 	}
@@ -163,10 +165,10 @@ func (k *maintainer) waitedFor(segment uint64) time.Duration {
 	return time.Since(k.firstConsidered[segment])
 }
 
-// pace is called as compaction reads bytes. While appends are running, it sleeps most of the time, to leave them the
+// throttle is called as compaction reads bytes. While appends are running, it sleeps most of the time, to leave them the
 // disk and CPU. It returns an error if the shard is being closed.
-func (k *maintainer) pace(bytes int) error {
-	if k.bytesSincePause += bytes; k.bytesSincePause < paceBytes {
+func (k *maintainer) throttle(bytes int) error {
+	if k.bytesSincePause += bytes; k.bytesSincePause < throttleBytes {
 		return nil
 	}
 	k.bytesSincePause = 0
@@ -188,8 +190,8 @@ func (k *maintainer) pace(bytes int) error {
 }
 
 const (
-	// paceBytes is how much is read between two pauses. During that time, appends may have to wait for a CPU.
-	paceBytes = 256 << 10
+	// throttleBytes is how much is read between two pauses. During that time, appends may have to wait for a CPU.
+	throttleBytes = 256 << 10
 	// pauseFactor is the ratio of pause to work while appends are running. Compaction uses two cores, and its writes
 	// slow down their fsyncs.
 	pauseFactor = 8

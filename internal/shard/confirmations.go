@@ -69,7 +69,7 @@ func (c *confirmations) leaderChanged() {
 
 // expire fails the barriers and replies for whose deadline late returns true.
 func (c *confirmations) expire(late func(time.Time) bool) {
-	c.expireQueries(late)
+	c.expireBarriers(late)
 	c.replies = slices.DeleteFunc(c.replies, func(a *pendingReply) bool {
 		if !late(a.deadline) {
 			return false
@@ -131,8 +131,8 @@ func (c *confirmations) failReplies(first int, err error) {
 	c.replies = c.replies[:first]
 }
 
-// askLeader starts a round in which this follower asks the leader for the commit index, on behalf of the barriers qs.
-func (c *confirmations) askLeader(qs []*readBarrier) {
+// requestCommitIndex starts a round in which this follower asks the leader for the commit index, on behalf of the barriers qs.
+func (c *confirmations) requestCommitIndex(qs []*readBarrier) {
 	for _, q := range qs {
 		c.followerBarriers = append(c.followerBarriers, &followerBarrier{query: q, confirm: c.confirm + 1})
 	}
@@ -211,8 +211,8 @@ func (c *confirmations) retryConfirm() {
 	}
 }
 
-// expireQueries fails the read barriers for whose deadline late returns true.
-func (c *confirmations) expireQueries(late func(time.Time) bool) {
+// expireBarriers fails the read barriers for whose deadline late returns true.
+func (c *confirmations) expireBarriers(late func(time.Time) bool) {
 	expire := func(q *readBarrier) bool {
 		if !late(q.deadline) {
 			return false

@@ -31,25 +31,25 @@ type Config struct {
 	Lineage *Lineage
 	// Salt returns the random salt of each segment file. If nil, the system's random source is used.
 	Salt func() uint64
-	// Behind is the number of segments before the active one that are still replicated as entries instead of files. It
+	// CatchUpSegments is the number of segments before the active one that are still replicated as entries instead of files. It
 	// defaults to 4.
-	Behind int
+	CatchUpSegments int
 	// Salvage lets a replica in a group of several voters open even if its last segment has corruption that a power
 	// failure cannot explain. The segment is truncated there, and the replica restricts its voting until it has caught
 	// up past the entries that it may have lost.
 	Salvage bool
-	// Used reports whether the cluster's metadata marks a topic as having events. Use sets that mark, before a topic's
+	// TopicUsed reports whether the cluster's metadata marks a topic as having events. Use sets that mark, before a topic's
 	// first event is written to this shard; it may be slow, and if it fails, nothing is written. If they are nil,
 	// topics are not checked.
-	Used func(topic []byte) bool
-	Use  func(topics []string) error
-	// Check validates a commit against the registered schemas. It uses a schema version at least as new as its second
+	TopicUsed      func(topic []byte) bool
+	MarkTopicsUsed func(topics []string) error
+	// CheckSchemas validates a commit against the registered schemas. It uses a schema version at least as new as its second
 	// argument, and waits for that version if necessary. If nil, commits are not checked.
-	Check func(c *event.Commit, minSchemas uint64) (event.Checked, error)
+	CheckSchemas func(c *event.Commit, minSchemas uint64) (event.SchemaCheck, error)
 	// Shared reports whether other shards on this node are busy too. It may be nil.
 	Shared func() bool
-	// Node returns the name of a replica's node for log messages. If nil, the replica ID is used.
-	Node     func(replica uint64) string
+	// NodeName returns the name of a replica's node for log messages. If nil, the replica ID is used.
+	NodeName func(replica uint64) string
 	Logger   *slog.Logger
 	Listener *Listener
 }
@@ -74,10 +74,10 @@ type Core struct {
 	writing     int // writes with entries that are not durable yet
 	linger      lingerState
 
-	queue    []*task    // appends waiting for validation, in arrival order
-	held     *task      // the head of the queue, while it waits for the resolver
-	removals []*removal // requests to delete events that are not proposed yet
-	refusal  error      // why appends are rejected (for example, a full disk), or nil
+	queue     []*task    // appends waiting for validation, in arrival order
+	held      *task      // the head of the queue, while it waits for the resolver
+	removals  []*removal // requests to delete events that are not proposed yet
+	rejection error      // why appends are rejected (for example, a full disk), or nil
 
 	out Step // the actions collected for the next return from Advance
 }
@@ -94,8 +94,8 @@ type Step struct {
 	Done []completion
 	// Offer, if not nil, is a leader's snapshot offer. This replica is too far behind for log replication.
 	Offer *Manifest
-	// Again, if not 0, is the delay after which Advance must be called even without new input.
-	Again time.Duration
+	// AdvanceAfter, if not 0, is the delay after which Advance must be called even without new input.
+	AdvanceAfter time.Duration
 	// Fatal reports a violated invariant. The shard must stop.
 	Fatal error
 }
@@ -114,7 +114,7 @@ type proposal struct {
 }
 
 // newCore returns a core for a loaded directory. It has no Raft replica yet; see openCore.
-func newCore(cfg Config, l *loaded) *Core {
+func newCore(cfg Config, l *loadedShard) *Core {
 	c := &Core{cfg: cfg, disk: l.disk, log: l.disk.Log, appliedState: appliedState{
 		shard: cfg.Number, ix: l.index, tail: newTailCache(tailBytes), removed: l.removed,
 		settings: l.settings, lastOffset: l.lastOffset, lastTime: l.lastTime, segment: l.segment,
@@ -142,13 +142,13 @@ func (c *Core) Tick() {
 }
 
 // idle reports whether no work or timeout is pending. A replica that may have lost acknowledged entries (see
-// replica.Doubt) is never idle, because it counts ticks between its queries to the other replicas.
+// replica.VotingRestriction) is never idle, because it counts ticks between its queries to the other replicas.
 func (c *Core) idle() bool {
 	return len(c.removals)+len(c.queue)+len(c.inFlight)+c.confirms.waiting()+c.writing == 0 && c.rep.VotingRestriction().UpTo == 0
 }
 
-// leads reports whether this replica is the Raft leader. It may not be serving appends yet.
-func (c *Core) leads() bool { return c.rep.Status().Role == replica.Leader }
+// isLeader reports whether this replica is the Raft leader. It may not be serving appends yet.
+func (c *Core) isLeader() bool { return c.rep.Status().Role == replica.Leader }
 
 // Wrote reports that a write is durable.
 func (c *Core) Wrote(w *replica.Write) {
@@ -169,7 +169,7 @@ func (c *Core) Resolved(t *task) {
 func (c *Core) Advance(now time.Time) Step {
 	c.warnOnClockJump(now)
 	c.now = now
-	c.rep.Follows(len(c.queue) > 0 && c.held == nil)
+	c.rep.SetMoreProposals(len(c.queue) > 0 && c.held == nil)
 	c.ready()
 	c.unpark()
 	c.validateQueue()
@@ -203,8 +203,8 @@ func (c *Core) warnOnClockJump(now time.Time) {
 func (c *Core) ready() {
 	for {
 		o, more := c.rep.Ready()
-		if o.Damage != nil {
-			c.out.Fatal = o.Damage
+		if o.Fatal != nil {
+			c.out.Fatal = o.Fatal
 		}
 		if !more {
 			return
@@ -237,8 +237,8 @@ func (c *Config) nodeOf(replica uint64) string {
 	if replica == 0 {
 		return "none"
 	}
-	if c.Node != nil {
-		return c.Node(replica)
+	if c.NodeName != nil {
+		return c.NodeName(replica)
 	}
 	return strconv.FormatUint(replica, 10)
 }

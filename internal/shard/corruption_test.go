@@ -17,7 +17,7 @@ import (
 // without its index, and keep working. Only reads that need the corrupt bytes fail, with the file, the offset and a
 // remedy.
 func TestCorruptionWithoutPeers(t *testing.T) {
-	r := newRig(t).open().mustServe()
+	r := newFixture(t).open().mustServe()
 	r.mustAppend(one("a", "ill", event.Expect{}, "ill-event"))
 	r.mustAppend(one("a", "well", event.Expect{}, "well-event"))
 	r.fill("filler", 3)

@@ -38,7 +38,7 @@ func idsIn(c *event.Commit) (ids []string) {
 
 // runWorkload opens the shard and appends the commits until one fails. It returns the acknowledged and the attempted
 // IDs.
-func (r *rig) runWorkload(commits []*event.Commit) (acked, tried []string, err error) {
+func (r *fixture) runWorkload(commits []*event.Commit) (acked, tried []string, err error) {
 	if err := r.tryOpen(); err != nil {
 		return nil, nil, err
 	}
@@ -60,7 +60,7 @@ func TestStopsAtEveryOperation(t *testing.T) {
 	testkit.Slow(t, "crashes at every disk operation")
 	commits := workload()
 	for n := 1; ; n += crashEvery {
-		r := newRig(t)
+		r := newFixture(t)
 		r.o.Limits.SegmentBytes = 4 << 10
 		r.faults.FailNth(n)
 		acked, tried, err := r.runWorkload(commits)
@@ -86,7 +86,7 @@ func TestStopsAtEveryOperation(t *testing.T) {
 }
 
 // checkRecovered opens a crashed disk and compares it with the acknowledged and attempted commits.
-func (r *rig) checkRecovered(name string, acked, tried []string, commits []*event.Commit) {
+func (r *fixture) checkRecovered(name string, acked, tried []string, commits []*event.Commit) {
 	r.t.Helper()
 	if err := r.tryOpen(); err != nil {
 		r.t.Fatalf("%s: %v", name, err)
@@ -105,15 +105,15 @@ func (r *rig) checkRecovered(name string, acked, tried []string, commits []*even
 	}
 	for i, c := range commits {
 		before := len(idsIn(c)) > 0 && slices.Contains(got, idsIn(c)[0])
-		if o, err := r.append(c); err != nil || o.Repeated != before {
+		if o, err := r.append(c); err != nil || o.Duplicate != before {
 			r.t.Fatalf("%s: commit %d again: %+v, %v", name, i, o, err)
 		}
 	}
-	r.gapless(name)
+	r.checkGapless(name)
 }
 
-// gapless checks that all offsets and revisions are consecutive.
-func (r *rig) gapless(name string) {
+// checkGapless checks that all offsets and revisions are consecutive.
+func (r *fixture) checkGapless(name string) {
 	r.t.Helper()
 	events, err := r.read(event.ReadSpec{Scope: event.ScopeAll})
 	if err != nil {
@@ -132,10 +132,10 @@ func (r *rig) gapless(name string) {
 	}
 }
 
-// TestReopensThroughEveryCrash crashes again at each operation of opening a shard after a crash.
-func TestReopensThroughEveryCrash(t *testing.T) {
+// TestReopenCrashAtEveryStep crashes again at each operation of opening a shard after a crash.
+func TestReopenCrashAtEveryStep(t *testing.T) {
 	commits := workload()
-	r := newRig(t)
+	r := newFixture(t)
 	r.o.Limits.SegmentBytes = 4 << 10
 	acked, tried, err := r.runWorkload(commits)
 	if err != nil {

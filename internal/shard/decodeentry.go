@@ -12,9 +12,9 @@ import (
 	"github.com/gesta-db/gesta/internal/seglog"
 )
 
-// Fold decodes a shard's entries one after another, and checks that each continues the previous one. It is the one
+// EntryDecoder decodes a shard's entries one after another, and checks that each continues the previous one. It is the one
 // place that knows the structure of an entry, and is used when applying entries, at startup and by offline checks.
-type Fold struct {
+type EntryDecoder struct {
 	Shard uint32
 	// LastOffset and LastTime are the last offset and the recorded time of the previous entry. Entry advances them.
 	LastOffset uint64
@@ -22,11 +22,11 @@ type Fold struct {
 	// Settings is set once an entry with the shard's settings has been decoded.
 	Settings *event.Settings
 	// Events, Commands, States and Begins describe the last entry decoded. Entry reuses the array of Events.
-	Events   []index.Event
-	Commands []Command
-	States   []State
-	Begins   []uint64 // offsets of events that start a stream above revision 1
-	Schemas  uint64   // the newest schema version recorded in the log
+	Events        []index.Event
+	Commands      []Command
+	States        []State
+	StreamStarts  []uint64 // offsets of events that start a stream above revision 1
+	SchemaVersion uint64   // the newest schema version recorded in the log
 	// Compacted is set by the caller for entries of a compacted segment, in which events may be missing.
 	Compacted bool
 	// Removal is set if the last entry decoded is a removal record.
@@ -51,9 +51,9 @@ type Command struct {
 	Loc          index.Loc
 }
 
-// Entry decodes the next entry. It returns an error if the entry is inconsistent with its prelude or with the previous
+// Decode decodes the next entry. It returns an error if the entry is inconsistent with its prelude or with the previous
 // entry.
-func (f *Fold) Entry(e replica.Entry) error {
+func (f *EntryDecoder) Decode(e replica.Entry) error {
 	walk := seglog.WalkRecords(e.Data)
 	if !walk.Next() || event.Kind(walk.Kind()).Base() != event.KindPrelude {
 		return errInconsistent(e, "does not begin with a header record")
@@ -70,7 +70,7 @@ func (f *Fold) Entry(e replica.Entry) error {
 	case p.Recorded < f.LastTime:
 		return errInconsistent(e, "has an earlier recorded time than the previous entry")
 	}
-	f.Events, f.Commands, f.States, f.Begins, f.statesSeen, f.commandsSeen = slices.Grow(f.Events[:0], int(p.Events)), nil, nil, nil, 0, 0
+	f.Events, f.Commands, f.States, f.StreamStarts, f.statesSeen, f.commandsSeen = slices.Grow(f.Events[:0], int(p.Events)), nil, nil, nil, 0, 0
 	f.entry, f.Removal, f.LastOffset = e.Index, nil, p.FirstOffset-1
 	for walk.Next() {
 		if err := f.record(e, &walk); err != nil {
@@ -89,7 +89,7 @@ func (f *Fold) Entry(e replica.Entry) error {
 }
 
 // record decodes w's current record of entry e, according to its kind.
-func (f *Fold) record(e replica.Entry, w *seglog.Records) error {
+func (f *EntryDecoder) record(e replica.Entry, w *seglog.Records) error {
 	switch kind := event.Kind(w.Kind()).Base(); kind {
 	case event.KindEvent:
 		return f.event(e, w)
@@ -126,7 +126,7 @@ func (f *Fold) record(e replica.Entry, w *seglog.Records) error {
 }
 
 // event decodes an event record, checks that its offset is the next one, and adds it to Events.
-func (f *Fold) event(e replica.Entry, w *seglog.Records) error {
+func (f *EntryDecoder) event(e replica.Entry, w *seglog.Records) error {
 	v, err := viewOf(w.Payload())
 	if err != nil {
 		return errInconsistent(e, "has a malformed event: %v", err)
@@ -138,14 +138,14 @@ func (f *Fold) event(e replica.Entry, w *seglog.Records) error {
 	for ; f.commandsSeen < len(f.Commands); f.commandsSeen++ {
 		f.Commands[f.commandsSeen].Offset = v.Offset
 	}
-	f.Schemas = max(f.Schemas, event.SchemasIn(v.Topic, v.Key, v.ID))
+	f.SchemaVersion = max(f.SchemaVersion, event.SchemaChangeVersion(v.Topic, v.Key, v.ID))
 	if v.Begins {
-		f.Begins = append(f.Begins, v.Offset)
+		f.StreamStarts = append(f.StreamStarts, v.Offset)
 	}
 	if f.statesSeen < len(f.States) && f.States[f.statesSeen].belongsTo(&v) {
 		f.statesSeen++
 	}
-	if f.statesSeen < len(f.States) && event.Kind(w.Kind()).Ends() {
+	if f.statesSeen < len(f.States) && event.Kind(w.Kind()).EndsCommit() {
 		s := &f.States[f.statesSeen]
 		return errInconsistent(e, "has a snapshot of %s/%s at revision %d without a matching event", s.Topic, s.Key, s.Revision)
 	}
@@ -176,8 +176,8 @@ func tagHashes(v *eventwire.View) (hashes []uint64, err error) {
 }
 
 // state decodes an entity snapshot record and adds it to States.
-func (f *Fold) state(e replica.Entry, w *seglog.Records) error {
-	c, err := event.DecodeCarried(w.Payload())
+func (f *EntryDecoder) state(e replica.Entry, w *seglog.Records) error {
+	c, err := event.DecodeSnapshot(w.Payload())
 	if err != nil {
 		return err
 	}
@@ -192,7 +192,7 @@ func (s *State) belongsTo(v *eventwire.View) bool {
 
 // AddToDraft adds the events, command IDs and snapshots of the last entry decoded to d, an index table that is being
 // rebuilt.
-func (f *Fold) AddToDraft(d *index.Draft) {
+func (f *EntryDecoder) AddToDraft(d *index.Draft) {
 	d.Add(f.Events)
 	for _, c := range f.Commands {
 		d.AddCommand(c.Hash, c.Offset)
@@ -204,7 +204,7 @@ func (f *Fold) AddToDraft(d *index.Draft) {
 }
 
 // index adds the last entry decoded to the in-memory part of the index.
-func (f *Fold) index(ix *index.Index) {
+func (f *EntryDecoder) index(ix *index.Index) {
 	ix.Add(f.Events)
 	for _, c := range f.Commands {
 		ix.AddCommand(c.Hash, c.Loc, c.Offset)

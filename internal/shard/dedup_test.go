@@ -15,25 +15,25 @@ import (
 	"github.com/gesta-db/gesta/internal/event"
 )
 
-// gate blocks syncs until it is opened.
-type gate struct {
+// syncGate blocks syncs until it is opened.
+type syncGate struct {
 	held   chan struct{} // receives one value for each blocked sync
 	opened chan struct{}
 	once   sync.Once
 }
 
 // holdSyncs blocks all later syncs. It first lets background work finish, so that a blocked sync belongs to an append.
-func (r *rig) holdSyncs() *gate {
+func (r *fixture) holdSyncs() *syncGate {
 	r.t.Helper()
-	if err := errors.Join(r.s.disk.Log.Prepare(), r.s.disk.Mark(r.s.disk.Log.Last())); err != nil {
+	if err := errors.Join(r.s.disk.Log.Preallocate(), r.s.disk.Mark(r.s.disk.Log.Last())); err != nil {
 		r.t.Fatal(err)
 	}
 	return r.blockSyncs()
 }
 
 // blockSyncs blocks all syncs that start from now on.
-func (r *rig) blockSyncs() *gate {
-	g := &gate{held: make(chan struct{}, 100), opened: make(chan struct{})}
+func (r *fixture) blockSyncs() *syncGate {
+	g := &syncGate{held: make(chan struct{}, 100), opened: make(chan struct{})}
 	r.faults.Fail(faultfs.Rule{Op: faultfs.SyncData, Block: func() {
 		select {
 		case g.held <- struct{}{}:
@@ -44,9 +44,9 @@ func (r *rig) blockSyncs() *gate {
 	return g
 }
 
-func (g *gate) open() { g.once.Do(func() { close(g.opened) }) }
+func (g *syncGate) open() { g.once.Do(func() { close(g.opened) }) }
 
-func none(t *testing.T, got <-chan *event.Call, what string) {
+func wantNoResult(t *testing.T, got <-chan *event.Call, what string) {
 	t.Helper()
 	select {
 	case c := <-got:
@@ -66,10 +66,10 @@ func await(t *testing.T, got <-chan *event.Call) *event.Call {
 	}
 }
 
-// TestRepeatInFlightWaits retries a commit while the original is being stored. All attempts get the original outcome,
+// TestDuplicateWaitsForInFlightOriginal retries a commit while the original is being stored. All attempts get the original outcome,
 // and none before it is durable.
-func TestRepeatInFlightWaits(t *testing.T) {
-	r := newRig(t).open().mustServe()
+func TestDuplicateWaitsForInFlightOriginal(t *testing.T) {
+	r := newFixture(t).open().mustServe()
 	defer r.close()
 	g := r.holdSyncs()
 	defer g.open()
@@ -79,13 +79,13 @@ func TestRepeatInFlightWaits(t *testing.T) {
 	other := r.submit(one("a", "1", event.Expect{}, "x", "z"), time.Time{})
 	conflict := r.submit(one("a", "1", event.Expect{Kind: event.None}, "new"), time.Time{})
 	after := r.submit(one("a", "2", event.Expect{}, "behind"), time.Time{})
-	r.pass()
+	r.waitForLoop()
 	for name, got := range map[string]<-chan *event.Call{"first": first, "again": again, "other": other, "conflict": conflict, "after": after} {
-		none(t, got, name)
+		wantNoResult(t, got, name)
 	}
 	g.open()
 	f, a := await(t, first), await(t, again)
-	if f.Err != nil || a.Err != nil || f.Outcome.Repeated || !a.Outcome.Repeated || !cmp.Equal(f.Outcome.Streams, a.Outcome.Streams) || f.Outcome.Position != a.Outcome.Position {
+	if f.Err != nil || a.Err != nil || f.Outcome.Duplicate || !a.Outcome.Duplicate || !cmp.Equal(f.Outcome.Streams, a.Outcome.Streams) || f.Outcome.Position != a.Outcome.Position {
 		t.Fatalf("first %+v, %v; again %+v, %v", f.Outcome, f.Err, a.Outcome, a.Err)
 	}
 	wantCode(t, await(t, other).Err, errs.Invalid)
@@ -99,18 +99,18 @@ func TestRepeatInFlightWaits(t *testing.T) {
 	}
 }
 
-// TestConflictWaitsForItsCause checks that a conflict is not returned while the append that caused it may still be
+// TestConflictWaitsForConflictingCommit checks that a conflict is not returned while the append that caused it may still be
 // lost.
-func TestConflictWaitsForItsCause(t *testing.T) {
-	r := newRig(t).open().mustServe()
+func TestConflictWaitsForConflictingCommit(t *testing.T) {
+	r := newFixture(t).open().mustServe()
 	defer r.close()
 	g := r.holdSyncs()
 	defer g.open()
 	first := r.submit(one("a", "1", event.Expect{}, "x"), time.Time{})
 	<-g.held
 	conflict := r.submit(one("a", "1", event.Expect{Kind: event.None}, "y"), time.Time{})
-	r.pass()
-	none(t, conflict, "a conflict with an uncommitted append")
+	r.waitForLoop()
+	wantNoResult(t, conflict, "a conflict with an uncommitted append")
 	r.faults.Heal()
 	defer r.blockSyncs().open()
 	g.open() // the blocked sync succeeds, and no later one does
@@ -120,11 +120,11 @@ func TestConflictWaitsForItsCause(t *testing.T) {
 	wantCode(t, await(t, conflict).Err, errs.Conflict)
 }
 
-// TestExactRetryForever retries an append with an exact expected revision long after the deduplication window, also
+// TestExactRevisionRetryAfterWindow retries an append with an exact expected revision long after the deduplication window, also
 // after sealing and a restart. Without an expectation, the retry is a new append.
-func TestExactRetryForever(t *testing.T) {
+func TestExactRevisionRetryAfterWindow(t *testing.T) {
 	for _, mode := range []string{"events", "time"} {
-		r := newRig(t)
+		r := newFixture(t)
 		r.o.Limits.IDWindowEvents = 10
 		if mode == "time" {
 			r.o.Limits.IDWindowEvents = 1e6
@@ -145,7 +145,7 @@ func TestExactRetryForever(t *testing.T) {
 				{one("a", "1", event.Expect{Kind: event.Exact}, "x"), born},
 				{one("a", "1", event.Expect{Kind: event.Exact, Revision: 1}, "y", "z"), grown},
 			} {
-				retry.want.Repeated = true
+				retry.want.Duplicate = true
 				if got := r.mustAppend(retry.commit); !cmp.Equal(got, retry.want) {
 					t.Fatalf("%s: %+v, want %+v", mode, got, retry.want)
 				}
@@ -156,16 +156,16 @@ func TestExactRetryForever(t *testing.T) {
 			r.use(r.disk)
 			r.open().mustServe()
 		}
-		if o := r.mustAppend(one("a", "1", event.Expect{}, "x")); o.Repeated || o.Streams[0].FirstRevision != 4 {
+		if o := r.mustAppend(one("a", "1", event.Expect{}, "x")); o.Duplicate || o.Streams[0].FirstRevision != 4 {
 			t.Fatalf("%s: beyond the window an id is free again: %+v", mode, o)
 		}
 		r.close()
 	}
 }
 
-// TestRetryAcrossTheWindowsEdge retries a commit half of which has left the window. It must still count as a duplicate.
-func TestRetryAcrossTheWindowsEdge(t *testing.T) {
-	r := newRig(t)
+// TestRetryAtWindowBoundary retries a commit half of which has left the window. It must still count as a duplicate.
+func TestRetryAtWindowBoundary(t *testing.T) {
+	r := newFixture(t)
 	r.o.Limits.IDWindowEvents = 10
 	r.open().mustServe()
 	defer r.close()
@@ -177,7 +177,7 @@ func TestRetryAcrossTheWindowsEdge(t *testing.T) {
 	for i := range 5 {
 		r.mustAppend(one("a", "2", event.Expect{}, fmt.Sprint("y", i)))
 	}
-	first.Repeated = true
+	first.Duplicate = true
 	if got := r.mustAppend(one("a", "1", event.Expect{}, ids...)); !cmp.Equal(got, first) {
 		t.Fatalf("%+v, want %+v", got, first)
 	}
@@ -188,10 +188,10 @@ func withCommand(id string, c *event.Commit) *event.Commit {
 	return c
 }
 
-// TestCommandRepeats checks that a retried command gets its first outcome, also after a power failure, sealing and a
+// TestDuplicateCommand checks that a retried command gets its first outcome, also after a power failure, sealing and a
 // restart. Different content under the same ID is invalid.
-func TestCommandRepeats(t *testing.T) {
-	r := newRig(t).open().mustServe()
+func TestDuplicateCommand(t *testing.T) {
+	r := newFixture(t).open().mustServe()
 	defer func() { r.close() }()
 	two := func() *event.Commit {
 		c := withCommand("cmd", one("a", "1", event.Expect{}, "x", "y"))
@@ -200,13 +200,13 @@ func TestCommandRepeats(t *testing.T) {
 	}
 	r.mustAppend(one("b", "", event.Expect{}, "before"))
 	first := r.mustAppend(two())
-	first.Repeated = true
+	first.Duplicate = true
 	if got := r.mustAppend(two()); !cmp.Equal(got, first) {
 		t.Fatalf("%+v, want %+v", got, first)
 	}
 	_, err := r.append(withCommand("cmd", one("a", "1", event.Expect{}, "other")))
 	wantCode(t, err, errs.Invalid)
-	if o := r.mustAppend(withCommand("cmd", one("a", "2", event.Expect{}, "scope"))); o.Repeated {
+	if o := r.mustAppend(withCommand("cmd", one("a", "2", event.Expect{}, "scope"))); o.Duplicate {
 		t.Fatalf("a command's id holds in the scope of its first stream: %+v", o)
 	}
 	r.close()
@@ -226,17 +226,17 @@ func TestCommandRepeats(t *testing.T) {
 		r.fill(fmt.Sprint(r.s.Status().LastOffset), 2)
 		r.clock.Advance(time.Hour)
 	}
-	if o := r.mustAppend(withCommand("cmd", one("a", "1", event.Expect{}, "new"))); o.Repeated {
+	if o := r.mustAppend(withCommand("cmd", one("a", "1", event.Expect{}, "new"))); o.Duplicate {
 		t.Fatalf("beyond the window a command's id is free again: %+v", o)
 	}
 	_, err = r.append(withCommand("cmd", one("a", "1", event.Expect{}, "newer")))
 	wantCode(t, err, errs.Invalid)
 }
 
-// TestCommandRepeatsInAnyOrder retries a commit with its streams in every order, while the original is in flight, in
+// TestDuplicateCommandWithReorderedStreams retries a commit with its streams in every order, while the original is in flight, in
 // memory and sealed. The order must not affect how different content or different streams are treated.
-func TestCommandRepeatsInAnyOrder(t *testing.T) {
-	r := newRig(t).open().mustServe()
+func TestDuplicateCommandWithReorderedStreams(t *testing.T) {
+	r := newFixture(t).open().mustServe()
 	defer func() { r.close() }()
 	of := func(last string, keys ...string) *event.Commit {
 		c := withCommand("transfer", &event.Commit{})
@@ -253,12 +253,12 @@ func TestCommandRepeatsInAnyOrder(t *testing.T) {
 	g.open()
 	r.faults.Heal()
 	first := await(t, pending).Outcome.Streams
-	if again := await(t, inFlight); again.Err != nil || !again.Outcome.Repeated || again.Outcome.Streams[0] != first[2] {
+	if again := await(t, inFlight); again.Err != nil || !again.Outcome.Duplicate || again.Outcome.Streams[0] != first[2] {
 		t.Fatalf("%+v, %v", again.Outcome, again.Err)
 	}
 	for range 2 {
 		got := r.mustAppend(of("x", "bob", "eve", "ann"))
-		if want := []event.StreamOutcome{first[1], first[2], first[0]}; !got.Repeated || !cmp.Equal(got.Streams, want) || got.Position.Offset != first[2].LastOffset {
+		if want := []event.StreamOutcome{first[1], first[2], first[0]}; !got.Duplicate || !cmp.Equal(got.Streams, want) || got.Position.Offset != first[2].LastOffset {
 			t.Fatalf("%+v, want %+v", got, want)
 		}
 		_, err := r.append(of("other", "bob", "ann", "eve"))
@@ -268,15 +268,15 @@ func TestCommandRepeatsInAnyOrder(t *testing.T) {
 		r.use(r.disk)
 		r.open().mustServe()
 	}
-	if o := r.mustAppend(of("new", "bob", "zoe")); o.Repeated {
+	if o := r.mustAppend(of("new", "bob", "zoe")); o.Duplicate {
 		t.Fatalf("a commit of other streams, in the scope of another first one, is another command: %+v", o)
 	}
 }
 
-// TestCommandRepeatsInAnotherForm retries a commit whose payload is now normalized differently than by the release that
+// TestDuplicateCommandWithDifferentEncoding retries a commit whose payload is now normalized differently than by the release that
 // stored it.
-func TestCommandRepeatsInAnotherForm(t *testing.T) {
-	r := newRig(t).open().mustServe()
+func TestDuplicateCommandWithDifferentEncoding(t *testing.T) {
+	r := newFixture(t).open().mustServe()
 	defer r.close()
 	of := func(data ...string) *event.Commit {
 		c := withCommand("cmd", one("a", "1", event.Expect{}, "1", "2"))
@@ -287,7 +287,7 @@ func TestCommandRepeatsInAnotherForm(t *testing.T) {
 		return c
 	}
 	first := r.mustAppend(of("\ufeff{}", "1"))
-	first.Repeated = true
+	first.Duplicate = true
 	if got := r.mustAppend(of("{}", "1")); !cmp.Equal(got, first) {
 		t.Fatalf("%+v, want %+v", got, first)
 	}
@@ -295,9 +295,9 @@ func TestCommandRepeatsInAnotherForm(t *testing.T) {
 	wantCode(t, err, errs.Invalid)
 }
 
-// TestSourceAndIDNameAnEvent appends events from two producers that use the same IDs.
-func TestSourceAndIDNameAnEvent(t *testing.T) {
-	r := newRig(t).open().mustServe()
+// TestSourceAndIDIdentifyEvent appends events from two producers that use the same IDs.
+func TestSourceAndIDIdentifyEvent(t *testing.T) {
+	r := newFixture(t).open().mustServe()
 	defer r.close()
 	from := func(source, data string) *event.Commit {
 		c := one("a", "1", event.Expect{}, "1")
@@ -306,12 +306,12 @@ func TestSourceAndIDNameAnEvent(t *testing.T) {
 		return c
 	}
 	for i, source := range []string{"/shop-a", "/shop-b", ""} {
-		if o := r.mustAppend(from(source, "1")); o.Repeated || o.Streams[0].FirstRevision != uint64(i)+1 {
+		if o := r.mustAppend(from(source, "1")); o.Duplicate || o.Streams[0].FirstRevision != uint64(i)+1 {
 			t.Fatalf("%q: %+v", source, o)
 		}
 	}
 	for i, source := range []string{"/shop-a", "/shop-b", ""} {
-		if o := r.mustAppend(from(source, " 1\n")); !o.Repeated || o.Streams[0].FirstRevision != uint64(i)+1 {
+		if o := r.mustAppend(from(source, " 1\n")); !o.Duplicate || o.Streams[0].FirstRevision != uint64(i)+1 {
 			t.Fatalf("%q again: %+v", source, o)
 		}
 		_, err := r.append(from(source, "2"))
@@ -322,7 +322,7 @@ func TestSourceAndIDNameAnEvent(t *testing.T) {
 // TestSealingDuringValidation appends to a few streams with exact expectations while segments are sealed concurrently.
 // Every revision must be assigned once, and every retry recognized.
 func TestSealingDuringValidation(t *testing.T) {
-	r := newRig(t)
+	r := newFixture(t)
 	r.o.Limits.SegmentBytes = 4 << 10
 	r.open().mustServe()
 	defer r.close()
@@ -333,11 +333,11 @@ func TestSealingDuringValidation(t *testing.T) {
 				id := fmt.Sprintf("%d-%d", w, i)
 				c := one("a", fmt.Sprint(w), event.Expect{Kind: event.Exact, Revision: uint64(i)}, id)
 				o, err := r.append(c)
-				if err != nil || o.Repeated || o.Streams[0].FirstRevision != uint64(i)+1 {
+				if err != nil || o.Duplicate || o.Streams[0].FirstRevision != uint64(i)+1 {
 					t.Errorf("%s: %+v, %v", id, o, err)
 					return
 				}
-				if o, err := r.append(one("a", fmt.Sprint(w), event.Expect{}, id)); err == nil && !o.Repeated {
+				if o, err := r.append(one("a", fmt.Sprint(w), event.Expect{}, id)); err == nil && !o.Duplicate {
 					t.Errorf("%s was written twice", id)
 				}
 			}

@@ -5,14 +5,14 @@ import (
 	"github.com/gesta-db/gesta/internal/replica"
 )
 
-// Leave deletes the log and the index of a closed shard whose group has dropped this replica, to reclaim disk space.
+// DeleteReplica deletes the log and the index of a closed shard whose group has dropped this replica, to reclaim disk space.
 // Its Raft vote is preserved, and if it returns, it does not participate until it has caught up; see package replica.
 // Leave returns false if there was nothing to delete.
-func Leave(o Options) (bool, error) {
+func DeleteReplica(o Options) (bool, error) {
 	if err := finishInstall(o.Config, o.FS, o.Dir); err != nil {
 		return false, err
 	}
-	kept, held, err := replica.Leave(logOptions(o.Config, o.FS, o.Dir, nil), o.Replica)
+	kept, held, err := replica.PrepareLogDeletion(logOptions(o.Config, o.FS, o.Dir, nil), o.Replica)
 	if err != nil || !held {
 		return false, err
 	}
@@ -22,7 +22,7 @@ func Leave(o Options) (bool, error) {
 	if err := changeTables(o.FS, o.Dir, nil, nil); err != nil {
 		return false, err
 	}
-	if err := writeIntent(o.FS, o.Dir, kept.Doubt, Manifest{Cluster: o.Cluster, Shard: o.Number, Conf: kept.Conf}); err != nil {
+	if err := writeIntent(o.FS, o.Dir, kept.MaxLostIndex, Manifest{Cluster: o.Cluster, Shard: o.Number, Conf: kept.Conf}); err != nil {
 		return false, err
 	}
 	return true, finishInstall(o.Config, o.FS, o.Dir)

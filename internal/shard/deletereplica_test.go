@@ -10,9 +10,9 @@ import (
 	"github.com/gesta-db/gesta/internal/replica"
 )
 
-// leave deletes the log of a stopped member.
-func (g *group) leave(m *member) (bool, error) {
-	return Leave(Options{Config: g.config(m), FS: m.disk, Dir: "data", IndexDir: "index", IndexFS: m.mem})
+// deleteReplica deletes the log of a stopped member.
+func (g *group) deleteReplica(m *member) (bool, error) {
+	return DeleteReplica(Options{Config: g.config(m), FS: m.disk, Dir: "data", IndexDir: "index", IndexFS: m.mem})
 }
 
 // segments returns the files of a member's log.
@@ -25,8 +25,8 @@ func (m *member) segments(t *testing.T) []string {
 	return slices.DeleteFunc(names, func(n string) bool { return !strings.HasSuffix(n, ".seg") })
 }
 
-// part removes a follower from the group and stops it.
-func (g *group) part() (gone, stays *member) {
+// removeFollower removes a follower from the group and stops it.
+func (g *group) removeFollower() (gone, stays *member) {
 	g.t.Helper()
 	leader := g.mustLead()
 	others := g.others(leader)
@@ -36,38 +36,38 @@ func (g *group) part() (gone, stays *member) {
 	}
 	g.until("it is taken out", func() bool {
 		conf, other := leader.s.Conf(), stays.s.Conf()
-		return !conf.Counts(gone.id) && !other.Counts(gone.id)
+		return !conf.IsMember(gone.id) && !other.IsMember(gone.id)
 	})
 	g.stop(gone)
 	return gone, stays
 }
 
-// TestLeaveAndRejoin deletes a replica's log, checks that the replica withholds its vote, and adds it to the group
+// TestDeleteReplicaAndRejoin deletes a replica's log, checks that the replica withholds its vote, and adds it to the group
 // again.
-func TestLeaveAndRejoin(t *testing.T) {
+func TestDeleteReplicaAndRejoin(t *testing.T) {
 	g := newGroup(t, 3)
 	g.fill(3)
 	g.until("all replicas are in sync", g.inSync)
 	stale := g.others(g.mustLead())[1]
-	stale.deaf = true // it misses all later commits, including the change
+	stale.isolated = true // it misses all later commits, including the change
 	g.append()
 	leader := g.mustLead()
 	gone := g.others(leader)[0]
 	g.until("the one that goes has it", func() bool { return gone.s.Status().Applied == leader.s.Status().Last })
 	g.stop(gone)
-	if ok, err := g.leave(gone); !ok || err != nil {
+	if ok, err := g.deleteReplica(gone); !ok || err != nil {
 		t.Fatal(ok, err)
 	}
 	if left := gone.segments(t); len(left) != 1 {
 		t.Fatalf("left: %v", left)
 	}
-	if ok, err := g.leave(gone); ok || err != nil {
+	if ok, err := g.deleteReplica(gone); ok || err != nil {
 		t.Fatalf("a second Leave deleted something: %v", err)
 	}
 
 	g.stop(leader)
 	g.start(gone)
-	stale.deaf = false
+	stale.isolated = false
 	for i := range 600 {
 		g.round(i%3 == 0)
 		if stale.s.Status().Role == replica.Leader || gone.s.Status().Role == replica.Leader {
@@ -86,26 +86,26 @@ func TestLeaveAndRejoin(t *testing.T) {
 	g.append()
 }
 
-// TestTwoReplicasLeave requests votes from two replicas that had an acknowledged entry and have both deleted their
+// TestTwoDeletedReplicasWithholdVotes requests votes from two replicas that had an acknowledged entry and have both deleted their
 // logs. Neither may trust the other's log as complete.
-func TestTwoReplicasLeave(t *testing.T) {
+func TestTwoDeletedReplicasWithholdVotes(t *testing.T) {
 	g := newGroup(t, 3)
 	g.fill(3)
 	g.until("all replicas are in sync", g.inSync)
 	leader := g.mustLead()
 	gone, stale := g.others(leader)[0], g.others(leader)[1]
-	stale.deaf = true // it misses all later commits, including the move
+	stale.isolated = true // it misses all later commits, including the move
 	g.append()
 	g.until("the other has it", func() bool { return gone.s.Status().Last == leader.s.Status().Last })
 	for _, m := range []*member{leader, gone} {
 		g.stop(m)
-		if ok, err := g.leave(m); !ok || err != nil {
+		if ok, err := g.deleteReplica(m); !ok || err != nil {
 			t.Fatal(ok, err)
 		}
 	}
 	g.start(leader)
 	g.start(gone)
-	stale.deaf = false
+	stale.isolated = false
 	for i := range 600 {
 		g.round(i%3 == 0)
 		if stale.s.Status().Role == replica.Leader {
@@ -114,12 +114,12 @@ func TestTwoReplicasLeave(t *testing.T) {
 	}
 }
 
-// TestLeaveAfterARemoval removes a replica in the same way as package cluster.
-func TestLeaveAfterARemoval(t *testing.T) {
+// TestDeleteReplicaAfterRemoval removes a replica in the same way as package cluster.
+func TestDeleteReplicaAfterRemoval(t *testing.T) {
 	g := newGroup(t, 3)
 	g.fill(3)
-	gone, _ := g.part()
-	if ok, err := g.leave(gone); !ok || err != nil {
+	gone, _ := g.removeFollower()
+	if ok, err := g.deleteReplica(gone); !ok || err != nil {
 		t.Fatal(ok, err)
 	}
 	g.start(gone)
@@ -132,19 +132,19 @@ func TestLeaveAfterARemoval(t *testing.T) {
 	g.fill(2)
 }
 
-// TestLeaveIsAtomic simulates a power failure at every operation. The directory must open with its whole log or with
+// TestDeleteReplicaIsAtomic simulates a power failure at every operation. The directory must open with its whole log or with
 // none.
-func TestLeaveIsAtomic(t *testing.T) {
+func TestDeleteReplicaIsAtomic(t *testing.T) {
 	g := newGroup(t, 3)
 	g.fill(3)
 	g.until("all replicas are in sync", g.inSync)
-	gone, _ := g.part()
+	gone, _ := g.removeFollower()
 	before, whole, seen := gone.disk, len(gone.segments(t)), map[int]int{}
 	for n := 1; ; n++ {
 		gone.disk = before.Clone()
 		faults := faultfs.New(gone.disk)
 		faults.FailNth(n)
-		_, err := Leave(Options{Config: g.config(gone), FS: faults, Dir: "data", IndexDir: "index", IndexFS: gone.mem})
+		_, err := DeleteReplica(Options{Config: g.config(gone), FS: faults, Dir: "data", IndexDir: "index", IndexFS: gone.mem})
 		gone.disk = gone.disk.Crash()
 		g.start(gone)
 		left, last := len(gone.segments(t)), gone.s.Status().Last
@@ -162,9 +162,9 @@ func TestLeaveIsAtomic(t *testing.T) {
 	}
 }
 
-// TestDoubtEndsAfterRejoin re-adds a replica that left while in doubt about entries beyond the end of its log. The
+// TestVotingRestrictionEndsAfterRejoin re-adds a replica that left while in doubt about entries beyond the end of its log. The
 // group never reaches that index, but must still be able to commit with the replica after losing another.
-func TestDoubtEndsAfterRejoin(t *testing.T) {
+func TestVotingRestrictionEndsAfterRejoin(t *testing.T) {
 	g := newGroup(t, 3)
 	g.fill(3)
 	g.until("all replicas are in sync", g.inSync)
@@ -175,11 +175,11 @@ func TestDoubtEndsAfterRejoin(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	torn := func(h *replica.HardState) { h.Doubt, h.DoubtTerm = d.Log.Last()+1000, h.Term }
+	torn := func(h *replica.HardState) { h.MaxLostIndex, h.MaxLostTerm = d.Log.Last()+1000, h.Term }
 	if err := errors.Join(d.State.Update(torn), d.Close()); err != nil {
 		t.Fatal(err)
 	}
-	if ok, err := g.leave(back); !ok || err != nil {
+	if ok, err := g.deleteReplica(back); !ok || err != nil {
 		t.Fatal(ok, err)
 	}
 	g.start(back)
@@ -200,8 +200,8 @@ func TestDoubtEndsAfterRejoin(t *testing.T) {
 func TestEmptiedReplicaRecoversAlone(t *testing.T) {
 	g := newGroup(t, 3)
 	g.fill(3)
-	alone, _ := g.part()
-	if ok, err := g.leave(alone); !ok || err != nil {
+	alone, _ := g.removeFollower()
+	if ok, err := g.deleteReplica(alone); !ok || err != nil {
 		t.Fatal(ok, err)
 	}
 	if err := Recover(g.config(alone), alone.disk, "data"); err != nil {
@@ -220,15 +220,15 @@ func TestEmptiedReplicaRecoversAlone(t *testing.T) {
 		if err := alone.s.ChangeConf(replica.ConfChange{Change: replica.AddLearner, ID: m.id}); err != nil {
 			t.Fatal(err)
 		}
-		g.until("it has everything", func() bool { c := alone.s.Conf(); return g.inSync() && c.Counts(m.id) })
+		g.until("it has everything", func() bool { c := alone.s.Conf(); return g.inSync() && c.IsMember(m.id) })
 	}
 	if err := alone.s.ChangeConf(replica.ConfChange{Change: replica.AddVoter, ID: lost.id}, replica.ConfChange{Change: replica.AddVoter, ID: slow.id}); err != nil {
 		t.Fatal(err)
 	}
 	g.until("three vote", func() bool { c := slow.s.Conf(); return len(c.Voters) == 3 && len(c.VotersOutgoing) == 0 && g.inSync() })
-	slow.deaf = true
+	slow.isolated = true
 	g.append()
-	slow.deaf = false
+	slow.isolated = false
 	g.stop(lost)
 	g.stop(alone)
 	g.start(alone)

@@ -7,7 +7,7 @@ import (
 	"github.com/gesta-db/gesta/internal/index"
 )
 
-// Deleting a topic with its events first records its newest offset in a removal record (event.Loss.Closed). Its index
+// Deleting a topic with its events first records its newest offset in a removal record (event.TopicRemoval.DeletedUpTo). Its index
 // entries up to that offset are then ignored, so its streams are empty and their IDs can be reused. The events
 // themselves are removed afterward, like any others.
 
@@ -23,7 +23,7 @@ func (l *removalView) liveHead(topic []byte, h index.Head) index.Head {
 // a head after the events are gone.
 func (l *removalView) head(ix *index.Index, topic, key []byte) (index.Head, error) {
 	h, _, err := ix.Head(topic, key)
-	if isGone(err) && l.isDropped(topic, h.Offset) {
+	if isRemovedError(err) && l.isDropped(topic, h.Offset) {
 		err = nil
 	}
 	return l.liveHead(topic, h), err
@@ -31,16 +31,18 @@ func (l *removalView) head(ix *index.Index, topic, key []byte) (index.Head, erro
 
 // isDropped reports whether the event at an offset has expired or was written before its topic was deleted.
 func (l *removalView) isDropped(topic []byte, offset uint64) bool {
-	if len(l.Losses) == 0 {
+	if len(l.Topics) == 0 {
 		return false
 	}
 	loss := l.forTopic(topic)
-	return offset <= max(loss.Closed, loss.Expired)
+	return offset <= max(loss.DeletedUpTo, loss.ExpiredUpTo)
 }
 
 // TopicDeletedUpTo returns the offset up to which the reader's topic was deleted, or 0 if it never was. Subscriptions
 // use it to distinguish deleted events from compacted ones.
-func (r *reader) TopicDeletedUpTo() uint64 { return r.s.removed.load().forTopic(r.spec.Topic).Closed }
+func (r *reader) TopicDeletedUpTo() uint64 {
+	return r.s.removed.load().forTopic(r.spec.Topic).DeletedUpTo
+}
 
 // CloseTopic deletes all events of a topic that no longer receives writes. It first marks the topic as deleted up to
 // its newest event, and then erases the events in batches of at most limit. Calling it again resumes an interrupted
@@ -49,7 +51,7 @@ func (s *Shard) CloseTopic(ctx context.Context, topic []byte, limit int) error {
 	if err := s.Barrier(ctx); err != nil {
 		return err
 	}
-	before := s.removed.load().forTopic(topic).Closed
+	before := s.removed.load().forTopic(topic).DeletedUpTo
 	closed, err := s.closeUpTo(ctx, topic)
 	for next := uint64(1); err == nil && next <= closed; {
 		var x Selection
@@ -77,8 +79,8 @@ func (s *Shard) CloseTopic(ctx context.Context, topic []byte, limit int) error {
 // closeUpTo marks a topic as deleted up to its newest event, which makes its streams empty, and returns that event's
 // offset. It returns 0 if the topic has never had an event in this shard.
 func (s *Shard) closeUpTo(ctx context.Context, topic []byte) (closed uint64, err error) {
-	closed = s.removed.load().forTopic(topic).Closed
-	loss := event.Loss{Topic: string(topic)}
+	closed = s.removed.load().forTopic(topic).DeletedUpTo
+	loss := event.TopicRemoval{Topic: string(topic)}
 	err = s.eachInTopic(topic, closed+1, func(p index.Posting) bool {
 		loss.Offset = p.Offset
 		return true
@@ -86,12 +88,12 @@ func (s *Shard) closeUpTo(ctx context.Context, topic []byte) (closed uint64, err
 	if err != nil || loss.Offset == 0 {
 		return closed, err
 	}
-	loss.Closed = loss.Offset
+	loss.DeletedUpTo = loss.Offset
 	if loss.Floor, err = s.maxRevision(topic); err != nil {
 		return 0, err
 	}
-	return loss.Closed, s.Remove(ctx, func(r *event.Removal) error {
-		r.Losses, r.Lists = mergeLosses(r.Losses, []event.Loss{loss}), nil
+	return loss.DeletedUpTo, s.Remove(ctx, func(r *event.Removal) error {
+		r.Topics, r.Lists = mergeTopicRemovals(r.Topics, []event.TopicRemoval{loss}), nil
 		return nil
 	})
 }
@@ -127,13 +129,13 @@ func (s *store) eachInTopic(topic []byte, from uint64, f func(index.Posting) boo
 	defer s.release()
 	it := s.ix.Topic(topic, from, false)
 	defer it.Close()
-	var room [256]index.Posting
+	var buf [256]index.Posting
 	for {
-		n, err := it.Next(room[:])
+		n, err := it.Next(buf[:])
 		if err != nil || n == 0 {
 			return s.reportCorruption(err)
 		}
-		for _, p := range room[:n] {
+		for _, p := range buf[:n] {
 			if !f(p) {
 				return nil
 			}
@@ -164,18 +166,18 @@ func (s *store) streams(topic, prefix, after []byte, hasAfter bool, limit int) (
 func (s *store) topicEvents(topic []byte) (n uint64, err error) {
 	removals := s.removed.load()
 	loss := removals.forTopic(topic)
-	if loss.Closed <= loss.Expired {
+	if loss.DeletedUpTo <= loss.ExpiredUpTo {
 		if n, err = s.ix.TopicEvents(topic); err != nil {
 			return 0, err
 		}
 		expired, err := s.expiredInFiles(removals, topic)
 		return n - min(expired, n), err
 	}
-	it := s.ix.Topic(topic, loss.Closed+1, false)
+	it := s.ix.Topic(topic, loss.DeletedUpTo+1, false)
 	defer it.Close()
-	var room [256]index.Posting
+	var buf [256]index.Posting
 	for {
-		some, err := it.Next(room[:])
+		some, err := it.Next(buf[:])
 		if n += uint64(some); err != nil || some == 0 {
 			return n, err
 		}

@@ -10,7 +10,7 @@ import (
 // TestClosedTopic removes all events of a topic. The recreated topic must have empty streams, free IDs and unused
 // revisions, also after a restart with or without the index.
 func TestClosedTopic(t *testing.T) {
-	r := newRig(t).open().mustServe()
+	r := newFixture(t).open().mustServe()
 	defer r.close()
 	r.mustAppend(one("a", "1", event.Expect{}, "x", "y", "z"))
 	r.mustAppend(one("a", "2", event.Expect{}, "x"))
@@ -32,22 +32,22 @@ func TestClosedTopic(t *testing.T) {
 		}
 	}
 	for again := range 2 {
-		before := r.s.Removed()
+		before := r.s.LastRemoval()
 		if err := r.s.CloseTopic(t.Context(), []byte("a"), 2); err != nil {
 			t.Fatal(err)
 		}
-		if again > 0 && r.s.Removed() != before {
+		if again > 0 && r.s.LastRemoval() != before {
 			t.Error("removed events were removed again")
 		}
 	}
 	check("at once")
-	removal := r.s.Removed()
+	removal := r.s.LastRemoval()
 	until(t, "the events are erased from the files", func() bool {
 		upTo, known, err := r.s.ErasedUpTo()
 		return err == nil && known && upTo >= removal
 	})
 	check("after compaction")
-	if l, err := r.s.Load(t.Context(), event.LoadSpec{Topic: []byte("a"), Key: []byte("1"), Bytes: 1}); err != nil || l.Head.Revision > 0 {
+	if l, err := r.s.Load(t.Context(), event.LoadSpec{Topic: []byte("a"), Key: []byte("1"), MaxBytes: 1}); err != nil || l.Head.Revision > 0 {
 		t.Errorf("an entity of the topic is loaded as %+v, %v", l, err)
 	}
 	for _, index := range []bool{true, false} {
@@ -61,7 +61,7 @@ func TestClosedTopic(t *testing.T) {
 		check("after a start")
 	}
 	o := r.mustAppend(one("a", "1", event.Expect{Kind: event.None}, "x", "y", "z"))
-	if o.Repeated || o.Streams[0].FirstRevision != 4 {
+	if o.Duplicate || o.Streams[0].FirstRevision != 4 {
 		t.Errorf("the recreated topic starts with %+v", o)
 	}
 	if n, err := r.s.TopicEvents([]byte("a")); n != 3 || err != nil {
@@ -76,7 +76,7 @@ func TestClosedTopic(t *testing.T) {
 // TestCloseTopicResumes closes a topic whose previous leader stopped before removing the events. The next leader must
 // remove them.
 func TestCloseTopicResumes(t *testing.T) {
-	r := newRig(t).open().mustServe()
+	r := newFixture(t).open().mustServe()
 	defer r.close()
 	r.mustAppend(one("a", "1", event.Expect{}, "x", "y"))
 	r.mustAppend(one("b", "1", event.Expect{}, "stays"))

@@ -14,7 +14,7 @@ import (
 // TestErasureReadsItsSegments erases an event from a log with several segments. No other file may be read, except for
 // the entry after the segment, which gives its end offset.
 func TestErasureReadsItsSegments(t *testing.T) {
-	r := newRig(t).open().mustServe()
+	r := newFixture(t).open().mustServe()
 	defer r.close()
 	r.fill("before", 2)
 	r.mustAppend(one("a", "1", event.Expect{}, "x"))
@@ -38,7 +38,7 @@ func TestErasureReadsItsSegments(t *testing.T) {
 	if err := r.s.RemoveSelected(t.Context(), &x, true); err != nil {
 		t.Fatal(err)
 	}
-	removal := r.s.Removed()
+	removal := r.s.LastRemoval()
 	until(t, "the event is erased from the files", func() bool {
 		upTo, known, err := r.s.ErasedUpTo()
 		return err == nil && known && upTo >= removal

@@ -18,13 +18,13 @@ import (
 
 // erasingAfter returns the segments that await an erasure once the removal record r at entry is applied, each with the
 // oldest removal for which it waits. before is the same list prior to r. Both are sorted by segment.
-func erasingAfter(before []event.Listed, entry uint64, r *event.Removal) []event.Listed {
-	after := slices.DeleteFunc(slices.Clone(before), func(l event.Listed) bool { return l.Segment < r.Entry })
+func erasingAfter(before []event.RemovalListRef, entry uint64, r *event.Removal) []event.RemovalListRef {
+	after := slices.DeleteFunc(slices.Clone(before), func(l event.RemovalListRef) bool { return l.Segment < r.Entry })
 	for i := range r.Lists {
 		segment := r.Lists[i].Segment
-		at, waits := slices.BinarySearchFunc(after, segment, func(l event.Listed, segment uint64) int { return cmp.Compare(l.Segment, segment) })
+		at, waits := slices.BinarySearchFunc(after, segment, func(l event.RemovalListRef, segment uint64) int { return cmp.Compare(l.Segment, segment) })
 		if r.Lists[i].Erase && !r.Lists[i].Relisted && !waits {
-			after = slices.Insert(after, at, event.Listed{Segment: segment, Removal: entry})
+			after = slices.Insert(after, at, event.RemovalListRef{Segment: segment, Removal: entry})
 		}
 	}
 	return after
@@ -32,7 +32,7 @@ func erasingAfter(before []event.Listed, entry uint64, r *event.Removal) []event
 
 // awaitsErasure reports whether a segment's file still contains events that must be erased.
 func (l *removalView) awaitsErasure(segment uint64) bool {
-	_, waits := slices.BinarySearchFunc(l.erasing, segment, func(l event.Listed, segment uint64) int { return cmp.Compare(l.Segment, segment) })
+	_, waits := slices.BinarySearchFunc(l.erasing, segment, func(l event.RemovalListRef, segment uint64) int { return cmp.Compare(l.Segment, segment) })
 	return waits
 }
 
@@ -45,8 +45,8 @@ func (l *removalView) erasedUpTo() uint64 {
 	return upTo
 }
 
-// Removed returns the entry index of the newest applied removal record, or 0 if there is none.
-func (s *store) Removed() uint64 { return s.removed.load().at }
+// LastRemoval returns the entry index of the newest applied removal record, or 0 if there is none.
+func (s *store) LastRemoval() uint64 { return s.removed.load().at }
 
 // ErasedUpTo returns an entry index such that this replica's files reflect every erasure recorded up to it. known is
 // false while segments are being fetched, rewritten or deleted, since stray copies of erased events may then exist.

@@ -20,7 +20,7 @@ func (s *store) EventAt(offset uint64) ([]byte, error) {
 		}
 		_, recorded, err = s.disk.Log.ReadRecord(loc.Entry, loc.Off, loc.Size, nil)
 	}
-	if isGone(err) {
+	if isRemovedError(err) {
 		return nil, nil
 	}
 	return recorded, s.reportCorruption(err)

@@ -30,11 +30,11 @@ func (m *model) counts(topic string, from, to int64, buckets int) []uint64 {
 	return counts
 }
 
-func (m *match) compareCounts(t *rapid.T) {
+func (m *modelRunner) compareCounts(t *rapid.T) {
 	topic := rapid.SampledFrom(append([]string{"", "none"}, topics...)).Draw(t, "counted")
 	at := func(name string) int64 {
 		if m.m.last() == 0 || rapid.IntRange(0, 3).Draw(t, name) == 0 {
-			return rigStart.Add(time.Duration(rapid.Int64Range(-2, 300).Draw(t, name)) * time.Minute).UnixNano()
+			return fixtureStart.Add(time.Duration(rapid.Int64Range(-2, 300).Draw(t, name)) * time.Minute).UnixNano()
 		}
 		return rapid.SampledFrom(m.m.events).Draw(t, name).time + rapid.Int64Range(-1, 1).Draw(t, "beside")
 	}
@@ -54,15 +54,15 @@ func (m *match) compareCounts(t *rapid.T) {
 
 // TestCountsRejectsInvalidRanges checks the limits on the arguments.
 func TestCountsRejectsInvalidRanges(t *testing.T) {
-	r := newRig(t).open()
+	r := newFixture(t).open()
 	defer r.close()
 	r.mustAppend(one("a", "1", event.Expect{}, "1"))
 	for _, q := range []struct {
 		from, to time.Time
 		buckets  int
 	}{
-		{rigStart, rigStart, 1}, {rigStart.Add(1), rigStart, 1}, {rigStart, rigStart.Add(1), 0}, {rigStart, rigStart.Add(1), maxBuckets + 1},
-		{time.Unix(-1, 0), rigStart, 1}, {time.Time{}, rigStart, 1}, {rigStart, time.Unix(math.MaxInt32*100, 0), 1},
+		{fixtureStart, fixtureStart, 1}, {fixtureStart.Add(1), fixtureStart, 1}, {fixtureStart, fixtureStart.Add(1), 0}, {fixtureStart, fixtureStart.Add(1), maxBuckets + 1},
+		{time.Unix(-1, 0), fixtureStart, 1}, {time.Time{}, fixtureStart, 1}, {fixtureStart, time.Unix(math.MaxInt32*100, 0), 1},
 	} {
 		_, err := r.s.Counts(t.Context(), nil, q.from, q.to, q.buckets)
 		wantCode(t, err, errs.Invalid)

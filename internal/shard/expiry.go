@@ -10,7 +10,7 @@ import (
 )
 
 // An expiry deletes a topic's oldest events from segments that cannot be trimmed, because other events in or before
-// them are retained. One removal record lists the events, and advances the topic's event.Loss.Expired and Floor. For
+// them are retained. One removal record lists the events, and advances the topic's event.TopicRemoval.ExpiredUpTo and RevisionFloor. For
 // that topic, the effect is that of a trim: streams without later events are empty, and reads that would miss events
 // fail.
 
@@ -28,9 +28,9 @@ func (s *Shard) SelectExpired(ctx context.Context, x *Selection, segment uint64,
 		}
 		if newest > 0 {
 			if x.expired == nil {
-				x.expired = map[uint64][]event.Loss{}
+				x.expired = map[uint64][]event.TopicRemoval{}
 			}
-			x.expired[segment] = append(x.expired[segment], event.Loss{Topic: topic, Offset: newest, Floor: revisions[topic], Expired: newest})
+			x.expired[segment] = append(x.expired[segment], event.TopicRemoval{Topic: topic, Offset: newest, Floor: revisions[topic], ExpiredUpTo: newest})
 		}
 	}
 	return ctx.Err()
@@ -70,7 +70,7 @@ func (s *Shard) selectTopicIn(x *Selection, segment uint64, topic []byte) (newes
 		return 0, errs.New(errs.Internal, "cannot delete expired events from segment %d: it is not sealed", segment)
 	}
 	removals := s.removed.load()
-	failed := s.eachInTopic(topic, max(removals.forTopic(topic).Expired, x.Newest(string(topic)))+1, func(p index.Posting) bool {
+	failed := s.eachInTopic(topic, max(removals.forTopic(topic).ExpiredUpTo, x.Newest(string(topic)))+1, func(p index.Posting) bool {
 		switch {
 		case p.Offset > m.LastOffset:
 			return false
@@ -89,34 +89,36 @@ func (s *Shard) selectTopicIn(x *Selection, segment uint64, topic []byte) (newes
 	return newest, err
 }
 
-// withExpiry returns losses extended by the selection's expired events in the given segments, as the shard's next
+// withExpiry returns topicRemovals extended by the selection's expired events in the given segments, as the shard's next
 // expiry.
-func (x *Selection) withExpiry(losses []event.Loss, segments []uint64) []event.Loss {
-	var expired []event.Loss
+func (x *Selection) withExpiry(topicRemovals []event.TopicRemoval, segments []uint64) []event.TopicRemoval {
+	var expired []event.TopicRemoval
 	for _, segment := range segments {
 		expired = append(expired, x.expired[segment]...)
 	}
-	number := newestExpiry(losses) + 1
+	number := newestExpiry(topicRemovals) + 1
 	for i := range expired {
 		expired[i].Expiry = number
 	}
-	return mergeLosses(losses, expired)
+	return mergeTopicRemovals(topicRemovals, expired)
 }
 
 // newestExpiry returns the number of the newest expiry, or 0 if there has been none.
-func newestExpiry(losses []event.Loss) (number uint64) {
-	for i := range losses {
-		number = max(number, losses[i].Expiry)
+func newestExpiry(topicRemovals []event.TopicRemoval) (number uint64) {
+	for i := range topicRemovals {
+		number = max(number, topicRemovals[i].Expiry)
 	}
 	return number
 }
 
-// Expired returns the offset up to which an expiry has deleted a topic's events, or 0.
-func (s *store) Expired(topic string) uint64 { return s.removed.load().forTopic([]byte(topic)).Expired }
+// ExpiredUpTo returns the offset up to which an expiry has deleted a topic's events, or 0.
+func (s *store) ExpiredUpTo(topic string) uint64 {
+	return s.removed.load().forTopic([]byte(topic)).ExpiredUpTo
+}
 
 // ExpiredIn returns the postings of a span's expired events that are still in the files, oldest first.
 func (s *store) ExpiredIn(p Span) (all []index.Posting, err error) {
-	expired := s.Expired(string(p.Topic))
+	expired := s.ExpiredUpTo(string(p.Topic))
 	err = s.eachInSpan(p, func(at index.Posting) bool {
 		if at.Offset <= expired {
 			all = append(all, at)
@@ -131,17 +133,17 @@ func (s *store) ExpiredIn(p Span) (all []index.Posting, err error) {
 func (s *store) SelectExpiredInFiles(x *Selection) {
 	l := s.removed.load()
 	expired := l.newestExpired()
-	for i := 0; i < len(l.hidden) && l.hidden[i].Gone.First() <= expired; i++ {
+	for i := 0; i < len(l.hidden) && l.hidden[i].Offsets.First() <= expired; i++ {
 		if list := &l.hidden[i]; list.Relisted || !l.awaitsErasure(list.Segment) {
-			x.put(list.Segment, list.Gone.First()) // the new list includes the rest of the current one
+			x.put(list.Segment, list.Offsets.First()) // the new list includes the rest of the current one
 		}
 	}
 }
 
 // newestExpired returns the offset of the newest event that an expiry has deleted in any topic, or 0.
 func (l *removalView) newestExpired() (offset uint64) {
-	for i := range l.Losses {
-		offset = max(offset, l.Losses[i].Expired)
+	for i := range l.Topics {
+		offset = max(offset, l.Topics[i].ExpiredUpTo)
 	}
 	return offset
 }
@@ -151,7 +153,7 @@ func (l *removalView) firstRetained(spec *event.ReadSpec) uint64 {
 	if spec.Scope == event.ScopeAll {
 		return l.Offset
 	}
-	if expired := l.forTopic(spec.Topic).Expired; expired > 0 {
+	if expired := l.forTopic(spec.Topic).ExpiredUpTo; expired > 0 {
 		return max(l.Offset, expired+1)
 	}
 	return l.Offset
@@ -163,23 +165,23 @@ func (l *removalView) missedUpTo(spec *event.ReadSpec, offset uint64) (upTo uint
 	if string(spec.Topic) == event.Outbox {
 		return 0
 	}
-	missed := func(loss event.Loss) (upTo uint64) {
-		if offset < l.Offset && loss.Offset >= offset && loss.Offset > loss.Expired {
+	missed := func(loss event.TopicRemoval) (upTo uint64) {
+		if offset < l.Offset && loss.Offset >= offset && loss.Offset > loss.ExpiredUpTo {
 			upTo = l.Offset - 1
 		}
-		if loss.Expired >= offset && loss.Expiry > spec.Needs.Accepted {
-			upTo = max(upTo, loss.Expired, max(l.Offset, 1)-1)
+		if loss.ExpiredUpTo >= offset && loss.Expiry > spec.Requirements.AcceptedExpiry {
+			upTo = max(upTo, loss.ExpiredUpTo, max(l.Offset, 1)-1)
 		}
 		return upTo
 	}
 	if spec.Scope != event.ScopeAll {
 		return missed(l.forTopic(spec.Topic))
 	}
-	if len(spec.Needs.Topics) == 0 && offset < l.Offset {
+	if len(spec.Requirements.Topics) == 0 && offset < l.Offset {
 		return l.Offset - 1
 	}
-	for _, loss := range l.Losses {
-		if at := missed(loss); at > upTo && spec.Needs.Includes(loss.Topic) {
+	for _, loss := range l.Topics {
+		if at := missed(loss); at > upTo && spec.Requirements.Includes(loss.Topic) {
 			upTo = at
 		}
 	}
@@ -189,8 +191,8 @@ func (l *removalView) missedUpTo(spec *event.ReadSpec, offset uint64) (upTo uint
 // expiredInFiles counts a topic's expired events that are still in the segment files. The caller must hold the read
 // lock (see acquire).
 func (s *store) expiredInFiles(l *removalView, topic []byte) (n uint64, err error) {
-	expired := l.forTopic(topic).Expired
-	for i := 0; err == nil && i < len(l.hidden) && l.hidden[i].Gone.First() <= expired; i++ {
+	expired := l.forTopic(topic).ExpiredUpTo
+	for i := 0; err == nil && i < len(l.hidden) && l.hidden[i].Offsets.First() <= expired; i++ {
 		err = s.ix.EachTopic(l.hidden[i].Segment, func(name []byte, events uint64) {
 			if slices.Equal(name, topic) {
 				n += events
@@ -200,28 +202,28 @@ func (s *store) expiredInFiles(l *removalView, topic []byte) (n uint64, err erro
 	return n, err
 }
 
-// hiddenShare caches whether a quarter of the event bytes in a segment's file are removed.
-type hiddenShare struct {
+// hiddenFraction caches whether a quarter of the event bytes in a segment's file are removed.
+type hiddenFraction struct {
 	generation, removal uint64 // the file and the list that were measured
 	quarter             bool
 }
 
 // hidesQuarter reports whether at least a quarter of the event bytes in a segment's file are removed. A rewrite then
 // copies at most three bytes for each that it frees, however much the topics' events differ in size.
-func (k *maintainer) hidesQuarter(m *index.SegmentSummary, list *event.List) bool {
+func (k *maintainer) hidesQuarter(m *index.SegmentSummary, list *event.RemovalList) bool {
 	removal := k.s.removed.load().newestFor(m.Segment)
-	if known := k.shares[m.Segment]; known.generation == m.Generation && known.removal == removal {
+	if known := k.hiddenFractions[m.Segment]; known.generation == m.Generation && known.removal == removal {
 		return known.quarter
 	}
 	var topics []string
 	var hidden, all int64
-	err := k.s.TopicsIn(&Portion{Segment: m.Segment}, func(topic []byte, _ uint64) { topics = append(topics, string(topic)) })
+	err := k.s.TopicsIn(&SegmentStats{Segment: m.Segment}, func(topic []byte, _ uint64) { topics = append(topics, string(topic)) })
 	for i := 0; err == nil && i < len(topics) && !k.stopped(); i++ {
 		err = k.s.eachInTopic([]byte(topics[i]), m.FirstOffset, func(p index.Posting) bool {
 			if p.Offset > m.LastOffset {
 				return false
 			}
-			if all += int64(p.Loc.Size); list.Gone.Has(p.Offset) {
+			if all += int64(p.Loc.Size); list.Offsets.Has(p.Offset) {
 				hidden += int64(p.Loc.Size)
 			}
 			return true
@@ -231,6 +233,6 @@ func (k *maintainer) hidesQuarter(m *index.SegmentSummary, list *event.List) boo
 		return false // measure it again in the next pass
 	}
 	quarter := hidden > 0 && 4*hidden >= all
-	k.shares[m.Segment] = hiddenShare{m.Generation, removal, quarter}
+	k.hiddenFractions[m.Segment] = hiddenFraction{m.Generation, removal, quarter}
 	return quarter
 }

@@ -30,15 +30,15 @@ const (
 type Source interface {
 	// Fetch streams a sealed segment's file in order, from an offset to the end. It stops and returns the error if the
 	// callback fails.
-	Fetch(ctx context.Context, file string, from int64, take func([]byte) error) error
+	Fetch(ctx context.Context, file string, from int64, onChunk func([]byte) error) error
 }
 
-// Pace is a rate limiter. It delays the transfer or verification of the given number of bytes, so that background work
+// RateLimiter is a rate limiter. It delays the transfer or verification of the given number of bytes, so that background work
 // does not disturb clients. A nil Pace never delays.
-type Pace func(ctx context.Context, bytes int) error
+type RateLimiter func(ctx context.Context, bytes int) error
 
 // wait blocks until the limiter allows the given number of bytes. It fails if ctx is done.
-func (p Pace) wait(ctx context.Context, bytes int) error {
+func (p RateLimiter) wait(ctx context.Context, bytes int) error {
 	if err := ctx.Err(); err != nil || p == nil {
 		return err
 	}
@@ -52,7 +52,7 @@ type FetchOptions struct {
 	Manifest Manifest
 	// Sources are tried in order for each segment, until one provides an intact copy.
 	Sources []Source
-	Pace    Pace
+	Limiter RateLimiter
 }
 
 // Fetch downloads the segments of a manifest that the shard's log lacks into the incoming directory. It runs while the
@@ -111,7 +111,7 @@ func (f *FetchOptions) logOptions(dir string) seglog.Options {
 }
 
 // hasSegment reports whether dir contains a sealed segment with the same entries as p, possibly of another generation.
-func (f *FetchOptions) hasSegment(dir string, p *Piece) bool {
+func (f *FetchOptions) hasSegment(dir string, p *SealedSegment) bool {
 	s, err := seglog.Describe(f.logOptions(dir), p.First)
 	return err == nil && f.isAcceptableCopy(p, s)
 }
@@ -119,7 +119,7 @@ func (f *FetchOptions) hasSegment(dir string, p *Piece) bool {
 // isAcceptableCopy reports whether the file s is an acceptable copy of the manifest's segment p: it covers the same
 // entries, possibly in another generation. The removal record for that generation must be covered by the manifest, so
 // that events are never missing without the events that supersede them. Any outstanding compaction is repeated locally.
-func (f *FetchOptions) isAcceptableCopy(p *Piece, s seglog.Segment) bool {
+func (f *FetchOptions) isAcceptableCopy(p *SealedSegment, s seglog.Segment) bool {
 	if s.Generation == p.Generation {
 		return s.Last == p.Last && s.Digest == p.Digest
 	}
@@ -127,7 +127,7 @@ func (f *FetchOptions) isAcceptableCopy(p *Piece, s seglog.Segment) bool {
 }
 
 // fetchSegment downloads a segment into the directory in, trying each source until one succeeds.
-func (f *FetchOptions) fetchSegment(ctx context.Context, in string, p *Piece) (err error) {
+func (f *FetchOptions) fetchSegment(ctx context.Context, in string, p *SealedSegment) (err error) {
 	name := seglog.Name(p.First)
 	if err := f.FS.Remove(filepath.Join(in, name)); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return diskError(err, in) // it was of another generation, or corrupt
@@ -143,7 +143,7 @@ func (f *FetchOptions) fetchSegment(ctx context.Context, in string, p *Piece) (e
 
 // fetchFrom fetches a segment from one source, resuming an interrupted attempt, and renames the file once it is
 // verified.
-func (f *FetchOptions) fetchFrom(ctx context.Context, src Source, in string, p *Piece) (err error) {
+func (f *FetchOptions) fetchFrom(ctx context.Context, src Source, in string, p *SealedSegment) (err error) {
 	name := seglog.Name(p.First)
 	for range maxFetchAttempts {
 		if err = f.transfer(ctx, src, in, p); err != nil {
@@ -159,7 +159,7 @@ func (f *FetchOptions) fetchFrom(ctx context.Context, src Source, in string, p *
 			return errs.New(errs.Corrupt, "fetched segment %s differs from the leader's; one copy is corrupt despite valid checksums", name)
 		}
 		if err == nil {
-			f.uncache(filepath.Join(in, name+partExt))
+			f.dropCache(filepath.Join(in, name+partExt))
 			if err := f.fetchTable(ctx, src, in, p); err != nil {
 				return err
 			}
@@ -175,18 +175,18 @@ func (f *FetchOptions) fetchFrom(ctx context.Context, src Source, in string, p *
 	return err
 }
 
-// uncache evicts a stored and verified segment from the page cache, so that a long catch-up does not displace the data
+// dropCache evicts a stored and verified segment from the page cache, so that a long catch-up does not displace the data
 // that clients read.
-func (f *FetchOptions) uncache(path string) {
+func (f *FetchOptions) dropCache(path string) {
 	if file, err := f.FS.Open(path); err == nil {
-		vfs.Uncache(file)
+		vfs.DropCache(file)
 		_ = file.Close()
 	}
 }
 
 // fetchTable fetches a segment's index table if there is one. The table saves the next open from reading the segment,
 // and is verified then. Only a full disk and a canceled ctx are errors.
-func (f *FetchOptions) fetchTable(ctx context.Context, src Source, in string, p *Piece) error {
+func (f *FetchOptions) fetchTable(ctx context.Context, src Source, in string, p *SealedSegment) error {
 	name := filepath.Base(IndexFile("", p.First))
 	path := filepath.Join(in, name)
 	if err := f.FS.Remove(path); err != nil && !errors.Is(err, fs.ErrNotExist) {
@@ -196,7 +196,7 @@ func (f *FetchOptions) fetchTable(ctx context.Context, src Source, in string, p 
 	if err != nil {
 		return diskError(err, path)
 	}
-	w := &incomingFile{ctx: ctx, pace: f.Pace, file: file, path: path, size: max(p.Bytes, maxTableBytes)}
+	w := &incomingFile{ctx: ctx, limiter: f.Limiter, file: file, path: path, size: max(p.Bytes, maxTableBytes)}
 	err = errors.Join(src.Fetch(ctx, name, 0, w.write), w.end())
 	if err == nil {
 		return nil
@@ -213,7 +213,7 @@ var errHeaderComplete = errors.New("enough")
 
 // transfer downloads a segment into a partial file in dir. If an earlier attempt left a copy of the same
 // file, it resumes after that copy's intact prefix.
-func (f *FetchOptions) transfer(ctx context.Context, src Source, dir string, p *Piece) error {
+func (f *FetchOptions) transfer(ctx context.Context, src Source, dir string, p *SealedSegment) error {
 	name := seglog.Name(p.First)
 	page, err := f.fetchHeader(ctx, src, name)
 	if err != nil {
@@ -227,7 +227,7 @@ func (f *FetchOptions) transfer(ctx context.Context, src Source, dir string, p *
 	if err != nil {
 		return err
 	}
-	w.ctx, w.pace, w.size = ctx, f.Pace, size
+	w.ctx, w.limiter, w.size = ctx, f.Limiter, size
 	if err = w.rewrite(intact); err == nil {
 		err = src.Fetch(ctx, name, w.at, w.write)
 	}
@@ -254,7 +254,7 @@ func (f *FetchOptions) fetchHeader(ctx context.Context, src Source, name string)
 
 // resume opens or creates a segment's partial file and truncates it to its intact prefix, whose length it returns. page
 // is the source file's header; if the partial file has a different one, nothing is kept.
-func (f *FetchOptions) resume(dir string, p *Piece, page []byte) (w *incomingFile, intact int64, err error) {
+func (f *FetchOptions) resume(dir string, p *SealedSegment, page []byte) (w *incomingFile, intact int64, err error) {
 	name := seglog.Name(p.First) + partExt
 	path := filepath.Join(dir, name)
 	file, err := f.FS.Open(path)
@@ -282,7 +282,7 @@ func (f *FetchOptions) resume(dir string, p *Piece, page []byte) (w *incomingFil
 // incomingFile is a file that is being downloaded from another replica.
 type incomingFile struct {
 	ctx       context.Context // of one transfer
-	pace      Pace
+	limiter   RateLimiter
 	file      vfs.File
 	path      string
 	at        int64 // bytes written so far
@@ -295,7 +295,7 @@ func (w *incomingFile) write(b []byte) error {
 	if w.at+int64(len(b)) > w.size {
 		return errs.New(errs.Corrupt, "received more than the expected %d bytes of %s", w.size, w.path)
 	}
-	if err := w.pace.wait(w.ctx, len(b)); err != nil {
+	if err := w.limiter.wait(w.ctx, len(b)); err != nil {
 		return err
 	}
 	if _, err := w.file.WriteAt(b, w.at); err != nil {
@@ -307,7 +307,7 @@ func (w *incomingFile) write(b []byte) error {
 	}
 	due := w.unflushed
 	w.unflushed = 0
-	return diskError(vfs.Push(w.file, w.at-due, due), w.path)
+	return diskError(vfs.StartWriteback(w.file, w.at-due, due), w.path)
 }
 
 // rewrite writes the first to bytes of the file again. The previous transfer may have failed to sync them, in which
@@ -343,14 +343,14 @@ func diskError(err error, path string) error {
 	return errs.New(errs.Unavailable, "store %s from a peer: %w", path, err)
 }
 
-// Pieces lists the shard's sealed segments, for a peer that compares or repairs its own.
-func (s *store) Pieces() []Piece { return describeSealed(s.Segments()) }
+// SealedSegments lists the shard's sealed segments, for a peer that compares or repairs its own.
+func (s *store) SealedSegments() []SealedSegment { return describeSealed(s.Segments()) }
 
 // describeSealed returns the descriptions of the sealed segments among segs.
-func describeSealed(segs []seglog.Segment) (all []Piece) {
+func describeSealed(segs []seglog.Segment) (all []SealedSegment) {
 	for _, seg := range segs {
 		if seg.Sealed {
-			all = append(all, pieceOf(seg))
+			all = append(all, sealedSegmentOf(seg))
 		}
 	}
 	return all

@@ -35,7 +35,7 @@ func BenchmarkFetch(b *testing.B) {
 	if err := l.Seal(1); err != nil {
 		b.Fatal(err)
 	}
-	m := Manifest{Shard: 1, Segments: []Piece{pieceOf(l.Segments()[0])}}
+	m := Manifest{Shard: 1, Segments: []SealedSegment{sealedSegmentOf(l.Segments()[0])}}
 	if err := l.Close(); err != nil {
 		b.Fatal(err)
 	}

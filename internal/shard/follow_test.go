@@ -17,16 +17,16 @@ import (
 
 // follower reads in the background and records the IDs that it receives and when it becomes live.
 type follower struct {
-	reader event.Reader
-	ids    []string
-	lives  int
-	live   chan struct{} // closed when it becomes live
-	err    error
-	done   chan struct{}
+	reader    event.Reader
+	ids       []string
+	liveCount int
+	live      chan struct{} // closed when it becomes live
+	err       error
+	done      chan struct{}
 }
 
 // follow starts a reader that stops after n events or on an error.
-func (r *rig) follow(ctx context.Context, spec event.ReadSpec, n int) *follower {
+func (r *fixture) follow(ctx context.Context, spec event.ReadSpec, n int) *follower {
 	r.t.Helper()
 	spec.Follow = true
 	reader, err := r.s.Read(ctx, spec)
@@ -37,13 +37,13 @@ func (r *rig) follow(ctx context.Context, spec event.ReadSpec, n int) *follower 
 	go func() {
 		defer close(f.done)
 		defer reader.Close()
-		for n == 0 || len(f.ids) < n || f.lives == 0 {
+		for n == 0 || len(f.ids) < n || f.liveCount == 0 {
 			b, err := reader.Next(ctx)
 			if f.err = err; err != nil {
 				return
 			}
 			if f.ids = append(f.ids, idsOf(r.t, b.Events)...); b.Live {
-				if f.lives++; f.lives == 1 {
+				if f.liveCount++; f.liveCount == 1 {
 					close(f.live)
 				}
 			}
@@ -63,10 +63,10 @@ func (f *follower) wait(t fataler) {
 }
 
 // If a type gains an alias during a following read, events with that alias match from then on.
-func TestFollowersLearnNamesOfTypes(t *testing.T) {
-	r := newRig(t)
+func TestFollowPicksUpTypeAliases(t *testing.T) {
+	r := newFixture(t)
 	var declared atomic.Bool
-	r.o.Names = func(_ []byte, types [][]byte) [][]byte {
+	r.o.TypeAliases = func(_ []byte, types [][]byte) [][]byte {
 		if !declared.Load() {
 			return types
 		}
@@ -91,10 +91,10 @@ func TestFollowersLearnNamesOfTypes(t *testing.T) {
 	}
 }
 
-// TestFollowWithoutGapOrRepeat has many readers of every scope catch up and follow, while appends roll and seal
+// TestFollowWithoutGapsOrDuplicates has many readers of every scope catch up and follow, while appends roll and seal
 // segments.
-func TestFollowWithoutGapOrRepeat(t *testing.T) {
-	r := newRig(t).open()
+func TestFollowWithoutGapsOrDuplicates(t *testing.T) {
+	r := newFixture(t).open()
 	defer r.close()
 	const before, during, writers = 60, 60, 3
 	for i := range before {
@@ -135,15 +135,15 @@ func TestFollowWithoutGapOrRepeat(t *testing.T) {
 	for n, f := range followers {
 		f.wait(t)
 		want := [][]string{all, all, stream("1"), stream("2")}[n%4]
-		if f.err != nil || f.lives != 1 || !slices.Equal(f.ids, want) {
-			t.Errorf("follower %d: %v, became live %d times\ngot  %v\nwant %v", n, f.err, f.lives, f.ids, want)
+		if f.err != nil || f.liveCount != 1 || !slices.Equal(f.ids, want) {
+			t.Errorf("follower %d: %v, became live %d times\ngot  %v\nwant %v", n, f.err, f.liveCount, f.ids, want)
 		}
 	}
 }
 
 // TestFollowFromTheEnd checks that a reader becomes live before any append, and receives only later events.
 func TestFollowFromTheEnd(t *testing.T) {
-	r := newRig(t).open()
+	r := newFixture(t).open()
 	defer r.close()
 	r.mustAppend(one("a", "1", event.Expect{}, "old"))
 	f := r.follow(t.Context(), event.ReadSpec{Scope: event.ScopeAll, From: event.Point{Kind: event.End}}, 2)
@@ -158,14 +158,14 @@ func TestFollowFromTheEnd(t *testing.T) {
 // starts on an empty shard, at a revision that does not exist yet.
 func TestSlowFollower(t *testing.T) {
 	for _, scope := range []event.Scope{event.ScopeStream, event.ScopeTopic, event.ScopeAll} {
-		r := newRig(t).open()
+		r := newFixture(t).open()
 		r.s.tail.limit = 2 << 10
 		reader, err := r.s.Read(t.Context(), event.ReadSpec{Scope: scope, Topic: []byte("a"), Key: []byte("1"), Follow: true})
 		if err != nil {
 			t.Fatal(err)
 		}
 		var got, want []string
-		take := func(until string) {
+		onChunk := func(until string) {
 			t.Helper()
 			for len(got) == 0 || got[len(got)-1] != until {
 				b, err := reader.Next(t.Context())
@@ -177,7 +177,7 @@ func TestSlowFollower(t *testing.T) {
 				}
 			}
 		}
-		take("live")
+		onChunk("live")
 		for round := range 3 {
 			last := ""
 			for i := range 1 + 60*(round%2) { // one event at the tail, then more than the tail holds
@@ -185,7 +185,7 @@ func TestSlowFollower(t *testing.T) {
 				r.mustAppend(one("a", "1", event.Expect{}, last))
 				want = append(want, last)
 			}
-			take(last)
+			onChunk(last)
 		}
 		if !slices.Equal(got, want) {
 			t.Errorf("scope %d:\ngot  %v\nwant %v", scope, got, want)
@@ -197,7 +197,7 @@ func TestSlowFollower(t *testing.T) {
 
 // TestCloseEndsFollowers checks that Close fails both waiting and new reads with an explanatory error.
 func TestCloseEndsFollowers(t *testing.T) {
-	r := newRig(t).open()
+	r := newFixture(t).open()
 	r.mustAppend(one("a", "1", event.Expect{}, "1"))
 	var followers []*follower
 	for range 20 {
@@ -219,7 +219,7 @@ func TestCloseEndsFollowers(t *testing.T) {
 	wantCode(t, err, errs.NoLeader)
 	_, _, err = s.Streams([]byte("a"), nil, nil, false, 1)
 	wantCode(t, err, errs.NoLeader)
-	if ready, why := s.Ready(); ready || len(why) == 0 {
+	if ready, reason := s.Ready(); ready || len(reason) == 0 {
 		t.Fatal("a closed shard reports that it is ready")
 	}
 }
@@ -228,7 +228,7 @@ func TestCloseEndsFollowers(t *testing.T) {
 // used after it is closed.
 func TestCloseDuringRequests(t *testing.T) {
 	for range 5 {
-		r := newRig(t).open()
+		r := newFixture(t).open()
 		r.fill("old", 2)
 		var group sync.WaitGroup
 		for n := range 6 {
@@ -264,7 +264,7 @@ func TestCloseDuringRequests(t *testing.T) {
 
 // TestTailReadsNoDisk checks that a reader at the tail never reads the disk.
 func TestTailReadsNoDisk(t *testing.T) {
-	r := newRig(t)
+	r := newFixture(t)
 	r.o.Limits.SegmentBytes = 1 << 20 // avoid sealing, whose reads would be counted
 	r.open()
 	defer r.close()
@@ -300,7 +300,7 @@ func TestFollowAfterAFullBatch(t *testing.T) {
 		"filter": {Scope: event.ScopeAll, Types: [][]byte{[]byte("Happened")}},
 	} {
 		t.Run(name, func(t *testing.T) {
-			r := newRig(t)
+			r := newFixture(t)
 			r.o.Limits.SegmentBytes = 1 << 20
 			r.open()
 			defer r.close()

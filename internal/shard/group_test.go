@@ -32,20 +32,20 @@ type group struct {
 
 // member is one replica. Its disk survives restarts.
 type member struct {
-	id      uint64
-	disk    *crashfs.FS
-	faults  *faultfs.FS
-	mem     *vfs.MemFS // holds the index and the per-segment tables
-	ix      *index.Index
-	s       *Stepped // nil while it is down
-	pending []*replica.Write
-	offer   *Manifest
-	deaf    bool // it receives no messages
-	lazy    bool // it seals nothing
+	id        uint64
+	disk      *crashfs.FS
+	faults    *faultfs.FS
+	mem       *vfs.MemFS // holds the index and the per-segment tables
+	ix        *index.Index
+	s         *Stepped // nil while it is down
+	pending   []*replica.Write
+	offer     *Manifest
+	isolated  bool // it receives no messages
+	noSealing bool // it seals nothing
 }
 
 func newGroup(t *testing.T, n int) *group {
-	g := &group{t: t, now: rigStart}
+	g := &group{t: t, now: fixtureStart}
 	for i := range n {
 		g.voters = append(g.voters, uint64(i+1))
 	}
@@ -73,7 +73,7 @@ func (g *group) config(m *member) Config {
 	l := smallLimits()
 	l.SegmentBytes, l.EntryBytes = 4<<10, 1<<10
 	return Config{
-		Number: 1, Cluster: "test", Replica: m.id, Limits: l, NewHistory: func() uint64 { return 7 }, Behind: 2,
+		Number: 1, Cluster: "test", Replica: m.id, Limits: l, NewHistory: func() uint64 { return 7 }, CatchUpSegments: 2,
 		Logger: slog.New(slog.DiscardHandler), Shared: g.shared,
 	}
 }
@@ -126,17 +126,17 @@ func (g *group) round(tick bool) {
 		}
 		g.step(m)
 		g.step(m)
-		if m.lazy {
+		if m.noSealing {
 			continue
 		}
-		if err := errors.Join(m.s.Prepare(), m.s.Seal()); err != nil {
+		if err := errors.Join(m.s.Preallocate(), m.s.Seal()); err != nil {
 			g.t.Fatal(err)
 		}
 	}
 	ms := g.net
 	g.net = nil
 	for _, msg := range ms {
-		if to := g.member(msg.GetTo()); to != nil && to.s != nil && !to.deaf {
+		if to := g.member(msg.GetTo()); to != nil && to.s != nil && !to.isolated {
 			to.s.Receive(msg)
 			g.step(to)
 		}
@@ -159,7 +159,7 @@ func (g *group) step(m *member) {
 		g.t.Fatalf("member %d stopped: %v", m.id, err)
 	}
 	g.net = append(g.net, messages...)
-	if o := m.s.Offer(); o != nil {
+	if o := m.s.TakeOffer(); o != nil {
 		m.offer = o
 	}
 	if err := m.s.Store(writes); err != nil {
@@ -187,7 +187,7 @@ func (g *group) until(what string, holds func() bool) {
 
 func (g *group) leader() *member {
 	for _, m := range g.members {
-		if m.s != nil && !m.deaf && m.s.Status().Serving {
+		if m.s != nil && !m.isolated && m.s.Status().Serving {
 			return m
 		}
 	}
@@ -234,7 +234,7 @@ func (g *group) append() {
 func (g *group) inSync() bool {
 	var want uint64
 	for _, m := range g.members {
-		if m.s == nil || m.deaf {
+		if m.s == nil || m.isolated {
 			continue
 		}
 		s := m.s.Status()
@@ -279,13 +279,13 @@ func (g *group) mustBeInSync() {
 
 // source serves a member's files in small chunks. change may corrupt a chunk or abort the transfer.
 type source struct {
-	m      *member
-	change func(at int64, piece []byte) error
-	asked  int
+	m        *member
+	change   func(at int64, piece []byte) error
+	requests int
 }
 
-func (s *source) Fetch(_ context.Context, name string, from int64, take func([]byte) error) error {
-	s.asked++
+func (s *source) Fetch(_ context.Context, name string, from int64, onChunk func([]byte) error) error {
+	s.requests++
 	f, err := OpenSegment(s.m.disk, "data", 1, name)
 	if err != nil {
 		return err
@@ -300,7 +300,7 @@ func (s *source) Fetch(_ context.Context, name string, from int64, take func([]b
 					return err
 				}
 			}
-			if err := take(b[:n]); err != nil {
+			if err := onChunk(b[:n]); err != nil {
 				return err
 			}
 		}
@@ -330,9 +330,9 @@ func (g *group) lag(segments int) *member {
 	if g.leader() == slow {
 		slow = g.members[0]
 	}
-	slow.deaf = true
+	slow.isolated = true
 	g.fill(segments)
-	slow.deaf = false
+	slow.isolated = false
 	g.until("an offer", func() bool { return slow.offer != nil })
 	return slow
 }

@@ -14,7 +14,7 @@ import (
 // TestRejectedPositionReportsKeptOffset reads from positions beyond a fork. The error must report the last shared
 // offset, so that a reader can resume there.
 func TestRejectedPositionReportsKeptOffset(t *testing.T) {
-	r := newRig(t)
+	r := newFixture(t)
 	r.o.Lineage = &Lineage{}
 	r.open().mustServe()
 	defer r.close()
@@ -36,13 +36,13 @@ func TestRejectedPositionReportsKeptOffset(t *testing.T) {
 	}
 }
 
-// TestWindowIsWidenedAfterARecovery checks that IDs from before a fork are known for one more window, however long ago
+// TestDedupWindowIsWidenedAfterRecovery checks that IDs from before a fork are known for one more window, however long ago
 // they were written.
-func TestWindowIsWidenedAfterARecovery(t *testing.T) {
+func TestDedupWindowIsWidenedAfterRecovery(t *testing.T) {
 	const window = time.Hour
-	forked := rigStart.Add(100 * time.Hour)
+	forked := fixtureStart.Add(100 * time.Hour)
 	l := &Lineage{}
-	l.Set(9, []Fork{{History: 6, Offset: 1}, {History: 7, Offset: 2, Recorded: rigStart.UnixNano(), Forked: forked.UnixNano()}})
+	l.Set(9, []Fork{{History: 6, Offset: 1}, {History: 7, Offset: 2, Recorded: fixtureStart.UnixNano(), Forked: forked.UnixNano()}})
 	for after, want := range map[time.Duration]time.Duration{0: 101 * time.Hour, window / 2: 101*time.Hour + window/2, window: window} {
 		if got := l.widen(window, forked.Add(after).UnixNano()); got != want {
 			t.Errorf("%s after the recovery, the window is %s, want %s", after, got, want)
@@ -52,7 +52,7 @@ func TestWindowIsWidenedAfterARecovery(t *testing.T) {
 
 // TestEffectIsNotRecordedBeforeItsCause submits commits together, some of whose causes come from a clock that is ahead.
 func TestEffectIsNotRecordedBeforeItsCause(t *testing.T) {
-	r := newRig(t).open().mustServe()
+	r := newFixture(t).open().mustServe()
 	defer r.close()
 	causes := []time.Duration{-time.Second, time.Second, 0, 24 * time.Hour}
 	want := []time.Duration{0, time.Second, time.Second, time.Second} // a clock jump does not spread
@@ -60,7 +60,7 @@ func TestEffectIsNotRecordedBeforeItsCause(t *testing.T) {
 	done := make(chan error, len(causes))
 	for i, d := range causes {
 		c := one("a", strconv.Itoa(i), event.Expect{}, "id")
-		c.NotBefore = rigStart.Add(d).UnixNano()
+		c.NotBefore = fixtureStart.Add(d).UnixNano()
 		calls = append(calls, &event.Call{Commit: c, Done: func(c *event.Call) { done <- c.Err }})
 	}
 	r.s.Submit(calls)
@@ -75,8 +75,8 @@ func TestEffectIsNotRecordedBeforeItsCause(t *testing.T) {
 	}
 	for i, recorded := range events {
 		var v eventwire.View
-		if err := eventwire.ViewRecorded(recorded, &v); err != nil || v.Recorded != rigStart.Add(want[i]).UnixNano() {
-			t.Errorf("event %d was recorded %s after the start, want %s: %v", i, time.Unix(0, v.Recorded).Sub(rigStart), want[i], err)
+		if err := eventwire.ViewRecorded(recorded, &v); err != nil || v.Recorded != fixtureStart.Add(want[i]).UnixNano() {
+			t.Errorf("event %d was recorded %s after the start, want %s: %v", i, time.Unix(0, v.Recorded).Sub(fixtureStart), want[i], err)
 		}
 	}
 }

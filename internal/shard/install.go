@@ -21,7 +21,7 @@ import (
 // the target state, and any open of the directory completes the installation first. Every step is idempotent, and the
 // intent file is deleted last. Its format is:
 //
-//	crc32c of the rest u32 | doubt u64 | manifest
+//	crc32c of the rest u32 | lost index u64 | manifest
 const intentName = "install"
 
 // Install replaces the log of a closed shard with the previously fetched segments of a manifest. It returns false and
@@ -38,17 +38,17 @@ func Install(cfg Config, fsys vfs.FS, dir string, m Manifest) (bool, error) {
 	if err := finishInstall(cfg, fsys, dir); err != nil {
 		return false, err
 	}
-	held, doubt, err := logCovers(cfg, fsys, dir, m)
+	held, lost, err := logCovers(cfg, fsys, dir, m)
 	if err != nil || held {
 		return false, err
 	}
-	return true, install(cfg, fsys, dir, m, doubt)
+	return true, install(cfg, fsys, dir, m, lost)
 }
 
 // install replaces the log in dir with a manifest's segments, whatever it contains. Each segment must be in the log or
-// already fetched. doubt is the highest entry index that the replica may have acknowledged and lost, or 0; the new log
+// already fetched. lost is the highest entry index that the replica may have acknowledged and lost, or 0; the new log
 // keeps it.
-func install(cfg Config, fsys vfs.FS, dir string, m Manifest, doubt uint64) error {
+func install(cfg Config, fsys vfs.FS, dir string, m Manifest, lost uint64) error {
 	f := FetchOptions{FS: fsys, Dir: dir, Manifest: m}
 	in := filepath.Join(dir, incomingDir)
 	kept, fetched := map[string]bool{}, []string{}
@@ -66,21 +66,21 @@ func install(cfg Config, fsys vfs.FS, dir string, m Manifest, doubt uint64) erro
 	if err := changeTables(fsys, dir, kept, fetched); err != nil {
 		return err
 	}
-	if err := writeIntent(fsys, dir, doubt, m); err != nil {
+	if err := writeIntent(fsys, dir, lost, m); err != nil {
 		return err
 	}
 	return finishInstall(cfg, fsys, dir)
 }
 
 // logCovers reports as held whether the log in dir already contains the manifest's last entry, since it may have grown
-// after the offer. doubt is the highest entry index that the replica may have acknowledged and lost, or 0.
-func logCovers(cfg Config, fsys vfs.FS, dir string, m Manifest) (held bool, doubt uint64, err error) {
+// after the offer. lost is the highest entry index that the replica may have acknowledged and lost, or 0.
+func logCovers(cfg Config, fsys vfs.FS, dir string, m Manifest) (held bool, lost uint64, err error) {
 	disk, err := replica.OpenDisk(logOptions(cfg, fsys, dir, nil), nil)
 	if err != nil {
 		return false, 0, err
 	}
-	held, doubt = disk.Holds(m.Index, m.Term), disk.RestrictionIndex()
-	return held, doubt, disk.Close()
+	held, lost = disk.HasEntry(m.Index, m.Term), disk.RestrictionIndex()
+	return held, lost, disk.Close()
 }
 
 // changeTables deletes the index tables in dir except those named in kept, and moves those named in fetched there from
@@ -109,8 +109,8 @@ func changeTables(fsys vfs.FS, dir string, kept map[string]bool, fetched []strin
 }
 
 // writeIntent atomically creates the intent file, which commits the directory to installing m; see intentName.
-func writeIntent(fsys vfs.FS, dir string, doubt uint64, m Manifest) error {
-	b := binary.LittleEndian.AppendUint64(make([]byte, 4), doubt)
+func writeIntent(fsys vfs.FS, dir string, lost uint64, m Manifest) error {
+	b := binary.LittleEndian.AppendUint64(make([]byte, 4), lost)
 	b = append(b, m.Encode()...)
 	binary.LittleEndian.PutUint32(b, crc32.Checksum(b[4:], castagnoli))
 	path := filepath.Join(dir, intentName)
@@ -118,7 +118,7 @@ func writeIntent(fsys vfs.FS, dir string, doubt uint64, m Manifest) error {
 }
 
 // readIntent returns the contents of the intent file in dir. found is false if no installation is in progress.
-func readIntent(fsys vfs.FS, dir string) (doubt uint64, m Manifest, found bool, err error) {
+func readIntent(fsys vfs.FS, dir string) (lost uint64, m Manifest, found bool, err error) {
 	path := filepath.Join(dir, intentName)
 	f, err := fsys.Open(path)
 	if errors.Is(err, fs.ErrNotExist) {
@@ -137,7 +137,7 @@ func readIntent(fsys vfs.FS, dir string) (doubt uint64, m Manifest, found bool, 
 		return 0, m, false, diskError(err, path)
 	}
 	if len(b) < 12 || binary.LittleEndian.Uint32(b) != crc32.Checksum(b[4:], castagnoli) {
-		return 0, m, false, errs.New(errs.Corrupt, "%s is corrupt, so the interrupted installation of segments from another replica cannot be completed; %s", path, replica.Remedy).With("file", path).With("offset", "0")
+		return 0, m, false, errs.New(errs.Corrupt, "%s is corrupt, so the interrupted installation of segments from another replica cannot be completed; %s", path, replica.LostStateRemedy).With("file", path).With("offset", "0")
 	}
 	m, err = DecodeManifest(b[12:])
 	return binary.LittleEndian.Uint64(b[4:]), m, err == nil, err
@@ -154,7 +154,7 @@ func Installing(fsys vfs.FS, dir string) (intentPath string, ok bool) {
 // finishInstall completes the installation described by the intent file, if there is one. It must run before anything
 // else opens the directory.
 func finishInstall(cfg Config, fsys vfs.FS, dir string) error {
-	doubt, m, found, err := readIntent(fsys, dir)
+	lost, m, found, err := readIntent(fsys, dir)
 	if err != nil {
 		return err
 	}
@@ -163,7 +163,7 @@ func finishInstall(cfg Config, fsys vfs.FS, dir string) error {
 		return dropObsoleteFetches(logOptions(cfg, fsys, dir, nil))
 	}
 	err = replica.Install(logOptions(cfg, fsys, dir, nil), replica.Installation{
-		Assembly: seglog.Assembly{Segments: m.firsts(), From: in, Index: m.Index, Term: m.Term, Doubt: doubt, Idle: m.Index == 0},
+		Assembly: seglog.Assembly{Segments: m.firstIndexes(), From: in, Index: m.Index, Term: m.Term, MaxLostIndex: lost, Idle: m.Index == 0},
 		Conf:     m.Conf, ConfIndex: m.ConfIndex,
 	})
 	if err != nil {
@@ -195,7 +195,7 @@ func dropObsoleteFetches(log seglog.Options) error {
 		}
 		fetched := log
 		fetched.Dir = in
-		if theirs, err := seglog.Describe(fetched, first); err == nil && theirs.Generation > own.Generation {
+		if remote, err := seglog.Describe(fetched, first); err == nil && remote.Generation > own.Generation {
 			continue // the fetched copy is of a newer generation
 		}
 		if err := log.FS.Remove(filepath.Join(in, name)); err != nil {

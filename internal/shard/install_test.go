@@ -49,9 +49,9 @@ func TestCatchUpBySegments(t *testing.T) {
 	}
 	g.leader().s.ReportSnapshot(slow.id, true)
 	g.mustBeInSync()
-	asked := src.asked
+	requested := src.requests
 	slow.offer = &Manifest{}
-	if err := Fetch(t.Context(), g.fetching(slow, src)); err != nil || src.asked != asked {
+	if err := Fetch(t.Context(), g.fetching(slow, src)); err != nil || src.requests != requested {
 		t.Fatal("fetching an empty manifest failed or contacted the source")
 	}
 }
@@ -104,9 +104,9 @@ func TestDivergentSuffixIsDropped(t *testing.T) {
 		}
 	}
 	g.step(old)
-	g.net, old.deaf = nil, true // the entries are never delivered
+	g.net, old.isolated = nil, true // the entries are never delivered
 	g.fill(6)
-	old.deaf = false
+	old.isolated = false
 	g.until("an offer", func() bool { return old.offer != nil })
 	if err := Fetch(t.Context(), g.fetching(old, &source{m: g.leader()})); err != nil {
 		t.Fatal(err)
@@ -120,9 +120,9 @@ func TestDivergentSuffixIsDropped(t *testing.T) {
 	}
 }
 
-// TestInstallLeavesALogThatIsNotBehind installs an offer after the log has already passed it through normal
+// TestInstallKeepsUpToDateLog installs an offer after the log has already passed it through normal
 // replication.
-func TestInstallLeavesALogThatIsNotBehind(t *testing.T) {
+func TestInstallKeepsUpToDateLog(t *testing.T) {
 	g := newGroup(t, 3)
 	slow := g.lag(4)
 	if err := Fetch(t.Context(), g.fetching(slow, &source{m: g.leader()})); err != nil {
@@ -268,7 +268,7 @@ func TestFetchCorruption(t *testing.T) {
 	}}
 	wantCode(t, Fetch(t.Context(), g.fetching(slow, always)), errs.Corrupt)
 	long := &source{m: g.leader()}
-	if err := Fetch(t.Context(), g.fetching(slow, always, endless{long})); errs.CodeOf(err) != errs.Corrupt {
+	if err := Fetch(t.Context(), g.fetching(slow, always, endlessSource{long})); errs.CodeOf(err) != errs.Corrupt {
 		t.Fatal(err)
 	}
 	ctx, cancel := context.WithCancel(t.Context())
@@ -283,18 +283,18 @@ func TestFetchCorruption(t *testing.T) {
 	g.mustBeInSync()
 }
 
-// endless is a source whose files never end.
-type endless struct{ *source }
+// endlessSource is a source whose files never end.
+type endlessSource struct{ *source }
 
-func (e endless) Fetch(ctx context.Context, name string, from int64, take func([]byte) error) error {
-	if err := e.source.Fetch(ctx, name, from, take); err != nil {
+func (e endlessSource) Fetch(ctx context.Context, name string, from int64, onChunk func([]byte) error) error {
+	if err := e.source.Fetch(ctx, name, from, onChunk); err != nil {
 		return err
 	}
-	return take(make([]byte, 100))
+	return onChunk(make([]byte, 100))
 }
 
-// TestFetchOntoAFullDisk checks that a fetch reports a full disk, and resumes once there is space.
-func TestFetchOntoAFullDisk(t *testing.T) {
+// TestFetchOnFullDisk checks that a fetch reports a full disk, and resumes once there is space.
+func TestFetchOnFullDisk(t *testing.T) {
 	g := newGroup(t, 3)
 	slow := g.lag(4)
 	free, err := slow.disk.Free(".")
@@ -311,9 +311,9 @@ func TestFetchOntoAFullDisk(t *testing.T) {
 	g.mustBeInSync()
 }
 
-// TestInstallThroughEveryCrash simulates a power failure at every operation of a fetch and an installation. The
+// TestInstallCrashAtEveryStep simulates a power failure at every operation of a fetch and an installation. The
 // directory must open either unchanged or with the whole offer, and with the offer once Install has succeeded.
-func TestInstallThroughEveryCrash(t *testing.T) {
+func TestInstallCrashAtEveryStep(t *testing.T) {
 	g := newGroup(t, 3)
 	slow := g.lag(3)
 	before := slow.s.Status()
@@ -396,7 +396,7 @@ func opensWith(t *testing.T, g *group, m *member, disk *crashfs.FS, before uint6
 func TestManifestRoundTrip(t *testing.T) {
 	m := Manifest{
 		Cluster: "c", Shard: 3, History: 4, Sender: 5, Index: 9, Term: 7, Conf: replica.Conf{Voters: []uint64{1, 2}, Learners: []uint64{3}}, ConfIndex: 6,
-		Segments: []Piece{{First: 1, Last: 4, Bytes: 100, Digest: [32]byte{1}}, {First: 5, Last: 9, Bytes: 200, Generation: 1}},
+		Segments: []SealedSegment{{First: 1, Last: 4, Bytes: 100, Digest: [32]byte{1}}, {First: 5, Last: 9, Bytes: 200, Generation: 1}},
 	}
 	b := m.Encode()
 	got, err := DecodeManifest(b)

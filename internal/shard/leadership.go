@@ -14,21 +14,21 @@ func (c *Core) leaderTerm() uint64 {
 	return c.rep.Status().Term
 }
 
-// checkTenure rejects an append whose fencing token (event.Tenure) is no longer valid, because it was issued in another
+// checkFencingToken rejects an append whose fencing token (event.FencingToken) is no longer valid, because it was issued in another
 // leader term or its worker has stopped.
-func (c *Core) checkTenure(t *task) error {
-	if t.call.Tenure == nil || t.call.Tenure.Lasts(c.leaderTerm()) {
+func (c *Core) checkFencingToken(t *task) error {
+	if t.call.FencingToken == nil || t.call.FencingToken.ValidIn(c.leaderTerm()) {
 		return nil
 	}
 	return errs.New(errs.NoLeader, "the write was started in Raft term %d, but this node has since lost the leadership of shard %d or stopped the worker that made the write; nothing was written",
-		t.call.Tenure.Term, c.cfg.Number)
+		t.call.FencingToken.Term, c.cfg.Number)
 }
 
-// failExpiredTenures fails the queued appends whose fencing token (event.Tenure) is no longer valid. No later leader
+// failFencedAppends fails the queued appends whose fencing token (event.FencingToken) is no longer valid. No later leader
 // may accept them.
-func (c *Core) failExpiredTenures() {
+func (c *Core) failFencedAppends() {
 	c.queue = slices.DeleteFunc(c.queue, func(t *task) bool {
-		err := c.checkTenure(t)
+		err := c.checkFencingToken(t)
 		if t == c.held || err == nil {
 			return false
 		}

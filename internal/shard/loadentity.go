@@ -22,8 +22,8 @@ func (s *store) Command(topic, key, id []byte) (o event.Outcome, digest [32]byte
 		return o, digest, false, err
 	}
 	defer s.release()
-	var room [4]uint64
-	if offsets, err := s.resolver.candidates(index.CommandHash(topic, key, id), false, room[:0]); err != nil || len(offsets) == 0 {
+	var buf [4]uint64
+	if offsets, err := s.resolver.candidates(index.CommandHash(topic, key, id), false, buf[:0]); err != nil || len(offsets) == 0 {
 		return o, digest, false, s.reportCorruption(err) // the common case
 	}
 	return s.findCommand(topic, key, id)
@@ -37,17 +37,17 @@ func (s *store) findCommand(topic, key, id []byte) (o event.Outcome, digest [32]
 		return o, digest, false, s.reportCorruption(err)
 	}
 	last, _, _ := s.tail.end()
-	w := s.Window()
+	w := s.DedupWindow()
 	if last-t.prior.Position.Offset >= w.IDWindowEvents || s.o.Clock.Now().UnixNano()-t.priorTime >= int64(w.IDWindow) {
 		return o, digest, false, nil
 	}
 	o = *t.prior
-	o.Position, o.Repeated = s.position(o.Position.Offset), true
+	o.Position, o.Duplicate = s.position(o.Position.Offset), true
 	return o, t.priorDigest, true, nil
 }
 
-// Commanded reports whether a stream contains the result of a command ID, regardless of the deduplication window.
-func (s *store) Commanded(topic, key, id []byte) (bool, error) {
+// HasCommand reports whether a stream contains the result of a command ID, regardless of the deduplication window.
+func (s *store) HasCommand(topic, key, id []byte) (bool, error) {
 	if err := s.acquire(); err != nil {
 		return false, err
 	}
@@ -101,7 +101,7 @@ func (s *store) lookup(l *event.Lookup) (err error) {
 			return err
 		}
 		if ok {
-			l.Known = append(l.Known, event.Known{Place: i, Outcome: o, Digest: digest})
+			l.Results = append(l.Results, event.CommandResult{Index: i, Outcome: o, Digest: digest})
 		}
 	}
 	return nil
@@ -109,17 +109,17 @@ func (s *store) lookup(l *event.Lookup) (err error) {
 
 // Load reads the snapshot and events that make up an entity's state, as applied on this replica. ctx limits the wait
 // for a barrier.
-func (s *Shard) Load(ctx context.Context, spec event.LoadSpec) (event.Loaded, error) {
+func (s *Shard) Load(ctx context.Context, spec event.LoadSpec) (event.LoadResult, error) {
 	if spec.Barrier {
 		if err := s.Barrier(ctx); err != nil {
-			return event.Loaded{}, err
+			return event.LoadResult{}, err
 		}
 	}
 	if err := s.acquire(); err != nil {
-		return event.Loaded{}, err
+		return event.LoadResult{}, err
 	}
 	defer s.release()
-	if spec.StateAlone {
+	if spec.SnapshotOnly {
 		l, err := s.loadSnapshotOnly(&spec)
 		return l, s.reportCorruption(err)
 	}
@@ -130,32 +130,32 @@ func (s *Shard) Load(ctx context.Context, spec event.LoadSpec) (event.Loaded, er
 			continue // a concurrent removal invalidated the load
 		}
 		if err != nil {
-			return event.Loaded{}, s.reportCorruption(err)
+			return event.LoadResult{}, s.reportCorruption(err)
 		}
-		return l.Loaded, nil
+		return l.LoadResult, nil
 	}
 }
 
 // loadSnapshotOnly returns the snapshot stored at exactly one revision. Usually there is none, which costs one index
 // lookup.
-func (s *store) loadSnapshotOnly(spec *event.LoadSpec) (event.Loaded, error) {
-	revision, loc, ok, err := s.ix.State(spec.Topic, spec.Key, spec.AtMost)
-	if err != nil || !ok || revision != spec.AtMost {
-		return event.Loaded{}, err
+func (s *store) loadSnapshotOnly(spec *event.LoadSpec) (event.LoadResult, error) {
+	revision, loc, ok, err := s.ix.State(spec.Topic, spec.Key, spec.MaxRevision)
+	if err != nil || !ok || revision != spec.MaxRevision {
+		return event.LoadResult{}, err
 	}
 	l := loader{r: reader{s: s}, spec: *spec}
 	c, err := l.state(revision, loc)
 	if err != nil || c.Type == event.Tombstone {
-		return event.Loaded{}, err
+		return event.LoadResult{}, err
 	}
 	c.Data = bytes.Clone(c.Data)
-	return event.Loaded{Base: revision, Carried: &c.State}, nil
+	return event.LoadResult{Base: revision, Snapshot: &c.State}, nil
 }
 
 // loader reads the data from which an entity's state is rebuilt: the newest usable snapshot, whose revision is called
 // the base, and the events after it.
 type loader struct {
-	event.Loaded
+	event.LoadResult
 	r    reader // reads records from memory or disk
 	spec event.LoadSpec
 	upTo uint64 // the last revision to load
@@ -168,8 +168,8 @@ func (l *loader) load() error {
 		return err
 	}
 	l.Head, l.upTo, l.Base = event.Head(h), h.Revision, l.spec.After
-	if l.spec.AtMost > 0 {
-		l.upTo = min(l.upTo, l.spec.AtMost)
+	if l.spec.MaxRevision > 0 {
+		l.upTo = min(l.upTo, l.spec.MaxRevision)
 	}
 	if l.spec.After == 0 {
 		if err := l.findSnapshot(); err != nil {
@@ -230,7 +230,7 @@ func (l *loader) findSnapshot() error {
 			return nil
 		case l.spec.Accept.Has(c.Type, c.Version):
 			c.Data = bytes.Clone(c.Data)
-			l.Base, l.Carried = revision, &c.State
+			l.Base, l.Snapshot = revision, &c.State
 			return nil
 		}
 		atMost = revision - 1
@@ -254,7 +254,7 @@ func (l *loader) state(revision uint64, loc index.Loc) (event.SnapshotRecord, er
 	if err != nil {
 		return event.SnapshotRecord{}, err
 	}
-	c, err := event.DecodeCarried(payload)
+	c, err := event.DecodeSnapshot(payload)
 	if err == nil && (c.Revision != revision || !bytes.Equal(c.Topic, l.spec.Topic) || !bytes.Equal(c.Key, l.spec.Key)) {
 		err = errs.New(errs.Corrupt, "index of shard %d has a wrong entry for the snapshot of %s/%s at revision %d; stop the node, delete its index directory and restart it", l.r.s.o.Number, l.spec.Topic, l.spec.Key, revision)
 	}
@@ -282,10 +282,10 @@ func (l *loader) events() error {
 			continue
 		}
 		if first := left[0].Revision; l.Revision == 0 && first > 1 {
-			return l.beginAt(left[0])
+			return l.loadFromStreamStart(left[0])
 		}
 		for _, p := range left {
-			if size > 0 && size+int(p.Loc.Size) > l.spec.Bytes {
+			if size > 0 && size+int(p.Loc.Size) > l.spec.MaxBytes {
 				l.More = true
 				return nil
 			}
@@ -361,8 +361,8 @@ func (l *loader) firstState(from uint64) (revision uint64, loc index.Loc, ok boo
 	return revision, loc, ok, nil
 }
 
-// beginsAt reports whether an event is flagged as the start of its stream.
-func (l *loader) beginsAt(p index.Posting) (bool, error) {
+// isStreamStart reports whether an event is flagged as the start of its stream.
+func (l *loader) isStreamStart(p index.Posting) (bool, error) {
 	_, payload, _, err := l.r.record(p.Loc)
 	if err != nil {
 		return false, err
@@ -372,12 +372,12 @@ func (l *loader) beginsAt(p index.Posting) (bool, error) {
 	return v.Begins, err
 }
 
-// beginAt continues a load for a stream that starts above revision 1. A snapshot stored there represents all earlier
+// loadFromStreamStart continues a load for a stream that starts above revision 1. A snapshot stored there represents all earlier
 // history, so it is used regardless of the accepted types: the events alone would yield a different state. If the
 // earlier events were removed instead, the load fails.
-func (l *loader) beginAt(p index.Posting) error {
+func (l *loader) loadFromStreamStart(p index.Posting) error {
 	first := p.Revision
-	if begins, err := l.beginsAt(p); err != nil || !begins {
+	if begins, err := l.isStreamStart(p); err != nil || !begins {
 		return cmp.Or(err, l.errTrimmed(first))
 	}
 	if first > l.upTo {
@@ -395,7 +395,7 @@ func (l *loader) beginAt(p index.Posting) error {
 			return err
 		}
 		c.Data = bytes.Clone(c.Data)
-		if l.Base, l.Carried, l.Revision = first, &c.State, first; first == l.upTo {
+		if l.Base, l.Snapshot, l.Revision = first, &c.State, first; first == l.upTo {
 			return l.finishAtBase()
 		}
 	}
@@ -421,7 +421,7 @@ func (l *loader) event(p index.Posting) error {
 	}
 	l.Revision, l.Position = v.Revision, l.r.s.position(v.Offset)
 	if l.Deleted = string(v.Type) == event.Tombstone; l.Deleted {
-		l.Base, l.Carried, l.Events = v.Revision, nil, nil
+		l.Base, l.Snapshot, l.Events = v.Revision, nil, nil
 	}
 	l.Events = append(l.Events, bytes.Clone(payload))
 	return nil

@@ -42,17 +42,17 @@ func withState(c *event.Commit, version uint32, data string) *event.Commit {
 // TestDuplicateCommandGetsFirstReply retries commands while they are in memory, after sealing and after restarts. Each
 // must get its first reply, whatever the retry decided.
 func TestDuplicateCommandGetsFirstReply(t *testing.T) {
-	r := newRig(t).open().mustServe()
+	r := newFixture(t).open().mustServe()
 	defer func() { r.close() }()
 	first := r.mustAppend(withReply(command("a", "c1", 0, "e1", "e2"), `{"n":1}`))
 	r.mustAppend(command("a", "c2", 2, "e3"))
 	check := func(when string) {
 		t.Helper()
 		again := r.mustAppend(withReply(command("a", "c1", 3, "other"), `{"n":2}`))
-		if !again.Repeated || again.Reply == nil || string(again.Reply.Data) != `{"n":1}` || again.Reply.Type != "R" || !cmp.Equal(again.Streams, first.Streams) || again.Position != first.Position {
+		if !again.Duplicate || again.Reply == nil || string(again.Reply.Data) != `{"n":1}` || again.Reply.Type != "R" || !cmp.Equal(again.Streams, first.Streams) || again.Position != first.Position {
 			t.Fatalf("%s: %+v", when, again)
 		}
-		if again := r.mustAppend(command("a", "c2", 7, "other")); !again.Repeated || again.Reply != nil || again.Streams[0].LastRevision != 3 {
+		if again := r.mustAppend(command("a", "c2", 7, "other")); !again.Duplicate || again.Reply != nil || again.Streams[0].LastRevision != 3 {
 			t.Fatalf("%s: %+v", when, again)
 		}
 		other := command("a", "c1", 3, "other")
@@ -60,7 +60,7 @@ func TestDuplicateCommandGetsFirstReply(t *testing.T) {
 		_, err := r.append(other)
 		wantCode(t, err, errs.Invalid)
 		o, digest, ok, err := r.s.Command([]byte("bank"), []byte("a"), []byte("c1"))
-		if err != nil || !ok || !o.Repeated || string(o.Reply.Data) != `{"n":1}` || o.Position != first.Position || digest != event.RequestDigest("do", &event.Payload{Data: []byte("c1")}) {
+		if err != nil || !ok || !o.Duplicate || string(o.Reply.Data) != `{"n":1}` || o.Position != first.Position || digest != event.RequestDigest("do", &event.Payload{Data: []byte("c1")}) {
 			t.Fatalf("%s: %+v %v %v", when, o, ok, err)
 		}
 		if _, _, ok, err := r.s.Command([]byte("bank"), []byte("b"), []byte("c1")); ok || err != nil {
@@ -85,7 +85,7 @@ func TestDuplicateCommandGetsFirstReply(t *testing.T) {
 // TestLoad loads an entity at every revision, with snapshots in memory and in sealed segments, and in pages of every
 // size.
 func TestLoad(t *testing.T) {
-	r := newRig(t).open().mustServe()
+	r := newFixture(t).open().mustServe()
 	defer func() { r.close() }()
 	const last = 40
 	for i := uint64(0); i < last; i++ {
@@ -110,8 +110,8 @@ func TestLoad(t *testing.T) {
 				} else if n = (at + 5) / every * every; version == 1 && n > 5 {
 					base = n - 5
 				}
-				l := r.mustLoad(event.LoadSpec{Key: []byte("a"), AtMost: at, Accept: event.States{Type: "S", Versions: []uint32{version}}, Bytes: 1 << 20})
-				if l.Base != base || (l.Carried != nil) != (base > 0) || l.Revision != at || len(l.Events) != int(at-base) || l.More || l.Head.Revision != last {
+				l := r.mustLoad(event.LoadSpec{Key: []byte("a"), MaxRevision: at, Accept: event.SnapshotSelector{Type: "S", Versions: []uint32{version}}, MaxBytes: 1 << 20})
+				if l.Base != base || (l.Snapshot != nil) != (base > 0) || l.Revision != at || len(l.Events) != int(at-base) || l.More || l.Head.Revision != last {
 					t.Fatalf("version %d at %d: base %d, %d events to %d; want base %d", version, at, l.Base, len(l.Events), l.Revision, base)
 				}
 			}
@@ -121,7 +121,7 @@ func TestLoad(t *testing.T) {
 	}
 	n, after := 0, uint64(0)
 	for {
-		l := r.mustLoad(event.LoadSpec{Key: []byte("a"), After: after, Bytes: 200})
+		l := r.mustLoad(event.LoadSpec{Key: []byte("a"), After: after, MaxBytes: 200})
 		n += len(l.Events)
 		if after = l.Revision; !l.More {
 			break
@@ -135,10 +135,10 @@ func TestLoad(t *testing.T) {
 	}
 }
 
-// TestEveryState stores a snapshot after each event of a commit, and checks them in memory, after reopening and after
+// TestSnapshotAfterEachEvent stores a snapshot after each event of a commit, and checks them in memory, after reopening and after
 // sealing.
-func TestEveryState(t *testing.T) {
-	r := newRig(t).open().mustServe()
+func TestSnapshotAfterEachEvent(t *testing.T) {
+	r := newFixture(t).open().mustServe()
 	defer func() { r.close() }()
 	state := func(of int) event.State {
 		return event.State{Version: 1, Payload: event.Payload{Type: "S", Data: fmt.Append(nil, "after ", of)}}
@@ -153,15 +153,15 @@ func TestEveryState(t *testing.T) {
 			c.EarlierStates = append(c.EarlierStates, state(after+i+1))
 		}
 		c.Streams = append(c.Streams, one("bank", key+" other", event.Expect{}, ids[0]).Streams...)
-		c.Bytes += c.EarlierBytes()
+		c.Bytes += c.EarlierStatesBytes()
 		r.mustAppend(c)
 	}
 	check := func(when string) {
 		t.Helper()
 		for _, key := range []string{"a", "b"} {
 			for at := uint64(1); at <= 9; at++ {
-				l := r.mustLoad(event.LoadSpec{Key: []byte(key), AtMost: at, Accept: event.States{All: true}})
-				if l.Base != at || l.Carried == nil || string(l.Carried.Data) != fmt.Sprint("after ", at) || len(l.Events) > 0 {
+				l := r.mustLoad(event.LoadSpec{Key: []byte(key), MaxRevision: at, Accept: event.SnapshotSelector{All: true}})
+				if l.Base != at || l.Snapshot == nil || string(l.Snapshot.Data) != fmt.Sprint("after ", at) || len(l.Events) > 0 {
 					t.Fatalf("%s: %s at %d: %+v", when, key, at, l)
 				}
 			}
@@ -180,7 +180,7 @@ func TestEveryState(t *testing.T) {
 	check("sealed")
 }
 
-func (r *rig) mustLoad(spec event.LoadSpec) event.Loaded {
+func (r *fixture) mustLoad(spec event.LoadSpec) event.LoadResult {
 	r.t.Helper()
 	spec.Topic = []byte("bank")
 	l, err := r.s.Load(context.Background(), spec)
@@ -194,15 +194,15 @@ func (r *rig) mustLoad(spec event.LoadSpec) event.Loaded {
 // snapshot.
 func TestLoadAfterATombstone(t *testing.T) {
 	for _, marked := range []bool{true, false} {
-		r := newRig(t).open().mustServe()
+		r := newFixture(t).open().mustServe()
 		r.mustAppend(withState(command("a", "c1", 0, "e1"), 1, "one"))
 		end := tombstone("a", 1)
 		if marked {
 			end.State = &event.State{Payload: event.Payload{Type: event.Tombstone}}
 		}
 		o := r.mustAppend(end)
-		all := event.LoadSpec{Key: []byte("a"), Accept: event.States{Type: "S", Versions: []uint32{1}}, Bytes: 1 << 20}
-		if l := r.mustLoad(all); !l.Deleted || l.Base != 2 || l.Revision != 2 || l.Carried != nil || len(l.Events) != 1 || l.Position != o.Position {
+		all := event.LoadSpec{Key: []byte("a"), Accept: event.SnapshotSelector{Type: "S", Versions: []uint32{1}}, MaxBytes: 1 << 20}
+		if l := r.mustLoad(all); !l.Deleted || l.Base != 2 || l.Revision != 2 || l.Snapshot != nil || len(l.Events) != 1 || l.Position != o.Position {
 			t.Fatalf("marked %v: %+v", marked, l)
 		}
 		r.mustAppend(command("a", "c2", 2, "e3"))
@@ -210,10 +210,10 @@ func TestLoadAfterATombstone(t *testing.T) {
 		if !marked {
 			lives++ // the tombstone is among the loaded events
 		}
-		if l := r.mustLoad(all); l.Deleted || l.Base != 2 || l.Revision != 3 || l.Carried != nil || len(l.Events) != lives {
+		if l := r.mustLoad(all); l.Deleted || l.Base != 2 || l.Revision != 3 || l.Snapshot != nil || len(l.Events) != lives {
 			t.Fatalf("marked %v, recreated: %+v", marked, l)
 		}
-		if l := r.mustLoad(event.LoadSpec{Key: []byte("a"), AtMost: 1, Accept: all.Accept}); l.Deleted || string(l.Carried.Data) != "one" {
+		if l := r.mustLoad(event.LoadSpec{Key: []byte("a"), MaxRevision: 1, Accept: all.Accept}); l.Deleted || string(l.Snapshot.Data) != "one" {
 			t.Fatalf("marked %v, before its end: %+v", marked, l)
 		}
 		r.close()
@@ -227,10 +227,10 @@ func tombstone(key string, after uint64) *event.Commit {
 	return c
 }
 
-// TestRestsOn checks that a commit is rejected if the event that it depends on was replaced, even though the revision
+// TestExpectedID checks that a commit is rejected if the event that it depends on was replaced, even though the revision
 // matches. The replacement may be proposed, in memory or sealed.
-func TestRestsOn(t *testing.T) {
-	r := newRig(t).open().mustServe()
+func TestExpectedID(t *testing.T) {
+	r := newFixture(t).open().mustServe()
 	defer r.close()
 	next := func(key, id, on string) *event.Commit {
 		c := one("bank", key, event.Expect{Kind: event.Exact, Revision: 1}, id)
@@ -248,7 +248,7 @@ func TestRestsOn(t *testing.T) {
 	}
 	g := r.holdSyncs()
 	foreign := r.submit(one("bank", "p", event.Expect{}, "p foreign"), time.Time{})
-	r.pass()
+	r.waitForLoop()
 	lost, kept := r.submit(next("p", "p lost", "p mine"), time.Time{}), r.submit(next("p", "p next", "p foreign"), time.Time{})
 	g.open()
 	wantCode(t, await(t, lost).Err, errs.Conflict)
@@ -268,13 +268,13 @@ func TestRestsOn(t *testing.T) {
 // TestTopicsAreMarked checks that a topic is marked once, before its first event is accepted, and that nothing is
 // written if marking fails.
 func TestTopicsAreMarked(t *testing.T) {
-	r := newRig(t)
+	r := newFixture(t)
 	var marked sync.Map
-	var asked atomic.Int32
+	var requested atomic.Int32
 	gone := errs.New(errs.Unavailable, "gone")
-	r.o.Used = func(topic []byte) bool { _, ok := marked.Load(string(topic)); return ok }
-	r.o.Use = func(topics []string) error {
-		asked.Add(1)
+	r.o.TopicUsed = func(topic []byte) bool { _, ok := marked.Load(string(topic)); return ok }
+	r.o.MarkTopicsUsed = func(topics []string) error {
+		requested.Add(1)
 		for _, topic := range topics {
 			if topic == "gone" {
 				return gone
@@ -287,15 +287,15 @@ func TestTopicsAreMarked(t *testing.T) {
 	defer r.close()
 	_, err := r.append(one("a", "1", event.Expect{Kind: event.Exists}, "refused"))
 	wantCode(t, err, errs.Conflict)
-	if asked.Load() != 0 {
+	if requested.Load() != 0 {
 		t.Fatal("a topic was marked for a rejected commit")
 	}
 	two := one("a", "1", event.Expect{}, "e1")
 	two.Streams = append(two.Streams, one("b", "1", event.Expect{}, "e2").Streams...)
 	r.mustAppend(two)
 	r.mustAppend(one("a", "2", event.Expect{}, "e3"))
-	if _, err := r.append(one("gone", "1", event.Expect{}, "lost")); !errors.Is(err, gone) || asked.Load() != 2 {
-		t.Fatalf("%v, asked %d times", err, asked.Load())
+	if _, err := r.append(one("gone", "1", event.Expect{}, "lost")); !errors.Is(err, gone) || requested.Load() != 2 {
+		t.Fatalf("%v, asked %d times", err, requested.Load())
 	}
 	if got := r.ids(); !slices.Equal(got, []string{"e1", "e2", "e3"}) {
 		t.Fatal(got)
@@ -304,9 +304,9 @@ func TestTopicsAreMarked(t *testing.T) {
 
 // TestExpiredCall checks that a call whose deadline has passed is not validated.
 func TestExpiredCall(t *testing.T) {
-	r := newRig(t).open().mustServe()
+	r := newFixture(t).open().mustServe()
 	defer r.close()
-	c := await(t, r.submit(one("bank", "a", event.Expect{}, "late"), rigStart.Add(-time.Nanosecond)))
+	c := await(t, r.submit(one("bank", "a", event.Expect{}, "late"), fixtureStart.Add(-time.Nanosecond)))
 	if wantCode(t, c.Err, errs.Busy); len(r.ids()) > 0 {
 		t.Fatal("it was written")
 	}
@@ -317,7 +317,7 @@ func TestSnapshotWithoutItsEvent(t *testing.T) {
 	of := func(key string, revision uint64) event.SnapshotRecord {
 		return event.SnapshotRecord{Topic: []byte("bank"), Key: []byte(key), Revision: revision}
 	}
-	for name, carried := range map[string][]event.SnapshotRecord{
+	for name, snapshots := range map[string][]event.SnapshotRecord{
 		"another revision":       {of("a", 3)},
 		"another entity":         {of("b", 1)},
 		"one that is not there":  {of("a", 3), of("a", 2)},
@@ -327,8 +327,8 @@ func TestSnapshotWithoutItsEvent(t *testing.T) {
 		"its own":                {of("a", 2)},
 		"its own, of each event": {of("a", 1), of("a", 2)},
 	} {
-		f := Fold{Shard: 1}
-		err := f.Entry(replica.Entry{Index: 1, Term: 1, Type: seglog.TypeRecords, Data: entryOfTwo(carried)})
+		f := EntryDecoder{Shard: 1}
+		err := f.Decode(replica.Entry{Index: 1, Term: 1, Type: seglog.TypeRecords, Data: entryOfTwo(snapshots)})
 		if !strings.HasPrefix(name, "its own") {
 			if errs.CodeOf(err) != errs.Corrupt {
 				t.Errorf("%s: %v", name, err)
@@ -336,7 +336,7 @@ func TestSnapshotWithoutItsEvent(t *testing.T) {
 			continue
 		}
 		var want []State
-		for i, c := range carried {
+		for i, c := range snapshots {
 			loc := index.Loc{Entry: 1, Off: f.States[i].Loc.Off, Size: f.States[i].Loc.Size}
 			want = append(want, State{Topic: c.Topic, Key: c.Key, Revision: c.Revision, Loc: loc})
 		}
@@ -347,7 +347,7 @@ func TestSnapshotWithoutItsEvent(t *testing.T) {
 }
 
 // entryOfTwo returns the data of an entry with one commit of two events and the given snapshots.
-func entryOfTwo(carried []event.SnapshotRecord) (data []byte) {
+func entryOfTwo(snapshots []event.SnapshotRecord) (data []byte) {
 	add := func(kind event.Kind, write func(data []byte) []byte) {
 		at := len(data)
 		data = write(seglog.BeginRecord(data, byte(kind)))
@@ -356,8 +356,8 @@ func entryOfTwo(carried []event.SnapshotRecord) (data []byte) {
 	add(event.KindPrelude, func(data []byte) []byte {
 		return event.AppendPrelude(data, &event.Prelude{Term: 1, FirstOffset: 1, Events: 2})
 	})
-	for i := range carried {
-		add(event.KindState, func(data []byte) []byte { return event.AppendCarried(data, &carried[i]) })
+	for i := range snapshots {
+		add(event.KindState, func(data []byte) []byte { return event.AppendSnapshot(data, &snapshots[i]) })
 	}
 	e := one("bank", "a", event.Expect{}, "x", "y").Streams[0]
 	for i, kind := range []event.Kind{event.KindEvent, event.KindEvent | event.EndOfCommit} {

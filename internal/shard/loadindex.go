@@ -15,9 +15,9 @@ import (
 	"github.com/gesta-db/gesta/internal/seglog"
 )
 
-// loaded is the result of opening a shard's directory: the log, an index that is up to date with it, and the position
+// loadedShard is the result of opening a shard's directory: the log, an index that is up to date with it, and the position
 // at which both end.
-type loaded struct {
+type loadedShard struct {
 	disk       *replica.Disk
 	index      *index.Index
 	fs         vfs.FS
@@ -37,8 +37,8 @@ func IndexFile(dir string, segment uint64) string {
 
 // load brings the index up to date with the log. It ingests the missing tables of sealed segments, rebuilds lost ones,
 // and reads unsealed segments into memory.
-func load(cfg Config, fsys vfs.FS, dir string, disk *replica.Disk, ix *index.Index, settings event.Settings) (*loaded, error) {
-	l := &loaded{disk: disk, index: ix, fs: fsys, dir: dir, settings: settings, removed: newRemovalState()}
+func load(cfg Config, fsys vfs.FS, dir string, disk *replica.Disk, ix *index.Index, settings event.Settings) (*loadedShard, error) {
+	l := &loadedShard{disk: disk, index: ix, fs: fsys, dir: dir, settings: settings, removed: newRemovalState()}
 	if l.settings.History != 0 && l.settings.Shard != cfg.Number {
 		return nil, errs.New(errs.Corrupt, "directory %s contains shard %d, expected shard %d; check whether directories were swapped", dir, l.settings.Shard, cfg.Number)
 	}
@@ -56,13 +56,13 @@ func load(cfg Config, fsys vfs.FS, dir string, disk *replica.Disk, ix *index.Ind
 		in[m.Segment] = m
 	}
 	segs := disk.Log.Segments()
-	began := time.Now()
+	startedAt := time.Now()
 	for i, s := range segs {
 		if err := l.loadSegment(cfg, s, in); err != nil {
 			return nil, err
 		}
 		if cfg.Listener != nil && cfg.Listener.Loading != nil {
-			cfg.Listener.Loading(i+1, len(segs), time.Since(began))
+			cfg.Listener.Loading(i+1, len(segs), time.Since(startedAt))
 		}
 	}
 	return l, l.loadRemovals()
@@ -70,7 +70,7 @@ func load(cfg Config, fsys vfs.FS, dir string, disk *replica.Disk, ix *index.Ind
 
 // resetForeignIndex resets an index that is ahead of the log or refers to unknown segments, because the directory was
 // restored or the index belongs to another one.
-func (l *loaded) resetForeignIndex() error {
+func (l *loadedShard) resetForeignIndex() error {
 	sealed := map[uint64]bool{}
 	for _, s := range l.disk.Log.Segments() {
 		sealed[s.First] = s.Sealed
@@ -85,7 +85,7 @@ func (l *loaded) resetForeignIndex() error {
 
 // loadSegment makes the index cover one segment. It prefers a table that the index already has (listed in in), then the
 // table file next to the segment, and otherwise reads the segment's entries.
-func (l *loaded) loadSegment(cfg Config, s seglog.Segment, in map[uint64]index.SegmentSummary) error {
+func (l *loadedShard) loadSegment(cfg Config, s seglog.Segment, in map[uint64]index.SegmentSummary) error {
 	if m, ok := in[s.First]; ok && l.adoptEnd(s, m) {
 		return nil
 	}
@@ -105,7 +105,7 @@ func (l *loaded) loadSegment(cfg Config, s seglog.Segment, in map[uint64]index.S
 
 // adoptEnd takes the log's last offset and time so far from m, the summary of a segment's index table. It returns false
 // if the table is stale, because it was built for another generation of the file.
-func (l *loaded) adoptEnd(s seglog.Segment, m index.SegmentSummary) bool {
+func (l *loadedShard) adoptEnd(s seglog.Segment, m index.SegmentSummary) bool {
 	if m.Generation != s.Generation {
 		return false
 	}
@@ -116,12 +116,12 @@ func (l *loaded) adoptEnd(s seglog.Segment, m index.SegmentSummary) bool {
 }
 
 // ingest ingests a segment's stored table. After any failure, the caller rebuilds the table.
-func (l *loaded) ingest(segment uint64) error {
+func (l *loadedShard) ingest(segment uint64) error {
 	return l.index.Ingest(segment, IndexFile(l.dir, segment))
 }
 
 // rebuild writes a new index table for a sealed segment that was read into memory, and ingests it.
-func (l *loaded) rebuild(s seglog.Segment) error {
+func (l *loadedShard) rebuild(s seglog.Segment) error {
 	file := IndexFile(l.dir, s.First)
 	if err := l.fs.Remove(file); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
@@ -133,15 +133,15 @@ func (l *loaded) rebuild(s seglog.Segment) error {
 }
 
 // read adds a segment's committed entries to the in-memory index.
-func (l *loaded) read(cfg Config, s seglog.Segment) error {
-	if s.Last == 0 || s.First > l.disk.Loadable() {
+func (l *loadedShard) read(cfg Config, s seglog.Segment) error {
+	if s.Last == 0 || s.First > l.disk.LoadableIndex() {
 		return nil
 	}
 	l.segment = s.First
 	l.index.Begin(s.First)
 	r := l.disk.Log.NewReader(readAhead)
-	f := Fold{Shard: cfg.Number, LastOffset: l.lastOffset, LastTime: l.lastTime, Compacted: s.Generation > 0}
-	for i := s.First; i <= min(s.Last, l.disk.Loadable()); i++ {
+	f := EntryDecoder{Shard: cfg.Number, LastOffset: l.lastOffset, LastTime: l.lastTime, Compacted: s.Generation > 0}
+	for i := s.First; i <= min(s.Last, l.disk.LoadableIndex()); i++ {
 		e, err := r.Entry(i)
 		if err != nil {
 			return err
@@ -156,7 +156,7 @@ func (l *loaded) read(cfg Config, s seglog.Segment) error {
 			}
 			f.LastOffset = p.FirstOffset - 1
 		}
-		if err := f.Entry(e); err != nil {
+		if err := f.Decode(e); err != nil {
 			return err
 		}
 		f.index(l.index)
@@ -165,10 +165,10 @@ func (l *loaded) read(cfg Config, s seglog.Segment) error {
 	if s.Generation == 0 {
 		return nil
 	}
-	past, err := pastOf(l.disk.Log, s, &f)
+	removalInfo, err := removalInfoOf(l.disk.Log, s, &f)
 	if err == nil {
-		l.lastOffset = past.EndOffset
-		l.index.SetRemovalInfo(past)
+		l.lastOffset = removalInfo.EndOffset
+		l.index.SetRemovalInfo(removalInfo)
 	}
 	return err
 }

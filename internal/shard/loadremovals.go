@@ -21,14 +21,14 @@ func settingsOf(disk *replica.Disk, tables IndexFS, dir string) (event.Settings,
 	if log.First() > 1 {
 		r, _, err := newestRemoval(disk, tables, dir)
 		if err == nil && r == nil {
-			err = errs.New(errs.Corrupt, "%s starts at entry %d, but no removal record accounts for the earlier entries; %s", dir, log.First(), replica.Remedy).With("file", dir).With("offset", "0")
+			err = errs.New(errs.Corrupt, "%s starts at entry %d, but no removal record accounts for the earlier entries; %s", dir, log.First(), replica.LostStateRemedy).With("file", dir).With("offset", "0")
 		}
 		if err != nil {
 			return event.Settings{}, err
 		}
 		return r.Settings, nil
 	}
-	for i := log.First(); i <= disk.Loadable(); i++ {
+	for i := log.First(); i <= disk.LoadableIndex(); i++ {
 		es, err := log.Entries(i, i+1, 1)
 		if err != nil {
 			return event.Settings{}, err
@@ -36,8 +36,8 @@ func settingsOf(disk *replica.Disk, tables IndexFS, dir string) (event.Settings,
 		if es[0].Type != seglog.TypeRecords || len(es[0].Data) == 0 {
 			continue
 		}
-		f := Fold{}
-		if err := f.Entry(es[0]); err != nil || f.Settings == nil {
+		f := EntryDecoder{}
+		if err := f.Decode(es[0]); err != nil || f.Settings == nil {
 			return event.Settings{}, err
 		}
 		return *f.Settings, nil
@@ -69,7 +69,7 @@ func newestRemoval(disk *replica.Disk, tables IndexFS, dir string) (r *event.Rem
 // is none.
 func removalIn(disk *replica.Disk, s seglog.Segment) (found *event.Removal, entry uint64, err error) {
 	reader := disk.Log.NewReader(readAhead)
-	for i := s.First; i <= min(s.Last, disk.Loadable()); i++ {
+	for i := s.First; i <= min(s.Last, disk.LoadableIndex()); i++ {
 		e, err := reader.Entry(i)
 		if err != nil {
 			return nil, 0, err
@@ -135,27 +135,27 @@ func preludeFrom(log *seglog.Log, entry uint64) (p event.Prelude, found bool, er
 	}
 }
 
-// pastOf returns the generation and the original end (offset and time) of a compacted segment, whose remaining entries
+// removalInfoOf returns the generation and the original end (offset and time) of a compacted segment, whose remaining entries
 // f has decoded. The segment's last events may have been removed, so its end offset comes from the next entry. That is
 // at the latest its removal record, which may also be the segment's own last entry.
-func pastOf(log *seglog.Log, s seglog.Segment, f *Fold) (index.RemovalInfo, error) {
-	past := index.RemovalInfo{Generation: s.Generation, EndOffset: f.LastOffset, EndTime: f.LastTime}
+func removalInfoOf(log *seglog.Log, s seglog.Segment, f *EntryDecoder) (index.RemovalInfo, error) {
+	removalInfo := index.RemovalInfo{Generation: s.Generation, EndOffset: f.LastOffset, EndTime: f.LastTime}
 	p, found, err := preludeFrom(log, s.Last+1)
 	if err != nil {
-		return past, err
+		return removalInfo, err
 	}
 	if found {
-		past.EndOffset = p.FirstOffset - 1
-		return past, nil
+		removalInfo.EndOffset = p.FirstOffset - 1
+		return removalInfo, nil
 	}
 	if s.Generation > s.Last {
-		return past, errs.New(errs.Corrupt, "segment %s was compacted, but its removal record (entry %d) is missing from the log; stop the node and run gesta check", s.Name, s.Generation)
+		return removalInfo, errs.New(errs.Corrupt, "segment %s was compacted, but its removal record (entry %d) is missing from the log; stop the node and run gesta check", s.Name, s.Generation)
 	}
-	return past, nil
+	return removalInfo, nil
 }
 
 // loadRemovals determines which events are removed and which files still contain some of them.
-func (l *loaded) loadRemovals() error {
+func (l *loadedShard) loadRemovals() error {
 	at := uint64(0)
 	for _, m := range l.index.Ingested() {
 		at = max(at, m.Removal)

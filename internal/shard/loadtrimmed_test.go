@@ -10,10 +10,10 @@ import (
 	"github.com/gesta-db/gesta/internal/seglog"
 )
 
-// TestLoadWithoutBeginning loads an entity whose early events are removed. It must load from a snapshot, never from the
+// TestLoadAfterEarlyEventsAreRemoved loads an entity whose early events are removed. It must load from a snapshot, never from the
 // middle. Earlier revisions are unavailable, and the error reports the first available one.
-func TestLoadWithoutBeginning(t *testing.T) {
-	r := newRig(t).open().mustServe()
+func TestLoadAfterEarlyEventsAreRemoved(t *testing.T) {
+	r := newFixture(t).open().mustServe()
 	defer func() { r.close() }()
 	const last, kept = 60, 30
 	for i := uint64(0); i < last; i++ {
@@ -35,17 +35,17 @@ func TestLoadWithoutBeginning(t *testing.T) {
 	if err := r.s.RemoveSelected(t.Context(), &x, true); err != nil {
 		t.Fatal(err)
 	}
-	load := func(version uint32, atMost, after uint64) (event.Loaded, error) {
+	load := func(version uint32, atMost, after uint64) (event.LoadResult, error) {
 		return r.s.Load(t.Context(), event.LoadSpec{
-			Topic: []byte("bank"), Key: []byte("a"), AtMost: atMost, After: after, Bytes: 1 << 20,
-			Accept: event.States{Type: "S", Versions: []uint32{version}},
+			Topic: []byte("bank"), Key: []byte("a"), MaxRevision: atMost, After: after, MaxBytes: 1 << 20,
+			Accept: event.SnapshotSelector{Type: "S", Versions: []uint32{version}},
 		})
 	}
 	check := func(when string) {
 		t.Helper()
 		for atMost := uint64(kept); atMost <= last; atMost++ {
 			l, err := load(2, atMost, 0)
-			if base := (atMost-10)/20*20 + 10; err != nil || l.Base != base || string(l.Carried.Data) != fmt.Sprint(base) || uint64(len(l.Events)) != atMost-base {
+			if base := (atMost-10)/20*20 + 10; err != nil || l.Base != base || string(l.Snapshot.Data) != fmt.Sprint(base) || uint64(len(l.Events)) != atMost-base {
 				t.Fatalf("%s, at %d: base %d, %d events, %v", when, atMost, l.Base, len(l.Events), err)
 			}
 		}
@@ -65,7 +65,7 @@ func TestLoadWithoutBeginning(t *testing.T) {
 		}
 	}
 	check("hidden")
-	r.s.maint.compact(func(seglog.Segment, *event.List) bool { return true })
+	r.s.maint.compact(func(seglog.Segment, *event.RemovalList) bool { return true })
 	check("compacted")
 	r.close()
 	if err := r.mem.RemoveAll(r.o.IndexDir); err != nil {
@@ -81,19 +81,19 @@ func TestLoadWithoutBeginning(t *testing.T) {
 // TestStreamExpiresDuringLoad expires a stream after a load has read its head. The load must fail with the error that
 // makes Load start over, and must not report corruption.
 func TestStreamExpiresDuringLoad(t *testing.T) {
-	r := newRig(t).open().mustServe()
+	r := newFixture(t).open().mustServe()
 	defer r.close()
 	r.mustAppend(command("a", "c", 0, "e"))
 	r.fill("filler", 2)
-	l := loader{r: reader{s: &r.s.store}, spec: event.LoadSpec{Topic: []byte("bank"), Key: []byte("a"), Bytes: 1 << 20}}
+	l := loader{r: reader{s: &r.s.store}, spec: event.LoadSpec{Topic: []byte("bank"), Key: []byte("a"), MaxBytes: 1 << 20}}
 	h, _, err := r.s.Head(t.Context(), l.spec.Topic, l.spec.Key)
 	if err != nil {
 		t.Fatal(err)
 	}
 	l.Head, l.upTo = h, h.Revision
-	var first Portion
+	var first SegmentStats
 	until(t, "the first segment is indexed", func() bool {
-		all, err := r.s.Portions()
+		all, err := r.s.SegmentStats()
 		if err == nil {
 			first = all[0]
 		}

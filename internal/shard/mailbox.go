@@ -90,12 +90,12 @@ func (m *mailbox) reject(in inbox, err error) {
 	}
 }
 
-// close makes all later requests fail with why, and returns the input that the loop has not taken. first is false if
+// close makes all later requests fail with reason, and returns the input that the loop has not taken. first is false if
 // the mailbox was already closed.
-func (m *mailbox) close(why error) (unread inbox, first bool) {
+func (m *mailbox) close(reason error) (unread inbox, first bool) {
 	m.mu.Lock()
 	if first = m.stopped == nil; first {
-		m.stopped = why
+		m.stopped = reason
 	}
 	unread, m.inbox = m.inbox, inbox{}
 	m.mu.Unlock()

@@ -26,10 +26,10 @@ type mainLoop struct {
 	onLeadership func(term uint64)
 
 	ticks           *ticker
-	again           *time.Timer      // fires after the delay in Step.Again
+	advanceTimer    *time.Timer      // fires after the delay in Step.AdvanceAfter
 	members         []replica.Member // as of the last tick
 	committed       uint64           // the commit index when members was sampled
-	led             uint64           // the term last passed to onLeadership
+	reportedTerm    uint64           // the term last passed to onLeadership
 	notifiedRemoval uint64           // the newest removal record of which the maintainer was notified
 }
 
@@ -37,8 +37,8 @@ type mainLoop struct {
 func (l *mainLoop) run() {
 	l.ticks = newTicker(l.o.Scheduler)
 	defer l.ticks.timer.Stop()
-	l.again = time.NewTimer(0)
-	defer l.again.Stop()
+	l.advanceTimer = time.NewTimer(0)
+	defer l.advanceTimer.Stop()
 	if !l.step() {
 		return
 	}
@@ -49,7 +49,7 @@ func (l *mainLoop) run() {
 			l.halt(l.store.errClosed())
 			return
 		case <-l.mail.wakeCh:
-		case <-l.again.C:
+		case <-l.advanceTimer.C:
 		case <-l.ticks.timer.C:
 			fired = true
 		}
@@ -63,7 +63,7 @@ func (l *mainLoop) run() {
 		if !l.step() {
 			return
 		}
-		l.ticks.reschedule(fired, l.core.idle(), l.core.leads())
+		l.ticks.reschedule(fired, l.core.idle(), l.core.isLeader())
 	}
 }
 
@@ -79,8 +79,8 @@ func (l *mainLoop) step() bool {
 		return false
 	}
 	l.advance(step)
-	if step.Again > 0 {
-		l.again.Reset(step.Again)
+	if step.AdvanceAfter > 0 {
+		l.advanceTimer.Reset(step.AdvanceAfter)
 	}
 	return true
 }
@@ -88,9 +88,9 @@ func (l *mainLoop) step() bool {
 // feed passes an inbox to the core. fired is set if the tick timer has fired, in which case it also ticks the core.
 func (l *mainLoop) feed(in inbox, fired bool) {
 	c := l.core
-	c.refusal = nil
-	if e := l.admission.refusal.Load(); e != nil {
-		c.refusal = e
+	c.rejection = nil
+	if e := l.admission.rejection.Load(); e != nil {
+		c.rejection = e
 	}
 	for _, w := range in.wrote {
 		c.Wrote(w)
@@ -107,7 +107,7 @@ func (l *mainLoop) feed(in inbox, fired bool) {
 	}
 	c.Submit(in.tasks)
 	for _, q := range in.barriers {
-		c.Query(q)
+		c.QueueBarrier(q)
 	}
 	c.removals = append(c.removals, in.removals...)
 	if fired {
@@ -125,8 +125,8 @@ func (l *mainLoop) advance(step Step) {
 	if len(step.Messages) > 0 && l.o.Send != nil {
 		l.o.Send(step.Messages)
 	}
-	if step.Offer != nil && l.o.Offered != nil {
-		l.o.Offered(*step.Offer)
+	if step.Offer != nil && l.o.OnSnapshotOffer != nil {
+		l.o.OnSnapshotOffer(*step.Offer)
 	}
 	was := l.store.status.Load().segment
 	l.publish() // first, so that an acknowledged caller sees its events in the status
@@ -134,7 +134,7 @@ func (l *mainLoop) advance(step Step) {
 	for _, t := range step.Resolve {
 		l.group.Go(func() { l.retryResolve(t) })
 	}
-	l.reportLeads(l.core.leaderTerm())
+	l.reportLeadership(l.core.leaderTerm())
 	if l.core.segment != was {
 		l.maint.applyBackpressure()
 	}
@@ -152,8 +152,8 @@ func (l *mainLoop) advance(step Step) {
 func (l *mainLoop) retryResolve(t *task) {
 	var err error
 	if len(t.unmarked) > 0 {
-		err = l.o.Use(t.unmarked)
-		if err == nil && t.call.Tenure == nil && l.o.Elsewhere != nil && slices.ContainsFunc(t.unmarked, l.o.Elsewhere) {
+		err = l.o.MarkTopicsUsed(t.unmarked)
+		if err == nil && t.call.FencingToken == nil && l.o.IsKafkaBacked != nil && slices.ContainsFunc(t.unmarked, l.o.IsKafkaBacked) {
 			err = errs.New(errs.NoLeader, "topic %s has just become Kafka-backed; nothing was written, retry", t.unmarked[0])
 		}
 		t.unmarked = nil
@@ -178,36 +178,36 @@ func (l *mainLoop) publish() {
 	})
 }
 
-// reportLeads calls Options.Leads when the term in which this replica leads changes. Term 0 means that it is not the
+// reportLeadership calls Options.Leads when the term in which this replica leads changes. Term 0 means that it is not the
 // leader.
-func (l *mainLoop) reportLeads(term uint64) {
-	if term == l.led {
+func (l *mainLoop) reportLeadership(term uint64) {
+	if term == l.reportedTerm {
 		return
 	}
-	l.led = term
+	l.reportedTerm = term
 	if l.onLeadership != nil {
 		l.onLeadership(term)
 	}
 }
 
-// halt stops the shard permanently, and fails every pending request with why. The outcome of entries in flight becomes
+// halt stops the shard permanently, and fails every pending request with reason. The outcome of entries in flight becomes
 // unknown.
-func (l *mainLoop) halt(why error) {
-	in, first := l.mail.close(why)
+func (l *mainLoop) halt(reason error) {
+	in, first := l.mail.close(reason)
 	if !first {
 		return
 	}
-	l.reportLeads(0)
+	l.reportLeadership(0)
 	l.pump.Close() // the cause of the stop may also affect the queued writes
-	l.mail.reject(in, why)
+	l.mail.reject(in, reason)
 	for _, t := range l.core.queue {
 		if t == l.core.held {
 			continue // the resolver is still reading the call, and will post it to be rejected
 		}
-		t.call.Err = why
+		t.call.Err = reason
 		l.admission.finish(t)
 	}
-	unknown := errs.New(errs.UnknownOutcome, "shard stopped while storing the append; it may have been committed, so retry with the same IDs (%v)", why)
+	unknown := errs.New(errs.UnknownOutcome, "shard stopped while storing the append; it may have been committed, so retry with the same IDs (%v)", reason)
 	for _, f := range l.core.inFlight {
 		for _, t := range f.tasks {
 			t.call.Err = unknown
@@ -219,15 +219,15 @@ func (l *mainLoop) halt(why error) {
 		}
 	}
 	for _, r := range l.core.removals {
-		r.err = why
+		r.err = reason
 		r.finish()
 	}
 	for _, q := range l.core.confirms.barriers() {
-		q.err = why
+		q.err = reason
 		q.finish()
 	}
 	for _, a := range l.core.confirms.replies {
-		a.fail(why)
+		a.fail(reason)
 		l.admission.finishAll([]completion{a.to})
 	}
 	l.store.tail.close()
@@ -238,6 +238,6 @@ func (l *mainLoop) halt(why error) {
 	default:
 	}
 	if listener := l.o.Listener; listener != nil && listener.Stopped != nil {
-		listener.Stopped(why)
+		listener.Stopped(reason)
 	}
 }

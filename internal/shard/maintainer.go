@@ -43,17 +43,17 @@ type maintainer struct {
 	freedBytes    atomic.Int64 // bytes freed by removals since the shard was opened
 	// firstConsidered holds, by segment, when its compaction was first delayed for a follower.
 	firstConsidered map[uint64]time.Time
-	shares          map[uint64]hiddenShare // by segment
-	bytesSincePause int                    // bytes that compaction has read since it last paused
-	resumedAt       time.Time              // when that pause ended
-	lastEntry       uint64                 // last entry of the log at the previous pause
+	hiddenFractions map[uint64]hiddenFraction // by segment
+	bytesSincePause int                       // bytes that compaction has read since it last paused
+	resumedAt       time.Time                 // when that pause ended
+	lastEntry       uint64                    // last entry of the log at the previous pause
 }
 
 // newMaintainer returns a maintainer for the files of s. The caller starts its run and merge goroutines, which exit on
 // close or when halted is closed.
 func newMaintainer(s *store, a *admission, halted <-chan struct{}) *maintainer {
 	return &maintainer{
-		s: s, admission: a, halted: halted, shares: map[uint64]hiddenShare{},
+		s: s, admission: a, halted: halted, hiddenFractions: map[uint64]hiddenFraction{},
 		wakeCh: make(chan struct{}, 1), stop: make(chan struct{}), merging: make(chan struct{}, 1),
 	}
 }
@@ -112,17 +112,17 @@ func (k *maintainer) seal() {
 // segment still has room for the appends in flight. On a full disk, the shard rejects new appends until a later call
 // succeeds. Other errors reject nothing; the next call retries.
 func (k *maintainer) preallocate() {
-	err := k.s.disk.Log.Prepare()
+	err := k.s.disk.Log.Preallocate()
 	k.outOfSpace.Store(errs.CodeOf(err) == errs.NoSpace)
 	switch {
 	case err == nil && k.rejecting:
 		k.rejecting = false
-		k.admission.refuse("space", nil)
+		k.admission.reject("space", nil)
 		k.s.o.Logger.Info("disk space is available again; accepting appends")
 	case errs.CodeOf(err) == errs.NoSpace && !k.rejecting:
 		k.rejecting = true
 		e := errs.New(errs.NoSpace, "no disk space for the next segment of shard %d; nothing was written, free space and retry", k.s.o.Number)
-		k.admission.refuse("space", e)
+		k.admission.reject("space", e)
 		k.s.o.Logger.Error("no disk space for the next segment; rejecting appends", "error", err)
 	}
 }
@@ -137,13 +137,13 @@ func (k *maintainer) applyBackpressure() {
 	if waiting >= maxUnsealed {
 		e = errs.New(errs.Busy, "writes are throttled because %d full segments of shard %d are waiting to be sealed; nothing was written, retry later", waiting, k.s.o.Number).With("reason", "sealing")
 	}
-	k.admission.refuse("sealing", e)
+	k.admission.reject("sealing", e)
 }
 
 // unsealed lists the segments whose index is in memory, oldest first: those that are not sealed or whose table is not
 // ingested. Segments are processed in order, so these are always the last ones.
 func unsealed(log *seglog.Log, ix *index.Index) []seglog.Segment {
-	front := ix.Front()
+	front := ix.FirstRetainedSegment()
 	return slices.DeleteFunc(log.From(ix.Newest()+1), func(s seglog.Segment) bool { return s.Sealed && s.First < front })
 }
 
@@ -164,7 +164,7 @@ func sealFull(log *seglog.Log, ix *index.Index, fsys vfs.FS, dir string, applyin
 // sealSegment builds a full segment's index table, seals the segment, and has the index ingest the table. After a crash
 // in between, the next start rebuilds or ingests the table.
 func sealSegment(log *seglog.Log, ix *index.Index, fsys vfs.FS, dir string, first uint64) error {
-	if first < ix.Front() {
+	if first < ix.FirstRetainedSegment() {
 		return log.Seal(first) // already trimmed and awaiting deletion
 	}
 	file := IndexFile(dir, first)

@@ -25,11 +25,11 @@ type Manifest struct {
 	Index, Term uint64
 	Conf        replica.Conf
 	ConfIndex   uint64
-	Segments    []Piece
+	Segments    []SealedSegment
 }
 
-// Piece describes one sealed segment file, so that replicas can compare and fetch their copies.
-type Piece struct {
+// SealedSegment describes one sealed segment file, so that replicas can compare and fetch their copies.
+type SealedSegment struct {
 	// First and Last are the indexes of the segment's first and last entry.
 	First, Last uint64
 	Bytes       int64    // file size
@@ -43,10 +43,10 @@ type Piece struct {
 //	sender u64 | index u64 | term u64 | configuration | configuration index u64 | count u32 |
 //	first u64, last u64, bytes u64, generation u64, digest 32 bytes …
 const (
-	manifestMagic   = 0x4e414d47 // "GMAN"
-	manifestVersion = 1
-	manifestHeader  = 12
-	pieceBytes      = 64
+	manifestMagic      = 0x4e414d47 // "GMAN"
+	manifestVersion    = 1
+	manifestHeader     = 12
+	sealedSegmentBytes = 64
 )
 
 // castagnoli is the CRC-32C table for the checksums of manifests and intent files.
@@ -107,16 +107,16 @@ func decodeManifest(b []byte) (m Manifest, ok bool) {
 	m.Cluster, b = string(b[4:4+n]), b[4+n:]
 	m.Shard = le.Uint32(b)
 	m.History, m.Sender, m.Index, m.Term = le.Uint64(b[4:]), le.Uint64(b[12:]), le.Uint64(b[20:]), le.Uint64(b[28:])
-	if m.Conf, b, ok = replica.TakeConf(b[36:]); !ok || len(b) < 12 {
+	if m.Conf, b, ok = replica.DecodeConf(b[36:]); !ok || len(b) < 12 {
 		return m, false
 	}
 	m.ConfIndex = le.Uint64(b)
 	count := uint64(le.Uint32(b[8:]))
-	if b = b[12:]; uint64(len(b)) != count*pieceBytes {
+	if b = b[12:]; uint64(len(b)) != count*sealedSegmentBytes {
 		return m, false
 	}
-	for ; len(b) > 0; b = b[pieceBytes:] {
-		p := Piece{First: le.Uint64(b), Last: le.Uint64(b[8:]), Bytes: int64(le.Uint64(b[16:])), Generation: le.Uint64(b[24:])}
+	for ; len(b) > 0; b = b[sealedSegmentBytes:] {
+		p := SealedSegment{First: le.Uint64(b), Last: le.Uint64(b[8:]), Bytes: int64(le.Uint64(b[16:])), Generation: le.Uint64(b[24:])}
 		copy(p.Digest[:], b[32:])
 		m.Segments = append(m.Segments, p)
 	}
@@ -128,7 +128,7 @@ func (m *Manifest) isContiguous() bool {
 	if m.ConfIndex > m.Index {
 		return false
 	}
-	next := uint64(1) // the manifest written by Leave has no segments
+	next := uint64(1) // the manifest written by DeleteReplica has no segments
 	if len(m.Segments) > 0 {
 		next = m.Segments[0].First
 	}
@@ -141,17 +141,17 @@ func (m *Manifest) isContiguous() bool {
 	return next == m.Index+1
 }
 
-// piece returns the segment that starts at an entry, or nil if it is not listed.
-func (m *Manifest) piece(first uint64) *Piece {
-	i, ok := slices.BinarySearchFunc(m.Segments, first, func(p Piece, first uint64) int { return cmp.Compare(p.First, first) })
+// segmentAt returns the segment that starts at an entry, or nil if it is not listed.
+func (m *Manifest) segmentAt(first uint64) *SealedSegment {
+	i, ok := slices.BinarySearchFunc(m.Segments, first, func(p SealedSegment, first uint64) int { return cmp.Compare(p.First, first) })
 	if !ok {
 		return nil
 	}
 	return &m.Segments[i]
 }
 
-// firsts returns the first entry index of each segment.
-func (m *Manifest) firsts() (all []uint64) {
+// firstIndexes returns the first entry index of each segment.
+func (m *Manifest) firstIndexes() (all []uint64) {
 	for i := range m.Segments {
 		all = append(all, m.Segments[i].First)
 	}
@@ -176,7 +176,7 @@ func buildManifest(cfg *Config, disk *replica.Disk, ix *index.Index, history uin
 		if !s.Sealed {
 			break
 		}
-		m.Segments = append(m.Segments, pieceOf(s))
+		m.Segments = append(m.Segments, sealedSegmentOf(s))
 		m.Index = s.Last
 	}
 	if len(m.Segments) == 0 {
@@ -217,8 +217,8 @@ func coversLogStart(log *seglog.Log, ix *index.Index, l *removalView, m *Manifes
 	return err == nil && r.Entry >= first, err
 }
 
-// Offer returns a manifest of this replica's sealed segments, for a peer whose log is corrupt.
-func (s *store) Offer() (Manifest, error) {
+// Manifest returns a manifest of this replica's sealed segments, for a peer whose log is corrupt.
+func (s *store) Manifest() (Manifest, error) {
 	if err := s.acquire(); err != nil {
 		return Manifest{}, err
 	}
@@ -226,9 +226,9 @@ func (s *store) Offer() (Manifest, error) {
 	return buildManifest(&s.o.Config, s.disk, s.ix, s.Settings().History, s.removed.load())
 }
 
-// pieceOf returns the description of a sealed segment that replicas exchange.
-func pieceOf(s seglog.Segment) Piece {
-	return Piece{First: s.First, Last: s.Last, Bytes: s.Bytes, Generation: s.Generation, Digest: s.Digest}
+// sealedSegmentOf returns the description of a sealed segment that replicas exchange.
+func sealedSegmentOf(s seglog.Segment) SealedSegment {
+	return SealedSegment{First: s.First, Last: s.Last, Bytes: s.Bytes, Generation: s.Generation, Digest: s.Digest}
 }
 
 // handleOffer decodes the manifest in a leader's Raft snapshot and passes it to the caller as Step.Offer. A manifest of

@@ -6,19 +6,19 @@ import (
 
 // ChangeConf changes the group's membership. It works only on the leader.
 func (s *Shard) ChangeConf(changes ...replica.ConfChange) error {
-	return s.do(func(r *replica.Replica) error { return r.ChangeConf(changes...) })
+	return s.runOnLoop(func(r *replica.Replica) error { return r.ChangeConf(changes...) })
 }
 
-// Settled returns the members of the Raft group if its membership is stable. It fails with errs.Busy during a
+// StableMembers returns the members of the Raft group if its membership is stable. It fails with errs.Busy during a
 // membership change, and with errs.NoLeader unless this replica is the leader.
-func (s *Shard) Settled() (ms []replica.Member, err error) {
-	err = s.do(func(r *replica.Replica) (err error) { ms, err = r.Settled(); return err })
+func (s *Shard) StableMembers() (ms []replica.Member, err error) {
+	err = s.runOnLoop(func(r *replica.Replica) (err error) { ms, err = r.StableMembers(); return err })
 	return ms, err
 }
 
 // Transfer asks Raft to transfer leadership to the voter with the given replica ID. It does not wait for the transfer.
 func (s *Shard) Transfer(to uint64) error {
-	return s.do(func(r *replica.Replica) error { r.Transfer(to); return nil })
+	return s.runOnLoop(func(r *replica.Replica) error { r.Transfer(to); return nil })
 }
 
 // Unreachable reports that messages to a replica may have been lost.
@@ -26,8 +26,8 @@ func (s *Shard) Unreachable(id uint64) {
 	s.mail.post(func(in *inbox) { in.calls = append(in.calls, func(r *replica.Replica) { r.Unreachable(id) }) })
 }
 
-// do runs f on the main loop, which owns the Raft replica, and returns its result. It fails if the shard has stopped.
-func (s *Shard) do(f func(*replica.Replica) error) error {
+// runOnLoop runs f on the main loop, which owns the Raft replica, and returns its result. It fails if the shard has stopped.
+func (s *Shard) runOnLoop(f func(*replica.Replica) error) error {
 	done := make(chan error, 1)
 	s.mail.post(func(in *inbox) { in.calls = append(in.calls, func(r *replica.Replica) { done <- f(r) }) })
 	select {

@@ -12,13 +12,13 @@ import (
 
 // model is a shard without a disk: a list of events that is searched linearly.
 type model struct {
-	events   []kept
-	commands []keptCommand
+	events   []modelEvent
+	commands []modelCommand
 	window   uint64
 	age      time.Duration
 }
 
-type kept struct {
+type modelEvent struct {
 	topic, key, id string
 	kind           string // the event's type
 	bytes          []byte
@@ -28,28 +28,28 @@ type kept struct {
 	time           int64
 }
 
-type keptCommand struct {
+type modelCommand struct {
 	commit  *event.Commit
 	outcome event.Outcome
 	time    int64
 }
 
 // order returns the indexes in c of a stored commit's streams. ok is false if the streams differ.
-func (k *keptCommand) order(c *event.Commit) (places []int, ok bool) {
+func (k *modelCommand) order(c *event.Commit) (streamIndexes []int, ok bool) {
 	for i := range k.commit.Streams {
 		was := &k.commit.Streams[i]
-		places = append(places, slices.IndexFunc(c.Streams, func(s event.Append) bool {
+		streamIndexes = append(streamIndexes, slices.IndexFunc(c.Streams, func(s event.Append) bool {
 			return bytes.Equal(s.Topic, was.Topic) && bytes.Equal(s.Key, was.Key)
 		}))
 	}
-	return places, len(places) == len(c.Streams) && !slices.Contains(places, -1)
+	return streamIndexes, len(streamIndexes) == len(c.Streams) && !slices.Contains(streamIndexes, -1)
 }
 
 func (m *model) last() uint64 { return uint64(len(m.events)) }
 
 func (m *model) lastTime() int64 {
 	if len(m.events) == 0 {
-		return rigStart.UnixNano() // the time of the shard's settings
+		return fixtureStart.UnixNano() // the time of the shard's settings
 	}
 	return m.events[len(m.events)-1].time
 }
@@ -73,8 +73,8 @@ func (m *model) first(topic, key []byte) uint64 {
 	return 0
 }
 
-// expects returns the revision of an append's first event if its expectation is met, or 0 if any is possible.
-func (m *model) expects(s *event.Append) uint64 {
+// expectedFirstRevision returns the revision of an append's first event if its expectation is met, or 0 if any is possible.
+func (m *model) expectedFirstRevision(s *event.Append) uint64 {
 	switch {
 	case s.Expect.Kind == event.Exact && s.Expect.Revision > 0:
 		return s.Expect.Revision + 1
@@ -96,10 +96,10 @@ func (m *model) inWindow(offset uint64, at, now int64) bool {
 // expected lists the permitted results of an append. It has several error codes only where the guarantees allow a
 // choice.
 type expected struct {
-	outcome event.Outcome
-	codes   []errs.Code // permitted error codes; if empty, only the outcome is permitted
-	repeat  bool
-	actual  uint64 // the revision that a conflict must report
+	outcome   event.Outcome
+	codes     []errs.Code // permitted error codes; if empty, only the outcome is permitted
+	duplicate bool
+	actual    uint64 // the revision that a conflict must report
 }
 
 // validate returns the expected result of an append, and records the append if it is new.
@@ -108,7 +108,7 @@ func (m *model) validate(c *event.Commit, now time.Time) expected {
 	if x, ok := m.command(c, at); ok {
 		return x
 	}
-	if x, ok := m.known(c, at); ok {
+	if x, ok := m.findDuplicate(c, at); ok {
 		return x
 	}
 	for i := range c.Streams {
@@ -117,7 +117,7 @@ func (m *model) validate(c *event.Commit, now time.Time) expected {
 			return expected{codes: []errs.Code{errs.Conflict}, actual: actual}
 		}
 	}
-	return m.take(c, at)
+	return m.accept(c, at)
 }
 
 func (m *model) command(c *event.Commit, now int64) (expected, bool) {
@@ -132,11 +132,11 @@ func (m *model) command(c *event.Commit, now int64) (expected, bool) {
 		if !hasGeneration || k.commit.Digest() != c.Reordered(order).Digest() {
 			return expected{codes: []errs.Code{errs.Invalid}}, true
 		}
-		x := expected{outcome: k.outcome, repeat: true}
+		x := expected{outcome: k.outcome, duplicate: true}
 		x.outcome.Streams = make([]event.StreamOutcome, len(order))
-		for i, place := range order {
-			x.outcome.Streams[place] = k.outcome.Streams[i]
-			if !beginsAt(&c.Streams[place], k.outcome.Streams[i].FirstRevision) {
+		for i, streamIndex := range order {
+			x.outcome.Streams[streamIndex] = k.outcome.Streams[i]
+			if !beginsAt(&c.Streams[streamIndex], k.outcome.Streams[i].FirstRevision) {
 				return expected{codes: []errs.Code{errs.Invalid}}, true
 			}
 		}
@@ -145,9 +145,9 @@ func (m *model) command(c *event.Commit, now int64) (expected, bool) {
 	return expected{}, false
 }
 
-// known looks for the commit's events among the stored ones.
-func (m *model) known(c *event.Commit, now int64) (expected, bool) {
-	x := expected{repeat: true}
+// findDuplicate looks for the commit's events among the stored ones.
+func (m *model) findDuplicate(c *event.Commit, now int64) (expected, bool) {
+	x := expected{duplicate: true}
 	taken, whole, atExpected := 0, true, false
 	for i := range c.Streams {
 		s := &c.Streams[i]
@@ -162,7 +162,7 @@ func (m *model) known(c *event.Commit, now int64) (expected, bool) {
 				continue
 			}
 			e := &m.events[offset-1]
-			if first := m.expects(s); first > 0 {
+			if first := m.expectedFirstRevision(s); first > 0 {
 				atExpected = atExpected || e.revision == first+uint64(j)
 			}
 			whole = whole && bytes.Equal(e.bytes, s.Events[j].Bytes) && (j == 0 && beginsAt(s, e.revision) || j > 0 && e.revision == o.LastRevision+1)
@@ -202,7 +202,7 @@ func count(c *event.Commit) (n int) {
 // find returns the offset of an event with the ID of an append's j-th event, or 0. It prefers the newest in the window,
 // then the one at the expected revision, and then the newest.
 func (m *model) find(s *event.Append, j int, now int64) (offset uint64, in bool) {
-	atExpected, first := false, m.expects(s)
+	atExpected, first := false, m.expectedFirstRevision(s)
 	for i := range m.events {
 		e := &m.events[i]
 		if e.topic != string(s.Topic) || e.key != string(s.Key) || e.id != string(s.Events[j].ID) {
@@ -220,7 +220,7 @@ func (m *model) find(s *event.Append, j int, now int64) (offset uint64, in bool)
 	return offset, false
 }
 
-func (m *model) take(c *event.Commit, now int64) (x expected) {
+func (m *model) accept(c *event.Commit, now int64) (x expected) {
 	at := max(now, m.lastTime())
 	for i := range c.Streams {
 		s := &c.Streams[i]
@@ -231,7 +231,7 @@ func (m *model) take(c *event.Commit, now int64) (x expected) {
 		o := event.StreamOutcome{FirstRevision: revision + 1, FirstOffset: m.last() + 1}
 		for j, e := range s.Events {
 			revision++
-			k := kept{begins: j == 0 && s.FirstRevision > 0, topic: string(s.Topic), key: string(s.Key), id: string(e.ID), kind: string(e.Type), bytes: e.Bytes, revision: revision, time: at}
+			k := modelEvent{begins: j == 0 && s.FirstRevision > 0, topic: string(s.Topic), key: string(s.Key), id: string(e.ID), kind: string(e.Type), bytes: e.Bytes, revision: revision, time: at}
 			var decoded eventwire.Event
 			if eventwire.DecodeEvent(e.Bytes, &decoded) == nil {
 				k.tags = decoded.Tags
@@ -243,7 +243,7 @@ func (m *model) take(c *event.Commit, now int64) (x expected) {
 	}
 	x.outcome.Position.Offset = m.last()
 	if len(c.CommandID) > 0 {
-		m.commands = append(m.commands, keptCommand{c, x.outcome, at})
+		m.commands = append(m.commands, modelCommand{c, x.outcome, at})
 	}
 	return x
 }
@@ -276,7 +276,7 @@ func (m *model) read(spec event.ReadSpec, now time.Time) (payloads [][]byte) {
 	return payloads
 }
 
-func (m *model) inScope(spec event.ReadSpec, e *kept) bool {
+func (m *model) inScope(spec event.ReadSpec, e *modelEvent) bool {
 	switch spec.Scope {
 	case event.ScopeStream:
 		return e.topic == string(spec.Topic) && e.key == string(spec.Key)
@@ -286,7 +286,7 @@ func (m *model) inScope(spec event.ReadSpec, e *kept) bool {
 	return true
 }
 
-func wanted(spec event.ReadSpec, e *kept) bool {
+func wanted(spec event.ReadSpec, e *modelEvent) bool {
 	if !bytes.HasPrefix([]byte(e.key), spec.KeyPrefix) {
 		return false
 	}
@@ -305,7 +305,7 @@ func wanted(spec event.ReadSpec, e *kept) bool {
 }
 
 // pastPoint reports whether an event is at or after the starting point, in the direction of the read.
-func (m *model) pastPoint(spec event.ReadSpec, e *kept, offset uint64, now time.Time) bool {
+func (m *model) pastPoint(spec event.ReadSpec, e *modelEvent, offset uint64, now time.Time) bool {
 	at, here := uint64(0), offset
 	switch p := spec.From; p.Kind {
 	case event.Start:

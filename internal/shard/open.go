@@ -20,14 +20,14 @@ func Open(o Options) (*Shard, error) {
 	if err != nil {
 		return nil, fmt.Errorf("open log of shard %d: %w", o.Number, err)
 	}
-	if o.Hold != nil {
-		if err := o.Hold(); err != nil {
+	if o.RecordReplica != nil {
+		if err := o.RecordReplica(); err != nil {
 			_ = disk.Close()
 			return nil, fmt.Errorf("record replica of shard %d: %w", o.Number, err)
 		}
 	}
-	if disk.Cut != nil && o.Listener != nil && o.Listener.Cut != nil {
-		o.Listener.Cut(*disk.Cut)
+	if disk.Truncation != nil && o.Listener != nil && o.Listener.Truncated != nil {
+		o.Listener.Truncated(*disk.Truncation)
 	}
 	settings, err := settingsOf(disk, o.IndexFS, o.Dir)
 	if err != nil {
@@ -89,8 +89,8 @@ func start(o Options, disk *replica.Disk, ix *index.Index, settings event.Settin
 		o: &s.o, core: core, store: &s.store, mail: &s.mail, admission: &s.admission, pump: s.pump, maint: s.maint,
 		stop: s.stop, group: &s.group,
 	}
-	if o.Leads != nil {
-		loop.onLeadership = func(term uint64) { o.Leads(s, term) }
+	if o.OnLeadership != nil {
+		loop.onLeadership = func(term uint64) { o.OnLeadership(s, term) }
 	}
 	loop.publish()
 	s.group.Go(loop.run)
@@ -107,18 +107,18 @@ func newShard(o Options, core *Core) *Shard {
 			o: o, disk: core.disk, ix: core.ix, resolver: newResolver(core), tail: core.tail, removed: core.removed,
 			progressInterval: progressInterval,
 		},
-		admission: admission{shard: o.Number, limit: o.Limits.UncommittedBytes, refusals: map[string]*errs.Error{}},
+		admission: admission{shard: o.Number, limit: o.Limits.UncommittedBytes, rejections: map[string]*errs.Error{}},
 		stop:      make(chan struct{}),
 	}
 	s.mail = mailbox{admission: &s.admission, wakeCh: make(chan struct{}, 1), halted: make(chan struct{})}
 	s.pump = replica.NewPump(s.disk, s.mail.postWritten)
-	s.pump.Full, s.pump.Scheduler = s.diskFull, o.Scheduler
+	s.pump.OnDiskFull, s.pump.Scheduler = s.diskFull, o.Scheduler
 	s.maint = newMaintainer(&s.store, &s.admission, s.mail.halted)
 	return s
 }
 
 // openCore creates the core for a loaded directory.
-func openCore(cfg Config, l *loaded) (*Core, error) {
+func openCore(cfg Config, l *loadedShard) (*Core, error) {
 	c := newCore(cfg, l)
 	c.tail.set(l.lastOffset)
 	var err error
@@ -131,7 +131,7 @@ func openCore(cfg Config, l *loaded) (*Core, error) {
 	rep, err := replica.Open(replica.Config{
 		ID: cfg.Replica, Disk: l.disk, ElectionTicks: electionTicks, HeartbeatTicks: heartbeatTicks,
 		EntryBytes: uint64(cfg.Limits.EntryBytes), UncommittedBytes: uint64(cfg.Limits.UncommittedBytes),
-		CacheBytes: tailBytes, Logger: cfg.Logger, Behind: cfg.Behind, Snapshot: c.snapshot, Damaged: cfg.corruptionCallback(), Name: cfg.Node,
+		CacheBytes: tailBytes, Logger: cfg.Logger, CatchUpSegments: cfg.CatchUpSegments, Snapshot: c.snapshot, OnCorruption: cfg.corruptionCallback(), Name: cfg.NodeName,
 	}, c)
 	if err != nil {
 		return nil, fmt.Errorf("open Raft group of shard %d: %w", cfg.Number, err)

@@ -9,10 +9,10 @@ import (
 )
 
 const (
-	// TickEvery is the Raft tick interval. A follower starts an election after a random 10 to 20 ticks without a
+	// TickInterval is the Raft tick interval. A follower starts an election after a random 10 to 20 ticks without a
 	// message from its leader. That is at least half a second, far longer than a full disk queue or a garbage
 	// collection takes, and at most one second.
-	TickEvery     = 50 * time.Millisecond
+	TickInterval  = 50 * time.Millisecond
 	electionTicks = 10
 	// heartbeatTicks is the number of ticks between heartbeats.
 	heartbeatTicks = 3
@@ -22,22 +22,22 @@ const (
 // happens in between and a node may have many idle groups.
 type ticker struct {
 	timer      *time.Timer
-	turns      *replica.WriteScheduler
+	scheduler  *replica.WriteScheduler
 	from       time.Time // the time from which the next ticks are counted
 	leaderSeen bool      // a leader's message has arrived since the timer fired
 	idle       bool      // the timer is set to the longer interval of an idle group
 }
 
-// newTicker starts a ticker. turns, which may be nil, aligns its ticks with those of the node's other shards.
-func newTicker(turns *replica.WriteScheduler) *ticker {
-	return &ticker{timer: time.NewTimer(turns.Until(TickEvery)), turns: turns, from: time.Now()}
+// newTicker starts a ticker. scheduler, which may be nil, aligns its ticks with those of the node's other shards.
+func newTicker(scheduler *replica.WriteScheduler) *ticker {
+	return &ticker{timer: time.NewTimer(scheduler.UntilNextTick(TickInterval)), scheduler: scheduler, from: time.Now()}
 }
 
 // elapsed returns the number of ticks since the timer last fired. A pause of the process counts as at most one
 // heartbeat interval.
 func (t *ticker) elapsed() int {
 	now := time.Now()
-	n := int(now.Sub(t.from).Round(TickEvery) / TickEvery)
+	n := int(now.Sub(t.from).Round(TickInterval) / TickInterval)
 	t.from = now
 	return min(max(n, 1), heartbeatTicks)
 }
@@ -56,12 +56,12 @@ func (t *ticker) reschedule(fired, idle, leads bool) {
 	if !fired && (idle || !t.idle) {
 		return
 	}
-	every := TickEvery
+	every := TickInterval
 	if t.idle = idle && (leads || t.leaderSeen); t.idle {
 		every *= heartbeatTicks
 	}
 	if fired {
 		t.leaderSeen = false
 	}
-	t.timer.Reset(t.turns.Until(every))
+	t.timer.Reset(t.scheduler.UntilNextTick(every))
 }

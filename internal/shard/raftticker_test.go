@@ -18,9 +18,9 @@ func TestTicks(t *testing.T) {
 		defer k.timer.Stop()
 		ring := func(after time.Duration, want int) {
 			t.Helper()
-			began := time.Now()
+			startedAt := time.Now()
 			<-k.timer.C
-			if took := time.Since(began); took != after {
+			if took := time.Since(startedAt); took != after {
 				t.Errorf("fired after %v, want %v", took, after)
 			}
 			if got := k.elapsed(); got != want {
@@ -28,31 +28,31 @@ func TestTicks(t *testing.T) {
 			}
 		}
 		const leads, follows = true, false
-		ring(TickEvery, 1)
+		ring(TickInterval, 1)
 		k.reschedule(true, true, follows) // no leader was heard, so an election may be due
-		ring(TickEvery, 1)
+		ring(TickInterval, 1)
 		k.reschedule(true, false, leads) // work is pending
-		ring(TickEvery, 1)
+		ring(TickInterval, 1)
 		k.reschedule(true, true, leads)
 		k.reschedule(false, true, leads) // a message that left no pending work
-		ring(heartbeatTicks*TickEvery, heartbeatTicks)
+		ring(heartbeatTicks*TickInterval, heartbeatTicks)
 
 		k.reschedule(true, true, leads)
-		<-time.After(TickEvery + TickEvery/2)
+		<-time.After(TickInterval + TickInterval/2)
 		k.reschedule(false, false, leads) // new work needs its timeouts checked promptly
-		ring(TickEvery/2, 2)
+		ring(TickInterval/2, 2)
 
 		k.reschedule(true, false, follows)
 		k.observe(&pb.Message{Type: pb.MsgHeartbeat.Enum()})
-		ring(TickEvery, 1)
+		ring(TickInterval, 1)
 		k.reschedule(true, true, follows)
-		<-time.After(TickEvery + TickEvery/5)
+		<-time.After(TickInterval + TickInterval/5)
 		k.observe(&pb.Message{Type: pb.MsgHeartbeat.Enum()}) // restarts the election timeout
-		ring(heartbeatTicks*TickEvery-TickEvery-TickEvery/5, 2)
+		ring(heartbeatTicks*TickInterval-TickInterval-TickInterval/5, 2)
 		k.reschedule(true, true, follows)
-		ring(heartbeatTicks*TickEvery, heartbeatTicks)
+		ring(heartbeatTicks*TickInterval, heartbeatTicks)
 		k.reschedule(true, true, follows) // no leader was heard since
-		ring(TickEvery, 1)
+		ring(TickInterval, 1)
 
 		k.reschedule(true, true, leads)
 		<-time.After(time.Hour) // the process was paused

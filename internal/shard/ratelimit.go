@@ -8,17 +8,17 @@ import (
 	"github.com/gesta-db/gesta/internal/base/retry"
 )
 
-// Budget returns a rate limiter with a fixed rate, shared by all its users. Unused capacity accumulates for at most a
+// NewRateLimiter returns a rate limiter with a fixed rate, shared by all its users. Unused capacity accumulates for at most a
 // quarter of a second. A rate of 0 or less means no limit.
-func Budget(bytesPerSecond int64) Pace {
+func NewRateLimiter(bytesPerSecond int64) RateLimiter {
 	if bytesPerSecond <= 0 {
 		return nil
 	}
-	return Varying(func() int64 { return bytesPerSecond })
+	return NewDynamicRateLimiter(func() int64 { return bytesPerSecond })
 }
 
-// Varying is like Budget, but looks up the rate on every call.
-func Varying(bytesPerSecond func() int64) Pace {
+// NewDynamicRateLimiter is like NewRateLimiter, but looks up the rate on every call.
+func NewDynamicRateLimiter(bytesPerSecond func() int64) RateLimiter {
 	var mu sync.Mutex
 	var free time.Time // when all bytes granted so far are paid for
 	const spare = time.Second / 4

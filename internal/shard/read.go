@@ -108,7 +108,7 @@ type reader struct {
 	lastEntry   uint64             // entry of the last posting consumed, or 0 after a skip
 	commit      openCommit         // used only if the read reports commits
 
-	resolves      bool           // the starting point was trimmed, so the first batch reports the actual start
+	startTrimmed  bool           // the starting point was trimmed, so the first batch reports the actual start
 	resolved      uint64         // the actual start offset
 	checked       uint64         // the newest removal that is known to have deleted nothing that the read needs
 	swaps         uint64         // store.swaps when the postings were fetched
@@ -136,12 +136,12 @@ func (r *reader) Next(ctx context.Context) (event.Batch, error) {
 		}
 		r.batch = event.Batch{Events: r.batch.Events[:0], Commits: r.batch.Commits[:0]}
 		r.arena, r.bytes, r.commit = r.arena[:0], 0, openCommit{}
-		next, left, resolves, resolved := r.next, r.remaining, r.resolves, r.resolved
+		next, left, resolves, resolved := r.next, r.remaining, r.startTrimmed, r.resolved
 		caughtUp, err := r.fillLocked()
 		if errors.Is(err, errAbandoned) {
 			// The batch may end inside a commit, so discard it. Another call reads it again.
 			r.dropPostings()
-			r.next, r.remaining, r.resolves, r.resolved, r.lastEntry = next, left, resolves, resolved, 0
+			r.next, r.remaining, r.startTrimmed, r.resolved, r.lastEntry = next, left, resolves, resolved, 0
 			return event.Batch{}, ctx.Err()
 		}
 		if err != nil {
@@ -258,8 +258,8 @@ func (r *reader) consider(payload []byte, v *eventwire.View, copied bool) error 
 	}
 	r.advancePast(v.Offset)
 	if wanted != nil {
-		if r.resolves {
-			r.resolves, r.resolved = false, v.Offset
+		if r.startTrimmed {
+			r.startTrimmed, r.resolved = false, v.Offset
 		}
 		r.addToBatch(wanted, copied && &wanted[0] == &payload[0])
 		if r.spec.Commits && !r.spec.Backwards {

@@ -11,16 +11,16 @@ import (
 	"github.com/gesta-db/gesta/internal/event"
 )
 
-// cancelling matches every event, and cancels the caller's context when it sees one.
-type cancelling struct{ cancel context.CancelFunc }
+// cancellingPredicate matches every event, and cancels the caller's context when it sees one.
+type cancellingPredicate struct{ cancel context.CancelFunc }
 
-func (c cancelling) Match([]byte, *eventwire.View) (bool, error) {
+func (c cancellingPredicate) Match([]byte, *eventwire.View) (bool, error) {
 	c.cancel()
 	return true, nil
 }
 
-func TestFilteredReadStopsWhenTheCallerLeaves(t *testing.T) {
-	r := newRig(t).open()
+func TestFilteredReadStopsOnCancel(t *testing.T) {
+	r := newFixture(t).open()
 	defer r.close()
 	const commits = 5
 	for i := range commits {
@@ -28,7 +28,7 @@ func TestFilteredReadStopsWhenTheCallerLeaves(t *testing.T) {
 	}
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
-	reader, err := r.s.Read(ctx, event.ReadSpec{Scope: event.ScopeAll, Where: cancelling{cancel}})
+	reader, err := r.s.Read(ctx, event.ReadSpec{Scope: event.ScopeAll, Where: cancellingPredicate{cancel}})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -42,7 +42,7 @@ func TestFilteredReadStopsWhenTheCallerLeaves(t *testing.T) {
 }
 
 func TestFilteredReadStopsInsideACommit(t *testing.T) {
-	r := newRig(t).open()
+	r := newFixture(t).open()
 	defer r.close()
 	ids := []string{"0", "1", "2", "3"}
 	r.mustAppend(one("a", "1", event.Expect{}, ids...))
@@ -54,7 +54,7 @@ func TestFilteredReadStopsInsideACommit(t *testing.T) {
 		for _, backwards := range []bool{false, true} {
 			ctx, cancel := context.WithCancel(t.Context())
 			spec, want, evaluated := scope, slices.Clone(ids), 0
-			spec.Limit, spec.Where = uint64(len(ids)), cancelling{func() { evaluated++; cancel() }}
+			spec.Limit, spec.Where = uint64(len(ids)), cancellingPredicate{func() { evaluated++; cancel() }}
 			if spec.Backwards = backwards; backwards {
 				spec.From.Kind = event.End
 				slices.Reverse(want)

@@ -21,7 +21,7 @@ type openCommit struct {
 // passRecord records that the reader has read the record at loc.
 func (c *openCommit) passRecord(loc index.Loc, kind event.Kind, payload []byte) {
 	c.next = index.Loc{Entry: loc.Entry, Off: loc.Off + seglog.RecordHeader + uint32(len(payload))}
-	c.ended = kind.Ends()
+	c.ended = kind.EndsCommit()
 }
 
 // addToCommit adds the batch's last event to the open commit, or starts a new commit with it.

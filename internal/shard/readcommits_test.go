@@ -13,7 +13,7 @@ import (
 )
 
 // appendRandomCommits writes commits of several streams, several to an entry, and returns the commit of each offset.
-func appendRandomCommits(t *testing.T, r *rig) map[uint64]int {
+func appendRandomCommits(t *testing.T, r *fixture) map[uint64]int {
 	random := rand.New(rand.NewPCG(1, 1))
 	commitOf, number := map[uint64]int{}, 0
 	for round := range 40 {
@@ -29,7 +29,7 @@ func appendRandomCommits(t *testing.T, r *rig) map[uint64]int {
 		r.s.Submit(calls)
 		for range calls {
 			c := <-done
-			if r.sealing(c.Err) {
+			if r.awaitSealingBacklog(c.Err) {
 				c.Outcome, c.Err = r.append(c.Commit)
 			}
 			if number++; c.Err != nil {
@@ -44,7 +44,7 @@ func appendRandomCommits(t *testing.T, r *rig) map[uint64]int {
 }
 
 // checkCommits compares the commits that a read reports with commitOf.
-func checkCommits(t *testing.T, r *rig, spec event.ReadSpec, commitOf map[uint64]int) {
+func checkCommits(t *testing.T, r *fixture, spec event.ReadSpec, commitOf map[uint64]int) {
 	spec.Commits = true
 	reader, err := r.s.Read(t.Context(), spec)
 	if err != nil {
@@ -76,7 +76,7 @@ func checkCommits(t *testing.T, r *rig, spec event.ReadSpec, commitOf map[uint64
 }
 
 func TestReadReportsCommits(t *testing.T) {
-	r := newRig(t)
+	r := newFixture(t)
 	r.o.Limits.SegmentBytes, r.o.Limits.EntryBytes = 32<<10, 8<<10
 	r.open().mustServe()
 	defer r.close()
@@ -108,7 +108,7 @@ func (offset failsAt) Match(_ []byte, v *eventwire.View) (bool, error) {
 
 // A read that fails inside a commit returns the earlier commits, and no part of that one.
 func TestFailedReadEndsAtCommit(t *testing.T) {
-	r := newRig(t)
+	r := newFixture(t)
 	r.open().mustServe()
 	defer r.close()
 	commitOf := appendRandomCommits(t, r)

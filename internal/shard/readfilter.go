@@ -67,14 +67,14 @@ func (r *reader) match(payload []byte, v *eventwire.View) ([]byte, error) {
 // migrated returns the latest form of an event. An event that cannot be migrated is returned unchanged and counted,
 // unless the migration panicked, which fails the read.
 func (r *reader) migrated(payload []byte, v *eventwire.View) ([]byte, error) {
-	made, err := r.spec.Latest.Latest(payload, v)
+	result, err := r.spec.Latest.Latest(payload, v)
 	if errs.AsPanic(err) != nil {
 		return nil, err
 	}
 	if err != nil {
 		r.batch.Unmigrated.Add(event.Unmigrated{Events: 1, First: err.Error()})
 	}
-	return made, nil
+	return result, nil
 }
 
 // inScope reports whether an event is in the read's stream or topic. A read of the whole shard covers all but the
@@ -98,7 +98,7 @@ func (r *reader) matchesType(v *eventwire.View) bool {
 	case len(r.types) == len(r.spec.Types) || !containsBytes(r.types, v.Type):
 		return false
 	}
-	return r.spec.Scope != event.ScopeAll || containsBytes(r.s.o.Names(v.Topic, r.spec.Types), v.Type)
+	return r.spec.Scope != event.ScopeAll || containsBytes(r.s.o.TypeAliases(v.Topic, r.spec.Types), v.Type)
 }
 
 // containsBytes reports whether all has an element equal to one.
@@ -109,10 +109,10 @@ func containsBytes(all [][]byte, one []byte) bool {
 // typeNames returns the event types of a read with all their aliases. For a read of several topics, this may be a
 // superset.
 func (s *store) typeNames(spec *event.ReadSpec) [][]byte {
-	if len(spec.Types) == 0 || s.o.Names == nil {
+	if len(spec.Types) == 0 || s.o.TypeAliases == nil {
 		return spec.Types
 	}
-	return s.o.Names(spec.Topic, spec.Types)
+	return s.o.TypeAliases(spec.Topic, spec.Types)
 }
 
 // hasTags reports whether an event has all the wanted tags. Each side has at most 32.

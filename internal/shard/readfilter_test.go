@@ -10,7 +10,7 @@ import (
 )
 
 // sparse appends events to 1,000 topics in turn. One event in 1,000 has a rare type, and another a rare tag.
-func (r *rig) sparse(rounds int) {
+func (r *fixture) sparse(rounds int) {
 	const topics, together = 1000, 50
 	for n := 0; n < rounds*topics; n += together {
 		c := &event.Commit{}
@@ -33,14 +33,14 @@ func (r *rig) sparse(rounds int) {
 // TestSparseReadsUseTheIndex counts the events examined and the disk reads when one event in 1,000 matches. Both must
 // be close to the number of matches, for sealed and unsealed segments.
 func TestSparseReadsUseTheIndex(t *testing.T) {
-	r := newRig(t)
+	r := newFixture(t)
 	r.o.Limits.SegmentBytes, r.o.Limits.EntryBytes = 256<<10, 64<<10
 	r.open().mustServe()
 	defer r.close()
 	r.s.tail.limit = 0
 	const rounds = 12
 	r.sparse(rounds)
-	r.mustAppend(event.NewRemoval("topic-7", "1", "gone", event.Expect{}, rigStart))
+	r.mustAppend(event.NewErasureTombstone("topic-7", "1", "gone", event.Expect{}, fixtureStart))
 	if n := r.s.Status().Segments; n < 5 {
 		t.Fatalf("only %d segments", n)
 	}
@@ -63,7 +63,7 @@ func TestSparseReadsUseTheIndex(t *testing.T) {
 		{"neither together", event.ReadSpec{Scope: event.ScopeAll, Types: [][]byte{[]byte("Rare")}, Tags: [][]byte{[]byte("rare")}}, 0},
 		{"tag, and removals", event.ReadSpec{Scope: event.ScopeAll, Tags: [][]byte{[]byte("rare")}, Removals: true}, rounds + 1},
 		{"tag of a topic, and removals", event.ReadSpec{Scope: event.ScopeTopic, Topic: []byte("topic-7"), Tags: [][]byte{[]byte("none")}, Removals: true}, 1},
-		{"where of a topic", event.ReadSpec{Scope: event.ScopeTopic, Topic: []byte("topic-7"), Where: third{}}, 0},
+		{"where of a topic", event.ReadSpec{Scope: event.ScopeTopic, Topic: []byte("topic-7"), Where: everyThird{}}, 0},
 	} {
 		for _, backwards := range []bool{false, true} {
 			if c.spec.Backwards = backwards; backwards {
@@ -90,10 +90,10 @@ func TestSparseReadsUseTheIndex(t *testing.T) {
 
 var errPredicate = errors.New("no such field")
 
-// failing is a predicate that matches every event until it fails at one.
-type failing struct{ at uint64 }
+// failingPredicate is a predicate that matches every event until it fails at one.
+type failingPredicate struct{ at uint64 }
 
-func (f failing) Match(_ []byte, v *eventwire.View) (bool, error) {
+func (f failingPredicate) Match(_ []byte, v *eventwire.View) (bool, error) {
 	if v.Offset == f.at {
 		return false, errPredicate
 	}
@@ -103,10 +103,10 @@ func (f failing) Match(_ []byte, v *eventwire.View) (bool, error) {
 // TestPredicateFails checks that a read returns the events and the position before the failing event, and then the
 // predicate's error.
 func TestPredicateFails(t *testing.T) {
-	r := newRig(t).open()
+	r := newFixture(t).open()
 	defer r.close()
 	r.mustAppend(one("a", "1", event.Expect{}, "1", "2", "3", "4"))
-	got, err := r.s.Read(t.Context(), event.ReadSpec{Scope: event.ScopeAll, Where: failing{3}})
+	got, err := r.s.Read(t.Context(), event.ReadSpec{Scope: event.ScopeAll, Where: failingPredicate{3}})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -39,7 +39,7 @@ func (r *reader) fillLog(to uint64) (bool, error) {
 		}
 		err = r.walk(e.Data, true)
 	}
-	if isGone(err) {
+	if isRemovedError(err) {
 		r.next, err = to+1, nil // the rest of the range was removed
 	}
 	return r.next > r.end, err
@@ -61,7 +61,7 @@ func (r *reader) walk(data []byte, copied bool) error {
 		if startsCommit && v.Offset > r.commit.offset {
 			r.commit.offset = 0
 		}
-		if startsCommit = kind.Ends(); v.Offset < r.next {
+		if startsCommit = kind.EndsCommit(); v.Offset < r.next {
 			continue
 		}
 		if r.limitReached() {
@@ -79,7 +79,7 @@ func (r *reader) fillBackwards() (bool, error) {
 	bottom := max(r.s.removed.load().Offset, 1)
 	for r.next > bottom && !r.full() {
 		loc, err := r.s.ix.LocateNear(r.next-1, true)
-		if isGone(err) {
+		if isRemovedError(err) {
 			r.next = bottom
 			break
 		}

@@ -18,7 +18,7 @@ func (r *reader) seek() error {
 	}
 	if l := r.s.removed.load(); !r.spec.Backwards {
 		if first := l.firstRetained(&r.spec); r.next < first && r.spec.From.Kind != event.AtPosition {
-			r.resolves = l.missedUpTo(&r.spec, r.next) > 0
+			r.startTrimmed = l.missedUpTo(&r.spec, r.next) > 0
 			if r.next = first; first > l.Offset {
 				r.revision = 0 // the index may still list the stream's expired events
 			}
@@ -64,7 +64,7 @@ func (r *reader) checkMissed(l *removalView) error {
 	first := event.Point{Kind: event.AtPosition, Position: r.s.position(upTo)}
 	e := errs.New(errs.Trimmed, "unread events after offset %d have been deleted; the oldest retained event is at offset %d. Resume from there (%s) or from start", r.next-1, upTo+1, first).
 		With("field", "from").With("first_offset", strconv.FormatUint(upTo+1, 10)).With("first_kept", first.String())
-	if number := newestExpiry(l.Losses); number > 0 {
+	if number := newestExpiry(l.Topics); number > 0 {
 		e = e.With(event.ExpiryDetail, strconv.FormatUint(number, 10))
 	}
 	return e
@@ -180,7 +180,7 @@ func (r *reader) fromID(id []byte) error {
 	}
 	for _, offset := range offsets {
 		v, err := r.s.resolver.view(offset)
-		if isGone(err) || r.s.removed.load().isRemoved(offset) {
+		if isRemovedError(err) || r.s.removed.load().isRemoved(offset) {
 			continue
 		}
 		if err != nil {

@@ -55,10 +55,10 @@ func TestOnlyMatchingWatchersWake(t *testing.T) {
 	}
 }
 
-// TestQuietFollowerSleeps follows an idle stream in a busy shard. The reader must not examine or buffer unrelated
+// TestQuietFollowerIsNotWoken follows an idle stream in a busy shard. The reader must not examine or buffer unrelated
 // events, and must receive its own when one arrives.
-func TestQuietFollowerSleeps(t *testing.T) {
-	r := newRig(t).open()
+func TestQuietFollowerIsNotWoken(t *testing.T) {
+	r := newFixture(t).open()
 	defer r.close()
 	r.s.progressInterval = time.Hour // a progress report would also wake the reader
 	r.fill("old", 2)
@@ -111,7 +111,7 @@ func TestSparseFollowerReportsProgress(t *testing.T) {
 		{Scope: event.ScopeStream, Topic: []byte("a"), Key: []byte("none")},
 		{Scope: event.ScopeStream, Topic: []byte("a"), Key: []byte("loud"), Types: [][]byte{[]byte("None")}},
 	} {
-		r := newRig(t).open()
+		r := newFixture(t).open()
 		r.s.progressInterval = time.Millisecond
 		r.mustAppend(one("a", "loud", event.Expect{}, "0"))
 		spec.Follow = true

@@ -25,9 +25,9 @@ type removalView struct {
 	since uint64
 	event.Removal
 	// hidden lists, by segment, the removed events that are still in the files.
-	hidden []event.List
+	hidden []event.RemovalList
 	// erasing lists the segments that still contain events to be erased, each with its oldest outstanding removal.
-	erasing []event.Listed
+	erasing []event.RemovalListRef
 }
 
 // newRemovalState returns the state of a log from which nothing was removed.
@@ -49,25 +49,25 @@ func (l *removalState) apply(entry uint64, r *event.Removal) {
 		next.since = was.since
 	}
 	next.Lists = nil
-	next.Listed = newestLists(entry, r)
+	next.ListRefs = newestLists(entry, r)
 	next.erasing = erasingAfter(l.load().erasing, entry, r)
-	next.hidden = slices.DeleteFunc(slices.Clone(l.load().hidden), func(old event.List) bool {
-		return old.Segment < r.Entry || slices.ContainsFunc(r.Lists, func(l event.List) bool { return l.Segment == old.Segment })
+	next.hidden = slices.DeleteFunc(slices.Clone(l.load().hidden), func(old event.RemovalList) bool {
+		return old.Segment < r.Entry || slices.ContainsFunc(r.Lists, func(l event.RemovalList) bool { return l.Segment == old.Segment })
 	})
 	next.hidden = append(next.hidden, r.Lists...)
-	slices.SortFunc(next.hidden, func(a, b event.List) int { return cmp.Compare(a.Segment, b.Segment) })
+	slices.SortFunc(next.hidden, func(a, b event.RemovalList) int { return cmp.Compare(a.Segment, b.Segment) })
 	l.now.Store(next)
 }
 
 // restore applies the newest removal record when a log is opened. r.Lists must hold the lists of all segments that
 // still contain their removed events, and listed is the result of newestLists for the original record.
-func (l *removalState) restore(entry uint64, r *event.Removal, listed []event.Listed) {
+func (l *removalState) restore(entry uint64, r *event.Removal, listed []event.RemovalListRef) {
 	for i := range r.Lists {
 		r.Lists[i].Relisted = false // the removals already applied to the file are no longer known
 	}
 	l.apply(entry, r)
 	now := *l.load()
-	now.Listed = listed
+	now.ListRefs = listed
 	for i := range now.erasing {
 		now.erasing[i].Removal = 1 // The oldest removal that the file is missing is unknown, so assume the earliest possible entry, 1.
 	}
@@ -76,12 +76,12 @@ func (l *removalState) restore(entry uint64, r *event.Removal, listed []event.Li
 
 // newestLists returns, for each segment with removed events, the entry index of the removal record that holds its
 // newest list of them. r is the newest removal record, at index entry. The result is sorted by segment.
-func newestLists(entry uint64, r *event.Removal) []event.Listed {
-	all := slices.Clone(r.Listed)
+func newestLists(entry uint64, r *event.Removal) []event.RemovalListRef {
+	all := slices.Clone(r.ListRefs)
 	for i := range r.Lists {
-		all = append(all, event.Listed{Segment: r.Lists[i].Segment, Removal: entry})
+		all = append(all, event.RemovalListRef{Segment: r.Lists[i].Segment, Removal: entry})
 	}
-	slices.SortFunc(all, func(a, b event.Listed) int { return cmp.Compare(a.Segment, b.Segment) })
+	slices.SortFunc(all, func(a, b event.RemovalListRef) int { return cmp.Compare(a.Segment, b.Segment) })
 	return all
 }
 
@@ -93,14 +93,14 @@ func (l *removalState) markCompacted(segment, removal uint64) {
 	if next.newestFor(segment) > removal {
 		return
 	}
-	next.hidden = slices.DeleteFunc(slices.Clone(next.hidden), func(l event.List) bool { return l.Segment == segment })
-	next.erasing = slices.DeleteFunc(slices.Clone(next.erasing), func(l event.Listed) bool { return l.Segment == segment })
+	next.hidden = slices.DeleteFunc(slices.Clone(next.hidden), func(l event.RemovalList) bool { return l.Segment == segment })
+	next.erasing = slices.DeleteFunc(slices.Clone(next.erasing), func(l event.RemovalListRef) bool { return l.Segment == segment })
 	l.now.Store(&next)
 }
 
 // restoreHidden hides the removed events in list again after their segment's file was replaced with a less compacted
 // copy that still contains them. It does nothing unless removal is the segment's newest removal record.
-func (l *removalState) restoreHidden(removal uint64, list event.List) {
+func (l *removalState) restoreHidden(removal uint64, list event.RemovalList) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	next := *l.load()
@@ -109,24 +109,24 @@ func (l *removalState) restoreHidden(removal uint64, list event.List) {
 	}
 	list.Relisted = false
 	next.hidden = append(slices.Clone(next.hidden), list)
-	slices.SortFunc(next.hidden, func(a, b event.List) int { return cmp.Compare(a.Segment, b.Segment) })
+	slices.SortFunc(next.hidden, func(a, b event.RemovalList) int { return cmp.Compare(a.Segment, b.Segment) })
 	// The oldest removal that the file is missing is unknown, so assume the earliest possible entry, 1.
-	next.erasing = erasingAfter(next.erasing, 1, &event.Removal{Lists: []event.List{list}})
+	next.erasing = erasingAfter(next.erasing, 1, &event.Removal{Lists: []event.RemovalList{list}})
 	l.now.Store(&next)
 }
 
 // newestFor returns the newest removal record that lists events of a segment, or 0 if there is none.
 func (l *removalView) newestFor(segment uint64) uint64 {
-	i, ok := slices.BinarySearchFunc(l.Listed, segment, func(l event.Listed, segment uint64) int { return cmp.Compare(l.Segment, segment) })
+	i, ok := slices.BinarySearchFunc(l.ListRefs, segment, func(l event.RemovalListRef, segment uint64) int { return cmp.Compare(l.Segment, segment) })
 	if !ok {
 		return 0
 	}
-	return l.Listed[i].Removal
+	return l.ListRefs[i].Removal
 }
 
 // hiddenIn returns the removed events that are still in a segment's file, or nil if there are none.
-func (l *removalView) hiddenIn(segment uint64) *event.List {
-	i, ok := slices.BinarySearchFunc(l.hidden, segment, func(l event.List, segment uint64) int { return cmp.Compare(l.Segment, segment) })
+func (l *removalView) hiddenIn(segment uint64) *event.RemovalList {
+	i, ok := slices.BinarySearchFunc(l.hidden, segment, func(l event.RemovalList, segment uint64) int { return cmp.Compare(l.Segment, segment) })
 	if !ok {
 		return nil
 	}
@@ -142,15 +142,15 @@ func (l *removalView) isRemoved(offset uint64) bool {
 	if len(l.hidden) == 0 {
 		return false
 	}
-	i := sort.Search(len(l.hidden), func(i int) bool { return l.hidden[i].Gone.First() > offset })
-	return i > 0 && l.hidden[i-1].Gone.Has(offset)
+	i := sort.Search(len(l.hidden), func(i int) bool { return l.hidden[i].Offsets.First() > offset })
+	return i > 0 && l.hidden[i-1].Offsets.Has(offset)
 }
 
 // forTopic returns a topic's removal summary, which is zero if none of its events were removed.
-func (l *removalView) forTopic(topic []byte) event.Loss {
-	i, ok := slices.BinarySearchFunc(l.Losses, string(topic), func(l event.Loss, topic string) int { return strings.Compare(l.Topic, topic) })
+func (l *removalView) forTopic(topic []byte) event.TopicRemoval {
+	i, ok := slices.BinarySearchFunc(l.Topics, string(topic), func(l event.TopicRemoval, topic string) int { return strings.Compare(l.Topic, topic) })
 	if !ok {
-		return event.Loss{}
+		return event.TopicRemoval{}
 	}
-	return l.Losses[i]
+	return l.Topics[i]
 }

@@ -2,8 +2,8 @@ package shard
 
 import "time"
 
-// Removals describes the deletions that are recorded in the log but not yet carried out in this replica's files.
-type Removals struct {
+// RemovalStatus describes the deletions that are recorded in the log but not yet carried out in this replica's files.
+type RemovalStatus struct {
 	// Events counts the hidden events that are still in files. They are deleted when a rewrite is worthwhile or
 	// required.
 	Events uint64
@@ -14,9 +14,9 @@ type Removals struct {
 	Freed int64
 }
 
-// Removals reports how far this replica's files lag behind the removal records.
-func (s *Shard) Removals() Removals {
-	r := Removals{Freed: s.maint.freedBytes.Load()}
+// RemovalStatus reports how far this replica's files lag behind the removal records.
+func (s *Shard) RemovalStatus() RemovalStatus {
+	r := RemovalStatus{Freed: s.maint.freedBytes.Load()}
 	l := s.removed.load()
 	if l.at == 0 || s.acquire() != nil {
 		return r
@@ -28,7 +28,7 @@ func (s *Shard) Removals() Removals {
 	}
 	for i := range l.hidden {
 		list := &l.hidden[i]
-		r.Events += list.Gone.Len()
+		r.Events += list.Offsets.Len()
 		if due := l.newestFor(list.Segment); l.awaitsErasure(list.Segment) && (oldest == 0 || due < oldest) {
 			oldest = due
 		}
@@ -44,9 +44,9 @@ func (s *Shard) Removals() Removals {
 	return r
 }
 
-// RemovalOpen reports why removed events may still be in the files. open is set if compaction must wait, because the
+// PendingRemovals reports why removed events may still be in the files. open is set if compaction must wait, because the
 // newest removal record is in a segment that is not sealed yet. erases is set if any erasure is outstanding.
-func (s *store) RemovalOpen() (open, erases bool) {
+func (s *store) PendingRemovals() (open, erases bool) {
 	l := s.removed.load()
 	return len(l.hidden) > 0 && l.at >= s.disk.Log.SealedBefore(0), len(l.erasing) > 0
 }

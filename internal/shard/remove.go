@@ -59,7 +59,7 @@ func (c *Core) proposeNextRemoval() {
 	r := c.removals[0]
 	c.removals = c.removals[1:]
 	next := c.removed.load().Removal
-	next.Settings, next.Losses, next.Listed = c.settings, slices.Clone(next.Losses), slices.Clone(next.Listed)
+	next.Settings, next.Topics, next.ListRefs = c.settings, slices.Clone(next.Topics), slices.Clone(next.ListRefs)
 	if r.err = r.build(&next); r.err == nil {
 		r.err = c.proposeRemoval(r, &next)
 	}
@@ -69,9 +69,9 @@ func (c *Core) proposeNextRemoval() {
 }
 
 // failRemovals fails all queued requests to delete events.
-func (c *Core) failRemovals(why error) {
+func (c *Core) failRemovals(reason error) {
 	for _, r := range c.removals {
-		r.err = why
+		r.err = reason
 		c.out.Done = append(c.out.Done, r)
 	}
 	c.removals = nil
@@ -80,8 +80,8 @@ func (c *Core) failRemovals(why error) {
 // proposeRemoval proposes next, the removal record built for request r. Unless r is deferred, the record also ends the
 // active segment, so that it is sealed and compaction can start soon.
 func (c *Core) proposeRemoval(r *removal, next *event.Removal) error {
-	next.Listed = slices.DeleteFunc(next.Listed, func(l event.Listed) bool {
-		return l.Segment < next.Entry || slices.ContainsFunc(next.Lists, func(own event.List) bool { return own.Segment == l.Segment })
+	next.ListRefs = slices.DeleteFunc(next.ListRefs, func(l event.RemovalListRef) bool {
+		return l.Segment < next.Entry || slices.ContainsFunc(next.Lists, func(own event.RemovalList) bool { return own.Segment == l.Segment })
 	})
 	recorded := max(c.now.UnixNano(), c.proposed.lastTime)
 	kind := event.KindRemoval

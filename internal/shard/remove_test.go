@@ -16,15 +16,15 @@ import (
 // until waits for a condition.
 func until(t fataler, what string, met func() bool) {
 	t.Helper()
-	for began := time.Now(); !met(); runtime.Gosched() {
-		if time.Since(began) > time.Minute {
+	for startedAt := time.Now(); !met(); runtime.Gosched() {
+		if time.Since(startedAt) > time.Minute {
 			t.Fatalf("timed out waiting for: %s", what)
 		}
 	}
 }
 
 // trim removes the segments before the n-th.
-func (r *rig) trim(n int) event.Removal {
+func (r *fixture) trim(n int) event.Removal {
 	r.t.Helper()
 	seg := r.s.Segments()[n]
 	es, err := r.s.disk.Log.Entries(seg.First, seg.First+1, 1)
@@ -38,7 +38,7 @@ func (r *rig) trim(n int) event.Removal {
 	var got event.Removal
 	err = r.s.Remove(context.Background(), func(next *event.Removal) error {
 		next.Entry, next.Offset = seg.First, p.FirstOffset
-		next.Losses = []event.Loss{{Topic: "filler", Offset: p.FirstOffset - 1, Floor: 1000}}
+		next.Topics = []event.TopicRemoval{{Topic: "filler", Offset: p.FirstOffset - 1, Floor: 1000}}
 		got = *next
 		return nil
 	})
@@ -51,7 +51,7 @@ func (r *rig) trim(n int) event.Removal {
 // TestTrim trims the start of a log. Readers start after it or are rejected, and offsets and revisions are never
 // reused, also after a restart without the index.
 func TestTrim(t *testing.T) {
-	r := newRig(t).open().mustServe()
+	r := newFixture(t).open().mustServe()
 	defer r.close()
 	r.mustAppend(one("other", "quiet", event.Expect{}, "first"))
 	r.fill("early", 4)
@@ -105,7 +105,7 @@ func TestTrim(t *testing.T) {
 
 // TestCompactedShard removes two of every three events from each sealed segment, and reads the rest in every way.
 func TestCompactedShard(t *testing.T) {
-	r := newRig(t).open().mustServe()
+	r := newFixture(t).open().mustServe()
 	defer r.close()
 	commits := uint64(0)
 	for i := 0; r.s.Status().Segments < 8 || i%4 > 0; i++ {
@@ -126,12 +126,12 @@ func TestCompactedShard(t *testing.T) {
 	}
 	for at := 0; at < len(marks); at += 2 {
 		err := r.s.Remove(context.Background(), func(next *event.Removal) error {
-			next.Losses = []event.Loss{{Topic: "a", Offset: end}}
+			next.Topics = []event.TopicRemoval{{Topic: "a", Offset: end}}
 			for _, m := range marks[at:min(at+2, len(marks))] {
-				list := event.List{Segment: m.Segment, Erase: true, Gone: event.NewOffsets(m.FirstOffset, m.LastOffset)}
+				list := event.RemovalList{Segment: m.Segment, Erase: true, Offsets: event.NewOffsets(m.FirstOffset, m.LastOffset)}
 				for offset := m.FirstOffset; offset <= m.LastOffset; offset++ {
 					if offset%3 != 0 {
-						list.Gone.Add(offset)
+						list.Offsets.Add(offset)
 					}
 				}
 				next.Lists = append(next.Lists, list)
@@ -158,7 +158,7 @@ func TestCompactedShard(t *testing.T) {
 		if n != len(want) {
 			t.Fatalf("%s: the streams have %d of %d", what, n, len(want))
 		}
-		_, err := r.s.Load(context.Background(), event.LoadSpec{Topic: []byte("a"), Key: []byte("0"), Bytes: 1 << 20})
+		_, err := r.s.Load(context.Background(), event.LoadSpec{Topic: []byte("a"), Key: []byte("0"), MaxBytes: 1 << 20})
 		wantCode(t, err, errs.Trimmed)
 	}
 	check("hidden")
@@ -166,7 +166,7 @@ func TestCompactedShard(t *testing.T) {
 	r.open().mustServe()
 	check("hidden, after a start")
 	until(t, "the removals are sealed", func() bool { return r.s.removed.load().at < r.s.disk.Log.SealedBefore(0) })
-	r.s.maint.compact(func(seglog.Segment, *event.List) bool { return true })
+	r.s.maint.compact(func(seglog.Segment, *event.RemovalList) bool { return true })
 	check("compacted")
 	for _, s := range r.s.Segments()[:len(marks)] {
 		if s.Generation == 0 {
@@ -194,7 +194,7 @@ func TestCompactedShard(t *testing.T) {
 // TestRemoveSelected removes a stream's events one by one, some of them twice, and checks that the others stay. It then
 // trims whole segments, as long as no system stream is lost.
 func TestRemoveSelected(t *testing.T) {
-	r := newRig(t).open().mustServe()
+	r := newFixture(t).open().mustServe()
 	defer r.close()
 	r.mustAppend(event.NewSystem(event.Cursors, "c/0", event.Expect{}, &event.Event{ID: "cursor", Type: "cursor.moved"}, nil))
 	ids := r.fill("x", 5)
@@ -237,26 +237,26 @@ func TestRemoveSelected(t *testing.T) {
 
 // TestCompactionWaitsForItsRemoval checks that no file is compacted for a removal record that can still be truncated.
 func TestCompactionWaitsForItsRemoval(t *testing.T) {
-	r := newRig(t).open().mustServe()
+	r := newFixture(t).open().mustServe()
 	defer r.close()
 	r.fill("x", 3)
 	until(t, "a segment is ingested", func() bool { return r.s.ix.Newest() > 0 })
-	list := event.List{Segment: 1, Gone: event.NewOffsets(1, 1)}
-	list.Gone.Add(1)
-	all := func(seglog.Segment, *event.List) bool { return true }
+	list := event.RemovalList{Segment: 1, Offsets: event.NewOffsets(1, 1)}
+	list.Offsets.Add(1)
+	all := func(seglog.Segment, *event.RemovalList) bool { return true }
 	for entry, want := range map[uint64]bool{1: true, r.s.disk.Log.Last(): false} {
 		l := newRemovalState()
-		l.apply(entry, &event.Removal{Lists: []event.List{list}})
+		l.apply(entry, &event.Removal{Lists: []event.RemovalList{list}})
 		if _, due := nextCompaction(r.s.disk.Log, r.s.ix, l.load(), all); due != want {
 			t.Errorf("a segment is compacted by entry %d: %v", entry, due)
 		}
 	}
 }
 
-// TestFreeWithOngoingDeletions checks that trimmed segments are deleted once their removal record is sealed, even if
+// TestDeleteTrimmedWithOngoingDeletions checks that trimmed segments are deleted once their removal record is sealed, even if
 // ongoing stream deletions keep the newest record unsealed.
-func TestFreeWithOngoingDeletions(t *testing.T) {
-	r := newRig(t).open().mustServe()
+func TestDeleteTrimmedWithOngoingDeletions(t *testing.T) {
+	r := newFixture(t).open().mustServe()
 	defer r.close()
 	r.fill("x", 4)
 	until(t, "a segment is sealed", func() bool { return r.s.disk.Log.SealedBefore(0) > 1 })

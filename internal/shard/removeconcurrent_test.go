@@ -12,7 +12,7 @@ import (
 // TestReadDuringRemovals reads in every way during appends, removals and compactions. No read may return an event
 // removed before it started, miss a retained one, or return one twice.
 func TestReadDuringRemovals(t *testing.T) {
-	r := newRig(t).open().mustServe()
+	r := newFixture(t).open().mustServe()
 	defer r.close()
 	var mu sync.Mutex
 	gone, kept := map[string]bool{}, 0

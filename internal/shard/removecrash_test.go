@@ -19,17 +19,17 @@ import (
 	"github.com/gesta-db/gesta/test/testkit"
 )
 
-// unremoved is a sole replica with outstanding removals: two whole segments, and two of every three events in three
+// removalFixture is a sole replica with outstanding removals: two whole segments, and two of every three events in three
 // more. want lists the events that readers must see.
-type unremoved struct {
+type removalFixture struct {
 	g    *group
 	m    *member
 	want []string
 }
 
-func newUnremoved(t *testing.T) *unremoved {
+func newRemovalFixture(t *testing.T) *removalFixture {
 	g := newGroup(t, 1)
-	u := &unremoved{g: g, m: g.members[0]}
+	u := &removalFixture{g: g, m: g.members[0]}
 	g.fill(7)
 	u.remove(func(log *seglog.Log, marks []index.SegmentSummary, r *event.Removal) error {
 		var err error
@@ -37,12 +37,12 @@ func newUnremoved(t *testing.T) *unremoved {
 		if r.Offset, err = firstOffset(log, r.Entry); err != nil {
 			return err
 		}
-		r.Losses = []event.Loss{{Topic: "filler", Offset: marks[5].LastOffset}}
+		r.Topics = []event.TopicRemoval{{Topic: "filler", Offset: marks[5].LastOffset}}
 		for _, m := range marks[3:6] {
-			list := event.List{Segment: m.Segment, Erase: true, Gone: event.NewOffsets(m.FirstOffset, m.LastOffset)}
+			list := event.RemovalList{Segment: m.Segment, Erase: true, Offsets: event.NewOffsets(m.FirstOffset, m.LastOffset)}
 			for offset := m.FirstOffset; offset <= m.LastOffset; offset++ {
 				if offset%3 != 0 {
-					list.Gone.Add(offset)
+					list.Offsets.Add(offset)
 				}
 			}
 			r.Lists = append(r.Lists, list)
@@ -51,7 +51,7 @@ func newUnremoved(t *testing.T) *unremoved {
 	})
 	g.fill(recentSegments + 2)
 	g.stop(u.m)
-	r := u.rig(u.m.disk.Clone(), copyIndex(t, u.m.mem))
+	r := u.fixture(u.m.disk.Clone(), copyIndex(t, u.m.mem))
 	r.open().mustServe()
 	u.want = r.ids()
 	r.close()
@@ -61,7 +61,7 @@ func newUnremoved(t *testing.T) *unremoved {
 	return u
 }
 
-func (u *unremoved) remove(build func(*seglog.Log, []index.SegmentSummary, *event.Removal) error) {
+func (u *removalFixture) remove(build func(*seglog.Log, []index.SegmentSummary, *event.Removal) error) {
 	u.g.t.Helper()
 	removed := false
 	s := u.g.mustLead().s
@@ -84,17 +84,17 @@ func copyIndex(t *testing.T, from *vfs.MemFS) *vfs.MemFS {
 	return to
 }
 
-// rig returns a running shard on the replica's disk.
-func (u *unremoved) rig(disk *crashfs.FS, mem *vfs.MemFS) *rig {
-	r := newRig(u.g.t)
+// fixture returns a running shard on the replica's disk.
+func (u *removalFixture) fixture(disk *crashfs.FS, mem *vfs.MemFS) *fixture {
+	r := newFixture(u.g.t)
 	r.o.Config, r.o.Dir, r.mem = u.g.config(u.m), "data", mem
 	r.use(disk)
 	return r
 }
 
-// work applies all due removals to the files, until one fails.
-func work(s *Stepped) error {
-	if err := s.Free(); err != nil {
+// applyRemovals applies all due removals to the files, until one fails.
+func applyRemovals(s *Stepped) error {
+	if err := s.DeleteTrimmed(); err != nil {
 		return err
 	}
 	for {
@@ -106,10 +106,10 @@ func work(s *Stepped) error {
 
 // checkRecovered opens a disk after a crash or failure. Removed events must stay removed, all others must be present,
 // and the files, tables and index must eventually agree.
-func (u *unremoved) checkRecovered(name string, disk *crashfs.FS, mem *vfs.MemFS) {
+func (u *removalFixture) checkRecovered(name string, disk *crashfs.FS, mem *vfs.MemFS) {
 	t := u.g.t
 	t.Helper()
-	r := u.rig(disk, mem)
+	r := u.fixture(disk, mem)
 	if err := r.tryOpen(); err != nil {
 		t.Fatalf("%s: %v", name, err)
 	}
@@ -122,13 +122,13 @@ func (u *unremoved) checkRecovered(name string, disk *crashfs.FS, mem *vfs.MemFS
 	if got := r.ids(); !slices.Equal(got, u.want) {
 		t.Fatalf("%s, and all is done: %d events, want %d", name, len(got), len(u.want))
 	}
-	if o := r.mustAppend(one("filler", "1", event.Expect{Kind: event.Exact, Revision: uint64(u.g.sent+6) / 7}, "next")); o.Repeated {
+	if o := r.mustAppend(one("filler", "1", event.Expect{Kind: event.Exact, Revision: uint64(u.g.sent+6) / 7}, "next")); o.Duplicate {
 		t.Fatalf("%s: %+v", name, o)
 	}
 }
 
 // removed waits until all removed events have left the files, and compares the files with their tables and the index.
-func (r *rig) removed(name string) {
+func (r *fixture) removed(name string) {
 	r.t.Helper()
 	log := r.s.disk.Log
 	until(r.t, name+": all is taken out of the files", func() bool {
@@ -146,9 +146,9 @@ func (r *rig) removed(name string) {
 	// Lock only now: the goroutine that deletes the tables takes this mutex first.
 	r.s.maint.compactMu.Lock()
 	defer r.s.maint.compactMu.Unlock()
-	until(r.t, name+": all tables are taken in", func() bool { return len(r.s.ix.Ingested()) == len(r.s.Pieces()) })
+	until(r.t, name+": all tables are taken in", func() bool { return len(r.s.ix.Ingested()) == len(r.s.SealedSegments()) })
 	marks := r.s.ix.Ingested()
-	for i, p := range r.s.Pieces() {
+	for i, p := range r.s.SealedSegments() {
 		attached, err := index.ReadSummary(r.mem, p.First, IndexFile(r.o.Dir, p.First))
 		if err != nil || marks[i] != attached || marks[i].Segment != p.First || marks[i].Generation != p.Generation || p.Generation < r.s.removed.load().newestFor(p.First) {
 			r.t.Fatalf("%s: file %+v, table %+v, index %+v: %v", name, p, attached, marks[i], err)
@@ -159,17 +159,17 @@ func (r *rig) removed(name string) {
 	}
 }
 
-// TestRemovalThroughEveryCrash fails the n-th and all later operations of a trim and of compactions, for every n, and
+// TestRemovalCrashAtEveryStep fails the n-th and all later operations of a trim and of compactions, for every n, and
 // then simulates a power failure. The index may be old, current or lost.
-func TestRemovalThroughEveryCrash(t *testing.T) {
+func TestRemovalCrashAtEveryStep(t *testing.T) {
 	testkit.Slow(t, "crashes at every disk operation")
-	u := newUnremoved(t)
+	u := newRemovalFixture(t)
 	disk, mem := u.m.disk, u.m.mem
 	for n := 1; ; n += crashEvery {
 		u.m.disk, u.m.mem = disk.Clone(), copyIndex(t, mem)
 		u.g.start(u.m)
 		u.m.faults.FailNth(n)
-		failed := work(u.m.s)
+		failed := applyRemovals(u.m.s)
 		u.m.faults.Heal()
 		u.g.stop(u.m)
 		u.m.disk.Reseed(uint64(n))
@@ -187,19 +187,19 @@ func TestRemovalThroughEveryCrash(t *testing.T) {
 // TestRemovalOnAFullDisk fails each operation in turn for lack of space. Nothing may be lost, and the next attempt must
 // succeed.
 func TestRemovalOnAFullDisk(t *testing.T) {
-	u := newUnremoved(t)
+	u := newRemovalFixture(t)
 	disk, mem := u.m.disk, u.m.mem
 	for n := 0; ; n += crashEvery {
 		u.m.disk, u.m.mem = disk.Clone(), copyIndex(t, mem)
 		u.g.start(u.m)
 		u.m.faults.Fail(faultfs.Rule{Op: faultfs.Create | faultfs.Write | faultfs.MkdirAll | faultfs.Rename, After: n, Times: 1, Err: syscall.ENOSPC})
-		failed := work(u.m.s)
+		failed := applyRemovals(u.m.s)
 		u.m.faults.Heal()
 		if failed != nil && u.m.s.disk.Log.Last() > 0 {
-			if err := work(u.m.s); err != nil {
+			if err := applyRemovals(u.m.s); err != nil {
 				u.g.stop(u.m) // reopening restores the log's state
 				u.g.start(u.m)
-				if err := work(u.m.s); err != nil {
+				if err := applyRemovals(u.m.s); err != nil {
 					t.Fatalf("operation %d failed with %v, and then: %v", n, failed, err)
 				}
 			}
@@ -228,7 +228,7 @@ func (f *fullIndex) GetDiskUsage(dir string) (vfs.DiskUsage, error) {
 // TestIndexRejectsTable fills the index's disk after a segment's file has been swapped. The old file must be restored,
 // so that the two match.
 func TestIndexRejectsTable(t *testing.T) {
-	u := newUnremoved(t)
+	u := newRemovalFixture(t)
 	disk := &fullIndex{FS: u.m.mem}
 	ix, err := index.Open(index.Options{Dir: "index", FS: disk, BlockCacheBytes: 1 << 20, HeadsCacheBytes: 1 << 16})
 	if err != nil {
@@ -239,10 +239,10 @@ func TestIndexRejectsTable(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, disk.full = range []bool{true, false} {
-		if err := work(s); (errs.CodeOf(err) == errs.NoSpace) != disk.full || err != nil && !disk.full {
+		if err := applyRemovals(s); (errs.CodeOf(err) == errs.NoSpace) != disk.full || err != nil && !disk.full {
 			t.Fatalf("full %v: %v", disk.full, err)
 		}
-		for i, p := range s.Pieces() {
+		for i, p := range s.SealedSegments() {
 			if m := ix.Ingested()[i]; m.Segment != p.First || m.Generation != p.Generation || disk.full == (p.Generation > 0) && i > 0 && i < 4 {
 				t.Errorf("full %v: the index has %+v of %+v", disk.full, m, p)
 			}

@@ -15,11 +15,11 @@ import (
 // automatically.
 func TestRemovalFreesAFullDisk(t *testing.T) {
 	for free := uint64(0); free < 40<<10; free += 5 << 10 {
-		r := newRig(t).open().mustServe()
+		r := newFixture(t).open().mustServe()
 		r.fill("before", 6)
 		eventually(t, func() bool { return len(r.s.ix.Ingested()) >= 5 })
 		// A concurrent preallocation could leave the disk over capacity, so that an append waits instead of failing.
-		if err := r.s.disk.Log.Prepare(); err != nil {
+		if err := r.s.disk.Log.Preallocate(); err != nil {
 			t.Fatal(err)
 		}
 		r.disk.SetCapacity(r.used() + free)
@@ -29,7 +29,7 @@ func TestRemovalFreesAFullDisk(t *testing.T) {
 			}
 			eventually(t, func() bool { // wait for the maintainer to catch up
 				r.s.maint.wake()
-				return r.s.admission.refusal.Load() != nil || r.s.disk.Log.Prepare() == nil
+				return r.s.admission.rejection.Load() != nil || r.s.disk.Log.Preallocate() == nil
 			})
 		}
 		ctx, done := context.WithTimeout(t.Context(), time.Minute)

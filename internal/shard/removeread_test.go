@@ -11,10 +11,10 @@ import (
 	"github.com/gesta-db/gesta/internal/seglog"
 )
 
-// holed runs a test on a stream of ten events without its second, fourth, fifth and sixth, both while those are hidden
+// withGaps runs a test on a stream of ten events without its second, fourth, fifth and sixth, both while those are hidden
 // and after compaction.
-func holed(t *testing.T, test func(*testing.T, *rig)) {
-	r := newRig(t).open().mustServe()
+func withGaps(t *testing.T, test func(*testing.T, *fixture)) {
+	r := newFixture(t).open().mustServe()
 	defer r.close()
 	for _, id := range []string{"1", "2", "3", "4", "5", "6", "7", "8", "9", "10"} {
 		r.mustAppend(one("a", "k", event.Expect{}, id))
@@ -34,13 +34,13 @@ func holed(t *testing.T, test func(*testing.T, *rig)) {
 	}
 	t.Run("hidden", func(t *testing.T) { test(t, r) })
 	r.s.maint.compactMu.Unlock()
-	eventually(t, func() bool { return r.s.Removals().Events == 0 })
+	eventually(t, func() bool { return r.s.RemovalStatus().Events == 0 })
 	t.Run("compacted", func(t *testing.T) { test(t, r) })
 }
 
 // TestReadAcrossAGap starts reads at removed revisions, in both directions.
 func TestReadAcrossAGap(t *testing.T) {
-	holed(t, func(t *testing.T, r *rig) {
+	withGaps(t, func(t *testing.T, r *fixture) {
 		for _, test := range []struct {
 			from      uint64
 			backwards bool
@@ -65,9 +65,9 @@ func TestReadAcrossAGap(t *testing.T) {
 // events are still in the files is recognized. One whose events are gone gets a conflict that does not claim that
 // nothing was written.
 func TestRetryOfRemovedEvents(t *testing.T) {
-	holed(t, func(t *testing.T, r *rig) {
+	withGaps(t, func(t *testing.T, r *fixture) {
 		r.clock.Advance(2 * time.Hour) // past the deduplication window
-		if o, err := r.append(one("a", "k", event.Expect{Kind: event.Exact, Revision: 2}, "3")); err != nil || !o.Repeated {
+		if o, err := r.append(one("a", "k", event.Expect{Kind: event.Exact, Revision: 2}, "3")); err != nil || !o.Duplicate {
 			t.Errorf("%+v, %v", o, err)
 		}
 		for _, lost := range []struct {
@@ -75,7 +75,7 @@ func TestRetryOfRemovedEvents(t *testing.T) {
 			id    string
 		}{{1, "2"}, {4, "5"}} {
 			o, err := r.append(one("a", "k", event.Expect{Kind: event.Exact, Revision: lost.after}, lost.id))
-			if r.s.Removals().Events > 0 && o.Repeated && err == nil {
+			if r.s.RemovalStatus().Events > 0 && o.Duplicate && err == nil {
 				continue
 			}
 			wantCode(t, err, errs.Conflict)
@@ -92,17 +92,17 @@ func TestRetryOfRemovedEvents(t *testing.T) {
 
 // TestStartAfterATrim checks that nothing is rebuilt, although the index still lists trimmed segments.
 func TestStartAfterATrim(t *testing.T) {
-	u := newUnremoved(t)
+	u := newRemovalFixture(t)
 	u.g.start(u.m)
 	s := u.m.s
 	if err := s.disk.Log.Trim(s.core.removed.load().Entry); err != nil {
 		t.Fatal(err)
 	}
 	u.g.stop(u.m)
-	r := u.rig(u.m.disk, u.m.mem)
+	r := u.fixture(u.m.disk, u.m.mem)
 	built, discarded := 0, 0
 	r.o.IndexListener = &index.Listener{
-		Built:     func(index.Built, time.Duration) { built++ },
+		Built:     func(index.BuiltTable, time.Duration) { built++ },
 		Discarded: func(string, error) { discarded++ },
 	}
 	ix, err := index.Open(index.Options{Dir: r.o.IndexDir, FS: r.mem, BlockCacheBytes: 1 << 20, HeadsCacheBytes: 1 << 20, Listener: r.o.IndexListener})
@@ -113,8 +113,8 @@ func TestStartAfterATrim(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if built+discarded > 0 || len(ix.Ingested()) != len(m.Pieces()) {
-		t.Errorf("%d tables were built, %d are there for %d segments", built, len(ix.Ingested()), len(m.Pieces()))
+	if built+discarded > 0 || len(ix.Ingested()) != len(m.SealedSegments()) {
+		t.Errorf("%d tables were built, %d are there for %d segments", built, len(ix.Ingested()), len(m.SealedSegments()))
 	}
 	if err := m.Close(); err != nil {
 		t.Fatal(err)
@@ -126,7 +126,7 @@ func TestStartAfterATrim(t *testing.T) {
 
 // TestRecoverWithRemovals makes the replica the sole member of its shard, before and after its files are compacted.
 func TestRecoverWithRemovals(t *testing.T) {
-	u := newUnremoved(t)
+	u := newRemovalFixture(t)
 	for _, name := range []string{"before", "after"} {
 		disk, mem := u.m.disk.Clone(), copyIndex(t, u.m.mem)
 		if err := Recover(u.g.config(u.m), disk, "data"); err != nil {
@@ -134,7 +134,7 @@ func TestRecoverWithRemovals(t *testing.T) {
 		}
 		u.checkRecovered("recovered "+name, disk, mem)
 		u.g.start(u.m)
-		if err := work(u.m.s); err != nil {
+		if err := applyRemovals(u.m.s); err != nil {
 			t.Fatal(err)
 		}
 		u.g.stop(u.m)
@@ -152,28 +152,28 @@ func TestCompactedEntriesAreNotReplicated(t *testing.T) {
 	if slow == leader {
 		slow = g.members[1]
 	}
-	slow.deaf = true
+	slow.isolated = true
 	lacks := slow.s.Status().Last + 1
 	g.fill(1) // few enough for log replication
 	marks := leader.s.ix.Ingested()
 	removed := false
 	leader.s.Remove(false, func(r *event.Removal) error {
-		r.Losses = []event.Loss{{Topic: "filler", Offset: marks[len(marks)-1].LastOffset}}
-		r.Lists = []event.List{twoOfThree(marks[len(marks)-1])}
+		r.Topics = []event.TopicRemoval{{Topic: "filler", Offset: marks[len(marks)-1].LastOffset}}
+		r.Lists = []event.RemovalList{twoOfThree(marks[len(marks)-1])}
 		return nil
 	}, func(err error) { removed = err == nil })
 	g.until("it is removed, and that is sealed", func() bool { return removed && leader.s.core.removed.load().at < leader.s.disk.Log.SealedBefore(0) })
-	if err := work(leader.s); err != nil {
+	if err := applyRemovals(leader.s); err != nil {
 		t.Fatal(err)
 	}
 	if seg := leader.s.disk.Log.SegmentOf(lacks); !slices.ContainsFunc(leader.s.Segments(), func(s seglog.Segment) bool { return s.First >= seg && s.Generation > 0 }) {
 		t.Fatal("none of the missing entries were compacted")
 	}
-	slow.deaf = false
+	slow.isolated = false
 	g.until("an offer", func() bool { return slow.offer != nil })
 	if err := Fetch(t.Context(), g.fetching(slow, &source{m: leader})); err != nil {
 		t.Fatal(err)
 	}
 	g.install(slow)
-	g.mustCompactAlike()
+	g.mustCompactIdentically()
 }

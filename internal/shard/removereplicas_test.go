@@ -22,7 +22,7 @@ func (g *group) remove(whole, compacted int) {
 	s.Remove(false, func(r *event.Removal) error {
 		marks := s.ix.Ingested()
 		newest := marks[whole+compacted-1].LastOffset
-		r.Losses = mergeLosses(r.Losses, []event.Loss{{Topic: "filler", Offset: newest}})
+		r.Topics = mergeTopicRemovals(r.Topics, []event.TopicRemoval{{Topic: "filler", Offset: newest}})
 		if whole > 0 {
 			var err error
 			r.Entry = marks[whole].Segment
@@ -38,8 +38,8 @@ func (g *group) remove(whole, compacted int) {
 				if err != nil {
 					return err
 				}
-				i := slices.IndexFunc(before.Lists, func(l event.List) bool { return l.Segment == m.Segment })
-				list.Gone = list.Gone.Union(&before.Lists[i].Gone)
+				i := slices.IndexFunc(before.Lists, func(l event.RemovalList) bool { return l.Segment == m.Segment })
+				list.Offsets = list.Offsets.Union(&before.Lists[i].Offsets)
 			}
 			r.Lists = append(r.Lists, list)
 		}
@@ -52,18 +52,18 @@ func (g *group) remove(whole, compacted int) {
 	g.until("it is removed", func() bool { return removed })
 }
 
-func twoOfThree(m index.SegmentSummary) event.List {
-	list := event.List{Segment: m.Segment, Erase: true, Gone: event.NewOffsets(m.FirstOffset, m.LastOffset)}
+func twoOfThree(m index.SegmentSummary) event.RemovalList {
+	list := event.RemovalList{Segment: m.Segment, Erase: true, Offsets: event.NewOffsets(m.FirstOffset, m.LastOffset)}
 	for offset := m.FirstOffset; offset <= m.LastOffset; offset++ {
 		if offset%3 != 0 {
-			list.Gone.Add(offset)
+			list.Offsets.Add(offset)
 		}
 	}
 	return list
 }
 
-// given returns the IDs of the events that a member returns to readers, and the number of events in its files.
-func (g *group) given(m *member) (ids []string, stored int) {
+// visibleIDs returns the IDs of the events that a member returns to readers, and the number of events in its files.
+func (g *group) visibleIDs(m *member) (ids []string, stored int) {
 	g.t.Helper()
 	es, err := m.s.Entries(m.s.disk.Log.First(), m.s.Status().Last+1)
 	if err != nil {
@@ -81,7 +81,7 @@ func (g *group) given(m *member) (ids []string, stored int) {
 			if err := eventwire.ViewRecorded(w.Payload(), &v); err != nil {
 				g.t.Fatal(err)
 			}
-			if stored++; !m.s.Gone(v.Offset) {
+			if stored++; !m.s.IsRemoved(v.Offset) {
 				ids = append(ids, string(v.ID))
 			}
 		}
@@ -89,21 +89,21 @@ func (g *group) given(m *member) (ids []string, stored int) {
 	return ids, stored
 }
 
-// mustCompactAlike lets every member apply its due removals independently, and checks that the results are identical.
-func (g *group) mustCompactAlike() {
+// mustCompactIdentically lets every member apply its due removals independently, and checks that the results are identical.
+func (g *group) mustCompactIdentically() {
 	g.t.Helper()
 	g.until("all replicas are in sync", g.inSync)
 	var ids []string
-	var pieces []Piece
+	var pieces []SealedSegment
 	for _, m := range g.members {
-		if err := work(m.s); err != nil {
+		if err := applyRemovals(m.s); err != nil {
 			g.t.Fatalf("member %d: %v", m.id, err)
 		}
-		got, stored := g.given(m)
+		got, stored := g.visibleIDs(m)
 		if stored != len(got) {
 			g.t.Fatalf("member %d returns %d events, but has %d in its files", m.id, len(got), stored)
 		}
-		its := m.s.Pieces()
+		its := m.s.SealedSegments()
 		for i := range its {
 			its[i].Bytes = 0 // the batching may differ
 		}
@@ -125,24 +125,24 @@ func (g *group) mustCompactAlike() {
 	}
 }
 
-// TestReplicasCompactAlike has each replica compact independently, one after every removal and the others only once.
-func TestReplicasCompactAlike(t *testing.T) {
+// TestReplicasCompactIdentically has each replica compact independently, one after every removal and the others only once.
+func TestReplicasCompactIdentically(t *testing.T) {
 	g := newGroup(t, 3)
 	g.fill(6)
 	g.remove(0, 2)
 	g.fill(2)
 	g.until("all replicas are in sync", g.inSync)
-	if err := work(g.members[1].s); err != nil {
+	if err := applyRemovals(g.members[1].s); err != nil {
 		t.Fatal(err)
 	}
 	g.remove(1, 4)
 	g.fill(2)
-	g.mustCompactAlike()
+	g.mustCompactIdentically()
 	g.stop(g.members[2])
 	g.members[2].mem = newMem()
 	g.start(g.members[2])
 	g.append()
-	g.mustCompactAlike()
+	g.mustCompactIdentically()
 }
 
 // TestCatchUpAfterRemovals has a replica that was down while the log was trimmed and compacted. It installs the
@@ -159,9 +159,9 @@ func TestCatchUpAfterRemovals(t *testing.T) {
 		if leader == slow {
 			slow = g.members[1]
 		}
-		slow.deaf = true
+		slow.isolated = true
 		if who == "the replica" {
-			if err := work(slow.s); err != nil {
+			if err := applyRemovals(slow.s); err != nil {
 				t.Fatal(err)
 			}
 		}
@@ -169,13 +169,13 @@ func TestCatchUpAfterRemovals(t *testing.T) {
 		if who == "the leader" {
 			g.remove(2, 4)
 			g.fill(2)
-			if err := work(leader.s); err != nil {
+			if err := applyRemovals(leader.s); err != nil {
 				t.Fatal(err)
 			}
 		}
-		slow.deaf = false
+		slow.isolated = false
 		g.until("an offer", func() bool { return slow.offer != nil })
-		had := slow.s.Pieces()
+		had := slow.s.SealedSegments()
 		src := &source{m: leader}
 		if err := Fetch(t.Context(), g.fetching(slow, src)); err != nil {
 			t.Fatal(err)
@@ -188,12 +188,12 @@ func TestCatchUpAfterRemovals(t *testing.T) {
 			t.Fatalf("installed up to %d: %+v", index, s)
 		}
 		for _, p := range had {
-			if i := slices.IndexFunc(slow.s.Pieces(), func(q Piece) bool { return q.First == p.First }); i >= 0 && slow.s.Pieces()[i].Generation != p.Generation {
-				t.Errorf("%s has compacted: segment %d of generation %d was fetched instead of keeping the local generation %d", who, p.First, slow.s.Pieces()[i].Generation, p.Generation)
+			if i := slices.IndexFunc(slow.s.SealedSegments(), func(q SealedSegment) bool { return q.First == p.First }); i >= 0 && slow.s.SealedSegments()[i].Generation != p.Generation {
+				t.Errorf("%s has compacted: segment %d of generation %d was fetched instead of keeping the local generation %d", who, p.First, slow.s.SealedSegments()[i].Generation, p.Generation)
 			}
 		}
 		leader.s.ReportSnapshot(slow.id, true)
-		g.mustCompactAlike()
+		g.mustCompactIdentically()
 	}
 }
 
@@ -203,7 +203,7 @@ func TestNewReplicaAfterRemovals(t *testing.T) {
 	g.fill(6)
 	g.remove(2, 2)
 	g.fill(2)
-	g.mustCompactAlike()
+	g.mustCompactIdentically()
 	g.remove(3, 2) // not applied to the files before the offer
 	g.fill(2)
 	m := g.add(4)
@@ -219,9 +219,9 @@ func TestNewReplicaAfterRemovals(t *testing.T) {
 		t.Fatal(err)
 	}
 	g.install(m)
-	g.mustCompactAlike()
+	g.mustCompactIdentically()
 	g.append()
-	g.mustCompactAlike()
+	g.mustCompactIdentically()
 }
 
 // TestCompactedSegmentsAreSentAsFiles has a replica miss recent entries that are then compacted. Their remains would be
@@ -232,24 +232,24 @@ func TestCompactedSegmentsAreSentAsFiles(t *testing.T) {
 	g.until("all replicas are in sync", g.inSync)
 	leader := g.leader()
 	slow := g.others(leader)[0]
-	slow.deaf = true
+	slow.isolated = true
 	g.fill(1)
 	g.remove(0, 5)
 	g.append()
 	g.until("the removal is sealed", func() bool { return leader.s.core.removed.load().at < leader.s.disk.Log.SealedBefore(0) })
-	if next := slow.s.Status().Last + 1; next < leader.s.disk.Log.SealedBefore(g.config(leader).Behind) {
+	if next := slow.s.Status().Last + 1; next < leader.s.disk.Log.SealedBefore(g.config(leader).CatchUpSegments) {
 		t.Fatalf("entry %d is not given any more in any case", next)
 	}
-	if err := work(leader.s); err != nil {
+	if err := applyRemovals(leader.s); err != nil {
 		t.Fatal(err)
 	}
-	slow.deaf = false
+	slow.isolated = false
 	g.until("an offer", func() bool { return slow.offer != nil })
 	if err := Fetch(t.Context(), g.fetching(slow, &source{m: leader})); err != nil {
 		t.Fatal(err)
 	}
 	g.install(slow)
-	g.mustCompactAlike()
+	g.mustCompactIdentically()
 }
 
 // TestFetchWaitsForTheRemoval has the source compact segments after the offer, for a removal record that the offer
@@ -257,22 +257,22 @@ func TestCompactedSegmentsAreSentAsFiles(t *testing.T) {
 func TestFetchWaitsForTheRemoval(t *testing.T) {
 	g := newGroup(t, 3)
 	slow := g.lag(5)
-	slow.deaf = true
+	slow.isolated = true
 	leader := g.leader()
 	g.remove(0, 3)
 	g.fill(1)
-	if err := work(leader.s); err != nil {
+	if err := applyRemovals(leader.s); err != nil {
 		t.Fatal(err)
 	}
 	wantCode(t, Fetch(t.Context(), g.fetching(slow, &source{m: leader})), errs.Unavailable)
-	slow.deaf, slow.offer = false, nil
+	slow.isolated, slow.offer = false, nil
 	leader.s.ReportSnapshot(slow.id, false)
 	g.until("another offer", func() bool { return slow.offer != nil })
 	if err := Fetch(t.Context(), g.fetching(slow, &source{m: leader})); err != nil {
 		t.Fatal(err)
 	}
 	g.install(slow)
-	g.mustCompactAlike()
+	g.mustCompactIdentically()
 }
 
 // TestOfferCoversLogStart has a replica with a full disk, which deletes trimmed segments immediately. It must make no
@@ -283,18 +283,18 @@ func TestOfferCoversLogStart(t *testing.T) {
 	g.remove(1, 1)
 	g.fill(2)
 	m := g.mustLead()
-	if _, err := m.s.Sealed(); err != nil {
+	if _, err := m.s.Manifest(); err != nil {
 		t.Fatal(err)
 	}
-	m.lazy = true
+	m.noSealing = true
 	g.remove(3, 1)
 	if err := deleteTrimmed(m.s.disk.Log, m.s.ix, "data", m.s.FirstRetainedEntry(), runDirectly); err != nil {
 		t.Fatal(err)
 	}
-	_, err := m.s.Sealed()
+	_, err := m.s.Manifest()
 	wantCode(t, err, errs.Unavailable)
-	m.lazy = false
-	g.until("an offer that covers the start of the log", func() bool { _, err := m.s.Sealed(); return err == nil })
+	m.noSealing = false
+	g.until("an offer that covers the start of the log", func() bool { _, err := m.s.Manifest(); return err == nil })
 }
 
 // TestOfferAfterASmallDeletion adds a replica while the newest removal record is in the active segment of an idle log.
@@ -304,7 +304,7 @@ func TestOfferAfterASmallDeletion(t *testing.T) {
 	g.fill(5)
 	g.remove(2, 1)
 	g.fill(2)
-	g.mustCompactAlike()
+	g.mustCompactIdentically()
 	done := false
 	g.mustLead().s.Remove(true, func(*event.Removal) error { return nil }, func(err error) {
 		if done = true; err != nil {
@@ -322,7 +322,7 @@ func TestOfferAfterASmallDeletion(t *testing.T) {
 		t.Fatal(err)
 	}
 	g.install(m)
-	g.mustCompactAlike()
+	g.mustCompactIdentically()
 }
 
 // TestRepairOfAnotherGeneration corrupts a segment that only this replica has compacted, and vice versa. Removed events
@@ -335,10 +335,10 @@ func TestRepairOfAnotherGeneration(t *testing.T) {
 		g.fill(2)
 		g.until("all replicas are in sync", g.inSync)
 		m := g.members[1]
-		want, _ := g.given(m)
+		want, _ := g.visibleIDs(m)
 		for _, other := range g.members {
 			if (other == m) == first {
-				if err := work(other.s); err != nil {
+				if err := applyRemovals(other.s); err != nil {
 					t.Fatal(err)
 				}
 			}
@@ -346,21 +346,21 @@ func TestRepairOfAnotherGeneration(t *testing.T) {
 		g.flip(m, 1, func(s seglog.Segment) int64 { return s.Bytes - 40 })
 		s := g.scrub(m)
 		NewScrubber(s.ScrubOptions, m.s).Round(t.Context())
-		if len(s.repaired) != 1 || len(s.damages) != 0 {
-			t.Fatalf("repaired %v, unrepaired %v", s.repaired, s.damages)
+		if len(s.repaired) != 1 || len(s.corruptions) != 0 {
+			t.Fatalf("repaired %v, unrepaired %v", s.repaired, s.corruptions)
 		}
 		if generation := m.s.Segments()[1].Generation; (generation > 0) == first {
 			t.Fatalf("the repaired segment has generation %d", generation)
 		}
-		if got, _ := g.given(m); !slices.Equal(got, want) {
+		if got, _ := g.visibleIDs(m); !slices.Equal(got, want) {
 			t.Fatalf("%d events are readable after the repair, %d before", len(got), len(want))
 		}
 		g.stop(m)
 		g.start(m)
-		if got, _ := g.given(m); !slices.Equal(got, want) {
+		if got, _ := g.visibleIDs(m); !slices.Equal(got, want) {
 			t.Fatalf("%d events are readable after the repair and a restart, %d before", len(got), len(want))
 		}
-		g.mustCompactAlike()
+		g.mustCompactIdentically()
 	}
 }
 
@@ -374,12 +374,12 @@ func TestRepairWaitsForTheRemoval(t *testing.T) {
 	if m == g.leader() {
 		m = g.members[2]
 	}
-	m.deaf = true
+	m.isolated = true
 	g.remove(0, 3)
 	g.fill(2)
 	for _, other := range g.members {
 		if other != m {
-			if err := work(other.s); err != nil {
+			if err := applyRemovals(other.s); err != nil {
 				t.Fatal(err)
 			}
 		}
@@ -387,16 +387,16 @@ func TestRepairWaitsForTheRemoval(t *testing.T) {
 	g.flip(m, 1, func(s seglog.Segment) int64 { return s.Bytes - 40 })
 	s := g.scrub(m)
 	NewScrubber(s.ScrubOptions, m.s).Round(t.Context())
-	if len(s.repaired) != 0 || len(s.damages) != 1 {
-		t.Fatalf("repaired %v, unrepaired %v", s.repaired, s.damages)
+	if len(s.repaired) != 0 || len(s.corruptions) != 1 {
+		t.Fatalf("repaired %v, unrepaired %v", s.repaired, s.corruptions)
 	}
-	m.deaf = false
+	m.isolated = false
 	g.until("all replicas are in sync", g.inSync)
 	NewScrubber(s.ScrubOptions, m.s).Round(t.Context())
 	if len(s.repaired) != 1 {
-		t.Fatalf("repaired %v, unrepaired %v", s.repaired, s.damages)
+		t.Fatalf("repaired %v, unrepaired %v", s.repaired, s.corruptions)
 	}
-	g.mustCompactAlike()
+	g.mustCompactIdentically()
 }
 
 // TestOfflineRepairOfAnotherGeneration repairs a directory that lacks a segment and whose log was trimmed.
@@ -408,11 +408,11 @@ func TestOfflineRepairOfAnotherGeneration(t *testing.T) {
 	g.until("all replicas are in sync", g.inSync)
 	m := g.members[2]
 	for _, one := range []*member{m, g.members[0]} {
-		if err := work(one.s); err != nil {
+		if err := applyRemovals(one.s); err != nil {
 			t.Fatal(err)
 		}
 	}
-	want, _ := g.given(m)
+	want, _ := g.visibleIDs(m)
 	removal := m.s.core.removed.load().at
 	lacking := []uint64{m.s.Segments()[1].First, m.s.disk.Log.SegmentOf(removal)}
 	g.stop(m)
@@ -428,10 +428,10 @@ func TestOfflineRepairOfAnotherGeneration(t *testing.T) {
 		t.Fatalf("%d segments repaired: %v", n, err)
 	}
 	g.start(m)
-	if got, _ := g.given(m); !slices.Equal(got, want) {
+	if got, _ := g.visibleIDs(m); !slices.Equal(got, want) {
 		t.Fatalf("%d events are readable after the repair, %d before", len(got), len(want))
 	}
-	g.mustCompactAlike()
+	g.mustCompactIdentically()
 }
 
 // TestErasureReachesFetchedFiles has a replica catch up through log replication after it has fetched files. An erasure
@@ -464,7 +464,7 @@ func TestErasureReachesFetchedFiles(t *testing.T) {
 	}
 	g.remove(0, 3)
 	g.fill(2)
-	g.mustCompactAlike()
+	g.mustCompactIdentically()
 	if names, err := slow.disk.List(filepath.Dir(fetched)); err != nil || len(names) > 0 {
 		t.Fatalf("fetched files remain: %v, %v", names, err)
 	}
@@ -478,7 +478,7 @@ func TestRewritesWaitForIngestion(t *testing.T) {
 	if m == g.mustLead() {
 		m = g.members[2]
 	}
-	m.lazy = true
+	m.noSealing = true
 	g.fill(6)
 	g.remove(0, 3)
 	g.fill(2)
@@ -490,7 +490,7 @@ func TestRewritesWaitForIngestion(t *testing.T) {
 		}
 	}
 	for _, each := range g.members {
-		if err := work(each.s); err != nil {
+		if err := applyRemovals(each.s); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -504,13 +504,13 @@ func TestRewritesWaitForIngestion(t *testing.T) {
 		t.Fatalf("segments %v were replaced before their tables were ingested", scrub.repaired)
 	}
 
-	m.lazy = false
+	m.noSealing = false
 	if err := m.s.Seal(); err != nil {
 		t.Fatal(err)
 	}
 	NewScrubber(scrub.ScrubOptions, m.s).Round(t.Context())
 	if len(scrub.repaired) != 1 {
-		t.Fatalf("repaired %v, unrepaired %v", scrub.repaired, scrub.damages)
+		t.Fatalf("repaired %v, unrepaired %v", scrub.repaired, scrub.corruptions)
 	}
-	g.mustCompactAlike()
+	g.mustCompactIdentically()
 }

@@ -68,7 +68,7 @@ func suspectedGap(log seglog.Options, cause error) (seglog.Gap, bool) {
 // another replica, and falls back to repairFromManifest.
 func repairGap(ctx context.Context, cfg Config, o ScrubOptions, log seglog.Options, g seglog.Gap) error {
 	o.Logger.Error("segment is corrupt or missing; repairing it from another replica", "segment", seglog.Name(g.First), "error", g.Err)
-	err := fetchOne(ctx, o, Piece{First: g.First, Last: g.Last}, lastSealed(log, g), func(Piece) bool { return true })
+	err := fetchOne(ctx, o, SealedSegment{First: g.First, Last: g.Last}, lastSealed(log, g), func(SealedSegment) bool { return true })
 	if err == nil {
 		err = fillGap(log, g, filepath.Join(o.Dir, repairDir))
 	}
@@ -88,7 +88,7 @@ func repairGap(ctx context.Context, cfg Config, o ScrubOptions, log seglog.Optio
 // fillGap moves a segment that was fetched into the directory from into the log's gap. It deletes the old index table,
 // which the next open rebuilds.
 func fillGap(log seglog.Options, g seglog.Gap, from string) error {
-	if err := seglog.Fill(log, g, from); err != nil {
+	if err := seglog.FillGap(log, g, from); err != nil {
 		return err
 	}
 	if err := log.FS.Remove(IndexFile(log.Dir, g.First)); err != nil && !errors.Is(err, fs.ErrNotExist) {
@@ -128,7 +128,7 @@ func repairFromManifest(ctx context.Context, cfg Config, o ScrubOptions, g seglo
 		if m.Index < g.Last || m.Shard != o.Number || m.Cluster != cfg.Cluster {
 			continue
 		}
-		f := FetchOptions{FS: o.FS, Dir: o.Dir, Manifest: m, Sources: []Source{o.Peers.Source(o.Number, id)}, Pace: o.CatchUp}
+		f := FetchOptions{FS: o.FS, Dir: o.Dir, Manifest: m, Sources: []Source{o.Peers.Source(o.Number, id)}, Limiter: o.CatchUpLimiter}
 		if err = f.repair(ctx, cfg, g); err == nil || ctx.Err() != nil {
 			return err
 		}
@@ -146,12 +146,12 @@ func (f *FetchOptions) repair(ctx context.Context, cfg Config, g seglog.Gap) err
 	if r.extendsPast {
 		return f.repairPrefix(ctx, cfg, g, r)
 	}
-	if r.voter && !f.Manifest.Conf.Counts(cfg.Replica) {
+	if r.voter && !f.Manifest.Conf.IsMember(cfg.Replica) {
 		return errs.New(errs.Unavailable, "cannot repair this replica from its peers: it is no longer a voter and may hold entries that the others lost; its directory is left unchanged")
 	}
 	// The log also lacks the later entries, so catch up like a replica that is far behind.
 	in := filepath.Join(f.Dir, incomingDir)
-	if p := f.Manifest.piece(g.First); p != nil && !f.hasSegment(in, p) {
+	if p := f.Manifest.segmentAt(g.First); p != nil && !f.hasSegment(in, p) {
 		if err := f.prepareDir(in); err != nil {
 			return err
 		}
@@ -162,7 +162,7 @@ func (f *FetchOptions) repair(ctx context.Context, cfg Config, g seglog.Gap) err
 	if err := Fetch(ctx, *f); err != nil {
 		return err
 	}
-	return install(cfg, f.FS, f.Dir, f.Manifest, r.doubt)
+	return install(cfg, f.FS, f.Dir, f.Manifest, r.maxLostIndex)
 }
 
 // repairPrefix repairs a log up to the end of the manifest and keeps the later entries. Locally unsealed segments are
@@ -173,7 +173,7 @@ func (f *FetchOptions) repairPrefix(ctx context.Context, cfg Config, g seglog.Ga
 		return err
 	}
 	for _, g := range append(r.unsealed, g) {
-		p := f.Manifest.piece(g.First)
+		p := f.Manifest.segmentAt(g.First)
 		if p == nil {
 			continue // trimmed on every replica
 		}
@@ -189,7 +189,7 @@ func (f *FetchOptions) repairPrefix(ctx context.Context, cfg Config, g seglog.Ga
 		return nil
 	}
 	o := logOptions(cfg, f.FS, f.Dir, nil)
-	o.Since = first
+	o.StartSegment = first
 	log, _, err := seglog.Open(o)
 	if err != nil {
 		return err
@@ -199,16 +199,16 @@ func (f *FetchOptions) repairPrefix(ctx context.Context, cfg Config, g seglog.Ga
 
 // logSuffix describes the part of a log after a missing or corrupt segment, compared with a peer's manifest.
 type logSuffix struct {
-	extendsPast bool         // it extends beyond the manifest's last entry
-	unsealed    []seglog.Gap // segments of the manifest that are not sealed locally
-	doubt       uint64       // the highest entry index that may have been acknowledged and lost, or 0
-	voter       bool         // the replica is a voter in its own configuration
+	extendsPast  bool         // it extends beyond the manifest's last entry
+	unsealed     []seglog.Gap // segments of the manifest that are not sealed locally
+	maxLostIndex uint64       // the highest entry index that may have been acknowledged and lost, or 0
+	voter        bool         // the replica is a voter in its own configuration
 }
 
 // inspectSuffix reads the log after a gap and compares it with a manifest.
 func inspectSuffix(cfg Config, fsys vfs.FS, dir string, g seglog.Gap, m *Manifest) (r logSuffix, err error) {
 	o := logOptions(cfg, fsys, dir, nil)
-	o.Since = g.Last + 1
+	o.StartSegment = g.Last + 1
 	disk, err := replica.OpenDisk(o, nil)
 	if err != nil {
 		return r, err
@@ -216,9 +216,9 @@ func inspectSuffix(cfg Config, fsys vfs.FS, dir string, g seglog.Gap, m *Manifes
 	defer func() { err = errors.Join(err, disk.Close()) }()
 	r.voter = slices.Contains(disk.State.Load().Conf.Voters, cfg.Replica)
 	term, _ := disk.Log.Term(m.Index)
-	r.doubt, r.extendsPast = disk.RestrictionIndex(), term == m.Term && disk.Log.Last() > m.Index
+	r.maxLostIndex, r.extendsPast = disk.RestrictionIndex(), term == m.Term && disk.Log.Last() > m.Index
 	for _, s := range disk.Log.Segments() {
-		p := m.piece(s.First)
+		p := m.segmentAt(s.First)
 		switch {
 		case p == nil:
 		case !s.Sealed:

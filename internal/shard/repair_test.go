@@ -15,9 +15,9 @@ import (
 	"github.com/gesta-db/gesta/test/testkit"
 )
 
-// removedElsewhere returns a stopped replica with a corrupt segment that the others have since compacted or trimmed. If
+// removedOnPeers returns a stopped replica with a corrupt segment that the others have since compacted or trimmed. If
 // behind is set, it received the removal record but did not seal it.
-func removedElsewhere(t *testing.T, corrupt int, behind bool) (*group, *member, error) {
+func removedOnPeers(t *testing.T, corrupt int, behind bool) (*group, *member, error) {
 	t.Helper()
 	g := newGroup(t, 3)
 	g.fill(7)
@@ -26,7 +26,7 @@ func removedElsewhere(t *testing.T, corrupt int, behind bool) (*group, *member, 
 	if g.leader() == m {
 		m = g.members[0]
 	}
-	m.deaf, m.lazy = !behind, behind
+	m.isolated, m.noSealing = !behind, behind
 	g.remove(2, 3)
 	g.fill(2)
 	if behind {
@@ -34,14 +34,14 @@ func removedElsewhere(t *testing.T, corrupt int, behind bool) (*group, *member, 
 	}
 	for _, other := range g.members {
 		if other != m {
-			if err := work(other.s); err != nil {
+			if err := applyRemovals(other.s); err != nil {
 				t.Fatal(err)
 			}
 		}
 	}
 	g.flip(m, corrupt, func(seglog.Segment) int64 { return 30 })
 	g.stop(m)
-	m.deaf, m.lazy = false, false
+	m.isolated, m.noSealing = false, false
 	cause := g.tryStart(m)
 	wantCode(t, cause, errs.Corrupt)
 	return g, m, cause
@@ -52,7 +52,7 @@ func removedElsewhere(t *testing.T, corrupt int, behind bool) (*group, *member, 
 func TestRepairOfRemovedSegment(t *testing.T) {
 	for _, behind := range []bool{true, false} {
 		for _, corrupt := range []int{0, 1, 2, 4} {
-			g, m, cause := removedElsewhere(t, corrupt, behind)
+			g, m, cause := removedOnPeers(t, corrupt, behind)
 			last := lastStored(t, g, m)
 			if n, err := Repair(t.Context(), g.config(m), g.scrub(m).ScrubOptions, cause); err != nil || n != 1 {
 				t.Fatalf("segment %d, behind %v: %d segments repaired: %v", corrupt, behind, n, err)
@@ -65,7 +65,7 @@ func TestRepairOfRemovedSegment(t *testing.T) {
 				t.Errorf("segment %d, behind %v: files depend on unsealed removal records", corrupt, behind)
 			}
 			g.append()
-			g.mustCompactAlike()
+			g.mustCompactIdentically()
 		}
 	}
 }
@@ -88,14 +88,14 @@ func lastStored(t *testing.T, g *group, m *member) uint64 {
 	return report.Last
 }
 
-// TestRepairThroughEveryCrash simulates a power failure at every operation of such a repair. Another repair must always
+// TestRepairCrashAtEveryStep simulates a power failure at every operation of such a repair. Another repair must always
 // complete it.
-func TestRepairThroughEveryCrash(t *testing.T) {
+func TestRepairCrashAtEveryStep(t *testing.T) {
 	testkit.Slow(t, "crashes at every disk operation")
 	for corrupt, behind := range map[int]bool{0: true, 3: false} {
-		g, m, cause := removedElsewhere(t, corrupt, behind)
+		g, m, cause := removedOnPeers(t, corrupt, behind)
 		last, before := lastStored(t, g, m), m.disk
-		want, _ := g.given(g.mustLead())
+		want, _ := g.visibleIDs(g.mustLead())
 		for n := 1; ; n++ {
 			disk := before.Clone()
 			m.faults = faultfs.New(disk)
@@ -110,7 +110,7 @@ func TestRepairThroughEveryCrash(t *testing.T) {
 			if s := at.s.Status(); s.Last < last {
 				t.Fatalf("operation %d: the log ended with entry %d, and now with %d", n, last, s.Last)
 			}
-			if got, _ := g.given(at); len(got) > len(want) || !slices.Equal(got, want[:len(got)]) {
+			if got, _ := g.visibleIDs(at); len(got) > len(want) || !slices.Equal(got, want[:len(got)]) {
 				t.Fatalf("operation %d: %d events are readable, %d on the leader", n, len(got), len(want))
 			}
 			g.stop(at)
@@ -147,7 +147,7 @@ func TestRepairOfUncommittedSegment(t *testing.T) {
 	g.append()
 	g.until("all replicas are in sync", g.inSync)
 	common := old.s.Status().Last
-	old.lazy = true
+	old.noSealing = true
 	for i := 0; len(old.s.Segments()) < 3; i++ {
 		call := &event.Call{Commit: one("lost", "", event.Expect{}, fmt.Sprint("lost-", i)), Done: func(*event.Call) {}}
 		if err := old.s.Submit(call); err != nil {
@@ -157,14 +157,14 @@ func TestRepairOfUncommittedSegment(t *testing.T) {
 			t.Fatal("the log stopped growing")
 		}
 	}
-	g.net, old.deaf = nil, true
+	g.net, old.isolated = nil, true
 	g.fill(5)
 	corrupt := old.s.Segments()[1]
 	if corrupt.First <= common {
 		t.Fatalf("segment %d contains committed entries", corrupt.First)
 	}
 	g.stop(old)
-	old.deaf, old.lazy = false, false
+	old.isolated, old.noSealing = false, false
 	if err := old.disk.Flip(filepath.Join("data", corrupt.Name), 30); err != nil {
 		t.Fatal(err)
 	}
@@ -182,7 +182,7 @@ func TestRepairOfUncommittedSegment(t *testing.T) {
 // replica. The error must identify the corruption, and the directory must be unchanged.
 func TestRepairWaits(t *testing.T) {
 	for _, peers := range []func(Peers) Peers{func(p Peers) Peers { return legacyPeers{p} }, func(p Peers) Peers { return excludingPeers{p} }} {
-		g, m, cause := removedElsewhere(t, 0, false)
+		g, m, cause := removedOnPeers(t, 0, false)
 		s := g.scrub(m)
 		s.Peers = peers(s.Peers)
 		before := lastStored(t, g, m)
@@ -223,15 +223,15 @@ func TestCorruptionInTrimmedSegment(t *testing.T) {
 	g.until("all replicas are in sync", g.inSync)
 	m := g.members[0]
 	for _, other := range g.others(m) {
-		if err := work(other.s); err != nil {
+		if err := applyRemovals(other.s); err != nil {
 			t.Fatal(err)
 		}
 	}
 	g.flip(m, 1, func(s seglog.Segment) int64 { return s.Bytes - 40 })
 	s := g.scrub(m)
 	NewScrubber(s.ScrubOptions, m.s).Round(t.Context())
-	if len(s.repaired) != 0 || len(s.damages) != 0 {
-		t.Fatalf("repaired %v, unrepaired %v", s.repaired, s.damages)
+	if len(s.repaired) != 0 || len(s.corruptions) != 0 {
+		t.Fatalf("repaired %v, unrepaired %v", s.repaired, s.corruptions)
 	}
-	g.mustCompactAlike()
+	g.mustCompactIdentically()
 }

@@ -64,8 +64,8 @@ func (c *compactor) replace(first uint64, from string) error {
 			return nil
 		}
 		err := w.add(e)
-		if w.fold.Removal != nil {
-			own = w.fold.Removal
+		if w.decoder.Removal != nil {
+			own = w.decoder.Removal
 		}
 		return err
 	}); err != nil {

@@ -19,12 +19,12 @@ type resolver struct {
 	tail       *tailCache
 	tombstones *tombstoneCache
 	removed    *removalState
-	check      func(c *event.Commit, minSchemas uint64) (event.Checked, error)
+	check      func(c *event.Commit, minSchemas uint64) (event.SchemaCheck, error)
 }
 
 // newResolver returns a resolver that shares a core's log, index and caches.
 func newResolver(c *Core) *resolver {
-	return &resolver{log: c.log, ix: c.ix, tail: c.tail, tombstones: &c.tombstones, removed: c.removed, check: c.cfg.Check}
+	return &resolver{log: c.log, ix: c.ix, tail: c.tail, tombstones: &c.tombstones, removed: c.removed, check: c.cfg.CheckSchemas}
 }
 
 // resolve looks up a task's stream heads and any earlier uses of its IDs, checks its schemas, and stores the results in
@@ -83,16 +83,16 @@ func (r *resolver) head(t *task, i int) (index.Head, error) {
 	if err != nil || i > 0 || len(t.call.Commit.ExpectedID) == 0 {
 		return h, err
 	}
-	var room [4]uint64
-	ids, err := r.ix.SealedIDs(t.baseID, room[:0])
+	var buf [4]uint64
+	ids, err := r.ix.SealedIDs(t.baseID, buf[:0])
 	t.baseSealed = slices.Contains(ids, h.Offset)
 	return h, err
 }
 
-// candidates appends to room the offsets of the events whose ID has the given hash. Hashes can collide, so the caller
+// candidates appends to buf the offsets of the events whose ID has the given hash. Hashes can collide, so the caller
 // must compare each ID in full. sealedOnly skips the active tables.
-func (r *resolver) candidates(hash uint64, sealedOnly bool, room []uint64) ([]uint64, error) {
-	offsets, err := r.ix.SealedIDs(hash, room)
+func (r *resolver) candidates(hash uint64, sealedOnly bool, buf []uint64) ([]uint64, error) {
+	offsets, err := r.ix.SealedIDs(hash, buf)
 	if err != nil || sealedOnly {
 		return offsets, err
 	}
@@ -102,14 +102,14 @@ func (r *resolver) candidates(hash uint64, sealedOnly bool, room []uint64) ([]ui
 // findID adds to t.found the stored events that have the same ID as event j of stream s. n is that event's index among
 // all events of the task.
 func (r *resolver) findID(t *task, s *event.Append, n, j int) error {
-	var room [4]uint64
-	offsets, err := r.candidates(t.ids[n], t.sealedOnly, room[:0])
+	var buf [4]uint64
+	offsets, err := r.candidates(t.ids[n], t.sealedOnly, buf[:0])
 	if err != nil {
 		return err
 	}
 	for _, offset := range offsets {
 		v, err := r.view(offset)
-		if isGone(err) {
+		if isRemovedError(err) {
 			continue
 		}
 		if err != nil {
@@ -151,7 +151,7 @@ func (r *resolver) findExpected(t *task, s *event.Append, first int, newest uint
 		}
 		for _, p := range at[:n] {
 			v, err := r.view(p.Offset)
-			if isGone(err) || r.removed.load().isDropped(s.Topic, p.Offset) {
+			if isRemovedError(err) || r.removed.load().isDropped(s.Topic, p.Offset) {
 				return nil
 			}
 			if err != nil {
@@ -177,8 +177,8 @@ func startsAt(s *event.Append, expected, revision uint64) bool {
 	return s.FirstRevision == 0 || s.FirstRevision == revision
 }
 
-// isGone reports whether a lookup failed because the event was removed.
-func isGone(err error) bool {
+// isRemovedError reports whether a lookup failed because the event was removed.
+func isRemovedError(err error) bool {
 	code := errs.CodeOf(err)
 	return err != nil && (code == errs.NotFound || code == errs.Trimmed)
 }

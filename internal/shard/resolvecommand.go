@@ -15,8 +15,8 @@ func (r *resolver) findCommand(t *task) error {
 	streams := t.call.Commit.Streams
 	scopes := t.ids[len(t.ids)-len(streams):]
 	for i := range streams {
-		var room [4]uint64
-		offsets, err := r.candidates(scopes[i], t.sealedOnly, room[:0])
+		var buf [4]uint64
+		offsets, err := r.candidates(scopes[i], t.sealedOnly, buf[:0])
 		if err != nil {
 			return err
 		}
@@ -60,8 +60,8 @@ func (t *task) compare(found *storedCommand, sameScope bool) {
 		commit = commit.Reordered(order)
 		was := found.outcome.Streams
 		found.outcome.Streams = make([]event.StreamOutcome, len(was))
-		for i, place := range order {
-			found.outcome.Streams[place] = was[i]
+		for i, streamIndex := range order {
+			found.outcome.Streams[streamIndex] = was[i]
 		}
 	}
 	t.priorSame = found.Digest == commit.Digest() || found.sameContent(commit)
@@ -93,21 +93,21 @@ func (s *storedCommand) sameContent(c *event.Commit) bool {
 // orderOf maps each of a stored commit's streams to its index among the task's streams. It returns nil if the sets
 // differ.
 func (t *task) orderOf(streams []string) []int {
-	asked := t.call.Commit.Streams
-	if len(asked) != len(streams) {
+	requested := t.call.Commit.Streams
+	if len(requested) != len(streams) {
 		return nil
 	}
-	places := make(map[string]int, len(asked))
-	for i := range asked {
-		places[string(streamKey(nil, asked[i].Topic, asked[i].Key))] = i
+	streamIndexes := make(map[string]int, len(requested))
+	for i := range requested {
+		streamIndexes[string(streamKey(nil, requested[i].Topic, requested[i].Key))] = i
 	}
 	order := make([]int, len(streams))
 	for i, name := range streams {
-		place, ok := places[name]
+		streamIndex, ok := streamIndexes[name]
 		if !ok {
 			return nil
 		}
-		order[i] = place
+		order[i] = streamIndex
 	}
 	return order
 }
@@ -125,7 +125,7 @@ type storedCommand struct {
 // it does not start a command's commit because another ID had the same hash.
 func (r *resolver) command(offset uint64) (*storedCommand, error) {
 	loc, err := r.ix.Locate(offset)
-	if isGone(err) {
+	if isRemovedError(err) {
 		return nil, nil
 	}
 	if err != nil {

@@ -12,11 +12,11 @@ import (
 
 // checkSchemas validates a task against the schemas, unless it was already checked against a recent enough version.
 func (r *resolver) checkSchemas(t *task) (err error) {
-	if r.check == nil || t.schemas.By > 0 && t.schemas.By >= t.minSchemas {
+	if r.check == nil || t.schemas.Version > 0 && t.schemas.Version >= t.minSchemas {
 		return nil
 	}
 	if streams := t.call.Commit.Streams; len(streams) == 1 && event.IsSystem(streams[0].Topic) {
-		t.schemas.By = math.MaxUint64 // system events have no schemas and never wait for them
+		t.schemas.Version = math.MaxUint64 // system events have no schemas and never wait for them
 		return nil
 	}
 	t.schemas, err = r.check(t.call.Commit, t.minSchemas)
@@ -27,7 +27,7 @@ func (r *resolver) checkSchemas(t *task) (err error) {
 // that version in the task, as the minimum for the next check.
 func (c *Core) hasNewerSchemas(t *task) bool {
 	t.minSchemas = c.schemas
-	return c.cfg.Check != nil && t.schemas.By < c.schemas
+	return c.cfg.CheckSchemas != nil && t.schemas.Version < c.schemas
 }
 
 // recordSchemaVersion tracks the newest schema version. It is harmless if the proposed entry is lost, because the
@@ -47,7 +47,7 @@ func (c *Core) loadSchemaVersion() error {
 		return nil
 	}
 	if err == nil {
-		c.recordSchemaVersion(event.SchemasIn(v.Topic, v.Key, v.ID))
+		c.recordSchemaVersion(event.SchemaChangeVersion(v.Topic, v.Key, v.ID))
 	}
 	return err
 }

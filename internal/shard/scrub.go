@@ -24,7 +24,7 @@ const repairDir = "repair"
 // Peers provides access to a shard's other replicas for repairs.
 type Peers interface {
 	// Digests returns the sealed segments of every replica that responds, by replica ID.
-	Digests(ctx context.Context, shard uint32) (map[uint64][]Piece, error)
+	Digests(ctx context.Context, shard uint32) (map[uint64][]SealedSegment, error)
 	// Offers returns a manifest of the sealed segments of every replica that responds, by replica ID.
 	Offers(ctx context.Context, shard uint32) (map[uint64]Manifest, error)
 	// Source returns a source that fetches from the given replica.
@@ -37,17 +37,17 @@ type ScrubOptions struct {
 	Dir    string
 	Number uint32
 	Peers  Peers // if nil, corruption is only reported
-	// Pace limits background reads. It does not apply to checks of suspected segments or to repairs.
-	Pace Pace
-	// CatchUp limits the fetches for a log that fails to open and lacks more than the corrupt segment.
-	CatchUp Pace
-	// Every is the pause between two scans of all segments.
-	Every  time.Duration
-	Logger *slog.Logger
+	// Limiter limits background reads. It does not apply to checks of suspected segments or to repairs.
+	Limiter RateLimiter
+	// CatchUpLimiter limits the fetches for a log that fails to open and lacks more than the corrupt segment.
+	CatchUpLimiter RateLimiter
+	// Interval is the pause between two scans of all segments.
+	Interval time.Duration
+	Logger   *slog.Logger
 	// Repaired, if set, is called after a segment has been replaced. Damaged, if set, is called with an errs.Corrupt
 	// error, including file and offset, if no replica has an intact copy or if replicas differ despite valid checksums.
-	Repaired func(first uint64)
-	Damaged  func(error)
+	Repaired     func(first uint64)
+	OnCorruption func(error)
 }
 
 // scrubTarget is the part of an open shard that a Scrubber uses.
@@ -82,14 +82,14 @@ func (b *Scrubber) Run(ctx context.Context) {
 	group.Go(func() { b.checkSuspects(ctx) })
 	for {
 		b.Round(ctx)
-		if retry.Sleep(ctx, b.o.Every) != nil {
+		if retry.Sleep(ctx, b.o.Interval) != nil {
 			return
 		}
 	}
 }
 
 // Suspect schedules an immediate check of the segment that a corruption error refers to. It ignores other errors and
-// other files. It does not block, so a shard's Listener.Damaged may call it.
+// other files. It does not block, so a shard's Listener.OnCorruption may call it.
 func (b *Scrubber) Suspect(err error) {
 	first, ok := corruptSegment(err)
 	if !ok {
@@ -133,18 +133,18 @@ func (b *Scrubber) Round(ctx context.Context) {
 		if !s.Sealed || ctx.Err() != nil {
 			break
 		}
-		b.verify(ctx, s, b.o.Pace)
+		b.verify(ctx, s, b.o.Limiter)
 		verified++
 	}
 	if b.o.Peers == nil || verified == 0 || ctx.Err() != nil {
 		return
 	}
-	theirs, err := b.o.Peers.Digests(ctx, b.o.Number)
+	remote, err := b.o.Peers.Digests(ctx, b.o.Number)
 	if err != nil {
 		b.o.Logger.Warn("failed to compare segments with other replicas; retrying", "shard", b.o.Number, "error", err)
 		return
 	}
-	b.compare(theirs)
+	b.compare(remote)
 }
 
 // isNeeded reports whether the log still needs a segment's file, which may have been trimmed meanwhile.
@@ -153,9 +153,9 @@ func (b *Scrubber) isNeeded(s seglog.Segment) bool {
 }
 
 // verify verifies a segment and replaces it if it is corrupt.
-func (b *Scrubber) verify(ctx context.Context, s seglog.Segment, pace Pace) {
+func (b *Scrubber) verify(ctx context.Context, s seglog.Segment, limiter RateLimiter) {
 	o := seglog.Options{FS: b.o.FS, Dir: b.o.Dir, Shard: uint64(b.o.Number)}
-	_, err := seglog.VerifySealed(o, s.First, s.Name, func(n int) error { return pace.wait(ctx, n) })
+	_, err := seglog.VerifySealed(o, s.First, s.Name, func(n int) error { return limiter.wait(ctx, n) })
 	if err == nil || ctx.Err() != nil || !b.isNeeded(s) {
 		return
 	}
@@ -181,11 +181,11 @@ func (b *Scrubber) verify(ctx context.Context, s seglog.Segment, pace Pace) {
 	}
 }
 
-// reportCorruption logs corruption that the scrubber cannot repair, and passes it to ScrubOptions.Damaged.
+// reportCorruption logs corruption that the scrubber cannot repair, and passes it to ScrubOptions.OnCorruption.
 func (b *Scrubber) reportCorruption(err error) {
 	b.o.Logger.Error("corruption was not repaired", "shard", b.o.Number, "error", err)
-	if b.o.Damaged != nil {
-		b.o.Damaged(err)
+	if b.o.OnCorruption != nil {
+		b.o.OnCorruption(err)
 	}
 }
 
@@ -197,15 +197,15 @@ func (b *Scrubber) repair(ctx context.Context, s seglog.Segment) error {
 	defer b.repairMu.Unlock()
 	in := filepath.Join(b.o.Dir, repairDir)
 	defer func() { _ = b.o.FS.RemoveAll(in) }() // leftovers could contain events that are erased later
-	p, sealed := pieceOf(s), uint64(0)
+	p, sealed := sealedSegmentOf(s), uint64(0)
 	for _, s := range b.s.Segments() {
 		if !s.Sealed {
 			break
 		}
 		sealed = s.Last
 	}
-	err := fetchOne(ctx, b.o, p, sealed, func(other Piece) bool { return other.Digest == p.Digest && other.Generation == p.Generation })
-	if err != nil && ctx.Err() == nil && fetchOne(ctx, b.o, p, sealed, func(other Piece) bool { return other.Generation != p.Generation }) == nil {
+	err := fetchOne(ctx, b.o, p, sealed, func(other SealedSegment) bool { return other.Digest == p.Digest && other.Generation == p.Generation })
+	if err != nil && ctx.Err() == nil && fetchOne(ctx, b.o, p, sealed, func(other SealedSegment) bool { return other.Generation != p.Generation }) == nil {
 		err = nil
 	}
 	if err != nil {
@@ -216,23 +216,23 @@ func (b *Scrubber) repair(ctx context.Context, s seglog.Segment) error {
 
 // fetchOne fetches segment p into repairDir from a replica whose copy has the same bounds and satisfies same. sealed is
 // the last entry that is sealed locally; a copy that was compacted for a later removal record is not accepted.
-func fetchOne(ctx context.Context, o ScrubOptions, p Piece, sealed uint64, same func(Piece) bool) error {
+func fetchOne(ctx context.Context, o ScrubOptions, p SealedSegment, sealed uint64, same func(SealedSegment) bool) error {
 	if o.Peers == nil {
 		return errs.New(errs.Unavailable, "cannot repair the segment: no other replica exists")
 	}
-	theirs, err := o.Peers.Digests(ctx, o.Number)
+	remote, err := o.Peers.Digests(ctx, o.Number)
 	if err != nil {
 		return err
 	}
 	failed := errs.New(errs.Unavailable, "cannot fetch an intact copy: no reachable replica has sealed this segment")
 	beyond := false
-	for _, id := range slices.Sorted(maps.Keys(theirs)) {
-		beyond = beyond || removedOnPeer(theirs[id], p, sealed)
-		for _, other := range theirs[id] {
+	for _, id := range slices.Sorted(maps.Keys(remote)) {
+		beyond = beyond || removedOnPeer(remote[id], p, sealed)
+		for _, other := range remote[id] {
 			if other.First != p.First || other.Last != p.Last || other.Generation > sealed || !same(other) {
 				continue
 			}
-			m := Manifest{Shard: o.Number, Index: sealed, Segments: []Piece{other}}
+			m := Manifest{Shard: o.Number, Index: sealed, Segments: []SealedSegment{other}}
 			f := FetchOptions{FS: o.FS, Dir: o.Dir, Manifest: m, Sources: []Source{o.Peers.Source(o.Number, id)}}
 			in := filepath.Join(o.Dir, repairDir)
 			if err := f.prepareDir(in); err != nil {
@@ -258,22 +258,22 @@ var errRemovedOnPeers = errs.New(errs.Unavailable, "cannot repair this segment y
 
 // removedOnPeer reports whether a replica with the given segments has trimmed a segment, or compacted it beyond the
 // generation that this replica may accept.
-func removedOnPeer(theirs []Piece, p Piece, sealed uint64) bool {
-	return len(theirs) > 0 && theirs[0].First > p.Last || slices.ContainsFunc(theirs, func(o Piece) bool { return o.First == p.First && o.Generation > sealed })
+func removedOnPeer(remote []SealedSegment, p SealedSegment, sealed uint64) bool {
+	return len(remote) > 0 && remote[0].First > p.Last || slices.ContainsFunc(remote, func(o SealedSegment) bool { return o.First == p.First && o.Generation > sealed })
 }
 
 // compare reports segments that differ between replicas although all their checksums are valid. There is no way to
 // determine automatically which copy is wrong.
-func (b *Scrubber) compare(theirs map[uint64][]Piece) {
-	mine := map[uint64]Piece{}
+func (b *Scrubber) compare(remote map[uint64][]SealedSegment) {
+	local := map[uint64]SealedSegment{}
 	for _, s := range b.s.Segments() {
 		if s.Sealed {
-			mine[s.First] = pieceOf(s)
+			local[s.First] = sealedSegmentOf(s)
 		}
 	}
-	for _, id := range slices.Sorted(maps.Keys(theirs)) {
-		for _, other := range theirs[id] {
-			p, ok := mine[other.First]
+	for _, id := range slices.Sorted(maps.Keys(remote)) {
+		for _, other := range remote[id] {
+			p, ok := local[other.First]
 			if !ok || p.Generation != other.Generation || p.Last == other.Last && p.Digest == other.Digest {
 				continue
 			}

@@ -22,15 +22,15 @@ type groupPeers struct {
 	self *member
 }
 
-func (p groupPeers) Digests(context.Context, uint32) (map[uint64][]Piece, error) {
-	all := map[uint64][]Piece{}
+func (p groupPeers) Digests(context.Context, uint32) (map[uint64][]SealedSegment, error) {
+	all := map[uint64][]SealedSegment{}
 	for _, m := range p.g.members {
 		if m == p.self || m.s == nil {
 			continue
 		}
 		for _, s := range m.s.Segments() {
 			if s.Sealed {
-				all[m.id] = append(all[m.id], pieceOf(s))
+				all[m.id] = append(all[m.id], sealedSegmentOf(s))
 			}
 		}
 	}
@@ -43,7 +43,7 @@ func (p groupPeers) Offers(context.Context, uint32) (map[uint64]Manifest, error)
 		if m == p.self || m.s == nil {
 			continue
 		}
-		if offer, err := m.s.Sealed(); err == nil {
+		if offer, err := m.s.Manifest(); err == nil {
 			all[m.id] = offer
 		}
 	}
@@ -55,16 +55,16 @@ func (p groupPeers) Source(_ uint32, id uint64) Source { return &source{m: p.g.m
 // scrub holds a member's scrubber options and the events that it reported.
 type scrub struct {
 	ScrubOptions
-	repaired []uint64
-	damages  []error
+	repaired    []uint64
+	corruptions []error
 }
 
 func (g *group) scrub(m *member) *scrub {
 	s := &scrub{}
 	s.ScrubOptions = ScrubOptions{
 		FS: m.faults, Dir: "data", Number: 1, Peers: groupPeers{g, m}, Logger: slog.New(slog.DiscardHandler),
-		Repaired: func(first uint64) { s.repaired = append(s.repaired, first) },
-		Damaged:  func(err error) { s.damages = append(s.damages, err) },
+		Repaired:     func(first uint64) { s.repaired = append(s.repaired, first) },
+		OnCorruption: func(err error) { s.corruptions = append(s.corruptions, err) },
 	}
 	return s
 }
@@ -97,8 +97,8 @@ func TestScrubRepairs(t *testing.T) {
 	}
 	s := g.scrub(m)
 	NewScrubber(s.ScrubOptions, m.s).Round(t.Context())
-	if len(s.repaired) != 4 || len(s.damages) != 0 {
-		t.Fatalf("repaired %v, unrepaired %v", s.repaired, s.damages)
+	if len(s.repaired) != 4 || len(s.corruptions) != 0 {
+		t.Fatalf("repaired %v, unrepaired %v", s.repaired, s.corruptions)
 	}
 	g.mustBeInSync()
 	NewScrubber(s.ScrubOptions, m.s).Round(t.Context())
@@ -123,32 +123,32 @@ func TestScrubWithoutAnIntactCopy(t *testing.T) {
 	m := g.members[0]
 	s := g.scrub(m)
 	NewScrubber(s.ScrubOptions, m.s).Round(t.Context())
-	if len(s.damages) != 1 || len(s.repaired) != 0 {
-		t.Fatalf("repaired %v, unrepaired %v", s.repaired, s.damages)
+	if len(s.corruptions) != 1 || len(s.repaired) != 0 {
+		t.Fatalf("repaired %v, unrepaired %v", s.repaired, s.corruptions)
 	}
-	e := errs.As(s.damages[0])
+	e := errs.As(s.corruptions[0])
 	if e.Code != errs.Corrupt || filepath.Base(e.Details["file"]) != m.s.Segments()[1].Name || e.Details["offset"] == "" {
 		t.Fatalf("%+v", e)
 	}
 	s.Peers = nil
 	NewScrubber(s.ScrubOptions, m.s).Round(t.Context())
-	if len(s.damages) != 2 {
+	if len(s.corruptions) != 2 {
 		t.Fatal("without peers nothing is reported")
 	}
 }
 
-// trimming is a log whose only segment is trimmed while it is read.
-type trimming struct{ segments []seglog.Segment }
+// trimmingTarget is a log whose only segment is trimmed while it is read.
+type trimmingTarget struct{ segments []seglog.Segment }
 
-func (l *trimming) Segments() []seglog.Segment {
+func (l *trimmingTarget) Segments() []seglog.Segment {
 	had := l.segments
 	l.segments = nil
 	return had
 }
 
-func (*trimming) FirstRetainedEntry() uint64 { return 1 }
+func (*trimmingTarget) FirstRetainedEntry() uint64 { return 1 }
 
-func (*trimming) Replace(uint64, string) error { return errors.New("nothing is to be replaced") }
+func (*trimmingTarget) Replace(uint64, string) error { return errors.New("nothing is to be replaced") }
 
 // TestScrubOfTrimmedSegment checks that a segment trimmed during verification is not reported.
 func TestScrubOfTrimmedSegment(t *testing.T) {
@@ -156,12 +156,12 @@ func TestScrubOfTrimmedSegment(t *testing.T) {
 	s := newGroup(t, 1).scrub(&member{faults: faultfs.New(crashfs.New(1))})
 	s.Logger = slog.New(slog.NewTextHandler(&logged, nil))
 	gone := seglog.Segment{First: 1, Name: seglog.Name(1), Sealed: true}
-	NewScrubber(s.ScrubOptions, &trimming{[]seglog.Segment{gone}}).verify(t.Context(), gone, nil)
+	NewScrubber(s.ScrubOptions, &trimmingTarget{[]seglog.Segment{gone}}).verify(t.Context(), gone, nil)
 	if logged.Len() == 0 {
 		t.Error("a missing file was not reported")
 	}
 	logged.Reset()
-	NewScrubber(s.ScrubOptions, &trimming{[]seglog.Segment{gone}}).Round(t.Context())
+	NewScrubber(s.ScrubOptions, &trimmingTarget{[]seglog.Segment{gone}}).Round(t.Context())
 	if logged.Len() > 0 {
 		t.Error(logged.String())
 	}
@@ -174,17 +174,17 @@ func TestScrubCompares(t *testing.T) {
 	g.mustBeInSync()
 	m := g.members[0]
 	s := g.scrub(m)
-	theirs, err := s.Peers.Digests(t.Context(), 1)
+	remote, err := s.Peers.Digests(t.Context(), 1)
 	if err != nil {
 		t.Fatal(err)
 	}
 	b := NewScrubber(s.ScrubOptions, m.s)
-	if b.compare(theirs); len(s.damages) != 0 {
-		t.Fatal(s.damages)
+	if b.compare(remote); len(s.corruptions) != 0 {
+		t.Fatal(s.corruptions)
 	}
-	theirs[3][1].Digest[7] ^= 1
-	if b.compare(theirs); len(s.damages) != 1 || errs.CodeOf(s.damages[0]) != errs.Corrupt {
-		t.Fatal(s.damages)
+	remote[3][1].Digest[7] ^= 1
+	if b.compare(remote); len(s.corruptions) != 1 || errs.CodeOf(s.corruptions[0]) != errs.Corrupt {
+		t.Fatal(s.corruptions)
 	}
 }
 
@@ -199,7 +199,7 @@ func TestCorruptionFoundWhileReplicating(t *testing.T) {
 	if g.leader() == slow {
 		slow = g.members[1]
 	}
-	slow.deaf = true
+	slow.isolated = true
 	g.fill(2) // not far enough behind for an offer
 	leader := g.leader()
 	other := g.member(6 - slow.id - leader.id)
@@ -215,7 +215,7 @@ func TestCorruptionFoundWhileReplicating(t *testing.T) {
 		t.Fatal("nothing is sealed there")
 	})
 	g.lead(leader)
-	slow.deaf = false
+	slow.isolated = false
 	g.until("an offer", func() bool { return slow.offer != nil })
 	if slow.offer.Sender != leader.id {
 		t.Fatalf("%d offers", slow.offer.Sender)
@@ -299,19 +299,19 @@ func TestRepair(t *testing.T) {
 // TestSuspect has a read hit corruption in a running shard. The read fails, the segment is replaced immediately, and
 // the next read succeeds.
 func TestSuspect(t *testing.T) {
-	r := newRig(t).open()
+	r := newFixture(t).open()
 	ids := append(r.fill("a", 4), r.fill("b", 1)...)
 	eventually(t, func() bool { return r.s.Segments()[1].Sealed })
 	copied, first := r.disk.Clone(), r.s.Segments()[1]
 	r.close()
 	r.corruptEvent(first)
 	var b *Scrubber
-	r.o.Listener.Damaged = func(err error) { b.Suspect(err) }
+	r.o.Listener.OnCorruption = func(err error) { b.Suspect(err) }
 	r.open()
 	defer r.close()
 	repaired := make(chan uint64, 1)
 	b = NewScrubber(ScrubOptions{
-		FS: r.o.FS, Dir: r.o.Dir, Number: 1, Every: time.Hour, Logger: slog.New(slog.DiscardHandler), Pace: Budget(1 << 40),
+		FS: r.o.FS, Dir: r.o.Dir, Number: 1, Interval: time.Hour, Logger: slog.New(slog.DiscardHandler), Limiter: NewRateLimiter(1 << 40),
 		Peers: copyPeers{r, copied}, Repaired: func(first uint64) { repaired <- first },
 	}, r.s)
 	ctx, cancel := context.WithCancel(t.Context())
@@ -336,12 +336,12 @@ func TestSuspect(t *testing.T) {
 
 // copyPeers is a single peer, backed by a copy of the directory.
 type copyPeers struct {
-	r    *rig
+	r    *fixture
 	disk *crashfs.FS
 }
 
-func (p copyPeers) Digests(context.Context, uint32) (map[uint64][]Piece, error) {
-	return map[uint64][]Piece{9: p.r.s.Pieces()}, nil
+func (p copyPeers) Digests(context.Context, uint32) (map[uint64][]SealedSegment, error) {
+	return map[uint64][]SealedSegment{9: p.r.s.SealedSegments()}, nil
 }
 
 func (p copyPeers) Offers(context.Context, uint32) (map[uint64]Manifest, error) { return nil, nil }
@@ -355,7 +355,7 @@ type copySource struct {
 	dir string
 }
 
-func (s copySource) Fetch(ctx context.Context, name string, from int64, take func([]byte) error) error {
+func (s copySource) Fetch(ctx context.Context, name string, from int64, onChunk func([]byte) error) error {
 	f, err := OpenSegment(s.m.disk, s.dir, 1, name)
 	if err != nil {
 		return err
@@ -369,27 +369,27 @@ func (s copySource) Fetch(ctx context.Context, name string, from int64, take fun
 	if _, err := f.ReadAt(b, from); err != nil {
 		return err
 	}
-	return take(b)
+	return onChunk(b)
 }
 
-// TestBudget checks that a Pace accumulates its debt, and that a canceled context ends the wait.
-func TestBudget(t *testing.T) {
-	if Budget(0) != nil {
+// TestRateLimiter checks that a Pace accumulates its debt, and that a canceled context ends the wait.
+func TestRateLimiter(t *testing.T) {
+	if NewRateLimiter(0) != nil {
 		t.Fatal("Budget(0) is not nil")
 	}
-	p := Budget(100 << 20)
-	began := time.Now()
+	p := NewRateLimiter(100 << 20)
+	startedAt := time.Now()
 	for range 60 {
 		if err := p(t.Context(), 1<<20); err != nil {
 			t.Fatal(err)
 		}
 	}
-	if took := time.Since(began); took < 200*time.Millisecond {
+	if took := time.Since(startedAt); took < 200*time.Millisecond {
 		t.Fatalf("60 MiB at 100 MiB/s took %v", took)
 	}
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
-	if err := Budget(1)(ctx, 1<<20); !errors.Is(err, context.Canceled) {
+	if err := NewRateLimiter(1)(ctx, 1<<20); !errors.Is(err, context.Canceled) {
 		t.Fatal(err)
 	}
 }

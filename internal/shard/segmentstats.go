@@ -5,49 +5,49 @@ import (
 	"github.com/gesta-db/gesta/internal/seglog"
 )
 
-// Portion describes a part of the log that retention can trim as a unit, namely a sealed segment. The last portion
+// SegmentStats describes a part of the log that retention can trim as a unit, namely a sealed segment. The last part
 // covers all unsealed segments and is never trimmed.
-type Portion struct {
+type SegmentStats struct {
 	// Segment is the index of the first entry, which identifies the segment to TrimBefore.
 	Segment uint64
 	// Generation is the entry index of the removal record for which the file was last compacted, or 0.
 	Generation uint64
-	// Hides is the entry index of the newest removal record whose events are still in the sealed segment's file, or 0
+	// HiddenRemoval is the entry index of the newest removal record whose events are still in the sealed segment's file, or 0
 	// if there is none.
-	Hides uint64
-	// FirstOffset and LastOffset are the offsets of the first and last event. In a portion without events, LastOffset
+	HiddenRemoval uint64
+	// FirstOffset and LastOffset are the offsets of the first and last event. In a part without events, LastOffset
 	// is that of the preceding event.
 	FirstOffset, LastOffset uint64
-	// Begins and Ends are the recorded times of the first and last event in Unix nanoseconds, or 0 if there are no
+	// FirstTime and LastTime are the recorded times of the first and last event in Unix nanoseconds, or 0 if there are no
 	// events.
-	Begins, Ends int64
-	Bytes        int64
-	Sealed       bool
+	FirstTime, LastTime int64
+	Bytes               int64
+	Sealed              bool
 }
 
-// Portions lists the portions of the log, oldest first, starting at the first retained segment.
-func (s *store) Portions() ([]Portion, error) {
+// SegmentStats lists the parts of the log, oldest first, starting at the first retained segment.
+func (s *store) SegmentStats() ([]SegmentStats, error) {
 	if err := s.acquire(); err != nil {
 		return nil, err
 	}
 	defer s.release()
 	removals := s.removed.load()
 	summaries, segments := s.ix.Ingested(), s.disk.Log.From(removals.Entry)
-	all := make([]Portion, 0, len(segments))
+	all := make([]SegmentStats, 0, len(segments))
 	next := max(removals.Offset, 1)
 	for i := range segments {
 		seg := &segments[i]
-		e := Portion{Segment: seg.First, Generation: seg.Generation, Bytes: seg.Bytes}
+		e := SegmentStats{Segment: seg.First, Generation: seg.Generation, Bytes: seg.Bytes}
 		for len(summaries) > 0 && summaries[0].Segment < seg.First {
 			summaries = summaries[1:]
 		}
 		if len(summaries) > 0 && summaries[0].Segment == seg.First && seg.Sealed {
 			m := &summaries[0]
-			if e.Sealed, e.FirstOffset, e.LastOffset, e.Begins, e.Ends = true, m.FirstOffset, m.LastOffset, m.FirstTime, m.LastTime; m.LastOffset == 0 {
+			if e.Sealed, e.FirstOffset, e.LastOffset, e.FirstTime, e.LastTime = true, m.FirstOffset, m.LastOffset, m.FirstTime, m.LastTime; m.LastOffset == 0 {
 				e.FirstOffset, e.LastOffset = next, next-1
 			}
 			if removals.hiddenIn(seg.First) != nil {
-				e.Hides = removals.newestFor(seg.First)
+				e.HiddenRemoval = removals.newestFor(seg.First)
 			}
 			next = max(next, e.LastOffset+1)
 			all = append(all, e)
@@ -65,8 +65,8 @@ func (s *store) Portions() ([]Portion, error) {
 	return all, nil
 }
 
-// describeUnsealed fills in the offsets and times of the unsealed portion.
-func (s *store) describeUnsealed(e *Portion) error {
+// describeUnsealed fills in the offsets and times of the unsealed part.
+func (s *store) describeUnsealed(e *SegmentStats) error {
 	last, at := s.ix.Last()
 	e.FirstOffset, e.LastOffset = last+1, last
 	for i := e.Segment; i <= s.disk.Log.Last(); i++ {
@@ -82,15 +82,15 @@ func (s *store) describeUnsealed(e *Portion) error {
 			return err
 		}
 		if p.Events > 0 && p.FirstOffset <= last {
-			e.FirstOffset, e.Begins, e.Ends = p.FirstOffset, p.Recorded, at
+			e.FirstOffset, e.FirstTime, e.LastTime = p.FirstOffset, p.Recorded, at
 			break
 		}
 	}
 	return nil
 }
 
-// TopicsIn calls f with the name and event count of every topic in a sealed portion's file.
-func (s *store) TopicsIn(e *Portion, f func(topic []byte, events uint64)) error {
+// TopicsIn calls f with the name and event count of every topic in a sealed part's file.
+func (s *store) TopicsIn(e *SegmentStats, f func(topic []byte, events uint64)) error {
 	if err := s.acquire(); err != nil {
 		return err
 	}
@@ -158,7 +158,7 @@ func (s *store) FirstFrom(topic []byte, offset uint64) (at uint64, recorded int6
 		return 0, 0, err
 	}
 	es, err := s.disk.Log.Entries(one[0].Loc.Entry, one[0].Loc.Entry+1, 1)
-	if isGone(err) || err == nil && len(es[0].Data) == 0 {
+	if isRemovedError(err) || err == nil && len(es[0].Data) == 0 {
 		return one[0].Offset, 0, nil
 	}
 	if err != nil {
@@ -182,22 +182,22 @@ func (s *store) StreamFrom(segment uint64, topic, key string) (offset uint64, er
 	return one[0].Offset, err
 }
 
-// Cut is the point up to which the log has been trimmed: the first retained segment and offset. It is zero if nothing
+// TrimPoint is the point up to which the log has been trimmed: the first retained segment and offset. It is zero if nothing
 // has been trimmed.
-type Cut struct{ Segment, Offset uint64 }
+type TrimPoint struct{ Segment, Offset uint64 }
 
-// Cut returns the first retained segment and offset. Files may still contain earlier ones.
-func (s *store) Cut() Cut {
+// TrimPoint returns the first retained segment and offset. Files may still contain earlier ones.
+func (s *store) TrimPoint() TrimPoint {
 	l := s.removed.load()
-	return Cut{l.Entry, l.Offset}
+	return TrimPoint{l.Entry, l.Offset}
 }
 
-// StreamOf identifies a stream of a system topic.
-type StreamOf struct{ Topic, Key string }
+// SystemStream identifies a stream of a system topic.
+type SystemStream struct{ Topic, Key string }
 
 // StreamsBlockingTrim lists the system streams whose latest state precedes a segment. TrimBefore fails for that segment
 // until they are appended again.
-func (s *store) StreamsBlockingTrim(segment uint64) (all []StreamOf, err error) {
+func (s *store) StreamsBlockingTrim(segment uint64) (all []SystemStream, err error) {
 	if err := s.acquire(); err != nil {
 		return nil, err
 	}
@@ -219,7 +219,7 @@ func (s *store) StreamsBlockingTrim(segment uint64) (all []StreamOf, err error) 
 					return nil, err
 				}
 				if behind {
-					all = append(all, StreamOf{topic, string(after)})
+					all = append(all, SystemStream{topic, string(after)})
 				}
 			}
 		}

@@ -19,12 +19,12 @@ type Selection struct {
 	// Deferred leaves the active segment open, so the files are not rewritten before it is sealed. Hold implies it.
 	Deferred bool
 
-	expired     map[uint64][]event.Loss   // the effect of SelectExpired on each topic, by segment
-	bySegment   map[uint64]*event.Offsets // by segment
-	newest      map[string]uint64         // newest selected offset, by topic
-	events      int                       // number of selected events
-	systemBytes int64                     // size of the system events
-	bytes       int64                     // size of all events
+	expired     map[uint64][]event.TopicRemoval // the effect of SelectExpired on each topic, by segment
+	bySegment   map[uint64]*event.Offsets       // by segment
+	newest      map[string]uint64               // newest selected offset, by topic
+	events      int                             // number of selected events
+	systemBytes int64                           // size of the system events
+	bytes       int64                           // size of all events
 }
 
 // Add selects the event to which an index posting of the given topic refers. Adding an event twice has no effect.
@@ -73,12 +73,12 @@ func (x *Selection) Bytes() (all, system int64) { return x.bytes, x.systemBytes 
 // RemoveSelected removes the selected events, using as many removal records as needed. If erase is set, every replica
 // rewrites its files soon, however few events are affected.
 func (s *Shard) RemoveSelected(ctx context.Context, x *Selection, erase bool) error {
-	var losses []event.Loss
+	var topicRemovals []event.TopicRemoval
 	for _, topic := range slices.Sorted(maps.Keys(x.newest)) {
-		losses = append(losses, event.Loss{Topic: topic, Offset: x.newest[topic]})
+		topicRemovals = append(topicRemovals, event.TopicRemoval{Topic: topic, Offset: x.newest[topic]})
 	}
 	for segments := slices.Sorted(maps.Keys(x.bySegment)); len(segments) > 0; {
-		n, err := s.removeBatch(ctx, x, segments, losses, erase)
+		n, err := s.removeBatch(ctx, x, segments, topicRemovals, erase)
 		if errors.Is(err, errStaleList) {
 			continue // a concurrent removal changed one of the segments
 		}
@@ -96,12 +96,12 @@ var errStaleList = errors.New("a newer removal record covers events in this segm
 
 // removeBatch commits one removal record with the selected events of the first n segments, as many as fit in an entry.
 // losses summarizes the whole selection by topic.
-func (s *Shard) removeBatch(ctx context.Context, x *Selection, segments []uint64, losses []event.Loss, erase bool) (n int, err error) {
+func (s *Shard) removeBatch(ctx context.Context, x *Selection, segments []uint64, topicRemovals []event.TopicRemoval, erase bool) (n int, err error) {
 	known := s.removed.load()
 	limit := int(min(int64(s.o.Limits.EntryBytes), s.status.Load().settings.SegmentBytes/2))
 	// Every record repeats the cumulative state.
 	limit = min(limit/2, limit-limit/16-len(event.AppendRemoval(nil, &known.Removal)))
-	var lists []event.List
+	var lists []event.RemovalList
 	var before event.Removal
 	for size, at := 0, uint64(0); n < len(segments); n++ {
 		if due := known.newestFor(segments[n]); due != at { // adjacent segments usually share a record
@@ -112,7 +112,7 @@ func (s *Shard) removeBatch(ctx context.Context, x *Selection, segments []uint64
 		}
 		list := extendList(segments[n], &before, x.bySegment[segments[n]], erase)
 		list.Hold = list.Hold || x.Hold
-		if size += list.Gone.Bytes() + listOverhead; size > limit && n > 0 {
+		if size += list.Offsets.Bytes() + listOverhead; size > limit && n > 0 {
 			break
 		}
 		lists = append(lists, list)
@@ -123,9 +123,9 @@ func (s *Shard) removeBatch(ctx context.Context, x *Selection, segments []uint64
 				return errStaleList
 			}
 		}
-		r.Losses = x.withExpiry(mergeLosses(r.Losses, losses), segments[:n])
+		r.Topics = x.withExpiry(mergeTopicRemovals(r.Topics, topicRemovals), segments[:n])
 		// Drop the segments that were trimmed entirely.
-		r.Lists = slices.DeleteFunc(lists, func(l event.List) bool { return l.Segment < r.Entry })
+		r.Lists = slices.DeleteFunc(lists, func(l event.RemovalList) bool { return l.Segment < r.Entry })
 		return nil
 	}})
 }
@@ -151,11 +151,11 @@ func (s *store) removalAt(entry uint64) (event.Removal, error) {
 
 // extendList returns a segment's list of removed events from the earlier removal record before, extended by offsets.
 // erase requests that the file be rewritten soon.
-func extendList(segment uint64, before *event.Removal, offsets *event.Offsets, erase bool) event.List {
-	list := event.List{Segment: segment, Erase: erase, Gone: offsets.Tight()}
+func extendList(segment uint64, before *event.Removal, offsets *event.Offsets, erase bool) event.RemovalList {
+	list := event.RemovalList{Segment: segment, Erase: erase, Offsets: offsets.Shrunk()}
 	for i := range before.Lists {
 		if old := &before.Lists[i]; old.Segment == segment {
-			list.Gone, list.Erase = list.Gone.Union(&old.Gone), list.Erase || old.Erase
+			list.Offsets, list.Erase = list.Offsets.Union(&old.Offsets), list.Erase || old.Erase
 			list.Hold, list.Relisted = old.Hold, old.Erase && !erase
 		}
 	}

@@ -89,13 +89,13 @@ func (s *store) eachInSpan(p Span, f func(index.Posting) bool) error {
 	}
 	it := s.ix.Stream(p.Topic, p.Key, p.First, false)
 	defer it.Close()
-	var room [256]index.Posting
+	var buf [256]index.Posting
 	for {
-		n, err := it.Next(room[:])
+		n, err := it.Next(buf[:])
 		if err != nil || n == 0 {
 			return s.reportCorruption(err)
 		}
-		for _, at := range room[:n] {
+		for _, at := range buf[:n] {
 			if at.Revision >= p.End || !f(at) {
 				return nil
 			}
@@ -116,7 +116,7 @@ func (s *store) eachWithID(p Span, f func(index.Posting) bool) error {
 		if err == nil {
 			v, err = s.resolver.view(offset)
 		}
-		if isGone(err) { // the file may have been rewritten meanwhile
+		if isRemovedError(err) { // the file may have been rewritten meanwhile
 			continue
 		}
 		if err != nil {
@@ -132,9 +132,9 @@ func (s *store) eachWithID(p Span, f func(index.Posting) bool) error {
 	return nil
 }
 
-// StateOf returns a stream's newest snapshot of the given types and its revision, which is 0 if there is none. A nil
+// NewestSnapshot returns a stream's newest snapshot of the given types and its revision, which is 0 if there is none. A nil
 // state with a nonzero revision is a tombstone, which supersedes all earlier events.
-func (s *store) StateOf(topic, key []byte, of event.States) (revision uint64, state *event.State, err error) {
+func (s *store) NewestSnapshot(topic, key []byte, of event.SnapshotSelector) (revision uint64, state *event.State, err error) {
 	if err := s.acquire(); err != nil {
 		return 0, nil, err
 	}
@@ -145,5 +145,5 @@ func (s *store) StateOf(topic, key []byte, of event.States) (revision uint64, st
 	}
 	l := loader{r: reader{s: s}, spec: event.LoadSpec{Topic: topic, Key: key, Accept: of}, upTo: h.Revision}
 	err = l.findSnapshot()
-	return l.Base, l.Carried, s.reportCorruption(err)
+	return l.Base, l.Snapshot, s.reportCorruption(err)
 }

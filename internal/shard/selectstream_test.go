@@ -12,10 +12,10 @@ import (
 // TestRemovedStream deletes a stream with its history. The stream accepts new events, readers with any filter see the
 // tombstone, and the files keep the events until they are compacted.
 func TestRemovedStream(t *testing.T) {
-	r := newRig(t).open().mustServe()
+	r := newFixture(t).open().mustServe()
 	defer r.close()
 	r.mustAppend(one("a", "1", event.Expect{}, "x", "y"))
-	r.mustAppend(event.NewRemoval("a", "1", "gone", event.Expect{Kind: event.Exact, Revision: 2}, time.Unix(1, 0)))
+	r.mustAppend(event.NewErasureTombstone("a", "1", "gone", event.Expect{Kind: event.Exact, Revision: 2}, time.Unix(1, 0)))
 	r.mustAppend(one("a", "1", event.Expect{Kind: event.Exact, Revision: 3}, "z"))
 	span := Span{Topic: []byte("a"), Key: []byte("1"), First: 1, End: 3}
 	if e, err := r.s.Extent(span); err != nil || e.Events != 2 || e.First.IsZero() {
@@ -31,7 +31,7 @@ func TestRemovedStream(t *testing.T) {
 	if err := r.s.RemoveSelected(t.Context(), &x, true); err != nil {
 		t.Fatal(err)
 	}
-	removal := r.s.Removed()
+	removal := r.s.LastRemoval()
 	until(t, "the events are erased from the files", func() bool {
 		upTo, known, err := r.s.ErasedUpTo()
 		return err == nil && known && upTo >= removal
@@ -54,15 +54,15 @@ func TestRemovedStream(t *testing.T) {
 			t.Errorf("%d events, %v", len(found), err)
 		}
 	}
-	_, err := r.s.Load(context.Background(), event.LoadSpec{Topic: []byte("a"), Key: []byte("1"), Bytes: 1 << 20})
+	_, err := r.s.Load(context.Background(), event.LoadSpec{Topic: []byte("a"), Key: []byte("1"), MaxBytes: 1 << 20})
 	if err != nil {
 		t.Errorf("what follows the removal is an entity of its own: %v", err)
 	}
 }
 
-// TestHeldIDs deletes events within the deduplication window. A late retry must be recognized until they are erased.
-func TestHeldIDs(t *testing.T) {
-	r := newRig(t).open().mustServe()
+// TestDeletedEventsAreDeduplicated deletes events within the deduplication window. A late retry must be recognized until they are erased.
+func TestDeletedEventsAreDeduplicated(t *testing.T) {
+	r := newFixture(t).open().mustServe()
 	defer r.close()
 	r.mustAppend(one("a", "1", event.Expect{}, "x"))
 	r.mustAppend(one("a", "1", event.Expect{}, "newest"))
@@ -85,17 +85,17 @@ func TestHeldIDs(t *testing.T) {
 		if !hold {
 			until(t, "the event is erased from the files", func() bool { return r.s.Segments()[0].Generation > 0 })
 		}
-		if o := r.mustAppend(one("a", "1", event.Expect{}, "x")); o.Repeated != hold {
+		if o := r.mustAppend(one("a", "1", event.Expect{}, "x")); o.Duplicate != hold {
 			t.Errorf("held %v, and the repeat is %+v", hold, o)
 		}
 	}
 }
 
-// TestHeldAfterErasure deletes an event from a file that was rewritten for an erasure. That must not trigger another
+// TestDeletionAfterErasureIsDeduplicated deletes an event from a file that was rewritten for an erasure. That must not trigger another
 // rewrite, and a late retry must be recognized. After a restart, the file's state is unknown, so it is rewritten once
 // more.
-func TestHeldAfterErasure(t *testing.T) {
-	r := newRig(t).open().mustServe()
+func TestDeletionAfterErasureIsDeduplicated(t *testing.T) {
+	r := newFixture(t).open().mustServe()
 	defer r.close()
 	for _, id := range []string{"x", "y", "newest"} {
 		r.mustAppend(one("a", "1", event.Expect{}, id))
@@ -115,18 +115,18 @@ func TestHeldAfterErasure(t *testing.T) {
 	}
 	erased := func() bool {
 		upTo, known, err := r.s.ErasedUpTo()
-		return err == nil && known && upTo == r.s.Removed() && r.s.Segments()[0].Generation > 0
+		return err == nil && known && upTo == r.s.LastRemoval() && r.s.Segments()[0].Generation > 0
 	}
 	remove(1, true)
 	until(t, "the file lacks the erased event", erased)
 	generation := r.s.Segments()[0].Generation
 	remove(2, false)
-	until(t, "the removal is sealed", func() bool { open, _ := r.s.RemovalOpen(); return !open })
+	until(t, "the removal is sealed", func() bool { open, _ := r.s.PendingRemovals(); return !open })
 	r.s.maint.compact(r.s.maint.compactionPolicy())
 	if now := r.s.Segments()[0].Generation; now != generation || !erased() {
 		t.Errorf("the file was rewritten by removal %d", now)
 	}
-	if o := r.mustAppend(one("a", "1", event.Expect{}, "y")); !o.Repeated {
+	if o := r.mustAppend(one("a", "1", event.Expect{}, "y")); !o.Duplicate {
 		t.Errorf("the repeat is %+v", o)
 	}
 	r.close()

@@ -16,7 +16,7 @@ type CompactionMode struct {
 	Newest bool
 	// States, unless Newest is set, selects entity snapshots by type. The newest Spares of them are kept as fallbacks,
 	// and the one before those supersedes all earlier events.
-	States event.States
+	States event.SnapshotSelector
 	Spares int
 	// Examined and Found are outputs: the number of streams searched for such a snapshot, and of those that have one.
 	Examined, Found uint64

@@ -11,9 +11,9 @@ import (
 	"github.com/gesta-db/gesta/test/testkit"
 )
 
-// replace removes the events superseded by the segments from the given one on, a few segments per removal. It returns
+// removeSuperseded removes the events superseded by the segments from the given one on, a few segments per removal. It returns
 // the last segment scanned.
-func (r *rig) replace(from uint64, at int, mode CompactionMode) (last uint64) {
+func (r *fixture) removeSuperseded(from uint64, at int, mode CompactionMode) (last uint64) {
 	r.t.Helper()
 	var x Selection
 	for i, m := range r.s.ix.Ingested() {
@@ -38,15 +38,15 @@ func (r *rig) replace(from uint64, at int, mode CompactionMode) (last uint64) {
 	return last
 }
 
-func (r *rig) remove(x *Selection) {
+func (r *fixture) remove(x *Selection) {
 	r.t.Helper()
 	if err := r.s.RemoveSelected(r.t.(*testing.T).Context(), x, false); err != nil {
 		r.t.Fatal(err)
 	}
 }
 
-// kept returns the remaining revisions of each key in the bank topic.
-func (r *rig) kept(keys int) (all [][]uint64) {
+// retainedRevisions returns the remaining revisions of each key in the bank topic.
+func (r *fixture) retainedRevisions(keys int) (all [][]uint64) {
 	r.t.Helper()
 	for key := range keys {
 		events, err := r.read(event.ReadSpec{Scope: event.ScopeStream, Topic: []byte("bank"), Key: fmt.Append(nil, key)})
@@ -79,11 +79,11 @@ func TestSuperseded(t *testing.T) {
 
 func testSuperseded(t *testing.T, states bool, at int) {
 	const keys = 7
-	r, dice := newRig(t).open().mustServe(), rand.New(rand.NewPCG(uint64(at), 2))
+	r, dice := newFixture(t).open().mustServe(), rand.New(rand.NewPCG(uint64(at), 2))
 	defer func() { r.close() }()
 	mode := CompactionMode{Newest: true}
 	if states {
-		mode = CompactionMode{States: event.States{Type: "S", Versions: []uint32{2}}, Spares: 1}
+		mode = CompactionMode{States: event.SnapshotSelector{Type: "S", Versions: []uint32{2}}, Spares: 1}
 	}
 	type written struct{ revision, offset uint64 }
 	var all [keys][]written
@@ -107,14 +107,14 @@ func testSuperseded(t *testing.T, states bool, at int) {
 			all[key] = append(all[key], written{after + 1, o.Position.Offset})
 		}
 		until(t, "segments are sealed", func() bool { return len(r.s.ix.Ingested()) >= len(r.s.Segments())-1 })
-		scanned = r.replace(scanned, at, mode)
+		scanned = r.removeSuperseded(scanned, at, mode)
 		var end uint64
 		for _, m := range r.s.ix.Ingested() {
 			if m.Segment <= scanned {
 				end, _ = m.End()
 			}
 		}
-		got := r.kept(keys)
+		got := r.retainedRevisions(keys)
 		for key := range keys {
 			newest := uint64(0) // within the scanned segments
 			for _, w := range all[key] {
@@ -140,7 +140,7 @@ func testSuperseded(t *testing.T, states bool, at int) {
 			}
 		}
 		if round == 1 {
-			r.s.maint.compact(func(seglog.Segment, *event.List) bool { return true })
+			r.s.maint.compact(func(seglog.Segment, *event.RemovalList) bool { return true })
 		}
 		if round == 2 {
 			r.close()

@@ -29,31 +29,31 @@ type Options struct {
 	// Voters lists the initial members of a new shard's group. If it is empty, the replica is not new, and Open fails
 	// if the directory has lost it.
 	Voters []uint64
-	// Hold, if set, durably records outside the shard's directory that this replica exists, so that the loss of the
+	// RecordReplica, if set, durably records outside the shard's directory that this replica exists, so that the loss of the
 	// directory can be detected. Open calls it before the replica participates in the group.
-	Hold  func() error
-	Clock clock.Clock
+	RecordReplica func() error
+	Clock         clock.Clock
 	// ReadTimeout is how long a read waits for a leader to confirm the commit index. It defaults to 5 seconds.
 	ReadTimeout time.Duration
 	// Scheduler coordinates the ticks and writes of all shards on a node. It may be nil if there is only one.
 	Scheduler *replica.WriteScheduler
 	// Send sends messages to peers. It must not block, and may be nil for a single replica.
 	Send func([]*pb.Message)
-	// Offered is called with a leader's snapshot offer when this replica is too far behind for log replication. The
+	// OnSnapshotOffer is called with a leader's snapshot offer when this replica is too far behind for log replication. The
 	// host should call Fetch, close the shard, call Install, reopen the shard, and call ReportSnapshot on the leader.
 	// The offer is repeated every few seconds. Offered must not block. If it is nil, the replica never catches up.
-	Offered func(Manifest)
-	// Leads, if set, is called with the term once this replica serves appends as the leader, and with 0 when it stops.
+	OnSnapshotOffer func(Manifest)
+	// OnLeadership, if set, is called with the term once this replica serves appends as the leader, and with 0 when it stops.
 	// It must not block.
-	Leads func(s *Shard, term uint64)
+	OnLeadership func(s *Shard, term uint64)
 	// Divert takes over the calls for Kafka-backed topics and returns the others. Elsewhere reports whether a topic is
 	// Kafka-backed. Both may be nil.
-	Divert    func([]*event.Call) []*event.Call
-	Elsewhere func(topic string) bool
+	Divert        func([]*event.Call) []*event.Call
+	IsKafkaBacked func(topic string) bool
 	// JSON, if set, converts an event's non-JSON payload to JSON for filter expressions.
 	JSON func(*eventwire.View) []byte
-	// Names, if set, adds the aliases of event types in a topic, or in all topics if topic is empty.
-	Names func(topic []byte, types [][]byte) [][]byte
+	// TypeAliases, if set, adds the aliases of event types in a topic, or in all topics if topic is empty.
+	TypeAliases func(topic []byte, types [][]byte) [][]byte
 	// LogListener and IndexListener receive notifications from the log and the index.
 	LogListener   *seglog.Listener
 	IndexListener *index.Listener
@@ -82,15 +82,15 @@ type Shard struct {
 }
 
 // diskFull is called by the disk writer when it starts or stops waiting for disk space. It rejects new appends while
-// why is not nil.
-func (s *Shard) diskFull(why error) {
-	if why == nil {
+// reason is not nil.
+func (s *Shard) diskFull(reason error) {
+	if reason == nil {
 		s.o.Logger.Info("disk space is available again; storing pending writes")
-		s.Refuse("storing", nil)
+		s.RejectAppends("storing", nil)
 		return
 	}
-	s.o.Logger.Error("disk is full; pausing in-flight writes and rejecting appends", "error", why)
-	s.Refuse("storing", errs.New(errs.NoSpace, "the disk of shard %d is full; nothing was written, free space and retry", s.o.Number))
+	s.o.Logger.Error("disk is full; pausing in-flight writes and rejecting appends", "error", reason)
+	s.RejectAppends("storing", errs.New(errs.NoSpace, "the disk of shard %d is full; nothing was written, free space and retry", s.o.Number))
 	s.mail.wake()
 }
 
@@ -107,9 +107,9 @@ func (s *Shard) ReportSnapshot(id uint64, installed bool) {
 	})
 }
 
-// Refuse makes appends fail with e until it is called again with the same cause and a nil error. Causes include a full
+// RejectAppends makes appends fail with e until it is called again with the same cause and a nil error. Causes include a full
 // disk and a sealing backlog.
-func (s *Shard) Refuse(cause string, e *errs.Error) { s.admission.refuse(cause, e) }
+func (s *Shard) RejectAppends(cause string, e *errs.Error) { s.admission.reject(cause, e) }
 
 // Close stops the shard and closes its files. Pending calls fail, and stored entries are kept. It is safe to call more
 // than once.

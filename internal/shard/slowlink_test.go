@@ -19,7 +19,7 @@ func (g *group) others(than *member) (ms []*member) {
 }
 
 // A distant follower retries its barrier before the first response can arrive, and must still accept that response.
-func TestAFarFollowerReads(t *testing.T) {
+func TestFollowerReadOverSlowLink(t *testing.T) {
 	g := newGroup(t, 3)
 	leader := g.mustLead()
 	g.until("all replicas are in sync", g.inSync)
@@ -32,7 +32,7 @@ func TestAFarFollowerReads(t *testing.T) {
 			t.Fatal("no answer after 20 ticks")
 		}
 		for range 2 {
-			g.now = g.now.Add(TickEvery)
+			g.now = g.now.Add(TickInterval)
 			for _, m := range g.members {
 				m.s.Tick()
 				g.step(m)
@@ -49,7 +49,7 @@ func TestAFarFollowerReads(t *testing.T) {
 
 // A leadership transfer that fails during a membership change must not leave the group in joint consensus, even without
 // appends.
-func TestAJointConfigurationIsLeftAtRest(t *testing.T) {
+func TestIdleGroupLeavesJointConsensus(t *testing.T) {
 	g := newGroup(t, 3)
 	leader := g.mustLead()
 	g.until("all replicas are in sync", g.inSync)
@@ -72,7 +72,7 @@ func TestAJointConfigurationIsLeftAtRest(t *testing.T) {
 		conf := leader.s.Conf()
 		joint = joint || len(conf.VotersOutgoing) > 0
 	}
-	if conf := leader.s.Conf(); !joint || len(conf.VotersOutgoing) > 0 || conf.Counts(goes.id) {
+	if conf := leader.s.Conf(); !joint || len(conf.VotersOutgoing) > 0 || conf.IsMember(goes.id) {
 		t.Errorf("after 100 ticks: %+v", conf)
 	}
 }

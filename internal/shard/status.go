@@ -29,14 +29,14 @@ type Status struct {
 	LogBytes         int64
 	// Queued is the total size in bytes of the appends in progress.
 	Queued int64
-	// Pace is the write latency of this replica's disk; see replica.Pump.
-	Pace     time.Duration
-	segment  uint64 // the segment being applied
-	settings event.Settings
+	// WriteLatency is the write latency of this replica's disk; see replica.Pump.
+	WriteLatency time.Duration
+	segment      uint64 // the segment being applied
+	settings     event.Settings
 	// Stopped is the reason why the shard has stopped, or nil while it runs.
 	Stopped error
-	// Refusal is the error with which appends are being rejected, or nil.
-	Refusal *errs.Error
+	// Rejection is the error with which appends are being rejected, or nil.
+	Rejection *errs.Error
 	// Members is the leader's latest view of the group's replicas. It is nil on a follower.
 	Members []replica.Member
 	// Committed is the commit index at the time when Members was sampled.
@@ -47,8 +47,8 @@ type Status struct {
 	VotingRestriction replica.VotingRestriction
 }
 
-// Newest returns the term and index of the last entry in this replica's log, committed or not.
-func (s *store) Newest() (term, index uint64, err error) {
+// LastEntry returns the term and index of the last entry in this replica's log, committed or not.
+func (s *store) LastEntry() (term, index uint64, err error) {
 	if err := s.acquire(); err != nil {
 		return 0, 0, err
 	}
@@ -66,9 +66,9 @@ func (s *Shard) Status() Status {
 		st.LogBytes = s.disk.Log.Bytes()
 		s.release()
 	}
-	st.Queued, st.Pace = s.admission.queued.Load(), s.pump.Pace()
+	st.Queued, st.WriteLatency = s.admission.queued.Load(), s.pump.Latency()
 	st.Stopped = s.mail.err()
-	st.Refusal = s.admission.refusal.Load()
+	st.Rejection = s.admission.rejection.Load()
 	return st
 }
 
@@ -96,20 +96,20 @@ func (s *store) Index() index.Metrics {
 	return s.ix.Metrics()
 }
 
-// describeDoubt explains why a replica that may have lost acknowledged entries withholds its vote, and suggests a
+// describeVotingRestriction explains why a replica that may have lost acknowledged entries withholds its vote, and suggests a
 // remedy. The result is a suffix for a message, and is empty if nothing was lost.
-func describeDoubt(d replica.VotingRestriction) string {
+func describeVotingRestriction(d replica.VotingRestriction) string {
 	switch {
-	case len(d.Differ) > 0:
+	case len(d.Diverged) > 0:
 		return ": its replicas' logs have diverged, probably because a data directory was restored from a stale copy; see the node's log"
 	case d.UpTo == 0:
 		return ""
-	case d.Older:
+	case d.StaleCopy:
 		return staleCopyDetail + "; start the other nodes"
-	case len(d.Unheard) == 0:
+	case len(d.Unreported) == 0:
 		return ": this replica lost the end of its log and votes only for the most up-to-date candidate"
 	}
-	return fmt.Sprintf(": this replica lost the end of its log, possibly including acknowledged entries, and cannot vote until it reaches %d more voters; start their nodes, or see \"Disaster recovery\" in the documentation", len(d.Unheard))
+	return fmt.Sprintf(": this replica lost the end of its log, possibly including acknowledged entries, and cannot vote until it reaches %d more voters; start their nodes, or see \"Disaster recovery\" in the documentation", len(d.Unreported))
 }
 
 // staleCopyDetail ends a readiness message about a replica whose directory was restored from an outdated copy.
@@ -118,16 +118,16 @@ const staleCopyDetail = ": the replica's directory on this node is a stale copy,
 // Ready reports whether the shard is serving. If not, it returns one sentence per reason.
 func (s *Shard) Ready() (bool, []string) {
 	st := s.Status()
-	var why []string
+	var reason []string
 	if st.Stopped != nil {
-		why = append(why, fmt.Sprintf("shard %d stopped: %v", s.o.Number, st.Stopped))
+		reason = append(reason, fmt.Sprintf("shard %d stopped: %v", s.o.Number, st.Stopped))
 	} else if !st.Serving && (st.Leader == 0 || st.Role == replica.Leader) {
-		why = append(why, fmt.Sprintf("shard %d has no leader yet%s", s.o.Number, describeDoubt(st.VotingRestriction)))
-	} else if st.VotingRestriction.Older {
-		why = append(why, fmt.Sprintf("shard %d is under-replicated%s", s.o.Number, staleCopyDetail))
+		reason = append(reason, fmt.Sprintf("shard %d has no leader yet%s", s.o.Number, describeVotingRestriction(st.VotingRestriction)))
+	} else if st.VotingRestriction.StaleCopy {
+		reason = append(reason, fmt.Sprintf("shard %d is under-replicated%s", s.o.Number, staleCopyDetail))
 	}
-	if st.Refusal != nil {
-		why = append(why, st.Refusal.Message)
+	if st.Rejection != nil {
+		reason = append(reason, st.Rejection.Message)
 	}
-	return len(why) == 0, why
+	return len(reason) == 0, reason
 }

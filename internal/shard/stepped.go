@@ -70,7 +70,7 @@ func (s *Stepped) Submit(calls ...*event.Call) error {
 
 // Barrier calls done once every previously acknowledged write is applied locally.
 func (s *Stepped) Barrier(deadline time.Time, done func(error)) {
-	s.core.Query(&readBarrier{deadline: deadline, done: done})
+	s.core.QueueBarrier(&readBarrier{deadline: deadline, done: done})
 }
 
 // Receive processes a Raft message from a peer.
@@ -110,8 +110,8 @@ func (s *Stepped) Wrote(ws []*replica.Write) {
 // Shard does this when it is idle.
 func (s *Stepped) Mark() error { return s.disk.Mark(s.core.rep.Status().Commit) }
 
-// Prepare preallocates the next segment.
-func (s *Stepped) Prepare() error { return s.disk.Log.Prepare() }
+// Preallocate preallocates the next segment.
+func (s *Stepped) Preallocate() error { return s.disk.Log.Preallocate() }
 
 // Seal seals every full, applied segment and then merges index tables as needed.
 func (s *Stepped) Seal() error {
@@ -126,15 +126,15 @@ func (s *Stepped) Remove(deferred bool, build func(*event.Removal) error, done f
 	s.core.removals = append(s.core.removals, &removal{deferred: deferred, build: build, done: done})
 }
 
-// Due reports whether this replica has files to compact or delete.
-func (s *Stepped) Due() bool {
-	_, ok := nextCompaction(s.disk.Log, s.ix, s.core.removed.load(), func(seglog.Segment, *event.List) bool { return true })
+// HasPendingRemovals reports whether this replica has files to compact or delete.
+func (s *Stepped) HasPendingRemovals() bool {
+	_, ok := nextCompaction(s.disk.Log, s.ix, s.core.removed.load(), func(seglog.Segment, *event.RemovalList) bool { return true })
 	return ok || canDeleteTrimmed(s.disk.Log, s.core.removed.load(), false)
 }
 
 // Compact rewrites one segment without its removed events. It returns false if no segment is due.
 func (s *Stepped) Compact() (bool, error) {
-	all := func(seglog.Segment, *event.List) bool { return true }
+	all := func(seglog.Segment, *event.RemovalList) bool { return true }
 	d, ok := nextCompaction(s.disk.Log, s.ix, s.core.removed.load(), all)
 	if !ok {
 		return false, nil
@@ -154,8 +154,8 @@ func (s *Stepped) newCompactor() *compactor {
 // runDirectly runs do. It replaces the exclusion of reads in a Stepped shard, which has no concurrent readers.
 func runDirectly(do func() error) error { return do() }
 
-// Free deletes the files of trimmed segments, if that is safe yet.
-func (s *Stepped) Free() error {
+// DeleteTrimmed deletes the files of trimmed segments, if that is safe yet.
+func (s *Stepped) DeleteTrimmed() error {
 	l := s.core.removed.load()
 	if !canDeleteTrimmed(s.disk.Log, l, false) {
 		return nil
@@ -163,8 +163,8 @@ func (s *Stepped) Free() error {
 	return deleteTrimmed(s.disk.Log, s.ix, s.dir, l.Entry, runDirectly)
 }
 
-// Gone reports whether an applied removal covers the event at an offset.
-func (s *Stepped) Gone(offset uint64) bool { return s.core.removed.load().isRemoved(offset) }
+// IsRemoved reports whether an applied removal covers the event at an offset.
+func (s *Stepped) IsRemoved(offset uint64) bool { return s.core.removed.load().isRemoved(offset) }
 
 // Head returns the newest applied head of a stream.
 func (s *Stepped) Head(topic, key []byte) (event.Head, error) {
@@ -191,8 +191,8 @@ func (s *Stepped) Entries(lo, hi uint64) ([]replica.Entry, error) {
 	return all, nil
 }
 
-// Offer returns and clears the newest snapshot offer from a leader, or nil if there is none.
-func (s *Stepped) Offer() *Manifest {
+// TakeOffer returns and clears the newest snapshot offer from a leader, or nil if there is none.
+func (s *Stepped) TakeOffer() *Manifest {
 	m := s.offer
 	s.offer = nil
 	return m
@@ -218,8 +218,8 @@ func (s *Stepped) ConfIndex() uint64 { return s.disk.State.Load().ConfIndex }
 // Transfer transfers leadership to another voter.
 func (s *Stepped) Transfer(to uint64) { s.core.rep.Transfer(to) }
 
-// Stored returns the last entry on disk. doubt is set if later entries may have been lost; see package replica.
-func (s *Stepped) Stored() (last uint64, doubt bool) {
+// LastStored returns the last entry on disk. lost is set if later entries may have been lost; see package replica.
+func (s *Stepped) LastStored() (last uint64, lost bool) {
 	return s.disk.Log.Last(), s.disk.RestrictionIndex() > 0
 }
 
@@ -232,20 +232,20 @@ func (s *Stepped) VotingRestriction() replica.VotingRestriction {
 // for each peer. Package replica uses them to detect a directory that was restored from a stale copy.
 func (s *Stepped) RunIDs() (own uint64, peers map[uint64]uint64) { return s.core.rep.RunIDs() }
 
-// Cut returns the possibly incomplete last batch that was truncated at open, if any.
-func (s *Stepped) Cut() *seglog.Cut { return s.disk.Cut }
+// Truncation returns the possibly incomplete last batch that was truncated at open, if any.
+func (s *Stepped) Truncation() *seglog.Truncation { return s.disk.Truncation }
 
 // Segments lists the log's segments.
 func (s *Stepped) Segments() []seglog.Segment { return s.disk.Log.Segments() }
 
-// Pieces lists the sealed segments, for a peer that compares or repairs its own.
-func (s *Stepped) Pieces() []Piece { return describeSealed(s.disk.Log.Segments()) }
+// SealedSegments lists the sealed segments, for a peer that compares or repairs its own.
+func (s *Stepped) SealedSegments() []SealedSegment { return describeSealed(s.disk.Log.Segments()) }
 
 // FirstRetainedEntry returns the index of the first untrimmed entry, or 0 if nothing was trimmed.
 func (s *Stepped) FirstRetainedEntry() uint64 { return s.core.removed.load().Entry }
 
-// Sealed returns a manifest of this replica's sealed segments, like Shard.Offer.
-func (s *Stepped) Sealed() (Manifest, error) {
+// Manifest returns a manifest of this replica's sealed segments, like Shard.Offer.
+func (s *Stepped) Manifest() (Manifest, error) {
 	return buildManifest(&s.cfg, s.disk, s.ix, s.core.settings.History, s.core.removed.load())
 }
 

@@ -22,7 +22,7 @@ import (
 // TestDeadlineErrors lets deadlines expire. A queued call was not and will never be written, whereas one in flight may
 // be.
 func TestDeadlineErrors(t *testing.T) {
-	r := newRig(t).open().mustServe()
+	r := newFixture(t).open().mustServe()
 	defer r.close()
 	g := r.holdSyncs()
 	defer g.open()
@@ -33,17 +33,17 @@ func TestDeadlineErrors(t *testing.T) {
 		if i == 0 {
 			<-g.held
 		}
-		r.pass() // wait until it is proposed
+		r.waitForLoop() // wait until it is proposed
 	}
 	queued := r.submit(one("a", "1", event.Expect{}, "queued"), soon)
 	noDeadline := r.submit(one("a", "1", event.Expect{}, "patient"), time.Time{})
-	r.pass()
+	r.waitForLoop()
 	r.clock.Advance(2 * time.Second)
 	wantCode(t, await(t, queued).Err, errs.Busy)
 	for _, got := range flying {
 		wantCode(t, await(t, got).Err, errs.UnknownOutcome)
 	}
-	none(t, noDeadline, "a call without a deadline")
+	wantNoResult(t, noDeadline, "a call without a deadline")
 	g.open()
 	if err := await(t, noDeadline).Err; err != nil {
 		t.Fatal(err)
@@ -56,7 +56,7 @@ func TestDeadlineErrors(t *testing.T) {
 // TestQueueIsBounded fills the shard's queue. The next call fails immediately with busy, and succeeds once there is
 // room.
 func TestQueueIsBounded(t *testing.T) {
-	r := newRig(t)
+	r := newFixture(t)
 	r.o.Limits.UncommittedBytes = 2 << 10
 	r.open().mustServe()
 	defer r.close()
@@ -87,7 +87,7 @@ func TestQueueIsBounded(t *testing.T) {
 // TestSealingHangs blocks the disk while a segment is sealed. Appends continue until four segments wait, then fail
 // immediately with busy, and resume when the disk recovers.
 func TestSealingHangs(t *testing.T) {
-	r := newRig(t)
+	r := newFixture(t)
 	opened := make(chan struct{})
 	var once sync.Once
 	// sealing truncates the preallocated space
@@ -105,8 +105,8 @@ func TestSealingHangs(t *testing.T) {
 	if n := r.s.Status().UnsealedSegments; n != maxUnsealed+1 {
 		t.Fatalf("%d segments wait, want %d", n-1, maxUnsealed)
 	}
-	if ready, why := r.s.Ready(); ready || !strings.Contains(strings.Join(why, " "), "sealed") {
-		t.Fatalf("ready %v: %v", ready, why)
+	if ready, reason := r.s.Ready(); ready || !strings.Contains(strings.Join(reason, " "), "sealed") {
+		t.Fatalf("ready %v: %v", ready, reason)
 	}
 	once.Do(func() { close(opened) })
 	r.mustAppend(one("a", "1", event.Expect{}, "again"))
@@ -126,22 +126,22 @@ func eventually(t *testing.T, ok func() bool) {
 // and the shard must resume by itself once there is space.
 func TestDiskFull(t *testing.T) {
 	for free := uint64(0); free < 40<<10; free += 5 << 10 {
-		r := newRig(t).open().mustServe()
+		r := newFixture(t).open().mustServe()
 		acked := []string{"first"}
 		r.mustAppend(one("a", "1", event.Expect{}, "first"))
 		used := r.used()
 		r.disk.SetCapacity(used + free)
 		var full error
-		var doubt <-chan *event.Call
+		var lost <-chan *event.Call
 		for i := 0; full == nil; i++ {
 			id := fmt.Sprint(i)
 			got := r.submit(one("a", "1", event.Expect{}, id), time.Time{})
-			eventually(t, func() bool { return len(got) > 0 || r.waits() })
+			eventually(t, func() bool { return len(got) > 0 || r.isWaitingForSpace() })
 			if len(got) == 0 {
-				doubt, acked, full = got, append(acked, id), r.s.admission.refusal.Load()
+				lost, acked, full = got, append(acked, id), r.s.admission.rejection.Load()
 			} else if full = (<-got).Err; full == nil {
 				acked = append(acked, id)
-			} else if r.sealing(full) {
+			} else if r.awaitSealingBacklog(full) {
 				full = nil
 			}
 		}
@@ -149,12 +149,12 @@ func TestDiskFull(t *testing.T) {
 		if !strings.Contains(full.Error(), "free space") {
 			t.Fatalf("%v has no remedy", full)
 		}
-		if ready, _ := r.s.Ready(); ready && r.s.Status().Refusal != nil { // sealing may have freed enough space since
+		if ready, _ := r.s.Ready(); ready && r.s.Status().Rejection != nil { // sealing may have freed enough space since
 			t.Fatal("a shard without space reports that it is ready")
 		}
 		r.disk.SetCapacity(1 << 40)
-		if doubt != nil {
-			if err := await(t, doubt).Err; err != nil {
+		if lost != nil {
+			if err := await(t, lost).Err; err != nil {
 				t.Fatalf("the append that waited for space: %v", err)
 			}
 		}
@@ -177,7 +177,7 @@ func TestDiskFull(t *testing.T) {
 }
 
 // used returns the disk space in use.
-func (r *rig) used() uint64 {
+func (r *fixture) used() uint64 {
 	free, err := r.disk.Free(".")
 	if err != nil {
 		r.t.Fatal(err)
@@ -185,23 +185,23 @@ func (r *rig) used() uint64 {
 	return 1<<40 - free
 }
 
-// waits reports whether a write in flight is waiting for space.
-func (r *rig) waits() bool {
+// isWaitingForSpace reports whether a write in flight is waiting for space.
+func (r *fixture) isWaitingForSpace() bool {
 	r.s.admission.mu.Lock()
 	defer r.s.admission.mu.Unlock()
-	return r.s.admission.refusals["storing"] != nil
+	return r.s.admission.rejections["storing"] != nil
 }
 
 // TestFailedSyncStops fails one sync. The shard must stop and report it, calls in flight get an unknown outcome, queued
 // calls are not written, and the next open finds every acknowledged event.
 func TestFailedSyncStops(t *testing.T) {
 	for _, op := range []faultfs.Op{faultfs.Write, faultfs.SyncData} {
-		r := newRig(t)
+		r := newFixture(t)
 		reported := make(chan error, 1)
 		r.o.Listener.Stopped = func(err error) { reported <- err }
 		r.open().mustServe()
 		r.mustAppend(one("a", "1", event.Expect{}, "acked"))
-		if err := errors.Join(r.s.disk.Log.Prepare(), r.s.disk.Mark(r.s.disk.Log.Last())); err != nil {
+		if err := errors.Join(r.s.disk.Log.Preallocate(), r.s.disk.Mark(r.s.disk.Log.Last())); err != nil {
 			t.Fatal(err)
 		}
 		hold := make(chan struct{})
@@ -213,12 +213,12 @@ func TestFailedSyncStops(t *testing.T) {
 			if i == 0 {
 				<-held
 			}
-			r.pass()
+			r.waitForLoop()
 		}
 		for i := range 5 {
 			queued = append(queued, r.submit(one("a", "2", event.Expect{}, fmt.Sprint("queued", i)), time.Time{}))
 		}
-		r.pass()
+		r.waitForLoop()
 		close(hold)
 		for _, got := range flying {
 			wantCode(t, await(t, got).Err, errs.UnknownOutcome)
@@ -229,14 +229,14 @@ func TestFailedSyncStops(t *testing.T) {
 		if err := <-reported; !strings.Contains(err.Error(), "injected disk error") {
 			t.Fatalf("stopped because of %v", err)
 		}
-		ready, why := r.s.Ready()
-		if ready || !strings.Contains(strings.Join(why, " "), "injected disk error") {
-			t.Fatalf("ready %v: %v", ready, why)
+		ready, reason := r.s.Ready()
+		if ready || !strings.Contains(strings.Join(reason, " "), "injected disk error") {
+			t.Fatalf("ready %v: %v", ready, reason)
 		}
 		_, err := r.append(one("a", "1", event.Expect{}, "later"))
 		wantCode(t, err, errs.Unavailable)
 		for _, got := range append(flying, queued...) {
-			none(t, got, "a call that was answered already")
+			wantNoResult(t, got, "a call that was answered already")
 		}
 		r.close()
 		r.use(r.disk.Crash())
@@ -250,7 +250,7 @@ func TestFailedSyncStops(t *testing.T) {
 
 // TestLookupFails fails the disk reads of one call. Only that call fails, and the shard keeps running.
 func TestLookupFails(t *testing.T) {
-	r := newRig(t).open().mustServe()
+	r := newFixture(t).open().mustServe()
 	defer r.close()
 	r.mustAppend(one("a", "1", event.Expect{}, "x"))
 	r.fill("filler", 3)
@@ -266,7 +266,7 @@ func TestLookupFails(t *testing.T) {
 		t.Fatal("a read succeeded despite disk errors")
 	}
 	r.faults.Heal()
-	if o := r.mustAppend(one("a", "1", event.Expect{}, "x")); !o.Repeated {
+	if o := r.mustAppend(one("a", "1", event.Expect{}, "x")); !o.Duplicate {
 		t.Fatalf("%+v", o)
 	}
 }
@@ -274,7 +274,7 @@ func TestLookupFails(t *testing.T) {
 // TestNoLeaderErrors runs one of three replicas alone. Reads and appends must time out, and must not report that
 // something is full.
 func TestNoLeaderErrors(t *testing.T) {
-	r := newRig(t)
+	r := newFixture(t)
 	r.o.Voters, r.o.ReadTimeout = []uint64{1, 2, 3}, 20*time.Millisecond
 	r.open()
 	defer r.close()
@@ -292,7 +292,7 @@ func TestNoLeaderErrors(t *testing.T) {
 	}
 	stale.Close()
 	late := r.submit(one("a", "1", event.Expect{}, "late"), r.clock.Now().Add(time.Second))
-	r.pass()
+	r.waitForLoop()
 	r.clock.Advance(2 * time.Second)
 	wantCode(t, await(t, late).Err, errs.NoLeader)
 }
@@ -300,7 +300,7 @@ func TestNoLeaderErrors(t *testing.T) {
 // TestRaftInvariantStopsShard checks that a violated Raft invariant, here an applied index beyond the log, stops only
 // that shard, which reports the reason.
 func TestRaftInvariantStopsShard(t *testing.T) {
-	r := newRig(t)
+	r := newFixture(t)
 	r.o.Voters = []uint64{1, 2, 3}
 	stopped := make(chan error, 1)
 	r.o.Listener.Stopped = func(err error) { stopped <- err }
@@ -308,7 +308,7 @@ func TestRaftInvariantStopsShard(t *testing.T) {
 	defer r.close()
 	r.s.Deliver([]*pb.Message{{Type: pb.MsgStorageApplyResp.Enum(), From: new(raft.LocalApplyThread), To: new(uint64(1)), Entries: []*pb.Entry{{Index: new(uint64(100))}}}})
 	wantCode(t, <-stopped, errs.Internal)
-	if ready, why := r.s.Ready(); ready || !strings.Contains(why[0], "inconsistent") {
-		t.Fatalf("ready %v: %v", ready, why)
+	if ready, reason := r.s.Ready(); ready || !strings.Contains(reason[0], "inconsistent") {
+		t.Fatalf("ready %v: %v", ready, reason)
 	}
 }

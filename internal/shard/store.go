@@ -101,9 +101,9 @@ func (s *store) position(offset uint64) position.Position {
 // are zero until a new shard's first leader has written them.
 func (s *store) Settings() event.Settings { return s.status.Load().settings }
 
-// Window returns the settings that define the deduplication window, as an event count and a maximum age. The
+// DedupWindow returns the settings that define the deduplication window, as an event count and a maximum age. The
 // age is greater than configured for some time after a recovery.
-func (s *store) Window() event.Settings {
+func (s *store) DedupWindow() event.Settings {
 	w := s.Settings()
 	w.IDWindow = s.o.Lineage.widen(w.IDWindow, s.o.Clock.Now().UnixNano())
 	return w

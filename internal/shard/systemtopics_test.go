@@ -11,7 +11,7 @@ import (
 	"github.com/gesta-db/gesta/internal/event"
 )
 
-func (r *rig) moveCursor(expect event.Expect, id string) {
+func (r *fixture) moveCursor(expect event.Expect, id string) {
 	e := &event.Event{ID: id, Type: "moved", Data: []byte("{}")}
 	r.mustAppend(event.NewSystem(event.Cursors, "orders", expect, e, nil))
 }
@@ -19,8 +19,8 @@ func (r *rig) moveCursor(expect event.Expect, id string) {
 // TestSystemTopics checks that system events are written and read normally by name, but are excluded from reads and
 // counts of the whole shard, also after a restart.
 func TestSystemTopics(t *testing.T) {
-	r := newRig(t)
-	r.o.Used = func(topic []byte) bool { return string(topic) == "a" }
+	r := newFixture(t)
+	r.o.TopicUsed = func(topic []byte) bool { return string(topic) == "a" }
 	r.open()
 	defer r.close()
 	r.mustAppend(one("a", "1", event.Expect{}, "1"))
@@ -33,7 +33,7 @@ func TestSystemTopics(t *testing.T) {
 			t.Fatalf("the newest event is %d of %d", st.LastEvent, st.LastOffset)
 		}
 		for _, backwards := range []bool{false, true} {
-			got := r.offsets(event.ReadSpec{Scope: event.ScopeAll, Backwards: backwards, From: ends(backwards)})
+			got := r.offsets(event.ReadSpec{Scope: event.ScopeAll, Backwards: backwards, From: startPoint(backwards)})
 			if len(got) != 2 || got[0]+got[1] != 4 {
 				t.Fatalf("a read of the shard returned %v", got)
 			}
@@ -45,7 +45,7 @@ func TestSystemTopics(t *testing.T) {
 		if got := r.offsets(stream); len(got) != 3 {
 			t.Fatalf("a read of the cursor returned %v", got)
 		}
-		counts, err := r.s.Counts(t.Context(), nil, time.Unix(0, 0), rigStart.AddDate(1, 0, 0), 1)
+		counts, err := r.s.Counts(t.Context(), nil, time.Unix(0, 0), fixtureStart.AddDate(1, 0, 0), 1)
 		if err != nil || counts[0] != 2 {
 			t.Fatalf("counts are %v %v", counts, err)
 		}
@@ -54,14 +54,14 @@ func TestSystemTopics(t *testing.T) {
 	}
 }
 
-func ends(backwards bool) event.Point {
+func startPoint(backwards bool) event.Point {
 	if backwards {
 		return event.Point{Kind: event.End}
 	}
 	return event.Point{}
 }
 
-func (r *rig) offsets(spec event.ReadSpec) (offsets []uint64) {
+func (r *fixture) offsets(spec event.ReadSpec) (offsets []uint64) {
 	r.t.Helper()
 	reader, err := r.s.Read(context.Background(), spec)
 	if err != nil {

@@ -15,7 +15,7 @@ import (
 // TestEachTableLost deletes the index and each per-segment table in turn. Validation and reads must still see every
 // stream's newest head.
 func TestEachTableLost(t *testing.T) {
-	r := newRig(t).open().mustServe()
+	r := newFixture(t).open().mustServe()
 	const streams = 4
 	heads := map[string]uint64{}
 	more := func(id string, n int) {
@@ -62,7 +62,7 @@ func TestEachTableLost(t *testing.T) {
 }
 
 // tables returns the names of the per-segment index tables.
-func (r *rig) tables() (names []string) {
+func (r *fixture) tables() (names []string) {
 	r.t.Helper()
 	list, err := r.mem.List(r.o.Dir)
 	if err != nil {

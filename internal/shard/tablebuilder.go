@@ -11,22 +11,22 @@ import (
 type tableBuilder struct {
 	c       *compactor
 	draft   *index.Draft
-	fold    Fold
+	decoder EntryDecoder
 	removal uint64 // the newest removal record in the segment
 }
 
 // newTableBuilder starts a new index table for the segment that begins at entry first.
 func (c *compactor) newTableBuilder(first uint64) *tableBuilder {
-	return &tableBuilder{c: c, draft: c.ix.Draft(first), fold: Fold{Shard: uint32(c.shard), Compacted: true}}
+	return &tableBuilder{c: c, draft: c.ix.Draft(first), decoder: EntryDecoder{Shard: uint32(c.shard), Compacted: true}}
 }
 
 // add decodes the segment's next entry and adds it to the table.
 func (t *tableBuilder) add(e seglog.Entry) error {
-	if err := t.fold.Entry(e); err != nil {
+	if err := t.decoder.Decode(e); err != nil {
 		return err
 	}
-	t.fold.AddToDraft(t.draft)
-	if t.fold.Removal != nil {
+	t.decoder.AddToDraft(t.draft)
+	if t.decoder.Removal != nil {
 		t.removal = e.Index
 	}
 	return nil
@@ -34,14 +34,14 @@ func (t *tableBuilder) add(e seglog.Entry) error {
 
 // write writes the table next to the segment.
 func (t *tableBuilder) write(s seglog.Segment) (err error) {
-	past := index.RemovalInfo{}
+	removalInfo := index.RemovalInfo{}
 	if s.Generation > 0 {
-		if past, err = pastOf(t.c.log, s, &t.fold); err != nil {
+		if removalInfo, err = removalInfoOf(t.c.log, s, &t.decoder); err != nil {
 			return err
 		}
 	}
-	past.Removal = t.removal
-	_, err = t.draft.Write(IndexFile(t.c.dir, s.First), past)
+	removalInfo.Removal = t.removal
+	_, err = t.draft.Write(IndexFile(t.c.dir, s.First), removalInfo)
 	return err
 }
 

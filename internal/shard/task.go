@@ -32,7 +32,7 @@ type task struct {
 	baseSealed  bool
 	baseMatches bool
 	// schemas is the result of schema validation, which must use at least version minSchemas.
-	schemas    event.Checked
+	schemas    event.SchemaCheck
 	minSchemas uint64
 	// unmarked lists the topics that must be marked as used before the task is accepted.
 	unmarked []string

@@ -141,7 +141,7 @@ func (r *resolver) isTombstone(offset uint64) (bool, error) {
 // endsStream reports whether a tombstone ends its stream. One that removes the stream's history does not.
 func (r *resolver) endsStream(offset uint64) (bool, error) {
 	v, err := r.view(offset)
-	if errs.CodeOf(err) == errs.Corrupt || isGone(err) {
+	if errs.CodeOf(err) == errs.Corrupt || isRemovedError(err) {
 		return true, nil
 	}
 	return err == nil && !event.RemovesHistory(v.Event), err
@@ -151,7 +151,7 @@ func (r *resolver) endsStream(offset uint64) (bool, error) {
 // leaves reporting the corruption to operations that need that event.
 func (r *resolver) readIsTombstone(offset uint64) (bool, error) {
 	v, err := r.view(offset)
-	if errs.CodeOf(err) == errs.Corrupt || isGone(err) {
+	if errs.CodeOf(err) == errs.Corrupt || isRemovedError(err) {
 		return false, nil
 	}
 	return err == nil && string(v.Type) == event.Tombstone, err

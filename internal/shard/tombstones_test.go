@@ -27,10 +27,10 @@ func deletion(t *testing.T, keys ...string) *event.Commit {
 	return c
 }
 
-// TestNothingFollowsADeletion appends after tombstones that are proposed, in memory, sealed, and reloaded after a
+// TestAppendAfterTombstoneIsRejected appends after tombstones that are proposed, in memory, sealed, and reloaded after a
 // restart.
-func TestNothingFollowsADeletion(t *testing.T) {
-	r := newRig(t).open().mustServe()
+func TestAppendAfterTombstoneIsRejected(t *testing.T) {
+	r := newFixture(t).open().mustServe()
 	defer func() { r.close() }()
 	n := 0
 	late := func(key string, change func(*event.Commit)) error {
@@ -57,7 +57,7 @@ func TestNothingFollowsADeletion(t *testing.T) {
 		if err := late("alive", plain); err != nil {
 			t.Fatalf("%s: %v", when, err)
 		}
-		if o := r.mustAppend(deletion(t, "a", "b")); !o.Repeated {
+		if o := r.mustAppend(deletion(t, "a", "b")); !o.Duplicate {
 			t.Fatalf("%s: a repeat of the deletion is not recognised: %+v", when, o)
 		}
 	}
@@ -70,7 +70,7 @@ func TestNothingFollowsADeletion(t *testing.T) {
 	r.close()
 	r.open().mustServe()
 	check("sealed and reopened")
-	if err := late("a", func(c *event.Commit) { c.NewLife = [][]byte{[]byte("bank")} }); err != nil {
+	if err := late("a", func(c *event.Commit) { c.RecreateTopics = [][]byte{[]byte("bank")} }); err != nil {
 		t.Fatal("recreating the stream:", err)
 	}
 	if err := late("a", plain); err != nil {
@@ -83,7 +83,7 @@ func TestNothingFollowsADeletion(t *testing.T) {
 
 // TestKeylessStreamNeverEnds appends after a tombstone that the first release accepted in a stream without a key.
 func TestKeylessStreamNeverEnds(t *testing.T) {
-	r := newRig(t).open().mustServe()
+	r := newFixture(t).open().mustServe()
 	defer func() { r.close() }()
 	end := one("news", "", event.Expect{}, "end")
 	end.Streams[0].Events[0].Type = []byte(event.Tombstone)
@@ -118,7 +118,7 @@ func TestTombstoneCacheIsBounded(t *testing.T) {
 // TestTombstoneCacheOverflow appends to streams whose heads are far apart, in a log with more tombstones than the cache
 // holds. Deleted streams must still be detected.
 func TestTombstoneCacheOverflow(t *testing.T) {
-	r := newRig(t)
+	r := newFixture(t)
 	r.o.Limits = limits.Default()
 	r.open().mustServe()
 	defer r.close()

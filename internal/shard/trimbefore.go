@@ -16,16 +16,16 @@ import (
 // the system stream, which the caller must append again first. Other system streams describe events and are deleted
 // with them.
 func (s *Shard) TrimBefore(ctx context.Context, segment uint64) error {
-	return s.TrimForgetting(ctx, segment, func(string) bool { return false })
+	return s.TrimDroppingCursors(ctx, segment, func(string) bool { return false })
 }
 
 // durableTopics lists the system topics whose state outlives the surrounding events.
 var durableTopics = [...]string{event.Cursors, event.Erasures, event.Tables}
 
-// TrimForgetting is like TrimBefore, but may also drop the cursors for which forgets returns true, because their
+// TrimDroppingCursors is like TrimBefore, but may also drop the cursors for which isOrphaned returns true, because their
 // resource no longer exists.
-func (s *Shard) TrimForgetting(ctx context.Context, segment uint64, forgets func(cursor string) bool) error {
-	next, err := s.planTrim(segment, forgets)
+func (s *Shard) TrimDroppingCursors(ctx context.Context, segment uint64, isOrphaned func(cursor string) bool) error {
+	next, err := s.planTrim(segment, isOrphaned)
 	if err != nil {
 		return err
 	}
@@ -33,13 +33,13 @@ func (s *Shard) TrimForgetting(ctx context.Context, segment uint64, forgets func
 		if segment <= r.Entry {
 			return nil
 		}
-		r.Entry, r.Offset, r.Losses = segment, next.Offset, mergeLosses(r.Losses, next.Losses)
+		r.Entry, r.Offset, r.Topics = segment, next.Offset, mergeTopicRemovals(r.Topics, next.Topics)
 		return nil
 	})
 }
 
 // planTrim computes the removal record for trimming the segments before the given one.
-func (s *store) planTrim(segment uint64, forgets func(cursor string) bool) (r event.Removal, err error) {
+func (s *store) planTrim(segment uint64, isOrphaned func(cursor string) bool) (r event.Removal, err error) {
 	if err := s.acquire(); err != nil {
 		return r, err
 	}
@@ -47,37 +47,37 @@ func (s *store) planTrim(segment uint64, forgets func(cursor string) bool) (r ev
 	if r.Offset, err = firstOffset(s.disk.Log, segment); err != nil {
 		return r, err
 	}
-	losses := map[string]event.Loss{}
+	topicRemovals := map[string]event.TopicRemoval{}
 	for _, m := range s.ix.Ingested() {
 		if m.Segment >= segment {
 			break
 		}
-		if err := s.planTrimSegment(m.Segment, segment, r.Offset, losses, forgets); err != nil {
+		if err := s.planTrimSegment(m.Segment, segment, r.Offset, topicRemovals, isOrphaned); err != nil {
 			return r, err
 		}
 	}
-	for _, topic := range slices.Sorted(maps.Keys(losses)) {
-		r.Losses = append(r.Losses, losses[topic])
+	for _, topic := range slices.Sorted(maps.Keys(topicRemovals)) {
+		r.Topics = append(r.Topics, topicRemovals[topic])
 	}
 	return r, nil
 }
 
-// planTrimSegment adds to losses the effect on each topic of trimming the segment from. segment and firstKept are the
+// planTrimSegment adds to topicRemovals the effect on each topic of trimming the segment from. segment and firstKept are the
 // first segment and offset that the trim retains. It fails if the trim would delete the latest state of a durable
-// system stream, except a cursor for which forgets returns true.
-func (s *store) planTrimSegment(from, segment, firstKept uint64, losses map[string]event.Loss, forgets func(cursor string) bool) (err error) {
+// system stream, except a cursor for which isOrphaned returns true.
+func (s *store) planTrimSegment(from, segment, firstKept uint64, topicRemovals map[string]event.TopicRemoval, isOrphaned func(cursor string) bool) (err error) {
 	failed := s.ix.EachStream(from, func(topic, key []byte, inSegment index.Head) bool {
 		var head index.Head
 		if head, err = s.removed.load().head(s.ix, topic, key); err != nil {
 			return false
 		}
-		l := losses[string(topic)]
+		l := topicRemovals[string(topic)]
 		l.Topic, l.Offset = string(topic), max(l.Offset, inSegment.Offset)
 		if head.Offset < firstKept {
 			l.Floor = max(l.Floor, head.Revision)
 		}
-		losses[l.Topic] = l
-		if slices.Contains(durableTopics[:], string(topic)) && (string(topic) != event.Cursors || !forgets(string(key))) {
+		topicRemovals[l.Topic] = l
+		if slices.Contains(durableTopics[:], string(topic)) && (string(topic) != event.Cursors || !isOrphaned(string(key))) {
 			err = s.checkSystemStream(topic, key, head, segment, firstKept)
 		}
 		return err == nil
@@ -114,17 +114,17 @@ func firstOffset(log *seglog.Log, entry uint64) (uint64, error) {
 	return 0, errs.New(errs.Invalid, "cannot delete the log before entry %d: no later entry has events, so nothing would be retained", entry)
 }
 
-// mergeLosses merges the per-topic summaries of earlier and new removals. Both are sorted by topic.
-func mergeLosses(before, now []event.Loss) []event.Loss {
-	all := map[string]event.Loss{}
+// mergeTopicRemovals merges the per-topic summaries of earlier and new removals. Both are sorted by topic.
+func mergeTopicRemovals(before, now []event.TopicRemoval) []event.TopicRemoval {
+	all := map[string]event.TopicRemoval{}
 	for _, l := range slices.Concat(before, now) {
 		was := all[l.Topic]
-		all[l.Topic] = event.Loss{
-			Topic: l.Topic, Offset: max(was.Offset, l.Offset), Floor: max(was.Floor, l.Floor), Closed: max(was.Closed, l.Closed),
-			Expired: max(was.Expired, l.Expired), Expiry: max(was.Expiry, l.Expiry),
+		all[l.Topic] = event.TopicRemoval{
+			Topic: l.Topic, Offset: max(was.Offset, l.Offset), Floor: max(was.Floor, l.Floor), DeletedUpTo: max(was.DeletedUpTo, l.DeletedUpTo),
+			ExpiredUpTo: max(was.ExpiredUpTo, l.ExpiredUpTo), Expiry: max(was.Expiry, l.Expiry),
 		}
 	}
-	merged := make([]event.Loss, 0, len(all))
+	merged := make([]event.TopicRemoval, 0, len(all))
 	for _, topic := range slices.Sorted(maps.Keys(all)) {
 		merged = append(merged, all[topic])
 	}

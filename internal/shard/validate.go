@@ -14,17 +14,17 @@ import (
 type verdict uint8
 
 const (
-	accepted verdict = iota // add the task to the entry
-	answered                // the task has a result that writes nothing
-	wait                    // the result depends on an entry in flight
-	lookUp                  // the lookups must be repeated outside the core
+	verdictAccept  verdict = iota // add the task to the entry
+	verdictReply                  // the task has a result that writes nothing
+	verdictWait                   // the result depends on an entry in flight
+	verdictResolve                // the lookups must be repeated outside the core
 )
 
 // validateQueue validates the queued tasks and proposes the accepted ones in entries. It stops at a task that must
 // wait, because calls are validated strictly in arrival order.
 func (c *Core) validateQueue() {
 	if !c.canValidate() {
-		c.failExpiredTenures()
+		c.failFencedAppends()
 		c.rejectIfFollower()
 		return
 	}
@@ -33,29 +33,29 @@ func (c *Core) validateQueue() {
 	}
 	var b *builder
 	limit := c.maxInFlight()
-	for len(c.queue) > 0 && c.held == nil && (c.writing < pipelineDepth && len(c.inFlight) < limit || c.refusal != nil) {
+	for len(c.queue) > 0 && c.held == nil && (c.writing < pipelineDepth && len(c.inFlight) < limit || c.rejection != nil) {
 		t := c.queue[0]
-		if err := cmp.Or(c.checkRefusal(t), c.checkTenure(t), t.lookupErr, c.checkDeadline(t), c.checkSize(t)); err != nil {
+		if err := cmp.Or(c.checkRejection(t), c.checkFencingToken(t), t.lookupErr, c.checkDeadline(t), c.checkSize(t)); err != nil {
 			c.queue = c.queue[1:]
 			c.fail(t, err)
 			continue
 		}
 		switch c.validate(t) {
-		case accepted:
-			if t.call.Try {
+		case verdictAccept:
+			if t.call.DryRun {
 				c.out.Done = append(c.out.Done, t)
 			} else {
 				b = c.addToEntry(b, t)
 			}
-		case wait:
+		case verdictWait:
 			c.propose(b)
 			return
-		case lookUp:
+		case verdictResolve:
 			c.held = t
 			c.out.Resolve = append(c.out.Resolve, t)
 			c.propose(b)
 			return
-		case answered:
+		case verdictReply:
 		}
 		c.queue[0] = nil
 		c.queue = c.queue[1:]
@@ -63,13 +63,13 @@ func (c *Core) validateQueue() {
 	c.propose(b)
 }
 
-// checkRefusal returns the error with which appends are currently rejected. A commit that helps to free space is
+// checkRejection returns the error with which appends are currently rejected. A commit that helps to free space is
 // allowed while disk space is low.
-func (c *Core) checkRefusal(t *task) error {
-	if t.call.Commit.FreesSpace && errs.CodeOf(c.refusal) == errs.NoSpace {
+func (c *Core) checkRejection(t *task) error {
+	if t.call.Commit.FreesSpace && errs.CodeOf(c.rejection) == errs.NoSpace {
 		return nil
 	}
-	return c.refusal
+	return c.rejection
 }
 
 // checkDeadline rejects a task whose deadline has passed. Its caller may have retried elsewhere since, and been
@@ -112,35 +112,35 @@ func (c *Core) rejectIfFollower() {
 // validate validates one task against the applied and proposed entries. It reads only memory.
 func (c *Core) validate(t *task) verdict {
 	if t.generation != c.ix.Generation() || c.hasNewerSchemas(t) {
-		return lookUp
+		return verdictResolve
 	}
 	if t.call.Commit.AlreadyStored {
 		c.readEnds(t)
 		if t.generation != c.ix.Generation() {
-			return lookUp
+			return verdictResolve
 		}
 		return c.validateHeads(t)
 	}
 	for _, h := range t.ids {
 		if c.proposed.ids.contains(h) {
-			return wait
+			return verdictWait
 		}
 	}
 	if !c.idsChecked(t) {
-		return lookUp
+		return verdictResolve
 	}
 	c.readEnds(t)
 	if t.generation != c.ix.Generation() {
-		return lookUp // a segment's in-memory table was dropped during the lookup
+		return verdictResolve // a segment's in-memory table was dropped during the lookup
 	}
-	if t.prior != nil && (t.call.Try || c.inWindow(t.prior.Position.Offset, t.priorTime)) {
+	if t.prior != nil && (t.call.DryRun || c.inWindow(t.prior.Position.Offset, t.priorTime)) {
 		t.prior.Position = c.position(t.prior.Position.Offset)
 		c.replyDuplicate(t, *t.prior, t.priorSame)
-		return answered
+		return verdictReply
 	}
 	if o, same, any := c.findDuplicate(t); any {
 		c.replyDuplicate(t, o, same)
-		return answered
+		return verdictReply
 	}
 	return c.validateHeads(t)
 }
@@ -151,9 +151,9 @@ func (a *appliedState) idsChecked(t *task) bool {
 	if !a.ix.HasActiveID(t.ids) {
 		return true
 	}
-	var room [4]uint64
+	var buf [4]uint64
 	for _, h := range t.ids {
-		for _, offset := range a.ix.ActiveIDs(h, room[:0]) {
+		for _, offset := range a.ix.ActiveIDs(h, buf[:0]) {
 			if !slices.Contains(t.checked, offset) {
 				return false
 			}
@@ -203,7 +203,7 @@ func (c *Core) findDuplicate(t *task) (o event.Outcome, same, any bool) {
 		o.Streams = append(o.Streams, so)
 		o.Position = c.position(max(o.Position.Offset, so.LastOffset))
 	}
-	return o, same, hits > 0 || same && (expected || t.call.Try)
+	return o, same, hits > 0 || same && (expected || t.call.DryRun)
 }
 
 // bestMatch returns the stored event with the same ID as the task's n-th event, or nil. It prefers one in the
@@ -231,7 +231,7 @@ func (c *Core) replyDuplicate(t *task, o event.Outcome, same bool) {
 		same = startsAt(&t.call.Commit.Streams[i], 0, o.Streams[i].FirstRevision)
 	}
 	if same {
-		o.Repeated = true
+		o.Duplicate = true
 		t.call.Outcome = o
 	} else {
 		t.call.Err = errs.New(errs.Invalid, "an ID in this append was already used with different content; use a new ID for a new event, and send retries unchanged").With("field", "id")
@@ -257,30 +257,30 @@ func (c *Core) validateHeads(t *task) verdict {
 		t.call.Err = conflict(&commit.Streams[unmet], t.ends[unmet].revision, permanent)
 	case len(commit.ExpectedID) > 0 && !t.baseMatches:
 		t.call.Err = errBaseChanged(&commit.Streams[0], t.ends[0].revision)
-	case t.schemas.Refusal != nil:
-		t.call.Err = t.schemas.Refusal
+	case t.schemas.Err != nil:
+		t.call.Err = t.schemas.Err
 	default:
 		ended, unknown := c.findDeletedStream(t)
 		if unknown || ended < 0 && c.hasUnmarkedTopics(t) {
-			return lookUp
+			return verdictResolve
 		}
 		if ended < 0 {
-			return accepted
+			return verdictAccept
 		}
 		t.call.Err = errStreamDeleted(&commit.Streams[ended], t.ends[ended].revision)
 	}
 	c.confirms.queueReply(t, func(err error) { t.call.Err = err }, t.call.Deadline)
-	return answered
+	return verdictReply
 }
 
 // hasUnmarkedTopics reports whether some of a task's topics must be marked as used before it is accepted, and records
 // them in the task.
 func (c *Core) hasUnmarkedTopics(t *task) bool {
-	if c.cfg.Used == nil {
+	if c.cfg.TopicUsed == nil {
 		return false
 	}
 	for i := range t.call.Commit.Streams {
-		if topic := t.call.Commit.Streams[i].Topic; !event.IsSystem(topic) && !c.cfg.Used(topic) {
+		if topic := t.call.Commit.Streams[i].Topic; !event.IsSystem(topic) && !c.cfg.TopicUsed(topic) {
 			t.unmarked = append(t.unmarked, string(topic))
 		}
 	}
@@ -320,8 +320,8 @@ func (a *appliedState) isBaseAt(t *task, offset uint64, inMemory bool) bool {
 	if !inMemory {
 		return t.baseSealed
 	}
-	var room [4]uint64
-	return slices.Contains(a.ix.ActiveIDs(t.baseID, room[:0]), offset)
+	var buf [4]uint64
+	return slices.Contains(a.ix.ActiveIDs(t.baseID, buf[:0]), offset)
 }
 
 // isPermanent reports whether an unmet expectation can never be met again, given that revisions only grow. In a topic

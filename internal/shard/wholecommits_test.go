@@ -12,7 +12,7 @@ import (
 // TestBatchesHoldWholeCommits reads a topic through the index with batches that fill up in the middle of a commit. The
 // commit must still arrive whole, so that a consumer that copies commits never waits for the rest of one.
 func TestBatchesHoldWholeCommits(t *testing.T) {
-	r := newRig(t).open().mustServe()
+	r := newFixture(t).open().mustServe()
 	defer r.close()
 	const each = 13
 	if batchEvents%each == 0 {

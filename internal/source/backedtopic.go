@@ -22,8 +22,8 @@ func sourceOf(r *resource.Resource) (*resource.Source, *resource.KafkaTopic, err
 	return &resource.Source{Topic: r.Name, From: resource.FromStart}, t.Kafka, nil
 }
 
-// find returns the resource that defines the named source, which is either a source or a Kafka-backed topic.
-func find(s Store, name string) (r resource.Resource, declared bool) {
+// findSourceResource returns the resource that defines the named source, which is either a source or a Kafka-backed topic.
+func findSourceResource(s Store, name string) (r resource.Resource, declared bool) {
 	if r, declared = s.Resource(resource.KindSource, name); declared {
 		return r, true
 	}
@@ -34,9 +34,9 @@ func find(s Store, name string) (r resource.Resource, declared bool) {
 	return r, declared
 }
 
-// declaredSources returns all source resources and Kafka-backed topics.
-func declaredSources(s Store) (all []resource.Resource) {
-	declared, _, _ := s.Declared("")
+// sourceResources returns all source resources and Kafka-backed topics.
+func sourceResources(s Store) (all []resource.Resource) {
+	declared, _, _ := s.Resources("")
 	for i := range declared {
 		if r := &declared[i]; r.Kind == resource.KindSource || r.Kind == resource.KindTopic {
 			if spec, _, err := sourceOf(r); spec != nil || err != nil {
@@ -47,11 +47,11 @@ func declaredSources(s Store) (all []resource.Resource) {
 	return all
 }
 
-// join attaches the data stored by entity decisions to events that are read back from Kafka. The observer has the data
+// attachDecisionData attaches the data stored by entity decisions to events that are read back from Kafka. The observer has the data
 // of the current term, and the log has that of earlier terms.
-func (w *worker) join(ctx context.Context, c *event.Commit) error {
-	w.observer.Join(c)
-	if err := w.loadNotes(ctx, c); err != nil {
+func (w *worker) attachDecisionData(ctx context.Context, c *event.Commit) error {
+	w.observer.Attach(c)
+	if err := w.loadDecisionData(ctx, c); err != nil {
 		return err
 	}
 	for i := range c.Streams {
@@ -62,47 +62,47 @@ func (w *worker) join(ctx context.Context, c *event.Commit) error {
 	return nil
 }
 
-// loadNotes attaches the decision data that earlier terms stored in the log to the streams of c that have none.
-func (w *worker) loadNotes(ctx context.Context, c *event.Commit) error {
+// loadDecisionData attaches the decision data that earlier terms stored in the log to the streams of c that have none.
+func (w *worker) loadDecisionData(ctx context.Context, c *event.Commit) error {
 	for i := 1; i < len(c.Streams); i++ {
 		s := &c.Streams[i]
-		if w.hasNotes == nil {
-			some, _, err := w.log.Streams([]byte(event.Decisions), []byte(event.NoteKey(s.Topic, nil)), nil, false, 1)
+		if w.hasDecisionData == nil {
+			some, _, err := w.log.Streams([]byte(event.Decisions), []byte(event.DecisionNoteKey(s.Topic, nil)), nil, false, 1)
 			if err != nil {
 				return err
 			}
 			left := len(some) > 0
-			w.hasNotes = &left
+			w.hasDecisionData = &left
 		}
-		if !*w.hasNotes {
+		if !*w.hasDecisionData {
 			return nil // always the case for topics without entities
 		}
 		if len(s.Decisions) > 0 {
 			continue
 		}
-		if err := w.loadNote(ctx, s); err != nil {
+		if err := w.loadStreamDecisionData(ctx, s); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// loadNote attaches the data stored by the stream's latest decision to the matching event, if there is one.
-func (w *worker) loadNote(ctx context.Context, s *event.Append) error {
-	spec := event.LoadSpec{Topic: []byte(event.Decisions), Key: []byte(event.NoteKey(s.Topic, s.Key)), After: math.MaxInt64, Bytes: 1}
+// loadStreamDecisionData attaches the data stored by the stream's latest decision to the matching event, if there is one.
+func (w *worker) loadStreamDecisionData(ctx context.Context, s *event.Append) error {
+	spec := event.LoadSpec{Topic: []byte(event.Decisions), Key: []byte(event.DecisionNoteKey(s.Topic, s.Key)), After: math.MaxInt64, MaxBytes: 1}
 	l, err := w.log.Load(ctx, spec)
 	if err != nil || l.Head.Revision == 0 {
 		return err
 	}
-	spec.After, spec.AtMost = l.Head.Revision-1, l.Head.Revision
+	spec.After, spec.MaxRevision = l.Head.Revision-1, l.Head.Revision
 	if l, err = w.log.Load(ctx, spec); err != nil || len(l.Events) == 0 {
 		return err
 	}
 	for j := range s.Events {
-		if b, belongs, err := event.ReadNote(l.Events[0], &s.Events[j]); err != nil {
+		if b, matches, err := event.ParseDecisionNote(l.Events[0], &s.Events[j]); err != nil {
 			return err
-		} else if belongs {
-			b.At = j
+		} else if matches {
+			b.EventIndex = j
 			s.Decisions = []event.DecisionData{*b}
 		}
 	}

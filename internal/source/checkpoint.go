@@ -17,7 +17,7 @@ func RewriteCheckpoint(ctx context.Context, log interface {
 	Append(ctx context.Context, commit *event.Commit) (event.Outcome, error)
 }, key string,
 ) error {
-	s, err := load(ctx, log, key)
+	s, err := loadCheckpoint(ctx, log, key)
 	if err != nil || s.revision == 0 {
 		return err
 	}
@@ -35,10 +35,10 @@ func RewriteCheckpoint(ctx context.Context, log interface {
 	return err
 }
 
-// CursorOf returns a source's checkpoint from the shard that its worker writes to. The result is empty if no checkpoint
+// LoadCheckpoint returns a source's checkpoint from the shard that its worker writes to. The result is empty if no checkpoint
 // has been written.
-func CursorOf(ctx context.Context, log streamReader, source string) (Cursor, error) {
-	s, err := load(ctx, log, cursorKey(source))
+func LoadCheckpoint(ctx context.Context, log streamReader, source string) (Checkpoint, error) {
+	s, err := loadCheckpoint(ctx, log, checkpointKey(source))
 	if err != nil {
 		return nil, err
 	}

@@ -15,10 +15,10 @@ import (
 	"github.com/gesta-db/gesta/internal/event"
 )
 
-// Refused is the type of the placeholder event that replaces an event that could not be written.
-const Refused = "gesta.refused"
+// TypeRefused is the type of the placeholder event that replaces an event that could not be written.
+const TypeRefused = "gesta.refused"
 
-// refusal is the payload of a Refused event.
+// refusal is the payload of a TypeRefused event.
 type refusal struct {
 	Topic  string `json:"topic"`
 	Key    string `json:"key"`
@@ -28,13 +28,13 @@ type refusal struct {
 	Reason string `json:"reason"`
 }
 
-// builder converts Writes into commits.
-type builder struct {
+// commitBuilder converts Writes into commits.
+type commitBuilder struct {
 	key string // key of the checkpoint stream
 	// source is the default source attribute of events. fallbackTopic receives the placeholders for events whose topic
 	// name is invalid.
 	source, fallbackTopic string
-	lim                   limits.Limits
+	limits                limits.Limits
 	// verbatim disables deduplication by event ID and content type defaults, because the events are already stored
 	// upstream.
 	verbatim bool
@@ -45,31 +45,31 @@ type builder struct {
 	ids         uint64
 }
 
-// newBuilder returns a builder for the checkpoint stream with the given key. writerID makes its generated event IDs
+// newCommitBuilder returns a builder for the checkpoint stream with the given key. writerID makes its generated event IDs
 // unique.
-func newBuilder(key, source, fallbackTopic string, lim *limits.Limits, writerID string) *builder {
-	b := &builder{key: key, source: source, fallbackTopic: fallbackTopic, lim: *lim, prefix: writerID + "-"}
-	b.lim.CommitStreams = b.lim.CommitEvents // a transaction may change any number of rows
+func newCommitBuilder(key, source, fallbackTopic string, lim *limits.Limits, writerID string) *commitBuilder {
+	b := &commitBuilder{key: key, source: source, fallbackTopic: fallbackTopic, limits: *lim, prefix: writerID + "-"}
+	b.limits.CommitStreams = b.limits.CommitEvents // a transaction may change any number of rows
 	return b
 }
 
 // forBackedTopic configures the builder to write events exactly as Kafka stores them. Events get no default source, and
 // the metadata limits are raised because a round trip through Kafka adds metadata.
-func (b *builder) forBackedTopic() {
+func (b *commitBuilder) forBackedTopic() {
 	b.source, b.verbatim = "", true
-	b.lim.MetadataEntries += 8
-	b.lim.MetadataBytes += 64 << 10
+	b.limits.MetadataEntries += 8
+	b.limits.MetadataBytes += 64 << 10
 }
 
 // forTables raises the metadata limits for the entries tabledef.MetadataColumnText and MetadataColumnTextBefore, which
 // can be as large as the row.
-func (b *builder) forTables() {
-	b.lim.MetadataEntries += 2
-	b.lim.MetadataBytes += b.lim.EventBytes
+func (b *commitBuilder) forTables() {
+	b.limits.MetadataEntries += 2
+	b.limits.MetadataBytes += b.limits.EventBytes
 }
 
 // newID returns a new event ID.
-func (b *builder) newID() string {
+func (b *commitBuilder) newID() string {
 	b.ids++
 	var room [64]byte
 	return string(strconv.AppendUint(append(room[:0], b.prefix...), b.ids, 36))
@@ -82,7 +82,7 @@ const (
 )
 
 // build returns the commit for w, which contains the checkpoint update, the table definitions and the events.
-func (b *builder) build(w *Write) (*event.Commit, error) {
+func (b *commitBuilder) build(w *Write) (*event.Commit, error) {
 	moved := event.Event{ID: b.newID(), Type: checkpointPatchType, ContentType: contentTypeJSON, Data: w.Patch}
 	var whole *event.State
 	if w.Full != nil {
@@ -97,9 +97,9 @@ func (b *builder) build(w *Write) (*event.Commit, error) {
 	if len(w.Events) == 0 {
 		return c, nil
 	}
-	events, err := b.eventCommit(w.Events, w.Renamed)
+	events, err := b.eventCommit(w.Events, w.RegenerateIDs)
 	if err != nil {
-		if events, err = b.eventCommit(b.replaceInvalid(w), w.Renamed); err != nil {
+		if events, err = b.eventCommit(b.replaceInvalid(w), w.RegenerateIDs); err != nil {
 			return nil, err
 		}
 	}
@@ -119,10 +119,10 @@ func hasUpstreamIDs(events []Event) bool {
 }
 
 // addErasures adds to c an erasure for each stream whose tombstone asks for the earlier events to be removed.
-func (b *builder) addErasures(w *Write, events, c *event.Commit) *event.Commit {
+func (b *commitBuilder) addErasures(w *Write, events, c *event.Commit) *event.Commit {
 	for i := range w.Events {
 		e := &w.Events[i]
-		if !e.Removes {
+		if !e.Erases {
 			continue
 		}
 		for _, s := range events.Streams {
@@ -139,7 +139,7 @@ func (b *builder) addErasures(w *Write, events, c *event.Commit) *event.Commit {
 type stream struct{ topic, key string }
 
 // eventCommit returns a commit that contains only the given events, grouped by stream and in their original order.
-func (b *builder) eventCommit(all []Event, renamed bool) (*event.Commit, error) {
+func (b *commitBuilder) eventCommit(all []Event, renamed bool) (*event.Commit, error) {
 	r := newStreamBuffer(len(all))
 	defer r.release()
 	for i := range all {
@@ -147,45 +147,45 @@ func (b *builder) eventCommit(all []Event, renamed bool) (*event.Commit, error) 
 	}
 	r.allocate()
 	for i := range all {
-		s := &r.streams[r.at[i]]
-		s.Events, s.Further = append(s.Events, b.event(&all[i], renamed)), append(s.Further, all[i].Further)
+		s := &r.streams[r.streamIndexes[i]]
+		s.Events, s.ExtraMetadata = append(s.Events, b.event(&all[i], renamed)), append(s.ExtraMetadata, all[i].ExtraMetadata)
 	}
 	if b.byLastEvent {
 		r.sortByLastEvent()
 	}
-	return event.New(&event.CommitSpec{NewLife: true, Streams: r.streams}, &b.lim, b.newID)
+	return event.New(&event.CommitSpec{AllowRecreate: true, Streams: r.streams}, &b.limits, b.newID)
 }
 
 // event converts a connector's event and fills in the defaults. If renamed is set, it replaces the ID with a generated
 // one.
-func (b *builder) event(e *Event, renamed bool) event.Event {
-	made := event.Event{
+func (b *commitBuilder) event(e *Event, renamed bool) event.Event {
+	built := event.Event{
 		ID: e.ID, Source: cmp.Or(e.Source, b.source), Type: e.Type, SchemaVersion: e.SchemaVersion, ContentType: e.ContentType, Data: e.Data, Time: e.Time,
 		Metadata: e.Metadata, Tags: e.Tags,
 	}
 	if renamed || e.ID == "" {
-		made.ID = b.newID()
+		built.ID = b.newID()
 	}
 	if e.ContentType == "" && len(e.Data) > 0 && !b.verbatim {
-		made.ContentType = contentTypeJSON
+		built.ContentType = contentTypeJSON
 	}
-	return made
+	return built
 }
 
-// replaceInvalid returns the events of w, with a Refused placeholder in place of each event that cannot be written,
+// replaceInvalid returns the events of w, with a TypeRefused placeholder in place of each event that cannot be written,
 // even with a smaller payload.
-func (b *builder) replaceInvalid(w *Write) []Event {
+func (b *commitBuilder) replaceInvalid(w *Write) []Event {
 	all := make([]Event, len(w.Events))
 	last := map[stream]int{}
 	for i := range w.Events {
 		last[stream{w.Events[i].Topic, w.Events[i].Key}] = i
 	}
 	for i, e := range w.Events {
-		_, err := b.eventCommit([]Event{e}, w.Renamed)
+		_, err := b.eventCommit([]Event{e}, w.RegenerateIDs)
 		if err != nil && e.Shrink != nil {
 			if smaller := e.Shrink(e.Data); smaller != nil {
 				e.Data = smaller
-				_, err = b.eventCommit([]Event{e}, w.Renamed)
+				_, err = b.eventCommit([]Event{e}, w.RegenerateIDs)
 			}
 		}
 		if err == nil && e.Type == event.Tombstone && last[stream{e.Topic, e.Key}] != i {
@@ -201,24 +201,24 @@ func (b *builder) replaceInvalid(w *Write) []Event {
 // maxRefusedText limits the length of each field that a placeholder copies from the refused event.
 const maxRefusedText = 200
 
-// placeholder returns the Refused event that replaces e and records why it could not be written.
-func (b *builder) placeholder(e *Event, why error) Event {
+// placeholder returns the TypeRefused event that replaces e and records why it could not be written.
+func (b *commitBuilder) placeholder(e *Event, reason error) Event {
 	r := refusal{
 		Topic: truncate(e.Topic, maxRefusedText), Key: truncate(e.Key, maxRefusedText), Type: truncate(e.Type, maxRefusedText), ID: truncate(e.ID, maxRefusedText), Bytes: len(e.Data),
-		Reason: truncate(errs.As(why).Message, 2*maxRefusedText),
+		Reason: truncate(errs.As(reason).Message, 2*maxRefusedText),
 	}
-	if errs.As(why).Details["limit"] == "event_bytes" {
-		r.Reason = fmt.Sprintf("the data has %d bytes, exceeding the server setting limits.event_bytes of %d", len(e.Data), b.lim.EventBytes)
+	if errs.As(reason).Details["limit"] == "event_bytes" {
+		r.Reason = fmt.Sprintf("the data has %d bytes, exceeding the server setting limits.event_bytes of %d", len(e.Data), b.limits.EventBytes)
 	}
 	data, _ := json.Marshal(r)
-	placeholder := Event{Topic: e.Topic, Key: e.Key, Type: Refused, Data: data, Time: e.Time}
-	if b.verbatim && len(e.ID) <= b.lim.IDBytes && utf8.ValidString(e.ID) {
+	placeholder := Event{Topic: e.Topic, Key: e.Key, Type: TypeRefused, Data: data, Time: e.Time}
+	if b.verbatim && len(e.ID) <= b.limits.IDBytes && utf8.ValidString(e.ID) {
 		placeholder.ID, placeholder.Source = e.ID, e.Source // the appender is waiting for this ID
 	}
-	if event.CheckTopic(e.Topic) != nil || len(e.Topic) > b.lim.TopicBytes {
+	if event.CheckTopic(e.Topic) != nil || len(e.Topic) > b.limits.TopicBytes {
 		placeholder.Topic = b.fallbackTopic
 	}
-	if len(e.Key) > b.lim.KeyBytes || !utf8.ValidString(e.Key) {
+	if len(e.Key) > b.limits.KeyBytes || !utf8.ValidString(e.Key) {
 		sum := sha256.Sum256([]byte(e.Key))
 		placeholder.Key = truncate(e.Key, maxRefusedText) + "~" + base64.RawURLEncoding.EncodeToString(sum[:9])
 	}

@@ -15,7 +15,7 @@ type connection struct {
 }
 
 // connect opens a feed at the given checkpoint and starts reading it.
-func (w *worker) connect(ctx context.Context, at Cursor) {
+func (w *worker) connect(ctx context.Context, at Checkpoint) {
 	feed, err := w.connector.Open(ctx, at)
 	if errs.Escalate(ctx, err) {
 		return

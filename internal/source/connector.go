@@ -17,9 +17,9 @@ type Connector interface {
 	// Open starts a feed at the given checkpoint, or from the beginning if at is empty. It returns a *Gap if the
 	// upstream system cannot resume from the checkpoint, and a *Stop if an operator must intervene. Any other error is
 	// considered transient and is retried.
-	Open(ctx context.Context, at Cursor) (Feed, error)
+	Open(ctx context.Context, at Checkpoint) (Feed, error)
 	// Remove drops the objects that Open created upstream. It is retried until it succeeds.
-	Remove(ctx context.Context, at Cursor) error
+	Remove(ctx context.Context, at Checkpoint) error
 }
 
 // Factory creates the Connector for a source on one shard. It does not contact the upstream system, so an error means
@@ -42,9 +42,9 @@ type Environment struct {
 	// Scopes lists the inputs of a derived topic whose selection has been widened. If it is nil, there is a single
 	// scope that started at From.
 	Scopes []resource.Scope
-	// Has reports whether a stream belongs to this shard. A source whose topic spans several shards has a worker on
+	// OwnsStream reports whether a stream belongs to this shard. A source whose topic spans several shards has a worker on
 	// each, and each worker ingests only its own streams.
-	Has func(topic, key string) bool
+	OwnsStream func(topic, key string) bool
 	// Written lists the streams that the source has written on this shard. It is nil when the source is only being
 	// checked.
 	Written StreamLister
@@ -62,9 +62,9 @@ type Environment struct {
 	Encode func(topic, typ string, version uint32, contentType string, data []byte) (string, []byte)
 	// JSON converts a payload in another format to JSON for use in expressions. It is nil if there is no registry.
 	JSON func(*eventwire.View) []byte
-	// Reading migrates this cluster's events as they are read, at the same resource version as the source's definition.
+	// SchemaView migrates this cluster's events as they are read, at the same resource version as the source's definition.
 	// If it is nil, events are read as stored.
-	Reading event.Reading
+	SchemaView event.SchemaView
 	// Limits are the limits of a commit. A larger transaction must be split into several batches.
 	Limits *limits.Limits
 	// Backing is set if the source is the implicit source of a Kafka-backed topic. Every Kafka record then becomes an
@@ -85,13 +85,13 @@ type TableReader interface {
 	ReadTables(ctx context.Context) (tabledef.SourceReader, error)
 }
 
-// Holder is implemented by a Connector that can report, even without an open feed, how many bytes the upstream system
+// RetentionReporter is implemented by a Connector that can report, even without an open feed, how many bytes the upstream system
 // last retained for the source.
-type Holder interface{ Held() uint64 }
+type RetentionReporter interface{ RetainedBytes() uint64 }
 
-// Cursor is a source's checkpoint: a JSON object whose members are defined by the Connector. It is stored in a stream
+// Checkpoint is a source's checkpoint: a JSON object whose members are defined by the Connector. It is stored in a stream
 // of a system topic, with one event per update.
-type Cursor []byte
+type Checkpoint []byte
 
 // After a gap, or at an operator's request, one of these patches is merged into the checkpoint and Open is called
 // again. The connector's first batch removes the member.
@@ -124,14 +124,14 @@ type Batch struct {
 	// Number starts at 1 and increases with every batch of a feed.
 	Number uint64
 	Events []Event
-	// Tables lists the table definitions that precede the events in the commit. A batch with definitions is Due.
+	// Tables lists the table definitions that precede the events in the commit. A batch with definitions is ForceCheckpoint.
 	Tables []*tabledef.Table
 	// Patch is the checkpoint update, as a JSON merge patch (RFC 7396). It is written in the same commit as the events.
 	Patch json.RawMessage
-	// Due forces the checkpoint to be written even if there are no events, because the upstream system is waiting for a
+	// ForceCheckpoint forces the checkpoint to be written even if there are no events, because the upstream system is waiting for a
 	// confirmation. Otherwise, a batch without events advances the checkpoint only in memory until the next write.
-	Due bool
-	// Marks lists the marks that the batch passes, for a Kafka-backed topic. A batch with marks is Due.
+	ForceCheckpoint bool
+	// Marks lists the marks that the batch passes, for a Kafka-backed topic. A batch with marks is ForceCheckpoint.
 	Marks []Mark
 	// NotBefore is the recorded time of the newest input event of a derived topic; see event.Commit.NotBefore.
 	NotBefore time.Time
@@ -140,26 +140,26 @@ type Batch struct {
 // Mark is the end of an aborted transaction in a Kafka partition. A writer that takes over from another leaves a mark
 // in every partition, so all records of the previous writer precede the mark.
 type Mark struct {
-	Part   int32
-	Writer int64
-	Epoch  int16
+	Partition  int32
+	ProducerID int64
+	Epoch      int16
 }
 
 // Observer is notified of the commits of a Kafka-backed topic, in log order and from one goroutine. Its methods must
 // not block.
 type Observer interface {
 	// Stopped is called when ingestion stops until an operator intervenes, and with nil when that condition ends.
-	Stopped(why error)
-	// Trouble returns the reason why appends to the topic are blocked, or nil.
-	Trouble() error
+	Stopped(reason error)
+	// WriteErr returns the reason why appends to the topic are blocked, or nil.
+	WriteErr() error
 	// Resume restarts the topic's writer if a panic has stopped it. It may be called from any goroutine.
 	Resume()
-	// Join attaches to the events of a commit the entity data, such as replies and snapshots, that this leader stored
+	// Attach attaches to the events of a commit the entity data, such as replies and snapshots, that this leader stored
 	// for them. It skips the first stream, which holds the checkpoint.
-	Join(c *event.Commit)
-	// Wrote reports that a commit is in the log. Its events follow the first stream. If the outcome is empty, their
+	Attach(c *event.Commit)
+	// Committed reports that a commit is in the log. Its events follow the first stream. If the outcome is empty, their
 	// revisions are unknown.
-	Wrote(c *event.Commit, o event.Outcome, marks []Mark)
+	Committed(c *event.Commit, o event.Outcome, marks []Mark)
 }
 
 // Event is an event that a connector wants to write.
@@ -176,13 +176,13 @@ type Event struct {
 	Data          []byte
 	Time          time.Time // upstream time of the change, or zero if unknown
 	Metadata      map[string]string
-	Further       []Pair // additional metadata; a slice is much smaller than a map
+	ExtraMetadata []Pair // additional metadata; a slice is much smaller than a map
 	Tags          []string
 	// Revision is the stream's expected revision, or 0 for any. It guards deletions that are inferred from a snapshot.
 	Revision uint64
-	// Removes marks a tombstone that also erases the stream's events, because the events they were derived from were
+	// Erases marks a tombstone that also erases the stream's events, because the events they were derived from were
 	// erased.
-	Removes bool
+	Erases bool
 	// Shrink, if set, returns a smaller payload that describes the same change, or nil. It is called with Data if the
 	// event would otherwise be refused.
 	Shrink func(data []byte) []byte
@@ -193,22 +193,22 @@ type Event struct {
 // Pair is a metadata entry.
 type Pair = event.Pair
 
-// Gap is the error for a checkpoint from which the upstream system cannot resume, because changes are missing or its
+// GapError is the error for a checkpoint from which the upstream system cannot resume, because changes are missing or its
 // history has diverged.
-type Gap struct {
+type GapError struct {
 	// Message describes the missing changes and the remedy.
 	Message string
-	// Rereadable reports whether a resync repairs the gap.
-	Rereadable bool
+	// Resyncable reports whether a resync repairs the gap.
+	Resyncable bool
 }
 
-func (g *Gap) Error() string { return g.Message }
+func (g *GapError) Error() string { return g.Message }
 
-// Stop is an error that persists until an operator fixes the upstream system or changes the source's definition. The
+// StopError is an error that persists until an operator fixes the upstream system or changes the source's definition. The
 // source still retries periodically.
-type Stop struct{ Message string }
+type StopError struct{ Message string }
 
-func (s *Stop) Error() string { return s.Message }
+func (s *StopError) Error() string { return s.Message }
 
 // FeedStatus describes a feed's progress in the upstream system.
 type FeedStatus struct {
@@ -221,11 +221,11 @@ type FeedStatus struct {
 	Position string
 	LagBytes uint64
 	Lag      time.Duration
-	// Since is the time at which the feed caught up. Earlier changes are backlog and do not count as lag. It is zero if
+	// CaughtUpAt is the time at which the feed caught up. Earlier changes are backlog and do not count as lag. It is zero if
 	// the feed has not caught up or cannot determine the time.
-	Since time.Time
-	// Held is the number of bytes that the upstream system retains only for this source.
-	Held uint64
+	CaughtUpAt time.Time
+	// RetainedBytes is the number of bytes that the upstream system retains only for this source.
+	RetainedBytes uint64
 	// Warnings lists problems that an operator should know about but that do not stop the source.
 	Warnings []string
 }

@@ -20,37 +20,37 @@ type Core struct {
 	settings Settings
 	writerID string
 
-	known, loading bool   // whether the stored checkpoint has been loaded, or is being loaded
-	revision       uint64 // revision of the checkpoint stream once all queued writes are committed
-	changes        int    // number of patches since the last full checkpoint
-	fullBytes      int    // size of the last full checkpoint that this worker wrote
+	loaded, loading bool   // whether the stored checkpoint has been loaded, or is being loaded
+	revision        uint64 // revision of the checkpoint stream once all queued writes are committed
+	changes         int    // number of patches since the last full checkpoint
+	fullBytes       int    // size of the last full checkpoint that this worker wrote
 
-	// at is the checkpoint including every received batch. If it has changes that are not yet part of a write, written
+	// checkpoint is the checkpoint including every received batch. If it has changes that are not yet part of a write, written
 	// is the checkpoint without them; otherwise written is nil.
-	at, written document
-	moved       bool  // the unwritten changes include batches without events
-	notBefore   int64 // the latest Batch.NotBefore, in Unix nanoseconds
+	checkpoint, written document
+	advanced            bool  // the unwritten changes include batches without events
+	notBefore           int64 // the latest Batch.NotBefore, in Unix nanoseconds
 
 	writes     []*Write      // writes not yet known to be committed, in order
 	sent       int           // number of writes that have been returned by Next
 	bytes      int           // total size of writes
 	mustReload bool          // a write failed, so the checkpoint must be reloaded
-	retry      time.Time     // earliest time to load the checkpoint again
+	reloadAt   time.Time     // earliest time to load the checkpoint again
 	logBackoff time.Duration // current backoff for log errors
 	logErr     error         // why the log rejects writes, or nil
 
-	feed      feedState
-	mustClose bool     // the feed must be closed
-	committed []*Write // committed writes not yet reported to the observer
-	number    uint64   // number of the feed's latest committed batch
-	confirmed uint64   // number of the latest batch that was confirmed to the feed
+	feed           feedState
+	mustClose      bool     // the feed must be closed
+	committed      []*Write // committed writes not yet reported to the observer
+	committedBatch uint64   // committedBatch of the feed's latest committed batch
+	confirmed      uint64   // number of the latest batch that was confirmed to the feed
 
-	reopenAt    time.Time     // earliest time to reopen the feed
-	wait        time.Duration // current backoff for upstream errors
-	upstreamErr error         // current upstream error, or nil
-	lastErr     error         // most recent upstream error, kept after recovery
-	lastAt      time.Time     // when lastErr occurred
-	resume      resumeRequest
+	reopenAt        time.Time     // earliest time to reopen the feed
+	upstreamBackoff time.Duration // current backoff for upstream errors
+	upstreamErr     error         // current upstream error, or nil
+	lastErr         error         // most recent upstream error, kept after recovery
+	lastErrAt       time.Time     // when lastErr occurred
+	resume          resumeRequest
 }
 
 // Settings are the options that a Core takes from the source's definition.
@@ -80,9 +80,9 @@ type Write struct {
 	Patch, Full []byte
 	// Expect is the expected revision of the checkpoint stream.
 	Expect uint64
-	// Renamed replaces the IDs of all events with generated ones. It is set when an upstream ID was already used for a
+	// RegenerateIDs replaces the IDs of all events with generated ones. It is set when an upstream ID was already used for a
 	// different event.
-	Renamed bool
+	RegenerateIDs bool
 	// Built caches the commit on behalf of the caller. If it is nil, the commit must be built or rebuilt.
 	Built any
 	// Marks are copied from the batch. Outcome is the result of the append, if the log reported one.
@@ -101,10 +101,10 @@ type Actions struct {
 	// Load asks for the checkpoint to be read from the log.
 	Load bool
 	// Open, if not nil, is the checkpoint at which to open a feed. Close asks for the feed to be closed.
-	Open  Cursor
+	Open  Checkpoint
 	Close bool
-	// Take reports whether the core can accept more batches.
-	Take bool
+	// AcceptBatches reports whether the core can accept more batches.
+	AcceptBatches bool
 	// Write lists commits to append in order, without waiting for one to finish before submitting the next.
 	Write []*Write
 	// Confirm is the number of the batch up to which everything is committed, or 0 if that has not changed.
@@ -114,11 +114,11 @@ type Actions struct {
 }
 
 const (
-	firstWait, maxWait = time.Second, time.Minute
-	// maxObservedWait caps the reconnect backoff for Kafka-backed topics, where every append waits for the source.
-	maxObservedWait = 2 * time.Second
-	// firstRetry and maxRetry bound the backoff when the log is busy or full.
-	firstRetry, maxRetry = 10 * time.Millisecond, time.Second
+	initialUpstreamBackoff, maxUpstreamBackoff = time.Second, time.Minute
+	// maxObservedBackoff caps the reconnect backoff for Kafka-backed topics, where every append waits for the source.
+	maxObservedBackoff = 2 * time.Second
+	// initialLogBackoff and maxLogBackoff bound the backoff when the log is busy or full.
+	initialLogBackoff, maxLogBackoff = 10 * time.Millisecond, time.Second
 	// maxWrites and maxBytes limit the writes in flight. They are large enough to keep the disk busy, but only a small
 	// part of a shard's queue.
 	maxWrites, maxBytes = 4096, 8 << 20
@@ -132,11 +132,11 @@ func NewCore(set Settings, writerID string) *Core { return &Core{settings: set, 
 
 // Next returns the actions to perform now.
 func (c *Core) Next(now time.Time) (do Actions) {
-	if !c.known || c.mustReload {
+	if !c.loaded || c.mustReload {
 		switch {
 		case c.loading || c.inFlight():
-		case now.Before(c.retry):
-			do.Wake = c.retry
+		case now.Before(c.reloadAt):
+			do.Wake = c.reloadAt
 		default:
 			c.loading, do.Load = true, true
 		}
@@ -147,7 +147,7 @@ func (c *Core) Next(now time.Time) (do Actions) {
 		if c.mustClose || c.resume.pending() {
 			c.feed, do.Close = feedClosing, true
 		} else {
-			do.Take = len(c.writes) < maxWrites && c.bytes < maxBytes
+			do.AcceptBatches = len(c.writes) < maxWrites && c.bytes < maxBytes
 		}
 	case feedClosed:
 		do.Wake = c.reopen(now, &do)
@@ -155,8 +155,8 @@ func (c *Core) Next(now time.Time) (do Actions) {
 	if do.Write = c.writes[c.sent:len(c.writes):len(c.writes)]; len(do.Write) > 0 {
 		c.sent = len(c.writes)
 	}
-	if c.feed == feedOpen && c.number > c.confirmed {
-		c.confirmed, do.Confirm = c.number, c.number
+	if c.feed == feedOpen && c.committedBatch > c.confirmed {
+		c.confirmed, do.Confirm = c.committedBatch, c.committedBatch
 	}
 	return do
 }
@@ -175,8 +175,8 @@ func (c *Core) reopen(now time.Time, do *Actions) (wake time.Time) {
 		return c.reopenAt
 	default:
 		c.discardUnwritten()
-		c.feed, c.mustClose, c.number, c.confirmed = feedOpening, false, 0, 0
-		do.Open = c.at.connectorState()
+		c.feed, c.mustClose, c.committedBatch, c.confirmed = feedOpening, false, 0, 0
+		do.Open = c.checkpoint.connectorState()
 	}
 	return wake
 }
@@ -198,9 +198,9 @@ func (c *Core) Loaded(now time.Time, s storedCheckpoint, err error) {
 		c.backOff(now, err)
 		return
 	}
-	if c.mustReload = false; !c.known || !c.reconcile(s.at, s.revision) {
+	if c.mustReload = false; !c.loaded || !c.reconcile(s.at, s.revision) {
 		c.dropWrites()
-		c.known, c.mustClose = true, true
+		c.loaded, c.mustClose = true, true
 		c.revision, c.changes = s.revision, s.changes
 		c.adopt(s.at)
 	}
@@ -225,10 +225,10 @@ func (c *Core) reconcile(stored document, revision uint64) bool {
 
 // adopt makes a stored checkpoint the current one. The next write also records this worker's ID.
 func (c *Core) adopt(stored document) {
-	c.at, c.written, c.moved = stored, nil, false
+	c.checkpoint, c.written, c.advanced = stored, nil, false
 	if stored.writer() != c.writerID {
 		c.written = stored.clone()
-		_ = c.at.apply([]byte(`{"` + coreMember + `":{"writer":"` + c.writerID + `"}}`))
+		_ = c.checkpoint.apply([]byte(`{"` + coreMember + `":{"writer":"` + c.writerID + `"}}`))
 	}
 }
 
@@ -240,8 +240,8 @@ func (c *Core) discardUnwritten() {
 	}
 }
 
-// Wrote reports the result of a write.
-func (c *Core) Wrote(now time.Time, w *Write, err error) {
+// WriteDone reports the result of a write.
+func (c *Core) WriteDone(now time.Time, w *Write, err error) {
 	if w.returned = true; err == nil {
 		w.done = true
 		c.dropDone()
@@ -258,11 +258,11 @@ func (c *Core) backOff(now time.Time, err error) {
 	if c.logErr == nil || errs.CodeOf(err) != errs.Conflict {
 		c.logErr = err
 	}
-	if now.Before(c.retry) {
+	if now.Before(c.reloadAt) {
 		return
 	}
-	c.logBackoff = min(max(2*c.logBackoff, firstRetry), maxRetry)
-	c.retry = now.Add(c.logBackoff)
+	c.logBackoff = min(max(2*c.logBackoff, initialLogBackoff), maxLogBackoff)
+	c.reloadAt = now.Add(c.logBackoff)
 }
 
 // amend modifies a write that can never succeed in its current form, and reports whether it changed anything.
@@ -276,8 +276,8 @@ func (w *Write) amend(err error) bool {
 			return false // the topic does not accept writes from this source
 		}
 		w.Events = left
-	case e.Code == errs.Invalid && !w.Renamed:
-		w.Renamed = true
+	case e.Code == errs.Invalid && !w.RegenerateIDs:
+		w.RegenerateIDs = true
 	default:
 		return false
 	}
@@ -301,11 +301,11 @@ func (c *Core) dropDone() {
 		w := c.writes[0]
 		c.writes[0] = nil
 		c.writes, c.sent, c.bytes = c.writes[1:], c.sent-1, c.bytes-w.size
-		c.number = max(c.number, w.number)
+		c.committedBatch = max(c.committedBatch, w.number)
 		if c.settings.Observed {
 			c.committed = append(c.committed, w)
 		}
-		c.wait, c.logBackoff, c.logErr = 0, 0, nil
+		c.upstreamBackoff, c.logBackoff, c.logErr = 0, 0, nil
 		if w.resumes {
 			c.resume.written()
 		}
@@ -351,10 +351,10 @@ func (c *Core) Received(now time.Time, b Batch) {
 	if !b.NotBefore.IsZero() {
 		c.notBefore = max(c.notBefore, b.NotBefore.UnixNano())
 	}
-	write := len(b.Events) > 0 || len(b.Tables) > 0 || b.Due
+	write := len(b.Events) > 0 || len(b.Tables) > 0 || b.ForceCheckpoint
 	if !write {
-		if c.moved = true; c.written == nil {
-			c.written = c.at.clone()
+		if c.advanced = true; c.written == nil {
+			c.written = c.checkpoint.clone()
 		}
 	}
 	if err := c.applyPatch(b.Patch); err != nil {
@@ -364,19 +364,19 @@ func (c *Core) Received(now time.Time, b Batch) {
 	}
 }
 
-func (c *Core) applyPatch(patch json.RawMessage) error { return c.at.apply(patch) }
+func (c *Core) applyPatch(patch json.RawMessage) error { return c.checkpoint.apply(patch) }
 
 // enqueue appends w to the write queue. patch is its checkpoint update; if there are earlier unwritten changes, a
 // combined patch is computed instead.
 func (c *Core) enqueue(w *Write, patch []byte) {
 	if w.Patch = patch; c.written != nil {
-		w.Patch, c.written, c.moved = c.written.diff(c.at).encode(), nil, false
+		w.Patch, c.written, c.advanced = c.written.diff(c.checkpoint).encode(), nil, false
 	}
 	if len(w.Patch) == 0 {
 		w.Patch = []byte("{}")
 	}
 	if c.changes++; c.revision == 0 || c.changes >= max(fullInterval, c.fullBytes/fullBytesPerPatch) {
-		w.Full, c.changes = c.at.encode(), 0
+		w.Full, c.changes = c.checkpoint.encode(), 0
 		c.fullBytes = len(w.Full)
 	}
 	w.Expect, w.notBefore = c.revision, c.notBefore
@@ -385,9 +385,9 @@ func (c *Core) enqueue(w *Write, patch []byte) {
 	c.writes, c.bytes = append(c.writes, w), c.bytes+w.size
 }
 
-// Last returns the writes to submit when the worker stops, including any checkpoint progress made without events.
-func (c *Core) Last() []*Write {
-	if c.moved && !c.mustReload && c.feed == feedOpen && !c.mustClose {
+// FinalWrites returns the writes to submit when the worker stops, including any checkpoint progress made without events.
+func (c *Core) FinalWrites() []*Write {
+	if c.advanced && !c.mustReload && c.feed == feedOpen && !c.mustClose {
 		c.enqueue(&Write{}, nil)
 	}
 	if c.mustReload || c.sent == len(c.writes) {
@@ -402,4 +402,4 @@ func (c *Core) Last() []*Write {
 func (c *Core) Busy() bool { return c.inFlight() }
 
 // CommittedBatch returns the number of the feed's latest committed batch.
-func (c *Core) CommittedBatch() uint64 { return c.number }
+func (c *Core) CommittedBatch() uint64 { return c.committedBatch }

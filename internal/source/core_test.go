@@ -17,7 +17,7 @@ func TestSmallEventsCountTowardMemoryLimit(t *testing.T) {
 	c.Next(now)
 	c.Opened(now, nil)
 	taken := 0
-	for number := uint64(1); c.Next(now).Take; number++ {
+	for number := uint64(1); c.Next(now).AcceptBatches; number++ {
 		c.Received(now, Batch{Number: number, Events: make([]Event, 100)})
 		taken += 100
 	}
@@ -27,14 +27,14 @@ func TestSmallEventsCountTowardMemoryLimit(t *testing.T) {
 }
 
 // If a topic rejects the source's writes, the source retries with backoff and reports the reason.
-func TestTopicThatRejectsWrites(t *testing.T) {
+func TestTopicRejectsWrites(t *testing.T) {
 	now, c := time.Now(), NewCore(Settings{}, "me")
 	c.Next(now)
 	c.Loaded(now, storedCheckpoint{at: document{}}, nil)
 	c.Next(now)
 	c.Opened(now, nil)
 	c.Received(now, Batch{Number: 1, Events: []Event{{Topic: "orders", Key: "7"}}})
-	c.Wrote(now, c.Next(now).Write[0], errs.New(errs.Conflict, "only the handler of its entities appends").With("topic", "orders"))
+	c.WriteDone(now, c.Next(now).Write[0], errs.New(errs.Conflict, "only the handler of its entities appends").With("topic", "orders"))
 	if do := c.Next(now); do.Load || !do.Wake.After(now) {
 		t.Errorf("the core retried without a backoff: %+v", do)
 	}
@@ -44,13 +44,13 @@ func TestTopicThatRejectsWrites(t *testing.T) {
 	}
 }
 
-// holder is a connector that cannot be opened but whose upstream system still retains data.
-type holder struct{ Connector }
+// retainingConnector is a connector that cannot be opened but whose upstream system still retains data.
+type retainingConnector struct{ Connector }
 
-func (holder) Held() uint64 { return 7 }
+func (retainingConnector) RetainedBytes() uint64 { return 7 }
 
 func TestRetainedBytesOfStalledSource(t *testing.T) {
-	w := newWorker(holder{}, nil, NewCore(Settings{}, "me"), nil, nil)
+	w := newWorker(retainingConnector{}, nil, NewCore(Settings{}, "me"), nil, nil)
 	if held := w.status("shop").GetHeldBytes(); held != 7 {
 		t.Errorf("held bytes = %d, want 7", held)
 	}
@@ -67,11 +67,11 @@ func TestObserverSeesEachWriteOnce(t *testing.T) {
 		c.Received(now, Batch{Number: number, Events: make([]Event, 1), Marks: []Mark{{Epoch: int16(number)}}})
 	}
 	writes := c.Next(now).Write
-	c.Wrote(now, writes[1], nil)
+	c.WriteDone(now, writes[1], nil)
 	if got := c.TakeCommitted(); got != nil {
 		t.Fatalf("the second write was reported before the first: %v", got)
 	}
-	c.Wrote(now, writes[0], errs.New(errs.UnknownOutcome, "no answer"))
+	c.WriteDone(now, writes[0], errs.New(errs.UnknownOutcome, "no answer"))
 	now = now.Add(time.Minute)
 	if !c.Next(now).Load {
 		t.Fatal("the core did not reload the checkpoint")
@@ -100,7 +100,7 @@ func TestObservedSourceRetriesQuickly(t *testing.T) {
 			}
 			c.Opened(now, errs.New(errs.Unavailable, "connection refused"))
 		}
-		if soon := longest <= maxObservedWait; soon != witnessed {
+		if soon := longest <= maxObservedBackoff; soon != witnessed {
 			t.Errorf("observed = %t: retry after %s", witnessed, longest)
 		}
 	}
@@ -117,7 +117,7 @@ func TestCommitsFollowTheirInputs(t *testing.T) {
 	c.Received(now, Batch{Number: 1, NotBefore: newest})
 	c.Received(now, Batch{Number: 2, NotBefore: now, Events: []Event{{Topic: "orders", Key: "7", Type: "Placed"}}})
 	lim := limits.Default()
-	commit, err := newBuilder("id/source", "copy", "refused", &lim, "me").build(c.Next(now).Write[0])
+	commit, err := newCommitBuilder("id/source", "copy", "refused", &lim, "me").build(c.Next(now).Write[0])
 	if err != nil || commit.NotBefore != newest.UnixNano() {
 		t.Errorf("the commit is %+v: %v", commit, err)
 	}

@@ -13,9 +13,9 @@ type countingReader struct {
 	loads int
 }
 
-func (r *countingReader) Load(context.Context, event.LoadSpec) (event.Loaded, error) {
+func (r *countingReader) Load(context.Context, event.LoadSpec) (event.LoadResult, error) {
 	r.loads++
-	return event.Loaded{}, nil
+	return event.LoadResult{}, nil
 }
 
 func TestOnlyChangedDefinitionsAreLoaded(t *testing.T) {

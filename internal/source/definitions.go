@@ -91,7 +91,7 @@ func LoadDefinitions(ctx context.Context, log streamReader, s *resource.Source, 
 
 // loadDefinition returns the definition at the head of a stream, or nil if the log no longer has it.
 func loadDefinition(ctx context.Context, log StreamLoader, head event.StreamHead) (*tabledef.Table, error) {
-	l, err := log.Load(ctx, event.LoadSpec{Topic: []byte(event.Tables), Key: head.Key, After: head.Revision - 1, AtMost: head.Revision, Bytes: 1})
+	l, err := log.Load(ctx, event.LoadSpec{Topic: []byte(event.Tables), Key: head.Key, After: head.Revision - 1, MaxRevision: head.Revision, MaxBytes: 1})
 	if errs.CodeOf(err) == errs.Trimmed { // an older release does not carry definitions forward
 		return nil, nil
 	}
@@ -107,7 +107,7 @@ func loadDefinition(ctx context.Context, log StreamLoader, head event.StreamHead
 }
 
 // addDefinitions appends table definitions to c. Several versions of one table share a stream, in order.
-func (b *builder) addDefinitions(c *event.Commit, tables []*tabledef.Table) error {
+func (b *commitBuilder) addDefinitions(c *event.Commit, tables []*tabledef.Table) error {
 	streams := map[string]int{}
 	for _, t := range tables {
 		data, err := json.Marshal(t)

@@ -26,8 +26,8 @@ func openCore(now time.Time) *Core {
 // Definitions follow the checkpoint, precede the rows, create their topics and do not count as events.
 func TestDefinitionsInCommit(t *testing.T) {
 	now, lim := time.Now(), limits.Default()
-	w := newWorker(nil, nil, openCore(now), newBuilder("id/source", "shop", "refused", &lim, "me"), nil)
-	w.build.forTables()
+	w := newWorker(nil, nil, openCore(now), newCommitBuilder("id/source", "shop", "refused", &lim, "me"), nil)
+	w.builder.forTables()
 	var ensured, got []string
 	w.ensureTopic = func(_ context.Context, topic string) error { ensured = append(ensured, topic); return nil }
 	w.core.Received(now, Batch{Number: 1, Tables: []*tabledef.Table{{Topic: "empty"}}})
@@ -67,9 +67,9 @@ func TestReopenIsNotAFailure(t *testing.T) {
 
 func TestLargeCheckpointIsCopiedRarely(t *testing.T) {
 	c := openCore(time.Now())
-	c.Received(time.Now(), Batch{Due: true, Patch: []byte(`{"tables":"` + strings.Repeat("x", 100_000) + `"}`)})
+	c.Received(time.Now(), Batch{ForceCheckpoint: true, Patch: []byte(`{"tables":"` + strings.Repeat("x", 100_000) + `"}`)})
 	for range 2000 {
-		c.Received(time.Now(), Batch{Due: true, Patch: []byte(`{"at":1}`)})
+		c.Received(time.Now(), Batch{ForceCheckpoint: true, Patch: []byte(`{"at":1}`)})
 	}
 	if copies := slices.DeleteFunc(c.writes, func(w *Write) bool { return w.Full == nil }); len(copies) != 2 {
 		t.Errorf("%d full checkpoints, want 2", len(copies))

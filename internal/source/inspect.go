@@ -14,7 +14,7 @@ import (
 
 // Check creates the connector of a source or Kafka-backed topic as its worker would and, if the connector supports it,
 // checks the upstream within the timeout. by is the schema view to use, or nil for the current one.
-func (m *Sources) Check(ctx context.Context, r *resource.Resource, by event.Reading, timeout time.Duration) ([]string, error) {
+func (m *Sources) Check(ctx context.Context, r *resource.Resource, by event.SchemaView, timeout time.Duration) ([]string, error) {
 	origin, err := m.openForCheck(r, by)
 	if err != nil {
 		return nil, err
@@ -39,29 +39,29 @@ func (m *Sources) Check(ctx context.Context, r *resource.Resource, by event.Read
 }
 
 // openForCheck creates the connector of a source or Kafka-backed topic.
-func (m *Sources) openForCheck(r *resource.Resource, by event.Reading) (Connector, error) {
+func (m *Sources) openForCheck(r *resource.Resource, by event.SchemaView) (Connector, error) {
 	at := m.inspectionEnvironment(r)
 	if r.Kind == resource.KindTopic {
 		t, err := r.Topic()
 		if err != nil {
 			return nil, err
 		}
-		if m.o.BackedFactory == nil {
+		if m.opts.BackedFactory == nil {
 			return nil, errs.New(errs.Invalid, "this binary was built without Kafka support")
 		}
 		at.Backing = t.Kafka
-		return m.o.BackedFactory(at, &resource.Source{Topic: r.Name, From: resource.FromStart})
+		return m.opts.BackedFactory(at, &resource.Source{Topic: r.Name, From: resource.FromStart})
 	}
 	s, err := r.Source()
 	if err != nil {
 		return nil, err
 	}
-	open := m.o.Factories[s.Kind()]
+	open := m.opts.Factories[s.Kind()]
 	if open == nil {
 		return nil, errs.New(errs.Invalid, "this binary was built without the %q source connector", s.Kind())
 	}
 	if by != nil {
-		at.Reading = by
+		at.SchemaView = by
 	}
 	return open(at, s)
 }
@@ -70,7 +70,7 @@ func (m *Sources) openForCheck(r *resource.Resource, by event.Reading) (Connecto
 func (m *Sources) ReadTables(
 	ctx context.Context, r *resource.Resource, s *resource.Source, definitions func(context.Context) ([]*tabledef.Table, error),
 ) (tabledef.SourceReader, error) {
-	if open := m.o.Factories[s.Kind()]; open != nil {
+	if open := m.opts.Factories[s.Kind()]; open != nil {
 		at := m.inspectionEnvironment(r)
 		at.Definitions = definitions
 		connector, err := open(at, s)
@@ -87,18 +87,18 @@ func (m *Sources) ReadTables(
 // inspectionEnvironment returns the environment for a connector that only inspects its upstream system.
 func (m *Sources) inspectionEnvironment(r *resource.Resource) Environment {
 	at := Environment{
-		ID: r.ID, Name: r.Name, Shard: r.Shard, From: r.From, Limits: m.o.Limits, Validate: m.o.Validate, Encode: m.o.Encode, JSON: m.o.JSON,
-		Has: func(string, string) bool { return true },
+		ID: r.ID, Name: r.Name, Shard: r.Shard, From: r.From, Limits: m.opts.Limits, Validate: m.opts.Validate, Encode: m.opts.Encode, JSON: m.opts.JSON,
+		OwnsStream: func(string, string) bool { return true },
 	}
-	if m.o.Reading != nil {
-		at.Reading = m.o.Reading()
+	if m.opts.SchemaView != nil {
+		at.SchemaView = m.opts.SchemaView()
 	}
 	return at
 }
 
 // storedExclusions returns the exclude_columns of the stored source with the given ID, or nil if there is none.
 func (m *Sources) storedExclusions(id string) []string {
-	all, _, _ := m.o.Declared(resource.KindSource)
+	all, _, _ := m.opts.Resources(resource.KindSource)
 	i := slices.IndexFunc(all, func(r resource.Resource) bool { return r.ID == id })
 	if i < 0 {
 		return nil

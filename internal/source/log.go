@@ -25,10 +25,10 @@ type storedCheckpoint struct {
 	changes  int // number of patches since the last full checkpoint
 }
 
-// load rebuilds a checkpoint by applying the patches in its stream. An empty stream yields an empty document.
-func load(ctx context.Context, log streamReader, key string) (s storedCheckpoint, err error) {
-	spec := event.LoadSpec{Topic: []byte(event.Cursors), Key: []byte(key), Bytes: loadBytes, Barrier: true,
-		Accept: event.States{Type: checkpointFullType, Versions: []uint32{1}}}
+// loadCheckpoint rebuilds a checkpoint by applying the patches in its stream. An empty stream yields an empty document.
+func loadCheckpoint(ctx context.Context, log streamReader, key string) (s storedCheckpoint, err error) {
+	spec := event.LoadSpec{Topic: []byte(event.Cursors), Key: []byte(key), MaxBytes: loadBytes, Barrier: true,
+		Accept: event.SnapshotSelector{Type: checkpointFullType, Versions: []uint32{1}}}
 	s.at = document{}
 	for more := true; more; {
 		l, err := log.Load(ctx, spec)
@@ -40,8 +40,8 @@ func load(ctx context.Context, log streamReader, key string) (s storedCheckpoint
 		if err != nil {
 			return s, err
 		}
-		if l.Carried != nil {
-			if err := s.at.apply(l.Carried.Data); err != nil {
+		if l.Snapshot != nil {
+			if err := s.at.apply(l.Snapshot.Data); err != nil {
 				return s, err
 			}
 		}

@@ -58,15 +58,15 @@ func (w *worker) notifyWaiters() {
 	w.awaited = waiting
 }
 
-// resume applies a resume patch such as Resync or Accept, and waits until it is committed. If how is empty, resume only
+// resume applies a resume patch such as Resync or Accept, and waits until it is committed. If mode is empty, resume only
 // triggers an immediate retry.
-func (w *worker) resume(ctx context.Context, how string) error {
+func (w *worker) resume(ctx context.Context, mode string) error {
 	return w.await(ctx, func() func() (bool, error) {
-		if how == "" {
+		if mode == "" {
 			w.core.Retry()
 			return func() (bool, error) { return true, nil }
 		}
-		ticket := w.core.Resume(how)
+		ticket := w.core.Resume(mode)
 		return func() (bool, error) { return w.core.Resumed(ticket), nil }
 	})
 }
@@ -141,26 +141,26 @@ func (w *worker) awaitNextFeed(ctx context.Context, feed Feed) error {
 }
 
 // Resume applies a resume patch, as Core.Resume does, to the source's workers on this node. It returns their number.
-func (m *Sources) Resume(ctx context.Context, name, how string) (parts int, err error) {
-	return m.each(ctx, name, func(r *running) (err error) {
+func (m *Sources) Resume(ctx context.Context, name, mode string) (parts int, err error) {
+	return m.forEachShard(ctx, name, func(r *sourceRunner) (err error) {
 		if w, _ := r.Worker(); w != nil {
-			err = w.resume(ctx, how)
-		} else if how != "" {
-			err = writeResumePatch(ctx, r.log, cursorKey(r.def.id), how, m.o.Limits)
+			err = w.resume(ctx, mode)
+		} else if mode != "" {
+			err = writeResumePatch(ctx, r.log, checkpointKey(r.def.id), mode, m.opts.Limits)
 		}
 		if err != nil {
 			return err
 		}
 		if r.Resume(); r.def.backing != nil {
-			m.o.Observer(r.def.name).Resume()
+			m.opts.Observer(r.def.name).Resume()
 		}
 		return nil
 	})
 }
 
-// each calls f for the named source on each shard that this node leads, and returns the number of successful calls. It
+// forEachShard calls f for the named source on each shard that this node leads, and returns the number of successful calls. It
 // waits for a source that is starting or being replaced, and stops at the first error.
-func (m *Sources) each(ctx context.Context, name string, f func(*running) error) (parts int, err error) {
+func (m *Sources) forEachShard(ctx context.Context, name string, f func(*sourceRunner) error) (parts int, err error) {
 	for _, r := range m.local(name) {
 		switch err := m.all.Do(ctx, r.key(), f); {
 		case err == nil:
@@ -173,20 +173,20 @@ func (m *Sources) each(ctx context.Context, name string, f func(*running) error)
 }
 
 // writeResumePatch writes a resume patch directly to the checkpoint of a source that has no running worker.
-func writeResumePatch(ctx context.Context, log Log, key, how string, lim *limits.Limits) error {
-	s, err := load(ctx, log, key)
+func writeResumePatch(ctx context.Context, log Log, key, mode string, lim *limits.Limits) error {
+	s, err := loadCheckpoint(ctx, log, key)
 	if err != nil || len(s.at.connectorState()) == 0 {
 		return err // a source without a checkpoint starts from scratch anyway
 	}
 	writerID := strings.ToLower(rand.Text()[:13])
 	patch := document{coreMember: document{}}
-	if err = patch.apply([]byte(how)); err == nil {
+	if err = patch.apply([]byte(mode)); err == nil {
 		err = patch.apply([]byte(`{"` + coreMember + `":{"writer":"` + writerID + `"}}`))
 	}
 	if err != nil {
 		return err
 	}
-	c, err := newBuilder(key, "", "", lim, writerID).build(&Write{Patch: patch.encode(), Expect: s.revision})
+	c, err := newCommitBuilder(key, "", "", lim, writerID).build(&Write{Patch: patch.encode(), Expect: s.revision})
 	if err != nil {
 		return err
 	}
@@ -202,14 +202,14 @@ func writeResumePatch(ctx context.Context, log Log, key, how string, lim *limits
 
 // Drain waits until the source's workers on this node have committed every change made upstream before the call.
 func (m *Sources) Drain(ctx context.Context, name string) (parts int, err error) {
-	return m.each(ctx, name, func(r *running) error {
-		switch w, why := r.Worker(); {
+	return m.forEachShard(ctx, name, func(r *sourceRunner) error {
+		switch w, reason := r.Worker(); {
 		case r.def.paused:
 			return errs.New(errs.Conflict, "cannot drain source %s while it is paused; resume it first", name)
 		case w != nil:
 			return r.Guard(func() error { return w.drain(ctx, name) })
-		case why != nil:
-			return errs.New(errs.Unavailable, "source %s is not running: %w", name, why)
+		case reason != nil:
+			return errs.New(errs.Unavailable, "source %s is not running: %w", name, reason)
 		}
 		return supervisor.ErrWorkerStopped
 	})
@@ -217,7 +217,7 @@ func (m *Sources) Drain(ctx context.Context, name string) (parts int, err error)
 
 // WaitPaused waits until the workers of a paused source have stopped on this node. It returns their number.
 func (m *Sources) WaitPaused(ctx context.Context, name string) (parts int, err error) {
-	return m.each(ctx, name, func(r *running) error {
+	return m.forEachShard(ctx, name, func(r *sourceRunner) error {
 		if !r.def.paused {
 			return supervisor.ErrWorkerStopped // makes each wait for the replacement
 		}
@@ -231,7 +231,7 @@ func (m *Sources) Remove(ctx context.Context, name string) (parts int, err error
 		return 0, err
 	}
 	for _, r := range m.local(name) {
-		s, err := load(ctx, r.log, cursorKey(r.def.id))
+		s, err := loadCheckpoint(ctx, r.log, checkpointKey(r.def.id))
 		if err != nil {
 			return parts, err
 		}

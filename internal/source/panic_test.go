@@ -17,8 +17,8 @@ import (
 	"github.com/gesta-db/gesta/test/testkit"
 )
 
-// buggy is a Connector, its Feed and their Log. It panics at one entry point until it is fixed.
-type buggy struct {
+// panicInjector is a Connector, its Feed and their Log. It panics at one entry point until it is fixed.
+type panicInjector struct {
 	Log
 	Topics
 	at                      string
@@ -29,7 +29,7 @@ type buggy struct {
 }
 
 // enter panics at the chosen entry point, or returns a recovered panic as an expression or a schema check would.
-func (b *buggy) enter(point string) error {
+func (b *panicInjector) enter(point string) error {
 	if b.fixed.Load() || strings.TrimSuffix(b.at, " error") != point {
 		return nil
 	}
@@ -40,7 +40,7 @@ func (b *buggy) enter(point string) error {
 	return errs.Guard(func() error { panic("injected bug") })
 }
 
-func (b *buggy) Open(ctx context.Context, _ Cursor) (Feed, error) {
+func (b *panicInjector) Open(ctx context.Context, _ Checkpoint) (Feed, error) {
 	if err := b.enter("open"); err != nil {
 		return nil, err
 	}
@@ -53,7 +53,7 @@ func (b *buggy) Open(ctx context.Context, _ Cursor) (Feed, error) {
 	return b, nil
 }
 
-func (b *buggy) Next(ctx context.Context) (Batch, error) {
+func (b *panicInjector) Next(ctx context.Context) (Batch, error) {
 	if err := b.enter("next"); err != nil {
 		return Batch{}, err
 	}
@@ -64,19 +64,19 @@ func (b *buggy) Next(ctx context.Context) (Batch, error) {
 	return Batch{Number: 1, Patch: json.RawMessage(`{"at":1}`), Events: []Event{{Topic: "copy", Key: "a", Type: "Paid"}}}, nil
 }
 
-func (b *buggy) Remove(context.Context, Cursor) error  { return b.enter("remove") }
-func (b *buggy) Drain(context.Context) (uint64, error) { return 1, b.enter("drain") }
-func (b *buggy) Confirm(uint64)                        { _ = b.enter("confirm") }
-func (b *buggy) Status() FeedStatus                    { _ = b.enter("status"); return FeedStatus{} }
-func (b *buggy) Close()                                { b.open.Add(-1); _ = b.enter("close") }
+func (b *panicInjector) Remove(context.Context, Checkpoint) error { return b.enter("remove") }
+func (b *panicInjector) Drain(context.Context) (uint64, error)    { return 1, b.enter("drain") }
+func (b *panicInjector) Confirm(uint64)                           { _ = b.enter("confirm") }
+func (b *panicInjector) Status() FeedStatus                       { _ = b.enter("status"); return FeedStatus{} }
+func (b *panicInjector) Close()                                   { b.open.Add(-1); _ = b.enter("close") }
 
-func (b *buggy) Ensure(context.Context, string, uint32, bool) error { return nil }
+func (b *panicInjector) Ensure(context.Context, string, uint32, bool) error { return nil }
 
-func (b *buggy) Load(context.Context, event.LoadSpec) (event.Loaded, error) {
-	return event.Loaded{}, nil
+func (b *panicInjector) Load(context.Context, event.LoadSpec) (event.LoadResult, error) {
+	return event.LoadResult{}, nil
 }
 
-func (b *buggy) Submit(calls []*event.Call) {
+func (b *panicInjector) Submit(calls []*event.Call) {
 	for _, c := range calls {
 		if c.Err = b.enter("schema"); c.Err == nil {
 			b.commits.Add(1)
@@ -86,15 +86,15 @@ func (b *buggy) Submit(calls []*event.Call) {
 }
 
 // Write counts the stacks in the log.
-func (b *buggy) Write(line []byte) (int, error) {
+func (b *panicInjector) Write(line []byte) (int, error) {
 	b.stacks.Add(int32(strings.Count(string(line), "stack=")))
 	return len(line), nil
 }
 
-func (b *buggy) lead(ctx context.Context, paused bool) *Sources {
+func (b *panicInjector) lead(ctx context.Context, paused bool) *Sources {
 	lim := limits.Default()
 	m := NewSources(Options{
-		Declared: func(string) ([]resource.Resource, uint64, <-chan struct{}) {
+		Resources: func(string) ([]resource.Resource, uint64, <-chan struct{}) {
 			spec := json.RawMessage(`{"topic":"copy","events":{"topic":"orders"}}`)
 			return []resource.Resource{{Kind: resource.KindSource, Name: "copy", ID: "copy_1", Shard: 1, Paused: paused,
 				Versions: []resource.Version{{Change: 1, Spec: spec}}}}, 1, nil
@@ -117,7 +117,7 @@ func TestPanicStopsSourceUntilResumed(t *testing.T) {
 }
 
 func testPanicAt(t *testing.T, at string) {
-	b := &buggy{at: at}
+	b := &panicInjector{at: at}
 	m := b.lead(t.Context(), false)
 	m.Status("")
 	if _, err := m.Drain(t.Context(), "copy"); errs.AsPanic(err) == nil {
@@ -125,7 +125,7 @@ func testPanicAt(t *testing.T, at string) {
 	}
 	<-time.After(time.Hour)
 	s := m.Status("copy")[0]
-	if why := s.GetReason(); s.GetState() != Stopped || !strings.Contains(why, "injected bug") || !strings.Contains(why, "resume copy") {
+	if reason := s.GetReason(); s.GetState() != Stopped || !strings.Contains(reason, "injected bug") || !strings.Contains(reason, "resume copy") {
 		t.Errorf("status: %v", s)
 	}
 	if b.panics.Load() != 1 || b.stacks.Load() != 1 || b.open.Load() != 0 {
@@ -144,7 +144,7 @@ func testPanicAt(t *testing.T, at string) {
 func TestPanicWhileSourceIsRemoved(t *testing.T) {
 	for _, at := range []string{"factory", "remove"} {
 		testkit.Bubble(t, func(t *testing.T) {
-			b := &buggy{at: at}
+			b := &panicInjector{at: at}
 			if _, err := b.lead(t.Context(), true).Remove(t.Context(), "copy"); errs.AsPanic(err) == nil || b.stacks.Load() != 1 {
 				t.Errorf("%s: %v; %d stacks logged", at, err, b.stacks.Load())
 			}
@@ -154,7 +154,7 @@ func TestPanicWhileSourceIsRemoved(t *testing.T) {
 
 func TestPanicWhileSourceCloses(t *testing.T) {
 	testkit.Bubble(t, func(t *testing.T) {
-		b := &buggy{at: "close"}
+		b := &panicInjector{at: "close"}
 		ctx, cancel := context.WithCancel(t.Context())
 		m := b.lead(ctx, false)
 		cancel()

@@ -12,12 +12,12 @@ import (
 // catchUpTimeout limits how long an erasure waits for a source that may import its stream again.
 const catchUpTimeout = 3 * time.Second
 
-// Reimports returns the sources that ingest a topic from an external system and that a recovery or restore has paused.
+// PendingReimports returns the sources that ingest a topic from an external system and that a recovery or restore has paused.
 // It also returns those among earlier that have not caught up with that system.
-func (s *Server) Reimports(ctx context.Context, topic string, earlier []string) (names []string) {
+func (s *Server) PendingReimports(ctx context.Context, topic string, earlier []string) (names []string) {
 	ctx, cancel := context.WithTimeout(ctx, catchUpTimeout)
 	defer cancel()
-	declared, _, _ := s.store.Declared(resource.KindSource)
+	declared, _, _ := s.store.Resources(resource.KindSource)
 	for i := range declared {
 		r := &declared[i]
 		if spec, err := r.Source(); err != nil || spec.Events != nil || !spec.MayWrite(topic) {

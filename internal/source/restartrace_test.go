@@ -15,15 +15,15 @@ import (
 	"github.com/gesta-db/gesta/test/testkit"
 )
 
-// oneSource is a Store that holds the source "copy".
-type oneSource struct {
+// singleSourceStore is a Store that holds the source "copy".
+type singleSourceStore struct {
 	mu      sync.Mutex
 	version uint64
 	paused  bool
 	changed chan struct{}
 }
 
-func (s *oneSource) update(change func()) {
+func (s *singleSourceStore) update(change func()) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	change()
@@ -31,19 +31,19 @@ func (s *oneSource) update(change func()) {
 	s.changed = make(chan struct{})
 }
 
-func (s *oneSource) Refresh(context.Context) error { return nil }
+func (s *singleSourceStore) Refresh(context.Context) error { return nil }
 
-func (s *oneSource) Pause(_ context.Context, _, _ string, on bool) error {
+func (s *singleSourceStore) Pause(_ context.Context, _, _ string, on bool) error {
 	s.update(func() { s.paused = on })
 	return nil
 }
 
-func (s *oneSource) Resource(kind, name string) (resource.Resource, bool) {
-	all, _, _ := s.Declared(kind)
+func (s *singleSourceStore) Resource(kind, name string) (resource.Resource, bool) {
+	all, _, _ := s.Resources(kind)
 	return all[0], kind == resource.KindSource && name == "copy"
 }
 
-func (s *oneSource) Declared(string) ([]resource.Resource, uint64, <-chan struct{}) {
+func (s *singleSourceStore) Resources(string) ([]resource.Resource, uint64, <-chan struct{}) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	spec := json.RawMessage(`{"topic":"copy","events":{"topic":"orders"}}`)
@@ -52,19 +52,19 @@ func (s *oneSource) Declared(string) ([]resource.Resource, uint64, <-chan struct
 }
 
 // slowConnector takes a while to open its feed.
-type slowConnector struct{ *buggy }
+type slowConnector struct{ *panicInjector }
 
-func (c slowConnector) Open(ctx context.Context, at Cursor) (Feed, error) {
+func (c slowConnector) Open(ctx context.Context, at Checkpoint) (Feed, error) {
 	<-time.After(100 * time.Millisecond)
-	return c.buggy.Open(ctx, at)
+	return c.panicInjector.Open(ctx, at)
 }
 
 // slowNode runs a source that is slow to start. It begins to run the shard a while after it has become its leader.
-func slowNode(t *testing.T) (*Server, *oneSource) {
-	store, b, lim := &oneSource{version: 1, changed: make(chan struct{})}, &buggy{}, limits.Default()
+func slowNode(t *testing.T) (*Server, *singleSourceStore) {
+	store, b, lim := &singleSourceStore{version: 1, changed: make(chan struct{})}, &panicInjector{}, limits.Default()
 	m := NewSources(Options{
-		Declared: store.Declared, Topics: b, Limits: &lim, Logger: slog.New(slog.DiscardHandler),
-		Leads: func(uint32) bool { return true },
+		Resources: store.Resources, Topics: b, Limits: &lim, Logger: slog.New(slog.DiscardHandler),
+		IsLeader: func(uint32) bool { return true },
 		Factories: map[string]Factory{"events": func(Environment, *resource.Source) (Connector, error) {
 			<-time.After(100 * time.Millisecond)
 			return slowConnector{b}, nil
@@ -93,10 +93,10 @@ func TestCallsWhileSourceRestarts(t *testing.T) {
 		},
 		"remove": func(ctx context.Context, s *Server) error { return s.Remove(ctx, "copy") },
 	}
-	causes := map[string]func(*oneSource){
-		"node start":     func(*oneSource) {},
-		"new definition": func(s *oneSource) { <-time.After(time.Minute); s.update(func() { s.version++ }) },
-		"resume": func(s *oneSource) {
+	causes := map[string]func(*singleSourceStore){
+		"node start":     func(*singleSourceStore) {},
+		"new definition": func(s *singleSourceStore) { <-time.After(time.Minute); s.update(func() { s.version++ }) },
+		"resume": func(s *singleSourceStore) {
 			s.update(func() { s.paused = true })
 			<-time.After(time.Minute)
 			s.update(func() { s.paused = false })

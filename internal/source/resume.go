@@ -29,7 +29,7 @@ func (d document) coreState() (o coreState) {
 func (d document) writer() string { return d.coreState().Writer }
 
 // connectorState returns the members that belong to the Connector. It is empty if there is no checkpoint yet.
-func (d document) connectorState() Cursor {
+func (d document) connectorState() Checkpoint {
 	others := document{}
 	for name, value := range d {
 		if name != coreMember {
@@ -37,7 +37,7 @@ func (d document) connectorState() Cursor {
 		}
 	}
 	if len(others) == 0 {
-		return Cursor{}
+		return Checkpoint{}
 	}
 	return others.encode()
 }
@@ -51,18 +51,18 @@ const (
 // resumeRequest is a pending resume patch, caused by a gap or requested by an operator. It is written to the checkpoint
 // while no feed is open.
 type resumeRequest struct {
-	how     string // a patch such as Resync or Accept, or empty if none is pending
+	mode    string // a patch such as Resync or Accept, or empty if none is pending
 	resyncs []time.Time
 	// requested and done count the requests that were made and those that are committed.
 	requested, done uint64
 }
 
-func (r *resumeRequest) pending() bool { return r.how != "" }
+func (r *resumeRequest) pending() bool { return r.mode != "" }
 
 // patch returns the merge patch for the request, including the times of recent automatic resyncs.
 func (r *resumeRequest) patch() []byte {
 	d := document{}
-	_ = d.apply([]byte(r.how))
+	_ = d.apply([]byte(r.mode))
 	if r.resyncs != nil {
 		times, _ := json.Marshal(r.resyncs)
 		d[coreMember] = document{"resyncs": json.RawMessage(times)}
@@ -71,17 +71,17 @@ func (r *resumeRequest) patch() []byte {
 }
 
 // written records that the pending request is committed.
-func (r *resumeRequest) written() { r.how, r.resyncs, r.done = "", nil, r.requested }
+func (r *resumeRequest) written() { r.mode, r.resyncs, r.done = "", nil, r.requested }
 
 // Resume queues a resume patch such as Resync or Accept. Pass the ticket to Resumed to learn when it is committed.
-func (c *Core) Resume(how string) (ticket uint64) {
-	c.resume.how, c.reopenAt, c.wait = how, time.Time{}, 0
+func (c *Core) Resume(mode string) (ticket uint64) {
+	c.resume.mode, c.reopenAt, c.upstreamBackoff = mode, time.Time{}, 0
 	c.resume.requested++
 	return c.resume.requested
 }
 
 // Retry cancels the backoff, so that the feed is reopened immediately.
-func (c *Core) Retry() { c.reopenAt, c.wait = time.Time{}, 0 }
+func (c *Core) Retry() { c.reopenAt, c.upstreamBackoff = time.Time{}, 0 }
 
 // Resumed reports whether the request with the given ticket is committed.
 func (c *Core) Resumed(ticket uint64) bool { return c.resume.done >= ticket }
@@ -89,29 +89,29 @@ func (c *Core) Resumed(ticket uint64) bool { return c.resume.done >= ticket }
 // fail records an upstream error and schedules a retry or an automatic resync.
 func (c *Core) fail(now time.Time, err error) {
 	if errors.Is(err, ErrReopen) { // back off only if the feeds commit nothing
-		c.reopenAt, c.wait = now.Add(c.wait), min(max(2*c.wait, firstRetry), maxWait)
+		c.reopenAt, c.upstreamBackoff = now.Add(c.upstreamBackoff), min(max(2*c.upstreamBackoff, initialLogBackoff), maxUpstreamBackoff)
 		return
 	}
-	c.upstreamErr, c.lastErr, c.lastAt = err, err, now
-	c.wait = min(max(2*c.wait, firstWait), maxWait)
+	c.upstreamErr, c.lastErr, c.lastErrAt = err, err, now
+	c.upstreamBackoff = min(max(2*c.upstreamBackoff, initialUpstreamBackoff), maxUpstreamBackoff)
 	if c.settings.Observed {
-		c.wait = min(c.wait, maxObservedWait)
+		c.upstreamBackoff = min(c.upstreamBackoff, maxObservedBackoff)
 	}
-	c.reopenAt = now.Add(c.wait)
-	var gap *Gap
-	var stop *Stop
+	c.reopenAt = now.Add(c.upstreamBackoff)
+	var gap *GapError
+	var stop *StopError
 	switch {
-	case errors.As(err, &gap) && gap.Rereadable && c.settings.Resync && c.mayResync(now):
+	case errors.As(err, &gap) && gap.Resyncable && c.settings.Resync && c.mayResync(now):
 		c.Resume(Resync)
 	case errors.As(err, &gap), errors.As(err, &stop):
-		c.reopenAt = now.Add(maxWait)
+		c.reopenAt = now.Add(maxUpstreamBackoff)
 	}
 }
 
 // mayResync reports whether another automatic resync is allowed, and records it if so.
 func (c *Core) mayResync(now time.Time) bool {
 	recent := []time.Time{}
-	for _, at := range c.at.coreState().Resyncs {
+	for _, at := range c.checkpoint.coreState().Resyncs {
 		if now.Sub(at) < resyncWindow {
 			recent = append(recent, at)
 		}

@@ -18,9 +18,9 @@ func TestRotatedSecretRecreatesConnector(t *testing.T) {
 		var secret atomic.Value
 		var created atomic.Int32
 		secret.Store("first")
-		b, lim := &buggy{}, limits.Default()
+		b, lim := &panicInjector{}, limits.Default()
 		m := NewSources(Options{
-			Declared: func(string) ([]resource.Resource, uint64, <-chan struct{}) {
+			Resources: func(string) ([]resource.Resource, uint64, <-chan struct{}) {
 				spec := json.RawMessage(`{"topic":"shop","postgres":{"url":{"secret":"db"},"outbox":"outbox"}}`)
 				return []resource.Resource{{Kind: resource.KindSource, Name: "shop", ID: "shop_1", Shard: 1,
 					Versions: []resource.Version{{Change: 1, Spec: spec}}}}, 1, nil

@@ -18,21 +18,21 @@ type Store interface {
 	Refresh(ctx context.Context) error
 	Pause(ctx context.Context, kind, name string, on bool) error
 	Resource(kind, name string) (resource.Resource, bool)
-	Declared(kind string) (all []resource.Resource, change uint64, changed <-chan struct{})
+	Resources(kind string) (all []resource.Resource, change uint64, changed <-chan struct{})
 }
 
 // Server implements the Sources gRPC service. A node handles the shards that it leads and forwards the request to the
 // other nodes for the rest.
 type Server struct {
 	gestav1.UnimplementedSourcesServer
-	local  *Sources
-	store  Store
-	others peer.Broadcaster
+	local     *Sources
+	store     Store
+	callPeers peer.Broadcaster
 }
 
 // NewServer returns a Server.
-func NewServer(here *Sources, s Store, others peer.Broadcaster) *Server {
-	return &Server{local: here, store: s, others: others}
+func NewServer(sources *Sources, s Store, others peer.Broadcaster) *Server {
+	return &Server{local: sources, store: s, callPeers: others}
 }
 
 // methodList is the peer method that returns the status of the named source, or of all, on the receiving node.
@@ -55,8 +55,8 @@ var (
 	commandRemove     = command{peer.NewMethod[peer.Raw, int]("sources/remove"), (*Sources).Remove}
 )
 
-func resumeWith(how string) func(*Sources, context.Context, string) (int, error) {
-	return func(s *Sources, ctx context.Context, name string) (int, error) { return s.Resume(ctx, name, how) }
+func resumeWith(mode string) func(*Sources, context.Context, string) (int, error) {
+	return func(s *Sources, ctx context.Context, name string) (int, error) { return s.Resume(ctx, name, mode) }
 }
 
 // A request waits this long for sources to be started or replaced. A status request waits only briefly, because it is
@@ -98,7 +98,7 @@ func (s *Server) ServePeers(mux *peer.Mux) {
 func (s *Server) broadcast(ctx context.Context, c command, name string) error {
 	parts, err := s.runLocal(ctx, c, name)
 	var unreachable error
-	for _, a := range c.method.Broadcast(ctx, s.others, peer.Raw(name)) {
+	for _, a := range c.method.Broadcast(ctx, s.callPeers, peer.Raw(name)) {
 		switch errs.CodeOf(a.Err) {
 		case errs.Unavailable, errs.UnknownOutcome:
 			unreachable = cmp.Or(unreachable, a.Err)
@@ -124,25 +124,25 @@ func (s *Server) workerCount(name string) int { return len(s.shards(name)) }
 
 // shards returns the shards on which a source runs.
 func (s *Server) shards(name string) []uint32 {
-	r, declared := find(s.store, name)
+	r, declared := findSourceResource(s.store, name)
 	if !declared {
 		return nil
 	}
 	if spec, _, err := sourceOf(&r); r.Shard == 0 && err == nil {
-		return s.local.o.Topics.Shards(spec.Single())
+		return s.local.opts.Topics.Shards(spec.SingleTopic())
 	}
 	return []uint32{r.Shard}
 }
 
 // checkExists returns a not_found error if the source does not exist.
 func (s *Server) checkExists(ctx context.Context, name string) error {
-	if _, declared := find(s.store, name); declared || name == "" {
+	if _, declared := findSourceResource(s.store, name); declared || name == "" {
 		return nil
 	}
 	if err := s.store.Refresh(ctx); err != nil {
 		return err
 	}
-	if _, declared := find(s.store, name); !declared {
+	if _, declared := findSourceResource(s.store, name); !declared {
 		return errs.New(errs.NotFound, "source %.80q not found; see `gesta get source`", name).With("field", "name")
 	}
 	return nil
@@ -154,7 +154,7 @@ func (s *Server) ListSources(ctx context.Context, q *gestav1.ListSourcesRequest)
 		return nil, err
 	}
 	list := s.localStatus(ctx, q.GetName())
-	for _, other := range methodList.Collect(ctx, s.others, peer.Raw(q.GetName())) {
+	for _, other := range methodList.Collect(ctx, s.callPeers, peer.Raw(q.GetName())) {
 		list.Sources = append(list.Sources, other.GetSources()...)
 	}
 	s.addMissing(q.GetName(), list)
@@ -171,7 +171,7 @@ func (s *Server) addMissing(name string, list *gestav1.ListSourcesResponse) {
 	for _, one := range list.GetSources() {
 		there[one.GetSource()] = append(there[one.GetSource()], one.GetShard())
 	}
-	declared := declaredSources(s.store)
+	declared := sourceResources(s.store)
 	for i := range declared {
 		r := &declared[i]
 		if name != "" && name != r.Name {
@@ -192,19 +192,19 @@ func (s *Server) addMissing(name string, list *gestav1.ListSourcesResponse) {
 
 // PauseSource stores the paused state in the source's resource and returns once the source has stopped.
 func (s *Server) PauseSource(ctx context.Context, q *gestav1.PauseSourceRequest) (*gestav1.PauseSourceResponse, error) {
-	answer := &gestav1.PauseSourceResponse{}
+	resp := &gestav1.PauseSourceResponse{}
 	if err := s.checkExists(ctx, q.GetName()); err != nil {
-		return answer, err
+		return resp, err
 	}
 	if q.GetDrain() {
 		if err := requireName(q.GetName()); err != nil {
-			return answer, err
+			return resp, err
 		}
 		if err := s.Drain(ctx, q.GetName()); err != nil {
-			return answer, err
+			return resp, err
 		}
 	}
-	return answer, s.pauseAndWait(ctx, q.GetName())
+	return resp, s.pauseAndWait(ctx, q.GetName())
 }
 
 // Drain waits until a source has committed every change that was made upstream before the call. It does not pause it.
@@ -225,7 +225,7 @@ func (s *Server) pauseAndWait(ctx context.Context, name string) error {
 
 // pause sets the paused state of a source, or of all sources if name is empty.
 func (s *Server) pause(ctx context.Context, name string, on bool) error {
-	for _, r := range declaredSources(s.store) {
+	for _, r := range sourceResources(s.store) {
 		if name != "" && r.Name != name || r.Paused == on {
 			continue
 		}
@@ -245,30 +245,30 @@ func requireName(name string) error {
 
 // ResumeSource resumes a source. Any acceptance or confirmation is committed before the source restarts.
 func (s *Server) ResumeSource(ctx context.Context, q *gestav1.ResumeSourceRequest) (*gestav1.ResumeSourceResponse, error) {
-	answer := &gestav1.ResumeSourceResponse{}
+	resp := &gestav1.ResumeSourceResponse{}
 	if err := s.checkExists(ctx, q.GetName()); err != nil {
-		return answer, err
+		return resp, err
 	}
 	if q.GetConfirmExclusions() {
 		if err := s.confirmExclusions(ctx, q.GetName()); err != nil {
-			return answer, err
+			return resp, err
 		}
 	}
 	if q.GetAcceptHistory() {
 		if err := requireName(q.GetName()); err != nil {
-			return answer, err
+			return resp, err
 		}
 		if err := s.broadcast(ctx, commandAccept, q.GetName()); err != nil {
-			return answer, err
+			return resp, err
 		}
 	}
 	if err := s.pause(ctx, q.GetName(), false); err != nil {
-		return answer, err
+		return resp, err
 	}
 	if err := s.broadcast(ctx, commandRetry, q.GetName()); errs.CodeOf(err) != errs.NoLeader && errs.CodeOf(err) != errs.Unavailable {
-		return answer, err
+		return resp, err
 	}
-	return answer, nil // an unreachable node retries on its own
+	return resp, nil // an unreachable node retries on its own
 }
 
 // confirmExclusions records in a source's checkpoint that the operator has confirmed exclude_columns.
@@ -276,7 +276,7 @@ func (s *Server) confirmExclusions(ctx context.Context, name string) error {
 	if err := requireName(name); err != nil {
 		return err
 	}
-	r, _ := find(s.store, name)
+	r, _ := findSourceResource(s.store, name)
 	if spec, _, err := sourceOf(&r); err != nil || spec.Postgres == nil && spec.MySQL == nil {
 		return errs.New(errs.Invalid, "%s is not a PostgreSQL or MySQL source, so it has no exclude_columns to confirm",
 			name).With("field", "confirm_exclusions")
@@ -286,23 +286,23 @@ func (s *Server) confirmExclusions(ctx context.Context, name string) error {
 
 // ResyncSource requests a new snapshot. A paused source takes it when it is resumed.
 func (s *Server) ResyncSource(ctx context.Context, q *gestav1.ResyncSourceRequest) (*gestav1.ResyncSourceResponse, error) {
-	answer := &gestav1.ResyncSourceResponse{}
+	resp := &gestav1.ResyncSourceResponse{}
 	if err := cmp.Or(requireName(q.GetName()), s.checkExists(ctx, q.GetName())); err != nil {
-		return answer, err
+		return resp, err
 	}
-	r, _ := find(s.store, q.GetName())
+	r, _ := findSourceResource(s.store, q.GetName())
 	if r.Kind == resource.KindTopic {
-		return answer, errs.New(errs.Invalid, "cannot resync topic %s: records deleted from Kafka cannot be read again; continue with the remaining records using `gesta sources resume %[1]s --accept-history`", q.GetName()).With("field", "name")
+		return resp, errs.New(errs.Invalid, "cannot resync topic %s: records deleted from Kafka cannot be read again; continue with the remaining records using `gesta sources resume %[1]s --accept-history`", q.GetName()).With("field", "name")
 	}
-	if spec, err := r.Source(); err == nil && spec.Outbox() {
-		return answer, errs.New(errs.Invalid, "cannot resync an outbox: its earlier rows have been deleted; "+
+	if spec, err := r.Source(); err == nil && spec.IsOutbox() {
+		return resp, errs.New(errs.Invalid, "cannot resync an outbox: its earlier rows have been deleted; "+
 			"continue with new rows using `gesta sources resume %s --accept-history`", q.GetName()).With("field", "name")
 	}
 	if spec, err := r.Source(); err == nil && spec.Kafka != nil {
-		return answer, errs.New(errs.Invalid, "cannot resync a Kafka source; continue with the remaining records using "+
+		return resp, errs.New(errs.Invalid, "cannot resync a Kafka source; continue with the remaining records using "+
 			"`gesta sources resume %s --accept-history`, or read from the start with a new source and topic", q.GetName()).With("field", "name")
 	}
-	return answer, s.broadcast(ctx, commandResync, q.GetName())
+	return resp, s.broadcast(ctx, commandResync, q.GetName())
 }
 
 // Remove stops a source that is being deleted and drops the objects that it created upstream. It is idempotent.

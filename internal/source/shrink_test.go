@@ -13,7 +13,7 @@ func TestOversizedEventIsShrunkBeforeItIsRefused(t *testing.T) {
 			Shrink: func(data []byte) []byte { return data[:len(data)/2] }}
 	}
 	w := &Write{Patch: []byte("{}"), Events: []Event{sized("small", 100), sized("large", lim.EventBytes+2), sized("huge", 3*lim.EventBytes)}}
-	c, err := newBuilder("k", "shop", "shop", &lim, "me").build(w)
+	c, err := newCommitBuilder("k", "shop", "shop", &lim, "me").build(w)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -22,7 +22,7 @@ func TestOversizedEventIsShrunkBeforeItIsRefused(t *testing.T) {
 			t.Errorf("event %d has type %s and %d bytes, want a payload of %d bytes", i, e.Type, len(e.Bytes), want)
 		}
 	}
-	if e := c.Streams[3].Events[0]; string(e.Type) != Refused {
+	if e := c.Streams[3].Events[0]; string(e.Type) != TypeRefused {
 		t.Errorf("the huge event has type %s", e.Type)
 	}
 }

@@ -19,27 +19,27 @@ var (
 	seed  = flag.Uint64("seed", 0, "run only the simulation with this seed, and log every step")
 )
 
-// world simulates an upstream system, a shard's log and the workers of successive leaders. A replaced leader may not
+// simulation simulates an upstream system, a shard's log and the workers of successive leaders. A replaced leader may not
 // know yet that it was replaced. The seed determines the order of all events: connections break, responses are lost,
 // commits fail or have an unknown outcome, the upstream system discards unconfirmed changes, and operators resume and
 // resync.
-type world struct {
-	t   *testing.T
-	r   *rand.Rand
-	now time.Time
-	set Settings
+type simulation struct {
+	t        *testing.T
+	r        *rand.Rand
+	now      time.Time
+	settings Settings
 
-	happened  int // number of upstream transactions, which are numbered from 1
-	forgotten int // transactions up to this one are no longer available
-	lossy     bool
-	calm      bool
+	upstreamTxns   int // number of upstream transactions, which are numbered from 1
+	purgedUpTo     int // transactions up to this one are no longer available
+	lossy          bool
+	faultsDisabled bool
 
-	at       document // the checkpoint in the log
-	revision uint64
-	changes  int
-	events   []loggedEvent
-	limbo    []*Write // writes of replaced leaders; the next leader decides whether they are committed
-	workers  []*simWorker
+	checkpoint document // the checkpoint in the log
+	revision   uint64
+	changes    int
+	events     []loggedEvent
+	inDoubt    []*Write // writes of replaced leaders; the next leader decides whether they are committed
+	workers    []*simWorker
 }
 
 // loggedEvent is an event in the log. It represents transaction n, or a snapshot of all transactions up to n.
@@ -50,68 +50,68 @@ type loggedEvent struct {
 
 // simWorker is a simulated worker with its operations in flight.
 type simWorker struct {
-	w       *world
-	core    *Core
-	ops     []func() // pending responses
-	writes  []*Write // submitted writes without a result, in order
-	wake    time.Time
-	take    bool
-	over    bool // a newer leader exists
-	feed    bool
-	next    int // the next transaction that the feed returns
-	number  uint64
-	places  map[uint64]int // the last transaction of each batch
-	reading bool
+	w             *simulation
+	core          *Core
+	ops           []func() // pending responses
+	writes        []*Write // submitted writes without a result, in order
+	wake          time.Time
+	acceptBatches bool
+	deposed       bool // a newer leader exists
+	feed          bool
+	next          int // the next transaction that the feed returns
+	number        uint64
+	batchEnds     map[uint64]int // the last transaction of each batch
+	reading       bool
 }
 
-func newWorld(t *testing.T, seed uint64) *world {
-	w := &world{t: t, r: rand.New(rand.NewPCG(seed, 1)), now: time.Unix(1_700_000_000, 0), at: document{}}
+func newSimulation(t *testing.T, seed uint64) *simulation {
+	w := &simulation{t: t, r: rand.New(rand.NewPCG(seed, 1)), now: time.Unix(1_700_000_000, 0), checkpoint: document{}}
 	w.lossy = w.r.IntN(3) == 0
-	w.set.Resync = w.lossy && w.r.IntN(2) == 0
+	w.settings.Resync = w.lossy && w.r.IntN(2) == 0
 	w.lead()
 	return w
 }
 
-func (w *world) logf(format string, args ...any) {
+func (w *simulation) logf(format string, args ...any) {
 	if *seed != 0 {
 		w.t.Logf(format, args...)
 	}
 }
 
 // lead elects a new leader. The previous leader's pending writes move to limbo.
-func (w *world) lead() {
+func (w *simulation) lead() {
 	if n := len(w.workers); n > 0 {
 		old := w.workers[n-1]
-		old.over = true
-		w.limbo = append(w.limbo, old.writes...)
+		old.deposed = true
+		w.inDoubt = append(w.inDoubt, old.writes...)
 		for _, one := range old.writes {
-			old.answer(one, errs.New(errs.UnknownOutcome, "the leader was replaced"))
+			old.respond(one, errs.New(errs.UnknownOutcome, "the leader was replaced"))
 		}
 		old.writes = nil
 		w.workers = w.workers[n-1:]
 	}
-	s := &simWorker{w: w, places: map[uint64]int{}}
-	s.core = NewCore(w.set, fmt.Sprint("worker", w.r.Uint32()))
+	s := &simWorker{w: w, batchEnds: map[uint64]int{}}
+	s.core = NewCore(w.settings, fmt.Sprint("worker", w.r.Uint32()))
 	w.workers = append(w.workers, s)
 	w.logf("a new leader")
 }
 
-func (s *simWorker) answer(one *Write, err error) {
-	s.ops = append(s.ops, func() { s.core.Wrote(s.w.now, one, err) })
+func (s *simWorker) respond(one *Write, err error) {
+	s.ops = append(s.ops, func() { s.core.WriteDone(s.w.now, one, err) })
 }
 
-// settle resolves the writes in limbo. A leader has all committed entries before it serves reads.
-func (w *world) settle() {
-	for _, one := range w.limbo {
+// resolveInDoubt resolves the writes in limbo. A leader has all committed entries before it serves reads.
+func (w *simulation) resolveInDoubt() {
+	for _, one := range w.inDoubt {
 		if w.r.IntN(2) == 0 || w.tryCommit(one) != nil {
 			break
 		}
 	}
-	w.limbo = nil
+	w.inDoubt = nil
 }
 
 // tryCommit appends a write to the log or returns the reason why it is rejected.
-func (w *world) tryCommit(one *Write) error {
+func (w *simulation) tryCommit(one *Write) error {
 	if one.Expect != w.revision {
 		return errs.New(errs.Conflict, "the cursor has moved").With("topic", event.Cursors)
 	}
@@ -119,17 +119,17 @@ func (w *world) tryCommit(one *Write) error {
 		switch e := &one.Events[i]; {
 		case e.Revision > 0:
 			return errs.New(errs.Conflict, "the stream has newer events").With("topic", e.Topic).With("key", e.Key)
-		case e.ID != "" && !one.Renamed:
+		case e.ID != "" && !one.RegenerateIDs:
 			return errs.New(errs.Invalid, "the id was used for something else")
 		}
 	}
-	if err := w.at.apply(one.Patch); err != nil {
+	if err := w.checkpoint.apply(one.Patch); err != nil {
 		w.t.Fatal(err)
 	}
 	w.revision++
 	if w.changes++; one.Full != nil {
-		if w.changes = 0; string(one.Full) != string(w.at.encode()) {
-			w.t.Fatalf("the full checkpoint is %s, but the patches add up to %s", one.Full, w.at.encode())
+		if w.changes = 0; string(one.Full) != string(w.checkpoint.encode()) {
+			w.t.Fatalf("the full checkpoint is %s, but the patches add up to %s", one.Full, w.checkpoint.encode())
 		}
 	}
 	for i := range one.Events {
@@ -145,7 +145,7 @@ func (w *world) tryCommit(one *Write) error {
 
 // append checks that each transaction arrives once and in order. A snapshot may repeat earlier transactions but must
 // not skip any.
-func (w *world) append(f loggedEvent) {
+func (w *simulation) append(f loggedEvent) {
 	last := 0
 	if n := len(w.events); n > 0 {
 		last = w.events[n-1].n
@@ -156,12 +156,12 @@ func (w *world) append(f loggedEvent) {
 	w.events = append(w.events, f)
 }
 
-func (w *world) place() (at int, resume string) {
+func (w *simulation) storedPosition() (at int, resume string) {
 	var c struct {
 		At     int
 		Resume string
 	}
-	if err := json.Unmarshal(w.at.encode(), &c); err != nil {
+	if err := json.Unmarshal(w.checkpoint.encode(), &c); err != nil {
 		w.t.Fatal(err)
 	}
 	return c.At, c.Resume
@@ -170,7 +170,7 @@ func (w *world) place() (at int, resume string) {
 // step performs the core's next actions.
 func (s *simWorker) step() {
 	do, w := s.core.Next(s.w.now), s.w
-	s.take, s.wake = do.Take, do.Wake
+	s.acceptBatches, s.wake = do.AcceptBatches, do.Wake
 	if do.Load {
 		s.ops = append(s.ops, s.load)
 	}
@@ -182,32 +182,32 @@ func (s *simWorker) step() {
 		s.ops = append(s.ops, s.core.Closed)
 	}
 	for _, one := range do.Write {
-		if s.over {
-			s.answer(one, errs.New(errs.NoLeader, "another leads"))
+		if s.deposed {
+			s.respond(one, errs.New(errs.NoLeader, "another leads"))
 		} else {
 			s.writes = append(s.writes, one)
 		}
 	}
 	if do.Confirm > 0 {
-		upTo := s.places[do.Confirm]
-		if at, _ := w.place(); upTo > at {
+		upTo := s.batchEnds[do.Confirm]
+		if at, _ := w.storedPosition(); upTo > at {
 			w.t.Fatalf("transaction %d was confirmed, but the log is at %d", upTo, at)
 		}
-		w.forgotten = max(w.forgotten, upTo)
+		w.purgedUpTo = max(w.purgedUpTo, upTo)
 	}
 }
 
 func (s *simWorker) load() {
 	w := s.w
-	if s.over || !w.calm && w.r.IntN(5) == 0 {
+	if s.deposed || !w.faultsDisabled && w.r.IntN(5) == 0 {
 		s.core.Loaded(w.now, storedCheckpoint{}, errs.New(errs.NoLeader, "no leader"))
 		return
 	}
-	w.settle()
-	s.core.Loaded(w.now, storedCheckpoint{at: w.at.clone(), revision: w.revision, changes: w.changes}, nil)
+	w.resolveInDoubt()
+	s.core.Loaded(w.now, storedCheckpoint{at: w.checkpoint.clone(), revision: w.revision, changes: w.changes}, nil)
 }
 
-func (s *simWorker) open(at Cursor) {
+func (s *simWorker) open(at Checkpoint) {
 	w := s.w
 	var c struct {
 		At     int
@@ -217,18 +217,18 @@ func (s *simWorker) open(at Cursor) {
 		w.t.Fatal(err)
 	}
 	switch {
-	case !w.calm && w.r.IntN(4) == 0:
+	case !w.faultsDisabled && w.r.IntN(4) == 0:
 		s.core.Opened(w.now, fmt.Errorf("no answer"))
 		return
-	case c.Resume == "" && c.At < w.forgotten:
-		if !w.lossy && !s.over {
-			w.t.Fatalf("a feed starts at %d, but transactions up to %d were confirmed", c.At, w.forgotten)
+	case c.Resume == "" && c.At < w.purgedUpTo:
+		if !w.lossy && !s.deposed {
+			w.t.Fatalf("a feed starts at %d, but transactions up to %d were confirmed", c.At, w.purgedUpTo)
 		}
-		s.core.Opened(w.now, &Gap{Message: "they are gone", Rereadable: true})
+		s.core.Opened(w.now, &GapError{Message: "they are gone", Resyncable: true})
 		return
 	}
 	s.feed, s.next, s.number, s.reading = true, c.At+1, 0, c.Resume != ""
-	clear(s.places)
+	clear(s.batchEnds)
 	s.core.Opened(w.now, nil)
 	w.logf("a feed begins at %s", at)
 }
@@ -238,10 +238,10 @@ func (s *simWorker) deliver() {
 	w, b := s.w, Batch{}
 	switch {
 	case s.reading:
-		s.reading, s.next = false, w.happened+1
-		b.Events = []Event{{Topic: "t", Key: fmt.Sprint(w.happened), Type: "read"}}
-		b.Patch = fmt.Appendf(nil, `{"at":%d,"resume":null}`, w.happened)
-	case s.next <= w.happened:
+		s.reading, s.next = false, w.upstreamTxns+1
+		b.Events = []Event{{Topic: "t", Key: fmt.Sprint(w.upstreamTxns), Type: "read"}}
+		b.Patch = fmt.Appendf(nil, `{"at":%d,"resume":null}`, w.upstreamTxns)
+	case s.next <= w.upstreamTxns:
 		e := Event{Topic: "t", Key: fmt.Sprint(s.next), Type: "changed"}
 		if w.r.IntN(20) == 0 {
 			e.ID = "used"
@@ -253,11 +253,11 @@ func (s *simWorker) deliver() {
 		b.Patch = fmt.Appendf(nil, `{"at":%d,"part":{"of":%d}}`, s.next, s.next%3)
 		s.next++
 	default: // the upstream position advances without events
-		b.Patch, b.Due = fmt.Appendf(nil, `{"idle":%d}`, w.r.IntN(100)), w.r.IntN(2) == 0
+		b.Patch, b.ForceCheckpoint = fmt.Appendf(nil, `{"idle":%d}`, w.r.IntN(100)), w.r.IntN(2) == 0
 	}
 	s.number++
 	b.Number = s.number
-	s.places[b.Number] = s.next - 1
+	s.batchEnds[b.Number] = s.next - 1
 	s.core.Received(w.now, b)
 }
 
@@ -267,18 +267,18 @@ func (s *simWorker) write() {
 	w, one := s.w, s.writes[0]
 	s.writes = s.writes[1:]
 	switch chance := w.r.IntN(12); {
-	case !w.calm && chance == 0:
-		s.answer(one, errs.New(errs.Busy, "the queue is full"))
-	case !w.calm && chance == 1:
+	case !w.faultsDisabled && chance == 0:
+		s.respond(one, errs.New(errs.Busy, "the queue is full"))
+	case !w.faultsDisabled && chance == 1:
 		_ = w.tryCommit(one)
-		s.answer(one, errs.New(errs.UnknownOutcome, "the answer is lost"))
+		s.respond(one, errs.New(errs.UnknownOutcome, "the answer is lost"))
 	default:
-		s.answer(one, w.tryCommit(one))
+		s.respond(one, w.tryCommit(one))
 	}
 }
 
-// act performs one randomly chosen action.
-func (w *world) act() {
+// step performs one randomly chosen action.
+func (w *simulation) step() {
 	s := w.workers[w.r.IntN(len(w.workers))]
 	switch chance := w.r.IntN(100); {
 	case chance < 30 && len(s.ops) > 0:
@@ -288,47 +288,47 @@ func (w *world) act() {
 		op()
 	case chance < 55 && len(s.writes) > 0:
 		s.write()
-	case chance < 75 && s.feed && s.take:
+	case chance < 75 && s.feed && s.acceptBatches:
 		s.deliver()
 	case chance < 80:
 		w.now = w.now.Add(time.Duration(w.r.IntN(5000)) * time.Millisecond)
-	case w.calm:
+	case w.faultsDisabled:
 	case chance < 88:
-		w.happened++
+		w.upstreamTxns++
 	case chance < 90 && s.feed:
 		s.core.FeedFailed(w.now, fmt.Errorf("the connection broke"))
 	case chance < 91:
 		w.lead()
 	case chance < 92 && w.lossy:
-		w.forgotten = min(w.forgotten+w.r.IntN(3), w.happened)
-	case chance < 93 && w.lossy && !s.over:
+		w.purgedUpTo = min(w.purgedUpTo+w.r.IntN(3), w.upstreamTxns)
+	case chance < 93 && w.lossy && !s.deposed:
 		s.core.Resume(Resync)
 	}
 	s.step()
 }
 
 // run continues until everything is committed and confirmed.
-func (w *world) run() {
+func (w *simulation) run() {
 	for range 300 + w.r.IntN(700) {
-		w.act()
+		w.step()
 	}
-	w.calm = true
+	w.faultsDisabled = true
 	last := func() *simWorker { return w.workers[len(w.workers)-1] }
 	for range 100_000 {
-		at, resume := w.place()
-		if at == w.happened && resume == "" && w.forgotten == w.happened {
+		at, resume := w.storedPosition()
+		if at == w.upstreamTxns && resume == "" && w.purgedUpTo == w.upstreamTxns {
 			return
 		}
-		if w.lossy && !w.set.Resync && w.r.IntN(2000) == 0 { // an operator intervenes
+		if w.lossy && !w.settings.Resync && w.r.IntN(2000) == 0 { // an operator intervenes
 			last().core.Resume(Resync)
 		}
-		if w.set.Resync && last().core.status().resyncs >= maxResyncs {
+		if w.settings.Resync && last().core.status().resyncs >= maxResyncs {
 			w.now = w.now.Add(resyncWindow)
 		}
-		w.act()
+		w.step()
 	}
 	s := last()
-	w.t.Fatalf("no progress: the log is at %s with %d upstream transactions: %+v, feed %t", w.at.encode(), w.happened, s.core.status(), s.feed)
+	w.t.Fatalf("no progress: the log is at %s with %d upstream transactions: %+v, feed %t", w.checkpoint.encode(), w.upstreamTxns, s.core.status(), s.feed)
 }
 
 // TestSimulation runs the core against random faults. Every transaction must reach the log once and in order, and nothing
@@ -339,6 +339,6 @@ func TestSimulation(t *testing.T) {
 		first, count = *seed, 1
 	}
 	for i := range uint64(count) {
-		t.Run(fmt.Sprint(first+i), func(t *testing.T) { newWorld(t, first+i).run() })
+		t.Run(fmt.Sprint(first+i), func(t *testing.T) { newSimulation(t, first+i).run() })
 	}
 }

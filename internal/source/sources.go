@@ -22,11 +22,11 @@ import (
 
 // Options holds the dependencies of Sources.
 type Options struct {
-	// Declared lists the resources of a kind. The channel is closed when any resource changes.
-	Declared func(kind string) (all []resource.Resource, change uint64, changed <-chan struct{})
-	// Leads reports whether this node leads a shard, in which case Lead is running or about to be called for it. It may
+	// Resources lists the resources of a kind. The channel is closed when any resource changes.
+	Resources func(kind string) (all []resource.Resource, change uint64, changed <-chan struct{})
+	// IsLeader reports whether this node leads a shard, in which case Lead is running or about to be called for it. It may
 	// be nil.
-	Leads func(shard uint32) bool
+	IsLeader func(shard uint32) bool
 	// Factories holds the available connectors, keyed by the source type used in a definition.
 	Factories map[string]Factory
 	// Secrets detects rotated secrets. It may be nil.
@@ -49,8 +49,8 @@ type Options struct {
 	Encode func(topic, typ string, version uint32, contentType string, data []byte) (string, []byte)
 	// JSON is passed on as Environment.JSON.
 	JSON func(*eventwire.View) []byte
-	// Reading returns the migrations for the current resource version. If it is nil, events are read as stored.
-	Reading func() event.Reading
+	// SchemaView returns the migrations for the current resource version. If it is nil, events are read as stored.
+	SchemaView func() event.SchemaView
 }
 
 // Topics maps topics to shards.
@@ -66,8 +66,8 @@ type Topics interface {
 
 // Sources runs the sources of the shards that this node leads.
 type Sources struct {
-	o   Options
-	all supervisor.Group[sourceKey, source, *running]
+	opts Options
+	all  supervisor.Group[sourceKey, source, *sourceRunner]
 }
 
 // sourceKey identifies a source on one shard.
@@ -78,66 +78,66 @@ type sourceKey struct {
 
 // source is the parsed definition of a source.
 type source struct {
-	name, id string
-	change   uint64 // the resource version of the definition
-	paused   bool
-	from     string // see Environment.From
-	scopes   []resource.Scope
-	spread   bool // the topic may span several shards, with a worker on each
-	spec     *resource.Source
-	backing  *resource.KafkaTopic // set only for the implicit source of a Kafka-backed topic
-	// reading migrates the input events of a derived topic. mark is a fingerprint of the migrations of the input
+	name, id   string
+	version    uint64 // the resource version of the definition
+	paused     bool
+	from       string // see Environment.From
+	scopes     []resource.Scope
+	multiShard bool // the topic may span several shards, with a worker on each
+	spec       *resource.Source
+	backing    *resource.KafkaTopic // set only for the implicit source of a Kafka-backed topic
+	// schemaView migrates the input events of a derived topic. mark is a fingerprint of the migrations of the input
 	// topics.
-	reading     event.Reading
+	schemaView  event.SchemaView
 	fingerprint uint64
 	// secrets names the secrets that the connector reads when it is created. secretVersion is their version.
 	secrets       []string
 	secretVersion uint64
 }
 
-// running is a source on one shard of this node, for one version of its definition and one pause state. Its fields are
+// sourceRunner is a source on one shard of this node, for one version of its definition and one pause state. Its fields are
 // immutable.
-type running struct {
+type sourceRunner struct {
 	*supervisor.Task[worker]
 	def   source
 	shard uint32
 	log   Log
 }
 
-func (r *running) key() sourceKey { return sourceKey{r.def.id, r.shard} }
+func (r *sourceRunner) key() sourceKey { return sourceKey{r.def.id, r.shard} }
 
 // matches reports whether the source can continue to run under the definition s.
-func (r *running) matches(s source) bool {
-	return s.change == r.def.change && s.fingerprint == r.def.fingerprint && s.paused == r.def.paused && s.name == r.def.name &&
+func (r *sourceRunner) matches(s source) bool {
+	return s.version == r.def.version && s.fingerprint == r.def.fingerprint && s.paused == r.def.paused && s.name == r.def.name &&
 		s.secretVersion == r.def.secretVersion
 }
 
 // NewSources returns a Sources. No source runs until Lead is called.
-func NewSources(o Options) *Sources { return &Sources{o: o} }
+func NewSources(o Options) *Sources { return &Sources{opts: o} }
 
 // Lead runs the sources of a shard on its leader until ctx is done. A source whose definition or secrets have changed is
 // replaced, and resumes from its checkpoint.
 func (m *Sources) Lead(ctx context.Context, shard uint32, log Log) {
-	m.all.Run(ctx, supervisor.Loop[sourceKey, source, *running]{
+	m.all.Run(ctx, supervisor.Loop[sourceKey, source, *sourceRunner]{
 		Plan: func() supervisor.Plan[sourceKey, source] {
 			declared, change, changed, reading := m.currentResources()
 			plan := supervisor.Plan[sourceKey, source]{Want: m.sources(declared, reading, shard), Version: change, Resources: changed}
 			watched := slices.DeleteFunc(slices.Collect(maps.Values(plan.Want)), func(s source) bool { return s.secrets == nil })
 			if len(watched) > 0 {
 				plan.Outdated = func() bool {
-					return slices.ContainsFunc(watched, func(s source) bool { return m.o.Secrets.Version(s.secrets) != s.secretVersion })
+					return slices.ContainsFunc(watched, func(s source) bool { return m.opts.Secrets.Version(s.secrets) != s.secretVersion })
 				}
 			}
 			return plan
 		},
-		Keep: (*running).matches,
-		New:  func(_ sourceKey, s source, _ *running) *running { return m.newRunning(s, shard, log) },
+		Keep: (*sourceRunner).matches,
+		New:  func(_ sourceKey, s source, _ *sourceRunner) *sourceRunner { return m.newRunner(s, shard, log) },
 	})
 }
 
-// Taken waits until the sources running on this node match the current resource version.
-func (m *Sources) Taken(ctx context.Context) {
-	_, change, _ := m.o.Declared("")
+// WaitApplied waits until the sources running on this node match the current resource version.
+func (m *Sources) WaitApplied(ctx context.Context) {
+	_, change, _ := m.opts.Resources("")
 	m.all.Sync(ctx, change)
 }
 
@@ -147,23 +147,23 @@ func (m *Sources) Taken(ctx context.Context) {
 func (m *Sources) waitStarted(ctx context.Context, name string, shards []uint32, timeout time.Duration) {
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
-	_, change, _ := m.o.Declared("")
+	_, change, _ := m.opts.Resources("")
 	m.all.SyncUntil(ctx, change, func() bool {
 		started := m.local(name)
-		return m.o.Leads == nil || !slices.ContainsFunc(shards, func(shard uint32) bool {
-			return m.o.Leads(shard) && !slices.ContainsFunc(started, func(r *running) bool { return r.shard == shard })
+		return m.opts.IsLeader == nil || !slices.ContainsFunc(shards, func(shard uint32) bool {
+			return m.opts.IsLeader(shard) && !slices.ContainsFunc(started, func(r *sourceRunner) bool { return r.shard == shard })
 		})
 	})
 }
 
 // currentResources returns the resources and the migrations, both at the same resource version.
-func (m *Sources) currentResources() (all []resource.Resource, change uint64, changed <-chan struct{}, by event.Reading) {
+func (m *Sources) currentResources() (all []resource.Resource, change uint64, changed <-chan struct{}, by event.SchemaView) {
 	for {
-		all, change, changed := m.o.Declared("")
-		if m.o.Reading == nil {
+		all, change, changed := m.opts.Resources("")
+		if m.opts.SchemaView == nil {
 			return all, change, changed, nil
 		}
-		if by = m.o.Reading(); by.Change() == change {
+		if by = m.opts.SchemaView(); by.ResourceVersion() == change {
 			return all, change, changed, by
 		}
 	}
@@ -171,7 +171,7 @@ func (m *Sources) currentResources() (all []resource.Resource, change uint64, ch
 
 // sources parses the definitions of the sources that run on a shard. It logs and skips any that this version cannot
 // parse.
-func (m *Sources) sources(declared []resource.Resource, by event.Reading, shard uint32) map[sourceKey]source {
+func (m *Sources) sources(declared []resource.Resource, by event.SchemaView, shard uint32) map[sourceKey]source {
 	all := map[sourceKey]source{}
 	for i := range declared {
 		r := &declared[i]
@@ -180,23 +180,23 @@ func (m *Sources) sources(declared []resource.Resource, by event.Reading, shard 
 		}
 		spec, backing, err := sourceOf(r)
 		if err != nil {
-			m.o.Logger.Error("ignoring a source with an unreadable definition", "source", r.Name, "error", err)
+			m.opts.Logger.Error("ignoring a source with an unreadable definition", "source", r.Name, "error", err)
 			continue
 		}
 		if spec == nil {
 			continue
 		}
-		if r.Shard == shard || r.Shard == 0 && slices.Contains(m.o.Topics.Shards(spec.Single()), shard) {
+		if r.Shard == shard || r.Shard == 0 && slices.Contains(m.opts.Topics.Shards(spec.SingleTopic()), shard) {
 			s := source{
-				name: r.Name, id: r.ID, change: r.Version().Change, paused: r.Paused, from: r.From, scopes: r.Scopes,
-				spread: r.Shard == 0 && backing == nil, spec: spec, backing: backing,
+				name: r.Name, id: r.ID, version: r.Version().Change, paused: r.Paused, from: r.From, scopes: r.Scopes,
+				multiShard: r.Shard == 0 && backing == nil, spec: spec, backing: backing,
 			}
 			if spec.Kafka == nil { // Kafka clients read their secrets on every login
 				s.secrets = (&resource.Declaration{Body: spec}).Secrets()
-				s.secretVersion = m.o.Secrets.Version(s.secrets)
+				s.secretVersion = m.opts.Secrets.Version(s.secrets)
 			}
 			if by != nil && spec.Events != nil {
-				s.reading, s.fingerprint = by, by.Mark(spec.Events.Reads)
+				s.schemaView, s.fingerprint = by, by.Fingerprint(spec.Events.Reads)
 			}
 			all[sourceKey{r.ID, shard}] = s
 		}
@@ -204,16 +204,16 @@ func (m *Sources) sources(declared []resource.Resource, by event.Reading, shard 
 	return all
 }
 
-// newRunning returns a source that has not been started.
-func (m *Sources) newRunning(s source, shard uint32, log Log) *running {
-	logger := m.o.Logger.With("source", s.name, "shard", shard)
-	r := &running{def: s, shard: shard, log: log}
+// newRunner returns a source that has not been started.
+func (m *Sources) newRunner(s source, shard uint32, log Log) *sourceRunner {
+	logger := m.opts.Logger.With("source", s.name, "shard", shard)
+	r := &sourceRunner{def: s, shard: shard, log: log}
 	r.Task = supervisor.NewTask[worker](supervisor.Config{
-		Kind: "source", Logger: logger, Paused: s.paused, Backoff: retry.Backoff{Min: firstWait, Max: maxWait},
+		Kind: "source", Logger: logger, Paused: s.paused, Backoff: retry.Backoff{Min: initialUpstreamBackoff, Max: maxUpstreamBackoff},
 		Work: func(ctx context.Context) error { return m.runWorker(ctx, r, logger) },
 		Panicked: func(cause error) {
 			if s.backing != nil {
-				m.o.Observer(s.name).Stopped(cause)
+				m.opts.Observer(s.name).Stopped(cause)
 			}
 		},
 	})
@@ -222,14 +222,14 @@ func (m *Sources) newRunning(s source, shard uint32, log Log) *running {
 
 // runWorker creates a source's connector and runs a worker until ctx is done. It returns an error if the worker cannot
 // start.
-func (m *Sources) runWorker(ctx context.Context, r *running, logger *slog.Logger) error {
+func (m *Sources) runWorker(ctx context.Context, r *sourceRunner, logger *slog.Logger) error {
 	s, shard, log := &r.def, r.shard, r.log
 	connector, err := m.open(s, shard, log)
 	if err != nil {
 		return err
 	}
 	writerID := strings.ToLower(rand.Text()[:13])
-	set, build := settingsOf(s.spec), newBuilder(cursorKey(s.id), s.name, fallbackTopicOf(s.spec), m.o.Limits, writerID)
+	set, build := settingsOf(s.spec), newCommitBuilder(checkpointKey(s.id), s.name, fallbackTopicOf(s.spec), m.opts.Limits, writerID)
 	if s.backing != nil {
 		set.Observed = true
 		build.forBackedTopic()
@@ -241,9 +241,11 @@ func (m *Sources) runWorker(ctx context.Context, r *running, logger *slog.Logger
 	// Each Kafka offset is ingested only once, and producers may reuse an ID, so IDs are not deduplicated.
 	build.verbatim = build.verbatim || s.spec.Kafka != nil
 	w := newWorker(connector, log, NewCore(set, writerID), build, logger)
-	w.ensureTopic = func(ctx context.Context, topic string) error { return m.o.Topics.Ensure(ctx, topic, shard, !s.spread) }
+	w.ensureTopic = func(ctx context.Context, topic string) error {
+		return m.opts.Topics.Ensure(ctx, topic, shard, !s.multiShard)
+	}
 	if s.backing != nil {
-		w.observer, w.ensureTopic = m.o.Observer(s.name), func(context.Context, string) error { return nil }
+		w.observer, w.ensureTopic = m.opts.Observer(s.name), func(context.Context, string) error { return nil }
 		w.observer.Stopped(nil) // clear the error reported by an earlier worker
 	}
 	r.Set(w, nil)
@@ -253,47 +255,47 @@ func (m *Sources) runWorker(ctx context.Context, r *running, logger *slog.Logger
 
 // cluster returns the cluster ID, or "" if it is unknown.
 func (m *Sources) cluster() string {
-	if m.o.Cluster == nil {
+	if m.opts.Cluster == nil {
 		return ""
 	}
-	return m.o.Cluster()
+	return m.opts.Cluster()
 }
 
 // open creates the connector for a source.
 func (m *Sources) open(s *source, shard uint32, log Log) (Connector, error) {
-	factory := m.o.Factories[s.spec.Kind()]
+	factory := m.opts.Factories[s.spec.Kind()]
 	if s.backing != nil {
-		factory = m.o.BackedFactory
+		factory = m.opts.BackedFactory
 	}
 	if factory == nil {
 		return nil, errs.New(errs.Unsupported, "this build does not support source type %q", s.spec.Kind())
 	}
 	definitions := &definitionCache{}
 	return factory(Environment{
-		ID: s.id, Name: s.name, Shard: shard, Cluster: m.cluster(), From: s.from, Scopes: s.scopes, Limits: m.o.Limits, Validate: m.o.Validate, Encode: m.o.Encode, JSON: m.o.JSON, Reading: s.reading,
-		Has:     func(topic, key string) bool { return m.o.Topics.Has(topic, key, shard) },
-		Written: streamLister{log, s.name}, Backing: s.backing,
+		ID: s.id, Name: s.name, Shard: shard, Cluster: m.cluster(), From: s.from, Scopes: s.scopes, Limits: m.opts.Limits, Validate: m.opts.Validate, Encode: m.opts.Encode, JSON: m.opts.JSON, SchemaView: s.schemaView,
+		OwnsStream: func(topic, key string) bool { return m.opts.Topics.Has(topic, key, shard) },
+		Written:    streamLister{log, s.name}, Backing: s.backing,
 		BackedUp: func() (checkpoint, backedUp uint64, err error) {
-			heads, _, err := log.Streams([]byte(event.Cursors), []byte(cursorKey(s.id)), nil, false, 1)
-			if err != nil || len(heads) == 0 || m.o.BackedUp == nil {
+			heads, _, err := log.Streams([]byte(event.Cursors), []byte(checkpointKey(s.id)), nil, false, 1)
+			if err != nil || len(heads) == 0 || m.opts.BackedUp == nil {
 				return math.MaxUint64, 0, err
 			}
-			return heads[0].Offset, m.o.BackedUp(shard), nil
+			return heads[0].Offset, m.opts.BackedUp(shard), nil
 		},
 		Definitions: func(ctx context.Context) ([]*tabledef.Table, error) {
-			return definitions.load(ctx, log, s.spec, m.o.Topics)
+			return definitions.load(ctx, log, s.spec, m.opts.Topics)
 		},
 	}, s.spec)
 }
 
-// CursorSuffix ends the key of every source checkpoint stream. The keys of subscription checkpoints end with a number.
-const CursorSuffix = "/source"
+// CheckpointSuffix ends the key of every source checkpoint stream. The keys of subscription checkpoints end with a number.
+const CheckpointSuffix = "/source"
 
-// cursorKey returns the key of the checkpoint stream for a source ID.
-func cursorKey(id string) string { return id + CursorSuffix }
+// checkpointKey returns the key of the checkpoint stream for a source ID.
+func checkpointKey(id string) string { return id + CheckpointSuffix }
 
 func settingsOf(s *resource.Source) Settings {
-	return Settings{Resync: s.Rereads()}
+	return Settings{Resync: s.ResyncsOnGap()}
 }
 
 // fallbackTopicOf returns the topic for the placeholders of events whose own topic name is invalid.

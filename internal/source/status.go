@@ -28,23 +28,23 @@ type coreStatus struct {
 	open                bool
 	upstreamErr, logErr error // upstream error and log error
 	lastErr             error
-	lastAt              time.Time
+	lastErrAt           time.Time
 	resyncs             int // automatic resyncs in roughly the last day
 }
 
 // status returns a copy of the state that status reports need.
 func (c *Core) status() coreStatus {
-	s := coreStatus{open: c.feed == feedOpen, upstreamErr: c.upstreamErr, logErr: c.logErr, lastErr: c.lastErr, lastAt: c.lastAt}
+	s := coreStatus{open: c.feed == feedOpen, upstreamErr: c.upstreamErr, logErr: c.logErr, lastErr: c.lastErr, lastErrAt: c.lastErrAt}
 	if c.upstreamErr != nil {
-		s.resyncs = len(c.at.coreState().Resyncs)
+		s.resyncs = len(c.checkpoint.coreState().Resyncs)
 	}
 	return s
 }
 
 // stopped returns the error that requires an operator's intervention, or nil if there is none.
 func (s *coreStatus) stopped() error {
-	var gap *Gap
-	var stop *Stop
+	var gap *GapError
+	var stop *StopError
 	if errors.As(s.upstreamErr, &gap) || errors.As(s.upstreamErr, &stop) {
 		return s.upstreamErr
 	}
@@ -53,8 +53,8 @@ func (s *coreStatus) stopped() error {
 
 // state returns the source's state and, unless it is running, the reason.
 func (s *coreStatus) state(name string) (state, reason string) {
-	var gap *Gap
-	var stop *Stop
+	var gap *GapError
+	var stop *StopError
 	switch {
 	case errors.As(s.upstreamErr, &gap):
 		return Stopped, gap.Message + s.remedy(gap, name)
@@ -72,12 +72,12 @@ func (s *coreStatus) state(name string) (state, reason string) {
 
 // remedy returns the sentences to append to a gap's message that explain how to continue, or "" if the message already
 // names a command.
-func (s *coreStatus) remedy(gap *Gap, name string) string {
+func (s *coreStatus) remedy(gap *GapError, name string) string {
 	if strings.Contains(gap.Message, "gesta sources") {
 		return ""
 	}
 	text := fmt.Sprintf(". If no changes are missing, run `gesta sources resume %s --accept-history`", name)
-	if gap.Rereadable {
+	if gap.Resyncable {
 		text = fmt.Sprintf(". To take a new snapshot, run `gesta sources resync %s`.%s", name, text[1:])
 	}
 	if s.resyncs >= maxResyncs {
@@ -93,31 +93,31 @@ func (w *worker) status(name string) *gestav1.SourceStatus {
 	core := w.coreStatus
 	s := &gestav1.SourceStatus{Commits: w.stats.commits, Events: w.stats.events, Refused: w.stats.refused, LagSeconds: w.stats.lag.Seconds()}
 	if s.State, s.Reason = core.state(name); core.lastErr != nil {
-		s.LastError, s.Failed = core.lastErr.Error(), timestamppb.New(core.lastAt)
+		s.LastError, s.Failed = core.lastErr.Error(), timestamppb.New(core.lastErrAt)
 	}
 	if core.upstreamErr != nil {
 		s.LagSeconds = max(s.LagSeconds, time.Since(w.stats.newest).Seconds())
 	}
 	if w.observer != nil {
-		if why := w.observer.Trouble(); why != nil {
-			if errs.AsPanic(why) != nil {
-				s.State, s.Reason, s.LastError = Stopped, panicReason(name, why), why.Error()
+		if reason := w.observer.WriteErr(); reason != nil {
+			if errs.AsPanic(reason) != nil {
+				s.State, s.Reason, s.LastError = Stopped, panicReason(name, reason), reason.Error()
 				return s
 			}
-			s.Warnings = append(s.Warnings, "appends are blocked: "+why.Error())
+			s.Warnings = append(s.Warnings, "appends are blocked: "+reason.Error())
 		}
 	}
 	if w.open == nil {
-		if other, knows := w.connector.(Holder); knows {
-			s.HeldBytes = other.Held()
+		if other, ok := w.connector.(RetentionReporter); ok {
+			s.HeldBytes = other.RetainedBytes()
 		}
 		return s
 	}
 	f := w.open.Status()
 	s.Phase, s.RowsRead, s.RowsTotal, s.Position = f.Phase, f.Read, f.Total, f.Position
 	s.Tables = snapshotsOf(f.Tables)
-	s.LagBytes, s.HeldBytes, s.Warnings = f.LagBytes, f.Held, append(s.Warnings, f.Warnings...)
-	if core.upstreamErr == nil && w.stats.newest.Add(-w.stats.lag).Before(f.Since) {
+	s.LagBytes, s.HeldBytes, s.Warnings = f.LagBytes, f.RetainedBytes, append(s.Warnings, f.Warnings...)
+	if core.upstreamErr == nil && w.stats.newest.Add(-w.stats.lag).Before(f.CaughtUpAt) {
 		s.LagSeconds = 0
 	}
 	s.LagSeconds = max(s.LagSeconds, f.Lag.Seconds())
@@ -150,23 +150,23 @@ func (m *Sources) Status(name string) []*gestav1.SourceStatus {
 }
 
 // status returns the source's status, whether or not it has a worker.
-func (r *running) status() *gestav1.SourceStatus {
-	w, why := r.Worker()
+func (r *sourceRunner) status() *gestav1.SourceStatus {
+	w, reason := r.Worker()
 	s := &gestav1.SourceStatus{State: Starting}
 	if w != nil {
-		why = r.Guard(func() error { s = w.status(r.def.name); return nil })
+		reason = r.Guard(func() error { s = w.status(r.def.name); return nil })
 	}
 	switch {
 	case r.def.paused:
 		s.State, s.Reason = Paused, "resume it with `gesta sources resume "+r.def.name+"`; until then, "+r.def.pauseEffect()
-	case errs.AsPanic(why) != nil:
-		s.State, s.Reason, s.LastError = Stopped, panicReason(r.def.name, why), why.Error()
-	case why != nil:
-		s.State, s.Reason, s.LastError = Retrying, why.Error(), why.Error()
+	case errs.AsPanic(reason) != nil:
+		s.State, s.Reason, s.LastError = Stopped, panicReason(r.def.name, reason), reason.Error()
+	case reason != nil:
+		s.State, s.Reason, s.LastError = Retrying, reason.Error(), reason.Error()
 	}
 	if s.Refused > 0 && (r.def.spec.Postgres != nil || r.def.spec.MySQL != nil) {
 		s.Warnings = append(s.Warnings, fmt.Sprintf("%d changes could not be stored, so copies of the data may lack them; "+
-			"the events of type %s give the reasons", s.Refused, Refused))
+			"the events of type %s give the reasons", s.Refused, TypeRefused))
 	}
 	s.Source, s.Shard = r.def.name, r.shard
 	return s
@@ -187,13 +187,13 @@ func (s *source) pauseEffect() string {
 }
 
 // local returns the matching sources on this node, sorted by name and shard.
-func (m *Sources) local(name string) (all []*running) {
+func (m *Sources) local(name string) (all []*sourceRunner) {
 	for _, r := range m.all.All() {
 		if name == "" || r.def.name == name {
 			all = append(all, r)
 		}
 	}
-	slices.SortFunc(all, func(a, b *running) int {
+	slices.SortFunc(all, func(a, b *sourceRunner) int {
 		return cmp.Or(cmp.Compare(a.def.name, b.def.name), cmp.Compare(a.shard, b.shard))
 	})
 	return all

@@ -19,7 +19,7 @@ func (s statusFeed) Status() FeedStatus { return s.FeedStatus }
 func TestBacklogIsNotLag(t *testing.T) {
 	now := time.Now()
 	for since, want := range map[time.Time]float64{{}: 3600, now.Add(-time.Minute): 0, now.Add(-2 * time.Hour): 3600} {
-		w := &worker{stats: stats{newest: now, lag: time.Hour}, open: statusFeed{FeedStatus: FeedStatus{Since: since}}}
+		w := &worker{stats: stats{newest: now, lag: time.Hour}, open: statusFeed{FeedStatus: FeedStatus{CaughtUpAt: since}}}
 		if got := w.status("made").GetLagSeconds(); got != want {
 			t.Errorf("caught up at %v with a lag of %v s; want %v", since, got, want)
 		}
@@ -36,11 +36,11 @@ func TestStates(t *testing.T) {
 		{coreStatus{}, Starting, ""},
 		{coreStatus{upstreamErr: errors.New("no answer")}, Retrying, "no answer"},
 		{coreStatus{open: true, logErr: errors.New("it is full")}, Retrying, "cannot append to the log: it is full"},
-		{coreStatus{upstreamErr: &Stop{Message: "set wal_level"}}, Stopped, "set wal_level"},
-		{coreStatus{upstreamErr: &Gap{Message: "the slot is gone", Rereadable: true}}, Stopped, "gesta sources resync shop"},
-		{coreStatus{upstreamErr: &Gap{Message: "the slot is gone", Rereadable: true}, resyncs: maxResyncs}, Stopped, "3 resyncs within one day"},
-		{coreStatus{upstreamErr: &Gap{Message: "the slot is gone"}}, Stopped, "gesta sources resume shop --accept-history"},
-		{coreStatus{upstreamErr: &Gap{Message: "gone: gesta sources resume shop --accept-history"}}, Stopped, "gesta sources resume shop --accept-history"},
+		{coreStatus{upstreamErr: &StopError{Message: "set wal_level"}}, Stopped, "set wal_level"},
+		{coreStatus{upstreamErr: &GapError{Message: "the slot is gone", Resyncable: true}}, Stopped, "gesta sources resync shop"},
+		{coreStatus{upstreamErr: &GapError{Message: "the slot is gone", Resyncable: true}, resyncs: maxResyncs}, Stopped, "3 resyncs within one day"},
+		{coreStatus{upstreamErr: &GapError{Message: "the slot is gone"}}, Stopped, "gesta sources resume shop --accept-history"},
+		{coreStatus{upstreamErr: &GapError{Message: "gone: gesta sources resume shop --accept-history"}}, Stopped, "gesta sources resume shop --accept-history"},
 	} {
 		state, reason := c.is.state("shop")
 		if state != c.state || !strings.Contains(reason, c.want) || strings.Count(reason, "--accept-history") > 1 {

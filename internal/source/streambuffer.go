@@ -9,12 +9,12 @@ import (
 // streamBuffer is scratch memory for grouping events by stream. The commit copies the events, so the buffer can be
 // reused for the next large commit.
 type streamBuffer struct {
-	streams []event.AppendSpec
-	events  []event.Event
-	further [][]event.Pair
-	index   map[stream]int32 // index of each stream; nil if there is only one event
-	at      []int32          // stream index of each event
-	counts  []int32          // number of events in each stream
+	streams       []event.AppendSpec
+	events        []event.Event
+	extraMetadata [][]event.Pair
+	index         map[stream]int32 // index of each stream; nil if there is only one event
+	streamIndexes []int32          // stream index of each event
+	counts        []int32          // number of events in each stream
 }
 
 // minPooledEvents is the number of events from which buffers are pooled. For fewer events, allocating a small buffer is
@@ -35,14 +35,14 @@ func newStreamBuffer(events int) *streamBuffer {
 
 // release clears a large buffer, so that it retains no references, and returns it to the pool.
 func (r *streamBuffer) release() {
-	if len(r.at) < minPooledEvents {
+	if len(r.streamIndexes) < minPooledEvents {
 		return
 	}
 	clear(r.streams)
 	clear(r.events)
-	clear(r.further)
+	clear(r.extraMetadata)
 	clear(r.index)
-	r.streams, r.events, r.further, r.at, r.counts = r.streams[:0], r.events[:0], r.further[:0], r.at[:0], r.counts[:0]
+	r.streams, r.events, r.extraMetadata, r.streamIndexes, r.counts = r.streams[:0], r.events[:0], r.extraMetadata[:0], r.streamIndexes[:0], r.counts[:0]
 	bufferPool.Put(r)
 }
 
@@ -61,19 +61,19 @@ func (r *streamBuffer) add(e *Event) {
 		}
 		r.streams, r.counts = append(r.streams, s), append(r.counts, 0)
 	}
-	r.at = append(r.at, at)
+	r.streamIndexes = append(r.streamIndexes, at)
 	r.counts[at]++
 }
 
 // allocate reserves a slice for each stream, with capacity for that stream's events.
 func (r *streamBuffer) allocate() {
-	if cap(r.events) < len(r.at) {
-		r.events, r.further = make([]event.Event, len(r.at)), make([][]event.Pair, len(r.at))
+	if cap(r.events) < len(r.streamIndexes) {
+		r.events, r.extraMetadata = make([]event.Event, len(r.streamIndexes)), make([][]event.Pair, len(r.streamIndexes))
 	}
-	r.events, r.further = r.events[:len(r.at)], r.further[:len(r.at)]
+	r.events, r.extraMetadata = r.events[:len(r.streamIndexes)], r.extraMetadata[:len(r.streamIndexes)]
 	from := 0
 	for i, n := range r.counts {
-		r.streams[i].Events, r.streams[i].Further = r.events[from:from:from+int(n)], r.further[from:from:from+int(n)]
+		r.streams[i].Events, r.streams[i].ExtraMetadata = r.events[from:from:from+int(n)], r.extraMetadata[from:from:from+int(n)]
 		from += int(n)
 	}
 }
@@ -81,7 +81,7 @@ func (r *streamBuffer) allocate() {
 // sortByLastEvent orders the streams by their last event. No event can be added afterwards.
 func (r *streamBuffer) sortByLastEvent() {
 	sorted := make([]event.AppendSpec, 0, len(r.streams))
-	for _, at := range r.at {
+	for _, at := range r.streamIndexes {
 		if r.counts[at]--; r.counts[at] == 0 {
 			sorted = append(sorted, r.streams[at])
 		}

@@ -13,21 +13,21 @@ import (
 // in order, even after the buffer has been reused.
 func TestLargeCommits(t *testing.T) {
 	lim := limits.Default()
-	b := newBuilder("clicks", "source/clicks", "clicks", &lim, "me")
-	var made []*event.Commit
+	b := newCommitBuilder("clicks", "source/clicks", "clicks", &lim, "me")
+	var built []*event.Commit
 	sizes := []int{3 * minPooledEvents, minPooledEvents, 2, 2*minPooledEvents + 1, 1}
 	for n, size := range sizes {
 		w := &Write{Patch: []byte("{}")}
 		for i := range size {
-			w.Events = append(w.Events, Event{Topic: "clicks", Key: fmt.Sprint(i % (100 + n)), ID: fmt.Sprintf("%d/%d", n, i), Type: "Clicked", Further: []Pair{{Name: "at", Value: fmt.Sprintf("%d/%d", n, i)}}})
+			w.Events = append(w.Events, Event{Topic: "clicks", Key: fmt.Sprint(i % (100 + n)), ID: fmt.Sprintf("%d/%d", n, i), Type: "Clicked", ExtraMetadata: []Pair{{Name: "at", Value: fmt.Sprintf("%d/%d", n, i)}}})
 		}
 		c, err := b.build(w)
 		if err != nil {
 			t.Fatal(err)
 		}
-		made = append(made, c)
+		built = append(built, c)
 	}
-	for n, c := range made {
+	for n, c := range built {
 		streams := min(100+n, sizes[n])
 		if len(c.Streams) != 1+streams { // plus the checkpoint stream
 			t.Fatalf("commit %d has %d streams, want %d", n, len(c.Streams), 1+streams)

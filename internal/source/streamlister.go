@@ -31,7 +31,7 @@ type Stream struct {
 // StreamLoader reads single streams of a shard.
 type StreamLoader interface {
 	Head(ctx context.Context, topic, key []byte) (event.Head, position.Position, error)
-	Load(ctx context.Context, spec event.LoadSpec) (event.Loaded, error)
+	Load(ctx context.Context, spec event.LoadSpec) (event.LoadResult, error)
 }
 
 // streamReader reads and lists the streams of a shard.
@@ -88,7 +88,7 @@ func (w streamLister) Streams(ctx context.Context, topic, prefix string, before 
 
 // latestEvent describes the latest event of a stream and reports whether this source wrote it.
 func (w streamLister) latestEvent(ctx context.Context, topic string, head event.StreamHead) (s Stream, own bool, err error) {
-	l, err := w.Load(ctx, event.LoadSpec{Topic: []byte(topic), Key: head.Key, After: head.Revision - 1, AtMost: head.Revision, Bytes: 1})
+	l, err := w.Load(ctx, event.LoadSpec{Topic: []byte(topic), Key: head.Key, After: head.Revision - 1, MaxRevision: head.Revision, MaxBytes: 1})
 	if err != nil || len(l.Events) == 0 {
 		return s, false, err
 	}

@@ -37,14 +37,14 @@ func (e *fakeShard) Streams(_, prefix, after []byte, hasAfter bool, limit int) (
 	return all, false, nil
 }
 
-func (e *fakeShard) Load(_ context.Context, spec event.LoadSpec) (event.Loaded, error) {
+func (e *fakeShard) Load(_ context.Context, spec event.LoadSpec) (event.LoadResult, error) {
 	i := slices.Index(e.keys, string(spec.Key))
 	if e.keys[i] == e.broken || spec.After != uint64(i) {
-		return event.Loaded{}, errors.New("it cannot be read")
+		return event.LoadResult{}, errors.New("it cannot be read")
 	}
 	of := eventwire.Event{ID: "e", Type: fmt.Sprint("T", i%2), Source: []string{"shop", "other"}[min(i%10, 1)]}
 	b := eventwire.AppendRecorded(nil, eventwire.AppendEvent(nil, &of), uint64(i), uint64(i+1), spec.Topic, spec.Key, 0)
-	return event.Loaded{Events: [][]byte{b}}, nil
+	return event.LoadResult{Events: [][]byte{b}}, nil
 }
 
 // A source finds every stream whose latest event it wrote, across pages, and errors are reported.

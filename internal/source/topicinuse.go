@@ -16,7 +16,7 @@ import (
 // log is the topic's shard.
 func (m *Sources) CheckTopicDeletion(ctx context.Context, log StreamLoader, topic string) error {
 	writers := map[string]*resource.Source{}
-	declared, _, _ := m.o.Declared(resource.KindSource)
+	declared, _, _ := m.opts.Resources(resource.KindSource)
 	for i := range declared {
 		if s, err := declared[i].Source(); err == nil && s.HasPatterns() && s.MayWrite(topic) {
 			writers[declared[i].Name] = s

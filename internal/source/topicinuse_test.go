@@ -23,13 +23,13 @@ func (l *oneDefinition) Head(_ context.Context, _, key []byte) (head event.Head,
 	return head, position.Position{}, nil
 }
 
-func (l *oneDefinition) Load(_ context.Context, spec event.LoadSpec) (event.Loaded, error) {
+func (l *oneDefinition) Load(_ context.Context, spec event.LoadSpec) (event.LoadResult, error) {
 	data, err := json.Marshal(&l.Table)
 	e := eventwire.AppendEvent(nil, &eventwire.Event{Type: tabledef.EventType, Data: data})
-	return event.Loaded{Events: [][]byte{eventwire.AppendRecorded(nil, e, 1, 1, spec.Topic, spec.Key, 0)}}, err
+	return event.LoadResult{Events: [][]byte{eventwire.AppendRecorded(nil, e, 1, 1, spec.Topic, spec.Key, 0)}}, err
 }
 
-func TestTopicOfACapturedTableCannotBeDeleted(t *testing.T) {
+func TestCapturedTableTopicCannotBeDeleted(t *testing.T) {
 	postgres := func(topic string, excluded ...string) *resource.Source {
 		return &resource.Source{Topic: topic, Postgres: &resource.PostgresSource{Tables: []string{"*"}, ExcludeTables: excluded}}
 	}

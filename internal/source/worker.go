@@ -16,13 +16,13 @@ type worker struct {
 	connector Connector
 	log       Log
 	core      *Core
-	build     *builder
+	builder   *commitBuilder
 	// ensureTopic creates a topic on the source's shard, or returns an error if the source cannot write to it.
-	ensureTopic func(ctx context.Context, topic string) error
-	ensured     map[string]bool // topics for which ensureTopic has succeeded
-	observer    Observer        // nil unless the topic is Kafka-backed
-	hasNotes    *bool           // whether earlier terms stored decision notes; nil until looked up
-	logger      *slog.Logger
+	ensureTopic     func(ctx context.Context, topic string) error
+	ensured         map[string]bool // topics for which ensureTopic has succeeded
+	observer        Observer        // nil unless the topic is Kafka-backed
+	hasDecisionData *bool           // whether earlier terms stored decision notes; nil until looked up
+	logger          *slog.Logger
 
 	supervised context.Context // set by run; identifies the source to errs.Contain and errs.Escalate
 
@@ -66,8 +66,8 @@ const (
 	shutdownTimeout = 500 * time.Millisecond
 )
 
-func newWorker(connector Connector, log Log, core *Core, build *builder, logger *slog.Logger) *worker {
-	w := &worker{connector: connector, log: log, core: core, build: build, ensured: map[string]bool{}, logger: logger, ended: make(chan struct{})}
+func newWorker(connector Connector, log Log, core *Core, build *commitBuilder, logger *slog.Logger) *worker {
+	w := &worker{connector: connector, log: log, core: core, builder: build, ensured: map[string]bool{}, logger: logger, ended: make(chan struct{})}
 	w.stats.newest = time.Now()
 	w.mailbox.wake = make(chan struct{}, 1)
 	w.mailbox.reading.L = &w.mailbox.mu
@@ -94,7 +94,7 @@ func (w *worker) post(f func()) {
 // ctx is canceled before leadership is lost. A panic in any of the worker's goroutines also cancels ctx.
 func (w *worker) run(ctx context.Context) {
 	w.supervised = ctx
-	life, end := context.WithCancel(context.WithoutCancel(ctx))
+	lifetimeCtx, end := context.WithCancel(context.WithoutCancel(ctx))
 	defer close(w.ended)
 	defer func() {
 		w.disconnect()
@@ -107,7 +107,7 @@ func (w *worker) run(ctx context.Context) {
 	defer timer.Stop()
 	for ctx.Err() == nil {
 		w.processMailbox()
-		if at := w.step(life); at.IsZero() {
+		if at := w.step(lifetimeCtx); at.IsZero() {
 			timer.Stop()
 		} else {
 			timer.Reset(time.Until(at))
@@ -118,7 +118,7 @@ func (w *worker) run(ctx context.Context) {
 		case <-ctx.Done():
 		}
 	}
-	w.finish(life)
+	w.finish(lifetimeCtx)
 }
 
 // spawn runs f in a goroutine that run waits for. A panic in f stops the source.
@@ -146,7 +146,7 @@ func (w *worker) processMailbox() {
 			clear(w.ensured) // a topic may have been deleted
 		}
 		errs.Escalate(w.supervised, c.Err) // schema validation runs in the shard
-		w.core.Wrote(now, done, c.Err)
+		w.core.WriteDone(now, done, c.Err)
 	}
 	for i := range got {
 		w.core.Received(now, got[i])
@@ -156,7 +156,7 @@ func (w *worker) processMailbox() {
 	}
 	if w.observer != nil {
 		for _, one := range w.core.TakeCommitted() {
-			w.observer.Wrote(one.Built.(*event.Commit), one.Outcome, one.Marks)
+			w.observer.Committed(one.Built.(*event.Commit), one.Outcome, one.Marks)
 		}
 	}
 }
@@ -178,7 +178,7 @@ func (w *worker) step(ctx context.Context) time.Time {
 			w.post(w.core.Closed)
 		})
 	}
-	w.allowReads(do.Take) // lets the feed build the next batch while these are written
+	w.allowReads(do.AcceptBatches) // lets the feed build the next batch while these are written
 	w.write(ctx, do.Write)
 	if do.Confirm > 0 {
 		w.feed.Confirm(do.Confirm)
@@ -208,7 +208,7 @@ func (w *worker) allowReads(take bool) {
 
 // load reads the checkpoint from the log and reports it to the core.
 func (w *worker) load(ctx context.Context) {
-	s, err := load(ctx, w.log, w.build.key)
+	s, err := loadCheckpoint(ctx, w.log, w.builder.key)
 	w.post(func() { w.core.Loaded(time.Now(), s, err) })
 }
 
@@ -218,9 +218,9 @@ func (w *worker) write(ctx context.Context, all []*Write) {
 	for i, one := range all {
 		if err := w.prepare(ctx, one); err != nil {
 			errs.Escalate(ctx, err)
-			w.core.Wrote(time.Now(), one, err)
+			w.core.WriteDone(time.Now(), one, err)
 			for _, behind := range all[i+1:] {
-				w.core.Wrote(time.Now(), behind, errPrecedingFailed)
+				w.core.WriteDone(time.Now(), behind, errPrecedingFailed)
 			}
 			w.post(func() {}) // triggers another step
 			break
@@ -246,7 +246,7 @@ func (w *worker) prepare(ctx context.Context, one *Write) error {
 	if one.Built != nil {
 		return w.ensureTopics(ctx, one.Built.(*event.Commit), one.Tables)
 	}
-	c, err := w.build.build(one)
+	c, err := w.builder.build(one)
 	if err != nil {
 		return err
 	}
@@ -254,7 +254,7 @@ func (w *worker) prepare(ctx context.Context, one *Write) error {
 		return err
 	}
 	if w.observer != nil {
-		if err := w.join(ctx, c); err != nil {
+		if err := w.attachDecisionData(ctx, c); err != nil {
 			return err
 		}
 	}
@@ -295,7 +295,7 @@ func (w *worker) recordStats(done *Write) {
 	refused := uint64(0)
 	for _, s := range done.Built.(*event.Commit).Streams[1:] {
 		for i := range s.Events {
-			if string(s.Events[i].Type) == Refused {
+			if string(s.Events[i].Type) == TypeRefused {
 				refused++
 			}
 		}
@@ -315,7 +315,7 @@ func (w *worker) recordStats(done *Write) {
 func (w *worker) finish(ctx context.Context) {
 	w.allowReads(false)
 	w.processMailbox()
-	w.write(ctx, w.core.Last())
+	w.write(ctx, w.core.FinalWrites())
 	timer := time.NewTimer(shutdownTimeout)
 	defer timer.Stop()
 	for w.core.Busy() {

@@ -21,14 +21,14 @@ func CheckSink(ctx context.Context, open Factory, s *resource.Subscription, time
 	if err != nil {
 		return nil, err
 	}
-	var receiver interface{ Close() } = r.Sink
+	var opened interface{ Close() } = r.Sink
 	if r.TxSink != nil {
-		receiver = r.TxSink
+		opened = r.TxSink
 	}
-	defer receiver.Close()
+	defer opened.Close()
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
-	switch remote := receiver.(type) {
+	switch remote := opened.(type) {
 	case interface {
 		Reach(ctx context.Context) error
 	}:

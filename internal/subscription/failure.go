@@ -14,8 +14,8 @@ type Fault uint8
 
 // The fault classes. A sink must derive them from error codes, never from message text.
 const (
-	// FaultUnclear means that either the event or the sink is the cause. Another stream's result decides.
-	FaultUnclear Fault = iota
+	// FaultUnknown means that either the event or the sink is the cause. Another stream's result decides.
+	FaultUnknown Fault = iota
 	// FaultEvent means that the sink rejected this event but would accept others.
 	FaultEvent
 	// FaultSink means that the sink currently accepts no events. Nothing is parked.
@@ -55,13 +55,13 @@ type Failure struct {
 	panicked error              // the recovered panic that caused the failure, if any
 }
 
-// CodeNoAnswer is the Code of a failure in which the sink or consumer did not respond.
-const CodeNoAnswer = "no answer"
+// CodeNoResponse is the Code of a failure in which the sink or consumer did not respond.
+const CodeNoResponse = "no answer"
 
 // Errors that TxSink.Commit may return in addition to a *Failure.
 var (
-	ErrMoved   = errors.New("the checkpoint was modified concurrently")
-	ErrUnknown = errors.New("the transaction may have been committed")
+	ErrCheckpointConflict = errors.New("the checkpoint was modified concurrently")
+	ErrOutcomeUnknown     = errors.New("the transaction may have been committed")
 	// ErrBehind is returned by Rebuilder.Replace if it blocked the live table but the rebuilt table did not catch up.
 	ErrBehind = errors.New("timed out waiting for the rebuilt table to catch up")
 )
@@ -94,7 +94,7 @@ func EntityFailure(err error) *Failure {
 	return f.CausedBy(err)
 }
 
-// AsFailure returns the *Failure in err's chain, or a FaultUnclear failure with err's message.
+// AsFailure returns the *Failure in err's chain, or a FaultUnknown failure with err's message.
 func AsFailure(err error) *Failure {
 	var f *Failure
 	if errors.As(err, &f) {
@@ -103,10 +103,10 @@ func AsFailure(err error) *Failure {
 	return &Failure{Message: err.Error()}
 }
 
-// Classified reports whether a sink must return err unchanged, because the worker already knows how to handle it.
-func Classified(err error) bool {
+// IsClassified reports whether a sink must return err unchanged, because the worker already knows how to handle it.
+func IsClassified(err error) bool {
 	var f *Failure
-	return err == nil || errors.As(err, &f) || errors.Is(err, ErrMoved) || errors.Is(err, ErrUnknown) ||
+	return err == nil || errors.As(err, &f) || errors.Is(err, ErrCheckpointConflict) || errors.Is(err, ErrOutcomeUnknown) ||
 		errs.AsPanic(err) != nil
 }
 
@@ -152,7 +152,7 @@ func (f *Failure) StoredReason() string {
 	}
 	var parts []string
 	for _, part := range []struct{ name, value string }{{"code", f.Code}, {"table", f.Table}, {"column", f.Column}} {
-		if part.name == "code" && part.value == CodeNoAnswer {
+		if part.name == "code" && part.value == CodeNoResponse {
 			parts = append(parts, "no response")
 		} else if part.value != "" {
 			parts = append(parts, part.name+" "+part.value)

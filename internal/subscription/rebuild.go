@@ -37,8 +37,8 @@ type Replacement struct {
 
 // Behind is like the function Behind, but ignores the live checkpoint of an unused shard.
 func (r *Replacement) Behind(live, rebuilt []byte) (events uint64, err error) {
-	var was Cursor
-	if len(rebuilt) == 0 && r.Unused != nil && was.Fold(live) == nil && r.Unused(was.Position.Shard) {
+	var was Checkpoint
+	if len(rebuilt) == 0 && r.Unused != nil && was.Apply(live) == nil && r.Unused(was.Position.Shard) {
 		return 0, nil
 	}
 	return Behind(live, rebuilt)
@@ -52,15 +52,15 @@ const MaxSwitchLag = 10_000
 // both tables lack those changes. If the live checkpoint is unreadable or belongs to another history, its offset may
 // never be reached, and the rebuild is behind until it has caught up with the log.
 func Behind(live, rebuilt []byte) (events uint64, err error) {
-	var was, now Cursor
+	var was, now Checkpoint
 	for _, c := range []struct {
-		at   *Cursor
+		at   *Checkpoint
 		kept []byte
 	}{{&was, live}, {&now, rebuilt}} {
 		if len(c.kept) == 0 {
 			continue
 		}
-		if err := c.at.Fold(c.kept); err != nil {
+		if err := c.at.Apply(c.kept); err != nil {
 			return 0, err
 		}
 	}

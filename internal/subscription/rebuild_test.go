@@ -9,7 +9,7 @@ import (
 
 func TestBehind(t *testing.T) {
 	at := func(offset, reached uint64, held ...string) []byte {
-		c := Cursor{Position: position.Position{Shard: 1, History: 1, Offset: offset}, Reached: reached, Holds: map[HoldKey]Hold{}}
+		c := Checkpoint{Position: position.Position{Shard: 1, History: 1, Offset: offset}, Reached: reached, Holds: map[HoldKey]Hold{}}
 		for _, key := range held {
 			c.Holds[HoldKey{Topic: "orders", Key: key}] = Hold{Revision: 1, Offset: 1}
 		}

@@ -11,7 +11,7 @@ import (
 // Sink is an at-least-once destination. It does not store the checkpoint, so it may receive an event more than once.
 type Sink interface {
 	// Deliver sends events, preserving the order within each stream. A nil result means that the destination has all of
-	// them. After an error, it may have some or none. An error other than a *Failure is treated as FaultUnclear.
+	// them. After an error, it may have some or none. An error other than a *Failure is treated as FaultUnknown.
 	Deliver(ctx context.Context, events []Event) error
 	// Close releases connections. It is called once, when no call is in flight.
 	Close()
@@ -40,9 +40,9 @@ type TxSink interface {
 	// Commit locks the row, writes the events (there may be none) and the next checkpoint, and increments the counter,
 	// all in one transaction.
 	//
-	// It returns ErrMoved if the counter differs from known's, if the row is paused and there are events, or if the
-	// table has been dropped or replaced and known.Lost is not set. It returns ErrUnknown if the transaction may have
-	// committed, in which case Load reveals the outcome. After any error but ErrUnknown, nothing was written.
+	// It returns ErrCheckpointConflict if the counter differs from known's, if the row is paused and there are events, or if the
+	// table has been dropped or replaced and known.Lost is not set. It returns ErrOutcomeUnknown if the transaction may have
+	// committed, in which case Load reveals the outcome. After any error but ErrOutcomeUnknown, nothing was written.
 	Commit(ctx context.Context, lane Lane, known Row, next []byte, events []Event) error
 	// Pause sets or clears the row's pause flag. It also increments the counter, so that a worker that is unaware of
 	// the change detects it.
@@ -65,7 +65,7 @@ type Mirror interface {
 
 // Verifier is a TxSink that can check a checkpoint without writing.
 type Verifier interface {
-	// Verify returns ErrMoved if a Commit without events would.
+	// Verify returns ErrCheckpointConflict if a Commit without events would.
 	Verify(ctx context.Context, lane Lane, known Row) error
 }
 
@@ -88,14 +88,14 @@ type RowMatcher interface {
 	UnmatchedRows(ctx context.Context, events iter.Seq2[[]Event, error]) (int, error)
 }
 
-// Receiver holds an opened sink. Exactly one of its fields is set.
-type Receiver struct {
+// OpenedSink holds an opened sink. Exactly one of its fields is set.
+type OpenedSink struct {
 	Sink   Sink
 	TxSink TxSink
 }
 
 // Close closes whichever sink is set.
-func (r Receiver) Close() {
+func (r OpenedSink) Close() {
 	if r.Sink != nil {
 		r.Sink.Close()
 	}
@@ -106,4 +106,4 @@ func (r Receiver) Close() {
 
 // Factory opens the sink of a subscription. It must not wait for an external system. An error means that the definition
 // is invalid or that a secret is missing.
-type Factory func(s *resource.Subscription) (Receiver, error)
+type Factory func(s *resource.Subscription) (OpenedSink, error)

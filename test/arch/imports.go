@@ -44,7 +44,7 @@ func checkImport(a importEdge) string {
 // mayImportFoundation reports whether a package may import every foundation package. The foundation packages
 // themselves, the public client and the examples may not.
 func mayImportFoundation(name string, at rule) bool {
-	return at.layer > layerFoundation && !isClient(name) || isDisk(name) && !isFoundation(name)
+	return at.layer > layerFoundation && !isClient(name) || isVFS(name) && !isFoundation(name)
 }
 
 // testMayImport reports whether a package's tests may import another package. Tests may import from their own layer and
@@ -55,7 +55,7 @@ func testMayImport(name, to string, from rule) bool {
 		return to == "test/testkit" || to == "test/testbin" || slices.Contains(upwardTestImports[name], to)
 	}
 	at, known := find(to)
-	return known && at.layer <= from.layer || isDisk(to) || slices.Contains(upwardTestImports[name], to)
+	return known && at.layer <= from.layer || isVFS(to) || slices.Contains(upwardTestImports[name], to)
 }
 
 func checkRestricted(a importEdge) string {
@@ -98,7 +98,7 @@ func isPublic(name string) bool { _, ok := public[name]; return ok }
 
 func isFoundation(name string) bool { _, ok := foundation[name]; return ok }
 
-func isDisk(name string) bool { return within(name, "internal/base/vfs") }
+func isVFS(name string) bool { return within(name, "internal/base/vfs") }
 
 // allowed returns the list of this module's packages that a package may import, for use in an error message.
 func allowed(name string, at rule) string {

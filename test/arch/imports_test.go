@@ -24,8 +24,8 @@ func TestImports(t *testing.T) {
 	})
 }
 
-// TestPlanPointsDown checks that plan.go allows no import of a higher layer or of an unlisted package.
-func TestPlanPointsDown(t *testing.T) {
+// TestPlanHasNoUpwardImports checks that plan.go allows no import of a higher layer or of an unlisted package.
+func TestPlanHasNoUpwardImports(t *testing.T) {
 	for _, layer := range []map[string]rule{foundation, public, plan} {
 		for name, from := range layer {
 			for _, to := range from.imports {

@@ -15,18 +15,18 @@ func TestNodeLinksNoConnector(t *testing.T) {
 		if len(imports[root]) == 0 {
 			t.Fatalf("%s imports nothing", root)
 		}
-		if chain := reach(imports, root, isConnector); chain != nil {
+		if chain := importChain(imports, root, isConnector); chain != nil {
 			t.Errorf("%s: internal/cli must pass connectors to the node as options", strings.Join(chain, " → "))
 		}
 	}
 }
 
-func TestReach(t *testing.T) {
+func TestImportChain(t *testing.T) {
 	imports := map[string][]string{"a": {"b", "c"}, "b": {"a"}, "c": {"internal/subscription/sink/x"}, "d": {"internal/sinking"}}
-	if chain := reach(imports, "a", isConnector); !slices.Equal(chain, []string{"a", "c", "internal/subscription/sink/x"}) {
+	if chain := importChain(imports, "a", isConnector); !slices.Equal(chain, []string{"a", "c", "internal/subscription/sink/x"}) {
 		t.Error(chain)
 	}
-	if chain := reach(imports, "d", isConnector); chain != nil {
+	if chain := importChain(imports, "d", isConnector); chain != nil {
 		t.Error(chain)
 	}
 }
@@ -50,8 +50,8 @@ func ownImports(t *testing.T) map[string][]string {
 	return imports
 }
 
-// reach returns the shortest import chain from a package to one for which wanted returns true, or nil if there is none.
-func reach(imports map[string][]string, from string, wanted func(string) bool) []string {
+// importChain returns the shortest import chain from a package to one for which wanted returns true, or nil if there is none.
+func importChain(imports map[string][]string, from string, wanted func(string) bool) []string {
 	before, queue := map[string]string{from: ""}, []string{from}
 	for len(queue) > 0 {
 		at := queue[0]

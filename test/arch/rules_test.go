@@ -12,8 +12,8 @@ import (
 
 const maxLines = 1000
 
-// sleepers lists the test files that may sleep, with the reason. Other tests wait for a condition or use a fake clock.
-var sleepers = map[string]string{
+// sleepAllowlist lists the test files that may sleep, with the reason. Other tests wait for a condition or use a fake clock.
+var sleepAllowlist = map[string]string{
 	"internal/router/workers_test.go":     "runs in virtual time",
 	"internal/router/submit_test.go":      "runs in virtual time",
 	"internal/cluster/leadership_test.go": "runs in virtual time",
@@ -117,12 +117,12 @@ func TestTestsDoNotSleep(t *testing.T) {
 				return
 			}
 			asleep[s.name] = true
-			if sleepers[s.name] == "" {
+			if sleepAllowlist[s.name] == "" {
 				t.Errorf("%s: a test sleeps: wait for a condition, or use a fake clock", s.at(c.Pos()))
 			}
 		})
 	})
-	for name := range sleepers {
+	for name := range sleepAllowlist {
 		if !asleep[name] {
 			t.Errorf("%s no longer sleeps: remove it from sleepers", name)
 		}

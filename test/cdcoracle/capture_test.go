@@ -11,18 +11,18 @@ import (
 
 // capture describes what a script's source captures.
 type capture struct {
-	isPattern       bool
-	tables          []string // names or patterns
-	excludedTables  []string // patterns
-	excludedColumns []string // as table.column
-	cascadesEvery   string
+	isPattern        bool
+	tables           []string // names or patterns
+	excludedTables   []string // patterns
+	excludedColumns  []string // as table.column
+	cascadesInterval string
 }
 
 // captureOf returns the capture that a script's actions configure. Without a pattern, it lists those of the existing
 // tables whose names start with t.
 func captureOf(s script, existing []string) *capture {
 	c := &capture{tables: s.arguments(matchTables), excludedTables: s.arguments(excludeTables), excludedColumns: s.arguments(excludeColumn),
-		cascadesEvery: strings.Join(s.arguments(resyncCascades), "")}
+		cascadesInterval: strings.Join(s.arguments(resyncCascades), "")}
 	if c.isPattern = len(c.tables) > 0; !c.isPattern {
 		c.excludedTables = nil
 		c.tables = slices.DeleteFunc(existing, func(name string) bool { return !strings.HasPrefix(name, "t") })
@@ -58,8 +58,8 @@ func (c *capture) source(upstream server) string {
 			section[field] = qualified
 		}
 	}
-	if c.cascadesEvery != "" {
-		section["cascades_every"] = c.cascadesEvery
+	if c.cascadesInterval != "" {
+		section["cascades_every"] = c.cascadesInterval
 	}
 	text, _ := json.Marshal(section) // it contains only strings
 	return fmt.Sprintf(`{kind: source, name: %s, topic: "%s{table}", %s: %s}`, sourceName, topicPrefix, connector, text)

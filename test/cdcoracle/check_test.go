@@ -196,7 +196,7 @@ func (r *run) compare(ctx context.Context, want map[string]*contents) (outcome, 
 		if err := r.catchUp(ctx, m); err != nil {
 			return outcome{}, err
 		}
-		if m.excuse != "" {
+		if m.blockedReason != "" {
 			continue
 		}
 		table, diff, err := r.compareMirror(ctx, m, want)

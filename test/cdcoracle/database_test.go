@@ -78,7 +78,7 @@ func (p *serverPool) acquire(t *testing.T, engine string) (s server) {
 		start = startPostgres
 	}
 	s, err := start(engine)
-	servers.Need(t, err)
+	servers.Require(t, err)
 	return s
 }
 

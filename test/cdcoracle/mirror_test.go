@@ -17,9 +17,9 @@ type mirror struct {
 	engine    string // also the name of the subscription
 	db        database
 	allowDrop bool
-	// excuse is the reason that the subscription shows for waiting at a value that the engine cannot store.
+	// blockedReason is the reason that the subscription shows for waiting at a value that the engine cannot store.
 	// The mirror is no longer compared once it has one.
-	excuse string
+	blockedReason string
 	// columns holds the number of columns that each table had at the previous comparison.
 	columns map[string]int
 }
@@ -75,7 +75,7 @@ func (r *run) noteUnstorable(values row) {
 func (r *run) catchUp(ctx context.Context, m *mirror) error {
 	var failingSince time.Time
 	var offset uint64
-	for m.excuse == "" {
+	for m.blockedReason == "" {
 		attempt, cancel := context.WithTimeout(ctx, pollInterval)
 		err := r.client.WaitForSubscription(attempt, m.engine, "")
 		cancel()
@@ -104,7 +104,7 @@ func (r *run) catchUp(ctx context.Context, m *mirror) error {
 			return err
 		}
 		if r.isDocumented(m, reason) {
-			m.excuse = reason
+			m.blockedReason = reason
 			return r.client.PauseSubscription(ctx, m.engine)
 		}
 		if failingSince.IsZero() {
@@ -225,12 +225,12 @@ func (m *mirror) diff(want, got *contents, sameEngine bool) string {
 // verifyMirrors requires that `gesta subscriptions verify` finds the mirrors equal, as the test has.
 func (r *run) verifyMirrors(ctx context.Context) {
 	for _, m := range r.mirrors {
-		if m.excuse != "" || r.ended() {
+		if m.blockedReason != "" || r.ended() {
 			continue
 		}
 		out, err := exec.CommandContext(ctx, r.program, "subscriptions", "verify", m.engine, "--addr", r.node().GRPC).CombinedOutput()
 		if err != nil && !r.nodeExited() {
-			r.outcome = outcome{verdict: disputed, detail: fmt.Sprintf("%s is equal, but verify reports (%v):\n%s", m, err, out)}
+			r.outcome = outcome{verdict: unconfirmed, detail: fmt.Sprintf("%s is equal, but verify reports (%v):\n%s", m, err, out)}
 		}
 	}
 }

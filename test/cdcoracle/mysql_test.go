@@ -75,7 +75,9 @@ func (m *mysql) crash() error {
 	return m.server.Start()
 }
 
-func (m *mysql) connector() (name, url, schema string) { return "mysql", m.server.Follower, "shop" }
+func (m *mysql) connector() (name, url, schema string) {
+	return "mysql", m.server.ReplicationURL, "shop"
+}
 
 func (m *mysql) sink() (name, location string) { return "mysql", fmt.Sprintf("url: %q", m.server.URL) }
 

@@ -18,15 +18,15 @@ import (
 type verdict string
 
 const (
-	equal    verdict = "equal"    // every check passed
-	refused  verdict = "refused"  // the source was rejected when it was applied
-	stopped  verdict = "stopped"  // the source stopped and gave a reason
-	diverged verdict = "diverged" // the source caught up, but a target differs from the upstream
-	stalled  verdict = "stalled"  // the source neither caught up nor stopped
-	blocked  verdict = "blocked"  // a mirror keeps failing, and not at a value that its target is known not to store
-	torn     verdict = "torn"     // a reader of a mirror saw a part of a transaction
-	disputed verdict = "disputed" // a mirror is equal, but gesta subscriptions verify does not confirm it
-	crashed  verdict = "crashed"  // the node exited or the source panicked
+	equal       verdict = "equal"    // every check passed
+	refused     verdict = "refused"  // the source was rejected when it was applied
+	stopped     verdict = "stopped"  // the source stopped and gave a reason
+	diverged    verdict = "diverged" // the source caught up, but a target differs from the upstream
+	stalled     verdict = "stalled"  // the source neither caught up nor stopped
+	blocked     verdict = "blocked"  // a mirror keeps failing, and not at a value that its target is known not to store
+	torn        verdict = "torn"     // a reader of a mirror saw a part of a transaction
+	unconfirmed verdict = "disputed" // a mirror is equal, but gesta subscriptions verify does not confirm it
+	crashed     verdict = "crashed"  // the node exited or the source panicked
 )
 
 type outcome struct {
@@ -192,7 +192,7 @@ func (r *run) node() *localcluster.Node { return r.fleet.Nodes()[0] }
 func (r *run) startNode(ctx context.Context) {
 	if node := r.node(); !r.nodeExited() && !r.fleet.Running(node) {
 		r.must(r.fleet.Start(node))
-		if err := r.fleet.Ready(ctx, node); err != nil {
+		if err := r.fleet.WaitReady(ctx, node); err != nil {
 			r.outcome = outcome{verdict: crashed, detail: err.Error() + r.nodeLog()}
 		}
 	}

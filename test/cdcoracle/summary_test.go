@@ -12,8 +12,8 @@ import (
 type summary struct {
 	seeds, statements, rejected, values, ledgerReads int
 	// mirrors counts the mirrors of the scripts that ended equal, and excused those that waited at an unstorable value.
-	mirrors, excused int
-	verdicts         map[verdict]int
+	mirrors, blockedMirrors int
+	verdicts                map[verdict]int
 	// reasons maps each reason for a script or a mirror not to end equal to the seeds that had it.
 	reasons map[string][]uint64
 }
@@ -42,9 +42,9 @@ func (s *summary) add(seed uint64, r *run) {
 		return
 	}
 	for _, m := range r.mirrors {
-		if s.mirrors++; m.excuse != "" {
-			s.excused++
-			note(m.String()+" waits", m.excuse)
+		if s.mirrors++; m.blockedReason != "" {
+			s.blockedMirrors++
+			note(m.String()+" waits", m.blockedReason)
 		}
 	}
 }
@@ -52,7 +52,7 @@ func (s *summary) add(seed uint64, r *run) {
 // sufficient reports whether enough was compared. A single seed may end in a legitimate stop, but a run that compares
 // little proves nothing.
 func (s *summary) sufficient() bool {
-	return s.seeds <= 1 || 2*(s.verdicts[stopped]+s.verdicts[refused]) <= s.seeds && 2*s.excused <= s.mirrors && 3*s.rejected <= s.statements && s.values > 0
+	return s.seeds <= 1 || 2*(s.verdicts[stopped]+s.verdicts[refused]) <= s.seeds && 2*s.blockedMirrors <= s.mirrors && 3*s.rejected <= s.statements && s.values > 0
 }
 
 func (s *summary) String() string {
@@ -62,7 +62,7 @@ func (s *summary) String() string {
 	}
 	text := fmt.Sprintf("%d seeds: %s\n%d of %d mirrors of the equal scripts were compared to the end and verified\n"+
 		"%d of %d statements rejected; %d values compared; %d reads of the ledger",
-		s.seeds, strings.Join(counts, ", "), s.mirrors-s.excused, s.mirrors, s.rejected, s.statements, s.values, s.ledgerReads)
+		s.seeds, strings.Join(counts, ", "), s.mirrors-s.blockedMirrors, s.mirrors, s.rejected, s.statements, s.values, s.ledgerReads)
 	for _, reason := range slices.Sorted(maps.Keys(s.reasons)) {
 		seeds := slices.Sorted(slices.Values(s.reasons[reason]))
 		text += fmt.Sprintf("\n%4d × %s %v", len(seeds), reason, seeds[:min(len(seeds), 10)])

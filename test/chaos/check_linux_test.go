@@ -114,7 +114,7 @@ func (r *round) checkOutcomes(events []seenEvent) {
 	r.t.Helper()
 	byID := map[string]seenEvent{}
 	for _, f := range events {
-		if was, twice := byID[f.id]; twice {
+		if was, duplicate := byID[f.id]; duplicate {
 			r.t.Errorf("event %s is stored twice, at offsets %d and %d", f.id, was.offset, f.offset)
 		}
 		byID[f.id] = f
@@ -164,7 +164,7 @@ type step struct {
 	actual uint64
 }
 
-func met(e client.Expect, at uint64) bool {
+func expectationMet(e client.Expect, at uint64) bool {
 	switch e.String() {
 	case "any":
 		return true
@@ -183,9 +183,9 @@ var streamModel = porcupine.Model{
 		at, s := state.(uint64), input.(step)
 		switch s.kind {
 		case 'a':
-			return met(s.expect, at) && s.first == at+1, at + s.count
+			return expectationMet(s.expect, at) && s.first == at+1, at + s.count
 		case 'c':
-			return s.actual == at && !met(s.expect, at), at
+			return s.actual == at && !expectationMet(s.expect, at), at
 		}
 		return s.actual == at, at
 	},
@@ -211,7 +211,7 @@ func (r *round) checkLinearizable(events []seenEvent) {
 	}
 	for key, ops := range byKey {
 		if got := porcupine.CheckOperationsTimeout(streamModel, ops, 20*time.Second); got != porcupine.Ok {
-			r.t.Errorf("stream %s is not linearizable (%v) over %d operations: %s", key, got, len(ops), suspects(ops))
+			r.t.Errorf("stream %s is not linearizable (%v) over %d operations: %s", key, got, len(ops), staleOperations(ops))
 		}
 	}
 }
@@ -242,8 +242,8 @@ func (o *op) steps(at map[string]seenEvent) map[string]step {
 	return steps
 }
 
-// suspects lists the operations that observed a stale revision, one that was superseded before they started.
-func suspects(ops []porcupine.Operation) string {
+// staleOperations lists the operations that observed a stale revision, one that was superseded before they started.
+func staleOperations(ops []porcupine.Operation) string {
 	var b strings.Builder
 	appends := slices.DeleteFunc(slices.Clone(ops), func(o porcupine.Operation) bool { return o.Input.(step).kind != 'a' })
 	for _, o := range ops {
@@ -299,7 +299,7 @@ func (c *cluster) checkDataDirs() {
 		n.stop()
 	}
 	for _, n := range c.nodes {
-		if out, err := n.within(binary(c.t, "gesta"), "check", n.data).CombinedOutput(); err != nil {
+		if out, err := n.commandInNamespaces(binary(c.t, "gesta"), "check", n.data).CombinedOutput(); err != nil {
 			c.t.Errorf("gesta check %s: %v\n%s", n.name, err, out)
 		}
 	}

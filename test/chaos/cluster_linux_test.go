@@ -86,12 +86,12 @@ func prepareCluster(t *testing.T, w clusterConfig) *cluster {
 	dir := t.TempDir()
 	var holders []int
 	for number := 1; number < ports; number++ {
-		n := &node{t: t, number: number, name: fmt.Sprint("n", number), holder: holdNamespaces(t), flags: w.flags, timeline: c.timeline, faulty: w.faulty}
+		n := &node{t: t, number: number, name: fmt.Sprint("n", number), namespacePID: holdNamespaces(t), flags: w.flags, timeline: c.timeline, faulty: w.faulty}
 		n.data = filepath.Join(dir, n.name)
 		if err := os.Mkdir(n.data, 0o700); err != nil {
 			t.Fatal(err)
 		}
-		holders = append(holders, n.holder)
+		holders = append(holders, n.namespacePID)
 		c.nodes = append(c.nodes, n)
 	}
 	c.network = newSwitch(t, holders, c.timeline)
@@ -112,7 +112,7 @@ func prepareCluster(t *testing.T, w clusterConfig) *cluster {
 	for _, n := range append(c.nodes, c.spare) {
 		n.keys = c.keys
 	}
-	t.Cleanup(func() { c.end() })
+	t.Cleanup(func() { c.close() })
 	return c
 }
 

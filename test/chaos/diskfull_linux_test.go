@@ -25,25 +25,25 @@ func TestFullDisk(t *testing.T) {
 	t.Parallel()
 	c := prepareCluster(t, clusterConfig{flags: []string{"--disk-floor", "64MiB"}})
 	for _, n := range c.nodes {
-		if out, err := n.within("mount", "-t", "tmpfs", "-o", fmt.Sprint("size=", volume), "none", n.data).CombinedOutput(); err != nil {
+		if out, err := n.commandInNamespaces("mount", "-t", "tmpfs", "-o", fmt.Sprint("size=", volume), "none", n.data).CombinedOutput(); err != nil {
 			t.Skipf("SKIPPED: no tmpfs can be mounted: %v: %s", err, out)
 		}
 	}
 	c.start(c.nodes...)
 	c.runScenario(t, scenario{name: "the leader's disk is full", maxDowntime: 8 * time.Second, do: func(r *round, _ *rand.Rand) {
 		n := c.leader()
-		ballast := n.fill()
+		ballast := n.fillDisk()
 		r.awaitAppends(200, n.name+" is full")
-		n.empty(ballast)
+		n.removeBallast(ballast)
 	}}, rand.New(rand.NewPCG(1, 1)), 0)
 	c.runScenario(t, scenario{name: "all disks are full", do: func(r *round, _ *rand.Rand) {
 		var full []string
 		for _, n := range c.nodes {
-			full = append(full, n.fill())
+			full = append(full, n.fillDisk())
 		}
 		r.awaitNoSpace()
 		for i, n := range c.nodes {
-			n.empty(full[i])
+			n.removeBallast(full[i])
 		}
 	}}, rand.New(rand.NewPCG(1, 1)), 0)
 	c.checkDataDirs()
@@ -67,10 +67,10 @@ func (r *round) awaitNoSpace() {
 	}
 }
 
-// fill creates a file that leaves only half of minFreeDisk free on the node's volume, and returns its path.
-func (n *node) fill() string {
+// fillDisk creates a file that leaves only half of minFreeDisk free on the node's volume, and returns its path.
+func (n *node) fillDisk() string {
 	n.t.Helper()
-	root := fmt.Sprintf("/proc/%d/root%s", n.holder, n.data)
+	root := fmt.Sprintf("/proc/%d/root%s", n.namespacePID, n.data)
 	var fs unix.Statfs_t
 	if err := unix.Statfs(root, &fs); err != nil {
 		n.t.Fatal(err)
@@ -87,7 +87,7 @@ func (n *node) fill() string {
 	return ballast
 }
 
-func (n *node) empty(ballast string) {
+func (n *node) removeBallast(ballast string) {
 	if err := os.Remove(ballast); err != nil {
 		n.t.Error(err)
 	}

@@ -43,8 +43,8 @@ var faults = []scenario{
 	{name: "the leader cannot sync", maxDowntime: 8 * time.Second, do: func(r *round, _ *rand.Rand) { r.failSync(r.c.leader(), 1) }},
 	{name: "a follower cannot sync", maxDowntime: 4 * time.Second, do: func(r *round, _ *rand.Rand) { r.failSync(r.c.follower(), 1) }},
 	{name: "the leader cannot sync its meta group", maxDowntime: 8 * time.Second, do: func(r *round, _ *rand.Rand) { r.failSync(r.c.leader(), 0) }},
-	{name: "the leader's clock is an hour ahead", maxDowntime: 4 * time.Second, do: func(r *round, _ *rand.Rand) { r.wrongClock(r.c.leader(), "clock 1h") }},
-	{name: "the leader's clock is ten minutes behind", maxDowntime: 4 * time.Second, do: func(r *round, _ *rand.Rand) { r.wrongClock(r.c.leader(), "clock -10m") }},
+	{name: "the leader's clock is an hour ahead", maxDowntime: 4 * time.Second, do: func(r *round, _ *rand.Rand) { r.skewClock(r.c.leader(), "clock 1h") }},
+	{name: "the leader's clock is ten minutes behind", maxDowntime: 4 * time.Second, do: func(r *round, _ *rand.Rand) { r.skewClock(r.c.leader(), "clock -10m") }},
 	{name: "a follower's clock is an hour ahead", maxDowntime: 2 * time.Second, do: func(r *round, _ *rand.Rand) {
 		n, led := r.c.follower(), r.c.leader()
 		n.fault("clock 1h")
@@ -54,7 +54,7 @@ var faults = []scenario{
 		}
 		n.fault("clock 0s")
 	}},
-	{name: "the leader's clock drifts", maxDowntime: 4 * time.Second, do: func(r *round, _ *rand.Rand) { r.wrongClock(r.c.leader(), "drift 900000") }},
+	{name: "the leader's clock drifts", maxDowntime: 4 * time.Second, do: func(r *round, _ *rand.Rand) { r.skewClock(r.c.leader(), "drift 900000") }},
 }
 
 // slowDisk delays every sync on a node for the duration of the fault.
@@ -92,8 +92,8 @@ func (r *round) failSync(n *node, group uint32) {
 	r.c.start(n)
 }
 
-// wrongClock skews the leader's clock and checks that the node transfers its leadership.
-func (r *round) wrongClock(n *node, how string) {
+// skewClock skews the leader's clock and checks that the node transfers its leadership.
+func (r *round) skewClock(n *node, how string) {
 	n.fault("%s", how)
 	began := time.Now()
 	r.eventually(n.name+" gives up leadership because of its clock", func() error {

@@ -32,9 +32,9 @@ func (c *cluster) topics() (all []string) {
 const (
 	writers = 9
 	keys    = 5
-	// pace is the interval between a writer's operations: short enough to hit every phase of a fault, and long enough
+	// writeInterval is the interval between a writer's operations: short enough to hit every phase of a fault, and long enough
 	// for two cores.
-	pace = 4 * time.Millisecond
+	writeInterval = 4 * time.Millisecond
 	// longTimeout is a writer's timeout for one attempt. One writer uses shortTimeout, to produce unknown outcomes.
 	longTimeout  = 10 * time.Second
 	shortTimeout = 60 * time.Millisecond
@@ -44,13 +44,13 @@ const (
 
 // round is one run of the workload, during which one scenario is applied.
 type round struct {
-	t      *testing.T
-	c      *cluster
-	number int64
-	begun  time.Time
-	first  map[uint32]uint64 // offset of the round's first event, by shard
-	last   map[uint32]uint64 // offset of the round's last event, by shard
-	all    *client.Client
+	t       *testing.T
+	c       *cluster
+	number  int64
+	started time.Time
+	first   map[uint32]uint64 // offset of the round's first event, by shard
+	last    map[uint32]uint64 // offset of the round's last event, by shard
+	all     *client.Client
 
 	mu         sync.Mutex
 	history    []*op
@@ -58,7 +58,7 @@ type round struct {
 	acks       []time.Duration   // when appends to shard 1 were acknowledged
 	typicalOps []*op             // operations of writers with all addresses and the long timeout
 
-	counted  atomic.Int64 // len(acks)
+	ackCount atomic.Int64 // len(acks)
 	writing  sync.WaitGroup
 	stop     chan struct{}
 	watching sync.WaitGroup
@@ -77,8 +77,8 @@ func (c *cluster) begin(t *testing.T) *round {
 	r.all = c.dial(c.addrs(0)...)
 	r.skip()
 	r.first = r.mark("begin")
-	r.begun = time.Now()
-	c.timeline.begin(r.begun)
+	r.started = time.Now()
+	c.timeline.begin(r.started)
 	for number := range writers {
 		cl, wait := r.all, longTimeout
 		switch {
@@ -147,10 +147,10 @@ func (r *round) id(rest string) string { return fmt.Sprintf("r%d-%s", r.number, 
 // awaitAppends waits until the given number of further appends to shard 1 have been acknowledged.
 func (r *round) awaitAppends(more int64, when string) {
 	r.t.Helper()
-	goal, tick := r.counted.Load()+more, time.NewTicker(time.Millisecond)
+	goal, tick := r.ackCount.Load()+more, time.NewTicker(time.Millisecond)
 	defer tick.Stop()
 	end := time.After(readyTimeout)
-	for r.counted.Load() < goal {
+	for r.ackCount.Load() < goal {
 		select {
 		case <-tick.C:
 		case <-end:
@@ -164,7 +164,7 @@ func isTypicalWriter(number int) bool { return number%3 != 1 && number != writer
 
 func (r *round) write(number int, c *client.Client, wait time.Duration) {
 	rng := rand.New(rand.NewPCG(uint64(r.number), uint64(number)))
-	rest := time.NewTicker(pace)
+	rest := time.NewTicker(writeInterval)
 	defer rest.Stop()
 	for sequence := 0; ; sequence++ {
 		select {
@@ -173,9 +173,9 @@ func (r *round) write(number int, c *client.Client, wait time.Duration) {
 		case <-rest.C:
 		}
 		o := r.randomOp(rng, number, sequence)
-		o.invoked = time.Since(r.begun)
+		o.invoked = time.Since(r.started)
 		r.perform(c, o, wait)
-		o.returned = time.Since(r.begun)
+		o.returned = time.Since(r.started)
 		r.record(o)
 	}
 }
@@ -198,7 +198,7 @@ func (r *round) record(o *op) {
 	}
 	if o.parts[0].topic == topicOn(1) {
 		r.acks = append(r.acks, o.returned)
-		r.counted.Add(1)
+		r.ackCount.Add(1)
 	}
 }
 
@@ -237,8 +237,8 @@ func (r *round) longestGap(from, to time.Duration) (gap time.Duration) {
 	return max(gap, to-before)
 }
 
-// worst returns the slowest operation of the typical writers.
-func (r *round) worst() *op {
+// slowestTypicalOp returns the slowest operation of the typical writers.
+func (r *round) slowestTypicalOp() *op {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	worst := &op{}
@@ -253,7 +253,7 @@ func (r *round) worst() *op {
 // longestWait returns the longest time that a client with all node addresses waited for a response or for the next
 // event.
 func (r *round) longestWait() time.Duration {
-	worst := r.worst()
+	worst := r.slowestTypicalOp()
 	took := worst.returned - worst.invoked
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -266,7 +266,7 @@ func (r *round) longestWait() time.Duration {
 }
 
 func (r *round) slowest() string {
-	worst := r.worst()
+	worst := r.slowestTypicalOp()
 	what := "append"
 	if worst.read {
 		what = "read"

@@ -12,8 +12,8 @@ import (
 	"github.com/gesta-db/gesta/client"
 )
 
-// changes are the scenarios in which an operator reconfigures a running cluster.
-var changes = []scenario{
+// reconfigurationScenarios are the scenarios in which an operator reconfigures a running cluster.
+var reconfigurationScenarios = []scenario{
 	{name: "replace the leader's node", maxDowntime: 4 * time.Second, do: func(r *round, _ *rand.Rand) { r.replaceNode(r.c.leader()) }},
 	{name: "replace a follower's node", maxDowntime: 4 * time.Second, do: func(r *round, _ *rand.Rand) { r.replaceNode(r.c.follower()) }},
 	{name: "transfer leadership and drain a node", noFailures: true, maxDowntime: 4 * time.Second, do: func(r *round, _ *rand.Rand) {
@@ -21,16 +21,16 @@ var changes = []scenario{
 		if len(r.c.shards) == 1 { // with several shards, the leader balancer would undo the transfer
 			to = r.c.follower()
 			r.applyChange("move shard 1 to "+to.name, func(ctx context.Context) error { return r.all.TransferShard(ctx, 1, to.name) })
-			r.eventually(to.name+" leads", r.leads(to, true))
+			r.eventually(to.name+" leads", r.leadershipIs(to, true))
 		}
 		r.applyChange("drain "+to.name, func(ctx context.Context) error { return r.all.DrainNode(ctx, to.name, true) })
-		r.eventually(to.name+" gives up leadership", r.leads(to, false))
+		r.eventually(to.name+" gives up leadership", r.leadershipIs(to, false))
 		r.awaitAppends(100, "while "+to.name+" is drained")
 		r.applyChange("undrain "+to.name, func(ctx context.Context) error { return r.all.DrainNode(ctx, to.name, false) })
 	}},
 }
 
-func (r *round) leads(n *node, does bool) func() error {
+func (r *round) leadershipIs(n *node, does bool) func() error {
 	return func() error {
 		if leader := r.c.leader(); (leader == n) != does {
 			return fmt.Errorf("%s leads", leader.name)

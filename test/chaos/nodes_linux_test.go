@@ -42,18 +42,18 @@ func binary(t *testing.T, name string) string {
 
 // node holds a node's namespaces, address and data directory, which persist across restarts of its process.
 type node struct {
-	t         *testing.T
-	number    int
-	name      string
-	ip        string
-	holder    int // ID of the process that keeps the namespaces alive
-	data      string
-	flags     []string
-	joinFlags []string // flags for bootstrapping or joining the cluster
-	log       logBuffer
-	timeline  *timeline
-	keys      *keyring
-	faulty    bool
+	t            *testing.T
+	number       int
+	name         string
+	ip           string
+	namespacePID int // ID of the process that keeps the namespaces alive
+	data         string
+	flags        []string
+	joinFlags    []string // flags for bootstrapping or joining the cluster
+	log          logBuffer
+	timeline     *timeline
+	keys         *keyring
+	faulty       bool
 
 	cmd  *exec.Cmd
 	done chan struct{}
@@ -103,9 +103,9 @@ func holdNamespaces(t *testing.T) int {
 	return cmd.Process.Pid
 }
 
-// within returns a command that runs in the node's namespaces.
-func (n *node) within(name string, args ...string) *exec.Cmd {
-	proc := fmt.Sprintf("/proc/%d/ns/", n.holder)
+// commandInNamespaces returns a command that runs in the node's namespaces.
+func (n *node) commandInNamespaces(name string, args ...string) *exec.Cmd {
+	proc := fmt.Sprintf("/proc/%d/ns/", n.namespacePID)
 	return exec.Command("nsenter", append([]string{"--net=" + proc + "net", "--mount=" + proc + "mnt", name}, args...)...)
 }
 
@@ -120,7 +120,7 @@ func (n *node) launch() {
 	args := []string{"serve", "--data", n.data, "--node-id", n.name, "--log-format", "json",
 		"--grpc", fmt.Sprint(n.ip, ":", grpcPort), "--http", fmt.Sprint(n.ip, ":", httpPort), "--peer-listen", fmt.Sprint(n.ip, ":", peerPort)}
 	args = append(append(append(args, n.joinFlags...), n.keys.flags()...), n.flags...)
-	n.cmd = n.within(binary(n.t, program), args...)
+	n.cmd = n.commandInNamespaces(binary(n.t, program), args...)
 	if n.faulty {
 		_ = os.Remove(n.socket())
 		n.cmd.Env = append(os.Environ(), "FAULTY_CONTROL="+n.socket())
@@ -218,8 +218,8 @@ func (n *node) stop() {
 	}
 }
 
-// end kills all nodes, and prints their logs if the test failed.
-func (c *cluster) end() {
+// close kills all nodes, and prints their logs if the test failed.
+func (c *cluster) close() {
 	for _, n := range append(c.nodes, c.spare) {
 		n.kill()
 		if c.t.Failed() {

@@ -12,10 +12,10 @@ import (
 )
 
 var (
-	soak = flag.Duration("soak", 0, "duration of TestSoak")
-	seed = flag.Uint64("seed", 0, "seed for TestSoak; 0 picks a random seed")
-	only = flag.String("only", "", "run only the scenario with this name, repeatedly")
-	last = flag.Duration("last", 0, "duration of each fault in TestSoak; 0 picks random durations")
+	soak              = flag.Duration("soak", 0, "duration of TestSoak")
+	seed              = flag.Uint64("seed", 0, "seed for TestSoak; 0 picks a random seed")
+	only              = flag.String("only", "", "run only the scenario with this name, repeatedly")
+	faultDurationFlag = flag.Duration("last", 0, "duration of each fault in TestSoak; 0 picks random durations")
 )
 
 // scenario is a fault or an operation applied to a cluster under load.
@@ -90,7 +90,7 @@ var scenarios = []scenario{
 	{name: "a flapping link", maxDowntime: 8 * time.Second, do: func(r *round, rng *rand.Rand) {
 		n := r.c.leader()
 		for range 8 {
-			r.c.network.around(n.number, impairment{cut: true}, impairment{cut: true}, false)
+			r.c.network.impairNode(n.number, impairment{cut: true}, impairment{cut: true}, false)
 			runFor(time.Duration(50+rng.IntN(400)) * time.Millisecond)
 			r.c.network.healAll()
 			runFor(time.Duration(50+rng.IntN(400)) * time.Millisecond)
@@ -123,7 +123,7 @@ func (r *round) freeze(n *node) {
 }
 
 func (r *round) impair(n *node, out, in impairment, withClients bool) {
-	r.c.network.around(n.number, out, in, withClients)
+	r.c.network.impairNode(n.number, out, in, withClients)
 	runFor(r.faultDuration())
 	r.c.network.healAll()
 }
@@ -145,10 +145,10 @@ func (r *round) failover(times int) {
 	}
 	var gaps []time.Duration
 	for range times {
-		n, from := r.c.leader(), time.Since(r.begun)
+		n, from := r.c.leader(), time.Since(r.started)
 		n.kill()
 		r.awaitAppends(100, n.name+" is killed")
-		gaps = append(gaps, r.longestGap(from, time.Since(r.begun)))
+		gaps = append(gaps, r.longestGap(from, time.Since(r.started)))
 		r.c.start(n)
 		r.eventually("every node has its replicas", r.fullyReplicated)
 	}
@@ -170,12 +170,12 @@ func (c *cluster) runScenario(t *testing.T, e scenario, rng *rand.Rand, duration
 	}()
 	r := c.begin(t)
 	r.duration = duration
-	from := time.Since(r.begun)
+	from := time.Since(r.started)
 	c.timeline.logf("%s", e.name)
 	e.do(r, rng)
 	c.timeline.logf("the fault is removed")
 	r.awaitAppends(100, "after "+e.name)
-	gap := r.longestGap(from, time.Since(r.begun))
+	gap := r.longestGap(from, time.Since(r.started))
 	r.summary = fmt.Sprintf(" downtime %v;", gap.Round(time.Millisecond)) + r.summary
 	r.finish()
 	r.check()
@@ -231,7 +231,7 @@ func TestProcessAndNetworkFaults(t *testing.T) {
 	c := newCluster(t, clusterConfig{})
 	rng := rand.New(rand.NewPCG(1, 1))
 	for _, e := range scenarios {
-		if regularScenarios[e.name] && !t.Run(e.name, func(t *testing.T) { c.in(t).runScenario(t, e, rng, 0) }) {
+		if regularScenarios[e.name] && !t.Run(e.name, func(t *testing.T) { c.forSubtest(t).runScenario(t, e, rng, 0) }) {
 			return
 		}
 	}
@@ -260,7 +260,7 @@ func TestSoak(t *testing.T) {
 			c, until := newCluster(t, w), time.Now().Add(min(clusterLifetime, time.Until(end)))
 			for first := true; (first || time.Now().Before(until)) && !t.Failed(); first = false {
 				e, duration := w.randomScenario(rng)
-				t.Run(e.name, func(t *testing.T) { c.in(t).runScenario(t, e, rng, duration) })
+				t.Run(e.name, func(t *testing.T) { c.forSubtest(t).runScenario(t, e, rng, duration) })
 			}
 			if !t.Failed() {
 				c.checkDataDirs()
@@ -275,7 +275,7 @@ func TestSoak(t *testing.T) {
 // randomScenario returns a random scenario for this configuration, and its duration: a few seconds, or minutes in one
 // case out of sixteen.
 func (w clusterConfig) randomScenario(rng *rand.Rand) (scenario, time.Duration) {
-	all := append(slices.Clone(scenarios), changes...)
+	all := append(slices.Clone(scenarios), reconfigurationScenarios...)
 	if w.faulty {
 		all = append(all, faults...)
 	}
@@ -286,7 +286,7 @@ func (w clusterConfig) randomScenario(rng *rand.Rand) (scenario, time.Duration) 
 	if rng.IntN(16) == 0 {
 		duration = time.Minute + time.Duration(rng.Int64N(int64(90*time.Second)))
 	}
-	return all[rng.IntN(len(all))], cmp.Or(*last, duration)
+	return all[rng.IntN(len(all))], cmp.Or(*faultDurationFlag, duration)
 }
 
 // TestFaults runs disk faults, clock faults and membership changes.
@@ -294,16 +294,16 @@ func TestFaults(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, clusterConfig{faulty: true, secure: true, shards: 3})
 	rng := rand.New(rand.NewPCG(1, 1))
-	for _, e := range append(slices.Clone(faults), changes...) {
-		if regularScenarios[e.name] && !t.Run(e.name, func(t *testing.T) { c.in(t).runScenario(t, e, rng, 0) }) {
+	for _, e := range append(slices.Clone(faults), reconfigurationScenarios...) {
+		if regularScenarios[e.name] && !t.Run(e.name, func(t *testing.T) { c.forSubtest(t).runScenario(t, e, rng, 0) }) {
 			return
 		}
 	}
 	c.checkDataDirs()
 }
 
-// in makes the cluster report failures to the subtest t until t ends.
-func (c *cluster) in(t *testing.T) *cluster {
+// forSubtest makes the cluster report failures to the subtest t until t ends.
+func (c *cluster) forSubtest(t *testing.T) *cluster {
 	before := c.t
 	set := func(t *testing.T) {
 		c.t = t

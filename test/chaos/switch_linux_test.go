@@ -20,11 +20,11 @@ const (
 	ports   = 5
 )
 
-// packetBytes is the MTU. queued is the number of packets that may be in flight between two ports; further packets are
+// packetBytes is the MTU. maxQueuedPackets is the number of packets that may be in flight between two ports; further packets are
 // dropped.
 const (
-	packetBytes = 9000
-	queued      = 4096
+	packetBytes      = 9000
+	maxQueuedPackets = 4096
 )
 
 // impairment describes the faults applied to packets from one port to another.
@@ -139,7 +139,7 @@ func openTUN(t *testing.T, name string) *os.File {
 func (w *netSwitch) forward() {
 	for from := range ports {
 		for to := range ports {
-			w.link[from][to] = make(chan packet, queued)
+			w.link[from][to] = make(chan packet, maxQueuedPackets)
 			w.done.Go(func() { w.deliver(w.link[from][to], w.tun[to]) })
 		}
 	}
@@ -232,8 +232,8 @@ func portName(port int) string {
 	return fmt.Sprint("n", port)
 }
 
-// around impairs the links between a node and all other nodes, and its links to clients if withClients is true.
-func (w *netSwitch) around(node int, out, in impairment, withClients bool) {
+// impairNode impairs the links between a node and all other nodes, and its links to clients if withClients is true.
+func (w *netSwitch) impairNode(node int, out, in impairment, withClients bool) {
 	for other := range ports {
 		if other == node || other == clients && !withClients {
 			continue

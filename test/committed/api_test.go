@@ -62,7 +62,7 @@ func TestWebhooks(t *testing.T) {
 		t.Errorf("the request is %s with the header %v", first.method, first.header)
 	}
 	s.awaitStatus("syncable/@", `"caughtUp":true,"deadLetters":2,"ownerNode":1}`)
-	s.refuse(t, "POST", "/v1/syncable/orders/deadletter", "", http.StatusConflict, "not_stuck", "")
+	s.expectError(t, "POST", "/v1/syncable/orders/deadletter", "", http.StatusConflict, "not_stuck", "")
 	propose("stuck")
 	propose("last")
 	s.awaitStatus("syncable/@", `"stuck":true`)
@@ -80,10 +80,10 @@ func TestWebhooks(t *testing.T) {
 		t.Errorf("the second page is %v", page)
 	}
 	replay := func(i int) string { return fmt.Sprint("/v1/syncable/orders/replay/", letters[i].Index) }
-	s.refuse(t, "POST", replay(2), "", http.StatusBadGateway, "replay_failed", "410")
+	s.expectError(t, "POST", replay(2), "", http.StatusBadGateway, "replay_failed", "410")
 	hook.reject("poison", 0)
 	s.call(t, http.StatusOK, "POST", replay(1), "")
-	s.refuse(t, "POST", replay(1), "", http.StatusNotFound, "not_dead_lettered", "")
+	s.expectError(t, "POST", replay(1), "", http.StatusNotFound, "not_dead_lettered", "")
 	hook.expect(t, "upsert  1", "upsert last 1", "upsert other 1; upsert poison 1; upsert shared 1")
 	if key := hook.deliveries()[2].header.Get("Idempotency-Key"); key != fmt.Sprint(letters[1].Index) {
 		t.Errorf("the Idempotency-Key is %s, want the index %d", key, letters[1].Index)

@@ -9,8 +9,8 @@ import (
 	"strings"
 )
 
-// legacyTour uses the routes and connection strings of release 0.4.
-func legacyTour(s *scenario) {
+// legacyRoutes uses the routes and connection strings of release 0.4.
+func legacyRoutes(s *scenario) {
 	post := func(path, text string) {
 		_, id, _ := strings.Cut(s.expand(path), "/")
 		if r := s.call(s.t, http.StatusOK, "POST", "/"+s.expand(path), s.expand(text)); r.body != id {
@@ -19,12 +19,12 @@ func legacyTour(s *scenario) {
 	}
 	s.exec(createItems, "insert into items values (1, 'one')")
 	post("type/@-Tour", "[type]\nname = 'simple'")
-	post("database/@", "[database]\nname = 'db'\ntype = 'sql'\n[sql]\n"+s.by(s.connection(), "dialect = 'mysql'\nconnectionString = 'root:@@tcp("+s.host+")/@'"))
+	post("database/@", "[database]\nname = 'db'\ntype = 'sql'\n[sql]\n"+s.byDialect(s.connection(), "dialect = 'mysql'\nconnectionString = 'root:@@tcp("+s.host+")/@'"))
 	for _, name := range []string{"copy", "other"} {
 		post("syncable/@-"+name, table("@-Tour", name, "primaryKey = 'id'\nindexes = [{name = '"+name+"_name', index = 'name,id'}]", "id INT", "name VARCHAR(100)"))
 	}
 	source := s.ingestable("@", "topic = '@-Tour'\nprimaryKey = 'id'\nmappings = [{jsonName = 'id', column = 'id'}, {jsonName = 'name', column = 'name'}]\n")
-	post("ingestable/@", s.by(source+"tables = ['items']", strings.Replace(source, "/@'", "/@?tables=items'", 1)))
+	post("ingestable/@", s.byDialect(source+"tables = ['items']", strings.Replace(source, "/@'", "/@?tables=items'", 1)))
 	hook := s.hook("@-hook", "@-Tour")
 	hook.expect(s.t, item(1, "one"))
 	s.pause()
@@ -145,21 +145,21 @@ func values(s *scenario) {
 		{"day", "date", "date", "'2024-01-15'", `"2024-01-15"`, "2024-01-15"},
 		{"clock", "time", "time", "'12:30:45'", `"12:30:45"`, "12:30:45"},
 		{"wall", "timestamp", "datetime", "'2024-01-15 12:30:45'", `"2024-01-15 12:30:45"`, "2024-01-15 12:30:45"},
-		{"instant", "timestamptz", "timestamp", "'2024-01-15 14:30:45+02:00'", s.by(`"2024-01-15 12:30:45+00"`, `"2024-01-15 12:30:45"`), "2024-01-15 12:30:45"},
+		{"instant", "timestamptz", "timestamp", "'2024-01-15 14:30:45+02:00'", s.byDialect(`"2024-01-15 12:30:45+00"`, `"2024-01-15 12:30:45"`), "2024-01-15 12:30:45"},
 		{"doc", "jsonb", "json", `'{"a": [1, 2]}'`, `{"a":[1,2]}`, `{"a": [1, 2]}`},
-		{"raw", "bytea", "blob", "'hello'", `"aGVsbG8="`, s.by(`\x68656c6c6f`, "hello")},
+		{"raw", "bytea", "blob", "'hello'", `"aGVsbG8="`, s.byDialect(`\x68656c6c6f`, "hello")},
 		{"noraw", "bytea", "blob", "null", "null", "NULL"},
 		{"size", "size", "enum('s','m')", "'m'", `"m"`, "m"},
-		{"flags", "text[]", "set('a','b')", s.by("'{a,b}'", "'a,b'"), s.by(`"{a,b}"`, `"a,b"`), s.by("{a,b}", "a,b")},
+		{"flags", "text[]", "set('a','b')", s.byDialect("'{a,b}'", "'a,b'"), s.byDialect(`"{a,b}"`, `"a,b"`), s.byDialect("{a,b}", "a,b")},
 		{"embedded", "text", "text", `'{"b":true}'`, `{"b":true}`, `{"b":true}`},
 		{"large", "text", "text", "'" + large + "'", `"` + large + `"`, large},
 	}
 	definitions := []string{"id int"}
 	var literals, fields, selected, copied []string
 	for _, c := range columns {
-		definitions, literals = append(definitions, c.name+" "+s.by(c.postgres, c.mysql)), append(literals, c.literal)
+		definitions, literals = append(definitions, c.name+" "+s.byDialect(c.postgres, c.mysql)), append(literals, c.literal)
 		fields, copied = append(fields, `"`+c.name+`":`+c.json), append(copied, c.copy)
-		selected = append(selected, s.by(strings.Replace("("+c.name+")::text", "instant", "instant at time zone 'UTC'", 1), c.name))
+		selected = append(selected, s.byDialect(strings.Replace("("+c.name+")::text", "instant", "instant at time zone 'UTC'", 1), c.name))
 	}
 	if s.dialect == "postgres" {
 		s.exec("create type size as enum ('s', 'm')")

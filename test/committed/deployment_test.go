@@ -196,8 +196,8 @@ func (d *deployment) get(t *testing.T, path string, into any) {
 	must(t, json.Unmarshal([]byte(d.call(t, http.StatusOK, "GET", path, "").body), into))
 }
 
-// refuse checks that a request fails with the given status and code, and with a message that contains a text.
-func (d *deployment) refuse(t *testing.T, method, path, body string, status int, code, text string) {
+// expectError checks that a request fails with the given status and code, and with a message that contains a text.
+func (d *deployment) expectError(t *testing.T, method, path, body string, status int, code, text string) {
 	t.Helper()
 	eventually(t, func() (bool, any) {
 		var problem struct{ Code, Message string }

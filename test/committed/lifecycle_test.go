@@ -69,7 +69,7 @@ func unseenDeletion(s *scenario) {
 	s.expect(selectCopy, "1,a;2,b")
 	s.pause()
 	s.call(s.t, http.StatusOK, "DELETE", s.expand("/v1/ingestable/@"), "")
-	s.refuse(s.t, "GET", s.expand("/v1/ingestable/@/status"), "", http.StatusNotFound, "not_found", s.name)
+	s.expectError(s.t, "GET", s.expand("/v1/ingestable/@/status"), "", http.StatusNotFound, "not_found", s.name)
 	if s.dialect == "postgres" {
 		s.expect("select count(*) from pg_replication_slots where database = '@' union all select count(*) from pg_publication", "0;0")
 	}
@@ -188,8 +188,8 @@ func repairs(s *scenario) {
 	s.expect(selectCopy, "1,new;4,last")
 	s.exec("alter table copy drop constraint allowed")
 	replay := func(i int) string { return s.expand(fmt.Sprint("/v1/syncable/@/replay/", letters[i].Index)) }
-	s.refuse(s.t, "POST", replay(0), "", http.StatusConflict, "superseded", "")
-	s.refuse(s.t, "POST", replay(1), "", http.StatusConflict, "superseded", "")
+	s.expectError(s.t, "POST", replay(0), "", http.StatusConflict, "superseded", "")
+	s.expectError(s.t, "POST", replay(1), "", http.StatusConflict, "superseded", "")
 	for i, name := range []string{"bad1", "bad2"} {
 		eventually(s.t, func() (bool, any) { // a replay can take effect although its request fails
 			r := s.send(s.next(), "POST", replay(2+i), "")
@@ -207,7 +207,7 @@ func repairs(s *scenario) {
 
 // selectTables returns the query for the names of the tables that a scenario or its syncables have created.
 func selectTables(s *scenario) string {
-	return "select table_name from information_schema.tables where table_schema = '" + s.by("public", "@") + "' and table_name not like 'gesta%' order by 1"
+	return "select table_name from information_schema.tables where table_schema = '" + s.byDialect("public", "@") + "' and table_name not like 'gesta%' order by 1"
 }
 
 // refusedChanges checks the errors that depend on a database, and that they leave everything as it was.
@@ -234,15 +234,15 @@ func refusedChanges(s *scenario) {
 		{"syncable/@_new", edit(copyItems, "db = '@'", "db = 'missing'"), "invalid_syncable_config", "sql.db"},
 	} {
 		status := map[bool]int{true: http.StatusBadRequest, false: http.StatusConflict}[strings.HasPrefix(c.code, "invalid")]
-		s.refuse(s.t, "POST", "/v1/"+s.expand(c.path), s.expand(c.text), status, c.code, c.field)
+		s.expectError(s.t, "POST", "/v1/"+s.expand(c.path), s.expand(c.text), status, c.code, c.field)
 	}
 	for _, kind := range []string{"database", "ingestable", "syncable"} {
-		s.refuse(s.t, "GET", s.expand("/v1/"+kind+"/@_new/versions"), "", http.StatusNotFound, kind+"_not_found", "")
+		s.expectError(s.t, "GET", s.expand("/v1/"+kind+"/@_new/versions"), "", http.StatusNotFound, kind+"_not_found", "")
 	}
 	for _, name := range []string{"copy", "items"} { // another syncable fills the first, and the ingestable captures the second
 		s.post("syncable/@-"+name+"2", table("@_other", name, "primaryKey = 'id'", "id INT"))
-		s.refuse(s.t, "DELETE", s.expand("/v1/syncable/@-"+name+"2"), "", http.StatusConflict, "table_in_use", "keepData")
-		s.refuse(s.t, "POST", s.expand("/v1/syncable/@-"+name+"2/rebuild"), "", http.StatusConflict, "table_in_use", name)
+		s.expectError(s.t, "DELETE", s.expand("/v1/syncable/@-"+name+"2"), "", http.StatusConflict, "table_in_use", "keepData")
+		s.expectError(s.t, "POST", s.expand("/v1/syncable/@-"+name+"2/rebuild"), "", http.StatusConflict, "table_in_use", name)
 	}
 	s.expect(selectTables(s), "copy;items;more")
 	s.exec("insert into items values (1, 'a')")

@@ -57,8 +57,8 @@ func startEngines(t *testing.T) []*engine {
 		}
 	})
 	started.Wait()
-	servers.Need(t, postgresErr)
-	servers.Need(t, mysqlErr)
+	servers.Require(t, postgresErr)
+	servers.Require(t, mysqlErr)
 	var all []*engine
 	for _, address := range []string{postgres.URL, mysql.URL} {
 		u, err := url.Parse(address)
@@ -87,7 +87,7 @@ func TestPipelines(t *testing.T) {
 	// database. Both would disturb the other scenarios. They run first, while there is little to scrub.
 	disruptive := []testCase{{"scrub", scrub, "mysql", "postgres"}, {"gap", gap, "postgres", "mysql"}}
 	others := []testCase{
-		{"legacy tour", legacyTour, "mysql", "postgres"},
+		{"legacy tour", legacyRoutes, "mysql", "postgres"},
 		{"single changes", singleChanges, "postgres", "mysql"},
 		{"transactions", transactions, "mysql", "postgres"},
 		{"rollbacks", rollbacks, "postgres", "mysql"},
@@ -202,8 +202,8 @@ func (s *scenario) expand(text string) string {
 	return strings.NewReplacer("@@", "@", "@", s.name).Replace(text)
 }
 
-// by returns the text for the scenario's dialect.
-func (s *scenario) by(postgres, mysql string) string {
+// byDialect returns the text for the scenario's dialect.
+func (s *scenario) byDialect(postgres, mysql string) string {
 	if s.dialect == "mysql" {
 		return mysql
 	}
@@ -212,7 +212,7 @@ func (s *scenario) by(postgres, mysql string) string {
 
 // connection returns the keys that refer to the scenario's database. They use a variable of the nodes.
 func (s *scenario) connection() string {
-	return "dialect = '" + s.dialect + "'\nconnectionString = '" + s.by("postgres://postgres@@${POSTGRES_HOST}/@?sslmode=disable", "mysql://root@@${MYSQL_HOST}/@") + "'\n"
+	return "dialect = '" + s.dialect + "'\nconnectionString = '" + s.byDialect("postgres://postgres@@${POSTGRES_HOST}/@?sslmode=disable", "mysql://root@@${MYSQL_HOST}/@") + "'\n"
 }
 
 // post posts a document to KIND/ID.
@@ -242,7 +242,7 @@ func (s *scenario) proposeOnce(entities string) {
 
 // ingestable returns a document whose table [sql] ends with the given keys.
 func (s *scenario) ingestable(id, keys string) string {
-	return "[ingestable]\nname = 'in'\ntype = 'sql'\n[sql]\n" + s.connection() + s.by("postgres = {slot_name = '"+id+"_slot', publication = '"+id+"_pub'}\n", "") + keys
+	return "[ingestable]\nname = 'in'\ntype = 'sql'\n[sql]\n" + s.connection() + s.byDialect("postgres = {slot_name = '"+id+"_slot', publication = '"+id+"_pub'}\n", "") + keys
 }
 
 // ingest posts an ingestable, and waits for its snapshot.

@@ -26,9 +26,9 @@ func execute(t *testing.T, program string, env []string, stdin string, args ...s
 	t.Helper()
 	var stdout, stderr bytes.Buffer
 	if program == inProcess {
-		var w cli.World
+		var w cli.Environment
 		w.In, w.Out, w.Err = strings.NewReader(stdin), &stdout, &stderr
-		w.Width, w.Environ, w.Version, w.Called = 100, env, currentVersion, currentName
+		w.Width, w.Environ, w.Version, w.InvokedAs = 100, env, currentVersion, currentName
 		exit := cli.Run(t.Context(), withAddrFlag(args, env), w)
 		return result{stdout.String(), stderr.String(), exit}
 	}

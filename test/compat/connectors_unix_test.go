@@ -25,9 +25,9 @@ import (
 func TestPostgresUpgrade(t *testing.T) {
 	testkit.Slow(t, "starts an external server")
 	t.Parallel()
-	everyReleaseWithResources(t, func(t *testing.T, r release) {
+	forEachReleaseWithResources(t, func(t *testing.T, r release) {
 		server, err := servers.StartPostgres("wal_level=logical", "fsync=off")
-		servers.Need(t, err)
+		servers.Require(t, err)
 		t.Cleanup(server.Stop)
 		db, err := sql.Open("pgx", server.URL)
 		must(t, err)
@@ -38,11 +38,11 @@ func TestPostgresUpgrade(t *testing.T) {
 func TestMySQLUpgrade(t *testing.T) {
 	testkit.Slow(t, "starts an external server")
 	t.Parallel()
-	everyReleaseWithResources(t, func(t *testing.T, r release) {
+	forEachReleaseWithResources(t, func(t *testing.T, r release) {
 		for _, kind := range []string{"mysql", "mariadb"} { // their positions have different formats
 			t.Run(kind, func(t *testing.T) {
 				server, err := servers.StartMySQL(kind, "--binlog-row-metadata=FULL")
-				servers.Need(t, err)
+				servers.Require(t, err)
 				t.Cleanup(server.Stop)
 				address, err := url.Parse(server.URL)
 				must(t, err)
@@ -128,9 +128,9 @@ kafka: {brokers: ["%[1]s"], topic: backed, partitions: 1, partitioner: java, tra
 func TestKafkaUpgrade(t *testing.T) {
 	testkit.Slow(t, "starts an external server")
 	t.Parallel()
-	everyReleaseWithResources(t, func(t *testing.T, r release) {
+	forEachReleaseWithResources(t, func(t *testing.T, r release) {
 		broker, err := servers.StartKafka()
-		servers.Need(t, err)
+		servers.Require(t, err)
 		t.Cleanup(broker.Stop)
 		t.Run("connectors", func(t *testing.T) { upgradeKafka(t, r, broker.Addr) })
 		t.Run("bkes", func(t *testing.T) { upgradeBKES(t, r, broker.Addr) })

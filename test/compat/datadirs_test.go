@@ -23,7 +23,7 @@ import (
 // repeated requests.
 func TestDataDirectories(t *testing.T) {
 	t.Parallel()
-	everyRelease(t, func(t *testing.T, r release) {
+	forEachRelease(t, func(t *testing.T, r release) {
 		t.Parallel()
 		for _, name := range []string{"stopped", "killed", "cluster"} {
 			t.Run(name, func(t *testing.T) {

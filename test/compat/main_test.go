@@ -22,7 +22,7 @@ const (
 
 // TestMain runs the current gesta instead of the tests if the binary is invoked under one of those names.
 func TestMain(m *testing.M) {
-	process := cli.Process(currentVersion)
+	process := cli.ProcessEnvironment(currentVersion)
 	switch strings.TrimSuffix(filepath.Base(os.Args[0]), ".exe") {
 	case fastRetentionName:
 		now := time.Now()

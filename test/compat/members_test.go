@@ -22,7 +22,7 @@ func TestSerializedNames(t *testing.T) {
 	t.Parallel()
 	tree := loadSource(t, "../..")
 	structs, literals := jsonStructs(t, tree), stringLiterals(tree)
-	everyReleaseWithResources(t, func(t *testing.T, r release) {
+	forEachReleaseWithResources(t, func(t *testing.T, r release) {
 		var recorded map[string][]string
 		r.decode(t, "members.json", &recorded)
 		for _, name := range unmatched(recorded, structs) {

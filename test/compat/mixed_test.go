@@ -60,9 +60,9 @@ func startPipelines(t *testing.T, ctx context.Context, w *workload, f *localclus
 	return p
 }
 
-// leadFrom moves the leadership of all groups to leader, and sends to other, which runs the other version, the
+// moveLeadership moves the leadership of all groups to leader, and sends to other, which runs the other version, the
 // requests that it must forward to the leader or collect from all nodes.
-func (p *pipelines) leadFrom(t *testing.T, ctx context.Context, leader, other *localcluster.Node) {
+func (p *pipelines) moveLeadership(t *testing.T, ctx context.Context, leader, other *localcluster.Node) {
 	t.Helper()
 	until(t, ctx, leader.ID+" leads all groups", func() bool {
 		status, err := p.w.c.Cluster(ctx)
@@ -100,7 +100,7 @@ func (p *pipelines) leadFrom(t *testing.T, ctx context.Context, leader, other *l
 	for _, replicas := range []string{"1", "3"} {
 		gesta(t, other.GRPC, "", "shards", "replicate", fmt.Sprint(p.w.beats.shard), replicas)
 	}
-	must(t, p.f.Settled(ctx))
+	must(t, p.f.WaitStable(ctx))
 }
 
 // awaitDelivery waits until a subscription on a released server has caught up. Such a server may report not_found while

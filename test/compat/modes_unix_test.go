@@ -26,7 +26,7 @@ import (
 
 func TestChiefOfStateUpgrade(t *testing.T) {
 	t.Parallel()
-	everyReleaseWithResources(t, func(t *testing.T, r release) {
+	forEachReleaseWithResources(t, func(t *testing.T, r release) {
 		bank, dir := r.buildApp(t, "internal/compat/chiefofstate", "cosbank"), t.TempDir()
 		statement := filepath.Join(dir, "statement")
 		writeSide, readSide := startHandler(t, bank, "writeside"), startHandler(t, bank, "readside", statement)
@@ -70,7 +70,7 @@ func TestChiefOfStateUpgrade(t *testing.T) {
 
 func TestGoetheUpgrade(t *testing.T) {
 	t.Parallel()
-	everyReleaseWithResources(t, func(t *testing.T, r release) {
+	forEachReleaseWithResources(t, func(t *testing.T, r release) {
 		goethecall, data := r.buildApp(t, "internal/compat/goethe", "goethecall"), t.TempDir()
 		var addr, metrics string
 		startMode := func(program string) *process {

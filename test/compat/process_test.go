@@ -44,7 +44,7 @@ func start(t *testing.T, program string, env []string, args ...string) *process 
 	for lines.Scan() {
 		// The server logs the ports that it was assigned.
 		var line struct{ GRPC, HTTP string }
-		if json.Unmarshal(lines.Bytes(), &line) == nil && assigned(line.GRPC) && assigned(line.HTTP) {
+		if json.Unmarshal(lines.Bytes(), &line) == nil && hasAssignedPort(line.GRPC) && hasAssignedPort(line.HTTP) {
 			p.grpc, p.http = line.GRPC, line.HTTP
 			go func() {
 				for lines.Scan() { // a full pipe would block the server
@@ -68,7 +68,7 @@ func (p *process) awaitReady(t *testing.T) {
 	})
 }
 
-func assigned(addr string) bool {
+func hasAssignedPort(addr string) bool {
 	return strings.HasPrefix(addr, "127.0.0.1:") && addr != "127.0.0.1:0"
 }
 

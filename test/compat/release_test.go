@@ -15,7 +15,7 @@ func (r release) path(name string) string { return filepath.Join("testdata", r.n
 // (feature levels 3 and higher).
 func (r release) predatesResources() bool { return r.name == "956b377" }
 
-func everyRelease(t *testing.T, check func(*testing.T, release)) {
+func forEachRelease(t *testing.T, check func(*testing.T, release)) {
 	dirs, err := os.ReadDir("testdata")
 	if err != nil || len(dirs) == 0 {
 		t.Fatal("there is no release under testdata: ", err)
@@ -25,9 +25,9 @@ func everyRelease(t *testing.T, check func(*testing.T, release)) {
 	}
 }
 
-// everyReleaseWithResources is everyRelease for the parts that are not recorded for releases without resources.
-func everyReleaseWithResources(t *testing.T, check func(*testing.T, release)) {
-	everyRelease(t, func(t *testing.T, r release) {
+// forEachReleaseWithResources is forEachRelease for the parts that are not recorded for releases without resources.
+func forEachReleaseWithResources(t *testing.T, check func(*testing.T, release)) {
+	forEachRelease(t, func(t *testing.T, r release) {
 		if !r.predatesResources() {
 			check(t, r)
 		}

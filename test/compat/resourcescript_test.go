@@ -12,18 +12,18 @@ import (
 func TestResourceSession(t *testing.T) {
 	testkit.Slow(t, "runs hundreds of commands")
 	t.Parallel()
-	everyReleaseWithResources(t, func(t *testing.T, r release) {
+	forEachReleaseWithResources(t, func(t *testing.T, r release) {
 		was := r.read(t, "resources.json")
-		r.compare(t, was, map[string]any{"session": newSession(t, current(t), inProcess).play(scriptOf(t, was))})
+		r.compare(t, was, map[string]any{"session": newSession(t, current(t), inProcess).runScript(scriptOf(t, was))})
 	})
 }
 
 // TestResourceSessionWithOldClient replays the same session with the release's command line.
 func TestResourceSessionWithOldClient(t *testing.T) {
 	t.Parallel()
-	everyReleaseWithResources(t, func(t *testing.T, r release) {
+	forEachReleaseWithResources(t, func(t *testing.T, r release) {
 		was, old := r.read(t, "resources.json"), r.binary(t)
-		r.compare(t, was, map[string]any{"session": newSession(t, current(t), old).play(scriptOf(t, was))})
+		r.compare(t, was, map[string]any{"session": newSession(t, current(t), old).runScript(scriptOf(t, was))})
 	})
 }
 
@@ -38,7 +38,7 @@ func (x exchange) saveAs(file string) exchange   { x.Save = file; return x }
 func (x exchange) shapeOnly() exchange           { x.Shape = true; return x }
 
 func (x exchange) ignoring(members ...string) exchange {
-	x.varying = append(x.varying, members...)
+	x.volatile = append(x.volatile, members...)
 	return x
 }
 

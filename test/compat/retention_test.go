@@ -16,18 +16,18 @@ import (
 	"github.com/gesta-db/gesta/internal/cli/localcluster"
 )
 
-// beats is a topic that gets a strict retention policy once all nodes support retention. It has its own shard, and each
+// retentionTopic is a topic that gets a strict retention policy once all nodes support retention. It has its own shard, and each
 // event's ID equals its revision.
 const (
-	beats     = "beats"
-	keepBeats = "kind: topic\nname: beats\nkeep: {events: 50}\n"
+	retentionTopic     = "beats"
+	retentionTopicSpec = "kind: topic\nname: beats\nkeep: {events: 50}\n"
 )
 
-// pumps are the topic's initial streams, which together span several segments. The stream live grows throughout the
+// initialStreams are the topic's initial streams, which together span several segments. The stream live grows throughout the
 // test.
-var pumps = []string{"pump-1", "pump-2", "pump-3"}
+var initialStreams = []string{"pump-1", "pump-2", "pump-3"}
 
-const live = "live"
+const liveKey = "live"
 
 // retentionLoad tracks the state of the beats topic.
 type retentionLoad struct {
@@ -37,8 +37,8 @@ type retentionLoad struct {
 }
 
 const (
-	pumped   = 64 // events per pump
-	together = 8  // events per commit
+	eventsPerStream = 64 // events per pump
+	eventsPerCommit = 8  // events per commit
 )
 
 // fill writes the events that are deleted later.
@@ -47,12 +47,12 @@ func (b *retentionLoad) fill(t *testing.T, ctx context.Context, c *client.Client
 	s, err := c.AddShard(ctx, 0)
 	must(t, err)
 	b.shard = s.Shard
-	_, err = c.CreateTopic(ctx, beats, client.OnShards(b.shard))
+	_, err = c.CreateTopic(ctx, retentionTopic, client.OnShards(b.shard))
 	must(t, err)
-	for first := 1; first <= pumped; first += together {
-		for _, pump := range pumps {
-			a := client.Append{Topic: beats, Key: pump}
-			for i := range together {
+	for first := 1; first <= eventsPerStream; first += eventsPerCommit {
+		for _, pump := range initialStreams {
+			a := client.Append{Topic: retentionTopic, Key: pump}
+			for i := range eventsPerCommit {
 				a.Events = append(a.Events, client.Event{ID: fmt.Sprint(first + i), Type: "Beat", Data: bytes.Repeat([]byte{'b'}, 100_000)})
 			}
 			_, err := c.Append(ctx, a)
@@ -61,15 +61,15 @@ func (b *retentionLoad) fill(t *testing.T, ctx context.Context, c *client.Client
 	}
 }
 
-// beat appends an event to the live stream.
-func (b *retentionLoad) beat(ctx context.Context, c *client.Client) error {
+// appendLive appends an event to the live stream.
+func (b *retentionLoad) appendLive(ctx context.Context, c *client.Client) error {
 	next := b.live.Load() + 1
-	r, err := c.Append(ctx, client.Append{Topic: beats, Key: live, Events: []client.Event{{ID: fmt.Sprint(next), Type: "Beat"}}})
+	r, err := c.Append(ctx, client.Append{Topic: retentionTopic, Key: liveKey, Events: []client.Event{{ID: fmt.Sprint(next), Type: "Beat"}}})
 	if err != nil {
 		return err
 	}
 	if r.Streams[0].FirstRevision != next {
-		return fmt.Errorf("event %d of %s got revision %d", next, live, r.Streams[0].FirstRevision)
+		return fmt.Errorf("event %d of %s got revision %d", next, liveKey, r.Streams[0].FirstRevision)
 	}
 	b.live.Store(next)
 	return nil
@@ -80,9 +80,9 @@ func (b *retentionLoad) checkDeletionRejected(t *testing.T, ctx context.Context,
 	t.Helper()
 	for _, n := range f.Nodes() {
 		c := dialOnly(t, n)
-		_, _, ruled := c.Apply(ctx, []client.Declarations{{Text: []byte(keepBeats)}}, client.Immediately())
-		_, deleted := c.DeleteStream(ctx, beats, pumps[0], false)
-		_, erased := c.Erase(ctx, beats, pumps[:1], client.EraseOptions{Now: true})
+		_, _, ruled := c.Apply(ctx, []client.Declarations{{Text: []byte(retentionTopicSpec)}}, client.Immediately())
+		_, deleted := c.DeleteStream(ctx, retentionTopic, initialStreams[0], false)
+		_, erased := c.Erase(ctx, retentionTopic, initialStreams[:1], client.EraseOptions{Now: true})
 		for _, err := range []error{ruled, deleted, erased} {
 			if client.CodeOf(err) != client.CodeUnsupported {
 				t.Errorf("%s did not reject deletion although another node does not support it: %v", n.ID, err)
@@ -109,19 +109,19 @@ func dialOnly(t *testing.T, n *localcluster.Node) *client.Client {
 // remove deletes a stream and applies the retention policy while the load continues.
 func (b *retentionLoad) remove(t *testing.T, ctx context.Context, c *client.Client) {
 	t.Helper()
-	until(t, ctx, "a reader has received all events to be deleted", func() bool { return b.seen.Load() > uint64(len(pumps))*pumped })
-	e, err := c.DeleteStream(ctx, beats, pumps[0], false)
-	if err != nil || e.Revision != pumped+1 {
-		t.Fatalf("%s was deleted: %+v, %v", pumps[0], e, err)
+	until(t, ctx, "a reader has received all events to be deleted", func() bool { return b.seen.Load() > uint64(len(initialStreams))*eventsPerStream })
+	e, err := c.DeleteStream(ctx, retentionTopic, initialStreams[0], false)
+	if err != nil || e.Revision != eventsPerStream+1 {
+		t.Fatalf("%s was deleted: %+v, %v", initialStreams[0], e, err)
 	}
-	r, err := c.Append(ctx, client.Append{Topic: beats, Key: pumps[0], Events: []client.Event{{ID: fmt.Sprint(pumped + 2), Type: "Beat"}}})
-	if err != nil || r.Streams[0].FirstRevision != pumped+2 {
-		t.Fatalf("%s was appended to after its deletion: %+v, %v", pumps[0], r, err)
+	r, err := c.Append(ctx, client.Append{Topic: retentionTopic, Key: initialStreams[0], Events: []client.Event{{ID: fmt.Sprint(eventsPerStream + 2), Type: "Beat"}}})
+	if err != nil || r.Streams[0].FirstRevision != eventsPerStream+2 {
+		t.Fatalf("%s was appended to after its deletion: %+v, %v", initialStreams[0], r, err)
 	}
-	_, _, err = c.Apply(ctx, []client.Declarations{{Text: []byte(keepBeats)}}, client.Immediately())
+	_, _, err = c.Apply(ctx, []client.Declarations{{Text: []byte(retentionTopicSpec)}}, client.Immediately())
 	must(t, err)
 	until(t, ctx, "events have been trimmed", func() bool {
-		topic, err := c.Topic(ctx, beats)
+		topic, err := c.Topic(ctx, retentionTopic)
 		return err == nil && topic.Keep != nil && len(topic.Keep.Shards) == 1 && !topic.Keep.Shards[0].Trimmed.IsZero()
 	})
 }
@@ -155,8 +155,8 @@ func (b *retentionLoad) check(t *testing.T, ctx context.Context, f *localcluster
 		}
 		return left[0] != nil && slices.Equal(left[0], left[1]) && slices.Equal(left[0], left[2])
 	})
-	if n := len(left[0]); n < 50 || n >= len(pumps)*pumped+int(b.live.Load()) {
-		t.Errorf("%d events are left, of %d and %d", n, len(pumps)*pumped, b.live.Load())
+	if n := len(left[0]); n < 50 || n >= len(initialStreams)*eventsPerStream+int(b.live.Load()) {
+		t.Errorf("%d events are left, of %d and %d", n, len(initialStreams)*eventsPerStream, b.live.Load())
 	}
 }
 
@@ -165,7 +165,7 @@ func (b *retentionLoad) check(t *testing.T, ctx context.Context, f *localcluster
 func (b *retentionLoad) remaining(t *testing.T, ctx context.Context, c *client.Client) (all []string) {
 	t.Helper()
 	revisions, offset := map[string]uint64{}, uint64(0)
-	for e, err := range c.Read(ctx, client.TopicScope(beats), client.ReadOptions{}).All() {
+	for e, err := range c.Read(ctx, client.TopicScope(retentionTopic), client.ReadOptions{}).All() {
 		if client.CodeOf(err) == client.CodeTrimmed {
 			return nil
 		}
@@ -176,8 +176,8 @@ func (b *retentionLoad) remaining(t *testing.T, ctx context.Context, c *client.C
 		revisions[e.Key], offset = e.Revision, e.Offset
 		all = append(all, fmt.Sprint(e.Offset, e.Key, e.Revision, e.Type, len(e.Data), e.RecordedTime))
 	}
-	if end := revisions[pumps[0]]; revisions[live] != b.live.Load() || end != 0 && end != pumped+2 {
-		t.Fatalf("%d events of %s were acknowledged, and the streams end at %v", b.live.Load(), live, revisions)
+	if end := revisions[initialStreams[0]]; revisions[liveKey] != b.live.Load() || end != 0 && end != eventsPerStream+2 {
+		t.Fatalf("%d events of %s were acknowledged, and the streams end at %v", b.live.Load(), liveKey, revisions)
 	}
 	return all
 }

@@ -24,11 +24,11 @@ func routes(t *testing.T, document map[string]any) any {
 				parameters[p["in"].(string)+" "+p["name"].(string)] = d.members(p["schema"], 0)
 			}
 			one := map[string]any{"parameters": parameters, "body": d.contents(call["requestBody"])}
-			answers := map[string]any{}
+			responses := map[string]any{}
 			for status, response := range object(call["responses"]) {
-				answers[status] = d.contents(response)
+				responses[status] = d.contents(response)
 			}
-			one["answers"] = answers
+			one["answers"] = responses
 			all[strings.ToUpper(method)+" "+address] = one
 		}
 	}

@@ -31,12 +31,12 @@ type exchange struct {
 	Save  string `json:"save,omitempty"`  // a file in {dir} that receives the output, which is not recorded
 	Shape bool   `json:"shape,omitempty"` // values depend on timing, so only their types are recorded
 
-	varying []string // members whose values depend on timing; only the recorder uses it
+	volatile []string // members whose values depend on timing; only the recorder uses it
 
-	Exit     int               `json:"exit,omitempty"`
-	Status   int               `json:"status,omitempty"`
-	Answered map[string]string `json:"answered,omitempty"` // headers that programs read
-	Out      any               `json:"out,omitempty"`
+	Exit            int               `json:"exit,omitempty"`
+	Status          int               `json:"status,omitempty"`
+	ResponseHeaders map[string]string `json:"answered,omitempty"` // headers that programs read
+	Out             any               `json:"out,omitempty"`
 }
 
 // session runs commands and requests against its own server, which has a handler for tallies.
@@ -102,12 +102,12 @@ func unreachableServer(t *testing.T) string {
 	return l.Addr().String()
 }
 
-// play runs a script and returns it with the new results.
-func (s *session) play(script []exchange) []exchange {
+// runScript runs a script and returns it with the new results.
+func (s *session) runScript(script []exchange) []exchange {
 	answered := make([]exchange, len(script))
 	for i, x := range script {
 		for deadline := time.Now().Add(testTimeout); ; <-time.After(20 * time.Millisecond) {
-			answered[i] = s.answer(x)
+			answered[i] = s.runExchange(x)
 			if !x.readsStatus() || x.Out == nil || time.Now().After(deadline) ||
 				firstDifference("", asJSON(s.t, x.Out), asJSON(s.t, answered[i].Out)) == "" {
 				break
@@ -125,9 +125,9 @@ func (x exchange) readsStatus() bool {
 	return x.Request == "GET /ready" || receipts || x.Shape && (lists || strings.HasPrefix(x.Request, "GET "))
 }
 
-// answer runs an exchange and returns it with the new result.
-func (s *session) answer(x exchange) exchange {
-	x.Exit, x.Status, x.Answered, x.Out = 0, 0, nil, nil
+// runExchange runs an exchange and returns it with the new result.
+func (s *session) runExchange(x exchange) exchange {
+	x.Exit, x.Status, x.ResponseHeaders, x.Out = 0, 0, nil, nil
 	if x.Request != "" {
 		s.request(&x)
 	} else {
@@ -197,10 +197,10 @@ func (s *session) request(x *exchange) {
 	response, err := http.DefaultClient.Do(r)
 	must(s.t, err)
 	defer response.Body.Close()
-	x.Status, x.Answered = response.StatusCode, map[string]string{}
+	x.Status, x.ResponseHeaders = response.StatusCode, map[string]string{}
 	for _, name := range responseHeaders {
 		if value := response.Header.Get(name); value != "" {
-			x.Answered[name] = value
+			x.ResponseHeaders[name] = value
 		}
 	}
 	kind, _, _ := mime.ParseMediaType(response.Header.Get("Content-Type"))

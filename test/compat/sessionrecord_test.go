@@ -10,7 +10,7 @@ import (
 func recordSession(t *testing.T, script []exchange, open func() *session) any {
 	var common []any
 	for range 3 {
-		played := list(asJSON(t, open().play(script)))
+		played := list(asJSON(t, open().runScript(script)))
 		if common == nil {
 			common = played
 		}
@@ -80,7 +80,7 @@ func (x exchange) mask(name string, v any) any {
 	switch {
 	case slices.Contains(userMembers, name) && !all:
 		return v
-	case varies(name) || slices.Contains(x.varying, name):
+	case isVolatile(name) || slices.Contains(x.volatile, name):
 		return placeholder(v)
 	}
 	switch v := v.(type) {
@@ -106,17 +106,17 @@ func (x exchange) mask(name string, v any) any {
 // userMembers contain what the user wrote.
 var userMembers = []string{"data", "spec"}
 
-// varies reports whether a member is measured, is prose, or gets its final value a moment later.
-func varies(name string) bool {
+// isVolatile reports whether a member is measured, is prose, or gets its final value a moment later.
+func isVolatile(name string) bool {
 	for _, end := range []string{"_bytes", "_nanos", "_index", "_per_second", "_seconds", "lag_entries"} {
 		if strings.HasSuffix(name, end) {
 			return true
 		}
 	}
-	return slices.Contains(varying, name)
+	return slices.Contains(volatileMembers, name)
 }
 
-var varying = []string{
+var volatileMembers = []string{
 	"title", "detail", "version", "go", "os", "arch", "processors", "term", "segments", "unsealed_segments", "leader",
 	"preferred_leader", "created", "settled", "tolerates", "role", "program", "notes", "warnings", "obstacles", "refusals",
 	"holders",

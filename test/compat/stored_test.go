@@ -17,10 +17,10 @@ import (
 // after a restart, and continue each source and subscription exactly once.
 func TestStoredResources(t *testing.T) {
 	t.Parallel()
-	everyReleaseWithResources(t, func(t *testing.T, r release) {
+	forEachReleaseWithResources(t, func(t *testing.T, r release) {
 		was := r.read(t, "stored.json")
 		s := openStored(t, r, current(t), inProcess)
-		r.compare(t, was, map[string]any{"session": s.play(scriptOf(t, was))})
+		r.compare(t, was, map[string]any{"session": s.runScript(scriptOf(t, was))})
 
 		db := openSQLite(t, s.dir)
 		expectRows(t, db, "select count(*) from deliveries", "5")
@@ -72,7 +72,7 @@ func recordStored(t *testing.T, r release) {
 	t.Run("fill", func(t *testing.T) {
 		s := openSession(t, old, old, dir, smallSegments...)
 		succeed := func(script []exchange) {
-			for _, x := range s.play(script) {
+			for _, x := range s.runScript(script) {
 				if x.Exit != 0 || x.Status >= 300 {
 					t.Fatalf("failed: %.1000s", jsonText(x))
 				}

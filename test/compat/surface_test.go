@@ -39,20 +39,20 @@ func TestSettings(t *testing.T) {
 func TestSession(t *testing.T) {
 	t.Parallel()
 	checkRecorded(t, "session.json", func(t *testing.T, was map[string]any) any {
-		return map[string]any{"session": newSession(t, current(t), inProcess).play(scriptOf(t, was))}
+		return map[string]any{"session": newSession(t, current(t), inProcess).runScript(scriptOf(t, was))}
 	})
 }
 
 // TestOldPrograms runs the release's command line, including its client and handlers, against the current server.
 func TestOldPrograms(t *testing.T) {
 	t.Parallel()
-	everyRelease(t, func(t *testing.T, r release) {
+	forEachRelease(t, func(t *testing.T, r release) {
 		was := r.read(t, "session.json")
 		script := list(was["session"])
 		was["session"] = script[:slices.IndexFunc(script, func(x any) bool { return object(x)["request"] != nil })] // commands come first
 		s := newSession(t, current(t), r.binary(t))
-		r.compare(t, was, map[string]any{"session": s.play(scriptOf(t, was))})
-		for _, x := range s.play([]exchange{run("bench", "execute", "--duration", "1s", "--warmup", "0s"), run("bench", "append", "--duration", "1s", "--warmup", "0s")}) {
+		r.compare(t, was, map[string]any{"session": s.runScript(scriptOf(t, was))})
+		for _, x := range s.runScript([]exchange{run("bench", "execute", "--duration", "1s", "--warmup", "0s"), run("bench", "append", "--duration", "1s", "--warmup", "0s")}) {
 			if x.Exit != 0 {
 				t.Errorf("gesta %s of %s exited with %d", strings.Join(x.Run, " "), r.name, x.Exit)
 			}
@@ -69,7 +69,7 @@ func scriptOf(t *testing.T, was map[string]any) (script []exchange) {
 
 // checkRecorded compares a recorded file of each release with the current result.
 func checkRecorded(t *testing.T, file string, today func(t *testing.T, was map[string]any) any) {
-	everyRelease(t, func(t *testing.T, r release) {
+	forEachRelease(t, func(t *testing.T, r release) {
 		t.Parallel()
 		was := r.read(t, file)
 		r.compare(t, was, today(t, was))

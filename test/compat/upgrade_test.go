@@ -18,7 +18,7 @@ import (
 // If the release has resources, a source and subscriptions run meanwhile, and old and new nodes take turns as leader.
 func TestRollingUpgrade(t *testing.T) {
 	t.Parallel()
-	everyRelease(t, func(t *testing.T, r release) {
+	forEachRelease(t, func(t *testing.T, r release) {
 		t.Parallel()
 		program, dir := newProgram(t, fastRetentionName, r.binary(t)), t.TempDir()
 		ctx, cancel := context.WithTimeout(t.Context(), 6*testTimeout)
@@ -44,8 +44,8 @@ func TestRollingUpgrade(t *testing.T) {
 			must(t, f.Stop(n))
 			w.awaitProgress(t, ctx, n.ID+" was down")
 			must(t, f.Start(n))
-			must(t, f.Ready(ctx, n))
-			must(t, f.Settled(ctx))
+			must(t, f.WaitReady(ctx, n))
+			must(t, f.WaitStable(ctx))
 			w.awaitProgress(t, ctx, fmt.Sprintf("%d of 3 nodes were today's", i+1))
 			until(t, ctx, n.ID+" has registered its new version", func() bool { return w.upgraded(t, ctx) == i+1 })
 			w.importHistory(t, ctx, i+1 == len(f.Nodes()) || !r.predatesResources())
@@ -53,8 +53,8 @@ func TestRollingUpgrade(t *testing.T) {
 				w.beats.checkDeletionRejected(t, ctx, f)
 			}
 			if old := f.Nodes()[len(f.Nodes())-1]; n != old && p != nil {
-				p.leadFrom(t, ctx, n, old)
-				p.leadFrom(t, ctx, old, n)
+				p.moveLeadership(t, ctx, n, old)
+				p.moveLeadership(t, ctx, old, n)
 			}
 		}
 		w.beats.remove(t, ctx, w.c)
@@ -62,8 +62,8 @@ func TestRollingUpgrade(t *testing.T) {
 		must(t, f.Kill(again))
 		w.awaitProgress(t, ctx, again.ID+" was killed")
 		must(t, f.Start(again))
-		must(t, f.Ready(ctx, again))
-		must(t, f.Settled(ctx))
+		must(t, f.WaitReady(ctx, again))
+		must(t, f.WaitStable(ctx))
 		end()
 		w.check(t, ctx)
 		w.beats.check(t, ctx, f)
@@ -113,12 +113,12 @@ func (w *workload) begin(t *testing.T, ctx context.Context) (end func()) {
 	})
 	running.Go(func() {
 		for ctx.Err() == nil {
-			w.do(t, ctx, func(ctx context.Context) error { return w.beats.beat(ctx, w.c) })
+			w.do(t, ctx, func(ctx context.Context) error { return w.beats.appendLive(ctx, w.c) })
 		}
 	})
 	w.do(t, ctx, func(ctx context.Context) error { return w.append(ctx, "first", "0") }) // creates the topic
 	running.Go(func() { w.follow(t, ctx, loadTopic, callers+1, &w.seen) })
-	running.Go(func() { w.follow(t, ctx, beats, len(pumps)+1, &w.beats.seen) })
+	running.Go(func() { w.follow(t, ctx, retentionTopic, len(initialStreams)+1, &w.beats.seen) })
 	return func() { stop(); running.Wait() }
 }
 

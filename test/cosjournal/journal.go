@@ -19,8 +19,8 @@ import (
 )
 
 const (
-	// Newest is the latest schema version since release 0.8.1. It supports paused read sides.
-	Newest = 6
+	// LatestVersion is the latest schema version since release 0.8.1. It supports paused read sides.
+	LatestVersion = 6
 	// serializer is the serializer ID of Chief of State's payloads.
 	serializer = 5001
 )
@@ -70,7 +70,7 @@ func New(ctx context.Context, db *pgx.Conn, schema string, version int) (*Journa
 	j := &Journal{Shards: 9, Now: time.Date(2023, 5, 1, 8, 0, 0, 123456789, time.UTC), db: db, schema: schema,
 		states: map[string]*cospb.EventWrapper{}}
 	text := tables
-	if version >= Newest {
+	if version >= LatestVersion {
 		text += readSides
 	}
 	if err := j.SQL(ctx, strings.ReplaceAll(text, "%[1]s", schema)); err != nil {
@@ -168,8 +168,8 @@ func (j *Journal) Skip(ctx context.Context, places int) error {
 		j.schema, places))
 }
 
-// Handled records a read side's offset for a tag.
-func (j *Journal) Handled(ctx context.Context, readSide string, tag int, ordering int64) error {
+// SetOffset records a read side's offset for a tag.
+func (j *Journal) SetOffset(ctx context.Context, readSide string, tag int, ordering int64) error {
 	_, err := j.db.Exec(ctx, fmt.Sprintf("INSERT INTO %s.read_side_offsets VALUES ($1, $2, $3, 'SEQ', FALSE, $4)",
 		j.schema),
 		readSide, fmt.Sprint(tag), fmt.Sprint(ordering), j.Now.UnixMilli())

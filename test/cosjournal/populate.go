@@ -30,15 +30,15 @@ func Bytes(key string, value []byte) *cospb.Header {
 	return &cospb.Header{Key: key, Value: &cospb.Header_BytesValue{BytesValue: value}}
 }
 
-// OddIDs lists unusual entity IDs.
-var OddIDs = []string{"ä", "日本", "😀", "polygenelubricants", "a/b c", "line\nend", `quote"d`, "Ä-1"}
+// UnusualIDs lists unusual entity IDs.
+var UnusualIDs = []string{"ä", "日本", "😀", "polygenelubricants", "a/b c", "line\nend", `quote"d`, "Ä-1"}
 
-// Use fills the journal like a long-running application. It writes the given number of events for each entity,
+// Populate fills the journal like a long-running application. It writes the given number of events for each entity,
 // interleaved, and adds unusual IDs, large states, headers, ordering gaps and compacted entities with snapshots.
 //
 // It also creates four read sides: "all" has handled every event, "half" has handled the first half, "some" has no
 // offsets for half of its tags, and "paused" has tag 1 paused.
-func (j *Journal) Use(ctx context.Context, entities, events int) error {
+func (j *Journal) Populate(ctx context.Context, entities, events int) error {
 	for n := 1; n <= events; n++ {
 		var all []Entry
 		for e := range entities {
@@ -88,7 +88,7 @@ func (j *Journal) writeEdgeCases(ctx context.Context) error {
 	large := Any(string(bytes.Repeat([]byte("x"), 700_000)))
 	other := &anypb.Any{TypeUrl: "example.com/types/bank.Opened", Value: []byte{8, 1}}
 	var all []Entry
-	for _, id := range OddIDs {
+	for _, id := range UnusualIDs {
 		all = append(all, Entry{Entity: id, Event: Any("opened"), State: Any("open")},
 			Entry{id, other, &anypb.Any{}, []*cospb.Header{Text("X-User", "ann"), Text("X-User", "bob"),
 				Bytes("trace-bin", []byte{0, 255})}})
@@ -105,7 +105,7 @@ func (j *Journal) catchUp(ctx context.Context, readSide string, tags int) error 
 		err := j.db.QueryRow(ctx, fmt.Sprintf("SELECT coalesce(max(event_id), 0) FROM %s.event_tag WHERE tag = $1",
 			j.schema), fmt.Sprint(tag)).Scan(&at)
 		if err == nil && at > 0 {
-			err = j.Handled(ctx, readSide, tag, at)
+			err = j.SetOffset(ctx, readSide, tag, at)
 		}
 		if err != nil {
 			return err

@@ -20,7 +20,7 @@ func (s *session) startDatabase(steps []step) {
 			continue
 		}
 		p, err := servers.StartPostgres("wal_level=logical")
-		servers.Need(s.t, err)
+		servers.Require(s.t, err)
 		s.t.Cleanup(p.Stop)
 		at, err := url.Parse(p.URL)
 		if err != nil {

@@ -214,8 +214,8 @@ func TestDashboardPanels(t *testing.T) {
 	}
 }
 
-// TestUnit checks that the systemd unit uses only flags that exist.
-func TestUnit(t *testing.T) {
+// TestSystemdUnit checks that the systemd unit uses only flags that exist.
+func TestSystemdUnit(t *testing.T) {
 	unit := readFile(t, "deploy/systemd/gesta.service")
 	start := regexp.MustCompile(`(?m)^ExecStart=/usr/local/bin/gesta (.*)$`).FindStringSubmatch(unit)
 	if start == nil {
@@ -235,8 +235,8 @@ func TestUnit(t *testing.T) {
 	}
 }
 
-// TestUnitWithTLS checks that the node is configured with the certificates that systemd loads.
-func TestUnitWithTLS(t *testing.T) {
+// TestSystemdUnitWithTLS checks that the node is configured with the certificates that systemd loads.
+func TestSystemdUnitWithTLS(t *testing.T) {
 	text := readFile(t, "deploy/systemd/tls.conf")
 	settings := readFile(t, "docs/reference/configuration.md")
 	given := regexp.MustCompile(`(GESTA_\w+)=%d/(\S+)`).FindAllStringSubmatch(text, -1)

@@ -30,7 +30,7 @@ func TestExamples(t *testing.T) {
 				testkit.Slow(t, "runs every command of a page")
 			}
 			t.Parallel()
-			needTools(t, steps)
+			requireTools(t, steps)
 			s := newSession(t, built)
 			s.startDatabase(steps)
 			s.installSDK(p)
@@ -58,7 +58,7 @@ func build(t *testing.T) string {
 	return filepath.Dir(testbin.Gesta(t))
 }
 
-func needTools(t *testing.T, steps []step) {
+func requireTools(t *testing.T, steps []step) {
 	t.Helper()
 	for _, st := range steps {
 		for _, tool := range tools.FindAllString(st.command, -1) {

@@ -26,14 +26,14 @@ func TestLinks(t *testing.T) {
 	for _, p := range pages(t, ".") {
 		text := quoted.ReplaceAllString(fenced.ReplaceAllString(p.text, ""), "")
 		for _, m := range link.FindAllStringSubmatch(text, -1) {
-			if why := broken(t, p, m[1]); why != "" {
-				t.Errorf("%s: the link %s is broken: %s", p.name, m[1], why)
+			if reason := checkLink(t, p, m[1]); reason != "" {
+				t.Errorf("%s: the link %s is broken: %s", p.name, m[1], reason)
 			}
 		}
 	}
 }
 
-func broken(t *testing.T, from page, target string) string {
+func checkLink(t *testing.T, from page, target string) string {
 	t.Helper()
 	u, err := url.Parse(target)
 	if err != nil {

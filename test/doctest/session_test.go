@@ -27,17 +27,17 @@ const commandTimeout = testkit.Timeout
 
 // session runs the commands of one page.
 type session struct {
-	t          *testing.T
-	dir        string
-	grpc, http string // replace ports 7070 and 7080; the following ports replace 7071 and so on
-	peer       string // replaces 7090
-	chief      string // replaces Chief of State's port 9000; the following ports replace 8558 and 50051
-	goethe     string // replaces 1337; the following port replaces 5000
-	database   string // replaces localhost:5432
-	node       *process
-	background []*process // nodes started with a trailing &
-	dev        *process   // gesta dev; keys is its standard input
-	keys       io.WriteCloser
+	t            *testing.T
+	dir          string
+	grpc, http   string // replace ports 7070 and 7080; the following ports replace 7071 and so on
+	peer         string // replaces 7090
+	chiefOfState string // replaces Chief of State's port 9000; the following ports replace 8558 and 50051
+	goethe       string // replaces 1337; the following port replaces 5000
+	database     string // replaces localhost:5432
+	node         *process
+	background   []*process // nodes started with a trailing &
+	dev          *process   // gesta dev; keys is its standard input
+	keys         io.WriteCloser
 }
 
 // process is a command that runs concurrently with the test.
@@ -73,7 +73,7 @@ func (o *transcript) String() string {
 
 func newSession(t *testing.T, programs string) *session {
 	t.Helper()
-	s := &session{t: t, dir: t.TempDir(), grpc: freePorts(t), http: freePorts(t), peer: freePorts(t), chief: freePorts(t), goethe: freePorts(t)}
+	s := &session{t: t, dir: t.TempDir(), grpc: freePorts(t), http: freePorts(t), peer: freePorts(t), chiefOfState: freePorts(t), goethe: freePorts(t)}
 	if err := os.Symlink(programs, filepath.Join(s.dir, "bin")); err != nil {
 		t.Fatal(err)
 	}
@@ -97,7 +97,7 @@ func (s *session) environ() []string {
 		"PATH=" + filepath.Join(s.dir, "bin") + ":" + filepath.Join(s.dir, ".venv/bin") + ":" + os.Getenv("PATH"), "HOME=" + s.dir, "COLUMNS=100", "NO_COLOR=1",
 		"GESTA_ADDR=127.0.0.1:" + s.grpc, "GESTA_GRPC=127.0.0.1:" + s.grpc, "GESTA_HTTP=127.0.0.1:" + s.http,
 		"GESTA_DEV_GRPC=127.0.0.1:" + s.grpc, "GESTA_DEV_HTTP=127.0.0.1:" + s.http, "GESTA_DEV_PEER=127.0.0.1:" + s.peer,
-		"COS=127.0.0.1:" + s.chief, "COS_ADDRESS=127.0.0.1", "COS_PORT=" + s.chief, "GESTA_PROBES=127.0.0.1:" + portAt(s.chief, 1),
+		"COS=127.0.0.1:" + s.chiefOfState, "COS_ADDRESS=127.0.0.1", "COS_PORT=" + s.chiefOfState, "GESTA_PROBES=127.0.0.1:" + portAt(s.chiefOfState, 1),
 		"GOETHE_SERVER=127.0.0.1:" + s.goethe, "GOETHE_PORT=" + s.goethe, "GOETHE_PROMETHEUS_PORT=" + portAt(s.goethe, 1),
 		"GESTA_LIMITS_EVENT_BYTES=1MiB", "GESTA_LIMITS_STATE_BYTES=1MiB",
 		"GESTA_LIMITS_COMMIT_BYTES=2MiB", "GESTA_LIMITS_COMMIT_EVENTS=256", "GESTA_LIMITS_SEGMENT_BYTES=16MiB",
@@ -122,7 +122,7 @@ var (
 // toActual replaces the documented addresses with the session's. toDocumented does the opposite.
 func (s *session) toActual(text string) string {
 	text = goRun.ReplaceAllString(text, "bin/$1")
-	text = strings.NewReplacer(documentedDatabase, cmp.Or(s.database, documentedDatabase), "50051", portAt(s.chief, 2), "50052", portAt(s.chief, 3),
+	text = strings.NewReplacer(documentedDatabase, cmp.Or(s.database, documentedDatabase), "50051", portAt(s.chiefOfState, 2), "50052", portAt(s.chiefOfState, 3),
 		"/mnt/backup", filepath.Join(s.dir, "mnt-backup")).Replace(text)
 	return documentedPort.ReplaceAllStringFunc(text, func(m string) string {
 		host, port, _ := strings.Cut(m, ":")
@@ -194,7 +194,7 @@ func (s *session) run(st step) error {
 	case st.file != "":
 		return os.WriteFile(filepath.Join(s.dir, st.file), []byte(s.toActual(st.content)), 0o644)
 	case st.typed != "":
-		return s.typeIn(st.typed)
+		return s.sendDevCommand(st.typed)
 	case st.command == "" && s.node == nil:
 		return s.stopDev()
 	case st.command == "":
@@ -286,8 +286,8 @@ func (s *session) startDev(command string) error {
 	return s.awaitDevReplies(1)
 }
 
-// typeIn sends a line to gesta dev and waits for the command to complete.
-func (s *session) typeIn(line string) error {
+// sendDevCommand sends a line to gesta dev and waits for the command to complete.
+func (s *session) sendDevCommand(line string) error {
 	if s.dev == nil {
 		return errors.New("no cluster is running; the page must start one with gesta dev first")
 	}

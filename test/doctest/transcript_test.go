@@ -19,7 +19,7 @@ type step struct {
 	content   string
 }
 
-var varies = regexp.MustCompile(` *… *`)
+var wildcardRE = regexp.MustCompile(` *… *`)
 
 var exitMark = regexp.MustCompile(`# exits with (\d+)`)
 
@@ -83,7 +83,7 @@ func (s step) matches(got string) bool {
 			continue
 		}
 		// An ellipsis is padded with spaces to keep columns aligned, so the spaces around it are optional.
-		want.WriteString(varies.ReplaceAllString(regexp.QuoteMeta(strings.TrimRight(line, " ")), " *.*? *") + ` *\n`)
+		want.WriteString(wildcardRE.ReplaceAllString(regexp.QuoteMeta(strings.TrimRight(line, " ")), " *.*? *") + ` *\n`)
 	}
 	want.WriteString(`\z`)
 	if got != "" && !strings.HasSuffix(got, "\n") {

@@ -321,11 +321,11 @@ func TestActionPermissions(t *testing.T) {
 		expectSystemTopicsHidden(t, x)
 
 		g := &enforcedNode{Node: x.n, t: t, admin: admin.WithCaller(ctx, gateway.Caller{Local: true, Identity: authz.Server()})}
-		g.declareRule("authors", "subjects: [cert:author, cert:both]\nactions: [read]\ntopics: [writer]\n")
-		g.declareRule("both", "subjects: [cert:both]\nactions: [read]\ntopics: [reader]\n")
-		g.declareRule("observers", "subjects: [cert:observer]\nactions: [observe]\n")
-		g.declareRule("senders", "subjects: [cert:sender]\nactions: [operate]\ntopics: [writer]\n")
-		g.declareRule("targets", "subjects: [cert:target]\nactions: [operate]\ntopics: [reader]\n")
+		g.applyRule("authors", "subjects: [cert:author, cert:both]\nactions: [read]\ntopics: [writer]\n")
+		g.applyRule("both", "subjects: [cert:both]\nactions: [read]\ntopics: [reader]\n")
+		g.applyRule("observers", "subjects: [cert:observer]\nactions: [observe]\n")
+		g.applyRule("senders", "subjects: [cert:sender]\nactions: [operate]\ntopics: [writer]\n")
+		g.applyRule("targets", "subjects: [cert:target]\nactions: [operate]\ntopics: [reader]\n")
 		_, err := g.Internals().Authn.CloseAccess(g.admin, &gestav1.CloseAccessRequest{Force: true})
 		noError(t, err)
 		for name, want := range map[string]string{
@@ -341,7 +341,7 @@ func TestActionPermissions(t *testing.T) {
 
 // permittedActionCalls returns a word for each thing that a subject can see or do.
 func permittedActionCalls(t *testing.T, n *node.Node, subject string) string {
-	conn := n.Gate().As(gateway.Caller{Name: subject, Addr: "192.0.2.1:1", Identity: &authz.Identity{Subject: "cert:" + subject}})
+	conn := n.Gateway().AdminConn(gateway.Caller{Name: subject, Addr: "192.0.2.1:1", Identity: &authz.Identity{Subject: "cert:" + subject}})
 	api, ctx := gestav1.NewActionsClient(conn), t.Context()
 	var words []string
 	timers, err := api.ListTimers(ctx, &gestav1.ListTimersRequest{DueWithin: durationpb.New(2 * time.Hour)})

@@ -24,14 +24,14 @@ func TestEraseSenderOfActions(t *testing.T) {
 		x.start()
 		stop := notes.serve(t, x.n, "customers", "reader")
 		const sender = "customers/c-1"
-		postNote(t, x.db, sender, postNotes{To: "r", Notes: []string{annabel, poisonNote + annabel, "b" + annabel}})
+		postNote(t, x.db, sender, postNotes{To: "r", Notes: []string{personalData, poisonNote + personalData, "b" + personalData}})
 		for _, name := range []string{"t", "t", "u", "v"} { // the second round replaces the first
-			postNote(t, x.db, sender, postNotes{To: "r", Notes: slices.Repeat([]string{name + annabel}, 50), After: time.Hour})
+			postNote(t, x.db, sender, postNotes{To: "r", Notes: slices.Repeat([]string{name + personalData}, 50), After: time.Hour})
 		}
 		x.check(x.db.CancelTimer(ctx, "customers", "c-1", "t0"))
 		postNote(t, x.db, "customers/c-2", postNotes{To: "r", Notes: []string{"other"}, After: time.Hour})
-		awaitActions(t, x.db, client.ActionQuery{}, poisonNote+annabel+":parked b"+annabel+":blocked")
-		postNote(t, x.db, sender, postNotes{To: "r", Notes: []string{"t" + annabel}, After: time.Hour}) // delays the rewrite
+		awaitActions(t, x.db, client.ActionQuery{}, poisonNote+personalData+":parked b"+personalData+":blocked")
+		postNote(t, x.db, sender, postNotes{To: "r", Notes: []string{"t" + personalData}, After: time.Hour}) // delays the rewrite
 
 		const pending = 152
 		for _, dry := range []bool{true, false} {
@@ -46,11 +46,11 @@ func TestEraseSenderOfActions(t *testing.T) {
 		}
 		awaitActions(t, x.db, client.ActionQuery{}, "")
 		postNote(t, x.db, sender, postNotes{To: "r", Notes: []string{"new"}})
-		notes.await(t, "r", annabel, "new")
+		notes.await(t, "r", personalData, "new")
 		x.check(x.db.PauseSubscription(ctx, "@actions.reader"))
 		postNote(t, x.db, sender, postNotes{To: "r", Notes: []string{"later", "last"}})
 		postNote(t, x.db, sender, postNotes{To: "r", Notes: []string{"timer"}, After: time.Hour})
-		if len(filesWith(t, x.config.Data, annabel)) == 0 {
+		if len(filesWith(t, x.config.Data, personalData)) == 0 {
 			t.Fatal("the files were rewritten too early for this test")
 		}
 
@@ -61,7 +61,7 @@ func TestEraseSenderOfActions(t *testing.T) {
 		})
 		x.check(x.db.ResumeSubscription(ctx, "@actions.reader"))
 		x.check(x.db.FireTimer(ctx, "customers", "c-1", "t0"))
-		notes.await(t, "r", annabel, "new", "later", "last", "timer")
+		notes.await(t, "r", personalData, "new", "later", "last", "timer")
 
 		stop()
 		closeNode(t, x.n)
@@ -77,7 +77,7 @@ func TestDeleteTopicOfSenders(t *testing.T) {
 	testkit.VirtualTime(t, func(t *testing.T) {
 		x, notes, ctx := newErasureFixture(t), newNoteService(), t.Context()
 		notes.serve(t, x.n, "writer", "editor")
-		for kind, text := range map[string]string{"writer": annabel, "editor": "kept"} {
+		for kind, text := range map[string]string{"writer": personalData, "editor": "kept"} {
 			postNote(t, x.db, kind+"/k", postNotes{To: "r", Notes: []string{text}})
 			postNote(t, x.db, kind+"/k", postNotes{To: "r", Notes: []string{text + "-timer"}, After: time.Hour})
 		}
@@ -99,9 +99,9 @@ func TestDeleteTopicOfSenders(t *testing.T) {
 	})
 }
 
-// TestActionsAfterARecovery checks that a recovery and --paused stop timers and delivery until they are resumed, while
+// TestActionsAfterRecovery checks that a recovery and --paused stop timers and delivery until they are resumed, while
 // decisions still store their actions.
-func TestActionsAfterARecovery(t *testing.T) {
+func TestActionsAfterRecovery(t *testing.T) {
 	testkit.Slow(t, "restores a node")
 	testkit.VirtualTime(t, func(t *testing.T) {
 		x, notes, ctx := newRecoveryFixture(t), newNoteService(), t.Context()

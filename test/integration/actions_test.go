@@ -115,27 +115,27 @@ func parkedReasons(t *testing.T, db *client.Client, kind string) (reasons []stri
 // attachSender attaches a handler that never answers, for a kind with the given sends.
 func attachSender(t *testing.T, n *node.Node, caller gateway.Caller, kind string, h entity.Handler, sends ...string) error {
 	hello := &gestav1.Hello{Service: "relays", Protocol: 1, Kinds: []*gestav1.EntityKind{{Name: kind, Sends: sends}}}
-	a, _, err := n.Gate().Attach(t.Context(), caller, hello, h)
+	a, _, err := n.Gateway().Attach(t.Context(), caller, hello, h)
 	if err == nil {
 		t.Cleanup(func() { a.Detach("the test ends") })
 	}
 	return err
 }
 
-// TestActionsInACluster has the sender's shard, the target's shard and the handler on three nodes, so that actions, hop
+// TestClusterActions has the sender's shard, the target's shard and the handler on three nodes, so that actions, hop
 // counts and failure commands cross the network.
-func TestActionsInACluster(t *testing.T) {
+func TestClusterActions(t *testing.T) {
 	testkit.Slow(t, "starts a cluster")
-	testkit.VirtualTime(t, testActionsInACluster)
+	testkit.VirtualTime(t, testClusterActions)
 }
 
-func testActionsInACluster(t *testing.T) {
+func testClusterActions(t *testing.T) {
 	c := unstartedCluster(t, "n1", "n2", "n3")
-	c.with["n3"] = node.WithFeatureLevel(meta.FeatureMirrors)
+	c.nodeOpts["n3"] = node.WithFeatureLevel(meta.FeatureMirrors)
 	c.start("n1", "n2", "n3")
 	c.addShards("n1", 2, 3)
-	c.until("the older member is named", func() bool { // the others may not have reported their levels yet
-		err := attachSender(t, c.nodes["n1"], gateway.Caller{}, "order", drained{}, "payment")
+	c.waitUntil("the older member is named", func() bool { // the others may not have reported their levels yet
+		err := attachSender(t, c.nodes["n1"], gateway.Caller{}, "order", drainRecorder{}, "payment")
 		if err == nil || c.host("n1").FeatureLevel() > meta.FeatureAutomatic {
 			t.Fatalf("with an older member, the cluster is at level %d after %v", c.host("n1").FeatureLevel(), err)
 		}
@@ -143,12 +143,12 @@ func testActionsInACluster(t *testing.T) {
 	})
 	closeNode(t, c.nodes["n3"])
 	delete(c.nodes, "n3")
-	delete(c.with, "n3")
+	delete(c.nodeOpts, "n3")
 	c.start("n3")
 	for i, topic := range []string{"order", "payment"} {
 		shard, name := uint32(i+1), fmt.Sprint("n", i+1)
-		c.until(name+" leads a shard of an upgraded cluster", func() bool {
-			return c.host("n3").Meta().Lowest() == meta.Feature && c.host(name).TransferShard(testContext(t), shard, name) == nil && c.leader(shard) == name
+		c.waitUntil(name+" leads a shard of an upgraded cluster", func() bool {
+			return c.host("n3").Meta().SupportedFeatureLevel() == meta.MaxFeatureLevel && c.host(name).TransferShard(testContext(t), shard, name) == nil && c.leader(shard) == name
 		})
 		if _, err := c.host(name).Meta().EnsureTopic(testContext(t), topic, meta.Layout{Shards: []uint32{shard}}); err != nil {
 			t.Fatal(err)
@@ -197,8 +197,8 @@ func testActionsInACluster(t *testing.T) {
 	awaitNotes(t, db, "payment", "q", "1", "other", "bug", "2")
 }
 
-// TestActionsOfAWebhook exchanges actions between a webhook and a handler in the node's process.
-func TestActionsOfAWebhook(t *testing.T) {
+// TestWebhookActions exchanges actions between a webhook and a handler in the node's process.
+func TestWebhookActions(t *testing.T) {
 	testkit.Slow(t, "starts a node")
 	failures := make(chan client.ActionFailure, 16)
 	hook := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -261,14 +261,14 @@ func TestSendsRequirePermission(t *testing.T) {
 	group := n.Internals().Host.Meta()
 	rule := func(name, action, topic string) {
 		spec := fmt.Appendf(nil, `{"subjects":["token:c"],"actions":[%q],"topics":[%q]}`, action, topic)
-		if _, _, err := group.Declare(testContext(t), resource.Application{Items: []resource.Item{{Kind: "access", Name: name, Spec: spec}}, Salt: "x"}); err != nil {
+		if _, _, err := group.ApplyResources(testContext(t), resource.ChangeSet{Items: []resource.Item{{Kind: "access", Name: name, Spec: spec}}, Salt: "x"}); err != nil {
 			t.Fatal(err)
 		}
 	}
 	rule("serves", "serve", "order")
-	caller, h := gateway.Caller{Identity: authz.Named("token:c")}, drained{make(chan string, 1)}
+	caller, h := gateway.Caller{Identity: authz.NewIdentity("token:c")}, drainRecorder{make(chan string, 1)}
 	testkit.Eventually(t, "the handler may send to its own kind", func() bool {
-		return attachSender(t, n.Node, caller, "order", drained{make(chan string, 1)}, "order") == nil
+		return attachSender(t, n.Node, caller, "order", drainRecorder{make(chan string, 1)}, "order") == nil
 	})
 	err := attachSender(t, n.Node, caller, "order", h, "order", "payment")
 	if _, declared := group.Resource(resource.KindSubscription, "@actions.payment"); errs.CodeOf(err) != errs.Forbidden || declared {
@@ -306,10 +306,10 @@ func TestRetentionKeepsPendingActions(t *testing.T) {
 			t.Fatal(err)
 		}
 		k.write(0, 5000)
-		k.declare("kind: topic\nname: beats\nkeep: {age: 1h}\n---\nkind: topic\nname: order\nkeep: {age: 1h}\n", client.Immediately())
+		k.apply("kind: topic\nname: beats\nkeep: {age: 1h}\n---\nkind: topic\nname: order\nkeep: {age: 1h}\n", client.Immediately())
 		k.now.Advance(20 * 24 * time.Hour)
-		k.declare("kind: topic\nname: beats\nkeep: {age: 2h}\n", client.Immediately())
-		trimmed := func() bool { return k.n.Internals().Host.Local(1).Cut().Offset > 1 }
+		k.apply("kind: topic\nname: beats\nkeep: {age: 2h}\n", client.Immediately())
+		trimmed := func() bool { return k.n.Internals().Host.Local(1).TrimPoint().Offset > 1 }
 		var holders []client.RetentionHold
 		for i := 0; i < 100 && (len(holders) == 0 || k.topic().Events == 5000); i++ {
 			<-time.After(10 * time.Second)
@@ -323,7 +323,7 @@ func TestRetentionKeepsPendingActions(t *testing.T) {
 		pause("payment", false)
 		awaitNotes(t, k.db, "payment", "p", "1")
 		k.write(5000, 9000)
-		k.declare("kind: topic\nname: beats\nkeep: {events: 100}\n", client.Immediately())
+		k.apply("kind: topic\nname: beats\nkeep: {events: 100}\n", client.Immediately())
 		for i := 0; i < 100 && !trimmed(); i++ {
 			<-time.After(10 * time.Second)
 			k.now.Advance(time.Minute)

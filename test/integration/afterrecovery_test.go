@@ -41,12 +41,12 @@ func newRecoveryFixture(t *testing.T) *recoveryFixture {
 
 func (x *recoveryFixture) start() {
 	x.n = start(x.t, x.config, node.WithSinks(map[string]subscription.Factory{
-		"sqlite": func(s *resource.Subscription) (subscription.Receiver, error) {
+		"sqlite": func(s *resource.Subscription) (subscription.OpenedSink, error) {
 			sink, err := x.files.Open(s)
-			return subscription.Receiver{TxSink: sink}, err
+			return subscription.OpenedSink{TxSink: sink}, err
 		},
-		"http": func(*resource.Subscription) (subscription.Receiver, error) {
-			return subscription.Receiver{Sink: &x.hook}, nil
+		"http": func(*resource.Subscription) (subscription.OpenedSink, error) {
+			return subscription.OpenedSink{Sink: &x.hook}, nil
 		},
 	}), node.WithSources(map[string]source.Factory{
 		"postgres": func(at source.Environment, _ *resource.Source) (source.Connector, error) {
@@ -124,7 +124,7 @@ func (x *recoveryFixture) expectText(got string, texts ...string) {
 	}
 }
 
-// expectRows checks the table of a subscription that sqliteTable has defined with copiesName.
+// expectRows checks the table of a subscription that sqliteTable has defined with copyNameSpec.
 func (x *recoveryFixture) expectRows(name, want string) {
 	x.t.Helper()
 	file, err := x.files.Reader(name + ".db")
@@ -174,7 +174,7 @@ type drainableUpstream struct{ *fakeUpstream }
 
 type drainableFeed struct{ *upstreamFeed }
 
-func (u drainableUpstream) Open(ctx context.Context, at source.Cursor) (source.Feed, error) {
+func (u drainableUpstream) Open(ctx context.Context, at source.Checkpoint) (source.Feed, error) {
 	u.mu.Lock()
 	u.forgotten = 0
 	u.mu.Unlock()
@@ -191,8 +191,8 @@ func (f drainableFeed) Drain(context.Context) (number uint64, err error) {
 	return uint64(len(f.txs) - f.began), nil
 }
 
-// TestTablesAheadOfTheLog restores a node whose tables have rows of lost events, and takes each way out.
-func TestTablesAheadOfTheLog(t *testing.T) {
+// TestTablesAheadOfLog restores a node whose tables have rows of lost events, and takes each way out.
+func TestTablesAheadOfLog(t *testing.T) {
 	testkit.Slow(t, "restores a node twice")
 	testkit.VirtualTime(t, func(t *testing.T) {
 		x, ctx := newRecoveryFixture(t), t.Context()
@@ -200,9 +200,9 @@ func TestTablesAheadOfTheLog(t *testing.T) {
 		x.put("quiet", "q1", "", "old")
 		x.put("idle", "i1", "", "skipped")
 		x.apply(strings.Join([]string{
-			sqliteTable("rebuilt", "seats", "", copiesName), sqliteTable("kept", "seats", "", copiesName),
-			sqliteTable("versioned", "seats", "", copiesName+", version: revision"), sqliteTable("events", "seats", "", ""),
-			sqliteTable("quiet", "quiet", "", copiesName), sqliteTable("idle", "idle", ", from: end", copiesName),
+			sqliteTable("rebuilt", "seats", "", copyNameSpec), sqliteTable("kept", "seats", "", copyNameSpec),
+			sqliteTable("versioned", "seats", "", copyNameSpec+", version: revision"), sqliteTable("events", "seats", "", ""),
+			sqliteTable("quiet", "quiet", "", copyNameSpec), sqliteTable("idle", "idle", ", from: end", copyNameSpec),
 		}, "\n---\n"))
 		backup := x.copyData()
 		for range 20 { // more than the restored log will have
@@ -275,13 +275,13 @@ func TestTablesAheadOfTheLog(t *testing.T) {
 	})
 }
 
-// TestRebuildWithoutARecovery rebuilds a table whose checkpoint lies beyond the log, in the same history.
-func TestRebuildWithoutARecovery(t *testing.T) {
+// TestRebuildWithoutRecovery rebuilds a table whose checkpoint lies beyond the log, in the same history.
+func TestRebuildWithoutRecovery(t *testing.T) {
 	testkit.Slow(t, "starts a copy of a node")
 	testkit.VirtualTime(t, func(t *testing.T) {
 		x := newRecoveryFixture(t)
 		x.put("seats", "a1", "", "free")
-		x.apply(sqliteTable("seats", "seats", "", copiesName))
+		x.apply(sqliteTable("seats", "seats", "", copyNameSpec))
 		backup := x.copyData()
 		for range 50 { // more than the copy's log will have
 			x.put("seats", "a2", "", "sold")
@@ -300,13 +300,13 @@ func TestRebuildWithoutARecovery(t *testing.T) {
 	})
 }
 
-// TestRebuildWithALostShard rebuilds a table that has a checkpoint for a shard that the restored cluster lacks.
-func TestRebuildWithALostShard(t *testing.T) {
+// TestRebuildWithLostShard rebuilds a table that has a checkpoint for a shard that the restored cluster lacks.
+func TestRebuildWithLostShard(t *testing.T) {
 	testkit.Slow(t, "restores a node")
 	testkit.VirtualTime(t, func(t *testing.T) {
 		x, ctx := newRecoveryFixture(t), t.Context()
 		x.put("seats-a", "a1", "", "free")
-		x.apply(sqliteTable("seats", "'seats-*'", "", copiesName))
+		x.apply(sqliteTable("seats", "'seats-*'", "", copyNameSpec))
 		backup := x.copyData()
 		_, err := x.db.AddShard(ctx, 1)
 		x.check(err)
@@ -323,9 +323,9 @@ func TestRebuildWithALostShard(t *testing.T) {
 	})
 }
 
-// TestRepeatsAfterARestore checks that events up to the fork are redelivered with their original keys, and that their
+// TestRedeliveryAfterRestore checks that events up to the fork are redelivered with their original keys, and that their
 // IDs are still known although the copy is older than the deduplication window.
-func TestRepeatsAfterARestore(t *testing.T) {
+func TestRedeliveryAfterRestore(t *testing.T) {
 	testkit.Slow(t, "restores a node")
 	testkit.VirtualTime(t, func(t *testing.T) {
 		x, ctx := newRecoveryFixture(t), t.Context()
@@ -355,21 +355,21 @@ func TestRepeatsAfterARestore(t *testing.T) {
 	})
 }
 
-// TestRetentionAndErasureAfterARestore checks that a restored node deletes nothing under a retention policy until it is
+// TestRetentionAndErasureAfterRestore checks that a restored node deletes nothing under a retention policy until it is
 // resumed. Erasure works meanwhile, but its receipts stay open while a source may import the streams again.
-func TestRetentionAndErasureAfterARestore(t *testing.T) {
+func TestRetentionAndErasureAfterRestore(t *testing.T) {
 	testkit.Slow(t, "restores a node and waits for retention")
 	testkit.VirtualTime(t, func(t *testing.T) {
 		x, ctx := newRecoveryFixture(t), t.Context()
 		customer := func(key string) source.Event {
 			return source.Event{Topic: "customers", Key: key, Type: "Joined", Data: []byte(`{}`)}
 		}
-		x.upstream.happen(customer("c-1"))
+		x.upstream.commit(customer("c-1"))
 		x.apply("{kind: topic, name: meters, keep: {age: 1m}}\n---\n" +
 			"{kind: source, name: shop, topic: customers, postgres: {url: 'postgres://x/y', tables: [public.customers]}}")
 		x.put("meters", "m-1", "", "410")
 		backup := x.copyData()
-		x.upstream.happen(customer("c-1"), customer("c-2"))
+		x.upstream.commit(customer("c-1"), customer("c-2"))
 		x.restore(backup, 2*time.Minute)
 		x.expectText(x.warnings(), "sources paused", "gesta topics resume-retention", "no running backup")
 
@@ -417,8 +417,8 @@ func TestRetentionAndErasureAfterARestore(t *testing.T) {
 	})
 }
 
-// TestBackupAfterARecovery checks what sources and erasure receipts learn about a backup, before and after a recovery.
-func TestBackupAfterARecovery(t *testing.T) {
+// TestBackupAfterRecovery checks what sources and erasure receipts learn about a backup, before and after a recovery.
+func TestBackupAfterRecovery(t *testing.T) {
 	testkit.Slow(t, "restores a node")
 	testkit.VirtualTime(t, func(t *testing.T) {
 		x, ctx := newRecoveryFixture(t), t.Context()
@@ -427,7 +427,7 @@ func TestBackupAfterARecovery(t *testing.T) {
 			x.check(err)
 			return covered >= checkpoint
 		}
-		x.upstream.happen(source.Event{Topic: "customers", Key: "c-1", Type: "Joined", Data: []byte(`{}`)})
+		x.upstream.commit(source.Event{Topic: "customers", Key: "c-1", Type: "Joined", Data: []byte(`{}`)})
 		x.apply("{kind: source, name: shop, topic: customers, postgres: {url: 'postgres://x/y', tables: [public.customers], confirm: backed_up}}")
 		if backedUp() {
 			t.Error("the source's checkpoint counts as backed up without a backup")

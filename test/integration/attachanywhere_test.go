@@ -43,11 +43,11 @@ func (c *testCluster) all() (nodes []*node.Node) {
 // awaitServed waits until every node sees a kind's handlers on the given number of nodes.
 func (c *testCluster) awaitServed(kind string, nodes int) {
 	c.t.Helper()
-	c.until(fmt.Sprintf("every node sees %s served on %d nodes", kind, nodes), func() bool {
+	c.waitUntil(fmt.Sprintf("every node sees %s served on %d nodes", kind, nodes), func() bool {
 		for name := range c.nodes {
 			at := map[uint64]bool{}
 			for i := range 64 {
-				if _, node := c.host(name).Owner(kind, fmt.Sprint("probe", i)); node != 0 {
+				if _, node := c.host(name).EntityOwner(kind, fmt.Sprint("probe", i)); node != 0 {
 					at[node] = true
 				}
 			}
@@ -59,14 +59,14 @@ func (c *testCluster) awaitServed(kind string, nodes int) {
 	})
 }
 
-// TestAttachAnywhere attaches handlers to nodes that have no replica of their kind's shard. They must serve every type
+// TestAttachToNodeWithoutReplica attaches handlers to nodes that have no replica of their kind's shard. They must serve every type
 // of entity request for the whole cluster.
-func TestAttachAnywhere(t *testing.T) {
+func TestAttachToNodeWithoutReplica(t *testing.T) {
 	c := newTestCluster(t, "n1", "n2", "n3", "n4", "n5")
 	c.start("n1", "n2", "n3", "n4", "n5")
 	c.leader(1)
 	var bare []string
-	c.until("three replicas", func() bool { bare = c.nodesWithout(1); return len(bare) == 2 })
+	c.waitUntil("three replicas", func() bool { bare = c.nodesWithout(1); return len(bare) == 2 })
 	handler(t, c.nodes[bare[0]])
 	c.awaitServed("account", 1)
 	const entities, rounds = 8, 10 // more than the snapshot interval
@@ -79,7 +79,7 @@ func TestAttachAnywhere(t *testing.T) {
 
 	handler(t, c.nodes[bare[1]]) // half of the entities move and are reloaded remotely
 	c.awaitServed("account", 2)
-	c.until("both handlers are listed", func() bool {
+	c.waitUntil("both handlers are listed", func() bool {
 		kinds, _, err := anyNode.Kinds(testContext(t), "")
 		return err == nil && len(kinds) == 1 && len(kinds[0].Handlers) == 2 && kinds[0].Handlers[0].Node != kinds[0].Handlers[1].Node
 	})
@@ -119,9 +119,9 @@ func checkEntity(t *testing.T, c *client.Client, key string, deposits int) {
 	wantCode(t, err, client.CodeConflict)
 }
 
-// TestOneServiceInACluster checks that only one service can serve a kind, wherever its handlers attach. Another service
+// TestOneServicePerKindInCluster checks that only one service can serve a kind, wherever its handlers attach. Another service
 // is rejected until the first has detached.
-func TestOneServiceInACluster(t *testing.T) {
+func TestOneServicePerKindInCluster(t *testing.T) {
 	c := newTestCluster(t, "n1", "n2", "n3")
 	c.start("n1", "n2", "n3")
 	c.leader(1)

@@ -16,10 +16,10 @@ import (
 // Each call of the Backups service refuses the callers that lack its action.
 func TestBackupCallsRequirePermission(t *testing.T) {
 	g := newEnforcedNode(t)
-	g.declareRule("observers", "subjects: [cert:observer]\nactions: [observe]\n")
-	g.declareRule("operators", "subjects: [cert:operator]\nactions: [observe, operate]\n")
-	g.declareRule("admins", "subjects: [cert:admin]\nactions: [admin]\n")
-	g.declareRule("writers", "subjects: [cert:writer]\nactions: [read, append]\ntopics: ['*']\n")
+	g.applyRule("observers", "subjects: [cert:observer]\nactions: [observe]\n")
+	g.applyRule("operators", "subjects: [cert:operator]\nactions: [observe, operate]\n")
+	g.applyRule("admins", "subjects: [cert:admin]\nactions: [admin]\n")
+	g.applyRule("writers", "subjects: [cert:writer]\nactions: [read, append]\ntopics: ['*']\n")
 	callers := []string{"writer", "observer", "operator", "admin"} // each may make the calls of the earlier ones
 	firstAllowed := map[protoreflect.Name]string{
 		"ListBackups": "observer", "ListTimelines": "observer", "PauseBackup": "operator", "ResumeBackup": "operator", "VerifyBackup": "operator",
@@ -36,7 +36,7 @@ func TestBackupCallsRequirePermission(t *testing.T) {
 	for i := range service.Methods().Len() {
 		method := service.Methods().Get(i)
 		for rank, name := range callers {
-			conn := g.Gate().As(gateway.Caller{Name: name, Addr: "192.0.2.1:1", Identity: &authz.Identity{Subject: "cert:" + name}})
+			conn := g.Gateway().AdminConn(gateway.Caller{Name: name, Addr: "192.0.2.1:1", Identity: &authz.Identity{Subject: "cert:" + name}})
 			err := conn.Invoke(testContext(t), "/"+string(service.FullName())+"/"+string(method.Name()), newMessage(method.Input()), newMessage(method.Output()))
 			if want := rank < slices.Index(callers, firstAllowed[method.Name()]); (errs.CodeOf(err) == errs.Forbidden) != want {
 				t.Errorf("%s as %s: got %v, want a refusal: %v", method.Name(), name, err, want)

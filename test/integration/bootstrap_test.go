@@ -37,7 +37,7 @@ func TestLostInitialMemberIsReplaced(t *testing.T) {
 		}
 	}
 	c.start("n1", "n2")
-	c.until("n3 is expected and blocks the feature level", func() bool {
+	c.waitUntil("n3 is expected and blocks the feature level", func() bool {
 		s, err := clusterOf(c.nodes["n1"]).Status(testContext(t), &gestav1.ClusterStatusRequest{})
 		return err == nil && len(s.Nodes) == 2 && s.Feature == 0 && len(s.Expected) == 1 && s.Expected[0].NodeId == "n3" && s.Expected[0].PeerAddress == founders[2].Peer
 	})
@@ -50,9 +50,9 @@ func TestLostInitialMemberIsReplaced(t *testing.T) {
 	}
 	c.start("n3") // with an empty data directory
 	c.voters(1, "n1", "n2", "n3")
-	c.until("the cluster reaches the latest feature level", func() bool { return c.host("n1").FeatureLevel() == meta.FeatureAutomatic })
-	c.puts("n3", "a", 1)
-	c.heads("a", 1)
+	c.waitUntil("the cluster reaches the latest feature level", func() bool { return c.host("n1").FeatureLevel() == meta.FeatureAutomatic })
+	c.appendN("n3", "a", 1)
+	c.checkHeads("a", 1)
 }
 
 // A node that waits for other initial members names them on every listener, and can be stopped normally.
@@ -72,20 +72,20 @@ func TestBootstrapReportsMissingMembers(t *testing.T) {
 	}
 	defer conn.Close()
 	want := "n2 (" + c.conf["n2"].Cluster.PeerListen + ")"
-	c.until("gRPC names n2", func() bool {
+	c.waitUntil("gRPC names n2", func() bool {
 		_, err := gestav1.NewClusterClient(conn).Status(ctx, &gestav1.ClusterStatusRequest{}, grpc.WaitForReady(true))
 		return strings.Contains(status.Convert(err).Message(), want)
 	})
 	// alerts depend on this metric
 	for path, wantText := range map[string]string{"/ready": want, "/v1/cluster": want, "/metrics": "\ngesta_ready 0\n"} {
-		answer, err := http.Get("http://" + conf.HTTP + path)
+		resp, err := http.Get("http://" + conf.HTTP + path)
 		if err != nil {
 			t.Fatal(err)
 		}
-		body, _ := io.ReadAll(answer.Body)
-		_ = answer.Body.Close()
-		if serves := answer.StatusCode == http.StatusOK; serves != (path == "/metrics") || !strings.Contains(string(body), wantText) {
-			t.Errorf("%s: %d %s", path, answer.StatusCode, body)
+		body, _ := io.ReadAll(resp.Body)
+		_ = resp.Body.Close()
+		if serves := resp.StatusCode == http.StatusOK; serves != (path == "/metrics") || !strings.Contains(string(body), wantText) {
+			t.Errorf("%s: %d %s", path, resp.StatusCode, body)
 		}
 	}
 	stop()
@@ -104,7 +104,7 @@ func TestInitialMemberAddressMustMatch(t *testing.T) {
 	}
 	c.launch("n1", "n2") // at their listed addresses
 	conf.Cluster.PeerListen = testkit.FreeAddr(t)
-	c.drop("n1")
+	c.kill("n1")
 	c.conf["n1"] = conf
 	c.start("n1") // after bootstrap, a member can change its address
 }

@@ -29,10 +29,10 @@ import (
 
 // testCluster is a cluster of in-process nodes, each with its own data directory and a fixed peer port.
 type testCluster struct {
-	t     *testing.T
-	conf  map[string]node.Config
-	with  map[string]node.Option
-	nodes map[string]*node.Node
+	t        *testing.T
+	conf     map[string]node.Config
+	nodeOpts map[string]node.Option
+	nodes    map[string]*node.Node
 
 	launched bool // a node has been started
 }
@@ -41,18 +41,18 @@ type testCluster struct {
 // tests mostly wait.
 func newTestCluster(t *testing.T, names ...string) *testCluster {
 	t.Parallel()
-	return anotherCluster(t, names...)
+	return newSecondaryCluster(t, names...)
 }
 
-// anotherCluster is like newTestCluster, for a test that is already parallel.
-func anotherCluster(t *testing.T, names ...string) *testCluster {
+// newSecondaryCluster is like newTestCluster, for a test that is already parallel.
+func newSecondaryCluster(t *testing.T, names ...string) *testCluster {
 	testkit.Slow(t, "starts a cluster")
 	return unstartedCluster(t, names...)
 }
 
 // unstartedCluster configures the nodes of a new cluster. Unlike newTestCluster, it also runs in the quick tier.
 func unstartedCluster(t *testing.T, names ...string) *testCluster {
-	c := &testCluster{t: t, conf: map[string]node.Config{}, with: map[string]node.Option{}, nodes: map[string]*node.Node{}}
+	c := &testCluster{t: t, conf: map[string]node.Config{}, nodeOpts: map[string]node.Option{}, nodes: map[string]*node.Node{}}
 	var list []string
 	for _, name := range names {
 		conf := c.config(name)
@@ -93,15 +93,15 @@ func (c *testCluster) start(names ...string) {
 	if !first || len(names) < len(c.host(names[0]).Identity().Founders) {
 		return
 	}
-	c.until("the cluster has formed", func() bool {
+	c.waitUntil("the cluster has formed", func() bool {
 		return !slices.ContainsFunc(c.all(), func(n *node.Node) bool {
-			return !hasFormed(n) || slices.ContainsFunc(n.Internals().Host.Nodes(), func(n cluster.Node) bool { return n.Silent })
+			return !isBootstrapped(n) || slices.ContainsFunc(n.Internals().Host.Nodes(), func(n cluster.Node) bool { return n.Unresponsive })
 		})
 	})
 }
 
-// hasFormed reports whether a node knows all initial members and the first shard. The feature level stays 0 until then.
-func hasFormed(n *node.Node) bool { return n.Internals().Host.FeatureLevel() > 0 }
+// isBootstrapped reports whether a node knows all initial members and the first shard. The feature level stays 0 until then.
+func isBootstrapped(n *node.Node) bool { return n.Internals().Host.FeatureLevel() > 0 }
 
 // launch is like start, but does not wait for the cluster to form.
 func (c *testCluster) launch(names ...string) {
@@ -136,11 +136,11 @@ func (c *testCluster) launch(names ...string) {
 
 // options returns the options with which a node is started.
 func (c *testCluster) options(name string) []node.Option {
-	with := append(networkOf(c.t), c.logger(name))
-	if o := c.with[name]; o != nil {
-		return append(with, o)
+	opts := append(networkOf(c.t), c.logger(name))
+	if o := c.nodeOpts[name]; o != nil {
+		return append(opts, o)
 	}
-	return with
+	return opts
 }
 
 func (c *testCluster) logger(name string) node.Option {
@@ -157,8 +157,8 @@ func canceledContext() context.Context {
 	return ctx
 }
 
-// drop stops a node immediately, without draining it.
-func (c *testCluster) drop(name string) {
+// kill stops a node immediately, without draining it.
+func (c *testCluster) kill(name string) {
 	c.t.Helper()
 	if err := c.nodes[name].Close(canceledContext()); err != nil {
 		c.t.Fatal(err)
@@ -168,8 +168,8 @@ func (c *testCluster) drop(name string) {
 
 func (c *testCluster) host(name string) *cluster.Host { return c.nodes[name].Internals().Host }
 
-// until waits until ok returns true. On timeout, it fails the test with the description and the cluster's state.
-func (c *testCluster) until(what string, ok func() bool) {
+// waitUntil waits until ok returns true. On timeout, it fails the test with the description and the cluster's state.
+func (c *testCluster) waitUntil(what string, ok func() bool) {
 	c.t.Helper()
 	end, tick := time.After(testTimeout), time.NewTicker(5*time.Millisecond)
 	defer tick.Stop()
@@ -186,10 +186,10 @@ func (c *testCluster) until(what string, ok func() bool) {
 func (c *testCluster) describe() string {
 	var b strings.Builder
 	for name, n := range c.nodes {
-		ready, why := n.Gate().Ready()
-		fmt.Fprintf(&b, "%s: ready %v %+v\n", name, ready, why)
+		ready, reason := n.Gateway().Ready()
+		fmt.Fprintf(&b, "%s: ready %v %+v\n", name, ready, reason)
 		for _, g := range n.Internals().Host.Groups() {
-			fmt.Fprintf(&b, "    group %d: leader %q, voters %v, learners %v, lost %v\n", g.Number, g.Leader, g.Voters, g.Learners, g.Lost)
+			fmt.Fprintf(&b, "    group %d: leader %q, voters %v, learners %v, lost %v\n", g.Number, g.Leader, g.Voters, g.Learners, g.Unresponsive)
 		}
 	}
 	return b.String()
@@ -198,7 +198,7 @@ func (c *testCluster) describe() string {
 // leader waits until all running nodes agree on the leader of a shard, and returns it.
 func (c *testCluster) leader(shard uint32) (name string) {
 	c.t.Helper()
-	c.until(fmt.Sprintf("all nodes agree on the leader of shard %d", shard), func() bool {
+	c.waitUntil(fmt.Sprintf("all nodes agree on the leader of shard %d", shard), func() bool {
 		name = ""
 		for _, n := range c.nodes {
 			l := n.Internals().Host.Local(shard)
@@ -224,14 +224,14 @@ func (c *testCluster) pinLeader(shard uint32) string {
 	if err := c.host(name).TransferShard(testContext(c.t), shard, name); err != nil {
 		c.t.Fatal(err)
 	}
-	c.until(fmt.Sprintf("%s leads shard %d", name, shard), func() bool { return c.leader(shard) == name })
+	c.waitUntil(fmt.Sprintf("%s leads shard %d", name, shard), func() bool { return c.leader(shard) == name })
 	return name
 }
 
 // voters waits until the shard's voters are exactly the named nodes.
 func (c *testCluster) voters(shard uint32, names ...string) {
 	c.t.Helper()
-	c.until(fmt.Sprintf("voters of shard %d: %v", shard, names), func() bool {
+	c.waitUntil(fmt.Sprintf("voters of shard %d: %v", shard, names), func() bool {
 		found := false
 		for _, n := range c.nodes {
 			l := n.Internals().Host.Local(shard)
@@ -272,8 +272,8 @@ func contains(ids []uint64, id uint64) bool {
 	return false
 }
 
-// puts appends n events to a stream through a node, and fails the test on error.
-func (c *testCluster) puts(name, key string, n int) {
+// appendN appends n events to a stream through a node, and fails the test on error.
+func (c *testCluster) appendN(name, key string, n int) {
 	c.t.Helper()
 	log := dial(c.t, c.nodes[name])
 	for range n {
@@ -281,12 +281,12 @@ func (c *testCluster) puts(name, key string, n int) {
 	}
 }
 
-// heads checks that every node reports the given revision for a stream.
-func (c *testCluster) heads(key string, revision uint64) {
+// checkHeads checks that every node reports the given revision for a stream.
+func (c *testCluster) checkHeads(key string, revision uint64) {
 	c.t.Helper()
 	for name, n := range c.nodes {
 		var h event.Head
-		c.until(name+" returns the head of orders/"+key+" ends", func() bool { // fails during a leadership transfer
+		c.waitUntil(name+" returns the head of orders/"+key+" ends", func() bool { // fails during a leadership transfer
 			head, _, err := shardOf(n, 1).Head(testContext(c.t), []byte("orders"), []byte(key))
 			h = head
 			return err == nil
@@ -308,23 +308,23 @@ func TestThreeNodes(t *testing.T) {
 	c := unstartedCluster(t, "n1", "n2", "n3")
 	c.start("n1", "n2", "n3")
 	for _, name := range []string{"n1", "n2", "n3"} {
-		c.puts(name, "a", 3)
+		c.appendN(name, "a", 3)
 	}
-	c.heads("a", 9)
+	c.checkHeads("a", 9)
 
 	old := c.leader(1)
-	c.drop(old)
+	c.kill(old)
 	for name := range c.nodes {
-		c.puts(name, "a", 2)
+		c.appendN(name, "a", 2)
 	}
-	c.heads("a", 13)
+	c.checkHeads("a", 13)
 
 	// Without a quorum, only stale reads are served.
 	var left, other string
 	for name := range c.nodes {
 		left, other = name, left
 	}
-	c.drop(other)
+	c.kill(other)
 	handle := shardOf(c.nodes[left], 1)
 	r, err := handle.Read(testContext(t), event.ReadSpec{Scope: event.ScopeTopic, Topic: []byte("orders"), Stale: true})
 	if err != nil {
@@ -334,25 +334,25 @@ func TestThreeNodes(t *testing.T) {
 	if b, err := r.Next(testContext(t)); err != nil || len(b.Events) == 0 {
 		t.Errorf("a stale read without a majority: %d events, %v", len(b.Events), err)
 	}
-	soon, cancel := context.WithTimeout(t.Context(), 300*time.Millisecond)
+	shortCtx, cancel := context.WithTimeout(t.Context(), 300*time.Millisecond)
 	defer cancel()
-	if _, err := handle.Read(soon, event.ReadSpec{Scope: event.ScopeTopic, Topic: []byte("orders")}); err == nil {
+	if _, err := handle.Read(shortCtx, event.ReadSpec{Scope: event.ScopeTopic, Topic: []byte("orders")}); err == nil {
 		t.Error("a consistent read succeeded without a quorum")
 	}
 	c.start(other)
 
 	c.start(old)
 	c.leader(1)
-	c.heads("a", 13)
-	c.puts(old, "a", 1)
-	c.heads("a", 14)
+	c.checkHeads("a", 13)
+	c.appendN(old, "a", 1)
+	c.checkHeads("a", 14)
 }
 
 // A fourth node joins and replaces a removed one. The removed node cannot rejoin with its old data directory.
-func TestANodeIsReplaced(t *testing.T) {
+func TestReplaceNode(t *testing.T) {
 	c := newTestCluster(t, "n1", "n2", "n3")
 	c.start("n1", "n2", "n3")
-	c.puts("n1", "a", 5)
+	c.appendN("n1", "a", 5)
 
 	conf := c.config("n4")
 	conf.Cluster.Join = c.conf["n1"].Cluster.PeerListen
@@ -361,17 +361,17 @@ func TestANodeIsReplaced(t *testing.T) {
 	c.voters(1, "n1", "n2", "n3")
 
 	old := c.host("n3").Identity().Replica
-	c.drop("n3")
+	c.kill("n3")
 	c.leader(1) // a removal waits only briefly for an election
 	if err := c.host("n2").Remove(testContext(t), "n3", false); err != nil {
 		t.Fatal(err)
 	}
-	c.until("n2 rejects connections from the removed node", func() bool {
+	c.waitUntil("n2 rejects connections from the removed node", func() bool {
 		return errs.CodeOf(c.host("n2").Admit("n3", old)) == errs.Unavailable
 	})
 	c.voters(1, "n1", "n2", "n4")
-	c.puts("n4", "a", 1)
-	c.heads("a", 6)
+	c.appendN("n4", "a", 1)
+	c.checkHeads("a", 6)
 
 	back, err := node.Start(testContext(t), c.conf["n3"])
 	if err == nil {
@@ -388,11 +388,11 @@ func TestANodeIsReplaced(t *testing.T) {
 }
 
 // A single-node cluster grows to three nodes.
-func TestOneGrowsToThree(t *testing.T) {
+func TestGrowFromOneToThreeNodes(t *testing.T) {
 	c := newTestCluster(t)
 	c.config("n1")
 	c.start("n1")
-	c.puts("n1", "a", 5)
+	c.appendN("n1", "a", 5)
 	for _, name := range []string{"n2", "n3"} {
 		conf := c.config(name)
 		conf.Cluster.Join = c.conf["n1"].Cluster.PeerListen
@@ -400,25 +400,25 @@ func TestOneGrowsToThree(t *testing.T) {
 		c.start(name)
 		if name == "n2" { // a two-node cluster has one voter
 			for _, shard := range []uint32{0, 1} {
-				c.until(fmt.Sprintf("transferring shard %d to n2 is rejected", shard), func() bool {
+				c.waitUntil(fmt.Sprintf("transferring shard %d to n2 is rejected", shard), func() bool {
 					return errs.CodeOf(c.host("n2").TransferShard(testContext(t), shard, "n2")) == errs.Conflict
 				})
 			}
 		}
 	}
 	c.voters(1, "n1", "n2", "n3")
-	c.heads("a", 5)
-	c.drop("n1")
-	c.puts("n3", "a", 1)
-	c.heads("a", 6)
+	c.checkHeads("a", 5)
+	c.kill("n1")
+	c.appendN("n3", "a", 1)
+	c.checkHeads("a", 6)
 }
 
 // A member that is started as a standalone node fails, instead of waiting forever for its peers.
-func TestAMemberNeedsItsPeers(t *testing.T) {
+func TestMemberCannotStartStandalone(t *testing.T) {
 	c := newTestCluster(t, "n1", "n2", "n3")
 	c.start("n1", "n2", "n3")
-	c.puts("n1", "a", 1)
-	c.drop("n3")
+	c.appendN("n1", "a", 1)
+	c.kill("n3")
 	conf := c.conf["n3"]
 	conf.Cluster.PeerListen, conf.Cluster.Initial = "", ""
 	_, err := node.Start(testContext(t), conf)
@@ -428,7 +428,7 @@ func TestAMemberNeedsItsPeers(t *testing.T) {
 }
 
 // Invalid joins and removals are rejected with the right error codes.
-func TestForeignNodesAreRefused(t *testing.T) {
+func TestForeignNodesAreRejected(t *testing.T) {
 	c := newTestCluster(t, "n1", "n2", "n3")
 	c.start("n1", "n2", "n3")
 	c.leader(1)
@@ -442,7 +442,7 @@ func TestForeignNodesAreRefused(t *testing.T) {
 	c.conf["n4"] = twice
 	c.start("n4") // in the same directory, which has not joined a cluster yet
 	twice.Cluster.NodeID = "n5"
-	c.drop("n4")
+	c.kill("n4")
 	if _, err := node.Start(testContext(t), twice); errs.CodeOf(err) != errs.Invalid {
 		t.Errorf("n4 under another name: %v", err)
 	}
@@ -451,7 +451,7 @@ func TestForeignNodesAreRefused(t *testing.T) {
 	}
 
 	// An empty data directory cannot take the identity of the initial member that it replaces.
-	c.drop("n3")
+	c.kill("n3")
 	conf := c.conf["n3"]
 	conf.Data = t.TempDir()
 	if _, err := node.Start(testContext(t), conf); errs.CodeOf(err) != errs.Exists {
@@ -477,7 +477,7 @@ func TestDrainTransfersLeadership(t *testing.T) {
 func testDrainTransfersLeadership(t *testing.T) {
 	c := unstartedCluster(t, "n1", "n2", "n3")
 	c.start("n1", "n2", "n3")
-	c.puts("n1", "a", 1)
+	c.appendN("n1", "a", 1)
 	was := c.leader(1)
 	if err := c.nodes[was].Close(testContext(t)); err != nil {
 		t.Fatal(err)
@@ -485,12 +485,12 @@ func testDrainTransfersLeadership(t *testing.T) {
 	delete(c.nodes, was)
 	began := time.Now()
 	for name := range c.nodes {
-		c.puts(name, "a", 1)
+		c.appendN(name, "a", 1)
 	}
 	if took := time.Since(began); took > 400*time.Millisecond {
 		t.Errorf("appends after a graceful stop took %v, which suggests an election", took)
 	}
-	c.heads("a", 3)
+	c.checkHeads("a", 3)
 }
 
 // testLogger returns a logger that writes to the test log.
@@ -506,7 +506,7 @@ func (w lineWriter) Write(p []byte) (int, error) {
 }
 
 // A node that is many segments behind catches up by fetching segment files, and then replicates normally.
-func TestFarBehindCatchesUpBySegments(t *testing.T) {
+func TestLaggingReplicaFetchesSegments(t *testing.T) {
 	c := newTestCluster(t, "n1", "n2", "n3")
 	for name, conf := range c.conf {
 		conf.Limits.SegmentBytes, conf.Limits.EntryBytes, conf.Limits.CommitBytes = 4<<20, 64<<10, 64<<10
@@ -514,9 +514,9 @@ func TestFarBehindCatchesUpBySegments(t *testing.T) {
 		c.conf[name] = conf
 	}
 	c.start("n1", "n2", "n3")
-	c.puts("n1", "a", 1)
+	c.appendN("n1", "a", 1)
 	c.leader(1)
-	c.drop("n3")
+	c.kill("n3")
 	log := dial(t, c.nodes["n1"])
 	payload := bytes.Repeat([]byte("x"), 30<<10)
 	for i := range 1000 { // about 7 segments
@@ -525,7 +525,7 @@ func TestFarBehindCatchesUpBySegments(t *testing.T) {
 		}
 	}
 	c.start("n3")
-	c.until("n3 has everything", func() bool {
+	c.waitUntil("n3 has everything", func() bool {
 		l := c.host("n3").Local(1)
 		if l == nil {
 			return false
@@ -542,8 +542,8 @@ func TestFarBehindCatchesUpBySegments(t *testing.T) {
 	if sealed < 4 {
 		t.Errorf("n3 has %d sealed segments; too few for a meaningful test", sealed)
 	}
-	c.puts("n3", "a", 1)
-	c.heads("a", 2)
+	c.appendN("n3", "a", 1)
+	c.checkHeads("a", 2)
 }
 
 // fakeDisk is a file system whose free space the test controls. A value of 0 selects the real free space.
@@ -566,14 +566,14 @@ func TestLowDiskTransfersLeadership(t *testing.T) {
 	disks := map[string]*fakeDisk{}
 	for name := range c.conf {
 		disks[name] = &fakeDisk{FS: vfs.OS()}
-		c.with[name] = node.WithFS(disks[name])
+		c.nodeOpts[name] = node.WithFS(disks[name])
 	}
 	c.start("n1", "n2", "n3")
-	c.puts("n1", "a", 1)
+	c.appendN("n1", "a", 1)
 	was := c.leader(1)
 	disks[was].free.Store(1 << 20)
-	c.until("another leads", func() bool { return c.leader(1) != was })
-	c.puts(was, "a", 1)
+	c.waitUntil("another leads", func() bool { return c.leader(1) != was })
+	c.appendN(was, "a", 1)
 
 	for _, d := range disks {
 		d.free.Store(1 << 20)
@@ -583,20 +583,20 @@ func TestLowDiskTransfersLeadership(t *testing.T) {
 		_, err := log.Append(testContext(t), &gestav1.AppendRequest{Streams: []*gestav1.StreamAppend{{Topic: "orders", Key: "b", Events: []*gestav1.Event{{Type: "Happened"}}}}})
 		return err
 	}
-	c.until("appends are rejected", func() bool { return status.Code(again()) == codes.ResourceExhausted })
+	c.waitUntil("appends are rejected", func() bool { return status.Code(again()) == codes.ResourceExhausted })
 	for _, d := range disks {
 		d.free.Store(0)
 	}
-	c.until("appends succeed", func() bool { return again() == nil })
+	c.waitUntil("appends succeed", func() bool { return again() == nil })
 }
 
 // Any node can report the status of the whole cluster and accept changes to it.
-func TestAnyNodeShowsAndChangesTheCluster(t *testing.T) {
+func TestClusterAdminThroughAnyNode(t *testing.T) {
 	c := newTestCluster(t, "n1", "n2", "n3")
 	c.start("n1", "n2", "n3")
-	c.puts("n1", "a", 3)
+	c.appendN("n1", "a", 3)
 	for name := range c.nodes {
-		c.until(name+" sees all nodes", func() bool {
+		c.waitUntil(name+" sees all nodes", func() bool {
 			s, err := clusterOf(c.nodes[name]).Status(testContext(t), &gestav1.ClusterStatusRequest{})
 			if err != nil || len(s.Nodes) != 3 {
 				return false
@@ -615,7 +615,7 @@ func TestAnyNodeShowsAndChangesTheCluster(t *testing.T) {
 			return leaders == 2
 		})
 	}
-	c.until("n2 sees n1's load", func() bool {
+	c.waitUntil("n2 sees n1's load", func() bool {
 		n, err := clusterOf(c.nodes["n2"]).GetNode(testContext(t), &gestav1.GetNodeRequest{NodeId: "n1"})
 		return err == nil && n.GetNode().GetProcessors() > 0
 	})
@@ -624,33 +624,33 @@ func TestAnyNodeShowsAndChangesTheCluster(t *testing.T) {
 	if _, err := clusterOf(c.nodes[other]).Transfer(testContext(t), &gestav1.ClusterTransferRequest{Shard: 1, NodeId: other}); err != nil {
 		t.Fatal(err)
 	}
-	c.until("shard 1 is led by "+other, func() bool { return c.leader(1) == other })
+	c.waitUntil("shard 1 is led by "+other, func() bool { return c.leader(1) == other })
 	if _, err := clusterOf(c.nodes[leader]).Drain(testContext(t), &gestav1.ClusterDrainRequest{NodeId: other, Draining: true}); err != nil {
 		t.Fatal(err)
 	}
-	c.until(other+" leads nothing", func() bool {
+	c.waitUntil(other+" leads nothing", func() bool {
 		list, err := clusterOf(c.nodes[leader]).ListShards(testContext(t), &gestav1.ListShardsRequest{})
 		shards := list.GetShards()
 		return err == nil && len(shards) == 1 && shards[0].Leader != other && shards[0].Leader != "" && len(shards[0].NodeIds) == 3
 	})
-	c.mayNotLead(leader, other, "gesta cluster undrain "+other)
+	c.checkTransferRejected(leader, other, "gesta cluster undrain "+other)
 	if _, err := clusterOf(c.nodes[other]).Drain(testContext(t), &gestav1.ClusterDrainRequest{NodeId: other, Draining: false}); err != nil {
 		t.Fatal(err)
 	}
 	gone := map[string]string{"n1": "n3", "n2": "n1", "n3": "n2"}[leader]
-	c.drop(gone)
-	c.until(gone+" is silent", func() bool {
+	c.kill(gone)
+	c.waitUntil(gone+" is silent", func() bool {
 		n, err := clusterOf(c.nodes[other]).GetNode(testContext(t), &gestav1.GetNodeRequest{NodeId: gone})
-		return err == nil && n.GetNode().GetState() == gateway.NodeSilent
+		return err == nil && n.GetNode().GetState() == gateway.NodeUnresponsive
 	})
-	c.mayNotLead(other, gone, gone+" is unreachable")
+	c.checkTransferRejected(other, gone, gone+" is unreachable")
 }
 
-// mayNotLead checks that transferring the leadership of any group to the named node is rejected.
-func (c *testCluster) mayNotLead(asked, name, why string) {
+// checkTransferRejected checks that transferring the leadership of any group to the named node is rejected.
+func (c *testCluster) checkTransferRejected(asked, name, reason string) {
 	c.t.Helper()
 	for _, shard := range []uint32{0, 1} {
-		if err := c.host(asked).TransferShard(testContext(c.t), shard, name); errs.CodeOf(err) != errs.Conflict || !strings.Contains(err.Error(), why) {
+		if err := c.host(asked).TransferShard(testContext(c.t), shard, name); errs.CodeOf(err) != errs.Conflict || !strings.Contains(err.Error(), reason) {
 			c.t.Errorf("%s leads shard %d: %v", name, shard, err)
 		}
 	}

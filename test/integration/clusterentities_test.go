@@ -106,7 +106,7 @@ func deposits(t *testing.T, c *client.Client, round, entities int) {
 
 // A handler on one node serves the whole cluster. Entities are spread over a second handler, and move back when its
 // node is lost.
-func TestEntitiesOfACluster(t *testing.T) {
+func TestClusterEntities(t *testing.T) {
 	c := newTestCluster(t, "n1", "n2", "n3")
 	c.start("n1", "n2", "n3")
 	c.leader(1)
@@ -116,21 +116,21 @@ func TestEntitiesOfACluster(t *testing.T) {
 		return func() bool {
 			here := 0
 			for i := range entities {
-				if _, id := c.host(node).Owner("account", fmt.Sprintf("a%d", i)); id != 0 {
+				if _, id := c.host(node).EntityOwner("account", fmt.Sprintf("a%d", i)); id != 0 {
 					here++
 				}
 			}
 			return here == count
 		}
 	}
-	c.until("all nodes see the handler", func() bool { return serving("n2", entities)() && serving("n3", entities)() })
+	c.waitUntil("all nodes see the handler", func() bool { return serving("n2", entities)() && serving("n3", entities)() })
 	deposits(t, clientOf(t, c.nodes["n2"]), 1, entities)
 	deposits(t, clientOf(t, c.nodes["n3"]), 2, entities)
 
 	stop := handler(t, c.nodes["n3"])
-	c.until("n3 has a share", func() bool {
+	c.waitUntil("n3 has a share", func() bool {
 		for i := range entities {
-			if local, _ := c.host("n3").Owner("account", fmt.Sprintf("a%d", i)); local {
+			if local, _ := c.host("n3").EntityOwner("account", fmt.Sprintf("a%d", i)); local {
 				return true
 			}
 		}
@@ -145,7 +145,7 @@ func TestEntitiesOfACluster(t *testing.T) {
 	}
 
 	stop() // it could not reconnect to n3
-	c.drop("n3")
+	c.kill("n3")
 	deposits(t, clientOf(t, c.nodes["n2"]), 6, entities)
 	deposits(t, clientOf(t, c.nodes["n1"]), 6, entities) // duplicates have no effect
 }

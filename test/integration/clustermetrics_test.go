@@ -29,12 +29,12 @@ func TestClusterMetrics(t *testing.T) {
 	c := newTestCluster(t, "n1", "n2", "n3")
 	c.start("n1", "n2", "n3")
 	for name := range c.nodes {
-		c.puts(name, "a", 2) // some of these are forwarded
+		c.appendN(name, "a", 2) // some of these are forwarded
 	}
 	leader := c.pinLeader(1)
 	other := map[string]string{"n1": "n2", "n2": "n3", "n3": "n1"}[leader]
 	lost := map[string]string{"n1": "n3", "n2": "n1", "n3": "n2"}[leader]
-	c.until("all cluster metrics are exported", func() bool {
+	c.waitUntil("all cluster metrics are exported", func() bool {
 		return hasMetrics(t, c.nodes[leader], `gesta_cluster_nodes{state="ready"} 3`, `gesta_shard_tolerates{shard="0"} 1`, `gesta_shard_tolerates{shard="1"} 1`, `gesta_shard_voters{shard="1"} 3`,
 			`gesta_replica_lag_entries{node="`+other+`",shard="1"} 0`, `gesta_replica_lag_seconds{node="`+lost+`",shard="1"} 0`, `gesta_peer_connected{node="`+other+`"} 1`,
 			`gesta_peer_messages_sent_total{class="log",node="`+other+`"} `, `gesta_peer_clock_offset_seconds{node="`+other+`"} `, "gesta_cluster_feature_level 2")
@@ -45,12 +45,12 @@ func TestClusterMetrics(t *testing.T) {
 	if hasMetrics(t, c.nodes[other], `gesta_replica_lag_entries{node="`+lost+`",shard="1"} `) {
 		t.Error("a follower exports another replica's lag")
 	}
-	c.drop(lost)
-	c.until("the lost node is reported and its lag grows", func() bool {
+	c.kill(lost)
+	c.waitUntil("the lost node is reported and its lag grows", func() bool {
 		if now := c.leader(1); now != leader { // leadership was rebalanced
 			leader, other = now, leader
 		}
-		c.puts(leader, "a", 1)
+		c.appendN(leader, "a", 1)
 		_, body := get(t, c.nodes[leader], "/metrics")
 		lag := `gesta_replica_lag_seconds{node="` + lost + `",shard="1"} `
 		return hasMetrics(t, c.nodes[leader], `gesta_cluster_nodes{state="silent"} 1`, `gesta_shard_tolerates{shard="1"} 0`) && strings.Contains(body, lag) && !strings.Contains(body, lag+"0\n")
@@ -60,9 +60,9 @@ func TestClusterMetrics(t *testing.T) {
 	if _, err := node.Start(testContext(t), outsider); errs.CodeOf(err) != errs.Exists {
 		t.Errorf("a second %s: %v", other, err)
 	}
-	c.drop(leader)
+	c.kill(leader)
 	if !hasMetrics(t, c.nodes[other], `gesta_elections_total{shard="1"} `) && !hasMetrics(t, c.nodes[other], `gesta_elections_total{shard="0"} `) {
-		c.until("the loss of quorum is reported", func() bool {
+		c.waitUntil("the loss of quorum is reported", func() bool {
 			return hasMetrics(t, c.nodes[other], `gesta_cluster_nodes{state="silent"} 2`, `gesta_shard_tolerates{shard="1"} -1`)
 		})
 	}
@@ -81,15 +81,15 @@ func TestClusterExportsDocumentedMetrics(t *testing.T) {
 		t.Fatal("found no metrics on the reference page")
 	}
 	c.start("n1", "n2")
-	c.puts("n1", "a", 1)
-	c.puts("n2", "a", 1)
+	c.appendN("n1", "a", 1)
+	c.appendN("n2", "a", 1)
 	backup := []*gestav1.ResourceFile{{Text: []byte("{kind: backup, name: local, every: 1s, to: {directory: '" + directory + "'}}")}}
-	c.until("a backup is declared, because its metrics do not exist before", func() bool {
-		_, err := gestav1.NewResourcesClient(c.nodes["n1"].Gate().As(serverCaller)).ApplyResources(testContext(t), &gestav1.ApplyResourcesRequest{Files: backup})
+	c.waitUntil("a backup is declared, because its metrics do not exist before", func() bool {
+		_, err := gestav1.NewResourcesClient(c.nodes["n1"].Gateway().AdminConn(serverCaller)).ApplyResources(testContext(t), &gestav1.ApplyResourcesRequest{Files: backup})
 		return err == nil
 	})
 	for _, row := range rows {
 		line := "# TYPE " + row[1] + " "
-		c.until(row[1]+" is exported", func() bool { return hasMetrics(t, c.nodes["n1"], line) || hasMetrics(t, c.nodes["n2"], line) })
+		c.waitUntil(row[1]+" is exported", func() bool { return hasMetrics(t, c.nodes["n1"], line) || hasMetrics(t, c.nodes["n2"], line) })
 	}
 }

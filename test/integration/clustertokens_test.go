@@ -20,13 +20,13 @@ func TestTokensAreValidOnAllNodes(t *testing.T) {
 	}
 	c.start("n1", "n2", "n3")
 	c.awaitMembers("n1", 3)
-	calls := gestav1.NewAccessClient(c.nodes["n1"].Gate().As(serverCaller))
+	calls := gestav1.NewAccessClient(c.nodes["n1"].Gateway().AdminConn(serverCaller))
 	closed, err := calls.CloseAccess(testContext(t), &gestav1.CloseAccessRequest{Force: true})
 	if err != nil || len(closed.GetSilentNodes()) != 0 {
 		t.Fatal(closed, err)
 	}
 	apply := "kind: access\nname: writers\nsubjects: [token:writer]\nactions: [read, append]\ntopics: [orders]\n"
-	resources := gestav1.NewResourcesClient(c.nodes["n2"].Gate().As(serverCaller))
+	resources := gestav1.NewResourcesClient(c.nodes["n2"].Gateway().AdminConn(serverCaller))
 	if _, err := resources.ApplyResources(testContext(t), &gestav1.ApplyResourcesRequest{Files: []*gestav1.ResourceFile{{Text: []byte(apply)}}}); err != nil {
 		t.Fatal(err)
 	}

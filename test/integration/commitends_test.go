@@ -85,9 +85,9 @@ func TestCommitEndsOnAnyNode(t *testing.T) {
 }
 
 func TestCommitEndsOverHTTP(t *testing.T) {
-	n := start(t, testConfig(t, t.TempDir()), node.WithSink("http", func(s *resource.Subscription) (subscription.Receiver, error) {
+	n := start(t, testConfig(t, t.TempDir()), node.WithSink("http", func(s *resource.Subscription) (subscription.OpenedSink, error) {
 		sink, err := httpsink.Open(s, func(t resource.Text) (string, error) { return t.Value, nil })
-		return subscription.Receiver{Sink: sink}, err
+		return subscription.OpenedSink{Sink: sink}, err
 	}))
 	var mu sync.Mutex
 	var requests []string

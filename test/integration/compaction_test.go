@@ -37,8 +37,8 @@ func TestCompaction(t *testing.T) {
 	if _, err := of.Send(testContext(t), db, "a", moves{By: []int{1, 2, 3}}, ""); err != nil {
 		t.Fatal(err)
 	}
-	for topic, why := range map[string]string{"plain": "events without a key", "stock": "handler"} {
-		if err := declare(topic); client.CodeOf(err) != client.CodeInvalid || !strings.Contains(err.Error(), why) {
+	for topic, reason := range map[string]string{"plain": "events without a key", "stock": "handler"} {
+		if err := declare(topic); client.CodeOf(err) != client.CodeInvalid || !strings.Contains(err.Error(), reason) {
 			t.Errorf("topic %s: %v", topic, err)
 		}
 	}

@@ -19,7 +19,7 @@ func TestNodeSurvivesPanickingConnectors(t *testing.T) {
 		"kind: source\nname: shop\ntopic: items\npostgres: {url: 'postgres://db.example/shop', tables: [items]}\n"
 	config, options := testConfig(t, t.TempDir()), []node.Option{
 		node.WithSinks(map[string]subscription.Factory{
-			"http": func(*resource.Subscription) (subscription.Receiver, error) { panic("sink bug") },
+			"http": func(*resource.Subscription) (subscription.OpenedSink, error) { panic("sink bug") },
 		}),
 		node.WithSources(map[string]source.Factory{
 			"postgres": func(source.Environment, *resource.Source) (source.Connector, error) { panic("source bug") },

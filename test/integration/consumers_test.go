@@ -22,7 +22,7 @@ type deliveryLog struct {
 	done []string
 }
 
-func (b *deliveryLog) note(d *client.Delivery) {
+func (b *deliveryLog) record(d *client.Delivery) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.done = append(b.done, fmt.Sprintf("%s/%d", d.Key, d.Revision))
@@ -50,14 +50,14 @@ func subscribe(t *testing.T, c *client.Client, name string, o client.SubscribeOp
 	return leave
 }
 
-// TestConsumersShare checks that two consumers together process each event once, in order within each stream.
-func TestConsumersShare(t *testing.T) {
+// TestConsumersShareEvents checks that two consumers together process each event once, in order within each stream.
+func TestConsumersShareEvents(t *testing.T) {
 	n := start(t, testConfig(t, t.TempDir()))
 	applySubscription(t, n, "mails", `{"topic":"orders","from":"start"}`)
 	log, all := dial(t, n), &deliveryLog{}
 	for range 2 {
 		subscribe(t, clientOf(t, n), "mails", client.SubscribeOptions{Concurrency: 4}, func(_ context.Context, d *client.Delivery) error {
-			all.note(d)
+			all.record(d)
 			return nil
 		})
 	}
@@ -104,7 +104,7 @@ func TestVerdicts(t *testing.T) {
 			failed = true
 			return client.RetryAfter(50*time.Millisecond, "not yet")
 		}
-		all.note(d)
+		all.record(d)
 		return nil
 	})
 	testkit.Eventually(t, "both streams are processed", func() bool { return all.has(2) })

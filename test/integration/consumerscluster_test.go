@@ -20,22 +20,22 @@ func TestConsumersSurviveFailover(t *testing.T) {
 	c := newTestCluster(t, "n1", "n2", "n3")
 	c.start("n1", "n2", "n3")
 	applySubscription(t, c.nodes["n1"], "mails", `{"topic":"orders","from":"start"}`)
-	c.puts("n1", "first", 1)
+	c.appendN("n1", "first", 1)
 	leader, all := c.leader(1), &deliveryLog{}
 	left := slices.DeleteFunc([]string{"n1", "n2", "n3"}, func(name string) bool { return name == leader })
 	for _, name := range []string{leader, left[0]} {
 		subscribe(t, clientOf(t, c.nodes[name], c.nodes[left[1]]), "mails", client.SubscribeOptions{Concurrency: 3}, func(_ context.Context, d *client.Delivery) error {
-			all.note(d)
+			all.record(d)
 			return nil
 		})
 	}
 	const events = 60
 	for i := range events {
 		if i == events/2 {
-			c.until("some events are processed", func() bool { return all.has(5) })
-			c.drop(leader)
+			c.waitUntil("some events are processed", func() bool { return all.has(5) })
+			c.kill(leader)
 		}
-		c.puts(left[0], fmt.Sprint("k", i%3), 1)
+		c.appendN(left[0], fmt.Sprint("k", i%3), 1)
 	}
 	first := func(k, r int) int {
 		all.mu.Lock()
@@ -44,7 +44,7 @@ func TestConsumersSurviveFailover(t *testing.T) {
 	}
 	for k := range 3 {
 		for r := 1; r <= events/3; r++ {
-			c.until(fmt.Sprintf("k%d/%d is done", k, r), func() bool { return first(k, r) >= 0 })
+			c.waitUntil(fmt.Sprintf("k%d/%d is done", k, r), func() bool { return first(k, r) >= 0 })
 			if r > 1 && first(k, r) < first(k, r-1) {
 				t.Errorf("k%d/%d was delivered before its predecessor", k, r)
 			}
@@ -62,7 +62,7 @@ func BenchmarkIdleConsumer(b *testing.B) {
 	}
 	defer n.Close(b.Context())
 	one := resource.Item{Kind: "subscription", Name: "mails", Spec: json.RawMessage(`{"topic":"orders","from":"start"}`)}
-	if _, _, err := n.Internals().Host.Meta().Declare(b.Context(), resource.Application{Items: []resource.Item{one}, Salt: "x"}); err != nil {
+	if _, _, err := n.Internals().Host.Meta().ApplyResources(b.Context(), resource.ChangeSet{Items: []resource.Item{one}, Salt: "x"}); err != nil {
 		b.Fatal(err)
 	}
 	cl, err := client.New(client.Options{Addrs: []string{n.Addr()}})
@@ -70,9 +70,9 @@ func BenchmarkIdleConsumer(b *testing.B) {
 		b.Fatal(err)
 	}
 	defer cl.Close()
-	came := make(chan time.Time, 1)
+	received := make(chan time.Time, 1)
 	go cl.Subscribe(b.Context(), "mails", func(context.Context, *client.Delivery) error {
-		came <- time.Now()
+		received <- time.Now()
 		return nil
 	}, client.SubscribeOptions{})
 	var took []time.Duration
@@ -81,7 +81,7 @@ func BenchmarkIdleConsumer(b *testing.B) {
 			b.Fatal(err)
 		}
 		committed := time.Now()
-		took = append(took, max((<-came).Sub(committed), 0))
+		took = append(took, max((<-received).Sub(committed), 0))
 	}
 	slices.Sort(took)
 	b.ReportMetric(float64(took[len(took)*99/100].Microseconds())/1000, "p99-ms")

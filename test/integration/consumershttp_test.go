@@ -8,8 +8,8 @@ import (
 	"testing"
 )
 
-// TestPullByHTTP pulls and acknowledges an event over the HTTP API.
-func TestPullByHTTP(t *testing.T) {
+// TestPullOverHTTP pulls and acknowledges an event over the HTTP API.
+func TestPullOverHTTP(t *testing.T) {
 	n := start(t, testConfig(t, t.TempDir()))
 	applySubscription(t, n, "mails", `{"topic":"orders","from":"start"}`)
 	put(t, dial(t, n), "orders", "a")
@@ -32,9 +32,9 @@ func TestPullByHTTP(t *testing.T) {
 			Event   struct{ Type, Subject string }
 		}
 	}
-	answer := post("pull", `{"max":10,"wait_seconds":10}`)
-	if err := json.Unmarshal([]byte(answer), &got); err != nil || len(got.Deliveries) != 1 || got.Deliveries[0].Event.Type != "Happened" {
-		t.Fatalf("%s %v", answer, err)
+	resp := post("pull", `{"max":10,"wait_seconds":10}`)
+	if err := json.Unmarshal([]byte(resp), &got); err != nil || len(got.Deliveries) != 1 || got.Deliveries[0].Event.Type != "Happened" {
+		t.Fatalf("%s %v", resp, err)
 	}
 	attempt := got.Deliveries[0].Attempt
 	if late := post("extend", `{"attempts":["`+attempt+`"]}`); strings.Contains(late, attempt) {

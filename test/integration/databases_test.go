@@ -13,8 +13,8 @@ import (
 	"github.com/gesta-db/gesta/test/servers"
 )
 
-// killable is a database server that can be killed and restarted.
-type killable struct {
+// killableDatabase is a database server that can be killed and restarted.
+type killableDatabase struct {
 	process
 	kind, url string
 }
@@ -27,16 +27,16 @@ type process interface {
 
 // startDatabase starts a postgres, mysql or mariadb server. Its commits survive a process crash, but not a machine
 // crash.
-func startDatabase(t *testing.T, kind string) *killable {
+func startDatabase(t *testing.T, kind string) *killableDatabase {
 	t.Helper()
-	d := &killable{kind: kind}
+	d := &killableDatabase{kind: kind}
 	if kind == "postgres" {
 		server, err := servers.StartPostgres("fsync=off", "wal_level=logical")
-		servers.Need(t, err)
+		servers.Require(t, err)
 		d.process, d.url = server, server.URL
 	} else {
 		server, err := servers.StartMySQL(kind, "--innodb-flush-log-at-trx-commit=2", "--sync-binlog=0")
-		servers.Need(t, err)
+		servers.Require(t, err)
 		d.process, d.url = server, server.URL
 	}
 	t.Cleanup(d.Stop)
@@ -44,14 +44,14 @@ func startDatabase(t *testing.T, kind string) *killable {
 }
 
 // sinkName returns the name of the sink connector for this database.
-func (d *killable) sinkName() string {
+func (d *killableDatabase) sinkName() string {
 	if d.kind == "mariadb" {
 		return "mysql"
 	}
 	return d.kind
 }
 
-func (d *killable) open(t *testing.T) *sql.DB {
+func (d *killableDatabase) open(t *testing.T) *sql.DB {
 	t.Helper()
 	driver, address := "pgx", d.url
 	if d.sinkName() == "mysql" {

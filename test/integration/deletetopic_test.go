@@ -22,7 +22,7 @@ import (
 func TestTopicDeletionRacesWithAppend(t *testing.T) {
 	c := newTestCluster(t, "n1", "n2", "n3")
 	c.start("n1", "n2", "n3")
-	c.until("the feature level is raised", func() bool { return c.host("n1").FeatureLevel() == meta.FeatureAutomatic })
+	c.waitUntil("the feature level is raised", func() bool { return c.host("n1").FeatureLevel() == meta.FeatureAutomatic })
 	c.pinLeader(1)
 	deleted, kept := 0, 0
 	for i := range 20 {
@@ -30,7 +30,7 @@ func TestTopicDeletionRacesWithAppend(t *testing.T) {
 		if _, err := topicsOf(c.nodes["n1"]).CreateTopic(testContext(t), &gestav1.CreateTopicRequest{Name: name}); err != nil {
 			t.Fatal(err)
 		}
-		c.until("n2 knows it", func() bool { _, ok := c.host("n2").Meta().Topic(name); return ok })
+		c.waitUntil("n2 knows it", func() bool { _, ok := c.host("n2").Meta().Topic(name); return ok })
 		var both sync.WaitGroup
 		var removed, appended error
 		both.Go(func() {
@@ -39,7 +39,7 @@ func TestTopicDeletionRacesWithAppend(t *testing.T) {
 		both.Go(func() {
 			commit := gatewaytest.Commit(event.Expect{}, [2]string{name, "k"})
 			commit.NoCreate = true
-			_, _, appended = c.nodes["n2"].Gate().Append(testContext(t), gateway.Caller{}, commit)
+			_, _, appended = c.nodes["n2"].Gateway().Append(testContext(t), gateway.Caller{}, commit)
 		})
 		both.Wait()
 		if (removed == nil) == (appended == nil) {
@@ -52,7 +52,7 @@ func TestTopicDeletionRacesWithAppend(t *testing.T) {
 		if kept++; errs.CodeOf(removed) != errs.Conflict {
 			t.Errorf("%s has an event, and its deletion: %v", name, removed)
 		}
-		c.until("every node knows "+name+", which has an event", func() bool {
+		c.waitUntil("every node knows "+name+", which has an event", func() bool {
 			for _, n := range c.nodes {
 				if _, ok := n.Internals().Host.Meta().Topic(name); !ok {
 					return false
@@ -82,7 +82,7 @@ func TestDeleteTopicWithBufferedEvents(t *testing.T) {
 		x.put("orders", "a", "3", "new")
 
 		leave := subscribe(t, x.db, "mails", client.SubscribeOptions{}, func(_ context.Context, d *client.Delivery) error {
-			got.note(d)
+			got.record(d)
 			return nil
 		})
 		x.settle()

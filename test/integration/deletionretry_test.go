@@ -13,7 +13,7 @@ import (
 
 // A deletion is retried after other events were appended to the stream. The retry must not delete them, but a new
 // deletion must.
-func TestLateRetryOfADeletion(t *testing.T) {
+func TestLateDeletionRetry(t *testing.T) {
 	n := start(t, testConfig(t, t.TempDir()))
 	defer closeNode(t, n)
 	c := clientOf(t, n)

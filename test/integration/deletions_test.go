@@ -22,9 +22,9 @@ func deletableAccounts(kind string, newLife bool) *client.Entity[balance, deposi
 	return a
 }
 
-// TestDeletedStaysDeleted deletes entities by a decision and by direct appends, with and without other events, through
+// TestDeletedEntityStaysDeleted deletes entities by a decision and by direct appends, with and without other events, through
 // the handler's node and through another. Both nodes must reject later events unless the kind allows recreation.
-func TestDeletedStaysDeleted(t *testing.T) {
+func TestDeletedEntityStaysDeleted(t *testing.T) {
 	c := newTestCluster(t, "n1", "n2", "n3")
 	c.start("n1", "n2", "n3")
 	c.leader(1)

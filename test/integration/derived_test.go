@@ -132,7 +132,7 @@ func TestDerivedTopicAcrossShards(t *testing.T) {
 	for _, shard := range []uint32{1, 2} {
 		grows()
 		name := c.leader(shard)
-		c.drop(name)
+		c.kill(name)
 		grows()
 		c.start(name)
 	}

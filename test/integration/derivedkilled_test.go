@@ -28,7 +28,7 @@ func TestDerivedTopicOfAKilledNode(t *testing.T) {
 		if _, err := clientOf(t, n).Append(testContext(t), client.Append{Topic: "orders", Key: "first", Events: []client.Event{first}}); err != nil {
 			t.Fatal(err)
 		}
-		fmt.Print(appending)
+		fmt.Print(appendingMarker)
 		for worker := range 3 {
 			go placeOrders(t.Context(), clientOf(t, n), worker)
 		}
@@ -45,7 +45,7 @@ func TestDerivedTopicOfAKilledNode(t *testing.T) {
 		if err := child.Start(); err != nil {
 			t.Fatal(err)
 		}
-		if _, err := io.ReadFull(out, make([]byte, len(appending))); err != nil {
+		if _, err := io.ReadFull(out, make([]byte, len(appendingMarker))); err != nil {
 			t.Fatal(err)
 		}
 		<-time.After(time.Duration(200+testkit.Random.IntN(500)) * time.Millisecond)

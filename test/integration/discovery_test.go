@@ -24,8 +24,8 @@ func discoveringNodes(t *testing.T, founders int64, names ...string) *testCluste
 	return c
 }
 
-// oneCluster checks that the named nodes belong to the same cluster.
-func (c *testCluster) oneCluster(names ...string) {
+// checkSameCluster checks that the named nodes belong to the same cluster.
+func (c *testCluster) checkSameCluster(names ...string) {
 	c.t.Helper()
 	for _, name := range names {
 		if got, want := c.host(name).Identity(), c.host(names[0]).Identity(); got.Cluster != want.Cluster {
@@ -42,7 +42,7 @@ func TestBootstrapByDiscovery(t *testing.T) {
 		t.Errorf("%d founders", n)
 	}
 	c.start("n4")
-	c.oneCluster("n1", "n2", "n3", "n4")
+	c.checkSameCluster("n1", "n2", "n3", "n4")
 }
 
 // If more nodes than needed start at once, some bootstrap the cluster and the rest join it.
@@ -52,7 +52,7 @@ func TestBootstrapWithSurplusNodes(t *testing.T) {
 	if n := len(c.host("n1").Identity().Founders); n != 1 {
 		t.Errorf("%d founders", n)
 	}
-	c.oneCluster("n1", "n2", "n3")
+	c.checkSameCluster("n1", "n2", "n3")
 }
 
 func TestFoundersSettingValidation(t *testing.T) {

@@ -33,7 +33,7 @@ func (f firstError) Handle(_ context.Context, r slog.Record) error {
 }
 
 // A node that starts on a full disk reports why it is waiting. It can be stopped, and it continues once space is freed.
-func TestStartOnAFullDisk(t *testing.T) {
+func TestStartOnFullDisk(t *testing.T) {
 	c := testConfig(t, t.TempDir())
 	closeNode(t, start(t, c))
 	c.HTTP = testkit.FreeAddr(t)

@@ -14,11 +14,11 @@ func TestWorkersRunInEnforcedMode(t *testing.T) {
 	n := start(t, testConfig(t, t.TempDir()), table.sinks())
 	applySubscription(t, n, "order-table", `{"topic":"orders","to":{"postgres":{"url":"postgres://x","table":"orders"}}}`)
 	declarations := "kind: source\nname: paid\ntopic: payments\nfrom: start\nevents:\n  topic: orders\n"
-	resources := gestav1.NewResourcesClient(n.Gate().As(serverCaller))
+	resources := gestav1.NewResourcesClient(n.Gateway().AdminConn(serverCaller))
 	if _, err := resources.ApplyResources(t.Context(), &gestav1.ApplyResourcesRequest{Files: []*gestav1.ResourceFile{{Text: []byte(declarations)}}}); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := gestav1.NewAccessClient(n.Gate().As(serverCaller)).CloseAccess(t.Context(), &gestav1.CloseAccessRequest{Force: true}); err != nil {
+	if _, err := gestav1.NewAccessClient(n.Gateway().AdminConn(serverCaller)).CloseAccess(t.Context(), &gestav1.CloseAccessRequest{Force: true}); err != nil {
 		t.Fatal(err)
 	}
 	c, err := client.New(client.Options{Addrs: []string{n.Addr()}, Token: n.Internals().AdminToken})
@@ -31,7 +31,7 @@ func TestWorkersRunInEnforcedMode(t *testing.T) {
 	}
 	testkit.Eventually(t, "the table has the event", func() bool { return table.has(1) })
 	testkit.Eventually(t, "the derived topic has the event", func() bool {
-		topic, err := gestav1.NewTopicsClient(n.Gate().As(serverCaller)).GetTopic(t.Context(), &gestav1.GetTopicRequest{Name: "payments"})
+		topic, err := gestav1.NewTopicsClient(n.Gateway().AdminConn(serverCaller)).GetTopic(t.Context(), &gestav1.GetTopicRequest{Name: "payments"})
 		return err == nil && topic.GetTopic().GetEvents() == 1
 	})
 }

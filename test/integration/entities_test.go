@@ -27,10 +27,10 @@ type counter struct {
 	stream gestav1.Runtime_AttachClient
 	ended  chan struct{}
 
-	mu    sync.Mutex
-	state map[string]*tally // keyed by session
-	colds int
-	lies  bool // return snapshots that differ from the folded state
+	mu             sync.Mutex
+	state          map[string]*tally // keyed by session
+	coldTasks      int
+	wrongSnapshots bool // return snapshots that differ from the folded state
 }
 
 type tally struct {
@@ -114,7 +114,7 @@ func (c *counter) do(task *gestav1.Task) *gestav1.Result {
 	if task.Base == gestav1.TaskBase_TASK_BASE_COLD {
 		s = &tally{}
 		if task.Session != 0 {
-			c.colds++
+			c.coldTasks++
 			c.state[task.Key] = s
 		}
 		if task.Carried != nil {
@@ -162,7 +162,7 @@ func (c *counter) decide(task *gestav1.Task, s *tally, cmd *gestav1.Command) *ge
 	}
 	a.Reply = &gestav1.Payload{ContentType: "application/json", Data: []byte(fmt.Sprint(s.N))}
 	if cmd.ReturnState || task.StateAt > 0 && s.revision >= task.StateAt {
-		if a.State = s.message(); c.lies {
+		if a.State = s.message(); c.wrongSnapshots {
 			a.State.Data = []byte(`{"N":7}`)
 		}
 	}
@@ -186,7 +186,7 @@ func connect(t *testing.T, n *node.Node) *grpc.ClientConn {
 	return conn
 }
 
-func plus(key, id string, by int) *gestav1.ExecuteRequest {
+func addRequest(key, id string, by int) *gestav1.ExecuteRequest {
 	return &gestav1.ExecuteRequest{Kind: "counter", Key: key, Command: "add", Id: id, Payload: &gestav1.Payload{Data: fmt.Appendf(nil, `{"By":%d}`, by)}}
 }
 
@@ -201,8 +201,8 @@ func codeOf(t *testing.T, err error) (string, map[string]string) {
 	return "", nil
 }
 
-// TestEntitiesByWire tests commands and current and past states over the raw wire protocol, across a restart.
-func TestEntitiesByWire(t *testing.T) {
+// TestEntitiesOverWireProtocol tests commands and current and past states over the raw wire protocol, across a restart.
+func TestEntitiesOverWireProtocol(t *testing.T) {
 	config := testConfig(t, t.TempDir())
 	n := start(t, config)
 	conn := connect(t, n)
@@ -217,7 +217,7 @@ func TestEntitiesByWire(t *testing.T) {
 		return r
 	}
 	for i := 1; i <= 10; i++ {
-		r := execute(plus("a", fmt.Sprint("c", i), i))
+		r := execute(addRequest("a", fmt.Sprint("c", i), i))
 		if r.Revision != uint64(i) || string(r.Reply.Data) != fmt.Sprint(i*(i+1)/2) || r.Position == "" || r.Repeated || r.Events != 1 {
 			t.Fatalf("%d: %v", i, r)
 		}
@@ -231,29 +231,29 @@ func TestEntitiesByWire(t *testing.T) {
 		}
 		return details
 	}
-	if d := refused(plus("a", "no", -100), "rejected"); d["rejection_code"] != "negative" || d["n"] != "55" {
+	if d := refused(addRequest("a", "no", -100), "rejected"); d["rejection_code"] != "negative" || d["n"] != "55" {
 		t.Fatalf("the rejection's details are %v", d)
 	}
-	expecting := plus("a", "", 1)
+	expecting := addRequest("a", "", 1)
 	expecting.ExpectedRevision = new(uint64)
 	refused(expecting, "conflict")
-	bad := plus("a", "", 1)
+	bad := addRequest("a", "", 1)
 	bad.Command = "undeclared"
 	refused(bad, "internal")
 	bad.Command = "act"
 	refused(bad, "unsupported")
-	if r := execute(plus("a", "c3", 3)); !r.Repeated || r.Revision != 3 || string(r.Reply.Data) != "6" {
+	if r := execute(addRequest("a", "c3", 3)); !r.Repeated || r.Revision != 3 || string(r.Reply.Data) != "6" {
 		t.Fatalf("a repeat got %v", r)
 	}
-	refused(plus("a", "c3", 4), "invalid")
-	again := plus("a", "c3", 3)
+	refused(addRequest("a", "c3", 4), "invalid")
+	again := addRequest("a", "c3", 3)
 	again.ReturnState = true
 	if r := execute(again); !r.Repeated || !strings.Contains(string(r.State.GetData()), `"N":6`) || r.State.Revision != 3 {
 		t.Fatalf("a duplicate command with its state returned %v", r)
 	}
 	h.mu.Lock()
-	if h.colds != 2 { // initially, and after the undeclared event
-		t.Errorf("the entity was loaded %d times", h.colds)
+	if h.coldTasks != 2 { // initially, and after the undeclared event
+		t.Errorf("the entity was loaded %d times", h.coldTasks)
 	}
 	h.mu.Unlock()
 	state := func(q *gestav1.StateRequest) string {
@@ -279,7 +279,7 @@ func TestEntitiesByWire(t *testing.T) {
 		if s := state(&gestav1.StateRequest{Key: "a", Moment: &gestav1.StateRequest_At{At: "id:c4/0"}}); s != `{"N":10,"Events":4}` {
 			t.Fatal(s)
 		}
-		if r := execute(plus("a", "c9", 9)); !r.Repeated || string(r.Reply.Data) != "45" {
+		if r := execute(addRequest("a", "c9", 9)); !r.Repeated || string(r.Reply.Data) != "45" {
 			t.Fatalf("a repeat got %v", r)
 		}
 	}
@@ -312,12 +312,12 @@ func TestEntitiesByWire(t *testing.T) {
 	if del, err = entities.Delete(testContext(t), &gestav1.DeleteRequest{Kind: "counter", Key: "a", Id: "d1"}); err != nil || del.Revision != 11 || !del.Repeated {
 		t.Fatal(del, err)
 	}
-	refused(plus("a", "after", 1), "gone")
-	end := plus("b", "b1", 1)
+	refused(addRequest("a", "after", 1), "gone")
+	end := addRequest("b", "b1", 1)
 	execute(end)
 	end.Command, end.Id = "end", "b2"
 	execute(end)
-	refused(plus("b", "b3", 1), "gone")
+	refused(addRequest("b", "b3", 1), "gone")
 }
 
 // TestReplayIsChecked checks that an entity is not served if its snapshot differs from its replayed state, and that
@@ -331,10 +331,10 @@ func TestReplayIsChecked(t *testing.T) {
 	h := attach(t, conn, hello)
 	for key, lies := range map[string]bool{"honest": false, "liar": true} {
 		h.mu.Lock()
-		h.lies = lies
+		h.wrongSnapshots = lies
 		h.mu.Unlock()
 		for i := range 7 { // two of these store a snapshot
-			if _, err := entities.Execute(testContext(t), plus(key, fmt.Sprint(i), 1)); err != nil {
+			if _, err := entities.Execute(testContext(t), addRequest(key, fmt.Sprint(i), 1)); err != nil {
 				t.Fatal(err)
 			}
 		}
@@ -344,10 +344,10 @@ func TestReplayIsChecked(t *testing.T) {
 	}
 	<-h.ended // the server ends the stream after the drain
 	attach(t, conn, hello)
-	if r, err := entities.Execute(testContext(t), plus("honest", "more", 1)); err != nil || string(r.Reply.Data) != "8" {
+	if r, err := entities.Execute(testContext(t), addRequest("honest", "more", 1)); err != nil || string(r.Reply.Data) != "8" {
 		t.Fatal(r, err)
 	}
-	_, err := entities.Execute(testContext(t), plus("liar", "more", 1))
+	_, err := entities.Execute(testContext(t), addRequest("liar", "more", 1))
 	if code, d := codeOf(t, err); code != "internal" || d["reason"] != "replay" {
 		t.Fatal(err)
 	}

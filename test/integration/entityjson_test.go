@@ -71,7 +71,7 @@ func serveNotes(t *testing.T, ctx context.Context, client gestav1.RuntimeClient,
 			}
 			out := &gestav1.HandlerFrame{}
 			for _, task := range in.Tasks {
-				out.Results = append(out.Results, takeNotes(task))
+				out.Results = append(out.Results, decideNotes(task))
 				out.Credit += max(1, uint32(len(task.Commands)))
 			}
 			if stream.Send(out) != nil {
@@ -81,7 +81,7 @@ func serveNotes(t *testing.T, ctx context.Context, client gestav1.RuntimeClient,
 	}()
 }
 
-func takeNotes(task *gestav1.Task) *gestav1.Result {
+func decideNotes(task *gestav1.Task) *gestav1.Result {
 	newest := task.Carried.GetData()
 	for _, e := range task.Events {
 		newest = e.Event.Data
@@ -144,8 +144,8 @@ func data(t *testing.T, message map[string]any, what string) any {
 	return v["data"]
 }
 
-// TestProtobufEntitiesSpeakJSON checks that clients can use JSON with a handler that supports only Protobuf.
-func TestProtobufEntitiesSpeakJSON(t *testing.T) {
+// TestProtobufEntitiesAcceptJSON checks that clients can use JSON with a handler that supports only Protobuf.
+func TestProtobufEntitiesAcceptJSON(t *testing.T) {
 	n := start(t, testConfig(t, t.TempDir()))
 	conn := connect(t, n)
 	serveNotes(t, t.Context(), gestav1.NewRuntimeClient(conn), protobufHello(t))
@@ -183,7 +183,7 @@ func TestProtobufEntitiesSpeakJSON(t *testing.T) {
 	}
 }
 
-func TestDescriptionsThatDoNotParseAreRefused(t *testing.T) {
+func TestInvalidDescriptorsAreRejected(t *testing.T) {
 	n := start(t, testConfig(t, t.TempDir()))
 	hello := counterHello()
 	hello.Descriptors = []byte("no descriptor")
@@ -194,7 +194,7 @@ func TestDescriptionsThatDoNotParseAreRefused(t *testing.T) {
 }
 
 // The event descriptors that a handler provides are available for drafting schemas.
-func TestHandlersDescribeTheirEvents(t *testing.T) {
+func TestHandlerEventDescriptors(t *testing.T) {
 	n := start(t, testConfig(t, t.TempDir()))
 	serveNotes(t, testContext(t), gestav1.NewRuntimeClient(connect(t, n)), protobufHello(t))
 	described, err := clientOf(t, n).DescribedEvents(testContext(t), "note")

@@ -49,7 +49,7 @@ func TestPartitionedEntities(t *testing.T) {
 	}
 
 	stop()
-	c.drop("n2")
+	c.kill("n2")
 	deposits(t, clientOf(t, c.nodes["n3"]), rounds+1, entities)
 	deposits(t, clientOf(t, c.nodes["n1"]), rounds+1, entities) // duplicates have no effect
 	checkEntity(t, clientOf(t, c.nodes["n3"]), "a5", rounds+1)
@@ -89,7 +89,7 @@ func eventsOf(t *testing.T, c *client.Client, key string, want int) (shard uint3
 
 // Entities are deleted through one node and queried through the others. They must be gone, keep their past states, and
 // be recreated only if their kind allows it.
-func TestDeleteAndRecreateEntitiesInACluster(t *testing.T) {
+func TestDeleteAndRecreateEntitiesInCluster(t *testing.T) {
 	c := newTestCluster(t, "n1", "n2", "n3")
 	c.start("n1", "n2", "n3")
 	c.leader(1)
@@ -107,7 +107,7 @@ func TestDeleteAndRecreateEntitiesInACluster(t *testing.T) {
 	}
 
 	stop()
-	c.drop("n1")
+	c.kill("n1")
 	for i := range entities {
 		key := fmt.Sprint("e", i)
 		_, err := mortal.Send(ctx, n3, key, deposit{1}, "late")
@@ -194,9 +194,9 @@ func TestEntitiesMovePromptly(t *testing.T) {
 		if err := c.host("n3").TransferShard(testContext(t), 1, "n1"); err != nil {
 			t.Fatal(err)
 		}
-		c.until("another leads", func() bool { return c.leader(1) != "n3" })
+		c.waitUntil("another leads", func() bool { return c.leader(1) != "n3" })
 	}
-	longest("a node dies", func() { c.drop("n3") })
+	longest("a node dies", func() { c.kill("n3") })
 	longest("a node joins", func() { c.start("n3") })
 }
 

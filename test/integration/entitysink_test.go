@@ -16,11 +16,11 @@ import (
 	"github.com/gesta-db/gesta/test/testkit"
 )
 
-// TestTableOfStates projects entity states into a table. The rows must match the handler's states, and a deleted entity
+// TestEntityStateProjection projects entity states into a table. The rows must match the handler's states, and a deleted entity
 // must have no row. The commits include ones with snapshots, with several events, and from direct appends.
-func TestTableOfStates(t *testing.T) {
+func TestEntityStateProjection(t *testing.T) {
 	server, err := servers.StartPostgres("fsync=off")
-	servers.Need(t, err)
+	servers.Require(t, err)
 	defer server.Stop()
 	n := start(t, testConfig(t, t.TempDir()), databaseSinks())
 	conn := connect(t, n)
@@ -30,7 +30,7 @@ func TestTableOfStates(t *testing.T) {
 		"url":%q,"table":"counters","upsert":{"id":"key"},"delete":"state == null",
 		"columns":{"n":"state.N","events":"state.Events"}}}}`, server.URL))
 	for i := range 40 {
-		if _, err := entities.Execute(testContext(t), plus(fmt.Sprint("k", i%5), "", i)); err != nil {
+		if _, err := entities.Execute(testContext(t), addRequest(fmt.Sprint("k", i%5), "", i)); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -75,9 +75,9 @@ func TestTableOfStates(t *testing.T) {
 	}
 }
 
-// TestEventsCommandEntities has two subscriptions send commands to a counter entity. A rejected command parks only its
+// TestSubscriptionsSendCommands has two subscriptions send commands to a counter entity. A rejected command parks only its
 // own stream.
-func TestEventsCommandEntities(t *testing.T) {
+func TestSubscriptionsSendCommands(t *testing.T) {
 	n := start(t, testConfig(t, t.TempDir()))
 	conn := connect(t, n)
 	attach(t, conn, counterHello())
@@ -136,15 +136,15 @@ func TestEventsCommandEntities(t *testing.T) {
 	}
 }
 
-// TestConsumersGetStates checks that a consumer receives each event together with the state after it.
-func TestConsumersGetStates(t *testing.T) {
+// TestConsumersReceiveStates checks that a consumer receives each event together with the state after it.
+func TestConsumersReceiveStates(t *testing.T) {
 	n := start(t, testConfig(t, t.TempDir()))
 	conn := connect(t, n)
 	attach(t, conn, counterHello())
 	applySubscription(t, n, "counters", `{"topic":"counter","with_state":true}`)
 	entities := gestav1.NewEntitiesClient(conn)
 	for i := 1; i <= 4; i++ {
-		if _, err := entities.Execute(testContext(t), plus("a", "", i)); err != nil {
+		if _, err := entities.Execute(testContext(t), addRequest("a", "", i)); err != nil {
 			t.Fatal(err)
 		}
 	}

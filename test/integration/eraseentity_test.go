@@ -10,7 +10,7 @@ import (
 
 // An entity's event can be erased once a snapshot that the attached handler can read covers it. The entity then loads
 // without the event. A handler that reads a different state version does not allow further erasures.
-func TestEraseAnEventOfAnEntity(t *testing.T) {
+func TestEraseEntityEvent(t *testing.T) {
 	n := start(t, testConfig(t, t.TempDir()))
 	db, of := clientOf(t, n), stocks("stock", 3)
 	service := client.Service{Name: "stocks", Kinds: []client.Kind{of}}

@@ -43,7 +43,7 @@ func (x *erasureFixture) start() {
 	x.check(err)
 	x.t.Cleanup(func() {
 		_ = output.Close()
-		if text, _ := os.ReadFile(output.Name()); bytes.Contains(text, []byte(annabel)) {
+		if text, _ := os.ReadFile(output.Name()); bytes.Contains(text, []byte(personalData)) {
 			x.t.Errorf("the node has logged the marker:\n%s", text)
 		}
 	})
@@ -68,7 +68,7 @@ func (x *erasureFixture) apply(resources ...string) {
 	x.t.Helper()
 	for _, text := range resources {
 		q := &gestav1.ApplyResourcesRequest{Files: []*gestav1.ResourceFile{{Text: []byte(text)}}, Now: true}
-		_, err := gestav1.NewResourcesClient(x.n.Gate().As(serverCaller)).ApplyResources(x.t.Context(), q)
+		_, err := gestav1.NewResourcesClient(x.n.Gateway().AdminConn(serverCaller)).ApplyResources(x.t.Context(), q)
 		x.check(err)
 		x.settle()
 	}
@@ -100,7 +100,7 @@ func (x *erasureFixture) awaitNoFile() {
 	x.t.Helper()
 	var found []string
 	for range 12 {
-		if found = filesWith(x.t, x.config.Data, annabel); len(found) == 0 {
+		if found = filesWith(x.t, x.config.Data, personalData); len(found) == 0 {
 			return
 		}
 		<-time.After(10 * time.Second)
@@ -112,7 +112,7 @@ func (x *erasureFixture) awaitNoFile() {
 func (x *erasureFixture) statuses(caller gateway.Caller) string {
 	x.t.Helper()
 	var all strings.Builder
-	conn, ctx := x.n.Gate().As(caller), x.t.Context()
+	conn, ctx := x.n.Gateway().AdminConn(caller), x.t.Context()
 	add := func(response any, err error) {
 		x.t.Helper()
 		x.check(err)
@@ -146,7 +146,7 @@ func (x *erasureFixture) observed(topic string) string {
 	x.t.Helper()
 	x.apply("{kind: access, name: watch, subjects: [anyone], actions: [observe]}\n---\n" +
 		"{kind: access, name: look, subjects: [anyone], actions: [read], topics: [" + topic + "]}")
-	access := gestav1.NewAccessClient(x.n.Gate().As(serverCaller))
+	access := gestav1.NewAccessClient(x.n.Gateway().AdminConn(serverCaller))
 	_, err := access.CloseAccess(x.t.Context(), &gestav1.CloseAccessRequest{Force: true})
 	x.check(err)
 	text := x.statuses(gateway.Caller{})
@@ -164,9 +164,9 @@ func sqliteTable(name, topic, options, table string) string {
 }
 
 const (
-	copiesName   = ", upsert: {id: key}, columns: {name: data.name}"
-	parsesName   = ", upsert: {id: key}, columns: {born: timestamp(data.name)}"
-	givesUpEarly = ", retry: {attempts: 1, at_least: 1s}"
+	copyNameSpec      = ", upsert: {id: key}, columns: {name: data.name}"
+	parseNameSpec     = ", upsert: {id: key}, columns: {born: timestamp(data.name)}"
+	singleAttemptSpec = ", retry: {attempts: 1, at_least: 1s}"
 )
 
 // copyingFeature is a feature that copies or quotes the events of the topic customers.
@@ -178,19 +178,19 @@ type copyingFeature struct {
 }
 
 var copyingFeatures = []copyingFeature{
-	{"table", false, func(x *erasureFixture) { x.apply(sqliteTable("latest", "customers", "", copiesName)) }},
+	{"table", false, func(x *erasureFixture) { x.apply(sqliteTable("latest", "customers", "", copyNameSpec)) }},
 	{"event table", false, func(x *erasureFixture) { x.apply(sqliteTable("events", "customers", ", types: [Joined]", "")) }},
 	{"rebuilt table", false, func(x *erasureFixture) {
-		x.apply(sqliteTable("rebuilt", "customers", "", copiesName))
+		x.apply(sqliteTable("rebuilt", "customers", "", copyNameSpec))
 		_, err := x.db.RebuildSubscription(x.t.Context(), "rebuilt", false)
 		x.check(err)
 	}},
-	{"parked stream", true, func(x *erasureFixture) { x.apply(sqliteTable("parked", "customers", givesUpEarly, parsesName)) }},
+	{"parked stream", true, func(x *erasureFixture) { x.apply(sqliteTable("parked", "customers", singleAttemptSpec, parseNameSpec)) }},
 	{"stopped lane", true, func(x *erasureFixture) {
-		x.apply(sqliteTable("stopped", "customers", givesUpEarly+", order: strict, on_error: stop", parsesName))
+		x.apply(sqliteTable("stopped", "customers", singleAttemptSpec+", order: strict, on_error: stop", parseNameSpec))
 	}},
 	{"failing filter", true, func(x *erasureFixture) {
-		x.apply(sqliteTable("filtered", "customers", ", where: 'timestamp(data.name) < recorded'", copiesName))
+		x.apply(sqliteTable("filtered", "customers", ", where: 'timestamp(data.name) < recorded'", copyNameSpec))
 	}},
 	{"parking consumer", true, func(x *erasureFixture) {
 		x.apply("{kind: subscription, name: mails, topic: customers, from: start}")
@@ -201,10 +201,10 @@ var copyingFeatures = []copyingFeature{
 		leave()
 	}},
 	{"derived chain", false, func(x *erasureFixture) {
-		x.apply(derivedTopic("first", "first", "customers", ""), derivedTopic("second", "second", "first", ""), sqliteTable("third", "second", "", copiesName))
+		x.apply(derivedTopic("first", "first", "customers", ""), derivedTopic("second", "second", "first", ""), sqliteTable("third", "second", "", copyNameSpec))
 	}},
 	{"former derived topic", false, func(x *erasureFixture) {
-		x.apply(derivedTopic("moved", "old", "customers", ""), sqliteTable("of-old", "old", "", copiesName), derivedTopic("moved", "new", "customers", ""))
+		x.apply(derivedTopic("moved", "old", "customers", ""), sqliteTable("of-old", "old", "", copyNameSpec), derivedTopic("moved", "new", "customers", ""))
 	}},
 	{"deleted source", false, func(x *erasureFixture) {
 		x.apply(derivedTopic("kept", "kept", "customers", ""), derivedTopic("gone", "orphan", "kept", ""))
@@ -216,7 +216,7 @@ var copyingFeatures = []copyingFeature{
 	}},
 	{"violated schema", true, func(x *erasureFixture) {
 		x.apply(`{kind: schema, name: joined, topic: customers, type: Joined, versions: {0: {json: {properties: {seen: {additionalProperties: {type: string}}}}}}}`)
-		x.put("customers", "c-1", "", annabel)
+		x.put("customers", "c-1", "", personalData)
 	}},
 }
 
@@ -246,17 +246,17 @@ func TestErasedMarker(t *testing.T) {
 func testErasedMarker(t *testing.T, features []copyingFeature, restart bool) {
 	x := newErasureFixture(t)
 	x.put("customers", "c-2", "", "2001-02-03T04:05:06Z")
-	x.put("customers", "c-1", "", annabel)
+	x.put("customers", "c-1", "", personalData)
 	for _, f := range features {
 		t.Log(f.name)
 		f.use(x)
 	}
 	x.settle()
-	if text := x.observed("others"); strings.Contains(text, annabel) {
+	if text := x.observed("others"); strings.Contains(text, personalData) {
 		t.Errorf("a caller who may not read the topic sees the marker:\n%s", text)
 	}
 	if slices.ContainsFunc(features, func(f copyingFeature) bool { return f.quotes }) {
-		if text := x.observed("customers"); !strings.Contains(text, annabel) {
+		if text := x.observed("customers"); !strings.Contains(text, personalData) {
 			t.Errorf("a caller who may read the topic does not see the details:\n%s", text)
 		}
 	}
@@ -266,7 +266,7 @@ func testErasedMarker(t *testing.T, features []copyingFeature, restart bool) {
 		x.settle()
 	}
 	x.erase()
-	if text := x.statuses(serverCaller) + fmt.Sprint(receipt(t, x.db)); strings.Contains(text, annabel) {
+	if text := x.statuses(serverCaller) + fmt.Sprint(receipt(t, x.db)); strings.Contains(text, personalData) {
 		t.Errorf("the erased marker is shown:\n%s", text)
 	}
 	x.awaitNoFile()
@@ -281,13 +281,13 @@ func TestConsumerReasonSurvivesRestart(t *testing.T) {
 		x := newErasureFixture(t)
 		x.put("customers", "c-1", "", "Ann")
 		x.apply("{kind: subscription, name: mails, topic: customers, from: start}")
-		leave := subscribe(t, x.db, "mails", client.SubscribeOptions{}, func(context.Context, *client.Delivery) error { return client.Park(annabel) })
+		leave := subscribe(t, x.db, "mails", client.SubscribeOptions{}, func(context.Context, *client.Delivery) error { return client.Park(personalData) })
 		x.settle()
 		leave()
 		closeNode(t, x.n)
 		x.start()
 		x.settle()
-		if lanes, err := x.db.SubscriptionLanes(t.Context(), ""); err != nil || len(lanes[0].Held) != 1 || lanes[0].Held[0].Reason != annabel {
+		if lanes, err := x.db.SubscriptionLanes(t.Context(), ""); err != nil || len(lanes[0].Held) != 1 || lanes[0].Held[0].Reason != personalData {
 			t.Errorf("%+v, %v", lanes, err)
 		}
 		x.awaitNoFile()
@@ -299,15 +299,15 @@ func TestConsumerReasonSurvivesRestart(t *testing.T) {
 func TestReceiptNamesOtherCopies(t *testing.T) {
 	testkit.VirtualTime(t, func(t *testing.T) {
 		x := newErasureFixture(t)
-		x.put("customers", "c-1", "", annabel)
+		x.put("customers", "c-1", "", personalData)
 		x.put("suppliers", "c-1", "", "Acme")
 		x.apply(
 			derivedTopic("by-name", "by-name", "customers", ", key: data.name"),
 			derivedTopic("rekeyed", "rekeyed", "customers", ", key: data.name"),
 			derivedTopic("mixed", "mixed", "customers", ""), derivedTopic("mixed", "mixed", "suppliers", ""),
 			derivedTopic("unrelated", "unrelated", "suppliers", ""),
-			sqliteTable("deleted", "customers", "", copiesName),
-			sqliteTable("moved", "customers", "", copiesName), sqliteTable("moved", "customers", "", "2"+copiesName),
+			sqliteTable("deleted", "customers", "", copyNameSpec),
+			sqliteTable("moved", "customers", "", copyNameSpec), sqliteTable("moved", "customers", "", "2"+copyNameSpec),
 		)
 		x.remove("source", "rekeyed")
 		x.remove("source", "unrelated")
@@ -335,7 +335,7 @@ func TestReceiptNamesOtherCopies(t *testing.T) {
 func TestEraseEventWithoutKey(t *testing.T) {
 	testkit.VirtualTime(t, func(t *testing.T) {
 		x := newErasureFixture(t)
-		x.put("journal", "", "e1", annabel)
+		x.put("journal", "", "e1", personalData)
 		x.put("journal", "", "e2", "restock")
 		if _, err := x.db.Erase(t.Context(), "journal", []string{""}, client.EraseOptions{}); client.CodeOf(err) != client.CodeInvalid {
 			t.Errorf("erasing all events without a key: %v", err)
@@ -349,18 +349,18 @@ func TestEraseEventWithoutKey(t *testing.T) {
 	})
 }
 
-// TestAfterExpiry checks that a table and a derived topic outlive their events until the stream is erased or a rebuild
+// TestProjectionsOutliveExpiredEvents checks that a table and a derived topic outlive their events until the stream is erased or a rebuild
 // is confirmed.
-func TestAfterExpiry(t *testing.T) {
+func TestProjectionsOutliveExpiredEvents(t *testing.T) {
 	testkit.Slow(t, "waits for retention")
 	testkit.VirtualTime(t, func(t *testing.T) {
 		x := newErasureFixture(t)
-		_, err := gestav1.NewClusterClient(x.n.Gate().As(serverCaller)).AddShard(t.Context(), &gestav1.AddShardRequest{})
+		_, err := gestav1.NewClusterClient(x.n.Gateway().AdminConn(serverCaller)).AddShard(t.Context(), &gestav1.AddShardRequest{})
 		x.check(err)
 		x.apply("{kind: topic, name: customers, shards: [2], keep: {age: 1m}}", "{kind: topic, name: history, shards: [1]}",
-			sqliteTable("latest", "customers", "", copiesName),
+			sqliteTable("latest", "customers", "", copyNameSpec),
 			derivedTopic("history", "history", "customers", ""))
-		x.put("customers", "c-1", "", annabel)
+		x.put("customers", "c-1", "", personalData)
 		x.put("customers", "c-2", "", "Ben")
 		for i := 0; ; i++ {
 			<-time.After(time.Minute)

@@ -25,8 +25,8 @@ func TestReceiptAfterSkippedErasure(t *testing.T) {
 	testkit.Slow(t, "restarts a node and rebuilds a table")
 	testkit.VirtualTime(t, func(t *testing.T) {
 		x := newErasureFixture(t)
-		x.put("customers", "c-1", "", annabel)
-		x.apply(sqliteTable("latest", "customers", "", copiesName), sqliteTable("earlier", "customers", "", copiesName))
+		x.put("customers", "c-1", "", personalData)
+		x.apply(sqliteTable("latest", "customers", "", copyNameSpec), sqliteTable("earlier", "customers", "", copyNameSpec))
 		restart := func(name string) {
 			_, err := x.db.RestartSubscription(t.Context(), name, client.SubscriptionRestart{From: "end"})
 			x.check(err)
@@ -70,7 +70,7 @@ func TestReceiptAfterSkippedErasure(t *testing.T) {
 func TestErasureInMergedTopic(t *testing.T) {
 	testkit.VirtualTime(t, func(t *testing.T) {
 		x := newErasureFixture(t)
-		x.put("customers", "c-1", "", annabel)
+		x.put("customers", "c-1", "", personalData)
 		x.put("suppliers", "c-1", "", "Acme")
 		x.apply("{kind: source, name: merged, topic: merged, events: {topics: [customers, suppliers]}}", derivedTopic("plain", "plain", "customers", ""))
 		preview, err := x.db.Erase(t.Context(), "customers", []string{"c-1"}, client.EraseOptions{DryRun: true})
@@ -88,9 +88,9 @@ func TestErasureInMergedTopic(t *testing.T) {
 func TestReceiptAdviceForUnknownInputs(t *testing.T) {
 	testkit.VirtualTime(t, func(t *testing.T) {
 		x := newErasureFixture(t)
-		x.put("customers", "c-1", "", annabel)
+		x.put("customers", "c-1", "", personalData)
 		x.put("suppliers", "c-1", "", "Acme")
-		x.apply(derivedTopic("copy", "copy", "suppliers", ""), sqliteTable("table", "suppliers", "", copiesName))
+		x.apply(derivedTopic("copy", "copy", "suppliers", ""), sqliteTable("table", "suppliers", "", copyNameSpec))
 		x.remove("source", "copy")
 		x.remove("subscription", "table")
 		x.settle()

@@ -13,16 +13,16 @@ import (
 	"github.com/gesta-db/gesta/internal/subscription/sink/sqlite"
 )
 
-// annabel is the personal data that the tests put into every string field of an event.
-const annabel = "Annabel-Lee-1849"
+// personalData is the personal data that the tests put into every string field of an event.
+const personalData = "Annabel-Lee-1849"
 
-// TestErasedEverywhere erases a stream while one of three nodes is down. The data must be absent from every file of
+// TestErasureOnAllReplicas erases a stream while one of three nodes is down. The data must be absent from every file of
 // every node after that node returns, and after a corrupt segment is repaired from a peer.
-func TestErasedEverywhere(t *testing.T) {
+func TestErasureOnAllReplicas(t *testing.T) {
 	c := newTestCluster(t, "n1", "n2", "n3")
 	c.start("n1", "n2", "n3")
 	people := clientOf(t, c.nodes["n1"])
-	ann := client.Event{ID: annabel, Type: "Registered", Data: []byte(`{"name":"` + annabel + `"}`), Tags: []string{annabel}, Metadata: map[string]string{"actor": annabel}}
+	ann := client.Event{ID: personalData, Type: "Registered", Data: []byte(`{"name":"` + personalData + `"}`), Tags: []string{personalData}, Metadata: map[string]string{"actor": personalData}}
 	if _, err := people.Append(testContext(t), client.Append{Topic: "customers", Key: "c-1", Events: []client.Event{ann}}); err != nil {
 		t.Fatal(err)
 	}
@@ -30,21 +30,21 @@ func TestErasedEverywhere(t *testing.T) {
 		t.Fatal(err)
 	}
 	c.awaitDataOnDisk(true, "n1", "n2", "n3")
-	c.drop("n3")
+	c.kill("n3")
 	if _, err := people.Erase(testContext(t), "customers", []string{"c-1"}, client.EraseOptions{Now: true}); err != nil {
 		t.Fatal(err)
 	}
 	c.awaitDataOnDisk(false, "n1", "n2")
-	c.until("the receipt names only the node that is down", func() bool {
+	c.waitUntil("the receipt names only the node that is down", func() bool {
 		e := receipt(t, people)
 		return e.State == "removed" && len(e.Holders) == 1 && e.Holders[0].Name == "n3"
 	})
 
 	c.start("n3")
-	c.until("the receipt is complete", func() bool { return receipt(t, people).State == "erased" })
+	c.waitUntil("the receipt is complete", func() bool { return receipt(t, people).State == "erased" })
 	c.awaitDataOnDisk(false, "n1", "n2", "n3")
 
-	c.drop("n2")
+	c.kill("n2")
 	segments, err := filepath.Glob(filepath.Join(c.conf["n2"].Data, "shards", "0001", "*.seg"))
 	if err != nil || len(segments) < 2 {
 		t.Fatal(segments, err)
@@ -53,7 +53,7 @@ func TestErasedEverywhere(t *testing.T) {
 		t.Fatal(err)
 	}
 	c.start("n2")
-	c.until("the receipt is complete after the repair", func() bool { return receipt(t, people).State == "erased" })
+	c.waitUntil("the receipt is complete after the repair", func() bool { return receipt(t, people).State == "erased" })
 	c.awaitDataOnDisk(false, "n1", "n2", "n3")
 }
 
@@ -78,10 +78,10 @@ func (c *testCluster) awaitDataOnDisk(held bool, names ...string) {
 			c.t.Logf("found in %v", last)
 		}
 	}()
-	c.until("the files have the expected contents", func() bool {
+	c.waitUntil("the files have the expected contents", func() bool {
 		last = nil
 		for _, name := range names {
-			found := filesWith(c.t, c.conf[name].Data, annabel)
+			found := filesWith(c.t, c.conf[name].Data, personalData)
 			if last = append(last, found...); (len(found) > 0) != held {
 				return false
 			}
@@ -108,9 +108,9 @@ func filesWith(t *testing.T, dir, text string) (found []string) {
 	return found
 }
 
-// TestErasedInDerivedTopics checks that an erasure propagates to the derived stream, even though the source's filter
+// TestErasureInDerivedTopics checks that an erasure propagates to the derived stream, even though the source's filter
 // would reject a tombstone.
-func TestErasedInDerivedTopics(t *testing.T) {
+func TestErasureInDerivedTopics(t *testing.T) {
 	t.Parallel()
 	n := start(t, testConfig(t, t.TempDir()))
 	c := clientOf(t, n)
@@ -155,9 +155,9 @@ func TestErasedInDerivedTopics(t *testing.T) {
 	}
 }
 
-// TestErasedInTables checks that an erasure deletes all of a stream's rows and no others, even though the
+// TestErasureInTables checks that an erasure deletes all of a stream's rows and no others, even though the
 // subscriptions' filters would reject a tombstone.
-func TestErasedInTables(t *testing.T) {
+func TestErasureInTables(t *testing.T) {
 	t.Parallel()
 	files := &sqlite.Files{Dir: t.TempDir()}
 	n := start(t, testConfig(t, t.TempDir()), sqliteSinks(files))

@@ -91,7 +91,7 @@ func (s *states) all() map[string]string {
 
 // stateSink is a sink under test. It rejects the streams with the key "bad" until repair is called.
 type stateSink struct {
-	with   node.Option
+	option node.Option
 	to     string
 	repair func(n *node.Node)
 	run    func(ctx context.Context, n *node.Node)
@@ -103,11 +103,11 @@ type stateSink struct {
 // come from snapshots or from the handler.
 func TestStatesAfterEachEvent(t *testing.T) {
 	for name, open := range map[string]func(t *testing.T) stateSink{
-		"http": toHTTP, "consumers": toConsumers, "sqlite": toSQLite, "postgres": toPostgres,
+		"http": httpStateSink, "consumers": consumerStateSink, "sqlite": sqliteStateSink, "postgres": postgresStateSink,
 	} {
 		t.Run(name, func(t *testing.T) {
 			f := open(t)
-			n := start(t, testConfig(t, t.TempDir()), f.with)
+			n := start(t, testConfig(t, t.TempDir()), f.option)
 			applySubscription(t, n, "stocks", f.to)
 			attachService(t, n, client.Service{Name: "stocks", Kinds: []client.Kind{stocks("carried", 1), stocks("folded", 0)}})
 			c, want := clientOf(t, n), map[string]string{}
@@ -171,11 +171,11 @@ func parked(t *testing.T, n *node.Node) (held []lane.Held) {
 	return held
 }
 
-// toStates is the subscription's spec, with %s for its sink.
-const toStates = `{"topics":["carried","folded"],"from":"start","with_state":true,
+// stateSubscriptionSpec is the subscription's spec, with %s for its sink.
+const stateSubscriptionSpec = `{"topics":["carried","folded"],"from":"start","with_state":true,
 	"retry":{"attempts":1,"at_least":"1ms"},"to":%s}`
 
-func toHTTP(t *testing.T) stateSink {
+func httpStateSink(t *testing.T) stateSink {
 	var s states
 	var repaired atomic.Bool
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -201,18 +201,18 @@ func toHTTP(t *testing.T) stateSink {
 		s.add(m.Event.GestaTopic, m.Event.Subject, m.Event.GestaRevision, state)
 	}))
 	t.Cleanup(server.Close)
-	open := func(s *resource.Subscription) (subscription.Receiver, error) {
+	open := func(s *resource.Subscription) (subscription.OpenedSink, error) {
 		o, err := httpsink.Open(s, func(t resource.Text) (string, error) { return t.Value, nil })
-		return subscription.Receiver{Sink: o}, err
+		return subscription.OpenedSink{Sink: o}, err
 	}
 	return stateSink{
-		with:   node.WithSinks(map[string]subscription.Factory{"http": open}),
-		to:     fmt.Sprintf(toStates, fmt.Sprintf(`{"http":{"url":%q}}`, server.URL)),
+		option: node.WithSinks(map[string]subscription.Factory{"http": open}),
+		to:     fmt.Sprintf(stateSubscriptionSpec, fmt.Sprintf(`{"http":{"url":%q}}`, server.URL)),
 		repair: func(*node.Node) { repaired.Store(true) }, all: s.all,
 	}
 }
 
-func toConsumers(t *testing.T) stateSink {
+func consumerStateSink(t *testing.T) stateSink {
 	var s states
 	var repaired atomic.Bool
 	take := func(_ context.Context, d *client.Delivery) error {
@@ -223,7 +223,7 @@ func toConsumers(t *testing.T) stateSink {
 		return nil
 	}
 	return stateSink{
-		with: node.WithSinks(nil), to: fmt.Sprintf(toStates, `{"consumers":{}}`),
+		option: node.WithSinks(nil), to: fmt.Sprintf(stateSubscriptionSpec, `{"consumers":{}}`),
 		repair: func(*node.Node) { repaired.Store(true) }, all: s.all,
 		run: func(ctx context.Context, n *node.Node) {
 			if err := clientOf(t, n).Subscribe(ctx, "stocks", take, client.SubscribeOptions{Concurrency: 4}); err != nil {
@@ -233,12 +233,12 @@ func toConsumers(t *testing.T) stateSink {
 	}
 }
 
-// toTable returns a table sink with one row per event. The column expression fails for bad streams until it is
+// tableStateSink returns a table sink with one row per event. The column expression fails for bad streams until it is
 // repaired.
-func toTable(t *testing.T, kind, target string, with node.Option, read func() (*sql.DB, error)) stateSink {
+func tableStateSink(t *testing.T, kind, target string, opts node.Option, read func() (*sql.DB, error)) stateSink {
 	declare := func(bad string) string {
 		n := fmt.Sprintf(`key == "bad" ? (%s) : state == null ? "none" : string(int(state.Sum))`, bad)
-		return fmt.Sprintf(toStates, fmt.Sprintf(`{%q:{%s,"table":"states",
+		return fmt.Sprintf(stateSubscriptionSpec, fmt.Sprintf(`{%q:{%s,"table":"states",
 			"upsert":{"id":"topic + \"/\" + key + \"/\" + string(revision)"},"columns":{"state":%q}}}`, kind, target, n))
 	}
 	all := func() map[string]string {
@@ -268,21 +268,21 @@ func toTable(t *testing.T, kind, target string, with node.Option, read func() (*
 	repair := func(n *node.Node) {
 		applySubscription(t, n, "stocks", declare(`state == null ? "none" : string(int(state.Sum))`))
 	}
-	return stateSink{with: with, to: declare(`string(int(key))`), repair: repair, all: all}
+	return stateSink{option: opts, to: declare(`string(int(key))`), repair: repair, all: all}
 }
 
-func toSQLite(t *testing.T) stateSink {
+func sqliteStateSink(t *testing.T) stateSink {
 	files := &sqlite.Files{Dir: t.TempDir()}
 	read := func() (*sql.DB, error) { return files.Reader("x.db") }
-	return toTable(t, "sqlite", `"file":"x.db"`, sqliteSinks(files), read)
+	return tableStateSink(t, "sqlite", `"file":"x.db"`, sqliteSinks(files), read)
 }
 
-func toPostgres(t *testing.T) stateSink {
+func postgresStateSink(t *testing.T) stateSink {
 	server, err := servers.StartPostgres("fsync=off")
-	servers.Need(t, err)
+	servers.Require(t, err)
 	t.Cleanup(server.Stop)
 	read := func() (*sql.DB, error) { return sql.Open("pgx", server.URL) }
-	return toTable(t, "postgres", fmt.Sprintf(`"url":%q`, server.URL), databaseSinks(), read)
+	return tableStateSink(t, "postgres", fmt.Sprintf(`"url":%q`, server.URL), databaseSinks(), read)
 }
 
 // TestLogHasEveryState checks that a consumer receives the state after each event of a commit, even when the handler
@@ -318,12 +318,12 @@ func TestLogHasEveryState(t *testing.T) {
 	}
 }
 
-// TestStatesOfOneVersion starts a subscription from the beginning after a handler with a newer state version has
+// TestStatesUseNewestVersion starts a subscription from the beginning after a handler with a newer state version has
 // attached. The states of older commits must be delivered in the new version too.
-func TestStatesOfOneVersion(t *testing.T) {
+func TestStatesUseNewestVersion(t *testing.T) {
 	t.Run("alone", func(t *testing.T) {
 		n := start(t, testConfig(t, t.TempDir()))
-		statesOfOneVersion(t, n, n)
+		testStatesUseNewestVersion(t, n, n)
 	})
 	t.Run("of a cluster", func(t *testing.T) {
 		c := newTestCluster(t, "n1", "n2", "n3")
@@ -332,11 +332,11 @@ func TestStatesOfOneVersion(t *testing.T) {
 		if c.pinLeader(1) == handlersAt {
 			handlersAt = "n2"
 		}
-		statesOfOneVersion(t, c.nodes[handlersAt], c.all()...)
+		testStatesUseNewestVersion(t, c.nodes[handlersAt], c.all()...)
 	})
 }
 
-func statesOfOneVersion(t *testing.T, n *node.Node, all ...*node.Node) {
+func testStatesUseNewestVersion(t *testing.T, n *node.Node, all ...*node.Node) {
 	stop := attachService(t, n, client.Service{Name: "stocks", Kinds: []client.Kind{stocks("stock", 1)}})
 	c := clientOf(t, n)
 	move := func(by int) {
@@ -369,13 +369,13 @@ func statesOfOneVersion(t *testing.T, n *node.Node, all ...*node.Node) {
 		return !slices.ContainsFunc(all, func(n *node.Node) bool { return !n.Internals().IsStateOutdated("stock", old) })
 	})
 	applySubscription(t, n, "stocks", `{"topic":"stock","from":"start","with_state":true}`)
-	came := make(chan string, 3)
+	received := make(chan string, 3)
 	subscribe(t, c, "stocks", client.SubscribeOptions{}, func(_ context.Context, d *client.Delivery) error {
-		came <- fmt.Sprint(d.State.Version, " ", string(d.State.Data))
+		received <- fmt.Sprint(d.State.Version, " ", string(d.State.Data))
 		return nil
 	})
 	for _, want := range []string{`1 {"Total":1}`, `1 {"Total":3}`, `1 {"Total":6}`} {
-		if got := <-came; got != want {
+		if got := <-received; got != want {
 			t.Errorf("got %s, want %s", got, want)
 		}
 	}
@@ -402,14 +402,14 @@ func TestProtobufSnapshots(t *testing.T) {
 		t.Fatal(err)
 	}
 	stop()
-	came := make(chan string, 2)
+	received := make(chan string, 2)
 	subscribe(t, c, "names", client.SubscribeOptions{}, func(_ context.Context, d *client.Delivery) error {
 		s, err := names.ReadState(*d.State)
-		came <- fmt.Sprint(d.State.ContentType, " ", s.GetName(), " ", err)
+		received <- fmt.Sprint(d.State.ContentType, " ", s.GetName(), " ", err)
 		return nil
 	})
 	for _, want := range []string{"application/json 1 <nil>", "application/json 12 <nil>"} {
-		if got := <-came; got != want {
+		if got := <-received; got != want {
 			t.Errorf("got %s, want %s", got, want)
 		}
 	}

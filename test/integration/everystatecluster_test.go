@@ -23,7 +23,7 @@ func statesAt(t *testing.T, n *node.Node, key string, events uint64) (at []uint6
 	t.Helper()
 	for revision := uint64(1); revision <= events; revision++ {
 		l, err := n.Internals().Router.Load(testContext(t), event.LoadSpec{
-			Topic: []byte("stock"), Key: []byte(key), AtMost: revision, Accept: event.States{All: true}, Bytes: 1, Barrier: true,
+			Topic: []byte("stock"), Key: []byte(key), MaxRevision: revision, Accept: event.SnapshotSelector{All: true}, MaxBytes: 1, Barrier: true,
 		})
 		if err != nil {
 			t.Fatal(err)
@@ -33,14 +33,14 @@ func statesAt(t *testing.T, n *node.Node, key string, events uint64) (at []uint6
 	return at
 }
 
-// TestEveryStateInACluster runs the handler on a follower and sends commands through every node. While one member runs
+// TestEveryStateInCluster runs the handler on a follower and sends commands through every node. While one member runs
 // an older release, commits use the format that it can read. Once all are upgraded and a resource is applied, commits
 // store the state after each event, and consumers on any node receive it without a handler.
-func TestEveryStateInACluster(t *testing.T) {
+func TestEveryStateInCluster(t *testing.T) {
 	const subscription = `{"topic":"stock","where":"key.startsWith(\"new\")","from":"start","with_state":true}`
 	names := []string{"n1", "n2", "n3"}
 	c := newTestCluster(t, names...)
-	c.with["n3"] = node.WithFeatureLevel(meta.FeatureAutomatic)
+	c.nodeOpts["n3"] = node.WithFeatureLevel(meta.FeatureAutomatic)
 	c.start(names...)
 	decider := "n1" // not n3, which is restarted
 	if c.pinLeader(1) == decider {
@@ -61,7 +61,7 @@ func TestEveryStateInACluster(t *testing.T) {
 		return want
 	}
 	one := resource.Item{Kind: "subscription", Name: "stocks", Spec: json.RawMessage(subscription)}
-	_, _, err := c.host("n1").Meta().Declare(testContext(t), resource.Application{Items: []resource.Item{one}, Salt: "x"})
+	_, _, err := c.host("n1").Meta().ApplyResources(testContext(t), resource.ChangeSet{Items: []resource.Item{one}, Salt: "x"})
 	if errs.CodeOf(err) != errs.Unsupported || !strings.Contains(err.Error(), "n3") {
 		t.Errorf("an apply while an older release is a member: %v", err)
 	}
@@ -71,11 +71,11 @@ func TestEveryStateInACluster(t *testing.T) {
 		t.Fatal(err)
 	}
 	delete(c.nodes, "n3")
-	delete(c.with, "n3")
+	delete(c.nodeOpts, "n3")
 	c.start("n3")
-	c.until("n3 is upgraded", func() bool { return c.host("n1").Meta().Lowest() == meta.Feature })
+	c.waitUntil("n3 is upgraded", func() bool { return c.host("n1").Meta().SupportedFeatureLevel() == meta.MaxFeatureLevel })
 	applySubscription(t, c.nodes["n1"], "stocks", subscription)
-	c.until("the handler's node has the new feature level", func() bool { return c.host(decider).FeatureLevel() == meta.FeatureResources })
+	c.waitUntil("the handler's node has the new feature level", func() bool { return c.host(decider).FeatureLevel() == meta.FeatureResources })
 	want := moves("new", 1, 2, 3, 4, 5, 6, 7)
 
 	stop()
@@ -84,7 +84,7 @@ func TestEveryStateInACluster(t *testing.T) {
 		got.take(t, d)
 		return nil
 	})
-	c.until("all events are delivered", func() bool { return len(got.all()) == len(want) })
+	c.waitUntil("all events are delivered", func() bool { return len(got.all()) == len(want) })
 	if all := got.all(); !maps.Equal(all, want) {
 		t.Errorf("got  %v\nwant %v", all, want)
 	}

@@ -16,15 +16,15 @@ import (
 // the upgrade, the level rises and nodes of the older release can no longer join.
 func TestMixedReleases(t *testing.T) {
 	c := newTestCluster(t, "n1", "n2", "n3")
-	c.with["n3"] = node.WithFeatureLevel(meta.FeatureCluster)
+	c.nodeOpts["n3"] = node.WithFeatureLevel(meta.FeatureCluster)
 	c.start("n1", "n2", "n3")
 	for _, name := range []string{"n1", "n2", "n3"} {
-		c.puts(name, "a", 2)
+		c.appendN(name, "a", 2)
 	}
-	c.heads("a", 6)
+	c.checkHeads("a", 6)
 	level := func(want uint32) {
 		t.Helper()
-		c.until(fmt.Sprint("level ", want), func() bool {
+		c.waitUntil(fmt.Sprint("level ", want), func() bool {
 			for name := range c.nodes {
 				if c.host(name).FeatureLevel() != want {
 					return false
@@ -37,7 +37,7 @@ func TestMixedReleases(t *testing.T) {
 	if _, err := c.host("n1").AddShard(testContext(t), 3); err != nil {
 		t.Fatal(err)
 	}
-	c.until("n3 knows the new shard", func() bool { _, ok := c.host("n3").Meta().Shard(2); return ok })
+	c.waitUntil("n3 knows the new shard", func() bool { _, ok := c.host("n3").Meta().Shard(2); return ok })
 	for _, name := range []string{"n1", "n3"} {
 		_, err := topicsOf(c.nodes[name]).CreateTopic(testContext(t), &gestav1.CreateTopicRequest{Name: "wide", Partitions: 2})
 		if e := errs.As(err); err == nil || e.Code != errs.Unsupported || e.Details["node"] != "n3" || !strings.Contains(e.Message, "level 2") {
@@ -52,15 +52,15 @@ func TestMixedReleases(t *testing.T) {
 		t.Fatal(err)
 	}
 	delete(c.nodes, "n3")
-	delete(c.with, "n3")
+	delete(c.nodeOpts, "n3")
 	c.start("n3")
 	level(meta.FeatureAutomatic)
 	if _, err := topicsOf(c.nodes["n3"]).CreateTopic(testContext(t), &gestav1.CreateTopicRequest{Name: "wide", Partitions: 2}); err != nil {
 		t.Errorf("a partitioned topic after all nodes support it: %v", err)
 	}
-	c.heads("a", 6)
+	c.checkHeads("a", 6)
 
-	c.drop("n3")
+	c.kill("n3")
 	if n, err := node.Start(testContext(t), c.conf["n3"], node.WithFeatureLevel(meta.FeatureCluster)); errs.CodeOf(err) != errs.Unsupported || !strings.Contains(err.Error(), "newer") {
 		t.Errorf("n3 is downgraded: %v", err)
 		if n != nil {

@@ -46,9 +46,9 @@ func testContext(t *testing.T) context.Context {
 	return ctx
 }
 
-func start(t *testing.T, c node.Config, with ...node.Option) *node.Node {
+func start(t *testing.T, c node.Config, opts ...node.Option) *node.Node {
 	t.Helper()
-	n, err := node.Start(testContext(t), c, slices.Concat(networkOf(t), []node.Option{scannedLog()}, with)...)
+	n, err := node.Start(testContext(t), c, slices.Concat(networkOf(t), []node.Option{scannedLog()}, opts)...)
 	if err != nil {
 		t.Fatal(err)
 	}

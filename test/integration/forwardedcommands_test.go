@@ -16,8 +16,8 @@ import (
 // padded is a state that becomes large after a large deposit.
 type padded struct{ Pad string }
 
-// vault returns an entity kind whose deposits of 0 block until hung is closed.
-func vault(hung <-chan struct{}) *client.Entity[padded, deposit, deposited] {
+// blockingKind returns an entity kind whose deposits of 0 block until hung is closed.
+func blockingKind(hung <-chan struct{}) *client.Entity[padded, deposit, deposited] {
 	return &client.Entity[padded, deposit, deposited]{
 		Kind: "vault",
 		Decide: func(_ padded, c deposit, _ *client.About) (client.Decision[deposited], error) {
@@ -48,26 +48,26 @@ func TestForwardedCommands(t *testing.T) {
 	c.start("n1", "n2", "n3")
 	c.pinLeader(1)
 	hung := make(chan struct{})
-	attachService(t, c.nodes["n1"], client.Service{Name: "vaults", Kinds: []client.Kind{vault(hung)}})
+	attachService(t, c.nodes["n1"], client.Service{Name: "vaults", Kinds: []client.Kind{blockingKind(hung)}})
 	c.awaitServed("vault", 1)
 	stream, err := gestav1.NewEntitiesClient(connect(t, c.nodes["n2"])).ExecuteStream(testContext(t))
 	if err != nil {
 		t.Fatal(err)
 	}
-	f := &forwarding{t: t, stream: stream}
+	f := &commandStream{t: t, stream: stream}
 
 	f.send(false, f.call("hangs", 0), f.call("goes on", 1))
-	if got := f.answers(1); got["goes on"] == nil {
+	if got := f.responses(1); got["goes on"] == nil {
 		t.Errorf("the blocked command was answered first: %v", got)
 	}
 	close(hung)
-	f.answers(1)
+	f.responses(1)
 
 	const many = 300
 	for i := range many {
 		f.send(false, f.call("order", i+1))
 	}
-	f.answers(many)
+	f.responses(many)
 	for i, revision := range f.revisions["order"] {
 		if revision != uint64(i+1) {
 			t.Fatalf("command %d of an entity produced revision %d", i+1, revision)
@@ -79,34 +79,34 @@ func TestForwardedCommands(t *testing.T) {
 		large = append(large, f.call(fmt.Sprint("large", i), 700<<10))
 	}
 	f.send(true, large...)
-	for key, r := range f.answers(len(large)) {
+	for key, r := range f.responses(len(large)) {
 		if n := len(r.GetState().GetData()); n < 700<<10 {
 			t.Errorf("%s: a state of %d bytes", key, n)
 		}
 	}
 }
 
-// forwarding is a stream of commands under test.
-type forwarding struct {
+// commandStream is a stream of commands under test.
+type commandStream struct {
 	t         *testing.T
 	stream    gestav1.Entities_ExecuteStreamClient
 	keys      []string // indexed by call ID
-	places    []int    // each call's index among its entity's commands
+	indexes   []int    // each call's index among its entity's commands
 	revisions map[string][]uint64
 }
 
-func (f *forwarding) call(key string, n int) *gestav1.ExecuteCall {
+func (f *commandStream) call(key string, n int) *gestav1.ExecuteCall {
 	if f.revisions == nil {
 		f.revisions = map[string][]uint64{}
 	}
-	f.keys, f.places = append(f.keys, key), append(f.places, len(f.revisions[key]))
+	f.keys, f.indexes = append(f.keys, key), append(f.indexes, len(f.revisions[key]))
 	f.revisions[key] = append(f.revisions[key], 0)
 	return &gestav1.ExecuteCall{CallId: uint64(len(f.keys) - 1), Timeout: durationpb.New(testTimeout), Request: &gestav1.ExecuteRequest{
 		Kind: "vault", Key: key, Command: "Deposit", Payload: &gestav1.Payload{Data: fmt.Appendf(nil, `{"N":%d}`, n)},
 	}}
 }
 
-func (f *forwarding) send(state bool, calls ...*gestav1.ExecuteCall) {
+func (f *commandStream) send(state bool, calls ...*gestav1.ExecuteCall) {
 	f.t.Helper()
 	for _, c := range calls {
 		c.Request.ReturnState = state
@@ -116,8 +116,8 @@ func (f *forwarding) send(state bool, calls ...*gestav1.ExecuteCall) {
 	}
 }
 
-// answers waits for the next n responses, which must be successful.
-func (f *forwarding) answers(n int) map[string]*gestav1.ExecuteResponse {
+// responses waits for the next n responses, which must be successful.
+func (f *commandStream) responses(n int) map[string]*gestav1.ExecuteResponse {
 	f.t.Helper()
 	got := map[string]*gestav1.ExecuteResponse{}
 	for n > 0 {
@@ -131,7 +131,7 @@ func (f *forwarding) answers(n int) map[string]*gestav1.ExecuteResponse {
 				f.t.Fatalf("%s: %v", f.keys[one.GetCallId()], one.GetError())
 			}
 			key := f.keys[one.GetCallId()]
-			got[key], f.revisions[key][f.places[one.GetCallId()]] = one.GetResponse(), one.GetResponse().GetRevision()
+			got[key], f.revisions[key][f.indexes[one.GetCallId()]] = one.GetResponse(), one.GetResponse().GetRevision()
 		}
 	}
 	return got

@@ -25,9 +25,9 @@ import (
 	"github.com/gesta-db/gesta/client"
 )
 
-// till is the state of the entity kind used to test every handler transport. Its commands select the failure to
+// registerState is the state of the entity kind used to test every handler transport. Its commands select the failure to
 // simulate.
-type till struct {
+type registerState struct {
 	N   int    `json:"n"`
 	Pad string `json:"pad,omitempty"`
 }
@@ -42,16 +42,16 @@ type sold struct {
 	Pad string `json:"pad,omitempty"`
 }
 
-// tillHandler is the handler for tills. It asks for a retry the first time that it sees each "later" command.
-type tillHandler struct {
+// registerHandler is the handler for tills. It asks for a retry the first time that it sees each "later" command.
+type registerHandler struct {
 	hang chan struct{}
 	mu   sync.Mutex
 	late map[string]bool
 }
 
-const tooMuch = 300 << 10 // exceeds the reply and state limits
+const oversizedBytes = 300 << 10 // exceeds the reply and state limits
 
-func (d *tillHandler) decide(s till, o order, id string) (events []sold, reply any, end bool, err error) {
+func (d *registerHandler) decide(s registerState, o order, id string) (events []sold, reply any, end bool, err error) {
 	switch o.What {
 	case "no":
 		return nil, nil, false, client.Reject("sold_out", "none is left").With("n", fmt.Sprint(s.N))
@@ -69,9 +69,9 @@ func (d *tillHandler) decide(s till, o order, id string) (events []sold, reply a
 	case "hang":
 		<-d.hang
 	case "large reply":
-		return nil, strings.Repeat("x", tooMuch), false, nil
+		return nil, strings.Repeat("x", oversizedBytes), false, nil
 	case "large state":
-		return []sold{{By: 1, Pad: strings.Repeat("x", tooMuch)}}, nil, false, nil
+		return []sold{{By: 1, Pad: strings.Repeat("x", oversizedBytes)}}, nil, false, nil
 	case "end":
 		return nil, nil, true, nil
 	case "look":
@@ -80,16 +80,16 @@ func (d *tillHandler) decide(s till, o order, id string) (events []sold, reply a
 	return []sold{{By: o.By}}, s.N + o.By, false, nil
 }
 
-func fold(s till, e sold) till {
+func fold(s registerState, e sold) registerState {
 	s.N += e.By
 	s.Pad += e.Pad
 	return s
 }
 
-func (d *tillHandler) entity() *client.Entity[till, order, sold] {
-	return &client.Entity[till, order, sold]{
+func (d *registerHandler) entity() *client.Entity[registerState, order, sold] {
+	return &client.Entity[registerState, order, sold]{
 		Kind: "till", StateType: "till", SnapshotEvery: 2, Timeout: 4 * time.Second, Fold: fold,
-		Decide: func(s till, o order, about *client.About) (client.Decision[sold], error) {
+		Decide: func(s registerState, o order, about *client.About) (client.Decision[sold], error) {
 			events, reply, end, err := d.decide(s, o, about.ID)
 			return client.Decision[sold]{Events: events, Reply: reply, Delete: end}, err
 		},
@@ -98,9 +98,9 @@ func (d *tillHandler) entity() *client.Entity[till, order, sold] {
 }
 
 // ServeHTTP serves the handler as a webhook, which is stateless between requests.
-func (d *tillHandler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+func (d *registerHandler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	var q struct {
-		State    *struct{ Data till }
+		State    *struct{ Data registerState }
 		Events   []struct{ Data sold }
 		Commands []struct {
 			ID   string
@@ -112,7 +112,7 @@ func (d *tillHandler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		http.Error(w, err.Error(), http.StatusBadRequest)
 		return
 	}
-	s := till{}
+	s := registerState{}
 	if q.State != nil {
 		s = q.State.Data
 	}
@@ -147,15 +147,15 @@ func (d *tillHandler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		}
 		decisions = append(decisions, one)
 	}
-	answer := map[string]any{"decisions": decisions}
+	resp := map[string]any{"decisions": decisions}
 	if q.WantState {
-		answer["state"] = state()
+		resp["state"] = state()
 	}
-	_ = json.NewEncoder(w).Encode(answer)
+	_ = json.NewEncoder(w).Encode(resp)
 }
 
 // handlerTransports returns, for each handler transport, a function that starts a node with the handler attached.
-func handlerTransports(d *tillHandler) map[string]func(t *testing.T) *node.Node {
+func handlerTransports(d *registerHandler) map[string]func(t *testing.T) *node.Node {
 	serve := func(t *testing.T, run func(ctx context.Context, s client.Service) error) {
 		ctx, stop := context.WithCancel(context.Background())
 		attached, served := make(chan struct{}, 1), make(chan error, 1)
@@ -212,16 +212,16 @@ func TestEveryHandlerTransport(t *testing.T) {
 	for _, name := range []string{"attached", "in process", "webhook"} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel() // the test waits for a handler timeout
-			d := &tillHandler{hang: make(chan struct{}), late: map[string]bool{}}
+			d := &registerHandler{hang: make(chan struct{}), late: map[string]bool{}}
 			n := handlerTransports(d)[name](t)
 			release := sync.OnceFunc(func() { close(d.hang) })
 			t.Cleanup(release)
 			w := &transportTest{T: t, client: clientOf(t, n), conn: connect(t, n)}
-			w.decides()
-			w.refuses()
-			w.contains()
-			w.hangs(release)
-			w.ends()
+			w.testDecisions()
+			w.testRejections()
+			w.testFaultIsolation()
+			w.testHang(release)
+			w.testDeletion()
 		})
 	}
 }
@@ -233,32 +233,32 @@ type transportTest struct {
 	conn   *grpc.ClientConn // for calls that must not be retried
 }
 
-func (t *transportTest) send(key string, o order, with ...func(*client.Command)) (client.Outcome, error) {
+func (t *transportTest) send(key string, o order, opts ...func(*client.Command)) (client.Outcome, error) {
 	t.Helper()
 	data, err := json.Marshal(o)
 	if err != nil {
 		t.Fatal(err)
 	}
 	c := client.Command{Kind: "till", Key: key, Name: "Sell", Payload: client.Payload{Data: data}}
-	for _, set := range with {
+	for _, set := range opts {
 		set(&c)
 	}
 	return t.client.Execute(t.Context(), c)
 }
 
-func (t *transportTest) sells(key string, o order, reply string, revision uint64, with ...func(*client.Command)) client.Outcome {
+func (t *transportTest) mustSucceed(key string, o order, reply string, revision uint64, opts ...func(*client.Command)) client.Outcome {
 	t.Helper()
-	out, err := t.send(key, o, with...)
+	out, err := t.send(key, o, opts...)
 	if err != nil || string(out.Reply.Data) != reply || out.Revision != revision {
 		t.Fatalf("%+v: %s at %d, %v; want %s at %d", o, out.Reply.Data, out.Revision, err, reply, revision)
 	}
 	return out
 }
 
-// fails sends a command that must fail with the given code.
-func (t *transportTest) fails(key string, o order, code client.Code, with ...func(*client.Command)) *client.Error {
+// mustFail sends a command that must fail with the given code.
+func (t *transportTest) mustFail(key string, o order, code client.Code, opts ...func(*client.Command)) *client.Error {
 	t.Helper()
-	_, err := t.send(key, o, with...)
+	_, err := t.send(key, o, opts...)
 	var e *client.Error
 	if !errors.As(err, &e) || e.Code != code {
 		t.Fatalf("%+v: %v; want %s", o, err, code)
@@ -266,58 +266,58 @@ func (t *transportTest) fails(key string, o order, code client.Code, with ...fun
 	return e
 }
 
-func named(id string) func(*client.Command) { return func(c *client.Command) { c.ID = id } }
+func withCommandID(id string) func(*client.Command) { return func(c *client.Command) { c.ID = id } }
 
-func (t *transportTest) decides() {
+func (t *transportTest) testDecisions() {
 	t.Helper()
 	for i := 1; i <= 5; i++ {
-		t.sells("a", order{By: 2}, fmt.Sprint(2*i), uint64(i), named(fmt.Sprint("c", i)))
+		t.mustSucceed("a", order{By: 2}, fmt.Sprint(2*i), uint64(i), withCommandID(fmt.Sprint("c", i)))
 	}
-	if out := t.sells("a", order{By: 2}, "4", 2, named("c2")); !out.Repeated {
+	if out := t.mustSucceed("a", order{By: 2}, "4", 2, withCommandID("c2")); !out.Repeated {
 		t.Error("a duplicate was not reported as such")
 	}
-	t.sells("a", order{What: "later", By: 1}, "11", 6)
-	t.sells("a", order{What: "look"}, "11", 6)
-	out := t.sells("a", order{By: 1}, "12", 7, func(c *client.Command) { c.ReturnState = true })
-	var s till
+	t.mustSucceed("a", order{What: "later", By: 1}, "11", 6)
+	t.mustSucceed("a", order{What: "look"}, "11", 6)
+	out := t.mustSucceed("a", order{By: 1}, "12", 7, func(c *client.Command) { c.ReturnState = true })
+	var s registerState
 	if out.State == nil || out.State.Into(&s) != nil || s.N != 12 {
 		t.Errorf("the state afterwards is %+v", out.State)
 	}
 	for revision, n := range map[uint64]int{1: 2, 4: 8, 7: 12} {
 		got, err := t.client.State(t.Context(), "till", "a", client.AtRevision(revision))
-		if s = (till{}); err != nil || got.Into(&s) != nil || s.N != n {
+		if s = (registerState{}); err != nil || got.Into(&s) != nil || s.N != n {
 			t.Errorf("at %d: %+v %v", revision, s, err)
 		}
 	}
 }
 
-func (t *transportTest) refuses() {
+func (t *transportTest) testRejections() {
 	t.Helper()
-	if no := t.fails("a", order{What: "no"}, client.CodeRejected); no.Details["rejection_code"] != "sold_out" || no.Details["n"] != "12" || no.Message != "none is left" {
+	if no := t.mustFail("a", order{What: "no"}, client.CodeRejected); no.Details["rejection_code"] != "sold_out" || no.Details["n"] != "12" || no.Message != "none is left" {
 		t.Errorf("the rejection is %+v", no)
 	}
-	if e := t.fails("a", order{By: 1}, client.CodeConflict, func(c *client.Command) { c.Expect = client.Revision(3) }); e.Details["actual_revision"] != "7" {
+	if e := t.mustFail("a", order{By: 1}, client.CodeConflict, func(c *client.Command) { c.Expect = client.Revision(3) }); e.Details["actual_revision"] != "7" {
 		t.Errorf("the conflict is %+v", e)
 	}
-	t.fails("a", order{By: 1}, client.CodeInvalid, func(c *client.Command) { c.Name = "Steal" })
+	t.mustFail("a", order{By: 1}, client.CodeInvalid, func(c *client.Command) { c.Name = "Steal" })
 }
 
-// contains triggers each handler fault for one entity, and checks that it and another entity keep working.
-func (t *transportTest) contains() {
+// testFaultIsolation triggers each handler fault for one entity, and checks that it and another entity keep working.
+func (t *transportTest) testFaultIsolation() {
 	t.Helper()
 	for _, what := range []string{"fail", "panic"} {
-		if e := t.fails("a", order{What: what}, client.CodeInternal); e.Details["reason"] != "handler_failed" {
+		if e := t.mustFail("a", order{What: what}, client.CodeInternal); e.Details["reason"] != "handler_failed" {
 			t.Errorf("%s: %+v", what, e)
 		}
-		t.sells("b", order{What: "look"}, "0", 0)
+		t.mustSucceed("b", order{What: "look"}, "0", 0)
 	}
-	t.fails("a", order{What: "large reply"}, client.CodeTooLarge)
-	t.fails("a", order{What: "large state"}, client.CodeTooLarge)
-	t.sells("a", order{By: 1}, "13", 8)
+	t.mustFail("a", order{What: "large reply"}, client.CodeTooLarge)
+	t.mustFail("a", order{What: "large state"}, client.CodeTooLarge)
+	t.mustSucceed("a", order{By: 1}, "13", 8)
 }
 
-// hangs blocks a decision indefinitely. Its caller must get a timely error, and other entities must not be blocked.
-func (t *transportTest) hangs(release func()) {
+// testHang blocks a decision indefinitely. Its caller must get a timely error, and other entities must not be blocked.
+func (t *transportTest) testHang(release func()) {
 	t.Helper()
 	var other sync.WaitGroup
 	other.Go(func() {
@@ -327,17 +327,17 @@ func (t *transportTest) hangs(release func()) {
 		}
 	})
 	for i := 1; i <= 3; i++ {
-		t.sells("b", order{By: 1}, fmt.Sprint(i), uint64(i))
+		t.mustSucceed("b", order{By: 1}, fmt.Sprint(i), uint64(i))
 	}
 	other.Wait()
 	release()
-	t.sells("hangs", order{By: 1}, "1", 1) // the late decision was discarded
+	t.mustSucceed("hangs", order{By: 1}, "1", 1) // the late decision was discarded
 }
 
-func (t *transportTest) ends() {
+func (t *transportTest) testDeletion() {
 	t.Helper()
-	t.sells("b", order{What: "end"}, "", 4)
-	t.fails("b", order{By: 1}, client.CodeGone)
+	t.mustSucceed("b", order{What: "end"}, "", 4)
+	t.mustFail("b", order{By: 1}, client.CodeGone)
 	topic, err := t.client.Topic(t.Context(), "till")
 	if err != nil || topic.Events != 13 { // eight for a, three and a tombstone for b, one for hangs
 		t.Errorf("the log has %d events: %v", topic.Events, err)

@@ -86,8 +86,8 @@ func TestEntitiesContinueFromImportedHistory(t *testing.T) {
 	checkImportedStates(t, n, c)
 }
 
-// TestHistoryOfAnEntityInMemory imports the history of an entity that its handler has cached as empty.
-func TestHistoryOfAnEntityInMemory(t *testing.T) {
+// TestImportHistoryOfCachedEntity imports the history of an entity that its handler has cached as empty.
+func TestImportHistoryOfCachedEntity(t *testing.T) {
 	n := start(t, testConfig(t, t.TempDir()))
 	c, handler := clientOf(t, n), stocks("stock", 0)
 	attachService(t, n, client.Service{Name: "stocks", Kinds: []client.Kind{handler}})
@@ -172,11 +172,11 @@ func checkImportedStates(t *testing.T, n *node.Node, c *client.Client) {
 	}
 }
 
-// TestHistoriesWaitForTheUpgrade checks that importing a history is rejected, without raising the feature level, while
+// TestHistoryImportRequiresUpgrade checks that importing a history is rejected, without raising the feature level, while
 // one node runs an older release. After the upgrade, any node accepts it and the others can read it.
-func TestHistoriesWaitForTheUpgrade(t *testing.T) {
+func TestHistoryImportRequiresUpgrade(t *testing.T) {
 	c := newTestCluster(t, "n1", "n2", "n3")
-	c.with["n3"] = node.WithFeatureLevel(meta.FeatureLayouts)
+	c.nodeOpts["n3"] = node.WithFeatureLevel(meta.FeatureLayouts)
 	c.start("n1", "n2", "n3")
 	for _, name := range []string{"n1", "n2"} {
 		_, err := clientOf(t, c.nodes[name]).Append(testContext(t), importedHistory(t, name, 2))
@@ -193,11 +193,11 @@ func TestHistoriesWaitForTheUpgrade(t *testing.T) {
 		t.Fatal(err)
 	}
 	delete(c.nodes, "n3")
-	delete(c.with, "n3")
+	delete(c.nodeOpts, "n3")
 	c.start("n3")
-	c.until("every node knows that n3 is upgraded", func() bool {
+	c.waitUntil("every node knows that n3 is upgraded", func() bool {
 		for name := range c.nodes {
-			if c.host(name).Meta().Lowest() < meta.FeatureResources {
+			if c.host(name).Meta().SupportedFeatureLevel() < meta.FeatureResources {
 				return false
 			}
 		}

@@ -57,7 +57,7 @@ func TestInitialAccessEnforced(t *testing.T) {
 	if logged.has("access control is disabled") {
 		t.Error("warned that access control is disabled")
 	}
-	if _, err := gestav1.NewAccessClient(n.Gate().As(serverCaller)).OpenAccess(t.Context(), &gestav1.OpenAccessRequest{}); err != nil {
+	if _, err := gestav1.NewAccessClient(n.Gateway().AdminConn(serverCaller)).OpenAccess(t.Context(), &gestav1.OpenAccessRequest{}); err != nil {
 		t.Fatal(err)
 	}
 	closeNode(t, n)
@@ -88,7 +88,7 @@ func TestBootstrapInEnforcedMode(t *testing.T) {
 	c.launch("n1", "n2", "n3") // access control applies even before the cluster has formed
 	refuses := func(name string) {
 		t.Helper()
-		_, err := gestav1.NewTopicsClient(c.nodes[name].Gate().As(gateway.Caller{})).ListTopics(testContext(t), &gestav1.ListTopicsRequest{})
+		_, err := gestav1.NewTopicsClient(c.nodes[name].Gateway().AdminConn(gateway.Caller{})).ListTopics(testContext(t), &gestav1.ListTopicsRequest{})
 		if errs.CodeOf(err) != errs.Unauthenticated {
 			t.Errorf("an anonymous caller on %s got %v", name, err)
 		}
@@ -96,24 +96,24 @@ func TestBootstrapInEnforcedMode(t *testing.T) {
 	for name := range c.nodes {
 		refuses(name)
 	}
-	c.until("appends succeed", func() bool { return appendLocally(t, c.nodes["n3"]) == nil })
+	c.waitUntil("appends succeed", func() bool { return appendLocally(t, c.nodes["n3"]) == nil })
 
 	conf := c.config("n4")
 	conf.Cluster.Join = c.conf["n1"].Cluster.PeerListen
 	by.node(&conf)
 	c.conf["n4"] = conf
 	add := &gestav1.ClusterAddRequest{NodeId: "n4", PeerAddress: conf.Cluster.PeerListen}
-	if _, err := gestav1.NewClusterClient(c.nodes["n2"].Gate().As(serverCaller)).Add(testContext(t), add); err != nil {
+	if _, err := gestav1.NewClusterClient(c.nodes["n2"].Gateway().AdminConn(serverCaller)).Add(testContext(t), add); err != nil {
 		t.Fatal(err)
 	}
 	c.start("n4")
 	refuses("n4")
 
 	for _, name := range []string{"n1", "n2", "n3"} {
-		c.drop(name)
+		c.kill(name)
 	}
-	c.until("n4 reports the age of its rules", func() bool {
-		ready, checks := c.nodes["n4"].Gate().Ready()
+	c.waitUntil("n4 reports the age of its rules", func() bool {
+		ready, checks := c.nodes["n4"].Gateway().Ready()
 		return !ready && strings.Contains(checks[0].Reason, "access rules were last updated at least ")
 	})
 }

@@ -64,7 +64,7 @@ func mustApply(t *testing.T, n *node.Node, text string) {
 
 func tryApply(t *testing.T, n *node.Node, text string) error {
 	t.Helper()
-	resources := gestav1.NewResourcesClient(n.Gate().As(gateway.Caller{Local: true, Identity: authz.Server()}))
+	resources := gestav1.NewResourcesClient(n.Gateway().AdminConn(gateway.Caller{Local: true, Identity: authz.Server()}))
 	_, err := resources.ApplyResources(testContext(t), &gestav1.ApplyResourcesRequest{Files: []*gestav1.ResourceFile{{Text: []byte(text)}}})
 	return err
 }
@@ -123,7 +123,7 @@ func TestOIDCTokens(t *testing.T) {
 	defer grant.Release()
 	mustApply(t, n, issuer)
 	select {
-	case <-grant.Ended():
+	case <-grant.Revoked():
 	case <-testContext(t).Done():
 		t.Fatal("the open call did not end")
 	}

@@ -43,11 +43,11 @@ kafka: {brokers: ["%[1]s"], topic: shop}
 // their own. A record from another producer is ingested once, and nothing loops.
 func TestKafkaRoundTrip(t *testing.T) {
 	broker, err := servers.StartKafka()
-	servers.Need(t, err)
+	servers.Require(t, err)
 	defer broker.Stop()
 	plain := func(t resource.Text) (string, error) { return t.Value, nil }
 	n := start(t, testConfig(t, t.TempDir()),
-		node.WithSink("kafka", func(s *resource.Subscription) (subscription.Receiver, error) { return sink.Open(s, plain) }),
+		node.WithSink("kafka", func(s *resource.Subscription) (subscription.OpenedSink, error) { return sink.Open(s, plain) }),
 		node.WithSources(map[string]source.Factory{"kafka": func(at source.Environment, s *resource.Source) (source.Connector, error) {
 			return kafkasource.New(at, s, plain)
 		}}))

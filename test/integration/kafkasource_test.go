@@ -27,7 +27,7 @@ import (
 // reported too, because it is more reliable on a busy machine. Node startup and shutdown are not measured.
 func BenchmarkKafkaSource(b *testing.B) {
 	k, err := servers.StartKafka()
-	servers.Need(b, err)
+	servers.Require(b, err)
 	defer k.Stop()
 	const rounds = 5
 	for _, size := range []int{256, 1024} {
@@ -40,7 +40,7 @@ func BenchmarkKafkaSource(b *testing.B) {
 				var took [2]time.Duration
 				for i := range took {
 					which := (i + round) % 2
-					t, cpu := []func(*testing.B, string, string) (took, used time.Duration){readBare, readIntoLog}[which](b, k.Addr, topic)
+					t, cpu := []func(*testing.B, string, string) (took, used time.Duration){readWithKafkaClient, readIntoLog}[which](b, k.Addr, topic)
 					took[which] = t
 					used[which] += cpu
 				}
@@ -62,7 +62,7 @@ func median(all []float64) float64 {
 	return all[len(all)/2]
 }
 
-func processor() time.Duration {
+func cpuTime() time.Duration {
 	var used syscall.Rusage
 	_ = syscall.Getrusage(syscall.RUSAGE_SELF, &used) // cannot fail for RUSAGE_SELF
 	return time.Duration(used.Utime.Nano() + used.Stime.Nano())
@@ -94,8 +94,8 @@ func fillTopic(b *testing.B, addr, topic string, size, n int) {
 	}
 }
 
-func readBare(b *testing.B, addr, topic string) (took, used time.Duration) {
-	began, had := time.Now(), processor()
+func readWithKafkaClient(b *testing.B, addr, topic string) (took, used time.Duration) {
+	began, had := time.Now(), cpuTime()
 	c, err := kgo.NewClient(kgo.SeedBrokers(addr), kgo.ConsumeTopics(topic), kgo.FetchIsolationLevel(kgo.ReadCommitted()))
 	if err != nil {
 		b.Fatal(err)
@@ -108,7 +108,7 @@ func readBare(b *testing.B, addr, topic string) (took, used time.Duration) {
 		}
 		fetches.EachRecord(func(*kgo.Record) { n++ })
 	}
-	return time.Since(began), processor() - had
+	return time.Since(began), cpuTime() - had
 }
 
 func readIntoLog(b *testing.B, addr, topic string) (took, used time.Duration) {
@@ -127,7 +127,7 @@ func readIntoLog(b *testing.B, addr, topic string) (took, used time.Duration) {
 		b.Fatal(err)
 	}
 	defer cl.Close()
-	began, had := time.Now(), processor()
+	began, had := time.Now(), cpuTime()
 	text := fmt.Sprintf("{kind: source, name: clicks, topic: clicks, kafka: {brokers: [%q], topic: %s}}", addr, topic)
 	if _, _, err := cl.Apply(b.Context(), []client.Declarations{{Name: "clicks", Text: []byte(text)}}); err != nil {
 		b.Fatal(err)
@@ -139,5 +139,5 @@ func readIntoLog(b *testing.B, addr, topic string) (took, used time.Duration) {
 			ingested = t.Events
 		}
 	}
-	return time.Since(began), processor() - had
+	return time.Since(began), cpuTime() - had
 }

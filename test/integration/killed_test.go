@@ -35,15 +35,15 @@ func TestTableOfAKilledNode(t *testing.T) {
 		t.Run(kind, func(t *testing.T) {
 			db, dir := startDatabase(t, kind), t.TempDir()
 			for round := range 4 {
-				killAppending(t, db, dir, round%2 == 1)
+				killWhileAppending(t, db, dir, round%2 == 1)
 			}
 			compareTable(t, start(t, testConfig(t, dir), databaseSinks()), db)
 		})
 	}
 }
 
-// killAppending runs a node that appends briefly, and kills it. If both is true, it kills the database first.
-func killAppending(t *testing.T, db *killable, dir string, both bool) {
+// killWhileAppending runs a node that appends briefly, and kills it. If both is true, it kills the database first.
+func killWhileAppending(t *testing.T, db *killableDatabase, dir string, both bool) {
 	child := exec.Command(os.Args[0], "-test.run=^TestTableOfAKilledNode$", "-test.timeout=10m")
 	child.Env = append(os.Environ(), killedDir+"="+dir, killedSink+"="+db.sinkName(), killedTable+"="+db.url)
 	out, err := child.StdoutPipe()
@@ -53,7 +53,7 @@ func killAppending(t *testing.T, db *killable, dir string, both bool) {
 	if err := child.Start(); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := io.ReadFull(out, make([]byte, len(appending))); err != nil {
+	if _, err := io.ReadFull(out, make([]byte, len(appendingMarker))); err != nil {
 		t.Fatal(err)
 	}
 	<-time.After(time.Duration(300+testkit.Random.IntN(700)) * time.Millisecond)
@@ -70,21 +70,21 @@ func killAppending(t *testing.T, db *killable, dir string, both bool) {
 	}
 }
 
-const appending = "appending"
+const appendingMarker = "appending"
 
 func appendUntilKilled(t *testing.T, dir, receiver, url string) {
 	n := start(t, testConfig(t, dir), databaseSinks())
 	applySubscription(t, n, "order-table", fmt.Sprintf(`{"topic":"orders","from":"start","to":{%q:{"url":%q,"table":"orders"}}}`, receiver, url))
 	log := dial(t, n)
 	put(t, log, "orders", "first")
-	fmt.Print(appending)
+	fmt.Print(appendingMarker)
 	for i := 0; ; i++ {
 		put(t, log, "orders", fmt.Sprint("k", i%7))
 	}
 }
 
 // compareTable checks the table against the log.
-func compareTable(t *testing.T, n *node.Node, in *killable) {
+func compareTable(t *testing.T, n *node.Node, in *killableDatabase) {
 	t.Helper()
 	stream, err := dial(t, n).Read(testContext(t), &gestav1.ReadRequest{Scope: &gestav1.ReadRequest_Topic{Topic: "orders"}})
 	if err != nil {

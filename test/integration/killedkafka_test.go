@@ -27,16 +27,16 @@ from: start
 to: {kafka: {brokers: ["%[1]s"], topic: plain, partitions: 3, exactly_once: false}}
 `
 
-// TestRecordsOfKilledNodes kills one node, and then another together with the broker, during appends. Kafka must end up
+// TestKafkaSinkSurvivesNodeKills kills one node, and then another together with the broker, during appends. Kafka must end up
 // with exactly one record per event, in order within each stream. Without transactions, duplicates are allowed but gaps
 // are not.
-func TestRecordsOfKilledNodes(t *testing.T) {
+func TestKafkaSinkSurvivesNodeKills(t *testing.T) {
 	if config := os.Getenv(killedNode); config != "" {
 		runUntilKilled(t, config)
 		return
 	}
 	broker, err := servers.StartKafka()
-	servers.Need(t, err)
+	servers.Require(t, err)
 	t.Cleanup(broker.Stop)
 	nodes := members(t, "n1", "n2", "n3")
 	c, err := client.New(client.Options{Addrs: []string{nodes[0].GRPC, nodes[1].GRPC, nodes[2].GRPC}, Timeout: testTimeout})
@@ -86,7 +86,7 @@ func TestRecordsOfKilledNodes(t *testing.T) {
 
 // recordsOf reads the committed records of a three-partition topic, up to markers that it writes at the ends. again
 // describes the duplicates and their producers.
-func recordsOf(t *testing.T, address, topic string) (all *inOrder, again []string) {
+func recordsOf(t *testing.T, address, topic string) (all *orderCheckingSink, again []string) {
 	t.Helper()
 	k, err := kafka.New(&resource.KafkaCluster{Brokers: []string{address}}, nil)
 	if err != nil {
@@ -106,7 +106,7 @@ func recordsOf(t *testing.T, address, topic string) (all *inOrder, again []strin
 		t.Fatal(err)
 	}
 	defer r.Close()
-	all = &inOrder{}
+	all = &orderCheckingSink{}
 	for ctx := testContext(t); len(from) > 0; {
 		records, err := r.Next(ctx)
 		if err != nil {
@@ -124,7 +124,7 @@ func recordsOf(t *testing.T, address, topic string) (all *inOrder, again []strin
 				t.Fatal(err)
 			}
 			before := len(all.events)
-			if all.take(string(one.Key), e.Revision, one.Value); len(all.events) == before {
+			if all.record(string(one.Key), e.Revision, one.Value); len(all.events) == before {
 				again = append(again, fmt.Sprintf("%s %d at %d/%d by producer %d in epoch %d",
 					one.Key, e.Revision, one.Partition, one.Offset, one.ProducerID, one.ProducerEpoch))
 			}

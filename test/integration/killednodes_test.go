@@ -38,9 +38,9 @@ const killedNode = "GESTA_TEST_NODE"
 type member struct {
 	Dir, Name, GRPC, Peer, Initial string
 
-	process *exec.Cmd
-	out     io.Reader
-	life    io.Closer // closing it ends the process
+	process   *exec.Cmd
+	out       io.Reader
+	keepAlive io.Closer // closing it ends the process
 }
 
 // tables defines the subscriptions under test. A row's columns come from several events, and some events delete the
@@ -88,16 +88,16 @@ topic: orders
 from: start
 `
 
-// TestTablesOfKilledNodes kills cluster nodes, the databases, and both, during appends. The PostgreSQL, MySQL and
+// TestTableSinksSurviveNodeKills kills cluster nodes, the databases, and both, during appends. The PostgreSQL, MySQL and
 // SQLite tables must end up equal to a fold of the log. The webhook and the consumers must receive every event, in
 // order within each stream.
-func TestTablesOfKilledNodes(t *testing.T) {
+func TestTableSinksSurviveNodeKills(t *testing.T) {
 	testkit.Chaos(t)
 	if config := os.Getenv(killedNode); config != "" {
 		runUntilKilled(t, config)
 		return
 	}
-	databases := []*killable{startDatabase(t, "postgres"), startDatabase(t, "mysql")}
+	databases := []*killableDatabase{startDatabase(t, "postgres"), startDatabase(t, "mysql")}
 	nodes := members(t, "n1", "n2", "n3")
 	c, err := client.New(client.Options{Addrs: []string{nodes[0].GRPC, nodes[1].GRPC, nodes[2].GRPC}, Timeout: testTimeout})
 	if err != nil {
@@ -110,7 +110,7 @@ func TestTablesOfKilledNodes(t *testing.T) {
 	if _, err := c.CreateTopic(testContext(t), "orders", client.Partitioned(2)); err != nil {
 		t.Fatal(err)
 	}
-	hook, consumers := &inOrder{}, &inOrder{}
+	hook, consumers := &orderCheckingSink{}, &orderCheckingSink{}
 	at := httptest.NewServer(hook)
 	defer at.Close()
 	declared := []client.Declarations{{Text: fmt.Appendf(nil, tables, databases[0].url, at.URL, databases[1].url)}}
@@ -194,7 +194,7 @@ func (m *member) start(t *testing.T) {
 	}
 	m.process = exec.Command(os.Args[0], "-test.run=^"+t.Name()+"$", "-test.timeout=15m")
 	m.process.Env = append(os.Environ(), killedNode+"="+string(config))
-	if m.life, err = m.process.StdinPipe(); err != nil {
+	if m.keepAlive, err = m.process.StdinPipe(); err != nil {
 		t.Fatal(err)
 	}
 	if m.out, err = m.process.StdoutPipe(); err != nil {
@@ -205,13 +205,13 @@ func (m *member) start(t *testing.T) {
 	}
 }
 
-const serving = "serving"
+const servingMarker = "serving"
 
 // ready waits until the node is serving.
 func (m *member) ready(t *testing.T) {
 	t.Helper()
-	message := make([]byte, len(serving))
-	if _, err := io.ReadFull(m.out, message); err != nil || string(message) != serving {
+	message := make([]byte, len(servingMarker))
+	if _, err := io.ReadFull(m.out, message); err != nil || string(message) != servingMarker {
 		rest, _ := io.ReadAll(m.out)
 		t.Fatalf("%s is not serving: %s%s %v", m.Name, message, rest, err)
 	}
@@ -232,20 +232,20 @@ func runUntilKilled(t *testing.T, config string) {
 	conf.GRPC, conf.Cluster.NodeID, conf.Cluster.PeerListen, conf.Cluster.Initial = m.GRPC, m.Name, m.Peer, m.Initial
 	sinks := databaseFactories()
 	files := &sqlite.Files{Dir: m.files()}
-	sinks["http"] = func(s *resource.Subscription) (subscription.Receiver, error) {
+	sinks["http"] = func(s *resource.Subscription) (subscription.OpenedSink, error) {
 		h, err := hook.Open(s, func(t resource.Text) (string, error) { return t.Value, nil })
-		return subscription.Receiver{Sink: h}, err
+		return subscription.OpenedSink{Sink: h}, err
 	}
-	sinks["kafka"] = func(s *resource.Subscription) (subscription.Receiver, error) {
+	sinks["kafka"] = func(s *resource.Subscription) (subscription.OpenedSink, error) {
 		return kafka.Open(s, func(t resource.Text) (string, error) { return t.Value, nil })
 	}
-	sinks["sqlite"] = func(s *resource.Subscription) (subscription.Receiver, error) {
+	sinks["sqlite"] = func(s *resource.Subscription) (subscription.OpenedSink, error) {
 		l, err := files.Open(s)
-		return subscription.Receiver{TxSink: l}, err
+		return subscription.OpenedSink{TxSink: l}, err
 	}
 	n := start(t, conf, node.WithSinks(sinks))
-	testkit.Eventually(t, "the cluster has formed", func() bool { return hasFormed(n) })
-	fmt.Print(serving)
+	testkit.Eventually(t, "the cluster has formed", func() bool { return isBootstrapped(n) })
+	fmt.Print(servingMarker)
 	_, _ = io.Copy(io.Discard, os.Stdin)
 }
 
@@ -271,15 +271,15 @@ func appendOrders(t *testing.T, c *client.Client) (stop func()) {
 	return func() { cancel(); writers.Wait() }
 }
 
-// inOrder is a sink that tolerates duplicates but detects gaps within a stream.
-type inOrder struct {
-	mu     sync.Mutex
-	newest map[string]uint64
-	events []string
-	early  string
+// orderCheckingSink is a sink that tolerates duplicates but detects gaps within a stream.
+type orderCheckingSink struct {
+	mu         sync.Mutex
+	newest     map[string]uint64
+	events     []string
+	outOfOrder string
 }
 
-func (o *inOrder) take(key string, revision uint64, data []byte) {
+func (o *orderCheckingSink) record(key string, revision uint64, data []byte) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	if o.newest == nil {
@@ -290,21 +290,21 @@ func (o *inOrder) take(key string, revision uint64, data []byte) {
 		o.newest[key] = revision
 		o.events = append(o.events, fmt.Sprint(key, " ", revision, " ", string(data)))
 	case revision > newest:
-		o.early = fmt.Sprintf("revision %d of %s came after revision %d", revision, key, newest)
+		o.outOfOrder = fmt.Sprintf("revision %d of %s came after revision %d", revision, key, newest)
 	}
 }
 
-func (o *inOrder) all(t *testing.T) []string {
+func (o *orderCheckingSink) all(t *testing.T) []string {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	if o.early != "" {
-		t.Error(o.early)
+	if o.outOfOrder != "" {
+		t.Error(o.outOfOrder)
 	}
 	return o.events
 }
 
 // ServeHTTP receives an event from the webhook sink.
-func (o *inOrder) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+func (o *orderCheckingSink) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	var e struct {
 		Subject       string
 		GestaRevision uint64
@@ -314,17 +314,17 @@ func (o *inOrder) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		w.WriteHeader(http.StatusBadRequest)
 		return
 	}
-	o.take(e.Subject, e.GestaRevision, e.Data)
+	o.record(e.Subject, e.GestaRevision, e.Data)
 }
 
 // subscribe runs two consumers on the subscription until stop is called.
-func (o *inOrder) subscribe(t *testing.T, c *client.Client) (stop func()) {
+func (o *orderCheckingSink) subscribe(t *testing.T, c *client.Client) (stop func()) {
 	ctx, cancel := context.WithCancel(t.Context())
 	var programs sync.WaitGroup
 	for range 2 {
 		programs.Go(func() {
 			err := c.Subscribe(ctx, "consumers", func(_ context.Context, d *client.Delivery) error {
-				o.take(d.Key, d.Revision, d.Data)
+				o.record(d.Key, d.Revision, d.Data)
 				return nil
 			}, client.SubscribeOptions{Concurrency: 16})
 			if ctx.Err() == nil {

@@ -19,11 +19,11 @@ import (
 
 // clusterOf returns an in-process client for a node's cluster API.
 func clusterOf(n *node.Node) gestav1.ClusterClient {
-	return gestav1.NewClusterClient(n.Gate().As(gateway.Caller{}))
+	return gestav1.NewClusterClient(n.Gateway().AdminConn(gateway.Caller{}))
 }
 
 func topicsOf(n *node.Node) gestav1.TopicsClient {
-	return gestav1.NewTopicsClient(n.Gate().As(gateway.Caller{}))
+	return gestav1.NewTopicsClient(n.Gateway().AdminConn(gateway.Caller{}))
 }
 
 // add registers a new node through the cluster API of the node named at.
@@ -49,38 +49,38 @@ func (c *testCluster) group(at string, shard uint32) *gestav1.ClusterGroup {
 // awaitSettled waits until a group has settled on the named voters and tolerates the given number of failures.
 func (c *testCluster) awaitSettled(at string, shard uint32, tolerates int, names ...string) {
 	c.t.Helper()
-	c.until(fmt.Sprintf("shard %d settled on %v", shard, names), func() bool {
+	c.waitUntil(fmt.Sprintf("shard %d settled on %v", shard, names), func() bool {
 		g := c.group(at, shard)
 		return g.Settled && int(g.Tolerates) == tolerates && slices.Equal(g.Voters, names)
 	})
 }
 
 // A node started with join_wait joins only after it has been added. Invalid additions are rejected.
-func TestANodeIsAdded(t *testing.T) {
+func TestAddNode(t *testing.T) {
 	c := newTestCluster(t, "n1", "n2", "n3")
 	c.start("n1", "n2", "n3")
-	c.puts("n1", "a", 3)
-	c.until("the level", func() bool { return c.host("n1").FeatureLevel() > 1 })
+	c.appendN("n1", "a", 3)
+	c.waitUntil("the level", func() bool { return c.host("n1").FeatureLevel() > 1 })
 
 	conf := c.config("n4")
 	conf.Cluster.Join, conf.Cluster.JoinWait = c.conf["n1"].Cluster.PeerListen, true
 	c.conf["n4"] = conf
-	logged, came := &output{}, make(chan *node.Node, 1)
+	logged, received := &output{}, make(chan *node.Node, 1)
 	go func() {
 		n, err := node.Start(testContext(t), conf, node.WithLogger(testkit.ScannedLogger(logged)))
 		if err != nil {
 			t.Errorf("n4: %v", err)
 		}
-		came <- n
+		received <- n
 	}()
 	addr := conf.Cluster.PeerListen
 	// The port accepts connections before the data directory is open, but probes are answered only afterward.
-	c.until("n4 waits to join", func() bool { return logged.has("waiting to join a cluster") })
+	c.waitUntil("n4 waits to join", func() bool { return logged.has("waiting to join a cluster") })
 	if err := c.add("n2", "n9", addr); errs.CodeOf(err) != errs.Invalid || !strings.Contains(err.Error(), "found node n4") {
 		t.Fatalf("the address of another node: %v", err)
 	}
 	select {
-	case <-came:
+	case <-received:
 		t.Fatal("n4 joined before it was added")
 	default:
 	}
@@ -103,13 +103,13 @@ func TestANodeIsAdded(t *testing.T) {
 	if err := c.add("n2", "n4", addr); err != nil {
 		t.Fatal(err)
 	}
-	n := <-came
+	n := <-received
 	if n == nil {
 		t.FailNow()
 	}
 	c.nodes["n4"] = n
 	t.Cleanup(func() { _ = n.Close(canceledContext()) })
-	c.until("n4 is a member and no longer expected", func() bool {
+	c.waitUntil("n4 is a member and no longer expected", func() bool {
 		s, err := clusterOf(c.nodes["n1"]).Status(testContext(t), &gestav1.ClusterStatusRequest{})
 		return err == nil && len(s.Nodes) == 4 && len(s.Expected) == 0
 	})
@@ -138,7 +138,7 @@ func TestJoinMustMatchAddedNode(t *testing.T) {
 	c := newTestCluster(t)
 	c.config("n1")
 	c.start("n1")
-	c.until("the level", func() bool { return c.host("n1").FeatureLevel() > 1 })
+	c.waitUntil("the level", func() bool { return c.host("n1").FeatureLevel() > 1 })
 	refused := func(conf node.Config, want errs.Code, wantText string) {
 		t.Helper()
 		n, err := node.Start(testContext(t), conf, c.logger("x"))
@@ -168,11 +168,11 @@ func TestJoinMustMatchAddedNode(t *testing.T) {
 	if err := c.host("n1").Remove(testContext(t), "n2", false); err != nil {
 		t.Errorf("removing the expected node n2: %v", err)
 	}
-	if len(c.host("n1").Meta().Expected()) != 0 {
+	if len(c.host("n1").Meta().ExpectedNodes()) != 0 {
 		t.Error("n2 is still expected")
 	}
 
-	other := anotherCluster(t)
+	other := newSecondaryCluster(t)
 	other.config("o1")
 	other.start("o1")
 	if err := c.add("n1", "o1", other.conf["o1"].Cluster.PeerListen); errs.CodeOf(err) != errs.Invalid || !strings.Contains(err.Error(), "cluster") {
@@ -181,10 +181,10 @@ func TestJoinMustMatchAddedNode(t *testing.T) {
 }
 
 // A replica moves to a node that joined later, while the shard stays available.
-func TestAShardMoves(t *testing.T) {
+func TestMoveShard(t *testing.T) {
 	c := newTestCluster(t, "n1", "n2", "n3")
 	c.start("n1", "n2", "n3")
-	c.puts("n1", "a", 5)
+	c.appendN("n1", "a", 5)
 	c.awaitSettled("n1", 1, 1, "n1", "n2", "n3")
 	conf := c.config("n4")
 	conf.Cluster.Join = c.conf["n1"].Cluster.PeerListen
@@ -207,7 +207,7 @@ func TestAShardMoves(t *testing.T) {
 	}
 
 	from := c.leader(1) // it must transfer leadership first
-	c.until("n4 is ready", func() bool {
+	c.waitUntil("n4 is ready", func() bool {
 		s, err := clusterOf(c.nodes[from]).GetNode(testContext(t), &gestav1.GetNodeRequest{NodeId: "n4"})
 		return err == nil && s.GetNode().GetState() == gateway.NodeReady
 	})
@@ -216,34 +216,34 @@ func TestAShardMoves(t *testing.T) {
 	}
 	stay := slices.DeleteFunc([]string{"n1", "n2", "n3", "n4"}, func(name string) bool { return name == from })
 	c.awaitSettled(stay[0], 1, 1, stay...)
-	c.puts(from, "a", 2) // it has no replica now, but still forwards appends
-	c.puts("n4", "a", 2)
-	c.until("the replica is closed", func() bool { return c.host(from).Local(1) == nil })
-	c.heads("a", 9)
+	c.appendN(from, "a", 2) // it has no replica now, but still forwards appends
+	c.appendN("n4", "a", 2)
+	c.waitUntil("the replica is closed", func() bool { return c.host(from).Local(1) == nil })
+	c.checkHeads("a", 9)
 
 	// One of the three voters is lost. Its replica can be moved, but those of the other two cannot.
 	lost := stay[0]
 	at := stay[1]
-	c.drop(lost)
-	c.until("the loss is detected", func() bool { return c.group(at, 1).Tolerates == 0 })
+	c.kill(lost)
+	c.waitUntil("the loss is detected", func() bool { return c.group(at, 1).Tolerates == 0 })
 	if err := move(at, "n4", from); errs.CodeOf(err) != errs.Conflict {
 		t.Errorf("a move that would lose the quorum: %v", err)
 	}
 	if err := move(at, lost, from); err != nil {
 		t.Fatal(err)
 	}
-	c.until("the lost node's replica is replaced", func() bool {
+	c.waitUntil("the lost node's replica is replaced", func() bool {
 		g := c.group(at, 1)
 		return g.Settled && g.Tolerates == 1 && slices.Contains(g.Voters, from)
 	})
-	c.puts(at, "a", 1)
+	c.appendN(at, "a", 1)
 }
 
 // A shard's replication factor is reduced and restored under load, without losing events.
-func TestAShardHasOneReplicaForAWhile(t *testing.T) {
+func TestReduceAndRestoreReplicationFactor(t *testing.T) {
 	c := newTestCluster(t, "n1", "n2", "n3")
 	c.start("n1", "n2", "n3")
-	c.puts("n1", "a", 1)
+	c.appendN("n1", "a", 1)
 	c.awaitSettled("n1", 1, 1, "n1", "n2", "n3")
 
 	log, enough, appended := newClient(t, c.nodes["n2"]), make(chan struct{}), make(chan uint64)
@@ -273,7 +273,7 @@ func TestAShardHasOneReplicaForAWhile(t *testing.T) {
 	replicate("n3", 1, 1)
 	c.awaitSettled("n1", 1, 0, leader)
 	replicate("n1", 1, 1)
-	c.until("the other replicas are closed", func() bool {
+	c.waitUntil("the other replicas are closed", func() bool {
 		return !slices.ContainsFunc([]string{"n1", "n2", "n3"}, func(name string) bool { return name != leader && c.host(name).Local(1) != nil })
 	})
 	replicate("n2", 5, 3) // there are only three nodes
@@ -282,13 +282,13 @@ func TestAShardHasOneReplicaForAWhile(t *testing.T) {
 
 	close(enough)
 	if n, ok := <-appended; ok {
-		c.heads("a", n)
+		c.checkHeads("a", n)
 	}
 	if _, err := clusterOf(c.nodes["n1"]).ReplicateShard(testContext(t), &gestav1.ReplicateShardRequest{Shard: 7, Factor: 3}); errs.CodeOf(err) != errs.NotFound {
 		t.Errorf("no such shard: %v", err)
 	}
-	c.drop(leader)
-	c.puts(c.leader(1), "a", 1)
+	c.kill(leader)
+	c.appendN(c.leader(1), "a", 1)
 }
 
 // With five replicas, a shard and the meta group survive the loss of the shard's leader and one more node.
@@ -301,20 +301,20 @@ func TestFiveReplicasTolerateTwoFailures(t *testing.T) {
 		c.conf[name] = conf
 	}
 	c.start(names...)
-	c.puts("n1", "a", 3)
+	c.appendN("n1", "a", 3)
 	c.awaitSettled("n1", 1, 2, names...)
 	c.awaitSettled("n1", 0, 2, names...)
 
 	leader := c.leader(1)
 	stay := slices.DeleteFunc(names, func(name string) bool { return name == leader })
-	c.drop(leader)
-	c.drop(stay[0])
-	c.puts(stay[1], "a", 2)
-	c.heads("a", 5)
+	c.kill(leader)
+	c.kill(stay[0])
+	c.appendN(stay[1], "a", 2)
+	c.checkHeads("a", 5)
 	if _, err := newClient(t, c.nodes[stay[2]]).CreateTopic(testContext(t), "later"); err != nil {
 		t.Error(err)
 	}
-	c.until("the shard tolerates no further failures", func() bool { return c.group(stay[1], 1).Tolerates == 0 })
+	c.waitUntil("the shard tolerates no further failures", func() bool { return c.group(stay[1], 1).Tolerates == 0 })
 }
 
 // A shard's only replica is kept until its replacement is ready, even if its node restarts during the move.
@@ -323,7 +323,7 @@ func TestMoveSurvivesRestart(t *testing.T) {
 	c.start("n1", "n2", "n3")
 	c.addShards("n1", 2, 1)
 	from := ""
-	c.until("the shard is open", func() bool {
+	c.waitUntil("the shard is open", func() bool {
 		for name := range c.nodes {
 			if c.host(name).Local(2) != nil {
 				from = name
@@ -343,7 +343,7 @@ func TestMoveSurvivesRestart(t *testing.T) {
 			to = name
 		}
 	}
-	c.drop(to) // delays the move
+	c.kill(to) // delays the move
 	m := c.host(from).Meta()
 	if err := m.Refresh(testContext(t)); err != nil { // waits for an election if the stopped node led the meta group
 		t.Fatal(err)
@@ -355,12 +355,12 @@ func TestMoveSurvivesRestart(t *testing.T) {
 	if err := m.PlaceShard(testContext(t), s, was); err != nil {
 		t.Fatal(err)
 	}
-	c.drop(from)
+	c.kill(from)
 	c.start(from)
 	appendTo(t, newClient(t, c.nodes[from]), "alone", "a", 2)
 
 	c.start(to)
-	c.until("the shard has moved", func() bool { return c.host(from).Local(2) == nil && c.host(to).Local(2) != nil })
+	c.waitUntil("the shard has moved", func() bool { return c.host(from).Local(2) == nil && c.host(to).Local(2) != nil })
 	if r := appendTo(t, newClient(t, c.nodes[from]), "alone", "a", 3); r.Streams[0].LastRevision != 3 {
 		t.Errorf("%+v, want revision 3", r)
 	}
@@ -370,7 +370,7 @@ func TestMoveSurvivesRestart(t *testing.T) {
 func TestFaultToleranceIsReported(t *testing.T) {
 	c := newTestCluster(t, "n1", "n2", "n3")
 	c.start("n1", "n2", "n3")
-	c.puts("n1", "a", 1)
+	c.appendN("n1", "a", 1)
 	tolerates := func(at string) int {
 		s, err := clusterOf(c.nodes[at]).Status(testContext(t), &gestav1.ClusterStatusRequest{})
 		if err != nil {
@@ -378,11 +378,11 @@ func TestFaultToleranceIsReported(t *testing.T) {
 		}
 		return int(s.Tolerates)
 	}
-	c.until("one", func() bool { return tolerates("n2") == 1 })
-	c.drop("n1")
-	c.until("none", func() bool { return tolerates("n2") == 0 })
-	c.drop("n3")
-	c.until("the quorum is lost", func() bool { return tolerates("n2") == -1 })
+	c.waitUntil("one", func() bool { return tolerates("n2") == 1 })
+	c.kill("n1")
+	c.waitUntil("none", func() bool { return tolerates("n2") == 0 })
+	c.kill("n3")
+	c.waitUntil("the quorum is lost", func() bool { return tolerates("n2") == -1 })
 	began := time.Now()
 	if err := c.host("n2").MoveShard(testContext(t), 1, "n2", "n3"); errs.CodeOf(err) != errs.Invalid && errs.CodeOf(err) != errs.Conflict {
 		t.Errorf("a move without a quorum: %v", err)
@@ -396,12 +396,12 @@ func TestFaultToleranceIsReported(t *testing.T) {
 func TestNewLeaderTransfersLeadershipOnStop(t *testing.T) {
 	c := newTestCluster(t, "n1", "n2", "n3")
 	c.start("n1", "n2", "n3")
-	c.puts("n1", "a", 3)
+	c.appendN("n1", "a", 3)
 	names := []string{"n1", "n2", "n3"}
 	old := c.leader(1)
 	names = slices.DeleteFunc(names, func(n string) bool { return n == old })
 	next, from := names[0], names[1]
-	c.until("the next leader is a voter", func() bool { return slices.Contains(c.group(from, 1).Voters, next) })
+	c.waitUntil("the next leader is a voter", func() bool { return slices.Contains(c.group(from, 1).Voters, next) })
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
 	log := dial(t, c.nodes[from])
@@ -415,7 +415,7 @@ func TestNewLeaderTransfersLeadershipOnStop(t *testing.T) {
 	}
 	end := uint64(0)
 	leads := func() bool {
-		s, err := gestav1.NewNodeClient(c.nodes[next].Gate().As(gateway.Caller{})).Status(testContext(t), &gestav1.StatusRequest{})
+		s, err := gestav1.NewNodeClient(c.nodes[next].Gateway().AdminConn(gateway.Caller{})).Status(testContext(t), &gestav1.StatusRequest{})
 		if err != nil || len(s.Shards) == 0 || s.Shards[0].Role != "leader" {
 			return false
 		}
@@ -425,9 +425,9 @@ func TestNewLeaderTransfersLeadershipOnStop(t *testing.T) {
 	if err := c.host(from).TransferShard(testContext(t), 1, next); err != nil {
 		t.Fatal(err)
 	}
-	c.until("it leads", leads)
+	c.waitUntil("it leads", leads)
 	began := end
-	c.until("the new leader accepts appends", func() bool { return leads() && end > began+200 })
+	c.waitUntil("the new leader accepts appends", func() bool { return leads() && end > began+200 })
 	if err := c.host(next).Drain(testContext(t)); err != nil || leads() {
 		t.Fatalf("the node is still the leader: %v, %v", leads(), err)
 	}

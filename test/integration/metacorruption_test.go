@@ -33,32 +33,32 @@ func flipBit(t *testing.T, name string, at int) {
 func TestCorruptMetaGroupRecovers(t *testing.T) {
 	c := newTestCluster(t, "n1", "n2", "n3")
 	c.start("n1", "n2", "n3")
-	c.puts("n1", "a", 3)
+	c.appendN("n1", "a", 3)
 	log := filepath.Join(c.conf["n3"].Data, "meta", "00000000000000000001.seg")
 	seeds := c.conf["n3"].Cluster.Initial
 	revision := uint64(3)
-	for _, damage := range []struct {
+	for _, corruption := range []struct {
 		at    int
 		seeds string
 	}{{-1, ""}, {20, seeds}} {
-		c.drop("n3")
-		flipBit(t, log, damage.at)
+		c.kill("n3")
+		flipBit(t, log, corruption.at)
 		conf := c.conf["n3"]
-		conf.Cluster.Initial = damage.seeds
+		conf.Cluster.Initial = corruption.seeds
 		c.conf["n3"] = conf
 		c.start("n3")
-		c.until("n3 has recovered the membership", func() bool { return c.host("n3").Meta().Size() == 3 })
-		c.until("n3 is ready", func() bool { ready, _ := c.nodes["n3"].Gate().Ready(); return ready })
+		c.waitUntil("n3 has recovered the membership", func() bool { return c.host("n3").Meta().MemberCount() == 3 })
+		c.waitUntil("n3 is ready", func() bool { ready, _ := c.nodes["n3"].Gateway().Ready(); return ready })
 		c.leader(1)
-		c.puts("n3", "a", 1)
+		c.appendN("n3", "a", 1)
 		revision++
-		c.heads("a", revision)
+		c.checkHeads("a", revision)
 	}
 
-	alone := anotherCluster(t, "n1")
+	alone := newSecondaryCluster(t, "n1")
 	alone.start("n1")
-	alone.puts("n1", "a", 1)
-	alone.drop("n1")
+	alone.appendN("n1", "a", 1)
+	alone.kill("n1")
 	flipBit(t, filepath.Join(alone.conf["n1"].Data, "meta", "00000000000000000001.seg"), 20)
 	if _, err := node.Start(testContext(t), alone.conf["n1"]); errs.CodeOf(err) != errs.Corrupt {
 		t.Fatalf("a corrupt meta group on a standalone node: %v", err)

@@ -13,8 +13,8 @@ import (
 	"github.com/gesta-db/gesta/internal/node"
 )
 
-// copyOf copies a node's data directory, or a part of it, and returns the paths of the original and the copy.
-func (c *testCluster) copyOf(name, part string) (from, to string) {
+// copyDataDir copies a node's data directory, or a part of it, and returns the paths of the original and the copy.
+func (c *testCluster) copyDataDir(name, part string) (from, to string) {
 	c.t.Helper()
 	from, to = filepath.Join(c.conf[name].Data, part), filepath.Join(c.t.TempDir(), "copy")
 	if err := os.CopyFS(to, os.DirFS(from)); err != nil {
@@ -23,7 +23,7 @@ func (c *testCluster) copyOf(name, part string) (from, to string) {
 	return from, to
 }
 
-func (c *testCluster) putBack(from, to string) {
+func (c *testCluster) restoreDataDir(from, to string) {
 	c.t.Helper()
 	if err := os.RemoveAll(from); err != nil {
 		c.t.Fatal(err)
@@ -46,7 +46,7 @@ func (c *testCluster) startRecorded(name string) {
 	}
 	c.start(name)
 	for file, was := range before {
-		c.until("the new run of "+name+" is recorded in "+file, func() bool {
+		c.waitUntil("the new run of "+name+" is recorded in "+file, func() bool {
 			is, err := os.ReadFile(file)
 			return err == nil && !bytes.Equal(is, was)
 		})
@@ -60,31 +60,31 @@ func TestOlderCopyIsDetected(t *testing.T) {
 		t.Run(part, func(t *testing.T) {
 			c := newTestCluster(t, "n1", "n2", "n3")
 			c.start("n1", "n2", "n3")
-			c.puts("n1", "a", 1)
-			c.drop("n1")
-			dir, older := c.copyOf("n1", part)
+			c.appendN("n1", "a", 1)
+			c.kill("n1")
+			dir, older := c.copyDataDir("n1", part)
 			c.startRecorded("n1")
 			c.leader(1)
-			c.puts("n3", "a", 1)
-			c.drop("n3")
-			c.puts("n1", "a", 5)
-			c.drop("n1")
-			c.drop("n2")
-			c.putBack(dir, older)
+			c.appendN("n3", "a", 1)
+			c.kill("n3")
+			c.appendN("n1", "a", 5)
+			c.kill("n1")
+			c.kill("n2")
+			c.restoreDataDir(dir, older)
 			c.start("n1", "n3")
-			c.until("n1 reports that its data directory is an older copy", func() bool {
-				return reports(c.nodes["n1"], "stale copy")
+			c.waitUntil("n1 reports that its data directory is an older copy", func() bool {
+				return healthContains(c.nodes["n1"], "stale copy")
 			})
 			c.start("n2")
 			c.leader(1)
-			c.heads("a", 7)
-			c.puts("n1", "a", 1)
-			c.until("n1 has caught up", func() bool {
-				return !reports(c.nodes["n1"], "stale copy")
+			c.checkHeads("a", 7)
+			c.appendN("n1", "a", 1)
+			c.waitUntil("n1 has caught up", func() bool {
+				return !healthContains(c.nodes["n1"], "stale copy")
 			})
-			c.drop("n2")
-			c.puts("n3", "a", 1)
-			c.heads("a", 9)
+			c.kill("n2")
+			c.appendN("n3", "a", 1)
+			c.checkHeads("a", 9)
 		})
 	}
 }
@@ -94,30 +94,30 @@ func TestOlderCopyIsDetected(t *testing.T) {
 func TestDivergedLogsAreDetected(t *testing.T) {
 	c := newTestCluster(t, "n1", "n2", "n3")
 	c.start("n1", "n2", "n3")
-	c.puts("n1", "a", 1)
-	c.drop("n1")
-	dir, older := c.copyOf("n1", ".")
-	c.drop("n3")
+	c.appendN("n1", "a", 1)
+	c.kill("n1")
+	dir, older := c.copyDataDir("n1", ".")
+	c.kill("n3")
 	c.start("n1")
-	c.puts("n1", "a", 5)
-	c.drop("n1")
-	c.drop("n2")
-	c.putBack(dir, older)
+	c.appendN("n1", "a", 5)
+	c.kill("n1")
+	c.kill("n2")
+	c.restoreDataDir(dir, older)
 	c.start("n1", "n3")
-	c.puts("n1", "b", 2)
+	c.appendN("n1", "b", 2)
 	c.start("n2")
-	c.until("n2 reports that its log has diverged", func() bool {
-		why := c.host("n2").Stopped(1)
-		return why != nil && strings.Contains(why.Error(), "diverged")
+	c.waitUntil("n2 reports that its log has diverged", func() bool {
+		reason := c.host("n2").Stopped(1)
+		return reason != nil && strings.Contains(reason.Error(), "diverged")
 	})
-	c.until("n1 and n3 see the stopped replica", func() bool { return c.seesStopped("n1", "n2") && c.seesStopped("n3", "n2") })
-	c.puts("n3", "b", 1)
-	c.heads("b", 3)
-	c.heads("a", 1)
+	c.waitUntil("n1 and n3 see the stopped replica", func() bool { return c.seesStopped("n1", "n2") && c.seesStopped("n3", "n2") })
+	c.appendN("n3", "b", 1)
+	c.checkHeads("b", 3)
+	c.checkHeads("a", 1)
 }
 
-// reports reports whether the health of the node or of its shards contains the given text.
-func reports(n *node.Node, what string) bool {
+// healthContains reports whether the health of the node or of its shards contains the given text.
+func healthContains(n *node.Node, what string) bool {
 	for _, one := range n.Internals().Host.Nodes() {
 		if one.Self {
 			return strings.Contains(fmt.Sprint(one.Health.Reasons, one.Health.Shards), what)
@@ -131,21 +131,21 @@ func reports(n *node.Node, what string) bool {
 func (c *testCluster) awaitConnected() {
 	c.t.Helper()
 	for name := range c.nodes {
-		c.until(name+" is in contact with all members", func() bool {
+		c.waitUntil(name+" is in contact with all members", func() bool {
 			members := c.host(name).Nodes()
-			return len(members) == len(c.nodes) && !slices.ContainsFunc(members, func(n cluster.Node) bool { return n.Silent })
+			return len(members) == len(c.nodes) && !slices.ContainsFunc(members, func(n cluster.Node) bool { return n.Unresponsive })
 		})
 	}
 }
 
 // Two processes run with copies of one data directory. The one that is not at the node's registered address is
 // rejected, and the cluster keeps working.
-func TestAClonedNode(t *testing.T) {
+func TestClonedNodeIsRejected(t *testing.T) {
 	c := newTestCluster(t, "n1", "n2", "n3")
 	c.start("n1", "n2", "n3")
-	c.puts("n1", "a", 1)
-	c.drop("n1")
-	_, copied := c.copyOf("n1", ".")
+	c.appendN("n1", "a", 1)
+	c.kill("n1")
+	_, copied := c.copyDataDir("n1", ".")
 	c.start("n1")
 	c.leader(1)
 	c.awaitConnected() // a clone is rejected only by nodes that are connected to the original
@@ -156,17 +156,17 @@ func TestAClonedNode(t *testing.T) {
 	clone := c.nodes["clone"]
 	delete(c.nodes, "clone") // not a member of the cluster
 	for range 5 {
-		c.puts("n1", "a", 1)
-		c.puts("n2", "a", 1)
+		c.appendN("n1", "a", 1)
+		c.appendN("n2", "a", 1)
 	}
-	c.heads("a", 11)
-	if ready, why := clone.Gate().Ready(); ready {
-		t.Errorf("the clone is ready: %v", why)
+	c.checkHeads("a", 11)
+	if ready, reason := clone.Gateway().Ready(); ready {
+		t.Errorf("the clone is ready: %v", reason)
 	}
 	if err := clone.Close(canceledContext()); err != nil {
 		t.Fatal(err)
 	}
 	c.leader(1)
-	c.puts("n3", "a", 1)
-	c.heads("a", 12)
+	c.appendN("n3", "a", 1)
+	c.checkHeads("a", 12)
 }

@@ -28,8 +28,8 @@ import (
 )
 
 const (
-	someTraceID = "4bf92f3577b34da6a3ce929d0e0e4736"
-	someTrace   = "00-" + someTraceID + "-00f067aa0ba902b7-01"
+	testTraceID     = "4bf92f3577b34da6a3ce929d0e0e4736"
+	testTraceparent = "00-" + testTraceID + "-00f067aa0ba902b7-01"
 )
 
 // collector is an OpenTelemetry collector that records everything it receives.
@@ -118,7 +118,7 @@ func attribute(r *resourcepb.Resource, name string) string {
 	return ""
 }
 
-func noTelemetry(t *testing.T) {
+func clearOTelEnv(t *testing.T) {
 	t.Helper()
 	for _, pair := range os.Environ() {
 		if name, _, _ := strings.Cut(pair, "="); strings.HasPrefix(name, "OTEL_") {
@@ -129,7 +129,7 @@ func noTelemetry(t *testing.T) {
 
 // One trace spans the caller, the commit and the reader of the event.
 func TestOneTraceFromCallerToReader(t *testing.T) {
-	noTelemetry(t)
+	clearOTelEnv(t)
 	at := openCollector(t)
 	t.Setenv("OTEL_EXPORTER_OTLP_ENDPOINT", "http://"+at.addr)
 	t.Setenv("OTEL_EXPORTER_OTLP_HEADERS", "authorization=Bearer%20hush")
@@ -147,7 +147,7 @@ func TestOneTraceFromCallerToReader(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer cl.Close()
-	ctx := client.WithTraceparent(testContext(t), someTrace)
+	ctx := client.WithTraceparent(testContext(t), testTraceparent)
 	if _, err := cl.Append(ctx, client.Append{Topic: "orders", Key: "client", Events: []client.Event{{Type: "Placed"}}}); err != nil {
 		t.Fatal(err)
 	}
@@ -158,7 +158,7 @@ func TestOneTraceFromCallerToReader(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		want := someTrace
+		want := testTraceparent
 		if e.Key == "untraced" {
 			want = ""
 		}
@@ -179,12 +179,12 @@ func TestOneTraceFromCallerToReader(t *testing.T) {
 		"gesta.v1.Log/Head":                     "00f067aa0ba902b7",
 		"commit":                                "",
 	} {
-		spans := at.of(name, someTraceID)
+		spans := at.of(name, testTraceID)
 		if len(spans) != 1 || parent != "" && hex.EncodeToString(spans[0].GetParentSpanId()) != parent {
 			t.Errorf("spans of %s: %v", name, spans)
 		}
 	}
-	if post, commit := at.of("POST /v1/streams/{topic}/{key}/events", someTraceID), at.of("commit", someTraceID); len(post)*len(commit) != 1 || !bytes.Equal(post[0].GetSpanId(), commit[0].GetParentSpanId()) {
+	if post, commit := at.of("POST /v1/streams/{topic}/{key}/events", testTraceID), at.of("commit", testTraceID); len(post)*len(commit) != 1 || !bytes.Equal(post[0].GetSpanId(), commit[0].GetParentSpanId()) {
 		t.Error("the commit span is not a child of the request span")
 	}
 	if attribute(at.resource, "service.name") != "ledger" || attribute(at.resource, "service.version") != "v1" || attribute(at.resource, "service.instance.id") != n.ID() {
@@ -210,7 +210,7 @@ func appendHTTP(t *testing.T, n *node.Node, path string) {
 		t.Fatal(err)
 	}
 	q.Header.Set("Content-Type", "application/json")
-	q.Header.Set("Traceparent", someTrace)
+	q.Header.Set("Traceparent", testTraceparent)
 	resp, err := http.DefaultClient.Do(q)
 	if err != nil {
 		t.Fatal(err)
@@ -224,16 +224,16 @@ func appendHTTP(t *testing.T, n *node.Node, path string) {
 
 // Tracing is disabled unless the OTEL_ variables are set.
 func TestTracingIsDisabledByDefault(t *testing.T) {
-	noTelemetry(t)
+	clearOTelEnv(t)
 	n := start(t, testConfig(t, t.TempDir()))
-	if n.Gate().Traces() {
+	if n.Gateway().TracingEnabled() {
 		t.Error("calls are traced")
 	}
 }
 
 // An unsupported OTLP protocol is logged, and the node still serves.
-func TestOtherProtocolsDoNotStopANode(t *testing.T) {
-	noTelemetry(t)
+func TestUnsupportedOTLPProtocol(t *testing.T) {
+	clearOTelEnv(t)
 	t.Setenv("OTEL_EXPORTER_OTLP_ENDPOINT", "http://127.0.0.1:4318")
 	t.Setenv("OTEL_EXPORTER_OTLP_PROTOCOL", "http/protobuf")
 	var out bytes.Buffer
@@ -250,7 +250,7 @@ func TestOtherProtocolsDoNotStopANode(t *testing.T) {
 
 // An unreachable collector is logged and does not affect requests.
 func TestUnreachableCollector(t *testing.T) {
-	noTelemetry(t)
+	clearOTelEnv(t)
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)

@@ -49,14 +49,14 @@ func TestStoredScopedAdminRule(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	stored := resource.Application{Items: []resource.Item{{Kind: resource.KindAccess, Name: "team", Spec: parsed[0].Spec}}, Salt: "x"}
-	if _, _, err := n.Internals().Host.Meta().Declare(ctx, stored); err != nil {
+	stored := resource.ChangeSet{Items: []resource.Item{{Kind: resource.KindAccess, Name: "team", Spec: parsed[0].Spec}}, Salt: "x"}
+	if _, _, err := n.Internals().Host.Meta().ApplyResources(ctx, stored); err != nil {
 		t.Fatal(err)
 	}
 	if w := warnings(); len(w) != 1 || w[0].Rule != "team" || w[0].Remedy == "" {
 		t.Errorf("warnings: %+v", w)
 	}
-	if !n.Internals().Authn.Enforcer.Admits(authz.Named("cert:team"), authz.Admin, nil) {
+	if !n.Internals().Authn.Enforcer.RulesAllow(authz.NewIdentity("cert:team"), authz.Admin, nil) {
 		t.Error("the stored rule no longer grants admin")
 	}
 	if notes, err := applyYAML(ctx, c, scoped+"---\nkind: topic\nname: unrelated\n"); err != nil || !strings.Contains(notes, "admin") {

@@ -18,7 +18,9 @@ import (
 // addShards adds shards until there are n, and waits until each has a leader.
 func (c *testCluster) addShards(name string, n, factor int) {
 	c.t.Helper()
-	c.until("enough nodes have joined", func() bool { return c.host(name).Meta().Size() >= factor && len(c.host(name).Meta().Shards()) > 0 })
+	c.waitUntil("enough nodes have joined", func() bool {
+		return c.host(name).Meta().MemberCount() >= factor && len(c.host(name).Meta().Shards()) > 0
+	})
 	for len(c.host(name).Meta().Shards()) < n {
 		if _, err := c.host(name).AddShard(testContext(c.t), factor); err != nil {
 			c.t.Fatal(err)
@@ -81,7 +83,7 @@ func TestPartitions(t *testing.T) {
 	}
 	for _, o := range []client.ReadOptions{{}, {Backwards: true}, {ByTime: true}, {Backwards: true, ByTime: true}, {Where: "true"}} {
 		for _, every := range []int{1000, 1, 3} {
-			checkWhole(t, log, every, o, keys, each)
+			checkFullRead(t, log, every, o, keys, each)
 		}
 	}
 	if info, err := log.Topic(testContext(t), "orders"); err != nil || info.Events != keys*each {
@@ -97,11 +99,11 @@ func TestPartitions(t *testing.T) {
 	if len(list) != keys || !slices.IsSorted(list) {
 		t.Errorf("streams %v", list)
 	}
-	checkRefusals(t, log)
+	checkRejections(t, log)
 	checkFollow(t, log, keys*each)
 }
 
-func checkWhole(t *testing.T, log *client.Client, every int, o client.ReadOptions, keys, each int) {
+func checkFullRead(t *testing.T, log *client.Client, every int, o client.ReadOptions, keys, each int) {
 	t.Helper()
 	events, shards := readAll(t, log, "orders", every, o)
 	last, seen := map[uint32]uint64{}, map[string]int{}
@@ -124,7 +126,7 @@ func checkWhole(t *testing.T, log *client.Client, every int, o client.ReadOption
 	}
 }
 
-func checkRefusals(t *testing.T, log *client.Client) {
+func checkRejections(t *testing.T, log *client.Client) {
 	t.Helper()
 	ctx := testContext(t)
 	a, b := "k0", ""
@@ -181,7 +183,7 @@ func checkFollow(t *testing.T, log *client.Client, stored int) {
 }
 
 // The leaders of four shards are spread over three nodes, and no event is lost when a node fails.
-func TestShardsOfThreeNodes(t *testing.T) {
+func TestShardsOnThreeNodes(t *testing.T) {
 	c := newTestCluster(t, "n1", "n2", "n3")
 	c.start("n1", "n2", "n3")
 	c.addShards("n1", 4, 3)
@@ -189,7 +191,7 @@ func TestShardsOfThreeNodes(t *testing.T) {
 	if _, err := log.CreateTopic(testContext(t), "orders", client.Partitioned(4)); err != nil {
 		t.Fatal(err)
 	}
-	c.until("leaders on all nodes", func() bool {
+	c.waitUntil("leaders on all nodes", func() bool {
 		leads := map[string]bool{}
 		for number := range uint32(4) {
 			leads[c.leader(number+1)] = true
@@ -200,7 +202,7 @@ func TestShardsOfThreeNodes(t *testing.T) {
 		appendTo(t, log, "orders", fmt.Sprintf("k%d", i), i)
 	}
 	lost := c.leader(2)
-	c.drop(lost)
+	c.kill(lost)
 	for name := range c.nodes {
 		other := newClient(t, c.nodes[name])
 		for i := range 24 {
@@ -221,7 +223,7 @@ func TestFilterOnRemoteShard(t *testing.T) {
 	c.start("n1", "n2", "n3", "n4")
 	c.leader(1)
 	var bare []string
-	c.until("three replicas", func() bool { bare = c.nodesWithout(1); return len(bare) == 1 })
+	c.waitUntil("three replicas", func() bool { bare = c.nodesWithout(1); return len(bare) == 1 })
 	log := newClient(t, c.nodes[bare[0]])
 	for i := range 5 {
 		appendTo(t, log, "orders", "a", i)

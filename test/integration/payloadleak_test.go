@@ -12,10 +12,10 @@ import (
 	"github.com/gesta-db/gesta/internal/subscription/sink/sqlite"
 )
 
-// marked is a payload value that only readers of events may see.
-const marked = "c4rd-4111"
+// secretValue is a payload value that only readers of events may see.
+const secretValue = "c4rd-4111"
 
-const readsMarked = `
+const secretReadingResources = `
 kind: schema
 name: placed
 topic: orders
@@ -52,16 +52,16 @@ func TestPayloadsDoNotLeak(t *testing.T) {
 	}
 	shown := func(where, text string) {
 		t.Helper()
-		if i := strings.Index(text, marked); i >= 0 {
+		if i := strings.Index(text, secretValue); i >= 0 {
 			t.Errorf("%s: …%s…", where, text[max(0, i-300):min(len(text), i+100)])
 		}
 	}
-	all := []string{`{"card": "` + marked + `"}`, `{"at": "` + marked + `"}`, `{"state": "` + marked + `"}`, `{"` + marked[:4] + `": "` + marked + `"}`}
+	all := []string{`{"card": "` + secretValue + `"}`, `{"at": "` + secretValue + `"}`, `{"state": "` + secretValue + `"}`, `{"` + secretValue[:4] + `": "` + secretValue + `"}`}
 	if err := add(all[0]); err != nil {
 		t.Fatal(err)
 	}
 	for _, mode := range []string{"observe", "enforce"} {
-		for _, effect := range applyAt(t, n, strings.Replace(readsMarked, "MODE", mode, 1)).GetEffects() {
+		for _, effect := range applyAt(t, n, strings.Replace(secretReadingResources, "MODE", mode, 1)).GetEffects() {
 			shown("the apply of "+effect.GetName(), strings.Join(effect.GetNotes(), "\n"))
 		}
 		for _, data := range all {
@@ -83,11 +83,11 @@ func TestPayloadsDoNotLeak(t *testing.T) {
 	if err := c.WaitForSubscription(testContext(t), "cards", ""); err != nil {
 		shown("the subscription", err.Error())
 	}
-	subscriptions, err := gestav1.NewSubscriptionsClient(n.Gate().As(serverCaller)).ListSubscriptions(testContext(t), &gestav1.ListSubscriptionsRequest{})
+	subscriptions, err := gestav1.NewSubscriptionsClient(n.Gateway().AdminConn(serverCaller)).ListSubscriptions(testContext(t), &gestav1.ListSubscriptionsRequest{})
 	if shown("the status", subscriptions.String()); err != nil {
 		t.Error(err)
 	}
-	asked, err := gestav1.NewSchemasClient(n.Gate().As(serverCaller)).CheckSchema(testContext(t), &gestav1.CheckSchemaRequest{Name: "placed"})
+	asked, err := gestav1.NewSchemasClient(n.Gateway().AdminConn(serverCaller)).CheckSchema(testContext(t), &gestav1.CheckSchemaRequest{Name: "placed"})
 	if shown("the check", asked.String()); err != nil || len(asked.GetMisfits()) < 3 {
 		t.Errorf("%v, %v", asked, err)
 	}

@@ -98,12 +98,12 @@ func TestEnforcedClusterAuthenticatesPeers(t *testing.T) {
 	if err := enforce(t, c.nodes["n1"]); err != nil {
 		t.Fatal(err)
 	}
-	c.until("all nodes are in enforced mode", func() bool {
+	c.waitUntil("all nodes are in enforced mode", func() bool {
 		return c.host("n1").AccessEnforced() && c.host("n2").AccessEnforced() && c.host("n3").AccessEnforced()
 	})
-	c.drop("n3")
+	c.kill("n3")
 	c.start("n3")
-	c.until("appends succeed", func() bool { return appendLocally(t, c.nodes["n3"]) == nil })
+	c.waitUntil("appends succeed", func() bool { return appendLocally(t, c.nodes["n3"]) == nil })
 
 	c.checkRejectedWithoutCert("n3")
 
@@ -118,19 +118,19 @@ func TestEnforcedClusterAuthenticatesPeers(t *testing.T) {
 		outsider.Data = t.TempDir()
 		c.checkNotAdmitted(outsider, wantText)
 	}
-	if _, err := gestav1.NewClusterClient(c.nodes["n2"].Gate().As(gateway.Caller{Identity: authz.Server()})).Add(testContext(t), &gestav1.ClusterAddRequest{NodeId: "n4", PeerAddress: conf.Cluster.PeerListen}); err != nil {
+	if _, err := gestav1.NewClusterClient(c.nodes["n2"].Gateway().AdminConn(gateway.Caller{Identity: authz.Server()})).Add(testContext(t), &gestav1.ClusterAddRequest{NodeId: "n4", PeerAddress: conf.Cluster.PeerListen}); err != nil {
 		t.Fatal(err)
 	}
 	by.node(&conf)
 	c.conf["n4"] = conf
 	c.start("n4")
-	c.until("n4 appends", func() bool { return appendLocally(t, c.nodes["n4"]) == nil })
+	c.waitUntil("n4 appends", func() bool { return appendLocally(t, c.nodes["n4"]) == nil })
 }
 
 // awaitMembers waits until a node knows the given number of members.
 func (c *testCluster) awaitMembers(name string, members int) {
 	c.t.Helper()
-	c.until(name+" knows all members", func() bool { return len(c.host(name).Meta().Members()) == members })
+	c.waitUntil(name+" knows all members", func() bool { return len(c.host(name).Meta().Members()) == members })
 }
 
 // checkRejectedWithoutCert restarts a member without its certificate, checks that it reports why it is rejected, and
@@ -140,17 +140,17 @@ func (c *testCluster) checkRejectedWithoutCert(name string) {
 	was := c.conf[name]
 	plain := was
 	plain.TLSCert, plain.TLSKey, plain.Cluster.PeerCA = "", "", ""
-	c.drop(name)
+	c.kill(name)
 	c.conf[name] = plain
 	c.start(name)
-	c.until(name+" reports why it is rejected", func() bool {
-		ready, checks := c.nodes[name].Gate().Ready()
+	c.waitUntil(name+" reports why it is rejected", func() bool {
+		ready, checks := c.nodes[name].Gateway().Ready()
 		return !ready && strings.Contains(checks[0].Reason, "has no peer certificate")
 	})
-	c.drop(name)
+	c.kill(name)
 	c.conf[name] = was
 	c.start(name)
-	c.until(name+" is back", func() bool { return isReady(c.nodes[name]) })
+	c.waitUntil(name+" is back", func() bool { return isReady(c.nodes[name]) })
 }
 
 // checkNotAdmitted starts a node that must not be admitted, and waits until its log gives the expected reason.
@@ -166,7 +166,7 @@ func (c *testCluster) checkNotAdmitted(conf node.Config, wantText string) {
 		}
 		ended <- err
 	}()
-	c.until("the log has "+wantText, func() bool { return logged.has(wantText) })
+	c.waitUntil("the log has "+wantText, func() bool { return logged.has(wantText) })
 	cancel()
 	if err := <-ended; err == nil {
 		c.t.Error("the node was admitted")
@@ -184,10 +184,10 @@ func TestRollingMigrationToTLS(t *testing.T) {
 		by.node(&conf)
 		conf.TLSMode = "prefer"
 		c.conf[name] = conf
-		c.drop(name)
+		c.kill(name)
 		c.start(name)
 		for j, asked := range names {
-			c.until(fmt.Sprintf("%s answers after %s has changed", asked, name), func() bool { return isReady(c.nodes[asked]) })
+			c.waitUntil(fmt.Sprintf("%s answers after %s has changed", asked, name), func() bool { return isReady(c.nodes[asked]) })
 			put(t, dial(t, c.nodes[asked]), "orders", "plain")
 			if j <= i {
 				put(t, dialTLS(t, c.nodes[asked]), "orders", "secured")
@@ -201,16 +201,16 @@ func TestRollingMigrationToTLS(t *testing.T) {
 		conf := c.conf[name]
 		conf.TLSMode = "require"
 		c.conf[name] = conf
-		c.drop(name)
+		c.kill(name)
 		c.start(name)
-		c.until(name+" appends", func() bool { return isReady(c.nodes[name]) && appendLocally(t, c.nodes[name]) == nil })
+		c.waitUntil(name+" appends", func() bool { return isReady(c.nodes[name]) && appendLocally(t, c.nodes[name]) == nil })
 	}
 	if status, _ := get(t, c.nodes["n1"], "/health"); status == http.StatusOK {
 		t.Error("a plaintext connection was accepted")
 	}
 }
 
-func isReady(n *node.Node) bool { ready, _ := n.Gate().Ready(); return ready }
+func isReady(n *node.Node) bool { ready, _ := n.Gateway().Ready(); return ready }
 
 // dialTLS connects to a node over TLS.
 func dialTLS(t *testing.T, n *node.Node) gestav1.LogClient {

@@ -22,23 +22,23 @@ import (
 func TestPreflightRunsOnEveryNode(t *testing.T) {
 	c := newTestCluster(t, "n1", "n2", "n3")
 	for name := range c.conf {
-		c.with[name] = node.WithSinks(map[string]subscription.Factory{
-			"http": func(*resource.Subscription) (subscription.Receiver, error) {
+		c.nodeOpts[name] = node.WithSinks(map[string]subscription.Factory{
+			"http": func(*resource.Subscription) (subscription.OpenedSink, error) {
 				if name == "n2" {
-					return subscription.Receiver{}, errs.New(errs.NotFound, "the secret mail is not on this node")
+					return subscription.OpenedSink{}, errs.New(errs.NotFound, "the secret mail is not on this node")
 				}
-				return subscription.Receiver{Sink: silentSink{}}, nil
+				return subscription.OpenedSink{Sink: silentSink{}}, nil
 			},
-			"sqlite": func(*resource.Subscription) (subscription.Receiver, error) {
+			"sqlite": func(*resource.Subscription) (subscription.OpenedSink, error) {
 				if name == "n3" {
-					return subscription.Receiver{}, errs.New(errs.Invalid, "the table is odd")
+					return subscription.OpenedSink{}, errs.New(errs.Invalid, "the table is odd")
 				}
-				return subscription.Receiver{Sink: silentSink{}}, nil
+				return subscription.OpenedSink{Sink: silentSink{}}, nil
 			},
 		})
 	}
 	c.start("n1", "n2", "n3")
-	c.until("all nodes are members", func() bool { return c.nodes["n1"].Internals().Host.Meta().Size() == 3 })
+	c.waitUntil("all nodes are members", func() bool { return c.nodes["n1"].Internals().Host.Meta().MemberCount() == 3 })
 	server := clientOf(t, c.nodes["n1"])
 	declare := func(to string, how ...client.ApplyOption) (notes []string, err error) {
 		text := "kind: topic\nname: b\n---\nkind: subscription\nname: a\ntopic: b\nto: " + to
@@ -90,7 +90,7 @@ func (l *listSink) Deliver(_ context.Context, events []subscription.Event) error
 	return nil
 }
 
-func (l *listSink) forget() {
+func (l *listSink) reset() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.seen = nil
@@ -106,12 +106,12 @@ func (l *listSink) has(want ...string) bool {
 	return slices.Equal(got, want)
 }
 
-// TestWiderScope adds topics to a subscription. Each new topic starts at the configured starting point, regardless of
+// TestAddTopicsToSubscription adds topics to a subscription. Each new topic starts at the configured starting point, regardless of
 // the other topics' checkpoints.
-func TestWiderScope(t *testing.T) {
+func TestAddTopicsToSubscription(t *testing.T) {
 	var list listSink
-	open := func(*resource.Subscription) (subscription.Receiver, error) {
-		return subscription.Receiver{Sink: &list}, nil
+	open := func(*resource.Subscription) (subscription.OpenedSink, error) {
+		return subscription.OpenedSink{Sink: &list}, nil
 	}
 	n := start(t, testConfig(t, t.TempDir()), node.WithSinks(map[string]subscription.Factory{"http": open, "sqlite": open}))
 	server, log := clientOf(t, n), dial(t, n)
@@ -143,7 +143,7 @@ func TestWiderScope(t *testing.T) {
 	testkit.Eventually(t, "existing topics continue, and c starts from now", func() bool {
 		return list.has("a/1", "a/2", "a/3", "b/1", "b/2", "b/3", "c/2", "d/1")
 	})
-	list.forget()
+	list.reset()
 	declare("topic: c", hook)
 	if e := declare("topic: c", "{sqlite: {file: c.db, table: c}}"); e.Events != 2 {
 		t.Errorf("%+v", e)

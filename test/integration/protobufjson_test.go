@@ -10,7 +10,7 @@ import (
 	"github.com/gesta-db/gesta/internal/subscription/sink/sqlite"
 )
 
-const paidEverywhere = `
+const paidResources = `
 kind: schema
 name: paid
 topic: orders
@@ -53,7 +53,7 @@ func TestProtobufIsReadAsJSON(t *testing.T) {
 	if _, err := c.CreateTopic(testContext(t), "orders"); err != nil {
 		t.Fatal(err)
 	}
-	applyAt(t, n, paidEverywhere)
+	applyAt(t, n, paidResources)
 	for key, e := range map[string]client.Event{
 		"ann": {Type: "Paid", ContentType: "application/json", Data: []byte(`{"buyer": "Ann", "cents": 120}`)},
 		"bob": {Type: "Paid", ContentType: "application/protobuf", Data: []byte("\n\x03Bob\x10\x32")},

@@ -16,7 +16,7 @@ import (
 // A client uses tokens from a real OIDC provider while the provider rotates its signing key. No request may fail.
 func TestOIDCKeyRotation(t *testing.T) {
 	p, err := servers.StartProvider()
-	servers.Need(t, err)
+	servers.Require(t, err)
 	defer p.Stop()
 	n := start(t, testConfig(t, t.TempDir()))
 	mustApply(t, n, "kind: issuer\nname: corp\nissuer: "+p.URL+"\naudiences: [gesta]\ngroups: claims.groups\n"+

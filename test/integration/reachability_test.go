@@ -11,8 +11,8 @@ import (
 	"github.com/gesta-db/gesta/test/testkit"
 )
 
-// troublesOf returns the state and reasons of the named member, as seen by the node named at.
-func (c *testCluster) troublesOf(at, name string) string {
+// memberStatus returns the state and reasons of the named member, as seen by the node named at.
+func (c *testCluster) memberStatus(at, name string) string {
 	got, err := clusterOf(c.nodes[at]).GetNode(testContext(c.t), &gestav1.GetNodeRequest{NodeId: name})
 	if err != nil {
 		return err.Error()
@@ -22,30 +22,30 @@ func (c *testCluster) troublesOf(at, name string) string {
 
 // All other nodes change their addresses while one node is down. When it returns, they contact it and give it their new
 // addresses.
-func TestANodeFindsTheOthersThoughTheyHaveMoved(t *testing.T) {
+func TestRejoinAfterAllPeersChangeAddress(t *testing.T) {
 	c := newTestCluster(t, "n1", "n2", "n3")
 	c.start("n1", "n2", "n3")
-	c.puts("n1", "a", 1)
-	c.drop("n3")
+	c.appendN("n1", "a", 1)
+	c.kill("n3")
 	for _, name := range []string{"n1", "n2"} {
 		initial := c.conf[name].Cluster.Initial
-		c.drop(name)
-		c.moveTo(func(map[string]string) (string, string) { return initial, "" }, name)
+		c.kill(name)
+		c.changePeerAddresses(func(map[string]string) (string, string) { return initial, "" }, name)
 		c.start(name)
-		c.until(name+" is ready", func() bool { return c.isReady(name) })
+		c.waitUntil(name+" is ready", func() bool { return c.isReady(name) })
 		c.awaitAddresses()
 	}
 	c.start("n3")
-	c.until("n3 is ready", func() bool { return c.isReady("n3") })
-	c.puts("n3", "a", 1)
+	c.waitUntil("n3 is ready", func() bool { return c.isReady("n3") })
+	c.appendN("n3", "a", 1)
 }
 
 // A restarted node is not reported as stopping, although it has no leader with which to update its state. Unreachable
 // nodes are reported with the addresses that were tried.
-func TestAStartedNodeDoesNotStop(t *testing.T) {
+func TestRestartedNodeIsNotReportedAsStopping(t *testing.T) {
 	c := newTestCluster(t, "n1", "n2", "n3")
 	c.start("n1", "n2", "n3")
-	c.puts("n1", "a", 1)
+	c.appendN("n1", "a", 1)
 	for _, name := range []string{"n2", "n3", "n1"} {
 		if err := c.nodes[name].Close(testContext(t)); err != nil {
 			t.Fatal(err)
@@ -53,23 +53,23 @@ func TestAStartedNodeDoesNotStop(t *testing.T) {
 		delete(c.nodes, name)
 	}
 	c.start("n1")
-	c.until("n1 reports why n2 is unreachable", func() bool {
-		message := c.troublesOf("n1", "n2")
-		return strings.HasPrefix(message, gateway.NodeSilent) && strings.Contains(message, c.conf["n2"].Cluster.PeerListen) && strings.Contains(message, "refused")
+	c.waitUntil("n1 reports why n2 is unreachable", func() bool {
+		message := c.memberStatus("n1", "n2")
+		return strings.HasPrefix(message, gateway.NodeUnresponsive) && strings.Contains(message, c.conf["n2"].Cluster.PeerListen) && strings.Contains(message, "refused")
 	})
-	c.until("n1 is not ready and reports why", func() bool {
-		return strings.HasPrefix(c.troublesOf("n1", "n1"), gateway.NodeNotReady) && strings.Contains(c.troublesOf("n1", "n1"), c.conf["n2"].Cluster.PeerListen)
+	c.waitUntil("n1 is not ready and reports why", func() bool {
+		return strings.HasPrefix(c.memberStatus("n1", "n1"), gateway.NodeNotReady) && strings.Contains(c.memberStatus("n1", "n1"), c.conf["n2"].Cluster.PeerListen)
 	})
 }
 
 // If a machine is cloned with a node's data directory, the status reports the clone and the remedy.
-func TestACloneIsNamed(t *testing.T) {
+func TestStatusReportsClonedNode(t *testing.T) {
 	c := newTestCluster(t, "n1", "n2", "n3")
 	c.start("n1", "n2", "n3")
-	c.puts("n1", "a", 1)
-	c.until("n2 is ready", func() bool { return c.isReady("n2") })
-	c.drop("n2") // the files of a running node cannot be copied consistently
-	_, copied := c.copyOf("n2", ".")
+	c.appendN("n1", "a", 1)
+	c.waitUntil("n2 is ready", func() bool { return c.isReady("n2") })
+	c.kill("n2") // the files of a running node cannot be copied consistently
+	_, copied := c.copyDataDir("n2", ".")
 	c.start("n2")
 	c.awaitConnected() // a clone is rejected only by nodes that are connected to the original
 	clone := c.conf["n2"]
@@ -79,27 +79,27 @@ func TestACloneIsNamed(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer func() { _ = n.Close(canceledContext()) }()
-	c.until("n1 names the clone", func() bool {
-		return strings.Contains(c.troublesOf("n1", "n1"), "another process is running as node n2")
+	c.waitUntil("n1 names the clone", func() bool {
+		return strings.Contains(c.memberStatus("n1", "n1"), "another process is running as node n2")
 	})
-	c.until("the original is ready", func() bool { return strings.HasPrefix(c.troublesOf("n1", "n2"), gateway.NodeReady) })
+	c.waitUntil("the original is ready", func() bool { return strings.HasPrefix(c.memberStatus("n1", "n2"), gateway.NodeReady) })
 }
 
 // A node that no peer can reach is not ready, and reports the address that they are trying.
 func TestUnreachableNodeIsNotReady(t *testing.T) {
 	c := newTestCluster(t, "n1", "n2", "n3")
 	c.start("n1", "n2", "n3")
-	c.puts("n1", "a", 1)
-	c.drop("n3")
+	c.appendN("n1", "a", 1)
+	c.kill("n3")
 	conf := c.conf["n3"]
 	conf.Cluster.PeerAdvertise = testkit.FreeAddr(t)
 	c.conf["n3"] = conf
 	c.start("n3")
-	c.until("n3 reports that it is unreachable", func() bool {
-		message := c.troublesOf("n3", "n3")
+	c.waitUntil("n3 reports that it is unreachable", func() bool {
+		message := c.memberStatus("n3", "n3")
 		return strings.HasPrefix(message, gateway.NodeNotReady) && strings.Contains(message, conf.Cluster.PeerAdvertise) && strings.Contains(message, "--peer-advertise")
 	})
-	c.until("n1 reports the address that it tries for n3", func() bool {
-		return strings.Contains(c.troublesOf("n1", "n3"), conf.Cluster.PeerAdvertise)
+	c.waitUntil("n1 reports the address that it tries for n3", func() bool {
+		return strings.Contains(c.memberStatus("n1", "n3"), conf.Cluster.PeerAdvertise)
 	})
 }

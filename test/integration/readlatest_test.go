@@ -12,7 +12,7 @@ import (
 	"github.com/gesta-db/gesta/client"
 )
 
-const buyerRenamed = `
+const renamedBuyerSchema = `
 kind: schema
 name: placed
 topic: orders
@@ -43,7 +43,7 @@ func TestUpcastingOnAnyNode(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	applyAt(t, c.nodes["n2"], buyerRenamed)
+	applyAt(t, c.nodes["n2"], renamedBuyerSchema)
 	for name, n := range c.nodes {
 		for _, o := range []client.ReadOptions{{}, {Backwards: true}, {ByTime: true}} {
 			o.Latest, o.Types, o.Where = true, []string{"Placed"}, `type == "Placed" && schema_version == 1 && data.buyer.startsWith("Ann")`
@@ -74,7 +74,7 @@ func TestUpcastingOverHTTP(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	applyAt(t, n, buyerRenamed)
+	applyAt(t, n, renamedBuyerSchema)
 	const path = "/v1/topics/orders/events?follow=false&schema="
 	for accept, wantText := range map[string]string{
 		"application/json":                   `"unmigrated":{"events":1,"first":"schema placed cannot migrate`,
@@ -108,15 +108,15 @@ func readAs(t *testing.T, n *node.Node, path, accept string) (body string, h htt
 		t.Fatal(err)
 	}
 	q.Header.Set("Accept", accept)
-	answer, err := http.DefaultClient.Do(q)
+	resp, err := http.DefaultClient.Do(q)
 	if err != nil {
 		t.Fatal(err)
 	}
-	defer answer.Body.Close()
+	defer resp.Body.Close()
 	defer http.DefaultClient.CloseIdleConnections()
-	text, err := io.ReadAll(answer.Body)
-	if err != nil || answer.StatusCode != http.StatusOK {
-		t.Fatalf("%s: %d %s, %v", path, answer.StatusCode, text, err)
+	text, err := io.ReadAll(resp.Body)
+	if err != nil || resp.StatusCode != http.StatusOK {
+		t.Fatalf("%s: %d %s, %v", path, resp.StatusCode, text, err)
 	}
-	return string(text), answer.Header
+	return string(text), resp.Header
 }

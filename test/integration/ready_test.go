@@ -17,17 +17,17 @@ import (
 )
 
 func (c *testCluster) isReady(name string) bool {
-	ready, _ := c.nodes[name].Gate().Ready()
+	ready, _ := c.nodes[name].Gateway().Ready()
 	return ready
 }
 
-// heldClock is stopped until it is released, and then shows the system time.
-type heldClock struct {
+// pausedClock is stopped until it is released, and then shows the system time.
+type pausedClock struct {
 	at       time.Time
 	released atomic.Bool
 }
 
-func (c *heldClock) Now() time.Time {
+func (c *pausedClock) Now() time.Time {
 	if c.released.Load() {
 		return time.Now()
 	}
@@ -36,17 +36,17 @@ func (c *heldClock) Now() time.Time {
 
 // The first shard is spread over the initial members' zones. A shard without a leader does not make the nodes unready,
 // because that would take the other shards out of service too. The cluster status reports it instead.
-func TestAnUnservedShardLeavesTheNodesReady(t *testing.T) {
+func TestNodesStayReadyWithUnavailableShard(t *testing.T) {
 	c := newTestCluster(t, "n1", "n2", "n3", "n4", "n5")
-	now := &heldClock{at: time.Now()} // the first shard waits only a few seconds for the nodes to register their zones
+	now := &pausedClock{at: time.Now()} // the first shard waits only a few seconds for the nodes to register their zones
 	for i, name := range []string{"n1", "n2", "n3", "n4", "n5"} {
 		conf := c.conf[name]
 		conf.Cluster.Zone = []string{"a", "a", "a", "b", "c"}[i]
-		c.conf[name], c.with[name] = conf, node.WithClock(now)
+		c.conf[name], c.nodeOpts[name] = conf, node.WithClock(now)
 	}
 	c.start("n1", "n2", "n3", "n4", "n5")
 	c.leader(1)
-	c.puts("n1", "a", 1)
+	c.appendN("n1", "a", 1)
 	now.released.Store(true)
 	holders := c.host("n1").Meta().Shards()[0].Replicas
 	for _, name := range []string{"n4", "n5"} {
@@ -55,10 +55,10 @@ func TestAnUnservedShardLeavesTheNodesReady(t *testing.T) {
 		}
 	}
 	for _, name := range []string{c.host("n1").Name(holders[0]), c.host("n1").Name(holders[1])} {
-		c.drop(name)
+		c.kill(name)
 	}
 	left := slices.Collect(maps.Keys(c.nodes))
-	c.until("the status reports that shard 1 has no leader", func() bool {
+	c.waitUntil("the status reports that shard 1 has no leader", func() bool {
 		s, err := clusterOf(c.nodes[left[0]]).Status(testContext(t), &gestav1.ClusterStatusRequest{})
 		logged := ""
 		for _, n := range s.Nodes {
@@ -67,29 +67,29 @@ func TestAnUnservedShardLeavesTheNodesReady(t *testing.T) {
 		return err == nil && s.Groups[1].Leader == "" && strings.Contains(logged, "shard 1 has no leader")
 	})
 	for _, name := range left {
-		c.until(name+" is ready", func() bool { return c.isReady(name) })
+		c.waitUntil(name+" is ready", func() bool { return c.isReady(name) })
 	}
 }
 
 // A rolling restart stops the next node once the previous one is ready. A ready node must therefore have caught up, or
 // appends would stall.
-func TestARestartedNodeIsReadyWhenItHasCaughtUp(t *testing.T) {
+func TestRestartedNodeIsReadyAfterCatchUp(t *testing.T) {
 	c := newTestCluster(t, "n1", "n2", "n3")
 	c.start("n1", "n2", "n3")
 	for i, name := range []string{"n1", "n2", "n3"} {
 		other := []string{"n2", "n3", "n1"}[i]
-		c.puts(name, "a", 1)
+		c.appendN(name, "a", 1)
 		if err := c.nodes[name].Close(testContext(t)); err != nil {
 			t.Fatal(err)
 		}
 		delete(c.nodes, name)
-		c.puts(other, "a", 3)
+		c.appendN(other, "a", 3)
 		release, disk := make(chan struct{}), faultfs.New(vfs.OS())
 		// Skip the first write, which rewrites the latest batch when the log is opened.
 		disk.Fail(faultfs.Rule{Op: faultfs.Write, Path: filepath.Join(c.conf[name].Data, "shards", "*", "*.seg"), After: 1, Block: func() { <-release }})
-		c.with[name] = node.WithFS(disk)
+		c.nodeOpts[name] = node.WithFS(disk)
 		c.start(name)
-		c.until(name+" is a follower and is behind", func() bool {
+		c.waitUntil(name+" is a follower and is behind", func() bool {
 			l := c.host(name).Local(1)
 			return l != nil && l.Leader() != 0 && c.host(name).Meta().Refresh(testContext(t)) == nil
 		})
@@ -97,7 +97,7 @@ func TestARestartedNodeIsReadyWhenItHasCaughtUp(t *testing.T) {
 			t.Errorf("%s is ready before it has caught up", name)
 		}
 		close(release)
-		c.until(name+" is ready", func() bool { return c.isReady(name) })
+		c.waitUntil(name+" is ready", func() bool { return c.isReady(name) })
 		if got := c.host(name).Local(1).Status().LastOffset; got != uint64(4*(i+1)) {
 			t.Errorf("%s is ready with %d events", name, got)
 		}

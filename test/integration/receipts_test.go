@@ -36,7 +36,7 @@ func testCommandsAreDecidedOnce(t *testing.T) {
 	c.start("n1", "n2", "n3")
 	c.addShards("n1", 2, 3)
 	lead := func(shard uint32, name string) {
-		c.until(fmt.Sprintf("%s leads shard %d", name, shard), func() bool {
+		c.waitUntil(fmt.Sprintf("%s leads shard %d", name, shard), func() bool {
 			return c.host(name).TransferShard(testContext(t), shard, name) == nil && c.leader(shard) == name
 		})
 	}
@@ -83,7 +83,7 @@ func testCommandsAreDecidedOnce(t *testing.T) {
 		decided = nil
 	}
 
-	c.puts("n1", "before", 1)
+	c.appendN("n1", "before", 1)
 	source := shardOf(c.nodes["n1"], 1)
 	_, begin, err := source.Head(testContext(t), []byte("payments"), nil)
 	if err != nil {
@@ -108,7 +108,7 @@ func testCommandsAreDecidedOnce(t *testing.T) {
 	pause(true)
 	expect("pause", 50)
 	r, _ := group.Resource(resource.KindSubscription, "pay")
-	old := &event.Event{ID: "old", Type: "cursor.moved", Data: (&subscription.Cursor{Position: begin}).Encode()}
+	old := &event.Event{ID: "old", Type: "cursor.moved", Data: (&subscription.Checkpoint{Position: begin}).Encode()}
 	if _, err := source.Append(testContext(t), event.NewSystem(event.Cursors, r.ID+"/0", event.Expect{Kind: event.Exists}, old, nil)); err != nil {
 		t.Fatal(err)
 	}

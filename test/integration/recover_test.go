@@ -18,24 +18,24 @@ import (
 )
 
 // After two of three nodes are lost permanently, the third continues alone in a new history, and new nodes can join it.
-func TestRecoveryFromALostMajority(t *testing.T) {
+func TestRecoveryFromQuorumLoss(t *testing.T) {
 	c := newTestCluster(t, "n1", "n2", "n3")
 	c.start("n1", "n2", "n3")
-	c.puts("n1", "a", 3)
-	c.heads("a", 3)
+	c.appendN("n1", "a", 3)
+	c.checkHeads("a", 3)
 	early := c.position("n1")
-	c.drop("n3") // n3 never receives the following events
-	c.puts("n1", "a", 2)
+	c.kill("n3") // n3 never receives the following events
+	c.appendN("n1", "a", 2)
 	late := c.position("n1")
-	c.drop("n1")
-	c.drop("n2")
+	c.kill("n1")
+	c.kill("n2")
 
 	if _, err := datadir.Recover(vfs.OS(), c.conf["n3"].Data, datadir.Recovery{}); err != nil {
 		t.Fatal(err)
 	}
 	c.start("n3")
-	c.puts("n3", "a", 4)
-	c.heads("a", 7)
+	c.appendN("n3", "a", 4)
+	c.checkHeads("a", 7)
 
 	handle := shardOf(c.nodes["n3"], 1)
 	read := func(p position.Position) (int, error) {
@@ -61,21 +61,21 @@ func TestRecoveryFromALostMajority(t *testing.T) {
 	conf.Cluster.Join = c.conf["n3"].Cluster.PeerListen
 	c.conf["n4"] = conf
 	c.start("n4")
-	c.until("n4 has everything", func() bool {
+	c.waitUntil("n4 has everything", func() bool {
 		l := c.host("n4").Local(1)
 		return l != nil && l.Status().LastOffset == 7 && l.Status().History == c.position("n3").History
 	})
 	back, err := node.Start(testContext(t), c.conf["n1"])
 	if err == nil {
 		_ = back.Close(canceledContext())
-		c.until("n1 is not admitted", func() bool { _, member := c.memberOf(c.nodes["n3"], "n1"); return !member })
+		c.waitUntil("n1 is not admitted", func() bool { _, member := c.memberOf(c.nodes["n3"], "n1"); return !member })
 	}
 }
 
 // position returns the position at the end of shard 1.
 func (c *testCluster) position(name string) (p position.Position) {
 	c.t.Helper()
-	c.until(name+" returns the end of shard 1", func() bool { // fails during a leadership transfer
+	c.waitUntil(name+" returns the end of shard 1", func() bool { // fails during a leadership transfer
 		var err error
 		_, p, err = shardOf(c.nodes[name], 1).Head(testContext(c.t), []byte("orders"), []byte("a"))
 		return err == nil
@@ -88,17 +88,17 @@ func (c *testCluster) position(name string) (p position.Position) {
 func TestRecoveryWithReachableNodes(t *testing.T) {
 	c := newTestCluster(t, "n1", "n2", "n3")
 	c.start("n1", "n2", "n3")
-	c.puts("n1", "a", 3)
-	c.heads("a", 3)
-	c.drop("n3")
+	c.appendN("n1", "a", 3)
+	c.checkHeads("a", 3)
+	c.kill("n3")
 	data := c.conf["n3"].Data
 	if _, err := datadir.Recover(vfs.OS(), data, datadir.Recovery{}); errs.CodeOf(err) != errs.Conflict {
 		t.Fatalf("recovered while other nodes are reachable: %v", err)
 	}
 	c.start("n3") // the failed recovery changed nothing
-	c.puts("n3", "a", 1)
+	c.appendN("n3", "a", 1)
 	for _, name := range []string{"n1", "n2", "n3"} {
-		c.drop(name)
+		c.kill(name)
 	}
 
 	if _, err := datadir.Recover(vfs.OS(), data, datadir.Recovery{}); err != nil {
@@ -113,25 +113,25 @@ func TestRecoveryWithReachableNodes(t *testing.T) {
 		t.Fatal(err)
 	}
 	c.start("n3")
-	c.puts("n1", "a", 1)
-	c.puts("n3", "b", 1)
+	c.appendN("n1", "a", 1)
+	c.appendN("n3", "b", 1)
 	old, made := c.host("n1").Identity().Cluster, c.host("n3").Identity().Cluster
-	if old == made || event.FoundedCluster(made) != old {
+	if old == made || event.OriginalCluster(made) != old {
 		t.Errorf("the recovered node is in cluster %s, the others in %s", made, old)
 	}
 	if _, _, err := shardOf(c.nodes["n3"], 1).Head(testContext(t), []byte("orders"), []byte("a")); err != nil {
 		t.Error(err)
 	}
 	for _, name := range []string{"n1", "n2"} {
-		c.until(name+" reports that n3 was recovered from its data", func() bool {
-			s, err := gestav1.NewNodeClient(c.nodes[name].Gate().As(gateway.Caller{})).Status(testContext(t), &gestav1.StatusRequest{})
+		c.waitUntil(name+" reports that n3 was recovered from its data", func() bool {
+			s, err := gestav1.NewNodeClient(c.nodes[name].Gateway().AdminConn(gateway.Caller{})).Status(testContext(t), &gestav1.StatusRequest{})
 			return err == nil && !s.Ready && strings.Contains(fmt.Sprint(s.Reasons), "node n3 was split into a new cluster")
 		})
 	}
-	c.until("n3 is ready", func() bool { ready, _ := c.nodes["n3"].Gate().Ready(); return ready })
-	c.drop("n3")
-	c.until("the other nodes remove n3", func() bool { return c.host("n1").Remove(testContext(t), "n3", false) == nil })
-	c.until("n2 is ready again", func() bool { ready, _ := c.nodes["n2"].Gate().Ready(); return ready })
+	c.waitUntil("n3 is ready", func() bool { ready, _ := c.nodes["n3"].Gateway().Ready(); return ready })
+	c.kill("n3")
+	c.waitUntil("the other nodes remove n3", func() bool { return c.host("n1").Remove(testContext(t), "n3", false) == nil })
+	c.waitUntil("n2 is ready again", func() bool { ready, _ := c.nodes["n2"].Gateway().Ready(); return ready })
 	c.start("n3") // an ordinary restart
 	if again := c.host("n3").Identity().Cluster; again != made {
 		t.Errorf("after a restart the cluster ID is %s, want %s", again, made)
@@ -139,13 +139,13 @@ func TestRecoveryWithReachableNodes(t *testing.T) {
 }
 
 // A recovered node grows to a three-node cluster, which then tolerates the loss of the recovered node itself.
-func TestRecoveredGrows(t *testing.T) {
+func TestGrowClusterAfterRecovery(t *testing.T) {
 	c := newTestCluster(t, "n1", "n2", "n3")
 	c.start("n1", "n2", "n3")
-	c.puts("n1", "a", 3)
-	c.heads("a", 3)
+	c.appendN("n1", "a", 3)
+	c.checkHeads("a", 3)
 	for _, name := range []string{"n1", "n2", "n3"} {
-		c.drop(name)
+		c.kill(name)
 	}
 	if _, err := datadir.Recover(vfs.OS(), c.conf["n3"].Data, datadir.Recovery{}); err != nil {
 		t.Fatal(err)
@@ -157,7 +157,7 @@ func TestRecoveredGrows(t *testing.T) {
 		c.conf[name] = conf
 		c.start(name)
 	}
-	c.until("all three nodes are voters and the joint configuration has ended", func() bool {
+	c.waitUntil("all three nodes are voters and the joint configuration has ended", func() bool {
 		votes := func(c replica.Conf) bool { return len(c.Voters) == 3 && len(c.VotersOutgoing) == 0 }
 		for _, name := range []string{"n3", "n4", "n5"} {
 			l := c.host(name).Local(1)
@@ -167,20 +167,20 @@ func TestRecoveredGrows(t *testing.T) {
 		}
 		return true
 	})
-	c.drop("n3")
-	c.puts("n4", "a", 1)
-	c.heads("a", 4)
+	c.kill("n3")
+	c.appendN("n4", "a", 1)
+	c.checkHeads("a", 4)
 }
 
 // A recovered node that never had a replica of a shard recreates it empty, and serves it.
-func TestRecoveredWithoutAShard(t *testing.T) {
+func TestRecoveryRecreatesMissingShard(t *testing.T) {
 	names := []string{"n1", "n2", "n3", "n4"}
 	c := newTestCluster(t, names...)
 	c.start(names...)
-	c.awaitSettled("n1", 1, 1, c.holders("n1", 1)...)
+	c.awaitSettled("n1", 1, 1, c.shardVoters("n1", 1)...)
 	left := c.nodesWithout(1)[0]
 	for _, name := range names {
-		c.drop(name)
+		c.kill(name)
 	}
 	if _, err := datadir.Recover(vfs.OS(), c.conf[left].Data, datadir.Recovery{}); errs.CodeOf(err) != errs.Conflict || !strings.Contains(err.Error(), "no replica of shard 1") {
 		t.Fatalf("recovered a directory that lacks a shard: %v", err)
@@ -189,6 +189,6 @@ func TestRecoveredWithoutAShard(t *testing.T) {
 		t.Fatal(err)
 	}
 	c.start(left)
-	c.puts(left, "a", 2)
-	c.heads("a", 2)
+	c.appendN(left, "a", 2)
+	c.checkHeads("a", 2)
 }

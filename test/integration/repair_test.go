@@ -28,11 +28,13 @@ func TestRepairAfterErasure(t *testing.T) {
 		}
 	}
 	erase("c-0")
-	c.until("the segment is rewritten on every node", func() bool { return c.compacted("n1") > 0 && c.compacted("n2") > 0 && c.compacted("n3") > 0 })
-	c.drop("n3")
-	before := c.compacted("n1")
+	c.waitUntil("the segment is rewritten on every node", func() bool {
+		return c.firstSegmentGeneration("n1") > 0 && c.firstSegmentGeneration("n2") > 0 && c.firstSegmentGeneration("n3") > 0
+	})
+	c.kill("n3")
+	before := c.firstSegmentGeneration("n1")
 	erase("c-1")
-	c.until("another removal", func() bool { return c.compacted("n1") > before && c.compacted("n2") > before })
+	c.waitUntil("another removal", func() bool { return c.firstSegmentGeneration("n1") > before && c.firstSegmentGeneration("n2") > before })
 
 	segments, err := filepath.Glob(filepath.Join(c.conf["n3"].Data, "shards", "0001", "*.seg"))
 	if err != nil || len(segments) < 2 {
@@ -42,14 +44,14 @@ func TestRepairAfterErasure(t *testing.T) {
 		t.Fatal(err)
 	}
 	c.start("n3")
-	c.until("the receipt is complete", func() bool { return receipt(t, people).State == "erased" })
-	if c.compacted("n3") <= before {
+	c.waitUntil("the receipt is complete", func() bool { return receipt(t, people).State == "erased" })
+	if c.firstSegmentGeneration("n3") <= before {
 		t.Error("n3 still has the erased events")
 	}
 }
 
-// compacted returns the generation of a node's first segment of shard 1.
-func (c *testCluster) compacted(name string) uint64 {
+// firstSegmentGeneration returns the generation of a node's first segment of shard 1.
+func (c *testCluster) firstSegmentGeneration(name string) uint64 {
 	s := c.host(name).Local(1)
 	if s == nil {
 		return 0

@@ -15,7 +15,7 @@ import (
 
 // Every example resource can be applied, and applied again without changes, even while the external systems are
 // unreachable.
-func TestExamplesOfResources(t *testing.T) {
+func TestResourceExamples(t *testing.T) {
 	away := func(source.Environment, *resource.Source) (source.Connector, error) {
 		return nil, errs.New(errs.Unavailable, "the database does not answer")
 	}

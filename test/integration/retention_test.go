@@ -19,7 +19,7 @@ import (
 type retentionFixture struct {
 	t     *testing.T
 	c     node.Config
-	with  []node.Option
+	opts  []node.Option
 	table *fakeTable
 	now   *clock.Manual
 	disk  *fakeDisk
@@ -30,17 +30,17 @@ type retentionFixture struct {
 func newRetentionFixture(t *testing.T) *retentionFixture {
 	k := &retentionFixture{t: t, c: testConfig(t, t.TempDir()), table: &fakeTable{rows: map[string]int{}}, now: clock.NewManual(time.Now().Add(-30 * 24 * time.Hour)), disk: &fakeDisk{FS: vfs.OS()}}
 	k.disk.free.Store(1 << 40)
-	k.with = []node.Option{k.table.sinks(), node.WithClock(k.now), node.WithFS(k.disk)}
+	k.opts = []node.Option{k.table.sinks(), node.WithClock(k.now), node.WithFS(k.disk)}
 	return k.start()
 }
 
 func (k *retentionFixture) start() *retentionFixture {
-	k.n = start(k.t, k.c, k.with...)
+	k.n = start(k.t, k.c, k.opts...)
 	k.db = clientOf(k.t, k.n)
 	return k
 }
 
-func (k *retentionFixture) declare(text string, opts ...client.ApplyOption) []client.ResourceEffect {
+func (k *retentionFixture) apply(text string, opts ...client.ApplyOption) []client.ResourceEffect {
 	k.t.Helper()
 	effects, _, err := k.db.Apply(testContext(k.t), []client.Declarations{{Text: []byte(text)}}, opts...)
 	if err != nil {
@@ -49,12 +49,14 @@ func (k *retentionFixture) declare(text string, opts ...client.ApplyOption) []cl
 	return effects
 }
 
-// follow creates the subscription for the table.
-func (k *retentionFixture) follow() { k.followBy("{postgres: {url: postgres://x/y, table: beats}}") }
+// subscribe creates the subscription for the table.
+func (k *retentionFixture) subscribe() {
+	k.subscribeTo("{postgres: {url: postgres://x/y, table: beats}}")
+}
 
-func (k *retentionFixture) followBy(to string) {
+func (k *retentionFixture) subscribeTo(to string) {
 	k.t.Helper()
-	k.declare("kind: subscription\nname: table\ntopic: beats\nfrom: start\nto: " + to + "\n")
+	k.apply("kind: subscription\nname: table\ntopic: beats\nfrom: start\nto: " + to + "\n")
 }
 
 func (k *retentionFixture) pause() {
@@ -94,7 +96,7 @@ func (k *retentionFixture) topic() client.Topic {
 	return found
 }
 
-const fourThousand = "kind: topic\nname: beats\nkeep: {events: 4000}\n"
+const countLimitedTopic = "kind: topic\nname: beats\nkeep: {events: 4000}\n"
 
 // TestRetentionByCount checks that retention waits for a paused subscription, and deletes events once they have been
 // delivered. Subscriptions continue after a restart, even if their checkpoints were in the deleted part of the log.
@@ -102,17 +104,17 @@ func TestRetentionByCount(t *testing.T) {
 	testkit.Slow(t, "waits for retention")
 	k := newRetentionFixture(t)
 	k.write(0, 50)
-	k.follow()
-	k.declare("kind: subscription\nname: quiet\ntopic: others\nfrom: start\nto: {consumers: {}}\n")
-	k.declare("kind: topic\nname: others\nschemas: required\nshards: [1]\n")
+	k.subscribe()
+	k.apply("kind: subscription\nname: quiet\ntopic: others\nfrom: start\nto: {consumers: {}}\n")
+	k.apply("kind: topic\nname: others\nschemas: required\nshards: [1]\n")
 	testkit.Eventually(t, "the table has the first events", func() bool { return k.table.has(50) })
 	k.pause()
 	k.write(50, 12_000)
 	k.now.Advance(2 * time.Minute)
-	if notes := fmt.Sprint(k.declare(fourThousand, client.DryRun())[0].Notes); !strings.Contains(notes, "permanently delete") {
+	if notes := fmt.Sprint(k.apply(countLimitedTopic, client.DryRun())[0].Notes); !strings.Contains(notes, "permanently delete") {
 		t.Errorf("the dry run reported %s", notes)
 	}
-	k.declare(fourThousand, client.Immediately())
+	k.apply(countLimitedTopic, client.Immediately())
 	testkit.Eventually(t, "the table is reported as blocking retention", func() bool {
 		is := k.topic().Keep
 		return is != nil && len(is.Shards) == 1 && len(is.Shards[0].Holders) == 1 && is.Shards[0].Holders[0].Name == "table"
@@ -141,12 +143,12 @@ func TestRetentionHoldExpires(t *testing.T) {
 			k := newRetentionFixture(t)
 			k.write(0, 50)
 			if had > 0 {
-				k.follow()
+				k.subscribe()
 				testkit.Eventually(t, "the table has the first events", func() bool { return k.table.has(had) })
 				k.pause()
 			} else {
-				k.table.away.Store(true)
-				k.follow()
+				k.table.unavailable.Store(true)
+				k.subscribe()
 			}
 			k.checkHoldExpires(had)
 		})
@@ -158,8 +160,8 @@ func TestRetentionHoldExpires(t *testing.T) {
 func TestRetentionHoldExpiresForSQLite(t *testing.T) {
 	k := newRetentionFixture(t)
 	k.write(0, 50)
-	k.table.away.Store(true)
-	k.followBy("{sqlite: {file: x.db, table: beats}}")
+	k.table.unavailable.Store(true)
+	k.subscribeTo("{sqlite: {file: x.db, table: beats}}")
 	k.pause()
 	k.checkHoldExpires(0)
 }
@@ -168,10 +170,10 @@ func (k *retentionFixture) checkHoldExpires(had int) {
 	t := k.t
 	k.write(50, 12_000)
 	k.now.Advance(8 * 24 * time.Hour)
-	k.declare(fourThousand, client.Immediately())
+	k.apply(countLimitedTopic, client.Immediately())
 	testkit.Eventually(t, "undelivered events are deleted", func() bool { return k.topic().Events < 9000 })
 	closeNode(t, k.n)
-	k.table.away.Store(false)
+	k.table.unavailable.Store(false)
 	k.start().resume()
 	var lane client.SubscriptionLane
 	stops := func() bool {
@@ -196,9 +198,9 @@ func (k *retentionFixture) checkHoldExpires(had int) {
 	testkit.Eventually(t, "delivery continues with the remaining events", func() bool { return k.table.has(had + left) })
 }
 
-// TestRetentionOnAFullDisk lowers a retention limit while the disk is full. Events must be deleted, and appends must
+// TestRetentionOnFullDisk lowers a retention limit while the disk is full. Events must be deleted, and appends must
 // resume automatically.
-func TestRetentionOnAFullDisk(t *testing.T) {
+func TestRetentionOnFullDisk(t *testing.T) {
 	k := newRetentionFixture(t)
 	k.write(0, 12_000)
 	k.now.Advance(2 * time.Minute)
@@ -210,7 +212,7 @@ func TestRetentionOnAFullDisk(t *testing.T) {
 		return err != nil && strings.Contains(err.Error(), "min_free_disk")
 	}
 	testkit.Eventually(t, "appends are rejected", refused)
-	k.declare(fourThousand, client.Immediately())
+	k.apply(countLimitedTopic, client.Immediately())
 	testkit.Eventually(t, "events are deleted", func() bool { return k.topic().Events < 9000 })
 	k.disk.free.Store(1 << 40)
 	testkit.Eventually(t, "appends succeed", func() bool { return !refused() })

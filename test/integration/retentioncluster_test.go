@@ -12,19 +12,19 @@ import (
 	"github.com/gesta-db/gesta/internal/shard"
 )
 
-// TestRetentionInACluster writes many times a topic's retention limit while each node in turn is down, including the
+// TestRetentionInCluster writes many times a topic's retention limit while each node in turn is down, including the
 // leader. Every node's log must end up within the limit, start at the same offset, and have the latest events in order.
-func TestRetentionInACluster(t *testing.T) {
+func TestRetentionInCluster(t *testing.T) {
 	names := []string{"n1", "n2", "n3"}
 	// in the past, so that request deadlines do not expire
 	c, now := newTestCluster(t, names...), clock.NewManual(time.Now().Add(-time.Hour))
 	for _, name := range names {
-		c.with[name] = node.WithClock(now)
+		c.nodeOpts[name] = node.WithClock(now)
 	}
 	c.start(names...)
-	c.until("the first shard has a leader", func() bool { return c.leader(1) != "" })
+	c.waitUntil("the first shard has a leader", func() bool { return c.leader(1) != "" })
 	db := clientOf(t, c.nodes["n1"], c.nodes["n2"], c.nodes["n3"])
-	if _, _, err := db.Apply(testContext(t), []client.Declarations{{Text: []byte(fourThousand)}}, client.Immediately()); err != nil {
+	if _, _, err := db.Apply(testContext(t), []client.Declarations{{Text: []byte(countLimitedTopic)}}, client.Immediately()); err != nil {
 		t.Fatal(err)
 	}
 	written := 0
@@ -47,7 +47,7 @@ func TestRetentionInACluster(t *testing.T) {
 	keeps := func(what string, all []string) {
 		t.Helper()
 		for _, name := range all {
-			c.until(fmt.Sprintf("%s, %s is within its limit", what, name), func() bool {
+			c.waitUntil(fmt.Sprintf("%s, %s is within its limit", what, name), func() bool {
 				replica := c.host(name).Local(1)
 				return replica != nil && replica.Status().LogBytes < most
 			})
@@ -56,7 +56,7 @@ func TestRetentionInACluster(t *testing.T) {
 	for i, away := range []string{"", "n2", c.leader(1), "n1"} {
 		up := names
 		if away != "" {
-			c.drop(away)
+			c.kill(away)
 			up = nil
 			for name := range c.nodes {
 				up = append(up, name)
@@ -72,16 +72,16 @@ func TestRetentionInACluster(t *testing.T) {
 	last := write(50)
 	keeps("in the end", names)
 	for _, name := range names {
-		c.until(name+" has caught up", func() bool { // the replica is reopened when it fetches whole segments
+		c.waitUntil(name+" has caught up", func() bool { // the replica is reopened when it fetches whole segments
 			replica := c.host(name).Local(1)
 			return replica != nil && replica.Status().LastOffset >= last.Streams[0].LastOffset
 		})
 	}
-	c.until("all logs start at the same offset", func() bool {
-		var cuts [3]shard.Cut
+	c.waitUntil("all logs start at the same offset", func() bool {
+		var cuts [3]shard.TrimPoint
 		for i, name := range names {
 			if replica := c.host(name).Local(1); replica != nil {
-				cuts[i] = replica.Cut()
+				cuts[i] = replica.TrimPoint()
 			}
 		}
 		return cuts[0].Offset > 0 && cuts[0] == cuts[1] && cuts[1] == cuts[2]

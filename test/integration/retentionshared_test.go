@@ -19,8 +19,8 @@ func (k *retentionFixture) order() {
 	}
 }
 
-// topicHas waits until a topic has the given number of events.
-func (k *retentionFixture) topicHas(topic string, events uint64) {
+// awaitEventCount waits until a topic has the given number of events.
+func (k *retentionFixture) awaitEventCount(topic string, events uint64) {
 	k.t.Helper()
 	testkit.Eventually(k.t, fmt.Sprintf("%s has %d events", topic, events), func() bool {
 		found, err := k.db.Topic(testContext(k.t), topic)
@@ -28,31 +28,31 @@ func (k *retentionFixture) topicHas(topic string, events uint64) {
 	})
 }
 
-// TestRetentionOnASharedShard expires events that follow an event that is kept forever. A paused reader of other topics
+// TestRetentionOnSharedShard expires events that follow an event that is kept forever. A paused reader of other topics
 // must neither block that nor stop, and readers that start afterwards must receive the remaining events.
-func TestRetentionOnASharedShard(t *testing.T) {
+func TestRetentionOnSharedShard(t *testing.T) {
 	testkit.Slow(t, "waits for retention")
 	k := newRetentionFixture(t)
 	k.order()
-	k.declare(`{kind: subscription, name: table, topics: ["o*"], from: start, to: {postgres: {url: "postgres://x/y", table: beats}}}`)
+	k.apply(`{kind: subscription, name: table, topics: ["o*"], from: start, to: {postgres: {url: "postgres://x/y", table: beats}}}`)
 	testkit.Eventually(t, "the table has the first order", func() bool { return k.table.has(1) })
 	k.pause()
 	k.write(0, 9000)
 	k.order()
 	k.now.Advance(2 * time.Minute)
-	k.declare(fourThousand, client.Immediately())
+	k.apply(countLimitedTopic, client.Immediately())
 	testkit.Eventually(t, "expired events are deleted", func() bool { return k.topic().Events < 9000 })
-	k.declare("{kind: topic, name: beats}") // nothing more expires
+	k.apply("{kind: topic, name: beats}") // nothing more expires
 	k.resume()
 	testkit.Eventually(t, "the table has both orders", func() bool { return k.table.has(2) })
 
-	k.declare(`{kind: source, name: copy, topic: copy, events: {topics: [orders, beats], where: 'type == "Placed"'}}`)
-	k.declare(`{kind: subscription, name: all, topics: [orders, beats], from: start}`)
-	k.declare(`{kind: subscription, name: one, topic: beats, from: start}`)
-	k.topicHas("copy", 2)
+	k.apply(`{kind: source, name: copy, topic: copy, events: {topics: [orders, beats], where: 'type == "Placed"'}}`)
+	k.apply(`{kind: subscription, name: all, topics: [orders, beats], from: start}`)
+	k.apply(`{kind: subscription, name: one, topic: beats, from: start}`)
+	k.awaitEventCount("copy", 2)
 	closeNode(t, k.n)
 	k.start().order()
-	k.topicHas("copy", 3)
+	k.awaitEventCount("copy", 3)
 	for _, name := range []string{"all", "one"} {
 		testkit.Eventually(t, name+" has events for its consumers", func() bool {
 			lanes, err := k.db.SubscriptionLanes(testContext(t), name)
@@ -61,42 +61,42 @@ func TestRetentionOnASharedShard(t *testing.T) {
 	}
 }
 
-// TestRetentionHoldExpiresOnASharedShard checks that a subscription to several topics stops if it has lost events, and
+// TestRetentionHoldExpiresOnSharedShard checks that a subscription to several topics stops if it has lost events, and
 // continues after a restart.
-func TestRetentionHoldExpiresOnASharedShard(t *testing.T) {
+func TestRetentionHoldExpiresOnSharedShard(t *testing.T) {
 	testkit.Slow(t, "waits for retention")
 	k := newRetentionFixture(t)
 	k.order()
 	k.write(0, 50)
-	k.declare(`{kind: subscription, name: table, topics: ["b*"], from: start, to: {postgres: {url: "postgres://x/y", table: beats}}}`)
+	k.apply(`{kind: subscription, name: table, topics: ["b*"], from: start, to: {postgres: {url: "postgres://x/y", table: beats}}}`)
 	testkit.Eventually(t, "the table has the first events", func() bool { return k.table.has(50) })
 	k.pause()
 	k.checkHoldExpires(50)
 }
 
-// TestSharedShardInACluster checks that all replicas of a shared shard free the space and keep the same events.
-func TestSharedShardInACluster(t *testing.T) {
+// TestSharedShardInCluster checks that all replicas of a shared shard free the space and keep the same events.
+func TestSharedShardInCluster(t *testing.T) {
 	testkit.Slow(t, "waits for retention")
 	names := []string{"n1", "n2", "n3"}
 	// in the past, so that request deadlines do not expire
 	c, now := newTestCluster(t, names...), clock.NewManual(time.Now().Add(-time.Hour))
 	for _, name := range names {
-		c.with[name] = node.WithClock(now)
+		c.nodeOpts[name] = node.WithClock(now)
 	}
 	c.start(names...)
-	c.until("the first shard has a leader", func() bool { return c.leader(1) != "" })
+	c.waitUntil("the first shard has a leader", func() bool { return c.leader(1) != "" })
 	k := &retentionFixture{t: t, db: clientOf(t, c.nodes["n1"], c.nodes["n2"], c.nodes["n3"])}
 	k.order()
 	k.write(0, 9000)
 	for _, name := range names { // the leader does not rewrite segments that a follower still needs
-		c.until(name+" has caught up", func() bool {
+		c.waitUntil(name+" has caught up", func() bool {
 			replica := c.host(name).Local(1)
 			return replica != nil && replica.Status().LastOffset > 9000
 		})
 	}
 	now.Advance(2 * time.Minute)
-	k.declare(fourThousand, client.Immediately())
-	c.until("all replicas have rewritten the first segment and agree", func() bool {
+	k.apply(countLimitedTopic, client.Immediately())
+	c.waitUntil("all replicas have rewritten the first segment and agree", func() bool {
 		counts := map[[2]uint64]bool{}
 		for _, name := range names {
 			replica := c.host(name).Local(1)
@@ -107,9 +107,9 @@ func TestSharedShardInACluster(t *testing.T) {
 			if err != nil || events < 4000 || events >= 9000 {
 				return false
 			}
-			counts[[2]uint64{events, replica.Expired("beats")}] = true
+			counts[[2]uint64{events, replica.ExpiredUpTo("beats")}] = true
 		}
 		return len(counts) == 1
 	})
-	k.topicHas("orders", 1)
+	k.awaitEventCount("orders", 1)
 }

@@ -19,7 +19,7 @@ func TestRetryInAnotherTraceIsADuplicate(t *testing.T) {
 		"command":  {CommandId: "c", Streams: []*gestav1.StreamAppend{{Topic: "orders", Key: "command", Events: []*gestav1.Event{{Type: "Happened"}}}}},
 	} {
 		t.Run(name, func(t *testing.T) {
-			for i, trace := range []string{someTrace, "00-0af7651916cd43dd8448eb211c80319c-b7ad6b7169203331-01", ""} {
+			for i, trace := range []string{testTraceparent, "00-0af7651916cd43dd8448eb211c80319c-b7ad6b7169203331-01", ""} {
 				ctx := testContext(t)
 				if trace != "" {
 					ctx = metadata.AppendToOutgoingContext(ctx, "traceparent", trace)

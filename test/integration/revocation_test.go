@@ -31,18 +31,18 @@ func TestOpenCallsEndWhenPermissionIsLost(t *testing.T) {
 		"the subject is blocked": {func(g *enforcedNode, _ *clock.Manual) { g.block("token:a") }, client.CodeForbidden, "blocked"},
 		"the rule is deleted":    {func(g *enforcedNode, _ *clock.Manual) { g.deleteRule("services") }, client.CodeForbidden, ""},
 		"the rule is changed": {func(g *enforcedNode, _ *clock.Manual) {
-			g.declareRule("services", "subjects: [token:a]\nactions: [read, append, execute, serve, consume]\ntopics: [others]\nsubscriptions: [others]\n")
+			g.applyRule("services", "subjects: [token:a]\nactions: [read, append, execute, serve, consume]\ntopics: [others]\nsubscriptions: [others]\n")
 		}, client.CodeForbidden, ""},
 	} {
 		t.Run(name, func(t *testing.T) {
 			at := clock.NewManual(time.Now())
 			g := newEnforcedNode(t, node.WithClock(at))
 			applySubscription(t, g.Node, "quiet", `{"topic":"quiet","from":"start"}`)
-			g.declareRule("services", "subjects: [token:a]\nactions: [read, append, execute, serve, consume]\ntopics: ['*']\nsubscriptions: ['*']\n")
+			g.applyRule("services", "subjects: [token:a]\nactions: [read, append, execute, serve, consume]\ntopics: ['*']\nsubscriptions: ['*']\n")
 			token := g.issueFor("a", time.Hour)
 			s := g.service(client.Options{Token: token})
-			s.works(t, 1)
-			ends := g.openByHTTP(token)
+			s.checkCalls(t, 1)
+			ends := g.startHTTPCalls(token)
 
 			cause.take(g, at)
 			_, read := s.reader.Next()
@@ -65,8 +65,8 @@ func TestOpenCallsEndWhenPermissionIsLost(t *testing.T) {
 	}
 }
 
-// openByHTTP starts the long-lived HTTP calls. Each channel receives the response body when its call ends.
-func (g *enforcedNode) openByHTTP(token string) map[string]<-chan string {
+// startHTTPCalls starts the long-lived HTTP calls. Each channel receives the response body when its call ends.
+func (g *enforcedNode) startHTTPCalls(token string) map[string]<-chan string {
 	g.t.Helper()
 	return map[string]<-chan string{
 		"server-sent events": g.startLongCall(token, http.MethodGet, "/v1/topics/orders/events?follow=true", "text/event-stream", ""),
@@ -103,9 +103,9 @@ func (g *enforcedNode) startLongCall(token, method, path, accept, body string) <
 	return ended
 }
 
-func (g *enforcedNode) issueFor(name string, life time.Duration) string {
+func (g *enforcedNode) issueFor(name string, lifetime time.Duration) string {
 	g.t.Helper()
-	r, err := g.Internals().Authn.CreateToken(g.admin, &gestav1.CreateTokenRequest{Name: name, Lifetime: durationpb.New(life)})
+	r, err := g.Internals().Authn.CreateToken(g.admin, &gestav1.CreateTokenRequest{Name: name, Lifetime: durationpb.New(lifetime)})
 	if err != nil {
 		g.t.Fatal(err)
 	}
@@ -119,7 +119,7 @@ func (g *enforcedNode) block(subject string) {
 	}
 }
 
-func (g *enforcedNode) declareRule(name, spec string) {
+func (g *enforcedNode) applyRule(name, spec string) {
 	g.t.Helper()
 	file := &gestav1.ResourceFile{Text: []byte("kind: access\nname: " + name + "\n" + spec)}
 	if _, err := g.resources().ApplyResources(testContext(g.t), &gestav1.ApplyResourcesRequest{Files: []*gestav1.ResourceFile{file}}); err != nil {
@@ -135,5 +135,5 @@ func (g *enforcedNode) deleteRule(name string) {
 }
 
 func (g *enforcedNode) resources() gestav1.ResourcesClient {
-	return gestav1.NewResourcesClient(g.Gate().As(serverCaller))
+	return gestav1.NewResourcesClient(g.Gateway().AdminConn(serverCaller))
 }

@@ -9,32 +9,32 @@ import (
 	"github.com/gesta-db/gesta/client"
 )
 
-// builds records which build of a service handled each key.
-type builds struct {
-	mu   sync.Mutex
-	last map[string]string // the latest build for each key
-	back []string          // keys that returned to an earlier build
-	left map[string]bool   // key and build pairs that were left
+// buildTracker records which build of a service handled each key.
+type buildTracker struct {
+	mu       sync.Mutex
+	last     map[string]string // the latest build for each key
+	reverted []string          // keys that returned to an earlier build
+	left     map[string]bool   // key and build pairs that were left
 }
 
-// note records a decision, and detects a key that moves back to an earlier build.
-func (b *builds) note(key, build string) {
+// record records a decision, and detects a key that moves back to an earlier build.
+func (b *buildTracker) record(key, build string) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if was := b.last[key]; was != "" && was != build {
 		b.left[key+was] = true
 	}
 	if b.left[key+build] {
-		b.back = append(b.back, key+" to "+build)
+		b.reverted = append(b.reverted, key+" to "+build)
 	}
 	b.last[key] = build
 }
 
-func (b *builds) build(name string) client.Service {
+func (b *buildTracker) build(name string) client.Service {
 	a := account()
 	decide := a.Decide
 	a.Decide = func(s balance, c deposit, about *client.About) (client.Decision[deposited], error) {
-		b.note(about.Key, name)
+		b.record(about.Key, name)
 		return decide(s, c, about)
 	}
 	return client.Service{Name: "accounts", Build: name, Kinds: []client.Kind{a}}
@@ -46,7 +46,7 @@ func TestRollingBuilds(t *testing.T) {
 	c := newTestCluster(t, "n1", "n2", "n3")
 	c.start("n1", "n2", "n3")
 	c.leader(1)
-	b := &builds{last: map[string]string{}, left: map[string]bool{}}
+	b := &buildTracker{last: map[string]string{}, left: map[string]bool{}}
 	oldStop := attachService(t, c.nodes["n1"], b.build("old"))
 	c.awaitServed("account", 1)
 	const entities = 12
@@ -76,8 +76,8 @@ func TestRollingBuilds(t *testing.T) {
 			t.Errorf("%s is still served by %s", key, build)
 		}
 	}
-	if len(b.back) > 0 {
-		t.Errorf("keys returned to an earlier build: %v", b.back)
+	if len(b.reverted) > 0 {
+		t.Errorf("keys returned to an earlier build: %v", b.reverted)
 	}
 	checkEntity(t, caller, "a3", round)
 	checkOldBuildRejected(t, c)
@@ -86,9 +86,9 @@ func TestRollingBuilds(t *testing.T) {
 // charged is the event that the newer build produces for a deposit.
 type charged struct{ N, Fee int }
 
-// TestBuildsThatDiffer runs an old build alongside a newer one, which supports an extra command and writes an event
+// TestMixedHandlerBuilds runs an old build alongside a newer one, which supports an extra command and writes an event
 // version that the old build cannot read.
-func TestBuildsThatDiffer(t *testing.T) {
+func TestMixedHandlerBuilds(t *testing.T) {
 	n := start(t, testConfig(t, t.TempDir()))
 	c := clientOf(t, n)
 	newer := &client.Entity[balance, deposit, any]{

@@ -9,10 +9,10 @@ import (
 func TestRestoreBackupsOfAllNodes(t *testing.T) {
 	c := newTestCluster(t, "n1", "n2", "n3")
 	c.start("n1", "n2", "n3")
-	c.puts("n1", "a", 1)
+	c.appendN("n1", "a", 1)
 	copies := map[string][2]string{}
 	for i, name := range []string{"n1", "n2", "n3"} {
-		c.until(name+" has all acknowledged events", func() bool {
+		c.waitUntil(name+" has all acknowledged events", func() bool {
 			newest, own := uint64(0), uint64(0)
 			for other, n := range c.nodes {
 				l := n.Internals().Host.Local(1)
@@ -26,22 +26,22 @@ func TestRestoreBackupsOfAllNodes(t *testing.T) {
 			}
 			return own == newest
 		})
-		c.drop(name)
-		dir, older := c.copyOf(name, ".")
+		c.kill(name)
+		dir, older := c.copyDataDir(name, ".")
 		copies[name] = [2]string{dir, older}
 		c.startRecorded(name)
 		c.leader(1)
-		c.puts([]string{"n2", "n3", "n1"}[i], "a", 2)
+		c.appendN([]string{"n2", "n3", "n1"}[i], "a", 2)
 	}
 	for name := range copies {
-		c.drop(name)
+		c.kill(name)
 	}
 	for _, paths := range copies {
-		c.putBack(paths[0], paths[1])
+		c.restoreDataDir(paths[0], paths[1])
 	}
 	c.start("n1", "n2", "n3")
 	c.leader(1)
-	c.heads("a", 5)
-	c.puts("n1", "a", 1)
-	c.heads("a", 6)
+	c.checkHeads("a", 5)
+	c.appendN("n1", "a", 1)
+	c.checkHeads("a", 6)
 }

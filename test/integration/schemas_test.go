@@ -10,7 +10,7 @@ import (
 	"github.com/gesta-db/gesta/client"
 )
 
-const enforced = `
+const enforcedSchema = `
 kind: schema
 name: placed
 topic: orders
@@ -22,7 +22,7 @@ versions:
 
 func applyAt(t *testing.T, n *node.Node, text string) *gestav1.ApplyResourcesResponse {
 	t.Helper()
-	resources := gestav1.NewResourcesClient(n.Gate().As(serverCaller))
+	resources := gestav1.NewResourcesClient(n.Gateway().AdminConn(serverCaller))
 	done, err := resources.ApplyResources(testContext(t), &gestav1.ApplyResourcesRequest{Files: []*gestav1.ResourceFile{{Text: []byte(text)}}})
 	if err != nil {
 		t.Fatal(err)
@@ -49,7 +49,7 @@ func TestSchemasAreEnforcedOnAllNodes(t *testing.T) {
 	if err := appendAt(t, c.nodes["n1"], `{}`); err != nil {
 		t.Fatal(err)
 	}
-	done := applyAt(t, c.nodes["n2"], enforced)
+	done := applyAt(t, c.nodes["n2"], enforcedSchema)
 	if notes := strings.Join(done.GetEffects()[0].GetNotes(), "\n"); !strings.Contains(notes, "rejected starting at position") || !strings.Contains(notes, "data.buyer is missing") {
 		t.Errorf("the apply reported: %s", notes)
 	}
@@ -62,18 +62,18 @@ func TestSchemasAreEnforcedOnAllNodes(t *testing.T) {
 		}
 	}
 	refuses()
-	list, err := gestav1.NewSchemasClient(c.nodes["n3"].Gate().As(serverCaller)).ListSchemas(testContext(t), &gestav1.ListSchemasRequest{})
+	list, err := gestav1.NewSchemasClient(c.nodes["n3"].Gateway().AdminConn(serverCaller)).ListSchemas(testContext(t), &gestav1.ListSchemasRequest{})
 	if err != nil || len(list.GetSchemas()) != 1 || len(list.GetSchemas()[0].GetMisfits()) != 1 || list.GetSchemas()[0].GetMisfits()[0].GetRefused() < 3 {
 		t.Errorf("counted: %v, %v", list, err)
 	}
-	c.drop(c.leader(1))
+	c.kill(c.leader(1))
 	refuses()
 }
 
 // A derived event that violates its schema is replaced by a gesta.refused event.
 func TestDerivedEventsAreValidated(t *testing.T) {
 	n := start(t, testConfig(t, t.TempDir()))
-	applyAt(t, n, enforced+"---\nkind: source\nname: all\ntopic: orders\nfrom: start\nevents: {topic: carts, type: Placed, data: data}\n")
+	applyAt(t, n, enforcedSchema+"---\nkind: source\nname: all\ntopic: orders\nfrom: start\nevents: {topic: carts, type: Placed, data: data}\n")
 	c, err := client.New(client.Options{Addrs: []string{n.Addr()}})
 	if err != nil {
 		t.Fatal(err)

@@ -46,7 +46,7 @@ func (o *output) has(s string) bool {
 // TestSecretsDoNotLeak sends valid and invalid credentials with debug logging, tracing and profiling enabled. The
 // credentials must not appear in responses, logs, traces, metrics, profiles or the data directory.
 func TestSecretsDoNotLeak(t *testing.T) {
-	noTelemetry(t)
+	clearOTelEnv(t)
 	at, out := openCollector(t), &output{}
 	t.Setenv("OTEL_EXPORTER_OTLP_ENDPOINT", "http://"+at.addr)
 	c := testConfig(t, t.TempDir())
@@ -91,7 +91,7 @@ func TestSecretsDoNotLeak(t *testing.T) {
 	collectDataDir(t, c.Data, out)
 	for header, secret := range secrets {
 		if scheme, _, _ := strings.Cut(header, " "); out.has(secret) {
-			t.Errorf("the secret after %.6s… leaked: %s", scheme, around(out, secret))
+			t.Errorf("the secret after %.6s… leaked: %s", scheme, leakContext(out, secret))
 		}
 	}
 }
@@ -151,8 +151,8 @@ func collectDataDir(t *testing.T, dir string, out *output) {
 	}
 }
 
-// around returns the text that precedes a leaked secret, without the secret itself.
-func around(out *output, secret string) string {
+// leakContext returns the text that precedes a leaked secret, without the secret itself.
+func leakContext(out *output, secret string) string {
 	before, _, _ := strings.Cut(out.text.String(), secret)
 	return before[max(0, len(before)-200):]
 }

@@ -91,16 +91,16 @@ func TestSnapshotBasedRetention(t *testing.T) {
 	n = start(t, c, node.WithClock(now))
 	attachService(t, n, service)
 	check(n, (commands+1)*each)
-	came := make(chan string, 1)
+	received := make(chan string, 1)
 	applySubscription(t, n, "stocks", `{"topic":"stock","from":"start","with_state":true}`)
 	subscribe(t, clientOf(t, n), "stocks", client.SubscribeOptions{}, func(_ context.Context, d *client.Delivery) error {
 		select {
-		case came <- strconv.FormatUint(d.Revision, 10) + " " + string(d.State.Data):
+		case received <- strconv.FormatUint(d.Revision, 10) + " " + string(d.State.Data):
 		default:
 		}
 		return nil
 	})
-	if got, want := <-came, strconv.FormatUint(begins, 10)+` {"Sum":`+strconv.Itoa(sum*int(begins/each))+"}"; got != want {
+	if got, want := <-received, strconv.FormatUint(begins, 10)+` {"Sum":`+strconv.Itoa(sum*int(begins/each))+"}"; got != want {
 		t.Errorf("the subscription starts with %s, want %s", got, want)
 	}
 	newer := stocks("stock", 100)

@@ -21,19 +21,19 @@ type fakeUpstream struct {
 	mu        sync.Mutex
 	txs       [][]source.Event
 	forgotten int
-	more      chan struct{}
+	appended  chan struct{}
 	removed   bool
 	fail      error
 }
 
-func newFakeUpstream() *fakeUpstream { return &fakeUpstream{more: make(chan struct{})} }
+func newFakeUpstream() *fakeUpstream { return &fakeUpstream{appended: make(chan struct{})} }
 
-func (l *fakeUpstream) happen(events ...source.Event) {
+func (l *fakeUpstream) commit(events ...source.Event) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.txs = append(l.txs, events)
-	close(l.more)
-	l.more = make(chan struct{})
+	close(l.appended)
+	l.appended = make(chan struct{})
 }
 
 func (l *fakeUpstream) confirmed() int {
@@ -50,7 +50,7 @@ type upstreamCursor struct {
 	At int `json:"at"`
 }
 
-func (l *fakeUpstream) Open(_ context.Context, at source.Cursor) (source.Feed, error) {
+func (l *fakeUpstream) Open(_ context.Context, at source.Checkpoint) (source.Feed, error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	var c upstreamCursor
@@ -60,13 +60,13 @@ func (l *fakeUpstream) Open(_ context.Context, at source.Cursor) (source.Feed, e
 		}
 	}
 	if c.At < l.forgotten {
-		return nil, &source.Gap{Message: fmt.Sprintf("the facts from %d to %d are gone", c.At, l.forgotten), Rereadable: true}
+		return nil, &source.GapError{Message: fmt.Sprintf("the facts from %d to %d are gone", c.At, l.forgotten), Resyncable: true}
 	}
 	l.forgotten = c.At // a leader can lose its term between a commit and the confirmation
 	return &upstreamFeed{fakeUpstream: l, began: c.At, at: c.At}, l.fail
 }
 
-func (l *fakeUpstream) Remove(context.Context, source.Cursor) error {
+func (l *fakeUpstream) Remove(context.Context, source.Checkpoint) error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.fail != nil {
@@ -84,7 +84,7 @@ type upstreamFeed struct {
 func (f *upstreamFeed) Next(ctx context.Context) (source.Batch, error) {
 	for {
 		f.mu.Lock()
-		more := f.more
+		more := f.appended
 		if f.at < len(f.txs) {
 			f.at++
 			b := source.Batch{Number: uint64(f.at - f.began), Events: f.txs[f.at-1], Patch: fmt.Appendf(nil, `{"at":%d}`, f.at)}
@@ -143,13 +143,13 @@ func TestIngestion(t *testing.T) {
 	}
 	const each = 300
 	for i := range each {
-		upstream.happen(tx(i)...)
+		upstream.commit(tx(i)...)
 	}
 	testkit.Eventually(t, "all transactions are confirmed", func() bool { return upstream.confirmed() == each })
 	closeNode(t, n)
 	n = start(t, c, upstream.sources())
 	for i := range each {
-		upstream.happen(tx(each + i)...)
+		upstream.commit(tx(each + i)...)
 	}
 	testkit.Eventually(t, "all transactions are confirmed", func() bool { return upstream.confirmed() == 2*each })
 	reader, err := client.New(client.Options{Addrs: []string{n.Addr()}})
@@ -180,8 +180,8 @@ func TestUnstorableChangesAreRecorded(t *testing.T) {
 	fine := source.Event{Topic: "shop.orders", Key: "2", Type: "RowInserted", Data: []byte(`{}`), ID: "a"}
 	again := fine
 	again.Data = []byte(`{"another":1}`)
-	upstream.happen(large, small, fine)
-	upstream.happen(again)
+	upstream.commit(large, small, fine)
+	upstream.commit(again)
 	testkit.Eventually(t, "all transactions are confirmed", func() bool { return upstream.confirmed() == 2 })
 	reader, err := client.New(client.Options{Addrs: []string{n.Addr()}})
 	if err != nil {
@@ -234,7 +234,7 @@ func TestSourcePreflight(t *testing.T) {
 func TestSourceSurvivesFailover(t *testing.T) {
 	c, upstream := newTestCluster(t, "n1", "n2", "n3"), newFakeUpstream()
 	for name := range c.conf {
-		c.with[name] = upstream.sources()
+		c.nodeOpts[name] = upstream.sources()
 	}
 	c.start("n1", "n2", "n3")
 	if err := applyText(t, c.nodes["n1"], shop); err != nil {
@@ -242,19 +242,19 @@ func TestSourceSurvivesFailover(t *testing.T) {
 	}
 	happen := func(n int) {
 		for range n {
-			upstream.happen(source.Event{Topic: "shop.orders", Key: "1", Type: "RowUpdated", Data: fmt.Appendf(nil, `{"n":%d}`, len(upstream.txs))})
+			upstream.commit(source.Event{Topic: "shop.orders", Key: "1", Type: "RowUpdated", Data: fmt.Appendf(nil, `{"n":%d}`, len(upstream.txs))})
 		}
 	}
 	const each = 200
 	happen(each)
-	c.until("some transactions are ingested", func() bool { return upstream.confirmed() > each/4 })
-	c.drop(c.leader(1))
+	c.waitUntil("some transactions are ingested", func() bool { return upstream.confirmed() > each/4 })
+	c.kill(c.leader(1))
 	happen(each)
-	c.until("all transactions are confirmed", func() bool { return upstream.confirmed() == 2*each })
+	c.waitUntil("all transactions are confirmed", func() bool { return upstream.confirmed() == 2*each })
 	var reader *client.Client
 	for _, n := range c.nodes {
 		reader = clientOf(t, n) // one of them is not the leader
-		c.until("the source is running", func() bool {
+		c.waitUntil("the source is running", func() bool {
 			all, err := reader.Sources(t.Context(), "shop")
 			return err == nil && len(all) == 1 && all[0].State == source.Running
 		})
@@ -266,7 +266,7 @@ func TestSourceSurvivesFailover(t *testing.T) {
 			t.Error(err)
 		}
 	}
-	c.until("the transactions from the pauses are confirmed", func() bool { return upstream.confirmed() == 2*each+len(c.nodes) })
+	c.waitUntil("the transactions from the pauses are confirmed", func() bool { return upstream.confirmed() == 2*each+len(c.nodes) })
 	events, _ := readAll(t, reader, "shop.orders", 1, client.ReadOptions{})
 	for i, e := range events {
 		if want := fmt.Sprintf(`{"n":%d}`, i); string(e.Data) != want {

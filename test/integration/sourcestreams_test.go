@@ -30,14 +30,14 @@ func TestSourceListsWrittenStreams(t *testing.T) {
 	row := func(key, typ string) source.Event {
 		return source.Event{Topic: "shop.orders", Key: key, Type: typ, Data: []byte(`{}`)}
 	}
-	upstream.happen(row("a", "RowInserted"), row("b", "RowInserted"))
-	upstream.happen(row("a", "RowDeleted"))
+	upstream.commit(row("a", "RowInserted"), row("b", "RowInserted"))
+	upstream.commit(row("a", "RowDeleted"))
 	testkit.Eventually(t, "both transactions are confirmed", func() bool { return upstream.confirmed() == 2 })
 	end, err := written.End(t.Context())
 	if err != nil {
 		t.Fatal(err)
 	}
-	upstream.happen(row("b", "RowUpdated"), row("c", "RowInserted"))
+	upstream.commit(row("b", "RowUpdated"), row("c", "RowInserted"))
 	testkit.Eventually(t, "all transactions are confirmed", func() bool { return upstream.confirmed() == 3 })
 	for before, want := range map[uint64][]string{end: {"a 2 RowDeleted"}, end + 100: {"a 2 RowDeleted", "b 2 RowUpdated", "c 1 RowInserted"}} {
 		var got []string

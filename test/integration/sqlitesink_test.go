@@ -14,20 +14,20 @@ import (
 
 // sqliteSinks returns the option that adds the SQLite sink.
 func sqliteSinks(files *sqlite.Files) node.Option {
-	return node.WithSinks(map[string]subscription.Factory{"sqlite": func(s *resource.Subscription) (subscription.Receiver, error) {
+	return node.WithSinks(map[string]subscription.Factory{"sqlite": func(s *resource.Subscription) (subscription.OpenedSink, error) {
 		l, err := files.Open(s)
-		return subscription.Receiver{TxSink: l}, err
+		return subscription.OpenedSink{TxSink: l}, err
 	}})
 }
 
 // A SQLite sink runs on a node that has no replica of one of the shards and leads none. It must receive only the
 // matching events, and continue after leadership changes and after its node restarts.
-func TestSQLiteSinkInACluster(t *testing.T) {
+func TestSQLiteSinkInCluster(t *testing.T) {
 	c := newTestCluster(t, "n1", "n2", "n3")
 	dirs := map[string]*sqlite.Files{}
 	for name := range c.conf {
 		dirs[name] = &sqlite.Files{Dir: t.TempDir()}
-		c.with[name] = sqliteSinks(dirs[name])
+		c.nodeOpts[name] = sqliteSinks(dirs[name])
 	}
 	c.start("n1", "n2", "n3")
 	c.addShards("n1", 3, 1)

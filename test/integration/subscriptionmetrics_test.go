@@ -9,8 +9,8 @@ import (
 	"github.com/gesta-db/gesta/test/testkit"
 )
 
-// TestLagOfPaused checks that a paused subscription reports its lag, also after a restart.
-func TestLagOfPaused(t *testing.T) {
+// TestPausedSubscriptionReportsLag checks that a paused subscription reports its lag, also after a restart.
+func TestPausedSubscriptionReportsLag(t *testing.T) {
 	c, table := testConfig(t, t.TempDir()), &fakeTable{rows: map[string]int{}}
 	n := start(t, c, table.sinks())
 	applySubscription(t, n, "order-table", `{"topic":"orders","to":{"postgres":{"url":"postgres://x/y","table":"orders"}}}`)

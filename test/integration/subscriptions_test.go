@@ -23,16 +23,16 @@ import (
 
 // fakeTable is an in-memory transactional sink.
 type fakeTable struct {
-	mu   sync.Mutex
-	row  subscription.Row
-	rows map[string]int // number of times that each event was applied
-	away atomic.Bool
+	mu          sync.Mutex
+	row         subscription.Row
+	rows        map[string]int // number of times that each event was applied
+	unavailable atomic.Bool
 }
 
 func (l *fakeTable) Load(context.Context, subscription.Lane) (subscription.Row, error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if l.away.Load() {
+	if l.unavailable.Load() {
 		return subscription.Row{}, errors.New("the table is away")
 	}
 	return l.row, nil
@@ -42,7 +42,7 @@ func (l *fakeTable) Commit(_ context.Context, _ subscription.Lane, known subscri
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if known.Counter != l.row.Counter || l.row.Paused && len(events) > 0 {
-		return subscription.ErrMoved
+		return subscription.ErrCheckpointConflict
 	}
 	for _, e := range events {
 		l.rows[fmt.Sprintf("%s/%d", e.View.Key, e.View.Revision)]++
@@ -75,8 +75,8 @@ func (l *fakeTable) has(n int) bool {
 }
 
 func (l *fakeTable) sinks() node.Option {
-	open := func(*resource.Subscription) (subscription.Receiver, error) {
-		return subscription.Receiver{TxSink: l}, nil
+	open := func(*resource.Subscription) (subscription.OpenedSink, error) {
+		return subscription.OpenedSink{TxSink: l}, nil
 	}
 	return node.WithSinks(map[string]subscription.Factory{"postgres": open, "sqlite": open})
 }
@@ -84,14 +84,14 @@ func (l *fakeTable) sinks() node.Option {
 func applySubscription(t *testing.T, n *node.Node, name string, spec string) {
 	t.Helper()
 	one := resource.Item{Kind: "subscription", Name: name, Spec: json.RawMessage(spec)}
-	a := resource.Application{Items: []resource.Item{one}, Salt: "x"}
-	if _, _, err := n.Internals().Host.Meta().Declare(testContext(t), a); err != nil {
+	a := resource.ChangeSet{Items: []resource.Item{one}, Salt: "x"}
+	if _, _, err := n.Internals().Host.Meta().ApplyResources(testContext(t), a); err != nil {
 		t.Fatal(err)
 	}
 }
 
-// TestTableFollowsTheLog checks that each event is applied to a table exactly once, across a restart.
-func TestTableFollowsTheLog(t *testing.T) {
+// TestTableFollowsLog checks that each event is applied to a table exactly once, across a restart.
+func TestTableFollowsLog(t *testing.T) {
 	c, table := testConfig(t, t.TempDir()), &fakeTable{rows: map[string]int{}}
 	n := start(t, c, table.sinks())
 	log := dial(t, n)
@@ -120,8 +120,8 @@ func TestTableFollowsTheLog(t *testing.T) {
 	}
 }
 
-// TestCopiesDeliverNothing checks that a node delivers nothing if it starts paused or after a forced recovery.
-func TestCopiesDeliverNothing(t *testing.T) {
+// TestNoDeliveryWhenPausedOrRecovered checks that a node delivers nothing if it starts paused or after a forced recovery.
+func TestNoDeliveryWhenPausedOrRecovered(t *testing.T) {
 	c, table := testConfig(t, t.TempDir()), &fakeTable{rows: map[string]int{}}
 	n := start(t, c, table.sinks())
 	applySubscription(t, n, "order-table", `{"topic":"orders","to":{"postgres":{"url":"postgres://x/y","table":"orders"}}}`)
@@ -158,8 +158,8 @@ func TestCopiesDeliverNothing(t *testing.T) {
 	}
 }
 
-// TestFileOfANode checks that a SQLite sink runs only on the node that stores its file.
-func TestFileOfANode(t *testing.T) {
+// TestSQLiteSinkRunsOnOwningNode checks that a SQLite sink runs only on the node that stores its file.
+func TestSQLiteSinkRunsOnOwningNode(t *testing.T) {
 	table := &fakeTable{rows: map[string]int{}}
 	n := start(t, testConfig(t, t.TempDir()), table.sinks())
 	applySubscription(t, n, "others", `{"topic":"orders","to":{"sqlite":{"file":"x.db","node_id":"elsewhere","table":"orders"}}}`)

@@ -14,13 +14,13 @@ func databaseSinks() node.Option { return node.WithSinks(databaseFactories()) }
 func databaseFactories() map[string]subscription.Factory {
 	one, other := &postgres.Pools{}, &mysql.Pools{}
 	return map[string]subscription.Factory{
-		"postgres": func(s *resource.Subscription) (subscription.Receiver, error) {
+		"postgres": func(s *resource.Subscription) (subscription.OpenedSink, error) {
 			l, err := one.Open(s, s.To.Postgres.URL.Value)
-			return subscription.Receiver{TxSink: l}, err
+			return subscription.OpenedSink{TxSink: l}, err
 		},
-		"mysql": func(s *resource.Subscription) (subscription.Receiver, error) {
+		"mysql": func(s *resource.Subscription) (subscription.OpenedSink, error) {
 			l, err := other.Open(s, s.To.MySQL.URL.Value)
-			return subscription.Receiver{TxSink: l}, err
+			return subscription.OpenedSink{TxSink: l}, err
 		},
 	}
 }

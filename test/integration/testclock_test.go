@@ -16,7 +16,7 @@ func (a alarms) advance(d time.Duration) {
 }
 
 // The test clock is shared by a cluster's nodes. The due times are days apart, so real time does not matter.
-func TestTimersUnderTheTestClock(t *testing.T) {
+func TestTimersWithTestClock(t *testing.T) {
 	names := []string{"n1", "n2", "n3"}
 	c := newTestCluster(t, names...)
 	for name, conf := range c.conf {
@@ -38,12 +38,12 @@ func TestTimersUnderTheTestClock(t *testing.T) {
 		t.Fatal(err)
 	}
 	a.advance(2 * oneDay)
-	if rung := a.rung("twice"); rung != "" {
+	if rung := a.fired("twice"); rung != "" {
 		t.Errorf("a replaced timer has fired: %q", rung)
 	}
 	a.advance(98 * oneDay)
 	for key, want := range map[string]string{"twice": "x", "cancelled": "", "repeats": "x x x"} {
-		if rung := a.rung(key); rung != want {
+		if rung := a.fired(key); rung != want {
 			t.Errorf("%s: rung %q, want %q", key, rung, want)
 		}
 	}

@@ -75,8 +75,8 @@ func (a alarms) events(key, op string) (events []alarmEvent) {
 	return events
 }
 
-// rung returns the names of the alarms that have rung, in order.
-func (a alarms) rung(key string) string {
+// fired returns the names of the alarms that have rung, in order.
+func (a alarms) fired(key string) string {
 	a.t.Helper()
 	var names []string
 	for _, e := range a.events(key, "ring") {
@@ -87,7 +87,7 @@ func (a alarms) rung(key string) string {
 
 func (a alarms) await(key, rung string) {
 	a.t.Helper()
-	testkit.Eventually(a.t, "alarms have rung: "+rung, func() bool { return a.rung(key) == rung })
+	testkit.Eventually(a.t, "alarms have rung: "+rung, func() bool { return a.fired(key) == rung })
 }
 
 const oneDay = 24 * time.Hour
@@ -105,8 +105,8 @@ func TestTimersSurviveRetentionAndRestarts(t *testing.T) {
 	a.do("deleted", alarmCommand{Op: "set", Name: "never", After: 100 * oneDay})
 	k.write(0, 6000)
 	k.now.Advance(2 * oneDay)
-	k.declare("kind: topic\nname: beats\nkeep: {age: 1h}\n---\nkind: topic\nname: alarms\nkeep: {age: 1h}\n", client.Immediately())
-	testkit.Eventually(t, "the first segment is trimmed", func() bool { return k.n.Internals().Host.Local(1).Cut().Offset > 1000 })
+	k.apply("kind: topic\nname: beats\nkeep: {age: 1h}\n---\nkind: topic\nname: alarms\nkeep: {age: 1h}\n", client.Immediately())
+	testkit.Eventually(t, "the first segment is trimmed", func() bool { return k.n.Internals().Host.Local(1).TrimPoint().Offset > 1000 })
 	testkit.Eventually(t, "deleting an entity whose events have expired removes its timer", func() bool {
 		_, err := k.db.DeleteStream(testContext(t), "alarms", "deleted", false)
 		return err == nil && listedTimers(t, k.db, client.TimerQuery{Kind: "alarms", Key: "deleted"}) == ""
@@ -127,8 +127,8 @@ func TestTimersSurviveRetentionAndRestarts(t *testing.T) {
 		}
 	}
 	testkit.Eventually(t, "the timer is overdue", func() bool { return hasMetrics(t, k.n, "gesta_timers_overdue_seconds 86400\n") })
-	if !isPaused("the cluster was recovered") || a.rung("a") != "" {
-		t.Fatalf("timers are not paused; rung: %q", a.rung("a"))
+	if !isPaused("the cluster was recovered") || a.fired("a") != "" {
+		t.Fatalf("timers are not paused; rung: %q", a.fired("a"))
 	}
 	resume()
 	if err := k.db.ResumeSubscription(testContext(t), "@actions.alarms"); err != nil {
@@ -138,7 +138,7 @@ func TestTimersSurviveRetentionAndRestarts(t *testing.T) {
 
 	k.now.Advance(9 * oneDay)
 	testkit.Eventually(t, "the jump pauses timers", func() bool { return isPaused("the clock is 9 days past the last checkpoint") })
-	if rung := a.rung("a"); rung != "distant" {
+	if rung := a.fired("a"); rung != "distant" {
 		t.Fatalf("rung after the jump: %q", rung)
 	}
 	resume()

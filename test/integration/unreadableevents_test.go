@@ -18,8 +18,8 @@ import (
 	"github.com/gesta-db/gesta/test/testkit"
 )
 
-// stray appends an event directly to an account's stream, bypassing its handler.
-func stray(t *testing.T, n *node.Node, key string, e client.Event) {
+// appendDirectly appends an event directly to an account's stream, bypassing its handler.
+func appendDirectly(t *testing.T, n *node.Node, key string, e client.Event) {
 	t.Helper()
 	e.Data = []byte(`{}`)
 	if _, err := clientOf(t, n).Append(testContext(t), client.Append{Topic: "account", Key: key, Events: []client.Event{e}}); err != nil {
@@ -35,8 +35,8 @@ func TestUnreadableEventBlocksOnlyItsEntity(t *testing.T) {
 	stop := handler(t, n)
 	c := clientOf(t, n)
 	deposits(t, c, 1, 3)
-	stray(t, n, "a0", client.Event{Type: "Typo"})
-	stray(t, n, "a1", client.Event{Type: "Deposited", SchemaVersion: 7})
+	appendDirectly(t, n, "a0", client.Event{Type: "Typo"})
+	appendDirectly(t, n, "a1", client.Event{Type: "Deposited", SchemaVersion: 7})
 	stop()
 	stop = handler(t, n) // like a later build
 	deposit := func(key string) error {
@@ -63,7 +63,7 @@ func TestUnreadableEventBlocksOnlyItsEntity(t *testing.T) {
 }
 
 // A webhook does not receive the event types that its kind ignores.
-func TestWebhookIgnores(t *testing.T) {
+func TestWebhookSkipsIgnoredEvents(t *testing.T) {
 	s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		text, _ := io.ReadAll(r.Body)
 		var q struct{ Events []struct{ Type string } }
@@ -82,8 +82,8 @@ func TestWebhookIgnores(t *testing.T) {
 	c := testConfig(t, t.TempDir())
 	c.Webhooks = file
 	n := start(t, c)
-	stray(t, n, "a", client.Event{Type: "Deposited"})
-	stray(t, n, "a", client.Event{Type: "Typo"})
+	appendDirectly(t, n, "a", client.Event{Type: "Deposited"})
+	appendDirectly(t, n, "a", client.Event{Type: "Typo"})
 	if _, err := clientOf(t, n).Execute(testContext(t), client.Command{Kind: "account", Key: "a", Name: "Deposit"}); err != nil {
 		t.Error(err)
 	}

@@ -49,8 +49,8 @@ events: {topic: account, types: [Deposited], where: data.N > 0, data: '{"copied"
 `
 )
 
-// notes returns the notes of an apply response, one per line.
-func notes(done *gestav1.ApplyResourcesResponse) string {
+// applyNotes returns the notes of an apply response, one per line.
+func applyNotes(done *gestav1.ApplyResourcesResponse) string {
 	var all []string
 	for _, e := range done.GetEffects() {
 		all = append(all, e.GetNotes()...)
@@ -74,7 +74,7 @@ func olderAccount() *client.Entity[balance, deposit, paid] {
 	}
 }
 
-func paysIn(t *testing.T, c *client.Client, key, typ string, version uint32, data string) {
+func appendPayment(t *testing.T, c *client.Client, key, typ string, version uint32, data string) {
 	t.Helper()
 	e := client.Event{Type: typ, SchemaVersion: version, Data: []byte(data), ContentType: "application/json"}
 	if _, err := c.Append(testContext(t), client.Append{Topic: "account", Key: key, Events: []client.Event{e}}); err != nil {
@@ -106,7 +106,7 @@ func sumsOf(t *testing.T, files *sqlite.Files, table string) (rows string) {
 }
 
 // After an event type and its field are renamed, every reader sees both old and new events under the new names.
-func TestOldEventsAreReadByTheirNewNames(t *testing.T) {
+func TestRenamedEventsAreUpcast(t *testing.T) {
 	files := &sqlite.Files{Dir: t.TempDir()}
 	n := start(t, testConfig(t, t.TempDir()), sqliteSinks(files))
 	c := clientOf(t, n)
@@ -124,17 +124,17 @@ func TestOldEventsAreReadByTheirNewNames(t *testing.T) {
 
 	// A dry run evaluates events in their migrated form.
 	next := fmt.Sprintf(renamed, "data.sum") + sumTable("sums", "data.N", "types: [Deposited]") + copied
-	dry, err := gestav1.NewResourcesClient(n.Gate().As(serverCaller)).ApplyResources(testContext(t),
+	dry, err := gestav1.NewResourcesClient(n.Gateway().AdminConn(serverCaller)).ApplyResources(testContext(t),
 		&gestav1.ApplyResourcesRequest{DryRun: true, Files: []*gestav1.ResourceFile{{Text: []byte(next)}}})
-	if got := notes(dry); err != nil || !strings.Contains(got, "of the latest 1 events in its topics, 1 match") ||
+	if got := applyNotes(dry); err != nil || !strings.Contains(got, "of the latest 1 events in its topics, 1 match") ||
 		!strings.Contains(got, `such as copy/ann Deposited {"copied":5}`) || strings.Contains(got, "missing from all of them") {
 		t.Errorf("dry run: %v, %s", err, got)
 	}
 	applyAt(t, n, next+"---\n"+sumTable("large", "data.N", "where: data.N > 4")+
 		sumTable("old", "data.sum", "schema: stored\ntypes: [Deposited]"))
 	waitFor(t, c, "large") // by now the other subscriptions use their new definitions too
-	paysIn(t, c, "bob", "PaidIn", 0, `{"sum":6}`)
-	paysIn(t, c, "cid", "Deposited", 1, `{"N":7}`)
+	appendPayment(t, c, "bob", "PaidIn", 0, `{"sum":6}`)
+	appendPayment(t, c, "cid", "Deposited", 1, `{"N":7}`)
 	for table, want := range map[string]string{
 		"sums":  "ann PaidIn 5, bob Deposited 6, cid Deposited 7", // existing rows are not rewritten
 		"large": "ann Deposited 5, bob Deposited 6, cid Deposited 7",
@@ -203,8 +203,8 @@ func TestFixedMigrationIsRetried(t *testing.T) {
 	files := &sqlite.Files{Dir: t.TempDir()}
 	n := start(t, testConfig(t, t.TempDir()), sqliteSinks(files))
 	c := clientOf(t, n)
-	paysIn(t, c, "ann", "PaidIn", 0, `{"sum":"five"}`)
-	paysIn(t, c, "bob", "PaidIn", 0, `{"sum":"6"}`)
+	appendPayment(t, c, "ann", "PaidIn", 0, `{"sum":"five"}`)
+	appendPayment(t, c, "bob", "PaidIn", 0, `{"sum":"6"}`)
 	applyAt(t, n, fmt.Sprintf(renamed, "int(data.sum)")+sumTable("sums", "data.N", ""))
 	eventually := func(want string) {
 		t.Helper()
@@ -215,7 +215,7 @@ func TestFixedMigrationIsRetried(t *testing.T) {
 			}
 		}
 	}
-	subscriptions, ctx := gestav1.NewSubscriptionsClient(n.Gate().As(serverCaller)), testContext(t)
+	subscriptions, ctx := gestav1.NewSubscriptionsClient(n.Gateway().AdminConn(serverCaller)), testContext(t)
 	for parked := false; !parked; {
 		list, err := subscriptions.ListSubscriptions(ctx, &gestav1.ListSubscriptionsRequest{Name: "sums"})
 		if err != nil {
@@ -240,7 +240,7 @@ func TestFixedMigrationIsRetried(t *testing.T) {
 	}
 
 	done := applyAt(t, n, fmt.Sprintf(renamed, `'data.sum == "five" ? 5 : int(data.sum)'`))
-	if got := notes(done); !strings.Contains(got, "`gesta subscriptions rebuild sums`") ||
+	if got := applyNotes(done); !strings.Contains(got, "`gesta subscriptions rebuild sums`") ||
 		!strings.Contains(got, "rebuilds its snapshots") {
 		t.Errorf("notes for a changed migration: %s", got)
 	}
@@ -256,7 +256,7 @@ func TestFixedMigrationIsRetried(t *testing.T) {
 	}
 
 	done = applyAt(t, n, strings.TrimSuffix(fmt.Sprintf(renamed, "data.sum"), "---\n")+"  2: {json: {}}\n")
-	if got := notes(done); !strings.Contains(got, "these readers receive both version 1 and version 2: subscription sums") {
+	if got := applyNotes(done); !strings.Contains(got, "these readers receive both version 1 and version 2: subscription sums") {
 		t.Errorf("notes for a version without a migration: %s", got)
 	}
 }

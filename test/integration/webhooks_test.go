@@ -70,11 +70,11 @@ func hookServer(t *testing.T, busy *atomic.Int32) *httptest.Server {
 				return
 			}
 		}
-		answer := map[string]any{"decisions": decisions}
+		resp := map[string]any{"decisions": decisions}
 		if q.WantState {
-			answer["state"] = state()
+			resp["state"] = state()
 		}
-		_ = json.NewEncoder(w).Encode(answer)
+		_ = json.NewEncoder(w).Encode(resp)
 	}))
 	t.Cleanup(s.Close)
 	return s

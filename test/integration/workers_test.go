@@ -19,26 +19,26 @@ import (
 	"github.com/gesta-db/gesta/internal/router"
 )
 
-// watchedLead records the lifetime of one worker on a shard's leader.
-type watchedLead struct {
-	router.Lead
+// workerRun records the lifetime of one worker on a shard's leader.
+type workerRun struct {
+	router.LeaderHandle
 	node  string
 	ended bool
 	last  error // result of the write made after its context was canceled
 }
 
-// leadWatch runs a worker on every node, and records their leadership terms of shard 1.
-type leadWatch struct {
-	t     *testing.T
-	mu    sync.Mutex
-	leads []*watchedLead
+// workerTracker runs a worker on every node, and records their leadership terms of shard 1.
+type workerTracker struct {
+	t    *testing.T
+	mu   sync.Mutex
+	runs []*workerRun
 }
 
-func (w *leadWatch) at(c *testCluster, name string) {
-	c.nodes[name].Internals().Router.Leads(func(ctx context.Context, lead router.Lead) {
-		l := &watchedLead{Lead: lead, node: name}
+func (w *workerTracker) register(c *testCluster, name string) {
+	c.nodes[name].Internals().Router.RegisterWorker(func(ctx context.Context, lead router.LeaderHandle) {
+		l := &workerRun{LeaderHandle: lead, node: name}
 		w.mu.Lock()
-		w.leads = append(w.leads, l)
+		w.runs = append(w.runs, l)
 		w.mu.Unlock()
 		<-ctx.Done()
 		last := write(lead, name)
@@ -49,7 +49,7 @@ func (w *leadWatch) at(c *testCluster, name string) {
 }
 
 // write appends an event through a worker's leadership handle.
-func write(l router.Lead, node string) error {
+func write(l router.LeaderHandle, node string) error {
 	ctx, cancel := context.WithTimeout(context.Background(), testTimeout)
 	defer cancel()
 	_, err := l.Append(ctx, leaderCommit(node))
@@ -64,7 +64,7 @@ func leaderCommit(node string) *event.Commit {
 	if err != nil {
 		panic(err)
 	}
-	stamp := &event.Stamp{ID: id, Time: time.Now(), Cause: id}
+	stamp := &event.Stamp{ID: id, Time: time.Now(), CausationID: id}
 	events, size, err := s.Prepare(stamp, [][]byte{led}, false, nil, &all)
 	if err != nil {
 		panic(err)
@@ -73,23 +73,23 @@ func leaderCommit(node string) *event.Commit {
 	return &event.Commit{Streams: []event.Append{to}, Bytes: size}
 }
 
-// begun waits until a worker on one of the given nodes has written, and returns it. A worker's write may fail only if
+// awaitStarted waits until a worker on one of the given nodes has written, and returns it. A worker's write may fail only if
 // its term is ending.
-func (w *leadWatch) begun(c *testCluster, nodes ...string) (l *watchedLead) {
+func (w *workerTracker) awaitStarted(c *testCluster, nodes ...string) (l *workerRun) {
 	w.t.Helper()
-	var failed *watchedLead // must end before another worker is tried
-	c.until(fmt.Sprintf("a worker at one of %v writes", nodes), func() bool {
+	var failed *workerRun // must end before another worker is tried
+	c.waitUntil(fmt.Sprintf("a worker at one of %v writes", nodes), func() bool {
 		w.mu.Lock()
-		i := slices.IndexFunc(w.leads, func(l *watchedLead) bool { return slices.Contains(nodes, l.node) && !l.ended })
+		i := slices.IndexFunc(w.runs, func(l *workerRun) bool { return slices.Contains(nodes, l.node) && !l.ended })
 		found := i >= 0 && (failed == nil || failed.ended)
 		if found {
-			l = w.leads[i]
+			l = w.runs[i]
 		}
 		w.mu.Unlock()
 		if !found {
 			return false
 		}
-		err := write(l.Lead, l.node)
+		err := write(l.LeaderHandle, l.node)
 		if err != nil {
 			w.t.Logf("the worker at %s cannot write in term %d: %v", l.node, l.Term, err)
 			failed = l
@@ -99,11 +99,11 @@ func (w *leadWatch) begun(c *testCluster, nodes ...string) (l *watchedLead) {
 	return l
 }
 
-// ended waits until a worker has stopped, and checks that it can no longer write. After a planned transfer, its final
+// awaitEnded waits until a worker has stopped, and checks that it can no longer write. After a planned transfer, its final
 // write must have succeeded.
-func (w *leadWatch) ended(c *testCluster, l *watchedLead, planned bool) {
+func (w *workerTracker) awaitEnded(c *testCluster, l *workerRun, planned bool) {
 	w.t.Helper()
-	c.until(fmt.Sprintf("the worker of term %d stops", l.Term), func() bool {
+	c.waitUntil(fmt.Sprintf("the worker of term %d stops", l.Term), func() bool {
 		w.mu.Lock()
 		defer w.mu.Unlock()
 		return l.ended
@@ -111,18 +111,18 @@ func (w *leadWatch) ended(c *testCluster, l *watchedLead, planned bool) {
 	if planned && l.last != nil {
 		w.t.Errorf("the worker of term %d could not write before the transfer: %v", l.Term, l.last)
 	}
-	if err := write(l.Lead, l.node); errs.CodeOf(err) != errs.NoLeader {
+	if err := write(l.LeaderHandle, l.node); errs.CodeOf(err) != errs.NoLeader {
 		w.t.Errorf("the worker of term %d wrote after it stopped: %v", l.Term, err)
 	}
 }
 
-// once checks that no term had two workers.
-func (w *leadWatch) once() {
+// checkOnePerTerm checks that no term had two workers.
+func (w *workerTracker) checkOnePerTerm() {
 	w.t.Helper()
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	terms := map[uint64]string{}
-	for _, l := range w.leads {
+	for _, l := range w.runs {
 		if other, twice := terms[l.Term]; twice {
 			w.t.Errorf("term %d had a worker at %s and at %s", l.Term, other, l.node)
 		}
@@ -133,50 +133,50 @@ func (w *leadWatch) once() {
 func TestWorkersFollowLeadership(t *testing.T) {
 	c := newTestCluster(t, "n1", "n2", "n3")
 	c.start("n1", "n2", "n3")
-	c.puts("n1", "a", 1)
+	c.appendN("n1", "a", 1)
 	killed := c.pinLeader(1)
-	w := &leadWatch{t: t}
+	w := &workerTracker{t: t}
 	for name := range c.nodes {
-		w.at(c, name)
+		w.register(c, name)
 	}
-	l := w.begun(c, killed)
-	c.drop(killed)
-	w.ended(c, l, false)
+	l := w.awaitStarted(c, killed)
+	c.kill(killed)
+	w.awaitEnded(c, l, false)
 
 	others := slices.Collect(maps.Keys(c.nodes))
-	l = w.begun(c, others...)
+	l = w.awaitStarted(c, others...)
 	moved := l.node
 	c.start(killed)
-	w.at(c, killed)
-	c.until("leadership is transferred to the restarted node", func() bool {
+	w.register(c, killed)
+	c.waitUntil("leadership is transferred to the restarted node", func() bool {
 		return c.host(moved).TransferShard(testContext(t), 1, killed) == nil
 	})
-	w.ended(c, l, true)
-	l = w.begun(c, killed)
+	w.awaitEnded(c, l, true)
+	l = w.awaitStarted(c, killed)
 
 	if err := c.host(moved).DrainNode(testContext(t), killed, true); err != nil {
 		t.Fatal(err)
 	}
-	w.ended(c, l, true)
-	l = w.begun(c, others...)
+	w.awaitEnded(c, l, true)
+	l = w.awaitStarted(c, others...)
 	closeNode(t, c.nodes[l.node])
 	delete(c.nodes, l.node)
-	w.ended(c, l, true)
-	w.once()
+	w.awaitEnded(c, l, true)
+	w.checkOnePerTerm()
 }
 
-func TestWorkersOfOneNode(t *testing.T) {
+func TestWorkersOnSingleNode(t *testing.T) {
 	c := newTestCluster(t)
 	c.config("n1")
 	conf := c.conf["n1"]
 	conf.Cluster.PeerListen = ""
 	c.conf["n1"] = conf
 	c.start("n1")
-	c.puts("n1", "a", 1)
-	w := &leadWatch{t: t}
-	w.at(c, "n1")
-	l := w.begun(c, "n1")
+	c.appendN("n1", "a", 1)
+	w := &workerTracker{t: t}
+	w.register(c, "n1")
+	l := w.awaitStarted(c, "n1")
 	closeNode(t, c.nodes["n1"])
-	w.ended(c, l, true)
-	w.once()
+	w.awaitEnded(c, l, true)
+	w.checkOnePerTerm()
 }

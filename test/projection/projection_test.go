@@ -119,7 +119,7 @@ func TestProjectSurvivesServerRestarts(t *testing.T) {
 }
 
 // A projection that is started again resumes at its stored position.
-func TestProjectContinuesAtItsPosition(t *testing.T) {
+func TestProjectResumesFromPosition(t *testing.T) {
 	f, l := newServer(t), newReadModel(t)
 	c := f.client()
 	for n := uint64(30); n <= 90; n += 30 {
@@ -136,7 +136,7 @@ func TestProjectContinuesAtItsPosition(t *testing.T) {
 }
 
 // Each event is applied without waiting for the next one, also long after the read has caught up.
-func TestProjectWaitsForNoFurtherEvents(t *testing.T) {
+func TestProjectDoesNotWaitForMoreEvents(t *testing.T) {
 	f, l := newServer(t), newReadModel(t)
 	c := f.client()
 	f.fill(3)
@@ -183,7 +183,7 @@ func TestProjectWaitsForNoFurtherEvents(t *testing.T) {
 }
 
 // A projection that starts at the end stores its starting position before it has applied any event.
-func TestProjectFromTheEndStoresItsPosition(t *testing.T) {
+func TestProjectFromEndStoresPosition(t *testing.T) {
 	f, l := newServer(t), newReadModel(t)
 	c := f.client()
 	f.fill(2)
@@ -202,7 +202,7 @@ func TestProjectFromTheEndStoresItsPosition(t *testing.T) {
 	}
 }
 
-func TestProjectAppliesAllOfABatchOrNothing(t *testing.T) {
+func TestProjectAppliesBatchAtomically(t *testing.T) {
 	f, l := newServer(t), newReadModel(t)
 	c := f.client()
 	f.fill(9)
@@ -274,8 +274,8 @@ func TestProjectRejectsBadInput(t *testing.T) {
 		"null":                   {store("null"), "returned no row or NULL"},
 		"no such table":          {func(s *set) { s.exec(`drop table progress`) }, "no such table"},
 		"a position cut short":   {store("'AQE'"), "To rebuild the read model"},
-		"parameters exchanged":   {func(s *set) { s.Advance = exchanged }, "changed no rows"},
-		"the position of others": {func(s *set) { s.Advance = unnamed }, "changed 2 rows"},
+		"parameters exchanged":   {func(s *set) { s.Advance = advanceSQL }, "changed no rows"},
+		"the position of others": {func(s *set) { s.Advance = advanceUnnumberedSQL }, "changed 2 rows"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			l := newReadModel(t)
@@ -292,8 +292,8 @@ func TestProjectRejectsBadInput(t *testing.T) {
 }
 
 const (
-	exchanged = `update progress set position = ?2 where name = 'model' and position = ?1`
-	unnamed   = `update progress set position = ? where position = ?`
+	advanceSQL           = `update progress set position = ?2 where name = 'model' and position = ?1`
+	advanceUnnumberedSQL = `update progress set position = ? where position = ?`
 )
 
 // A partitioned topic is applied completely, with each stream in order, across any number of restarts.

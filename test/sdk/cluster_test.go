@@ -46,7 +46,7 @@ func startCluster(t *testing.T) *cluster {
 	if err := fleet.StartAll(ctx); err != nil {
 		t.Fatal(err)
 	}
-	if err := fleet.Settled(ctx); err != nil {
+	if err := fleet.WaitStable(ctx); err != nil {
 		t.Fatal(err)
 	}
 	db, err := client.New(client.Options{Addrs: fleet.Addrs(), Timeout: testkit.Timeout})

@@ -39,11 +39,11 @@ func testSearch(t *testing.T, search func() *exec.Cmd) {
 	expect := func(want string) {
 		t.Helper()
 		s.run(exec.Command(build(t)+"/gesta", "subscriptions", "wait", "account-search", "--timeout", testkit.Timeout.String()))
-		if got := s.run(with(search(), "find", "ANN")); got != want {
+		if got := s.run(withArgs(search(), "find", "ANN")); got != want {
 			t.Fatalf("found\n%swant\n%s", got, want)
 		}
 	}
-	kill := s.start(with(search(), "serve"))
+	kill := s.start(withArgs(search(), "serve"))
 	bank("deposit", "ann", "50", "d-1")
 	expect("ann Ann 50\nbob Bob Hannigan 0\n")
 
@@ -51,7 +51,7 @@ func testSearch(t *testing.T, search func() *exec.Cmd) {
 	bank("withdraw", "ann", "50", "w-1")
 	bank("close", "ann")
 	bank("deposit", "bob", "7", "d-2")
-	kill = s.start(with(search(), "serve"))
+	kill = s.start(withArgs(search(), "serve"))
 	expect("bob Bob Hannigan 7\n")
 
 	// The read model can be deleted and rebuilt from the log.
@@ -66,11 +66,11 @@ func testSearch(t *testing.T, search func() *exec.Cmd) {
 		}
 	}
 	s.run(exec.Command(build(t)+"/gesta", "subscriptions", "restart", "account-search", "--yes"))
-	s.start(with(search(), "serve"))
+	s.start(withArgs(search(), "serve"))
 	expect("bob Bob Hannigan 7\n")
 }
 
-func with(cmd *exec.Cmd, args ...string) *exec.Cmd {
+func withArgs(cmd *exec.Cmd, args ...string) *exec.Cmd {
 	cmd.Args = append(cmd.Args, args...)
 	return cmd
 }

@@ -67,7 +67,7 @@ func TestSDKs(t *testing.T) {
 	c := startCluster(t)
 	t.Run("shows", func(t *testing.T) {
 		for _, s := range sdks {
-			if test := showsExamples[s.name]; test != nil {
+			if test := featureExamples[s.name]; test != nil {
 				t.Run(s.name, func(t *testing.T) { test(t, s, c) })
 			}
 		}

@@ -6,5 +6,5 @@
 // gesta-test-servers in the user's cache directory. The databases do not sync their writes unless their settings turn
 // that on. The operating system keeps those writes when a test kills a server.
 //
-// If a server is not installed, Need skips the test, or fails it in CI.
+// If a server is not installed, Require skips the test, or fails it in CI.
 package servers

@@ -93,7 +93,7 @@ group.initial.rebalance.delay.ms=0
 // javaFlags reduce JVM startup time, which matters for short-lived processes.
 var javaFlags = []string{"-Xmx512m", "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-Xshare:auto", "-cp", kafkaJars + "/*"}
 
-// Start restarts the broker on the same port after Kill or Halt.
+// Start restarts the broker on the same port after Kill or Shutdown.
 func (k *Kafka) Start() (err error) {
 	args := append(append([]string{}, javaFlags...), "kafka.Kafka", filepath.Join(k.dir, "server.properties"))
 	k.process, err = start(k.credential, "Kafka Server started", "java", args...)
@@ -103,8 +103,8 @@ func (k *Kafka) Start() (err error) {
 // Kill terminates the broker immediately, simulating a crash.
 func (k *Kafka) Kill() { k.process.stop(syscall.SIGKILL) }
 
-// Halt shuts the broker down gracefully.
-func (k *Kafka) Halt() { k.process.stop(syscall.SIGTERM) }
+// Shutdown shuts the broker down gracefully.
+func (k *Kafka) Shutdown() { k.process.stop(syscall.SIGTERM) }
 
 // Freeze suspends the broker process if on is true, and resumes it otherwise.
 func (k *Kafka) Freeze(on bool) error {

@@ -14,8 +14,8 @@ import (
 // MySQL is a MySQL or MariaDB server with its own data directory, GTIDs enabled and a database named shop. It has two
 // users: root, without a password, and gesta (password gesta), who may read all tables and the binlog.
 type MySQL struct {
-	// URL and Follower are the URLs of the shop database for the users root and gesta respectively.
-	URL, Follower string
+	// URL and ReplicationURL are the URLs of the shop database for the users root and gesta respectively.
+	URL, ReplicationURL string
 
 	dir, port  string
 	programs   mysqlPrograms
@@ -99,7 +99,7 @@ func (m *MySQL) create() (err error) {
 		return err
 	}
 	m.URL = fmt.Sprintf("mysql://root@127.0.0.1:%s/shop", m.port)
-	m.Follower = fmt.Sprintf("mysql://gesta:gesta@127.0.0.1:%s/shop", m.port)
+	m.ReplicationURL = fmt.Sprintf("mysql://gesta:gesta@127.0.0.1:%s/shop", m.port)
 	if err = run(m.credential, m.dir, m.programs.client, "--no-defaults", "-uroot", "-S", m.socket(), "-e", `create database shop;
 		create user gesta@'127.0.0.1' identified by 'gesta'; grant select, reload, replication slave, replication client on *.* to gesta@'127.0.0.1';
 		create user if not exists root@'127.0.0.1'; grant all on *.* to root@'127.0.0.1' with grant option`); err != nil {
@@ -111,7 +111,7 @@ func (m *MySQL) create() (err error) {
 func (m *MySQL) data() string   { return filepath.Join(m.dir, "data") }
 func (m *MySQL) socket() string { return filepath.Join(m.dir, "s") }
 
-// Start restarts the server on the same port after Kill or Halt.
+// Start restarts the server on the same port after Kill or Shutdown.
 func (m *MySQL) Start() (err error) {
 	args := slices.Concat([]string{"--no-defaults"}, m.programs.settings, []string{
 		"--datadir=" + m.data(), "--bind-address=127.0.0.1", "--port=" + m.port, "--socket=" + m.socket(), "--pid-file=" + filepath.Join(m.dir, "pid"),
@@ -125,8 +125,8 @@ func (m *MySQL) Start() (err error) {
 // Kill terminates the server immediately, simulating a crash.
 func (m *MySQL) Kill() { m.process.stop(syscall.SIGKILL) }
 
-// Halt shuts the server down gracefully.
-func (m *MySQL) Halt() { m.process.stop(syscall.SIGTERM) }
+// Shutdown shuts the server down gracefully.
+func (m *MySQL) Shutdown() { m.process.stop(syscall.SIGTERM) }
 
 // Stop terminates the server and removes its directory.
 func (m *MySQL) Stop() {

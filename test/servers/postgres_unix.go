@@ -107,7 +107,7 @@ func (p *Postgres) initialize() error {
 	})
 }
 
-// Start restarts the server on the same port after Kill or Halt.
+// Start restarts the server on the same port after Kill or Shutdown.
 func (p *Postgres) Start() error {
 	args := []string{"-D", filepath.Join(p.dir, "data"), "-p", p.port, "-c", "listen_addresses=127.0.0.1", "-c", "unix_socket_directories=", "-c", "logging_collector=off",
 		"-c", "fsync=off"}
@@ -129,8 +129,8 @@ func (p *Postgres) Start() error {
 // Kill terminates the server immediately, simulating a crash.
 func (p *Postgres) Kill() { p.process.stop(syscall.SIGKILL) }
 
-// Halt shuts the server down cleanly without waiting for clients.
-func (p *Postgres) Halt() { p.process.stop(syscall.SIGINT) }
+// Shutdown shuts the server down cleanly without waiting for clients.
+func (p *Postgres) Shutdown() { p.process.stop(syscall.SIGINT) }
 
 // Stop terminates the server and removes its directory.
 func (p *Postgres) Stop() {

@@ -9,7 +9,7 @@ func TestRestartAfterKill(t *testing.T) {
 	for _, kind := range []string{"mysql", "mariadb"} {
 		t.Run(kind, func(t *testing.T) {
 			m, err := StartMySQL(kind)
-			Need(t, err)
+			Require(t, err)
 			defer m.Stop()
 			m.Kill()
 			if err := m.Start(); err != nil {

@@ -34,9 +34,9 @@ const simTimeline = "sim"
 
 var simChain = repository.ChainID{Shard: 1}
 
-// backupWorld is the backup's part of a run.
-type backupWorld struct {
-	w     *world
+// backupSim is the backup's part of a run.
+type backupSim struct {
+	w     *simulation
 	ctx   context.Context
 	store *memstore.Store
 	repo  *repository.Repository
@@ -62,16 +62,16 @@ type coordinator struct {
 // leaderLog is a node's log in one term, with its shipper.
 type leaderLog struct {
 	shard.BackupLog
-	b       *backupWorld
+	b       *backupSim
 	node    *node
 	shard   *shard.Stepped
 	term    uint64
 	shipper *backup.Shipper
 }
 
-func (w *world) startBackup() (err error) {
+func (w *simulation) startBackup() (err error) {
 	now := func() time.Time { return w.now }
-	b := &backupWorld{w: w, ctx: context.Background(), store: memstore.New(now), shippers: map[*node]*leaderLog{}, metaChanges: []time.Time{w.now}}
+	b := &backupSim{w: w, ctx: context.Background(), store: memstore.New(now), shippers: map[*node]*leaderLog{}, metaChanges: []time.Time{w.now}}
 	if b.repo, err = repository.Init(b.ctx, repository.Options{Store: b.store, Origin: "sim", Now: now}); err != nil {
 		return err
 	}
@@ -81,12 +81,12 @@ func (w *world) startBackup() (err error) {
 	return nil
 }
 
-func (b *backupWorld) newCoordinator() *coordinator {
+func (b *backupSim) newCoordinator() *coordinator {
 	return &coordinator{Coordinator: backup.Coordinator{
 		Repository: b.repo, Timeline: simTimeline, Cluster: "sim", Now: func() time.Time { return b.w.now },
-		Export: func(context.Context, uint64) (meta.Exported, error) {
+		Export: func(context.Context, uint64) (meta.ExportedState, error) {
 			state := strconv.AppendInt(nil, int64(len(b.metaChanges)), 10)
-			return meta.Exported{
+			return meta.ExportedState{
 				Index: uint64(len(b.metaChanges)), Shards: []meta.Shard{{Number: 1}}, State: state, Digest: sha256.Sum256(state), Cursors: []byte("null"),
 			}, nil
 		},
@@ -94,12 +94,12 @@ func (b *backupWorld) newCoordinator() *coordinator {
 }
 
 // fault decides the outcome of a request to the store, and lets the world run while it is in flight.
-func (b *backupWorld) fault(memstore.Op, string) memstore.Fault {
+func (b *backupSim) fault(memstore.Op, string) memstore.Fault {
 	if !b.faulty {
 		return memstore.Fault{}
 	}
 	for range b.w.rng.IntN(4) {
-		b.runWorld()
+		b.stepCluster()
 	}
 	switch roll := b.w.rng.IntN(100); {
 	case b.w.step < b.downUntil || roll < 2:
@@ -110,8 +110,8 @@ func (b *backupWorld) fault(memstore.Op, string) memstore.Fault {
 	return memstore.Fault{}
 }
 
-// runWorld performs one action of the nodes or the clients.
-func (b *backupWorld) runWorld() {
+// stepCluster performs one action of the nodes or the clients.
+func (b *backupSim) stepCluster() {
 	w := b.w
 	if w.failed != nil {
 		return
@@ -119,7 +119,7 @@ func (b *backupWorld) runWorld() {
 	var err error
 	if w.faultsStopped {
 		b.turns++
-		err = w.turn(b.turns)
+		err = w.roundRobinStep(b.turns)
 	} else {
 		err = w.act()
 	}
@@ -127,7 +127,7 @@ func (b *backupWorld) runWorld() {
 }
 
 // act performs one random action of the backup.
-func (b *backupWorld) act(n *node) error {
+func (b *backupSim) act(n *node) error {
 	b.busy, b.faulty = true, true
 	defer func() { b.busy, b.faulty = false, false }()
 	c := b.coordinators[0]
@@ -164,7 +164,7 @@ func (b *backupWorld) act(n *node) error {
 }
 
 // request sends a coordinator's next request to a node that believes that it leads. The report may be lost.
-func (b *backupWorld) request(c *coordinator) {
+func (b *backupSim) request(c *coordinator) {
 	if c.deliver != nil || c.Load(b.ctx, true) != nil {
 		return
 	}
@@ -182,7 +182,7 @@ func (b *backupWorld) request(c *coordinator) {
 }
 
 // commit usually delivers a coordinator's outstanding report, and then ends its round.
-func (b *backupWorld) commit(c *coordinator) error {
+func (b *backupSim) commit(c *coordinator) error {
 	if c.deliver != nil && (!b.faulty || b.w.rng.IntN(5) > 0) {
 		c.deliver()
 		c.deliver = nil
@@ -207,7 +207,7 @@ func (b *backupWorld) commit(c *coordinator) error {
 }
 
 // damage loses or corrupts a chunk, a segment or a meta state.
-func (b *backupWorld) damage() {
+func (b *backupSim) damage() {
 	catalog := b.coordinators[0].Catalog()
 	if catalog == nil || catalog.Chain(simChain) == nil {
 		return
@@ -233,7 +233,7 @@ func (b *backupWorld) damage() {
 }
 
 // maintain runs a verification or an expiry, whose result the coordinator's next checkpoint includes.
-func (b *backupWorld) maintain(c *coordinator) {
+func (b *backupSim) maintain(c *coordinator) {
 	catalog := c.Catalog()
 	if catalog == nil {
 		return
@@ -251,7 +251,7 @@ func (b *backupWorld) maintain(c *coordinator) {
 }
 
 // leaderLog returns the log and the shipper of a node's current term.
-func (b *backupWorld) leaderLog(n *node) *leaderLog {
+func (b *backupSim) leaderLog(n *node) *leaderLog {
 	if l := b.shippers[n]; l != nil && l.alive() == nil {
 		return l
 	}
@@ -272,13 +272,13 @@ func (l *leaderLog) alive() error {
 	return nil
 }
 
-// Settle is like Shard.Settle, and runs the world while it waits.
+// Settle is like Shard.WaitProposalsApplied, and runs the world while it waits.
 func (l *leaderLog) Settle(context.Context) (uint64, error) {
 	done, result := false, error(errs.New(errs.NoLeader, "the barrier timed out"))
 	l.shard.Barrier(l.b.w.now.Add(5*time.Second), func(err error) { done, result = true, err })
 	l.b.w.failed = errors.Join(l.b.w.failed, l.b.w.advance(l.node))
 	for i := 0; i < 200 && !done && l.alive() == nil; i++ {
-		l.b.runWorld()
+		l.b.stepCluster()
 	}
 	if err := errors.Join(result, l.alive()); err != nil {
 		return 0, err
@@ -295,7 +295,7 @@ func (l *leaderLog) Entries(lo, hi, maxBytes uint64) ([]seglog.Entry, error) {
 }
 
 // finish runs the backup without faults until it has the whole log, and checks it.
-func (b *backupWorld) finish() error {
+func (b *backupSim) finish() error {
 	b.busy = true
 	c, w := b.newCoordinator(), b.w
 	if err := c.Load(b.ctx, true); err != nil {
@@ -322,7 +322,7 @@ func (b *backupWorld) finish() error {
 			return err
 		}
 		for range 100 {
-			b.runWorld()
+			b.stepCluster()
 		}
 	}
 	return errors.Join(b.checkAll(c.Catalog()), w.settle())

@@ -5,7 +5,7 @@ import (
 	"testing"
 )
 
-func backingUp(seed uint64) Config {
+func backupConfig(seed uint64) Config {
 	return Config{Seed: seed, Nodes: 3, Steps: 2 * *steps, Removals: true, Backup: true}
 }
 
@@ -13,7 +13,7 @@ func backingUp(seed uint64) Config {
 func TestBackup(t *testing.T) {
 	var total BackupStats
 	count := max(1, seeds()/100)
-	runAll(t, count, backingUp, Run, func(s Stats) {
+	runAll(t, count, backupConfig, Run, func(s Stats) {
 		total.Restores += s.Backup.Restores
 		total.Rewritten += s.Backup.Rewritten
 		total.Checkpoints += s.Backup.Checkpoints

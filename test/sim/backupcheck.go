@@ -35,7 +35,7 @@ type restoredCut struct {
 }
 
 // load reads the catalog as a restore would. It returns nil if there is none yet.
-func (b *backupWorld) load() (*repository.Catalog, error) {
+func (b *backupSim) load() (*repository.Catalog, error) {
 	catalog, err := b.repo.Load(b.ctx, simTimeline)
 	if errs.CodeOf(err) == errs.NotFound {
 		return nil, nil
@@ -44,7 +44,7 @@ func (b *backupWorld) load() (*repository.Catalog, error) {
 }
 
 // checkRandomTime checks the plan for one restorable time.
-func (b *backupWorld) checkRandomTime() error {
+func (b *backupSim) checkRandomTime() error {
 	catalog, err := b.load()
 	if catalog == nil || len(catalog.Ranges()) == 0 {
 		return err
@@ -53,12 +53,12 @@ func (b *backupWorld) checkRandomTime() error {
 	return b.checkTime(catalog, b.randomTime(ranges[b.w.rng.IntN(len(ranges))]))
 }
 
-func (b *backupWorld) randomTime(r repository.Range) time.Time {
+func (b *backupSim) randomTime(r repository.Range) time.Time {
 	return r.From.Add(time.Duration(b.w.rng.Int64N(int64(min(r.To.Sub(r.From), time.Minute)) + 1)))
 }
 
 // checkAll checks both ends and a random time of every range, and that no entry belongs to an earlier restore.
-func (b *backupWorld) checkAll(catalog *repository.Catalog) error {
+func (b *backupSim) checkAll(catalog *repository.Catalog) error {
 	ranges := catalog.Ranges()
 	b.w.stats.Backup.Gaps += len(repository.Gaps(ranges))
 	for _, r := range ranges {
@@ -82,7 +82,7 @@ func (b *backupWorld) checkAll(catalog *repository.Catalog) error {
 func recordedTime(e seglog.Entry) int64 { return repository.End{}.Advance([]seglog.Entry{e}).Recorded }
 
 // checkTime compares the result of the plan for a time with the committed log.
-func (b *backupWorld) checkTime(catalog *repository.Catalog, t time.Time) error {
+func (b *backupSim) checkTime(catalog *repository.Catalog, t time.Time) error {
 	plan, err := catalog.Plan(repository.Target{Time: t})
 	if err == nil {
 		err = b.checkMeta(plan, t)
@@ -97,7 +97,7 @@ func (b *backupWorld) checkTime(catalog *repository.Catalog, t time.Time) error 
 }
 
 // checkMeta checks that a plan has no meta state from after t.
-func (b *backupWorld) checkMeta(plan *repository.Plan, t time.Time) error {
+func (b *backupSim) checkMeta(plan *repository.Plan, t time.Time) error {
 	state, err := b.repo.ReadAll(b.ctx, plan.Meta.Object)
 	if err != nil {
 		return err
@@ -110,7 +110,7 @@ func (b *backupWorld) checkMeta(plan *repository.Plan, t time.Time) error {
 }
 
 // checkLog reads a shard's plan and compares it with the committed entries.
-func (b *backupWorld) checkLog(p repository.ShardPlan, t time.Time) error {
+func (b *backupSim) checkLog(p repository.ShardPlan, t time.Time) error {
 	disk, first, last := crashfs.New(0), uint64(1), uint64(0)
 	if err := disk.MkdirAll(scratchDir); err != nil {
 		return err
@@ -173,7 +173,7 @@ func (b *backupWorld) checkLog(p repository.ShardPlan, t time.Time) error {
 }
 
 // visitFile downloads a segment and visits its entries.
-func (b *backupWorld) visitFile(disk vfs.FS, file repository.Segment, visit func(seglog.Entry) error) error {
+func (b *backupSim) visitFile(disk vfs.FS, file repository.Segment, visit func(seglog.Entry) error) error {
 	data, err := b.repo.ReadAll(b.ctx, file.Object)
 	if err == nil {
 		err = vfs.Replace(disk, filepath.Join(scratchDir, "file"), data)
@@ -197,7 +197,7 @@ func (c cloneLog) Entries(lo, hi, _ uint64) ([]seglog.Entry, error) {
 }
 
 // checkClone runs a round of a clone against the repository.
-func (b *backupWorld) checkClone() error {
+func (b *backupSim) checkClone() error {
 	c := b.newCoordinator()
 	if c.Load(b.ctx, false) != nil || c.Catalog().Chain(simChain) == nil {
 		return nil

@@ -24,7 +24,7 @@ type finalEvent struct {
 }
 
 // check verifies all invariants on a finished run.
-func (w *world) check() error {
+func (w *simulation) check() error {
 	same := w.sameLogs
 	if w.cfg.Removals {
 		same = w.checkRemovals
@@ -52,7 +52,7 @@ func (w *world) check() error {
 }
 
 // sameLogs compares the members' logs entry by entry.
-func (w *world) sameLogs() error {
+func (w *simulation) sameLogs() error {
 	first := w.finalNodes()[0].shard
 	last := first.Status().Applied
 	want, err := first.Entries(1, last+1)
@@ -74,7 +74,7 @@ func (w *world) sameLogs() error {
 }
 
 // committed returns all entries that were ever committed, including events that were removed later.
-func (w *world) committed() ([]replica.Entry, error) {
+func (w *simulation) committed() ([]replica.Entry, error) {
 	last := w.finalNodes()[0].shard.Status().Applied
 	if !w.cfg.Removals {
 		return w.finalNodes()[0].shard.Entries(1, last+1)
@@ -87,7 +87,7 @@ func (w *world) committed() ([]replica.Entry, error) {
 }
 
 // finalEvents decodes the log independently of the shard code and checks that offsets and revisions have no gaps.
-func (w *world) finalEvents() ([]finalEvent, error) {
+func (w *simulation) finalEvents() ([]finalEvent, error) {
 	es, err := w.committed()
 	if err != nil {
 		return nil, err
@@ -118,7 +118,7 @@ func (w *world) finalEvents() ([]finalEvent, error) {
 				return nil, fmt.Errorf("stream %s has revision %d, want %d", r.Key, r.Revision, revisions[r.Key])
 			}
 			all = append(all, finalEvent{topic: r.Topic, data: r.Data, key: r.Key, id: r.ID, offset: r.Offset, revision: r.Revision, commit: commit})
-			if event.Kind(walk.Kind()).Ends() {
+			if event.Kind(walk.Kind()).EndsCommit() {
 				commit++
 			}
 		}
@@ -130,7 +130,7 @@ func (w *world) finalEvents() ([]finalEvent, error) {
 }
 
 // checkOutcomes checks each client's result against the log.
-func (w *world) checkOutcomes(events []finalEvent) error {
+func (w *simulation) checkOutcomes(events []finalEvent) error {
 	byID := map[string][]finalEvent{}
 	for _, f := range events {
 		byID[f.key+"/"+f.id] = append(byID[f.key+"/"+f.id], f)
@@ -146,10 +146,10 @@ func (w *world) checkOutcomes(events []finalEvent) error {
 				if err := o.verify(i, fs); err != nil {
 					return fmt.Errorf("%s/%s: %w", o.key, id, err)
 				}
-			case o.conflict && !o.repeated && len(fs) > 0:
+			case o.conflict && !o.duplicate && len(fs) > 0:
 				return fmt.Errorf("%s/%s was rejected with a conflict but is in the log at revision %d", o.key, id, fs[0].revision)
 			}
-			if o.refused && !o.repeated && len(fs) > 0 {
+			if o.rejected && !o.duplicate && len(fs) > 0 {
 				return fmt.Errorf("%s/%s was rejected on every attempt but is in the log at revision %d", o.key, id, fs[0].revision)
 			}
 			for k := 1; k < len(fs); k++ {
@@ -172,7 +172,7 @@ func (o *op) verify(i int, fs []finalEvent) error {
 }
 
 // linearizable uses porcupine to check each stream's history for linearizability.
-func (w *world) linearizable(events []finalEvent) error {
+func (w *simulation) linearizable(events []finalEvent) error {
 	byKey := map[string][]Operation{}
 	for _, o := range w.history {
 		s, ok := o.step(events)
@@ -194,7 +194,7 @@ func (w *world) linearizable(events []finalEvent) error {
 }
 
 // operations formats the client operations on a stream.
-func (w *world) operations(key string) string {
+func (w *simulation) operations(key string) string {
 	var b strings.Builder
 	for _, o := range w.history {
 		if o.key == key {
@@ -209,11 +209,11 @@ func (o *op) String() string {
 	case o.read:
 		return fmt.Sprintf("read: revision %d, answered %v", o.actual, o.done)
 	case o.acked:
-		return fmt.Sprintf("append of %d at %d expecting %+v: revision %d, offset %d, duplicate %v", len(o.ids), o.begins, o.expect, o.outcome.FirstRevision, o.outcome.FirstOffset, o.repeated)
+		return fmt.Sprintf("append of %d at %d expecting %+v: revision %d, offset %d, duplicate %v", len(o.ids), o.firstRevision, o.expect, o.outcome.FirstRevision, o.outcome.FirstOffset, o.duplicate)
 	case o.conflict:
 		return fmt.Sprintf("append of %d expecting %+v: conflict at %d", len(o.ids), o.expect, o.actual)
 	}
-	return fmt.Sprintf("append of %d expecting %+v: unknown outcome, rejected %v", len(o.ids), o.expect, o.refused)
+	return fmt.Sprintf("append of %d expecting %+v: unknown outcome, rejected %v", len(o.ids), o.expect, o.rejected)
 }
 
 // step converts o to an Operation, without its times. An append with an unknown outcome counts as written if it is in
@@ -223,24 +223,24 @@ func (o *op) step(events []finalEvent) (Operation, bool) {
 	switch {
 	case o.read:
 		return Operation{Kind: Read, Actual: o.actual}, o.done
-	case o.repeated, o.refused:
+	case o.duplicate, o.rejected:
 		// A duplicate's effect belongs to the original operation, or is covered by the revision check.
 		return Operation{}, false
 	case o.acked:
-		return Operation{Kind: Append, Expect: o.expect, Begins: o.begins, Count: count, First: o.outcome.FirstRevision}, true
+		return Operation{Kind: Append, Expect: o.expect, FirstRevision: o.firstRevision, Count: count, First: o.outcome.FirstRevision}, true
 	case o.conflict:
 		return Operation{Kind: Conflict, Expect: o.expect, Actual: o.actual}, true
 	}
 	for _, f := range events {
 		if f.key == o.key && f.id == o.ids[0] {
-			return Operation{Kind: Append, Expect: o.expect, Begins: o.begins, Count: count, First: f.revision}, true
+			return Operation{Kind: Append, Expect: o.expect, FirstRevision: o.firstRevision, Count: count, First: f.revision}, true
 		}
 	}
 	return Operation{}, false
 }
 
 // checkIndexes compares each member's index with the decoded log.
-func (w *world) checkIndexes(events []finalEvent) error {
+func (w *simulation) checkIndexes(events []finalEvent) error {
 	byKey := map[string][]finalEvent{}
 	for _, f := range events {
 		byKey[f.key] = append(byKey[f.key], f)

@@ -14,44 +14,44 @@ const topic = "sim"
 
 // client runs one operation at a time. It retries with the same IDs until it learns the outcome or gives up.
 type client struct {
-	w        *world
+	w        *simulation
 	number   int
 	sequence int
 	current  *op
 	last     *op // a completed append, which is sometimes sent again
 	waiting  bool
 	at       *node
-	tries    int
+	attempts int
 }
 
 // op is one logical operation, from its first attempt to its final response.
 type op struct {
-	client   int
-	key      string
-	read     bool
-	expect   event.Expect
-	begins   uint64 // the requested first revision of the stream; 0 if none
-	ids      []string
-	command  string
-	invoked  int64
-	returned int64
-	at       uint64 // the node of the last attempt
-	done     bool
-	acked    bool
-	repeated bool
-	conflict bool
-	open     bool   // an attempt had an unknown outcome, so it may have been written
-	refused  bool   // abandoned after every attempt reported that nothing was written
-	actual   uint64 // the revision that a conflict or a read returned
-	outcome  event.StreamOutcome
-	commit   *event.Commit
+	client         int
+	key            string
+	read           bool
+	expect         event.Expect
+	firstRevision  uint64 // the requested first revision of the stream; 0 if none
+	ids            []string
+	command        string
+	invoked        int64
+	returned       int64
+	at             uint64 // the node of the last attempt
+	done           bool
+	acked          bool
+	duplicate      bool
+	conflict       bool
+	outcomeUnknown bool   // an attempt had an unknown outcome, so it may have been written
+	rejected       bool   // abandoned after every attempt reported that nothing was written
+	actual         uint64 // the revision that a conflict or a read returned
+	outcome        event.StreamOutcome
+	commit         *event.Commit
 }
 
-func newClient(w *world, number int) *client { return &client{w: w, number: number} }
+func newClient(w *simulation, number int) *client { return &client{w: w, number: number} }
 
-// moment returns the next value of a logical clock that orders invocations and returns. Simulated time is not enough,
+// nextLogicalTime returns the next value of a logical clock that orders invocations and returns. Simulated time is not enough,
 // because it does not advance on every step.
-func (w *world) moment() int64 {
+func (w *simulation) nextLogicalTime() int64 {
 	w.clock++
 	return w.clock
 }
@@ -63,7 +63,7 @@ func (c *client) act() error {
 	if c.current == nil {
 		c.begin()
 	}
-	return c.try()
+	return c.attempt()
 }
 
 // finish drives the current operation toward completion without starting a new one.
@@ -71,13 +71,13 @@ func (c *client) finish() error {
 	if c.current == nil || c.waiting {
 		return nil
 	}
-	return c.try()
+	return c.attempt()
 }
 
 func (c *client) begin() {
 	rng := c.w.rng
-	o := &op{client: c.number, key: fmt.Sprint("k", rng.IntN(5)), invoked: c.w.moment()}
-	c.tries = 0
+	o := &op{client: c.number, key: fmt.Sprint("k", rng.IntN(5)), invoked: c.w.nextLogicalTime()}
+	c.attempts = 0
 	c.current = o
 	c.w.history = append(c.w.history, o)
 	if rng.IntN(8) == 0 {
@@ -87,7 +87,7 @@ func (c *client) begin() {
 	if c.last != nil && rng.IntN(10) == 0 && !c.w.cfg.Removals {
 		// Resend a completed append. It must get the original outcome, or be written again if it has left the
 		// deduplication window.
-		o.key, o.ids, o.expect, o.begins, o.command, o.repeated = c.last.key, c.last.ids, c.last.expect, c.last.begins, c.last.command, true
+		o.key, o.ids, o.expect, o.firstRevision, o.command, o.duplicate = c.last.key, c.last.ids, c.last.expect, c.last.firstRevision, c.last.command, true
 		o.commit = c.last.commit
 		return
 	}
@@ -98,12 +98,12 @@ func (c *client) begin() {
 	switch rng.IntN(6) {
 	case 0:
 		if o.expect = (event.Expect{Kind: event.None}); c.sequence%2 == 1 {
-			o.begins = uint64(2 + 50*c.sequence)
+			o.firstRevision = uint64(2 + 50*c.sequence)
 		}
 	case 1:
 		o.expect = event.Expect{Kind: event.Exists}
 	case 2, 3:
-		o.expect = event.Expect{Kind: event.Exact, Revision: c.guess(o.key)}
+		o.expect = event.Expect{Kind: event.Exact, Revision: c.guessRevision(o.key)}
 	}
 	if rng.IntN(4) == 0 {
 		o.command = fmt.Sprintf("cmd-%d-%d", c.number, c.sequence)
@@ -111,8 +111,8 @@ func (c *client) begin() {
 	o.commit = c.build(o)
 }
 
-// guess returns a stream's revision according to some node. It may be stale.
-func (c *client) guess(key string) uint64 {
+// guessRevision returns a stream's revision according to some node. It may be stale.
+func (c *client) guessRevision(key string) uint64 {
 	for _, n := range c.w.nodes {
 		if n.shard != nil {
 			h, err := n.shard.Head([]byte(topic), []byte(key))
@@ -125,7 +125,7 @@ func (c *client) guess(key string) uint64 {
 }
 
 func (c *client) build(o *op) *event.Commit {
-	a := event.Append{Topic: []byte(topic), Key: []byte(o.key), Expect: o.expect, FirstRevision: o.begins}
+	a := event.Append{Topic: []byte(topic), Key: []byte(o.key), Expect: o.expect, FirstRevision: o.firstRevision}
 	size := 0
 	for _, id := range o.ids {
 		e := eventwire.Event{ID: id, Type: "Happened", Data: []byte(`{"n":` + fmt.Sprint(c.w.rng.IntN(1e9)) + `,"pad":"` + strings.Repeat("p", c.w.rng.IntN(350)) + `"}`)}
@@ -136,20 +136,20 @@ func (c *client) build(o *op) *event.Commit {
 	return &event.Commit{Streams: []event.Append{a}, CommandID: []byte(o.command), Bytes: size}
 }
 
-func (c *client) try() error {
+func (c *client) attempt() error {
 	n := c.w.nodes[c.w.rng.IntN(len(c.w.nodes))]
 	if n.shard == nil {
 		return nil
 	}
 	o := c.current
 	o.at = n.id
-	c.tries++
+	c.attempts++
 	deadline := c.w.now.Add(n.skew + 3*time.Second)
 	c.waiting, c.at = true, n
-	try := c.tries
+	try := c.attempts
 	if o.read {
 		n.shard.Barrier(deadline, func(err error) {
-			if c.current != o || c.tries != try {
+			if c.current != o || c.attempts != try {
 				return
 			}
 			c.waiting = false
@@ -163,9 +163,9 @@ func (c *client) try() error {
 		return c.w.advance(n)
 	}
 	call := &event.Call{Commit: o.commit, Deadline: deadline, Done: func(call *event.Call) {
-		if c.current == o && c.tries == try {
+		if c.current == o && c.attempts == try {
 			c.waiting = false
-			c.answered(o, call)
+			c.handleResponse(o, call)
 		}
 	}}
 	if err := n.shard.Submit(call); err != nil {
@@ -175,14 +175,14 @@ func (c *client) try() error {
 	return c.w.advance(n)
 }
 
-func (c *client) answered(o *op, call *event.Call) {
+func (c *client) handleResponse(o *op, call *event.Call) {
 	switch errs.CodeOf(call.Err) {
 	case "":
 		o.acked, o.outcome = true, call.Outcome.Streams[0]
-		if call.Outcome.Repeated {
-			c.w.stats.Repeated++
-		} else if o.begins > 0 {
-			c.w.stats.Begun++
+		if call.Outcome.Duplicate {
+			c.w.stats.Duplicates++
+		} else if o.firstRevision > 0 {
+			c.w.stats.ImportedStreams++
 		}
 		c.w.stats.Acked++
 		c.w.trace("client %d appended to %s at node %d: revision %d, offset %d", c.number, o.key, o.at, o.outcome.FirstRevision, o.outcome.FirstOffset)
@@ -194,12 +194,12 @@ func (c *client) answered(o *op, call *event.Call) {
 		c.w.stats.Conflicts++
 		c.end(o)
 	case errs.UnknownOutcome:
-		o.open = true
+		o.outcomeUnknown = true
 		c.w.stats.Unknown++
 	case errs.NoLeader, errs.Busy:
-		if !o.open && c.w.rng.IntN(10) == 0 {
-			o.refused = true
-			c.w.stats.Refused++
+		if !o.outcomeUnknown && c.w.rng.IntN(10) == 0 {
+			o.rejected = true
+			c.w.stats.Rejected++
 			c.end(o)
 		}
 	case errs.Invalid:
@@ -207,11 +207,11 @@ func (c *client) answered(o *op, call *event.Call) {
 			c.w.failed = fmt.Errorf("client %d got %w", c.number, call.Err)
 			return
 		}
-		o.refused = true
+		o.rejected = true
 		c.w.stats.Violations++
 		c.end(o)
 	case errs.Corrupt: // a lookup hit corruption; nothing was written, so retry
-		if c.at != c.w.sealedRotNode {
+		if c.at != c.w.corruptSealedNode {
 			c.w.failed = fmt.Errorf("client %d got %w", c.number, call.Err)
 		}
 	default:
@@ -220,7 +220,7 @@ func (c *client) answered(o *op, call *event.Call) {
 }
 
 func (c *client) end(o *op) {
-	o.done, o.returned = true, c.w.moment()
+	o.done, o.returned = true, c.w.nextLogicalTime()
 	c.current = nil
 }
 
@@ -228,7 +228,7 @@ func (c *client) end(o *op) {
 func (c *client) crashed(n *node) {
 	if c.waiting && c.at == n {
 		c.waiting = false
-		c.tries++
-		c.current.open = true
+		c.attempts++
+		c.current.outcomeUnknown = true
 	}
 }

@@ -12,15 +12,15 @@ import (
 // CopiesStats counts the events of a run with stale copies.
 type CopiesStats struct {
 	Stats
-	// Made and Restored count the copies of a node's disk. Lacked is the total number of entries that the restored
+	// Created and Restored count the copies of a node's disk. Lacked is the total number of entries that the restored
 	// copies were missing.
-	Made, Restored, Lacked int
+	Created, Restored, MissingEntries int
 }
 
-// archive holds a stale copy of one node's disk.
-type archive struct {
-	w     *world
-	of    *node
+// staleCopyRun holds a stale copy of one node's disk.
+type staleCopyRun struct {
+	w     *simulation
+	node  *node
 	disk  *crashfs.FS
 	stats CopiesStats
 }
@@ -28,27 +28,27 @@ type archive struct {
 // RunCopies runs one seed in which, in addition to the usual faults, one node's disk is occasionally restored from a
 // stale copy. At each restore the other nodes remember an opening that the copy lacks, so no data may be lost.
 func RunCopies(cfg Config) (CopiesStats, error) {
-	w := &world{
+	w := &simulation{
 		cfg: cfg, rng: mrand.New(mrand.NewPCG(cfg.Seed, 13)), now: time.Unix(1_700_000_000, 0), cut: map[[2]uint64]bool{},
 		seen: map[uint64]replica.Entry{}, leaders: map[uint64]uint64{},
 	}
 	defer seeded(cfg.Seed)()
 	defer w.close()
-	a := &archive{w: w}
+	a := &staleCopyRun{w: w}
 	err := runTraced(cfg, a.run, w.trace, w.describe)
 	a.stats.Stats = w.stats
 	return a.stats, err
 }
 
-func (a *archive) run() error {
+func (a *staleCopyRun) run() error {
 	w := a.w
 	for range w.cfg.Nodes {
 		if err := w.start(w.newNode()); err != nil {
 			return err
 		}
 	}
-	a.of = w.nodes[w.rng.IntN(len(w.nodes))]
-	w.tailRotNode, w.sealedRotNode = a.of, a.of // no other node loses data
+	a.node = w.nodes[w.rng.IntN(len(w.nodes))]
+	w.corruptTailNode, w.corruptSealedNode = a.node, a.node // no other node loses data
 	for i := range 4 {
 		w.clients = append(w.clients, newClient(w, i))
 	}
@@ -68,39 +68,39 @@ func (a *archive) run() error {
 }
 
 // act copies the disk while the node is down, and restores the copy once the other nodes know a newer opening.
-func (a *archive) act() error {
-	w, n := a.w, a.of
+func (a *staleCopyRun) act() error {
+	w, n := a.w, a.node
 	switch {
 	case a.disk == nil && n.shard == nil:
 		a.disk = n.disk.Clone()
-		a.stats.Made++
+		a.stats.Created++
 		w.trace("copy node %d", n.id)
-	case a.disk != nil && n.shard != nil && a.remembered():
+	case a.disk != nil && n.shard != nil && a.peersKnowRun():
 		return a.restore()
 	}
 	return nil
 }
 
-// remembered reports whether every other node knows the node's current opening.
-func (a *archive) remembered() bool {
-	own, _ := a.of.shard.RunIDs()
+// peersKnowRun reports whether every other node knows the node's current opening.
+func (a *staleCopyRun) peersKnowRun() bool {
+	own, _ := a.node.shard.RunIDs()
 	for _, o := range a.w.nodes {
-		if o == a.of {
+		if o == a.node {
 			continue
 		}
 		if o.shard == nil {
 			return false
 		}
-		if _, peers := o.shard.RunIDs(); peers[a.of.id] != own {
+		if _, peers := o.shard.RunIDs(); peers[a.node.id] != own {
 			return false
 		}
 	}
 	return true
 }
 
-func (a *archive) restore() error {
-	w, n := a.w, a.of
-	was, _ := n.shard.Stored()
+func (a *staleCopyRun) restore() error {
+	w, n := a.w, a.node
+	was, _ := n.shard.LastStored()
 	if err := w.cutPower(n); err != nil {
 		return err
 	}
@@ -114,7 +114,7 @@ func (a *archive) restore() error {
 	if err := w.start(n); err != nil || n.shard == nil {
 		return err
 	}
-	last, _ := n.shard.Stored()
-	a.stats.Lacked += int(max(was, last) - last)
+	last, _ := n.shard.LastStored()
+	a.stats.MissingEntries += int(max(was, last) - last)
 	return nil
 }

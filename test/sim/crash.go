@@ -1,7 +1,7 @@
 package sim
 
 // crash stops a node, sometimes in the middle of a write.
-func (w *world) crash(n *node) error {
+func (w *simulation) crash(n *node) error {
 	if n.shard == nil || len(n.pending) == 0 && w.rng.IntN(3) > 0 || w.faultsSuspended() {
 		return nil
 	}
@@ -15,7 +15,7 @@ func (w *world) crash(n *node) error {
 }
 
 // killOrCutPower stops a node immediately, with either a process crash or a power failure.
-func (w *world) killOrCutPower(n *node) error {
+func (w *simulation) killOrCutPower(n *node) error {
 	if w.rng.IntN(3) == 0 {
 		return w.kill(n)
 	}
@@ -23,24 +23,24 @@ func (w *world) killOrCutPower(n *node) error {
 }
 
 // cutPower simulates a power failure, which can lose the node's unsynced data.
-func (w *world) cutPower(n *node) error {
+func (w *simulation) cutPower(n *node) error {
 	w.stats.Crashes++
 	w.trace("crash node %d", n.id)
 	segs := n.shard.Segments()
 	n.disk = n.disk.Crash()
-	w.rot(n, segs[len(segs)-1])
+	w.corruptTail(n, segs[len(segs)-1])
 	return w.down(n)
 }
 
 // kill simulates a process crash. The next process reads everything that was written, durable or not, except for
 // evicted pages that a failed sync left unwritten. In half of the cases the node restarts immediately and loses power
 // soon after.
-func (w *world) kill(n *node) error {
+func (w *simulation) kill(n *node) error {
 	w.stats.Killed++
 	w.trace("kill node %d", n.id)
 	n.disk = n.disk.CrashKeepAll()
 	if w.rng.IntN(2) == 0 {
-		n.disk.Forget()
+		n.disk.EvictCleanPages()
 	}
 	if err := w.down(n); err != nil || w.rng.IntN(2) == 0 {
 		return err
@@ -50,7 +50,7 @@ func (w *world) kill(n *node) error {
 }
 
 // maybeCutPower cuts a node's power if its scheduled step has come.
-func (w *world) maybeCutPower(n *node) error {
+func (w *simulation) maybeCutPower(n *node) error {
 	if n.powerCutStep == 0 || w.step < n.powerCutStep || n.shard == nil || w.faultsSuspended() {
 		return nil
 	}
@@ -59,7 +59,7 @@ func (w *world) maybeCutPower(n *node) error {
 }
 
 // down discards a node's in-memory state.
-func (w *world) down(n *node) error {
+func (w *simulation) down(n *node) error {
 	for _, c := range w.clients {
 		c.crashed(n)
 	}
@@ -71,7 +71,7 @@ func (w *world) down(n *node) error {
 
 // tornStore starts storing the pending writes, or sealing, and fails one of the first operations, which leaves data
 // unsynced or incomplete.
-func (w *world) tornStore(n *node) {
+func (w *simulation) tornStore(n *node) {
 	n.faults.FailNth(1 + w.rng.IntN(8)) // the hard state takes four operations, a batch two, a seal five
 	if len(n.pending) > 0 {
 		_ = n.shard.Store(n.pending)

@@ -8,7 +8,7 @@ import (
 )
 
 // describe formats the state of every node and every waiting client.
-func (w *world) describe() string {
+func (w *simulation) describe() string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "at step %d, faults stopped %v, links cut %v, %d messages in flight\n", w.step, w.faultsStopped, w.cut, len(w.net))
 	for _, n := range w.nodes {
@@ -27,13 +27,13 @@ func (w *world) describe() string {
 
 func (n *node) describe() string {
 	if n.shard == nil {
-		return fmt.Sprintf("node %d is down, asleep until step %d, gone %v\n", n.id, n.downUntil, n.gone)
+		return fmt.Sprintf("node %d is down, asleep until step %d, gone %v\n", n.id, n.downUntil, n.removed)
 	}
 	st, conf := n.shard.Status(), n.shard.Conf()
-	last, _ := n.shard.Stored()
+	last, _ := n.shard.LastStored()
 	text := fmt.Sprintf("node %d: %s, stored %d, writes waiting %d\n    group as of entry %d: %s", n.id, describe(st.Status), last, len(n.pending), n.shard.ConfIndex(), describeConf(conf))
 	if d := n.shard.VotingRestriction(); d.UpTo > 0 {
-		text += fmt.Sprintf("; doubt up to %d, waits for %v", d.UpTo, d.Unheard)
+		text += fmt.Sprintf("; doubt up to %d, waits for %v", d.UpTo, d.Unreported)
 	}
 	for _, m := range n.shard.Members() {
 		text += fmt.Sprintf("\n    sees %+v", m)
@@ -57,7 +57,7 @@ func describeConf(c replica.Conf) string {
 }
 
 // describe formats the state of every node in the meta group.
-func (c *metaWorld) describe() string {
+func (c *metaSim) describe() string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "faults stopped %v, links cut %v, %d messages and %d calls in flight\n", c.faultsStopped, c.cut, len(c.net), len(c.calls))
 	for _, s := range c.nodes {
@@ -66,7 +66,7 @@ func (c *metaWorld) describe() string {
 			continue
 		}
 		st := s.meta.Status()
-		fmt.Fprintf(&b, "node %d: %s, writes waiting %d, %s\n", s.id, describe(st.Status), s.meta.Waiting(), describeConf(st.Conf))
+		fmt.Fprintf(&b, "node %d: %s, writes waiting %d, %s\n", s.id, describe(st.Status), s.meta.PendingWrites(), describeConf(st.Conf))
 	}
 	for i, k := range c.clients {
 		if k.current != nil {

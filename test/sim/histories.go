@@ -19,15 +19,15 @@ type HistoriesStats struct {
 	// Recognized counts the copies that were detected before a fork. Split counts the forks that were found, after which
 	// the witness was replaced.
 	Recognized, Split int
-	// After counts the client operations after a fork.
-	After int
+	// OpsAfterFork counts the client operations after a fork.
+	OpsAfterFork int
 }
 
-// histories is a run in which the group's history can fork. One node's disk is restored from a stale copy while the
+// forkRun is a run in which the group's history can fork. One node's disk is restored from a stale copy while the
 // only up-to-date node, the witness, is offline, so possibly no running node knows what the copy lacks. The witness
 // returns later.
-type histories struct {
-	w                    *world
+type forkRun struct {
+	w                    *simulation
 	copied, witness, lag *node
 	forked               int64  // logical time of the fork
 	common               uint64 // commit index before the fork
@@ -40,19 +40,19 @@ type histories struct {
 // place.
 func RunHistories(cfg Config) (HistoriesStats, error) {
 	cfg.Members = true
-	w := &world{
+	w := &simulation{
 		cfg: cfg, rng: mrand.New(mrand.NewPCG(cfg.Seed, 17)), now: time.Unix(1_700_000_000, 0), cut: map[[2]uint64]bool{},
 		seen: map[uint64]replica.Entry{}, leaders: map[uint64]uint64{},
 	}
 	defer seeded(cfg.Seed)()
 	defer w.close()
-	h := &histories{w: w}
+	h := &forkRun{w: w}
 	err := runTraced(cfg, h.run, w.trace, w.describe)
 	h.stats.Stats = w.stats
 	return h.stats, err
 }
 
-func (h *histories) run() error {
+func (h *forkRun) run() error {
 	w := h.w
 	w.desired.initial, w.desired.replicas, w.desired.unfit = []uint64{1, 2, 3}, []uint64{1, 2, 3}, map[uint64]bool{}
 	for range 3 {
@@ -63,7 +63,7 @@ func (h *histories) run() error {
 	for i := range 4 {
 		w.clients = append(w.clients, newClient(w, i))
 	}
-	w.tailRotNode = &node{} // disables bit rot on all real nodes
+	w.corruptTailNode = &node{} // disables bit rot on all real nodes
 	roles := w.rng.Perm(3)
 	h.copied, h.witness, h.lag = w.nodes[roles[0]], w.nodes[roles[1]], w.nodes[roles[2]]
 	for _, part := range []func() error{h.busy, h.fork, h.busy, h.restartWitness, h.busy, h.awaitWitness, h.replace, w.settle, h.check} {
@@ -75,7 +75,7 @@ func (h *histories) run() error {
 }
 
 // busy runs the live nodes for a while, with lost, duplicated and delayed messages.
-func (h *histories) busy() error {
+func (h *forkRun) busy() error {
 	w := h.w
 	for range w.cfg.Steps/8 + w.rng.IntN(w.cfg.Steps/8) {
 		n := w.nodes[w.rng.IntN(len(w.nodes))]
@@ -103,7 +103,7 @@ func (h *histories) busy() error {
 
 // fork copies one node's disk, lets that node and the witness make progress, and then restores the copy while the
 // witness is offline.
-func (h *histories) fork() error {
+func (h *forkRun) fork() error {
 	w := h.w
 	disk := h.copied.disk.Clone()
 	if w.rng.IntN(2) == 0 { // after a restart, the others may remember an opening that the copy lacks
@@ -122,7 +122,7 @@ func (h *histories) fork() error {
 	for _, c := range w.clients {
 		c.current, c.last, c.waiting = nil, nil, false
 	}
-	h.forked = w.moment()
+	h.forked = w.nextLogicalTime()
 	err := errors.Join(w.start(h.copied), w.start(h.lag))
 	h.common = max(h.copied.shard.Status().Commit, h.lag.shard.Status().Commit)
 	return err
@@ -131,7 +131,7 @@ func (h *histories) fork() error {
 // quiesce lets the witness learn and persist the commit index, as an idle node quickly does. An entry that it stored
 // just before a power failure, without knowing that it was committed, would be indistinguishable from an uncommitted
 // one.
-func (h *histories) quiesce() error {
+func (h *forkRun) quiesce() error {
 	w := h.w
 	w.faultsStopped = true
 	defer func() { w.faultsStopped = false }()
@@ -152,7 +152,7 @@ func (h *histories) quiesce() error {
 }
 
 // restartWitness brings the witness back. Its applied entries are compared only if it stays in the group.
-func (h *histories) restartWitness() error {
+func (h *forkRun) restartWitness() error {
 	h.witnessBack, h.witness.applied = true, math.MaxUint64
 	h.w.trace("node %d is back online", h.witness.id)
 	return h.handleDivergence(h.w.start(h.witness))
@@ -160,30 +160,30 @@ func (h *histories) restartWitness() error {
 
 // handleDivergence absorbs the error with which the witness stops when its log has diverged, and returns any other
 // error.
-func (h *histories) handleDivergence(err error) error {
+func (h *forkRun) handleDivergence(err error) error {
 	stopped := fmt.Sprintf("node %d stopped", h.witness.id)
-	if err == nil || !h.witnessBack || errs.As(err).Details[replica.Differs] == "" || !strings.Contains(err.Error(), stopped) {
+	if err == nil || !h.witnessBack || errs.As(err).Details[replica.DivergedAtDetail] == "" || !strings.Contains(err.Error(), stopped) {
 		return err
 	}
 	h.w.trace("%v", err)
-	h.split, h.witness.gone = true, true
+	h.split, h.witness.removed = true, true
 	return errors.Join(h.checkWitnessAcks(), h.w.down(h.witness))
 }
 
 // checkWitnessAcks checks that the witness has the entries that it acknowledged before the divergence was detected:
 // those that are committed but not stored by both other nodes.
-func (h *histories) checkWitnessAcks() error {
+func (h *forkRun) checkWitnessAcks() error {
 	leader, behind := h.copied, h.lag
 	if leader.shard.Status().Commit < behind.shard.Status().Commit {
 		leader, behind = behind, leader
 	}
-	stored, _ := behind.shard.Stored()
+	stored, _ := behind.shard.LastStored()
 	from, to := max(stored, h.common)+1, leader.shard.Status().Commit+1
 	if from >= to {
 		return nil
 	}
 	h.common = to - 1
-	theirs, err := leader.shard.Entries(from, to)
+	leaderEntries, err := leader.shard.Entries(from, to)
 	if err != nil {
 		return err
 	}
@@ -191,7 +191,7 @@ func (h *histories) checkWitnessAcks() error {
 	if err != nil {
 		return fmt.Errorf("entries %d to %d are committed but stored on only one node: %w", from, to-1, err)
 	}
-	for i, e := range theirs {
+	for i, e := range leaderEntries {
 		if e.Term != own[i].Term || string(e.Data) != string(own[i].Data) {
 			return fmt.Errorf("entry %d is committed but stored on only one node", e.Index)
 		}
@@ -201,13 +201,13 @@ func (h *histories) checkWitnessAcks() error {
 
 // checkQuorum checks that after a fork every committed entry is on both nodes of the new history, because the witness
 // must not be counted.
-func (h *histories) checkQuorum() error {
+func (h *forkRun) checkQuorum() error {
 	if !h.split {
 		return nil
 	}
 	for _, n := range []*node{h.copied, h.lag} {
 		for _, o := range []*node{h.copied, h.lag} {
-			if stored, _ := o.shard.Stored(); n.shard.Status().Commit > max(stored, h.common) {
+			if stored, _ := o.shard.LastStored(); n.shard.Status().Commit > max(stored, h.common) {
 				return fmt.Errorf("entry %d is committed, but node %d has stored only up to %d", n.shard.Status().Commit, o.id, stored)
 			}
 		}
@@ -216,7 +216,7 @@ func (h *histories) checkQuorum() error {
 }
 
 // awaitWitness runs until the witness has rejoined the group or stopped.
-func (h *histories) awaitWitness() error {
+func (h *forkRun) awaitWitness() error {
 	w := h.w
 	w.faultsStopped = true
 	for i := range 40_000 {
@@ -236,7 +236,7 @@ func (h *histories) awaitWitness() error {
 }
 
 // agree reports whether all nodes have the same leader and have caught up with it.
-func (h *histories) agree() bool {
+func (h *forkRun) agree() bool {
 	leader := h.witness.shard.Status().Leader
 	if leader == 0 || h.w.nodes[leader-1].shard.Status().Role != replica.Leader {
 		return false
@@ -250,7 +250,7 @@ func (h *histories) agree() bool {
 }
 
 // replace acts as an operator who replaces a stopped witness and accepts the loss of the entries that only it had.
-func (h *histories) replace() error {
+func (h *forkRun) replace() error {
 	w := h.w
 	if !h.split {
 		h.stats.Recognized++
@@ -263,7 +263,7 @@ func (h *histories) replace() error {
 }
 
 // check tolerates the loss of operations from before the fork, but not of any later one.
-func (h *histories) check() error {
+func (h *forkRun) check() error {
 	w := h.w
 	if !h.split {
 		return w.check()
@@ -278,7 +278,7 @@ func (h *histories) check() error {
 	}
 	w.history = slices.DeleteFunc(w.history, func(o *op) bool {
 		if o.invoked > h.forked {
-			h.stats.After++
+			h.stats.OpsAfterFork++
 			return false
 		}
 		if o.acked && o.verify(0, byID[o.key+"/"+o.ids[0]]) != nil { // an earlier attempt may be in the surviving log

@@ -7,7 +7,7 @@ import (
 )
 
 // join advances the joining node: it is added as a learner, and promoted once it has caught up with the leader.
-func (w *world) join() {
+func (w *simulation) join() {
 	n := w.joiner
 	if n == nil || n.shard == nil || w.joined() {
 		return
@@ -31,7 +31,7 @@ func (w *world) join() {
 }
 
 // joined reports whether every node lists the joining node as a voter.
-func (w *world) joined() bool {
+func (w *simulation) joined() bool {
 	for _, n := range w.nodes {
 		if n.shard == nil || !slices.Contains(n.shard.Conf().Voters, w.joiner.id) {
 			return false

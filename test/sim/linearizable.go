@@ -25,8 +25,8 @@ type Operation struct {
 	Kind   Kind
 	// Expect is the condition of an Append or a Conflict. Count is the number of events that an Append wrote, and First
 	// is the revision of the first. Begins is the requested first revision of the stream, or 0.
-	Expect               event.Expect
-	Count, First, Begins uint64
+	Expect                      event.Expect
+	Count, First, FirstRevision uint64
 	// Actual is the revision that a Conflict or a Read returned.
 	Actual uint64
 	// Invoked and Returned are logical times. An operation that returned before another was invoked precedes it.
@@ -41,8 +41,8 @@ var streamModel = porcupine.Model{
 		switch o.Kind {
 		case Append:
 			met := o.Expect.Met(at)
-			if o.Begins > 0 {
-				at = o.Begins - 1
+			if o.FirstRevision > 0 {
+				at = o.FirstRevision - 1
 			}
 			return met && o.First == at+1, at + o.Count
 		case Conflict:

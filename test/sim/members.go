@@ -29,7 +29,7 @@ type desiredGroup struct {
 const maxReplicas = 5
 
 // bootstrap starts the group with one to three voters. The other nodes are added later.
-func (w *world) bootstrap() {
+func (w *simulation) bootstrap() {
 	for i := range 1 + w.rng.IntN(w.cfg.Nodes) {
 		w.desired.initial = append(w.desired.initial, uint64(i+1))
 	}
@@ -41,7 +41,7 @@ func (w *world) bootstrap() {
 
 // manageMembership performs one membership action: usually a leader's reconciliation, and sometimes an operator's
 // change.
-func (w *world) manageMembership(n *node) error {
+func (w *simulation) manageMembership(n *node) error {
 	switch x := w.rng.IntN(100); {
 	case x < 40:
 		n.observe()
@@ -70,7 +70,7 @@ func (n *node) observe() {
 }
 
 // reconcile performs a leader's next membership step, based on its saved view.
-func (w *world) reconcile(n *node) error {
+func (w *simulation) reconcile(n *node) error {
 	if n.shard == nil || len(n.view.Members) == 0 {
 		return nil
 	}
@@ -96,14 +96,14 @@ func (w *world) reconcile(n *node) error {
 }
 
 // add adds a node with an empty directory and a new ID.
-func (w *world) add() error {
+func (w *simulation) add() error {
 	if len(w.desired.replicas) >= maxReplicas || len(w.nodes) >= 9 {
 		return nil
 	}
 	return w.addNode()
 }
 
-func (w *world) addNode() error {
+func (w *simulation) addNode() error {
 	n := w.newNode()
 	w.desired.replicas = append(w.desired.replicas, n.id)
 	w.trace("add node %d", n.id)
@@ -112,12 +112,12 @@ func (w *world) addNode() error {
 
 // remove removes a node as an operator would through the leader. It does nothing if the other voters would have no
 // quorum.
-func (w *world) remove(leader *node) {
+func (w *simulation) remove(leader *node) {
 	if len(w.desired.replicas) < 2 || w.desired.lost != nil {
 		return
 	}
 	id := w.desired.replicas[w.rng.IntN(len(w.desired.replicas))]
-	if leader.shard == nil || leader.shard.Status().Role != replica.Leader || !w.canSpare(leader, id) {
+	if leader.shard == nil || leader.shard.Status().Role != replica.Leader || !w.hasQuorumWithout(leader, id) {
 		return
 	}
 	w.trace("remove node %d", id)
@@ -125,15 +125,15 @@ func (w *world) remove(leader *node) {
 	w.stats.Removed++
 }
 
-func (w *world) dropDesired(id uint64) {
+func (w *simulation) dropDesired(id uint64) {
 	w.desired.replicas = slices.DeleteFunc(w.desired.replicas, func(r uint64) bool { return r == id })
 	if w.desired.leader == id {
 		w.desired.leader = 0
 	}
 }
 
-// canSpare reports whether the reachable voters form a quorum without id, using the same check as cluster.Host.
-func (w *world) canSpare(n *node, id uint64) bool {
+// hasQuorumWithout reports whether the reachable voters form a quorum without id, using the same check as cluster.Host.
+func (w *simulation) hasQuorumWithout(n *node, id uint64) bool {
 	conf := n.shard.Conf()
 	if !slices.Contains(conf.Voters, id) {
 		return true
@@ -141,19 +141,19 @@ func (w *world) canSpare(n *node, id uint64) bool {
 	g := cluster.Group{Self: n.id}
 	for _, v := range conf.Voters {
 		o := w.nodes[v-1]
-		g.Members = append(g.Members, replica.Member{ID: v, Active: o.shard != nil && w.reach(n, o)})
+		g.Members = append(g.Members, replica.Member{ID: v, Active: o.shard != nil && w.canReach(n, o)})
 	}
 	return g.QuorumWithout(id)
 }
 
 // lose permanently deletes a node's directory while the group is healthy. The machine rejoins as a new, empty replica.
-func (w *world) lose(leader *node) error {
+func (w *simulation) lose(leader *node) error {
 	if leader.shard == nil || w.desired.lost != nil || len(w.desired.replicas) < 3 || !w.healthy(leader) {
 		return nil
 	}
 	n := w.nodes[w.desired.replicas[w.rng.IntN(len(w.desired.replicas))]-1]
 	w.trace("lose node %d", n.id)
-	n.gone, w.desired.lost = true, n
+	n.removed, w.desired.lost = true, n
 	w.stats.Lost++
 	if err := w.down(n); err != nil {
 		return err
@@ -163,7 +163,7 @@ func (w *world) lose(leader *node) error {
 }
 
 // healthy reports whether every replica is a member, is up and has no doubt, and no change is in progress.
-func (w *world) healthy(leader *node) bool {
+func (w *simulation) healthy(leader *node) bool {
 	conf := leader.shard.Conf()
 	members := leader.shard.Members()
 	if len(members) != len(w.desired.replicas) || len(conf.VotersOutgoing) > 0 || len(conf.Voters) < 3 {
@@ -174,7 +174,7 @@ func (w *world) healthy(leader *node) bool {
 		if n.shard == nil || !slices.Contains(w.desired.replicas, m.ID) {
 			return false
 		}
-		if _, doubt := n.shard.Stored(); doubt {
+		if _, doubt := n.shard.LastStored(); doubt {
 			return false
 		}
 		if c := n.shard.Conf(); !slices.Equal(c.Voters, conf.Voters) {
@@ -186,7 +186,7 @@ func (w *world) healthy(leader *node) bool {
 
 // faultsSuspended reports whether fault injection is off: either the fault phase is over, or a node was lost and not
 // all others have removed it yet.
-func (w *world) faultsSuspended() bool {
+func (w *simulation) faultsSuspended() bool {
 	if w.faultsStopped || w.desired.lost == nil {
 		return w.faultsStopped
 	}
@@ -206,7 +206,7 @@ func (w *world) faultsSuspended() bool {
 
 // canTolerateLoss reports whether the group can survive the loss of n's acknowledged entries, which requires that
 // another voter in the newest configuration has stored all known committed entries.
-func (w *world) canTolerateLoss(n *node) bool {
+func (w *simulation) canTolerateLoss(n *node) bool {
 	if !w.cfg.Members {
 		return true
 	}
@@ -226,14 +226,14 @@ func (w *world) canTolerateLoss(n *node) bool {
 		if o == n || o.shard == nil {
 			continue
 		}
-		if last, doubt := o.shard.Stored(); !doubt && last >= committed {
+		if last, doubt := o.shard.LastStored(); !doubt && last >= committed {
 			return true
 		}
 	}
 	return false
 }
 
-func (w *world) newestConf() (newest replica.Conf) {
+func (w *simulation) newestConf() (newest replica.Conf) {
 	at := int64(-1)
 	for _, n := range w.nodes {
 		if n.shard == nil {
@@ -247,7 +247,7 @@ func (w *world) newestConf() (newest replica.Conf) {
 }
 
 // reconciled reports whether the group has its desired membership.
-func (w *world) reconciled() bool {
+func (w *simulation) reconciled() bool {
 	for _, n := range w.finalNodes() {
 		if n.shard.Status().Role != replica.Leader {
 			continue
@@ -261,7 +261,7 @@ func (w *world) reconciled() bool {
 }
 
 // finalNodes returns the nodes that the group must have at the end.
-func (w *world) finalNodes() []*node {
+func (w *simulation) finalNodes() []*node {
 	if !w.cfg.Members {
 		return w.nodes
 	}
@@ -273,7 +273,7 @@ func (w *world) finalNodes() []*node {
 }
 
 // checkSingleLeader checks that no term has two leaders.
-func (w *world) checkSingleLeader(n *node) error {
+func (w *simulation) checkSingleLeader(n *node) error {
 	s := n.shard.Status()
 	if s.Role != replica.Leader {
 		return nil
@@ -285,7 +285,7 @@ func (w *world) checkSingleLeader(n *node) error {
 	return nil
 }
 
-func (w *world) newNode() *node {
+func (w *simulation) newNode() *node {
 	n := &node{id: uint64(len(w.nodes) + 1), disk: crashfs.New(w.rng.Uint64())}
 	n.skew = skew(w.rng)
 	w.nodes = append(w.nodes, n)

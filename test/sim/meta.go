@@ -14,13 +14,13 @@ import (
 
 // MetaStats counts the events of a meta group run.
 type MetaStats struct {
-	Acked, Refused, Unknown, Forwarded, AnswersLost, Crashes, Killed, Elections, Installed int
-	// Whole counts the runs in which every log entry was observed. Only these have all outcomes checked.
-	Whole int
+	Acked, Rejected, Unknown, Forwarded, ResponsesLost, Crashes, Killed, Elections, Installed int
+	// FullyObserved counts the runs in which every log entry was observed. Only these have all outcomes checked.
+	FullyObserved int
 }
 
-// metaWorld is the state of one meta group run.
-type metaWorld struct {
+// metaSim is the state of one meta group run.
+type metaSim struct {
 	cfg           Config
 	rng           *mrand.Rand
 	nodes         []*metaNode
@@ -39,13 +39,13 @@ type metaWorld struct {
 
 // RunMeta runs one seed of the meta group simulation. The error describes the violated invariant.
 func RunMeta(cfg Config) (stats MetaStats, err error) {
-	c := &metaWorld{cfg: cfg, rng: mrand.New(mrand.NewPCG(cfg.Seed, 11)), cut: map[[2]uint64]bool{}, seen: map[uint64]replica.Entry{}, states: map[uint64]string{}, leaders: map[uint64]uint64{}}
+	c := &metaSim{cfg: cfg, rng: mrand.New(mrand.NewPCG(cfg.Seed, 11)), cut: map[[2]uint64]bool{}, seen: map[uint64]replica.Entry{}, states: map[uint64]string{}, leaders: map[uint64]uint64{}}
 	defer seeded(cfg.Seed)()
 	err = runTraced(cfg, c.run, c.trace, c.describe)
 	return c.stats, err
 }
 
-func (c *metaWorld) run() error {
+func (c *metaSim) run() error {
 	for i := range c.cfg.Nodes {
 		s := &metaNode{id: uint64(i + 1), disk: crashfs.New(c.rng.Uint64())}
 		c.nodes = append(c.nodes, s)
@@ -68,7 +68,7 @@ func (c *metaWorld) run() error {
 }
 
 // act performs one random action.
-func (c *metaWorld) act() error {
+func (c *metaSim) act() error {
 	s := c.nodes[c.rng.IntN(len(c.nodes))]
 	if s.powerCutPending && s.meta != nil && c.rng.IntN(100) == 0 {
 		return c.end(s, true)
@@ -100,14 +100,14 @@ func (c *metaWorld) act() error {
 	return nil
 }
 
-func (c *metaWorld) trace(format string, args ...any) {
+func (c *metaSim) trace(format string, args ...any) {
 	if c.cfg.Trace != nil {
 		fmt.Fprintf(c.cfg.Trace, format+"\n", args...)
 	}
 }
 
 // settle stops all faults and runs until the group has converged.
-func (c *metaWorld) settle() error {
+func (c *metaSim) settle() error {
 	c.trace("settle")
 	c.faultsStopped = true
 	clear(c.cut)
@@ -137,7 +137,7 @@ func (c *metaWorld) settle() error {
 	return errs.New(errs.Internal, "the group did not converge")
 }
 
-func (c *metaWorld) hasConverged() bool {
+func (c *metaSim) hasConverged() bool {
 	for _, k := range c.clients {
 		if k.current != nil {
 			return false

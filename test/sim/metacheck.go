@@ -14,8 +14,8 @@ import (
 	"github.com/gesta-db/gesta/internal/seglog"
 )
 
-// written is the encoding of a cursor update in the log.
-type written struct {
+// cursorCommand is the encoding of a cursor update in the log.
+type cursorCommand struct {
 	Cursor struct {
 		Name     string  `json:"name"`
 		Position string  `json:"position"`
@@ -26,7 +26,7 @@ type written struct {
 // effects replays the committed commands independently of package meta and reports, for each update, whether it took
 // effect. No update may occur twice. whole is false if some entries were applied and trimmed in one step, before they
 // could be observed.
-func (c *metaWorld) effects() (effects map[string]bool, whole bool, err error) {
+func (c *metaSim) effects() (effects map[string]bool, whole bool, err error) {
 	at := map[string]string{}
 	effects = map[string]bool{}
 	next := uint64(1)
@@ -40,11 +40,11 @@ func (c *metaWorld) effects() (effects map[string]bool, whole bool, err error) {
 		}
 		walk := seglog.WalkRecords(c.seen[i].Data)
 		for walk.Next() {
-			var m written
+			var m cursorCommand
 			if err := json.Unmarshal(walk.Payload(), &m); err != nil {
 				return nil, false, err
 			}
-			if _, twice := effects[m.Cursor.Position]; twice {
+			if _, duplicate := effects[m.Cursor.Position]; duplicate {
 				return nil, false, fmt.Errorf("the move to %s is in the log twice", m.Cursor.Position)
 			}
 			met := m.Cursor.Expect == nil || *m.Cursor.Expect == at[m.Cursor.Name]
@@ -61,20 +61,20 @@ func (c *metaWorld) effects() (effects map[string]bool, whole bool, err error) {
 
 // linearizable uses porcupine to check each cursor's history. An acknowledged update must have happened once, a
 // conflict must have been real, and an update with an unknown outcome happened once or never, according to the log.
-func (c *metaWorld) linearizable() error {
+func (c *metaSim) linearizable() error {
 	effects, whole, err := c.effects()
 	if err != nil || !whole {
 		return err
 	}
-	c.stats.Whole++
+	c.stats.FullyObserved++
 	for name := range cursors {
 		var ops []porcupine.Operation
 		for _, m := range c.history {
-			happened, proposed := effects[m.position]
+			applied, proposed := effects[m.position]
 			switch {
-			case m.acked && !happened || m.conflict && (happened || !proposed) || m.notProposed && proposed:
-				return fmt.Errorf("log state of %s by clerk %d: proposed %v, applied %v", m, m.client, proposed, happened)
-			case m.cursor != name || !m.conflict && !happened:
+			case m.acked && !applied || m.conflict && (applied || !proposed) || m.notProposed && proposed:
+				return fmt.Errorf("log state of %s by clerk %d: proposed %v, applied %v", m, m.client, proposed, applied)
+			case m.cursor != name || !m.conflict && !applied:
 				continue
 			}
 			end := m.returned

@@ -13,7 +13,7 @@ const cursors = 3
 // metaClient updates cursors through one node at a time, like a caller of meta.Meta. If that node is not the leader,
 // the update is forwarded in a call whose response can be lost.
 type metaClient struct {
-	c          *metaWorld
+	c          *metaSim
 	number     int
 	count      int
 	current    *cursorUpdate
@@ -22,7 +22,7 @@ type metaClient struct {
 	forwarding bool // a forwarded call is in flight
 	applied    uint64
 	wait       bool
-	tries      int
+	attempts   int
 }
 
 // cursorUpdate is one update of a cursor.
@@ -74,9 +74,9 @@ func (k *metaClient) begin() error {
 		was, _ := at.meta.Cursor(m.name())
 		m.expect = &was.Position
 	}
-	k.current, k.at, k.tries = m, at, 0
+	k.current, k.at, k.attempts = m, at, 0
 	k.c.history = append(k.c.history, m)
-	return k.try()
+	return k.attempt()
 }
 
 func (m *cursorUpdate) String() string {
@@ -97,17 +97,17 @@ func (m *cursorUpdate) String() string {
 
 func (m *cursorUpdate) name() string { return fmt.Sprint("c", m.cursor) }
 
-func (c *metaWorld) next() int64 {
+func (c *metaSim) next() int64 {
 	c.moment++
 	return c.moment
 }
 
-func (k *metaClient) try() error {
+func (k *metaClient) attempt() error {
 	payload, err := meta.CursorCommand(k.current.name(), k.current.position, k.current.expect)
 	if err != nil {
 		return err
 	}
-	k.tries++
+	k.attempts++
 	k.pending = k.at.meta.Propose(payload)
 	return k.c.advance(k.at)
 }
@@ -127,7 +127,7 @@ func (k *metaClient) poll() error {
 		}
 		k.c.stats.Forwarded++
 		k.forwarding = true
-		k.c.calls = append(k.c.calls, &forwardedCall{client: k, update: k.current, try: k.tries, to: k.c.nodes[leader-1], payload: payload})
+		k.c.calls = append(k.c.calls, &forwardedCall{client: k, update: k.current, try: k.attempts, to: k.c.nodes[leader-1], payload: payload})
 		return nil
 	}
 	return k.handleResult(index, err)
@@ -135,7 +135,7 @@ func (k *metaClient) poll() error {
 
 // advanceCall advances a random forwarded call by one step. The request or the response can be lost, and the outcome is
 // then unknown.
-func (c *metaWorld) advanceCall() error {
+func (c *metaSim) advanceCall() error {
 	if len(c.calls) == 0 {
 		return nil
 	}
@@ -156,14 +156,14 @@ func (c *metaWorld) advanceCall() error {
 			a.index, a.err, a.back = index, err, true
 		}
 		if !decided && a.to.meta != a.at || decided && lost {
-			c.stats.AnswersLost++
+			c.stats.ResponsesLost++
 			a.err, a.back = errs.New(errs.UnknownOutcome, "response lost"), true
 		}
 		return nil
 	}
 	c.calls = append(c.calls[:i], c.calls[i+1:]...)
 	k := a.client
-	if k.current != a.update || k.tries != a.try || !k.forwarding {
+	if k.current != a.update || k.attempts != a.try || !k.forwarding {
 		return nil
 	}
 	k.forwarding = false
@@ -179,12 +179,12 @@ func (k *metaClient) handleResult(index uint64, err error) error {
 		return nil
 	case errs.Conflict:
 		k.current.conflict, k.current.actual = true, errs.As(err).Details["actual_position"]
-		k.c.stats.Refused++
+		k.c.stats.Rejected++
 	case errs.UnknownOutcome:
 		k.c.stats.Unknown++
 	case errs.NoLeader:
-		if k.tries < 5 && k.at.meta != nil {
-			return k.try()
+		if k.attempts < 5 && k.at.meta != nil {
+			return k.attempt()
 		}
 		k.current.notProposed = true
 	default:

@@ -23,7 +23,7 @@ type metaNode struct {
 	powerCutPending bool // its process was killed, and it will lose power soon
 }
 
-func (c *metaWorld) start(s *metaNode) error {
+func (c *metaSim) start(s *metaNode) error {
 	var voters []uint64
 	for i := range c.cfg.Nodes {
 		voters = append(voters, uint64(i+1))
@@ -40,7 +40,7 @@ func (c *metaWorld) start(s *metaNode) error {
 
 // metaWriter writes a node's log to the trace and counts snapshot installations.
 type metaWriter struct {
-	c  *metaWorld
+	c  *metaSim
 	id uint64
 }
 
@@ -52,7 +52,7 @@ func (t metaWriter) Write(p []byte) (int, error) {
 	return len(p), nil
 }
 
-func (c *metaWorld) advance(s *metaNode) error {
+func (c *metaSim) advance(s *metaNode) error {
 	fails := math.MaxInt
 	if !c.faultsStopped && c.rng.IntN(100) == 0 { // affects saving or installing a snapshot
 		n := 1 + c.rng.IntN(25)
@@ -72,7 +72,7 @@ func (c *metaWorld) advance(s *metaNode) error {
 }
 
 // watch compares newly applied commands, and the resulting state, with those that any node applied at the same index.
-func (c *metaWorld) watch(s *metaNode) error {
+func (c *metaSim) watch(s *metaNode) error {
 	st := s.meta.Status()
 	if st.Role == replica.Leader {
 		if other, ok := c.leaders[st.Term]; ok && other != s.id {
@@ -109,17 +109,17 @@ func (c *metaWorld) watch(s *metaNode) error {
 	return nil
 }
 
-func (c *metaWorld) store(s *metaNode) error {
-	if s.meta == nil || s.meta.Waiting() == 0 {
+func (c *metaSim) store(s *metaNode) error {
+	if s.meta == nil || s.meta.PendingWrites() == 0 {
 		return nil
 	}
-	if err := s.meta.Store(1 + c.rng.IntN(s.meta.Waiting())); err != nil {
+	if err := s.meta.Store(1 + c.rng.IntN(s.meta.PendingWrites())); err != nil {
 		return fmt.Errorf("node %d: store: %w", s.id, err)
 	}
 	return c.advance(s)
 }
 
-func (c *metaWorld) tick(s *metaNode) error {
+func (c *metaSim) tick(s *metaNode) error {
 	if s.meta == nil {
 		return nil
 	}
@@ -127,19 +127,19 @@ func (c *metaWorld) tick(s *metaNode) error {
 	return c.advance(s)
 }
 
-func (c *metaWorld) mark(s *metaNode) error {
-	if s.meta == nil || s.meta.Waiting() > 0 {
+func (c *metaSim) mark(s *metaNode) error {
+	if s.meta == nil || s.meta.PendingWrites() > 0 {
 		return nil
 	}
 	return s.meta.Mark()
 }
 
 // crash stops a node, sometimes in the middle of a write.
-func (c *metaWorld) crash(s *metaNode) error {
+func (c *metaSim) crash(s *metaNode) error {
 	if s.meta == nil {
 		return nil
 	}
-	if n := s.meta.Waiting(); n > 0 && c.rng.IntN(2) == 0 {
+	if n := s.meta.PendingWrites(); n > 0 && c.rng.IntN(2) == 0 {
 		s.faults.FailNth(1 + c.rng.IntN(6))
 		_ = s.meta.Store(n)
 	}
@@ -148,17 +148,17 @@ func (c *metaWorld) crash(s *metaNode) error {
 
 // end stops a node immediately, with a power failure or a process crash. After half of the process crashes, the node
 // restarts immediately and loses power soon after.
-func (c *metaWorld) end(s *metaNode, power bool) error {
-	c.trace("crash node %d (power %v)", s.id, power)
+func (c *metaSim) end(s *metaNode, powerFailure bool) error {
+	c.trace("crash node %d (power %v)", s.id, powerFailure)
 	was := s.meta
 	s.meta, s.powerCutPending = nil, false
-	if power {
+	if powerFailure {
 		c.stats.Crashes++
 		s.disk = s.disk.Crash()
 	} else {
 		c.stats.Killed++
 		s.disk = s.disk.CrashKeepAll()
-		s.disk.Forget()
+		s.disk.EvictCleanPages()
 		s.powerCutPending = c.rng.IntN(2) == 0
 	}
 	_ = was.Close() // cannot affect the new disk
@@ -171,7 +171,7 @@ func (c *metaWorld) end(s *metaNode, power bool) error {
 	return nil
 }
 
-func (c *metaWorld) restart(s *metaNode) error {
+func (c *metaSim) restart(s *metaNode) error {
 	if s.meta != nil {
 		return nil
 	}
@@ -179,7 +179,7 @@ func (c *metaWorld) restart(s *metaNode) error {
 	return c.start(s)
 }
 
-func (c *metaWorld) transfer(s *metaNode) error {
+func (c *metaSim) transfer(s *metaNode) error {
 	if s.meta == nil {
 		return nil
 	}
@@ -187,7 +187,7 @@ func (c *metaWorld) transfer(s *metaNode) error {
 	return c.advance(s)
 }
 
-func (c *metaWorld) deliver() error {
+func (c *metaSim) deliver() error {
 	if len(c.net) == 0 {
 		return nil
 	}
@@ -208,7 +208,7 @@ func (c *metaWorld) deliver() error {
 	return c.advance(to)
 }
 
-func (c *metaWorld) partition(s *metaNode) {
+func (c *metaSim) partition(s *metaNode) {
 	in, out := c.rng.IntN(2) == 0, c.rng.IntN(2) == 0
 	c.trace("partition node %d (in %v, out %v)", s.id, in, out)
 	for _, o := range c.nodes {

@@ -16,7 +16,7 @@ type delayedMessage struct {
 const maxDelaySteps = 3000
 
 // releaseDelayed moves the delayed messages that are due to the front of the network queue.
-func (w *world) releaseDelayed() {
+func (w *simulation) releaseDelayed() {
 	w.delayed = slices.DeleteFunc(w.delayed, func(l delayedMessage) bool {
 		due := w.faultsStopped || w.step >= l.until
 		if due {
@@ -27,7 +27,7 @@ func (w *world) releaseDelayed() {
 }
 
 // deliver delivers a random message. It may instead lose, duplicate or delay it.
-func (w *world) deliver() error {
+func (w *simulation) deliver() error {
 	w.releaseDelayed()
 	if len(w.net) == 0 {
 		return nil
@@ -59,7 +59,7 @@ func (w *world) deliver() error {
 }
 
 // partition isolates a node in one or both directions.
-func (w *world) partition() {
+func (w *simulation) partition() {
 	n := w.nodes[w.rng.IntN(len(w.nodes))]
 	in, out := w.rng.IntN(2) == 0, w.rng.IntN(2) == 0
 	w.trace("partition node %d (in %v, out %v)", n.id, in, out)
@@ -73,7 +73,7 @@ func (w *world) partition() {
 	}
 }
 
-func (w *world) heal() {
+func (w *simulation) heal() {
 	if len(w.cut) > 0 {
 		w.trace("heal")
 	}

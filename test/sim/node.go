@@ -31,7 +31,7 @@ type node struct {
 	offer         *shard.Manifest // a leader's snapshot offer, while the node is far behind
 	downUntil     int             // the step until which it stays down
 	powerCutStep  int             // the step at which it loses power; 0 if none
-	gone          bool            // its directory was lost
+	removed       bool            // its directory was lost
 	view          cluster.Group   // its last view of the group
 	schemaVersion uint64          // the newest schema version that it knows
 }
@@ -44,7 +44,7 @@ func simLimits() limits.Limits {
 	return l
 }
 
-func (w *world) start(n *node) error {
+func (w *simulation) start(n *node) error {
 	for {
 		err := w.open(n)
 		if err == nil {
@@ -59,13 +59,13 @@ func (w *world) start(n *node) error {
 		}
 	}
 	n.pending = nil
-	if n.shard.Cut() != nil {
-		w.stats.Cuts++
+	if n.shard.Truncation() != nil {
+		w.stats.Truncations++
 	}
 	return w.advance(n)
 }
 
-func (w *world) open(n *node) error {
+func (w *simulation) open(n *node) error {
 	// The index is derived data, so start without it and without the tables next to the segments, as if they were
 	// deleted.
 	mem := vfs.NewMem()
@@ -86,14 +86,14 @@ func (w *world) open(n *node) error {
 	return nil
 }
 
-func (w *world) config(n *node) shard.Config {
+func (w *simulation) config(n *node) shard.Config {
 	c := shard.Config{
 		Number: 1, Cluster: "sim", Replica: n.id, Limits: simLimits(),
-		Shared: func() bool { return w.cfg.Seed%2 == 0 }, // half of the runs batch as if the disk were shared
-		Behind: 1 + int(w.cfg.Seed%3), Salvage: true, NewHistory: w.rng.Uint64, Salt: w.rng.Uint64, Logger: slog.New(slog.NewTextHandler(traceWriter{w, n.id}, &slog.HandlerOptions{ReplaceAttr: withoutTime})),
+		Shared:          func() bool { return w.cfg.Seed%2 == 0 }, // half of the runs batch as if the disk were shared
+		CatchUpSegments: 1 + int(w.cfg.Seed%3), Salvage: true, NewHistory: w.rng.Uint64, Salt: w.rng.Uint64, Logger: slog.New(slog.NewTextHandler(traceWriter{w, n.id}, &slog.HandlerOptions{ReplaceAttr: withoutTime})),
 	}
 	if w.cfg.Schemas {
-		c.Check = w.schemaCheck(n)
+		c.CheckSchemas = w.schemaCheck(n)
 	}
 	return c
 }
@@ -108,7 +108,7 @@ func withoutTime(_ []string, a slog.Attr) slog.Attr {
 
 // traceWriter writes a node's log to the trace.
 type traceWriter struct {
-	w  *world
+	w  *simulation
 	id uint64
 }
 
@@ -120,12 +120,12 @@ func (t traceWriter) Write(p []byte) (int, error) {
 	return len(p), nil
 }
 
-func (w *world) advance(n *node) error {
+func (w *simulation) advance(n *node) error {
 	writes, messages, err := n.shard.Advance(w.now.Add(n.skew))
 	if err != nil {
 		return fmt.Errorf("node %d stopped: %w", n.id, err)
 	}
-	if m := n.shard.Offer(); m != nil {
+	if m := n.shard.TakeOffer(); m != nil {
 		n.offer = m
 	}
 	n.pending = append(n.pending, writes...)
@@ -135,7 +135,7 @@ func (w *world) advance(n *node) error {
 
 // watch compares each newly applied entry with the one previously applied at that index, because committed entries must
 // never change.
-func (w *world) watch(n *node) error {
+func (w *simulation) watch(n *node) error {
 	s := n.shard.Status()
 	if s.Applied <= n.applied {
 		return nil
@@ -161,7 +161,7 @@ func (w *world) watch(n *node) error {
 }
 
 // store writes a random prefix of the node's pending writes to its disk.
-func (w *world) store(n *node) error {
+func (w *simulation) store(n *node) error {
 	if n.shard == nil || len(n.pending) == 0 {
 		return nil
 	}
@@ -175,7 +175,7 @@ func (w *world) store(n *node) error {
 	return w.advance(n)
 }
 
-func (w *world) tick(n *node) error {
+func (w *simulation) tick(n *node) error {
 	w.now = w.now.Add(time.Duration(20+w.rng.IntN(160)) * time.Millisecond)
 	if n.shard == nil {
 		return nil
@@ -184,18 +184,18 @@ func (w *world) tick(n *node) error {
 	return w.advance(n)
 }
 
-func (w *world) mark(n *node) error {
+func (w *simulation) mark(n *node) error {
 	if n.shard == nil || len(n.pending) > 0 {
 		return nil
 	}
 	return n.shard.Mark()
 }
 
-func (w *world) seal(n *node) error {
+func (w *simulation) seal(n *node) error {
 	if n.shard == nil {
 		return nil
 	}
-	if err := n.shard.Prepare(); err != nil {
+	if err := n.shard.Preallocate(); err != nil {
 		return err
 	}
 	before := len(n.index.Ingested())
@@ -206,8 +206,8 @@ func (w *world) seal(n *node) error {
 	return nil
 }
 
-func (w *world) restart(n *node) error {
-	if n.shard != nil || n.gone || w.step < n.downUntil && !w.faultsStopped {
+func (w *simulation) restart(n *node) error {
+	if n.shard != nil || n.removed || w.step < n.downUntil && !w.faultsStopped {
 		return nil
 	}
 	w.trace("restart node %d", n.id)

@@ -22,8 +22,8 @@ import (
 //   - Segments of the same generation are identical on all nodes.
 //   - At the end, no sealed file contains a removed event.
 
-// logged is an event that is or was in the log.
-type logged struct {
+// loggedEvent is an event that is or was in the log.
+type loggedEvent struct {
 	key              string
 	id               string
 	offset, revision uint64
@@ -33,17 +33,17 @@ type logged struct {
 
 // removals describes the events that were removed according to a prefix of the log.
 type removals struct {
-	first  uint64 // the first retained entry
-	front  uint64 // the offset of the first retained event
-	lists  map[uint64]event.List
-	listed map[uint64]uint64 // per segment, the entry that holds its list
-	events []logged
-	heads  map[string]uint64 // per stream, the offset of its newest event
+	first       uint64 // the first retained entry
+	firstOffset uint64 // the offset of the first retained event
+	lists       map[uint64]event.RemovalList
+	listed      map[uint64]uint64 // per segment, the entry that holds its list
+	events      []loggedEvent
+	heads       map[string]uint64 // per stream, the offset of its newest event
 }
 
 // upTo replays the committed entries up to index last.
-func (w *world) upTo(last uint64) (r removals, err error) {
-	r.lists, r.listed, r.heads = map[uint64]event.List{}, map[uint64]uint64{}, map[string]uint64{}
+func (w *simulation) upTo(last uint64) (r removals, err error) {
+	r.lists, r.listed, r.heads = map[uint64]event.RemovalList{}, map[uint64]uint64{}, map[string]uint64{}
 	for i := uint64(1); i <= last; i++ {
 		e, ok := w.seen[i]
 		if !ok {
@@ -59,7 +59,7 @@ func (w *world) upTo(last uint64) (r removals, err error) {
 				if err != nil {
 					return r, err
 				}
-				r.first, r.front = removal.Entry, removal.Offset
+				r.first, r.firstOffset = removal.Entry, removal.Offset
 				for _, l := range removal.Lists {
 					r.lists[l.Segment], r.listed[l.Segment] = l, i
 				}
@@ -68,7 +68,7 @@ func (w *world) upTo(last uint64) (r removals, err error) {
 				if err := eventwire.DecodeRecorded(walk.Payload(), &v); err != nil {
 					return r, err
 				}
-				r.events = append(r.events, logged{key: v.Key, id: v.ID, offset: v.Offset, revision: v.Revision, entry: i, recorded: v.RecordedTime})
+				r.events = append(r.events, loggedEvent{key: v.Key, id: v.ID, offset: v.Offset, revision: v.Revision, entry: i, recorded: v.RecordedTime})
 				r.heads[v.Key] = v.Offset
 			}
 		}
@@ -76,12 +76,12 @@ func (w *world) upTo(last uint64) (r removals, err error) {
 	return r, nil
 }
 
-func (r *removals) gone(offset uint64) bool {
-	if offset < r.front {
+func (r *removals) isRemoved(offset uint64) bool {
+	if offset < r.firstOffset {
 		return true
 	}
 	for _, l := range r.lists {
-		if l.Gone.Has(offset) {
+		if l.Offsets.Has(offset) {
 			return true
 		}
 	}
@@ -89,7 +89,7 @@ func (r *removals) gone(offset uint64) bool {
 }
 
 // prune makes a leader propose a removal, or any node compact its files.
-func (w *world) prune(n *node) error {
+func (w *simulation) prune(n *node) error {
 	if n.shard == nil {
 		return nil
 	}
@@ -104,13 +104,13 @@ func (w *world) prune(n *node) error {
 const minRemovalAge = 10 * time.Second
 
 // proposeRemoval makes a leader remove events that no client is about to retry.
-func (w *world) proposeRemoval(n *node) error {
+func (w *simulation) proposeRemoval(n *node) error {
 	r, err := w.upTo(n.applied)
 	if err != nil || len(r.events) == 0 {
 		return err
 	}
 	last := r.events[len(r.events)-1].offset
-	old := func(e logged) bool { return w.now.Sub(e.recorded) > minRemovalAge && !w.mayRetry(e.id) }
+	old := func(e loggedEvent) bool { return w.now.Sub(e.recorded) > minRemovalAge && !w.mayRetry(e.id) }
 	segs := n.shard.Segments()
 	removal := event.Removal{}
 	if s := segs[w.rng.IntN(len(segs))]; w.rng.IntN(4) == 0 {
@@ -118,39 +118,39 @@ func (w *world) proposeRemoval(n *node) error {
 			return nil
 		}
 	} else if list, ok := w.pickEvents(&r, s, old); ok {
-		removal.Lists = []event.List{list}
+		removal.Lists = []event.RemovalList{list}
 	} else {
 		return nil
 	}
 	w.trace("node %d removes events before entry %d and from %d segments", n.id, removal.Entry, len(removal.Lists))
 	n.shard.Remove(w.rng.IntN(3) == 0, func(next *event.Removal) error {
 		for _, l := range removal.Lists {
-			i := slices.IndexFunc(next.Listed, func(o event.Listed) bool { return o.Segment == l.Segment })
-			if i >= 0 && next.Listed[i].Removal != r.listed[l.Segment] {
+			i := slices.IndexFunc(next.ListRefs, func(o event.RemovalListRef) bool { return o.Segment == l.Segment })
+			if i >= 0 && next.ListRefs[i].Removal != r.listed[l.Segment] {
 				return errors.New("a concurrent removal finished first")
 			}
 		}
 		if removal.Entry > next.Entry {
 			next.Entry, next.Offset = removal.Entry, removal.Offset
 		}
-		next.Losses = []event.Loss{{Topic: topic, Offset: last}}
+		next.Topics = []event.TopicRemoval{{Topic: topic, Offset: last}}
 		next.Lists = removal.Lists
 		return nil
 	}, func(err error) {
 		if err == nil {
-			w.stats.Ordered++
+			w.stats.Removals++
 		}
 	})
 	return w.advance(n)
 }
 
 // mayRetry reports whether a client may still retry the append of an event ID.
-func (w *world) mayRetry(id string) bool {
+func (w *simulation) mayRetry(id string) bool {
 	return slices.ContainsFunc(w.clients, func(c *client) bool { return c.current != nil && slices.Contains(c.current.ids, id) })
 }
 
 // trimBefore fills in a removal of the segments before entry. It returns false unless every stream has a later event.
-func (r *removals) trimBefore(entry uint64, old func(logged) bool, removal *event.Removal) bool {
+func (r *removals) trimBefore(entry uint64, old func(loggedEvent) bool, removal *event.Removal) bool {
 	for _, e := range r.events {
 		if e.entry >= entry {
 			removal.Entry, removal.Offset = entry, e.offset
@@ -160,7 +160,7 @@ func (r *removals) trimBefore(entry uint64, old func(logged) bool, removal *even
 			return false
 		}
 	}
-	if removal.Offset <= r.front || removal.Entry <= r.first {
+	if removal.Offset <= r.firstOffset || removal.Entry <= r.first {
 		return false
 	}
 	for _, head := range r.heads {
@@ -173,7 +173,7 @@ func (r *removals) trimBefore(entry uint64, old func(logged) bool, removal *even
 
 // pickEvents selects random events in a segment that are not the newest of their streams, and adds the segment's
 // earlier removals.
-func (w *world) pickEvents(r *removals, s seglog.Segment, old func(logged) bool) (event.List, bool) {
+func (w *simulation) pickEvents(r *removals, s seglog.Segment, old func(loggedEvent) bool) (event.RemovalList, bool) {
 	var picked []uint64
 	for _, e := range r.events {
 		if e.entry >= s.First && (s.Last == 0 || e.entry <= s.Last) && old(e) && r.heads[e.key] != e.offset && w.rng.IntN(3) > 0 {
@@ -181,20 +181,20 @@ func (w *world) pickEvents(r *removals, s seglog.Segment, old func(logged) bool)
 		}
 	}
 	if len(picked) == 0 || s.First < r.first {
-		return event.List{}, false
+		return event.RemovalList{}, false
 	}
-	list := event.List{Segment: s.First, Gone: event.NewOffsets(picked[0], picked[len(picked)-1])}
+	list := event.RemovalList{Segment: s.First, Offsets: event.NewOffsets(picked[0], picked[len(picked)-1])}
 	for _, offset := range picked {
-		list.Gone.Add(offset)
+		list.Offsets.Add(offset)
 	}
 	before := r.lists[s.First]
-	list.Gone = list.Gone.Union(&before.Gone)
+	list.Offsets = list.Offsets.Union(&before.Offsets)
 	return list, true
 }
 
 // compact makes a node apply the due removals to its files, and sometimes crashes it in the middle.
-func (w *world) compact(n *node) error {
-	if !n.shard.Due() {
+func (w *simulation) compact(n *node) error {
+	if !n.shard.HasPendingRemovals() {
 		return nil
 	}
 	crash := !w.faultsSuspended() && w.rng.IntN(6) == 0
@@ -203,7 +203,7 @@ func (w *world) compact(n *node) error {
 	}
 	did, err := n.shard.Compact()
 	if err == nil {
-		err = n.shard.Free()
+		err = n.shard.DeleteTrimmed()
 	}
 	if crash {
 		return w.killOrCutPower(n)
@@ -227,7 +227,7 @@ func (n *node) firstIntactEntry() uint64 {
 }
 
 // checkRemovals checks the files and indexes of all nodes against the removals.
-func (w *world) checkRemovals() error {
+func (w *simulation) checkRemovals() error {
 	r, err := w.upTo(w.finalNodes()[0].shard.Status().Applied)
 	if err != nil {
 		return err
@@ -238,7 +238,7 @@ func (w *world) checkRemovals() error {
 				return fmt.Errorf("node %d: compact: %w", n.id, err)
 			}
 		}
-		if err := n.shard.Free(); err != nil {
+		if err := n.shard.DeleteTrimmed(); err != nil {
 			return fmt.Errorf("node %d: free: %w", n.id, err)
 		}
 		if err := w.checkFiles(n, &r); err != nil {
@@ -252,7 +252,7 @@ func (w *world) checkRemovals() error {
 }
 
 // checkFiles compares a node's log with the committed entries minus the removed events.
-func (w *world) checkFiles(n *node, r *removals) error {
+func (w *simulation) checkFiles(n *node, r *removals) error {
 	sealed := uint64(0)
 	for _, s := range n.shard.Segments() {
 		if s.Sealed {
@@ -301,12 +301,12 @@ func (r *removals) checkEntry(e replica.Entry, compacted bool) error {
 			}
 		}
 	}
-	i, _ := slices.BinarySearchFunc(r.events, e.Index, func(l logged, entry uint64) int { return int(l.entry) - int(entry) })
+	i, _ := slices.BinarySearchFunc(r.events, e.Index, func(l loggedEvent, entry uint64) int { return int(l.entry) - int(entry) })
 	for ; i < len(r.events) && r.events[i].entry == e.Index; i++ {
 		switch offset := r.events[i].offset; {
-		case !has[offset] && !r.gone(offset):
+		case !has[offset] && !r.isRemoved(offset):
 			return fmt.Errorf("the event at offset %d is missing but was never removed", offset)
-		case has[offset] && r.gone(offset) && compacted && offset >= r.front:
+		case has[offset] && r.isRemoved(offset) && compacted && offset >= r.firstOffset:
 			return fmt.Errorf("the event at offset %d was removed but is still in a compacted file", offset)
 		}
 	}
@@ -314,13 +314,13 @@ func (r *removals) checkEntry(e replica.Entry, compacted bool) error {
 }
 
 // checkIndex compares the events that a node returns to readers with the retained events.
-func (w *world) checkIndex(n *node, r *removals) error {
-	want := map[string][]logged{}
+func (w *simulation) checkIndex(n *node, r *removals) error {
+	want := map[string][]loggedEvent{}
 	for _, e := range r.events {
-		if r.gone(e.offset) != n.shard.Gone(e.offset) && !r.gone(e.offset) {
+		if r.isRemoved(e.offset) != n.shard.IsRemoved(e.offset) && !r.isRemoved(e.offset) {
 			return fmt.Errorf("the event at offset %d is hidden but was never removed", e.offset)
 		}
-		if !r.gone(e.offset) {
+		if !r.isRemoved(e.offset) {
 			want[e.key] = append(want[e.key], e)
 		}
 	}
@@ -336,7 +336,7 @@ func (w *world) checkIndex(n *node, r *removals) error {
 				break
 			}
 			for _, p := range at[:k] {
-				if n.shard.Gone(p.Offset) {
+				if n.shard.IsRemoved(p.Offset) {
 					continue
 				}
 				if len(events) == 0 || events[0].offset != p.Offset || events[0].revision != p.Revision {
@@ -353,11 +353,11 @@ func (w *world) checkIndex(n *node, r *removals) error {
 }
 
 // sameGenerations compares the sealed segments of all nodes.
-func (w *world) sameGenerations() error {
+func (w *simulation) sameGenerations() error {
 	type name struct{ first, generation uint64 }
 	seen := map[name][32]byte{}
 	for _, n := range w.finalNodes() {
-		for _, p := range n.shard.Pieces() {
+		for _, p := range n.shard.SealedSegments() {
 			at := name{p.First, p.Generation}
 			if was, known := seen[at]; known && was != p.Digest {
 				return fmt.Errorf("segment %d of generation %d differs on node %d", p.First, p.Generation, n.id)

@@ -21,8 +21,8 @@ const (
 
 var errSchemaViolation = errs.New(errs.Invalid, "data.n has a forbidden value")
 
-// fits reports whether data is valid under the given schema version.
-func fits(data []byte, change uint64) bool {
+// isValidUnderSchema reports whether data is valid under the given schema version.
+func isValidUnderSchema(data []byte, change uint64) bool {
 	var n uint64
 	_, err := fmt.Sscanf(string(data), `{"n":%d,`, &n)
 	return err == nil && n%forms >= change
@@ -30,19 +30,19 @@ func fits(data []byte, change uint64) bool {
 
 // schemaCheck returns a node's commit validator. It sometimes fails to load a schema version that the node does not
 // know yet.
-func (w *world) schemaCheck(n *node) func(*event.Commit, uint64) (event.Checked, error) {
-	return func(c *event.Commit, minVersion uint64) (event.Checked, error) {
+func (w *simulation) schemaCheck(n *node) func(*event.Commit, uint64) (event.SchemaCheck, error) {
+	return func(c *event.Commit, minVersion uint64) (event.SchemaCheck, error) {
 		if n.schemaVersion < minVersion {
 			if !w.faultsStopped && w.rng.IntN(4) == 0 {
-				return event.Checked{}, errs.New(errs.NoLeader, "the schemas are not loaded yet")
+				return event.SchemaCheck{}, errs.New(errs.NoLeader, "the schemas are not loaded yet")
 			}
 			n.schemaVersion = w.schemaVersion
 		}
-		checked := event.Checked{By: n.schemaVersion}
+		checked := event.SchemaCheck{Version: n.schemaVersion}
 		for i := range c.Streams {
 			for _, e := range c.Streams[i].Events {
-				if _, _, data := eventwire.ViewPayload(e.Bytes); !fits(data, n.schemaVersion) {
-					checked.Refusal = errSchemaViolation
+				if _, _, data := eventwire.ViewPayload(e.Bytes); !isValidUnderSchema(data, n.schemaVersion) {
+					checked.Err = errSchemaViolation
 				}
 			}
 		}
@@ -51,7 +51,7 @@ func (w *world) schemaCheck(n *node) func(*event.Commit, uint64) (event.Checked,
 }
 
 // changeSchemas changes the schemas, lets a node learn the current version, or makes it record its version in the log.
-func (w *world) changeSchemas(n *node) error {
+func (w *simulation) changeSchemas(n *node) error {
 	switch x := w.rng.IntN(30); {
 	case x == 0:
 		w.schemaVersion = min(w.schemaVersion+1, maxSchemaChanges)
@@ -63,8 +63,8 @@ func (w *world) changeSchemas(n *node) error {
 	if n.shard == nil || n.schemaVersion == 0 {
 		return nil
 	}
-	call := &event.Call{Commit: event.NewSchemas(n.schemaVersion), Deadline: w.now.Add(n.skew + 3*time.Second), Done: func(call *event.Call) {
-		if call.Err == nil && !call.Outcome.Repeated {
+	call := &event.Call{Commit: event.NewSchemaChange(n.schemaVersion), Deadline: w.now.Add(n.skew + 3*time.Second), Done: func(call *event.Call) {
+		if call.Err == nil && !call.Outcome.Duplicate {
 			w.stats.SchemaChanges++
 		}
 	}}
@@ -79,8 +79,8 @@ func checkSchemas(events []finalEvent) error {
 	change := uint64(0)
 	for _, f := range events {
 		if event.IsSystem([]byte(f.topic)) {
-			change = max(change, event.SchemasIn([]byte(f.topic), []byte(f.key), []byte(f.id)))
-		} else if !fits(f.data, change) {
+			change = max(change, event.SchemaChangeVersion([]byte(f.topic), []byte(f.key), []byte(f.id)))
+		} else if !isValidUnderSchema(f.data, change) {
 			return fmt.Errorf("%s/%s at offset %d violates the schemas of resource version %d, which were already enforced", f.key, f.id, f.offset, change)
 		}
 	}

@@ -50,8 +50,8 @@ func (s *goroutineRand) Read(p []byte) (int, error) {
 // goroutine returns the caller's goroutine ID, parsed from the start of its stack trace: "goroutine 17 [running]:".
 func goroutine() uint64 {
 	var b [32]byte
-	words := bytes.Fields(b[:runtime.Stack(b[:], false)])
-	id, err := strconv.ParseUint(string(words[1]), 10, 64)
+	fields := bytes.Fields(b[:runtime.Stack(b[:], false)])
+	id, err := strconv.ParseUint(string(fields[1]), 10, 64)
 	if err != nil {
 		panic("sim: stack trace does not start with a goroutine ID: " + err.Error())
 	}

@@ -8,11 +8,11 @@ import (
 )
 
 // settle stops all faults and runs until the group has converged.
-func (w *world) settle() error {
+func (w *simulation) settle() error {
 	w.trace("settle")
 	w.faultsStopped = true
 	w.heal()
-	if err := w.wake(); err != nil {
+	if err := w.restartAll(); err != nil {
 		return err
 	}
 	maxSteps := 40_000
@@ -20,7 +20,7 @@ func (w *world) settle() error {
 		maxSteps *= 4
 	}
 	for i := range maxSteps {
-		if err := w.turn(i); err != nil {
+		if err := w.roundRobinStep(i); err != nil {
 			return err
 		}
 		if i%100 == 99 && w.hasConverged() {
@@ -30,8 +30,8 @@ func (w *world) settle() error {
 	return errs.New(errs.Internal, "the group did not converge: %s", w.describe())
 }
 
-// wake restarts all stopped nodes and scrubs every node.
-func (w *world) wake() error {
+// restartAll restarts all stopped nodes and scrubs every node.
+func (w *simulation) restartAll() error {
 	for range w.nodes { // a node that needs repair can start only after its peers
 		for _, n := range w.nodes {
 			if err := w.restart(n); err != nil {
@@ -48,7 +48,7 @@ func (w *world) wake() error {
 }
 
 // finalScrub scrubs all nodes once more. No corruption may remain.
-func (w *world) finalScrub() error {
+func (w *simulation) finalScrub() error {
 	w.converged = true
 	for _, n := range w.finalNodes() {
 		if err := errors.Join(w.seal(n), w.scrub(n), w.failed); err != nil {
@@ -58,8 +58,8 @@ func (w *world) finalScrub() error {
 	return nil
 }
 
-// turn performs one round-robin step of the pending work.
-func (w *world) turn(i int) error {
+// roundRobinStep performs one round-robin step of the pending work.
+func (w *simulation) roundRobinStep(i int) error {
 	if w.cfg.Members && i%97 == 0 {
 		n := w.nodes[w.rng.IntN(len(w.nodes))]
 		n.observe()
@@ -103,7 +103,7 @@ func (w *world) turn(i int) error {
 	return nil
 }
 
-func (w *world) hasConverged() bool {
+func (w *simulation) hasConverged() bool {
 	for _, c := range w.clients {
 		if c.current != nil {
 			return false

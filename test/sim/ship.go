@@ -15,13 +15,13 @@ var errLost = errors.New("connection lost")
 
 // ship makes a lagging node fetch the offered segments and install them once they are complete. Any step can fail: the
 // connection breaks, bits flip in transit, or the power fails.
-func (w *world) ship(n *node) error {
+func (w *simulation) ship(n *node) error {
 	if n.shard == nil || n.offer == nil {
 		return nil
 	}
 	f := shard.FetchOptions{FS: n.faults, Dir: "data", Manifest: *n.offer}
 	for _, o := range w.nodes {
-		if o != n && o.shard != nil && w.reach(o, n) {
+		if o != n && o.shard != nil && w.canReach(o, n) {
 			f.Sources = append(f.Sources, &source{w: w, of: o})
 		}
 	}
@@ -38,7 +38,7 @@ func (w *world) ship(n *node) error {
 		return nil
 	case err != nil:
 		w.trace("node %d fetches: %v", n.id, err)
-		w.stats.Broken++
+		w.stats.FailedTransfers++
 		if c := errs.CodeOf(err); c != errs.Unavailable && c != errs.Corrupt && c != errs.NotFound && !errors.Is(err, errLost) {
 			return fmt.Errorf("node %d: fetch: %w", n.id, err)
 		}
@@ -48,7 +48,7 @@ func (w *world) ship(n *node) error {
 }
 
 // install closes a node, installs the fetched segments and reopens it.
-func (w *world) install(n *node) error {
+func (w *simulation) install(n *node) error {
 	m := *n.offer
 	w.trace("node %d installs up to %d", n.id, m.Index)
 	if err := n.shard.Close(); err != nil {
@@ -59,7 +59,7 @@ func (w *world) install(n *node) error {
 		n.faults.FailNth(1 + w.rng.IntN(30))
 	}
 	done, err := shard.Install(w.config(n), n.faults, "data", m)
-	if err != nil && !crash && n == w.sealedRotNode && errs.CodeOf(err) == errs.Corrupt {
+	if err != nil && !crash && n == w.corruptSealedNode && errs.CodeOf(err) == errs.Corrupt {
 		return w.down(n) // the next start repairs it
 	}
 	if err != nil && !crash {
@@ -86,11 +86,11 @@ func (w *world) install(n *node) error {
 
 // source serves a node's segments to another node, with injected faults.
 type source struct {
-	w  *world
+	w  *simulation
 	of *node
 }
 
-func (s *source) Fetch(_ context.Context, name string, from int64, take func([]byte) error) error {
+func (s *source) Fetch(_ context.Context, name string, from int64, onChunk func([]byte) error) error {
 	f, err := shard.OpenSegment(s.of.disk, "data", 1, name)
 	if err != nil {
 		return err
@@ -110,7 +110,7 @@ func (s *source) Fetch(_ context.Context, name string, from int64, take func([]b
 			b[s.w.rng.IntN(n)] ^= 1 << s.w.rng.IntN(8)
 		}
 		if n > 0 {
-			if err := take(b[:n]); err != nil {
+			if err := onChunk(b[:n]); err != nil {
 				return err
 			}
 		}

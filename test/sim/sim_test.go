@@ -21,18 +21,22 @@ var (
 )
 
 // The scenarios, as functions of the seed.
-func three(seed uint64) Config   { return Config{Seed: seed, Nodes: 3, Steps: *steps, Join: seed%3 == 0} }
-func members(seed uint64) Config { return Config{Seed: seed, Nodes: 3, Steps: *steps, Members: true} }
-func removing(seed uint64) Config {
+func threeNodeConfig(seed uint64) Config {
+	return Config{Seed: seed, Nodes: 3, Steps: *steps, Join: seed%3 == 0}
+}
+func membershipConfig(seed uint64) Config {
+	return Config{Seed: seed, Nodes: 3, Steps: *steps, Members: true}
+}
+func removalsConfig(seed uint64) Config {
 	return Config{Seed: seed, Nodes: 3, Steps: 2 * *steps, Removals: true, Join: seed%3 == 0}
 }
-func checking(seed uint64) Config {
+func schemasConfig(seed uint64) Config {
 	return Config{Seed: seed, Nodes: 3, Steps: *steps, Schemas: true, Join: seed%3 == 0}
 }
-func council3(seed uint64) Config { return Config{Seed: seed, Nodes: 3, Steps: *steps} }
+func metaConfig(seed uint64) Config { return Config{Seed: seed, Nodes: 3, Steps: *steps} }
 
-// alone is shorter, because every crash rebuilds the index from a growing number of segments.
-func alone(seed uint64) Config { return Config{Seed: seed, Nodes: 1, Steps: *steps / 4} }
+// singleNodeConfig is shorter, because every crash rebuilds the index from a growing number of segments.
+func singleNodeConfig(seed uint64) Config { return Config{Seed: seed, Nodes: 1, Steps: *steps / 4} }
 
 // TestSeeds runs many seeds with three nodes. A failing seed is run again with its trace in the test's output. To run
 // one seed:
@@ -40,9 +44,9 @@ func alone(seed uint64) Config { return Config{Seed: seed, Nodes: 1, Steps: *ste
 //	go test ./test/sim -run TestSeeds -seed N -seeds 1
 func TestSeeds(t *testing.T) {
 	var total Stats
-	runAll(t, seeds(), three, Run, total.add)
+	runAll(t, seeds(), threeNodeConfig, Run, total.add)
 	t.Logf("%d seeds: %+v", seeds(), total)
-	if seeds() >= 250 && (total.Acked == 0 || total.Begun == 0 || total.Conflicts == 0 || total.Repeated == 0 || total.Crashes == 0 || total.Killed == 0 || total.Elections < seeds() || total.Sealed == 0 || total.Cuts == 0 || total.Rotten == 0 || total.Refused == 0 || total.Broken == 0 || total.Installed == 0 || total.Repaired == 0 || total.RepairedAtOpen == 0 || total.Salvaged == 0 || total.Changes == 0) {
+	if seeds() >= 250 && (total.Acked == 0 || total.ImportedStreams == 0 || total.Conflicts == 0 || total.Duplicates == 0 || total.Crashes == 0 || total.Killed == 0 || total.Elections < seeds() || total.Sealed == 0 || total.Truncations == 0 || total.CorruptedTails == 0 || total.Rejected == 0 || total.FailedTransfers == 0 || total.Installed == 0 || total.Repaired == 0 || total.RepairedAtOpen == 0 || total.Salvaged == 0 || total.Changes == 0) {
 		t.Fatalf("the runs did not exercise the intended cases: %+v", total)
 	}
 }
@@ -50,9 +54,9 @@ func TestSeeds(t *testing.T) {
 // TestMembers simulates groups whose membership changes continuously.
 func TestMembers(t *testing.T) {
 	var total Stats
-	runAll(t, seeds(), members, Run, total.add)
+	runAll(t, seeds(), membershipConfig, Run, total.add)
 	t.Logf("%d seeds: %+v", seeds(), total)
-	if seeds() >= 250 && (total.Acked == 0 || total.Elections < seeds() || total.Removed == 0 || total.Lost == 0 || total.Transfers == 0 || total.Installed == 0 || total.Cuts == 0) {
+	if seeds() >= 250 && (total.Acked == 0 || total.Elections < seeds() || total.Removed == 0 || total.Lost == 0 || total.Transfers == 0 || total.Installed == 0 || total.Truncations == 0) {
 		t.Fatalf("the runs did not exercise the intended cases: %+v", total)
 	}
 }
@@ -61,9 +65,9 @@ func TestMembers(t *testing.T) {
 func TestRemovals(t *testing.T) {
 	var total Stats
 	count := max(1, seeds()/15) // these runs are long, so that there are events to remove
-	runAll(t, count, removing, Run, total.add)
+	runAll(t, count, removalsConfig, Run, total.add)
 	t.Logf("%d seeds: %+v", count, total)
-	if seeds() >= 250 && (total.Acked == 0 || total.Ordered < count || total.Compacted == 0 || total.Installed == 0 || total.Crashes == 0 || total.Repaired == 0 || total.RepairedAtOpen == 0) {
+	if seeds() >= 250 && (total.Acked == 0 || total.Removals < count || total.Compacted == 0 || total.Installed == 0 || total.Crashes == 0 || total.Repaired == 0 || total.RepairedAtOpen == 0) {
 		t.Fatalf("the runs did not exercise the intended cases: %+v", total)
 	}
 }
@@ -72,9 +76,9 @@ func TestRemovals(t *testing.T) {
 func TestSchemas(t *testing.T) {
 	var total Stats
 	count := max(1, seeds()/10)
-	runAll(t, count, checking, Run, total.add)
+	runAll(t, count, schemasConfig, Run, total.add)
 	t.Logf("%d seeds: %+v", count, total)
-	if seeds() >= 250 && (total.Acked == 0 || total.SchemaChanges < count/2 || total.Violations < count || total.Repeated == 0 || total.Installed == 0 || total.Crashes == 0) {
+	if seeds() >= 250 && (total.Acked == 0 || total.SchemaChanges < count/2 || total.Violations < count || total.Duplicates == 0 || total.Installed == 0 || total.Crashes == 0) {
 		t.Fatalf("the runs did not exercise the intended cases: %+v", total)
 	}
 }
@@ -82,9 +86,9 @@ func TestSchemas(t *testing.T) {
 // TestMeta simulates the meta group, with updates from every node that are forwarded to the leader.
 func TestMeta(t *testing.T) {
 	var total MetaStats
-	runAll(t, seeds(), council3, RunMeta, total.add)
+	runAll(t, seeds(), metaConfig, RunMeta, total.add)
 	t.Logf("%d seeds: %+v", seeds(), total)
-	if seeds() >= 250 && (total.Acked == 0 || total.Refused == 0 || total.Unknown == 0 || total.Forwarded == 0 || total.AnswersLost == 0 || total.Crashes == 0 || total.Killed == 0 || total.Installed == 0 || total.Whole < seeds()/2) {
+	if seeds() >= 250 && (total.Acked == 0 || total.Rejected == 0 || total.Unknown == 0 || total.Forwarded == 0 || total.ResponsesLost == 0 || total.Crashes == 0 || total.Killed == 0 || total.Installed == 0 || total.FullyObserved < seeds()/2) {
 		t.Fatalf("the runs did not exercise the intended cases: %+v", total)
 	}
 }
@@ -93,9 +97,9 @@ func TestMeta(t *testing.T) {
 func TestOneNode(t *testing.T) {
 	var total Stats
 	count := max(1, seeds()/3)
-	runAll(t, count, alone, Run, total.add)
+	runAll(t, count, singleNodeConfig, Run, total.add)
 	t.Logf("%d seeds: %+v", count, total)
-	if seeds() >= 250 && (total.Acked == 0 || total.Crashes == 0 || total.Killed == 0 || total.Sealed == 0 || total.Cuts == 0) {
+	if seeds() >= 250 && (total.Acked == 0 || total.Crashes == 0 || total.Killed == 0 || total.Sealed == 0 || total.Truncations == 0) {
 		t.Fatalf("the runs did not exercise the intended cases: %+v", total)
 	}
 }
@@ -145,13 +149,13 @@ func TestSoak(t *testing.T) {
 	}
 	seed := from
 	for ; time.Since(began) < *soak; seed++ {
-		for _, cfg := range []Config{three(seed), members(seed), removing(seed), checking(seed), alone(seed)} {
+		for _, cfg := range []Config{threeNodeConfig(seed), membershipConfig(seed), removalsConfig(seed), schemasConfig(seed), singleNodeConfig(seed)} {
 			if err := run(cfg); err != nil {
 				replay(t, cfg, err, run)
 			}
 		}
-		if err := playMeta(council3(seed)); err != nil {
-			replay(t, council3(seed), err, playMeta)
+		if err := runMetaSeed(metaConfig(seed)); err != nil {
+			replay(t, metaConfig(seed), err, runMetaSeed)
 		}
 	}
 	t.Logf("seeds %d to %d, each in six scenarios: nothing found", from, seed-1)
@@ -162,7 +166,7 @@ func run(cfg Config) error {
 	return err
 }
 
-func playMeta(cfg Config) error {
+func runMetaSeed(cfg Config) error {
 	_, err := RunMeta(cfg)
 	return err
 }
@@ -180,8 +184,8 @@ func replay(t *testing.T, cfg Config, err error, run func(Config) error) {
 	t.Fatalf("%+v\n%v\nagain: %v\n…%s\nthe whole trace is in %s", cfg, err, again, tail[max(0, len(tail)-6000):], name)
 }
 
-// TestSameSeedSameRun checks that runs are deterministic, so that a failure can be reproduced.
-func TestSameSeedSameRun(t *testing.T) {
+// TestRunsAreDeterministic checks that runs are deterministic, so that a failure can be reproduced.
+func TestRunsAreDeterministic(t *testing.T) {
 	var a, b bytes.Buffer
 	for _, w := range []*bytes.Buffer{&a, &b} {
 		if _, err := Run(Config{Seed: 42, Nodes: 3, Steps: *steps, Trace: w}); err != nil {
@@ -195,18 +199,18 @@ func TestSameSeedSameRun(t *testing.T) {
 
 func (s *Stats) add(o Stats) {
 	s.Acked += o.Acked
-	s.Begun += o.Begun
-	s.Repeated += o.Repeated
+	s.ImportedStreams += o.ImportedStreams
+	s.Duplicates += o.Duplicates
 	s.Conflicts += o.Conflicts
 	s.Unknown += o.Unknown
 	s.Crashes += o.Crashes
 	s.Killed += o.Killed
 	s.Elections += o.Elections
-	s.Cuts += o.Cuts
+	s.Truncations += o.Truncations
 	s.Sealed += o.Sealed
-	s.Rotten += o.Rotten
-	s.Refused += o.Refused
-	s.Broken += o.Broken
+	s.CorruptedTails += o.CorruptedTails
+	s.Rejected += o.Rejected
+	s.FailedTransfers += o.FailedTransfers
 	s.Shipped += o.Shipped
 	s.Installed += o.Installed
 	s.Corrupted += o.Corrupted
@@ -218,7 +222,7 @@ func (s *Stats) add(o Stats) {
 	s.Transfers += o.Transfers
 	s.Removed += o.Removed
 	s.Lost += o.Lost
-	s.Ordered += o.Ordered
+	s.Removals += o.Removals
 	s.Compacted += o.Compacted
 	s.SchemaChanges += o.SchemaChanges
 	s.Violations += o.Violations
@@ -226,15 +230,15 @@ func (s *Stats) add(o Stats) {
 
 func (s *MetaStats) add(o MetaStats) {
 	s.Acked += o.Acked
-	s.Refused += o.Refused
+	s.Rejected += o.Rejected
 	s.Unknown += o.Unknown
 	s.Forwarded += o.Forwarded
-	s.AnswersLost += o.AnswersLost
+	s.ResponsesLost += o.ResponsesLost
 	s.Crashes += o.Crashes
 	s.Killed += o.Killed
 	s.Elections += o.Elections
 	s.Installed += o.Installed
-	s.Whole += o.Whole
+	s.FullyObserved += o.FullyObserved
 }
 
 // TestFailedSeeds runs the seeds that have found bugs, as regression tests.
@@ -263,7 +267,7 @@ func TestFailedMembers(t *testing.T) {
 			t.Errorf("%s: %v", found, err)
 		}
 	}
-	if err := playMeta(Config{Seed: 26, Nodes: 3, Steps: 8000}); err != nil {
+	if err := runMetaSeed(Config{Seed: 26, Nodes: 3, Steps: 8000}); err != nil {
 		t.Errorf("a replica whose snapshot was ahead of its log reported a lower applied index than its state had: %v", err)
 	}
 }

@@ -2,19 +2,19 @@ package sim
 
 // Stats counts the events of a run, so that a test can verify that the run exercised something.
 type Stats struct {
-	// Begun counts the streams that started above revision 1.
-	Begun int
+	// ImportedStreams counts the streams that started above revision 1.
+	ImportedStreams int
 
-	Acked, Repeated, Conflicts, Unknown, Crashes, Killed, Elections, Cuts, Sealed, Rotten, Refused int
+	Acked, Duplicates, Conflicts, Unknown, Crashes, Killed, Elections, Truncations, Sealed, CorruptedTails, Rejected int
 	// Failed transfers, shipped files and installed manifests.
-	Broken, Shipped, Installed int
+	FailedTransfers, Shipped, Installed int
 	// Corrupted sealed segments, corruption found by reads, segments repaired by scrubbing and at open, and salvaged
 	// active segments.
 	Corrupted, Detected, Repaired, RepairedAtOpen, Salvaged int
 	// Proposed membership changes, leadership transfers, and removed and lost nodes.
 	Changes, Transfers, Removed, Lost int
 	// Committed removals, and compactions during the run.
-	Ordered, Compacted int
+	Removals, Compacted int
 	// Schema changes recorded in the log, and appends rejected by a schema.
 	SchemaChanges, Violations int
 	// Backup holds the counts of a run with Config.Backup.

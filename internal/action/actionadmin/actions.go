@@ -144,14 +144,14 @@ func (s *Server) AbandonAction(ctx context.Context, q *gestav1.AbandonActionRequ
 	}
 	name := action.SubscriptionName(found.To.Kind)
 	_, err = s.o.Subscriptions.ReplaySubscription(ctx, &gestav1.ReplaySubscriptionRequest{Name: name, Topic: event.Outbox, Key: found.Stream})
-	if err != nil && errs.CodeOf(err) != errs.NotFound && s.isHeld(ctx, found) {
+	if err != nil && errs.CodeOf(err) != errs.NotFound && s.mayBeParked(ctx, found) {
 		return nil, errs.New(errs.Conflict, "action %s was abandoned, but later actions to its target stay blocked until you run gesta subscriptions replay %s (%v)", found.ID, name, err)
 	}
 	return &gestav1.AbandonActionResponse{}, nil
 }
 
-// isHeld reports whether an action's stream may be parked.
-func (s *Server) isHeld(ctx context.Context, e *outbox.Entry) bool {
+// mayBeParked reports whether an action's stream may be parked.
+func (s *Server) mayBeParked(ctx context.Context, e *outbox.Entry) bool {
 	log, err := s.o.Router.Shard(e.Shard)
 	if err != nil {
 		return true
@@ -199,7 +199,7 @@ type outboxScan struct {
 	outbox      *outbox.Outbox
 	log         *router.Shard
 	shard       uint32
-	checkpoints map[string]subscription.Cursor // by target kind
+	checkpoints map[string]subscription.Checkpoint // by target kind
 	includes    func(senderKind string) bool
 	limit       int
 	visit       func(*outbox.Entry)
@@ -227,12 +227,12 @@ func (o *outboxScan) run(ctx context.Context, sender action.Entity) error {
 		}
 	}
 	readStream := func(key []byte) error {
-		from, isHeld := held[string(key)]
-		if !isHeld {
+		from, mayBeParked := held[string(key)]
+		if !mayBeParked {
 			from = after(oldest)
 		}
 		return o.read(ctx, event.ReadSpec{Scope: event.ScopeStream, Key: key, From: from}, func(e *outbox.Entry) bool {
-			return isHeld || e.Offset > o.checkpoints[e.To.Kind].Position.Offset
+			return mayBeParked || e.Offset > o.checkpoints[e.To.Kind].Position.Offset
 		})
 	}
 	if sender.Key != "" {
@@ -245,8 +245,8 @@ func (o *outboxScan) run(ctx context.Context, sender action.Entity) error {
 	}
 	for kind, c := range o.checkpoints {
 		err := o.read(ctx, event.ReadSpec{Scope: event.ScopeTopic, Types: [][]byte{[]byte(kind)}, From: after(c.Position.Offset)}, func(e *outbox.Entry) bool {
-			_, isHeld := held[e.Stream]
-			return !isHeld
+			_, mayBeParked := held[e.Stream]
+			return !mayBeParked
 		})
 		if err != nil {
 			return err

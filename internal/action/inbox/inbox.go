@@ -63,8 +63,8 @@ type Command struct {
 	OnRefusal func(err error) *event.Commit
 	// Execute makes one attempt, and reports whether it stored the receipt together with the decision's events.
 	Execute func(ctx context.Context, r *event.Receipt) (stored bool, err error)
-	// Refuses reports whether an error of Execute is one after which the sender may give up on the command.
-	Refuses func(err error) bool
+	// IsRefusal reports whether an error of Execute is one after which the sender may give up on the command.
+	IsRefusal func(err error) bool
 }
 
 // receipt is the data of an event in the @inbox topic.
@@ -74,16 +74,16 @@ type receipt struct {
 	Refused bool `json:"refused,omitempty"`
 }
 
-// Reason is the value of the error detail "reason" if a command's receipt could not be read or written. The command may
+// ReasonReceipt is the value of the error detail "reason" if a command's receipt could not be read or written. The command may
 // have taken effect, and must be delivered again.
-const Reason = "receipt"
+const ReasonReceipt = "receipt"
 
 // maxConflicts limits how often one delivery starts again because other attempts have written receipts.
 const maxConflicts = 8
 
 // Deliver executes a command unless its pair's receipt shows that it is complete. It returns nil if the command has been
 // accepted, if the sender had already moved past it, or if it is final and another attempt has recorded its refusal.
-// Otherwise it returns the error of Execute, or an errs.Unavailable error with Reason.
+// Otherwise it returns the error of Execute, or an errs.Unavailable error with ReasonReceipt.
 func Deliver(ctx context.Context, s Store, c *Command) error {
 	key := streamKey(c.Sender, c.To)
 	if c.Late {
@@ -91,7 +91,7 @@ func Deliver(ctx context.Context, s Store, c *Command) error {
 		if err != nil || last.Sequence == c.Sequence && !last.Refused {
 			return err
 		}
-		key = c.ownKey(c.Sequence)
+		key = c.lateKey(c.Sequence)
 	}
 	for range maxConflicts {
 		if err := c.attempt(ctx, s, key); !event.IsReceiptConflict(err) {
@@ -120,7 +120,7 @@ func (c *Command) attempt(ctx context.Context, s Store, key string) error {
 		return Unavailable(errors.New("a newer leader has taken over the delivery"))
 	}
 	stored, outcome := c.Execute(ctx, c.receipt(key, revision, false))
-	if stored || event.IsReceiptConflict(outcome) || outcome != nil && !c.Refuses(outcome) {
+	if stored || event.IsReceiptConflict(outcome) || outcome != nil && !c.IsRefusal(outcome) {
 		return outcome
 	}
 	commit := c.receipt(key, revision, outcome != nil).Commit()
@@ -151,8 +151,8 @@ func Done(ctx context.Context, s Store, c *Command) (bool, error) {
 	return err == nil && c.completedBy(&last), err
 }
 
-// ownKey returns the key of the stream for the late deliveries of one of the pair's commands.
-func (c *Command) ownKey(of Sequence) string {
+// lateKey returns the key of the stream for the late deliveries of one of the pair's commands.
+func (c *Command) lateKey(of Sequence) string {
 	return streamKey(fmt.Appendf(nil, "%x/%d/%d", c.Sender, of.Recorded, of.Revision), c.To)
 }
 
@@ -169,7 +169,7 @@ func (c *Command) checkParked(ctx context.Context, s Store, last *receipt, order
 	if order < 0 {
 		of = last.Sequence
 	}
-	key := c.ownKey(of)
+	key := c.lateKey(of)
 	own, revision, err := newest(ctx, s, c.To, key)
 	switch {
 	case err != nil:
@@ -207,7 +207,7 @@ func newest(ctx context.Context, s Store, to Target, key string) (r receipt, rev
 
 // Unavailable returns the error for a receipt that could not be read or written.
 func Unavailable(cause error) error {
-	return errs.New(errs.Unavailable, "cannot read or write the command's receipt: %w", cause).With("reason", Reason)
+	return errs.New(errs.Unavailable, "cannot read or write the command's receipt: %w", cause).With("reason", ReasonReceipt)
 }
 
 // streamKey returns the key of a pair's stream: two 128-bit hashes, so that it reveals neither name and streams can be

@@ -53,8 +53,8 @@ func TestDeliver(t *testing.T) {
 		executed := false
 		err := Deliver(t.Context(), store, &Command{
 			Sender: []byte("s"), To: Target{"account", "ann"}, Sequence: c.sequence, Fence: c.fence, Late: c.late,
-			Execute: func(context.Context, *event.Receipt) (bool, error) { executed = true; return false, c.decision },
-			Refuses: func(err error) bool { return errors.Is(err, rejected) },
+			Execute:   func(context.Context, *event.Receipt) (bool, error) { executed = true; return false, c.decision },
+			IsRefusal: func(err error) bool { return errors.Is(err, rejected) },
 		})
 		if executed != c.executed || errs.CodeOf(err) != c.want {
 			t.Errorf("%s: executed is %v with error %v, want %v with code %q", c.name, executed, err, c.executed, c.want)
@@ -94,7 +94,7 @@ func TestParkedCommandsSurviveARestore(t *testing.T) {
 				}
 				return false, c.decision
 			},
-			Refuses: func(err error) bool { return errors.Is(err, rejected) },
+			IsRefusal: func(err error) bool { return errors.Is(err, rejected) },
 		})
 		if executed != c.executed || errs.CodeOf(err) != c.want {
 			t.Errorf("%s: executed is %v with error %v, want %v with code %q", c.name, executed, err, c.executed, c.want)

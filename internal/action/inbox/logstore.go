@@ -23,7 +23,7 @@ type LogStore struct {
 
 // Supports reports whether the commits of an entity kind can carry receipts. Those of a Kafka-backed kind cannot.
 func (s LogStore) Supports(ctx context.Context, kind string) (bool, error) {
-	if s.Meta.Feature() < meta.FeatureReceipts {
+	if s.Meta.FeatureLevel() < meta.FeatureReceipts {
 		return false, nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, storeTimeout)

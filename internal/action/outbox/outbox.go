@@ -138,7 +138,7 @@ func (o *Outbox) finish(ctx context.Context, e *Entry, assumed *storedReceipt, e
 		}
 		return stored, err
 	}
-	c.Refuses = func(err error) bool { return outcomeOf(err) != "" }
+	c.IsRefusal = func(err error) bool { return outcomeOf(err) != "" }
 	c.OnRefusal = e.failureReport
 	err := inbox.Deliver(ctx, store, c)
 	if store.written == nil {

@@ -157,7 +157,7 @@ func TestErrorsWithoutOutcome(t *testing.T) {
 			with(errs.Unavailable, "reason", "no_handler"), with(errs.Unavailable, "reason", "handler_away"), errs.New(errs.Busy, "busy"), errs.New(errs.NoLeader, "none"),
 		},
 		subscription.FaultTransient: {errs.New(errs.UnknownOutcome, "timeout")},
-		subscription.FaultUnclear:   {with(errs.Unavailable, "reason", "handler_timeout")},
+		subscription.FaultUnknown:   {with(errs.Unavailable, "reason", "handler_timeout")},
 		subscription.FaultEvent: {
 			with(errs.Internal, "reason", "handler_fault"), with(errs.Internal, "reason", "handler_failed"), with(errs.Invalid, "field", "command"),
 			with(errs.Invalid, "field", "id"), with(errs.Rejected, "rejection_code", "unknown_command"), with(errs.TooLarge, "limit", "action_bytes"),

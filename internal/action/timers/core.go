@@ -50,8 +50,8 @@ type load struct {
 // wants reports whether the load requests an entry.
 func (l load) wants(e entry) bool { return !e.before(l.from) && e.due < l.to && e.offset <= l.upTo }
 
-// followed is a part of the timers topic.
-type followed struct {
+// followBatch is a part of the timers topic.
+type followBatch struct {
 	sets     []entry
 	recorded int64  // recorded time of the first of the sets
 	offset   uint64 // the end of the part
@@ -87,7 +87,7 @@ func newCore(from checkpoint, l limits) *core {
 }
 
 // follow processes the next part of the topic.
-func (c *core) follow(f followed, now, wall int64) {
+func (c *core) follow(f followBatch, now, wall int64) {
 	if len(f.sets) > 0 {
 		if c.checkpoint().idle() { // a clock jump does not matter while no timer is pending
 			c.trusted = max(c.trusted, min(f.recorded, wall))
@@ -211,8 +211,8 @@ func (c *core) checkpoint() checkpoint {
 	return checkpoint{Offset: c.offset, Due: c.earliest(c.completeUpTo().due), Latest: c.latest, Time: c.trusted}
 }
 
-// asleep reports whether the core has nothing to do until a timer is set.
-func (c *core) asleep() bool { return !c.active && c.saved.idle() && c.checkpoint().idle() }
+// isDormant reports whether the core has nothing to do until a timer is set.
+func (c *core) isDormant() bool { return !c.active && c.saved.idle() && c.checkpoint().idle() }
 
 // startCheckpoint returns the checkpoint to write, if one is due. The caller passes it to checkpointSaved if the write
 // succeeds.
@@ -221,7 +221,7 @@ func (c *core) startCheckpoint(wall int64) (checkpoint, bool) {
 	if c.active {
 		wait = activeCheckpointInterval
 	}
-	if since := time.Duration(wall - c.savedAt); c.asleep() || since >= 0 && since < wait {
+	if since := time.Duration(wall - c.savedAt); c.isDormant() || since >= 0 && since < wait {
 		return checkpoint{}, false
 	}
 	c.active, c.savedAt = false, wall

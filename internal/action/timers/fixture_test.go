@@ -265,7 +265,7 @@ func (f *fixture) lead() (ws *Workers, stop func()) {
 	ws.limits = f.limits
 	ctx, cancel := context.WithCancel(f.Context())
 	var running sync.WaitGroup
-	running.Go(func() { ws.Lead(ctx, 1, Log{f.log, f.log.Submit}) })
+	running.Go(func() { ws.RunOnLeader(ctx, 1, Log{f.log, f.log.Submit}) })
 	stop = func() {
 		cancel()
 		running.Wait()
@@ -276,8 +276,8 @@ func (f *fixture) lead() (ws *Workers, stop func()) {
 
 const day = 24 * time.Hour
 
-// pass lets time pass, and waits until the workers are idle.
-func (f *fixture) pass(d time.Duration) {
+// advance lets time pass, and waits until the workers are idle.
+func (f *fixture) advance(d time.Duration) {
 	<-time.After(d)
 	synctest.Wait()
 }
@@ -285,7 +285,7 @@ func (f *fixture) pass(d time.Duration) {
 // jump moves the wall clock, and gives the workers time to notice.
 func (f *fixture) jump(d time.Duration) {
 	f.skew.Add(int64(d))
-	f.pass(clockPollInterval)
+	f.advance(clockPollInterval)
 }
 
 func (f *fixture) write(c *event.Commit) {

@@ -265,7 +265,7 @@ func (m *model) elect() {
 }
 
 func (m *model) follow(l *modelLeader) {
-	f := followed{offset: min(l.core.offset+1, m.end())}
+	f := followBatch{offset: min(l.core.offset+1, m.end())}
 	if f.live = f.offset == m.end(); f.offset > l.core.offset {
 		if e, ok := m.setAt(f.offset); ok {
 			f.sets = []entry{e}

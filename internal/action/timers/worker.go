@@ -68,7 +68,7 @@ type Workers struct {
 	running map[uint32]*worker
 }
 
-// New returns the workers of a node. They are idle until Lead is called.
+// New returns the workers of a node. They are idle until RunOnLeader is called.
 func New(o Options) *Workers {
 	return &Workers{o: o, limits: defaultLimits, running: map[uint32]*worker{}}
 }
@@ -109,8 +109,8 @@ type worker struct {
 	queued, overdue atomic.Int64 // see Stats
 }
 
-// Lead fires the timers of a shard on its leader until ctx is done.
-func (ws *Workers) Lead(ctx context.Context, shard uint32, log Log) {
+// RunOnLeader fires the timers of a shard on its leader until ctx is done.
+func (ws *Workers) RunOnLeader(ctx context.Context, shard uint32, log Log) {
 	w := &worker{Options: &ws.o, shard: shard, log: log, logger: ws.o.Logger.With("shard", shard), results: make(chan func())}
 	from, at, ok := w.start(ctx)
 	if !ok {
@@ -160,19 +160,19 @@ func (w *worker) start(ctx context.Context) (checkpoint, position.Position, bool
 
 // run steps the core whenever a result arrives, a timer is due or the control state changes.
 func (w *worker) run(ctx context.Context) {
-	alarm := time.NewTimer(0)
-	defer alarm.Stop()
+	wakeTimer := time.NewTimer(0)
+	defer wakeTimer.Stop()
 	for {
 		control, changed := w.Control()
-		if wait := w.step(ctx, control); w.core.asleep() {
-			alarm.Stop()
+		if wait := w.step(ctx, control); w.core.isDormant() {
+			wakeTimer.Stop()
 		} else {
-			alarm.Reset(wait)
+			wakeTimer.Reset(wait)
 		}
 		select {
 		case apply := <-w.results:
 			apply()
-		case <-alarm.C:
+		case <-wakeTimer.C:
 		case <-changed:
 		case <-ctx.Done():
 			return
@@ -266,7 +266,7 @@ func (w *worker) follow(ctx context.Context, at position.Position, offset uint64
 	for ctx.Err() == nil {
 		err := readAfter(ctx, w.log, spec, at, offset, func(b *event.Batch) error {
 			at, offset = b.Position, b.Position.Offset
-			f := followed{offset: offset, live: b.Live}
+			f := followBatch{offset: offset, live: b.Live}
 			f.sets, f.recorded = w.entries(b)
 			w.report(ctx, func() {
 				now, wall := w.now()

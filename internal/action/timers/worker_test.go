@@ -20,14 +20,14 @@ func TestTimerFiresAtItsDueTime(t *testing.T) {
 	run(t, func(f *fixture) {
 		ws, _ := f.lead()
 		late, soon := f.set("a", 30*time.Minute), f.set("b", 1500*time.Millisecond)
-		f.pass(1499 * time.Millisecond)
+		f.advance(1499 * time.Millisecond)
 		f.expect()
 		if s := ws.Stats(); s != (Stats{Queued: 1}) {
 			f.Errorf("got %+v; only the timer that is due soon should be in memory", s)
 		}
-		f.pass(time.Millisecond)
+		f.advance(time.Millisecond)
 		f.expect(soon)
-		f.pass(30 * time.Minute)
+		f.advance(30 * time.Minute)
 		f.expect(soon, late)
 		if !slices.Equal(f.lateness, []time.Duration{0, 0}) {
 			f.Errorf("lateness: %v", f.lateness)
@@ -35,7 +35,7 @@ func TestTimerFiresAtItsDueTime(t *testing.T) {
 	})
 }
 
-func TestOnlyTheNewestEventOfANameCounts(t *testing.T) {
+func TestNewestTimerEventWins(t *testing.T) {
 	run(t, func(f *fixture) {
 		f.lead()
 		f.set("a", time.Second)
@@ -45,7 +45,7 @@ func TestOnlyTheNewestEventOfANameCounts(t *testing.T) {
 		f.set("c", time.Second)
 		f.cancel("c")
 		f.cancel("unknown")
-		f.pass(time.Minute)
+		f.advance(time.Minute)
 		f.expect(earlier, later)
 	})
 }
@@ -59,7 +59,7 @@ func TestCancellationWinsUntilTheFiringCommits(t *testing.T) {
 		}
 		f.set("a", time.Second)
 		f.lead()
-		f.pass(time.Minute)
+		f.advance(time.Minute)
 		f.expect()
 	})
 }
@@ -70,7 +70,7 @@ func TestTwoWorkersFireATimerOnce(t *testing.T) {
 		id := f.set("a", time.Second)
 		f.lead()
 		f.lead()
-		f.pass(time.Minute)
+		f.advance(time.Minute)
 		if f.expect(id); len(f.lateness) != 1 {
 			f.Errorf("%d firings were reported", len(f.lateness))
 		}
@@ -111,7 +111,7 @@ func TestBacklogFiresOnceInOrder(t *testing.T) {
 				}
 				f.limits = c.limits
 				f.lead()
-				f.pass(10 * time.Minute)
+				f.advance(10 * time.Minute)
 				if f.expect(ids...); submitted != c.timers {
 					f.Errorf("submitted %d firings for %d timers", submitted, c.timers)
 				}
@@ -124,15 +124,15 @@ func TestClockMovesBack(t *testing.T) {
 	run(t, func(f *fixture) {
 		_, stop := f.lead()
 		before := f.set("a", 30*time.Second)
-		f.pass(10 * time.Second)
+		f.advance(10 * time.Second)
 		f.jump(-time.Hour)
 		after := f.set("b", 10*time.Minute) // earlier than the checkpoint's time
-		f.pass(time.Minute)
+		f.advance(time.Minute)
 		stop()
 		f.lead()
-		f.pass(58 * time.Minute)
+		f.advance(58 * time.Minute)
 		f.expect(after)
-		f.pass(2 * time.Minute)
+		f.advance(2 * time.Minute)
 		f.expect(after, before)
 	})
 }
@@ -142,21 +142,21 @@ func TestClockJumpPausesTimers(t *testing.T) {
 		run(t, func(f *fixture) {
 			_, stop := f.lead()
 			id := f.set("a", time.Hour)
-			f.pass(time.Minute)
+			f.advance(time.Minute)
 			if restart {
 				stop()
 			}
 			if f.jump(9*day + time.Hour); restart {
 				f.lead()
 			}
-			f.pass(time.Minute)
+			f.advance(time.Minute)
 			f.expect()
 			const reason = "the clock is 9 days past the last checkpoint"
 			if f.reason != reason || strings.Count(f.messages.String(), "timers are paused: "+reason) != 1 {
 				f.Fatalf("reason: %q; log: %s", f.reason, &f.messages)
 			}
 			f.change(func() { f.control.Paused, f.control.Confirmed = false, f.Now() })
-			f.pass(0)
+			f.advance(0)
 			f.expect(id)
 		})
 	}
@@ -166,19 +166,19 @@ func TestHarmlessClockJumpsDoNotPause(t *testing.T) {
 	run(t, func(f *fixture) {
 		_, stop := f.lead()
 		first := f.set("a", 10*day)
-		f.pass(0)
+		f.advance(0)
 		f.jump(6 * day)
 		stop()
 		f.jump(6 * day) // twelve days in total, but there was a checkpoint in between
 		_, stop = f.lead()
-		f.pass(time.Minute)
+		f.advance(time.Minute)
 		f.expect(first)
 
 		stop()
 		f.jump(30 * day) // no timer is pending
 		second := f.set("a", time.Second)
 		f.lead()
-		f.pass(time.Minute)
+		f.advance(time.Minute)
 		f.expect(first, second)
 	})
 }
@@ -188,12 +188,12 @@ func TestPausedTimersFireAfterResume(t *testing.T) {
 		f.control.Paused = true
 		ws, _ := f.lead()
 		id := f.set("a", time.Minute)
-		f.pass(10 * time.Minute)
+		f.advance(10 * time.Minute)
 		if f.expect(); ws.Stats() != (Stats{Queued: 1, Overdue: 9 * time.Minute}) {
 			f.Errorf("got %+v", ws.Stats())
 		}
 		f.change(func() { f.control.Paused = false })
-		f.pass(0)
+		f.advance(0)
 		f.expect(id)
 	})
 }
@@ -202,7 +202,7 @@ func TestCheckpointsAreWrittenOnlyWhileTimersArePending(t *testing.T) {
 	run(t, func(f *fixture) {
 		written := func(d time.Duration) int {
 			before := len(f.log.inTopic(event.Cursors))
-			f.pass(d)
+			f.advance(d)
 			return len(f.log.inTopic(event.Cursors)) - before
 		}
 		_, stop := f.lead()
@@ -213,7 +213,7 @@ func TestCheckpointsAreWrittenOnlyWhileTimersArePending(t *testing.T) {
 		if n := written(time.Hour + time.Minute); n < 6 || n > 7 {
 			f.Errorf("%d checkpoints in an hour with a pending timer", n)
 		}
-		f.pass(time.Hour)
+		f.advance(time.Hour)
 		stop()
 		f.lead()
 		if n := written(30 * day); n != 0 {
@@ -227,10 +227,10 @@ func TestWorkerWaitsForTheFeatureLevel(t *testing.T) {
 		f.control.Enabled = false
 		id := f.set("a", 0)
 		f.lead()
-		f.pass(time.Minute)
+		f.advance(time.Minute)
 		f.expect()
 		f.change(func() { f.control.Enabled = true })
-		f.pass(0)
+		f.advance(0)
 		f.expect(id)
 	})
 }
@@ -252,7 +252,7 @@ func TestTimersOfDeletedSendersAreCancelled(t *testing.T) {
 				}
 			}
 			f.lead()
-			f.pass(time.Minute)
+			f.advance(time.Minute)
 			if f.expect(id); len(f.pending(day)) > 0 {
 				f.Errorf("still pending: %v", f.pending(day))
 			}
@@ -262,7 +262,7 @@ func TestTimersOfDeletedSendersAreCancelled(t *testing.T) {
 		f.dropped = "order"
 		f.set("a", 0)
 		f.lead()
-		f.pass(time.Minute)
+		f.advance(time.Minute)
 		f.expect()
 	})
 }
@@ -272,7 +272,7 @@ func TestCopyForward(t *testing.T) {
 		f.lead()
 		fired, queued, distant := f.set("fired", 0), f.set("queued", time.Minute), f.set("distant", 5*day)
 		f.set("cancelled meanwhile", 365*day)
-		f.pass(10 * time.Second)
+		f.advance(10 * time.Second)
 		f.log.beforeSubmit = func(calls []*event.Call) {
 			if len(calls) == 3 {
 				f.cancel("cancelled meanwhile")
@@ -294,7 +294,7 @@ func TestUndecodableTimerDoesNotBlockOthers(t *testing.T) {
 		f.write(event.NewSystem(event.Timers, "bad", event.Expect{}, &event.Event{ID: "x", Type: action.Set, Data: []byte{0xff}}, nil))
 		id := f.set("a", 0)
 		f.lead()
-		f.pass(time.Minute)
+		f.advance(time.Minute)
 		if f.expect(id); !strings.Contains(f.messages.String(), "cannot be decoded") {
 			f.Errorf("log: %s", &f.messages)
 		}
@@ -320,7 +320,7 @@ func TestPending(t *testing.T) {
 		overdue, soon, distant := f.set("a", 0), f.set("b", time.Hour), f.set("c", 100*day)
 		f.set("d", time.Hour)
 		_, stop := f.lead()
-		f.pass(10 * time.Minute)
+		f.advance(10 * time.Minute)
 		stop()
 		f.cancel("d")
 		afterCheckpoint := f.set("e", -time.Hour)
@@ -379,10 +379,10 @@ func TestSimulationOfTheWorker(t *testing.T) {
 					all = append(all, f.set(sender, time.Duration(rng.IntN(400)-100)*time.Second))
 					supersede(sender, all[len(all)-1])
 				}
-				f.pass(time.Duration(rng.IntN(4000)) * time.Millisecond)
+				f.advance(time.Duration(rng.IntN(4000)) * time.Millisecond)
 			}
 			f.jump(2 * time.Hour)
-			f.pass(2 * time.Minute)
+			f.advance(2 * time.Minute)
 			got, want := f.sent(), slices.DeleteFunc(all, func(id string) bool { return superseded[id] })
 			if slices.Sort(got); !slices.Equal(got, slices.Sorted(slices.Values(want))) {
 				f.Fatalf("seed %d: sent %v, want %v", seed, got, want)
@@ -454,7 +454,7 @@ func TestAdvanceWaitsForLeaders(t *testing.T) {
 	})
 }
 
-func TestAdvanceReportsWhatItWaitsFor(t *testing.T) {
+func TestAdvanceReportsWaitReason(t *testing.T) {
 	run(t, func(f *fixture) {
 		tc := f.testClock(func() string { return "kind payment has no handler" })
 		ctx, cancel := context.WithTimeout(f.Context(), time.Minute)

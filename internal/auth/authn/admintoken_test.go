@@ -75,7 +75,7 @@ func TestAdminTokenFile(t *testing.T) {
 func TestTrustedCallers(t *testing.T) {
 	now := time.Unix(1000, 0)
 	ops := func(until time.Time) admin.Caller {
-		return admin.Caller{Addr: "192.0.2.1:9", Identity: &authz.Identity{Subject: "token:ops", Until: until}}
+		return admin.Caller{Addr: "192.0.2.1:9", Identity: &authz.Identity{Subject: "token:ops", Expires: until}}
 	}
 	here := admin.Caller{Addr: "127.0.0.1:9", Identity: &authz.Identity{}}
 	for name, c := range map[string]struct {
@@ -87,12 +87,12 @@ func TestTrustedCallers(t *testing.T) {
 		"anonymous local caller":      {here, true, false},
 		"the program around it":       {admin.Caller{Local: true}, true, true},
 	} {
-		for _, closed := range []bool{false, true} {
+		for _, enforced := range []bool{false, true} {
 			a := Authorizer{Rules: &authz.Enforcer{}, Admin: &AdminAuth{loopbackOnly: true}}
 			a.Rules.Tick(now)
-			a.Rules.Set(authz.NewPolicy(authz.PolicySpec{Closed: closed, Rules: []authz.Rule{{Name: "admins", Subjects: []string{"token:ops"}, Actions: []authz.Action{authz.Admin}}}}))
-			if got := a.isTrusted(c.caller); got != (closed && c.closed || !closed && c.open) {
-				t.Errorf("%s, closed %v: %v", name, closed, got)
+			a.Rules.Set(authz.NewPolicy(authz.PolicySpec{Enforced: enforced, Rules: []authz.Rule{{Name: "admins", Subjects: []string{"token:ops"}, Actions: []authz.Action{authz.Admin}}}}))
+			if got := a.isTrusted(c.caller); got != (enforced && c.closed || !enforced && c.open) {
+				t.Errorf("%s, closed %v: %v", name, enforced, got)
 			}
 		}
 	}

@@ -24,8 +24,8 @@ import (
 	"github.com/gesta-db/gesta/test/testkit"
 )
 
-// memory is an in-memory Store shared by several nodes.
-type memory struct {
+// memoryStore is an in-memory Store shared by several nodes.
+type memoryStore struct {
 	mu         sync.Mutex
 	state      authz.State
 	rules      []resource.Resource
@@ -34,24 +34,24 @@ type memory struct {
 	refreshErr error // returned by Refresh
 }
 
-func (m *memory) Refresh(context.Context) error { m.refreshed.Add(1); return m.refreshErr }
+func (m *memoryStore) Refresh(context.Context) error { m.refreshed.Add(1); return m.refreshErr }
 
-func (m *memory) Access() authz.State { m.mu.Lock(); defer m.mu.Unlock(); return m.state }
+func (m *memoryStore) Access() authz.State { m.mu.Lock(); defer m.mu.Unlock(); return m.state }
 
-func (m *memory) Declared(string) ([]resource.Resource, uint64, <-chan struct{}) {
+func (m *memoryStore) Resources(string) ([]resource.Resource, uint64, <-chan struct{}) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	return m.rules, 0, m.changed
 }
 
-func (m *memory) ChangeAccess(_ context.Context, c authz.Change) (err error) {
+func (m *memoryStore) ChangeAccess(_ context.Context, c authz.Change) (err error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.state, err = m.state.Apply(&c)
 	return err
 }
 
-func (m *memory) allow(t *testing.T, name, spec string) {
+func (m *memoryStore) allow(t *testing.T, name, spec string) {
 	t.Helper()
 	found, err := resource.Read(resource.File{Text: []byte("kind: access\nname: " + name + "\n" + spec)})
 	if err != nil {
@@ -60,7 +60,7 @@ func (m *memory) allow(t *testing.T, name, spec string) {
 	m.rules = append(m.rules, resource.Resource{Kind: "access", Name: name, Versions: []resource.Version{{Spec: found[0].Spec}}})
 }
 
-const ownToken = "gesta_own"
+const adminToken = "gesta_own"
 
 // fakeIssuer accepts tokens that start with "ey", unless they end with a dot.
 type fakeIssuer struct{}
@@ -75,40 +75,40 @@ func (fakeIssuer) Identify(_ context.Context, t authz.Token, _ bool) (*authz.Ide
 }
 
 // node returns a Server over m with a manual clock.
-func node(t *testing.T, m *memory, others ...*Server) (*Server, *clock.Manual) {
+func node(t *testing.T, m *memoryStore, others ...*Server) (*Server, *clock.Manual) {
 	t.Helper()
 	if m.changed == nil {
 		m.changed = make(chan struct{})
 	}
 	at := clock.NewManual(time.Unix(1000, 0))
 	s := New(Options{
-		Store: m, Known: func() bool { return true }, Enforcer: &authz.Enforcer{}, Clock: at, Self: "n1", Issuers: fakeIssuer{}, Logger: slog.New(slog.DiscardHandler),
-		Own: func(t authz.Token) string {
-			if t == ownToken {
+		Store: m, StateLoaded: func() bool { return true }, Enforcer: &authz.Enforcer{}, Clock: at, NodeID: "n1", Issuers: fakeIssuer{}, Logger: slog.New(slog.DiscardHandler),
+		AdminTokenSource: func(t authz.Token) string {
+			if t == adminToken {
 				return "admin.token"
 			}
 			return ""
 		},
-		Others: func(ctx context.Context, method string, body []byte) (all []peer.Result[peer.Raw]) {
+		CallPeers: func(ctx context.Context, method string, body []byte) (all []peer.Result[peer.Raw]) {
 			for _, o := range others {
 				var mux peer.Mux
 				o.ServePeers(&mux)
-				answer, err := mux.Serve(ctx, method, body)
-				all = append(all, peer.Result[peer.Raw]{Node: o.Self, Response: answer, Err: err})
+				resp, err := mux.Serve(ctx, method, body)
+				all = append(all, peer.Result[peer.Raw]{Node: o.NodeID, Response: resp, Err: err})
 			}
 			return all
 		},
-		Obstacles: func() []string { return nil }, MayChange: func(admin.Caller) error { return nil }, Refused: func(authz.Refusal) {},
+		EnforcementBlockers: func() []string { return nil }, AuthorizeChange: func(admin.Caller) error { return nil }, OnDenial: func(authz.Denial) {},
 	})
 	s.Update()
 	return s, at
 }
 
-func create(t *testing.T, s *Server, name string, life time.Duration) authz.Token {
+func create(t *testing.T, s *Server, name string, lifetime time.Duration) authz.Token {
 	t.Helper()
 	q := &gestav1.CreateTokenRequest{Name: name}
-	if life > 0 {
-		q.Lifetime = durationpb.New(life)
+	if lifetime > 0 {
+		q.Lifetime = durationpb.New(lifetime)
 	}
 	r, err := s.CreateToken(t.Context(), q)
 	if err != nil || !strings.HasPrefix(r.GetSecret(), Prefix) || len(r.GetSecret()) < 40 {
@@ -125,7 +125,7 @@ func enforce(t *testing.T, s *Server) {
 }
 
 func TestIdentify(t *testing.T) {
-	m := &memory{}
+	m := &memoryStore{}
 	s, at := node(t, m)
 	token := create(t, s, "billing", time.Hour)
 	cases := map[string]struct {
@@ -137,7 +137,7 @@ func TestIdentify(t *testing.T) {
 		"a token":                   {authz.Credential{Bearer: token}, "token:billing", ""},
 		"a token and a certificate": {authz.Credential{Bearer: token, Certificate: "proxy"}, "token:billing", ""},
 		"a certificate":             {authz.Credential{Certificate: "web-1"}, "cert:web-1", ""},
-		"the node's own":            {authz.Credential{Bearer: ownToken}, "admin", ""},
+		"the node's own":            {authz.Credential{Bearer: adminToken}, "admin", ""},
 		"a wrong token":             {authz.Credential{Bearer: "gesta_wrong", Certificate: "web-1"}, "", errs.Unauthenticated},
 		"an issuer's token":         {authz.Credential{Bearer: "ey.J", Certificate: "web-1"}, "user:corp/ann", ""},
 		"an issuer's wrong token":   {authz.Credential{Bearer: "ey.", Certificate: "web-1"}, "", errs.Unauthenticated},
@@ -158,24 +158,24 @@ func TestIdentify(t *testing.T) {
 			}
 		}
 	}
-	if all, _ := s.Enforcer.Refused(time.Time{}); len(all) == 0 || slices.ContainsFunc(all, func(r authz.Refusal) bool { return r.Action != "log in" }) {
+	if all, _ := s.Enforcer.Denials(time.Time{}); len(all) == 0 || slices.ContainsFunc(all, func(r authz.Denial) bool { return r.Action != "log in" }) {
 		t.Error("invalid credentials are listed as", all)
 	}
 	at.Advance(time.Hour)
 	s.tick()
 	caller, err := s.Identify(t.Context(), authz.Credential{Bearer: token})
-	if err != nil || errs.As(s.Enforcer.Allow(caller, authz.Find, nil)).Details["reason"] != "expired" {
+	if err != nil || errs.As(s.Enforcer.Allow(caller, authz.Discover, nil)).Details["reason"] != "expired" {
 		t.Error("an expired token was accepted", caller, err)
 	}
 }
 
 // A new token works immediately on a node that has not seen it, and invalid tokens may arrive in any number.
 func TestUnknownTokenTriggersRefresh(t *testing.T) {
-	m := &memory{}
+	m := &memoryStore{}
 	first, _ := node(t, m)
 	enforce(t, first)
 	second, _ := node(t, m)
-	first.Others = func(context.Context, string, []byte) []peer.Result[peer.Raw] {
+	first.CallPeers = func(context.Context, string, []byte) []peer.Result[peer.Raw] {
 		return []peer.Result[peer.Raw]{{Node: "n2", Err: errs.New(errs.Unavailable, "away")}}
 	}
 	r, err := first.CreateToken(t.Context(), &gestav1.CreateTokenRequest{Name: "a"})
@@ -215,16 +215,16 @@ func TestLookupsAreShared(t *testing.T) {
 
 // Enabling enforced mode fails with the reasons if it would lock out a caller.
 func TestEnableEnforcement(t *testing.T) {
-	m := &memory{}
+	m := &memoryStore{}
 	s, _ := node(t, m)
 	asks := func(force bool) error {
 		_, err := s.CloseAccess(t.Context(), &gestav1.CloseAccessRequest{Force: force})
 		return err
 	}
-	refused := func(why string) {
+	refused := func(reason string) {
 		t.Helper()
-		if err := asks(false); errs.CodeOf(err) != errs.Conflict || !strings.Contains(err.Error(), why) {
-			t.Errorf("want %q: %v", why, err)
+		if err := asks(false); errs.CodeOf(err) != errs.Conflict || !strings.Contains(err.Error(), reason) {
+			t.Errorf("want %q: %v", reason, err)
 		}
 	}
 	refused("no subject has the admin permission")
@@ -239,16 +239,16 @@ func TestEnableEnforcement(t *testing.T) {
 		t.Fatal(status, err)
 	}
 	m.allow(t, "orders", "subjects: [anyone]\nactions: [append]\ntopics: [orders]")
-	s.Obstacles = func() []string { return []string{"node n1 has no certificate"} }
+	s.EnforcementBlockers = func() []string { return []string{"node n1 has no certificate"} }
 	refused("no certificate")
-	s.Obstacles = func() []string { return nil }
-	lacks := "node n1 speaks in plain text"
-	s.Unproved = func() string { return lacks }
-	refused(lacks)
-	if err := asks(true); errs.CodeOf(err) != errs.Conflict || !strings.Contains(err.Error(), lacks) {
+	s.EnforcementBlockers = func() []string { return nil }
+	missing := "node n1 speaks in plain text"
+	s.MissingPeerCredentials = func() string { return missing }
+	refused(missing)
+	if err := asks(true); errs.CodeOf(err) != errs.Conflict || !strings.Contains(err.Error(), missing) {
 		t.Errorf("nodes would be disconnected: %v", err)
 	}
-	lacks = ""
+	missing = ""
 	if err := asks(false); err != nil {
 		t.Fatal(err)
 	}
@@ -259,7 +259,7 @@ func TestEnableEnforcement(t *testing.T) {
 		t.Error("access control is still permissive", err)
 	}
 	for i := range 1001 { // more than are tracked
-		_ = s.Enforcer.Allow(authz.Named("token:many"), authz.Read, fmt.Append(nil, "t", i))
+		_ = s.Enforcer.Allow(authz.NewIdentity("token:many"), authz.Read, fmt.Append(nil, "t", i))
 	}
 	m.allow(t, "many", "subjects: [token:many]\nactions: [read]\ntopics: ['*']")
 	refused("than the nodes can track")
@@ -267,11 +267,11 @@ func TestEnableEnforcement(t *testing.T) {
 
 // A restart loses the record of would-be denials, so an empty record is not proof that there are none.
 func TestEnableEnforcementAfterRestart(t *testing.T) {
-	m := &memory{}
+	m := &memoryStore{}
 	m.allow(t, "admins", "subjects: [token:ops]\nactions: [admin]")
 	s, at := node(t, m)
 	create(t, s, "ops", 0)
-	s.Ran = true
+	s.Restarted = true
 	at.Advance(time.Minute)
 	if _, err := s.CloseAccess(t.Context(), &gestav1.CloseAccessRequest{}); errs.CodeOf(err) != errs.Conflict || !strings.Contains(err.Error(), "started 1m0s ago") {
 		t.Error(err)
@@ -286,7 +286,7 @@ func TestEnableEnforcementAfterRestart(t *testing.T) {
 
 // Admins cannot lock themselves out with a rule or a block.
 func TestAdminsCannotLockThemselvesOut(t *testing.T) {
-	m := &memory{}
+	m := &memoryStore{}
 	m.allow(t, "admins", "subjects: [token:ops]\nactions: [admin]")
 	s, _ := node(t, m)
 	ops, err := s.Identify(t.Context(), authz.Credential{Bearer: create(t, s, "ops", 0)})
@@ -294,14 +294,14 @@ func TestAdminsCannotLockThemselvesOut(t *testing.T) {
 		t.Fatal(err)
 	}
 	caller := admin.Caller{Identity: ops}
-	if _, err := s.Declare(caller, nil, nil, false); err != nil {
+	if _, err := s.ValidateRules(caller, nil, nil, false); err != nil {
 		t.Errorf("permissive mode cannot lock out a caller: %v", err)
 	}
 	enforce(t, s)
-	if _, err := s.Declare(caller, nil, nil, false); errs.CodeOf(err) != errs.Conflict {
+	if _, err := s.ValidateRules(caller, nil, nil, false); errs.CodeOf(err) != errs.Conflict {
 		t.Errorf("the last rule is removed: %v", err)
 	}
-	if _, err := s.Declare(caller, nil, nil, true); err != nil {
+	if _, err := s.ValidateRules(caller, nil, nil, true); err != nil {
 		t.Errorf("by force: %v", err)
 	}
 	revoke := func() error {
@@ -322,7 +322,7 @@ func TestAdminsCannotLockThemselvesOut(t *testing.T) {
 }
 
 func TestCheck(t *testing.T) {
-	m := &memory{}
+	m := &memoryStore{}
 	m.allow(t, "readers", "subjects: [token:a, group:corp/all]\nactions: [read]\ntopics: [orders]")
 	s, _ := node(t, m)
 	create(t, s, "a", 0)

@@ -17,9 +17,9 @@ func (a Authorizer) Authorize(caller admin.Caller, action authz.Action, topic []
 	return a.Rules.Allow(identityOf(caller), action, topic)
 }
 
-// Sees reports whether the caller may perform the action on the topic. It is used to filter responses.
-func (a Authorizer) Sees(caller admin.Caller, action authz.Action, topic []byte) bool {
-	return a.Rules.May(identityOf(caller), action, topic)
+// IsAllowed reports whether the caller may perform the action on the topic. It is used to filter responses.
+func (a Authorizer) IsAllowed(caller admin.Caller, action authz.Action, topic []byte) bool {
+	return a.Rules.Permits(identityOf(caller), action, topic)
 }
 
 // Grant authorizes a long-lived call and returns its grant.
@@ -58,8 +58,8 @@ func (a Authorizer) CheckExternalAccess(caller admin.Caller) error {
 // authenticated and have that permission, or pass AdminAuth.checkExternal. The permission is checked again here,
 // because access control may have been enabled after the gateway admitted the request.
 func (a Authorizer) isTrusted(caller admin.Caller) bool {
-	enforced, identity := a.Rules.Policy().Closed, identityOf(caller)
-	if (enforced || identity != nil && identity.Subject != "") && a.Rules.Admits(identity, authz.Admin, nil) {
+	enforced, identity := a.Rules.Policy().Enforced, identityOf(caller)
+	if (enforced || identity != nil && identity.Subject != "") && a.Rules.RulesAllow(identity, authz.Admin, nil) {
 		return true
 	}
 	return !enforced && a.Admin.checkExternal(caller) == nil

@@ -31,7 +31,7 @@ func (s *Server) CheckAccess(ctx context.Context, q *gestav1.CheckAccessRequest)
 		return nil, err
 	}
 	p := s.Enforcer.Policy()
-	r := &gestav1.CheckAccessResponse{Closed: p.Closed}
+	r := &gestav1.CheckAccessResponse{Closed: p.Enforced}
 	if !s.exists(q.GetSubject()) {
 		r.By = "the token does not exist or has expired"
 		return r, nil
@@ -40,8 +40,8 @@ func (s *Server) CheckAccess(ctx context.Context, q *gestav1.CheckAccessRequest)
 	if action == authz.Operate {
 		target = operateTarget(p, target)
 	}
-	d := p.Decide(authz.Named(q.GetSubject(), q.GetGroups()...), action, []byte(target))
-	r.Allowed, r.By = d.Allowed, d.By
+	d := p.Decide(authz.NewIdentity(q.GetSubject(), q.GetGroups()...), action, []byte(target))
+	r.Allowed, r.By = d.Allowed, d.Reason
 	return r, nil
 }
 
@@ -61,12 +61,12 @@ func operateTarget(p *authz.Policy, name string) string {
 // WhoAmI returns the caller's identity and permissions.
 func (s *Server) WhoAmI(ctx context.Context, _ *gestav1.WhoAmIRequest) (*gestav1.WhoAmIResponse, error) {
 	p := s.Enforcer.Policy()
-	r := &gestav1.WhoAmIResponse{Closed: p.Closed}
+	r := &gestav1.WhoAmIResponse{Closed: p.Enforced}
 	identity := admin.CallerOf(ctx).Identity
 	if identity == nil {
 		return r, nil
 	}
-	r.Subject, r.Groups, r.By, r.Until = identity.Subject, identity.Groups, identity.By, timestampOrNil(identity.Until)
+	r.Subject, r.Groups, r.By, r.Until = identity.Subject, identity.Groups, identity.AuthMethod, timestampOrNil(identity.Expires)
 	r.Rules, r.Actions = p.RulesOf(identity), p.ActionsOf(identity)
 	for _, scope := range p.ScopesOf(identity) {
 		r.Permissions = append(r.Permissions, &gestav1.Permission{

@@ -12,20 +12,20 @@ import (
 	"github.com/gesta-db/gesta/internal/server/admin"
 )
 
-func TestRepeatedAuthorizationProvesNothing(t *testing.T) {
-	for _, closed := range []bool{false, true} {
-		s, _ := node(t, &memory{state: authz.State{Closed: closed}})
-		values := []string{"Bearer " + ownToken, "Bearer " + string(create(t, s, "a", 0)), "Bearer eyJ", ""}
+func TestRepeatedAuthorizationIsNotAuthenticated(t *testing.T) {
+	for _, enforced := range []bool{false, true} {
+		s, _ := node(t, &memoryStore{state: authz.State{Enforced: enforced}})
+		values := []string{"Bearer " + adminToken, "Bearer " + string(create(t, s, "a", 0)), "Bearer eyJ", ""}
 		for _, first := range values {
 			for _, second := range values {
 				header := http.Header{"Authorization": {first, second}}
 				identity, err := s.Identify(t.Context(), authz.NewCredential(header.Values, nil, ""))
-				if !closed && err == nil && identity.Subject == "" {
+				if !enforced && err == nil && identity.Subject == "" {
 					err = identity.AuthErr
 				}
 				var caller admin.Caller
 				if caller.ReadHeaders(header.Values); errs.CodeOf(err) != errs.Unauthenticated || caller.Token != "" {
-					t.Errorf("enforced %t, %q and %q: %v", closed, first, second, err)
+					t.Errorf("enforced %t, %q and %q: %v", enforced, first, second, err)
 				}
 			}
 		}
@@ -33,7 +33,7 @@ func TestRepeatedAuthorizationProvesNothing(t *testing.T) {
 }
 
 func TestCertificateExpiry(t *testing.T) {
-	m := &memory{state: authz.State{Closed: true}}
+	m := &memoryStore{state: authz.State{Enforced: true}}
 	m.allow(t, "app", "subjects: [cert:app]\nactions: [read]\ntopics: [orders]")
 	s, now := node(t, m)
 	grant := func(expires time.Time) (*authz.Grant, error) {
@@ -64,11 +64,11 @@ func TestCertificateExpiry(t *testing.T) {
 }
 
 func TestSecretIsNeverAcceptedAsName(t *testing.T) {
-	m := &memory{}
+	m := &memoryStore{}
 	s, _ := node(t, m)
 	issued, ctx := string(create(t, s, "billing", 0)), t.Context()
 	failure := func(_ any, err error) error { return err }
-	for _, secret := range []string{issued, ownToken} {
+	for _, secret := range []string{issued, adminToken} {
 		subject := "token:" + secret
 		for call, err := range map[string]error{
 			"create":  failure(s.CreateToken(ctx, &gestav1.CreateTokenRequest{Name: secret})),
@@ -77,8 +77,8 @@ func TestSecretIsNeverAcceptedAsName(t *testing.T) {
 			"bare":    failure(s.BlockSubject(ctx, &gestav1.BlockSubjectRequest{Subject: secret})),
 			"unblock": failure(s.UnblockSubject(ctx, &gestav1.UnblockSubjectRequest{Subject: subject})),
 			"check":   failure(s.CheckAccess(ctx, &gestav1.CheckAccessRequest{Subject: subject, Action: "read"})),
-			"name":    failure(s.Declare(admin.Caller{}, nil, []authz.Rule{{Name: secret}}, true)),
-			"subject": failure(s.Declare(admin.Caller{}, nil, []authz.Rule{{Subjects: []string{subject}}}, true)),
+			"name":    failure(s.ValidateRules(admin.Caller{}, nil, []authz.Rule{{Name: secret}}, true)),
+			"subject": failure(s.ValidateRules(admin.Caller{}, nil, []authz.Rule{{Subjects: []string{subject}}}, true)),
 		} {
 			if errs.CodeOf(err) != errs.Invalid || strings.Contains(err.Error(), secret) || strings.Contains(err.Error(), "billing") != (secret == issued) {
 				t.Errorf("%s: %v", call, err)

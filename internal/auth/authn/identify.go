@@ -27,8 +27,8 @@ func (s *Server) Identify(ctx context.Context, c authz.Credential) (*authz.Ident
 		return identity, nil
 	}
 	invalid := &authz.Identity{AuthErr: err, Addr: c.Addr, Program: c.Program}
-	if s.Enforcer.Policy().Closed {
-		_ = s.Enforcer.Allow(invalid, authz.Enter, nil) // records the denial for logging
+	if s.Enforcer.Policy().Enforced {
+		_ = s.Enforcer.Allow(invalid, authz.Authenticate, nil) // records the denial for logging
 		return nil, err
 	}
 	return invalid, nil // permissive mode only records the error
@@ -38,7 +38,7 @@ func (s *Server) Identify(ctx context.Context, c authz.Credential) (*authz.Ident
 func identityWithoutToken(c authz.Credential) *authz.Identity {
 	identity := &authz.Identity{Addr: c.Addr, Program: c.Program}
 	if c.Certificate != "" {
-		identity.Subject, identity.By, identity.Until = "cert:"+c.Certificate, "a client certificate", c.CertificateExpires
+		identity.Subject, identity.AuthMethod, identity.Expires = "cert:"+c.Certificate, "a client certificate", c.CertificateExpires
 	}
 	return identity
 }
@@ -59,14 +59,14 @@ func (s *Server) identifyBearer(ctx context.Context, c authz.Credential) (*authz
 	hash := hashOf(c.Bearer)
 	t := s.Enforcer.Policy().Token(hash)
 	if t == nil { // check admin.token only now, because that may read a file
-		if by := s.Own(c.Bearer); by != "" {
-			return &authz.Identity{Subject: "admin", By: by, Admin: true, Addr: c.Addr, Program: c.Program}, nil
+		if by := s.AdminTokenSource(c.Bearer); by != "" {
+			return &authz.Identity{Subject: "admin", AuthMethod: by, Admin: true, Addr: c.Addr, Program: c.Program}, nil
 		}
 		if !strings.HasPrefix(string(c.Bearer), Prefix) {
 			return s.identifyOIDC(ctx, c)
 		}
 	}
-	if t == nil && s.Enforcer.Policy().Closed { // another node may have just created the token
+	if t == nil && s.Enforcer.Policy().Enforced { // another node may have just created the token
 		if err := s.lookup.do(ctx, s.refresh); err != nil {
 			return nil, errs.New(errs.Unavailable, "token not found on this node, which cannot check whether it was just created on another node: %w; retry, or use another node", err)
 		}
@@ -76,14 +76,14 @@ func (s *Server) identifyBearer(ctx context.Context, c authz.Credential) (*authz
 		return nil, errs.New(errs.Unauthenticated, "unknown token: it was revoked or belongs to another cluster").With("reason", "unknown_token")
 	}
 	return s.identities.getOrCreate(identityKey{name: t.Subject(), id: t.ID, addr: c.Addr, program: c.Program}, func() *authz.Identity {
-		return &authz.Identity{Subject: t.Subject(), By: "a token", TokenID: t.ID, Until: t.Expires, Addr: c.Addr, Program: c.Program}
+		return &authz.Identity{Subject: t.Subject(), AuthMethod: "a token", TokenID: t.ID, Expires: t.Expires, Addr: c.Addr, Program: c.Program}
 	}), nil
 }
 
 // identifyOIDC authenticates a token from an external issuer. In permissive mode, it does not wait for keys to be
 // fetched.
 func (s *Server) identifyOIDC(ctx context.Context, c authz.Credential) (*authz.Identity, error) {
-	identity, id, err := s.Issuers.Identify(ctx, c.Bearer, s.Enforcer.Policy().Closed)
+	identity, id, err := s.Issuers.Identify(ctx, c.Bearer, s.Enforcer.Policy().Enforced)
 	if err != nil {
 		return nil, err
 	}

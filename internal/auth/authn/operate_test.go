@@ -22,14 +22,14 @@ func TestLimitedOperateCoversKafkaBackedTopics(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	m := &memory{}
+	m := &memoryStore{}
 	m.allow(t, "shop", "subjects: [cert:shop]\nactions: [operate]\ntopics: [shop-*]")
 	for _, d := range declarations {
 		m.rules = append(m.rules, resource.Resource{Kind: d.Kind, Name: d.Name, Versions: []resource.Version{{Spec: d.Spec}}})
 	}
 	s, _ := node(t, m)
 	for name, want := range map[string]bool{"shop-clicks": true, "shop-taken": false, "audit": false, "shop-orders": false} {
-		if got := s.Enforcer.Admits(authz.Named("cert:shop"), authz.Operate, []byte(authz.SourceTarget+name)); got != want {
+		if got := s.Enforcer.RulesAllow(authz.NewIdentity("cert:shop"), authz.Operate, []byte(authz.SourceTarget+name)); got != want {
 			t.Errorf("source %s: allowed is %t, want %t", name, got, want)
 		}
 	}

@@ -42,7 +42,7 @@ func checkRule(t *testing.T, a resource.Access) {
 		return // no release could store it
 	}
 	stored := []resource.Resource{{Kind: resource.KindAccess, Name: "r", Versions: []resource.Version{{Spec: spec}}}}
-	s, _ := node(t, &memory{rules: stored})
+	s, _ := node(t, &memoryStore{rules: stored})
 	narrow := func(scope []string) bool { return scope != nil && !slices.Contains(scope, "*") }
 	limited, isAdmin := narrow(a.Topics) || narrow(a.Subscriptions), slices.Contains(a.Actions, "admin")
 	exceeds := isAdmin && (a.Topics != nil || a.Subscriptions != nil)
@@ -64,7 +64,7 @@ func checkRule(t *testing.T, a resource.Access) {
 		default:
 			stated = stated && !limited
 		}
-		granted := s.Enforcer.Admits(authz.Named("cert:a"), action, []byte(target))
+		granted := s.Enforcer.RulesAllow(authz.NewIdentity("cert:a"), action, []byte(target))
 		if exceeds = exceeds || granted && !stated; stated && !granted {
 			t.Errorf("%s does not grant %s", spec, name)
 		}
@@ -74,13 +74,13 @@ func checkRule(t *testing.T, a resource.Access) {
 		t.Errorf("%s: exceeds its scope: %t; warnings: %v, error %v", spec, exceeds, status.GetWarnings(), err)
 	}
 	rules := resource.Rules(stored)
-	if _, err := s.Declare(admin.Caller{}, rules, rules, true); errs.CodeOf(err) == errs.Invalid != (isAdmin && limited) {
+	if _, err := s.ValidateRules(admin.Caller{}, rules, rules, true); errs.CodeOf(err) == errs.Invalid != (isAdmin && limited) {
 		t.Errorf("%s: apply returned %v", spec, err)
 	}
 }
 
 func TestOvergrantIsLoggedOnce(t *testing.T) {
-	m := &memory{}
+	m := &memoryStore{}
 	s, _ := node(t, m)
 	var log bytes.Buffer
 	s.Logger = slog.New(slog.NewTextHandler(&log, nil))

@@ -13,7 +13,7 @@ import (
 // echoed. The error names the token if it is known.
 func (s *Server) checkNotSecret(field, text string) error {
 	secret := authz.FindSecret(text)
-	if secret == "" && s.Own(authz.Token(strings.TrimPrefix(text, "token:"))) == "" {
+	if secret == "" && s.AdminTokenSource(authz.Token(strings.TrimPrefix(text, "token:"))) == "" {
 		return nil
 	}
 	if t := s.Enforcer.Policy().Token(hashOf(secret)); t != nil {

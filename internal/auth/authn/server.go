@@ -20,8 +20,8 @@ import (
 type Store interface {
 	// Refresh waits until every change committed on any node before the call is visible on this node.
 	Refresh(ctx context.Context) error
-	// Declared returns the resources of a kind. The channel is closed when they or the result of Access change.
-	Declared(kind string) (all []resource.Resource, change uint64, changed <-chan struct{})
+	// Resources returns the resources of a kind. The channel is closed when they or the result of Access change.
+	Resources(kind string) (all []resource.Resource, change uint64, changed <-chan struct{})
 	Access() authz.State
 	ChangeAccess(ctx context.Context, c authz.Change) error
 }
@@ -29,7 +29,7 @@ type Store interface {
 // Issuers authenticates tokens from external OIDC issuers.
 type Issuers interface {
 	// Set replaces the configured issuers.
-	Set(declared []resource.Resource)
+	Set(applied []resource.Resource)
 	// Identify returns the identity for a token, without Addr and Program, and an ID that is unique to the token.
 	// Errors are Unauthenticated or Unavailable. If wait is false, it does not wait for keys to be fetched.
 	Identify(ctx context.Context, t authz.Token, wait bool) (caller *authz.Identity, id string, err error)
@@ -40,29 +40,29 @@ type Issuers interface {
 // Options configures a Server.
 type Options struct {
 	Store Store
-	// Known reports whether this node has loaded the cluster's state.
-	Known    func() bool
-	Enforcer *authz.Enforcer
-	Clock    clock.Clock
-	// Own returns a description of the authentication method if the token is this node's admin token, and "" otherwise.
-	Own func(authz.Token) string
+	// StateLoaded reports whether this node has loaded the cluster's state.
+	StateLoaded func() bool
+	Enforcer    *authz.Enforcer
+	Clock       clock.Clock
+	// AdminTokenSource returns a description of the authentication method if the token is this node's admin token, and "" otherwise.
+	AdminTokenSource func(authz.Token) string
 	// Issuers authenticates tokens that the cluster did not issue.
 	Issuers Issuers
-	// Self is this node's ID. Others sends a request to all other members.
-	Self   string
-	Others peer.Broadcaster
-	// Ran is set if the node has been restarted, and has therefore lost its record of earlier denials.
-	Ran bool
-	// Obstacles returns this node's reasons against enabling enforced mode.
-	Obstacles func() []string
-	// Unproved returns the credentials that this node would lack to authenticate to its peers in enforced mode, or ""
+	// NodeID is this node's ID. Others sends a request to all other members.
+	NodeID    string
+	CallPeers peer.Broadcaster
+	// Restarted is set if the node has been restarted, and has therefore lost its record of earlier denials.
+	Restarted bool
+	// EnforcementBlockers returns this node's reasons against enabling enforced mode.
+	EnforcementBlockers func() []string
+	// MissingPeerCredentials returns the credentials that this node would lack to authenticate to its peers in enforced mode, or ""
 	// if it has them. It may be nil.
-	Unproved func() string
-	// MayChange returns an error if the caller may not change access control. It also applies in permissive mode.
-	MayChange func(caller admin.Caller) error
-	// Refused receives the denials in enforced mode, aggregated by caller and minute.
-	Refused func(authz.Refusal)
-	Logger  *slog.Logger
+	MissingPeerCredentials func() string
+	// AuthorizeChange returns an error if the caller may not change access control. It also applies in permissive mode.
+	AuthorizeChange func(caller admin.Caller) error
+	// OnDenial receives the denials in enforced mode, aggregated by caller and minute.
+	OnDenial func(authz.Denial)
+	Logger   *slog.Logger
 }
 
 // Server authenticates callers and implements the Access service.
@@ -97,7 +97,7 @@ func (s *Server) Run(ctx context.Context) {
 				again = false
 			case <-tick.C:
 				s.tick()
-				again = !s.Enforcer.Policy().Unknown
+				again = !s.Enforcer.Policy().NotLoaded
 			}
 		}
 	}
@@ -106,8 +106,8 @@ func (s *Server) Run(ctx context.Context) {
 func (s *Server) tick() {
 	s.Issuers.Tick()
 	for _, r := range s.Enforcer.Tick(s.Clock.Now()) {
-		if s.Enforcer.Policy().Closed {
-			s.Refused(r)
+		if s.Enforcer.Policy().Enforced {
+			s.OnDenial(r)
 		}
 	}
 }
@@ -116,18 +116,18 @@ func (s *Server) tick() {
 // a source with that name is declared.
 func workerTopics(all []resource.Resource) map[string][]string {
 	workers := map[string][]string{}
-	var declared []resource.Resource
+	var applied []resource.Resource
 	for i := range all {
 		switch r := &all[i]; r.Kind {
 		case resource.KindSubscription, resource.KindSource:
-			declared = append(declared, *r)
+			applied = append(applied, *r)
 		case resource.KindTopic:
 			if t, err := r.Topic(); err == nil && t.Kafka != nil {
 				workers[authz.SourceTarget+r.Name] = []string{r.Name}
 			}
 		}
 	}
-	maps.Copy(workers, resource.WorkerTopics(declared))
+	maps.Copy(workers, resource.WorkerTopics(applied))
 	return workers
 }
 
@@ -135,24 +135,24 @@ func workerTopics(all []resource.Resource) map[string][]string {
 func (s *Server) Update() (changed <-chan struct{}) {
 	s.updateMu.Lock()
 	defer s.updateMu.Unlock()
-	rules, _, changed := s.Store.Declared(resource.KindAccess)
-	issuers, _, _ := s.Store.Declared(resource.KindIssuer)
+	rules, _, changed := s.Store.Resources(resource.KindAccess)
+	issuers, _, _ := s.Store.Resources(resource.KindIssuer)
 	s.Issuers.Set(issuers)
 	previous := s.Enforcer.Policy()
-	facts := s.Store.Access().PolicySpec(resource.Rules(rules))
-	facts.Issuers = resource.IssuerIDs(issuers)
-	if slices.ContainsFunc(facts.Rules, func(r authz.Rule) bool { return r.LimitsOperate() }) {
-		all, _, _ := s.Store.Declared("")
-		facts.Workers = workerTopics(all)
+	spec := s.Store.Access().PolicySpec(resource.Rules(rules))
+	spec.Issuers = resource.IssuerIDs(issuers)
+	if slices.ContainsFunc(spec.Rules, func(r authz.Rule) bool { return r.LimitsOperate() }) {
+		all, _, _ := s.Store.Resources("")
+		spec.Workers = workerTopics(all)
 	}
-	p := authz.NewPolicy(facts)
-	if p.Unknown = !s.Known(); p.Same(previous) {
+	p := authz.NewPolicy(spec)
+	if p.NotLoaded = !s.StateLoaded(); p.Equal(previous) {
 		return changed
 	}
 	s.logOvergrants(previous.Rules, p.Rules)
 	s.Enforcer.Tick(s.Clock.Now())
-	if s.Enforcer.Set(p); p.Closed != previous.Closed {
-		s.Logger.Info("access control mode changed", "closed", p.Closed)
+	if s.Enforcer.Set(p); p.Enforced != previous.Enforced {
+		s.Logger.Info("access control mode changed", "closed", p.Enforced)
 	}
 	return changed
 }
@@ -164,7 +164,7 @@ func (s *Server) AwaitKnown(ctx context.Context, timeout time.Duration) {
 	defer cancel()
 	tick := time.NewTicker(10 * time.Millisecond)
 	defer tick.Stop()
-	for !s.Known() {
+	for !s.StateLoaded() {
 		select {
 		case <-ctx.Done():
 			return

@@ -19,7 +19,7 @@ import (
 // CreateToken creates a token and returns its secret.
 func (s *Server) CreateToken(ctx context.Context, q *gestav1.CreateTokenRequest) (*gestav1.CreateTokenResponse, error) {
 	caller := admin.CallerOf(ctx)
-	if err := s.MayChange(caller); err != nil {
+	if err := s.AuthorizeChange(caller); err != nil {
 		return nil, err
 	}
 	if err := s.checkNotSecret("name", q.GetName()); err != nil {
@@ -33,7 +33,7 @@ func (s *Server) CreateToken(ctx context.Context, q *gestav1.CreateTokenRequest)
 	}
 	secret := authz.Token(Prefix + strings.ToLower(rand.Text()+rand.Text()))
 	now := s.Clock.Now().UTC()
-	t := authz.Issued{ID: strings.ToLower(rand.Text()[:12]), Name: q.GetName(), Hash: hashOf(secret), Created: now, Actor: nameOf(caller)}
+	t := authz.IssuedToken{ID: strings.ToLower(rand.Text()[:12]), Name: q.GetName(), Hash: hashOf(secret), Created: now, Actor: nameOf(caller)}
 	if q.GetLifetime() != nil {
 		t.Expires = now.Add(q.GetLifetime().AsDuration())
 	}
@@ -59,7 +59,7 @@ func (s *Server) ListTokens(ctx context.Context, _ *gestav1.ListTokensRequest) (
 
 // RevokeToken revokes a token.
 func (s *Server) RevokeToken(ctx context.Context, q *gestav1.RevokeTokenRequest) (*gestav1.RevokeTokenResponse, error) {
-	if err := s.MayChange(admin.CallerOf(ctx)); err != nil {
+	if err := s.AuthorizeChange(admin.CallerOf(ctx)); err != nil {
 		return nil, err
 	}
 	name := q.GetName()
@@ -80,14 +80,14 @@ func (s *Server) RevokeToken(ctx context.Context, q *gestav1.RevokeTokenRequest)
 // checkNotLastAdmin prevents the only admin from revoking their own token in enforced mode.
 func (s *Server) checkNotLastAdmin(caller admin.Caller, subject string) error {
 	p := s.Enforcer.Policy()
-	another := func(one string) bool { return one != subject && s.canAuthenticate(one) }
-	if !p.Closed || caller.Identity == nil || caller.Identity.Subject != subject || slices.ContainsFunc(p.Admins(), another) {
+	isOtherAdmin := func(one string) bool { return one != subject && s.canAuthenticate(one) }
+	if !p.Enforced || caller.Identity == nil || caller.Identity.Subject != subject || slices.ContainsFunc(p.Admins(), isOtherAdmin) {
 		return nil
 	}
 	return errs.New(errs.Conflict, "cannot revoke %s: it is your own token and there is no other admin; first create another token and a rule that grants it admin, or revoke it with a node's admin.token file", subject)
 }
 
-func (s *Server) tokenMessage(t *authz.Issued) *gestav1.AccessToken {
+func (s *Server) tokenMessage(t *authz.IssuedToken) *gestav1.AccessToken {
 	return &gestav1.AccessToken{
 		Name: t.Name, Id: t.ID, Created: timestamppb.New(t.Created), Expires: timestampOrNil(t.Expires), Actor: t.Actor, Rules: s.rulesFor(t.Subject()),
 	}

@@ -11,8 +11,8 @@ import (
 )
 
 // Applying a rule warns if it grants access to all callers or to a token that does not exist yet.
-func TestRulesComeWithWarnings(t *testing.T) {
-	s, _ := node(t, &memory{})
+func TestRuleWarnings(t *testing.T) {
+	s, _ := node(t, &memoryStore{})
 	create(t, s, "billing", 0)
 	enforce(t, s)
 	all := map[string]authz.Rule{
@@ -22,7 +22,7 @@ func TestRulesComeWithWarnings(t *testing.T) {
 	}
 	for want, rule := range all {
 		rule.Name = "r"
-		notes, err := s.Declare(admin.Caller{Identity: authz.Server()}, []authz.Rule{rule}, []authz.Rule{rule}, false)
+		notes, err := s.ValidateRules(admin.Caller{Identity: authz.Server()}, []authz.Rule{rule}, []authz.Rule{rule}, false)
 		if got := strings.Join(notes["r"], "\n"); err != nil || !strings.Contains(got, want) || want == "" && got != "" {
 			t.Errorf("%q: %q %v", want, got, err)
 		}
@@ -31,7 +31,7 @@ func TestRulesComeWithWarnings(t *testing.T) {
 
 // All clients may share one proxy, so invalid tokens from an address must never block valid ones.
 func TestInvalidTokensDoNotBlockValidOnes(t *testing.T) {
-	s, _ := node(t, &memory{})
+	s, _ := node(t, &memoryStore{})
 	right := create(t, s, "billing", 0)
 	enforce(t, s)
 	for range 3 * maxIdentities {
@@ -42,7 +42,7 @@ func TestInvalidTokensDoNotBlockValidOnes(t *testing.T) {
 	if caller, err := s.Identify(t.Context(), authz.Credential{Bearer: right, Addr: "10.0.0.1"}); err != nil || caller.Subject != "token:billing" {
 		t.Error(caller, err)
 	}
-	if all, _ := s.Enforcer.Refused(time.Time{}); len(all) != 1 {
+	if all, _ := s.Enforcer.Denials(time.Time{}); len(all) != 1 {
 		t.Errorf("%d entries for one caller", len(all))
 	}
 }

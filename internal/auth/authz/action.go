@@ -19,19 +19,19 @@ const (
 
 // Implicit actions. Rules do not name them, because they follow from other permissions.
 const (
-	// Greet is querying the node's identity and the caller's own. Every caller may do it.
-	Greet Action = iota + 100
-	// Find is listing the members, leaders and topics, which clients need for routing. Any authenticated caller, or any
+	// GetIdentity is querying the node's identity and the caller's own. Every caller may do it.
+	GetIdentity Action = iota + 100
+	// Discover is listing the members, leaders and topics, which clients need for routing. Any authenticated caller, or any
 	// caller matched by a rule, may do it.
-	Find
+	Discover
 	// Describe is querying one topic. It requires any permission on that topic, or Observe.
 	Describe
-	// Bookmark is using named cursors. It requires Read on at least one topic.
-	Bookmark
+	// UseCursors is using named cursors. It requires Read on at least one topic.
+	UseCursors
 	// ShareCursor is using a cursor that another subject owns. It requires a rule that lists the cursor.
 	ShareCursor
-	// Enter is the action recorded when invalid credentials are denied, regardless of the request.
-	Enter
+	// Authenticate is the action recorded when invalid credentials are denied, regardless of the request.
+	Authenticate
 )
 
 // actionNames lists the names of the grantable actions, in the order of their values.
@@ -50,11 +50,11 @@ func (a Action) String() string {
 		return actionNames[a-1]
 	case a == Describe:
 		return "describe"
-	case a == Bookmark:
+	case a == UseCursors:
 		return "use cursors"
 	case a == ShareCursor:
 		return "use another subject's cursor"
-	case a == Enter:
+	case a == Authenticate:
 		return "log in"
 	}
 	return "see members and topics"

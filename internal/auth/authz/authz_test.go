@@ -25,8 +25,8 @@ func known(subject string, groups ...string) *Identity {
 }
 
 func TestDecide(t *testing.T) {
-	p := NewPolicy(PolicySpec{Closed: true, Rules: rules, Blocked: []string{"user:corp/bob", "group:corp/left"},
-		Tokens: []Issued{{ID: "1", Name: "billing", Hash: "h"}}, Issuers: []string{"issuer:corp@7"}})
+	p := NewPolicy(PolicySpec{Enforced: true, Rules: rules, Blocked: []string{"user:corp/bob", "group:corp/left"},
+		Tokens: []IssuedToken{{ID: "1", Name: "billing", Hash: "h"}}, Issuers: []string{"issuer:corp@7"}})
 	flawed := &Identity{AuthErr: errs.New(errs.Unauthenticated, "the token is not known")}
 	for _, c := range []struct {
 		identity *Identity
@@ -44,36 +44,36 @@ func TestDecide(t *testing.T) {
 		{known("token:billing"), Execute, "invoices", "", errs.Forbidden},
 		{known("token:billing"), Describe, "invoices", "rule billing", ""},
 		{known("token:billing"), Describe, "payroll", "", errs.Forbidden},
-		{known("token:billing"), Bookmark, "", "rule billing", ""},
+		{known("token:billing"), UseCursors, "", "rule billing", ""},
 		{known("token:billing"), Observe, "", "", errs.Forbidden},
 		{known("user:corp/eve", "group:corp/finance"), Read, "", "rule finance", ""},
 		{known("user:corp/eve", "group:corp/finance", "group:corp/left"), Read, "", "", errs.Forbidden},
 		{known("group:corp/finance"), Read, "", "rule finance", ""},
 		{known("token:mailer"), Consume, "mails", "rule mails", ""},
 		{known("token:mailer"), Consume, "others", "", errs.Forbidden},
-		{known("token:mailer"), Bookmark, "", "rule public", ""},
+		{known("token:mailer"), UseCursors, "", "rule public", ""},
 		{known("token:prometheus"), Observe, "", "rule metrics", ""},
 		{known("token:prometheus"), Describe, "payroll", "rule metrics", ""},
 		{known("token:prometheus"), Read, "payroll", "", errs.Forbidden},
 		{known("user:corp/ann"), Append, "anything", "rule admins", ""},
 		{known("user:corp/ann"), Consume, "anything", "rule admins", ""},
 		{known("user:corp/bob"), Append, "anything", "", errs.Forbidden},
-		{known("token:new"), Find, "", "rule public", ""},
+		{known("token:new"), Discover, "", "rule public", ""},
 		{&Identity{}, Read, "news", "rule public", ""},
 		{&Identity{}, Read, "orders", "", errs.Unauthenticated},
-		{&Identity{}, Greet, "", "allowed for all callers", ""},
+		{&Identity{}, GetIdentity, "", "allowed for all callers", ""},
 		{flawed, Read, "news", "", errs.Unauthenticated},
 		{&Identity{Subject: "token:billing", TokenID: "1"}, Read, "invoices", "rule billing", ""},
 		{&Identity{Subject: "token:billing", TokenID: "0"}, Read, "invoices", "", errs.Unauthenticated},
 		{&Identity{Subject: "user:corp/eve", Groups: []string{"group:corp/finance"}, TokenID: "issuer:corp@7"}, Read, "", "rule finance", ""},
 		{&Identity{Subject: "user:corp/eve", Groups: []string{"group:corp/finance"}, TokenID: "issuer:corp@6"}, Read, "", "", errs.Unavailable},
-		{&Identity{Subject: "admin.token", By: "admin.token", Admin: true}, Admin, "", "admin.token", ""},
+		{&Identity{Subject: "admin.token", AuthMethod: "admin.token", Admin: true}, Admin, "", "admin.token", ""},
 		{Server(), Append, "orders", "internal server identity", ""},
 	} {
 		for range 2 { // the second decision comes from the cache
 			d := p.Decide(c.identity, c.does, []byte(c.target))
-			if d.Allowed != (c.by != "") || d.Allowed && d.By != c.by || errs.CodeOf(d.Err(c.identity, c.does, []byte(c.target))) != c.code {
-				t.Errorf("%s, %s %q: %v by %q, %v", c.identity, c.does, c.target, d.Allowed, d.By, d.err)
+			if d.Allowed != (c.by != "") || d.Allowed && d.Reason != c.by || errs.CodeOf(d.Err(c.identity, c.does, []byte(c.target))) != c.code {
+				t.Errorf("%s, %s %q: %v by %q, %v", c.identity, c.does, c.target, d.Allowed, d.Reason, d.err)
 			}
 		}
 	}
@@ -85,7 +85,7 @@ func TestDecide(t *testing.T) {
 // A denial names the caller, the action and the topic.
 func TestDenialsNameTheCaller(t *testing.T) {
 	var j Enforcer
-	j.Set(NewPolicy(PolicySpec{Closed: true}))
+	j.Set(NewPolicy(PolicySpec{Enforced: true}))
 	err := j.Allow(known("token:billing"), Append, []byte("orders"))
 	for _, part := range []string{"token:billing", "append", "orders"} {
 		if !strings.Contains(err.Error(), part) {
@@ -97,7 +97,7 @@ func TestDenialsNameTheCaller(t *testing.T) {
 func TestUnblockCommandQuotesTheSubject(t *testing.T) {
 	const subject = "login:ann; ls"
 	var j Enforcer
-	j.Set(NewPolicy(PolicySpec{Closed: true, Blocked: []string{subject}}))
+	j.Set(NewPolicy(PolicySpec{Enforced: true, Blocked: []string{subject}}))
 	if err := j.Allow(known(subject), Append, []byte("orders")); !strings.Contains(err.Error(), "unblock '"+subject+"'") {
 		t.Error(err)
 	}
@@ -146,20 +146,20 @@ func TestPermissiveModeRecordsDenials(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	all, _ := j.Refused(now)
+	all, _ := j.Denials(now)
 	if len(all) != 1 || all[0].Addr != "10.0.0.7" || all[0].Program != "orders/1.2" || all[0].Topic != "orders" || all[0].Action != "append" || all[0].Count != 3 {
 		t.Fatal(all)
 	}
-	if all, _ := j.Refused(now.Add(time.Second)); len(all) != 0 {
+	if all, _ := j.Denials(now.Add(time.Second)); len(all) != 0 {
 		t.Error("older denials are listed", all)
 	}
 	j.Set(NewPolicy(PolicySpec{Rules: []Rule{{Name: "all", Subjects: []string{Anyone}, Actions: []Action{Append}, Topics: []string{"*"}}}}))
-	if all, _ := j.Refused(now); len(all) != 0 {
+	if all, _ := j.Denials(now); len(all) != 0 {
 		t.Error("a denial that the rules now allow is listed", all)
 	}
 	j.Tick(now.Add(25 * time.Hour))
 	j.Set(NewPolicy(PolicySpec{}))
-	if all, _ := j.Refused(now); len(all) != 0 {
+	if all, _ := j.Denials(now); len(all) != 0 {
 		t.Error("yesterday's are listed", all)
 	}
 }
@@ -197,7 +197,7 @@ func TestDenialsAreBounded(t *testing.T) {
 	for i := range maxDenials + 10 {
 		_ = j.Allow(known(fmt.Sprint("token:", i)), Read, []byte("x"))
 	}
-	if all, others := j.Refused(time.Time{}); len(all) != maxDenials || others != 10 {
+	if all, others := j.Denials(time.Time{}); len(all) != maxDenials || others != 10 {
 		t.Error(len(all), others)
 	}
 	var reported uint64
@@ -225,11 +225,11 @@ func TestResolvedDenialsAreEvicted(t *testing.T) {
 	j.Tick(now.Add(time.Minute))
 	j.Set(NewPolicy(PolicySpec{Rules: []Rule{{Name: "a", Subjects: []string{"token:a"}, Actions: []Action{Read}, Topics: []string{"*"}}}}))
 	j.Tick(now.Add(2 * time.Minute))
-	if all, others := j.Refused(now); len(all) != 0 || others != 1 {
+	if all, others := j.Denials(now); len(all) != 0 || others != 1 {
 		t.Error("the count of untracked denials was lost", all, others)
 	}
 	refuse("b", 1)
-	if all, others := j.Refused(now.Add(time.Minute)); len(all) != 1 || all[0].Subject != "token:b" || others != 0 {
+	if all, others := j.Denials(now.Add(time.Minute)); len(all) != 1 || all[0].Subject != "token:b" || others != 0 {
 		t.Error("no entries were evicted", all, others)
 	}
 }
@@ -238,7 +238,7 @@ func TestResolvedDenialsAreEvicted(t *testing.T) {
 func TestLongNamesAreTruncated(t *testing.T) {
 	var j Enforcer
 	_ = j.Allow(known("token:a"), Read, []byte(strings.Repeat("x", 1<<20)))
-	if all, _ := j.Refused(time.Time{}); len(all) != 1 || len(all[0].Topic) > 300 {
+	if all, _ := j.Denials(time.Time{}); len(all) != 1 || len(all[0].Topic) > 300 {
 		t.Error(len(all))
 	}
 }
@@ -250,14 +250,14 @@ func TestPermissiveModeRecordsExpiredCredentials(t *testing.T) {
 	facts := PolicySpec{Rules: []Rule{{Name: "r", Subjects: []string{"token:a"}, Actions: []Action{Read}, Topics: []string{"x"}}}}
 	j.Tick(now)
 	j.Set(NewPolicy(facts))
-	identity := &Identity{Subject: "token:a", Until: now}
+	identity := &Identity{Subject: "token:a", Expires: now}
 	if err := j.Allow(identity, Read, []byte("x")); err != nil {
 		t.Fatal(err)
 	}
-	if all, _ := j.Refused(now); len(all) != 1 || all[0].Reason != reasonExpired {
+	if all, _ := j.Denials(now); len(all) != 1 || all[0].Reason != reasonExpired {
 		t.Error(all)
 	}
-	facts.Closed = true
+	facts.Enforced = true
 	j.Set(NewPolicy(facts))
 	for _, topic := range []string{"x", "no rule's"} {
 		if err := errs.As(j.Allow(identity, Read, []byte(topic))); err.Details["reason"] != "expired" {
@@ -267,25 +267,25 @@ func TestPermissiveModeRecordsExpiredCredentials(t *testing.T) {
 }
 
 // A grant is revoked whenever its permission is lost, whatever the cause.
-func TestGrantsEnd(t *testing.T) {
-	token := Issued{ID: "1", Name: "a", Hash: "h"}
+func TestGrantRevocation(t *testing.T) {
+	token := IssuedToken{ID: "1", Name: "a", Hash: "h"}
 	read := []Rule{{Name: "r", Subjects: []string{"token:a"}, Actions: []Action{Read}, Topics: []string{"x"}}}
 	now := time.Unix(1000, 0)
 	for name, c := range map[string]struct {
 		end    func(j *Enforcer)
 		reason string
 	}{
-		"the token is revoked": {func(j *Enforcer) { j.Set(NewPolicy(PolicySpec{Closed: true, Rules: read})) }, "revoked"},
-		"the rule is removed":  {func(j *Enforcer) { j.Set(NewPolicy(PolicySpec{Closed: true, Tokens: []Issued{token}})) }, ""},
+		"the token is revoked": {func(j *Enforcer) { j.Set(NewPolicy(PolicySpec{Enforced: true, Rules: read})) }, "revoked"},
+		"the rule is removed":  {func(j *Enforcer) { j.Set(NewPolicy(PolicySpec{Enforced: true, Tokens: []IssuedToken{token}})) }, ""},
 		"the caller is blocked": {func(j *Enforcer) {
-			j.Set(NewPolicy(PolicySpec{Closed: true, Rules: read, Tokens: []Issued{token}, Blocked: []string{"token:a"}}))
+			j.Set(NewPolicy(PolicySpec{Enforced: true, Rules: read, Tokens: []IssuedToken{token}, Blocked: []string{"token:a"}}))
 		}, "blocked"},
 		"its time is over": {func(j *Enforcer) { j.Tick(now.Add(time.Minute)) }, "expired"},
 	} {
 		var j Enforcer
 		j.Tick(now)
-		j.Set(NewPolicy(PolicySpec{Closed: true, Rules: read, Tokens: []Issued{token}}))
-		identity := &Identity{Subject: "token:a", TokenID: "1", Until: now.Add(time.Minute)}
+		j.Set(NewPolicy(PolicySpec{Enforced: true, Rules: read, Tokens: []IssuedToken{token}}))
+		identity := &Identity{Subject: "token:a", TokenID: "1", Expires: now.Add(time.Minute)}
 		g, err := j.Grant(identity, Read, []byte("x"))
 		if err != nil {
 			t.Fatal(err)
@@ -296,7 +296,7 @@ func TestGrantsEnd(t *testing.T) {
 		}
 		c.end(&j)
 		select {
-		case <-g.Ended():
+		case <-g.Revoked():
 		default:
 			t.Fatalf("%s: the grant was not revoked", name)
 		}
@@ -315,7 +315,7 @@ func TestModifiedIssuerRequiresReauthentication(t *testing.T) {
 	var j Enforcer
 	identity := &Identity{Subject: "user:corp/ann", TokenID: "issuer:corp@1"}
 	for _, closed := range []bool{false, true} {
-		j.Set(NewPolicy(PolicySpec{Closed: closed, Issuers: []string{"issuer:corp@2"}}))
+		j.Set(NewPolicy(PolicySpec{Enforced: closed, Issuers: []string{"issuer:corp@2"}}))
 		if err := j.Allow(identity, Read, []byte("x")); closed != (errs.CodeOf(err) == errs.Unavailable) {
 			t.Error(closed, err)
 		}
@@ -325,7 +325,7 @@ func TestModifiedIssuerRequiresReauthentication(t *testing.T) {
 		if err := j.Allow(&Identity{AuthErr: errs.New(code, "the keys are missing")}, Read, []byte("x")); err != nil {
 			t.Error(code, err)
 		}
-		if all, _ := j.Refused(time.Time{}); (len(all) != 0) != (code == errs.Unauthenticated) {
+		if all, _ := j.Denials(time.Time{}); (len(all) != 0) != (code == errs.Unauthenticated) {
 			t.Error(code, all)
 		}
 	}
@@ -338,7 +338,7 @@ func TestEnforcementRevokesGrants(t *testing.T) {
 		t.Fatal(err)
 	}
 	kept, _ := j.Grant(Server(), Read, nil)
-	j.Set(NewPolicy(PolicySpec{Closed: true}))
+	j.Set(NewPolicy(PolicySpec{Enforced: true}))
 	if errs.CodeOf(g.Err()) != errs.Unauthenticated || kept.Err() != nil {
 		t.Error(g.Err(), kept.Err())
 	}
@@ -369,7 +369,7 @@ func TestDecisionsAreCached(t *testing.T) {
 		many = append(many, Rule{Name: fmt.Sprint(i), Subjects: []string{"token:a"}, Actions: []Action{Append}, Topics: []string{fmt.Sprint("t", i)}})
 	}
 	var j Enforcer
-	j.Set(NewPolicy(PolicySpec{Closed: true, Rules: many}))
+	j.Set(NewPolicy(PolicySpec{Enforced: true, Rules: many}))
 	identity, topic := known("token:a"), []byte("t99")
 	if n := testing.AllocsPerRun(100, func() {
 		if err := j.Allow(identity, Append, topic); err != nil {
@@ -382,7 +382,7 @@ func TestDecisionsAreCached(t *testing.T) {
 
 func BenchmarkAllow(b *testing.B) {
 	var j Enforcer
-	j.Set(NewPolicy(PolicySpec{Closed: true, Rules: rules}))
+	j.Set(NewPolicy(PolicySpec{Enforced: true, Rules: rules}))
 	identity, topic := known("token:billing"), []byte("billing-2026")
 	b.RunParallel(func(pb *testing.PB) {
 		for pb.Next() {

@@ -54,7 +54,7 @@ func TestPermissionChangesMatchDecisions(t *testing.T) {
 	// gains reports whether rules allow the subject a request that others deny.
 	gains := func(subject string, rules, others []Rule) bool {
 		p, q := NewPolicy(PolicySpec{Rules: rules}), NewPolicy(PolicySpec{Rules: others})
-		inP, inQ := Named(subject), Named(subject)
+		inP, inQ := NewIdentity(subject), NewIdentity(subject)
 		for _, a := range []Action{Read, Append, Execute, Serve, Consume, Operate, Observe, Admin, ShareCursor} {
 			for _, prefix := range []string{"", SubscriptionTarget, SourceTarget, TopicTarget} {
 				for _, name := range []string{"x", "xx", "y", "z"} {

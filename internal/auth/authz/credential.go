@@ -32,8 +32,8 @@ func NewCredential(header func(name string) []string, tlsState *tls.ConnectionSt
 // TokenPrefix starts every token that the cluster issues, so that people and secret scanners can recognize them.
 const TokenPrefix = "gesta_"
 
-// WithoutForeign returns c without its Authorization headers, unless one holds a token issued by the cluster.
-func (c Credential) WithoutForeign() Credential {
+// WithoutForeignAuth returns c without its Authorization headers, unless one holds a token issued by the cluster.
+func (c Credential) WithoutForeignAuth() Credential {
 	if !strings.HasPrefix(string(c.Bearer), TokenPrefix) {
 		c.Bearer, c.Scheme, c.Repeated = "", "", false
 	}

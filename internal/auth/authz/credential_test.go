@@ -81,7 +81,7 @@ func TestGrantContext(t *testing.T) {
 	defer g.Release()
 	ctx, cancel := g.WithContext(t.Context())
 	defer cancel()
-	j.Set(NewPolicy(PolicySpec{Closed: true}))
+	j.Set(NewPolicy(PolicySpec{Enforced: true}))
 	<-ctx.Done()
 	if context.Cause(ctx) != g.Err() || g.Err() == nil {
 		t.Error(context.Cause(ctx), g.Err())
@@ -109,7 +109,7 @@ func TestGrantContextUsesNoGoroutine(t *testing.T) {
 	if more := runtime.NumGoroutine() - before; more > 100 {
 		t.Errorf("%d goroutines wait", more)
 	}
-	j.Set(NewPolicy(PolicySpec{Closed: true}))
+	j.Set(NewPolicy(PolicySpec{Enforced: true}))
 	for _, ctx := range all {
 		if ctx.Err() == nil || errs.CodeOf(context.Cause(ctx)) != errs.Unauthenticated {
 			t.Fatal("the context was not canceled", context.Cause(ctx))
@@ -124,14 +124,14 @@ func TestRepeatedAuthorization(t *testing.T) {
 		for j, second := range values {
 			c := NewCredential(http.Header{"Authorization": {first, second}}.Values, nil, "")
 			own := i == 0 || j == 0
-			if f := c.WithoutForeign(); !c.Repeated || !c.HasAuthorization() || f.Repeated != own || f.HasAuthorization() != own {
+			if f := c.WithoutForeignAuth(); !c.Repeated || !c.HasAuthorization() || f.Repeated != own || f.HasAuthorization() != own {
 				t.Errorf("%q, %q: %+v", first, second, c)
 			}
 		}
 	}
 }
 
-func TestCertificateExpiresWithItsLastValidChain(t *testing.T) {
+func TestCertificateExpiryUsesLastValidChain(t *testing.T) {
 	until := func(seconds int64) *x509.Certificate { return &x509.Certificate{NotAfter: time.Unix(seconds, 0)} }
 	state := &tls.ConnectionState{VerifiedChains: [][]*x509.Certificate{{until(9), until(3)}, {until(9), until(5), until(7)}}}
 	if got := CertificateExpiry(state).Unix(); got != 5 {
@@ -139,10 +139,10 @@ func TestCertificateExpiresWithItsLastValidChain(t *testing.T) {
 	}
 }
 
-func TestCursorsAreUnavailableBeforeThePolicyIsLoaded(t *testing.T) {
+func TestCursorsUnavailableBeforePolicyLoads(t *testing.T) {
 	var j Enforcer
-	j.Set(&Policy{Unknown: true})
-	if err := j.Allow(nil, Bookmark, nil); errs.CodeOf(err) != errs.Unavailable {
+	j.Set(&Policy{NotLoaded: true})
+	if err := j.Allow(nil, UseCursors, nil); errs.CodeOf(err) != errs.Unavailable {
 		t.Error(err)
 	}
 }

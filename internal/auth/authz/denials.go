@@ -7,8 +7,8 @@ import (
 	"time"
 )
 
-// Refusal summarizes requests that were denied, or would have been denied in enforced mode.
-type Refusal struct {
+// Denial summarizes requests that were denied, or would have been denied in enforced mode.
+type Denial struct {
 	Subject string    `json:"subject,omitempty"` // empty for an anonymous caller
 	Addr    string    `json:"addr,omitempty"`
 	Program string    `json:"program,omitempty"`
@@ -33,7 +33,7 @@ type denialEntry struct {
 	identity      *Identity
 	action        Action
 	target        string
-	by            string // reason for the denial
+	reason        string // reason for the denial
 	count         atomic.Uint64
 	last          atomic.Int64
 	evicted       atomic.Bool // removed from the table; later denials need a new entry
@@ -52,11 +52,11 @@ type denialKey struct {
 type denialLog struct {
 	mu  sync.Mutex
 	all map[denialKey]*denialEntry
-	// others counts the denials that got no entry because the table was full. The latest was at othersAt.
-	others   uint64
-	othersAt int64
-	// othersReported holds the time and count of the last report about them.
-	othersReported struct {
+	// untracked counts the denials that got no entry because the table was full. The latest was at untrackedAt.
+	untracked   uint64
+	untrackedAt int64
+	// untrackedReported holds the time and count of the last report about them.
+	untrackedReported struct {
 		at    time.Time
 		count uint64
 	}
@@ -64,12 +64,12 @@ type denialLog struct {
 
 // record counts a denial.
 func (r *denialLog) record(d *Decision, by string, identity *Identity, a Action, target []byte, now int64) {
-	e := d.refused.Load()
+	e := d.denial.Load()
 	if e == nil || e.evicted.Load() || e.action != a || e.target != string(target) {
 		if e = r.entry(by, identity, a, string(target), now); e == nil {
 			return
 		}
-		d.refused.Store(e)
+		d.denial.Store(e)
 	}
 	e.count.Add(1)
 	e.last.Store(now)
@@ -89,24 +89,24 @@ func (r *denialLog) entry(by string, identity *Identity, a Action, target string
 		r.all[at] = e
 	}
 	if e == nil {
-		r.others, r.othersAt = r.others+1, now
+		r.untracked, r.untrackedAt = r.untracked+1, now
 		return nil
 	}
-	e.identity, e.by = identity, by
+	e.identity, e.reason = identity, by
 	return e
 }
 
 // due returns the denials since their last report, and evicts old entries. If the table is full, it also evicts
 // reported entries whose requests would now be allowed.
-func (r *denialLog) due(now time.Time, recheck func(*denialEntry) string) (reports []Refusal) {
+func (r *denialLog) due(now time.Time, recheck func(*denialEntry) string) (reports []Denial) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if now.Sub(time.Unix(0, r.othersAt)) > denialTTL {
-		r.others, r.othersReported.count = 0, 0
+	if now.Sub(time.Unix(0, r.untrackedAt)) > denialTTL {
+		r.untracked, r.untrackedReported.count = 0, 0
 	}
-	if more := r.others - r.othersReported.count; more > 0 && now.Sub(r.othersReported.at) >= reportInterval {
-		r.othersReported.at, r.othersReported.count = now, r.others
-		reports = append(reports, Refusal{Action: "other", Reason: "too many denied callers to track individually", Last: time.Unix(0, r.othersAt).UTC(), Count: more})
+	if more := r.untracked - r.untrackedReported.count; more > 0 && now.Sub(r.untrackedReported.at) >= reportInterval {
+		r.untrackedReported.at, r.untrackedReported.count = now, r.untracked
+		reports = append(reports, Denial{Action: "other", Reason: "too many denied callers to track individually", Last: time.Unix(0, r.untrackedAt).UTC(), Count: more})
 	}
 	full := len(r.all) == maxDenials
 	for at, e := range r.all {
@@ -119,7 +119,7 @@ func (r *denialLog) due(now time.Time, recheck func(*denialEntry) string) (repor
 		if count == e.reportedCount || now.Sub(e.reported) < reportInterval {
 			continue
 		}
-		one := e.refusal(e.by)
+		one := e.denial(e.reason)
 		one.Count = count - e.reportedCount
 		e.reported, e.reportedCount = now, count
 		reports = append(reports, one)
@@ -127,13 +127,13 @@ func (r *denialLog) due(now time.Time, recheck func(*denialEntry) string) (repor
 	return reports
 }
 
-func (e *denialEntry) refusal(reason string) Refusal {
-	return Refusal{Subject: e.identity.Subject, Addr: e.identity.Addr, Program: e.identity.Program, Action: e.action.String(), Topic: e.target,
+func (e *denialEntry) denial(reason string) Denial {
+	return Denial{Subject: e.identity.Subject, Addr: e.identity.Addr, Program: e.identity.Program, Action: e.action.String(), Topic: e.target,
 		Reason: reason, Last: time.Unix(0, e.last.Load()).UTC(), Count: e.count.Load()}
 }
 
 // list returns the denials since a time that would still be denied, newest first, and the count of untracked denials.
-func (r *denialLog) list(since time.Time, recheck func(*denialEntry) string) (all []Refusal, others uint64) {
+func (r *denialLog) list(since time.Time, recheck func(*denialEntry) string) (all []Denial, others uint64) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	for _, e := range r.all {
@@ -141,12 +141,12 @@ func (r *denialLog) list(since time.Time, recheck func(*denialEntry) string) (al
 			continue
 		}
 		if why := recheck(e); why != "" {
-			all = append(all, e.refusal(why))
+			all = append(all, e.denial(why))
 		}
 	}
-	if !time.Unix(0, r.othersAt).Before(since) {
-		others = r.others
+	if !time.Unix(0, r.untrackedAt).Before(since) {
+		others = r.untracked
 	}
-	slices.SortFunc(all, func(a, b Refusal) int { return b.Last.Compare(a.Last) })
+	slices.SortFunc(all, func(a, b Denial) int { return b.Last.Compare(a.Last) })
 	return all, others
 }

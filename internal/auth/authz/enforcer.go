@@ -13,7 +13,7 @@ import (
 type Enforcer struct {
 	policy  atomic.Pointer[Policy]
 	now     atomic.Int64
-	refused denialLog
+	denials denialLog
 
 	mu     sync.Mutex
 	grants map[*Grant]struct{}
@@ -40,10 +40,10 @@ func (j *Enforcer) Set(p *Policy) {
 
 // Tick sets the current time, revokes grants whose credentials have expired, and returns the denials that are due to be
 // reported. Call it about once a second.
-func (j *Enforcer) Tick(now time.Time) []Refusal {
+func (j *Enforcer) Tick(now time.Time) []Denial {
 	j.now.Store(now.UnixNano())
 	j.revokeStaleGrants()
-	return j.refused.due(now, j.recheck)
+	return j.denials.due(now, j.recheck)
 }
 
 // Allow returns an error if the caller may not perform the action in enforced mode. In permissive mode, it only records
@@ -53,7 +53,7 @@ func (j *Enforcer) Allow(identity *Identity, a Action, target []byte) error {
 		identity = anonymous
 	}
 	p := j.Policy()
-	if p.Unknown {
+	if p.NotLoaded {
 		return checkBeforePolicy(identity, a)
 	}
 	target = target[:min(len(target), maxNameLen)] // no valid name is longer, and the name is cached
@@ -62,19 +62,19 @@ func (j *Enforcer) Allow(identity *Identity, a Action, target []byte) error {
 		return nil
 	}
 	if d.reauthenticate {
-		if p.Closed {
+		if p.Enforced {
 			return d.err
 		}
 		return nil
 	}
 	now := j.now.Load()
-	by := d.By
+	by := d.Reason
 	if expired {
 		by = reasonExpired
 	}
-	j.refused.record(d, by, identity, a, target, now)
+	j.denials.record(d, by, identity, a, target, now)
 	switch {
-	case !p.Closed:
+	case !p.Enforced:
 		return nil
 	case expired:
 		return errExpired(identity, time.Unix(0, now))
@@ -85,19 +85,19 @@ func (j *Enforcer) Allow(identity *Identity, a Action, target []byte) error {
 // checkBeforePolicy decides a request before this node has loaded the policy. It allows only actions that change
 // nothing and reveal no events, so that operators can see what the node is waiting for.
 func checkBeforePolicy(identity *Identity, a Action) error {
-	if identity.Server || identity.Admin || a == Observe || a > Admin && a != Bookmark && a != ShareCursor {
+	if identity.Server || identity.Admin || a == Observe || a > Admin && a != UseCursors && a != ShareCursor {
 		return nil
 	}
 	return errs.New(errs.Unavailable, "this node has not loaded the access rules yet; nothing was written; retry, or use another node").With("reason", "access")
 }
 
-// May reports whether Allow would succeed, without recording a denial. Use it to filter items out of a response.
-func (j *Enforcer) May(identity *Identity, a Action, target []byte) bool {
-	return !j.Policy().Closed || j.Admits(identity, a, target)
+// Permits reports whether Allow would succeed, without recording a denial. Use it to filter items out of a response.
+func (j *Enforcer) Permits(identity *Identity, a Action, target []byte) bool {
+	return !j.Policy().Enforced || j.RulesAllow(identity, a, target)
 }
 
-// Admits reports whether the rules allow an action, regardless of whether they are enforced.
-func (j *Enforcer) Admits(identity *Identity, a Action, target []byte) bool {
+// RulesAllow reports whether the rules allow an action, regardless of whether they are enforced.
+func (j *Enforcer) RulesAllow(identity *Identity, a Action, target []byte) bool {
 	if identity == nil {
 		identity = anonymous
 	}
@@ -106,7 +106,7 @@ func (j *Enforcer) Admits(identity *Identity, a Action, target []byte) bool {
 
 // expired reports whether an identity's credentials have expired.
 func (j *Enforcer) expired(identity *Identity) bool {
-	return !identity.Until.IsZero() && !identity.Until.After(time.Unix(0, j.now.Load()))
+	return !identity.Expires.IsZero() && !identity.Expires.After(time.Unix(0, j.now.Load()))
 }
 
 // reasonExpired is the denial reason for a caller whose credentials have expired.
@@ -123,14 +123,14 @@ func (j *Enforcer) recheck(e *denialEntry) string {
 	case d.Allowed, d.reauthenticate:
 		return ""
 	default:
-		return d.By
+		return d.Reason
 	}
 }
 
-// Refused returns the actual or would-be denials since a time that the current policy would repeat. The result others
+// Denials returns the actual or would-be denials since a time that the current policy would repeat. The result others
 // counts denials that were not tracked because the table was full.
-func (j *Enforcer) Refused(since time.Time) (all []Refusal, others uint64) {
-	return j.refused.list(since, j.recheck)
+func (j *Enforcer) Denials(since time.Time) (all []Denial, others uint64) {
+	return j.denials.list(since, j.recheck)
 }
 
 // Grant is the revocable permission of a long-lived call. The zero Grant is never revoked.
@@ -139,7 +139,7 @@ type Grant struct {
 	identity *Identity
 	action   Action
 	target   []byte
-	ended    chan struct{}
+	revoked  chan struct{}
 	err      error                   // set under the enforcer's lock, before ended is closed
 	end      context.CancelCauseFunc // cancels the context from WithContext; nil if there is none
 }
@@ -150,7 +150,7 @@ func (j *Enforcer) Grant(identity *Identity, a Action, target []byte) (*Grant, e
 	if identity == nil {
 		identity = anonymous
 	}
-	g := &Grant{enforcer: j, identity: identity, action: a, target: append([]byte(nil), target...), ended: make(chan struct{})}
+	g := &Grant{enforcer: j, identity: identity, action: a, target: append([]byte(nil), target...), revoked: make(chan struct{})}
 	j.mu.Lock()
 	if j.grants == nil {
 		j.grants = map[*Grant]struct{}{}
@@ -164,14 +164,14 @@ func (j *Enforcer) Grant(identity *Identity, a Action, target []byte) (*Grant, e
 	return g, nil
 }
 
-// Ended returns a channel that is closed when the grant is revoked. Err then returns the reason.
-func (g *Grant) Ended() <-chan struct{} { return g.ended }
+// Revoked returns a channel that is closed when the grant is revoked. Err then returns the reason.
+func (g *Grant) Revoked() <-chan struct{} { return g.revoked }
 
 // Err returns nil until the grant is revoked, and then an Unauthenticated or Forbidden error. If the client can act on
 // the cause, the detail "reason" is expired, revoked or blocked.
 func (g *Grant) Err() error {
 	select {
-	case <-g.ended:
+	case <-g.revoked:
 		return g.err
 	default:
 		return nil
@@ -192,13 +192,13 @@ func (g *Grant) Release() {
 func (j *Enforcer) revokeStaleGrants() {
 	j.mu.Lock()
 	defer j.mu.Unlock()
-	if !j.Policy().Closed {
+	if !j.Policy().Enforced {
 		return
 	}
 	for g := range j.grants {
 		if err := j.Allow(g.identity, g.action, g.target); err != nil {
 			g.err = err
-			close(g.ended)
+			close(g.revoked)
 			delete(j.grants, g)
 			if g.end != nil {
 				g.end(err)

@@ -27,12 +27,12 @@ type Identity struct {
 	Subject string
 	// Groups are additional subjects, such as group:corp/finance.
 	Groups []string
-	// By describes the authentication method for display, such as "a token".
-	By string
+	// AuthMethod describes the authentication method for display, such as "a token".
+	AuthMethod string
 	// TokenID is the ID of the caller's cluster token or, for an OIDC token, the ID of the issuer resource.
 	TokenID string
-	// Until is when the credentials expire, or zero if they do not.
-	Until time.Time
+	// Expires is when the credentials expire, or zero if they do not.
+	Expires time.Time
 	// Admin is set if the caller presented this node's admin.token, which allows everything regardless of the rules.
 	Admin bool
 	// Server is set for the server itself and for a program that embeds the node. Such callers are never denied.
@@ -47,7 +47,7 @@ type Identity struct {
 }
 
 // serverIdentity is the identity of the server's own workers.
-var serverIdentity = Identity{Subject: "server", By: "internal server identity", Server: true}
+var serverIdentity = Identity{Subject: "server", AuthMethod: "internal server identity", Server: true}
 
 // Server returns the identity used for the server's internal operations.
 func Server() *Identity { return &serverIdentity }
@@ -55,8 +55,8 @@ func Server() *Identity { return &serverIdentity }
 // Anyone is the subject that matches every caller, authenticated or not.
 const Anyone = "anyone"
 
-// Named returns an identity with the given subject and groups, for evaluating rules.
-func Named(subject string, groups ...string) *Identity {
+// NewIdentity returns an identity with the given subject and groups, for evaluating rules.
+func NewIdentity(subject string, groups ...string) *Identity {
 	identity := &Identity{Groups: groups}
 	switch {
 	case strings.HasPrefix(subject, "group:"):
@@ -67,8 +67,8 @@ func Named(subject string, groups ...string) *Identity {
 	return identity
 }
 
-// Is reports whether rules and blocks for the subject apply to the identity.
-func (i *Identity) Is(subject string) bool { return slices.Contains(i.subjects(), subject) }
+// HasSubject reports whether rules and blocks for the subject apply to the identity.
+func (i *Identity) HasSubject(subject string) bool { return slices.Contains(i.subjects(), subject) }
 
 // subjects returns all subjects that match the identity.
 func (i *Identity) subjects() []string {

@@ -14,12 +14,12 @@ import (
 
 // PolicySpec holds the inputs of a Policy.
 type PolicySpec struct {
-	// Closed selects enforced mode, in which requests that no rule allows are denied.
-	Closed bool
-	Rules  []Rule
+	// Enforced selects enforced mode, in which requests that no rule allows are denied.
+	Enforced bool
+	Rules    []Rule
 	// Blocked lists the subjects that are denied everything.
 	Blocked []string
-	Tokens  []Issued
+	Tokens  []IssuedToken
 	// Issuers lists the IDs of the current OIDC issuer resources. An identity from an OIDC token has one as its
 	// TokenID.
 	Issuers []string
@@ -31,18 +31,18 @@ type PolicySpec struct {
 // Policy is an immutable snapshot of the access control configuration.
 type Policy struct {
 	PolicySpec
-	// Unknown is set until this node has loaded the cluster's configuration. Until then, reads and writes cannot be
+	// NotLoaded is set until this node has loaded the cluster's configuration. Until then, reads and writes cannot be
 	// authorized.
-	Unknown bool
+	NotLoaded bool
 
 	blocked map[string]bool
-	hashes  map[string]*Issued
+	hashes  map[string]*IssuedToken
 	ids     map[string]bool
 }
 
 // NewPolicy builds a Policy. The zero PolicySpec is permissive mode without rules.
 func NewPolicy(f PolicySpec) *Policy {
-	p := &Policy{PolicySpec: f, blocked: map[string]bool{}, hashes: map[string]*Issued{}, ids: map[string]bool{}}
+	p := &Policy{PolicySpec: f, blocked: map[string]bool{}, hashes: map[string]*IssuedToken{}, ids: map[string]bool{}}
 	for _, subject := range f.Blocked {
 		p.blocked[subject] = true
 	}
@@ -55,23 +55,23 @@ func NewPolicy(f PolicySpec) *Policy {
 	return p
 }
 
-// Same reports whether two policies have the same configuration.
-func (p *Policy) Same(other *Policy) bool {
-	return p.Unknown == other.Unknown && reflect.DeepEqual(p.PolicySpec, other.PolicySpec)
+// Equal reports whether two policies have the same configuration.
+func (p *Policy) Equal(other *Policy) bool {
+	return p.NotLoaded == other.NotLoaded && reflect.DeepEqual(p.PolicySpec, other.PolicySpec)
 }
 
 // Token returns the token with the given hash, or nil if there is none.
-func (p *Policy) Token(hash string) *Issued { return p.hashes[hash] }
+func (p *Policy) Token(hash string) *IssuedToken { return p.hashes[hash] }
 
 // Decision is the result of an access check and its reason.
 type Decision struct {
 	Allowed bool
-	// By names the rule that allowed the request, or another reason for the decision.
-	By string
+	// Reason names the rule that allowed the request, or another reason for the decision.
+	Reason string
 
 	reauthenticate bool                        // the caller must authenticate again; not recorded as a denial
 	err            error                       // set if the caller is denied everything; nil if merely no rule matches
-	refused        atomic.Pointer[denialEntry] // entry that counts these denials; nil before the first
+	denial         atomic.Pointer[denialEntry] // entry that counts these denials; nil before the first
 }
 
 // Decide checks whether an identity may perform an action on a topic, entity kind or subscription. An empty name means
@@ -134,18 +134,18 @@ func (r *permissions) decide(identity *Identity, a Action, target []byte) *Decis
 	if r.override != nil {
 		return r.override
 	}
-	if a == Greet {
-		return &Decision{Allowed: true, By: "allowed for all callers"}
+	if a == GetIdentity {
+		return &Decision{Allowed: true, Reason: "allowed for all callers"}
 	}
 	for _, rule := range r.rules {
 		if rule.allows(a, target, r.policy.Workers) {
-			return &Decision{Allowed: true, By: "rule " + rule.Name}
+			return &Decision{Allowed: true, Reason: "rule " + rule.Name}
 		}
 	}
-	if a == Find && identity.Subject != "" {
-		return &Decision{Allowed: true, By: "allowed for all authenticated callers"}
+	if a == Discover && identity.Subject != "" {
+		return &Decision{Allowed: true, Reason: "allowed for all authenticated callers"}
 	}
-	return &Decision{By: "no rule allows it"}
+	return &Decision{Reason: "no rule allows it"}
 }
 
 func (p *Policy) permissionsOf(identity *Identity) *permissions {
@@ -167,18 +167,18 @@ func (p *Policy) permissionsOf(identity *Identity) *permissions {
 func (p *Policy) override(identity *Identity) *Decision {
 	switch {
 	case identity.Server, identity.Admin:
-		return &Decision{Allowed: true, By: identity.By}
+		return &Decision{Allowed: true, Reason: identity.AuthMethod}
 	case identity.AuthErr != nil:
-		return &Decision{By: identity.AuthErr.Error(), reauthenticate: errs.CodeOf(identity.AuthErr) == errs.Unavailable, err: identity.AuthErr}
+		return &Decision{Reason: identity.AuthErr.Error(), reauthenticate: errs.CodeOf(identity.AuthErr) == errs.Unavailable, err: identity.AuthErr}
 	case !strings.HasPrefix(identity.Subject, "token:") && identity.TokenID != "" && !p.ids[identity.TokenID]:
-		return &Decision{By: "the token's issuer was modified", reauthenticate: true, err: errs.New(errs.Unavailable,
+		return &Decision{Reason: "the token's issuer was modified", reauthenticate: true, err: errs.New(errs.Unavailable,
 			"the issuer of the token for %s was modified or deleted; nothing was written; retry to validate the token again", identity.Subject)}
 	case identity.TokenID != "" && !p.ids[identity.TokenID]:
-		return &Decision{By: "the token was revoked", err: errRevoked(identity)}
+		return &Decision{Reason: "the token was revoked", err: errRevoked(identity)}
 	}
 	for _, subject := range identity.subjects() {
 		if p.blocked[subject] {
-			return &Decision{By: "the subject is blocked", err: errs.New(errs.Forbidden, "%s is blocked; an admin can unblock it with `gesta access unblock %s`",
+			return &Decision{Reason: "the subject is blocked", err: errs.New(errs.Forbidden, "%s is blocked; an admin can unblock it with `gesta access unblock %s`",
 				subject, usertext.ShellWord(subject)).
 				With("reason", "blocked")}
 		}
@@ -196,7 +196,7 @@ func errExpired(identity *Identity, now time.Time) error {
 		remedy = "renew the client certificate and reconnect"
 	}
 	return errs.New(errs.Unauthenticated, "credentials for %s expired at %s (now %s); %s",
-		identity.Subject, identity.Until.UTC().Format(time.RFC3339), now.UTC().Format(time.RFC3339), remedy).With("reason", "expired")
+		identity.Subject, identity.Expires.UTC().Format(time.RFC3339), now.UTC().Format(time.RFC3339), remedy).With("reason", "expired")
 }
 
 // errDenied returns an error that names the caller, action and topic. An anonymous caller is asked to authenticate.

@@ -28,9 +28,9 @@ func (r *Rule) allows(a Action, target []byte, workers map[string][]string) bool
 	switch {
 	case slices.Contains(r.Actions, Admin):
 		return true
-	case a == Find:
+	case a == Discover:
 		return true
-	case a == Bookmark:
+	case a == UseCursors:
 		return slices.Contains(r.Actions, Read) && len(r.Topics) > 0
 	case a == ShareCursor:
 		return slices.Contains(r.Actions, Read) && covers(r.Cursors, target)
@@ -74,8 +74,8 @@ func Matches(pattern, name string) bool {
 	return ok
 }
 
-// Issued is a token issued by the cluster, without its secret.
-type Issued struct {
+// IssuedToken is a token issued by the cluster, without its secret.
+type IssuedToken struct {
 	ID      string    `json:"id"`
 	Name    string    `json:"name"`
 	Hash    string    `json:"hash"` // SHA-256 of the token, in hexadecimal
@@ -85,4 +85,4 @@ type Issued struct {
 }
 
 // Subject returns the name that rules use for the token.
-func (t *Issued) Subject() string { return "token:" + t.Name }
+func (t *IssuedToken) Subject() string { return "token:" + t.Name }

@@ -18,7 +18,7 @@ func (p *Policy) ScopesOf(identity *Identity) (all []Scope) {
 	r := p.permissionsOf(identity)
 	rules := r.rules
 	switch {
-	case !p.Closed, r.override != nil && r.override.Allowed:
+	case !p.Enforced, r.override != nil && r.override.Allowed:
 		rules = []*Rule{{Actions: []Action{Admin}}}
 	case r.override != nil:
 		return nil

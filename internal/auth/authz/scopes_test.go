@@ -26,7 +26,7 @@ func TestScopesAgreeWithDecisions(t *testing.T) {
 	for i, first := range rules {
 		for j, second := range rules {
 			first.Subjects, second.Subjects = []string{"cert:ann"}, []string{"cert:ann"}
-			p, ann := NewPolicy(PolicySpec{Closed: true, Rules: []Rule{first, second}, Workers: workers}), &Identity{Subject: "cert:ann"}
+			p, ann := NewPolicy(PolicySpec{Enforced: true, Rules: []Rule{first, second}, Workers: workers}), &Identity{Subject: "cert:ann"}
 			scopes := map[Action]Scope{}
 			for _, s := range p.ScopesOf(ann) {
 				scopes[s.Action] = s
@@ -54,7 +54,7 @@ func TestScopesAgreeWithDecisions(t *testing.T) {
 
 func TestScopesWithoutRules(t *testing.T) {
 	rule := Rule{Subjects: []string{"cert:ann"}, Actions: []Action{Admin}}
-	blocked := NewPolicy(PolicySpec{Closed: true, Rules: []Rule{rule}, Blocked: []string{"cert:ann"}})
+	blocked := NewPolicy(PolicySpec{Enforced: true, Rules: []Rule{rule}, Blocked: []string{"cert:ann"}})
 	if got := blocked.ScopesOf(&Identity{Subject: "cert:ann"}); got != nil {
 		t.Errorf("a blocked subject has scopes %+v", got)
 	}

@@ -10,10 +10,10 @@ import (
 
 // State is a cluster's access control state, apart from its rules. It is never modified in place.
 type State struct {
-	Closed  bool              `json:"closed,omitzero"`
-	Changed time.Time         `json:"changed,omitzero"` // time of the last mode change
-	Tokens  map[string]Issued `json:"tokens,omitempty"` // by name
-	Blocked map[string]Block  `json:"blocked,omitempty"`
+	Enforced    bool                   `json:"closed,omitzero"`
+	ModeChanged time.Time              `json:"changed,omitzero"` // time of the last mode change
+	Tokens      map[string]IssuedToken `json:"tokens,omitempty"` // by name
+	Blocked     map[string]Block       `json:"blocked,omitempty"`
 }
 
 // Block denies a subject all access.
@@ -23,18 +23,18 @@ type Block struct {
 	Actor   string    `json:"actor,omitempty"`
 }
 
-// Change is a modification of State. Apart from Time and First, exactly one field is set.
+// Change is a modification of State. Apart from Time and OnlyIfUnset, exactly one field is set.
 type Change struct {
-	Time  time.Time `json:"time"`
-	Close *bool     `json:"close,omitempty"` // true selects enforced mode, and false permissive mode
-	// First makes Close take effect only if the mode has never been set.
-	First   bool    `json:"first,omitempty"`
-	Issue   *Issued `json:"issue,omitempty"`
-	Revoke  *string `json:"revoke,omitempty"` // name of the token to revoke
-	Block   *Block  `json:"block,omitempty"`
-	Unblock *string `json:"unblock,omitempty"`
-	// Drop revokes all tokens.
-	Drop bool `json:"drop,omitempty"`
+	Time    time.Time `json:"time"`
+	Enforce *bool     `json:"close,omitempty"` // true selects enforced mode, and false permissive mode
+	// OnlyIfUnset makes Enforce take effect only if the mode has never been set.
+	OnlyIfUnset bool         `json:"first,omitempty"`
+	Issue       *IssuedToken `json:"issue,omitempty"`
+	Revoke      *string      `json:"revoke,omitempty"` // name of the token to revoke
+	Block       *Block       `json:"block,omitempty"`
+	Unblock     *string      `json:"unblock,omitempty"`
+	// RevokeAll revokes all tokens.
+	RevokeAll bool `json:"drop,omitempty"`
 }
 
 // Limits on the state, all of which every node keeps in memory.
@@ -46,9 +46,9 @@ const (
 // Apply returns the state after a change. It is deterministic. If it returns an error, the state is unchanged.
 func (s State) Apply(c *Change) (State, error) {
 	switch {
-	case c.Close != nil:
-		if first := s.Changed.IsZero(); first || s.Closed != *c.Close && !c.First {
-			s.Closed, s.Changed = *c.Close, c.Time
+	case c.Enforce != nil:
+		if first := s.ModeChanged.IsZero(); first || s.Enforced != *c.Enforce && !c.OnlyIfUnset {
+			s.Enforced, s.ModeChanged = *c.Enforce, c.Time
 		}
 	case c.Issue != nil:
 		return s.issue(c.Issue, c.Time)
@@ -58,7 +58,7 @@ func (s State) Apply(c *Change) (State, error) {
 		}
 		s.Tokens = maps.Clone(s.Tokens)
 		delete(s.Tokens, *c.Revoke)
-	case c.Drop:
+	case c.RevokeAll:
 		s.Tokens = nil
 	case c.Block != nil:
 		return s.block(c.Block)
@@ -73,7 +73,7 @@ func (s State) Apply(c *Change) (State, error) {
 }
 
 // issue adds a token. It may replace an expired token with the same name.
-func (s State) issue(t *Issued, now time.Time) (State, error) {
+func (s State) issue(t *IssuedToken, now time.Time) (State, error) {
 	previous, known := s.Tokens[t.Name]
 	switch {
 	case known && !previous.Expired(now):
@@ -82,7 +82,7 @@ func (s State) issue(t *Issued, now time.Time) (State, error) {
 		return s, errs.New(errs.TooLarge, "the cluster has %d tokens, which is a fixed limit; revoke unused tokens", maxTokens).With("limit", "tokens")
 	}
 	if s.Tokens = maps.Clone(s.Tokens); s.Tokens == nil {
-		s.Tokens = map[string]Issued{}
+		s.Tokens = map[string]IssuedToken{}
 	}
 	s.Tokens[t.Name] = *t
 	return s, nil
@@ -104,11 +104,13 @@ func (s State) block(b *Block) (State, error) {
 }
 
 // Expired reports whether the token has expired at the given time.
-func (t *Issued) Expired(now time.Time) bool { return !t.Expires.IsZero() && !t.Expires.After(now) }
+func (t *IssuedToken) Expired(now time.Time) bool {
+	return !t.Expires.IsZero() && !t.Expires.After(now)
+}
 
 // PolicySpec combines the state with the given rules.
 func (s State) PolicySpec(rules []Rule) PolicySpec {
-	f := PolicySpec{Closed: s.Closed, Rules: rules, Blocked: slices.Sorted(maps.Keys(s.Blocked))}
+	f := PolicySpec{Enforced: s.Enforced, Rules: rules, Blocked: slices.Sorted(maps.Keys(s.Blocked))}
 	for _, name := range slices.Sorted(maps.Keys(s.Tokens)) {
 		f.Tokens = append(f.Tokens, s.Tokens[name])
 	}

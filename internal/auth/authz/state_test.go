@@ -11,10 +11,10 @@ import (
 func TestState(t *testing.T) {
 	now := time.Unix(1000, 0).UTC()
 	yes, no, a, eve := true, false, "a", "user:corp/eve"
-	token := func(name string, life time.Duration) *Change {
-		one := &Issued{ID: name, Name: name, Hash: name, Created: now}
-		if life > 0 {
-			one.Expires = now.Add(life)
+	token := func(name string, lifetime time.Duration) *Change {
+		one := &IssuedToken{ID: name, Name: name, Hash: name, Created: now}
+		if lifetime > 0 {
+			one.Expires = now.Add(lifetime)
 		}
 		return &Change{Time: now, Issue: one}
 	}
@@ -27,24 +27,24 @@ func TestState(t *testing.T) {
 		{token("a", 0), "", "false 1 0"},
 		{token("a", 0), errs.Exists, "false 1 0"},
 		{token("b", time.Minute), "", "false 2 0"},
-		{&Change{Close: &yes}, "", "true 2 0"},
+		{&Change{Enforce: &yes}, "", "true 2 0"},
 		{&Change{Revoke: &a}, "", "true 1 0"},
 		{&Change{Revoke: &a}, errs.NotFound, "true 1 0"},
 		{&Change{Block: &Block{Subject: eve}}, "", "true 1 1"},
 		{&Change{Block: &Block{Subject: eve}}, "", "true 1 1"},
 		{&Change{Unblock: &eve}, "", "true 1 0"},
 		{&Change{Unblock: &eve}, errs.NotFound, "true 1 0"},
-		{&Change{Close: &no}, "", "false 1 0"},
-		{&Change{Drop: true}, "", "false 0 0"},
-		{&Change{Close: &yes, First: true, Time: now}, "", "true 0 0"},
-		{&Change{Close: &no, Time: now}, "", "false 0 0"},
-		{&Change{Close: &yes, First: true, Time: now}, "", "false 0 0"},
+		{&Change{Enforce: &no}, "", "false 1 0"},
+		{&Change{RevokeAll: true}, "", "false 0 0"},
+		{&Change{Enforce: &yes, OnlyIfUnset: true, Time: now}, "", "true 0 0"},
+		{&Change{Enforce: &no, Time: now}, "", "false 0 0"},
+		{&Change{Enforce: &yes, OnlyIfUnset: true, Time: now}, "", "false 0 0"},
 	} {
 		next, err := s.Apply(c.change)
 		if errs.CodeOf(err) != c.code {
 			t.Fatalf("change %d: %v", i, err)
 		}
-		if got := fmt.Sprint(next.Closed, len(next.Tokens), len(next.Blocked)); got != c.want {
+		if got := fmt.Sprint(next.Enforced, len(next.Tokens), len(next.Blocked)); got != c.want {
 			t.Fatalf("change %d: %s, want %s", i, got, c.want)
 		}
 		s = next
@@ -54,9 +54,9 @@ func TestState(t *testing.T) {
 // An expired token's name can be reused, and a change does not modify the previous state.
 func TestExpiredTokenCanBeReplaced(t *testing.T) {
 	now := time.Unix(1000, 0)
-	first, _ := State{}.Apply(&Change{Time: now, Issue: &Issued{ID: "1", Name: "a", Expires: now.Add(time.Minute)}})
+	first, _ := State{}.Apply(&Change{Time: now, Issue: &IssuedToken{ID: "1", Name: "a", Expires: now.Add(time.Minute)}})
 	later := now.Add(time.Minute)
-	second, err := first.Apply(&Change{Time: later, Issue: &Issued{ID: "2", Name: "a"}})
+	second, err := first.Apply(&Change{Time: later, Issue: &IssuedToken{ID: "2", Name: "a"}})
 	if err != nil || second.Tokens["a"].ID != "2" || first.Tokens["a"].ID != "1" {
 		t.Error(err, first, second)
 	}

@@ -2,26 +2,26 @@ package oidc
 
 import "sync"
 
-// proofCache caches validated tokens by hash, because verifying signatures is slow.
-type proofCache struct {
+// tokenCache caches validated tokens by hash, because verifying signatures is slow.
+type tokenCache struct {
 	mu  sync.Mutex
-	all map[[32]byte]*Proof
+	all map[[32]byte]*VerifiedToken
 }
 
-// maxCachedProofs limits the cache. When it is full, it is cleared.
-const maxCachedProofs = 4096
+// maxCachedTokens limits the cache. When it is full, it is cleared.
+const maxCachedTokens = 4096
 
-func (k *proofCache) get(hash [32]byte) *Proof {
+func (k *tokenCache) get(hash [32]byte) *VerifiedToken {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	return k.all[hash]
 }
 
-func (k *proofCache) put(hash [32]byte, p *Proof) {
+func (k *tokenCache) put(hash [32]byte, p *VerifiedToken) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	if k.all == nil || len(k.all) >= maxCachedProofs {
-		k.all = map[[32]byte]*Proof{}
+	if k.all == nil || len(k.all) >= maxCachedTokens {
+		k.all = map[[32]byte]*VerifiedToken{}
 	}
 	k.all[hash] = p
 }

@@ -17,7 +17,7 @@ const clockSkew = time.Minute
 
 // validateClaims checks the claims of a token with a verified signature against the issuer's configuration, and returns
 // the identity that they establish.
-func (i *issuer) validateClaims(s *parsedToken, now time.Time) (*Proof, error) {
+func (i *issuer) validateClaims(s *parsedToken, now time.Time) (*VerifiedToken, error) {
 	at := func(t time.Time) string { return t.UTC().Format(time.RFC3339) }
 	switch {
 	case string(s.Issuer) != i.spec.Issuer:
@@ -32,10 +32,10 @@ func (i *issuer) validateClaims(s *parsedToken, now time.Time) (*Proof, error) {
 		return nil, errInvalidToken("malformed", "the token has no exp claim; issuer %s must set an expiration time", i.name)
 	case !now.Before(s.Expires.Add(clockSkew)):
 		return nil, errInvalidToken("expired", "the token expired at %s (now %s); get a new token and resume", at(s.Expires.Time), at(now))
-	case s.Since != nil && now.Add(clockSkew).Before(s.Since.Time):
-		return nil, errInvalidToken("early", "the token is not valid before %s (nbf; now %s); check the clocks of the issuer and this node", at(s.Since.Time), at(now))
+	case s.NotBefore != nil && now.Add(clockSkew).Before(s.NotBefore.Time):
+		return nil, errInvalidToken("early", "the token is not valid before %s (nbf; now %s); check the clocks of the issuer and this node", at(s.NotBefore.Time), at(now))
 	}
-	p := &Proof{Issuer: i.name, ID: i.id, Until: s.Expires.Add(clockSkew)}
+	p := &VerifiedToken{Issuer: i.name, ID: i.id, Expires: s.Expires.Add(clockSkew)}
 	err := i.resolveUser(s.claims, p)
 	return p, err
 }
@@ -80,7 +80,7 @@ func elements(r filter.Result) (all []filter.Result) {
 const maxNameLen = 512
 
 // resolveUser sets the subject and groups of p from the claims.
-func (i *issuer) resolveUser(claims []byte, p *Proof) error {
+func (i *issuer) resolveUser(claims []byte, p *VerifiedToken) error {
 	claims, unverified, err := dropUnverifiedEmail(claims)
 	if err != nil {
 		return errInvalidToken("malformed", "cannot parse the token's claims; get a new token from the issuer")
@@ -102,7 +102,7 @@ func (i *issuer) resolveUser(claims []byte, p *Proof) error {
 }
 
 // resolveGroups sets the groups of p. It rejects a token whose groups are uncertain, because a group may be blocked.
-func (i *issuer) resolveGroups(claims []byte, scope *filter.Scope, p *Proof) error {
+func (i *issuer) resolveGroups(claims []byte, scope *filter.Scope, p *VerifiedToken) error {
 	if i.groups == nil {
 		return nil
 	}
@@ -153,6 +153,6 @@ func groupsOmitted(claims []byte) bool {
 		Names map[string]json.RawMessage `json:"_claim_names"`
 	}
 	_ = json.Unmarshal(claims, &signs)
-	_, elsewhere := signs.Names["groups"]
-	return signs.Has || elsewhere
+	_, omitted := signs.Names["groups"]
+	return signs.Has || omitted
 }

@@ -17,5 +17,5 @@
 // fetch without starting one.
 //
 // The caller stores the issuer resources and cached keys, and package authz decides on permissions. Start reading at
-// [Issuers.Find].
+// [Issuers.Verify].
 package oidc

@@ -18,7 +18,7 @@ import (
 )
 
 func TestClaims(t *testing.T) {
-	key := newPair(t, "k1", "ES256")
+	key := newKeyPair(t, "k1", "ES256")
 	p := newProvider(t, key.public())
 	b := newHarness(t)
 	type with = jwt.MapClaims
@@ -72,12 +72,12 @@ func TestClaims(t *testing.T) {
 			fmt.Sprintf("iss claim is %q, but issuer corp is configured as %q", strings.TrimSuffix(p.name, "/"), p.name)},
 	} {
 		t.Run(name, func(t *testing.T) {
-			b.Set([]resource.Resource{declared(t, "corp", issuerSpec(p, c.spec))})
-			warm(t, b, key.sign(t, claims(p, with{"jti": name})))
-			proof, err := b.Find(t.Context(), key.sign(t, claims(p, c.claims)), true)
+			b.Set([]resource.Resource{issuerResource(t, "corp", issuerSpec(p, c.spec))})
+			prefetchKeys(t, b, key.sign(t, claims(p, with{"jti": name})))
+			verified, err := b.Verify(t.Context(), key.sign(t, claims(p, c.claims)), true)
 			got := fmt.Sprint(err)
 			if err == nil {
-				got = strings.Join(append([]string{proof.Subject}, proof.Groups...), " ")
+				got = strings.Join(append([]string{verified.Subject}, verified.Groups...), " ")
 			} else if errs.CodeOf(err) != errs.Unauthenticated {
 				t.Error(err)
 			}
@@ -88,10 +88,10 @@ func TestClaims(t *testing.T) {
 	}
 }
 
-// warm makes the issuer fetch its keys.
-func warm(t *testing.T, b *harness, token authz.Token) {
+// prefetchKeys makes the issuer fetch its keys.
+func prefetchKeys(t *testing.T, b *harness, token authz.Token) {
 	t.Helper()
-	if _, err := b.Find(t.Context(), token, true); errs.CodeOf(err) == errs.Unavailable {
+	if _, err := b.Verify(t.Context(), token, true); errs.CodeOf(err) == errs.Unavailable {
 		t.Fatal(err)
 	}
 }
@@ -99,12 +99,12 @@ func warm(t *testing.T, b *harness, token authz.Token) {
 // A key is accepted only with its own algorithms, and symmetric algorithms are never accepted.
 func TestSignatures(t *testing.T) {
 	var public []any
-	var pairs []pair
+	var pairs []keyPair
 	for _, algorithm := range []string{"RS256", "PS256", "ES256", "ES384", "ES512", "EdDSA"} {
-		p := newPair(t, algorithm, algorithm)
+		p := newKeyPair(t, algorithm, algorithm)
 		pairs, public = append(pairs, p), append(public, p.public())
 	}
-	narrow := newPair(t, "narrow", "RS256")
+	narrow := newKeyPair(t, "narrow", "RS256")
 	asked := narrow.public()
 	asked["alg"] = "PS256"
 	public = append(public, asked,
@@ -112,17 +112,17 @@ func TestSignatures(t *testing.T) {
 		map[string]any{"kid": "ed448", "kty": "OKP", "crv": "Ed448", "x": "AAAA"}, map[string]any{"kid": "shared", "kty": "oct", "k": "c2VjcmV0"}, "no key")
 	p := newProvider(t, public...)
 	b := newHarness(t)
-	b.Set([]resource.Resource{declared(t, "corp", issuerSpec(p, ""))})
+	b.Set([]resource.Resource{issuerResource(t, "corp", issuerSpec(p, ""))})
 	for _, one := range pairs {
 		unnamed := one
 		unnamed.id = ""
 		for _, token := range []authz.Token{one.sign(t, claims(p, nil)), unnamed.sign(t, claims(p, nil))} {
-			if _, err := b.Find(t.Context(), token, true); err != nil {
+			if _, err := b.Verify(t.Context(), token, true); err != nil {
 				t.Errorf("%s: %v", one.id, err)
 			}
 		}
 	}
-	other := newPair(t, "ES256", "ES256")
+	other := newKeyPair(t, "ES256", "ES256")
 	hmac := jwt.NewWithClaims(jwt.SigningMethodHS256, claims(p, nil))
 	hmac.Header["kid"] = "shared"
 	shared, _ := hmac.SignedString([]byte("secret"))
@@ -139,18 +139,18 @@ func TestSignatures(t *testing.T) {
 			t.Errorf("%s: %v", name, err)
 		}
 	}
-	if notes, err := Try(t.Context(), b.declared()[0].spec); err != nil || len(notes) != 1 || !strings.Contains(notes[0], "5 keys") {
+	if notes, err := CheckIssuer(t.Context(), b.configured()[0].spec); err != nil || len(notes) != 1 || !strings.Contains(notes[0], "5 keys") {
 		t.Error(notes, err)
 	}
 }
 
 // An unknown key triggers one fetch, and then no more for a minute.
-func TestKeysRotate(t *testing.T) {
-	first, second, third := newPair(t, "k1", "ES256"), newPair(t, "k2", "ES256"), newPair(t, "k3", "ES256")
+func TestKeyRotation(t *testing.T) {
+	first, second, third := newKeyPair(t, "k1", "ES256"), newKeyPair(t, "k2", "ES256"), newKeyPair(t, "k3", "ES256")
 	p := newProvider(t, first.public())
 	b := newHarness(t)
-	b.Set([]resource.Resource{declared(t, "corp", issuerSpec(p, ""))})
-	find := func(k pair) error { _, err := b.Find(t.Context(), k.sign(t, claims(p, nil)), true); return err }
+	b.Set([]resource.Resource{issuerResource(t, "corp", issuerSpec(p, ""))})
+	find := func(k keyPair) error { _, err := b.Verify(t.Context(), k.sign(t, claims(p, nil)), true); return err }
 	if err := find(first); err != nil {
 		t.Fatal(err)
 	}
@@ -161,7 +161,7 @@ func TestKeysRotate(t *testing.T) {
 	for range 20 {
 		token := second.sign(t, claims(p, nil))
 		all.Go(func() {
-			if _, err := b.Find(t.Context(), token, true); err != nil {
+			if _, err := b.Verify(t.Context(), token, true); err != nil {
 				t.Error(err)
 			}
 		})
@@ -208,13 +208,13 @@ func eventually(t *testing.T, holds func() bool) {
 
 // Cached keys bridge a provider outage for one day, even across a restart. Without keys, tokens fail with Unavailable.
 func TestProviderOutage(t *testing.T) {
-	key := newPair(t, "k1", "ES256")
+	key := newKeyPair(t, "k1", "ES256")
 	p := newProvider(t, key.public())
 	b := newHarness(t)
-	now := []resource.Resource{declared(t, "corp", issuerSpec(p, ""))}
+	now := []resource.Resource{issuerResource(t, "corp", issuerSpec(p, ""))}
 	token := key.sign(t, claims(p, jwt.MapClaims{"exp": start.Add(48 * time.Hour).Unix()}))
 	code := func(s *Issuers, wait bool) errs.Code {
-		_, err := s.Find(t.Context(), token, wait)
+		_, err := s.Verify(t.Context(), token, wait)
 		return errs.CodeOf(err)
 	}
 
@@ -257,27 +257,27 @@ func TestProviderOutage(t *testing.T) {
 
 // Subjects are scoped to their issuer and follow its current configuration.
 func TestIssuersAreIsolated(t *testing.T) {
-	one, other := newPair(t, "k", "ES256"), newPair(t, "k", "ES256")
+	one, other := newKeyPair(t, "k", "ES256"), newKeyPair(t, "k", "ES256")
 	corp, partner := newProvider(t, one.public()), newProvider(t, other.public())
 	b := newHarness(t)
 	groups := "groups: claims.groups"
-	b.Set([]resource.Resource{declared(t, "corp", issuerSpec(corp, groups)), declared(t, "partner", issuerSpec(partner, groups))})
+	b.Set([]resource.Resource{issuerResource(t, "corp", issuerSpec(corp, groups)), issuerResource(t, "partner", issuerSpec(partner, groups))})
 	admins := jwt.MapClaims{"groups": []string{"admins"}}
 	token := other.sign(t, claims(partner, admins))
 	identity, id, err := b.Identify(t.Context(), token, true)
 	if err != nil || identity.Subject != "user:partner/u1" || fmt.Sprint(identity.Groups) != "[group:partner/admins]" || strings.Contains(id, string(token)) {
 		t.Fatal(identity, err)
 	}
-	if _, err := b.Find(t.Context(), other.sign(t, claims(corp, admins)), true); errs.CodeOf(err) != errs.Unauthenticated {
+	if _, err := b.Verify(t.Context(), other.sign(t, claims(corp, admins)), true); errs.CodeOf(err) != errs.Unauthenticated {
 		t.Error("one issuer impersonated another:", err)
 	}
-	b.Set([]resource.Resource{declared(t, "partner", issuerSpec(partner, ""))})
+	b.Set([]resource.Resource{issuerResource(t, "partner", issuerSpec(partner, ""))})
 	if again, _, err := b.Identify(t.Context(), token, true); err != nil || again.Groups != nil || again.TokenID == identity.TokenID {
 		t.Error("the previous configuration is still in effect:", again, err)
 	}
 }
 
-func TestPlainText(t *testing.T) {
+func TestIsInsecureURL(t *testing.T) {
 	for address, want := range map[string]bool{"http://keycloak:8080/keys": true, "http://10.0.0.7": true, "https://idp.example.com": false,
 		"http://127.0.0.1:5556/dex": false, "http://localhost:80": false, "http://[::1]:80": false} {
 		if isInsecureURL(address) != want {
@@ -286,17 +286,17 @@ func TestPlainText(t *testing.T) {
 	}
 }
 
-func TestTry(t *testing.T) {
-	key := newPair(t, "k1", "ES256")
+func TestCheckIssuer(t *testing.T) {
+	key := newKeyPair(t, "k1", "ES256")
 	p := newProvider(t, key.public())
 	file := filepath.Join(t.TempDir(), "token")
 	try := func(spec string) error {
-		r := declared(t, "corp", spec)
+		r := issuerResource(t, "corp", spec)
 		body, err := resource.Parse("issuer", r.Version().Spec)
 		if err != nil {
 			t.Fatal(err)
 		}
-		_, err = Try(t.Context(), body.(*resource.Issuer))
+		_, err = CheckIssuer(t.Context(), body.(*resource.Issuer))
 		return err
 	}
 	if err := try(issuerSpec(p, "")); err != nil {
@@ -337,20 +337,20 @@ type renamedMethod struct {
 
 func (m renamedMethod) Alg() string { return m.name }
 
-func TestBothNamesOfEd25519(t *testing.T) {
+func TestEd25519AlgorithmNames(t *testing.T) {
 	for _, inKey := range []string{"", "EdDSA", "Ed25519"} {
-		key, other := newPair(t, "k", "EdDSA"), newPair(t, "k", "EdDSA")
+		key, other := newKeyPair(t, "k", "EdDSA"), newKeyPair(t, "k", "EdDSA")
 		public := key.public()
 		public["alg"] = inKey
 		p, b := newProvider(t, public), newHarness(t)
-		b.Set([]resource.Resource{declared(t, "corp", issuerSpec(p, ""))})
+		b.Set([]resource.Resource{issuerResource(t, "corp", issuerSpec(p, ""))})
 		for _, inToken := range []string{"EdDSA", "Ed25519"} {
 			key.method = renamedMethod{jwt.SigningMethodEdDSA, inToken}
 			other.method = key.method
-			if _, err := b.Find(t.Context(), key.sign(t, claims(p, nil)), true); err != nil {
+			if _, err := b.Verify(t.Context(), key.sign(t, claims(p, nil)), true); err != nil {
 				t.Errorf("key %q, token %q: %v", inKey, inToken, err)
 			}
-			if _, err := b.Find(t.Context(), other.sign(t, claims(p, nil)), true); errs.CodeOf(err) != errs.Unauthenticated {
+			if _, err := b.Verify(t.Context(), other.sign(t, claims(p, nil)), true); errs.CodeOf(err) != errs.Unauthenticated {
 				t.Errorf("key %q, token %q from another key: %v", inKey, inToken, err)
 			}
 		}

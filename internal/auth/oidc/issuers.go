@@ -23,10 +23,10 @@ import (
 // Options configures Issuers.
 type Options struct {
 	Now func() time.Time
-	// Load and Keep read and write an issuer's cached keys, which survive a restart. Keep deletes the entry if text is
+	// Load and Store read and write an issuer's cached keys, which survive a restart. Keep deletes the entry if text is
 	// nil. Load returns nil if there is no entry.
 	Load   func(name string) ([]byte, error)
-	Keep   func(name string, text []byte) error
+	Store  func(name string, text []byte) error
 	Logger *slog.Logger
 }
 
@@ -38,9 +38,9 @@ type Issuers struct {
 	mu  sync.Mutex
 	all []*issuer // sorted by name
 
-	storeMu sync.Mutex // held while calling Keep; never acquire it while holding mu
+	storeMu sync.Mutex // held while calling Store; never acquire it while holding mu
 
-	cache proofCache
+	cache tokenCache
 }
 
 // issuer is one configured issuer.
@@ -52,16 +52,16 @@ type issuer struct {
 	*keyring
 }
 
-// Proof is the identity that a validated token establishes.
-type Proof struct {
+// VerifiedToken is the identity that a validated token establishes.
+type VerifiedToken struct {
 	// Issuer is the name of the issuer resource, and ID identifies its current version.
 	Issuer, ID string
-	// Token uniquely identifies the token. It is not secret.
-	Token string
+	// TokenID uniquely identifies the token. It is not secret.
+	TokenID string
 	// Subject and Groups are in the form that rules use.
 	Subject string
 	Groups  []string
-	Until   time.Time
+	Expires time.Time
 
 	keysFetched time.Time // fetch time of the keys that verified the token
 }
@@ -70,22 +70,22 @@ type Proof struct {
 func New(o Options) *Issuers { return &Issuers{Options: o, values: sync.OnceValue(filter.NewClaims)} }
 
 // Set replaces the configured issuers and starts fetching the keys of new ones.
-func (s *Issuers) Set(declared []resource.Resource) {
-	gone := s.replace(declared)
+func (s *Issuers) Set(resources []resource.Resource) {
+	removed := s.replace(resources)
 	s.storeMu.Lock()
 	defer s.storeMu.Unlock()
-	for _, name := range gone {
+	for _, name := range removed {
 		s.storeKeys(name, nil)
 	}
 }
 
 // replace installs the issuers and returns the names of those that were removed.
-func (s *Issuers) replace(declared []resource.Resource) (gone []string) {
+func (s *Issuers) replace(resources []resource.Resource) (removed []string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	var all []*issuer
-	for i := range declared {
-		r := &declared[i]
+	for i := range resources {
+		r := &resources[i]
 		if at := slices.IndexFunc(s.all, func(o *issuer) bool { return o.id == r.IssuerID() }); at >= 0 {
 			all = append(all, s.all[at])
 			continue
@@ -100,11 +100,11 @@ func (s *Issuers) replace(declared []resource.Resource) (gone []string) {
 	}
 	for _, was := range s.all {
 		if !slices.ContainsFunc(all, func(o *issuer) bool { return o.name == was.name }) {
-			gone = append(gone, was.name)
+			removed = append(removed, was.name)
 		}
 	}
 	s.all = all
-	return gone
+	return removed
 }
 
 func (s *Issuers) open(r *resource.Resource) (*issuer, error) {
@@ -129,10 +129,10 @@ func (s *Issuers) open(r *resource.Resource) (*issuer, error) {
 	i.keyring = &keyring{
 		now:   s.Now,
 		fetch: func(ctx context.Context) ([]byte, error) { return fetch(ctx, i.spec) },
-		keep: func(k storedKeys) {
+		store: func(k storedKeys) {
 			s.storeMu.Lock()
 			defer s.storeMu.Unlock()
-			if !slices.Contains(s.declared(), i) {
+			if !slices.Contains(s.configured(), i) {
 				return // the issuer was changed or deleted during the fetch
 			}
 			k.Issuer, k.URL = i.spec.Issuer, i.spec.Keys.URL
@@ -157,9 +157,9 @@ func (s *Issuers) open(r *resource.Resource) (*issuer, error) {
 	return i, nil
 }
 
-// storeKeys calls Keep and logs its error. s.storeMu must be held.
+// storeKeys calls Store and logs its error. s.storeMu must be held.
 func (s *Issuers) storeKeys(name string, text []byte) {
-	if err := s.Keep(name, text); err != nil {
+	if err := s.Store(name, text); err != nil {
 		s.Logger.Warn("failed to cache the keys of an OIDC issuer; after a restart they are unavailable until the issuer responds", "issuer", name, "error", err)
 	}
 }
@@ -177,12 +177,12 @@ func (i *issuer) restoreKeys(text []byte) {
 
 // Tick starts the key fetches that are due. Call it about once a second.
 func (s *Issuers) Tick() {
-	for _, i := range s.declared() {
+	for _, i := range s.configured() {
 		i.refreshIfDue()
 	}
 }
 
-func (s *Issuers) declared() []*issuer {
+func (s *Issuers) configured() []*issuer {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.all
@@ -190,9 +190,9 @@ func (s *Issuers) declared() []*issuer {
 
 // Problems returns a description of each issuer whose keys cannot be fetched.
 func (s *Issuers) Problems() (all []string) {
-	for _, i := range s.declared() {
-		if what := i.problem(); what != "" {
-			all = append(all, "issuer "+i.name+" "+what)
+	for _, i := range s.configured() {
+		if problem := i.problem(); problem != "" {
+			all = append(all, "issuer "+i.name+" "+problem)
 		}
 	}
 	return all
@@ -208,9 +208,9 @@ func isInsecureURL(address string) bool {
 	return at.Hostname() != "localhost" && (ip == nil || !ip.IsLoopback())
 }
 
-// Try tests an issuer's configuration by fetching its keys, and returns any warnings. It returns an Invalid error if
+// CheckIssuer tests an issuer's configuration by fetching its keys, and returns any warnings. It returns an Invalid error if
 // the configuration is wrong.
-func Try(ctx context.Context, spec *resource.Issuer) (notes []string, err error) {
+func CheckIssuer(ctx context.Context, spec *resource.Issuer) (notes []string, err error) {
 	ctx, cancel := context.WithTimeout(ctx, fetchTimeout)
 	defer cancel()
 	set, err := fetch(ctx, spec)
@@ -230,9 +230,9 @@ func Try(ctx context.Context, spec *resource.Issuer) (notes []string, err error)
 	return notes, nil
 }
 
-// Find validates a token. It returns Unauthenticated for an invalid token, and Unavailable if keys are missing. If wait
+// Verify validates a token. It returns Unauthenticated for an invalid token, and Unavailable if keys are missing. If wait
 // is false, it does not wait for keys to be fetched.
-func (s *Issuers) Find(ctx context.Context, t authz.Token, wait bool) (*Proof, error) {
+func (s *Issuers) Verify(ctx context.Context, t authz.Token, wait bool) (*VerifiedToken, error) {
 	hash := sha256.Sum256([]byte(t))
 	if p := s.cache.get(hash); p != nil && s.stillValid(p) {
 		return p, nil
@@ -249,15 +249,15 @@ func (s *Issuers) Find(ctx context.Context, t authz.Token, wait bool) (*Proof, e
 	if err != nil {
 		return nil, err
 	}
-	p.keysFetched, p.Token = parsed.keysFetched, hex.EncodeToString(hash[:16])
+	p.keysFetched, p.TokenID = parsed.keysFetched, hex.EncodeToString(hash[:16])
 	s.cache.put(hash, p)
 	return p, nil
 }
 
 // stillValid reports whether a cached proof is unexpired and its issuer's configuration and keys are unchanged.
-func (s *Issuers) stillValid(p *Proof) bool {
+func (s *Issuers) stillValid(p *VerifiedToken) bool {
 	now := s.Now()
-	return now.Before(p.Until) && slices.ContainsFunc(s.declared(), func(i *issuer) bool {
+	return now.Before(p.Expires) && slices.ContainsFunc(s.configured(), func(i *issuer) bool {
 		keys, at := i.current()
 		return i.id == p.ID && keys != nil && at.Equal(p.keysFetched)
 	})
@@ -268,7 +268,7 @@ func (s *Issuers) signer(ctx context.Context, t *parsedToken, wait bool) (*issue
 	if i := s.claimedIssuer(t); i != nil {
 		return i, i.verifySignature(ctx, t, wait)
 	}
-	for _, i := range s.declared() { // the iss claim may differ from the configured value
+	for _, i := range s.configured() { // the iss claim may differ from the configured value
 		if signed, _ := i.check(t); signed {
 			return i, nil
 		}
@@ -279,7 +279,7 @@ func (s *Issuers) signer(ctx context.Context, t *parsedToken, wait bool) (*issue
 // claimedIssuer returns the issuer that a token's iss claim names. Several resources may configure the same issuer for
 // different audiences.
 func (s *Issuers) claimedIssuer(t *parsedToken) (found *issuer) {
-	for _, i := range s.declared() {
+	for _, i := range s.configured() {
 		switch {
 		case i.spec.Issuer != string(t.Issuer):
 		case i.acceptsAudience(t):
@@ -304,9 +304,9 @@ func (i *issuer) verifySignature(ctx context.Context, t *parsedToken, wait bool)
 	if signed {
 		return nil
 	}
-	wrong := errInvalidToken("signature", "invalid token signature: no key of issuer %.200q matches", t.Issuer)
+	signatureErr := errInvalidToken("signature", "invalid token signature: no key of issuer %.200q matches", t.Issuer)
 	if named && t.key != "" {
-		return wrong
+		return signatureErr
 	}
 	asked, err := i.fetchOnDemand(ctx, wait)
 	if err != nil {
@@ -320,7 +320,7 @@ func (i *issuer) verifySignature(ctx context.Context, t *parsedToken, wait bool)
 	case keys == nil:
 		return errs.New(errs.Unavailable, "cannot validate the token: the keys of issuer %.200q are unavailable; see the node's log", t.Issuer)
 	case named:
-		return wrong
+		return signatureErr
 	case asked && i.problem() == "":
 		return errInvalidToken("signature", "the token is signed with key %.80q, which issuer %.200q does not have; get a new token, or check the issuer's keys", t.key, t.Issuer)
 	}

@@ -24,7 +24,7 @@ const (
 type keyring struct {
 	now    func() time.Time
 	fetch  func(ctx context.Context) ([]byte, error)
-	keep   func(storedKeys)
+	store  func(storedKeys)
 	notify func(error) // called when fetches start failing, and with nil when they recover
 
 	mu           sync.Mutex
@@ -110,7 +110,7 @@ func (r *keyring) finishFetch(set []byte, err error) {
 	at := r.fetched
 	r.mu.Unlock()
 	if err == nil {
-		r.keep(storedKeys{Fetched: at, Keys: set})
+		r.store(storedKeys{Fetched: at, Keys: set})
 	}
 	if change {
 		r.notify(err)
@@ -121,11 +121,11 @@ func (r *keyring) finishFetch(set []byte, err error) {
 func (r *keyring) refreshIfDue() {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	every := refreshInterval
+	interval := refreshInterval
 	if r.err != nil {
-		every = minFetchInterval
+		interval = minFetchInterval
 	}
-	if r.running == nil && r.now().Sub(r.lastAttempt) >= every {
+	if r.running == nil && r.now().Sub(r.lastAttempt) >= interval {
 		r.start()
 	}
 }

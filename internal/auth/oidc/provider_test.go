@@ -80,16 +80,16 @@ func (p *provider) set(change func()) {
 	change()
 }
 
-// pair is a provider's key pair.
-type pair struct {
+// keyPair is a provider's key pair.
+type keyPair struct {
 	id      string
 	method  jwt.SigningMethod
 	private crypto.Signer
 }
 
-func newPair(t *testing.T, id, algorithm string) pair {
+func newKeyPair(t *testing.T, id, algorithm string) keyPair {
 	t.Helper()
-	p := pair{id: id, method: jwt.GetSigningMethod(algorithm)}
+	p := keyPair{id: id, method: jwt.GetSigningMethod(algorithm)}
 	var err error
 	switch algorithm {
 	case "RS256", "PS256":
@@ -110,7 +110,7 @@ func newPair(t *testing.T, id, algorithm string) pair {
 }
 
 // public returns the public key as a JSON Web Key.
-func (p pair) public() map[string]any {
+func (p keyPair) public() map[string]any {
 	text := base64.RawURLEncoding.EncodeToString
 	k := map[string]any{"kid": p.id, "use": "sig"}
 	switch of := p.private.Public().(type) {
@@ -126,7 +126,7 @@ func (p pair) public() map[string]any {
 	return k
 }
 
-func (p pair) sign(t *testing.T, claims jwt.MapClaims) authz.Token {
+func (p keyPair) sign(t *testing.T, claims jwt.MapClaims) authz.Token {
 	t.Helper()
 	token := jwt.NewWithClaims(p.method, claims)
 	if p.id != "" {
@@ -165,7 +165,7 @@ func (b *harness) open() *Issuers {
 			found, _ := text.([]byte)
 			return found, nil
 		},
-		Keep: func(name string, text []byte) error {
+		Store: func(name string, text []byte) error {
 			if text == nil {
 				b.files.Delete(name)
 				return nil
@@ -192,7 +192,7 @@ func (l *syncBuffer) String() string { l.mu.Lock(); defer l.mu.Unlock(); return 
 
 var changes atomic.Uint64
 
-func declared(t *testing.T, name, spec string) resource.Resource {
+func issuerResource(t *testing.T, name, spec string) resource.Resource {
 	t.Helper()
 	found, err := resource.Read(resource.File{Text: []byte("kind: issuer\nname: " + name + "\n" + spec)})
 	if err != nil {

@@ -39,10 +39,10 @@ type parsedToken struct {
 
 // standardClaims holds the registered claims that are validated for every token.
 type standardClaims struct {
-	Issuer   stringClaim `json:"iss"`
-	Audience audience    `json:"aud"`
-	Expires  *unixTime   `json:"exp"`
-	Since    *unixTime   `json:"nbf"`
+	Issuer    stringClaim `json:"iss"`
+	Audience  audience    `json:"aud"`
+	Expires   *unixTime   `json:"exp"`
+	NotBefore *unixTime   `json:"nbf"`
 }
 
 // stringClaim is a string claim. A value of any other type decodes as "", which matches nothing.
@@ -79,8 +79,8 @@ func (t *unixTime) UnmarshalJSON(b []byte) error {
 	return err
 }
 
-// Is reports whether a token looks like a JSON Web Token, from any issuer.
-func Is(t authz.Token) bool {
+// IsJWT reports whether a token looks like a JSON Web TokenID, from any issuer.
+func IsJWT(t authz.Token) bool {
 	return strings.Count(string(t), ".") == 2 && strings.HasPrefix(string(t), "ey")
 }
 

@@ -59,8 +59,8 @@ func (a *Authenticator) Check(ctx context.Context, state *tls.ConnectionState) e
 
 // matchesMember reports whether a certificate is valid for the host of a known or discovered node.
 func (a *Authenticator) matchesMember(ctx context.Context, leaf *x509.Certificate) bool {
-	holds := func(host string) bool { return leaf.VerifyHostname(host) == nil }
-	return slices.ContainsFunc(a.host.PeerHosts(), holds) || slices.ContainsFunc(a.discovered(ctx), holds)
+	validFor := func(host string) bool { return leaf.VerifyHostname(host) == nil }
+	return slices.ContainsFunc(a.host.PeerHosts(), validFor) || slices.ContainsFunc(a.discovered(ctx), validFor)
 }
 
 // discovered returns the hosts found through the join or discover setting. The result is cached briefly.

@@ -118,7 +118,7 @@ func (d *Directory) writeFile(path string, data []byte) error {
 	if _, err = f.WriteAt(data, 0); err == nil {
 		err = f.SyncData()
 	}
-	vfs.Uncache(f) // a backup must not displace the log from the page cache
+	vfs.DropCache(f) // a backup must not displace the log from the page cache
 	return errors.Join(err, f.Close())
 }
 

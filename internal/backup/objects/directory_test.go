@@ -152,7 +152,7 @@ func TestDirectoryWithoutHardLinks(t *testing.T) {
 	must(t, objects.Probe(t.Context(), store, "token", "1", true))
 }
 
-func TestDirectoryThatIsNotShared(t *testing.T) {
+func TestUnsharedDirectory(t *testing.T) {
 	must(t, objects.PutMarker(t.Context(), objects.NewDirectory(crashfs.New(1), root), "token"))
 	err := objects.Probe(t.Context(), objects.NewDirectory(crashfs.New(2), root), "token", "2", false)
 	if errs.CodeOf(err) != errs.Invalid || !strings.Contains(err.Error(), "must share") {

@@ -60,7 +60,7 @@ func TestLostResponse(t *testing.T) {
 	c.wantOffsets(Target{}, 10)
 }
 
-func TestCommitRefuses(t *testing.T) {
+func TestCommitRejectsInvalidCheckpoints(t *testing.T) {
 	c := newCluster(t, 1, "")
 	c.write(c.shards[0], 10)
 	cp := c.upload()

@@ -188,10 +188,10 @@ func (r *Repository) ReadChunk(ctx context.Context, c Chunk) ([]seglog.Entry, er
 	return entries, nil
 }
 
-// PutSegment verifies and uploads the sealed segment that starts at entry first. log needs FS, Dir and Shard. pace is
+// PutSegment verifies and uploads the sealed segment that starts at entry first. log needs FS, Dir and Shard. limiter is
 // called for both reads of the file. It returns errs.Corrupt for a corrupt file, and errs.Unavailable if the file
 // was deleted or replaced before the upload began.
-func (r *Repository) PutSegment(ctx context.Context, timeline string, chain ChainID, log seglog.Options, first uint64, pace Pace) (Segment, error) {
+func (r *Repository) PutSegment(ctx context.Context, timeline string, chain ChainID, log seglog.Options, first uint64, limiter RateLimiter) (Segment, error) {
 	name := seglog.Name(first)
 	path := filepath.Join(log.Dir, name)
 	file, header, err := openWithHeader(log.FS, path)
@@ -211,7 +211,7 @@ func (r *Repository) PutSegment(ctx context.Context, timeline string, chain Chai
 		if err != nil {
 			return err
 		}
-		return wait(ctx, pace, seglog.EntryHeader+len(e.Data))
+		return wait(ctx, limiter, seglog.EntryHeader+len(e.Data))
 	})
 	if err != nil {
 		return Segment{}, err
@@ -227,7 +227,7 @@ func (r *Repository) PutSegment(ctx context.Context, timeline string, chain Chai
 	}
 	s.First, s.Last, s.Term, s.Generation, s.Digest = first, described.Last, described.Term, described.Generation, described.Digest
 	key := fmt.Sprintf("%s/segments/%04d/%020d-%d-%s", timeline, chain.Shard, first, s.Generation, r.randomName())
-	s.Object, err = r.upload(ctx, key, io.NewSectionReader(file, 0, size), size, partBytes, pace)
+	s.Object, err = r.upload(ctx, key, io.NewSectionReader(file, 0, size), size, partBytes, limiter)
 	return s, err
 }
 
@@ -323,8 +323,8 @@ func (r *Repository) visitSegment(ctx context.Context, s Source, scratch seglog.
 	}
 	defer func() { _ = scratch.FS.Remove(path) }() // the next call removes a leftover
 	var offset int64
-	err = r.Read(ctx, s.Object, 0, func(piece []byte) error {
-		n, err := file.WriteAt(piece, offset)
+	err = r.Read(ctx, s.Object, 0, func(data []byte) error {
+		n, err := file.WriteAt(data, offset)
 		offset += int64(n)
 		return scratchError(path, err)
 	})

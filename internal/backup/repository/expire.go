@@ -79,7 +79,7 @@ func (r *Repository) Expire(ctx context.Context, c *Catalog, policy Policy) (*Ex
 	if ranges := c.Ranges(); len(ranges) > 0 {
 		end := earliest(ranges[len(ranges)-1].To, earliest(c.Time, storeNow))
 		e.planMonthly(c, policy.Monthly, end)
-		needs := c.needs(end.Add(-policy.Window), e.DeletePoints)
+		needs := c.neededObjects(end.Add(-policy.Window), e.DeletePoints)
 		if err := r.dropUnneeded(ctx, c, needs, e, storeNow); err != nil {
 			return nil, err
 		}
@@ -108,7 +108,7 @@ func (e *Expiry) planMonthly(c *Catalog, months int, now time.Time) {
 }
 
 // dropUnneeded adds the objects that no plan needs to e, and replaces the chunks that are small or partly needed.
-func (r *Repository) dropUnneeded(ctx context.Context, c *Catalog, needs *needs, e *Expiry, storeNow time.Time) error {
+func (r *Repository) dropUnneeded(ctx context.Context, c *Catalog, needs *neededObjects, e *Expiry, storeNow time.Time) error {
 	for _, chain := range c.Chains {
 		for _, group := range needs.rewrites(chain) {
 			merged, err := r.mergeChunks(ctx, c.Timeline.ID, group)

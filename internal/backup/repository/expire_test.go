@@ -170,7 +170,7 @@ func TestSchedulesSurviveARestart(t *testing.T) {
 	}
 }
 
-func TestIdleHourCostsTheSameForAnyLog(t *testing.T) {
+func TestIdleCostIsIndependentOfLogSize(t *testing.T) {
 	cost := func(segments uint64) memstore.Stats {
 		c := newCluster(t, 1, "")
 		cp := c.upload()

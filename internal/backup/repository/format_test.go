@@ -118,7 +118,7 @@ func FuzzCatalog(f *testing.F) {
 			_, _ = catalog.Plan(target)
 		}
 		if ranges := catalog.Ranges(); len(ranges) > 0 {
-			needs := catalog.needs(ranges[len(ranges)-1].To, nil)
+			needs := catalog.neededObjects(ranges[len(ranges)-1].To, nil)
 			for _, chain := range catalog.Chains {
 				needs.rewrites(chain)
 			}

@@ -177,8 +177,8 @@ func encrypt(to age.Recipient, plain []byte) ([]byte, error) {
 	return out.Bytes(), err
 }
 
-func decrypt(with age.Identity, encrypted []byte) ([]byte, error) {
-	in, err := age.Decrypt(bytes.NewReader(encrypted), with)
+func decrypt(identity age.Identity, encrypted []byte) ([]byte, error) {
+	in, err := age.Decrypt(bytes.NewReader(encrypted), identity)
 	if err != nil {
 		return nil, err
 	}

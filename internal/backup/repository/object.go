@@ -25,14 +25,14 @@ const (
 	maxCodecs = 4
 )
 
-// Pace delays the transfer of the given number of bytes, or aborts it with an error. A nil Pace never delays.
-type Pace = func(ctx context.Context, bytes int) error
+// RateLimiter delays the transfer of the given number of bytes, or aborts it with an error. A nil Pace never delays.
+type RateLimiter = func(ctx context.Context, bytes int) error
 
-func wait(ctx context.Context, pace Pace, bytes int) error {
-	if err := ctx.Err(); err != nil || pace == nil {
+func wait(ctx context.Context, limiter RateLimiter, bytes int) error {
+	if err := ctx.Err(); err != nil || limiter == nil {
 		return err
 	}
-	return pace(ctx, bytes)
+	return limiter(ctx, bytes)
 }
 
 // Hash is a SHA-256 hash. Its text form is hexadecimal.
@@ -109,7 +109,7 @@ func (o *Object) storedBytes() (total int64) {
 }
 
 // upload stores size bytes from content under key, in parts of partSize bytes.
-func (r *Repository) upload(ctx context.Context, key string, content io.Reader, size, partSize int64, pace Pace) (Object, error) {
+func (r *Repository) upload(ctx context.Context, key string, content io.Reader, size, partSize int64, limiter RateLimiter) (Object, error) {
 	o := Object{Key: key, Bytes: size, Uploaded: r.now()}
 	frame := make([]byte, min(size, frameBytes))
 	var compressed []byte
@@ -117,7 +117,7 @@ func (r *Repository) upload(ctx context.Context, key string, content io.Reader, 
 		compressed = compressed[:0]
 		for end := max(left-partSize, 0); left > end; {
 			frame = frame[:min(left, frameBytes)]
-			if err := wait(ctx, pace, len(frame)); err != nil {
+			if err := wait(ctx, limiter, len(frame)); err != nil {
 				return Object{}, err
 			}
 			if _, err := io.ReadFull(content, frame); err != nil {
@@ -169,9 +169,9 @@ func (r *Repository) get(ctx context.Context, key string) ([]byte, error) {
 	return stored, err
 }
 
-// Read passes an object's content from an offset on to take, in order and in pieces that are valid during the call.
+// Read passes an object's content from an offset on to onChunk, in order and in pieces that are valid during the call.
 // Each piece has been verified. If a part is missing or corrupt, the error is errs.Corrupt; see DamagedKey.
-func (r *Repository) Read(ctx context.Context, o Object, from int64, take func([]byte) error) (err error) {
+func (r *Repository) Read(ctx context.Context, o Object, from int64, onChunk func([]byte) error) (err error) {
 	var content []byte
 	for i := range o.Parts {
 		start := int64(i) * partBytes
@@ -181,7 +181,7 @@ func (r *Repository) Read(ctx context.Context, o Object, from int64, take func([
 		if content, err = r.readPart(ctx, &o, i, content); err != nil {
 			return err
 		}
-		if err := take(content[max(from-start, 0):]); err != nil {
+		if err := onChunk(content[max(from-start, 0):]); err != nil {
 			return err
 		}
 	}
@@ -193,8 +193,8 @@ func (r *Repository) ReadAll(ctx context.Context, o Object) (content []byte, err
 	if len(o.Parts) == 1 {
 		return r.readPart(ctx, &o, 0, nil)
 	}
-	err = r.Read(ctx, o, 0, func(piece []byte) error {
-		content = append(content, piece...)
+	err = r.Read(ctx, o, 0, func(data []byte) error {
+		content = append(content, data...)
 		return nil
 	})
 	return content, err

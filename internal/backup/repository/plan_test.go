@@ -79,7 +79,7 @@ func TestShardWithoutLeader(t *testing.T) {
 	c.wantOffsets(Target{EachShardLatest: true}, 5, 1)
 }
 
-func TestNewShardThatShippedNothing(t *testing.T) {
+func TestNewShardWithoutUploads(t *testing.T) {
 	c := newCluster(t, 1, "")
 	c.write(c.shards[0], 1)
 	before := c.ship()

@@ -32,7 +32,7 @@ const (
 // Options configures Init and Open.
 type Options struct {
 	Store objects.Store
-	// Origin is the cluster's event.FoundedCluster. Open accepts any origin if it is empty.
+	// Origin is the cluster's event.OriginalCluster. Open accepts any origin if it is empty.
 	Origin string
 	// Key is the user's encryption key, or empty for a repository without encryption.
 	Key string

@@ -15,7 +15,7 @@ import (
 	"github.com/gesta-db/gesta/test/testkit"
 )
 
-func TestOpenRefuses(t *testing.T) {
+func TestOpenErrors(t *testing.T) {
 	c := newCluster(t, 1, "")
 	options := c.options
 	options.Origin = "another"
@@ -108,11 +108,11 @@ func TestLargeObjectsAreStreamedInParts(t *testing.T) {
 	}
 	read := func(from int) (int, error) {
 		at := from
-		err := c.repo.Read(t.Context(), o, int64(from), func(piece []byte) error {
-			if len(piece) > partBytes || !bytes.HasPrefix(content[at:], piece) {
-				t.Fatalf("the %d bytes at %d are wrong", len(piece), at)
+		err := c.repo.Read(t.Context(), o, int64(from), func(data []byte) error {
+			if len(data) > partBytes || !bytes.HasPrefix(content[at:], data) {
+				t.Fatalf("the %d bytes at %d are wrong", len(data), at)
 			}
-			at += len(piece)
+			at += len(data)
 			return nil
 		})
 		return at, err

@@ -20,8 +20,8 @@ const (
 // VerifyOptions configures Repository.Verify.
 type VerifyOptions struct {
 	// All reads back every object instead of a thirtieth.
-	All  bool
-	Pace Pace
+	All     bool
+	Limiter RateLimiter
 	// Progress, if not nil, is called with the stored bytes that have been read back and their total.
 	Progress func(done, total int64)
 }
@@ -161,7 +161,7 @@ func (r *Repository) readBack(ctx context.Context, parts []objectPart, o VerifyO
 	var buf []byte
 	for _, p := range parts {
 		size := p.object.Parts[p.part].Size
-		if err := wait(ctx, o.Pace, int(size)); err != nil {
+		if err := wait(ctx, o.Limiter, int(size)); err != nil {
 			return err
 		}
 		buf, err = r.readPart(ctx, p.object, p.part, buf)
@@ -200,8 +200,8 @@ func (c *Catalog) unnamed(listed, temporary []objects.Info) (unnamed []Garbage) 
 	known := c.knownKeys()
 	for _, o := range slices.Concat(listed, temporary) {
 		kind, _, _ := strings.Cut(strings.TrimPrefix(o.Key, c.Timeline.ID+"/"), "/")
-		ours := slices.Contains([]string{"log", "segments", "meta", "cursors"}, kind) || strings.HasPrefix(o.Key, objects.TempPrefix)
-		if ours && !known[o.Key] && checkpoint.Modified.Sub(o.Modified) >= unnamedAge {
+		isBackupObject := slices.Contains([]string{"log", "segments", "meta", "cursors"}, kind) || strings.HasPrefix(o.Key, objects.TempPrefix)
+		if isBackupObject && !known[o.Key] && checkpoint.Modified.Sub(o.Modified) >= unnamedAge {
 			unnamed = append(unnamed, Garbage{Key: o.Key, Parts: 1, Since: o.Modified})
 		}
 	}

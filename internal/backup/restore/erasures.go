@@ -27,7 +27,7 @@ const never = math.MaxInt64
 
 // Erasure is an erasure that the restored logs lack.
 type Erasure struct {
-	datadir.Repeat
+	datadir.UndoneErasure
 	Requested time.Time `json:"requested"`
 	// Blocked is the reason why an event cannot be erased by itself at the restored time.
 	Blocked string `json:"blocked,omitempty"`
@@ -54,24 +54,24 @@ func (p *Plan) selectErasures(ctx context.Context) error {
 // resolveErasures sets p.Erasures from a scan of the restored logs.
 func (p *Plan) resolveErasures(scan *erasureScan) {
 	p.Erasures, p.SkippedErasures = []Erasure{}, 0
-	listed := map[datadir.Repeat]bool{}
+	listed := map[datadir.UndoneErasure]bool{}
 	for _, c := range p.candidates {
-		e := Erasure{Repeat: datadir.Repeat{Topic: c.Topic, Key: c.Key, Event: c.Event}, Requested: c.Requested.UTC()}
+		e := Erasure{UndoneErasure: datadir.UndoneErasure{Topic: c.Topic, Key: c.Key, Event: c.Event}, Requested: c.Requested.UTC()}
 		switch skipAfter := p.request.SkipErasuresAfter; {
-		case listed[e.Repeat] || !scan.recorded[c.Name()].Before(c.Requested):
+		case listed[e.UndoneErasure] || !scan.recorded[c.Name()].Before(c.Requested):
 		case !skipAfter.IsZero() && c.Requested.After(skipAfter):
 			p.SkippedErasures++
 		default:
-			listed[e.Repeat] = true
+			listed[e.UndoneErasure] = true
 			e.Source = p.importerOf(e.Topic)
 			p.Erasures = append(p.Erasures, e)
 		}
 	}
 	p.Erasures = slices.DeleteFunc(p.Erasures, func(e Erasure) bool { // the erasure of a stream includes its events
-		return e.Event != "" && listed[datadir.Repeat{Topic: e.Topic, Key: e.Key}]
+		return e.Event != "" && listed[datadir.UndoneErasure{Topic: e.Topic, Key: e.Key}]
 	})
 	for i := range p.Erasures {
-		p.Erasures[i].Blocked = scan.blocked(p.Erasures[i].Repeat, p.keepsState(p.Erasures[i].Topic))
+		p.Erasures[i].Blocked = scan.blocked(p.Erasures[i].UndoneErasure, p.keepsState(p.Erasures[i].Topic))
 	}
 	slices.SortFunc(p.Erasures, func(a, b Erasure) int {
 		return cmp.Or(cmp.Compare(a.Topic, b.Topic), cmp.Compare(a.Event, b.Event), cmp.Compare(a.Key, b.Key))
@@ -96,17 +96,17 @@ func (p *Plan) checkErasures() error {
 	return nil
 }
 
-// repeats returns the erasures for the node's first start.
-func (p *Plan) repeats() (all []datadir.Repeat) {
-	streams := map[datadir.Repeat]bool{}
+// erasuresToReapply returns the erasures for the node's first start.
+func (p *Plan) erasuresToReapply() (all []datadir.UndoneErasure) {
+	streams := map[datadir.UndoneErasure]bool{}
 	for _, e := range p.Erasures {
-		if whole := (datadir.Repeat{Topic: e.Topic, Key: e.Key}); p.ErasesStream(e) && !streams[whole] {
+		if whole := (datadir.UndoneErasure{Topic: e.Topic, Key: e.Key}); p.ErasesStream(e) && !streams[whole] {
 			streams[whole], all = true, append(all, whole)
 		}
 	}
 	for _, e := range p.Erasures {
-		if e.Blocked == "" && !streams[datadir.Repeat{Topic: e.Topic, Key: e.Key}] {
-			all = append(all, e.Repeat)
+		if e.Blocked == "" && !streams[datadir.UndoneErasure{Topic: e.Topic, Key: e.Key}] {
+			all = append(all, e.UndoneErasure)
 		}
 	}
 	return all
@@ -169,7 +169,7 @@ func (s *erasureScan) since(sp *repository.ShardPlan) int64 {
 }
 
 // add examines an entry that f has just decoded.
-func (s *erasureScan) add(entry seglog.Entry, f *shard.Fold) error {
+func (s *erasureScan) add(entry seglog.Entry, f *shard.EntryDecoder) error {
 	if len(s.candidates) == 0 {
 		return nil
 	}
@@ -188,7 +188,7 @@ func (s *erasureScan) add(entry seglog.Entry, f *shard.Fold) error {
 		if stream == nil {
 			continue
 		}
-		snapshot, err := event.DecodeCarried(payloadAt(entry, state.Loc))
+		snapshot, err := event.DecodeSnapshot(payloadAt(entry, state.Loc))
 		if err != nil {
 			return err
 		}
@@ -204,11 +204,11 @@ func payloadAt(e seglog.Entry, at index.Loc) []byte {
 	return e.Data[at.Off+seglog.RecordHeader:][:at.Size]
 }
 
-// addEvent records an event of a stream. commanded is set if a command produced it.
-func (s *erasureScan) addEvent(stream *streamState, e *index.Event, commanded bool) {
+// addEvent records an event of a stream. fromCommand is set if a command produced it.
+func (s *erasureScan) addEvent(stream *streamState, e *index.Event, fromCommand bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	stream.newest, stream.entity = max(stream.newest, e.Revision), stream.entity || commanded
+	stream.newest, stream.entity = max(stream.newest, e.Revision), stream.entity || fromCommand
 	if revision, erased := stream.revisions[e.ID]; erased {
 		stream.revisions[e.ID] = max(revision, e.Revision)
 	}
@@ -239,7 +239,7 @@ func (s *erasureScan) addErasure(recorded []byte) error {
 
 // blocked returns the reason why package retention would refuse an erasure, or "". The scan must be complete.
 // allEntities is set if every stream of the topic counts as an entity.
-func (s *erasureScan) blocked(e datadir.Repeat, allEntities bool) string {
+func (s *erasureScan) blocked(e datadir.UndoneErasure, allEntities bool) string {
 	if e.Event == "" {
 		return ""
 	}

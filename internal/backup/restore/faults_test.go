@@ -27,7 +27,7 @@ import (
 
 // faultFixture is a backup of two shards, with a request that needs sealed segments, chunks and a repeated erasure.
 type faultFixture struct {
-	*world
+	*testEnv
 	request restore.Request
 	kept    []string   // the events of orders/kept
 	logs    [][]uint32 // the result of a restore without faults
@@ -35,18 +35,18 @@ type faultFixture struct {
 
 func withFaultFixture(t *testing.T, test func(f *faultFixture)) {
 	testkit.Slow(t, "repeats a restore for each fault")
-	inWorld(t, 2, func(w *world, s *server) {
-		f := &faultFixture{world: w}
+	withTestEnv(t, 2, func(w *testEnv, s *server) {
+		f := &faultFixture{testEnv: w}
 		_, err := s.CreateTopic(w.t.Context(), "audit", client.OnShards(2))
 		w.must(err)
 		s.put("orders", "erased", 2)
 		f.kept = s.put("orders", "kept", 22)
 		s.put("audit", "a", 2)
-		pass(settleTime)
-		f.request = at(mark())
+		advanceTime(settleTime)
+		f.request = at(markTime())
 		f.request.Workers = 1 // makes the order of the operations reproducible
 		s.put("orders", "kept", 10)
-		pass(settleTime)
+		advanceTime(settleTime)
 		s.erase("orders", "erased")
 		s.finish()
 		d := newDisk()
@@ -58,7 +58,7 @@ func withFaultFixture(t *testing.T, test func(f *faultFixture)) {
 }
 
 // logsOn checks a restored disk, and returns the checksums of each shard's entries.
-func (w *world) logsOn(d disk) (logs [][]uint32) {
+func (w *testEnv) logsOn(d disk) (logs [][]uint32) {
 	w.t.Helper()
 	for _, s := range w.check(d).Shards {
 		var sums []uint32

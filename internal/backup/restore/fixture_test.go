@@ -40,42 +40,42 @@ const (
 	backupYAML = "kind: backup\nname: offsite\nevery: 1s\nto: {s3: {bucket: test}}\n"
 )
 
-// world is an object store with the clusters that are backed up to it.
-type world struct {
+// testEnv is an object store with the clusters that are backed up to it.
+type testEnv struct {
 	t     *testing.T
 	store *memstore.Store
 	ids   int // the last event ID
 }
 
-// inWorld runs a test with a new single-node cluster that is being backed up.
-func inWorld(t *testing.T, shards int, test func(w *world, original *server)) {
+// withTestEnv runs a test with a new single-node cluster that is being backed up.
+func withTestEnv(t *testing.T, shards int, test func(w *testEnv, original *server)) {
 	t.Helper()
 	testkit.VirtualTime(t, func(t *testing.T) {
-		w := &world{t: t, store: memstore.New(nil)}
+		w := &testEnv{t: t, store: memstore.New(nil)}
 		s := w.start(newDisk(), nil)
 		for range shards - 1 {
 			_, err := s.AddShard(t.Context(), 1)
 			w.must(err)
 		}
 		s.apply(backupYAML)
-		pass(settleTime)
+		advanceTime(settleTime)
 		test(w, s)
 	})
 }
 
-// pass lets virtual time pass, and returns the new time.
-func pass(d time.Duration) time.Time {
+// advanceTime lets virtual time pass, and returns the new time.
+func advanceTime(d time.Duration) time.Time {
 	<-time.After(d)
 	return time.Now()
 }
 
-// mark returns a time that lies strictly between all earlier and all later writes.
-func mark() time.Time {
-	defer pass(time.Millisecond)
-	return pass(time.Millisecond)
+// markTime returns a time that lies strictly between all earlier and all later writes.
+func markTime() time.Time {
+	defer advanceTime(time.Millisecond)
+	return advanceTime(time.Millisecond)
 }
 
-func (w *world) must(err error) {
+func (w *testEnv) must(err error) {
 	w.t.Helper()
 	if err != nil {
 		w.t.Fatal(err)
@@ -83,7 +83,7 @@ func (w *world) must(err error) {
 }
 
 // wantError fails the test unless err has a code and mentions a text.
-func (w *world) wantError(err error, code errs.Code, text string) {
+func (w *testEnv) wantError(err error, code errs.Code, text string) {
 	w.t.Helper()
 	if errs.CodeOf(err) != code || !strings.Contains(err.Error(), text) {
 		w.t.Fatalf("got error %v, want %s with %q", err, code, text)
@@ -110,7 +110,7 @@ func diskOn(fsys vfs.FS) disk {
 // server is a running node with a client.
 type server struct {
 	*client.Client
-	w     *world
+	w     *testEnv
 	node  *node.Node
 	clock *skewedClock
 }
@@ -135,14 +135,14 @@ func (n network) Dial(ctx context.Context, addr string) (net.Conn, error) {
 }
 
 // start starts a node. configure may be nil.
-func (w *world) start(d disk, configure func(*node.Config)) *server {
+func (w *testEnv) start(d disk, configure func(*node.Config)) *server {
 	w.t.Helper()
 	s, err := w.tryStart(d, configure)
 	w.must(err)
 	return s
 }
 
-func (w *world) tryStart(d disk, configure func(*node.Config)) (*server, error) {
+func (w *testEnv) tryStart(d disk, configure func(*node.Config)) (*server, error) {
 	c := node.DefaultConfig()
 	c.Data, c.GRPC, c.HTTP = dataDir, "127.0.0.1:0", "127.0.0.1:0"
 	if configure != nil {
@@ -185,7 +185,7 @@ func (s *server) stop() {
 
 // finish waits until the backup covers all writes, and stops the node.
 func (s *server) finish() {
-	pass(settleTime)
+	advanceTime(settleTime)
 	s.stop()
 }
 
@@ -196,7 +196,7 @@ func (s *server) apply(yaml string) {
 }
 
 // newEvent returns an event with a new ID. About ten of them fill a segment.
-func (w *world) newEvent() client.Event {
+func (w *testEnv) newEvent() client.Event {
 	w.ids++
 	return client.Event{ID: fmt.Sprint("e", w.ids), Type: "Happened", Data: fmt.Appendf(nil, `{"text":"%1500d"}`, w.ids)}
 }
@@ -243,12 +243,12 @@ func (s *server) wantStream(topic, key string, ids []string) {
 	}
 }
 
-func (w *world) repository() (*repository.Repository, error) {
+func (w *testEnv) repository() (*repository.Repository, error) {
 	return repository.Open(w.t.Context(), repository.Options{Store: w.store})
 }
 
 // prepare plans a restore to a disk. It contacts no old node.
-func (w *world) prepare(d disk, q restore.Request) (*restore.Plan, error) {
+func (w *testEnv) prepare(d disk, q restore.Request) (*restore.Plan, error) {
 	repo, err := w.repository()
 	if err != nil {
 		return nil, err
@@ -258,7 +258,7 @@ func (w *world) prepare(d disk, q restore.Request) (*restore.Plan, error) {
 }
 
 // tryRestore plans and runs a restore.
-func (w *world) tryRestore(d disk, q restore.Request) (*restore.Plan, error) {
+func (w *testEnv) tryRestore(d disk, q restore.Request) (*restore.Plan, error) {
 	p, err := w.prepare(d, q)
 	if err == nil {
 		_, err = p.Run(w.t.Context(), nil)
@@ -267,7 +267,7 @@ func (w *world) tryRestore(d disk, q restore.Request) (*restore.Plan, error) {
 }
 
 // restore restores to a new disk, checks it, and starts the node.
-func (w *world) restore(q restore.Request) (*server, *restore.Plan) {
+func (w *testEnv) restore(q restore.Request) (*server, *restore.Plan) {
 	w.t.Helper()
 	d := newDisk()
 	p, err := w.tryRestore(d, q)
@@ -281,7 +281,7 @@ func (w *world) restore(q restore.Request) (*server, *restore.Plan) {
 }
 
 // check fails the test unless gesta check would find nothing on a disk.
-func (w *world) check(d disk) inspect.Report {
+func (w *testEnv) check(d disk) inspect.Report {
 	w.t.Helper()
 	report, err := inspect.Check(inspect.Options{FS: d.FS, Dir: dataDir})
 	if err != nil || len(report.Findings) > 0 {

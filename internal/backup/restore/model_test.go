@@ -41,7 +41,7 @@ func TestRandomTimes(t *testing.T) {
 	testkit.Slow(t, "restores many times")
 	for seed := range uint64(*seeds) {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
-			inWorld(t, 2, func(w *world, s *server) {
+			withTestEnv(t, 2, func(w *testEnv, s *server) {
 				random := rand.New(rand.NewPCG(seed, 36))
 				changes := runOperations(s, random, 50)
 				s.finish()
@@ -56,7 +56,7 @@ func TestRandomTimes(t *testing.T) {
 					}
 					q.EraseBlockedStreams = true
 					restored, _ := w.restore(q)
-					if got, want := readModel(restored), lessErasures(changes[i].state, changes[i+1:]); !reflect.DeepEqual(got, want) {
+					if got, want := readModel(restored), applyErasures(changes[i].state, changes[i+1:]); !reflect.DeepEqual(got, want) {
 						w.t.Fatalf("after operation %d:\n got %v\nwant %v", i, got, want)
 					}
 					restored.stop()
@@ -68,7 +68,7 @@ func TestRandomTimes(t *testing.T) {
 
 // covers reports whether the backup offers a time. Entries that were rewritten before their upload leave a gap, for which
 // a restore must fail.
-func (w *world) covers(t time.Time) bool {
+func (w *testEnv) covers(t time.Time) bool {
 	repo, err := w.repository()
 	w.must(err)
 	catalogs, err := restore.Catalogs(w.t.Context(), repo, "", repository.Target{})
@@ -98,7 +98,7 @@ func runOperations(s *server, random *rand.Rand, n int) (changes []change) {
 		at := stream{modelTopics[random.IntN(len(modelTopics))], fmt.Sprint("k", random.IntN(3))}
 		ids, choice := state[at], random.IntN(20)
 		if choice < 7 && len(ids) > 0 {
-			pass(2 * time.Second) // segments that are rewritten before they are uploaded would leave a gap
+			advanceTime(2 * time.Second) // segments that are rewritten before they are uploaded would leave a gap
 		}
 		switch {
 		case choice < 2 && len(ids) > 0:
@@ -116,21 +116,21 @@ func runOperations(s *server, random *rand.Rand, n int) (changes []change) {
 		case choice < 7 && len(ids) > 0:
 			_, err := s.DeleteTopicWithEvents(ctx, at.topic, false)
 			s.w.must(err)
-			pass(settleTime)
+			advanceTime(settleTime)
 			create(at.topic)
 			maps.DeleteFunc(state, func(other stream, _ []string) bool { return other.topic == at.topic })
 		default:
 			state[at] = slices.Concat(ids, s.put(at.topic, at.key, 1+random.IntN(4)))
 		}
-		pass(time.Duration(random.IntN(400)) * time.Millisecond)
-		c.done, c.state = mark(), maps.Clone(state)
+		advanceTime(time.Duration(random.IntN(400)) * time.Millisecond)
+		c.done, c.state = markTime(), maps.Clone(state)
 		changes = append(changes, c)
 	}
 	return changes
 }
 
-// lessErasures applies later erasures to a state. The last event of a stream can be erased only with its stream.
-func lessErasures(state model, later []change) model {
+// applyErasures applies later erasures to a state. The last event of a stream can be erased only with its stream.
+func applyErasures(state model, later []change) model {
 	result := maps.Clone(state)
 	for _, c := range later {
 		if c.erased == nil || len(result[*c.erased]) == 0 {

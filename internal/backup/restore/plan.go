@@ -79,7 +79,7 @@ type Plan struct {
 	request Request
 	catalog *repository.Catalog
 	objects *repository.Plan
-	meta    *meta.Restored
+	meta    *meta.RestoredState
 	// candidates are the erasures that the restored logs may lack.
 	candidates []repository.Erasure
 }
@@ -194,7 +194,7 @@ func (p *Plan) loadMeta(ctx context.Context) error {
 		}
 		return content
 	}
-	b := meta.BackedUp{Before: read(&p.objects.Meta), Next: read(p.objects.NextMeta), Newest: read(&newest)}
+	b := meta.BackupStates{Before: read(&p.objects.Meta), Next: read(p.objects.NextMeta), Newest: read(&newest)}
 	cursors := read(p.objects.Cursors)
 	if err != nil {
 		return err
@@ -204,16 +204,16 @@ func (p *Plan) loadMeta(ctx context.Context) error {
 			return errs.New(errs.Corrupt, "cannot decode the named cursors in %s: %w", p.objects.Cursors.Key, err)
 		}
 	}
-	if p.meta, err = meta.NewRestored(b); err != nil {
+	if p.meta, err = meta.NewRestoredState(b); err != nil {
 		return err
 	}
-	p.Tokens, p.KafkaTopics = slices.Sorted(maps.Keys(p.meta.Access().Tokens)), slices.Sorted(maps.Keys(p.meta.Backed()))
+	p.Tokens, p.KafkaTopics = slices.Sorted(maps.Keys(p.meta.Access().Tokens)), slices.Sorted(maps.Keys(p.meta.KafkaBackedTopics()))
 	return nil
 }
 
 // importerOf returns the name of a source that ingests a topic from another system, or "" if there is none.
 func (p *Plan) importerOf(topic string) string {
-	sources, _, _ := p.meta.Declared(resource.KindSource)
+	sources, _, _ := p.meta.Resources(resource.KindSource)
 	for i := range sources {
 		if s, err := sources[i].Source(); err == nil && s.Events == nil && s.MayWrite(topic) {
 			return sources[i].Name
@@ -224,8 +224,8 @@ func (p *Plan) importerOf(topic string) string {
 
 // keepsState reports whether a topic's retention policy names a snapshot type.
 func (p *Plan) keepsState(topic string) bool {
-	r, declared := p.meta.Resource(resource.KindTopic, topic)
-	if !declared {
+	r, exists := p.meta.Resource(resource.KindTopic, topic)
+	if !exists {
 		return false
 	}
 	t, err := r.Topic()
@@ -238,7 +238,7 @@ func (p *Plan) MissingChoices() (missing []error) {
 		missing = append(missing, errs.New(errs.Conflict, "a shard's backup ends at %s, so the latest consistent state discards %s of the other shards; pass --accept-shard-lag to accept that, or --each-shard-latest to restore all of each shard",
 			formatTime(p.Time), p.ShardLag.Round(time.Second)).With("field", "each-shard-latest"))
 	}
-	if len(p.Tokens) > 0 && p.request.Recovery.Tokens == datadir.AskTokens {
+	if len(p.Tokens) > 0 && p.request.Recovery.Tokens == datadir.RequireTokenPolicy {
 		missing = append(missing, errs.New(errs.Conflict, "the backup contains access tokens: %s. Any of them that was revoked after the last checkpoint would become valid again; pass --keep-tokens to accept that, or --drop-tokens to revoke them all",
 			strings.Join(p.Tokens, ", ")).With("field", "keep-tokens"))
 	}
@@ -300,5 +300,5 @@ func (p *Plan) surveyShard(ctx context.Context, sp repository.ShardPlan, erasure
 	}
 	scan := newLogScan(sp.Chain.Shard, erasures)
 	err = p.repo.ReadTail(ctx, sp, scratch, "", scan.add)
-	return cmp.Or(scan.fold.LastOffset, lastOffset), err
+	return cmp.Or(scan.decoder.LastOffset, lastOffset), err
 }

@@ -19,7 +19,7 @@ import (
 // logScan decodes consecutive entries of a shard, checks that their offsets continue each other, and collects what the
 // restore needs to know about them.
 type logScan struct {
-	fold      shard.Fold
+	decoder   shard.EntryDecoder
 	compacted bool         // events may be missing between the entries
 	erasures  *erasureScan // receives every entry
 	table     *index.Draft // if not nil, receives every entry
@@ -31,7 +31,7 @@ type logScan struct {
 
 // newLogScan returns a scan whose first entry may have any offset.
 func newLogScan(number uint32, erasures *erasureScan) *logScan {
-	return &logScan{fold: shard.Fold{Shard: number, Compacted: true}, erasures: erasures, topics: map[string]uint64{}}
+	return &logScan{decoder: shard.EntryDecoder{Shard: number, Compacted: true}, erasures: erasures, topics: map[string]uint64{}}
 }
 
 // add examines the next entry.
@@ -39,8 +39,8 @@ func (s *logScan) add(e seglog.Entry) error {
 	if e.Type != seglog.TypeRecords || len(e.Data) == 0 {
 		return nil
 	}
-	f := &s.fold
-	if err := f.Entry(e); err != nil {
+	f := &s.decoder
+	if err := f.Decode(e); err != nil {
 		return fmt.Errorf("shard %d: %w", f.Shard, err)
 	}
 	f.Compacted = s.compacted

@@ -40,16 +40,16 @@ func TestParseTarget(t *testing.T) {
 // TestBeforeDeletionAndRetention restores the instant before a topic is deleted and a retention policy is narrowed. All
 // three fall in one round of the backup, together with the creation of a shard and a topic.
 func TestBeforeDeletionAndRetention(t *testing.T) {
-	inWorld(t, 1, func(w *world, s *server) {
+	withTestEnv(t, 1, func(w *testEnv, s *server) {
 		ctx := w.t.Context()
 		orders, logs := s.put("orders", "o", 15), s.put("logs", "l", 15)
-		pass(settleTime)
+		advanceTime(settleTime)
 		_, err := s.AddShard(ctx, 1)
 		w.must(err)
 		_, err = s.CreateTopic(ctx, "audit", client.OnShards(2, 1))
 		w.must(err)
 		audit := [][]string{s.put("audit", "a", 1), s.put("audit", "b", 1), s.put("audit", "c", 1)}
-		before := mark()
+		before := markTime()
 		_, err = s.DeleteTopicWithEvents(ctx, "orders", false)
 		w.must(err)
 		s.apply("kind: topic\nname: logs\nkeep: {age: 1h}\n")
@@ -57,7 +57,7 @@ func TestBeforeDeletionAndRetention(t *testing.T) {
 		s.finish()
 
 		r, _ := w.restore(at(before))
-		pass(settleTime)
+		advanceTime(settleTime)
 		r.wantStream("orders", "o", orders)
 		r.wantStream("logs", "l", logs)
 		for i, key := range []string{"a", "b", "c"} {
@@ -78,7 +78,7 @@ func TestBeforeDeletionAndRetention(t *testing.T) {
 // TestDeletedTopicStaysDeleted checks that the events of a deleted topic, which are still in the files, do not bring it
 // back.
 func TestDeletedTopicStaysDeleted(t *testing.T) {
-	inWorld(t, 1, func(w *world, s *server) {
+	withTestEnv(t, 1, func(w *testEnv, s *server) {
 		s.put("orders", "o", 12)
 		s.put("gone", "g", 1)
 		_, err := s.DeleteTopicWithEvents(w.t.Context(), "gone", false)
@@ -93,7 +93,7 @@ func TestDeletedTopicStaysDeleted(t *testing.T) {
 
 // TestTopicAfterLastCheckpoint restores a topic of which only a chunk was uploaded before the disaster.
 func TestTopicAfterLastCheckpoint(t *testing.T) {
-	inWorld(t, 1, func(w *world, s *server) {
+	withTestEnv(t, 1, func(w *testEnv, s *server) {
 		w.store.Inject(func(_ memstore.Op, key string) memstore.Fault {
 			if strings.Contains(key, "/checkpoints/") {
 				return memstore.Fault{Err: memstore.ErrUnavailable}
@@ -117,13 +117,13 @@ func TestTopicAfterLastCheckpoint(t *testing.T) {
 // TestOldStateIsNotExpired restores a state that its own retention policy would delete by now.
 func TestOldStateIsNotExpired(t *testing.T) {
 	testkit.Slow(t, "runs a node for minutes of virtual time")
-	inWorld(t, 1, func(w *world, s *server) {
+	withTestEnv(t, 1, func(w *testEnv, s *server) {
 		s.apply("kind: topic\nname: logs\nkeep: {age: 1h}\n")
 		ids := s.put("logs", "l", 30)
 		s.finish()
-		pass(7 * 24 * time.Hour)
+		advanceTime(7 * 24 * time.Hour)
 		r, _ := w.restore(restore.Request{})
-		pass(time.Minute)
+		advanceTime(time.Minute)
 		r.wantStream("logs", "l", ids)
 	})
 }
@@ -132,7 +132,7 @@ func TestOldStateIsNotExpired(t *testing.T) {
 // and that named cursors are restored.
 func TestPositionsAndCursors(t *testing.T) {
 	testkit.Slow(t, "runs a node for minutes of virtual time")
-	inWorld(t, 1, func(w *world, s *server) {
+	withTestEnv(t, 1, func(w *testEnv, s *server) {
 		ctx := w.t.Context()
 		position := func(s *server) string {
 			s.put("orders", "o", 1)
@@ -149,12 +149,12 @@ func TestPositionsAndCursors(t *testing.T) {
 		kept := position(s)
 		_, err := s.SetCursor(ctx, "reader", kept)
 		w.must(err)
-		pass(70 * time.Second) // cursors are uploaded once a minute
-		cut := mark()
+		advanceTime(70 * time.Second) // cursors are uploaded once a minute
+		cut := markTime()
 		lost := position(s)
 		_, err = s.SetCursor(ctx, "reader", lost)
 		w.must(err)
-		pass(70 * time.Second)
+		advanceTime(70 * time.Second)
 		s.finish()
 
 		r, _ := w.restore(at(cut))
@@ -171,7 +171,7 @@ func TestPositionsAndCursors(t *testing.T) {
 
 // TestAccessControlIsNewest restores a time before a token was revoked, a rule was deleted and access was enforced.
 func TestAccessControlIsNewest(t *testing.T) {
-	inWorld(t, 1, func(w *world, s *server) {
+	withTestEnv(t, 1, func(w *testEnv, s *server) {
 		ctx := w.t.Context()
 		createToken := func(s *server, name string) {
 			_, err := s.CreateToken(ctx, name, 0)
@@ -187,8 +187,8 @@ func TestAccessControlIsNewest(t *testing.T) {
 		createToken(s, "leaked")
 		s.apply("kind: access\nname: readers\nsubjects: [\"token:leaked\"]\nactions: [read]\ntopics: [orders]\n")
 		s.put("orders", "o", 1)
-		q := at(pass(settleTime))
-		pass(settleTime)
+		q := at(advanceTime(settleTime))
+		advanceTime(settleTime)
 		w.must(s.DeleteResource(ctx, "access", "readers"))
 		_, _, err := s.RevokeToken(ctx, "leaked")
 		w.must(err)
@@ -228,16 +228,16 @@ func TestAccessControlIsNewest(t *testing.T) {
 // TestRevocationAfterDamage revokes a token on a later timeline, which then loses an earlier checkpoint.
 func TestRevocationAfterDamage(t *testing.T) {
 	testkit.Slow(t, "restores a node")
-	inWorld(t, 1, func(w *world, s *server) {
+	withTestEnv(t, 1, func(w *testEnv, s *server) {
 		ctx := w.t.Context()
 		_, err := s.CreateToken(ctx, "leaked", 0)
 		w.must(err)
 		s.finish()
 		r, first := w.restore(restore.Request{Recovery: datadir.Recovery{Tokens: datadir.KeepTokens}})
 		w.must(r.ResumeBackup(ctx, "", false))
-		pass(settleTime)
+		advanceTime(settleTime)
 		r.put("orders", "o", 1)
-		pass(settleTime)
+		advanceTime(settleTime)
 		lost := slices.Max(slices.DeleteFunc(w.store.Keys(), func(key string) bool {
 			return !strings.Contains(key, "/checkpoints/") || strings.HasPrefix(key, first.Timeline)
 		}))
@@ -256,11 +256,11 @@ func TestRevocationAfterDamage(t *testing.T) {
 // TestMissingTimelineObject checks that a restore does not fall back to an earlier timeline.
 func TestMissingTimelineObject(t *testing.T) {
 	testkit.Slow(t, "restores a node twice")
-	inWorld(t, 1, func(w *world, s *server) {
+	withTestEnv(t, 1, func(w *testEnv, s *server) {
 		s.stop()
 		r, first := w.restore(restore.Request{})
 		w.must(r.ResumeBackup(w.t.Context(), "", false))
-		pass(settleTime)
+		advanceTime(settleTime)
 		ids := r.put("orders", "o", 1)
 		r.finish()
 		second, err := w.prepare(newDisk(), restore.Request{})
@@ -285,14 +285,14 @@ func TestMissingTimelineObject(t *testing.T) {
 // TestTimeInAGap erases events while the store is unavailable.
 func TestTimeInAGap(t *testing.T) {
 	testkit.Slow(t, "runs a node for minutes of virtual time")
-	inWorld(t, 1, func(w *world, s *server) {
+	withTestEnv(t, 1, func(w *testEnv, s *server) {
 		w.store.Inject(func(memstore.Op, string) memstore.Fault { return memstore.Fault{Err: memstore.ErrUnavailable} })
 		s.put("people", "ann", 2)
-		q := at(mark())
+		q := at(markTime())
 		s.erase("people", "ann")
-		pass(30 * time.Second)
+		advanceTime(30 * time.Second)
 		w.store.Inject(nil)
-		pass(time.Minute)
+		advanceTime(time.Minute)
 		s.finish()
 		_, err := w.prepare(newDisk(), q)
 		w.wantError(err, errs.NotFound, "the last restorable time before it")
@@ -301,7 +301,7 @@ func TestTimeInAGap(t *testing.T) {
 
 // TestTimelines restores a cluster, continues its backup, and restores again.
 func TestTimelines(t *testing.T) {
-	inWorld(t, 1, func(w *world, s *server) {
+	withTestEnv(t, 1, func(w *testEnv, s *server) {
 		ctx := w.t.Context()
 		common := s.put("orders", "o", 12)
 		s.put("people", "ann", 1)
@@ -314,7 +314,7 @@ func TestTimelines(t *testing.T) {
 		r.wantStream("orders", "o", common)
 		w.must(r.ResumeBackup(ctx, "", false))
 		restored := slices.Concat(common, r.put("orders", "o", 2))
-		pass(settleTime)
+		advanceTime(settleTime)
 		r.erase("people", "ann")
 		r.finish()
 
@@ -337,14 +337,14 @@ func TestTimelines(t *testing.T) {
 
 // TestConcurrentTimelines checks that a restore does not choose between a cluster and a concurrent copy of it.
 func TestConcurrentTimelines(t *testing.T) {
-	inWorld(t, 1, func(w *world, s *server) {
+	withTestEnv(t, 1, func(w *testEnv, s *server) {
 		clone, p := w.restore(restore.Request{})
 		w.must(clone.ResumeBackup(w.t.Context(), "", false))
-		pass(settleTime)
+		advanceTime(settleTime)
 		ids := s.put("orders", "o", 1)
 		clone.put("orders", "o", 1)
-		both := mark()
-		pass(settleTime)
+		both := markTime()
+		advanceTime(settleTime)
 		s.put("later", "l", 1) // the watermarks of an idle cluster advance only every few minutes
 		clone.put("later", "l", 1)
 		s.finish()
@@ -363,10 +363,10 @@ func TestConcurrentTimelines(t *testing.T) {
 // TestQuietCluster restores a time after the last write, and refuses times that the backup does not cover.
 func TestQuietCluster(t *testing.T) {
 	testkit.Slow(t, "runs a node for minutes of virtual time")
-	inWorld(t, 1, func(w *world, s *server) {
+	withTestEnv(t, 1, func(w *testEnv, s *server) {
 		ids := s.put("orders", "o", 3)
-		quiet := pass(time.Minute)
-		pass(5 * time.Minute)
+		quiet := advanceTime(time.Minute)
+		advanceTime(5 * time.Minute)
 		s.finish()
 		r, p := w.restore(at(quiet))
 		if r.wantStream("orders", "o", ids); !p.Time.Equal(quiet) {
@@ -382,11 +382,11 @@ func TestQuietCluster(t *testing.T) {
 // TestLaggingShard stops the backup of one shard for minutes before the disaster.
 func TestLaggingShard(t *testing.T) {
 	testkit.Slow(t, "runs a node for minutes of virtual time")
-	inWorld(t, 2, func(w *world, s *server) {
+	withTestEnv(t, 2, func(w *testEnv, s *server) {
 		_, err := s.CreateTopic(w.t.Context(), "audit", client.OnShards(2))
 		w.must(err)
 		early := s.put("orders", "o", 1)
-		pass(settleTime)
+		advanceTime(settleTime)
 		w.store.Inject(func(_ memstore.Op, key string) memstore.Fault {
 			if strings.Contains(key, "/log/0002") {
 				return memstore.Fault{Err: memstore.ErrUnavailable}
@@ -394,9 +394,9 @@ func TestLaggingShard(t *testing.T) {
 			return memstore.Fault{}
 		})
 		s.put("audit", "a", 1)
-		pass(90 * time.Second)
+		advanceTime(90 * time.Second)
 		late := s.put("orders", "o", 1)
-		pass(settleTime) // while a shard fails, rounds are as far apart as finish waits
+		advanceTime(settleTime) // while a shard fails, rounds are as far apart as finish waits
 		s.finish()
 		w.store.Inject(nil)
 
@@ -414,13 +414,13 @@ func TestLaggingShard(t *testing.T) {
 
 // TestClockJump restores a time after the clock was briefly ahead, which recorded times still are.
 func TestClockJump(t *testing.T) {
-	inWorld(t, 1, func(w *world, s *server) {
+	withTestEnv(t, 1, func(w *testEnv, s *server) {
 		s.clock.ahead.Store(int64(50 * time.Second))
 		ids := s.put("orders", "o", 1)
 		s.clock.ahead.Store(0)
 		ids = append(ids, s.put("orders", "o", 2)...)
-		cut := pass(settleTime)
-		pass(settleTime)
+		cut := advanceTime(settleTime)
+		advanceTime(settleTime)
 		s.put("orders", "o", 1)
 		s.finish()
 		r, p := w.restore(at(cut))
@@ -433,20 +433,20 @@ func TestClockJump(t *testing.T) {
 // TestErasuresAreRepeated checks which erasures a restore repeats, and that the files are rewritten.
 func TestErasuresAreRepeated(t *testing.T) {
 	testkit.Slow(t, "runs a node for minutes of virtual time")
-	inWorld(t, 1, func(w *world, s *server) {
+	withTestEnv(t, 1, func(w *testEnv, s *server) {
 		ctx := w.t.Context()
 		s.put("people", "returned", 1)
-		pass(settleTime)
+		advanceTime(settleTime)
 		s.erase("people", "returned")
 		returned, deleted, mistaken := s.put("people", "returned", 1), s.put("people", "deleted", 1), s.put("people", "mistaken", 1)
 		s.put("people", "ann", 2)
-		pass(settleTime)
-		q := at(mark())
+		advanceTime(settleTime)
+		q := at(markTime())
 		_, err := s.DeleteStream(ctx, "people", "deleted", false)
 		w.must(err)
 		_, err = s.Erase(ctx, "people", []string{"ann"}, client.EraseOptions{})
 		w.must(err)
-		q.SkipErasuresAfter = mark()
+		q.SkipErasuresAfter = markTime()
 		s.erase("people", "mistaken")
 		s.finish()
 
@@ -458,7 +458,7 @@ func TestErasuresAreRepeated(t *testing.T) {
 		r.wantStream("people", "returned", returned)
 		r.wantStream("people", "deleted", deleted)
 		r.wantStream("people", "mistaken", mistaken)
-		pass(time.Minute)
+		advanceTime(time.Minute)
 		var states []string
 		for e, err := range r.Erasures(ctx, "people", "ann") {
 			w.must(err)
@@ -473,7 +473,7 @@ func TestErasuresAreRepeated(t *testing.T) {
 // TestBlockedErasures restores a time at which an erased event is the last of its stream, and another is needed by its
 // entity. A third is covered by a snapshot.
 func TestBlockedErasures(t *testing.T) {
-	inWorld(t, 1, func(w *world, s *server) {
+	withTestEnv(t, 1, func(w *testEnv, s *server) {
 		s.apply("kind: topic\nname: accounts\nkeep: {state: account/1}\n")
 		snapshot := func(key string) string {
 			e := w.newEvent()
@@ -487,11 +487,11 @@ func TestBlockedErasures(t *testing.T) {
 		needed := slices.Concat([]string{snapshot("needed")}, s.put("accounts", "needed", 2))
 		covered := append(s.put("accounts", "covered", 1), snapshot("covered"))
 		s.put("people", "filler", 12) // the events above are in a sealed segment
-		pass(settleTime)
-		q := at(mark())
+		advanceTime(settleTime)
+		q := at(markTime())
 		s.put("people", "ann", 1)
 		snapshot("needed")
-		pass(settleTime)
+		advanceTime(settleTime)
 		s.erase("people", "ann", last[1])
 		s.erase("accounts", "needed", needed[1])
 		s.erase("accounts", "covered", covered[0])
@@ -528,11 +528,11 @@ func TestBlockedErasures(t *testing.T) {
 // TestErasureBeforeFirstSnapshot restores a time at which a stream of a topic with keep.state has no snapshot yet. The
 // node would refuse to erase its event, and could then not start.
 func TestErasureBeforeFirstSnapshot(t *testing.T) {
-	inWorld(t, 1, func(w *world, s *server) {
+	withTestEnv(t, 1, func(w *testEnv, s *server) {
 		s.apply("kind: topic\nname: accounts\nkeep: {state: account/1}\n")
 		ids := s.put("accounts", "ann", 2)
-		q := at(pass(settleTime))
-		pass(settleTime)
+		q := at(advanceTime(settleTime))
+		advanceTime(settleTime)
 		_, err := s.Append(w.t.Context(), client.Append{
 			Topic: "accounts", Key: "ann", Events: []client.Event{w.newEvent()}, States: []client.EntityState{{Type: "account", Version: 1, Data: []byte("{}")}},
 		})
@@ -549,16 +549,16 @@ func TestErasureBeforeFirstSnapshot(t *testing.T) {
 // TestTimeDuringAnOutage checks that the plan reports resources that are older than the restored events.
 func TestTimeDuringAnOutage(t *testing.T) {
 	testkit.Slow(t, "runs a node for minutes of virtual time")
-	inWorld(t, 1, func(w *world, s *server) {
+	withTestEnv(t, 1, func(w *testEnv, s *server) {
 		s.put("orders", "o", 1)
-		before := pass(settleTime)
-		pass(settleTime)
+		before := advanceTime(settleTime)
+		advanceTime(settleTime)
 		w.store.Inject(func(memstore.Op, string) memstore.Fault { return memstore.Fault{Err: memstore.ErrUnavailable} })
 		s.apply("kind: topic\nname: logs\nkeep: {age: 1h}\n")
-		during := pass(settleTime)
-		pass(6 * time.Minute)
+		during := advanceTime(settleTime)
+		advanceTime(6 * time.Minute)
 		w.store.Inject(nil)
-		pass(time.Minute)
+		advanceTime(time.Minute)
 		_, err := s.CreateRestorePoint(w.t.Context(), "", "after")
 		w.must(err)
 		s.finish()
@@ -575,16 +575,16 @@ func TestTimeDuringAnOutage(t *testing.T) {
 
 // TestErasedStreamOfSource checks that the plan names a source that may ingest an erased stream again.
 func TestErasedStreamOfSource(t *testing.T) {
-	inWorld(t, 1, func(w *world, s *server) {
+	withTestEnv(t, 1, func(w *testEnv, s *server) {
 		s.put("people", "ann", 1)
 		s.put("notes", "ann", 1)
-		_, _, err := s.node.Internals().Host.Meta().Declare(w.t.Context(), resource.Application{Items: []resource.Item{{
+		_, _, err := s.node.Internals().Host.Meta().ApplyResources(w.t.Context(), resource.ChangeSet{Items: []resource.Item{{
 			Kind: resource.KindSource, Name: "crm", Paused: true, // so that it never connects
 			Spec: []byte(`{"topic":"people","postgres":{"url":{"secret":"crm"},"tables":["public.people"]}}`),
 		}}})
 		w.must(err)
-		q := at(pass(settleTime))
-		pass(settleTime)
+		q := at(advanceTime(settleTime))
+		advanceTime(settleTime)
 		s.erase("people", "ann")
 		s.erase("notes", "ann")
 		s.finish()
@@ -595,10 +595,10 @@ func TestErasedStreamOfSource(t *testing.T) {
 	})
 }
 
-// TestOlderForksAreLowered checks that no earlier history extends beyond the restored log.
-func TestOlderForksAreLowered(t *testing.T) {
+// TestOlderForksAreClamped checks that no earlier history extends beyond the restored log.
+func TestOlderForksAreClamped(t *testing.T) {
 	state := `{"index":5,"topics":{},"shards":{"1":{"number":1,"history":9,"forks":[{"history":7,"offset":10},{"history":8,"offset":50}]}}}`
-	restored, err := meta.NewRestored(meta.BackedUp{Before: []byte(state)})
+	restored, err := meta.NewRestoredState(meta.BackupStates{Before: []byte(state)})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -606,7 +606,7 @@ func TestOlderForksAreLowered(t *testing.T) {
 	if _, err := restored.Write(d.FS, dataDir, 42, map[uint32]meta.RestoredLog{1: {History: 9, LastOffset: 30}}, time.Now()); err != nil {
 		t.Fatal(err)
 	}
-	if _, shards := meta.In(d.FS, dataDir); !slices.Equal(shards[0].Forks, []meta.Fork{{History: 7, Offset: 10}, {History: 8, Offset: 30}}) {
+	if _, shards := meta.ReadTopology(d.FS, dataDir); !slices.Equal(shards[0].Forks, []meta.Fork{{History: 7, Offset: 10}, {History: 8, Offset: 30}}) {
 		t.Errorf("the forks are %+v", shards[0].Forks)
 	}
 }
@@ -615,7 +615,7 @@ func TestOlderForksAreLowered(t *testing.T) {
 func TestThreeNodes(t *testing.T) {
 	testkit.Slow(t, "starts two clusters")
 	testkit.VirtualTime(t, func(t *testing.T) {
-		w := &world{t: t, store: memstore.New(nil)}
+		w := &testEnv{t: t, store: memstore.New(nil)}
 		member := func(i int) func(*node.Config) {
 			return func(c *node.Config) {
 				c.Cluster.NodeID, c.Cluster.PeerListen = fmt.Sprint("n", i), fmt.Sprint("127.0.0.1:", 7089+i)
@@ -626,7 +626,7 @@ func TestThreeNodes(t *testing.T) {
 		}
 		grow := func(first disk) []*server {
 			all := []*server{w.start(first, member(1)), w.start(newDisk(), member(2)), w.start(newDisk(), member(3))}
-			pass(30 * time.Second)
+			advanceTime(30 * time.Second)
 			return all
 		}
 		old := grow(newDisk())
@@ -634,7 +634,7 @@ func TestThreeNodes(t *testing.T) {
 		w.must(err)
 		old[0].apply("kind: topic\nname: audit\nshards: [2]\n---\n" + backupYAML)
 		orders, audit := old[0].put("orders", "o", 70), old[0].put("audit", "a", 3)
-		pass(2 * settleTime)
+		advanceTime(2 * settleTime)
 		d := newDisk()
 		p, err := w.prepare(d, restore.Request{})
 		w.must(err)
@@ -654,7 +654,7 @@ func TestThreeNodes(t *testing.T) {
 
 // TestDirectoryMustBeEmpty checks that a restore leaves a data directory and an unrelated directory alone.
 func TestDirectoryMustBeEmpty(t *testing.T) {
-	inWorld(t, 1, func(w *world, s *server) {
+	withTestEnv(t, 1, func(w *testEnv, s *server) {
 		s.stop()
 		restored, unrelated := newDisk(), newDisk()
 		_, err := w.tryRestore(restored, restore.Request{})

@@ -104,7 +104,7 @@ func (b *shardBuilder) indexFile(ctx context.Context, i int, path string) error 
 		_, err = scan.table.Write(shard.IndexFile(b.dir, segment.First), index.RemovalInfo{Removal: scan.removed})
 	}
 	// Keep only the summary: a log may have many thousands of segments.
-	scan.table, scan.fold = nil, shard.Fold{LastOffset: scan.fold.LastOffset, Schemas: scan.fold.Schemas}
+	scan.table, scan.decoder = nil, shard.EntryDecoder{LastOffset: scan.decoder.LastOffset, SchemaVersion: scan.decoder.SchemaVersion}
 	b.scans[i] = scan
 	return err
 }
@@ -144,13 +144,13 @@ func (b *shardBuilder) segmentBytes(ctx context.Context) (int64, error) {
 	}
 	scan := newLogScan(b.objects.Chain.Shard, b.erasures)
 	err := b.readTail(ctx, func(e seglog.Entry) error {
-		if err := scan.add(e); err != nil || scan.fold.Settings == nil {
+		if err := scan.add(e); err != nil || scan.decoder.Settings == nil {
 			return err
 		}
 		return errFound
 	})
 	if errors.Is(err, errFound) {
-		return scan.fold.Settings.SegmentBytes, nil
+		return scan.decoder.Settings.SegmentBytes, nil
 	}
 	return 0, err
 }
@@ -158,7 +158,7 @@ func (b *shardBuilder) segmentBytes(ctx context.Context) (int64, error) {
 // appendTail appends the entries after the files, up to the cut, and seals the segments that they fill.
 func (b *shardBuilder) appendTail(ctx context.Context, log *seglog.Log) error {
 	scan := newLogScan(b.objects.Chain.Shard, b.erasures)
-	scan.fold.LastOffset, scan.fold.Compacted = b.describe().LastOffset, false
+	scan.decoder.LastOffset, scan.decoder.Compacted = b.describe().LastOffset, false
 	b.scans = append(b.scans, scan)
 	var batch []seglog.Entry
 	var size int64
@@ -206,15 +206,15 @@ func sealFull(log *seglog.Log) error {
 // describe summarizes the entries that have been scanned.
 func (b *shardBuilder) describe() meta.RestoredLog {
 	log := meta.RestoredLog{History: b.objects.Chain.History}
-	topics, losses := map[string]uint64{}, []event.Loss(nil)
+	topics, losses := map[string]uint64{}, []event.TopicRemoval(nil)
 	for _, scan := range b.scans {
-		log.LastOffset, log.Schemas = max(log.LastOffset, scan.fold.LastOffset), max(log.Schemas, scan.fold.Schemas)
+		log.LastOffset, log.Schemas = max(log.LastOffset, scan.decoder.LastOffset), max(log.Schemas, scan.decoder.SchemaVersion)
 		if maps.Copy(topics, scan.topics); scan.removal != nil {
-			losses = scan.removal.Losses
+			losses = scan.removal.Topics
 		}
 	}
 	for _, loss := range losses {
-		if topics[loss.Topic] <= loss.Closed { // the topic was deleted, and has no newer events
+		if topics[loss.Topic] <= loss.DeletedUpTo { // the topic was deleted, and has no newer events
 			delete(topics, loss.Topic)
 		}
 	}

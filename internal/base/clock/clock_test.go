@@ -5,7 +5,7 @@ import (
 	"time"
 )
 
-func TestManualMovesOnlyByHand(t *testing.T) {
+func TestManualClock(t *testing.T) {
 	start := time.Date(2024, 1, 2, 3, 4, 5, 0, time.UTC)
 	m := NewManual(start)
 	if !m.Now().Equal(start) {
@@ -20,7 +20,7 @@ func TestManualMovesOnlyByHand(t *testing.T) {
 	}
 }
 
-func TestSystemIsNow(t *testing.T) {
+func TestSystemClock(t *testing.T) {
 	before := time.Now()
 	if got := System().Now(); got.Before(before) || got.After(time.Now()) {
 		t.Fatalf("got %v", got)

@@ -61,7 +61,7 @@ func TestCheckProto(t *testing.T) {
 	}
 }
 
-func TestRegexpSizeIsCloseToTheProgram(t *testing.T) {
+func TestRegexpSizeApproximatesProgramSize(t *testing.T) {
 	for _, pattern := range []string{"^[a-z]{1,255}$", "(ab|cd){30}x*", "((a{10}){10}b){10}", `^\d+(\.\d{1,2})?$`} {
 		re, _ := syntax.Parse(pattern, syntax.Perl)
 		program, _ := syntax.Compile(re.Simplify())

@@ -50,13 +50,13 @@ func MaxProtoExpansion(d protoreflect.MessageDescriptor) int {
 		return math.MaxInt // it can contain any type
 	}
 	fields := d.Fields()
-	most := emptyMessageBytes(fields)
+	maxBytes := emptyMessageBytes(fields)
 	for i := range fields.Len() {
 		if e := fields.Get(i).Enum(); e != nil {
-			most = max(most, longestName(e))
+			maxBytes = max(maxBytes, longestName(e))
 		}
 	}
-	return presentFieldBytes + most
+	return presentFieldBytes + maxBytes
 }
 
 const anyName = "google.protobuf.Any"

@@ -72,11 +72,11 @@ func (e *Error) Unwrap() error { return e.Err }
 
 // With returns a copy of e with an additional detail. It does not modify e.
 func (e *Error) With(key, value string) *Error {
-	with := *e
-	with.Details = make(map[string]string, len(e.Details)+1)
-	maps.Copy(with.Details, e.Details)
-	with.Details[key] = value
-	return &with
+	clone := *e
+	clone.Details = make(map[string]string, len(e.Details)+1)
+	maps.Copy(clone.Details, e.Details)
+	clone.Details[key] = value
+	return &clone
 }
 
 // CodeOf returns the code of the first *Error in err's chain. A context error is Unavailable, because only the caller

@@ -25,7 +25,7 @@ func TestEveryCodeHasOneRow(t *testing.T) {
 	}
 }
 
-func TestRowOfAnUnknownCodeIsInternalsUnderItsName(t *testing.T) {
+func TestRowOfUnknownCode(t *testing.T) {
 	row := RowOf("from_the_future")
 	if row.Code != "from_the_future" || row.Exit != RowOf(Internal).Exit || RowOf(Internal).Code != Internal {
 		t.Fatalf("got %+v", row)
@@ -63,7 +63,7 @@ func TestCodeOfPlainErrors(t *testing.T) {
 	}
 }
 
-func TestNewKeepsWhatItWraps(t *testing.T) {
+func TestNewPreservesWrappedError(t *testing.T) {
 	if err := New(Corrupt, "read: %w", io.ErrUnexpectedEOF); !errors.Is(err, io.ErrUnexpectedEOF) {
 		t.Error("one cause is lost")
 	}

@@ -43,13 +43,13 @@ const (
 
 // The CLI's exit codes.
 const (
-	exitFailure  = 1
-	exitUsage    = 2
-	exitDenied   = 3
-	exitTryAgain = 4
-	exitConflict = 5
-	exitMissing  = 6
-	exitRejected = 7
+	exitFailure   = 1
+	exitUsage     = 2
+	exitDenied    = 3
+	exitRetryable = 4
+	exitConflict  = 5
+	exitMissing   = 6
+	exitRejected  = 7
 )
 
 var table = []Row{
@@ -71,17 +71,17 @@ var table = []Row{
 		"the handler rejected the command", "see the handler's rejection code and message"},
 	{TooLarge, grpcInvalidArgument, 413, exitUsage, RetryNo,
 		"the request exceeds a limit", "send less data, or raise the limit named in the error if it is configurable"},
-	{Busy, grpcResourceExhausted, 429, exitTryAgain, RetryLater,
+	{Busy, grpcResourceExhausted, 429, exitRetryable, RetryLater,
 		"a queue or quota is full; nothing was written", "retry with backoff, or reduce concurrency"},
-	{NoSpace, grpcResourceExhausted, 507, exitTryAgain, RetryLater,
+	{NoSpace, grpcResourceExhausted, 507, exitRetryable, RetryLater,
 		"free disk space is below the minimum; nothing was written", "free up space on the volume named in the error"},
 	{Trimmed, grpcOutOfRange, 410, exitMissing, RetryNo,
 		"the events at this position have been deleted", "resume from the first retained position, which the error includes"},
-	{NoLeader, grpcUnavailable, 503, exitTryAgain, RetryYes,
+	{NoLeader, grpcUnavailable, 503, exitRetryable, RetryYes,
 		"this node is not the shard's leader, or there is none; nothing was written", "retry, on the leader if the error names one"},
-	{Unavailable, grpcUnavailable, 503, exitTryAgain, RetryLater,
+	{Unavailable, grpcUnavailable, 503, exitRetryable, RetryLater,
 		"the operation is temporarily unavailable; nothing was written", "retry with backoff; the message gives the cause"},
-	{UnknownOutcome, grpcDeadlineExceeded, 504, exitTryAgain, RetrySameID,
+	{UnknownOutcome, grpcDeadlineExceeded, 504, exitRetryable, RetrySameID,
 		"the write may or may not have been committed", "retry with the same ID to learn the outcome"},
 	{Corrupt, grpcDataLoss, 500, exitFailure, RetryNo,
 		"stored data failed its checksum", "restore the file named in the error from a replica or backup; see `gesta check`"},

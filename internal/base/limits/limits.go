@@ -67,9 +67,9 @@ func Default() Limits {
 	return l
 }
 
-// LargestEntry returns the maximum size of a Raft entry: the largest commit, with the topic and key repeated for every
+// MaxEntryBytes returns the maximum size of a Raft entry: the largest commit, with the topic and key repeated for every
 // event.
-func (l *Limits) LargestEntry() int64 {
+func (l *Limits) MaxEntryBytes() int64 {
 	names := int64(l.CommitEvents) * int64(l.TopicBytes+l.KeyBytes+eventOverheadBytes)
 	return max(int64(l.CommitBytes)+names, int64(l.EntryBytes)) + entryOverheadBytes
 }
@@ -81,19 +81,19 @@ func (l *Limits) Validate() error {
 			return invalidLimit(row.Name, "is %s; it must be between %s and %s", row.Text(v), row.Text(row.Min), row.Text(row.Max))
 		}
 	}
-	return l.validateTogether()
+	return l.validateConsistency()
 }
 
-func (l *Limits) validateTogether() error {
+func (l *Limits) validateConsistency() error {
 	switch {
 	case l.EventBytes > l.CommitBytes:
 		return invalidLimit("event_bytes", "is %d, more than commit_bytes (%d): such an event could never be committed; lower it, or raise commit_bytes", l.EventBytes, l.CommitBytes)
 	case l.StateBytes > l.CommitBytes:
 		return invalidLimit("state_bytes", "is %d, more than commit_bytes (%d): such a snapshot could never be committed; lower it, or raise commit_bytes", l.StateBytes, l.CommitBytes)
-	case l.SegmentBytes < 4*l.LargestEntry():
-		return invalidLimit("segment_bytes", "is %d, less than 4 times the largest possible log entry (%d bytes); raise it, or lower commit_bytes or commit_events", l.SegmentBytes, l.LargestEntry())
-	case l.UncommittedBytes < l.LargestEntry():
-		return invalidLimit("uncommitted_bytes", "is %d, less than the largest possible log entry (%d bytes), which could then never be written; raise it, or lower commit_bytes or commit_events", l.UncommittedBytes, l.LargestEntry())
+	case l.SegmentBytes < 4*l.MaxEntryBytes():
+		return invalidLimit("segment_bytes", "is %d, less than 4 times the largest possible log entry (%d bytes); raise it, or lower commit_bytes or commit_events", l.SegmentBytes, l.MaxEntryBytes())
+	case l.UncommittedBytes < l.MaxEntryBytes():
+		return invalidLimit("uncommitted_bytes", "is %d, less than the largest possible log entry (%d bytes), which could then never be written; raise it, or lower commit_bytes or commit_events", l.UncommittedBytes, l.MaxEntryBytes())
 	case l.InFlightBytes < int64(l.CommitBytes):
 		return invalidLimit("in_flight_bytes", "is %d, less than commit_bytes (%d): such a commit could never be sent; raise it, or lower commit_bytes", l.InFlightBytes, l.CommitBytes)
 	}
@@ -107,7 +107,7 @@ func invalidLimit(name, format string, args ...any) error {
 // Row describes one limit. Values are bytes, counts or, for a Duration, nanoseconds.
 type Row struct {
 	Name              string // the name in the configuration
-	What              string
+	Description       string
 	Unit              Unit
 	Default, Min, Max int64
 	Reason            string

@@ -24,7 +24,7 @@ func TestTableCoversEveryField(t *testing.T) {
 	names := map[string]bool{}
 	var l Limits
 	for i, row := range rows {
-		if names[row.Name] || row.Reason == "" || row.What == "" || row.Unit == "" || row.Min > row.Default || row.Default > row.Max {
+		if names[row.Name] || row.Reason == "" || row.Description == "" || row.Unit == "" || row.Min > row.Default || row.Default > row.Max {
 			t.Errorf("odd row %+v", row)
 		}
 		names[row.Name] = true
@@ -37,12 +37,12 @@ func TestTableCoversEveryField(t *testing.T) {
 	}
 }
 
-func TestValidateRefusesEveryFieldOutOfRange(t *testing.T) {
+func TestValidateRejectsEveryFieldOutOfRange(t *testing.T) {
 	for _, row := range Table() {
 		for _, v := range []int64{row.Min - 1, row.Max + 1} {
 			l := Default()
 			row.Set(&l, v)
-			refused(t, l.Validate(), row.Name)
+			mustReject(t, l.Validate(), row.Name)
 		}
 	}
 }
@@ -51,17 +51,17 @@ func TestValidateRejectsInconsistentLimits(t *testing.T) {
 	for name, change := range map[string]func(*Limits){
 		"event_bytes":       func(l *Limits) { l.EventBytes = l.CommitBytes + 1 },
 		"state_bytes":       func(l *Limits) { l.StateBytes = l.CommitBytes + 1 },
-		"segment_bytes":     func(l *Limits) { l.SegmentBytes = 4*l.LargestEntry() - 1 },
-		"uncommitted_bytes": func(l *Limits) { l.UncommittedBytes = l.LargestEntry() - 1 },
+		"segment_bytes":     func(l *Limits) { l.SegmentBytes = 4*l.MaxEntryBytes() - 1 },
+		"uncommitted_bytes": func(l *Limits) { l.UncommittedBytes = l.MaxEntryBytes() - 1 },
 		"in_flight_bytes":   func(l *Limits) { l.InFlightBytes = int64(l.CommitBytes) - 1 },
 	} {
 		l := Default()
 		change(&l)
-		refused(t, l.Validate(), name)
+		mustReject(t, l.Validate(), name)
 	}
 }
 
-func refused(t *testing.T, err error, name string) {
+func mustReject(t *testing.T, err error, name string) {
 	t.Helper()
 	if errs.CodeOf(err) != errs.Invalid || errs.As(err).Details["field"] != name || !strings.Contains(err.Error(), name) {
 		t.Errorf("%s: got %v", name, err)

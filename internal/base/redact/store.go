@@ -23,8 +23,8 @@ type Store struct {
 	Derived func(name string) (value string, defined bool, err error)
 }
 
-// Variable returns the environment variable for a secret, for example GESTA_SECRET_ORDERS_DB for orders-db.
-func Variable(name string) string {
+// EnvVar returns the environment variable for a secret, for example GESTA_SECRET_ORDERS_DB for orders-db.
+func EnvVar(name string) string {
 	return "GESTA_SECRET_" + strings.ToUpper(strings.ReplaceAll(name, "-", "_"))
 }
 
@@ -45,14 +45,14 @@ func (s Store) Get(name string) (string, error) {
 			return "", errs.New(errs.Unavailable, "cannot read secret %s: %w", name, err).With("secret", name)
 		}
 	}
-	if value, ok := s.Env(Variable(name)); ok {
+	if value, ok := s.Env(EnvVar(name)); ok {
 		return s.clean(name, []byte(value))
 	}
-	place := "set the environment variable " + Variable(name) + " and restart the node, or configure a secrets directory with the secrets setting"
+	hint := "set the environment variable " + EnvVar(name) + " and restart the node, or configure a secrets directory with the secrets setting"
 	if s.Dir != "" {
-		place = "write it to the file " + filepath.Join(s.Dir, name)
+		hint = "write it to the file " + filepath.Join(s.Dir, name)
 	}
-	return "", errs.New(errs.NotFound, "secret %s not found on this node; %s", name, place).With("secret", name)
+	return "", errs.New(errs.NotFound, "secret %s not found on this node; %s", name, hint).With("secret", name)
 }
 
 func (s Store) clean(name string, text []byte) (string, error) {

@@ -97,7 +97,7 @@ const (
 // is about to begin, as on a node that has just started or become a shard's leader.
 func (g *Group[K, D, M]) SyncUntil(ctx context.Context, version uint64, complete func() bool) {
 	g.Sync(ctx, version)
-	for began := time.Now(); !complete() && time.Since(began) < placementTimeout; g.Sync(ctx, version) {
+	for startedAt := time.Now(); !complete() && time.Since(startedAt) < placementTimeout; g.Sync(ctx, version) {
 		if retry.Sleep(ctx, placementInterval) != nil {
 			return
 		}

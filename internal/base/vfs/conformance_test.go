@@ -39,28 +39,28 @@ var conformance = []struct {
 	name string
 	run  func(t *testing.T, d vfs.FS, dir string)
 }{
-	{"bytes are read where they were written", readBack},
-	{"uncached data is read from the disk", uncaches},
-	{"a gap reads as zeros", gap},
-	{"reading past the end is EOF", pastEnd},
-	{"truncate cuts, and extends with zeros", truncates},
-	{"create refuses an existing name", createExisting},
-	{"open rejects a missing name and a directory", openMissing},
-	{"rename replaces", renames},
-	{"rename moves between directories", renamesAcross},
-	{"rename moves and replaces open files", renamesOpen},
-	{"link shares bytes", links},
-	{"remove keeps open files readable", removes},
-	{"remove rejects a nonempty directory", removeFull},
-	{"removeall removes a tree and ignores a missing one", removeAll},
-	{"mkdirall creates missing directories", mkdirs},
-	{"list is sorted", lists},
-	{"stat reports size and type", stats},
-	{"lock is exclusive until closed", locks},
-	{"free reports bytes", frees},
-	{"a closed file fails", closed},
-	{"syncdir requires a directory", syncDirs},
-	{"readers run concurrently with a writer", concurrent},
+	{"bytes are read where they were written", testReadBack},
+	{"uncached data is read from the disk", testDropCache},
+	{"a gap reads as zeros", testGap},
+	{"reading past the end is EOF", testPastEnd},
+	{"truncate cuts, and extends with zeros", testTruncate},
+	{"create refuses an existing name", testCreateExisting},
+	{"open rejects a missing name and a directory", testOpenMissing},
+	{"rename replaces", testRename},
+	{"rename moves between directories", testRenameAcrossDirs},
+	{"rename moves and replaces open files", testRenameOpenFile},
+	{"link shares bytes", testLink},
+	{"remove keeps open files readable", testRemove},
+	{"remove rejects a nonempty directory", testRemoveNonEmptyDir},
+	{"removeall removes a tree and ignores a missing one", testRemoveAll},
+	{"mkdirall creates missing directories", testMkdirAll},
+	{"list is sorted", testList},
+	{"stat reports size and type", testStat},
+	{"lock is exclusive until closed", testLock},
+	{"free reports bytes", testFree},
+	{"a closed file fails", testClosedFile},
+	{"syncdir requires a directory", testSyncDir},
+	{"readers run concurrently with a writer", testConcurrent},
 }
 
 func must(t testing.TB, err error) {
@@ -101,7 +101,7 @@ func wantErr(t testing.TB, err, want error) {
 	}
 }
 
-func uncaches(t *testing.T, d vfs.FS, dir string) {
+func testDropCache(t *testing.T, d vfs.FS, dir string) {
 	f, err := d.Create(filepath.Join(dir, "a"))
 	must(t, err)
 	defer f.Close()
@@ -109,14 +109,14 @@ func uncaches(t *testing.T, d vfs.FS, dir string) {
 	_, err = f.WriteAt(want, 0)
 	must(t, err)
 	must(t, f.SyncData())
-	vfs.Uncache(f)
+	vfs.DropCache(f)
 	got := make([]byte, len(want))
 	if n, err := f.ReadAt(got, 0); n != len(want) || !bytes.Equal(got, want) {
 		t.Errorf("other bytes, or %v", err)
 	}
 }
 
-func readBack(t *testing.T, d vfs.FS, dir string) {
+func testReadBack(t *testing.T, d vfs.FS, dir string) {
 	f, err := d.Create(filepath.Join(dir, "a"))
 	must(t, err)
 	defer f.Close()
@@ -138,7 +138,7 @@ func readBack(t *testing.T, d vfs.FS, dir string) {
 	}
 }
 
-func gap(t *testing.T, d vfs.FS, dir string) {
+func testGap(t *testing.T, d vfs.FS, dir string) {
 	name := filepath.Join(dir, "a")
 	f, err := d.Create(name)
 	must(t, err)
@@ -150,7 +150,7 @@ func gap(t *testing.T, d vfs.FS, dir string) {
 	}
 }
 
-func pastEnd(t *testing.T, d vfs.FS, dir string) {
+func testPastEnd(t *testing.T, d vfs.FS, dir string) {
 	name := filepath.Join(dir, "a")
 	write(t, d, name, "12345")
 	f, err := d.Open(name)
@@ -171,7 +171,7 @@ func pastEnd(t *testing.T, d vfs.FS, dir string) {
 	}
 }
 
-func truncates(t *testing.T, d vfs.FS, dir string) {
+func testTruncate(t *testing.T, d vfs.FS, dir string) {
 	name := filepath.Join(dir, "a")
 	write(t, d, name, "1234567890")
 	f, err := d.Open(name)
@@ -185,7 +185,7 @@ func truncates(t *testing.T, d vfs.FS, dir string) {
 	}
 }
 
-func createExisting(t *testing.T, d vfs.FS, dir string) {
+func testCreateExisting(t *testing.T, d vfs.FS, dir string) {
 	name := filepath.Join(dir, "a")
 	write(t, d, name, "first")
 	_, err := d.Create(name)
@@ -197,7 +197,7 @@ func createExisting(t *testing.T, d vfs.FS, dir string) {
 	}
 }
 
-func openMissing(t *testing.T, d vfs.FS, dir string) {
+func testOpenMissing(t *testing.T, d vfs.FS, dir string) {
 	_, err := d.Open(filepath.Join(dir, "none"))
 	wantErr(t, err, fs.ErrNotExist)
 	if _, err := d.Open(dir); err == nil {
@@ -205,7 +205,7 @@ func openMissing(t *testing.T, d vfs.FS, dir string) {
 	}
 }
 
-func renames(t *testing.T, d vfs.FS, dir string) {
+func testRename(t *testing.T, d vfs.FS, dir string) {
 	a, b := filepath.Join(dir, "a"), filepath.Join(dir, "b")
 	write(t, d, a, "new")
 	write(t, d, b, "old")
@@ -219,7 +219,7 @@ func renames(t *testing.T, d vfs.FS, dir string) {
 	wantErr(t, d.Rename(a, b), fs.ErrNotExist)
 }
 
-func renamesAcross(t *testing.T, d vfs.FS, dir string) {
+func testRenameAcrossDirs(t *testing.T, d vfs.FS, dir string) {
 	sub := filepath.Join(dir, "sub")
 	must(t, d.MkdirAll(sub))
 	write(t, d, filepath.Join(dir, "a"), "moved")
@@ -233,7 +233,7 @@ func renamesAcross(t *testing.T, d vfs.FS, dir string) {
 	}
 }
 
-func renamesOpen(t *testing.T, d vfs.FS, dir string) {
+func testRenameOpenFile(t *testing.T, d vfs.FS, dir string) {
 	var open []vfs.File
 	for _, name := range []string{"new", "old"} {
 		write(t, d, filepath.Join(dir, name), name)
@@ -254,7 +254,7 @@ func renamesOpen(t *testing.T, d vfs.FS, dir string) {
 	}
 }
 
-func links(t *testing.T, d vfs.FS, dir string) {
+func testLink(t *testing.T, d vfs.FS, dir string) {
 	a, b := filepath.Join(dir, "a"), filepath.Join(dir, "b")
 	write(t, d, a, "same")
 	must(t, d.Link(a, b))
@@ -266,7 +266,7 @@ func links(t *testing.T, d vfs.FS, dir string) {
 	}
 }
 
-func removes(t *testing.T, d vfs.FS, dir string) {
+func testRemove(t *testing.T, d vfs.FS, dir string) {
 	name := filepath.Join(dir, "a")
 	write(t, d, name, "still here")
 	f, err := d.Open(name)
@@ -280,7 +280,7 @@ func removes(t *testing.T, d vfs.FS, dir string) {
 	}
 }
 
-func removeFull(t *testing.T, d vfs.FS, dir string) {
+func testRemoveNonEmptyDir(t *testing.T, d vfs.FS, dir string) {
 	write(t, d, filepath.Join(dir, "a"), "x")
 	if err := d.Remove(dir); err == nil {
 		t.Fatal("removed a nonempty directory")
@@ -289,7 +289,7 @@ func removeFull(t *testing.T, d vfs.FS, dir string) {
 	must(t, d.Remove(dir))
 }
 
-func removeAll(t *testing.T, d vfs.FS, dir string) {
+func testRemoveAll(t *testing.T, d vfs.FS, dir string) {
 	must(t, d.MkdirAll(filepath.Join(dir, "x", "y")))
 	write(t, d, filepath.Join(dir, "x", "y", "a"), "x")
 	must(t, d.RemoveAll(filepath.Join(dir, "x")))
@@ -300,7 +300,7 @@ func removeAll(t *testing.T, d vfs.FS, dir string) {
 	}
 }
 
-func mkdirs(t *testing.T, d vfs.FS, dir string) {
+func testMkdirAll(t *testing.T, d vfs.FS, dir string) {
 	deep := filepath.Join(dir, "x", "y", "z")
 	must(t, d.MkdirAll(deep))
 	must(t, d.MkdirAll(deep))
@@ -310,7 +310,7 @@ func mkdirs(t *testing.T, d vfs.FS, dir string) {
 	}
 }
 
-func lists(t *testing.T, d vfs.FS, dir string) {
+func testList(t *testing.T, d vfs.FS, dir string) {
 	for _, name := range []string{"b", "c", "a"} {
 		write(t, d, filepath.Join(dir, name), name)
 	}
@@ -324,7 +324,7 @@ func lists(t *testing.T, d vfs.FS, dir string) {
 	wantErr(t, err, fs.ErrNotExist)
 }
 
-func stats(t *testing.T, d vfs.FS, dir string) {
+func testStat(t *testing.T, d vfs.FS, dir string) {
 	write(t, d, filepath.Join(dir, "a"), "12345")
 	info, err := d.Stat(filepath.Join(dir, "a"))
 	must(t, err)
@@ -338,7 +338,7 @@ func stats(t *testing.T, d vfs.FS, dir string) {
 	wantErr(t, err, fs.ErrNotExist)
 }
 
-func locks(t *testing.T, d vfs.FS, dir string) {
+func testLock(t *testing.T, d vfs.FS, dir string) {
 	name := filepath.Join(dir, "lock")
 	held, err := d.Lock(name)
 	must(t, err)
@@ -352,7 +352,7 @@ func locks(t *testing.T, d vfs.FS, dir string) {
 	must(t, again.Close())
 }
 
-func frees(t *testing.T, d vfs.FS, dir string) {
+func testFree(t *testing.T, d vfs.FS, dir string) {
 	if n, err := d.Free(dir); err != nil || n == 0 {
 		t.Fatalf("got %d, %v", n, err)
 	}
@@ -360,7 +360,7 @@ func frees(t *testing.T, d vfs.FS, dir string) {
 	wantErr(t, err, fs.ErrNotExist)
 }
 
-func closed(t *testing.T, d vfs.FS, dir string) {
+func testClosedFile(t *testing.T, d vfs.FS, dir string) {
 	f, err := d.Create(filepath.Join(dir, "a"))
 	must(t, err)
 	must(t, f.Close())
@@ -373,12 +373,12 @@ func closed(t *testing.T, d vfs.FS, dir string) {
 	wantErr(t, f.Close(), fs.ErrClosed)
 }
 
-func syncDirs(t *testing.T, d vfs.FS, dir string) {
+func testSyncDir(t *testing.T, d vfs.FS, dir string) {
 	must(t, d.SyncDir(dir))
 	wantErr(t, d.SyncDir(filepath.Join(dir, "none")), fs.ErrNotExist)
 }
 
-func concurrent(t *testing.T, d vfs.FS, dir string) {
+func testConcurrent(t *testing.T, d vfs.FS, dir string) {
 	f, err := d.Create(filepath.Join(dir, "a"))
 	must(t, err)
 	defer f.Close()

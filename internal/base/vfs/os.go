@@ -137,18 +137,18 @@ func Locked(name string, cause error) error {
 
 type osFile struct{ *os.File }
 
-// Uncache advises the kernel to drop a file from the page cache, so that it does not displace data that is being read.
+// DropCache advises the kernel to drop a file from the page cache, so that it does not displace data that is being read.
 // The file must be synced. Uncache does nothing on platforms without such a call.
-func Uncache(f File) {
+func DropCache(f File) {
 	if f, ok := f.(osFile); ok {
 		uncache(f.File)
 	}
 }
 
-// Push starts the writeback of a range of a file and waits for the preceding range of the same length. This keeps a
+// StartWriteback starts the writeback of a range of a file and waits for the preceding range of the same length. This keeps a
 // file that is written quickly from filling memory and from delaying other fsyncs when it is finally synced. Push does
 // not guarantee durability. On platforms without such a call it is SyncData.
-func Push(f File, from, length int64) error {
+func StartWriteback(f File, from, length int64) error {
 	if f, ok := f.(osFile); ok {
 		return push(f.File, from, length)
 	}

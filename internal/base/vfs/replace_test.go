@@ -12,7 +12,7 @@ import (
 
 // After a power failure at any point in Replace, the file has the old or the new content, and the new content if
 // Replace succeeded. A leftover temporary file does not affect the next Replace.
-func TestPowerCutsWhileAFileIsReplaced(t *testing.T) {
+func TestPowerFailureDuringReplace(t *testing.T) {
 	name := filepath.Join("d", "a")
 	before, after := strings.Repeat("old", 1000), strings.Repeat("newer", 1000)
 	for n := 1; ; n++ {

@@ -10,7 +10,7 @@ import (
 )
 
 // After a failed sync, a second sync may write nothing, but rewritten data is durable.
-func TestRewrittenIsDurable(t *testing.T) {
+func TestRewriteIsDurable(t *testing.T) {
 	text := strings.Repeat("gesta", 500_000)
 	for seed := range uint64(8) {
 		disk := crashfs.New(seed)

@@ -112,7 +112,7 @@ func (c *accessStatusCmd) Run(a *command.App) error {
 		return err
 	}
 	for _, w := range s.Warnings {
-		if _, err := fmt.Fprintf(a.Out, "warning: %s\n  remedy: %s\n", display.Visible(w.Message), display.Visible(w.Remedy)); err != nil {
+		if _, err := fmt.Fprintf(a.Out, "warning: %s\n  remedy: %s\n", display.EscapeForTerminal(w.Message), display.EscapeForTerminal(w.Remedy)); err != nil {
 			return err
 		}
 	}
@@ -124,7 +124,7 @@ func (c *accessStatusCmd) Run(a *command.App) error {
 		a.Note("%s%s", before, o)
 	}
 	noteUnresponsive(a, s.SilentNodes, "may have recorded more denied requests")
-	return listRefusals(a, c.OutputFlag, &s)
+	return listDenials(a, c.OutputFlag, &s)
 }
 
 // accessText describes the access control mode.
@@ -151,8 +151,8 @@ func blockedText(all []client.Block) string {
 	return strings.Join(names, ", ")
 }
 
-// listRefusals prints the requests that were denied, or would be denied in enforced mode.
-func listRefusals(a *command.App, o command.OutputFlag, s *client.AccessStatus) error {
+// listDenials prints the requests that were denied, or would be denied in enforced mode.
+func listDenials(a *command.App, o command.OutputFlag, s *client.AccessStatus) error {
 	if len(s.Refusals) == 0 {
 		a.Note("no denied requests: the rules allow all recent requests")
 		return nil

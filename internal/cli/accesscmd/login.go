@@ -69,15 +69,15 @@ func readLoginToken(a *command.App, file string) (string, error) {
 	var text []byte
 	var err error
 	from := "standard input"
-	switch keyboard, isFile := a.In.(*os.File); {
+	switch stdin, isFile := a.In.(*os.File); {
 	case file != "":
 		from = file
 		if err = command.CheckTokenFileName(file); err == nil {
 			text, err = command.ReadFile(file)
 		}
-	case isFile && term.IsTerminal(int(keyboard.Fd())):
+	case isFile && term.IsTerminal(int(stdin.Fd())):
 		a.Note("Token (input is hidden):")
-		text, err = term.ReadPassword(int(keyboard.Fd()))
+		text, err = term.ReadPassword(int(stdin.Fd()))
 	case a.In != nil:
 		text, err = io.ReadAll(io.LimitReader(a.In, maxTokenLength))
 	}

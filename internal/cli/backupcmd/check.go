@@ -50,7 +50,7 @@ func (c *CheckCmd) Run(a *command.App) error {
 	if err := c.print(a, &report); err != nil {
 		return err
 	}
-	if report.Sound() {
+	if report.Intact() {
 		a.Note("no corruption found in %s; %s", c.Dir, display.SecondsText(elapsed))
 		return nil
 	}
@@ -98,5 +98,5 @@ func findingText(f inspect.Finding) string {
 	if f.Doubtful {
 		kind = "possibly torn final batch"
 	}
-	return display.Visible(fmt.Sprintf("%s: %s at %d: %s", kind, f.File, f.Offset, f.Message))
+	return display.EscapeForTerminal(fmt.Sprintf("%s: %s at %d: %s", kind, f.File, f.Offset, f.Message))
 }

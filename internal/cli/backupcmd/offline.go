@@ -207,7 +207,7 @@ func (c *backupVerifyCmd) Run(a *command.App) error {
 		if err != nil {
 			return err
 		}
-		var damage error
+		var corruption error
 		for _, catalog := range catalogs {
 			v, err := c.verify(a, repo, catalog, target)
 			if err == nil {
@@ -217,10 +217,10 @@ func (c *backupVerifyCmd) Run(a *command.App) error {
 				return err
 			}
 			if len(v.Damaged) > 0 {
-				damage = cmp.Or(damage, error(errs.New(errs.Corrupt, "timeline %s has %s", v.Timeline, display.Count(uint64(len(v.Damaged)), "missing or corrupt object"))))
+				corruption = cmp.Or(corruption, error(errs.New(errs.Corrupt, "timeline %s has %s", v.Timeline, display.Count(uint64(len(v.Damaged)), "missing or corrupt object"))))
 			}
 		}
-		return damage
+		return corruption
 	})
 }
 

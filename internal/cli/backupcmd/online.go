@@ -286,7 +286,7 @@ func (t backupTarget) verifyOnline(a *command.App, o command.OutputFlag) error {
 			}
 		} else {
 			for _, d := range v.Damaged {
-				fmt.Fprintln(a.Out, display.Visible(d.Key+": "+d.Problem))
+				fmt.Fprintln(a.Out, display.EscapeForTerminal(d.Key+": "+d.Problem))
 			}
 		}
 		if len(v.Damaged) == 0 {

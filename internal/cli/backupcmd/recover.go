@@ -49,7 +49,7 @@ func (c *RecoverCmd) Run(a *command.App) error {
 	if !c.Accept {
 		return errs.New(errs.Invalid, "forced recovery can lose acknowledged events; read gesta recover --help, then pass --accept-loss-of-acknowledged-events").With("field", "accept-loss-of-acknowledged-events")
 	}
-	tokens := datadir.AskTokens
+	tokens := datadir.RequireTokenPolicy
 	switch {
 	case c.Keep:
 		tokens = datadir.KeepTokens

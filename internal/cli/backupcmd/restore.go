@@ -132,7 +132,7 @@ func (c *backupRestoreCmd) printPlan(a *command.App, p *restore.Plan) error {
 	}
 	pairs := []string{"timeline", p.Timeline, "restore to", restoreTime(p.Time)}
 	for _, s := range p.Shards {
-		pairs = append(pairs, fmt.Sprintf("shard %d", s.Number), cutText(s))
+		pairs = append(pairs, fmt.Sprintf("shard %d", s.Number), shardEndText(s))
 	}
 	if p.ShardLag > 0 {
 		pairs = append(pairs, "discarded", fmt.Sprintf("%s of writes, because one shard's backup is that far behind", p.ShardLag.Round(time.Second)))
@@ -166,8 +166,8 @@ func (c *backupRestoreCmd) printPlan(a *command.App, p *restore.Plan) error {
 	return a.PrintDetails(command.OutputFlag{}, pairs...)
 }
 
-// cutText describes where a shard ends and what the backup has beyond that.
-func cutText(s restore.Shard) string {
+// shardEndText describes where a shard ends and what the backup has beyond that.
+func shardEndText(s restore.Shard) string {
 	text := fmt.Sprintf("up to offset %d", s.LastOffset)
 	if s.BackedUpOffset > s.LastOffset {
 		text += fmt.Sprintf("; omits offsets %d to %d, recorded until %s", s.LastOffset+1, s.BackedUpOffset, restoreTime(s.BackedUpTime))

@@ -55,17 +55,17 @@ type AppendResult struct {
 }
 
 func (c *AppendConfig) setDefaults() error {
-	c.Topic, c.Batch = or(c.Topic, Topic), or(c.Batch, 1)
-	if c.Partitions = or(c.Partitions, 1); c.Partitions > 1 {
+	c.Topic, c.Batch = orDefault(c.Topic, Topic), orDefault(c.Batch, 1)
+	if c.Partitions = orDefault(c.Partitions, 1); c.Partitions > 1 {
 		c.Topic += "-" + strconv.Itoa(c.Partitions)
 	}
 	many := c.Batch > 1
-	c.Concurrency = or(c.Concurrency, pick(many, 1, 256))
-	c.InFlight = or(c.InFlight, pick(many, 8, 1))
-	c.Size = or(len(c.Payload), or(c.Size, 256))
-	c.Streams = or(c.Streams, 100_000)
-	c.Duration = or(c.Duration, 10*time.Second)
-	c.Warmup = max(or(c.Warmup, 2*time.Second), 0)
+	c.Concurrency = orDefault(c.Concurrency, pick(many, 1, 256))
+	c.InFlight = orDefault(c.InFlight, pick(many, 8, 1))
+	c.Size = orDefault(len(c.Payload), orDefault(c.Size, 256))
+	c.Streams = orDefault(c.Streams, 100_000)
+	c.Duration = orDefault(c.Duration, 10*time.Second)
+	c.Warmup = max(orDefault(c.Warmup, 2*time.Second), 0)
 	for name, v := range map[string]int{"concurrency": c.Concurrency, "size": c.Size, "batch": c.Batch, "in-flight": c.InFlight, "streams": c.Streams, "partitions": c.Partitions} {
 		if v < 1 {
 			return invalid("%s must be at least 1, not %d", name, v)
@@ -210,16 +210,16 @@ func (r *appendRun) clock(ctx context.Context) error {
 	return err
 }
 
-// acknowledged records a successful commit. started and answered are relative to epoch.
-func (r *appendRun) acknowledged(events int, started, answered time.Duration) {
+// acknowledged records a successful commit. started and acked are relative to epoch.
+func (r *appendRun) acknowledged(events int, started, acked time.Duration) {
 	r.total.Add(uint64(events))
 	began, ends := r.began.Load(), r.ends.Load()
 	if began == 0 || ends != 0 || int64(started) < began {
 		return
 	}
 	r.events.Add(uint64(events))
-	r.hist.record(answered - started)
-	r.recordPause(int64(answered))
+	r.hist.record(acked - started)
+	r.recordPause(int64(acked))
 }
 
 // recordPause updates the longest pause with the time since the previous acknowledgment.
@@ -238,13 +238,13 @@ func (r *appendRun) fail(err error) {
 }
 
 func (r *appendRun) result() AppendResult {
-	took := time.Duration(r.ends.Load() - r.began.Load())
+	elapsed := time.Duration(r.ends.Load() - r.began.Load())
 	r.recordPause(r.ends.Load())
 	c := r.cfg
 	res := AppendResult{
 		Concurrency: c.Concurrency, Size: c.Size, Batch: c.Batch, InFlight: c.InFlight, Streams: c.Streams, Expect: c.Expect,
-		Seconds: took.Seconds(), Events: r.events.Load(), EventsPerSecond: perSecond(r.events.Load(), took),
-		MiBPerSecond: perSecond(r.events.Load()*uint64(c.Size), took) / mib,
+		Seconds: elapsed.Seconds(), Events: r.events.Load(), EventsPerSecond: perSecond(r.events.Load(), elapsed),
+		MiBPerSecond: perSecond(r.events.Load()*uint64(c.Size), elapsed) / mib,
 		Latency:      r.hist.latency(), PauseMs: millis(time.Duration(r.pause.Load())), Failed: r.failed.Load(), Acknowledged: r.total.Load(),
 	}
 	if err := r.firstErr.Load(); err != nil {
@@ -253,11 +253,11 @@ func (r *appendRun) result() AppendResult {
 	return res
 }
 
-// or returns v, or otherwise if v is the zero value.
-func or[T comparable](v, otherwise T) T {
+// orDefault returns v, or fallback if v is the zero value.
+func orDefault[T comparable](v, fallback T) T {
 	var zero T
 	if v == zero {
-		return otherwise
+		return fallback
 	}
 	return v
 }

@@ -138,7 +138,7 @@ func TestRunCanBeCanceled(t *testing.T) {
 		m, target := newMemoryServer(t)
 		ctx, cancel := context.WithCancel(t.Context())
 		m.called = cancel
-		cfg := quick(target)
+		cfg := quickConfig(target)
 		cfg.Duration, cfg.InFlight = time.Hour, inFlight
 		if _, err := Append(ctx, cfg); !errors.Is(err, context.Canceled) {
 			t.Errorf("%d in flight: %v", inFlight, err)
@@ -147,7 +147,7 @@ func TestRunCanBeCanceled(t *testing.T) {
 }
 
 // The simulated run starts at 1,000 events/s and ends at 500.
-func TestGrowthComparesTheEndWithTheBeginning(t *testing.T) {
+func TestGrowComparesFirstAndLastWindows(t *testing.T) {
 	g := &growRun{appendRun: newAppendRun(AppendConfig{Streams: 1, Size: 1}, nil)}
 	events := uint64(0)
 	for at := time.Duration(0); at <= 400*time.Second; at += growSample {
@@ -163,7 +163,7 @@ func TestGrowthComparesTheEndWithTheBeginning(t *testing.T) {
 	}
 }
 
-func TestTheLongestPause(t *testing.T) {
+func TestLongestPause(t *testing.T) {
 	r := newAppendRun(AppendConfig{Streams: 1, Size: 1}, nil)
 	r.began.Store(int64(time.Second))
 	for _, at := range []time.Duration{1100, 1200, 1700, 1750} {

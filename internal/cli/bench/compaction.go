@@ -10,28 +10,28 @@ import (
 	"github.com/gesta-db/gesta/internal/base/retry"
 )
 
-const newestTopic = "bench-keep-newest"
+const compactedTopic = "bench-keep-newest"
 
 // measureCompaction measures the size of the log after many updates to few keys, and the time to reopen it.
-func measureCompaction(ctx context.Context, cfg *KeepDiskConfig, res *KeepDiskResult) (verified bool, err error) {
+func measureCompaction(ctx context.Context, cfg *RetentionDiskConfig, res *RetentionDiskResult) (verified bool, err error) {
 	if err := cfg.withNode(ctx, "newest", func(o *embeddedNode) error { return o.update(ctx, cfg, res) }); err != nil {
 		return false, err
 	}
 	began := time.Now()
 	err = cfg.withNode(ctx, "newest", func(o *embeddedNode) error {
-		res.Open = millis(time.Since(began))
+		res.OpenMs = millis(time.Since(began))
 		return o.countRemaining(ctx, res)
 	})
 	return res.Events == res.Keys, err
 }
 
 // update writes the updates and waits for compaction to finish.
-func (o *embeddedNode) update(ctx context.Context, cfg *KeepDiskConfig, res *KeepDiskResult) error {
-	rule := "kind: topic\nname: " + newestTopic + "\nkeep: {newest: true, after: 0s}\n"
+func (o *embeddedNode) update(ctx context.Context, cfg *RetentionDiskConfig, res *RetentionDiskResult) error {
+	rule := "kind: topic\nname: " + compactedTopic + "\nkeep: {newest: true, after: 0s}\n"
 	if _, _, err := o.client.Apply(ctx, []client.Declarations{{Text: []byte(rule)}}, client.Immediately()); err != nil {
 		return err
 	}
-	g, err := o.fill(ctx, newestTopic, cfg.Updates, cfg.Size, cfg.Keys)
+	g, err := o.fill(ctx, compactedTopic, cfg.Updates, cfg.Size, cfg.Keys)
 	if err != nil {
 		return err
 	}
@@ -45,19 +45,19 @@ func (o *embeddedNode) update(ctx context.Context, cfg *KeepDiskConfig, res *Kee
 const stablePeriod = 11 * time.Second
 
 // awaitCompaction waits until the log stops shrinking.
-func (o *embeddedNode) awaitCompaction(ctx context.Context, cfg *KeepDiskConfig, res *KeepDiskResult) error {
+func (o *embeddedNode) awaitCompaction(ctx context.Context, cfg *RetentionDiskConfig, res *RetentionDiskResult) error {
 	began, since := time.Now(), time.Now()
-	defer o.watch(Shrinking, 0, func() uint64 { return 0 })()
+	defer o.watch(Compacting, 0, func() uint64 { return 0 })()
 	for time.Since(began) < cfg.Timeout {
-		t, err := o.client.Topic(ctx, newestTopic)
+		t, err := o.client.Topic(ctx, compactedTopic)
 		if err != nil {
 			return err
 		}
 		if t.Keep == nil || len(t.Keep.Shards) != 1 {
 			return errors.New("the node did not report its log size")
 		}
-		if now := t.Keep.Shards[0].Bytes; now != res.Left {
-			res.Left, since = now, time.Now()
+		if now := t.Keep.Shards[0].Bytes; now != res.RemainingBytes {
+			res.RemainingBytes, since = now, time.Now()
 		}
 		if t.Events <= uint64(cfg.Keys) && time.Since(since) >= stablePeriod {
 			return nil
@@ -70,9 +70,9 @@ func (o *embeddedNode) awaitCompaction(ctx context.Context, cfg *KeepDiskConfig,
 }
 
 // countRemaining counts the remaining events, and the encoded size of each key's latest event.
-func (o *embeddedNode) countRemaining(ctx context.Context, res *KeepDiskResult) error {
+func (o *embeddedNode) countRemaining(ctx context.Context, res *RetentionDiskResult) error {
 	newest := map[string]int{}
-	r := o.client.Read(ctx, client.TopicScope(newestTopic), client.ReadOptions{})
+	r := o.client.Read(ctx, client.TopicScope(compactedTopic), client.ReadOptions{})
 	defer r.Close()
 	for e, err := range r.All() {
 		if err != nil {
@@ -83,7 +83,7 @@ func (o *embeddedNode) countRemaining(ctx context.Context, res *KeepDiskResult) 
 	}
 	res.Keys = len(newest)
 	for _, size := range newest {
-		res.Newest += uint64(size)
+		res.NewestBytes += uint64(size)
 	}
 	return nil
 }

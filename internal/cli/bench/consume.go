@@ -37,8 +37,8 @@ type ConsumeResult struct {
 const consumeEvents = 10
 
 func (c *ConsumeConfig) setDefaults() error {
-	c.Consumers, c.InFlight, c.Streams = or(c.Consumers, 8), or(c.InFlight, 32), or(c.Streams, 20_000)
-	c.Size, c.Singles = or(c.Size, 256), or(c.Singles, 500)
+	c.Consumers, c.InFlight, c.Streams = orDefault(c.Consumers, 8), orDefault(c.InFlight, 32), orDefault(c.Streams, 20_000)
+	c.Size, c.Singles = orDefault(c.Size, 256), orDefault(c.Singles, 500)
 	for name, v := range map[string]int{
 		"consumers": c.Consumers, "in-hand": c.InFlight, "streams": c.Streams, "size": c.Size, "singles": c.Singles,
 	} {
@@ -80,8 +80,8 @@ func (c *ConsumeConfig) drain(ctx context.Context, cl *client.Client, topic stri
 	defer c.watch(Measuring, total, handled.Load)()
 	began := time.Now()
 	err := c.runGroup(ctx, cl, topic, "start", func() {}, done, func(d *client.Delivery) {
-		place, err := eventIndex(d, len(seen))
-		if err != nil || seen[place].Swap(true) {
+		index, err := eventIndex(d, len(seen))
+		if err != nil || seen[index].Swap(true) {
 			unexpected.Add(1)
 			return
 		}
@@ -89,8 +89,8 @@ func (c *ConsumeConfig) drain(ctx context.Context, cl *client.Client, topic stri
 			close(done)
 		}
 	})
-	took := time.Since(began)
-	res.Events, res.Seconds, res.EventsPerSecond = handled.Load(), took.Seconds(), perSecond(handled.Load(), took)
+	elapsed := time.Since(began)
+	res.Events, res.Seconds, res.EventsPerSecond = handled.Load(), elapsed.Seconds(), perSecond(handled.Load(), elapsed)
 	res.Verified = res.Events == total && unexpected.Load() == 0
 	return err
 }
@@ -98,11 +98,11 @@ func (c *ConsumeConfig) drain(ctx context.Context, cl *client.Client, topic stri
 // eventIndex returns the sequential index of an event in a topic written by the load benchmark.
 func eventIndex(d *client.Delivery, limit int) (int, error) {
 	stream, err := strconv.Atoi(strings.TrimPrefix(d.Key, "stream-"))
-	place := stream*consumeEvents + int(d.Revision) - 1
-	if err == nil && (place < 0 || place >= limit) {
+	index := stream*consumeEvents + int(d.Revision) - 1
+	if err == nil && (index < 0 || index >= limit) {
 		err = invalid("stream %s has unexpected revision %d", d.Key, d.Revision)
 	}
-	return place, err
+	return index, err
 }
 
 // measureLatency appends events one at a time, each after the previous one has been delivered.

@@ -35,9 +35,9 @@ const (
 
 // Disk measures a disk's sync rate and write throughput, using a temporary file in cfg.Dir.
 func Disk(ctx context.Context, cfg DiskConfig) (DiskResult, error) {
-	cfg.Dir = or(cfg.Dir, ".")
-	cfg.FileBytes = or(cfg.FileBytes, 64*mib)
-	cfg.Duration = or(cfg.Duration, 3*time.Second)
+	cfg.Dir = orDefault(cfg.Dir, ".")
+	cfg.FileBytes = orDefault(cfg.FileBytes, 64*mib)
+	cfg.Duration = orDefault(cfg.Duration, 3*time.Second)
 	if cfg.FileBytes < chunk || cfg.FileBytes%chunk != 0 {
 		return DiskResult{}, invalid("the file size must be a multiple of 1 MiB, not %d bytes", cfg.FileBytes)
 	}
@@ -93,7 +93,7 @@ func (p *probe) write(f vfs.File, b []byte) error {
 func (p *probe) syncs(ctx context.Context, d time.Duration, res *DiskResult) error {
 	return p.withFile(func(f vfs.File) error {
 		var h histogram
-		b, got := noise(page), make([]byte, page)
+		b, got := randomBytes(page), make([]byte, page)
 		began := time.Now()
 		n, last := uint64(0), began
 		for ; last.Sub(began) < d; n++ {
@@ -122,7 +122,7 @@ func (p *probe) syncs(ctx context.Context, d time.Duration, res *DiskResult) err
 
 // fills measures creating and overwriting whole files, as the log does with its segments.
 func (p *probe) fills(ctx context.Context, d time.Duration, res *DiskResult) error {
-	b := noise(chunk)
+	b := randomBytes(chunk)
 	began := time.Now()
 	files := 0
 	for ; files == 0 || time.Since(began) < d; files++ {
@@ -137,7 +137,7 @@ func (p *probe) fills(ctx context.Context, d time.Duration, res *DiskResult) err
 	return nil
 }
 
-func noise(n int) []byte {
+func randomBytes(n int) []byte {
 	b := make([]byte, n)
 	for i := range b {
 		b[i] = byte(rand.Uint32())

@@ -26,12 +26,12 @@ type Phase string
 
 // The phases, as they are shown to the user.
 const (
-	Filling   Phase = "filling"
-	Warming   Phase = "warming up"
-	Measuring Phase = "measuring"
-	Verifying Phase = "verifying"
-	Rewriting Phase = "rewriting files"
-	Shrinking Phase = "waiting for compaction"
+	Filling    Phase = "filling"
+	Warming    Phase = "warming up"
+	Measuring  Phase = "measuring"
+	Verifying  Phase = "verifying"
+	Rewriting  Phase = "rewriting files"
+	Compacting Phase = "waiting for compaction"
 )
 
 // Progress receives progress updates about four times a second, from a separate goroutine.

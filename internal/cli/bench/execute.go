@@ -50,12 +50,12 @@ type ExecuteResult struct {
 }
 
 func (c *ExecuteConfig) setDefaults() error {
-	c.Concurrency, c.Entities, c.Size = or(c.Concurrency, 256), or(c.Entities, 10_000), or(c.Size, 256)
+	c.Concurrency, c.Entities, c.Size = orDefault(c.Concurrency, 256), orDefault(c.Entities, 10_000), orDefault(c.Size, 256)
 	if c.Cold > 0 {
 		c.Concurrency, c.Entities = min(c.Concurrency, 8), min(c.Entities, 20)
 	}
-	c.Duration = or(c.Duration, 10*time.Second)
-	c.Warmup = max(or(c.Warmup, 2*time.Second), 0)
+	c.Duration = orDefault(c.Duration, 10*time.Second)
+	c.Warmup = max(orDefault(c.Warmup, 2*time.Second), 0)
 	for name, v := range map[string]int{"concurrency": c.Concurrency, "entities": c.Entities, "size": c.Size} {
 		if v < 1 {
 			return invalid("%s must be at least 1, not %d", name, v)
@@ -207,9 +207,9 @@ func (r *executeRun) run(ctx context.Context) (ExecuteResult, error) {
 		return ExecuteResult{}, err
 	}
 	after, err := r.events(ctx)
-	took := time.Duration(r.ends.Load() - r.began.Load())
+	elapsed := time.Duration(r.ends.Load() - r.began.Load())
 	n := r.counted.Load()
-	res := ExecuteResult{Concurrency: r.cfg.Concurrency, Entities: r.cfg.Entities, Size: r.cfg.Size, Seconds: took.Seconds(), Commands: n, CommandsPerSecond: perSecond(n, took),
+	res := ExecuteResult{Concurrency: r.cfg.Concurrency, Entities: r.cfg.Entities, Size: r.cfg.Size, Seconds: elapsed.Seconds(), Commands: n, CommandsPerSecond: perSecond(n, elapsed),
 		Latency: r.hist.latency(), Acknowledged: r.total.Load(), Found: after - before, Failed: r.failed.Load()}
 	if e := r.firstErr.Load(); e != nil {
 		res.FirstError = (*e).Error()

@@ -65,7 +65,7 @@ func Failover(ctx context.Context, cfg FailoverConfig) (FailoverResult, error) {
 	done := uint64(0)
 	end := cfg.watch(Measuring, uint64(r.Kills), func() uint64 { return done })
 	for range r.Kills {
-		gap, err := oneKill(ctx, c, w, cfg.Nodes)
+		gap, err := measureFailover(ctx, c, w, cfg.Nodes)
 		if err != nil {
 			end()
 			return r, err
@@ -82,8 +82,8 @@ func Failover(ctx context.Context, cfg FailoverConfig) (FailoverResult, error) {
 	return r, w.verify(context.WithoutCancel(ctx), &r)
 }
 
-// oneKill kills the leader, measures the time without a successful append, and restarts the node.
-func oneKill(ctx context.Context, c *client.Client, w *failoverWriter, nodes Nodes) (time.Duration, error) {
+// measureFailover kills the leader, measures the time without a successful append, and restarts the node.
+func measureFailover(ctx context.Context, c *client.Client, w *failoverWriter, nodes Nodes) (time.Duration, error) {
 	leader, err := awaitHealthy(ctx, c)
 	if err != nil {
 		return 0, err
@@ -135,17 +135,17 @@ func leaderOf(s client.ClusterStatus) (leader string) {
 
 // failoverWriter appends events one at a time.
 type failoverWriter struct {
-	client   *client.Client
-	oks      chan time.Time // times of successful appends; dropped when the buffer is full
-	acked    map[string]bool
-	open     map[string]bool
-	failed   uint64
-	firstErr string
-	ended    chan struct{}
+	client    *client.Client
+	successes chan time.Time // times of successful appends; dropped when the buffer is full
+	acked     map[string]bool
+	unknown   map[string]bool
+	failed    uint64
+	firstErr  string
+	ended     chan struct{}
 }
 
 func newFailoverWriter(c *client.Client) *failoverWriter {
-	return &failoverWriter{client: c, oks: make(chan time.Time, 1<<16), acked: map[string]bool{}, open: map[string]bool{}, ended: make(chan struct{})}
+	return &failoverWriter{client: c, successes: make(chan time.Time, 1<<16), acked: map[string]bool{}, unknown: map[string]bool{}, ended: make(chan struct{})}
 }
 
 func (w *failoverWriter) run(ctx context.Context) {
@@ -156,14 +156,14 @@ func (w *failoverWriter) run(ctx context.Context) {
 		if err == nil {
 			w.acked[id] = true
 			select {
-			case w.oks <- time.Now():
+			case w.successes <- time.Now():
 			default: // the buffer is full
 			}
 			continue
 		}
 		w.failed++
 		if client.CodeOf(err) == client.CodeUnknownOutcome {
-			w.open[id] = true
+			w.unknown[id] = true
 		}
 		if w.firstErr == "" {
 			w.firstErr = err.Error()
@@ -179,7 +179,7 @@ func (w *failoverWriter) gapAround(ctx context.Context, at time.Time) (gap time.
 	last := at
 	for {
 		select {
-		case ok := <-w.oks:
+		case ok := <-w.successes:
 			if ok.Before(at) {
 				last = ok
 				continue

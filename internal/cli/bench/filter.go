@@ -24,28 +24,28 @@ type FilterConfig struct {
 // FilterResult compares the cost of filtered reads with that of a full scan. Ratios are computed within each round, and
 // the CLI reports their median.
 type FilterResult struct {
-	Events   int       `json:"events"`
-	Topics   int       `json:"topics"`
-	Filled   int       `json:"filled"` // events written during setup
-	All      PartRead  `json:"all"`    // the whole shard
-	Type     PartRead  `json:"type"`   // events of one type
-	Tag      PartRead  `json:"tag"`
-	Topic    PartRead  `json:"topic"`          // one of the topics
-	ByType   []float64 `json:"all_over_type"`  // full scan time divided by type-filtered time, per round
-	ByTag    []float64 `json:"all_over_tag"`   // the same for the tag filter
-	PerByte  []float64 `json:"topic_per_byte"` // time per payload byte for one topic, relative to the full scan
-	Verified bool      `json:"verified"`       // every read returned the expected events
+	Events   int             `json:"events"`
+	Topics   int             `json:"topics"`
+	Filled   int             `json:"filled"` // events written during setup
+	All      ReadMeasurement `json:"all"`    // the whole shard
+	Type     ReadMeasurement `json:"type"`   // events of one type
+	Tag      ReadMeasurement `json:"tag"`
+	Topic    ReadMeasurement `json:"topic"`          // one of the topics
+	ByType   []float64       `json:"all_over_type"`  // full scan time divided by type-filtered time, per round
+	ByTag    []float64       `json:"all_over_tag"`   // the same for the tag filter
+	PerByte  []float64       `json:"topic_per_byte"` // time per payload byte for one topic, relative to the full scan
+	Verified bool            `json:"verified"`       // every read returned the expected events
 }
 
-// PartRead holds the measurements for one kind of read.
-type PartRead struct {
+// ReadMeasurement holds the measurements for one kind of read.
+type ReadMeasurement struct {
 	Events  int       `json:"events"`
 	Bytes   int       `json:"bytes"` // payload bytes only
 	Seconds []float64 `json:"seconds"`
 }
 
 func (c *FilterConfig) setDefaults() error {
-	c.Events, c.Topics, c.Size, c.Rounds = or(c.Events, 1_000_000), or(c.Topics, 1_000), or(c.Size, 256), or(c.Rounds, 5)
+	c.Events, c.Topics, c.Size, c.Rounds = orDefault(c.Events, 1_000_000), orDefault(c.Topics, 1_000), orDefault(c.Size, 256), orDefault(c.Rounds, 5)
 	for name, v := range map[string]int{"events": c.Events, "topics": c.Topics, "size": c.Size, "rounds": c.Rounds} {
 		if v < 1 {
 			return invalid("%s must be at least 1, not %d", name, v)
@@ -136,8 +136,8 @@ func (f *filterRun) name(s string) string {
 }
 
 // read performs a read several times and returns the median duration in seconds.
-func (f *filterRun) read(ctx context.Context, p *PartRead, times int, scope client.Scope, o client.ReadOptions) (float64, error) {
-	var took []float64
+func (f *filterRun) read(ctx context.Context, p *ReadMeasurement, times int, scope client.Scope, o client.ReadOptions) (float64, error) {
+	var elapsed []float64
 	for range times {
 		began := time.Now()
 		events, bytes, err := f.count(ctx, scope, o)
@@ -147,11 +147,11 @@ func (f *filterRun) read(ctx context.Context, p *PartRead, times int, scope clie
 		if events == 0 {
 			return 0, invalid("a read returned none of the written events")
 		}
-		took = append(took, time.Since(began).Seconds())
+		elapsed = append(elapsed, time.Since(began).Seconds())
 		p.Events, p.Bytes = events, bytes
 	}
-	slices.Sort(took)
-	middle := took[len(took)/2]
+	slices.Sort(elapsed)
+	middle := elapsed[len(elapsed)/2]
 	p.Seconds = append(p.Seconds, middle)
 	return middle, nil
 }
@@ -225,11 +225,11 @@ func (f *filterRun) event(i int) client.Event {
 	for at := range e.Data {
 		e.Data[at] = byte(rand.Uint32())
 	}
-	group, place := i/f.cfg.Topics, i%f.cfg.Topics
-	if place == group*7%f.cfg.Topics && group < f.cfg.Events/f.cfg.Topics {
+	group, index := i/f.cfg.Topics, i%f.cfg.Topics
+	if index == group*7%f.cfg.Topics && group < f.cfg.Events/f.cfg.Topics {
 		e.Type = f.name(filterType)
 	}
-	if place == group*11%f.cfg.Topics && group < f.cfg.Events/f.cfg.Topics {
+	if index == group*11%f.cfg.Topics && group < f.cfg.Events/f.cfg.Topics {
 		e.Tags = []string{"usual", f.name(filterTag)}
 	}
 	return e

@@ -47,7 +47,7 @@ const (
 
 // Grow appends a fixed number of events, and compares the rate at the end with the rate at the start.
 func Grow(ctx context.Context, cfg GrowConfig) (GrowResult, error) {
-	cfg.Events, cfg.Streams = or(cfg.Events, 20_000_000), or(cfg.Streams, 2_000_000)
+	cfg.Events, cfg.Streams = orDefault(cfg.Events, 20_000_000), orDefault(cfg.Streams, 2_000_000)
 	load := AppendConfig{Target: cfg.Target, Topic: growTopic, Concurrency: cfg.Concurrency, Size: cfg.Size, Streams: cfg.Streams, NoVerify: true}
 	if err := load.setDefaults(); err != nil {
 		return GrowResult{}, err

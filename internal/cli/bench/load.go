@@ -38,8 +38,8 @@ type LoadResult struct {
 }
 
 func (c *LoadConfig) setDefaults() error {
-	c.Streams, c.Events, c.Size = or(c.Streams, 200_000), or(c.Events, 10), or(c.Size, 256)
-	c.Concurrency, c.Duration = or(c.Concurrency, 1), or(c.Duration, 10*time.Second)
+	c.Streams, c.Events, c.Size = orDefault(c.Streams, 200_000), orDefault(c.Events, 10), orDefault(c.Size, 256)
+	c.Concurrency, c.Duration = orDefault(c.Concurrency, 1), orDefault(c.Duration, 10*time.Second)
 	for name, v := range map[string]int{"streams": c.Streams, "events": c.Events, "size": c.Size, "concurrency": c.Concurrency} {
 		if v < 1 {
 			return invalid("%s must be at least 1, not %d", name, v)
@@ -77,11 +77,11 @@ func Load(ctx context.Context, cfg LoadConfig) (LoadResult, error) {
 	stop := cfg.watch(Measuring, 0, l.loads.Load)
 	began := time.Now()
 	err = l.drive(ctx)
-	took := time.Since(began)
+	elapsed := time.Since(began)
 	stop()
 	n := l.loads.Load()
-	res.Seconds, res.Loads, res.Latency = took.Seconds(), n, l.hist.latency()
-	res.StreamsPerSecond, res.EventsPerSecond = perSecond(n, took), perSecond(n*uint64(cfg.Events), took)
+	res.Seconds, res.Loads, res.Latency = elapsed.Seconds(), n, l.hist.latency()
+	res.StreamsPerSecond, res.EventsPerSecond = perSecond(n, elapsed), perSecond(n*uint64(cfg.Events), elapsed)
 	res.Verified = err == nil
 	return res, err
 }
@@ -157,7 +157,7 @@ type loadRun struct {
 }
 
 func (l *loadRun) drive(ctx context.Context) error {
-	ctx, cancel := context.WithTimeoutCause(ctx, l.cfg.Duration, errOver)
+	ctx, cancel := context.WithTimeoutCause(ctx, l.cfg.Duration, errMeasurementEnded)
 	defer cancel()
 	ctx, fail := context.WithCancelCause(ctx)
 	defer fail(nil)
@@ -172,13 +172,13 @@ func (l *loadRun) drive(ctx context.Context) error {
 		})
 	}
 	wg.Wait()
-	if err := context.Cause(ctx); !errors.Is(err, errOver) {
+	if err := context.Cause(ctx); !errors.Is(err, errMeasurementEnded) {
 		return err
 	}
 	return nil
 }
 
-var errOver = errors.New("the measurement period has ended")
+var errMeasurementEnded = errors.New("the measurement period has ended")
 
 // loadStream reads and verifies one stream.
 func (l *loadRun) loadStream(ctx context.Context, i int) error {

@@ -42,7 +42,7 @@ func Read(ctx context.Context, cfg ReadConfig) (ReadResult, error) {
 	stop := cfg.watch(Measuring, cfg.Limit, read.Load)
 	defer stop()
 	began := time.Now()
-	rd := c.Read(ctx, client.ShardScope(or(cfg.Shard, 1)), client.ReadOptions{Limit: cfg.Limit, Reuse: cfg.Reuse})
+	rd := c.Read(ctx, client.ShardScope(orDefault(cfg.Shard, 1)), client.ReadOptions{Limit: cfg.Limit, Reuse: cfg.Reuse})
 	defer rd.Close()
 	res := ReadResult{Verified: true}
 	last, bytes := uint64(0), uint64(0)
@@ -67,12 +67,12 @@ func Read(ctx context.Context, cfg ReadConfig) (ReadResult, error) {
 			read.Store(res.Events)
 		}
 	}
-	took := time.Since(began)
+	elapsed := time.Since(began)
 	if res.Events == 0 {
 		return res, invalid("the shard has no events to read: run gesta bench append first")
 	}
 	read.Store(res.Events)
-	res.Seconds, res.EventsPerSecond = took.Seconds(), perSecond(res.Events, took)
-	res.MiBPerSecond = perSecond(bytes, took) / mib
+	res.Seconds, res.EventsPerSecond = elapsed.Seconds(), perSecond(res.Events, elapsed)
+	res.MiBPerSecond = perSecond(bytes, elapsed) / mib
 	return res, nil
 }

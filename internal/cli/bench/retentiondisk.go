@@ -11,9 +11,9 @@ import (
 	"github.com/gesta-db/gesta/client"
 )
 
-// KeepDiskConfig configures the segment rewrite and compaction benchmark. Zero values select the defaults shown in
+// RetentionDiskConfig configures the segment rewrite and compaction benchmark. Zero values select the defaults shown in
 // brackets.
-type KeepDiskConfig struct {
+type RetentionDiskConfig struct {
 	Open     OpenNode      // required
 	Progress Progress      // may be nil
 	Dir      string        // a directory on the disk to measure [the working directory]
@@ -27,9 +27,9 @@ type KeepDiskConfig struct {
 	Timeout  time.Duration // maximum wait for compaction, which spares the last minute of writes [5 minutes]
 }
 
-// KeepDiskResult holds the cost of segment rewrites and the size of the log after compaction.
-type KeepDiskResult struct {
-	Rounds []KeepRound `json:"rounds"`
+// RetentionDiskResult holds the cost of segment rewrites and the size of the log after compaction.
+type RetentionDiskResult struct {
+	Rounds []RewriteRound `json:"rounds"`
 	// Segments is the number of segments in the log when a stream stored in one segment was erased. Touched is the
 	// number that were rewritten for that erasure.
 	Segments int `json:"segments"`
@@ -41,16 +41,16 @@ type KeepDiskResult struct {
 	UpdatesPerSecond float64 `json:"updates_per_second"`
 	Keys             int     `json:"keys"`
 	Events           int     `json:"left_events"`
-	Newest           uint64  `json:"newest_bytes"`
-	Left             uint64  `json:"left_bytes"`
-	Open             float64 `json:"open_ms"`
+	NewestBytes      uint64  `json:"newest_bytes"`
+	RemainingBytes   uint64  `json:"left_bytes"`
+	OpenMs           float64 `json:"open_ms"`
 	// Verified is true if the rewrites lasted as long as the concurrent appends, no append failed, the final erasure
 	// rewrote exactly one segment, and each key has exactly one event left.
 	Verified bool `json:"verified"`
 }
 
-// KeepRound holds the measurements of one round, which are taken back to back.
-type KeepRound struct {
+// RewriteRound holds the measurements of one round, which are taken back to back.
+type RewriteRound struct {
 	Copy              float64 `json:"copy_mib_per_second"` // copying and syncing the log's files
 	Rewrite           float64 `json:"rewrite_mib_per_second"`
 	Segments          int     `json:"segments_rewritten"`
@@ -60,11 +60,11 @@ type KeepRound struct {
 	ConcurrentP99     float64 `json:"beside_p99_ms"`
 }
 
-// KeepDisk benchmarks segment rewrites and compaction on an embedded node in a temporary directory.
-func KeepDisk(ctx context.Context, cfg KeepDiskConfig) (res KeepDiskResult, err error) {
-	cfg.Dir, cfg.MiB, cfg.Duration = or(cfg.Dir, "."), or(cfg.MiB, 1024), or(cfg.Duration, 3*time.Second)
-	cfg.Updates, cfg.Size, cfg.Keys = or(cfg.Updates, 10_000_000), or(cfg.Size, 100), or(cfg.Keys, 10_000)
-	cfg.MinMiB, cfg.Rounds, cfg.Timeout = or(cfg.MinMiB, 256), or(cfg.Rounds, 5), or(cfg.Timeout, 5*time.Minute)
+// RetentionDisk benchmarks segment rewrites and compaction on an embedded node in a temporary directory.
+func RetentionDisk(ctx context.Context, cfg RetentionDiskConfig) (res RetentionDiskResult, err error) {
+	cfg.Dir, cfg.MiB, cfg.Duration = orDefault(cfg.Dir, "."), orDefault(cfg.MiB, 1024), orDefault(cfg.Duration, 3*time.Second)
+	cfg.Updates, cfg.Size, cfg.Keys = orDefault(cfg.Updates, 10_000_000), orDefault(cfg.Size, 100), orDefault(cfg.Keys, 10_000)
+	cfg.MinMiB, cfg.Rounds, cfg.Timeout = orDefault(cfg.MinMiB, 256), orDefault(cfg.Rounds, 5), orDefault(cfg.Timeout, 5*time.Minute)
 	if cfg.MiB < cfg.MinMiB {
 		return res, invalid("a log of %d MiB has too few segments to measure; use at least %d MiB", cfg.MiB, cfg.MinMiB)
 	}
@@ -89,7 +89,7 @@ type embeddedNode struct {
 }
 
 // withNode runs work against an embedded node whose data is in the named subdirectory.
-func (c *KeepDiskConfig) withNode(ctx context.Context, name string, work func(*embeddedNode) error) (err error) {
+func (c *RetentionDiskConfig) withNode(ctx context.Context, name string, work func(*embeddedNode) error) (err error) {
 	data := filepath.Join(c.Dir, name)
 	n, err := c.Open(ctx, data)
 	if err != nil {

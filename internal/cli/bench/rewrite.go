@@ -23,13 +23,13 @@ const (
 )
 
 // measureRewrites measures segment rewrites, which it triggers by erasing streams, with and without concurrent appends.
-func measureRewrites(ctx context.Context, cfg *KeepDiskConfig, res *KeepDiskResult) (verified bool, err error) {
+func measureRewrites(ctx context.Context, cfg *RetentionDiskConfig, res *RetentionDiskResult) (verified bool, err error) {
 	err = cfg.withNode(ctx, rewrittenDir, func(o *embeddedNode) error {
 		one := client.Append{Topic: rewrittenTopic, Key: onceKey, Events: []client.Event{{ID: onceKey, Type: "Benched"}}}
 		if _, err := o.client.Append(ctx, one); err != nil {
 			return err
 		}
-		g, err := o.fill(ctx, rewrittenTopic, uint64(cfg.MiB)<<20/(rewrittenSize+perEvent/2), rewrittenSize, rewriteStreams)
+		g, err := o.fill(ctx, rewrittenTopic, uint64(cfg.MiB)<<20/(rewrittenSize+eventOverheadBytes/2), rewrittenSize, rewriteStreams)
 		if err != nil {
 			return err
 		}
@@ -54,7 +54,7 @@ func measureRewrites(ctx context.Context, cfg *KeepDiskConfig, res *KeepDiskResu
 
 // round measures a copy of the log's files, appends without and with a concurrent rewrite, and a rewrite by itself.
 // valid reports whether the concurrent rewrite outlasted the appends and no append failed.
-func (o *embeddedNode) round(ctx context.Context, cfg *KeepDiskConfig, concurrentKey, isolatedKey string) (r KeepRound, valid bool, err error) {
+func (o *embeddedNode) round(ctx context.Context, cfg *RetentionDiskConfig, concurrentKey, isolatedKey string) (r RewriteRound, valid bool, err error) {
 	if r.Copy, err = o.copy(ctx, filepath.Join(cfg.Dir, "copy")); err != nil {
 		return r, false, err
 	}

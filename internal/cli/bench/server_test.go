@@ -23,14 +23,14 @@ import (
 type memoryServer struct {
 	gestav1.UnimplementedLogServer
 	gestav1.UnimplementedTopicsServer
-	mu      sync.Mutex
-	log     []*gestav1.RecordedEvent
-	streams map[string][]*gestav1.RecordedEvent
-	lose    int // acknowledge the n-th event without storing it
-	twice   int // store the n-th event twice
-	refuse  int // reject the n-th event's commit
-	n       int
-	called  func() // called at the 50th event
+	mu          sync.Mutex
+	log         []*gestav1.RecordedEvent
+	streams     map[string][]*gestav1.RecordedEvent
+	loseAt      int // acknowledge the n-th event without storing it
+	duplicateAt int // store the n-th event twice
+	rejectAt    int // reject the n-th event's commit
+	n           int
+	called      func() // called at the 50th event
 }
 
 func newMemoryServer(t *testing.T) (*memoryServer, Target) {
@@ -83,14 +83,14 @@ func (m *memoryServer) append(call *gestav1.AppendCall) *gestav1.AppendReply {
 			if m.n++; m.n == 50 && m.called != nil {
 				m.called()
 			}
-			if m.n == m.refuse {
+			if m.n == m.rejectAt {
 				return refuse("invalid")
 			}
-			if m.n != m.lose {
-				m.keep(st, e)
+			if m.n != m.loseAt {
+				m.store(st, e)
 			}
-			if m.n == m.twice {
-				m.keep(st, e)
+			if m.n == m.duplicateAt {
+				m.store(st, e)
 			}
 		}
 		res.Streams = append(res.Streams, &gestav1.StreamOutcome{LastRevision: uint64(len(m.streams[name]))})
@@ -98,7 +98,7 @@ func (m *memoryServer) append(call *gestav1.AppendCall) *gestav1.AppendReply {
 	return &gestav1.AppendReply{CallId: call.GetCallId(), Outcome: &gestav1.AppendReply_Response{Response: res}}
 }
 
-func (m *memoryServer) keep(st *gestav1.StreamAppend, e *gestav1.Event) {
+func (m *memoryServer) store(st *gestav1.StreamAppend, e *gestav1.Event) {
 	name := st.GetTopic() + "/" + st.GetKey()
 	rec := &gestav1.RecordedEvent{
 		Event: e, Offset: uint64(len(m.log)) + 1, Revision: uint64(len(m.streams[name])) + 1, Topic: st.GetTopic(), Key: st.GetKey(),
@@ -146,7 +146,7 @@ func (m *memoryServer) Head(_ context.Context, r *gestav1.HeadRequest) (*gestav1
 }
 
 func (m *memoryServer) CreateTopic(context.Context, *gestav1.CreateTopicRequest) (*gestav1.CreateTopicResponse, error) {
-	return nil, refusal(codes.AlreadyExists, "exists")
+	return nil, errorReply(codes.AlreadyExists, "exists")
 }
 
 func (m *memoryServer) GetTopic(_ context.Context, r *gestav1.GetTopicRequest) (*gestav1.GetTopicResponse, error) {
@@ -159,12 +159,12 @@ func (m *memoryServer) GetTopic(_ context.Context, r *gestav1.GetTopicRequest) (
 		}
 	}
 	if n == 0 {
-		return nil, refusal(codes.NotFound, "not_found")
+		return nil, errorReply(codes.NotFound, "not_found")
 	}
 	return &gestav1.GetTopicResponse{Topic: &gestav1.Topic{Name: r.GetName(), Events: n}}, nil
 }
 
-func refusal(code codes.Code, reason string) error {
+func errorReply(code codes.Code, reason string) error {
 	st, err := status.New(code, "no").WithDetails(&errdetails.ErrorInfo{Reason: reason, Domain: "gesta"})
 	if err != nil {
 		panic(err)
@@ -172,8 +172,8 @@ func refusal(code codes.Code, reason string) error {
 	return st.Err()
 }
 
-// quick returns the configuration of a 60 ms run.
-func quick(t Target) AppendConfig {
+// quickConfig returns the configuration of a 60 ms run.
+func quickConfig(t Target) AppendConfig {
 	return AppendConfig{Target: t, Concurrency: 8, Streams: 50, Duration: 50 * time.Millisecond, Warmup: 10 * time.Millisecond}
 }
 
@@ -185,7 +185,7 @@ func TestAppendIsVerified(t *testing.T) {
 		"batches expected": func(c *AppendConfig) { c.Batch, c.InFlight, c.Concurrency, c.Expect, c.Streams = 20, 4, 2, true, 3 },
 	} {
 		_, target := newMemoryServer(t)
-		cfg := quick(target)
+		cfg := quickConfig(target)
 		change(&cfg)
 		res, err := Append(t.Context(), cfg)
 		// retry with a longer run on a busy machine
@@ -203,12 +203,12 @@ func TestAppendIsVerified(t *testing.T) {
 
 func TestVerificationDetectsFaults(t *testing.T) {
 	for name, fault := range map[string]func(*memoryServer){
-		"a lost event":        func(m *memoryServer) { m.lose = 3 },
-		"an event kept twice": func(m *memoryServer) { m.twice = 3 },
+		"a lost event":        func(m *memoryServer) { m.loseAt = 3 },
+		"an event kept twice": func(m *memoryServer) { m.duplicateAt = 3 },
 	} {
 		m, target := newMemoryServer(t)
 		fault(m)
-		res, err := Append(t.Context(), quick(target))
+		res, err := Append(t.Context(), quickConfig(target))
 		if err != nil || res.Verified || res.Failed != 0 {
 			t.Errorf("%s: %+v %v", name, res, err)
 		}
@@ -218,8 +218,8 @@ func TestVerificationDetectsFaults(t *testing.T) {
 func TestFailuresAreCounted(t *testing.T) {
 	for _, expect := range []bool{false, true} {
 		m, target := newMemoryServer(t)
-		m.refuse = 5
-		cfg := quick(target)
+		m.rejectAt = 5
+		cfg := quickConfig(target)
 		cfg.Expect = expect
 		res, err := Append(t.Context(), cfg)
 		if err != nil || !res.Verified || res.Failed != 1 || res.FirstError == "" {
@@ -234,7 +234,7 @@ func TestRead(t *testing.T) {
 		t.Errorf("an empty shard: %v", err)
 	}
 	for range 250 {
-		m.keep(&gestav1.StreamAppend{Topic: "t"}, &gestav1.Event{Id: "x", Type: "T", Data: make([]byte, 100)})
+		m.store(&gestav1.StreamAppend{Topic: "t"}, &gestav1.Event{Id: "x", Type: "T", Data: make([]byte, 100)})
 	}
 	res, err := Read(t.Context(), ReadConfig{Target: target})
 	if err != nil || !res.Verified || res.Events != 250 || res.MiBPerSecond <= 0 {

@@ -38,7 +38,7 @@ type SSEResult struct {
 
 // SSE opens many SSE readers on the topic, leaves them idle for a while, and then appends one event.
 func SSE(ctx context.Context, cfg SSEConfig) (res SSEResult, err error) {
-	cfg.HTTP, cfg.Readers, cfg.Duration = or(cfg.HTTP, "127.0.0.1:7080"), or(cfg.Readers, 1_000), or(cfg.Duration, 10*time.Second)
+	cfg.HTTP, cfg.Readers, cfg.Duration = orDefault(cfg.HTTP, "127.0.0.1:7080"), orDefault(cfg.Readers, 1_000), orDefault(cfg.Duration, 10*time.Second)
 	c, err := cfg.open()
 	if err != nil {
 		return res, err

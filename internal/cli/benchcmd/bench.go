@@ -14,17 +14,17 @@ import (
 
 // BenchCmd is "gesta bench".
 type BenchCmd struct {
-	Append   benchAppendCmd   `cmd:"" name:"append" help:"Measure append throughput and latency, then verify the events in the log."`
-	Execute  benchExecuteCmd  `cmd:"" name:"execute" help:"Measure entity command throughput and latency, compared with plain appends."`
-	Read     benchReadCmd     `cmd:"" name:"read" help:"Measure the throughput of one reader scanning a shard."`
-	Consume  benchConsumeCmd  `cmd:"" name:"consume" help:"Measure consumer group throughput and delivery latency."`
-	Load     benchLoadCmd     `cmd:"" name:"load" help:"Measure the latency of reading random uncached streams."`
-	Grow     benchGrowCmd     `cmd:"" name:"grow" help:"Measure how append throughput changes as the log grows."`
-	Keep     benchKeepCmd     `cmd:"" name:"keep" help:"Measure retention, compaction and erasure under a sustained write load."`
-	Filter   benchFilterCmd   `cmd:"" name:"filter" help:"Compare reads filtered by type, tag or topic with a full scan."`
-	SSE      benchSSECmd      `cmd:"" name:"sse" help:"Measure the cost of many idle server-sent events (SSE) connections."`
-	Failover benchFailoverCmd `cmd:"" name:"failover" help:"Measure failover time by repeatedly killing the leader of a three-node cluster."`
-	Disk     benchDiskCmd     `cmd:"" name:"disk" help:"Measure a disk's fsync rate and write throughput."`
+	Append   benchAppendCmd    `cmd:"" name:"append" help:"Measure append throughput and latency, then verify the events in the log."`
+	Execute  benchExecuteCmd   `cmd:"" name:"execute" help:"Measure entity command throughput and latency, compared with plain appends."`
+	Read     benchReadCmd      `cmd:"" name:"read" help:"Measure the throughput of one reader scanning a shard."`
+	Consume  benchConsumeCmd   `cmd:"" name:"consume" help:"Measure consumer group throughput and delivery latency."`
+	Load     benchLoadCmd      `cmd:"" name:"load" help:"Measure the latency of reading random uncached streams."`
+	Grow     benchGrowCmd      `cmd:"" name:"grow" help:"Measure how append throughput changes as the log grows."`
+	Keep     benchRetentionCmd `cmd:"" name:"keep" help:"Measure retention, compaction and erasure under a sustained write load."`
+	Filter   benchFilterCmd    `cmd:"" name:"filter" help:"Compare reads filtered by type, tag or topic with a full scan."`
+	SSE      benchSSECmd       `cmd:"" name:"sse" help:"Measure the cost of many idle server-sent events (SSE) connections."`
+	Failover benchFailoverCmd  `cmd:"" name:"failover" help:"Measure failover time by repeatedly killing the leader of a three-node cluster."`
+	Disk     benchDiskCmd      `cmd:"" name:"disk" help:"Measure a disk's fsync rate and write throughput."`
 }
 
 // Help returns the detailed help for gesta bench.

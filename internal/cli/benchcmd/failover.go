@@ -40,7 +40,7 @@ func (b benchNodes) Start(ctx context.Context, node string) error {
 	}
 	ctx, cancel := context.WithTimeout(ctx, localcluster.ReadyTimeout)
 	defer cancel()
-	return b.Ready(ctx, n)
+	return b.WaitReady(ctx, n)
 }
 
 func (c *benchFailoverCmd) Run(a *command.App) error {

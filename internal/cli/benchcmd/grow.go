@@ -53,19 +53,19 @@ func (c *benchFilterCmd) Run(a *command.App) error {
 	return runBench(a, c.Remote, c.OutputFlag, func(t bench.Target) (any, bool, []string, error) {
 		r, err := bench.Filter(a.Ctx, bench.FilterConfig{Target: t, Events: c.Events, Topics: c.Topics, Size: c.Size, Rounds: c.Rounds})
 		return r, r.Verified, []string{
-			"everything", partRead(r.All), "one type", partRead(r.Type) + times(r.ByType, "as fast"), "one tag", partRead(r.Tag) + times(r.ByTag, "as fast"),
-			"one topic", partRead(r.Topic) + times(r.PerByte, "the cost per byte"),
+			"everything", filteredReadText(r.All), "one type", filteredReadText(r.Type) + ratioText(r.ByType, "as fast"), "one tag", filteredReadText(r.Tag) + ratioText(r.ByTag, "as fast"),
+			"one topic", filteredReadText(r.Topic) + ratioText(r.PerByte, "the cost per byte"),
 			"verified", yesNo(r.Verified) + ": every read returned the expected events"}, err
 	})
 }
 
-// partRead describes the result of one filtered read of gesta bench filter.
-func partRead(p bench.PartRead) string {
+// filteredReadText describes the result of one filtered read of gesta bench filter.
+func filteredReadText(p bench.ReadMeasurement) string {
 	return fmt.Sprintf("%s in %.2f ms", display.Count(uint64(p.Events), "event"), median(p.Seconds)*1000)
 }
 
-// times formats the median of ratios as a multiple of the baseline named by what.
-func times(ratios []float64, what string) string {
+// ratioText formats the median of ratios as a multiple of the baseline named by what.
+func ratioText(ratios []float64, what string) string {
 	return fmt.Sprintf(", %.2f × %s", median(ratios), what)
 }
 

@@ -8,7 +8,7 @@ import (
 	"github.com/gesta-db/gesta/internal/cli/display"
 )
 
-type benchKeepCmd struct {
+type benchRetentionCmd struct {
 	command.Remote     `embed:""`
 	command.OutputFlag `embed:""`
 
@@ -19,7 +19,7 @@ type benchKeepCmd struct {
 }
 
 // Help returns the detailed help for gesta bench keep.
-func (benchKeepCmd) Help() string {
+func (benchRetentionCmd) Help() string {
 	return `By default, the command measures retention on the server at --addr. It sets a size limit (--mib) on the topic bench-keep,
 appends events to it, and reports the append rate and the peak size of the log.
 
@@ -29,7 +29,7 @@ slows concurrent appends. It also erases a stream that is stored in a single seg
 Finally, it updates 10,000 keys many times, compacts them ("keep: newest"), and reports the size of the log.`
 }
 
-func (c *benchKeepCmd) Run(a *command.App) error {
+func (c *benchRetentionCmd) Run(a *command.App) error {
 	if err := notNegative("size", c.Size, "mib", c.MiB); err != nil {
 		return err
 	}
@@ -37,18 +37,18 @@ func (c *benchKeepCmd) Run(a *command.App) error {
 		return c.runEmbedded(a)
 	}
 	return runBench(a, c.Remote, c.OutputFlag, func(t bench.Target) (any, bool, []string, error) {
-		r, err := bench.Keep(a.Ctx, bench.KeepConfig{Target: t, Events: c.Events, Size: c.Size, MiB: c.MiB})
+		r, err := bench.Retention(a.Ctx, bench.RetentionConfig{Target: t, Events: c.Events, Size: c.Size, MiB: c.MiB})
 		return r, r.Verified, []string{
 			"events/s", display.PerSecond(r.EventsPerSecond),
-			"events", fmt.Sprintf("%s in %.1f s; %s retained", display.Thousands(r.Events), r.Seconds, display.Thousands(r.Left)),
-			"log", fmt.Sprintf("%s peak, with a limit of %s; the last minute of writes (%s) is always retained", display.BytesText(r.Most), display.BytesText(r.Limit), display.BytesText(r.Minute)),
+			"events", fmt.Sprintf("%s in %.1f s; %s retained", display.Thousands(r.Events), r.Seconds, display.Thousands(r.RemainingEvents)),
+			"log", fmt.Sprintf("%s peak, with a limit of %s; the last minute of writes (%s) is always retained", display.BytesText(r.PeakBytes), display.BytesText(r.LimitBytes), display.BytesText(r.BytesPerMinute)),
 			"verified", fmt.Sprintf("%s: %s failed", yesNo(r.Verified), display.Thousands(r.Failed))}, err
 	})
 }
 
 // runEmbedded runs the segment rewrite benchmark on an embedded server.
-func (c *benchKeepCmd) runEmbedded(a *command.App) error {
-	r, err := bench.KeepDisk(a.Ctx, bench.KeepDiskConfig{Open: openNode, Dir: c.Dir, MiB: c.MiB, Updates: c.Events, Size: c.Size})
+func (c *benchRetentionCmd) runEmbedded(a *command.App) error {
+	r, err := bench.RetentionDisk(a.Ctx, bench.RetentionDiskConfig{Open: openNode, Dir: c.Dir, MiB: c.MiB, Updates: c.Events, Size: c.Size})
 	if err != nil {
 		return err
 	}
@@ -60,7 +60,7 @@ func (c *benchKeepCmd) runEmbedded(a *command.App) error {
 	return printBench(a, c.OutputFlag, r, r.Verified, append(details,
 		"one erasure", fmt.Sprintf("%d of %s rewritten", r.Touched, display.Count(uint64(r.Segments), "segment")),
 		"compaction", fmt.Sprintf("%s for %s retained after %s; the log uses %s (%.1f × the live data) and opens in %.0f ms",
-			display.Count(uint64(r.Events), "event"), display.Count(uint64(r.Keys), "key"), display.Count(r.Updates, "update"), display.BytesText(r.Left), ratio(float64(r.Left), float64(r.Newest)), r.Open),
+			display.Count(uint64(r.Events), "event"), display.Count(uint64(r.Keys), "key"), display.Count(r.Updates, "update"), display.BytesText(r.RemainingBytes), ratio(float64(r.RemainingBytes), float64(r.NewestBytes)), r.OpenMs),
 		"verified", yesNo(r.Verified)))
 }
 

@@ -107,13 +107,13 @@ func (c *ClusterStatusCmd) Run(a *command.App) error {
 		return err
 	}
 	for _, line := range append([]string{""}, clusterSummary(s)...) {
-		if _, err := fmt.Fprintln(a.Out, display.Visible(line)); err != nil {
+		if _, err := fmt.Fprintln(a.Out, display.EscapeForTerminal(line)); err != nil {
 			return err
 		}
 	}
 	for _, n := range s.Nodes {
-		for _, why := range n.Reasons {
-			a.Note("%s: %s", n.NodeID, why)
+		for _, reason := range n.Reasons {
+			a.Note("%s: %s", n.NodeID, reason)
 		}
 	}
 	return nil
@@ -134,8 +134,8 @@ func leastTolerantGroups(s client.ClusterStatus) (groups []client.ClusterGroup) 
 // level with any nodes that prevent raising it.
 func clusterSummary(s client.ClusterStatus) []string {
 	lines := []string{"tolerates: " + toleranceText(s.Tolerates)}
-	if least := leastTolerantGroups(s); len(least) < len(s.Groups) {
-		for _, g := range least {
+	if leastTolerant := leastTolerantGroups(s); len(leastTolerant) < len(s.Groups) {
+		for _, g := range leastTolerant {
 			text := "  limited by " + GroupText(g.Shard)
 			if g.Leader != "" {
 				text += ": " + membersText(g)
@@ -191,12 +191,12 @@ func olderNodesText(s client.ClusterStatus) string {
 
 // nodeRow returns the table row for a node, as seen by the node that responded. Unknown values are shown as a dash.
 func nodeRow(n client.ClusterNode, s client.ClusterStatus) []string {
-	heard, clock := "never", "-"
+	lastContact, clock := "never", "-"
 	switch {
 	case n.NodeID == s.NodeID:
-		heard, clock = "here", "0s"
+		lastContact, clock = "here", "0s"
 	case !n.Heard.IsZero():
-		heard = time.Since(n.Heard).Round(time.Second).String() + " ago"
+		lastContact = time.Since(n.Heard).Round(time.Second).String() + " ago"
 		clock = milliseconds(n.ClockOffset)
 	}
 	lag, free, appends, busy := "-", "-", "-", "-"
@@ -205,7 +205,7 @@ func nodeRow(n client.ClusterNode, s client.ClusterStatus) []string {
 		appends, busy = display.Thousands(uint64(math.Round(n.AppendsPerSecond))), fmt.Sprintf("%.1f", n.Processors)
 		free = display.BytesText(n.DiskFreeBytes)
 	}
-	return []string{n.NodeID, cmp.Or(n.Zone, "-"), n.Version, n.GRPCAddress, strings.ReplaceAll(n.State, "_", " "), ledGroups(n.NodeID, s.Groups), lag, appends, busy, free, clock, heard}
+	return []string{n.NodeID, cmp.Or(n.Zone, "-"), n.Version, n.GRPCAddress, strings.ReplaceAll(n.State, "_", " "), ledGroups(n.NodeID, s.Groups), lag, appends, busy, free, clock, lastContact}
 }
 
 func milliseconds(d time.Duration) string {

@@ -131,8 +131,8 @@ func groupStateText(g client.ClusterGroup) string {
 	return GroupText(g.Shard) + ": " + membersText(g)
 }
 
-// leadsNothing returns a condition that is met when node leads no group that another node could lead.
-func leadsNothing(node string) func(client.ClusterStatus) (bool, string) {
+// hasNoLeadership returns a condition that is met when node leads no group that another node could lead.
+func hasNoLeadership(node string) func(client.ClusterStatus) (bool, string) {
 	return func(s client.ClusterStatus) (bool, string) {
 		for _, g := range s.Groups {
 			if g.Leader == node && len(g.Voters) > 1 || g.Leader == "" {
@@ -146,7 +146,7 @@ func leadsNothing(node string) func(client.ClusterStatus) (bool, string) {
 // noSuccessorReason explains why no other node can lead a group, and how to fix that. It returns "" if another node
 // can, or if the group has no leader.
 func noSuccessorReason(g client.ClusterGroup, nodes []client.ClusterNode) string {
-	var why []string
+	var reason []string
 	draining := ""
 	for _, n := range nodes {
 		switch {
@@ -157,15 +157,15 @@ func noSuccessorReason(g client.ClusterGroup, nodes []client.ClusterNode) string
 		case n.State != "silent" && n.State != "stopping":
 			return ""
 		}
-		why = append(why, n.NodeID+" is "+n.State)
+		reason = append(reason, n.NodeID+" is "+n.State)
 	}
 	switch {
-	case len(why) == 0:
+	case len(reason) == 0:
 		return ""
 	case draining != "":
-		return ", and no other node can take over: " + strings.Join(why, ", ") + "; to make one eligible, run: gesta cluster undrain " + draining
+		return ", and no other node can take over: " + strings.Join(reason, ", ") + "; to make one eligible, run: gesta cluster undrain " + draining
 	}
-	return ", and no other node can take over: " + strings.Join(why, ", ") + "; restart one of these nodes"
+	return ", and no other node can take over: " + strings.Join(reason, ", ") + "; restart one of these nodes"
 }
 
 // condition returns until, or nil if --no-wait was given.
@@ -245,7 +245,7 @@ func underReplicationWarning(left int, shards []client.Shard) string {
 
 func (c *clusterDrainCmd) Run(a *command.App) error {
 	return change(a, c.Remote, c.OutputFlag, clusterChange{NodeID: c.Node, Done: "draining"}, "node "+c.Node+" is draining: it transfers its leaderships and is assigned no new replicas",
-		func(s *client.Client) error { return s.DrainNode(a.Ctx, c.Node, true) }, c.condition(leadsNothing(c.Node)))
+		func(s *client.Client) error { return s.DrainNode(a.Ctx, c.Node, true) }, c.condition(hasNoLeadership(c.Node)))
 }
 
 func (c *clusterUndrainCmd) Run(a *command.App) error {

@@ -81,12 +81,12 @@ func shardsJSON(shards []client.ShardStatus) []shardJSON {
 
 // readinessText describes whether a node is ready, with the reasons if it reports any.
 func readinessText(s client.Status) string {
-	why := strings.Join(s.Reasons, "; ")
+	reason := strings.Join(s.Reasons, "; ")
 	switch {
 	case !s.Ready:
-		return strings.TrimSuffix("no: "+why, ": ")
-	case why != "":
-		return "yes, but " + why
+		return strings.TrimSuffix("no: "+reason, ": ")
+	case reason != "":
+		return "yes, but " + reason
 	}
 	return "yes"
 }

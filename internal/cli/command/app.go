@@ -16,13 +16,13 @@ type App struct {
 	Ctx             context.Context
 	TimeoutGiven    bool                   // --timeout was given explicitly
 	AddrGiven       bool                   // --addr was given on the command line
-	OnUnreachable   func(why string)       // called after each failed attempt to reach a server; may be nil
+	OnUnreachable   func(reason string)    // called after each failed attempt to reach a server; may be nil
 	unreadableToken atomic.Pointer[string] // path of an admin token file that the user cannot read, if one was found
 }
 
 // Note prints one line to standard error. Control characters are escaped, so user data cannot inject more lines.
 func (a *App) Note(format string, values ...any) {
-	fmt.Fprintln(a.Err, display.Visible(fmt.Sprintf(format, values...)))
+	fmt.Fprintln(a.Err, display.EscapeForTerminal(fmt.Sprintf(format, values...)))
 }
 
 // Env holds the standard streams and the environment of a command.
@@ -34,12 +34,12 @@ type Env struct {
 	OutTerminal bool // Out is a terminal
 	ErrTerminal bool // Err is a terminal
 	Width       int  // terminal width in columns; 80 if unknown
-	Plain       bool // disable colors
+	NoColor     bool // disable colors
 
-	Environ []string // in the format of os.Environ
-	Version string
-	Program string // path of this executable, for commands that start servers
-	Called  string // name by which it was invoked, for suggested commands
+	Environ   []string // in the format of os.Environ
+	Version   string
+	Program   string // path of this executable, for commands that start servers
+	InvokedAs string // name by which it was invoked, for suggested commands
 }
 
 // Getenv returns the value of an environment variable, or fallback if it is unset or empty.

@@ -57,7 +57,7 @@ func ParseMetadata(pairs []string) (map[string]string, error) {
 		if !ok || name == "" {
 			return nil, errs.New(errs.Invalid, "invalid --meta %q: expected NAME=VALUE", p).With("field", "metadata")
 		}
-		if _, twice := m[name]; twice {
+		if _, duplicate := m[name]; duplicate {
 			return nil, errs.New(errs.Invalid, "duplicate --meta name %q", name).With("field", "metadata")
 		}
 		m[name] = value
@@ -72,8 +72,8 @@ func ParseExpect(s string) (client.Expect, error) {
 		return e, nil
 	}
 	refused := errs.New(errs.Invalid, "invalid --expect %q: must be a revision number, none, exists or any", s).With("field", "expect")
-	if near := nearest(s, []string{"none", "exists", "any"}); len(near) > 0 {
-		return e, WithHint(refused, "did you mean "+near[0]+"?")
+	if candidates := suggestions(s, []string{"none", "exists", "any"}); len(candidates) > 0 {
+		return e, WithHint(refused, "did you mean "+candidates[0]+"?")
 	}
 	return e, refused
 }

@@ -42,7 +42,7 @@ func NewJSONLines(env Env) *JSONLines {
 // Write writes one encoded object.
 func (l *JSONLines) Write(object []byte) error {
 	if l.terminal {
-		object = display.VisibleJSON(object)
+		object = display.EscapeJSONForTerminal(object)
 	}
 	if _, err := l.out.Write(object); err != nil {
 		return err

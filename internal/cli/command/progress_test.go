@@ -25,7 +25,7 @@ func TestProgressLine(t *testing.T) {
 	}
 }
 
-func TestProgressIsSilentWithoutATerminal(t *testing.T) {
+func TestProgressIsSilentWithoutTerminal(t *testing.T) {
 	var out bytes.Buffer
 	p := StartProgress(Env{Err: &out, Width: 80}, "importing", "events")
 	p.Set(1, 0.5)
@@ -35,7 +35,7 @@ func TestProgressIsSilentWithoutATerminal(t *testing.T) {
 	}
 }
 
-func TestProgressWipesItsLine(t *testing.T) {
+func TestProgressClearsLine(t *testing.T) {
 	var out bytes.Buffer
 	p := StartProgress(Env{Err: &out, Width: 40, ErrTerminal: true}, "importing", "events")
 	p.Set(1, 0.5)

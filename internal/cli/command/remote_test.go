@@ -6,7 +6,7 @@ import (
 )
 
 // Suggested commands include the flags needed to reach the same server.
-func TestFlagsOfTheSameServer(t *testing.T) {
+func TestRemoteFlags(t *testing.T) {
 	a := &App{Env: Env{Environ: []string{"GESTA_ADDR=a:1,b:1"}}}
 	for _, c := range []struct {
 		r    Remote

@@ -8,9 +8,9 @@ import (
 	"github.com/gesta-db/gesta/internal/base/text/suggest"
 )
 
-// nearest returns up to three likely corrections for name, best first. A candidate matches if name has at least 3 bytes
+// suggestions returns up to three likely corrections for name, best first. A candidate matches if name has at least 3 bytes
 // and is a prefix of it, or if its edit distance is at most a third of name's length (at least 1 and at most 3).
-func nearest(name string, names []string) []string {
+func suggestions(name string, names []string) []string {
 	type candidate struct {
 		name     string
 		distance int
@@ -24,11 +24,11 @@ func nearest(name string, names []string) []string {
 		}
 	}
 	slices.SortStableFunc(found, func(a, b candidate) int { return a.distance - b.distance })
-	var near []string
+	var candidates []string
 	for _, c := range found[:min(len(found), 3)] {
-		near = append(near, c.name)
+		candidates = append(candidates, c.name)
 	}
-	return near
+	return candidates
 }
 
 // TopicHint adds similar topic names to a not-found error for a topic.
@@ -46,8 +46,8 @@ func (a *App) TopicHint(server *client.Client, topic string, err error) error {
 		}
 		names = append(names, t.Name)
 	}
-	if near := nearest(topic, names); len(near) > 0 {
-		return WithHint(err, "did you mean "+strings.Join(near, " or ")+"?")
+	if candidates := suggestions(topic, names); len(candidates) > 0 {
+		return WithHint(err, "did you mean "+strings.Join(candidates, " or ")+"?")
 	}
 	return WithHint(err, `run "gesta topics list" to list topics`)
 }

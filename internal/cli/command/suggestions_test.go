@@ -5,7 +5,7 @@ import (
 	"testing"
 )
 
-func TestNearest(t *testing.T) {
+func TestSuggestions(t *testing.T) {
 	names := []string{"orders", "orders-archive", "payments", "a"}
 	for name, want := range map[string][]string{
 		"ordres":   {"orders"},
@@ -15,7 +15,7 @@ func TestNearest(t *testing.T) {
 		"b":        {"a"},
 		"":         {"a"},
 	} {
-		if got := nearest(name, names); !slices.Equal(got, want) {
+		if got := suggestions(name, names); !slices.Equal(got, want) {
 			t.Errorf("nearest(%q) = %v, want %v", name, got, want)
 		}
 	}

@@ -77,11 +77,11 @@ func (c *ChiefOfStateCmd) Settings(a *command.App, s *chiefofstate.Settings) (no
 	if k := config.Cluster; err != nil || k.Initial != "" || k.Join != "" || k.Discover != "" {
 		return config, err
 	}
-	together, err := discoverySettings(a.Ctx, s)
-	if err != nil || together == nil {
+	discovery, err := discoverySettings(a.Ctx, s)
+	if err != nil || discovery == nil {
 		return config, err
 	}
-	maps.Copy(defaults, together)
+	maps.Copy(defaults, discovery)
 	return c.Load(a, defaults)
 }
 
@@ -105,31 +105,31 @@ func (c *ChiefOfStateCmd) nodeOptions(s *chiefofstate.Settings, log *slog.Logger
 	if err != nil {
 		return nil, err
 	}
-	o := readiness.GateOptions{MarkerTopic: journal.Marks, EndMarker: journal.Ended, Logger: log}
-	if s.Journal.Given {
+	o := readiness.GateOptions{MarkerTopic: journal.MarkerTopic, EndMarker: journal.TypeImportEnded, Logger: log}
+	if s.Journal.Configured {
 		o.Journal = func(ctx context.Context) (bool, error) { return journal.Exists(ctx, s.Journal) }
 	}
-	gate := readiness.NewImportGate(o)
+	gw := readiness.NewImportGate(o)
 	options := []node.Option{
-		node.WithCheck(gate.Check), node.WithSink("chief_of_state", readside.Open(s.Keepalive)),
-		node.WithServer(node.ExtraServer{Name: "probes", Setting: "--probes", Addr: c.Probes, New: func(p *node.Parts) node.Server { return readiness.NewProbes(p.Starting) }}),
+		node.WithCheck(gw.Check), node.WithSink("chief_of_state", readside.Open(s.Keepalive)),
+		node.WithServer(node.ExtraServer{Name: "probes", Setting: "--probes", Addr: c.Probes, New: func(p *node.Components) node.Server { return readiness.NewProbes(p.Starting) }}),
 	}
-	add := func(name, setting, addr string, newServer func(*node.Parts) readiness.Server) {
+	add := func(name, setting, addr string, newServer func(*node.Components) readiness.Server) {
 		if addr == "" {
 			return
 		}
-		options = append(options, node.WithServer(node.ExtraServer{Name: name, Setting: setting, Addr: addr, New: func(p *node.Parts) node.Server {
+		options = append(options, node.WithServer(node.ExtraServer{Name: name, Setting: setting, Addr: addr, New: func(p *node.Components) node.Server {
 			plain := *p
 			plain.TLS = nil // plaintext even if Gesta's own listeners use TLS
-			return gate.Delay(newServer(&plain))
+			return gw.Delay(newServer(&plain))
 		}}))
 	}
-	add("chief-of-state", "COS_PORT", s.GRPC, func(p *node.Parts) readiness.Server {
+	add("chief-of-state", "COS_PORT", s.GRPC, func(p *node.Components) readiness.Server {
 		d := side.GRPC(p.RPC())
 		reads.Register(d)
 		return reads.Wrap(d)
 	})
-	add("chief-of-state-http", "COS_HTTP_PORT", s.HTTP, func(p *node.Parts) readiness.Server {
+	add("chief-of-state-http", "COS_HTTP_PORT", s.HTTP, func(p *node.Components) readiness.Server {
 		web := side.HTTP(p.RPC())
 		web.CheckHost = p.CheckHost
 		return reads.Wrap(web)

@@ -76,7 +76,7 @@ func (c *committedCmd) runNode(a *command.App, s *committed.Settings) error {
 		log.Warn("serving Committed clients without authentication; set COMMITTED_API_TOKEN, or restrict the port with --bind or a firewall", "addr", s.Addr)
 	}
 	c.DerivedSecrets = server.Secret
-	return c.Serve(a, config, log, node.WithServer(node.ExtraServer{Name: "committed", Setting: "COMMITTED_API_ADDR", Addr: s.Addr, New: func(p *node.Parts) node.Server {
+	return c.Serve(a, config, log, node.WithServer(node.ExtraServer{Name: "committed", Setting: "COMMITTED_API_ADDR", Addr: s.Addr, New: func(p *node.Components) node.Server {
 		server.Anonymous, server.CheckHost, server.Memory = p.Caller, p.CheckHost, p.Memory.Requests
 		return server
 	}}))

@@ -38,12 +38,12 @@ func (c *GoetheCmd) Run(a *command.App) error {
 	LogPlaintext(log, "Goethe", s.GRPC)
 	m := goethe.NewMetrics(config.Web.MetricsPrivate)
 	return c.Serve(a, config, log,
-		node.WithServer(node.ExtraServer{Name: "goethe", Setting: "PORT", Addr: s.GRPC, New: func(p *node.Parts) node.Server {
+		node.WithServer(node.ExtraServer{Name: "goethe", Setting: "PORT", Addr: s.GRPC, New: func(p *node.Components) node.Server {
 			plain := p.RPC()
 			plain.TLS = nil // plaintext even if Gesta's own listeners use TLS
 			return goethe.New(plain, m)
 		}}),
-		node.WithServer(node.ExtraServer{Name: "goethe-metrics", Setting: "PROMETHEUS_PORT", Addr: s.Metrics, New: func(*node.Parts) node.Server { return m }}))
+		node.WithServer(node.ExtraServer{Name: "goethe-metrics", Setting: "PROMETHEUS_PORT", Addr: s.Metrics, New: func(*node.Components) node.Server { return m }}))
 }
 
 // Settings returns the node's configuration. Explicit Gesta settings override the defaults derived from the Goethe

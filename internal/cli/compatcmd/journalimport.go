@@ -129,7 +129,7 @@ type JournalTotals struct {
 	States   int64 `json:"states"` // states verified against a snapshot
 	// Incomplete maps each entity that has a gap in the journal to the revision at which its import starts.
 	Incomplete map[string]uint64 `json:"incomplete,omitempty"`
-	LeftOut    int64             `json:"left_out,omitempty"` // events omitted because they precede a gap
+	Omitted    int64             `json:"left_out,omitempty"` // events omitted because they precede a gap
 	Without    []string          `json:"without,omitempty"`
 	// Eventless counts the entities that have a snapshot but no events, and therefore cannot be imported.
 	Eventless int64              `json:"eventless,omitempty"`
@@ -144,7 +144,7 @@ type importedReadSide struct {
 }
 
 // step returns a callback that reports the progress of the phase named verb.
-func (i *journalImport) step(verb string) journal.Step {
+func (i *journalImport) step(verb string) journal.ProgressFunc {
 	return func(events int64, fraction float64) { i.progress.SetPhase(verb, events, fraction) }
 }
 
@@ -174,13 +174,13 @@ func (i *journalImport) run(settings chiefofstate.Settings) error {
 	if err != nil {
 		return err
 	}
-	if over && next.Whole { // its read sides may have advanced since, so only verify
+	if over && next.Complete { // its read sides may have advanced since, so only verify
 		return i.compare(ctx, plan)
 	}
 	if err := i.allowAppends(ctx); err != nil {
 		return err
 	}
-	if err := i.mark(ctx, journal.Began); err != nil {
+	if err := i.mark(ctx, journal.TypeImportBegan); err != nil {
 		return err
 	}
 	if i.total.New, err = next.Import(ctx, i.step("importing")); err != nil {
@@ -192,13 +192,13 @@ func (i *journalImport) run(settings chiefofstate.Settings) error {
 	if err := i.from.CheckUnchanged(ctx); err != nil {
 		return err
 	}
-	sides := readSideImport{server: i.server, tags: settings.Tags, defined: defined, positions: map[journal.Place]string{}}
+	sides := readSideImport{server: i.server, tags: settings.Tags, defined: defined, positions: map[journal.Position]string{}}
 	for _, side := range plan.ReadSides {
 		if err := sides.importOne(ctx, side); err != nil {
 			return fmt.Errorf("read side %s: %w", side.Name, err)
 		}
 	}
-	return i.mark(ctx, journal.Ended)
+	return i.mark(ctx, journal.TypeImportEnded)
 }
 
 // allowAppends makes the topic accept the import's appends. A topic that only the handler may write to belongs to a
@@ -238,13 +238,13 @@ func (i *journalImport) allowAppends(ctx context.Context) error {
 
 // alreadyCompleted reports whether an earlier import ran to completion.
 func (i *journalImport) alreadyCompleted(ctx context.Context) (bool, error) {
-	r := i.server.Read(ctx, client.TopicScope(journal.Marks), client.ReadOptions{Backwards: true, Limit: 1})
+	r := i.server.Read(ctx, client.TopicScope(journal.MarkerTopic), client.ReadOptions{Backwards: true, Limit: 1})
 	defer r.Close()
 	e, err := r.Next()
 	if errors.Is(err, io.EOF) || client.CodeOf(err) == client.CodeNotFound {
 		return false, nil
 	}
-	return err == nil && e.Type == journal.Ended, err
+	return err == nil && e.Type == journal.TypeImportEnded, err
 }
 
 // compare verifies the imported entities against the journal.
@@ -256,7 +256,7 @@ func (i *journalImport) compare(ctx context.Context, plan *journal.Plan) error {
 
 // mark records that an import has started or completed. The Chief of State ports stay closed until it completes.
 func (i *journalImport) mark(ctx context.Context, what string) error {
-	_, err := i.server.Append(ctx, client.Append{Topic: journal.Marks, Events: []client.Event{{ID: client.NewID(),
+	_, err := i.server.Append(ctx, client.Append{Topic: journal.MarkerTopic, Events: []client.Event{{ID: client.NewID(),
 		Type: what}}})
 	return err
 }
@@ -264,7 +264,7 @@ func (i *journalImport) mark(ctx context.Context, what string) error {
 // plan fills in the totals that are known before the import starts.
 func (t *JournalTotals) plan(p *journal.Plan) {
 	t.Events, t.Entities, t.ReadSides = p.Events, p.Entities, []importedReadSide{}
-	t.Incomplete, t.LeftOut, t.Without = p.Gaps, p.LeftOut, p.Without
+	t.Incomplete, t.Omitted, t.Without = p.Gaps, p.Skipped, p.Excluded
 	for _, s := range p.ReadSides {
 		side := importedReadSide{Name: s.Name}
 		for tag, paused := range s.Paused {

@@ -18,7 +18,7 @@ type readSideImport struct {
 	server    *client.Client
 	tags      int
 	defined   []readside.Definition
-	positions map[journal.Place]string // cache of positions in the Gesta log
+	positions map[journal.Position]string // cache of positions in the Gesta log
 }
 
 // importOne creates the subscription for a read side and restores its checkpoints. Its failure policy is suspended,
@@ -33,8 +33,8 @@ func (r *readSideImport) importOne(ctx context.Context, side *journal.ReadSide) 
 	if err := r.server.ResumeWithoutPolicy(ctx, side.Name); err != nil {
 		return err
 	}
-	for tag, place := range side.Places {
-		if err := r.setCheckpoint(ctx, side.Name, uint32(tag), place); err != nil {
+	for tag, location := range side.Positions {
+		if err := r.setCheckpoint(ctx, side.Name, uint32(tag), location); err != nil {
 			return err
 		}
 		if !side.Paused[tag] {
@@ -77,7 +77,7 @@ func (r *readSideImport) apply(ctx context.Context, name string, spec *resource.
 }
 
 // setCheckpoint sets the checkpoint of a tag's lane to just after an event.
-func (r *readSideImport) setCheckpoint(ctx context.Context, name string, tag uint32, at journal.Place) error {
+func (r *readSideImport) setCheckpoint(ctx context.Context, name string, tag uint32, at journal.Position) error {
 	from := "start"
 	if at.Revision > 0 {
 		position, err := r.position(ctx, at)
@@ -92,7 +92,7 @@ func (r *readSideImport) setCheckpoint(ctx context.Context, name string, tag uin
 
 // position returns the log position of an event. Results are cached, because read sides that are caught up share the
 // same positions.
-func (r *readSideImport) position(ctx context.Context, at journal.Place) (string, error) {
+func (r *readSideImport) position(ctx context.Context, at journal.Position) (string, error) {
 	if known := r.positions[at]; known != "" {
 		return known, nil
 	}

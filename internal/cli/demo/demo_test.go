@@ -40,7 +40,7 @@ func fold(t *testing.T) map[string]File {
 	return files
 }
 
-func TestHistoryFoldsToTheExpectedTable(t *testing.T) {
+func TestHistoryFoldsToExpectedStates(t *testing.T) {
 	want, err := Expected()
 	if err != nil {
 		t.Fatal(err)
@@ -53,7 +53,7 @@ func TestHistoryFoldsToTheExpectedTable(t *testing.T) {
 	}
 }
 
-func TestCompareFindsEveryKindOfDifference(t *testing.T) {
+func TestCompare(t *testing.T) {
 	want := map[string]File{"a": {Lines: 1, Changes: 1, Exists: true}, "b": {Lines: 2, Changes: 1, Exists: true}}
 	got := map[string]File{"a": {Lines: 1, Changes: 1}, "c": {}}
 	found := Compare(got, want)
@@ -71,7 +71,7 @@ func TestCompareFindsEveryKindOfDifference(t *testing.T) {
 	}
 }
 
-func TestFoldRefusesOtherData(t *testing.T) {
+func TestFoldRejectsInvalidData(t *testing.T) {
 	if _, err := (File{}).Fold("FileChanged", []byte("a sentence")); err == nil {
 		t.Error("invalid JSON was accepted")
 	}

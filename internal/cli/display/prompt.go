@@ -40,7 +40,7 @@ func (p *Prompt) PrintAbove(out io.Writer, line string) {
 		fmt.Fprint(p.Out, "\r\x1b[K")
 		defer fmt.Fprint(p.Out, p.Text)
 	}
-	fmt.Fprintln(out, Visible(line))
+	fmt.Fprintln(out, EscapeForTerminal(line))
 }
 
 // Exclusive calls write and blocks all other output until it returns.

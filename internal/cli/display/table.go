@@ -38,7 +38,7 @@ func NewTable(out io.Writer, width int, columns ...Column) *Table {
 // Row adds a row. Control characters in its cells are escaped.
 func (t *Table) Row(values ...string) error {
 	for i := range values {
-		values[i] = Visible(values[i])
+		values[i] = EscapeForTerminal(values[i])
 	}
 	if t.widths != nil {
 		t.widen(values)
@@ -128,9 +128,9 @@ func (t *Table) shrink() {
 	}
 	for i := len(t.widths) - 1; i >= 0 && over > 0; i-- {
 		if c := t.Columns[i]; c.Min > 0 && t.widths[i] > c.Min {
-			take := min(over, t.widths[i]-c.Min)
-			t.widths[i] -= take
-			over -= take
+			consume := min(over, t.widths[i]-c.Min)
+			t.widths[i] -= consume
+			over -= consume
 		}
 	}
 }

@@ -32,7 +32,7 @@ func TestTableAligns(t *testing.T) {
 	}
 }
 
-func TestTableFitsTheTerminal(t *testing.T) {
+func TestTableFitsTerminal(t *testing.T) {
 	long := strings.Repeat("日本語", 40)
 	for width := 12; width < 140; width += 7 {
 		for _, line := range strings.Split(printed(t, width, []string{"1", long, long}, []string{"2", "k", "v"}), "\n") {

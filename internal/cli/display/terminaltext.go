@@ -9,23 +9,23 @@ import (
 	"github.com/gesta-db/gesta/internal/base/text/usertext"
 )
 
-// Visible makes s safe to print on one line. It escapes invalid UTF-8 and characters that could move the cursor, ring
+// EscapeForTerminal makes s safe to print on one line. It escapes invalid UTF-8 and characters that could move the cursor, ring
 // the bell, or reorder or hide text. Other strings are returned unchanged.
-func Visible(s string) string {
+func EscapeForTerminal(s string) string {
 	if usertext.IsVisible(s) {
 		return s
 	}
 	var b strings.Builder
 	for i := 0; i < len(s); {
 		r, size := utf8.DecodeRuneInString(s[i:])
-		writeVisible(&b, r, s[i:i+size])
+		writeEscaped(&b, r, s[i:i+size])
 		i += size
 	}
 	return b.String()
 }
 
-// writeVisible writes r, whose encoding is raw, escaping it if it is invalid or hidden.
-func writeVisible(b *strings.Builder, r rune, raw string) {
+// writeEscaped writes r, whose encoding is raw, escaping it if it is invalid or hidden.
+func writeEscaped(b *strings.Builder, r rune, raw string) {
 	switch {
 	case r == utf8.RuneError && len(raw) == 1:
 		fmt.Fprintf(b, `\x%02x`, raw[0])
@@ -54,9 +54,9 @@ func writeUnicodeEscape(b *strings.Builder, r rune) {
 	fmt.Fprintf(b, `\u%04x\u%04x`, 0xd800+r>>10, 0xdc00+r&0x3ff)
 }
 
-// VisibleJSON escapes characters that JSON allows in strings but that a terminal would interpret. Outside strings, JSON
+// EscapeJSONForTerminal escapes characters that JSON allows in strings but that a terminal would interpret. Outside strings, JSON
 // contains only whitespace and ASCII, so the value is unchanged.
-func VisibleJSON(line []byte) []byte {
+func EscapeJSONForTerminal(line []byte) []byte {
 	if usertext.IsVisible(string(line)) {
 		return line
 	}

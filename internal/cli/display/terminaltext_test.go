@@ -10,7 +10,7 @@ import (
 	"github.com/gesta-db/gesta/internal/base/text/usertext"
 )
 
-func TestVisibleEscapesControlCharacters(t *testing.T) {
+func TestEscapeControlCharacters(t *testing.T) {
 	for given, want := range map[string]string{
 		"plain":              "plain",
 		"日本語 ünï":            "日本語 ünï",
@@ -23,7 +23,7 @@ func TestVisibleEscapesControlCharacters(t *testing.T) {
 		"line\u2028end":      `line\u2028end`,
 		"not utf-8 \xff\xc3": `not utf-8 \xff\xc3`,
 	} {
-		if got := Visible(given); got != want {
+		if got := EscapeForTerminal(given); got != want {
 			t.Errorf("visible(%q) = %q, want %q", given, got, want)
 		}
 	}
@@ -33,11 +33,11 @@ func FuzzVisibleIsSafeAndIdempotent(f *testing.F) {
 	f.Add("a\x1b[2J")
 	f.Add("\xff\u202e")
 	f.Fuzz(func(t *testing.T, s string) {
-		got := Visible(s)
+		got := EscapeForTerminal(s)
 		if !utf8.ValidString(got) || strings.IndexFunc(got, func(r rune) bool { return unicode.IsControl(r) || unicode.Is(unicode.Cf, r) }) >= 0 {
 			t.Errorf("visible(%q) = %q is not safe", s, got)
 		}
-		if Visible(got) != got {
+		if EscapeForTerminal(got) != got {
 			t.Errorf("visible(%q) is escaped again", got)
 		}
 	})
@@ -54,7 +54,7 @@ func FuzzVisibleJSONKeepsTheValue(f *testing.F) {
 		if err := json.Unmarshal(line, &before); err != nil {
 			t.Fatal(err)
 		}
-		safe := VisibleJSON(line)
+		safe := EscapeJSONForTerminal(line)
 		if err := json.Unmarshal(safe, &after); err != nil {
 			t.Fatalf("%q is no longer valid JSON: %v", safe, err)
 		}
@@ -67,8 +67,8 @@ func FuzzVisibleJSONKeepsTheValue(f *testing.F) {
 	})
 }
 
-func TestVisibleJSONEscapesC1InsideStrings(t *testing.T) {
-	if got, want := string(VisibleJSON([]byte("{\"k\":\"\u009b1m\"}"))), `{"k":"\u009b1m"}`; got != want {
+func TestEscapeJSONC1InsideStrings(t *testing.T) {
+	if got, want := string(EscapeJSONForTerminal([]byte("{\"k\":\"\u009b1m\"}"))), `{"k":"\u009b1m"}`; got != want {
 		t.Errorf("got %q, want %q", got, want)
 	}
 }

@@ -82,6 +82,6 @@ func (c *actionsAbandonCmd) Run(a *command.App) error {
 	if err := withClient(a, c.Remote, func(s *client.Client) error { return s.AbandonAction(a.Ctx, t.Topic, t.Key, c.ID) }); err != nil {
 		return err
 	}
-	a.Note("abandoned action %s of %s", display.Visible(c.ID), display.Visible(t.String()))
+	a.Note("abandoned action %s of %s", display.EscapeForTerminal(c.ID), display.EscapeForTerminal(t.String()))
 	return nil
 }

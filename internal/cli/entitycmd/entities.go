@@ -48,7 +48,7 @@ Examples:
 const (
 	stateSame         = "same"
 	stateDiffers      = "differs"
-	stateOther        = "other version"
+	stateOtherVersion = "other version"
 	stateNone         = "no state"
 	stateOnlySnapshot = "events are gone"
 )
@@ -123,7 +123,7 @@ func (c *entitiesVerifyCmd) verify(a *command.App, server *client.Client, kind, 
 	case err != nil:
 		return v, err
 	case made.Type != stored.State.Type || made.Version != stored.State.Version:
-		v.Result = stateOther
+		v.Result = stateOtherVersion
 	case !bytes.Equal(made.Data, stored.State.Data):
 		v.Result = stateDiffers
 	default:

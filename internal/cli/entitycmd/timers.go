@@ -119,7 +119,7 @@ func (c namedTimer) change(a *command.App, done string, call func(s *client.Clie
 	if err := withClient(a, c.Remote, func(s *client.Client) error { return call(s, t) }); err != nil {
 		return err
 	}
-	a.Note("%s timer %s of %s", done, display.Visible(c.Name), display.Visible(t.String()))
+	a.Note("%s timer %s of %s", done, display.EscapeForTerminal(c.Name), display.EscapeForTerminal(t.String()))
 	return nil
 }
 

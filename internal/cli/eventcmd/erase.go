@@ -101,9 +101,9 @@ func (c *streamsDeleteCmd) Run(a *command.App) error {
 // deletionPreview describes the events that would be deleted.
 func deletionPreview(e *client.Erasure) string {
 	if e.Events == 0 {
-		return "0 events of " + display.Visible(e.Topic+"/"+e.Key)
+		return "0 events of " + display.EscapeForTerminal(e.Topic+"/"+e.Key)
 	}
-	return display.Count(e.Events, "event") + " of " + display.Visible(e.Topic+"/"+e.Key) + ", recorded since " + display.TimeText(e.Since) + ","
+	return display.Count(e.Events, "event") + " of " + display.EscapeForTerminal(e.Topic+"/"+e.Key) + ", recorded since " + display.TimeText(e.Since) + ","
 }
 
 // deletionResult describes the events that were deleted.
@@ -133,7 +133,7 @@ func (c *EraseCmd) Run(a *command.App) error {
 		return err
 	}
 	noteDiscardedActions(a, all)
-	noteHolders(a, all)
+	noteRemainingCopies(a, all)
 	noteMissing(a, all)
 	some := slices.DeleteFunc(all, isMissing)
 	if len(some) == 0 {
@@ -164,7 +164,7 @@ func (c *EraseCmd) printSummary(a *command.App, all []client.Erasure) error {
 	}
 	if expired := slices.DeleteFunc(slices.Clone(all), func(e client.Erasure) bool { return e.Events > 0 }); len(expired) > 0 {
 		a.Note("%s had no events left, for example %s; they may have expired, so the erasure applies to their copies in subscriptions and derived topics",
-			display.Count(uint64(len(expired)), "stream"), display.Visible(expired[0].Topic+"/"+expired[0].Key))
+			display.Count(uint64(len(expired)), "stream"), display.EscapeForTerminal(expired[0].Topic+"/"+expired[0].Key))
 	}
 	if !c.Yes {
 		return errs.New(errs.Invalid, "%s in %s would be permanently erased from every disk; add --yes to confirm", display.Count(n, "event"), display.Count(streamCount(all), "stream"))
@@ -195,7 +195,7 @@ func isMissing(e client.Erasure) bool { return e.Events == 0 && e.Due.IsZero() }
 func noteMissing(a *command.App, all []client.Erasure) {
 	missing := slices.DeleteFunc(slices.Clone(all), func(e client.Erasure) bool { return !isMissing(e) })
 	if len(missing) > 0 {
-		a.Note("%s of %d had nothing to erase, for example %s; check the stream names", display.Count(uint64(len(missing)), "stream"), len(all), display.Visible(missing[0].Topic+"/"+missing[0].Key))
+		a.Note("%s of %d had nothing to erase, for example %s; check the stream names", display.Count(uint64(len(missing)), "stream"), len(all), display.EscapeForTerminal(missing[0].Topic+"/"+missing[0].Key))
 	}
 }
 
@@ -337,7 +337,7 @@ func (c *ErasuresCmd) print(a *command.App, all []client.Erasure) error {
 		return err
 	}
 	noteDiscardedActions(a, all)
-	noteHolders(a, all)
+	noteRemainingCopies(a, all)
 	return nil
 }
 
@@ -352,14 +352,14 @@ func noteDiscardedActions(a *command.App, all []client.Erasure) {
 	}
 }
 
-// noteHolders prints each place where a copy of the erased data may remain.
-func noteHolders(a *command.App, all []client.Erasure) {
+// noteRemainingCopies prints each place where a copy of the erased data may remain.
+func noteRemainingCopies(a *command.App, all []client.Erasure) {
 	printed := map[client.ErasureHolder]bool{}
 	for _, e := range all {
 		for _, h := range e.Holders {
 			if !printed[h] {
 				printed[h] = true
-				a.Note("%s %s: %s", strings.ReplaceAll(h.Kind, "_", " "), display.Visible(h.Name), display.Visible(h.Reason))
+				a.Note("%s %s: %s", strings.ReplaceAll(h.Kind, "_", " "), display.EscapeForTerminal(h.Name), display.EscapeForTerminal(h.Reason))
 			}
 		}
 	}

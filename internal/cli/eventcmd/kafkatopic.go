@@ -11,8 +11,8 @@ import (
 // backedTopic is the JSON output for a Kafka-backed topic.
 type backedTopic struct {
 	client.Topic
-	// Promises describes how the topic's guarantees differ from those of an ordinary topic.
-	Promises guarantees `json:"promises"`
+	// Guarantees describes how the topic's guarantees differ from those of an ordinary topic.
+	Guarantees guarantees `json:"promises"`
 	// Source is the status of the ingestion from Kafka.
 	Source client.SourceStatus `json:"source"`
 }
@@ -33,20 +33,20 @@ var kafkaGuarantees = guarantees{
 	Appends:    "one event per append, acknowledged after it is read back from Kafka",
 }
 
-// printBacked prints a Kafka-backed topic and its ingestion status.
-func printBacked(a *command.App, o command.OutputFlag, server *client.Client, t client.Topic) error {
+// printBackedTopic prints a Kafka-backed topic and its ingestion status.
+func printBackedTopic(a *command.App, o command.OutputFlag, server *client.Client, t client.Topic) error {
 	all, err := server.Sources(a.Ctx, t.Name)
 	if err != nil {
 		return err
 	}
-	shown := backedTopic{Topic: t, Promises: kafkaGuarantees}
+	shown := backedTopic{Topic: t, Guarantees: kafkaGuarantees}
 	if len(all) > 0 { // at most one, because the topic has a single shard
 		shown.Source = all[0]
 	}
 	if o.JSON() {
 		return a.PrintJSON(shown)
 	}
-	s, p := &shown.Source, &shown.Promises
+	s, p := &shown.Source, &shown.Guarantees
 	return a.PrintDetails(o, "topic", t.Name, "events", display.Thousands(t.Events), "shards", shardsText(t), "created", display.TimeText(t.Created), "backed by", "Kafka topic "+t.Kafka,
 		"state", s.State, "reason", s.Reason, "position", s.Position, "lag", display.LagText(s.LagSeconds), "last error", s.LastError,
 		"warnings", strings.Join(s.Warnings, "; "),

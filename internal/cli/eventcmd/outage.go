@@ -14,11 +14,11 @@ type outageTimer struct {
 	timer   *time.Timer // nil unless an outage is in progress
 }
 
-// begin starts the timer, unless an outage is already in progress. why becomes part of the timeout error.
-func (t *outageTimer) begin(why string) {
+// begin starts the timer, unless an outage is already in progress. reason becomes part of the timeout error.
+func (t *outageTimer) begin(reason string) {
 	if t.timer == nil {
 		t.timer = time.AfterFunc(t.timeout, func() {
-			t.cancel(errs.New(errs.Unavailable, "timed out after %v (--timeout): %s", t.timeout, why))
+			t.cancel(errs.New(errs.Unavailable, "timed out after %v (--timeout): %s", t.timeout, reason))
 		})
 	}
 }

@@ -18,7 +18,7 @@ func retentionText(k *client.TopicRetention) string {
 	if k == nil {
 		return ""
 	}
-	var rule resource.Keep
+	var rule resource.RetentionPolicy
 	if json.Unmarshal(k.Rule, &rule) != nil {
 		return string(k.Rule) // written by a newer version
 	}

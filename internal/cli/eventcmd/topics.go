@@ -97,7 +97,7 @@ func (c *topicsDeleteCmd) withEvents(a *command.App, server *client.Client) erro
 		return a.TopicHint(server, c.Topic, err)
 	}
 	for _, user := range t.UsedBy {
-		a.Note("%s references the topic; that resource and the data it has written are not deleted", display.Visible(user))
+		a.Note("%s references the topic; that resource and the data it has written are not deleted", display.EscapeForTerminal(user))
 	}
 	if !c.Yes {
 		return errs.New(errs.Invalid, "topic %s and %s would be permanently deleted; add --yes to confirm", c.Topic, display.Count(t.Events, "event"))
@@ -158,7 +158,7 @@ func (c *topicsDescribeCmd) Run(a *command.App) error {
 		return a.TopicHint(server, c.Topic, err)
 	}
 	if t.Kafka != "" {
-		return printBacked(a, c.OutputFlag, server, t)
+		return printBackedTopic(a, c.OutputFlag, server, t)
 	}
 	return printTopic(a, c.OutputFlag, t)
 }

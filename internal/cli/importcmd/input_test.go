@@ -187,7 +187,7 @@ func TestUnsupportedCompressionHint(t *testing.T) {
 	}
 }
 
-func TestSourceUnzips(t *testing.T) {
+func TestSourceDecompressesGzip(t *testing.T) {
 	content := strings.Repeat("{\"a\":1}\n", 100_000)
 	if got := readSource(t, zipped(t, content)); !slices.Equal(got, readSource(t, []byte(content))) {
 		t.Error("compressed and plain input yield different lines or IDs")
@@ -237,7 +237,7 @@ func TestLineIDs(t *testing.T) {
 }
 
 func TestLongLineIsSkipped(t *testing.T) {
-	content := io.MultiReader(strings.NewReader("a\n"), io.LimitReader(xs{}, maxLine+10), strings.NewReader("\nb\n"))
+	content := io.MultiReader(strings.NewReader("a\n"), io.LimitReader(endlessReader{}, maxLine+10), strings.NewReader("\nb\n"))
 	s, err := newSource("test", content, 0)
 	if err != nil {
 		t.Fatal(err)
@@ -253,9 +253,9 @@ func TestLongLineIsSkipped(t *testing.T) {
 	}
 }
 
-type xs struct{}
+type endlessReader struct{}
 
-func (xs) Read(p []byte) (int, error) {
+func (endlessReader) Read(p []byte) (int, error) {
 	for i := range p {
 		p[i] = 'x'
 	}

@@ -135,7 +135,7 @@ func (im *importer) legacyNumericKey(e *client.Event) (string, bool) {
 // findIn searches a stream for an event by ID and source. Events from different sources are distinct even if they have
 // the same ID.
 func (im *importer) findIn(key string, event *client.Event) lookupResult {
-	if revision, sure, err := im.streams.find(im.ctx, key, event); sure || err != nil {
+	if revision, certain, err := im.streams.find(im.ctx, key, event); certain || err != nil {
 		return lookupResult{key: key, revision: revision, err: err}
 	}
 	e, err := im.first(key, client.ReadOptions{From: "id:" + event.ID})

@@ -33,9 +33,9 @@ type streamIndex map[eventIdentity]uint64
 type eventIdentity struct{ id, source string }
 
 const (
-	// ShortStream and shortBytes are the maximum event count and payload size of a stream that is cached.
-	ShortStream = 100
-	shortBytes  = 1 << 20
+	// MaxCachedStreamEvents and maxCachedStreamBytes are the maximum event count and payload size of a stream that is cached.
+	MaxCachedStreamEvents = 100
+	maxCachedStreamBytes  = 1 << 20
 	// maxCachedEvents limits the total size of the cache.
 	maxCachedEvents = 500_000
 )
@@ -46,9 +46,9 @@ func newStreamCache(server *client.Client, topic string) *streamCache {
 	}}
 }
 
-// find returns the revision of an existing event, or 0 if the stream does not have it. sure is false if the stream is
+// find returns the revision of an existing event, or 0 if the stream does not have it. certain is false if the stream is
 // too long to cache, in which case the caller must look the event up.
-func (s *streamCache) find(ctx context.Context, key string, e *client.Event) (revision uint64, sure bool, err error) {
+func (s *streamCache) find(ctx context.Context, key string, e *client.Event) (revision uint64, certain bool, err error) {
 	s.mu.Lock()
 	had, known := s.known[key]
 	s.mu.Unlock()
@@ -56,7 +56,7 @@ func (s *streamCache) find(ctx context.Context, key string, e *client.Event) (re
 		if had, err = s.readAll(ctx, key); err != nil {
 			return 0, false, err
 		}
-		s.remember(key, had)
+		s.put(key, had)
 	}
 	return had[eventIdentity{e.ID, e.Source}], had != nil, nil
 }
@@ -71,7 +71,7 @@ func (s *streamCache) isEmpty(key string) bool {
 
 // readAll reads and indexes a stream. It returns nil if the stream is too long to cache.
 func (s *streamCache) readAll(ctx context.Context, key string) (streamIndex, error) {
-	r := s.read(ctx, key, ShortStream+1)
+	r := s.read(ctx, key, MaxCachedStreamEvents+1)
 	defer r.Close()
 	had := streamIndex{}
 	for size := 0; ; {
@@ -83,14 +83,14 @@ func (s *streamCache) readAll(ctx context.Context, key string) (streamIndex, err
 			return nil, err
 		}
 		had[eventIdentity{e.ID, e.Source}] = e.Revision
-		if size += len(e.Data); len(had) > ShortStream || size > shortBytes {
+		if size += len(e.Data); len(had) > MaxCachedStreamEvents || size > maxCachedStreamBytes {
 			return nil, nil
 		}
 	}
 }
 
-// remember caches the index of a stream.
-func (s *streamCache) remember(key string, had streamIndex) {
+// put caches the index of a stream.
+func (s *streamCache) put(key string, had streamIndex) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.events += len(had) + 1; s.events > maxCachedEvents {

@@ -10,13 +10,13 @@ import (
 	"github.com/gesta-db/gesta/client"
 )
 
-// fromList is an eventReader over a slice.
-type fromList struct {
+// sliceReader is an eventReader over a slice.
+type sliceReader struct {
 	events []client.Recorded
 	broken error
 }
 
-func (l *fromList) Next() (*client.Recorded, error) {
+func (l *sliceReader) Next() (*client.Recorded, error) {
 	if len(l.events) == 0 {
 		return nil, l.broken
 	}
@@ -25,15 +25,15 @@ func (l *fromList) Next() (*client.Recorded, error) {
 	return e, nil
 }
 
-func (*fromList) Close() error { return nil }
+func (*sliceReader) Close() error { return nil }
 
 // TestStreamCache checks that a short stream is read only once, and that the events of a long stream are left to
 // individual lookups.
 func TestStreamCache(t *testing.T) {
-	sizes, reads, broken := map[string]int{"short": 3, "full": ShortStream, "long": ShortStream + 1}, 0, io.EOF
+	sizes, reads, broken := map[string]int{"short": 3, "full": MaxCachedStreamEvents, "long": MaxCachedStreamEvents + 1}, 0, io.EOF
 	s := &streamCache{known: map[string]streamIndex{}, read: func(_ context.Context, key string, limit int) eventReader {
 		reads++
-		l := &fromList{broken: broken}
+		l := &sliceReader{broken: broken}
 		for i := range min(sizes[key], limit) {
 			l.events = append(l.events, client.Recorded{Event: client.Event{ID: fmt.Sprint(i + 1), Source: "a"}, Revision: uint64(i) + 1})
 		}
@@ -50,9 +50,9 @@ func TestStreamCache(t *testing.T) {
 		{"full", "100", "a", 100, true, 3},
 		{"long", "1", "a", 0, false, 4}, {"long", "2", "a", 0, false, 4},
 	} {
-		got, sure, err := s.find(t.Context(), one.key, &client.Event{ID: one.id, Source: one.source})
-		if got != one.want || sure != one.sure || err != nil || reads != one.reads {
-			t.Errorf("%+v: %d, %v, %v after %d reads", one, got, sure, err, reads)
+		got, certain, err := s.find(t.Context(), one.key, &client.Event{ID: one.id, Source: one.source})
+		if got != one.want || certain != one.sure || err != nil || reads != one.reads {
+			t.Errorf("%+v: %d, %v, %v after %d reads", one, got, certain, err, reads)
 		}
 	}
 	broken = errors.New("away")

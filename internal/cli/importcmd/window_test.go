@@ -33,7 +33,7 @@ func TestWindowIsBounded(t *testing.T) {
 	}
 }
 
-func TestWindowGivesUp(t *testing.T) {
+func TestWindowHonorsCancellation(t *testing.T) {
 	w := newWindow(1)
 	ctx, cancel := context.WithCancel(t.Context())
 	if err := w.acquire(ctx); err != nil {

@@ -180,10 +180,10 @@ func (f *Fleet) StartAll(ctx context.Context) error {
 			return err
 		}
 	}
-	if err := f.Ready(ctx, f.nodes...); err != nil {
+	if err := f.WaitReady(ctx, f.nodes...); err != nil {
 		return err
 	}
-	return f.Settled(ctx)
+	return f.WaitStable(ctx)
 }
 
 // Running reports whether a node's process is running.

@@ -18,17 +18,17 @@ const readyPollInterval = 20 * time.Millisecond
 // requestTimeout limits each status request, because the node may exit while handling it.
 const requestTimeout = time.Second
 
-// Ready waits until the given nodes are ready. It returns an error if ctx is done or one of the nodes exits.
-func (f *Fleet) Ready(ctx context.Context, nodes ...*Node) error {
+// WaitReady waits until the given nodes are ready. It returns an error if ctx is done or one of the nodes exits.
+func (f *Fleet) WaitReady(ctx context.Context, nodes ...*Node) error {
 	for _, n := range nodes {
-		if err := f.ready(ctx, n); err != nil {
+		if err := f.waitReady(ctx, n); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-func (f *Fleet) ready(ctx context.Context, n *Node) error {
+func (f *Fleet) waitReady(ctx context.Context, n *Node) error {
 	c, err := client.New(client.Options{Addrs: []string{n.GRPC}})
 	if err != nil {
 		return err
@@ -69,9 +69,9 @@ func (f *Fleet) exitError(n *Node) error {
 	return fmt.Errorf("%s was stopped before it was ready", n.ID)
 }
 
-// Settled waits until every running node sees all running nodes as ready, and sees a leader and all running voters for
+// WaitStable waits until every running node sees all running nodes as ready, and sees a leader and all running voters for
 // each shard.
-func (f *Fleet) Settled(ctx context.Context) error {
+func (f *Fleet) WaitStable(ctx context.Context) error {
 	tick := time.NewTicker(readyPollInterval)
 	defer tick.Stop()
 	for _, n := range f.nodes {

@@ -91,9 +91,9 @@ func exportResources(a *command.App, all []client.Resource) error {
 			return err
 		}
 		if d, err := resource.FromSpec(r.Kind, r.Name, r.Spec); err == nil {
-			if _, redacted := d.Reveal(nil); len(redacted) > 0 {
+			if _, redacted := d.RestoreSecrets(nil); len(redacted) > 0 {
 				a.Note("%s %s: %s is redacted; replace %s before you apply it to another cluster",
-					r.Kind, r.Name, redacted[0].Field, resource.Hidden)
+					r.Kind, r.Name, redacted[0].Field, resource.Redacted)
 			}
 		}
 		if r.Paused {

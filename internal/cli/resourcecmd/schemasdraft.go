@@ -159,25 +159,25 @@ func (d *typeDraft) add(e *client.Recorded) {
 		if len(d.shapes) == maxShapes {
 			return
 		}
-		f = &shape{version: e.SchemaVersion, fields: fields, first: placeText(e)}
+		f = &shape{version: e.SchemaVersion, fields: fields, first: eventRefText(e)}
 		d.shapes[at] = f
 	}
-	f.events, f.last = f.events+1, placeText(e)
+	f.events, f.last = f.events+1, eventRefText(e)
 }
 
-// placeText identifies an event by its key and revision.
-func placeText(e *client.Recorded) string { return fmt.Sprintf("%s revision %d", e.Key, e.Revision) }
+// eventRefText identifies an event by its key and revision.
+func eventRefText(e *client.Recorded) string { return fmt.Sprintf("%s revision %d", e.Key, e.Revision) }
 
 // existingSchemas indexes the registered schemas by name and by the event types of one topic.
 type existingSchemas struct {
 	ofType  map[string]string
 	names   map[string]bool
 	aliases map[string]string // maps each alias to its current event type
-	specs   map[string]declaredSchema
+	specs   map[string]registeredSchema
 }
 
-// declaredSchema holds the parts of a registered schema that a draft preserves.
-type declaredSchema struct {
+// registeredSchema holds the parts of a registered schema that a draft preserves.
+type registeredSchema struct {
 	Topic, Type    string
 	Versions       map[string]map[string]any
 	schemaSettings `yaml:",inline"`
@@ -191,7 +191,7 @@ type schemaSettings struct {
 }
 
 // jsonVersions returns the parsed JSON Schema versions, keyed by version number.
-func (s declaredSchema) jsonVersions() map[uint32]*schema.JSON {
+func (s registeredSchema) jsonVersions() map[uint32]*schema.JSON {
 	all := map[uint32]*schema.JSON{}
 	for name, v := range s.Versions {
 		n, err := strconv.ParseUint(name, 10, 32)
@@ -209,7 +209,7 @@ func (s declaredSchema) jsonVersions() map[uint32]*schema.JSON {
 // mergeInto merges the registered versions of s into versions, which holds the drafted ones. A registered version is
 // kept if it has no events or is in fits, the versions that all of their events satisfy. Otherwise the drafted version
 // is kept, and only the migration is carried over.
-func (s declaredSchema) mergeInto(versions map[uint32]map[string]any, fits map[uint32]*schema.JSON) {
+func (s registeredSchema) mergeInto(versions map[uint32]map[string]any, fits map[uint32]*schema.JSON) {
 	for name, v := range s.Versions {
 		n, err := strconv.ParseUint(name, 10, 32)
 		if err != nil {
@@ -225,9 +225,9 @@ func (s declaredSchema) mergeInto(versions map[uint32]map[string]any, fits map[u
 
 // indexSchemas indexes the registered schemas for drafting the schemas of a topic.
 func indexSchemas(declared []client.Resource, topic string) existingSchemas {
-	t := existingSchemas{map[string]string{}, map[string]bool{}, map[string]string{}, map[string]declaredSchema{}}
+	t := existingSchemas{map[string]string{}, map[string]bool{}, map[string]string{}, map[string]registeredSchema{}}
 	for _, r := range declared {
-		var spec declaredSchema
+		var spec registeredSchema
 		t.names[r.Name] = true
 		if yaml.Unmarshal(r.Spec, &spec) == nil && spec.Topic == topic {
 			t.ofType[spec.Type], t.specs[spec.Type] = r.Name, spec
@@ -294,7 +294,7 @@ func (c *schemasDraftCmd) write(a *command.App, types map[string]*typeDraft, nam
 }
 
 // write writes the drafted schema as a YAML resource. was is the registered schema for the type, if any.
-func (d *typeDraft) write(out io.Writer, name, topic, typ string, was declaredSchema) error {
+func (d *typeDraft) write(out io.Writer, name, topic, typ string, was registeredSchema) error {
 	forms := slices.SortedFunc(maps.Values(d.shapes), func(a, b *shape) int {
 		return cmp.Or(cmp.Compare(a.version, b.version), cmp.Compare(b.events, a.events),
 			cmp.Compare(a.fields, b.fields))
@@ -331,4 +331,6 @@ func (d *typeDraft) write(out io.Writer, name, topic, typ string, was declaredSc
 }
 
 // oneLine collapses whitespace and escapes control characters, so that text fits in a single-line comment.
-func oneLine(text string) string { return display.Visible(strings.Join(strings.Fields(text), " ")) }
+func oneLine(text string) string {
+	return display.EscapeForTerminal(strings.Join(strings.Fields(text), " "))
+}

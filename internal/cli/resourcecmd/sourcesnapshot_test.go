@@ -9,7 +9,7 @@ import (
 	"github.com/gesta-db/gesta/internal/cli/command"
 )
 
-func TestSnapshotOfManyTablesListsThoseBeingReadFirst(t *testing.T) {
+func TestSnapshotProgressListsActiveTablesFirst(t *testing.T) {
 	var tables []client.TableSnapshot
 	for i := range 500 {
 		state := map[bool]string{true: "done", false: "pending"}[i < 300]

@@ -277,27 +277,27 @@ func (c *subscriptionsRebuildCmd) Run(a *command.App) error {
 		return c.withClient(a, "canceled the rebuild of", func(s *client.Client) error { return s.CancelRebuild(a.Ctx, c.Name) })
 	}
 	return c.withClient(a, "", func(s *client.Client) error {
-		takes, err := s.RebuildSubscription(a.Ctx, c.Name, true)
+		plan, err := s.RebuildSubscription(a.Ctx, c.Name, true)
 		if err != nil {
 			return err
 		}
-		for _, note := range takes.Notes {
+		for _, note := range plan.Notes {
 			a.Note("%s", note)
 		}
 		if c.DryRun {
-			a.Note("%s can be rebuilt from up to %s", c.Name, display.Count(takes.Events, "event"))
+			a.Note("%s can be rebuilt from up to %s", c.Name, display.Count(plan.Events, "event"))
 			return nil
 		}
 		if c.Yes {
-			takes, err = s.ForceRebuildSubscription(a.Ctx, c.Name)
+			plan, err = s.ForceRebuildSubscription(a.Ctx, c.Name)
 		} else {
-			takes, err = s.RebuildSubscription(a.Ctx, c.Name, false)
+			plan, err = s.RebuildSubscription(a.Ctx, c.Name, false)
 		}
 		if err != nil {
 			return err
 		}
-		a.Note("rebuilding %s from up to %s; run \"gesta subscriptions describe %s\" to see the progress", c.Name, display.Count(takes.Events, "event"), takes.Name)
-		switch err := waitForRebuild(a, s, takes.Name); {
+		a.Note("rebuilding %s from up to %s; run \"gesta subscriptions describe %s\" to see the progress", c.Name, display.Count(plan.Events, "event"), plan.Name)
+		switch err := waitForRebuild(a, s, plan.Name); {
 		case client.CodeOf(err) == client.CodeForbidden:
 			a.Note("not waiting, because viewing the progress requires the observe permission; the rebuild continues on the server")
 		case err != nil:
@@ -324,13 +324,13 @@ func waitForRebuild(a *command.App, s *client.Client, name string) error {
 			return err
 		}
 		for _, l := range lanes {
-			why := l.Reason
+			reason := l.Reason
 			if len(l.Held) > 0 {
-				why = fmt.Sprintf("%s/%s is blocked at revision %d: %s", l.Held[0].Topic, l.Held[0].Key, l.Held[0].Revision, l.Held[0].Reason)
+				reason = fmt.Sprintf("%s/%s is blocked at revision %d: %s", l.Held[0].Topic, l.Held[0].Key, l.Held[0].Revision, l.Held[0].Reason)
 			}
-			if why != "" && why != lastReason {
-				a.Note("%s: %s", name, why)
-				lastReason = why
+			if reason != "" && reason != lastReason {
+				a.Note("%s: %s", name, reason)
+				lastReason = reason
 			}
 		}
 		select {

@@ -104,8 +104,8 @@ func printVerification(a *command.App, o command.OutputFlag, tables []client.Tab
 		display.Column{Title: "different", Right: true}, display.Column{Title: "unverified", Right: true})
 	for i := range tables {
 		t := &tables[i]
-		err := totals.Row(name(t), t.State, display.Thousands(t.SourceRows), display.Thousands(t.TargetRows), atLeast(t.Missing, t.Partial),
-			atLeast(t.Extra, t.Partial), atLeast(t.Different, t.Partial), atLeast(t.Unverified, t.Partial))
+		err := totals.Row(name(t), t.State, display.Thousands(t.SourceRows), display.Thousands(t.TargetRows), lowerBoundText(t.Missing, t.Partial),
+			lowerBoundText(t.Extra, t.Partial), lowerBoundText(t.Different, t.Partial), lowerBoundText(t.Unverified, t.Partial))
 		if err != nil {
 			return err
 		}
@@ -120,8 +120,8 @@ func printVerification(a *command.App, o command.OutputFlag, tables []client.Tab
 	return nil
 }
 
-// atLeast formats a count that may be a lower bound.
-func atLeast(n uint64, partial bool) string {
+// lowerBoundText formats a count that may be a lower bound.
+func lowerBoundText(n uint64, partial bool) string {
 	if partial {
 		return display.Thousands(n) + "+"
 	}

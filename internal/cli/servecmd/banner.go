@@ -18,13 +18,13 @@ func bannerOptions(a *command.App, config *node.Config) []node.Option {
 	if !a.ErrTerminal || config.LogFormat == "json" {
 		return nil
 	}
-	return []node.Option{node.WithGreeting(func(n *node.Node) { fmt.Fprint(a.Err, BannerText(a.Called, config, n.Addr(), n.HTTPAddr())) })}
+	return []node.Option{node.WithOnListen(func(n *node.Node) { fmt.Fprint(a.Err, BannerText(a.InvokedAs, config, n.Addr(), n.HTTPAddr())) })}
 }
 
 // BannerText returns the welcome message. Its example commands invoke the binary the way it was started, so they work
 // even if it is not on the PATH.
-func BannerText(called string, config *node.Config, grpc, http string) string {
-	called = usertext.ShellWord(called)
+func BannerText(invokedAs string, config *node.Config, grpc, http string) string {
+	invokedAs = usertext.ShellWord(invokedAs)
 	flags, scheme := "", "http"
 	if at := dialableAddr(grpc); at != "127.0.0.1:7070" {
 		flags += " --addr " + at
@@ -45,7 +45,7 @@ Try these commands in another terminal, or press Ctrl-C to stop the server:
 Console: %s/console/
 HTTP API reference: %s/docs
 
-`, grpc, web, display.Visible(config.Data), called, flags, called, flags, web, web)
+`, grpc, web, display.EscapeForTerminal(config.Data), invokedAs, flags, invokedAs, flags, web, web)
 }
 
 // dialableAddr replaces a wildcard host in a listen address with 127.0.0.1.

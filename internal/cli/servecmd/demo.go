@@ -124,9 +124,9 @@ func (d *demoRun) keepRunning(running *node.Node, backupDir string) error {
 
 // closeQuickly closes a node with a short drain timeout, because its data is about to be deleted.
 func closeQuickly(n *node.Node) {
-	soon, cancel := context.WithTimeout(context.Background(), time.Second)
+	expiresSoon, cancel := context.WithTimeout(context.Background(), time.Second)
 	defer cancel()
-	_ = n.Close(soon)
+	_ = n.Close(expiresSoon)
 }
 
 // handleDemoSignals makes a second interrupt remove the data directory before the process exits. It ignores SIGPIPE,
@@ -153,8 +153,8 @@ func (c *DemoCmd) startNode(a *command.App, dir, tables string) (*node.Node, err
 	config.Data, config.LogLevel, config.Cluster.Name = filepath.Join(dir, "data"), "error", "demo"
 	config.GRPC, config.HTTP = cmp.Or(c.GRPC, addrOrFreePort(config.GRPC)), cmp.Or(c.HTTP, addrOrFreePort(config.HTTP))
 	config.TuneMemory()
-	with := append(sinkOptions(redact.Store{}, tables), node.WithVersion(a.Version), node.WithLogger(config.NewLogger(a.Err)), node.WithConsole(console.Files()))
-	return node.Start(a.Ctx, config, with...)
+	opts := append(sinkOptions(redact.Store{}, tables), node.WithVersion(a.Version), node.WithLogger(config.NewLogger(a.Err)), node.WithConsole(console.Files()))
+	return node.Start(a.Ctx, config, opts...)
 }
 
 // demoTimeout is longer than the default request timeout, because the demo may run on a slow machine.
@@ -358,7 +358,7 @@ func (d *demoRun) printNextSteps(consoleURL string) {
 		addr = " --addr " + d.addr
 	}
 	d.title("\nThe server is still running. Try these commands in another terminal:")
-	gesta := "  " + usertext.ShellWord(d.Called)
+	gesta := "  " + usertext.ShellWord(d.InvokedAs)
 	d.printf("%s read %s/store/store.go --tail 5%s", gesta, demoTopic, addr)
 	d.printf("%s streams list %s --prefix http/%s", gesta, demoTopic, addr)
 	d.printf(`%s append %s/README.md FileChanged '{"added":1,"removed":0}' --expect %d%s`, gesta, demoTopic, d.files["README.md"].Changes, addr)
@@ -388,7 +388,7 @@ func (d *demoRun) printf(format string, values ...any) {
 }
 
 func (d *demoRun) bold(s string) string {
-	if d.Plain || !d.OutTerminal {
+	if d.NoColor || !d.OutTerminal {
 		return s
 	}
 	return "\x1b[1m" + s + "\x1b[0m"

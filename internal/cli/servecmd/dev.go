@@ -220,12 +220,12 @@ func (d *devSession) start(n *localcluster.Node) error {
 	}
 	ctx, cancel := context.WithTimeout(d.Ctx, localcluster.ReadyTimeout)
 	defer cancel()
-	if err := d.fleet.Ready(ctx, n); err != nil && !d.fleet.Running(n) {
+	if err := d.fleet.WaitReady(ctx, n); err != nil && !d.fleet.Running(n) {
 		return nil // the exit has already been reported
 	} else if err != nil {
 		return err
 	}
-	if err := d.fleet.Settled(ctx); err != nil {
+	if err := d.fleet.WaitStable(ctx); err != nil {
 		return err
 	}
 	d.printf("%s is ready again", n.ID)

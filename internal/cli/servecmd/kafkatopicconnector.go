@@ -19,7 +19,7 @@ func backedTopicsOption(secrets redact.Store) node.Option {
 		if err != nil {
 			return nil, err
 		}
-		return writer.Read(source, at.Backing, text)
+		return writer.NewConnector(source, at.Backing, text)
 	}
 	return node.WithBackedTopics(write, read)
 }

@@ -152,8 +152,8 @@ func (c *ServeCmd) Serve(a *command.App, config node.Config, log *slog.Logger, e
 	signal.Ignore(syscall.SIGPIPE) // keep running if the log's reader goes away
 	dir := cmp.Or(config.SQLite, filepath.Join(config.Data, "sqlite"))
 	secrets := redact.Store{Dir: config.Secrets, Env: os.LookupEnv, Derived: c.DerivedSecrets}
-	with := append(sinkOptions(secrets, dir), node.WithSecrets(secrets.Get), backupcmd.S3Option(secrets), node.WithConsole(console.Files()),
+	opts := append(sinkOptions(secrets, dir), node.WithSecrets(secrets.Get), backupcmd.S3Option(secrets), node.WithConsole(console.Files()),
 		node.WithVersion(a.Version), node.WithLogger(log), node.WithSources(sourceConnectors(secrets)), backedTopicsOption(secrets))
-	with = append(with, extra...)
-	return node.Run(a.Ctx, config, append(with, c.nodeOptions...)...)
+	opts = append(opts, extra...)
+	return node.Run(a.Ctx, config, append(opts, c.nodeOptions...)...)
 }

@@ -24,10 +24,10 @@ func sinkOptions(secrets redact.Store, dir string) []node.Option {
 	var mysqlPools mysql.Pools
 	files := sqlite.Files{Dir: dir}
 	factories := map[string]subscription.Factory{
-		"postgres": func(s *resource.Subscription) (subscription.Receiver, error) {
+		"postgres": func(s *resource.Subscription) (subscription.OpenedSink, error) {
 			url, err := text(s.To.Postgres.URL)
 			if err != nil {
-				return subscription.Receiver{}, err
+				return subscription.OpenedSink{}, err
 			}
 			open := (*postgres.Pools).Open
 			if s.To.Postgres.Mirror {
@@ -35,14 +35,14 @@ func sinkOptions(secrets redact.Store, dir string) []node.Option {
 			}
 			l, err := open(&postgresPools, s, url)
 			if err != nil {
-				return subscription.Receiver{}, err
+				return subscription.OpenedSink{}, err
 			}
-			return subscription.Receiver{TxSink: l}, nil
+			return subscription.OpenedSink{TxSink: l}, nil
 		},
-		"mysql": func(s *resource.Subscription) (subscription.Receiver, error) {
+		"mysql": func(s *resource.Subscription) (subscription.OpenedSink, error) {
 			url, err := text(s.To.MySQL.URL)
 			if err != nil {
-				return subscription.Receiver{}, err
+				return subscription.OpenedSink{}, err
 			}
 			open := (*mysql.Pools).Open
 			if s.To.MySQL.Mirror {
@@ -50,28 +50,28 @@ func sinkOptions(secrets redact.Store, dir string) []node.Option {
 			}
 			l, err := open(&mysqlPools, s, url)
 			if err != nil {
-				return subscription.Receiver{}, err
+				return subscription.OpenedSink{}, err
 			}
-			return subscription.Receiver{TxSink: l}, nil
+			return subscription.OpenedSink{TxSink: l}, nil
 		},
-		"sqlite": func(s *resource.Subscription) (subscription.Receiver, error) {
+		"sqlite": func(s *resource.Subscription) (subscription.OpenedSink, error) {
 			open := (*sqlite.Files).Open
 			if s.To.SQLite.Mirror {
 				open = sqlitemirror.Open
 			}
 			l, err := open(&files, s)
 			if err != nil {
-				return subscription.Receiver{}, err
+				return subscription.OpenedSink{}, err
 			}
-			return subscription.Receiver{TxSink: l}, nil
+			return subscription.OpenedSink{TxSink: l}, nil
 		},
-		"kafka": func(s *resource.Subscription) (subscription.Receiver, error) { return kafka.Open(s, text) },
-		"http": func(s *resource.Subscription) (subscription.Receiver, error) {
+		"kafka": func(s *resource.Subscription) (subscription.OpenedSink, error) { return kafka.Open(s, text) },
+		"http": func(s *resource.Subscription) (subscription.OpenedSink, error) {
 			o, err := http.Open(s, text)
 			if err != nil {
-				return subscription.Receiver{}, err
+				return subscription.OpenedSink{}, err
 			}
-			return subscription.Receiver{Sink: o}, nil
+			return subscription.OpenedSink{Sink: o}, nil
 		},
 	}
 	factories["chief_of_state"] = readside.Open(chiefofstate.Keepalive{})

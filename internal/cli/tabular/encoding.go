@@ -108,8 +108,8 @@ func (t *Table) detectNarrowEncoding(isUTF8 bool) error {
 		isUTF8, recent = isUTF8 || size > 1, [3]rune{recent[1], recent[2], r}
 		if firstInvalid > 0 && (isUTF8 || !isWestern(recent)) {
 			return errorAt(firstInvalid, "the text is not valid UTF-8, and the file does not look like Windows-1252").
-				or("--encoding", "NAME", "to set the encoding, such as windows-1250, windows-1251, windows-1252, macintosh or shift_jis").
-				or("--encoding", "utf-8", "to treat only the rows with other bytes as invalid")
+				withRemedy("--encoding", "NAME", "to set the encoding, such as windows-1250, windows-1251, windows-1252, macintosh or shift_jis").
+				withRemedy("--encoding", "utf-8", "to treat only the rows with other bytes as invalid")
 		}
 	}
 	if t.Encoding = "utf-8"; firstInvalid > 0 {

@@ -31,8 +31,8 @@ type occurrence struct {
 	value string
 }
 
-// keep records a value unless an earlier one is recorded.
-func (o *occurrence) keep(line int, value string) {
+// setIfFirst records a value unless an earlier one is recorded.
+func (o *occurrence) setIfFirst(line int, value string) {
 	if o.line == 0 {
 		*o = occurrence{line, strings.Clone(value[:min(len(value), 256)])}
 	}
@@ -40,26 +40,26 @@ func (o *occurrence) keep(line int, value string) {
 
 // typeStats counts how well a column's values fit a type, which has one reading or two competing ones.
 type typeStats struct {
-	readings  []reading
-	fits      int           // values that at least one reading accepts
-	exclusive [2]int        // values that only this reading accepts
-	rejected  [2]occurrence // the first value that this reading rejects
-	ambiguous occurrence    // the first value on which both readings succeed and disagree
+	interpretations []interpretation
+	fits            int           // values that at least one reading accepts
+	exclusive       [2]int        // values that only this reading accepts
+	rejected        [2]occurrence // the first value that this reading rejects
+	ambiguous       occurrence    // the first value on which both readings succeed and disagree
 }
 
 // add counts a value, and reports whether any reading accepts it.
 func (s *typeStats) add(line int, cell string) bool {
 	var values [2]string
 	var ok [2]bool
-	for i, r := range s.readings {
+	for i, r := range s.interpretations {
 		if values[i], ok[i] = r.convert(cell); !ok[i] {
-			s.rejected[i].keep(line, cell)
+			s.rejected[i].setIfFirst(line, cell)
 		}
 	}
 	switch {
 	case ok[0] && ok[1]:
 		if values[0] != values[1] {
-			s.ambiguous.keep(line, cell)
+			s.ambiguous.setIfFirst(line, cell)
 		}
 	case ok[0]:
 		s.exclusive[0]++
@@ -102,22 +102,22 @@ func (t *Table) newColumnStats(given Type) (*columnStats, error) {
 		candidates = []Type{given}
 	}
 	for _, typ := range candidates {
-		var readings []reading
+		var interpretations []interpretation
 		switch o := t.options; {
 		case typ == Number && o.Decimal != "":
-			readings = []reading{{typ, o.Decimal, given != ""}}
+			interpretations = []interpretation{{typ, o.Decimal, given != ""}}
 		case typ == Number:
-			readings = []reading{{typ, ".", given != ""}, {typ, ",", given != ""}}
+			interpretations = []interpretation{{typ, ".", given != ""}, {typ, ",", given != ""}}
 		case typ == Date && o.DateOrder != "":
-			readings = []reading{{typ, o.DateOrder, true}}
+			interpretations = []interpretation{{typ, o.DateOrder, true}}
 		case typ == Date:
-			readings = []reading{{typ, "dmy", false}, {typ, "mdy", false}}
+			interpretations = []interpretation{{typ, "dmy", false}, {typ, "mdy", false}}
 		case typ == Text || typ == Boolean || typ == SerialDate:
-			readings = []reading{{typ: typ}}
+			interpretations = []interpretation{{typ: typ}}
 		default:
 			return nil, errorAt(0, "unknown column type %q; use text, number, boolean, date or serial-date", typ)
 		}
-		s.types = append(s.types, typeStats{readings: readings})
+		s.types = append(s.types, typeStats{interpretations: interpretations})
 	}
 	return s, nil
 }
@@ -125,17 +125,17 @@ func (t *Table) newColumnStats(given Type) (*columnStats, error) {
 // add counts a value that is not null. isText is true if the file marks it as text.
 func (s *columnStats) add(line int, cell string, isText bool) {
 	s.values++
-	s.first.keep(line, cell)
+	s.first.setIfFirst(line, cell)
 	if isText {
-		s.identifier.keep(line, cell)
+		s.identifier.setIfFirst(line, cell)
 	}
 	for i := range s.types {
 		switch stats := &s.types[i]; {
 		case !stats.add(line, cell):
-		case stats.readings[0].typ == Number:
+		case stats.interpretations[0].typ == Number:
 			s.addNumber(line, cell)
-		case stats.readings[0].typ == Date && !stats.readings[0].explicit && shortYear.MatchString(cell):
-			s.shortYear.keep(line, cell)
+		case stats.interpretations[0].typ == Date && !stats.interpretations[0].explicit && shortYear.MatchString(cell):
+			s.shortYear.setIfFirst(line, cell)
 		}
 	}
 }
@@ -146,14 +146,14 @@ func (s *columnStats) addNumber(line int, cell string) {
 	digits := strings.TrimLeft(cell, "+-")
 	leadingZero := len(digits) > 1 && digits[0] == '0' && isDigits(digits[1:2])
 	if leadingZero || isDigits(digits) && (len(digits) > exactDigits || cell[0] == '+' && len(digits) >= 8) || isIPv4(cell) {
-		s.identifier.keep(line, cell)
+		s.identifier.setIfFirst(line, cell)
 	}
 	if strings.Contains(cell, " ") {
-		s.spaced.keep(line, cell)
+		s.spaced.setIfFirst(line, cell)
 	}
 	s.fraction = s.fraction || strings.ContainsAny(cell, ".,")
 	if strings.Contains(cell, "E+") && roundedIdentifier.MatchString(cell) {
-		s.rounded.keep(line, cell)
+		s.rounded.setIfFirst(line, cell)
 	}
 	if days, _, _ := strings.Cut(strings.Replace(cell, ",", ".", 1), "."); len(days) == 5 && isDigits(days) && days >= "20000" && days < "60000" {
 		s.serials++
@@ -204,13 +204,13 @@ func (t *Table) inferTypes() error {
 	if err := t.collect(stats); err != nil {
 		return err
 	}
-	proven := t.provenFormats(stats)
+	confirmed := t.confirmedFormats(stats)
 	var columns []Column
 	for i, c := range t.Columns {
 		if c.unnamed && stats[i].values == 0 {
 			continue
 		}
-		if err := cmp.Or(c.setType(stats[i], proven), c.checkInferred(stats[i])); err != nil {
+		if err := cmp.Or(c.setType(stats[i], confirmed), c.checkInferred(stats[i])); err != nil {
 			t.Ambiguities = append(t.Ambiguities, err)
 		}
 		if c.Type == Text && given[i] == "" && withUnit().MatchString(c.Example) {
@@ -248,7 +248,7 @@ func (t *Table) collect(stats []*columnStats) error {
 	label := slices.IndexFunc(last.cells, func(c string) bool { return c != "" })
 	if t.options.SkipFooter == nil && label >= 0 && totalsLabel().MatchString(last.cells[label]) {
 		t.Ambiguities = append(t.Ambiguities, errorAt(last.line, "the last row starts with %q and may hold totals", last.cells[label]).
-			or("--skip-footer", "1", "to ignore it").or("--skip-footer", "0", "to import it"))
+			withRemedy("--skip-footer", "1", "to ignore it").withRemedy("--skip-footer", "0", "to import it"))
 	}
 	return nil
 }
@@ -265,32 +265,32 @@ func (t *Table) reportMerged(r record) {
 		return
 	}
 	t.Ambiguities = append(t.Ambiguities, errorAt(r.line, "%s", reason).
-		or("--quotes", "none", "if the quotes are ordinary characters").or("--quotes", "double", "if they enclose one value"))
+		withRemedy("--quotes", "none", "if the quotes are ordinary characters").withRemedy("--quotes", "double", "if they enclose one value"))
 }
 
-// provenFormats returns the decimal separators and date orders for which the file has evidence.
-func (t *Table) provenFormats(stats []*columnStats) map[string]bool {
-	proven := map[string]bool{}
+// confirmedFormats returns the decimal separators and date orders for which the file has evidence.
+func (t *Table) confirmedFormats(stats []*columnStats) map[string]bool {
+	confirmed := map[string]bool{}
 	for _, s := range stats {
 		if likely := s.likelyType(); likely != nil {
-			for i, r := range likely.readings {
-				proven[r.format] = proven[r.format] || likely.exclusive[i] > 0
+			for i, r := range likely.interpretations {
+				confirmed[r.format] = confirmed[r.format] || likely.exclusive[i] > 0
 			}
 		}
 	}
 	// A decimal comma is the usual reason for a semicolon as the delimiter, and is unusual with any other. Values that
 	// suggest otherwise, such as the list 38,40, must not decide how other columns are read.
 	if t.Delimiter == ";" {
-		proven[","] = proven[","] || proven["."]
+		confirmed[","] = confirmed[","] || confirmed["."]
 	} else {
-		proven["."] = proven["."] || proven[","]
+		confirmed["."] = confirmed["."] || confirmed[","]
 	}
-	return proven
+	return confirmed
 }
 
 // setType chooses the column's reading. If its own values permit two formats, it uses the one that other columns prove.
-func (c *Column) setType(s *columnStats, proven map[string]bool) *Error {
-	c.Type, c.Example, c.reading = Text, s.first.value, reading{typ: Text}
+func (c *Column) setType(s *columnStats, confirmed map[string]bool) *Error {
+	c.Type, c.Example, c.interpretation = Text, s.first.value, interpretation{typ: Text}
 	likely := s.likelyType()
 	if likely == nil {
 		if s.identifier.line > 0 {
@@ -299,41 +299,41 @@ func (c *Column) setType(s *columnStats, proven map[string]bool) *Error {
 		return nil
 	}
 	best := likely.best()
-	c.reading = likely.readings[best]
-	c.Type = c.reading.typ
+	c.interpretation = likely.interpretations[best]
+	c.Type = c.interpretation.typ
 	if at := likely.ambiguous; at.line > 0 && (likely.exclusive[0] > 0) == (likely.exclusive[1] > 0) {
-		first, second := likely.readings[0], likely.readings[1]
+		first, second := likely.interpretations[0], likely.interpretations[1]
 		switch {
-		case proven[first.format] == proven[second.format]:
+		case confirmed[first.format] == confirmed[second.format]:
 			return c.ambiguousFormat(at, first, second)
-		case proven[second.format]:
-			c.reading = second
+		case confirmed[second.format]:
+			c.interpretation = second
 		}
 	}
 	if likely.ambiguous.line > 0 || likely.exclusive[best] > 0 {
-		c.Format = c.reading.format
+		c.Format = c.interpretation.format
 	}
 	if at := likely.rejected[best]; at.line > 0 && s.given == "" {
 		effect := "and --on-error skip to skip such rows"
-		if value, ok := (reading{c.Type, c.reading.format, c.Type == Number}).convert(at.value); ok {
+		if value, ok := (interpretation{c.Type, c.interpretation.format, c.Type == Number}).convert(at.value); ok {
 			effect = "to read it as " + value
 		}
 		return errorAt(at.line, "%.40q in column %.40q is not a %s like its other values", at.value, c.Name, c.Type).
-			or("--column", c.Name+"=text", "to import the column as text").or("--null", at.value, "to import this value as null").
-			or("--column", c.Name+"="+string(c.Type), effect)
+			withRemedy("--column", c.Name+"=text", "to import the column as text").withRemedy("--null", at.value, "to import this value as null").
+			withRemedy("--column", c.Name+"="+string(c.Type), effect)
 	}
 	return nil
 }
 
 // ambiguousFormat returns the error for a value that has two readings.
-func (c *Column) ambiguousFormat(at occurrence, readings ...reading) *Error {
+func (c *Column) ambiguousFormat(at occurrence, interpretations ...interpretation) *Error {
 	flag := map[Type]string{Number: "--decimal", Date: "--date-order"}[c.Type]
 	err := errorAt(at.line, "the %s %.40q in column %.40q is ambiguous", c.Type, at.value, c.Name)
-	for _, r := range readings {
+	for _, r := range interpretations {
 		value, _ := r.convert(at.value)
-		err = err.or(flag, r.format, "to read it as "+value)
+		err = err.withRemedy(flag, r.format, "to read it as "+value)
 	}
-	return err.or("--column", c.Name+"=text", "to import the column as text")
+	return err.withRemedy("--column", c.Name+"=text", "to import the column as text")
 }
 
 // checkInferred returns an error if the column has values from which a spreadsheet has removed information.
@@ -341,16 +341,16 @@ func (c *Column) checkInferred(s *columnStats) *Error {
 	switch {
 	case c.Type == Date && s.shortYear.line > 0:
 		return errorAt(s.shortYear.line, "the date %.40q in column %.40q has a two-digit year", s.shortYear.value, c.Name).
-			or("--date-order", cmp.Or(c.Format, "dmy"), "(or another order) to read years as 1930 to 2029").or("--column", c.Name+"=text", "to import the column as text")
+			withRemedy("--date-order", cmp.Or(c.Format, "dmy"), "(or another order) to read years as 1930 to 2029").withRemedy("--column", c.Name+"=text", "to import the column as text")
 	case s.given != "":
 		return nil
 	case s.rounded.line > 0:
 		return errorAt(s.rounded.line, "%q in column %.40q may be an identifier that a spreadsheet has rounded; if so, export the column again as text", s.rounded.value, c.Name).
-			or("--column", c.Name+"=number", "if it is a quantity")
+			withRemedy("--column", c.Name+"=number", "if it is a quantity")
 	case c.Type == Number && s.serials == s.values && dateName.MatchString(c.Name):
 		date, _ := parseSerialDate(s.first.value)
 		return errorAt(s.first.line, "%q in column %.40q may be a date that a spreadsheet has saved as a number", s.first.value, c.Name).
-			or("--column", c.Name+"=serial-date", "to read it as "+date).or("--column", c.Name+"=number", "to import the number")
+			withRemedy("--column", c.Name+"=serial-date", "to read it as "+date).withRemedy("--column", c.Name+"=number", "to import the number")
 	}
 	return nil
 }

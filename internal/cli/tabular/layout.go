@@ -81,7 +81,7 @@ func (t *Table) detectDelimiter() error {
 		return t.inferDelimiter()
 	}
 	if strings.ContainsAny(t.Delimiter, "\x00\"\r\n"+string(utf8.RuneError)) {
-		return errorAt(0, "%q cannot be a delimiter", t.Delimiter).or("--delimiter", "CHAR", "to set another")
+		return errorAt(0, "%q cannot be a delimiter", t.Delimiter).withRemedy("--delimiter", "CHAR", "to set another")
 	}
 	return nil
 }
@@ -119,7 +119,7 @@ func (t *Table) inferDelimiter() error {
 		if c.uniform > best.uniform || c.uniform == best.uniform && c.split == best.split {
 			a, b := DelimiterName(best.delimiter), DelimiterName(c.delimiter)
 			return errorAt(0, "the delimiter is ambiguous: both %q and %q split the rows into columns", a, b).
-				or("--delimiter", a, "to use the first").or("--delimiter", b, "to use the second")
+				withRemedy("--delimiter", a, "to use the first").withRemedy("--delimiter", b, "to use the second")
 		}
 	}
 	t.Delimiter = best.delimiter
@@ -201,7 +201,7 @@ func findHeader(sample []record, renamed bool) (int, error) {
 	header, below := sample[at], sample[at+1:]
 	ambiguous := func(first, second record) *Error {
 		return errorAt(0, "the header is ambiguous: it may be on line %d or line %d", first.line, second.line).
-			or("--skip-lines", strconv.Itoa(first.line-1), "to use the first").or("--skip-lines", strconv.Itoa(second.line-1), "to use the second")
+			withRemedy("--skip-lines", strconv.Itoa(first.line-1), "to use the first").withRemedy("--skip-lines", strconv.Itoa(second.line-1), "to use the second")
 	}
 	// A row of group names, or details of the export, can precede a complete header.
 	if i := slices.IndexFunc(below, func(r record) bool { return r.filled() == columns }); header.filled() < columns && i >= 0 && !hasTypedValue(below[i]) {
@@ -209,8 +209,8 @@ func findHeader(sample []record, renamed bool) (int, error) {
 	}
 	if i := slices.IndexFunc(header.cells, isTyped); i >= 0 {
 		return 0, errorAt(header.line, "the header looks like data, because it contains %.40q", header.cells[i]).
-			or("--no-header", "", "if the file has no header").
-			or("--skip-lines", strconv.Itoa(header.line-1), "if this line is the header, or a higher number if the header is below it")
+			withRemedy("--no-header", "", "if the file has no header").
+			withRemedy("--skip-lines", strconv.Itoa(header.line-1), "if this line is the header, or a higher number if the header is below it")
 	}
 	if at == 0 {
 		return 0, nil

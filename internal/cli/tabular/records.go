@@ -158,16 +158,16 @@ func (r *recordReader) malformed(err error) (record, error) {
 	const literal = "if the file does not quote its fields"
 	var syntax *csv.ParseError
 	if r.text.budget < 0 {
-		return record{}, errorAt(0, "the row after line %d exceeds the fixed limit of 4 MiB; it may have an unclosed quote", r.lastLine).or("--quotes", "none", literal)
+		return record{}, errorAt(0, "the row after line %d exceeds the fixed limit of 4 MiB; it may have an unclosed quote", r.lastLine).withRemedy("--quotes", "none", literal)
 	}
 	if !errors.As(err, &syntax) {
 		return record{}, err
 	}
 	r.lastLine = r.skipped + syntax.StartLine
 	if syntax.Line != syntax.StartLine {
-		return record{}, errorAt(r.lastLine, "a quoted field is not closed correctly, and extends to line %d", r.skipped+syntax.Line).or("--quotes", "none", literal)
+		return record{}, errorAt(r.lastLine, "a quoted field is not closed correctly, and extends to line %d", r.skipped+syntax.Line).withRemedy("--quotes", "none", literal)
 	}
-	invalid := errorAt(r.lastLine, "misplaced quote; enclose the field in quotes and double the quotes within it").or("--quotes", "none", literal)
+	invalid := errorAt(r.lastLine, "misplaced quote; enclose the field in quotes and double the quotes within it").withRemedy("--quotes", "none", literal)
 	return record{line: r.lastLine, invalid: invalid.skippable()}, nil
 }
 

@@ -53,13 +53,13 @@ func (r *Reader) Next() (Row, error) {
 		}
 		row.JSON = append(jsonquote.Append(row.JSON, c.Name), ':')
 		row.Cells[i], _ = r.table.cell(rec, c.index)
-		value, ok := c.reading.convert(row.Cells[i])
+		value, ok := c.interpretation.convert(row.Cells[i])
 		switch {
 		case row.Cells[i] == "":
 			row.JSON = append(row.JSON, "null"...)
 		case !ok:
 			return Row{Line: rec.line}, errorAt(rec.line, "%.40q in column %.40q is not a %s", row.Cells[i], c.Name, c.Type).
-				or("--null", row.Cells[i], "to import this value as null").skippable()
+				withRemedy("--null", row.Cells[i], "to import this value as null").skippable()
 		case c.Type == Number || c.Type == Boolean:
 			row.JSON = append(row.JSON, value...)
 		default:
@@ -112,12 +112,12 @@ func (t *Table) check(r record) *Error {
 		return r.invalid
 	case n > t.maxWidth || n > t.width && countFilled(r.cells[t.width:]) > 0:
 		return errorAt(r.line, "the row has %d fields, but the table has %s; a value that contains %q must be quoted", n, columnCount(t.width), t.Delimiter).
-			or("--delimiter", "CHAR", "if the file has another delimiter").skippable()
+			withRemedy("--delimiter", "CHAR", "if the file has another delimiter").skippable()
 	case n < t.minWidth && !t.options.PadRows:
 		return errorAt(r.line, "the row ends after %s of %d, with %.40q", columnCount(n), t.minWidth, r.cells[n-1]).
-			or("--pad-rows", "", "to import the missing values as null").or("--skip-footer", "N", "to ignore the last N rows").skippable()
+			withRemedy("--pad-rows", "", "to import the missing values as null").withRemedy("--skip-footer", "N", "to ignore the last N rows").skippable()
 	case t.minWidth > 1 && slices.Equal(r.cells, t.header):
-		return errorAt(r.line, "the row repeats the header").or("--on-error", "skip", "to ignore it").skippable()
+		return errorAt(r.line, "the row repeats the header").withRemedy("--on-error", "skip", "to ignore it").skippable()
 	}
 	return t.checkDecoded(r)
 }
@@ -127,7 +127,7 @@ func (t *Table) checkDecoded(r record) *Error {
 	if t.encoding == nil || !slices.ContainsFunc(r.cells, func(c string) bool { return strings.ContainsRune(c, utf8.RuneError) }) {
 		return nil
 	}
-	return errorAt(r.line, "the row is not valid %s", t.Encoding).or("--encoding", "NAME", "if the file has another encoding").skippable()
+	return errorAt(r.line, "the row is not valid %s", t.Encoding).withRemedy("--encoding", "NAME", "if the file has another encoding").skippable()
 }
 
 func columnCount(n int) string {

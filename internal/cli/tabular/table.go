@@ -74,10 +74,10 @@ type Column struct {
 	Reason  string `json:"reason,omitempty"`  // why values that look like numbers are text
 	Example string `json:"example,omitempty"` // the first value, as written
 
-	index    int  // position in a record
-	unnamed  bool // the header has no name for the column
-	repeated bool // another column has the same name in the header
-	reading  reading
+	index          int  // position in a record
+	unnamed        bool // the header has no name for the column
+	repeated       bool // another column has the same name in the header
+	interpretation interpretation
 }
 
 // Error describes invalid or ambiguous input.
@@ -102,8 +102,8 @@ func errorAt(line int, format string, values ...any) *Error {
 	return &Error{Line: line, Reason: fmt.Sprintf(format, values...)}
 }
 
-// or adds a remedy.
-func (e *Error) or(flag, value, effect string) *Error {
+// withRemedy adds a remedy.
+func (e *Error) withRemedy(flag, value, effect string) *Error {
 	e.Remedies = append(e.Remedies, Remedy{flag, value, effect})
 	return e
 }
@@ -144,7 +144,7 @@ func (t *Table) Find(name string) (int, error) {
 	case matches == 0:
 		return 0, errorAt(0, "there is no column %q; the columns are %.60q", name, names[:min(len(names), 50)])
 	case matches > 1 || t.Columns[found].repeated:
-		return 0, errorAt(0, "more than one column is named %q", name).or("--names", "NAME,...", "to give the columns distinct names")
+		return 0, errorAt(0, "more than one column is named %q", name).withRemedy("--names", "NAME,...", "to give the columns distinct names")
 	}
 	return found, nil
 }

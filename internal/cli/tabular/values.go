@@ -12,8 +12,8 @@ import (
 	"unicode/utf8"
 )
 
-// reading is one way to interpret a column's values.
-type reading struct {
+// interpretation is one way to interpret a column's values.
+type interpretation struct {
 	typ    Type
 	format string // the decimal separator or date order
 	// explicit is true if an option specified the type of a number or the order of a date. Forms that are too uncertain
@@ -22,7 +22,7 @@ type reading struct {
 }
 
 // convert returns the canonical text of a value. ok is false if the value does not have the type.
-func (r reading) convert(s string) (value string, ok bool) {
+func (r interpretation) convert(s string) (value string, ok bool) {
 	switch r.typ {
 	case Number:
 		return parseNumber(s, r.format, r.explicit)
@@ -218,8 +218,8 @@ func parseSerialDate(s string) (string, bool) {
 
 // isTyped reports whether a value can be a number, a boolean or a date.
 func isTyped(s string) bool {
-	return slices.ContainsFunc([]reading{{typ: Number, format: "."}, {typ: Number, format: ","}, {typ: Boolean}, {typ: Date, format: "dmy"}, {typ: Date, format: "mdy"}},
-		func(r reading) bool {
+	return slices.ContainsFunc([]interpretation{{typ: Number, format: "."}, {typ: Number, format: ","}, {typ: Boolean}, {typ: Date, format: "dmy"}, {typ: Date, format: "mdy"}},
+		func(r interpretation) bool {
 			_, ok := r.convert(s)
 			return ok
 		})

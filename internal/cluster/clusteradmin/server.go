@@ -44,7 +44,7 @@ func (c *Server) Add(ctx context.Context, q *gestav1.ClusterAddRequest) (*gestav
 	if err := checkPeerAddress(q.GetPeerAddress()); err != nil {
 		return nil, err
 	}
-	return &gestav1.ClusterAddResponse{}, c.host.Expect(ctx, q.GetNodeId(), q.GetPeerAddress())
+	return &gestav1.ClusterAddResponse{}, c.host.AddExpectedNode(ctx, q.GetNodeId(), q.GetPeerAddress())
 }
 
 // Remove removes a node from the cluster.

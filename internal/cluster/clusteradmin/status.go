@@ -105,7 +105,7 @@ func nodeOf(n cluster.Node, reports map[uint32]leaderReport) *gestav1.ClusterNod
 		State: stateOf(n), Reasons: n.Problems(), Joined: timestamppb.New(m.Joined), Started: optionalTimestamp(h.Started), Heard: optionalTimestamp(n.ReportedAt),
 		Connected: n.Link.Connected, RoundTrip: durationpb.New(n.Link.RoundTrip), ClockOffset: durationpb.New(n.Link.ClockOffset),
 		DiskFreeBytes: h.Disk.Free, DiskFloorBytes: h.Disk.MinFree, MemoryBytes: h.Memory,
-		AppendsPerSecond: h.Load.Appends, Processors: h.Load.Processors, Feature: m.Feature,
+		AppendsPerSecond: h.Load.Appends, Processors: h.Load.CPUs, Feature: m.Feature,
 	}
 	if h.Load.AppendLatency > 0 {
 		out.AppendLatency = durationpb.New(h.Load.AppendLatency)
@@ -140,8 +140,8 @@ func optionalTimestamp(t time.Time) *timestamppb.Timestamp {
 // stateOf returns the state of a member. If several apply, it returns the most severe.
 func stateOf(n cluster.Node) string {
 	switch {
-	case n.Silent:
-		return gateway.NodeSilent
+	case n.Unresponsive:
+		return gateway.NodeUnresponsive
 	case n.Health.Stopping: // checked first: the registered state may be stale, because changing it needs a leader
 		return gateway.NodeStopping
 	case n.Member.Draining:
@@ -154,7 +154,7 @@ func stateOf(n cluster.Node) string {
 
 // expected returns the nodes that were added or are initial members, but have not joined yet.
 func (c *Server) expected() (list []*gestav1.ExpectedNode) {
-	for _, e := range c.host.Meta().Expected() {
+	for _, e := range c.host.Meta().ExpectedNodes() {
 		list = append(list, &gestav1.ExpectedNode{NodeId: e.Node, PeerAddress: e.Peer, Added: optionalTimestamp(e.Added)})
 	}
 	for _, f := range c.host.AbsentFounders() {
@@ -169,7 +169,7 @@ func (c *Server) expected() (list []*gestav1.ExpectedNode) {
 func (c *Server) Groups() (list []*gestav1.ClusterGroup) {
 	for _, v := range c.host.Groups() {
 		list = append(list, &gestav1.ClusterGroup{
-			Shard: v.Number, Leader: v.Leader, Voters: v.Voters, Learners: v.Learners, Tolerates: int32(v.Tolerates), Settled: v.Converged,
+			Shard: v.Number, Leader: v.Leader, Voters: v.Voters, Learners: v.Learners, Tolerates: int32(v.FailureTolerance), Settled: v.Converged,
 		})
 	}
 	return list

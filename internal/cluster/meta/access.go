@@ -7,25 +7,25 @@ import (
 	"github.com/gesta-db/gesta/internal/base/vfs"
 )
 
-// BeginClosed records for the whole cluster that it was bootstrapped with access control enforced. It does nothing if
+// InitEnforcedMode records for the whole cluster that it was bootstrapped with access control enforced. It does nothing if
 // that is not the case, or if the mode has been set since.
-func (m *Meta) BeginClosed(ctx context.Context) error {
-	if !m.o.Closed || !m.state.Load().Access.Changed.IsZero() {
+func (m *Meta) InitEnforcedMode(ctx context.Context) error {
+	if !m.o.AccessEnforced || !m.state.Load().Access.ModeChanged.IsZero() {
 		return nil
 	}
 	closed := true
-	return m.ChangeAccess(ctx, authz.Change{Close: &closed, First: true})
+	return m.ChangeAccess(ctx, authz.Change{Enforce: &closed, OnlyIfUnset: true})
 }
 
-// AccessIn returns the access-control state in a closed meta directory, as far as it is readable.
-func AccessIn(fsys vfs.FS, dir string) authz.State { return stateIn(fsys, dir).Access() }
+// ReadAccess returns the access-control state in a closed meta directory, as far as it is readable.
+func ReadAccess(fsys vfs.FS, dir string) authz.State { return readCatalog(fsys, dir).Access() }
 
-// DropTokens revokes all tokens.
-func (m *Meta) DropTokens(ctx context.Context) error {
+// RevokeAllTokens revokes all tokens.
+func (m *Meta) RevokeAllTokens(ctx context.Context) error {
 	if len(m.Access().Tokens) == 0 {
 		return nil
 	}
-	return m.ChangeAccess(ctx, authz.Change{Drop: true})
+	return m.ChangeAccess(ctx, authz.Change{RevokeAll: true})
 }
 
 // ChangeAccess applies a change to the access-control state.
@@ -45,7 +45,7 @@ func (s *state) changeAccess(c *authz.Change) error {
 	if err := next.checkSize(); err != nil && next.Access.Bytes() > s.Access.Bytes() {
 		return err
 	}
-	next.Touched = next.Index
+	next.ResourcesIndex = next.Index
 	*s = next
 	return nil
 }

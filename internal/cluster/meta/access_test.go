@@ -10,27 +10,27 @@ import (
 )
 
 // The access mode and the tokens survive a power failure, and changing them wakes the resource watchers.
-func TestAccessSurvives(t *testing.T) {
+func TestAccessSurvivesRestart(t *testing.T) {
 	disk := crashfs.New(1)
 	m := open(t, options(disk))
 	member(t, m)
-	_, _, changed := m.Declared("")
+	_, _, changed := m.Resources("")
 	yes := true
-	for _, c := range []authz.Change{{Close: &yes}, {Issue: &authz.Issued{ID: "1", Name: "billing", Hash: "h"}}} {
+	for _, c := range []authz.Change{{Enforce: &yes}, {Issue: &authz.IssuedToken{ID: "1", Name: "billing", Hash: "h"}}} {
 		if err := m.ChangeAccess(t.Context(), c); err != nil {
 			t.Fatal(err)
 		}
 		<-changed
-		_, _, changed = m.Declared("")
+		_, _, changed = m.Resources("")
 	}
-	if err := m.ChangeAccess(t.Context(), authz.Change{Issue: &authz.Issued{ID: "2", Name: "billing"}}); errs.CodeOf(err) != errs.Exists {
+	if err := m.ChangeAccess(t.Context(), authz.Change{Issue: &authz.IssuedToken{ID: "2", Name: "billing"}}); errs.CodeOf(err) != errs.Exists {
 		t.Errorf("a second token with the same name: %v", err)
 	}
 	cut := disk.CrashKeepSynced()
 	_ = m.Close()
 	m = open(t, options(cut))
 	defer m.Close()
-	if s := m.Access(); !s.Closed || s.Tokens["billing"].ID != "1" {
+	if s := m.Access(); !s.Enforced || s.Tokens["billing"].ID != "1" {
 		t.Fatal(s)
 	}
 }
@@ -40,31 +40,31 @@ func TestAccessSurvives(t *testing.T) {
 func TestBootstrapInEnforcedMode(t *testing.T) {
 	disk := crashfs.New(1)
 	founder := options(disk)
-	founder.Closed = true
+	founder.AccessEnforced = true
 	m := open(t, founder)
-	if !m.Access().Closed {
+	if !m.Access().Enforced {
 		t.Fatal("the cluster starts in permissive mode")
 	}
 	member(t, m)
 	for _, begin := range []func() error{
-		func() error { return m.BeginClosed(t.Context()) },
-		func() error { no := false; return m.ChangeAccess(t.Context(), authz.Change{Close: &no}) },
-		func() error { return m.BeginClosed(t.Context()) },
+		func() error { return m.InitEnforcedMode(t.Context()) },
+		func() error { no := false; return m.ChangeAccess(t.Context(), authz.Change{Enforce: &no}) },
+		func() error { return m.InitEnforcedMode(t.Context()) },
 	} {
 		if err := begin(); err != nil {
 			t.Fatal(err)
 		}
-		closed := m.Access().Closed
+		closed := m.Access().Enforced
 		_ = m.Close()
 		m = open(t, options(disk))
-		if m.Access().Closed != closed {
+		if m.Access().Enforced != closed {
 			t.Errorf("enforced on a non-founder: %v, want %v", !closed, closed)
 		}
 		_ = m.Close()
 		m = open(t, founder)
 	}
 	defer m.Close()
-	if m.Access().Closed {
+	if m.Access().Enforced {
 		t.Error("access control was disabled, but is enforced again")
 	}
 }
@@ -75,7 +75,7 @@ func TestLimitedOperateRequiresFeatureLevel(t *testing.T) {
 		`{"actions":["operate"],"sources":["a"]}`:       FeatureMirrors,
 	} {
 		item := resource.Item{Kind: resource.KindAccess, Name: "a", Spec: []byte(spec)}
-		apply := command{Declare: &resource.Application{Items: []resource.Item{item}}}
+		apply := command{ApplyResources: &resource.ChangeSet{Items: []resource.Item{item}}}
 		if got, _ := apply.requiredLevel(); got != want {
 			t.Errorf("%s: got level %d, want %d", spec, got, want)
 		}

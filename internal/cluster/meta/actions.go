@@ -21,7 +21,7 @@ const actionConcurrency = 1024
 // EnableActions creates the built-in subscriptions that deliver actions to the given distinct kinds, unless they exist.
 // It returns errs.Unsupported if a member does not support actions, or if a kind is Kafka-backed.
 func (m *Meta) EnableActions(ctx context.Context, kinds []string) error {
-	a := resource.Application{Actor: "actions", Salt: strings.ToLower(rand.Text()[:8])}
+	a := resource.ChangeSet{Actor: "actions", Salt: strings.ToLower(rand.Text()[:8])}
 	for _, kind := range kinds {
 		name := action.SubscriptionName(kind)
 		if _, exists := m.Resource(resource.KindSubscription, name); exists {
@@ -41,10 +41,10 @@ func (m *Meta) EnableActions(ctx context.Context, kinds []string) error {
 	if _, _, err := m.Plan(a); err != nil { // a refusal must not raise the feature level
 		return err
 	}
-	if err := m.Require(ctx, FeatureActions, actionsFeature); err != nil {
+	if err := m.RequireFeatureLevel(ctx, FeatureActions, actionsFeature); err != nil {
 		return err
 	}
-	_, _, err := m.Declare(ctx, a)
+	_, _, err := m.ApplyResources(ctx, a)
 	return err
 }
 

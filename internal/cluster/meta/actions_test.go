@@ -17,14 +17,14 @@ func TestKafkaBackedKindsHaveNoActions(t *testing.T) {
 	backed := func(name string) resource.Item {
 		return resource.Item{Kind: "topic", Name: name, Spec: json.RawMessage(`{"kafka":{"brokers":["k:9092"],"topic":"` + name + `"}}`)}
 	}
-	declare(t, m, backed("orders"))
-	if err := m.EnableActions(t.Context(), []string{"orders", "payments"}); errs.CodeOf(err) != errs.Unsupported || m.Feature() >= FeatureActions {
-		t.Errorf("enabling actions for a Kafka-backed kind: %v, at level %d", err, m.Feature())
+	applyResources(t, m, backed("orders"))
+	if err := m.EnableActions(t.Context(), []string{"orders", "payments"}); errs.CodeOf(err) != errs.Unsupported || m.FeatureLevel() >= FeatureActions {
+		t.Errorf("enabling actions for a Kafka-backed kind: %v, at level %d", err, m.FeatureLevel())
 	}
-	if err := m.EnableActions(t.Context(), []string{"payments"}); err != nil || m.Feature() != FeatureActions {
-		t.Fatalf("%v, at level %d", err, m.Feature())
+	if err := m.EnableActions(t.Context(), []string{"payments"}); err != nil || m.FeatureLevel() != FeatureActions {
+		t.Fatalf("%v, at level %d", err, m.FeatureLevel())
 	}
-	if _, _, err := m.Declare(t.Context(), resource.Application{Items: []resource.Item{backed("payments")}}); errs.CodeOf(err) != errs.Unsupported {
+	if _, _, err := m.ApplyResources(t.Context(), resource.ChangeSet{Items: []resource.Item{backed("payments")}}); errs.CodeOf(err) != errs.Unsupported {
 		t.Errorf("backing a kind with actions by Kafka: %v", err)
 	}
 }

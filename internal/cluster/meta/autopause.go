@@ -8,24 +8,24 @@ import (
 	"github.com/gesta-db/gesta/internal/resource"
 )
 
-// PauseOutward pauses everything that connects to external systems: subscriptions, sources, Kafka-backed topics and
+// PauseExternal pauses everything that connects to external systems: subscriptions, sources, Kafka-backed topics and
 // backups. It sets Resource.AutoPaused, except where an operator had already paused the resource. It also pauses
 // timers.
-func (m *Meta) PauseOutward(ctx context.Context) error {
+func (m *Meta) PauseExternal(ctx context.Context) error {
 	if err := m.autoPauseTimers(ctx); err != nil {
 		return err
 	}
-	p, backed := pause{On: true, Auto: true}, m.Backed()
-	all, _, _ := m.Declared("")
+	p, backed := pause{On: true, Auto: true}, m.KafkaBackedTopics()
+	all, _, _ := m.Resources("")
 	for i := range all {
 		r := &all[i]
 		_, isBacked := backed[r.Name]
-		outward := slices.Contains([]string{resource.KindSubscription, resource.KindSource, resource.KindBackup}, r.Kind)
-		if !r.Paused && (outward || r.Kind == resource.KindTopic && isBacked) {
-			p.Of = append(p.Of, refOf(r))
+		external := slices.Contains([]string{resource.KindSubscription, resource.KindSource, resource.KindBackup}, r.Kind)
+		if !r.Paused && (external || r.Kind == resource.KindTopic && isBacked) {
+			p.Refs = append(p.Refs, refOf(r))
 		}
 	}
-	if len(p.Of) == 0 {
+	if len(p.Refs) == 0 {
 		return nil
 	}
 	return m.propose(ctx, command{Pause: &p})
@@ -33,7 +33,7 @@ func (m *Meta) PauseOutward(ctx context.Context) error {
 
 // RetentionTopics returns the topics that have a retention policy, either those whose policy is paused or the others.
 func (m *Meta) RetentionTopics(paused bool) (names []string) {
-	all, _, _ := m.Declared(resource.KindTopic)
+	all, _, _ := m.Resources(resource.KindTopic)
 	for i := range all {
 		if s := all[i].Retention; s != nil && s.Paused == paused {
 			names = append(names, all[i].Name)
@@ -49,7 +49,7 @@ func (m *Meta) PauseRetention(ctx context.Context, topics []string, on bool) err
 	}
 	p := pause{On: on, Retention: true}
 	for _, name := range topics {
-		p.Of = append(p.Of, ref{resource.KindTopic, name})
+		p.Refs = append(p.Refs, ref{resource.KindTopic, name})
 	}
 	return m.propose(ctx, command{Pause: &p})
 }
@@ -88,7 +88,7 @@ func confirmsBackedUp(item resource.Item) bool {
 // reports paused timers regardless of the cause. It also warns if no backup is running, provided that the cluster has a
 // backup or is still recovering. The warnings contain no resource names, because readiness checks need no credentials.
 func (m *Meta) PauseWarnings() (warnings []string) {
-	all, _, _ := m.Declared("")
+	all, _, _ := m.Resources("")
 	autoPaused, backups, running := map[string]int{}, 0, 0
 	for i := range all {
 		r := &all[i]

@@ -16,7 +16,7 @@ import (
 func isBackup(item resource.Item) bool { return item.Kind == resource.KindBackup }
 
 // checkBackups rejects an application after which two backups would write to the same repository.
-func (s *state) checkBackups(a *resource.Application) error {
+func (s *state) checkBackups(a *resource.ChangeSet) error {
 	if !slices.ContainsFunc(a.Items, isBackup) {
 		return nil
 	}
@@ -44,14 +44,14 @@ func (s *state) checkBackups(a *resource.Application) error {
 
 // StartTimeline resumes a backup and sets its Resource.Timeline, so that it continues on a new timeline.
 func (m *Meta) StartTimeline(ctx context.Context, name, timeline string) error {
-	return m.propose(ctx, command{Pause: &pause{Of: []ref{{resource.KindBackup, name}}, Timeline: timeline}})
+	return m.propose(ctx, command{Pause: &pause{Refs: []ref{{resource.KindBackup, name}}, Timeline: timeline}})
 }
 
-// Exported is a state of the meta group, encoded for a backup.
-type Exported struct {
+// ExportedState is a state of the meta group, encoded for a backup.
+type ExportedState struct {
 	Index  uint64
 	Shards []Shard
-	// State is encoded as by Lend, but has no cursors. Digest identifies it regardless of its index, which also advances
+	// State is encoded as by EncodeState, but has no cursors. Digest identifies it regardless of its index, which also advances
 	// when a cursor moves.
 	State  []byte
 	Digest [sha256.Size]byte
@@ -61,12 +61,12 @@ type Exported struct {
 
 // Export returns a state that includes every change committed before the call. If its index is known, only Index and
 // Shards are set.
-func (m *Meta) Export(ctx context.Context, known uint64) (Exported, error) {
+func (m *Meta) Export(ctx context.Context, known uint64) (ExportedState, error) {
 	if err := m.Refresh(ctx); err != nil {
-		return Exported{}, err
+		return ExportedState{}, err
 	}
 	s := *m.state.Load()
-	e := Exported{Index: s.Index}
+	e := ExportedState{Index: s.Index}
 	for _, number := range slices.Sorted(maps.Keys(s.Shards)) {
 		e.Shards = append(e.Shards, s.Shards[number])
 	}

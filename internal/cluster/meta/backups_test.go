@@ -7,7 +7,7 @@ import (
 )
 
 func TestBackupRequiresFeatureLevel(t *testing.T) {
-	c := command{Declare: &resource.Application{Items: []resource.Item{{Kind: resource.KindBackup, Name: "offsite"}}}}
+	c := command{ApplyResources: &resource.ChangeSet{Items: []resource.Item{{Kind: resource.KindBackup, Name: "offsite"}}}}
 	if level, _ := c.requiredLevel(); level != FeatureMirrors {
 		t.Errorf("a backup requires level %d, want %d", level, FeatureMirrors)
 	}

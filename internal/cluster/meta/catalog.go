@@ -20,8 +20,8 @@ type catalog struct {
 	enforcedByDefault bool
 
 	state atomic.Pointer[state]
-	// backed caches the result of state.backed, which every append needs.
-	backed atomic.Pointer[map[string]uint32]
+	// kafkaBacked caches the result of state.kafkaBackedTopics, which every append needs.
+	kafkaBacked atomic.Pointer[map[string]uint32]
 
 	// watchMu guards the channels below. No other lock is acquired while it is held.
 	watchMu sync.Mutex
@@ -39,16 +39,16 @@ func (c *catalog) setState(next *state) {
 		broadcast(&c.timersChanged)
 		c.watchMu.Unlock()
 	}
-	declared := was == nil || was.Touched != next.Touched
-	laid := was == nil || was.Placed != next.Placed || len(was.Topics) != len(next.Topics)
-	if !declared && !laid {
+	resourcesChanged := was == nil || was.ResourcesIndex != next.ResourcesIndex
+	laid := was == nil || was.TopicsIndex != next.TopicsIndex || len(was.Topics) != len(next.Topics)
+	if !resourcesChanged && !laid {
 		return
 	}
-	backed := next.backed()
-	c.backed.Store(&backed)
+	backed := next.kafkaBackedTopics()
+	c.kafkaBacked.Store(&backed)
 	c.watchMu.Lock()
 	defer c.watchMu.Unlock()
-	if declared {
+	if resourcesChanged {
 		broadcast(&c.resourcesChanged)
 	}
 	if laid {
@@ -64,8 +64,8 @@ func broadcast(c *chan struct{}) {
 	*c = make(chan struct{})
 }
 
-// fold applies an entry's command unless the state already includes it. refusal is the result for the proposer.
-func (c *catalog) fold(e replica.Entry) (refusal, err error) {
+// applyEntry applies an entry's command unless the state already includes it. rejection is the result for the proposer.
+func (c *catalog) applyEntry(e replica.Entry) (rejection, err error) {
 	if e.Type != seglog.TypeRecords || len(e.Data) == 0 || e.Index <= c.state.Load().Index {
 		return nil, nil
 	}
@@ -75,10 +75,10 @@ func (c *catalog) fold(e replica.Entry) (refusal, err error) {
 		if err != nil {
 			return nil, err
 		}
-		refusal = no
+		rejection = no
 		c.setState(next)
 	}
-	return refusal, w.Err()
+	return rejection, w.Err()
 }
 
 // Topic returns a topic by name.
@@ -103,8 +103,8 @@ func (c *catalog) ShardsOf(topic string) []uint32 {
 	return nil
 }
 
-// Count returns the number of topics.
-func (c *catalog) Count() int { return len(c.state.Load().Topics) }
+// TopicCount returns the number of topics.
+func (c *catalog) TopicCount() int { return len(c.state.Load().Topics) }
 
 // TopicShards returns the shards of every topic. The channel is closed when a topic is created or deleted.
 func (c *catalog) TopicShards() (topics map[string][]uint32, changed <-chan struct{}) {
@@ -133,16 +133,16 @@ func (c *catalog) Reserved(topic []byte) bool {
 	return len(s.Resources) > 0 && s.Topics[string(topic)].Reserved
 }
 
-// Backed returns the shard of every Kafka-backed topic, or nil if there are none. The caller must not modify the map.
-func (c *catalog) Backed() map[string]uint32 {
-	if all := c.backed.Load(); all != nil {
+// KafkaBackedTopics returns the shard of every Kafka-backed topic, or nil if there are none. The caller must not modify the map.
+func (c *catalog) KafkaBackedTopics() map[string]uint32 {
+	if all := c.kafkaBacked.Load(); all != nil {
 		return *all
 	}
 	return nil
 }
 
-// Dropped returns the topics that were deleted with their events, and the shards that still have some.
-func (c *catalog) Dropped() map[string][]uint32 { return c.state.Load().Dropped }
+// DroppedTopics returns the topics that were deleted with their events, and the shards that still have some.
+func (c *catalog) DroppedTopics() map[string][]uint32 { return c.state.Load().Dropped }
 
 // UsersOf returns the kind and name of every other resource that refers to a topic.
 func (c *catalog) UsersOf(topic string) (users []string) {
@@ -175,9 +175,9 @@ func (c *catalog) Cursors(prefix, after string, limit int) ([]Cursor, bool) {
 	return page(c.state.Load().Cursors, prefix, after, limit)
 }
 
-// Declared returns the resources of a kind, sorted by name, and the current resource version. An empty kind selects
+// Resources returns the resources of a kind, sorted by name, and the current resource version. An empty kind selects
 // all. The channel is closed when any resource is changed, paused or resumed.
-func (c *catalog) Declared(kind string) (all []resource.Resource, change uint64, changed <-chan struct{}) {
+func (c *catalog) Resources(kind string) (all []resource.Resource, change uint64, changed <-chan struct{}) {
 	c.watchMu.Lock()
 	changed = c.resourcesChanged
 	c.watchMu.Unlock()
@@ -187,7 +187,7 @@ func (c *catalog) Declared(kind string) (all []resource.Resource, change uint64,
 			all = append(all, s.Resources[name])
 		}
 	}
-	return all, s.Change, changed
+	return all, s.ResourceVersion, changed
 }
 
 // Resource returns a resource by kind and name.
@@ -196,21 +196,21 @@ func (c *catalog) Resource(kind, name string) (resource.Resource, bool) {
 	return r, ok
 }
 
-// Change returns the resource version that is applied locally. It does not allocate, because every append calls it.
-func (c *catalog) Change() uint64 { return c.state.Load().Change }
+// ResourceVersion returns the resource version that is applied locally. It does not allocate, because every append calls it.
+func (c *catalog) ResourceVersion() uint64 { return c.state.Load().ResourceVersion }
 
 // Plan returns the effects that an application would have on the current resources.
-func (c *catalog) Plan(a resource.Application) ([]resource.Effect, uint64, error) {
+func (c *catalog) Plan(a resource.ChangeSet) ([]resource.Effect, uint64, error) {
 	s := *c.state.Load()
-	effects, err := s.declare(&a)
-	return effects, s.Change, err
+	effects, err := s.applyResources(&a)
+	return effects, s.ResourceVersion, err
 }
 
 // Access returns the cluster's access-control state, other than the rules, which are resources. A change to it closes
-// the channel that Declared returns.
+// the channel that Resources returns.
 func (c *catalog) Access() authz.State {
 	s := c.state.Load().Access
-	s.Closed = s.Closed || c.enforcedByDefault && s.Changed.IsZero()
+	s.Enforced = s.Enforced || c.enforcedByDefault && s.ModeChanged.IsZero()
 	return s
 }
 
@@ -220,8 +220,8 @@ func (c *catalog) Members() []Member {
 	return slices.SortedFunc(maps.Values(st.Members), func(a, b Member) int { return cmp.Compare(a.Node, b.Node) })
 }
 
-// Size returns the number of nodes in the cluster.
-func (c *catalog) Size() int { return len(c.state.Load().Members) }
+// MemberCount returns the number of nodes in the cluster.
+func (c *catalog) MemberCount() int { return len(c.state.Load().Members) }
 
 // Member returns a node by its replica ID.
 func (c *catalog) Member(replica uint64) (Member, bool) {
@@ -233,18 +233,18 @@ func (c *catalog) Member(replica uint64) (Member, bool) {
 	return Member{}, false
 }
 
-// Gone reports whether a replica was removed from the cluster, and returns its node's name.
-func (c *catalog) Gone(replica uint64) (node string, gone bool) {
-	node, gone = c.state.Load().Gone[replica]
+// RemovedReplica reports whether a replica was removed from the cluster, and returns its node's name.
+func (c *catalog) RemovedReplica(replica uint64) (node string, gone bool) {
+	node, gone = c.state.Load().Removed[replica]
 	return node, gone
 }
 
-// Removed returns the names of the nodes that were removed and have not rejoined.
-func (c *catalog) Removed() []string {
+// RemovedNodes returns the names of the nodes that were removed and have not rejoined.
+func (c *catalog) RemovedNodes() []string {
 	st := c.state.Load()
 	var nodes []string
-	for _, node := range st.Gone {
-		if _, back := st.Members[node]; !back {
+	for _, node := range st.Removed {
+		if _, rejoined := st.Members[node]; !rejoined {
 			nodes = append(nodes, node)
 		}
 	}
@@ -252,19 +252,19 @@ func (c *catalog) Removed() []string {
 	return slices.Compact(nodes)
 }
 
-// Expected returns the expected nodes, sorted by name.
-func (c *catalog) Expected() []Expected {
-	return slices.SortedFunc(maps.Values(c.state.Load().Expected), func(a, b Expected) int { return cmp.Compare(a.Node, b.Node) })
+// ExpectedNodes returns the expected nodes, sorted by name.
+func (c *catalog) ExpectedNodes() []ExpectedNode {
+	return slices.SortedFunc(maps.Values(c.state.Load().Expected), func(a, b ExpectedNode) int { return cmp.Compare(a.Node, b.Node) })
 }
 
-// IsExpected returns an expected node by name.
-func (c *catalog) IsExpected(node string) (Expected, bool) {
+// ExpectedNode returns an expected node by name.
+func (c *catalog) ExpectedNode(node string) (ExpectedNode, bool) {
 	e, ok := c.state.Load().Expected[node]
 	return e, ok
 }
 
-// At returns the name of the member or expected node that has an address, or "" if there is none.
-func (c *catalog) At(peer string) string { return c.state.Load().nodeAt(peer) }
+// NodeAt returns the name of the member or expected node that has an address, or "" if there is none.
+func (c *catalog) NodeAt(peer string) string { return c.state.Load().nodeAt(peer) }
 
 // Shards returns the shards, sorted by number.
 func (c *catalog) Shards() []Shard {
@@ -278,11 +278,11 @@ func (c *catalog) Shard(number uint32) (Shard, bool) {
 	return s, ok
 }
 
-// Feature returns the cluster's feature level.
-func (c *catalog) Feature() uint32 { return c.state.Load().Feature }
+// FeatureLevel returns the cluster's feature level.
+func (c *catalog) FeatureLevel() uint32 { return c.state.Load().Feature }
 
-// Lowest returns the highest feature level that every member supports, or 0 if there are no members.
-func (c *catalog) Lowest() uint32 {
+// SupportedFeatureLevel returns the highest feature level that every member supports, or 0 if there are no members.
+func (c *catalog) SupportedFeatureLevel() uint32 {
 	members := c.Members()
 	if len(members) == 0 {
 		return 0

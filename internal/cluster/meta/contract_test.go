@@ -12,15 +12,15 @@ import (
 	"github.com/gesta-db/gesta/internal/gateway/gatewaytest"
 )
 
-// named adapts the cursor API to the gateway's types.
-type named struct{ *meta.Meta }
+// cursorAdapter adapts the cursor API to the gateway's types.
+type cursorAdapter struct{ *meta.Meta }
 
-func (n named) Cursor(name string) (gatewaytest.Cursor, bool) {
+func (n cursorAdapter) Cursor(name string) (gatewaytest.Cursor, bool) {
 	c, ok := n.Meta.Cursor(name)
 	return gatewaytest.Cursor(c), ok
 }
 
-func (n named) Cursors(prefix, after string, limit int) (list []gatewaytest.Cursor, more bool) {
+func (n cursorAdapter) Cursors(prefix, after string, limit int) (list []gatewaytest.Cursor, more bool) {
 	found, more := n.Meta.Cursors(prefix, after, limit)
 	for _, c := range found {
 		list = append(list, gatewaytest.Cursor(c))
@@ -28,14 +28,14 @@ func (n named) Cursors(prefix, after string, limit int) (list []gatewaytest.Curs
 	return list, more
 }
 
-func (n named) SetCursor(ctx context.Context, name, position, owner string, expect *string) (gatewaytest.Cursor, error) {
+func (n cursorAdapter) SetCursor(ctx context.Context, name, position, owner string, expect *string) (gatewaytest.Cursor, error) {
 	c, err := n.Meta.SetCursor(ctx, name, position, owner, expect)
 	return gatewaytest.Cursor(c), err
 }
 
 func openOn(t *testing.T, disk *crashfs.FS) *meta.Meta {
 	t.Helper()
-	m, err := meta.Open(meta.Options{FS: disk, Dir: "meta", Replica: 1, Voters: []uint64{1}, Topics: 10, Clock: clock.System(), Logger: slog.New(slog.DiscardHandler)})
+	m, err := meta.Open(meta.Options{FS: disk, Dir: "meta", Replica: 1, Voters: []uint64{1}, MaxTopics: 10, Clock: clock.System(), Logger: slog.New(slog.DiscardHandler)})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -43,10 +43,10 @@ func openOn(t *testing.T, disk *crashfs.FS) *meta.Meta {
 }
 
 // Acknowledged changes survive a power failure.
-func TestCursorsKeepTheContract(t *testing.T) {
+func TestCursorContract(t *testing.T) {
 	disk := crashfs.New(1)
 	m := openOn(t, disk)
-	gatewaytest.CursorsContract(t, named{m})
+	gatewaytest.CursorsContract(t, cursorAdapter{m})
 	before, _ := m.Cursors("", "", 10)
 	cut := disk.CrashKeepSynced()
 	_ = m.Close() // its disk has crashed

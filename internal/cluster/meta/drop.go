@@ -32,14 +32,14 @@ func (s *state) dropTopic(name string) error {
 	if source := s.writerOf(name); source != "" {
 		return errs.New(errs.Conflict, "source %s writes to topic %s; delete the source first (gesta delete source %[1]s)", source, name).With("topic", name)
 	}
-	s.Topics, s.Dropped, s.Placed = maps.Clone(s.Topics), maps.Clone(s.Dropped), s.Index
+	s.Topics, s.Dropped, s.TopicsIndex = maps.Clone(s.Topics), maps.Clone(s.Dropped), s.Index
 	if s.Dropped == nil {
 		s.Dropped = map[string][]uint32{}
 	}
 	delete(s.Topics, name)
 	s.Dropped[name] = slices.Clone(t.shards())
 	if r := (ref{resource.KindTopic, name}); s.Resources[r].ID != "" {
-		return s.withdraw(&withdrawal{Of: r})
+		return s.deleteResource(&resourceDeletion{Ref: r})
 	}
 	return nil
 }

@@ -11,20 +11,20 @@ import (
 // maxExpected limits the nodes that can be waiting to join at once.
 const maxExpected = 64
 
-// Expected is a node that has been added to the cluster but has not joined yet.
-type Expected struct {
+// ExpectedNode is a node that has been added to the cluster but has not joined yet.
+type ExpectedNode struct {
 	Node  string    `json:"node"`
 	Peer  string    `json:"peer"` // HOST:PORT at which the other nodes reach it
 	Added time.Time `json:"added"`
 }
 
-// Expect adds a node that will join later. It returns errs.Exists if the name or the address is taken.
-func (m *Meta) Expect(ctx context.Context, node, peer string) error {
-	return m.propose(ctx, command{Expect: &Expected{Node: node, Peer: peer, Added: m.o.Clock.Now().UTC()}})
+// AddExpectedNode adds a node that will join later. It returns errs.Exists if the name or the address is taken.
+func (m *Meta) AddExpectedNode(ctx context.Context, node, peer string) error {
+	return m.propose(ctx, command{Expect: &ExpectedNode{Node: node, Peer: peer, Added: m.o.Clock.Now().UTC()}})
 }
 
-// expect records a node that will join later, unless its name or address is taken.
-func (s *state) expect(e *Expected) error {
+// addExpectedNode records a node that will join later, unless its name or address is taken.
+func (s *state) addExpectedNode(e *ExpectedNode) error {
 	if _, known := s.Members[e.Node]; known {
 		return errs.New(errs.Exists, "node %s is already a member of the cluster", e.Node).With("node", e.Node)
 	}
@@ -35,7 +35,7 @@ func (s *state) expect(e *Expected) error {
 		return errs.New(errs.TooLarge, "%d nodes registered with gesta cluster add are waiting to join, which is the fixed limit; start or remove them", len(s.Expected)).With("limit", "expected_nodes")
 	}
 	if s.Expected = maps.Clone(s.Expected); s.Expected == nil {
-		s.Expected = map[string]Expected{}
+		s.Expected = map[string]ExpectedNode{}
 	}
 	s.Expected[e.Node] = *e
 	return nil

@@ -10,7 +10,7 @@ import (
 	"github.com/gesta-db/gesta/internal/resource"
 )
 
-// Feature levels. The data that a level introduces is written only once every member supports the level. From then on,
+// MaxFeatureLevel levels. The data that a level introduces is written only once every member supports the level. From then on,
 // releases that do not support it are rejected, because they would derive a different state from the same log.
 const (
 	// FeatureCluster is the first level: members, shards, cursors, and topics on the first shard.
@@ -32,8 +32,8 @@ const (
 	// FeatureActions adds the actions of entities: commands to other entities, and timers. An older member would delete
 	// them before they are delivered.
 	FeatureActions = 7
-	// Feature is the highest level that this release supports.
-	Feature = FeatureActions
+	// MaxFeatureLevel is the highest level that this release supports.
+	MaxFeatureLevel = FeatureActions
 	// FeatureAutomatic is the highest level that a cluster adopts automatically. A higher level is adopted on the first
 	// use of one of its features, so that a downgrade remains possible until then.
 	FeatureAutomatic = FeatureLayouts
@@ -42,35 +42,35 @@ const (
 // requiredLevel returns the feature level that a command requires, and a description of the feature.
 func (c *command) requiredLevel() (level uint32, what string) {
 	switch {
-	case c.Declare != nil && slices.ContainsFunc(c.Declare.Items, deliversActions):
+	case c.ApplyResources != nil && slices.ContainsFunc(c.ApplyResources.Items, deliversActions):
 		return FeatureActions, actionsFeature
-	case c.Declare != nil && c.Declare.Replicates():
+	case c.ApplyResources != nil && c.ApplyResources.HasMirrorOrTablePattern():
 		return FeatureMirrors, "a mirror or a table pattern"
-	case c.Declare != nil && slices.ContainsFunc(c.Declare.Items, isBackup):
+	case c.ApplyResources != nil && slices.ContainsFunc(c.ApplyResources.Items, isBackup):
 		return FeatureMirrors, "a backup"
-	case c.Declare != nil && slices.ContainsFunc(c.Declare.Items, confirmsBackedUp):
+	case c.ApplyResources != nil && slices.ContainsFunc(c.ApplyResources.Items, confirmsBackedUp):
 		return FeatureMirrors, "a source with confirm: backed_up"
 	case c.Pause != nil && c.Pause.Retention:
 		return FeatureMirrors, "pausing retention"
-	case c.Declare != nil && c.Declare.ExtendsKafka():
+	case c.ApplyResources != nil && c.ApplyResources.ExtendsKafka():
 		return FeatureMirrors, "using Kafka with a schema registry, structured CloudEvents, SASL extensions or MSK IAM"
-	case c.Declare != nil && slices.ContainsFunc(c.Declare.Items, extendsStatements):
+	case c.ApplyResources != nil && slices.ContainsFunc(c.ApplyResources.Items, extendsStatements):
 		return FeatureMirrors, "a catch-all statement or a rebuild of custom statements"
-	case c.Declare != nil && slices.ContainsFunc(c.Declare.Items, splitsRows):
+	case c.ApplyResources != nil && slices.ContainsFunc(c.ApplyResources.Items, splitsRows):
 		return FeatureMirrors, "a SQL sink with split"
-	case c.Declare != nil && slices.ContainsFunc(c.Declare.Items, postsCommits):
+	case c.ApplyResources != nil && slices.ContainsFunc(c.ApplyResources.Items, postsCommits):
 		return FeatureMirrors, "a webhook with per_commit"
-	case c.Declare != nil && c.Declare.ServesCommitted():
+	case c.ApplyResources != nil && c.ApplyResources.UsesCommitted():
 		return FeatureMirrors, "a source with committed or manage_publication"
-	case c.Declare != nil && c.Declare.ExtendsAccess():
+	case c.ApplyResources != nil && c.ApplyResources.ExtendsAccess():
 		return FeatureMirrors, "a limited operate permission, shared cursors or an issuer's audience expression"
-	case c.Declare != nil && c.Declare.Removes():
+	case c.ApplyResources != nil && c.ApplyResources.HasRetention():
 		return FeatureRemovals, "a retention policy"
 	case c.DropTopic != nil, c.CloseTopic != nil:
 		return FeatureRemovals, "deleting a topic with its events"
-	case c.Declare != nil && c.Declare.HasKafkaBacked():
+	case c.ApplyResources != nil && c.ApplyResources.HasKafkaBacked():
 		return FeatureKafkaBacked, "a Kafka-backed topic"
-	case c.Declare != nil, c.Withdraw != nil, c.Pause != nil:
+	case c.ApplyResources != nil, c.DeleteResource != nil, c.Pause != nil:
 		return FeatureResources, "applying resources"
 	case c.Access != nil:
 		return FeatureResources, "access control"
@@ -111,7 +111,7 @@ func postsCommits(item resource.Item) bool {
 
 // tableOf returns the table mapping of an item. It is empty unless the item is a subscription with a SQL sink.
 func tableOf(item resource.Item) resource.Table {
-	if table := sinkOf(item).Rows(); table != nil {
+	if table := sinkOf(item).TableMapping(); table != nil {
 		return *table
 	}
 	return resource.Table{}
@@ -132,28 +132,28 @@ func sinkOf(item resource.Item) *resource.To {
 // returns errs.Unsupported and names that member.
 func (m *Meta) awaitLevel(ctx context.Context, c *command) error {
 	level, what := c.requiredLevel()
-	return m.Require(ctx, level, what)
+	return m.RequireFeatureLevel(ctx, level, what)
 }
 
-// Require waits until the cluster has a feature level, raising it if necessary. It is for features that are not meta
+// RequireFeatureLevel waits until the cluster has a feature level, raising it if necessary. It is for features that are not meta
 // commands.
-func (m *Meta) Require(ctx context.Context, level uint32, what string) error {
-	for level > FeatureCluster && m.Feature() < level {
+func (m *Meta) RequireFeatureLevel(ctx context.Context, level uint32, what string) error {
+	for level > FeatureCluster && m.FeatureLevel() < level {
 		for _, o := range m.Members() {
 			if o.Feature < level {
 				return errs.New(errs.Unsupported, "%s requires cluster feature level %d, but node %s (version %s) supports only level %d; upgrade or remove that node", what, level, o.Node, o.Version, o.Feature).
 					With("node", o.Node)
 			}
 		}
-		if level > FeatureAutomatic && len(m.Members()) > 0 && (m.o.Complete == nil || m.o.Complete()) {
-			if err := m.Raise(ctx, level); err != nil {
+		if level > FeatureAutomatic && len(m.Members()) > 0 && (m.o.FoundersRegistered == nil || m.o.FoundersRegistered()) {
+			if err := m.RaiseFeatureLevel(ctx, level); err != nil {
 				return err
 			}
 			continue
 		}
 		select {
 		case <-ctx.Done():
-			return errs.New(errs.Unavailable, "%s requires cluster feature level %d, but the cluster is at level %d; the level rises once every initial member has started and a leader is elected, so retry later", what, level, m.Feature())
+			return errs.New(errs.Unavailable, "%s requires cluster feature level %d, but the cluster is at level %d; the level rises once every initial member has started and a leader is elected, so retry later", what, level, m.FeatureLevel())
 		case <-m.stop:
 			return errs.New(errs.Unavailable, "node is shutting down")
 		case <-time.After(retryInterval):
@@ -162,7 +162,7 @@ func (m *Meta) Require(ctx context.Context, level uint32, what string) error {
 	return nil
 }
 
-// Raise raises the cluster's feature level.
-func (m *Meta) Raise(ctx context.Context, level uint32) error {
-	return m.propose(ctx, command{Raise: &level})
+// RaiseFeatureLevel raises the cluster's feature level.
+func (m *Meta) RaiseFeatureLevel(ctx context.Context, level uint32) error {
+	return m.propose(ctx, command{RaiseFeatureLevel: &level})
 }

@@ -34,9 +34,9 @@ func FuzzDecodeSnapshot(f *testing.F) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		back, err := decodeSnapshot("snapshot", encodeSnapshot(again))
-		if err != nil || !cmp.Equal(back, s) {
-			t.Fatalf("%+v became %+v, %v", s, back, err)
+		rejoined, err := decodeSnapshot("snapshot", encodeSnapshot(again))
+		if err != nil || !cmp.Equal(rejoined, s) {
+			t.Fatalf("%+v became %+v, %v", s, rejoined, err)
 		}
 	})
 }
@@ -54,7 +54,7 @@ func FuzzApply(f *testing.F) {
 	f.Fuzz(func(t *testing.T, payload []byte) {
 		s := newState()
 		s.Topics["a"] = Topic{Name: "a"}
-		next, refusal, err := s.apply(9, payload)
+		next, rejection, err := s.apply(9, payload)
 		if len(s.Topics) != 1 || len(s.Cursors) != 0 || s.Index != 0 {
 			t.Fatal("the state was changed in place")
 		}
@@ -63,7 +63,7 @@ func FuzzApply(f *testing.F) {
 			t.Fatal("apply returned both a state and an error")
 		case err == nil && next.Index != 9:
 			t.Fatalf("the state is of entry %d", next.Index)
-		case err == nil && refusal != nil && (len(next.Topics) != 1 || len(next.Cursors) != 0):
+		case err == nil && rejection != nil && (len(next.Topics) != 1 || len(next.Cursors) != 0):
 			t.Fatal("a refused command changed something")
 		}
 	})

@@ -22,11 +22,11 @@ const intentName = "install"
 
 // installation is the content of a leader's snapshot offer and of the intent file.
 type installation struct {
-	State     *state       `json:"state"` // as of State.Index
-	Term      uint64       `json:"term"`  // of the entry at State.Index
-	Conf      replica.Conf `json:"conf"`
-	ConfIndex uint64       `json:"conf_index"`
-	Doubt     uint64       `json:"doubt,omitempty"` // this replica's own; see package replica
+	State        *state       `json:"state"` // as of State.Index
+	Term         uint64       `json:"term"`  // of the entry at State.Index
+	Conf         replica.Conf `json:"conf"`
+	ConfIndex    uint64       `json:"conf_index"`
+	MaxLostIndex uint64       `json:"doubt,omitempty"` // this replica's own; see package replica
 }
 
 // offer returns a snapshot of the current state for a lagging follower. Raft calls it in the loop.
@@ -70,14 +70,14 @@ func (n *raftNode) install(offer replica.Snapshot) error {
 		n.o.Logger.Error("rejected a meta group snapshot from the leader", "replica", offer.From, "error", err)
 		return nil
 	}
-	if n.disk.Holds(offer.Index, offer.Term) {
+	if n.disk.HasEntry(offer.Index, offer.Term) {
 		return nil
 	}
 	n.o.Logger.Info("meta group replica is far behind; installing the leader's snapshot", "index", offer.Index)
 	n.quiesce()
 	// The last writes may have completed meanwhile.
-	held := n.disk.Holds(offer.Index, offer.Term)
-	in.Doubt = n.disk.RestrictionIndex()
+	held := n.disk.HasEntry(offer.Index, offer.Term)
+	in.MaxLostIndex = n.disk.RestrictionIndex()
 	if err := n.disk.Close(); err != nil {
 		return err
 	}
@@ -109,7 +109,7 @@ func (n *raftNode) quiesce() {
 	n.inbox.wrote = nil
 	n.mu.Unlock()
 	for index, c := range n.inFlight {
-		c.end(0, errs.New(errs.UnknownOutcome, "this replica fell behind while the change was replicating; the change may have been applied, retry"))
+		c.complete(0, errs.New(errs.UnknownOutcome, "this replica fell behind while the change was replicating; the change may have been applied, retry"))
 		delete(n.inFlight, index)
 	}
 	n.role, n.leader = replica.Follower, 0
@@ -148,7 +148,7 @@ func finishInstall(o seglog.Options) error {
 		return err
 	}
 	err = replica.Install(o, replica.Installation{
-		Assembly: seglog.Assembly{Index: in.State.Index, Term: in.Term, Doubt: in.Doubt},
+		Assembly: seglog.Assembly{Index: in.State.Index, Term: in.Term, MaxLostIndex: in.MaxLostIndex},
 		Conf:     in.Conf, ConfIndex: in.ConfIndex,
 	})
 	if err != nil {

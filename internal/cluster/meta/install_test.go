@@ -16,26 +16,26 @@ import (
 	"github.com/gesta-db/gesta/test/testkit"
 )
 
-// trio is a group of three connected members, one of which may be cut off. Its tests run in virtual time, so that a
+// testGroup is a group of three connected members, one of which may be cut off. Its tests run in virtual time, so that a
 // stalled machine causes no election or timeout.
-type trio struct {
-	mu    sync.Mutex
-	metas map[uint64]*Meta
-	deaf  atomic.Uint64
+type testGroup struct {
+	mu       sync.Mutex
+	metas    map[uint64]*Meta
+	isolated atomic.Uint64
 }
 
-func (g *trio) send(ms []*pb.Message) {
+func (g *testGroup) send(ms []*pb.Message) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	for _, m := range ms {
-		if to := g.metas[m.GetTo()]; to != nil && m.GetTo() != g.deaf.Load() && m.GetFrom() != g.deaf.Load() {
+		if to := g.metas[m.GetTo()]; to != nil && m.GetTo() != g.isolated.Load() && m.GetFrom() != g.isolated.Load() {
 			to.Deliver([]*pb.Message{m})
 		}
 	}
 }
 
-func (g *trio) start(t *testing.T, id uint64, disk *crashfs.FS, changed func()) *Meta {
-	o := small(disk)
+func (g *testGroup) start(t *testing.T, id uint64, disk *crashfs.FS, changed func()) *Meta {
+	o := smallOptions(disk)
 	o.Replica, o.Voters, o.Send, o.Changed = id, []uint64{1, 2, 3}, g.send, changed
 	m := open(t, o)
 	g.mu.Lock()
@@ -44,21 +44,21 @@ func (g *trio) start(t *testing.T, id uint64, disk *crashfs.FS, changed func()) 
 	return m
 }
 
-func (g *trio) leader() *Meta {
+func (g *testGroup) leader() *Meta {
 	for id, m := range g.metas {
-		if s := m.Status(); s.Role == replica.Leader && id != g.deaf.Load() {
+		if s := m.Status(); s.Role == replica.Leader && id != g.isolated.Load() {
 			return m
 		}
 	}
 	return nil
 }
 
-// TestFarBehind isolates a member until the leader has trimmed the entries that it needs. It must install the leader's
+// TestLaggingFollowerInstallsSnapshot isolates a member until the leader has trimmed the entries that it needs. It must install the leader's
 // snapshot and follow again, also after a restart.
-func TestFarBehind(t *testing.T) {
+func TestLaggingFollowerInstallsSnapshot(t *testing.T) {
 	t.Parallel()
 	testkit.Bubble(t, func(t *testing.T) {
-		g := &trio{metas: map[uint64]*Meta{}}
+		g := &testGroup{metas: map[uint64]*Meta{}}
 		disks := map[uint64]*crashfs.FS{}
 		var notified atomic.Bool
 		for id := uint64(1); id <= 3; id++ {
@@ -75,7 +75,7 @@ func TestFarBehind(t *testing.T) {
 		if g.leader().o.Replica == slow {
 			slow = 2
 		}
-		g.deaf.Store(slow)
+		g.isolated.Store(slow)
 		n := 0
 		add := func() {
 			t.Helper()
@@ -95,11 +95,11 @@ func TestFarBehind(t *testing.T) {
 			add()
 		}
 		notified.Store(false)
-		g.deaf.Store(0)
-		testkit.Eventually(t, "it caught up", func() bool { return m.Count() == n })
+		g.isolated.Store(0)
+		testkit.Eventually(t, "it caught up", func() bool { return m.TopicCount() == n })
 		testkit.Eventually(t, "Changed is called", notified.Load)
 		add()
-		testkit.Eventually(t, "it follows", func() bool { return m.Count() == n })
+		testkit.Eventually(t, "it follows", func() bool { return m.TopicCount() == n })
 		if err := m.Close(); err != nil {
 			t.Fatal(err)
 		}
@@ -108,15 +108,15 @@ func TestFarBehind(t *testing.T) {
 		}
 		add()
 		m = g.start(t, slow, disks[slow], nil)
-		testkit.Eventually(t, "it caught up after a restart", func() bool { return m.Count() == n })
+		testkit.Eventually(t, "it caught up after a restart", func() bool { return m.TopicCount() == n })
 	})
 }
 
-// TestInstallThroughEveryCrash simulates a power failure at every operation. The directory must open with either the
+// TestInstallCrashAtEveryStep simulates a power failure at every operation. The directory must open with either the
 // old or the new state.
-func TestInstallThroughEveryCrash(t *testing.T) {
-	made := crashfs.New(1)
-	m := open(t, small(made))
+func TestInstallCrashAtEveryStep(t *testing.T) {
+	created := crashfs.New(1)
+	m := open(t, smallOptions(created))
 	for i := range 12 {
 		if _, err := m.EnsureTopic(t.Context(), fmt.Sprint("old-", i), Layout{}); err != nil {
 			t.Fatal(err)
@@ -129,7 +129,7 @@ func TestInstallThroughEveryCrash(t *testing.T) {
 	s.Index, s.Topics["new"] = 500, Topic{Name: "new"}
 	in := &installation{State: s, Term: 9, Conf: replica.Conf{Voters: []uint64{1}}, ConfIndex: 400}
 	for n := 1; ; n++ {
-		disk := made.Clone()
+		disk := created.Clone()
 		faults := faultfs.New(disk)
 		faults.FailNth(n)
 		log := seglog.Options{FS: faults, Dir: "meta", Shard: group, SegmentBytes: 4 << 10}
@@ -138,7 +138,7 @@ func TestInstallThroughEveryCrash(t *testing.T) {
 			failed = finishInstall(log)
 		}
 		for _, crashed := range []*crashfs.FS{disk.CrashKeepSynced(), disk.CrashKeepAll(), disk.Crash()} {
-			m := open(t, small(crashed))
+			m := open(t, smallOptions(crashed))
 			_, installed := m.Topic("new")
 			if _, old := m.Topic("old-11"); old == installed || failed == nil && !installed {
 				t.Fatalf("operation %d: new state %v, old state %v", n, installed, old)
@@ -184,6 +184,6 @@ func TestInstallationCorruption(t *testing.T) {
 	if err := writeIntent(disk, "meta", &installation{State: s}); err != nil {
 		t.Fatal(err)
 	}
-	_, err = Open(small(disk))
+	_, err = Open(smallOptions(disk))
 	wantCode(t, err, errs.Corrupt)
 }

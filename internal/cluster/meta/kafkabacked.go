@@ -27,8 +27,8 @@ func (s *state) checkBacking(t *Topic, kafkaTopic string) error {
 	return nil
 }
 
-// backed returns the shard of every Kafka-backed topic, or nil if there are none.
-func (s *state) backed() (all map[string]uint32) {
+// kafkaBackedTopics returns the shard of every Kafka-backed topic, or nil if there are none.
+func (s *state) kafkaBackedTopics() (all map[string]uint32) {
 	for name, t := range s.Topics {
 		if t.Kafka == "" {
 			continue

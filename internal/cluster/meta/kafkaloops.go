@@ -10,7 +10,7 @@ import (
 
 // checkKafkaLoops rejects a subscription that writes to the Kafka topic backing a topic that it reads. Every record
 // would come back as an event and be delivered again.
-func (s *state) checkKafkaLoops(a *resource.Application) error {
+func (s *state) checkKafkaLoops(a *resource.ChangeSet) error {
 	if !slices.ContainsFunc(a.Items, func(d resource.Item) bool {
 		return d.Kind == resource.KindSubscription || d.Kind == resource.KindTopic
 	}) {

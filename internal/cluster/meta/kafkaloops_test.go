@@ -22,15 +22,15 @@ func TestKafkaLoopsAreRejected(t *testing.T) {
 	}
 	refused := func(item resource.Item) {
 		t.Helper()
-		_, _, err := m.Declare(t.Context(), resource.Application{Items: []resource.Item{item}})
+		_, _, err := m.ApplyResources(t.Context(), resource.ChangeSet{Items: []resource.Item{item}})
 		if errs.CodeOf(err) != errs.Invalid || !strings.Contains(err.Error(), "would create a loop") {
 			t.Error(err)
 		}
 	}
-	declare(t, m, to("out", "shop"))
+	applyResources(t, m, to("out", "shop"))
 	refused(kafkaTopic)
-	declare(t, m, to("out", "copy"))
-	declare(t, m, kafkaTopic)
+	applyResources(t, m, to("out", "copy"))
+	applyResources(t, m, kafkaTopic)
 	refused(to("again", "shop"))
-	declare(t, m, to("again", "copy"))
+	applyResources(t, m, to("again", "copy"))
 }

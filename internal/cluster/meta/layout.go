@@ -18,12 +18,12 @@ type Layout struct {
 	Partitions int `json:"partitions,omitempty"`
 	// Colocate names a topic whose shards to use.
 	Colocate string `json:"colocate,omitempty"`
-	// Again allows recreating a topic that was deleted with its events. An append never sets it.
-	Again bool `json:"-"`
+	// AllowRecreate allows recreating a topic that was deleted with its events. An append never sets it.
+	AllowRecreate bool `json:"-"`
 }
 
-// any reports whether the layout selects shards explicitly.
-func (l *Layout) any() bool { return len(l.Shards) > 0 || l.Partitions > 0 || l.Colocate != "" }
+// isExplicit reports whether the layout selects shards explicitly.
+func (l *Layout) isExplicit() bool { return len(l.Shards) > 0 || l.Partitions > 0 || l.Colocate != "" }
 
 // firstShard is the default shard of a topic.
 const firstShard = 1

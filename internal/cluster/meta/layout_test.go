@@ -16,11 +16,11 @@ func create(t *testing.T, s *state, name string, l Layout) (*state, error) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	next, refusal, err := s.apply(s.Index+1, payload)
+	next, rejection, err := s.apply(s.Index+1, payload)
 	if err != nil {
 		t.Fatal(err)
 	}
-	return next, refusal
+	return next, rejection
 }
 
 func withShards(n uint32) *state {
@@ -54,9 +54,9 @@ func TestLayouts(t *testing.T) {
 			t.Fatalf("%s: %v", c.name, err)
 		}
 		s = next
-		made := s.Topics[c.name]
-		if got := made.shards(); !slices.Equal(got, c.want) || made.Shard != c.want[0] {
-			t.Errorf("%s is on shards %v, first %d, want %v", c.name, got, made.Shard, c.want)
+		created := s.Topics[c.name]
+		if got := created.shards(); !slices.Equal(got, c.want) || created.Shard != c.want[0] {
+			t.Errorf("%s is on shards %v, first %d, want %v", c.name, got, created.Shard, c.want)
 		}
 	}
 }
@@ -85,7 +85,7 @@ func TestInvalidLayouts(t *testing.T) {
 }
 
 // Older versions stored only the shard, and a single-shard topic still uses that format.
-func TestTopicsOfOneShardAreStoredAsTheyWere(t *testing.T) {
+func TestSingleShardTopicEncodingIsStable(t *testing.T) {
 	s, err := create(t, withShards(2), "a", Layout{Shards: []uint32{2}})
 	if err != nil {
 		t.Fatal(err)

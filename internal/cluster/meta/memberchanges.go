@@ -16,8 +16,8 @@ func (m *Meta) PutMember(ctx context.Context, member Member) error {
 // RemoveMember permanently removes a node. It works only on the leader and makes a single attempt. The caller has
 // verified that the checked groups can do without the node, which may no longer hold a moment later, or if the
 // placement has changed.
-func (m *Meta) RemoveMember(ctx context.Context, node string, replica uint64, places map[uint32][]uint64, checked ...uint32) error {
-	payload, err := json.Marshal(command{RemoveMember: &removal{Node: node, Replica: replica, Checked: checked, Places: places}})
+func (m *Meta) RemoveMember(ctx context.Context, node string, replica uint64, placements map[uint32][]uint64, checked ...uint32) error {
+	payload, err := json.Marshal(command{RemoveMember: &removal{Node: node, Replica: replica, Checked: checked, Placements: placements}})
 	if err != nil {
 		return err
 	}
@@ -35,12 +35,12 @@ func (m *Meta) DrainMember(ctx context.Context, node string, on bool) error {
 
 // PlaceShard changes a shard's placement. It returns a conflict unless the shard's replicas still equal was.
 func (m *Meta) PlaceShard(ctx context.Context, s Shard, was []uint64) error {
-	return m.propose(ctx, command{PutShard: &s, Was: was})
+	return m.propose(ctx, command{PutShard: &s, PrevReplicas: was})
 }
 
 // ReplicateShard is like PlaceShard, but also changes the replication factor.
 func (m *Meta) ReplicateShard(ctx context.Context, s Shard, was []uint64) error {
-	return m.propose(ctx, command{ReplicateShard: &s, Was: was})
+	return m.propose(ctx, command{ReplicateShard: &s, PrevReplicas: was})
 }
 
 // PutShard creates a shard or changes its placement. For a new shard, limit is the maximum number of shards.

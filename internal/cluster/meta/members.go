@@ -29,8 +29,8 @@ type Member struct {
 	Joined   time.Time `json:"joined"`
 }
 
-// Leads reports whether the node is eligible for leadership.
-func (m *Member) Leads() bool { return !m.Draining && !m.Stopping }
+// CanLead reports whether the node is eligible for leadership.
+func (m *Member) CanLead() bool { return !m.Draining && !m.Stopping }
 
 // Shard is the desired placement of one shard.
 type Shard struct {
@@ -47,10 +47,10 @@ type Shard struct {
 	// Pinned is set if an operator chose the leader. Rebalancing does not move it.
 	Pinned  bool      `json:"pinned,omitempty"`
 	Created time.Time `json:"created"`
-	// Lost is set if an operator has accepted data loss because too many replicas are lost. Survivor is the replica
+	// LossAccepted is set if an operator has accepted data loss because too many replicas are lost. Survivor is the replica
 	// from which the shard continues, or 0 until it is chosen.
-	Lost     bool   `json:"lost,omitempty"`
-	Survivor uint64 `json:"survivor,omitempty"`
+	LossAccepted bool   `json:"lost,omitempty"`
+	Survivor     uint64 `json:"survivor,omitempty"`
 	// History and Forks record the forks of the shard's log by forced recoveries. Both are zero if there were none.
 	History uint64 `json:"history,omitempty"`
 	Forks   []Fork `json:"forks,omitempty"`
@@ -75,16 +75,16 @@ type removal struct {
 	// Checked lists the groups that were verified to tolerate the removal; 0 is the meta group. The removal fails if
 	// another shard has since been placed on the node. An empty list disables this check.
 	Checked []uint32 `json:"checked,omitempty"`
-	// Places holds the desired replicas of the checked shards at the time of the check. If a shard has since lost a
+	// Placements holds the desired replicas of the checked shards at the time of the check. If a shard has since lost a
 	// replica other than on a removed node, it may now depend on this node.
-	Places map[uint32][]uint64 `json:"places,omitempty"`
+	Placements map[uint32][]uint64 `json:"places,omitempty"`
 }
 
-// rescue is the command that sets a shard's Lost and Survivor fields.
+// rescue is the command that sets a shard's LossAccepted and Survivor fields.
 type rescue struct {
-	Shard    uint32 `json:"shard"`
-	Lost     bool   `json:"lost,omitempty"`
-	Survivor uint64 `json:"survivor,omitempty"`
+	Shard        uint32 `json:"shard"`
+	LossAccepted bool   `json:"lost,omitempty"`
+	Survivor     uint64 `json:"survivor,omitempty"`
 }
 
 // drain is the command that starts or stops draining a member.
@@ -96,7 +96,7 @@ type drain struct {
 // putMember adds a node or updates its description.
 func (s *state) putMember(m *Member) error {
 	was, known := s.Members[m.Node]
-	if _, gone := s.Gone[m.Replica]; gone {
+	if _, gone := s.Removed[m.Replica]; gone {
 		return errs.New(errs.Exists, "node %s was removed from the cluster; it can rejoin as a new node with an empty data directory", m.Node).With("node", m.Node).With("removed", "true")
 	}
 	if known && was.Replica != m.Replica {
@@ -134,8 +134,8 @@ func (s *state) removeMember(r *removal) error {
 		return errs.New(errs.NotFound, "node %s not found in the cluster", r.Node).With("node", r.Node)
 	}
 	for number, sh := range s.Shards {
-		changed := !slices.Contains(r.Checked, number) || slices.ContainsFunc(r.Places[number], func(id uint64) bool {
-			return s.Gone[id] == "" && !slices.Contains(sh.Replicas, id)
+		changed := !slices.Contains(r.Checked, number) || slices.ContainsFunc(r.Placements[number], func(id uint64) bool {
+			return s.Removed[id] == "" && !slices.Contains(sh.Replicas, id)
 		})
 		if s.Feature >= FeatureLayouts && len(r.Checked) > 0 && slices.Contains(sh.Replicas, was.Replica) && changed {
 			return errs.New(errs.Busy, "shard placement on node %s changed concurrently; retry", r.Node).With("node", r.Node)
@@ -143,11 +143,11 @@ func (s *state) removeMember(r *removal) error {
 	}
 	s.Members = maps.Clone(s.Members)
 	delete(s.Members, r.Node)
-	s.Gone = maps.Clone(s.Gone)
-	if s.Gone == nil {
-		s.Gone = map[uint64]string{}
+	s.Removed = maps.Clone(s.Removed)
+	if s.Removed == nil {
+		s.Removed = map[uint64]string{}
 	}
-	s.Gone[was.Replica] = r.Node
+	s.Removed[was.Replica] = r.Node
 	return nil
 }
 
@@ -171,7 +171,7 @@ func (s *state) putShard(sh *Shard, limit int, expected []uint64) error {
 	switch {
 	case known && len(expected) > 0 && s.Feature >= FeatureLayouts && (!slices.Equal(was.Replicas, expected) || was.Factor != sh.Factor):
 		return errs.New(errs.Conflict, "placement of shard %d changed concurrently; retry", sh.Number)
-	case s.Feature >= FeatureLayouts && slices.ContainsFunc(sh.Replicas, func(id uint64) bool { return s.Gone[id] != "" && !slices.Contains(was.Replicas, id) }):
+	case s.Feature >= FeatureLayouts && slices.ContainsFunc(sh.Replicas, func(id uint64) bool { return s.Removed[id] != "" && !slices.Contains(was.Replicas, id) }):
 		return errs.New(errs.Conflict, "a node chosen for shard %d was removed concurrently; retry", sh.Number)
 	case known && limit > 0:
 		return errs.New(errs.Conflict, "shard %d was created concurrently; retry to add another shard", sh.Number)
@@ -182,8 +182,8 @@ func (s *state) putShard(sh *Shard, limit int, expected []uint64) error {
 			next.History, next.Forks = was.History, was.Forks
 		}
 		// A new history completes the rescue.
-		if next.Lost, next.Survivor = was.Lost, was.Survivor; next.History != was.History {
-			next.Lost, next.Survivor = false, 0
+		if next.LossAccepted, next.Survivor = was.LossAccepted, was.Survivor; next.History != was.History {
+			next.LossAccepted, next.Survivor = false, 0
 		}
 		next.Initial, next.Factor, next.Created = was.Initial, was.Factor, was.Created
 	}
@@ -202,7 +202,7 @@ func (s *state) replicateShard(sh *Shard, expected []uint64) error {
 		return errs.New(errs.NotFound, "shard %d not found", sh.Number).With("field", "shard")
 	}
 	// It may be the only replica that was meant to stay.
-	if slices.ContainsFunc(sh.Replicas, func(id uint64) bool { return s.Gone[id] != "" }) {
+	if slices.ContainsFunc(sh.Replicas, func(id uint64) bool { return s.Removed[id] != "" }) {
 		return errs.New(errs.Conflict, "a node chosen for shard %d was removed concurrently; retry", sh.Number)
 	}
 	placed := *sh
@@ -216,20 +216,20 @@ func (s *state) replicateShard(sh *Shard, expected []uint64) error {
 	return nil
 }
 
-// rescueShard sets a shard's Lost and Survivor fields.
+// rescueShard sets a shard's LossAccepted and Survivor fields.
 func (s *state) rescueShard(r *rescue) error {
 	sh, known := s.Shards[r.Shard]
 	if !known {
 		return errs.New(errs.NotFound, "shard %d not found", r.Shard).With("field", "shard")
 	}
-	sh.Lost, sh.Survivor = r.Lost, r.Survivor
+	sh.LossAccepted, sh.Survivor = r.LossAccepted, r.Survivor
 	s.Shards = maps.Clone(s.Shards)
 	s.Shards[r.Shard] = sh
 	return nil
 }
 
-// raise raises the feature level if every member supports it.
-func (s *state) raise(level uint32) error {
+// raiseFeatureLevel raises the feature level if every member supports it.
+func (s *state) raiseFeatureLevel(level uint32) error {
 	for _, m := range s.Members {
 		if m.Feature < level {
 			return errs.New(errs.Unsupported, "node %s (version %s) supports only feature level %d; upgrade it first", m.Node, m.Version, m.Feature).With("node", m.Node)

@@ -24,12 +24,12 @@ func TestPlacementRacesWithRemoval(t *testing.T) {
 	if err := s.removeMember(&removal{Node: "a", Replica: 1, Checked: checked}); errs.CodeOf(err) != errs.Busy || s.Members["a"].Replica != 1 {
 		t.Errorf("removing a node with an unchecked shard: %v", err)
 	}
-	removed := removal{Node: "a", Replica: 1, Checked: append(checked, 2), Places: map[uint32][]uint64{2: {1, 2, 3}}}
-	s.Gone = map[uint64]string{3: "c"}
+	removed := removal{Node: "a", Replica: 1, Checked: append(checked, 2), Placements: map[uint32][]uint64{2: {1, 2, 3}}}
+	s.Removed = map[uint64]string{3: "c"}
 	if err := s.removeMember(&removed); errs.CodeOf(err) != errs.Busy {
 		t.Errorf("removing a node that a shard has come to depend on: %v", err)
 	}
-	s.Gone[2] = "b"
+	s.Removed[2] = "b"
 	if err := s.removeMember(&removed); err != nil {
 		t.Fatal(err)
 	}
@@ -52,7 +52,7 @@ func TestReplicationFactorChange(t *testing.T) {
 	if err := s.replicateShard(&Shard{Number: 1, Factor: 1, Replicas: one}, []uint64{1, 2}); errs.CodeOf(err) != errs.Conflict {
 		t.Errorf("based on another placement: %v", err)
 	}
-	s.Gone = map[uint64]string{3: "n3"}
+	s.Removed = map[uint64]string{3: "n3"}
 	if err := s.replicateShard(&Shard{Number: 1, Factor: 1, Replicas: []uint64{3}}, all); errs.CodeOf(err) != errs.Conflict {
 		t.Errorf("shrinking to a removed node: %v", err)
 	}

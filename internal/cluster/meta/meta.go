@@ -16,36 +16,36 @@ type Options struct {
 	FS      vfs.FS
 	Dir     string
 	Replica uint64
-	// Voters and Hold are as in shard.Options.
-	Voters []uint64
-	Hold   func() error
-	// Topics is the maximum number of topics.
-	Topics int
-	Clock  clock.Clock
-	Logger *slog.Logger
+	// Voters and RecordReplica are as in shard.Options.
+	Voters        []uint64
+	RecordReplica func() error
+	// MaxTopics is the maximum number of topics.
+	MaxTopics int
+	Clock     clock.Clock
+	Logger    *slog.Logger
 	// Send sends messages to peers. It is nil for a single replica.
 	Send func([]*pb.Message)
 	// Forward proposes a command on the leader and returns the index of its entry. It is nil for a single replica.
 	// leader is 0 if the local replica has stopped and does not know the leader.
 	Forward func(ctx context.Context, leader uint64, payload []byte) (uint64, error)
-	// Borrow calls Lend on the leader after the local replica has stopped. It is nil for a single replica.
-	Borrow func(ctx context.Context) ([]byte, error)
+	// FetchState calls EncodeState on the leader after the local replica has stopped. It is nil for a single replica.
+	FetchState func(ctx context.Context) ([]byte, error)
 	// Poisoned, if set, is called when a write or sync of the log fails.
 	Poisoned func(error)
 	// Changed, if set, is called when the members or shards may have changed. It must not block.
 	Changed func()
-	// Complete reports whether every founder has registered. The feature level is not raised until then. Nil means
+	// FoundersRegistered reports whether every founder has registered. The feature level is not raised until then. Nil means
 	// true.
-	Complete func() bool
-	// Closed is set if this node bootstrapped the cluster with access control enforced. It applies until the mode is
+	FoundersRegistered func() bool
+	// AccessEnforced is set if this node bootstrapped the cluster with access control enforced. It applies until the mode is
 	// set explicitly.
-	Closed bool
+	AccessEnforced bool
 	// Salt returns the random salt of each segment file. If nil, the system's random source is used.
 	Salt func() uint64
 
-	// segment and every, if set, override segmentBytes and snapshotEntries.
-	segment int64
-	every   uint64
+	// segmentBytes and every, if set, override segmentBytes and snapshotEntries.
+	segmentBytes    int64
+	snapshotEntries uint64
 }
 
 // Meta is this node's access to the cluster metadata. Its catalog answers reads, and its raftNode replicates the log.
@@ -73,7 +73,7 @@ func Open(o Options) (*Meta, error) {
 
 // openIdle opens the directory and loads the state, but starts no goroutine.
 func openIdle(o Options) (*Meta, error) {
-	m := &Meta{catalog: catalog{enforcedByDefault: o.Closed}, o: o}
+	m := &Meta{catalog: catalog{enforcedByDefault: o.AccessEnforced}, o: o}
 	var err error
 	if m.raftNode, err = openRaftNode(o, &m.catalog); err != nil {
 		return nil, err

@@ -27,15 +27,15 @@ func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
 func options(fsys vfs.FS) Options {
 	return Options{
-		FS: fsys, Dir: "meta", Replica: 1, Voters: []uint64{1}, Topics: 1000, Clock: clock.NewManual(time.Unix(1_700_000_000, 0)),
+		FS: fsys, Dir: "meta", Replica: 1, Voters: []uint64{1}, MaxTopics: 1000, Clock: clock.NewManual(time.Unix(1_700_000_000, 0)),
 		Logger: slog.New(slog.DiscardHandler),
 	}
 }
 
-// small returns options with which the log rolls, snapshots and trims within a few changes.
-func small(fsys vfs.FS) Options {
+// smallOptions returns options with which the log rolls, snapshots and trims within a few changes.
+func smallOptions(fsys vfs.FS) Options {
 	o := options(fsys)
-	o.segment, o.every = 4<<10, 5
+	o.segmentBytes, o.snapshotEntries = 4<<10, 5
 	return o
 }
 
@@ -55,11 +55,11 @@ func wantCode(t *testing.T, err error, want errs.Code) {
 	}
 }
 
-// TestTopicsSurvive creates and deletes topics, and checks the result after a restart and a power failure.
-func TestTopicsSurvive(t *testing.T) {
+// TestTopicsSurviveRestart creates and deletes topics, and checks the result after a restart and a power failure.
+func TestTopicsSurviveRestart(t *testing.T) {
 	disk := crashfs.New(1)
 	o := options(disk)
-	o.Topics = 3
+	o.MaxTopics = 3
 	m := open(t, o)
 	for _, name := range []string{"b", "a", "c"} {
 		if created, err := m.EnsureTopic(t.Context(), name, Layout{}); err != nil || !created {
@@ -94,7 +94,7 @@ func TestTopicsSurvive(t *testing.T) {
 // TestChangesAreOrdered makes many concurrent changes. Each must get its own outcome, and none may be lost.
 func TestChangesAreOrdered(t *testing.T) {
 	disk := crashfs.New(1)
-	m := open(t, small(disk))
+	m := open(t, smallOptions(disk))
 	var group sync.WaitGroup
 	for w := range 4 {
 		group.Go(func() {
@@ -106,14 +106,14 @@ func TestChangesAreOrdered(t *testing.T) {
 		})
 	}
 	group.Wait()
-	if n := m.Count(); n != 80 {
+	if n := m.TopicCount(); n != 80 {
 		t.Fatalf("%d topics, want 80", n)
 	}
 	if err := m.Close(); err != nil {
 		t.Fatal(err)
 	}
-	if n, damages, err := Verify(disk, "meta"); err != nil || n != 80 || len(damages) > 0 {
-		t.Fatalf("%d topics, %v, %v", n, damages, err)
+	if n, corruptions, err := Verify(disk, "meta"); err != nil || n != 80 || len(corruptions) > 0 {
+		t.Fatalf("%d topics, %v, %v", n, corruptions, err)
 	}
 }
 
@@ -144,30 +144,30 @@ func TestCursorsAreConditional(t *testing.T) {
 	}
 }
 
-// runChanges creates and deletes topics until an operation fails. sure holds the acknowledged state, and maybe the one
+// runChanges creates and deletes topics until an operation fails. acked holds the acknowledged state, and maybe the one
 // unacknowledged change.
-func runChanges(o Options) (sure map[string]bool, maybe string, err error) {
-	sure = map[string]bool{}
+func runChanges(o Options) (acked map[string]bool, maybe string, err error) {
+	acked = map[string]bool{}
 	m, err := Open(o)
 	if err != nil {
-		return sure, "", err
+		return acked, "", err
 	}
 	defer m.Close()
 	for i := range 40 {
 		// Long names fill segments.
 		name := fmt.Sprintf("topic-%d-%s", i, strings.Repeat("x", 300))
 		if _, err := m.EnsureTopic(context.Background(), name, Layout{}); err != nil {
-			return sure, name, err
+			return acked, name, err
 		}
-		sure[name] = true
+		acked[name] = true
 		if i%3 == 2 {
 			if err := m.DeleteTopic(context.Background(), name); err != nil {
-				return sure, name, err
+				return acked, name, err
 			}
-			delete(sure, name)
+			delete(acked, name)
 		}
 	}
-	return sure, "", nil
+	return acked, "", nil
 }
 
 // TestStopsAtEveryOperation fails the n-th and all later disk operations, for every n and across snapshots and trims,
@@ -178,13 +178,13 @@ func TestStopsAtEveryOperation(t *testing.T) {
 		disk := crashfs.New(uint64(n))
 		faults := faultfs.New(disk)
 		faults.FailNth(n)
-		sure, maybe, err := runChanges(small(faults))
+		acked, maybe, err := runChanges(smallOptions(faults))
 		for i, crashed := range []*crashfs.FS{disk.CrashKeepSynced(), disk.CrashKeepAll(), disk.Crash()} {
-			m, openErr := Open(small(crashed))
+			m, openErr := Open(smallOptions(crashed))
 			if openErr != nil {
 				t.Fatalf("operation %d, crash %d: %v", n, i, openErr)
 			}
-			holds(t, fmt.Sprintf("operation %d, crash %d", n, i), m, sure, maybe)
+			checkTopics(t, fmt.Sprintf("operation %d, crash %d", n, i), m, acked, maybe)
 			if _, err := m.EnsureTopic(t.Context(), "after", Layout{}); err != nil {
 				t.Fatalf("operation %d, crash %d: %v", n, i, err)
 			}
@@ -192,11 +192,11 @@ func TestStopsAtEveryOperation(t *testing.T) {
 			if err := m.Close(); err != nil {
 				t.Fatal(err)
 			}
-			if _, damages, err := Verify(crashed, "meta"); err != nil || len(damages) > 0 {
-				t.Fatalf("operation %d, crash %d: %v, %v", n, i, damages, err)
+			if _, corruptions, err := Verify(crashed, "meta"); err != nil || len(corruptions) > 0 {
+				t.Fatalf("operation %d, crash %d: %v, %v", n, i, corruptions, err)
 			}
-			m = open(t, small(later.CrashKeepSynced()))
-			holds(t, fmt.Sprintf("operation %d, crash %d, and another", n, i), m, sure, maybe)
+			m = open(t, smallOptions(later.CrashKeepSynced()))
+			checkTopics(t, fmt.Sprintf("operation %d, crash %d, and another", n, i), m, acked, maybe)
 			if _, ok := m.Topic("after"); !ok {
 				t.Fatalf("operation %d, crash %d: a change acknowledged after the crash is lost", n, i)
 			}
@@ -211,16 +211,16 @@ func TestStopsAtEveryOperation(t *testing.T) {
 	}
 }
 
-func holds(t *testing.T, name string, m *Meta, sure map[string]bool, maybe string) {
+func checkTopics(t *testing.T, name string, m *Meta, acked map[string]bool, maybe string) {
 	t.Helper()
 	topics, _ := m.Topics("topic-", "", 1000)
 	found := map[string]bool{}
 	for _, topic := range topics {
-		if found[topic.Name] = true; !sure[topic.Name] && topic.Name != maybe {
+		if found[topic.Name] = true; !acked[topic.Name] && topic.Name != maybe {
 			t.Fatalf("%s: topic %.12s was deleted, or never made", name, topic.Name)
 		}
 	}
-	for topic := range sure {
+	for topic := range acked {
 		if !found[topic] && topic != maybe {
 			t.Fatalf("%s: topic %.12s is lost", name, topic)
 		}
@@ -232,14 +232,14 @@ func holds(t *testing.T, name string, m *Meta, sure map[string]bool, maybe strin
 func TestTrimBeforeHeaderCommit(t *testing.T) {
 	for every := uint64(1); every < 30; every++ {
 		disk := crashfs.New(1)
-		o := small(disk)
-		o.every = every
-		sure, _, err := runChanges(o)
+		o := smallOptions(disk)
+		o.snapshotEntries = every
+		acked, _, err := runChanges(o)
 		if err != nil {
 			t.Fatal(err)
 		}
-		m := open(t, small(disk.CrashKeepSynced()))
-		holds(t, fmt.Sprint("every ", every), m, sure, "")
+		m := open(t, smallOptions(disk.CrashKeepSynced()))
+		checkTopics(t, fmt.Sprint("every ", every), m, acked, "")
 		if err := m.Close(); err != nil {
 			t.Fatal(err)
 		}
@@ -249,7 +249,7 @@ func TestTrimBeforeHeaderCommit(t *testing.T) {
 // TestSnapshotLost deletes the snapshot of a trimmed log. Both Verify and the next start must report corruption.
 func TestSnapshotLost(t *testing.T) {
 	disk := crashfs.New(1)
-	if _, _, err := runChanges(small(disk)); err != nil {
+	if _, _, err := runChanges(smallOptions(disk)); err != nil {
 		t.Fatal(err)
 	}
 	if err := disk.Remove("meta/snapshot"); err != nil {
@@ -257,7 +257,7 @@ func TestSnapshotLost(t *testing.T) {
 	}
 	_, _, err := Verify(disk, "meta")
 	wantCode(t, err, errs.Corrupt)
-	_, err = Open(small(disk))
+	_, err = Open(smallOptions(disk))
 	wantCode(t, err, errs.Corrupt)
 }
 
@@ -273,7 +273,7 @@ func TestDeleteOrUse(t *testing.T) {
 	if !m.Used([]byte("used")) {
 		t.Fatal("marks are used before every member supports them")
 	}
-	if err := errors.Join(m.Raise(t.Context(), Feature), m.UseTopics(t.Context(), []string{"used"})); err != nil {
+	if err := errors.Join(m.RaiseFeatureLevel(t.Context(), MaxFeatureLevel), m.UseTopics(t.Context(), []string{"used"})); err != nil {
 		t.Fatal(err)
 	}
 	if err := m.DeleteTopic(t.Context(), "empty"); err != nil {
@@ -334,7 +334,7 @@ func TestFailedSyncStops(t *testing.T) {
 		wantCode(t, err, errs.UnknownOutcome)
 		_, err = m.EnsureTopic(t.Context(), "c", Layout{})
 		wantCode(t, err, errs.Unavailable)
-		if ready, why := m.Ready(); ready || why == "" {
+		if ready, reason := m.Ready(); ready || reason == "" {
 			t.Fatal("a stopped group reports that it is ready")
 		}
 		_ = m.Close()
@@ -349,13 +349,13 @@ func TestFailedSyncStops(t *testing.T) {
 // TestRaftInvariantStopsReplica checks that a violated Raft invariant stops only the meta replica, which reports the
 // reason.
 func TestRaftInvariantStopsReplica(t *testing.T) {
-	o := small(crashfs.New(1))
+	o := smallOptions(crashfs.New(1))
 	o.Voters = []uint64{1, 2, 3}
 	m := open(t, o)
 	m.Deliver([]*pb.Message{{Type: pb.MsgStorageApplyResp.Enum(), From: new(raft.LocalApplyThread), To: new(uint64(1)), Entries: []*pb.Entry{{Index: new(uint64(100))}}}})
-	<-m.ended
-	if ready, why := m.Ready(); ready || !strings.Contains(why, "inconsistent") {
-		t.Fatalf("ready %v: %s", ready, why)
+	<-m.done
+	if ready, reason := m.Ready(); ready || !strings.Contains(reason, "inconsistent") {
+		t.Fatalf("ready %v: %s", ready, reason)
 	}
 	if err := m.Close(); err != nil {
 		t.Fatal(err)
@@ -379,14 +379,14 @@ func TestAppliedIndexSurvivesRestart(t *testing.T) {
 		if _, err := s.Advance(); err != nil {
 			t.Fatal(err)
 		}
-		if err := s.Store(s.Waiting()); err != nil {
+		if err := s.Store(s.PendingWrites()); err != nil {
 			t.Fatal(err)
 		}
 	}
 	if err := errors.Join(s.Mark(), s.Close()); err != nil {
 		t.Fatal(err)
 	}
-	if s = stepped(); s.m.disk.Loadable() == 0 || s.m.applied != s.m.disk.Loadable() {
-		t.Errorf("%d counts as applied, of %d", s.m.applied, s.m.disk.Loadable())
+	if s = stepped(); s.m.disk.LoadableIndex() == 0 || s.m.applied != s.m.disk.LoadableIndex() {
+		t.Errorf("%d counts as applied, of %d", s.m.applied, s.m.disk.LoadableIndex())
 	}
 }

@@ -28,7 +28,7 @@ func TestMirrorsAndPatternsNeedFeatureLevel(t *testing.T) {
 		{resource.KindTopic, `{"kafka":{"sasl":{"mechanism":"PLAIN"}}}`, FeatureKafkaBacked},
 		{resource.KindTopic, `{"kafka":{"sasl":{"mechanism":"AWS_MSK_IAM","aws":{}}}}`, FeatureMirrors},
 	} {
-		apply := command{Declare: &resource.Application{Items: []resource.Item{{Kind: c.kind, Name: "a", Spec: []byte(c.spec)}}}}
+		apply := command{ApplyResources: &resource.ChangeSet{Items: []resource.Item{{Kind: c.kind, Name: "a", Spec: []byte(c.spec)}}}}
 		if got, _ := apply.requiredLevel(); got != c.want {
 			t.Errorf("%s requires level %d, want %d", c.spec, got, c.want)
 		}

@@ -14,7 +14,7 @@ import (
 func openRaftNode(o Options, c *catalog) (*raftNode, error) {
 	n := &raftNode{
 		o: o, catalog: c, inFlight: map[uint64]*proposal{}, confirmations: map[uint64]chan uint64{},
-		wake: make(chan struct{}, 1), stop: make(chan struct{}), ended: make(chan struct{}), caughtUp: make(chan struct{}),
+		wake: make(chan struct{}, 1), stop: make(chan struct{}), done: make(chan struct{}), caughtUp: make(chan struct{}),
 	}
 	if err := n.openOrRepair(); err != nil {
 		return nil, err
@@ -35,7 +35,7 @@ func (n *raftNode) launch() error {
 
 // openOrRepair opens the directory. It runs at startup, and again after a snapshot installation or corruption.
 func (n *raftNode) openOrRepair() error {
-	log := seglog.Options{FS: n.o.FS, Dir: n.o.Dir, Shard: group, SegmentBytes: cmp.Or(n.o.segment, segmentBytes), MaxBatchEntries: 1024, Salt: n.o.Salt, Listener: &seglog.Listener{Poisoned: n.o.Poisoned}}
+	log := seglog.Options{FS: n.o.FS, Dir: n.o.Dir, Shard: group, SegmentBytes: cmp.Or(n.o.segmentBytes, segmentBytes), MaxBatchEntries: 1024, Salt: n.o.Salt, Listener: &seglog.Listener{Poisoned: n.o.Poisoned}}
 	if err := finishInstall(log); err != nil {
 		return fmt.Errorf("install meta group snapshot: %w", err)
 	}
@@ -54,8 +54,8 @@ func (n *raftNode) open(log seglog.Options) error {
 	if err != nil {
 		return fmt.Errorf("open meta log: %w", err)
 	}
-	if n.o.Hold != nil {
-		if err := n.o.Hold(); err != nil {
+	if n.o.RecordReplica != nil {
+		if err := n.o.RecordReplica(); err != nil {
 			_ = disk.Close()
 			return fmt.Errorf("record meta group replica: %w", err)
 		}
@@ -75,7 +75,7 @@ func (n *raftNode) open(log seglog.Options) error {
 	}
 	n.repairing.Store(disk.Log.Last() == 0 && disk.RestrictionIndex() > 0)
 	// Entries without a command do not advance the state's index.
-	n.markApplied(max(n.catalog.state.Load().Index, disk.Loadable()))
+	n.markApplied(max(n.catalog.state.Load().Index, disk.LoadableIndex()))
 	return nil
 }
 
@@ -118,12 +118,12 @@ func (n *raftNode) load() error {
 	if first := n.disk.Log.First(); first > s.Index+1 {
 		return errMissingEntries(n.o.Dir, first, s.Index)
 	}
-	for i := s.Index + 1; i <= n.disk.Loadable(); i++ {
+	for i := s.Index + 1; i <= n.disk.LoadableIndex(); i++ {
 		es, err := n.disk.Log.Entries(i, i+1, 1)
 		if err != nil {
 			return err
 		}
-		if _, err := n.catalog.fold(es[0]); err != nil {
+		if _, err := n.catalog.applyEntry(es[0]); err != nil {
 			return err
 		}
 	}

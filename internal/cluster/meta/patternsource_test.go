@@ -8,10 +8,10 @@ import (
 	"github.com/gesta-db/gesta/internal/resource"
 )
 
-func TestTopicOfAPatternCannotBeKafkaBacked(t *testing.T) {
+func TestPatternTopicCannotBeKafkaBacked(t *testing.T) {
 	s, shop := newState(), source("shop")
 	shop.Spec = json.RawMessage(`{"topic":"shop.{table}","postgres":{"tables":["public.*"]}}`)
-	if _, err := s.declare(&resource.Application{Items: []resource.Item{shop}}); err != nil {
+	if _, err := s.applyResources(&resource.ChangeSet{Items: []resource.Item{shop}}); err != nil {
 		t.Fatal(err)
 	}
 	wantCode(t, s.checkBacking(&Topic{Name: "shop.orders"}, "orders"), errs.Conflict)

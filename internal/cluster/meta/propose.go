@@ -25,8 +25,8 @@ type outcome struct {
 	err   error
 }
 
-// end delivers the outcome. It must be called at most once.
-func (c *proposal) end(index uint64, err error) { c.done <- outcome{index, err} }
+// complete delivers the outcome. It must be called at most once.
+func (c *proposal) complete(index uint64, err error) { c.done <- outcome{index, err} }
 
 // LeaderTimeout is how long a change waits for a leader. It is longer than an election takes.
 const LeaderTimeout = 5 * time.Second
@@ -73,13 +73,13 @@ func (m *Meta) propose(ctx context.Context, c command) error {
 func (n *raftNode) Propose(ctx context.Context, payload []byte) (uint64, error) {
 	ch := &proposal{payload: payload, done: make(chan outcome, 1)}
 	n.post(func(in *inbox) { in.changes = append(in.changes, ch) })
-	late := time.NewTimer(LeaderTimeout)
-	defer late.Stop()
+	timeout := time.NewTimer(LeaderTimeout)
+	defer timeout.Stop()
 	for {
 		select {
 		case o := <-ch.done:
 			return o.index, o.err
-		case <-late.C:
+		case <-timeout.C:
 			if !ch.claimed.Swap(true) {
 				return 0, errLeaderless()
 			}
@@ -117,7 +117,7 @@ func (n *raftNode) waitApplied(ctx context.Context, index uint64) bool {
 	select {
 	case <-w.done:
 		return true
-	case <-n.ended:
+	case <-n.done:
 	case <-ctx.Done():
 	}
 	return false

@@ -32,7 +32,7 @@ func (n *raftNode) Ready() (bool, string) {
 	switch {
 	case n.stopped != nil:
 		return false, fmt.Sprintf("meta group stopped: %v", n.stopped)
-	case n.status.Load().VotingRestriction.Older:
+	case n.status.Load().VotingRestriction.StaleCopy:
 		return false, "the meta group directory on this node is a stale copy; it rejoins the quorum after catching up"
 	case n.repairing.Load():
 		return false, "the meta group log on this node was corrupt and is being restored from other members"
@@ -74,9 +74,9 @@ func (n *raftNode) ReportSnapshot(id uint64, installed bool) {
 	})
 }
 
-// Settled returns the members if no membership change is in progress. It works only on the leader.
-func (n *raftNode) Settled() (ms []replica.Member, err error) {
-	err = n.do(func(r *replica.Replica) (err error) { ms, err = r.Settled(); return err })
+// StableMembers returns the members if no membership change is in progress. It works only on the leader.
+func (n *raftNode) StableMembers() (ms []replica.Member, err error) {
+	err = n.do(func(r *replica.Replica) (err error) { ms, err = r.StableMembers(); return err })
 	return ms, err
 }
 
@@ -87,7 +87,7 @@ func (n *raftNode) do(f func(*replica.Replica) error) error {
 	select {
 	case err := <-done:
 		return err
-	case <-n.ended:
+	case <-n.done:
 		return errs.New(errs.Unavailable, "meta group is stopped on this node; use another node")
 	}
 }

@@ -68,7 +68,7 @@ type raftNode struct {
 
 	wake         chan struct{} // signals new input in the inbox
 	stop         chan struct{} // closed by Close
-	ended        chan struct{} // closed when the loop has exited
+	done         chan struct{} // closed when the loop has exited
 	caughtUp     chan struct{} // closed once an entry of this leader's own term is applied, or on stop
 	caughtUpOnce sync.Once
 	closeOnce    sync.Once
@@ -105,7 +105,7 @@ func (n *raftNode) post(put func(*inbox)) {
 	put(&n.inbox)
 	if n.stopped != nil {
 		for _, c := range n.inbox.changes {
-			c.end(0, n.stopped)
+			c.complete(0, n.stopped)
 		}
 		n.inbox = inbox{}
 		return
@@ -217,7 +217,7 @@ func (n *raftNode) queue(changes []*proposal) {
 	n.waiting = slices.DeleteFunc(n.waiting, func(c *proposal) bool { return c.claimed.Load() })
 	for len(n.waiting) > maxWaiting {
 		last := len(n.waiting) - 1
-		n.waiting[last].end(0, errs.New(errs.Busy, "%d changes are already waiting for a meta group leader; nothing was changed, retry later", maxWaiting))
+		n.waiting[last].complete(0, errs.New(errs.Busy, "%d changes are already waiting for a meta group leader; nothing was changed, retry later", maxWaiting))
 		n.waiting = n.waiting[:last]
 	}
 }
@@ -233,7 +233,7 @@ func (n *raftNode) advance() {
 		n.waiting = nil
 	case n.leader != 0:
 		for _, c := range n.waiting {
-			c.end(0, errs.New(errs.NoLeader, "this node is not the meta group leader; nothing was changed, retry on the leader"))
+			c.complete(0, errs.New(errs.NoLeader, "this node is not the meta group leader; nothing was changed, retry on the leader"))
 		}
 		n.waiting = nil
 	}
@@ -249,7 +249,7 @@ func (n *raftNode) start(c *proposal) {
 	data := seglog.AppendRecord(nil, group, n.rep.Next(), kindCommand, c.payload)
 	index, term, err := n.rep.Propose(data)
 	if err != nil {
-		c.end(0, errs.New(errs.NoLeader, "cannot submit the change to the meta group; nothing was changed: %w", err))
+		c.complete(0, errs.New(errs.NoLeader, "cannot submit the change to the meta group; nothing was changed: %w", err))
 		return
 	}
 	c.term = term
@@ -260,8 +260,8 @@ func (n *raftNode) start(c *proposal) {
 func (n *raftNode) ready() {
 	for {
 		o, more := n.rep.Ready()
-		if o.Damage != nil {
-			n.fatal = o.Damage
+		if o.Fatal != nil {
+			n.fatal = o.Fatal
 		}
 		if !more {
 			return
@@ -282,18 +282,18 @@ func (n *raftNode) Apply(e replica.Entry) {
 		return // never apply entries after one that failed
 	}
 	before := n.catalog.state.Load()
-	refusal, err := n.catalog.fold(e)
+	rejection, err := n.catalog.applyEntry(e)
 	if err != nil {
 		n.fatal = err
 		return
 	}
 	n.repairing.Store(false)
-	n.settleProposals(e, refusal)
+	n.completeProposals(e, rejection)
 	n.markApplied(e.Index)
 	if n.o.Changed != nil && n.catalog.state.Load() != before {
 		n.o.Changed()
 	}
-	if e.Index >= n.snapshot+cmp.Or(n.o.every, snapshotEntries) {
+	if e.Index >= n.snapshot+cmp.Or(n.o.snapshotEntries, snapshotEntries) {
 		n.trim(e.Index)
 	}
 	if n.role == replica.Leader && e.Term == n.term {
@@ -301,18 +301,18 @@ func (n *raftNode) Apply(e replica.Entry) {
 	}
 }
 
-// settleProposals completes the proposal of an entry. It also fails pending proposals from earlier terms, which are
+// completeProposals completes the proposal of an entry. It also fails pending proposals from earlier terms, which are
 // lost because terms never decrease along a log.
-func (n *raftNode) settleProposals(e replica.Entry, refusal error) {
+func (n *raftNode) completeProposals(e replica.Entry, rejection error) {
 	if len(n.inFlight) > 0 {
 		n.publish() // so that an acknowledged caller sees its entry in the status
 	}
 	for index, c := range n.inFlight {
 		switch {
 		case index == e.Index && c.term == e.Term:
-			c.end(e.Index, refusal)
+			c.complete(e.Index, rejection)
 		case index <= e.Index || c.term < e.Term:
-			c.end(0, errs.New(errs.NoLeader, "leadership changed before the change was replicated; nothing was changed, retry"))
+			c.complete(0, errs.New(errs.NoLeader, "leadership changed before the change was replicated; nothing was changed, retry"))
 		default:
 			continue
 		}
@@ -340,26 +340,26 @@ func (n *raftNode) RoleChanged(term uint64, role replica.Role, leader uint64) {
 }
 
 // halt marks the replica as stopped for the given reason and fails all its proposals.
-func (n *raftNode) halt(why error) {
+func (n *raftNode) halt(reason error) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	n.stopped = why
+	n.stopped = reason
 	n.caughtUpOnce.Do(func() { close(n.caughtUp) })
 	for _, c := range append(n.inbox.changes, n.waiting...) {
-		c.end(0, why)
+		c.complete(0, reason)
 	}
 	for _, c := range n.inFlight {
-		c.end(0, errs.New(errs.UnknownOutcome, "meta group stopped; the change may have been applied: %w", why))
+		c.complete(0, errs.New(errs.UnknownOutcome, "meta group stopped; the change may have been applied: %w", reason))
 	}
 	n.inbox, n.waiters = inbox{}, nil
 	last := *n.status.Load()
 	last.Role, last.Leader, last.Members = replica.Follower, 0, nil // a stopped replica knows no leader
 	n.status.Store(&last)
-	close(n.ended)
+	close(n.done)
 	select {
 	case <-n.stop: // stopped by Close
 	default:
-		n.o.Logger.Error("meta group stopped on this node; fix the cause and restart the node", "error", why)
+		n.o.Logger.Error("meta group stopped on this node; fix the cause and restart the node", "error", reason)
 	}
 }
 

@@ -15,10 +15,10 @@ const FeatureReceipts = FeatureMirrors
 // enableReceipts raises the feature level if the items include a subscription that sends commands to entities. Such a
 // subscription also works without receipts, so a member that does not support the level is not an error.
 func (m *Meta) enableReceipts(ctx context.Context, items []resource.Item) error {
-	if m.Feature() >= FeatureReceipts || !slices.ContainsFunc(items, sendsCommands) {
+	if m.FeatureLevel() >= FeatureReceipts || !slices.ContainsFunc(items, sendsCommands) {
 		return nil
 	}
-	if err := m.Require(ctx, FeatureReceipts, "a subscription to entities"); errs.CodeOf(err) != errs.Unsupported {
+	if err := m.RequireFeatureLevel(ctx, FeatureReceipts, "a subscription to entities"); errs.CodeOf(err) != errs.Unsupported {
 		return err
 	}
 	return nil

@@ -18,15 +18,15 @@ func TestEntitySinkEnablesReceipts(t *testing.T) {
 		supported, want uint32
 	}{
 		{"old-member", toEntity, FeatureRemovals, FeatureResources},
-		{"old-member", toEntity, Feature, FeatureResources}, // unchanged
-		{"group", `{"topic":"orders"}`, Feature, FeatureResources},
-		{"upgraded", toEntity, Feature, FeatureReceipts},
+		{"old-member", toEntity, MaxFeatureLevel, FeatureResources}, // unchanged
+		{"group", `{"topic":"orders"}`, MaxFeatureLevel, FeatureResources},
+		{"upgraded", toEntity, MaxFeatureLevel, FeatureReceipts},
 	} {
 		if err := m.PutMember(t.Context(), Member{Node: "n1", Replica: 1, Feature: c.supported}); err != nil {
 			t.Fatal(err)
 		}
-		if declare(t, m, subscription(c.name, c.spec)); m.Feature() != c.want {
-			t.Errorf("%s: the level is %d, want %d", c.name, m.Feature(), c.want)
+		if applyResources(t, m, subscription(c.name, c.spec)); m.FeatureLevel() != c.want {
+			t.Errorf("%s: the level is %d, want %d", c.name, m.FeatureLevel(), c.want)
 		}
 	}
 }

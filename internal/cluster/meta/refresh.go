@@ -31,7 +31,7 @@ func (m *Meta) Refresh(ctx context.Context) error {
 			return nil
 		case <-ctx.Done():
 			return errs.New(errs.NoLeader, "meta group leader is unreachable, so this node's metadata may be stale: %w", ctx.Err())
-		case <-m.ended:
+		case <-m.done:
 			return m.fetchFromLeader(ctx)
 		case <-time.After(confirmRetryInterval):
 		}

@@ -13,10 +13,10 @@ import (
 
 // Refresh must fail on a node that learns the commit index but does not reach it in time. Otherwise the node would
 // report missing data as nonexistent.
-func TestRefreshFailsWhereTheNodeStaysBehind(t *testing.T) {
+func TestRefreshFailsOnLaggingNode(t *testing.T) {
 	t.Parallel()
 	testkit.Bubble(t, func(t *testing.T) {
-		g := &trio{metas: map[uint64]*Meta{}}
+		g := &testGroup{metas: map[uint64]*Meta{}}
 		m := g.start(t, 1, crashfs.New(1), nil) // without peers, it gets only the response below
 		defer m.Close()
 		ctx, cancel := context.WithTimeout(t.Context(), 400*time.Millisecond)

@@ -34,14 +34,14 @@ func (n *raftNode) repair(log seglog.Options, cause error) error {
 	if !isFileCorruption(cause) {
 		return cause
 	}
-	const unknown = "this node's Raft term and vote are lost; " + replica.Remedy
+	const unknown = "this node's Raft term and vote are lost; " + replica.LostStateRemedy
 	if !replica.HasPeers(n.o.FS, n.o.Dir) {
 		if replica.VerifyState(n.o.FS, n.o.Dir) != nil {
 			return errUnrepairable(unknown, cause)
 		}
 		return errUnrepairable("no other replica exists; restore the directory "+n.o.Dir+" from the latest intact backup. Events are stored in the shards and are not affected", cause)
 	}
-	kept, err := replica.Forget(log)
+	kept, err := replica.PrepareLogReset(log)
 	if errs.CodeOf(err) == errs.Corrupt {
 		return errUnrepairable(unknown, cause)
 	}
@@ -50,7 +50,7 @@ func (n *raftNode) repair(log seglog.Options, cause error) error {
 	}
 	n.o.Logger.Error("meta group log is corrupt; moving it aside and fetching the state from other members",
 		"aside", filepath.Join(n.o.Dir, quarantineDir), "error", cause)
-	return errors.Join(writeIntent(n.o.FS, n.o.Dir, &installation{State: newState(), Conf: kept.Conf, ConfIndex: kept.ConfIndex, Doubt: kept.Doubt}), finishInstall(log))
+	return errors.Join(writeIntent(n.o.FS, n.o.Dir, &installation{State: newState(), Conf: kept.Conf, ConfIndex: kept.ConfIndex, MaxLostIndex: kept.MaxLostIndex}), finishInstall(log))
 }
 
 // errUnrepairable adds a remedy to an error for corruption that this node cannot repair. It preserves the file and
@@ -91,18 +91,18 @@ func (n *raftNode) SalvagedMembers() []Member {
 	if !n.repairing.Load() {
 		return nil
 	}
-	members, _ := In(n.o.FS, filepath.Join(n.o.Dir, quarantineDir))
+	members, _ := ReadTopology(n.o.FS, filepath.Join(n.o.Dir, quarantineDir))
 	return members
 }
 
-// In returns the members and shards that can be read from a closed meta directory.
-func In(fsys vfs.FS, dir string) ([]Member, []Shard) {
-	c := stateIn(fsys, dir)
+// ReadTopology returns the members and shards that can be read from a closed meta directory.
+func ReadTopology(fsys vfs.FS, dir string) ([]Member, []Shard) {
+	c := readCatalog(fsys, dir)
 	return c.Members(), c.Shards()
 }
 
-// stateIn returns a catalog with the state of a closed directory, as far as it is readable.
-func stateIn(fsys vfs.FS, dir string) *catalog {
+// readCatalog returns a catalog with the state of a closed directory, as far as it is readable.
+func readCatalog(fsys vfs.FS, dir string) *catalog {
 	s, err := loadSnapshot(fsys, dir)
 	if err != nil {
 		s = newState()
@@ -110,7 +110,7 @@ func stateIn(fsys vfs.FS, dir string) *catalog {
 	c := &catalog{}
 	c.setState(s)
 	_, _ = seglog.Verify(seglog.Options{FS: fsys, Dir: dir, Shard: group, SegmentBytes: segmentBytes}, func(e seglog.Entry, _ string, _ int64) error {
-		_, err := c.fold(e)
+		_, err := c.applyEntry(e)
 		return err
 	})
 	return c

@@ -90,7 +90,7 @@ func (h *logBuffer) reset() {
 func TestCorruptionWithPeers(t *testing.T) {
 	t.Parallel()
 	testkit.Bubble(t, func(t *testing.T) {
-		g := &trio{metas: map[uint64]*Meta{}}
+		g := &testGroup{metas: map[uint64]*Meta{}}
 		disks := map[uint64]*crashfs.FS{}
 		for id := uint64(1); id <= 3; id++ {
 			disks[id] = crashfs.New(id)
@@ -128,7 +128,7 @@ func TestCorruptionWithPeers(t *testing.T) {
 		var log logBuffer
 		open := func() (m *Meta) {
 			t.Helper()
-			o := small(disk)
+			o := smallOptions(disk)
 			o.Replica, o.Voters, o.Send, o.Logger = ill, []uint64{1, 2, 3}, g.send, slog.New(slog.NewTextHandler(&log, nil))
 			m = open(t, o)
 			g.mu.Lock()
@@ -138,7 +138,7 @@ func TestCorruptionWithPeers(t *testing.T) {
 		}
 		follows := func(m *Meta, what string) {
 			t.Helper()
-			testkit.Eventually(t, what, func() bool { return m.Count() == n })
+			testkit.Eventually(t, what, func() bool { return m.TopicCount() == n })
 		}
 		for _, name := range []string{"newest header", "entry", "snapshot", "a file"} {
 			m := g.metas[ill]
@@ -157,14 +157,14 @@ func TestCorruptionWithPeers(t *testing.T) {
 			log.reset()
 			corruptions(t, disk)[name](disk)
 			m = open()
-			if ready, why := m.Ready(); !ready && !strings.Contains(why, "corrupt") || !log.contains("moving it aside") {
-				t.Fatalf("%s: readiness reason %q, log %q", name, why, log.b.String())
+			if ready, reason := m.Ready(); !ready && !strings.Contains(reason, "corrupt") || !log.contains("moving it aside") {
+				t.Fatalf("%s: readiness reason %q, log %q", name, reason, log.b.String())
 			}
 			follows(m, name+": it recovers the state")
 			add()
 			follows(m, name+": it follows again")
-			if ready, why := m.Ready(); !ready {
-				t.Fatalf("%s: %s", name, why)
+			if ready, reason := m.Ready(); !ready {
+				t.Fatalf("%s: %s", name, reason)
 			}
 			if err := m.Close(); err != nil {
 				t.Fatal(err)
@@ -181,7 +181,7 @@ func TestCorruptionWithPeers(t *testing.T) {
 func TestSnapshotNotNeeded(t *testing.T) {
 	disk := crashfs.New(1)
 	o := options(disk)
-	o.every = 5
+	o.snapshotEntries = 5
 	m := open(t, o)
 	for i := range 7 {
 		if _, err := m.EnsureTopic(t.Context(), fmt.Sprint("topic-", i), Layout{}); err != nil {
@@ -192,17 +192,17 @@ func TestSnapshotNotNeeded(t *testing.T) {
 		t.Fatal(err)
 	}
 	m = open(t, o)
-	if err := m.Close(); err != nil || m.Count() != 7 {
-		t.Fatalf("%d topics, %v", m.Count(), err)
+	if err := m.Close(); err != nil || m.TopicCount() != 7 {
+		t.Fatalf("%d topics, %v", m.TopicCount(), err)
 	}
 }
 
 // TestCorruptionWithoutPeers corrupts a sole member. It must fail to open and report the location and the remedy.
 func TestCorruptionWithoutPeers(t *testing.T) {
 	testkit.Bubble(t, func(t *testing.T) {
-		made := crashfs.New(1)
-		m := open(t, small(made))
-		for i := 0; i < 20 || len(segments(t, made)) < 2; i++ {
+		created := crashfs.New(1)
+		m := open(t, smallOptions(created))
+		for i := 0; i < 20 || len(segments(t, created)) < 2; i++ {
 			if _, err := m.EnsureTopic(t.Context(), fmt.Sprintf("topic-%d-%s", i, strings.Repeat("x", 200)), Layout{}); err != nil {
 				t.Fatal(err)
 			}
@@ -211,10 +211,10 @@ func TestCorruptionWithoutPeers(t *testing.T) {
 		if err := m.Close(); err != nil {
 			t.Fatal(err)
 		}
-		for name, damage := range corruptions(t, made) {
-			disk := made.Clone()
+		for name, damage := range corruptions(t, created) {
+			disk := created.Clone()
 			damage(disk)
-			_, err := Open(small(disk))
+			_, err := Open(smallOptions(disk))
 			wantCode(t, err, errs.Corrupt)
 			if e := errs.As(err); e.Details["file"] == "" || !strings.Contains(e.Message, "restore the directory") {
 				t.Fatalf("%s: %v, %v", name, err, e.Details)
@@ -223,11 +223,11 @@ func TestCorruptionWithoutPeers(t *testing.T) {
 	})
 }
 
-// TestRepairThroughEveryCrash simulates a power failure at every operation of a repair. The directory must open, in
+// TestRepairCrashAtEveryStep simulates a power failure at every operation of a repair. The directory must open, in
 // doubt about all its former entries.
-func TestRepairThroughEveryCrash(t *testing.T) {
-	made := crashfs.New(1)
-	o := small(made)
+func TestRepairCrashAtEveryStep(t *testing.T) {
+	created := crashfs.New(1)
+	o := smallOptions(created)
 	m := open(t, o)
 	for i := range 12 {
 		if _, err := m.EnsureTopic(t.Context(), fmt.Sprint("old-", i), Layout{}); err != nil {
@@ -243,28 +243,28 @@ func TestRepairThroughEveryCrash(t *testing.T) {
 	if err := m.Close(); err != nil {
 		t.Fatal(err)
 	}
-	if err := made.Flip(segments(t, made)[0], 4096+10); err != nil {
+	if err := created.Flip(segments(t, created)[0], 4096+10); err != nil {
 		t.Fatal(err)
 	}
 	for n := 1; ; n++ {
-		disk := made.Clone()
+		disk := created.Clone()
 		faults := faultfs.New(disk)
 		faults.FailNth(n)
-		o := small(faults)
+		o := smallOptions(faults)
 		o.Voters = []uint64{1, 2, 3}
 		m, failed := Open(o)
 		if failed == nil {
 			_ = m.Close()
 		}
 		for _, crashed := range []*crashfs.FS{disk.CrashKeepSynced(), disk.CrashKeepAll(), disk.Crash()} {
-			o := small(crashed)
+			o := smallOptions(crashed)
 			o.Voters = []uint64{1, 2, 3}
 			m, err := Open(o)
 			if err != nil {
 				t.Fatalf("operation %d: %v", n, err)
 			}
-			if len(m.disk.State.Load().Conf.Voters) != 3 || m.Count() > 0 || m.disk.RestrictionIndex() < last || m.Status().Role == replica.Leader {
-				t.Fatalf("operation %d: %d topics, a doubt up to %d, and the log had %d", n, m.Count(), m.disk.RestrictionIndex(), last)
+			if len(m.disk.State.Load().Conf.Voters) != 3 || m.TopicCount() > 0 || m.disk.RestrictionIndex() < last || m.Status().Role == replica.Leader {
+				t.Fatalf("operation %d: %d topics, a doubt up to %d, and the log had %d", n, m.TopicCount(), m.disk.RestrictionIndex(), last)
 			}
 			if err := m.Close(); err != nil {
 				t.Fatal(err)

@@ -11,17 +11,17 @@ import (
 // maxApplyAttempts limits how often an application is replanned because of concurrent changes.
 const maxApplyAttempts = 10
 
-// Declare applies resources atomically, and returns the effects and the resulting resource version. It writes nothing
+// ApplyResources applies resources atomically, and returns the effects and the resulting resource version. It writes nothing
 // if nothing changes. It returns errs.Conflict if Expect does not match, errs.Exists or errs.NotFound for name
 // problems, or errs.TooLarge.
-func (m *Meta) Declare(ctx context.Context, a resource.Application) ([]resource.Effect, uint64, error) {
+func (m *Meta) ApplyResources(ctx context.Context, a resource.ChangeSet) ([]resource.Effect, uint64, error) {
 	if err := a.CheckSize(); err != nil {
 		return nil, 0, err
 	}
-	a.Time, a.Topics = m.o.Clock.Now().UTC(), m.o.Topics
+	a.Time, a.MaxTopics = m.o.Clock.Now().UTC(), m.o.MaxTopics
 	for try := 1; ; try++ {
 		effects, change, err := m.Plan(a)
-		if err != nil || !resource.Changes(effects) {
+		if err != nil || !resource.HasChanges(effects) {
 			return effects, change, err
 		}
 		if err := m.enableReceipts(ctx, a.Items); err != nil {
@@ -30,7 +30,7 @@ func (m *Meta) Declare(ctx context.Context, a resource.Application) ([]resource.
 		planned := a
 		before := change - 1
 		planned.Expect = &before // apply exactly what was planned
-		err = m.propose(ctx, command{Declare: &planned})
+		err = m.propose(ctx, command{ApplyResources: &planned})
 		if errs.CodeOf(err) != errs.Conflict || a.Expect != nil || try == maxApplyAttempts {
 			return effects, change, err
 		}
@@ -40,29 +40,29 @@ func (m *Meta) Declare(ctx context.Context, a resource.Application) ([]resource.
 	}
 }
 
-// Withdraw deletes a resource. It returns errs.NotFound, or errs.Conflict if expect is not the current resource
+// DeleteResource deletes a resource. It returns errs.NotFound, or errs.Conflict if expect is not the current resource
 // version.
-func (m *Meta) Withdraw(ctx context.Context, kind, name string, expect *uint64) error {
+func (m *Meta) DeleteResource(ctx context.Context, kind, name string, expect *uint64) error {
 	r := ref{kind, name}
 	if _, ok := m.state.Load().Resources[r]; !ok {
 		return errResourceNotFound(r)
 	}
-	return m.propose(ctx, command{Withdraw: &withdrawal{Of: r, Expect: expect}})
+	return m.propose(ctx, command{DeleteResource: &resourceDeletion{Ref: r, Expect: expect}})
 }
 
 // Pause pauses or resumes a resource. An empty name selects all existing resources of the kind.
 func (m *Meta) Pause(ctx context.Context, kind, name string, on bool) error {
 	p := pause{On: on}
-	all, _, _ := m.Declared(kind)
+	all, _, _ := m.Resources(kind)
 	for _, r := range all {
 		if (name == "" || r.Name == name) && (r.Paused != on || len(r.PausedLanes) > 0) {
-			p.Of = append(p.Of, refOf(&r))
+			p.Refs = append(p.Refs, refOf(&r))
 		}
 	}
 	if _, known := m.Resource(kind, name); name != "" && !known {
 		return errResourceNotFound(ref{kind, name})
 	}
-	if len(p.Of) == 0 {
+	if len(p.Refs) == 0 {
 		return nil
 	}
 	return m.propose(ctx, command{Pause: &p})
@@ -78,12 +78,12 @@ func (m *Meta) PauseLane(ctx context.Context, name string, lane, all int, on boo
 	if (r.Paused || slices.Contains(r.PausedLanes, lane)) == on {
 		return nil
 	}
-	return m.propose(ctx, command{Pause: &pause{Of: []ref{refOf(&r)}, On: on, Lane: &lane, Lanes: all}})
+	return m.propose(ctx, command{Pause: &pause{Refs: []ref{refOf(&r)}, On: on, Lane: &lane, Lanes: all}})
 }
 
-// HoldPolicy sets or clears an override that makes a subscription retry failures indefinitely, regardless of its
+// SetRetryForever sets or clears an override that makes a subscription retry failures indefinitely, regardless of its
 // failure policy.
-func (m *Meta) HoldPolicy(ctx context.Context, name string, on bool) error {
+func (m *Meta) SetRetryForever(ctx context.Context, name string, on bool) error {
 	r, known := m.Resource(resource.KindSubscription, name)
 	if !known {
 		return errResourceNotFound(ref{resource.KindSubscription, name})
@@ -91,5 +91,5 @@ func (m *Meta) HoldPolicy(ctx context.Context, name string, on bool) error {
 	if r.RetryForever == on {
 		return nil
 	}
-	return m.propose(ctx, command{Pause: &pause{Of: []ref{refOf(&r)}, RetryForever: &on}})
+	return m.propose(ctx, command{Pause: &pause{Refs: []ref{refOf(&r)}, RetryForever: &on}})
 }

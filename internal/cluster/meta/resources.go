@@ -42,18 +42,18 @@ func (r *ref) UnmarshalText(b []byte) error {
 	return nil
 }
 
-// declare applies a set of resources atomically. If any part is rejected, the state is unchanged.
-func (s *state) declare(a *resource.Application) ([]resource.Effect, error) {
-	if a.Expect != nil && *a.Expect != s.Change {
-		return nil, errs.New(errs.Conflict, "resources were modified concurrently (version %d, expected %d); review the diff and apply again", s.Change, *a.Expect).
-			With("actual", fmt.Sprint(s.Change))
+// applyResources applies a set of resources atomically. If any part is rejected, the state is unchanged.
+func (s *state) applyResources(a *resource.ChangeSet) ([]resource.Effect, error) {
+	if a.Expect != nil && *a.Expect != s.ResourceVersion {
+		return nil, errs.New(errs.Conflict, "resources were modified concurrently (version %d, expected %d); review the diff and apply again", s.ResourceVersion, *a.Expect).
+			With("actual", fmt.Sprint(s.ResourceVersion))
 	}
 	next := *s
 	next.Resources, next.Topics = maps.Clone(s.Resources), maps.Clone(s.Topics)
 	if next.Resources == nil {
 		next.Resources = map[ref]resource.Resource{}
 	}
-	next.Change++
+	next.ResourceVersion++
 	effects := make([]resource.Effect, len(a.Items))
 	for _, topics := range []bool{true, false} { // Apply topics first, since other resources refer to them.
 		for i := range a.Items {
@@ -66,7 +66,7 @@ func (s *state) declare(a *resource.Application) ([]resource.Effect, error) {
 			}
 		}
 	}
-	if !resource.Changes(effects) {
+	if !resource.HasChanges(effects) {
 		return effects, nil
 	}
 	if err := next.checkSourceCycles(a); err != nil {
@@ -90,13 +90,13 @@ func (s *state) declare(a *resource.Application) ([]resource.Effect, error) {
 	if err := next.checkSize(); err != nil {
 		return nil, err
 	}
-	next.Touched = next.Index
+	next.ResourcesIndex = next.Index
 	*s = next
 	return effects, nil
 }
 
 // put applies one resource. The state's maps must already be cloned.
-func (s *state) put(d *resource.Item, a *resource.Application) (resource.Effect, error) {
+func (s *state) put(d *resource.Item, a *resource.ChangeSet) (resource.Effect, error) {
 	was, known, err := s.rename(d)
 	if err != nil {
 		return resource.Effect{}, err
@@ -116,15 +116,15 @@ func (s *state) put(d *resource.Item, a *resource.Application) (resource.Effect,
 	if err != nil {
 		return resource.Effect{}, err
 	}
-	version := resource.Version{Change: s.Change, Time: a.Time, Actor: a.Actor, Spec: d.Spec}
+	version := resource.Version{Change: s.ResourceVersion, Time: a.Time, Actor: a.Actor, Spec: d.Spec}
 	if !known {
-		made := resource.Resource{
+		created := resource.Resource{
 			Kind: d.Kind, Name: d.Name, ID: s.newResourceID(d.Name, a.Salt), Versions: []resource.Version{version},
 			From: d.From, Scopes: d.Scopes, Shard: shard, Paused: d.Paused,
 		}
-		made.UpdateRetention(nil, a.Time, d.Now)
-		s.Resources[refOf(&made)] = made
-		return resource.Effect{Action: resource.Created, Now: made}, nil
+		created.UpdateRetention(nil, a.Time, d.SkipGracePeriod)
+		s.Resources[refOf(&created)] = created
+		return resource.Effect{Action: resource.Created, New: created}, nil
 	}
 	now, action := was, resource.Unchanged
 	if now.Name = d.Name; was.Name != d.Name {
@@ -141,34 +141,34 @@ func (s *state) put(d *resource.Item, a *resource.Application) (resource.Effect,
 			now.ID, now.From, now.Scopes = s.newResourceID(d.Name, a.Salt), d.From, nil
 		}
 	}
-	if action == resource.Changed || d.Now {
-		now.UpdateRetention(&was, a.Time, d.Now)
+	if action == resource.Changed || d.SkipGracePeriod {
+		now.UpdateRetention(&was, a.Time, d.SkipGracePeriod)
 	}
 	if action == resource.Unchanged && now.Retention != was.Retention {
 		action = resource.Changed
 	}
 	s.Resources[refOf(&now)] = now
-	return resource.Effect{Action: action, Was: &was, Now: now}, nil
+	return resource.Effect{Action: action, Old: &was, New: now}, nil
 }
 
 // rename finds the resource that an item replaces, and frees its old name.
 func (s *state) rename(d *resource.Item) (was resource.Resource, known bool, err error) {
 	was, known = s.Resources[ref{d.Kind, d.Name}]
-	if d.Was == "" {
+	if d.PreviousName == "" {
 		return was, known, nil
 	}
-	old, exists := s.Resources[ref{d.Kind, d.Was}]
+	old, exists := s.Resources[ref{d.Kind, d.PreviousName}]
 	switch {
 	case known && exists:
-		return was, known, errs.New(errs.Exists, "cannot rename %s %s to %s: both exist; delete one, or remove the `was` field (the previous name)", d.Kind, d.Was, d.Name).With("field", "was")
+		return was, known, errs.New(errs.Exists, "cannot rename %s %s to %s: both exist; delete one, or remove the `was` field (the previous name)", d.Kind, d.PreviousName, d.Name).With("field", "was")
 	case known: // already renamed
 		return was, known, nil
 	case !exists:
-		return was, known, errs.New(errs.NotFound, "cannot rename %s %s to %s: not found; correct the `was` field (the previous name), or remove it to create a new resource", d.Kind, d.Was, d.Name).With("field", "was")
+		return was, known, errs.New(errs.NotFound, "cannot rename %s %s to %s: not found; correct the `was` field (the previous name), or remove it to create a new resource", d.Kind, d.PreviousName, d.Name).With("field", "was")
 	case d.Kind == resource.KindTopic:
-		return was, known, errs.New(errs.Invalid, "cannot rename topic %s: its name is stored in its events", d.Was).With("field", "was")
+		return was, known, errs.New(errs.Invalid, "cannot rename topic %s: its name is stored in its events", d.PreviousName).With("field", "was")
 	}
-	delete(s.Resources, ref{d.Kind, d.Was})
+	delete(s.Resources, ref{d.Kind, d.PreviousName})
 	return old, true, nil
 }
 
@@ -181,7 +181,7 @@ func (s *state) newResourceID(name, salt string) string {
 		}
 		return r
 	}, strings.ToLower(name[:min(len(name), maxPrefix)]))
-	prefix := fmt.Sprintf("%s_%d_", plain, s.Change)
+	prefix := fmt.Sprintf("%s_%d_", plain, s.ResourceVersion)
 	taken := map[string]bool{} // by other names in the same change that have the same prefix
 	for _, r := range s.Resources {
 		if strings.HasPrefix(r.ID, prefix) {
@@ -196,7 +196,7 @@ func (s *state) newResourceID(name, salt string) string {
 }
 
 // putTopic creates a topic from its resource, or updates its mutable settings.
-func (s *state) putTopic(d *resource.Item, a *resource.Application) error {
+func (s *state) putTopic(d *resource.Item, a *resource.ChangeSet) error {
 	var wanted resource.Topic
 	if err := json.Unmarshal(d.Spec, &wanted); err != nil {
 		return errs.New(errs.Invalid, "cannot decode topic %s: %w", d.Name, err)
@@ -204,7 +204,7 @@ func (s *state) putTopic(d *resource.Item, a *resource.Application) error {
 	l := Layout{Shards: wanted.Shards, Partitions: wanted.Partitions, Colocate: wanted.Colocate}
 	t, exists := s.Topics[d.Name]
 	if !exists {
-		if err := s.addTopic(&Topic{Name: d.Name, Created: a.Time}, &l, a.Topics); err != nil {
+		if err := s.addTopic(&Topic{Name: d.Name, Created: a.Time}, &l, a.MaxTopics); err != nil {
 			return err
 		}
 		t = s.Topics[d.Name]
@@ -218,18 +218,18 @@ func (s *state) putTopic(d *resource.Item, a *resource.Application) error {
 	if err := s.checkBacking(&t, kafkaTopic); err != nil {
 		return err
 	}
-	t.Reserved, t.Kafka = wanted.Writers == resource.Handler, kafkaTopic
+	t.Reserved, t.Kafka = wanted.Writers == resource.WritersHandler, kafkaTopic
 	s.Topics[d.Name] = t
 	return nil
 }
 
 // checkSameLayout rejects a change to a topic's layout. Omitted fields stay unchanged.
 func (s *state) checkSameLayout(t *Topic, l *Layout) error {
-	other, together := s.Topics[l.Colocate]
+	other, colocated := s.Topics[l.Colocate]
 	switch {
 	case l.Partitions > 0 && l.Partitions != len(t.shards()),
 		len(l.Shards) > 0 && !slices.Equal(l.Shards, t.shards()),
-		l.Colocate != "" && !(together && slices.Equal(other.shards(), t.shards())):
+		l.Colocate != "" && !(colocated && slices.Equal(other.shards(), t.shards())):
 		return errs.New(errs.Conflict, "cannot change the layout of topic %s (shard %s) after creation; omit shards, partitions and colocate, or copy the events to a new topic", t.Name, joinNumbers(t.shards())).
 			With("topic", t.Name)
 	}
@@ -253,15 +253,15 @@ func (s *state) trimVersions() error {
 		return nil
 	}
 	slices.SortFunc(old, func(a, b oldVersion) int {
-		return cmp.Or(cmp.Compare(a.change, b.change), compareRefs(a.of, b.of))
+		return cmp.Or(cmp.Compare(a.version, b.version), compareRefs(a.ref, b.ref))
 	})
 	for _, v := range old {
 		if total <= maxResourceBytes {
 			return nil
 		}
-		r := s.Resources[v.of]
+		r := s.Resources[v.ref]
 		r.Versions = r.Versions[1:]
-		s.Resources[v.of] = r
+		s.Resources[v.ref] = r
 		total -= v.bytes
 	}
 	if total <= maxResourceBytes {
@@ -272,9 +272,9 @@ func (s *state) trimVersions() error {
 
 // oldVersion is a superseded version of a resource.
 type oldVersion struct {
-	of     ref
-	change uint64
-	bytes  int
+	ref     ref
+	version uint64
+	bytes   int
 }
 
 // compareRefs orders resources by kind and then by name.
@@ -285,9 +285,9 @@ func compareRefs(a, b ref) int {
 	return strings.Compare(a.Name, b.Name)
 }
 
-// withdrawal is the command that deletes a resource.
-type withdrawal struct {
-	Of     ref     `json:"of"`
+// resourceDeletion is the command that deletes a resource.
+type resourceDeletion struct {
+	Ref    ref     `json:"of"`
 	Expect *uint64 `json:"expect,omitempty"`
 }
 
@@ -296,29 +296,29 @@ func errResourceNotFound(r ref) error {
 	return errs.New(errs.NotFound, "%s %s not found among the applied resources", r.Kind, r.Name).With(r.Kind, r.Name)
 }
 
-// withdraw deletes a resource and increases the resource version.
-func (s *state) withdraw(w *withdrawal) error {
-	if _, known := s.Resources[w.Of]; !known {
-		return errResourceNotFound(w.Of)
+// deleteResource deletes a resource and increases the resource version.
+func (s *state) deleteResource(w *resourceDeletion) error {
+	if _, known := s.Resources[w.Ref]; !known {
+		return errResourceNotFound(w.Ref)
 	}
-	if kind, is := action.KindOf(w.Of.Name); is {
-		return errs.New(errs.Invalid, "cannot delete subscription %s: it is built in, and delivers actions to kind %s; pause it instead", w.Of.Name, kind).With("field", "name")
+	if kind, is := action.KindOf(w.Ref.Name); is {
+		return errs.New(errs.Invalid, "cannot delete subscription %s: it is built in, and delivers actions to kind %s; pause it instead", w.Ref.Name, kind).With("field", "name")
 	}
-	if w.Expect != nil && *w.Expect != s.Change {
-		return errs.New(errs.Conflict, "resources were modified concurrently (version %d, expected %d); review them and retry", s.Change, *w.Expect).With("actual", fmt.Sprint(s.Change))
+	if w.Expect != nil && *w.Expect != s.ResourceVersion {
+		return errs.New(errs.Conflict, "resources were modified concurrently (version %d, expected %d); review them and retry", s.ResourceVersion, *w.Expect).With("actual", fmt.Sprint(s.ResourceVersion))
 	}
 	s.Resources = maps.Clone(s.Resources)
-	delete(s.Resources, w.Of)
-	s.Change++
-	s.Touched = s.Index
+	delete(s.Resources, w.Ref)
+	s.ResourceVersion++
+	s.ResourcesIndex = s.Index
 	return nil
 }
 
 // pause is the command that pauses or resumes resources.
 type pause struct {
-	// Of lists the resources. If it is empty, the command applies to all.
-	Of []ref `json:"of,omitempty"`
-	On bool  `json:"on,omitempty"`
+	// Refs lists the resources. If it is empty, the command applies to all.
+	Refs []ref `json:"of,omitempty"`
+	On   bool  `json:"on,omitempty"`
 	// Auto sets Resource.AutoPaused. Releases that ignore it lose only the explanation of the pause.
 	Auto bool `json:"auto,omitempty"`
 	// Retention applies the command to the retention policies of topics instead.
@@ -361,7 +361,7 @@ func (p *pause) apply(r *resource.Resource) {
 
 // pause applies a pause command to all its resources, or to none if one does not exist.
 func (s *state) pause(p *pause) error {
-	of := p.Of
+	of := p.Refs
 	if len(of) == 0 {
 		of = slices.Collect(maps.Keys(s.Resources))
 	}
@@ -376,6 +376,6 @@ func (s *state) pause(p *pause) error {
 		p.apply(&r)
 		s.Resources[name] = r
 	}
-	s.Touched = s.Index
+	s.ResourcesIndex = s.Index
 	return nil
 }

@@ -14,7 +14,7 @@ import (
 // member registers a sole member that supports every feature level.
 func member(t *testing.T, m *Meta) {
 	t.Helper()
-	if err := m.PutMember(t.Context(), Member{Node: "n1", Replica: 1, Feature: Feature}); err != nil {
+	if err := m.PutMember(t.Context(), Member{Node: "n1", Replica: 1, Feature: MaxFeatureLevel}); err != nil {
 		t.Fatal(err)
 	}
 	if err := m.PutShard(t.Context(), Shard{Number: 1}, 0); err != nil {
@@ -26,9 +26,9 @@ func subscription(name, spec string) resource.Item {
 	return resource.Item{Kind: "subscription", Name: name, Spec: json.RawMessage(spec)}
 }
 
-func declare(t *testing.T, m *Meta, all ...resource.Item) ([]resource.Effect, uint64) {
+func applyResources(t *testing.T, m *Meta, all ...resource.Item) ([]resource.Effect, uint64) {
 	t.Helper()
-	effects, change, err := m.Declare(t.Context(), resource.Application{Items: all, Actor: "ann", Salt: "k3x9"})
+	effects, change, err := m.ApplyResources(t.Context(), resource.ChangeSet{Items: all, Actor: "ann", Salt: "k3x9"})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -36,13 +36,13 @@ func declare(t *testing.T, m *Meta, all ...resource.Item) ([]resource.Effect, ui
 }
 
 // Resources and their versions survive a power failure. Applying unchanged resources writes nothing.
-func TestResourcesSurvive(t *testing.T) {
+func TestResourcesSurviveRestart(t *testing.T) {
 	disk := crashfs.New(1)
 	m := open(t, options(disk))
 	member(t, m)
-	_, _, changed := m.Declared("")
-	effects, change := declare(t, m, subscription("order-table", `{"topic":"orders"}`), subscription("mails", `{"topic":"orders"}`))
-	if change != 1 || effects[0].Action != resource.Created || effects[0].Now.ID != "order_table_1_k3x9" {
+	_, _, changed := m.Resources("")
+	effects, change := applyResources(t, m, subscription("order-table", `{"topic":"orders"}`), subscription("mails", `{"topic":"orders"}`))
+	if change != 1 || effects[0].Action != resource.Created || effects[0].New.ID != "order_table_1_k3x9" {
 		t.Fatalf("%d %+v", change, effects)
 	}
 	<-changed
@@ -50,94 +50,94 @@ func TestResourcesSurvive(t *testing.T) {
 		t.Fatal(err)
 	}
 	entries := m.Status().Commit
-	if effects, change := declare(t, m, subscription("mails", `{"topic":"orders"}`)); change != 1 || effects[0].Action != resource.Unchanged || m.Status().Commit != entries {
+	if effects, change := applyResources(t, m, subscription("mails", `{"topic":"orders"}`)); change != 1 || effects[0].Action != resource.Unchanged || m.Status().Commit != entries {
 		t.Fatalf("%d %+v, %d entries, then %d", change, effects, entries, m.Status().Commit)
 	}
-	if effects, change := declare(t, m, subscription("mails", `{"topic":"all"}`)); change != 2 || effects[0].Action != resource.Changed {
+	if effects, change := applyResources(t, m, subscription("mails", `{"topic":"all"}`)); change != 2 || effects[0].Action != resource.Changed {
 		t.Fatalf("%d %+v", change, effects)
 	}
 	cut := disk.CrashKeepSynced()
 	_ = m.Close()
 	m = open(t, options(cut))
 	defer m.Close()
-	all, change, _ := m.Declared("subscription")
+	all, change, _ := m.Resources("subscription")
 	if len(all) != 2 || change != 2 || all[0].Name != "mails" || !all[0].Paused || len(all[0].Versions) != 2 || string(all[0].Version().Spec) != `{"topic":"all"}` ||
 		all[0].ID != "mails_1_k3x9" || all[1].Paused {
 		t.Fatalf("%d %+v", change, all)
 	}
 }
 
-func TestDeclareIsAtomic(t *testing.T) {
+func TestApplyResourcesIsAtomic(t *testing.T) {
 	m := open(t, options(crashfs.New(1)))
 	defer m.Close()
 	member(t, m)
-	declare(t, m, subscription("a", `{}`), subscription("b", `{}`))
+	applyResources(t, m, subscription("a", `{}`), subscription("b", `{}`))
 	two, none := uint64(2), uint64(0)
-	renamed := func(name, was string) resource.Item { d := subscription(name, `{}`); d.Was = was; return d }
+	renamed := func(name, was string) resource.Item { d := subscription(name, `{}`); d.PreviousName = was; return d }
 	for _, c := range []struct {
-		a    resource.Application
+		a    resource.ChangeSet
 		code errs.Code
 	}{
-		{resource.Application{Items: []resource.Item{subscription("new", `{}`), renamed("c", "nope")}}, errs.NotFound},
-		{resource.Application{Items: []resource.Item{subscription("new", `{}`), renamed("a", "b")}}, errs.Exists},
-		{resource.Application{Items: []resource.Item{subscription("new", `{}`)}, Expect: &two}, errs.Conflict},
-		{resource.Application{Items: []resource.Item{subscription("new", `{}`)}, Expect: &none}, errs.Conflict},
-		{resource.Application{Items: []resource.Item{subscription("new", `{}`), {Kind: "topic", Name: "t", Spec: json.RawMessage(`{"shards":[9]}`)}}}, errs.NotFound},
-		{resource.Application{Items: []resource.Item{subscription("new", `"`+strings.Repeat("x", resource.MaxApplyBytes)+`"`)}}, errs.TooLarge},
+		{resource.ChangeSet{Items: []resource.Item{subscription("new", `{}`), renamed("c", "nope")}}, errs.NotFound},
+		{resource.ChangeSet{Items: []resource.Item{subscription("new", `{}`), renamed("a", "b")}}, errs.Exists},
+		{resource.ChangeSet{Items: []resource.Item{subscription("new", `{}`)}, Expect: &two}, errs.Conflict},
+		{resource.ChangeSet{Items: []resource.Item{subscription("new", `{}`)}, Expect: &none}, errs.Conflict},
+		{resource.ChangeSet{Items: []resource.Item{subscription("new", `{}`), {Kind: "topic", Name: "t", Spec: json.RawMessage(`{"shards":[9]}`)}}}, errs.NotFound},
+		{resource.ChangeSet{Items: []resource.Item{subscription("new", `"`+strings.Repeat("x", resource.MaxApplyBytes)+`"`)}}, errs.TooLarge},
 	} {
-		_, _, err := m.Declare(t.Context(), c.a)
+		_, _, err := m.ApplyResources(t.Context(), c.a)
 		wantCode(t, err, c.code)
-		if all, change, _ := m.Declared(""); len(all) != 2 || change != 1 {
+		if all, change, _ := m.Resources(""); len(all) != 2 || change != 1 {
 			t.Fatalf("after %v: %d, %+v", err, change, all)
 		}
 	}
-	effects, _ := declare(t, m, renamed("c", "a"))
-	if effects[0].Action != resource.Renamed || effects[0].Now.ID != "a_1_k3x9" {
+	effects, _ := applyResources(t, m, renamed("c", "a"))
+	if effects[0].Action != resource.Renamed || effects[0].New.ID != "a_1_k3x9" {
 		t.Fatalf("%+v", effects)
 	}
 	if _, exists := m.Resource("subscription", "a"); exists {
 		t.Fatal("the old name is still there")
 	}
-	if effects, change := declare(t, m, renamed("c", "a")); effects[0].Action != resource.Unchanged || change != 2 {
+	if effects, change := applyResources(t, m, renamed("c", "a")); effects[0].Action != resource.Unchanged || change != 2 {
 		t.Fatalf("%d %+v", change, effects)
 	}
 }
 
 // A deleted and recreated resource has a new identity.
-func TestWithdraw(t *testing.T) {
+func TestDeleteResource(t *testing.T) {
 	m := open(t, options(crashfs.New(1)))
 	defer m.Close()
 	member(t, m)
-	declare(t, m, subscription("a", `{}`))
+	applyResources(t, m, subscription("a", `{}`))
 	five := uint64(5)
-	wantCode(t, m.Withdraw(t.Context(), "subscription", "b", nil), errs.NotFound)
-	wantCode(t, m.Withdraw(t.Context(), "subscription", "a", &five), errs.Conflict)
-	if err := m.Withdraw(t.Context(), "subscription", "a", nil); err != nil {
+	wantCode(t, m.DeleteResource(t.Context(), "subscription", "b", nil), errs.NotFound)
+	wantCode(t, m.DeleteResource(t.Context(), "subscription", "a", &five), errs.Conflict)
+	if err := m.DeleteResource(t.Context(), "subscription", "a", nil); err != nil {
 		t.Fatal(err)
 	}
-	if effects, _ := declare(t, m, subscription("a", `{}`)); effects[0].Now.ID != "a_3_k3x9" {
+	if effects, _ := applyResources(t, m, subscription("a", `{}`)); effects[0].New.ID != "a_3_k3x9" {
 		t.Fatalf("%+v", effects)
 	}
 }
 
-func TestDeclaredTopics(t *testing.T) {
+func TestTopicResources(t *testing.T) {
 	m := open(t, options(crashfs.New(1)))
 	defer m.Close()
 	member(t, m)
 	topic := func(spec string) resource.Item {
 		return resource.Item{Kind: "topic", Name: "orders", Spec: json.RawMessage(spec)}
 	}
-	declare(t, m, topic(`{}`))
-	declare(t, m, topic(`{"writers":"handler"}`))
+	applyResources(t, m, topic(`{}`))
+	applyResources(t, m, topic(`{"writers":"handler"}`))
 	if found, ok := m.Topic("orders"); !ok || !found.Reserved || found.Shard != 1 {
 		t.Fatalf("%+v", found)
 	}
-	_, _, err := m.Declare(t.Context(), resource.Application{Items: []resource.Item{topic(`{"partitions":2}`)}})
+	_, _, err := m.ApplyResources(t.Context(), resource.ChangeSet{Items: []resource.Item{topic(`{"partitions":2}`)}})
 	wantCode(t, err, errs.Conflict)
 	if err := m.DeleteTopic(t.Context(), "orders"); err != nil {
 		t.Fatal(err)
 	}
-	if all, _, _ := m.Declared(""); len(all) != 0 {
+	if all, _, _ := m.Resources(""); len(all) != 0 {
 		t.Fatalf("%+v", all)
 	}
 }
@@ -151,7 +151,7 @@ func TestOldVersionsAreDropped(t *testing.T) {
 		for n := range 4 {
 			all = append(all, resource.Item{Kind: "subscription", Name: fmt.Sprint(n), Spec: spec(i)})
 		}
-		if _, err := s.declare(&resource.Application{Items: all}); err != nil {
+		if _, err := s.applyResources(&resource.ChangeSet{Items: all}); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -171,7 +171,7 @@ func TestOldVersionsAreDropped(t *testing.T) {
 	for n := range 80 {
 		all = append(all, resource.Item{Kind: "subscription", Name: fmt.Sprint("x", n), Spec: spec(1)})
 	}
-	_, err := s.declare(&resource.Application{Items: all})
+	_, err := s.applyResources(&resource.ChangeSet{Items: all})
 	wantCode(t, err, errs.TooLarge)
 	if len(s.Resources) != 4 {
 		t.Errorf("%d resources", len(s.Resources))
@@ -179,7 +179,7 @@ func TestOldVersionsAreDropped(t *testing.T) {
 }
 
 // Until a resource is applied, releases without resources can still read the stored state.
-func TestNothingDeclaredLeavesNoTrace(t *testing.T) {
+func TestStateWithoutResourcesIsBackwardCompatible(t *testing.T) {
 	b, err := json.Marshal(newState())
 	if err != nil || string(b) != `{"index":0,"topics":{}}` {
 		t.Errorf("%s %v", b, err)

@@ -13,8 +13,8 @@ import (
 	"github.com/gesta-db/gesta/internal/seglog"
 )
 
-// BackedUp holds the states, as encoded by Lend, from which a restore builds the state of a new cluster.
-type BackedUp struct {
+// BackupStates holds the states, as encoded by EncodeState, from which a restore builds the state of a new cluster.
+type BackupStates struct {
 	// Before is the last state before the time to restore. A later one could contain a topic deletion or a retention
 	// policy that would delete the restored events again.
 	Before []byte
@@ -37,14 +37,14 @@ type RestoredLog struct {
 	Schemas uint64
 }
 
-// Restored is the state of a cluster that is being restored from a backup. Its read methods are those of Meta.
-type Restored struct {
+// RestoredState is the state of a cluster that is being restored from a backup. Its read methods are those of Meta.
+type RestoredState struct {
 	catalog
 	next *state
 }
 
-// NewRestored combines the states of a backup. It returns errs.Corrupt if one cannot be decoded.
-func NewRestored(b BackedUp) (*Restored, error) {
+// NewRestoredState combines the states of a backup. It returns errs.Corrupt if one cannot be decoded.
+func NewRestoredState(b BackupStates) (*RestoredState, error) {
 	s, next, newest := newState(), newState(), newState()
 	if b.Newest == nil {
 		b.Newest = b.Before
@@ -58,15 +58,15 @@ func NewRestored(b BackedUp) (*Restored, error) {
 		}
 	}
 	// Versions never go back, because the logs and the newest access rules refer to them.
-	s.Index, s.Change = max(s.Index, next.Index, newest.Index)+1, max(s.Change, next.Change, newest.Change)
-	s.Feature, s.Touched, s.Placed = max(s.Feature, next.Feature, newest.Feature), s.Index, s.Index
-	s.Members, s.Gone, s.Expected = newest.Members, newest.Gone, nil
+	s.Index, s.ResourceVersion = max(s.Index, next.Index, newest.Index)+1, max(s.ResourceVersion, next.ResourceVersion, newest.ResourceVersion)
+	s.Feature, s.ResourcesIndex, s.TopicsIndex = max(s.Feature, next.Feature, newest.Feature), s.Index, s.Index
+	s.Members, s.Removed, s.Expected = newest.Members, newest.Removed, nil
 	s.copyAccess(newest)
 	s.Cursors = map[string]Cursor{}
 	for _, c := range b.Cursors {
 		s.Cursors[c.Name] = c
 	}
-	r := &Restored{next: next}
+	r := &RestoredState{next: next}
 	r.setState(s)
 	return r, nil
 }
@@ -94,13 +94,13 @@ func (s *state) copyAccess(from *state) {
 //
 // It returns the topics that have events but appear in none of the states. They are placed on the shards that have
 // their events.
-func (r *Restored) Write(fsys vfs.FS, dir string, id uint64, logs map[uint32]RestoredLog, now time.Time) (inferred []string, err error) {
+func (r *RestoredState) Write(fsys vfs.FS, dir string, id uint64, logs map[uint32]RestoredLog, now time.Time) (inferred []string, err error) {
 	s := *r.state.Load()
 	s.Topics, s.Dropped = maps.Clone(s.Topics), maps.Clone(s.Dropped)
 	inferred = s.addRestoredTopics(r.next, logs, now)
 	s.placeRestoredShards(r.next, logs, id, now)
 	for _, l := range logs {
-		s.Change = max(s.Change, l.Schemas)
+		s.ResourceVersion = max(s.ResourceVersion, l.Schemas)
 	}
 	if err := fsys.RemoveAll(dir); err != nil {
 		return nil, err
@@ -162,7 +162,7 @@ func (s *state) placeRestoredShards(next *state, logs map[uint32]RestoredLog, id
 		if !known || !restored {
 			sh.Initial = []uint64{id}
 		}
-		sh.Replicas, sh.Leader, sh.Pinned, sh.Lost, sh.Survivor = []uint64{id}, 0, false, false, 0
+		sh.Replicas, sh.Leader, sh.Pinned, sh.LossAccepted, sh.Survivor = []uint64{id}, 0, false, false, 0
 		sh.Forks = slices.Clone(sh.Forks)
 		for i := range sh.Forks { // positions beyond the restored log are invalid in every history
 			sh.Forks[i].Offset = min(sh.Forks[i].Offset, log.LastOffset)

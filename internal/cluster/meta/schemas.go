@@ -9,7 +9,7 @@ import (
 )
 
 // checkSchemas rejects a second schema for the same event type of a topic.
-func (s *state) checkSchemas(a *resource.Application) error {
+func (s *state) checkSchemas(a *resource.ChangeSet) error {
 	if !slices.ContainsFunc(a.Items, func(i resource.Item) bool { return i.Kind == resource.KindSchema }) {
 		return nil
 	}
@@ -26,7 +26,7 @@ func (s *state) checkSchemas(a *resource.Application) error {
 		}
 		for _, name := range append([]string{body.Type}, body.Aliases...) {
 			of := described{body.Topic, name}
-			if other, twice := first[of]; twice {
+			if other, duplicate := first[of]; duplicate {
 				return errs.New(errs.Exists,
 					"schemas %s and %s both describe type %s of topic %s; put all versions of a type in one schema", other, r.Name, of.kind, of.topic).
 					With("field", "type")

@@ -13,18 +13,18 @@ import (
 	"github.com/gesta-db/gesta/test/testkit"
 )
 
-// applied applies a command as if it came from the log.
-func applied(t *testing.T, s *state, c command) (*state, error) {
+// applyCommand applies a command as if it came from the log.
+func applyCommand(t *testing.T, s *state, c command) (*state, error) {
 	t.Helper()
 	payload, err := json.Marshal(c)
 	if err != nil {
 		t.Fatal(err)
 	}
-	next, refusal, err := s.apply(s.Index+1, payload)
+	next, rejection, err := s.apply(s.Index+1, payload)
 	if err != nil {
 		t.Fatal(err)
 	}
-	return next, refusal
+	return next, rejection
 }
 
 // TestStateFitsInAMessage fills the meta group to its limit. The state must always fit in one message, and existing
@@ -41,14 +41,14 @@ func TestStateFitsInAMessage(t *testing.T) {
 	}
 	name := func(i int) string { return fmt.Sprintf("t%05d%s", i, strings.Repeat("t", 120)) }
 	for i := 0; ; i += 500 {
-		a := &resource.Application{Time: time.Now(), Actor: "ann"}
+		a := &resource.ChangeSet{Time: time.Now(), Actor: "ann"}
 		for n := range 500 {
 			a.Items = append(a.Items, resource.Item{Kind: "topic", Name: name(i + n), Spec: json.RawMessage(`{}`)})
 		}
-		next, refusal := applied(t, s, command{Declare: a})
-		if refusal != nil {
-			wantCode(t, refusal, errs.TooLarge)
-			if len(next.Topics) != len(s.Topics) || next.Change != s.Change {
+		next, rejection := applyCommand(t, s, command{ApplyResources: a})
+		if rejection != nil {
+			wantCode(t, rejection, errs.TooLarge)
+			if len(next.Topics) != len(s.Topics) || next.ResourceVersion != s.ResourceVersion {
 				t.Fatal("a rejected change was partly applied")
 			}
 			break
@@ -60,44 +60,44 @@ func TestStateFitsInAMessage(t *testing.T) {
 		t.Fatalf("%d bytes: %v", len(body), err)
 	}
 	for i := 0; ; i++ {
-		next, refusal := applied(t, s, command{CreateTopic: &Topic{Name: fmt.Sprintf("%s-single-%d", strings.Repeat("t", 100), i)}})
-		if s = next; refusal != nil {
-			wantCode(t, refusal, errs.TooLarge)
+		next, rejection := applyCommand(t, s, command{CreateTopic: &Topic{Name: fmt.Sprintf("%s-single-%d", strings.Repeat("t", 100), i)}})
+		if s = next; rejection != nil {
+			wantCode(t, rejection, errs.TooLarge)
 			break
 		}
 	}
 	longer := &setCursor{Cursor: Cursor{Name: "cursor-0001", Position: position + position}}
-	next, refusal := applied(t, s, command{SetCursor: longer})
-	if wantCode(t, refusal, errs.TooLarge); next.Cursors["cursor-0001"].Position != position {
+	next, rejection := applyCommand(t, s, command{SetCursor: longer})
+	if wantCode(t, rejection, errs.TooLarge); next.Cursors["cursor-0001"].Position != position {
 		t.Error("the cursor moved")
 	}
 	moved := strings.Repeat("q", 30_000)
-	next, refusal = applied(t, s, command{SetCursor: &setCursor{Cursor: Cursor{Name: "cursor-0001", Position: moved}}})
-	if refusal != nil || next.Cursors["cursor-0001"].Position != moved {
-		t.Error(refusal)
+	next, rejection = applyCommand(t, s, command{SetCursor: &setCursor{Cursor: Cursor{Name: "cursor-0001", Position: moved}}})
+	if rejection != nil || next.Cursors["cursor-0001"].Position != moved {
+		t.Error(rejection)
 	}
 	gone := "cursor-0002"
-	next, _ = applied(t, next, command{DeleteCursor: &gone})
-	if next, refusal = applied(t, next, command{CreateTopic: &Topic{Name: "one-more"}}); refusal != nil || next.Topics["one-more"].Name == "" {
-		t.Error(refusal)
+	next, _ = applyCommand(t, next, command{DeleteCursor: &gone})
+	if next, rejection = applyCommand(t, next, command{CreateTopic: &Topic{Name: "one-more"}}); rejection != nil || next.Topics["one-more"].Name == "" {
+		t.Error(rejection)
 	}
 }
 
-// TestSmallDeclarations checks the limits on the number of resources, each of which costs more than its text.
-func TestSmallDeclarations(t *testing.T) {
+// TestResourceCountLimit checks the limits on the number of resources, each of which costs more than its text.
+func TestResourceCountLimit(t *testing.T) {
 	testkit.Slow(t, "fills the metadata to its limit")
-	a := resource.Application{Items: make([]resource.Item, resource.MaxApplyResources+1)}
+	a := resource.ChangeSet{Items: make([]resource.Item, resource.MaxApplyResources+1)}
 	wantCode(t, a.CheckSize(), errs.TooLarge)
 	a.Items = a.Items[:2]
 	a.Items[1].From = strings.Repeat("p", resource.MaxApplyBytes+1)
 	wantCode(t, a.CheckSize(), errs.TooLarge)
 	s := newState()
 	for i := 0; i <= maxResources; i += resource.MaxApplyResources {
-		a := resource.Application{}
+		a := resource.ChangeSet{}
 		for n := range resource.MaxApplyResources {
 			a.Items = append(a.Items, subscription(fmt.Sprint(i+n), `{}`))
 		}
-		if _, err := s.declare(&a); i < maxResources && err != nil {
+		if _, err := s.applyResources(&a); i < maxResources && err != nil {
 			t.Fatal(err)
 		} else if i == maxResources {
 			wantCode(t, err, errs.TooLarge)

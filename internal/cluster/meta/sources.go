@@ -10,7 +10,7 @@ import (
 
 // putSource creates the topics that a source writes to, and returns the source's shard. That is the shard of its
 // topics, because its checkpoint is committed with its events. It returns 0 if the source may write to several shards.
-func (s *state) putSource(d *resource.Item, shard uint32, a *resource.Application) (uint32, error) {
+func (s *state) putSource(d *resource.Item, shard uint32, a *resource.ChangeSet) (uint32, error) {
 	if d.Kind != resource.KindSource {
 		return 0, nil
 	}
@@ -22,14 +22,14 @@ func (s *state) putSource(d *resource.Item, shard uint32, a *resource.Applicatio
 			return 0, errs.New(errs.Conflict, "topic %s is Kafka-backed, so source %s cannot write to it; use another topic", name, d.Name).With("topic", name)
 		case t.Reserved:
 			return 0, errs.New(errs.Conflict, "topic %s accepts events only from its entity handler; point source %s at another topic", name, d.Name).With("topic", name)
-		case d.Together && (len(t.shards()) > 1 || shard != 0 && t.shards()[0] != shard):
+		case d.SingleShard && (len(t.shards()) > 1 || shard != 0 && t.shards()[0] != shard):
 			return 0, errWrongShard(d.Name, &t, shard)
-		case d.Together:
+		case d.SingleShard:
 			shard = t.shards()[0]
 		}
 	}
 	var at *Layout
-	if d.Together {
+	if d.SingleShard {
 		if shard == 0 {
 			shard = firstShard
 		}
@@ -38,7 +38,7 @@ func (s *state) putSource(d *resource.Item, shard uint32, a *resource.Applicatio
 		}
 	}
 	for _, name := range d.Topics {
-		if err := s.addTopic(&Topic{Name: name, Created: a.Time, Shard: firstShard}, at, a.Topics); err != nil {
+		if err := s.addTopic(&Topic{Name: name, Created: a.Time, Shard: firstShard}, at, a.MaxTopics); err != nil {
 			return 0, err
 		}
 	}
@@ -46,7 +46,7 @@ func (s *state) putSource(d *resource.Item, shard uint32, a *resource.Applicatio
 }
 
 // checkSourceCycles rejects sources that would eventually read their own output.
-func (s *state) checkSourceCycles(a *resource.Application) error {
+func (s *state) checkSourceCycles(a *resource.ChangeSet) error {
 	if !slices.ContainsFunc(a.Items, func(d resource.Item) bool { return d.Kind == resource.KindSource }) {
 		return nil
 	}
@@ -73,11 +73,11 @@ func (s *state) checkSourceCycles(a *resource.Application) error {
 // errWrongShard returns the error for a source whose topic is not on the source's one shard. shard is 0 if that is not
 // chosen yet.
 func errWrongShard(source string, t *Topic, shard uint32) error {
-	where := ", but a source writes to a single shard"
+	detail := ", but a source writes to a single shard"
 	if shard != 0 {
-		where = ", but the source writes to shard " + joinNumbers([]uint32{shard})
+		detail = ", but the source writes to shard " + joinNumbers([]uint32{shard})
 	}
-	return errs.New(errs.Conflict, "source %s cannot write to topic %s: the topic is on shard %s%s; make the source write to a new topic, and derive %s from the new one (see docs/guides/derived-topics.md)", source, t.Name, joinNumbers(t.shards()), where, t.Name).
+	return errs.New(errs.Conflict, "source %s cannot write to topic %s: the topic is on shard %s%s; make the source write to a new topic, and derive %s from the new one (see docs/guides/derived-topics.md)", source, t.Name, joinNumbers(t.shards()), detail, t.Name).
 		With("topic", t.Name).With("field", "topic")
 }
 

@@ -11,7 +11,7 @@ import (
 )
 
 func source(name string, topics ...string) resource.Item {
-	return resource.Item{Kind: "source", Name: name, Spec: json.RawMessage(`{}`), Topics: topics, Together: true}
+	return resource.Item{Kind: "source", Name: name, Spec: json.RawMessage(`{}`), Topics: topics, SingleShard: true}
 }
 
 func topic(name, spec string) resource.Item {
@@ -27,28 +27,28 @@ func TestSourceIsColocatedWithItsTopics(t *testing.T) {
 		t.Fatal(err)
 	}
 	// The topic follows the source in the same change.
-	effects, _ := declare(t, m, source("shop", "users", "orders"), topic("orders", `{"shards":[2]}`), topic("wide", `{"shards":[1,2]}`), topic("first", `{}`))
-	users, made := m.Topic("users")
-	if effects[0].Now.Shard != 2 || !made || users.Shard != 2 {
-		t.Fatalf("%+v, users on %d", effects[0].Now, users.Shard)
+	effects, _ := applyResources(t, m, source("shop", "users", "orders"), topic("orders", `{"shards":[2]}`), topic("wide", `{"shards":[1,2]}`), topic("first", `{}`))
+	users, created := m.Topic("users")
+	if effects[0].New.Shard != 2 || !created || users.Shard != 2 {
+		t.Fatalf("%+v, users on %d", effects[0].New, users.Shard)
 	}
 	for _, name := range []string{"wide", "first"} {
-		_, _, err := m.Declare(t.Context(), resource.Application{Items: []resource.Item{source("shop", name)}})
+		_, _, err := m.ApplyResources(t.Context(), resource.ChangeSet{Items: []resource.Item{source("shop", name)}})
 		if errs.CodeOf(err) != errs.Conflict || !strings.Contains(err.Error(), "derive "+name) {
 			t.Errorf("%s: %v", name, err)
 		}
 	}
 	derived := source("all", "wide")
-	derived.Together = false
-	if effects, _ := declare(t, m, derived); effects[0].Now.Shard != 0 {
-		t.Errorf("a derived topic's source is bound to shard %d", effects[0].Now.Shard)
+	derived.SingleShard = false
+	if effects, _ := applyResources(t, m, derived); effects[0].New.Shard != 0 {
+		t.Errorf("a derived topic's source is bound to shard %d", effects[0].New.Shard)
 	}
 }
 
 // A new cluster accepts sources even before its first shard is recorded.
 func TestSourceInANewCluster(t *testing.T) {
 	s := newState()
-	if shard, err := s.putSource(&resource.Item{Kind: resource.KindSource, Name: "shop", Topics: []string{"orders"}, Together: true}, 0, &resource.Application{}); err != nil || shard != firstShard {
+	if shard, err := s.putSource(&resource.Item{Kind: resource.KindSource, Name: "shop", Topics: []string{"orders"}, SingleShard: true}, 0, &resource.ChangeSet{}); err != nil || shard != firstShard {
 		t.Fatal(shard, err)
 	}
 	if at := s.Topics["orders"].Shard; at != firstShard {
@@ -65,17 +65,17 @@ func TestSourceCyclesAreRejected(t *testing.T) {
 		spec := json.RawMessage(`{"topic":"` + to + `","events":{"topic":"` + from + `"}}`)
 		return resource.Item{Kind: "source", Name: name, Spec: spec, Topics: []string{to}}
 	}
-	declare(t, m, derived("there", "a", "b"))
-	_, _, err := m.Declare(t.Context(), resource.Application{Items: []resource.Item{derived("back", "b*", "a")}})
+	applyResources(t, m, derived("there", "a", "b"))
+	_, _, err := m.ApplyResources(t.Context(), resource.ChangeSet{Items: []resource.Item{derived("back", "b*", "a")}})
 	if errs.CodeOf(err) != errs.Invalid || !strings.Contains(err.Error(), "from topic a to b to a") {
 		t.Fatal(err)
 	}
 	if _, exists := m.Resource("source", "back"); exists {
 		t.Error("the rejected source was created")
 	}
-	declare(t, m, derived("on", "b", "c"))
+	applyResources(t, m, derived("on", "b", "c"))
 	wantCode(t, m.DeleteTopic(t.Context(), "c"), errs.Conflict)
-	if err := m.Withdraw(t.Context(), "source", "on", nil); err != nil {
+	if err := m.DeleteResource(t.Context(), "source", "on", nil); err != nil {
 		t.Fatal(err)
 	}
 	if err := m.DeleteTopic(t.Context(), "c"); err != nil {

@@ -52,8 +52,8 @@ type command struct {
 	CreateTopic *Topic  `json:"create_topic,omitempty"`
 	Layout      *Layout `json:"layout,omitempty"` // for CreateTopic; if nil, use the topic's Shard
 	DeleteTopic *string `json:"delete_topic,omitempty"`
-	// Again lets CreateTopic recreate a topic that was deleted with its events.
-	Again      bool          `json:"again,omitempty"`
+	// Recreate lets CreateTopic recreate a topic that was deleted with its events.
+	Recreate   bool          `json:"again,omitempty"`
 	DropTopic  *string       `json:"drop_topic,omitempty"`
 	CloseTopic *topicOnShard `json:"close_topic,omitempty"`
 	UseTopics  []string      `json:"use_topics,omitempty"`
@@ -68,17 +68,17 @@ type command struct {
 	PutShard     *Shard     `json:"put_shard,omitempty"`
 	// ReplicateShard is like PutShard, but also changes the replication factor.
 	ReplicateShard *Shard `json:"replicate_shard,omitempty"`
-	// Was is the replica set on which a PutShard or ReplicateShard was based.
-	Was    []uint64  `json:"was,omitempty"`
-	Rescue *rescue   `json:"rescue,omitempty"`
-	Expect *Expected `json:"expect,omitempty"`
-	Raise  *uint32   `json:"raise,omitempty"`
+	// PrevReplicas is the replica set on which a PutShard or ReplicateShard was based.
+	PrevReplicas      []uint64      `json:"was,omitempty"`
+	Rescue            *rescue       `json:"rescue,omitempty"`
+	Expect            *ExpectedNode `json:"expect,omitempty"`
+	RaiseFeatureLevel *uint32       `json:"raise,omitempty"`
 
-	Declare  *resource.Application `json:"declare,omitempty"`
-	Withdraw *withdrawal           `json:"withdraw,omitempty"`
-	Pause    *pause                `json:"pause,omitempty"`
-	Access   *authz.Change         `json:"access,omitempty"`
-	Timers   *timersChange         `json:"timers,omitempty"`
+	ApplyResources *resource.ChangeSet `json:"declare,omitempty"`
+	DeleteResource *resourceDeletion   `json:"withdraw,omitempty"`
+	Pause          *pause              `json:"pause,omitempty"`
+	Access         *authz.Change       `json:"access,omitempty"`
+	Timers         *timersChange       `json:"timers,omitempty"`
 }
 
 // state is the result of applying all commands. It is immutable: apply returns a new one, so readers need no lock.
@@ -88,20 +88,20 @@ type state struct {
 	Cursors map[string]Cursor `json:"cursors,omitempty"`
 	Members map[string]Member `json:"members,omitempty"` // by node name
 	// Expected holds the nodes that were added but have not joined, by name.
-	Expected map[string]Expected `json:"expected,omitempty"`
-	Gone     map[uint64]string   `json:"gone,omitempty"` // node names of removed replicas
-	Shards   map[uint32]Shard    `json:"shards,omitempty"`
-	Feature  uint32              `json:"feature,omitempty"`
+	Expected map[string]ExpectedNode `json:"expected,omitempty"`
+	Removed  map[uint64]string       `json:"gone,omitempty"` // node names of removed replicas
+	Shards   map[uint32]Shard        `json:"shards,omitempty"`
+	Feature  uint32                  `json:"feature,omitempty"`
 
-	// Resources holds the applied resources. Change is the resource version, and Touched is the entry that last changed
+	// Resources holds the applied resources. Change is the resource version, and ResourcesIndex is the entry that last changed
 	// or paused a resource.
-	Resources map[ref]resource.Resource `json:"resources,omitempty"`
-	Change    uint64                    `json:"change,omitempty"`
-	Touched   uint64                    `json:"touched,omitempty"`
+	Resources       map[ref]resource.Resource `json:"resources,omitempty"`
+	ResourceVersion uint64                    `json:"change,omitempty"`
+	ResourcesIndex  uint64                    `json:"touched,omitempty"`
 	// Dropped holds the topics that were deleted with their events, and the shards that have not removed those yet.
 	Dropped map[string][]uint32 `json:"dropped,omitempty"`
-	// Placed is the entry that last created or deleted a topic.
-	Placed uint64 `json:"placed,omitempty"`
+	// TopicsIndex is the entry that last created or deleted a topic.
+	TopicsIndex uint64 `json:"placed,omitempty"`
 	// Access is the access-control state, other than the rules, which are resources.
 	Access authz.State `json:"access,omitzero"`
 	// Timers controls the timer workers.
@@ -112,8 +112,8 @@ type state struct {
 func newState() *state { return &state{Topics: map[string]Topic{}, Cursors: map[string]Cursor{}} }
 
 // apply applies one command. The result must depend only on the state and the command, so that all replicas agree. A
-// rejected command changes nothing, and refusal reports the reason to its proposer.
-func (s *state) apply(index uint64, payload []byte) (next *state, refusal, err error) {
+// rejected command changes nothing, and rejection reports the reason to its proposer.
+func (s *state) apply(index uint64, payload []byte) (next *state, rejection, err error) {
 	var c command
 	if err := json.Unmarshal(payload, &c); err != nil {
 		return nil, nil, errs.New(errs.Corrupt, "cannot decode meta entry %d: %w", index, err)
@@ -123,55 +123,55 @@ func (s *state) apply(index uint64, payload []byte) (next *state, refusal, err e
 	next.Index = index
 	switch {
 	case c.CreateTopic != nil:
-		refusal = next.createTopic(c.CreateTopic, c.Layout, c.Limit, c.Again)
+		rejection = next.createTopic(c.CreateTopic, c.Layout, c.Limit, c.Recreate)
 	case c.DropTopic != nil:
-		refusal = next.dropTopic(*c.DropTopic)
+		rejection = next.dropTopic(*c.DropTopic)
 	case c.CloseTopic != nil:
 		next.closeTopic(c.CloseTopic)
 	case c.DeleteTopic != nil:
-		refusal = next.deleteTopic(*c.DeleteTopic)
+		rejection = next.deleteTopic(*c.DeleteTopic)
 	case c.UseTopics != nil:
-		refusal = next.useTopics(c.UseTopics)
+		rejection = next.useTopics(c.UseTopics)
 	case c.SetCursor != nil:
-		if refusal = next.setCursor(c.SetCursor); refusal != nil {
+		if rejection = next.setCursor(c.SetCursor); rejection != nil {
 			next.Cursors = s.Cursors
 		}
 	case c.DeleteCursor != nil:
 		if _, ok := s.Cursors[*c.DeleteCursor]; !ok {
-			refusal = errs.New(errs.NotFound, "cursor %s not found", *c.DeleteCursor).With("cursor", *c.DeleteCursor)
+			rejection = errs.New(errs.NotFound, "cursor %s not found", *c.DeleteCursor).With("cursor", *c.DeleteCursor)
 		}
 		next.Cursors = maps.Clone(s.Cursors)
 		delete(next.Cursors, *c.DeleteCursor)
 	case c.PutMember != nil:
-		refusal = next.putMember(c.PutMember)
+		rejection = next.putMember(c.PutMember)
 	case c.RemoveMember != nil:
-		refusal = next.removeMember(c.RemoveMember)
+		rejection = next.removeMember(c.RemoveMember)
 	case c.Drain != nil:
-		refusal = next.drainMember(c.Drain)
+		rejection = next.drainMember(c.Drain)
 	case c.PutShard != nil:
-		refusal = next.putShard(c.PutShard, c.Limit, c.Was)
+		rejection = next.putShard(c.PutShard, c.Limit, c.PrevReplicas)
 	case c.ReplicateShard != nil:
-		refusal = next.replicateShard(c.ReplicateShard, c.Was)
+		rejection = next.replicateShard(c.ReplicateShard, c.PrevReplicas)
 	case c.Rescue != nil:
-		refusal = next.rescueShard(c.Rescue)
+		rejection = next.rescueShard(c.Rescue)
 	case c.Expect != nil:
-		refusal = next.expect(c.Expect)
-	case c.Raise != nil:
-		refusal = next.raise(*c.Raise)
-	case c.Declare != nil:
-		_, refusal = next.declare(c.Declare)
-	case c.Withdraw != nil:
-		refusal = next.withdraw(c.Withdraw)
+		rejection = next.addExpectedNode(c.Expect)
+	case c.RaiseFeatureLevel != nil:
+		rejection = next.raiseFeatureLevel(*c.RaiseFeatureLevel)
+	case c.ApplyResources != nil:
+		_, rejection = next.applyResources(c.ApplyResources)
+	case c.DeleteResource != nil:
+		rejection = next.deleteResource(c.DeleteResource)
 	case c.Pause != nil:
-		refusal = next.pause(c.Pause)
+		rejection = next.pause(c.Pause)
 	case c.Access != nil:
-		refusal = next.changeAccess(c.Access)
+		rejection = next.changeAccess(c.Access)
 	case c.Timers != nil:
 		next.Timers.change(c.Timers)
 	default:
 		return nil, nil, errs.New(errs.Unsupported, "meta log entry %d has an unknown type; upgrade this node", index)
 	}
-	return next, refusal, nil
+	return next, rejection, nil
 }
 
 // createTopic creates a topic unless it exists, provided that the state stays within its size limit.
@@ -209,7 +209,7 @@ func (s *state) addTopic(t *Topic, l *Layout, limit int) error {
 			return err
 		}
 	}
-	s.Placed = s.Index
+	s.TopicsIndex = s.Index
 	s.Topics[t.Name] = laid
 	return nil
 }
@@ -240,10 +240,10 @@ func (s *state) deleteTopic(name string) error {
 		return errs.New(errs.Conflict, "source %s writes to topic %s; delete the source first (gesta delete source %[1]s)", source, name).
 			With("topic", name)
 	}
-	s.Topics, s.Placed = maps.Clone(s.Topics), s.Index
+	s.Topics, s.TopicsIndex = maps.Clone(s.Topics), s.Index
 	delete(s.Topics, name)
 	if r := (ref{resource.KindTopic, name}); s.Resources[r].ID != "" {
-		return s.withdraw(&withdrawal{Of: r})
+		return s.deleteResource(&resourceDeletion{Ref: r})
 	}
 	return nil
 }

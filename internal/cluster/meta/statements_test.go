@@ -19,7 +19,7 @@ func TestNewSQLMappingsNeedFeatureLevel(t *testing.T) {
 		{"a", `null`, FeatureResources},
 	} {
 		item := resource.Item{Kind: resource.KindSubscription, Name: c.name, Spec: []byte(`{"topic":"a","to":` + c.to + `}`)}
-		apply := command{Declare: &resource.Application{Items: []resource.Item{item}}}
+		apply := command{ApplyResources: &resource.ChangeSet{Items: []resource.Item{item}}}
 		if got, _ := apply.requiredLevel(); got != c.want {
 			t.Errorf("%s %s: got level %d, want %d", c.name, c.to, got, c.want)
 		}

@@ -18,7 +18,7 @@ type Stepped struct {
 // OpenStepped opens the directory. segment is the segment size in bytes, and every is the number of entries between
 // snapshots.
 func OpenStepped(o Options, segment int64, every uint64) (*Stepped, error) {
-	o.segment, o.every = segment, every
+	o.segmentBytes, o.snapshotEntries = segment, every
 	m, err := openIdle(o)
 	if err != nil {
 		return nil, err
@@ -66,8 +66,8 @@ func (s *Stepped) Advance() ([]*pb.Message, error) {
 	return ms, s.m.fatal
 }
 
-// Waiting returns the number of writes that wait for the disk.
-func (s *Stepped) Waiting() int { return len(s.m.writes) }
+// PendingWrites returns the number of writes that wait for the disk.
+func (s *Stepped) PendingWrites() int { return len(s.m.writes) }
 
 // Store makes the first n waiting writes durable, as the pump would.
 func (s *Stepped) Store(n int) error {

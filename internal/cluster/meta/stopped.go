@@ -24,9 +24,9 @@ func (m *Meta) forwardTarget(err error) (leader uint64, can bool) {
 	return leader, code == errs.NoLeader && leader != 0 && leader != m.o.Replica
 }
 
-// Lend returns the encoded state for a node whose own replica has stopped. It includes every change committed before
+// EncodeState returns the encoded state for a node whose own replica has stopped. It includes every change committed before
 // the call.
-func (m *Meta) Lend(ctx context.Context) ([]byte, error) {
+func (m *Meta) EncodeState(ctx context.Context) ([]byte, error) {
 	if err := m.Stopped(); err != nil {
 		return nil, errs.New(errs.Unavailable, "cannot send the cluster metadata to a node whose meta group has stopped: the meta group is also stopped on this node: %w", err)
 	}
@@ -38,17 +38,17 @@ func (m *Meta) Lend(ctx context.Context) ([]byte, error) {
 
 // fetchFromLeader replaces the local state with the leader's, if that is newer.
 func (m *Meta) fetchFromLeader(ctx context.Context) error {
-	why := m.Stopped()
-	if why == nil || m.o.Borrow == nil {
+	reason := m.Stopped()
+	if reason == nil || m.o.FetchState == nil {
 		return errs.New(errs.Unavailable, "meta group is stopped on this node")
 	}
-	body, err := m.o.Borrow(ctx)
+	body, err := m.o.FetchState(ctx)
 	next := newState()
 	if err == nil {
 		err = json.Unmarshal(body, next)
 	}
 	if err != nil {
-		return errs.New(errs.Unavailable, "meta group has stopped on this node (%w), and its state cannot be fetched from other nodes: %w; retry, or use another node", why, err)
+		return errs.New(errs.Unavailable, "meta group has stopped on this node (%w), and its state cannot be fetched from other nodes: %w; retry, or use another node", reason, err)
 	}
 	m.fetchMu.Lock()
 	newer := next.Index > m.state.Load().Index

@@ -82,7 +82,7 @@ func (m *Meta) PauseTimersForClock(ctx context.Context, detail string, resumed t
 
 // ResumeTimers ends a pause with any cause, and records now as a time that the operator has confirmed.
 func (m *Meta) ResumeTimers(ctx context.Context, now time.Time) error {
-	if err := m.Refresh(ctx); err != nil || m.Feature() < FeatureActions { // no timer exists, so keep the level
+	if err := m.Refresh(ctx); err != nil || m.FeatureLevel() < FeatureActions { // no timer exists, so keep the level
 		return err
 	}
 	return m.changeTimers(ctx, timersChange{Resume: now.UTC()})
@@ -95,7 +95,7 @@ func (m *Meta) ShiftClock(ctx context.Context, commands, timers time.Duration) e
 
 // autoPauseTimers pauses all timers after a recovery, if the cluster can have any.
 func (m *Meta) autoPauseTimers(ctx context.Context) error {
-	if m.Feature() < FeatureActions {
+	if m.FeatureLevel() < FeatureActions {
 		return nil
 	}
 	return m.changeTimers(ctx, timersChange{Pause: TimersPausedByRecovery})
@@ -103,7 +103,7 @@ func (m *Meta) autoPauseTimers(ctx context.Context) error {
 
 // changeTimers proposes a change of Timers.
 func (m *Meta) changeTimers(ctx context.Context, c timersChange) error {
-	if err := m.Require(ctx, FeatureActions, "controlling timers"); err != nil {
+	if err := m.RequireFeatureLevel(ctx, FeatureActions, "controlling timers"); err != nil {
 		return err
 	}
 	return m.propose(ctx, command{Timers: &c})

@@ -12,8 +12,8 @@ func (m *Meta) EnsureTopic(ctx context.Context, name string, l Layout) (created 
 		return false, nil
 	}
 	t := &Topic{Name: name, Created: m.o.Clock.Now().UTC(), Shard: firstShard}
-	c := command{CreateTopic: t, Limit: m.o.Topics, Again: l.Again}
-	if l.any() {
+	c := command{CreateTopic: t, Limit: m.o.MaxTopics, Recreate: l.AllowRecreate}
+	if l.isExplicit() {
 		c.Layout = &l
 	}
 	if err := m.propose(ctx, c); err != nil {

@@ -9,9 +9,9 @@ import (
 
 // Verify checks a closed meta directory. It returns the number of topics and the corruption found in the log. The error
 // reports a corrupt snapshot, missing or invalid entries, or an unreadable directory.
-func Verify(fsys vfs.FS, dir string) (topics int, damages []seglog.Corruption, err error) {
-	s, broken := loadSnapshot(fsys, dir)
-	if broken != nil {
+func Verify(fsys vfs.FS, dir string) (topics int, corruptions []seglog.Corruption, err error) {
+	s, loadErr := loadSnapshot(fsys, dir)
+	if loadErr != nil {
 		s = newState() // still verify the log
 	}
 	c := &catalog{}
@@ -19,19 +19,19 @@ func Verify(fsys vfs.FS, dir string) (topics int, damages []seglog.Corruption, e
 	last := s.Index
 	report, err := seglog.Verify(seglog.Options{FS: fsys, Dir: dir, Shard: group, SegmentBytes: segmentBytes}, func(e seglog.Entry, _ string, _ int64) error {
 		// Nothing can be applied after a gap, which is already reported as corruption.
-		if broken != nil || e.Index > last+1 {
+		if loadErr != nil || e.Index > last+1 {
 			return nil
 		}
 		last = max(last, e.Index)
-		_, err := c.fold(e)
+		_, err := c.applyEntry(e)
 		return err
 	})
-	if broken != nil {
-		err = broken
+	if loadErr != nil {
+		err = loadErr
 	} else if err == nil && len(report.Segments) == 0 && len(report.Corruptions) == 0 {
-		err = errs.New(errs.Corrupt, "%s contains no meta log segments; %s", dir, replica.Remedy).With("file", dir).With("offset", "0")
+		err = errs.New(errs.Corrupt, "%s contains no meta log segments; %s", dir, replica.LostStateRemedy).With("file", dir).With("offset", "0")
 	} else if err == nil && report.First > s.Index+1 {
 		err = errMissingEntries(dir, report.First, s.Index)
 	}
-	return c.Count(), report.Corruptions, err
+	return c.TopicCount(), report.Corruptions, err
 }

@@ -14,7 +14,7 @@ import (
 func TestTimedOutChangeIsNotAppliedLater(t *testing.T) {
 	t.Parallel()
 	testkit.Bubble(t, func(t *testing.T) {
-		g := &trio{metas: map[uint64]*Meta{}}
+		g := &testGroup{metas: map[uint64]*Meta{}}
 		m := g.start(t, 1, crashfs.New(1), nil)
 		defer func() {
 			for _, m := range g.metas {

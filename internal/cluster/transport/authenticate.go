@@ -14,10 +14,10 @@ import (
 	"github.com/gesta-db/gesta/internal/server/rpc"
 )
 
-// authenticator checks callers against Options.Prove. It tracks the accepted connections, so that Review can close
+// authenticator checks callers against Options.Authenticate. It tracks the accepted connections, so that Reauthenticate can close
 // those that no longer pass. It is safe for concurrent use.
 type authenticator struct {
-	opts  *Options // for TLS, Plain and Prove
+	opts  *Options // for TLS, AllowPlaintext and Authenticate
 	conns sync.Map // set of *inboundConn
 }
 
@@ -40,13 +40,13 @@ func (v *inboundConn) Close() error {
 	return v.Conn.Close()
 }
 
-// acceptCredentials returns the credentials for inbound connections, according to Options.TLS and Options.Plain.
+// acceptCredentials returns the credentials for inbound connections, according to Options.TLS and Options.AllowPlaintext.
 func (a *authenticator) acceptCredentials() credentials.TransportCredentials {
 	if a.opts.TLS == nil {
 		return trackingCredentials{insecure.NewCredentials(), &a.conns}
 	}
 	creds := serverCredentials(a.opts.TLS)
-	if a.opts.Plain {
+	if a.opts.AllowPlaintext {
 		creds = rpc.AllowPlaintext(creds)
 	}
 	return trackingCredentials{creds, &a.conns}
@@ -66,29 +66,29 @@ func (i trackingCredentials) ServerHandshake(raw net.Conn) (net.Conn, credential
 // Clone returns the receiver, so that clones share the set of connections.
 func (i trackingCredentials) Clone() credentials.TransportCredentials { return i }
 
-// Review closes the inbound connections that Options.Prove now rejects.
-func (a *authenticator) Review(ctx context.Context) {
-	if a.opts.Prove == nil {
+// Reauthenticate closes the inbound connections that Options.Authenticate now rejects.
+func (a *authenticator) Reauthenticate(ctx context.Context) {
+	if a.opts.Authenticate == nil {
 		return
 	}
 	a.conns.Range(func(key, _ any) bool {
-		if v := key.(*inboundConn); a.opts.Prove(ctx, tlsState(v.info)) != nil {
+		if v := key.(*inboundConn); a.opts.Authenticate(ctx, tlsState(v.info)) != nil {
 			_ = v.Close()
 		}
 		return true
 	})
 }
 
-// authenticate rejects a caller whose connection does not satisfy Options.Prove.
+// authenticate rejects a caller whose connection does not satisfy Options.Authenticate.
 func (a *authenticator) authenticate(ctx context.Context) error {
-	if a.opts.Prove == nil {
+	if a.opts.Authenticate == nil {
 		return nil
 	}
 	var info credentials.AuthInfo
 	if conn, ok := grpcpeer.FromContext(ctx); ok {
 		info = conn.AuthInfo
 	}
-	if err := a.opts.Prove(ctx, tlsState(info)); err != nil {
+	if err := a.opts.Authenticate(ctx, tlsState(info)); err != nil {
 		return errs.As(err).With(reasonKey, "certificate")
 	}
 	return nil

@@ -23,17 +23,17 @@ func TestEveryMethodRequiresNodeCertificate(t *testing.T) {
 		}
 		return nil
 	}
-	to := start(t, known, 2, "", with(ca.config(t, "node-2")), func(o *Options) { o.Prove = prove })
+	to := start(t, known, 2, "", withTLS(ca.config(t, "node-2")), func(o *Options) { o.Authenticate = prove })
 	calls := peerv1.File_gesta_peer_v1_peer_proto.Services().ByName("Peer").Methods()
 	for name, refused := range map[string]bool{"node-1": false, "client": true} {
-		from := start(t, known, 1, "", with(ca.config(t, name)))
+		from := start(t, known, 1, "", withTLS(ca.config(t, name)))
 		conn, err := from.dial(to.addr, Work)
 		if err != nil {
 			t.Fatal(err)
 		}
 		defer func() { _ = conn.Close() }()
 		for i := range calls.Len() {
-			ctx, cancel := context.WithCancel(from.withHello(within(t), to.opts.Self.Incarnation))
+			ctx, cancel := context.WithCancel(from.withHello(testContext(t), to.opts.Self.Incarnation))
 			s, err := conn.NewStream(metadata.AppendToOutgoingContext(ctx, "authorization", "Bearer admin"), &bidiStreamDesc, "/gesta.peer.v1.Peer/"+string(calls.Get(i).Name()))
 			if err == nil {
 				_ = s.SendMsg(&peerv1.CallRequest{}) // an empty message is a valid request for every method

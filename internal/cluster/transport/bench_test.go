@@ -28,7 +28,7 @@ func BenchmarkMessages(b *testing.B) {
 		for int64(i)-got.Load() > 20_000 { // stay below the queue limit
 			<-time.After(50 * time.Microsecond)
 		}
-		a.Send(uint32(i%64), []*raftpb.Message{beat(1, 2, uint64(i+1))})
+		a.Send(uint32(i%64), []*raftpb.Message{heartbeatMsg(1, 2, uint64(i+1))})
 	}
 	testkit.Eventually(b, "all", func() bool { return got.Load() == int64(b.N) })
 	b.ReportMetric(float64(b.N)/b.Elapsed().Seconds(), "messages/s")
@@ -63,22 +63,22 @@ func benchmarkHeartbeat(b *testing.B, loaded bool) {
 		wg.Go(func() { flood(ctx, a, &entries) })
 		wg.Go(func() { fetchAll(ctx, b, a, &fetched) })
 	}
-	took := make([]time.Duration, 0, b.N)
+	elapsed := make([]time.Duration, 0, b.N)
 	b.ResetTimer()
 	for i := 0; i < b.N; i++ {
 		began := time.Now()
-		a.Send(1, []*raftpb.Message{beat(1, 2, uint64(i+1))})
-		took = append(took, receive(b, arrived).Sub(began))
+		a.Send(1, []*raftpb.Message{heartbeatMsg(1, 2, uint64(i+1))})
+		elapsed = append(elapsed, receive(b, arrived).Sub(began))
 		<-time.After(500 * time.Microsecond)
 	}
 	seconds := b.Elapsed().Seconds()
 	b.StopTimer()
 	stop()
 	wg.Wait()
-	slices.Sort(took)
-	b.ReportMetric(float64(took[len(took)/2].Microseconds()), "p50-µs")
-	b.ReportMetric(float64(took[len(took)*99/100].Microseconds()), "p99-µs")
-	b.ReportMetric(float64(took[len(took)-1].Microseconds()), "max-µs")
+	slices.Sort(elapsed)
+	b.ReportMetric(float64(elapsed[len(elapsed)/2].Microseconds()), "p50-µs")
+	b.ReportMetric(float64(elapsed[len(elapsed)*99/100].Microseconds()), "p99-µs")
+	b.ReportMetric(float64(elapsed[len(elapsed)-1].Microseconds()), "max-µs")
 	b.ReportMetric(float64(entries.Load())*floodBytes/seconds/1e6, "entries-MB/s")
 	b.ReportMetric(float64(fetched.Load())/seconds/1e6, "file-MB/s")
 }
@@ -91,7 +91,7 @@ func flood(ctx context.Context, a *node, got *atomic.Int64) {
 		for int64(i)-got.Load() > 100 && ctx.Err() == nil {
 			<-time.After(50 * time.Microsecond)
 		}
-		a.Send(2, []*raftpb.Message{app(1, 2, i, floodBytes)})
+		a.Send(2, []*raftpb.Message{appendMsg(1, 2, i, floodBytes)})
 	}
 }
 

@@ -39,11 +39,11 @@ func (t *Transport) CallAddr(ctx context.Context, addr, method string, body []by
 		return nil, err
 	}
 	defer func() { _ = conn.Close() }()
-	answer, err := t.call(ctx, conn, 0, addr, method, body)
+	resp, err := t.call(ctx, conn, 0, addr, method, body)
 	if err != nil && slices.ContainsFunc(wrongPortErrors, func(sign string) bool { return strings.Contains(err.Error(), sign) }) {
 		return nil, errs.New(errs.Unavailable, "%s does not serve the peer protocol; use the other node's --peer-listen address, not its client address", addr)
 	}
-	return answer, err
+	return resp, err
 }
 
 // wrongPortErrors are substrings of the errors that gRPC returns when it connects to a gRPC or HTTP client port.

@@ -22,7 +22,7 @@ func nameOf(names chan<- string) func(context.Context, Peer, string, []byte) ([]
 	}
 }
 
-func TestCallsAreAnswered(t *testing.T) {
+func TestCall(t *testing.T) {
 	t.Parallel()
 	a, b := pair(t)
 	b.h.call = func(ctx context.Context, from Peer, method string, body []byte) ([]byte, error) {
@@ -34,40 +34,40 @@ func TestCallsAreAnswered(t *testing.T) {
 		}
 		return append([]byte(method+" "), body...), nil
 	}
-	got, err := a.Call(within(t), 2, "echo", []byte("hello"))
+	got, err := a.Call(testContext(t), 2, "echo", []byte("hello"))
 	if err != nil || string(got) != "echo hello" {
 		t.Fatalf("%q %v", got, err)
 	}
 }
 
-func TestErrorsOfCallsKeepTheirCode(t *testing.T) {
+func TestCallErrorsKeepTheirCode(t *testing.T) {
 	t.Parallel()
 	a, b := pair(t)
 	for _, row := range errs.Table() {
 		b.h.call = func(context.Context, Peer, string, []byte) ([]byte, error) {
 			return nil, errs.New(row.Code, "what %s means", row.Code).With("field", "x").With("odd", "\xff")
 		}
-		_, err := a.Call(within(t), 2, "m", nil)
+		_, err := a.Call(testContext(t), 2, "m", nil)
 		if e := wantCode(t, err, row.Code); e.Message != "what "+string(row.Code)+" means" || e.Details["field"] != "x" || e.Details["odd"] != "\uFFFD" {
 			t.Errorf("%+v", e)
 		}
 	}
 	b.h.call = func(context.Context, Peer, string, []byte) ([]byte, error) { return nil, errors.New("plain") }
-	_, err := a.Call(within(t), 2, "m", nil)
+	_, err := a.Call(testContext(t), 2, "m", nil)
 	if e := wantCode(t, err, errs.Internal); e.Message != "plain" {
 		t.Errorf("%+v", e)
 	}
 	b.h.call = func(context.Context, Peer, string, []byte) ([]byte, error) { return make([]byte, maxBodyBytes+1), nil }
-	_, err = a.Call(within(t), 2, "m", nil)
+	_, err = a.Call(testContext(t), 2, "m", nil)
 	wantCode(t, err, errs.TooLarge)
-	_, err = a.Call(within(t), 2, "m", make([]byte, maxBodyBytes+1))
+	_, err = a.Call(testContext(t), 2, "m", make([]byte, maxBodyBytes+1))
 	wantCode(t, err, errs.TooLarge)
 }
 
 func TestCallErrorsDistinguishUnknownOutcome(t *testing.T) {
 	t.Parallel()
 	a, b := pair(t)
-	_, err := a.Call(within(t), 9, "m", nil)
+	_, err := a.Call(testContext(t), 9, "m", nil)
 	wantCode(t, err, errs.Unavailable)
 	began := make(chan struct{}, 2)
 	b.h.call = func(ctx context.Context, _ Peer, _ string, _ []byte) ([]byte, error) {
@@ -75,7 +75,7 @@ func TestCallErrorsDistinguishUnknownOutcome(t *testing.T) {
 		<-ctx.Done()
 		return nil, ctx.Err()
 	}
-	ctx, cancel := context.WithCancel(within(t))
+	ctx, cancel := context.WithCancel(testContext(t))
 	ended := make(chan error, 1)
 	go func() {
 		_, err := a.Call(ctx, 2, "m", nil)
@@ -85,13 +85,13 @@ func TestCallErrorsDistinguishUnknownOutcome(t *testing.T) {
 	cancel()
 	wantCode(t, receive(t, ended), errs.UnknownOutcome)
 	go func() {
-		_, err := a.Call(within(t), 2, "m", nil)
+		_, err := a.Call(testContext(t), 2, "m", nil)
 		ended <- err
 	}()
 	receive(t, began)
 	b.kill(t)
 	wantCode(t, receive(t, ended), errs.UnknownOutcome)
-	_, err = a.Call(within(t), 2, "m", nil) // the peer has stopped
+	_, err = a.Call(testContext(t), 2, "m", nil) // the peer has stopped
 	wantCode(t, err, errs.Unavailable)
 }
 
@@ -106,17 +106,17 @@ func TestCallsByAddressNeedNoCluster(t *testing.T) {
 		}
 		return []byte(from.Cluster + "!"), nil
 	}
-	got, err := a.CallAddr(within(t), b.addr, "probe", nil)
+	got, err := a.CallAddr(testContext(t), b.addr, "probe", nil)
 	if err != nil || string(got) != "!" {
 		t.Fatalf("%q %v", got, err)
 	}
-	_, err = c.CallAddr(within(t), b.addr, "probe", nil)
+	_, err = c.CallAddr(testContext(t), b.addr, "probe", nil)
 	wantCode(t, err, errs.Forbidden)
 	a.SetCluster("c")
-	if got, err = a.CallAddr(within(t), b.addr, "probe", nil); err != nil || string(got) != "c!" {
+	if got, err = a.CallAddr(testContext(t), b.addr, "probe", nil); err != nil || string(got) != "c!" {
 		t.Fatalf("%q %v", got, err)
 	}
-	_, err = a.CallAddr(within(t), testkit.FreeAddr(t), "probe", nil) // no server listens there
+	_, err = a.CallAddr(testContext(t), testkit.FreeAddr(t), "probe", nil) // no server listens there
 	wantCode(t, err, errs.Unavailable)
 }
 
@@ -134,7 +134,7 @@ func TestClientPortsAreRecognized(t *testing.T) {
 	}
 	go func() { _ = clientPort.Serve(l) }()
 	for _, addr := range []string{web.Listener.Addr().String(), l.Addr().String()} {
-		_, err := a.CallAddr(within(t), addr, "m", nil)
+		_, err := a.CallAddr(testContext(t), addr, "m", nil)
 		if e := wantCode(t, err, errs.Unavailable); !strings.Contains(e.Message, "--peer-listen") {
 			t.Error(e)
 		}

@@ -43,5 +43,5 @@ func (t *Transport) checkUniqueProcess(md metadata.MD, h *peerv1.Hello) error {
 	if !l.connected || l.process == "" || l.process == from {
 		return nil
 	}
-	return refusal(errs.Conflict, reasonDuplicateNode, "another process is running as node %s at %s with a copy of the same data directory; stop one of them, and never reuse its directory", h.GetNode(), l.addr)
+	return errRejected(errs.Conflict, reasonDuplicateNode, "another process is running as node %s at %s with a copy of the same data directory; stop one of them, and never reuse its directory", h.GetNode(), l.addr)
 }

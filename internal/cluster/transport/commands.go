@@ -10,7 +10,7 @@ import (
 type command struct {
 	outgoingCall
 	body []byte
-	done func(answer []byte, err error)
+	done func(resp []byte, err error)
 }
 
 // Execute sends a command to another node's handler without blocking. Commands for the same node arrive in order. The
@@ -18,7 +18,7 @@ type command struct {
 //
 // Transport errors are Unavailable if the command was not sent, Busy if too many bytes are in flight to that node, and
 // UnknownOutcome if the command may have been executed.
-func (t *Transport) Execute(to uint64, body []byte, deadline time.Time, done func(answer []byte, err error)) {
+func (t *Transport) Execute(to uint64, body []byte, deadline time.Time, done func(resp []byte, err error)) {
 	l, err := t.requireLink(to)
 	if err != nil {
 		done(nil, err)
@@ -38,24 +38,24 @@ func (c *command) fill(w *forwardCall) {
 
 // complete implements callPayload. It passes the response or the error to the done callback.
 func (c *command) complete(r *reply) {
-	if r.err == nil && r.answer == nil {
+	if r.err == nil && r.response == nil {
 		r.err = errMalformedReply()
 	}
-	c.done(r.answer, r.err)
+	c.done(r.response, r.err)
 }
 
 // execute passes a received command to the handler.
 func (in *forwardReceiver) execute(w *forwardCall) {
 	id, size := w.id, len(w.command)+callOverhead
 	in.track(size)
-	done := func(answer []byte, err error) {
-		if limit := in.t.maxFrameSize() / 2; len(answer) > limit {
-			err = errs.New(errs.UnknownOutcome, "command was executed, but its response of %d bytes exceeds the peer limit of %d; request less data, or connect to the node that owns the entity", len(answer), limit)
+	done := func(resp []byte, err error) {
+		if limit := in.t.maxFrameSize() / 2; len(resp) > limit {
+			err = errs.New(errs.UnknownOutcome, "command was executed, but its response of %d bytes exceeds the peer limit of %d; request less data, or connect to the node that owns the entity", len(resp), limit)
 		}
-		if answer == nil {
-			answer = []byte{} // non-nil marks the reply as a command response
+		if resp == nil {
+			resp = []byte{} // non-nil marks the reply as a command response
 		}
-		in.reply(size, func(dst []byte) []byte { return (&reply{id: id, err: err, answer: answer}).append(dst) })
+		in.reply(size, func(dst []byte) []byte { return (&reply{id: id, err: err, response: resp}).append(dst) })
 	}
 	switch {
 	case w.err != nil:

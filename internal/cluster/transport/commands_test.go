@@ -12,15 +12,15 @@ import (
 
 // commandResult is the result of a command.
 type commandResult struct {
-	answer string
-	err    error
+	response string
+	err      error
 }
 
 // execute sends commands and returns a channel of their results.
 func (n *node) execute(to uint64, deadline time.Time, bodies ...string) <-chan commandResult {
 	ends := make(chan commandResult, 2*len(bodies))
 	for _, body := range bodies {
-		n.Execute(to, []byte(body), deadline, func(answer []byte, err error) { ends <- commandResult{string(answer), err} })
+		n.Execute(to, []byte(body), deadline, func(resp []byte, err error) { ends <- commandResult{string(resp), err} })
 	}
 	return ends
 }
@@ -33,7 +33,7 @@ func (n *node) holdCommands() <-chan func([]byte, error) {
 }
 
 // Commands arrive in order, but each is answered as soon as it completes, without waiting for earlier ones.
-func TestCommandsAreAnsweredOneByOne(t *testing.T) {
+func TestCommandsCompleteIndependently(t *testing.T) {
 	t.Parallel()
 	a, b := pair(t)
 	var first func([]byte, error)
@@ -54,11 +54,11 @@ func TestCommandsAreAnsweredOneByOne(t *testing.T) {
 		done(append([]byte("done "), body...), nil)
 	}
 	ends := a.execute(2, time.Now().Add(testTimeout), "1", "2", "3", "4")
-	if e := receive(t, ends); e.err != nil || e.answer != "done 2" {
+	if e := receive(t, ends); e.err != nil || e.response != "done 2" {
 		t.Errorf("%+v", e)
 	}
 	wantCode(t, receive(t, ends).err, errs.Unsupported)
-	if e := receive(t, ends); e.err != nil || e.answer != "" {
+	if e := receive(t, ends); e.err != nil || e.response != "" {
 		t.Errorf("%+v", e)
 	}
 	receive(t, ends)
@@ -68,7 +68,7 @@ func TestCommandsAreAnsweredOneByOne(t *testing.T) {
 }
 
 // The responses to one frame of commands may together exceed the message size limit.
-func TestLargeAnswersToCommands(t *testing.T) {
+func TestLargeCommandResponses(t *testing.T) {
 	t.Parallel()
 	a, b := pair(t)
 	held := b.holdCommands()
@@ -77,8 +77,8 @@ func TestLargeAnswersToCommands(t *testing.T) {
 		receive(t, held)(make([]byte, limits.MiB), nil)
 	}
 	for range 40 {
-		if e := receive(t, ends); e.err != nil || len(e.answer) != limits.MiB {
-			t.Fatal(len(e.answer), e.err)
+		if e := receive(t, ends); e.err != nil || len(e.response) != limits.MiB {
+			t.Fatal(len(e.response), e.err)
 		}
 	}
 	ends = a.execute(2, time.Time{}, "too large by itself", "a second command")

@@ -32,7 +32,7 @@ func (t *Transport) Submit(to uint64, shard uint32, calls []*event.Call) {
 		switch {
 		case err != nil:
 			c.complete(&reply{err: errs.New(errs.NoLeader, "shard leader is unreachable; nothing was written: %w", err)})
-		case cameFromPeer(call):
+		case isForwarded(call):
 			c.complete(&reply{err: errs.New(errs.NoLeader, "commit was forwarded to a node that no longer leads its shard; nothing was written, retry")})
 		default:
 			outgoing = append(outgoing, &c.outgoingCall)
@@ -55,7 +55,7 @@ func (t *Transport) Recall(to uint64, shard uint32) {
 // fill implements callPayload.
 func (c *commit) fill(w *forwardCall) {
 	m := c.call.Commit
-	w.shard, w.commit, w.reply, w.restsOn, w.newLife = c.shard, m, m.Reply, m.ExpectedID, m.NewLife
+	w.shard, w.commit, w.reply, w.expectedID, w.recreateTopics = c.shard, m, m.Reply, m.ExpectedID, m.RecreateTopics
 	w.state, w.states, w.receipt = m.State, m.EarlierStates, m.Receipt()
 	for i := range m.Streams {
 		if m.Streams[i].HoldsActions() {

@@ -60,11 +60,11 @@ func TestCommitsAreForwarded(t *testing.T) {
 		}
 	}
 	// The stored events match the sent ones byte for byte.
-	r, err := b.h.shard.Read(within(t), event.ReadSpec{Scope: event.ScopeAll})
+	r, err := b.h.shard.Read(testContext(t), event.ReadSpec{Scope: event.ScopeAll})
 	if err != nil {
 		t.Fatal(err)
 	}
-	batch, err := r.Next(within(t))
+	batch, err := r.Next(testContext(t))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -81,12 +81,12 @@ func TestCommitFieldsAreForwarded(t *testing.T) {
 	c := commitOf("1", event.Expect{}, 300)
 	c.Streams = append(c.Streams, event.Append{Topic: []byte("b"), Expect: event.Expect{Kind: event.None}, FirstRevision: 57, Events: c.Streams[0].Events})
 	c.CommandID, c.NoCreate, c.Request, c.ExpectedID = []byte("cmd"), true, &[32]byte{1, 2, 3}, []byte("before")
-	c.NewLife = [][]byte{[]byte("a")}
+	c.RecreateTopics = [][]byte{[]byte("a")}
 	c.Reply = &event.Payload{ContentType: "text/plain", Type: "R", Data: []byte("yes")}
 	c.State = &event.State{Version: 7, Payload: event.Payload{Type: "S", Data: make([]byte, 1000)}}
 	c.Streams[0].Events = append(slices.Clip(c.Streams[0].Events), commitOf("2", event.Expect{}, 300).Streams[0].Events...)
 	c.EarlierStates = []event.State{{Version: 6, Payload: event.Payload{Type: "S", Data: []byte("earlier")}}}
-	c.Bytes = 3*c.Bytes + 3 + 1000 + c.EarlierBytes()
+	c.Bytes = 3*c.Bytes + 3 + 1000 + c.EarlierStatesBytes()
 	b.h.submit = func(from Peer, shard uint32, calls []*event.Call) {
 		got := calls[0].Commit
 		if from.Node != "n1" || shard != 7 || len(calls) != 1 || calls[0].Deadline.IsZero() {
@@ -95,8 +95,8 @@ func TestCommitFieldsAreForwarded(t *testing.T) {
 		if string(got.CommandID) != "cmd" || string(got.ExpectedID) != "before" || !got.NoCreate || *got.Request != *c.Request || got.Bytes != c.Bytes || len(got.Streams) != 2 || got.Digest() != c.Digest() {
 			t.Errorf("got %+v", got)
 		}
-		if len(got.NewLife) != 1 || !got.MayFollowDeletion(0) {
-			t.Errorf("NewLife is %q", got.NewLife)
+		if len(got.RecreateTopics) != 1 || !got.MayFollowDeletion(0) {
+			t.Errorf("NewLife is %q", got.RecreateTopics)
 		}
 		if got.Reply.ContentType != "text/plain" || got.Reply.Type != "R" || string(got.Reply.Data) != "yes" || got.State.Version != 7 || got.State.Type != "S" || len(got.State.Data) != 1000 {
 			t.Errorf("got %+v and %+v", got.Reply, got.State)
@@ -107,13 +107,13 @@ func TestCommitFieldsAreForwarded(t *testing.T) {
 		if got.Streams[0].FirstRevision != 0 || got.Streams[1].FirstRevision != 57 {
 			t.Errorf("streams begin at %d and %d", got.Streams[0].FirstRevision, got.Streams[1].FirstRevision)
 		}
-		calls[0].Outcome = event.Outcome{Streams: make([]event.StreamOutcome, 2), Position: position.Position{Shard: 7, History: 1 << 63, Offset: 9}, Repeated: true, Reply: got.Reply}
+		calls[0].Outcome = event.Outcome{Streams: make([]event.StreamOutcome, 2), Position: position.Position{Shard: 7, History: 1 << 63, Offset: 9}, Duplicate: true, Reply: got.Reply}
 		calls[0].Done(calls[0])
 	}
 	list, done := calls(c)
 	a.Submit(2, 7, list)
 	o := receive(t, done)
-	if o.Err != nil || !o.Outcome.Repeated || o.Outcome.Position != (position.Position{Shard: 7, History: 1 << 63, Offset: 9}) || string(o.Outcome.Reply.Data) != "yes" {
+	if o.Err != nil || !o.Outcome.Duplicate || o.Outcome.Position != (position.Position{Shard: 7, History: 1 << 63, Offset: 9}) || string(o.Outcome.Reply.Data) != "yes" {
 		t.Errorf("%+v %v", o.Outcome, o.Err)
 	}
 }
@@ -152,7 +152,7 @@ func TestForwardToUnavailablePeer(t *testing.T) {
 }
 
 // When the stream is lost, sent commits have an unknown outcome, and unsent commits are reported as not written.
-func TestALostStreamLeavesTheOutcomeUnknown(t *testing.T) {
+func TestBrokenStreamReportsUnknownOutcome(t *testing.T) {
 	t.Parallel()
 	a, b := pair(t)
 	b.h.shard.Hold()
@@ -169,7 +169,7 @@ func TestALostStreamLeavesTheOutcomeUnknown(t *testing.T) {
 		a.Submit(2, 1, list)
 		return receive(t, done).Err == nil
 	})
-	if h, _, _ := again.h.shard.Head(within(t), []byte("a"), []byte("k")); h.Revision == 0 {
+	if h, _, _ := again.h.shard.Head(testContext(t), []byte("a"), []byte("k")); h.Revision == 0 {
 		t.Error("nothing was written")
 	}
 	if a.link(2).commits.bytes != 0 {
@@ -253,7 +253,7 @@ func TestDeadlineExpiresWithoutReply(t *testing.T) {
 
 // A stopping node answers the calls that it accepted and asks the sender to stop. New commits fail immediately as not
 // written.
-func TestStoppingLeaderAnswersAcceptedCalls(t *testing.T) {
+func TestStoppingLeaderCompletesAcceptedCalls(t *testing.T) {
 	t.Parallel()
 	a, b := pair(t)
 	b.h.shard.Hold()
@@ -304,7 +304,7 @@ func TestCommitsAreRecalled(t *testing.T) {
 }
 
 // A stopping node waits for the replies to the commits that it sent.
-func TestAStoppingNodeWaitsForItsCommits(t *testing.T) {
+func TestStoppingNodeWaitsForItsCommits(t *testing.T) {
 	t.Parallel()
 	a, b := pair(t)
 	b.h.shard.Hold()
@@ -325,7 +325,7 @@ func TestAStoppingNodeWaitsForItsCommits(t *testing.T) {
 }
 
 // With concurrent callers and repeated disconnects, every call completes exactly once.
-func TestEveryCallIsDoneOnce(t *testing.T) {
+func TestEveryCallCompletesOnce(t *testing.T) {
 	t.Parallel()
 	a, b := pair(t)
 	wire := startProxy(t, b)

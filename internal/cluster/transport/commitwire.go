@@ -23,14 +23,14 @@ type forwardCall struct {
 	commit  *event.Commit // set when encoding
 	request []byte        // set when decoding: a gesta.v1.AppendRequest that aliases the frame
 	// Parts of the commit other than its events.
-	digest  []byte         // digest of the command's request, which detects a reused command ID
-	reply   *event.Payload // the entity handler's response, stored with the commit
-	state   *event.State   // snapshot after the last event
-	states  []event.State  // snapshots after each event except the last
-	restsOn []byte         // required ID of the event at the first stream's expected revision
-	newLife [][]byte       // topics whose deleted streams the commit may recreate
-	receipt *event.Receipt // the commit's last stream, which an AppendRequest cannot express
-	actions []event.Append // the streams that hold actions, likewise
+	digest         []byte         // digest of the command's request, which detects a reused command ID
+	reply          *event.Payload // the entity handler's response, stored with the commit
+	state          *event.State   // snapshot after the last event
+	states         []event.State  // snapshots after each event except the last
+	expectedID     []byte         // required ID of the event at the first stream's expected revision
+	recreateTopics [][]byte       // topics whose deleted streams the commit may recreate
+	receipt        *event.Receipt // the commit's last stream, which an AppendRequest cannot express
+	actions        []event.Append // the streams that hold actions, likewise
 
 	command []byte // non-nil if the call is an entity command instead of a commit
 	err     error  // set if this call, but not the frame, is malformed
@@ -53,9 +53,9 @@ func (w *forwardCall) fields(c *wire.Codec) {
 		c.Part(6, &w.digest)
 		payloadField(c, 7, &w.reply)
 		stateField(c, 8, &w.state)
-		c.Data(9, &w.restsOn)
+		c.Data(9, &w.expectedID)
 		c.Part(10, &w.command)
-		c.List(11, &w.newLife)
+		c.List(11, &w.recreateTopics)
 		for i := 0; c.Open(12, i < len(w.states)); i++ {
 			stateFields(c, wire.Item(c, &w.states, i))
 			c.Close()
@@ -100,7 +100,7 @@ func appendCommit(c *wire.Codec, commit *event.Commit) {
 		for j := range s.Events {
 			size += len(s.Events[j].Bytes) + 2
 		}
-		c.BeginStream(unsafeString(s.Topic), unsafeString(s.Key), s.Expect.OnWire(), size)
+		c.BeginStream(unsafeString(s.Topic), unsafeString(s.Key), s.Expect.ToProto(), size)
 		c.BeginAt(s.FirstRevision)
 		for j := range s.Events {
 			c.Part(4, &s.Events[j].Bytes)
@@ -208,7 +208,7 @@ func (w *forwardCall) attachExtras(c *event.Commit, lim *limits.Limits) error {
 		digest := [32]byte(w.digest)
 		c.Request = &digest
 	}
-	c.ExpectedID, c.NewLife, c.Reply, c.State = w.restsOn, append(c.NewLife, w.newLife...), w.reply, w.state
+	c.ExpectedID, c.RecreateTopics, c.Reply, c.State = w.expectedID, append(c.RecreateTopics, w.recreateTopics...), w.reply, w.state
 	if c.Reply != nil {
 		if n := len(c.Reply.Data); n > lim.ReplyBytes {
 			return errTooLarge("reply", n, "reply_bytes", lim.ReplyBytes)
@@ -239,7 +239,7 @@ func (w *forwardCall) attachEarlierStates(c *event.Commit, lim *limits.Limits) e
 		}
 	}
 	c.EarlierStates = w.states
-	c.Bytes += c.EarlierBytes()
+	c.Bytes += c.EarlierStatesBytes()
 	return nil
 }
 

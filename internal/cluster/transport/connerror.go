@@ -45,7 +45,7 @@ func describeError(err error) string {
 		return text + "; each node needs a valid certificate for its advertised host, signed by a CA in tls.peer_ca"
 	case strings.Contains(text, "server preface"):
 		return "connection accepted but no response: the node is hung, only one side has tls.peer_ca set, or another program is using the port"
-	case strings.Contains(text, "dial "), errors.Is(err, errNoAnswer), errors.Is(err, errSilent):
+	case strings.Contains(text, "dial "), errors.Is(err, errNoResponse), errors.Is(err, errHeartbeatTimeout):
 		return text + "; start the node, check the network, or correct its --peer-advertise"
 	}
 	return text

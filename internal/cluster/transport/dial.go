@@ -16,10 +16,10 @@ import (
 const (
 	// connectTimeout limits one connection attempt.
 	connectTimeout = time.Second
-	// pingAfter is the shortest keepalive interval that gRPC allows a client; lanes send their own pings more often. A
-	// connection is closed if sent data stays unacknowledged for pingWait.
-	pingAfter = 10 * time.Second
-	pingWait  = 2 * time.Second
+	// keepaliveInterval is the shortest keepalive interval that gRPC allows a client; lanes send their own pings more often. A
+	// connection is closed if sent data stays unacknowledged for keepaliveTimeout.
+	keepaliveInterval = 10 * time.Second
+	keepaliveTimeout  = 2 * time.Second
 	// The flow-control windows limit the memory that a peer which stops reading can tie up.
 	streamWindow     = 1 * limits.MiB
 	connectionWindow = 4 * limits.MiB
@@ -32,7 +32,7 @@ const (
 
 // dialer opens the outbound gRPC connections. It is immutable.
 type dialer struct {
-	opts     *Options // for Dial, TLS, Plain, Prove and extraTimeout
+	opts     *Options // for Dial, TLS, AllowPlaintext, Authenticate and extraTimeout
 	maxFrame int      // size limit of a received frame
 }
 
@@ -56,7 +56,7 @@ func (d *dialer) dial(addr string, class Class) (*grpc.ClientConn, error) {
 			MinConnectTimeout: connectTimeout + d.opts.extraTimeout,
 		}),
 		grpc.WithKeepaliveParams(keepalive.ClientParameters{
-			Time: pingAfter, Timeout: pingWait + d.opts.extraTimeout, PermitWithoutStream: true,
+			Time: keepaliveInterval, Timeout: keepaliveTimeout + d.opts.extraTimeout, PermitWithoutStream: true,
 		}),
 		grpc.WithStaticStreamWindowSize(streamWindow),
 		grpc.WithStaticConnWindowSize(connectionWindow),

@@ -59,10 +59,10 @@ func (h *host) Deliver(group uint32, ms []*raftpb.Message) {
 	h.got[group] = append(h.got[group], ms...)
 }
 
-func (h *host) Unreachable(group uint32, to uint64)  { h.note(lostKey{group, to, false}) }
-func (h *host) SnapshotLost(group uint32, to uint64) { h.note(lostKey{group, to, true}) }
+func (h *host) Unreachable(group uint32, to uint64)  { h.recordLoss(lostKey{group, to, false}) }
+func (h *host) SnapshotLost(group uint32, to uint64) { h.recordLoss(lostKey{group, to, true}) }
 
-func (h *host) note(k lostKey) {
+func (h *host) recordLoss(k lostKey) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	h.unreachable[k]++
@@ -98,14 +98,14 @@ func (countedShard) Counts(_ context.Context, topic []byte, from, to time.Time, 
 }
 
 // Load returns an entity that echoes the request.
-func (s countedShard) Load(ctx context.Context, spec event.LoadSpec) (event.Loaded, error) {
+func (s countedShard) Load(ctx context.Context, spec event.LoadSpec) (event.LoadResult, error) {
 	h, at, err := s.Head(ctx, spec.Topic, spec.Key)
 	if err != nil {
-		return event.Loaded{}, err
+		return event.LoadResult{}, err
 	}
-	return event.Loaded{
-		Head: h, Base: spec.After, Events: [][]byte{[]byte(fmt.Sprintf("%+v", spec))}, Revision: h.Revision, Position: at, More: spec.Barrier, Deleted: spec.AtMost == 9,
-		Carried: &event.State{Version: 3, Payload: event.Payload{Type: "S", ContentType: "c", Data: []byte("state")}},
+	return event.LoadResult{
+		Head: h, Base: spec.After, Events: [][]byte{[]byte(fmt.Sprintf("%+v", spec))}, Revision: h.Revision, Position: at, More: spec.Barrier, Deleted: spec.MaxRevision == 9,
+		Snapshot: &event.State{Version: 3, Payload: event.Payload{Type: "S", ContentType: "c", Data: []byte("state")}},
 	}, nil
 }
 
@@ -118,8 +118,8 @@ func (s countedShard) Lookup(ctx context.Context, lookups []*event.Lookup) error
 		}
 		l.Head = h.Revision
 		for i := 1; i < len(l.IDs); i += 2 {
-			o := event.Outcome{Streams: []event.StreamOutcome{{FirstRevision: 1, LastRevision: 2, FirstOffset: 3, LastOffset: 4}}, Position: at, Repeated: true, Reply: &event.Payload{Data: []byte(l.IDs[i])}}
-			l.Known = append(l.Known, event.Known{Place: i, Outcome: o, Digest: [32]byte{1, 31: 2}})
+			o := event.Outcome{Streams: []event.StreamOutcome{{FirstRevision: 1, LastRevision: 2, FirstOffset: 3, LastOffset: 4}}, Position: at, Duplicate: true, Reply: &event.Payload{Data: []byte(l.IDs[i])}}
+			l.Results = append(l.Results, event.CommandResult{Index: i, Outcome: o, Digest: [32]byte{1, 31: 2}})
 		}
 	}
 	return nil
@@ -327,7 +327,7 @@ func receive[T any](t testing.TB, c <-chan T) (v T) {
 	return v
 }
 
-func within(t testing.TB) context.Context {
+func testContext(t testing.TB) context.Context {
 	ctx, cancel := context.WithTimeout(t.Context(), testTimeout)
 	t.Cleanup(cancel)
 	return ctx
@@ -374,12 +374,12 @@ func (n *node) lanesConnected(id uint64) bool {
 	return lane.cancel != nil
 }
 
-// beat and app return numbered heartbeat and append messages.
-func beat(from, to, number uint64) *raftpb.Message {
+// heartbeatMsg and app return numbered heartbeat and append messages.
+func heartbeatMsg(from, to, number uint64) *raftpb.Message {
 	return &raftpb.Message{Type: raftpb.MsgHeartbeat.Enum(), From: &from, To: &to, Term: new(uint64(1)), Commit: &number}
 }
 
-func app(from, to, number uint64, bytes int) *raftpb.Message {
+func appendMsg(from, to, number uint64, bytes int) *raftpb.Message {
 	m := &raftpb.Message{Type: raftpb.MsgApp.Enum(), From: &from, To: &to, Term: new(uint64(1)), Index: &number}
 	if bytes > 0 {
 		m.Entries = []*raftpb.Entry{{Term: new(uint64(1)), Index: new(number + 1), Data: make([]byte, bytes)}}
@@ -387,6 +387,6 @@ func app(from, to, number uint64, bytes int) *raftpb.Message {
 	return m
 }
 
-func snap(from, to uint64) *raftpb.Message {
+func snapshotMsg(from, to uint64) *raftpb.Message {
 	return &raftpb.Message{Type: raftpb.MsgSnap.Enum(), From: &from, To: &to, Snapshot: &raftpb.Snapshot{Data: []byte("manifest")}}
 }

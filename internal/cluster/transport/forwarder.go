@@ -175,10 +175,10 @@ func (f *forwarder) forward() error {
 	}
 	ctx, cancel := context.WithCancelCause(f.link.ctx)
 	defer cancel(errClosed)
-	late := time.AfterFunc(handshakeTimeout+f.link.t.opts.extraTimeout, func() { cancel(errNoAnswer) })
+	late := time.AfterFunc(handshakeTimeout+f.link.t.opts.extraTimeout, func() { cancel(errNoResponse) })
 	stream, err := f.link.open(ctx, conn, peerv1.Peer_Forward_FullMethodName, nil)
 	if !late.Stop() && err == nil {
-		err = errNoAnswer
+		err = errNoResponse
 	}
 	if err != nil {
 		return causeOr(ctx, unwrapStatus(err))
@@ -260,7 +260,7 @@ func (f *forwarder) receive(stream grpc.ClientStream, closing chan struct{}) err
 		} else if err != nil {
 			return unwrapStatus(err)
 		}
-		f.link.noteReceived(time.Now())
+		f.link.recordReceived(time.Now())
 		more, err := decodeReplies(in.Bytes(), f.handleReply)
 		in.Free()
 		if err != nil {
@@ -315,7 +315,7 @@ func (f *forwarder) isClosed() bool {
 // informative.
 func (f *forwarder) expire(now time.Time) {
 	before := now.Add(-heartbeatInterval)
-	f.failMatching(func(p *outgoingCall) bool { return !p.deadline.IsZero() && p.deadline.Before(before) }, errNoAnswer)
+	f.failMatching(func(p *outgoingCall) bool { return !p.deadline.IsZero() && p.deadline.Before(before) }, errNoResponse)
 }
 
 // close rejects new calls.

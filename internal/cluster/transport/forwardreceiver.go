@@ -43,8 +43,8 @@ type receivedCall struct {
 	shard uint32
 }
 
-// cameFromPeer reports whether another node forwarded the commit to this one.
-func cameFromPeer(c *event.Call) bool {
+// isForwarded reports whether another node forwarded the commit to this one.
+func isForwarded(c *event.Call) bool {
 	_, ok := c.User.(*receivedCall)
 	return ok
 }
@@ -230,7 +230,7 @@ func (in *forwardReceiver) sendLoop(ended <-chan error) (err error) {
 			in.finish()
 		case <-draining:
 			draining = nil
-			in.askToClose()
+			in.requestClose()
 		case <-gone:
 			return context.Cause(in.stream.Context())
 		}
@@ -266,8 +266,8 @@ func (in *forwardReceiver) finish() {
 	in.inputClosed = true
 }
 
-// askToClose adds a flag to the next frame that asks the peer to stop sending.
-func (in *forwardReceiver) askToClose() {
+// requestClose adds a flag to the next frame that asks the peer to stop sending.
+func (in *forwardReceiver) requestClose() {
 	in.mu.Lock()
 	defer in.mu.Unlock()
 	frame := in.frame()

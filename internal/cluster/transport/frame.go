@@ -125,8 +125,8 @@ func malformed(what string) error {
 func decodeExchange(b []byte) (x exchangeFrame, err error) {
 	c := wire.Read(b, peerDecodeOptions)
 	for c.Fields("frame") {
-		class, given := uint64(0), false
-		if wire.Optional(&c, 1, &class, &given); given {
+		class, hasClass := uint64(0), false
+		if wire.Optional(&c, 1, &class, &hasClass); hasClass {
 			if class == 0 || class > uint64(Log)+1 {
 				return x, malformed("a message class")
 			}

@@ -45,7 +45,7 @@ func marshal(t testing.TB, m proto.Message) []byte {
 }
 
 func TestExchangeFrames(t *testing.T) {
-	ms := []envelope{{0, beat(1, 2, 3), 0}, {1 << 20, app(1, 2, 3, 5000), 0}, {7, snap(1, 2), 0}}
+	ms := []envelope{{0, heartbeatMsg(1, 2, 3), 0}, {1 << 20, appendMsg(1, 2, 3, 5000), 0}, {7, snapshotMsg(1, 2), 0}}
 	b := appendHealth(appendPing(appendClass(nil, Log), 1<<40), []byte("well"))
 	want := &peerv1.ExchangeRequest{StreamClass: peerv1.StreamClass_STREAM_CLASS_LOG, Ping: &peerv1.Ping{Number: 1 << 40}, Health: &peerv1.Health{Payload: []byte("well")}}
 	for _, e := range ms {
@@ -167,7 +167,7 @@ func TestMalformedCallsAreRejected(t *testing.T) {
 
 func TestReplyFrames(t *testing.T) {
 	o := &event.Outcome{Streams: []event.StreamOutcome{{FirstRevision: 1, LastRevision: 2, FirstOffset: 300, LastOffset: 301}, {}}, Position: position.Position{Shard: 4, History: math.MaxUint64, Offset: 301},
-		Repeated: true, Reply: &event.Payload{ContentType: "c", Type: "t", Data: []byte("d")}}
+		Duplicate: true, Reply: &event.Payload{ContentType: "c", Type: "t", Data: []byte("d")}}
 	e := errs.New(errs.Conflict, "no \xff").With("actual", "7").With("b", "")
 	b := (&reply{id: 9, err: e}).append((&reply{id: 8, outcome: *o}).append(nil))
 	b = appendClosing(b)
@@ -221,7 +221,7 @@ func checkDecodeError(t *testing.T, err error) {
 }
 
 func FuzzExchange(f *testing.F) {
-	b, _ := appendEnvelope(appendHealth(appendPing(appendClass(nil, Control), 3), []byte("h")), envelope{3, app(1, 2, 3, 10), 0})
+	b, _ := appendEnvelope(appendHealth(appendPing(appendClass(nil, Control), 3), []byte("h")), envelope{3, appendMsg(1, 2, 3, 10), 0})
 	f.Add(b)
 	f.Add(pongFrame(3, 4).Bytes())
 	f.Fuzz(func(t *testing.T, b []byte) {
@@ -242,7 +242,7 @@ func FuzzForward(f *testing.F) {
 	f.Add(encodeForwardRequest([]*outgoingCall{
 		{id: 1, deadline: time.Unix(1, 0), callPayload: &commit{shard: 2, call: &event.Call{Commit: fullCommit()}}}, {id: 2, callPayload: &command{body: []byte("c")}},
 	}, 100, time.Now()).Bytes())
-	f.Add((&reply{id: 1, answer: []byte("a")}).append(nil))
+	f.Add((&reply{id: 1, response: []byte("a")}).append(nil))
 	f.Add((&reply{id: 1, outcome: event.Outcome{Streams: make([]event.StreamOutcome, 2)}}).append(nil))
 	f.Add((&reply{id: 1, err: errs.New(errs.Busy, "b").With("a", "c")}).append(nil))
 	lim := limits.Default()

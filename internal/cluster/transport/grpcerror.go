@@ -59,7 +59,7 @@ const maxErrorText = 4096
 
 // sanitizeText returns s as valid UTF-8, truncated to maxErrorText.
 func sanitizeText(s string) string {
-	s = rpc.Valid(s)
+	s = rpc.ValidUTF8(s)
 	if len(s) <= maxErrorText {
 		return s
 	}

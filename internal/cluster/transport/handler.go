@@ -31,7 +31,7 @@ type Handler interface {
 	Submit(from Peer, shard uint32, calls []*event.Call)
 	// Execute receives a command from another node. It must call done once, with the response or an error that reaches
 	// the peer unchanged. It must not block or retain body after it returns. Commands from one node arrive in order.
-	Execute(from Peer, body []byte, deadline time.Time, done func(answer []byte, err error))
+	Execute(from Peer, body []byte, deadline time.Time, done func(resp []byte, err error))
 	// Read starts a read of this node's replica of the shard. The caller closes the reader.
 	Read(ctx context.Context, from Peer, shard uint32, spec event.ReadSpec) (event.Reader, error)
 	// Open opens a group's file for a peer to fetch.

@@ -77,7 +77,7 @@ func helloOf(md metadata.MD) (*peerv1.Hello, error) {
 	values := md.Get(helloHeader)
 	h := new(peerv1.Hello)
 	if len(values) != 1 || proto.Unmarshal([]byte(values[0]), h) != nil || h.GetIncarnation() == 0 {
-		return nil, refusal(errs.Invalid, "protocol", "received a request without a peer handshake on the peer port; clients must use the client port")
+		return nil, errRejected(errs.Invalid, "protocol", "received a request without a peer handshake on the peer port; clients must use the client port")
 	}
 	return h, nil
 }
@@ -85,9 +85,9 @@ func helloOf(md metadata.MD) (*peerv1.Hello, error) {
 // reasonKey is the error detail that holds the reason why a peer was rejected.
 const reasonKey = "reason"
 
-// reasonForming is the rejection reason during bootstrap or a join, when existing members call nodes that have not
+// reasonBootstrapping is the rejection reason during bootstrap or a join, when existing members call nodes that have not
 // joined yet. It resolves itself, so it is not logged as a warning.
-const reasonForming = "forming"
+const reasonBootstrapping = "forming"
 
 // successorKey is the detail of a "cluster" rejection that names the cluster which gesta recover created from the
 // other.
@@ -104,8 +104,8 @@ func detailOf(err error, key string) string {
 	return errs.As(err).Details[key]
 }
 
-// refusal returns the error that rejects a peer. reason is one of the values listed at Listener.Refused.
-func refusal(c errs.Code, reason, format string, args ...any) *errs.Error {
+// errRejected returns the error that rejects a peer. reason is one of the values listed at Listener.Rejected.
+func errRejected(c errs.Code, reason, format string, args ...any) *errs.Error {
 	return errs.New(c, format, args...).With(reasonKey, reason)
 }
 
@@ -115,19 +115,19 @@ func (s *handshaker) checkCompatible(h *peerv1.Hello, unary bool) error {
 	self := s.self.Load()
 	switch {
 	case h.GetProtocol() < oldestProtocol || h.GetOldestProtocol() > protocol:
-		return refusal(errs.Unsupported, "protocol", "node %s (%s) supports peer protocol versions %d to %d, but node %s (%s) supports %d to %d; upgrade the older node, one release at a time",
+		return errRejected(errs.Unsupported, "protocol", "node %s (%s) supports peer protocol versions %d to %d, but node %s (%s) supports %d to %d; upgrade the older node, one release at a time",
 			h.GetNode(), h.GetVersion(), h.GetOldestProtocol(), h.GetProtocol(), self.Node, self.Version, oldestProtocol, protocol)
 	case !unary && (h.GetCluster() == "") != (self.Cluster == ""):
-		return refusal(errs.Unavailable, reasonForming, "node %s or node %s has not joined a cluster yet; retrying", h.GetNode(), self.Node)
-	case h.GetCluster() != self.Cluster && h.GetCluster() != "" && self.Cluster != "" && event.FoundedCluster(h.GetCluster()) == event.FoundedCluster(self.Cluster):
-		return refusal(errs.Forbidden, "cluster", "nodes %s and %s were split into separate clusters by gesta recover; keep one, and stop the other and rejoin it with an empty data directory",
+		return errRejected(errs.Unavailable, reasonBootstrapping, "node %s or node %s has not joined a cluster yet; retrying", h.GetNode(), self.Node)
+	case h.GetCluster() != self.Cluster && h.GetCluster() != "" && self.Cluster != "" && event.OriginalCluster(h.GetCluster()) == event.OriginalCluster(self.Cluster):
+		return errRejected(errs.Forbidden, "cluster", "nodes %s and %s were split into separate clusters by gesta recover; keep one, and stop the other and rejoin it with an empty data directory",
 			h.GetNode(), self.Node).With(successorKey, successorOf(h.GetCluster(), self.Cluster))
 	case h.GetCluster() != self.Cluster && h.GetCluster() != "" && self.Cluster != "":
-		return refusal(errs.Forbidden, "cluster", "node %s belongs to cluster %q, but node %s belongs to %q; check the member addresses", h.GetNode(), h.GetCluster(), self.Node, self.Cluster)
+		return errRejected(errs.Forbidden, "cluster", "node %s belongs to cluster %q, but node %s belongs to %q; check the member addresses", h.GetNode(), h.GetCluster(), self.Node, self.Cluster)
 	case !unary && h.GetFeature() < s.level():
-		return refusal(errs.Unsupported, "feature", "cluster uses feature level %d, but node %s (%s) supports only up to %d; upgrade that node", s.level(), h.GetNode(), h.GetVersion(), h.GetFeature())
+		return errRejected(errs.Unsupported, "feature", "cluster uses feature level %d, but node %s (%s) supports only up to %d; upgrade that node", s.level(), h.GetNode(), h.GetVersion(), h.GetFeature())
 	case !unary && h.GetLevel() > self.Feature:
-		return refusal(errs.Unsupported, "feature", "cluster uses feature level %d, but node %s (%s) supports only up to %d; upgrade that node", h.GetLevel(), self.Node, self.Version, self.Feature)
+		return errRejected(errs.Unsupported, "feature", "cluster uses feature level %d, but node %s (%s) supports only up to %d; upgrade that node", h.GetLevel(), self.Node, self.Version, self.Feature)
 	}
 	return nil
 }
@@ -135,7 +135,7 @@ func (s *handshaker) checkCompatible(h *peerv1.Hello, unary bool) error {
 // successorOf returns whichever of two clusters with a common origin gesta recover created from the other. It returns
 // "" if both were created by recovery.
 func successorOf(a, b string) string {
-	switch event.FoundedCluster(a) {
+	switch event.OriginalCluster(a) {
 	case a:
 		return b
 	case b:
@@ -148,7 +148,7 @@ func successorOf(a, b string) string {
 func (s *handshaker) checkAddressee(h *peerv1.Hello, unary bool) error {
 	self := s.self.Load()
 	if to := h.GetAddressee(); to != self.Incarnation && !(unary && to == 0) {
-		return refusal(errs.Gone, "addressee", "request is addressed to incarnation (data directory ID) %s, but this is node %s, incarnation %s", hex(to), self.Node, hex(self.Incarnation)).With("incarnation", hex(self.Incarnation))
+		return errRejected(errs.Gone, "addressee", "request is addressed to incarnation (data directory ID) %s, but this is node %s, incarnation %s", hex(to), self.Node, hex(self.Incarnation)).With("incarnation", hex(self.Incarnation))
 	}
 	return nil
 }
@@ -172,13 +172,13 @@ func peerOf(ctx context.Context, h *peerv1.Hello) Peer {
 func (s *handshaker) checkResponder(md metadata.MD, to uint64) (*peerv1.Hello, error) {
 	h, err := helloOf(md)
 	if err != nil {
-		return nil, refusal(errs.Unavailable, "protocol", "the server at this address is not a Gesta peer; check the address")
+		return nil, errRejected(errs.Unavailable, "protocol", "the server at this address is not a Gesta peer; check the address")
 	}
 	if err := s.checkCompatible(h, false); err != nil {
 		return nil, err
 	}
 	if h.GetIncarnation() != to {
-		return nil, refusal(errs.Gone, "addressee", "expected incarnation (data directory ID) %s at this address, but found node %s, incarnation %s", hex(to), h.GetNode(), hex(h.GetIncarnation()))
+		return nil, errRejected(errs.Gone, "addressee", "expected incarnation (data directory ID) %s at this address, but found node %s, incarnation %s", hex(to), h.GetNode(), hex(h.GetIncarnation()))
 	}
 	return h, nil
 }

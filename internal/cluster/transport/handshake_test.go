@@ -32,7 +32,7 @@ func (n *node) handshake(t *testing.T, to *node, change func(*peerv1.Hello)) err
 	if err != nil {
 		t.Fatal(err)
 	}
-	ctx, cancel := context.WithCancel(metadata.NewOutgoingContext(within(t), metadata.Pairs(helloHeader, string(b))))
+	ctx, cancel := context.WithCancel(metadata.NewOutgoingContext(testContext(t), metadata.Pairs(helloHeader, string(b))))
 	defer cancel()
 	s, err := conn.NewStream(ctx, &bidiStreamDesc, peerv1.Peer_Exchange_FullMethodName)
 	if err != nil {
@@ -56,7 +56,7 @@ func TestHandshakeRejections(t *testing.T) {
 	known := newAddressBook()
 	a := start(t, known, 1, "")
 	b := start(t, known, 2, "", func(o *Options) {
-		o.Listener = &Listener{Refused: func(reason string) {
+		o.Listener = &Listener{Rejected: func(reason string) {
 			mu.Lock()
 			defer mu.Unlock()
 			refused[reason]++
@@ -104,7 +104,7 @@ func TestHandshakeRejections(t *testing.T) {
 }
 
 // A member that gesta recover turned into a new cluster rejects the other members, which detect that and log it once.
-func TestAMemberSecedes(t *testing.T) {
+func TestMemberLeavesByRecovery(t *testing.T) {
 	t.Parallel()
 	known := newAddressBook()
 	old := start(t, known, 1, "")
@@ -150,7 +150,7 @@ func TestDuplicateNodeIDIsRejected(t *testing.T) {
 	known := newAddressBook()
 	a, b := start(t, known, 1, ""), start(t, known, 2, "")
 	a.connectTo(t, 2)
-	a.Send(1, []*raftpb.Message{beat(1, 2, 1)})
+	a.Send(1, []*raftpb.Message{heartbeatMsg(1, 2, 1)})
 	testkit.Eventually(t, "the first node is connected", func() bool { return b.count(1) == 1 })
 	twin := start(t, known, 11, "", func(o *Options) { o.Self.Node = "n1" })
 	wantCode(t, twin.handshake(t, b, func(*peerv1.Hello) {}), errs.Conflict)
@@ -166,11 +166,11 @@ func TestCallsWithoutHandshakeAreRejected(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer func() { _ = conn.Close() }()
-	_, err = peerv1.NewPeerClient(conn).Call(within(t), &peerv1.CallRequest{Method: "x"})
+	_, err = peerv1.NewPeerClient(conn).Call(testContext(t), &peerv1.CallRequest{Method: "x"})
 	if e, ok := rpc.FromStatus(err); !ok || e.Code != errs.Invalid {
 		t.Error(err)
 	}
-	s, err := conn.NewStream(within(t), &grpc.StreamDesc{ServerStreams: true, ClientStreams: true}, peerv1.Peer_Forward_FullMethodName)
+	s, err := conn.NewStream(testContext(t), &grpc.StreamDesc{ServerStreams: true, ClientStreams: true}, peerv1.Peer_Forward_FullMethodName)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -13,12 +13,12 @@ func (n *lane) onPong(number uint64, unixNanos int64) {
 	now := time.Now()
 	n.mu.Lock()
 	newest := number == n.number
-	took := now.Sub(n.sent)
+	elapsed := now.Sub(n.sent)
 	n.pingPendingSince = time.Time{}
 	n.mu.Unlock()
-	n.link.noteReceived(now)
+	n.link.recordReceived(now)
 	if newest && n.class == Control {
-		n.link.roundTrip(took, unixNanos)
+		n.link.roundTrip(elapsed, unixNanos)
 	}
 }
 
@@ -49,7 +49,7 @@ func (n *lane) heartbeat(now time.Time, paused time.Duration, number uint64, hea
 	}
 	n.mu.Unlock()
 	if silent {
-		cancel(errSilent)
+		cancel(errHeartbeatTimeout)
 	} else {
 		n.wakeUp()
 	}

@@ -21,8 +21,8 @@ import (
 const (
 	// Queue limits per peer. Control messages are small. Queued entries share memory with the log's cache, and Raft's
 	// own flow control stops slightly below the limit.
-	controlQueue = 4 * limits.MiB
-	logQueue     = 64 * limits.MiB
+	controlQueueBytes = 4 * limits.MiB
+	logQueueBytes     = 64 * limits.MiB
 	// frameBytes is the target frame size, beyond which batching brings no benefit. A single message may be larger.
 	frameBytes = 1 * limits.MiB
 	// frameMessages limits the number of messages in a frame.
@@ -88,7 +88,7 @@ func (n *lane) put(group uint32, m *raftpb.Message) {
 	}
 	n.mu.Unlock()
 	if full {
-		n.link.t.noteDropped(n.link.to, n.class, e)
+		n.link.t.recordDropped(n.link.to, n.class, e)
 		return
 	}
 	n.wakeUp()
@@ -116,13 +116,13 @@ func (n *lane) run() {
 
 // Reasons why a connection attempt or a stream ended.
 var (
-	errNoAnswer    = errors.New("peer did not respond in time")
-	errSilent      = errors.New("peer stopped sending heartbeats")
-	errUnknownPeer = errors.New("node is not a member, or its address is unknown")
-	errClosed      = errors.New("connection closed locally")
-	errEnded       = errors.New("peer closed the connection")
-	errStopping    = errors.New("node is shutting down")
-	errMoved       = errors.New("peer advertised a new address")
+	errNoResponse       = errors.New("peer did not respond in time")
+	errHeartbeatTimeout = errors.New("peer stopped sending heartbeats")
+	errUnknownPeer      = errors.New("node is not a member, or its address is unknown")
+	errClosed           = errors.New("connection closed locally")
+	errEnded            = errors.New("peer closed the connection")
+	errStopping         = errors.New("node is shutting down")
+	errMoved            = errors.New("peer advertised a new address")
 )
 
 // connectAndSend connects and sends until the stream breaks. It reports whether the peer accepted the stream.
@@ -141,14 +141,14 @@ func (n *lane) connectAndSend() (accepted bool, err error) {
 	defer func() { _ = conn.Close() }()
 	ctx, cancel := context.WithCancelCause(n.link.ctx)
 	defer cancel(errClosed)
-	handshakeTimer := time.AfterFunc(handshakeTimeout+n.link.t.opts.extraTimeout, func() { cancel(errNoAnswer) })
+	handshakeTimer := time.AfterFunc(handshakeTimeout+n.link.t.opts.extraTimeout, func() { cancel(errNoResponse) })
 	defer handshakeTimer.Stop()
 	stream, err := n.link.open(ctx, conn, peerv1.Peer_Exchange_FullMethodName, nil)
 	if err != nil {
 		return false, causeOr(ctx, err)
 	}
 	if !handshakeTimer.Stop() {
-		return false, causeOr(ctx, errNoAnswer)
+		return false, causeOr(ctx, errNoResponse)
 	}
 	n.onConnected(cancel)
 	received := make(chan struct{})
@@ -212,7 +212,7 @@ func (n *lane) clear() {
 	n.dropped += uint64(len(queue))
 	n.mu.Unlock()
 	if len(queue) > 0 {
-		n.link.t.noteDropped(n.link.to, n.class, queue...)
+		n.link.t.recordDropped(n.link.to, n.class, queue...)
 	}
 }
 

@@ -31,13 +31,13 @@ type link struct {
 	conns map[Class]connection
 	addr  string // address of conns
 	// Fields reported in Status.
-	connected bool
-	lastDown  time.Time // time of the last disconnect or failed attempt
-	since     time.Time // when connected last changed
-	reason    string    // why the control lane is down
-	clock     clockEstimate
-	seceded   bool   // gesta recover has made the peer a separate cluster; see Transport.LeftByRecovery
-	process   string // the peer's process ID from its latest handshake; see processHeader
+	connected      bool
+	lastDown       time.Time // time of the last disconnect or failed attempt
+	since          time.Time // when connected last changed
+	reason         string    // why the control lane is down
+	clock          clockEstimate
+	leftByRecovery bool   // gesta recover has made the peer a separate cluster; see Transport.LeftByRecovery
+	process        string // the peer's process ID from its latest handshake; see processHeader
 }
 
 // connection is a Work or Bulk connection.
@@ -50,7 +50,7 @@ type connection struct {
 func newLink(t *Transport, to uint64) *link {
 	l := &link{t: t, to: to, conns: map[Class]connection{}, since: time.Now(), reason: "connecting"}
 	l.ctx, l.cancel = context.WithCancel(t.ctx)
-	l.control, l.log = newLane(l, Control, controlQueue), newLane(l, Log, logQueue)
+	l.control, l.log = newLane(l, Control, controlQueueBytes), newLane(l, Log, logQueueBytes)
 	l.commits = newForwarder(l, "the shard leader", errs.NoLeader)
 	l.commands = newForwarder(l, "the node that owns the entity", errs.Unavailable)
 	return l
@@ -160,10 +160,10 @@ func (l *link) open(ctx context.Context, conn *grpc.ClientConn, method string, r
 func (l *link) onConnected(class Class) {
 	if class == Control {
 		l.mu.Lock()
-		away := l.lastDown
-		l.connected, l.since, l.reason, l.seceded = true, time.Now(), "", false
+		lastDown := l.lastDown
+		l.connected, l.since, l.reason, l.leftByRecovery = true, time.Now(), "", false
 		l.mu.Unlock()
-		l.closeConnsUpTo(away) // older connections may lead to a process that has exited
+		l.closeConnsUpTo(lastDown) // older connections may lead to a process that has exited
 		l.t.logOnce.forget("link " + hex(l.to))
 		l.t.logOnce.forget("seceded " + hex(l.to))
 		l.t.log.Info("connected to peer", "node", l.t.nodeOf(l.to), "incarnation", hex(l.to))
@@ -176,7 +176,7 @@ func (l *link) onConnected(class Class) {
 // onDisconnected records that a lane's stream ended or, if accepted is false, that the peer never accepted it. err is
 // the reason.
 func (l *link) onDisconnected(class Class, accepted bool, err error) {
-	if notify := l.t.opts.Listener.Lost; notify != nil && accepted {
+	if notify := l.t.opts.Listener.Disconnected; notify != nil && accepted {
 		notify(l.to, class, err)
 	}
 	if class != Control || l.ctx.Err() != nil {
@@ -188,15 +188,15 @@ func (l *link) onDisconnected(class Class, accepted bool, err error) {
 	}
 	l.lastDown, l.reason = time.Now(), describeError(err)
 	next := detailOf(err, successorKey)
-	seceded := next != "" && next != l.t.self.Load().Cluster
-	l.seceded = l.seceded || seceded // stays set while the peer is down
+	leftByRecovery := next != "" && next != l.t.self.Load().Cluster
+	l.leftByRecovery = l.leftByRecovery || leftByRecovery // stays set while the peer is down
 	addr := l.addr
 	l.mu.Unlock()
 	fields := append(peerLogFields(l.t.nodeOf(l.to), l.to), "addr", addr, "error", describeError(err))
 	switch {
-	case reasonOf(err) == reasonForming, errors.Is(err, errMoved): // the new address is tried immediately
+	case reasonOf(err) == reasonBootstrapping, errors.Is(err, errMoved): // the new address is tried immediately
 		return
-	case seceded:
+	case leftByRecovery:
 		l.t.logOnce.logAt(slog.LevelError, "seceded "+hex(l.to), "gesta recover split a member of this cluster into a new cluster", append(fields, "cluster", next)...)
 	default:
 		l.t.logOnce.warn("link "+hex(l.to)+" "+errorKind(err), "peer is unreachable; retrying", fields...)
@@ -213,20 +213,20 @@ func endedByPeer(err error) bool {
 	return errors.Is(err, errEnded) || errors.As(err, &coded)
 }
 
-// noteReceived records that something was received from the peer.
-func (l *link) noteReceived(now time.Time) { l.t.noteHeard(l.to, now) }
+// recordReceived records that something was received from the peer.
+func (l *link) recordReceived(now time.Time) { l.t.recordContact(l.to, now) }
 
 // heartbeat pings the lanes and expires calls; see lane.heartbeat for the arguments. If the control lane times out, all
 // connections to the peer are closed.
 func (l *link) heartbeat(now time.Time, paused time.Duration, number uint64, health []byte) {
-	if agreed := l.t.opts.Agreed; agreed != nil {
+	if agreed := l.t.opts.ConfirmedAddr; agreed != nil {
 		if addr, known := agreed(l.to); known {
 			l.control.reconnectIfMoved(addr)
 			l.log.reconnectIfMoved(addr)
 		}
 	}
 	if l.control.heartbeat(now, paused, number, health) {
-		l.log.abort(errSilent)
+		l.log.abort(errHeartbeatTimeout)
 		l.closeConns()
 	}
 	l.log.heartbeat(now, paused, number, nil)
@@ -234,14 +234,14 @@ func (l *link) heartbeat(now time.Time, paused time.Duration, number uint64, hea
 	l.commands.expire(l.t.clock.Now())
 }
 
-// roundTrip records a ping that was answered after took. unixNanos is the peer's clock when it answered.
-func (l *link) roundTrip(took time.Duration, unixNanos int64) {
-	ahead := time.Unix(0, unixNanos).Sub(l.t.clock.Now().Add(-took / 2).Round(0))
+// roundTrip records a ping that was answered after elapsed. unixNanos is the peer's clock when it answered.
+func (l *link) roundTrip(elapsed time.Duration, unixNanos int64) {
+	ahead := time.Unix(0, unixNanos).Sub(l.t.clock.Now().Add(-elapsed / 2).Round(0))
 	l.mu.Lock()
-	l.clock.add(took, ahead)
+	l.clock.add(elapsed, ahead)
 	l.mu.Unlock()
 	if notify := l.t.opts.Listener.RoundTrip; notify != nil {
-		notify(l.to, took)
+		notify(l.to, elapsed)
 	}
 }
 
@@ -262,23 +262,23 @@ type clockEstimate struct {
 	n                   int              // number of samples added
 }
 
-// add records a round trip in which the peer's clock was ahead by the given amount, plus or minus half of took. A
+// add records a round trip in which the peer's clock was ahead by the given amount, plus or minus half of elapsed. A
 // sample that contradicts the best earlier one means that a clock has jumped, and resets the estimate.
-func (e *clockEstimate) add(took, ahead time.Duration) {
-	if t, a := e.best(); e.n > 0 && (ahead-a).Abs() > (took+t)/2+time.Millisecond {
+func (e *clockEstimate) add(elapsed, ahead time.Duration) {
+	if t, a := e.best(); e.n > 0 && (ahead-a).Abs() > (elapsed+t)/2+time.Millisecond {
 		e.n = 0
 	}
 	i := e.n % len(e.roundTrips)
-	e.roundTrips[i], e.offsets[i] = took, ahead
+	e.roundTrips[i], e.offsets[i] = elapsed, ahead
 	e.n++
 }
 
 // best returns the sample with the shortest round trip.
-func (e *clockEstimate) best() (took, ahead time.Duration) {
+func (e *clockEstimate) best() (elapsed, ahead time.Duration) {
 	for i := range min(e.n, len(e.roundTrips)) {
-		if i == 0 || e.roundTrips[i] < took {
-			took, ahead = e.roundTrips[i], e.offsets[i]
+		if i == 0 || e.roundTrips[i] < elapsed {
+			elapsed, ahead = e.roundTrips[i], e.offsets[i]
 		}
 	}
-	return took, ahead
+	return elapsed, ahead
 }

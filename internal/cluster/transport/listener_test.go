@@ -16,20 +16,20 @@ import (
 
 // recorder counts Listener callbacks.
 type recorder struct {
-	mu    sync.Mutex
-	heard map[string]int
+	mu     sync.Mutex
+	counts map[string]int
 }
 
 func (e *recorder) record(what string, n int) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	e.heard[what] += n
+	e.counts[what] += n
 }
 
 func (e *recorder) of(what string) int {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	return e.heard[what]
+	return e.counts[what]
 }
 
 func (e *recorder) listener() *Listener {
@@ -40,15 +40,15 @@ func (e *recorder) listener() *Listener {
 		return ""
 	}
 	return &Listener{
-		Connected: func(_ uint64, c Class) { e.record("connected "+c.String(), 1) },
-		Lost:      func(_ uint64, c Class, _ error) { e.record("lost "+c.String(), 1) },
-		Sent:      func(_ uint64, c Class, n, bytes int) { e.record("sent "+c.String(), n); e.record("sent bytes", bytes) },
+		Connected:    func(_ uint64, c Class) { e.record("connected "+c.String(), 1) },
+		Disconnected: func(_ uint64, c Class, _ error) { e.record("lost "+c.String(), 1) },
+		Sent:         func(_ uint64, c Class, n, bytes int) { e.record("sent "+c.String(), n); e.record("sent bytes", bytes) },
 		Received: func(_ uint64, c Class, n, bytes int) {
 			e.record("received "+c.String(), n)
 			e.record("received bytes", bytes)
 		},
 		Dropped:   func(_ uint64, c Class, n int) { e.record("dropped "+c.String(), n) },
-		RoundTrip: func(_ uint64, took time.Duration) { e.record("round trip", int(min(1, took))) },
+		RoundTrip: func(_ uint64, elapsed time.Duration) { e.record("round trip", int(min(1, elapsed))) },
 		Forwarded: func(_ uint64, bytes int, err error) { e.record("forwarded"+end(err), bytes) },
 		Fetched:   func(n int) { e.record("fetched", n) },
 		Served:    func(n int) { e.record("served", n) },
@@ -57,19 +57,19 @@ func (e *recorder) listener() *Listener {
 
 func TestListenerCallbacks(t *testing.T) {
 	t.Parallel()
-	at, found := &recorder{heard: map[string]int{}}, &recorder{heard: map[string]int{}}
+	at, found := &recorder{counts: map[string]int{}}, &recorder{counts: map[string]int{}}
 	known := newAddressBook()
 	a := start(t, known, 1, "", func(o *Options) { o.Listener = at.listener() })
 	b := start(t, known, 2, "", func(o *Options) { o.Listener = found.listener() })
 	a.connectTo(t, 2)
-	a.Send(1, []*raftpb.Message{beat(1, 2, 1), beat(1, 2, 2), app(1, 2, 1, 10), beat(1, 99, 1)})
+	a.Send(1, []*raftpb.Message{heartbeatMsg(1, 2, 1), heartbeatMsg(1, 2, 2), appendMsg(1, 2, 1, 10), heartbeatMsg(1, 99, 1)})
 	list, done := calls(commitOf("1", event.Expect{}, 1), commitOf("2", exactly(7), 1))
 	a.Submit(2, 1, list)
 	for range list {
 		receive(t, done)
 	}
 	b.file("4/x", 1000)
-	f, err := a.Fetch(within(t), 2, 4, "x", Resume{})
+	f, err := a.Fetch(testContext(t), 2, 4, "x", Resume{})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -94,6 +94,6 @@ func TestListenerCallbacks(t *testing.T) {
 	b.kill(t)
 	testkit.Eventually(t, "lost", func() bool { return at.of("lost control") == 1 && at.of("lost log") == 1 })
 	if t.Failed() {
-		t.Log(slices.Sorted(maps.Keys(at.heard)))
+		t.Log(slices.Sorted(maps.Keys(at.counts)))
 	}
 }

@@ -33,17 +33,17 @@ type Resolver func(incarnation uint64) (addr string, ok bool)
 type Options struct {
 	Self     Self
 	Resolver Resolver
-	// Agreed optionally returns the address on which an incarnation and the cluster agree. Connections to any other
+	// ConfirmedAddr optionally returns the address on which an incarnation and the cluster agree. Connections to any other
 	// address are closed. A caller's own claim is not enough for that, because the caller may be a clone.
-	Agreed  Resolver
-	Handler Handler
+	ConfirmedAddr Resolver
+	Handler       Handler
 	// TLS optionally returns this node's certificate and trusted CAs, and is called for each connection. If only one of
 	// ClientCAs and RootCAs is set, it is used for both. Both ends must present certificates.
 	TLS func() *tls.Config
-	// Plain accepts plaintext connections in addition to TLS, and falls back to plaintext for peers without TLS, unless
+	// AllowPlaintext accepts plaintext connections in addition to TLS, and falls back to plaintext for peers without TLS, unless
 	// Prove rejects plaintext.
-	Plain  bool
-	Limits *limits.Limits
+	AllowPlaintext bool
+	Limits         *limits.Limits
 	// Logger may be nil.
 	Logger   *slog.Logger
 	Listener *Listener
@@ -57,14 +57,14 @@ type Options struct {
 	// Admit optionally rejects a peer that addresses this incarnation, for example one that was removed or that uses
 	// another node's ID.
 	Admit func(Peer) error
-	// Prove optionally rejects a caller based on its TLS state, which is nil for a plaintext connection.
-	Prove func(ctx context.Context, state *tls.ConnectionState) error
-	// Heard optionally receives each peer's health report as it arrives. It must be fast.
-	Heard func(from uint64, health []byte, at time.Time)
-	// Where compiles the filter expression of a peer's read. If nil, such reads are rejected.
-	Where func(text string) (event.Predicate, error)
-	// Latest returns the migrator for reads that request the latest schema version. If nil, such reads are rejected.
-	Latest func() (event.Migrator, error)
+	// Authenticate optionally rejects a caller based on its TLS state, which is nil for a plaintext connection.
+	Authenticate func(ctx context.Context, state *tls.ConnectionState) error
+	// OnHealth optionally receives each peer's health report as it arrives. It must be fast.
+	OnHealth func(from uint64, health []byte, at time.Time)
+	// CompileFilter compiles the filter expression of a peer's read. If nil, such reads are rejected.
+	CompileFilter func(text string) (event.Predicate, error)
+	// Migrator returns the migrator for reads that request the latest schema version. If nil, such reads are rejected.
+	Migrator func() (event.Migrator, error)
 
 	// extraTimeout extends the connect, handshake and ping timeouts. Tests set it so that a stalled machine does not
 	// break their connections.
@@ -94,19 +94,19 @@ func (c Class) String() string {
 
 // Listener holds callbacks for metrics. Any of them may be nil, and none may block.
 type Listener struct {
-	// Connected and Lost are called when a message stream to a peer is established and when it ends.
-	Connected func(to uint64, class Class)
-	Lost      func(to uint64, class Class, err error)
+	// Connected and Disconnected are called when a message stream to a peer is established and when it ends.
+	Connected    func(to uint64, class Class)
+	Disconnected func(to uint64, class Class, err error)
 	// Sent and Received are called for each frame of messages.
 	Sent     func(to uint64, class Class, messages, bytes int)
 	Received func(from uint64, class Class, messages, bytes int)
 	// Dropped is called for messages that were not sent because the queue was full or there was no connection.
 	Dropped func(to uint64, class Class, messages int)
-	// Refused is called when a peer is rejected. The reason is "cluster", "forming", "addressee", "node", "protocol",
+	// Rejected is called when a peer is rejected. The reason is "cluster", "forming", "addressee", "node", "protocol",
 	// "feature", "certificate" or "admission".
-	Refused func(reason string)
+	Rejected func(reason string)
 	// RoundTrip is called for each ping round trip on the control stream.
-	RoundTrip func(to uint64, took time.Duration)
+	RoundTrip func(to uint64, elapsed time.Duration)
 	// Forwarded is called with the result of each commit forwarded to a leader.
 	Forwarded func(to uint64, bytes int, err error)
 	// Fetched and Served are called with the number of file bytes received and sent.
@@ -133,8 +133,8 @@ type Status struct {
 	// QueuedBytes is the size of the messages waiting to be sent. Dropped counts the messages that were discarded.
 	QueuedBytes int64
 	Dropped     uint64
-	// LastHeard is when anything was last received from the peer, or zero if never.
-	LastHeard time.Time
+	// LastContact is when anything was last received from the peer, or zero if never.
+	LastContact time.Time
 	// Health is the latest health report, received at HealthAt, or nil if there is none.
 	Health   []byte
 	HealthAt time.Time

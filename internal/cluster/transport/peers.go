@@ -25,12 +25,12 @@ func (t *Transport) updatePeer(incarnation uint64, change func(*peerState)) {
 
 // recordHello records a peer's handshake.
 func (t *Transport) recordHello(h *peerv1.Hello) {
-	t.updatePeer(h.GetIncarnation(), func(k *peerState) { k.hello, k.lastHeard = h, time.Now() })
+	t.updatePeer(h.GetIncarnation(), func(k *peerState) { k.hello, k.lastContact = h, time.Now() })
 }
 
-// noteHeard records the time at which something was received from a peer.
-func (t *Transport) noteHeard(incarnation uint64, now time.Time) {
-	t.updatePeer(incarnation, func(k *peerState) { k.lastHeard = now })
+// recordContact records the time at which something was received from a peer.
+func (t *Transport) recordContact(incarnation uint64, now time.Time) {
+	t.updatePeer(incarnation, func(k *peerState) { k.lastContact = now })
 }
 
 // nodeOf returns the node ID of an incarnation, or "" before its first handshake.
@@ -84,11 +84,11 @@ func (t *Transport) LeftByRecovery(member uint64) bool {
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return l.seceded
+	return l.leftByRecovery
 }
 
 // fillStatus copies the peer's handshake, last contact and health report into s.
 func (k *peerState) fillStatus(s *Status) {
 	s.Node, s.Feature, s.Level, s.Version = k.hello.GetNode(), k.hello.GetFeature(), k.hello.GetLevel(), k.hello.GetVersion()
-	s.LastHeard, s.Health, s.HealthAt = k.lastHeard, k.health, k.healthAt
+	s.LastContact, s.Health, s.HealthAt = k.lastContact, k.health, k.healthAt
 }

@@ -17,16 +17,16 @@ type proxy struct {
 	target   string
 	wg       sync.WaitGroup
 
-	mu    sync.Mutex
-	cond  *sync.Cond
-	held  [2]bool // to the target, and from it
-	conns map[net.Conn]bool
-	over  bool
+	mu     sync.Mutex
+	cond   *sync.Cond
+	held   [2]bool // to the target, and from it
+	conns  map[net.Conn]bool
+	closed bool
 }
 
 const (
-	found = 0
-	back  = 1
+	toTarget   = 0
+	fromTarget = 1
 )
 
 // startProxy starts a proxy in front of a node, and makes it the node's address.
@@ -41,7 +41,7 @@ func startProxy(t testing.TB, to *node) *proxy {
 	t.Cleanup(func() {
 		_ = l.Close()
 		p.mu.Lock()
-		p.over = true
+		p.closed = true
 		p.mu.Unlock()
 		p.cond.Broadcast()
 		p.cut()
@@ -67,8 +67,8 @@ func (p *proxy) accept() {
 			return
 		}
 		p.wg.Add(2)
-		go p.carry(found, in, out)
-		go p.carry(back, out, in)
+		go p.relay(toTarget, in, out)
+		go p.relay(fromTarget, out, in)
 	}
 }
 
@@ -77,13 +77,13 @@ func (p *proxy) accept() {
 func (p *proxy) track(in, out net.Conn) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if !p.over {
+	if !p.closed {
 		p.conns[in], p.conns[out] = true, true
 	}
-	return !p.over
+	return !p.closed
 }
 
-func (p *proxy) carry(direction int, from, to net.Conn) {
+func (p *proxy) relay(direction int, from, to net.Conn) {
 	defer p.wg.Done()
 	defer func() { _, _ = from.Close(), to.Close() }()
 	b := make([]byte, 32<<10)
@@ -104,7 +104,7 @@ func (p *proxy) carry(direction int, from, to net.Conn) {
 func (p *proxy) wait(direction int) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	for p.held[direction] && !p.over {
+	for p.held[direction] && !p.closed {
 		p.cond.Wait()
 	}
 }

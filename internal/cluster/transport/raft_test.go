@@ -22,23 +22,23 @@ import (
 // member is an in-memory Raft replica, driven by a goroutine over a node's transport.
 type member struct {
 	*node
-	id     uint64
-	raft   *raft.RawNode
-	store  *raft.MemoryStorage
-	in     chan []*raftpb.Message
-	ask    chan []byte
-	tick   chan struct{}
-	stop   chan struct{}
-	wg     sync.WaitGroup
-	once   sync.Once
-	leads  atomic.Bool
-	term   atomic.Uint64
-	stored atomic.Int64 // committed entries with data
+	id        uint64
+	raft      *raft.RawNode
+	store     *raft.MemoryStorage
+	in        chan []*raftpb.Message
+	proposals chan []byte
+	tick      chan struct{}
+	stop      chan struct{}
+	wg        sync.WaitGroup
+	once      sync.Once
+	isLeader  atomic.Bool
+	term      atomic.Uint64
+	stored    atomic.Int64 // committed entries with data
 }
 
 func startMember(t *testing.T, known *addressBook, id uint64, peers []uint64) *member {
 	t.Helper()
-	m := &member{id: id, store: raft.NewMemoryStorage(), in: make(chan []*raftpb.Message, 1024), ask: make(chan []byte, 64), tick: make(chan struct{}), stop: make(chan struct{})}
+	m := &member{id: id, store: raft.NewMemoryStorage(), in: make(chan []*raftpb.Message, 1024), proposals: make(chan []byte, 64), tick: make(chan struct{}), stop: make(chan struct{})}
 	if err := m.store.ApplySnapshot(&raftpb.Snapshot{Metadata: &raftpb.SnapshotMetadata{ConfState: &raftpb.ConfState{Voters: peers}, Index: new(uint64(1)), Term: new(uint64(1))}}); err != nil {
 		t.Fatal(err)
 	}
@@ -83,7 +83,7 @@ func (m *member) run() {
 			for _, one := range ms {
 				_ = m.raft.Step(one)
 			}
-		case b := <-m.ask:
+		case b := <-m.proposals:
 			_ = m.raft.Propose(b)
 		}
 		m.ready()
@@ -99,7 +99,7 @@ func (m *member) ready() {
 			m.term.Store(rd.HardState.GetTerm())
 		}
 		if rd.SoftState != nil {
-			m.leads.Store(rd.SoftState.RaftState == raft.StateLeader)
+			m.isLeader.Store(rd.SoftState.RaftState == raft.StateLeader)
 		}
 		m.Send(1, rd.Messages)
 		for _, e := range rd.CommittedEntries {
@@ -144,7 +144,7 @@ func TestRaftGroupStableDuringBulkTransfer(t *testing.T) {
 	leader := func() (l *member) {
 		testkit.Eventually(t, "a leader", func() bool {
 			for _, m := range members {
-				if m.leads.Load() {
+				if m.isLeader.Load() {
 					l = m
 				}
 			}
@@ -164,7 +164,7 @@ func TestRaftGroupStableDuringBulkTransfer(t *testing.T) {
 	const many, size = 150, 128 << 10
 	term := old.term.Load()
 	for i := range many {
-		old.ask <- make([]byte, size)
+		old.proposals <- make([]byte, size)
 		if i%50 == 49 {
 			testkit.Eventually(t, "committed everywhere", func() bool {
 				for _, m := range members {
@@ -176,7 +176,7 @@ func TestRaftGroupStableDuringBulkTransfer(t *testing.T) {
 			})
 		}
 	}
-	if now := old.term.Load(); now != term || !old.leads.Load() {
+	if now := old.term.Load(); now != term || !old.isLeader.Load() {
 		t.Errorf("term %d became %d during bulk traffic", term, now)
 	}
 	enough()
@@ -185,7 +185,7 @@ func TestRaftGroupStableDuringBulkTransfer(t *testing.T) {
 	old.kill(t)
 	delete(members, old.id)
 	next := leader()
-	next.ask <- []byte("more")
+	next.proposals <- []byte("more")
 	testkit.Eventually(t, "the group makes progress", func() bool { return next.stored.Load() == many+1 })
 }
 

@@ -34,7 +34,7 @@ var errReplaced = errors.New("connection was replaced by a newer one from the sa
 func (s server) Exchange(stream grpc.BidiStreamingServer[peerv1.ExchangeRequest, peerv1.ExchangeResponse]) error {
 	t, from := s.t, caller(stream.Context())
 	if err := t.checkUniqueNode(from); err != nil {
-		t.recordRefusal(from, err)
+		t.recordRejection(from, err)
 		return err
 	}
 	if err := t.accept(stream); err != nil {
@@ -72,7 +72,7 @@ func (t *Transport) checkUniqueNode(from Peer) error {
 	defer t.mu.RUnlock()
 	for key, other := range t.inbound {
 		if other.from.Node == from.Node && key.from != from.Incarnation {
-			return refusal(errs.Conflict, "node", "node %s is connected as incarnation (data directory ID) %s and is also connecting as %s; give each node a unique ID, and remove a lost node before recreating its data directory",
+			return errRejected(errs.Conflict, "node", "node %s is connected as incarnation (data directory ID) %s and is also connecting as %s; give each node a unique ID, and remove a lost node before recreating its data directory",
 				from.Node, hex(key.from), hex(from.Incarnation))
 		}
 	}
@@ -149,13 +149,13 @@ func (t *Transport) deliverFrame(stream grpc.ServerStream, from Peer, x *exchang
 	}
 	now := time.Now()
 	t.updatePeer(from.Incarnation, func(k *peerState) {
-		k.lastHeard = now
+		k.lastContact = now
 		if x.health != nil {
 			k.health, k.healthAt = x.health, now
 		}
 	})
-	if x.health != nil && t.opts.Heard != nil {
-		t.opts.Heard(from.Incarnation, x.health, now)
+	if x.health != nil && t.opts.OnHealth != nil {
+		t.opts.OnHealth(from.Incarnation, x.health, now)
 	}
 	for _, d := range x.groups {
 		if ms := t.dropMisdirected(from, d.ms); len(ms) > 0 {

@@ -41,9 +41,9 @@ func TestMessagesArriveInOrder(t *testing.T) {
 	const each, groups = 300, 5
 	for i := uint64(1); i <= each; i++ {
 		for g := uint32(0); g < groups; g++ {
-			second, third := app(1, 2, i, int(i)), app(1, 3, i, 0)
+			second, third := appendMsg(1, 2, i, int(i)), appendMsg(1, 3, i, 0)
 			third.Entries = second.Entries // as Raft does
-			nodes[0].Send(g, []*raftpb.Message{second, beat(1, 2, i), third, beat(1, 3, i)})
+			nodes[0].Send(g, []*raftpb.Message{second, heartbeatMsg(1, 2, i), third, heartbeatMsg(1, 3, i)})
 		}
 	}
 	for _, n := range nodes[1:] {
@@ -68,7 +68,7 @@ func TestMessagesArriveInOrder(t *testing.T) {
 func TestFirstMessagesWaitForTheConnection(t *testing.T) {
 	t.Parallel()
 	a, b := pair(t)
-	a.Send(1, []*raftpb.Message{beat(1, 2, 1), app(1, 2, 1, 1)})
+	a.Send(1, []*raftpb.Message{heartbeatMsg(1, 2, 1), appendMsg(1, 2, 1, 1)})
 	testkit.Eventually(t, "both", func() bool { return b.count(1) == 2 })
 }
 
@@ -82,7 +82,7 @@ func TestPeersReportHealthAndTime(t *testing.T) {
 	known := newAddressBook()
 	heard := make(chan string, 16)
 	a := start(t, known, 1, "", func(o *Options) {
-		o.Heard = func(from uint64, health []byte, _ time.Time) {
+		o.OnHealth = func(from uint64, health []byte, _ time.Time) {
 			select {
 			case heard <- fmt.Sprint(from, " ", string(health)):
 			default:
@@ -102,7 +102,7 @@ func TestPeersReportHealthAndTime(t *testing.T) {
 		return s.RoundTrip > 0 && (s.ClockOffset-time.Hour).Abs() <= s.RoundTrip
 	})
 	s := a.peer(2)
-	if s.Node != "n2" || s.Version != "w" || s.Feature != 3 || string(s.Health) != "well" || s.HealthAt.IsZero() || s.LastHeard.IsZero() || s.Addr != b.addr || s.Reason != "" {
+	if s.Node != "n2" || s.Version != "w" || s.Feature != 3 || string(s.Health) != "well" || s.HealthAt.IsZero() || s.LastContact.IsZero() || s.Addr != b.addr || s.Reason != "" {
 		t.Errorf("%+v", s)
 	}
 }
@@ -113,12 +113,12 @@ func TestClockEstimateResetsAfterJump(t *testing.T) {
 		e.add(10*time.Millisecond, time.Second)
 	}
 	e.add(time.Millisecond, time.Second+4*time.Millisecond)
-	if took, ahead := e.best(); took != time.Millisecond || ahead != time.Second+4*time.Millisecond {
-		t.Errorf("best sample is %v with %v", took, ahead)
+	if elapsed, ahead := e.best(); elapsed != time.Millisecond || ahead != time.Second+4*time.Millisecond {
+		t.Errorf("best sample is %v with %v", elapsed, ahead)
 	}
 	e.add(50*time.Millisecond, -time.Second)
-	if took, ahead := e.best(); took != 50*time.Millisecond || ahead != -time.Second {
-		t.Errorf("after the clock jumped: %v with %v", took, ahead)
+	if elapsed, ahead := e.best(); elapsed != 50*time.Millisecond || ahead != -time.Second {
+		t.Errorf("after the clock jumped: %v with %v", elapsed, ahead)
 	}
 }
 
@@ -126,9 +126,9 @@ func TestReconnectsToRestartedPeer(t *testing.T) {
 	t.Parallel()
 	a, b := pair(t)
 	a.connectTo(t, 2)
-	a.Send(4, []*raftpb.Message{app(1, 2, 1, 10)})
-	a.Send(5, []*raftpb.Message{snap(1, 2)})
-	a.Send(6, []*raftpb.Message{beat(1, 2, 1)})
+	a.Send(4, []*raftpb.Message{appendMsg(1, 2, 1, 10)})
+	a.Send(5, []*raftpb.Message{snapshotMsg(1, 2)})
+	a.Send(6, []*raftpb.Message{heartbeatMsg(1, 2, 1)})
 	testkit.Eventually(t, "the messages", func() bool { return b.count(4) == 1 && b.count(5) == 1 && b.count(6) == 1 })
 	b.kill(t)
 	testkit.Eventually(t, "unreachable", func() bool {
@@ -139,20 +139,20 @@ func TestReconnectsToRestartedPeer(t *testing.T) {
 	}
 	again := start(t, a.book, 2, b.addr)
 	testkit.Eventually(t, "connected", func() bool { return a.lanesConnected(2) })
-	a.Send(4, []*raftpb.Message{app(1, 2, 2, 10)})
+	a.Send(4, []*raftpb.Message{appendMsg(1, 2, 2, 10)})
 	testkit.Eventually(t, "the next message", func() bool { return again.count(4) == 1 })
 }
 
 // A node with a recreated data directory is a different replica, and gets no messages meant for the old one.
-func TestAnotherIncarnationGetsNothing(t *testing.T) {
+func TestOtherIncarnationReceivesNoMessages(t *testing.T) {
 	t.Parallel()
 	var refused sync.Map
 	a, b := pair(t)
 	b.kill(t)
 	c := start(t, newAddressBook(), 22, b.addr, func(o *Options) {
-		o.Self.Node, o.Listener = "n2", &Listener{Refused: func(reason string) { refused.Store(reason, true) }}
+		o.Self.Node, o.Listener = "n2", &Listener{Rejected: func(reason string) { refused.Store(reason, true) }}
 	})
-	a.Send(1, []*raftpb.Message{beat(1, 2, 1), app(1, 2, 1, 1)})
+	a.Send(1, []*raftpb.Message{heartbeatMsg(1, 2, 1), appendMsg(1, 2, 1, 1)})
 	testkit.Eventually(t, "a refusal", func() bool { _, ok := refused.Load("addressee"); return ok })
 	testkit.Eventually(t, "the reason", func() bool { return strings.Contains(a.peer(2).Reason, "incarnation 16") })
 	testkit.Eventually(t, "unreachable", func() bool { return a.lossReports(1, 2, false) > 0 })
@@ -178,12 +178,12 @@ func TestMisdirectedMessagesAreDropped(t *testing.T) {
 	a := start(t, known, 1, "")
 	b := start(t, known, 2, "")
 	a.connectTo(t, 2)
-	hup := beat(1, 2, 1)
+	hup := heartbeatMsg(1, 2, 1)
 	hup.Type = raftpb.MsgHup.Enum()
-	foreign := beat(9, 2, 2)
+	foreign := heartbeatMsg(9, 2, 2)
 	lane := a.link(2).control
-	lane.put(1, beat(1, 7, 1))
-	a.Send(1, []*raftpb.Message{foreign, hup, beat(1, 2, 3)})
+	lane.put(1, heartbeatMsg(1, 7, 1))
+	a.Send(1, []*raftpb.Message{foreign, hup, heartbeatMsg(1, 2, 3)})
 	testkit.Eventually(t, "the valid message", func() bool { return b.count(1) == 1 })
 	if b.h.got[1][0].GetCommit() != 3 {
 		t.Error("a misdirected message was delivered")
@@ -194,27 +194,27 @@ func TestMisdirectedMessagesAreDropped(t *testing.T) {
 }
 
 // A frozen or partitioned peer is detected without help from its kernel, in either direction.
-func TestSilentPeersAreNoticed(t *testing.T) {
-	for _, directions := range [][]int{{found}, {back}, {found, back}} {
+func TestUnresponsivePeersAreDetected(t *testing.T) {
+	for _, directions := range [][]int{{toTarget}, {fromTarget}, {toTarget, fromTarget}} {
 		t.Run(fmt.Sprint(directions), func(t *testing.T) {
 			testkit.VirtualTime(t, func(t *testing.T) {
 				a, b := pair(t)
 				wire := startProxy(t, b)
 				a.connectTo(t, 2)
-				a.Send(1, []*raftpb.Message{app(1, 2, 1, 1)})
+				a.Send(1, []*raftpb.Message{appendMsg(1, 2, 1, 1)})
 				testkit.Eventually(t, "the message", func() bool { return b.count(1) == 1 })
 				wire.hold(directions...)
 				began := time.Now()
 				testkit.Eventually(t, "noticed", func() bool { return !a.peer(2).Connected && a.lossReports(1, 2, false) > 0 })
-				if took := time.Since(began); took > 5*time.Second {
-					t.Errorf("it took %v", took)
+				if elapsed := time.Since(began); elapsed > 5*time.Second {
+					t.Errorf("it took %v", elapsed)
 				}
 				if r := a.peer(2).Reason; r == "" {
 					t.Error("the status has no reason")
 				}
 				wire.resume()
 				testkit.Eventually(t, "connected again", func() bool { return a.peer(2).Connected })
-				a.Send(1, []*raftpb.Message{app(1, 2, 2, 1)})
+				a.Send(1, []*raftpb.Message{appendMsg(1, 2, 2, 1)})
 				testkit.Eventually(t, "the next message", func() bool { return b.count(1) == 2 })
 			})
 		})
@@ -222,7 +222,7 @@ func TestSilentPeersAreNoticed(t *testing.T) {
 }
 
 // A peer that stops reading entries blocks neither the sender nor heartbeats, and its queue stays bounded.
-func TestAPeerThatDoesNotRead(t *testing.T) {
+func TestStalledPeerDoesNotBlockSender(t *testing.T) {
 	t.Parallel()
 	dropped := make(chan Class, 1000)
 	known := newAddressBook()
@@ -242,12 +242,12 @@ func TestAPeerThatDoesNotRead(t *testing.T) {
 	a.link(2).log.limit = limit
 	const size, many = 64 << 10, 200
 	for i := uint64(1); i <= many; i++ {
-		a.Send(1, []*raftpb.Message{app(1, 2, i, size)})
+		a.Send(1, []*raftpb.Message{appendMsg(1, 2, i, size)})
 		if q := a.peer(2).QueuedBytes; q > limit {
 			t.Fatalf("%d bytes are queued", q)
 		}
 	}
-	a.Send(2, []*raftpb.Message{beat(1, 2, 9)})
+	a.Send(2, []*raftpb.Message{heartbeatMsg(1, 2, 9)})
 	testkit.Eventually(t, "the heartbeat", func() bool { return b.count(2) == 1 })
 	if class := receive(t, dropped); class != Log {
 		t.Error("dropped", class)
@@ -267,7 +267,7 @@ func TestAPeerThatDoesNotRead(t *testing.T) {
 func TestMessagesForUnknownPeersAreDropped(t *testing.T) {
 	t.Parallel()
 	a := start(t, newAddressBook(), 1, "")
-	a.Send(3, []*raftpb.Message{app(1, 77, 1, 1), beat(1, 77, 1), snap(1, 77)})
+	a.Send(3, []*raftpb.Message{appendMsg(1, 77, 1, 1), heartbeatMsg(1, 77, 1), snapshotMsg(1, 77)})
 	testkit.Eventually(t, "unreachable", func() bool { return a.lossReports(3, 77, false) == 1 && a.lossReports(3, 77, true) == 1 })
 	if len(a.Peers()) != 0 {
 		t.Error("an unknown peer is listed")
@@ -285,7 +285,7 @@ func TestOrderOverReconnections(t *testing.T) {
 		from, lastBeforeCut := b.count(1), number
 		testkit.Eventually(t, "messages come", func() bool {
 			number++
-			a.Send(1, []*raftpb.Message{app(1, 2, number, 10), beat(1, 2, number)})
+			a.Send(1, []*raftpb.Message{appendMsg(1, 2, number, 10), heartbeatMsg(1, 2, number)})
 			b.h.mu.Lock()
 			defer b.h.mu.Unlock()
 			got := b.h.got[1][from:] // the new streams of both lanes must have delivered before the next cut
@@ -301,14 +301,14 @@ func TestOrderOverReconnections(t *testing.T) {
 	inOrder(t, b.h.got[1], Control, (*raftpb.Message).GetCommit)
 }
 
-func TestPeersCanMove(t *testing.T) {
+func TestPeerAddressChange(t *testing.T) {
 	t.Parallel()
 	a, b := pair(t)
 	a.connectTo(t, 2)
 	b.kill(t)
 	moved := start(t, a.book, 2, "")
 	testkit.Eventually(t, "a message", func() bool {
-		a.Send(1, []*raftpb.Message{beat(1, 2, 1)})
+		a.Send(1, []*raftpb.Message{heartbeatMsg(1, 2, 1)})
 		return moved.count(1) > 0
 	})
 }
@@ -324,13 +324,13 @@ func TestUnwantedPeersAreDisconnected(t *testing.T) {
 	if s := a.peer(2); s.Incarnation != 0 {
 		t.Errorf("still there: %+v", s)
 	}
-	a.Send(1, []*raftpb.Message{beat(1, 3, 1)})
+	a.Send(1, []*raftpb.Message{heartbeatMsg(1, 3, 1)})
 	testkit.Eventually(t, "the message", func() bool { return c.count(1) == 1 })
 	known.remove(3) // a removed member
-	a.link(3).control.abort(errSilent)
+	a.link(3).control.abort(errHeartbeatTimeout)
 	testkit.Eventually(t, "retired", func() bool { return len(a.Peers()) == 0 })
 	known.remove(2)
-	if _, err := a.Call(within(t), 2, "x", nil); errs.CodeOf(err) != errs.Unavailable {
+	if _, err := a.Call(testContext(t), 2, "x", nil); errs.CodeOf(err) != errs.Unavailable {
 		t.Error(err)
 	}
 }
@@ -344,7 +344,7 @@ func TestLargeMetaSnapshotArrives(t *testing.T) {
 	known := newAddressBook()
 	a, b := start(t, known, 1, "", small), start(t, known, 2, "", small)
 	a.connectTo(t, 2)
-	state := snap(1, 2)
+	state := snapshotMsg(1, 2)
 	state.Snapshot.Data = make([]byte, limits.GroupBytes-limits.KiB)
 	a.Send(metaGroup, []*raftpb.Message{state})
 	a.Send(1, []*raftpb.Message{state})

@@ -34,7 +34,7 @@ func TestReadRequestForOlderVersion(t *testing.T) {
 		t.Fatalf("a plain read is retried, or failed: %v", err)
 	}
 	for _, spec := range []event.ReadSpec{
-		{Commits: true}, {Removals: true}, {Needs: event.Needs{Topics: []string{"*"}, Except: []string{"a"}}}, {Needs: event.Needs{Accepted: 1}},
+		{Commits: true}, {Removals: true}, {Requirements: event.ReadRequirements{Topics: []string{"*"}, Except: []string{"a"}}}, {Requirements: event.ReadRequirements{AcceptedExpiry: 1}},
 	} {
 		if q, err := readRequest(1, &spec); err != nil || !clearOptionalFields(q) || !proto.Equal(q, want) {
 			t.Errorf("got %v, %v; want %v", q, err, want)

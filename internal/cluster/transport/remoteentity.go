@@ -16,22 +16,22 @@ var (
 )
 
 // Load reads an entity's snapshot and the events after it from the remote shard; see event.Log.
-func (r *RemoteShard) Load(ctx context.Context, spec event.LoadSpec) (l event.Loaded, err error) {
+func (r *RemoteShard) Load(ctx context.Context, spec event.LoadSpec) (l event.LoadResult, err error) {
 	q := &peerv1.LoadQuestion{
-		Shard: r.number, Topic: spec.Topic, Key: spec.Key, AtMost: spec.AtMost, StateType: spec.Accept.Type, StateVersions: spec.Accept.Versions,
-		Below: spec.Below, After: spec.After, Bytes: uint32(spec.Bytes), Barrier: spec.Barrier, StateAlone: spec.StateAlone,
+		Shard: r.number, Topic: spec.Topic, Key: spec.Key, AtMost: spec.MaxRevision, StateType: spec.Accept.Type, StateVersions: spec.Accept.Versions,
+		Below: spec.Below, After: spec.After, Bytes: uint32(spec.MaxBytes), Barrier: spec.Barrier, StateAlone: spec.SnapshotOnly,
 	}
 	a, err := methodLoad.Send(ctx, r.send, q)
 	if err != nil {
 		return l, err
 	}
-	l = event.Loaded{
+	l = event.LoadResult{
 		Head: headOf(a.GetHead()).Head, Base: a.GetBase(), Events: a.GetEvents(), Revision: a.GetRevision(), Position: positionOf(a.GetPlace()),
 		More: a.GetMore(), Deleted: a.GetDeleted(),
 	}
 	if s := a.GetCarried(); s != nil {
 		p := s.GetPayload()
-		l.Carried = &event.State{Version: s.GetVersion(), Payload: event.Payload{ContentType: p.GetContentType(), Type: p.GetType(), Data: p.GetData()}}
+		l.Snapshot = &event.State{Version: s.GetVersion(), Payload: event.Payload{ContentType: p.GetContentType(), Type: p.GetType(), Data: p.GetData()}}
 	}
 	return l, nil
 }
@@ -39,8 +39,8 @@ func (r *RemoteShard) Load(ctx context.Context, spec event.LoadSpec) (l event.Lo
 // serveLoad is the server side of RemoteShard.Load. It limits the result so that it fits in one response.
 func serveLoad(ctx context.Context, s event.Log, q *peerv1.LoadQuestion) (*peerv1.LoadAnswer, error) {
 	l, err := s.Load(ctx, event.LoadSpec{
-		Topic: q.GetTopic(), Key: q.GetKey(), AtMost: q.GetAtMost(), Accept: event.States{Type: q.GetStateType(), Versions: q.GetStateVersions()},
-		Below: q.GetBelow(), After: q.GetAfter(), Bytes: min(int(q.GetBytes()), maxBodyBytes/4), Barrier: q.GetBarrier(), StateAlone: q.GetStateAlone(),
+		Topic: q.GetTopic(), Key: q.GetKey(), MaxRevision: q.GetAtMost(), Accept: event.SnapshotSelector{Type: q.GetStateType(), Versions: q.GetStateVersions()},
+		Below: q.GetBelow(), After: q.GetAfter(), MaxBytes: min(int(q.GetBytes()), maxBodyBytes/4), Barrier: q.GetBarrier(), SnapshotOnly: q.GetStateAlone(),
 	})
 	if err != nil {
 		return nil, err
@@ -49,7 +49,7 @@ func serveLoad(ctx context.Context, s event.Log, q *peerv1.LoadQuestion) (*peerv
 		Head: streamHead(event.StreamHead{Head: l.Head}), Base: l.Base, Events: l.Events, Revision: l.Revision, Place: positionMessage(l.Position),
 		More: l.More, Deleted: l.Deleted,
 	}
-	if c := l.Carried; c != nil {
+	if c := l.Snapshot; c != nil {
 		a.Carried = &peerv1.CarriedState{Version: c.Version, Payload: &peerv1.Payload{ContentType: c.ContentType, Type: c.Type, Data: c.Data}}
 	}
 	return a, nil
@@ -79,13 +79,13 @@ func (r *RemoteShard) Lookup(ctx context.Context, lookups []*event.Lookup) error
 
 // applyLookupResult validates the peer's result for one lookup and copies it into l.
 func applyLookupResult(l *event.Lookup, got *peerv1.Looked) error {
-	l.Head, l.Known = got.GetRevision(), nil
+	l.Head, l.Results = got.GetRevision(), nil
 	for _, k := range got.GetKnown() {
-		known := event.Known{Place: int(k.GetPlace()), Outcome: outcomeOf(k.GetOutcome())}
+		known := event.CommandResult{Index: int(k.GetPlace()), Outcome: outcomeOf(k.GetOutcome())}
 		if int(k.GetPlace()) >= len(l.IDs) || len(known.Outcome.Streams) == 0 || copy(known.Digest[:], k.GetDigest()) != len(known.Digest) {
 			return malformed("a command result")
 		}
-		l.Known = append(l.Known, known)
+		l.Results = append(l.Results, known)
 	}
 	return nil
 }
@@ -102,8 +102,8 @@ func serveLookup(ctx context.Context, s event.Log, q *peerv1.LookQuestion) (*pee
 	a := &peerv1.LookAnswer{Looked: make([]*peerv1.Looked, len(lookups))}
 	for i, l := range lookups {
 		a.Looked[i] = &peerv1.Looked{Revision: l.Head}
-		for _, k := range l.Known {
-			a.Looked[i].Known = append(a.Looked[i].Known, &peerv1.KnownCommand{Place: uint32(k.Place), Outcome: outcomeMessage(&k.Outcome), Digest: k.Digest[:]})
+		for _, k := range l.Results {
+			a.Looked[i].Known = append(a.Looked[i].Known, &peerv1.KnownCommand{Place: uint32(k.Index), Outcome: outcomeMessage(&k.Outcome), Digest: k.Digest[:]})
 		}
 	}
 	return a, nil
@@ -111,7 +111,7 @@ func serveLookup(ctx context.Context, s event.Log, q *peerv1.LookQuestion) (*pee
 
 // outcomeMessage converts the outcome of a commit to its Protobuf message.
 func outcomeMessage(o *event.Outcome) *peerv1.Outcome {
-	m := &peerv1.Outcome{Place: positionMessage(o.Position), Repeated: o.Repeated, Overtaken: o.Overtaken}
+	m := &peerv1.Outcome{Place: positionMessage(o.Position), Repeated: o.Duplicate, Overtaken: o.Interleaved}
 	for _, s := range o.Streams {
 		m.Streams = append(m.Streams, &peerv1.Written{FirstRevision: s.FirstRevision, LastRevision: s.LastRevision, FirstOffset: s.FirstOffset, LastOffset: s.LastOffset})
 	}
@@ -123,7 +123,7 @@ func outcomeMessage(o *event.Outcome) *peerv1.Outcome {
 
 // outcomeOf converts a Protobuf message to the outcome of a commit.
 func outcomeOf(m *peerv1.Outcome) event.Outcome {
-	o := event.Outcome{Position: positionOf(m.GetPlace()), Repeated: m.GetRepeated()}
+	o := event.Outcome{Position: positionOf(m.GetPlace()), Duplicate: m.GetRepeated()}
 	for _, s := range m.GetStreams() {
 		o.Streams = append(o.Streams, event.StreamOutcome{FirstRevision: s.GetFirstRevision(), LastRevision: s.GetLastRevision(), FirstOffset: s.GetFirstOffset(), LastOffset: s.GetLastOffset()})
 	}

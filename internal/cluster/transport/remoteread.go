@@ -51,7 +51,7 @@ func readRequest(shard uint32, spec *event.ReadSpec) (*peerv1.ReadRequest, error
 		Shard: shard, Scope: peerv1.ReadScope(spec.Scope), Topic: spec.Topic, Key: spec.Key, From: spec.From.String(), Backwards: spec.Backwards,
 		Follow: spec.Follow, Limit: spec.Limit, Stale: spec.Stale, TellEnd: spec.ReportEnd, Types: spec.Types, KeyPrefix: spec.KeyPrefix, Tags: spec.Tags,
 		Latest: spec.Latest != nil, Commits: spec.Commits, Removals: spec.Removals,
-		NeededTopics: spec.Needs.Topics, UnneededTopics: spec.Needs.Except, AcceptedExpiry: spec.Needs.Accepted,
+		NeededTopics: spec.Requirements.Topics, UnneededTopics: spec.Requirements.Except, AcceptedExpiry: spec.Requirements.AcceptedExpiry,
 	}
 	if spec.Where != nil {
 		if text, ok := spec.Where.(fmt.Stringer); ok {
@@ -72,7 +72,7 @@ func (t *Transport) readSpec(q *peerv1.ReadRequest) (spec event.ReadSpec, err er
 	spec = event.ReadSpec{
 		Scope: event.Scope(q.GetScope()), Topic: q.GetTopic(), Key: q.GetKey(), Backwards: q.GetBackwards(), Follow: q.GetFollow(), Limit: q.GetLimit(), Stale: q.GetStale(), ReportEnd: q.GetTellEnd(),
 		Types: q.GetTypes(), KeyPrefix: q.GetKeyPrefix(), Tags: q.GetTags(), Commits: q.GetCommits(), Removals: q.GetRemovals(),
-		Needs: event.Needs{Topics: q.GetNeededTopics(), Except: q.GetUnneededTopics(), Accepted: q.GetAcceptedExpiry()},
+		Requirements: event.ReadRequirements{Topics: q.GetNeededTopics(), Except: q.GetUnneededTopics(), AcceptedExpiry: q.GetAcceptedExpiry()},
 	}
 	if s := q.GetScope(); s < peerv1.ReadScope_READ_SCOPE_STREAM || s > peerv1.ReadScope_READ_SCOPE_ALL {
 		return spec, errs.New(errs.Unsupported, "unsupported read scope %d; upgrade this node", s)
@@ -81,20 +81,20 @@ func (t *Transport) readSpec(q *peerv1.ReadRequest) (spec event.ReadSpec, err er
 		return spec, err
 	}
 	if q.GetLatest() {
-		if t.opts.Latest == nil {
+		if t.opts.Migrator == nil {
 			return spec, errs.New(errs.Unsupported, "this node does not support schema migration; upgrade it").With("field", "latest")
 		}
-		if spec.Latest, err = t.opts.Latest(); err != nil {
+		if spec.Latest, err = t.opts.Migrator(); err != nil {
 			return spec, err
 		}
 	}
 	if q.GetWhere() == "" {
 		return spec, nil
 	}
-	if t.opts.Where == nil {
+	if t.opts.CompileFilter == nil {
 		return spec, errs.New(errs.Unsupported, "this node does not support `where` filters; upgrade it").With("field", "where")
 	}
-	spec.Where, err = t.opts.Where(q.GetWhere())
+	spec.Where, err = t.opts.CompileFilter(q.GetWhere())
 	return spec, err
 }
 

@@ -23,11 +23,11 @@ func TestRemoteShard(t *testing.T) {
 			t.Fatal(c.Err)
 		}
 	}
-	h, pos, err := s.Head(within(t), []byte("a"), []byte("k"))
+	h, pos, err := s.Head(testContext(t), []byte("a"), []byte("k"))
 	if want, wantPos, _ := b.h.shard.Head(t.Context(), []byte("a"), []byte("k")); err != nil || h != want || pos != wantPos || h.Revision != 2 {
 		t.Errorf("%+v %+v %v", h, pos, err)
 	}
-	if h, _, err := s.Head(within(t), []byte("none"), nil); err != nil || h != (event.Head{}) {
+	if h, _, err := s.Head(testContext(t), []byte("none"), nil); err != nil || h != (event.Head{}) {
 		t.Errorf("%+v %v", h, err)
 	}
 	streams, more, err := s.Streams([]byte("a"), nil, nil, false, 10)
@@ -41,19 +41,19 @@ func TestRemoteShard(t *testing.T) {
 		t.Error(n, err)
 	}
 	now := time.Now()
-	if counts, err := s.Counts(within(t), []byte("a"), now, now.Add(time.Hour), 3); err != nil || fmt.Sprint(counts) != "[1 2 3]" {
+	if counts, err := s.Counts(testContext(t), []byte("a"), now, now.Add(time.Hour), 3); err != nil || fmt.Sprint(counts) != "[1 2 3]" {
 		t.Error(counts, err)
 	}
-	_, err = s.Counts(within(t), []byte("a"), now, now, 3)
+	_, err = s.Counts(testContext(t), []byte("a"), now, now, 3)
 	if e := wantCode(t, err, errs.Invalid); e.Details["field"] != "to" {
 		t.Errorf("%+v", e)
 	}
 	b.h.shard.Fail(errs.New(errs.NoSpace, "full"))
-	_, _, err = s.Head(within(t), []byte("a"), nil)
+	_, _, err = s.Head(testContext(t), []byte("a"), nil)
 	wantCode(t, err, errs.NoSpace)
 
 	at = 0
-	_, _, err = s.Head(within(t), []byte("a"), nil)
+	_, _, err = s.Head(testContext(t), []byte("a"), nil)
 	if e := wantCode(t, err, errs.NoLeader); strings.Contains(e.Message, "written") {
 		t.Errorf("unexpected error for a read-only request: %s", e.Message)
 	}
@@ -75,11 +75,11 @@ func TestRemoteEntities(t *testing.T) {
 	}
 	for _, spec := range []event.LoadSpec{
 		{Topic: []byte("a"), Key: []byte("k")},
-		{Topic: []byte("a"), Key: []byte("k"), AtMost: 9, Accept: event.States{Type: "S", Versions: []uint32{1, 3}}, Below: 4, After: 5, Bytes: 6, Barrier: true},
-		{Topic: []byte("a"), Key: []byte("k"), AtMost: 9, StateAlone: true},
+		{Topic: []byte("a"), Key: []byte("k"), MaxRevision: 9, Accept: event.SnapshotSelector{Type: "S", Versions: []uint32{1, 3}}, Below: 4, After: 5, MaxBytes: 6, Barrier: true},
+		{Topic: []byte("a"), Key: []byte("k"), MaxRevision: 9, SnapshotOnly: true},
 	} {
 		want, _ := found.Load(t.Context(), spec)
-		if got, err := s.Load(within(t), spec); err != nil || !reflect.DeepEqual(got, want) {
+		if got, err := s.Load(testContext(t), spec); err != nil || !reflect.DeepEqual(got, want) {
 			t.Errorf("%+v %v, want %+v", got, err, want)
 		}
 	}
@@ -88,13 +88,13 @@ func TestRemoteEntities(t *testing.T) {
 	}
 	want, got := ask(), ask()
 	_ = found.Lookup(t.Context(), want)
-	if err := s.Lookup(within(t), got); err != nil || !reflect.DeepEqual(got, want) {
+	if err := s.Lookup(testContext(t), got); err != nil || !reflect.DeepEqual(got, want) {
 		t.Errorf("%+v %v, want %+v", got[0], err, want[0])
 	}
 	b.h.shard.Fail(errs.New(errs.NoSpace, "full"))
-	_, err := s.Load(within(t), event.LoadSpec{Topic: []byte("a")})
+	_, err := s.Load(testContext(t), event.LoadSpec{Topic: []byte("a")})
 	wantCode(t, err, errs.NoSpace)
-	wantCode(t, s.Lookup(within(t), ask()), errs.NoSpace)
+	wantCode(t, s.Lookup(testContext(t), ask()), errs.NoSpace)
 }
 
 func TestShardRequests(t *testing.T) {

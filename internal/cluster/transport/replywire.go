@@ -8,17 +8,17 @@ import (
 
 // reply mirrors the ForwardReply message. It holds an error, a command's response or a commit's outcome.
 type reply struct {
-	id      uint64
-	err     error
-	answer  []byte // aliases the frame when decoded
-	outcome event.Outcome
+	id       uint64
+	err      error
+	response []byte // aliases the frame when decoded
+	outcome  event.Outcome
 }
 
 // fields encodes or decodes the message, depending on the direction of c.
 func (r *reply) fields(c *wire.Codec) {
 	for c.Fields("reply") {
 		wire.Number(c, 1, &r.id)
-		if c.Open(2, r.err == nil && r.answer == nil) {
+		if c.Open(2, r.err == nil && r.response == nil) {
 			outcomeFields(c, &r.outcome)
 			c.Close()
 		}
@@ -27,7 +27,7 @@ func (r *reply) fields(c *wire.Codec) {
 			c.Close()
 		}
 		if r.err == nil { // an error reply has no response
-			c.Part(4, &r.answer)
+			c.Part(4, &r.response)
 		}
 	}
 }
@@ -40,9 +40,9 @@ func outcomeFields(c *wire.Codec, o *event.Outcome) {
 			c.Close()
 		}
 		positionField(c, 2, &o.Position)
-		c.Flag(3, &o.Repeated)
+		c.Flag(3, &o.Duplicate)
 		payloadField(c, 4, &o.Reply)
-		c.Flag(5, &o.Overtaken)
+		c.Flag(5, &o.Interleaved)
 	}
 }
 

@@ -22,7 +22,7 @@ type server struct {
 func (t *Transport) newServer() *grpc.Server {
 	settings := rpc.Settings{
 		Pool: pool, MaxRecvSize: t.maxFrameSize(), Buffer: bulkBuffer, Streams: streamsPerConnection,
-		PingAfter: time.Second, PingWait: pingWait + t.opts.extraTimeout, MinPingInterval: pingAfter / 2,
+		KeepaliveTime: time.Second, KeepaliveTimeout: keepaliveTimeout + t.opts.extraTimeout, MinPingInterval: keepaliveInterval / 2,
 	}
 	settings.Credentials = t.acceptCredentials()
 	s := grpc.NewServer(append(settings.Options(),
@@ -105,21 +105,21 @@ func (t *Transport) checkCaller(ctx context.Context, unary bool) (Peer, error) {
 		}
 	}
 	if err != nil {
-		t.recordRefusal(from, err)
+		t.recordRejection(from, err)
 	}
 	return from, err
 }
 
-// recordRefusal counts a rejected peer. Unless the cluster is still forming, it also lists the peer in Refused and logs
+// recordRejection counts a rejected peer. Unless the cluster is still forming, it also lists the peer in Refused and logs
 // the rejection once.
-func (t *Transport) recordRefusal(from Peer, err error) {
+func (t *Transport) recordRejection(from Peer, err error) {
 	reason := errs.As(err).Details[reasonKey]
-	if notify := t.opts.Listener.Refused; notify != nil {
+	if notify := t.opts.Listener.Rejected; notify != nil {
 		notify(reason)
 	}
-	if reason == reasonForming {
+	if reason == reasonBootstrapping {
 		return
 	}
-	t.refused.add(from, errs.As(err).Message)
+	t.rejections.add(from, errs.As(err).Message)
 	t.logOnce.warn(reason+" "+from.Node+" "+hex(from.Incarnation), "rejected a peer", append(peerLogFields(from.Node, from.Incarnation), "addr", from.Addr, "error", err)...)
 }

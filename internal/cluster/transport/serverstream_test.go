@@ -50,7 +50,7 @@ func readAll(t testing.TB, r event.Reader) (list []uint64, err error) {
 	t.Helper()
 	defer r.Close()
 	for {
-		b, err := r.Next(within(t))
+		b, err := r.Next(testContext(t))
 		if errors.Is(err, io.EOF) {
 			return list, nil
 		}
@@ -61,7 +61,7 @@ func readAll(t testing.TB, r event.Reader) (list []uint64, err error) {
 	}
 }
 
-func TestReadsOfAnotherNode(t *testing.T) {
+func TestRemoteRead(t *testing.T) {
 	t.Parallel()
 	a, b := pair(t)
 	b.fill(t, 10)
@@ -74,7 +74,7 @@ func TestReadsOfAnotherNode(t *testing.T) {
 	}
 	spec := event.ReadSpec{Scope: event.ScopeStream, Topic: []byte("a"), Key: []byte("k"), From: event.Point{Kind: event.Number, Number: 3}, Limit: 5,
 		Types: [][]byte{[]byte("T")}, KeyPrefix: []byte("k"), ReportEnd: true}
-	r, err := a.Read(within(t), 2, 1, spec)
+	r, err := a.Read(testContext(t), 2, 1, spec)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -85,7 +85,7 @@ func TestReadsOfAnotherNode(t *testing.T) {
 	if s := receive(t, specs); fmt.Sprintf("%+v", s) != fmt.Sprintf("%+v", spec) {
 		t.Errorf("asked for %+v, arrived %+v", spec, s)
 	}
-	r, err = a.Read(within(t), 2, 1, event.ReadSpec{Scope: event.ScopeTopic, Topic: []byte("a"), Tags: [][]byte{[]byte("x"), {}}})
+	r, err = a.Read(testContext(t), 2, 1, event.ReadSpec{Scope: event.ScopeTopic, Topic: []byte("a"), Tags: [][]byte{[]byte("x"), {}}})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -93,7 +93,7 @@ func TestReadsOfAnotherNode(t *testing.T) {
 	if s := receive(t, specs); len(s.Tags) != 2 || string(s.Tags[0]) != "x" || s.Scope != event.ScopeTopic {
 		t.Errorf("arrived %+v", s)
 	}
-	r, err = a.Read(within(t), 2, 1, event.ReadSpec{Scope: event.ScopeAll, Backwards: true, From: event.Point{Kind: event.End}})
+	r, err = a.Read(testContext(t), 2, 1, event.ReadSpec{Scope: event.ScopeAll, Backwards: true, From: event.Point{Kind: event.End}})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -105,15 +105,15 @@ func TestReadsOfAnotherNode(t *testing.T) {
 func TestReadErrorsAreReturnedAtStart(t *testing.T) {
 	t.Parallel()
 	a, _ := pair(t)
-	_, err := a.Read(within(t), 2, 9, event.ReadSpec{Scope: event.ScopeAll})
+	_, err := a.Read(testContext(t), 2, 9, event.ReadSpec{Scope: event.ScopeAll})
 	wantCode(t, err, errs.NotFound)
-	_, err = a.Read(within(t), 2, 1, event.ReadSpec{})
+	_, err = a.Read(testContext(t), 2, 1, event.ReadSpec{})
 	wantCode(t, err, errs.Unsupported)
-	_, err = a.Read(within(t), 9, 1, event.ReadSpec{Scope: event.ScopeAll})
+	_, err = a.Read(testContext(t), 9, 1, event.ReadSpec{Scope: event.ScopeAll})
 	wantCode(t, err, errs.Unavailable)
-	_, err = a.Read(within(t), 2, 1, event.ReadSpec{Scope: event.ScopeAll, Where: condition("x")})
+	_, err = a.Read(testContext(t), 2, 1, event.ReadSpec{Scope: event.ScopeAll, Where: condition("x")})
 	wantCode(t, err, errs.Unsupported) // the other node has no filter compiler
-	_, err = a.Read(within(t), 2, 1, event.ReadSpec{Scope: event.ScopeAll, Where: opaquePredicate{}})
+	_, err = a.Read(testContext(t), 2, 1, event.ReadSpec{Scope: event.ScopeAll, Where: opaquePredicate{}})
 	wantCode(t, err, errs.Unsupported)
 }
 
@@ -130,11 +130,11 @@ func (opaquePredicate) Match([]byte, *eventwire.View) (bool, error) { return tru
 func TestWhereFilterIsSentAsText(t *testing.T) {
 	t.Parallel()
 	a, b := pair(t, func(o *Options) {
-		o.Where = func(text string) (event.Predicate, error) { return condition("read: " + text), nil }
+		o.CompileFilter = func(text string) (event.Predicate, error) { return condition("read: " + text), nil }
 	})
 	specs := make(chan event.ReadSpec, 1)
 	b.h.read = func(_ Peer, spec event.ReadSpec) { specs <- spec }
-	r, err := a.Read(within(t), 2, 1, event.ReadSpec{Scope: event.ScopeAll, Where: condition("data.x > 1")})
+	r, err := a.Read(testContext(t), 2, 1, event.ReadSpec{Scope: event.ScopeAll, Where: condition("data.x > 1")})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -144,11 +144,11 @@ func TestWhereFilterIsSentAsText(t *testing.T) {
 	}
 }
 
-func TestFollowingAnotherNode(t *testing.T) {
+func TestRemoteFollow(t *testing.T) {
 	t.Parallel()
 	a, b := pair(t)
 	b.fill(t, 4)
-	began, cancel := context.WithCancel(within(t))
+	began, cancel := context.WithCancel(testContext(t))
 	r, err := a.Read(began, 2, 1, event.ReadSpec{Scope: event.ScopeAll, Follow: true})
 	if err != nil {
 		t.Fatal(err)
@@ -157,7 +157,7 @@ func TestFollowingAnotherNode(t *testing.T) {
 	cancel() // the context applies only to starting the read
 	var got []uint64
 	for live := false; !live; {
-		batch, err := r.Next(within(t))
+		batch, err := r.Next(testContext(t))
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -170,12 +170,12 @@ func TestFollowingAnotherNode(t *testing.T) {
 		t.Fatal(err)
 	}
 	b.fill(t, 1)
-	batch, err := r.Next(within(t)) // the canceled Next lost no batch
+	batch, err := r.Next(testContext(t)) // the canceled Next lost no batch
 	if got = append(got, offsets(t, batch)...); err != nil || fmt.Sprint(got) != "[1 2 3 4 5]" || batch.Position.Offset != 5 || batch.Position.History == 0 {
 		t.Fatalf("%v %+v %v", got, batch.Position, err)
 	}
 	b.kill(t)
-	_, err = r.Next(within(t))
+	_, err = r.Next(testContext(t))
 	wantCode(t, err, errs.Unavailable)
 }
 
@@ -183,16 +183,16 @@ func TestFollowingAnotherNode(t *testing.T) {
 func TestShutdownEndsRemoteFollows(t *testing.T) {
 	t.Parallel()
 	a, b := pair(t)
-	r, err := a.Read(within(t), 2, 1, event.ReadSpec{Scope: event.ScopeAll, Follow: true})
+	r, err := a.Read(testContext(t), 2, 1, event.ReadSpec{Scope: event.ScopeAll, Follow: true})
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer r.Close()
-	if batch, err := r.Next(within(t)); err != nil || !batch.Live {
+	if batch, err := r.Next(testContext(t)); err != nil || !batch.Live {
 		t.Fatal(batch, err)
 	}
 	b.stop(t)
-	_, err = r.Next(within(t))
+	_, err = r.Next(testContext(t))
 	if e := wantCode(t, err, errs.Unavailable); e.Details[reasonKey] != "draining" {
 		t.Errorf("%+v", e)
 	}
@@ -211,7 +211,7 @@ func TestFilesAreFetched(t *testing.T) {
 	for _, size := range []int{0, 1, chunkBytes, 3*chunkBytes + 77} {
 		name := fmt.Sprint(size)
 		src := b.file("4/"+name, size)
-		f, err := a.Fetch(within(t), 2, 4, name, Resume{})
+		f, err := a.Fetch(testContext(t), 2, 4, name, Resume{})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -241,7 +241,7 @@ func TestFetchesResume(t *testing.T) {
 	a.connectTo(t, 2)
 	connected := a.peer(2).Since
 	src := b.file("4/x", 40*chunkBytes)
-	f, err := a.Fetch(within(t), 2, 4, "x", Resume{})
+	f, err := a.Fetch(testContext(t), 2, 4, "x", Resume{})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -268,7 +268,7 @@ func TestFetchesResume(t *testing.T) {
 	size := f.Size()
 	// may take several attempts if the node notices the disconnect only after resuming
 	testkit.Eventually(t, "the rest of the file arrives", func() bool {
-		if f, err = a.Fetch(within(t), 2, 4, "x", from); err != nil {
+		if f, err = a.Fetch(testContext(t), 2, 4, "x", from); err != nil {
 			return false
 		}
 		defer f.Close()
@@ -288,11 +288,11 @@ func TestFetchesResume(t *testing.T) {
 		s := a.peer(2)
 		return s.Connected && s.Since.After(connected)
 	})
-	_, err = a.Fetch(within(t), 2, 4, "x", Resume{Offset: from.Offset, Identity: []byte("another")})
+	_, err = a.Fetch(testContext(t), 2, 4, "x", Resume{Offset: from.Offset, Identity: []byte("another")})
 	wantCode(t, err, errs.Gone)
-	_, err = a.Fetch(within(t), 2, 4, "x", Resume{Offset: size + 1})
+	_, err = a.Fetch(testContext(t), 2, 4, "x", Resume{Offset: size + 1})
 	wantCode(t, err, errs.Invalid)
-	_, err = a.Fetch(within(t), 2, 4, "none", Resume{})
+	_, err = a.Fetch(testContext(t), 2, 4, "none", Resume{})
 	wantCode(t, err, errs.NotFound)
 }
 
@@ -301,13 +301,13 @@ func TestFetchesArePacedByTheReceiver(t *testing.T) {
 	t.Parallel()
 	a, b := pair(t)
 	src := b.file("4/x", 400*chunkBytes)
-	f, err := a.Fetch(within(t), 2, 4, "x", Resume{})
+	f, err := a.Fetch(testContext(t), 2, 4, "x", Resume{})
 	if err != nil {
 		t.Fatal(err)
 	}
 	testkit.Eventually(t, "it begins", func() bool { return src.reads.Load() > 0 })
 	// other calls still work
-	if _, err := a.Call(within(t), 2, "shard.events", nil); errs.CodeOf(err) != errs.NotFound {
+	if _, err := a.Call(testContext(t), 2, "shard.events", nil); errs.CodeOf(err) != errs.NotFound {
 		t.Error(err)
 	}
 	if n := src.reads.Load(); n > 30 {

@@ -66,7 +66,7 @@ func (a *authority) config(t *testing.T, name string) *tls.Config {
 	return &tls.Config{Certificates: []tls.Certificate{{Certificate: [][]byte{der}, PrivateKey: key}}, RootCAs: a.pool}
 }
 
-func with(c *tls.Config) func(*Options) {
+func withTLS(c *tls.Config) func(*Options) {
 	return func(o *Options) { o.TLS = func() *tls.Config { return c } }
 }
 
@@ -74,27 +74,27 @@ func TestMutualTLS(t *testing.T) {
 	t.Parallel()
 	ca, other := newAuthority(t), newAuthority(t)
 	known := newAddressBook()
-	a := start(t, known, 1, "", with(ca.config(t, "node-1")))
-	b := start(t, known, 2, "", with(ca.config(t, "node-2")))
+	a := start(t, known, 1, "", withTLS(ca.config(t, "node-1")))
+	b := start(t, known, 2, "", withTLS(ca.config(t, "node-2")))
 	a.connectTo(t, 2)
-	a.Send(1, []*raftpb.Message{beat(1, 2, 1)})
+	a.Send(1, []*raftpb.Message{heartbeatMsg(1, 2, 1)})
 	testkit.Eventually(t, "the message", func() bool { return b.count(1) == 1 })
 	names := make(chan string, 1)
 	b.h.call = nameOf(names)
-	if _, err := a.Call(within(t), 2, "x", nil); err != nil {
+	if _, err := a.Call(testContext(t), 2, "x", nil); err != nil {
 		t.Fatal(err)
 	}
 	if name := receive(t, names); name != "node-1" {
 		t.Errorf("the certificate name is %q", name)
 	}
 	for id, change := range map[uint64]func(*Options){
-		3: func(*Options) {},                        // no TLS
-		4: with(other.config(t, "node-4")),          // certificate from another CA
-		5: with(&tls.Config{RootCAs: ca.pool}),      // trusts the CA but has no certificate
-		6: with(distrusting(t, ca.config(t, "n6"))), // trusts a different CA
+		3: func(*Options) {},                           // no TLS
+		4: withTLS(other.config(t, "node-4")),          // certificate from another CA
+		5: withTLS(&tls.Config{RootCAs: ca.pool}),      // trusts the CA but has no certificate
+		6: withTLS(distrusting(t, ca.config(t, "n6"))), // trusts a different CA
 	} {
 		n := start(t, known, id, "", change)
-		_, err := n.Call(within(t), 2, "x", nil)
+		_, err := n.Call(testContext(t), 2, "x", nil)
 		if errs.CodeOf(err) != errs.Unavailable && errs.CodeOf(err) != errs.UnknownOutcome {
 			t.Errorf("node %d: %v", id, err)
 		}
@@ -115,23 +115,23 @@ func TestOpenConnectionsAreReauthenticated(t *testing.T) {
 		}
 		return nil
 	}
-	b := start(t, known, 2, "", with(ca.config(t, "node-2")), func(o *Options) { o.Prove = prove })
-	a, untrusted := start(t, known, 1, "", with(ca.config(t, "node-1"))), start(t, known, 3, "", with(ca.config(t, "stranger")))
+	b := start(t, known, 2, "", withTLS(ca.config(t, "node-2")), func(o *Options) { o.Authenticate = prove })
+	a, untrusted := start(t, known, 1, "", withTLS(ca.config(t, "node-1"))), start(t, known, 3, "", withTLS(ca.config(t, "stranger")))
 	a.connectTo(t, 2)
 	untrusted.connectTo(t, 2)
 	name := "node-1"
 	only.Store(&name)
-	b.Review(t.Context())
+	b.Reauthenticate(t.Context())
 	// The peer closes its other connections just after it reports the disconnect, which would interrupt a call.
 	testkit.Eventually(t, "the untrusted peer is disconnected and cannot reconnect", func() bool {
 		s := untrusted.peer(2)
 		return !s.Connected && strings.Contains(s.Reason, "only node-1 is a node")
 	})
-	if _, err := untrusted.Call(within(t), 2, "x", nil); errs.CodeOf(err) != errs.Unavailable {
+	if _, err := untrusted.Call(testContext(t), 2, "x", nil); errs.CodeOf(err) != errs.Unavailable {
 		t.Errorf("the untrusted peer is still served: %v", err)
 	}
 	// the peer responds that the method is unknown
-	if _, err := a.Call(within(t), 2, "x", nil); errs.CodeOf(err) != errs.Unsupported {
+	if _, err := a.Call(testContext(t), 2, "x", nil); errs.CodeOf(err) != errs.Unsupported {
 		t.Errorf("the trusted node was disconnected: %v", err)
 	}
 }
@@ -151,10 +151,10 @@ func TestCertificatesAreRenewed(t *testing.T) {
 	var now atomic.Pointer[tls.Config]
 	now.Store(ca.config(t, "old"))
 	old := start(t, known, 1, "", func(o *Options) { o.TLS = now.Load })
-	fresh := start(t, known, 2, "", with(next.config(t, "new")))
+	fresh := start(t, known, 2, "", withTLS(next.config(t, "new")))
 	reaches := func(n *node, to uint64) func() bool {
 		return func() bool {
-			_, err := n.Call(within(t), to, "x", nil)
+			_, err := n.Call(testContext(t), to, "x", nil)
 			return errs.CodeOf(err) == errs.Unsupported // the peer responds that the method is unknown
 		}
 	}

@@ -20,7 +20,7 @@ type fallbackCredentials struct {
 // dialCredentials returns the credentials for connections to an address.
 func (d *dialer) dialCredentials(addr string) credentials.TransportCredentials {
 	creds := clientCredentials(d.opts.TLS)
-	if d.opts.TLS == nil || !d.opts.Plain {
+	if d.opts.TLS == nil || !d.opts.AllowPlaintext {
 		return creds
 	}
 	return fallbackCredentials{creds, d, addr}
@@ -30,7 +30,7 @@ func (d *dialer) dialCredentials(addr string) credentials.TransportCredentials {
 // supports TLS but verification failed, or if this node would itself reject plaintext.
 func (p fallbackCredentials) ClientHandshake(ctx context.Context, authority string, raw net.Conn) (net.Conn, credentials.AuthInfo, error) {
 	conn, info, err := p.TransportCredentials.ClientHandshake(ctx, authority, raw)
-	if err == nil || hasTLS(err) || ctx.Err() != nil || p.dialer.opts.Prove != nil && p.dialer.opts.Prove(ctx, nil) != nil {
+	if err == nil || hasTLS(err) || ctx.Err() != nil || p.dialer.opts.Authenticate != nil && p.dialer.opts.Authenticate(ctx, nil) != nil {
 		return conn, info, err
 	}
 	again, failed := p.dialer.connect(ctx, p.addr)

@@ -28,8 +28,8 @@ type Transport struct {
 	authenticator
 	dialer
 	frameLimits
-	losses  *lossReporter
-	refused refusals
+	losses     *lossReporter
+	rejections rejections
 
 	opts    Options
 	log     *slog.Logger
@@ -55,11 +55,11 @@ type Transport struct {
 
 // peerState holds the information received from a peer.
 type peerState struct {
-	hello     *peerv1.Hello
-	lastHeard time.Time
-	health    []byte
-	healthAt  time.Time
-	streams   int // number of message streams that the peer has open to this node
+	hello       *peerv1.Hello
+	lastContact time.Time
+	health      []byte
+	healthAt    time.Time
+	streams     int // number of message streams that the peer has open to this node
 }
 
 // New returns a Transport with no connections. It returns an Invalid error if a required option is missing.
@@ -78,7 +78,7 @@ func New(o Options) (*Transport, error) {
 	}
 	t := &Transport{
 		handshaker:  handshaker{process: newProcess(), activeLevel: o.Level},
-		frameLimits: frameLimits{maxShardMessage: int(2*o.Limits.LargestEntry()) + frameBytes},
+		frameLimits: frameLimits{maxShardMessage: int(2*o.Limits.MaxEntryBytes()) + frameBytes},
 		losses:      newLossReporter(o.Handler),
 
 		opts: o, log: o.Logger, clock: o.Clock, healthChanged: make(chan struct{}, 1),
@@ -189,7 +189,7 @@ func (t *Transport) Send(group uint32, ms []*raftpb.Message) {
 	for _, m := range ms {
 		l := t.link(m.GetTo())
 		if l == nil {
-			t.noteDropped(m.GetTo(), classOf(m), envelope{group: group, m: m})
+			t.recordDropped(m.GetTo(), classOf(m), envelope{group: group, m: m})
 			continue
 		}
 		if classOf(m) == Log {
@@ -200,8 +200,8 @@ func (t *Transport) Send(group uint32, ms []*raftpb.Message) {
 	}
 }
 
-// noteDropped counts messages that were not sent, and reports lost entries among them.
-func (t *Transport) noteDropped(to uint64, class Class, es ...envelope) {
+// recordDropped counts messages that were not sent, and reports lost entries among them.
+func (t *Transport) recordDropped(to uint64, class Class, es ...envelope) {
 	if notify := t.opts.Listener.Dropped; notify != nil {
 		notify(to, class, len(es))
 	}

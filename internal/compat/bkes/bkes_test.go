@@ -23,7 +23,7 @@ func TestRecordsMatchKafka(t *testing.T) {
 	b := newBroker(t, 3)
 	s := start(t, b)
 	stored := []*bkespb.StoreSuccess{s.mustAdd(t, "\x07", "\x01", 0), s.mustAdd(t, "\x07", "\x0b\x17", 1), s.mustAdd(t, "\x07", "", 2)}
-	r, err := s.Retrieve(within(t), &bkespb.RetrieveRequest{Key: []byte{7}})
+	r, err := s.Retrieve(testContext(t), &bkespb.RetrieveRequest{Key: []byte{7}})
 	must(t, err)
 	all := b.records(t, len(stored))
 	for i, value := range []string{"\x01", "\x0b\x17", ""} {
@@ -72,7 +72,7 @@ func TestRejectedWrites(t *testing.T) {
 			t.Errorf("%.20q with %d: %v, %v", c.key, c.order, stored, failure)
 		}
 	}
-	if r, err := s.Add(within(t), &bkespb.AddRequest{Key: []byte("none")}); err != nil || r.GetError().GetType() != bkespb.Error_USER {
+	if r, err := s.Add(testContext(t), &bkespb.AddRequest{Key: []byte("none")}); err != nil || r.GetError().GetType() != bkespb.Error_USER {
 		t.Errorf("an Add with order 0: %v, %v", r, err)
 	}
 	for key, want := range map[string]string{"one": "a", "two": "a b", "none": "USER: No records where found with key: 'none'"} {
@@ -99,7 +99,7 @@ func TestConcurrentAddsHaveOneWinner(t *testing.T) {
 	var won atomic.Int32
 	for range 64 {
 		all.Go(func() {
-			r, err := s.Add(within(t), &bkespb.AddRequest{Key: []byte("k"), Value: []byte("same"), Order: 1})
+			r, err := s.Add(testContext(t), &bkespb.AddRequest{Key: []byte("k"), Value: []byte("same"), Order: 1})
 			if err != nil || r.GetSuccess() == nil && r.GetError().GetType() != bkespb.Error_USER {
 				t.Error(r, err)
 			}
@@ -164,7 +164,7 @@ func TestReplyTooLarge(t *testing.T) {
 func TestKilledWhileWriting(t *testing.T) {
 	b := newBroker(t, 2)
 	dir := t.TempDir()
-	s := begin(t, b, dir).awaitReady(t)
+	s := startProcess(t, b, dir).awaitReady(t)
 	var next [4]atomic.Uint32 // next order, by key
 	var all sync.WaitGroup
 	for n := range next {
@@ -172,10 +172,10 @@ func TestKilledWhileWriting(t *testing.T) {
 			for order := uint32(0); ; order++ {
 				q := &bkespb.AddRequest{Key: fmt.Append(nil, n), Value: fmt.Append(nil, order), Order: order}
 				if order == 0 {
-					if r, err := s.Start(within(t), &bkespb.StartRequest{Key: q.GetKey(), Value: q.GetValue()}); err != nil || r.GetSuccess() == nil {
+					if r, err := s.Start(testContext(t), &bkespb.StartRequest{Key: q.GetKey(), Value: q.GetValue()}); err != nil || r.GetSuccess() == nil {
 						return
 					}
-				} else if r, err := s.Add(within(t), q); err != nil || r.GetSuccess() == nil {
+				} else if r, err := s.Add(testContext(t), q); err != nil || r.GetSuccess() == nil {
 					return
 				}
 				if next[n].Store(order + 1); order == 5 && n == 0 {
@@ -185,10 +185,10 @@ func TestKilledWhileWriting(t *testing.T) {
 		})
 	}
 	all.Wait()
-	<-s.ended
+	<-s.exited
 	var before []string
 	for _, f := range []string{dir, t.TempDir()} {
-		s := begin(t, b, f).awaitReady(t)
+		s := startProcess(t, b, f).awaitReady(t)
 		for n := range next {
 			got := s.values(t, fmt.Sprint(n))
 			count := uint32(len(strings.Fields(got)))
@@ -238,19 +238,19 @@ func TestSecondInstanceTakesOver(t *testing.T) {
 // exactly one record afterwards.
 func TestBrokerOutage(t *testing.T) {
 	kafka, err := servers.StartKafka()
-	servers.Need(t, err)
+	servers.Require(t, err)
 	defer kafka.Stop()
 	s := start(t, topicAt(t, kafka.Addr, 1))
 	s.mustAdd(t, "k", "0", 0)
-	kafka.Halt()
-	hasty, cancel := context.WithTimeout(within(t), time.Second)
+	kafka.Shutdown()
+	hasty, cancel := context.WithTimeout(testContext(t), time.Second)
 	defer cancel()
 	if r, err := s.Add(hasty, &bkespb.AddRequest{Key: []byte("k"), Value: []byte("hasty"), Order: 1}); err == nil && r.GetSuccess() != nil {
 		t.Error("a record was added without a broker")
 	}
 	waits := make(chan *bkespb.AddReply, 1)
 	go func() {
-		r, err := s.Add(within(t), &bkespb.AddRequest{Key: []byte("k"), Value: []byte("patient"), Order: 1})
+		r, err := s.Add(testContext(t), &bkespb.AddRequest{Key: []byte("k"), Value: []byte("patient"), Order: 1})
 		if err != nil {
 			t.Error(err)
 		}
@@ -261,7 +261,7 @@ func TestBrokerOutage(t *testing.T) {
 		t.Error(r)
 	}
 	want := ""
-	for ctx := within(t); want == ""; must(t, ctx.Err()) {
+	for ctx := testContext(t); want == ""; must(t, ctx.Err()) {
 		existing := s.values(t, "k")
 		if _, failure := s.add(t, "k", "last", uint32(len(strings.Fields(existing)))); failure == nil {
 			want = existing + " last"
@@ -299,12 +299,12 @@ func TestKeyStaysInItsPartition(t *testing.T) {
 // TestBrokerWithoutTransactions uses Kafka's default settings, with which a single broker cannot run transactions.
 func TestBrokerWithoutTransactions(t *testing.T) {
 	broker, err := servers.StartKafka("transaction.state.log.replication.factor=3", "transaction.state.log.min.isr=2")
-	servers.Need(t, err)
+	servers.Require(t, err)
 	defer broker.Stop()
-	s := begin(t, topicAt(t, broker.Addr, 1), t.TempDir())
+	s := startProcess(t, topicAt(t, broker.Addr, 1), t.TempDir())
 	for deadline := time.After(testTimeout); ; {
 		select {
-		case <-s.at:
+		case <-s.addr:
 			t.Fatal("the port is open")
 		case <-deadline:
 			t.Fatal("the log does not name the setting")

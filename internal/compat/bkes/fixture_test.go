@@ -39,7 +39,7 @@ var shared struct {
 
 func TestMain(m *testing.M) {
 	if os.Getenv(asGesta) != "" {
-		os.Exit(cli.Main(os.Args[1:], cli.Process("v0.0.0-test")))
+		os.Exit(cli.Main(os.Args[1:], cli.ProcessEnvironment("v0.0.0-test")))
 	}
 	code := m.Run()
 	if shared.Kafka != nil {
@@ -48,7 +48,7 @@ func TestMain(m *testing.M) {
 	os.Exit(code)
 }
 
-func within(t testing.TB) context.Context {
+func testContext(t testing.TB) context.Context {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(context.Background(), testTimeout)
 	t.Cleanup(cancel)
@@ -71,7 +71,7 @@ type broker struct {
 func newBroker(t testing.TB, partitions int32) *broker {
 	t.Helper()
 	shared.once.Do(func() { shared.Kafka, shared.err = servers.StartKafka() })
-	servers.Need(t, shared.err)
+	servers.Require(t, shared.err)
 	return topicAt(t, shared.Addr, partitions)
 }
 
@@ -92,7 +92,7 @@ func (b *broker) write(t testing.TB, records ...*kgo.Record) {
 	for _, r := range records {
 		r.Topic = b.topic
 	}
-	must(t, b.ProduceSync(within(t), records...).FirstErr())
+	must(t, b.ProduceSync(testContext(t), records...).FirstErr())
 }
 
 // records reads n records from the Kafka topic.
@@ -101,7 +101,7 @@ func (b *broker) records(t testing.TB, n int) (all []*kgo.Record) {
 	c, err := kgo.NewClient(kgo.SeedBrokers(b.addr), kgo.ConsumeTopics(b.topic), kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()), kgo.FetchIsolationLevel(kgo.ReadCommitted()))
 	must(t, err)
 	defer c.Close()
-	for ctx := within(t); len(all) < n; {
+	for ctx := testContext(t); len(all) < n; {
 		all = append(all, c.PollFetches(ctx).Records()...)
 		must(t, ctx.Err())
 	}
@@ -111,18 +111,18 @@ func (b *broker) records(t testing.TB, n int) (all []*kgo.Record) {
 // server is a "gesta as bkes" process.
 type server struct {
 	bkespb.BkesClient
-	dir   string
-	cmd   *exec.Cmd
-	ended chan struct{}
-	at    chan string
+	dir    string
+	cmd    *exec.Cmd
+	exited chan struct{}
+	addr   chan string
 	// problems receives the errors in the first log lines that have one.
 	problems chan string
 }
 
-// begin starts a process without waiting for its port to open.
-func begin(t testing.TB, b *broker, dir string, args ...string) *server {
+// startProcess starts a process without waiting for its port to open.
+func startProcess(t testing.TB, b *broker, dir string, args ...string) *server {
 	t.Helper()
-	s := &server{dir: dir, ended: make(chan struct{}), at: make(chan string, 1), problems: make(chan string, 64)}
+	s := &server{dir: dir, exited: make(chan struct{}), addr: make(chan string, 1), problems: make(chan string, 64)}
 	s.cmd = exec.Command(os.Args[0], append([]string{"as", "bkes", "--grpc", "127.0.0.1:0", "--http", "127.0.0.1:0"}, args...)...)
 	s.cmd.Env = append(os.Environ(), asGesta+"=1", "KAFKA_TOPIC="+b.topic, "KAFKA_BROKERS="+b.addr, "MAX_CONSUMER_THREADS=2", "API_PORT=0", "DATA_PATH="+dir)
 	log, lastLogged := io.Pipe()
@@ -131,14 +131,14 @@ func begin(t testing.TB, b *broker, dir string, args ...string) *server {
 	go func() {
 		_ = s.cmd.Wait()
 		lastLogged.Close()
-		close(s.ended)
+		close(s.exited)
 	}()
 	t.Cleanup(s.kill)
 	go func() {
 		for lines := bufio.NewScanner(log); lines.Scan(); {
 			var line struct{ Msg, Addr, Error string }
 			if json.Unmarshal(lines.Bytes(), &line) == nil && strings.Contains(line.Msg, "port is open") {
-				s.at <- line.Addr
+				s.addr <- line.Addr
 			}
 			if line.Error != "" && len(s.problems) < cap(s.problems) {
 				s.problems <- line.Error
@@ -155,13 +155,13 @@ func begin(t testing.TB, b *broker, dir string, args ...string) *server {
 func (s *server) awaitReady(t testing.TB) *server {
 	t.Helper()
 	select {
-	case at := <-s.at:
+	case at := <-s.addr:
 		_, port, _ := net.SplitHostPort(at)
 		conn, err := grpc.NewClient("127.0.0.1:"+port, grpc.WithTransportCredentials(insecure.NewCredentials()))
 		must(t, err)
 		t.Cleanup(func() { _ = conn.Close() })
 		s.BkesClient = bkespb.NewBkesClient(conn)
-	case <-s.ended:
+	case <-s.exited:
 		t.Fatal("server exited")
 	case <-time.After(testTimeout):
 		t.Fatal("port did not open")
@@ -171,23 +171,23 @@ func (s *server) awaitReady(t testing.TB) *server {
 
 func start(t testing.TB, b *broker, args ...string) *server {
 	t.Helper()
-	return begin(t, b, t.TempDir(), args...).awaitReady(t)
+	return startProcess(t, b, t.TempDir(), args...).awaitReady(t)
 }
 
 func (s *server) kill() {
 	_ = s.cmd.Process.Kill()
-	<-s.ended
+	<-s.exited
 }
 
 // add calls Start for order 0, and Add otherwise. Transport errors fail the test.
 func (s *server) add(t testing.TB, key, value string, order uint32) (*bkespb.StoreSuccess, *bkespb.Error) {
 	t.Helper()
 	if order == 0 {
-		r, err := s.Start(within(t), &bkespb.StartRequest{Key: []byte(key), Value: []byte(value)})
+		r, err := s.Start(testContext(t), &bkespb.StartRequest{Key: []byte(key), Value: []byte(value)})
 		must(t, err)
 		return r.GetSuccess(), r.GetError()
 	}
-	r, err := s.Add(within(t), &bkespb.AddRequest{Key: []byte(key), Value: []byte(value), Order: order})
+	r, err := s.Add(testContext(t), &bkespb.AddRequest{Key: []byte(key), Value: []byte(value), Order: order})
 	must(t, err)
 	return r.GetSuccess(), r.GetError()
 }
@@ -205,7 +205,7 @@ func (s *server) mustAdd(t testing.TB, key, value string, order uint32) *bkespb.
 // values returns a key's values, separated by spaces.
 func (s *server) values(t testing.TB, key string) string {
 	t.Helper()
-	r, err := s.Retrieve(within(t), &bkespb.RetrieveRequest{Key: []byte(key)})
+	r, err := s.Retrieve(testContext(t), &bkespb.RetrieveRequest{Key: []byte(key)})
 	must(t, err)
 	if r.GetError() != nil {
 		return r.GetError().GetType().String() + ": " + r.GetError().GetError()

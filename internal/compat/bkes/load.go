@@ -39,7 +39,7 @@ func (d *Server) load(ctx context.Context) error {
 		}
 		d.loadErr.Store(&err)
 		if text := err.Error(); text != lastLogged && !errors.Is(err, errLoading) {
-			d.log.Warn("topic is not fully loaded; the port stays closed until it is", "topic", d.s.Topic, "error", text)
+			d.log.Warn("topic is not fully loaded; the port stays closed until it is", "topic", d.settings.Topic, "error", text)
 			lastLogged = text
 		}
 		if err := retry.Sleep(ctx, retryInterval); err != nil {
@@ -54,9 +54,9 @@ func (d *Server) applyTopic(ctx context.Context) error {
 	if d.applied {
 		return nil
 	}
-	resources := gestav1.NewResourcesClient(d.Gate().As(internalCaller()))
-	t := topicResource{Kind: "topic", Name: d.s.name(), Kafka: resource.KafkaTopic{
-		KafkaCluster: resource.KafkaCluster{Brokers: d.s.Brokers}, Topic: d.s.Topic, TransactionalID: d.s.Topic + ".bkes",
+	resources := gestav1.NewResourcesClient(d.Gateway().AdminConn(internalCaller()))
+	t := topicResource{Kind: "topic", Name: d.settings.name(), Kafka: resource.KafkaTopic{
+		KafkaCluster: resource.KafkaCluster{Brokers: d.settings.Brokers}, Topic: d.settings.Topic, TransactionalID: d.settings.Topic + ".bkes",
 	}}
 	cluster, err := kafka.New(&t.Kafka.KafkaCluster, func(t resource.Text) (string, error) { return t.Value, nil })
 	if err != nil {
@@ -74,7 +74,7 @@ func (d *Server) applyTopic(ctx context.Context) error {
 		}
 		t.Kafka.Partitioner = was.Kafka.Partitioner
 	case errs.NotFound:
-		if empty, err := cluster.Empty(ctx, d.s.Topic); err != nil {
+		if empty, err := cluster.Empty(ctx, d.settings.Topic); err != nil {
 			return err
 		} else if empty {
 			t.Kafka.Partitioner = "librdkafka"
@@ -92,7 +92,7 @@ func (d *Server) applyTopic(ctx context.Context) error {
 	}
 	for _, e := range r.GetEffects() {
 		for _, note := range e.GetNotes() {
-			d.log.Info("applied topic resource", "topic", d.s.Topic, "note", note)
+			d.log.Info("applied topic resource", "topic", d.settings.Topic, "note", note)
 		}
 	}
 	d.applied = true
@@ -101,13 +101,13 @@ func (d *Server) applyTopic(ctx context.Context) error {
 
 // checkCaughtUp returns nil once ingestion has caught up, and otherwise an error that describes its status.
 func (d *Server) checkCaughtUp(ctx context.Context) error {
-	all, err := gestav1.NewSourcesClient(d.Gate().As(internalCaller())).ListSources(ctx, &gestav1.ListSourcesRequest{})
+	all, err := gestav1.NewSourcesClient(d.Gateway().AdminConn(internalCaller())).ListSources(ctx, &gestav1.ListSourcesRequest{})
 	if err != nil {
 		return err
 	}
 	for _, s := range all.GetSources() {
 		switch {
-		case s.GetSource() != d.s.name():
+		case s.GetSource() != d.settings.name():
 		case s.GetState() == "running" && s.GetPhase() == "streaming":
 			return nil
 		case s.GetReason() != "":

@@ -19,15 +19,15 @@ import (
 
 // Topic tracks the initial load of the Kafka topic that the node serves.
 type Topic struct {
-	s       *Settings
-	log     *slog.Logger
-	loadErr atomic.Pointer[error] // why the topic has not caught up yet
-	loaded  chan struct{}         // closed once it has caught up
+	settings *Settings
+	log      *slog.Logger
+	loadErr  atomic.Pointer[error] // why the topic has not caught up yet
+	loaded   chan struct{}         // closed once it has caught up
 }
 
 // New returns a Topic. Loading starts when its server is opened.
 func New(s *Settings, log *slog.Logger) *Topic {
-	return &Topic{s: s, log: log, loaded: make(chan struct{})}
+	return &Topic{settings: s, log: log, loaded: make(chan struct{})}
 }
 
 // Server serves the BKES API.
@@ -58,7 +58,7 @@ func internalCaller() gateway.Caller {
 // Open starts loading the topic.
 func (d *Server) Open(g *gateway.Gateway) {
 	d.Server.Open(g)
-	d.log.Info("loading topic; the port opens when it has caught up", "topic", d.s.Topic)
+	d.log.Info("loading topic; the port opens when it has caught up", "topic", d.settings.Topic)
 	d.tasks.Go(func() {
 		if d.load(d.ctx) == nil {
 			close(d.loaded)
@@ -82,7 +82,7 @@ func (d *Server) Serve(l net.Listener) error {
 	if err != nil || l == nil {
 		return err
 	}
-	d.log.Info("topic loaded; port is open", "topic", d.s.Topic, "addr", at)
+	d.log.Info("topic loaded; port is open", "topic", d.settings.Topic, "addr", at)
 	return d.Server.Serve(l)
 }
 
@@ -107,9 +107,9 @@ func (t *Topic) Check() gateway.Check {
 	case <-t.loaded:
 		c.OK = true
 	default:
-		c.Reason = "Kafka topic " + t.s.Topic + " is not fully loaded"
-		if why := t.loadErr.Load(); why != nil {
-			c.Reason += ": " + (*why).Error()
+		c.Reason = "Kafka topic " + t.settings.Topic + " is not fully loaded"
+		if reason := t.loadErr.Load(); reason != nil {
+			c.Reason += ": " + (*reason).Error()
 		}
 	}
 	return c

@@ -79,7 +79,7 @@ func keyOf(key []byte) string {
 	if key == nil {
 		key = []byte{} // nil would mean a record without a key
 	}
-	return kafka.Key(key, -1)
+	return kafka.StreamKey(key, -1)
 }
 
 // validateAdd rejects an Add with order 0, because a key's first record must be written with Start.
@@ -87,7 +87,7 @@ func (d *Server) validateAdd(ctx context.Context, q *bkespb.AddRequest) *bkespb.
 	if q.GetOrder() > 0 {
 		return nil
 	}
-	head, _, err := d.Gate().Head(ctx, d.Caller(ctx), []byte(d.s.name()), []byte(keyOf(q.GetKey())))
+	head, _, err := d.Gateway().Head(ctx, d.Caller(ctx), []byte(d.settings.name()), []byte(keyOf(q.GetKey())))
 	if err != nil {
 		return errorOf(err)
 	}
@@ -136,7 +136,7 @@ func (d *Server) add(ctx context.Context, key, value []byte, order uint64) (*bke
 // commit builds the commit for a record. Its metadata requests the record's Kafka offset and sets BKES's order header.
 func (d *Server) commit(key, value []byte, order uint64) (*event.Commit, error) {
 	return event.New(&event.CommitSpec{Streams: []event.AppendSpec{{
-		Topic: d.s.name(), Key: keyOf(key), Expect: event.Expect{Kind: event.Exact, Revision: order},
+		Topic: d.settings.name(), Key: keyOf(key), Expect: event.Expect{Kind: event.Exact, Revision: order},
 		Events: []event.Event{{
 			Type: "KafkaRecord", Data: value, Time: time.Now().Truncate(time.Millisecond),
 			Metadata: map[string]string{"kafka_offset": "", "kafka_headers": `[["order","` + strconv.FormatUint(order, 10) + `"]]`},
@@ -146,7 +146,7 @@ func (d *Server) commit(key, value []byte, order uint64) (*event.Commit, error) 
 
 // append appends a commit and returns the new revision.
 func (d *Server) append(ctx context.Context, commit *event.Commit) (uint64, error) {
-	o, _, err := d.Gate().Append(ctx, d.Caller(ctx), commit)
+	o, _, err := d.Gateway().Append(ctx, d.Caller(ctx), commit)
 	if err != nil {
 		return 0, err
 	}
@@ -194,8 +194,8 @@ func (d *Server) records(ctx context.Context, key []byte) ([]*bkespb.Record, err
 }
 
 func (d *Server) read(ctx context.Context, key []byte, spec event.ReadSpec) (all []*bkespb.Record, err error) {
-	spec.Scope, spec.Topic, spec.Key = event.ScopeStream, []byte(d.s.name()), []byte(keyOf(key))
-	r, err := d.Gate().Read(ctx, d.Caller(ctx), 0, spec)
+	spec.Scope, spec.Topic, spec.Key = event.ScopeStream, []byte(d.settings.name()), []byte(keyOf(key))
+	r, err := d.Gateway().Read(ctx, d.Caller(ctx), 0, spec)
 	if err != nil {
 		return nil, err
 	}
@@ -213,8 +213,8 @@ func (d *Server) read(ctx context.Context, key []byte, spec event.ReadSpec) (all
 			if err != nil {
 				return nil, err
 			}
-			if size += len(one.GetValue()) + recordOverhead; size > d.s.ReplyBytes && spec.Limit == 0 {
-				return nil, replyTooLarge(key, d.s.ReplyBytes)
+			if size += len(one.GetValue()) + recordOverhead; size > d.settings.ReplyBytes && spec.Limit == 0 {
+				return nil, replyTooLarge(key, d.settings.ReplyBytes)
 			}
 			all = append(all, one)
 		}

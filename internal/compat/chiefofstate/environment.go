@@ -73,12 +73,12 @@ func (s *Settings) setters(l *listenConfig) map[string]setter {
 		"COS_READ_SIDE_ENABLED": boolean(&s.ReadSides.Enabled),
 		"COS_READ_SIDE_CONFIG":  text(&s.ReadSides.Config),
 
-		"COS_JOURNAL_LOGICAL_DELETION": boolean(&c.Deletes),
-		"COS_DISABLE_SNAPSHOT":         boolean(&c.Off),
-		"COS_SNAPSHOT_FREQUENCY":       clamped(&c.Every, maxSnapshotInterval),
+		"COS_JOURNAL_LOGICAL_DELETION": boolean(&c.DeleteEvents),
+		"COS_DISABLE_SNAPSHOT":         boolean(&c.SnapshotsDisabled),
+		"COS_SNAPSHOT_FREQUENCY":       clamped(&c.SnapshotInterval, maxSnapshotInterval),
 		"COS_NUM_SNAPSHOTS_TO_RETAIN":  clamped(&c.Retain, maxSnapshots),
 
-		"COS_DB_HOST":     func(v string) error { j.Given, j.Host = true, v; return nil },
+		"COS_DB_HOST":     func(v string) error { j.Configured, j.Host = true, v; return nil },
 		"COS_DB_PORT":     port(&j.Port),
 		"COS_DB_NAME":     text(&j.Database),
 		"COS_DB_SCHEMA":   text(&j.Schema),

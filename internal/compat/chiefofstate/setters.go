@@ -23,20 +23,20 @@ func text(dst *string) setter {
 	return func(v string) error { *dst = strings.TrimSpace(v); return nil }
 }
 
-// choice returns a setter that accepts a key of words, ignoring case.
-func choice[T any](dst *T, words map[string]T) setter {
+// choice returns a setter that accepts a key of choices, ignoring case.
+func choice[T any](dst *T, choices map[string]T) setter {
 	return func(v string) error {
-		one, known := words[strings.ToLower(strings.TrimSpace(v))]
+		one, known := choices[strings.ToLower(strings.TrimSpace(v))]
 		if !known {
-			return fmt.Errorf("invalid value %q: must be one of %s", v, strings.Join(sortedKeys(words), ", "))
+			return fmt.Errorf("invalid value %q: must be one of %s", v, strings.Join(sortedKeys(choices), ", "))
 		}
 		*dst = one
 		return nil
 	}
 }
 
-func sortedKeys[T any](words map[string]T) (all []string) {
-	for w := range words {
+func sortedKeys[T any](choices map[string]T) (all []string) {
+	for w := range choices {
 		all = append(all, w)
 	}
 	slices.Sort(all)
@@ -151,9 +151,9 @@ func style(dst *string) setter {
 }
 
 // mapped is like choice, but returns errNoEffect for an unknown value.
-func mapped(dst *string, words map[string]string) setter {
+func mapped(dst *string, choices map[string]string) setter {
 	return func(v string) error {
-		if choice(dst, words)(v) != nil {
+		if choice(dst, choices)(v) != nil {
 			return errNoEffect
 		}
 		return nil

@@ -59,18 +59,18 @@ type ReadSides struct {
 
 // Compaction configures the deletion of an entity's old events.
 type Compaction struct {
-	Deletes bool // COS_JOURNAL_LOGICAL_DELETION: delete old events
-	Off     bool // COS_DISABLE_SNAPSHOT: overrides Deletes
-	Every   int  // number of events between snapshots
-	Retain  int  // number of snapshots to retain
+	DeleteEvents      bool // COS_JOURNAL_LOGICAL_DELETION: delete old events
+	SnapshotsDisabled bool // COS_DISABLE_SNAPSHOT: overrides DeleteEvents
+	SnapshotInterval  int  // number of events between snapshots
+	Retain            int  // number of snapshots to retain
 }
 
-// Behind returns the number of events that each entity retains after its oldest one, or 0 if all events are retained.
-func (c *Compaction) Behind() int {
-	if !c.Deletes || c.Off {
+// RetainedEvents returns the number of events that each entity retains after its oldest one, or 0 if all events are retained.
+func (c *Compaction) RetainedEvents() int {
+	if !c.DeleteEvents || c.SnapshotsDisabled {
 		return 0
 	}
-	return c.Every * c.Retain
+	return c.SnapshotInterval * c.Retain
 }
 
 // Keepalive configures HTTP/2 pings on connections to handlers.
@@ -83,13 +83,13 @@ type Keepalive struct {
 
 // Journal identifies the PostgreSQL database in which Chief of State stored its events.
 type Journal struct {
-	Given    bool // COS_DB_HOST is set, so a journal may exist
-	Host     string
-	Port     int
-	Database string
-	Schema   string
-	User     string
-	Password string
+	Configured bool // COS_DB_HOST is set, so a journal may exist
+	Host       string
+	Port       int
+	Database   string
+	Schema     string
+	User       string
+	Password   string
 }
 
 // defaults returns the default settings of Chief of State 2.5.
@@ -97,7 +97,7 @@ func defaults() Settings {
 	return Settings{
 		ServiceName: "chiefofstate", Replicas: 1, CommandTimeout: 5 * time.Second, Tags: 9,
 		WriteSide:  WriteSide{Timeout: time.Minute},
-		Compaction: Compaction{Every: 100, Retain: 2},
+		Compaction: Compaction{SnapshotInterval: 100, Retain: 2},
 		Keepalive:  Keepalive{Time: 2 * time.Minute, Timeout: time.Minute, WithoutCalls: true},
 		Journal:    Journal{Host: "localhost", Port: 5432, Database: "postgres", Schema: "public", User: "postgres", Password: "changeme"},
 		Telemetry:  true,

@@ -22,7 +22,7 @@ func parse(t *testing.T, environ ...string) (Settings, []string) {
 func TestDefaults(t *testing.T) {
 	s, ignored := parse(t, "PATH=/bin", "COS_NUM_SHARDS=", "GESTA_DATA=/data")
 	if s.GRPC != "0.0.0.0:9000" || s.HTTP != "" || s.Tags != 9 || s.CommandTimeout != 5*time.Second || s.WriteSide.Timeout != time.Minute ||
-		s.Subscriptions || s.ReadSides.Enabled || s.Journal.Given || s.Replicas != 1 || s.Kubernetes || s.LogLevel != "" || len(ignored) > 0 {
+		s.Subscriptions || s.ReadSides.Enabled || s.Journal.Configured || s.Replicas != 1 || s.Kubernetes || s.LogLevel != "" || len(ignored) > 0 {
 		t.Errorf("%+v, ignored %v", s, ignored)
 	}
 }
@@ -70,7 +70,7 @@ func TestValues(t *testing.T) {
 	if !slices.Equal(s.WriteSide.Persisted, []string{"X-User", "trace-bin"}) || s.GRPC != "" || s.HTTP != "0.0.0.0:81" {
 		t.Errorf("%+v", s)
 	}
-	if !s.Journal.Given || s.Journal.Host != "db" || s.Journal.Password != " p " || s.ReadSides.Variables["HOST__READSIDE_1"] != "h" {
+	if !s.Journal.Configured || s.Journal.Host != "db" || s.Journal.Password != " p " || s.ReadSides.Variables["HOST__READSIDE_1"] != "h" {
 		t.Errorf("%+v", s)
 	}
 }
@@ -104,8 +104,8 @@ func TestCompaction(t *testing.T) {
 		"COS_JOURNAL_LOGICAL_DELETION=yes COS_SNAPSHOT_FREQUENCY=10 COS_NUM_SNAPSHOTS_TO_RETAIN=5":   50,
 		"COS_JOURNAL_LOGICAL_DELETION=yes COS_SNAPSHOT_FREQUENCY=0 COS_NUM_SNAPSHOTS_TO_RETAIN=1000": 10_000,
 	} {
-		if s, _ := parse(t, strings.Fields(environ)...); s.Compaction.Behind() != want {
-			t.Errorf("%s: %d events retained, want %d", environ, s.Compaction.Behind(), want)
+		if s, _ := parse(t, strings.Fields(environ)...); s.Compaction.RetainedEvents() != want {
+			t.Errorf("%s: %d events retained, want %d", environ, s.Compaction.RetainedEvents(), want)
 		}
 	}
 }

@@ -13,9 +13,9 @@ import (
 	"github.com/gesta-db/gesta/internal/event"
 )
 
-// exclusively runs a change to the documents with an up-to-date catalog. It repeats the change if another node has
+// withConfigLock runs a change to the documents with an up-to-date catalog. It repeats the change if another node has
 // modified the same document concurrently.
-func (s *session) exclusively(ctx context.Context, change func(*catalog) error) error {
+func (s *session) withConfigLock(ctx context.Context, change func(*catalog) error) error {
 	select {
 	case s.configuring <- struct{}{}:
 		defer func() { <-s.configuring }()
@@ -39,22 +39,22 @@ func isConcurrentChange(err error) bool {
 	return e != nil && e.Code == errs.Conflict && e.Details["actual_revision"]+e.Details["actual"] != ""
 }
 
-// posted is the response to a new version.
-type posted struct {
+// postResponse is the response to a new version.
+type postResponse struct {
 	ID       string   `json:"id"`
 	Version  int      `json:"version"`
 	Warnings []string `json:"warnings,omitempty"`
 }
 
 // configure validates a document, puts it into effect and stores it. If it is invalid, nothing changes.
-func (s *session) configure(ctx context.Context, kind document.Kind, id string, v *version) (*posted, error) {
+func (s *session) configure(ctx context.Context, kind document.Kind, id string, v *version) (*postResponse, error) {
 	var notes []string
 	err := v.parse(kind)
 	if err == nil && event.CheckTopic(nameOf(id)) != nil {
 		err = document.FieldError("id", "is too long; use at most 128 lowercase letters, digits and hyphens, or fewer other characters")
 	}
 	if err == nil {
-		err = s.exclusively(ctx, func(c *catalog) (err error) {
+		err = s.withConfigLock(ctx, func(c *catalog) (err error) {
 			notes, err = s.replace(ctx, c, c.get(kind, id), v)
 			return err
 		})
@@ -68,7 +68,7 @@ func (s *session) configure(ctx context.Context, kind document.Kind, id string, 
 	if kind == document.KindIngestable {
 		notes = append(notes, s.awaitSnapshot(ctx, id)...)
 	}
-	return &posted{ID: id, Version: v.Number, Warnings: append(v.Warnings, notes...)}, nil
+	return &postResponse{ID: id, Version: v.Number, Warnings: append(v.Warnings, notes...)}, nil
 }
 
 // replace makes v the current version of a document.
@@ -181,13 +181,13 @@ func (s *session) updateDependents(ctx context.Context, changed entry) {
 	}
 }
 
-// snapshotWait is how long the response to an ingestable waits for the initial snapshot. Clients assume that it is
+// snapshotTimeout is how long the response to an ingestable waits for the initial snapshot. Clients assume that it is
 // complete once the source streams, whereas Gesta streams during the snapshot.
-const snapshotWait = 5 * time.Second
+const snapshotTimeout = 5 * time.Second
 
 // awaitSnapshot waits for an ingestable's snapshot. It returns a warning if the source stops instead.
 func (s *session) awaitSnapshot(ctx context.Context, id string) (warnings []string) {
-	ctx, cancel := context.WithTimeout(ctx, snapshotWait)
+	ctx, cancel := context.WithTimeout(ctx, snapshotTimeout)
 	defer cancel()
 	_ = poll(ctx, func() (bool, error) { // the document is stored whatever the status
 		status, err := s.ingestableStatus(ctx, id)
@@ -201,7 +201,7 @@ func (s *session) awaitSnapshot(ctx context.Context, id string) (warnings []stri
 
 // remove deletes an ingestable or a syncable, and optionally the syncable's table. It succeeds if there is none.
 func (s *session) remove(ctx context.Context, kind document.Kind, id string, dropTable bool) error {
-	return s.exclusively(ctx, func(c *catalog) (err error) {
+	return s.withConfigLock(ctx, func(c *catalog) (err error) {
 		e := c.get(kind, id)
 		if !e.exists() {
 			return nil

@@ -154,7 +154,7 @@ func (r *request) checkNotSuperseded(letter deadLetter, all []deadLetter) error 
 // rebuild empties a syncable's table, if it has one, and delivers all entities again.
 func rebuild(r *request) (any, error) {
 	name, subscriptions := nameOf(r.id()), r.subscriptions()
-	err := r.exclusively(r.ctx, func(c *catalog) error {
+	err := r.withConfigLock(r.ctx, func(c *catalog) error {
 		e := c.get(document.KindSyncable, r.id())
 		if !e.exists() {
 			return newProblem(http.StatusNotFound, "not_found", "syncable %.80q not found", e.id)
@@ -179,7 +179,7 @@ func rebuild(r *request) (any, error) {
 			err = empty()
 		}
 		if err == nil {
-			err = r.startOver(c, e)
+			err = r.redeliver(c, e)
 		}
 		if err != nil {
 			return errs.New(errs.Unavailable, "the rebuild did not start, and the syncable stays parked until you repeat the request: %s", errs.As(err).Message)
@@ -190,9 +190,9 @@ func rebuild(r *request) (any, error) {
 	return reply{status: http.StatusAccepted, location: status, body: map[string]string{"id": r.id(), "status": "rebuilding", "poll": status}}, err
 }
 
-// startOver makes a paused syncable deliver all entities again. If its subscription cannot be restarted, for example
+// redeliver makes a paused syncable deliver all entities again. If its subscription cannot be restarted, for example
 // because the checkpoint belongs to a table that was dropped, a new one replaces it.
-func (r *request) startOver(c *catalog, e entry) error {
+func (r *request) redeliver(c *catalog, e entry) error {
 	name := nameOf(e.id)
 	_, err := r.subscriptions().RestartSubscription(r.ctx, &gestav1.RestartSubscriptionRequest{Name: name, Emptied: true})
 	if err == nil {

@@ -140,14 +140,14 @@ func (a documentAPI) delete(r *request) (any, error) {
 }
 
 // number returns the value of an optional numeric query parameter.
-func (r *request) number(name string, fallback, least uint64) (uint64, error) {
+func (r *request) number(name string, fallback, minimum uint64) (uint64, error) {
 	text := r.http.URL.Query().Get(name)
 	if text == "" {
 		return fallback, nil
 	}
 	n, err := strconv.ParseUint(text, 10, 64)
-	if err != nil || n < least {
-		return 0, newProblem(http.StatusBadRequest, "invalid_parameter", "%s is %.40q; it must be an integer of at least %d", name, text, least)
+	if err != nil || n < minimum {
+		return 0, newProblem(http.StatusBadRequest, "invalid_parameter", "%s is %.40q; it must be an integer of at least %d", name, text, minimum)
 	}
 	return n, nil
 }

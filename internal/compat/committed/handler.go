@@ -30,8 +30,8 @@ func (r *request) id() string { return r.http.PathValue("id") }
 // body reads the request's body. If it exceeds limit, the error has the given code.
 func (r *request) body(limit int64, tooLarge string) ([]byte, error) {
 	size := limit
-	if declared := r.http.ContentLength; declared >= 0 {
-		size = min(declared, limit)
+	if contentLength := r.http.ContentLength; contentLength >= 0 {
+		size = min(contentLength, limit)
 	}
 	if err := r.Memory.Wait(r.ctx, int(size)); err != nil {
 		return nil, err
@@ -94,7 +94,7 @@ func (s *Server) handler() http.Handler {
 	}
 	mux.Handle("/", s.authenticated(func(w http.ResponseWriter, q *http.Request) { respond(w, nil, unknownRoute(mux, q)) }))
 	return http.HandlerFunc(func(w http.ResponseWriter, q *http.Request) {
-		if s.allowsOrigin(q) && answerCORS(w, q) {
+		if s.allowsOrigin(q) && handleCORS(w, q) {
 			return
 		}
 		mux.ServeHTTP(w, q)
@@ -173,8 +173,8 @@ func (s *Server) allowsOrigin(q *http.Request) bool {
 	return origin != "" && slices.ContainsFunc(s.Settings.CORSOrigins, func(allowed string) bool { return allowed == "*" || allowed == origin })
 }
 
-// answerCORS adds the headers for an allowed origin, and reports whether it has answered a preflight request.
-func answerCORS(w http.ResponseWriter, q *http.Request) bool {
+// handleCORS adds the headers for an allowed origin, and reports whether it has answered a preflight request.
+func handleCORS(w http.ResponseWriter, q *http.Request) bool {
 	w.Header().Set("Access-Control-Allow-Origin", q.Header.Get("Origin"))
 	w.Header().Set("Vary", "Origin")
 	if q.Method != http.MethodOptions {

@@ -44,7 +44,7 @@ func (s *Server) addPublicRoutes(mux *http.ServeMux) {
 	mux.HandleFunc("GET /health", func(w http.ResponseWriter, _ *http.Request) { respond(w, ok, nil) })
 	mux.HandleFunc("GET /version", func(w http.ResponseWriter, _ *http.Request) { respond(w, s.Version, nil) })
 	mux.HandleFunc("GET /ready", func(w http.ResponseWriter, _ *http.Request) {
-		if g := s.gate.Load(); g != nil {
+		if g := s.gw.Load(); g != nil {
 			if ready, _ := g.Ready(); ready {
 				respond(w, ok, nil)
 				return

@@ -25,7 +25,7 @@ func (s *Server) runReconciler(ctx context.Context) {
 	own, _ := s.newSession(authz.Server()) // cannot fail after Open
 	_ = poll(ctx, func() (bool, error) { return own.leader(ctx) != "", nil })
 	for {
-		if own.leads(ctx) {
+		if own.isLeader(ctx) {
 			err := errs.Guard(func() error { return own.reconcile(ctx, time.Now().Add(-settleTime)) })
 			if err != nil && ctx.Err() == nil {
 				s.Logger.Warn("failed to reconcile resources with Committed documents; retrying later", "error", err)
@@ -37,7 +37,7 @@ func (s *Server) runReconciler(ctx context.Context) {
 	}
 }
 
-func (s *session) leads(ctx context.Context) bool {
+func (s *session) isLeader(ctx context.Context) bool {
 	return s.leader(ctx) == s.gateway.Identity().NodeID
 }
 

@@ -20,8 +20,8 @@ import (
 )
 
 const (
-	// scrubWait is how long a request waits for its scrub. A longer scrub continues in the background.
-	scrubWait = 10 * time.Second
+	// scrubTimeout is how long a request waits for its scrub. A longer scrub continues in the background.
+	scrubTimeout = 10 * time.Second
 	// scrubRetryInterval is the delay before a failed scrub is repeated.
 	scrubRetryInterval = 10 * time.Second
 	// maxScrubKeys is the number of deleted keys that one scan of a topic holds in memory.
@@ -58,7 +58,7 @@ func startScrub(r *request) (any, error) {
 	case r.scrubs.wake <- struct{}{}:
 	default:
 	}
-	ctx, cancel := context.WithTimeout(r.ctx, scrubWait)
+	ctx, cancel := context.WithTimeout(r.ctx, scrubTimeout)
 	defer cancel()
 	select {
 	case <-ended:
@@ -79,7 +79,7 @@ func (s *Server) runScrubber(ctx context.Context) {
 		case <-s.scrubs.wake:
 		case <-again:
 		case <-tick:
-			if !own.leads(ctx) {
+			if !own.isLeader(ctx) {
 				continue
 			}
 		}
@@ -110,8 +110,8 @@ func (s *session) scrub(ctx context.Context) error {
 	return err
 }
 
-// doomedStream lists the events of one stream that must be erased.
-type doomedStream struct {
+// streamErasure lists the events of one stream that must be erased.
+type streamErasure struct {
 	ids      []string
 	revision uint64 // of the last of them
 }
@@ -129,15 +129,15 @@ func (s *session) scrubTopic(ctx context.Context, topic string) (more bool, err 
 		return false, err
 	}
 	for from, full := (position.Position{}), true; full; {
-		doomed, count := map[string]doomedStream{}, 0
+		erasures, count := map[string]streamErasure{}, 0
 		err := s.scan(ctx, entitiesAfter(topic, from), func(e *eventwire.Recorded, at position.Position) bool {
 			if from = at; e.Offset < deleted[entityKey(e)] {
-				doomed[e.Key], count = doomedStream{append(doomed[e.Key].ids, e.ID), e.Revision}, count+1
+				erasures[e.Key], count = streamErasure{append(erasures[e.Key].ids, e.ID), e.Revision}, count+1
 			}
 			return e.Offset < end.Offset && count < maxErasures
 		})
 		if err == nil {
-			err = s.erase(ctx, topic, doomed)
+			err = s.erase(ctx, topic, erasures)
 		}
 		if full = count == maxErasures; err != nil {
 			return false, err
@@ -148,16 +148,16 @@ func (s *session) scrubTopic(ctx context.Context, topic string) (more bool, err 
 }
 
 // erase erases events, and waits until they can no longer be read.
-func (s *session) erase(ctx context.Context, topic string, doomed map[string]doomedStream) error {
+func (s *session) erase(ctx context.Context, topic string, erasures map[string]streamErasure) error {
 	var group errgroup.Group
 	group.SetLimit(eraseConcurrency)
-	for key, stream := range doomed {
+	for key, stream := range erasures {
 		group.Go(func() error { return s.eraseStream(ctx, topic, key, stream) })
 	}
 	err := group.Wait()
 	ctx, cancel := context.WithTimeout(ctx, configureTimeout)
 	defer cancel()
-	for key, stream := range doomed {
+	for key, stream := range erasures {
 		if err == nil {
 			err = s.awaitErased(ctx, topic, key, stream)
 		}
@@ -165,7 +165,7 @@ func (s *session) erase(ctx context.Context, topic string, doomed map[string]doo
 	return err
 }
 
-func (s *session) eraseStream(ctx context.Context, topic, key string, stream doomedStream) error {
+func (s *session) eraseStream(ctx context.Context, topic, key string, stream streamErasure) error {
 	// The deletion is in another stream if the entity's key differs from the key of its table.
 	head, _, err := s.gateway.Head(ctx, s.caller, []byte(topic), []byte(key))
 	if err == nil && head.Revision == stream.revision {
@@ -180,13 +180,13 @@ func (s *session) eraseStream(ctx context.Context, topic, key string, stream doo
 }
 
 // awaitErased waits until a stream's doomed events are hidden from readers.
-func (s *session) awaitErased(ctx context.Context, topic, key string, stream doomedStream) error {
+func (s *session) awaitErased(ctx context.Context, topic, key string, stream streamErasure) error {
 	spec := event.ReadSpec{Scope: event.ScopeStream, Topic: []byte(topic), Key: []byte(key), From: event.Point{Kind: event.Number, Number: stream.revision}}
-	return poll(ctx, func() (gone bool, err error) {
+	return poll(ctx, func() (erased bool, err error) {
 		err = s.scan(ctx, spec, func(e *eventwire.Recorded, _ position.Position) bool {
-			gone = e.Revision > stream.revision
+			erased = e.Revision > stream.revision
 			return false
 		})
-		return gone, err
+		return erased, err
 	})
 }

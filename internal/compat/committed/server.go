@@ -38,10 +38,10 @@ type Server struct {
 	// Memory is the node's budget for request bodies. Set it before Serve.
 	Memory *gateway.Budget
 
-	web       *http.Server
-	gate      atomic.Pointer[gateway.Gateway] // nil until Open
-	catalog   atomic.Pointer[catalog]         // the newest one that this node has read
-	templates sync.Map                        // the template of each secret that this node has read
+	httpServer *http.Server
+	gw         atomic.Pointer[gateway.Gateway] // nil until Open
+	catalog    atomic.Pointer[catalog]         // the newest one that this node has read
+	templates  sync.Map                        // the template of each secret that this node has read
 	// configuring is a semaphore that serializes this node's changes to documents.
 	configuring chan struct{}
 	scrubs      *scrubber
@@ -60,7 +60,7 @@ func New(o Options) (*Server, error) {
 	s := &Server{Options: o, configuring: make(chan struct{}, 1), scrubs: newScrubber()}
 	s.ctx, s.stop = context.WithCancel(context.Background())
 	s.catalog.Store(&catalog{})
-	s.web = &http.Server{
+	s.httpServer = &http.Server{
 		Handler: s.handler(), TLSConfig: config, MaxHeaderBytes: 64 * limits.KiB, ErrorLog: slog.NewLogLogger(o.Logger.Handler(), slog.LevelDebug),
 		ReadHeaderTimeout: o.Settings.ReadHeaderTimeout, ReadTimeout: o.Settings.ReadTimeout,
 		WriteTimeout: o.Settings.WriteTimeout, IdleTimeout: o.Settings.IdleTimeout,
@@ -95,9 +95,9 @@ func loadTLS(s *Settings) (*tls.Config, error) {
 // Serve accepts connections on l until Close is called, then closes l and returns nil.
 func (s *Server) Serve(l net.Listener) (err error) {
 	if s.Settings.CertFile != "" {
-		err = s.web.ServeTLS(l, "", "")
+		err = s.httpServer.ServeTLS(l, "", "")
 	} else {
-		err = s.web.Serve(l)
+		err = s.httpServer.Serve(l)
 	}
 	if errors.Is(err, http.ErrServerClosed) {
 		return nil
@@ -107,16 +107,16 @@ func (s *Server) Serve(l net.Listener) (err error) {
 
 // Open starts passing requests to the gateway, and starts the background tasks.
 func (s *Server) Open(g *gateway.Gateway) {
-	s.gate.Store(g)
+	s.gw.Store(g)
 	s.tasks.Go(func() { s.runReconciler(s.ctx) })
 	s.tasks.Go(func() { s.runScrubber(s.ctx) })
 }
 
 // Close waits for in-flight requests, and aborts them if ctx is done first.
 func (s *Server) Close(ctx context.Context) error {
-	err := s.web.Shutdown(ctx)
+	err := s.httpServer.Shutdown(ctx)
 	if err != nil {
-		_ = s.web.Close() // the first error describes the cause
+		_ = s.httpServer.Close() // the first error describes the cause
 	}
 	s.stop()
 	s.tasks.Wait()

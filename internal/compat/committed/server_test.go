@@ -41,7 +41,7 @@ func start(t *testing.T, variables ...string) *Server {
 	c.Limits.SegmentBytes, c.Limits.CommitEvents = 4<<20, 64
 	c.Limits.CommitBytes, c.Limits.EventBytes, c.Limits.StateBytes, c.Limits.EntryBytes = 128<<10, 64<<10, 64<<10, 128<<10
 	c.Data, c.GRPC, c.HTTP = t.TempDir(), "127.0.0.1:0", "127.0.0.1:0"
-	n, err := node.Start(t.Context(), c, node.WithServer(node.ExtraServer{Name: "committed", Addr: "127.0.0.1:0", New: func(p *node.Parts) node.Server {
+	n, err := node.Start(t.Context(), c, node.WithServer(node.ExtraServer{Name: "committed", Addr: "127.0.0.1:0", New: func(p *node.Components) node.Server {
 		s.CheckHost, s.Memory = p.CheckHost, p.Memory.Requests
 		return s
 	}}))
@@ -70,7 +70,7 @@ func (x exchange) check(t *testing.T, s *Server, header ...string) string {
 			q.Header.Set(pair[0], pair[1])
 		}
 		w = httptest.NewRecorder()
-		s.web.Handler.ServeHTTP(w, q)
+		s.httpServer.Handler.ServeHTTP(w, q)
 	}
 	if status, text, _ := strings.Cut(x.want, " "); fmt.Sprint(w.Code) != status || !strings.Contains(w.Body.String(), text) {
 		t.Errorf("%s with %q returned %d %s, want %s", x.request, x.body, w.Code, w.Body, x.want)
@@ -179,7 +179,7 @@ func TestConcurrentPosts(t *testing.T) {
 	s := start(t)
 	other, _ := New(s.Options)
 	other.CheckHost, other.Memory = s.CheckHost, s.Memory
-	other.gate.Store(s.gate.Load())
+	other.gw.Store(s.gw.Load())
 	exchange{"POST /v1/type/orders", plainType, "200"}.check(t, s)
 	exchange{"POST /v1/syncable/hook", hook, "200"}.check(t, s)
 	var posts sync.WaitGroup
@@ -226,7 +226,7 @@ func TestReconcile(t *testing.T) {
 	own, _ := s.newSession(authz.Server())
 	operator := *own
 	operator.caller.Name = "operator"
-	operator.admin = own.gateway.As(operator.caller)
+	operator.admin = own.gateway.AdminConn(operator.caller)
 	c, err := own.loadCatalog(t.Context())
 	v := &version{Number: 1, Text: strings.Replace(hook, "first", "unstored", 1)}
 	if err != nil || v.parse(document.KindSyncable) != nil {

@@ -36,12 +36,12 @@ type session struct {
 
 // newSession returns a session with the permissions of an identity. It fails until the node has started.
 func (s *Server) newSession(identity *authz.Identity) (*session, error) {
-	g := s.gate.Load()
+	g := s.gw.Load()
 	if g == nil {
 		return nil, errs.New(errs.NoLeader, "the node is starting; retry")
 	}
 	caller := gateway.Caller{Name: actor, Local: true, Identity: identity}
-	return &session{Server: s, gateway: g, caller: caller, admin: g.As(caller)}, nil
+	return &session{Server: s, gateway: g, caller: caller, admin: g.AdminConn(caller)}, nil
 }
 
 // leader returns the ID of the node that leads the shard, or "" if it is unknown.
@@ -67,7 +67,7 @@ func poll(ctx context.Context, step func() (done bool, err error)) error {
 // append writes a commit. It retries while the shard is busy or changes its leader, because Committed's clients have
 // no idempotency keys with which they could do so safely.
 func (s *session) append(ctx context.Context, streams ...event.AppendSpec) error {
-	commit, err := event.New(&event.CommitSpec{Streams: streams, NewLife: true}, s.gateway.Limits(), rand.Text)
+	commit, err := event.New(&event.CommitSpec{Streams: streams, AllowRecreate: true}, s.gateway.Limits(), rand.Text)
 	if err != nil {
 		return err
 	}

@@ -110,7 +110,7 @@ func (s *Settings) readLimits(v *variables) {
 	}
 	l := limits.Default()
 	l.CommitBytes = min(max(l.CommitBytes, int(size)+envelopes), maxCommit)
-	entry := (l.LargestEntry()/limits.MiB + 1) * limits.MiB
+	entry := (l.MaxEntryBytes()/limits.MiB + 1) * limits.MiB
 	for name, bytes := range map[string]int64{
 		"commit_bytes": int64(l.CommitBytes), "event_bytes": int64(min(l.CommitBytes, maxEvent)), "in_flight_bytes": max(l.InFlightBytes, entry),
 		"uncommitted_bytes": max(l.UncommittedBytes, entry), "segment_bytes": max(l.SegmentBytes, 4*entry),

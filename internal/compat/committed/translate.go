@@ -84,8 +84,8 @@ func (s *session) source(ctx context.Context, c *catalog, in *document.Ingestabl
 
 func (s *session) subscription(ctx context.Context, c *catalog, d *document.Document) (spec *resource.Subscription, err error) {
 	spec = &resource.Subscription{
-		Topic: nameOf(d.Delivery().Topic), Types: []string{resource.TypeUpsert, resource.TypeDelete}, Schema: resource.Stored,
-		From: resource.FromStart, Order: resource.Strict, OnError: resource.ParkEvent, To: &resource.To{},
+		Topic: nameOf(d.Delivery().Topic), Types: []string{resource.TypeUpsert, resource.TypeDelete}, Schema: resource.SchemaStored,
+		From: resource.FromStart, Order: resource.OrderStrict, OnError: resource.OnErrorParkEvent, To: &resource.To{},
 	}
 	if d.Webhook != nil {
 		spec.To.HTTP, err = s.webhook(ctx, d.Webhook, c.get(document.KindType, d.Webhook.Topic).current().Name)

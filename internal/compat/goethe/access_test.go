@@ -13,28 +13,28 @@ import (
 // TestEnforcedMode checks that clients have exactly the permissions of the compat_subject setting.
 func TestEnforcedMode(t *testing.T) {
 	t.Parallel()
-	config := small(t)
+	config := smallSegmentConfig(t)
 	config.CompatSubject = "token:shop"
 	c := start(t, config)
 	c.produce(t, "secret", "a")
-	as := c.node.Gate().As(internalCaller())
+	as := c.node.Gateway().AdminConn(internalCaller())
 	rule := "kind: access\nname: shop\nsubjects: [\"token:shop\"]\nactions: [read, append]\ntopics: [orders]\n"
-	_, err := gestav1.NewResourcesClient(as).ApplyResources(within(t), &gestav1.ApplyResourcesRequest{Files: []*gestav1.ResourceFile{{Text: []byte(rule)}}})
+	_, err := gestav1.NewResourcesClient(as).ApplyResources(testContext(t), &gestav1.ApplyResourcesRequest{Files: []*gestav1.ResourceFile{{Text: []byte(rule)}}})
 	if err != nil {
 		t.Fatal(err)
 	}
-	if _, err := gestav1.NewAccessClient(as).CloseAccess(within(t), &gestav1.CloseAccessRequest{Force: true}); err != nil {
+	if _, err := gestav1.NewAccessClient(as).CloseAccess(testContext(t), &gestav1.CloseAccessRequest{Force: true}); err != nil {
 		t.Fatal(err)
 	}
 	c.produce(t, "orders", "a")
 	c.expectPayloads(t, "one", "orders", "", "a")
 	c.expectPayloads(t, "one", "orders", "", "a") // the cursor needs no extra permission
-	_, err = c.Produce(within(t), &goethepb.Event{Topic: &goethepb.Topic{Id: "secret"}, Payload: []byte("b")})
+	_, err = c.Produce(testContext(t), &goethepb.Event{Topic: &goethepb.Topic{Id: "secret"}, Payload: []byte("b")})
 	if status.Code(err) != codes.PermissionDenied {
 		t.Errorf("an event in another topic: %v", err)
 	}
 	for _, id := range []string{"", "0", "0000000000000000001", "2020-01-01"} {
-		if got, err := c.consume(within(t), "one", "secret", id, 0); status.Code(err) != codes.PermissionDenied || len(got.ids) > 0 {
+		if got, err := c.consume(testContext(t), "one", "secret", id, 0); status.Code(err) != codes.PermissionDenied || len(got.ids) > 0 {
 			t.Errorf("another topic from %q: %v, %v", id, got, err)
 		}
 	}

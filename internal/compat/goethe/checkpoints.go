@@ -44,7 +44,7 @@ type checkpoint struct {
 }
 
 func newCheckpoints(g *gateway.Gateway) *checkpoints {
-	return &checkpoints{cursors: gestav1.NewCursorsClient(g.As(internalCaller())), all: map[string]*checkpoint{}}
+	return &checkpoints{cursors: gestav1.NewCursorsClient(g.AdminConn(internalCaller())), all: map[string]*checkpoint{}}
 }
 
 // acquire returns the named checkpoint. The caller must release it.

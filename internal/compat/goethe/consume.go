@@ -106,10 +106,10 @@ func (d *Server) serve(ctx context.Context, stream goethepb.Goethe_ConsumeServer
 	t.checkpoint = d.checkpoints.acquire(cursorOf(t.consumer, t.topic))
 	defer d.checkpoints.release(t.checkpoint)
 	err = t.run(ctx, first.GetCurrentEvent().GetId())
-	if unsaved := d.checkpoints.save(ctx, t.checkpoint); unsaved != nil && errors.Is(err, errEnd) {
+	if unsaved := d.checkpoints.save(ctx, t.checkpoint); unsaved != nil && errors.Is(err, errEndOfTopic) {
 		return unsaved // a reconnecting consumer would restart at an earlier event
 	}
-	if errors.Is(err, errEnd) {
+	if errors.Is(err, errEndOfTopic) {
 		return status.Errorf(codes.ResourceExhausted, "no more events in topic: %s", t.topic)
 	}
 	return err
@@ -133,7 +133,7 @@ func (t *session) run(ctx context.Context, id string) error {
 		return err
 	}
 	topic, key := streamOf(t.topic)
-	t.feed = feed{gate: t.Gate(), caller: t.caller, spec: event.ReadSpec{
+	t.feed = feed{gateway: t.Gateway(), caller: t.caller, spec: event.ReadSpec{
 		Scope: event.ScopeStream, Topic: []byte(topic), Key: []byte(key), From: from, Follow: true, Quiet: true,
 	}}
 	defer t.feed.release()
@@ -158,7 +158,7 @@ func (t *session) run(ctx context.Context, id string) error {
 func (t *session) next(ctx context.Context) (feedEvent, error) {
 	timeout := min(max(minWait, time.Duration(t.waiting.Add(1))*waitPerConsumer), maxWait)
 	defer t.waiting.Add(-1)
-	if until, ends := ctx.Deadline(); ends {
+	if until, hasDeadline := ctx.Deadline(); hasDeadline {
 		timeout = min(timeout, time.Until(until)/2)
 	}
 	return t.feed.next(ctx, timeout)
@@ -167,7 +167,7 @@ func (t *session) next(ctx context.Context) (feedEvent, error) {
 // awaitAck receives the client's next cursor and acknowledges the event that it names, if any.
 func (t *session) awaitAck(ctx context.Context, first bool) error {
 	if first {
-		defer t.unanswered.add(t.Conn(ctx), t.end)()
+		defer t.unacked.add(t.Conn(ctx), t.end)()
 	}
 	busy := time.AfterFunc(idleTimeout, t.feed.release)
 	c, err := nextCursor(ctx, t.in)
@@ -193,7 +193,7 @@ func (t *session) awaitAck(ctx context.Context, first bool) error {
 }
 
 // startPoint returns where the stream starts. With an ID, that is the event with that ID or the next one. Otherwise it
-// is the last acknowledged event, or the first event. It returns errEnd if the ID is beyond the end of the log.
+// is the last acknowledged event, or the first event. It returns errEndOfTopic if the ID is beyond the end of the log.
 func (t *session) startPoint(ctx context.Context, id string) (from event.Point, err error) {
 	if id != "" {
 		p, err := parseID(id)
@@ -228,7 +228,7 @@ func (t *session) resolve(ctx context.Context, p parsedID) (from event.Point, er
 	var at position.Position
 	topic, key := streamOf(t.topic)
 	err = withRetry(ctx, func() error {
-		_, at, err = t.Gate().Head(ctx, t.caller, []byte(topic), []byte(key))
+		_, at, err = t.Gateway().Head(ctx, t.caller, []byte(topic), []byte(key))
 		return err
 	})
 	if err != nil {

@@ -18,12 +18,12 @@ import (
 // stream ends. Each number must repeat or follow the previous one.
 func TestNumbersInOrder(t *testing.T) {
 	t.Parallel()
-	start(t, small(t)).inOrder(t, 1000)
+	start(t, smallSegmentConfig(t)).inOrder(t, 1000)
 }
 
 // BenchmarkNumbers measures the same workload. Goethe's own test requires 10,000 events in 10 s, or 1 ms each.
 func BenchmarkNumbers(b *testing.B) {
-	c := start(b, small(b))
+	c := start(b, smallSegmentConfig(b))
 	b.ResetTimer()
 	c.inOrder(b, b.N)
 }
@@ -70,9 +70,9 @@ func (c *client) numbers(ctx context.Context, last *int, until int) error {
 // TestManyStreamsPerConnection opens more client streams on one connection than the node's other servers allow.
 func TestManyStreamsPerConnection(t *testing.T) {
 	t.Parallel()
-	c := start(t, small(t))
+	c := start(t, smallSegmentConfig(t))
 	c.produce(t, "t", "a")
-	ctx := within(t)
+	ctx := testContext(t)
 	for i := range 200 {
 		stream, err := c.open(ctx, fmt.Sprint("consumer-", i), "t", "")
 		if err != nil {
@@ -91,7 +91,7 @@ func TestAbandonedStreams(t *testing.T) {
 	if testing.Short() {
 		t.Skip("opens thousands of streams")
 	}
-	c := start(t, small(t))
+	c := start(t, smallSegmentConfig(t))
 	c.produce(t, "t", "a")
 	c.produce(t, "t", "b")
 	c.produce(t, "t", "c")
@@ -130,7 +130,7 @@ func TestAbandonedStreams(t *testing.T) {
 func BenchmarkWaiting(b *testing.B) {
 	for _, consumers := range []int{0, 1000} {
 		b.Run(fmt.Sprint(consumers), func(b *testing.B) {
-			c := start(b, small(b))
+			c := start(b, smallSegmentConfig(b))
 			c.produce(b, "busy", "a")
 			ctx, cancel := context.WithCancel(b.Context())
 			var all sync.WaitGroup

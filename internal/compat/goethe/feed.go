@@ -23,14 +23,14 @@ const (
 	idleTimeout = time.Second
 )
 
-// errEnd indicates the end of a topic.
-var errEnd = errors.New("no more events")
+// errEndOfTopic indicates the end of a topic.
+var errEndOfTopic = errors.New("no more events")
 
 // feed reads a topic one event at a time. It releases its reader and buffer while the consumer is slow.
 type feed struct {
-	gate   *gateway.Gateway
-	caller gateway.Caller
-	spec   event.ReadSpec // From is where the next read starts
+	gateway *gateway.Gateway
+	caller  gateway.Caller
+	spec    event.ReadSpec // From is where the next read starts
 
 	mu     sync.Mutex // serializes next and release
 	reader event.Reader
@@ -44,14 +44,14 @@ type feedEvent struct {
 	at   position.Position
 }
 
-// next returns the next event. At the end of the topic it waits up to timeout, and then returns errEnd.
+// next returns the next event. At the end of the topic it waits up to timeout, and then returns errEndOfTopic.
 func (f *feed) next(ctx context.Context, timeout time.Duration) (feedEvent, error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	until := time.Now().Add(leaderTimeout)
 	for {
 		e, err := f.read(ctx, timeout)
-		if err == nil || errors.Is(err, errEnd) || ctx.Err() != nil {
+		if err == nil || errors.Is(err, errEndOfTopic) || ctx.Err() != nil {
 			return e, err
 		}
 		f.drop()
@@ -67,18 +67,18 @@ func (f *feed) next(ctx context.Context, timeout time.Duration) (feedEvent, erro
 	}
 }
 
-// endAfter waits for d and returns errEnd, or returns the error of ctx if it is done first.
+// endAfter waits for d and returns errEndOfTopic, or returns the error of ctx if it is done first.
 func endAfter(ctx context.Context, d time.Duration) error {
 	if err := retry.Sleep(ctx, d); err != nil {
 		return err
 	}
-	return errEnd
+	return errEndOfTopic
 }
 
 // read returns the next event, opening a reader if necessary.
 func (f *feed) read(ctx context.Context, timeout time.Duration) (e feedEvent, err error) {
 	if f.reader == nil {
-		if f.reader, err = f.gate.Read(ctx, f.caller, 0, f.spec); err != nil {
+		if f.reader, err = f.gateway.Read(ctx, f.caller, 0, f.spec); err != nil {
 			return e, err
 		}
 	}
@@ -100,7 +100,7 @@ func (f *feed) fill(ctx context.Context, timeout time.Duration) error {
 	}
 	b, err := f.reader.Next(wait)
 	if f.live && err != nil && wait.Err() != nil && ctx.Err() == nil {
-		return errEnd
+		return errEndOfTopic
 	}
 	if err != nil {
 		return err

@@ -19,7 +19,7 @@ import (
 // testTimeout bounds operations that are expected to succeed, even on a loaded machine.
 const testTimeout = time.Minute
 
-func within(t testing.TB) context.Context {
+func testContext(t testing.TB) context.Context {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), testTimeout)
 	t.Cleanup(cancel)
@@ -29,11 +29,11 @@ func within(t testing.TB) context.Context {
 // addrReporter wraps a server and reports its listen address.
 type addrReporter struct {
 	node.Server
-	at chan string
+	addr chan string
 }
 
 func (h addrReporter) Serve(l net.Listener) error {
-	h.at <- l.Addr().String()
+	h.addr <- l.Addr().String()
 	return h.Server.Serve(l)
 }
 
@@ -45,8 +45,8 @@ type client struct {
 	metrics string // URL of the metrics endpoint
 }
 
-// small returns a node configuration with small segments, which are quick to preallocate.
-func small(t testing.TB) node.Config {
+// smallSegmentConfig returns a node configuration with small segments, which are quick to preallocate.
+func smallSegmentConfig(t testing.TB) node.Config {
 	t.Helper()
 	c := node.DefaultConfig()
 	c.Limits.SegmentBytes, c.Limits.CommitEvents = 4<<20, 64
@@ -60,11 +60,11 @@ func run(ctx context.Context, c node.Config) (*client, error) {
 	rpcAt, webAt := make(chan string, 1), make(chan string, 1)
 	m, server := NewMetrics(false), (*Server)(nil)
 	n, err := node.Start(ctx, c,
-		node.WithServer(node.ExtraServer{Name: "goethe", Addr: "127.0.0.1:0", New: func(p *node.Parts) node.Server {
+		node.WithServer(node.ExtraServer{Name: "goethe", Addr: "127.0.0.1:0", New: func(p *node.Components) node.Server {
 			server = New(p.RPC(), m)
 			return addrReporter{server, rpcAt}
 		}}),
-		node.WithServer(node.ExtraServer{Name: "goethe-metrics", Addr: "127.0.0.1:0", New: func(*node.Parts) node.Server { return addrReporter{m, webAt} }}))
+		node.WithServer(node.ExtraServer{Name: "goethe-metrics", Addr: "127.0.0.1:0", New: func(*node.Components) node.Server { return addrReporter{m, webAt} }}))
 	if err != nil {
 		return nil, err
 	}
@@ -78,7 +78,7 @@ func run(ctx context.Context, c node.Config) (*client, error) {
 // start runs one node until the test ends.
 func start(t testing.TB, c node.Config) *client {
 	t.Helper()
-	one, err := run(within(t), c)
+	one, err := run(testContext(t), c)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -99,7 +99,7 @@ func (c *client) stop(t testing.TB) {
 // produce appends an event and returns its ID.
 func (c *client) produce(t testing.TB, topic, payload string) string {
 	t.Helper()
-	e, err := c.Produce(within(t), &goethepb.Event{Topic: &goethepb.Topic{Id: topic}, Payload: []byte(payload)})
+	e, err := c.Produce(testContext(t), &goethepb.Event{Topic: &goethepb.Topic{Id: topic}, Payload: []byte(payload)})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -154,7 +154,7 @@ func (c *client) consume(ctx context.Context, consumer, topic, id string, limit 
 // expectPayloads consumes a topic to its end and checks the payloads.
 func (c *client) expectPayloads(t testing.TB, consumer, topic, id, want string) {
 	t.Helper()
-	got, err := c.consume(within(t), consumer, topic, id, 0)
+	got, err := c.consume(testContext(t), consumer, topic, id, 0)
 	if code := status.Code(err); code != codes.ResourceExhausted || got.String() != want {
 		t.Errorf("%s in %.40q at %q gets %q, and then %v; want %q", consumer, topic, id, got, err, want)
 	}

@@ -17,13 +17,13 @@ import (
 
 func TestProduce(t *testing.T) {
 	t.Parallel()
-	c := start(t, small(t))
+	c := start(t, smallSegmentConfig(t))
 	for _, wrong := range []*goethepb.Event{{Payload: []byte("a")}, {Topic: &goethepb.Topic{Id: "t"}}} {
-		if _, err := c.Produce(within(t), wrong); status.Code(err) != codes.InvalidArgument || !strings.Contains(err.Error(), "must not be empty") {
+		if _, err := c.Produce(testContext(t), wrong); status.Code(err) != codes.InvalidArgument || !strings.Contains(err.Error(), "must not be empty") {
 			t.Errorf("%v: %v", wrong, err)
 		}
 	}
-	e, err := c.Produce(within(t), &goethepb.Event{Id: "mine", Topic: &goethepb.Topic{Id: "t"}, Payload: []byte("a")})
+	e, err := c.Produce(testContext(t), &goethepb.Event{Id: "mine", Topic: &goethepb.Topic{Id: "t"}, Payload: []byte("a")})
 	if err != nil || e.GetId() == "mine" || e.GetId() >= c.produce(t, "t", "b") {
 		t.Errorf("%v, %v", e, err)
 	}
@@ -31,7 +31,7 @@ func TestProduce(t *testing.T) {
 
 func TestConsumersResumeAtLastAck(t *testing.T) {
 	t.Parallel()
-	c := start(t, small(t))
+	c := start(t, smallSegmentConfig(t))
 	c.expectPayloads(t, "early", "t", "", "")
 	for _, p := range []string{"a", "b", "c"} {
 		c.produce(t, "t", p)
@@ -42,7 +42,7 @@ func TestConsumersResumeAtLastAck(t *testing.T) {
 	c.expectPayloads(t, "one", "t", "", "c")
 	c.expectPayloads(t, "another", "t", "", "a b c")
 	c.expectPayloads(t, "one", "u", "", "of u of u of u")
-	if got, err := c.consume(within(t), "hasty", "t", "", 2); err != nil || got.String() != "a b" {
+	if got, err := c.consume(testContext(t), "hasty", "t", "", 2); err != nil || got.String() != "a b" {
 		t.Errorf("%v, %v", got, err)
 	}
 	c.expectPayloads(t, "hasty", "t", "", "a b c") // b was not acknowledged
@@ -54,7 +54,7 @@ func TestConsumersResumeAtLastAck(t *testing.T) {
 
 func TestIDSelectsNextEvent(t *testing.T) {
 	t.Parallel()
-	c := start(t, small(t))
+	c := start(t, smallSegmentConfig(t))
 	ids := []string{c.produce(t, "t", "a")}
 	c.produce(t, "u", "of u")
 	now := time.Now()
@@ -69,7 +69,7 @@ func TestIDSelectsNextEvent(t *testing.T) {
 	} {
 		c.expectPayloads(t, "for "+id, "t", id, want)
 	}
-	if _, err := c.consume(within(t), "one", "t", "yesterday", 0); status.Code(err) != codes.InvalidArgument || !strings.Contains(err.Error(), "not an event ID or a time") {
+	if _, err := c.consume(testContext(t), "one", "t", "yesterday", 0); status.Code(err) != codes.InvalidArgument || !strings.Contains(err.Error(), "not an event ID or a time") {
 		t.Error(err)
 	}
 }
@@ -77,7 +77,7 @@ func TestIDSelectsNextEvent(t *testing.T) {
 // TestAcknowledgments covers invalid and empty acknowledgments.
 func TestAcknowledgments(t *testing.T) {
 	t.Parallel()
-	c := start(t, small(t))
+	c := start(t, smallSegmentConfig(t))
 	ids := []string{c.produce(t, "t", "a"), c.produce(t, "t", "b"), c.produce(t, "t", "c")}
 	topic := &goethepb.Topic{Id: "t"}
 	for text, cursor := range map[string]*goethepb.Cursor{
@@ -86,7 +86,7 @@ func TestAcknowledgments(t *testing.T) {
 		"was not sent":           {Topic: topic, Consumer: "one", CurrentEvent: &goethepb.Event{Id: ids[1]}},
 		"open another stream":    {Topic: topic, Consumer: "two"},
 	} {
-		stream, err := c.open(within(t), "one", "t", "")
+		stream, err := c.open(testContext(t), "one", "t", "")
 		if err == nil {
 			_, err = stream.Recv()
 		}
@@ -97,7 +97,7 @@ func TestAcknowledgments(t *testing.T) {
 			t.Errorf("%v: %v", cursor, err)
 		}
 	}
-	stream, err := c.open(within(t), "one", "t", "")
+	stream, err := c.open(testContext(t), "one", "t", "")
 	for _, want := range []string{"a", "b", "c"} {
 		got, bad := stream.Recv()
 		if err = errors.Join(err, bad); err != nil || string(got.GetCurrentEvent().GetPayload()) != want {
@@ -113,7 +113,7 @@ func TestAcknowledgments(t *testing.T) {
 
 func TestArbitraryTopicNames(t *testing.T) {
 	t.Parallel()
-	c := start(t, small(t))
+	c := start(t, smallSegmentConfig(t))
 	names := []string{"a:b", "a/b", "Orders", "two words", strings.Repeat("long", 50), "订单", "goethe", "a_b", "a.b", "@system", "a"}
 	for _, name := range names {
 		c.produce(t, name, "1 of "+name)
@@ -123,7 +123,7 @@ func TestArbitraryTopicNames(t *testing.T) {
 		c.expectPayloads(t, name, name, "", "1 of "+name+" 2 of "+name)
 		c.expectPayloads(t, name, name, "", "2 of "+name)
 	}
-	_, err := c.Produce(within(t), &goethepb.Event{Topic: &goethepb.Topic{Id: strings.Repeat("x", 2000)}, Payload: []byte("a")})
+	_, err := c.Produce(testContext(t), &goethepb.Event{Topic: &goethepb.Topic{Id: strings.Repeat("x", 2000)}, Payload: []byte("a")})
 	if status.Code(err) != codes.InvalidArgument {
 		t.Errorf("a name of 2,000 bytes: %v", err)
 	}
@@ -132,9 +132,9 @@ func TestArbitraryTopicNames(t *testing.T) {
 // TestSlowConsumerReceivesNewEvents stalls a consumer until its read-ahead is released.
 func TestSlowConsumerReceivesNewEvents(t *testing.T) {
 	t.Parallel()
-	c := start(t, small(t))
+	c := start(t, smallSegmentConfig(t))
 	c.produce(t, "t", "a")
-	stream, err := c.open(within(t), "one", "t", "")
+	stream, err := c.open(testContext(t), "one", "t", "")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -155,11 +155,11 @@ func TestSlowConsumerReceivesNewEvents(t *testing.T) {
 
 func TestMetrics(t *testing.T) {
 	t.Parallel()
-	c := start(t, small(t))
+	c := start(t, smallSegmentConfig(t))
 	for range 3 {
 		c.produce(t, "My topic", "a")
 	}
-	if _, err := c.consume(within(t), "Billing 1", "My topic", "", 2); err != nil {
+	if _, err := c.consume(testContext(t), "Billing 1", "My topic", "", 2); err != nil {
 		t.Fatal(err)
 	}
 	want := []string{
@@ -172,7 +172,7 @@ func TestMetrics(t *testing.T) {
 		`grpc_server_handled_total{grpc_code="OK",grpc_method="Produce",grpc_service="io.typusomega.goethe.Goethe",grpc_type="unary"} 3`,
 		`grpc_server_msg_sent_total{grpc_method="Consume",grpc_service="io.typusomega.goethe.Goethe",grpc_type="bidi_stream"} 2`,
 	}
-	ctx := within(t)
+	ctx := testContext(t)
 	for { // the cursor is saved once the server notices the disconnect
 		q, _ := http.NewRequestWithContext(ctx, http.MethodGet, c.metrics, nil)
 		r, err := http.DefaultClient.Do(q)
@@ -227,12 +227,12 @@ func TestCursorNames(t *testing.T) {
 // its last acknowledged event.
 func TestShutdownSavesCheckpoints(t *testing.T) {
 	t.Parallel()
-	config := small(t)
+	config := smallSegmentConfig(t)
 	c := start(t, config)
 	for _, p := range []string{"a", "b", "c"} {
 		c.produce(t, "t", p)
 	}
-	stream, err := c.open(within(t), "one", "t", "")
+	stream, err := c.open(testContext(t), "one", "t", "")
 	for _, want := range []string{"a", "b", "c"} {
 		got, bad := stream.Recv()
 		if err = errors.Join(err, bad); err != nil || string(got.GetCurrentEvent().GetPayload()) != want {

@@ -38,23 +38,23 @@ const asGesta = "GOETHE_TEST_AS_GESTA"
 
 func TestMain(m *testing.M) {
 	if os.Getenv(asGesta) != "" {
-		os.Exit(cli.Main(os.Args[1:], cli.Process("v0.0.0-test")))
+		os.Exit(cli.Main(os.Args[1:], cli.ProcessEnvironment("v0.0.0-test")))
 	}
 	os.Exit(m.Run())
 }
 
 // server is a "gesta as goethe" process that can be killed and restarted with the same data and addresses.
 type server struct {
-	id, own, peer, data string
+	id, grpcAddr, peerAddr, data string
 
-	cmd   *exec.Cmd
-	ended chan struct{}
-	at    chan string // receives the Goethe address once the process is listening
+	cmd        *exec.Cmd
+	exited     chan struct{}
+	goetheAddr chan string // receives the Goethe address once the process is listening
 }
 
 func (s *server) start(t *testing.T, initial string) {
 	t.Helper()
-	s.cmd = exec.Command(os.Args[0], "as", "goethe", "--grpc", s.own, "--http", "127.0.0.1:0", "--node-id", s.id, "--peer-listen", s.peer, "--initial-members", initial)
+	s.cmd = exec.Command(os.Args[0], "as", "goethe", "--grpc", s.grpcAddr, "--http", "127.0.0.1:0", "--node-id", s.id, "--peer-listen", s.peerAddr, "--initial-members", initial)
 	s.cmd.Env = append(os.Environ(), asGesta+"=1", "PORT=0", "PROMETHEUS_PORT=0", "STORAGE_FILE="+s.data)
 	log, output := io.Pipe()
 	s.cmd.Stderr = output
@@ -62,7 +62,7 @@ func (s *server) start(t *testing.T, initial string) {
 		t.Fatal(err)
 	}
 	cmd, ended, at := s.cmd, make(chan struct{}), make(chan string, 1)
-	s.ended, s.at = ended, at
+	s.exited, s.goetheAddr = ended, at
 	go func() {
 		_ = cmd.Wait()
 		output.Close()
@@ -80,17 +80,17 @@ func (s *server) start(t *testing.T, initial string) {
 
 func (s *server) kill() {
 	_ = s.cmd.Process.Kill()
-	<-s.ended
+	<-s.exited
 }
 
 // client returns a client for the current process.
 func (s *server) client(t *testing.T) goethepb.GoetheClient {
 	t.Helper()
 	select {
-	case at := <-s.at:
+	case at := <-s.goetheAddr:
 		_, port, _ := net.SplitHostPort(at)
 		return goethepb.NewGoetheClient(dial(t, "127.0.0.1:"+port))
-	case <-s.ended:
+	case <-s.exited:
 		t.Fatal(s.id, " exited")
 	case <-time.After(testTimeout):
 		t.Fatal(s.id, " did not start serving")
@@ -113,8 +113,8 @@ func deploy(t *testing.T) (all []*server, initial string) {
 	t.Helper()
 	var names []string
 	for i := range 3 {
-		s := &server{id: fmt.Sprint("n", i+1), own: testkit.FreeAddr(t), peer: testkit.FreeAddr(t), data: t.TempDir()}
-		all, names = append(all, s), append(names, s.id+"="+s.peer)
+		s := &server{id: fmt.Sprint("n", i+1), grpcAddr: testkit.FreeAddr(t), peerAddr: testkit.FreeAddr(t), data: t.TempDir()}
+		all, names = append(all, s), append(names, s.id+"="+s.peerAddr)
 	}
 	initial = strings.Join(names, ",")
 	for _, s := range all {
@@ -127,11 +127,11 @@ func deploy(t *testing.T) (all []*server, initial string) {
 // leader returns the node that leads the events' shard.
 func leader(ctx context.Context, t *testing.T, all []*server) *server {
 	t.Helper()
-	shards := gestav1.NewClusterClient(dial(t, all[0].own))
+	shards := gestav1.NewClusterClient(dial(t, all[0].grpcAddr))
 	for {
 		list, err := shards.ListShards(ctx, &gestav1.ListShardsRequest{}, grpc.WaitForReady(true))
 		select {
-		case <-all[0].ended:
+		case <-all[0].exited:
 			t.Fatal("node exited")
 		case <-ctx.Done():
 			t.Fatal("no leader: ", err)
@@ -209,7 +209,7 @@ func TestLeaderFailover(t *testing.T) {
 	defer cancel()
 	victim := leader(ctx, t, all)
 	var clients []goethepb.GoetheClient // surviving nodes first; the restarted node is added later
-	for _, s := range slices.SortedFunc(slices.Values(all), func(a, b *server) int { return cmp.Compare(yes(a == victim), yes(b == victim)) }) {
+	for _, s := range slices.SortedFunc(slices.Values(all), func(a, b *server) int { return cmp.Compare(boolToInt(a == victim), boolToInt(b == victim)) }) {
 		clients = append(clients, s.client(t))
 	}
 	known := &ackedEvents{ids: map[string]string{}, more: make(chan struct{}, 1)}
@@ -287,7 +287,7 @@ func TestLeaderFailover(t *testing.T) {
 	}
 }
 
-func yes(b bool) int {
+func boolToInt(b bool) int {
 	if b {
 		return 1
 	}

@@ -22,7 +22,7 @@ var lagDesc = prometheus.NewDesc("goethe_api_consumer_lag", "Number of events in
 // lagCollector computes consumer lag at scrape time for every consumer with a cursor, on any node. It omits consumers
 // whose cursor names are hashed because of their length.
 type lagCollector struct {
-	gate atomic.Pointer[gateway.Gateway] // nil until the node is serving
+	gw atomic.Pointer[gateway.Gateway] // nil until the node is serving
 
 	mu    sync.Mutex
 	known map[string]cursorRevision // by cursor name
@@ -34,7 +34,7 @@ type cursorRevision struct {
 	revision uint64
 }
 
-func (l *lagCollector) gateway() *gateway.Gateway { return l.gate.Load() }
+func (l *lagCollector) gateway() *gateway.Gateway { return l.gw.Load() }
 
 // Describe implements prometheus.Collector.
 func (l *lagCollector) Describe(to chan<- *prometheus.Desc) { to <- lagDesc }
@@ -47,7 +47,7 @@ func (l *lagCollector) Collect(to chan<- prometheus.Metric) {
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), scrapeTimeout/2)
 	defer cancel()
-	all, err := gestav1.NewCursorsClient(g.As(internalCaller())).ListCursors(ctx, &gestav1.ListCursorsRequest{Prefix: cursorPrefix, Limit: maxConsumers})
+	all, err := gestav1.NewCursorsClient(g.AdminConn(internalCaller())).ListCursors(ctx, &gestav1.ListCursorsRequest{Prefix: cursorPrefix, Limit: maxConsumers})
 	if err != nil {
 		return
 	}

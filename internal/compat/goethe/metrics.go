@@ -28,13 +28,13 @@ const (
 
 // Metrics records Goethe's metrics under their original names and serves them to Prometheus.
 type Metrics struct {
-	events                   *prometheus.CounterVec
-	appendSeconds            prometheus.Histogram
-	appends, appendErrors    prometheus.Counter
-	iteratorSeconds          prometheus.Histogram
-	iterators, iteratorFails prometheus.Counter
-	started, handled         *prometheus.CounterVec
-	in, out                  *prometheus.CounterVec
+	events                    *prometheus.CounterVec
+	appendSeconds             prometheus.Histogram
+	appends, appendErrors     prometheus.Counter
+	iteratorSeconds           prometheus.Histogram
+	iterators, iteratorErrors prometheus.Counter
+	started, handled          *prometheus.CounterVec
+	in, out                   *prometheus.CounterVec
 
 	mu     sync.Mutex
 	topics map[string]bool // topics that have their own label
@@ -70,7 +70,7 @@ func NewMetrics(private bool) *Metrics {
 	m.appendErrors = counter("goethe_storage_append_event_errors_total", "Total failed appends.")
 	m.iteratorSeconds = seconds("goethe_storage_get_iterator_duration_histogram", "Time to find a consumer's starting position, in seconds.")
 	m.iterators = counter("goethe_storage_get_iterator_requests_total", "Total consumer streams opened.")
-	m.iteratorFails = counter("goethe_storage_get_iterator_errors_total", "Total consumer streams whose starting position could not be found.")
+	m.iteratorErrors = counter("goethe_storage_get_iterator_errors_total", "Total consumer streams whose starting position could not be found.")
 	rpc := []string{"grpc_type", "grpc_service", "grpc_method"}
 	m.started = vec("grpc_server_started_total", "Total RPCs started.", rpc...)
 	m.handled = vec("grpc_server_handled_total", "Total RPCs completed, by status code.", append(rpc, "grpc_code")...)
@@ -121,7 +121,7 @@ func (m *Metrics) Serve(l net.Listener) error {
 // Open enables the consumer lag metric.
 func (m *Metrics) Open(g *gateway.Gateway) { m.open(g) }
 
-func (m *Metrics) open(g *gateway.Gateway) { m.lag.gate.Store(g) }
+func (m *Metrics) open(g *gateway.Gateway) { m.lag.gw.Store(g) }
 
 // Close waits for in-flight requests, and aborts them if ctx is done first.
 func (m *Metrics) Close(ctx context.Context) error {
@@ -133,9 +133,9 @@ func (m *Metrics) Close(ctx context.Context) error {
 }
 
 // observeAppend records an append attempt.
-func (m *Metrics) observeAppend(topic string, took time.Duration, err error) {
+func (m *Metrics) observeAppend(topic string, elapsed time.Duration, err error) {
 	m.appends.Inc()
-	m.appendSeconds.Observe(took.Seconds())
+	m.appendSeconds.Observe(elapsed.Seconds())
 	if err != nil {
 		m.appendErrors.Inc()
 		return
@@ -155,11 +155,11 @@ func (m *Metrics) label(topic string) string {
 }
 
 // observeOpen records the lookup of a stream's starting point.
-func (m *Metrics) observeOpen(took time.Duration, err error) {
+func (m *Metrics) observeOpen(elapsed time.Duration, err error) {
 	m.iterators.Inc()
-	m.iteratorSeconds.Observe(took.Seconds())
-	if err != nil && !errors.Is(err, errEnd) {
-		m.iteratorFails.Inc()
+	m.iteratorSeconds.Observe(elapsed.Seconds())
+	if err != nil && !errors.Is(err, errEndOfTopic) {
+		m.iteratorErrors.Inc()
 	}
 }
 

@@ -9,15 +9,15 @@ import (
 	"github.com/gesta-db/gesta/internal/event"
 )
 
-// Shared is the topic that stores all Goethe topics whose names are invalid in Gesta, with the name as the stream key.
-const Shared = "goethe"
+// SharedTopic is the topic that stores all Goethe topics whose names are invalid in Gesta, with the name as the stream key.
+const SharedTopic = "goethe"
 
 // streamOf returns the Gesta topic and key that store a Goethe topic.
 func streamOf(topic string) (name, key string) {
 	if event.CheckTopic(topic) == nil {
 		return topic, ""
 	}
-	return Shared, topic
+	return SharedTopic, topic
 }
 
 // cursorPrefix starts the name of every consumer cursor.

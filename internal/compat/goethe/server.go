@@ -18,7 +18,7 @@ import (
 
 const (
 	// maxStreams limits concurrent streams per connection. A program may open one for each of many consumers.
-	maxStreams = 2 * maxUnanswered
+	maxStreams = 2 * maxUnackedStreams
 	// maxMessageBytes is Goethe's message size limit.
 	maxMessageBytes = 4 * limits.MiB
 )
@@ -29,7 +29,7 @@ type Server struct {
 	limits      *limits.Limits
 	metrics     *Metrics
 	checkpoints *checkpoints // set by Open
-	unanswered  unanswered
+	unacked     unackedStreams
 	waiting     atomic.Int64 // number of consumers waiting for an event
 
 	stop  context.CancelFunc
@@ -117,7 +117,7 @@ func (d *Server) produce(ctx context.Context, e *goethepb.Event) (*goethepb.Even
 	if err != nil {
 		return nil, err
 	}
-	if _, ends := ctx.Deadline(); !ends {
+	if _, hasDeadline := ctx.Deadline(); !hasDeadline {
 		var cancel context.CancelFunc
 		ctx, cancel = context.WithTimeout(ctx, produceTimeout)
 		defer cancel()
@@ -125,7 +125,7 @@ func (d *Server) produce(ctx context.Context, e *goethepb.Event) (*goethepb.Even
 	began := time.Now()
 	var stored event.Outcome
 	err = withRetry(ctx, func() error {
-		stored, _, err = d.Gate().Append(ctx, d.Caller(ctx), commit)
+		stored, _, err = d.Gateway().Append(ctx, d.Caller(ctx), commit)
 		return err
 	})
 	d.metrics.observeAppend(topic, time.Since(began), err)

@@ -30,7 +30,7 @@ func cluster(t testing.TB) *Cluster {
 	t.Helper()
 	started = true
 	k, err := broker()
-	servers.Need(t, err)
+	servers.Require(t, err)
 	c, err := New(&resource.KafkaCluster{Brokers: []string{k.Addr}}, nil)
 	if err != nil {
 		t.Fatal(err)

@@ -21,10 +21,10 @@ import (
 
 // Cluster holds the connection settings of a Kafka cluster. Secrets are read again on every login.
 type Cluster struct {
-	config *resource.KafkaCluster
-	text   func(resource.Text) (string, error)
-	tls    *tls.Config
-	aws    awsCache
+	config        *resource.KafkaCluster
+	resolveSecret func(resource.Text) (string, error)
+	tls           *tls.Config
+	aws           awsCache
 
 	simulated func(Role) (Client, error)
 }
@@ -35,7 +35,7 @@ func New(config *resource.KafkaCluster, text func(resource.Text) (string, error)
 	if err != nil {
 		return nil, err
 	}
-	return &Cluster{config: config, text: text, tls: tls}, nil
+	return &Cluster{config: config, resolveSecret: text, tls: tls}, nil
 }
 
 // LoadTLS loads the files of a client's TLS settings. It returns nil if there are no settings. An error starts with the
@@ -89,7 +89,7 @@ func (c *Cluster) Client(options ...kgo.Opt) (*kgo.Client, error) {
 // credential resolves a secret. The library calls it on its own goroutines.
 func (c *Cluster) credential(t resource.Text) (_ string, err error) {
 	defer errs.Recover(&err)
-	return c.text(t)
+	return c.resolveSecret(t)
 }
 
 func (c *Cluster) mechanism(s *resource.KafkaSASL) sasl.Mechanism {

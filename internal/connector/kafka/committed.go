@@ -9,10 +9,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// committed reports whether the latest transaction of an ID was committed. An open transaction counts as aborted,
+// wasCommitted reports whether the latest transaction of an ID was committed. An open transaction counts as aborted,
 // because taking over the ID aborts it. The result is false for brokers that cannot report the state, such as those
 // before Kafka 3.0 and some compatible systems.
-func committed(ctx context.Context, client Client, id string) (bool, error) {
+func wasCommitted(ctx context.Context, client Client, id string) (bool, error) {
 	known, err := kmsg.NewPtrApiVersionsRequest().RequestWith(ctx, client)
 	if err != nil {
 		return false, err

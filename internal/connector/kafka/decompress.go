@@ -18,14 +18,14 @@ const (
 	maxBatchBytes = 64 << 20
 )
 
-// TooLarge is the error for a batch whose decompressed size exceeds a Reader's limit.
-type TooLarge struct {
+// BatchTooLargeError is the error for a batch whose decompressed size exceeds a Reader's limit.
+type BatchTooLargeError struct {
 	Partition
 	// From is the batch's first offset, and To is the offset after it.
 	From, To int64
 }
 
-func (l *TooLarge) Error() string {
+func (l *BatchTooLargeError) Error() string {
 	return fmt.Sprintf("topic %s, partition %d has a batch at offset %d that decompresses to more than %d MiB", l.Topic, l.Number, l.From, maxBatchBytes>>20)
 }
 
@@ -35,7 +35,7 @@ type boundedDecompressor struct {
 	kgo.Decompressor
 
 	mu   sync.Mutex // held per batch, so that large batches do not expand concurrently
-	held int
+	used int
 	full bool // a batch was left compressed
 }
 
@@ -61,12 +61,12 @@ func (u *boundedDecompressor) Decompress(packed []byte, codec kgo.CompressionCod
 	defer errs.Recover(&err) // the library calls this on its own goroutines
 	u.mu.Lock()
 	defer u.mu.Unlock()
-	if u.held >= maxDecompressedBytes {
+	if u.used >= maxDecompressedBytes {
 		u.full = true
 		return nil, errBufferFull
 	}
 	out, err := u.Decompressor.Decompress(packed, codec)
-	u.held += len(out)
+	u.used += len(out)
 	return out, err
 }
 
@@ -74,6 +74,6 @@ func (u *boundedDecompressor) Decompress(packed []byte, codec kgo.CompressionCod
 func (u *boundedDecompressor) reset() (full bool) {
 	u.mu.Lock()
 	defer u.mu.Unlock()
-	full, u.held, u.full = u.full, 0, false
+	full, u.used, u.full = u.full, 0, false
 	return full
 }

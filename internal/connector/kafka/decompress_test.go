@@ -66,13 +66,13 @@ func TestBoundedDecompression(t *testing.T) {
 	}
 
 	write(1, make([]byte, maxBatchBytes+1<<20))
-	var large *TooLarge
+	var large *BatchTooLargeError
 	for !errors.As(err, &large) {
 		if _, err = r.Next(ctx); ctx.Err() != nil {
 			t.Fatal(err)
 		}
 	}
-	if *large != (TooLarge{Partition{topic, 1}, each, each + 1}) {
+	if *large != (BatchTooLargeError{Partition{topic, 1}, each, each + 1}) {
 		t.Errorf("%+v", large)
 	}
 }

@@ -21,7 +21,7 @@ import (
 func loginMessage(t *testing.T, login *resource.KafkaSASL, reply string) string {
 	t.Helper()
 	var last atomic.Value
-	mock := &announced{more: map[kmsg.Key]func([]byte) kmsg.Response{
+	mock := &fakeBroker{handlers: map[kmsg.Key]func([]byte) kmsg.Response{
 		kmsg.SASLHandshake: func([]byte) kmsg.Response { return kmsg.NewPtrSASLHandshakeResponse() },
 		kmsg.SASLAuthenticate: func(body []byte) kmsg.Response {
 			last.Store(string(body[4:])) // after the length
@@ -86,7 +86,7 @@ func TestCredentialsEndpointErrors(t *testing.T) {
 	defer endpoint.Close()
 	for path, want := range map[string]string{"/moved": "HTTP status 302", "/partial": "not a JSON object with AccessKeyId"} {
 		login := &resource.KafkaSASL{AWS: &resource.KafkaAWS{CredentialsURL: resource.Text{Value: endpoint.URL + path}}}
-		c := &Cluster{config: &resource.KafkaCluster{SASL: login}, text: func(of resource.Text) (string, error) { return of.Value, nil }}
+		c := &Cluster{config: &resource.KafkaCluster{SASL: login}, resolveSecret: func(of resource.Text) (string, error) { return of.Value, nil }}
 		if _, err := c.awsAuth(t.Context()); err == nil || !strings.Contains(err.Error(), want) || strings.Contains(err.Error(), "hunter2") {
 			t.Errorf("%s: got %v, want %q", path, err, want)
 		}
@@ -121,9 +121,9 @@ func TestUnknownSettings(t *testing.T) {
 		kerr.TopicAuthorizationFailed: ErrSettingsDenied,
 		kerr.UnknownServerError:       kerr.UnknownServerError,
 	} {
-		mock := &announced{topics: []string{"t"}}
+		mock := &fakeBroker{topics: []string{"t"}}
 		if reply != nil {
-			mock.more = map[kmsg.Key]func([]byte) kmsg.Response{kmsg.DescribeConfigs: func([]byte) kmsg.Response {
+			mock.handlers = map[kmsg.Key]func([]byte) kmsg.Response{kmsg.DescribeConfigs: func([]byte) kmsg.Response {
 				return &kmsg.DescribeConfigsResponse{Resources: []kmsg.DescribeConfigsResponseResource{
 					{ErrorCode: reply.Code, ResourceType: kmsg.ConfigResourceTypeTopic, ResourceName: "t"},
 				}}

@@ -13,8 +13,8 @@ const (
 	hexDigit = "0123456789abcdef"
 )
 
-// Key returns the stream key for a record key.
-func Key(key []byte, partition int32) string {
+// StreamKey returns the stream key for a record key.
+func StreamKey(key []byte, partition int32) string {
 	if key == nil {
 		return nullKey + strconv.Itoa(int(partition))
 	}
@@ -39,9 +39,9 @@ func Key(key []byte, partition int32) string {
 	return text.String()
 }
 
-// Bytes is the inverse of Key. For a stream of keyless records, it returns nil and their partition. Otherwise,
-// partition is -1. A key that Key cannot produce, such as one with a single backslash, is returned unchanged.
-func Bytes(key string) (record []byte, partition int32) {
+// RecordKey is the inverse of StreamKey. For a stream of keyless records, it returns nil and their partition. Otherwise,
+// partition is -1. A key that StreamKey cannot produce, such as one with a single backslash, is returned unchanged.
+func RecordKey(key string) (record []byte, partition int32) {
 	if strings.IndexByte(key, escape) < 0 {
 		return []byte(key), -1
 	}
@@ -64,7 +64,7 @@ func Bytes(key string) (record []byte, partition int32) {
 			record = append(record, key[i])
 		}
 	}
-	if Key(record, -1) != key {
+	if StreamKey(record, -1) != key {
 		return []byte(key), -1
 	}
 	return record, -1

@@ -11,7 +11,7 @@ func TestKeysRoundTrip(t *testing.T) {
 	for want, key := range map[string][]byte{
 		"": {}, "a": []byte("a"), "\x00": {0}, `a\\b`: []byte(`a\b`), `\N3`: nil, `\xff\xfeé`: []byte("\xff\xfeé"), `\\N3`: []byte(`\N3`),
 	} {
-		if got := Key(key, 3); got != want {
+		if got := StreamKey(key, 3); got != want {
 			t.Errorf("%q became %q, want %q", key, got, want)
 		}
 	}
@@ -20,8 +20,8 @@ func TestKeysRoundTrip(t *testing.T) {
 		if len(key) == 0 && rapid.Bool().Draw(t, "null") {
 			key = nil
 		}
-		text := Key(key, 7)
-		back, partition := Bytes(text)
+		text := StreamKey(key, 7)
+		back, partition := RecordKey(text)
 		if !bytes.Equal(back, key) || (back == nil) != (key == nil) || (partition == 7) != (key == nil) {
 			t.Fatalf("%q became %q, and that %q in partition %d", key, text, back, partition)
 		}

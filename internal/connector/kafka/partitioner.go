@@ -21,11 +21,11 @@ func fnv1a(key []byte) uint32 {
 	return h.Sum32()
 }
 
-// In returns the Record.Partition value that forces a record into the given partition, regardless of its key. A
+// ForcePartition returns the Record.Partition value that forces a record into the given partition, regardless of its key. A
 // Record.Partition of 0 leaves the choice to the partitioner.
-func In(partition int32) int32 { return -1 - partition }
+func ForcePartition(partition int32) int32 { return -1 - partition }
 
-// Partitioner returns the named partitioner. It honors partitions that were set with In.
+// Partitioner returns the named partitioner. It honors partitions that were set with ForcePartition.
 func Partitioner(name string) kgo.Partitioner {
 	return partitioner{kgo.StickyKeyPartitioner(Partitioners[name])}
 }

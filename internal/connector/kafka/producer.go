@@ -29,8 +29,8 @@ const (
 	linger = 50 * time.Millisecond
 )
 
-// ErrUnknown means that a transaction may have been committed. Its Producer is no longer usable.
-var ErrUnknown = errors.New("the outcome of the Kafka transaction is unknown")
+// ErrOutcomeUnknown means that a transaction may have been committed. Its Producer is no longer usable.
+var ErrOutcomeUnknown = errors.New("the outcome of the Kafka transaction is unknown")
 
 // Partition identifies a partition of a topic.
 type Partition struct {
@@ -60,7 +60,7 @@ type Producer struct {
 	client  Client
 	id      string
 	lost    atomic.Bool // a request got no response
-	over    bool
+	expired bool
 	current Mark // the producer ID and epoch after the last transaction
 }
 
@@ -104,7 +104,7 @@ func (p *Producer) end(how kgo.TransactionEndTry) error {
 // Acquire claims a transactional ID, which fences its previous owner and aborts any open transaction. It writes a
 // marker to each of the given partitions. Closing the Producer leaves the ID to the next owner.
 func (c *Cluster) Acquire(ctx context.Context, id string, marked []Partition, options ...kgo.Opt) (*Producer, Mark, error) {
-	return c.take(ctx, id, marked, false, options)
+	return c.acquire(ctx, id, marked, false, options)
 }
 
 // TakeOver is like Acquire for transactions that must be atomic across partitions. written must list every partition
@@ -112,10 +112,10 @@ func (c *Cluster) Acquire(ctx context.Context, id string, marked []Partition, op
 // leader at the time, for example after a crash. TakeOver ends it there as its coordinator decided, so that it does not
 // inherit the outcome of the next transaction.
 func (c *Cluster) TakeOver(ctx context.Context, id string, written []Partition, options ...kgo.Opt) (*Producer, Mark, error) {
-	return c.take(ctx, id, written, true, options)
+	return c.acquire(ctx, id, written, true, options)
 }
 
-func (c *Cluster) take(ctx context.Context, id string, marked []Partition, agree bool, options []kgo.Opt) (*Producer, Mark, error) {
+func (c *Cluster) acquire(ctx context.Context, id string, marked []Partition, atomicOutcome bool, options []kgo.Opt) (*Producer, Mark, error) {
 	ctx, cancel := context.WithTimeout(ctx, initTimeout)
 	defer cancel()
 	p := &Producer{id: id}
@@ -134,8 +134,8 @@ func (c *Cluster) take(ctx context.Context, id string, marked []Partition, agree
 	}
 	defer m.Close()
 	commit := false
-	if agree {
-		commit, err = committed(ctx, m, id)
+	if atomicOutcome {
+		commit, err = wasCommitted(ctx, m, id)
 	}
 	if err == nil {
 		p.current.ProducerID, p.current.Epoch, err = client.ProducerID(ctx)
@@ -147,7 +147,7 @@ func (c *Cluster) take(ctx context.Context, id string, marked []Partition, agree
 	}
 	if err != nil {
 		client.Close()
-		return nil, Mark{}, errTaking(id, err)
+		return nil, Mark{}, errInitTransactionalID(id, err)
 	}
 	return p, p.current, nil
 }
@@ -155,7 +155,7 @@ func (c *Cluster) take(ctx context.Context, id string, marked []Partition, agree
 // maxBatch is large enough to leave size checks to the brokers, whose limits apply after compression.
 const maxBatch = 64 << 20
 
-func errTaking(id string, err error) error {
+func errInitTransactionalID(id string, err error) error {
 	if errors.Is(err, context.DeadlineExceeded) || errors.Is(err, kerr.CoordinatorNotAvailable) {
 		return fmt.Errorf("cannot initialize transactional ID %s; if the cluster has few brokers, check %s and %s: %w", id, settingReplicas, settingMinInSync, err)
 	}
@@ -195,7 +195,7 @@ func (m *marker) mark(ctx context.Context, now Mark, commit bool, all []Partitio
 		return kerr.ErrorForCode(resp.ErrorCode)
 	})
 	if err == nil && m.lost.Load() {
-		err = errLate
+		err = errRequestRetried
 	}
 	return err
 }
@@ -230,9 +230,9 @@ func (m *marker) begin(ctx context.Context, now Mark, all []Partition) error {
 	})
 }
 
-// errLate means that the library retried a request. The original could still arrive and end part of the next
+// errRequestRetried means that the library retried a request. The original could still arrive and end part of the next
 // transaction.
-var errLate = errors.New("a broker did not respond while initializing the transactional ID; it must be initialized again")
+var errRequestRetried = errors.New("a broker did not respond while initializing the transactional ID; it must be initialized again")
 
 // retriable lists the errors after which the same request may succeed.
 var retriable = []error{kerr.ConcurrentTransactions, kerr.CoordinatorNotAvailable, kerr.CoordinatorLoadInProgress, kerr.NotCoordinator}
@@ -250,23 +250,23 @@ func sendWithRetries(ctx context.Context, send func() error) error {
 	}
 }
 
-// Commit writes records in one transaction and sets their partitions and offsets. ErrUnknown means that the outcome is
+// Commit writes records in one transaction and sets their partitions and offsets. ErrOutcomeUnknown means that the outcome is
 // unknown. After any other error, nothing was committed. The Producer remains usable until Expired reports true.
 //
 // A request without a response makes it unusable, because that request could still take effect until the ID is acquired
 // again.
 func (p *Producer) Commit(records []*kgo.Record) error {
-	if p.over {
+	if p.expired {
 		return errors.New("the producer is no longer usable")
 	}
 	if err := p.begin(); err != nil {
-		p.over = true
+		p.expired = true
 		return err
 	}
 	err := p.produce(records)
 	if err != nil || p.lost.Load() {
 		if p.lost.Load() || !isRecordError(err) || p.end(kgo.TryAbort) != nil {
-			p.over = true // the next owner of the ID aborts the transaction
+			p.expired = true // the next owner of the ID aborts the transaction
 		}
 		if err == nil {
 			err = errors.New("a broker did not respond; the transaction was not committed")
@@ -274,15 +274,15 @@ func (p *Producer) Commit(records []*kgo.Record) error {
 		return err
 	}
 	if err := p.end(kgo.TryCommit); err != nil {
-		p.over = true
+		p.expired = true
 		if p.lost.Load() || !commitRejected(err) {
-			return fmt.Errorf("%w: %w", ErrUnknown, err)
+			return fmt.Errorf("%w: %w", ErrOutcomeUnknown, err)
 		}
 		return err
 	}
 	if p.lost.Load() { // the response arrived only after the library had retried
-		p.over = true
-		return ErrUnknown
+		p.expired = true
+		return ErrOutcomeUnknown
 	}
 	return nil
 }
@@ -332,7 +332,7 @@ func commitRejected(err error) bool {
 }
 
 // Expired reports whether the Producer is unusable, so that a new one must acquire the ID.
-func (p *Producer) Expired() bool { return p.over }
+func (p *Producer) Expired() bool { return p.expired }
 
 // Close closes the Producer's connections.
 func (p *Producer) Close() { p.client.Close() }

@@ -8,9 +8,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// TestTakeFencesPreviousOwner checks that the new owner of an ID finds all earlier commits before its marker, and that
+// TestAcquireFencesPreviousOwner checks that the new owner of an ID finds all earlier commits before its marker, and that
 // the previous owner can commit nothing more.
-func TestTakeFencesPreviousOwner(t *testing.T) {
+func TestAcquireFencesPreviousOwner(t *testing.T) {
 	c := cluster(t)
 	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
 	defer cancel()
@@ -26,7 +26,7 @@ func TestTakeFencesPreviousOwner(t *testing.T) {
 	one := func(p *Producer, value string) error {
 		return p.Commit([]*kgo.Record{{Topic: "t", Key: []byte("k"), Value: []byte(value)}})
 	}
-	first, _ := takeWithRetry(t, c, parts) // the broker must first create its transaction state topic
+	first, _ := acquireWithRetry(t, c, parts) // the broker must first create its transaction state topic
 	for _, value := range []string{"a", "b"} {
 		if err := one(first, value); err != nil {
 			t.Fatal(err)

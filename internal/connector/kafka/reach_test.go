@@ -18,16 +18,16 @@ import (
 	"github.com/gesta-db/gesta/test/testkit"
 )
 
-// announced is a minimal broker that serves only API versions and metadata with the given addresses. It does not
+// fakeBroker is a minimal broker that serves only API versions and metadata with the given addresses. It does not
 // support transactions.
-type announced struct {
+type fakeBroker struct {
 	addresses []string
 	topics    []string
-	// more handles version 1 of further requests.
-	more map[kmsg.Key]func(body []byte) kmsg.Response
+	// handlers handles version 1 of further requests.
+	handlers map[kmsg.Key]func(body []byte) kmsg.Response
 }
 
-func (a *announced) serve(conn net.Conn) {
+func (a *fakeBroker) serve(conn net.Conn) {
 	defer conn.Close()
 	for {
 		var size [4]byte
@@ -39,8 +39,8 @@ func (a *announced) serve(conn net.Conn) {
 			return
 		}
 		key, version := int16(wire.BigEndian.Uint16(request)), int16(wire.BigEndian.Uint16(request[2:]))
-		answer := a.answer(key, version)
-		if handle := a.more[kmsg.Key(key)]; handle != nil {
+		answer := a.respond(key, version)
+		if handle := a.handlers[kmsg.Key(key)]; handle != nil {
 			answer = handle(request[10+wire.BigEndian.Uint16(request[8:]):]) // the body follows the client ID
 			answer.SetVersion(version)
 		}
@@ -57,7 +57,7 @@ func (a *announced) serve(conn net.Conn) {
 	}
 }
 
-func (a *announced) answer(key, version int16) kmsg.Response {
+func (a *fakeBroker) respond(key, version int16) kmsg.Response {
 	switch key {
 	case int16(kmsg.ApiVersions):
 		resp := kmsg.NewPtrApiVersionsResponse()
@@ -67,7 +67,7 @@ func (a *announced) answer(key, version int16) kmsg.Response {
 		for key, maxVersion := range map[kmsg.Key]int16{kmsg.ApiVersions: 0, kmsg.Metadata: 1, kmsg.FindCoordinator: 0, kmsg.Produce: 3} {
 			resp.ApiKeys = append(resp.ApiKeys, kmsg.ApiVersionsResponseApiKey{ApiKey: int16(key), MaxVersion: maxVersion})
 		}
-		for key := range a.more {
+		for key := range a.handlers {
 			resp.ApiKeys = append(resp.ApiKeys, kmsg.ApiVersionsResponseApiKey{ApiKey: int16(key), MinVersion: 1, MaxVersion: 1})
 		}
 		return resp
@@ -87,14 +87,14 @@ func (a *announced) answer(key, version int16) kmsg.Response {
 	return nil
 }
 
-// announce starts a broker that advertises itself and the other addresses.
-func announce(t *testing.T, others ...string) *Cluster {
+// startFakeBroker starts a broker that advertises itself and the other addresses.
+func startFakeBroker(t *testing.T, others ...string) *Cluster {
 	t.Helper()
-	return (&announced{addresses: others}).start(t, nil)
+	return (&fakeBroker{addresses: others}).start(t, nil)
 }
 
 // start serves on a loopback port, which it advertises before the other addresses.
-func (a *announced) start(t *testing.T, login *resource.KafkaSASL) *Cluster {
+func (a *fakeBroker) start(t *testing.T, login *resource.KafkaSASL) *Cluster {
 	t.Helper()
 	at, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
@@ -121,14 +121,14 @@ func TestUnreachableAdvertisedAddress(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
 	closed := testkit.FreeAddr(t)
-	c := announce(t)
+	c := startFakeBroker(t)
 	if err := c.Reach(ctx); err != nil {
 		t.Errorf("broker with a valid advertised address: %v", err)
 	}
 	if _, _, err := c.Acquire(ctx, "id", nil); err == nil {
 		t.Error("acquired an ID from a broker without transactions")
 	}
-	c = announce(t, closed)
+	c = startFakeBroker(t, closed)
 	err := c.Reach(ctx)
 	if err == nil || !strings.Contains(err.Error(), "broker 1 at its advertised address "+closed) ||
 		!strings.Contains(err.Error(), "advertised.listeners") {

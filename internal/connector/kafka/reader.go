@@ -23,8 +23,8 @@ type Position struct {
 // Start is the position of a partition's earliest record.
 var Start = Position{Offset: -2, Epoch: -1}
 
-// Missing is the error for unread records that no longer exist, because of retention or an unclean leader election.
-type Missing struct {
+// MissingRecordsError is the error for unread records that no longer exist, because of retention or an unclean leader election.
+type MissingRecordsError struct {
 	Partition
 	// Next is the first unread offset, or -1 if it is unknown.
 	Next int64
@@ -34,7 +34,7 @@ type Missing struct {
 	Lost bool
 }
 
-func (m *Missing) Error() string {
+func (m *MissingRecordsError) Error() string {
 	if m.Lost {
 		return fmt.Sprintf("topic %s, partition %d lost already consumed records up to offset %d in an unclean leader election", m.Topic, m.Number, m.Next)
 	}
@@ -93,7 +93,7 @@ func (c *Cluster) Read(topic string, from map[int32]Position, options ...kgo.Opt
 }
 
 // Next waits for records. After a *Missing error, the Reader is unusable, because the library may already have skipped
-// ahead. After *TooLarge, that partition yields no more records. All other errors are transient.
+// ahead. After *BatchTooLargeError, that partition yields no more records. All other errors are transient.
 func (r *Reader) Next(ctx context.Context) ([]*kgo.Record, error) {
 	if err := r.err; err != nil {
 		r.err = nil
@@ -101,13 +101,13 @@ func (r *Reader) Next(ctx context.Context) ([]*kgo.Record, error) {
 	}
 	fetches := r.client.PollFetches(ctx)
 	if r.decompressor.reset() {
-		r.fetchLess()
+		r.reduceFetchSize()
 	}
-	var missing *Missing
+	var missing *MissingRecordsError
 	fetches.EachPartition(func(f kgo.FetchTopicPartition) {
 		errs.Escalate(ctx, f.Err)
-		if gone := r.follow(&f); gone != nil {
-			missing = gone
+		if missingErr := r.follow(&f); missingErr != nil {
+			missing = missingErr
 		} else if f.Err != nil && !errors.Is(f.Err, ctx.Err()) && !errors.Is(f.Err, errBufferFull) {
 			r.err = convertError(f.Err)
 		}
@@ -138,8 +138,8 @@ func (r *Reader) Suspend(partitions []int32) {
 	r.suspended = partitions
 }
 
-// fetchLess halves the fetch size after a fetch could not be decompressed completely.
-func (r *Reader) fetchLess() {
+// reduceFetchSize halves the fetch size after a fetch could not be decompressed completely.
+func (r *Reader) reduceFetchSize() {
 	if client, is := r.client.(interface{ UpdateFetchMaxBytes(all, partition int32) }); is && r.fetch > minFetchBytes {
 		r.fetch /= 2
 		client.UpdateFetchMaxBytes(r.fetch, r.fetch)
@@ -149,14 +149,14 @@ func (r *Reader) fetchLess() {
 func convertError(err error) error {
 	var large *kgo.ErrDecompressTooLarge
 	if errors.As(err, &large) {
-		return &TooLarge{Partition{large.Topic, large.Partition}, large.Offset, large.NextOffset}
+		return &BatchTooLargeError{Partition{large.Topic, large.Partition}, large.Offset, large.NextOffset}
 	}
 	return err
 }
 
 // follow advances a partition's expected offset and reports any gap before the fetched records. Offsets can have holes,
 // so records count as missing only if the log starts after the expected offset.
-func (r *Reader) follow(f *kgo.FetchTopicPartition) *Missing {
+func (r *Reader) follow(f *kgo.FetchTopicPartition) *MissingRecordsError {
 	at := Partition{f.Topic, f.Partition}
 	next, known := r.next[at.Number]
 	if !known {
@@ -165,9 +165,9 @@ func (r *Reader) follow(f *kgo.FetchTopicPartition) *Missing {
 	var loss *kgo.ErrDataLoss
 	switch {
 	case errors.As(f.Err, &loss):
-		return &Missing{Partition: at, Next: loss.ConsumedTo, First: -1, Lost: true}
+		return &MissingRecordsError{Partition: at, Next: loss.ConsumedTo, First: -1, Lost: true}
 	case errors.Is(f.Err, kerr.OffsetOutOfRange):
-		return &Missing{Partition: at, Next: next, First: -1}
+		return &MissingRecordsError{Partition: at, Next: next, First: -1}
 	}
 	first := f.LogStartOffset
 	if len(f.Records) > 0 {
@@ -175,7 +175,7 @@ func (r *Reader) follow(f *kgo.FetchTopicPartition) *Missing {
 		r.next[at.Number] = f.Records[len(f.Records)-1].Offset + 1
 	}
 	if known && first > next {
-		return &Missing{Partition: at, Next: next, First: first}
+		return &MissingRecordsError{Partition: at, Next: next, First: first}
 	}
 	return nil
 }

@@ -11,9 +11,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// TestReaderNeverJumps checks that a missing position is always an error. The library can reset its position by itself,
+// TestReaderNeverSkipsRecords checks that a missing position is always an error. The library can reset its position by itself,
 // in cases that vary between versions.
-func TestReaderNeverJumps(t *testing.T) {
+func TestReaderNeverSkipsRecords(t *testing.T) {
 	const topic = "jumps"
 	c := cluster(t)
 	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
@@ -51,7 +51,7 @@ func TestReaderNeverJumps(t *testing.T) {
 			t.Fatal(err)
 		}
 		records, err := r.Next(ctx)
-		var missing *Missing
+		var missing *MissingRecordsError
 		if !errors.As(err, &missing) || missing.Next != at.Offset {
 			t.Errorf("from %+v: %d records, %v", at, len(records), err)
 		}
@@ -73,7 +73,7 @@ func TestReaderNeverJumps(t *testing.T) {
 	write(3)
 	forget(9)
 	library.ResumeFetchTopics(topic)
-	var missing *Missing
+	var missing *MissingRecordsError
 	for next := int64(6); ; { // a fetch in progress may still arrive
 		records, err := r.Next(ctx)
 		if err == nil && len(records) > 0 && records[0].Offset == next {

@@ -26,8 +26,8 @@ const (
 	// appends the topic that the event comes from. A source drops a record whose origin includes its destination, which
 	// prevents loops.
 	OriginName = "gestaorigin"
-	// ExpectsName is the revision against which an append to a Kafka-backed topic was validated.
-	ExpectsName = "gestaexpects"
+	// ExpectedRevisionName is the revision against which an append to a Kafka-backed topic was validated.
+	ExpectedRevisionName = "gestaexpects"
 )
 
 // The metadata entries for the parts of a CloudEvents record that an event has no field for.
@@ -38,8 +38,8 @@ const (
 	TombstoneName = "kafka_tombstone"
 )
 
-// HasBeen reports whether an origin list, in the format of OriginName, contains the given entry.
-func HasBeen(origin, place string) bool { return slices.Contains(strings.Fields(origin), place) }
+// OriginContains reports whether an origin list, in the format of OriginName, contains the given entry.
+func OriginContains(origin, entry string) bool { return slices.Contains(strings.Fields(origin), entry) }
 
 // Headers appends the event's CloudEvents attributes to dst.
 func Headers(dst []kgo.RecordHeader, r *eventwire.Recorded) ([]kgo.RecordHeader, error) {

@@ -29,7 +29,7 @@ func (f endTxnHook) OnBrokerWrite(_ kgo.BrokerMetadata, key int16, _ int, _, _ t
 func TestBrokerRestart(t *testing.T) {
 	// A killed broker can rejoin once its session has expired.
 	k, err := servers.StartKafka("broker.session.timeout.ms=2000", "broker.heartbeat.interval.ms=500")
-	servers.Need(t, err)
+	servers.Require(t, err)
 	t.Cleanup(k.Stop)
 	c, err := New(&resource.KafkaCluster{Brokers: []string{k.Addr}}, nil)
 	if err != nil {
@@ -48,7 +48,7 @@ func TestBrokerRestart(t *testing.T) {
 			k.Kill()
 			return k.Start()
 		})
-		p, mark := takeWithRetry(t, c, parts, kgo.WithHooks(endTxnHook(func() {
+		p, mark := acquireWithRetry(t, c, parts, kgo.WithHooks(endTxnHook(func() {
 			if asked.Add(1) == 3 {
 				time.AfterFunc(time.Duration(2*round)*time.Millisecond, func() { _ = again() })
 			}
@@ -67,8 +67,8 @@ func TestBrokerRestart(t *testing.T) {
 	}
 }
 
-// takeWithRetry acquires an ID from brokers that may have just started.
-func takeWithRetry(t *testing.T, c *Cluster, parts []Partition, options ...kgo.Opt) (*Producer, Mark) {
+// acquireWithRetry acquires an ID from brokers that may have just started.
+func acquireWithRetry(t *testing.T, c *Cluster, parts []Partition, options ...kgo.Opt) (*Producer, Mark) {
 	t.Helper()
 	for end := time.Now().Add(time.Minute); ; {
 		p, mark, err := c.TakeOver(t.Context(), "id", parts, options...)

@@ -20,7 +20,7 @@ func isStructured(r *kgo.Record) bool {
 		if h := &r.Headers[i]; IsContentType(h) {
 			mediaType, _, _ := bytes.Cut(h.Value, []byte(";"))
 			return bytes.EqualFold(bytes.TrimSpace(mediaType), []byte(structuredType)) &&
-				!hasHeader(r, attributePrefix+OriginName) && !hasHeader(r, attributePrefix+ExpectsName)
+				!hasHeader(r, attributePrefix+OriginName) && !hasHeader(r, attributePrefix+ExpectedRevisionName)
 		}
 	}
 	return false

@@ -24,17 +24,17 @@ type Topic struct {
 	// SettingsErr is the reason why the settings are unknown. It is transient unless it wraps ErrSettingsDenied or
 	// ErrSettingsUnsupported.
 	SettingsErr error
-	// Rights lists the authorized operations by their Kafka names, such as WRITE and READ. It is nil if the brokers do
+	// AuthorizedOperations lists the authorized operations by their Kafka names, such as WRITE and READ. It is nil if the brokers do
 	// not report them.
-	Rights []string
+	AuthorizedOperations []string
 }
 
-// Lacks returns those of the given operations that are not authorized.
-func (t *Topic) Lacks(rights ...string) []string {
-	if t.Rights == nil {
+// MissingOperations returns those of the given operations that are not authorized.
+func (t *Topic) MissingOperations(operations ...string) []string {
+	if t.AuthorizedOperations == nil {
 		return nil
 	}
-	return slices.DeleteFunc(rights, func(right string) bool { return slices.Contains(t.Rights, right) })
+	return slices.DeleteFunc(operations, func(right string) bool { return slices.Contains(t.AuthorizedOperations, right) })
 }
 
 // Topic returns a topic's metadata, or nil if the topic does not exist.
@@ -57,7 +57,7 @@ func (c *Cluster) Topic(ctx context.Context, name string) (*Topic, error) {
 	}
 	t := &Topic{ID: found.ID, Partitions: len(found.Partitions)}
 	for _, right := range found.AuthorizedOperations {
-		t.Rights = append(t.Rights, right.String())
+		t.AuthorizedOperations = append(t.AuthorizedOperations, right.String())
 	}
 	if t.Settings, err = describeSettings(ctx, client, name); err != nil {
 		t.SettingsErr = fmt.Errorf("cannot read the configuration of topic %s: %w", name, err)
@@ -78,8 +78,8 @@ func (c *Cluster) Create(ctx context.Context, name string, partitions int, setti
 	return err
 }
 
-// MayCreate checks whether Create would succeed, without creating anything.
-func (c *Cluster) MayCreate(ctx context.Context, name string, partitions int, settings map[string]string) error {
+// CheckCreate checks whether Create would succeed, without creating anything.
+func (c *Cluster) CheckCreate(ctx context.Context, name string, partitions int, settings map[string]string) error {
 	return c.create(ctx, (*kadm.Client).ValidateCreateTopics, name, partitions, settings)
 }
 

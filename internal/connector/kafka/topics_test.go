@@ -40,7 +40,7 @@ func TestPartitioners(t *testing.T) {
 			t.Errorf("%s places order-1 in %d, want %d", name, got, want)
 		}
 		for _, key := range [][]byte{nil, []byte("order-1")} {
-			r := &kgo.Record{Key: key, Partition: In(7)}
+			r := &kgo.Record{Key: key, Partition: ForcePartition(7)}
 			if !of.RequiresConsistency(r) {
 				t.Errorf("%s would place a record for partition 7 elsewhere while that has no leader", name)
 			}
@@ -51,7 +51,7 @@ func TestPartitioners(t *testing.T) {
 				r.Partition = 7
 			}
 		}
-		if got := of.Partition(&kgo.Record{Partition: In(7)}, 4); got != 3 {
+		if got := of.Partition(&kgo.Record{Partition: ForcePartition(7)}, 4); got != 3 {
 			t.Errorf("%s places a record for partition 7 of 4 in %d", name, got)
 		}
 	}

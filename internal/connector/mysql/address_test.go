@@ -44,7 +44,7 @@ func TestParse(t *testing.T) {
 // TestTLS tests each ssl-mode against a server with a self-signed certificate.
 func TestTLS(t *testing.T) {
 	server, err := servers.StartMySQL("mysql")
-	servers.Need(t, err)
+	servers.Require(t, err)
 	defer server.Stop()
 	var dir string
 	if err := open(t, server.URL).QueryRow("select @@datadir").Scan(&dir); err != nil {

@@ -28,12 +28,12 @@ func ShardContract(t *testing.T, log *router.Router) {
 	}
 	ctx, cancel := context.WithTimeout(t.Context(), contractTimeout)
 	defer cancel()
-	shardOrder(t, s)
-	shardHead(ctx, t, s)
-	shardReads(ctx, t, s)
-	shardEnd(ctx, t, s)
-	shardFollow(ctx, t, s)
-	shardLists(t, s)
+	testShardOrder(t, s)
+	testShardHead(ctx, t, s)
+	testShardReads(ctx, t, s)
+	testShardReadEnd(ctx, t, s)
+	testShardFollow(ctx, t, s)
+	testShardLists(t, s)
 	if st := s.Status(); st.Shard != gateway.FirstShard || st.LastOffset != 4 || st.Role != "leader" || st.Leader == "" {
 		t.Errorf("status %+v", st)
 	}
@@ -61,8 +61,8 @@ func submit(t *testing.T, s *router.Shard, commits ...*event.Commit) []*event.Ca
 	return calls
 }
 
-// shardOrder checks that calls submitted together are validated in order. It writes revisions 1 to 3 of a/k.
-func shardOrder(t *testing.T, s *router.Shard) {
+// testShardOrder checks that calls submitted together are validated in order. It writes revisions 1 to 3 of a/k.
+func testShardOrder(t *testing.T, s *router.Shard) {
 	t.Helper()
 	exact := func(n uint64) *event.Commit {
 		return Commit(event.Expect{Kind: event.Exact, Revision: n}, [2]string{"a", "k"})
@@ -82,7 +82,7 @@ func shardOrder(t *testing.T, s *router.Shard) {
 	}
 }
 
-func shardHead(ctx context.Context, t *testing.T, s *router.Shard) {
+func testShardHead(ctx context.Context, t *testing.T, s *router.Shard) {
 	t.Helper()
 	h, at, err := s.Head(ctx, []byte("a"), []byte("k"))
 	if err != nil || h.Revision != 3 || h.Offset != 3 || at.Offset < 3 {
@@ -120,7 +120,7 @@ func offsetsOf(t *testing.T, b event.Batch) (offsets []uint64) {
 	return offsets
 }
 
-func shardReads(ctx context.Context, t *testing.T, s *router.Shard) {
+func testShardReads(ctx context.Context, t *testing.T, s *router.Shard) {
 	t.Helper()
 	stream := event.ReadSpec{Scope: event.ScopeStream, Topic: []byte("a"), Key: []byte("k")}
 	for _, c := range []struct {
@@ -160,8 +160,8 @@ func equal(a, b []uint64) bool {
 	return true
 }
 
-// shardEnd checks that a read reports its end position and then returns io.EOF.
-func shardEnd(ctx context.Context, t *testing.T, s *router.Shard) {
+// testShardReadEnd checks that a read reports its end position and then returns io.EOF.
+func testShardReadEnd(ctx context.Context, t *testing.T, s *router.Shard) {
 	t.Helper()
 	for _, topic := range []string{"a", "none"} {
 		r, err := s.Read(ctx, event.ReadSpec{Scope: event.ScopeTopic, Topic: []byte(topic), ReportEnd: true})
@@ -181,9 +181,9 @@ func shardEnd(ctx context.Context, t *testing.T, s *router.Shard) {
 	}
 }
 
-// shardFollow checks that a follow returns the existing events, signals that it is live, receives a new event at offset
+// testShardFollow checks that a follow returns the existing events, signals that it is live, receives a new event at offset
 // 4, and stops when its context ends.
-func shardFollow(ctx context.Context, t *testing.T, s *router.Shard) {
+func testShardFollow(ctx context.Context, t *testing.T, s *router.Shard) {
 	t.Helper()
 	ctx, cancel := context.WithCancel(ctx)
 	r, err := s.Read(ctx, event.ReadSpec{Scope: event.ScopeTopic, Topic: []byte("a"), Follow: true})
@@ -211,7 +211,7 @@ func shardFollow(ctx context.Context, t *testing.T, s *router.Shard) {
 	}
 }
 
-func shardLists(t *testing.T, s *router.Shard) {
+func testShardLists(t *testing.T, s *router.Shard) {
 	t.Helper()
 	list, more, err := s.Streams([]byte("a"), nil, nil, false, 1)
 	if err != nil || len(list) != 1 || string(list[0].Key) != "k" || list[0].Revision != 3 || !more {
@@ -253,8 +253,8 @@ func TopicsContract(t *testing.T, topics gateway.Topics) {
 	if err := topics.DeleteTopic(ctx, "ab"); err != nil {
 		t.Error(err)
 	}
-	if _, ok := topics.Topic([]byte("ab")); ok || topics.Count() != 2 {
-		t.Errorf("wrong topics after deleting ab: count is %d", topics.Count())
+	if _, ok := topics.Topic([]byte("ab")); ok || topics.TopicCount() != 2 {
+		t.Errorf("wrong topics after deleting ab: count is %d", topics.TopicCount())
 	}
 	if err := topics.DeleteTopic(ctx, "ab"); errs.CodeOf(err) != errs.NotFound {
 		t.Errorf("delete again: %v", err)

@@ -13,16 +13,16 @@ import (
 func CursorsContract(t *testing.T, c gateway.Cursors) {
 	ctx, cancel := context.WithTimeout(t.Context(), contractTimeout)
 	defer cancel()
-	cursorsMoved(ctx, t, c)
-	cursorsListed(ctx, t, c)
-	cursorsDeleted(ctx, t, c)
-	cursorsShared(ctx, t, c)
+	testCursorUpdates(ctx, t, c)
+	testCursorList(ctx, t, c)
+	testCursorDelete(ctx, t, c)
+	testConcurrentCursorUpdates(ctx, t, c)
 }
 
-// cursorsMoved checks conditional and unconditional updates. It leaves cursor a at p2.
-func cursorsMoved(ctx context.Context, t *testing.T, c gateway.Cursors) {
+// testCursorUpdates checks conditional and unconditional updates. It leaves cursor a at p2.
+func testCursorUpdates(ctx context.Context, t *testing.T, c gateway.Cursors) {
 	t.Helper()
-	nowhere, p1, p2 := "", "p1", "p2"
+	noPosition, p1, p2 := "", "p1", "p2"
 	if found, ok := c.Cursor("a"); ok {
 		t.Fatalf("cursor a exists before it is set: %+v", found)
 	}
@@ -32,8 +32,8 @@ func cursorsMoved(ctx context.Context, t *testing.T, c gateway.Cursors) {
 		code   errs.Code
 	}{
 		{"p1", "", &p1, errs.Conflict},
-		{"p1", "p1", &nowhere, ""},
-		{"p2", "p1", &nowhere, errs.Conflict},
+		{"p1", "p1", &noPosition, ""},
+		{"p2", "p1", &noPosition, errs.Conflict},
 		{"p3", "p1", &p2, errs.Conflict},
 		{"p2", "p2", &p1, ""},
 		{"p1", "p1", nil, ""},
@@ -56,8 +56,8 @@ func cursorsMoved(ctx context.Context, t *testing.T, c gateway.Cursors) {
 	}
 }
 
-// cursorsListed checks listing. It adds the cursors b and ab.
-func cursorsListed(ctx context.Context, t *testing.T, c gateway.Cursors) {
+// testCursorList checks listing. It adds the cursors b and ab.
+func testCursorList(ctx context.Context, t *testing.T, c gateway.Cursors) {
 	t.Helper()
 	for _, name := range []string{"b", "ab"} {
 		if _, err := c.SetCursor(ctx, name, "p1", "", nil); err != nil {
@@ -88,7 +88,7 @@ func cursorsListed(ctx context.Context, t *testing.T, c gateway.Cursors) {
 	}
 }
 
-func cursorsDeleted(ctx context.Context, t *testing.T, c gateway.Cursors) {
+func testCursorDelete(ctx context.Context, t *testing.T, c gateway.Cursors) {
 	t.Helper()
 	if err := c.DeleteCursor(ctx, "ab"); err != nil {
 		t.Fatal(err)
@@ -104,8 +104,8 @@ func cursorsDeleted(ctx context.Context, t *testing.T, c gateway.Cursors) {
 	}
 }
 
-// cursorsShared checks that exactly one of several concurrent conditional updates of b succeeds.
-func cursorsShared(ctx context.Context, t *testing.T, c gateway.Cursors) {
+// testConcurrentCursorUpdates checks that exactly one of several concurrent conditional updates of b succeeds.
+func testConcurrentCursorUpdates(ctx context.Context, t *testing.T, c gateway.Cursors) {
 	t.Helper()
 	from := "p1"
 	var readers sync.WaitGroup

@@ -11,16 +11,16 @@ import (
 // Guard is a gateway Authorizer and Authenticator for tests. The token NAME authenticates as the subject token:NAME.
 type Guard struct{ authz.Enforcer }
 
-// Closed returns a Guard in enforced mode with the given rules.
-func Closed(rules ...authz.Rule) *Guard {
+// NewEnforcingGuard returns a Guard in enforced mode with the given rules.
+func NewEnforcingGuard(rules ...authz.Rule) *Guard {
 	g := &Guard{}
-	g.Declare(rules...)
+	g.SetRules(rules...)
 	return g
 }
 
-// Declare replaces all rules.
-func (g *Guard) Declare(rules ...authz.Rule) {
-	g.Set(authz.NewPolicy(authz.PolicySpec{Closed: true, Rules: rules}))
+// SetRules replaces all rules.
+func (g *Guard) SetRules(rules ...authz.Rule) {
+	g.Set(authz.NewPolicy(authz.PolicySpec{Enforced: true, Rules: rules}))
 }
 
 // Identify implements authz.Authenticator.
@@ -43,9 +43,9 @@ func (g *Guard) Authorize(caller gateway.Caller, a gateway.Action, topic []byte)
 	return g.Allow(caller.Identity, a, topic)
 }
 
-// Sees implements gateway.Authorizer.
-func (g *Guard) Sees(caller gateway.Caller, a gateway.Action, topic []byte) bool {
-	return g.May(caller.Identity, a, topic)
+// IsAllowed implements gateway.Authorizer.
+func (g *Guard) IsAllowed(caller gateway.Caller, a gateway.Action, topic []byte) bool {
+	return g.Permits(caller.Identity, a, topic)
 }
 
 // Grant implements gateway.Authorizer.

@@ -19,7 +19,7 @@ const batchEvents = 3
 func (s *Shard) Read(_ context.Context, spec event.ReadSpec) (event.Reader, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	r := &reader{shard: s, spec: spec, left: spec.Limit}
+	r := &reader{shard: s, spec: spec, remaining: spec.Limit}
 	last := uint64(len(s.events))
 	switch spec.From.Kind {
 	case event.Start:
@@ -56,14 +56,14 @@ func (s *Shard) Read(_ context.Context, spec event.ReadSpec) (event.Reader, erro
 }
 
 type reader struct {
-	shard    *Shard
-	spec     event.ReadSpec
-	next     uint64
-	revision uint64
-	left     uint64
-	live     bool
-	done     bool
-	err      error
+	shard     *Shard
+	spec      event.ReadSpec
+	next      uint64
+	revision  uint64
+	remaining uint64
+	live      bool
+	done      bool
+	err       error
 }
 
 // Next implements event.Reader.
@@ -89,8 +89,8 @@ func (r *reader) Next(ctx context.Context) (event.Batch, error) {
 func (r *reader) collect() (b event.Batch, grown <-chan struct{}, ended bool) {
 	r.shard.mu.Lock()
 	defer r.shard.mu.Unlock()
-	for !r.done && r.inside() && len(b.Events) < batchEvents {
-		r.take(&b)
+	for !r.done && r.inBounds() && len(b.Events) < batchEvents {
+		r.consume(&b)
 	}
 	caughtUp := !r.done && len(b.Events) == 0
 	if caughtUp && (r.spec.Follow || r.spec.ReportEnd) && !r.live {
@@ -100,29 +100,29 @@ func (r *reader) collect() (b event.Batch, grown <-chan struct{}, ended bool) {
 	if r.spec.Backwards {
 		b.Position.Offset = r.next
 	}
-	return b, r.shard.grown, r.done || caughtUp && !r.spec.Follow
+	return b, r.shard.appended, r.done || caughtUp && !r.spec.Follow
 }
 
-func (r *reader) inside() bool { return r.next >= 1 && r.next <= uint64(len(r.shard.events)) }
+func (r *reader) inBounds() bool { return r.next >= 1 && r.next <= uint64(len(r.shard.events)) }
 
-func (r *reader) take(b *event.Batch) {
+func (r *reader) consume(b *event.Batch) {
 	e := r.shard.events[r.next-1]
 	if r.spec.Backwards {
 		r.next--
 	} else {
 		r.next++
 	}
-	if !r.wants(e) {
+	if !r.matches(e) {
 		return
 	}
 	b.Events = append(b.Events, e.bytes)
-	if r.left > 0 {
-		r.left--
-		r.done = r.left == 0
+	if r.remaining > 0 {
+		r.remaining--
+		r.done = r.remaining == 0
 	}
 }
 
-func (r *reader) wants(e recorded) bool {
+func (r *reader) matches(e recorded) bool {
 	if r.spec.Scope != event.ScopeAll && e.topic != string(r.spec.Topic) || r.spec.Scope == event.ScopeStream && e.key != string(r.spec.Key) {
 		return false
 	}
@@ -132,10 +132,10 @@ func (r *reader) wants(e recorded) bool {
 	if len(r.spec.Types) > 0 && !slices.ContainsFunc(r.spec.Types, func(t []byte) bool { return string(t) == e.kind }) {
 		return false
 	}
-	return r.tagged(e) && r.matchesWhere(e)
+	return r.matchesTags(e) && r.matchesWhere(e)
 }
 
-func (r *reader) tagged(e recorded) bool {
+func (r *reader) matchesTags(e recorded) bool {
 	var decoded eventwire.Recorded
 	if err := eventwire.DecodeRecorded(e.bytes, &decoded); err != nil {
 		return false

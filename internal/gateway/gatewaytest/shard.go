@@ -56,13 +56,13 @@ func (a singleNode) Status(shard uint32) *gestav1.ShardStatus { return a[shard-1
 
 // Shard is an in-memory log. It does not deduplicate by ID.
 type Shard struct {
-	number uint32
-	mu     sync.Mutex
-	events []recorded
-	grown  chan struct{}
-	held   []*event.Call
-	hold   bool
-	fail   error
+	number   uint32
+	mu       sync.Mutex
+	events   []recorded
+	appended chan struct{}
+	held     []*event.Call
+	hold     bool
+	fail     error
 }
 
 type recorded struct {
@@ -72,7 +72,7 @@ type recorded struct {
 }
 
 // NewShard returns an empty shard.
-func NewShard() *Shard { return &Shard{number: router.FirstShard, grown: make(chan struct{})} }
+func NewShard() *Shard { return &Shard{number: router.FirstShard, appended: make(chan struct{})} }
 
 // Hold leaves submitted calls pending until Release is called.
 func (s *Shard) Hold() {
@@ -136,8 +136,8 @@ func (s *Shard) commit(c *event.Commit) (o event.Outcome, err error) {
 		o.Streams = append(o.Streams, s.write(a))
 	}
 	o.Position = s.position(uint64(len(s.events)))
-	close(s.grown)
-	s.grown = make(chan struct{})
+	close(s.appended)
+	s.appended = make(chan struct{})
 	return o, nil
 }
 
@@ -228,8 +228,8 @@ func (s *Shard) Status() *gestav1.ShardStatus {
 func (*Shard) Running() bool { return true }
 
 // Load always fails, because the fake does not support entities.
-func (*Shard) Load(context.Context, event.LoadSpec) (event.Loaded, error) {
-	return event.Loaded{}, errs.New(errs.Unsupported, "in-memory shard does not support entities")
+func (*Shard) Load(context.Context, event.LoadSpec) (event.LoadResult, error) {
+	return event.LoadResult{}, errs.New(errs.Unsupported, "in-memory shard does not support entities")
 }
 
 // Lookup finds no commands.

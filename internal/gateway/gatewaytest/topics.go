@@ -14,10 +14,10 @@ import (
 
 // Topics is an in-memory gateway.Topics.
 type Topics struct {
-	mu   sync.Mutex
-	all  map[string]gateway.Topic
-	made int
-	gate chan struct{} // when set, EnsureTopic waits until it is closed
+	mu      sync.Mutex
+	all     map[string]gateway.Topic
+	created int
+	blocked chan struct{} // when set, EnsureTopic waits until it is closed
 }
 
 // NewTopics returns a catalog with the named topics.
@@ -33,15 +33,15 @@ func NewTopics(names ...string) *Topics {
 func (t *Topics) Hold() (release func()) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	t.gate = make(chan struct{})
-	return sync.OnceFunc(func() { close(t.gate) })
+	t.blocked = make(chan struct{})
+	return sync.OnceFunc(func() { close(t.blocked) })
 }
 
-// Made returns the number of topics that EnsureTopic has created.
-func (t *Topics) Made() int {
+// CreatedCount returns the number of topics that EnsureTopic has created.
+func (t *Topics) CreatedCount() int {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	return t.made
+	return t.created
 }
 
 // Topic implements gateway.Topics.
@@ -58,11 +58,11 @@ func (t *Topics) Refresh(context.Context) error { return nil }
 // EnsureTopic implements gateway.Topics.
 func (t *Topics) EnsureTopic(ctx context.Context, name string, l gateway.Layout) (bool, error) {
 	t.mu.Lock()
-	gate := t.gate
+	blocked := t.blocked
 	t.mu.Unlock()
-	if gate != nil {
+	if blocked != nil {
 		select {
-		case <-gate:
+		case <-blocked:
 		case <-ctx.Done():
 			return false, ctx.Err()
 		}
@@ -72,12 +72,12 @@ func (t *Topics) EnsureTopic(ctx context.Context, name string, l gateway.Layout)
 	if _, ok := t.all[name]; ok {
 		return false, nil
 	}
-	made, err := t.applyLayout(gateway.Topic{Name: name, Created: time.Unix(1, 0)}, l)
+	created, err := t.applyLayout(gateway.Topic{Name: name, Created: time.Unix(1, 0)}, l)
 	if err != nil {
 		return false, err
 	}
-	t.all[name] = made
-	t.made++
+	t.all[name] = created
+	t.created++
 	return true, nil
 }
 
@@ -126,8 +126,8 @@ func (t *Topics) Topics(prefix, after string, limit int) (list []gateway.Topic, 
 	return list[:min(len(list), limit)], len(list) > limit
 }
 
-// Count implements gateway.Topics.
-func (t *Topics) Count() int {
+// TopicCount implements gateway.Topics.
+func (t *Topics) TopicCount() int {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	return len(t.all)

@@ -76,7 +76,7 @@ func testTableWithoutKey(db *Database) {
 	w.Expect(t, want...)
 	w.Write(Inserted(t, a...), Truncated(t), Inserted(t, "null", "2", "null"))
 	w.Expect(t, "null, 2, null")
-	w.Fails(subscription.FaultEvent, "", Event{Table: t, Type: "RowDeleted", Data: `{"key":{},"before":{}}`})
+	w.ExpectFailure(subscription.FaultEvent, "", Event{Table: t, Type: "RowDeleted", Data: `{"key":{},"before":{}}`})
 	w.Write(Erased(t, ""))
 	w.Expect(t)
 }
@@ -85,12 +85,12 @@ func testInvalidEvents(db *Database) {
 	w, t, other := db.Mirror(defaults), notes(), Define("other", 1, Column("id", Integer))
 	w.Write(Defined(t), Defined(other))
 	valid := Inserted(other, "1")
-	w.Fails(subscription.FaultEvent, "", valid, Event{Type: "RowRead", Data: `{"key":{"id":1},"after":{"id":1}}`})
-	w.Fails(subscription.FaultEvent, "x", valid, Event{Table: t, Type: "RowRead", Data: `{"key":{"id":1},"after":{"id":1,"x":2}}`})
+	w.ExpectFailure(subscription.FaultEvent, "", valid, Event{Type: "RowRead", Data: `{"key":{"id":1},"after":{"id":1}}`})
+	w.ExpectFailure(subscription.FaultEvent, "x", valid, Event{Table: t, Type: "RowRead", Data: `{"key":{"id":1},"after":{"id":1,"x":2}}`})
 	for _, data := range []string{"", "[]", `{"after":{"id":1`, `{"after":7}`, `{"key":{"id":1}}`} {
-		w.Fails(subscription.FaultEvent, "", valid, Event{Table: t, Type: "RowRead", Data: data})
+		w.ExpectFailure(subscription.FaultEvent, "", valid, Event{Table: t, Type: "RowRead", Data: data})
 	}
-	w.Fails(subscription.FaultSink, "id", Defined(Define("future", 1, Column("id", tabledef.Type{Kind: "tensor"}))))
+	w.ExpectFailure(subscription.FaultSink, "id", Defined(Define("future", 1, Column("id", tabledef.Type{Kind: "tensor"}))))
 	w.Write(Event{Type: "OrderPlaced", Data: "{}"})
 	w.Expect(other)
 }
@@ -104,8 +104,8 @@ func testExistingTable(db *Database) {
 	db.Exec("update seats set own = 'mine'")
 	w.Write(Updated(t, "1", "2", Unchanged, "1.25"), Updated(t, "2", "1", `"c"`, "null"), Inserted(t, "3", "3", "null", "null"))
 	db.Expect("select id, seat, big, own from seats order by id", "1 | 2 | a | mine; 2 | 1 | c | mine; 3 | 3 | null | null")
-	w.Fails(subscription.FaultEvent, "seat", Deleted(t, "1"), Inserted(t, "4", "null", "null", "null"))
-	w.Fails(subscription.FaultSink, "own", Defined(Next(t, func(t *tabledef.Table) { t.Columns[2].Name = "own" })))
-	w.Fails(subscription.FaultSink, "", Defined(Define("unkeyed", 1, Column("id", Integer))))
+	w.ExpectFailure(subscription.FaultEvent, "seat", Deleted(t, "1"), Inserted(t, "4", "null", "null", "null"))
+	w.ExpectFailure(subscription.FaultSink, "own", Defined(Next(t, func(t *tabledef.Table) { t.Columns[2].Name = "own" })))
+	w.ExpectFailure(subscription.FaultSink, "", Defined(Define("unkeyed", 1, Column("id", Integer))))
 	db.Expect("select count(*) from seats", "3")
 }

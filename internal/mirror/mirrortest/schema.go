@@ -27,7 +27,7 @@ func testKeptColumns(db *Database) {
 	w.Expect(t, "1, null", "2, null")
 	db.Exec("alter table t drop column a")
 	w.must(w.Load())
-	w.Fails(subscription.FaultSink, "a", Inserted(t, "3", "3"))
+	w.ExpectFailure(subscription.FaultSink, "a", Inserted(t, "3", "3"))
 }
 
 func testNotNull(db *Database) {

@@ -55,9 +55,9 @@ func testCollisions(db *Database) {
 	w, t := db.Mirror(defaults), notes()
 	w.Write(Defined(t), Read(t, "1", `"a"`))
 	other := Next(t, func(t *tabledef.Table) { t.Source, t.Topic = "other", "other.notes" })
-	w.Fails(subscription.FaultSink, "", Defined(other), Read(other, "2", `"b"`))
-	db.mirrorAs("second", "second_1", defaults).Fails(subscription.FaultSink, "", Defined(t), Read(t, "2", `"b"`))
-	w.Fails(subscription.FaultSink, "", Defined(Define("gesta_cursors", 1, Column("id", Integer))))
+	w.ExpectFailure(subscription.FaultSink, "", Defined(other), Read(other, "2", `"b"`))
+	db.mirrorAs("second", "second_1", defaults).ExpectFailure(subscription.FaultSink, "", Defined(t), Read(t, "2", `"b"`))
+	w.ExpectFailure(subscription.FaultSink, "", Defined(Define("gesta_cursors", 1, Column("id", Integer))))
 
 	// Each of these pairs is either kept apart or reported.
 	long := strings.Repeat("x", 70)
@@ -95,13 +95,13 @@ func testFencing(db *Database) {
 	w.Write(Read(t, "1", `"a"`))
 	added := Next(t, func(t *tabledef.Table) { t.Columns = append(t.Columns, Column("more", Text)) })
 	for _, e := range []Event{Read(t, "2", `"b"`), Defined(added)} {
-		if err := former.Try(e); !errors.Is(err, subscription.ErrMoved) {
+		if err := former.Try(e); !errors.Is(err, subscription.ErrCheckpointConflict) {
 			db.T.Fatalf("a former leader got %v, want ErrMoved", err)
 		}
 	}
 	w.must(w.Sink.Pause(db.T.Context(), w.Lane, true))
 	w.must(w.Load())
-	if err := w.Try(Defined(added)); !errors.Is(err, subscription.ErrMoved) {
+	if err := w.Try(Defined(added)); !errors.Is(err, subscription.ErrCheckpointConflict) {
 		db.T.Fatalf("a paused lane got %v, want ErrMoved", err)
 	}
 	w.ExpectColumns(t, "id!, body")
@@ -112,7 +112,7 @@ func testLostTable(db *Database) {
 	w, t := db.Mirror(defaults), notes()
 	w.Write(Defined(t), Read(t, "1", `"a"`))
 	db.Exec("drop table notes")
-	if err := w.Try(Read(t, "2", `"b"`)); !errors.Is(err, subscription.ErrMoved) {
+	if err := w.Try(Read(t, "2", `"b"`)); !errors.Is(err, subscription.ErrCheckpointConflict) {
 		db.T.Fatalf("got %v, want ErrMoved", err)
 	}
 	wantFailure(db.T, w.Load(), subscription.FaultStop, "")

@@ -30,7 +30,7 @@ type Database struct {
 func NewDatabase[C sqlsink.Conn](t *testing.T, db *sql.DB, dialect func(resource.Table) mirror.Dialect[C]) *Database {
 	return &Database{Database: &sqlsinktest.Database{T: t, DB: db}, open: func(settings resource.Table) *Worker {
 		w, d := &Worker{}, dialect(settings)
-		w.Sink = mirror.New[C](&settings, &crashing[C]{d, w})
+		w.Sink = mirror.New[C](&settings, &crashingDialect[C]{d, w})
 		t.Cleanup(w.Sink.Close)
 		w.describe = func(def *tabledef.Table) (*mirror.Table, error) {
 			c, err := d.ConnectReader(t.Context())
@@ -107,8 +107,8 @@ func (w *Worker) Write(events ...Event) {
 	w.must(w.Try(events...))
 }
 
-// Fails is like Try, but the batch must fail for the given column, which may be empty.
-func (w *Worker) Fails(fault subscription.Fault, column string, events ...Event) *subscription.Failure {
+// ExpectFailure is like Try, but the batch must fail for the given column, which may be empty.
+func (w *Worker) ExpectFailure(fault subscription.Fault, column string, events ...Event) *subscription.Failure {
 	w.db.T.Helper()
 	return wantFailure(w.db.T, w.Try(events...), fault, column)
 }
@@ -189,13 +189,13 @@ func (w *Worker) ExpectColumns(t *tabledef.Table, want string) {
 
 var errCrash = &subscription.Failure{Fault: subscription.FaultSink, Message: "simulated crash"}
 
-// crashing abandons a call before or after one of its writes.
-type crashing[C sqlsink.Conn] struct {
+// crashingDialect abandons a call before or after one of its writes.
+type crashingDialect[C sqlsink.Conn] struct {
 	mirror.Dialect[C]
 	worker *Worker
 }
 
-func (d *crashing[C]) around(write func() error) error {
+func (d *crashingDialect[C]) around(write func() error) error {
 	if d.worker.crashIn--; d.worker.crashIn == 0 {
 		return errCrash
 	}
@@ -206,31 +206,31 @@ func (d *crashing[C]) around(write func() error) error {
 	return err
 }
 
-func (d *crashing[C]) Alter(ctx context.Context, c C, t *mirror.Table, step mirror.Step) error {
+func (d *crashingDialect[C]) Alter(ctx context.Context, c C, t *mirror.Table, step mirror.Step) error {
 	if d.worker.rejectNotNull && step.Op == mirror.SetNotNull {
 		return &subscription.Failure{Fault: subscription.FaultSink, Message: "permission denied"}
 	}
 	err := d.around(func() error { return d.Dialect.Alter(ctx, c, t, step) })
-	if err != nil && !subscription.Classified(err) {
+	if err != nil && !subscription.IsClassified(err) {
 		return fmt.Errorf("%+v: %w", step, err)
 	}
 	return err
 }
 
-func (d *crashing[C]) LockSchema(ctx context.Context, c C) error {
+func (d *crashingDialect[C]) LockSchema(ctx context.Context, c C) error {
 	d.worker.schemaLocks++
 	return d.Dialect.LockSchema(ctx, c)
 }
 
-func (d *crashing[C]) CreateTable(ctx context.Context, c C, t *mirror.Table) error {
+func (d *crashingDialect[C]) CreateTable(ctx context.Context, c C, t *mirror.Table) error {
 	return d.around(func() error { return d.Dialect.CreateTable(ctx, c, t) })
 }
 
-func (d *crashing[C]) Clear(ctx context.Context, c C, t *mirror.Table) error {
+func (d *crashingDialect[C]) Clear(ctx context.Context, c C, t *mirror.Table) error {
 	return d.around(func() error { return d.Dialect.Clear(ctx, c, t) })
 }
 
-func (d *crashing[C]) SaveCheckpoint(ctx context.Context, c C, lane subscription.Lane, locked *sqlsink.Checkpoint,
+func (d *crashingDialect[C]) SaveCheckpoint(ctx context.Context, c C, lane subscription.Lane, locked *sqlsink.Checkpoint,
 	next []byte) error {
 	return d.around(func() error { return d.Dialect.SaveCheckpoint(ctx, c, lane, locked, next) })
 }

@@ -10,7 +10,7 @@ import (
 )
 
 func TestMirrorAlterKeepsAttributes(t *testing.T) {
-	onBothTargets(t, func(t *testing.T, x *target) {
+	forEachTarget(t, func(t *testing.T, x *target) {
 		x.exec(`create table t (id int not null auto_increment primary key,
 			a varchar(9) collate latin1_bin default 'not null' comment 'null, (x', hidden int invisible,
 			at timestamp not null default current_timestamp on update current_timestamp, doc json,
@@ -50,7 +50,7 @@ func TestMirrorAlterKeepsAttributes(t *testing.T) {
 }
 
 func TestMirrorRetypesAcrossLimits(t *testing.T) {
-	onBothTargets(t, func(t *testing.T, x *target) {
+	forEachTarget(t, func(t *testing.T, x *target) {
 		x.exec("create table t (id varchar(9) primary key, a varchar(9), u varchar(9) unique, index by_a (a, id)); insert into t values ('a', 'b', 'c')")
 		text := " collate " + sink.BinaryCollation[x.maria]
 		for _, to := range []string{"longtext", "varchar(900)", "varchar(20)"} {
@@ -69,7 +69,7 @@ func TestMirrorRetypesAcrossLimits(t *testing.T) {
 }
 
 func TestMirrorSchemaLockSurvivesDDL(t *testing.T) {
-	onBothTargets(t, func(t *testing.T, x *target) {
+	forEachTarget(t, func(t *testing.T, x *target) {
 		ctx := t.Context()
 		tryLock := func() error {
 			return x.commit(func(s *sink.Session) error {

@@ -63,7 +63,7 @@ func mirrorID(comment string) sqlsink.TableID {
 
 // fold returns the form of a table name in which equal names have equal text.
 func (d *dialect) fold(table string) string {
-	if d.server.Load().FoldTables {
+	if d.server.Load().CaseInsensitiveTables {
 		return strings.ToLower(table)
 	}
 	return table
@@ -73,7 +73,7 @@ func (d *dialect) fold(table string) string {
 func (d *dialect) Identify(ctx context.Context, s *sink.Session, names []mirror.Name) ([]sqlsink.TableID, error) {
 	ids, err := d.identify(ctx, s, names)
 	for i := 0; err == nil && i < len(names); i++ {
-		if ids[i].Exists || !s.Info.Maria {
+		if ids[i].Exists || !s.Info.MariaDB {
 			continue
 		}
 		// During ALTER TABLE, MariaDB's catalog can briefly omit the table. Reading from it waits for the statement.
@@ -131,7 +131,7 @@ func (d *dialect) Describe(ctx context.Context, s *sink.Session, name mirror.Nam
 		from information_schema.columns` + where + ` order by ordinal_position;
 		select index_name, column_name, sub_part, seq_in_index from information_schema.statistics` + where +
 		" and (non_unique = 0 or index_name = '" + prefixIndex + "') order by index_name, seq_in_index"
-	if s.Info.Maria {
+	if s.Info.MariaDB {
 		query += "; select check_clause from information_schema.check_constraints" + strings.Replace(where, "table_schema", "constraint_schema", 1)
 	}
 	results, err := s.Query(ctx, query)

@@ -21,7 +21,7 @@ func (d *dialect) ColumnTypes(ctx context.Context, s *sink.Session, def *tablede
 		var ambiguous bool
 		t := sink.ParseType(types[i])
 		if ambiguous, err = hasEqualLabels(ctx, s, t); ambiguous {
-			t.Collation = sink.BinaryCollation[server.Maria]
+			t.Collation = sink.BinaryCollation[server.MariaDB]
 			types[i] = t.String()
 		}
 	}

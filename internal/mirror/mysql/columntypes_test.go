@@ -10,8 +10,8 @@ import (
 )
 
 // A non-strict source accepts labels that are equal under the column's collation.
-func TestMirrorKeepsEqualLabelsApart(t *testing.T) {
-	onBothTargets(t, func(t *testing.T, x *target) {
+func TestMirrorKeepsEqualLabelsDistinct(t *testing.T) {
+	forEachTarget(t, func(t *testing.T, x *target) {
 		binary := " collate " + sink.BinaryCollation[x.maria]
 		for _, c := range []struct{ native, want, value string }{
 			{"set('a','e','é') collate utf8mb4_general_ci", "set('a','e','é')" + binary, `"e,é"`},

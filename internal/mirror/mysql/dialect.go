@@ -41,8 +41,8 @@ type dialect struct {
 	// autocommit provides the connections that take no part in a batch's transaction.
 	autocommit *sink.Pool
 	server     atomic.Pointer[sink.ServerCatalog]
-	// seesTriggers is set once the user is known to have the TRIGGER privilege.
-	seesTriggers atomic.Bool
+	// triggersVisible is set once the user is known to have the TRIGGER privilege.
+	triggersVisible atomic.Bool
 }
 
 // Open returns the mirror for a subscription. url is the database URL with its secrets resolved. The mirror connects on
@@ -103,7 +103,7 @@ func (d *dialect) connect(ctx context.Context, from *sink.Pool) (*sink.Session, 
 // Naming returns the server's rules for names. A mirror does not use other databases as schemas, because on the
 // source's own server, those would be the captured ones.
 func (d *dialect) Naming(*sink.Session) mirror.Naming {
-	return mirror.Naming{MaxRunes: sink.MaxNameLength, FoldTables: d.server.Load().FoldTables, FoldColumns: true}
+	return mirror.Naming{MaxRunes: sink.MaxNameLength, FoldTables: d.server.Load().CaseInsensitiveTables, FoldColumns: true}
 }
 
 const (
@@ -155,11 +155,11 @@ func (d *dialect) missingDDL(ctx context.Context, s *sink.Session) ([]string, er
 	}
 	var statements []string
 	if !ids[0].Exists {
-		statements = d.InternalDDL(nil, s.Info.Maria)
+		statements = d.InternalDDL(nil, s.Info.MariaDB)
 	}
 	if !ids[1].Exists {
 		statements = append(statements,
-			d.InternalTableDDL(recordsTable, s.Info.Maria, "name varchar(255) not null primary key, record longtext not null"))
+			d.InternalTableDDL(recordsTable, s.Info.MariaDB, "name varchar(255) not null primary key, record longtext not null"))
 	}
 	return statements, nil
 }

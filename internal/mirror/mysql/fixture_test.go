@@ -36,7 +36,7 @@ func newTarget(db *database, url string) *target {
 	return x
 }
 
-func onBothTargets(t *testing.T, f func(t *testing.T, x *target)) {
+func forEachTarget(t *testing.T, f func(t *testing.T, x *target)) {
 	onBoth(t, func(t *testing.T, db *database) { f(t, newTarget(db, db.url)) })
 }
 

@@ -38,7 +38,7 @@ func TestMirrorMigratesWideRows(t *testing.T) {
 
 // The catalog compares names without regard to accents.
 func TestMirrorDropsOnlyTheIndexesOfAColumn(t *testing.T) {
-	onBothTargets(t, func(t *testing.T, x *target) {
+	forEachTarget(t, func(t *testing.T, x *target) {
 		x.exec("create table t (pais int primary key, país int, cote int unique, côté int unique)")
 		for _, column := range []string{"país", "côté"} {
 			x.must(x.alter("t", mirror.Step{Op: mirror.DropColumn, Column: column}))
@@ -51,7 +51,7 @@ func TestMirrorDropsOnlyTheIndexesOfAColumn(t *testing.T) {
 
 // MariaDB before 10.10 adds ON UPDATE CURRENT_TIMESTAMP to a table's first timestamp column by default.
 func TestMirrorCreatesNoImplicitDefaults(t *testing.T) {
-	onBothTargets(t, func(t *testing.T, x *target) {
+	forEachTarget(t, func(t *testing.T, x *target) {
 		x.must(x.commit(func(s *sink.Session) error {
 			x.must(s.Run(t.Context(), "commit; set explicit_defaults_for_timestamp = 0"))
 			return x.d.CreateTable(t.Context(), s, &mirror.Table{Name: mirror.Name{Table: "t"},
@@ -64,7 +64,7 @@ func TestMirrorCreatesNoImplicitDefaults(t *testing.T) {
 }
 
 func TestMirrorMatchesKeysAfterConversionToText(t *testing.T) {
-	onBothTargets(t, func(t *testing.T, x *target) {
+	forEachTarget(t, func(t *testing.T, x *target) {
 		for i, c := range []typeCase{
 			typed(tabledef.Text, "character(4)", `"ab  "`),
 			typed(tabledef.Time, "time(6)", `"01:02:03.4"`),
@@ -85,7 +85,7 @@ func TestMirrorMatchesKeysAfterConversionToText(t *testing.T) {
 }
 
 func TestMirrorUsesEveryTypeAsKey(t *testing.T) {
-	onBothTargets(t, func(t *testing.T, x *target) {
+	forEachTarget(t, func(t *testing.T, x *target) {
 		for engine, cases := range casesByEngine {
 			for i, c := range cases {
 				if engine != tabledef.Postgres && (c.Kind == tabledef.JSON || strings.Contains(c.Native, "_ci") || strings.HasPrefix(c.Native, "vector")) {
@@ -115,8 +115,8 @@ func TestMirrorUsesEveryTypeAsKey(t *testing.T) {
 func TestMirrorRejectsNamesOutsideUTF8MB3(t *testing.T) {
 	onBoth(t, func(t *testing.T, db *database) {
 		w, id := db.mirrorSuite(t).Mirror(resource.Table{}), mirrortest.Column("id", mirrortest.Integer)
-		w.Fails(subscription.FaultSink, "", mirrortest.Defined(mirrortest.Define("t😀", 1, id)))
-		w.Fails(subscription.FaultSink, "𠮷", mirrortest.Defined(mirrortest.Define("t", 1, id, mirrortest.Column("𠮷", id.Type))))
+		w.ExpectFailure(subscription.FaultSink, "", mirrortest.Defined(mirrortest.Define("t😀", 1, id)))
+		w.ExpectFailure(subscription.FaultSink, "𠮷", mirrortest.Defined(mirrortest.Define("t", 1, id, mirrortest.Column("𠮷", id.Type))))
 		if err := w.Load(); err != nil {
 			t.Error(err)
 		}

@@ -64,7 +64,7 @@ func (p *product) fresh(t testing.TB) *database {
 	t.Helper()
 	p.started = true
 	s, err := p.start()
-	servers.Need(t, err)
+	servers.Require(t, err)
 	serial++
 	name := fmt.Sprint("test", serial)
 	connect(t, s.URL).exec("create database " + name)

@@ -27,7 +27,7 @@ func TestTextKeepsItsForm(t *testing.T) {
 }
 
 func TestMirrorRejectsTextThatWouldChange(t *testing.T) {
-	onBothTargets(t, func(t *testing.T, x *target) {
+	forEachTarget(t, func(t *testing.T, x *target) {
 		x.exec("create table codes (code int)")
 		r := x.existing("codes", "code")
 		r.Engine, r.Columns[0].Source = tabledef.Postgres, &tabledef.Type{Kind: tabledef.Text, Native: "text"}

@@ -120,7 +120,7 @@ var triggerGrant = regexp.MustCompile("^GRANT (?:.*, )?(?:TRIGGER|ALL PRIVILEGES
 
 // requireTriggerPrivilege fails if the catalog may hide a table's triggers.
 func (d *dialect) requireTriggerPrivilege(ctx context.Context, s *sink.Session, t *mirror.Table) error {
-	if d.seesTriggers.Load() {
+	if d.triggersVisible.Load() {
 		return nil
 	}
 	results, err := s.Query(ctx, "show grants")
@@ -135,7 +135,7 @@ func (d *dialect) requireTriggerPrivilege(ctx context.Context, s *sink.Session, 
 		}
 		matches, _ := regexp.MatchString("(?i)^"+wildcards.Replace(regexp.QuoteMeta(at[1]))+"$", sink.Quote(d.Database))
 		if at[1] == "*" || matches && at[2] == "*" {
-			d.seesTriggers.Store(true)
+			d.triggersVisible.Store(true)
 			return nil
 		} else if matches && strings.EqualFold(at[2], sink.Quote(t.Name.Table)) {
 			return nil

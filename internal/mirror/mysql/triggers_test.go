@@ -13,7 +13,7 @@ import (
 )
 
 func TestMirrorCorrectsBeforeTriggers(t *testing.T) {
-	onBothTargets(t, func(t *testing.T, x *target) {
+	forEachTarget(t, func(t *testing.T, x *target) {
 		x.exec(`create table a (id int primary key, at datetime, own int default 7); create table b like a;
 			create trigger on_insert before insert on a for each row set new.at = now()`)
 		x.exec("create trigger on_update before update on b for each row set NEW.`AT` := now()")
@@ -28,7 +28,7 @@ func TestMirrorCorrectsBeforeTriggers(t *testing.T) {
 }
 
 func TestMirrorRevertsTriggerEffects(t *testing.T) {
-	onBothTargets(t, func(t *testing.T, x *target) {
+	forEachTarget(t, func(t *testing.T, x *target) {
 		x.exec(`create table item (id int primary key, owner int, title varchar(9));
 			create table item_text (id smallint primary key, title varchar(9), fulltext (title));
 			create table totals (id int primary key, n int, foreign key (id) references item (id) on delete cascade);
@@ -68,8 +68,8 @@ func TestMirrorRevertsTriggerEffects(t *testing.T) {
 	})
 }
 
-func TestMirrorNamesTriggersThatItCannotRevert(t *testing.T) {
-	onBothTargets(t, func(t *testing.T, x *target) {
+func TestMirrorReportsIrreversibleTriggers(t *testing.T) {
+	forEachTarget(t, func(t *testing.T, x *target) {
 		x.exec(`create table t (id int primary key, n int, own int default 1); create table other (id int primary key, n int);
 			create table relay (id int); create view other_view as select * from other;
 			create table legacy (id int primary key) engine = MyISAM;
@@ -102,8 +102,8 @@ func TestMirrorNamesTriggersThatItCannotRevert(t *testing.T) {
 	})
 }
 
-func TestMirrorNeedsToSeeTriggers(t *testing.T) {
-	onBothTargets(t, func(t *testing.T, x *target) {
+func TestMirrorRequiresTriggerPrivilege(t *testing.T) {
+	forEachTarget(t, func(t *testing.T, x *target) {
 		user := x.name + "@'127.0.0.1'"
 		x.exec(fmt.Sprintf("create table t (id int primary key); create user %s; grant select, insert, update, delete on %s.* to %[1]s", user, x.name))
 		url := strings.Replace(x.url, "root@", x.name+"@", 1)
@@ -117,7 +117,7 @@ func TestMirrorNeedsToSeeTriggers(t *testing.T) {
 }
 
 func TestMirrorWritesTablesWithoutTransactions(t *testing.T) {
-	onBothTargets(t, func(t *testing.T, x *target) {
+	forEachTarget(t, func(t *testing.T, x *target) {
 		x.exec(`create table modern (id int auto_increment primary key); create table legacy (id int primary key) engine = MyISAM;
 			create table keyless (id int) engine = MyISAM`)
 		tables := []*mirror.Rows{x.existing("modern", "id"), x.existing("legacy", "id")}

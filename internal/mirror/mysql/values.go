@@ -59,8 +59,8 @@ func (e *encoder) row(values tabledef.Row) (literalRow, *mirror.ValueError) {
 	return row, nil
 }
 
-// errUnfit means that a column would reject or change a value.
-var errUnfit = errors.New("the value does not fit")
+// errValueDoesNotFit means that a column would reject or change a value.
+var errValueDoesNotFit = errors.New("the value does not fit")
 
 func (e *encoder) append(dst []byte, f mirror.Field, v tabledef.Value, row *literalRow) (literal []byte, err error) {
 	if v == nil {
@@ -85,9 +85,9 @@ func (e *encoder) append(dst []byte, f mirror.Field, v tabledef.Value, row *lite
 		literal, err = e.appendCharacters(dst, t.SQLType, f.Source, value)
 	}
 	if err == nil && isText(f.Source) && !keepsText(t.SQLType, value) {
-		err = errUnfit
+		err = errValueDoesNotFit
 	}
-	if errors.Is(err, errUnfit) {
+	if errors.Is(err, errValueDoesNotFit) {
 		return nil, fmt.Errorf("type %.80s cannot store the value %.40q exactly; alter the target column to a type "+
 			"that can, such as text", f.Type, value)
 	}
@@ -121,14 +121,14 @@ func appendExact(dst []byte, t *sink.SQLType, value []byte) ([]byte, error) {
 	if !sqltext.IsDecimal(value) {
 		f, err := strconv.ParseFloat(string(value), 64)
 		if err != nil || !sqltext.IsNumber(value) {
-			return nil, errUnfit
+			return nil, errValueDoesNotFit
 		}
 		value = strconv.AppendFloat(nil, f, 'f', -1, 64)
 	}
 	whole, fraction, _ := sqltext.Fraction(value)
 	twoDigitYear := t.Name == "year" && len(whole) < 4 && string(whole) != "0"
 	if len(fraction) > t.Size(1) || len(whole) > sink.MaxDigits+1 || twoDigitYear || t.Name == "bit" && value[0] == '-' {
-		return nil, errUnfit
+		return nil, errValueDoesNotFit
 	}
 	return append(dst, sqltext.TrimFraction(value)...), nil
 }
@@ -143,7 +143,7 @@ func floatBits(t *sink.SQLType) int {
 // appendFloat appends a double literal. For a float column, that is the exact value, so that it is not rounded twice.
 func (e *encoder) appendFloat(dst []byte, t *sink.SQLType, source *tabledef.Type, value string) ([]byte, error) {
 	if !sqltext.IsNumber([]byte(value)) {
-		return nil, errUnfit
+		return nil, errValueDoesNotFit
 	}
 	var f float64
 	var exact bool
@@ -158,7 +158,7 @@ func (e *encoder) appendFloat(dst []byte, t *sink.SQLType, source *tabledef.Type
 		exact = exact && len(fraction) <= t.Size(1)
 	}
 	if !exact {
-		return nil, errUnfit
+		return nil, errValueDoesNotFit
 	}
 	return strconv.AppendFloat(dst, f, 'e', -1, 64), nil
 }
@@ -176,7 +176,7 @@ func appendTemporal(dst []byte, t *sink.SQLType, value []byte) ([]byte, error) {
 		ok = ok && (len(whole) == 8 && sqltext.Matches(whole, "00:00:00") || len(whole) == 9 && sqltext.Matches(whole, "000:00:00"))
 	}
 	if !ok || len(fraction) > t.Size(0) {
-		return nil, errUnfit
+		return nil, errValueDoesNotFit
 	}
 	return sink.AppendString(dst, value), nil
 }
@@ -189,7 +189,7 @@ func appendBinary(dst []byte, t *sink.SQLType, source *tabledef.Type, value []by
 	if err != nil {
 		return nil, err
 	} else if t.Name == "binary" && len(digits) != 2*t.Size(0) {
-		return nil, errUnfit
+		return nil, errValueDoesNotFit
 	}
 	return append(append(append(dst, "x'"...), digits...), '\''), nil
 }
@@ -201,7 +201,7 @@ func appendLabel(dst []byte, t *sink.SQLType, value []byte, row *literalRow) ([]
 		row.lenient, row.warnings = true, row.warnings+1
 	case utf8.RuneCountInString(label) == len(label) || !strings.Contains(strings.Join(t.Labels, ""), "?"):
 		// The server could choose a similar label. The catalog shows characters outside utf8mb3 as question marks.
-		return nil, errUnfit
+		return nil, errValueDoesNotFit
 	}
 	return sink.AppendString(dst, value), nil
 }
@@ -227,7 +227,7 @@ func (e *encoder) appendCharacters(dst []byte, t *sink.SQLType, source *tabledef
 	}
 	// The server removes trailing spaces without an error.
 	if bytes.HasSuffix(value, []byte(" ")) && (t.Name == "char" || t.Name == "varchar" && utf8.RuneCount(value) > t.Size(0)) {
-		return nil, errUnfit
+		return nil, errValueDoesNotFit
 	}
 	return sink.AppendString(dst, value), nil
 }

@@ -135,7 +135,7 @@ func expectRows(t *testing.T, got, want []string) {
 }
 
 func TestMirrorValuesRoundTrip(t *testing.T) {
-	onBothTargets(t, func(t *testing.T, x *target) {
+	forEachTarget(t, func(t *testing.T, x *target) {
 		for engine, cases := range casesByEngine {
 			t.Log("source engine:", engine)
 			def, rows := tableOf(engine, string(engine)+"_keyless", cases)
@@ -164,7 +164,7 @@ func TestMirrorValuesRoundTrip(t *testing.T) {
 }
 
 func TestMirrorKeepsNativeTypes(t *testing.T) {
-	onBothTargets(t, func(t *testing.T, x *target) {
+	forEachTarget(t, func(t *testing.T, x *target) {
 		natives := []string{"mediumint(4) unsigned zerofill", "tinyint(1)", "decimal(10,2)", "bit(3)", "timestamp(2)", "mediumblob",
 			"varchar(21000) collate latin1_bin", "text collate utf8mb3_general_ci", "enum('a','b') collate ascii_general_ci", "point", "json"}
 		var cases []typeCase
@@ -185,7 +185,7 @@ func TestMirrorKeepsNativeTypes(t *testing.T) {
 }
 
 func TestMirrorKeepsRandomJSONNumbers(t *testing.T) {
-	onBothTargets(t, func(t *testing.T, x *target) {
+	forEachTarget(t, func(t *testing.T, x *target) {
 		random := rand.New(rand.NewPCG(1, 2))
 		var numbers []string
 		for len(numbers) < 600 {
@@ -206,7 +206,7 @@ func TestMirrorKeepsRandomJSONNumbers(t *testing.T) {
 }
 
 func TestMirrorRejectsValuesThatWouldChange(t *testing.T) {
-	onBothTargets(t, func(t *testing.T, x *target) {
+	forEachTarget(t, func(t *testing.T, x *target) {
 		type unfit struct {
 			column string
 			typeCase
@@ -256,7 +256,7 @@ func TestMirrorRejectsValuesThatWouldChange(t *testing.T) {
 }
 
 func TestMirrorKeepsKeysDistinct(t *testing.T) {
-	onBothTargets(t, func(t *testing.T, x *target) {
+	forEachTarget(t, func(t *testing.T, x *target) {
 		long := strings.Repeat("x", 2000)
 		similar := []string{`"a"`, `"A"`, `"a "`, `"á"`, `""`}
 		for i, key := range [][]typeCase{
@@ -310,7 +310,7 @@ func TestMirrorKeepsKeysDistinct(t *testing.T) {
 }
 
 func TestMirrorWideRowsAndLargeBatches(t *testing.T) {
-	onBothTargets(t, func(t *testing.T, x *target) {
+	forEachTarget(t, func(t *testing.T, x *target) {
 		cases := slices.Concat(
 			slices.Repeat([]typeCase{typed(tabledef.Text, "varchar(50)", `"`+strings.Repeat("😀", 50)+`"`)}, 60),
 			slices.Repeat([]typeCase{typed(tabledef.Text, "varchar(4000)", `"`+strings.Repeat("😀", 4000)+`"`)}, 10))

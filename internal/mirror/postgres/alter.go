@@ -100,8 +100,8 @@ func dependentsHint(err error) error {
 	return addHint(err, "2BP01", "drop the dependent objects in the target")
 }
 
-func addLabel(enum, label, place string) sink.Query {
-	return sink.Query{SQL: "alter type " + enum + " add value if not exists " + sink.Literal(label) + place}
+func addLabel(enum, label, location string) sink.Query {
+	return sink.Query{SQL: "alter type " + enum + " add value if not exists " + sink.Literal(label) + location}
 }
 
 // convert changes a column's type. It tries the server's own cast first, which often needs no rewrite of the table and

@@ -99,9 +99,9 @@ func TestMirrorTypesFromPostgres(t *testing.T) {
 	w.Expect(def, `1, "{{1,\"null\"}}"`)
 
 	for _, name := range []string{"int); drop table shapes; --", "int /**/", "int default 'x'", "int, x int"} {
-		w.Fails(subscription.FaultSink, "id", mt.Defined(mt.Define("odd", 1, mt.Column("id", native(tabledef.Int, name)))))
+		w.ExpectFailure(subscription.FaultSink, "id", mt.Defined(mt.Define("odd", 1, mt.Column("id", native(tabledef.Int, name)))))
 	}
-	w.Fails(subscription.FaultSink, "", mt.Defined(mt.Define("odd", 1, mt.Column("id", native(tabledef.Int, "int references shapes")))))
+	w.ExpectFailure(subscription.FaultSink, "", mt.Defined(mt.Define("odd", 1, mt.Column("id", native(tabledef.Int, "int references shapes")))))
 }
 
 func TestMirrorTypesFromMySQL(t *testing.T) {
@@ -141,7 +141,7 @@ func TestMirrorTypesFromMySQL(t *testing.T) {
 		def := mt.Define(fmt.Sprint("t", i), 1, mt.Column("id", mt.Integer), mt.Column("v", c.source))
 		def.Engine = tabledef.MariaDB
 		events := []mt.Event{mt.Defined(def), mt.Read(def, "1", "null"), mt.Read(def, "77", c.value), mt.Read(def, "3", "null")}
-		if f := w.Fails(subscription.FaultEvent, "v", events...); !strings.Contains(f.Message, "77") {
+		if f := w.ExpectFailure(subscription.FaultEvent, "v", events...); !strings.Contains(f.Message, "77") {
 			t.Errorf("the failure does not name the row: %v", f)
 		}
 		db.Exec("alter table " + def.Name + " alter v type " + c.remedy)

@@ -72,8 +72,8 @@ func (d *dialect) ConnectReader(ctx context.Context) (*sink.Session, error) {
 
 // LockCheckpoint also queues the settings of the transaction.
 func (d *dialect) LockCheckpoint(ctx context.Context, s *sink.Session, lane subscription.Lane,
-	meanwhile func()) (*sqlsink.Checkpoint, error) {
-	r, err := d.Dialect.LockCheckpoint(ctx, s, lane, meanwhile)
+	concurrently func()) (*sqlsink.Checkpoint, error) {
+	r, err := d.Dialect.LockCheckpoint(ctx, s, lane, concurrently)
 	s.Queue(textFormats)
 	return r, err
 }

@@ -41,7 +41,7 @@ func TestMirrorRejectsValuesThatWouldChange(t *testing.T) {
 		db.Exec("create table " + def.Name + " (id integer primary key, v " + c.target + ")")
 		t.Log(c.changed, c.target)
 		w.Write(mt.Defined(def), mt.Read(def, "1", c.exact), mt.Read(def, "2", "null"))
-		w.Fails(subscription.FaultEvent, "v", mt.Inserted(def, "3", c.changed))
-		w.Fails(subscription.FaultEvent, "v", mt.Updated(def, "1", c.changed))
+		w.ExpectFailure(subscription.FaultEvent, "v", mt.Inserted(def, "3", c.changed))
+		w.ExpectFailure(subscription.FaultEvent, "v", mt.Updated(def, "1", c.changed))
 	}
 }

@@ -53,8 +53,8 @@ func TestMirrorIntoExistingSchema(t *testing.T) {
 	w.Expect(staff, "10, 1, 1.5", "20, 2, null")
 	w.Expect(payment, `2, "2026-01-01", 20`)
 	w.Expect(visit, `"2026-01-01"`)
-	w.Fails(subscription.FaultEvent, "code", mt.Updated(store, "1", "20", `"abcd"`, "7"))
-	w.Fails(subscription.FaultEvent, "pay", mt.Updated(staff, "10", "1", "1.25"))
+	w.ExpectFailure(subscription.FaultEvent, "code", mt.Updated(store, "1", "20", `"abcd"`, "7"))
+	w.ExpectFailure(subscription.FaultEvent, "pay", mt.Updated(staff, "10", "1", "1.25"))
 
 	page, err := os.ReadFile("../../../docs/reference/mirror.md")
 	if err != nil {
@@ -93,7 +93,7 @@ func TestMirrorPrivileges(t *testing.T) {
 	w, def := db.Mirror(resource.Table{}), mt.Define("tree", 1, mt.Column("id", mt.Integer), mt.Column("parent", mt.Integer))
 	w.Write(mt.Defined(def), mt.Read(def, "1", "null"))
 	db.Exec("alter table copy.tree add foreign key (parent) references copy.tree")
-	if f := w.Fails(subscription.FaultSink, "", mt.Read(def, "2", "3")); f.Code != "42501" {
+	if f := w.ExpectFailure(subscription.FaultSink, "", mt.Read(def, "2", "3")); f.Code != "42501" {
 		t.Fatal(f)
 	}
 	admin.exec("do $$ begin if current_setting('server_version_num')::int >= 150000 then " +

@@ -17,7 +17,7 @@ func TestMirrorTypeChangeUnderView(t *testing.T) {
 	w.Write(mt.Defined(def))
 	db.Exec("create view report as select * from t")
 	def = mt.Next(def, func(t *tabledef.Table) { t.Columns[1].Type = mt.Bigint })
-	if f := w.Fails(subscription.FaultSink, "", mt.Defined(def)); !strings.Contains(f.Message, "report") {
+	if f := w.ExpectFailure(subscription.FaultSink, "", mt.Defined(def)); !strings.Contains(f.Message, "report") {
 		t.Errorf("the failure does not name the view: %v", f)
 	}
 	db.Exec("drop view report")
@@ -28,7 +28,7 @@ func TestConstraintViolationDoesNotQuoteTheRow(t *testing.T) {
 	db := mirrorDatabase(t)
 	db.Exec("create table users (id integer primary key, password text, mine integer not null)")
 	def := mt.Define("users", 1, mt.Column("id", mt.Integer), mt.Column("password", mt.Text))
-	f := db.Mirror(resource.Table{}).Fails(subscription.FaultEvent, "mine", mt.Defined(def), mt.Read(def, "1", `"hunter2"`))
+	f := db.Mirror(resource.Table{}).ExpectFailure(subscription.FaultEvent, "mine", mt.Defined(def), mt.Read(def, "1", `"hunter2"`))
 	if strings.Contains(f.Error(), "hunter2") {
 		t.Error(f)
 	}

@@ -43,7 +43,7 @@ func fresh(t testing.TB) *database {
 	t.Helper()
 	started = true
 	s, err := shared()
-	servers.Need(t, err)
+	servers.Require(t, err)
 	serial++
 	name := fmt.Sprint("test", serial)
 	admin := connect(t, s.URL)

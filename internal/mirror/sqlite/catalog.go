@@ -22,7 +22,7 @@ type columnDetail struct {
 // idOf identifies an existing table by its CREATE statement.
 func idOf(create string) sqlsink.TableID {
 	id := sqlsink.TableID{Exists: true}
-	if at := sink.MarkOf.FindStringSubmatch(create); at != nil {
+	if at := sink.MarkPattern.FindStringSubmatch(create); at != nil {
 		id.Mark = at[1]
 	}
 	return id

@@ -56,13 +56,13 @@ func asciiLower(s string) string {
 }
 
 // option returns the index of a keyword in tail, or -1.
-func (d *tableDDL) option(word string) int {
-	return slices.IndexFunc(d.tail, func(t sqltext.Token) bool { return t.Is(word) })
+func (d *tableDDL) option(keyword string) int {
+	return slices.IndexFunc(d.tail, func(t sqltext.Token) bool { return t.Is(keyword) })
 }
 
 // has reports whether a column or constraint contains a keyword.
-func (d *tableDDL) has(word string) bool {
-	contains := func(item sqltext.Tokens) bool { return item.Find(word) < len(item) }
+func (d *tableDDL) has(keyword string) bool {
+	contains := func(item sqltext.Tokens) bool { return item.Find(keyword) < len(item) }
 	return slices.ContainsFunc(d.columns, contains) || slices.ContainsFunc(d.constraints, contains)
 }
 

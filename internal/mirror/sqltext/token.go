@@ -44,21 +44,21 @@ func (x Syntax) Scan(sql string) (tokens Tokens) {
 			i++
 			continue
 		case strings.HasPrefix(rest, "/*"):
-			i += 2 + past(rest[2:], "*/")
+			i += 2 + offsetAfter(rest[2:], "*/")
 			continue
 		case x.MySQL && c == '#', strings.HasPrefix(rest, "--") && (!x.MySQL || len(rest) == 2 || rest[2] <= ' '):
-			i += past(rest, "\n")
+			i += offsetAfter(rest, "\n")
 			continue
 		case c == '[' && !x.MySQL:
-			t.Kind, t.End = Quoted, i+past(rest, "]")
+			t.Kind, t.End = Quoted, i+offsetAfter(rest, "]")
 			t.Text = strings.TrimSuffix(sql[i+1:t.End], "]")
 		case c == '\'' || c == '"' || c == '`':
 			text, n := unquote(rest, x.Backslash && c != '`')
 			if t.Kind, t.Text, t.End = Quoted, text, i+n; c == '\'' {
 				t.Kind = String
 			}
-		case inWord(c):
-			for t.End < len(sql) && inWord(sql[t.End]) {
+		case isWordByte(c):
+			for t.End < len(sql) && isWordByte(sql[t.End]) {
 				t.End++
 			}
 			t.Kind, t.Text = Word, sql[i:t.End]
@@ -68,15 +68,15 @@ func (x Syntax) Scan(sql string) (tokens Tokens) {
 	return tokens
 }
 
-// past returns the offset after the first occurrence of end, or the length of s.
-func past(s, end string) int {
+// offsetAfter returns the offset after the first occurrence of end, or the length of s.
+func offsetAfter(s, end string) int {
 	if i := strings.Index(s, end); i >= 0 {
 		return i + len(end)
 	}
 	return len(s)
 }
 
-func inWord(c byte) bool {
+func isWordByte(c byte) bool {
 	return c >= 0x80 || c == '_' || c == '$' || c == '@' || '0' <= c && c <= '9' || 'a' <= c|0x20 && c|0x20 <= 'z'
 }
 

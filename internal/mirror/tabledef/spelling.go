@@ -28,8 +28,8 @@ var formats = map[Kind]*regexp.Regexp{
 	TimestampTZ: regexp.MustCompile(`^(?:` + datePattern + `[T ]` + clockPattern + `(?:Z|\+00)?(?: BC)?|-?infinity)$`),
 }
 
-// CanSpell reports whether the engine spells some value of the type as text in a stream key.
-func (t *Type) CanSpell(engine Engine, text string) bool {
+// CanFormat reports whether the engine spells some value of the type as text in a stream key.
+func (t *Type) CanFormat(engine Engine, text string) bool {
 	postgres, fraction := engine == Postgres, ""
 	if format := formats[t.Kind]; format != nil {
 		match := format.FindStringSubmatch(text)

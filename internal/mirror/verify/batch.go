@@ -60,22 +60,22 @@ func compareValues(a, b tabledef.Value) int {
 
 // refresh reads the current versions of all candidates from one side. If a lookup fails, it scans instead, because the
 // key of a row in the target may not even be valid in the source.
-func (b *batch) refresh(ctx context.Context, which int) error {
-	versions, err := b.versions(ctx, which, b.rows, b.byScan)
+func (b *batch) refresh(ctx context.Context, side int) error {
+	versions, err := b.versions(ctx, side, b.rows, b.byScan)
 	if err != nil && !b.byScan {
-		versions, err = b.versions(ctx, which, b.rows, true)
+		versions, err = b.versions(ctx, side, b.rows, true)
 	}
 	if err != nil {
 		return err
 	}
 	for i, c := range b.rows {
-		c.previous[which], c.current[which] = c.current[which], versions[i]
+		c.previous[side], c.current[side] = c.current[side], versions[i]
 	}
 	return nil
 }
 
 // versions returns one side's version of each of the given candidates.
-func (b *batch) versions(ctx context.Context, which int, rows []*candidate, byScan bool) ([]version, error) {
+func (b *batch) versions(ctx context.Context, side int, rows []*candidate, byScan bool) ([]version, error) {
 	versions, step := make([]version, len(rows)), lookupKeys
 	if byScan {
 		step = len(rows)
@@ -88,7 +88,7 @@ func (b *batch) versions(ctx context.Context, which int, rows []*candidate, bySc
 				keys = append(keys, rows[i].key)
 			}
 		}
-		err := b.t.read(ctx, which, keys, func(_ tabledef.Row, id, sum uint64) {
+		err := b.t.read(ctx, side, keys, func(_ tabledef.Row, id, sum uint64) {
 			i, wanted := index[id]
 			if !wanted {
 				return
@@ -96,7 +96,7 @@ func (b *batch) versions(ctx context.Context, which int, rows []*candidate, bySc
 			versions[i].sum += sum
 			versions[i].count++
 			if columns := rows[i].columns; columns != nil {
-				columns[which] = slices.Clone(b.t.sides[which].hasher.columns)
+				columns[side] = slices.Clone(b.t.sides[side].hasher.columns)
 			}
 		})
 		if err != nil {

@@ -39,9 +39,9 @@ func readCatalog(ctx context.Context, source tabledef.SourceReader) catalog {
 		c.tables[nameOf(def)] = def
 	}
 	if partial, ok := source.(partialReader); ok {
-		for def, why := range partial.Uncaptured() {
+		for def, reason := range partial.Uncaptured() {
 			c.tables[nameOf(def)] = def
-			c.uncaptured[nameOf(def)] = errors.New("the source does not capture the table: " + why)
+			c.uncaptured[nameOf(def)] = errors.New("the source does not capture the table: " + reason)
 		}
 	}
 	return c

@@ -23,7 +23,7 @@ func (partialModel) Uncaptured() map[*tabledef.Table]string {
 func TestUncapturedTableIsUnverified(t *testing.T) {
 	testkit.Bubble(t, func(t *testing.T) {
 		c := newCluster(t)
-		c.nodes[1].o.OpenSource = func(context.Context, *resource.Resource, *resource.Source) (tabledef.SourceReader, error) {
+		c.nodes[1].opts.OpenSource = func(context.Context, *resource.Resource, *resource.Source) (tabledef.SourceReader, error) {
 			return partialModel{modelReader{c.model, sourceSide}}, nil
 		}
 		r := c.finish(c.call(&request{Name: "copy"}))

@@ -147,7 +147,7 @@ var (
 
 // conclude publishes the results of an attempt, and returns the jobs that need another one. Differences count only if
 // the table's definition has not changed meanwhile. A table that no longer exists is removed from the report.
-func (c *comparison) conclude(ctx context.Context, jobs []*job, last bool) (again []*job) {
+func (c *comparison) conclude(ctx context.Context, jobs []*job, last bool) (retry []*job) {
 	catalogs := map[string]catalog{}
 	for _, j := range jobs {
 		t, final := j.attempt, last || j.attempt.err == nil
@@ -170,10 +170,10 @@ func (c *comparison) conclude(ctx context.Context, jobs []*job, last bool) (agai
 			}
 		}
 		if !final {
-			again = append(again, j)
+			retry = append(retry, j)
 			continue
 		}
 		c.report.update(func() { j.attempt, j.status = nil, t.result() })
 	}
-	return again
+	return retry
 }

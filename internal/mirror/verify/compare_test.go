@@ -51,8 +51,8 @@ func (m *model) startWrites(n int) {
 	}
 }
 
-// damage changes the target's copy of a row in a random way. It returns the expected description and counts.
-func (m *model) damage(number int) (want string, total [3]uint64) {
+// corrupt changes the target's copy of a row in a random way. It returns the expected description and counts.
+func (m *model) corrupt(number int) (want string, total [3]uint64) {
 	target := m.rows[targetSide]
 	switch m.random.IntN(5) {
 	case 0:
@@ -90,7 +90,7 @@ func TestFindsExactlyTheInjectedDifferencesDuringWrites(t *testing.T) {
 			m := newModel(seed, rows, key...)
 			want, total := map[int]string{}, [3]uint64{}
 			for _, i := range m.random.Perm(rows - written)[:[]int{0, 1, 5, 70}[seed%4]] {
-				what, n := m.damage(written + 1 + i)
+				what, n := m.corrupt(written + 1 + i)
 				if key != nil {
 					want[written+1+i] = what
 				}
@@ -143,8 +143,8 @@ func TestWorkAndOutputAreBoundedIfAllRowsDiffer(t *testing.T) {
 func TestIncompleteComparisonIsNotEqual(t *testing.T) {
 	m, l := newModel(1, 1000, "id"), smallLimits
 	l.scans = 2
-	m.before = func(which int, lookup bool) error { // every row is in flight during every scan
-		for n := 1; n <= 1000 && !lookup && which == sourceSide; n++ {
+	m.before = func(side int, lookup bool) error { // every row is in flight during every scan
+		for n := 1; n <= 1000 && !lookup && side == sourceSide; n++ {
 			m.write(n, &record{id: n, a: m.scans + 1})
 		}
 		return nil
@@ -164,7 +164,7 @@ func TestRowThatKeepsChangingIsUnverified(t *testing.T) {
 	}
 }
 
-func TestValueThatChangesBackBetweenReadsIsNoDifference(t *testing.T) {
+func TestValueRevertedBetweenReadsIsEqual(t *testing.T) {
 	m := newModel(1, 1, "id")
 	m.before = func(int, bool) error { // for several rounds, the target is always read while it has the other value
 		m.rows[targetSide][1] = record{id: 1, a: max(0, min(1, defaultLimits.stableRounds-m.catchUps))}
@@ -205,8 +205,8 @@ func TestReadErrors(t *testing.T) {
 		"reconnected":       {errors.New("reset"), 1, Equal},
 	} {
 		m := newModel(1, 10, "id")
-		m.before = func(which int, _ bool) error {
-			if which == targetSide && m.catchUps <= c.attempts {
+		m.before = func(side int, _ bool) error {
+			if side == targetSide && m.catchUps <= c.attempts {
 				return c.err
 			}
 			return nil

@@ -24,7 +24,7 @@ func TestMirrorWithIncompleteTableIsNotStalled(t *testing.T) {
 	testkit.Bubble(t, func(t *testing.T) {
 		c := newCluster(t)
 		c.def.Key = nil
-		c.nodes[1].o.Subscriptions = incompleteMirror{c}
+		c.nodes[1].opts.Subscriptions = incompleteMirror{c}
 		c.write(6, &record{id: 6})
 		if r := c.finish(c.call(&request{Name: "copy"})); r.GetState() != Equal {
 			t.Errorf("with all rows: got %v", r)

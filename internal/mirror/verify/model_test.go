@@ -32,7 +32,7 @@ type model struct {
 	// step runs under mu, between the rows that are read and while catching up.
 	step func()
 	// before runs under mu before each read, and may fail it.
-	before func(which int, lookup bool) error
+	before func(side int, lookup bool) error
 	// unmatchable is an ID that no lookup finds, or 0.
 	unmatchable int
 	stalled     string
@@ -56,9 +56,9 @@ func newModel(seed uint64, rows int, key ...string) *model {
 	return m
 }
 
-func (m *model) apply(which int, c change) {
-	if delete(m.rows[which], c.number); c.row != nil {
-		m.rows[which][c.number] = *c.row
+func (m *model) apply(side int, c change) {
+	if delete(m.rows[side], c.number); c.row != nil {
+		m.rows[side][c.number] = *c.row
 	}
 }
 
@@ -87,7 +87,7 @@ func (m *model) catchUp(ctx context.Context) (string, error) {
 // modelReader reads one side of a model. The target spells its numbers differently.
 type modelReader struct {
 	*model
-	which int
+	side int
 }
 
 func (r modelReader) Close() {}
@@ -118,17 +118,17 @@ func (r modelReader) Lookup(ctx context.Context, _ *tabledef.Table, keys [][]tab
 // read yields rows in random order. It is not a snapshot: each row is read at a different time.
 func (r modelReader) read(ctx context.Context, ids map[int]bool, yield func(tabledef.Row) error) error {
 	r.mu.Lock()
-	err := r.before(r.which, ids != nil)
-	if ids == nil && r.which == sourceSide {
+	err := r.before(r.side, ids != nil)
+	if ids == nil && r.side == sourceSide {
 		r.scans++
 	}
-	numbers := slices.Collect(maps.Keys(r.rows[r.which]))
-	numbers = slices.DeleteFunc(numbers, func(n int) bool { return ids != nil && !ids[r.rows[r.which][n].id] })
+	numbers := slices.Collect(maps.Keys(r.rows[r.side]))
+	numbers = slices.DeleteFunc(numbers, func(n int) bool { return ids != nil && !ids[r.rows[r.side][n].id] })
 	r.mu.Unlock()
 	for _, n := range numbers {
 		r.mu.Lock()
 		r.step()
-		row, exists := r.rows[r.which][n]
+		row, exists := r.rows[r.side][n]
 		r.mu.Unlock()
 		if err == nil && exists {
 			err = yield(tabledef.Row{r.value(row.id), r.value(row.a), r.value(row.b)})
@@ -141,7 +141,7 @@ func (r modelReader) read(ctx context.Context, ids map[int]bool, yield func(tabl
 }
 
 func (r modelReader) value(n int) tabledef.Value {
-	return tabledef.Value(strconv.Itoa(n) + []string{"", ".0"}[r.which])
+	return tabledef.Value(strconv.Itoa(n) + []string{"", ".0"}[r.side])
 }
 
 // smallLimits makes a table of a few hundred rows exceed the memory limit.

@@ -16,7 +16,7 @@ func (omittingModel) Omissions(*tabledef.Table) string { return "column total is
 func TestEqualTableReportsOmittedColumns(t *testing.T) {
 	testkit.Bubble(t, func(t *testing.T) {
 		c := newCluster(t)
-		c.nodes[1].o.OpenSource = func(context.Context, *resource.Resource, *resource.Source) (tabledef.SourceReader, error) {
+		c.nodes[1].opts.OpenSource = func(context.Context, *resource.Resource, *resource.Source) (tabledef.SourceReader, error) {
 			return omittingModel{modelReader{c.model, sourceSide}}, nil
 		}
 		if r := c.finish(c.call(&request{Name: "copy"})); r.GetState() != Equal || r.GetTables()[0].GetReason() == "" {

@@ -80,11 +80,11 @@ func (c *comparison) runRound(ctx context.Context, batches []*batch) error {
 // prepare starts a round. It requests the column hashes of the rows that this round may add to the table's sample.
 func (c *comparison) prepare(b *batch) {
 	b.sampled = map[*candidate][]version{}
-	room := c.limits.sampleRows - len(b.t.sample)
+	remaining := c.limits.sampleRows - len(b.t.sample)
 	for _, row := range b.rows {
-		if row.columns = nil; row.stable == c.limits.stableRounds-1 && room > 0 {
+		if row.columns = nil; row.stable == c.limits.stableRounds-1 && remaining > 0 {
 			row.columns = new([2][]uint64)
-			room--
+			remaining--
 		}
 	}
 }

@@ -48,7 +48,7 @@ func (r *report) update(f func()) {
 	f()
 }
 
-func (r *report) setWaiting(why string) { r.update(func() { r.waiting = why }) }
+func (r *report) setWaiting(reason string) { r.update(func() { r.waiting = reason }) }
 
 // tables returns the current status of each table.
 func (r *report) tables() (all []*gestav1.TableVerification) {

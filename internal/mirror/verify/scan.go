@@ -68,10 +68,10 @@ func (s *scanner) readSides(ctx context.Context) error {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	var readers sync.WaitGroup
-	for which := range s.t.sides {
+	for side := range s.t.sides {
 		readers.Go(func() {
-			visit := func(row tabledef.Row, id, sum uint64) { s.add(which, row, id, sum) }
-			if err := errs.Guard(func() error { return s.t.read(ctx, which, nil, visit) }); err != nil {
+			visit := func(row tabledef.Row, id, sum uint64) { s.add(side, row, id, sum) }
+			if err := errs.Guard(func() error { return s.t.read(ctx, side, nil, visit) }); err != nil {
 				cancel(err)
 			}
 		})
@@ -86,10 +86,10 @@ func (s *scanner) chunk(scan int, id uint64) int {
 }
 
 // add records a row of one side, unless an earlier scan has already examined its key or found its chunk equal.
-func (s *scanner) add(which int, row tabledef.Row, id, sum uint64) {
+func (s *scanner) add(side int, row tabledef.Row, id, sum uint64) {
 	t := s.t
 	if t.scans == 0 {
-		t.sides[which].rows.Add(1)
+		t.sides[side].rows.Add(1)
 	}
 	if id < t.next {
 		return
@@ -99,7 +99,7 @@ func (s *scanner) add(which int, row tabledef.Row, id, sum uint64) {
 			return
 		}
 	}
-	if which == targetSide {
+	if side == targetSide {
 		sum = -sum
 	}
 	chunk := s.chunk(t.scans, id)
@@ -111,7 +111,7 @@ func (s *scanner) add(which int, row tabledef.Row, id, sum uint64) {
 	}
 	u := s.rows[id]
 	if u == nil {
-		u = &unmatched{key: t.sides[which].hasher.keyOf(row)}
+		u = &unmatched{key: t.sides[side].hasher.keyOf(row)}
 		s.rows[id] = u
 		s.size += keySize(u.key)
 	}

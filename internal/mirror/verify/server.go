@@ -22,7 +22,7 @@ type Store interface {
 	// Refresh waits until all changes that were committed before the call are visible on this node.
 	Refresh(ctx context.Context) error
 	Resource(kind, name string) (resource.Resource, bool)
-	Declared(kind string) (all []resource.Resource, change uint64, changed <-chan struct{})
+	Resources(kind string) (all []resource.Resource, change uint64, changed <-chan struct{})
 }
 
 // Sources provides access to the sources of the whole cluster.
@@ -47,18 +47,18 @@ type Options struct {
 	OpenSource func(ctx context.Context, r *resource.Resource, s *resource.Source) (tabledef.SourceReader, error)
 	// OpenMirror connects to the target of the subscription with the given ID.
 	OpenMirror func(ctx context.Context, id string, s *resource.Subscription) (tabledef.RowReader, error)
-	// Mine reports whether this node stores the SQLite files that are assigned to the given node ID.
-	Mine func(node string) bool
-	// Others sends a request to all other nodes.
-	Others peer.Broadcaster
-	Logger *slog.Logger
+	// IsLocalNode reports whether this node stores the SQLite files that are assigned to the given node ID.
+	IsLocalNode func(node string) bool
+	// CallPeers sends a request to all other nodes.
+	CallPeers peer.Broadcaster
+	Logger    *slog.Logger
 }
 
 const (
 	// maxRuns limits the comparisons in progress on a node, and thereby their memory and connections.
 	maxRuns = 2
-	// pollWait is how long a call waits for a run to finish before it returns the progress.
-	pollWait = 500 * time.Millisecond
+	// pollTimeout is how long a call waits for a run to finish before it returns the progress.
+	pollTimeout = 500 * time.Millisecond
 	// idleTimeout is how long a run and its result outlive the last poll.
 	idleTimeout = time.Minute
 )
@@ -66,7 +66,7 @@ const (
 // Server serves VerifySubscription. A run executes on the node that receives the first call or, for a SQLite target, on
 // the node that stores the file. Any node can be polled.
 type Server struct {
-	o       Options
+	opts    Options
 	workers sync.WaitGroup
 
 	mu     sync.Mutex
@@ -86,7 +86,7 @@ type run struct {
 }
 
 // NewServer returns a Server. The caller must close it.
-func NewServer(o Options) *Server { return &Server{o: o, runs: map[string]*run{}} }
+func NewServer(o Options) *Server { return &Server{opts: o, runs: map[string]*run{}} }
 
 var (
 	errCanceled = errs.New(errs.Unavailable, "the verification was canceled")
@@ -129,7 +129,7 @@ func (s *Server) forward(
 			"or runs an older version", q.GetName())
 	}
 	var err error = failure
-	for _, a := range methodVerify.Broadcast(ctx, s.o.Others, q) {
+	for _, a := range methodVerify.Broadcast(ctx, s.opts.CallPeers, q) {
 		switch errs.CodeOf(a.Err) {
 		case errs.Unsupported:
 		case errs.Unavailable, errs.UnknownOutcome: // may come from an unrelated node, so any other result has priority
@@ -159,7 +159,7 @@ func (s *Server) serve(
 ) (*gestav1.VerifySubscriptionResponse, error) {
 	if q.GetRun() == "" {
 		m, err := s.findMirror(ctx, q.GetName())
-		if err != nil || m.spec.To.SQLite != nil && !s.o.Mine(m.spec.To.SQLite.NodeID) {
+		if err != nil || m.spec.To.SQLite != nil && !s.opts.IsLocalNode(m.spec.To.SQLite.NodeID) {
 			return nil, err
 		}
 		r, err := s.start(m, q.GetTables())
@@ -203,7 +203,7 @@ func (s *Server) start(m *mirror, tables []string) (*run, error) {
 	s.workers.Go(func() {
 		defer close(r.done)
 		r.err = errs.Guard(func() error { return s.compare(ctx, m, tables, &r.report) })
-		errs.LogPanic(s.o.Logger, r.err)
+		errs.LogPanic(s.opts.Logger, r.err)
 		if ctx.Err() != nil {
 			r.err = context.Cause(ctx)
 		}
@@ -216,7 +216,7 @@ func (s *Server) start(m *mirror, tables []string) (*run, error) {
 
 // poll waits briefly for the run to finish, and returns its progress or result.
 func (r *run) poll(ctx context.Context) (*gestav1.VerifySubscriptionResponse, error) {
-	wait := pollWait
+	wait := pollTimeout
 	if deadline, ok := ctx.Deadline(); ok {
 		wait = min(wait, time.Until(deadline)/2)
 	}

@@ -41,7 +41,7 @@ func newCluster(t *testing.T) *cluster {
 	for i := range c.nodes {
 		c.nodes[i] = NewServer(Options{
 			Store: c, Sources: c, Subscriptions: c, Logger: slog.New(slog.DiscardHandler),
-			Mine: func(string) bool { return i == 1 },
+			IsLocalNode: func(string) bool { return i == 1 },
 			OpenSource: func(_ context.Context, r *resource.Resource, _ *resource.Source) (tabledef.SourceReader, error) {
 				if r.Name != "shop" {
 					t.Errorf("connected to the unrelated source %s", r.Name)
@@ -51,11 +51,11 @@ func newCluster(t *testing.T) *cluster {
 			OpenMirror: func(context.Context, string, *resource.Subscription) (tabledef.RowReader, error) {
 				return modelReader{c.model, targetSide}, nil
 			},
-			Others: func(ctx context.Context, method string, body []byte) []peer.Result[peer.Raw] {
+			CallPeers: func(ctx context.Context, method string, body []byte) []peer.Result[peer.Raw] {
 				var mux peer.Mux
 				c.nodes[1-i].ServePeers(&mux)
-				answer, err := mux.Serve(ctx, method, body)
-				return []peer.Result[peer.Raw]{{Err: errs.New(errs.Unsupported, "an older node")}, {Response: answer, Err: err}}
+				resp, err := mux.Serve(ctx, method, body)
+				return []peer.Result[peer.Raw]{{Err: errs.New(errs.Unsupported, "an older node")}, {Response: resp, Err: err}}
 			},
 		})
 		t.Cleanup(c.nodes[i].Close)
@@ -78,7 +78,7 @@ func (c *cluster) Resource(kind, name string) (resource.Resource, bool) {
 	return resource.Resource{}, false
 }
 
-func (c *cluster) Declared(string) ([]resource.Resource, uint64, <-chan struct{}) {
+func (c *cluster) Resources(string) ([]resource.Resource, uint64, <-chan struct{}) {
 	return c.resources[:2], 0, nil
 }
 
@@ -187,7 +187,7 @@ func TestRunWaitsForALongSnapshot(t *testing.T) {
 	})
 }
 
-func TestStalledMirrorIsComparedAsItIs(t *testing.T) {
+func TestStalledMirrorIsStillCompared(t *testing.T) {
 	for _, state := range []string{"paused", "stopped", "retrying", "starting"} {
 		testkit.Bubble(t, func(t *testing.T) {
 			c := newCluster(t)
@@ -226,7 +226,7 @@ func TestCanceledAndAbandonedRunsFreeTheirSlots(t *testing.T) {
 			t.Errorf("got %v", r)
 		}
 		third := c.call(&request{Name: "copy"})
-		for range 2 * idleTimeout / pollWait {
+		for range 2 * idleTimeout / pollTimeout {
 			c.call(&request{Name: "copy", Run: third.GetRun()})
 		}
 		c.expectError(&request{Name: "copy", Run: second.GetRun()}, errs.NotFound)

@@ -19,10 +19,10 @@ type mirror struct {
 
 // findMirror returns the subscription with the given name, or an error if it is not a mirror.
 func (s *Server) findMirror(ctx context.Context, name string) (*mirror, error) {
-	if err := s.o.Store.Refresh(ctx); err != nil {
+	if err := s.opts.Store.Refresh(ctx); err != nil {
 		return nil, err
 	}
-	r, found := s.o.Store.Resource(resource.KindSubscription, name)
+	r, found := s.opts.Store.Resource(resource.KindSubscription, name)
 	if !found {
 		return nil, errs.New(errs.NotFound, "subscription %.80q not found; see `gesta get subscription`", name).
 			With("field", "name")
@@ -31,7 +31,7 @@ func (s *Server) findMirror(ctx context.Context, name string) (*mirror, error) {
 	if err != nil {
 		return nil, err
 	}
-	if !spec.Mirrors() {
+	if !spec.IsMirror() {
 		return nil, errs.New(errs.Invalid, "subscription %s is not a mirror; only a SQL sink with `mirror: true` "+
 			"can be verified", name).With("field", "name")
 	}
@@ -44,7 +44,7 @@ func (s *Server) compare(ctx context.Context, m *mirror, names []string, r *repo
 	c := &comparison{
 		limits: defaultLimits, report: r, sources: map[string]tabledef.SourceReader{}, catchUp: p.catchUp,
 		uncaptured: map[*tabledef.Table]bool{},
-		openTarget: func(ctx context.Context) (tabledef.RowReader, error) { return s.o.OpenMirror(ctx, m.ID, m.spec) },
+		openTarget: func(ctx context.Context) (tabledef.RowReader, error) { return s.opts.OpenMirror(ctx, m.ID, m.spec) },
 	}
 	defer func() {
 		for _, reader := range c.sources {
@@ -53,9 +53,9 @@ func (s *Server) compare(ctx context.Context, m *mirror, names []string, r *repo
 	}()
 	var defs []*tabledef.Table
 	var unreadable []*entry
-	declared, _, _ := s.o.Store.Declared(resource.KindSource)
-	for i := range declared {
-		source := &declared[i]
+	resources, _, _ := s.opts.Store.Resources(resource.KindSource)
+	for i := range resources {
+		source := &resources[i]
 		found, err := s.mirroredTables(ctx, c, m, source)
 		if err != nil {
 			unreadable = append(unreadable, &entry{status: &gestav1.TableVerification{
@@ -63,7 +63,7 @@ func (s *Server) compare(ctx context.Context, m *mirror, names []string, r *repo
 			}})
 		}
 		if found = named(found, names); len(found) > 0 {
-			defs, p.stages = append(defs, found...), append(p.stages, sourceStage(s.o.Sources, source.Name))
+			defs, p.stages = append(defs, found...), append(p.stages, sourceStage(s.opts.Sources, source.Name))
 		}
 	}
 	// A source that cannot be read matters only if it may have one of the requested tables.
@@ -73,7 +73,7 @@ func (s *Server) compare(ctx context.Context, m *mirror, names []string, r *repo
 	case err != nil || len(names) == 0:
 		r.update(func() { r.entries = unreadable })
 	}
-	p.stages = append(p.stages, subscriptionStage(s.o.Subscriptions, m.Name))
+	p.stages = append(p.stages, subscriptionStage(s.opts.Subscriptions, m.Name))
 	return c.run(ctx, defs)
 }
 
@@ -83,10 +83,10 @@ func (s *Server) mirroredTables(
 	ctx context.Context, c *comparison, m *mirror, source *resource.Resource,
 ) ([]*tabledef.Table, error) {
 	spec, err := source.Source()
-	if err != nil || spec.Postgres == nil && spec.MySQL == nil || spec.Outbox() || !mayRead(m.spec, spec.Topic) {
+	if err != nil || spec.Postgres == nil && spec.MySQL == nil || spec.IsOutbox() || !mayRead(m.spec, spec.Topic) {
 		return nil, err
 	}
-	reader, err := s.o.OpenSource(ctx, source, spec)
+	reader, err := s.opts.OpenSource(ctx, source, spec)
 	if err != nil {
 		return nil, err
 	}

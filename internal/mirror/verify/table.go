@@ -66,8 +66,8 @@ func (t *table) differences() uint64 { return t.missing + t.extra + t.different 
 func (t *table) equal() bool { return t.err == nil && t.complete && t.differences()+t.unverified == 0 }
 
 // read visits the rows of one side that have the given keys, or all rows if keys is nil.
-func (t *table) read(ctx context.Context, which int, keys [][]tabledef.Value, visit visitor) (err error) {
-	s := &t.sides[which]
+func (t *table) read(ctx context.Context, side int, keys [][]tabledef.Value, visit visitor) (err error) {
+	s := &t.sides[side]
 	yield := func(row tabledef.Row) error {
 		if len(row) != len(t.def.Columns) {
 			return fmt.Errorf("a row has %d values, expected %d", len(row), len(t.def.Columns))
@@ -82,7 +82,7 @@ func (t *table) read(ctx context.Context, which int, keys [][]tabledef.Value, vi
 		err = s.reader.Lookup(ctx, t.def, keys, yield)
 	}
 	if err != nil {
-		return fmt.Errorf("cannot read the %s: %w", sideNames[which], err)
+		return fmt.Errorf("cannot read the %s: %w", sideNames[side], err)
 	}
 	return nil
 }

@@ -17,7 +17,7 @@ const repositoryTimeout = 5 * time.Second
 func (f *Finder) BackupCopies(ctx context.Context) (all []retention.Backup) {
 	ctx, cancel := context.WithTimeout(ctx, repositoryTimeout)
 	defer cancel()
-	declared, _, _ := f.meta.Declared(resource.KindBackup)
+	declared, _, _ := f.meta.Resources(resource.KindBackup)
 	for i := range declared {
 		b := retention.Backup{Name: declared[i].Name}
 		b.Lifetime, b.Timelines, b.Err = f.timelinesOf(ctx, &declared[i])

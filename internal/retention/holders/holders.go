@@ -44,7 +44,7 @@ func (f *Finder) Lineage() retention.Lineage {
 	return retention.Lineage{
 		Read: f.o.Router.Read, InputOf: derived.InputOf, Topics: f.meta.TopicNames,
 		Sources: func() []resource.Resource {
-			all, _, _ := f.meta.Declared(resource.KindSource)
+			all, _, _ := f.meta.Resources(resource.KindSource)
 			return all
 		},
 	}

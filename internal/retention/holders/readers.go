@@ -15,31 +15,31 @@ import (
 	"github.com/gesta-db/gesta/internal/subscription/runner"
 )
 
-// CarryCursor appends a source's or subscription's checkpoint to the log again, so that it survives retention.
-func CarryCursor(ctx context.Context, log retention.Log, key string) error {
-	if strings.HasSuffix(key, source.CursorSuffix) {
+// RewriteCheckpoint appends a source's or subscription's checkpoint to the log again, so that it survives retention.
+func RewriteCheckpoint(ctx context.Context, log retention.Log, key string) error {
+	if strings.HasSuffix(key, source.CheckpointSuffix) {
 		return source.RewriteCheckpoint(ctx, log, key)
 	}
-	return runner.Carry(ctx, log, key)
+	return runner.RewriteCheckpoint(ctx, log, key)
 }
 
-// sourceHold is how long retention waits for a derived topic to read an event.
-const sourceHold = 7 * 24 * time.Hour
+// derivedTopicHold is how long retention waits for a derived topic to read an event.
+const derivedTopicHold = 7 * 24 * time.Hour
 
 // PendingReaders returns the subscriptions and derived topics that may still need a shard's events up to offset upTo.
-func (f *Finder) PendingReaders(ctx context.Context, shard uint32, log retention.Log, upTo uint64) (all []retention.Waiting, err error) {
+func (f *Finder) PendingReaders(ctx context.Context, shard uint32, log retention.Log, upTo uint64) (all []retention.LaggingReader, err error) {
 	backlogs, err := f.o.Subscriptions.Backlogs(ctx, shard, log, upTo)
 	if err != nil {
 		return nil, err
 	}
 	for _, b := range backlogs {
-		r := retention.Waiting{Kind: resource.KindSubscription, Name: b.Subscription, Hold: b.Hold, Actions: b.Actions, Reads: b.Reads, Since: b.Since, Position: b.Position}
+		r := retention.LaggingReader{Kind: resource.KindSubscription, Name: b.Subscription, Hold: b.Hold, Actions: b.Actions, Reads: b.Reads, Since: b.Since, Position: b.Position}
 		for at, h := range b.Held {
-			r.Held = append(r.Held, retention.Held{Offset: h.Offset, Recorded: h.Recorded, Topic: at.Topic, Key: at.Key, Alone: at.Alone != 0})
+			r.Parked = append(r.Parked, retention.ParkedEvent{Offset: h.Offset, Recorded: h.Recorded, Topic: at.Topic, Key: at.Key, EventOnly: at.EventRevision != 0})
 		}
 		all = append(all, r)
 	}
-	declared, _, _ := f.meta.Declared(resource.KindSource)
+	declared, _, _ := f.meta.Resources(resource.KindSource)
 	for i := range declared {
 		s, err := declared[i].Source()
 		if err != nil || s.Events == nil {
@@ -51,7 +51,7 @@ func (f *Finder) PendingReaders(ctx context.Context, shard uint32, log retention
 		}
 		for _, scope := range scopes {
 			if scope.offset < upTo {
-				all = append(all, retention.Waiting{Kind: resource.KindSource, Name: declared[i].Name, Hold: sourceHold, Since: declared[i].Version().Time, Reads: scope.reads, Position: scope.offset})
+				all = append(all, retention.LaggingReader{Kind: resource.KindSource, Name: declared[i].Name, Hold: derivedTopicHold, Since: declared[i].Version().Time, Reads: scope.reads, Position: scope.offset})
 			}
 		}
 	}
@@ -76,18 +76,18 @@ func (f *Finder) ErasureReaders(ctx context.Context, shards []uint32) (all []ret
 			continue
 		}
 		all = append(all, retention.Reader{
-			Kind: retention.HolderSubscription, Name: r.Name, Shard: l.GetShard(), Offset: l.GetOffset(), Reads: spec.Reads, Remains: residualData(r.Name, spec),
+			Kind: retention.HolderSubscription, Name: r.Name, Shard: l.GetShard(), Offset: l.GetOffset(), Reads: spec.Reads, Residue: residualData(r.Name, spec),
 			Restarted: restarts[r.Name][l.GetShard()], Remedy: skippedDeletionRemedy(r.Name, spec),
-			Holds: func(topic, key string) bool {
+			HasParked: func(topic, key string) bool {
 				return slices.ContainsFunc(l.GetHeld(), func(h *gestav1.HeldStream) bool { return !h.GetAlone() && h.GetTopic() == topic && h.GetKey() == key })
 			},
 		})
 	}
-	subscriptions, _, _ := f.meta.Declared(resource.KindSubscription)
+	subscriptions, _, _ := f.meta.Resources(resource.KindSubscription)
 	for i := range subscriptions {
 		all = append(all, formerSinks(&subscriptions[i], shards)...)
 	}
-	declared, _, _ := f.meta.Declared(resource.KindSource)
+	declared, _, _ := f.meta.Resources(resource.KindSource)
 	for i := range declared {
 		s, err := declared[i].Source()
 		if err != nil || s.Events == nil {
@@ -103,7 +103,7 @@ func (f *Finder) ErasureReaders(ctx context.Context, shards []uint32) (all []ret
 			}
 			for _, scope := range scopes {
 				all = append(all, retention.Reader{
-					Kind: retention.HolderSource, Name: declared[i].Name, Shard: shard, Offset: scope.offset, Reads: scope.reads, Remains: derivedResidualData(s),
+					Kind: retention.HolderSource, Name: declared[i].Name, Shard: shard, Offset: scope.offset, Reads: scope.reads, Residue: derivedResidualData(s),
 				})
 			}
 		}
@@ -120,7 +120,7 @@ type derivedScope struct {
 // derivedScopes returns, for each scope of a derived topic, how far all its workers have read a shard. The offsets are
 // 0 if a worker's checkpoint cannot be read.
 func (f *Finder) derivedScopes(ctx context.Context, r *resource.Resource, s *resource.Source, shard uint32) ([]derivedScope, error) {
-	in := f.meta.ShardsOf(s.Single())
+	in := f.meta.ShardsOf(s.SingleTopic())
 	if r.Shard != 0 {
 		in = []uint32{r.Shard}
 	}
@@ -135,7 +135,7 @@ func (f *Finder) derivedScopes(ctx context.Context, r *resource.Resource, s *res
 		if err != nil {
 			return nil, err
 		}
-		at, err := source.CursorOf(ctx, log, r.ID)
+		at, err := source.LoadCheckpoint(ctx, log, r.ID)
 		if err != nil {
 			f.o.Logger.Debug("cannot read the checkpoint of a derived topic; retention waits for it", "source", r.Name, "shard", number, "error", err)
 			return []derivedScope{{reads: s.Events.Reads}}, nil

@@ -17,8 +17,8 @@ func residualData(name string, s *resource.Subscription) string {
 	switch {
 	case to == nil:
 		return ""
-	case to.Rows() != nil:
-		return residualRows(name, s, to.Rows())
+	case to.TableMapping() != nil:
+		return residualRows(name, s, to.TableMapping())
 	case to.Kafka != nil && !recordsKeyedByStream(s, to.Kafka):
 		return "the topic or key of its Kafka records is computed from event data, so no tombstone can be sent for them; they remain until the Kafka topic's retention deletes them"
 	case to.Kafka != nil:
@@ -56,7 +56,7 @@ func residualRows(name string, s *resource.Subscription, t *resource.Table) stri
 // skippedDeletionRemedy describes how to remove a stream's data from a sink that has not received its tombstone.
 func skippedDeletionRemedy(name string, s *resource.Subscription) string {
 	const manually = "delete the stream's data from its sink manually"
-	if s.To == nil || s.To.Rows() == nil || s.Mirrors() {
+	if s.To == nil || s.To.TableMapping() == nil || s.IsMirror() {
 		return manually
 	}
 	return fmt.Sprintf("run \"gesta subscriptions rebuild %s\", or %s", name, manually)
@@ -81,7 +81,7 @@ func identifiesStream(s *resource.Subscription, x resource.Expression) bool {
 	if err != nil {
 		return false
 	}
-	same, named := v.OfStream()
+	same, named := v.IsConstantPerStream()
 	return same && named
 }
 

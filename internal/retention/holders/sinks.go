@@ -21,7 +21,7 @@ func (f *Finder) SinkFiles(ctx context.Context) (all []retention.Holder) {
 	if f.o.SinkResidue == nil {
 		return nil
 	}
-	declared, _, _ := f.meta.Declared(resource.KindSubscription)
+	declared, _, _ := f.meta.Resources(resource.KindSubscription)
 	files := f.o.SinkResidue(ctx, func(id string) bool {
 		return slices.ContainsFunc(declared, func(r resource.Resource) bool { return r.ID == id })
 	})
@@ -51,7 +51,7 @@ func formerSinks(r *resource.Resource, shards []uint32) (all []retention.Reader)
 			all = append(all, retention.Reader{
 				Kind: retention.HolderSink, Name: fmt.Sprintf("%s (%s)", r.Name, name), Shard: shard, Offset: math.MaxUint64,
 				Reads:   func(topic string) bool { return former.Reads(topic) && (moved || !current.Reads(topic)) },
-				Remains: "an earlier version of the subscription delivered the topic there, and the deletion is not delivered; delete the data manually",
+				Residue: "an earlier version of the subscription delivered the topic there, and the deletion is not delivered; delete the data manually",
 			})
 		}
 	}
@@ -62,8 +62,8 @@ func formerSinks(r *resource.Resource, shards []uint32) (all []retention.Reader)
 // may contain secrets.
 func destination(to *resource.To) (name string, address any) {
 	tables := "tables"
-	if to != nil && to.Rows() != nil && to.Rows().Table != "" {
-		tables = "table " + to.Rows().Table
+	if to != nil && to.TableMapping() != nil && to.TableMapping().Table != "" {
+		tables = "table " + to.TableMapping().Table
 	}
 	switch {
 	case to == nil || to.Kind() == "":

@@ -32,7 +32,7 @@ func (c *Schema) Ignored() (notes []string) {
 // spellingHint suggests a known name only if it is very close, because most unknown names are intended.
 func spellingHint(one schema.Ignored) string {
 	const maxNameBytes = 64
-	for _, known := range one.Known {
+	for _, known := range one.ValidNames {
 		if len(one.Name) <= maxNameBytes && suggest.Distance(strings.ToLower(one.Name), strings.ToLower(known)) <= len(one.Name)/5 {
 			return "; did you mean " + known + "?"
 		}

@@ -30,19 +30,19 @@ type EventViolation struct {
 
 // Check validates a commit against schemas that are at least as new as resource version minVersion. It returns an error
 // only if this node cannot load that version yet; a violation is reported in the result.
-func (b *Registry) Check(c *event.Commit, minVersion uint64) (event.Checked, error) {
-	e, err := b.atLeast(minVersion)
+func (b *Registry) Check(c *event.Commit, minVersion uint64) (event.SchemaCheck, error) {
+	e, err := b.snapshotAtLeast(minVersion)
 	if err != nil {
-		return event.Checked{}, err
+		return event.SchemaCheck{}, err
 	}
-	checked := event.Checked{By: max(e.change, minVersion)}
+	checked := event.SchemaCheck{Version: max(e.change, minVersion)}
 	if len(e.topics) == 0 {
 		return checked, nil
 	}
 	// Events ingested by a source have already happened upstream, so they are counted but never rejected. Their commit
 	// starts with the source's checkpoint.
 	past := event.IsSystem(c.Streams[0].Topic)
-	var found []counted
+	var found []indexedViolation
 	for i := range c.Streams {
 		s := &c.Streams[i]
 		t := e.topics[string(s.Topic)]
@@ -55,9 +55,9 @@ func (b *Registry) Check(c *event.Commit, minVersion uint64) (event.Checked, err
 				continue
 			}
 			if f.Enforced && !past {
-				return b.refuse(checked, counted{f, i, j}), nil
+				return b.reject(checked, indexedViolation{f, i, j}), nil
 			}
-			found = append(found, counted{f, i, j})
+			found = append(found, indexedViolation{f, i, j})
 		}
 	}
 	if found != nil {
@@ -66,10 +66,10 @@ func (b *Registry) Check(c *event.Commit, minVersion uint64) (event.Checked, err
 	return checked, nil
 }
 
-func (b *Registry) refuse(checked event.Checked, f counted) event.Checked {
-	why := f.refusal(f.stream, f.event)
-	checked.Refusal = why
-	checked.Done = func(call *event.Call) { b.counts.refused(call, f, why) }
+func (b *Registry) reject(checked event.SchemaCheck, f indexedViolation) event.SchemaCheck {
+	why := f.rejectionError(f.stream, f.event)
+	checked.Err = why
+	checked.Done = func(call *event.Call) { b.counts.addRejected(call, f, why) }
 	return checked
 }
 
@@ -83,7 +83,7 @@ func (t *topic) validateEvent(name string, p *event.Prepared) *EventViolation {
 		f := &EventViolation{Topic: name, Type: string(p.Type), Enforced: true}
 		f.Violation = schema.Violation{Field: "type", Rule: fmt.Sprintf("is %.80q, which has no schema in topic %s",
 			p.Type, name)}
-		f.Known = slices.Sorted(maps.Keys(t.types))
+		f.ValidNames = slices.Sorted(maps.Keys(t.types))
 		return f
 	}
 	version, contentType, data := eventwire.ViewPayload(p.Bytes)
@@ -109,29 +109,29 @@ func (c *Schema) validate(typ []byte, version uint32, contentType string, data [
 	form := c.versions[version]
 	if form == nil {
 		return &schema.Violation{Field: "schema_version", Rule: fmt.Sprintf("is %d, but the schema defines only %s", version,
-			numbers(c.Versions()))}
+			formatVersions(c.Versions()))}
 	}
 	return checkForm(form, typ, contentType, data)
 }
 
-func numbers(all []uint32) string { return strings.Trim(fmt.Sprint(all), "[]") }
+func formatVersions(all []uint32) string { return strings.Trim(fmt.Sprint(all), "[]") }
 
 // suggestVersion returns a hint that names another version which accepts the data, or "".
-func (c *Schema) suggestVersion(typ []byte, than uint32, contentType string, data []byte) string {
+func (c *Schema) suggestVersion(typ []byte, exceptVersion uint32, contentType string, data []byte) string {
 	const maxTried = 8 // each costs a full validation
 	versions := c.Versions()
 	for _, number := range slices.Backward(versions[max(len(versions)-maxTried, 0):]) {
-		if number != than && checkForm(c.versions[number], typ, contentType, data) == nil {
+		if number != exceptVersion && checkForm(c.versions[number], typ, contentType, data) == nil {
 			return fmt.Sprintf("; the data matches version %d: send schema_version %[1]d", number)
 		}
 	}
 	return ""
 }
 
-// refusal returns the error for the appender, which identifies the event by its indexes in the commit.
-func (f *EventViolation) refusal(stream, n int) error {
+// rejectionError returns the error for the appender, which identifies the event by its indexes in the commit.
+func (f *EventViolation) rejectionError(stream, n int) error {
 	field := fmt.Sprintf("streams[%d].events[%d].%s", stream, n, f.Field)
-	e := errs.New(f.Code(), "%s %s%s%s%s", field, f.Rule, suggest.DidYouMean(f.lastName(), f.Known), f.schemaSuffix(),
+	e := errs.New(f.Code(), "%s %s%s%s%s", field, f.Rule, suggest.DidYouMean(f.lastName(), f.ValidNames), f.schemaSuffix(),
 		f.advice).With("field", field)
 	return f.withCause(e.With("schema", f.Schema))
 }

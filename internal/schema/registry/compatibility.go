@@ -18,9 +18,9 @@ import (
 
 // Edit is a proposed replacement of a schema.
 type Edit struct {
-	Was, Now *Schema
-	// Written holds the versions as the user wrote them, with file names instead of file contents.
-	Written map[string]resource.SchemaVersion
+	Old, New *Schema
+	// SourceVersions holds the versions as the user wrote them, with file names instead of file contents.
+	SourceVersions map[string]resource.SchemaVersion
 	// Readers returns the resources that read a field of the events.
 	Readers func(field string) []string
 }
@@ -31,14 +31,14 @@ type Edit struct {
 func (e *Edit) CheckCompatibility(ctx context.Context, log Events) error {
 	ctx, cancel := context.WithTimeout(ctx, sampleTimeout)
 	defer cancel()
-	for _, version := range e.Was.Versions() {
+	for _, version := range e.Old.Versions() {
 		changes := e.changes(version)
 		have, example, err := e.sampleEvents(ctx, log, version, &changes)
 		if err != nil && ctx.Err() == nil {
 			return err
 		}
 		if len(changes) > 0 && (have || ctx.Err() != nil) {
-			return e.refuse(version, changes, example)
+			return e.incompatibleError(version, changes, example)
 		}
 	}
 	return e.checkMigrations(ctx, log)
@@ -46,32 +46,32 @@ func (e *Edit) CheckCompatibility(ctx context.Context, log Events) error {
 
 // checkMigrations rejects an edit that removes a migration which stored events still need.
 func (e *Edit) checkMigrations(ctx context.Context, log Events) error {
-	all := e.Now.Versions()
+	all := e.New.Versions()
 	for i, from := range all[:len(all)-1] {
-		was, led := e.Was.steps[from]
-		if _, leads := e.Now.steps[from]; !led || leads {
+		was, led := e.Old.steps[from]
+		if _, leads := e.New.steps[from]; !led || leads {
 			continue
 		}
 		example := ""
-		err := search(ctx, log, e.Was, versionBelow(from+1), false, 1, func(v *eventwire.View) { example = describeEvent(e.Was, v) })
+		err := search(ctx, log, e.Old, versionBelow(from+1), false, 1, func(v *eventwire.View) { example = describeEvent(e.Old, v) })
 		if err != nil && ctx.Err() == nil {
 			return err
 		}
 		if example != "" {
-			return e.refuseGap(from, all[i+1], was.to, example)
+			return e.missingMigrationError(from, all[i+1], was.to, example)
 		}
 	}
 	return nil
 }
 
-func (e *Edit) refuseGap(from, next, was uint32, example string) error {
+func (e *Edit) missingMigrationError(from, next, was uint32, example string) error {
 	text := []byte("{}")
-	if v, _ := e.Was.Spec.Version(was); next == was {
+	if v, _ := e.Old.Spec.Version(was); next == was {
 		text, _ = json.Marshal(v.Migrate)
 	}
 	return errs.New(errs.Invalid, "schema %s: version %d defines no migration (migrate), so older events would stay at version %d, for example %s\n"+
-		"  add migrate: %s\npass --force to apply anyway; readers then receive both versions", e.Now.Name, next, from,
-		example, text).With("schema", e.Now.Name).With("field", join(versionPath(next), "migrate"))
+		"  add migrate: %s\npass --force to apply anyway; readers then receive both versions", e.New.Name, next, from,
+		example, text).With("schema", e.New.Name).With("field", join(versionPath(next), "migrate"))
 }
 
 // describeEvent returns an event's stream and revision for use in messages.
@@ -81,12 +81,12 @@ func describeEvent(c *Schema, v *eventwire.View) string {
 
 // changes returns the incompatible differences between the old and new definitions of a version.
 func (e *Edit) changes(version uint32) []schema.Change {
-	was, now := e.Was.versions[version], e.Now.versions[version]
+	was, now := e.Old.versions[version], e.New.versions[version]
 	if now == nil {
-		return []schema.Change{{Field: "the version", Was: "declared",
-			Now: "removed, so its events would have no schema"}}
+		return []schema.Change{{Field: "the version", Old: "declared",
+			New: "removed, so its events would have no schema"}}
 	}
-	full := e.Now.Spec.Compatibility == resource.Full
+	full := e.New.Spec.Compatibility == resource.Full
 	switch was := was.(type) {
 	case jsonForm:
 		if now, same := now.(jsonForm); same {
@@ -105,7 +105,7 @@ func (e *Edit) changes(version uint32) []schema.Change {
 			return changes
 		}
 	}
-	return []schema.Change{{Field: "data", Was: describe(was), Now: describe(now)}}
+	return []schema.Change{{Field: "data", Old: describe(was), New: describe(now)}}
 }
 
 func describe(f Form) string {
@@ -119,41 +119,41 @@ func describe(f Form) string {
 // change if only the new definition rejects one.
 func (e *Edit) sampleEvents(ctx context.Context, log Events, version uint32, changes *[]schema.Change) (have bool,
 	example string, err error) {
-	was, now := e.Was.versions[version], e.Now.versions[version]
+	was, now := e.Old.versions[version], e.New.versions[version]
 	inspect := func(v *eventwire.View) {
 		if !have {
-			have, example = true, describeEvent(e.Was, v)
+			have, example = true, describeEvent(e.Old, v)
 		}
 		if len(*changes) > 0 {
 			return
 		}
 		_, contentType, data := eventwire.ViewPayload(v.Event)
 		if m := checkForm(now, v.Type, string(contentType), data); m != nil && checkForm(was, v.Type, string(contentType), data) == nil {
-			*changes = append(*changes, schema.Change{Field: m.Field, Was: "anything",
-				Now: "a different type, and in existing events it " + m.Rule})
-			example = describeEvent(e.Was, v)
+			*changes = append(*changes, schema.Change{Field: m.Field, Old: "anything",
+				New: "a different type, and in existing events it " + m.Rule})
+			example = describeEvent(e.Old, v)
 		}
 	}
 	for _, last := range []bool{false, true} {
-		if err := sampleVersion(ctx, log, e.Was, version, last, inspect); err != nil || !have || len(*changes) > 0 {
+		if err := sampleVersion(ctx, log, e.Old, version, last, inspect); err != nil || !have || len(*changes) > 0 {
 			return have, example, err
 		}
 	}
 	return have, example, nil
 }
 
-// refuse returns the error for an incompatible edit, with the old and new constraints of each field and a remedy.
-func (e *Edit) refuse(version uint32, changes []schema.Change, example string) error {
-	lines := []string{fmt.Sprintf("schema %s: the change to version %d is not backward compatible", e.Now.Name, version)}
+// incompatibleError returns the error for an incompatible edit, with the old and new constraints of each field and a remedy.
+func (e *Edit) incompatibleError(version uint32, changes []schema.Change, example string) error {
+	lines := []string{fmt.Sprintf("schema %s: the change to version %d is not backward compatible", e.New.Name, version)}
 	if example != "" {
 		lines[0] += ", and events of this version exist, for example " + example
 	}
 	for i, c := range changes {
-		if i == maxNoted {
+		if i == maxListedFields {
 			lines = append(lines, fmt.Sprintf("  and %d more", len(changes)-i))
 			break
 		}
-		lines = append(lines, fmt.Sprintf("  %s   was: %s   now: %s", c.Field, c.Was, c.Now))
+		lines = append(lines, fmt.Sprintf("  %s   was: %s   now: %s", c.Field, c.Old, c.New))
 	}
 	lines = append(lines, e.advice(version, changes)...)
 	for _, c := range changes {
@@ -162,7 +162,7 @@ func (e *Edit) refuse(version uint32, changes []schema.Change, example string) e
 		}
 	}
 	lines = append(lines, "pass --force to apply anyway; stored events that violate the schema are not changed")
-	return errs.New(errs.Invalid, "%s", strings.Join(lines, "\n")).With("schema", e.Now.Name).With("field",
+	return errs.New(errs.Invalid, "%s", strings.Join(lines, "\n")).With("schema", e.New.Name).With("field",
 		changes[0].Field)
 }
 
@@ -172,16 +172,16 @@ const maxSnippetBytes = 4 << 10
 // advice returns the lines that show how to add the new definition as a separate version.
 func (e *Edit) advice(version uint32, changes []schema.Change) []string {
 	name := strconv.FormatUint(uint64(version), 10)
-	was, _ := e.Was.Spec.Version(version)
+	was, _ := e.Old.Spec.Version(version)
 	old, err := json.Marshal(was)
 	if err != nil || len(old) > maxSnippetBytes {
-		old = []byte("as shown by `gesta get schema " + e.Was.Name + "`")
+		old = []byte("as shown by `gesta get schema " + e.Old.Name + "`")
 	}
-	written, exists := e.Written[name]
+	written, exists := e.SourceVersions[name]
 	if !exists {
 		return []string{"keep the existing version:", "  " + name + ": " + string(old)}
 	}
-	next := max(slices.Max(e.Was.Versions()), slices.Max(e.Now.Versions())) + 1
+	next := max(slices.Max(e.Old.Versions()), slices.Max(e.New.Versions())) + 1
 	var more []string
 	if written.Migrate = nil; version+1 == next {
 		written.Migrate, more = renames(changes)
@@ -204,7 +204,7 @@ func renames(changes []schema.Change) (m *resource.Migration, more []string) {
 		if !c.Renamed {
 			continue
 		}
-		from, to := inData(c.Field), inData(c.As)
+		from, to := inData(c.Field), inData(c.RenamedTo)
 		names, err := splitPath(from)
 		if _, wrong := splitPath(to); err != nil || wrong != nil {
 			more = []string{"for a renamed field, add a migration such as migrate: {set: {NEW: data.OLD}, drop: [OLD]}"}
@@ -219,7 +219,9 @@ func renames(changes []schema.Change) (m *resource.Migration, more []string) {
 }
 
 // inData returns a field's path relative to the payload.
-func inData(place string) string { return strings.TrimPrefix(strings.TrimPrefix(place, "data"), ".") }
+func inData(location string) string {
+	return strings.TrimPrefix(strings.TrimPrefix(location, "data"), ".")
+}
 
 // plainMember matches the names that can follow a dot in an expression.
 var plainMember = regexp.MustCompile(`^[A-Za-z_][A-Za-z0-9_]*$`)

@@ -26,7 +26,7 @@ func Complete(ctx context.Context, d *resource.Declaration, sent map[string][]by
 	if !is {
 		return d, nil
 	}
-	c := completion{ctx: ctx, decl: d, dir: path.Dir(strings.ReplaceAll(d.File(), `\`, "/")), sent: sent}
+	c := completion{ctx: ctx, decl: d, dir: path.Dir(strings.ReplaceAll(d.File(), `\`, "/")), uploaded: sent}
 	full := *spec
 	full.Versions = maps.Clone(spec.Versions)
 	size := 0
@@ -34,19 +34,19 @@ func Complete(ctx context.Context, d *resource.Declaration, sent map[string][]by
 		v := c.version("versions."+name, full.Versions[name])
 		full.Versions[name] = v
 		if size += sizeOf(v); size > resource.MaxBytes {
-			c.refuse("", "has more than %d bytes including referenced files, which is a fixed limit; "+
+			c.addProblem("", "has more than %d bytes including referenced files, which is a fixed limit; "+
 				"remove descriptions or old versions", resource.MaxBytes)
 			break
 		}
 		if err := ctx.Err(); err != nil {
-			c.refuse("", "was not compiled: %s", err)
+			c.addProblem("", "was not compiled: %s", err)
 			break
 		}
 	}
 	if len(c.problems) > 0 {
 		return nil, c.problems
 	}
-	whole, err := d.With(&full)
+	whole, err := d.WithBody(&full)
 	if err != nil {
 		return nil, resource.Problems{d.Problem("", "%s", err)}
 	}
@@ -55,7 +55,7 @@ func Complete(ctx context.Context, d *resource.Declaration, sent map[string][]by
 	}
 	_, wrong := Compile(d.Name, whole.Body.(*resource.EventSchema))
 	for _, m := range wrong {
-		c.refuse(m.Field, "%s", m.Rule)
+		c.addProblem(m.Field, "%s", m.Rule)
 	}
 	return whole, c.problems
 }
@@ -76,7 +76,7 @@ func (c *completion) checkComplexity(spec *resource.EventSchema) {
 		v := spec.Versions[name]
 		for _, doc := range append(slices.Collect(maps.Values(v.Refs)), v.JSON) {
 			if err := complexity.Add(doc); err != nil {
-				c.refuse("versions."+name+".json", "%s", err)
+				c.addProblem("versions."+name+".json", "%s", err)
 				return
 			}
 		}
@@ -87,19 +87,19 @@ type completion struct {
 	ctx      context.Context
 	decl     *resource.Declaration
 	dir      string
-	sent     map[string][]byte
+	uploaded map[string][]byte
 	problems resource.Problems
 }
 
-func (c *completion) refuse(field, format string, args ...any) {
+func (c *completion) addProblem(field, format string, args ...any) {
 	c.problems.Add(c.decl.Problem(field, format, args...))
 }
 
 // file returns an uploaded file by its name relative to the resource's file.
 func (c *completion) file(field, name string) ([]byte, bool) {
-	text, ok := c.sent[path.Join(c.dir, name)]
+	text, ok := c.uploaded[path.Join(c.dir, name)]
 	if !ok {
-		c.refuse(field,
+		c.addProblem(field,
 			"refers to the file %.200q, which was not uploaded; use `gesta apply`, or put its content inline", name)
 	}
 	return text, ok
@@ -126,7 +126,7 @@ func (c *completion) json(field, name string, v *resource.SchemaVersion) {
 	}
 	var err error
 	if v.JSON, err = canonical(text); err != nil {
-		c.refuse(field, "refers to %s, which %s", name, err)
+		c.addProblem(field, "refers to %s, which %s", name, err)
 		return
 	}
 	c.addReferences(path.Join(c.dir, name), v)
@@ -165,7 +165,7 @@ func (c *completion) proto(field string, v *resource.SchemaVersion) {
 		if !inFile && file == path.Join(c.dir, inline) {
 			return []byte(v.Proto), true
 		}
-		text, ok := c.sent[file]
+		text, ok := c.uploaded[file]
 		return text, ok
 	}
 	files := map[string]string{}
@@ -174,7 +174,7 @@ func (c *completion) proto(field string, v *resource.SchemaVersion) {
 	}
 	set, err := schema.Compile(c.ctx, path.Clean(name), files)
 	if err != nil {
-		c.refuse(field, "%s", err)
+		c.addProblem(field, "%s", err)
 		return
 	}
 	v.Proto = ""
@@ -189,7 +189,7 @@ func (c *completion) descriptors(field string, v *resource.SchemaVersion) {
 			return
 		}
 	} else if err != nil {
-		c.refuse(field, "is not valid base64; use @ followed by the file name")
+		c.addProblem(field, "is not valid base64; use @ followed by the file name")
 		return
 	}
 	c.storeDescriptors(field, set, v)
@@ -199,12 +199,12 @@ func (c *completion) descriptors(field string, v *resource.SchemaVersion) {
 func (c *completion) storeDescriptors(field string, description []byte, v *resource.SchemaVersion) {
 	set, err := schema.Parse(description)
 	if err != nil {
-		c.refuse(field, "%s", errs.As(err).Message)
+		c.addProblem(field, "%s", errs.As(err).Message)
 		return
 	}
-	only, err := set.Only(v.Message)
+	only, err := set.Subset(v.Message)
 	if err != nil {
-		c.refuse(field[:strings.LastIndexByte(field, '.')]+".message", "%s", err)
+		c.addProblem(field[:strings.LastIndexByte(field, '.')]+".message", "%s", err)
 		return
 	}
 	v.Descriptors = base64.StdEncoding.EncodeToString(only)

@@ -10,22 +10,22 @@ import (
 	"github.com/gesta-db/gesta/internal/event"
 )
 
-// maxCounted limits the number of fields that are counted separately. Further violations are counted without a field.
-const maxCounted = 1000
+// maxCountedFields limits the number of fields that are counted separately. Further violations are counted without a field.
+const maxCountedFields = 1000
 
-// Tally counts the violations of one field in one schema version.
-type Tally struct {
+// ViolationCount counts the violations of one field in one schema version.
+type ViolationCount struct {
 	Schema, Topic, Type string
 	Version             uint32
 	Field, Rule         string
-	// Written and Refused count the invalid events that were written and rejected since this node started.
-	Written, Refused uint64
+	// Written and Rejected count the invalid events that were written and rejected since this node started.
+	Written, Rejected uint64
 	// Last is the position of the last invalid event that was written. Time is the time of the last violation.
 	Last string
 	Time time.Time
 }
 
-type tallyKey struct {
+type violationKey struct {
 	schema, topic, kind string
 	version             uint32
 	field               string
@@ -34,54 +34,54 @@ type tallyKey struct {
 // counts holds the violations seen on the shards that this node leads or has led.
 type counts struct {
 	mu  sync.Mutex
-	all map[tallyKey]*Tally
+	all map[violationKey]*ViolationCount
 }
 
-// counted is a violation together with the event's indexes in its commit.
-type counted struct {
+// indexedViolation is a violation together with the event's indexes in its commit.
+type indexedViolation struct {
 	*EventViolation
 	stream, event int
 }
 
-// refused counts a violation that caused a commit to be rejected.
-func (c *counts) refused(call *event.Call, f counted, why error) {
+// addRejected counts a violation that caused a commit to be rejected.
+func (c *counts) addRejected(call *event.Call, f indexedViolation, why error) {
 	if call.Err == why { // the commit did not fail for another reason first
-		c.tally(f, func(t *Tally) { t.Refused++ })
+		c.tally(f, func(t *ViolationCount) { t.Rejected++ })
 	}
 }
 
-func (c *counts) whenWritten(all []counted) func(*event.Call) {
-	return func(call *event.Call) { c.written(call, all) }
+func (c *counts) whenWritten(all []indexedViolation) func(*event.Call) {
+	return func(call *event.Call) { c.addWritten(call, all) }
 }
 
-// written counts the invalid events of a commit that was written.
-func (c *counts) written(call *event.Call, all []counted) {
-	if call.Err != nil || call.Outcome.Repeated || call.Try {
+// addWritten counts the invalid events of a commit that was written.
+func (c *counts) addWritten(call *event.Call, all []indexedViolation) {
+	if call.Err != nil || call.Outcome.Duplicate || call.DryRun {
 		return
 	}
 	at := call.Outcome.Position
 	for _, f := range all {
 		at.Offset = call.Outcome.Streams[f.stream].FirstOffset + uint64(f.event)
-		c.tally(f, func(t *Tally) { t.Written, t.Last = t.Written+1, at.String() })
+		c.tally(f, func(t *ViolationCount) { t.Written, t.Last = t.Written+1, at.String() })
 	}
 }
 
-func (c *counts) tally(f counted, count func(*Tally)) {
+func (c *counts) tally(f indexedViolation, count func(*ViolationCount)) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	key := tallyKey{f.Schema, f.Topic, f.Type, f.Version, withoutIndexes(f.Field)}
+	key := violationKey{f.Schema, f.Topic, f.Type, f.Version, withoutIndexes(f.Field)}
 	if f.Schema == "" {
 		key.kind = "" // the appender chooses the type, so its cardinality is unbounded
 	}
-	if c.all[key] == nil && len(c.all) >= maxCounted {
-		key = tallyKey{schema: f.Schema, topic: f.Topic}
+	if c.all[key] == nil && len(c.all) >= maxCountedFields {
+		key = violationKey{schema: f.Schema, topic: f.Topic}
 	}
 	t := c.all[key]
 	if t == nil {
 		if c.all == nil {
-			c.all = map[tallyKey]*Tally{}
+			c.all = map[violationKey]*ViolationCount{}
 		}
-		t = &Tally{Schema: key.schema, Topic: key.topic, Type: key.kind, Version: key.version, Field: key.field}
+		t = &ViolationCount{Schema: key.schema, Topic: key.topic, Type: key.kind, Version: key.version, Field: key.field}
 		c.all[key] = t
 	}
 	if t.Time = time.Now(); key.field != "" && f.Schema != "" {
@@ -107,16 +107,16 @@ func withoutIndexes(field string) string {
 	return string(plain)
 }
 
-// Tallies returns the violations counted since this node started, grouped by schema with the most frequent first.
-func (b *Registry) Tallies() []Tally {
+// ViolationCounts returns the violations counted since this node started, grouped by schema with the most frequent first.
+func (b *Registry) ViolationCounts() []ViolationCount {
 	b.counts.mu.Lock()
 	defer b.counts.mu.Unlock()
-	var all []Tally
+	var all []ViolationCount
 	for t := range maps.Values(b.counts.all) {
 		all = append(all, *t)
 	}
-	slices.SortFunc(all, func(a, b Tally) int {
-		return cmp.Or(cmp.Compare(a.Schema, b.Schema), cmp.Compare(b.Written+b.Refused, a.Written+a.Refused),
+	slices.SortFunc(all, func(a, b ViolationCount) int {
+		return cmp.Or(cmp.Compare(a.Schema, b.Schema), cmp.Compare(b.Written+b.Rejected, a.Written+a.Rejected),
 			cmp.Compare(a.Version, b.Version), cmp.Compare(a.Field, b.Field))
 	})
 	return all

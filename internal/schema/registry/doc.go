@@ -1,12 +1,12 @@
 // Package registry validates events against their registered schemas, migrates old events when they are read, and
 // checks schema changes for compatibility. Package schema does the underlying validation. Start reading at registry.go,
-// then check.go for writes and reading.go for reads.
+// then check.go for writes and schemaview.go for reads.
 //
 // # Guarantees
 //
 //   - Every commit is validated against the schemas in effect at its position in the shard's log, however it was
 //     submitted, because [Registry.Check] runs on the shard's leader.
-//   - A schema change takes effect at a position in each shard's log ([Registry.Lead]). A node that has not seen the
+//   - A schema change takes effect at a position in each shard's log ([Registry.RunOnLeader]). A node that has not seen the
 //     change yet waits for it.
 //   - Errors, counters and logs never contain values from the data. They name only fields, rules and the schema's own
 //     values.

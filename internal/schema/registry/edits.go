@@ -24,15 +24,15 @@ type edit struct {
 // edits holds the edits of an object's members, sorted by name.
 type edits []*edit
 
-// errTwice is the error for a field that has more than one edit.
-var errTwice = errors.New("is listed twice, or is nested in another listed field")
+// errDuplicateEdit is the error for a field that has more than one edit.
+var errDuplicateEdit = errors.New("is listed twice, or is nested in another listed field")
 
 // insert adds and returns an empty edit for a path. The path must neither contain nor be inside that of another edit.
 func (all *edits) insert(names []string) (*edit, error) {
 	i, exists := all.find(names[0])
 	switch {
 	case exists && (len(names) == 1 || (*all)[i].within == nil):
-		return nil, errTwice
+		return nil, errDuplicateEdit
 	case !exists:
 		*all = slices.Insert(*all, i, &edit{name: names[0]})
 	}
@@ -158,8 +158,8 @@ func nameOf(name string) []byte {
 
 // splitPath splits a field path such as buyer, address.city or address["a.b"] into its names. The syntax is the same as
 // in error messages.
-func splitPath(place string) (names []string, err error) {
-	for rest := place; ; {
+func splitPath(location string) (names []string, err error) {
+	for rest := location; ; {
 		name, after := rest, ""
 		if i := strings.IndexAny(rest, ".["); i >= 0 {
 			name, after = rest[:i], rest[i:]

@@ -29,11 +29,11 @@ func markFields(c *Schema, topic string, violations []*gestav1.SchemaMisfit) {
 		if !strings.HasPrefix(v.GetField(), "data") {
 			continue
 		}
-		about := sensitive.Subject{Topics: []string{topic}}
+		subject := sensitive.Subject{Topics: []string{topic}}
 		if v.GetLastTime() != nil {
-			about.Read = v.GetLastTime().AsTime()
+			subject.Read = v.GetLastTime().AsTime()
 		}
-		v.Field = sensitive.Mark(about, pathMember.ReplaceAllStringFunc(v.GetField(), func(member string) string {
+		v.Field = sensitive.Mark(subject, pathMember.ReplaceAllStringFunc(v.GetField(), func(member string) string {
 			if name := strings.Trim(member, `.[]"`); slices.Contains(declared, name) || bytes.Contains(definition, []byte(name)) {
 				return member
 			}

@@ -10,19 +10,19 @@ import (
 // the fields that c's migrations drop, and those that the migrations of the previous schema set but c no longer
 // provides.
 func (c *Schema) RemovedFields(was *Schema) []string {
-	gone, given := c.migratedFields()
+	removed, given := c.migratedFields()
 	_, before := was.migratedFields()
 	for field := range before {
 		if !given[field] && !c.declares(field) {
-			gone[field] = true
+			removed[field] = true
 		}
 	}
-	return slices.Sorted(maps.Keys(gone))
+	return slices.Sorted(maps.Keys(removed))
 }
 
 // migratedFields returns the fields that the migrations remove from older events, and those that they add.
-func (c *Schema) migratedFields() (gone, given map[string]bool) {
-	gone, given = map[string]bool{}, map[string]bool{}
+func (c *Schema) migratedFields() (removed, given map[string]bool) {
+	removed, given = map[string]bool{}, map[string]bool{}
 	move := func(to, from map[string]bool, field string) {
 		to[field] = true
 		delete(from, field)
@@ -31,20 +31,20 @@ func (c *Schema) migratedFields() (gone, given map[string]bool) {
 	for _, number := range c.Versions() {
 		fields := c.versions[number].Fields()
 		if v, _ := c.Spec.Version(number); v.Migrate != nil {
-			for place := range v.Migrate.Set {
-				move(given, gone, readAs(place))
+			for location := range v.Migrate.Set {
+				move(given, removed, fieldExpression(location))
 			}
-			for _, place := range v.Migrate.Drop {
-				move(gone, given, readAs(place))
+			for _, location := range v.Migrate.Drop {
+				move(removed, given, fieldExpression(location))
 			}
 			if v.Migrate.Data != "" {
-				without(before, fields, func(name string) { move(gone, given, string(pathTo([]string{name}))) })
-				without(fields, before, func(name string) { move(given, gone, string(pathTo([]string{name}))) })
+				without(before, fields, func(name string) { move(removed, given, string(pathTo([]string{name}))) })
+				without(fields, before, func(name string) { move(given, removed, string(pathTo([]string{name}))) })
 			}
 		}
 		before = fields
 	}
-	return gone, given
+	return removed, given
 }
 
 // without calls do for each name in all that is not in others.
@@ -64,9 +64,9 @@ func (c *Schema) declares(field string) bool {
 	})
 }
 
-// readAs converts a field path from a migration into the expression that reads the field.
-func readAs(place string) string {
-	names, _ := splitPath(place) // already validated by Complete
+// fieldExpression converts a field path from a migration into the expression that reads the field.
+func fieldExpression(location string) string {
+	names, _ := splitPath(location) // already validated by Complete
 	return string(pathTo(names))
 }
 

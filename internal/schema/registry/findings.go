@@ -23,8 +23,8 @@ type Events interface {
 
 // Findings summarizes the result of validating stored events against a schema.
 type Findings struct {
-	Events, Unfit uint64
-	all           map[findingKey]*Finding
+	Events, Invalid uint64
+	all             map[findingKey]*Finding
 }
 
 type findingKey struct {
@@ -53,9 +53,9 @@ func (f *Findings) add(c *Schema, v *eventwire.View) {
 	if m == nil {
 		return
 	}
-	f.Unfit++
+	f.Invalid++
 	at := findingKey{version, withoutIndexes(m.Field)}
-	if f.all[at] == nil && len(f.all) >= maxCounted {
+	if f.all[at] == nil && len(f.all) >= maxCountedFields {
 		at.field = ""
 	}
 	one := f.all[at]
@@ -87,7 +87,7 @@ func (c *Schema) validateMigrated(version uint32, v *eventwire.View) *schema.Vio
 				strings.TrimPrefix(err.Error(), versionPath(version)+".migrate: ")}
 		}
 		if m := checkForm(c.versions[version], v.Type, e.ContentType, e.Data); m != nil {
-			return &schema.Violation{Field: m.Field, Known: m.Known, Rule: fmt.Sprintf("%s after migration to version %d", m.Rule,
+			return &schema.Violation{Field: m.Field, ValidNames: m.ValidNames, Rule: fmt.Sprintf("%s after migration to version %d", m.Rule,
 				version)}
 		}
 	}
@@ -118,9 +118,9 @@ func (n versionIs) Match(_ []byte, v *eventwire.View) (bool, error) {
 // String returns the equivalent expression, for evaluation on another node.
 func (n versionIs) String() string { return fmt.Sprintf("schema_version == %d", uint32(n)) }
 
-// Try validates the oldest and newest events of each version against a schema. The oldest are the most likely to
+// ValidateSample validates the oldest and newest events of each version against a schema. The oldest are the most likely to
 // differ.
-func Try(ctx context.Context, log Events, c *Schema) (*Findings, error) {
+func ValidateSample(ctx context.Context, log Events, c *Schema) (*Findings, error) {
 	ctx, cancel := context.WithTimeout(ctx, sampleTimeout)
 	defer cancel()
 	f := &Findings{}
@@ -167,21 +167,21 @@ func each(ctx context.Context, r event.Reader, do func(*eventwire.View)) error {
 	}
 }
 
-// maxNoted limits the number of fields listed in the output of an apply.
-const maxNoted = 5
+// maxListedFields limits the number of fields listed in the output of an apply.
+const maxListedFields = 5
 
 // Notes summarizes the findings for the operator.
 func (f *Findings) Notes(c *Schema) []string {
-	if f.Unfit == 0 {
+	if f.Invalid == 0 {
 		if f.Events == 0 {
 			return nil
 		}
 		return []string{fmt.Sprintf("all sampled events (%d) match the schema", f.Events)}
 	}
 	notes := []string{fmt.Sprintf("of %d sampled events, %d violate the schema; check all events with `gesta schemas check %s`",
-		f.Events, f.Unfit, c.Name)}
+		f.Events, f.Invalid, c.Name)}
 	for i, one := range f.Sorted() {
-		if i == maxNoted {
+		if i == maxListedFields {
 			break
 		}
 		notes = append(notes, one.note(c))
@@ -189,20 +189,20 @@ func (f *Findings) Notes(c *Schema) []string {
 	return notes
 }
 
-// Costs returns a note for each version whose validation cannot use the fast path.
-func (c *Schema) Costs() (notes []string) {
+// SlowPathNotes returns a note for each version whose validation cannot use the fast path.
+func (c *Schema) SlowPathNotes() (notes []string) {
 	for _, version := range c.Versions() {
 		form, _ := c.versions[version].(jsonForm)
 		if form.JSON == nil {
 			continue
 		}
-		if slow := form.Slow(); len(slow) > 0 {
+		if slow := form.SlowPaths(); len(slow) > 0 {
 			more := ""
-			if len(slow) > maxNoted {
-				more = fmt.Sprintf(" and %d more", len(slow)-maxNoted)
+			if len(slow) > maxListedFields {
+				more = fmt.Sprintf(" and %d more", len(slow)-maxListedFields)
 			}
 			notes = append(notes, fmt.Sprintf("version %d: the schema needs the general validator, which is about 20 times slower, because it uses %s%s", version,
-				strings.Join(slow[:min(len(slow), maxNoted)], ", "), more))
+				strings.Join(slow[:min(len(slow), maxListedFields)], ", "), more))
 		}
 	}
 	return notes

@@ -52,9 +52,9 @@ func isProtobuf(contentType string) bool {
 // versionPath returns the path of a version in a schema resource.
 func versionPath(version uint32) string { return "versions." + strconv.FormatUint(uint64(version), 10) }
 
-func join(place, more string) string {
+func join(location, more string) string {
 	if more == "" {
-		return place
+		return location
 	}
-	return place + "." + more
+	return location + "." + more
 }

@@ -30,7 +30,7 @@ func (c *completion) collectReferences(at, as string, doc resource.Document, v *
 	for _, to := range schema.References(doc) {
 		file, location := path.Join(path.Dir(at), to), path.Join(path.Dir(as), to)
 		name := strings.TrimPrefix(location, "/")
-		text, sent := c.sent[file]
+		text, sent := c.uploaded[file]
 		if first, used := files[name]; used && first != file {
 			return false
 		}
@@ -39,7 +39,7 @@ func (c *completion) collectReferences(at, as string, doc resource.Document, v *
 		}
 		other, err := canonical(text)
 		if err != nil {
-			c.refuse("", "refers to %s, which %s", file, err)
+			c.addProblem("", "refers to %s, which %s", file, err)
 			continue
 		}
 		if v.Refs == nil {

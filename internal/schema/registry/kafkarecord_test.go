@@ -33,7 +33,7 @@ func TestKafkaRecordsAreReadByTheirSchema(t *testing.T) {
 		{"another type, JSON", json, "Placed", jsondata.TypeBytes, prefix + decoded, false, ""},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			b, _ := newBook(t, "{kind: schema, name: order, topic: in, mode: enforce, type: "+c.typ+", versions: {0: "+c.version+
+			b, _ := newTestRegistry(t, "{kind: schema, name: order, topic: in, mode: enforce, type: "+c.typ+", versions: {0: "+c.version+
 				", 1: "+strings.Replace(json, "}}", "}, migrate: {set: {sum: data.total}}}", 1)+"}}")
 			if err := b.Validate("in", c.typ, 0, c.contentType, []byte(c.data)); (err == nil) != c.valid {
 				t.Errorf("validation: %v", err)

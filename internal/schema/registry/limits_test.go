@@ -11,12 +11,12 @@ import (
 
 const enforcedHead = "kind: schema\nname: s\ntopic: t\ntype: T\nmode: enforce\nversions:\n  0:\n    json: "
 
-func TestEventBeyondTheStepLimitIsRefused(t *testing.T) {
+func TestEventOverStepLimitIsRejected(t *testing.T) {
 	const twice = `{items: {$dynamicRef: "#n"}}`
-	b, _ := newBook(t, enforcedHead+`{$dynamicAnchor: "n", allOf: [`+twice+`, `+twice+`]}`)
+	b, _ := newTestRegistry(t, enforcedHead+`{$dynamicAnchor: "n", allOf: [`+twice+`, `+twice+`]}`)
 	checked, err := b.Check(commit(t, "t", "T", strings.Repeat("[", 40)+strings.Repeat("]", 40)), 0)
-	if e := errs.As(checked.Refusal); err != nil || e == nil || e.Code != errs.TooLarge || e.Details["limit"] != "schema_steps" {
-		t.Errorf("refusal %v, error %v", checked.Refusal, err)
+	if e := errs.As(checked.Err); err != nil || e == nil || e.Code != errs.TooLarge || e.Details["limit"] != "schema_steps" {
+		t.Errorf("refusal %v, error %v", checked.Err, err)
 	}
 }
 
@@ -24,8 +24,8 @@ type panickingForm struct{ Form }
 
 func (panickingForm) Check([]byte) *schema.Violation { panic("boom") }
 
-func TestPanicRefusesTheEventAndIsReported(t *testing.T) {
-	b, _ := newBook(t, enforcedHead+"{}")
+func TestPanicRejectsEventAndIsReported(t *testing.T) {
+	b, _ := newTestRegistry(t, enforcedHead+"{}")
 	b.current().topics["t"].types["T"].versions[0] = panickingForm{}
 	err := b.Validate("t", "T", 0, "", []byte("{}"))
 	if errs.CodeOf(err) != errs.Internal || errs.AsPanic(err) == nil || !strings.Contains(err.Error(), "boom") {
@@ -43,7 +43,7 @@ func TestComplexityIsCheckedBeforeCompiling(t *testing.T) {
 		"elements": `{"enum": [` + strings.Repeat("{},", 1_000_000) + "0]}",
 	} {
 		_, problems := Complete(t.Context(), all[0], map[string][]byte{"s.json": []byte(text)})
-		if len(problems) != 1 || !strings.Contains(problems[0].What, "fixed limit") {
+		if len(problems) != 1 || !strings.Contains(problems[0].Message, "fixed limit") {
 			t.Errorf("%s: %v", name, problems)
 		}
 	}

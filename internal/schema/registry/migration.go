@@ -40,17 +40,17 @@ func migrationOf(spec *resource.Migration) (*migration, []schema.Violation) {
 		m.data = value("data", spec.Data)
 		return m, problems
 	}
-	for _, place := range slices.Sorted(maps.Keys(spec.Set)) {
-		field := join("set", place)
-		if e, err := m.edit(place); err != nil {
+	for _, location := range slices.Sorted(maps.Keys(spec.Set)) {
+		field := join("set", location)
+		if e, err := m.edit(location); err != nil {
 			refuse(field, err)
 		} else {
-			e.value = value(field, spec.Set[place])
+			e.value = value(field, spec.Set[location])
 		}
 	}
-	for _, place := range spec.Drop {
-		if e, err := m.edit(place); err != nil {
-			refuse("drop", errs.New(errs.Invalid, "%.80s %w", place, err))
+	for _, location := range spec.Drop {
+		if e, err := m.edit(location); err != nil {
+			refuse("drop", errs.New(errs.Invalid, "%.80s %w", location, err))
 		} else {
 			e.drop = true
 		}
@@ -58,8 +58,8 @@ func migrationOf(spec *resource.Migration) (*migration, []schema.Violation) {
 	return m, problems
 }
 
-func (m *migration) edit(place string) (*edit, error) {
-	names, err := splitPath(place)
+func (m *migration) edit(location string) (*edit, error) {
+	names, err := splitPath(location)
 	if err != nil {
 		return nil, err
 	}

@@ -30,15 +30,15 @@ func anyObject(deep int) *rapid.Generator[map[string]any] {
 
 // formatPath formats a field path in the syntax of a migration.
 func formatPath(names []string) string {
-	place := ""
+	location := ""
 	for _, name := range names {
 		if strings.ContainsAny(name, ".\n") {
-			place += fmt.Sprintf("[%q]", name)
+			location += fmt.Sprintf("[%q]", name)
 		} else {
-			place += "." + name
+			location += "." + name
 		}
 	}
-	return strings.TrimPrefix(place, ".")
+	return strings.TrimPrefix(location, ".")
 }
 
 func pathAt(doc any, names []string) (any, bool) {
@@ -166,7 +166,7 @@ func TestValidDataIsMigratedOrReported(t *testing.T) {
 		}
 		text, _ := json.Marshal(anyObject(1).Draw(t, "data"))
 		event := stored("X", 0, typeJSON, string(text))
-		reading := Reading{&snapshot{topics: map[string]*topic{"orders": {types: map[string]*Schema{"X": c}, migrates: true}}}}
+		reading := SchemaView{&snapshot{topics: map[string]*topic{"orders": {types: map[string]*Schema{"X": c}, migrates: true}}}}
 		var v eventwire.View
 		if err := eventwire.ViewRecorded(event, &v); err != nil {
 			t.Fatal(err)
@@ -177,10 +177,10 @@ func TestValidDataIsMigratedOrReported(t *testing.T) {
 		version, _, data := eventwire.ViewPayload(v.Event)
 		latest, _ := schema.ParseJSON(spec.Versions["2"].JSON, nil)
 		fits := err == nil && version == 2 && latest.Check(data) == nil
-		if !fits && f.Unfit == 0 {
+		if !fits && f.Invalid == 0 {
 			t.Fatalf("%s became %s (version %d, %v), and nothing is reported", text, data, version, err)
 		}
-		if fits && f.Unfit == 0 {
+		if fits && f.Invalid == 0 {
 			found++
 		}
 	})
@@ -190,12 +190,12 @@ func TestValidDataIsMigratedOrReported(t *testing.T) {
 }
 
 func TestFieldPaths(t *testing.T) {
-	for place, want := range map[string][]string{
+	for location, want := range map[string][]string{
 		"buyer": {"buyer"}, "address.city": {"address", "city"}, `["a.b"]`: {"a.b"}, `a["b c"].d`: {"a", "b c", "d"},
 		"": nil, "a.": nil, ".a": nil, "a..b": nil, "items[0]": nil, "items[]": nil, `a.["b"]`: nil, `a["b"`: nil,
 	} {
-		if got, err := splitPath(place); !slices.Equal(got, want) && want != nil || (err == nil) != (want != nil) {
-			t.Errorf("%s: %q, %v", place, got, err)
+		if got, err := splitPath(location); !slices.Equal(got, want) && want != nil || (err == nil) != (want != nil) {
+			t.Errorf("%s: %q, %v", location, got, err)
 		}
 	}
 }

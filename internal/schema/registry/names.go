@@ -16,18 +16,18 @@ import (
 	"github.com/gesta-db/gesta/internal/resource"
 )
 
-// planned is a Store for resources that have not been applied yet.
-type planned []resource.Resource
+// plannedStore is a Store for resources that have not been applied yet.
+type plannedStore []resource.Resource
 
-func (planned) Refresh(context.Context) error { return nil }
-func (planned) Change() uint64                { return 1 }
-func (p planned) Declared(string) ([]resource.Resource, uint64, <-chan struct{}) {
+func (plannedStore) Refresh(context.Context) error { return nil }
+func (plannedStore) ResourceVersion() uint64       { return 1 }
+func (p plannedStore) Resources(string) ([]resource.Resource, uint64, <-chan struct{}) {
 	return p, 1, nil
 }
 
-// ReadingBy returns the Reading for a set of resources that may not have been applied yet.
-func ReadingBy(all []resource.Resource) Reading {
-	return New(planned(all), slog.New(slog.DiscardHandler)).Reading()
+// SchemaViewOf returns the Reading for a set of resources that may not have been applied yet.
+func SchemaViewOf(all []resource.Resource) SchemaView {
+	return New(plannedStore(all), slog.New(slog.DiscardHandler)).View()
 }
 
 // versionBelow is a predicate that matches the events older than a version.
@@ -41,8 +41,8 @@ func (n versionBelow) Match(_ []byte, v *eventwire.View) (bool, error) {
 // String returns the equivalent expression, for evaluation on another node.
 func (n versionBelow) String() string { return fmt.Sprintf("schema_version < %d", uint32(n)) }
 
-// Below reports whether a schema has stored events older than the given version.
-func Below(ctx context.Context, log Events, c *Schema, version uint32) (found bool, err error) {
+// HasEventsBelow reports whether a schema has stored events older than the given version.
+func HasEventsBelow(ctx context.Context, log Events, c *Schema, version uint32) (found bool, err error) {
 	ctx, cancel := context.WithTimeout(ctx, sampleTimeout)
 	defer cancel()
 	err = search(ctx, log, c, versionBelow(version), false, 1, func(*eventwire.View) { found = true })
@@ -80,24 +80,24 @@ func (p storedTypeIs) String() string {
 	return text
 }
 
-// Named describes an event whose stored type is exactly typ, ignoring aliases. It returns "" if there is none.
-func Named(ctx context.Context, log Events, topic, typ string) (place string, err error) {
+// FindEventOfType describes an event whose stored type is exactly typ, ignoring aliases. It returns "" if there is none.
+func FindEventOfType(ctx context.Context, log Events, topic, typ string) (location string, err error) {
 	ctx, cancel := context.WithTimeout(ctx, sampleTimeout)
 	defer cancel()
 	c := &Schema{Spec: &resource.EventSchema{Topic: topic, Type: typ}}
-	err = search(ctx, log, c, nil, false, 1, func(v *eventwire.View) { place = describeEvent(c, v) })
+	err = search(ctx, log, c, nil, false, 1, func(v *eventwire.View) { location = describeEvent(c, v) })
 	if ctx.Err() != nil {
-		return place, nil // the search timed out among aliased events, so there are few or none
+		return location, nil // the search timed out among aliased events, so there are few or none
 	}
-	return place, err
+	return location, err
 }
 
-// Change returns the resource version that the reading is based on.
-func (r Reading) Change() uint64 { return r.snapshot.change }
+// ResourceVersion returns the resource version that the reading is based on.
+func (r SchemaView) ResourceVersion() uint64 { return r.snapshot.change }
 
-// Mark returns a fingerprint of the schemas that transform the events of the selected topics on read. It is 0 if the
+// Fingerprint returns a fingerprint of the schemas that transform the events of the selected topics on read. It is 0 if the
 // events are read as stored.
-func (r Reading) Mark(topics func(topic string) bool) (mark uint64) {
+func (r SchemaView) Fingerprint(topics func(topic string) bool) (mark uint64) {
 	for c := range r.snapshot.transforming(topics) {
 		h := fnv.New64a()
 		_, _ = h.Write(strconv.AppendUint([]byte(c.id+" "), c.change, 10))
@@ -106,9 +106,9 @@ func (r Reading) Mark(topics func(topic string) bool) (mark uint64) {
 	return mark
 }
 
-// Since reports whether a schema that transforms the events of the selected topics has changed after the given resource
+// ChangedSince reports whether a schema that transforms the events of the selected topics has changed after the given resource
 // version.
-func (r Reading) Since(topics func(topic string) bool, change uint64) bool {
+func (r SchemaView) ChangedSince(topics func(topic string) bool, change uint64) bool {
 	for c := range r.snapshot.transforming(topics) {
 		if c.change > change {
 			return true
@@ -136,12 +136,12 @@ func (e *snapshot) transforming(topics func(topic string) bool) iter.Seq[*Schema
 	}
 }
 
-// Data returns an event's Protobuf payload as JSON for expressions. It returns nil if the payload is not Protobuf or
+// DataAsJSON returns an event's Protobuf payload as JSON for expressions. It returns nil if the payload is not Protobuf or
 // has no schema.
-func (r Reading) Data(v *eventwire.View) []byte { return r.snapshot.text(v, true) }
+func (r SchemaView) DataAsJSON(v *eventwire.View) []byte { return r.snapshot.payloadJSON(v, true) }
 
-// Is reports whether an event has one of the given types or an alias of one.
-func (r Reading) Is(v *eventwire.View, types [][]byte) bool {
+// HasType reports whether an event has one of the given types or an alias of one.
+func (r SchemaView) HasType(v *eventwire.View, types [][]byte) bool {
 	if containsName(types, v.Type) {
 		return true
 	}
@@ -153,9 +153,9 @@ func (r Reading) Is(v *eventwire.View, types [][]byte) bool {
 	return c != nil && slices.ContainsFunc(types, func(one []byte) bool { return t.types[string(one)] == c })
 }
 
-// Leads reports whether events of a type and version are migrated for a reader that accepts only the versions for which
+// CanMigrate reports whether events of a type and version are migrated for a reader that accepts only the versions for which
 // reads is true.
-func (r Reading) Leads(topic, typ []byte, version uint32, reads func(typ []byte, version uint32) bool) bool {
+func (r SchemaView) CanMigrate(topic, typ []byte, version uint32, reads func(typ []byte, version uint32) bool) bool {
 	t := r.snapshot.topics[string(topic)]
 	if t == nil || !t.migrates || t.types[string(typ)] == nil {
 		return false
@@ -164,8 +164,8 @@ func (r Reading) Leads(topic, typ []byte, version uint32, reads func(typ []byte,
 	return found
 }
 
-// Names returns types together with their aliases in a topic, or in all topics if topic is empty.
-func (r Reading) Names(topic []byte, types [][]byte) [][]byte {
+// WithAliases returns types together with their aliases in a topic, or in all topics if topic is empty.
+func (r SchemaView) WithAliases(topic []byte, types [][]byte) [][]byte {
 	if len(topic) > 0 {
 		return r.snapshot.topics[string(topic)].names(types, types)
 	}
@@ -176,9 +176,9 @@ func (r Reading) Names(topic []byte, types [][]byte) [][]byte {
 	return all
 }
 
-// Names calls Reading.Names with the current schemas.
-func (b *Registry) Names(topic []byte, types [][]byte) [][]byte {
-	return b.Reading().Names(topic, types)
+// WithAliases calls Reading.WithAliases with the current schemas.
+func (b *Registry) WithAliases(topic []byte, types [][]byte) [][]byte {
+	return b.View().WithAliases(topic, types)
 }
 
 // names appends to others all names that the given types have in this topic.

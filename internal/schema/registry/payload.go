@@ -29,9 +29,9 @@ func (e *snapshot) message(topic, typ []byte, version uint32) *schema.Message {
 
 // Data returns an event's Protobuf payload as JSON for expressions. It returns nil if the payload is not Protobuf or
 // has no schema. The result is empty but not nil if the message cannot be converted; see eventwire.View.JSON.
-func (b *Registry) Data(v *eventwire.View) []byte { return b.current().text(v, true) }
+func (b *Registry) Data(v *eventwire.View) []byte { return b.current().payloadJSON(v, true) }
 
-func (e *snapshot) text(v *eventwire.View, numbers bool) []byte {
+func (e *snapshot) payloadJSON(v *eventwire.View, numbers bool) []byte {
 	if !e.messages {
 		return nil
 	}
@@ -53,7 +53,7 @@ func (e *snapshot) text(v *eventwire.View, numbers bool) []byte {
 	case m.TooLarge(data):
 		return []byte{}
 	}
-	return filter.Unconvertible(m.WhyNoJSON(data))
+	return filter.Unconvertible(m.JSONFailureReason(data))
 }
 
 // AsJSON returns a recorded event with its Protobuf payload converted to JSON. An event without a Protobuf schema is
@@ -64,7 +64,7 @@ func (b *Registry) AsJSON(recorded []byte) []byte {
 		return recorded
 	}
 	var text []byte
-	if err := errs.Guard(func() error { text = b.current().text(&v, false); return nil }); err != nil {
+	if err := errs.Guard(func() error { text = b.current().payloadJSON(&v, false); return nil }); err != nil {
 		b.logger.Error("failed to convert an event to JSON; returning it as Protobuf",
 			"topic", string(v.Topic), "offset", v.Offset, "error", err)
 	}

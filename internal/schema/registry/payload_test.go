@@ -18,7 +18,7 @@ versions:
 `
 
 func TestMessagesConvertToAndFromJSON(t *testing.T) {
-	b, _ := newBook(t, paid)
+	b, _ := newTestRegistry(t, paid)
 	c := commit(t, "orders", "Paid", `{"buyer": "Ann", "cents": 12}`)
 	b.Encode(c)
 	p := &c.Streams[0].Events[0]
@@ -26,8 +26,8 @@ func TestMessagesConvertToAndFromJSON(t *testing.T) {
 	if string(contentType) != typeProtobuf || string(data) != "\n\x03Ann\x10\f" || string(p.Type) != "Paid" || c.Bytes != len(p.Bytes) {
 		t.Fatalf("%d bytes: %q %q %q", c.Bytes, p.Type, contentType, data)
 	}
-	if checked, err := b.Check(c, 0); err != nil || checked.Refusal != nil {
-		t.Errorf("unexpected violation: %v, %v", checked.Refusal, err)
+	if checked, err := b.Check(c, 0); err != nil || checked.Err != nil {
+		t.Errorf("unexpected violation: %v, %v", checked.Err, err)
 	}
 	recorded := eventwire.AppendBegins(eventwire.AppendRecorded(nil, p.Bytes, 9, 3, []byte("orders"), []byte("1"), 5))
 	var v eventwire.View
@@ -45,30 +45,30 @@ func TestMessagesConvertToAndFromJSON(t *testing.T) {
 }
 
 func TestInvalidJSONForMessageIsRejected(t *testing.T) {
-	b, _ := newBook(t, paid)
+	b, _ := newTestRegistry(t, paid)
 	c := commit(t, "orders", "Paid", `{"buyr": "4111"}`)
 	b.Encode(c)
 	checked, err := b.Check(c, 0)
 	const want = "streams[0].events[0].data.buyr is not a field of shop.Paid; did you mean buyer? (schema paid, version 0)"
-	if err != nil || errs.CodeOf(checked.Refusal) != errs.Invalid || checked.Refusal.Error() != want {
-		t.Errorf("%v, %v; want %s", checked.Refusal, err, want)
+	if err != nil || errs.CodeOf(checked.Err) != errs.Invalid || checked.Err.Error() != want {
+		t.Errorf("%v, %v; want %s", checked.Err, err, want)
 	}
 }
 
-// TestJSONOfHandlers verifies that JSON is rejected for a Protobuf schema where it is not converted. A handler must
+// TestHandlerJSONIsRejectedForProtobufSchema verifies that JSON is rejected for a Protobuf schema where it is not converted. A handler must
 // read its events back exactly as it wrote them.
-func TestJSONOfHandlers(t *testing.T) {
-	b, _ := newBook(t, paid)
+func TestHandlerJSONIsRejectedForProtobufSchema(t *testing.T) {
+	b, _ := newTestRegistry(t, paid)
 	checked, err := b.Check(commit(t, "orders", "Paid", `{"buyer": "Ann"}`), 0)
 	const want = "streams[0].events[0].data is JSON, but the schema describes a Protobuf message; send it as application/protobuf, " +
 		"or use a JSON Schema for this type (schema paid, version 0)"
-	if err != nil || errs.CodeOf(checked.Refusal) != errs.Invalid || checked.Refusal.Error() != want {
-		t.Errorf("%v, %v; want %s", checked.Refusal, err, want)
+	if err != nil || errs.CodeOf(checked.Err) != errs.Invalid || checked.Err.Error() != want {
+		t.Errorf("%v, %v; want %s", checked.Err, err, want)
 	}
 }
 
 func TestOtherEventsAreUnchanged(t *testing.T) {
-	b, _ := newBook(t, paid)
+	b, _ := newTestRegistry(t, paid)
 	c := commit(t, "orders", "Placed", `{"buyer": "Ann"}`)
 	before := string(c.Streams[0].Events[0].Bytes)
 	b.Encode(c)

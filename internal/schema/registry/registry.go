@@ -19,11 +19,11 @@ import (
 type Store interface {
 	// Refresh waits until all changes made on any node before the call are visible on this node.
 	Refresh(ctx context.Context) error
-	// Change returns the latest resource version visible on this node. It is called for every append.
-	Change() uint64
-	// Declared returns the resources of a kind and the latest resource version. The channel is closed on the next
+	// ResourceVersion returns the latest resource version visible on this node. It is called for every append.
+	ResourceVersion() uint64
+	// Resources returns the resources of a kind and the latest resource version. The channel is closed on the next
 	// change.
-	Declared(kind string) (all []resource.Resource, change uint64, changed <-chan struct{})
+	Resources(kind string) (all []resource.Resource, change uint64, changed <-chan struct{})
 }
 
 // Registry holds the compiled form of all registered schemas. It is safe for concurrent use.
@@ -82,13 +82,13 @@ type Form interface {
 
 // current returns the snapshot for the latest resource version, building it if necessary.
 func (b *Registry) current() *snapshot {
-	if e := b.cached.Load(); e.change == b.store.Change() {
+	if e := b.cached.Load(); e.change == b.store.ResourceVersion() {
 		return e
 	}
 	b.rebuildMu.Lock()
 	defer b.rebuildMu.Unlock()
 	was := b.cached.Load()
-	if was.change == b.store.Change() {
+	if was.change == b.store.ResourceVersion() {
 		return was
 	}
 	e := b.rebuild(was)
@@ -98,7 +98,7 @@ func (b *Registry) current() *snapshot {
 
 // rebuild builds a new snapshot, reusing the unchanged schemas of the previous one.
 func (b *Registry) rebuild(was *snapshot) *snapshot {
-	all, change, _ := b.store.Declared("")
+	all, change, _ := b.store.Resources("")
 	e := &snapshot{change: change, topics: map[string]*topic{}}
 	known := map[string]*Schema{}
 	for _, t := range was.topics {
@@ -167,7 +167,7 @@ func Compile(name string, spec *resource.EventSchema) (*Schema, []schema.Violati
 	c := &Schema{Name: name, Spec: spec, versions: map[uint32]Form{}, steps: map[uint32]step{}}
 	var problems []schema.Violation
 	before := uint32(0)
-	for _, number := range spec.Numbers() {
+	for _, number := range spec.VersionNumbers() {
 		v, _ := spec.Version(number)
 		form, wrong := formOf(&v)
 		for _, m := range wrong {
@@ -213,7 +213,7 @@ func formOf(v *resource.SchemaVersion) (Form, []schema.Violation) {
 	}
 	m, ok := set.Message(v.Message)
 	if !ok {
-		_, err := set.Only(v.Message)
+		_, err := set.Subset(v.Message)
 		return nil, wrong("message", err)
 	}
 	return messageForm{m}, nil
@@ -252,9 +252,9 @@ func (c *Schema) Versions() []uint32 { return slices.Sorted(maps.Keys(c.versions
 // loaded yet.
 const refreshTimeout = 5 * time.Second
 
-// atLeast returns a snapshot that is at least as new as the given resource version. If even the meta group has no such
+// snapshotAtLeast returns a snapshot that is at least as new as the given resource version. If even the meta group has no such
 // version, it was lost together with the resources, and the latest available schemas apply.
-func (b *Registry) atLeast(change uint64) (*snapshot, error) {
+func (b *Registry) snapshotAtLeast(change uint64) (*snapshot, error) {
 	e := b.current()
 	if e.change >= change {
 		return e, nil

@@ -40,14 +40,14 @@ func (s *Server) CheckSchema(ctx context.Context, q *gestav1.CheckSchemaRequest)
 	defer r.Close()
 	var f Findings
 	next, err := f.scanUntil(ctx, time.Now().Add(checkTimeSlice), r, c)
-	answer := &gestav1.CheckSchemaResponse{Events: f.Events, Next: next}
+	resp := &gestav1.CheckSchemaResponse{Events: f.Events, Next: next}
 	for _, one := range f.Sorted() {
-		answer.Misfits = append(answer.Misfits, &gestav1.SchemaMisfit{
+		resp.Misfits = append(resp.Misfits, &gestav1.SchemaMisfit{
 			Version: one.Version, Field: one.Field, Rule: one.Rule, Written: one.Count, FirstKey: one.Key, FirstRevision: one.Revision,
 		})
 	}
-	markFields(c, c.Spec.Topic, answer.GetMisfits())
-	return answer, err
+	markFields(c, c.Spec.Topic, resp.GetMisfits())
+	return resp, err
 }
 
 // scanUntil validates the events of r until the given time. It returns the position at which it stopped, or "" if it

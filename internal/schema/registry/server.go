@@ -17,16 +17,16 @@ import (
 // for the rest.
 type Server struct {
 	gestav1.UnimplementedSchemasServer
-	registry *Registry
-	log      Events
-	others   peer.Broadcaster
-	// Described returns the event descriptions that the handlers on this node have provided for a topic. It may be nil.
-	Described func(topic string) []*gestav1.DescribedEvent
+	registry  *Registry
+	log       Events
+	callPeers peer.Broadcaster
+	// DescribedEvents returns the event descriptions that the handlers on this node have provided for a topic. It may be nil.
+	DescribedEvents func(topic string) []*gestav1.DescribedEvent
 }
 
 // NewServer returns a Server.
 func NewServer(b *Registry, log Events, others peer.Broadcaster) *Server {
-	return &Server{registry: b, log: log, others: others}
+	return &Server{registry: b, log: log, callPeers: others}
 }
 
 // The peer methods that return a node's violation counts and event descriptions.
@@ -41,15 +41,15 @@ func (s *Server) ServePeers(mux *peer.Mux) {
 		return &gestav1.ListSchemasResponse{Schemas: s.registry.status()}, nil
 	})
 	methodDescribe.Handle(mux, func(_ context.Context, q *gestav1.DescribeEventsRequest) (*gestav1.DescribeEventsResponse, error) {
-		return &gestav1.DescribeEventsResponse{Events: s.described(q.GetTopic())}, nil
+		return &gestav1.DescribeEventsResponse{Events: s.describedEvents(q.GetTopic())}, nil
 	})
 }
 
-func (s *Server) described(topic string) []*gestav1.DescribedEvent {
-	if s.Described == nil {
+func (s *Server) describedEvents(topic string) []*gestav1.DescribedEvent {
+	if s.DescribedEvents == nil {
 		return nil
 	}
-	return s.Described(topic)
+	return s.DescribedEvents(topic)
 }
 
 // DescribeEvents returns the event messages that the handlers on all nodes have described.
@@ -57,8 +57,8 @@ func (s *Server) DescribeEvents(ctx context.Context, q *gestav1.DescribeEventsRe
 	if err := event.CheckTopic(q.GetTopic()); err != nil {
 		return nil, errs.As(err).With("field", "topic")
 	}
-	all := &gestav1.DescribeEventsResponse{Events: s.described(q.GetTopic())}
-	for _, other := range methodDescribe.Collect(ctx, s.others, q) {
+	all := &gestav1.DescribeEventsResponse{Events: s.describedEvents(q.GetTopic())}
+	for _, other := range methodDescribe.Collect(ctx, s.callPeers, q) {
 		for _, e := range other.GetEvents() {
 			if !slices.ContainsFunc(all.GetEvents(), func(known *gestav1.DescribedEvent) bool { return known.GetType() == e.GetType() }) {
 				all.Events = append(all.Events, e)
@@ -71,13 +71,13 @@ func (s *Server) DescribeEvents(ctx context.Context, q *gestav1.DescribeEventsRe
 
 // status returns this node's violation counts, grouped by schema.
 func (b *Registry) status() (all []*gestav1.SchemaStatus) {
-	for _, t := range b.Tallies() {
+	for _, t := range b.ViolationCounts() {
 		if len(all) == 0 || all[len(all)-1].GetName() != t.Schema || all[len(all)-1].GetTopic() != t.Topic {
 			all = append(all, &gestav1.SchemaStatus{Name: t.Schema, Topic: t.Topic, Type: t.Type})
 		}
 		last := all[len(all)-1]
 		last.Misfits = append(last.Misfits, &gestav1.SchemaMisfit{
-			Version: t.Version, Field: t.Field, Rule: t.Rule, Written: t.Written, Refused: t.Refused, LastPosition: t.Last, LastTime: timestamppb.New(t.Time),
+			Version: t.Version, Field: t.Field, Rule: t.Rule, Written: t.Written, Refused: t.Rejected, LastPosition: t.Last, LastTime: timestamppb.New(t.Time),
 		})
 	}
 	return all
@@ -90,7 +90,7 @@ func (s *Server) ListSchemas(ctx context.Context, q *gestav1.ListSchemasRequest)
 	}
 	list := &gestav1.ListSchemasResponse{}
 	counted := s.registry.status()
-	for _, other := range methodList.Collect(ctx, s.others, peer.Empty{}) {
+	for _, other := range methodList.Collect(ctx, s.callPeers, peer.Empty{}) {
 		counted = append(counted, other.GetSchemas()...)
 	}
 	for _, c := range s.registry.Schemas() {

@@ -14,7 +14,7 @@ func KeepStored(d *resource.Declaration, stored *resource.Resource) *resource.De
 	if err != nil {
 		return d
 	}
-	kept, err := d.With(spec)
+	kept, err := d.WithBody(spec)
 	if err != nil {
 		return d
 	}

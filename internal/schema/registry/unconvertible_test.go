@@ -15,7 +15,7 @@ func TestFiltersReportUnconvertibleMessages(t *testing.T) {
 	for n := 2; n <= 50; n++ {
 		fields += fmt.Sprintf(" string field%d = %[1]d;", n)
 	}
-	b, _ := newBook(t, strings.Replace(paid, "string buyer = 1; int64 cents = 2;", fields, 1))
+	b, _ := newTestRegistry(t, strings.Replace(paid, "string buyer = 1; int64 cents = 2;", fields, 1))
 	where, err := filter.New().Compile("has(data.field2)")
 	if err != nil {
 		t.Fatal(err)

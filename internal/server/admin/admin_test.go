@@ -19,14 +19,14 @@ import (
 // callFor returns a call that uses m's type as both request body and response.
 func callFor(m proto.Message) *Call {
 	fields := fieldsOf(m.ProtoReflect().Descriptor())
-	return &Call{InBody: fields, body: shapeOf(unwrapped(fields)), answer: shapeOf(unwrapped(fields))}
+	return &Call{InBody: fields, body: shapeOf(unwrapped(fields)), response: shapeOf(unwrapped(fields))}
 }
 
 // A delivered event is encoded as a CloudEvent, so that its data is readable.
 func TestDeliveredEvent(t *testing.T) {
 	e := &gestav1.RecordedEvent{Topic: "orders", Key: "7", Revision: 2, Event: &gestav1.Event{Id: "x", Type: "Paid", ContentType: "application/json", Data: []byte(`{"a":1}`)}}
 	m := &gestav1.PullResponse{Deliveries: []*gestav1.Delivery{{Attempt: "1-a-2", Event: e}}}
-	text, err := json.Marshal(callFor(m).Answer(m, ""))
+	text, err := json.Marshal(callFor(m).ResponseJSON(m, ""))
 	if err != nil || !strings.Contains(string(text), `"specversion":"1.0"`) || !strings.Contains(string(text), `"data":{"a":1}`) {
 		t.Errorf("%s %v", text, err)
 	}
@@ -46,7 +46,7 @@ func TestDeliveredState(t *testing.T) {
 			`{"content_type":"application/json","data_base64":"eyJhIjo=","revision":0}`},
 	} {
 		m := &gestav1.PullResponse{Deliveries: []*gestav1.Delivery{{State: c.state}}}
-		text, err := json.Marshal(callFor(m).Answer(m, ""))
+		text, err := json.Marshal(callFor(m).ResponseJSON(m, ""))
 		if err != nil || !strings.Contains(string(text), `"state":`+c.want) {
 			t.Errorf("%s %v, want %s", text, err, c.want)
 		}
@@ -74,7 +74,7 @@ func TestJSON(t *testing.T) {
 		{&gestav1.ShardStatus{Shard: 1, History: 0xfedcba9876543210}, `"history":"fedcba9876543210"`},
 	} {
 		call := callFor(c.m)
-		text, err := json.Marshal(call.Answer(c.m, ""))
+		text, err := json.Marshal(call.ResponseJSON(c.m, ""))
 		if err != nil || !strings.Contains(string(text), c.want) {
 			t.Errorf("%s %v, want %s", text, err, c.want)
 		}

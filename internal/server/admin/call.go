@@ -16,9 +16,9 @@ import (
 
 // Call describes one method of the admin API.
 type Call struct {
-	RPC    string       // full gRPC method name, such as /gesta.v1.Cluster/ListShards
-	Needs  authz.Action // permission that the caller needs
-	Method protoreflect.MethodDescriptor
+	RPC        string       // full gRPC method name, such as /gesta.v1.Cluster/ListShards
+	Permission authz.Action // permission that the caller needs
+	Method     protoreflect.MethodDescriptor
 
 	// Verb and Path are the HTTP route, or empty if there is none. InPath, InQuery and InBody list the request fields
 	// that each part of an HTTP request provides.
@@ -27,11 +27,11 @@ type Call struct {
 	Created                 bool // success is reported with status 201
 	File                    bool // the body is raw text, passed to SetFile
 
-	topic  protoreflect.FieldDescriptor // request field that names the topic; nil if there is none
-	prefix string                       // prepended to the topic
-	fixed  proto.Message                // request with the fields that the route implies
-	body   *shape
-	answer *shape
+	topic    protoreflect.FieldDescriptor // request field that names the topic; nil if there is none
+	prefix   string                       // prepended to the topic
+	fixed    proto.Message                // request with the fields that the route implies
+	body     *shape
+	response *shape
 }
 
 // Calls returns all calls of the admin API. It panics if a row does not match its .proto file, which tests catch.
@@ -60,7 +60,7 @@ func (r callSpec) call() *Call {
 		panic(fmt.Sprintf("admin: %s: %v", r.rpc, err))
 	}
 	m := d.(protoreflect.MethodDescriptor)
-	c := &Call{RPC: r.rpc, Needs: r.needs, Method: m, Created: r.created, File: r.file, prefix: r.prefix, fixed: newMessage(m.Input())}
+	c := &Call{RPC: r.rpc, Permission: r.permission, Method: m, Created: r.created, File: r.file, prefix: r.prefix, fixed: newMessage(m.Input())}
 	c.topic = m.Input().Fields().ByName(protoreflect.Name(r.topic))
 	words := strings.Fields(r.http)
 	if len(words) == 0 {
@@ -71,7 +71,7 @@ func (r callSpec) call() *Call {
 	c.Path = path
 	c.assignFields(strings.Split(query, "&"), c.setFixedFields(words[2:]))
 	c.body = shapeOf(unwrapped(c.InBody))
-	c.answer = shapeOf(unwrapped(fieldsOf(m.Output())))
+	c.response = shapeOf(unwrapped(fieldsOf(m.Output())))
 	return c
 }
 

@@ -19,9 +19,9 @@ func (do Conn) Invoke(ctx context.Context, rpc string, request, response any, _ 
 	if c == nil {
 		return errs.New(errs.Unsupported, "%s is not an admin API method", rpc)
 	}
-	answer, err := do(ctx, c, request.(proto.Message))
+	resp, err := do(ctx, c, request.(proto.Message))
 	if err == nil {
-		proto.Merge(response.(proto.Message), answer)
+		proto.Merge(response.(proto.Message), resp)
 	}
 	return err
 }

@@ -21,7 +21,7 @@ import (
 func (c *Call) Body(request proto.Message) (into any, apply func() error) {
 	v := reflect.New(c.body.goType)
 	return v.Interface(), func() error {
-		m, whole := request.ProtoReflect(), c.body.whole
+		m, whole := request.ProtoReflect(), c.body.bodyField
 		switch {
 		case whole != nil && isJSON(whole):
 			m.Set(whole, protoreflect.ValueOfBytes(v.Elem().Bytes()))
@@ -77,11 +77,11 @@ func readField(m protoreflect.Message, from reflect.Value, f protoreflect.FieldD
 	return err
 }
 
-// readValue converts a Go value to a field value. The fresh function returns an empty message of the field's type.
-func readValue(fresh func() protoreflect.Value, from reflect.Value, f protoreflect.FieldDescriptor) (protoreflect.Value, error) {
+// readValue converts a Go value to a field value. The newValue function returns an empty message of the field's type.
+func readValue(newValue func() protoreflect.Value, from reflect.Value, f protoreflect.FieldDescriptor) (protoreflect.Value, error) {
 	switch f.Kind() {
 	case protoreflect.MessageKind:
-		return readMessage(fresh, from, f)
+		return readMessage(newValue, from, f)
 	case protoreflect.EnumKind, protoreflect.Fixed64Kind:
 		return parseText(f, from.String())
 	case protoreflect.BytesKind:
@@ -90,7 +90,7 @@ func readValue(fresh func() protoreflect.Value, from reflect.Value, f protorefle
 	return protoreflect.ValueOf(from.Interface()), nil
 }
 
-func readMessage(fresh func() protoreflect.Value, from reflect.Value, f protoreflect.FieldDescriptor) (protoreflect.Value, error) {
+func readMessage(newValue func() protoreflect.Value, from reflect.Value, f protoreflect.FieldDescriptor) (protoreflect.Value, error) {
 	var m proto.Message
 	var err error
 	switch v := from.Interface().(type) {
@@ -99,7 +99,7 @@ func readMessage(fresh func() protoreflect.Value, from reflect.Value, f protoref
 	case float64:
 		m, err = secondsOf(f, v)
 	default:
-		one := fresh()
+		one := newValue()
 		return one, readMembers(one.Message(), from, fieldsOf(f.Message()))
 	}
 	if err != nil {

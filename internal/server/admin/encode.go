@@ -17,21 +17,21 @@ import (
 	"github.com/gesta-db/gesta/api/jsondata"
 )
 
-// Answer returns the value that encoding/json should write for a response, or nil if the response has no fields. For a
+// ResponseJSON returns the value that encoding/json should write for a response, or nil if the response has no fields. For a
 // list, next is the URL of the next page.
-func (c *Call) Answer(answer proto.Message, next string) any {
-	m, whole := answer.ProtoReflect(), c.answer.whole
+func (c *Call) ResponseJSON(resp proto.Message, next string) any {
+	m, whole := resp.ProtoReflect(), c.response.bodyField
 	switch {
 	case whole != nil && isJSON(whole):
 		return json.RawMessage(m.Get(whole).Bytes())
 	case whole != nil:
 		m = m.Get(whole).Message()
-	case len(c.answer.fields) == 0:
+	case len(c.response.fields) == 0:
 		return nil
 	}
-	v := reflect.New(c.answer.goType).Elem()
-	encodeFields(v, m, c.answer.fields)
-	for i, f := range c.answer.fields {
+	v := reflect.New(c.response.goType).Elem()
+	encodeFields(v, m, c.response.fields)
+	for i, f := range c.response.fields {
 		if isMore(f) {
 			v.Field(i).SetString(next)
 		}
@@ -47,9 +47,9 @@ func JSON(m proto.Message) any {
 	return v.Interface()
 }
 
-// Last returns the first field of a list's last element, if the list has more pages.
-func Last(answer proto.Message) (name string, more bool) {
-	m := answer.ProtoReflect()
+// LastListItem returns the first field of a list's last element, if the list has more pages.
+func LastListItem(resp proto.Message) (name string, more bool) {
+	m := resp.ProtoReflect()
 	f := m.Descriptor().Fields().ByName("more")
 	if f == nil || !isMore(f) || !m.Get(f).Bool() {
 		return "", false

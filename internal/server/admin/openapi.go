@@ -65,8 +65,8 @@ func tagOf(c *Call) string { return strings.ToLower(string(c.Method.Parent().Nam
 // complete adds the missing parameters and properties to a call that the document already describes.
 func (d *openAPI) complete(c *Call, described object) {
 	d.mergeProperties(d.resolve(described["requestBody"]), object{"content": jsonContent(c.body.schema(false))})
-	for _, answer := range child(described, "responses") {
-		d.mergeProperties(d.resolve(answer), object{"content": jsonContent(c.answer.schema(true))})
+	for _, resp := range child(described, "responses") {
+		d.mergeProperties(d.resolve(resp), object{"content": jsonContent(c.response.schema(true))})
 	}
 	for _, p := range queryParameters(c) {
 		list, _ := described["parameters"].([]any)
@@ -174,16 +174,16 @@ func operation(c *Call, id string) object {
 func responses(c *Call) object {
 	problem, status := reference("responses/Problem"), "200"
 	done := object{"description": "Success."}
-	switch answer := c.answer.schema(true); {
-	case answer == nil:
+	switch resp := c.response.schema(true); {
+	case resp == nil:
 		status = "204"
 	case c.Created:
 		status = "201"
 		fallthrough
 	default:
-		done["content"] = jsonContent(answer)
+		done["content"] = jsonContent(resp)
 	}
-	if slices.ContainsFunc(c.answer.fields, isMore) {
+	if slices.ContainsFunc(c.response.fields, isMore) {
 		done["headers"] = object{"Link": object{"schema": object{"type": "string"}, "description": "Link to the next page."}}
 	}
 	return object{status: done, "400": problem, "default": problem}

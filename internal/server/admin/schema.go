@@ -6,28 +6,28 @@ import "google.golang.org/protobuf/reflect/protoreflect"
 type object = map[string]any
 
 // schema returns the JSON Schema of a response or a request body, or nil if it is empty.
-func (s *shape) schema(answer bool) object {
+func (s *shape) schema(resp bool) object {
 	switch {
-	case s.whole != nil && isJSON(s.whole):
-		return object{"description": commentOf(s.whole)}
-	case len(s.fields) == 0 && s.whole == nil:
+	case s.bodyField != nil && isJSON(s.bodyField):
+		return object{"description": commentOf(s.bodyField)}
+	case len(s.fields) == 0 && s.bodyField == nil:
 		return nil
 	}
-	return objectOf(s.fields, answer)
+	return objectOf(s.fields, resp)
 }
 
 // objectOf returns the schema of an object. In a response, members that are always present are required, and later
 // versions may add members. In a request body, all members are optional and no others are allowed.
-func objectOf(fields []protoreflect.FieldDescriptor, answer bool) object {
+func objectOf(fields []protoreflect.FieldDescriptor, resp bool) object {
 	properties, required := object{}, []any{}
 	for _, f := range fields {
-		properties[Name(f)] = schemaOf(f, answer)
-		if answer && !omitted(f) {
+		properties[Name(f)] = schemaOf(f, resp)
+		if resp && !omitted(f) {
 			required = append(required, Name(f))
 		}
 	}
 	o := object{"type": "object", "properties": properties}
-	if !answer {
+	if !resp {
 		o["additionalProperties"] = false
 	}
 	if len(required) > 0 {
@@ -36,15 +36,15 @@ func objectOf(fields []protoreflect.FieldDescriptor, answer bool) object {
 	return o
 }
 
-func schemaOf(f protoreflect.FieldDescriptor, answer bool) object {
+func schemaOf(f protoreflect.FieldDescriptor, resp bool) object {
 	var s object
 	switch {
 	case f.IsMap():
-		s = object{"type": "object", "additionalProperties": valueOf(f.MapValue(), answer)}
+		s = object{"type": "object", "additionalProperties": valueOf(f.MapValue(), resp)}
 	case f.IsList():
-		s = object{"type": "array", "items": valueOf(f, answer)}
+		s = object{"type": "array", "items": valueOf(f, resp)}
 	default:
-		s = valueOf(f, answer)
+		s = valueOf(f, resp)
 		if kind, ok := s["type"]; ok && f.HasPresence() && !isDuration(f) && !omitted(f) {
 			s["type"] = []any{kind, "null"}
 		}
@@ -62,7 +62,7 @@ var jsonTypes = map[protoreflect.Kind]string{
 	protoreflect.Int32Kind: "integer", protoreflect.Sint32Kind: "integer", protoreflect.Int64Kind: "integer", protoreflect.Sint64Kind: "integer",
 }
 
-func valueOf(f protoreflect.FieldDescriptor, answer bool) object {
+func valueOf(f protoreflect.FieldDescriptor, resp bool) object {
 	switch {
 	case isMore(f):
 		return object{"type": "string", "description": "URL of the next page."}
@@ -77,7 +77,7 @@ func valueOf(f protoreflect.FieldDescriptor, answer bool) object {
 	case f.Message() != nil && f.Message().FullName() == state:
 		return object{"type": "object", "description": "An entity state: type, version, content_type, revision, and data (or data_base64 if it is not JSON)."}
 	case f.Message() != nil:
-		return objectOf(fieldsOf(f.Message()), answer)
+		return objectOf(fieldsOf(f.Message()), resp)
 	case f.Kind() == protoreflect.EnumKind:
 		return object{"enum": enumNames(f.Enum())}
 	case f.Kind() == protoreflect.Uint32Kind, f.Kind() == protoreflect.Uint64Kind:

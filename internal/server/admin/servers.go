@@ -40,9 +40,9 @@ func (s *Servers) Serve(ctx context.Context, c *Call, request proto.Message) (pr
 	if serve == nil {
 		return nil, errs.New(errs.Unsupported, "method %s is not available on this server", c.RPC[1:])
 	}
-	answer, err := serve(ctx, request)
+	resp, err := serve(ctx, request)
 	if err != nil {
 		return nil, err
 	}
-	return answer.(proto.Message), nil
+	return resp.(proto.Message), nil
 }

@@ -12,9 +12,9 @@ import (
 
 // shape is a struct type, built by reflection, that represents some fields of a message in JSON.
 type shape struct {
-	fields []protoreflect.FieldDescriptor
-	whole  protoreflect.FieldDescriptor // field whose value is the entire JSON body; nil if the fields are its members
-	goType reflect.Type
+	fields    []protoreflect.FieldDescriptor
+	bodyField protoreflect.FieldDescriptor // field whose value is the entire JSON body; nil if the fields are its members
+	goType    reflect.Type
 }
 
 // unwrapped returns the field whose value is the entire JSON body, or nil if there is none, and the fields to encode.
@@ -32,9 +32,9 @@ func unwrapped(fields []protoreflect.FieldDescriptor) (whole protoreflect.FieldD
 
 func shapeOf(whole protoreflect.FieldDescriptor, fields []protoreflect.FieldDescriptor) *shape {
 	if whole != nil && isJSON(whole) {
-		return &shape{whole: whole, goType: reflect.TypeFor[json.RawMessage]()}
+		return &shape{bodyField: whole, goType: reflect.TypeFor[json.RawMessage]()}
 	}
-	return &shape{fields: fields, whole: whole, goType: structOf(fields)}
+	return &shape{fields: fields, bodyField: whole, goType: structOf(fields)}
 }
 
 // structOf returns a struct type with a member for each field. Recursive messages are not supported.

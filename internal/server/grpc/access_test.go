@@ -22,7 +22,7 @@ import (
 // accounts.
 func enforced(t *testing.T) (*fixture, *gatewaytest.Guard) {
 	t.Helper()
-	guard, l := gatewaytest.Closed(annsRules()...), limits.Default()
+	guard, l := gatewaytest.NewEnforcingGuard(testRules()...), limits.Default()
 	f := &fixture{shard: gatewaytest.NewShard(), topics: gatewaytest.NewTopics("orders", "payroll"), limits: &l, served: make(chan error, 1)}
 	f.gw = gateway.New(gateway.Options{
 		Log: gatewaytest.Log(f.topics, f.shard), Topics: f.topics, Cursors: gatewaytest.NewCursors(), Limits: &l,
@@ -32,7 +32,7 @@ func enforced(t *testing.T) (*fixture, *gatewaytest.Guard) {
 	return f, guard
 }
 
-func annsRules() []authz.Rule {
+func testRules() []authz.Rule {
 	return []authz.Rule{
 		{Name: "ann", Subjects: []string{"token:ann"}, Actions: []authz.Action{authz.Append, authz.Read}, Topics: []string{"orders"}},
 		{Name: "bank", Subjects: []string{"token:ann"}, Actions: []authz.Action{authz.Execute}, Topics: []string{"accounts"}},
@@ -54,7 +54,7 @@ func TestAuthentication(t *testing.T) {
 		{"Bearer ann", "orders", ""}, {"bearer ann", "orders", ""}, {"Bearer ann", "payroll", errs.Forbidden}, {"Bearer bob", "orders", errs.Forbidden},
 		{"Bearer wrong", "orders", errs.Unauthenticated}, {"Basic YW5uOmFubg==", "orders", errs.Unauthenticated}, {"ann", "orders", errs.Unauthenticated}, {"", "orders", errs.Unauthenticated},
 	} {
-		ctx := within(t)
+		ctx := testContext(t)
 		if c.shown != "" {
 			ctx = withAuthorization(ctx, c.shown)
 		}
@@ -69,7 +69,7 @@ func TestAuthentication(t *testing.T) {
 			}
 		}
 	}
-	if _, err := healthv1.NewHealthClient(f.conn).Check(within(t), &healthv1.HealthCheckRequest{}); err != nil {
+	if _, err := healthv1.NewHealthClient(f.conn).Check(testContext(t), &healthv1.HealthCheckRequest{}); err != nil {
 		t.Error("a probe without credentials:", err)
 	}
 }
@@ -77,7 +77,7 @@ func TestAuthentication(t *testing.T) {
 // Each kind of streaming call ends when its caller is blocked. Accepted calls are answered, and the reason is reported.
 func TestStreamsEndOnRevocation(t *testing.T) {
 	f, guard := enforced(t)
-	if _, err := f.log.Append(withAuthorization(within(t), "Bearer ann"), request("orders", "k")); err != nil {
+	if _, err := f.log.Append(withAuthorization(testContext(t), "Bearer ann"), request("orders", "k")); err != nil {
 		t.Fatal(err)
 	}
 	for name, open := range map[string]func(ctx context.Context) (receive func() error, err error){
@@ -93,15 +93,15 @@ func TestStreamsEndOnRevocation(t *testing.T) {
 			return func() error { _, err := s.Recv(); return err }, err
 		},
 	} {
-		guard.Declare(annsRules()...)
-		receive, err := open(withAuthorization(within(t), "Bearer ann"))
+		guard.SetRules(testRules()...)
+		receive, err := open(withAuthorization(testContext(t), "Bearer ann"))
 		if err == nil {
 			err = receive()
 		}
 		if err != nil {
 			t.Fatal(name, err)
 		}
-		guard.Set(authz.NewPolicy(authz.PolicySpec{Closed: true, Rules: annsRules(), Blocked: []string{"token:ann"}}))
+		guard.Set(authz.NewPolicy(authz.PolicySpec{Enforced: true, Rules: testRules(), Blocked: []string{"token:ann"}}))
 		for err == nil {
 			err = receive()
 		}
@@ -115,7 +115,7 @@ func TestStreamsEndOnRevocation(t *testing.T) {
 func TestPermissiveModeIgnoresBadCredentials(t *testing.T) {
 	f := open(t, "orders")
 	for _, shown := range []string{"Basic YW5uOmFubg==", "Bearer", "Bearer wrong", "ann", " ", "Bearer a b c"} {
-		if _, err := f.log.Append(withAuthorization(within(t), shown), request("orders", "k")); err != nil {
+		if _, err := f.log.Append(withAuthorization(testContext(t), shown), request("orders", "k")); err != nil {
 			t.Errorf("%q: %v", shown, err)
 		}
 	}
@@ -126,7 +126,7 @@ func TestStartingErrorPrecedesAuthorization(t *testing.T) {
 	l := limits.Default()
 	f := &fixture{shard: gatewaytest.NewShard(), topics: gatewaytest.NewTopics(), limits: &l, served: make(chan error, 1)}
 	f.serve(t, Options{Gateway: notReady{}})
-	_, err := f.log.Append(withAuthorization(within(t), "Bearer wrong"), request("orders", "k"), grpc.WaitForReady(true))
+	_, err := f.log.Append(withAuthorization(testContext(t), "Bearer wrong"), request("orders", "k"), grpc.WaitForReady(true))
 	if status.Code(err) != codes.Unavailable {
 		t.Error(err)
 	}
@@ -135,7 +135,7 @@ func TestStartingErrorPrecedesAuthorization(t *testing.T) {
 func TestTwoAuthorizationHeaders(t *testing.T) {
 	f, _ := enforced(t)
 	for _, values := range [][]string{{"Bearer ann", "Bearer bob"}, {"Bearer bob", "Bearer ann"}} {
-		ctx := metadata.NewOutgoingContext(within(t), metadata.MD{"authorization": values})
+		ctx := metadata.NewOutgoingContext(testContext(t), metadata.MD{"authorization": values})
 		if err := f.call(ctx, gestav1.Log_Append_FullMethodName); errs.CodeOf(err) != errs.Unauthenticated {
 			t.Error(values, err)
 		}

@@ -30,7 +30,7 @@ func (srv *Server) appendStream(stream grpc.ServerStream) error {
 }
 
 // submit implements submitter.
-func (a *appender) submit(calls []callWire, overhead int) {
+func (a *appender) submit(calls []rawCall, overhead int) {
 	traced := a.server.sampled()
 	for len(calls) > 0 {
 		n := min(decodeChunk, len(calls))
@@ -48,7 +48,7 @@ func (a *appender) submit(calls []callWire, overhead int) {
 }
 
 // decode decodes a frame's calls. Malformed calls are answered immediately. The returned calls do not alias the frame.
-func (a *appender) decode(wires []callWire) []*gateway.Call {
+func (a *appender) decode(wires []rawCall) []*gateway.Call {
 	now := time.Now()
 	store := make([]call, len(wires))
 	calls := make([]*gateway.Call, 0, len(wires))
@@ -68,7 +68,7 @@ func (a *appender) decode(wires []callWire) []*gateway.Call {
 	return calls
 }
 
-func decodeCall(w *callWire, srv *Server) (*event.Commit, error) {
+func decodeCall(w *rawCall, srv *Server) (*event.Commit, error) {
 	if w.err != nil {
 		return nil, w.err
 	}

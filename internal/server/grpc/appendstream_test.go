@@ -19,7 +19,7 @@ type appendClient = grpc.BidiStreamingClient[gestav1.AppendStreamRequest, gestav
 
 func (f *fixture) stream(t *testing.T) appendClient {
 	t.Helper()
-	s, err := f.log.AppendStream(within(t))
+	s, err := f.log.AppendStream(testContext(t))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -113,7 +113,7 @@ func TestAppendStreamReportsPerCallErrors(t *testing.T) {
 	}
 }
 
-func TestAppendStreamEndsAfterItsReplies(t *testing.T) {
+func TestAppendStreamEndsAfterReplies(t *testing.T) {
 	f := open(t, "orders")
 	f.shard.Hold()
 	s := f.stream(t)
@@ -139,7 +139,7 @@ func (f *fixture) waitHeld(t *testing.T, n int) {
 }
 
 // At its budget, the stream is not read until replies have been sent.
-func TestAppendStreamStopsReadingAtItsBudget(t *testing.T) {
+func TestAppendStreamBackpressure(t *testing.T) {
 	l := limits.Default()
 	l.InFlightBytes = 64 * limits.KiB
 	f := openWith(t, &l, "orders")
@@ -153,10 +153,10 @@ func TestAppendStreamStopsReadingAtItsBudget(t *testing.T) {
 			}
 		}
 	}()
-	most := int(l.InFlightBytes / callOverhead)
-	f.waitHeld(t, most/2)
-	if held := f.shard.Held(); held > most {
-		t.Fatalf("%d calls in flight, more than %d", held, most)
+	limit := int(l.InFlightBytes / callOverhead)
+	f.waitHeld(t, limit/2)
+	if held := f.shard.Held(); held > limit {
+		t.Fatalf("%d calls in flight, more than %d", held, limit)
 	}
 	f.shard.Release()
 	replies(t, s, calls)
@@ -168,7 +168,7 @@ func TestCanceledAppendStreamReleasesBudget(t *testing.T) {
 	l.InFlightBytes = 2048
 	f := openWith(t, &l, "orders")
 	f.shard.Hold()
-	ctx, cancel := context.WithCancel(within(t))
+	ctx, cancel := context.WithCancel(testContext(t))
 	cut, err := f.log.AppendStream(ctx)
 	if err != nil {
 		t.Fatal(err)
@@ -182,14 +182,14 @@ func TestCanceledAppendStreamReleasesBudget(t *testing.T) {
 	replies(t, other, 2)
 }
 
-func TestDrainAnswersAcceptedCalls(t *testing.T) {
+func TestDrainCompletesAcceptedCalls(t *testing.T) {
 	f := open(t, "orders")
 	f.shard.Hold()
 	s := f.stream(t)
 	send(t, s, &gestav1.AppendCall{CallId: 1, Request: request("orders", "1")})
 	f.waitHeld(t, 1)
 	closed := make(chan error, 1)
-	go func() { closed <- f.server.Close(within(t)) }()
+	go func() { closed <- f.server.Close(testContext(t)) }()
 	receive(t, f.server.Draining().Done())
 	f.shard.Release()
 	if r := replies(t, s, 1); r[1].GetResponse() == nil {
@@ -220,7 +220,7 @@ func TestDrainAbortsOnTimeout(t *testing.T) {
 
 func TestMalformedFramesEndTheStream(t *testing.T) {
 	f := open(t, "orders")
-	s, err := f.conn.NewStream(within(t), &grpc.StreamDesc{ClientStreams: true, ServerStreams: true}, gestav1.Log_AppendStream_FullMethodName)
+	s, err := f.conn.NewStream(testContext(t), &grpc.StreamDesc{ClientStreams: true, ServerStreams: true}, gestav1.Log_AppendStream_FullMethodName)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -232,7 +232,7 @@ func TestMalformedFramesEndTheStream(t *testing.T) {
 }
 
 // One stream beyond the connection's limit is rejected, and accepted once another has ended.
-func TestAppendStreamsOfAConnectionAreBounded(t *testing.T) {
+func TestAppendStreamsPerConnectionLimit(t *testing.T) {
 	f := open(t, "orders")
 	call := &gestav1.AppendCall{CallId: 1, Request: request("orders", "1")}
 	var streams []appendClient

@@ -29,7 +29,7 @@ type submitter interface {
 	//
 	// Each call holds len(request)+callOverhead bytes of the request budget. The rest of the frame holds another
 	// overhead bytes, which submit must add to the size of one reply or release itself.
-	submit(calls []callWire, overhead int)
+	submit(calls []rawCall, overhead int)
 }
 
 // serve passes the calls of stream to sub. It returns when the stream has ended and every accepted call is answered.
@@ -43,7 +43,7 @@ func (s *callStream) serve(srv *Server, stream grpc.ServerStream, sub submitter)
 	defer srv.streams.Add(-1)
 	s.server, s.stream, s.wake = srv, stream, make(chan struct{}, 1)
 	s.caller, s.budget = srv.callerOf(stream.Context())
-	if s.grant, err = srv.gw.Grant(s.caller, authz.Find, nil); err != nil {
+	if s.grant, err = srv.gw.Grant(s.caller, authz.Discover, nil); err != nil {
 		return err
 	}
 	defer s.grant.Release()
@@ -55,7 +55,7 @@ func (s *callStream) serve(srv *Server, stream grpc.ServerStream, sub submitter)
 
 // receiveLoop reads frames until an error occurs. It returns nil when the client closes its side.
 func (s *callStream) receiveLoop(sub submitter) error {
-	var calls []callWire
+	var calls []rawCall
 	for {
 		var in rpc.Received
 		err := s.server.receive(s.stream, &in)
@@ -74,7 +74,7 @@ func (s *callStream) receiveLoop(sub submitter) error {
 
 // handleFrame waits until the request budget has room for a frame, submits its calls and frees it. The calls slice is
 // scratch space, which is returned for reuse.
-func (s *callStream) handleFrame(in *rpc.Received, calls []callWire, sub submitter) ([]callWire, error) {
+func (s *callStream) handleFrame(in *rpc.Received, calls []rawCall, sub submitter) ([]rawCall, error) {
 	defer in.Free()
 	calls, err := splitFrame(in.Bytes(), calls)
 	if err != nil || len(calls) == 0 {

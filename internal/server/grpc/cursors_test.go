@@ -23,11 +23,11 @@ func TestCursorsService(t *testing.T) {
 	cursors := gestav1.NewCursorsClient(f.conn)
 	first, second := f.append(t, "orders", "1").GetPosition(), f.append(t, "orders", "1").GetPosition()
 	set := func(name, at string, expect *string) (*gestav1.SetCursorResponse, error) {
-		return cursors.SetCursor(within(t), &gestav1.SetCursorRequest{Name: name, Position: at, ExpectedPosition: expect})
+		return cursors.SetCursor(testContext(t), &gestav1.SetCursorRequest{Name: name, Position: at, ExpectedPosition: expect})
 	}
-	made, err := set("billing", first, proto.String(""))
-	if c := made.GetCursor(); err != nil || c.GetName() != "billing" || c.GetPosition() != first || c.GetUpdated() == nil {
-		t.Fatal(made, err)
+	created, err := set("billing", first, proto.String(""))
+	if c := created.GetCursor(); err != nil || c.GetName() != "billing" || c.GetPosition() != first || c.GetUpdated() == nil {
+		t.Fatal(created, err)
 	}
 	if moved, err := set("billing", second, &first); err != nil || moved.GetCursor().GetPosition() != second {
 		t.Fatal(moved, err)
@@ -35,7 +35,7 @@ func TestCursorsService(t *testing.T) {
 	if back, err := set("billing", first, nil); err != nil || back.GetCursor().GetPosition() != first {
 		t.Fatal(back, err)
 	}
-	got, err := cursors.GetCursor(within(t), &gestav1.GetCursorRequest{Name: "billing"})
+	got, err := cursors.GetCursor(testContext(t), &gestav1.GetCursorRequest{Name: "billing"})
 	if err != nil || got.GetCursor().GetName() != "billing" || got.GetCursor().GetPosition() != first || got.GetCursor().GetUpdated() == nil {
 		t.Fatal(got, err)
 	}
@@ -44,18 +44,18 @@ func TestCursorsService(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	list, err := cursors.ListCursors(within(t), &gestav1.ListCursorsRequest{Prefix: "bill", Limit: 1})
+	list, err := cursors.ListCursors(testContext(t), &gestav1.ListCursorsRequest{Prefix: "bill", Limit: 1})
 	if err != nil || len(list.GetCursors()) != 1 || list.GetCursors()[0].GetName() != "billing" || !list.GetMore() {
 		t.Fatal(list, err)
 	}
-	list, err = cursors.ListCursors(within(t), &gestav1.ListCursorsRequest{Prefix: "bill", After: "billing"})
+	list, err = cursors.ListCursors(testContext(t), &gestav1.ListCursorsRequest{Prefix: "bill", After: "billing"})
 	if err != nil || len(list.GetCursors()) != 1 || list.GetCursors()[0].GetPosition() != second || list.GetMore() {
 		t.Fatal(list, err)
 	}
-	if _, err := cursors.DeleteCursor(within(t), &gestav1.DeleteCursorRequest{Name: "billing"}); err != nil {
+	if _, err := cursors.DeleteCursor(testContext(t), &gestav1.DeleteCursorRequest{Name: "billing"}); err != nil {
 		t.Fatal(err)
 	}
-	_, err = cursors.GetCursor(within(t), &gestav1.GetCursorRequest{Name: "billing"})
+	_, err = cursors.GetCursor(testContext(t), &gestav1.GetCursorRequest{Name: "billing"})
 	wantCode(t, err, errs.NotFound, "cursor", "billing")
 }
 
@@ -63,7 +63,7 @@ func TestCursorErrors(t *testing.T) {
 	f := open(t)
 	cursors := gestav1.NewCursorsClient(f.conn)
 	at := f.append(t, "orders", "1").GetPosition()
-	if _, err := cursors.SetCursor(within(t), &gestav1.SetCursorRequest{Name: "c", Position: at}); err != nil {
+	if _, err := cursors.SetCursor(testContext(t), &gestav1.SetCursorRequest{Name: "c", Position: at}); err != nil {
 		t.Fatal(err)
 	}
 	newer := &gestav1.SetCursorRequest{Name: "c", Position: at}
@@ -84,25 +84,25 @@ func TestCursorErrors(t *testing.T) {
 		"a newer field":    {newer, errs.Unsupported, nil},
 	} {
 		t.Run(name, func(t *testing.T) {
-			_, err := cursors.SetCursor(within(t), c.q)
+			_, err := cursors.SetCursor(testContext(t), c.q)
 			wantCode(t, err, c.code, c.details...)
 		})
 	}
-	_, err := cursors.GetCursor(within(t), &gestav1.GetCursorRequest{Name: "C"})
+	_, err := cursors.GetCursor(testContext(t), &gestav1.GetCursorRequest{Name: "C"})
 	wantCode(t, err, errs.Invalid, "field", "name")
-	_, err = cursors.DeleteCursor(within(t), &gestav1.DeleteCursorRequest{Name: "d"})
+	_, err = cursors.DeleteCursor(testContext(t), &gestav1.DeleteCursorRequest{Name: "d"})
 	wantCode(t, err, errs.NotFound, "cursor", "d")
-	_, err = cursors.ListCursors(within(t), &gestav1.ListCursorsRequest{Limit: gateway.MaxPageSize + 1})
+	_, err = cursors.ListCursors(testContext(t), &gestav1.ListCursorsRequest{Limit: gateway.MaxPageSize + 1})
 	wantCode(t, err, errs.TooLarge)
 
-	f.gw.Refuse(errs.New(errs.NoSpace, "full"))
-	_, err = cursors.SetCursor(within(t), &gestav1.SetCursorRequest{Name: "c", Position: at})
+	f.gw.RejectAppends(errs.New(errs.NoSpace, "full"))
+	_, err = cursors.SetCursor(testContext(t), &gestav1.SetCursorRequest{Name: "c", Position: at})
 	wantCode(t, err, errs.NoSpace)
-	f.gw.Refuse(nil)
+	f.gw.RejectAppends(nil)
 	f.gw.Drain()
-	_, err = cursors.DeleteCursor(within(t), &gestav1.DeleteCursorRequest{Name: "c"})
+	_, err = cursors.DeleteCursor(testContext(t), &gestav1.DeleteCursorRequest{Name: "c"})
 	wantCode(t, err, errs.Unavailable, "reason", "draining")
-	if got, err := cursors.GetCursor(within(t), &gestav1.GetCursorRequest{Name: "c"}); err != nil || got.GetCursor().GetPosition() != at {
+	if got, err := cursors.GetCursor(testContext(t), &gestav1.GetCursorRequest{Name: "c"}); err != nil || got.GetCursor().GetPosition() != at {
 		t.Fatal(got, err)
 	}
 }

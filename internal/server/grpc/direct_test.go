@@ -18,13 +18,13 @@ func TestDirect(t *testing.T) {
 	defer func() { direct = false }()
 	for name, test := range map[string]func(*testing.T){
 		"AppendAndHead": TestAppendAndHead, "AppendErrors": TestAppendErrors, "AppendTooLarge": TestAppendExceedsFrameLimit,
-		"AppendsBeyondTheBudget": TestUnaryAppendsBeyondTheBudgetAreBusy, "AppendDeadline": TestTimedOutAppendHasUnknownOutcome,
-		"Stream": TestAppendStreamValidatesInOrder, "StreamEnds": TestAppendStreamEndsAfterItsReplies, "StreamBudget": TestAppendStreamStopsReadingAtItsBudget,
-		"StreamCut": TestCanceledAppendStreamReleasesBudget, "StreamsBounded": TestAppendStreamsOfAConnectionAreBounded, "Malformed": TestMalformedFramesEndTheStream,
+		"AppendsBeyondTheBudget": TestUnaryAppendsOverBudgetReturnBusy, "AppendDeadline": TestTimedOutAppendHasUnknownOutcome,
+		"Stream": TestAppendStreamValidatesInOrder, "StreamEnds": TestAppendStreamEndsAfterReplies, "StreamBudget": TestAppendStreamBackpressure,
+		"StreamCut": TestCanceledAppendStreamReleasesBudget, "StreamsBounded": TestAppendStreamsPerConnectionLimit, "Malformed": TestMalformedFramesEndTheStream,
 		"Read": TestRead, "ReadRefusals": TestReadErrors, "Follow": TestFollowSendsLiveMarker, "ReaderLeaves": TestCancelEndsRead,
 		"Topics": TestTopicsService, "Node": TestNodeService, "Cursors": TestCursorsService, "Health": TestHealthFollowsReadiness,
 		"UnknownFields": TestUnknownFieldsAreRejected, "Traces": TestUnaryCallsAreTraced, "Traceparent": TestTraceparentStoredWithoutTracing,
-		"DrainAnswers": TestDrainAnswersAcceptedCalls, "DrainCuts": TestDrainAbortsOnTimeout, "DrainReaders": TestDrainEndsReadersThatFollow,
+		"DrainAnswers": TestDrainCompletesAcceptedCalls, "DrainCuts": TestDrainAbortsOnTimeout, "DrainReaders": TestDrainEndsFollowReads,
 	} {
 		t.Run(name, test)
 	}

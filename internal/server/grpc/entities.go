@@ -34,7 +34,7 @@ type entitiesServer struct {
 func (e entitiesServer) Execute(ctx context.Context, q *gestav1.ExecuteRequest) (*gestav1.ExecuteResponse, error) {
 	caller, _ := e.server.callerOf(ctx)
 	c := &entity.Call{
-		Kind: q.GetKind(), Key: q.GetKey(), Command: q.GetCommand(), ID: q.GetId(), ReturnState: q.GetReturnState(), JSON: q.GetAsJson(), Expected: q.GetExpectedRevision(), Expects: q.ExpectedRevision != nil,
+		Kind: q.GetKind(), Key: q.GetKey(), Command: q.GetCommand(), ID: q.GetId(), ReturnState: q.GetReturnState(), JSON: q.GetAsJson(), Expected: q.GetExpectedRevision(), HasExpected: q.ExpectedRevision != nil,
 		Payload:  event.Payload{ContentType: q.GetPayload().GetContentType(), Type: q.GetPayload().GetType(), Data: q.GetPayload().GetData()},
 		Metadata: metadataPairs(ctx, q.GetMetadata()),
 	}
@@ -75,11 +75,11 @@ func (e entitiesServer) State(ctx context.Context, q *gestav1.StateRequest) (*ge
 
 func (e entitiesServer) Delete(ctx context.Context, q *gestav1.DeleteRequest) (*gestav1.DeleteResponse, error) {
 	caller, _ := e.server.callerOf(ctx)
-	o, err := e.server.gw.DeleteEntity(ctx, caller, &gateway.Deletion{Kind: q.GetKind(), Key: q.GetKey(), ID: q.GetId(), Expected: q.GetExpectedRevision(), Expects: q.ExpectedRevision != nil, Metadata: metadataPairs(ctx, q.GetMetadata())})
+	o, err := e.server.gw.DeleteEntity(ctx, caller, &gateway.Deletion{Kind: q.GetKind(), Key: q.GetKey(), ID: q.GetId(), Expected: q.GetExpectedRevision(), HasExpected: q.ExpectedRevision != nil, Metadata: metadataPairs(ctx, q.GetMetadata())})
 	if err != nil {
 		return nil, err
 	}
-	return &gestav1.DeleteResponse{Revision: o.Streams[0].LastRevision, Position: o.Position.String(), Repeated: o.Repeated}, nil
+	return &gestav1.DeleteResponse{Revision: o.Streams[0].LastRevision, Position: o.Position.String(), Repeated: o.Duplicate}, nil
 }
 
 func stateMessage(o *entity.Outcome) *gestav1.EntityState {

@@ -35,7 +35,7 @@ func (srv *Server) executeStream(stream grpc.ServerStream) error {
 }
 
 // submit implements submitter.
-func (x *executor) submit(calls []callWire, overhead int) {
+func (x *executor) submit(calls []rawCall, overhead int) {
 	for len(calls) > decodeChunk {
 		x.submitChunk(calls[:decodeChunk], 0)
 		calls = calls[decodeChunk:]
@@ -45,7 +45,7 @@ func (x *executor) submit(calls []callWire, overhead int) {
 
 // submitChunk decodes and executes commands, and charges overhead to the last one. Malformed commands are answered
 // immediately.
-func (x *executor) submitChunk(wires []callWire, overhead int) {
+func (x *executor) submitChunk(wires []rawCall, overhead int) {
 	now := time.Now()
 	store := make([]execution, len(wires))
 	calls := make([]*entity.Call, 0, len(wires))
@@ -127,7 +127,7 @@ func decodeExecute(b []byte, c *entity.Call, known wire.Names, lim *limits.Limit
 	o := wire.Options{Share: true, Names: known, MostPairs: lim.MetadataEntries, Unknown: unknownInRequest}
 	err := q.Read(bytes.Clone(b), o)
 	c.Kind, c.Key, c.Command, c.ID, c.Payload = q.Kind, q.Key, q.Command, q.ID, q.Payload
-	c.Expected, c.Expects, c.ReturnState, c.JSON, c.Metadata = q.Expected, q.Expects, q.ReturnState, q.AsJSON, q.Metadata
+	c.Expected, c.HasExpected, c.ReturnState, c.JSON, c.Metadata = q.Expected, q.Expects, q.ReturnState, q.AsJSON, q.Metadata
 	switch err {
 	case wire.ErrMalformed:
 		return errBadRequest()

@@ -22,13 +22,13 @@ import (
 
 // remoteNode is a fake node that runs all entities. It responds with a state when the test allows it.
 type remoteNode struct {
-	state []byte
-	got   chan string // names of the commands, in arrival order
-	let   chan struct{}
-	tasks sync.WaitGroup
+	state    []byte
+	received chan string // names of the commands, in arrival order
+	release  chan struct{}
+	tasks    sync.WaitGroup
 }
 
-func (*remoteNode) Owner(string, string) (bool, uint64)                          { return false, 2 }
+func (*remoteNode) EntityOwner(string, string) (bool, uint64)                    { return false, 2 }
 func (*remoteNode) Service(string) (string, uint64)                              { return "", 0 }
 func (*remoteNode) AllowsRecreate(string) bool                                   { return false }
 func (*remoteNode) Call(context.Context, uint64, string, []byte) ([]byte, error) { return nil, nil }
@@ -42,9 +42,9 @@ func (e *remoteNode) Execute(_ uint64, body []byte, _ time.Time, done func([]byt
 	if q.GetReturnState() {
 		r.State = &gestav1.EntityState{Data: e.state}
 	}
-	e.got <- q.GetCommand()
+	e.received <- q.GetCommand()
 	e.tasks.Go(func() {
-		<-e.let
+		<-e.release
 		done(proto.Marshal(&gestav1.ExecuteReply{Outcome: &gestav1.ExecuteReply_Response{Response: r}}))
 	})
 }
@@ -77,11 +77,11 @@ func TestInFlightStatesAreBounded(t *testing.T) {
 	l := limits.Default()
 	l.StateBytes, l.InFlightBytes = 64*limits.KiB, 4*limits.MiB
 	const atOnce, many = 64, 500
-	e := &remoteNode{state: bytes.Repeat([]byte("s"), l.StateBytes), got: make(chan string, 2*many), let: make(chan struct{})}
+	e := &remoteNode{state: bytes.Repeat([]byte("s"), l.StateBytes), received: make(chan string, 2*many), release: make(chan struct{})}
 	f := openEntities(t, &l, e)
 	entities := gestav1.NewEntitiesClient(f.conn)
 	open := func(q *gestav1.ExecuteStreamRequest) gestav1.Entities_ExecuteStreamClient {
-		s, err := entities.ExecuteStream(within(t))
+		s, err := entities.ExecuteStream(testContext(t))
 		if err == nil {
 			err = s.Send(q)
 		}
@@ -92,13 +92,13 @@ func TestInFlightStatesAreBounded(t *testing.T) {
 	}
 	stream := open(commands("Want", many, true))
 	for range atOnce {
-		receive(t, e.got)
+		receive(t, e.received)
 	}
 	open(commands("Do", 1, false))
-	if next := receive(t, e.got); next != "Do" {
+	if next := receive(t, e.received); next != "Do" {
 		t.Errorf("%d states are in flight, but %s was admitted", atOnce, next)
 	}
-	close(e.let)
+	close(e.release)
 	for n := 0; n < many; {
 		r, err := stream.Recv()
 		if err != nil {
@@ -113,7 +113,7 @@ func TestInFlightStatesAreBounded(t *testing.T) {
 }
 
 // An oversized command uses little memory before it is rejected.
-func TestCommandsAreDecodedWithinTheirLimits(t *testing.T) {
+func TestCommandDecodingLimits(t *testing.T) {
 	l := limits.Default()
 	q := &gestav1.ExecuteRequest{Kind: strings.Repeat("k", 129), Command: "Do", Metadata: map[string]string{}}
 	for i := range 10 * l.MetadataEntries {

@@ -97,7 +97,7 @@ func (f *fixture) close(t *testing.T) {
 	}
 }
 
-func within(t *testing.T) context.Context {
+func testContext(t *testing.T) context.Context {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), testTimeout)
 	t.Cleanup(cancel)
@@ -126,7 +126,7 @@ func request(pairs ...string) *gestav1.AppendRequest {
 
 func (f *fixture) append(t *testing.T, pairs ...string) *gestav1.AppendResponse {
 	t.Helper()
-	r, err := f.log.Append(within(t), request(pairs...))
+	r, err := f.log.Append(testContext(t), request(pairs...))
 	if err != nil {
 		t.Fatal(err)
 	}

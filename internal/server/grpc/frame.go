@@ -17,8 +17,8 @@ const (
 	maxCallTimeout = time.Hour
 )
 
-// callWire is an undecoded call in a frame. Its err is set if this call, but not the frame, is malformed.
-type callWire struct {
+// rawCall is an undecoded call in a frame. Its err is set if this call, but not the frame, is malformed.
+type rawCall struct {
 	id      uint64
 	request []byte
 	timeout time.Duration // 0 if not set
@@ -26,7 +26,7 @@ type callWire struct {
 }
 
 // splitFrame splits a frame into its calls. A returned error applies to the whole frame.
-func splitFrame(b []byte, calls []callWire) ([]callWire, error) {
+func splitFrame(b []byte, calls []rawCall) ([]rawCall, error) {
 	for len(b) > 0 {
 		var f wire.Field
 		rest, ok := f.Next(b)
@@ -45,7 +45,7 @@ func splitFrame(b []byte, calls []callWire) ([]callWire, error) {
 }
 
 // splitCall parses a call's fields. The result includes the ID of a malformed call if the ID precedes the error.
-func splitCall(b []byte) (c callWire) {
+func splitCall(b []byte) (c rawCall) {
 	seen := uint32(0)
 	for len(b) > 0 {
 		var f wire.Field
@@ -73,7 +73,7 @@ func splitCall(b []byte) (c callWire) {
 	return c
 }
 
-func (c callWire) malformed(message string) callWire {
+func (c rawCall) malformed(message string) rawCall {
 	c.err = badFrame(errs.Invalid, "%s", message)
 	return c
 }

@@ -61,9 +61,9 @@ func TestRepliesAreProtobuf(t *testing.T) {
 
 func drawOutcome(t *rapid.T) (o event.Outcome, created []string, r *gestav1.AppendResponse) {
 	o.Position = position.Position{Shard: 1, History: rapid.Uint64().Draw(t, "history"), Offset: rapid.Uint64().Draw(t, "offset")}
-	o.Repeated = rapid.Bool().Draw(t, "repeated")
+	o.Duplicate = rapid.Bool().Draw(t, "repeated")
 	created = rapid.SliceOfN(rapid.StringN(1, 20, 128), 0, 3).Draw(t, "created")
-	r = &gestav1.AppendResponse{Position: o.Position.String(), Repeated: o.Repeated, CreatedTopics: created}
+	r = &gestav1.AppendResponse{Position: o.Position.String(), Repeated: o.Duplicate, CreatedTopics: created}
 	for range rapid.IntRange(1, 20).Draw(t, "streams") {
 		s := event.StreamOutcome{FirstRevision: rapid.Uint64().Draw(t, "fr"), LastRevision: rapid.Uint64().Draw(t, "lr"), FirstOffset: rapid.Uint64().Draw(t, "fo"), LastOffset: rapid.Uint64().Draw(t, "lo")}
 		o.Streams = append(o.Streams, s)
@@ -130,7 +130,7 @@ func TestSplitFrameMatchesGeneratedCode(t *testing.T) {
 	})
 }
 
-func TestFramesHaveABoundOnCalls(t *testing.T) {
+func TestCallsPerFrameLimit(t *testing.T) {
 	one := []byte{1<<3 | 2, 0}
 	if calls, err := splitFrame(bytes.Repeat(one, maxCallsPerFrame), nil); err != nil || len(calls) != maxCallsPerFrame {
 		t.Fatal(err)
@@ -179,7 +179,7 @@ func TestReadFrameAllocations(t *testing.T) {
 	for i := range b.Events {
 		b.Events[i] = e
 	}
-	f := framer{begun: true, send: func(m any) error { m.(rpc.Encoded).Free(); return nil }}
+	f := framer{started: true, send: func(m any) error { m.(rpc.Encoded).Free(); return nil }}
 	if n := testing.AllocsPerRun(50, func() { _ = f.batch(b) }); n > 4 {
 		t.Errorf("%.1f allocations for a frame of %d events", n, len(b.Events))
 	}
@@ -202,7 +202,7 @@ func TestAppendFrameAllocations(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	var wires []callWire
+	var wires []rawCall
 	n := testing.AllocsPerRun(50, func() {
 		wires, _ = splitFrame(frame, wires[:0])
 		a.open += len(wires)
@@ -256,7 +256,7 @@ func BenchmarkReadFrame(b *testing.B) {
 	for i := range batch.Events {
 		batch.Events[i] = e
 	}
-	f := framer{begun: true, send: func(m any) error { m.(rpc.Encoded).Free(); return nil }}
+	f := framer{started: true, send: func(m any) error { m.(rpc.Encoded).Free(); return nil }}
 	b.ReportAllocs()
 	b.SetBytes(int64(len(e) * len(batch.Events)))
 	for b.Loop() {
@@ -281,7 +281,7 @@ func BenchmarkAppendFrame(b *testing.B) {
 		b.Fatal(err)
 	}
 	b.ReportAllocs()
-	var wires []callWire
+	var wires []rawCall
 	for b.Loop() {
 		wires, _ = splitFrame(frame, wires[:0])
 		a.open += len(wires)

@@ -36,7 +36,7 @@ func (srv *Server) readOne(ctx context.Context, stream grpc.ServerStream, span g
 		return err
 	}
 	if len(spec.Topic) > 0 {
-		span.Text("gesta.topic", string(spec.Topic))
+		span.SetString("gesta.topic", string(spec.Topic))
 	}
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()

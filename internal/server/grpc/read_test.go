@@ -33,7 +33,7 @@ func streamScope(topic, key string) *gestav1.ReadRequest {
 
 func (f *fixture) read(t *testing.T, q *gestav1.ReadRequest) grpc.ServerStreamingClient[gestav1.ReadResponse] {
 	t.Helper()
-	s, err := f.log.Read(within(t), q)
+	s, err := f.log.Read(testContext(t), q)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -63,7 +63,7 @@ func TestRead(t *testing.T) {
 	for range 4 {
 		f.append(t, "orders", "a", "orders", "b")
 	}
-	with := func(q *gestav1.ReadRequest, do func(*gestav1.ReadRequest)) *gestav1.ReadRequest {
+	modify := func(q *gestav1.ReadRequest, do func(*gestav1.ReadRequest)) *gestav1.ReadRequest {
 		do(q)
 		return q
 	}
@@ -74,12 +74,12 @@ func TestRead(t *testing.T) {
 		"shard":     {shardScope(), []uint64{1, 2, 3, 4, 5, 6, 7, 8}},
 		"topic":     {topicScope("orders"), []uint64{1, 2, 3, 4, 5, 6, 7, 8}},
 		"stream":    {streamScope("orders", "b"), []uint64{2, 4, 6, 8}},
-		"from":      {with(streamScope("orders", "b"), func(q *gestav1.ReadRequest) { q.From = "3" }), []uint64{6, 8}},
-		"backwards": {with(shardScope(), func(q *gestav1.ReadRequest) { q.Backwards, q.Limit = true, 5 }), []uint64{8, 7, 6, 5, 4}},
-		"prefix":    {with(topicScope("orders"), func(q *gestav1.ReadRequest) { q.Filter = &gestav1.Filter{KeyPrefix: "a"} }), []uint64{1, 3, 5, 7}},
-		"types":     {with(topicScope("orders"), func(q *gestav1.ReadRequest) { q.Filter = &gestav1.Filter{Types: []string{"Other"}} }), nil},
-		"tags":      {with(topicScope("orders"), func(q *gestav1.ReadRequest) { q.Filter = &gestav1.Filter{Tags: []string{"none"}} }), nil},
-		"where":     {with(topicScope("orders"), func(q *gestav1.ReadRequest) { q.Filter = &gestav1.Filter{Where: `key == "b" && revision > 2`} }), []uint64{6, 8}},
+		"from":      {modify(streamScope("orders", "b"), func(q *gestav1.ReadRequest) { q.From = "3" }), []uint64{6, 8}},
+		"backwards": {modify(shardScope(), func(q *gestav1.ReadRequest) { q.Backwards, q.Limit = true, 5 }), []uint64{8, 7, 6, 5, 4}},
+		"prefix":    {modify(topicScope("orders"), func(q *gestav1.ReadRequest) { q.Filter = &gestav1.Filter{KeyPrefix: "a"} }), []uint64{1, 3, 5, 7}},
+		"types":     {modify(topicScope("orders"), func(q *gestav1.ReadRequest) { q.Filter = &gestav1.Filter{Types: []string{"Other"}} }), nil},
+		"tags":      {modify(topicScope("orders"), func(q *gestav1.ReadRequest) { q.Filter = &gestav1.Filter{Tags: []string{"none"}} }), nil},
+		"where":     {modify(topicScope("orders"), func(q *gestav1.ReadRequest) { q.Filter = &gestav1.Filter{Where: `key == "b" && revision > 2`} }), []uint64{6, 8}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			got, frames := f.readAll(t, c.q)
@@ -100,7 +100,7 @@ func TestRead(t *testing.T) {
 	}
 }
 
-func TestReadContinuesFromAFramesPosition(t *testing.T) {
+func TestReadResumesFromFramePosition(t *testing.T) {
 	f := open(t)
 	for range 10 {
 		f.append(t, "orders", "a")
@@ -149,7 +149,7 @@ func TestFollowSendsLiveMarker(t *testing.T) {
 
 func TestReadErrors(t *testing.T) {
 	f := open(t, "orders")
-	with := func(q *gestav1.ReadRequest, do func(*gestav1.ReadRequest)) *gestav1.ReadRequest {
+	modify := func(q *gestav1.ReadRequest, do func(*gestav1.ReadRequest)) *gestav1.ReadRequest {
 		do(q)
 		return q
 	}
@@ -164,16 +164,16 @@ func TestReadErrors(t *testing.T) {
 		"stream topic": {streamScope("", "k"), errs.Invalid, "stream.topic"},
 		"large key":    {streamScope("orders", string(make([]byte, 2000))), errs.TooLarge, "stream.key"},
 		"shard":        {&gestav1.ReadRequest{Scope: &gestav1.ReadRequest_Shard{Shard: 9}}, errs.NotFound, "shard"},
-		"point":        {with(topicScope("orders"), func(q *gestav1.ReadRequest) { q.From = "tomorrow" }), errs.Invalid, "from"},
-		"number":       {with(topicScope("orders"), func(q *gestav1.ReadRequest) { q.From = "3" }), errs.Invalid, "from"},
-		"id":           {with(shardScope(), func(q *gestav1.ReadRequest) { q.From = "id:x" }), errs.Invalid, "from"},
-		"both ways":    {with(topicScope("orders"), func(q *gestav1.ReadRequest) { q.Backwards, q.Follow = true, true }), errs.Invalid, "follow"},
-		"empty type":   {with(topicScope("orders"), func(q *gestav1.ReadRequest) { q.Filter = &gestav1.Filter{Types: []string{""}} }), errs.Invalid, "filter.types"},
-		"many types":   {with(topicScope("orders"), func(q *gestav1.ReadRequest) { q.Filter = &gestav1.Filter{Types: make([]string, 300)} }), errs.TooLarge, "filter.types"},
-		"large prefix": {with(topicScope("orders"), func(q *gestav1.ReadRequest) { q.Filter = &gestav1.Filter{KeyPrefix: string(make([]byte, 2000))} }), errs.TooLarge, "filter.key_prefix"},
-		"empty tag":    {with(topicScope("orders"), func(q *gestav1.ReadRequest) { q.Filter = &gestav1.Filter{Tags: []string{"a", ""}} }), errs.Invalid, "filter.tags"},
-		"many tags":    {with(topicScope("orders"), func(q *gestav1.ReadRequest) { q.Filter = &gestav1.Filter{Tags: make([]string, 33)} }), errs.TooLarge, "filter.tags"},
-		"bad where":    {with(topicScope("orders"), func(q *gestav1.ReadRequest) { q.Filter = &gestav1.Filter{Where: "type =="} }), errs.Invalid, "filter.where"},
+		"point":        {modify(topicScope("orders"), func(q *gestav1.ReadRequest) { q.From = "tomorrow" }), errs.Invalid, "from"},
+		"number":       {modify(topicScope("orders"), func(q *gestav1.ReadRequest) { q.From = "3" }), errs.Invalid, "from"},
+		"id":           {modify(shardScope(), func(q *gestav1.ReadRequest) { q.From = "id:x" }), errs.Invalid, "from"},
+		"both ways":    {modify(topicScope("orders"), func(q *gestav1.ReadRequest) { q.Backwards, q.Follow = true, true }), errs.Invalid, "follow"},
+		"empty type":   {modify(topicScope("orders"), func(q *gestav1.ReadRequest) { q.Filter = &gestav1.Filter{Types: []string{""}} }), errs.Invalid, "filter.types"},
+		"many types":   {modify(topicScope("orders"), func(q *gestav1.ReadRequest) { q.Filter = &gestav1.Filter{Types: make([]string, 300)} }), errs.TooLarge, "filter.types"},
+		"large prefix": {modify(topicScope("orders"), func(q *gestav1.ReadRequest) { q.Filter = &gestav1.Filter{KeyPrefix: string(make([]byte, 2000))} }), errs.TooLarge, "filter.key_prefix"},
+		"empty tag":    {modify(topicScope("orders"), func(q *gestav1.ReadRequest) { q.Filter = &gestav1.Filter{Tags: []string{"a", ""}} }), errs.Invalid, "filter.tags"},
+		"many tags":    {modify(topicScope("orders"), func(q *gestav1.ReadRequest) { q.Filter = &gestav1.Filter{Tags: make([]string, 33)} }), errs.TooLarge, "filter.tags"},
+		"bad where":    {modify(topicScope("orders"), func(q *gestav1.ReadRequest) { q.Filter = &gestav1.Filter{Where: "type =="} }), errs.Invalid, "filter.where"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			_, err := f.read(t, c.q).Recv()
@@ -185,7 +185,7 @@ func TestReadErrors(t *testing.T) {
 	}
 }
 
-func TestDrainEndsReadersThatFollow(t *testing.T) {
+func TestDrainEndsFollowReads(t *testing.T) {
 	f := open(t, "orders")
 	q := topicScope("orders")
 	q.Follow = true
@@ -193,7 +193,7 @@ func TestDrainEndsReadersThatFollow(t *testing.T) {
 	if r, err := s.Recv(); err != nil || !r.GetLive() {
 		t.Fatal(r, err)
 	}
-	if err := f.server.Close(within(t)); err != nil {
+	if err := f.server.Close(testContext(t)); err != nil {
 		t.Fatal(err)
 	}
 	_, err := s.Recv()
@@ -202,7 +202,7 @@ func TestDrainEndsReadersThatFollow(t *testing.T) {
 
 func TestCancelEndsRead(t *testing.T) {
 	f := open(t, "orders")
-	ctx, cancel := context.WithCancel(within(t))
+	ctx, cancel := context.WithCancel(testContext(t))
 	q := topicScope("orders")
 	q.Follow = true
 	s, err := f.log.Read(ctx, q)
@@ -229,7 +229,7 @@ func TestReadFramesPreserveEventBytes(t *testing.T) {
 	for range 50 {
 		f.append(t, "orders", "a", "orders", "b")
 	}
-	s, err := f.conn.NewStream(within(t), &grpc.StreamDesc{ServerStreams: true}, gestav1.Log_Read_FullMethodName, grpc.ForceCodecV2(rpc.NewCodec(pool)))
+	s, err := f.conn.NewStream(testContext(t), &grpc.StreamDesc{ServerStreams: true}, gestav1.Log_Read_FullMethodName, grpc.ForceCodecV2(rpc.NewCodec(pool)))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -32,7 +32,7 @@ type framer struct {
 	send func(any) error
 	// complete, if not nil, attaches data that the log stores separately, such as the snapshot, to an event.
 	complete func(recorded []byte) ([]byte, error)
-	begun    bool
+	started  bool
 	shard    uint32 // shard of the previous frame
 }
 
@@ -113,8 +113,8 @@ func setFramePosition(frame *event.Batch, batchEnd position.Position) error {
 
 func (f *framer) frame(b *event.Batch, size int) error {
 	buffer := pool.Get(size + frameTrailer + bytesPerShard*len(b.Others))
-	*buffer = appendReadFrame((*buffer)[:0], b, !f.begun || f.shard != b.Position.Shard)
-	f.begun, f.shard = true, b.Position.Shard
+	*buffer = appendReadFrame((*buffer)[:0], b, !f.started || f.shard != b.Position.Shard)
+	f.started, f.shard = true, b.Position.Shard
 	return f.send(rpc.Encode(buffer, pool))
 }
 

@@ -80,7 +80,7 @@ func (a *replier) put(size int, encode func([]byte) []byte) {
 // sendLoop sends replies until the stream has ended and every accepted call has been answered.
 func (a *replier) sendLoop(ended <-chan error) (err error) {
 	defer a.abandon()
-	draining, revoked, gone := a.server.Draining().Done(), a.grant.Ended(), a.stream.Context().Done()
+	draining, revoked, gone := a.server.Draining().Done(), a.grant.Revoked(), a.stream.Context().Done()
 	closing := false
 	for {
 		select {

@@ -18,7 +18,7 @@ func appendReply(dst []byte, id uint64, o *event.Outcome, created []string, err 
 
 func response(o *event.Outcome, created []string) *wire.AppendResponse {
 	at := wire.Place{At: o.Position}
-	return &wire.AppendResponse{Streams: o.Streams, Place: at, Repeated: o.Repeated, Created: created, Overtaken: o.Overtaken}
+	return &wire.AppendResponse{Streams: o.Streams, Place: at, Repeated: o.Duplicate, Created: created, Overtaken: o.Interleaved}
 }
 
 // errorOf converts an error to its form in a reply frame. It returns nil for nil.
@@ -27,12 +27,12 @@ func errorOf(err error) *wire.Error {
 		return nil
 	}
 	e := errs.As(err)
-	m := &wire.Error{Code: string(e.Code), Message: rpc.Valid(e.Message)}
+	m := &wire.Error{Code: string(e.Code), Message: rpc.ValidUTF8(e.Message)}
 	for name, value := range e.Details {
 		if m.Details == nil {
 			m.Details = make(map[string]string, len(e.Details))
 		}
-		m.Details[rpc.Valid(name)] = rpc.Valid(value)
+		m.Details[rpc.ValidUTF8(name)] = rpc.ValidUTF8(value)
 	}
 	return m
 }

@@ -25,8 +25,8 @@ import (
 	"github.com/gesta-db/gesta/internal/server/rpc"
 )
 
-// needs lists the permissions of the calls that are not in the admin API's table. A call in neither fails the test.
-var needs = map[string]authz.Action{
+// requiredPermissions lists the permissions of the calls that are not in the admin API's table. A call in neither fails the test.
+var requiredPermissions = map[string]authz.Action{
 	gestav1.Log_Append_FullMethodName:             authz.Append,
 	gestav1.Log_AppendStream_FullMethodName:       authz.Append,
 	gestav1.Log_Read_FullMethodName:               authz.Read,
@@ -53,8 +53,8 @@ var requests = map[string]proto.Message{
 	gestav1.Subscriptions_Consume_FullMethodName: &gestav1.ConsumeRequest{Name: "orders", Max: proto.Uint32(1)},
 }
 
-// everyCall returns the required permission of each call in the gesta.v1 descriptors.
-func everyCall() map[string]authz.Action {
+// permissionsByCall returns the required permission of each call in the gesta.v1 descriptors.
+func permissionsByCall() map[string]authz.Action {
 	all := map[string]authz.Action{}
 	protoregistry.GlobalFiles.RangeFilesByPackage("gesta.v1", func(f protoreflect.FileDescriptor) bool {
 		for i := range f.Services().Len() {
@@ -62,9 +62,9 @@ func everyCall() map[string]authz.Action {
 			for j := range s.Methods().Len() {
 				name := "/" + string(s.FullName()) + "/" + string(s.Methods().Get(j).Name())
 				if c := admin.CallOf(name); c != nil {
-					all[name] = c.Needs
+					all[name] = c.Permission
 				} else {
-					all[name] = needs[name]
+					all[name] = requiredPermissions[name]
 				}
 			}
 		}
@@ -73,17 +73,17 @@ func everyCall() map[string]authz.Action {
 	return all
 }
 
-// may is the model: it reports whether a role, whose only rule grants one action on everything, has the needed
+// roleAllows is the model: it reports whether a role, whose only rule grants one action on everything, has the needed
 // permission. A role without a rule is an authenticated caller, and no role is an anonymous one.
-func may(role string, needed authz.Action) bool {
+func roleAllows(role string, needed authz.Action) bool {
 	switch needed {
-	case authz.Greet:
+	case authz.GetIdentity:
 		return true
-	case authz.Find:
+	case authz.Discover:
 		return role != "stranger"
 	case authz.Describe:
 		return slices.Contains([]string{"read", "append", "execute", "serve", "observe", "admin"}, role)
-	case authz.Bookmark:
+	case authz.UseCursors:
 		return role == "read" || role == "admin"
 	}
 	return role == "admin" || role == needed.String()
@@ -100,23 +100,23 @@ func TestEveryCallAgainstEveryRole(t *testing.T) {
 		}
 		rules = append(rules, rule)
 	}
-	f := enforcedWithAllServices(t, gatewaytest.Closed(rules...))
-	for name, needed := range everyCall() {
+	f := enforcedWithAllServices(t, gatewaytest.NewEnforcingGuard(rules...))
+	for name, needed := range permissionsByCall() {
 		if needed == 0 {
 			// otherwise the server does not implement it
-			if err := f.call(within(t), name); status.Code(err) != codes.Unimplemented {
+			if err := f.call(testContext(t), name); status.Code(err) != codes.Unimplemented {
 				t.Errorf("no permission is defined for %s; add it to internal/server/admin/calls.go or to this test", name)
 			}
 			continue
 		}
 		for _, role := range roles {
-			ctx := within(t)
+			ctx := testContext(t)
 			if role != "stranger" {
 				ctx = withAuthorization(ctx, "Bearer "+role)
 			}
 			err := f.call(ctx, name)
 			refused := errs.CodeOf(err) == errs.Forbidden || errs.CodeOf(err) == errs.Unauthenticated
-			if refused == may(role, needed) {
+			if refused == roleAllows(role, needed) {
 				t.Errorf("%s by %s, which needs %s: %v", name, role, needed, err)
 			}
 		}
@@ -127,8 +127,8 @@ func TestEveryCallAgainstEveryRole(t *testing.T) {
 func enforcedWithAllServices(t *testing.T, guard *gatewaytest.Guard) *fixture {
 	t.Helper()
 	l := limits.Default()
-	e := &remoteNode{got: make(chan string, 1000), let: make(chan struct{})}
-	close(e.let)
+	e := &remoteNode{received: make(chan string, 1000), release: make(chan struct{})}
+	close(e.release)
 	f := &fixture{shard: gatewaytest.NewShard(), topics: gatewaytest.NewTopics("orders"), limits: &l, served: make(chan error, 1)}
 	f.gw = gateway.New(gateway.Options{
 		Log: gatewaytest.Log(f.topics, f.shard), Topics: f.topics, Cursors: gatewaytest.NewCursors(), Limits: &l,
@@ -154,7 +154,7 @@ func (f *fixture) call(ctx context.Context, name string) error {
 		return err
 	}
 	method := d.(protoreflect.MethodDescriptor)
-	q, answer := requests[name], newMessage(method.Output())
+	q, resp := requests[name], newMessage(method.Output())
 	if q == nil {
 		q = newMessage(method.Input())
 		for _, field := range []protoreflect.Name{"topic", "name"} {
@@ -168,10 +168,10 @@ func (f *fixture) call(ctx context.Context, name string) error {
 		err = errors.Join(s.SendMsg(q), s.CloseSend())
 	}
 	if err == nil || errors.Is(err, io.EOF) {
-		err = s.RecvMsg(answer)
+		err = s.RecvMsg(resp)
 	}
 	if err == nil || errors.Is(err, io.EOF) {
-		return firstReplyError(answer)
+		return firstReplyError(resp)
 	}
 	if e, ok := rpc.FromStatus(err); ok {
 		return e
@@ -188,9 +188,9 @@ func newMessage(d protoreflect.MessageDescriptor) proto.Message {
 }
 
 // firstReplyError returns the error of the first reply on a call stream.
-func firstReplyError(answer proto.Message) error {
+func firstReplyError(resp proto.Message) error {
 	var e *gestav1.Error
-	switch a := answer.(type) {
+	switch a := resp.(type) {
 	case *gestav1.AppendStreamResponse:
 		e = a.GetReplies()[0].GetError()
 	case *gestav1.ExecuteStreamResponse:

@@ -32,8 +32,8 @@ func (f *Frames) Recv() (frame []byte, free func(), err error) {
 	return in.Bytes(), in.Free, nil
 }
 
-// Room returns an empty buffer for a frame of about n bytes.
-func (f *Frames) Room(n int) *[]byte {
+// NewBuffer returns an empty buffer for a frame of about n bytes.
+func (f *Frames) NewBuffer(n int) *[]byte {
 	b := pool.Get(n)
 	*b = (*b)[:0]
 	return b

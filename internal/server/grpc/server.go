@@ -18,13 +18,13 @@ import (
 
 // Options configures a Server.
 type Options struct {
-	Gateway rpc.Starting
-	Limits  *limits.Limits
-	Memory  *gateway.Memory // shared by all connections; nil means no limit
-	TLS     *tls.Config     // nil means plaintext only
-	Plain   bool            // accept plaintext in addition to TLS
-	// TraceEvery traces the appends of one in every TraceEvery frames of append streams. Zero disables this.
-	TraceEvery uint64
+	Gateway        rpc.Starting
+	Limits         *limits.Limits
+	Memory         *gateway.Memory // shared by all connections; nil means no limit
+	TLS            *tls.Config     // nil means plaintext only
+	AllowPlaintext bool            // accept plaintext in addition to TLS
+	// TraceSampleInterval traces the appends of one in every TraceSampleInterval frames of append streams. Zero disables this.
+	TraceSampleInterval uint64
 	// ReceiveTimeout is how long a client may take to send a complete request. It defaults to 30 seconds.
 	ReceiveTimeout time.Duration
 	// Attach serves an attached handler until its stream ends. If nil, handlers cannot attach.
@@ -43,16 +43,16 @@ type Server struct {
 
 	streams atomic.Int64
 
-	traceEvery uint64        // 0 disables frame tracing
-	frames     atomic.Uint64 // frames received; counted only if tracing is enabled
+	traceSampleInterval uint64        // 0 disables frame tracing
+	frames              atomic.Uint64 // frames received; counted only if tracing is enabled
 }
 
 // New returns a Server that is not yet serving. Until Open is called, calls fail with unavailable.
 func New(o Options) *Server {
-	srv := &Server{attach: o.Attach, consumers: o.Consume, traceEvery: o.TraceEvery}
+	srv := &Server{attach: o.Attach, consumers: o.Consume, traceSampleInterval: o.TraceSampleInterval}
 	srv.Server = rpc.New(rpc.Options{
-		Starting: o.Gateway, Limits: o.Limits, Memory: o.Memory, TLS: o.TLS, Plain: o.Plain, ReceiveTimeout: o.ReceiveTimeout, Pool: pool,
-		Admit: srv.checkClusterID, Check: checkFields, Counted: func(method string) bool { return method == gestav1.Entities_Execute_FullMethodName },
+		Starting: o.Gateway, Limits: o.Limits, Memory: o.Memory, TLS: o.TLS, AllowPlaintext: o.AllowPlaintext, ReceiveTimeout: o.ReceiveTimeout, Pool: pool,
+		Admit: srv.checkClusterID, Check: checkFields, CountsAgainstBudget: func(method string) bool { return method == gestav1.Entities_Execute_FullMethodName },
 	})
 	srv.RegisterService(&logService, srv)
 	srv.RegisterService(entitiesService(), entitiesServer{server: srv})
@@ -66,8 +66,8 @@ func New(o Options) *Server {
 // Open starts passing calls to the gateway.
 func (srv *Server) Open(g *gateway.Gateway) {
 	srv.gw = g
-	if !g.Traces() {
-		srv.traceEvery = 0
+	if !g.TracingEnabled() {
+		srv.traceSampleInterval = 0
 	}
 	srv.Server.Open(g)
 }

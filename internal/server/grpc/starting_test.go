@@ -30,20 +30,20 @@ func TestWhileStarting(t *testing.T) {
 	f.gw = gateway.New(gateway.Options{Log: gatewaytest.Log(topics, f.shard), Topics: topics, Cursors: gatewaytest.NewCursors(), Limits: &l})
 	f.serve(t, Options{Gateway: notReady{}})
 	for what, call := range map[string]func() error{
-		"a unary append": func() error { _, err := f.log.Append(within(t), request("orders", "1")); return err },
+		"a unary append": func() error { _, err := f.log.Append(testContext(t), request("orders", "1")); return err },
 		"generated code": func() error {
-			_, err := gestav1.NewNodeClient(f.conn).Status(within(t), &gestav1.StatusRequest{})
+			_, err := gestav1.NewNodeClient(f.conn).Status(testContext(t), &gestav1.StatusRequest{})
 			return err
 		},
 		"an append stream": func() error {
-			s, err := f.log.AppendStream(within(t))
+			s, err := f.log.AppendStream(testContext(t))
 			if err == nil {
 				_, err = s.Recv()
 			}
 			return err
 		},
 		"a read": func() error {
-			s, err := f.log.Read(within(t), &gestav1.ReadRequest{})
+			s, err := f.log.Read(testContext(t), &gestav1.ReadRequest{})
 			if err == nil {
 				_, err = s.Recv()
 			}
@@ -57,13 +57,13 @@ func TestWhileStarting(t *testing.T) {
 		}
 	}
 	for _, service := range []string{"", gestav1.Log_ServiceDesc.ServiceName, gestav1.Topics_ServiceDesc.ServiceName, gestav1.Entities_ServiceDesc.ServiceName} {
-		health, err := healthv1.NewHealthClient(f.conn).Check(within(t), &healthv1.HealthCheckRequest{Service: service})
+		health, err := healthv1.NewHealthClient(f.conn).Check(testContext(t), &healthv1.HealthCheckRequest{Service: service})
 		if err != nil || health.GetStatus() != healthv1.HealthCheckResponse_NOT_SERVING {
 			t.Errorf("health of %q: %v %v", service, health, err)
 		}
 	}
 	// This is how a node detects that it has dialed a client port instead of a peer port.
-	if err := f.conn.Invoke(within(t), "/gesta.peer.v1.Peer/Call", new(emptypb.Empty), new(emptypb.Empty)); status.Code(err) != codes.Unimplemented {
+	if err := f.conn.Invoke(testContext(t), "/gesta.peer.v1.Peer/Call", new(emptypb.Empty), new(emptypb.Empty)); status.Code(err) != codes.Unimplemented {
 		t.Errorf("unknown service: %v", err)
 	}
 	f.server.Open(f.gw)

@@ -10,9 +10,9 @@ import (
 // maxSpansPerFrame limits the spans of one frame, whose appends all behave alike.
 const maxSpansPerFrame = 32
 
-// sampled reports whether to trace the current frame. It selects the first frame and then one in every traceEvery.
+// sampled reports whether to trace the current frame. It selects the first frame and then one in every traceSampleInterval.
 func (srv *Server) sampled() bool {
-	return srv.traceEvery > 0 && (srv.frames.Add(1)-1)%srv.traceEvery == 0
+	return srv.traceSampleInterval > 0 && (srv.frames.Add(1)-1)%srv.traceSampleInterval == 0
 }
 
 // traceCalls starts a span for each append in a frame whose events belong to a trace. If none does, it traces the first
@@ -25,12 +25,12 @@ func (srv *Server) traceCalls(ctx context.Context, calls []*gateway.Call) {
 		if parent == "" {
 			continue
 		}
-		srv.gw.ServeCall(ctx, name, parent, c)
+		srv.gw.StartCallSpan(ctx, name, parent, c)
 		if traced++; traced == maxSpansPerFrame {
 			return
 		}
 	}
 	if traced == 0 && len(calls) > 0 {
-		srv.gw.ServeCall(ctx, name, "", calls[0])
+		srv.gw.StartCallSpan(ctx, name, "", calls[0])
 	}
 }

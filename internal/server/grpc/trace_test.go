@@ -18,7 +18,7 @@ import (
 	"github.com/gesta-db/gesta/internal/gateway/gatewaytest"
 )
 
-const someTrace = "00-4bf92f3577b34da6a3ce929d0e0e4736-00f067aa0ba902b7-01"
+const testTraceparent = "00-4bf92f3577b34da6a3ce929d0e0e4736-00f067aa0ba902b7-01"
 
 // tracer records "name parent code" for each span that ends.
 type tracer struct {
@@ -26,12 +26,12 @@ type tracer struct {
 	ended []string
 }
 
-func (r *tracer) Serve(ctx context.Context, name, parent string) (context.Context, gateway.Span) {
-	return ctx, &span{of: r, text: name + " " + parent}
+func (r *tracer) StartServerSpan(ctx context.Context, name, parent string) (context.Context, gateway.Span) {
+	return ctx, &span{tracer: r, text: name + " " + parent}
 }
 
-func (r *tracer) Step(ctx context.Context, name string) (context.Context, gateway.Span) {
-	return ctx, &span{of: r, text: name}
+func (r *tracer) StartChildSpan(ctx context.Context, name string) (context.Context, gateway.Span) {
+	return ctx, &span{tracer: r, text: name}
 }
 
 func (r *tracer) all() []string {
@@ -41,33 +41,33 @@ func (r *tracer) all() []string {
 }
 
 type span struct {
-	of   *tracer
-	text string
+	tracer *tracer
+	text   string
 }
 
-func (*span) Text(string, string)  {}
-func (*span) Number(string, int64) {}
+func (*span) SetString(string, string) {}
+func (*span) SetInt(string, int64)     {}
 func (s *span) End(err error) {
-	s.of.mu.Lock()
-	defer s.of.mu.Unlock()
+	s.tracer.mu.Lock()
+	defer s.tracer.mu.Unlock()
 	if err != nil {
 		s.text += " " + string(errs.CodeOf(err))
 	}
-	s.of.ended = append(s.of.ended, s.text)
+	s.tracer.ended = append(s.tracer.ended, s.text)
 }
 
 func openTraced(t *testing.T, every uint64) (*fixture, *tracer) {
 	l, r := limits.Default(), &tracer{}
 	f := &fixture{shard: gatewaytest.NewShard(), topics: gatewaytest.NewTopics("orders"), limits: &l, served: make(chan error, 1)}
 	f.gw = gateway.New(gateway.Options{Log: gatewaytest.Log(f.topics, f.shard), Topics: f.topics, Limits: &l, Tracer: r})
-	f.serve(t, Options{TraceEvery: every})
+	f.serve(t, Options{TraceSampleInterval: every})
 	return f, r
 }
 
 // first returns the shard's first event.
 func (f *fixture) first(t *testing.T) *gestav1.RecordedEvent {
 	t.Helper()
-	s, err := f.log.Read(within(t), &gestav1.ReadRequest{Scope: &gestav1.ReadRequest_Shard{Shard: 1}, From: "start", Limit: 1})
+	s, err := f.log.Read(testContext(t), &gestav1.ReadRequest{Scope: &gestav1.ReadRequest_Shard{Shard: 1}, From: "start", Limit: 1})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -84,34 +84,34 @@ func (f *fixture) first(t *testing.T) *gestav1.RecordedEvent {
 
 func TestUnaryCallsAreTraced(t *testing.T) {
 	f, r := openTraced(t, 0)
-	ctx := metadata.AppendToOutgoingContext(within(t), "traceparent", someTrace)
+	ctx := metadata.AppendToOutgoingContext(testContext(t), "traceparent", testTraceparent)
 	if _, err := f.log.Append(ctx, request("orders", "1")); err != nil {
 		t.Fatal(err)
 	}
 	if _, err := f.log.Append(ctx, &gestav1.AppendRequest{}); err == nil {
 		t.Fatal("an empty request was accepted")
 	}
-	if _, err := f.log.Head(within(t), &gestav1.HeadRequest{Stream: &gestav1.StreamRef{Topic: "orders", Key: "1"}}); err != nil {
+	if _, err := f.log.Head(testContext(t), &gestav1.HeadRequest{Stream: &gestav1.StreamRef{Topic: "orders", Key: "1"}}); err != nil {
 		t.Fatal(err)
 	}
 	if _, err := gestav1.NewTopicsClient(f.conn).GetTopic(ctx, &gestav1.GetTopicRequest{Name: "none"}); err == nil {
 		t.Fatal("an unknown topic was found")
 	}
 	want := []string{
-		"commit", "gesta.v1.Log/Append " + someTrace, "gesta.v1.Log/Append " + someTrace + " invalid",
-		"gesta.v1.Log/Head ", "gesta.v1.Topics/GetTopic " + someTrace + " not_found",
+		"commit", "gesta.v1.Log/Append " + testTraceparent, "gesta.v1.Log/Append " + testTraceparent + " invalid",
+		"gesta.v1.Log/Head ", "gesta.v1.Topics/GetTopic " + testTraceparent + " not_found",
 	}
 	if got := r.all(); !slices.Equal(got, want) {
 		t.Errorf("%q\nwant %q", got, want)
 	}
-	if got := f.first(t).GetEvent().GetMetadata()["traceparent"]; got != someTrace {
+	if got := f.first(t).GetEvent().GetMetadata()["traceparent"]; got != testTraceparent {
 		t.Errorf("the event has %q", got)
 	}
 }
 
 func TestReadsAreTraced(t *testing.T) {
 	f, r := openTraced(t, 0)
-	ctx := metadata.AppendToOutgoingContext(within(t), "traceparent", someTrace)
+	ctx := metadata.AppendToOutgoingContext(testContext(t), "traceparent", testTraceparent)
 	s, err := f.log.Read(ctx, topicScope("orders"))
 	if err != nil {
 		t.Fatal(err)
@@ -128,7 +128,7 @@ func TestReadsAreTraced(t *testing.T) {
 	if _, err := s.Recv(); err == nil {
 		t.Fatal("reading an unknown topic succeeded")
 	}
-	want := []string{"gesta.v1.Log/Read " + someTrace, "gesta.v1.Log/Read " + someTrace + " not_found"}
+	want := []string{"gesta.v1.Log/Read " + testTraceparent, "gesta.v1.Log/Read " + testTraceparent + " not_found"}
 	if got := r.all(); !slices.Equal(got, want) {
 		t.Errorf("%q\nwant %q", got, want)
 	}
@@ -137,11 +137,11 @@ func TestReadsAreTraced(t *testing.T) {
 // The caller's traceparent is stored even if tracing is disabled.
 func TestTraceparentStoredWithoutTracing(t *testing.T) {
 	f := open(t, "orders")
-	ctx := metadata.AppendToOutgoingContext(within(t), "traceparent", someTrace)
+	ctx := metadata.AppendToOutgoingContext(testContext(t), "traceparent", testTraceparent)
 	if _, err := f.log.Append(ctx, request("orders", "1")); err != nil {
 		t.Fatal(err)
 	}
-	if got := f.first(t).GetEvent().GetMetadata()["traceparent"]; got != someTrace {
+	if got := f.first(t).GetEvent().GetMetadata()["traceparent"]; got != testTraceparent {
 		t.Errorf("the event has %q", got)
 	}
 }
@@ -161,7 +161,7 @@ func TestAppendStreamsAreSampled(t *testing.T) {
 }
 
 // In a sampled frame, every append that belongs to a trace gets a span in that trace, up to a limit.
-func TestSampledAppendsJoinTheirTraces(t *testing.T) {
+func TestSampledAppendsJoinParentTrace(t *testing.T) {
 	f, r := openTraced(t, 1)
 	s := f.stream(t)
 	var calls []*gestav1.AppendCall

@@ -16,7 +16,7 @@ import (
 // enforced returns a fixture in enforced mode, in which ann may append to and read orders.
 func enforced(t *testing.T, s Settings) (*fixture, *gatewaytest.Guard) {
 	t.Helper()
-	f, guard := openWith(t, s, "orders", "payroll"), gatewaytest.Closed(annsRule)
+	f, guard := openWith(t, s, "orders", "payroll"), gatewaytest.NewEnforcingGuard(testRule)
 	f.gw = gateway.New(gateway.Options{
 		Log: gatewaytest.Log(f.topics, f.shard), Topics: f.topics, Cursors: f.cursors, Limits: f.limits,
 		Identity: f.gw.Identity(), Authorizer: guard, Authenticator: guard,
@@ -26,7 +26,7 @@ func enforced(t *testing.T, s Settings) (*fixture, *gatewaytest.Guard) {
 	return f, guard
 }
 
-var annsRule = authz.Rule{Name: "ann", Subjects: []string{"token:ann"}, Actions: []authz.Action{authz.Append, authz.Read}, Topics: []string{"orders"}}
+var testRule = authz.Rule{Name: "ann", Subjects: []string{"token:ann"}, Actions: []authz.Action{authz.Append, authz.Read}, Topics: []string{"orders"}}
 
 // Status 401 asks for a token. Status 403 names the caller, the action and the topic.
 func TestAuthentication(t *testing.T) {
@@ -61,8 +61,8 @@ func TestAuthentication(t *testing.T) {
 // In enforced mode, readiness reasons require the Observe permission, and so do metrics if they are private.
 func TestProbesHideDetailsWithoutObserve(t *testing.T) {
 	f, guard := enforced(t, Settings{MetricsPrivate: true})
-	guard.Declare(authz.Rule{Name: "prometheus", Subjects: []string{"token:prometheus"}, Actions: []authz.Action{authz.Observe}})
-	f.gw.Refuse(errs.New(errs.NoSpace, "the disk of n1 is full"))
+	guard.SetRules(authz.Rule{Name: "prometheus", Subjects: []string{"token:prometheus"}, Actions: []authz.Action{authz.Observe}})
+	f.gw.RejectAppends(errs.New(errs.NoSpace, "the disk of n1 is full"))
 	for shown, may := range map[string]bool{"Bearer prometheus": true, "Bearer ann": false, "Bearer wrong": false, "": false} {
 		ready, metrics := f.do("GET", "/ready", "", "Authorization", shown), f.do("GET", "/metrics", "", "Authorization", shown)
 		if ready.StatusCode != 503 || strings.Contains(ready.body, "n1 is full") != may || !strings.Contains(ready.body, `"disk"`) {
@@ -128,7 +128,7 @@ func TestFollowEndsOnRevocation(t *testing.T) {
 	lines, ended := bufio.NewScanner(a.Body), false
 	for lines.Scan() {
 		if lines.Text() == "event: live" {
-			guard.Declare()
+			guard.SetRules()
 		}
 		ended = ended || strings.HasPrefix(lines.Text(), "data: ") && strings.Contains(lines.Text(), `"code":"forbidden"`)
 	}

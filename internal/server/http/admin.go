@@ -62,11 +62,11 @@ func (srv *Server) readRequest(w http.ResponseWriter, c *call, a *admin.Call, re
 	if a.File {
 		return srv.readFile(w, c, a, request)
 	}
-	into, take := a.Body(request)
+	into, applyBody := a.Body(request)
 	if err := srv.readObject(w, c, into); err != nil {
 		return err
 	}
-	return take()
+	return applyBody()
 }
 
 // readFile reads the body verbatim and ignores its Content-Type, because clients send YAML and JSON under many media
@@ -111,8 +111,8 @@ func (srv *Server) readObject(w http.ResponseWriter, c *call, v any) error {
 	strict := json.NewDecoder(bytes.NewReader(body))
 	strict.DisallowUnknownFields()
 	if err := strict.Decode(v); err != nil {
-		if wrong := (*json.UnmarshalTypeError)(nil); errors.As(err, &wrong) && wrong.Field == "" {
-			err = fmt.Errorf("expected a JSON object, got %s", wrong.Value)
+		if typeErr := (*json.UnmarshalTypeError)(nil); errors.As(err, &typeErr) && typeErr.Field == "" {
+			err = fmt.Errorf("expected a JSON object, got %s", typeErr.Value)
 		}
 		return errs.New(errs.Invalid, "invalid request body: %w; see /docs", err).With("field", "body")
 	}
@@ -147,14 +147,14 @@ func readQuery(c *call, a *admin.Call, request proto.Message) error {
 // respondMessage writes a response as JSON, including the link to the next page of a list.
 func respondMessage(w http.ResponseWriter, c *call, a *admin.Call, response proto.Message) {
 	nextURL := ""
-	if last, more := admin.Last(response); more {
+	if last, more := admin.LastListItem(response); more {
 		nextURL = setNextLink(w, c, last)
 	}
 	status := http.StatusOK
 	if a.Created {
 		status = http.StatusCreated
 	}
-	if body := a.Answer(response, nextURL); body != nil {
+	if body := a.ResponseJSON(response, nextURL); body != nil {
 		respond(w, status, body)
 	} else {
 		w.WriteHeader(http.StatusNoContent)

@@ -126,8 +126,8 @@ func replay(t *testing.T) string {
 		a := f.do(method, path, strings.ReplaceAll(body, "POSITION", at), headers...)
 		pattern := f.pattern(httptest.NewRequest(method, path, nil))
 		if c.at(c.doc, "paths", pattern, strings.ToLower(method)) != nil {
-			if why := c.check(pattern, method, "application/json", body, false, a); why != "" {
-				t.Errorf("violates the generated contract: %s", why)
+			if reason := c.check(pattern, method, "application/json", body, false, a); reason != "" {
+				t.Errorf("violates the generated contract: %s", reason)
 			}
 		}
 		fmt.Fprintf(&out, "> %s\n%d\n", strings.TrimSpace(line), a.StatusCode)

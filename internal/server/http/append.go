@@ -251,7 +251,7 @@ func (req *appendRequest) openStream() {
 	if req.scope == scopeStream {
 		key = req.path[1]
 	}
-	req.out.BeginStream(req.path[0], key, req.condition.expect().OnWire(), typicalStreamBytes)
+	req.out.BeginStream(req.path[0], key, req.condition.expect().ToProto(), typicalStreamBytes)
 }
 
 // fieldPath returns the full name of a field at the current parse position, in the format of package event.
@@ -302,11 +302,11 @@ func (req *appendRequest) requestFieldName(field string) string {
 	if req.format == bodyNative {
 		return orBody(name)
 	}
-	return req.cloudName(stream, name)
+	return req.cloudEventFieldName(stream, name)
 }
 
-// cloudName returns the name of a stream's field in terms of the CloudEvent that it came from.
-func (req *appendRequest) cloudName(stream int, name string) string {
+// cloudEventFieldName returns the name of a stream's field in terms of the CloudEvent that it came from.
+func (req *appendRequest) cloudEventFieldName(stream int, name string) string {
 	var eventAt int
 	if _, err := fmt.Sscanf(name, "events[%d]", &eventAt); err == nil {
 		_, name, _ = strings.Cut(name, "]")
@@ -366,7 +366,7 @@ func writeAppendResponse(w http.ResponseWriter, dst []byte, commit *event.Commit
 	}
 	dst = append(dst, `],"position":"`...)
 	dst = o.Position.Append(dst)
-	dst = strconv.AppendBool(append(dst, `","repeated":`...), o.Repeated)
+	dst = strconv.AppendBool(append(dst, `","repeated":`...), o.Duplicate)
 	for i, name := range created {
 		if i == 0 {
 			dst = append(dst, `,"created_topics":[`...)
@@ -378,14 +378,14 @@ func writeAppendResponse(w http.ResponseWriter, dst []byte, commit *event.Commit
 	if len(created) > 0 {
 		dst = append(dst, ']')
 	}
-	if o.Overtaken {
+	if o.Interleaved {
 		dst = append(dst, `,"overtaken":true`...)
 	}
 	dst = append(dst, "}\n"...)
 	h := w.Header()
 	h["Content-Type"] = jsonHeader
 	status := http.StatusCreated
-	if o.Repeated {
+	if o.Duplicate {
 		status = http.StatusOK
 	}
 	if len(commit.Streams) == 1 {

@@ -15,10 +15,10 @@ import (
 
 const events = `{"events":[{"type":"OrderPlaced","data":{"n":1}}]}`
 
-func TestAppendToAStream(t *testing.T) {
+func TestAppendToStream(t *testing.T) {
 	f := open(t)
 	a := f.post(t, "/v1/streams/orders/o-1/events", `{"events":[{"id":"e1","type":"OrderPlaced","data":{"n":1}},{"type":"OrderPaid"}]}`)
-	got := into[outcome](t, a)
+	got := decodeBody[outcome](t, a)
 	if a.StatusCode != 201 || a.Header.Get("ETag") != `"2"` || a.Header.Get("Location") != "/v1/streams/orders/o-1/events?from=1" {
 		t.Errorf("%d %v", a.StatusCode, a.Header)
 	}
@@ -92,7 +92,7 @@ func TestArbitraryKeys(t *testing.T) {
 	wantProblem(t, f.do("GET", "/v1/streams/a/%FF/events", ""), 400, "invalid", "key")
 }
 
-func TestAppendToATopic(t *testing.T) {
+func TestAppendToTopic(t *testing.T) {
 	f := open(t)
 	if got := f.must(t, "/v1/topics/log/events", events); got.Streams[0].Key != "" {
 		t.Errorf("%+v", got)
@@ -105,7 +105,7 @@ func TestAppendToATopic(t *testing.T) {
 func TestCommit(t *testing.T) {
 	f := open(t)
 	a := f.post(t, "/v1/commits", `{"streams":[{"topic":"a","key":"1","expectation":0,"events":[{"type":"T"}]},{"topic":"b","events":[{"type":"T"},{"type":"U"}]}],"command_id":"c","no_create":false}`)
-	got := into[outcome](t, a)
+	got := decodeBody[outcome](t, a)
 	if a.StatusCode != 201 || len(got.Streams) != 2 || got.Streams[1].Topic != "b" || got.Streams[1].LastRevision != 2 || len(got.CreatedTopics) != 2 || a.Header.Get("ETag") != "" {
 		t.Errorf("%d %+v", a.StatusCode, got)
 	}
@@ -176,7 +176,7 @@ func TestCloudEventsStructured(t *testing.T) {
 	f := open(t)
 	const one = `{"specversion":"1.0","id":"e1","source":"urn:shop","type":"Placed","subject":"o-1","time":"2024-01-01T00:00:00Z","correlationid":"c","data":{"n": 1}}`
 	a := f.do("POST", "/v1/topics/orders/events", one, "Content-Type", "application/cloudevents+json; charset=utf-8")
-	if got := into[outcome](t, a); a.StatusCode != 201 || got.Streams[0].Key != "o-1" {
+	if got := decodeBody[outcome](t, a); a.StatusCode != 201 || got.Streams[0].Key != "o-1" {
 		t.Fatalf("%d %+v", a.StatusCode, got)
 	}
 	a = f.do("POST", "/v1/streams/orders/o-1/events", one, "Content-Type", "application/cloudevents+json", "If-Match", `"1"`)
@@ -194,32 +194,32 @@ func TestCloudEventsStructured(t *testing.T) {
 	wantProblem(t, f.do("POST", "/v1/commits", one, "Content-Type", "application/cloudevents+json"), 415, "invalid", "Content-Type")
 }
 
-func cloud(subject, kind string) string {
+func cloudEventJSON(subject, kind string) string {
 	return fmt.Sprintf(`{"specversion":"1.0","source":"s","type":%q,"subject":%q}`, kind, subject)
 }
 
 // A batch is one commit, in which events with the same subject stay in order.
 func TestCloudEventsBatch(t *testing.T) {
 	f := open(t)
-	batch := "[" + cloud("a", "1") + "," + cloud("b", "2") + "," + cloud("a", "3") + "]"
+	batch := "[" + cloudEventJSON("a", "1") + "," + cloudEventJSON("b", "2") + "," + cloudEventJSON("a", "3") + "]"
 	a := f.do("POST", "/v1/topics/x/events", batch, "Content-Type", "application/cloudevents-batch+json")
-	got := into[outcome](t, a)
+	got := decodeBody[outcome](t, a)
 	if a.StatusCode != 201 || len(got.Streams) != 2 || got.Streams[0].Key != "a" || got.Streams[0].LastRevision != 2 || got.Streams[1].Key != "b" {
 		t.Fatalf("%d %+v", a.StatusCode, got)
 	}
-	a = f.do("POST", "/v1/streams/x/a/events", "["+cloud("a", "1")+","+cloud("", "2")+"]", "Content-Type", "application/cloudevents-batch+json")
-	if got := into[outcome](t, a); len(got.Streams) != 1 || got.Streams[0].LastRevision != 4 {
+	a = f.do("POST", "/v1/streams/x/a/events", "["+cloudEventJSON("a", "1")+","+cloudEventJSON("", "2")+"]", "Content-Type", "application/cloudevents-batch+json")
+	if got := decodeBody[outcome](t, a); len(got.Streams) != 1 || got.Streams[0].LastRevision != 4 {
 		t.Errorf("%+v", got)
 	}
 	for _, c := range []struct{ body, field string }{
 		{"{}", "body"}, {"[1]", "[0]"},
-		{"[" + cloud("a", "1") + "," + cloud("a", strings.Repeat("x", 300)) + "]", "[1].type"},
-		{"[" + cloud("a", "1") + "," + cloud(strings.Repeat("x", 2000), "b") + "]", "[1].subject"},
-		{"[" + cloud("a", "1") + `,{"specversion":"1.0","source":"s"}]`, "[1]"},
+		{"[" + cloudEventJSON("a", "1") + "," + cloudEventJSON("a", strings.Repeat("x", 300)) + "]", "[1].type"},
+		{"[" + cloudEventJSON("a", "1") + "," + cloudEventJSON(strings.Repeat("x", 2000), "b") + "]", "[1].subject"},
+		{"[" + cloudEventJSON("a", "1") + `,{"specversion":"1.0","source":"s"}]`, "[1]"},
 		{`[{"specversion":"1.0","source":"s","type":"t","datacontenttype":"x"}]`, "[0].datacontenttype"},
 	} {
 		a := f.do("POST", "/v1/topics/x/events", c.body, "Content-Type", "application/cloudevents-batch+json")
-		if p := into[problem](t, a); p.Field != c.field || a.StatusCode != 400 && a.StatusCode != 413 {
+		if p := decodeBody[problem](t, a); p.Field != c.field || a.StatusCode != 400 && a.StatusCode != 413 {
 			t.Errorf("%.60s: %d %+v, want field %q", c.body, a.StatusCode, p, c.field)
 		}
 	}
@@ -265,7 +265,7 @@ func TestBinary(t *testing.T) {
 }
 
 // Errors name fields as they appear in the body.
-func TestFieldsAreNamed(t *testing.T) {
+func TestErrorsNameInvalidField(t *testing.T) {
 	f := open(t)
 	long := strings.Repeat("x", 300)
 	for _, c := range []struct {
@@ -366,13 +366,13 @@ func TestNoCreate(t *testing.T) {
 	f := open(t)
 	wantProblem(t, f.post(t, "/v1/streams/a/k/events?no_create=true", events), 404, "not_found", "")
 	wantProblem(t, f.post(t, "/v1/commits", `{"no_create":true,"streams":[{"topic":"a","events":[{"type":"T"}]}]}`), 404, "not_found", "")
-	if f.topics.Made() != 0 {
+	if f.topics.CreatedCount() != 0 {
 		t.Error("a topic was created unexpectedly")
 	}
 }
 
-// appends maps each append route to a valid body.
-var appends = map[string]string{
+// appendBodies maps each append route to a valid body.
+var appendBodies = map[string]string{
 	"/v1/streams/a/k/events": events,
 	"/v1/topics/a/events":    events,
 	"/v1/commits":            `{"streams":[{"topic":"a","key":"k","events":[{"type":"T"}]}]}`,
@@ -386,7 +386,7 @@ func TestEveryError(t *testing.T) {
 		if a := f.do("HEAD", "/v1/streams/a/k/events", ""); a.StatusCode != row.HTTP {
 			t.Errorf("%s is %d, want %d", row.Code, a.StatusCode, row.HTTP)
 		}
-		for path, body := range appends {
+		for path, body := range appendBodies {
 			a := f.post(t, path, body)
 			p := wantProblem(t, a, row.HTTP, string(row.Code), "x")
 			if p.Details["reason"] != "why" || p.Title != row.Meaning {
@@ -401,7 +401,7 @@ func TestEveryError(t *testing.T) {
 			wantProblem(t, f.post(t, "/v1/topics/a/events", events, "If-Match", "*"), 412, "conflict", "x")
 		}
 	}
-	for path, body := range appends {
+	for path, body := range appendBodies {
 		wantProblem(t, f.post(t, path, body, "Content-Encoding", "gzip"), 415, "invalid", "Content-Encoding")
 		wantProblem(t, f.post(t, path, strings.Repeat(" ", 9<<20+1)), 413, "too_large", "body")
 		wantProblem(t, f.post(t, strings.Replace(path, "/a/", "/none/", 1)+"?no_create=true", strings.Replace(body, `"a"`, `"none"`, 1)), 404, "not_found", "")
@@ -413,7 +413,7 @@ type duplicateShard struct{ *gatewaytest.Shard }
 
 func (duplicateShard) Submit(calls []*event.Call) {
 	for _, c := range calls {
-		c.Outcome = event.Outcome{Streams: []event.StreamOutcome{{FirstRevision: 1, LastRevision: 1, FirstOffset: 1, LastOffset: 1}}, Repeated: true}
+		c.Outcome = event.Outcome{Streams: []event.StreamOutcome{{FirstRevision: 1, LastRevision: 1, FirstOffset: 1, LastOffset: 1}}, Duplicate: true}
 		c.Done(c)
 	}
 }
@@ -421,8 +421,8 @@ func (duplicateShard) Submit(calls []*event.Call) {
 func TestDuplicateReturns200(t *testing.T) {
 	l := limits.Default()
 	f := openOver(t, Settings{}, duplicateShard{gatewaytest.NewShard()}, &l, "a")
-	for path, body := range appends {
-		if a := f.post(t, path, body); a.StatusCode != 200 || !into[outcome](t, a).Repeated {
+	for path, body := range appendBodies {
+		if a := f.post(t, path, body); a.StatusCode != 200 || !decodeBody[outcome](t, a).Repeated {
 			t.Errorf("%s: %d %s", path, a.StatusCode, a.body)
 		}
 	}

@@ -137,14 +137,14 @@ func (req *appendRequest) parseBinary(body []byte, h http.Header) error {
 
 // dataOf returns the data and content type to store for a raw body. CloudEvents readers treat data without a content
 // type as JSON, so other text gets an explicit type.
-func dataOf(body []byte, declared string) (data []byte, contentType string, err error) {
-	if data, contentType, err = jsondata.Classify(body, declared); err != nil {
+func dataOf(body []byte, declaredType string) (data []byte, contentType string, err error) {
+	if data, contentType, err = jsondata.Classify(body, declaredType); err != nil {
 		return nil, "", invalidField("body", "request body %w", err)
 	}
 	if contentType == jsondata.TypeText {
 		return data, contentType, nil
 	}
-	return data, declared, nil
+	return data, declaredType, nil
 }
 
 // headersToCloudEvent converts the Ce-* headers to a JSON CloudEvent without data.

@@ -31,13 +31,13 @@ type contract struct {
 	seen map[string]bool
 }
 
-var theContract = sync.OnceValue(func() *contract {
+var sharedContract = sync.OnceValue(func() *contract {
 	document, _ := openAPI()
-	return &contract{doc: jsonLike(document).(map[string]any), seen: map[string]bool{}}
+	return &contract{doc: toJSONTypes(document).(map[string]any), seen: map[string]bool{}}
 })
 
-// handWritten returns the contents of openapi.yaml, without generated additions.
-func handWritten() (document map[string]any) {
+// handWrittenSpec returns the contents of openapi.yaml, without generated additions.
+func handWrittenSpec() (document map[string]any) {
 	text, err := docFiles.ReadFile("openapi.yaml")
 	if err == nil {
 		err = yaml.Unmarshal(text, &document)
@@ -48,8 +48,8 @@ func handWritten() (document map[string]any) {
 	return document
 }
 
-// jsonLike converts decoded YAML to the types of decoded JSON, in which numbers are float64.
-func jsonLike(v any) any {
+// toJSONTypes converts decoded YAML to the types of decoded JSON, in which numbers are float64.
+func toJSONTypes(v any) any {
 	text, err := json.Marshal(v)
 	if err != nil {
 		panic(err)
@@ -104,16 +104,16 @@ func (c *contract) check(pattern, method, contentType, body string, binary bool,
 	c.mu.Lock()
 	c.seen[method+" "+pattern+" "+status] = true
 	c.mu.Unlock()
-	if why := c.checkHeaders(response, a); why != "" {
-		return fmt.Sprintf("%s %s: %d: %s", method, pattern, a.StatusCode, why)
+	if reason := c.checkHeaders(response, a); reason != "" {
+		return fmt.Sprintf("%s %s: %d: %s", method, pattern, a.StatusCode, reason)
 	}
-	if why := c.checkBody(response, method, a); why != "" {
-		return fmt.Sprintf("%s %s: %d: %s: %.300s", method, pattern, a.StatusCode, why, a.body)
+	if reason := c.checkBody(response, method, a); reason != "" {
+		return fmt.Sprintf("%s %s: %d: %s: %.300s", method, pattern, a.StatusCode, reason, a.body)
 	}
 	if a.StatusCode/100 == 2 && !binary {
 		if schema := c.at(operation, "requestBody", "content", mediaType(contentType), "schema"); schema != nil {
-			if why := c.json(schema, strings.TrimPrefix(body, "\ufeff")); why != "" {
-				return fmt.Sprintf("%s %s took a body that is not described: %s: %.300s", method, pattern, why, body)
+			if reason := c.json(schema, strings.TrimPrefix(body, "\ufeff")); reason != "" {
+				return fmt.Sprintf("%s %s took a body that is not described: %s: %.300s", method, pattern, reason, body)
 			}
 		}
 	}
@@ -132,8 +132,8 @@ func (c *contract) checkHeaders(response any, a response) string {
 		case value == "" && c.at(header, "required") == true:
 			return "the header " + name + " is missing"
 		case value != "":
-			if why := c.valid(c.at(header, "schema"), value); why != "" {
-				return "the header " + name + " " + why
+			if reason := c.valid(c.at(header, "schema"), value); reason != "" {
+				return "the header " + name + " " + reason
 			}
 		}
 	}
@@ -168,8 +168,8 @@ func (c *contract) json(schema any, text string) string {
 func (c *contract) valid(schema, v any) string {
 	rules, _ := c.deref(schema).(map[string]any)
 	for _, word := range sortedNames(rules) {
-		if why := c.rule(word, rules, v); why != "" {
-			return why
+		if reason := c.rule(word, rules, v); reason != "" {
+			return reason
 		}
 	}
 	return ""
@@ -213,8 +213,8 @@ func (c *contract) rule(word string, rules map[string]any, v any) string {
 		return wantTrue(list == nil || len(list) >= int(rule.(float64)), "a list of %d is too short", len(list))
 	case "items":
 		for i, one := range list {
-			if why := c.valid(rule, one); why != "" {
-				return fmt.Sprintf("[%d]: %s", i, why)
+			if reason := c.valid(rule, one); reason != "" {
+				return fmt.Sprintf("[%d]: %s", i, reason)
 			}
 		}
 		return ""
@@ -247,8 +247,8 @@ func (c *contract) properties(word string, rules map[string]any, object map[stri
 	}
 	for _, name := range sortedNames(properties) {
 		if v, exists := object[name]; exists {
-			if why := c.valid(properties[name], v); why != "" {
-				return name + ": " + why
+			if reason := c.valid(properties[name], v); reason != "" {
+				return name + ": " + reason
 			}
 		}
 	}
@@ -268,8 +268,8 @@ func (c *contract) additional(rule any, rules, object map[string]any) string {
 		if rule == false {
 			return name + " is not described"
 		}
-		if why := c.valid(rule, object[name]); why != "" {
-			return name + ": " + why
+		if reason := c.valid(rule, object[name]); reason != "" {
+			return name + ": " + reason
 		}
 	}
 	return ""
@@ -278,8 +278,8 @@ func (c *contract) additional(rule any, rules, object map[string]any) string {
 func (c *contract) oneOf(choices []any, v any) string {
 	var whys []string
 	for _, one := range choices {
-		if why := c.valid(one, v); why != "" {
-			whys = append(whys, why)
+		if reason := c.valid(one, v); reason != "" {
+			whys = append(whys, reason)
 		}
 	}
 	return wantTrue(len(whys) == len(choices)-1, "%d of %d choices fail: %v", len(whys), len(choices), whys)
@@ -307,7 +307,7 @@ func typeMatches(rule, v any) bool {
 
 // missing returns the documented responses that never occurred.
 func (c *contract) missing() (unseen []string) {
-	for pattern, item := range handWritten()["paths"].(map[string]any) {
+	for pattern, item := range handWrittenSpec()["paths"].(map[string]any) {
 		for method := range item.(map[string]any) {
 			if method == "parameters" {
 				continue
@@ -335,21 +335,21 @@ func (w coverageRunner) Run() int {
 	if code != 0 || only != "" {
 		return code
 	}
-	if unseen := theContract().missing(); len(unseen) > 0 {
+	if unseen := sharedContract().missing(); len(unseen) > 0 {
 		fmt.Fprintf(os.Stderr, "openapi.yaml describes responses that no test gets:\n  %s\n", strings.Join(unseen, "\n  "))
 		return 1
 	}
 	return 0
 }
 
-func TestRoutesAndContractAreTheSame(t *testing.T) {
+func TestRoutesMatchContract(t *testing.T) {
 	var routes, described []string
 	for _, r := range open(t).server.routes {
 		for _, m := range r.methods() {
 			routes = append(routes, m+" "+r.pattern)
 		}
 	}
-	c := theContract()
+	c := sharedContract()
 	for pattern, item := range c.at(c.doc, "paths").(map[string]any) {
 		for method := range item.(map[string]any) {
 			if method != "parameters" {
@@ -366,7 +366,7 @@ func TestRoutesAndContractAreTheSame(t *testing.T) {
 
 // A route accepts exactly the documented parameters.
 func TestParametersAreDescribed(t *testing.T) {
-	f, c := open(t, "a"), theContract()
+	f, c := open(t, "a"), sharedContract()
 	for pattern, item := range c.at(c.doc, "paths").(map[string]any) {
 		path := strings.NewReplacer("{topic}", "a", "{key}", "k", "{shard}", "1", "{name}", "c", "{node}", "n1", "{kind}", "a", "{command}", "Do").Replace(pattern)
 		for method := range item.(map[string]any) {
@@ -389,8 +389,8 @@ func TestParametersAreDescribed(t *testing.T) {
 	}
 }
 
-func TestContractKnowsEveryCode(t *testing.T) {
-	c := theContract()
+func TestContractListsAllErrorCodes(t *testing.T) {
+	c := sharedContract()
 	var codes []any
 	for _, row := range errs.Table() {
 		codes = append(codes, string(row.Code))
@@ -410,30 +410,30 @@ func TestOpenAPIJSONMatchesYAML(t *testing.T) {
 	if err := json.Unmarshal([]byte(f.do("GET", "/openapi.json", "").body), &inJSON); err != nil {
 		t.Fatal(err)
 	}
-	if !reflect.DeepEqual(jsonLike(inYAML), inJSON) {
+	if !reflect.DeepEqual(toJSONTypes(inYAML), inJSON) {
 		t.Error("/openapi.json differs from /openapi.yaml")
 	}
 }
 
 // generatedContract returns the contract of the admin API as generated without openapi.yaml.
 func generatedContract() *contract {
-	document := map[string]any{"components": handWritten()["components"]}
+	document := map[string]any{"components": handWrittenSpec()["components"]}
 	admin.Describe(document)
-	return &contract{doc: jsonLike(document).(map[string]any), seen: map[string]bool{}}
+	return &contract{doc: toJSONTypes(document).(map[string]any), seen: map[string]bool{}}
 }
 
 // The contract check is able to fail.
-func TestContractFindsFaults(t *testing.T) {
-	c := theContract()
+func TestContractDetectsViolations(t *testing.T) {
+	c := sharedContract()
 	schema := c.at(c.doc, "components", "schemas", "Outcome")
 	good := `{"streams":[{"topic":"a","key":"","first_revision":1,"last_revision":1,"first_offset":1,"last_offset":1}],"position":"AQ","repeated":false}`
-	if why := c.json(schema, good); why != "" {
-		t.Error(why)
+	if reason := c.json(schema, good); reason != "" {
+		t.Error(reason)
 	}
 	for _, change := range [][2]string{
 		{`"position":"AQ",`, ""}, {`"AQ"`, "1"}, {`"AQ"`, `"?"`}, {"false", "0"}, {`"first_offset":1`, `"first_offset":0`}, {`"key":""`, `"key":null`}, {`"topic"`, `"tropic"`},
 	} {
-		if why := c.json(schema, strings.Replace(good, change[0], change[1], 1)); why == "" {
+		if reason := c.json(schema, strings.Replace(good, change[0], change[1], 1)); reason == "" {
 			t.Errorf("%s for %s passes", change[1], change[0])
 		}
 	}

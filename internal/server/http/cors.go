@@ -18,7 +18,7 @@ const (
 
 // cors adds CORS headers for allowed origins and answers preflight requests. It reports whether it answered the
 // request. The server uses no cookies, so it never allows credentials.
-func (srv *Server) cors(w http.ResponseWriter, r *http.Request, found *route) (answered bool) {
+func (srv *Server) cors(w http.ResponseWriter, r *http.Request, found *route) (handled bool) {
 	origins := srv.opts.Settings.CORSOrigins
 	if len(origins) == 0 {
 		return false

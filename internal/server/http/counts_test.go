@@ -23,7 +23,7 @@ func TestCounts(t *testing.T) {
 			t.Errorf("%s: %d %s", query, a.StatusCode, a.body)
 			continue
 		}
-		c := into[counts](t, a)
+		c := decodeBody[counts](t, a)
 		if got := fmt.Sprint(c.Counts, c.WidthSeconds); got != want || !c.From.Before(c.To) {
 			t.Errorf("%s: %s, want %s: %s", query, got, want, a.body)
 		}

@@ -12,7 +12,9 @@ import (
 // cursorsOf returns a Cursors client that acts as the caller. The cursor routes have hand-written handlers because they
 // support ETags and conditional requests.
 
-func cursorsOf(c *call) gestav1.CursorsClient { return gestav1.NewCursorsClient(c.gw.As(c.caller)) }
+func cursorsOf(c *call) gestav1.CursorsClient {
+	return gestav1.NewCursorsClient(c.gw.AdminConn(c.caller))
+}
 
 // getCursor returns a cursor, with its position as the ETag.
 func (srv *Server) getCursor(w http.ResponseWriter, c *call) error {
@@ -96,11 +98,11 @@ func parseCursorUpdate(body []byte) (to string, expect *string, err error) {
 	given := map[string]*string{}
 	for name, value, ok := w.Next(); ok; name, value, ok = w.Next() {
 		field := displayName(name)
-		_, twice := given[field]
+		_, duplicate := given[field]
 		switch {
 		case field != "position" && field != "expected_position":
 			return "", nil, invalidField(field, "unknown field %s; see /docs", field)
-		case twice:
+		case duplicate:
 			return "", nil, invalidField(field, "duplicate field %s", field)
 		case isNull(value):
 			given[field] = nil

@@ -32,7 +32,7 @@ func wantCursor(t *testing.T, a response, name, at string) {
 	if a.StatusCode != 200 && a.StatusCode != 201 || a.Header.Get("ETag") != `"`+at+`"` {
 		t.Fatalf("%d, ETag %s, want %q: %s", a.StatusCode, a.Header.Get("ETag"), at, a.body)
 	}
-	if got := into[cursor](t, a); got.Name != name || got.Position != at || got.Updated.IsZero() {
+	if got := decodeBody[cursor](t, a); got.Name != name || got.Position != at || got.Updated.IsZero() {
 		t.Errorf("%+v, want %s at %s", got, name, at)
 	}
 }
@@ -51,9 +51,9 @@ func TestCursorLifecycle(t *testing.T) {
 	f := withEvents(t, 2)
 	first, second := token(1), token(2)
 	wantProblem(t, f.do("GET", "/v1/cursors/billing", ""), 404, "not_found", "")
-	made := f.put("billing", first, "If-None-Match", "*")
-	if wantCursor(t, made, "billing", first); made.StatusCode != 201 {
-		t.Errorf("made with %d", made.StatusCode)
+	created := f.put("billing", first, "If-None-Match", "*")
+	if wantCursor(t, created, "billing", first); created.StatusCode != 201 {
+		t.Errorf("made with %d", created.StatusCode)
 	}
 	if moved := f.put("billing", first); moved.StatusCode != 200 {
 		t.Errorf("moved with %d", moved.StatusCode)
@@ -159,7 +159,7 @@ func TestCursorErrors(t *testing.T) {
 	for _, contentType := range []string{"", "text/plain", "application/x-www-form-urlencoded"} {
 		wantProblem(t, f.do("PUT", "/v1/cursors/c", good, "Content-Type", contentType), 415, "invalid", "Content-Type")
 	}
-	if a := f.do("GET", "/v1/cursors", ""); len(into[cursorList](t, a).Cursors) != 0 {
+	if a := f.do("GET", "/v1/cursors", ""); len(decodeBody[cursorList](t, a).Cursors) != 0 {
 		t.Errorf("a cursor was stored unexpectedly: %s", a.body)
 	}
 	for _, method := range []string{"GET", "DELETE"} {
@@ -192,7 +192,7 @@ func TestCursorList(t *testing.T) {
 	var names []string
 	for path := "/v1/cursors?prefix=bill&limit=1"; path != ""; {
 		a := f.do("GET", path, "")
-		list := into[cursorList](t, a)
+		list := decodeBody[cursorList](t, a)
 		link := ""
 		if list.Next != "" {
 			link = "<" + list.Next + `>; rel="next"`
@@ -205,7 +205,7 @@ func TestCursorList(t *testing.T) {
 	if strings.Join(names, " ") != "billing bills" {
 		t.Errorf("paged through %v", names)
 	}
-	if list := into[cursorList](t, f.do("GET", "/v1/cursors?after=billing", "")); len(list.Cursors) != 2 || list.Cursors[1].Name != "mail" || list.Next != "" {
+	if list := decodeBody[cursorList](t, f.do("GET", "/v1/cursors?after=billing", "")); len(list.Cursors) != 2 || list.Cursors[1].Name != "mail" || list.Next != "" {
 		t.Errorf("after billing: %+v", list)
 	}
 	for path, status := range map[string]int{"/v1/cursors": 200, "/v1/cursors?limit=0": 400, "/v1/cursors?limit=10001": 413, "/v1/cursors?name=x": 400} {
@@ -230,9 +230,9 @@ func TestCursorsWhenWritesAreRejected(t *testing.T) {
 	f.cursors.Fail(errs.New(errs.UnknownOutcome, "the caller stopped waiting"))
 	refused(504, "unknown_outcome")
 	f.cursors.Fail(nil)
-	f.gw.Refuse(errs.New(errs.NoSpace, "12MiB free"))
+	f.gw.RejectAppends(errs.New(errs.NoSpace, "12MiB free"))
 	refused(507, "no_space")
-	f.gw.Refuse(nil)
+	f.gw.RejectAppends(nil)
 	f.gw.Drain()
 	refused(503, "unavailable")
 }
@@ -259,8 +259,8 @@ func TestCursorsOverTheWire(t *testing.T) {
 				t.Fatal(err)
 			}
 			a := response{resp, string(got)}
-			if why := theContract().check(f.pattern(r), method, typeJSON, "{}", true, a); why != "" {
-				t.Error(why)
+			if reason := sharedContract().check(f.pattern(r), method, typeJSON, "{}", true, a); reason != "" {
+				t.Error(reason)
 			}
 			return a
 		}
@@ -275,7 +275,7 @@ func TestCursorsOverTheWire(t *testing.T) {
 }
 
 // CORS allows PUT and DELETE for allowed origins.
-func TestCursorsFromABrowser(t *testing.T) {
+func TestCursorsFromBrowser(t *testing.T) {
 	const page = "https://app.example"
 	f := openWith(t, Settings{CORSOrigins: []string{page}})
 	a := f.do("OPTIONS", "/v1/cursors/c", "", "Origin", page, "Access-Control-Request-Method", "PUT")

@@ -50,8 +50,8 @@ func (e example) matches(got string) bool {
 	return regexp.MustCompile("^" + want).MatchString(strings.TrimSpace(got))
 }
 
-// words splits a command as a shell does.
-func words(command string) (list []string) {
+// shellWords splits a command as a shell does.
+func shellWords(command string) (list []string) {
 	for _, m := range regexp.MustCompile(`'([^']*)'|(\S+)`).FindAllStringSubmatch(command, -1) {
 		list = append(list, m[1]+m[2])
 	}
@@ -61,7 +61,7 @@ func words(command string) (list []string) {
 // curl emulates curl, for the options that the page uses.
 func curl(t *testing.T, address, command string) (*http.Request, string) {
 	t.Helper()
-	args := words(command)
+	args := shellWords(command)
 	method, body, headers, query, include := "GET", "", http.Header{}, url.Values{}, false
 	var target string
 	for i := 1; i < len(args); i++ {
@@ -135,7 +135,7 @@ func TestDocumentedExamples(t *testing.T) {
 	f := open(t)
 	address := f.listen(t)
 	without, position := map[string]bool{}, ""
-	described := handWritten()["paths"].(map[string]any)
+	described := handWrittenSpec()["paths"].(map[string]any)
 	for _, r := range f.server.routes {
 		if strings.HasPrefix(r.pattern, "/docs") || strings.HasPrefix(r.pattern, "/openapi") || described[r.pattern] == nil {
 			continue

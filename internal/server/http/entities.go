@@ -98,7 +98,7 @@ func (srv *Server) execute(w http.ResponseWriter, c *call) error {
 	if err != nil {
 		return err
 	}
-	req.Expected, req.Expects = expected.revision, expected.given
+	req.Expected, req.HasExpected = expected.revision, expected.given
 	if req.ID, err = idempotencyKey(c.Header); err != nil {
 		return err
 	}
@@ -286,7 +286,7 @@ func (srv *Server) deleteEntity(w http.ResponseWriter, c *call) error {
 	if err != nil {
 		return err
 	}
-	req := &gateway.Deletion{Kind: c.path[0], Key: c.path[1], Expected: expected.revision, Expects: expected.given}
+	req := &gateway.Deletion{Kind: c.path[0], Key: c.path[1], Expected: expected.revision, HasExpected: expected.given}
 	if req.Metadata, err = metadataOf(c.Header); err != nil {
 		return err
 	}
@@ -299,6 +299,6 @@ func (srv *Server) deleteEntity(w http.ResponseWriter, c *call) error {
 	}
 	last := o.Streams[0].LastRevision
 	w.Header().Set("ETag", etag(last))
-	respond(w, http.StatusOK, executeResponse{Kind: req.Kind, Key: req.Key, Revision: last, Position: o.Position.String(), Events: 1, Repeated: o.Repeated})
+	respond(w, http.StatusOK, executeResponse{Kind: req.Kind, Key: req.Key, Revision: last, Position: o.Position.String(), Events: 1, Repeated: o.Duplicate})
 	return nil
 }

@@ -15,17 +15,17 @@ import (
 	"github.com/gesta-db/gesta/internal/gateway"
 )
 
-// bank is a fake Entities whose behavior depends on the command name.
-type bank struct {
+// fakeEntities is a fake Entities whose behavior depends on the command name.
+type fakeEntities struct {
 	call     *entity.Call
 	revision uint64
 	at       event.Point
 	deletion *gateway.Deletion
 }
 
-var bankPosition = position.Position{Shard: 1, History: 7, Offset: 9}
+var fakeEntityPosition = position.Position{Shard: 1, History: 7, Offset: 9}
 
-func (b *bank) ExecuteOne(_ context.Context, _ gateway.Caller, c *entity.Call) (o entity.Outcome, err error) {
+func (b *fakeEntities) ExecuteOne(_ context.Context, _ gateway.Caller, c *entity.Call) (o entity.Outcome, err error) {
 	b.call = c
 	switch c.Command {
 	case "Deposit": // used in the documentation
@@ -46,12 +46,12 @@ func (b *bank) ExecuteOne(_ context.Context, _ gateway.Caller, c *entity.Call) (
 	}
 	o.Revision, o.Events, o.Repeated = 4, 1, c.ID == "again"
 	if c.Command != "Nothing" {
-		o.Position = bankPosition
+		o.Position = fakeEntityPosition
 	}
 	return o, nil
 }
 
-func (b *bank) State(_ context.Context, _ gateway.Caller, q *gateway.StateQuery) (o entity.Outcome, err error) {
+func (b *fakeEntities) State(_ context.Context, _ gateway.Caller, q *gateway.StateQuery) (o entity.Outcome, err error) {
 	b.revision, b.at = q.Revision, q.At
 	switch q.Key {
 	case "none":
@@ -59,25 +59,25 @@ func (b *bank) State(_ context.Context, _ gateway.Caller, q *gateway.StateQuery)
 	case "gone":
 		return o, errs.New(errs.Gone, "deleted then")
 	}
-	return entity.Outcome{Revision: 3, Position: bankPosition, State: &event.State{Payload: event.Payload{Type: q.Kind, ContentType: "application/json", Data: []byte(`{"balance":5}`)}}}, nil
+	return entity.Outcome{Revision: 3, Position: fakeEntityPosition, State: &event.State{Payload: event.Payload{Type: q.Kind, ContentType: "application/json", Data: []byte(`{"balance":5}`)}}}, nil
 }
 
-func (b *bank) DeleteEntity(_ context.Context, _ gateway.Caller, d *gateway.Deletion) (o event.Outcome, err error) {
+func (b *fakeEntities) DeleteEntity(_ context.Context, _ gateway.Caller, d *gateway.Deletion) (o event.Outcome, err error) {
 	b.deletion = d
 	switch {
 	case d.Key == "none":
 		return o, errs.New(errs.NotFound, "no events")
-	case d.Expects && d.Expected != 4:
+	case d.HasExpected && d.Expected != 4:
 		return o, errs.New(errs.Conflict, "at revision 4").With("actual_revision", "4")
 	}
-	return event.Outcome{Streams: []event.StreamOutcome{{LastRevision: 5}}, Position: bankPosition}, nil
+	return event.Outcome{Streams: []event.StreamOutcome{{LastRevision: 5}}, Position: fakeEntityPosition}, nil
 }
 
 func TestExecute(t *testing.T) {
 	f := open(t)
 	const path = "/v1/entities/account/ann/commands/"
 	a := f.post(t, path+"Say?return_state=true&expect=3", `{"amount":5}`, "Idempotency-Key", `"id-1"`, "Traceparent", "00-4bf92f3577b34da6a3ce929d0e0e4736-00f067aa0ba902b7-01")
-	got := into[executeResponse](t, a)
+	got := decodeBody[executeResponse](t, a)
 	if a.StatusCode != 200 || a.Header.Get("ETag") != `"4"` || got.Revision != 4 || got.Events != 1 || got.Repeated || got.State.Version != 2 || got.State.Type != "account" {
 		t.Errorf("%d %s", a.StatusCode, a.body)
 	}
@@ -86,34 +86,34 @@ func TestExecute(t *testing.T) {
 			t.Errorf("%s, not %s", data, what)
 		}
 	}
-	c := f.bank.call
-	if c.Kind != "account" || c.Key != "ann" || c.Command != "Say" || c.ID != "id-1" || !c.ReturnState || !c.Expects || c.Expected != 3 || len(c.Metadata) != 1 || string(c.Payload.Data) != `{"amount":5}` {
+	c := f.entities.call
+	if c.Kind != "account" || c.Key != "ann" || c.Command != "Say" || c.ID != "id-1" || !c.ReturnState || !c.HasExpected || c.Expected != 3 || len(c.Metadata) != 1 || string(c.Payload.Data) != `{"amount":5}` {
 		t.Errorf("%+v", c)
 	}
-	if b := into[executeResponse](t, f.do("POST", path+"Bytes", "\x08\x05", "Content-Type", "application/protobuf", "Gesta-Type", "bank.v1.Ask", "Idempotency-Key", "again")); string(b.Reply.DataBase64) != "\x08\x05" || b.Reply.Type != "bank.v1.Reply" || !b.Repeated || f.bank.call.Payload.Type != "bank.v1.Ask" {
-		t.Errorf("%+v %+v", b, f.bank.call)
+	if b := decodeBody[executeResponse](t, f.do("POST", path+"Bytes", "\x08\x05", "Content-Type", "application/protobuf", "Gesta-Type", "bank.v1.Ask", "Idempotency-Key", "again")); string(b.Reply.DataBase64) != "\x08\x05" || b.Reply.Type != "bank.v1.Reply" || !b.Repeated || f.entities.call.Payload.Type != "bank.v1.Ask" {
+		t.Errorf("%+v %+v", b, f.entities.call)
 	}
-	if n := into[executeResponse](t, f.do("POST", path+"Nothing", "")); n.Reply != nil || n.Position != "" || f.bank.call.Expects {
+	if n := decodeBody[executeResponse](t, f.do("POST", path+"Nothing", "")); n.Reply != nil || n.Position != "" || f.entities.call.HasExpected {
 		t.Errorf("%+v", n)
 	}
 	f.do("POST", "/v1/entities/account/a%2Fb/commands/Do", "", "If-None-Match", "*")
-	if c := f.bank.call; c.Key != "a/b" || !c.Expects || c.Expected != 0 {
+	if c := f.entities.call; c.Key != "a/b" || !c.HasExpected || c.Expected != 0 {
 		t.Errorf("%+v", c)
 	}
 }
 
 // A command's headers become metadata in the same way as an event's.
-func TestMetadataOfCommands(t *testing.T) {
+func TestCommandMetadata(t *testing.T) {
 	f := open(t)
 	const path = "/v1/entities/account/ann/commands/Do"
 	const trace, other = "00-4bf92f3577b34da6a3ce929d0e0e4736-00f067aa0ba902b7-01", "00-4bf92f3577b34da6a3ce929d0e0e4737-00f067aa0ba902b7-01"
 	f.post(t, path, "{}", "Ce-Actor", "J%C3%BCrgen", "Ce-Correlationid", "visit-7", "Ce-Specversion", "1.0", "Traceparent", trace)
 	want := []event.Pair{{Name: "actor", Value: "Jürgen"}, {Name: "correlation_id", Value: "visit-7"}, {Name: "traceparent", Value: trace}}
-	if got := f.bank.call.Metadata; !slices.Equal(got, want) {
+	if got := f.entities.call.Metadata; !slices.Equal(got, want) {
 		t.Errorf("%+v", got)
 	}
 	f.do("DELETE", "/v1/entities/account/ann", "", "Ce-Traceparent", other, "Traceparent", trace)
-	if got := f.bank.deletion.Metadata; !slices.Equal(got, []event.Pair{{Name: "traceparent", Value: other}}) {
+	if got := f.entities.deletion.Metadata; !slices.Equal(got, []event.Pair{{Name: "traceparent", Value: other}}) {
 		t.Errorf("%+v", got)
 	}
 	wantProblem(t, f.post(t, path, "{}", "Ce-Id", "7"), 400, "invalid", "Ce-Id")
@@ -121,7 +121,7 @@ func TestMetadataOfCommands(t *testing.T) {
 	wantProblem(t, f.do("DELETE", "/v1/entities/account/ann", "", "Ce-Type", "T"), 400, "invalid", "Ce-Type")
 }
 
-func TestExecuteFails(t *testing.T) {
+func TestExecuteErrors(t *testing.T) {
 	f := open(t)
 	const path = "/v1/entities/account/ann/commands/"
 	p := wantProblem(t, f.post(t, path+"Refuse", "{}"), 422, "rejected", "")
@@ -143,16 +143,16 @@ func TestExecuteFails(t *testing.T) {
 func TestEntityState(t *testing.T) {
 	f := open(t, "account")
 	a := f.do("GET", "/v1/entities/account/ann/state", "")
-	if got := into[stateResponse](t, a); a.StatusCode != 200 || got.Revision != 3 || got.State.Type != "account" || a.Header.Get("ETag") != `"3"` || f.bank.at.Kind != event.End {
+	if got := decodeBody[stateResponse](t, a); a.StatusCode != 200 || got.Revision != 3 || got.State.Type != "account" || a.Header.Get("ETag") != `"3"` || f.entities.at.Kind != event.End {
 		t.Errorf("%d %s", a.StatusCode, a.body)
 	}
 	f.do("GET", "/v1/entities/account/ann/state?revision=2", "")
-	if f.bank.revision != 2 {
-		t.Errorf("%+v", f.bank)
+	if f.entities.revision != 2 {
+		t.Errorf("%+v", f.entities)
 	}
 	f.do("GET", "/v1/entities/account/ann/state?at=time:2026-01-31", "")
-	if f.bank.revision != 0 || f.bank.at.Kind == event.End {
-		t.Errorf("%+v", f.bank)
+	if f.entities.revision != 0 || f.entities.at.Kind == event.End {
+		t.Errorf("%+v", f.entities)
 	}
 	wantProblem(t, f.do("GET", "/v1/entities/account/none/state", ""), 404, "not_found", "")
 	wantProblem(t, f.do("GET", "/v1/entities/account/gone/state", ""), 410, "gone", "")
@@ -170,7 +170,7 @@ func TestEntityState(t *testing.T) {
 func TestDeleteEntity(t *testing.T) {
 	f := open(t)
 	a := f.do("DELETE", "/v1/entities/account/ann", "", "Idempotency-Key", "d-1", "If-Match", `"4"`)
-	if got := into[executeResponse](t, a); a.StatusCode != 200 || got.Revision != 5 || f.bank.deletion.ID != "d-1" || f.bank.deletion.Expected != 4 {
+	if got := decodeBody[executeResponse](t, a); a.StatusCode != 200 || got.Revision != 5 || f.entities.deletion.ID != "d-1" || f.entities.deletion.Expected != 4 {
 		t.Errorf("%d %s", a.StatusCode, a.body)
 	}
 	wantProblem(t, f.do("DELETE", "/v1/entities/account/none", ""), 404, "not_found", "")

@@ -9,7 +9,7 @@ import (
 )
 
 // States returns only the first state of the range.
-func (b *bank) States(_ context.Context, _ gateway.Caller, q *gateway.StatesQuery) (gateway.States, error) {
+func (b *fakeEntities) States(_ context.Context, _ gateway.Caller, q *gateway.StatesQuery) (gateway.States, error) {
 	first := gateway.RevisionState{Revision: max(q.From, 1), Origin: gateway.OriginHandler, State: &event.State{Payload: event.Payload{Data: []byte(`{"balance":5}`)}}}
 	s := gateway.States{Head: 4, Handler: true, States: []gateway.RevisionState{first}, To: q.To}
 	if first.Revision < q.To {
@@ -20,11 +20,11 @@ func (b *bank) States(_ context.Context, _ gateway.Caller, q *gateway.StatesQuer
 
 func TestEntityStates(t *testing.T) {
 	f := open(t)
-	got := into[statesResponse](t, f.do("GET", "/v1/entities/account/-/states?key=..&to=2", ""))
+	got := decodeBody[statesResponse](t, f.do("GET", "/v1/entities/account/-/states?key=..&to=2", ""))
 	if got.Key != ".." || len(got.States) != 1 || got.Next != "/v1/entities/account/-/states?from=2&key=..&to=2" {
 		t.Fatalf("first page: %+v", got)
 	}
-	if got = into[statesResponse](t, f.do("GET", got.Next, "")); got.States[0].Revision != 2 || got.Next != "" {
+	if got = decodeBody[statesResponse](t, f.do("GET", got.Next, "")); got.States[0].Revision != 2 || got.Next != "" {
 		t.Errorf("second page: %+v", got)
 	}
 	wantProblem(t, f.do("GET", "/v1/entities/account/ann/states?from=0", ""), 400, "invalid", "from")

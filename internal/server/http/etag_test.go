@@ -27,10 +27,10 @@ func TestListedAndWeakTags(t *testing.T) {
 }
 
 // Reads evaluate If-Match and If-None-Match.
-func TestPreconditionsOfReads(t *testing.T) {
+func TestReadPreconditions(t *testing.T) {
 	f := open(t)
 	f.must(t, "/v1/streams/a/k/events", events)
-	position := into[outcome](t, f.post(t, "/v1/streams/a/k/events", events)).Position
+	position := decodeBody[outcome](t, f.post(t, "/v1/streams/a/k/events", events)).Position
 	f.do("PUT", "/v1/cursors/c", fmt.Sprintf(`{"position":%q}`, position), "Content-Type", typeJSON)
 	for _, path := range []string{"/v1/streams/a/k/events", "/v1/cursors/c", "/v1/entities/a/k/events"} {
 		tag := f.do("GET", path, "").Header.Get("Etag")

@@ -29,15 +29,15 @@ const testTimeout = testkit.Timeout
 
 // fixture is a server over a gateway with an in-memory shard.
 type fixture struct {
-	server  *Server
-	gw      *gateway.Gateway
-	shard   *gatewaytest.Shard
-	topics  *gatewaytest.Topics
-	cursors *gatewaytest.Cursors
-	limits  *limits.Limits
-	bank    *bank
-	cluster stubCluster
-	t       testing.TB
+	server   *Server
+	gw       *gateway.Gateway
+	shard    *gatewaytest.Shard
+	topics   *gatewaytest.Topics
+	cursors  *gatewaytest.Cursors
+	limits   *limits.Limits
+	entities *fakeEntities
+	cluster  stubCluster
+	t        testing.TB
 }
 
 func open(t testing.TB, topics ...string) *fixture { return openWith(t, Settings{}, topics...) }
@@ -51,7 +51,7 @@ func openWith(t testing.TB, s Settings, topics ...string) *fixture {
 // openOver returns a fixture over a custom shard.
 func openOver(t testing.TB, s Settings, shard gatewaytest.Replica, l *limits.Limits, topics ...string) *fixture {
 	t.Helper()
-	f := &fixture{t: t, topics: gatewaytest.NewTopics(topics...), cursors: gatewaytest.NewCursors(), limits: l, bank: &bank{}}
+	f := &fixture{t: t, topics: gatewaytest.NewTopics(topics...), cursors: gatewaytest.NewCursors(), limits: l, entities: &fakeEntities{}}
 	f.shard, _ = shard.(*gatewaytest.Shard)
 	f.gw = gateway.New(gateway.Options{Log: gatewaytest.Log(f.topics, shard), Topics: f.topics, Cursors: f.cursors, Limits: l, Identity: gateway.Identity{NodeID: "n1", ClusterID: "c1", Version: "v1.2.3", Started: time.Now()}})
 	gestav1.RegisterClusterServer(f.gw.Admin(), &f.cluster)
@@ -61,7 +61,7 @@ func openOver(t testing.TB, s Settings, shard gatewaytest.Replica, l *limits.Lim
 	})
 	f.server = New(Options{Gateway: f.gw, Metrics: metrics, Version: func() Version {
 		return Version{Version: "v1.2.3", Go: "go1", OS: "linux", Arch: "amd64", Node: "n1", Cluster: "c1"}
-	}, Logger: slog.New(slog.DiscardHandler), Settings: s, Entities: f.bank})
+	}, Logger: slog.New(slog.DiscardHandler), Settings: s, Entities: f.entities})
 	f.server.Open(f.gw)
 	return f
 }
@@ -113,8 +113,8 @@ func (f *fixture) do(method, path, body string, headers ...string) response {
 	w := httptest.NewRecorder()
 	f.server.ServeHTTP(w, r)
 	a := response{w.Result(), w.Body.String()}
-	if why := theContract().check(f.pattern(r), method, r.Header.Get("Content-Type"), body, r.Header.Get("Ce-Type") != "", a); why != "" {
-		f.t.Error(why)
+	if reason := sharedContract().check(f.pattern(r), method, r.Header.Get("Content-Type"), body, r.Header.Get("Ce-Type") != "", a); reason != "" {
+		f.t.Error(reason)
 	}
 	return a
 }
@@ -139,7 +139,7 @@ func (f *fixture) must(t testing.TB, path, body string, headers ...string) outco
 	if a.StatusCode != 201 {
 		t.Fatalf("POST %s %s: %d %s", path, body, a.StatusCode, a.body)
 	}
-	return into[outcome](t, a)
+	return decodeBody[outcome](t, a)
 }
 
 // outcome is the response to an append.
@@ -157,8 +157,8 @@ type outcome struct {
 	CreatedTopics []string `json:"created_topics"`
 }
 
-// pageOfEvents is the response to a read.
-type pageOfEvents struct {
+// eventPage is the response to a read.
+type eventPage struct {
 	Events   []nativeEvent `json:"events"`
 	Position string        `json:"position"`
 	Next     string        `json:"next"`
@@ -192,7 +192,7 @@ type nativeEvent struct {
 	PreviewBase64 []byte            `json:"data_preview_base64"`
 }
 
-func into[T any](t testing.TB, a response) (v T) {
+func decodeBody[T any](t testing.TB, a response) (v T) {
 	t.Helper()
 	d := json.NewDecoder(strings.NewReader(a.body))
 	d.DisallowUnknownFields()
@@ -202,13 +202,13 @@ func into[T any](t testing.TB, a response) (v T) {
 	return v
 }
 
-func (f *fixture) page(t testing.TB, path string, headers ...string) (pageOfEvents, response) {
+func (f *fixture) page(t testing.TB, path string, headers ...string) (eventPage, response) {
 	t.Helper()
 	a := f.do("GET", path, "", headers...)
 	if a.StatusCode != 200 {
 		t.Fatalf("GET %s: %d %s", path, a.StatusCode, a.body)
 	}
-	return into[pageOfEvents](t, a), a
+	return decodeBody[eventPage](t, a), a
 }
 
 func wantProblem(t testing.TB, a response, status int, code, field string) problem {
@@ -216,7 +216,7 @@ func wantProblem(t testing.TB, a response, status int, code, field string) probl
 	if a.Header.Get("Content-Type") != problemType {
 		t.Fatalf("not a problem document: %d %s", a.StatusCode, a.body)
 	}
-	p := into[problem](t, a)
+	p := decodeBody[problem](t, a)
 	if a.StatusCode != status || p.Status != status || string(p.Code) != code || p.Field != field || p.Detail == "" || p.Title == "" {
 		t.Errorf("got %d %+v; want %d %s, field %q", a.StatusCode, p, status, code, field)
 	}

@@ -20,8 +20,8 @@ func FuzzRoutes(f *testing.F) {
 	for _, seed := range []struct{ method, path, contentType, accept, header, body string }{
 		{"POST", "/v1/streams/a/k/events", typeJSON, "", "", events},
 		{"POST", "/v1/streams/a/k/events?no_create=true", typeJSON, "", `"1"`, `{"events":[{"type":"T","data_base64":"AA==","tags":["a"],"metadata":{"a":"b"},"time":"2024-01-01T00:00:00Z"}],"expectation":1}`},
-		{"POST", "/v1/topics/a/events", typeCloudBatch, "", "*", "[" + cloud("a", "b") + "," + cloud("c", "d") + "]"},
-		{"POST", "/v1/topics/a/events", typeCloudEvent, "", "", cloud("a", "b")},
+		{"POST", "/v1/topics/a/events", typeCloudBatch, "", "*", "[" + cloudEventJSON("a", "b") + "," + cloudEventJSON("c", "d") + "]"},
+		{"POST", "/v1/topics/a/events", typeCloudEvent, "", "", cloudEventJSON("a", "b")},
 		{"POST", "/v1/streams/a/%2F/events", "text/plain", "", "T", "x"},
 		{"POST", "/v1/commits", typeJSON, "", "", `{"streams":[{"topic":"a","key":"\u0000","events":[{"type":"T"}]}],"command_id":"c"}`},
 		{"GET", "/v1/streams/a/k/events?from=pos:x&direction=backwards&limit=3&type=T", "", typeNDJSON, "", ""},
@@ -52,7 +52,7 @@ func FuzzRoutes(f *testing.F) {
 				r.Header.Set(name, value)
 			}
 		}
-		if follows(r) {
+		if isFollowRequest(r) {
 			t.Skip() // a follow never ends
 		}
 		server := open(t, "a")
@@ -65,7 +65,7 @@ func FuzzRoutes(f *testing.F) {
 			t.Fatalf("%s %s: %d %s %s", method, target, w.Code, media, w.Body)
 		}
 		if w.Code == http.StatusOK && method == http.MethodPut {
-			all, err := gestav1.NewCursorsClient(server.gw.As(gateway.Caller{})).ListCursors(t.Context(), &gestav1.ListCursorsRequest{})
+			all, err := gestav1.NewCursorsClient(server.gw.AdminConn(gateway.Caller{})).ListCursors(t.Context(), &gestav1.ListCursorsRequest{})
 			if list := all.GetCursors(); err != nil || len(list) != 1 || w.Header().Get("ETag") != `"`+list[0].Position+`"` {
 				t.Fatalf("%s: the cursors are %v, but the response was %v", target, list, w.Header())
 			}
@@ -78,7 +78,7 @@ func FuzzRoutes(f *testing.F) {
 	})
 }
 
-func follows(r *http.Request) bool {
+func isFollowRequest(r *http.Request) bool {
 	form, err := negotiate(r.Header)
 	query := r.URL.Query()
 	asked := query.Has("follow") && query.Get("follow") != "false"
@@ -120,7 +120,7 @@ func FuzzJSON(f *testing.F) {
 				t.Fatalf("%q: %q, want %q", doc, got, want)
 			}
 			for name, value := range want {
-				same(t, doc, got[name], value)
+				assertSameJSON(t, doc, got[name], value)
 			}
 		}
 		if w, ok := jsonwalk.List(v); ok {
@@ -133,7 +133,7 @@ func FuzzJSON(f *testing.F) {
 				if !more {
 					t.Fatalf("%q: too short", doc)
 				}
-				same(t, doc, value, one)
+				assertSameJSON(t, doc, value, one)
 			}
 			if _, more := w.Next(); more {
 				t.Fatalf("%q: too long", doc)
@@ -142,7 +142,7 @@ func FuzzJSON(f *testing.F) {
 	})
 }
 
-func same(t *testing.T, doc, got, want []byte) {
+func assertSameJSON(t *testing.T, doc, got, want []byte) {
 	t.Helper()
 	if string(got) != string(want) {
 		t.Fatalf("%q: %q, want %q", doc, got, want)

@@ -40,7 +40,7 @@ func (srv *Server) listStreams(w http.ResponseWriter, c *call) error {
 			return invalidField(name, "%s: %w", name, err)
 		}
 	}
-	found, err := gestav1.NewTopicsClient(c.gw.As(c.caller)).ListStreams(c.Context(), &gestav1.ListStreamsRequest{
+	found, err := gestav1.NewTopicsClient(c.gw.AdminConn(c.caller)).ListStreams(c.Context(), &gestav1.ListStreamsRequest{
 		Topic: c.path[0], Prefix: q.text("prefix"), After: q.text("after"), HasAfter: q.has("after"), Limit: uint32(limit),
 	})
 	if err != nil {
@@ -51,7 +51,7 @@ func (srv *Server) listStreams(w http.ResponseWriter, c *call) error {
 		list.Streams[i] = streamSummary{Key: s.GetKey(), Revision: s.GetRevision(), Offset: s.GetOffset(), RecordedTime: s.GetRecordedTime().AsTime(),
 			Events: streamPath([]byte(c.path[0]), []byte(s.GetKey()))}
 	}
-	if last, more := admin.Last(found); more {
+	if last, more := admin.LastListItem(found); more {
 		list.Next = setNextLink(w, c, last)
 	}
 	respond(w, http.StatusOK, list)

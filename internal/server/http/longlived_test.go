@@ -178,7 +178,7 @@ func TestExpectContinue(t *testing.T) {
 }
 
 // Paging ends in both directions, even for clients that compute their own starting points.
-func TestPagesEnd(t *testing.T) {
+func TestPaginationTerminates(t *testing.T) {
 	f := open(t)
 	fill(t, f, 2)
 	for path, want := range map[string]int{"/v1/streams/a/x/events": 2, "/v1/shards/1/events": 4, "/v1/topics/a/events": 4} {
@@ -216,13 +216,13 @@ func TestEmptyPageReason(t *testing.T) {
 	}
 }
 
-// electing is a shard whose reads block until a leader is elected.
-type electing struct {
+// electingShard is a shard whose reads block until a leader is elected.
+type electingShard struct {
 	*gatewaytest.Shard
 	elected chan struct{}
 }
 
-func (s electing) Read(ctx context.Context, spec event.ReadSpec) (event.Reader, error) {
+func (s electingShard) Read(ctx context.Context, spec event.ReadSpec) (event.Reader, error) {
 	select {
 	case <-s.elected:
 		return s.Shard.Read(ctx, spec)
@@ -232,10 +232,10 @@ func (s electing) Read(ctx context.Context, spec event.ReadSpec) (event.Reader, 
 }
 
 // A follow receives its headers before there is a leader, and continues once there is one.
-func TestHeadersComeBeforeALeader(t *testing.T) {
+func TestHeadersAreSentBeforeLeaderElection(t *testing.T) {
 	testkit.VirtualTime(t, func(t *testing.T) {
 		l := limits.Default()
-		shard := electing{gatewaytest.NewShard(), make(chan struct{})}
+		shard := electingShard{gatewaytest.NewShard(), make(chan struct{})}
 		f := openOver(t, Settings{Heartbeat: 20 * time.Millisecond}, shard, &l, "a")
 		s := subscribe(t, f.listen(t)+"/v1/topics/a/events", "")
 		defer s.close()

@@ -49,7 +49,7 @@ func (srv *Server) responseReservation() reservation {
 	if srv.opts.Memory == nil {
 		return reservation{}
 	}
-	return reservation{budget: srv.opts.Memory.Answers}
+	return reservation{budget: srv.opts.Memory.Responses}
 }
 
 // tryGrow reports whether a response of size bytes may keep growing, and extends the reservation if necessary.

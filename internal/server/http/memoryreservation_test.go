@@ -77,7 +77,7 @@ func TestSharedResponseBudget(t *testing.T) {
 		f.must(t, "/v1/streams/orders/a/events", `{"events":[{"type":"T","data":"`+strings.Repeat("x", 400_000)+`"}]}`)
 	}
 	others := 8*limits.MiB - limits.MiB - 2*requestOverhead
-	if err := m.Answers.Acquire(others); err != nil {
+	if err := m.Responses.Acquire(others); err != nil {
 		t.Fatal(err)
 	}
 	p, _ := f.page(t, "/v1/streams/orders/a/events")
@@ -87,11 +87,11 @@ func TestSharedResponseBudget(t *testing.T) {
 	if p, _ = f.page(t, p.Next); len(p.Events) != 2 || p.Next != "" {
 		t.Fatalf("then %d events, next %q", len(p.Events), p.Next)
 	}
-	if err := m.Answers.Acquire(limits.MiB); err != nil {
+	if err := m.Responses.Acquire(limits.MiB); err != nil {
 		t.Fatal(err)
 	}
 	wantProblem(t, f.do("GET", "/v1/streams/orders/a/events", ""), 429, "busy", "")
-	if m.Answers.Release(others + limits.MiB); m.Answers.Used() != 0 {
-		t.Fatalf("%d bytes were not released", m.Answers.Used())
+	if m.Responses.Release(others + limits.MiB); m.Responses.Used() != 0 {
+		t.Fatalf("%d bytes were not released", m.Responses.Used())
 	}
 }

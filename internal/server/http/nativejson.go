@@ -118,7 +118,7 @@ func (req *appendRequest) nativeMember(m memberSet, value []byte) error {
 		if req.condition.given {
 			return req.invalidField("expectation", "cannot be combined with If-Match or If-None-Match")
 		}
-		req.out.Expect(x.expect().OnWire())
+		req.out.Expect(x.expect().ToProto())
 		return nil
 	case memberEvents:
 		return req.nativeEvents(value)

@@ -23,11 +23,11 @@ type pageBuilder struct {
 	n        uint64      // number of events in out
 	full     bool        // more events follow this page
 	ended    bool        // a search has reached the end of its time range
-	began    time.Time   // when the scan began
+	start    time.Time   // when the scan began
 	reserved reservation // reserved from the response budget
 
 	position       position.Position
-	others         position.List // positions in the other shards
+	otherShards    position.List // positions in the other shards
 	hasPosition    bool
 	resolvedOffset uint64             // first retained offset, if the read started between retained events
 	last           eventwire.Recorded // its strings alias the batch; only its numbers are used later
@@ -127,7 +127,7 @@ func (p *pageBuilder) collect(ctx context.Context, c *call, reader event.Reader)
 	if p.search != nil {
 		timeout = p.search.timeout
 	}
-	for p.began = time.Now(); !p.full; p.full = p.full || time.Since(p.began) > timeout {
+	for p.start = time.Now(); !p.full; p.full = p.full || time.Since(p.start) > timeout {
 		b, err := reader.Next(ctx)
 		if errors.Is(err, io.EOF) {
 			return nil
@@ -184,11 +184,13 @@ func (p *pageBuilder) addEvent(recorded []byte) (err error) {
 // setPosition records the position that the page has reached.
 func (p *pageBuilder) setPosition(at position.Position, others position.List) {
 	p.position, p.hasPosition = at, true
-	p.others = append(p.others[:0], others...)
+	p.otherShards = append(p.otherShards[:0], others...)
 }
 
 // appendPosition appends the token of the page's position.
-func (p *pageBuilder) appendPosition(dst []byte) []byte { return p.position.AppendAmong(dst, p.others) }
+func (p *pageBuilder) appendPosition(dst []byte) []byte {
+	return p.position.AppendAmong(dst, p.otherShards)
+}
 
 // positionOf returns the position from which a read continues after the event at offset. That is the event's own
 // position or, for a backward read, the preceding one.

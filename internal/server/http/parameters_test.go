@@ -36,7 +36,7 @@ func parameterValues(c *contract, parameter any) (valid, invalid string) {
 
 // Every operation accepts each of its documented query and header parameters, and rejects a value of the wrong type.
 func TestEveryParameterIsAccepted(t *testing.T) {
-	c := theContract()
+	c := sharedContract()
 	for pattern, item := range c.at(c.doc, "paths").(map[string]any) {
 		path := strings.NewReplacer("{topic}", "a", "{key}", "k", "{shard}", "1", "{name}", "c", "{node}", "n1", "{kind}", "a",
 			"{command}", "Do").Replace(pattern)
@@ -70,7 +70,7 @@ func TestEveryParameterIsAccepted(t *testing.T) {
 						headers = append(headers, "Accept", "application/x-ndjson")
 					}
 					a := f.do(strings.ToUpper(method), path+"?"+query.Encode(), `{"events":[{"type":"A"}]}`, headers...)
-					return a.StatusCode == 400 && into[problem](t, a).Field == name, a.body
+					return a.StatusCode == 400 && decodeBody[problem](t, a).Field == name, a.body
 				}
 				valid, invalid := parameterValues(c, parameter)
 				valid = cmp.Or(valid, examples[name], "a")

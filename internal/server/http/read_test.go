@@ -29,7 +29,7 @@ func fill(t testing.TB, f *fixture, n int) {
 	}
 }
 
-func offsets(p pageOfEvents) (list []uint64) {
+func offsets(p eventPage) (list []uint64) {
 	for _, e := range p.Events {
 		list = append(list, e.Offset)
 	}
@@ -75,7 +75,7 @@ func TestNext(t *testing.T) {
 		{"/v1/shards/1/events?limit=16", "[1 2 3 4 5 6 7 8 9 10 11 12 13 14 15 16]"},
 	} {
 		var got []uint64
-		var p pageOfEvents
+		var p eventPage
 		for path := c.path; path != ""; path = p.Next {
 			var a response
 			p, a = f.page(t, path)
@@ -115,7 +115,7 @@ func TestPagesAreBoundedInBytes(t *testing.T) {
 }
 
 // A page that reaches the newest event has its revision as the ETag, for use in a conditional append.
-func TestETagOfPages(t *testing.T) {
+func TestPageETag(t *testing.T) {
 	f := open(t)
 	fill(t, f, 3)
 	for path, want := range map[string]string{
@@ -223,7 +223,7 @@ func TestDraining(t *testing.T) {
 			t.Errorf("%d %v %s", a.StatusCode, a.Header, a.body)
 		}
 	}
-	f.gw.Refuse(errs.New(errs.NoSpace, "12MiB free"))
+	f.gw.RejectAppends(errs.New(errs.NoSpace, "12MiB free"))
 	wantProblem(t, f.post(t, "/v1/topics/a/events", events), 507, "no_space", "")
 }
 
@@ -337,10 +337,10 @@ func TestNDJSONFollow(t *testing.T) {
 func TestLists(t *testing.T) {
 	f := open(t, "b", "c")
 	fill(t, f, 2)
-	if l := into[topicList](t, f.do("GET", "/v1/topics", "")); len(l.Topics) != 3 || l.Topics[0].Name != "a" || l.Topics[0].Events != 4 || l.Topics[0].Shard != 1 || l.Next != "" {
+	if l := decodeBody[topicList](t, f.do("GET", "/v1/topics", "")); len(l.Topics) != 3 || l.Topics[0].Name != "a" || l.Topics[0].Events != 4 || l.Topics[0].Shard != 1 || l.Next != "" {
 		t.Errorf("%+v", l)
 	}
-	l := into[topicList](t, f.do("GET", "/v1/topics?limit=1&prefix=", ""))
+	l := decodeBody[topicList](t, f.do("GET", "/v1/topics?limit=1&prefix=", ""))
 	var names []string
 	for {
 		for _, one := range l.Topics {
@@ -349,22 +349,22 @@ func TestLists(t *testing.T) {
 		if l.Next == "" {
 			break
 		}
-		l = into[topicList](t, f.do("GET", l.Next, ""))
+		l = decodeBody[topicList](t, f.do("GET", l.Next, ""))
 	}
 	if fmt.Sprint(names) != "[a b c]" {
 		t.Error(names)
 	}
-	if one := into[topic](t, f.do("GET", "/v1/topics/a", "")); one.Name != "a" || one.Events != 4 {
+	if one := decodeBody[topic](t, f.do("GET", "/v1/topics/a", "")); one.Name != "a" || one.Events != 4 {
 		t.Errorf("%+v", one)
 	}
-	s := into[streamList](t, f.do("GET", "/v1/topics/a/streams?limit=1", ""))
+	s := decodeBody[streamList](t, f.do("GET", "/v1/topics/a/streams?limit=1", ""))
 	if len(s.Streams) != 1 || s.Streams[0].Key != "x" || s.Streams[0].Revision != 2 || s.Streams[0].Events != "/v1/streams/a/x/events" || s.Next == "" {
 		t.Fatalf("%+v", s)
 	}
-	if s := into[streamList](t, f.do("GET", s.Next, "")); len(s.Streams) != 1 || s.Streams[0].Key != "y" || s.Next != "" {
+	if s := decodeBody[streamList](t, f.do("GET", s.Next, "")); len(s.Streams) != 1 || s.Streams[0].Key != "y" || s.Next != "" {
 		t.Errorf("%+v", s)
 	}
-	if s := into[streamList](t, f.do("GET", "/v1/topics/a/streams?prefix="+url.QueryEscape("/ü"), "")); s.Streams == nil || len(s.Streams) != 0 {
+	if s := decodeBody[streamList](t, f.do("GET", "/v1/topics/a/streams?prefix="+url.QueryEscape("/ü"), "")); s.Streams == nil || len(s.Streams) != 0 {
 		t.Errorf("%+v", s)
 	}
 	for _, path := range []string{"/v1/topics", "/v1/topics/a", "/v1/topics/a/streams", "/v1/status"} {
@@ -380,20 +380,20 @@ func TestLists(t *testing.T) {
 	}
 }
 
-// leaderless is a shard with an unreachable leader. Requests block until their context ends.
-type leaderless struct{ *gatewaytest.Shard }
+// leaderlessShard is a shard with an unreachable leader. Requests block until their context ends.
+type leaderlessShard struct{ *gatewaytest.Shard }
 
-func (leaderless) Head(ctx context.Context, _, _ []byte) (h event.Head, at position.Position, err error) {
+func (leaderlessShard) Head(ctx context.Context, _, _ []byte) (h event.Head, at position.Position, err error) {
 	<-ctx.Done()
 	return h, at, errs.New(errs.NoLeader, "no leader")
 }
 
-func (leaderless) Counts(ctx context.Context, _ []byte, _, _ time.Time, _ int) ([]uint64, error) {
+func (leaderlessShard) Counts(ctx context.Context, _ []byte, _, _ time.Time, _ int) ([]uint64, error) {
 	<-ctx.Done()
 	return nil, errs.New(errs.NoLeader, "no leader")
 }
 
-func (leaderless) Read(ctx context.Context, spec event.ReadSpec) (event.Reader, error) {
+func (leaderlessShard) Read(ctx context.Context, spec event.ReadSpec) (event.Reader, error) {
 	if spec.Follow {
 		return nil, errs.New(errs.Internal, "a page does not follow")
 	}
@@ -405,7 +405,7 @@ func (leaderless) Read(ctx context.Context, spec event.ReadSpec) (event.Reader, 
 func TestResponsesPrecedeWriteDeadline(t *testing.T) {
 	testkit.VirtualTime(t, func(t *testing.T) {
 		l := limits.Default()
-		f := openOver(t, Settings{WriteTimeout: 400 * time.Millisecond}, leaderless{gatewaytest.NewShard()}, &l, "a")
+		f := openOver(t, Settings{WriteTimeout: 400 * time.Millisecond}, leaderlessShard{gatewaytest.NewShard()}, &l, "a")
 		address := f.listen(t)
 		for _, path := range []string{"HEAD /v1/streams/a/k/events", "GET /v1/streams/a/k/events", "GET /v1/topics/a/events", "GET /v1/topics/a/counts"} {
 			method, path, _ := strings.Cut(path, " ")

@@ -15,8 +15,8 @@ import (
 	"github.com/gesta-db/gesta/internal/server/admin"
 )
 
-// needs lists the permissions of the routes that are not in the admin API's table. A route in neither fails the test.
-var needs = map[string]authz.Action{
+// requiredPermissions lists the permissions of the routes that are not in the admin API's table. A route in neither fails the test.
+var requiredPermissions = map[string]authz.Action{
 	"GET /v1/streams/{topic}/{key}/events": authz.Read, "HEAD /v1/streams/{topic}/{key}/events": authz.Read, "POST /v1/streams/{topic}/{key}/events": authz.Append,
 	"GET /v1/topics/{topic}/events": authz.Read, "HEAD /v1/topics/{topic}/events": authz.Read, "POST /v1/topics/{topic}/events": authz.Append,
 	"GET /v1/shards/{shard}/events": authz.Read, "HEAD /v1/shards/{shard}/events": authz.Read,
@@ -26,7 +26,7 @@ var needs = map[string]authz.Action{
 	"GET /v1/entities/{kind}/{key}/states": authz.Read,
 	"POST /v1/commits":                     authz.Append,
 	"GET /v1/topics/{topic}/streams":       authz.Read, "HEAD /v1/topics/{topic}/streams": authz.Read,
-	"GET /v1/cursors/{name}": authz.Bookmark, "HEAD /v1/cursors/{name}": authz.Bookmark, "PUT /v1/cursors/{name}": authz.Bookmark, "DELETE /v1/cursors/{name}": authz.Bookmark,
+	"GET /v1/cursors/{name}": authz.UseCursors, "HEAD /v1/cursors/{name}": authz.UseCursors, "PUT /v1/cursors/{name}": authz.UseCursors, "DELETE /v1/cursors/{name}": authz.UseCursors,
 }
 
 // openRoutes reveal no log data and need no authentication, because probes have no credentials.
@@ -39,29 +39,29 @@ var bodies = map[string]string{
 	"/v1/commits":        `{"streams":[{"topic":"orders","key":"k","events":[{"type":"T","data":{}}]}]}`,
 }
 
-func neededBy(method, pattern string) authz.Action {
-	if a := needs[method+" "+pattern]; a != 0 {
+func requiredPermission(method, pattern string) authz.Action {
+	if a := requiredPermissions[method+" "+pattern]; a != 0 {
 		return a
 	}
 	for _, c := range admin.Calls() {
 		if c.Path == pattern && (c.Verb == method || c.Verb == "GET" && method == "HEAD") {
-			return c.Needs
+			return c.Permission
 		}
 	}
 	return 0
 }
 
-// may is the model: it reports whether a role, whose only rule grants one action on everything, has the needed
+// roleAllows is the model: it reports whether a role, whose only rule grants one action on everything, has the needed
 // permission.
-func may(role string, needed authz.Action) bool {
+func roleAllows(role string, needed authz.Action) bool {
 	switch needed {
-	case authz.Greet:
+	case authz.GetIdentity:
 		return true
-	case authz.Find:
+	case authz.Discover:
 		return role != "stranger"
 	case authz.Describe:
 		return slices.Contains([]string{"read", "append", "execute", "serve", "observe", "admin"}, role)
-	case authz.Bookmark:
+	case authz.UseCursors:
 		return role == "read" || role == "admin"
 	}
 	return role == "admin" || role == needed.String()
@@ -70,7 +70,7 @@ func may(role string, needed authz.Action) bool {
 // Each route is allowed for exactly the roles that have its permission.
 func TestEveryRouteAgainstEveryRole(t *testing.T) {
 	f, guard := enforced(t, Settings{})
-	f.server.opts.Entities = guarded{guard}
+	f.server.opts.Entities = guardedEntities{guard}
 	var rules []authz.Rule
 	for _, name := range authz.Actions() {
 		rule := authz.Rule{Name: name, Subjects: []string{"token:" + name}, Actions: []authz.Action{authz.ParseAction(name)}}
@@ -79,12 +79,12 @@ func TestEveryRouteAgainstEveryRole(t *testing.T) {
 		}
 		rules = append(rules, rule)
 	}
-	guard.Declare(rules...)
+	guard.SetRules(rules...)
 	for _, route := range f.server.routes {
 		for _, method := range route.methods() {
-			needed := neededBy(method, route.pattern)
+			needed := requiredPermission(method, route.pattern)
 			if slices.Contains(openRoutes, route.pattern) {
-				needed = authz.Greet
+				needed = authz.GetIdentity
 			}
 			if needed == 0 {
 				t.Errorf("no permission is defined for %s %s; add it to internal/server/admin/calls.go or to this test", method, route.pattern)
@@ -92,7 +92,7 @@ func TestEveryRouteAgainstEveryRole(t *testing.T) {
 			}
 			for _, role := range append(authz.Actions(), "known", "stranger") {
 				status := f.as(role, method, route.pattern)
-				if refused := status == 401 || status == 403; refused == may(role, needed) {
+				if refused := status == 401 || status == 403; refused == roleAllows(role, needed) {
 					t.Errorf("%s %s by %s, which needs %s: %d", method, route.pattern, role, needed, status)
 				}
 			}
@@ -121,21 +121,21 @@ func (f *fixture) as(role, method, pattern string) int {
 	return w.Code
 }
 
-// guarded is a fake Entities that only authorizes calls, as the gateway does.
-type guarded struct{ guard *gatewaytest.Guard }
+// guardedEntities is a fake Entities that only authorizes calls, as the gateway does.
+type guardedEntities struct{ guard *gatewaytest.Guard }
 
-func (g guarded) ExecuteOne(_ context.Context, caller gateway.Caller, c *entity.Call) (entity.Outcome, error) {
+func (g guardedEntities) ExecuteOne(_ context.Context, caller gateway.Caller, c *entity.Call) (entity.Outcome, error) {
 	return entity.Outcome{}, g.guard.Authorize(caller, authz.Execute, []byte(c.Kind))
 }
 
-func (g guarded) State(_ context.Context, caller gateway.Caller, q *gateway.StateQuery) (entity.Outcome, error) {
+func (g guardedEntities) State(_ context.Context, caller gateway.Caller, q *gateway.StateQuery) (entity.Outcome, error) {
 	return entity.Outcome{State: &event.State{}}, g.guard.Authorize(caller, authz.Read, []byte(q.Kind))
 }
 
-func (g guarded) States(_ context.Context, caller gateway.Caller, q *gateway.StatesQuery) (gateway.States, error) {
+func (g guardedEntities) States(_ context.Context, caller gateway.Caller, q *gateway.StatesQuery) (gateway.States, error) {
 	return gateway.States{}, g.guard.Authorize(caller, authz.Read, []byte(q.Kind))
 }
 
-func (g guarded) DeleteEntity(_ context.Context, caller gateway.Caller, d *gateway.Deletion) (event.Outcome, error) {
+func (g guardedEntities) DeleteEntity(_ context.Context, caller gateway.Caller, d *gateway.Deletion) (event.Outcome, error) {
 	return event.Outcome{Streams: make([]event.StreamOutcome, 1)}, g.guard.Authorize(caller, authz.Execute, []byte(d.Kind))
 }

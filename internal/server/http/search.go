@@ -132,7 +132,7 @@ func (p *pageBuilder) searchBatch(c *call, b event.Batch) error {
 		if p.ended = !inRange; p.ended {
 			return err
 		}
-		if p.full = s.exhausted(p.began) || !p.hasRoom(); p.full {
+		if p.full = s.exhausted(p.start) || !p.hasRoom(); p.full {
 			return nil
 		}
 		s.examined, s.reached = s.examined+1, s.view.Recorded

@@ -133,7 +133,7 @@ func TestKeyInQuery(t *testing.T) {
 	if page, _ := f.page(t, "/v1/streams/a/-/events"); len(page.Events) != 2 || page.Events[0].Key != "-" {
 		t.Errorf("without the parameter: %+v", page.Events)
 	}
-	if got := into[stateResponse](t, f.do("GET", "/v1/entities/account/-/state?key=..", "")); got.Key != ".." {
+	if got := decodeBody[stateResponse](t, f.do("GET", "/v1/entities/account/-/state?key=..", "")); got.Key != ".." {
 		t.Errorf("entity key %q", got.Key)
 	}
 	for _, path := range []string{"a/k/events?key=x", "a/-/events?key=x&key=y", "a/-/events?key=%FF"} {

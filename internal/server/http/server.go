@@ -25,13 +25,13 @@ type Options struct {
 	Gateway Gateway
 	Metrics http.Handler
 	// Version is called for each request, because a new node learns its cluster ID during startup.
-	Version  func() Version
-	TLS      *tls.Config // nil means plaintext only
-	Plain    bool        // accept plaintext in addition to TLS
-	Logger   *slog.Logger
-	Settings Settings        // zero fields get their defaults
-	Entities Entities        // defaults to the gateway
-	Memory   *gateway.Memory // shared by all connections; nil means no limit
+	Version        func() Version
+	TLS            *tls.Config // nil means plaintext only
+	AllowPlaintext bool        // accept plaintext in addition to TLS
+	Logger         *slog.Logger
+	Settings       Settings        // zero fields get their defaults
+	Entities       Entities        // defaults to the gateway
+	Memory         *gateway.Memory // shared by all connections; nil means no limit
 	// CheckHost returns an error for a request that may be a DNS rebinding attack; see HostPolicy. It may be nil.
 	CheckHost func(*http.Request) error
 	// Console holds the web console's files. If it is nil, the console is not served.
@@ -130,7 +130,7 @@ func (srv *Server) Streams() int { return int(srv.streams.Load()) }
 
 // Serve accepts connections on l until Close is called, and then closes l and returns nil.
 func (srv *Server) Serve(l net.Listener) error {
-	err := tlsmux.ServeHTTP(srv.httpServer, l, srv.opts.Plain)
+	err := tlsmux.ServeHTTP(srv.httpServer, l, srv.opts.AllowPlaintext)
 	if errors.Is(err, http.ErrServerClosed) {
 		return nil
 	}

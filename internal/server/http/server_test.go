@@ -34,7 +34,7 @@ func TestReadyReportsReasons(t *testing.T) {
 		t.Errorf("HEAD: %d", a.StatusCode)
 	}
 	a := f.do("GET", "/ready", "")
-	got := into[readiness](t, a)
+	got := decodeBody[readiness](t, a)
 	if a.StatusCode != 503 || got.Ready || len(got.Checks) != 2 || got.Checks[1].Reason != "12MiB free" {
 		t.Fatalf("got %d %+v", a.StatusCode, got)
 	}
@@ -73,7 +73,7 @@ func TestUnknownRoutesAndMethods(t *testing.T) {
 	}
 }
 
-func TestGRPCOnTheWrongPort(t *testing.T) {
+func TestGRPCOnHTTPPort(t *testing.T) {
 	a := open(t).do("POST", "/gesta.v1.Log/Append", "", "Content-Type", "application/grpc+proto")
 	if !strings.Contains(a.body, "gRPC address") {
 		t.Fatalf("no hint: %s", a.body)

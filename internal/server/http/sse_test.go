@@ -139,7 +139,7 @@ func TestDrainEndsStreams(t *testing.T) {
 }
 
 // A stream without follow sends an end event.
-func TestStreamsThatEnd(t *testing.T) {
+func TestStreamWithoutFollowEnds(t *testing.T) {
 	f := open(t)
 	fill(t, f, 2)
 	address := f.listen(t)
@@ -192,7 +192,7 @@ func TestSlowBodies(t *testing.T) {
 	testkit.VirtualTime(t, func(t *testing.T) {
 		f := openWith(t, Settings{ReadTimeout: 20 * time.Millisecond}, "a")
 		address := f.listen(t)
-		for path := range appends {
+		for path := range appendBodies {
 			r, closeIt := newPipe()
 			resp, err := newClient(t).Post(address+path, "application/json", r)
 			if err != nil {
@@ -203,8 +203,8 @@ func TestSlowBodies(t *testing.T) {
 			closeIt()
 			a := response{resp, string(body)}
 			wantProblem(t, a, http.StatusRequestTimeout, "unavailable", "body")
-			if why := theContract().check(f.pattern(resp.Request), "POST", "application/json", "", false, a); why != "" {
-				t.Error(why)
+			if reason := sharedContract().check(f.pattern(resp.Request), "POST", "application/json", "", false, a); reason != "" {
+				t.Error(reason)
 			}
 		}
 	})
@@ -237,7 +237,7 @@ func TestTruncatedBodies(t *testing.T) {
 }
 
 // An irrelevant request body does not end a stream.
-func TestStreamsAfterABody(t *testing.T) {
+func TestStreamAfterRequestBody(t *testing.T) {
 	testkit.VirtualTime(t, func(t *testing.T) {
 		f := openWith(t, Settings{ReadTimeout: 20 * time.Millisecond, Heartbeat: 20 * time.Millisecond}, "a")
 		ctx, cancel := context.WithTimeout(t.Context(), testTimeout)

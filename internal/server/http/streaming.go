@@ -122,7 +122,7 @@ type streamWriter struct {
 	heartbeatInterval time.Duration
 
 	mu             sync.Mutex // guards writes and the fields below, which the heartbeat shares
-	begun          bool       // headers were sent, or an error response will be
+	started        bool       // headers were sent, or an error response will be
 	heartbeatTimer *time.Timer
 	stopped        bool
 	err            error
@@ -136,10 +136,10 @@ type streamWriter struct {
 func (s *streamWriter) begin(first event.Batch) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.begun {
+	if s.started {
 		return
 	}
-	s.begun = true
+	s.started = true
 	h := s.w.Header()
 	h.Set("Cache-Control", "no-store")
 	h.Set("Vary", "Accept")
@@ -164,9 +164,9 @@ func (s *streamWriter) begin(first event.Batch) {
 func (s *streamWriter) cancelBegin() bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	begun := s.begun
-	s.begun = true
-	return !begun
+	started := s.started
+	s.started = true
+	return !started
 }
 
 // appendRetry appends the server-sent event field that sets the client's reconnection delay.

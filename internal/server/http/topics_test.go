@@ -13,12 +13,12 @@ func TestTopicLayout(t *testing.T) {
 	}
 	for name, body := range map[string]string{"plain": `{}`, "chosen": `{"partitions":1}`, "named": `{"shards":[1]}`} {
 		a := put(name, body)
-		if made := into[topic](t, a); a.StatusCode != http.StatusCreated || made.Name != name || made.Shard != 1 || !slices.Equal(made.Partitions, []uint32{1}) {
+		if created := decodeBody[topic](t, a); a.StatusCode != http.StatusCreated || created.Name != name || created.Shard != 1 || !slices.Equal(created.Partitions, []uint32{1}) {
 			t.Errorf("%s: %d %s", name, a.StatusCode, a.body)
 		}
 	}
-	if made := into[topic](t, put("with", `{"colocate":"plain"}`)); made.Shard != 1 {
-		t.Errorf("%+v", made)
+	if created := decodeBody[topic](t, put("with", `{"colocate":"plain"}`)); created.Shard != 1 {
+		t.Errorf("%+v", created)
 	}
 	wantProblem(t, put("plain", `{}`), 409, "exists", "")
 	wantProblem(t, put("other", `{"colocate":"nope"}`), 404, "not_found", "colocate")
@@ -30,7 +30,7 @@ func TestTopicLayout(t *testing.T) {
 	wantProblem(t, f.do("PUT", "/v1/topics/other", `{}`), 415, "invalid", "Content-Type")
 }
 
-func TestOrderOfReads(t *testing.T) {
+func TestReadOrder(t *testing.T) {
 	f := open(t)
 	f.must(t, "/v1/topics/a/events", `{"events":[{"type":"T"}]}`)
 	for _, order := range []string{"shard", "recorded"} {

@@ -9,12 +9,12 @@ import (
 
 // serve runs a handler that needs the gateway, in a span if tracing is enabled.
 func (srv *Server) serve(w http.ResponseWriter, c *call, found *route, handle handler) error {
-	if !c.gw.Traces() {
+	if !c.gw.TracingEnabled() {
 		return handle(w, c)
 	}
-	ctx, span := c.gw.Serve(c.Context(), c.Method+" "+found.pattern, eventwire.CheckTraceparent(c.Header.Get("Traceparent")))
-	span.Text("http.request.method", c.Method)
-	span.Text("http.route", found.pattern)
+	ctx, span := c.gw.StartServerSpan(c.Context(), c.Method+" "+found.pattern, eventwire.CheckTraceparent(c.Header.Get("Traceparent")))
+	span.SetString("http.request.method", c.Method)
+	span.SetString("http.route", found.pattern)
 	c.Request = c.WithContext(ctx)
 	ended := false
 	defer func() {

@@ -85,7 +85,7 @@ func TestInvalidAttributesAreIgnored(t *testing.T) {
 	}
 }
 
-func TestFailuresAreLoggedOnceAMinute(t *testing.T) {
+func TestErrorLogIsRateLimited(t *testing.T) {
 	var out strings.Builder
 	c := errorLogger{log: slog.New(slog.NewTextHandler(&out, nil))}
 	for range 5 {

@@ -14,28 +14,28 @@ import (
 )
 
 // tracer implements gateway.Tracer.
-type tracer struct{ from trace.Tracer }
+type tracer struct{ otel trace.Tracer }
 
-func (t tracer) Serve(ctx context.Context, name, traceparent string) (context.Context, gateway.Span) {
+func (t tracer) StartServerSpan(ctx context.Context, name, traceparent string) (context.Context, gateway.Span) {
 	if traceparent != "" {
 		ctx = propagation.TraceContext{}.Extract(ctx, propagation.MapCarrier{eventwire.Traceparent: traceparent})
 	}
-	return t.begin(ctx, name, trace.WithSpanKind(trace.SpanKindServer))
+	return t.start(ctx, name, trace.WithSpanKind(trace.SpanKindServer))
 }
 
-func (t tracer) Step(ctx context.Context, name string) (context.Context, gateway.Span) {
-	return t.begin(ctx, name)
+func (t tracer) StartChildSpan(ctx context.Context, name string) (context.Context, gateway.Span) {
+	return t.start(ctx, name)
 }
 
-func (t tracer) begin(ctx context.Context, name string, options ...trace.SpanStartOption) (context.Context, gateway.Span) {
-	ctx, s := t.from.Start(ctx, name, options...)
+func (t tracer) start(ctx context.Context, name string, options ...trace.SpanStartOption) (context.Context, gateway.Span) {
+	ctx, s := t.otel.Start(ctx, name, options...)
 	return ctx, span{s}
 }
 
 type span struct{ trace.Span }
 
-func (s span) Text(name, value string)         { s.SetAttributes(attribute.String(name, value)) }
-func (s span) Number(name string, value int64) { s.SetAttributes(attribute.Int64(name, value)) }
+func (s span) SetString(name, value string)    { s.SetAttributes(attribute.String(name, value)) }
+func (s span) SetInt(name string, value int64) { s.SetAttributes(attribute.Int64(name, value)) }
 
 // minServerErrorStatus is the lowest HTTP status that marks a span as failed. Client errors and conflicts are normal
 // results.

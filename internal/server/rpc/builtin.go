@@ -25,12 +25,12 @@ func (srv *Server) serveBuiltin(server any, stream grpc.ServerStream, handle grp
 		return ToStatus(err)
 	case <-srv.draining.Done():
 	}
-	for late := time.After(finalHealthWait); s.serving.Load(); {
+	for timeout := time.After(finalHealthWait); s.serving.Load(); {
 		select {
 		case err := <-ended:
 			return ToStatus(err)
 		case <-s.sent:
-		case <-late:
+		case <-timeout:
 			return ToStatus(gateway.ErrDraining())
 		}
 	}

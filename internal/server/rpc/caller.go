@@ -40,7 +40,7 @@ func (srv *Server) authenticate(stream grpc.ServerStream) (grpc.ServerStream, er
 		}
 	}
 	var err error
-	caller.Identity, err = srv.opts.Identify(ctx, srv.Gate(), authz.NewCredential(Headers(ctx), tlsState, caller.Addr))
+	caller.Identity, err = srv.opts.Identify(ctx, srv.Gateway(), authz.NewCredential(Headers(ctx), tlsState, caller.Addr))
 	if err != nil {
 		return nil, err
 	}
@@ -49,8 +49,8 @@ func (srv *Server) authenticate(stream grpc.ServerStream) (grpc.ServerStream, er
 
 // Identify authenticates the presented credentials, which may be empty, according to these options.
 func (o *Options) Identify(ctx context.Context, g *gateway.Gateway, credential authz.Credential) (*authz.Identity, error) {
-	if o.Foreign {
-		credential = credential.WithoutForeign()
+	if o.IgnoreForeignAuth {
+		credential = credential.WithoutForeignAuth()
 	}
 	if o.Caller != nil && !credential.HasAuthorization() && credential.Certificate == "" {
 		return o.Caller, nil

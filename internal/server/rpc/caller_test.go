@@ -13,8 +13,8 @@ import (
 // A caller without credentials gets the server's default identity. A caller with credentials gets only its own.
 func TestDefaultCallerIdentity(t *testing.T) {
 	l, topics := limits.Default(), gatewaytest.NewTopics()
-	g := gateway.New(gateway.Options{Log: gatewaytest.Log(topics, gatewaytest.NewShard()), Topics: topics, Limits: &l, Authenticator: gatewaytest.Closed()})
-	o := Options{Caller: authz.Named("token:shop")}
+	g := gateway.New(gateway.Options{Log: gatewaytest.Log(topics, gatewaytest.NewShard()), Topics: topics, Limits: &l, Authenticator: gatewaytest.NewEnforcingGuard()})
+	o := Options{Caller: authz.NewIdentity("token:shop")}
 	for _, c := range []struct {
 		credential authz.Credential
 		subject    string
@@ -29,7 +29,7 @@ func TestDefaultCallerIdentity(t *testing.T) {
 		}
 	}
 	// Credentials meant for an application behind the server are ignored.
-	o.Foreign = true
+	o.IgnoreForeignAuth = true
 	for _, c := range []authz.Credential{{Bearer: "eyJhbGciOi"}, {Scheme: "Basic"}} {
 		if caller, err := o.Identify(t.Context(), g, c); err != nil || caller.Subject != "token:shop" {
 			t.Errorf("%+v: %v %v", c, caller, err)

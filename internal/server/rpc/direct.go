@@ -32,8 +32,8 @@ type Direct struct {
 
 // Connect returns an in-process connection, which the caller must close. The target is the server's network address.
 func (srv *Server) Connect(target string) *Direct {
-	here := &net.UnixAddr{Name: "in process", Net: directNetwork}
-	c := &Direct{server: srv, target: target, conn: srv.newConn(here)}
+	localAddr := &net.UnixAddr{Name: "in process", Net: directNetwork}
+	c := &Direct{server: srv, target: target, conn: srv.newConn(localAddr)}
 	c.ctx, c.stop = context.WithCancel(srv.aborted)
 	srv.connections.Add(1)
 	return c
@@ -95,11 +95,11 @@ func (c *Direct) NewStream(
 	if !c.server.direct.begin() {
 		return nil, ToStatus(gateway.ErrDraining())
 	}
-	inner, leave := c.serverContext(ctx)
+	inner, release := c.serverContext(ctx)
 	p := newPipe(ctx, inner, codecOf(opts), c.server.codec)
 	go func() {
 		defer c.server.direct.end()
-		defer leave()
+		defer release()
 		p.end(handle(nil, &p.server))
 	}()
 	return p, nil

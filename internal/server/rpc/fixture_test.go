@@ -23,7 +23,7 @@ const testTimeout = testkit.Timeout
 // greeter serves a made-up protocol. Its constructor shows all the setup that a new server needs.
 type greeter struct {
 	*Server
-	asleep chan struct{}
+	blocked chan struct{}
 }
 
 func newGreeter(o Options) greeter {
@@ -38,11 +38,11 @@ func (g greeter) Greet(ctx context.Context, caller *wrapperspb.StringValue) (*wr
 	case "":
 		return nil, errs.New(errs.Invalid, "name is required").With("field", "name")
 	case "sleeper":
-		g.asleep <- struct{}{}
+		g.blocked <- struct{}{}
 		<-ctx.Done()
 		return nil, errs.New(errs.NoLeader, "no leader")
 	}
-	return wrapperspb.String(g.Gate().Identity().NodeID + " greets " + caller.GetValue()), nil
+	return wrapperspb.String(g.Gateway().Identity().NodeID + " greets " + caller.GetValue()), nil
 }
 
 const greet = "/test.Greetings/Greet"
@@ -83,7 +83,7 @@ func serve(t *testing.T, o Options) (greeter, *grpc.ClientConn) {
 	}
 	t.Cleanup(func() {
 		_ = conn.Close()
-		if err := g.Close(within(t, context.Background())); err != nil {
+		if err := g.Close(testContext(t, context.Background())); err != nil {
 			t.Error(err)
 		}
 		if err := <-served; err != nil {
@@ -99,7 +99,7 @@ func newGateway(l *limits.Limits) *gateway.Gateway {
 	return gateway.New(gateway.Options{Log: gatewaytest.Log(topics, gatewaytest.NewShard()), Topics: topics, Cursors: gatewaytest.NewCursors(), Limits: l, Identity: gateway.Identity{NodeID: "n1"}})
 }
 
-func within(t *testing.T, parent context.Context) context.Context {
+func testContext(t *testing.T, parent context.Context) context.Context {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(parent, testTimeout)
 	t.Cleanup(cancel)
@@ -108,9 +108,9 @@ func within(t *testing.T, parent context.Context) context.Context {
 
 func callGreet(t *testing.T, conn grpc.ClientConnInterface, name string) (string, error) {
 	t.Helper()
-	answer := new(wrapperspb.StringValue)
-	err := conn.Invoke(within(t, t.Context()), greet, wrapperspb.String(name), answer)
-	return answer.GetValue(), err
+	resp := new(wrapperspb.StringValue)
+	err := conn.Invoke(testContext(t, t.Context()), greet, wrapperspb.String(name), resp)
+	return resp.GetValue(), err
 }
 
 // codeOf returns the code and details of a status error.

@@ -77,7 +77,7 @@ func (s *singleRequestStream) RecvMsg(m any) error {
 
 // admitStream counts a streaming call against the connection's limits, or rejects it. The service itself is responsible
 // for limiting the messages of a client-streaming call and their timing.
-func (srv *Server) admitStream(ctx context.Context, fromClient bool) (leave func(), err error) {
+func (srv *Server) admitStream(ctx context.Context, fromClient bool) (release func(), err error) {
 	var client int32
 	if fromClient {
 		client = 1
@@ -87,15 +87,15 @@ func (srv *Server) admitStream(ctx context.Context, fromClient bool) (leave func
 	if c == nil {
 		return func() {}, nil
 	}
-	leave = func() { c.streams.Add(-1); c.clientStreams.Add(-client) }
+	release = func() { c.streams.Add(-1); c.clientStreams.Add(-client) }
 	switch all, clients := c.streams.Add(1), c.clientStreams.Add(client); {
 	case all > srv.opts.MaxStreams:
 		err = errs.New(errs.Busy, "connection has reached the limit of %d concurrent gRPC streaming calls; close those that you no longer read, or use another connection", srv.opts.MaxStreams)
 	case fromClient && clients > srv.opts.MaxClientStreams:
 		err = errs.New(errs.Busy, "connection has reached the limit of %d client streams (concurrent gRPC streaming calls); use another connection", srv.opts.MaxClientStreams)
 	default:
-		return leave, nil
+		return release, nil
 	}
-	leave()
+	release()
 	return nil, err
 }

@@ -56,7 +56,7 @@ func (srv *Server) interceptStream(
 	impl any, stream grpc.ServerStream, info *grpc.StreamServerInfo, handle grpc.StreamHandler,
 ) error {
 	builtin := isBuiltin(info.FullMethod)
-	if !builtin && srv.Gate() == nil {
+	if !builtin && srv.Gateway() == nil {
 		_, checks := srv.opts.Starting.Ready()
 		return srv.status(gateway.ErrStarting(checks))
 	}
@@ -67,11 +67,11 @@ func (srv *Server) interceptStream(
 		}
 	}
 	if info.IsClientStream || info.IsServerStream {
-		leave, err := srv.admitStream(stream.Context(), info.IsClientStream)
+		release, err := srv.admitStream(stream.Context(), info.IsClientStream)
 		if err != nil {
 			return srv.status(err)
 		}
-		defer leave()
+		defer release()
 	}
 	if !info.IsClientStream {
 		stream = &singleRequestStream{stream, srv.limiter, srv.codec}
@@ -131,7 +131,7 @@ func (srv *Server) checkAndHandle(ctx context.Context, request any, method strin
 			return nil, err
 		}
 	}
-	if m, ok := request.(proto.Message); ok && (srv.opts.Counted == nil || srv.opts.Counted(method)) {
+	if m, ok := request.(proto.Message); ok && (srv.opts.CountsAgainstBudget == nil || srv.opts.CountsAgainstBudget(method)) {
 		size, budget := proto.Size(m)+CallOverhead, srv.Conn(ctx).Requests
 		if err := budget.Acquire(size); err != nil {
 			return nil, err

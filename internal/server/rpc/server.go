@@ -31,26 +31,26 @@ type Starting interface {
 // Options configures a Server. The node supplies the first five fields. The rest are optional and specific to the
 // protocol.
 type Options struct {
-	Starting Starting // consulted until Open
-	Limits   *limits.Limits
-	Memory   *gateway.Memory // shared by all connections; nil means no limit
-	TLS      *tls.Config     // nil means plaintext only
-	Plain    bool            // accept plaintext in addition to TLS
+	Starting       Starting // consulted until Open
+	Limits         *limits.Limits
+	Memory         *gateway.Memory // shared by all connections; nil means no limit
+	TLS            *tls.Config     // nil means plaintext only
+	AllowPlaintext bool            // accept plaintext in addition to TLS
 
 	// Caller is the identity of callers that present no credentials, for protocols whose clients cannot. If nil, such
 	// callers are anonymous.
 	Caller *authz.Identity
-	// Foreign indicates that the Authorization header is meant for an application behind the server. The header is then
+	// IgnoreForeignAuth indicates that the Authorization header is meant for an application behind the server. The header is then
 	// ignored unless it holds a token issued by the cluster.
-	Foreign bool
+	IgnoreForeignAuth bool
 
 	// Admit can reject a call before its request is read.
 	Admit func(ctx context.Context) error
 	// Check validates the request of a unary call that generated code handles.
 	Check func(request any) error
-	// Counted reports whether the request of such a call counts against the connection's in-flight budget. If nil, all
+	// CountsAgainstBudget reports whether the request of such a call counts against the connection's in-flight budget. If nil, all
 	// requests count.
-	Counted func(method string) bool
+	CountsAgainstBudget func(method string) bool
 	// Status converts an error to a gRPC status error. It defaults to ToStatus.
 	Status func(error) error
 	// Pool provides the buffers of messages that are sent and received as raw bytes.
@@ -116,12 +116,12 @@ func New(o Options) *Server {
 func (srv *Server) options() []grpc.ServerOption {
 	s := Settings{
 		Pool: srv.opts.Pool, MaxRecvSize: cmp.Or(srv.opts.MaxRecvSize, oversizeFactor*srv.MaxFrameSize()), Buffer: ioBuffer, Streams: uint32(srv.opts.MaxStreams) + unaryReserve,
-		PingAfter: pingAfter, PingWait: pingWait, MinPingInterval: minPingInterval,
+		KeepaliveTime: keepaliveTime, KeepaliveTimeout: keepaliveTimeout, MinPingInterval: minPingInterval,
 	}
 	if srv.opts.TLS != nil {
 		s.Credentials = credentials.NewTLS(srv.opts.TLS)
 	}
-	if srv.opts.TLS != nil && srv.opts.Plain {
+	if srv.opts.TLS != nil && srv.opts.AllowPlaintext {
 		s.Credentials = AllowPlaintext(s.Credentials)
 	}
 	return append(s.Options(),
@@ -141,8 +141,8 @@ func (srv *Server) MaxFrameSize() int {
 // Open sets the gateway and starts passing calls to the services.
 func (srv *Server) Open(g *gateway.Gateway) { srv.gw.Store(g) }
 
-// Gate returns the gateway. It is never nil while a service is handling a call.
-func (srv *Server) Gate() *gateway.Gateway { return srv.gw.Load() }
+// Gateway returns the gateway. It is never nil while a service is handling a call.
+func (srv *Server) Gateway() *gateway.Gateway { return srv.gw.Load() }
 
 // Serve accepts connections on l until Close is called, and then closes l and returns nil.
 func (srv *Server) Serve(l net.Listener) error {

@@ -31,7 +31,7 @@ func TestMinimalServer(t *testing.T) {
 	wantCode(t, err, errs.Unavailable, "reason", "starting")
 	health := func(want healthv1.HealthCheckResponse_ServingStatus) {
 		t.Helper()
-		h, err := healthv1.NewHealthClient(conn).Check(within(t, t.Context()), &healthv1.HealthCheckRequest{Service: greetings.ServiceName})
+		h, err := healthv1.NewHealthClient(conn).Check(testContext(t, t.Context()), &healthv1.HealthCheckRequest{Service: greetings.ServiceName})
 		if err != nil || h.GetStatus() != want {
 			t.Errorf("health is %v %v, want %v", h, err, want)
 		}
@@ -57,7 +57,7 @@ func TestMinimalServer(t *testing.T) {
 
 func services(t *testing.T, conn *grpc.ClientConn) string {
 	t.Helper()
-	s, err := reflectionv1.NewServerReflectionClient(conn).ServerReflectionInfo(within(t, t.Context()))
+	s, err := reflectionv1.NewServerReflectionClient(conn).ServerReflectionInfo(testContext(t, t.Context()))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -81,7 +81,7 @@ func TestCustomErrorMapping(t *testing.T) {
 		t.Error(err)
 	}
 	torn, codec := []byte{0xff}, grpc.ForceCodecV2(NewCodec(defaultPool))
-	if err := conn.Invoke(within(t, t.Context()), greet, Encode(&torn, defaultPool), new(emptypb.Empty), codec); status.Code(err) != codes.Internal {
+	if err := conn.Invoke(testContext(t, t.Context()), greet, Encode(&torn, defaultPool), new(emptypb.Empty), codec); status.Code(err) != codes.Internal {
 		t.Errorf("malformed request: %v", err)
 	}
 }
@@ -95,7 +95,7 @@ func TestRequestsAreCounted(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	first := make(chan error, 1)
 	go func() { first <- conn.Invoke(ctx, greet, wrapperspb.String("sleeper"), new(emptypb.Empty)) }()
-	<-g.asleep
+	<-g.blocked
 	_, err := callGreet(t, conn, strings.Repeat("a", 1<<10))
 	wantCode(t, err, errs.Busy, "limit", "in_flight_bytes")
 	cancel()
@@ -127,7 +127,7 @@ func TestCloseAbortsOnTimeout(t *testing.T) {
 		go func() { ended <- c.Invoke(t.Context(), greet, wrapperspb.String("sleeper"), new(emptypb.Empty)) }()
 	}
 	for range 2 {
-		<-g.asleep
+		<-g.blocked
 	}
 	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Millisecond)
 	defer cancel()
@@ -149,7 +149,7 @@ func TestReceiveTimeout(t *testing.T) {
 		g.Open(newGateway(&l))
 		var calls []grpc.ClientStream
 		for range 2 * maxReceivingPerConn {
-			s, err := conn.NewStream(within(t, t.Context()), &grpc.StreamDesc{ClientStreams: true, ServerStreams: true}, greet)
+			s, err := conn.NewStream(testContext(t, t.Context()), &grpc.StreamDesc{ClientStreams: true, ServerStreams: true}, greet)
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -174,7 +174,7 @@ func TestClientStreamLimit(t *testing.T) {
 	for range defaultMaxClientStreams { // each waits for a request
 		services(t, conn)
 	}
-	s, err := reflectionv1.NewServerReflectionClient(conn).ServerReflectionInfo(within(t, t.Context()))
+	s, err := reflectionv1.NewServerReflectionClient(conn).ServerReflectionInfo(testContext(t, t.Context()))
 	if err == nil {
 		_, err = s.Recv()
 	}
@@ -190,7 +190,7 @@ func TestStreamLimit(t *testing.T) {
 	g, conn := serve(t, Options{Limits: &l, MaxStreams: 3})
 	g.Open(newGateway(&l))
 	for i := range 3 + 2*unaryReserve {
-		watch, err := healthv1.NewHealthClient(conn).Watch(within(t, t.Context()), &healthv1.HealthCheckRequest{})
+		watch, err := healthv1.NewHealthClient(conn).Watch(testContext(t, t.Context()), &healthv1.HealthCheckRequest{})
 		if err == nil {
 			_, err = watch.Recv()
 		}
@@ -219,7 +219,7 @@ func TestBuiltinStreamsDoNotDelayClose(t *testing.T) {
 		}
 		services(t, conn)
 		synctest.Wait() // the server records the status after it has sent it
-		if err := g.Close(within(t, t.Context())); err != nil {
+		if err := g.Close(testContext(t, t.Context())); err != nil {
 			t.Error(err)
 		}
 		if r, err := watch.Recv(); err != nil || r.GetStatus() != healthv1.HealthCheckResponse_NOT_SERVING {

@@ -15,14 +15,14 @@ import (
 
 // Settings configures the connections of a gRPC server.
 type Settings struct {
-	Pool            mem.BufferPool // buffers for messages
-	MaxRecvSize     int            // maximum size of a received message
-	Buffer          int            // size of the read and write buffers
-	Streams         uint32         // maximum concurrent streams per connection; others wait
-	PingAfter       time.Duration  // idle time before a keepalive ping; PingWait is the ping's timeout
-	PingWait        time.Duration
-	MinPingInterval time.Duration                    // clients that ping more often are disconnected
-	Credentials     credentials.TransportCredentials // nil means plaintext
+	Pool             mem.BufferPool // buffers for messages
+	MaxRecvSize      int            // maximum size of a received message
+	Buffer           int            // size of the read and write buffers
+	Streams          uint32         // maximum concurrent streams per connection; others wait
+	KeepaliveTime    time.Duration  // idle time before a keepalive ping; KeepaliveTimeout is the ping's timeout
+	KeepaliveTimeout time.Duration
+	MinPingInterval  time.Duration                    // clients that ping more often are disconnected
+	Credentials      credentials.TransportCredentials // nil means plaintext
 }
 
 // Options returns the gRPC server options for these settings.
@@ -35,7 +35,7 @@ func (s *Settings) Options() []grpc.ServerOption {
 		grpc.ReadBufferSize(s.Buffer),
 		grpc.WriteBufferSize(s.Buffer),
 		grpc.MaxConcurrentStreams(s.Streams),
-		grpc.KeepaliveParams(keepalive.ServerParameters{Time: s.PingAfter, Timeout: s.PingWait}),
+		grpc.KeepaliveParams(keepalive.ServerParameters{Time: s.KeepaliveTime, Timeout: s.KeepaliveTimeout}),
 		grpc.KeepaliveEnforcementPolicy(keepalive.EnforcementPolicy{MinTime: s.MinPingInterval, PermitWithoutStream: true}),
 	}
 	if s.Credentials != nil {
@@ -51,9 +51,9 @@ const (
 	streamWindow     = 512 * limits.KiB
 	connectionWindow = 16 * limits.MiB
 	ioBuffer         = 256 * limits.KiB
-	// A dead client is detected within pingAfter + pingWait.
-	pingAfter = 30 * time.Second
-	pingWait  = 15 * time.Second
+	// A dead client is detected within keepaliveTime + keepaliveTimeout.
+	keepaliveTime    = 30 * time.Second
+	keepaliveTimeout = 15 * time.Second
 	// minPingInterval is the shortest allowed interval between client pings.
 	minPingInterval = 5 * time.Second
 	// defaultMaxStreams limits the streaming calls per connection. Further ones are rejected.

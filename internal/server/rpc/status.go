@@ -75,18 +75,18 @@ func FromStatus(err error) (e *errs.Error, ok bool) {
 func statusOf(e *errs.Error, maxBytes int) error {
 	info := &errdetails.ErrorInfo{Reason: string(e.Code), Domain: domain, Metadata: map[string]string{}}
 	maxBytes -= base64Len(len(info.Reason) + len(domain) + len(omittedDetails) + 16)
-	message, details := Valid(e.Message), 0
+	message, details := ValidUTF8(e.Message), 0
 	for name, value := range e.Details {
 		details += costOfDetail(name, value)
 	}
 	if costOfMessage(message)+details > maxBytes {
-		message = shorten(message, max(maxBytes/2, maxBytes-details))
+		message = truncateMessage(message, max(maxBytes/2, maxBytes-details))
 	}
 	maxBytes -= costOfMessage(message)
 	missing := 0
 	for _, name := range byPriority(e.Details) {
 		if cost := costOfDetail(name, e.Details[name]); cost <= maxBytes {
-			info.Metadata[Valid(name)] = Valid(e.Details[name])
+			info.Metadata[ValidUTF8(name)] = ValidUTF8(e.Details[name])
 			maxBytes -= cost
 		} else {
 			missing++
@@ -123,7 +123,7 @@ func base64Len(n int) int { return (4*n + 2) / 3 }
 const detailOverhead = 12
 
 func costOfDetail(name, value string) int {
-	return base64Len(len(Valid(name)) + len(Valid(value)) + detailOverhead)
+	return base64Len(len(ValidUTF8(name)) + len(ValidUTF8(value)) + detailOverhead)
 }
 
 // costOfMessage returns the wire size of a message. It is sent twice: with the details, and in a header, where
@@ -143,8 +143,8 @@ func costInHeader(b byte) int {
 	return 3
 }
 
-// shorten truncates a message after the last character that fits, and appends an ellipsis.
-func shorten(s string, maxBytes int) string {
+// truncateMessage truncates a message after the last character that fits, and appends an ellipsis.
+func truncateMessage(s string, maxBytes int) string {
 	const more = "…"
 	header := 0
 	for i, r := range s {
@@ -159,5 +159,5 @@ func shorten(s string, maxBytes int) string {
 	return s
 }
 
-// Valid replaces invalid UTF-8 in s, so that it can be used as a Protobuf string.
-func Valid(s string) string { return strings.ToValidUTF8(s, "\uFFFD") }
+// ValidUTF8 replaces invalid UTF-8 in s, so that it can be used as a Protobuf string.
+func ValidUTF8(s string) string { return strings.ToValidUTF8(s, "\uFFFD") }

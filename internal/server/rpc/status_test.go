@@ -42,8 +42,8 @@ func smallHeaders(t *testing.T, r *failingServer) *grpc.ClientConn {
 func TestLongErrorsReachClientsWithSmallHeaders(t *testing.T) {
 	r := &failingServer{}
 	conn := smallHeaders(t, r)
-	ask := func() error {
-		return conn.Invoke(within(t, t.Context()), "/x/Y", new(emptypb.Empty), new(emptypb.Empty))
+	call := func() error {
+		return conn.Invoke(testContext(t, t.Context()), "/x/Y", new(emptypb.Empty), new(emptypb.Empty))
 	}
 	for name, letter := range map[string]string{"latin": "a", "percent": "%", "cyrillic": "ж", "cjk": "漢", "emoji": "🦊", "broken": "a\xff", "line break": "\n"} {
 		for _, details := range []int{0, 1, 4, 300} {
@@ -53,7 +53,7 @@ func TestLongErrorsReachClientsWithSmallHeaders(t *testing.T) {
 					e = e.With(fmt.Sprint("line ", i), strings.Repeat(letter, min(length, 1500)))
 				}
 				r.err = e
-				err := ask()
+				err := call()
 				code, got := codeOf(t, err)
 				if code != errs.Rejected || got["rejection_code"] != "invalid_order" {
 					t.Fatalf("%s, %d details of %d: %v", name, details, length, err)

@@ -20,13 +20,13 @@ func Traceparent(ctx context.Context) string {
 
 // Trace starts the span of a call. Generated unary calls already have one.
 func (srv *Server) Trace(ctx context.Context, method string) (context.Context, gateway.Span) {
-	gw := srv.Gate()
-	if !gw.Traces() {
-		return gw.Serve(ctx, "", "") // skip the metadata lookup
+	gw := srv.Gateway()
+	if !gw.TracingEnabled() {
+		return gw.StartServerSpan(ctx, "", "") // skip the metadata lookup
 	}
 	name := strings.TrimPrefix(method, "/")
-	ctx, span := gw.Serve(ctx, name, Traceparent(ctx))
-	span.Text("rpc.system.name", "grpc")
-	span.Text("rpc.method", name)
+	ctx, span := gw.StartServerSpan(ctx, name, Traceparent(ctx))
+	span.SetString("rpc.system.name", "grpc")
+	span.SetString("rpc.method", name)
 	return ctx, span
 }

@@ -29,8 +29,8 @@ func (w *worker) stash(c *event.Commit, b *event.DecisionData) {
 	w.attachments.all[string(s.Key)] = attachment{eventIdentity(s.Key, s.Events[0].Bytes, s.Events[0].ID), b}
 }
 
-// join adds the stashed attachments to the matching events that were read back from Kafka.
-func (l *attachments) join(c *event.Commit) {
+// attach adds the stashed attachments to the matching events that were read back from Kafka.
+func (l *attachments) attach(c *event.Commit) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if len(l.all) == 0 {
@@ -38,14 +38,14 @@ func (l *attachments) join(c *event.Commit) {
 	}
 	for i := 1; i < len(c.Streams); i++ {
 		s := &c.Streams[i]
-		found, some := l.all[string(s.Key)]
-		if !some {
+		found, ok := l.all[string(s.Key)]
+		if !ok {
 			continue
 		}
 		for j := range s.Events {
 			if eventIdentity(s.Key, s.Events[j].Bytes, s.Events[j].ID) == found.name {
 				b := *found.data
-				b.At = j
+				b.EventIndex = j
 				s.Decisions = []event.DecisionData{b}
 			}
 		}

@@ -23,23 +23,23 @@ type Core struct {
 	limit    int64
 
 	toValidate []*Append
-	toNote     []*Append
+	toAttach   []*Append
 	ready      []*Append // validated appends, in the order in which they will be written
 	batch      []*Append // appends in the current transaction
-	began      time.Time // start time of the current transaction
+	batchStart time.Time // start time of the current transaction
 	// Callers usually append again as soon as they get a response. The next transaction therefore lingers briefly until
 	// it has as many appends as the last one.
-	last        int
-	lingerUntil time.Time
+	lastBatchSize int
+	lingerUntil   time.Time
 
-	phase    phase
-	ticket   uint64 // incremented on each attempt to acquire the writer
-	awaited  []source.Mark
-	passed   map[source.Mark]int16 // latest epoch read back per partition and producer since the attempt began
-	retryAt  time.Time
-	backoff  retry.Backoff
-	writeErr error // latest error that blocks writing, or nil
-	stopped  error // why appends are rejected, or nil
+	phase      phase
+	generation uint64 // incremented on each attempt to acquire the writer
+	awaited    []source.Mark
+	passed     map[source.Mark]int16 // latest epoch read back per partition and producer since the attempt began
+	retryAt    time.Time
+	backoff    retry.Backoff
+	writeErr   error // latest error that blocks writing, or nil
+	stopped    error // why appends are rejected, or nil
 
 	expiry time.Time // earliest caller deadline, or zero if there is none
 	done   []*event.Call
@@ -60,7 +60,7 @@ type state uint8
 const (
 	queued state = iota
 	validating
-	noting // the append's reply and snapshots are being stored in the log
+	storingAttachments // the append's reply and snapshots are being stored in the log
 	accepted
 	written // sent to Kafka, or being sent, and not yet read back
 )
@@ -94,12 +94,12 @@ type Actions struct {
 	// Acquire, if not 0, asks for the writer to be acquired. Report the result to Acquired with the same number.
 	Acquire uint64
 	// Validate lists appends for the log to validate in order, without writing them. Report each result to Validated
-	// with Ticket.
-	Validate []*Append
-	Ticket   uint64
-	// Note lists validated appends that carry a reply or snapshots, which must be stored in the log before the event is
-	// written to Kafka. Report each result to Noted with Ticket.
-	Note []*Append
+	// with Generation.
+	Validate   []*Append
+	Generation uint64
+	// StoreAttachments lists validated appends that carry a reply or snapshots, which must be stored in the log before the event is
+	// written to Kafka. Report each result to AttachmentStored with Generation.
+	StoreAttachments []*Append
 	// Write lists the appends to write in one transaction. Report the result to Wrote.
 	Write []*Append
 	// Done lists the calls that have an outcome.
@@ -109,20 +109,20 @@ type Actions struct {
 }
 
 const (
-	firstWait, maxWait = 50 * time.Millisecond, 10 * time.Second
+	initialBackoff, maxBackoff = 50 * time.Millisecond, 10 * time.Second
 	// maxRecords and maxBytes limit the size of a transaction, because other appends wait for it.
 	maxRecords, maxBytes = 4096, 4 << 20
 	// maxLinger limits how long a transaction waits for more appends.
 	maxLinger = 10 * time.Millisecond
 )
 
-// ErrUnknown indicates that a transaction may or may not have been committed.
-var ErrUnknown = errors.New("transaction outcome is unknown")
+// ErrOutcomeUnknown indicates that a transaction may or may not have been committed.
+var ErrOutcomeUnknown = errors.New("transaction outcome is unknown")
 
 // NewCore returns an idle Core that queues at most limit bytes of appends.
 func NewCore(limit int64) *Core {
 	return &Core{lanes: map[string]*lane{}, inFlight: map[string]*Append{}, passed: map[source.Mark]int16{}, limit: limit,
-		backoff: retry.Backoff{Min: firstWait, Max: maxWait}}
+		backoff: retry.Backoff{Min: initialBackoff, Max: maxBackoff}}
 }
 
 // Add queues an append. If the topic cannot accept it, the call completes immediately with an error.
@@ -159,8 +159,8 @@ func (c *Core) Add(call *event.Call) {
 
 // Stop rejects all new appends and those not yet written, because the log lacks records needed to validate them.
 // Stop(nil) accepts appends again.
-func (c *Core) Stop(why error) {
-	if c.stopped = why; why == nil {
+func (c *Core) Stop(reason error) {
+	if c.stopped = reason; reason == nil {
 		return
 	}
 	for _, l := range c.ordered() {
@@ -186,7 +186,7 @@ func Check(c *event.Commit) error {
 		return errs.New(errs.Invalid, "multi-stream appends are not supported on Kafka-backed topics; nothing was written: append one event at a time").With("field", "streams")
 	case !one:
 		return errs.New(errs.Invalid, "multi-event appends are not supported on Kafka-backed topic %s; nothing was written: append one event at a time", topic).With("topic", string(topic)).With("field", "events")
-	case c.BringsHistory():
+	case c.ImportsHistory():
 		return errs.New(errs.Invalid, "first_revision and states are not supported on Kafka-backed topic %s; nothing was written", topic).With("topic", string(topic))
 	}
 	return nil
@@ -217,14 +217,14 @@ func (c *Core) Next(now time.Time) (do Actions) {
 	c.expire(now)
 	switch {
 	case c.phase == idle && c.callers > 0 && !now.Before(c.retryAt):
-		c.ticket++
-		c.phase, do.Acquire = acquiring, c.ticket
+		c.generation++
+		c.phase, do.Acquire = acquiring, c.generation
 		clear(c.passed)
 	case c.phase == idle && c.callers > 0:
 		do.Wake = c.retryAt
 	case c.phase == active:
-		do.Validate, do.Ticket, c.toValidate = c.toValidate, c.ticket, nil
-		do.Note, c.toNote = c.toNote, nil
+		do.Validate, do.Generation, c.toValidate = c.toValidate, c.generation, nil
+		do.StoreAttachments, c.toAttach = c.toAttach, nil
 		if do.Write = c.nextTransaction(now); do.Write == nil && len(c.batch) == 0 && len(c.ready) > 0 {
 			do.Wake = c.lingerUntil
 		}
@@ -238,7 +238,7 @@ func (c *Core) Next(now time.Time) (do Actions) {
 
 // nextTransaction returns the appends of the next transaction, or nil if one is in flight or more appends are expected.
 func (c *Core) nextTransaction(now time.Time) []*Append {
-	if len(c.batch) > 0 || len(c.ready) == 0 || len(c.ready) < c.last && now.Before(c.lingerUntil) {
+	if len(c.batch) > 0 || len(c.ready) == 0 || len(c.ready) < c.lastBatchSize && now.Before(c.lingerUntil) {
 		return nil
 	}
 	n, size := 0, 0
@@ -250,13 +250,13 @@ func (c *Core) nextTransaction(now time.Time) []*Append {
 			break
 		}
 	}
-	c.batch, c.ready, c.began, c.last = c.ready[:n:n], c.ready[n:], now, n
+	c.batch, c.ready, c.batchStart, c.lastBatchSize = c.ready[:n:n], c.ready[n:], now, n
 	return c.batch
 }
 
 // Acquired reports the result of acquiring the writer: one mark per partition, or an error.
-func (c *Core) Acquired(now time.Time, ticket uint64, marks []source.Mark, err error) {
-	if ticket != c.ticket || c.phase != acquiring {
+func (c *Core) Acquired(now time.Time, generation uint64, marks []source.Mark, err error) {
+	if generation != c.generation || c.phase != acquiring {
 		return
 	}
 	if err != nil {
@@ -269,18 +269,18 @@ func (c *Core) Acquired(now time.Time, ticket uint64, marks []source.Mark, err e
 }
 
 // backOff records an error and delays the next attempt to acquire the writer.
-func (c *Core) backOff(now time.Time, why error) {
-	c.writeErr = why
+func (c *Core) backOff(now time.Time, reason error) {
+	c.writeErr = reason
 	c.retryAt = now.Add(c.backoff.Next())
 }
 
-// Passed reports that the log has all records before the given marks, which may also come from other producers.
-func (c *Core) Passed(marks []source.Mark) {
+// MarksIngested reports that the log has all records before the given marks, which may also come from other producers.
+func (c *Core) MarksIngested(marks []source.Mark) {
 	if c.phase != acquiring && c.phase != catchingUp {
 		return
 	}
 	for _, m := range marks {
-		by := source.Mark{Part: m.Part, Writer: m.Writer}
+		by := source.Mark{Partition: m.Partition, ProducerID: m.ProducerID}
 		c.passed[by] = max(c.passed[by], m.Epoch)
 	}
 	c.startIfCaughtUp()
@@ -292,7 +292,7 @@ func (c *Core) startIfCaughtUp() {
 		return
 	}
 	for _, m := range c.awaited {
-		if epoch, ok := c.passed[source.Mark{Part: m.Part, Writer: m.Writer}]; !ok || epoch < m.Epoch {
+		if epoch, ok := c.passed[source.Mark{Partition: m.Partition, ProducerID: m.ProducerID}]; !ok || epoch < m.Epoch {
 			return
 		}
 	}
@@ -309,9 +309,9 @@ func (c *Core) startIfCaughtUp() {
 
 // abandonWriter discards the current writer. Appends in flight may or may not have been written; the next writer finds
 // out by catching up.
-func (c *Core) abandonWriter(now time.Time, why error) {
-	c.phase, c.toValidate, c.toNote, c.ready, c.batch = idle, nil, nil, nil, nil
-	c.backOff(now, why)
+func (c *Core) abandonWriter(now time.Time, reason error) {
+	c.phase, c.toValidate, c.toAttach, c.ready, c.batch = idle, nil, nil, nil, nil
+	c.backOff(now, reason)
 	clear(c.inFlight)
 	for _, l := range c.lanes {
 		l.busy, l.unconditional = 0, true
@@ -324,8 +324,8 @@ func (c *Core) abandonWriter(now time.Time, why error) {
 
 // Validated reports the log's verdict on an append: an outcome if the log already has it, an error if the log rejects
 // it, or neither if the log would accept it. Verdicts from before the writer was last acquired are ignored.
-func (c *Core) Validated(ticket uint64, a *Append, o event.Outcome, err error) {
-	if a.state != validating || ticket != c.ticket || c.phase != active {
+func (c *Core) Validated(generation uint64, a *Append, o event.Outcome, err error) {
+	if a.state != validating || generation != c.generation || c.phase != active {
 		return
 	}
 	switch {
@@ -334,23 +334,23 @@ func (c *Core) Validated(ticket uint64, a *Append, o event.Outcome, err error) {
 	case err != nil:
 		c.finish(a, event.Outcome{}, err)
 	case o.Streams != nil:
-		o.Repeated = !a.readBack
+		o.Duplicate = !a.readBack
 		c.finish(a, o, nil)
 	case a.Call == nil:
 		c.remove(a)
 	case a.Commit.HasDecisionData():
-		a.state = noting
-		c.toNote = append(c.toNote, a)
+		a.state = storingAttachments
+		c.toAttach = append(c.toAttach, a)
 	default:
 		a.state = accepted
 		c.ready = append(c.ready, a)
 	}
 }
 
-// Noted reports the result of storing an append's reply and snapshots in the log.
-func (c *Core) Noted(ticket uint64, a *Append, err error) {
+// AttachmentStored reports the result of storing an append's reply and snapshots in the log.
+func (c *Core) AttachmentStored(generation uint64, a *Append, err error) {
 	switch {
-	case a.state != noting || ticket != c.ticket || c.phase != active:
+	case a.state != storingAttachments || generation != c.generation || c.phase != active:
 	case err != nil:
 		c.finish(a, event.Outcome{}, errs.New(errs.Unavailable, "failed to store the command's reply and snapshots; the event was not written: %w", err))
 	case a.Call == nil:
@@ -361,15 +361,15 @@ func (c *Core) Noted(ticket uint64, a *Append, err error) {
 	}
 }
 
-// Wrote reports the result of the current transaction. over means that the writer is no longer usable.
-func (c *Core) Wrote(now time.Time, err error, over bool) {
+// WriteDone reports the result of the current transaction. over means that the writer is no longer usable.
+func (c *Core) WriteDone(now time.Time, err error, over bool) {
 	batch := c.batch
 	c.batch = nil
 	switch {
 	case err == nil && !over:
 		c.backoff.Reset()
-		c.lingerUntil = now.Add(min(now.Sub(c.began), maxLinger))
-	case over || errors.Is(err, ErrUnknown):
+		c.lingerUntil = now.Add(min(now.Sub(c.batchStart), maxLinger))
+	case over || errors.Is(err, ErrOutcomeUnknown):
 		c.abandonWriter(now, err)
 	case len(batch) == 1:
 		c.finish(batch[0], event.Outcome{}, err)
@@ -398,8 +398,8 @@ func (c *Core) ReadBack(key, e, id []byte, o event.Outcome) {
 	}
 }
 
-// Awaits reports whether a stream has pending appends.
-func (c *Core) Awaits(key []byte) bool { return c.lanes[string(key)] != nil }
+// HasPending reports whether a stream has pending appends.
+func (c *Core) HasPending(key []byte) bool { return c.lanes[string(key)] != nil }
 
 // findWritten returns the append of an event if it was or may have been written, and nil otherwise.
 func (c *Core) findWritten(key, e, id []byte) *Append {
@@ -423,7 +423,7 @@ func (c *Core) findWritten(key, e, id []byte) *Append {
 func (c *Core) finish(a *Append, o event.Outcome, err error) {
 	if call := a.Call; call != nil {
 		if o.Streams != nil {
-			o.Overtaken = !a.Commit.Streams[0].Expect.Met(o.Streams[0].FirstRevision - 1)
+			o.Interleaved = !a.Commit.Streams[0].Expect.Met(o.Streams[0].FirstRevision - 1)
 			call.Outcome = o
 		}
 		c.respond(call, err)

@@ -15,8 +15,8 @@ import (
 
 var start = time.Date(2024, 5, 6, 7, 8, 9, 0, time.UTC)
 
-// rig drives a Core step by step.
-type rig struct {
+// coreFixture drives a Core step by step.
+type coreFixture struct {
 	t     *testing.T
 	c     *Core
 	now   time.Time
@@ -24,8 +24,8 @@ type rig struct {
 	done  map[*event.Call]bool
 }
 
-func newRig(t *testing.T) *rig {
-	return &rig{t: t, c: NewCore(1 << 20), now: start, done: map[*event.Call]bool{}}
+func newCoreFixture(t *testing.T) *coreFixture {
+	return &coreFixture{t: t, c: NewCore(1 << 20), now: start, done: map[*event.Call]bool{}}
 }
 
 func appendOf(key, id string, expect event.Expect) *event.Commit {
@@ -35,13 +35,13 @@ func appendOf(key, id string, expect event.Expect) *event.Commit {
 	}}}
 }
 
-func (r *rig) add(key, id string, expect event.Expect) *event.Call {
+func (r *coreFixture) add(key, id string, expect event.Expect) *event.Call {
 	c := &event.Call{Commit: appendOf(key, id, expect), Deadline: r.now.Add(time.Minute)}
 	r.c.Add(c)
 	return c
 }
 
-func (r *rig) next() Actions {
+func (r *coreFixture) next() Actions {
 	do := r.c.Next(r.now)
 	for _, c := range do.Done {
 		if r.done[c] {
@@ -53,38 +53,38 @@ func (r *rig) next() Actions {
 }
 
 // take lets the core acquire the writer and reports that the log has passed its mark.
-func (r *rig) take() Actions {
+func (r *coreFixture) take() Actions {
 	r.t.Helper()
-	r.now = r.now.Add(maxWait)
+	r.now = r.now.Add(maxBackoff)
 	do := r.next()
 	if do.Acquire == 0 || len(do.Validate)+len(do.Write) > 0 {
 		r.t.Fatalf("the core did not acquire the writer: %+v", do)
 	}
 	r.epoch++
-	mark := source.Mark{Writer: 7, Epoch: r.epoch}
+	mark := source.Mark{ProducerID: 7, Epoch: r.epoch}
 	r.c.Acquired(r.now, do.Acquire, []source.Mark{mark}, nil)
 	if do := r.next(); len(do.Validate) > 0 {
 		r.t.Fatal("the core validated appends before catching up")
 	}
-	r.c.Passed([]source.Mark{mark})
+	r.c.MarksIngested([]source.Mark{mark})
 	return r.next()
 }
 
 // accept accepts the appends that the core wants validated and returns the next actions.
-func (r *rig) accept(do Actions) Actions {
+func (r *coreFixture) accept(do Actions) Actions {
 	for _, a := range do.Validate {
-		r.c.Validated(do.Ticket, a, event.Outcome{}, nil)
+		r.c.Validated(do.Generation, a, event.Outcome{}, nil)
 	}
 	return r.next()
 }
 
-func (r *rig) came(a *Append, revision uint64) {
+func (r *coreFixture) readBack(a *Append, revision uint64) {
 	s := &a.Commit.Streams[0]
-	r.c.ReadBack(s.Key, s.Events[0].Bytes, s.Events[0].ID, at(revision))
+	r.c.ReadBack(s.Key, s.Events[0].Bytes, s.Events[0].ID, outcomeAt(revision))
 	r.next()
 }
 
-func at(revision uint64) event.Outcome {
+func outcomeAt(revision uint64) event.Outcome {
 	return event.Outcome{Streams: []event.StreamOutcome{{FirstRevision: revision, LastRevision: revision}}}
 }
 
@@ -97,10 +97,10 @@ func names(all []*Append) (names string) {
 
 var none = event.Expect{Kind: event.None}
 
-// TestOneAtATime verifies that conditional appends to one stream are serialized, that others proceed together, and that
+// TestConditionalAppendsAreSerialized verifies that conditional appends to one stream are serialized, that others proceed together, and that
 // a call completes when its event is in the log.
-func TestOneAtATime(t *testing.T) {
-	r := newRig(t)
+func TestConditionalAppendsAreSerialized(t *testing.T) {
+	r := newCoreFixture(t)
 	a, b, c := r.add("1", "a", none), r.add("1", "b", none), r.add("2", "c", none)
 	x, y := r.add("3", "x", event.Expect{}), r.add("3", "y", event.Expect{})
 	do := r.take()
@@ -111,14 +111,14 @@ func TestOneAtATime(t *testing.T) {
 	if got := names(do.Write); got != "acxy" {
 		t.Fatalf("writing %s", got)
 	}
-	r.c.Wrote(r.now, nil, false)
+	r.c.WriteDone(r.now, nil, false)
 	if r.next(); r.done[a] {
 		t.Error("the call completed before its event was in the log")
 	}
 	for i, one := range do.Write {
-		r.came(one, uint64(max(i-1, 1)))
+		r.readBack(one, uint64(max(i-1, 1)))
 	}
-	if !r.done[a] || !r.done[c] || !r.done[x] || !r.done[y] || r.done[b] || a.Outcome.Streams == nil || a.Outcome.Overtaken {
+	if !r.done[a] || !r.done[c] || !r.done[x] || !r.done[y] || r.done[b] || a.Outcome.Streams == nil || a.Outcome.Interleaved {
 		t.Errorf("%+v", r.done)
 	}
 	do = r.next()
@@ -127,13 +127,13 @@ func TestOneAtATime(t *testing.T) {
 	}
 }
 
-// TestOvertaken covers another producer writing to the stream at the same moment.
-func TestOvertaken(t *testing.T) {
-	r := newRig(t)
+// TestInterleavedWrite covers another producer writing to the stream at the same moment.
+func TestInterleavedWrite(t *testing.T) {
+	r := newCoreFixture(t)
 	a := r.add("1", "a", none)
 	do := r.accept(r.take())
-	r.came(do.Write[0], 2)
-	if r.c.Wrote(r.now, nil, false); !a.Outcome.Overtaken || a.Outcome.Streams[0].FirstRevision != 2 || a.Err != nil {
+	r.readBack(do.Write[0], 2)
+	if r.c.WriteDone(r.now, nil, false); !a.Outcome.Interleaved || a.Outcome.Streams[0].FirstRevision != 2 || a.Err != nil {
 		t.Errorf("%+v, %v", a.Outcome, a.Err)
 	}
 }
@@ -141,21 +141,21 @@ func TestOvertaken(t *testing.T) {
 // TestUnknownOutcome verifies that the next writer finds out what was written and validates the rest again. An append
 // whose caller is gone is not written.
 func TestUnknownOutcome(t *testing.T) {
-	r := newRig(t)
+	r := newCoreFixture(t)
 	var all []*event.Call
 	for i := range 3 {
 		all = append(all, r.add(fmt.Sprint(i), fmt.Sprint(i), none))
 	}
-	all[2].Deadline = r.now.Add(2 * maxWait)
+	all[2].Deadline = r.now.Add(2 * maxBackoff)
 	r.c.expiry = all[2].Deadline
 	do := r.accept(r.take())
 	stale := do
-	r.now = r.now.Add(maxWait)
+	r.now = r.now.Add(maxBackoff)
 	if r.next(); errs.CodeOf(all[2].Err) != errs.UnknownOutcome {
 		t.Fatalf("%v", all[2].Err)
 	}
-	r.c.Wrote(r.now, ErrUnknown, true)
-	r.came(do.Write[0], 1)
+	r.c.WriteDone(r.now, ErrOutcomeUnknown, true)
+	r.readBack(do.Write[0], 1)
 	if !r.done[all[0]] || r.done[all[1]] {
 		t.Fatal("the append read back before the mark was not completed")
 	}
@@ -163,7 +163,7 @@ func TestUnknownOutcome(t *testing.T) {
 	if got := names(do.Validate); got != "1" {
 		t.Fatalf("validating %s", got)
 	}
-	r.c.Validated(stale.Ticket, do.Validate[0], event.Outcome{}, nil)
+	r.c.Validated(stale.Generation, do.Validate[0], event.Outcome{}, nil)
 	if do := r.next(); len(do.Write) > 0 {
 		t.Error("the core wrote an append that was validated for the previous writer")
 	}
@@ -174,23 +174,23 @@ func TestUnknownOutcome(t *testing.T) {
 
 // TestRejectedAppendIsIsolated verifies that an append which Kafka rejects fails alone.
 func TestRejectedAppendIsIsolated(t *testing.T) {
-	r := newRig(t)
+	r := newCoreFixture(t)
 	large, small := r.add("1", "a", none), r.add("2", "b", none)
 	if do := r.accept(r.take()); names(do.Write) != "ab" {
 		t.Fatal(names(do.Write))
 	}
 	refused := errs.New(errs.TooLarge, "too large")
-	r.c.Wrote(r.now, refused, false)
+	r.c.WriteDone(r.now, refused, false)
 	if do := r.next(); names(do.Write) != "a" {
 		t.Fatal(names(do.Write))
 	}
-	r.c.Wrote(r.now, refused, false)
+	r.c.WriteDone(r.now, refused, false)
 	do := r.next()
 	if names(do.Write) != "b" || !errors.Is(large.Err, refused) || r.done[small] {
 		t.Fatalf("%s, %v", names(do.Write), large.Err)
 	}
-	r.c.Wrote(r.now, nil, false)
-	if r.came(do.Write[0], 1); !r.done[small] || small.Err != nil {
+	r.c.WriteDone(r.now, nil, false)
+	if r.readBack(do.Write[0], 1); !r.done[small] || small.Err != nil {
 		t.Error(small.Err)
 	}
 }
@@ -198,7 +198,7 @@ func TestRejectedAppendIsIsolated(t *testing.T) {
 // TestDeadlines verifies that a caller whose deadline passes learns whether its append may have been written, and if
 // not, why.
 func TestDeadlines(t *testing.T) {
-	r := newRig(t)
+	r := newCoreFixture(t)
 	a := r.add("1", "a", none)
 	do := r.next()
 	r.c.Acquired(r.now, do.Acquire, nil, errors.New("no broker"))
@@ -207,8 +207,8 @@ func TestDeadlines(t *testing.T) {
 		t.Errorf("%v", a.Err)
 	}
 	late := r.add("1", "late", none)
-	r.now = r.now.Add(maxWait)
-	r.c.Acquired(r.now, r.next().Acquire, []source.Mark{{Writer: 7, Epoch: 1}}, nil)
+	r.now = r.now.Add(maxBackoff)
+	r.c.Acquired(r.now, r.next().Acquire, []source.Mark{{ProducerID: 7, Epoch: 1}}, nil)
 	r.now = late.Deadline
 	if r.next(); errs.CodeOf(late.Err) != errs.Unavailable || !strings.Contains(late.Err.Error(), "still catching up") {
 		t.Errorf("%v", late.Err)
@@ -225,20 +225,20 @@ func TestDeadlines(t *testing.T) {
 	if do := r.next(); len(do.Validate) > 0 {
 		t.Error("a retry did not wait for the append in flight")
 	}
-	r.c.Wrote(r.now, nil, false)
+	r.c.WriteDone(r.now, nil, false)
 	s := do.Write[0].Commit.Streams[0]
-	r.c.ReadBack(s.Key, s.Events[0].Bytes, s.Events[0].ID, at(1))
+	r.c.ReadBack(s.Key, s.Events[0].Bytes, s.Events[0].ID, outcomeAt(1))
 	do = r.next()
-	r.c.Validated(do.Ticket, do.Validate[0], at(1), nil)
-	if r.next(); again.Err != nil || !again.Outcome.Repeated || again.Outcome.Overtaken {
+	r.c.Validated(do.Generation, do.Validate[0], outcomeAt(1), nil)
+	if r.next(); again.Err != nil || !again.Outcome.Duplicate || again.Outcome.Interleaved {
 		t.Errorf("%+v, %v", again.Outcome, again.Err)
 	}
 }
 
-// TestRefusals verifies that unsupported appends and appends beyond the queue limit are rejected before anything is
+// TestRejectedAppends verifies that unsupported appends and appends beyond the queue limit are rejected before anything is
 // written.
-func TestRefusals(t *testing.T) {
-	r := newRig(t)
+func TestRejectedAppends(t *testing.T) {
+	r := newCoreFixture(t)
 	two := appendOf("1", "a", none)
 	two.Streams[0].Events = append(two.Streams[0].Events, two.Streams[0].Events[0])
 	history := appendOf("1", "a", none)
@@ -260,14 +260,14 @@ func TestRefusals(t *testing.T) {
 
 // TestLinger verifies that a transaction waits briefly for as many appends as the previous one had.
 func TestLinger(t *testing.T) {
-	r := newRig(t)
+	r := newCoreFixture(t)
 	r.add("1", "a", none)
 	r.add("2", "b", none)
 	do := r.accept(r.take())
 	r.now = r.now.Add(time.Second)
-	r.c.Wrote(r.now, nil, false)
+	r.c.WriteDone(r.now, nil, false)
 	for _, a := range do.Write {
-		r.came(a, 1)
+		r.readBack(a, 1)
 	}
 	r.add("3", "c", none)
 	if do = r.accept(r.next()); len(do.Write) > 0 || !do.Wake.Equal(r.now.Add(maxLinger)) {
@@ -278,7 +278,7 @@ func TestLinger(t *testing.T) {
 		t.Fatalf("writing %q", names(do.Write))
 	}
 	r.now = r.now.Add(time.Second)
-	r.c.Wrote(r.now, nil, false)
+	r.c.WriteDone(r.now, nil, false)
 	r.add("5", "e", none)
 	r.accept(r.next())
 	r.now = r.now.Add(maxLinger)
@@ -290,7 +290,7 @@ func TestLinger(t *testing.T) {
 // TestStopped verifies that appends are rejected immediately while the topic has a gap, and that written appends stay
 // in flight.
 func TestStopped(t *testing.T) {
-	r := newRig(t)
+	r := newCoreFixture(t)
 	a := r.add("1", "a", none)
 	do := r.accept(r.take())
 	b, c := r.add("1", "b", none), r.add("2", "c", none)
@@ -300,8 +300,8 @@ func TestStopped(t *testing.T) {
 		t.Fatalf("%v, %v, %v", b.Err, c.Err, d.Err)
 	}
 	r.c.Stop(nil)
-	r.c.Wrote(r.now, nil, false)
-	if r.came(do.Write[0], 1); !r.done[a] || a.Err != nil {
+	r.c.WriteDone(r.now, nil, false)
+	if r.readBack(do.Write[0], 1); !r.done[a] || a.Err != nil {
 		t.Errorf("%v", a.Err)
 	}
 	r.add("3", "d", none)

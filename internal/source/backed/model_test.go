@@ -29,10 +29,10 @@ var (
 	seed  = flag.Uint64("seed", 0, "run only the simulation with this seed, and log every step")
 )
 
-// parts is the topic's number of partitions. Each key belongs to one of them.
-const parts = 2
+// numPartitions is the topic's number of partitions. Each key belongs to one of them.
+const numPartitions = 2
 
-func partOf(key string) int32 { return int32(key[0]) % parts }
+func partitionOf(key string) int32 { return int32(key[0]) % numPartitions }
 
 // backend is a shard leader's connection to the Kafka topic.
 type backend struct{ cluster *kafka.Cluster }
@@ -41,16 +41,16 @@ type writer struct{ *kafka.Producer }
 
 func (t backend) Acquire(ctx context.Context) (Writer, []source.Mark, error) {
 	var all []kafka.Partition
-	for i := range int32(parts) {
+	for i := range int32(numPartitions) {
 		all = append(all, kafka.Partition{Topic: "t", Number: i})
 	}
 	p, mark, err := t.cluster.Acquire(ctx, "id", all)
 	if err != nil {
 		return nil, nil, err
 	}
-	marks := make([]source.Mark, parts)
+	marks := make([]source.Mark, numPartitions)
 	for i := range marks {
-		marks[i] = source.Mark{Part: int32(i), Writer: mark.ProducerID, Epoch: mark.Epoch}
+		marks[i] = source.Mark{Partition: int32(i), ProducerID: mark.ProducerID, Epoch: mark.Epoch}
 	}
 	return writer{p}, marks, nil
 }
@@ -59,11 +59,11 @@ func (w writer) Write(all []*event.Commit) error {
 	var records []*kgo.Record
 	for _, c := range all {
 		s := &c.Streams[0]
-		records = append(records, &kgo.Record{Topic: "t", Partition: kafka.In(partOf(string(s.Key))), Key: s.Key, Value: s.Events[0].Bytes})
+		records = append(records, &kgo.Record{Topic: "t", Partition: kafka.ForcePartition(partitionOf(string(s.Key))), Key: s.Key, Value: s.Events[0].Bytes})
 	}
 	err := w.Commit(records)
-	if errors.Is(err, kafka.ErrUnknown) {
-		err = fmt.Errorf("%w: %w", ErrUnknown, err)
+	if errors.Is(err, kafka.ErrOutcomeUnknown) {
+		err = fmt.Errorf("%w: %w", ErrOutcomeUnknown, err)
 	}
 	return err
 }
@@ -71,12 +71,12 @@ func (w writer) Write(all []*event.Commit) error {
 // shard models the log: the topic's events and the position up to which Kafka has been read. Only the leader of the
 // latest term can write to it.
 type shard struct {
-	w      *kafkatest.World
-	term   int
-	places map[int32]kafka.Position
-	log    []loggedEvent
-	heads  map[string]uint64
-	notes  map[string]note // the note of each key's latest decision
+	w         *kafkatest.Simulation
+	term      int
+	positions map[int32]kafka.Position
+	log       []loggedEvent
+	heads     map[string]uint64
+	notes     map[string]note // the note of each key's latest decision
 }
 
 type loggedEvent struct {
@@ -105,8 +105,8 @@ type leader struct {
 	shard  *shard
 	term   int
 	worker *worker
-	leads  context.Context
-	end    context.CancelFunc
+	ctx    context.Context
+	cancel context.CancelFunc
 }
 
 func (s *shard) lead() *leader {
@@ -114,13 +114,13 @@ func (s *shard) lead() *leader {
 	l := &leader{Process: s.w.Process(fmt.Sprint("leader ", s.term)), shard: s, term: s.term}
 	l.worker = newWorker(backend{l.Cluster()}, l, 1<<20, slog.New(slog.DiscardHandler))
 	l.Go(func(dead context.Context) {
-		l.leads, l.end = context.WithCancel(dead)
-		l.Go(func(context.Context) { l.read(l.leads) })
+		l.ctx, l.cancel = context.WithCancel(dead)
+		l.Go(func(context.Context) { l.read(l.ctx) })
 		supervisor := errs.NewSupervisor(slog.Default())
-		if supervisor.Run(l.leads, l.worker.run); supervisor.Err() != nil {
+		if supervisor.Run(l.ctx, l.worker.run); supervisor.Err() != nil {
 			panic(supervisor.Err())
 		}
-		l.worker.end(l.leads, nil)
+		l.worker.end(l.ctx, nil)
 	})
 	synctest.Wait()
 	return l
@@ -129,14 +129,14 @@ func (s *shard) lead() *leader {
 // Submit implements Log. The result reflects the log at one moment of this leader's term and is delivered later.
 func (l *leader) Submit(calls []*event.Call) {
 	for _, c := range calls {
-		if !c.Try {
-			l.shard.w.Then(l.name(), "notes what a decision has left", func() { l.note(c) })
+		if !c.DryRun {
+			l.shard.w.Schedule(l.name(), "notes what a decision has left", func() { l.note(c) })
 			continue
 		}
 		what := fmt.Sprintf("validates %s", c.Commit.Streams[0].Events[0].ID)
-		l.shard.w.Then(l.name(), what, func() {
+		l.shard.w.Schedule(l.name(), what, func() {
 			l.validate(c)
-			l.shard.w.Then(l.name(), what+", and has the answer", func() { c.Done(c) })
+			l.shard.w.Schedule(l.name(), what+", and has the answer", func() { c.Done(c) })
 		})
 	}
 }
@@ -166,8 +166,8 @@ func (l *leader) validate(c *event.Call) {
 	case l.shard.term != l.term:
 		c.Err = errs.New(errs.NoLeader, "another leads")
 	case revision > 0:
-		c.Outcome = at(revision)
-		c.Outcome.Repeated = true
+		c.Outcome = outcomeAt(revision)
+		c.Outcome.Duplicate = true
 	case !s.Expect.Met(head):
 		c.Err = errs.New(errs.Conflict, "the stream is at %d", head)
 	}
@@ -176,7 +176,7 @@ func (l *leader) validate(c *event.Call) {
 // read models the source that ingests the topic's records.
 func (l *leader) read(ctx context.Context) {
 	for ctx.Err() == nil {
-		r, err := l.Cluster().Read("t", maps.Clone(l.shard.places))
+		r, err := l.Cluster().Read("t", maps.Clone(l.shard.positions))
 		for err == nil {
 			var records []*kgo.Record
 			if records, err = r.Next(ctx); err == nil {
@@ -189,22 +189,22 @@ func (l *leader) read(ctx context.Context) {
 	}
 }
 
-var errOver = errors.New("another leads")
+var errDeposed = errors.New("another leads")
 
 // write commits records together with the checkpoint and notifies the worker. If the outcome is unknown, the log is
 // read.
 func (l *leader) write(ctx context.Context, records []*kgo.Record) error {
 	landed, done := ingested{commit: &event.Commit{Streams: make([]event.Append, 1)}}, make(chan error, 1)
-	l.shard.w.Then(l.name(), fmt.Sprintf("writes %d records to the log", len(records)), func() {
+	l.shard.w.Schedule(l.name(), fmt.Sprintf("writes %d records to the log", len(records)), func() {
 		if l.shard.term != l.term {
-			done <- errOver
+			done <- errDeposed
 			return
 		}
 		landed.outcome.Streams = make([]event.StreamOutcome, 1)
 		for _, r := range records {
-			l.shard.places[r.Partition] = kafka.Position{Offset: r.Offset + 1}
+			l.shard.positions[r.Partition] = kafka.Position{Offset: r.Offset + 1}
 			if r.Attrs.IsControl() {
-				landed.marks = append(landed.marks, source.Mark{Part: r.Partition, Writer: r.ProducerID, Epoch: r.ProducerEpoch})
+				landed.marks = append(landed.marks, source.Mark{Partition: r.Partition, ProducerID: r.ProducerID, Epoch: r.ProducerEpoch})
 				continue
 			}
 			l.shard.append(r, &landed)
@@ -217,7 +217,7 @@ func (l *leader) write(ctx context.Context, records []*kgo.Record) error {
 	select {
 	case err := <-done:
 		if err == nil {
-			l.worker.wrote(landed)
+			l.worker.onCommitted(landed)
 		}
 		return err
 	case <-ctx.Done():
@@ -232,7 +232,7 @@ func (s *shard) append(r *kgo.Record, to *ingested) {
 	}
 	key := string(r.Key)
 	s.heads[key]++
-	n := s.notes[event.NoteKey([]byte("t"), r.Key)]
+	n := s.notes[event.DecisionNoteKey([]byte("t"), r.Key)]
 	s.log = append(s.log, loggedEvent{key, e.ID, s.heads[key], n.ID == e.ID && len(n.Command) > 0})
 	to.commit.Streams = append(to.commit.Streams, event.Append{Topic: []byte("t"), Key: r.Key, Events: []event.Prepared{{ID: []byte(e.ID), Bytes: r.Value}}})
 	to.outcome.Streams = append(to.outcome.Streams, event.StreamOutcome{FirstRevision: s.heads[key], LastRevision: s.heads[key]})
@@ -240,51 +240,51 @@ func (s *shard) append(r *kgo.Record, to *ingested) {
 
 // caller appends one event and retries until it knows the outcome.
 type caller struct {
-	key, id string
-	expect  event.Expect
-	decides bool
-	at      *leader // the leader that it is waiting for
-	tries   int
-	unsure  bool // an earlier attempt had an unknown outcome
-	over    bool
-	err     error // the error that it accepted as final
-	outcome event.Outcome
+	key, id        string
+	expect         event.Expect
+	decides        bool
+	leader         *leader // the leader that it is waiting for
+	attempts       int
+	outcomeUnknown bool // an earlier attempt had an unknown outcome
+	done           bool
+	err            error // the error that it accepted as final
+	outcome        event.Outcome
 }
 
-func (c *caller) call(l *leader, w *kafkatest.World) {
-	c.tries++
-	try := c.tries
-	c.at = l
+func (c *caller) call(l *leader, w *kafkatest.Simulation) {
+	c.attempts++
+	try := c.attempts
+	c.leader = l
 	call := &event.Call{Commit: appendOf(c.key, c.id, c.expect), Deadline: time.Now().Add(time.Duration(1+w.Random.IntN(30_000)) * time.Millisecond)}
 	if c.decides {
 		call.Commit.CommandID, call.Commit.Reply = []byte("command "+c.id), &event.Payload{Type: "Done"}
 	}
 	call.Done = func(call *event.Call) {
-		w.Then("caller "+c.id, fmt.Sprintf("receives the result of attempt %d: %+v %v", try, call.Outcome.Streams, call.Err), func() { c.hear(call, try, w) })
+		w.Schedule("caller "+c.id, fmt.Sprintf("receives the result of attempt %d: %+v %v", try, call.Outcome.Streams, call.Err), func() { c.handleResult(call, try, w) })
 	}
-	w.Then("caller "+c.id, "appends at "+l.name(), func() { l.worker.add([]*event.Call{call}) })
+	w.Schedule("caller "+c.id, "appends at "+l.name(), func() { l.worker.add([]*event.Call{call}) })
 }
 
-func (c *caller) hear(call *event.Call, try int, w *kafkatest.World) {
-	if c.over || c.tries != try || c.at == nil {
+func (c *caller) handleResult(call *event.Call, try int, w *kafkatest.Simulation) {
+	if c.done || c.attempts != try || c.leader == nil {
 		return
 	}
-	c.at = nil
+	c.leader = nil
 	switch code := errs.CodeOf(call.Err); {
 	case call.Err == nil, code == errs.Conflict:
-		c.over, c.outcome, c.err = true, call.Outcome, call.Err
+		c.done, c.outcome, c.err = true, call.Outcome, call.Err
 	case code == errs.UnknownOutcome:
-		c.unsure = true
-	case !c.unsure && !w.Calm && w.Random.IntN(4) == 0: // nothing was written, and the caller gives up
-		c.over, c.err = true, call.Err
+		c.outcomeUnknown = true
+	case !c.outcomeUnknown && !w.FaultsDisabled && w.Random.IntN(4) == 0: // nothing was written, and the caller gives up
+		c.done, c.err = true, call.Err
 	}
 }
 
 // simulate changes the shard's leader repeatedly while callers append and another producer writes.
-func simulate(t *testing.T, w *kafkatest.World, decisions bool) {
-	s := &shard{w: w, places: map[int32]kafka.Position{}, heads: map[string]uint64{}, notes: map[string]note{}}
-	for i := range int32(parts) {
-		s.places[i] = kafka.Start
+func simulate(t *testing.T, w *kafkatest.Simulation, decisions bool) {
+	s := &shard{w: w, positions: map[int32]kafka.Position{}, heads: map[string]uint64{}, notes: map[string]note{}}
+	for i := range int32(numPartitions) {
+		s.positions[i] = kafka.Start
 	}
 	alone := w.Random.IntN(2) == 0
 	foreign := 0
@@ -295,7 +295,7 @@ func simulate(t *testing.T, w *kafkatest.World, decisions bool) {
 			key = "z"
 		}
 		id := fmt.Sprint("f", foreign)
-		return kafka.Partition{Topic: "t", Number: partOf(key)}, kafkatest.Record{Key: []byte(key), Value: appendOf(key, id, event.Expect{}).Streams[0].Events[0].Bytes}
+		return kafka.Partition{Topic: "t", Number: partitionOf(key)}, kafkatest.Record{Key: []byte(key), Value: appendOf(key, id, event.Expect{}).Streams[0].Events[0].Bytes}
 	}
 	callers := []*caller{
 		{key: "a", id: "1", expect: none}, {key: "a", id: "2", expect: none}, {key: "a", id: "3", expect: event.Expect{Kind: event.Exact, Revision: 1}},
@@ -315,26 +315,26 @@ func simulate(t *testing.T, w *kafkatest.World, decisions bool) {
 			kill(leaders[w.Random.IntN(len(leaders))], callers)
 		case chance < 14:
 			if l := leaders[w.Random.IntN(len(leaders))]; l != newest() {
-				l.end()
+				l.cancel()
 			}
 		case chance < 50:
-			if c := callers[w.Random.IntN(len(callers))]; !c.over && c.at == nil {
+			if c := callers[w.Random.IntN(len(callers))]; !c.done && c.leader == nil {
 				c.call(leaders[max(0, len(leaders)-1-w.Random.IntN(4)/2)], w)
 			}
 		}
 		w.Step()
 	}
-	w.Calm = true
+	w.FaultsDisabled = true
 	leaders = append(leaders, s.lead())
 	for _, l := range leaders[:len(leaders)-1] {
-		l.end()
+		l.cancel()
 	}
-	for steps := 0; slices.ContainsFunc(callers, func(c *caller) bool { return !c.over }); steps++ {
+	for steps := 0; slices.ContainsFunc(callers, func(c *caller) bool { return !c.done }); steps++ {
 		if steps > 20_000 {
 			t.Fatal("callers are blocked forever")
 		}
 		for _, c := range callers {
-			if !c.over && (c.at == nil || c.at != newest()) {
+			if !c.done && (c.leader == nil || c.leader != newest()) {
 				c.call(newest(), w)
 			}
 		}
@@ -348,18 +348,18 @@ func simulate(t *testing.T, w *kafkatest.World, decisions bool) {
 func kill(l *leader, callers []*caller) {
 	l.Kill()
 	for _, c := range callers {
-		if c.at == l {
-			c.at, c.unsure = nil, true
+		if c.leader == l {
+			c.leader, c.outcomeUnknown = nil, true
 		}
 	}
 }
 
 // check compares the callers' results with the records that Kafka consumers see.
-func check(t *testing.T, w *kafkatest.World, s *shard, callers []*caller) {
+func check(t *testing.T, w *kafkatest.Simulation, s *shard, callers []*caller) {
 	w.Finish()
 	found, foreign := map[string][]uint64{}, map[string]bool{}
 	heads := map[string]uint64{}
-	for i := range int32(parts) {
+	for i := range int32(numPartitions) {
 		p := kafka.Partition{Topic: "t", Number: i}
 		w.Committed(p, 0, w.End(p), func(_ int64, r *kafkatest.Record) {
 			if r.Marker {
@@ -396,8 +396,8 @@ func check(t *testing.T, w *kafkatest.World, s *shard, callers []*caller) {
 		switch {
 		case !slices.Equal(is, []uint64{revision}):
 			t.Errorf("event %s is at %d, but its caller received %d", c.id, is, revision)
-		case met == c.outcome.Overtaken:
-			t.Errorf("event %s expected %+v and has revision %d, overtaken: %t", c.id, c.expect, revision, c.outcome.Overtaken)
+		case met == c.outcome.Interleaved:
+			t.Errorf("event %s expected %+v and has revision %d, overtaken: %t", c.id, c.expect, revision, c.outcome.Interleaved)
 		case !met && !foreign[c.key]:
 			t.Errorf("event %s was overtaken although no other producer wrote its stream", c.id)
 		case !slices.Contains(s.log, loggedEvent{c.key, c.id, revision, c.decides}):
@@ -417,9 +417,9 @@ func TestSimulation(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			for i := range uint64(count) {
 				testkit.Bubble(t, func(t *testing.T) {
-					w := kafkatest.NewWorld(first+i, map[string]int32{"t": parts})
+					w := kafkatest.NewSimulation(first+i, map[string]int32{"t": numPartitions})
 					defer w.Stop()
-					if w.Old = kind == 1; *seed != 0 {
+					if w.LegacyProtocol = kind == 1; *seed != 0 {
 						w.Logf = t.Logf
 					}
 					defer func() {

@@ -11,13 +11,13 @@ import (
 
 // streamReader reads a shard's streams.
 type streamReader interface {
-	Load(ctx context.Context, spec event.LoadSpec) (event.Loaded, error)
+	Load(ctx context.Context, spec event.LoadSpec) (event.LoadResult, error)
 	Streams(topic, prefix, after []byte, hasAfter bool, limit int) (streams []event.StreamHead, more bool, err error)
 }
 
 // loadNewest returns a stream's newest event as an encoded RecordedEvent, or nil if it has none.
 func loadNewest(ctx context.Context, log streamReader, topic, key []byte) ([]byte, error) {
-	spec := event.LoadSpec{Topic: topic, Key: key, After: math.MaxInt64, Bytes: 1}
+	spec := event.LoadSpec{Topic: topic, Key: key, After: math.MaxInt64, MaxBytes: 1}
 	l, err := log.Load(ctx, spec)
 	if err != nil || l.Head.Revision == 0 {
 		return nil, err

@@ -17,29 +17,29 @@ import (
 	"github.com/gesta-db/gesta/test/testkit"
 )
 
-// buggy is a Backend, its Writer and their Log. It panics at one entry point until it is fixed.
-type buggy struct {
+// panicInjector is a Backend, its Writer and their Log. It panics at one entry point until it is fixed.
+type panicInjector struct {
 	at     string
 	fixed  atomic.Bool
 	writes atomic.Int32
 }
 
-func (b *buggy) enter(point string) {
+func (b *panicInjector) enter(point string) {
 	if b.at == point && !b.fixed.Load() {
 		panic("injected bug")
 	}
 }
 
-func (b *buggy) Acquire(context.Context) (Writer, []source.Mark, error) {
+func (b *panicInjector) Acquire(context.Context) (Writer, []source.Mark, error) {
 	b.enter("take")
 	return b, nil, nil
 }
 
-func (b *buggy) Write([]*event.Commit) error { b.enter("write"); b.writes.Add(1); return nil }
-func (b *buggy) Expired() bool               { b.enter("over"); return b.at == "close" && !b.fixed.Load() }
-func (b *buggy) Close()                      { b.enter("close") }
+func (b *panicInjector) Write([]*event.Commit) error { b.enter("write"); b.writes.Add(1); return nil }
+func (b *panicInjector) Expired() bool               { b.enter("over"); return b.at == "close" && !b.fixed.Load() }
+func (b *panicInjector) Close()                      { b.enter("close") }
 
-func (b *buggy) Submit(calls []*event.Call) {
+func (b *panicInjector) Submit(calls []*event.Call) {
 	for _, c := range calls {
 		c.Done(c)
 	}
@@ -55,9 +55,9 @@ func TestPanicStopsTopicUntilResumed(t *testing.T) {
 }
 
 func testPanicAt(t *testing.T, at string, want errs.Code) {
-	b, lim := &buggy{at: at}, limits.Default()
+	b, lim := &panicInjector{at: at}, limits.Default()
 	topics := New(Options{
-		Declared: func(string) ([]resource.Resource, uint64, <-chan struct{}) {
+		Resources: func(string) ([]resource.Resource, uint64, <-chan struct{}) {
 			spec := json.RawMessage(`{"kafka":{"brokers":["kafka.example:9092"]}}`)
 			return []resource.Resource{{Kind: resource.KindTopic, Name: "orders", Versions: []resource.Version{{Spec: spec}}}}, 1, nil
 		},
@@ -74,7 +74,7 @@ func testPanicAt(t *testing.T, at string, want errs.Code) {
 			t.Fatal(err)
 		}
 		done := make(chan error, 1)
-		topics.Take([]*event.Call{{Commit: c, Done: func(c *event.Call) { done <- c.Err }}})
+		topics.Intercept([]*event.Call{{Commit: c, Done: func(c *event.Call) { done <- c.Err }}})
 		synctest.Wait()
 		return done
 	}
@@ -85,15 +85,15 @@ func testPanicAt(t *testing.T, at string, want errs.Code) {
 	if err := <-inFlight; errs.CodeOf(err) != want || !strings.Contains(err.Error(), "injected bug") {
 		t.Errorf("the append in flight returned %v, want %s with the cause", err, want)
 	}
-	if err := <-submit(); errs.CodeOf(err) != errs.Unavailable || errs.AsPanic(witness.Trouble()) == nil {
-		t.Errorf("the next append returned %v, and the status is %v", err, witness.Trouble())
+	if err := <-submit(); errs.CodeOf(err) != errs.Unavailable || errs.AsPanic(witness.WriteErr()) == nil {
+		t.Errorf("the next append returned %v, and the status is %v", err, witness.WriteErr())
 	}
 	before := b.writes.Load()
 	b.fixed.Store(true)
 	witness.Resume()
 	witness.Stopped(nil)
 	synctest.Wait()
-	if submit(); b.writes.Load() != before+1 || witness.Trouble() != nil {
-		t.Errorf("after resume: %d new writes, status %v", b.writes.Load()-before, witness.Trouble())
+	if submit(); b.writes.Load() != before+1 || witness.WriteErr() != nil {
+		t.Errorf("after resume: %d new writes, status %v", b.writes.Load()-before, witness.WriteErr())
 	}
 }

@@ -16,8 +16,8 @@ import (
 
 // Options holds the dependencies of Topics.
 type Options struct {
-	// Declared lists the resources of a kind. The channel is closed when any resource changes.
-	Declared func(kind string) (all []resource.Resource, change uint64, changed <-chan struct{})
+	// Resources lists the resources of a kind. The channel is closed when any resource changes.
+	Resources func(kind string) (all []resource.Resource, change uint64, changed <-chan struct{})
 	// Backed returns the shard of each Kafka-backed topic, or nil if there are none. It is called for every append.
 	Backed func() map[string]uint32
 	// Open creates the backend of a topic. It is nil if this build does not support Kafka-backed topics.
@@ -28,7 +28,7 @@ type Options struct {
 
 // Topics handles appends to the Kafka-backed topics on the shards that this node leads.
 type Topics struct {
-	o       Options
+	opts    Options
 	mu      sync.Mutex
 	inboxes map[string]*inbox
 }
@@ -52,12 +52,12 @@ const workerTimeout = time.Second
 const maxWaiting = 4096
 
 // New returns a Topics. No worker runs until Lead is called.
-func New(o Options) *Topics { return &Topics{o: o, inboxes: map[string]*inbox{}} }
+func New(o Options) *Topics { return &Topics{opts: o, inboxes: map[string]*inbox{}} }
 
-// Take intercepts the calls to Kafka-backed topics and returns the remaining calls. Calls from workers on the shard's
+// Intercept intercepts the calls to Kafka-backed topics and returns the remaining calls. Calls from workers on the shard's
 // leader are not intercepted, because they ingest the records that are already in Kafka.
-func (t *Topics) Take(calls []*event.Call) (rest []*event.Call) {
-	backed := t.o.Backed()
+func (t *Topics) Intercept(calls []*event.Call) (rest []*event.Call) {
+	backed := t.opts.Backed()
 	if len(backed) == 0 {
 		return calls // the common case
 	}
@@ -82,13 +82,13 @@ func (t *Topics) Take(calls []*event.Call) (rest []*event.Call) {
 
 // Has reports whether a topic is Kafka-backed.
 func (t *Topics) Has(topic string) bool {
-	_, is := t.o.Backed()[topic]
+	_, is := t.opts.Backed()[topic]
 	return is
 }
 
 // backedTopicOf returns the Kafka-backed topic that a call appends to, if any.
 func backedTopicOf(c *event.Call, backed map[string]uint32) (string, bool) {
-	if c.Tenure != nil {
+	if c.FencingToken != nil {
 		return "", false
 	}
 	for i := range c.Commit.Streams {
@@ -170,17 +170,17 @@ func (d *inbox) close() {
 
 // Stopped implements source.Observer. A panic in the topic's source also stops the writer, because the appends in
 // flight would never be read back.
-func (d *inbox) Stopped(why error) {
+func (d *inbox) Stopped(reason error) {
 	if s := d.supervisor.Load(); s != nil {
-		s.Stop(why)
+		s.Stop(reason)
 	}
-	if errs.AsPanic(why) != nil {
-		why = errStopped(why)
+	if errs.AsPanic(reason) != nil {
+		reason = errStopped(reason)
 	}
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	if d.stopped = why; d.worker != nil {
-		d.worker.stop(why)
+	if d.stopped = reason; d.worker != nil {
+		d.worker.stop(reason)
 	}
 }
 
@@ -199,8 +199,8 @@ func (d *inbox) panicked() error {
 	return nil
 }
 
-// Trouble implements source.Observer.
-func (d *inbox) Trouble() error {
+// WriteErr implements source.Observer.
+func (d *inbox) WriteErr() error {
 	if cause := d.panicked(); cause != nil {
 		return cause
 	}
@@ -209,54 +209,54 @@ func (d *inbox) Trouble() error {
 	if d.worker == nil {
 		return nil
 	}
-	if why := d.worker.blocked.Load(); why != nil {
-		return *why
+	if reason := d.worker.blocked.Load(); reason != nil {
+		return *reason
 	}
 	return nil
 }
 
-// Join implements source.Observer.
-func (d *inbox) Join(c *event.Commit) {
+// Attach implements source.Observer.
+func (d *inbox) Attach(c *event.Commit) {
 	d.mu.Lock()
 	w := d.worker
 	d.mu.Unlock()
 	if w != nil {
-		w.attachments.join(c)
+		w.attachments.attach(c)
 	}
 }
 
-// Wrote implements source.Observer. It passes the commit to the topic's worker.
-func (d *inbox) Wrote(c *event.Commit, o event.Outcome, marks []source.Mark) {
+// Committed implements source.Observer. It passes the commit to the topic's worker.
+func (d *inbox) Committed(c *event.Commit, o event.Outcome, marks []source.Mark) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	if d.worker != nil {
 		d.worker.attachments.forget(c)
-		d.worker.wrote(ingested{c, o, marks})
+		d.worker.onCommitted(ingested{c, o, marks})
 	}
 }
 
 // Observer returns the observer that the topic's source must notify of its commits.
 func (t *Topics) Observer(topic string) source.Observer { return t.inbox(topic) }
 
-// running is a topic whose worker has been started on this node.
-type running struct {
-	change uint64
-	paused bool
-	cancel context.CancelFunc
-	done   chan struct{}
+// topicRunner is a topic whose worker has been started on this node.
+type topicRunner struct {
+	version uint64
+	paused  bool
+	cancel  context.CancelFunc
+	done    chan struct{}
 }
 
 // Lead runs the workers of a shard's Kafka-backed topics on its leader until ctx is done.
 func (t *Topics) Lead(ctx context.Context, shard uint32, log Log) {
-	here := map[string]*running{}
+	runners := map[string]*topicRunner{}
 	defer func() {
-		for _, r := range here {
-			r.end()
+		for _, r := range runners {
+			r.stop()
 		}
 	}()
 	for ctx.Err() == nil {
-		declared, _, changed := t.o.Declared(resource.KindTopic)
-		t.reconcile(ctx, here, t.topicsOn(declared, shard), log)
+		resources, _, changed := t.opts.Resources(resource.KindTopic)
+		t.reconcile(ctx, runners, t.topicsOn(resources, shard), log)
 		select {
 		case <-changed:
 		case <-ctx.Done():
@@ -265,39 +265,39 @@ func (t *Topics) Lead(ctx context.Context, shard uint32, log Log) {
 }
 
 // topicsOn returns the Kafka-backed topics of a shard.
-func (t *Topics) topicsOn(declared []resource.Resource, shard uint32) map[string]*resource.Resource {
-	all, backed := map[string]*resource.Resource{}, t.o.Backed()
-	for i := range declared {
-		if at, is := backed[declared[i].Name]; is && at == shard {
-			all[declared[i].Name] = &declared[i]
+func (t *Topics) topicsOn(resources []resource.Resource, shard uint32) map[string]*resource.Resource {
+	all, backed := map[string]*resource.Resource{}, t.opts.Backed()
+	for i := range resources {
+		if at, is := backed[resources[i].Name]; is && at == shard {
+			all[resources[i].Name] = &resources[i]
 		}
 	}
 	return all
 }
 
-func (t *Topics) reconcile(ctx context.Context, here map[string]*running, want map[string]*resource.Resource, log Log) {
-	for name, r := range here {
-		if d := want[name]; d == nil || d.Version().Change != r.change || d.Paused != r.paused {
-			r.end()
-			delete(here, name)
+func (t *Topics) reconcile(ctx context.Context, runners map[string]*topicRunner, want map[string]*resource.Resource, log Log) {
+	for name, r := range runners {
+		if d := want[name]; d == nil || d.Version().Change != r.version || d.Paused != r.paused {
+			r.stop()
+			delete(runners, name)
 		}
 	}
 	for name, d := range want {
-		if here[name] == nil {
-			here[name] = t.start(ctx, d, log)
+		if runners[name] == nil {
+			runners[name] = t.start(ctx, d, log)
 		}
 	}
 }
 
-func (r *running) end() {
+func (r *topicRunner) stop() {
 	r.cancel()
 	<-r.done
 }
 
-func (t *Topics) start(ctx context.Context, d *resource.Resource, log Log) *running {
-	r := &running{change: d.Version().Change, paused: d.Paused, done: make(chan struct{})}
+func (t *Topics) start(ctx context.Context, d *resource.Resource, log Log) *topicRunner {
+	r := &topicRunner{version: d.Version().Change, paused: d.Paused, done: make(chan struct{})}
 	ctx, r.cancel = context.WithCancel(ctx)
-	logger := t.o.Logger.With("topic", d.Name)
+	logger := t.opts.Logger.With("topic", d.Name)
 	at, supervisor := t.inbox(d.Name), errs.NewSupervisor(logger)
 	at.supervisor.Store(supervisor)
 	go func() {
@@ -314,7 +314,7 @@ func (t *Topics) run(ctx context.Context, d *resource.Resource, log Log, logger 
 	if err != nil {
 		logger.Error("failed to open Kafka-backed topic for writing", "error", err)
 	}
-	w := newWorker(backend, log, t.o.Limits.UncommittedBytes, logger)
+	w := newWorker(backend, log, t.opts.Limits.UncommittedBytes, logger)
 	if d.Paused {
 		w.core.Stop(errPaused(d.Name))
 	}
@@ -331,25 +331,27 @@ func (t *Topics) open(ctx context.Context, d *resource.Resource, log Log) (Backe
 	spec, err := d.Topic()
 	switch {
 	case err != nil:
-		return unavailable{err}, err
+		return unavailableBackend{err}, err
 	case d.Paused:
-		return unavailable{errPaused(d.Name)}, nil
-	case t.o.Open == nil:
+		return unavailableBackend{errPaused(d.Name)}, nil
+	case t.opts.Open == nil:
 		err = errs.New(errs.Unsupported, "this build does not support Kafka-backed topics")
-		return unavailable{err}, err
+		return unavailableBackend{err}, err
 	}
-	backend, err := t.o.Open(Target{ID: d.ID, Topic: d.Name, Newest: newestEvents(ctx, log, d.Name)}, spec.Kafka)
+	backend, err := t.opts.Open(Target{ID: d.ID, Topic: d.Name, Newest: newestEvents(ctx, log, d.Name)}, spec.Kafka)
 	if err != nil {
-		return unavailable{err}, err
+		return unavailableBackend{err}, err
 	}
 	return backend, nil
 }
 
-// unavailable is a Backend that always fails.
-type unavailable struct{ why error }
+// unavailableBackend is a Backend that always fails.
+type unavailableBackend struct{ err error }
 
 // Acquire returns the reason why the backend is unavailable.
-func (c unavailable) Acquire(context.Context) (Writer, []source.Mark, error) { return nil, nil, c.why }
+func (c unavailableBackend) Acquire(context.Context) (Writer, []source.Mark, error) {
+	return nil, nil, c.err
+}
 
 func errPaused(topic string) error {
 	return errs.New(errs.Unavailable, "topic %s is paused; resume it with `gesta sources resume %[1]s`", topic)

@@ -27,8 +27,8 @@ type worker struct {
 	group       sync.WaitGroup
 	attachments attachments
 
-	overtaken overtaken
-	blocked   atomic.Pointer[error] // why appends are blocked, or nil
+	interleaved interleavedOutcomes
+	blocked     atomic.Pointer[error] // why appends are blocked, or nil
 }
 
 // mailbox carries appends, results and callbacks from other goroutines to the worker's loop.
@@ -36,7 +36,7 @@ type mailbox struct {
 	mu        sync.Mutex
 	calls     []*event.Call
 	validated []*event.Call
-	noted     []*event.Call
+	stored    []*event.Call
 	ingested  []ingested
 	callbacks []func()
 	wake      chan struct{}
@@ -51,12 +51,12 @@ type ingested struct {
 
 // request links a call to the log with the append and ticket that it was made for.
 type request struct {
-	append *Append
-	ticket uint64
+	append     *Append
+	generation uint64
 }
 
 func newWorker(backend Backend, log Log, limit int64, logger *slog.Logger) *worker {
-	return &worker{backend: backend, log: log, core: NewCore(limit), logger: logger, overtaken: newOvertaken(log), mailbox: mailbox{wake: make(chan struct{}, 1)}}
+	return &worker{backend: backend, log: log, core: NewCore(limit), logger: logger, interleaved: newInterleavedOutcomes(log), mailbox: mailbox{wake: make(chan struct{}, 1)}}
 }
 
 func (m *mailbox) put(what func()) {
@@ -77,9 +77,9 @@ func (w *worker) add(calls []*event.Call) {
 	w.mailbox.put(func() { w.mailbox.calls = append(w.mailbox.calls, calls...) })
 }
 
-func (w *worker) stop(why error) { w.post(func() { w.core.Stop(why) }) }
+func (w *worker) stop(reason error) { w.post(func() { w.core.Stop(reason) }) }
 
-func (w *worker) wrote(l ingested) {
+func (w *worker) onCommitted(l ingested) {
 	w.mailbox.put(func() { w.mailbox.ingested = append(w.mailbox.ingested, l) })
 }
 
@@ -128,23 +128,23 @@ func (w *worker) closeWriter(ctx context.Context) {
 func (w *worker) processMailbox(ctx context.Context) {
 	m := &w.mailbox
 	m.mu.Lock()
-	calls, validated, noted, came, what := m.calls, m.validated, m.noted, m.ingested, m.callbacks
-	m.calls, m.validated, m.noted, m.ingested, m.callbacks = nil, nil, nil, nil, nil
+	calls, validated, stored, ingestedCommits, what := m.calls, m.validated, m.stored, m.ingested, m.callbacks
+	m.calls, m.validated, m.stored, m.ingested, m.callbacks = nil, nil, nil, nil, nil
 	m.mu.Unlock()
 	for _, f := range what {
 		f()
 	}
-	for i := range came {
-		came[i].report(w.core)
+	for i := range ingestedCommits {
+		ingestedCommits[i].report(w.core)
 	}
 	for _, c := range validated {
 		j := c.User.(request)
-		w.overtaken.lookUp(ctx, c)
-		w.core.Validated(j.ticket, j.append, c.Outcome, c.Err)
+		w.interleaved.lookup(ctx, c)
+		w.core.Validated(j.generation, j.append, c.Outcome, c.Err)
 	}
-	for _, c := range noted {
+	for _, c := range stored {
 		j := c.User.(request)
-		w.core.Noted(j.ticket, j.append, c.Err)
+		w.core.AttachmentStored(j.generation, j.append, c.Err)
 	}
 	for _, c := range calls {
 		w.core.Add(c)
@@ -156,7 +156,7 @@ func (w *worker) processMailbox(ctx context.Context) {
 func (l *ingested) report(c *Core) {
 	for i := 1; i < len(l.commit.Streams); i++ {
 		s := &l.commit.Streams[i]
-		if !c.Awaits(s.Key) {
+		if !c.HasPending(s.Key) {
 			continue
 		}
 		for j := range s.Events {
@@ -164,7 +164,7 @@ func (l *ingested) report(c *Core) {
 		}
 	}
 	if len(l.marks) > 0 {
-		c.Passed(l.marks)
+		c.MarksIngested(l.marks)
 	}
 }
 
@@ -190,28 +190,28 @@ func (w *worker) step(ctx context.Context) time.Time {
 		w.spawn(ctx, func() { w.acquire(ctx, do.Acquire, old) })
 	}
 	if len(do.Validate) > 0 {
-		w.validate(do.Validate, do.Ticket)
+		w.validate(do.Validate, do.Generation)
 	}
-	if len(do.Note) > 0 {
-		w.note(do.Note, do.Ticket)
+	if len(do.StoreAttachments) > 0 {
+		w.storeAttachments(do.StoreAttachments, do.Generation)
 	}
 	if len(do.Write) > 0 {
 		writer := w.writer
 		w.spawn(ctx, func() { w.write(ctx, writer, do.Write) })
 	}
 	for _, c := range do.Done {
-		w.overtaken.complete(c)
+		w.interleaved.complete(c)
 	}
-	if why := w.core.writeErr; why == nil {
+	if reason := w.core.writeErr; reason == nil {
 		w.blocked.Store(nil)
 	} else {
-		w.blocked.Store(&why)
+		w.blocked.Store(&reason)
 	}
 	return do.Wake
 }
 
 // acquire closes the old writer and acquires a new one.
-func (w *worker) acquire(ctx context.Context, ticket uint64, old Writer) {
+func (w *worker) acquire(ctx context.Context, generation uint64, old Writer) {
 	if old != nil {
 		old.Close()
 	}
@@ -222,7 +222,7 @@ func (w *worker) acquire(ctx context.Context, ticket uint64, old Writer) {
 	w.post(func() {
 		w.warn(err)
 		w.writer = writer
-		w.core.Acquired(time.Now(), ticket, marks, err)
+		w.core.Acquired(time.Now(), generation, marks, err)
 	})
 }
 
@@ -243,11 +243,11 @@ func (w *worker) warn(err error) {
 }
 
 // validate submits appends to the log as dry runs.
-func (w *worker) validate(all []*Append, ticket uint64) {
+func (w *worker) validate(all []*Append, generation uint64) {
 	calls := make([]*event.Call, len(all))
 	store := make([]event.Call, len(all))
 	for i, a := range all {
-		store[i] = event.Call{Commit: a.Commit, Try: true, Done: w.onValidated, User: request{a, ticket}}
+		store[i] = event.Call{Commit: a.Commit, DryRun: true, Done: w.onValidated, User: request{a, generation}}
 		calls[i] = &store[i]
 	}
 	w.log.Submit(calls)
@@ -257,19 +257,19 @@ func (w *worker) onValidated(c *event.Call) {
 	w.mailbox.put(func() { w.mailbox.validated = append(w.mailbox.validated, c) })
 }
 
-// note stores the replies and snapshots of appends in the log.
-func (w *worker) note(all []*Append, ticket uint64) {
+// storeAttachments stores the replies and snapshots of appends in the log.
+func (w *worker) storeAttachments(all []*Append, generation uint64) {
 	calls := make([]*event.Call, len(all))
 	for i, a := range all {
 		data := a.Commit.DecisionData()
 		w.stash(a.Commit, data)
-		calls[i] = &event.Call{Commit: event.NewNote(rand.Text(), a.Commit, data), Done: w.onNoted, User: request{a, ticket}}
+		calls[i] = &event.Call{Commit: event.NewDecisionNote(rand.Text(), a.Commit, data), Done: w.onAttachmentStored, User: request{a, generation}}
 	}
 	w.log.Submit(calls)
 }
 
-func (w *worker) onNoted(c *event.Call) {
-	w.mailbox.put(func() { w.mailbox.noted = append(w.mailbox.noted, c) })
+func (w *worker) onAttachmentStored(c *event.Call) {
+	w.mailbox.put(func() { w.mailbox.stored = append(w.mailbox.stored, c) })
 }
 
 func (w *worker) write(ctx context.Context, writer Writer, all []*Append) {
@@ -285,7 +285,7 @@ func (w *worker) write(ctx context.Context, writer Writer, all []*Append) {
 	if over {
 		w.logger.Info("reacquiring the Kafka transactional ID", "error", err)
 	}
-	w.post(func() { w.core.Wrote(time.Now(), err, over) })
+	w.post(func() { w.core.WriteDone(time.Now(), err, over) })
 }
 
 // end fails the pending calls after the worker has stopped. If a panic stopped it, cause is that panic.

@@ -39,8 +39,8 @@ func SizeOf(e *source.Event) int {
 	return size
 }
 
-// SizesOf returns the sum of SizeOf over all events.
-func SizesOf(all []source.Event) (size int) {
+// TotalSize returns the sum of SizeOf over all events.
+func TotalSize(all []source.Event) (size int) {
 	for i := range all {
 		size += SizeOf(&all[i])
 	}

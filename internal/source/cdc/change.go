@@ -87,8 +87,8 @@ func (c *Change) Complete() {
 	}
 }
 
-// MovesKey reports whether an update changes the row's key. The presence of an old row alone does not imply that.
-func (c *Change) MovesKey() bool {
+// ChangesKey reports whether an update changes the row's key. The presence of an old row alone does not imply that.
+func (c *Change) ChangesKey() bool {
 	for i := range c.Old {
 		if c.Relation.Columns[i].Key && (c.Old[i].Kind != c.New[i].Kind || !bytes.Equal(c.Old[i].Text, c.New[i].Text)) {
 			return true
@@ -97,8 +97,8 @@ func (c *Change) MovesKey() bool {
 	return false
 }
 
-// Lacks returns the names of the columns whose values were not sent.
-func (c *Change) Lacks() (names []string) {
+// MissingColumns returns the names of the columns whose values were not sent.
+func (c *Change) MissingColumns() (names []string) {
 	for i := range c.New {
 		if c.New[i].Kind == Unchanged {
 			names = append(names, c.Relation.Columns[i].Name)
@@ -121,8 +121,8 @@ func (c *Change) Fill(names []string, values [][]byte) {
 	}
 }
 
-// NameOf returns a string that identifies a row within its table, built from its key values.
-func (rel *Relation) NameOf(row []Cell) string {
+// RowID returns a string that identifies a row within its table, built from its key values.
+func (rel *Relation) RowID(row []Cell) string {
 	name := ""
 	for i := range rel.Columns {
 		if rel.Columns[i].Key {

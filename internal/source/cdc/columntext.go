@@ -25,7 +25,7 @@ func (t *Table) columnText(before, after []Cell) (metadata map[string]string) {
 			if object == nil {
 				object = []byte{'{'}
 			}
-			object = jsonquote.AppendUnvalidated(append(comma(object), t.columns[i].member...), row[i].Text)
+			object = jsonquote.AppendUnvalidated(append(appendComma(object), t.columns[i].member...), row[i].Text)
 		}
 		if object == nil {
 			return

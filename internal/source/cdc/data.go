@@ -29,9 +29,9 @@ func (r *Events) row(t *Table, typ string, before, after []Cell, at Position) so
 	}
 	r.data = append(r.data, '}')
 	if !utf8.Valid(r.data) {
-		return r.refuse(t, row, r.db.NotUTF8, at)
+		return r.refuse(t, row, r.db.InvalidUTF8Reason, at)
 	}
-	e := source.Event{Topic: t.topic, Key: t.key(row), Type: typ, Data: r.arena.Keep(r.data), Time: at.When(), Shrink: withoutOldValues, Table: t.shape}
+	e := source.Event{Topic: t.topic, Key: t.key(row), Type: typ, Data: r.arena.Copy(r.data), Time: at.Time(), Shrink: withoutOldValues, Table: t.shape}
 	if len(t.ambiguous) > 0 {
 		e.Metadata = t.columnText(before, after)
 	}
@@ -57,13 +57,13 @@ func withoutOldValues(data []byte) []byte {
 
 func (r *Events) truncated(t *Table, at Position) source.Event {
 	r.data = append(jsonquote.AppendUnvalidated(append(r.data[:0], `{"table":`...), []byte(t.name)), '}')
-	return source.Event{Topic: t.topic, Key: strings.TrimSuffix(t.prefix, "/"), Type: TypeTruncated, Data: r.arena.Keep(r.data), Time: at.When(), Table: t.shape}
+	return source.Event{Topic: t.topic, Key: strings.TrimSuffix(t.prefix, "/"), Type: TypeTruncated, Data: r.arena.Copy(r.data), Time: at.Time(), Table: t.shape}
 }
 
 // refuse returns the event that replaces a row which cannot be captured. It omits the key if row is nil or a key
 // column is excluded.
 func (r *Events) refuse(t *Table, row []Cell, reason string, at Position) source.Event {
-	e := source.Event{Topic: t.topic, Key: strings.TrimSuffix(t.prefix, "/"), Type: TypeRefused, Time: at.When()}
+	e := source.Event{Topic: t.topic, Key: strings.TrimSuffix(t.prefix, "/"), Type: TypeRefused, Time: at.Time()}
 	r.data = jsonquote.AppendUnvalidated(append(r.data[:0], `{"table":`...), []byte(t.name))
 	if row != nil && t.refused == "" {
 		if key := t.appendKey(nil, row); utf8.Valid(key) {
@@ -73,7 +73,7 @@ func (r *Events) refuse(t *Table, row []Cell, reason string, at Position) source
 	}
 	r.data = jsonquote.AppendUnvalidated(append(r.data, `,"place":`...), []byte(at.String()))
 	r.data = append(jsonquote.AppendUnvalidated(append(r.data, `,"reason":`...), []byte(reason)), '}')
-	e.Data = r.arena.Keep(r.data)
+	e.Data = r.arena.Copy(r.data)
 	return e
 }
 
@@ -106,7 +106,7 @@ func (t *Table) appendUnchanged(to []byte, row []Cell) []byte {
 			to, any = append(to, `,"unchanged":[`...), true
 		}
 		name := t.columns[i].member
-		to = append(comma(to), name[:len(name)-1]...)
+		to = append(appendComma(to), name[:len(name)-1]...)
 	}
 	if any {
 		to = append(to, ']')
@@ -115,15 +115,15 @@ func (t *Table) appendUnchanged(to []byte, row []Cell) []byte {
 }
 
 func (c *column) appendMember(to []byte, cell *Cell) []byte {
-	to = append(comma(to), c.member...)
+	to = append(appendComma(to), c.member...)
 	if cell.Kind != Text {
 		return append(to, "null"...)
 	}
 	return c.codec.Append(to, cell.Text)
 }
 
-// comma appends a comma, unless to ends with the start of an object or array.
-func comma(to []byte) []byte {
+// appendComma appends a comma, unless to ends with the start of an object or array.
+func appendComma(to []byte) []byte {
 	if last := to[len(to)-1]; last == '{' || last == '[' {
 		return to
 	}

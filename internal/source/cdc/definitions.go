@@ -23,7 +23,7 @@ type Definitions struct {
 	bounds   Bounds
 
 	mu         sync.Mutex
-	tables     map[tableKey]*defined
+	tables     map[tableKey]*definedTable
 	incomplete map[resource.TableName]bool // see SetIncomplete
 	err        error                       // once it is set, tables may be ahead of the queue
 }
@@ -33,20 +33,20 @@ type tableKey struct{ topic, prefix string }
 
 func keyOf(t *tabledef.Table) tableKey { return tableKey{t.Topic, t.KeyPrefix} }
 
-// defined is a table's latest definition, and the shape that was last found to match it.
-type defined struct{ table, shape *tabledef.Table }
+// definedTable is a table's latest definition, and the shape that was last found to match it.
+type definedTable struct{ table, shape *tabledef.Table }
 
 // LoadDefinitions reads a source's definitions from the log. Call it whenever a feed opens, and pass the result to
-// Queue.Describe.
+// Queue.SetDefinitions.
 func LoadDefinitions(ctx context.Context, at source.Environment, engine tabledef.Engine, selector *resource.TableSelector) (*Definitions, error) {
-	d := &Definitions{source: at.Name, engine: engine, selector: selector, bounds: BoundsOf(at), tables: map[tableKey]*defined{}}
+	d := &Definitions{source: at.Name, engine: engine, selector: selector, bounds: BoundsOf(at), tables: map[tableKey]*definedTable{}}
 	d.incomplete = map[resource.TableName]bool{}
 	if at.Definitions == nil {
 		return d, nil
 	}
 	all, err := at.Definitions(ctx)
 	for _, t := range all {
-		d.tables[keyOf(t)] = &defined{table: t}
+		d.tables[keyOf(t)] = &definedTable{table: t}
 	}
 	return d, err
 }
@@ -119,7 +119,7 @@ func (d *Definitions) sameTable(a, b *tabledef.Table) bool {
 }
 
 // current reports whether a shape needs no new definition. e is nil if its stream has none.
-func (d *Definitions) current(e *defined, shape *tabledef.Table) bool {
+func (d *Definitions) current(e *definedTable, shape *tabledef.Table) bool {
 	switch {
 	case shape.Dropped:
 		return e == nil || e.table.Dropped || e.table.Source == "" || !d.sameTable(e.table, shape)
@@ -146,7 +146,7 @@ func (d *Definitions) define(changed []*tabledef.Table, shape *tabledef.Table) (
 	if shape.Dropped {
 		next := *previous
 		next.Version, next.Dropped = next.Version+1, true
-		*e = defined{table: &next}
+		*e = definedTable{table: &next}
 		return append(changed, withPrevious(&next, previous)), nil
 	}
 	if e != nil && d.live(previous) && !d.sameTable(previous, shape) {
@@ -157,7 +157,7 @@ func (d *Definitions) define(changed []*tabledef.Table, shape *tabledef.Table) (
 	}
 	next := nextVersion(previous, shape)
 	next.Source, next.Engine, next.Incomplete = d.source, d.engine, d.isIncomplete(shape)
-	d.tables[keyOf(shape)] = &defined{next, shape}
+	d.tables[keyOf(shape)] = &definedTable{next, shape}
 	return append(changed, withPrevious(next, previous)), nil
 }
 
@@ -188,7 +188,7 @@ func (d *Definitions) changes(b *source.Batch) (changed []*tabledef.Table, err e
 			if previous := d.tables[keyOf(shape)].table; !d.sameTable(previous, shape) {
 				return nil, sharedTopic(previous.QualifiedName(), shape.QualifiedName(), shape.Topic)
 			}
-			return nil, &source.Stop{Message: "internal error: one commit has rows of table " + shape.QualifiedName() + " under two definitions; report this bug"}
+			return nil, &source.StopError{Message: "internal error: one commit has rows of table " + shape.QualifiedName() + " under two definitions; report this bug"}
 		}
 		if !added {
 			continue
@@ -211,14 +211,14 @@ func (d *Definitions) attach(b *source.Batch, eventsSize int) (before []queued, 
 	if d.err != nil {
 		return nil, 0, d.err
 	}
-	b.Due = b.Due || len(b.Tables) > 0 // the batch must be confirmed even if no definition has changed
+	b.ForceCheckpoint = b.ForceCheckpoint || len(b.Tables) > 0 // the batch must be confirmed even if no definition has changed
 	changed, err := d.changes(b)
 	var last queued
 	for _, t := range changed {
 		data, _ := json.Marshal([]*tabledef.Table{t, t.Previous}) // cannot fail
 		n := eventBytes + len(t.StreamKey()) + len(data)
 		if n > d.bounds.Bytes+definitionSlack {
-			err = &source.Stop{Message: fmt.Sprintf("the definition of table %s has %d bytes, which is too large for a commit; "+
+			err = &source.StopError{Message: fmt.Sprintf("the definition of table %s has %d bytes, which is too large for a commit; "+
 				"raise the limit commit_bytes, or exclude the table", t.QualifiedName(), len(data))}
 		}
 		if len(last.Tables) > 0 && !d.bounds.fit(len(last.Tables)+1, last.bytes+n) {
@@ -233,7 +233,7 @@ func (d *Definitions) attach(b *source.Batch, eventsSize int) (before []queued, 
 	return before, last.bytes, err
 }
 
-// CheckTopics returns a *source.Stop if a table's topic name is invalid, or if the events of two tables could not be
+// CheckTopics returns a *source.StopError if a table's topic name is invalid, or if the events of two tables could not be
 // distinguished. It needs only the names of the relations.
 func (d *Database) CheckTopics(s *resource.Source, all []*Relation) error {
 	names := map[tableKey]string{}
@@ -252,12 +252,12 @@ func (d *Database) CheckTopics(s *resource.Source, all []*Relation) error {
 
 func checkTopic(table, topic string) error {
 	if err := event.CheckTopic(topic); err != nil {
-		return &source.Stop{Message: fmt.Sprintf("table %s maps to an invalid topic name: %s. Change the source's topic, or add the table to exclude_tables", table, err)}
+		return &source.StopError{Message: fmt.Sprintf("table %s maps to an invalid topic name: %s. Change the source's topic, or add the table to exclude_tables", table, err)}
 	}
 	return nil
 }
 
 func sharedTopic(first, second, topic string) error {
-	return &source.Stop{Message: fmt.Sprintf("tables %s and %s both map to topic %s. If their schemas differ, add {schema} to the source's "+
+	return &source.StopError{Message: fmt.Sprintf("tables %s and %s both map to topic %s. If their schemas differ, add {schema} to the source's "+
 		"topic; otherwise, add one of them to exclude_tables and capture it with a second source", first, second, topic)}
 }

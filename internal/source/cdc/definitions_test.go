@@ -25,10 +25,10 @@ func (documentCodec) Key(text []byte) string        { return string(text) }
 func (documentCodec) CanBeAmbiguous() bool          { return true }
 func (documentCodec) Ambiguous(text []byte) bool    { return string(text) == "null" }
 
-type nowhere struct{}
+type zeroPosition struct{}
 
-func (nowhere) String() string  { return "" }
-func (nowhere) When() time.Time { return time.Time{} }
+func (zeroPosition) String() string  { return "" }
+func (zeroPosition) Time() time.Time { return time.Time{} }
 
 // testFeed is a source of all tables, whose log is a list of batches.
 type testFeed struct {
@@ -44,7 +44,7 @@ type testFeed struct {
 
 func newTestFeed(t *testing.T) *testFeed {
 	f := &testFeed{t: t, limits: limits.Default(), spec: &resource.Source{Topic: "shop.{table}", Postgres: &resource.PostgresSource{Tables: []string{"*.*"}}}}
-	f.db = &Database{Tables: []string{"*.*"}, Excluded: []string{"a.secret"}, Split: resource.SplitTable, Home: "public", Codec: func(*Column) Codec { return documentCodec{} }}
+	f.db = &Database{Tables: []string{"*.*"}, Excluded: []string{"a.secret"}, Split: resource.SplitTable, DefaultSchema: "public", Codec: func(*Column) Codec { return documentCodec{} }}
 	f.open()
 	return f
 }
@@ -61,7 +61,7 @@ func (f *testFeed) open() {
 		f.t.Fatal(err)
 	}
 	f.events, f.queue = NewEvents(f.spec, f.db), NewQueue()
-	f.queue.Describe(f.defs)
+	f.queue.SetDefinitions(f.defs)
 }
 
 func (f *testFeed) written() (all []*tabledef.Table) {
@@ -88,7 +88,7 @@ func (f *testFeed) put(b source.Batch) {
 
 func (f *testFeed) insert(to []source.Event, rel *Relation) []source.Event {
 	row := slices.Repeat([]Cell{{Kind: Text, Text: []byte("1")}}, len(rel.Columns))
-	return f.events.Append(to, &Change{Op: Insert, Relation: rel, New: row}, nowhere{})
+	return f.events.Append(to, &Change{Op: Insert, Relation: rel, New: row}, zeroPosition{})
 }
 
 // relation returns a table whose key is its first column.
@@ -180,7 +180,7 @@ func TestDroppedAndRecreatedTable(t *testing.T) {
 }
 
 func TestTablesCannotShareATopic(t *testing.T) {
-	var stop *source.Stop
+	var stop *source.StopError
 	for _, other := range []string{"Orders", "sales.orders", "x." + strings.Repeat("x", 200)} {
 		f, a, b := newTestFeed(t), relation("orders", "id"), relation(other, "id")
 		if err := f.db.CheckTopics(f.spec, []*Relation{a, a, b}); !errors.As(err, &stop) {
@@ -228,7 +228,7 @@ func TestLargeTransactionFitsCommitLimits(t *testing.T) {
 	f.put(source.Batch{Events: events})
 	latest := map[string]*tabledef.Table{}
 	for _, b := range f.log {
-		size := SizesOf(b.Events)
+		size := TotalSize(b.Events)
 		for _, table := range b.Tables {
 			data, _ := json.Marshal([]*tabledef.Table{table, table.Previous})
 			latest[table.Topic], size = table, size+len(data)
@@ -254,7 +254,7 @@ func TestColumnText(t *testing.T) {
 		{Op: Update, Relation: keyed, Old: []Cell{one, null, null}, New: []Cell{one, null, null}},
 		{Op: Update, Relation: keyless, Old: []Cell{one, null, null}, New: []Cell{one, one, one}},
 	} {
-		events = f.events.Append(events, &c, nowhere{})
+		events = f.events.Append(events, &c, zeroPosition{})
 	}
 	MarkPart(events, "t", 1, false)
 	for i, want := range [][2]string{{}, {`{"doc":"null"}`}, {"", `{"doc":"null","other":"null"}`}} {

@@ -69,7 +69,7 @@ func (s *Streams) Keyed(rel *Relation) *Table {
 
 // Flush waits until all queued batches are committed.
 func (s *Streams) Flush(ctx context.Context) error {
-	return s.Queue.Settle(ctx, source.Batch{Due: true, Patch: Patch{}.Bytes()})
+	return s.Queue.PutAndWait(ctx, source.Batch{ForceCheckpoint: true, Patch: Patch{}.Bytes()})
 }
 
 // HasRows reports whether the log contains rows of a table.
@@ -102,7 +102,7 @@ func (s *Streams) Stale(ctx context.Context, rel *Relation, since uint64) iter.S
 // noRow reports whether a stream does not currently represent a row. The stream with the empty key also holds
 // table-level events.
 func noRow(s source.Stream) bool {
-	return isDeletion(s.Type) || s.Key == "" && resource.NamesNoRow(s.Type)
+	return isDeletion(s.Type) || s.Key == "" && resource.IsRowless(s.Type)
 }
 
 // isDeletion reports whether events of a type delete a row.
@@ -142,7 +142,7 @@ func (s *Streams) isCurrentKey(t *Table, rel *Relation, key string) bool {
 	texts := t.KeyTexts(key)
 	for i, text := range texts {
 		typ := &rel.Columns[t.keys[i]].SQLType
-		if !typ.CanSpell(s.Events.db.Engine, text) || !typ.Padded && strings.HasSuffix(text, " ") {
+		if !typ.CanFormat(s.Events.db.Engine, text) || !typ.Padded && strings.HasSuffix(text, " ") {
 			return false
 		}
 	}
@@ -181,7 +181,7 @@ func (s *Streams) delete(ctx context.Context, rel *Relation, streams iter.Seq2[s
 func (t *Table) changed(events []source.Event) map[string]bool {
 	rows := map[string]bool{}
 	for i := range events {
-		if e := &events[i]; e.Topic == t.topic && strings.HasPrefix(e.Key, t.prefix) && !resource.NamesNoRow(e.Type) {
+		if e := &events[i]; e.Topic == t.topic && strings.HasPrefix(e.Key, t.prefix) && !resource.IsRowless(e.Type) {
 			rows[e.Key] = !isDeletion(e.Type)
 		}
 	}
@@ -222,7 +222,7 @@ func (t *Table) KeyTexts(key string) []string {
 		if len(texts) > 1 {
 			texts[i] = keyUnescapes.Replace(texts[i])
 		}
-		if c := t.columns[column].codec; !c.CanBe(texts[i]) || c.Key([]byte(texts[i])) != texts[i] {
+		if c := t.columns[column].codec; !c.IsValidKey(texts[i]) || c.Key([]byte(texts[i])) != texts[i] {
 			return nil
 		}
 	}

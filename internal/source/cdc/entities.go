@@ -102,7 +102,7 @@ func (r *Events) appendEntities(to []source.Event, t *Table, c *Change, at Posit
 	}
 	if c.Old != nil {
 		before, known := t.entities.key(c.Old)
-		if after, _ := t.entities.key(c.New); c.MovesKey() || known && before != after {
+		if after, _ := t.entities.key(c.New); c.ChangesKey() || known && before != after {
 			to = append(to, r.entity(t, resource.TypeDelete, c.Old, at))
 		}
 	}
@@ -122,16 +122,16 @@ func (r *Events) entity(t *Table, typ string, row []Cell, at Position) source.Ev
 		r.data = append(r.data, '{')
 		for i := range t.entities.fields {
 			if f := &t.entities.fields[i]; row[f.column].Kind != Unchanged {
-				r.data = f.appendValue(append(comma(r.data), f.member...), &row[f.column])
+				r.data = f.appendValue(append(appendComma(r.data), f.member...), &row[f.column])
 			}
 		}
 		r.data = append(r.data, '}')
 	}
 	if !utf8.Valid(r.data) || !utf8.ValidString(key) {
-		return r.refuse(t, row, r.db.NotUTF8, at)
+		return r.refuse(t, row, r.db.InvalidUTF8Reason, at)
 	}
 	return source.Event{
-		Topic: t.topic, Key: t.key(row), Type: typ, SchemaVersion: t.entities.version, Data: r.arena.Keep(r.data), Time: at.When(),
+		Topic: t.topic, Key: t.key(row), Type: typ, SchemaVersion: t.entities.version, Data: r.arena.Copy(r.data), Time: at.Time(),
 		Metadata: map[string]string{resource.MetadataEntityKey: key}, Table: t.shape,
 	}
 }

@@ -28,16 +28,16 @@ type Database struct {
 	Tables, Excluded []string
 	// Split splits a qualified name into its schema and table.
 	Split func(name string) (schema, table string)
-	// Folded reports whether names are case-insensitive.
-	Folded bool
-	// Home is the default schema, which is omitted from stream keys.
-	Home string
+	// CaseInsensitive reports whether names are case-insensitive.
+	CaseInsensitive bool
+	// DefaultSchema is the default schema, which is omitted from stream keys.
+	DefaultSchema string
 	// Codec returns the codec for a column's values.
 	Codec func(*Column) Codec
 	// Engine determines how values are spelled in stream keys. MariaDB spells them like MySQL.
 	Engine tabledef.Engine
-	// NotUTF8 is the reason given when a row is refused because it contains invalid UTF-8.
-	NotUTF8 string
+	// InvalidUTF8Reason is the reason given when a row is refused because it contains invalid UTF-8.
+	InvalidUTF8Reason string
 }
 
 // Codec converts the text values of a column for use in events.
@@ -46,9 +46,9 @@ type Codec interface {
 	Append(to, text []byte) []byte
 	// Key returns a value as it appears in a stream key. Append and Key must also accept that form.
 	Key(text []byte) string
-	// CanBe reports whether part of a stream key is a valid value of the column. Consumers would fail on a generated
+	// IsValidKey reports whether part of a stream key is a valid value of the column. Consumers would fail on a generated
 	// deletion with an invalid key.
-	CanBe(text string) bool
+	IsValidKey(text string) bool
 	// Payload returns a value as the payload of an outbox event.
 	Payload(text []byte) (data []byte, contentType string)
 }
@@ -56,8 +56,8 @@ type Codec interface {
 // Position is the position of a change in the database's log.
 type Position interface {
 	String() string
-	// When returns the commit time, or zero if it is unknown.
-	When() time.Time
+	// Time returns the commit time, or zero if it is unknown.
+	Time() time.Time
 }
 
 // Translator converts a change into events and appends them to a slice. The events do not alias the change's cells.
@@ -72,7 +72,7 @@ type Events struct {
 	tables map[*Relation]*Table
 	cached map[resource.TableName][]*Relation // the keys of tables, oldest first
 	data   []byte                             // scratch buffer for the current payload
-	arena  Memory                             // storage for finished payloads
+	arena  Arena                              // storage for finished payloads
 }
 
 // NewEvents returns an Events for one feed.
@@ -102,7 +102,7 @@ func (r *Events) Append(to []source.Event, c *Change, at Position) []source.Even
 		return append(to, r.row(t, TypeInserted, nil, c.New, at))
 	case c.Op == Delete:
 		return append(to, r.row(t, TypeDeleted, c.Old, nil, at))
-	case c.MovesKey():
+	case c.ChangesKey():
 		return append(to, r.row(t, TypeDeleted, c.Old, nil, at), r.row(t, TypeInserted, nil, c.New, at))
 	}
 	return append(to, r.row(t, TypeUpdated, c.Old, c.New, at))
@@ -189,23 +189,27 @@ func (d *Database) Excludes(rel *Relation, column string) bool {
 func (d *Database) refersTo(name string, rel *Relation, column string) bool {
 	at := max(strings.LastIndexByte(name, '.'), 0)
 	schema, table := d.Split(name[:at])
-	return d.matches(schema, rel.Schema) && d.matches(table, rel.Table) && d.same(name[at+1:], column)
+	return d.matches(schema, rel.Schema) && d.matches(table, rel.Table) && d.sameName(name[at+1:], column)
 }
 
-func (d *Database) same(a, b string) bool { return a == b || d.Folded && strings.EqualFold(a, b) }
+func (d *Database) sameName(a, b string) bool {
+	return a == b || d.CaseInsensitive && strings.EqualFold(a, b)
+}
 
 // matches reports whether a schema or table name matches a pattern, which need not contain a wildcard.
 func (d *Database) matches(pattern, name string) bool {
 	if !resource.IsPattern(pattern) {
-		return d.same(pattern, name)
+		return d.sameName(pattern, name)
 	}
-	if d.Folded {
+	if d.CaseInsensitive {
 		pattern, name = strings.ToLower(pattern), strings.ToLower(name)
 	}
 	return resource.MatchesName(pattern, name)
 }
 
-func (d *Database) isHome(schema string) bool { return d.Home != "" && d.same(schema, d.Home) }
+func (d *Database) isDefaultSchema(schema string) bool {
+	return d.DefaultSchema != "" && d.sameName(schema, d.DefaultSchema)
+}
 
 // CheckExcluded returns a note for each entry of exclude_columns that names a key column, and source.UnknownColumns if
 // any entry names no column at all.
@@ -250,9 +254,9 @@ func (d *Database) KeyPrefix(s *resource.Source, rel *Relation) string {
 		tables = rows.Tables
 	}
 	switch {
-	case s.Single() == "" || len(tables) == 1 && !resource.IsPattern(tables[0]):
+	case s.SingleTopic() == "" || len(tables) == 1 && !resource.IsPattern(tables[0]):
 		return ""
-	case d.isHome(rel.Schema):
+	case d.isDefaultSchema(rel.Schema):
 		return escapeKey(rel.Table) + "/"
 	}
 	return escapeKey(rel.Schema+"."+rel.Table) + "/"

@@ -20,7 +20,7 @@ func (d *Database) ExcludedNames(schema, table string) (names []string) {
 		if !d.refersTo(entry, rel, name) {
 			continue
 		}
-		if d.Folded {
+		if d.CaseInsensitive {
 			name = strings.ToLower(name)
 		}
 		names = append(names, name)
@@ -105,7 +105,7 @@ func ContainsAll(columns, names []string) bool {
 
 // UncertainExclusion returns the error that stops a source which cannot tell which columns hold excluded data.
 func UncertainExclusion(table, reason string, columns []string) error {
-	return &source.Stop{Message: fmt.Sprintf("cannot tell which columns of %s hold excluded data: %s (columns: %s). "+
+	return &source.StopError{Message: fmt.Sprintf("cannot tell which columns of %s hold excluded data: %s (columns: %s). "+
 		"Update exclude_columns to the table's current column names, or, if it is already correct, resume the source "+
 		"with --confirm-exclusions. If the table has changed again since, also resync the source",
 		table, reason, strings.Join(columns, ", "))}
@@ -117,17 +117,17 @@ func RenameWarning(table, column, entry string) string {
 		column, table, entry)
 }
 
-// CheckNewColumns returns a *source.Stop if a table that a pattern selects would start to capture a column that is named
+// CheckNewColumns returns a *source.StopError if a table that a pattern selects would start to capture a column that is named
 // like an excluded column of any table. The table may be a detached partition, a copy, or the excluded column's own
 // table under a new name, which the source cannot always trace. added lists the columns in question, and renamed the
 // names that excluded columns have got by a rename.
 func (d *Database) CheckNewColumns(schema, table string, added, renamed []string) error {
 	rel := &Relation{Schema: schema, Table: table}
 	for _, column := range added {
-		same := func(name string) bool { return d.same(name, column) }
+		same := func(name string) bool { return d.sameName(name, column) }
 		listed := func(entry string) bool { return same(entry[strings.LastIndexByte(entry, '.')+1:]) }
 		if (slices.ContainsFunc(d.Excluded, listed) || slices.ContainsFunc(renamed, same)) && !d.Excludes(rel, column) {
-			return &source.Stop{Message: fmt.Sprintf("column %[3]s of %[1]s.%[2]s is new to the source and is named like an "+
+			return &source.StopError{Message: fmt.Sprintf("column %[3]s of %[1]s.%[2]s is new to the source and is named like an "+
 				"excluded column, so it may hold excluded data. Add %[1]s.%[2]s.%[3]s to exclude_columns, or the table to "+
 				"exclude_tables. To capture the column, resume the source with --confirm-exclusions", schema, table, column)}
 		}

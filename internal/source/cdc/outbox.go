@@ -22,8 +22,8 @@ const (
 
 var outboxColumns = []string{outboxID, outboxTopic, outboxKey, outboxType, outboxPayload}
 
-// OutboxLacks returns the required outbox columns that a table does not have.
-func OutboxLacks(rel *Relation) (names []string) {
+// MissingOutboxColumns returns the required outbox columns that a table does not have.
+func MissingOutboxColumns(rel *Relation) (names []string) {
 	for _, name := range outboxColumns {
 		if !slices.ContainsFunc(rel.Columns, func(c Column) bool { return c.Name == name }) {
 			names = append(names, name)
@@ -35,8 +35,8 @@ func OutboxLacks(rel *Relation) (names []string) {
 // Outbox translates the rows of a transactional outbox into events. Each inserted row becomes exactly one event; later
 // updates and deletions are ignored.
 type Outbox struct {
-	Source *resource.Source
-	Of     *Database
+	Source   *resource.Source
+	Database *Database
 }
 
 // Append implements Translator.
@@ -48,7 +48,7 @@ func (o *Outbox) Append(to []source.Event, c *Change, at Position) []source.Even
 }
 
 func (o *Outbox) event(c *Change, at Position) source.Event {
-	e := source.Event{Time: at.When()}
+	e := source.Event{Time: at.Time()}
 	aggregate := ""
 	for i, cell := range c.New {
 		if cell.Kind != Text {
@@ -64,7 +64,7 @@ func (o *Outbox) event(c *Change, at Position) source.Event {
 		case outboxType:
 			e.Type = string(cell.Text)
 		case outboxPayload:
-			e.Data, e.ContentType = o.Of.Codec(column).Payload(cell.Text)
+			e.Data, e.ContentType = o.Database.Codec(column).Payload(cell.Text)
 		default:
 			if e.Metadata == nil {
 				e.Metadata = map[string]string{}
@@ -72,7 +72,7 @@ func (o *Outbox) event(c *Change, at Position) source.Event {
 			e.Metadata[column.Name] = string(cell.Text)
 		}
 	}
-	if aggregate != "" || o.Source.Single() != "" {
+	if aggregate != "" || o.Source.SingleTopic() != "" {
 		e.Topic = o.Source.TopicOf(map[string]string{resource.NameAggregateType: aggregate})
 	}
 	if reason := o.problem(c.Relation, &e); reason != "" {
@@ -83,7 +83,7 @@ func (o *Outbox) event(c *Change, at Position) source.Event {
 
 // problem returns why a row cannot become an event, or "" if it can.
 func (o *Outbox) problem(rel *Relation, e *source.Event) string {
-	if missing := OutboxLacks(rel); len(missing) > 0 {
+	if missing := MissingOutboxColumns(rel); len(missing) > 0 {
 		return "the outbox table is missing columns: " + strings.Join(missing, ", ")
 	}
 	valid := utf8.ValidString(e.Key) && utf8.ValidString(e.Type) && utf8.ValidString(e.ID) && (e.ContentType != "" || utf8.Valid(e.Data))
@@ -92,7 +92,7 @@ func (o *Outbox) problem(rel *Relation, e *source.Event) string {
 	}
 	switch {
 	case !valid:
-		return o.Of.NotUTF8
+		return o.Database.InvalidUTF8Reason
 	case e.Type == "":
 		return "column type is empty; it must contain the event type"
 	case e.Topic == "" || e.Topic == "." || e.Topic == ".." || len(e.Topic) > maxTopic:
@@ -113,5 +113,5 @@ func (o *Outbox) refuse(rel *Relation, e *source.Event, reason string, at Positi
 	data = jsonquote.AppendUnvalidated(append(data, `,"place":`...), []byte(at.String()))
 	data = append(jsonquote.AppendUnvalidated(append(data, `,"reason":`...), []byte(reason)), '}')
 	topic := o.Source.TopicOf(map[string]string{resource.NameAggregateType: rel.Table})
-	return source.Event{Topic: topic, Type: TypeRefused, Data: data, Time: at.When()}
+	return source.Event{Topic: topic, Type: TypeRefused, Data: data, Time: at.Time()}
 }

@@ -50,8 +50,8 @@ func NewQueue() *Queue {
 	return &Queue{added: make(chan struct{}, 1), taken: make(chan struct{}, 1)}
 }
 
-// Describe makes Put write the definitions of the tables in its batches. It must be called before the first Put.
-func (q *Queue) Describe(d *Definitions) { q.definitions = d }
+// SetDefinitions makes Put write the definitions of the tables in its batches. It must be called before the first Put.
+func (q *Queue) SetDefinitions(d *Definitions) { q.definitions = d }
 
 func signal(c chan struct{}) {
 	select {
@@ -64,7 +64,7 @@ func signal(c chan struct{}) {
 // may be confirmed once the batch is committed, or 0.
 //
 // b.Tables holds shapes; see Events.Shape. Put replaces them with the definitions that these shapes and those of the
-// events require. It returns a *source.Stop if a table cannot be defined.
+// events require. It returns a *source.StopError if a table cannot be defined.
 func (q *Queue) Put(ctx context.Context, b source.Batch, upTo uint64) (uint64, error) {
 	size := eventBytes
 	for i := range b.Events {
@@ -177,8 +177,8 @@ func (q *Queue) Stuck(after time.Duration) bool {
 	return len(q.unconfirmed) > 0 && time.Since(q.progressAt) > after
 }
 
-// Settle adds a batch and waits until it is committed.
-func (q *Queue) Settle(ctx context.Context, b source.Batch) error {
+// PutAndWait adds a batch and waits until it is committed.
+func (q *Queue) PutAndWait(ctx context.Context, b source.Batch) error {
 	number, err := q.Put(ctx, b, 0)
 	if err != nil {
 		return err

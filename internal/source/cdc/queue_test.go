@@ -24,7 +24,7 @@ func TestConfirmKeepsPositionOfEarlierBatch(t *testing.T) {
 func TestAllWaitersAreNotified(t *testing.T) {
 	q, done := NewQueue(), make(chan error)
 	for range 5 {
-		go func() { done <- q.Settle(t.Context(), source.Batch{}) }()
+		go func() { done <- q.PutAndWait(t.Context(), source.Batch{}) }()
 	}
 	for range 5 {
 		b, err := q.Take(t.Context())

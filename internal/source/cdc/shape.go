@@ -29,7 +29,7 @@ func (r *Events) shapeOf(rel *Relation, t *Table) *tabledef.Table {
 		return nil
 	}
 	shape := &tabledef.Table{
-		Schema: rel.Schema, DefaultSchema: r.db.isHome(rel.Schema), Name: rel.Table, Topic: t.topic, KeyPrefix: t.prefix,
+		Schema: rel.Schema, DefaultSchema: r.db.isDefaultSchema(rel.Schema), Name: rel.Table, Topic: t.topic, KeyPrefix: t.prefix,
 		Columns: make([]tabledef.Column, 0, len(rel.Columns)),
 	}
 	for i := range rel.Columns {

@@ -11,7 +11,7 @@ func TestTruncateByNameKeepsDefinition(t *testing.T) {
 	f, rel := newTestFeed(t), relation("a", "x", "y")
 	rel.Columns[0].Key = false
 	f.put(source.Batch{Events: f.insert(nil, rel)})
-	f.put(source.Batch{Events: f.events.Append(nil, &Change{Op: Truncate, Relation: relation("a")}, nowhere{})})
+	f.put(source.Batch{Events: f.events.Append(nil, &Change{Op: Truncate, Relation: relation("a")}, zeroPosition{})})
 	if all := f.written(); len(all) != 1 {
 		t.Errorf("got %d definitions, of which the last is %+v; want 1", len(all), all[len(all)-1])
 	}

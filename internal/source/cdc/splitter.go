@@ -32,15 +32,15 @@ func (s *Splitter) restart(events []source.Event) {
 }
 
 // add accounts for events, and reports whether their shapes agree with those of the earlier ones.
-func (s *Splitter) add(events []source.Event) (agree bool) {
-	agree = true
+func (s *Splitter) add(events []source.Event) (consistent bool) {
+	consistent = true
 	for i := range events {
 		s.bytes += SizeOf(&events[i])
 		if _, conflict := s.shapes.add(events[i].Table); conflict {
-			agree = false
+			consistent = false
 		}
 	}
-	return agree
+	return consistent
 }
 
 // shapeSet holds the shape of each table in a commit. It does not allocate for a few tables.

@@ -14,20 +14,20 @@ type State struct {
 	tables map[string]int // index in status.Tables
 }
 
-// Change updates the status under the lock.
-func (s *State) Change(by func(*source.FeedStatus)) {
+// Update updates the status under the lock.
+func (s *State) Update(by func(*source.FeedStatus)) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	by(&s.status)
 }
 
-// Phase sets the feed's phase.
-func (s *State) Phase(name string) {
-	s.Change(func(is *source.FeedStatus) { is.Phase = name })
+// SetPhase sets the feed's phase.
+func (s *State) SetPhase(name string) {
+	s.Update(func(is *source.FeedStatus) { is.Phase = name })
 }
 
-// Table updates the snapshot progress of a table, given as schema.table. The first call adds it as waiting.
-func (s *State) Table(name string, by func(*source.TableProgress)) {
+// UpdateTable updates the snapshot progress of a table, given as schema.table. The first call adds it as waiting.
+func (s *State) UpdateTable(name string, by func(*source.TableProgress)) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	i, known := s.tables[name]

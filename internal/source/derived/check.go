@@ -88,11 +88,11 @@ func (t *dryRun) event(ctx context.Context, recorded []byte) error {
 	}
 	t.produced += len(r.events) - int(r.refused.events)
 	for i := range r.events {
-		if e := &r.events[i]; t.example == "" && e.Type != refused {
+		if e := &r.events[i]; t.example == "" && e.Type != typeRefused {
 			t.example = formatExample(e)
 		}
 	}
-	for _, f := range []*failureCount{&r.refused, &r.unanswered} {
+	for _, f := range []*failureCount{&r.refused, &r.missingField} {
 		f.lastErr = fmt.Sprintf("%s at offset %d: %s", v.Type, v.Offset, sensitive.Reveal(f.lastErr)) // like the example, for an admin
 	}
 	r.add(t.failures) // keeps the most recent event's reasons, since events are read backwards
@@ -117,9 +117,9 @@ func (t *dryRun) notes() []string {
 		all[0] += ", such as " + t.example
 	}
 	if f := &t.refused; f.events > 0 {
-		all = append(all, fmt.Sprintf("events that fail the mapping (%d) produce an event of type %s, for example %s", f.events, refused, f.lastErr))
+		all = append(all, fmt.Sprintf("events that fail the mapping (%d) produce an event of type %s, for example %s", f.events, typeRefused, f.lastErr))
 	}
-	if f := &t.unanswered; f.events > 0 {
+	if f := &t.missingField; f.events > 0 {
 		all = append(all, fmt.Sprintf(
 			"events that lack a field used by where or split (%d) are skipped, for example %s", f.events, f.lastErr))
 	}

@@ -17,7 +17,7 @@ func TestCheckSamplesRecentEvents(t *testing.T) {
 		t.Helper()
 		w := derive(t, log, yaml, 0, 1)
 		w.mustOpen()
-		notes, err := w.origin.(source.Checker).Check(t.Context())
+		notes, err := w.connector.(source.Checker).Check(t.Context())
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -27,10 +27,10 @@ func TestCheckSamplesRecentEvents(t *testing.T) {
 		t.Errorf("without events: %q", chunks)
 	}
 	log.topic("orders", 1, 2)
-	log.append(2, placed("1", `{"items": [{"sku": "a", "price": 60, "n": 1}, {"sku": "b", "price": 70, "n": 2}]}`))
-	log.append(1, placed("2", `{"items": "none"}`))
-	log.append(1, placed("3", `{}`))
-	log.append(1, placed("4", `{"items": [{"sku": "ü", "price": 80, "n": "`+strings.Repeat("ü", maxExampleBytes)+`"}]}`))
+	log.append(2, orderPlaced("1", `{"items": [{"sku": "a", "price": 60, "n": 1}, {"sku": "b", "price": 70, "n": 2}]}`))
+	log.append(1, orderPlaced("2", `{"items": "none"}`))
+	log.append(1, orderPlaced("3", `{}`))
+	log.append(1, orderPlaced("4", `{"items": [{"sku": "ü", "price": 80, "n": "`+strings.Repeat("ü", maxExampleBytes)+`"}]}`))
 	want := []string{
 		`tested on the latest events (4): produces 3, such as made/ü ItemOrdered {"order":"4","n":"` + strings.Repeat("ü", 41) + `…`,
 		`events that fail the mapping (1) produce an event of type gesta.refused, ` +
@@ -41,7 +41,7 @@ func TestCheckSamplesRecentEvents(t *testing.T) {
 	if diff := cmp.Diff(want, notes(largeItems)); diff != "" {
 		t.Error(diff)
 	}
-	log.append(1, placed("5", `{"total": "much"}`))
+	log.append(1, orderPlaced("5", `{"total": "much"}`))
 	failed := strings.Join(notes("topic: made\nevents: {topic: orders, where: int(data.total) > 5}\n"), "\n")
 	if !strings.Contains(failed, "fail the mapping") || failed != sensitive.Redact(failed) {
 		t.Errorf("notes about a failed expression: %q", failed)

@@ -55,15 +55,15 @@ type connector struct {
 }
 
 // Remove does nothing, because reading creates no upstream state.
-func (o *connector) Remove(context.Context, source.Cursor) error { return nil }
+func (o *connector) Remove(context.Context, source.Checkpoint) error { return nil }
 
 // Open starts a feed at the given checkpoint.
-func (o *connector) Open(ctx context.Context, at source.Cursor) (source.Feed, error) {
-	c, err := parseCursor(at)
+func (o *connector) Open(ctx context.Context, at source.Checkpoint) (source.Feed, error) {
+	c, err := parseCheckpoint(at)
 	if err != nil {
 		return nil, err
 	}
-	f := &feed{connector: o, cursor: c, chunks: make(chan *chunk), followers: map[part]*followerState{}}
+	f := &feed{connector: o, checkpoint: c, chunks: make(chan *chunk), followers: map[part]*followerState{}}
 	if c.Resume != "" {
 		if err := f.resume(ctx); err != nil {
 			return nil, err
@@ -89,12 +89,12 @@ func (o *connector) shards(topics []string) []uint32 {
 	if len(topics) == 0 {
 		return nil
 	}
-	topic, _ := single(topics)
+	topic, _ := singleTopic(topics)
 	return o.log.Shards(topic)
 }
 
-// single returns the topic name if patterns consists of exactly one literal name.
-func single(patterns []string) (topic string, is bool) {
+// singleTopic returns the topic name if patterns consists of exactly one literal name.
+func singleTopic(patterns []string) (topic string, is bool) {
 	if len(patterns) == 1 && event.CheckTopic(patterns[0]) == nil {
 		return patterns[0], true
 	}
@@ -107,7 +107,7 @@ func (o *connector) has(scope int, topic string) bool {
 }
 
 // read opens a reader for a part after the given position. The zero position means the start of the shard. accepted is
-// the value for event.Needs.
+// the value for event.ReadRequirements.
 func (o *connector) read(ctx context.Context, p part, at position.Position, accepted uint64) (event.Reader, error) {
 	spec := o.partSpec(p, at, accepted)
 	spec.Follow = true
@@ -118,12 +118,12 @@ func (o *connector) read(ctx context.Context, p part, at position.Position, acce
 func (o *connector) partSpec(p part, at position.Position, accepted uint64) event.ReadSpec {
 	spec := o.readSpec(o.scopes[p.scope].Topics, p.shard)
 	if spec.Scope == event.ScopeAll {
-		spec.Needs.Topics = o.scopes[p.scope].Topics
+		spec.Requirements.Topics = o.scopes[p.scope].Topics
 		for _, earlier := range o.scopes[:p.scope] {
-			spec.Needs.Except = append(spec.Needs.Except, earlier.Topics...)
+			spec.Requirements.Except = append(spec.Requirements.Except, earlier.Topics...)
 		}
 	}
-	if spec.Needs.Accepted = accepted; at.Offset > 0 {
+	if spec.Requirements.AcceptedExpiry = accepted; at.Offset > 0 {
 		spec.From = event.Point{Kind: event.AtPosition, Position: at}
 	}
 	return spec
@@ -151,11 +151,11 @@ func (o *connector) filteredAfter(ctx context.Context, p part, at position.Posit
 // readSpec returns the specification for reading the given topics from a shard.
 func (o *connector) readSpec(topics []string, shard uint32) event.ReadSpec {
 	spec := event.ReadSpec{Scope: event.ScopeAll, Shard: shard, Stale: true}
-	if topic, is := single(topics); is {
+	if topic, is := singleTopic(topics); is {
 		spec.Scope, spec.Topic = event.ScopeTopic, []byte(topic)
 	}
 	if spec.Types = o.mapping.types; o.mapping.latest {
-		spec.Types = o.mapping.env.Reading.Names(spec.Topic, spec.Types)
+		spec.Types = o.mapping.env.SchemaView.WithAliases(spec.Topic, spec.Types)
 	}
 	if len(spec.Types) > 0 { // tombstones apply regardless of the selected types
 		spec.Types = append(slices.Clip(spec.Types), []byte(event.Tombstone))

@@ -23,14 +23,14 @@ type results struct {
 
 // failures counts the mapping problems that are reported to the operator.
 type failures struct {
-	// refused counts gesta.refused events. unanswered counts events that were skipped because a where or split
+	// refused counts gesta.refused events. missingField counts events that were skipped because a where or split
 	// expression read a missing field.
-	refused, unanswered failureCount
+	refused, missingField failureCount
 }
 
 func (f *failures) add(more failures) {
 	f.refused.add(more.refused)
-	f.unanswered.add(more.unanswered)
+	f.missingField.add(more.missingField)
 }
 
 // failureCount counts the events that failed in one way.
@@ -64,7 +64,7 @@ func (m *mapping) derive(ctx context.Context, recorded []byte, v *eventwire.View
 	v.JSON = m.env.JSON
 	var unread error
 	if m.latest {
-		recorded, unread = m.env.Reading.Latest(recorded, v)
+		recorded, unread = m.env.SchemaView.Latest(recorded, v)
 	}
 	if err := eventwire.DecodeRecorded(recorded, &w.input); err != nil {
 		return w.results, errs.New(errs.Corrupt, "the event at offset %d cannot be decoded: %w", v.Offset, err)
@@ -91,7 +91,7 @@ func (w *derivation) items(ctx context.Context, id string) error {
 	switch {
 	case err != nil:
 	case list.Kind == filter.None:
-		w.countUnanswered(w.split)
+		w.countMissingField(w.split)
 	case list.Kind != filter.Null && (list.Kind != filter.JSON || list.IsObject()):
 		err = errs.New(errs.Invalid, "events.split: the expression must return a list")
 	}
@@ -125,12 +125,12 @@ func (w *derivation) deriveOne(id string, item []byte) {
 		w.refuseEvent(id, err)
 		return
 	}
-	if !w.env.Has(w.topic, key) {
+	if !w.env.OwnsStream(w.topic, key) {
 		return
 	}
 	e := source.Event{
-		Removes: w.removes(),
-		Topic:   w.topic, Key: key, ID: id, Time: w.input.Time, Tags: w.input.Tags, Metadata: w.metadata(),
+		Erases: w.erasesHistory(),
+		Topic:  w.topic, Key: key, ID: id, Time: w.input.Time, Tags: w.input.Tags, Metadata: w.metadata(),
 	}
 	if e.Time.IsZero() {
 		e.Time = w.input.RecordedTime
@@ -145,33 +145,33 @@ func (w *derivation) deriveOne(id string, item []byte) {
 	w.events = append(w.events, e)
 }
 
-// removes reports whether the input event erases its stream's history.
-func (w *derivation) removes() bool {
+// erasesHistory reports whether the input event erases its stream's history.
+func (w *derivation) erasesHistory() bool {
 	return w.input.Type == event.Tombstone && w.input.Metadata[event.RemovesHistoryName] == "true"
 }
 
 // matches evaluates the where condition. Events that erase a stream always match.
 func (w *derivation) matches() (bool, error) {
-	if w.where == nil || w.removes() {
+	if w.where == nil || w.erasesHistory() {
 		return true, nil
 	}
-	answer, err := w.where.Eval(&w.scope)
+	result, err := w.where.Eval(&w.scope)
 	switch {
-	case err != nil || answer.Kind == filter.Bool:
-		return answer.Text == "true", err
-	case answer.Kind == filter.None && w.input.Type != event.Tombstone:
-		w.countUnanswered(w.where)
-	case answer.Kind != filter.None && answer.Kind != filter.Null:
+	case err != nil || result.Kind == filter.Bool:
+		return result.Text == "true", err
+	case result.Kind == filter.None && w.input.Type != event.Tombstone:
+		w.countMissingField(w.where)
+	case result.Kind != filter.None && result.Kind != filter.Null:
 		return false, errs.New(errs.Invalid, "events.where: the expression must return a boolean")
 	}
 	return false, nil
 }
 
-// countUnanswered counts an event for which x read a missing field. Only the worker that owns the event's original key
+// countMissingField counts an event for which x read a missing field. Only the worker that owns the event's original key
 // counts it.
-func (w *derivation) countUnanswered(x *filter.Value) {
-	if w.env.Has(w.topic, w.input.Key) {
-		w.unanswered.add(failureCount{1, x.Missing().Error()})
+func (w *derivation) countMissingField(x *filter.Value) {
+	if w.env.OwnsStream(w.topic, w.input.Key) {
+		w.missingField.add(failureCount{1, x.Missing().Error()})
 	}
 }
 
@@ -250,7 +250,7 @@ func (w *derivation) check(e *source.Event) error {
 
 // refuseEvent records a failure in the derived stream that has the input event's key.
 func (w *derivation) refuseEvent(id string, err error) {
-	if errs.AsPanic(err) != nil || w.env.Has(w.topic, w.input.Key) {
+	if errs.AsPanic(err) != nil || w.env.OwnsStream(w.topic, w.input.Key) {
 		w.refuse(id, w.input.Key, err)
 	}
 }
@@ -272,7 +272,7 @@ func (w *derivation) refuse(id, key string, err error) {
 		w.panicked = err
 		return
 	}
-	why := filter.WithoutValues(err) // the output has other readers than the input, and may outlive it
+	reason := filter.WithoutValues(err) // the output has other readers than the input, and may outlive it
 	w.refused.add(failureCount{1, sensitive.Mark(sensitive.Event(w.input.Topic, w.input.Key, w.input.Revision), summaryOf(err), err.Error())})
 	data, _ := json.Marshal(struct {
 		Topic    string `json:"topic"`
@@ -280,9 +280,9 @@ func (w *derivation) refuse(id, key string, err error) {
 		Revision uint64 `json:"revision"`
 		ID       string `json:"id"`
 		Reason   string `json:"reason"`
-	}{w.input.Topic, w.input.Key, w.input.Revision, w.input.ID, why[:min(len(why), maxReasonBytes)]})
+	}{w.input.Topic, w.input.Key, w.input.Revision, w.input.ID, reason[:min(len(reason), maxReasonBytes)]})
 	w.events = append(w.events, source.Event{
-		Topic: w.topic, Key: key, ID: id, Type: refused, Data: data, Time: w.input.RecordedTime,
+		Topic: w.topic, Key: key, ID: id, Type: typeRefused, Data: data, Time: w.input.RecordedTime,
 		Metadata: map[string]string{event.CausationID: w.input.ID},
 	})
 }

@@ -26,8 +26,8 @@ const (
 	flushAfter = 5 * time.Second
 	// dueAfter is how long it may lag behind other events, such as the checkpoints themselves.
 	dueAfter = time.Hour
-	// retryAfter is the delay before retrying a shard that could not be read.
-	retryAfter = time.Second
+	// retryInterval is the delay before retrying a shard that could not be read.
+	retryInterval = time.Second
 )
 
 // feed reads all input shards concurrently.
@@ -45,10 +45,10 @@ type feed struct {
 	written   time.Time
 	first     *source.Batch
 
-	mu        sync.Mutex
-	cursor    cursor
-	followers map[part]*followerState
-	failed    failures // failures since the feed was opened, kept for their reasons
+	mu         sync.Mutex
+	checkpoint checkpoint
+	followers  map[part]*followerState
+	failed     failures // failures since the feed was opened, kept for their reasons
 }
 
 // followerState is the status of one input shard.
@@ -75,7 +75,7 @@ func (f *feed) Next(ctx context.Context) (source.Batch, error) {
 			return f.batch(p), nil
 		case <-ticker.C:
 			if f.follow(); f.flushDue() {
-				return f.numbered(source.Batch{Patch: cursorPatch{}.patch(), Due: true}), nil
+				return f.numbered(source.Batch{Patch: checkpointPatch{}.patch(), ForceCheckpoint: true}), nil
 			}
 		case <-ctx.Done():
 			return source.Batch{}, ctx.Err()
@@ -88,7 +88,7 @@ func (f *feed) flushDue() bool { return f.passed && time.Since(f.written) >= flu
 
 // numbered numbers a batch, and records whether it writes the checkpoint.
 func (f *feed) numbered(b source.Batch) source.Batch {
-	if b.Due || len(b.Events) > 0 {
+	if b.ForceCheckpoint || len(b.Events) > 0 {
 		f.unwritten, f.passed, f.written = 0, false, time.Now()
 	}
 	f.number++
@@ -106,8 +106,8 @@ func (f *feed) follow() {
 		}
 		s := &followerState{}
 		f.followers[p] = s
-		_, begun := f.cursor.At[p]
-		r := &follower{mapping: f.mapping, part: p, input: f.connector, run: f.cursor.Run, at: f.startOf(p), begun: begun, accepted: f.cursor.Accepted[p], chunks: f.chunks}
+		_, begun := f.checkpoint.At[p]
+		r := &follower{mapping: f.mapping, part: p, input: f.connector, run: f.checkpoint.Run, at: f.startOf(p), started: begun, accepted: f.checkpoint.Accepted[p], chunks: f.chunks}
 		f.done.Go(func() {
 			if err := errs.Guard(func() error { return f.run(r, s) }); err != nil {
 				_ = r.send(f.ctx, &chunk{err: err})
@@ -118,7 +118,7 @@ func (f *feed) follow() {
 
 // startOf returns the position from which to read a part. A shard created after the source is read from its start.
 func (f *feed) startOf(p part) progress {
-	if at, known := f.cursor.At[p]; known {
+	if at, known := f.checkpoint.At[p]; known {
 		return at
 	}
 	from, _ := f.from[p.scope].In(p.shard)
@@ -130,7 +130,7 @@ func (f *feed) startOf(p part) progress {
 func (f *feed) run(r *follower, s *followerState) error {
 	for f.ctx.Err() == nil {
 		err := r.read(f.ctx)
-		if n := event.ExpiryOf(err); !r.begun && n > r.accepted { // the events expired before the source started
+		if n := event.ExpiryOf(err); !r.started && n > r.accepted { // the events expired before the source started
 			r.accepted = n
 			continue
 		}
@@ -143,7 +143,7 @@ func (f *feed) run(r *follower, s *followerState) error {
 		f.mu.Lock()
 		s.err = err
 		f.mu.Unlock()
-		if retry.Sleep(f.ctx, retryAfter) != nil {
+		if retry.Sleep(f.ctx, retryInterval) != nil {
 			break
 		}
 	}
@@ -152,7 +152,7 @@ func (f *feed) run(r *follower, s *followerState) error {
 
 // gapError returns the error for a shard that no longer has the events after a position.
 func (f *feed) gapError(at position.Position, err error) error {
-	return &source.Gap{Message: fmt.Sprintf(
+	return &source.GapError{Message: fmt.Sprintf(
 		"shard %d no longer has the events after offset %d, the checkpoint of topic %s (%s); "+
 			"continue with the remaining events using `gesta sources resume %s --accept-history`",
 		at.Shard, at.Offset, f.mapping.topic, err, f.mapping.env.Name)}
@@ -167,26 +167,26 @@ func (f *feed) batch(p *chunk) source.Batch {
 		s.since = time.Now()
 	}
 	// Only a stored checkpoint shows that events after a configured start expired later than the source started.
-	_, begun := f.cursor.At[p.part]
+	_, begun := f.checkpoint.At[p.part]
 	starts := !begun && f.startOf(p.part).Offset > 0
-	f.unwritten += p.at.Offset - min(p.at.Offset, f.cursor.At[p.part].Offset)
-	f.cursor.At[p.part] = p.at
-	m := cursorPatch{At: map[part]*progress{p.part: &p.at}}
+	f.unwritten += p.at.Offset - min(p.at.Offset, f.checkpoint.At[p.part].Offset)
+	f.checkpoint.At[p.part] = p.at
+	m := checkpointPatch{At: map[part]*progress{p.part: &p.at}}
 	if n := p.refused.events; n > 0 {
-		f.cursor.Refused += n
-		m.Refused = &f.cursor.Refused
+		f.checkpoint.Refused += n
+		m.Refused = &f.checkpoint.Refused
 	}
-	if n := p.unanswered.events; n > 0 {
-		f.cursor.Unanswered += n
-		m.Unanswered = &f.cursor.Unanswered
+	if n := p.missingField.events; n > 0 {
+		f.checkpoint.MissingField += n
+		m.MissingField = &f.checkpoint.MissingField
 	}
 	f.failed.add(p.failures)
-	if p.accepted != f.cursor.Accepted[p.part] {
-		f.cursor.Accepted[p.part], m.Accepted = p.accepted, map[part]uint64{p.part: p.accepted}
+	if p.accepted != f.checkpoint.Accepted[p.part] {
+		f.checkpoint.Accepted[p.part], m.Accepted = p.accepted, map[part]uint64{p.part: p.accepted}
 	}
 	f.passed = f.passed || p.passed
 	due := starts || p.tombstone || f.flushDue() || f.unwritten >= dueOffsets || f.unwritten > 0 && time.Since(f.written) >= dueAfter
-	return f.numbered(source.Batch{Events: p.events, Patch: m.patch(), Due: due, NotBefore: p.recorded})
+	return f.numbered(source.Batch{Events: p.events, Patch: m.patch(), ForceCheckpoint: due, NotBefore: p.recorded})
 }
 
 // Confirm does nothing, because there is no upstream system to notify.
@@ -208,9 +208,9 @@ func (f *feed) Status() source.FeedStatus {
 		if s.Position != "" {
 			s.Position += ", "
 		}
-		s.Position += fmt.Sprintf("shard %d: offset %d", p.shard, f.cursor.At[p].Offset)
-		if state.since.After(s.Since) {
-			s.Since = state.since
+		s.Position += fmt.Sprintf("shard %d: offset %d", p.shard, f.checkpoint.At[p].Offset)
+		if state.since.After(s.CaughtUpAt) {
+			s.CaughtUpAt = state.since
 		}
 		if state.since.IsZero() {
 			s.Phase = "reading"
@@ -223,22 +223,22 @@ func (f *feed) Status() source.FeedStatus {
 		}
 	}
 	if s.Phase == "reading" {
-		s.Since = time.Time{}
+		s.CaughtUpAt = time.Time{}
 	}
-	return f.failures(s)
+	return f.addFailures(s)
 }
 
-func (f *feed) failures(s source.FeedStatus) source.FeedStatus {
+func (f *feed) addFailures(s source.FeedStatus) source.FeedStatus {
 	if len(f.followers) == 0 {
 		s.Warnings = append(s.Warnings, "none of its input topics exists yet")
 	}
-	if n := f.cursor.Refused; n > 0 {
+	if n := f.checkpoint.Refused; n > 0 {
 		s.Warnings = append(s.Warnings, fmt.Sprintf(
-			"%d events failed the mapping; topic %s has an event of type %s for each%s", n, f.mapping.topic, refused, f.failed.refused.reason()))
+			"%d events failed the mapping; topic %s has an event of type %s for each%s", n, f.mapping.topic, typeRefused, f.failed.refused.reason()))
 	}
-	if n := f.cursor.Unanswered; n > 0 {
+	if n := f.checkpoint.MissingField; n > 0 {
 		s.Warnings = append(s.Warnings, fmt.Sprintf(
-			"%d events were skipped because they lack a field used by where or split%s", n, f.failed.unanswered.reason()))
+			"%d events were skipped because they lack a field used by where or split%s", n, f.failed.missingField.reason()))
 	}
 	return s
 }

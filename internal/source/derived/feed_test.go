@@ -19,7 +19,7 @@ import (
 	"github.com/gesta-db/gesta/test/testkit"
 )
 
-const everything = "topic: made\nevents: {topic: orders}\n"
+const copyAllSpec = "topic: made\nevents: {topic: orders}\n"
 
 const largeItems = `topic: made
 events: {topic: orders, types: [OrderPlaced], split: data.items, where: item.price > 50, key: item.sku, type: ItemOrdered, data: '{"order": key, "n": item.n}'}
@@ -35,7 +35,7 @@ func TestExactlyOnce(t *testing.T) {
 			log.topic("orders", 1, 2, 3)
 			workers := []*worker{derive(t, log, largeItems, 0, 2), derive(t, log, largeItems, 1, 2)}
 			for _, w := range workers {
-				w.lim.CommitEvents = 5 // forces orders to be split across commits
+				w.limits.CommitEvents = 5 // forces orders to be split across commits
 				w.mustOpen()
 			}
 			want, total := map[string][]string{}, 0 // expected items of each order, by stream
@@ -53,7 +53,7 @@ func TestExactlyOnce(t *testing.T) {
 							total++
 						}
 					}
-					commit = append(commit, placed(order, `{"items":[`+strings.Join(items, ",")+`]}`))
+					commit = append(commit, orderPlaced(order, `{"items":[`+strings.Join(items, ",")+`]}`))
 				}
 				log.append(shard, commit...)
 				if w := workers[r.IntN(2)]; r.IntN(3) == 0 {
@@ -64,7 +64,7 @@ func TestExactlyOnce(t *testing.T) {
 			}
 			for len(workers[0].events())+len(workers[1].events()) < total {
 				for _, w := range workers {
-					if w.behind() {
+					if w.lagging() {
 						if _, err := w.next(); err != nil {
 							t.Fatal(err)
 						}
@@ -79,7 +79,7 @@ func TestExactlyOnce(t *testing.T) {
 						N     int
 					}
 					if err := json.Unmarshal(e.Data, &data); err != nil || ids[e.ID] {
-						t.Fatalf("%s: %v", short(&e), err)
+						t.Fatalf("%s: %v", formatEvent(&e), err)
 					}
 					ids[e.ID] = true
 					stream := e.Key + " of " + data.Order
@@ -93,11 +93,11 @@ func TestExactlyOnce(t *testing.T) {
 	}
 }
 
-// behind reports whether there are events that the worker has not read.
-func (w *worker) behind() bool {
+// lagging reports whether there are events that the worker has not read.
+func (w *worker) lagging() bool {
 	w.log.mu.Lock()
 	defer w.log.mu.Unlock()
-	at, _ := w.cursor["at"].(map[string]any)
+	at, _ := w.checkpoint["at"].(map[string]any)
 	for number, s := range w.log.shards {
 		var p progress
 		if token, _ := at[fmt.Sprint(number)].(string); token != "" {
@@ -112,19 +112,19 @@ func (w *worker) behind() bool {
 	return false
 }
 
-// TestCommitsStayWhole verifies that the results of one commit are written in one commit.
-func TestCommitsStayWhole(t *testing.T) {
+// TestCommitsAreNotSplit verifies that the results of one commit are written in one commit.
+func TestCommitsAreNotSplit(t *testing.T) {
 	log := newMemLog(1)
 	log.topic("orders", 1)
 	const each = 100
 	for n := range 8 {
 		commit := make([]eventwire.Recorded, each)
 		for i := range commit {
-			commit[i] = placed(fmt.Sprint(i), fmt.Sprint(n))
+			commit[i] = orderPlaced(fmt.Sprint(i), fmt.Sprint(n))
 		}
 		log.append(1, commit...)
 	}
-	w := derive(t, log, everything, 0, 1)
+	w := derive(t, log, copyAllSpec, 0, 1)
 	w.mustOpen()
 	w.until(8 * each)
 	for _, c := range w.commits {
@@ -143,12 +143,12 @@ func TestEventAfterSplitResults(t *testing.T) {
 	log := newMemLog(1)
 	log.topic("orders", 1)
 	const large = 3 * targetEvents // the second commit is full, so it ends before the next event
-	log.append(1, placed("7", `{"items": [`+strings.Repeat("1,", large-1)+`1]}`))
-	log.append(1, placed("8", `{"items": [2, 3]}`))
+	log.append(1, orderPlaced("7", `{"items": [`+strings.Repeat("1,", large-1)+`1]}`))
+	log.append(1, orderPlaced("8", `{"items": [2, 3]}`))
 	w := derive(t, log, "topic: made\nevents: {topic: orders, split: data.items}\n", 0, 1)
-	w.lim.CommitEvents = 2 * targetEvents
+	w.limits.CommitEvents = 2 * targetEvents
 	w.mustOpen()
-	for w.behind() {
+	for w.lagging() {
 		if _, err := w.next(); err != nil {
 			t.Fatal(err)
 		}
@@ -163,9 +163,9 @@ func TestStreamContinuesAfterDeletion(t *testing.T) {
 	log := newMemLog(1)
 	log.topic("orders", 1)
 	gone := eventwire.Recorded{Topic: "orders", Key: "7", Revision: 2, Event: eventwire.Event{Type: "gesta.deleted"}}
-	log.append(1, placed("7", "1"), gone)
-	log.append(1, placed("7", "2"), placed("8", "3"))
-	w := derive(t, log, everything, 0, 1)
+	log.append(1, orderPlaced("7", "1"), gone)
+	log.append(1, orderPlaced("7", "2"), orderPlaced("8", "3"))
+	w := derive(t, log, copyAllSpec, 0, 1)
 	w.mustOpen()
 	w.until(4)
 	if len(w.commits) != 2 || len(w.commits[0]) != 2 || w.commits[0][1].Type != "gesta.deleted" {
@@ -174,26 +174,26 @@ func TestStreamContinuesAfterDeletion(t *testing.T) {
 }
 
 // TestNewShardsAreReadFromStart verifies that shards and topics created after the source are read from their start.
-func TestNewShardsAreReadFromStart(t *testing.T) { testkit.Bubble(t, shardsThatComeLater) }
+func TestNewShardsAreReadFromStart(t *testing.T) { testkit.Bubble(t, testNewShards) }
 
-func shardsThatComeLater(t *testing.T) {
+func testNewShards(t *testing.T) {
 	log := newMemLog(1, 2)
 	w := derive(t, log, "topic: made\nevents: {topics: [\"orders*\"]}\n", 0, 1)
-	one := derive(t, log, everything, 0, 1)
+	one := derive(t, log, copyAllSpec, 0, 1)
 	w.mustOpen()
 	one.mustOpen()
 	if s := one.feed.Status(); len(s.Warnings) != 1 || !strings.Contains(s.Warnings[0], "none of its input topics exists") {
 		t.Errorf("%q", s.Warnings)
 	}
 	log.topic("orders", 2)
-	log.append(2, placed("7", "1"))
+	log.append(2, orderPlaced("7", "1"))
 	w.until(1)
 	one.until(1)
 	later := newMemLog(3)
 	log.mu.Lock()
 	log.shards[3] = later.shards[3]
 	log.mu.Unlock()
-	log.append(3, placed("8", "2"))
+	log.append(3, orderPlaced("8", "2"))
 	if chunks := w.until(2); chunks[1].Key != "8" {
 		t.Errorf("%+v", chunks)
 	}
@@ -205,34 +205,34 @@ func TestGap(t *testing.T) {
 	log := newMemLog(1)
 	log.topic("orders", 1)
 	for n := range 6 {
-		log.append(1, placed("7", fmt.Sprint(n)))
+		log.append(1, orderPlaced("7", fmt.Sprint(n)))
 	}
-	w := derive(t, log, everything, 0, 1)
+	w := derive(t, log, copyAllSpec, 0, 1)
 	w.mustOpen()
 	w.until(6)
 	log.fork(1, 4)
-	log.append(1, placed("7", "new"))
+	log.append(1, orderPlaced("7", "new"))
 	w.mustOpen()
-	var gap *source.Gap
+	var gap *source.GapError
 	for {
 		if _, err := w.next(); err != nil {
-			if !errors.As(err, &gap) || gap.Rereadable || !strings.Contains(gap.Message, "gesta sources resume made --accept-history") {
+			if !errors.As(err, &gap) || gap.Resyncable || !strings.Contains(gap.Message, "gesta sources resume made --accept-history") {
 				t.Fatal(err)
 			}
 			break
 		}
 	}
-	w.cursor["resume"] = accept
+	w.checkpoint["resume"] = resumeAccept
 	w.mustOpen()
 	var data []string
 	for _, e := range w.until(7) {
 		data = append(data, string(e.Data))
 	}
-	if !slices.Equal(data, []string{"0", "1", "2", "3", "4", "5", "new"}) || w.cursor["resume"] != nil {
-		t.Errorf("%q, %v", data, w.cursor)
+	if !slices.Equal(data, []string{"0", "1", "2", "3", "4", "5", "new"}) || w.checkpoint["resume"] != nil {
+		t.Errorf("%q, %v", data, w.checkpoint)
 	}
 	before := w.events()
-	w.cursor["resume"] = resync
+	w.checkpoint["resume"] = resumeResync
 	w.mustOpen()
 	again := w.until(7 + 5)[7:]
 	for i, e := range again {
@@ -246,7 +246,7 @@ func TestGap(t *testing.T) {
 func TestStatusReportsFailures(t *testing.T) {
 	log := newMemLog(1)
 	log.topic("orders", 1)
-	log.append(1, placed("7", `{"total": "much"}`), placed("8", `{}`), placed("9", `{"total": 7}`))
+	log.append(1, orderPlaced("7", `{"total": "much"}`), orderPlaced("8", `{}`), orderPlaced("9", `{"total": 7}`))
 	w := derive(t, log, "topic: made\nevents: {topic: orders, where: data.total > 5}\n", 0, 1)
 	w.mustOpen()
 	w.until(2)
@@ -269,18 +269,18 @@ func TestIdleCheckpoint(t *testing.T) {
 			w.mustOpen()
 			defer w.close()
 			for range 3 {
-				log.append(1, placed("7", `{"total": 1}`))
+				log.append(1, orderPlaced("7", `{"total": 1}`))
 				began := time.Now()
 				for stored := false; !stored; {
 					b, err := w.next()
 					if err != nil || len(b.Events) > 0 || time.Since(began) > 2*flushAfter {
 						t.Fatalf("%s: got %+v, %v after %s", input, b, err, time.Since(began))
 					}
-					stored = b.Due && !w.behind()
+					stored = b.ForceCheckpoint && !w.lagging()
 				}
 			}
 			for b, err := w.next(); err == nil; b, err = w.next() {
-				if b.Due {
+				if b.ForceCheckpoint {
 					t.Fatalf("%s: the checkpoint of an idle source is due", input)
 				}
 			}
@@ -295,35 +295,35 @@ func TestStartIsStored(t *testing.T) {
 	log.topic("orders", 1, 2)
 	var from position.List
 	for _, shard := range []uint32{1, 2} {
-		log.append(shard, placed("7", "1"))
+		log.append(shard, orderPlaced("7", "1"))
 		from = append(from, position.Position{Shard: shard, History: log.shards[shard].history, Offset: 1})
 	}
-	w := derive(t, log, everything, 0, 1)
-	w.place.From = from.String()
+	w := derive(t, log, copyAllSpec, 0, 1)
+	w.env.From = from.String()
 	w.mustOpen()
 	for range from {
-		if b, err := w.next(); err != nil || len(b.Events) > 0 || !b.Due {
+		if b, err := w.next(); err != nil || len(b.Events) > 0 || !b.ForceCheckpoint {
 			t.Errorf("got %+v, %v; want a due checkpoint without events", b, err)
 		}
 	}
 }
 
-// TestWiderScope adds an input topic to a source. The new topic starts at its scope's position, and the old one
+// TestAddedInputTopics adds an input topic to a source. The new topic starts at its scope's position, and the old one
 // continues.
-func TestWiderScope(t *testing.T) {
+func TestAddedInputTopics(t *testing.T) {
 	log := newMemLog(1)
 	log.topic("orders", 1)
 	log.topic("returns", 1)
-	back := placed("7", "back")
+	back := orderPlaced("7", "back")
 	back.Topic = "returns"
-	log.append(1, placed("7", "1"), back)
-	w := derive(t, log, everything, 0, 1)
+	log.append(1, orderPlaced("7", "1"), back)
+	w := derive(t, log, copyAllSpec, 0, 1)
 	w.mustOpen()
 	w.until(1)
 	wider := derive(t, log, "topic: made\nevents: {topics: [orders, returns]}\n", 0, 1)
-	wider.cursor, wider.place.Scopes = w.cursor, []resource.Scope{{Topics: []string{"orders"}}, {Topics: []string{"returns"}}}
+	wider.checkpoint, wider.env.Scopes = w.checkpoint, []resource.Scope{{Topics: []string{"orders"}}, {Topics: []string{"returns"}}}
 	wider.mustOpen()
-	log.append(1, placed("7", "2"))
+	log.append(1, orderPlaced("7", "2"))
 	chunks := map[string]int{}
 	for _, e := range wider.until(2) {
 		chunks[string(e.Data)]++

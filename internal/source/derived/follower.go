@@ -30,8 +30,8 @@ type follower struct {
 	chunks chan<- *chunk
 	at     progress // position up to which results have been sent
 	next   *chunk   // results collected since then
-	// begun is set once the part has a position. accepted is the value for event.Needs.
-	begun    bool
+	// started is set once the part has a position. accepted is the value for event.ReadRequirements.
+	started  bool
 	accepted uint64
 }
 
@@ -78,11 +78,11 @@ func (r *follower) processBatch(ctx context.Context, b *event.Batch) error {
 		if err := eventwire.ViewRecorded(recorded, &v); err != nil {
 			return errs.New(errs.Corrupt, "cannot decode an event in shard %d: %w", r.shard, err)
 		}
-		here := position.Position{Shard: r.shard, History: b.Position.History, Offset: v.Offset}
-		if err := r.processEvent(ctx, recorded, &v, here); err != nil {
+		pos := position.Position{Shard: r.shard, History: b.Position.History, Offset: v.Offset}
+		if err := r.processEvent(ctx, recorded, &v, pos); err != nil {
 			return err
 		}
-		r.next.at = progress{Position: here}
+		r.next.at = progress{Position: pos}
 	}
 	r.next.passed = len(b.Events) > 0 || b.Position.Offset > r.at.Offset && r.input.filteredAfter(ctx, r.part, r.at.Position, r.accepted)
 	r.next.at, r.next.live = progress{Position: b.Position}, b.Live
@@ -97,7 +97,7 @@ func (r *follower) flush(ctx context.Context) error {
 	if err := r.send(ctx, p); err != nil {
 		return err
 	}
-	r.at, r.begun, r.next = p.at, true, &chunk{at: p.at, recorded: p.recorded}
+	r.at, r.started, r.next = p.at, true, &chunk{at: p.at, recorded: p.recorded}
 	return nil
 }
 
@@ -111,7 +111,7 @@ func (r *follower) send(ctx context.Context, p *chunk) error {
 }
 
 // processEvent derives the results of the event at the given position.
-func (r *follower) processEvent(ctx context.Context, recorded []byte, v *eventwire.View, here position.Position) error {
+func (r *follower) processEvent(ctx context.Context, recorded []byte, v *eventwire.View, pos position.Position) error {
 	// Commits that were written together share a recorded time. Keep their results together too.
 	if at := time.Unix(0, v.Recorded).UTC(); !at.Equal(r.next.recorded) {
 		if r.next.full() {
@@ -125,23 +125,23 @@ func (r *follower) processEvent(ctx context.Context, recorded []byte, v *eventwi
 	if !r.input.has(r.scope, string(v.Topic)) || !r.selects(v) {
 		return nil
 	}
-	made, err := r.derive(ctx, recorded, v, r.idPrefix(here))
+	derived, err := r.derive(ctx, recorded, v, r.idPrefix(pos))
 	if err != nil {
 		return err
 	}
-	return r.add(ctx, &made, here)
+	return r.add(ctx, &derived, pos)
 }
 
 // add appends the results of one event to the current chunk, splitting them if they do not fit in one commit.
-func (r *follower) add(ctx context.Context, made *results, here position.Position) error {
-	before := here
+func (r *follower) add(ctx context.Context, derived *results, pos position.Position) error {
+	before := pos
 	before.Offset--
 	done := 0 // results already written before this follower started
 	if r.at.Offset == before.Offset {
 		done = r.at.done
 	}
-	for i := done; i < len(made.events); i++ {
-		e := &made.events[i]
+	for i := done; i < len(derived.events); i++ {
+		e := &derived.events[i]
 		if !r.next.hasRoom(e, r.mapping) {
 			r.next.at = progress{before, i}
 			if err := r.flush(ctx); err != nil {
@@ -150,7 +150,7 @@ func (r *follower) add(ctx context.Context, made *results, here position.Positio
 		}
 		r.next.add(e)
 	}
-	r.next.failures.add(made.failures)
+	r.next.failures.add(derived.failures)
 	return nil
 }
 

@@ -14,8 +14,8 @@ import (
 	"github.com/gesta-db/gesta/internal/source"
 )
 
-// refused is the type of the event that records a mapping failure.
-const refused = "gesta.refused"
+// typeRefused is the type of the event that records a mapping failure.
+const typeRefused = "gesta.refused"
 
 // mapping is the compiled definition of a derived topic. It is safe for concurrent use.
 type mapping struct {
@@ -43,8 +43,8 @@ func newMapping(at source.Environment, s *resource.Source) (*mapping, error) {
 
 func compile(at source.Environment, s *resource.Source) (m *mapping, err error) {
 	m = &mapping{env: at, topic: s.Topic, spec: s.Events, limits: at.Limits, types: toBytes(s.Events.Types)}
-	if at.Reading != nil {
-		m.env.JSON, m.latest = at.Reading.Data, s.Events.Schema != resource.Stored
+	if at.SchemaView != nil {
+		m.env.JSON, m.latest = at.SchemaView.DataAsJSON, s.Events.Schema != resource.SchemaStored
 	}
 	language := filter.NewValues(false)
 	if m.split, err = value(language, s.Events.Split, "events.split"); err != nil {
@@ -90,7 +90,7 @@ func (m *mapping) matchesType(v *eventwire.View) bool {
 	case string(v.Type) == event.Tombstone && event.RemovesHistory(v.Event):
 		return true
 	case m.latest:
-		return m.env.Reading.Is(v, m.types)
+		return m.env.SchemaView.HasType(v, m.types)
 	}
 	return slices.ContainsFunc(m.types, func(t []byte) bool { return bytes.Equal(t, v.Type) })
 }
@@ -98,12 +98,12 @@ func (m *mapping) matchesType(v *eventwire.View) bool {
 // selects reports whether an event may produce a result. gesta.refused events are skipped unless their type is listed
 // explicitly.
 func (m *mapping) selects(v *eventwire.View) bool {
-	if !m.spec.Reads(string(v.Topic)) || len(m.types) == 0 && string(v.Type) == refused {
+	if !m.spec.Reads(string(v.Topic)) || len(m.types) == 0 && string(v.Type) == typeRefused {
 		return false
 	}
 	if len(m.types) > 0 && !m.matchesType(v) {
 		return false
 	}
 	// If keys are unchanged, the shard of the results is already known.
-	return m.key != nil || m.env.Has(m.topic, string(v.Key))
+	return m.key != nil || m.env.OwnsStream(m.topic, string(v.Key))
 }

@@ -12,19 +12,19 @@ import (
 	"github.com/gesta-db/gesta/internal/source"
 )
 
-func placed(key, data string) eventwire.Recorded {
+func orderPlaced(key, data string) eventwire.Recorded {
 	return eventwire.Recorded{Topic: "orders", Key: key, Revision: 1, Event: eventwire.Event{Type: "OrderPlaced", SchemaVersion: 2, Data: []byte(data)}}
 }
 
-// short formats an event on one line.
-func short(e *source.Event) string {
+// formatEvent formats an event on one line.
+func formatEvent(e *source.Event) string {
 	return strings.TrimSpace(fmt.Sprintf("%s/%s %s %s", e.Topic, e.Key, e.Type, e.Data))
 }
 
 // TestMappings checks the results of various mappings for two orders and a deletion.
 func TestMappings(t *testing.T) {
-	reason := func(key string, revision int, id, why string) string {
-		return fmt.Sprintf(`made/%s gesta.refused {"topic":"orders","key":"%[1]s","revision":%d,"id":"%s","reason":"%s"}`, key, revision, id, why)
+	reason := func(key string, revision int, id, reason string) string {
+		return fmt.Sprintf(`made/%s gesta.refused {"topic":"orders","key":"%[1]s","revision":%d,"id":"%s","reason":"%s"}`, key, revision, id, reason)
 	}
 	for name, c := range map[string]struct {
 		events string
@@ -68,7 +68,7 @@ func TestMappings(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			log := newMemLog(1)
 			log.topic("orders", 1)
-			log.append(1, placed("7", `{"total": 12.50, "items": [{"sku": "a", "price": 1100}, {"sku": "b", "price": 3}]}`), placed("8", `{"total": 9007199254740993}`))
+			log.append(1, orderPlaced("7", `{"total": 12.50, "items": [{"sku": "a", "price": 1100}, {"sku": "b", "price": 3}]}`), orderPlaced("8", `{"total": 9007199254740993}`))
 			log.append(1, eventwire.Recorded{Topic: "orders", Key: "7", Revision: 2, Event: eventwire.Event{Type: "gesta.deleted"}})
 			log.append(1, eventwire.Recorded{Topic: "orders", Key: "9", Revision: 1, Event: eventwire.Event{Type: "Noted", ContentType: "text/plain", Data: []byte("plain text")}})
 			log.append(1, eventwire.Recorded{Topic: "orders", Key: "1", Revision: 1, Event: eventwire.Event{Type: "gesta.refused", Data: []byte("{}")}})
@@ -76,7 +76,7 @@ func TestMappings(t *testing.T) {
 			w.mustOpen()
 			var chunks []string
 			for _, e := range w.until(len(c.want)) {
-				chunks = append(chunks, short(&e))
+				chunks = append(chunks, formatEvent(&e))
 			}
 			if diff := cmp.Diff(c.want, chunks); diff != "" {
 				t.Error(diff)
@@ -90,9 +90,9 @@ func TestMappings(t *testing.T) {
 func TestResultsInheritAttributes(t *testing.T) {
 	log := newMemLog(1)
 	log.topic("orders", 1)
-	e := placed("7", `{"n": 1}`)
+	e := orderPlaced("7", `{"n": 1}`)
 	e.Time, e.Tags, e.Metadata = time.Unix(5, 0).UTC(), []string{"eu"}, map[string]string{"actor": "ada", "causation_id": "before"}
-	log.append(1, e, placed("8", `{}`))
+	log.append(1, e, orderPlaced("8", `{}`))
 	w := derive(t, log, "topic: made\nevents: {topic: orders}\n", 0, 1)
 	w.mustOpen()
 	chunks := w.until(2)

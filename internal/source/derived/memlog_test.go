@@ -23,10 +23,10 @@ import (
 
 // memLog is an in-memory set of shards.
 type memLog struct {
-	mu     sync.Mutex
-	grown  chan struct{}
-	shards map[uint32]*memShard
-	topics map[string][]uint32
+	mu       sync.Mutex
+	appended chan struct{}
+	shards   map[uint32]*memShard
+	topics   map[string][]uint32
 }
 
 type memShard struct {
@@ -37,7 +37,7 @@ type memShard struct {
 }
 
 func newMemLog(shards ...uint32) *memLog {
-	l := &memLog{grown: make(chan struct{}), shards: map[uint32]*memShard{}, topics: map[string][]uint32{}}
+	l := &memLog{appended: make(chan struct{}), shards: map[uint32]*memShard{}, topics: map[string][]uint32{}}
 	for _, n := range shards {
 		l.shards[n] = &memShard{history: 7, forks: map[uint64]uint64{}, next: 1}
 	}
@@ -65,8 +65,8 @@ func (l *memLog) append(shard uint32, events ...eventwire.Recorded) {
 		s.next++
 	}
 	s.commits = append(s.commits, events)
-	close(l.grown)
-	l.grown = make(chan struct{})
+	close(l.appended)
+	l.appended = make(chan struct{})
 }
 
 // fork discards a shard's commits from the given one on, as a forced recovery may.
@@ -129,7 +129,7 @@ func (r *memReader) Next(ctx context.Context) (event.Batch, error) {
 	for {
 		r.log.mu.Lock()
 		before := r.after
-		b, grown := r.batch(), r.log.grown
+		b, grown := r.batch(), r.log.appended
 		r.log.mu.Unlock()
 		if b.Live && !r.spec.Follow {
 			return b, io.EOF
@@ -190,16 +190,16 @@ func (r *memReader) Close() {}
 
 // worker is a minimal source worker that stores a batch's events and checkpoint in one step.
 type worker struct {
-	t      testing.TB
-	log    *memLog
-	spec   *resource.Source
-	lim    limits.Limits
-	place  source.Environment
-	cursor map[string]any
+	t          testing.TB
+	log        *memLog
+	spec       *resource.Source
+	limits     limits.Limits
+	env        source.Environment
+	checkpoint map[string]any
 	// commits holds the events of each written batch.
-	commits [][]source.Event
-	origin  source.Connector
-	feed    source.Feed
+	commits   [][]source.Event
+	connector source.Connector
+	feed      source.Feed
 }
 
 // derive creates a source whose topic has the given number of shards, and returns the worker for one of them.
@@ -209,8 +209,8 @@ func derive(t testing.TB, log *memLog, yaml string, shard, shards int) *worker {
 	if err != nil {
 		t.Fatal(err)
 	}
-	w := &worker{t: t, log: log, spec: all[0].Body.(*resource.Source), lim: limits.Default()}
-	w.place = source.Environment{ID: "made_1", Name: "made", Shard: uint32(shard + 1), Limits: &w.lim, Has: func(_, key string) bool {
+	w := &worker{t: t, log: log, spec: all[0].Body.(*resource.Source), limits: limits.Default()}
+	w.env = source.Environment{ID: "made_1", Name: "made", Shard: uint32(shard + 1), Limits: &w.limits, OwnsStream: func(_, key string) bool {
 		return partition.Of([]byte(key), shards) == shard
 	}}
 	t.Cleanup(w.close)
@@ -227,16 +227,16 @@ func (w *worker) close() {
 // open reopens the feed from the checkpoint, as after a crash.
 func (w *worker) open() (err error) {
 	w.close()
-	if w.origin == nil {
-		if w.origin, err = New(w.log)(w.place, w.spec); err != nil {
+	if w.connector == nil {
+		if w.connector, err = New(w.log)(w.env, w.spec); err != nil {
 			return err
 		}
 	}
-	var at source.Cursor
-	if w.cursor != nil {
-		at, _ = json.Marshal(w.cursor)
+	var at source.Checkpoint
+	if w.checkpoint != nil {
+		at, _ = json.Marshal(w.checkpoint)
 	}
-	w.feed, err = w.origin.Open(w.t.Context(), at)
+	w.feed, err = w.connector.Open(w.t.Context(), at)
 	return err
 }
 
@@ -262,7 +262,7 @@ func (w *worker) next() (source.Batch, error) {
 	if err := json.Unmarshal(b.Patch, &patch); err != nil {
 		return b, err
 	}
-	w.cursor = merge(w.cursor, patch)
+	w.checkpoint = merge(w.checkpoint, patch)
 	return b, nil
 }
 

@@ -8,8 +8,8 @@ import (
 
 // ReadUpTo returns the offset up to which each scope of a derived topic has read a shard, according to one worker's
 // checkpoint. A source without scopes has one.
-func ReadUpTo(at source.Cursor, r *resource.Resource, shard uint32) ([]uint64, error) {
-	c, err := parseCursor(at)
+func ReadUpTo(at source.Checkpoint, r *resource.Resource, shard uint32) ([]uint64, error) {
+	c, err := parseCheckpoint(at)
 	if err != nil {
 		return nil, err
 	}

@@ -13,39 +13,39 @@ import (
 
 // The values of cursor.Resume, as set by source.Resync and source.Accept.
 const (
-	resync = "resync"
-	accept = "accept"
+	resumeResync = "resync"
+	resumeAccept = "accept"
 )
 
 // resume repositions the cursor as an operator requested. The feed's first batch stores the new checkpoint before any
 // event is derived.
 func (f *feed) resume(ctx context.Context) error {
-	m := cursorPatch{At: map[part]*progress{}, Resume: json.RawMessage("null")}
-	switch f.cursor.Resume {
-	case resync:
-		for p := range f.cursor.At {
+	m := checkpointPatch{At: map[part]*progress{}, Resume: json.RawMessage("null")}
+	switch f.checkpoint.Resume {
+	case resumeResync:
+		for p := range f.checkpoint.At {
 			m.At[p] = nil
 		}
-		f.cursor.At = map[part]progress{}
-		f.cursor.Run++
-		m.Run = f.cursor.Run
-	case accept:
+		f.checkpoint.At = map[part]progress{}
+		f.checkpoint.Run++
+		m.Run = f.checkpoint.Run
+	case resumeAccept:
 		m.Accepted = map[part]uint64{}
 		for _, p := range f.parts() {
 			at, err := f.resumePoint(ctx, p, f.startOf(p))
 			if err != nil {
 				return err
 			}
-			f.cursor.At[p] = at
-			if m.At[p] = &at; f.cursor.Accepted[p] > 0 {
-				m.Accepted[p] = f.cursor.Accepted[p]
+			f.checkpoint.At[p] = at
+			if m.At[p] = &at; f.checkpoint.Accepted[p] > 0 {
+				m.Accepted[p] = f.checkpoint.Accepted[p]
 			}
 		}
 	default:
-		return fmt.Errorf("this version does not support resume mode %q for derived topics", f.cursor.Resume)
+		return fmt.Errorf("this version does not support resume mode %q for derived topics", f.checkpoint.Resume)
 	}
-	f.cursor.Resume = ""
-	f.first = &source.Batch{Patch: m.patch(), Due: true}
+	f.checkpoint.Resume = ""
+	f.first = &source.Batch{Patch: m.patch(), ForceCheckpoint: true}
 	return nil
 }
 
@@ -53,9 +53,9 @@ func (f *feed) resume(ctx context.Context) error {
 // shard has of that position's history, or the start of the shard if it has none. The events after that point have
 // never been read. It also accepts the loss of expired events.
 func (f *feed) resumePoint(ctx context.Context, p part, at progress) (progress, error) {
-	log, err := f.connector.read(ctx, p, at.Position, f.cursor.Accepted[p])
-	if n := event.ExpiryOf(err); n > f.cursor.Accepted[p] {
-		f.cursor.Accepted[p] = n
+	log, err := f.connector.read(ctx, p, at.Position, f.checkpoint.Accepted[p])
+	if n := event.ExpiryOf(err); n > f.checkpoint.Accepted[p] {
+		f.checkpoint.Accepted[p] = n
 		return f.resumePoint(ctx, p, at)
 	}
 	if err == nil {

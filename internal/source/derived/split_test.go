@@ -14,7 +14,7 @@ func splitEvent(ctx context.Context, t *testing.T, expressions string, n int, ha
 	log := newMemLog(1)
 	log.topic("orders", 1)
 	w := derive(t, log, "topic: made\nevents: {topic: orders, split: data.items, "+expressions+"}\n", 0, 1)
-	w.place.Has = has
+	w.env.OwnsStream = has
 	w.mustOpen()
 	data := `{"items": [` + strings.Repeat("1,", n-1) + `2], "text": "` + strings.Repeat("x", 1<<20) + `"}`
 	e := eventwire.AppendEvent(nil, &eventwire.Event{ID: "e", Type: "OrderPlaced", Data: []byte(data)})
@@ -23,7 +23,7 @@ func splitEvent(ctx context.Context, t *testing.T, expressions string, n int, ha
 	if err := eventwire.ViewRecorded(recorded, &v); err != nil {
 		t.Fatal(err)
 	}
-	return w.origin.(*connector).mapping.derive(ctx, recorded, &v, "id")
+	return w.connector.(*connector).mapping.derive(ctx, recorded, &v, "id")
 }
 
 func anyKey(_, _ string) bool { return true }

@@ -22,7 +22,7 @@ type consumed struct {
 // followed by a type, and type 0 means abort.
 func (p *consumed) addControl(r *kgo.Record) {
 	if len(r.Key) >= 4 && binary.BigEndian.Uint16(r.Key[2:]) == 0 {
-		p.marks = append(p.marks, source.Mark{Part: r.Partition, Writer: r.ProducerID, Epoch: r.ProducerEpoch})
+		p.marks = append(p.marks, source.Mark{Partition: r.Partition, ProducerID: r.ProducerID, Epoch: r.ProducerEpoch})
 	}
 }
 
@@ -47,18 +47,18 @@ func (f *feed) batch(ctx context.Context) (source.Batch, *consumed, error) {
 		g.order = &orderTracker{}
 	}
 	for len(f.fetched) > 0 {
-		took, err := g.take(ctx, f.fetched[0])
+		taken, err := g.take(ctx, f.fetched[0])
 		if err != nil {
 			return g.Batch, &g.consumed, err
 		}
-		if !took {
+		if !taken {
 			break
 		}
 		f.fetched = f.fetched[1:]
 	}
 	f.lastEvents = len(g.Events)
 	if g.Patch = f.checkpointPatch(&g.consumed); f.connector.backed {
-		g.Marks, g.Due = g.marks, len(g.marks) > 0
+		g.Marks, g.ForceCheckpoint = g.marks, len(g.marks) > 0
 	}
 	return g.Batch, &g.consumed, nil
 }
@@ -66,7 +66,7 @@ func (f *feed) batch(ctx context.Context) (source.Batch, *consumed, error) {
 // take consumes a record. It returns false if the record must start the next batch.
 func (g *batchBuilder) take(ctx context.Context, r *kgo.Record) (bool, error) {
 	if g.at == nil || r.Partition != g.partition {
-		g.partition, g.at = r.Partition, g.feed.at.Parts[r.Partition]
+		g.partition, g.at = r.Partition, g.feed.at.Partitions[r.Partition]
 	}
 	switch {
 	case g.at == nil:
@@ -94,19 +94,19 @@ const minBatchCapacity = 16
 
 // add appends the event for a record. It returns false if the event does not fit in this batch.
 func (g *batchBuilder) add(r *kgo.Record, e source.Event, foreign bool) bool {
-	if len(g.Events) >= g.connector.events {
+	if len(g.Events) >= g.connector.maxEvents {
 		return false
 	}
 	if !foreign {
-		g.feed.at.LeftOut++
+		g.feed.at.Skipped++
 		return true
 	}
-	size, again, twice := sizeOf(&e), g.order.reappears(e.Key), g.isDuplicate(r, &e)
-	if len(g.Events) > 0 && (again || twice || g.size+size > g.connector.bytes) {
+	size, again, duplicate := sizeOf(&e), g.order.reappears(e.Key), g.isDuplicate(r, &e)
+	if len(g.Events) > 0 && (again || duplicate || g.size+size > g.connector.maxBytes) {
 		return false
 	}
 	if g.Events == nil { // most batches are about as large as the previous one
-		g.Events = make([]source.Event, 0, min(len(g.fetched), g.connector.events, 2*g.lastEvents+minBatchCapacity))
+		g.Events = make([]source.Event, 0, min(len(g.fetched), g.connector.maxEvents, 2*g.lastEvents+minBatchCapacity))
 	}
 	g.Events, g.size = append(g.Events, e), g.size+size
 	if g.connector.registry == nil && needsRegistry(r) {
@@ -157,25 +157,25 @@ func (t *orderTracker) reappears(key string) bool {
 
 // verifyLast checks that the last record read earlier is still the record at that offset.
 func (f *feed) verifyLast(at *partitionPos, r *kgo.Record) error {
-	if r.Offset != at.Last || sumOf(r) == at.Sum {
+	if r.Offset != at.Last || checksum(r) == at.Checksum {
 		return nil
 	}
-	f.connector.found[r.Partition] = hole{From: at.Last, To: at.Next, Reason: reasonLost}
+	f.connector.detectedGaps[r.Partition] = missingRange{From: at.Last, To: at.Next, Reason: reasonLost}
 	return fmt.Errorf("partition %d has diverged: the record at offset %d differs from the one read earlier", r.Partition, r.Offset)
 }
 
 // checkpointPatch returns the checkpoint update for the consumed records.
-func (f *feed) checkpointPatch(over *consumed) json.RawMessage {
-	parts := make(map[int32]*partitionPos, len(over.last))
-	for n, r := range over.last {
-		parts[n] = f.at.Parts[n]
-		parts[n].Sum = sumOf(r)
+func (f *feed) checkpointPatch(covered *consumed) json.RawMessage {
+	parts := make(map[int32]*partitionPos, len(covered.last))
+	for n, r := range covered.last {
+		parts[n] = f.at.Partitions[n]
+		parts[n].Checksum = checksum(r)
 	}
 	text, _ := json.Marshal(struct { // cannot fail: it contains only numbers
 		Parts     map[int32]*partitionPos `json:"parts"`
 		LeftOut   uint64                  `json:"left_out,omitempty"`
 		Undecoded uint64                  `json:"undecoded,omitempty"`
-	}{parts, f.at.LeftOut, f.at.Undecoded})
+	}{parts, f.at.Skipped, f.at.Undecoded})
 	return text
 }
 
@@ -187,7 +187,7 @@ func sizeOf(e *source.Event) int {
 	for name, value := range e.Metadata {
 		n += len(name) + len(value)
 	}
-	for _, p := range e.Further {
+	for _, p := range e.ExtraMetadata {
 		n += len(p.Name) + len(p.Value)
 	}
 	return n

@@ -11,7 +11,7 @@ import (
 // BenchmarkBatch builds a batch of plain records of the maximum commit size.
 func BenchmarkBatch(b *testing.B) {
 	const records = 4095
-	f := &feed{connector: &Connector{events: records, bytes: 3 << 20}, converter: converter{target: "clicks", from: "8ZQbVb1ASqqYcM4ZcQ3Jzg"}, at: position{Parts: map[int32]*partitionPos{}}}
+	f := &feed{connector: &Connector{maxEvents: records, maxBytes: 3 << 20}, converter: converter{target: "clicks", from: "8ZQbVb1ASqqYcM4ZcQ3Jzg"}, at: checkpoint{Partitions: map[int32]*partitionPos{}}}
 	came := make([]*kgo.Record, records)
 	for i := range came {
 		value := fmt.Appendf(nil, `{"id":"%0247d"}`, i)
@@ -19,7 +19,7 @@ func BenchmarkBatch(b *testing.B) {
 	}
 	b.ReportAllocs()
 	for b.Loop() {
-		f.fetched, f.at.Parts[1] = came, positionAt(0)
+		f.fetched, f.at.Partitions[1] = came, positionAt(0)
 		if got, _, err := f.batch(b.Context()); err != nil || len(got.Events) != records {
 			b.Fatal(len(got.Events), err)
 		}

@@ -97,12 +97,12 @@ func (b brokers) startPositions(ctx context.Context, from resource.KafkaFrom, x 
 	at := map[int32]*partitionPos{}
 	for n, has := range x.spans {
 		next := has.first
-		switch offset, given := from.Offsets[n]; {
+		switch offset, ok := from.Offsets[n]; {
 		case from.End:
 			next = has.end
-		case given && (offset < has.first || offset > has.end):
+		case ok && (offset < has.first || offset > has.end):
 			return nil, stop("start offset out of range: partition %d of topic %s has offsets %d to %d, but the from field specifies %d", n, b.topic, has.first, has.end, offset)
-		case given:
+		case ok:
 			next = offset
 		}
 		at[n] = positionAt(next)
@@ -133,17 +133,17 @@ func (b brokers) startPositions(ctx context.Context, from resource.KafkaFrom, x 
 
 // epochEnds returns, for each partition, the end offset of the leader epoch of the last record read. No record of that
 // epoch remains at or after this offset. Partitions whose brokers no longer know the epoch are omitted.
-func (b brokers) epochEnds(ctx context.Context, at *position, x *extent) (map[int32]int64, error) {
-	ask := kadm.OffsetForLeaderEpochRequest{}
-	for n, p := range at.Parts {
-		if _, there := x.spans[n]; there && p.Epoch >= 0 {
-			ask.Add(b.topic, n, p.Epoch)
+func (b brokers) epochEnds(ctx context.Context, at *checkpoint, x *extent) (map[int32]int64, error) {
+	req := kadm.OffsetForLeaderEpochRequest{}
+	for n, p := range at.Partitions {
+		if _, exists := x.spans[n]; exists && p.Epoch >= 0 {
+			req.Add(b.topic, n, p.Epoch)
 		}
 	}
-	if len(ask) == 0 {
+	if len(req) == 0 {
 		return nil, nil
 	}
-	resp, err := b.OffsetForLeaderEpoch(ctx, ask)
+	resp, err := b.OffsetForLeaderEpoch(ctx, req)
 	if err != nil {
 		return nil, err
 	}

@@ -23,7 +23,7 @@ func (o *Connector) Check(ctx context.Context) (notes []string, err error) {
 		more, err = o.registry.Check(ctx)
 		notes = append(notes, more...)
 	}
-	var held *source.Stop
+	var held *source.StopError
 	if err = classify(err); errors.As(err, &held) {
 		return nil, errs.New(errs.Invalid, "%s", held.Message)
 	}
@@ -39,7 +39,7 @@ func (o *Connector) checkTopic(ctx context.Context) ([]string, error) {
 	if found == nil {
 		return nil, errNoTopic(o.topic)
 	}
-	if missing := found.Lacks("READ", "DESCRIBE"); len(missing) > 0 {
+	if missing := found.MissingOperations("READ", "DESCRIBE"); len(missing) > 0 {
 		return nil, stop("the Kafka principal lacks permissions on topic %s; grant %s", o.topic, strings.Join(missing, " and "))
 	}
 	client, err := o.cluster.Client()

@@ -12,60 +12,60 @@ import (
 	"github.com/gesta-db/gesta/internal/resource"
 )
 
-func (j *journal) check() ([]string, error) {
+func (j *fakeLog) check() ([]string, error) {
 	ctx, cancel := context.WithTimeout(j.t.Context(), testTimeout)
 	defer cancel()
-	return j.origin.Check(ctx)
+	return j.connector.Check(ctx)
 }
 
-func as(user string) func(*journal) {
-	return func(j *journal) { j.spec.Kafka.SASL = login(user) }
+func asUser(user string) func(*fakeLog) {
+	return func(j *fakeLog) { j.spec.Kafka.SASL = login(user) }
 }
 
-// refused waits until Check fails with the given text, or succeeds if it is empty. ACL changes take a moment to apply.
-func (j *journal) refused(words string) {
+// awaitCheckError waits until Check fails with the given text, or succeeds if it is empty. ACL changes take a moment to apply.
+func (j *fakeLog) awaitCheckError(message string) {
 	j.t.Helper()
-	for ctx := (&rig{t: j.t}).context(); ; {
+	for ctx := (&kafkaFixture{t: j.t}).context(); ; {
 		_, err := j.check()
-		if words == "" && err == nil || words != "" && err != nil && strings.Contains(err.Error(), words) && errs.CodeOf(err) == errs.Invalid {
+		if message == "" && err == nil || message != "" && err != nil && strings.Contains(err.Error(), message) && errs.CodeOf(err) == errs.Invalid {
 			return
 		}
 		if ctx.Err() != nil {
-			j.t.Fatalf("%v, want %q", err, words)
+			j.t.Fatalf("%v, want %q", err, message)
 		}
 	}
 }
 
 // TestCheck verifies that configuration problems are reported with a remedy when the source is applied.
 func TestCheck(t *testing.T) {
-	k := newRig(t, 1, "cleanup.policy=compact,delete", "retention.ms=3600000")
+	k := newKafkaFixture(t, 1, "cleanup.policy=compact,delete", "retention.ms=3600000")
 	k.write(0, "a")
 	notes, err := k.source().check()
 	if all := strings.Join(notes, "\n"); err != nil || !strings.Contains(all, "is compacted") || !strings.Contains(all, "retention of 1h0m0s") {
 		t.Errorf("%q, %v", notes, err)
 	}
-	k.source(from("0:1")).refused("")
-	k.source(from("0:2")).refused("has offsets 0 to 1")
-	k.source(func(j *journal) { j.spec.Kafka.Topic = "other" }).refused("Kafka topic other not found")
-	k.source(func(j *journal) { j.spec.Kafka.SASL = login("nobody") }).refused("Kafka rejected the request: ")
+	k.source(startingFrom("0:1")).awaitCheckError("")
+	k.source(startingFrom("0:2")).awaitCheckError("has offsets 0 to 1")
+	k.source(func(j *fakeLog) { j.spec.Kafka.Topic = "other" }).awaitCheckError("Kafka topic other not found")
+	k.source(func(j *fakeLog) { j.spec.Kafka.SASL = login("nobody") }).awaitCheckError("Kafka rejected the request: ")
 
-	user := k.source(as("gesta"))
-	user.refused("READ and DESCRIBE")
+	user := k.source(asUser("gesta"))
+	user.awaitCheckError("READ and DESCRIBE")
 	for _, right := range []kadm.ACLOperation{kadm.OpDescribe, kadm.OpRead} {
 		acl := kadm.NewACLs().Topics(k.topic).ResourcePatternType(kadm.ACLPatternLiteral).Allow("User:gesta").AllowHosts().Operations(right)
 		_, err := k.admin.CreateACLs(k.context(), acl)
 		must(t, err)
 		if right == kadm.OpDescribe {
-			user.refused("lacks permissions on topic TestCheck; grant READ")
+			user.awaitCheckError("lacks permissions on topic TestCheck; grant READ")
 		}
 	}
-	user.refused("")
+	user.awaitCheckError("")
 	must(t, user.open())
 	user.expect("a")
 }
 
-// TestNoBrokerAnswers connects to an address at which the listener is not a broker.
-func TestNoBrokerAnswers(t *testing.T) {
+// TestListenerIsNotABroker connects to an address at which the listener is not a broker.
+func TestListenerIsNotABroker(t *testing.T) {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	must(t, err)
 	defer l.Close()
@@ -79,7 +79,7 @@ func TestNoBrokerAnswers(t *testing.T) {
 		}
 	}()
 	addr := l.Addr().String()
-	_, err = newRig(t, 1).source(func(j *journal) { j.spec.Kafka.KafkaCluster = resource.KafkaCluster{Brokers: []string{addr}} }).check()
+	_, err = newKafkaFixture(t, 1).source(func(j *fakeLog) { j.spec.Kafka.KafkaCluster = resource.KafkaCluster{Brokers: []string{addr}} }).check()
 	if err == nil || !strings.Contains(err.Error(), "cannot reach any broker at "+addr) || errs.CodeOf(err) == errs.Invalid {
 		t.Error(err)
 	}

@@ -31,13 +31,13 @@ type Connector struct {
 	from       resource.KafkaFrom
 	onGap      string
 	backed     bool // the target topic is Kafka-backed
-	events     int  // maximum number of events in a batch
-	bytes      int
+	maxEvents  int  // maximum number of events in a batch
+	maxBytes   int
 
 	refreshInterval time.Duration // overridden only in tests
 
-	// found holds, by partition, the gaps that can only be detected while reading. Only one feed uses it at a time.
-	found map[int32]hole
+	// detectedGaps holds, by partition, the gaps that can only be detected while reading. Only one feed uses it at a time.
+	detectedGaps map[int32]missingRange
 }
 
 // New returns the connector for a Kafka source or a Kafka-backed topic. For a Kafka-backed topic, no record is skipped
@@ -62,7 +62,7 @@ func New(at source.Environment, s *resource.Source, text func(resource.Text) (st
 	o := &Connector{
 		cluster: cluster, registry: registry, topic: of.Topic, target: s.Topic, from: from, onGap: of.OnGap, backed: at.Backing != nil,
 		// Leave room for the checkpoint, which is in the same commit.
-		events: at.Limits.CommitEvents - 1, bytes: at.Limits.CommitBytes / 4 * 3, refreshInterval: refreshInterval, found: map[int32]hole{},
+		maxEvents: at.Limits.CommitEvents - 1, maxBytes: at.Limits.CommitBytes / 4 * 3, refreshInterval: refreshInterval, detectedGaps: map[int32]missingRange{},
 	}
 	if !o.backed && at.Cluster != "" {
 		o.loopOrigin = at.Cluster + "/" + s.Topic
@@ -71,8 +71,8 @@ func New(at source.Environment, s *resource.Source, text func(resource.Text) (st
 }
 
 // Open implements source.Connector.
-func (o *Connector) Open(ctx context.Context, at source.Cursor) (source.Feed, error) {
-	p, err := readPosition(at)
+func (o *Connector) Open(ctx context.Context, at source.Checkpoint) (source.Feed, error) {
+	p, err := parseCheckpoint(at)
 	if err != nil {
 		return nil, err
 	}
@@ -96,4 +96,4 @@ func (o *Connector) brokers(client *kgo.Client) brokers {
 }
 
 // Remove implements source.Connector. The source creates nothing in Kafka.
-func (o *Connector) Remove(context.Context, source.Cursor) error { return nil }
+func (o *Connector) Remove(context.Context, source.Checkpoint) error { return nil }

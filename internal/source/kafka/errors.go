@@ -11,7 +11,7 @@ import (
 )
 
 func stop(format string, args ...any) error {
-	return &source.Stop{Message: fmt.Sprintf(format, args...)}
+	return &source.StopError{Message: fmt.Sprintf(format, args...)}
 }
 
 // permanentErrors are the broker errors that persist until an operator intervenes.
@@ -20,10 +20,10 @@ var permanentErrors = []*kerr.Error{
 	kerr.IllegalSaslState, kerr.InvalidTopicException, kerr.SecurityDisabled,
 }
 
-// classify converts errors that need an operator into a *source.Stop. Gaps and transient errors are returned unchanged.
+// classify converts errors that need an operator into a *source.StopError. Gaps and transient errors are returned unchanged.
 func classify(err error) error {
-	var lost *source.Gap
-	var held *source.Stop
+	var lost *source.GapError
+	var held *source.StopError
 	switch {
 	case err == nil, errors.As(err, &lost), errors.As(err, &held):
 		return err

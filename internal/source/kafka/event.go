@@ -38,9 +38,9 @@ type converter struct {
 // event converts a record. It returns false if the record originated in the source's target topic, which would create a
 // loop.
 func (m *converter) event(r *kgo.Record) (e source.Event, foreign bool) {
-	e.Topic, e.Key = m.target, kafka.Key(r.Key, r.Partition)
+	e.Topic, e.Key = m.target, kafka.StreamKey(r.Key, r.Partition)
 	if ce, is := cloudEvent(r); is {
-		if kafka.HasBeen(ce.Metadata[kafka.OriginName], m.loopOrigin) {
+		if kafka.OriginContains(ce.Metadata[kafka.OriginName], m.loopOrigin) {
 			return e, false
 		}
 		m.fromCloudEvent(&e, &ce, r)
@@ -75,11 +75,11 @@ func cloudEvent(r *kgo.Record) (ce eventwire.Recorded, is bool) {
 func (m *converter) fromCloudEvent(e *source.Event, ce *eventwire.Recorded, r *kgo.Record) {
 	e.ID, e.Source, e.Type, e.SchemaVersion, e.ContentType = ce.ID, ce.Source, ce.Type, ce.SchemaVersion, ce.ContentType
 	e.Data, e.Time, e.Metadata, e.Tags = ce.Data, ce.Time, ce.Metadata, ce.Tags
-	if _, ours := ce.Metadata[kafka.ExpectsName]; ours {
-		delete(e.Metadata, kafka.ExpectsName)
+	if _, ok := ce.Metadata[kafka.ExpectedRevisionName]; ok {
+		delete(e.Metadata, kafka.ExpectedRevisionName)
 		id, partition, offset := m.defaultID(r)
 		e.ID = cmp.Or(e.ID, id)
-		if _, asks := e.Metadata[metaOffset]; asks {
+		if _, ok := e.Metadata[metaOffset]; ok {
 			e.Metadata[metaPartition], e.Metadata[metaOffset] = partition, offset
 		}
 		return
@@ -99,7 +99,7 @@ func (m *converter) fromCloudEvent(e *source.Event, ce *eventwire.Recorded, r *k
 // setMetadata sets a metadata entry, replacing one that the record supplied.
 func setMetadata(e *source.Event, name, value string) {
 	delete(e.Metadata, name)
-	e.Further = append(e.Further, source.Pair{Name: name, Value: value})
+	e.ExtraMetadata = append(e.ExtraMetadata, source.Pair{Name: name, Value: value})
 }
 
 // wrap fills e from a record without CloudEvents headers.
@@ -140,7 +140,7 @@ func isMediaType(value []byte) bool {
 // the event, as reported by taken.
 func (m *converter) addMetadata(e *source.Event, r *kgo.Record, taken func(*kgo.RecordHeader) bool) {
 	id, partition, offset := m.defaultID(r)
-	e.ID, e.Further = cmp.Or(e.ID, id), []source.Pair{{Name: metaOffset, Value: offset}, {Name: metaPartition, Value: partition}}
+	e.ID, e.ExtraMetadata = cmp.Or(e.ID, id), []source.Pair{{Name: metaOffset, Value: offset}, {Name: metaPartition, Value: partition}}
 	var list []byte
 	traced := e.Metadata[metaTrace] != ""
 	for i := range r.Headers {
@@ -150,14 +150,14 @@ func (m *converter) addMetadata(e *source.Event, r *kgo.Record, taken func(*kgo.
 		}
 		list = kafka.AppendHeader(list, h)
 		if h.Key == metaTrace && !traced && eventwire.CheckTraceparent(string(h.Value)) != "" {
-			e.Further, traced = append(e.Further, source.Pair{Name: metaTrace, Value: string(h.Value)}), true
+			e.ExtraMetadata, traced = append(e.ExtraMetadata, source.Pair{Name: metaTrace, Value: string(h.Value)}), true
 		}
 	}
 	if list != nil {
-		e.Further = append(e.Further, source.Pair{Name: kafka.HeadersName, Value: string(append(list, ']'))})
+		e.ExtraMetadata = append(e.ExtraMetadata, source.Pair{Name: kafka.HeadersName, Value: string(append(list, ']'))})
 	}
 	delete(e.Metadata, kafka.HeadersName)
-	for _, p := range e.Further {
+	for _, p := range e.ExtraMetadata {
 		delete(e.Metadata, p.Name)
 	}
 }

@@ -25,7 +25,7 @@ func TestRecordConversion(t *testing.T) {
 	const trace = "00-4bf92f3577b34da6a3ce929d0e0e4736-00f067aa0ba902b7-01"
 	at := time.Date(2026, 1, 2, 3, 4, 5, 6e6, time.UTC)
 	framed := "\x00\x00\x00\x00\x07{\"a\":1}"
-	k := newRig(t, 1)
+	k := newKafkaFixture(t, 1)
 	j := k.source()
 	for _, c := range []struct {
 		name   string
@@ -73,7 +73,7 @@ func TestRecordConversion(t *testing.T) {
 		metadata := metadataOf(&got)
 		want := c.want
 		if want.Topic = "here"; want.ID == "" {
-			want.ID = j.member("topic").(string) + "/0/" + metadata[metaOffset]
+			want.ID = j.checkpointField("topic").(string) + "/0/" + metadata[metaOffset]
 		}
 		if want.Time.IsZero() && c.listed != "-" && c.record.Timestamp.IsZero() {
 			want.Time = at
@@ -93,7 +93,7 @@ func TestRecordConversion(t *testing.T) {
 		if string(got.Data) != string(c.record.Value) || (got.Data == nil) != (c.record.Value == nil) {
 			t.Errorf("%s has the value %q", c.name, got.Data)
 		}
-		if got.Data, want.Metadata = nil, nil; !same(&got, &want) {
+		if got.Data, want.Metadata = nil, nil; !equalEvents(&got, &want) {
 			t.Errorf("%s\ngot  %+v\nwant %+v", c.name, got, want)
 		}
 	}
@@ -105,8 +105,8 @@ func metadataOf(e *source.Event) map[string]string {
 	if all == nil {
 		all = map[string]string{}
 	}
-	for _, p := range e.Further {
-		if _, twice := all[p.Name]; twice {
+	for _, p := range e.ExtraMetadata {
+		if _, duplicate := all[p.Name]; duplicate {
 			all[p.Name] += ", twice"
 		} else {
 			all[p.Name] = p.Value
@@ -115,17 +115,17 @@ func metadataOf(e *source.Event) map[string]string {
 	return all
 }
 
-func same(a, b *source.Event) bool {
+func equalEvents(a, b *source.Event) bool {
 	return a.Topic == b.Topic && a.Key == b.Key && a.ID == b.ID && a.Source == b.Source && a.Type == b.Type && a.ContentType == b.ContentType && a.Time.Equal(b.Time)
 }
 
-// member returns a member of the checkpoint.
-func (j *journal) member(name string) any { return j.cursor[name] }
+// checkpointField returns a member of the checkpoint.
+func (j *fakeLog) checkpointField(name string) any { return j.checkpoint[name] }
 
 // TestLoopsAreSkipped verifies that records which originated in the target topic are skipped and counted, except for a
 // Kafka-backed topic.
 func TestLoopsAreSkipped(t *testing.T) {
-	k := newRig(t, 1)
+	k := newKafkaFixture(t, 1)
 	event := func(id, origin string) *kgo.Record {
 		return &kgo.Record{Key: []byte("a"), Value: []byte(id), Headers: headers("ce_specversion", "1.0", "ce_id", id, "ce_source", "/shop", "ce_type", "Paid",
 			"ce_gestaorigin", origin)}
@@ -137,14 +137,14 @@ func TestLoopsAreSkipped(t *testing.T) {
 	if s := j.feed.Status(); !strings.Contains(strings.Join(s.Warnings, ""), "skipped 2 records") {
 		t.Errorf("%+v", s)
 	}
-	backed := k.source(backed)
+	backed := k.source(asBackedTopic)
 	must(t, backed.open())
 	backed.expect("1", "2", "3", "4", "5")
 }
 
 // TestDuplicateID covers retrying producers that write two records with the same ID, which must not share a commit.
 func TestDuplicateID(t *testing.T) {
-	k := newRig(t, 1)
+	k := newKafkaFixture(t, 1)
 	for _, id := range strings.Split("12231", "") {
 		k.produce(&kgo.Record{Key: []byte("a"), Value: []byte("1"), Headers: headers("ce_specversion", "1.0", "ce_id", id, "ce_source", "/shop", "ce_type", "Paid")})
 	}
@@ -163,19 +163,19 @@ func TestDuplicateID(t *testing.T) {
 	}
 }
 
-// backed makes the source that of a Kafka-backed topic.
-func backed(j *journal) {
-	j.place.Backing = &resource.KafkaTopic{KafkaCluster: j.spec.Kafka.KafkaCluster, Topic: j.spec.Kafka.Topic}
+// asBackedTopic makes the source that of a Kafka-backed topic.
+func asBackedTopic(j *fakeLog) {
+	j.env.Backing = &resource.KafkaTopic{KafkaCluster: j.spec.Kafka.KafkaCluster, Topic: j.spec.Kafka.Topic}
 	j.spec.Kafka = nil
 }
 
 // TestBackedTopicKeepsOrder verifies that the log preserves Kafka's order although a commit groups events by stream.
 func TestBackedTopicKeepsOrder(t *testing.T) {
-	k := newRig(t, 1)
+	k := newKafkaFixture(t, 1)
 	for _, key := range strings.Split("abbacbbcda", "") {
 		k.produce(&kgo.Record{Key: []byte(key), Value: []byte("1")})
 	}
-	j := k.source(backed)
+	j := k.source(asBackedTopic)
 	must(t, j.open())
 	j.take(10)
 	var order string

@@ -19,7 +19,7 @@ type feed struct {
 	reader    *kafka.Reader
 	next      func(context.Context) ([]*kgo.Record, error) // returns the reader's records in the order of ingestion
 	converter converter
-	at        position // position after the last returned batch
+	at        checkpoint // position after the last returned batch
 
 	first       *source.Batch // checkpoint update to write before any record is read
 	fetched     []*kgo.Record // records fetched but not yet returned
@@ -29,7 +29,7 @@ type feed struct {
 	unwritten   bool          // the position advanced without events since the last written checkpoint
 	number      uint64
 	ended       chan struct{} // closed by Close
-	state       state
+	state       feedState
 }
 
 // open determines whether and where the feed can start or resume, and starts reading.
@@ -43,7 +43,7 @@ func (f *feed) open(ctx context.Context) error {
 		events, err = f.resume(ctx, &x)
 	} else {
 		f.at.Topic = x.id
-		f.at.Parts, err = f.brokers.startPositions(ctx, f.connector.from, &x)
+		f.at.Partitions, err = f.brokers.startPositions(ctx, f.connector.from, &x)
 	}
 	if err != nil {
 		return err
@@ -51,7 +51,7 @@ func (f *feed) open(ctx context.Context) error {
 	f.at.extend(&x)
 	f.at.Resume = ""
 	if moved := f.at.patch(&was); string(moved) != "{}" {
-		f.first = &source.Batch{Events: events, Patch: moved, Due: true}
+		f.first = &source.Batch{Events: events, Patch: moved, ForceCheckpoint: true}
 	}
 	f.converter = converter{target: f.connector.target, from: cmp.Or(x.id, f.connector.topic), loopOrigin: f.connector.loopOrigin}
 	f.refreshedAt = time.Now()
@@ -70,17 +70,17 @@ func (f *feed) resume(ctx context.Context, x *extent) (events []source.Event, er
 		return nil, err
 	}
 	o := f.connector
-	holes := f.at.reconcile(o.topic, x, ends, o.found)
+	ranges := f.at.reconcile(o.topic, x, ends, o.detectedGaps)
 	switch accepted := f.at.Resume == resumeAccept; {
-	case len(holes) == 0, accepted:
+	case len(ranges) == 0, accepted:
 	case o.backed, o.onGap != onGapContinue:
-		return nil, gap(o.topic, holes)
+		return nil, gap(o.topic, ranges)
 	default:
-		for i := range holes {
-			events = append(events, holes[i].event(o.target))
+		for i := range ranges {
+			events = append(events, ranges[i].event(o.target))
 		}
 	}
-	o.found = map[int32]hole{}
+	o.detectedGaps = map[int32]missingRange{}
 	return events, nil
 }
 
@@ -91,7 +91,7 @@ func (f *feed) read() error {
 		f.reader.Close()
 	}
 	from := map[int32]kafka.Position{}
-	for n, at := range f.at.Parts {
+	for n, at := range f.at.Partitions {
 		from[n] = kafka.Position{Offset: at.Next, Epoch: at.Epoch}
 		if at.Last >= f.state.first(n) {
 			from[n] = kafka.Position{Offset: at.Last, Epoch: at.Epoch}
@@ -116,12 +116,12 @@ func (f *feed) Next(ctx context.Context) (source.Batch, error) {
 	}
 	for {
 		for len(f.fetched) > 0 {
-			b, over, err := f.batch(ctx)
+			b, covered, err := f.batch(ctx)
 			if err != nil {
 				return b, err
 			}
-			if len(over.last) > 0 {
-				return f.emit(&b, over), nil
+			if len(covered.last) > 0 {
+				return f.emit(&b, covered), nil
 			}
 		}
 		idle, err := f.poll(ctx)
@@ -132,20 +132,20 @@ func (f *feed) Next(ctx context.Context) (source.Batch, error) {
 			f.state.idle()
 		}
 		if idle && f.unwritten { // otherwise retention could pass the stored checkpoint and cause a false gap
-			return f.emit(&source.Batch{Due: true}, &consumed{}), nil
+			return f.emit(&source.Batch{ForceCheckpoint: true}, &consumed{}), nil
 		}
 	}
 }
 
 // emit assigns the next number to a batch and updates the feed's status.
-func (f *feed) emit(b *source.Batch, over *consumed) source.Batch {
+func (f *feed) emit(b *source.Batch, covered *consumed) source.Batch {
 	f.number++
-	b.Number, f.unwritten = f.number, len(b.Events) == 0 && !b.Due
+	b.Number, f.unwritten = f.number, len(b.Events) == 0 && !b.ForceCheckpoint
 	wanted := f.number
 	if f.unwritten {
 		wanted = 0
 	}
-	f.state.advance(&f.at, over, wanted)
+	f.state.advance(&f.at, covered, wanted)
 	return *b
 }
 
@@ -156,11 +156,11 @@ func (f *feed) poll(ctx context.Context) (idle bool, err error) {
 			return false, err
 		}
 	}
-	within, cancel := context.WithDeadline(ctx, f.refreshedAt.Add(f.connector.refreshInterval))
+	deadlineCtx, cancel := context.WithDeadline(ctx, f.refreshedAt.Add(f.connector.refreshInterval))
 	defer cancel()
-	f.fetched, err = f.next(within)
+	f.fetched, err = f.next(deadlineCtx)
 	f.recordOversized(err)
-	if errors.Is(err, context.DeadlineExceeded) && within.Err() != nil && ctx.Err() == nil {
+	if errors.Is(err, context.DeadlineExceeded) && deadlineCtx.Err() != nil && ctx.Err() == nil {
 		return true, nil
 	}
 	if err == nil && !f.idVerified {
@@ -172,12 +172,12 @@ func (f *feed) poll(ctx context.Context) (idle bool, err error) {
 // recordOversized remembers a record batch that is too large to read, so that the next feed skips it or reports the
 // gap.
 func (f *feed) recordOversized(err error) {
-	var large *kafka.TooLarge
+	var large *kafka.BatchTooLargeError
 	if !errors.As(err, &large) {
 		return
 	}
-	if at := f.at.Parts[large.Number]; at != nil {
-		f.connector.found[large.Number] = hole{From: max(large.From, at.Next), To: large.To, Reason: reasonTooLarge}
+	if at := f.at.Partitions[large.Number]; at != nil {
+		f.connector.detectedGaps[large.Number] = missingRange{From: max(large.From, at.Next), To: large.To, Reason: reasonTooLarge}
 	}
 }
 

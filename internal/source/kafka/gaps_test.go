@@ -15,9 +15,9 @@ import (
 )
 
 // gap opens a feed, expects a gap and returns its message.
-func (j *journal) gap() string {
+func (j *fakeLog) gap() string {
 	j.t.Helper()
-	var gap *source.Gap
+	var gap *source.GapError
 	if err := j.open(); !errors.As(err, &gap) {
 		j.t.Fatalf("%v is not a gap", err)
 	}
@@ -25,16 +25,16 @@ func (j *journal) gap() string {
 }
 
 // accept accepts a gap, as an operator would.
-func (j *journal) accept() {
+func (j *fakeLog) accept() {
 	j.t.Helper()
-	merge(j.cursor, map[string]any{"resume": "accept"})
+	merge(j.checkpoint, map[string]any{"resume": "accept"})
 	must(j.t, j.open())
 }
 
-func continues(j *journal) { j.spec.Kafka.OnGap = onGapContinue }
+func continueOnGap(j *fakeLog) { j.spec.Kafka.OnGap = onGapContinue }
 
 // deleteRecords deletes the records before an offset, as retention does.
-func (k *rig) deleteRecords(partition int32, before int64) {
+func (k *kafkaFixture) deleteRecords(partition int32, before int64) {
 	k.t.Helper()
 	offsets := kadm.Offsets{}
 	offsets.Add(kadm.Offset{Topic: k.topic, Partition: partition, At: before})
@@ -46,20 +46,20 @@ func (k *rig) deleteRecords(partition int32, before int64) {
 }
 
 // recreate deletes the topic and creates it again.
-func (k *rig) recreate(partitions int32) {
+func (k *kafkaFixture) recreate(partitions int32) {
 	k.t.Helper()
 	kafkatest.DeleteTopic(k.t, k.admin, k.topic)
 	k.Client.PurgeTopicsFromClient(k.topic)
 	kafkatest.CreateTopic(k.t, k.admin, k.topic, partitions)
 }
 
-// TestRetentionPassesASource verifies that records deleted before they were read are reported, never silently skipped.
-func TestRetentionPassesASource(t *testing.T) {
-	k := newRig(t, 2)
+// TestRetentionGap verifies that records deleted before they were read are reported, never silently skipped.
+func TestRetentionGap(t *testing.T) {
+	k := newKafkaFixture(t, 2)
 	k.write(0, "a", "b", "c", "d")
 	k.write(1, "e")
-	stops, continues := k.source(), k.source(continues)
-	for _, j := range []*journal{stops, continues} {
+	stops, continues := k.source(), k.source(continueOnGap)
+	for _, j := range []*fakeLog{stops, continues} {
 		must(t, j.open())
 		j.expect("a", "b", "c", "d", "e")
 		j.close()
@@ -88,14 +88,14 @@ func TestRetentionPassesASource(t *testing.T) {
 // TestTopicRecreated verifies that a recreated topic is detected. The old offsets would be valid in it and skip its
 // first records.
 func TestTopicRecreated(t *testing.T) {
-	k := newRig(t, 1)
+	k := newKafkaFixture(t, 1)
 	k.write(0, "a", "b")
-	j, running := k.source(), k.source(continues)
-	for _, j := range []*journal{j, running} {
+	j, running := k.source(), k.source(continueOnGap)
+	for _, j := range []*fakeLog{j, running} {
 		must(t, j.open())
 		j.expect("a", "b")
 	}
-	running.origin.refreshInterval = 100 * time.Millisecond
+	running.connector.refreshInterval = 100 * time.Millisecond
 	j.close()
 	k.recreate(2)
 	k.write(0, "c", "d", "e")
@@ -128,12 +128,12 @@ func TestLostRecords(t *testing.T) {
 		"replaced": {map[string]any{"sum": 1}, "offsets 2 to 2: they were lost in an unclean leader election"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			k := newRig(t, 1)
+			k := newKafkaFixture(t, 1)
 			k.write(0, "a", "b", "c")
 			j := k.source()
 			must(t, j.open())
 			j.expect("a", "b", "c")
-			merge(j.cursor, map[string]any{"parts": map[string]any{"0": c.change}})
+			merge(j.checkpoint, map[string]any{"parts": map[string]any{"0": c.change}})
 			if name == "replaced" { // detected only by rereading the record
 				must(t, j.open())
 				if b, err := j.next(); err == nil {
@@ -153,12 +153,12 @@ func TestLostRecords(t *testing.T) {
 
 // TestOversizedBatch verifies that a batch which is too large when decompressed is reported as a gap.
 func TestOversizedBatch(t *testing.T) {
-	k := newRig(t, 1)
+	k := newKafkaFixture(t, 1)
 	k.write(0, "a")
 	k.writeWith(k.client(kgo.ProducerBatchMaxBytes(90<<20), kgo.ProducerBatchCompression(kgo.ZstdCompression())), &kgo.Record{Value: make([]byte, 65<<20)})
 	k.write(0, "b")
-	j, continues := k.source(), k.source(continues)
-	for _, j := range []*journal{j, continues} {
+	j, continues := k.source(), k.source(continueOnGap)
+	for _, j := range []*fakeLog{j, continues} {
 		must(t, j.open())
 		j.expect("a")
 		if b, err := j.next(); err == nil {
@@ -176,10 +176,10 @@ func TestOversizedBatch(t *testing.T) {
 	}
 }
 
-// TestHolesAreNoGaps verifies that offsets used by transaction markers and aborted records are not gaps and produce no
+// TestTransactionMarkersAreNotGaps verifies that offsets used by transaction markers and aborted records are not gaps and produce no
 // events.
-func TestHolesAreNoGaps(t *testing.T) {
-	k := newRig(t, 1)
+func TestTransactionMarkersAreNotGaps(t *testing.T) {
+	k := newKafkaFixture(t, 1)
 	w := k.client(kgo.TransactionalID(k.topic), kgo.DefaultProduceTopic(k.topic))
 	transaction := func(how kgo.TransactionEndTry, value string) {
 		t.Helper()
@@ -199,8 +199,8 @@ func TestHolesAreNoGaps(t *testing.T) {
 
 	// When idle, the position after the last transaction marker is written before Kafka deletes the earlier records.
 	transaction(kgo.TryAbort, "no")
-	j.origin.refreshInterval = 10 * time.Millisecond
-	for next := 0.0; next < 10; next = j.cursor["parts"].(map[string]any)["0"].(map[string]any)["next"].(float64) {
+	j.connector.refreshInterval = 10 * time.Millisecond
+	for next := 0.0; next < 10; next = j.checkpoint["parts"].(map[string]any)["0"].(map[string]any)["next"].(float64) {
 		b, err := j.next()
 		must(t, err)
 		j.write(b)

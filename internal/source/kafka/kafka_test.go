@@ -41,8 +41,8 @@ func TestMain(m *testing.M) {
 	os.Exit(code)
 }
 
-// secured configures a broker with SASL, reauthentication every four seconds and ACLs. The user admin is a superuser.
-var secured = []string{
+// securedBrokerSettings configures a broker with SASL, reauthentication every four seconds and ACLs. The user admin is a superuser.
+var securedBrokerSettings = []string{
 	"listener.security.protocol.map=PLAINTEXT:SASL_PLAINTEXT,CONTROLLER:PLAINTEXT", "inter.broker.listener.name=PLAINTEXT",
 	"sasl.enabled.mechanisms=PLAIN", "sasl.mechanism.inter.broker.protocol=PLAIN", "connections.max.reauth.ms=4000",
 	`listener.name.plaintext.plain.sasl.jaas.config=org.apache.kafka.common.security.plain.PlainLoginModule required username="admin" ` +
@@ -56,8 +56,8 @@ func login(user string) *resource.KafkaSASL {
 
 func plainText(t resource.Text) (string, error) { return t.Value, nil }
 
-// rig is a Kafka topic with a client that writes to it.
-type rig struct {
+// kafkaFixture is a Kafka topic with a client that writes to it.
+type kafkaFixture struct {
 	t     testing.TB
 	addr  string
 	topic string
@@ -65,23 +65,23 @@ type rig struct {
 	admin *kadm.Client
 }
 
-func newRig(t testing.TB, partitions int32, settings ...string) *rig {
+func newKafkaFixture(t testing.TB, partitions int32, settings ...string) *kafkaFixture {
 	t.Helper()
-	shared.once.Do(func() { shared.Kafka, shared.err = servers.StartKafka(secured...) })
-	servers.Need(t, shared.err)
-	return rigAt(t, shared.Addr, partitions, settings...)
+	shared.once.Do(func() { shared.Kafka, shared.err = servers.StartKafka(securedBrokerSettings...) })
+	servers.Require(t, shared.err)
+	return kafkaFixtureAt(t, shared.Addr, partitions, settings...)
 }
 
-func rigAt(t testing.TB, addr string, partitions int32, settings ...string) *rig {
+func kafkaFixtureAt(t testing.TB, addr string, partitions int32, settings ...string) *kafkaFixture {
 	t.Helper()
-	k := &rig{t: t, addr: addr, topic: strings.NewReplacer("/", ".", "=", "_").Replace(t.Name())}
+	k := &kafkaFixture{t: t, addr: addr, topic: strings.NewReplacer("/", ".", "=", "_").Replace(t.Name())}
 	k.Client = k.client(kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.UnknownTopicRetries(-1))
 	k.admin = kadm.NewClient(k.Client)
 	kafkatest.CreateTopic(t, k.admin, k.topic, partitions, settings...)
 	return k
 }
 
-func (k *rig) client(options ...kgo.Opt) *kgo.Client {
+func (k *kafkaFixture) client(options ...kgo.Opt) *kgo.Client {
 	k.t.Helper()
 	c, err := kgo.NewClient(append([]kgo.Opt{kgo.SeedBrokers(k.addr), kgo.SASL(plain.Auth{User: "admin", Pass: "admin-pw"}.AsMechanism()), kgo.MetadataMinAge(10 * time.Millisecond)}, options...)...)
 	must(k.t, err)
@@ -89,21 +89,21 @@ func (k *rig) client(options ...kgo.Opt) *kgo.Client {
 	return c
 }
 
-func (k *rig) context() context.Context {
+func (k *kafkaFixture) context() context.Context {
 	ctx, cancel := context.WithTimeout(context.Background(), testTimeout)
 	k.t.Cleanup(cancel)
 	return ctx
 }
 
 // write writes one record per string, which is used as both key and value.
-func (k *rig) write(partition int32, values ...string) {
+func (k *kafkaFixture) write(partition int32, values ...string) {
 	k.t.Helper()
 	for _, v := range values {
 		k.produce(&kgo.Record{Partition: partition, Key: []byte(v), Value: []byte(v)})
 	}
 }
 
-func (k *rig) produce(records ...*kgo.Record) {
+func (k *kafkaFixture) produce(records ...*kgo.Record) {
 	k.t.Helper()
 	for _, r := range records {
 		r.Topic = k.topic
@@ -112,7 +112,7 @@ func (k *rig) produce(records ...*kgo.Record) {
 }
 
 // writeWith writes records through another client.
-func (k *rig) writeWith(c *kgo.Client, records ...*kgo.Record) {
+func (k *kafkaFixture) writeWith(c *kgo.Client, records ...*kgo.Record) {
 	k.t.Helper()
 	for _, r := range records {
 		r.Topic = k.topic
@@ -127,23 +127,23 @@ func must(t testing.TB, err error) {
 	}
 }
 
-// journal is a fake log that stores the committed events and the checkpoint.
-type journal struct {
-	t       testing.TB
-	place   source.Environment
-	spec    *resource.Source
-	origin  *Connector
-	cursor  map[string]any
-	moved   map[string]any // checkpoint changes that are not written yet
-	feed    source.Feed
-	commits []source.Batch
+// fakeLog is a fake log that stores the committed events and the checkpoint.
+type fakeLog struct {
+	t            testing.TB
+	env          source.Environment
+	spec         *resource.Source
+	connector    *Connector
+	checkpoint   map[string]any
+	pendingPatch map[string]any // checkpoint changes that are not written yet
+	feed         source.Feed
+	commits      []source.Batch
 }
 
 // source creates a source for the rig's topic. change may modify its definition.
-func (k *rig) source(change ...func(*journal)) *journal {
+func (k *kafkaFixture) source(change ...func(*fakeLog)) *fakeLog {
 	k.t.Helper()
 	lim := limits.Default()
-	j := &journal{t: k.t, cursor: map[string]any{}, moved: map[string]any{}, place: source.Environment{ID: "s", Limits: &lim, Cluster: "home"}}
+	j := &fakeLog{t: k.t, checkpoint: map[string]any{}, pendingPatch: map[string]any{}, env: source.Environment{ID: "s", Limits: &lim, Cluster: "home"}}
 	j.spec = &resource.Source{Topic: "here", Kafka: &resource.KafkaSource{
 		KafkaCluster: resource.KafkaCluster{Brokers: []string{k.addr}, SASL: login("admin")}, Topic: k.topic, OnGap: "stop",
 	}}
@@ -156,34 +156,34 @@ func (k *rig) source(change ...func(*journal)) *journal {
 }
 
 // begin reopens the source, as a new leader does.
-func (j *journal) begin() {
+func (j *fakeLog) begin() {
 	j.t.Helper()
 	j.close()
-	o, err := New(j.place, j.spec, plainText)
+	o, err := New(j.env, j.spec, plainText)
 	must(j.t, err)
-	j.origin = o
+	j.connector = o
 }
 
-func (j *journal) at() source.Cursor {
-	if len(j.cursor) == 0 {
+func (j *fakeLog) at() source.Checkpoint {
+	if len(j.checkpoint) == 0 {
 		return nil
 	}
-	b, err := json.Marshal(j.cursor)
+	b, err := json.Marshal(j.checkpoint)
 	must(j.t, err)
 	return b
 }
 
 // open opens a feed as the worker does, retrying transient errors such as those for a newly created topic.
-func (j *journal) open() error {
+func (j *fakeLog) open() error {
 	j.close()
 	ctx, cancel := context.WithTimeout(j.t.Context(), testTimeout)
 	defer cancel()
 	for {
-		feed, err := j.origin.Open(ctx, j.at())
-		var gap *source.Gap
-		var stop *source.Stop
+		feed, err := j.connector.Open(ctx, j.at())
+		var gap *source.GapError
+		var stop *source.StopError
 		if err == nil {
-			j.feed, j.moved = feed, map[string]any{}
+			j.feed, j.pendingPatch = feed, map[string]any{}
 		}
 		if err == nil || errors.As(err, &gap) || errors.As(err, &stop) || ctx.Err() != nil {
 			return err
@@ -191,7 +191,7 @@ func (j *journal) open() error {
 	}
 }
 
-func (j *journal) close() {
+func (j *fakeLog) close() {
 	if j.feed != nil {
 		j.feed.Close()
 		j.feed = nil
@@ -199,23 +199,23 @@ func (j *journal) close() {
 }
 
 // next returns a batch without committing it.
-func (j *journal) next() (source.Batch, error) {
+func (j *fakeLog) next() (source.Batch, error) {
 	ctx, cancel := context.WithTimeout(j.t.Context(), testTimeout)
 	defer cancel()
 	return j.feed.Next(ctx)
 }
 
 // write commits a batch to the journal.
-func (j *journal) write(b source.Batch) {
+func (j *fakeLog) write(b source.Batch) {
 	j.t.Helper()
 	if len(b.Patch) > 0 {
 		var moved map[string]any
 		must(j.t, json.Unmarshal(b.Patch, &moved))
-		merge(j.moved, moved)
+		merge(j.pendingPatch, moved)
 	}
-	if len(b.Events) > 0 || b.Due { // otherwise the checkpoint advances only in memory
-		merge(j.cursor, j.moved)
-		j.moved = map[string]any{}
+	if len(b.Events) > 0 || b.ForceCheckpoint { // otherwise the checkpoint advances only in memory
+		merge(j.checkpoint, j.pendingPatch)
+		j.pendingPatch = map[string]any{}
 	}
 	j.commits = append(j.commits, b)
 	j.feed.Confirm(b.Number)
@@ -235,7 +235,7 @@ func merge(target, change map[string]any) {
 	}
 }
 
-func (j *journal) events() (all []source.Event) {
+func (j *fakeLog) events() (all []source.Event) {
 	for _, b := range j.commits {
 		all = append(all, b.Events...)
 	}
@@ -243,7 +243,7 @@ func (j *journal) events() (all []source.Event) {
 }
 
 // take commits batches until n events have arrived, and returns them.
-func (j *journal) take(n int) []source.Event {
+func (j *fakeLog) take(n int) []source.Event {
 	j.t.Helper()
 	j.commits = nil
 	for len(j.events()) < n {
@@ -257,7 +257,7 @@ func (j *journal) take(n int) []source.Event {
 }
 
 // expect takes one event per wanted value. Events of different partitions may arrive in any order.
-func (j *journal) expect(want ...string) {
+func (j *fakeLog) expect(want ...string) {
 	j.t.Helper()
 	got := valuesOf(j.take(len(want)))
 	slices.Sort(got)
@@ -276,7 +276,7 @@ func valuesOf(all []source.Event) []string {
 }
 
 func TestRecordsAreIngestedOnce(t *testing.T) {
-	k := newRig(t, 2)
+	k := newKafkaFixture(t, 2)
 	k.write(0, "a", "b")
 	k.write(1, "c")
 	j := k.source()

@@ -74,7 +74,7 @@ func (a *awaitedSchema) failure(err error) error {
 	err = fmt.Errorf("waiting to decode the record at offset %d of partition %d: %w", a.offset, a.partition, err)
 	if errors.Is(err, confluent.ErrSchema) {
 		return stop("%s. Check that kafka.schema_registry.url is the producer's registry, or set "+
-			"kafka.schema_registry.on_unknown_schema to continue to store a %s event in place of such records", err, source.Refused)
+			"kafka.schema_registry.on_unknown_schema to continue to store a %s event in place of such records", err, source.TypeRefused)
 	}
 	return err
 }
@@ -82,7 +82,7 @@ func (a *awaitedSchema) failure(err error) error {
 // event is like converter.event, but decodes the record. An error means that the record must be read again later.
 func (f *feed) event(ctx context.Context, r *kgo.Record) (e source.Event, foreign bool, err error) {
 	d, m := f.connector.registry, &f.converter
-	if d == nil || f.connector.backed && headerOf(r, "ce_"+kafka.ExpectsName) != nil { // an append is restored unchanged
+	if d == nil || f.connector.backed && headerOf(r, "ce_"+kafka.ExpectedRevisionName) != nil { // an append is restored unchanged
 		e, foreign = m.event(r)
 		return e, foreign, nil
 	}
@@ -138,7 +138,7 @@ func (d *registryDecoder) decodeKey(ctx context.Context, e *source.Event, r *kgo
 	if json.Unmarshal(key, &text) == nil && text != nil {
 		key = []byte(*text)
 	}
-	e.Key = kafka.Key(key, r.Partition)
+	e.Key = kafka.StreamKey(key, r.Partition)
 	return nil
 }
 
@@ -176,7 +176,7 @@ func (d *registryDecoder) decode(ctx context.Context, r *kgo.Record, part string
 const maxRefusedValue = 16 << 10
 
 // refuse turns an event into the placeholder for a record that cannot be decoded.
-func refuse(e *source.Event, r *kgo.Record, why error) {
+func refuse(e *source.Event, r *kgo.Record, reason error) {
 	placeholder := struct {
 		Topic  string `json:"topic"`
 		Key    string `json:"key"`
@@ -184,11 +184,11 @@ func refuse(e *source.Event, r *kgo.Record, why error) {
 		Bytes  int    `json:"bytes"`
 		Reason string `json:"reason"`
 		Value  []byte `json:"value,omitempty"`
-	}{Topic: e.Topic, Key: e.Key, Type: e.Type, Bytes: len(r.Value), Reason: why.Error()}
+	}{Topic: e.Topic, Key: e.Key, Type: e.Type, Bytes: len(r.Value), Reason: reason.Error()}
 	if len(r.Value) <= maxRefusedValue {
 		placeholder.Value = r.Value
 	}
-	e.Type, e.SchemaVersion, e.ContentType = source.Refused, 0, typeJSON
+	e.Type, e.SchemaVersion, e.ContentType = source.TypeRefused, 0, typeJSON
 	e.Data, _ = json.Marshal(placeholder) // cannot fail: it contains only strings and numbers
 }
 

@@ -45,7 +45,7 @@ func fetchedFeed(t *testing.T, of *resource.KafkaSource, backed bool, records ..
 	for i, r := range records {
 		r.Offset = int64(i)
 	}
-	f := &feed{connector: o, converter: converter{target: "in"}, fetched: records, at: position{Parts: map[int32]*partitionPos{0: positionAt(0)}}}
+	f := &feed{connector: o, converter: converter{target: "in"}, fetched: records, at: checkpoint{Partitions: map[int32]*partitionPos{0: positionAt(0)}}}
 	f.state.begin(&f.at, &extent{})
 	return f
 }
@@ -62,8 +62,8 @@ func recordOf(key, value string, headers ...string) *kgo.Record {
 	return r
 }
 
-func furtherOf(e *source.Event, name string) string {
-	for _, p := range e.Further {
+func extraMetadataOf(e *source.Event, name string) string {
+	for _, p := range e.ExtraMetadata {
 		if p.Name == name {
 			return p.Value
 		}
@@ -84,24 +84,24 @@ func TestRegistryRecordsAreDecoded(t *testing.T) {
 		"header":         {record: recordOf("k", "\xe8\x07", confluent.ValueHeader, orderPrefix), key: "k", typ: typeRecord, data: decodedOrder},
 		"CloudEvent":     {record: recordOf("k", avroOrder, attributes...), key: "k", typ: "Placed", data: decodedOrder},
 		"backed topic":   {record: recordOf("k", avroOrder), backed: true, key: "k", typ: typeRecord, data: decodedOrder},
-		"append":         {record: recordOf("k", avroOrder, append(attributes, "ce_"+kafka.ExpectsName, "any")...), backed: true, key: "k", typ: "Placed", data: avroOrder},
+		"append":         {record: recordOf("k", avroOrder, append(attributes, "ce_"+kafka.ExpectedRevisionName, "any")...), backed: true, key: "k", typ: "Placed", data: avroOrder},
 		"plain JSON":     {record: recordOf("k", "{}"), keys: true, key: "k", typ: typeRecord, data: "{}"},
-		"key as is":      {record: recordOf(textKey, "{}"), key: kafka.Key([]byte(textKey), 0), typ: typeRecord, data: "{}"},
+		"key as is":      {record: recordOf(textKey, "{}"), key: kafka.StreamKey([]byte(textKey), 0), typ: typeRecord, data: "{}"},
 		"record key":     {record: recordOf(avroOrder, "{}"), keys: true, key: decodedOrder, typ: typeRecord, data: "{}"},
 		"tombstone, key": {record: &kgo.Record{Key: []byte(textKey)}, keys: true, key: "o-1", typ: kafka.TombstoneType},
 	} {
 		of := withRegistry(r)
 		of.DecodeKeys = c.keys
 		f := fetchedFeed(t, of, c.backed, c.record)
-		sum := sumOf(c.record)
+		sum := checksum(c.record)
 		b, err := f.Next(t.Context())
 		must(t, err)
 		e := &b.Events[0]
-		if e.Key != c.key || e.Type != c.typ || string(e.Data) != c.data || f.at.Parts[0].Sum != sum || len(f.Status().Warnings) > 0 {
+		if e.Key != c.key || e.Type != c.typ || string(e.Data) != c.data || f.at.Partitions[0].Checksum != sum || len(f.Status().Warnings) > 0 {
 			t.Errorf("%s: %+v", name, e)
 		}
-		if c.data == decodedOrder && (e.ContentType != typeJSON || furtherOf(e, metaSchemaID) != "1" ||
-			furtherOf(e, metaSchemaName) != "shop.Order" || furtherOf(e, kafka.HeadersName) != "") {
+		if c.data == decodedOrder && (e.ContentType != typeJSON || extraMetadataOf(e, metaSchemaID) != "1" ||
+			extraMetadataOf(e, metaSchemaName) != "shop.Order" || extraMetadataOf(e, kafka.HeadersName) != "") {
 			t.Errorf("%s: attributes %+v", name, e)
 		}
 	}
@@ -121,7 +121,7 @@ func TestUndecodableRecordsAreRefused(t *testing.T) {
 			Value  []byte
 		}
 		must(t, json.Unmarshal(b.Events[i].Data, &placeholder))
-		if b.Events[i].Type != source.Refused || !strings.Contains(placeholder.Reason, reason) || string(placeholder.Value) != values[i] {
+		if b.Events[i].Type != source.TypeRefused || !strings.Contains(placeholder.Reason, reason) || string(placeholder.Value) != values[i] {
 			t.Errorf("%s: %s", b.Events[i].Type, b.Events[i].Data)
 		}
 	}
@@ -142,8 +142,8 @@ func TestSourceWaitsForItsSchema(t *testing.T) {
 		_, readErr := f.Next(t.Context())
 		_, openErr := f.connector.Open(t.Context(), nil)
 		for _, err := range []error{readErr, openErr} {
-			var stopped *source.Stop
-			if err == nil || !strings.Contains(err.Error(), "offset 1 of partition 0") || errors.As(err, &stopped) == outage || f.at.Parts[0].Next != 1 {
+			var stopped *source.StopError
+			if err == nil || !strings.Contains(err.Error(), "offset 1 of partition 0") || errors.As(err, &stopped) == outage || f.at.Partitions[0].Next != 1 {
 				t.Fatalf("outage %v: %v", outage, err)
 			}
 		}
@@ -163,9 +163,9 @@ func TestWarningWithoutRegistry(t *testing.T) {
 	if err != nil || string(b.Events[0].Data) != avroOrder {
 		t.Fatalf("%+v, %v", b, err)
 	}
-	stored, err := readPosition(source.Cursor(b.Patch))
+	stored, err := parseCheckpoint(source.Checkpoint(b.Patch))
 	must(t, err)
-	var reopened state
+	var reopened feedState
 	reopened.begin(&stored, &extent{})
 	for _, status := range []source.FeedStatus{f.Status(), reopened.status(false)} {
 		if !slices.Equal(status.Warnings, []string{undecodedWarning(2)}) {

@@ -36,7 +36,7 @@ func TestAlterClauses(t *testing.T) {
 }
 
 // catchUp inserts a marker row into items, and commits batches until it has arrived and no snapshot is pending.
-func (j *journal) catchUp(d *database, id int) {
+func (j *fakeLog) catchUp(d *database, id int) {
 	j.t.Helper()
 	d.run(fmt.Sprintf("insert ignore into items(id) values (%d)", id))
 	for arrived := false; !arrived || strings.Contains(string(j.at()), `"unread":true`); {
@@ -50,7 +50,7 @@ func (j *journal) catchUp(d *database, id int) {
 }
 
 // lastRead returns the newest snapshot of the row with ID 1, or "" if there is none.
-func (j *journal) lastRead() (row string) {
+func (j *fakeLog) lastRead() (row string) {
 	for _, line := range j.lines() {
 		if rest, ok := strings.CutPrefix(line, "R items >1,"); ok {
 			row = rest
@@ -82,7 +82,7 @@ func TestMigrations(t *testing.T) {
 		{"", "create table _items_new like items; insert into _items_new(id, n) values (1, 8); rename table items to old, _items_new to items", "8,n,2"},
 		{"", "rename table items to old; create table if not exists items like old; insert into items(id) values (1)", "n,n,2"},
 	}
-	each(t, func(t *testing.T, d *database) {
+	forEachServer(t, func(t *testing.T, d *database) {
 		for _, m := range migrations {
 			if m.only != "" && m.only != d.kind {
 				continue
@@ -91,7 +91,7 @@ func TestMigrations(t *testing.T) {
 				d.run("drop table if exists items, old",
 					"create table items(id int primary key, n int, s varchar(9), g int as (id * 2) stored)",
 					"insert into items(id, s) values (1, 'hello')")
-				j := d.journal("items")
+				j := d.newLog("items")
 				must(t, j.open())
 				j.read("items")
 				if j.commits = nil; stopped {
@@ -111,13 +111,13 @@ func TestMigrations(t *testing.T) {
 
 // The name of a dropped column is remembered across restarts.
 func TestColumnNameIsReusedLater(t *testing.T) {
-	each(t, func(t *testing.T, d *database) {
-		j := d.following("id int primary key, n int")
+	forEachServer(t, func(t *testing.T, d *database) {
+		j := d.startStreaming("id int primary key, n int")
 		d.run("insert into items values (1, 5)", "alter table items drop n")
 		j.catchUp(d, 100)
 		j.close()
 		must(t, j.open())
 		d.run("alter table items add N int")
-		j.until("R items >1,n")
+		j.readUntil("R items >1,n")
 	})
 }

@@ -13,12 +13,12 @@ import (
 const benchColumns = "id bigint auto_increment primary key, customer varchar(100), total decimal(20, 2), at timestamp default now(), note text"
 
 // orders creates a source for a table of orders.
-func (d *database) orders(from string) *journal {
+func (d *database) orders(from string) *fakeLog {
 	lim := limits.Default()
 	sourceID := &resource.Source{Topic: "orders", From: from, MySQL: &resource.MySQLSource{Tables: []string{d.name + ".orders"}}}
 	o, err := New(source.Environment{ID: "gesta_bench", Limits: &lim}, sourceID, d.url)
 	must(d.t, err)
-	return &journal{t: d.t, origin: o, cursor: map[string]any{}}
+	return &fakeLog{t: d.t, connector: o, checkpoint: map[string]any{}}
 }
 
 // fill inserts rows in transactions of the given size.
@@ -88,12 +88,12 @@ func BenchmarkSnapshot(b *testing.B) {
 func BenchmarkLarge(b *testing.B) {
 	for _, kind := range kinds {
 		for _, compressed := range []bool{false, true} {
-			b.Run(fmt.Sprint(kind, "/compressed=", compressed), func(b *testing.B) { large(b, kind, compressed) })
+			b.Run(fmt.Sprint(kind, "/compressed=", compressed), func(b *testing.B) { benchmarkLarge(b, kind, compressed) })
 		}
 	}
 }
 
-func large(b *testing.B, kind string, compressed bool) {
+func benchmarkLarge(b *testing.B, kind string, compressed bool) {
 	d := databaseOn(b, kind)
 	d.run("create table orders(" + benchColumns + ")")
 	if compressed && kind == kindMySQL {

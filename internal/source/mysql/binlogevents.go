@@ -22,15 +22,15 @@ import (
 
 // listener parses the events of one binlog stream and converts those of captured tables into changes.
 type listener struct {
-	feed     *feed
-	schema   *schemaTracker
-	into     *transactions
-	parser   *replication.BinlogParser
-	charsets *charsets
-	received bool                    // at least one transaction has been received
-	format   []byte                  // the format description event
-	checksum int                     // length of each event's trailing checksum
-	tables   map[string]*binlogTable // by listener.key
+	feed      *feed
+	schema    *schemaTracker
+	assembler *txnAssembler
+	parser    *replication.BinlogParser
+	charsets  *charsets
+	received  bool                    // at least one transaction has been received
+	format    []byte                  // the format description event
+	checksum  int                     // length of each event's trailing checksum
+	tables    map[string]*binlogTable // by listener.key
 	// generation is schemaTracker.generation when tables was last cleared.
 	generation uint64
 	name       []byte
@@ -42,8 +42,8 @@ type listener struct {
 }
 
 // newListener returns a listener that passes the changes of the feed's tables to into.
-func newListener(ctx context.Context, schema *schemaTracker, into *transactions) *listener {
-	l := &listener{feed: schema.feed, schema: schema, into: into, charsets: newCharsets(ctx, schema.sql), tables: map[string]*binlogTable{}}
+func newListener(ctx context.Context, schema *schemaTracker, into *txnAssembler) *listener {
+	l := &listener{feed: schema.feed, schema: schema, assembler: into, charsets: newCharsets(ctx, schema.sql), tables: map[string]*binlogTable{}}
 	l.parser = l.newParser()
 	l.parser.SetVerifyChecksum(true)
 	return l
@@ -73,7 +73,7 @@ func callRecovering(call func() error) (err error) {
 
 // follow streams the binlog until an error occurs.
 func (l *listener) follow(ctx context.Context, known gtids) error {
-	l.into.restart(known)
+	l.assembler.restart(known)
 	d, err := startDump(ctx, &l.feed.connector.settings, l.feed.connector.serverID, known)
 	if err != nil {
 		return err
@@ -99,7 +99,7 @@ const kindAt = 4 // offset of the event type in the header
 // event processes one encoded event of the binlog stream.
 func (l *listener) event(raw []byte) error {
 	if len(raw) < replication.EventHeaderSize+l.checksum {
-		return malformed(errTruncated)
+		return errMalformed(errTruncated)
 	}
 	body := raw[replication.EventHeaderSize : len(raw)-l.checksum]
 	switch replication.EventType(raw[kindAt]) {
@@ -111,7 +111,7 @@ func (l *listener) event(raw []byte) error {
 	case replication.TRANSACTION_PAYLOAD_EVENT:
 		return l.compressed(body)
 	case replication.EXECUTE_LOAD_QUERY_EVENT:
-		return l.into.loadData(body)
+		return l.assembler.loadData(body)
 	case replication.GTID_EVENT, replication.GTID_TAGGED_LOG_EVENT, replication.MARIADB_GTID_EVENT:
 		l.received = true
 		l.forgetTables(l.generation)
@@ -123,7 +123,7 @@ func (l *listener) event(raw []byte) error {
 // checksum.
 func (l *listener) parse(p *replication.BinlogParser, raw []byte, checksum int) (err error) {
 	if len(raw) < replication.EventHeaderSize+checksum {
-		return malformed(errTruncated)
+		return errMalformed(errTruncated)
 	}
 	body := raw[replication.EventHeaderSize : len(raw)-checksum]
 	switch l.kind = replication.EventType(raw[kindAt]); l.kind {
@@ -165,7 +165,7 @@ func (l *listener) parse(p *replication.BinlogParser, raw []byte, checksum int) 
 		}
 		defer l.forgetTables(l.schema.generation) // CREATE TABLE ... SELECT is followed by rows
 	}
-	return l.into.handle(e.Header, e.Event)
+	return l.assembler.handle(e.Header, e.Event)
 }
 
 // maxZstdWindow is the window of the highest compression level.
@@ -173,8 +173,8 @@ const maxZstdWindow = 128 << 20
 
 // compressed decompresses a transaction payload event and processes its events one at a time.
 func (l *listener) compressed(body []byte) error {
-	if l.into.covered {
-		return l.into.finish()
+	if l.assembler.covered {
+		return l.assembler.finish()
 	}
 	s := &scanner{rest: body}
 	for field := s.packed(); field != replication.OTW_PAYLOAD_HEADER_END_MARK; field = s.packed() {
@@ -184,7 +184,7 @@ func (l *listener) compressed(body []byte) error {
 		}
 	}
 	if s.err != nil || l.format == nil {
-		return malformed(errors.New("a compressed transaction has no header or no format description"))
+		return errMalformed(errors.New("a compressed transaction has no header or no format description"))
 	}
 	opened, err := zstd.NewReader(bytes.NewReader(s.rest), zstd.WithDecoderConcurrency(1), zstd.WithDecoderLowmem(true),
 		zstd.WithDecoderMaxWindow(maxZstdWindow))
@@ -192,10 +192,10 @@ func (l *listener) compressed(body []byte) error {
 		return err
 	}
 	defer opened.Close()
-	within := l.newParser()
+	innerParser := l.newParser()
 	format := bytes.Clone(l.format)
 	format[len(format)-replication.BinlogChecksumLength-1] = 0 // the inner events have no checksums
-	if err = l.parse(within, format, 0); err != nil {
+	if err = l.parse(innerParser, format, 0); err != nil {
 		return err
 	}
 	for {
@@ -203,7 +203,7 @@ func (l *listener) compressed(body []byte) error {
 		if raw == nil || err != nil {
 			return err
 		}
-		if err = l.parse(within, raw, 0); err != nil {
+		if err = l.parse(innerParser, raw, 0); err != nil {
 			return err
 		}
 	}
@@ -220,7 +220,7 @@ func readEvent(r io.Reader) ([]byte, error) {
 	}
 	size := int64(binary.LittleEndian.Uint32(header[9:]))
 	if size < replication.EventHeaderSize || size > maxEventBytes {
-		return nil, malformed(fmt.Errorf("a compressed transaction contains an event of %d bytes", size))
+		return nil, errMalformed(fmt.Errorf("a compressed transaction contains an event of %d bytes", size))
 	}
 	raw := bytes.NewBuffer(header)
 	if _, err := io.CopyN(raw, r, size-replication.EventHeaderSize); err != nil {

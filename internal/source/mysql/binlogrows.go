@@ -40,15 +40,15 @@ func (l *listener) key(e *replication.TableMapEvent) []byte {
 
 // describe processes the table map that precedes a table's rows.
 func (l *listener) describe(e *replication.TableMapEvent, body []byte) error {
-	if l.into.covered {
+	if l.assembler.covered {
 		return nil
 	}
 	t := l.tables[string(l.key(e))]
 	if t == nil {
 		table := tableName{string(e.Schema), string(e.Table)}
-		name, o, err := l.schema.discover(l.charsets.ctx, l.into.pos.gtid, table)
+		name, o, err := l.schema.discover(l.charsets.ctx, l.assembler.pos.gtid, table)
 		if err == nil {
-			err = l.into.apply(o)
+			err = l.assembler.apply(o)
 		}
 		if err != nil {
 			return err
@@ -64,12 +64,12 @@ func (l *listener) describe(e *replication.TableMapEvent, body []byte) error {
 			return inTable(t.name, err)
 		}
 	}
-	flagged, changed, err := l.into.flagExcluded(t.name, t.layout.relation)
+	flagged, changed, err := l.assembler.flagExcluded(t.name, t.layout.relation)
 	if err != nil {
 		return err
 	}
 	if changed != nil {
-		l.into.merge("lineages", patch{t.name: changed})
+		l.assembler.merge("lineages", patch{t.name: changed})
 	}
 	t.layout.relation = flagged
 	return nil
@@ -97,7 +97,7 @@ func (l *listener) updateLayout(t *binlogTable, body []byte) (err error) {
 // decode decodes a rows event, unless its rows are not needed or its transaction is already in the log.
 func (l *listener) decode(e *replication.RowsEvent, data []byte) error {
 	at, err := e.DecodeHeader(data)
-	if err != nil || l.into.covered {
+	if err != nil || l.assembler.covered {
 		return err
 	}
 	t := l.tables[string(l.key(e.Table))]
@@ -130,12 +130,12 @@ func (l *listener) decodeRows(e *replication.RowsEvent, at int, data []byte) err
 
 // rows converts the row images of a rows event into changes.
 func (l *listener) rows(e *replication.RowsEvent) error {
-	if l.into.covered {
+	if l.assembler.covered {
 		return nil
 	}
 	t := l.tables[string(l.key(e.Table))]
 	for _, name := range t.cascades.affectedBy(e) {
-		if err := l.into.markStale(name, staleCascade); err != nil {
+		if err := l.assembler.markStale(name, staleCascade); err != nil {
 			return err
 		}
 	}
@@ -147,7 +147,7 @@ func (l *listener) rows(e *replication.RowsEvent) error {
 		if err != nil {
 			return inTable(t.name, err)
 		}
-		if err = l.pass(t, lacks); err != nil {
+		if err = l.addChange(t, lacks); err != nil {
 			return err
 		}
 	}
@@ -169,7 +169,7 @@ func (l *listener) readChange(of *layout, e *replication.RowsEvent, i *int) (lac
 	default:
 		c.Op = cdc.Update
 		if *i+1 == len(e.Rows) {
-			return lacks, malformed(errors.New("an update has no new row"))
+			return lacks, errMalformed(errors.New("an update has no new row"))
 		}
 		if c.Old, _, err = l.cells(&l.old, of, e.Rows[*i], e.SkippedColumns[*i]); err == nil {
 			*i++
@@ -179,24 +179,24 @@ func (l *listener) readChange(of *layout, e *replication.RowsEvent, i *int) (lac
 	return lacks, err
 }
 
-// pass adds l.change to the transaction. If its values cannot be determined, it schedules a snapshot instead.
-func (l *listener) pass(t *binlogTable, lacks omitted) error {
+// addChange adds l.change to the transaction. If its values cannot be determined, it schedules a snapshot instead.
+func (l *listener) addChange(t *binlogTable, lacks omitted) error {
 	c := &l.change
 	switch {
 	case l.feed.connector.outbox && c.Op != cdc.Insert:
-		l.into.rows++
+		l.assembler.rows++
 		return nil
 	case t.layout.ambiguous != "":
-		l.into.rows++
-		return l.into.markStale(t.name, "the type of its column "+t.layout.ambiguous+" at the source's position is unknown")
+		l.assembler.rows++
+		return l.assembler.markStale(t.name, "the type of its column "+t.layout.ambiguous+" at the source's position is unknown")
 	case lacks.some && len(c.Relation.KeyOrder) == 0 && !l.feed.connector.outbox:
-		if c.Complete(); len(c.Lacks()) > 0 || len(lacks.changed) > 0 {
-			if err := l.into.markStale(t.name, stalePartialRow); err != nil {
+		if c.Complete(); len(c.MissingColumns()) > 0 || len(lacks.changed) > 0 {
+			if err := l.assembler.markStale(t.name, stalePartialRow); err != nil {
 				return err
 			}
 		}
 	}
-	return l.into.change(c, lacks)
+	return l.assembler.change(c, lacks)
 }
 
 // cells converts a row image. Values that were not sent, or were sent only as a JSON diff, are marked as unchanged.
@@ -233,9 +233,9 @@ func (l *listener) cells(into *[]cdc.Cell, of *layout, values []any, skipped []i
 	return row, lacks, nil
 }
 
-// inTable adds a table's name to an error, which stays a *source.Stop if it was one.
+// inTable adds a table's name to an error, which stays a *source.StopError if it was one.
 func inTable(name string, err error) error {
-	var stopped *source.Stop
+	var stopped *source.StopError
 	if errors.As(err, &stopped) {
 		return stop("table %s: %v", name, err)
 	}

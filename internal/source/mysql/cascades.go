@@ -63,7 +63,7 @@ func (s *schemaTracker) recheckCascades(all []effect, changed bool, o *outcome) 
 		}
 	}
 	if changed {
-		for name, m := range s.at.Tables {
+		for name, m := range s.checkpoint.Tables {
 			if now := s.cascades.describe(s.tracked[name].tableName); now != m.Cascade {
 				m.Cascade, stale = now, append(stale, name)
 				o.set("tables", name, *m)
@@ -78,17 +78,17 @@ func (s *schemaTracker) recheckCascades(all []effect, changed bool, o *outcome) 
 // scheduleCascadeSnapshots schedules a snapshot of each table with cascading foreign keys whose last snapshot is older
 // than cascadesInterval, if that is set.
 func (f *feed) scheduleCascadeSnapshots(ctx context.Context) error {
-	every := f.connector.cascadesInterval
+	interval := f.connector.cascadesInterval
 	var names []string
 	f.merger.mu.Lock()
-	for name, m := range f.at.Tables {
-		if m.Cascade != "" && every != 0 {
+	for name, m := range f.checkpoint.Tables {
+		if m.Cascade != "" && interval != 0 {
 			names = append(names, name)
 		}
 	}
 	f.merger.mu.Unlock()
 	for _, name := range names {
-		if err := f.resnapshotIfOlder(ctx, name, time.Now().Add(-every)); err != nil {
+		if err := f.resnapshotIfOlder(ctx, name, time.Now().Add(-interval)); err != nil {
 			return err
 		}
 	}

@@ -67,7 +67,7 @@ func TestDelaysLimitSnapshots(t *testing.T) {
 		d, now := delays{}, time.Unix(1e9, 0)
 		for range 20 {
 			d.add("t", staleCascade, rows, now)
-			now, d["t"].why = d["t"].until, ""
+			now, d["t"].reason = d["t"].until, ""
 		}
 		if d["t"].length != interval {
 			t.Errorf("%d rows: the delay is %s, want %s", rows, d["t"].length, interval)

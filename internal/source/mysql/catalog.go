@@ -330,8 +330,8 @@ func splitTableName(name, defaultDB string) (schema, table string) {
 // databaseOf returns the cdc.Database for a MySQL source. defaultDB is the database in the source's URL.
 func databaseOf(s *resource.MySQLSource, defaultDB string) *cdc.Database {
 	return &cdc.Database{
-		Tables: s.Tables, Excluded: s.ExcludeColumns, Folded: true, Engine: tabledef.MySQL, Home: defaultDB, Split: func(name string) (schema, table string) { return splitTableName(name, defaultDB) },
-		NotUTF8: "the row contains text that is invalid in its column's character set",
-		Codec:   func(c *cdc.Column) cdc.Codec { return codecs[c.Type] },
+		Tables: s.Tables, Excluded: s.ExcludeColumns, CaseInsensitive: true, Engine: tabledef.MySQL, DefaultSchema: defaultDB, Split: func(name string) (schema, table string) { return splitTableName(name, defaultDB) },
+		InvalidUTF8Reason: "the row contains text that is invalid in its column's character set",
+		Codec:             func(c *cdc.Column) cdc.Codec { return codecs[c.Type] },
 	}
 }

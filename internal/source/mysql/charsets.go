@@ -53,13 +53,13 @@ func (c *charsets) collation(id uint64) (found collation, err error) {
 	}
 	var name string
 	var length int
-	ask := "select c.collation_name, s.character_set_name, s.maxlen from information_schema.collations c join information_schema.character_sets s " +
+	query := "select c.collation_name, s.character_set_name, s.maxlen from information_schema.collations c join information_schema.character_sets s " +
 		"on s.character_set_name = c.character_set_name where c.id = ?"
-	err = c.sql.QueryRowContext(c.ctx, ask, id).Scan(&found.name, &name, &length)
+	err = c.sql.QueryRowContext(c.ctx, query, id).Scan(&found.name, &name, &length)
 	if errors.Is(err, sql.ErrNoRows) { // in MariaDB, a collation can be shared by several character sets, with a separate ID for each
-		ask = "select c.full_collation_name, s.character_set_name, s.maxlen from information_schema.collation_character_set_applicability c join " +
+		query = "select c.full_collation_name, s.character_set_name, s.maxlen from information_schema.collation_character_set_applicability c join " +
 			"information_schema.character_sets s on s.character_set_name = c.character_set_name where c.id = ?"
-		err = c.sql.QueryRowContext(c.ctx, ask, id).Scan(&found.name, &name, &length)
+		err = c.sql.QueryRowContext(c.ctx, query, id).Scan(&found.name, &name, &length)
 	}
 	if err != nil {
 		return found, fmt.Errorf("cannot look up the character set of collation %d: %w", id, err)

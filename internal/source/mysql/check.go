@@ -30,7 +30,7 @@ func (cn *Connector) Check(ctx context.Context) (notes []string, err error) {
 		}
 		return notes, err
 	}
-	var stopped *source.Stop
+	var stopped *source.StopError
 	if err = classify(err, cn.secrets); errors.As(err, &stopped) {
 		return nil, errs.New(errs.Invalid, "%s", stopped.Message)
 	}
@@ -120,7 +120,7 @@ func (f checker) checkTables(ctx context.Context) (all []*cdc.Relation, notes []
 
 // checkOutbox verifies the columns of an outbox table.
 func (f checker) checkOutbox(t *table, of *cdc.Relation) error {
-	if lacks := cdc.OutboxLacks(of); len(lacks) > 0 {
+	if lacks := cdc.MissingOutboxColumns(of); len(lacks) > 0 {
 		return stop("%s is not a valid outbox table: missing columns %s", t, strings.Join(lacks, ", "))
 	}
 	if f.connector.orderBy != "" {

@@ -12,7 +12,7 @@ import (
 
 // Unsupported configurations are rejected with a remedy when the source is applied.
 func TestCheck(t *testing.T) {
-	each(t, func(t *testing.T, d *database) {
+	forEachServer(t, func(t *testing.T, d *database) {
 		d.run("create table items(id int primary key)", "create table logged(id int primary key) engine = MyISAM", "create view seen as select * from items",
 			"create table notes(id int)", "create table parts(id int primary key, item int, foreign key (item) references items(id) on delete cascade)")
 		if d.kind == kindMariaDB {
@@ -25,7 +25,7 @@ func TestCheck(t *testing.T) {
 			if name == "versions" && d.kind == kindMySQL || name == "parts" && d.kind == kindMySQL {
 				continue
 			}
-			notes, err := d.journal(name).origin.Check(t.Context())
+			notes, err := d.newLog(name).connector.Check(t.Context())
 			got := strings.Join(notes, "\n")
 			if err != nil {
 				got = err.Error()
@@ -36,15 +36,15 @@ func TestCheck(t *testing.T) {
 		}
 		if d.kind == kindMySQL { // this table identifies RDS
 			d.run("create table mysql.rds_configuration(name varchar(99), value varchar(99))", "insert into mysql.rds_configuration values ('binlog retention hours', null)")
-			notes, err := d.journal("items").origin.Check(t.Context())
+			notes, err := d.newLog("items").connector.Check(t.Context())
 			if err != nil || !strings.Contains(strings.Join(notes, ""), "rds_set_configuration") {
 				t.Error(notes, err)
 			}
 			d.run("drop table mysql.rds_configuration")
 		}
-		j := d.journal("items")
-		j.origin.outbox = true
-		if _, err := j.origin.Check(t.Context()); err == nil || !strings.Contains(err.Error(), "missing columns aggregatetype") {
+		j := d.newLog("items")
+		j.connector.outbox = true
+		if _, err := j.connector.Check(t.Context()); err == nil || !strings.Contains(err.Error(), "missing columns aggregatetype") {
 			t.Error(err)
 		}
 	})
@@ -52,14 +52,14 @@ func TestCheck(t *testing.T) {
 
 // All nodes of a cluster run the check at the same time, while the source is running.
 func TestConcurrentChecks(t *testing.T) {
-	each(t, func(t *testing.T, d *database) {
+	forEachServer(t, func(t *testing.T, d *database) {
 		d.run("create table items(id int primary key)")
-		j := d.journal("items")
+		j := d.newLog("items")
 		must(t, j.open())
 		var nodes sync.WaitGroup
 		for range 8 {
 			nodes.Go(func() {
-				if _, err := j.origin.Check(t.Context()); err != nil {
+				if _, err := j.connector.Check(t.Context()); err != nil {
 					t.Error(err)
 				}
 			})
@@ -69,11 +69,11 @@ func TestConcurrentChecks(t *testing.T) {
 }
 
 // Excluded column names are case-insensitive, as in MySQL. Unknown columns and key columns are reported.
-func TestCheckingExcludedColumns(t *testing.T) {
-	each(t, func(t *testing.T, d *database) {
+func TestCheckExcludedColumns(t *testing.T) {
+	forEachServer(t, func(t *testing.T, d *database) {
 		d.run("create table items(id int primary key, password text)")
 		for name, words := range map[string]string{"items.PassWord": "", "items.pasword": "did you mean password?", "items.id": "part of the row key"} {
-			o := d.journal("items").origin
+			o := d.newLog("items").connector
 			o.rows = databaseOf(&resource.MySQLSource{Tables: []string{"items"}, ExcludeColumns: []string{name}}, d.name)
 			notes, err := o.Check(t.Context())
 			if (err != nil) != (name == "items.pasword") {
@@ -103,12 +103,12 @@ func TestCaseInsensitiveNames(t *testing.T) {
 
 // Each required setting and privilege is reported with its remedy.
 func TestSettingsAndPrivileges(t *testing.T) {
-	each(t, func(t *testing.T, d *database) {
+	forEachServer(t, func(t *testing.T, d *database) {
 		d.run("create table items(id int primary key)", "create user if not exists guest@'127.0.0.1' identified by 'secret'", "grant select on *.* to guest@'127.0.0.1'")
-		j := d.journal("items")
+		j := d.newLog("items")
 		check := func(words string) {
 			t.Helper()
-			if _, err := j.origin.Check(t.Context()); err == nil || !strings.Contains(err.Error(), words) || strings.Contains(err.Error(), "secret") {
+			if _, err := j.connector.Check(t.Context()); err == nil || !strings.Contains(err.Error(), words) || strings.Contains(err.Error(), "secret") {
 				t.Errorf("%v; wanted %s", err, words)
 			}
 		}
@@ -121,8 +121,8 @@ func TestSettingsAndPrivileges(t *testing.T) {
 			check("set global " + setting + " = " + good)
 			d.run("set global " + setting + " = " + good)
 		}
-		a := *j.origin.address
-		j.origin.address = &a
+		a := *j.connector.address
+		j.connector.address = &a
 		a.User, a.Password = "guest", "secret"
 		check("grant replication slave")
 		a.User = "nobody"
@@ -133,14 +133,14 @@ func TestSettingsAndPrivileges(t *testing.T) {
 // A replica provides only the changes in its own binlog. MariaDB omits replicated changes unless it is configured to
 // log them.
 func TestReplicaWithoutLogUpdates(t *testing.T) {
-	each(t, func(t *testing.T, d *database) {
+	forEachServer(t, func(t *testing.T, d *database) {
 		declare, forget := "change replication source to source_host = '127.0.0.1'", "reset replica all"
 		if d.kind == kindMariaDB {
 			declare = "change master to master_host = '127.0.0.1'"
 		}
 		d.run("create table items(id int primary key)", declare)
 		t.Cleanup(func() { d.run(forget) })
-		_, err := d.journal("items").origin.Check(t.Context())
+		_, err := d.newLog("items").connector.Check(t.Context())
 		if refused := err != nil && strings.Contains(err.Error(), "log_replica_updates"); refused != (d.kind == kindMariaDB) {
 			t.Error(err)
 		}
@@ -152,11 +152,11 @@ func TestCascades(t *testing.T) {
 	d := databaseOn(t, kindMariaDB)
 	d.run("create table items(id int primary key)", "create table parts(id int primary key, item int, foreign key (item) references items(id) on delete set null)",
 		"insert into items values (1)", "insert into parts values (7, 1)")
-	j := d.journal("parts")
-	j.origin.cascadesInterval = time.Second
+	j := d.newLog("parts")
+	j.connector.cascadesInterval = time.Second
 	must(t, j.open())
-	j.until("R parts >7,1")
+	j.readUntil("R parts >7,1")
 	j.read("parts")
 	d.run("delete from items")
-	j.until("R parts >7,n")
+	j.readUntil("R parts >7,n")
 }

@@ -11,8 +11,8 @@ import (
 
 type patch = cdc.Patch
 
-// position is the checkpoint of a MySQL source. It is stored in the log as JSON.
-type position struct {
+// checkpoint is the checkpoint of a MySQL source. It is stored in the log as JSON.
+type checkpoint struct {
 	// Kind is mysql or mariadb. It is empty until the source has connected.
 	Kind string `json:"kind,omitempty"`
 	// At holds the captured transactions, by source ID.
@@ -21,18 +21,18 @@ type position struct {
 	Newest *commitStamp `json:"newest,omitempty"`
 	// Part is the progress within a transaction that is split into several commits.
 	Part *part `json:"part,omitempty"`
-	// Held lists the prepared, unresolved XA transactions by XID. Their rows are read again after a restart.
-	Held map[string]preparedTxn `json:"held,omitempty"`
+	// Prepared lists the prepared, unresolved XA transactions by XID. Their rows are read again after a restart.
+	Prepared map[string]preparedTxn `json:"held,omitempty"`
 	// Tables holds the state of the captured tables, by name.
 	Tables map[string]*tableState `json:"tables,omitempty"`
 	// DroppedKeys holds the key history of the tables that were dropped before their snapshots had completed, by name.
 	DroppedKeys map[string]keyHistory `json:"dropped_keys,omitempty"`
 	// Lineages track the columns of tables that have excluded columns, by name.
 	Lineages map[string]*lineage `json:"lineages,omitempty"`
-	// Began holds, by table name, the end offset of the Gesta log at the start of the table's snapshot. When the
+	// SnapshotStarts holds, by table name, the end offset of the Gesta log at the start of the table's snapshot. When the
 	// snapshot completes, rows without an event after that offset no longer exist upstream and are deleted. It is set
 	// only for tables that already had rows in the log.
-	Began map[string]uint64 `json:"began,omitempty"`
+	SnapshotStarts map[string]uint64 `json:"began,omitempty"`
 	// Resume is the recovery mode requested after a gap.
 	Resume string `json:"resume,omitempty"`
 	// ConfirmExclusions is set by source.ConfirmExclusions, and removed by the next feed.
@@ -50,9 +50,9 @@ const (
 // commitStamp identifies a transaction and its commit time, in Unix microseconds. Behind has the same meaning as in
 // preparedTxn.
 type commitStamp struct {
-	GTID   string `json:"gtid"`
-	Time   int64  `json:"time"`
-	Behind string `json:"behind,omitempty"`
+	GTID     string `json:"gtid"`
+	Time     int64  `json:"time"`
+	Previous string `json:"behind,omitempty"`
 }
 
 // part is a position within a transaction: the number of its rows from captured tables that are in the log.
@@ -66,16 +66,16 @@ type part struct {
 // MariaDB. It is the server ID and sequence number of the preceding transaction in the same domain, such as 1-269, from
 // which the stream must restart to read this transaction again.
 type preparedTxn struct {
-	GTID   string `json:"gtid"`
-	Behind string `json:"behind,omitempty"`
+	GTID     string `json:"gtid"`
+	Previous string `json:"behind,omitempty"`
 	// Since is when it was prepared, in Unix seconds.
 	Since int64 `json:"since"`
 	// Emitted is true if the transaction's rows are already in the log, so that only its XA COMMIT remains to be read.
 	Emitted bool `json:"given,omitempty"`
 }
 
-// readPosition decodes a checkpoint. An empty one belongs to a new source.
-func readPosition(at []byte) (p position, err error) {
+// parseCheckpoint decodes a checkpoint. An empty one belongs to a new source.
+func parseCheckpoint(at []byte) (p checkpoint, err error) {
 	if len(at) == 0 {
 		return p, nil
 	}
@@ -85,13 +85,13 @@ func readPosition(at []byte) (p position, err error) {
 	return p, nil
 }
 
-func (p *position) mariadb() bool { return p.Kind == kindMariaDB }
+func (p *checkpoint) mariadb() bool { return p.Kind == kindMariaDB }
 
 const kindMySQL, kindMariaDB = "mysql", "mariadb"
 
 // gtids returns the captured transactions.
-func (p *position) gtids() (gtids, error) {
-	s := gtids{p.mariadb(), map[string]numbers{}}
+func (p *checkpoint) gtids() (gtids, error) {
+	s := gtids{p.mariadb(), map[string]sequenceNumbers{}}
 	return s, s.read(p.At)
 }
 
@@ -106,7 +106,7 @@ type changePos struct {
 }
 
 func (p *changePos) String() string  { return p.gtid.String() }
-func (p *changePos) When() time.Time { return p.time }
+func (p *changePos) Time() time.Time { return p.time }
 
 // appendPositionPatch appends the most common checkpoint patch, which advances a single source ID.
 func appendPositionPatch(to []byte, s gtids, sourceID string, newest *commitStamp) []byte {
@@ -114,8 +114,8 @@ func appendPositionPatch(to []byte, s gtids, sourceID string, newest *commitStam
 	to = append(s.bySource[sourceID].append(to), `"},"newest":{"gtid":"`...)
 	to = append(append(to, newest.GTID...), `","time":`...)
 	to = strconv.AppendInt(to, newest.Time, 10)
-	if newest.Behind != "" {
-		to = append(append(append(to, `,"behind":"`...), newest.Behind...), '"')
+	if newest.Previous != "" {
+		to = append(append(append(to, `,"behind":"`...), newest.Previous...), '"')
 	}
 	return append(to, "}}"...)
 }

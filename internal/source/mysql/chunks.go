@@ -24,12 +24,12 @@ const (
 
 // readChunks takes a snapshot of a table with a key. It stops early if another snapshot of the table is scheduled.
 func (s *snapshotter) readChunks(ctx context.Context, name string, m *tableState, q *tableQuery) error {
-	if m.After == nil {
+	if m.ResumeKey == nil {
 		if err := s.prepareSnapshot(ctx, name, m, q.rel); err != nil {
 			return err
 		}
 	}
-	before, after, limit := s.merger.begin(), m.After, initialChunkRows
+	before, after, limit := s.merger.begin(), m.ResumeKey, initialChunkRows
 	for q != nil && s.stillCurrent(name, m) {
 		found, size, err := s.chunk(ctx, q, q.afterKey(after), limit)
 		if timedOut(err) && limit > 1 {
@@ -170,9 +170,9 @@ func (w *rowWriter) add(ctx context.Context, c *cdc.Change) (err error) {
 func (w *rowWriter) flush(ctx context.Context, update patch) (err error) {
 	b := source.Batch{Events: w.events}
 	if w.events = nil; update != nil {
-		b.Due, b.Patch = true, update.Bytes()
+		b.ForceCheckpoint, b.Patch = true, update.Bytes()
 	}
-	if len(b.Events) > 0 || b.Due {
+	if len(b.Events) > 0 || b.ForceCheckpoint {
 		_, err = w.queue.Put(ctx, b, 0)
 	}
 	return err

@@ -45,7 +45,7 @@ func (r *replica) expectValuesMatchTypes() {
 // A chunk is written only after the stream has passed its high watermark, which must therefore include a rename that
 // commits between the query's snapshot and its execution.
 func TestHighWatermarkCoversConcurrentRename(t *testing.T) {
-	each(t, func(t *testing.T, d *database) {
+	forEachServer(t, func(t *testing.T, d *database) {
 		d.script("create table items(id int primary key, a int, b text); insert into items values (1, 2, 'x')")
 		r := d.replicate(resource.MySQLSource{})
 		r.converge()
@@ -69,7 +69,7 @@ func TestHighWatermarkCoversConcurrentRename(t *testing.T) {
 }
 
 func TestKeylessSnapshotWithConcurrentMigration(t *testing.T) {
-	each(t, func(t *testing.T, d *database) {
+	forEachServer(t, func(t *testing.T, d *database) {
 		for _, migration := range []string{swapColumns, "alter table items drop b, add b int default 7"} {
 			d.script("drop table if exists items; create table items(a int, b text); insert into items values (2, 'x'); lock tables items write")
 			r := d.replicate(resource.MySQLSource{})
@@ -87,7 +87,7 @@ func TestKeylessSnapshotWithConcurrentMigration(t *testing.T) {
 
 // The values that the binlog omits are read from the table, which is ahead of the stream.
 func TestPartialRowBeforeMigration(t *testing.T) {
-	each(t, func(t *testing.T, d *database) {
+	forEachServer(t, func(t *testing.T, d *database) {
 		d.script("create table items(id int primary key, n int, a int, b varchar(3)); insert into items values (1, 0, 2, 'x')")
 		r := d.replicate(resource.MySQLSource{})
 		// The second migration causes no snapshot by itself, so the source must request one.

@@ -28,9 +28,9 @@ type settings struct {
 	heartbeat time.Duration // 0 for defaultHeartbeat
 	// cascadesInterval is the interval between snapshots of tables with cascading foreign keys, or 0 for none.
 	cascadesInterval time.Duration
-	// declared determines the target topics. If it is nil, a changed target does not cause a new snapshot.
-	declared *resource.Source
-	rows     *cdc.Database
+	// routing determines the target topics. If it is nil, a changed target does not cause a new snapshot.
+	routing *resource.Source
+	rows    *cdc.Database
 	// resource is the source's definition, and environment is where it runs.
 	resource    *resource.Source
 	environment source.Environment
@@ -59,7 +59,7 @@ func New(at source.Environment, s *resource.Source, url string) (*Connector, err
 		return nil, errs.New(errs.Invalid, "invalid database URL: %s", secrets.Redact(err.Error()))
 	}
 	o := &Connector{settings: settings{address: a, serverID: serverIDOf(at.ID), outbox: m.Outbox != "", orderBy: m.OrderBy, fromEnd: s.From == resource.FromEnd,
-		bounds: cdc.BoundsOf(at), cascadesInterval: time.Duration(m.CascadesEvery), declared: s, resource: s, environment: at, rows: databaseOf(m, a.Database)}, secrets: secrets, translate: translatorOf(s, a.Database), written: at.Written}
+		bounds: cdc.BoundsOf(at), cascadesInterval: time.Duration(m.CascadesEvery), routing: s, resource: s, environment: at, rows: databaseOf(m, a.Database)}, secrets: secrets, translate: translatorOf(s, a.Database), written: at.Written}
 	for _, name := range append(m.Tables[:len(m.Tables):len(m.Tables)], m.Outbox) {
 		if name != "" {
 			schema, table := splitTableName(name, a.Database)
@@ -72,7 +72,7 @@ func New(at source.Environment, s *resource.Source, url string) (*Connector, err
 		}
 	}
 	if o.outbox || o.fromEnd {
-		o.declared = nil
+		o.routing = nil
 	}
 	return o, nil
 }
@@ -90,21 +90,21 @@ func translatorOf(s *resource.Source, defaultDB string) func() cdc.Translator {
 	if s.MySQL.Outbox == "" {
 		return func() cdc.Translator { return cdc.NewEvents(s, of) }
 	}
-	return func() cdc.Translator { return &cdc.Outbox{Source: s, Of: of} }
+	return func() cdc.Translator { return &cdc.Outbox{Source: s, Database: of} }
 }
 
 // Remove implements source.Connector. The source creates nothing upstream.
-func (cn *Connector) Remove(context.Context, source.Cursor) error { return nil }
+func (cn *Connector) Remove(context.Context, source.Checkpoint) error { return nil }
 
 // Open implements source.Connector.
-func (cn *Connector) Open(ctx context.Context, at source.Cursor) (source.Feed, error) {
-	p, err := readPosition(at)
+func (cn *Connector) Open(ctx context.Context, at source.Checkpoint) (source.Feed, error) {
+	p, err := parseCheckpoint(at)
 	if err != nil {
 		return nil, err
 	}
 	f, err := cn.connect(ctx)
 	if err == nil {
-		f.at = p
+		f.checkpoint = p
 		schema := &schemaTracker{feed: f, cascades: newCascadeGraph(f.catalog, cn.outbox)}
 		if err = schema.open(ctx); err == nil {
 			f.begin(ctx, schema)

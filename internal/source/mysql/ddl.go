@@ -85,10 +85,10 @@ func (s *schemaTracker) selected(all []effect) (named []namedEffect) {
 	defer s.merger.mu.Unlock()
 	for _, e := range all {
 		if name := s.catalog.nameOf(e.table); name != "" {
-			if s.at.Tables[name] != nil || !e.written && e.kind != tableTruncated {
+			if s.checkpoint.Tables[name] != nil || !e.written && e.kind != tableTruncated {
 				named = append(named, namedEffect{e, name})
 			}
-		} else if database := s.catalog.fold(e.table); e.gone && database.name == "" {
+		} else if database := s.catalog.fold(e.table); e.dropped && database.name == "" {
 			maps.DeleteFunc(s.uncaptured, func(t tableName, _ string) bool { return t.schema == database.schema })
 			for name, t := range s.tracked {
 				if e.table = t.tableName; s.catalog.fold(e.table).schema == database.schema {
@@ -116,7 +116,7 @@ func (s *schemaTracker) applyEffects(ctx context.Context, g gtid, all []effect, 
 	}
 	s.generation++
 	for _, e := range named {
-		if listed := s.catalog.lists(e.table); listed || !e.gone {
+		if listed := s.catalog.lists(e.table); listed || !e.dropped {
 			names = append(names, e.table)
 		}
 	}
@@ -166,12 +166,12 @@ func (s *schemaTracker) applyNamed(named []namedEffect, found map[string]*table,
 	}
 	read := catalogRead{executed: executed}
 	for i, e := range named {
-		t, captured := found[e.name], s.at.Tables[e.name] != nil
+		t, captured := found[e.name], s.checkpoint.Tables[e.name] != nil
 		delete(s.uncaptured, s.catalog.fold(e.table))
 		switch {
 		case s.connector.outbox && e.kind == tableRowsChanged:
 			return gap("%s %s, so events may be missing", e.name, e.reason)
-		case e.gone && !s.catalog.lists(e.table):
+		case e.dropped && !s.catalog.lists(e.table):
 			s.drop(e.name, o)
 		case t != nil && t.problem != nil:
 			s.uncaptured[s.catalog.fold(e.table)] = t.problem.Error()
@@ -190,12 +190,12 @@ func (s *schemaTracker) applyNamed(named []namedEffect, found map[string]*table,
 // typesAfter returns a table's declared types after a statement. t is the table in the catalog, or nil. The caller
 // holds merger.mu.
 func (s *schemaTracker) typesAfter(e *namedEffect, t *table) declaredTypes {
-	was := s.at.Tables[e.name]
+	was := s.checkpoint.Tables[e.name]
 	switch origin := cmp.Or(e.from, e.like); {
 	case e.created && e.reason == "" && was != nil && !s.isDropped(e.name): // IF NOT EXISTS
 		return was.declaredTypes(nil)
 	case origin.name != "":
-		was = s.at.Tables[s.catalog.nameOf(origin)]
+		was = s.checkpoint.Tables[s.catalog.nameOf(origin)]
 	case e.created:
 		return declaredTypes{}.altered(&e.effect)
 	}
@@ -211,31 +211,31 @@ func (s *schemaTracker) typesAfter(e *namedEffect, t *table) declaredTypes {
 // redefine updates a table's state after a statement and schedules a snapshot if needed. t is nil if a later statement
 // has removed the table. The caller holds merger.mu.
 func (s *schemaTracker) redefine(e *namedEffect, t *table, types declaredTypes, o *outcome) {
-	was, tracked := s.at.Tables[e.name], s.tracked[e.name]
-	why, now := e.reason, &tableState{}
+	was, tracked := s.checkpoint.Tables[e.name], s.tracked[e.name]
+	reason, now := e.reason, &tableState{}
 	if was == nil {
-		was, why, tracked.tableName = &tableState{}, "is new", s.catalog.fold(e.table)
+		was, reason, tracked.tableName = &tableState{}, "is new", s.catalog.fold(e.table)
 	}
 	if t == nil {
 		*now = *was
 	} else {
 		now, tracked.tableName, tracked.rows = s.connector.stateOf(t, s.cascades), t.tableName, t.rows
 		now.inherit(was, slices.Collect(maps.Keys(e.renames)))
-		why = cmp.Or(why, e.alter.changesRows(now.Dropped, t), was.changed(now, t))
+		reason = cmp.Or(reason, e.alter.changesRows(now.Dropped, t), was.changed(now, t))
 	}
 	now.Types, tracked.version, tracked.described, tracked.describedAt = types, s.generation, t, time.Now()
 	s.tracked[e.name] = tracked
 	s.definitions.SetIncomplete(tracked.schema, tracked.name, now.Legacy)
-	why = cmp.Or(why, s.inheritKeys(e.name, now))
+	reason = cmp.Or(reason, s.inheritKeys(e.name, now))
 	switch {
-	case why != "" && !s.connector.outbox:
-		now.Unread, now.After, now.Again = true, nil, false
+	case reason != "" && !s.connector.outbox:
+		now.NeedsSnapshot, now.ResumeKey, now.RepeatSnapshot = true, nil, false
 		now.Explained = now.Explained || !s.catalog.lists(e.table)
 		s.expedite(e.name)
 	case was.same(now):
 		return
 	default:
-		now.Unread, now.After, now.Again = was.Unread, was.After, was.Again
+		now.NeedsSnapshot, now.ResumeKey, now.RepeatSnapshot = was.NeedsSnapshot, was.ResumeKey, was.RepeatSnapshot
 	}
 	s.setState(e.name, now)
 	s.merger.unfinished = true
@@ -244,14 +244,14 @@ func (s *schemaTracker) redefine(e *namedEffect, t *table, types declaredTypes, 
 
 // drop stops capturing a table that a pattern selects. The caller holds merger.mu.
 func (s *schemaTracker) drop(name string, o *outcome) {
-	if s.at.Tables[name] == nil {
+	if s.checkpoint.Tables[name] == nil {
 		return
 	}
 	s.retainKeys(name, o)
 	o.tables = s.appendDropped(o.tables, name)
 	o.set("tables", name, nil)
 	o.set("began", name, nil)
-	delete(s.at.Tables, name)
+	delete(s.checkpoint.Tables, name)
 	delete(s.tracked, name)
 	s.expedite(name)
 	s.state.ForgetTable(name)
@@ -263,7 +263,7 @@ func (s *schemaTracker) truncate(name string, o *outcome) {
 	defer s.merger.mu.Unlock()
 	t := s.tracked[name]
 	if s.catalog.lists(t.tableName) || s.definitions == nil || s.latest(name) != nil { // otherwise it never had rows
-		o.emptied = append(o.emptied, keyRelation(&cdc.Relation{Schema: t.schema, Table: t.name}, s.at.Tables[name].keyColumns()))
+		o.emptied = append(o.emptied, keyRelation(&cdc.Relation{Schema: t.schema, Table: t.name}, s.checkpoint.Tables[name].keyColumns()))
 	}
 }
 
@@ -277,7 +277,7 @@ func (s *schemaTracker) hints(name string, redefined bool) *layoutHints {
 		tracked.version, tracked.described = s.generation, nil
 		s.tracked[name] = tracked
 	}
-	m := s.at.Tables[name]
+	m := s.checkpoint.Tables[name]
 	return &layoutHints{mariadb: s.server.mariadb, types: m.declaredTypes(nil).byColumn(), columns: m.columnNames()}
 }
 

@@ -13,7 +13,7 @@ import (
 // Existing rows get a type's implicit default when a NOT NULL column is added. For some types that is an empty value
 // that no INSERT can produce. The binlog and a snapshot must agree on it.
 func TestImplicitDefaults(t *testing.T) {
-	each(t, func(t *testing.T, d *database) {
+	forEachServer(t, func(t *testing.T, d *database) {
 		types := []string{
 			"json", "text", "text character set latin1", "text character set utf16", "blob", "char(3)", "char(0)",
 			"binary(3)", "varbinary(3)", "bit(9)", "decimal(5,2)", "float", "year", "date", "time(3)", "datetime(6)",
@@ -26,8 +26,8 @@ func TestImplicitDefaults(t *testing.T) {
 		if d.kind == kindMariaDB {
 			d.run("set check_constraint_checks = 0") // JSON is text with a constraint, which the empty string violates
 		}
-		j := d.journal("items")
-		j.origin.translate = translatorOf(&resource.Source{Topic: "shop", MySQL: &resource.MySQLSource{Tables: []string{"items"}}}, d.name)
+		j := d.newLog("items")
+		j.connector.translate = translatorOf(&resource.Source{Topic: "shop", MySQL: &resource.MySQLSource{Tables: []string{"items"}}}, d.name)
 		must(t, j.open())
 		j.nextRow(cdc.TypeRead)
 		j.close()
@@ -39,7 +39,7 @@ func TestImplicitDefaults(t *testing.T) {
 		must(t, j.open())
 		streamed := j.nextRow(cdc.TypeUpdated)
 		j.close()
-		j.cursor = map[string]any{}
+		j.checkpoint = map[string]any{}
 		must(t, j.open())
 		read := j.nextRow(cdc.TypeRead)
 		for i, typ := range types {
@@ -56,32 +56,32 @@ func TestImplicitDefaults(t *testing.T) {
 // A partial update that leaves a document unchanged logs an empty list of differences, not an empty document.
 func TestPartialJSONUpdates(t *testing.T) {
 	d := databaseOn(t, kindMySQL)
-	j := d.following("id int primary key, n int, doc json")
+	j := d.startStreaming("id int primary key, n int, doc json")
 	d.run("set binlog_row_value_options = PARTIAL_JSON", `insert into items values (1, 0, '{"a": "long enough", "b": 1}')`)
 	d.run("update items set n = 1, doc = json_remove(doc, '$.missing')")
-	j.until(`U items 1,0,{"a":"long enough","b":1}>1,1,{"a":"long enough","b":1}`)
+	j.readUntil(`U items 1,0,{"a":"long enough","b":1}>1,1,{"a":"long enough","b":1}`)
 	d.run("update items set doc = json_remove(doc, '$.b')")
-	j.until(`U items 1,1,{"a":"long enough","b":1}>1,1,{"a":"long enough"}`)
+	j.readUntil(`U items 1,1,{"a":"long enough","b":1}>1,1,{"a":"long enough"}`)
 	d.run("update items set n = 2") // the stored document now has a hole
-	j.until(`U items 1,1,{"a":"long enough"}>1,2,{"a":"long enough"}`)
+	j.readUntil(`U items 1,1,{"a":"long enough"}>1,2,{"a":"long enough"}`)
 }
 
 // The deepest and the largest layouts of binary JSON pass validation.
 func TestJSONAtTheServersLimits(t *testing.T) {
 	d := databaseOn(t, kindMySQL)
-	j := d.following("id int primary key, doc json")
+	j := d.startStreaming("id int primary key, doc json")
 	deep := strings.Repeat("[", maxJSONDepth) + strings.Repeat("]", maxJSONDepth)
 	large := `{"a":[1,-70000,4000000000,1.5,true,null,{}],"b":"` + strings.Repeat("x", 70_000) + `","c":70000}`
 	for i, document := range []string{deep, large} {
 		d.run(fmt.Sprintf("insert into items values (%d, '%s')", i+1, document))
-		j.until(fmt.Sprintf("I items >%d,%s", i+1, document))
+		j.readUntil(fmt.Sprintf("I items >%d,%s", i+1, document))
 	}
 	d.run("insert into items values (3, json_array(12345678901.50, date '2026-01-31', time '12:00:00', x'01'))")
-	j.until(`I items >3,[12345678901.50,"2026-01-31","12:00:00.000000","base64:type15:AQ=="]`)
+	j.readUntil(`I items >3,[12345678901.50,"2026-01-31","12:00:00.000000","base64:type15:AQ=="]`)
 }
 
 // nextRow returns the new row of the next event of a type.
-func (j *journal) nextRow(typ string) map[string]json.RawMessage {
+func (j *fakeLog) nextRow(typ string) map[string]json.RawMessage {
 	j.t.Helper()
 	for {
 		b, err := j.next()

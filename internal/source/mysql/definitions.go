@@ -57,7 +57,7 @@ func (s *schemaTracker) verify(ctx context.Context, at gtids) error {
 	if len(o.tables) == 0 && o.changes == nil {
 		return nil
 	}
-	b := source.Batch{Due: true, Tables: o.tables}
+	b := source.Batch{ForceCheckpoint: true, Tables: o.tables}
 	if o.changes != nil {
 		b.Patch = o.changes.Bytes()
 	}
@@ -67,7 +67,7 @@ func (s *schemaTracker) verify(ctx context.Context, at gtids) error {
 
 // define adds the definition of a table in the catalog to o. The caller holds merger.mu.
 func (s *schemaTracker) define(t readTable, o *outcome) error {
-	if m := s.at.Tables[t.name]; !slices.Equal(m.Types, t.types) {
+	if m := s.checkpoint.Tables[t.name]; !slices.Equal(m.Types, t.types) {
 		m.Types = t.types // in place, because a new state would restart the snapshot
 		o.set("tables", t.name, patch{"types": t.types})
 		s.generation++
@@ -118,7 +118,7 @@ func (s *schemaTracker) dropListed(ctx context.Context, named []namedEffect) (er
 	defer s.merger.mu.Unlock()
 	var b source.Batch
 	for _, e := range named {
-		if tracked := s.tracked[e.name]; e.gone && s.catalog.lists(e.table) {
+		if tracked := s.tracked[e.name]; e.dropped && s.catalog.lists(e.table) {
 			tracked.version, tracked.described = s.generation, nil
 			s.tracked[e.name], b.Tables = tracked, s.appendDropped(b.Tables, e.name)
 		}

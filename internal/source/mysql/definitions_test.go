@@ -16,7 +16,7 @@ import (
 
 // The catalog and the binlog give the same definition for every type, so a row writes no second version.
 func TestDefinitionsOfAllTypes(t *testing.T) {
-	each(t, func(t *testing.T, d *database) {
+	forEachServer(t, func(t *testing.T, d *database) {
 		const bin = " collate utf8mb4_bin"
 		natives := map[string]string{
 			"bool": "tinyint(1)", "tinyint(1) unsigned": "tinyint unsigned", "int(5) zerofill": "int unsigned", "decimal(9,2) unsigned": "decimal(9,2)",
@@ -71,7 +71,7 @@ func TestDefinitionsFollowMigrations(t *testing.T) {
 		"alter table items change C b int, change b C int; alter table items add d int; insert into items(id) values (3);" +
 		"alter table items drop C, rename column d to c; alter table items change b B bigint"
 	want := []string{"id1 a2 b3", "id1 C2 b3", "id1 b2 C3", "id1 b2 C3 d4", "id1 b2 c4", "id1 B2 c4", "id1 B2 c4"}
-	each(t, func(t *testing.T, d *database) {
+	forEachServer(t, func(t *testing.T, d *database) {
 		for _, lagging := range []bool{false, true} {
 			d.script("drop table if exists items; create table items(id int primary key, a int, b int); insert into items values (1, 2, 3)")
 			r := d.replicate(resource.MySQLSource{Tables: []string{"items"}})
@@ -139,12 +139,12 @@ func TestJSONNullIsMarked(t *testing.T) {
 
 // Snapshots and their deletions fit into small commits. The replica checks each batch.
 func TestSmallCommits(t *testing.T) {
-	each(t, func(t *testing.T, d *database) {
+	forEachServer(t, func(t *testing.T, d *database) {
 		d.script("create table items(id int primary key, s text); create table notes(s text);" +
 			"insert into items with recursive n(i) as (select 1 union all select i + 1 from n where i < 60) select i, repeat('x', 3000) from n;" +
 			"insert into notes select s from items")
 		r := d.replicate(resource.MySQLSource{})
-		r.origin.bounds = cdc.Bounds{Events: 7, Bytes: 16 << 10}
+		r.connector.bounds = cdc.Bounds{Events: 7, Bytes: 16 << 10}
 		r.converge()
 		d.script("set sql_log_bin = 0; delete from items; set sql_log_bin = 1; alter table items add n int default 1")
 		r.converge()

@@ -35,11 +35,11 @@ func (s *snapshotter) prepareSnapshot(ctx context.Context, name string, m *table
 	if err != nil {
 		return err
 	}
-	if s.began == nil {
-		s.began = map[string]uint64{}
+	if s.snapshotStarts == nil {
+		s.snapshotStarts = map[string]uint64{}
 	}
-	s.began[name] = end
-	return s.queue.Settle(ctx, checkpointBatch(patch{"began": patch{name: end}}))
+	s.snapshotStarts[name] = end
+	return s.queue.PutAndWait(ctx, checkpointBatch(patch{"began": patch{name: end}}))
 }
 
 // deleteFormerKeys deletes a table's streams that are named after an earlier key. The snapshot cannot replace them.
@@ -70,10 +70,10 @@ func keyRelation(of *cdc.Relation, key []string) *cdc.Relation {
 // finishSnapshot records in the checkpoint that a table's snapshot is complete. It first deletes the rows that are in
 // the log but no longer in the table, because they were deleted while the source was not capturing.
 func (s *snapshotter) finishSnapshot(ctx context.Context, name string, m *tableState, of *cdc.Relation) error {
-	if since := s.began[name]; since != 0 && of != nil && s.streams.Keyed(of) != nil {
+	if since := s.snapshotStarts[name]; since != 0 && of != nil && s.streams.Keyed(of) != nil {
 		err := s.streams.Flush(ctx)
 		s.merger.mu.Lock()
-		current, explained := s.at.Tables[name] == m, m.Explained
+		current, explained := s.checkpoint.Tables[name] == m, m.Explained
 		s.merger.mu.Unlock()
 		if err == nil && current && !explained {
 			err = s.checkMassDeletion(ctx, of, since)
@@ -87,13 +87,13 @@ func (s *snapshotter) finishSnapshot(ctx context.Context, name string, m *tableS
 	}
 	s.merger.mu.Lock()
 	defer s.merger.mu.Unlock()
-	if s.at.Tables[name] != m {
+	if s.checkpoint.Tables[name] != m {
 		return nil
 	}
 	done := *m
-	done.Unread, done.Again, done.After, done.Read = m.Again, false, nil, time.Now().Unix()
-	done.Unkeyed, done.Explained = len(m.Key) == 0, m.Explained && m.Again
-	if done.Unread && !s.delays.has(name) {
+	done.NeedsSnapshot, done.RepeatSnapshot, done.ResumeKey, done.SnapshotAt = m.RepeatSnapshot, false, nil, time.Now().Unix()
+	done.Unkeyed, done.Explained = len(m.Key) == 0, m.Explained && m.RepeatSnapshot
+	if done.NeedsSnapshot && !s.delays.has(name) {
 		s.deferred.add(name, time.Now())
 	}
 	if tracked, ok := s.tracked[name]; ok {
@@ -103,17 +103,17 @@ func (s *snapshotter) finishSnapshot(ctx context.Context, name string, m *tableS
 		tracked.rows, tracked.busy = s.rows, false
 		s.tracked[name] = tracked
 	}
-	s.state.Table(name, func(p *source.TableProgress) { p.Done = true })
+	s.state.UpdateTable(name, func(p *source.TableProgress) { p.Done = true })
 	s.setState(name, &done)
 	if s.completed == nil {
 		s.completed = map[string]int{}
 	}
 	s.completed[name]++
-	delete(s.began, name)
-	state := patch{"after": nil, "unread": done.Unread, "again": nil, "read": done.Read, "unkeyed": done.Unkeyed, "explained": done.Explained}
+	delete(s.snapshotStarts, name)
+	state := patch{"after": nil, "unread": done.NeedsSnapshot, "again": nil, "read": done.SnapshotAt, "unkeyed": done.Unkeyed, "explained": done.Explained}
 	update := patch{"tables": patch{name: state}, "began": patch{name: nil}}
-	if _, retained := s.at.DroppedKeys[name]; retained {
-		delete(s.at.DroppedKeys, name)
+	if _, retained := s.checkpoint.DroppedKeys[name]; retained {
+		delete(s.checkpoint.DroppedKeys, name)
 		update["dropped_keys"] = patch{name: nil}
 	}
 	_, err := s.queue.Put(ctx, checkpointBatch(update), 0)
@@ -126,23 +126,23 @@ const maxUnconfirmedDeletes = 1000
 // checkMassDeletion stops the source until an operator confirms if the resync would delete more rows than the table
 // contains.
 func (s *snapshotter) checkMassDeletion(ctx context.Context, of *cdc.Relation, since uint64) error {
-	gone := 0
+	dropped := 0
 	for _, err := range s.streams.Stale(ctx, of, since) {
 		if err != nil {
 			return err
 		}
-		gone++
+		dropped++
 	}
-	if gone <= maxUnconfirmedDeletes || s.accepted {
+	if dropped <= maxUnconfirmedDeletes || s.accepted {
 		return nil
 	}
-	all, err := queryRows(ctx, s.sql, "select count(*) from (select 1 from "+quoted(of.Schema, of.Table)+" limit "+strconv.Itoa(gone)+") r")
+	all, err := queryRows(ctx, s.sql, "select count(*) from (select 1 from "+quoted(of.Schema, of.Table)+" limit "+strconv.Itoa(dropped)+") r")
 	if err != nil {
 		return err
 	}
-	if there, err := strconv.Atoi(all[0][0]); err != nil || there >= gone {
+	if there, err := strconv.Atoi(all[0][0]); err != nil || there >= dropped {
 		return err
 	}
 	return stop("the resync of %s.%s found %s rows and would delete %d previously captured rows. If this is expected, "+
-		"resume the source with --accept-history; otherwise check that it connects to the right database", of.Schema, of.Table, all[0][0], gone)
+		"resume the source with --accept-history; otherwise check that it connects to the right database", of.Schema, of.Table, all[0][0], dropped)
 }

@@ -5,8 +5,8 @@
 //   - The log is Gesta's event log, and the stream is the database's binlog.
 //   - A feed is a running capture, from Connector.Open until an error or Close. A reconnect opens a new feed.
 //   - The checkpoint (type position) is stored in the log with the events, and is updated with JSON merge patches.
-//   - Two kinds of error halt the source. A gap (source.Gap) means that changes may have been lost. A stop
-//     (source.Stop) means that an operator must fix something.
+//   - Two kinds of error halt the source. A gap (source.GapError) means that changes may have been lost. A stop
+//     (source.StopError) means that an operator must fix something.
 //   - A snapshot reads a table's existing rows, one query (chunk) at a time. A table is unread until it is complete.
 //   - A chunk's low and high watermarks are the GTID sets that its query certainly saw and may have seen.
 //   - A note records that a streamed transaction changed a row, so that a chunk does not overwrite it with older data.

@@ -53,11 +53,11 @@ func (f *feed) snapshotTargets() map[string]int {
 	}
 	f.merger.mu.Lock()
 	defer f.merger.mu.Unlock()
-	for name, m := range f.at.Tables {
+	for name, m := range f.checkpoint.Tables {
 		switch {
-		case m.Again: // the current snapshot may have missed a statement
+		case m.RepeatSnapshot: // the current snapshot may have missed a statement
 			targets[name] = f.completed[name] + 2
-		case m.Unread:
+		case m.NeedsSnapshot:
 			targets[name] = f.completed[name] + 1
 		}
 	}
@@ -70,7 +70,7 @@ func (f *feed) expediteSnapshots(targets map[string]int) (outstanding bool) {
 	f.merger.mu.Lock()
 	defer f.merger.mu.Unlock()
 	for name, target := range targets {
-		if m := f.at.Tables[name]; m != nil && m.Unread && f.completed[name] < target {
+		if m := f.checkpoint.Tables[name]; m != nil && m.NeedsSnapshot && f.completed[name] < target {
 			f.expedite(name)
 			f.wakeSnapshotter()
 			outstanding = true

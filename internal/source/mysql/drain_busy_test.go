@@ -27,9 +27,9 @@ func (d *database) keepWriting(format, statement string) {
 
 // Drain starts deferred snapshots, and returns although a heartbeat keeps scheduling more.
 func TestDrainDuringStatementHeartbeats(t *testing.T) {
-	each(t, func(t *testing.T, d *database) {
+	forEachServer(t, func(t *testing.T, d *database) {
 		d.run("create table heartbeat(n int)", "insert into heartbeat values (0)", "create table sales(id int)")
-		j := d.following("id int primary key, n int")
+		j := d.startStreaming("id int primary key, n int")
 		d.run("create trigger sold after insert on sales for each row update items set n = new.id")
 		f := j.feed.(*feed)
 		f.merger.mu.Lock()
@@ -48,8 +48,8 @@ func TestDrainDuringStatementHeartbeats(t *testing.T) {
 
 // Drain returns although every transaction changes a captured table, so that the stream is never idle.
 func TestDrainDuringCapturedWrites(t *testing.T) {
-	each(t, func(t *testing.T, d *database) {
-		j := d.following("id int primary key, n int default 0")
+	forEachServer(t, func(t *testing.T, d *database) {
+		j := d.startStreaming("id int primary key, n int default 0")
 		d.keepWriting("ROW", "update items set n = n + 1 where id = 0")
 		d.run("insert into items values (1, 7)")
 		j.drain()
@@ -64,10 +64,10 @@ func TestDrainWaitsForRepeatedSnapshot(t *testing.T) {
 	f := &feed{connector: &Connector{}, merger: newMerger(gtids{}), queue: cdc.NewQueue()}
 	f.connector.tables = []tableName{{"shop", "items"}}
 	f.tracked = map[string]trackedTable{}
-	f.at.Tables = map[string]*tableState{"shop.items": {Unread: true}}
+	f.checkpoint.Tables = map[string]*tableState{"shop.items": {NeedsSnapshot: true}}
 	var targets map[string]int
 	for i, want := range []bool{true, false} {
-		name, m := f.unread()
+		name, m := f.nextSnapshot()
 		if m == nil {
 			t.Fatalf("snapshot %d is still deferred", i+1)
 		}
@@ -81,7 +81,7 @@ func TestDrainWaitsForRepeatedSnapshot(t *testing.T) {
 			t.Fatalf("after snapshot %d, outstanding = %t, want %t", i+1, got, want)
 		}
 	}
-	if _, m := f.unread(); m != nil || !f.anyUnread() {
+	if _, m := f.nextSnapshot(); m != nil || !f.hasPendingSnapshot() {
 		t.Error("the snapshot for the later statement is not deferred")
 	}
 }

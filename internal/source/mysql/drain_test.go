@@ -8,7 +8,7 @@ import (
 )
 
 // drain commits batches until Drain has returned, and returns the batch that it waits for.
-func (j *journal) drain() source.Batch {
+func (j *fakeLog) drain() source.Batch {
 	j.t.Helper()
 	ctx, cancel := context.WithTimeout(j.t.Context(), testTimeout)
 	defer cancel()
@@ -24,10 +24,10 @@ func (j *journal) drain() source.Batch {
 
 // Drain must return a batch that gets written, and only after the snapshots that earlier statements require.
 func TestDrain(t *testing.T) {
-	each(t, func(t *testing.T, d *database) {
-		j := d.following("id int primary key")
+	forEachServer(t, func(t *testing.T, d *database) {
+		j := d.startStreaming("id int primary key")
 		d.run("xa start 'x'", "insert into items values (1)", "xa end 'x'", "xa prepare 'x'", "xa rollback 'x'")
-		if b := j.drain(); !b.Due && len(b.Events) == 0 {
+		if b := j.drain(); !b.ForceCheckpoint && len(b.Events) == 0 {
 			t.Error("the last batch is never written")
 		}
 		d.run("create table others(id int)", "set binlog_format = STATEMENT", "insert into others values (1)")

@@ -14,20 +14,20 @@ import (
 	"github.com/gesta-db/gesta/internal/source"
 )
 
-// gap returns a *source.Gap, which stops the source because changes may have been lost. A resync repairs it.
+// gap returns a *source.GapError, which stops the source because changes may have been lost. A resync repairs it.
 func gap(format string, args ...any) error {
-	return &source.Gap{Message: fmt.Sprintf(format, args...), Rereadable: true}
+	return &source.GapError{Message: fmt.Sprintf(format, args...), Resyncable: true}
 }
 
-// stop returns a *source.Stop, which stops the source until an operator has fixed the cause.
+// stop returns a *source.StopError, which stops the source until an operator has fixed the cause.
 func stop(format string, args ...any) error {
-	return &source.Stop{Message: fmt.Sprintf(format, args...)}
+	return &source.StopError{Message: fmt.Sprintf(format, args...)}
 }
 
-// malformed stops the source at a binlog event that cannot be decoded, since a retry would fail in the same way.
-func malformed(err error) error {
-	why := sensitive.Mark(sensitive.Subject{}, "it is malformed", err.Error()) // the decoder may quote rows of any table
-	return stop("cannot decode a binlog event: %s. Resync the source to continue after this event", why)
+// errMalformed stops the source at a binlog event that cannot be decoded, since a retry would fail in the same way.
+func errMalformed(err error) error {
+	reason := sensitive.Mark(sensitive.Subject{}, "it is malformed", err.Error()) // the decoder may quote rows of any table
+	return stop("cannot decode a binlog event: %s. Resync the source to continue after this event", reason)
 }
 
 // errorNumber returns the server's error number for err, or 0.
@@ -73,10 +73,10 @@ func timedOut(err error) bool {
 // database.
 var permanentErrors = []int{1044, 1045, 1049, 1095, 1142, 1143, 1227, 1370, 1698, 3118, 4151}
 
-// classify converts an error into a *source.Gap, a *source.Stop or a transient error, with secrets redacted.
+// classify converts an error into a *source.GapError, a *source.StopError or a transient error, with secrets redacted.
 func classify(err error, secrets redact.Redactor) error {
-	var lost *source.Gap
-	var stopped *source.Stop
+	var lost *source.GapError
+	var stopped *source.StopError
 	if err == nil || errors.As(err, &lost) || errors.As(err, &stopped) || errors.Is(err, source.ErrReopen) {
 		return err
 	}
@@ -94,9 +94,9 @@ func classify(err error, secrets redact.Redactor) error {
 
 // classify classifies an error for this source. A gap in an outbox cannot be repaired by a resync.
 func (cn *Connector) classify(err error) error {
-	var lost *source.Gap
+	var lost *source.GapError
 	if err = classify(err, cn.secrets); cn.outbox && errors.As(err, &lost) {
-		return &source.Gap{Message: lost.Message + ". An outbox cannot be resynced because its earlier rows have been deleted; an operator must resume the source"}
+		return &source.GapError{Message: lost.Message + ". An outbox cannot be resynced because its earlier rows have been deleted; an operator must resume the source"}
 	}
 	return err
 }
@@ -110,11 +110,11 @@ type repeatedFailure struct {
 	count          int
 }
 
-// check returns a feed's error. It converts the error into a *source.Stop if the server keeps failing to send the
+// check returns a feed's error. It converts the error into a *source.StopError if the server keeps failing to send the
 // binlog at the same position.
 func (f *repeatedFailure) check(at string, err error, number int) error {
-	var lost *source.Gap
-	var stopped *source.Stop
+	var lost *source.GapError
+	var stopped *source.StopError
 	if err == nil || number != errBinlogRead || errors.As(err, &lost) || errors.As(err, &stopped) || strings.Contains(err.Error(), "same server") {
 		return err
 	}

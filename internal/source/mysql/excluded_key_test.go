@@ -7,8 +7,8 @@ import (
 )
 
 func TestSnapshotOmitsExcludedKey(t *testing.T) {
-	each(t, func(t *testing.T, d *database) {
-		r := newPrivacyRig(d)
+	forEachServer(t, func(t *testing.T, d *database) {
+		r := newExclusionFixture(d)
 		const count = 3 * initialChunkRows // several chunks, so that the snapshot writes checkpoints
 		rows := make([]string, count)
 		for i := range rows {

@@ -13,12 +13,12 @@ import (
 // openLineages reconciles the checkpoint's lineages with exclude_columns. states are the checkpoint's table states as
 // they were stored, and executed is the server's position.
 func (f *feed) openLineages(catalog map[string]*table, states map[string]*tableState, executed gtids) {
-	changes, stored := patch{}, f.at.Lineages
+	changes, stored := patch{}, f.checkpoint.Lineages
 	for name := range stored {
 		changes[name] = nil
 	}
-	f.at.Lineages = map[string]*lineage{}
-	confirmed := f.at.ConfirmExclusions
+	f.checkpoint.Lineages = map[string]*lineage{}
+	confirmed := f.checkpoint.ConfirmExclusions
 	if confirmed {
 		f.pending["confirm_exclusions"] = nil
 	}
@@ -54,7 +54,7 @@ func (f *feed) openLineages(catalog map[string]*table, states map[string]*tableS
 		l.Replaced = l.Replaced || f.skipped
 		if f.finishEdit(l, f.position); len(l.Entries) > 0 || len(l.Aliases) > 0 {
 			copied := *l
-			f.at.Lineages[name], changes[name] = l, &copied
+			f.checkpoint.Lineages[name], changes[name] = l, &copied
 		}
 	}
 	if len(changes) > 0 {
@@ -69,7 +69,7 @@ func newLineage(m *tableState, entries, columns []string) *lineage {
 		return l
 	}
 	l.Columns = m.columnNames()
-	if m.To != "" { // sources that start from the end do not record Excluded
+	if m.Target != "" { // sources that start from the end do not record Excluded
 		l.Entries = nil
 		for _, name := range m.Excluded {
 			l.Entries = append(l.Entries, strings.ToLower(name))
@@ -81,11 +81,11 @@ func newLineage(m *tableState, entries, columns []string) *lineage {
 
 // scheduleSnapshot requests a new snapshot of a table while the feed opens.
 func (f *feed) scheduleSnapshot(name string) {
-	m := f.at.Tables[name]
+	m := f.checkpoint.Tables[name]
 	if m == nil {
 		return
 	}
-	m.Unread, m.After = true, nil
+	m.NeedsSnapshot, m.ResumeKey = true, nil
 	changes, _ := f.pending["tables"].(patch)
 	if changes == nil {
 		changes = patch{}
@@ -122,7 +122,7 @@ func (f *feed) flagExcluded(name string, of *cdc.Relation) (flagged *cdc.Relatio
 	if err = f.checkStreamedColumns(name, of); err != nil {
 		return nil, nil, err
 	}
-	l := f.at.Lineages[name]
+	l := f.checkpoint.Lineages[name]
 	if l == nil {
 		return of, nil, nil
 	}
@@ -152,15 +152,15 @@ func (s *snapshotter) flagQueried(ctx context.Context, name string, of *cdc.Rela
 func (s *schemaTracker) followDDL(effects []namedEffect, o *outcome) error {
 	for _, e := range effects {
 		entries := s.connector.rows.ExcludedNames(e.table.schema, e.table.name)
-		if s.at.Lineages[e.name] == nil && len(entries) > 0 { // the table is new
-			s.at.Lineages[e.name] = &lineage{Entries: entries}
+		if s.checkpoint.Lineages[e.name] == nil && len(entries) > 0 { // the table is new
+			s.checkpoint.Lineages[e.name] = &lineage{Entries: entries}
 		}
 		if err := s.checkTableRename(&e); err != nil {
 			return err
 		}
 	}
 	for _, e := range effects {
-		l := s.at.Lineages[e.name]
+		l := s.checkpoint.Lineages[e.name]
 		if l == nil {
 			continue
 		}
@@ -177,7 +177,7 @@ func (s *schemaTracker) followDDL(effects []namedEffect, o *outcome) error {
 // checkTableRename stops the source if a table with excluded columns takes the name of another selected table, for
 // which those columns are not excluded. A confirmation covers only the renames that precede it.
 func (s *schemaTracker) checkTableRename(e *namedEffect) error {
-	from, to := s.at.Lineages[s.catalog.nameOf(e.from)], s.at.Lineages[e.name]
+	from, to := s.checkpoint.Lineages[s.catalog.nameOf(e.from)], s.checkpoint.Lineages[e.name]
 	if from == nil || from.Confirmed && !s.passed(from.EditedAt, s.merger.emitted) {
 		return nil
 	}
@@ -195,13 +195,13 @@ func (s *schemaTracker) checkTableRename(e *namedEffect) error {
 func (f *feed) sameColumns(name string, streamed, current *cdc.Relation) bool {
 	f.merger.mu.Lock()
 	defer f.merger.mu.Unlock()
-	l := f.at.Lineages[name]
+	l := f.checkpoint.Lineages[name]
 	return l == nil || cdc.SuspectedRename(columnNames(streamed), columnNames(current), l.excludes) == ""
 }
 
 // renameWarnings lists the columns that are excluded only because of an earlier name. The caller holds merger.mu.
 func (f *feed) renameWarnings() (warnings []string) {
-	for table, l := range f.at.Lineages {
+	for table, l := range f.checkpoint.Lineages {
 		for _, name := range l.Columns {
 			if entries := l.excludedBy(name); len(entries) > 0 && entries[0] != name && l.EditedAt == "" {
 				warnings = append(warnings, cdc.RenameWarning(table, name, entries[0]))

@@ -16,23 +16,23 @@ import (
 	"github.com/gesta-db/gesta/internal/source"
 )
 
-// privacyRig is a source on the table users. Every value that must not be captured contains "secret".
-type privacyRig struct {
-	*journal
-	exec      func(statements ...string)
-	newOrigin func() *Connector
-	excluded  []string
-	others    []string // further selected tables
-	lastID    int
+// exclusionFixture is a source on the table users. Every value that must not be captured contains "secret".
+type exclusionFixture struct {
+	*fakeLog
+	exec         func(statements ...string)
+	newConnector func() *Connector
+	excluded     []string
+	others       []string // further selected tables
+	lastID       int
 
 	otherExcluded []string // excluded columns of those tables, as table.column
 }
 
 var testLimits = &limits.Limits{CommitEvents: 4096, CommitBytes: 4 << 20}
 
-func newPrivacyRig(d *database) *privacyRig {
-	r := &privacyRig{journal: d.journal(), exec: d.run}
-	r.newOrigin = func() *Connector {
+func newExclusionFixture(d *database) *exclusionFixture {
+	r := &exclusionFixture{fakeLog: d.newLog(), exec: d.run}
+	r.newConnector = func() *Connector {
 		m := &resource.MySQLSource{Tables: []string{d.name + ".users"}}
 		for _, table := range r.others {
 			m.Tables = append(m.Tables, d.name+"."+table)
@@ -58,7 +58,7 @@ func TestExcludedColumnSurvivesMigration(t *testing.T) {
 	for _, m := range exclusionMigrations {
 		for suffix, stopped := range map[string]bool{"": false, "_down": true} {
 			t.Run(m.name+suffix, func(t *testing.T) {
-				each(t, func(_ *testing.T, d *database) { m.test(newPrivacyRig(d), stopped) })
+				forEachServer(t, func(_ *testing.T, d *database) { m.test(newExclusionFixture(d), stopped) })
 			})
 		}
 	}
@@ -67,40 +67,40 @@ func TestExcludedColumnSurvivesMigration(t *testing.T) {
 func TestExclusionScenarios(t *testing.T) {
 	for name, scenario := range exclusionScenarios {
 		t.Run(name, func(t *testing.T) {
-			each(t, func(_ *testing.T, d *database) { scenario(newPrivacyRig(d)) })
+			forEachServer(t, func(_ *testing.T, d *database) { scenario(newExclusionFixture(d)) })
 		})
 	}
 }
 
 func TestUnselectedTablesAreSkipped(t *testing.T) {
-	each(t, func(t *testing.T, d *database) {
+	forEachServer(t, func(t *testing.T, d *database) {
 		// Both tables are called <database>.a.b when schema and name are joined with a dot.
 		other := quoted(d.name+".a", "b")
 		d.run("drop database if exists "+quoted(d.name+".a"), "create database "+quoted(d.name+".a"),
 			"create table `a.b`(id int primary key)", "insert into `a.b` values (1)")
-		j := d.journal("a.b")
+		j := d.newLog("a.b")
 		must(t, j.open())
-		j.until("R a.b >1")
+		j.readUntil("R a.b >1")
 		for _, name := range []string{other, "users"} {
 			d.run("create table "+name+"(id int primary key)", "insert into "+name+" values (1), (2)",
 				"delete from "+name+" where id = 1", "truncate "+name)
 		}
 		d.run("insert into `a.b` values (3)")
-		j.until("I a.b >3")
+		j.readUntil("I a.b >3")
 		j.expect("R a.b >1", "-", "I a.b >3", "-")
 	})
 }
 
 // configure replaces the source's exclude_columns, as applying the resource does.
-func (r *privacyRig) configure(columns ...string) {
+func (r *exclusionFixture) configure(columns ...string) {
 	r.close()
 	r.excluded = columns
-	r.origin = r.newOrigin()
+	r.connector = r.newConnector()
 }
 
 // catchUp inserts a row and consumes batches until it has arrived and no snapshot is pending. It reconnects after
 // transient errors, and returns the error if the source stops. It fails the test if a secret is written.
-func (r *privacyRig) catchUp() *source.Stop {
+func (r *exclusionFixture) catchUp() *source.StopError {
 	r.t.Helper()
 	r.lastID++
 	r.exec(fmt.Sprintf("insert into users(id) values (%d)", 1000+r.lastID))
@@ -115,7 +115,7 @@ func (r *privacyRig) catchUp() *source.Stop {
 		}
 		if err != nil {
 			r.close()
-			if stopped := (*source.Stop)(nil); errors.As(err, &stopped) {
+			if stopped := (*source.StopError)(nil); errors.As(err, &stopped) {
 				return stopped
 			}
 			if failures++; failures > 3 || errors.Is(err, context.DeadlineExceeded) {
@@ -134,7 +134,7 @@ func (r *privacyRig) catchUp() *source.Stop {
 	return nil
 }
 
-func (r *privacyRig) mustCatchUp() {
+func (r *exclusionFixture) mustCatchUp() {
 	r.t.Helper()
 	if stopped := r.catchUp(); stopped != nil {
 		r.t.Fatalf("the source stopped: %v", stopped)
@@ -142,15 +142,15 @@ func (r *privacyRig) mustCatchUp() {
 }
 
 // resume restarts the source with source.Resync, Accept or ConfirmExclusions.
-func (r *privacyRig) resume(how string) {
+func (r *exclusionFixture) resume(mode string) {
 	r.close()
 	var p map[string]any
-	must(r.t, json.Unmarshal([]byte(how), &p))
-	merge(r.cursor, p)
+	must(r.t, json.Unmarshal([]byte(mode), &p))
+	merge(r.checkpoint, p)
 }
 
 // expectCaptured checks that an event since the last call contains a text.
-func (r *privacyRig) expectCaptured(text string) {
+func (r *exclusionFixture) expectCaptured(text string) {
 	r.t.Helper()
 	if all := strings.Join(r.lines(), "\n"); !strings.Contains(all, text) {
 		r.t.Fatalf("no event contains %s:\n%s", text, all)
@@ -218,7 +218,7 @@ var exclusionMigrations = []migration{
 }
 
 // run executes the migration. An empty statement lets a running source catch up.
-func (m *migration) run(r *privacyRig) {
+func (m *migration) run(r *exclusionFixture) {
 	for _, statement := range slices.Concat([]string{touchRows}, m.statements, []string{touchRows}) {
 		if statement == "" {
 			running := r.feed != nil
@@ -231,7 +231,7 @@ func (m *migration) run(r *privacyRig) {
 	}
 }
 
-func (m *migration) test(r *privacyRig, stopped bool) {
+func (m *migration) test(r *exclusionFixture, stopped bool) {
 	if stopped {
 		r.close()
 	}
@@ -254,19 +254,19 @@ func (m *migration) test(r *privacyRig, stopped bool) {
 	r.expectCaptured(`"note":"public"`)
 }
 
-var exclusionScenarios = map[string]func(r *privacyRig){
+var exclusionScenarios = map[string]func(r *exclusionFixture){
 	// The backlog still uses the old name when exclude_columns already has the new one.
-	"edit_while_behind": func(r *privacyRig) {
+	"edit_while_behind": func(r *exclusionFixture) {
 		r.configure("hash")
 		r.exec(touchRows, renamePassword, touchRows)
 		r.mustCatchUp()
 	},
-	"swap_and_edit": func(r *privacyRig) {
+	"swap_and_edit": func(r *exclusionFixture) {
 		r.configure("name")
 		r.exec(slices.Concat([]string{touchRows}, swapNames, []string{touchRows})...)
 		r.mustCatchUp()
 	},
-	"remove_entry": func(r *privacyRig) {
+	"remove_entry": func(r *exclusionFixture) {
 		r.exec("update users set password = 'harmless'", renamePassword)
 		r.mustCatchUp()
 		r.configure()
@@ -274,7 +274,7 @@ var exclusionScenarios = map[string]func(r *privacyRig){
 		r.expectCaptured(`"hash":"harmless"`)
 	},
 	// The table takes the name of another selected table, for which nothing is excluded.
-	"swap_selected_tables": func(r *privacyRig) {
+	"swap_selected_tables": func(r *exclusionFixture) {
 		r.exec("create table people(id int primary key, name text, password text, note text)")
 		r.others = []string{"people"}
 		r.configure("password")
@@ -286,7 +286,7 @@ var exclusionScenarios = map[string]func(r *privacyRig){
 			r.t.Fatal("the source did not stop")
 		}
 	},
-	"confirmation_covers_only_earlier_renames": func(r *privacyRig) {
+	"confirmation_covers_only_earlier_renames": func(r *exclusionFixture) {
 		const swap = "rename table people to tmp, users to people, tmp to users"
 		r.exec("create table people(id int primary key, name text, password text, note text)",
 			"update users set password = 'harmless'")
@@ -302,13 +302,13 @@ var exclusionScenarios = map[string]func(r *privacyRig){
 			r.t.Fatal("the source did not stop")
 		}
 	},
-	"old_checkpoint": func(r *privacyRig) {
+	"old_checkpoint": func(r *exclusionFixture) {
 		r.close()
-		delete(r.cursor, "lineages")
+		delete(r.checkpoint, "lineages")
 		r.exec(touchRows, renamePassword, touchRows)
 		r.mustCatchUp()
 	},
-	"confirm": func(r *privacyRig) {
+	"confirm": func(r *exclusionFixture) {
 		r.exec(replaceTable("name text, note text", "name, 'copied'")...)
 		if r.catchUp() == nil {
 			r.t.Fatal("the source did not stop")
@@ -316,11 +316,11 @@ var exclusionScenarios = map[string]func(r *privacyRig){
 		r.resume(source.ConfirmExclusions)
 		r.mustCatchUp()
 		r.expectCaptured(`"note":"copied"`)
-		if r.cursor["confirm_exclusions"] != nil {
+		if r.checkpoint["confirm_exclusions"] != nil {
 			r.t.Fatal("the confirmation is still in the checkpoint")
 		}
 	},
-	"accepting_history_does_not_confirm": func(r *privacyRig) {
+	"accepting_history_does_not_confirm": func(r *exclusionFixture) {
 		r.close()
 		r.exec(replaceTable("name text, hash text, note text", "name, password, note")...)
 		r.resume(source.Accept)
@@ -328,7 +328,7 @@ var exclusionScenarios = map[string]func(r *privacyRig){
 			r.t.Fatal("the source did not stop")
 		}
 	},
-	"confirming_keeps_pending_snapshots": func(r *privacyRig) {
+	"confirming_keeps_pending_snapshots": func(r *exclusionFixture) {
 		r.exec("create table people(id int primary key)", "insert into people values (1)")
 		r.others = []string{"people"}
 		r.configure("password")
@@ -340,7 +340,7 @@ var exclusionScenarios = map[string]func(r *privacyRig){
 		r.mustCatchUp()
 		r.expectCaptured(`"status":"active"`)
 	},
-	"during_snapshot": func(r *privacyRig) {
+	"during_snapshot": func(r *exclusionFixture) {
 		r.exec(`insert into users(id, name, password) with recursive s(n) as (select 0 union all select n + 1 from s where n < 54)
 			select 2000 + a.n * 55 + b.n, 'bob', 'secret' from s a, s b`)
 		r.mustCatchUp()
@@ -356,14 +356,14 @@ var exclusionScenarios = map[string]func(r *privacyRig){
 	},
 	// A value that a minimal row image omits is read from the table, in which its name now belongs to the excluded
 	// column.
-	"minimal_image": func(r *privacyRig) {
+	"minimal_image": func(r *exclusionFixture) {
 		r.close()
 		r.exec("set binlog_row_image = MINIMAL", touchRows, "set binlog_row_image = FULL")
 		r.exec(swapNames...)
 		r.mustCatchUp()
 	},
 	// A resync skips the part of the binlog that contains the rename.
-	"rename_in_gap": func(r *privacyRig) {
+	"rename_in_gap": func(r *exclusionFixture) {
 		r.resume(source.Resync)
 		r.exec(swapNames...)
 		if r.catchUp() == nil {

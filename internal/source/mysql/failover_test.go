@@ -11,9 +11,9 @@ import (
 
 // After a replica is promoted, the source continues there unless the replica lacks captured transactions.
 func TestFailover(t *testing.T) {
-	each(t, func(t *testing.T, d *database) {
+	forEachServer(t, func(t *testing.T, d *database) {
 		replica, err := servers.StartMySQL(d.kind, "--server-id=2", "--log-slave-updates=ON")
-		servers.Need(t, err)
+		servers.Require(t, err)
 		t.Cleanup(replica.Stop)
 		r := &database{DB: connect(t, replica.URL), t: t, kind: d.kind, name: d.name, url: replica.URL}
 		primary, err := address.Parse(d.url)
@@ -24,7 +24,7 @@ func TestFailover(t *testing.T) {
 		skipped := map[string]string{kindMySQL: "gtid_purged", kindMariaDB: "gtid_slave_pos"}[d.kind]
 		position, err := queryRows(t.Context(), d, "select @@global."+executed)
 		must(t, err)
-		r.run("create database "+quoted(d.name), resets[d.kind], "set global "+skipped+" = '"+position[0][0]+"'")
+		r.run("create database "+quoted(d.name), resetStatements[d.kind], "set global "+skipped+" = '"+position[0][0]+"'")
 		d.run("create table items(id int primary key)", "insert into items values (0)")
 		if d.kind == kindMySQL {
 			r.run("change replication source to source_host = '127.0.0.1', source_port = " + primary.Port + ", source_user = 'gesta', source_password = 'gesta', " +
@@ -49,31 +49,31 @@ func TestFailover(t *testing.T) {
 			}
 		}
 		has("1")
-		j := d.journal("items")
+		j := d.newLog("items")
 		must(t, j.open())
-		j.until("R items >0")
+		j.readUntil("R items >0")
 		j.read("items")
 		d.run("insert into items values (1)")
-		j.until("I items >1")
+		j.readUntil("I items >1")
 		j.close()
 		j.commits = nil
 
 		d.run("insert into items values (2)")
 		has("3")
-		j.origin.address, err = address.Parse(replica.URL)
+		j.connector.address, err = address.Parse(replica.URL)
 		must(t, err)
 		must(t, j.open())
-		j.until("I items >2")
+		j.readUntil("I items >2")
 		j.expect("I items >2", "-")
 		j.close()
 
 		r.run(end)
 		d.run("insert into items values (3)")
-		j.origin.address = primary
+		j.connector.address = primary
 		must(t, j.open())
-		j.until("I items >3")
+		j.readUntil("I items >3")
 		j.close()
-		j.origin.address, err = address.Parse(replica.URL)
+		j.connector.address, err = address.Parse(replica.URL)
 		must(t, err)
 		j.expectGap("a lagging replica was promoted")
 		r.run("insert into "+quoted(d.name, "items")+" values (4)", "insert into "+quoted(d.name, "items")+" values (5)")

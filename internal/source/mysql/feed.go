@@ -15,18 +15,18 @@ import (
 
 // feed streams the binlog and takes snapshots concurrently. Both write to a queue, from which Next takes the batches.
 type feed struct {
-	connector *Connector
-	sql       *sql.DB
-	server    *server
-	catalog   *catalog
-	at        position          // the checkpoint; its current table states are guarded by merger.mu
-	position  gtids             // transactions that have been captured
-	purged    gtids             // transactions that the server has purged from its binlog
-	began     map[string]uint64 // log offset at which each table's snapshot began
-	pending   patch             // checkpoint changes made while opening that are not written yet
-	accepted  bool              // an operator has confirmed that nothing is missing
-	resync    bool              // all tables need a new snapshot
-	skipped   bool              // the feed starts at the server's position, not at a checkpoint
+	connector      *Connector
+	sql            *sql.DB
+	server         *server
+	catalog        *catalog
+	checkpoint     checkpoint        // the checkpoint; its current table states are guarded by merger.mu
+	position       gtids             // transactions that have been captured
+	purged         gtids             // transactions that the server has purged from its binlog
+	snapshotStarts map[string]uint64 // log offset at which each table's snapshot began
+	pending        patch             // checkpoint changes made while opening that are not written yet
+	accepted       bool              // an operator has confirmed that nothing is missing
+	resync         bool              // all tables need a new snapshot
+	skipped        bool              // the feed starts at the server's position, not at a checkpoint
 
 	// The following fields are guarded by merger.mu.
 	tracked         map[string]trackedTable // has the same keys as at.Tables
@@ -54,7 +54,9 @@ type feed struct {
 }
 
 // checkpointBatch returns a batch that writes a checkpoint update immediately.
-func checkpointBatch(p patch) source.Batch { return source.Batch{Due: true, Patch: p.Bytes()} }
+func checkpointBatch(p patch) source.Batch {
+	return source.Batch{ForceCheckpoint: true, Patch: p.Bytes()}
+}
 
 // begin starts the feed's goroutines. They run until Close is called or one of them fails.
 func (f *feed) begin(ctx context.Context, schema *schemaTracker) {
@@ -103,8 +105,8 @@ func (cn *Connector) streamsOf(to cdc.Translator, queue *cdc.Queue) cdc.Streams 
 func (f *feed) run(ctx context.Context, schema *schemaTracker) error {
 	to := f.connector.translate()
 	streams := f.connector.streamsOf(to, f.queue)
-	t := &transactions{
-		Translator: &recordingTranslator{to, f.merger}, bounds: f.connector.bounds, at: f.position, newest: f.at.Newest, part: f.at.Part, held: cloneHeld(f.at.Held),
+	t := &txnAssembler{
+		Translator: &recordingTranslator{to, f.merger}, bounds: f.connector.bounds, at: f.position, newest: f.checkpoint.Newest, part: f.checkpoint.Part, preparedTxns: clonePrepared(f.checkpoint.Prepared),
 		xa: xaStates{waiting: map[string]*bufferedXA{}, decided: map[string]gtid{}}, dirty: map[string]bool{}, written: time.Now(),
 		emit: func(b source.Batch) error {
 			_, err := f.queue.Put(ctx, b, 0)
@@ -145,10 +147,10 @@ func (f *feed) run(ctx context.Context, schema *schemaTracker) error {
 		if err := f.readOutbox(ctx, schema, to); err != nil {
 			return err
 		}
-		f.state.Phase("streaming")
+		f.state.SetPhase("streaming")
 	}
 	for check := true; ; {
-		f.position, f.at.Newest, f.at.Held = t.at, t.newest, t.held
+		f.position, f.checkpoint.Newest, f.checkpoint.Prepared = t.at, t.newest, t.preparedTxns
 		l := newListener(ctx, schema, t)
 		err := l.follow(ctx, f.skippable(check))
 		if check && !l.received && errorNumber(err) == errBinlogRead {

@@ -148,7 +148,7 @@ func (g *cascadeGraph) outdatedBy(e *effect) (all []tableName) {
 	if _, known := g.keys[name]; !known {
 		return all
 	}
-	if e.gone || len(e.renames) > 0 || e.from.name != "" {
+	if e.dropped || len(e.renames) > 0 || e.from.name != "" {
 		for _, edge := range g.children[name] {
 			all = append(all, edge.child)
 		}

@@ -28,26 +28,26 @@ func TestCascadesWithMinimalPrivileges(t *testing.T) {
 		"create or replace user reader@'127.0.0.1' identified by 'reader'",
 		"grant replication slave, replication client on *.* to reader@'127.0.0.1'",
 		"grant select on "+quoted(d.name)+".* to reader@'127.0.0.1'")
-	j := d.journal("items")
-	j.origin.address.User, j.origin.address.Password, j.origin.address.Database = "reader", "reader", d.name
+	j := d.newLog("items")
+	j.connector.address.User, j.connector.address.Password, j.connector.address.Database = "reader", "reader", d.name
 	must(t, j.open())
 	j.read("items")
 
 	d.run("alter table items add constraint f foreign key (owner) references owners(id) on delete set null")
 	j.drain()
 	d.run("delete from owners")
-	j.until("R items >1,n")
+	j.readUntil("R items >1,n")
 }
 
 // A table gets a last snapshot when its cascading foreign key is removed.
 func TestCascadeIsRemoved(t *testing.T) {
 	d := databaseOn(t, kindMariaDB)
 	d.run("create table owners(id int primary key)", "insert into owners values (1)")
-	j := d.following("id int primary key, owner int default 1, constraint f foreign key (owner) references owners(id) on delete set null")
+	j := d.startStreaming("id int primary key, owner int default 1, constraint f foreign key (owner) references owners(id) on delete set null")
 	j.close()
 	d.run("delete from owners", "alter table items drop foreign key f")
 	must(t, j.open())
-	j.until("R items >0,n")
+	j.readUntil("R items >0,n")
 }
 
 // A user who may read only some columns cannot run SHOW CREATE TABLE.
@@ -55,9 +55,9 @@ func TestColumnPrivileges(t *testing.T) {
 	d := databaseOn(t, kindMariaDB)
 	d.run("create table items(id int primary key, n int)", "create or replace user partial@'127.0.0.1' identified by 'partial'",
 		"grant replication slave on *.* to partial@'127.0.0.1'", "grant select (id, n) on items to partial@'127.0.0.1'")
-	j := d.journal("items")
-	j.origin.address.User, j.origin.address.Password, j.origin.address.Database = "partial", "partial", d.name
+	j := d.newLog("items")
+	j.connector.address.User, j.connector.address.Password, j.connector.address.Database = "partial", "partial", d.name
 	must(t, j.open())
 	d.run("insert into items values (1, 1)")
-	j.until("I items >1,1")
+	j.readUntil("I items >1,1")
 }

@@ -22,11 +22,13 @@ import (
 	"github.com/gesta-db/gesta/internal/source"
 )
 
-// offline is a database connector that always fails.
-type offline struct{}
+// offlineConnector is a database connector that always fails.
+type offlineConnector struct{}
 
-func (offline) Connect(context.Context) (driver.Conn, error) { return nil, errors.New("offline") }
-func (offline) Driver() driver.Driver                        { return nil }
+func (offlineConnector) Connect(context.Context) (driver.Conn, error) {
+	return nil, errors.New("offline")
+}
+func (offlineConnector) Driver() driver.Driver { return nil }
 
 func binlogEvent(kind replication.EventType, body ...[]byte) []byte {
 	raw := append(make([]byte, replication.EventHeaderSize), slices.Concat(body...)...)
@@ -38,12 +40,12 @@ func binlogEvent(kind replication.EventType, body ...[]byte) []byte {
 // decodeEvents passes events without checksums to a listener for the table shop.t, and returns the events it produces.
 // It fails the test if that allocates far more than a small input can justify.
 func decodeEvents(t *testing.T, mariadb bool, events ...[]byte) ([]source.Event, error) {
-	db := sql.OpenDB(offline{})
+	db := sql.OpenDB(offlineConnector{})
 	defer func() { _ = db.Close() }()
 	f := &feed{connector: &Connector{settings: settings{tables: []tableName{{"shop", "t"}}}}, server: &server{mariadb: mariadb}, sql: db}
-	position := gtids{mariadb, map[string]numbers{}}
+	position := gtids{mariadb, map[string]sequenceNumbers{}}
 	f.catalog, f.merger = &catalog{newSelection(&f.connector.settings, false), db, f.server}, newMerger(position)
-	f.at.Tables, f.tracked = map[string]*tableState{"shop.t": {Types: declaredTypes{"binary value"}}}, map[string]trackedTable{}
+	f.checkpoint.Tables, f.tracked = map[string]*tableState{"shop.t": {Types: declaredTypes{"binary value"}}}, map[string]trackedTable{}
 	into := (&newRows{merger: newMerger(position)}).transactions(position)
 	into.Translator = translatorOf(&resource.Source{Topic: "shop", MySQL: &resource.MySQLSource{Tables: []string{"t"}}}, "shop")()
 	l := newListener(t.Context(), &schemaTracker{feed: f, cascades: &cascadeGraph{catalog: f.catalog}}, into)
@@ -141,7 +143,7 @@ var malformedDocuments = map[string][]byte{
 func TestMalformedJSONStopsWithTableAndColumn(t *testing.T) {
 	for name, document := range malformedDocuments {
 		_, err := decodeEvents(t, false, tableMap(mysql.MYSQL_TYPE_JSON, 4), insertOf(jsonValue(document)))
-		var stopped *source.Stop
+		var stopped *source.StopError
 		if !errors.As(err, &stopped) || !strings.Contains(err.Error(), "shop.t: column value") ||
 			strings.Contains(err.Error(), "secret") {
 			t.Errorf("%s: got %v", name, err)

@@ -13,10 +13,10 @@ import (
 // awaitCaptured waits until MySQL has finished committing the captured transactions. It sends a transaction to replicas
 // before it adds it to gtid_executed, so after a quick reconnect the checkpoint can be ahead without any gap.
 func (f *feed) awaitCaptured(ctx context.Context) error {
-	if f.server.mariadb || f.at.mariadb() {
+	if f.server.mariadb || f.checkpoint.mariadb() {
 		return nil
 	}
-	captured, err := f.at.gtids()
+	captured, err := f.checkpoint.gtids()
 	if err != nil {
 		return err
 	}
@@ -38,10 +38,10 @@ func (f *feed) awaitCaptured(ctx context.Context) error {
 // resume verifies that the server has the checkpoint's history and all later transactions. If an operator has accepted
 // a gap, it moves to the server's current position instead of failing.
 func (f *feed) resume(ctx context.Context, executed gtids) (err error) {
-	if f.position, err = f.at.gtids(); err != nil {
+	if f.position, err = f.checkpoint.gtids(); err != nil {
 		return err
 	}
-	if f.at.mariadb() != f.server.mariadb {
+	if f.checkpoint.mariadb() != f.server.mariadb {
 		err = gap("the server changed between MySQL and MariaDB (now %s)", f.server.version)
 	} else {
 		err = f.checkHistory(ctx, executed)
@@ -60,9 +60,9 @@ func (f *feed) resume(ctx context.Context, executed gtids) (err error) {
 func (f *feed) checkHistory(ctx context.Context, executed gtids) (err error) {
 	if f.server.mariadb {
 		err = f.checkDomains(ctx)
-	} else if beyond := f.position.minus(executed); len(beyond.bySource) > 0 {
+	} else if missing := f.position.minus(executed); len(missing.bySource) > 0 {
 		err = gap("the server is missing transactions that were already captured (%s): a lagging replica was promoted, "+
-			"or the server was reset or restored from a backup", beyond)
+			"or the server was reset or restored from a backup", missing)
 	}
 	if err != nil {
 		return err
@@ -140,22 +140,22 @@ func (f *feed) skippable(recheck bool) gtids {
 			}
 		}
 	}
-	for _, h := range f.at.Held {
+	for _, h := range f.checkpoint.Prepared {
 		if !h.Emitted {
-			back(h.GTID, h.Behind, true)
+			back(h.GTID, h.Previous, true)
 		}
 	}
-	if recheck && f.at.Newest != nil {
-		newest, err := readGTIDs(f.at.Newest.GTID, known.mariadb)
+	if recheck && f.checkpoint.Newest != nil {
+		newest, err := readGTIDs(f.checkpoint.Newest.GTID, known.mariadb)
 		if err == nil && len(newest.minus(f.purged).bySource) > 0 {
-			back(f.at.Newest.GTID, f.at.Newest.Behind, false)
+			back(f.checkpoint.Newest.GTID, f.checkpoint.Newest.Previous, false)
 		}
 	}
 	return known
 }
 
-// cloneHeld returns a copy of a checkpoint's prepared XA transactions. It is never nil.
-func cloneHeld(all map[string]preparedTxn) map[string]preparedTxn {
+// clonePrepared returns a copy of a checkpoint's prepared XA transactions. It is never nil.
+func clonePrepared(all map[string]preparedTxn) map[string]preparedTxn {
 	if all == nil {
 		return map[string]preparedTxn{}
 	}

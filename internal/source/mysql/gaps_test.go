@@ -12,7 +12,7 @@ import (
 )
 
 // expectGap opens the feed and expects a gap, either from Open or from Next.
-func (j *journal) expectGap(words string) {
+func (j *fakeLog) expectGap(words string) {
 	j.t.Helper()
 	err := j.open()
 	for err == nil {
@@ -21,7 +21,7 @@ func (j *journal) expectGap(words string) {
 			j.write(b)
 		}
 	}
-	var lost *source.Gap
+	var lost *source.GapError
 	if !errors.As(err, &lost) || !strings.Contains(lost.Message, words) {
 		j.t.Fatalf("%v; wanted a gap: %s", err, words)
 	}
@@ -29,13 +29,13 @@ func (j *journal) expectGap(words string) {
 }
 
 // resume applies an operator's resume request and reopens the feed.
-func (j *journal) resume(how string) {
+func (j *fakeLog) resume(mode string) {
 	j.t.Helper()
-	j.cursor["resume"] = how
+	j.checkpoint["resume"] = mode
 	must(j.t, j.open())
 }
 
-var resets = map[string]string{kindMySQL: "reset binary logs and gtids", kindMariaDB: "reset master"}
+var resetStatements = map[string]string{kindMySQL: "reset binary logs and gtids", kindMariaDB: "reset master"}
 
 // purge removes all binlog files except the current one. It kills leftover dump sessions, which would keep files open.
 func (d *database) purge() {
@@ -58,25 +58,25 @@ func (d *database) purge() {
 }
 
 func TestPurgedBinlog(t *testing.T) {
-	each(t, func(t *testing.T, d *database) {
-		j := d.following("id int primary key")
+	forEachServer(t, func(t *testing.T, d *database) {
+		j := d.startStreaming("id int primary key")
 		d.run("insert into items values (1)")
-		j.until("I items >1")
+		j.readUntil("I items >1")
 		j.close()
 		d.purge() // everything in these files was captured
 		must(t, j.open())
 		d.run("insert into items values (2)")
-		j.until("I items >2")
+		j.readUntil("I items >2")
 		j.close()
 		d.run("insert into items values (3)")
 		d.purge()
 		j.expectGap("")
 		j.resume(resumeResync)
 		j.commits = nil
-		j.until("R items >3")
+		j.readUntil("R items >3")
 		j.read("items")
 		d.run("insert into items values (4)")
-		j.until("I items >4")
+		j.readUntil("I items >4")
 		j.expect("R items >0", "R items >1", "R items >2", "R items >3", "-", "I items >4", "-")
 
 		j.close()
@@ -85,7 +85,7 @@ func TestPurgedBinlog(t *testing.T) {
 		j.expectGap("")
 		j.resume(resumeAccept)
 		d.run("insert into items values (6)")
-		j.until("I items >6")
+		j.readUntil("I items >6")
 		j.expect("I items >6", "-")
 	})
 }
@@ -93,38 +93,38 @@ func TestPurgedBinlog(t *testing.T) {
 // MySQL sends a transaction to replicas before it has committed it. A source that reconnects in between has no gap.
 func TestResumeDuringCommit(t *testing.T) {
 	d := databaseOn(t, kindMySQL)
-	j := d.following("id int primary key")
+	j := d.startStreaming("id int primary key")
 	j.close()
 	var sourceID string
 	must(t, d.QueryRowContext(t.Context(), "select uuid()").Scan(&sourceID))
 	d.run("set gtid_next = '" + sourceID + ":1'") // the session owns the GTID until it commits
-	merge(j.cursor, map[string]any{"at": map[string]any{sourceID: "1"}})
+	merge(j.checkpoint, map[string]any{"at": map[string]any{sourceID: "1"}})
 
 	ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 	defer cancel()
-	feed, err := j.origin.Open(ctx, j.at())
+	feed, err := j.connector.Open(ctx, j.at())
 	if err == nil {
 		feed.Close()
 	}
-	if lost := new(source.Gap); err == nil || errors.As(err, &lost) {
+	if lost := new(source.GapError); err == nil || errors.As(err, &lost) {
 		t.Errorf("the source did not wait for the commit: %v", err)
 	}
 
 	d.run("begin", "commit", "set gtid_next = 'automatic'")
 	must(t, j.open())
 	d.run("insert into items values (1)")
-	j.until("I items >1")
+	j.readUntil("I items >1")
 }
 
 // A server that was reset reuses GTIDs for different transactions.
 func TestReusedGTIDs(t *testing.T) {
-	each(t, func(t *testing.T, d *database) {
-		d.run(resets[d.kind])
-		j := d.following("id int primary key")
+	forEachServer(t, func(t *testing.T, d *database) {
+		d.run(resetStatements[d.kind])
+		j := d.startStreaming("id int primary key")
 		d.run("insert into items values (1)")
-		j.until("I items >1")
+		j.readUntil("I items >1")
 		j.close()
-		d.run(resets[d.kind])
+		d.run(resetStatements[d.kind])
 		j.expectGap("is missing transaction")
 		d.run("set timestamp = 1000000000") // MariaDB logs whole seconds, and this may still be the same one
 		for i := range 20 {
@@ -132,6 +132,6 @@ func TestReusedGTIDs(t *testing.T) {
 		}
 		j.expectGap("was captured with commit time")
 		j.resume(resumeResync)
-		j.until("R items >9")
+		j.readUntil("R items >9")
 	})
 }

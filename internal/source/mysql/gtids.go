@@ -34,11 +34,11 @@ func (g gtid) String() string {
 // go-mysql parses the text, but its set types are not used, because they have no difference operation.
 type gtids struct {
 	mariadb  bool
-	bySource map[string]numbers
+	bySource map[string]sequenceNumbers
 }
 
-// numbers holds the sequence numbers of one source ID.
-type numbers struct {
+// sequenceNumbers holds the sequence numbers of one source ID.
+type sequenceNumbers struct {
 	spans  []span
 	server uint32 // MariaDB only: server ID of the last transaction
 	// earlier holds, for MariaDB, the last sequence number of each other server that add has seen. It is not stored.
@@ -51,7 +51,7 @@ type span struct{ from, to uint64 }
 // readGTIDs parses a comma-separated GTID set, such as 3e11fa47-71ca-11e1-9e33-c80aa9429562:1-5:7 for MySQL or 0-1-270
 // for MariaDB.
 func readGTIDs(text string, mariadb bool) (s gtids, err error) {
-	s = gtids{mariadb, map[string]numbers{}}
+	s = gtids{mariadb, map[string]sequenceNumbers{}}
 	return s, s.parse(text)
 }
 
@@ -63,7 +63,7 @@ func (s gtids) parse(text string) error {
 	if s.mariadb {
 		all, err := parseMariaDBGTIDs(text)
 		for _, g := range all {
-			s.bySource[g.sourceID] = numbers{spans: []span{{1, g.number}}, server: g.server}
+			s.bySource[g.sourceID] = sequenceNumbers{spans: []span{{1, g.number}}, server: g.server}
 		}
 		return err
 	}
@@ -73,7 +73,7 @@ func (s gtids) parse(text string) error {
 	}
 	for uuid, byTag := range *parsed.(*mysql.MysqlGTIDSet) {
 		for tag, intervals := range byTag {
-			var n numbers
+			var n sequenceNumbers
 			for _, i := range intervals {
 				n.spans = append(n.spans, span{uint64(i.Start), uint64(i.Stop - 1)})
 			}
@@ -97,7 +97,7 @@ func parseMariaDBGTIDs(text string) (all []gtid, err error) {
 
 // append appends a GTID's text after the source ID: intervals such as 1-5:7 for MySQL, or the server ID and sequence
 // number, such as 1-270, for MariaDB.
-func (n numbers) append(to []byte) []byte {
+func (n sequenceNumbers) append(to []byte) []byte {
 	if n.server != 0 {
 		to = append(strconv.AppendUint(to, uint64(n.server), 10), '-')
 		return strconv.AppendUint(to, n.spans[0].to, 10)
@@ -224,7 +224,7 @@ func join(all []span) (joined []span) {
 
 // minus returns the transactions of s that are not in others. For MariaDB, it compares only sequence numbers.
 func (s gtids) minus(others gtids) gtids {
-	left := gtids{s.mariadb, map[string]numbers{}}
+	left := gtids{s.mariadb, map[string]sequenceNumbers{}}
 	for sourceID, n := range s.bySource {
 		rest := slices.Clone(n.spans)
 		for _, out := range others.bySource[sourceID].spans {
@@ -240,7 +240,7 @@ func (s gtids) minus(others gtids) gtids {
 			rest = kept
 		}
 		if len(rest) > 0 {
-			left.bySource[sourceID] = numbers{spans: rest, server: n.server}
+			left.bySource[sourceID] = sequenceNumbers{spans: rest, server: n.server}
 		}
 	}
 	return left
@@ -262,7 +262,7 @@ func (s gtids) within(others gtids) bool {
 			}
 			continue
 		}
-		if len(gtids{s.mariadb, map[string]numbers{sourceID: n}}.minus(others).bySource) > 0 {
+		if len(gtids{s.mariadb, map[string]sequenceNumbers{sourceID: n}}.minus(others).bySource) > 0 {
 			return false
 		}
 	}
@@ -271,5 +271,5 @@ func (s gtids) within(others gtids) bool {
 
 // without returns a copy of the set that lacks g.
 func (s gtids) without(g gtid) gtids {
-	return s.minus(gtids{s.mariadb, map[string]numbers{g.sourceID: {spans: []span{{g.number, g.number}}}}})
+	return s.minus(gtids{s.mariadb, map[string]sequenceNumbers{g.sourceID: {spans: []span{{g.number, g.number}}}}})
 }

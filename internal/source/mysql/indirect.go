@@ -70,8 +70,8 @@ func (f *feed) deferSnapshots(o *outcome) {
 	defer f.merger.mu.Unlock()
 	now := time.Now()
 	f.deferred.observe(now)
-	for name, was := range f.at.Tables {
-		if complete := !was.Unread; f.markStale(name, o) && complete {
+	for name, was := range f.checkpoint.Tables {
+		if complete := !was.NeedsSnapshot; f.markStale(name, o) && complete {
 			f.deferred.add(name, now)
 		}
 	}

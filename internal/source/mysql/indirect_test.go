@@ -8,7 +8,7 @@ import (
 
 // A statement can change a captured table that it does not name.
 func TestIndirectStatements(t *testing.T) {
-	each(t, func(t *testing.T, d *database) {
+	forEachServer(t, func(t *testing.T, d *database) {
 		d.run("create table items(id int primary key, n int)", "insert into items values (1, 0)",
 			"create table sales(id int primary key)", "create view stock as select * from items",
 			"create trigger sold after insert on sales for each row update items set n = new.id",
@@ -19,11 +19,11 @@ func TestIndirectStatements(t *testing.T) {
 			"3": "do restock(3)",
 			"4": "xa start 'x'; insert into sales values (4); xa end 'x'; xa prepare 'x'; xa commit 'x'",
 		} {
-			j := d.journal("items")
+			j := d.newLog("items")
 			must(t, j.open())
 			j.read("items")
 			d.run(strings.Split("set binlog_format = STATEMENT; "+statements+"; set binlog_format = ROW", "; ")...)
-			j.until("R items >1," + want)
+			j.readUntil("R items >1," + want)
 			j.close()
 		}
 	})
@@ -31,8 +31,8 @@ func TestIndirectStatements(t *testing.T) {
 
 // The snapshot for a statement in an XA transaction follows its commit, even after a restart.
 func TestStatementInPreparedXA(t *testing.T) {
-	each(t, func(t *testing.T, d *database) {
-		j := d.following("id int primary key, n int")
+	forEachServer(t, func(t *testing.T, d *database) {
+		j := d.startStreaming("id int primary key, n int")
 		x := &database{DB: connect(t, d.url), t: t}
 		x.run("use "+quoted(d.name), "set binlog_format = STATEMENT", "xa start 'x'", "update items set n = 7 where id = 0",
 			"xa end 'x'", "xa prepare 'x'")
@@ -41,25 +41,25 @@ func TestStatementInPreparedXA(t *testing.T) {
 		must(t, j.open())
 		j.catchUp(d, 101)
 		x.run("xa commit 'x'")
-		j.until("R items >0,7")
+		j.readUntil("R items >0,7")
 	})
 }
 
 // A statement does not restart a running snapshot, which could then never finish. Another snapshot follows it.
 func TestStatementDuringSnapshot(t *testing.T) {
-	running, waiting, done := &tableState{Unread: true}, &tableState{Unread: true}, &tableState{}
+	running, waiting, done := &tableState{NeedsSnapshot: true}, &tableState{NeedsSnapshot: true}, &tableState{}
 	f := &feed{connector: &Connector{}, merger: newMerger(gtids{}), reading: running}
-	f.at.Tables = map[string]*tableState{"running": running, "waiting": waiting, "done": done}
+	f.checkpoint.Tables = map[string]*tableState{"running": running, "waiting": waiting, "done": done}
 	o := &outcome{}
 	f.deferSnapshots(o)
 	states := o.changes["tables"].(patch)
-	if !f.stillCurrent("running", running) || !running.Again || states["running"] == nil {
+	if !f.stillCurrent("running", running) || !running.RepeatSnapshot || states["running"] == nil {
 		t.Errorf("the running snapshot has state %+v and patch %v", running, states["running"])
 	}
-	if waiting.Again || !f.deferred.due("waiting", f.deferred.latest) {
+	if waiting.RepeatSnapshot || !f.deferred.due("waiting", f.deferred.latest) {
 		t.Error("a snapshot that has not started is repeated or deferred")
 	}
-	if !f.at.Tables["done"].Unread || f.deferred.due("done", f.deferred.latest) || len(f.deferred.warnings()) != 1 {
+	if !f.checkpoint.Tables["done"].NeedsSnapshot || f.deferred.due("done", f.deferred.latest) || len(f.deferred.warnings()) != 1 {
 		t.Error("the complete table has no deferred snapshot")
 	}
 }

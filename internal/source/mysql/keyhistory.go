@@ -45,12 +45,12 @@ func definedKey(def *tabledef.Table) (key []string) {
 // inheritKeys records in a table's new state which keys its rows in the log have. The previous state does not show that
 // if it was ahead of the stream, or if the table is new and replaces a dropped one. It returns why the table needs a
 // snapshot, or "". The caller holds merger.mu.
-func (s *schemaTracker) inheritKeys(name string, now *tableState) (why string) {
+func (s *schemaTracker) inheritKeys(name string, now *tableState) (reason string) {
 	latest := s.latest(name)
 	if latest == nil {
 		return ""
 	}
-	dropped, current, key := s.at.DroppedKeys[name], now.keyColumns(), definedKey(latest)
+	dropped, current, key := s.checkpoint.DroppedKeys[name], now.keyColumns(), definedKey(latest)
 	now.Unkeyed = now.Unkeyed || dropped.Unkeyed || len(key) == 0
 	now.add(current, dropped.FormerKeys...)
 	if now.add(current, key); !sameKeyForm(key, current) {
@@ -62,8 +62,8 @@ func (s *schemaTracker) inheritKeys(name string, now *tableState) (why string) {
 // retainKeys keeps the part of a dropped table's key history that its last definition does not show, for a later table
 // with the same name. A completed snapshot leaves no such part. The caller holds merger.mu.
 func (s *schemaTracker) retainKeys(name string, o *outcome) {
-	m, latest := s.at.Tables[name], s.latest(name)
-	if !m.Unread || latest == nil {
+	m, latest := s.checkpoint.Tables[name], s.latest(name)
+	if !m.NeedsSnapshot || latest == nil {
 		return
 	}
 	key := definedKey(latest)
@@ -72,9 +72,9 @@ func (s *schemaTracker) retainKeys(name string, o *outcome) {
 	if h.add(key, m.keyColumns()); !h.Unkeyed && len(h.FormerKeys) == 0 {
 		return
 	}
-	if s.at.DroppedKeys == nil {
-		s.at.DroppedKeys = map[string]keyHistory{}
+	if s.checkpoint.DroppedKeys == nil {
+		s.checkpoint.DroppedKeys = map[string]keyHistory{}
 	}
-	s.at.DroppedKeys[name] = h
+	s.checkpoint.DroppedKeys[name] = h
 	o.set("dropped_keys", name, h)
 }

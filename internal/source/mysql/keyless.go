@@ -113,7 +113,7 @@ func (s *snapshotter) readKeyless(ctx context.Context, name string, m *tableStat
 	}
 	s.merger.mu.Lock()
 	defer s.merger.mu.Unlock()
-	if tracked := s.tracked[name]; s.at.Tables[name] == m {
+	if tracked := s.tracked[name]; s.checkpoint.Tables[name] == m {
 		tracked.busy = true
 		s.tracked[name] = tracked
 		s.delays.add(name, staleBusy, 0, time.Now())

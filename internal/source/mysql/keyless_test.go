@@ -16,13 +16,13 @@ import (
 
 // Snapshots of a table without a key neither lose nor double a row while writers keep changing it.
 func TestKeylessSnapshotsAreExact(t *testing.T) {
-	each(t, func(t *testing.T, d *database) {
+	forEachServer(t, func(t *testing.T, d *database) {
 		d.script("create table notes(a int, b int); insert into notes values (0, 0), (0, 0), (null, 1)")
 		r := d.replicate(resource.MySQLSource{})
-		r.origin.bounds.Events = 20
+		r.connector.bounds.Events = 20
 		for round := range 6 {
 			r.close()
-			merge(r.cursor, map[string]any{"resume": resumeResync})
+			merge(r.checkpoint, map[string]any{"resume": resumeResync})
 			ctx, cancel := context.WithCancel(t.Context())
 			var writers sync.WaitGroup
 			for n := range 2 {
@@ -52,10 +52,10 @@ func writeKeyless(ctx context.Context, t *testing.T, db *sql.DB, table string, r
 }
 
 func TestKeylessTables(t *testing.T) {
-	each(t, func(t *testing.T, d *database) {
+	forEachServer(t, func(t *testing.T, d *database) {
 		d.script("create table nothing(n int); create table notes(n int not null, m int default 5); insert into notes(n) values (1), (2), (3)")
 		r := d.replicate(resource.MySQLSource{})
-		r.origin.bounds.Events = 2
+		r.connector.bounds.Events = 2
 		must(t, r.open())
 		for r.counts["RowRead notes"] == 0 { // a crash during the snapshot
 			b, err := r.next()
@@ -91,7 +91,7 @@ func TestKeylessTableAfterUpgrade(t *testing.T) {
 	r := d.replicate(resource.MySQLSource{Tables: []string{"notes", "items"}})
 	r.converge()
 	r.close()
-	for _, state := range r.cursor["tables"].(map[string]any) {
+	for _, state := range r.checkpoint["tables"].(map[string]any) {
 		merge(state.(map[string]any), map[string]any{"types": nil, "unkeyed": nil, "explained": nil})
 	}
 	for _, change := range []string{"insert into notes values (2)", "alter table notes add m int default 1"} {
@@ -103,7 +103,7 @@ func TestKeylessTableAfterUpgrade(t *testing.T) {
 		r.awaitWarning(d.name + ".notes")
 		r.close()
 	}
-	r.cursor["resume"] = resumeResync
+	r.checkpoint["resume"] = resumeResync
 	if r.converge(); r.latest("notes").Incomplete {
 		t.Error("the table is still incomplete after a resync")
 	}

@@ -14,7 +14,7 @@ import (
 
 // Without a primary key, the server uses a unique index on NOT NULL columns. Snapshots use the same key as the binlog.
 func TestUniqueKeys(t *testing.T) {
-	each(t, func(t *testing.T, d *database) {
+	forEachServer(t, func(t *testing.T, d *database) {
 		for indexes, key := range map[string]string{
 			"unique (a)":                           "1",
 			"unique z (b), unique y (a)":           "2",
@@ -25,11 +25,11 @@ func TestUniqueKeys(t *testing.T) {
 			d.run("drop table if exists items",
 				"create table items(a int not null, b int not null, n int, s varchar(9) not null, "+indexes+")",
 				"insert into items values (1, 2, 3, 'abc')")
-			j := d.journal("items")
+			j := d.newLog("items")
 			must(t, j.open())
 			j.read("items")
 			d.run("update items set n = 4", "insert into items values (7, 8, 9, 'x')")
-			j.until("I items >7,8,9,x")
+			j.readUntil("I items >7,8,9,x")
 			var got, want []string
 			for _, b := range j.commits {
 				for _, e := range b.Events {
@@ -51,17 +51,17 @@ func TestUniqueKeys(t *testing.T) {
 
 // Rows have no streams of their own while a table has no key, so it gets a snapshot when it has one again.
 func TestKeyIsRestored(t *testing.T) {
-	each(t, func(t *testing.T, d *database) {
+	forEachServer(t, func(t *testing.T, d *database) {
 		for _, c := range [][3]string{
 			{"primary key (id)", "alter table items drop primary key", "alter table items add primary key (id)"},
 			{"unique k (id)", "drop index k on items", "create unique index k on items (id)"},
 		} {
 			d.run("drop table if exists items")
-			j := d.following("id int not null, n int, " + c[0])
+			j := d.startStreaming("id int not null, n int, " + c[0])
 			j.close()
 			d.run(c[1], "update items set n = 7", c[2])
 			must(t, j.open())
-			j.until("R items >0,7")
+			j.readUntil("R items >0,7")
 			j.read("items")
 			j.close()
 		}
@@ -70,10 +70,10 @@ func TestKeyIsRestored(t *testing.T) {
 
 // A snapshot continues after the exact value of a FLOAT, not after the shortest decimal that rounds to it.
 func TestFloatKeys(t *testing.T) {
-	each(t, func(t *testing.T, d *database) {
+	forEachServer(t, func(t *testing.T, d *database) {
 		d.run("create table items(f float, id int, primary key (f, id))",
 			"insert into items with recursive n(i) as (select 1 union all select i + 1 from n where i < 300) select 0.7, i from n")
-		j := d.journal("items")
+		j := d.newLog("items")
 		must(t, j.open())
 		j.read("items")
 		if rows := strings.Count(strings.Join(j.lines(), "\n"), "R items"); rows != 300 {
@@ -100,7 +100,7 @@ func TestFormerKeys(t *testing.T) {
 func TestShortLivedKeys(t *testing.T) {
 	const composite, keyless = "create table items(id int, n int, primary key (id, n))", "create table items(id int, n int)"
 	const single, drop = "create table items(id int primary key, n int)", "drop table items"
-	each(t, func(t *testing.T, d *database) {
+	forEachServer(t, func(t *testing.T, d *database) {
 		for _, steps := range [][]string{
 			{single, "alter table items drop primary key, add primary key (id, n)", "alter table items drop primary key, add primary key (id)"},
 			{composite, drop + ";" + keyless, drop + ";" + keyless},
@@ -123,7 +123,7 @@ func TestShortLivedKeys(t *testing.T) {
 }
 
 func TestSnapshotDeletesKeyWithYearZero(t *testing.T) {
-	each(t, func(t *testing.T, d *database) {
+	forEachServer(t, func(t *testing.T, d *database) {
 		d.script("create table items(y year primary key); insert into items values (0), (2026)")
 		r := d.replicate(resource.MySQLSource{})
 		r.converge()
@@ -135,7 +135,7 @@ func TestSnapshotDeletesKeyWithYearZero(t *testing.T) {
 // A generated deletion must go to the stream whose key it was built from.
 func TestDeletionsOfTimeKeys(t *testing.T) {
 	const rows = "insert into items values (1, '2026-01-31 12:00:00'), (2, '2026-01-31 12:00:00.25')"
-	each(t, func(t *testing.T, d *database) {
+	forEachServer(t, func(t *testing.T, d *database) {
 		for _, c := range []struct{ typ, change string }{
 			{"timestamp(6)", "truncate items"},
 			{"datetime(6)", "truncate items"},
@@ -158,8 +158,8 @@ func TestDeletionsOfTimeKeys(t *testing.T) {
 }
 
 // A SQL table treats the old and the new spelling of a key as one row, so the deletion must come first.
-func TestRespelledKeysAreDeletedBeforeTheSnapshot(t *testing.T) {
-	each(t, func(t *testing.T, d *database) {
+func TestReformattedKeysAreDeletedBeforeSnapshot(t *testing.T) {
+	forEachServer(t, func(t *testing.T, d *database) {
 		for _, c := range []struct{ from, to, value string }{
 			{"decimal(5,2)", "decimal(6,3)", "1.5"},
 			{"int", "decimal(6,3)", "1"},
@@ -192,7 +192,7 @@ func TestRespelledKeysAreDeletedBeforeTheSnapshot(t *testing.T) {
 
 // The values that a minimal row image omits are read from the table, which may have lost its key since.
 func TestMinimalImageBeforeTheKeyIsDropped(t *testing.T) {
-	each(t, func(t *testing.T, d *database) {
+	forEachServer(t, func(t *testing.T, d *database) {
 		d.script("create table items(id int primary key, n int, s text); insert into items values (1, 0, 'one')")
 		r := d.replicate(resource.MySQLSource{})
 		r.converge()

@@ -7,7 +7,7 @@ import (
 
 // The binlog lists character sets only for some columns, so a miscounted column shifts all later ones.
 func TestTextAfterOtherTypes(t *testing.T) {
-	each(t, func(t *testing.T, d *database) {
+	forEachServer(t, func(t *testing.T, d *database) {
 		types := map[string]string{"point": "point(1, 2)", "json": "'[]'", "enum('a')": "'a'", "blob": "'b'", "bit(3)": "5"}
 		if d.kind == kindMySQL {
 			types["vector(2)"] = "string_to_vector('[1,2]')"
@@ -19,7 +19,7 @@ func TestTextAfterOtherTypes(t *testing.T) {
 					"create table items(id int primary key, v "+typ+", a varchar(9) character set latin1, b varbinary(9), c text"+more+")")
 				insert := "insert into items(id, v, a, b, c) values (?, " + value + ", 'Café', x'ff', 'Größe')"
 				d.run(strings.Replace(insert, "?", "1", 1))
-				j := d.journal("items")
+				j := d.newLog("items")
 				must(t, j.open())
 				j.read("items")
 				d.run(strings.Replace(insert, "?", "2", 1))
@@ -34,13 +34,13 @@ func TestTextAfterOtherTypes(t *testing.T) {
 
 // Columns that the server adds for its indexes are not captured.
 func TestHiddenColumns(t *testing.T) {
-	each(t, func(t *testing.T, d *database) {
+	forEachServer(t, func(t *testing.T, d *database) {
 		index := map[string]string{kindMariaDB: "unique (url), unique (id, url)", kindMySQL: "index ((length(url)))"}[d.kind]
-		j := d.following("id int primary key, url text, DB_ROW_HASH_1 bigint, " + index)
+		j := d.startStreaming("id int primary key, url text, DB_ROW_HASH_1 bigint, " + index)
 		d.run("insert into items values (1, '/a', 7)", "update items set url = '/b' where id = 1")
-		j.until("U items 1,/a,7>1,/b,7")
+		j.readUntil("U items 1,/a,7>1,/b,7")
 		d.run("set binlog_row_image = MINIMAL", "insert into items(id) values (2)")
-		j.until("I items >2,n,n")
+		j.readUntil("I items >2,n,n")
 	})
 }
 
@@ -48,20 +48,20 @@ func TestCompressedColumnsAreRejected(t *testing.T) {
 	d := databaseOn(t, kindMariaDB)
 	d.run("create table items(id int primary key, v varchar(200) compressed)",
 		"create table levels(id int primary key, v enum('COMPRESSED'))")
-	if _, err := d.journal("items").origin.Check(t.Context()); err == nil {
+	if _, err := d.newLog("items").connector.Check(t.Context()); err == nil {
 		t.Error("a compressed column was accepted")
 	}
-	_, err := d.journal("levels").origin.Check(t.Context())
+	_, err := d.newLog("levels").connector.Check(t.Context())
 	must(t, err)
 }
 
 // An ascii column can hold other bytes after a conversion from a binary type.
 func TestInvalidASCII(t *testing.T) {
-	each(t, func(t *testing.T, d *database) {
+	forEachServer(t, func(t *testing.T, d *database) {
 		d.run("create table items(id int primary key, n int, c varchar(9) character set ascii)",
 			"insert into items values (1, 0, x'61fe')", "alter table items add b blob", "update items set b = x'61fe'",
 			"alter table items modify b varchar(9) character set ascii")
-		j := d.journal("items")
+		j := d.newLog("items")
 		must(t, j.open())
 		j.read("items")
 		d.run("update items set n = 1")

@@ -17,7 +17,7 @@ import (
 // online schema change swaps in a copy, and the source restarts repeatedly. In the end, the folded events must equal
 // the table.
 func TestEventsMatchTable(t *testing.T) {
-	each(t, func(t *testing.T, d *database) {
+	forEachServer(t, func(t *testing.T, d *database) {
 		d.run("create table items(a int, b varchar(10), n int, primary key (a, b))")
 		for i := range 30 {
 			rows := make([]string, 100)
@@ -26,8 +26,8 @@ func TestEventsMatchTable(t *testing.T) {
 			}
 			d.run("insert into items values " + strings.Join(rows, ", "))
 		}
-		j := d.journal("items")
-		j.origin.bounds.Events = 50
+		j := d.newLog("items")
+		j.connector.bounds.Events = 50
 		must(t, j.open())
 		var writers sync.WaitGroup
 		for range 3 {
@@ -42,7 +42,7 @@ func TestEventsMatchTable(t *testing.T) {
 			d.run("insert into items values (-1, 'end', 0)")
 		}()
 		defer func() { <-done }() // the writers report errors through t
-		f := fold{}
+		f := foldedRows{}
 		for seen := false; !seen; {
 			b, err := j.next()
 			must(t, err)
@@ -50,14 +50,14 @@ func TestEventsMatchTable(t *testing.T) {
 			for _, e := range b.Events {
 				seen = seen || strings.HasSuffix(string(e.Data), ">-1,end,0")
 			}
-			if f.take(j); rand.IntN(40) == 0 {
+			if f.apply(j); rand.IntN(40) == 0 {
 				j.close()
 				must(t, j.open())
 			}
 		}
 		<-done
 		j.read("items")
-		f.take(j)
+		f.apply(j)
 		if table := d.contents(); !maps.Equal(f, table) {
 			t.Errorf("the events fold to %d rows, but the table has %d", len(f), len(table))
 			for key, row := range table {
@@ -127,10 +127,10 @@ func write(t *testing.T, db *sql.DB, table string, count int) {
 	}
 }
 
-// fold is a replica of the table built from events, by key.
-type fold map[string]string
+// foldedRows is a replica of the table built from events, by key.
+type foldedRows map[string]string
 
-func (f fold) take(j *journal) {
+func (f foldedRows) apply(j *fakeLog) {
 	for _, b := range j.commits {
 		for _, e := range b.Events {
 			old, now, _ := strings.Cut(string(e.Data), ">")
@@ -150,8 +150,8 @@ func (f fold) take(j *journal) {
 
 func keyOf(row string) string { return row[:strings.LastIndexByte(row, ',')] }
 
-func (d *database) contents() fold {
-	f := fold{}
+func (d *database) contents() foldedRows {
+	f := foldedRows{}
 	all, err := queryRows(d.t.Context(), d.DB, "select a, b, n from items")
 	must(d.t, err)
 	for _, row := range all {

@@ -48,9 +48,9 @@ type database struct {
 	url  string
 }
 
-// each runs a test on both products concurrently. It does not use t.Parallel, because tests on the same server must not
+// forEachServer runs a test on both products concurrently. It does not use t.Parallel, because tests on the same server must not
 // overlap: they share its binlog and its settings.
-func each(t *testing.T, test func(t *testing.T, d *database)) {
+func forEachServer(t *testing.T, test func(t *testing.T, d *database)) {
 	var all sync.WaitGroup
 	for _, kind := range kinds {
 		all.Go(func() { t.Run(kind, func(t *testing.T) { test(t, databaseOn(t, kind)) }) })
@@ -64,7 +64,7 @@ func databaseOn(t testing.TB, kind string) *database {
 	s.once.Do(func() {
 		s.MySQL, s.err = servers.StartMySQL(kind)
 	})
-	servers.Need(t, s.err)
+	servers.Require(t, s.err)
 	d := &database{t: t, kind: kind, url: s.URL, name: strings.ToLower(strings.NewReplacer("/", "_", "-", "_").Replace(t.Name()))}
 	d.name = d.name[max(0, len(d.name)-60):]
 	d.DB = connect(t, s.URL)
@@ -96,10 +96,10 @@ func (d *database) run(statements ...string) {
 	}
 }
 
-// plain is a translator whose event data describes the change on one line.
-type plain struct{}
+// plainTranslator is a translator whose event data describes the change on one line.
+type plainTranslator struct{}
 
-func (plain) Append(to []source.Event, c *cdc.Change, _ cdc.Position) []source.Event {
+func (plainTranslator) Append(to []source.Event, c *cdc.Change, _ cdc.Position) []source.Event {
 	text := func(cells []cdc.Cell) string {
 		all := make([]string, len(cells))
 		for i, cell := range cells {
@@ -116,54 +116,54 @@ func (plain) Append(to []source.Event, c *cdc.Change, _ cdc.Position) []source.E
 	}
 	key := ""
 	if row != nil {
-		key = c.Relation.NameOf(row)
+		key = c.Relation.RowID(row)
 	}
 	return append(to, source.Event{Topic: c.Relation.Table, Key: key, Type: string(c.Op), Data: []byte(text(c.Old) + ">" + text(c.New))})
 }
 
-// journal is a fake log that stores the committed events and the checkpoint.
-type journal struct {
-	t       testing.TB
-	origin  *Connector
-	cursor  map[string]any
-	feed    source.Feed
-	commits []source.Batch
+// fakeLog is a fake log that stores the committed events and the checkpoint.
+type fakeLog struct {
+	t          testing.TB
+	connector  *Connector
+	checkpoint map[string]any
+	feed       source.Feed
+	commits    []source.Batch
 }
 
-func (d *database) journal(names ...string) *journal {
+func (d *database) newLog(names ...string) *fakeLog {
 	d.t.Helper()
 	a, err := address.Parse(d.url)
 	must(d.t, err)
 	o := &Connector{settings: settings{address: a, serverID: serverIDOf(d.name), bounds: cdc.Bounds{Events: 4096, Bytes: 4 << 20}},
-		translate: func() cdc.Translator { return plain{} }}
+		translate: func() cdc.Translator { return plainTranslator{} }}
 	for _, name := range names {
 		o.tables = append(o.tables, tableName{d.name, name})
 	}
-	j := &journal{t: d.t, origin: o, cursor: map[string]any{}}
+	j := &fakeLog{t: d.t, connector: o, checkpoint: map[string]any{}}
 	d.t.Cleanup(j.close)
 	return j
 }
 
-func (j *journal) at() source.Cursor {
-	if len(j.cursor) == 0 {
+func (j *fakeLog) at() source.Checkpoint {
+	if len(j.checkpoint) == 0 {
 		return nil
 	}
-	b, err := json.Marshal(j.cursor)
+	b, err := json.Marshal(j.checkpoint)
 	must(j.t, err)
 	return b
 }
 
-func (j *journal) open() error {
+func (j *fakeLog) open() error {
 	ctx, cancel := context.WithTimeout(context.Background(), testTimeout)
 	defer cancel()
-	feed, err := j.origin.Open(ctx, j.at())
+	feed, err := j.connector.Open(ctx, j.at())
 	if err == nil {
 		j.feed = feed
 	}
 	return err
 }
 
-func (j *journal) close() {
+func (j *fakeLog) close() {
 	if j.feed != nil {
 		j.feed.Close()
 		j.feed = nil
@@ -171,19 +171,19 @@ func (j *journal) close() {
 }
 
 // next returns a batch without committing it.
-func (j *journal) next() (source.Batch, error) {
+func (j *fakeLog) next() (source.Batch, error) {
 	ctx, cancel := context.WithTimeout(context.Background(), testTimeout)
 	defer cancel()
 	return j.feed.Next(ctx)
 }
 
 // write commits a batch to the journal.
-func (j *journal) write(b source.Batch) {
+func (j *fakeLog) write(b source.Batch) {
 	j.t.Helper()
 	if len(b.Patch) > 0 {
 		var moved map[string]any
 		must(j.t, json.Unmarshal(b.Patch, &moved))
-		merge(j.cursor, moved)
+		merge(j.checkpoint, moved)
 	}
 	j.commits = append(j.commits, b)
 	j.feed.Confirm(b.Number)
@@ -203,8 +203,8 @@ func merge(into, change map[string]any) {
 	}
 }
 
-// until commits batches until an event with the given line has arrived.
-func (j *journal) until(line string) {
+// readUntil commits batches until an event with the given line has arrived.
+func (j *fakeLog) readUntil(line string) {
 	j.t.Helper()
 	for {
 		b, err := j.next()
@@ -224,7 +224,7 @@ func (j *journal) until(line string) {
 func lineOf(e source.Event) string { return fmt.Sprintf("%s %s %s", e.Type, e.Topic, e.Data) }
 
 // lines returns one line per event, and one for the end of each commit.
-func (j *journal) lines() (all []string) {
+func (j *fakeLog) lines() (all []string) {
 	for _, b := range j.commits {
 		for _, e := range b.Events {
 			all = append(all, lineOf(e))
@@ -236,7 +236,7 @@ func (j *journal) lines() (all []string) {
 	return all
 }
 
-func (j *journal) expect(want ...string) {
+func (j *fakeLog) expect(want ...string) {
 	j.t.Helper()
 	if got := strings.Join(j.lines(), "\n"); got != strings.Join(want, "\n") {
 		j.t.Fatalf("got\n%s\nwanted\n%s", got, strings.Join(want, "\n"))
@@ -252,22 +252,22 @@ func must(t testing.TB, err error) {
 }
 
 func TestSnapshotThenStream(t *testing.T) {
-	each(t, func(t *testing.T, d *database) {
+	forEachServer(t, func(t *testing.T, d *database) {
 		d.run("create table items(id int primary key, name text)", "insert into items values (1, 'one'), (2, null)")
-		j := d.journal("items")
+		j := d.newLog("items")
 		must(t, j.open())
-		j.until("R items >2,n")
+		j.readUntil("R items >2,n")
 		d.run("begin", "insert into items values (3, 'three')", "update items set name = 'two' where id = 2", "commit")
 		d.run("begin", "insert into items values (9, 'never')", "rollback")
 		d.run("update items set id = 30 where id = 3", "delete from items where id = 1", "truncate items")
-		j.until("T items >")
+		j.readUntil("T items >")
 		j.expect("R items >1,one", "R items >2,n", "-", "I items >3,three", "U items 2,n>2,two", "-", "U items 3,three>30,three", "-", "D items 1,one>", "-",
 			"T items >", "-")
 
 		j.close()
 		d.run("insert into items values (4, 'four')")
 		must(t, j.open())
-		j.until("I items >4,four")
+		j.readUntil("I items >4,four")
 		j.expect("I items >4,four", "-")
 	})
 }

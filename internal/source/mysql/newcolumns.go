@@ -14,13 +14,13 @@ import (
 // openNewColumns checks the tables in the catalog against their stored states. The tables at the source's first start
 // are exempt. executed is the server's position.
 func (f *feed) openNewColumns(catalog map[string]*table, stored map[string]*tableState, first bool, executed gtids) error {
-	if f.at.ConfirmExclusions {
-		f.at.ConfirmedAt = executed.String()
-		f.pending["confirmed_at"] = f.at.ConfirmedAt
+	if f.checkpoint.ConfirmExclusions {
+		f.checkpoint.ConfirmedAt = executed.String()
+		f.pending["confirmed_at"] = f.checkpoint.ConfirmedAt
 		return nil
 	}
-	if f.at.ConfirmedAt != "" && (f.skipped || f.passed(f.at.ConfirmedAt, f.position)) {
-		f.at.ConfirmedAt, f.pending["confirmed_at"] = "", nil
+	if f.checkpoint.ConfirmedAt != "" && (f.skipped || f.passed(f.checkpoint.ConfirmedAt, f.position)) {
+		f.checkpoint.ConfirmedAt, f.pending["confirmed_at"] = "", nil
 	}
 	if first {
 		return nil
@@ -40,10 +40,10 @@ func (f *feed) checkStreamedColumns(name string, of *cdc.Relation) error {
 	if !f.guardsNewColumns() || tracked.checked == of {
 		return nil
 	}
-	if f.at.ConfirmedAt != "" && !f.passed(f.at.ConfirmedAt, f.merger.emitted) {
+	if f.checkpoint.ConfirmedAt != "" && !f.passed(f.checkpoint.ConfirmedAt, f.merger.emitted) {
 		return nil
 	}
-	if err := f.checkNewColumns(name, f.at.Tables[name], of); err != nil {
+	if err := f.checkNewColumns(name, f.checkpoint.Tables[name], of); err != nil {
 		return err
 	}
 	if captured {
@@ -68,12 +68,12 @@ func (f *feed) checkNewColumns(name string, m *tableState, of *cdc.Relation) err
 		known = append(m.columnNames(), m.Dropped...)
 	}
 	for _, c := range of.Columns {
-		column, l := strings.ToLower(c.Name), f.at.Lineages[name]
+		column, l := strings.ToLower(c.Name), f.checkpoint.Lineages[name]
 		if !slices.Contains(known, column) && (l == nil || !l.excludes(column)) {
 			added = append(added, column)
 		}
 	}
-	for _, l := range f.at.Lineages {
+	for _, l := range f.checkpoint.Lineages {
 		for _, a := range l.Aliases {
 			renamed = append(renamed, a.Name)
 		}

@@ -30,20 +30,20 @@ func TestNewTableWithExcludedColumnName(t *testing.T) {
 				r.close()
 			}
 			if d.script(c.script); c.resync {
-				r.cursor["resume"] = resumeResync
+				r.checkpoint["resume"] = resumeResync
 			}
 			for range 2 { // a retry must stop too
-				if err := r.tryDrain(); !errors.As(err, new(*source.Stop)) {
+				if err := r.tryDrain(); !errors.As(err, new(*source.StopError)) {
 					t.Fatalf("got %v, want a stop", err)
 				}
 			}
 			if lines := strings.Join(r.lines(), "\n"); strings.Contains(lines, "secret") {
 				t.Fatalf("the log has an excluded value:\n%s", lines)
 			}
-			r.cursor["confirm_exclusions"] = true
+			r.checkpoint["confirm_exclusions"] = true
 			must(t, r.tryDrain())
 			d.run("create table later(id int primary key, password text)")
-			if err := r.tryDrain(); !errors.As(err, new(*source.Stop)) {
+			if err := r.tryDrain(); !errors.As(err, new(*source.StopError)) {
 				t.Fatalf("got %v, want the confirmation not to cover a later table", err)
 			}
 		})

@@ -27,9 +27,9 @@ func (s *schemaTracker) open(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	first := s.at.Kind == ""
-	s.accepted = s.at.Resume == resumeAccept
-	if s.at.Kind == "" || s.at.Resume == resumeResync {
+	first := s.checkpoint.Kind == ""
+	s.accepted = s.checkpoint.Resume == resumeAccept
+	if s.checkpoint.Kind == "" || s.checkpoint.Resume == resumeResync {
 		s.resetCheckpoint(start)
 	} else if err = s.resume(ctx, start); err != nil {
 		return err
@@ -37,24 +37,24 @@ func (s *schemaTracker) open(ctx context.Context) error {
 	if err = s.loadDefinitions(ctx); err != nil {
 		return err
 	}
-	states := s.at.Tables
+	states := s.checkpoint.Tables
 	s.compare(found)
 	s.openLineages(found, states, executed)
 	if err = s.openNewColumns(found, states, first, executed); err != nil {
 		return err
 	}
 	read := catalogRead{executed: executed}
-	for _, name := range slices.Sorted(maps.Keys(s.at.Tables)) {
-		if t := found[name]; t != nil && s.at.Tables[name].Unread && !s.connector.outbox {
+	for _, name := range slices.Sorted(maps.Keys(s.checkpoint.Tables)) {
+		if t := found[name]; t != nil && s.checkpoint.Tables[name].NeedsSnapshot && !s.connector.outbox {
 			if err = s.connector.checkReadable(t); err != nil {
 				return err
 			}
 		}
-		s.setState(name, s.at.Tables[name])
-		s.definitions.SetIncomplete(s.tracked[name].schema, s.tracked[name].name, s.at.Tables[name].Legacy)
+		s.setState(name, s.checkpoint.Tables[name])
+		s.definitions.SetIncomplete(s.tracked[name].schema, s.tracked[name].name, s.checkpoint.Tables[name].Legacy)
 		read.tables = append(read.tables, readTable{name: name, table: found[name]})
 	}
-	s.unverified, s.began, s.merger = []catalogRead{read}, s.at.Began, newMerger(s.position)
+	s.unverified, s.snapshotStarts, s.merger = []catalogRead{read}, s.checkpoint.SnapshotStarts, newMerger(s.position)
 	return nil
 }
 
@@ -62,7 +62,7 @@ func (s *schemaTracker) open(ctx context.Context) error {
 // but can no longer be captured.
 func (s *schemaTracker) findTables(ctx context.Context) (map[string]*table, error) {
 	var known []tableName
-	for name := range s.at.Tables {
+	for name := range s.checkpoint.Tables {
 		if t, selected := s.catalog.parse(name); selected {
 			known = append(known, t)
 		}
@@ -89,7 +89,7 @@ func (s *schemaTracker) loadDefinitions(ctx context.Context) (err error) {
 		return nil
 	}
 	s.definitions, err = s.readDefinitions(ctx)
-	s.queue.Describe(s.definitions)
+	s.queue.SetDefinitions(s.definitions)
 	return err
 }
 
@@ -104,7 +104,7 @@ func (f *feed) readDefinitions(ctx context.Context) (*cdc.Definitions, error) {
 // every table.
 func (f *feed) resetCheckpoint(executed gtids) {
 	at := patch{}
-	for sourceID := range f.at.At {
+	for sourceID := range f.checkpoint.At {
 		at[sourceID] = nil
 	}
 	for sourceID, n := range executed.bySource {
@@ -114,14 +114,14 @@ func (f *feed) resetCheckpoint(executed gtids) {
 	if executed.mariadb {
 		kind = kindMariaDB
 	}
-	again := f.at.Resume == resumeResync
+	resync := f.checkpoint.Resume == resumeResync
 	f.pending = patch{"kind": kind, "at": at, "newest": nil, "part": nil, "held": nil, "resume": nil}
 	f.position = executed
-	f.at.Kind, f.at.Newest, f.at.Part, f.at.Held = kind, nil, nil, nil
-	for _, m := range f.at.Tables {
-		m.Unread, m.After, m.Explained = again, nil, false
+	f.checkpoint.Kind, f.checkpoint.Newest, f.checkpoint.Part, f.checkpoint.Prepared = kind, nil, nil, nil
+	for _, m := range f.checkpoint.Tables {
+		m.NeedsSnapshot, m.ResumeKey, m.Explained = resync, nil, false
 	}
-	f.resync, f.skipped = again, true
+	f.resync, f.skipped = resync, true
 }
 
 // compare compares the tables with their states in the checkpoint and schedules the necessary snapshots.
@@ -135,7 +135,7 @@ func (s *schemaTracker) compare(found map[string]*table) {
 			changes[name] = now
 		}
 	}
-	for name, was := range s.at.Tables {
+	for name, was := range s.checkpoint.Tables {
 		switch t, selected := s.catalog.parse(name); {
 		case states[name] != nil:
 		case selected: // it is gone, but the stream may still have its rows
@@ -144,7 +144,7 @@ func (s *schemaTracker) compare(found map[string]*table) {
 			changes[name] = nil
 		}
 	}
-	if s.at.Tables = states; len(changes) > 0 {
+	if s.checkpoint.Tables = states; len(changes) > 0 {
 		s.pending["tables"] = changes
 	}
 }
@@ -152,26 +152,26 @@ func (s *schemaTracker) compare(found map[string]*table) {
 // compareTable returns the state of a table in the catalog, and whether it differs from the one in the checkpoint.
 func (s *schemaTracker) compareTable(name string, t *table) (now *tableState, changed bool) {
 	cn := s.connector
-	now, was := cn.stateOf(t, s.cascades), s.at.Tables[name]
+	now, was := cn.stateOf(t, s.cascades), s.checkpoint.Tables[name]
 	if was == nil {
-		now.Unread = !cn.fromEnd || s.resync
+		now.NeedsSnapshot = !cn.fromEnd || s.resync
 		s.inheritKeys(name, now)
 		return now, true
 	}
 	if s.resync {
 		now.inherit(was, nil)
-		now.Unread, now.Legacy = true, false
+		now.NeedsSnapshot, now.Legacy = true, false
 		return now, true
 	}
 	if cn.fromEnd && len(was.Key) == 0 && was.Types == nil { // earlier versions did not record a unique key
 		was.Key = now.Key
 	}
-	why := was.changed(now, t)
+	reason := was.changed(now, t)
 	now.inherit(was, nil)
 	now.Legacy = now.Legacy || was.Types == nil && len(was.Key) == 0 && len(now.Key) == 0 && !cn.outbox
 	now.Types = was.declaredTypes(t.types)
-	if now.Unread = was.Unread || was.Again || why != "" && !s.accepted && !cn.outbox; why == "" {
-		now.After, now.Again = was.After, was.Again
+	if now.NeedsSnapshot = was.NeedsSnapshot || was.RepeatSnapshot || reason != "" && !s.accepted && !cn.outbox; reason == "" {
+		now.ResumeKey, now.RepeatSnapshot = was.ResumeKey, was.RepeatSnapshot
 	}
-	return now, why != "" || !was.same(now) || was.Unread != now.Unread
+	return now, reason != "" || !was.same(now) || was.NeedsSnapshot != now.NeedsSnapshot
 }

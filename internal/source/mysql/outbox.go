@@ -17,7 +17,7 @@ import (
 // readOutbox emits, in the configured order, the rows that the outbox had when the source started. Each row must become
 // exactly one event, so the binlog is scanned concurrently to identify newer rows, which the stream emits later.
 func (f *feed) readOutbox(ctx context.Context, schema *schemaTracker, to cdc.Translator) error {
-	if !f.at.Tables[f.connector.tables[0].String()].Unread {
+	if !f.checkpoint.Tables[f.connector.tables[0].String()].NeedsSnapshot {
 		return nil
 	}
 	ctx, cancel := context.WithCancelCause(ctx)
@@ -45,8 +45,8 @@ func (f *feed) readInOrder(ctx context.Context, to cdc.Translator, newer *newRow
 		return err
 	}
 	q := orderedBy(t, f.connector.orderBy)
-	f.state.Change(func(is *source.FeedStatus) { is.Phase, is.Total = "reading", q.rows })
-	for after, limit := f.at.Tables[name].After, initialChunkRows; ; limit = min(2*limit, maxChunkRows) {
+	f.state.Update(func(is *source.FeedStatus) { is.Phase, is.Total = "reading", q.rows })
+	for after, limit := f.checkpoint.Tables[name].ResumeKey, initialChunkRows; ; limit = min(2*limit, maxChunkRows) {
 		found, _, err := f.chunk(ctx, q, q.afterKey(after), limit)
 		if err != nil {
 			return err
@@ -79,14 +79,14 @@ func (f *feed) emitOutbox(ctx context.Context, to cdc.Translator, name string, q
 	w := f.newRowWriter(to)
 	w.progress = func(row []cdc.Cell) patch { return patch{"tables": patch{name: patch{"after": q.keyOf(row)}}} }
 	for _, row := range found.rows {
-		if newer.has(found.rel.NameOf(row)) {
+		if newer.has(found.rel.RowID(row)) {
 			continue
 		}
 		if err := w.add(ctx, &cdc.Change{Op: cdc.Read, Relation: found.rel, New: row}); err != nil {
 			return err
 		}
 	}
-	f.state.Change(func(is *source.FeedStatus) { is.Read += uint64(len(found.rows)) })
+	f.state.Update(func(is *source.FeedStatus) { is.Read += uint64(len(found.rows)) })
 	return w.flush(ctx, patch{"tables": patch{name: patch{"after": found.last, "unread": found.last != nil, "read": time.Now().Unix()}}})
 }
 
@@ -130,9 +130,9 @@ type newRows struct {
 const maxNewRows = 2_000_000
 
 // transactions returns an assembler that only scans the binlog for inserted rows and emits nothing.
-func (n *newRows) transactions(from gtids) *transactions {
-	return &transactions{
-		Translator: n, bounds: cdc.Bounds{Events: math.MaxInt, Bytes: math.MaxInt}, at: from.clone(), held: map[string]preparedTxn{},
+func (n *newRows) transactions(from gtids) *txnAssembler {
+	return &txnAssembler{
+		Translator: n, bounds: cdc.Bounds{Events: math.MaxInt, Bytes: math.MaxInt}, at: from.clone(), preparedTxns: map[string]preparedTxn{},
 		xa: xaStates{waiting: map[string]*bufferedXA{}, decided: map[string]gtid{}}, dirty: map[string]bool{}, written: time.Now(),
 		emit:    func(source.Batch) error { return nil },
 		onBegin: func() error { return nil },
@@ -159,7 +159,7 @@ func (n *newRows) Append(to []source.Event, c *cdc.Change, _ cdc.Position) []sou
 	if c.Op == cdc.Insert {
 		n.mu.Lock()
 		defer n.mu.Unlock()
-		n.keys[c.Relation.NameOf(c.New)] = true
+		n.keys[c.Relation.RowID(c.New)] = true
 	}
 	return to
 }

@@ -12,13 +12,13 @@ import (
 // The MySQL outbox table from Debezium's documentation works unchanged. A row becomes an event even if it is deleted
 // immediately.
 func TestDebeziumOutbox(t *testing.T) {
-	each(t, func(t *testing.T, d *database) {
+	forEachServer(t, func(t *testing.T, d *database) {
 		d.run("create table outboxevent(id binary(16) primary key, aggregatetype varchar(255) not null, aggregateid varchar(255) not null, "+
 			"type varchar(255) not null, payload json, tenant varchar(20))",
 			"insert into outboxevent values (x'01', 'order', '1', 'OrderPlaced', '{}', null)")
-		j := d.journal("outboxevent")
-		j.origin.outbox, j.origin.fromEnd = true, true
-		j.origin.translate = translatorOf(&resource.Source{Topic: "{aggregatetype}", MySQL: &resource.MySQLSource{Outbox: "outboxevent"}}, d.name)
+		j := d.newLog("outboxevent")
+		j.connector.outbox, j.connector.fromEnd = true, true
+		j.connector.translate = translatorOf(&resource.Source{Topic: "{aggregatetype}", MySQL: &resource.MySQLSource{Outbox: "outboxevent"}}, d.name)
 		must(t, j.open())
 		d.run("begin", `insert into outboxevent values (x'5b30857f0bfa48b5ac0b5c64e2807800', 'Order', '7', 'OrderPaid', '{"total": 12.50}', 'acme')`,
 			"delete from outboxevent", "commit", "insert into outboxevent values (x'02', 'order', '8', '', null, null)",
@@ -49,7 +49,7 @@ func TestDebeziumOutbox(t *testing.T) {
 
 // An outbox's existing rows are emitted first, in order and once each, while new rows are inserted.
 func TestOutboxWithExistingRows(t *testing.T) {
-	each(t, func(t *testing.T, d *database) {
+	forEachServer(t, func(t *testing.T, d *database) {
 		d.run("create table outbox(id varchar(9) primary key, seq int not null auto_increment unique, aggregatetype varchar(9), aggregateid varchar(9), " +
 			"type varchar(9), payload text)")
 		insert := "insert into outbox(id, aggregatetype, aggregateid, type) values ('%x', 'order', '%d', 'Placed')"
@@ -59,9 +59,9 @@ func TestOutboxWithExistingRows(t *testing.T) {
 			d.run(fmt.Sprintf(insert, 1<<20-i*7, i))
 		}
 		d.run("commit")
-		j := d.journal("outbox")
-		j.origin.outbox, j.origin.orderBy = true, "seq"
-		j.origin.translate = translatorOf(&resource.Source{Topic: "{aggregatetype}", MySQL: &resource.MySQLSource{Outbox: "outbox"}}, d.name)
+		j := d.newLog("outbox")
+		j.connector.outbox, j.connector.orderBy = true, "seq"
+		j.connector.translate = translatorOf(&resource.Source{Topic: "{aggregatetype}", MySQL: &resource.MySQLSource{Outbox: "outbox"}}, d.name)
 		must(t, j.open())
 		done := make(chan struct{})
 		go func() {
@@ -97,9 +97,9 @@ func TestDocumentedOutbox(t *testing.T) {
 	blocks := strings.Split(string(text), "```sql\n")
 	table, _, _ := strings.Cut(blocks[1], "```")
 	d.run("create table orders(id int primary key, paid boolean)", strings.TrimSuffix(strings.TrimSpace(table), ";"))
-	j := d.journal("outbox")
-	j.origin.outbox, j.origin.fromEnd = true, true
-	j.origin.translate = translatorOf(&resource.Source{Topic: "{aggregatetype}", MySQL: &resource.MySQLSource{Outbox: "outbox"}}, d.name)
+	j := d.newLog("outbox")
+	j.connector.outbox, j.connector.fromEnd = true, true
+	j.connector.translate = translatorOf(&resource.Source{Topic: "{aggregatetype}", MySQL: &resource.MySQLSource{Outbox: "outbox"}}, d.name)
 	must(t, j.open())
 	transaction, _, _ := strings.Cut(blocks[2], "```")
 	for one := range strings.SplitSeq(strings.TrimSpace(transaction), ";\n") {

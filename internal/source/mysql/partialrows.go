@@ -17,7 +17,7 @@ func (f *feed) complete(ctx context.Context, c *cdc.Change, lacks omitted, at *c
 	for _, i := range lacks.changed {
 		c.New[i] = cdc.Cell{Kind: cdc.Unchanged}
 	}
-	missing := c.Lacks()
+	missing := c.MissingColumns()
 	if len(missing) == 0 {
 		return nil
 	}
@@ -82,7 +82,7 @@ func (f *feed) requestSnapshot(ctx context.Context, name string) error {
 	f.merger.mu.Lock()
 	defer f.merger.mu.Unlock()
 	o := &outcome{}
-	if f.at.Tables[name] == nil || !f.markStale(name, o) {
+	if f.checkpoint.Tables[name] == nil || !f.markStale(name, o) {
 		return nil
 	}
 	f.wakeSnapshotter()

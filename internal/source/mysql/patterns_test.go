@@ -26,11 +26,11 @@ func TestPatterns(t *testing.T) {
 		"set sql_log_bin = 0; create table g(id int primary key); insert into g values (1); set sql_log_bin = 1; insert into g values (9)",
 		"drop database $db; create database $db; use $db; create table d(id int primary key); insert into d values (10)",
 	}
-	each(t, func(t *testing.T, d *database) {
+	forEachServer(t, func(t *testing.T, d *database) {
 		for _, stride := range []int{1, 3, len(steps)} {
 			d.run("drop database "+d.name, "create database "+d.name, "use "+d.name)
 			r := d.replicate(resource.MySQLSource{ExcludeTables: []string{"skip_*"}})
-			if notes, err := r.origin.Check(t.Context()); err != nil || len(notes) != 2 {
+			if notes, err := r.connector.Check(t.Context()); err != nil || len(notes) != 2 {
 				t.Fatalf("a pattern and an exclusion without tables have the notes %q and the error %v", notes, err)
 			}
 			r.converge()
@@ -46,7 +46,7 @@ func TestPatterns(t *testing.T) {
 					t.Errorf("%s was captured", name)
 				}
 			}
-			if tables := r.cursor["tables"].(map[string]any); len(tables) != 1 || len(r.feed.Status().Tables) != 1 {
+			if tables := r.checkpoint["tables"].(map[string]any); len(tables) != 1 || len(r.feed.Status().Tables) != 1 {
 				t.Errorf("dropped tables remain in the checkpoint %v or the status %v", tables, r.feed.Status().Tables)
 			}
 			r.close()
@@ -56,10 +56,10 @@ func TestPatterns(t *testing.T) {
 
 // A table that cannot be captured is reported, and does not stop the others.
 func TestPatternReportsUncapturedTables(t *testing.T) {
-	each(t, func(t *testing.T, d *database) {
+	forEachServer(t, func(t *testing.T, d *database) {
 		d.script("create table items(id int primary key); create table old(id int primary key) engine = MyISAM")
 		r := d.replicate(resource.MySQLSource{})
-		if notes, err := r.origin.Check(t.Context()); err != nil || len(notes) != 1 || !strings.Contains(notes[0], d.name+".old") {
+		if notes, err := r.connector.Check(t.Context()); err != nil || len(notes) != 1 || !strings.Contains(notes[0], d.name+".old") {
 			t.Errorf("got the notes %q and the error %v", notes, err)
 		}
 		must(t, r.open())
@@ -83,7 +83,7 @@ func TestPatternAfterUnloggedDrop(t *testing.T) {
 
 // Excluded columns stay excluded in a table that is recreated, and a rename that would expose them stops the source.
 func TestPatternWithExcludedColumns(t *testing.T) {
-	each(t, func(t *testing.T, d *database) {
+	forEachServer(t, func(t *testing.T, d *database) {
 		r := d.replicate(resource.MySQLSource{ExcludeColumns: []string{"users.password"}})
 		r.converge()
 		d.script("create table users(id int primary key, password text); insert into users values (1, 'secret')")
@@ -94,7 +94,7 @@ func TestPatternWithExcludedColumns(t *testing.T) {
 		d.script("rename table _users_old to users; insert into users values (2, 'secret')")
 		must(t, r.tryDrain())
 		d.run("rename table users to people")
-		if err := r.tryDrain(); !errors.As(err, new(*source.Stop)) {
+		if err := r.tryDrain(); !errors.As(err, new(*source.StopError)) {
 			t.Errorf("got %v, want a stop", err)
 		}
 		if lines := strings.Join(r.lines(), "\n"); strings.Contains(lines, "secret") || !strings.Contains(lines, `{"id":2}`) {

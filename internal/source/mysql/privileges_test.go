@@ -13,7 +13,7 @@ import (
 // replicateAs returns a replica whose source connects as the user restricted.
 func (d *database) replicateAs(m resource.MySQLSource) *replica {
 	r := d.replicate(m)
-	r.origin.address.User, r.origin.address.Password = "restricted", "restricted"
+	r.connector.address.User, r.connector.address.Password = "restricted", "restricted"
 	return r
 }
 
@@ -27,23 +27,23 @@ func (d *database) restrict(privileges ...string) {
 }
 
 func TestSnapshotNeverOmitsUnreadableColumns(t *testing.T) {
-	each(t, func(t *testing.T, d *database) {
+	forEachServer(t, func(t *testing.T, d *database) {
 		d.script("create table items(id int primary key, n int, secret int); insert into items values (1, 1, 1)")
 		listed := resource.MySQLSource{Tables: []string{"items"}}
 		// The second set of privileges permits SHOW CREATE TABLE.
 		for _, privileges := range []string{"select (id, n)", "select (id, n), delete"} {
 			d.restrict(privileges + " on items")
 			r := d.replicateAs(listed)
-			if _, err := r.origin.Check(t.Context()); errs.CodeOf(err) != errs.Invalid {
+			if _, err := r.connector.Check(t.Context()); errs.CodeOf(err) != errs.Invalid {
 				t.Errorf("%s: the check returned %v", privileges, err)
 			}
-			if err := r.tryDrain(); !errors.As(err, new(*source.Stop)) || r.counts["RowRead items"] > 0 {
+			if err := r.tryDrain(); !errors.As(err, new(*source.StopError)) || r.counts["RowRead items"] > 0 {
 				t.Errorf("%s: got %v and the events %v, want a stop", privileges, err, r.counts)
 			}
 			r.close()
 
 			r = d.replicateAs(resource.MySQLSource{})
-			if notes, err := r.origin.Check(t.Context()); err != nil || !strings.Contains(strings.Join(notes, ""), d.name+".items") {
+			if notes, err := r.connector.Check(t.Context()); err != nil || !strings.Contains(strings.Join(notes, ""), d.name+".items") {
 				t.Errorf("%s: got the notes %q and the error %v", privileges, notes, err)
 			}
 			if must(t, r.tryDrain()); r.latest("items") != nil {
@@ -61,21 +61,21 @@ func TestSnapshotNeverOmitsUnreadableColumns(t *testing.T) {
 }
 
 func TestLaterSnapshotNeverOmitsUnreadableColumns(t *testing.T) {
-	each(t, func(t *testing.T, d *database) {
+	forEachServer(t, func(t *testing.T, d *database) {
 		d.script("create table items(id int primary key, n int, secret int); insert into items values (1, 1, 1)")
 		d.restrict("select on items")
 		r := d.replicateAs(resource.MySQLSource{Tables: []string{"items"}})
 		must(t, r.tryDrain())
 		d.run("revoke select on items from restricted@'127.0.0.1'", "grant select (id, n) on items to restricted@'127.0.0.1'")
 		d.script("alter table items modify n bigint")
-		if err := r.tryDrain(); !errors.As(err, new(*source.Stop)) || r.counts["RowRead items"] != 1 {
+		if err := r.tryDrain(); !errors.As(err, new(*source.StopError)) || r.counts["RowRead items"] != 1 {
 			t.Errorf("got %v and the events %v, want a stop", err, r.counts)
 		}
 	})
 }
 
 func TestPatternReportsHiddenTables(t *testing.T) {
-	each(t, func(t *testing.T, d *database) {
+	forEachServer(t, func(t *testing.T, d *database) {
 		d.script("create table items(id int primary key); create table hidden(id int primary key)")
 		for _, c := range []struct{ privilege, pattern, readable, omitted string }{
 			{"select on items", "*", "items", "*"},
@@ -87,7 +87,7 @@ func TestPatternReportsHiddenTables(t *testing.T) {
 			d.restrict(c.privilege)
 			r := d.replicateAs(resource.MySQLSource{Tables: []string{c.pattern}})
 			r.expectReadable(c.readable, c.omitted)
-			if notes, err := r.origin.Check(t.Context()); err != nil || (len(notes) == 0) != (c.omitted == "") {
+			if notes, err := r.connector.Check(t.Context()); err != nil || (len(notes) == 0) != (c.omitted == "") {
 				t.Errorf("%v: got the notes %q and the error %v", c, notes, err)
 			}
 		}

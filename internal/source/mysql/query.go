@@ -226,7 +226,7 @@ var errLarge = errors.New("snapshot chunk is larger than expected")
 // collect stores the rows of a statement in found. If the rows are much larger than expected, it cancels the statement
 // and keeps the rows read so far.
 func (q *tableQuery) collect(ctx context.Context, db querier, statement string, limit int, found *chunk) (size int, err error) {
-	var kept cdc.Memory
+	var kept cdc.Arena
 	err = q.scan(ctx, db, statement, func(texts [][]byte) error {
 		row, n := kept.Row(texts)
 		if found.rows, size = append(found.rows, row), size+n; size > 2*chunkBytes {

@@ -23,7 +23,7 @@ import (
 // replica runs a real source against an in-memory log, and applies the log to tables as a mirror does. It fails the
 // test if a row does not match the definition that precedes it.
 type replica struct {
-	*journal
+	*fakeLog
 	d *database
 
 	mu          sync.Mutex
@@ -49,7 +49,7 @@ type streamHead struct {
 func (d *database) replicate(m resource.MySQLSource) *replica {
 	d.t.Helper()
 	r := &replica{
-		journal: d.journal(), d: d, definitions: map[string][]*tabledef.Table{}, rows: map[string][]replicaRow{},
+		fakeLog: d.newLog(), d: d, definitions: map[string][]*tabledef.Table{}, rows: map[string][]replicaRow{},
 		heads: map[string]map[string]streamHead{}, counts: map[string]int{},
 	}
 	if m.Tables == nil {
@@ -59,9 +59,9 @@ func (d *database) replicate(m resource.MySQLSource) *replica {
 	to, err := url.Parse(d.url)
 	must(d.t, err)
 	to.Path = d.name
-	r.origin, err = New(at, &resource.Source{Topic: "{table}", MySQL: &m}, to.String())
+	r.connector, err = New(at, &resource.Source{Topic: "{table}", MySQL: &m}, to.String())
 	must(d.t, err)
-	r.origin.heartbeat = 20 * time.Millisecond
+	r.connector.heartbeat = 20 * time.Millisecond
 	return r
 }
 
@@ -106,8 +106,8 @@ func (r *replica) Streams(_ context.Context, topic, _ string, before uint64) ite
 func (r *replica) commit(b source.Batch) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if bounds := r.origin.bounds; len(b.Events) > bounds.Events || cdc.SizesOf(b.Events) > bounds.Bytes {
-		r.t.Errorf("a batch has %d events and %d bytes", len(b.Events), cdc.SizesOf(b.Events))
+	if bounds := r.connector.bounds; len(b.Events) > bounds.Events || cdc.TotalSize(b.Events) > bounds.Bytes {
+		r.t.Errorf("a batch has %d events and %d bytes", len(b.Events), cdc.TotalSize(b.Events))
 	}
 	for _, t := range b.Tables {
 		r.definitions[t.Name] = append(r.definitions[t.Name], t)
@@ -207,7 +207,7 @@ func (r *replica) tryDrain() (err error) {
 func (r *replica) converge() {
 	r.t.Helper()
 	must(r.t, r.tryDrain())
-	reader, err := r.origin.ReadTables(r.t.Context())
+	reader, err := r.connector.ReadTables(r.t.Context())
 	must(r.t, err)
 	defer reader.Close()
 	tables, err := reader.Tables(r.t.Context())

@@ -29,11 +29,11 @@ type delays map[string]*delay
 type delay struct {
 	until  time.Time
 	length time.Duration
-	why    string // empty once the delay has ended
+	reason string // empty once the delay has ended
 }
 
 // add delays the next snapshot of a table with the given number of rows, unless it is already delayed.
-func (d delays) add(name, why string, rows uint64, now time.Time) {
+func (d delays) add(name, reason string, rows uint64, now time.Time) {
 	if d.has(name) {
 		return
 	}
@@ -42,10 +42,10 @@ func (d delays) add(name, why string, rows uint64, now time.Time) {
 	if last := d[name]; last != nil && now.Sub(last.until) < limit {
 		length = min(2*last.length, limit)
 	}
-	d[name] = &delay{now.Add(length), length, why}
+	d[name] = &delay{now.Add(length), length, reason}
 }
 
-func (d delays) has(name string) bool { return d[name] != nil && d[name].why != "" }
+func (d delays) has(name string) bool { return d[name] != nil && d[name].reason != "" }
 
 // due reports whether the snapshot of an unread table may start.
 func (d delays) due(name string, now time.Time) bool {
@@ -56,12 +56,12 @@ func (d delays) due(name string, now time.Time) bool {
 func (d delays) warnings() (all []string) {
 	byReason := map[string][]string{}
 	for name, one := range d {
-		byReason[one.why] = append(byReason[one.why], name)
+		byReason[one.reason] = append(byReason[one.reason], name)
 	}
 	delete(byReason, "")
 	delete(byReason, staleBusy) // see busyWarnings
-	for why, names := range byReason {
-		warning := slices.Min(names) + " may be out of date until its next snapshot, because " + why
+	for reason, names := range byReason {
+		warning := slices.Min(names) + " may be out of date until its next snapshot, because " + reason
 		if len(names) > 1 {
 			warning += fmt.Sprintf(" (%d tables are affected)", len(names))
 		}
@@ -75,7 +75,7 @@ func (d delays) warnings() (all []string) {
 func (f *feed) expedite(name string) {
 	delete(f.deferred.since, name)
 	if f.delays.has(name) {
-		f.delays[name].why = ""
+		f.delays[name].reason = ""
 		f.wakeWatcher()
 	}
 }
@@ -84,16 +84,16 @@ func (f *feed) expedite(name string) {
 // whether it changed the table's state, which it adds to o. The caller holds merger.mu.
 func (f *feed) markStale(name string, o *outcome) bool {
 	f.merger.unfinished = true
-	m := f.at.Tables[name]
+	m := f.checkpoint.Tables[name]
 	switch {
-	case m.Again:
+	case m.RepeatSnapshot:
 		return false
-	case !m.Unread:
+	case !m.NeedsSnapshot:
 		next := *m
-		m, next.Unread, next.After = &next, true, nil
+		m, next.NeedsSnapshot, next.ResumeKey = &next, true, nil
 		f.setState(name, m)
-	case f.reading == m || m.After != nil:
-		m.Again = true // in place, because a new state would restart the snapshot
+	case f.reading == m || m.ResumeKey != nil:
+		m.RepeatSnapshot = true // in place, because a new state would restart the snapshot
 	default:
 		return false
 	}
@@ -102,11 +102,11 @@ func (f *feed) markStale(name string, o *outcome) bool {
 }
 
 // delaySnapshot schedules a rate-limited snapshot of a table, if it is captured. The caller holds merger.mu.
-func (f *feed) delaySnapshot(name, why string, o *outcome) {
-	if f.at.Tables[name] == nil {
+func (f *feed) delaySnapshot(name, reason string, o *outcome) {
+	if f.checkpoint.Tables[name] == nil {
 		return
 	}
-	scheduled, m := f.markStale(name, o), f.at.Tables[name]
+	scheduled, m := f.markStale(name, o), f.checkpoint.Tables[name]
 	if !m.Explained {
 		m.Explained = true
 		o.set("tables", name, *m)
@@ -114,23 +114,23 @@ func (f *feed) delaySnapshot(name, why string, o *outcome) {
 	if !scheduled {
 		return
 	}
-	f.delays.add(name, why, f.tracked[name].rows, time.Now())
-	if every := f.connector.cascadesInterval; every != 0 && why == staleCascade {
-		f.delays[name].until = time.Unix(m.Read, 0).Add(every)
+	f.delays.add(name, reason, f.tracked[name].rows, time.Now())
+	if interval := f.connector.cascadesInterval; interval != 0 && reason == staleCascade {
+		f.delays[name].until = time.Unix(m.SnapshotAt, 0).Add(interval)
 	}
 	f.wakeSnapshotter()
 	f.wakeWatcher()
 }
 
 // onStale implements transactions.onStale.
-func (f *feed) onStale(name, why string) (*outcome, error) {
+func (f *feed) onStale(name, reason string) (*outcome, error) {
 	if f.connector.outbox {
-		return nil, gap("rows of %s cannot be decoded, because %s", name, why)
+		return nil, gap("rows of %s cannot be decoded, because %s", name, reason)
 	}
 	f.merger.mu.Lock()
 	defer f.merger.mu.Unlock()
 	o := &outcome{}
-	f.delaySnapshot(name, why, o)
+	f.delaySnapshot(name, reason, o)
 	return o, nil
 }
 
@@ -138,16 +138,16 @@ func (f *feed) onStale(name, why string) (*outcome, error) {
 // never delivers. It schedules a snapshot of all tables, or records a warning for an outbox.
 func (f *feed) onUnseenXA(name string) patch {
 	if f.connector.outbox {
-		advice := "XA transaction " + name + " was prepared before the source started and committed afterward; its events were not captured"
-		f.xaWarning.Store(&advice)
+		warning := "XA transaction " + name + " was prepared before the source started and committed afterward; its events were not captured"
+		f.xaWarning.Store(&warning)
 		return nil
 	}
 	f.merger.mu.Lock()
 	defer f.merger.mu.Unlock()
 	states := patch{}
-	for name, was := range f.at.Tables {
+	for name, was := range f.checkpoint.Tables {
 		now := *was
-		now.Unread, now.After = true, nil
+		now.NeedsSnapshot, now.ResumeKey = true, nil
 		f.setState(name, &now)
 		states[name] = now
 	}
@@ -168,12 +168,12 @@ func (f *feed) wakeSnapshotter() {
 func (f *feed) resnapshotIfOlder(ctx context.Context, name string, before time.Time) error {
 	f.merger.mu.Lock()
 	defer f.merger.mu.Unlock()
-	was := f.at.Tables[name]
-	if was == nil || was.Unread || !time.Unix(was.Read, 0).Before(before) {
+	was := f.checkpoint.Tables[name]
+	if was == nil || was.NeedsSnapshot || !time.Unix(was.SnapshotAt, 0).Before(before) {
 		return nil
 	}
 	now := *was
-	now.Unread, now.After = true, nil
+	now.NeedsSnapshot, now.ResumeKey = true, nil
 	f.setState(name, &now)
 	f.wakeSnapshotter()
 	_, err := f.queue.Put(ctx, checkpointBatch(patch{"tables": patch{name: patch{"unread": true, "after": nil}}}), 0)

@@ -10,19 +10,19 @@ import (
 func TestInvisibleKeys(t *testing.T) {
 	d := databaseOn(t, kindMySQL)
 	d.run("set sql_generate_invisible_primary_key = ON", "create table items(n int)", "insert into items values (7)")
-	j := d.journal("items")
+	j := d.newLog("items")
 	must(t, j.open())
-	j.until("R items >1,7")
+	j.readUntil("R items >1,7")
 	d.run("update items set n = 8")
-	j.until("U items 1,7>1,8")
+	j.readUntil("U items 1,7>1,8")
 }
 
 // A SET in a key is ordered by its bit mask, and a value can have several bits.
-func TestKeysOfSets(t *testing.T) {
-	each(t, func(t *testing.T, d *database) {
+func TestSetColumnAsKey(t *testing.T) {
+	forEachServer(t, func(t *testing.T, d *database) {
 		d.run("create table items(tags set('a', 'b', 'c', 'd', 'e', 'f', 'g', 'h') primary key)",
 			"insert into items with recursive n(i) as (select 0 union all select i + 1 from n where i < 255) select i from n")
-		j := d.journal("items")
+		j := d.newLog("items")
 		must(t, j.open())
 		came := map[string]int{}
 		for !j.finishSnapshot("items") {
@@ -43,28 +43,28 @@ func TestKeysOfSets(t *testing.T) {
 
 // Updates and deletions of a table without a key have the complete old row.
 func TestTablesWithoutAKey(t *testing.T) {
-	each(t, func(t *testing.T, d *database) {
+	forEachServer(t, func(t *testing.T, d *database) {
 		d.run("create table items(n int)", "insert into items values (1)")
-		j := d.journal("items")
+		j := d.newLog("items")
 		must(t, j.open())
 		j.read("items")
 		d.run("update items set n = 3", "delete from items", "insert into items values (4)")
-		j.until("I items >4")
+		j.readUntil("I items >4")
 		j.expect("T items >", "R items >1", "-", "U items 1>3", "-", "D items 3>", "-", "I items >4", "-")
 	})
 }
 
 // A new leader displaces the old leader's session.
-func TestTwoClients(t *testing.T) {
-	each(t, func(t *testing.T, d *database) {
-		old := d.following("id int primary key")
+func TestNewSessionDisplacesOld(t *testing.T) {
+	forEachServer(t, func(t *testing.T, d *database) {
+		old := d.startStreaming("id int primary key")
 		d.run("insert into items values (1)")
-		old.until("I items >1")
-		now := d.journal("items")
-		now.cursor = old.cursor
+		old.readUntil("I items >1")
+		now := d.newLog("items")
+		now.checkpoint = old.checkpoint
 		must(t, now.open())
 		d.run("insert into items values (2)")
-		now.until("I items >2")
+		now.readUntil("I items >2")
 		for {
 			if _, err := old.next(); err != nil {
 				break
@@ -75,7 +75,7 @@ func TestTwoClients(t *testing.T) {
 
 // A table can be altered promptly during its snapshot, because no query locks it for long.
 func TestSnapshotDoesNotBlockDDL(t *testing.T) {
-	each(t, func(t *testing.T, d *database) {
+	forEachServer(t, func(t *testing.T, d *database) {
 		d.run("create table items(id int primary key, note text)", "set lock_wait_timeout = 20")
 		for i := range 40 {
 			rows := make([]string, 500)
@@ -84,7 +84,7 @@ func TestSnapshotDoesNotBlockDDL(t *testing.T) {
 			}
 			d.run("insert into items values " + strings.Join(rows, ", "))
 		}
-		j := d.journal("items")
+		j := d.newLog("items")
 		must(t, j.open())
 		done := make(chan struct{})
 		go func() {
@@ -94,7 +94,7 @@ func TestSnapshotDoesNotBlockDDL(t *testing.T) {
 			}
 			d.run("insert into items(id) values (-1)")
 		}()
-		j.until("I items >-1,n,1,1,1,1,1")
+		j.readUntil("I items >-1,n,1,1,1,1,1")
 		<-done
 		j.read("items")
 		f := map[string]string{}

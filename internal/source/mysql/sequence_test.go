@@ -13,8 +13,8 @@ import (
 func TestRepeatedSequenceNumbers(t *testing.T) {
 	d := databaseOn(t, kindMariaDB)
 	d.run("set global gtid_strict_mode = OFF")
-	t.Cleanup(func() { d.run("set global gtid_strict_mode = ON", resets[kindMariaDB]) })
-	j := d.following("id int primary key, n int")
+	t.Cleanup(func() { d.run("set global gtid_strict_mode = ON", resetStatements[kindMariaDB]) })
+	j := d.startStreaming("id int primary key, n int")
 	random, primary, highest, id := rand.New(rand.NewPCG(1, 2)), 0, 0, 0
 	// next makes the following transaction a local or a replicated one, and returns an unused row ID.
 	next := func(on *database, local bool) int {
@@ -52,7 +52,7 @@ func TestRepeatedSequenceNumbers(t *testing.T) {
 		if stopped {
 			must(t, j.open())
 		}
-		j.until(want[len(want)-1])
+		j.readUntil(want[len(want)-1])
 		if held != 0 {
 			j.close()
 			highest++ // the session cannot set a number until it has committed, so it gets the next one
@@ -60,12 +60,12 @@ func TestRepeatedSequenceNumbers(t *testing.T) {
 			x.run("xa commit 'x'")
 			want = append(want, fmt.Sprintf("I items >%d,n", held))
 			must(t, j.open())
-			j.until(want[len(want)-1])
+			j.readUntil(want[len(want)-1])
 		}
 		if round%3 == 2 { // a snapshot finishes at any position
 			next(d, random.IntN(2) == 0)
 			d.run("alter ignore table items force")
-			j.until("R items >1,n")
+			j.readUntil("R items >1,n")
 			j.read("items")
 		}
 	}

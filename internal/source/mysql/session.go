@@ -87,7 +87,7 @@ func committing(ctx context.Context, db querier) (gtids, error) {
 	}
 	executed, err := readGTIDs(all[0][1], false)
 	for sourceID, n := range owned.bySource {
-		executed.bySource[sourceID] = numbers{spans: join(append(n.spans, executed.bySource[sourceID].spans...))}
+		executed.bySource[sourceID] = sequenceNumbers{spans: join(append(n.spans, executed.bySource[sourceID].spans...))}
 	}
 	return executed, err
 }

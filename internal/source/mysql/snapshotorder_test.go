@@ -6,17 +6,17 @@ import (
 )
 
 // Tables that are always due again must not keep the others from their first snapshot.
-func TestSnapshotsTakeTurns(t *testing.T) {
+func TestSnapshotsAreScheduledFairly(t *testing.T) {
 	f := &feed{connector: &Connector{}, merger: newMerger(gtids{}), tracked: map[string]trackedTable{}}
 	f.connector.tables = []tableName{{"d", "z"}, {"d", "y"}}
-	f.at.Tables = map[string]*tableState{"d.done": {}}
+	f.checkpoint.Tables = map[string]*tableState{"d.done": {}}
 	want := []string{"d.z", "d.y", "d.a", "d.b", "d.c"}
 	for _, name := range want {
-		f.at.Tables[name] = &tableState{Unread: true}
+		f.checkpoint.Tables[name] = &tableState{NeedsSnapshot: true}
 	}
 	var got []string
 	for range 2 * len(want) {
-		name, _ := f.unread()
+		name, _ := f.nextSnapshot()
 		got = append(got, name)
 	}
 	if !slices.Equal(got, slices.Repeat(want, 2)) {

@@ -19,12 +19,12 @@ type snapshotter struct {
 // run takes a snapshot of each unread table, and then waits for more to be scheduled.
 func (s *snapshotter) run(ctx context.Context) error {
 	for {
-		name, m := s.unread()
+		name, m := s.nextSnapshot()
 		if m == nil {
 			s.merger.end()
-			s.state.Phase("streaming")
+			s.state.SetPhase("streaming")
 			var poll <-chan time.Time
-			if s.anyUnread() { // a snapshot is deferred
+			if s.hasPendingSnapshot() { // a snapshot is deferred
 				poll = time.After(minQuiet / 4)
 			}
 			select {
@@ -42,19 +42,19 @@ func (s *snapshotter) run(ctx context.Context) error {
 	}
 }
 
-// unread selects the next table whose snapshot is due, and returns it with its current state. The table whose last
+// nextSnapshot selects the next table whose snapshot is due, and returns it with its current state. The table whose last
 // attempt is oldest comes first, so that repeated snapshots cannot starve the others. Among the tables without an
 // attempt, the listed ones come first, in their order, and then the others by name.
-func (f *feed) unread() (name string, m *tableState) {
+func (f *feed) nextSnapshot() (name string, m *tableState) {
 	f.merger.mu.Lock()
 	defer f.merger.mu.Unlock()
 	now := time.Now()
 	due := func(name string) bool {
-		m := f.at.Tables[name]
-		return m != nil && m.Unread && f.deferred.due(name, now) && f.delays.due(name, now)
+		m := f.checkpoint.Tables[name]
+		return m != nil && m.NeedsSnapshot && f.deferred.due(name, now) && f.delays.due(name, now)
 	}
 	older := func(other string) bool { return name == "" || f.tracked[other].attempt < f.tracked[name].attempt }
-	for other := range f.at.Tables {
+	for other := range f.checkpoint.Tables {
 		if (older(other) || f.tracked[other].attempt == f.tracked[name].attempt && other < name) && due(other) {
 			name = other
 		}
@@ -73,16 +73,16 @@ func (f *feed) unread() (name string, m *tableState) {
 	tracked.attempt = f.attempts
 	f.tracked[name] = tracked
 	f.expedite(name)
-	f.reading = f.at.Tables[name]
+	f.reading = f.checkpoint.Tables[name]
 	return name, f.reading
 }
 
-// anyUnread reports whether a snapshot of any table is running or pending.
-func (f *feed) anyUnread() bool {
+// hasPendingSnapshot reports whether a snapshot of any table is running or pending.
+func (f *feed) hasPendingSnapshot() bool {
 	f.merger.mu.Lock()
 	defer f.merger.mu.Unlock()
-	for _, m := range f.at.Tables {
-		if m.Unread {
+	for _, m := range f.checkpoint.Tables {
+		if m.NeedsSnapshot {
 			return true
 		}
 	}
@@ -93,7 +93,7 @@ func (f *feed) anyUnread() bool {
 func (f *feed) stateOf(name string) *tableState {
 	f.merger.mu.Lock()
 	defer f.merger.mu.Unlock()
-	return f.at.Tables[name]
+	return f.checkpoint.Tables[name]
 }
 
 // stillCurrent reports whether m is still the table's state, which means that its snapshot has not been rescheduled.
@@ -108,11 +108,11 @@ func (s *snapshotter) read(ctx context.Context, name string, m *tableState) erro
 	if q == nil {
 		return err
 	}
-	s.state.Change(func(status *source.FeedStatus) { status.Phase, status.Read, status.Total = "reading", 0, q.rows })
+	s.state.Update(func(status *source.FeedStatus) { status.Phase, status.Read, status.Total = "reading", 0, q.rows })
 	s.merger.mu.Lock()
 	s.rows = 0
-	if s.at.Tables[name] == m {
-		s.state.Table(name, func(p *source.TableProgress) { *p = source.TableProgress{Table: name, Started: true, Total: q.rows} })
+	if s.checkpoint.Tables[name] == m {
+		s.state.UpdateTable(name, func(p *source.TableProgress) { *p = source.TableProgress{Table: name, Started: true, Total: q.rows} })
 	}
 	s.merger.mu.Unlock()
 	if len(q.keys) == 0 {
@@ -124,8 +124,8 @@ func (s *snapshotter) read(ctx context.Context, name string, m *tableState) erro
 // countRows reports the progress of the running snapshot.
 func (s *snapshotter) countRows(name string, count int) {
 	s.rows += uint64(count)
-	s.state.Change(func(is *source.FeedStatus) { is.Read = s.rows })
-	s.state.Table(name, func(p *source.TableProgress) { p.Read = s.rows })
+	s.state.Update(func(is *source.FeedStatus) { is.Read = s.rows })
+	s.state.UpdateTable(name, func(p *source.TableProgress) { p.Read = s.rows })
 }
 
 // maxDescriptionAge limits how long a snapshot relies on trackedTable.described, which misses unlogged statements.
@@ -135,7 +135,7 @@ const maxDescriptionAge = time.Minute
 // the table is gone or has another key than its state m.
 func (s *snapshotter) queryOf(ctx context.Context, name string, m *tableState) (*tableQuery, error) {
 	s.merger.mu.Lock()
-	tracked, current := s.tracked[name], s.at.Tables[name] == m
+	tracked, current := s.tracked[name], s.checkpoint.Tables[name] == m
 	t := tracked.described
 	if tracked.described = nil; current {
 		s.tracked[name] = tracked
@@ -173,7 +173,7 @@ func (s *snapshotter) queryOf(ctx context.Context, name string, m *tableState) (
 // unchanged reports whether a table still has the state m, and the definition that a query was built for. If so, and if
 // the stream has passed the query, its rows and names apply at the stream's position. The caller holds merger.mu.
 func (s *snapshotter) unchanged(name string, m *tableState, q *tableQuery) bool {
-	return s.at.Tables[name] == m && s.tracked[name].version == q.version
+	return s.checkpoint.Tables[name] == m && s.tracked[name].version == q.version
 }
 
 // catchUp waits until the stream has emitted the transactions that the server has executed so far.

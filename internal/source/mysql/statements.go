@@ -25,8 +25,8 @@ type effect struct {
 	renames, newNames map[string]string
 	// from is the previous name of a renamed table.
 	from tableName
-	// gone and created report that the statement removes or creates the table. written reports that it is DML.
-	gone, created, written bool
+	// dropped and created report that the statement removes or creates the table. written reports that it is DML.
+	dropped, created, written bool
 	// cascades reports that the statement adds a cascading foreign key.
 	cascades bool
 	// declared lists the columns that the statement defines, and like is the table that CREATE TABLE copies.
@@ -108,7 +108,7 @@ func (s *statement) renamed() (all []effect) {
 
 // renamedAway returns the effect of a rename on the old name.
 func renamedAway(from, to tableName) effect {
-	return effect{table: from, kind: tableDefined, reason: "was renamed to " + to.String(), gone: true}
+	return effect{table: from, kind: tableDefined, reason: "was renamed to " + to.String(), dropped: true}
 }
 
 // renamedFrom returns the effect of a rename on the new name. The shadow table of an online schema change tool, such as
@@ -206,7 +206,7 @@ func (s *statement) created() (all []effect) {
 
 // droppedDatabase returns the effect on all tables of a database.
 func droppedDatabase(name string) effect {
-	return effect{table: tableName{schema: name}, kind: tableRowsChanged, reason: "was dropped with its database", gone: true}
+	return effect{table: tableName{schema: name}, kind: tableRowsChanged, reason: "was dropped with its database", dropped: true}
 }
 
 // dropped returns the effects of a DROP statement, whose first word has been consumed.
@@ -223,7 +223,7 @@ func (s *statement) dropped() (all []effect) {
 	}
 	s.accept("if", "exists")
 	for len(s.words) > 0 {
-		if all = append(all, effect{table: s.table(), kind: tableRowsChanged, reason: "was dropped", gone: true}); !s.accept(",") {
+		if all = append(all, effect{table: s.table(), kind: tableRowsChanged, reason: "was dropped", dropped: true}); !s.accept(",") {
 			break
 		}
 	}
@@ -254,7 +254,7 @@ func (s *statement) written() (all []effect) {
 	}
 	s.skip(append(modifiers, "from")...)
 	for len(s.words) > 0 && (until == "" || !s.accept(until)) {
-		if w := s.words[0]; w[0] != '`' && !letter(w[0]) && !digit(w[0]) {
+		if w := s.words[0]; w[0] != '`' && !isLetter(w[0]) && !isDigit(w[0]) {
 			s.words = s.words[1:]
 			continue
 		}

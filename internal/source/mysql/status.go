@@ -48,7 +48,7 @@ func (f *feed) wakeWatcher() {
 // updateStatus publishes the source's position, lag and warnings. executed is the server's current GTID set.
 func (f *feed) updateStatus(executed gtids) {
 	f.merger.mu.Lock()
-	lag, place := time.Duration(0), f.merger.emitted.String()
+	lag, positionText := time.Duration(0), f.merger.emitted.String()
 	if newest := f.merger.newest; !newest.IsZero() && !executed.within(f.merger.emitted) {
 		lag = max(time.Since(newest), 0)
 	}
@@ -63,23 +63,23 @@ func (f *feed) updateStatus(executed gtids) {
 	if warnings = append(warnings, busyWarnings(f.tracked)...); f.connector.cascadesInterval == 0 {
 		warnings = append(warnings, f.cascadeWarnings...)
 	}
-	warnings = append(warnings, legacyWarnings(f.at.Tables)...)
+	warnings = append(warnings, legacyWarnings(f.checkpoint.Tables)...)
 	f.merger.mu.Unlock()
 	if keeps := f.server.binlogRetention(); keeps > 0 && lag > keeps/2 {
 		warnings = append(warnings, fmt.Sprintf("source lag is %s and binlog retention is %s; changes will be lost if the lag exceeds the retention",
 			lag.Round(time.Minute), keeps))
 	}
-	for _, advice := range []*string{f.xaWarning.Load(), f.statementWarning.Load()} {
-		if advice != nil {
-			warnings = append(warnings, *advice)
+	for _, warning := range []*string{f.xaWarning.Load(), f.statementWarning.Load()} {
+		if warning != nil {
+			warnings = append(warnings, *warning)
 		}
 	}
 	if oldest != "" {
 		warnings = append(warnings, oldest)
 	}
 	const longest = 200 // maximum length of the displayed position
-	f.state.Change(func(is *source.FeedStatus) {
-		is.Lag, is.Position, is.Warnings = lag, place[:min(len(place), longest)], warnings
+	f.state.Update(func(is *source.FeedStatus) {
+		is.Lag, is.Position, is.Warnings = lag, positionText[:min(len(positionText), longest)], warnings
 	})
 }
 

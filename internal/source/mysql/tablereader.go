@@ -111,10 +111,10 @@ func capturesAll(logged, shape *tabledef.Table) bool {
 func (r tableReader) Uncaptured() map[*tabledef.Table]string { return r.uncaptured }
 
 // omit adds a table to the result of Uncaptured.
-func (r tableReader) omit(t tableName, why string) {
+func (r tableReader) omit(t tableName, reason string) {
 	cn := r.feed.connector
 	topic := cdc.TopicOf(cn.resource, &cdc.Relation{Schema: t.schema, Table: t.name})
-	r.uncaptured[&tabledef.Table{Source: cn.environment.Name, Schema: t.schema, Name: t.name, Topic: topic}] = why
+	r.uncaptured[&tabledef.Table{Source: cn.environment.Name, Schema: t.schema, Name: t.name, Topic: topic}] = reason
 }
 
 // projection converts the rows of a query to those of a definition.

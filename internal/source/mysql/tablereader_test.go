@@ -12,12 +12,12 @@ import (
 
 // Lookup finds each row by the key that Scan yields, and ignores keys that no row can have.
 func TestLookup(t *testing.T) {
-	each(t, func(t *testing.T, d *database) {
+	forEachServer(t, func(t *testing.T, d *database) {
 		d.script("create table items(s varchar(9) character set latin1, b varbinary(4), at timestamp(3), e enum('a\\\\b', 'c'), y year, " +
 			"f float, secret text, primary key (e, s, b, at, y, f));" +
 			"insert into items with recursive n(i) as (select 1 union all select i + 1 from n where i < 300) " +
 			"select concat('é\"', i), x'00ff', '2026-01-31 12:00:00.5', 1, 0, 0.7, 'secret' from n")
-		reader, err := d.replicate(resource.MySQLSource{ExcludeColumns: []string{"items.secret"}}).origin.ReadTables(t.Context())
+		reader, err := d.replicate(resource.MySQLSource{ExcludeColumns: []string{"items.secret"}}).connector.ReadTables(t.Context())
 		must(t, err)
 		defer reader.Close()
 		tables, err := reader.Tables(t.Context())

@@ -29,19 +29,19 @@ type tableState struct {
 	Types declaredTypes `json:"types"`
 	// Cascade identifies the foreign keys whose cascading changes are missing from the binlog, if there are any.
 	Cascade string `json:"cascade"`
-	// To is the target topic and key prefix. Excluded lists the excluded columns.
-	To       string   `json:"to"`
+	// Target is the target topic and key prefix. Excluded lists the excluded columns.
+	Target   string   `json:"to"`
 	Excluded []string `json:"excluded"`
-	// Unread is set until the table's snapshot is complete.
-	Unread bool `json:"unread"`
-	// Again requests another snapshot after the current one, whose earlier rows may be out of date.
-	Again bool `json:"again"`
+	// NeedsSnapshot is set until the table's snapshot is complete.
+	NeedsSnapshot bool `json:"unread"`
+	// RepeatSnapshot requests another snapshot after the current one, whose earlier rows may be out of date.
+	RepeatSnapshot bool `json:"again"`
 	// Explained reports that the stream has shown why the pending snapshot may delete most rows.
 	Explained bool `json:"explained"`
-	// After is the key of the last row that the snapshot has read.
-	After []string `json:"after"`
-	// Read is when the last snapshot completed, in Unix seconds.
-	Read int64 `json:"read,omitempty"`
+	// ResumeKey is the key of the last row that the snapshot has read.
+	ResumeKey []string `json:"after"`
+	// SnapshotAt is when the last snapshot completed, in Unix seconds.
+	SnapshotAt int64 `json:"read,omitempty"`
 }
 
 // stateOf returns a table's current state, including its target and excluded columns.
@@ -54,9 +54,9 @@ func (cn *Connector) stateOf(t *table, cascades *cascadeGraph) *tableState {
 			m.Nullable = append(m.Nullable, c.name)
 		}
 	}
-	if cn.declared != nil {
+	if cn.routing != nil {
 		rows, rel := cn.rows, &cdc.Relation{Schema: t.schema, Table: t.name}
-		m.To = cdc.TopicOf(cn.declared, rel) + "/" + rows.KeyPrefix(cn.declared, rel)
+		m.Target = cdc.TopicOf(cn.routing, rel) + "/" + rows.KeyPrefix(cn.routing, rel)
 		for _, c := range t.columns {
 			if rows.Excludes(rel, c.name) {
 				m.Excluded = append(m.Excluded, c.name)
@@ -92,7 +92,7 @@ func (s *tableState) inherit(was *tableState, dropped []string) {
 	gone := slices.DeleteFunc(was.columnNames(), func(name string) bool { return slices.Contains(names, name) })
 	s.Dropped = slices.Concat(was.Dropped, dropped, gone)
 	slices.Sort(s.Dropped)
-	s.Dropped, s.Read = slices.Compact(s.Dropped), was.Read
+	s.Dropped, s.SnapshotAt = slices.Compact(s.Dropped), was.SnapshotAt
 	s.FormerKeys, s.Explained, s.Legacy = was.FormerKeys, was.Explained, was.Legacy && len(s.Key) == 0
 	s.Unkeyed = s.Unkeyed || was.Unkeyed || len(was.Key) == 0 && len(was.Columns) > 0
 	if key := was.keyColumns(); len(key) > 0 && !slices.Equal(key, s.keyColumns()) {
@@ -123,24 +123,24 @@ func (s *tableState) changed(now *tableState, t *table) string {
 		return "has a different key"
 	case s.Cascade != now.Cascade: // the stream was checked for cascades with the wrong foreign keys
 		return "has different cascading foreign keys"
-	case s.To != "" && s.To != now.To:
+	case s.Target != "" && s.Target != now.Target:
 		return "has a different target topic or key prefix"
 	case slices.ContainsFunc(s.Excluded, func(name string) bool { return !slices.Contains(now.Excluded, name) }):
 		return "has a column that is no longer excluded"
 	}
-	was, gone := map[string][]string{}, len(s.Columns)
+	was, dropped := map[string][]string{}, len(s.Columns)
 	for _, text := range s.Columns {
 		parts := strings.SplitN(text, " ", 3)
 		was[parts[2]] = parts
 	}
 	for _, c := range t.columns {
 		if was[c.name] != nil {
-			gone--
+			dropped--
 		}
 	}
 	for i, c := range t.columns {
 		switch before, now := was[c.name], strings.SplitN(now.Columns[i], " ", 3); {
-		case before == nil && (c.backfilled || gone > 0 || slices.Contains(s.Dropped, strings.ToLower(c.name))):
+		case before == nil && (c.backfilled || dropped > 0 || slices.Contains(s.Dropped, strings.ToLower(c.name))):
 			// if another column is gone, this one may be its new name
 			return "has a new column " + c.name + " that may contain values"
 		case before != nil && (before[1] != now[1] || before[0] != now[0] && !widened(before[0], now[0])):
@@ -167,7 +167,7 @@ func widened(was, now string) bool {
 
 // same reports whether the stored state already matches the current one.
 func (s *tableState) same(now *tableState) bool {
-	return s.To == now.To && s.Cascade == now.Cascade && slices.Equal(s.Columns, now.Columns) && slices.Equal(s.Key, now.Key) &&
+	return s.Target == now.Target && s.Cascade == now.Cascade && slices.Equal(s.Columns, now.Columns) && slices.Equal(s.Key, now.Key) &&
 		slices.Equal(s.Excluded, now.Excluded) && slices.Equal(s.Nullable, now.Nullable) && slices.Equal(s.Dropped, now.Dropped) &&
 		s.Unkeyed == now.Unkeyed && s.Types != nil && slices.Equal(s.Types, now.Types)
 }
@@ -204,7 +204,7 @@ type trackedTable struct {
 
 // setState replaces a table's state, which restarts a running snapshot. The caller holds merger.mu.
 func (f *feed) setState(name string, m *tableState) {
-	if f.at.Tables[name] = m; m.Unread && !f.connector.outbox {
-		f.state.Table(name, func(p *source.TableProgress) { *p = source.TableProgress{Table: name, Total: f.tracked[name].rows} })
+	if f.checkpoint.Tables[name] = m; m.NeedsSnapshot && !f.connector.outbox {
+		f.state.UpdateTable(name, func(p *source.TableProgress) { *p = source.TableProgress{Table: name, Total: f.tracked[name].rows} })
 	}
 }

@@ -26,9 +26,9 @@ func tokenize(text string) (all []string) {
 			n := skipQuoted(rest)
 			all = append(all, "`"+strings.ReplaceAll(strings.Trim(rest[:n], rest[:1]), rest[:1]+rest[:1], rest[:1]))
 			i += n
-		case letter(c) || digit(c):
+		case isLetter(c) || isDigit(c):
 			n := 1
-			for n < len(rest) && (letter(rest[n]) || digit(rest[n])) {
+			for n < len(rest) && (isLetter(rest[n]) || isDigit(rest[n])) {
 				n++
 			}
 			all = append(all, rest[:n])
@@ -43,12 +43,12 @@ func tokenize(text string) (all []string) {
 	return all
 }
 
-// letter reports whether c is a byte other than a digit that can occur in an unquoted identifier.
-func letter(c byte) bool {
+// isLetter reports whether c is a byte other than a digit that can occur in an unquoted identifier.
+func isLetter(c byte) bool {
 	return c >= 'a' && c <= 'z' || c >= 'A' && c <= 'Z' || c == '_' || c == '$' || c >= 0x80
 }
 
-func digit(c byte) bool { return c >= '0' && c <= '9' }
+func isDigit(c byte) bool { return c >= '0' && c <= '9' }
 
 // indexAfter returns the index after the first occurrence of sign at or after from, or len(text) if there is none.
 func indexAfter(text, sign string, from int) int {

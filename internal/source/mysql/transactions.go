@@ -19,10 +19,10 @@ const (
 	idleBytes, idleTime = 16 << 20, time.Minute
 )
 
-// transactions assembles binlog events into batches: one per transaction, or several if it is too large. It skips
+// txnAssembler assembles binlog events into batches: one per transaction, or several if it is too large. It skips
 // transactions that the checkpoint already covers. It performs no I/O itself, so it can be tested with recorded
 // binlogs.
-type transactions struct {
+type txnAssembler struct {
 	cdc.Translator
 	bounds cdc.Bounds
 	emit   func(source.Batch) error
@@ -40,7 +40,7 @@ type transactions struct {
 	// onStatement returns the effect of a statement on the captured tables.
 	onStatement func(g gtid, schema, text string) (*outcome, error)
 	// onStale schedules a snapshot of a table with changes that the stream cannot deliver, for the given reason.
-	onStale func(name, why string) (*outcome, error)
+	onStale func(name, reason string) (*outcome, error)
 	// onXACommit receives the notes of an XA transaction when it commits.
 	onXACommit func([]note, gtid)
 	// onPrepared receives the current set of unresolved XA transactions.
@@ -53,11 +53,11 @@ type transactions struct {
 	// onRollback is called when rows that were already translated are rolled back.
 	onRollback func()
 
-	at     gtids // transactions that have been captured
-	newest *commitStamp
-	part   *part // progress within a transaction that is split
-	held   map[string]preparedTxn
-	xa     xaStates
+	at           gtids // transactions that have been captured
+	newest       *commitStamp
+	part         *part // progress within a transaction that is split
+	preparedTxns map[string]preparedTxn
+	xa           xaStates
 	// replaying holds the MariaDB domains in which the stream has not reached at yet.
 	replaying map[string]bool
 
@@ -91,7 +91,7 @@ type omitted struct {
 }
 
 // handle processes one binlog event.
-func (t *transactions) handle(h *replication.EventHeader, e replication.Event) error {
+func (t *txnAssembler) handle(h *replication.EventHeader, e replication.Event) error {
 	t.size += uint64(h.EventSize)
 	switch e := e.(type) {
 	case *replication.GTIDEvent:
@@ -115,12 +115,12 @@ func (t *transactions) handle(h *replication.EventHeader, e replication.Event) e
 }
 
 // beginMySQL starts the transaction that a MySQL GTID event announces.
-func (t *transactions) beginMySQL(h *replication.EventHeader, e *replication.GTIDEvent) error {
+func (t *txnAssembler) beginMySQL(h *replication.EventHeader, e *replication.GTIDEvent) error {
 	if h.EventType == replication.ANONYMOUS_GTID_EVENT {
 		return stop("the binlog contains transactions without GTIDs; set gtid_mode to ON")
 	}
 	if len(e.SID) != 16 || e.GNO < 1 {
-		return malformed(errors.New("invalid GTID"))
+		return errMalformed(errors.New("invalid GTID"))
 	}
 	sourceID := uuidOf(e.SID)
 	if tag := e.Tag.String(); tag != "" {
@@ -136,7 +136,7 @@ func (t *transactions) beginMySQL(h *replication.EventHeader, e *replication.GTI
 const preparedXA = 0x40 // MariaDB's GTID event flag for a prepared XA transaction
 
 // beginMariaDB starts the transaction that a MariaDB GTID event announces.
-func (t *transactions) beginMariaDB(h *replication.EventHeader, e *replication.MariadbGTIDEvent) error {
+func (t *txnAssembler) beginMariaDB(h *replication.EventHeader, e *replication.MariadbGTIDEvent) error {
 	g := gtid{sourceID: domainOf(e.GTID.DomainID), server: e.GTID.ServerID, number: e.GTID.SequenceNumber}
 	err := t.begin(g, time.Unix(int64(h.Timestamp), 0), e.IsStandalone())
 	if e.Flags&preparedXA != 0 {
@@ -147,7 +147,7 @@ func (t *transactions) beginMariaDB(h *replication.EventHeader, e *replication.M
 
 // begin starts transaction g, which committed at the given time, and determines whether the checkpoint already covers
 // it. standalone means that the next statement completes it, unless that is BEGIN.
-func (t *transactions) begin(g gtid, at time.Time, standalone bool) error {
+func (t *txnAssembler) begin(g gtid, at time.Time, standalone bool) error {
 	t.open, t.standalone, t.rows, t.saved, t.changes = true, standalone, 0, nil, nil
 	t.pos, t.previousInDomain = changePos{gtid: g, time: at, seen: g}, ""
 	if t.at.mariadb && len(t.at.bySource[g.sourceID].spans) > 0 {
@@ -163,9 +163,9 @@ func (t *transactions) begin(g gtid, at time.Time, standalone bool) error {
 		return gap("transaction %s has commit time %s on the server, but was captured with commit time %s: the server was "+
 			"reset or restored from a backup", name, at.UTC().Format(time.RFC3339Nano), time.UnixMicro(t.newest.Time).UTC().Format(time.RFC3339Nano))
 	}
-	for _, h := range t.held {
+	for _, h := range t.preparedTxns {
 		if h.GTID == name && !h.Emitted { // reread the rows of a prepared XA transaction, for when it commits
-			t.covered, t.previousInDomain = false, h.Behind
+			t.covered, t.previousInDomain = false, h.Previous
 			return t.onBegin()
 		}
 	}
@@ -173,7 +173,7 @@ func (t *transactions) begin(g gtid, at time.Time, standalone bool) error {
 }
 
 // restart prepares for a stream that starts after known, which can be earlier than the captured position.
-func (t *transactions) restart(known gtids) {
+func (t *txnAssembler) restart(known gtids) {
 	t.replaying = map[string]bool{}
 	for domain := range t.at.bySource {
 		if t.at.mariadb && known.last(domain) != t.at.last(domain) {
@@ -184,7 +184,7 @@ func (t *transactions) restart(known gtids) {
 
 // captured reports whether g, the next transaction of the stream, is in at. MariaDB's sequence numbers can repeat, so
 // the order of the binlog decides there.
-func (t *transactions) captured(g gtid) bool {
+func (t *txnAssembler) captured(g gtid) bool {
 	if !t.at.mariadb {
 		return t.at.has(g)
 	}
@@ -200,10 +200,10 @@ func (t *transactions) captured(g gtid) bool {
 }
 
 // inParts reports whether part of the current transaction is already in the log.
-func (t *transactions) inParts() bool { return t.part != nil && t.part.GTID == t.pos.gtid.String() }
+func (t *txnAssembler) inParts() bool { return t.part != nil && t.part.GTID == t.pos.gtid.String() }
 
 // partNumber returns how many parts of the current transaction have been emitted.
-func (t *transactions) partNumber() int {
+func (t *txnAssembler) partNumber() int {
 	if t.inParts() {
 		return t.part.Number
 	}
@@ -211,7 +211,7 @@ func (t *transactions) partNumber() int {
 }
 
 // merge adds entries to a section of the checkpoint update that is written with the current transaction.
-func (t *transactions) merge(section string, entries patch) {
+func (t *txnAssembler) merge(section string, entries patch) {
 	if pending, ok := t.changes[section].(patch); ok {
 		maps.Copy(pending, entries)
 	} else {
@@ -220,7 +220,7 @@ func (t *transactions) merge(section string, entries patch) {
 }
 
 // change adds the events for one row. Rows always arrive in the same order, so their index serves as a position.
-func (t *transactions) change(c *cdc.Change, lacks omitted) error {
+func (t *txnAssembler) change(c *cdc.Change, lacks omitted) error {
 	t.rows++
 	if t.covered || t.inParts() && t.rows <= t.part.Rows {
 		return nil
@@ -234,7 +234,7 @@ func (t *transactions) change(c *cdc.Change, lacks omitted) error {
 }
 
 // add appends the events for a change and splits the transaction if it exceeds the commit limits.
-func (t *transactions) add(c *cdc.Change) error {
+func (t *txnAssembler) add(c *cdc.Change) error {
 	before := len(t.events)
 	t.events = t.Append(t.events, c, &t.pos)
 	switch {
@@ -248,7 +248,7 @@ func (t *transactions) add(c *cdc.Change) error {
 
 // split emits the first count buffered events as one part of a transaction that is too large for a single commit. They
 // must cover exactly the rows before the current one, because the checkpoint records that row count.
-func (t *transactions) split(count int) error {
+func (t *txnAssembler) split(count int) error {
 	next := &part{GTID: t.pos.gtid.String(), Rows: t.rows - 1, Number: t.partNumber() + 1}
 	t.part = next
 	events, rest, tables := t.events[:count:count], t.events[count:], t.tables
@@ -258,7 +258,7 @@ func (t *transactions) split(count int) error {
 }
 
 // finish emits the remaining events of the current transaction.
-func (t *transactions) finish() error {
+func (t *txnAssembler) finish() error {
 	t.open = false
 	if t.covered {
 		return nil
@@ -283,7 +283,7 @@ func (t *transactions) finish() error {
 		}
 		return t.idle()
 	}
-	if err := t.emit(source.Batch{Events: events, Tables: tables, Patch: t.checkpointPatch(), Due: due}); err != nil {
+	if err := t.emit(source.Batch{Events: events, Tables: tables, Patch: t.checkpointPatch(), ForceCheckpoint: due}); err != nil {
 		return err
 	}
 	t.unwritten = len(events) == 0 && !due
@@ -294,18 +294,18 @@ func (t *transactions) finish() error {
 }
 
 // markCaptured adds the current transaction to the captured set.
-func (t *transactions) markCaptured() {
+func (t *txnAssembler) markCaptured() {
 	g := t.pos.gtid
 	if t.replayed {
 		return // an XA transaction whose rows were read again
 	}
 	t.at.add(g)
-	t.newest = &commitStamp{GTID: g.String(), Time: t.pos.time.UnixMicro(), Behind: t.previousInDomain}
+	t.newest = &commitStamp{GTID: g.String(), Time: t.pos.time.UnixMicro(), Previous: t.previousInDomain}
 	t.dirty[g.sourceID] = true
 }
 
 // pendingChanges returns the checkpoint changes, other than the position, to write with the current transaction.
-func (t *transactions) pendingChanges() patch {
+func (t *txnAssembler) pendingChanges() patch {
 	if t.changes == nil {
 		t.changes = patch{}
 	}
@@ -313,10 +313,10 @@ func (t *transactions) pendingChanges() patch {
 }
 
 // set replaces a section of the checkpoint update that is written with the current transaction.
-func (t *transactions) set(name string, value any) { t.pendingChanges()[name] = value }
+func (t *txnAssembler) set(name string, value any) { t.pendingChanges()[name] = value }
 
 // checkpointPatch returns the pending checkpoint update and resets it.
-func (t *transactions) checkpointPatch() json.RawMessage {
+func (t *txnAssembler) checkpointPatch() json.RawMessage {
 	t.size, t.written = 0, time.Now()
 	at := patch{}
 	for sourceID := range t.dirty {
@@ -334,14 +334,14 @@ func (t *transactions) checkpointPatch() json.RawMessage {
 }
 
 // idle writes the checkpoint periodically, or immediately while draining, even though there are no events.
-func (t *transactions) idle() error {
+func (t *txnAssembler) idle() error {
 	draining, behind := t.draining(), len(t.dirty) > 0 || t.unwritten
 	if t.open || !draining && (!behind || t.size < idleBytes && time.Since(t.written) < idleTime) {
 		return nil
 	}
 	if behind {
 		t.unwritten = false
-		if err := t.emit(source.Batch{Patch: t.checkpointPatch(), Due: true}); err != nil {
+		if err := t.emit(source.Batch{Patch: t.checkpointPatch(), ForceCheckpoint: true}); err != nil {
 			return err
 		}
 	}

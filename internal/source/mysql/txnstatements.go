@@ -14,7 +14,7 @@ type savepoint struct {
 }
 
 // statement processes a query event, which is transaction control, DDL, or DML logged without its rows.
-func (t *transactions) statement(schema, text string) error {
+func (t *txnAssembler) statement(schema, text string) error {
 	first, rest, _ := strings.Cut(text, " ")
 	switch first = strings.ToUpper(first); {
 	case first == "BEGIN":
@@ -41,7 +41,7 @@ func (t *transactions) statement(schema, text string) error {
 
 // rollbackTo drops the events since a savepoint. The binlog contains such rollbacks only if the transaction also wrote
 // to a non-transactional table.
-func (t *transactions) rollbackTo(name string) error {
+func (t *txnAssembler) rollbackTo(name string) error {
 	for i := len(t.saved) - 1; i >= 0 && !t.covered; i-- {
 		if s := t.saved[i]; strings.EqualFold(s.name, name) {
 			if s.part != t.partNumber() {
@@ -56,7 +56,7 @@ func (t *transactions) rollbackTo(name string) error {
 }
 
 // undo discards all but the given number of buffered events, for a rollback.
-func (t *transactions) undo(events int) {
+func (t *txnAssembler) undo(events int) {
 	if !t.covered && len(t.events) > events {
 		t.events = t.events[:events]
 		t.splitter.Split(t.events, 0, t.bounds)
@@ -65,7 +65,7 @@ func (t *transactions) undo(events int) {
 }
 
 // loadData processes LOAD DATA, which is logged as a statement that follows the file's contents.
-func (t *transactions) loadData(body []byte) error {
+func (t *txnAssembler) loadData(body []byte) error {
 	s := &scanner{rest: body}
 	s.take(8) // thread and duration
 	schemaLength := s.fixed(1)
@@ -73,13 +73,13 @@ func (t *transactions) loadData(body []byte) error {
 	s.take(s.fixed(2) + 13) // the file's position in the statement, and status variables
 	schema := s.take(schemaLength)
 	if s.take(1); s.err != nil {
-		return malformed(fmt.Errorf("LOAD DATA: %w", s.err))
+		return errMalformed(fmt.Errorf("LOAD DATA: %w", s.err))
 	}
 	return t.define(string(schema), string(s.rest))
 }
 
 // define applies the effects of a statement on the captured tables.
-func (t *transactions) define(schema, text string) error {
+func (t *txnAssembler) define(schema, text string) error {
 	if t.covered {
 		return nil
 	}
@@ -95,17 +95,17 @@ func (t *transactions) define(schema, text string) error {
 }
 
 // markStale records that the current transaction changed a table in a way that the stream cannot deliver.
-func (t *transactions) markStale(name, why string) error {
+func (t *txnAssembler) markStale(name, reason string) error {
 	if t.covered || t.stale[name] != "" {
 		return nil
 	}
 	if t.stale == nil {
 		t.stale = map[string]string{}
 	}
-	if t.stale[name] = why; t.pos.notes != nil { // takes effect when the XA transaction commits
+	if t.stale[name] = reason; t.pos.notes != nil { // takes effect when the XA transaction commits
 		return nil
 	}
-	o, err := t.onStale(name, why)
+	o, err := t.onStale(name, reason)
 	if err != nil {
 		return err
 	}
@@ -113,7 +113,7 @@ func (t *transactions) markStale(name, why string) error {
 }
 
 // apply adds an outcome to the current transaction.
-func (t *transactions) apply(o *outcome) error {
+func (t *txnAssembler) apply(o *outcome) error {
 	t.tables = append(t.tables, o.tables...)
 	for _, of := range o.emptied {
 		if err := t.truncated(of, t.events, t.add); err != nil {

@@ -16,8 +16,8 @@ type typeCase struct{ typ, text, json string }
 
 var inQuotes = regexp.MustCompile("`([^`]*)`")
 
-// pageOfTypes returns the reference page's type mapping table, without the types of the other product.
-func pageOfTypes(t *testing.T, kind string) (all []typeCase) {
+// documentedTypes returns the reference page's type mapping table, without the types of the other product.
+func documentedTypes(t *testing.T, kind string) (all []typeCase) {
 	t.Helper()
 	text, err := os.ReadFile("../../../docs/reference/mysql-source.md")
 	must(t, err)
@@ -49,8 +49,8 @@ func pageOfTypes(t *testing.T, kind string) (all []typeCase) {
 // A row with one column per documented type is snapshotted and then inserted again. Both events must match the
 // documentation.
 func TestDocumentedTypes(t *testing.T) {
-	each(t, func(t *testing.T, d *database) {
-		all := pageOfTypes(t, d.kind)
+	forEachServer(t, func(t *testing.T, d *database) {
+		all := documentedTypes(t, d.kind)
 		if len(all) < 40 {
 			t.Fatalf("the page has %d values only", len(all))
 		}
@@ -64,8 +64,8 @@ func TestDocumentedTypes(t *testing.T) {
 			values, list = values+", "+value, list+fmt.Sprint(", c", i)
 		}
 		d.run("create table typed("+columns+")", "insert into typed values ("+values+")")
-		j := d.journal("typed")
-		j.origin.translate = translatorOf(&resource.Source{Topic: "shop", MySQL: &resource.MySQLSource{Tables: []string{"typed"}}}, d.name)
+		j := d.newLog("typed")
+		j.connector.translate = translatorOf(&resource.Source{Topic: "shop", MySQL: &resource.MySQLSource{Tables: []string{"typed"}}}, d.name)
 		must(t, j.open())
 		d.run("insert into typed select 2" + list + " from typed")
 		for seen := map[string]bool{}; len(seen) < 2; {

@@ -11,7 +11,7 @@ import (
 // expectReadable checks the names of the tables that the source's table reader returns, and of those that it omits.
 func (r *replica) expectReadable(want, wantOmitted string) {
 	r.t.Helper()
-	reader, err := r.origin.ReadTables(r.t.Context())
+	reader, err := r.connector.ReadTables(r.t.Context())
 	must(r.t, err)
 	defer reader.Close()
 	tables, err := reader.Tables(r.t.Context())
@@ -29,21 +29,21 @@ func (r *replica) expectReadable(want, wantOmitted string) {
 }
 
 func TestReaderListsUncapturedTables(t *testing.T) {
-	each(t, func(t *testing.T, d *database) {
+	forEachServer(t, func(t *testing.T, d *database) {
 		d.script("create table items(id int primary key); create table old(id int primary key) engine = MyISAM")
 		d.replicate(resource.MySQLSource{Tables: []string{"*", "absent"}}).expectReadable("items", "absent old")
 	})
 }
 
 func TestPatternIgnoresInvalidView(t *testing.T) {
-	each(t, func(t *testing.T, d *database) {
+	forEachServer(t, func(t *testing.T, d *database) {
 		d.script("create table old(id int primary key); create view stale as select * from old; rename table old to items")
 		d.replicate(resource.MySQLSource{}).expectReadable("items", "")
 	})
 }
 
 func TestReaderOmitsTableOnlyIfExcludedColumnMayRemain(t *testing.T) {
-	each(t, func(t *testing.T, d *database) {
+	forEachServer(t, func(t *testing.T, d *database) {
 		d.script("create table dropped(id int primary key, secret int); create table renamed like dropped")
 		r := d.replicate(resource.MySQLSource{ExcludeColumns: []string{"dropped.secret", "renamed.secret"}})
 		must(t, r.tryDrain())

@@ -96,9 +96,9 @@ func (s *scanner) skipTableMapColumns() {
 func malformedEvent(kind replication.EventType, body []byte, err error) error {
 	if kind == replication.TABLE_MAP_EVENT {
 		schema, table := (&scanner{rest: body}).tableName()
-		return malformed(fmt.Errorf("table map of %s.%s: %w", schema, table, err))
+		return errMalformed(fmt.Errorf("table map of %s.%s: %w", schema, table, err))
 	}
-	return malformed(fmt.Errorf("%s: %w", kind, err))
+	return errMalformed(fmt.Errorf("%s: %w", kind, err))
 }
 
 // validateTableMap checks the body of a table map event.

@@ -87,8 +87,8 @@ func (c codec) Key(text []byte) string {
 	return string(text)
 }
 
-// CanBe implements cdc.Codec.
-func (c codec) CanBe(text string) bool {
+// IsValidKey implements cdc.Codec.
+func (c codec) IsValidKey(text string) bool {
 	switch form(c) {
 	case asNumber:
 		return cdc.IsNumber([]byte(text)) || text == year0

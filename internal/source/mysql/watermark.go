@@ -73,7 +73,7 @@ func (m *merger) change(c *cdc.Change, at *changePos) {
 	} else {
 		for _, row := range [][]cdc.Cell{c.Old, c.New} {
 			if row != nil {
-				n.key = c.Relation.NameOf(row)
+				n.key = c.Relation.RowID(row)
 				*into = append(*into, n)
 			}
 		}
@@ -210,7 +210,7 @@ func (m *merger) merge(c *chunk) bool {
 		}
 	}
 	if len(changed) > 0 {
-		c.rows = slices.DeleteFunc(c.rows, func(row []cdc.Cell) bool { return changed[c.rel.NameOf(row)] })
+		c.rows = slices.DeleteFunc(c.rows, func(row []cdc.Cell) bool { return changed[c.rel.RowID(row)] })
 	}
 	return true
 }

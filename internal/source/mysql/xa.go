@@ -35,7 +35,7 @@ type bufferedXA struct {
 type loggedStatement struct{ schema, text string }
 
 // release moves the changes of an XA transaction into the transaction that commits it.
-func (u *bufferedXA) release(t *transactions) error {
+func (u *bufferedXA) release(t *txnAssembler) error {
 	t.events, t.pos.notes, t.stale = u.events, nil, nil
 	t.splitter.Split(t.events, 0, t.bounds)
 	t.onXACommit(u.notes, t.pos.gtid)
@@ -44,8 +44,8 @@ func (u *bufferedXA) release(t *transactions) error {
 			return err
 		}
 	}
-	for name, why := range u.stale {
-		if err := t.markStale(name, why); err != nil {
+	for name, reason := range u.stale {
+		if err := t.markStale(name, reason); err != nil {
 			return err
 		}
 	}
@@ -56,7 +56,7 @@ func (u *bufferedXA) release(t *transactions) error {
 const maxBufferedXABytes = 16 << 20
 
 // begin starts the rows of an XA transaction. They are buffered unless it is already known to be committed.
-func (x *xaStates) begin(t *transactions) {
+func (x *xaStates) begin(t *txnAssembler) {
 	t.standalone = false
 	if commit, decided := x.decided[t.pos.gtid.String()]; decided {
 		t.pos.seen = commit
@@ -66,7 +66,7 @@ func (x *xaStates) begin(t *transactions) {
 }
 
 // statement processes XA START, END, COMMIT or ROLLBACK. text excludes the word XA.
-func (x *xaStates) statement(t *transactions, text string) error {
+func (x *xaStates) statement(t *txnAssembler, text string) error {
 	verb, name, _ := strings.Cut(text, " ")
 	switch verb {
 	case "START":
@@ -85,7 +85,7 @@ func (x *xaStates) statement(t *transactions, text string) error {
 }
 
 // tooLarge discards the buffered rows of the current transaction.
-func (x *xaStates) tooLarge(t *transactions) error {
+func (x *xaStates) tooLarge(t *txnAssembler) error {
 	t.events = t.events[:0]
 	*t.pos.notes = nil
 	t.xa.waiting[t.pos.gtid.String()] = &bufferedXA{large: true}
@@ -93,23 +93,23 @@ func (x *xaStates) tooLarge(t *transactions) error {
 }
 
 // prepared handles the end of an XA transaction's rows. decided is true for a one-phase commit.
-func (t *transactions) prepared(decided bool) error {
+func (t *txnAssembler) prepared(decided bool) error {
 	x, g := &t.xa, t.pos.gtid.String()
 	switch {
 	case t.covered:
 		return t.finish()
 	case t.pos.notes == nil: // it was already known to be committed
 		delete(x.decided, g)
-		if h, known := t.held[x.name]; known {
+		if h, known := t.preparedTxns[x.name]; known {
 			h.Emitted = true
-			t.held[x.name] = h
+			t.preparedTxns[x.name] = h
 			t.set("held", patch{x.name: h})
 		}
 		return t.finish()
 	}
 	u := x.waiting[g]
 	if delete(x.waiting, g); u == nil {
-		u = &bufferedXA{events: t.events, notes: *t.pos.notes, bytes: cdc.SizesOf(t.events), statements: t.statements, stale: t.stale}
+		u = &bufferedXA{events: t.events, notes: *t.pos.notes, bytes: cdc.TotalSize(t.events), statements: t.statements, stale: t.stale}
 	}
 	t.events = nil
 	if u.large && decided {
@@ -127,15 +127,15 @@ func (t *transactions) prepared(decided bool) error {
 		u = &bufferedXA{large: true}
 	}
 	x.waiting[x.name] = u
-	t.held[x.name] = preparedTxn{GTID: g, Behind: t.previousInDomain, Since: t.pos.time.Unix()}
-	t.set("held", patch{x.name: t.held[x.name]})
-	t.onPrepared(t.held)
+	t.preparedTxns[x.name] = preparedTxn{GTID: g, Previous: t.previousInDomain, Since: t.pos.time.Unix()}
+	t.set("held", patch{x.name: t.preparedTxns[x.name]})
+	t.onPrepared(t.preparedTxns)
 	return t.finish()
 }
 
 // commit emits the rows of a prepared transaction.
-func (x *xaStates) commit(t *transactions, name string) error {
-	u, h := x.waiting[name], t.held[name]
+func (x *xaStates) commit(t *txnAssembler, name string) error {
+	u, h := x.waiting[name], t.preparedTxns[name]
 	switch {
 	case t.covered:
 		return t.finish()
@@ -161,14 +161,14 @@ func (x *xaStates) commit(t *transactions, name string) error {
 }
 
 // forget removes the state of an XA transaction that has been committed or rolled back.
-func (x *xaStates) forget(t *transactions, name string) {
+func (x *xaStates) forget(t *txnAssembler, name string) {
 	if u := x.waiting[name]; u != nil {
 		x.bytes -= u.bytes
 		delete(x.waiting, name)
 	}
-	if _, known := t.held[name]; known {
-		delete(t.held, name)
+	if _, known := t.preparedTxns[name]; known {
+		delete(t.preparedTxns, name)
 		t.set("held", patch{name: nil})
-		t.onPrepared(t.held)
+		t.onPrepared(t.preparedTxns)
 	}
 }

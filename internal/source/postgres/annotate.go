@@ -39,8 +39,8 @@ type enumColumn struct {
 	labels map[string]bool
 }
 
-// announce records the types in a Relation message.
-func (a *annotator) announce(rel *Relation, modifiers []int32) {
+// recordTypes records the types in a Relation message.
+func (a *annotator) recordTypes(rel *Relation, modifiers []int32) {
 	types := make([]typeRef, len(rel.Columns))
 	for i := range rel.Columns {
 		types[i] = typeRef{rel.Columns[i].Type, modifiers[i]}
@@ -54,7 +54,7 @@ func (a *annotator) annotate(ctx context.Context, c *Change, at changePos) (othe
 	f, t := a.feed, a.tables[c.Relation.ID]
 	announced := t.from != c.Relation
 	switch {
-	case announced || !t.knowsLabels(c): // a schema change or a new label, which the catalog may not include yet
+	case announced || !t.hasLabels(c): // a schema change or a new label, which the catalog may not include yet
 		if e := f.catalog.entry(nameOf(c.Relation)); !e.seen.sees(at.xid) {
 			if err = f.awaitVisible(ctx, at.xid); err == nil {
 				err = f.catalog.refresh(ctx, f.sql, nameOf(c.Relation))
@@ -182,19 +182,19 @@ func identifyColumns(sent, current []Column, previous []tabledef.Column) []known
 	return result
 }
 
-// knowsLabels reports whether the relation's types have all the enum values of a change's new row.
-func (t *annotated) knowsLabels(c *Change) bool {
+// hasLabels reports whether the relation's types have all the enum values of a change's new row.
+func (t *annotated) hasLabels(c *Change) bool {
 	for i := range t.enums {
 		e := &t.enums[i]
-		if c.New != nil && c.New[e.index].Kind == cellText && !e.knows(c.New[e.index].Text) {
+		if c.New != nil && c.New[e.index].Kind == cellText && !e.hasLabels(c.New[e.index].Text) {
 			return false
 		}
 	}
 	return true
 }
 
-// knows reports whether a value of the column consists of known labels.
-func (e *enumColumn) knows(text []byte) bool {
+// hasLabels reports whether a value of the column consists of known labels.
+func (e *enumColumn) hasLabels(text []byte) bool {
 	if !e.array {
 		return e.labels[string(text)]
 	}

@@ -42,32 +42,32 @@ func TestRestoreWithConfirmBackedUp(t *testing.T) {
 	url, sql := database(t)
 	run(t, sql, "create table orders (id int primary key)")
 	var checkpoint, backedUp atomic.Uint64
-	j := newJournal(t, settings{url: url, tables: []tableName{{"public", "orders"}}, fromEnd: true,
+	j := newFakeLog(t, settings{url: url, tables: []tableName{{"public", "orders"}}, fromEnd: true,
 		backedUp: func() (uint64, uint64, error) { return checkpoint.Load(), backedUp.Load(), nil }})
 	must(t, j.open())
-	for j.cursor["at"] == nil {
+	for j.checkpoint["at"] == nil {
 		b, err := j.next()
 		must(t, err)
 		j.write(b)
 	}
 	run(t, sql, "insert into orders values (1)")
-	j.until("I orders >1")
-	backup := maps.Clone(j.cursor)
+	j.readUntil("I orders >1")
+	backup := maps.Clone(j.checkpoint)
 	testkit.Eventually(t, "the slot reaches the backup", func() bool {
-		return len(run(t, sql, "select 1 from pg_replication_slots where slot_name = "+literal(j.origin.name)+
+		return len(run(t, sql, "select 1 from pg_replication_slots where slot_name = "+literal(j.connector.name)+
 			" and confirmed_flush_lsn >= "+literal(backup["at"].(string)))) == 1
 	})
 
 	checkpoint.Store(1) // the backup has stopped
 	run(t, sql, "insert into orders values (2)")
-	j.until("I orders >2")
+	j.readUntil("I orders >2")
 	j.close()
 	must(t, j.open())
 	run(t, sql, "insert into orders values (3)")
-	j.until("I orders >3")
+	j.readUntil("I orders >3")
 	j.close()
 
-	j.cursor = backup
+	j.checkpoint = backup
 	must(t, j.open())
-	j.until("I orders >2")
+	j.readUntil("I orders >2")
 }

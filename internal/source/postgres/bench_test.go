@@ -24,7 +24,7 @@ func drain(b *testing.B, rows int) {
 	o, err := New(source.Environment{ID: "gesta_bench", Limits: &lim},
 		&resource.Source{Topic: "orders", From: resource.FromEnd, Postgres: &resource.PostgresSource{Tables: []string{"public.orders"}}}, url)
 	must(b, err)
-	j := &journal{t: b, origin: o, cursor: map[string]any{}}
+	j := &fakeLog{t: b, connector: o, checkpoint: map[string]any{}}
 	defer func() { must(b, o.Remove(b.Context(), j.at())) }()
 	must(b, j.open())
 	j.awaitSlot()
@@ -53,7 +53,7 @@ func BenchmarkSnapshot(b *testing.B) {
 	o, err := New(source.Environment{ID: "gesta_reading", Limits: &lim},
 		&resource.Source{Topic: "orders", Postgres: &resource.PostgresSource{Tables: []string{"public.orders"}}}, url)
 	must(b, err)
-	j := &journal{t: b, origin: o, cursor: map[string]any{}}
+	j := &fakeLog{t: b, connector: o, checkpoint: map[string]any{}}
 	defer func() { must(b, o.Remove(b.Context(), j.at())) }()
 	must(b, j.open())
 	b.ResetTimer()

@@ -41,7 +41,7 @@ func (c *Connector) Check(ctx context.Context) (notes []string, err error) {
 		}
 		return notes, err
 	}
-	var stopped *source.Stop
+	var stopped *source.StopError
 	if err = classify(err, c.secrets); errors.As(err, &stopped) {
 		return nil, errs.New(errs.Invalid, "%s", stopped.Message)
 	}
@@ -69,7 +69,7 @@ func (f *feed) checkPublishable(ctx context.Context) error {
 		const maxCauses = 5
 		var causes []string
 		for _, t := range f.skipped[:min(len(f.skipped), maxCauses)] {
-			causes = append(causes, t.why)
+			causes = append(causes, t.reason)
 		}
 		return stop("none of the matching tables (%d) can be captured: %s", len(f.skipped), strings.Join(causes, ". Also, "))
 	}
@@ -91,7 +91,7 @@ func (f *feed) checkOutbox(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if lacks := cdc.OutboxLacks(rel); len(lacks) > 0 {
+	if lacks := cdc.MissingOutboxColumns(rel); len(lacks) > 0 {
 		return stop("%s is not a valid outbox table: missing columns %s", f.tables[0], strings.Join(lacks, ", "))
 	}
 	return nil
@@ -163,7 +163,7 @@ func (f *feed) checkExcluded(ctx context.Context) (notes []string, err error) {
 		rel := &Relation{Schema: t[0], Table: t[1]}
 		if m := states[t[0]+"."+t[1]]; m != nil {
 			for _, c := range m.Columns {
-				rel.Columns = append(rel.Columns, Column{Name: column(c)[4], Key: slices.Contains(strings.Fields(m.Key), column(c)[1])})
+				rel.Columns = append(rel.Columns, Column{Name: splitColumnEntry(c)[4], Key: slices.Contains(strings.Fields(m.Key), splitColumnEntry(c)[1])})
 			}
 		}
 		all = append(all, rel)

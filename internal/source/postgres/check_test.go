@@ -8,7 +8,7 @@ import (
 	"github.com/gesta-db/gesta/internal/resource"
 )
 
-func without(url, column string) settings {
+func settingsExcluding(url, column string) settings {
 	p := &resource.PostgresSource{Tables: []string{"items"}, ExcludeColumns: []string{column}}
 	return settings{url: url, tables: []tableName{{"public", "items"}}, rows: databaseOf(p)}
 }
@@ -31,8 +31,8 @@ func TestCheck(t *testing.T) {
 		"outbox":       {settings: settings{url: url, tables: []tableName{{"public", "outbox"}}, outbox: true}},
 		"no key":       {settings: settings{url: url, tables: []tableName{{"public", "notes"}}}, note: "public.notes has no primary key"},
 		"partitions":   {settings: settings{url: url, tables: []tableName{{"public", "days"}}}, note: "its partitions monday do not"},
-		"misspelled":   {settings: without(url, "items.idd"), err: "column items.idd in exclude_columns does not exist (did you mean id?)"},
-		"key left out": {settings: without(url, "items.id"), note: "part of the row key"},
+		"misspelled":   {settings: settingsExcluding(url, "items.idd"), err: "column items.idd in exclude_columns does not exist (did you mean id?)"},
+		"key left out": {settings: settingsExcluding(url, "items.id"), note: "part of the row key"},
 		"no outbox":    {settings: settings{url: url, tables: []tableName{{"public", "items"}}, outbox: true}, err: "missing columns aggregatetype, aggregateid, type, payload"},
 		"no owner":     {settings: settings{url: as, tables: []tableName{{"public", "items"}}}, err: "Ask the table owner to run: create publication"},
 		"not theirs":   {settings: settings{url: as, publication: "absent", tables: []tableName{{"public", "items"}}}, err: "publication absent not found"},

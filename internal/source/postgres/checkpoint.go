@@ -37,8 +37,8 @@ func (l *LSN) UnmarshalText(b []byte) error {
 	return nil
 }
 
-// position is the checkpoint of a PostgreSQL source. It is stored in the log as JSON.
-type position struct {
+// checkpoint is the checkpoint of a PostgreSQL source. It is stored in the log as JSON.
+type checkpoint struct {
 	// System and Timeline identify the history of the upstream database.
 	System   string `json:"system,omitempty"`
 	Timeline uint32 `json:"timeline,omitempty"`
@@ -53,10 +53,10 @@ type position struct {
 	Tables map[string]*tableState `json:"tables,omitempty"`
 	// Lineages track the columns of tables that have excluded columns, by table OID.
 	Lineages map[string]*lineage `json:"lineages,omitempty"`
-	// Began holds, by table name, the end offset of the Gesta log at the start of the table's snapshot. When the
+	// SnapshotStarts holds, by table name, the end offset of the Gesta log at the start of the table's snapshot. When the
 	// snapshot completes, rows without an event after that offset no longer exist upstream and are deleted. It is set
 	// only for tables that already had rows in the log.
-	Began map[string]uint64 `json:"began,omitempty"`
+	SnapshotStarts map[string]uint64 `json:"began,omitempty"`
 	// Snapshots describes, by table name, the latest snapshots of the tables without a key or a replica identity.
 	Snapshots map[string]*lastSnapshot `json:"snapshots,omitempty"`
 	// Patterns is a digest of the source's table patterns, if it has any and skips the existing rows.
@@ -83,8 +83,8 @@ type part struct {
 	Number  int    `json:"number"` // number of the part
 }
 
-// readPosition decodes a checkpoint. An empty one belongs to a new source.
-func readPosition(at []byte) (p position, err error) {
+// parseCheckpoint decodes a checkpoint. An empty one belongs to a new source.
+func parseCheckpoint(at []byte) (p checkpoint, err error) {
 	if len(at) == 0 {
 		return p, nil
 	}

@@ -71,12 +71,12 @@ func (r keyRange) query(ctx context.Context, sql session, t *table, rel *Relatio
 	if r.after != nil {
 		after = "(" + key + ") > (" + strings.Join(places, ", ") + ")"
 	}
-	text := selectSQL(rel, t, both(filter, after), r.keyOnly) + " order by " + key + " limit " + strconv.Itoa(r.limit)
+	text := selectSQL(rel, t, andConditions(filter, after), r.keyOnly) + " order by " + key + " limit " + strconv.Itoa(r.limit)
 	return sql.ExecParams(ctx, text, paramsOf(r.after), nil, nil, nil)
 }
 
-// both returns the conjunction of two SQL conditions, either of which may be empty.
-func both(a, b string) string {
+// andConditions returns the conjunction of two SQL conditions, either of which may be empty.
+func andConditions(a, b string) string {
 	if a == "" || b == "" {
 		return a + b
 	}
@@ -110,13 +110,13 @@ func unsendable(err error) bool {
 	return slices.Contains([]string{"XX000", "54000", "22P05", "22021"}, sqlState(err))
 }
 
-// unsendableRowChunk handles a row that the server failed to send, for example because a value is too large. why is the
+// unsendableRowChunk handles a row that the server failed to send, for example because a value is too large. reason is the
 // server's error, and after is the key of the preceding row. It returns a one-row chunk with only the row's key and the
 // reason, so that the snapshot can report the row and continue.
-func (s *snapshotter) unsendableRowChunk(ctx context.Context, t *table, after []string, why error) (*chunk, error) {
+func (s *snapshotter) unsendableRowChunk(ctx context.Context, t *table, after []string, reason error) (*chunk, error) {
 	found, _, err := s.chunk(ctx, t, keyRange{after: after, limit: 1, keyOnly: true})
 	if err == nil {
-		found.unsendableReason = "the database cannot send the row: " + s.connector.secrets.Redact(why.Error())
+		found.unsendableReason = "the database cannot send the row: " + s.connector.secrets.Redact(reason.Error())
 	}
 	return found, err
 }
@@ -124,7 +124,7 @@ func (s *snapshotter) unsendableRowChunk(ctx context.Context, t *table, after []
 // collectRows stores the rows of a query result in found. If the rows are much larger than expected, it cancels the
 // query and reports the chunk as cut short.
 func (s *snapshotter) collectRows(ctx context.Context, result *pgconn.ResultReader, found *chunk) (size int, cut bool, err error) {
-	var kept cdc.Memory
+	var kept cdc.Arena
 	for !cut && result.NextRow() {
 		row, n := kept.Row(result.Values())
 		found.rows, size = append(found.rows, row), size+n
@@ -160,7 +160,7 @@ func (s *snapshotter) write(ctx context.Context, found *chunk) (err error) {
 		return err
 	}
 	name := found.table.String()
-	b, size, at := source.Batch{}, 0, &changePos{lsn: s.at.At}
+	b, size, at := source.Batch{}, 0, &changePos{lsn: s.checkpoint.At}
 	change := &Change{Op: opRead, Relation: found.rel, Refused: found.unsendableReason}
 	for i, row := range found.rows {
 		before := len(b.Events)
@@ -186,7 +186,7 @@ func (s *snapshotter) write(ctx context.Context, found *chunk) (err error) {
 		after = keyTexts(found.rows[len(found.rows)-1], found.keys)
 	}
 	if after != nil {
-		b.Due, b.Patch = true, patch{"tables": patch{name: patch{"after": s.streams.ResumeKey(found.rel, after)}}}.Bytes()
+		b.ForceCheckpoint, b.Patch = true, patch{"tables": patch{name: patch{"after": s.streams.ResumeKey(found.rel, after)}}}.Bytes()
 		if _, err := s.queue.Put(ctx, b, 0); err != nil || found.last != nil {
 			return err
 		}
@@ -194,7 +194,7 @@ func (s *snapshotter) write(ctx context.Context, found *chunk) (err error) {
 	if err := s.deleteMissing(ctx, found.table, found.rel); err != nil {
 		return err
 	}
-	_, err = s.queue.Put(ctx, source.Batch{Due: true, Patch: snapshotDone(found.table).Bytes()}, 0)
+	_, err = s.queue.Put(ctx, source.Batch{ForceCheckpoint: true, Patch: snapshotDone(found.table).Bytes()}, 0)
 	return err
 }
 

@@ -13,10 +13,10 @@ import (
 	"github.com/gesta-db/gesta/internal/source/cdc"
 )
 
-// folded is a replica of the table built from events, by key.
-type folded map[string]map[string]any
+// foldedRows is a replica of the table built from events, by key.
+type foldedRows map[string]map[string]any
 
-func (f folded) take(t *testing.T, events []source.Event) {
+func (f foldedRows) apply(t *testing.T, events []source.Event) {
 	t.Helper()
 	for _, e := range events {
 		var data struct{ After map[string]any }
@@ -35,8 +35,8 @@ func (f folded) take(t *testing.T, events []source.Event) {
 	}
 }
 
-// changes are the statements that modify rows.
-var changes = []string{
+// changeStatements are the statements that modify rows.
+var changeStatements = []string{
 	"update items set n = n + 1 where id = %d", "update items set notes = repeat(n::text, 3000) where id = %d",
 	"delete from items where id = %d", "insert into items values (7, %d, 'small', repeat('new', 1000)) on conflict do nothing",
 	"update items set id = id + 10000 where id = %d", "begin; update items set n = n + 1 where id = %d; rollback",
@@ -44,21 +44,21 @@ var changes = []string{
 
 // A table changes during its snapshot while the source crashes repeatedly, including between reading a batch and
 // committing it.
-func TestTablesAreReadWhileTheyChange(t *testing.T) {
+func TestSnapshotWithConcurrentWrites(t *testing.T) {
 	url, sql := database(t)
 	run(t, sql, `create type kind as enum ('small', 'large');
 		create table items(n int, id int, kind kind, notes text, primary key (kind, id));
 		alter table items alter notes set storage external;
 		insert into items select 0, n, case when n % 2 = 0 then 'small' else 'large' end::kind, repeat(n::text, 700) from generate_series(1, 1500) n`)
-	j := newJournal(t, settings{url: url, tables: []tableName{{"public", "items"}}})
-	j.origin.translate = translatorOf(sourceOf("shop", "items"))
+	j := newFakeLog(t, settings{url: url, tables: []tableName{{"public", "items"}}})
+	j.connector.translate = translatorOf(sourceOf("shop", "items"))
 	must(t, j.open())
 	done := make(chan error, 1)
 	load := sessionAt(t, url)
 	go func() {
 		rnd := rand.New(rand.NewPCG(1, 2))
 		for range 700 {
-			_, err := load.run(t.Context(), fmt.Sprintf(changes[rnd.IntN(len(changes))], rnd.IntN(1600)))
+			_, err := load.run(t.Context(), fmt.Sprintf(changeStatements[rnd.IntN(len(changeStatements))], rnd.IntN(1600)))
 			if err != nil && sqlState(err) != "23505" {
 				done <- err
 				return
@@ -67,7 +67,7 @@ func TestTablesAreReadWhileTheyChange(t *testing.T) {
 		_, err := load.run(t.Context(), "insert into items values (0, 99999, 'small', 'the end')")
 		done <- err
 	}()
-	got, rnd, ended := folded{}, rand.New(rand.NewPCG(3, 4)), false
+	got, rnd, ended := foldedRows{}, rand.New(rand.NewPCG(3, 4)), false
 	for !ended || strings.Contains(string(j.at()), `"unread":true`) {
 		b, err := j.next()
 		must(t, err)
@@ -77,11 +77,11 @@ func TestTablesAreReadWhileTheyChange(t *testing.T) {
 			continue
 		}
 		j.write(b)
-		got.take(t, b.Events)
+		got.apply(t, b.Events)
 		ended = ended || got["99999/small"] != nil
 	}
 	must(t, <-done)
-	want := folded{}
+	want := foldedRows{}
 	for _, row := range run(t, sql, "select id || '/' || kind, row_to_json(items) from items") {
 		var is map[string]any
 		must(t, json.Unmarshal([]byte(row[1]), &is))
@@ -99,11 +99,11 @@ func TestTablesAreReadWhileTheyChange(t *testing.T) {
 
 // Rows can suddenly become large. The query is cut short when the chunk's memory is used up, and the next one continues
 // from there.
-func TestChunkOfLargeRowsIsCutShort(t *testing.T) {
-	j, sql := items(t)
+func TestChunkStopsAtMemoryLimit(t *testing.T) {
+	j, sql := startItemsCapture(t)
 	run(t, sql, `alter table items alter name set storage external; insert into items select n, repeat('x', 500000) from generate_series(1, 60) n`)
 	f := j.feed.(*feed)
-	c := newSnapshotter(f, plain{})
+	c := newSnapshotter(f, plainTranslator{})
 	c.sql = sql
 	count, cuts := 0, 0
 	for after := []string(nil); ; cuts++ {
@@ -123,15 +123,15 @@ func TestChunkOfLargeRowsIsCutShort(t *testing.T) {
 }
 
 // A row that the server cannot send does not block the others. An event identifies it and gives the reason.
-func TestARowThatCannotBeSent(t *testing.T) {
+func TestUnsendableRow(t *testing.T) {
 	url, sql := database(t)
 	run(t, sql, "drop database if exists latin")
 	run(t, sql, "create database latin encoding 'WIN1252' locale 'C' template template0")
 	url = strings.Replace(url, "/testarowthatcannotbesent?", "/latin?", 1)
 	run(t, sessionAt(t, url), "create table items(id int primary key, name text); insert into items select n, 'a' from generate_series(1, 300) n;"+
 		"update items set name = chr(129) where id = 77")
-	j := newJournal(t, settings{url: url, tables: []tableName{{"public", "items"}}})
-	j.origin.translate = translatorOf(sourceOf("shop", "items"))
+	j := newFakeLog(t, settings{url: url, tables: []tableName{{"public", "items"}}})
+	j.connector.translate = translatorOf(sourceOf("shop", "items"))
 	must(t, j.open())
 	count := 0
 	for !strings.Contains(string(j.at()), `"unread":false`) {

@@ -23,7 +23,7 @@ func (f *feed) attributes(ctx context.Context, sql session, oid string) (all []a
 	var published []string
 	if len(found) > 0 {
 		t := &table{schema: found[0][3], name: found[0][4]}
-		if published, _, _, err = f.connector.publications.lookUp(ctx, sql, t, f.server.version); err != nil {
+		if published, _, _, err = f.connector.publications.lookup(ctx, sql, t, f.server.version); err != nil {
 			return nil, 0, err
 		}
 	}

@@ -36,7 +36,7 @@ func (tc typeCache) resolve(ctx context.Context, sql session, oid uint32) (resol
 		return found, err
 	}
 	if len(all) == 1 {
-		found = resolvedType{base: number(all[0][0]), element: number(all[0][1])}
+		found = resolvedType{base: parseNumber(all[0][0]), element: parseNumber(all[0][1])}
 		if found.base >= firstUserOID && found.element != 0 {
 			inner, err := tc.resolve(ctx, sql, found.element)
 			if err != nil {
@@ -49,14 +49,14 @@ func (tc typeCache) resolve(ctx context.Context, sql session, oid uint32) (resol
 	return found, nil
 }
 
-// number parses an OID or attribute number from the catalog.
-func number(s string) uint32 {
+// parseNumber parses an OID or attribute number from the catalog.
+func parseNumber(s string) uint32 {
 	n, _ := strconv.ParseUint(s, 10, 32) // the catalog always returns valid numbers
 	return uint32(n)
 }
 
-// modifier parses a type modifier from the catalog.
-func modifier(s string) int32 {
+// parseModifier parses a type modifier from the catalog.
+func parseModifier(s string) int32 {
 	n, _ := strconv.ParseInt(s, 10, 32) // the catalog always returns valid numbers
 	return int32(n)
 }
@@ -87,7 +87,7 @@ func (tc typeCache) relation(ctx context.Context, sql session, t *table, publish
 	if err != nil {
 		return nil, err
 	}
-	rel := &Relation{ID: number(t.oid), Schema: t.schema, Table: t.name}
+	rel := &Relation{ID: parseNumber(t.oid), Schema: t.schema, Table: t.name}
 	wanted := map[string]bool{}
 	for _, name := range published {
 		wanted[name] = true
@@ -97,7 +97,7 @@ func (tc typeCache) relation(ctx context.Context, sql session, t *table, publish
 		if len(published) > 0 && !wanted[row[0]] || len(published) == 0 && row[3] != "" {
 			continue
 		}
-		found, err := tc.resolve(ctx, sql, number(row[1]))
+		found, err := tc.resolve(ctx, sql, parseNumber(row[1]))
 		if err != nil {
 			return nil, err
 		}

@@ -143,7 +143,7 @@ func (w *watcher) checkPublished(ctx context.Context) error {
 	if len(lost) == 0 {
 		return nil
 	}
-	if err = w.queue.Settle(ctx, source.Batch{Due: true, Patch: patch{"tables": lost}.Bytes()}); err != nil {
+	if err = w.queue.PutAndWait(ctx, source.Batch{ForceCheckpoint: true, Patch: patch{"tables": lost}.Bytes()}); err != nil {
 		return err
 	}
 	return errors.New("a table is no longer in the publication; reconnecting") // the next feed stops unless it was dropped

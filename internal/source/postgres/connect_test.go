@@ -30,7 +30,7 @@ func TestUnsupportedConfigurations(t *testing.T) {
 		"quoted \\'": {url, `a"b\'c`, `public.a"b\'c`},
 	} {
 		t.Run(name, func(t *testing.T) {
-			newJournal(t, settings{url: c.url, name: "gesta_" + strings.Fields(name)[0], tables: []tableName{{"public", c.table}}}).expectStop(c.want)
+			newFakeLog(t, settings{url: c.url, name: "gesta_" + strings.Fields(name)[0], tables: []tableName{{"public", c.table}}}).expectStop(c.want)
 		})
 	}
 	if made := run(t, sql, "select count(*) from pg_publication")[0][0]; made != "0" {
@@ -38,23 +38,23 @@ func TestUnsupportedConfigurations(t *testing.T) {
 	}
 }
 
-func TestAServerWithoutLogicalWAL(t *testing.T) {
+func TestLogicalWALIsRequired(t *testing.T) {
 	p, err := servers.StartPostgres()
-	servers.Need(t, err)
+	servers.Require(t, err)
 	t.Cleanup(p.Stop)
 	want := "wal_level is replica: set it to logical"
 	if versionOf(sessionAt(t, p.URL)) >= 19 { // this version raises wal_level automatically
 		want = "not found"
 	}
-	newJournal(t, settings{url: p.URL, tables: []tableName{{"public", "items"}}}).expectStop(want)
+	newFakeLog(t, settings{url: p.URL, tables: []tableName{{"public", "items"}}}).expectStop(want)
 }
 
 func TestPoolerIsDetected(t *testing.T) {
 	database(t)
 	url, stop, err := servers.StartPgBouncer(shared.Postgres)
-	servers.Need(t, err)
+	servers.Require(t, err)
 	t.Cleanup(stop)
-	newJournal(t, settings{url: url, tables: []tableName{{"public", "items"}}}).expectStop("connection pooler")
+	newFakeLog(t, settings{url: url, tables: []tableName{{"public", "items"}}}).expectStop("connection pooler")
 }
 
 // The table's owner created the publication, and the source's role has only read access.
@@ -67,16 +67,16 @@ func TestUserManagedPublication(t *testing.T) {
 		insert into items(id, name, secret) values (1, 'one', 'x'), (2, 'two', 'y');
 		create publication theirs for table items(id, name) where (id > 1);
 		drop role if exists guest; create role guest login replication; grant select on items to guest`)
-	j := newJournal(t, settings{url: strings.Replace(url, "postgres@", "guest@", 1), publication: "theirs", tables: []tableName{{"public", "items"}}})
+	j := newFakeLog(t, settings{url: strings.Replace(url, "postgres@", "guest@", 1), publication: "theirs", tables: []tableName{{"public", "items"}}})
 	must(t, j.open())
-	j.until("R items >2,two")
+	j.readUntil("R items >2,two")
 	run(t, sql, "update items set name = 'zwei' where id = 2; insert into items(id, name) values (0, 'zero'), (3, 'three')")
-	j.until("I items >3,three")
+	j.readUntil("I items >3,three")
 	j.expect("R items >2,two", "-", "U items >2,zwei", "I items >3,three", "-")
 }
 
 // Values have the same format regardless of role and database settings.
-func TestTheRolesSettingsChangeNoValue(t *testing.T) {
+func TestRoleSettingsDoNotAffectValues(t *testing.T) {
 	url, sql := database(t)
 	name := quoted(strings.ToLower(t.Name()))
 	run(t, sql, fmt.Sprintf(`alter database %[1]s set datestyle = 'German'; alter database %[1]s set timezone = 'Asia/Tokyo';
@@ -84,9 +84,9 @@ func TestTheRolesSettingsChangeNoValue(t *testing.T) {
 		alter database %[1]s set extra_float_digits = -10`, name))
 	run(t, sql, `create table items(id int primary key, at timestamptz, raw bytea, long interval, x float8);
 		insert into items values (1, '2024-01-15 12:00Z', '\x00ff', '1 day 2 hours', 0.1)`)
-	j := newJournal(t, settings{url: url, tables: []tableName{{"public", "items"}}})
+	j := newFakeLog(t, settings{url: url, tables: []tableName{{"public", "items"}}})
 	must(t, j.open())
-	j.until(`R items >1,2024-01-15 12:00:00+00,\x00ff,1 day 02:00:00,0.1`)
+	j.readUntil(`R items >1,2024-01-15 12:00:00+00,\x00ff,1 day 02:00:00,0.1`)
 	run(t, sql, "insert into items select 2, at, raw, long, x from items")
-	j.until(`I items >2,2024-01-15 12:00:00+00,\x00ff,1 day 02:00:00,0.1`)
+	j.readUntil(`I items >2,2024-01-15 12:00:00+00,\x00ff,1 day 02:00:00,0.1`)
 }

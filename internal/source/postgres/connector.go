@@ -32,10 +32,10 @@ type settings struct {
 	fromEnd     bool   // skip the initial snapshot
 	walLimit    uint64 // maximum WAL that the slot may retain, or 0 for no limit
 	bounds      cdc.Bounds
-	// declared determines the target topics. It is nil for an outbox and with fromEnd, where a changed target does not
+	// routing determines the target topics. It is nil for an outbox and with fromEnd, where a changed target does not
 	// cause a new snapshot.
-	declared *resource.Source
-	rows     *cdc.Database
+	routing *resource.Source
+	rows    *cdc.Database
 	// selector applies the patterns in source. Both are nil for an outbox, which has no table definitions either.
 	source      *resource.Source
 	selector    *resource.TableSelector
@@ -59,8 +59,8 @@ type Connector struct {
 	failures repeatedFailure
 
 	// These are overridden only in tests.
-	slotTimeout, watchInterval, tablesInterval, stuckAfter, resnapshotInterval time.Duration
-	maxCatalogAge                                                              uint64
+	slotTimeout, watchInterval, tablesInterval, stallTimeout, resnapshotInterval time.Duration
+	maxCatalogAge                                                                uint64
 }
 
 // New returns the connector for a source.
@@ -84,7 +84,7 @@ func New(at source.Environment, s *resource.Source, url string) (*Connector, err
 		set.source, set.selector, set.environment = s, s.Selector("", false), at
 	}
 	if !set.outbox && !set.fromEnd {
-		set.declared = s
+		set.routing = s
 	}
 	o, err := newConnector(set, translatorOf(s))
 	if err == nil {
@@ -104,7 +104,7 @@ func newConnector(set settings, translate func() translator) (*Connector, error)
 		return nil, errs.New(errs.Invalid, "invalid database URL: %s", secrets.Redact(err.Error()))
 	}
 	o := &Connector{settings: set, config: config, secrets: secrets, publications: publications{name: set.name}, translate: translate,
-		slotTimeout: slotTimeout, watchInterval: watchInterval, tablesInterval: tablesInterval, stuckAfter: readTimeout, maxCatalogAge: maxCatalogAge,
+		slotTimeout: slotTimeout, watchInterval: watchInterval, tablesInterval: tablesInterval, stallTimeout: readTimeout, maxCatalogAge: maxCatalogAge,
 		resnapshotInterval: resnapshotInterval}
 	if set.publication != "" {
 		o.publications = publications{name: set.publication, userManaged: !set.managed}
@@ -112,8 +112,8 @@ func newConnector(set settings, translate func() translator) (*Connector, error)
 	return o, nil
 }
 
-// Held implements source.Holder.
-func (c *Connector) Held() uint64 { return c.retainedWAL.Load() }
+// RetainedBytes implements source.RetentionReporter.
+func (c *Connector) RetainedBytes() uint64 { return c.retainedWAL.Load() }
 
 // slotTimeout is how long slot creation waits for open transactions.
 const slotTimeout = 30 * time.Second
@@ -123,8 +123,8 @@ const slotTimeout = 30 * time.Second
 const shutdownGrace = 10 * time.Second
 
 // Open implements source.Connector.
-func (c *Connector) Open(ctx context.Context, at source.Cursor) (source.Feed, error) {
-	p, err := readPosition(at)
+func (c *Connector) Open(ctx context.Context, at source.Checkpoint) (source.Feed, error) {
+	p, err := parseCheckpoint(at)
 	if err == nil {
 		err = c.awaitShutdown(ctx)
 	}
@@ -132,14 +132,14 @@ func (c *Connector) Open(ctx context.Context, at source.Cursor) (source.Feed, er
 		return nil, err
 	}
 	f := &feed{
-		connector: c, at: p, types: typeCache{}, queue: cdc.NewQueue(), pollNow: make(chan chan struct{}), closed: make(chan struct{}),
+		connector: c, checkpoint: p, types: typeCache{}, queue: cdc.NewQueue(), pollNow: make(chan chan struct{}), closed: make(chan struct{}),
 		id: c.name + " " + strconv.FormatInt(time.Now().UnixNano(), 36),
 	}
 	if err = f.open(ctx); err != nil {
 		more := f.protectOnce(ctx)
 		f.sql.disconnect()
 		f.replication.disconnect()
-		if stopping(err) {
+		if isShuttingDown(err) {
 			c.stopped.Store(time.Now().UnixNano())
 		}
 		return nil, withSuffix(more, c.classify(err))
@@ -178,8 +178,8 @@ func (c *Connector) restarted(ctx context.Context) bool {
 }
 
 // Remove implements source.Connector.
-func (c *Connector) Remove(ctx context.Context, at source.Cursor) error {
-	p, err := readPosition(at)
+func (c *Connector) Remove(ctx context.Context, at source.Checkpoint) error {
+	p, err := parseCheckpoint(at)
 	if err != nil || p.Slot == "" {
 		return err
 	}
@@ -195,13 +195,13 @@ func (c *Connector) Remove(ctx context.Context, at source.Cursor) error {
 }
 
 // cleanupError extends err with the statements that remove the remaining slot and publications manually.
-func (c *Connector) cleanupError(p position, err error) error {
+func (c *Connector) cleanupError(p checkpoint, err error) error {
 	if err == nil {
 		return nil
 	}
 	by := "select pg_drop_replication_slot(" + literal(p.Slot) + ")"
 	if !c.publications.userManaged {
-		by += "; drop publication if exists " + list(c.publications.names())
+		by += "; drop publication if exists " + formatPublicationNames(c.publications.names())
 	}
 	return errors.New(classify(err, c.secrets).Error() + ". The database retains WAL for this source until you run: " + by)
 }

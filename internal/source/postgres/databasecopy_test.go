@@ -20,7 +20,7 @@ import (
 // databaseCopy maintains copies of a source's tables from its definitions and events, as a mirror does. It fails the
 // test if an event does not match its definition.
 type databaseCopy struct {
-	*journal
+	*fakeLog
 	url     string
 	log     *memStreams
 	history map[string][]*tabledef.Table // all definitions, by topic
@@ -39,7 +39,7 @@ type copiedRow struct {
 func newDatabaseCopy(t *testing.T, setup string, configure ...func(*resource.Source)) *databaseCopy {
 	url, _ := database(t)
 	c := &databaseCopy{
-		journal: newJournal(t, settings{url: url}), url: url, log: newShelf(),
+		fakeLog: newFakeLog(t, settings{url: url}), url: url, log: newMemStreams(),
 		history: map[string][]*tabledef.Table{}, rows: map[string][]copiedRow{}, reads: map[string]int{},
 	}
 	c.exec(setup)
@@ -51,7 +51,7 @@ func newDatabaseCopy(t *testing.T, setup string, configure ...func(*resource.Sou
 		change(s)
 	}
 	var err error
-	c.origin, err = New(source.Environment{ID: c.origin.name, Name: "shop", Limits: testLimits, Written: c.log,
+	c.connector, err = New(source.Environment{ID: c.connector.name, Name: "shop", Limits: testLimits, Written: c.log,
 		Definitions: func(context.Context) (all []*tabledef.Table, _ error) {
 			for topic := range c.history {
 				all = append(all, c.definition(topic))
@@ -59,7 +59,7 @@ func newDatabaseCopy(t *testing.T, setup string, configure ...func(*resource.Sou
 			return all, nil
 		}}, s, url)
 	must(t, err)
-	c.origin.watchInterval, c.origin.tablesInterval, c.origin.resnapshotInterval = time.Hour, time.Hour, time.Hour
+	c.connector.watchInterval, c.connector.tablesInterval, c.connector.resnapshotInterval = time.Hour, time.Hour, time.Hour
 	c.sync()
 	return c
 }
@@ -215,7 +215,7 @@ func (c *databaseCopy) expectHistory(topic string, want ...string) {
 }
 
 func (c *databaseCopy) reader() tabledef.SourceReader {
-	reader, err := c.origin.ReadTables(c.t.Context())
+	reader, err := c.connector.ReadTables(c.t.Context())
 	must(c.t, err)
 	c.t.Cleanup(reader.Close)
 	return reader
@@ -279,7 +279,7 @@ func (c *databaseCopy) expectTable(reader tabledef.SourceReader, table *tabledef
 	}
 }
 
-// warns reports whether the feed has a warning that contains a text.
-func (j *journal) warns(text string) bool {
+// hasWarning reports whether the feed has a warning that contains a text.
+func (j *fakeLog) hasWarning(text string) bool {
 	return strings.Contains(strings.Join(j.feed.Status().Warnings, "\n"), text)
 }

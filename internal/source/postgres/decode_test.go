@@ -35,8 +35,8 @@ var script = []string{
 	"truncate items, whole",
 }
 
-// scripted is the expected result on every server version.
-var scripted = strings.ReplaceAll(`I items >1,a'b,LARGE,glad
+// scriptOutput is the expected result on every server version.
+var scriptOutput = strings.ReplaceAll(`I items >1,a'b,LARGE,glad
 I items >2,n,,n
 -
 U items >1,c,u,glad
@@ -73,19 +73,19 @@ func TestRecordedStreams(t *testing.T) {
 		t.Fatalf("found recorded streams for %d versions", len(files))
 	}
 	for _, file := range files {
-		j := &journal{t: t}
+		j := &fakeLog{t: t}
 		ts := recording(func(b source.Batch, _ LSN) error { j.commits = append(j.commits, b); return nil })
 		for _, m := range recorded(t, file) {
 			must(t, ts.handle(m))
 		}
-		if got := strings.Join(j.lines(), "\n"); got != scripted {
+		if got := strings.Join(j.lines(), "\n"); got != scriptOutput {
 			t.Errorf("%s gives\n%s", file, got)
 		}
 	}
 }
 
-func recording(to emitFunc) *transactions {
-	return &transactions{translator: plain{}, bounds: cdc.Bounds{Events: 1000, Bytes: 1 << 20}, emit: to}
+func recording(to emitFunc) *txnAssembler {
+	return &txnAssembler{translator: plainTranslator{}, bounds: cdc.Bounds{Events: 1000, Bytes: 1 << 20}, emit: to}
 }
 
 func recorded(t testing.TB, file string) (messages [][]byte) {

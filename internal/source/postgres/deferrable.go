@@ -23,12 +23,12 @@ func (d *duplicateDetector) suspects(c *Change, at changePos) bool {
 		*d = duplicateDetector{xid: at.xid, taken: map[deferredKey]bool{}, overflow: at.resumed}
 	}
 	c.Complete()
-	moves := c.Op == opUpdate && c.MovesKey()
-	if (moves || c.Op == opDelete) && (d.overflow || d.taken[deferredKey{c.Relation.ID, c.Relation.NameOf(c.Old)}]) {
+	changesKey := c.Op == opUpdate && c.ChangesKey()
+	if (changesKey || c.Op == opDelete) && (d.overflow || d.taken[deferredKey{c.Relation.ID, c.Relation.RowID(c.Old)}]) {
 		return true
 	}
-	if d.overflow = d.overflow || len(d.taken) == maxDeferredKeys; !d.overflow && (moves || c.Op == opInsert) {
-		d.taken[deferredKey{c.Relation.ID, c.Relation.NameOf(c.New)}] = true
+	if d.overflow = d.overflow || len(d.taken) == maxDeferredKeys; !d.overflow && (changesKey || c.Op == opInsert) {
+		d.taken[deferredKey{c.Relation.ID, c.Relation.RowID(c.New)}] = true
 	}
 	return false
 }

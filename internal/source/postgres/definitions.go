@@ -19,7 +19,7 @@ func (f *feed) loadDefinitions(ctx context.Context) (err error) {
 		return nil
 	}
 	if f.definitions, err = cdc.LoadDefinitions(ctx, c.environment, tabledef.Postgres, c.selector); err == nil {
-		f.queue.Describe(f.definitions)
+		f.queue.SetDefinitions(f.definitions)
 	}
 	return err
 }

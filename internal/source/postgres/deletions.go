@@ -15,7 +15,7 @@ const backlogWatermark = 0
 // be deleted at the end of a snapshot.
 func (s *snapshotter) hasBacklog() bool {
 	r := s.currentRound()
-	return len(r.tables) > 0 && (r.repeated || s.at.At < s.server.end) && s.streams.Written != nil
+	return len(r.tables) > 0 && (r.repeated || s.checkpoint.At < s.server.end) && s.streams.Written != nil
 }
 
 // awaitBacklog waits until the stream has written its backlog and recorded the start offsets. A migration may have
@@ -64,13 +64,13 @@ func (s *snapshotter) recordStartOffsets(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if s.at.Began == nil {
-		s.at.Began = map[string]uint64{}
+	if s.checkpoint.SnapshotStarts == nil {
+		s.checkpoint.SnapshotStarts = map[string]uint64{}
 	}
 	for name := range began {
-		began[name], s.at.Began[name] = end, end
+		began[name], s.checkpoint.SnapshotStarts[name] = end, end
 	}
-	_, err = s.queue.Put(ctx, source.Batch{Due: true, Patch: patch{"began": began}.Bytes()}, 0)
+	_, err = s.queue.Put(ctx, source.Batch{ForceCheckpoint: true, Patch: patch{"began": began}.Bytes()}, 0)
 	return err
 }
 
@@ -88,13 +88,13 @@ func (s *snapshotter) deleteFormerKeys(ctx context.Context, t *table, rel *Relat
 	for _, key := range slices.Backward(s.states.state(t.String()).Fingerprint.FormerKeys) {
 		former := &Relation{Schema: rel.Schema, Table: rel.Table}
 		for _, entry := range key {
-			typ, err := s.types.resolve(ctx, s.feed.sql, number(column(entry)[2]))
+			typ, err := s.types.resolve(ctx, s.feed.sql, parseNumber(splitColumnEntry(entry)[2]))
 			if err != nil {
 				return err
 			}
-			former.Columns = append(former.Columns, Column{Name: column(entry)[4], Type: typ.base, Element: typ.element, Key: true})
+			former.Columns = append(former.Columns, Column{Name: splitColumnEntry(entry)[4], Type: typ.base, Element: typ.element, Key: true})
 		}
-		if err := s.streams.DeleteFormer(ctx, former, rel, s.translator, &changePos{lsn: s.at.At}); err != nil {
+		if err := s.streams.DeleteFormer(ctx, former, rel, s.translator, &changePos{lsn: s.checkpoint.At}); err != nil {
 			return err
 		}
 		if err := s.streams.Flush(ctx); err != nil {
@@ -110,7 +110,7 @@ const maxUnconfirmedDeletes = 1000
 // deleteMissing runs at the end of a table's snapshot. It deletes the rows that are in the log but no longer in the
 // table, because they were deleted while the source was not capturing.
 func (s *snapshotter) deleteMissing(ctx context.Context, t *table, rel *Relation) error {
-	began := s.at.Began[t.String()]
+	began := s.checkpoint.SnapshotStarts[t.String()]
 	if began == 0 || s.streams.Keyed(rel) == nil {
 		return nil
 	}
@@ -119,34 +119,34 @@ func (s *snapshotter) deleteMissing(ctx context.Context, t *table, rel *Relation
 	}
 	// A table that is polled, or that is dropped and recreated under a pattern, is expected to lose rows without
 	// streamed deletions.
-	if !s.currentRound().repeated && (s.at.Guarded || !t.matched && !s.polls(t)) {
+	if !s.currentRound().repeated && (s.checkpoint.Guarded || !t.matched && !s.isPolled(t)) {
 		if err := s.checkMassDeletion(ctx, rel, began); err != nil {
 			return err
 		}
 	}
-	return s.streams.DeleteStale(ctx, rel, began, s.translator, &changePos{lsn: s.at.At})
+	return s.streams.DeleteStale(ctx, rel, began, s.translator, &changePos{lsn: s.checkpoint.At})
 }
 
 // checkMassDeletion stops the source until an operator confirms if the resync would delete more rows than the table
 // contains.
 func (s *snapshotter) checkMassDeletion(ctx context.Context, rel *Relation, began uint64) error {
-	gone := 0
+	dropped := 0
 	for _, err := range s.streams.Stale(ctx, rel, began) {
 		if err != nil {
 			return err
 		}
-		gone++
+		dropped++
 	}
-	if gone <= maxUnconfirmedDeletes || s.at.Resume == resumeAccept {
+	if dropped <= maxUnconfirmedDeletes || s.checkpoint.Resume == resumeAccept {
 		return nil
 	}
-	all, err := s.feed.sql.query(ctx, "select count(*) from (select from "+quoted(rel.Schema, rel.Table)+" limit "+strconv.Itoa(gone)+") r")
+	all, err := s.feed.sql.query(ctx, "select count(*) from (select from "+quoted(rel.Schema, rel.Table)+" limit "+strconv.Itoa(dropped)+") r")
 	if err != nil {
 		return err
 	}
-	if there, err := strconv.Atoi(all[0][0]); err != nil || there >= gone {
+	if there, err := strconv.Atoi(all[0][0]); err != nil || there >= dropped {
 		return err
 	}
 	return stop("the resync of %s.%s found %s rows and would delete %d previously captured rows. If this is expected, "+
-		"resume the source with --accept-history; otherwise check that it connects to the right database", rel.Schema, rel.Table, all[0][0], gone)
+		"resume the source with --accept-history; otherwise check that it connects to the right database", rel.Schema, rel.Table, all[0][0], dropped)
 }

@@ -25,7 +25,7 @@ type memStreams struct {
 	ends    map[[2]string]uint64
 }
 
-func newShelf() *memStreams {
+func newMemStreams() *memStreams {
 	return &memStreams{streams: map[[2]string]source.Stream{}, ends: map[[2]string]uint64{}}
 }
 
@@ -71,17 +71,17 @@ func TestTruncate(t *testing.T) {
 	url, sql := database(t)
 	run(t, sql, `create table items(id int, kind boolean, name text, primary key (id, kind)); create table others(id int primary key);
 		insert into items select n, n % 2 = 0, 'old' from generate_series(1, 40) n; insert into others values (1)`)
-	j := newJournal(t, settings{url: url, tables: []tableName{{"public", "items"}, {"public", "others"}}, bounds: cdc.Bounds{Events: 10, Bytes: 1 << 20}})
-	log := newShelf()
-	j.origin.translate, j.origin.written = translatorOf(sourceOf("shop", "items", "others")), log
+	j := newFakeLog(t, settings{url: url, tables: []tableName{{"public", "items"}, {"public", "others"}}, bounds: cdc.Bounds{Events: 10, Bytes: 1 << 20}})
+	log := newMemStreams()
+	j.connector.translate, j.connector.written = translatorOf(sourceOf("shop", "items", "others")), log
 	must(t, j.open())
-	got, deleted, crashes := folded{}, map[string]int{}, 0
+	got, deleted, crashes := foldedRows{}, map[string]int{}, 0
 	take := func() (parted bool) {
 		b, err := j.next()
 		must(t, err)
 		j.write(b)
 		log.take(b.Events)
-		got.take(t, b.Events)
+		got.apply(t, b.Events)
 		for _, e := range b.Events {
 			if e.Type == cdc.TypeDeleted {
 				deleted[e.Key]++
@@ -89,7 +89,7 @@ func TestTruncate(t *testing.T) {
 		}
 		return len(b.Events) > 0 && b.Events[0].Metadata["transaction_part"] != ""
 	}
-	for take(); strings.Contains(string(j.at()), `"unread":true`) || j.cursor["at"] == nil; take() {
+	for take(); strings.Contains(string(j.at()), `"unread":true`) || j.checkpoint["at"] == nil; take() {
 	}
 	run(t, sql, `begin; delete from items where id = 1; insert into items values (100, true, 'never seen'); truncate items;
 		insert into items values (2, true, 'new'); commit; insert into others values (2)`)
@@ -100,7 +100,7 @@ func TestTruncate(t *testing.T) {
 			must(t, j.open())
 		}
 	}
-	want := folded{"items/2/true": {"id": 2., "kind": true, "name": "new"}, "others/1": {"id": 1.}, "others/2": {"id": 2.}}
+	want := foldedRows{"items/2/true": {"id": 2., "kind": true, "name": "new"}, "others/1": {"id": 1.}, "others/2": {"id": 2.}}
 	if !reflect.DeepEqual(got, want) {
 		t.Errorf("got %v", got)
 	}
@@ -117,8 +117,8 @@ func TestTruncate(t *testing.T) {
 // A row whose key is the empty string shares its stream with table-level events.
 func TestTruncateWithAnEmptyKey(t *testing.T) {
 	rel := &Relation{Schema: "public", Table: "items", Columns: []Column{{Name: "id", Type: 25, Key: true}}}
-	rows, log, queue := newRowEvents(sourceOf("shop", "items")), newShelf(), cdc.NewQueue()
-	log.take(rows.Append(nil, &Change{Op: opInsert, Relation: rel, New: cells("")}, here))
+	rows, log, queue := newRowEvents(sourceOf("shop", "items")), newMemStreams(), cdc.NewQueue()
+	log.take(rows.Append(nil, &Change{Op: opInsert, Relation: rel, New: cells("")}, testPosition))
 	go func() {
 		for b, err := queue.Take(t.Context()); err == nil; b, err = queue.Take(t.Context()) {
 			queue.Confirm(b.Number)
@@ -128,7 +128,7 @@ func TestTruncateWithAnEmptyKey(t *testing.T) {
 	for _, want := range []string{cdc.TypeDeleted + cdc.TypeTruncated, cdc.TypeTruncated} {
 		var events []source.Event
 		add := func(c *Change) error {
-			events = rows.Append(events, c, here)
+			events = rows.Append(events, c, testPosition)
 			return nil
 		}
 		must(t, streams.DeleteTruncated(t.Context(), rel, nil, add))
@@ -149,10 +149,10 @@ func TestTruncateWithAnEmptyKey(t *testing.T) {
 func TestResyncDeletesMissingRows(t *testing.T) {
 	url, sql := database(t)
 	run(t, sql, "create table items(id int primary key, name text); insert into items select n, 'old' from generate_series(1, 2500) n")
-	j := newJournal(t, settings{url: url, tables: []tableName{{"public", "items"}}})
-	log := newShelf()
-	j.origin.translate, j.origin.written = translatorOf(sourceOf("shop", "items")), log
-	got := folded{}
+	j := newFakeLog(t, settings{url: url, tables: []tableName{{"public", "items"}}})
+	log := newMemStreams()
+	j.connector.translate, j.connector.written = translatorOf(sourceOf("shop", "items")), log
+	got := foldedRows{}
 	read := func() error {
 		must(t, j.open())
 		for {
@@ -162,7 +162,7 @@ func TestResyncDeletesMissingRows(t *testing.T) {
 			}
 			j.write(b)
 			log.take(b.Events)
-			got.take(t, b.Events)
+			got.apply(t, b.Events)
 			if at := string(j.at()); strings.Contains(at, `"unread":false`) && !strings.Contains(at, `"resume"`) {
 				return nil
 			}
@@ -171,26 +171,26 @@ func TestResyncDeletesMissingRows(t *testing.T) {
 	must(t, read())
 	j.close()
 	run(t, sql, "delete from items where id <= 500; insert into items values (7, 'again')")
-	j.cursor["resume"] = resumeResync
+	j.checkpoint["resume"] = resumeResync
 	must(t, read())
 	if len(got) != 2001 || got["7"]["name"] != "again" || got["8"] != nil {
 		t.Fatalf("there are %d rows, and 7 is %v", len(got), got["7"])
 	}
 	j.close()
 	run(t, sql, "delete from items where id > 900")
-	j.cursor["resume"] = resumeResync
+	j.checkpoint["resume"] = resumeResync
 	if err := read(); err == nil || !strings.Contains(err.Error(), "found 401 rows and would delete 1600") || len(got) != 2001 {
 		t.Fatalf("%v; there are %d rows", err, len(got))
 	}
 	j.close()
-	j.cursor["resume"] = resumeAccept
+	j.checkpoint["resume"] = resumeAccept
 	if must(t, read()); len(got) != 401 {
 		t.Fatalf("there are %d rows", len(got))
 	}
 }
 
 // A deletion generated from a stream key has the same data.key as the row's other events, for all column types.
-func TestKeysOfStreams(t *testing.T) {
+func TestDeletionKeysMatchRowKeys(t *testing.T) {
 	rel := &Relation{Schema: "public", Table: "t"}
 	values := map[uint32][]string{16: {"t", "f"}, 23: {"-7"}, 25: {"a/b%2F", `"q"`, "[1]"}, 701: {"NaN", "1e+20"}, 1184: {"2026-01-31 12:00:00+00", "infinity"},
 		1007: {"{1,NULL}", "[3:4]={1,2}"}, 3802: {`{"a": 1}`, `"x"`}, 17: {`\x00`}}
@@ -203,10 +203,10 @@ func TestKeysOfStreams(t *testing.T) {
 				}
 				r := newRowEvents(sourceOf("shop", "t", "u"))
 				row := cells(slices.Repeat([]string{value}, count)...)
-				want := r.Append(nil, &Change{Op: opDelete, Relation: rel, Old: row, OldIsKey: true}, here)[0]
+				want := r.Append(nil, &Change{Op: opDelete, Relation: rel, Old: row, OldIsKey: true}, testPosition)[0]
 				var got source.Event
 				must(t, r.Table(rel).EmitDelete(rel, want.Key, func(c *Change) error {
-					got = r.Append(nil, c, here)[0]
+					got = r.Append(nil, c, testPosition)[0]
 					return nil
 				}))
 				if string(got.Data) != string(want.Data) || got.Key != want.Key || !json.Valid(got.Data) {
@@ -236,7 +236,7 @@ func TestOldKeyFormatsAreIgnored(t *testing.T) {
 }
 
 // A SQL table treats the old and the new spelling of a key as one row, so the deletion must come first.
-func TestRespelledKeysAreDeletedBeforeTheSnapshot(t *testing.T) {
+func TestReformattedKeysAreDeletedBeforeSnapshot(t *testing.T) {
 	for i, c := range []struct{ from, to, rows, want string }{
 		{"numeric(5, 2)", "numeric(6, 3)", "(1.5), ('NaN')", "RowDeleted 1.50, RowRead 1.500, RowRead NaN"},
 		{"numeric(5, 2)", "float8", "(1.5)", "RowDeleted 1.50, RowRead 1.5"},
@@ -258,9 +258,9 @@ func TestRespelledKeysAreDeletedBeforeTheSnapshot(t *testing.T) {
 func eventsOfKeyChange(t *testing.T, from, to, rows string) string {
 	url, sql := database(t)
 	run(t, sql, "create table items(id "+from+" primary key); insert into items values "+rows)
-	j := newJournal(t, settings{url: url, tables: []tableName{{"public", "items"}}})
-	log := newShelf()
-	j.origin.translate, j.origin.written = translatorOf(sourceOf("shop", "items")), log
+	j := newFakeLog(t, settings{url: url, tables: []tableName{{"public", "items"}}})
+	log := newMemStreams()
+	j.connector.translate, j.connector.written = translatorOf(sourceOf("shop", "items")), log
 	snapshot := func() (events []string) {
 		must(t, j.open())
 		defer j.close()

@@ -12,7 +12,7 @@ import (
 func (r *replica) drain() error { return r.drainInto(r.take) }
 
 // drainInto calls Drain and passes the batches up to the one that it returns to take.
-func (j *journal) drainInto(take func(source.Batch)) error {
+func (j *fakeLog) drainInto(take func(source.Batch)) error {
 	ctx, cancel := context.WithTimeout(j.t.Context(), testTimeout)
 	defer cancel()
 	var number uint64

@@ -29,19 +29,19 @@ func sqlState(err error) string {
 	return ""
 }
 
-// isGap reports whether err is a *source.Gap.
+// isGap reports whether err is a *source.GapError.
 func isGap(err error) bool {
-	var lost *source.Gap
+	var lost *source.GapError
 	return errors.As(err, &lost)
 }
 
-// stopping reports whether err means that the server is shutting down or starting up.
-func stopping(err error) bool { return strings.HasPrefix(sqlState(err), "57P0") }
+// isShuttingDown reports whether err means that the server is shutting down or starting up.
+func isShuttingDown(err error) bool { return strings.HasPrefix(sqlState(err), "57P0") }
 
-// classify converts an error into a *source.Gap, a *source.Stop or a transient error, with secrets redacted.
+// classify converts an error into a *source.GapError, a *source.StopError or a transient error, with secrets redacted.
 func classify(err error, secrets redact.Redactor) error {
-	var lost *source.Gap
-	var stopped *source.Stop
+	var lost *source.GapError
+	var stopped *source.StopError
 	if err == nil || errors.As(err, &lost) || errors.As(err, &stopped) || errors.Is(err, source.ErrReopen) {
 		return err
 	}
@@ -73,24 +73,24 @@ func classify(err error, secrets redact.Redactor) error {
 
 // classify classifies an error for this source. A gap in an outbox cannot be repaired by a resync.
 func (c *Connector) classify(err error) error {
-	var lost *source.Gap
+	var lost *source.GapError
 	if err = classify(err, c.secrets); c.outbox && errors.As(err, &lost) {
-		return &source.Gap{Message: lost.Message + ". An outbox cannot be resynced because its earlier rows have been deleted; an operator must resume the source"}
+		return &source.GapError{Message: lost.Message + ". An outbox cannot be resynced because its earlier rows have been deleted; an operator must resume the source"}
 	}
 	return err
 }
 
 // withSuffix appends text to an error's message and preserves its classification.
 func withSuffix(more string, err error) error {
-	var lost *source.Gap
-	var stopped *source.Stop
+	var lost *source.GapError
+	var stopped *source.StopError
 	switch {
 	case more == "":
 		return err
 	case errors.As(err, &lost):
-		return &source.Gap{Message: lost.Message + more, Rereadable: lost.Rereadable}
+		return &source.GapError{Message: lost.Message + more, Resyncable: lost.Resyncable}
 	case errors.As(err, &stopped):
-		return &source.Stop{Message: stopped.Message + more}
+		return &source.StopError{Message: stopped.Message + more}
 	}
 	return errors.New(err.Error() + more)
 }
@@ -105,11 +105,11 @@ type repeatedFailure struct {
 	count    int
 }
 
-// check returns a feed's error. It converts the error into a *source.Stop if the server keeps failing at the same
+// check returns a feed's error. It converts the error into a *source.StopError if the server keeps failing at the same
 // position, for example on a value that it cannot encode or that is too large to send.
 func (f *repeatedFailure) check(at LSN, err error, code string) error {
-	var lost *source.Gap
-	var stopped *source.Stop
+	var lost *source.GapError
+	var stopped *source.StopError
 	if err == nil || code == "" || strings.HasPrefix(code, "57") || errors.As(err, &lost) || errors.As(err, &stopped) {
 		return err
 	}

@@ -7,7 +7,7 @@ import (
 )
 
 func TestSnapshotOmitsExcludedKey(t *testing.T) {
-	r := newPrivacyRig(t, "")
+	r := newExclusionFixture(t, "")
 	const count = 3 * initialChunkRows // several chunks, so that the snapshot writes checkpoints
 	rows := make([]string, count)
 	for i := range rows {
@@ -37,7 +37,7 @@ func TestRefusedRowOmitsExcludedKey(t *testing.T) {
 	s := sourceOf("shop", "public.Orders")
 	s.Postgres.ExcludeColumns = []string{"public.Orders.id"}
 	change := &Change{Op: opRead, Relation: orders(), New: cells("4711", "-", "-"), Refused: "too large"}
-	if text := texts(t, newRowEvents(s).Append(nil, change, here)); strings.Contains(text, "4711") {
+	if text := texts(t, newRowEvents(s).Append(nil, change, testPosition)); strings.Contains(text, "4711") {
 		t.Errorf("the excluded key is in the event: %s", text)
 	}
 }

@@ -25,7 +25,7 @@ type exclusions struct {
 
 // open brings the checkpoint's lineages up to date with the catalog and with exclude_columns. before is the checkpoint
 // as it was stored.
-func (e *exclusions) open(ctx context.Context, f *feed, before position) error {
+func (e *exclusions) open(ctx context.Context, f *feed, before checkpoint) error {
 	e.feed, e.lineages = f, map[string]*lineage{}
 	for _, name := range f.names() {
 		if m := before.Tables[name.String()]; m != nil && before.Lineages == nil && m.OID != "" {
@@ -62,7 +62,7 @@ func (e *exclusions) open(ctx context.Context, f *feed, before position) error {
 		changes[oid] = nil
 	}
 	for oid, l := range e.lineages {
-		if l.Retired != 0 && (f.at.At == 0 || l.Retired <= f.at.At) {
+		if l.Retired != 0 && (f.checkpoint.At == 0 || l.Retired <= f.checkpoint.At) {
 			delete(e.lineages, oid)
 		} else {
 			changes[oid] = l
@@ -77,7 +77,7 @@ func (e *exclusions) open(ctx context.Context, f *feed, before position) error {
 
 // checkNewTables stops the source if a table that a pattern newly selects may hold excluded data. A table that replaces
 // another one may capture the same column names. The tables at the source's first start are exempt.
-func (e *exclusions) checkNewTables(before position) error {
+func (e *exclusions) checkNewTables(before checkpoint) error {
 	f := e.feed
 	if before.Slot == "" || f.connector.rows == nil {
 		return nil
@@ -96,8 +96,8 @@ func (e *exclusions) checkNewTables(before position) error {
 			continue
 		}
 		var added []string
-		for _, entry := range f.at.Tables[t.String()].Columns {
-			if name := column(entry)[4]; (was == nil || !was.hasColumn(name)) && (l == nil || len(l.excludedBy(name)) == 0) {
+		for _, entry := range f.checkpoint.Tables[t.String()].Columns {
+			if name := splitColumnEntry(entry)[4]; (was == nil || !was.hasColumn(name)) && (l == nil || len(l.excludedBy(name)) == 0) {
 				added = append(added, name)
 			}
 		}
@@ -112,12 +112,12 @@ func (e *exclusions) checkNewTables(before position) error {
 func (e *exclusions) seed(name tableName, m *tableState) {
 	l := &lineage{Table: name, Entries: m.Excluded}
 	entries := e.entries(name)
-	if m.To == "" { // sources that start from the end do not record Excluded
+	if m.Target == "" { // sources that start from the end do not record Excluded
 		l.Entries = entries
 	}
 	for _, text := range m.Columns {
-		c := column(text)
-		for len(l.Columns) < int(number(c[1])) {
+		c := splitColumnEntry(text)
+		for len(l.Columns) < int(parseNumber(c[1])) {
 			l.Columns = append(l.Columns, attribute{Number: len(l.Columns) + 1, Dropped: true, Since: e.feed.server.end})
 		}
 		a := &l.Columns[len(l.Columns)-1]
@@ -169,7 +169,7 @@ func (e *exclusions) openTable(ctx context.Context, t *table, confirmed bool) er
 			return cdc.UncertainExclusion(t.String(), suspicion, l.names())
 		}
 	}
-	if l.release(entries, f.at.At) && !f.connector.fromEnd {
+	if l.release(entries, f.checkpoint.At) && !f.connector.fromEnd {
 		f.scheduleSnapshot(t.String())
 	}
 	if previous != nil {
@@ -184,11 +184,11 @@ func (e *exclusions) openTable(ctx context.Context, t *table, confirmed bool) er
 
 // scheduleSnapshot requests a new snapshot of a table while the feed opens.
 func (f *feed) scheduleSnapshot(name string) {
-	m := f.at.Tables[name]
+	m := f.checkpoint.Tables[name]
 	if m == nil {
 		return
 	}
-	m.Unread, m.After = true, nil
+	m.NeedsSnapshot, m.ResumeKey = true, nil
 	changes, _ := f.pending["tables"].(patch)
 	if changes == nil {
 		changes = patch{}
@@ -257,7 +257,7 @@ func (e *exclusions) store(ctx context.Context, oid string, l *lineage) error {
 	}
 	e.lineages[oid] = l
 	e.updateWarnings()
-	_, err := e.feed.queue.Put(ctx, source.Batch{Due: true, Patch: moved}, 0)
+	_, err := e.feed.queue.Put(ctx, source.Batch{ForceCheckpoint: true, Patch: moved}, 0)
 	return err
 }
 

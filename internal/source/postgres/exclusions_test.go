@@ -17,9 +17,9 @@ import (
 	"github.com/gesta-db/gesta/internal/source"
 )
 
-// privacyRig is a source on the table users. Every value that must not be captured contains "secret".
-type privacyRig struct {
-	*journal
+// exclusionFixture is a source on the table users. Every value that must not be captured contains "secret".
+type exclusionFixture struct {
+	*fakeLog
 	exec         func(statements ...string)
 	newConnector func() *Connector
 	excluded     []string
@@ -31,17 +31,17 @@ type privacyRig struct {
 
 var testLimits = &limits.Limits{CommitEvents: 4096, CommitBytes: 4 << 20}
 
-// newPrivacyRig creates the table, runs setup and starts the source. With a publication, setup must create it.
-func newPrivacyRig(t *testing.T, publication string, setup ...string) *privacyRig {
+// newExclusionFixture creates the table, runs setup and starts the source. With a publication, setup must create it.
+func newExclusionFixture(t *testing.T, publication string, setup ...string) *exclusionFixture {
 	url, sql := database(t)
-	r := &privacyRig{journal: newJournal(t, settings{url: url, publication: publication})}
+	r := &exclusionFixture{fakeLog: newFakeLog(t, settings{url: url, publication: publication})}
 	r.exec = func(statements ...string) {
 		t.Helper()
 		for _, statement := range statements {
 			run(t, sql, statement)
 		}
 	}
-	id := r.origin.name
+	id := r.connector.name
 	r.newConnector = func() *Connector {
 		p := &resource.PostgresSource{Tables: append([]string{"users"}, r.others...), Publication: publication}
 		for _, column := range r.excluded {
@@ -64,29 +64,29 @@ func newPrivacyRig(t *testing.T, publication string, setup ...string) *privacyRi
 
 func TestExcludedColumnSurvivesMigration(t *testing.T) {
 	for _, m := range exclusionMigrations {
-		t.Run(m.name, func(t *testing.T) { m.test(newPrivacyRig(t, ""), false) })
-		t.Run(m.name+"_down", func(t *testing.T) { m.test(newPrivacyRig(t, "p", publishAll), true) })
+		t.Run(m.name, func(t *testing.T) { m.test(newExclusionFixture(t, ""), false) })
+		t.Run(m.name+"_down", func(t *testing.T) { m.test(newExclusionFixture(t, "p", publishAll), true) })
 	}
 }
 
 func TestExclusionScenarios(t *testing.T) {
 	for name, scenario := range exclusionScenarios {
-		t.Run(name, func(t *testing.T) { scenario(newPrivacyRig(t, "p", publishAll)) })
+		t.Run(name, func(t *testing.T) { scenario(newExclusionFixture(t, "p", publishAll)) })
 	}
 }
 
 const publishAll = "create publication p for all tables"
 
 // configure replaces the source's exclude_columns, as applying the resource does.
-func (r *privacyRig) configure(columns ...string) {
+func (r *exclusionFixture) configure(columns ...string) {
 	r.close()
 	r.excluded = columns
-	r.origin = r.newConnector()
+	r.connector = r.newConnector()
 }
 
 // catchUp inserts a row and consumes batches until it has arrived and no snapshot is pending. It reconnects after
 // transient errors, and returns the error if the source stops. It fails the test if a secret is written.
-func (r *privacyRig) catchUp() *source.Stop {
+func (r *exclusionFixture) catchUp() *source.StopError {
 	r.t.Helper()
 	r.lastID++
 	r.exec(fmt.Sprintf("insert into users(id) values (%d)", 1000+r.lastID))
@@ -101,7 +101,7 @@ func (r *privacyRig) catchUp() *source.Stop {
 		}
 		if err != nil {
 			r.close()
-			if stopped := (*source.Stop)(nil); errors.As(err, &stopped) {
+			if stopped := (*source.StopError)(nil); errors.As(err, &stopped) {
 				return stopped
 			}
 			if failures++; failures > 3 || errors.Is(err, context.DeadlineExceeded) {
@@ -120,7 +120,7 @@ func (r *privacyRig) catchUp() *source.Stop {
 	return nil
 }
 
-func (r *privacyRig) mustCatchUp() {
+func (r *exclusionFixture) mustCatchUp() {
 	r.t.Helper()
 	if stopped := r.catchUp(); stopped != nil {
 		r.t.Fatalf("the source stopped: %v", stopped)
@@ -128,15 +128,15 @@ func (r *privacyRig) mustCatchUp() {
 }
 
 // resume restarts the source with source.Resync, Accept or ConfirmExclusions.
-func (r *privacyRig) resume(how string) {
+func (r *exclusionFixture) resume(mode string) {
 	r.close()
 	var p map[string]any
-	must(r.t, json.Unmarshal([]byte(how), &p))
-	merge(r.cursor, p)
+	must(r.t, json.Unmarshal([]byte(mode), &p))
+	merge(r.checkpoint, p)
 }
 
 // expectCaptured checks that an event since the last call contains a text.
-func (r *privacyRig) expectCaptured(text string) {
+func (r *exclusionFixture) expectCaptured(text string) {
 	r.t.Helper()
 	if all := strings.Join(r.lines(), "\n"); !strings.Contains(all, text) {
 		r.t.Fatalf("no event contains %s:\n%s", text, all)
@@ -196,7 +196,7 @@ var exclusionMigrations = []migration{
 }
 
 // run executes the migration. An empty statement lets a running source catch up.
-func (m *migration) run(r *privacyRig) {
+func (m *migration) run(r *exclusionFixture) {
 	for _, statement := range slices.Concat([]string{touchRows}, m.statements, []string{touchRows}) {
 		if statement == "" {
 			running := r.feed != nil
@@ -209,7 +209,7 @@ func (m *migration) run(r *privacyRig) {
 	}
 }
 
-func (m *migration) test(r *privacyRig, stopped bool) {
+func (m *migration) test(r *exclusionFixture, stopped bool) {
 	if stopped {
 		r.close()
 	}
@@ -232,19 +232,19 @@ func (m *migration) test(r *privacyRig, stopped bool) {
 	r.expectCaptured(`"note":"public"`)
 }
 
-var exclusionScenarios = map[string]func(r *privacyRig){
+var exclusionScenarios = map[string]func(r *exclusionFixture){
 	// The backlog still uses the old name when exclude_columns already has the new one.
-	"edit_while_behind": func(r *privacyRig) {
+	"edit_while_behind": func(r *exclusionFixture) {
 		r.configure("hash")
 		r.exec(touchRows, renamePassword, touchRows)
 		r.mustCatchUp()
 	},
-	"swap_and_edit": func(r *privacyRig) {
+	"swap_and_edit": func(r *exclusionFixture) {
 		r.configure("name")
 		r.exec(slices.Concat([]string{touchRows}, swapNames, []string{touchRows})...)
 		r.mustCatchUp()
 	},
-	"remove_entry": func(r *privacyRig) {
+	"remove_entry": func(r *exclusionFixture) {
 		r.exec("update users set password = 'harmless'", renamePassword)
 		r.mustCatchUp()
 		r.configure()
@@ -252,7 +252,7 @@ var exclusionScenarios = map[string]func(r *privacyRig){
 		r.expectCaptured(`"hash":"harmless"`)
 	},
 	// The table takes the name of another selected table, for which nothing is excluded.
-	"swap_selected_tables": func(r *privacyRig) {
+	"swap_selected_tables": func(r *exclusionFixture) {
 		r.exec("create table people(id int primary key, name text, password text, note text)")
 		r.others = []string{"people"}
 		r.configure("password")
@@ -264,13 +264,13 @@ var exclusionScenarios = map[string]func(r *privacyRig){
 			r.t.Fatal("the source did not stop")
 		}
 	},
-	"old_checkpoint": func(r *privacyRig) {
+	"old_checkpoint": func(r *exclusionFixture) {
 		r.close()
-		delete(r.cursor, "lineages")
+		delete(r.checkpoint, "lineages")
 		r.exec(touchRows, renamePassword, touchRows)
 		r.mustCatchUp()
 	},
-	"confirm": func(r *privacyRig) {
+	"confirm": func(r *exclusionFixture) {
 		r.exec(replaceTable("name text, note text", "name, 'copied'")...)
 		if r.catchUp() == nil {
 			r.t.Fatal("the source did not stop")
@@ -278,11 +278,11 @@ var exclusionScenarios = map[string]func(r *privacyRig){
 		r.resume(source.ConfirmExclusions)
 		r.mustCatchUp()
 		r.expectCaptured(`"note":"copied"`)
-		if r.cursor["confirm_exclusions"] != nil {
+		if r.checkpoint["confirm_exclusions"] != nil {
 			r.t.Fatal("the confirmation is still in the checkpoint")
 		}
 	},
-	"accepting_history_does_not_confirm": func(r *privacyRig) {
+	"accepting_history_does_not_confirm": func(r *exclusionFixture) {
 		r.close()
 		r.exec(replaceTable("name text, hash text, note text", "name, password, note")...)
 		r.resume(source.Accept)
@@ -290,7 +290,7 @@ var exclusionScenarios = map[string]func(r *privacyRig){
 			r.t.Fatal("the source did not stop")
 		}
 	},
-	"confirming_keeps_pending_snapshots": func(r *privacyRig) {
+	"confirming_keeps_pending_snapshots": func(r *exclusionFixture) {
 		r.exec("create table people(id int primary key)", "insert into people values (1)")
 		r.others = []string{"people"}
 		r.configure("password")
@@ -302,7 +302,7 @@ var exclusionScenarios = map[string]func(r *privacyRig){
 		r.mustCatchUp()
 		r.expectCaptured(`"status":"active"`)
 	},
-	"during_snapshot": func(r *privacyRig) {
+	"during_snapshot": func(r *exclusionFixture) {
 		r.exec("insert into users(id, name, password) select n, 'bob', 'secret' from generate_series(2000, 5000) n")
 		r.mustCatchUp()
 		r.resume(source.Resync)
@@ -316,7 +316,7 @@ var exclusionScenarios = map[string]func(r *privacyRig){
 		r.mustCatchUp()
 	},
 	// An unchanged TOAST value is read from the table, in which its name now belongs to the excluded column.
-	"toast": func(r *privacyRig) {
+	"toast": func(r *exclusionFixture) {
 		r.exec("update users set note = repeat('x', 5000)")
 		r.mustCatchUp()
 		r.close()
@@ -324,7 +324,7 @@ var exclusionScenarios = map[string]func(r *privacyRig){
 		r.mustCatchUp()
 	},
 	// The same names describe the table before and after, so the stream cannot be attributed to either.
-	"ambiguous": func(r *privacyRig) {
+	"ambiguous": func(r *exclusionFixture) {
 		r.close()
 		r.exec("alter table users drop name; alter table users rename password to name",
 			"alter table users rename note to password; alter table users add note text", touchRows)
@@ -334,7 +334,7 @@ var exclusionScenarios = map[string]func(r *privacyRig){
 		r.resume(source.Resync)
 		r.mustCatchUp()
 	},
-	"add_then_rename": func(r *privacyRig) {
+	"add_then_rename": func(r *exclusionFixture) {
 		r.close()
 		r.exec("alter table users drop password", "alter table users add password text default 'secret'", renamePassword)
 		if r.catchUp() == nil {

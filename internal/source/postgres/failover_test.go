@@ -8,14 +8,14 @@ import (
 )
 
 // atServer returns the same source, with the same checkpoint, connected to another server.
-func (j *journal) atServer(p *servers.Postgres) *journal {
+func (j *fakeLog) atServer(p *servers.Postgres) *fakeLog {
 	j.t.Helper()
-	set := j.origin.settings
+	set := j.connector.settings
 	set.url = p.URL
-	o, err := newConnector(set, j.origin.translate)
+	o, err := newConnector(set, j.connector.translate)
 	must(j.t, err)
-	there := &journal{t: j.t, origin: o, cursor: map[string]any{}}
-	merge(there.cursor, j.cursor)
+	there := &fakeLog{t: j.t, connector: o, checkpoint: map[string]any{}}
+	merge(there.checkpoint, j.checkpoint)
 	j.t.Cleanup(there.close)
 	return there
 }
@@ -30,19 +30,19 @@ func hostOf(p *servers.Postgres) string {
 func TestFailover(t *testing.T) {
 	primary, sql := dedicatedServer(t, "max_wal_senders=8", "wal_keep_size=64MB")
 	run(t, sql, "create table items(id int primary key)")
-	j := newJournal(t, settings{url: primary.URL, tables: []tableName{{"public", "items"}}, fromEnd: true})
+	j := newFakeLog(t, settings{url: primary.URL, tables: []tableName{{"public", "items"}}, fromEnd: true})
 	must(t, j.open())
 	j.awaitSlot()
 	j.disconnect(sql)
 	sql.disconnect()
-	primary.Halt()
-	standby, err := primary.Standby(logical...)
+	primary.Shutdown()
+	standby, err := primary.Standby(logicalSettings...)
 	must(t, err)
 	t.Cleanup(standby.Stop)
-	backup, err := primary.Copy(logical...)
+	backup, err := primary.Copy(logicalSettings...)
 	must(t, err)
 	t.Cleanup(backup.Stop)
-	late, err := primary.Standby(logical...)
+	late, err := primary.Standby(logicalSettings...)
 	must(t, err)
 	t.Cleanup(late.Stop)
 	run(t, sessionAt(t, late.URL), "select pg_promote()")
@@ -51,7 +51,7 @@ func TestFailover(t *testing.T) {
 	sql = sessionAt(t, primary.URL)
 	run(t, sql, "insert into items values (1)")
 	must(t, j.open())
-	j.until("I items >1")
+	j.readUntil("I items >1")
 	j.expect("I items >1", "-")
 	j.close()
 	j.atServer(backup).expectGap("restored from a backup")
@@ -67,7 +67,7 @@ func TestFailover(t *testing.T) {
 	after := j.atServer(&servers.Postgres{URL: "postgres://postgres@" + hostOf(primary) + "," + hostOf(standby) + "/postgres?sslmode=disable&target_session_attrs=primary"})
 	must(t, after.open())
 	run(t, there, "insert into items values (3)")
-	after.until("I items >3")
+	after.readUntil("I items >3")
 	after.expect("I items >2", "-", "I items >3", "-")
 	eventually(t, "the warning mentions the old copy of the slot", func() bool {
 		return strings.Contains(strings.Join(after.feed.Status().Warnings, "\n"), "select pg_drop_replication_slot('gesta_testfailover')")

@@ -21,7 +21,7 @@ type feed struct {
 	sql         session
 	replication session
 	server      server
-	at          position
+	checkpoint  checkpoint
 	id          string // distinguishes this feed's watermarks from those of other feeds
 	tableSet           // the selected tables when the feed opened
 
@@ -74,10 +74,10 @@ func (f *feed) begin(ctx context.Context) {
 			err = cause
 		}
 		cancel(err)
-		if stopping(err) {
+		if isShuttingDown(err) {
 			f.connector.stopped.Store(time.Now().UnixNano())
 		}
-		f.queue.End(f.connector.failures.check(f.at.At, f.connector.classify(err), sqlState(err)))
+		f.queue.End(f.connector.failures.check(f.checkpoint.At, f.connector.classify(err), sqlState(err)))
 	})
 }
 
@@ -85,10 +85,10 @@ func (f *feed) begin(ctx context.Context) {
 // occurs.
 func (f *feed) run(ctx context.Context) (err error) {
 	snapshot := ""
-	if f.at.At == 0 {
+	if f.checkpoint.At == 0 {
 		snapshot, err = f.createSlot(ctx)
 	} else if len(f.pending) > 0 {
-		_, err = f.queue.Put(ctx, source.Batch{Due: true, Patch: f.pending.Bytes()}, uint64(f.at.At))
+		_, err = f.queue.Put(ctx, source.Batch{ForceCheckpoint: true, Patch: f.pending.Bytes()}, uint64(f.checkpoint.At))
 	}
 	if err != nil {
 		return err
@@ -105,17 +105,17 @@ func (f *feed) run(ctx context.Context) (err error) {
 // createSlot creates the replication slot after its name is committed to the checkpoint. After a crash, a slot of that
 // name is therefore known to belong to this source.
 func (f *feed) createSlot(ctx context.Context) (snapshot string, err error) {
-	if err = f.queue.Settle(ctx, source.Batch{Due: true, Patch: f.pending.Bytes()}); err != nil {
+	if err = f.queue.PutAndWait(ctx, source.Batch{ForceCheckpoint: true, Patch: f.pending.Bytes()}); err != nil {
 		return "", err
 	}
-	if err = dropSlot(ctx, f.sql, f.at.Slot, f.server.version); err != nil {
+	if err = dropSlot(ctx, f.sql, f.checkpoint.Slot, f.server.version); err != nil {
 		return "", err
 	}
-	f.at.At, snapshot, err = createSlot(ctx, f.sql, f.replication, f.at.Slot, f.server.version, f.connector.slotTimeout)
+	f.checkpoint.At, snapshot, err = createSlot(ctx, f.sql, f.replication, f.checkpoint.Slot, f.server.version, f.connector.slotTimeout)
 	if err != nil {
 		return "", err
 	}
-	_, err = f.queue.Put(ctx, source.Batch{Due: true, Patch: positionPatch(f.at.At)}, uint64(f.at.At))
+	_, err = f.queue.Put(ctx, source.Batch{ForceCheckpoint: true, Patch: positionPatch(f.checkpoint.At)}, uint64(f.checkpoint.At))
 	return snapshot, err
 }
 
@@ -129,13 +129,13 @@ func (f *feed) follow(ctx context.Context) error {
 	if err = snapshots.open(ctx); err != nil {
 		return err
 	}
-	st, err := startStream(f.replication, f.at.Slot, f.at.At, f.connector.publications.names())
+	st, err := startStream(f.replication, f.checkpoint.Slot, f.checkpoint.At, f.connector.publications.names())
 	f.replication = session{}
 	if err != nil {
 		return err
 	}
 	f.stream.Store(st)
-	f.committed(f.at.At)
+	f.committed(f.checkpoint.At)
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	var reporting sync.WaitGroup
@@ -168,17 +168,17 @@ func (f *feed) follow(ctx context.Context) error {
 
 // streamListener passes the messages of a stream to its transaction assembler.
 type streamListener struct {
-	stream *stream
-	feed   *feed
-	save   func() error // see stateTracker.save
-	into   *transactions
+	stream    *stream
+	feed      *feed
+	save      func() error // see stateTracker.save
+	assembler *txnAssembler
 }
 
 func (l *streamListener) message(b []byte) error {
 	if err := l.save(); err != nil {
 		return err
 	}
-	return l.into.handle(b)
+	return l.assembler.handle(b)
 }
 
 // idle handles a keepalive. It writes the checkpoint at once if the server awaits a confirmation or a Drain call is
@@ -187,19 +187,19 @@ func (l *streamListener) idle(end LSN, replyRequested bool) error {
 	if err := l.save(); err != nil {
 		return err
 	}
-	if replyRequested && l.into.open { // nothing new can be confirmed within a transaction
+	if replyRequested && l.assembler.open { // nothing new can be confirmed within a transaction
 		return l.stream.status(false)
 	}
 	if replyRequested {
 		l.stream.await(end)
 	}
-	drained := l.feed.draining.Load() > 0 && !l.into.open
-	err := l.into.idle(end, replyRequested || drained)
+	drained := l.feed.draining.Load() > 0 && !l.assembler.open
+	err := l.assembler.idle(end, replyRequested || drained)
 	if drained {
 		l.feed.passed.Store(uint64(end))
 	}
-	if !l.into.open {
-		l.feed.uncaptured.Store(&walRange{from: l.into.written, to: l.into.at})
+	if !l.assembler.open {
+		l.feed.uncaptured.Store(&walRange{from: l.assembler.written, to: l.assembler.at})
 	}
 	return err
 }

@@ -137,7 +137,7 @@ func (p *fingerprint) changed(now *fingerprint, listed bool) string {
 		fields := strings.Fields(entry)
 		members, used := now.members[fields[0]]
 		// A new enum label changes no value, so only the members that existed before are compared.
-		if used && typeEntry(fields[0], members[:min(int(number(fields[1])), len(members))]) != entry {
+		if used && typeEntry(fields[0], members[:min(int(parseNumber(fields[1])), len(members))]) != entry {
 			return "uses an enum or composite type that was altered"
 		}
 	}

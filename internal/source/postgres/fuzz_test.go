@@ -30,8 +30,8 @@ func FuzzStream(f *testing.F) {
 	f.Add(pgText([]byte(keyedByJSON+"D\x00\x00\x00\x01N"), "1"))
 	spec := sourceOf("shop", "t")
 	f.Fuzz(func(_ *testing.T, stream []byte) {
-		for _, to := range []translator{newRowEvents(spec), &cdc.Outbox{Source: spec, Of: databaseOf(spec.Postgres)}} {
-			t := transactions{translator: to, bounds: cdc.Bounds{Events: 2, Bytes: 1 << 20},
+		for _, to := range []translator{newRowEvents(spec), &cdc.Outbox{Source: spec, Database: databaseOf(spec.Postgres)}} {
+			t := txnAssembler{translator: to, bounds: cdc.Bounds{Events: 2, Bytes: 1 << 20},
 				emit: func(source.Batch, LSN) error { return nil }}
 			for m := range bytes.SplitSeq(stream, []byte(separator)) {
 				if t.handle(m) != nil {

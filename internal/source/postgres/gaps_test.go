@@ -12,7 +12,7 @@ import (
 
 // The server invalidates the slot while the source is running.
 func TestInvalidatedSlot(t *testing.T) {
-	j, sql := items(t)
+	j, sql := startItemsCapture(t)
 	run(t, sql, "alter system set max_slot_wal_keep_size = '1MB'")
 	t.Cleanup(func() {
 		_, _ = sql.run(context.Background(), "alter system reset max_slot_wal_keep_size")
@@ -29,78 +29,78 @@ func TestInvalidatedSlot(t *testing.T) {
 	for err == nil {
 		_, err = j.next()
 	}
-	j.origin.stopped.Store(0)
+	j.connector.stopped.Store(0)
 	j.expectGap("it retained more WAL than max_slot_wal_keep_size allows")
 }
 
 // A table or the whole publication is removed and added again. The changes in between are not in the stream.
 func TestUnpublishedChanges(t *testing.T) {
-	j, sql := items(t)
-	publication := quoted(j.origin.name)
+	j, sql := startItemsCapture(t)
+	publication := quoted(j.connector.name)
 	run(t, sql, "insert into items values (1, 'one')")
-	j.until("I items >1,one")
+	j.readUntil("I items >1,one")
 	run(t, sql, "alter publication "+publication+" drop table items; update items set name = 'two'; alter publication "+publication+" add table items")
-	watchful(j)
-	j.until("R items >1,two")
+	useShortWatchIntervals(j)
+	j.readUntil("R items >1,two")
 
 	run(t, sql, "alter publication "+publication+" drop table items")
-	if err := j.fails(); !strings.Contains(err.Error(), "public.items was removed from the publication") {
+	if err := j.readUntilError(); !strings.Contains(err.Error(), "public.items was removed from the publication") {
 		t.Fatal(err)
 	}
 	run(t, sql, "update items set name = 'three'")
 	j.close()
 	must(t, j.open())
-	j.until("R items >1,three")
+	j.readUntil("R items >1,three")
 
 	run(t, sql, "drop publication "+publication)
 	run(t, sql, "update items set name = 'four'")
-	err := j.fails()
+	err := j.readUntilError()
 	for range 10 { // the publication is recreated, but the stream has a position at which it was missing
-		var gap *source.Gap
+		var gap *source.GapError
 		if errors.As(err, &gap) {
 			break
 		}
 		j.close()
 		if err = j.open(); err == nil {
-			err = j.fails()
+			err = j.readUntilError()
 		}
 	}
 	if !strings.Contains(err.Error(), "publication") {
 		t.Fatal(err)
 	}
 	j.close()
-	j.cursor["resume"] = "resync"
+	j.checkpoint["resume"] = "resync"
 	must(t, j.open())
-	j.until("R items >1,four")
+	j.readUntil("R items >1,four")
 }
 
 // An outbox is never resynced, because each row must become exactly one event. If events may be missing, an operator
 // decides.
 func TestOutboxIsNeverResynced(t *testing.T) {
-	j, sql := items(t, func(s *settings) { s.outbox = true })
+	j, sql := startItemsCapture(t, func(s *settings) { s.outbox = true })
 	run(t, sql, "insert into items values (1, 'one'); alter table items add more int default 5")
 	j.close()
 	must(t, j.open())
 	run(t, sql, "insert into items values (2, 'two')")
-	j.until("I items >2,two,5")
+	j.readUntil("I items >2,two,5")
 	j.expect("I items >1,one", "-", "I items >2,two,5", "-")
 	run(t, sql, "drop table items; create table items(id int primary key, name text); insert into items values (3, 'three')")
-	err := j.refused()
-	var gap *source.Gap
-	if !errors.As(err, &gap) || gap.Rereadable || !strings.Contains(gap.Message, "public.items was recreated") {
+	err := j.openError()
+	var gap *source.GapError
+	if !errors.As(err, &gap) || gap.Resyncable || !strings.Contains(gap.Message, "public.items was recreated") {
 		t.Fatalf("got %v", err)
 	}
-	j.cursor["resume"] = "accept"
+	j.checkpoint["resume"] = "accept"
 	must(t, j.open())
 	run(t, sql, "insert into items values (4, 'four')")
-	j.until("I items >4,four")
+	j.readUntil("I items >4,four")
 	j.expect("I items >4,four", "-")
 }
 
 // A slot also retains dead catalog rows. On a server with little WAL, this goes unnoticed until transaction IDs run
 // out.
 func TestCatalogAgeLimit(t *testing.T) {
-	j, sql := items(t)
+	j, sql := startItemsCapture(t)
 	run(t, sql, "insert into items values (1)")
 	_, err := j.next() // the batch is not committed
 	must(t, err)
@@ -108,12 +108,12 @@ func TestCatalogAgeLimit(t *testing.T) {
 		run(t, sql, "insert into others values (1)")
 	}
 	j.close()
-	j.origin.maxCatalogAge = 10
+	j.connector.maxCatalogAge = 10
 	must(t, j.open())
 	for err == nil {
 		_, err = j.next()
 	}
-	var gap *source.Gap
+	var gap *source.GapError
 	if !errors.As(err, &gap) || !strings.Contains(gap.Message, "slot was dropped") {
 		t.Fatalf("got %v", err)
 	}
@@ -123,7 +123,7 @@ func TestCatalogAgeLimit(t *testing.T) {
 func TestRemoveReportsManualCleanup(t *testing.T) {
 	o, err := newConnector(settings{url: "postgres://u:secret@127.0.0.1:1/x", name: "gesta_left"}, nil)
 	must(t, err)
-	err = o.Remove(t.Context(), source.Cursor(`{"slot":"gesta_left","at":"0/1"}`))
+	err = o.Remove(t.Context(), source.Checkpoint(`{"slot":"gesta_left","at":"0/1"}`))
 	want := `select pg_drop_replication_slot('gesta_left'); drop publication if exists "gesta_left","gesta_left_inserts"`
 	if err == nil || !strings.Contains(err.Error(), want) || strings.Contains(err.Error(), "secret") {
 		t.Fatalf("got %v", err)
@@ -133,33 +133,33 @@ func TestRemoveReportsManualCleanup(t *testing.T) {
 
 // A role with more privileges is reading from the slot.
 func TestSlotHeldByAnotherRole(t *testing.T) {
-	j, sql := items(t)
+	j, sql := startItemsCapture(t)
 	j.awaitStream()
 	run(t, sql, "drop role if exists capturer; create role capturer login replication; grant select on items to capturer")
-	other := newJournal(t, j.origin.settings)
-	other.origin.config.User = "capturer"
-	other.origin.publications.userManaged = true
-	other.cursor = j.cursor
-	err := other.refused()
+	other := newFakeLog(t, j.connector.settings)
+	other.connector.config.User = "capturer"
+	other.connector.publications.userManaged = true
+	other.checkpoint = j.checkpoint
+	err := other.openError()
 	if !strings.Contains(err.Error(), "is in use by session") {
 		t.Fatalf("got %v", err)
 	}
-	other.cursor = map[string]any{}
+	other.checkpoint = map[string]any{}
 }
 
 // A stalled worker's connection would otherwise hold the slot forever.
 func TestStalledWorkerReleasesSlot(t *testing.T) {
-	j, sql := items(t)
+	j, sql := startItemsCapture(t)
 	j.close()
-	j.origin.stuckAfter = time.Millisecond
-	watchful(j)
+	j.connector.stallTimeout = time.Millisecond
+	useShortWatchIntervals(j)
 	active := func() string {
-		return run(t, sql, "select active from pg_replication_slots where slot_name = "+literal(j.origin.name))[0][0]
+		return run(t, sql, "select active from pg_replication_slots where slot_name = "+literal(j.connector.name))[0][0]
 	}
 	eventually(t, "the slot is in use", func() bool { return active() == "t" })
 	run(t, sql, "insert into items values (1)")
 	eventually(t, "the slot is free", func() bool { return active() == "f" })
-	if err := j.fails(); !strings.Contains(err.Error(), "have not been consumed") {
+	if err := j.readUntilError(); !strings.Contains(err.Error(), "have not been consumed") {
 		t.Fatal(err)
 	}
 }
@@ -170,13 +170,13 @@ func TestRepeatedFailureStopsSource(t *testing.T) {
 	run(t, sql, `create type odd; create function odd_in(cstring) returns odd as 'textin' language internal immutable strict;
 		create function odd_out(odd) returns cstring as 'trigger_out' language internal immutable strict;
 		create type odd (input = odd_in, output = odd_out, like = text); create table items(id int primary key, name odd)`)
-	j := newJournal(t, settings{url: url, tables: []tableName{{"public", "items"}}, fromEnd: true})
+	j := newFakeLog(t, settings{url: url, tables: []tableName{{"public", "items"}}, fromEnd: true})
 	must(t, j.open())
 	j.awaitSlot()
 	run(t, sql, "insert into items values (1, 'one')")
-	var held *source.Stop
+	var held *source.StopError
 	for n := range maxFailures {
-		err := j.fails()
+		err := j.readUntilError()
 		if last := n == maxFailures-1; errors.As(err, &held) != last || !strings.Contains(err.Error(), "cannot display a value") {
 			t.Fatalf("after %d: %v", n, err)
 		}

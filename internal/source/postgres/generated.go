@@ -27,7 +27,7 @@ func (f *feed) generatedNotes(ctx context.Context) (map[tableName]string, error)
 	}
 	omitted := map[tableName][]string{}
 	for _, row := range all {
-		name, column := names[number(row[0])], storedName(row[1])
+		name, column := names[parseNumber(row[0])], storedName(row[1])
 		if f.server.version < 180000 || !slices.Contains(filters[name].columns, column) {
 			omitted[name] = append(omitted[name], column)
 		}

@@ -8,7 +8,7 @@ import (
 func TestGeneratedColumnsAndUnloggedTablesAreReported(t *testing.T) {
 	c := newDatabaseCopy(t, oneItem+`create table sums(id int primary key, twice int generated always as (id * 2) stored);
 		create unlogged table scratch(id int primary key)`)
-	notes, err := c.origin.Check(t.Context())
+	notes, err := c.connector.Check(t.Context())
 	must(t, err)
 	for _, name := range []string{"public.sums", "twice", "public.scratch"} {
 		if !strings.Contains(strings.Join(notes, "\n"), name) {

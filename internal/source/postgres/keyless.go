@@ -23,7 +23,7 @@ func (s *snapshotter) readKeyless(ctx context.Context, t *table) error {
 		if err != nil {
 			return err
 		}
-		if written, err := s.submit(ctx, &chunk{table: t, rel: &Relation{ID: number(t.oid)}, seen: now}); written || err != nil {
+		if written, err := s.submit(ctx, &chunk{table: t, rel: &Relation{ID: parseNumber(t.oid)}, seen: now}); written || err != nil {
 			return err
 		}
 	}
@@ -50,7 +50,7 @@ func (s *snapshotter) writeKeyless(ctx context.Context, t *table, streamed []uin
 	if err != nil {
 		return err
 	}
-	b := source.Batch{Events: s.translator.Append(nil, &Change{Op: opTruncate, Relation: rel}, &changePos{lsn: s.at.At})}
+	b := source.Batch{Events: s.translator.Append(nil, &Change{Op: opTruncate, Relation: rel}, &changePos{lsn: s.checkpoint.At})}
 	b, count, err := s.queueRows(ctx, t, selectSQL(rel, t, l.where, false), rel, s.translator, b)
 	if err != nil {
 		return err
@@ -72,7 +72,7 @@ func (s *snapshotter) writeKeyless(ctx context.Context, t *table, streamed []uin
 	s.keylessReads[rel.ID] = read
 	done := snapshotDone(t)
 	done["snapshots"] = patch{t.String(): patch{"seen": seen.String(), "until": read.until}}
-	b.Due, b.Patch = true, done.Bytes()
+	b.ForceCheckpoint, b.Patch = true, done.Bytes()
 	_, err = s.queue.Put(ctx, b, 0)
 	return err
 }
@@ -87,9 +87,9 @@ type keylessRead struct {
 func (f *feed) loadKeylessReads() map[uint32]keylessRead {
 	reads := map[uint32]keylessRead{}
 	for _, t := range f.tables {
-		if last := f.at.Snapshots[t.String()]; last != nil && last.Until > f.at.At {
+		if last := f.checkpoint.Snapshots[t.String()]; last != nil && last.Until > f.checkpoint.At {
 			if seen, err := readSnapshot(last.Seen); err == nil {
-				reads[number(t.oid)] = keylessRead{seen, last.Until}
+				reads[parseNumber(t.oid)] = keylessRead{seen, last.Until}
 			}
 		}
 	}
@@ -133,10 +133,10 @@ func (s *snapshotter) truncateKeyless(ctx context.Context, t *table, rel *Relati
 	if err != nil || found == nil || found.Type == cdc.TypeTruncated {
 		return err
 	}
-	if found.Type == cdc.TypeRefused && !s.at.Tables[t.String()].Fingerprint.Unkeyed {
+	if found.Type == cdc.TypeRefused && !s.checkpoint.Tables[t.String()].Fingerprint.Unkeyed {
 		return nil // a table with a key uses this stream for the refused rows whose key is unknown
 	}
-	events := s.translator.Append(nil, &Change{Op: opTruncate, Relation: rel}, &changePos{lsn: s.at.At})
+	events := s.translator.Append(nil, &Change{Op: opTruncate, Relation: rel}, &changePos{lsn: s.checkpoint.At})
 	events[0].Table = nil // the stream may not have reached the key yet
 	_, err = s.queue.Put(ctx, source.Batch{Events: events}, 0)
 	return err

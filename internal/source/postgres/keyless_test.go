@@ -14,7 +14,7 @@ import (
 func TestKeylessSnapshotUnderLoad(t *testing.T) {
 	c := newDatabaseCopy(t, oneItem)
 	c.close()
-	c.origin.bounds.Events = 100
+	c.connector.bounds.Events = 100
 	c.exec("create table notes(n int); alter table notes replica identity full; insert into notes select n % 50 from generate_series(1, 500) n")
 	load, stop, done := sessionAt(t, c.url), make(chan struct{}), make(chan error, 1)
 	go func() {
@@ -37,7 +37,7 @@ func TestKeylessSnapshotUnderLoad(t *testing.T) {
 	c.until(func() bool { return c.reads["notes"] > 100 }) // within the snapshot
 	c.close()
 	must(t, c.open())
-	c.until(func() bool { return c.cursor["snapshots"] != nil }) // before the changes that the snapshot has seen
+	c.until(func() bool { return c.checkpoint["snapshots"] != nil }) // before the changes that the snapshot has seen
 	close(stop)
 	must(t, <-done)
 	c.close()
@@ -71,14 +71,14 @@ func TestTablesWithoutAReplicaIdentity(t *testing.T) {
 	if each("insert into %s select n, 0 from generate_series(1, 1200) n"); len(c.reads) > 0 {
 		t.Fatalf("inserts caused snapshots: %v", c.reads)
 	}
-	eventually(t, "the warning appears", func() bool { return c.warns(`alter table "public"."plain" replica identity full`) })
+	eventually(t, "the warning appears", func() bool { return c.hasWarning(`alter table "public"."plain" replica identity full`) })
 	each("delete from %s where id > 3")
 	c.close()
 	each("update %s set n = 1 where id = 2")
 	each("truncate %[1]s; insert into %[1]s values (1, 1), (2, 2)")
 
 	c.close()
-	c.origin.watchInterval, c.origin.resnapshotInterval = 20*time.Millisecond, 0
+	c.connector.watchInterval, c.connector.resnapshotInterval = 20*time.Millisecond, 0
 	must(t, c.open())
 	c.exec("delete from plain where id = 1")
 	c.until(func() bool { return len(c.rows["plain"]) == 1 })
@@ -106,7 +106,7 @@ func TestUniqueIndexAsKey(t *testing.T) {
 }
 
 // The log has no rows left under a table's former key, or from the time when it had none.
-func TestKeyComesAndGoes(t *testing.T) {
+func TestKeyAddedAndDropped(t *testing.T) {
 	c := newDatabaseCopy(t, oneItem)
 	for _, step := range []struct{ do, row, table string }{
 		{"alter table items drop constraint items_pkey", cdc.TypeDeleted, cdc.TypeRead},
@@ -125,7 +125,7 @@ func TestUpgradeReadsKeylessTable(t *testing.T) {
 	c := newDatabaseCopy(t, "create table notes(n int not null); alter table notes replica identity full; insert into notes values (1)")
 	c.close()
 	c.exec("alter table notes add unique (n)")
-	delete(c.cursor, "snapshots")
+	delete(c.checkpoint, "snapshots")
 	clear(c.rows)
 	clear(c.history)
 	c.expectEqual("notes")

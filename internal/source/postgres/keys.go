@@ -64,7 +64,7 @@ func (f *feed) chooseKey(name tableName, oid, keys string) (rowKey, error) {
 	if err := json.Unmarshal([]byte(keys), &candidates); err != nil {
 		return nil, fmt.Errorf("cannot decode the keys of %s: %w", name, err)
 	}
-	was, excluded := f.at.Tables[name.String()], f.connector.rows.ExcludedNames(name[0], name[1])
+	was, excluded := f.checkpoint.Tables[name.String()], f.connector.rows.ExcludedNames(name[0], name[1])
 	captured := was != nil && was.OID == oid
 	var first rowKey
 	for _, c := range candidates {

@@ -25,11 +25,11 @@ func TestIncludedColumnsAreNotPartOfTheKey(t *testing.T) {
 func TestGeneratedKeyIsRejected(t *testing.T) {
 	url, sql := database(t)
 	run(t, sql, "create table items(tenant int, a int, n int generated always as (a * 2) stored, primary key (tenant, n))")
-	j := newJournal(t, settings{url: url, tables: []tableName{{"public", "items"}}})
-	if _, err := j.origin.Check(t.Context()); errs.CodeOf(err) != errs.Invalid {
+	j := newFakeLog(t, settings{url: url, tables: []tableName{{"public", "items"}}})
+	if _, err := j.connector.Check(t.Context()); errs.CodeOf(err) != errs.Invalid {
 		t.Errorf("the check returned %v", err)
 	}
-	if err := j.open(); !errors.As(err, new(*source.Stop)) {
+	if err := j.open(); !errors.As(err, new(*source.StopError)) {
 		t.Errorf("got %v, want a stop", err)
 	}
 }
@@ -39,9 +39,9 @@ func TestUnpublishedKeyStopsSnapshot(t *testing.T) {
 	url, sql := database(t)
 	run(t, sql, `create table items(id int primary key, n int); insert into items values (1, 1);
 		create publication p for table items(n) with (publish = 'insert')`)
-	j := newJournal(t, settings{url: url, publication: "p", tables: []tableName{{"public", "items"}}})
+	j := newFakeLog(t, settings{url: url, publication: "p", tables: []tableName{{"public", "items"}}})
 	must(t, j.open())
-	if err := j.fails(); !errors.As(err, new(*source.Stop)) {
+	if err := j.readUntilError(); !errors.As(err, new(*source.StopError)) {
 		t.Errorf("got %v, want a stop", err)
 	}
 }

@@ -39,8 +39,8 @@ func (f *feed) readLayouts(ctx context.Context, sql session, names []tableName) 
 	}
 	columns, refs := map[tableName]rows{}, make([]typeRef, len(all))
 	for i, row := range all {
-		name := names[number(row[0])]
-		columns[name], refs[i] = append(columns[name], row), typeRef{number(row[6]), modifier(row[7])}
+		name := names[parseNumber(row[0])]
+		columns[name], refs[i] = append(columns[name], row), typeRef{parseNumber(row[6]), parseModifier(row[7])}
 	}
 	types, err := readTypes(ctx, sql, refs)
 	if err != nil {
@@ -56,7 +56,7 @@ func (f *feed) readLayouts(ctx context.Context, sql session, names []tableName) 
 		if l.key, err = f.chooseKey(name, found[0][1], found[0][3]); err != nil {
 			return nil, err
 		}
-		l.rel = &Relation{ID: number(found[0][1]), Schema: name[0], Table: name[1], Identity: found[0][2][0]}
+		l.rel = &Relation{ID: parseNumber(found[0][1]), Schema: name[0], Table: name[1], Identity: found[0][2][0]}
 		for _, row := range found {
 			// Before version 18, generated columns are never sent, although pg_publication_tables can list them.
 			generated := row[9] != "" && (filter.columns == nil || f.server.version < 180000)
@@ -70,7 +70,7 @@ func (f *feed) readLayouts(ctx context.Context, sql session, names []tableName) 
 
 // add appends the column in a row of layoutsSQL, if the stream sends it.
 func (l *layout) add(row []string, types typeCatalog, sent bool) {
-	attnum, ref := int(number(row[4])), typeRef{number(row[6]), modifier(row[7])}
+	attnum, ref := int(parseNumber(row[4])), typeRef{parseNumber(row[6]), parseModifier(row[7])}
 	c := types.column(row[5], ref)
 	c.Key, c.NotNull, c.Number = slices.Contains(l.key, attnum), row[8] == "t", attnum
 	if sent {

@@ -10,8 +10,8 @@ func TestUpgradeDoesNotReplayTables(t *testing.T) {
 		create table notes(n int); alter table notes replica identity full; insert into notes values (1);
 		create table keyed(id int primary key, n int); alter table keyed replica identity nothing; insert into keyed values (1)`)
 	c.close()
-	delete(c.cursor, "snapshots")
-	for _, state := range c.cursor["tables"].(map[string]any) {
+	delete(c.checkpoint, "snapshots")
+	for _, state := range c.checkpoint["tables"].(map[string]any) {
 		delete(state.(map[string]any), "fingerprint")
 	}
 	reads := maps.Clone(c.reads)
@@ -29,10 +29,10 @@ func TestUpgradeDoesNotReplayTables(t *testing.T) {
 			t.Errorf("after %q, the reads are %v, want %v", change, c.reads, reads)
 		}
 		expectIncomplete(true)
-		eventually(t, "the warning appears", func() bool { return c.warns("public.notes") })
+		eventually(t, "the warning appears", func() bool { return c.hasWarning("public.notes") })
 		c.close()
 	}
-	c.cursor["resume"] = resumeResync
+	c.checkpoint["resume"] = resumeResync
 	c.expectEqual("audit", "items", "keyed", "notes")
 	c.close()
 	c.sync()

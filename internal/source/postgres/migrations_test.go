@@ -16,7 +16,7 @@ import (
 
 // replica maintains a copy of the table items from its events, as a SQL sink does: a missing field keeps its value.
 type replica struct {
-	*journal
+	*fakeLog
 	sql   session
 	log   *memStreams
 	rows  map[string]map[string]any
@@ -36,9 +36,9 @@ func newReplica(t *testing.T, setup string) *replica {
 	if strings.Contains(setup, "create publication p") {
 		s.publication = "p"
 	}
-	r := &replica{journal: newJournal(t, s), sql: sql, log: newShelf(), rows: map[string]map[string]any{}}
-	r.origin.translate, r.origin.written = translatorOf(sourceOf("{table}", "items", "ticks")), r.log
-	r.origin.tablesInterval = time.Hour
+	r := &replica{fakeLog: newFakeLog(t, s), sql: sql, log: newMemStreams(), rows: map[string]map[string]any{}}
+	r.connector.translate, r.connector.written = translatorOf(sourceOf("{table}", "items", "ticks")), r.log
+	r.connector.tablesInterval = time.Hour
 	must(t, r.open())
 	r.awaitSlot()
 	r.stream()
@@ -117,10 +117,10 @@ func (r *replica) expectEqual() {
 	must(r.t, err)
 	result := r.sql.ExecParams(context.Background(), selectSQL(rel, found, "", false), nil, nil, nil, nil).Read()
 	must(r.t, result.Err)
-	want := &replica{journal: r.journal, rows: map[string]map[string]any{}}
+	want := &replica{fakeLog: r.fakeLog, rows: map[string]map[string]any{}}
 	for _, values := range result.Rows {
-		row, _ := new(cdc.Memory).Row(values)
-		want.apply(r.origin.translate().Append(nil, &Change{Op: opRead, Relation: rel, New: row}, here)[0])
+		row, _ := new(cdc.Arena).Row(values)
+		want.apply(r.connector.translate().Append(nil, &Change{Op: opRead, Relation: rel, New: row}, testPosition)[0])
 	}
 	if len(r.rows) != len(want.rows) {
 		r.t.Fatalf("the copy has %v, want %v", r.rows, want.rows)
@@ -267,7 +267,7 @@ func TestRandomSchemaChanges(t *testing.T) {
 
 func TestOwnPublicationOptionsAreRestored(t *testing.T) {
 	r := newReplica(t, narrowItems)
-	run(t, r.sql, "alter publication "+quoted(r.origin.name)+" set (publish = 'insert'); update items set n = 0")
+	run(t, r.sql, "alter publication "+quoted(r.connector.name)+" set (publish = 'insert'); update items set n = 0")
 	r.check()
 	run(t, r.sql, "delete from items where id = 1")
 	r.stream()
@@ -290,7 +290,7 @@ func TestSchemaLeavesPublicationBriefly(t *testing.T) {
 func TestCheckpointWithoutFingerprintCausesNoSnapshot(t *testing.T) {
 	r := newReplica(t, plainItems)
 	r.close()
-	for _, state := range r.cursor["tables"].(map[string]any) {
+	for _, state := range r.checkpoint["tables"].(map[string]any) {
 		delete(state.(map[string]any), "fingerprint")
 	}
 	if r.check(); r.reads > 0 {

@@ -32,11 +32,11 @@ func TestMoneyKeepsItsScale(t *testing.T) {
 			sql := sessionAt(t, server.URL)
 			run(t, sql, "alter database postgres set lc_monetary = "+locale+"; set lc_monetary = "+locale)
 			run(t, sql, "create table "+locale+"(id int primary key, price money); insert into "+locale+" values (1, 1234)")
-			j := newJournal(t, settings{url: server.URL, tables: []tableName{{"public", locale}}})
+			j := newFakeLog(t, settings{url: server.URL, tables: []tableName{{"public", locale}}})
 			must(t, j.open())
-			j.until("R " + locale + " >1," + want)
+			j.readUntil("R " + locale + " >1," + want)
 			run(t, sql, "insert into "+locale+" values (2, 1234)")
-			j.until("I " + locale + " >2," + want)
+			j.readUntil("I " + locale + " >2," + want)
 		})
 	}
 }

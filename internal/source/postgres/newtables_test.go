@@ -35,10 +35,10 @@ func TestNewTableWithExcludedColumnName(t *testing.T) {
 				}
 			}
 			if c.confirm {
-				if err := db.open(); !errors.As(err, new(*source.Stop)) {
+				if err := db.open(); !errors.As(err, new(*source.StopError)) {
 					t.Fatalf("got %v, want a stop", err)
 				}
-				db.cursor["confirm_exclusions"] = true
+				db.checkpoint["confirm_exclusions"] = true
 			}
 			db.sync()
 			db.close()

@@ -19,8 +19,8 @@ func (f *feed) open(ctx context.Context) error {
 	if err := f.loadDefinitions(ctx); err != nil {
 		return err
 	}
-	stored, open := f.at, f.openExisting
-	if f.at.At == 0 || f.at.Resume == resumeResync {
+	stored, open := f.checkpoint, f.openExisting
+	if f.checkpoint.At == 0 || f.checkpoint.Resume == resumeResync {
 		open = f.openNew
 	}
 	if err := open(ctx); err != nil {
@@ -47,7 +47,7 @@ func (f *feed) connectAndInspect(ctx context.Context) (err error) {
 	if f.server, err = inspectServer(ctx, f.sql); err != nil {
 		return err
 	}
-	o.serverStart.Store(&f.server.began)
+	o.serverStart.Store(&f.server.startTime)
 	if f.replication, err = connect(ctx, o.config, map[string]string{"replication": "database", "wal_sender_timeout": senderTimeout}); err != nil {
 		return err
 	}
@@ -64,8 +64,8 @@ func (f *feed) connectAndInspect(ctx context.Context) (err error) {
 // another client.
 func (f *feed) openNew(ctx context.Context) error {
 	o := f.connector
-	slot := cmp.Or(o.slot, f.at.Slot, o.name)
-	if slot != f.at.Slot {
+	slot := cmp.Or(o.slot, f.checkpoint.Slot, o.name)
+	if slot != f.checkpoint.Slot {
 		taken, err := findSlot(ctx, f.sql, slot, f.server.version)
 		if err != nil {
 			return err
@@ -74,18 +74,18 @@ func (f *feed) openNew(ctx context.Context) error {
 			return stop("replication slot %s already exists and was not created by this source. If it is unused, run: "+
 				"select pg_drop_replication_slot(%s)", slot, literal(slot))
 		}
-		if err = dropSlot(ctx, f.sql, f.at.Slot, f.server.version); err != nil { // the slot under its previous name
+		if err = dropSlot(ctx, f.sql, f.checkpoint.Slot, f.server.version); err != nil { // the slot under its previous name
 			return err
 		}
 	}
 	if err := o.publications.ensure(ctx, f.sql, f.tables); err != nil {
 		return err
 	}
-	unread := !o.fromEnd || f.at.Resume == resumeResync
-	for _, m := range f.at.Tables { // a snapshot was scheduled but not completed
-		unread = unread || m.Unread
+	unread := !o.fromEnd || f.checkpoint.Resume == resumeResync
+	for _, m := range f.checkpoint.Tables { // a snapshot was scheduled but not completed
+		unread = unread || m.NeedsSnapshot
 	}
-	f.at.Slot = slot
+	f.checkpoint.Slot = slot
 	return f.resetCheckpoint(ctx, unread)
 }
 
@@ -96,9 +96,9 @@ func (f *feed) resetCheckpoint(ctx context.Context, unread bool) error {
 	if err != nil {
 		return err
 	}
-	old := f.at.Tables
-	f.at.Tables = nil
-	changes, _ := f.at.compare(states, func(string) bool { return unread }, (*tableState).snapshotReason)
+	old := f.checkpoint.Tables
+	f.checkpoint.Tables = nil
+	changes, _ := f.checkpoint.compare(states, func(string) bool { return unread }, (*tableState).snapshotReason)
 	for name, was := range old {
 		if states[name] == nil {
 			changes[name] = nil
@@ -106,9 +106,9 @@ func (f *feed) resetCheckpoint(ctx context.Context, unread bool) error {
 			states[name].inherit(was)
 		}
 	}
-	f.at.System, f.at.Timeline, f.at.At, f.at.Part, f.at.Tables = f.server.system, f.server.timeline, 0, nil, states
-	f.pending = patch{"slot": f.at.Slot, "system": f.at.System, "timeline": f.at.Timeline, "at": nil, "part": nil, "resume": nil, "tables": changes}
-	if f.at.Guarded = unread && len(f.tables) > 0 && !f.connector.outbox; f.at.Guarded {
+	f.checkpoint.System, f.checkpoint.Timeline, f.checkpoint.At, f.checkpoint.Part, f.checkpoint.Tables = f.server.system, f.server.timeline, 0, nil, states
+	f.pending = patch{"slot": f.checkpoint.Slot, "system": f.checkpoint.System, "timeline": f.checkpoint.Timeline, "at": nil, "part": nil, "resume": nil, "tables": changes}
+	if f.checkpoint.Guarded = unread && len(f.tables) > 0 && !f.connector.outbox; f.checkpoint.Guarded {
 		f.pending["guarded"] = true
 	}
 	return nil
@@ -135,14 +135,14 @@ func (f *feed) openStates(ctx context.Context) (map[string]*tableState, error) {
 // openExisting resumes from the checkpoint if the server still has all later changes. If an operator has accepted a
 // gap, it continues from the slot's position or from a new slot instead.
 func (f *feed) openExisting(ctx context.Context) error {
-	s, err := findSlot(ctx, f.sql, f.at.Slot, f.server.version)
+	s, err := findSlot(ctx, f.sql, f.checkpoint.Slot, f.server.version)
 	if err != nil {
 		return err
 	}
-	if slot := f.connector.slot; slot != "" && slot != f.at.Slot {
-		f.warnings = append(f.warnings, "the source still uses replication slot "+f.at.Slot+"; a resync replaces it with "+slot)
+	if slot := f.connector.slot; slot != "" && slot != f.checkpoint.Slot {
+		f.warnings = append(f.warnings, "the source still uses replication slot "+f.checkpoint.Slot+"; a resync replaces it with "+slot)
 	}
-	accepted := f.at.Resume == resumeAccept
+	accepted := f.checkpoint.Resume == resumeAccept
 	if accepted && (s == nil || s.lost != "") {
 		if err = f.connector.publications.ensure(ctx, f.sql, f.tables); err != nil {
 			return err
@@ -153,9 +153,9 @@ func (f *feed) openExisting(ctx context.Context) error {
 	if accepted {
 		f.pending["resume"] = nil
 	}
-	if accepted && (isGap(s.check(f.at.At)) || isGap(f.server.checkHistory(ctx, f.replication, f.at))) {
-		f.at.System, f.at.Timeline, f.at.At, f.at.Part = f.server.system, f.server.timeline, s.confirmed, nil
-		f.pending = patch{"system": f.at.System, "timeline": f.at.Timeline, "at": f.at.At, "part": nil, "resume": nil}
+	if accepted && (isGap(s.check(f.checkpoint.At)) || isGap(f.server.checkHistory(ctx, f.replication, f.checkpoint))) {
+		f.checkpoint.System, f.checkpoint.Timeline, f.checkpoint.At, f.checkpoint.Part = f.server.system, f.server.timeline, s.confirmed, nil
+		f.pending = patch{"system": f.checkpoint.System, "timeline": f.checkpoint.Timeline, "at": f.checkpoint.At, "part": nil, "resume": nil}
 	}
 	if err = f.claimSlot(ctx, s); err != nil {
 		return err
@@ -173,29 +173,29 @@ func (f *feed) openExisting(ctx context.Context) error {
 
 // claimSlot verifies that the stream can resume from the checkpoint, and terminates any session that holds the slot.
 func (f *feed) claimSlot(ctx context.Context, s *slot) error {
-	if err := f.server.checkHistory(ctx, f.replication, f.at); err != nil {
+	if err := f.server.checkHistory(ctx, f.replication, f.checkpoint); err != nil {
 		return err
 	}
-	if f.at.Timeline != f.server.timeline {
+	if f.checkpoint.Timeline != f.server.timeline {
 		f.pending["timeline"] = f.server.timeline
 		f.warnings = append(f.warnings, "a standby was promoted. If the old primary restarts as a primary, run on it: select pg_drop_replication_slot("+
-			literal(f.at.Slot)+"), because its copy of the slot would retain WAL indefinitely")
+			literal(f.checkpoint.Slot)+"), because its copy of the slot would retain WAL indefinitely")
 	}
 	if s == nil {
 		return gap("replication slot %s no longer exists: the source dropped it to protect the database's disk, it was "+
-			"dropped manually, or a standby without it was promoted. Changes after %s are missing", f.at.Slot, f.at.At)
+			"dropped manually, or a standby without it was promoted. Changes after %s are missing", f.checkpoint.Slot, f.checkpoint.At)
 	}
-	if err := s.check(f.at.At); err != nil {
+	if err := s.check(f.checkpoint.At); err != nil {
 		return err
 	}
-	return s.free(ctx, f.sql)
+	return s.terminateHolder(ctx, f.sql)
 }
 
 // changed compares two states of a table. It returns why the table needs a new snapshot or, for an outbox, why events
 // may be missing. It returns "" if neither applies.
 func (c *Connector) changed(was, now *tableState) string {
 	if c.outbox {
-		return was.missed(now)
+		return was.missedChangesReason(now)
 	}
 	return was.snapshotReason(now)
 }
@@ -209,13 +209,13 @@ func (f *feed) compare(ctx context.Context, accepted bool) error {
 	}
 	missing := f.missingTables()
 	for _, name := range missing { // keep the old state, to compare with when the table returns
-		states[name] = f.at.Tables[name]
+		states[name] = f.checkpoint.Tables[name]
 	}
 	changed := f.connector.changed
 	if accepted {
 		changed = func(*tableState, *tableState) string { return "" }
 	}
-	changes, again := f.at.compare(states, f.readsNewTable, changed)
+	changes, again := f.checkpoint.compare(states, f.readsNewTable, changed)
 	for _, name := range missing {
 		if states[name].Published != interrupted && !f.connector.outbox {
 			states[name].Published, changes[name] = interrupted, patch{"published": interrupted}
@@ -229,17 +229,17 @@ func (f *feed) compare(ctx context.Context, accepted bool) error {
 	}
 	for name, m := range states {
 		if changes[name] == nil {
-			m.Unread, m.After = f.at.Tables[name].Unread, f.at.Tables[name].After
+			m.NeedsSnapshot, m.ResumeKey = f.checkpoint.Tables[name].NeedsSnapshot, f.checkpoint.Tables[name].ResumeKey
 		}
 	}
-	f.at.Tables = states
+	f.checkpoint.Tables = states
 	return nil
 }
 
 // readsNewTable reports whether a table that is new to the source gets a snapshot. A source that skips the existing
 // rows does read a table that has come to match its unchanged patterns, because those rows are new.
 func (f *feed) readsNewTable(name string) bool {
-	return !f.connector.fromEnd || f.at.Patterns == f.connector.patternsDigest() &&
+	return !f.connector.fromEnd || f.checkpoint.Patterns == f.connector.patternsDigest() &&
 		slices.ContainsFunc(f.tables, func(t *table) bool { return t.matched && t.String() == name })
 }
 

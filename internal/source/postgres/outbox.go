@@ -12,12 +12,12 @@ import (
 // readOutbox reads the existing rows of an outbox in a single snapshot, which is that of the new slot or a later one.
 // Each row becomes one event, in the configured order. Ordinary tables are read in chunks instead.
 func (f *feed) readOutbox(ctx context.Context, snapshot string) error {
-	if !f.connector.outbox || !f.at.Tables[f.tables[0].String()].Unread {
+	if !f.connector.outbox || !f.checkpoint.Tables[f.tables[0].String()].NeedsSnapshot {
 		return nil
 	}
 	t := f.tables[0]
-	f.state.Change(func(is *source.FeedStatus) { is.Phase, is.Total = "reading", t.rows })
-	f.state.Table(t.String(), func(p *source.TableProgress) { p.Started, p.Total = true, t.rows })
+	f.state.Update(func(is *source.FeedStatus) { is.Phase, is.Total = "reading", t.rows })
+	f.state.UpdateTable(t.String(), func(p *source.TableProgress) { p.Started, p.Total = true, t.rows })
 	if err := f.beginSnapshot(ctx, snapshot); err != nil {
 		return err
 	}
@@ -27,8 +27,8 @@ func (f *feed) readOutbox(ctx context.Context, snapshot string) error {
 	if _, err := f.sql.run(ctx, "commit"); err != nil {
 		return err
 	}
-	_, err := f.queue.Put(ctx, source.Batch{Due: true, Patch: snapshotDone(t).Bytes()}, 0)
-	f.state.Table(t.String(), func(p *source.TableProgress) { p.Done = err == nil })
+	_, err := f.queue.Put(ctx, source.Batch{ForceCheckpoint: true, Patch: snapshotDone(t).Bytes()}, 0)
+	f.state.UpdateTable(t.String(), func(p *source.TableProgress) { p.Done = err == nil })
 	return err
 }
 
@@ -86,8 +86,8 @@ func (f *feed) readTable(ctx context.Context, t *table, to translator) error {
 // is not queued yet, and the number of rows.
 func (f *feed) queueRows(ctx context.Context, t *table, query string, rel *Relation, to translator, b source.Batch) (source.Batch, int, error) {
 	result := f.sql.ExecParams(ctx, query, nil, nil, nil, nil)
-	at, change := &changePos{lsn: f.at.At}, Change{Op: opRead, Relation: rel, New: make([]Cell, len(rel.Columns))}
-	size, count, counted := cdc.SizesOf(b.Events), 0, 0
+	at, change := &changePos{lsn: f.checkpoint.At}, Change{Op: opRead, Relation: rel, New: make([]Cell, len(rel.Columns))}
+	size, count, counted := cdc.TotalSize(b.Events), 0, 0
 	for ; result.NextRow(); count++ {
 		if f.snapshotBatchFull(b, size) {
 			if _, err := f.queue.Put(ctx, b, 0); err != nil {
@@ -105,7 +105,7 @@ func (f *feed) queueRows(ctx context.Context, t *table, query string, rel *Relat
 		}
 		before := len(b.Events)
 		b.Events = to.Append(b.Events, &change, at)
-		size += cdc.SizesOf(b.Events[before:])
+		size += cdc.TotalSize(b.Events[before:])
 	}
 	f.countRows(t, count-counted)
 	_, err := result.Close()
@@ -115,15 +115,15 @@ func (f *feed) queueRows(ctx context.Context, t *table, query string, rel *Relat
 // columnsAndFilter returns a table's published columns and row filter. Both are empty unless the user manages the
 // publication and the server is PostgreSQL 15 or later. version is server_version_num.
 func (p publications) columnsAndFilter(ctx context.Context, sql session, t *table, version int) (columns []string, where string, err error) {
-	columns, where, published, err := p.lookUp(ctx, sql, t, version)
+	columns, where, published, err := p.lookup(ctx, sql, t, version)
 	if err == nil && !published {
 		err = fmt.Errorf("table %s is no longer in publication %s", t, p.name)
 	}
 	return columns, where, err
 }
 
-// lookUp is like columnsAndFilter, but reports a table that is not published instead of failing.
-func (p publications) lookUp(ctx context.Context, sql session, t *table, version int) (columns []string, where string, published bool, err error) {
+// lookup is like columnsAndFilter, but reports a table that is not published instead of failing.
+func (p publications) lookup(ctx context.Context, sql session, t *table, version int) (columns []string, where string, published bool, err error) {
 	filters, err := p.filters(ctx, sql, []tableName{t.tableName()}, version)
 	filter, published := filters[t.tableName()]
 	return filter.columns, filter.where, published || filters == nil, err

@@ -37,7 +37,7 @@ func TestOutbox(t *testing.T) {
 		{jsonb, cells("e-1", "-", "7", "OrderPaid", "1", "-"), `outbox/ gesta.refused   {"table":"public.outbox","id":"e-1","place":"0/16B3748",` +
 			`"reason":"column aggregatetype does not yield a valid topic name"} map[]`},
 	} {
-		got := outboxSource().Append(nil, &Change{Op: opInsert, Relation: outbox(c.payload), New: c.row}, here)[0]
+		got := outboxSource().Append(nil, &Change{Op: opInsert, Relation: outbox(c.payload), New: c.row}, testPosition)[0]
 		if text := fmt.Sprintf("%s/%s %s %s %s %s %v", got.Topic, got.Key, got.Type, got.ID, got.ContentType, got.Data, got.Metadata); text != c.want {
 			t.Errorf("got  %s\nwant %s", text, c.want)
 		}
@@ -49,7 +49,7 @@ func TestOutboxRowsWithoutAnAggregateType(t *testing.T) {
 	for topic, want := range map[string]string{"shop.{aggregatetype}": "shop.outbox gesta.refused", "shop": "shop OrderPaid"} {
 		o := outboxSource()
 		o.Source.Topic = topic
-		e := o.Append(nil, &Change{Op: opInsert, Relation: outbox(3802), New: cells("e-1", "", "7", "OrderPaid", "1", "-")}, here)[0]
+		e := o.Append(nil, &Change{Op: opInsert, Relation: outbox(3802), New: cells("e-1", "", "7", "OrderPaid", "1", "-")}, testPosition)[0]
 		if got := e.Topic + " " + e.Type; got != want {
 			t.Errorf("%s: got %s, wanted %s", topic, got, want)
 		}
@@ -57,21 +57,21 @@ func TestOutboxRowsWithoutAnAggregateType(t *testing.T) {
 }
 
 // Updates and deletions of outbox rows produce no events.
-func TestOutboxRowsAreEventsOnce(t *testing.T) {
+func TestOutboxIgnoresUpdatesAndDeletes(t *testing.T) {
 	o, row := outboxSource(), cells("e-1", "Order", "7", "OrderPaid", "1", "-")
 	for _, op := range []byte{opUpdate, opDelete, opTruncate} {
-		if got := o.Append(nil, &Change{Op: op, Relation: outbox(3802), Old: row, New: row}, here); len(got) > 0 {
+		if got := o.Append(nil, &Change{Op: op, Relation: outbox(3802), Old: row, New: row}, testPosition); len(got) > 0 {
 			t.Errorf("%c gives %v", op, got)
 		}
 	}
 }
 
-func TestOutboxLacksColumns(t *testing.T) {
+func TestOutboxWithMissingColumns(t *testing.T) {
 	rel := &Relation{Schema: "public", Table: "outbox", Columns: []Column{{Name: "id"}, {Name: "aggregatetype"}, {Name: "aggregate_id"}, {Name: "type"}}}
-	if got := fmt.Sprint(cdc.OutboxLacks(rel)); got != "[aggregateid payload]" {
+	if got := fmt.Sprint(cdc.MissingOutboxColumns(rel)); got != "[aggregateid payload]" {
 		t.Error(got)
 	}
-	e := outboxSource().Append(nil, &Change{Op: opInsert, Relation: rel, New: cells("e-1", "Order", "7", "OrderPaid")}, here)[0]
+	e := outboxSource().Append(nil, &Change{Op: opInsert, Relation: rel, New: cells("e-1", "Order", "7", "OrderPaid")}, testPosition)[0]
 	if e.Type != cdc.TypeRefused || e.Topic != "outbox" {
 		t.Errorf("%+v", e)
 	}
@@ -83,8 +83,8 @@ func TestDebeziumOutbox(t *testing.T) {
 	url, sql := database(t)
 	run(t, sql, `create table outboxevent(id uuid not null, aggregatetype varchar(255) not null, aggregateid varchar(255) not null,
 		type varchar(255) not null, payload jsonb)`)
-	j := newJournal(t, settings{url: url, tables: []tableName{{"public", "outboxevent"}}, outbox: true, fromEnd: true})
-	j.origin.translate = translatorOf(&resource.Source{Topic: "{aggregatetype}", Postgres: &resource.PostgresSource{Outbox: "outboxevent"}})
+	j := newFakeLog(t, settings{url: url, tables: []tableName{{"public", "outboxevent"}}, outbox: true, fromEnd: true})
+	j.connector.translate = translatorOf(&resource.Source{Topic: "{aggregatetype}", Postgres: &resource.PostgresSource{Outbox: "outboxevent"}})
 	must(t, j.open())
 	j.awaitSlot()
 	const insert = "insert into outboxevent values ('5b30857f-0bfa-48b5-ac0b-5c64e2807800', 'Order', "
@@ -110,15 +110,15 @@ func TestDebeziumOutbox(t *testing.T) {
 // The outbox from the reference page produces the documented event and stays empty.
 func TestDocumentedOutbox(t *testing.T) {
 	url, sql := database(t)
-	_, section, _ := strings.Cut(page(t), "## Outbox")
+	_, section, _ := strings.Cut(referencePage(t), "## Outbox")
 	blocks := sqlBlocks(section)
 	run(t, sql, "create table orders(id int primary key, paid boolean); insert into orders values (7, false);"+blocks[0])
-	j := newJournal(t, settings{url: url, tables: []tableName{{"public", "outbox"}}, outbox: true, fromEnd: true})
-	j.origin.translate = translatorOf(&resource.Source{Topic: "{aggregatetype}", Postgres: &resource.PostgresSource{Outbox: "outbox"}})
+	j := newFakeLog(t, settings{url: url, tables: []tableName{{"public", "outbox"}}, outbox: true, fromEnd: true})
+	j.connector.translate = translatorOf(&resource.Source{Topic: "{aggregatetype}", Postgres: &resource.PostgresSource{Outbox: "outbox"}})
 	must(t, j.open())
 	j.awaitSlot()
 	run(t, sql, blocks[1])
-	j.until(`OrderPaid order {"total": 12.50}`)
+	j.readUntil(`OrderPaid order {"total": 12.50}`)
 	if left := run(t, sql, "select count(*) from outbox")[0][0]; left != "0" {
 		t.Errorf("%s rows are left", left)
 	}

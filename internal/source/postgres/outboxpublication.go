@@ -34,7 +34,7 @@ func (f *feed) outboxUnpublished(ctx context.Context, sql session) (bool, error)
 func (f *feed) interruptOutbox(ctx context.Context) error {
 	name := f.tables[0].String()
 	lost := patch{"tables": patch{name: patch{"published": interrupted}}}
-	if err := f.queue.Settle(ctx, source.Batch{Due: true, Patch: lost.Bytes()}); err != nil {
+	if err := f.queue.PutAndWait(ctx, source.Batch{ForceCheckpoint: true, Patch: lost.Bytes()}); err != nil {
 		return err
 	}
 	return fmt.Errorf("the publication's options omit the inserts into %s; reconnecting", name)

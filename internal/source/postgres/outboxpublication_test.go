@@ -9,20 +9,20 @@ import (
 
 // publishedOutbox starts an outbox source with its own or an existing publication, and returns the start of a statement
 // that alters the publication.
-func publishedOutbox(t *testing.T, existing bool) (j *journal, sql session, alter string) {
+func publishedOutbox(t *testing.T, existing bool) (j *fakeLog, sql session, alter string) {
 	url, sql := database(t)
 	run(t, sql, "create table items(id int primary key, name text); create publication p for table items")
 	s := settings{url: url, tables: []tableName{{"public", "items"}}, outbox: true, fromEnd: true}
 	if existing {
 		s.publication = "p"
 	}
-	j = newJournal(t, s)
+	j = newFakeLog(t, s)
 	must(t, j.open())
 	j.awaitSlot()
 	if existing {
 		return j, sql, "alter publication p"
 	}
-	return j, sql, "alter publication " + quoted(j.origin.publications.inserts())
+	return j, sql, "alter publication " + quoted(j.connector.publications.inserts())
 }
 
 func TestOutboxSurvivesPublicationChanges(t *testing.T) {
@@ -43,7 +43,7 @@ func TestOutboxSurvivesPublicationChanges(t *testing.T) {
 				must(t, j.open())
 			}
 			run(t, sql, "insert into items values (1, 'one')")
-			j.until("I items >1,one")
+			j.readUntil("I items >1,one")
 		})
 	}
 }
@@ -56,25 +56,25 @@ func TestOutboxWithoutPublishedInsertsIsAGap(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			j, sql, alter := publishedOutbox(t, c.existing)
 			if j.close(); c.running {
-				watchful(j)
+				useShortWatchIntervals(j)
 			}
 			run(t, sql, alter+" set (publish = ''); insert into items values (1, 'lost')")
 			if !c.running {
 				must(t, j.open())
 			}
-			_ = j.fails()
+			_ = j.readUntilError()
 			if c.existing {
 				run(t, sql, alter+" set (publish = 'insert')")
 			}
 			for range 2 {
-				if err := j.refused(); !errors.As(err, new(*source.Gap)) {
+				if err := j.openError(); !errors.As(err, new(*source.GapError)) {
 					t.Fatalf("got %v, want a gap", err)
 				}
 			}
-			j.cursor["resume"] = resumeAccept
+			j.checkpoint["resume"] = resumeAccept
 			must(t, j.open())
 			run(t, sql, "insert into items values (2, 'two')")
-			j.until("I items >2,two")
+			j.readUntil("I items >2,two")
 		})
 	}
 }

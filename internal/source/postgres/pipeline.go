@@ -19,7 +19,7 @@ type pipeline struct {
 }
 
 // newTransactions returns the transaction assembler for the feed's stream.
-func (s *snapshotter) newTransactions(ctx context.Context) (*transactions, error) {
+func (s *snapshotter) newTransactions(ctx context.Context) (*txnAssembler, error) {
 	f := s.feed
 	replaced, err := f.dropReplacedTables(ctx)
 	if err != nil {
@@ -31,12 +31,12 @@ func (s *snapshotter) newTransactions(ctx context.Context) (*transactions, error
 		irregular: map[uint32]*table{},
 	}
 	for _, t := range f.tables {
-		if t.deferrable || !t.identified && !t.declaredKey && t.kind == "p" {
-			p.irregular[number(t.oid)] = t
+		if t.deferrable || !t.hasIdentity && !t.declaredKey && t.kind == "p" {
+			p.irregular[parseNumber(t.oid)] = t
 		}
 	}
-	return &transactions{
-		translator: s, bounds: f.connector.bounds, at: f.at.At, written: f.at.At, part: f.at.Part,
+	return &txnAssembler{
+		translator: s, bounds: f.connector.bounds, at: f.checkpoint.At, written: f.checkpoint.At, part: f.checkpoint.Part,
 		emit: func(b source.Batch, upTo LSN) error {
 			_, err := f.queue.Put(ctx, b, uint64(upTo))
 			return err
@@ -45,7 +45,7 @@ func (s *snapshotter) newTransactions(ctx context.Context) (*transactions, error
 			if !p.selection.selects(rel) {
 				return nil
 			}
-			p.annotator.announce(rel, modifiers)
+			p.annotator.recordTypes(rel, modifiers)
 			return f.types.complete(ctx, f.sql, rel)
 		},
 		filter:  func(rel *Relation, at changePos) (*Relation, string, error) { return p.filter(ctx, rel, at) },

@@ -36,28 +36,28 @@ type lastSnapshot struct {
 
 // openSnapshots schedules a snapshot for the tables that need a lastSnapshot and have none, and removes the entries
 // that are no longer valid. before is the checkpoint as it was stored.
-func (f *feed) openSnapshots(before position) {
-	continues, resync := f.at.At != 0 && f.at.At == before.At, before.Resume == resumeResync
-	stored, changes := f.at.Snapshots, patch{}
-	f.at.Snapshots = map[string]*lastSnapshot{}
+func (f *feed) openSnapshots(before checkpoint) {
+	continues, resync := f.checkpoint.At != 0 && f.checkpoint.At == before.At, before.Resume == resumeResync
+	stored, changes := f.checkpoint.Snapshots, patch{}
+	f.checkpoint.Snapshots = map[string]*lastSnapshot{}
 	for _, t := range f.tables {
 		switch last, was := stored[t.String()], before.Tables[t.String()]; {
-		case f.connector.outbox || t.keyed() && t.identified:
+		case f.connector.outbox || t.keyed() && t.hasIdentity:
 		case !resync && (last != nil && last.Legacy || before.At != 0 && was != nil && was.Fingerprint == nil):
-			f.at.Snapshots[t.String()] = &lastSnapshot{Legacy: true}
+			f.checkpoint.Snapshots[t.String()] = &lastSnapshot{Legacy: true}
 			if last == nil {
-				changes[t.String()] = f.at.Snapshots[t.String()]
+				changes[t.String()] = f.checkpoint.Snapshots[t.String()]
 			}
 			f.definitions.SetIncomplete(t.schema, t.name, true)
 			f.warnings = append(f.warnings, cdc.IncompleteWarning(t.String()))
 		case last != nil && continues:
-			f.at.Snapshots[t.String()] = last
+			f.checkpoint.Snapshots[t.String()] = last
 		case last != nil || !f.connector.fromEnd:
 			f.scheduleSnapshot(t.String())
 		}
 	}
 	for name := range stored {
-		if f.at.Snapshots[name] == nil {
+		if f.checkpoint.Snapshots[name] == nil {
 			changes[name] = nil
 		}
 	}
@@ -68,21 +68,21 @@ func (f *feed) openSnapshots(before position) {
 
 // legacy returns lastSnapshot.Legacy for a table.
 func (f *feed) legacy(t *table) bool {
-	last := f.at.Snapshots[t.String()]
+	last := f.checkpoint.Snapshots[t.String()]
 	return last != nil && last.Legacy
 }
 
-// polls reports whether a table is polled. One whose existing rows the source skips is not.
-func (f *feed) polls(t *table) bool {
-	m := f.at.Tables[t.String()]
-	return !t.identified && !f.connector.outbox && !f.legacy(t) &&
-		(!f.connector.fromEnd || f.at.Snapshots[t.String()] != nil || m != nil && m.Unread)
+// isPolled reports whether a table is polled. One whose existing rows the source skips is not.
+func (f *feed) isPolled(t *table) bool {
+	m := f.checkpoint.Tables[t.String()]
+	return !t.hasIdentity && !f.connector.outbox && !f.legacy(t) &&
+		(!f.connector.fromEnd || f.checkpoint.Snapshots[t.String()] != nil || m != nil && m.NeedsSnapshot)
 }
 
 // polledTables returns the tables that are polled.
 func (f *feed) polledTables() (all []*table) {
 	for _, t := range f.tables {
-		if f.polls(t) {
+		if f.isPolled(t) {
 			all = append(all, t)
 		}
 	}
@@ -92,14 +92,14 @@ func (f *feed) polledTables() (all []*table) {
 // identityWarnings returns a warning for each table whose updates and deletes are not streamed.
 func (f *feed) identityWarnings() (warnings []string) {
 	for _, t := range f.tables {
-		if t.identified || f.connector.outbox {
+		if t.hasIdentity || f.connector.outbox {
 			continue
 		}
 		cause, effect := " has no primary key", "updates and deletes are not captured"
 		if t.declaredKey {
 			cause = " has no usable replica identity (it is set to nothing, or the primary key is deferrable)"
 		}
-		if f.polls(t) && f.server.trackCounts {
+		if f.isPolled(t) && f.server.trackCounts {
 			effect = "the whole table is read again after updates and deletes"
 		}
 		remedy := "alter table " + t.quoted() + " replica identity full"
@@ -116,7 +116,7 @@ func (f *feed) identityWarnings() (warnings []string) {
 // its transaction has ended.
 const modifiedSQL = `select t.oid, concat(pg_stat_get_bgwriter_stat_reset_time(), pg_stat_get_db_stat_reset_time(d.oid),
 		(select string_agg(concat_ws(' ', c.relfilenode, pg_stat_get_tuples_updated(c.oid), pg_stat_get_tuples_deleted(c.oid)), ' ' order by c.oid)
-		from pg_class c where c.oid = any(` + leaves + `)))
+		from pg_class c where c.oid = any(` + leavesSQL + `)))
 	from json_array_elements_text($1::json) w join pg_class t on t.oid = w::oid, pg_database d where d.datname = current_database()`
 
 // readModified returns the values of modifiedSQL, by table OID.
@@ -137,7 +137,7 @@ func readModified(ctx context.Context, sql session, tables []*table) (map[string
 func (s *snapshotter) recordModified(ctx context.Context, tables []*table) error {
 	var starting []*table
 	for _, t := range tables {
-		if s.polls(t) && s.resumeKey(t) == nil {
+		if s.isPolled(t) && s.resumeKey(t) == nil {
 			starting = append(starting, t)
 		}
 	}
@@ -153,7 +153,7 @@ func (s *snapshotter) recordModified(ctx context.Context, tables []*table) error
 		s.modified[t.oid] = modified[t.oid]
 		states[t.String()], snapshots[t.String()] = patch{"unread": true}, patch{"modified": modified[t.oid]}
 	}
-	_, err = s.queue.Put(ctx, source.Batch{Due: true, Patch: patch{"tables": states, "snapshots": snapshots}.Bytes()}, 0)
+	_, err = s.queue.Put(ctx, source.Batch{ForceCheckpoint: true, Patch: patch{"tables": states, "snapshots": snapshots}.Bytes()}, 0)
 	return err
 }
 

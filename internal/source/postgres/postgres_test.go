@@ -35,18 +35,18 @@ func TestMain(m *testing.M) {
 	os.Exit(code)
 }
 
-// logical holds the settings of a server that a source can use. Autovacuum is off, because its transactions and WAL
+// logicalSettings holds the settings of a server that a source can use. Autovacuum is off, because its transactions and WAL
 // would appear at arbitrary points in tests that compare positions or wait for open transactions.
-var logical = []string{"wal_level=logical", "autovacuum=off"}
+var logicalSettings = []string{"wal_level=logical", "autovacuum=off"}
 
 // database creates a database for one test and returns its URL and a session.
 func database(t testing.TB) (url string, sql session) {
 	t.Helper()
 	shared.once.Do(func() {
-		shared.Postgres, shared.err = servers.StartPostgres(append(logical, "max_wal_senders=32", "max_replication_slots=64",
+		shared.Postgres, shared.err = servers.StartPostgres(append(logicalSettings, "max_wal_senders=32", "max_replication_slots=64",
 			"max_prepared_transactions=4")...)
 	})
-	servers.Need(t, shared.err)
+	servers.Require(t, shared.err)
 	name := strings.ToLower(strings.NewReplacer("/", "_", "-", "_").Replace(t.Name()))
 	admin := sessionAt(t, shared.URL)
 	run(t, admin, "drop database if exists "+quoted(name)+" with (force)") // a benchmark runs several times
@@ -58,8 +58,8 @@ func database(t testing.TB) (url string, sql session) {
 // dedicatedServer starts a server that the test may stop.
 func dedicatedServer(t *testing.T, settings ...string) (*servers.Postgres, session) {
 	t.Helper()
-	p, err := servers.StartPostgres(append(logical, settings...)...)
-	servers.Need(t, err)
+	p, err := servers.StartPostgres(append(logicalSettings, settings...)...)
+	servers.Require(t, err)
 	t.Cleanup(p.Stop)
 	return p, sessionAt(t, p.URL)
 }
@@ -93,10 +93,10 @@ func run(t testing.TB, sql session, statements string) rows {
 	return all
 }
 
-// plain is a translator whose event data describes the change on one line.
-type plain struct{}
+// plainTranslator is a translator whose event data describes the change on one line.
+type plainTranslator struct{}
 
-func (plain) Append(to []source.Event, c *Change, _ cdc.Position) []source.Event {
+func (plainTranslator) Append(to []source.Event, c *Change, _ cdc.Position) []source.Event {
 	text := func(cells []Cell) string {
 		all := make([]string, len(cells))
 		for i, cell := range cells {
@@ -119,17 +119,17 @@ func (plain) Append(to []source.Event, c *Change, _ cdc.Position) []source.Event
 	return append(to, source.Event{Topic: c.Relation.Table, Key: key, Type: string(c.Op), Data: []byte(text(c.Old) + ">" + text(c.New))})
 }
 
-// journal is a fake log that stores the committed events and the checkpoint.
-type journal struct {
-	t       testing.TB
-	origin  *Connector
-	cursor  map[string]any
-	feed    source.Feed
-	commits []source.Batch
-	last    uint64 // the number of the feed's latest committed batch
+// fakeLog is a fake log that stores the committed events and the checkpoint.
+type fakeLog struct {
+	t          testing.TB
+	connector  *Connector
+	checkpoint map[string]any
+	feed       source.Feed
+	commits    []source.Batch
+	last       uint64 // the number of the feed's latest committed batch
 }
 
-func newJournal(t *testing.T, s settings) *journal {
+func newFakeLog(t *testing.T, s settings) *fakeLog {
 	t.Helper()
 	if s.bounds.Events == 0 {
 		s.bounds = cdc.Bounds{Events: 4096, Bytes: 4 << 20}
@@ -137,11 +137,11 @@ func newJournal(t *testing.T, s settings) *journal {
 	if s.name == "" {
 		s.name = "gesta_" + strings.ToLower(strings.NewReplacer("/", "_", "-", "_").Replace(t.Name()))
 	}
-	o, err := newConnector(s, func() translator { return plain{} })
+	o, err := newConnector(s, func() translator { return plainTranslator{} })
 	if err != nil {
 		t.Fatal(err)
 	}
-	j := &journal{t: t, origin: o, cursor: map[string]any{}}
+	j := &fakeLog{t: t, connector: o, checkpoint: map[string]any{}}
 	t.Cleanup(func() {
 		j.close()
 		ctx, cancel := context.WithTimeout(context.Background(), testTimeout)
@@ -153,28 +153,28 @@ func newJournal(t *testing.T, s settings) *journal {
 	return j
 }
 
-func (j *journal) at() source.Cursor {
-	if len(j.cursor) == 0 {
+func (j *fakeLog) at() source.Checkpoint {
+	if len(j.checkpoint) == 0 {
 		return nil
 	}
-	b, err := json.Marshal(j.cursor)
+	b, err := json.Marshal(j.checkpoint)
 	if err != nil {
 		j.t.Fatal(err)
 	}
 	return b
 }
 
-func (j *journal) open() error {
+func (j *fakeLog) open() error {
 	ctx, cancel := context.WithTimeout(j.t.Context(), testTimeout)
 	defer cancel()
-	feed, err := j.origin.Open(ctx, j.at())
+	feed, err := j.connector.Open(ctx, j.at())
 	if err == nil {
 		j.feed, j.last = feed, 0
 	}
 	return err
 }
 
-func (j *journal) close() {
+func (j *fakeLog) close() {
 	if j.feed != nil {
 		j.feed.Close()
 		j.feed = nil
@@ -182,21 +182,21 @@ func (j *journal) close() {
 }
 
 // next returns a batch without committing it.
-func (j *journal) next() (source.Batch, error) {
+func (j *fakeLog) next() (source.Batch, error) {
 	ctx, cancel := context.WithTimeout(j.t.Context(), testTimeout)
 	defer cancel()
 	return j.feed.Next(ctx)
 }
 
 // write commits a batch to the journal.
-func (j *journal) write(b source.Batch) {
+func (j *fakeLog) write(b source.Batch) {
 	j.t.Helper()
 	if len(b.Patch) > 0 {
 		var moved map[string]any
 		if err := json.Unmarshal(b.Patch, &moved); err != nil {
 			j.t.Fatal(err)
 		}
-		merge(j.cursor, moved)
+		merge(j.checkpoint, moved)
 	}
 	j.commits, j.last = append(j.commits, b), b.Number
 	j.feed.Confirm(b.Number)
@@ -216,8 +216,8 @@ func merge(into, change map[string]any) {
 	}
 }
 
-// until commits batches until an event with the given line has arrived.
-func (j *journal) until(line string) {
+// readUntil commits batches until an event with the given line has arrived.
+func (j *fakeLog) readUntil(line string) {
 	j.t.Helper()
 	for {
 		b, err := j.next()
@@ -237,7 +237,7 @@ func (j *journal) until(line string) {
 func lineOf(e source.Event) string { return fmt.Sprintf("%s %s %s", e.Type, e.Topic, e.Data) }
 
 // lines returns one line per event, and one for the end of each commit.
-func (j *journal) lines() (all []string) {
+func (j *fakeLog) lines() (all []string) {
 	for _, b := range j.commits {
 		for _, e := range b.Events {
 			all = append(all, lineOf(e))
@@ -249,7 +249,7 @@ func (j *journal) lines() (all []string) {
 	return all
 }
 
-func (j *journal) expect(want ...string) {
+func (j *fakeLog) expect(want ...string) {
 	j.t.Helper()
 	if got := strings.Join(j.lines(), "\n"); got != strings.Join(want, "\n") {
 		j.t.Fatalf("got\n%s\nwanted\n%s", got, strings.Join(want, "\n"))
@@ -267,18 +267,18 @@ func must(t testing.TB, err error) {
 func TestSnapshotThenStream(t *testing.T) {
 	url, sql := database(t)
 	run(t, sql, "create table items(id int primary key, name text); insert into items values (1, 'one'), (2, null)")
-	j := newJournal(t, settings{url: url, tables: []tableName{{"public", "items"}}})
+	j := newFakeLog(t, settings{url: url, tables: []tableName{{"public", "items"}}})
 	must(t, j.open())
-	j.until("R items >2,n")
+	j.readUntil("R items >2,n")
 	run(t, sql, "begin; insert into items values (3, 'three'); update items set name = 'two' where id = 2; commit")
 	run(t, sql, "delete from items where id = 1")
 	run(t, sql, "truncate items")
-	j.until("T items >")
+	j.readUntil("T items >")
 	j.expect("R items >1,one", "R items >2,n", "-", "I items >3,three", "U items >2,two", "-", "D items 1,n>", "-", "T items >", "-")
 
 	j.close()
 	run(t, sql, "insert into items values (4, 'four')")
 	must(t, j.open())
-	j.until("I items >4,four")
+	j.readUntil("I items >4,four")
 	j.expect("I items >4,four", "-")
 }

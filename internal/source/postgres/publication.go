@@ -27,8 +27,8 @@ func (p publications) names() []string {
 	return []string{p.name, p.inserts()}
 }
 
-// list formats names for the publication_names option.
-func list(names []string) string {
+// formatPublicationNames formats names for the publication_names option.
+func formatPublicationNames(names []string) string {
 	all := make([]string, len(names))
 	for i, name := range names {
 		all[i] = quoted(name)
@@ -84,7 +84,7 @@ func (p publications) ensure(ctx context.Context, sql session, tables []*table) 
 func (p publications) statement(name string, tables []*table) string {
 	var names []string
 	for _, t := range tables {
-		if t.identified == (name != p.inserts()) {
+		if t.hasIdentity == (name != p.inserts()) {
 			names = append(names, t.quoted())
 		}
 	}
@@ -99,7 +99,7 @@ func (p publications) statement(name string, tables []*table) string {
 func (p publications) permissionError(tables []*table) error {
 	var without []string
 	for _, t := range tables {
-		if !t.identified {
+		if !t.hasIdentity {
 			without = append(without, t.String())
 		}
 	}
@@ -204,7 +204,7 @@ func (p publications) syncTables(ctx context.Context, sql session, tables []*tab
 	var change []string
 	for _, t := range tables {
 		in, out := p.name, p.inserts()
-		if !t.identified {
+		if !t.hasIdentity {
 			in, out = out, in
 		}
 		name := tableName{t.schema, t.name}
@@ -237,6 +237,6 @@ func (p publications) drop(ctx context.Context, sql session) error {
 	if p.userManaged {
 		return nil
 	}
-	_, err := sql.run(ctx, "drop publication if exists "+list(p.names()))
+	_, err := sql.run(ctx, "drop publication if exists "+formatPublicationNames(p.names()))
 	return err
 }

@@ -73,10 +73,10 @@ func (r *tableReader) Omissions(def *tabledef.Table) string {
 }
 
 // omit adds a table to the result of Uncaptured.
-func (r *tableReader) omit(name tableName, why string) {
+func (r *tableReader) omit(name tableName, reason string) {
 	c := r.connector
 	topic := cdc.TopicOf(c.source, &Relation{Schema: name[0], Table: name[1]})
-	r.uncaptured[&tabledef.Table{Source: c.environment.Name, Schema: name[0], Name: name[1], Topic: topic}] = why
+	r.uncaptured[&tabledef.Table{Source: c.environment.Name, Schema: name[0], Name: name[1], Topic: topic}] = reason
 }
 
 func (r *tableReader) describe(ctx context.Context) (all []*tabledef.Table, err error) {
@@ -101,7 +101,7 @@ func (r *tableReader) describe(ctx context.Context) (all []*tabledef.Table, err 
 	}
 	r.uncaptured = map[*tabledef.Table]string{}
 	for _, t := range r.skipped {
-		r.omit(t.name, t.why)
+		r.omit(t.name, t.reason)
 	}
 	for _, name := range r.absent {
 		r.omit(name, "it does not exist; create it, or remove it from the source")
@@ -129,9 +129,9 @@ func (r *tableReader) loadKeys(ctx context.Context) error {
 	if err := r.loadDefinitions(ctx); err != nil {
 		return err
 	}
-	r.at.Tables = map[string]*tableState{}
+	r.checkpoint.Tables = map[string]*tableState{}
 	for _, def := range r.definitions.Live() {
-		r.at.Tables[def.QualifiedName()] = &tableState{OID: strconv.FormatUint(uint64(def.SourceID), 10), Key: keyOf(def).String()}
+		r.checkpoint.Tables[def.QualifiedName()] = &tableState{OID: strconv.FormatUint(uint64(def.SourceID), 10), Key: keyOf(def).String()}
 	}
 	return nil
 }
@@ -238,7 +238,7 @@ func (r *tableReader) Lookup(ctx context.Context, def *tabledef.Table, keys [][]
 		return r.connector.classify(err)
 	}
 	condition, params := keysCondition(p.rel, keys)
-	result := r.sql.ExecParams(ctx, selectSQL(p.rel, p.table, both(p.filter, condition), false), paramsOf(params), nil, nil, nil)
+	result := r.sql.ExecParams(ctx, selectSQL(p.rel, p.table, andConditions(p.filter, condition), false), paramsOf(params), nil, nil, nil)
 	count, _, err := r.yieldRows(ctx, p, result, yield)
 	if !errors.Is(err, errInvalidValue) || count > 0 {
 		return err

@@ -39,7 +39,7 @@ const invalidUTF8Reason = "the row contains invalid UTF-8, which the database en
 // databaseOf returns the cdc.Database for a PostgreSQL source.
 func databaseOf(p *resource.PostgresSource) *cdc.Database {
 	return &cdc.Database{
-		Tables: p.Tables, Excluded: p.ExcludeColumns, Split: resource.SplitTable, Home: "public", NotUTF8: invalidUTF8Reason,
+		Tables: p.Tables, Excluded: p.ExcludeColumns, Split: resource.SplitTable, DefaultSchema: "public", InvalidUTF8Reason: invalidUTF8Reason,
 		Engine: tabledef.Postgres,
 		Codec:  func(c *Column) cdc.Codec { return codecOf(c) },
 	}
@@ -51,7 +51,7 @@ func translatorOf(s *resource.Source) func() translator {
 	if s.Postgres.Outbox == "" {
 		return func() translator { return newRowEvents(s) }
 	}
-	return func() translator { return &cdc.Outbox{Source: s, Of: databaseOf(s.Postgres)} }
+	return func() translator { return &cdc.Outbox{Source: s, Database: databaseOf(s.Postgres)} }
 }
 
 // newRowEvents returns the translator that turns each row change into an event of that row's stream.
@@ -74,8 +74,8 @@ func (c *codec) Key(text []byte) string {
 	return string(text)
 }
 
-// CanBe implements cdc.Codec.
-func (c *codec) CanBe(text string) bool {
+// IsValidKey implements cdc.Codec.
+func (c *codec) IsValidKey(text string) bool {
 	switch {
 	case c.form == asNumber:
 		return cdc.IsNumber([]byte(text)) || text == "NaN" || strings.HasSuffix(text, "Infinity")

@@ -51,7 +51,7 @@ func texts(t *testing.T, events []source.Event) string {
 	return strings.Join(lines, "\n")
 }
 
-var here = &changePos{lsn: 0x16B3748, time: time.Unix(1, 0)}
+var testPosition = &changePos{lsn: 0x16B3748, time: time.Unix(1, 0)}
 
 func TestRows(t *testing.T) {
 	for name, c := range map[string]struct {
@@ -82,7 +82,7 @@ shop.orders/8 RowInserted {"key":{"id":8},"after":{"id":8,"total":2},"unchanged"
 		t.Run(name, func(t *testing.T) {
 			c.change.Relation = orders()
 			r := newRowEvents(sourceOf("shop.{table}", "public.Orders"))
-			if got := texts(t, r.Append(nil, &c.change, here)); got != c.want {
+			if got := texts(t, r.Append(nil, &c.change, testPosition)); got != c.want {
 				t.Errorf("got  %s\nwant %s", got, c.want)
 			}
 		})
@@ -94,13 +94,13 @@ func TestExcludedColumns(t *testing.T) {
 	s.Postgres.ExcludeColumns = []string{"public.Orders.notes"}
 	r, rel := newRowEvents(s), orders()
 	rel.Identity = 'f'
-	got := r.Append(nil, &Change{Op: opUpdate, Relation: rel, Old: cells("7", "secret", "1"), New: cells("7", "secret", "2")}, here)
-	got = r.Append(got, &Change{Op: opUpdate, Relation: rel, New: cells("7", "~", "3")}, here)
+	got := r.Append(nil, &Change{Op: opUpdate, Relation: rel, Old: cells("7", "secret", "1"), New: cells("7", "secret", "2")}, testPosition)
+	got = r.Append(got, &Change{Op: opUpdate, Relation: rel, New: cells("7", "~", "3")}, testPosition)
 	if text := texts(t, got); strings.Contains(text, "secret") || strings.Contains(text, "notes") {
 		t.Error(text)
 	}
 	s.Postgres.ExcludeColumns = []string{"public.Orders.id"}
-	got = newRowEvents(s).Append(nil, &Change{Op: opInsert, Relation: rel, New: cells("4711", "a", "2")}, here)
+	got = newRowEvents(s).Append(nil, &Change{Op: opInsert, Relation: rel, New: cells("4711", "a", "2")}, testPosition)
 	if text := texts(t, got); strings.Contains(text, "4711") || got[0].Type != cdc.TypeRefused {
 		t.Error(text)
 	}
@@ -130,7 +130,7 @@ func TestKeys(t *testing.T) {
 		{two, rel("public", "t", 23), []string{"7"}, "t/7"},
 		{two, rel("public", "t"), nil, "t"},
 	} {
-		got := newRowEvents(c.spec).Append(nil, &Change{Op: opInsert, Relation: c.rel, New: cells(c.values...)}, here)
+		got := newRowEvents(c.spec).Append(nil, &Change{Op: opInsert, Relation: c.rel, New: cells(c.values...)}, testPosition)
 		if got[0].Key != c.want || got[0].Topic != "shop" {
 			t.Errorf("%v has the key %q, not %q", c.values, got[0].Key, c.want)
 		}
@@ -143,7 +143,7 @@ func TestEventDataIsStable(t *testing.T) {
 	var events []source.Event
 	for i := range 3000 {
 		notes := strings.Repeat("x", i%9000)
-		events = r.Append(events, &Change{Op: opInsert, Relation: rel, New: cells(fmt.Sprint(i), notes, "1")}, here)
+		events = r.Append(events, &Change{Op: opInsert, Relation: rel, New: cells(fmt.Sprint(i), notes, "1")}, testPosition)
 	}
 	for i, e := range events {
 		if want := fmt.Sprintf(`{"key":{"id":%d},"after":{"id":%[1]d,"notes":%q,"total":1}}`, i, strings.Repeat("x", i%9000)); string(e.Data) != want {
@@ -158,6 +158,6 @@ func BenchmarkRows(b *testing.B) {
 	events := make([]source.Event, 0, 1)
 	b.ReportAllocs()
 	for b.Loop() {
-		r.Append(events, &Change{Op: opInsert, Relation: rel, New: row}, here)
+		r.Append(events, &Change{Op: opInsert, Relation: rel, New: row}, testPosition)
 	}
 }

@@ -9,30 +9,30 @@ import (
 	"time"
 )
 
-// captured starts capturing changes to existing tables with the production translator.
-func captured(t *testing.T, url string, names ...string) *journal {
+// startCapture starts capturing changes to existing tables with the production translator.
+func startCapture(t *testing.T, url string, names ...string) *fakeLog {
 	t.Helper()
 	set := settings{url: url, fromEnd: true}
 	rel := sourceOf("shop", names...)
 	for _, name := range names {
 		set.tables = append(set.tables, tableName{"public", name})
 	}
-	j := newJournal(t, set)
-	j.origin.translate = translatorOf(rel)
+	j := newFakeLog(t, set)
+	j.connector.translate = translatorOf(rel)
 	must(t, j.open())
 	j.awaitSlot()
 	return j
 }
 
 // When published via the root, rows use the root's column order, although the partition is described last.
-func TestAPartitionWithAnotherOrderOfColumns(t *testing.T) {
+func TestPartitionWithDifferentColumnOrder(t *testing.T) {
 	url, sql := database(t)
 	run(t, sql, `create table days(id int primary key, name text, n int) partition by range (id);
 		create table other(n int, name text, id int primary key); alter table days attach partition other for values from (0) to (10);
 		create table usual partition of days for values from (10) to (20)`)
-	j := captured(t, url, "days")
+	j := startCapture(t, url, "days")
 	run(t, sql, "insert into days values (11, 'usual', 1), (1, 'other', 2); update days set n = 3; delete from days where id = 1")
-	j.until(`RowDeleted shop {"key":{"id":1},"before":{"id":1}}`)
+	j.readUntil(`RowDeleted shop {"key":{"id":1},"before":{"id":1}}`)
 	j.expect(`RowInserted shop {"key":{"id":11},"after":{"id":11,"name":"usual","n":1}}`, `RowInserted shop {"key":{"id":1},"after":{"id":1,"name":"other","n":2}}`,
 		`RowUpdated shop {"key":{"id":1},"after":{"id":1,"name":"other","n":3}}`, `RowUpdated shop {"key":{"id":11},"after":{"id":11,"name":"usual","n":3}}`,
 		`RowDeleted shop {"key":{"id":1},"before":{"id":1}}`, "-")
@@ -40,10 +40,10 @@ func TestAPartitionWithAnotherOrderOfColumns(t *testing.T) {
 
 // The stream lags behind a schema change. Names and types are those at the time of the row change, and types created
 // later are resolved.
-func TestTheStreamIsBehindTheCatalog(t *testing.T) {
+func TestStreamLagsBehindCatalog(t *testing.T) {
 	url, sql := database(t)
 	run(t, sql, "create type kind as enum ('small'); create table items(id int primary key, name text, kind kind)")
-	j := captured(t, url, "items")
+	j := startCapture(t, url, "items")
 	j.close()
 	run(t, sql, "insert into items values (1, 'one', 'small')")
 	run(t, sql, "alter type kind add value 'large'")
@@ -52,7 +52,7 @@ func TestTheStreamIsBehindTheCatalog(t *testing.T) {
 	run(t, sql, "create domain colour as text; alter table items drop kind, add colour colour")
 	run(t, sql, "insert into items values (3, 'three', 'red')")
 	must(t, j.open())
-	j.until(`RowInserted shop {"key":{"id":3},"after":{"id":3,"title":"three","colour":"red"}}`)
+	j.readUntil(`RowInserted shop {"key":{"id":3},"after":{"id":3,"title":"three","colour":"red"}}`)
 	got := strings.Join(j.lines(), "\n")
 	for _, want := range []string{`{"id":1,"name":"one","kind":"small"}`, `{"id":2,"name":"two","kind":"large"}`} {
 		if !strings.Contains(got, want) {
@@ -68,18 +68,18 @@ func TestTablesWithoutAnIdentity(t *testing.T) {
 	run(t, sql, `create table late(id int primary key deferrable); create table none(id int primary key); alter table none replica identity nothing;
 		create table index(id int not null); create unique index by_id on index(id); alter table index replica identity using index by_id;
 		drop index by_id; create table whole(id int); alter table whole replica identity full`)
-	j := captured(t, url, "late", "none", "index", "whole")
+	j := startCapture(t, url, "late", "none", "index", "whole")
 	for _, name := range []string{"late", "none", "index", "whole"} {
 		run(t, sql, "insert into "+quoted(name)+" values (1); update "+quoted(name)+" set id = 2; delete from "+quoted(name))
 	}
-	j.until(`RowDeleted shop {"key":{},"before":{"id":2}}`)
+	j.readUntil(`RowDeleted shop {"key":{},"before":{"id":2}}`)
 	j.expect(`RowInserted shop {"key":{"id":1},"after":{"id":1}}`, "-", `RowInserted shop {"key":{"id":1},"after":{"id":1}}`, "-",
 		`RowInserted shop {"key":{},"after":{"id":1}}`, "-", `RowInserted shop {"key":{},"after":{"id":1}}`,
 		`RowUpdated shop {"key":{},"before":{"id":1},"after":{"id":2}}`, `RowDeleted shop {"key":{},"before":{"id":2}}`, "-")
 }
 
 // A user-managed publication omits a key column or filters on another column, so the application's updates fail.
-func TestAPublicationThatBreaksUpdates(t *testing.T) {
+func TestPublicationBreaksUpdates(t *testing.T) {
 	url, sql := database(t)
 	if versionOf(sql) < 15 {
 		t.Skip("NOTE: publications have neither columns nor filters before version 15")
@@ -109,9 +109,9 @@ var migrations = []string{
 func TestMigrationsUnderLoad(t *testing.T) {
 	url, sql := database(t)
 	run(t, sql, "create table items(id int primary key, n int, name text); insert into items select n, 0, 'name ' || n from generate_series(1, 300) n")
-	j := newJournal(t, settings{url: url, tables: []tableName{{"public", "items"}}})
-	j.origin.translate = translatorOf(sourceOf("shop", "items"))
-	j.origin.watchInterval, j.origin.tablesInterval = 20*time.Millisecond, 0
+	j := newFakeLog(t, settings{url: url, tables: []tableName{{"public", "items"}}})
+	j.connector.translate = translatorOf(sourceOf("shop", "items"))
+	j.connector.watchInterval, j.connector.tablesInterval = 20*time.Millisecond, 0
 	must(t, j.open())
 	done := make(chan error, 1)
 	load := sessionAt(t, url)
@@ -133,7 +133,7 @@ func TestMigrationsUnderLoad(t *testing.T) {
 		_, err := load.run(t.Context(), "insert into items(id) values (9999)")
 		done <- err
 	}()
-	got := folded{}
+	got := foldedRows{}
 	follow := func(until func() bool) {
 		for !until() {
 			b, err := j.next()
@@ -143,7 +143,7 @@ func TestMigrationsUnderLoad(t *testing.T) {
 				continue
 			}
 			j.write(b)
-			got.take(t, b.Events)
+			got.apply(t, b.Events)
 		}
 	}
 	follow(func() bool { return got["9999"] != nil })

@@ -10,12 +10,12 @@ import (
 
 // server holds the properties of a server that a source checks before using it.
 type server struct {
-	version   int // server_version_num, for example 170002
-	standby   bool
-	replicate bool // the role has the replication privilege
-	database  string
-	role      string
-	began     string // the server's start time
+	version      int // server_version_num, for example 170002
+	standby      bool
+	canReplicate bool // the role has the replication privilege
+	database     string
+	role         string
+	startTime    string // the server's start time
 	// trackCounts is set if the server counts the updates and deletes of each table.
 	trackCounts bool
 	// The result of IDENTIFY_SYSTEM.
@@ -24,9 +24,9 @@ type server struct {
 	end      LSN
 }
 
-// stop returns a *source.Stop, which stops the source until an operator has fixed the cause.
+// stop returns a *source.StopError, which stops the source until an operator has fixed the cause.
 func stop(format string, args ...any) error {
-	return &source.Stop{Message: fmt.Sprintf(format, args...)}
+	return &source.StopError{Message: fmt.Sprintf(format, args...)}
 }
 
 // startTimeSQL returns the time at which the server process started.
@@ -46,7 +46,7 @@ func inspectServer(ctx context.Context, sql session) (s server, err error) {
 	}
 	row := all[0]
 	s.version, _ = strconv.Atoi(row[0])
-	s.standby, s.replicate, s.database, s.role, s.began = row[2] == "t", row[3] == "t", row[4], row[5], row[6]
+	s.standby, s.canReplicate, s.database, s.role, s.startTime = row[2] == "t", row[3] == "t", row[4], row[5], row[6]
 	s.trackCounts = row[7] == "on"
 	switch {
 	case s.version < 140000:
@@ -57,7 +57,7 @@ func inspectServer(ctx context.Context, sql session) (s server, err error) {
 	case row[1] != "logical" && s.version < 190000: // from version 19 on, the first slot raises wal_level
 		return s, stop("wal_level is %s: set it to logical (alter system set wal_level = 'logical') and restart the database. "+
 			"On Amazon RDS set rds.logical_replication = 1, on Cloud SQL cloudsql.logical_decoding = on", row[1])
-	case !s.replicate:
+	case !s.canReplicate:
 		return s, stop("role %s does not have the replication privilege. Ask an administrator to run: alter role %s replication "+
 			"(on Amazon RDS: grant rds_replication to %s)", s.role, quoted(s.role), quoted(s.role))
 	}

@@ -15,7 +15,7 @@ func TestOversizedChangeOmitsOldValues(t *testing.T) {
 		{Change{Op: opInsert, New: cells("7", "a", "1")}, ""},
 	} {
 		c.change.Relation = orders()
-		e := newRowEvents(sourceOf("shop", "public.Orders")).Append(nil, &c.change, here)[0]
+		e := newRowEvents(sourceOf("shop", "public.Orders")).Append(nil, &c.change, testPosition)[0]
 		if got := string(e.Shrink(e.Data)); got != c.want {
 			t.Errorf("got  %s\nwant %s", got, c.want)
 		}

@@ -49,11 +49,11 @@ var invalidationReasons = map[string]string{
 func (s *slot) check(at LSN) error {
 	switch {
 	case s.lost != "":
-		why := invalidationReasons[s.lost]
-		if why == "" {
-			why = s.lost
+		reason := invalidationReasons[s.lost]
+		if reason == "" {
+			reason = s.lost
 		}
-		return gap("the server invalidated replication slot %s: %s. Changes after %s are missing", s.name, why, at)
+		return gap("the server invalidated replication slot %s: %s. Changes after %s are missing", s.name, reason, at)
 	case s.confirmed > at:
 		return gap("replication slot %s is at %s, ahead of the source position %s: another client advanced or recreated "+
 			"it, or Gesta was restored from a backup", s.name, s.confirmed, at)
@@ -61,9 +61,9 @@ func (s *slot) check(at LSN) error {
 	return nil
 }
 
-// free terminates the session that holds the slot. It is normally an earlier session of this source whose loss the
+// terminateHolder terminates the session that holds the slot. It is normally an earlier session of this source whose loss the
 // server has not noticed.
-func (s *slot) free(ctx context.Context, sql session) error {
+func (s *slot) terminateHolder(ctx context.Context, sql session) error {
 	if s.pid == "0" {
 		return nil
 	}
@@ -88,7 +88,7 @@ func dropSlot(ctx context.Context, sql session, name string, version int) error 
 	if err != nil || s == nil {
 		return err
 	}
-	if err = s.free(ctx, sql); err != nil {
+	if err = s.terminateHolder(ctx, sql); err != nil {
 		return err
 	}
 	_, err = sql.query(ctx, "select pg_drop_replication_slot(slot_name) from pg_replication_slots where slot_name = $1", name)
@@ -97,7 +97,7 @@ func dropSlot(ctx context.Context, sql session, name string, version int) error 
 
 // createSlot creates a slot. The returned snapshot shows the tables as of the slot's start position and is valid until
 // the session's next command.
-func createSlot(ctx context.Context, sql, replication session, name string, version int, timeout time.Duration) (begins LSN, snapshot string, err error) {
+func createSlot(ctx context.Context, sql, replication session, name string, version int, timeout time.Duration) (startLSN LSN, snapshot string, err error) {
 	options := "EXPORT_SNAPSHOT"
 	if version >= 170000 {
 		options = "(SNAPSHOT 'export', FAILOVER)"
@@ -114,7 +114,7 @@ func createSlot(ctx context.Context, sql, replication session, name string, vers
 	case len(all) != 1 || len(all[0]) < 3:
 		return 0, "", stop("the server returned no start position for the new replication slot")
 	}
-	return begins, all[0][2], begins.UnmarshalText([]byte(all[0][1]))
+	return startLSN, all[0][2], startLSN.UnmarshalText([]byte(all[0][1]))
 }
 
 // slotBlockedError returns an error that lists the transactions which block the creation of a slot.

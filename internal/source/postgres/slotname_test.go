@@ -8,7 +8,7 @@ import (
 )
 
 func TestConfiguredSlotName(t *testing.T) {
-	j, sql := items(t, func(s *settings) { s.slot = "first_name" })
+	j, sql := startItemsCapture(t, func(s *settings) { s.slot = "first_name" })
 	expectSlots := func(want string) {
 		t.Helper()
 		const slots = "select string_agg(slot_name, ' ' order by slot_name) from pg_replication_slots where database = current_database()"
@@ -20,28 +20,28 @@ func TestConfiguredSlotName(t *testing.T) {
 
 	// A new name takes effect only with a resync, so that no change is lost.
 	j.close()
-	j.origin.slot = "second_name"
+	j.connector.slot = "second_name"
 	run(t, sql, "insert into items values (1, 'one')")
 	must(t, j.open())
-	j.until("I items >1,one")
+	j.readUntil("I items >1,one")
 	eventually(t, "the watcher reports the slot and a warning", func() bool {
 		status := j.feed.Status()
 		return status.Position != "" && len(status.Warnings) == 1
 	})
 	j.close()
 
-	j.cursor["resume"] = "resync"
+	j.checkpoint["resume"] = "resync"
 	run(t, sql, "select pg_create_logical_replication_slot('second_name', 'pgoutput')")
-	if err := j.open(); !errors.As(err, new(*source.Stop)) {
+	if err := j.open(); !errors.As(err, new(*source.StopError)) {
 		t.Fatalf("got %v, want a stop because another client owns the slot", err)
 	}
 	expectSlots("first_name second_name")
 	run(t, sql, "select pg_drop_replication_slot('second_name')")
 	must(t, j.open())
-	j.until("R items >1,one")
+	j.readUntil("R items >1,one")
 	expectSlots("second_name")
 
 	j.close()
-	must(t, j.origin.Remove(t.Context(), j.at()))
+	must(t, j.connector.Remove(t.Context(), j.at()))
 	expectSlots("")
 }

@@ -5,7 +5,7 @@ import "testing"
 func TestSnapshotRespectsCommitLimit(t *testing.T) {
 	r := newReplica(t, narrowItems+"insert into items select generate_series(3, 50)")
 	r.close()
-	r.origin.bounds.Events, r.commits = 10, nil
+	r.connector.bounds.Events, r.commits = 10, nil
 	run(t, r.sql, "alter table items alter id type int using id + 100") // 50 rows to read and 50 to delete
 	r.stream()
 	r.expectEqual()

@@ -55,7 +55,7 @@ func newSnapshotter(f *feed, to translator) *snapshotter {
 		streams: cdc.Streams{Events: rows, Written: f.connector.written, Queue: f.queue, MaxEvents: f.connector.bounds.Events},
 	}
 	for _, t := range f.tables {
-		if last := f.at.Snapshots[t.String()]; last != nil {
+		if last := f.checkpoint.Snapshots[t.String()]; last != nil {
 			s.modified[t.oid] = last.Modified
 		}
 	}
@@ -66,7 +66,7 @@ func newSnapshotter(f *feed, to translator) *snapshotter {
 func (s *snapshotter) open(ctx context.Context) error {
 	var unread []*table
 	for _, t := range s.tables {
-		if s.at.Tables[t.String()].Unread && !s.connector.outbox {
+		if s.checkpoint.Tables[t.String()].NeedsSnapshot && !s.connector.outbox {
 			unread = append(unread, t)
 		}
 	}
@@ -80,15 +80,15 @@ func (s *snapshotter) open(ctx context.Context) error {
 func (s *snapshotter) setRound(r round) {
 	s.locked(func() { s.round, s.merger = r, merger{watermarks: s.merger.watermarks} })
 	if len(r.tables) == 0 {
-		s.state.Phase("streaming")
+		s.state.SetPhase("streaming")
 		return
 	}
 	total := uint64(0)
 	for _, t := range r.tables {
 		total += t.rows
-		s.state.Table(t.String(), func(p *source.TableProgress) { *p = source.TableProgress{Table: p.Table, Total: t.rows} })
+		s.state.UpdateTable(t.String(), func(p *source.TableProgress) { *p = source.TableProgress{Table: p.Table, Total: t.rows} })
 	}
-	s.state.Change(func(is *source.FeedStatus) { is.Phase, is.Read, is.Total = "reading", 0, total })
+	s.state.Update(func(is *source.FeedStatus) { is.Phase, is.Read, is.Total = "reading", 0, total })
 }
 
 // currentRound returns the round that is running.
@@ -103,13 +103,13 @@ func (s *snapshotter) resumeKey(t *table) []string {
 	if s.currentRound().repeated {
 		return nil
 	}
-	return s.at.Tables[t.String()].After
+	return s.checkpoint.Tables[t.String()].ResumeKey
 }
 
 // countRows adds to the number of rows that a table's snapshot has read.
 func (f *feed) countRows(t *table, rows int) {
-	f.state.Change(func(is *source.FeedStatus) { is.Read += uint64(rows) })
-	f.state.Table(t.String(), func(p *source.TableProgress) { p.Read += uint64(rows) })
+	f.state.Update(func(is *source.FeedStatus) { is.Read += uint64(rows) })
+	f.state.UpdateTable(t.String(), func(p *source.TableProgress) { p.Read += uint64(rows) })
 }
 
 // snapshotDone returns the checkpoint update that completes a table's snapshot.
@@ -171,22 +171,22 @@ func (s *snapshotter) readRound(ctx context.Context) (err error) {
 		return err
 	}
 	for _, t := range r.tables {
-		s.state.Table(t.String(), func(p *source.TableProgress) { p.Started = true })
+		s.state.UpdateTable(t.String(), func(p *source.TableProgress) { p.Started = true })
 		switch {
 		case t.keyed():
 			err = s.read(ctx, t)
 		case s.legacy(t):
-			_, err = s.queue.Put(ctx, source.Batch{Due: true, Patch: snapshotDone(t).Bytes()}, 0)
+			_, err = s.queue.Put(ctx, source.Batch{ForceCheckpoint: true, Patch: snapshotDone(t).Bytes()}, 0)
 		default:
 			err = s.readKeyless(ctx, t)
 		}
 		if err != nil {
 			return err
 		}
-		s.state.Table(t.String(), func(p *source.TableProgress) { p.Done = true })
+		s.state.UpdateTable(t.String(), func(p *source.TableProgress) { p.Done = true })
 	}
-	if s.at.Guarded && !r.repeated {
-		if _, err = s.queue.Put(ctx, source.Batch{Due: true, Patch: patch{"guarded": nil}.Bytes()}, 0); err != nil {
+	if s.checkpoint.Guarded && !r.repeated {
+		if _, err = s.queue.Put(ctx, source.Batch{ForceCheckpoint: true, Patch: patch{"guarded": nil}.Bytes()}, 0); err != nil {
 			return err
 		}
 	}
@@ -227,9 +227,9 @@ func (s *snapshotter) awaitFence(ctx context.Context) error {
 	defer tick.Stop()
 	for {
 		s.mu.Lock()
-		past, set := s.merger.fencePassed, s.merger.fence != 0
+		fencePassed, set := s.merger.fencePassed, s.merger.fence != 0
 		s.mu.Unlock()
-		if past {
+		if fencePassed {
 			return nil
 		}
 		if err := s.pollFence(ctx, set); err != nil {
@@ -270,14 +270,14 @@ func (s *snapshotter) onWatermark(ctx context.Context, prefix, text []byte) erro
 	if !ours || string(prefix) != watermarkPrefix {
 		return nil
 	}
-	rest, defines := strings.CutPrefix(rest, definitionsWatermark)
+	rest, isDefinitions := strings.CutPrefix(rest, definitionsWatermark)
 	number, err := strconv.Atoi(rest)
 	if err != nil {
 		return fmt.Errorf("invalid watermark %q", text)
 	}
 	written := true
 	switch {
-	case defines:
+	case isDefinitions:
 		return s.writeDefinitions(ctx, uint64(number))
 	case number == backlogWatermark:
 		if err = s.streams.Flush(ctx); err == nil {

@@ -54,9 +54,9 @@ func readTypes(ctx context.Context, sql session, refs []typeRef) (typeCatalog, e
 		}
 		refs = nil
 		for _, row := range all {
-			pair := wanted[number(row[0])]
+			pair := wanted[parseNumber(row[0])]
 			ref := typeRef{uint32(pair[0]), int32(pair[1])}
-			y := &catalogType{native: row[5], class: row[1], base: typeRef{number(row[2]), modifier(row[3])}, element: number(row[4])}
+			y := &catalogType{native: row[5], class: row[1], base: typeRef{parseNumber(row[2]), parseModifier(row[3])}, element: parseNumber(row[4])}
 			if err := json.Unmarshal([]byte(row[6]), &y.labels); err != nil {
 				return nil, fmt.Errorf("cannot decode the labels of type %s: %w", y.native, err)
 			}

@@ -27,7 +27,7 @@ type stateTracker struct {
 
 // open starts from the states in the feed's checkpoint.
 func (d *stateTracker) open(f *feed) {
-	d.feed, d.states, d.unsaved = f, maps.Clone(f.at.Tables), patch{}
+	d.feed, d.states, d.unsaved = f, maps.Clone(f.checkpoint.Tables), patch{}
 }
 
 // state returns the latest state of a table that is consistent with its events.
@@ -51,8 +51,8 @@ func (d *stateTracker) refresh(ctx context.Context, sql session, tables ...table
 		if was == nil {
 			continue
 		}
-		if why := d.feed.connector.changed(was, now); why != "" {
-			again = append(again, name+" "+why)
+		if reason := d.feed.connector.changed(was, now); reason != "" {
+			again = append(again, name+" "+reason)
 		} else if now.inherit(was); !was.same(now) {
 			d.adopt(name, now)
 		}
@@ -73,7 +73,7 @@ func (d *stateTracker) cover(ctx context.Context, sql session, rel *Relation) (e
 // the checkpoint update omits them. The caller holds mu.
 func (d *stateTracker) adopt(name string, m *tableState) {
 	d.states[name] = m
-	d.unsaved[name] = patch{"columns": m.Columns, "key": m.Key, "parts": m.Parts, "excluded": m.Excluded, "fingerprint": m.Fingerprint}
+	d.unsaved[name] = patch{"columns": m.Columns, "key": m.Key, "parts": m.Partitions, "excluded": m.Excluded, "fingerprint": m.Fingerprint}
 	d.dirty.Store(true)
 }
 
@@ -123,7 +123,7 @@ func (d *stateTracker) save(ctx context.Context) error {
 	d.unsaved = patch{}
 	d.dirty.Store(false)
 	d.mu.Unlock()
-	_, err := d.feed.queue.Put(ctx, source.Batch{Due: true, Patch: update.Bytes()}, 0)
+	_, err := d.feed.queue.Put(ctx, source.Batch{ForceCheckpoint: true, Patch: update.Bytes()}, 0)
 	return err
 }
 
@@ -145,7 +145,7 @@ type verified struct {
 // verify returns the name of the change's table if the table needs a new snapshot, and otherwise "".
 func (v *verifier) verify(ctx context.Context, c *Change, at changePos) (lost string, err error) {
 	f, rel, cached := v.feed, c.Relation, v.tables[c.Relation.ID]
-	if cached != nil && cached.rel == rel && (cached.lost || at.leaf == 0 && cached.knowsLabels(c)) {
+	if cached != nil && cached.rel == rel && (cached.lost || at.leaf == 0 && cached.hasLabels(c)) {
 		return "", nil
 	}
 	name := tableName{rel.Schema, rel.Table}
@@ -155,7 +155,7 @@ func (v *verifier) verify(ctx context.Context, c *Change, at changePos) (lost st
 		return "", nil
 	}
 	result := newVerified(m, rel)
-	matches := func() bool { return m.hasLeaf(at.leaf) && result.knowsLabels(c) }
+	matches := func() bool { return m.hasLeaf(at.leaf) && result.hasLabels(c) }
 	if !f.snapshotIncludes(name.String(), at) && (!m.hasColumns(rel) || !matches()) {
 		if err = f.awaitVisible(ctx, at.xid); err != nil { // the transaction itself may have altered the table
 			return "", err
@@ -189,8 +189,8 @@ func newVerified(m *tableState, rel *Relation) *verified {
 	return v
 }
 
-// knowsLabels reports whether all enum values of a change's new row are known.
-func (v *verified) knowsLabels(c *Change) bool {
+// hasLabels reports whether all enum values of a change's new row are known.
+func (v *verified) hasLabels(c *Change) bool {
 	for i, known := range v.labels {
 		if c.New != nil && c.New[i].Kind == cellText && !known[string(c.New[i].Text)] && !known[storedName(string(c.New[i].Text))] {
 			return false
@@ -205,14 +205,14 @@ func storedName(name string) string { return string([]rune(name)) }
 // hasLeaf reports whether the partition with the given OID is known. 0 means no partition.
 func (ts *tableState) hasLeaf(oid uint32) bool {
 	prefix := strconv.FormatUint(uint64(oid), 10) + " "
-	return oid == 0 || slices.ContainsFunc(ts.Parts, func(p string) bool { return strings.HasPrefix(p, prefix) })
+	return oid == 0 || slices.ContainsFunc(ts.Partitions, func(p string) bool { return strings.HasPrefix(p, prefix) })
 }
 
 // hasColumns reports whether the table has all columns of a relation, in the same order.
 func (ts *tableState) hasColumns(rel *Relation) bool {
 	rest := rel.Columns
 	for _, entry := range ts.Columns {
-		if len(rest) > 0 && sameColumn(column(entry), rest[0]) {
+		if len(rest) > 0 && sameColumn(splitColumnEntry(entry), rest[0]) {
 			rest = rest[1:]
 		}
 	}
@@ -224,7 +224,7 @@ func (ts *tableState) hasColumns(rel *Relation) bool {
 func (ts *tableState) onlyDroppedColumns(rel *Relation, at LSN) bool {
 	rest := rel.Columns
 	for _, entry := range ts.Columns {
-		known := column(entry)
+		known := splitColumnEntry(entry)
 		if i := slices.IndexFunc(rest, func(c Column) bool { return sameColumn(known, c) }); i >= 0 {
 			rest = rest[i+1:]
 		} else if !slices.Contains(ts.Fingerprint.Generated, known[1]) {
@@ -237,6 +237,6 @@ func (ts *tableState) onlyDroppedColumns(rel *Relation, at LSN) bool {
 // sameColumn compares an entry of tableState.Columns, split by column, with a relation's column. A user-defined type is
 // not compared, because the relation has the base type of a domain.
 func sameColumn(entry []string, c Column) bool {
-	typ := number(entry[2])
+	typ := parseNumber(entry[2])
 	return entry[4] == storedName(c.Name) && (typ == c.Type || typ >= firstUserOID)
 }

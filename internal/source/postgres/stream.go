@@ -51,7 +51,7 @@ func startStream(s session, slot string, from LSN, publications []string) (*stre
 	}
 	st := &stream{conn: hijacked.Conn, frontend: hijacked.Frontend, wake: make(chan struct{}, 1)}
 	st.frontend.SendQuery(&pgproto3.Query{String: fmt.Sprintf("START_REPLICATION SLOT %s LOGICAL %s (proto_version '1', messages 'true', publication_names %s)",
-		quoted(slot), from, literal(list(publications)))})
+		quoted(slot), from, literal(formatPublicationNames(publications)))})
 	if err = st.frontend.Flush(); err == nil {
 		err = st.awaitStart()
 	}
@@ -169,13 +169,13 @@ func (s *stream) report(ctx context.Context) error {
 		case <-s.wake:
 		case <-tick.C:
 		}
-		alive := time.Since(last) >= statusInterval
+		heartbeatDue := time.Since(last) >= statusInterval
 		if due, err := s.due(); err != nil {
 			return err
-		} else if !due && !alive {
+		} else if !due && !heartbeatDue {
 			continue
 		}
-		if err := s.status(alive); err != nil {
+		if err := s.status(heartbeatDue); err != nil {
 			return err
 		}
 		last = time.Now()

@@ -29,7 +29,7 @@ type decision struct {
 // feed opened or before. A table that has been created since is captured by the next feed, with a snapshot.
 func (s *selection) selects(rel *Relation) bool {
 	f, name := s.feed, nameOf(rel)
-	if was := f.at.Tables[name.String()]; f.byName[name] == nil && f.connector.matches(name) {
+	if was := f.checkpoint.Tables[name.String()]; f.byName[name] == nil && f.connector.matches(name) {
 		return was != nil && was.OID == oidOf(rel) && !s.replaced[name]
 	}
 	return f.byName[name] != nil || slices.Contains(f.absent, name) && !s.replaced[name]
@@ -60,8 +60,8 @@ func (s *selection) filter(ctx context.Context, rel *Relation, at changePos) (se
 
 // snapshotIncludes reports whether this feed takes a complete snapshot of a table that starts after the given position.
 func (f *feed) snapshotIncludes(name string, at changePos) bool {
-	m := f.at.Tables[name]
-	return m != nil && m.Unread && m.After == nil && at.lsn < f.server.end && !f.connector.outbox
+	m := f.checkpoint.Tables[name]
+	return m != nil && m.NeedsSnapshot && m.ResumeKey == nil && at.lsn < f.server.end && !f.connector.outbox
 }
 
 // owner returns the selected table that has this OID or a partition with it, or "". Its changes arrive under another
@@ -70,7 +70,7 @@ func (f *feed) snapshotIncludes(name string, at changePos) bool {
 func (s *selection) owner(id uint32) string {
 	oid := strconv.FormatUint(uint64(id), 10)
 	for _, t := range s.feed.tables {
-		if m := s.feed.at.Tables[t.String()]; m != nil && (m.OID == oid || m.hasLeaf(id)) {
+		if m := s.feed.checkpoint.Tables[t.String()]; m != nil && (m.OID == oid || m.hasLeaf(id)) {
 			return t.String()
 		}
 	}

@@ -28,7 +28,7 @@ func TestUnselectedTablesAreSkipped(t *testing.T) {
 			if name == "schemas" {
 				requirePublicationOptions(t)
 			}
-			r := newPrivacyRig(t, "p", others, "create publication p for "+tables)
+			r := newExclusionFixture(t, "p", others, "create publication p for "+tables)
 			r.exec("create table later(id int primary key, value text)")
 			if name == "list" {
 				r.exec("alter publication p add table later")
@@ -51,7 +51,7 @@ func TestUnselectedTablesAreSkipped(t *testing.T) {
 func TestSkippedChangesKeepTheirPosition(t *testing.T) {
 	var batches []source.Batch
 	selected, skipped := orders(), orders()
-	tx := &transactions{translator: plain{}, part: &part{Commit: 10, Changes: 2, Number: 1}, commit: 10,
+	tx := &txnAssembler{translator: plainTranslator{}, part: &part{Commit: 10, Changes: 2, Number: 1}, commit: 10,
 		emit: func(b source.Batch, _ LSN) error {
 			batches = append(batches, b)
 			return nil
@@ -69,14 +69,14 @@ func TestSkippedChangesKeepTheirPosition(t *testing.T) {
 }
 
 func TestTableRenamedAwayIsNotCaptured(t *testing.T) {
-	r := newPrivacyRig(t, "p", publishAll)
+	r := newExclusionFixture(t, "p", publishAll)
 	r.exec(replaceTable("name text, password text, note text", "name, password, note")...)
 	r.exec("update users_old set note = 'secret'")
 	r.mustCatchUp()
 }
 
 func TestChangesUnderATemporaryNameCauseASnapshot(t *testing.T) {
-	r := newPrivacyRig(t, "p", publishAll)
+	r := newExclusionFixture(t, "p", publishAll)
 	r.exec("alter table users rename to tmp; update tmp set note = 'changed'; alter table tmp rename to users")
 	r.mustCatchUp()
 	r.close()
@@ -84,9 +84,9 @@ func TestChangesUnderATemporaryNameCauseASnapshot(t *testing.T) {
 	r.expectCaptured(`"note":"changed"`)
 }
 
-func TestTableThatLeavesThePublicationStopsTheSource(t *testing.T) {
+func TestUnpublishedTableStopsSource(t *testing.T) {
 	requirePublicationOptions(t)
-	r := newPrivacyRig(t, "p", "create publication p for tables in schema public")
+	r := newExclusionFixture(t, "p", "create publication p for tables in schema public")
 	r.exec("alter publication p drop tables in schema public", "update users set note = 'changed'")
 	if r.catchUp() == nil {
 		t.Fatal("the source did not stop")
@@ -96,9 +96,9 @@ func TestTableThatLeavesThePublicationStopsTheSource(t *testing.T) {
 	r.expectCaptured(`"note":"changed"`)
 }
 
-func TestUnpublishedColumnStaysOutAfterASwap(t *testing.T) {
+func TestUnpublishedColumnIsOmittedAfterSwap(t *testing.T) {
 	requirePublicationOptions(t)
-	r := newPrivacyRig(t, "p", "create publication p for table users(id, name, note)")
+	r := newExclusionFixture(t, "p", "create publication p for table users(id, name, note)")
 	r.configure()
 	r.exec("update users set note = repeat('x', 5000)", touchRows,
 		"alter table users rename note to remark", "alter table users rename password to note")
@@ -113,18 +113,18 @@ func TestUnpublishedColumnStaysOutAfterASwap(t *testing.T) {
 }
 
 func TestOutboxRowsUnderATemporaryNameAreAGap(t *testing.T) {
-	j, sql := items(t, func(s *settings) { s.outbox = true })
+	j, sql := startItemsCapture(t, func(s *settings) { s.outbox = true })
 	run(t, sql, "alter table items rename to tmp; insert into tmp values (1, 'one'); alter table tmp rename to items")
 	run(t, sql, "insert into items values (2, 'two')")
-	j.until("I items >2,two")
+	j.readUntil("I items >2,two")
 	j.close()
-	if err, gap := j.open(), (*source.Gap)(nil); !errors.As(err, &gap) {
+	if err, gap := j.open(), (*source.GapError)(nil); !errors.As(err, &gap) {
 		t.Fatalf("got %v, want a gap", err)
 	}
 }
 
 func TestWritesToARenamedTableDoNotReconnect(t *testing.T) {
-	r := newPrivacyRig(t, "p", publishAll, "create table people(id int primary key, name text)")
+	r := newExclusionFixture(t, "p", publishAll, "create table people(id int primary key, name text)")
 	r.others = []string{"people"}
 	r.configure("password")
 	r.mustCatchUp()
@@ -142,7 +142,7 @@ func TestWritesToARenamedTableDoNotReconnect(t *testing.T) {
 
 // Changing a key makes the source fetch unchanged TOAST values from the table, which is ahead of the stream.
 func TestCachedLayoutIsVerified(t *testing.T) {
-	r := newPrivacyRig(t, "p", publishAll)
+	r := newExclusionFixture(t, "p", publishAll)
 	r.exec("update users set note = repeat('x', 5000) where id = 1", "update users set id = 2 where id = 1")
 	r.mustCatchUp()
 	r.commits = nil

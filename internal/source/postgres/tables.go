@@ -15,8 +15,8 @@ type table struct {
 	key          rowKey
 	declaredKey  bool // the key is the primary key or the replica identity, rather than another unique index
 	deferrable   bool // the key is a deferrable primary key
-	// identified means that its updates and deletes can be published, and that they identify their rows.
-	identified   bool
+	// hasIdentity means that its updates and deletes can be published, and that they identify their rows.
+	hasIdentity  bool
 	generatedKey string // a generated column of the key, if there is one
 	rows         uint64 // an estimate
 	unsupported  error  // why it cannot be captured, if so
@@ -30,25 +30,25 @@ func (t *table) tableName() tableName { return tableName{t.schema, t.name} }
 
 func (t *table) keyed() bool { return len(t.key) > 0 }
 
-// identified is a SQL condition that is true if table c has a replica identity. Without one, a published UPDATE or
+// hasIdentitySQL is a SQL condition that is true if table c has a replica identity. Without one, a published UPDATE or
 // DELETE fails.
-const identified = `(c.relreplident = 'f' or exists(select from pg_index i where i.indrelid = c.oid and i.indisvalid and i.indimmediate
+const hasIdentitySQL = `(c.relreplident = 'f' or exists(select from pg_index i where i.indrelid = c.oid and i.indisvalid and i.indimmediate
 	and case c.relreplident when 'd' then i.indisprimary when 'i' then i.indisreplident else false end))`
 
-// leaves is a SQL expression for the OIDs of the tables that store the rows of table t. As an array, it lets the
+// leavesSQL is a SQL expression for the OIDs of the tables that store the rows of table t. As an array, it lets the
 // planner use an index instead of scanning the catalog for each table.
-const leaves = `case when t.relkind = 'p' then array(select relid::oid from pg_partition_tree(t.oid) where isleaf) else array[t.oid] end`
+const leavesSQL = `case when t.relkind = 'p' then array(select relid::oid from pg_partition_tree(t.oid) where isleaf) else array[t.oid] end`
 
-// allIdentified is a SQL condition that is true if all leaves of table t have a replica identity.
-const allIdentified = `not exists(select from pg_class c where c.oid = any(` + leaves + `) and not ` + identified + `)`
+// allHaveIdentitySQL is a SQL condition that is true if all leaves of table t have a replica identity.
+const allHaveIdentitySQL = `not exists(select from pg_class c where c.oid = any(` + leavesSQL + `) and not ` + hasIdentitySQL + `)`
 
 // tablesSQL describes the tables whose names are passed as JSON, for example [["public", "orders"]]. $2 is the
 // publication. The row estimate of a partitioned table is the sum over its leaves.
 const tablesSQL = `select n.nspname, t.relname, t.oid, t.relkind, t.relpersistence, pg_has_role(t.relowner, 'usage'),
 	has_table_privilege(t.oid, 'select'), row_security_active(t.oid),
-	` + allIdentified + `,
-	t.relreplident = 'f' and not exists(select from pg_class c where c.oid = any(` + leaves + `) and c.relreplident <> 'f'),
-	(select coalesce(sum(greatest(c.reltuples, 0)), 0)::bigint from pg_class c where c.oid = any(` + leaves + `)),
+	` + allHaveIdentitySQL + `,
+	t.relreplident = 'f' and not exists(select from pg_class c where c.oid = any(` + leavesSQL + `) and c.relreplident <> 'f'),
+	(select coalesce(sum(greatest(c.reltuples, 0)), 0)::bigint from pg_class c where c.oid = any(` + leavesSQL + `)),
 	(select true from pg_trigger g where g.tgrelid = t.oid and g.tgname = 'ts_insert_blocker'),
 	(select min(a.attname::text) from pg_index i join pg_attribute a on a.attrelid = t.oid and a.attnum = any(i.indkey[:i.indnkeyatts - 1])
 		where i.indrelid = t.oid and a.attgenerated <> '' and ` + isDeclaredKey + `),
@@ -71,7 +71,7 @@ func (f *feed) findTables(ctx context.Context, sql session, names []tableName) (
 		t := &table{schema: row[0], name: row[1], oid: row[2], kind: row[3], owned: row[5] == "t", generatedKey: row[12]}
 		t.declaredKey, t.deferrable = row[13] != "", row[13] == "f"
 		// Without a declared key, only complete old rows identify a row. Only inserts are published for an outbox.
-		t.identified = row[8] == "t" && (t.declaredKey || row[9] == "t") && !f.connector.outbox
+		t.hasIdentity = row[8] == "t" && (t.declaredKey || row[9] == "t") && !f.connector.outbox
 		if t.key, err = f.chooseKey(t.tableName(), t.oid, row[14]); err != nil {
 			return nil, err
 		}

@@ -25,8 +25,8 @@ type tableSet struct {
 
 // skippedTable is a selected table that is not captured.
 type skippedTable struct {
-	name tableName
-	why  string
+	name   tableName
+	reason string
 }
 
 // names returns the names of the tables, including those that are absent.
@@ -71,7 +71,7 @@ func (s *tableSet) selectionWarnings() (warnings []string) {
 		warnings = append(warnings, "pattern "+pattern+" matches no table; tables that are created later will be captured")
 	}
 	for _, t := range s.skipped {
-		warnings = append(warnings, storedName(t.name.String())+" matches a pattern but is not captured: "+t.why+
+		warnings = append(warnings, storedName(t.name.String())+" matches a pattern but is not captured: "+t.reason+
 			". To dismiss this warning, add the table to exclude_tables")
 	}
 	return warnings
@@ -120,12 +120,12 @@ func (f *feed) selectTables(ctx context.Context, sql session) (set tableSet, err
 			switch name := (tableName{row[0], row[1]}); {
 			case !f.connector.matches(name):
 			case !utf8.ValidString(name.String()):
-				why := "the name of " + storedName(name.String()) + " is not valid UTF-8; rename it"
-				set.skipped = append(set.skipped, skippedTable{name, why})
+				reason := "the name of " + storedName(name.String()) + " is not valid UTF-8; rename it"
+				set.skipped = append(set.skipped, skippedTable{name, reason})
 			case row[2] != "p":
-				why := name.String() + " is unlogged, so its changes are not in the WAL; run: alter table " +
+				reason := name.String() + " is unlogged, so its changes are not in the WAL; run: alter table " +
 					quoted(name[0], name[1]) + " set logged"
-				set.skipped = append(set.skipped, skippedTable{name, why})
+				set.skipped = append(set.skipped, skippedTable{name, reason})
 			default:
 				matching = append(matching, name)
 			}
@@ -146,7 +146,7 @@ func (f *feed) selectTables(ctx context.Context, sql session) (set tableSet, err
 	}
 	var added []*table
 	for _, name := range matching {
-		t, was := found[name], f.at.Tables[name.String()]
+		t, was := found[name], f.checkpoint.Tables[name.String()]
 		if t == nil {
 			continue
 		}
@@ -177,19 +177,19 @@ func (f *feed) addNewTables(ctx context.Context, sql session, set *tableSet, add
 	}
 	for _, t := range added {
 		rel, target := &Relation{Schema: t.schema, Table: t.name}, c.target(t.tableName())
-		why := cmp.Or(t.unsupported, c.rows.CheckTopics(c.source, []*Relation{cmp.Or(targets[target], rel), rel}))
+		reason := cmp.Or(t.unsupported, c.rows.CheckTopics(c.source, []*Relation{cmp.Or(targets[target], rel), rel}))
 		switch {
-		case why != nil || published[t.tableName()] != nil:
+		case reason != nil || published[t.tableName()] != nil:
 		case p.userManaged:
-			if why = p.errNotIncluded(t); t.kind == "p" {
-				why = cmp.Or(p.covers(ctx, sql, []*table{t}), why)
+			if reason = p.errNotIncluded(t); t.kind == "p" {
+				reason = cmp.Or(p.covers(ctx, sql, []*table{t}), reason)
 			}
 		case !t.owned:
-			why = stop("the source's role cannot publish %s because it does not own it. Make the role a member of the table's "+
+			reason = stop("the source's role cannot publish %s because it does not own it. Make the role a member of the table's "+
 				"owner, or configure the source with an existing publication", t)
 		}
-		if why != nil {
-			set.skipped = append(set.skipped, skippedTable{t.tableName(), why.Error()})
+		if reason != nil {
+			set.skipped = append(set.skipped, skippedTable{t.tableName(), reason.Error()})
 			continue
 		}
 		set.add(t)
@@ -217,7 +217,7 @@ func (s *tableSet) changesSince(was *tableSet) (changes []string, routine bool) 
 			note(t, "was dropped")
 		case now.oid != t.oid:
 			note(t, "was recreated")
-		case now.identified != t.identified || now.deferrable != t.deferrable:
+		case now.hasIdentity != t.hasIdentity || now.deferrable != t.deferrable:
 			note(t, "has a different replica identity")
 		}
 	}
@@ -246,7 +246,7 @@ func (f *feed) missingTables() []string {
 		keep[t.String()] = true
 	}
 	var names, former []string
-	for _, name := range slices.Sorted(maps.Keys(f.at.Tables)) {
+	for _, name := range slices.Sorted(maps.Keys(f.checkpoint.Tables)) {
 		switch schema, table, _ := strings.Cut(name, "."); {
 		case existing[name]:
 		case keep[name]:
@@ -256,7 +256,7 @@ func (f *feed) missingTables() []string {
 		}
 	}
 	slices.SortStableFunc(former, func(a, b string) int { // the newest first
-		return cmp.Compare(number(f.at.Tables[b].OID), number(f.at.Tables[a].OID))
+		return cmp.Compare(parseNumber(f.checkpoint.Tables[b].OID), parseNumber(f.checkpoint.Tables[a].OID))
 	})
 	return append(names, former[:min(len(former), maxFormerTables)]...)
 }

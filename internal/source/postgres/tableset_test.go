@@ -22,10 +22,10 @@ func TestPatternSelectsTables(t *testing.T) {
 			s.Postgres.Tables, s.Postgres.ExcludeTables = []string{"items", "public.*", "later.*"}, []string{"tmp_*"}
 		})
 	c.expectEqual("child", "days", "items")
-	notes, err := c.origin.Check(t.Context())
+	notes, err := c.connector.Check(t.Context())
 	must(t, err)
 	for _, name := range []string{"public.nothing", "public.computed", "public.ITEMS", "later.*"} {
-		eventually(t, "a warning about "+name, func() bool { return c.warns(name) })
+		eventually(t, "a warning about "+name, func() bool { return c.hasWarning(name) })
 		if !strings.Contains(strings.Join(notes, "\n"), name) {
 			t.Errorf("the check does not report %s: %q", name, notes)
 		}
@@ -42,7 +42,7 @@ func TestPatternFollowsTables(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			c := newDatabaseCopy(t, oneItem+publication)
 			c.close()
-			c.origin.watchInterval = 20 * time.Millisecond
+			c.connector.watchInterval = 20 * time.Millisecond
 			must(t, c.open())
 			c.exec("create table a(id int primary key); insert into a select generate_series(1, 1100)")
 			c.until(func() bool { return len(c.rows["a"]) == 1100 })
@@ -88,7 +88,7 @@ func TestPatternWithoutExistingRows(t *testing.T) {
 
 func TestUnpublishedMatchIsReported(t *testing.T) {
 	c := newDatabaseCopy(t, oneItem+"create table a(id int primary key); insert into a values (1); create publication p for table items")
-	eventually(t, "the warning appears", func() bool { return c.warns("public.a") })
+	eventually(t, "the warning appears", func() bool { return c.hasWarning("public.a") })
 	c.expectEqual("items")
 	c.exec("alter publication p add table a")
 	c.expectEqual("a", "items")

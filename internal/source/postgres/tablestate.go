@@ -23,17 +23,17 @@ type tableState struct {
 	Columns []string `json:"columns"`
 	// Key lists the attribute numbers of the key columns.
 	Key string `json:"key"`
-	// Parts lists the leaf partitions, each with its OID and its file node.
-	Parts []string `json:"parts"`
-	// To is the target topic and key prefix. Excluded lists the excluded columns.
-	To       string   `json:"to"`
+	// Partitions lists the leaf partitions, each with its OID and its file node.
+	Partitions []string `json:"parts"`
+	// Target is the target topic and key prefix. Excluded lists the excluded columns.
+	Target   string   `json:"to"`
 	Excluded []string `json:"excluded"`
 	// Fingerprint is nil in a checkpoint of an earlier release.
 	Fingerprint *fingerprint `json:"fingerprint"`
-	// Unread is set until the table's snapshot is complete.
-	Unread bool `json:"unread"`
-	// After is the key of the last row that the snapshot has read.
-	After []string `json:"after"`
+	// NeedsSnapshot is set until the table's snapshot is complete.
+	NeedsSnapshot bool `json:"unread"`
+	// ResumeKey is the key of the last row that the snapshot has read.
+	ResumeKey []string `json:"after"`
 }
 
 // publicationEntry joins the publication p that table t is streamed through with the table's entry r, if it has one. $2
@@ -75,7 +75,7 @@ func (f *feed) readTableStates(ctx context.Context, sql session, tables ...table
 	}
 	states := map[string]*tableState{}
 	for _, row := range all {
-		name := tables[number(row[0])]
+		name := tables[parseNumber(row[0])]
 		key, err := f.chooseKey(name, row[1], row[5])
 		if err != nil {
 			return nil, err
@@ -84,14 +84,14 @@ func (f *feed) readTableStates(ctx context.Context, sql session, tables ...table
 		if err := json.Unmarshal([]byte(row[3]), &m.Columns); err != nil {
 			return nil, err
 		}
-		if err := json.Unmarshal([]byte(row[4]), &m.Parts); err != nil {
+		if err := json.Unmarshal([]byte(row[4]), &m.Partitions); err != nil {
 			return nil, err
 		}
 		if m.Fingerprint, err = readFingerprint(row[6:]); err != nil {
 			return nil, err
 		}
-		if m.Fingerprint.KeyOrder = key; c.declared != nil {
-			m.setTarget(c.declared, &Relation{Schema: name[0], Table: name[1]})
+		if m.Fingerprint.KeyOrder = key; c.routing != nil {
+			m.setTarget(c.routing, &Relation{Schema: name[0], Table: name[1]})
 		}
 		states[name.String()] = m
 	}
@@ -101,9 +101,9 @@ func (f *feed) readTableStates(ctx context.Context, sql session, tables ...table
 // setTarget records the table's target and excluded columns from the source's definition.
 func (ts *tableState) setTarget(s *resource.Source, rel *Relation) {
 	rows := databaseOf(s.Postgres)
-	ts.To = cdc.TopicOf(s, rel) + "/" + rows.KeyPrefix(s, rel)
+	ts.Target = cdc.TopicOf(s, rel) + "/" + rows.KeyPrefix(s, rel)
 	for _, c := range ts.Columns {
-		if name := column(c)[4]; rows.Excludes(rel, name) {
+		if name := splitColumnEntry(c)[4]; rows.Excludes(rel, name) {
 			ts.Excluded = append(ts.Excluded, name)
 		}
 	}
@@ -112,9 +112,9 @@ func (ts *tableState) setTarget(s *resource.Source, rel *Relation) {
 // insertsOnly is the suffix of tableState.Published for a table without a replica identity.
 const insertsOnly = " inserts"
 
-// missed returns why changes to a table may have been missed, or "". A move to the inserts-only publication does not
+// missedChangesReason returns why changes to a table may have been missed, or "". A move to the inserts-only publication does not
 // count, because the source makes that move itself.
-func (ts *tableState) missed(now *tableState) string {
+func (ts *tableState) missedChangesReason(now *tableState) string {
 	switch {
 	case ts.OID != now.OID:
 		return "was recreated"
@@ -130,8 +130,8 @@ func (ts *tableState) missed(now *tableState) string {
 
 // snapshotReason returns why a table needs a new snapshot, or "".
 func (ts *tableState) snapshotReason(now *tableState) string {
-	if why := ts.missed(now); why != "" {
-		return why
+	if reason := ts.missedChangesReason(now); reason != "" {
+		return reason
 	}
 	switch {
 	case ts.Published == now.Published && ts.Fingerprint != nil && ts.Fingerprint.Publication != now.Fingerprint.Publication:
@@ -144,18 +144,18 @@ func (ts *tableState) snapshotReason(now *tableState) string {
 		return "has a different primary key"
 	case ts.keyHadIncluded(now):
 		return "has streams whose keys contain INCLUDE columns"
-	case ts.To != "" && ts.To != now.To:
+	case ts.Target != "" && ts.Target != now.Target:
 		return "has a different target topic or key prefix"
 	case slices.ContainsFunc(ts.Excluded, func(name string) bool { return !slices.Contains(now.Excluded, name) }):
 		return "has a column that is no longer excluded"
 	}
 	for _, c := range now.Columns {
-		if why := ts.changedColumn(column(c), now); why != "" {
-			return why
+		if reason := ts.changedColumn(splitColumnEntry(c), now); reason != "" {
+			return reason
 		}
 	}
-	if why := ts.changedPartitions(now); why != "" || ts.Fingerprint == nil {
-		return why
+	if reason := ts.changedPartitions(now); reason != "" || ts.Fingerprint == nil {
+		return reason
 	}
 	return ts.Fingerprint.changed(now.Fingerprint, !strings.HasSuffix(now.Published, " "))
 }
@@ -166,16 +166,16 @@ func (ts *tableState) keyHadIncluded(now *tableState) bool {
 	return ts.Fingerprint == nil && now.Fingerprint != nil && len(now.Fingerprint.included) > 0
 }
 
-// column splits an entry of tableState.Columns into default flag, number, type, modifier and name.
-func column(text string) []string { return strings.SplitN(text, " ", 5) }
+// splitColumnEntry splits an entry of tableState.Columns into default flag, number, type, modifier and name.
+func splitColumnEntry(text string) []string { return strings.SplitN(text, " ", 5) }
 
 // changedColumn returns why a column requires a new snapshot, or "". c is its entry in now, split by column.
 func (ts *tableState) changedColumn(c []string, now *tableState) string {
-	i := slices.IndexFunc(ts.Columns, func(was string) bool { return column(was)[1] == c[1] })
+	i := slices.IndexFunc(ts.Columns, func(was string) bool { return splitColumnEntry(was)[1] == c[1] })
 	switch {
 	case i < 0 && !ts.addedEmpty(c, now):
 		return "has a new column " + c[4] + " that may contain values"
-	case i >= 0 && !slices.Equal(column(ts.Columns[i])[2:], c[2:]):
+	case i >= 0 && !slices.Equal(splitColumnEntry(ts.Columns[i])[2:], c[2:]):
 		return "has a modified column " + c[4]
 	case ts.Fingerprint != nil && slices.Contains(ts.Fingerprint.Generated, c[1]) && !slices.Contains(now.Fingerprint.Generated, c[1]):
 		return "has a column " + c[4] + " that is no longer generated"
@@ -194,7 +194,7 @@ func (ts *tableState) addedEmpty(c []string, now *tableState) bool {
 	}
 	added := 0
 	for _, entry := range now.Columns {
-		if int(number(column(entry)[1])) > was.Attributes {
+		if int(parseNumber(splitColumnEntry(entry)[1])) > was.Attributes {
 			added++
 		}
 	}
@@ -205,7 +205,7 @@ func (ts *tableState) addedEmpty(c []string, now *tableState) bool {
 }
 
 func (ts *tableState) hasColumn(name string) bool {
-	return slices.ContainsFunc(ts.Columns, func(c string) bool { return column(c)[4] == name })
+	return slices.ContainsFunc(ts.Columns, func(c string) bool { return splitColumnEntry(c)[4] == name })
 }
 
 // inherit copies from a table's previous state the history that the catalog does not have.
@@ -224,7 +224,7 @@ func (ts *tableState) inherit(was *tableState) {
 		}
 	}
 	for _, c := range was.Columns {
-		ts.addFormer(column(c)[4])
+		ts.addFormer(splitColumnEntry(c)[4])
 	}
 	if was.keyHadIncluded(ts) {
 		ts.Fingerprint.FormerKeys = [][]string{ts.keyColumns(ts.Fingerprint.included...)}
@@ -237,8 +237,8 @@ func (ts *tableState) inherit(was *tableState) {
 func (ts *tableState) addFormerKey(key []string) {
 	sameTypes := func(other []string) bool {
 		return slices.EqualFunc(key, other, func(a, b string) bool {
-			x, y := column(a), column(b)
-			return x[2] == y[2] && (x[3] == y[3] || !modifierRespells(number(x[2])))
+			x, y := splitColumnEntry(a), splitColumnEntry(b)
+			return x[2] == y[2] && (x[3] == y[3] || !modifierAffectsText(parseNumber(x[2])))
 		})
 	}
 	if p := ts.Fingerprint; len(key) > 0 && !sameTypes(ts.keyColumns()) {
@@ -246,14 +246,14 @@ func (ts *tableState) addFormerKey(key []string) {
 	}
 }
 
-// modifierRespells reports whether a type's modifier affects the text of its values: the scale of a numeric, or the
+// modifierAffectsText reports whether a type's modifier affects the text of its values: the scale of a numeric, or the
 // padding of a char(n).
-func modifierRespells(oid uint32) bool { return forms[oid] == asNumber || oid == bpchar }
+func modifierAffectsText(oid uint32) bool { return forms[oid] == asNumber || oid == bpchar }
 
 // keyColumns returns the entries of Columns that form the key, and those with the given attribute numbers.
 func (ts *tableState) keyColumns(more ...string) []string {
 	key := append(strings.Fields(ts.Key), more...)
-	return slices.DeleteFunc(slices.Clone(ts.Columns), func(c string) bool { return !slices.Contains(key, column(c)[1]) })
+	return slices.DeleteFunc(slices.Clone(ts.Columns), func(c string) bool { return !slices.Contains(key, splitColumnEntry(c)[1]) })
 }
 
 // addFormer records that events have a column of the given name, unless the table still has one.
@@ -265,19 +265,19 @@ func (ts *tableState) addFormer(name string) {
 
 // changedPartitions returns why a change of the leaf partitions requires a new snapshot, or "".
 func (ts *tableState) changedPartitions(now *tableState) string {
-	for _, was := range ts.Parts {
+	for _, was := range ts.Partitions {
 		oid, _, _ := strings.Cut(was, " ")
-		if !slices.ContainsFunc(now.Parts, func(p string) bool { return strings.HasPrefix(p, oid+" ") }) {
+		if !slices.ContainsFunc(now.Partitions, func(p string) bool { return strings.HasPrefix(p, oid+" ") }) {
 			return "had a partition detached or dropped"
 		}
-		if !slices.Contains(now.Parts, was) {
+		if !slices.Contains(now.Partitions, was) {
 			return "has a partition whose rows were replaced"
 		}
 	}
-	for _, p := range now.Parts {
+	for _, p := range now.Partitions {
 		oid, _, _ := strings.Cut(p, " ")
 		switch {
-		case slices.Contains(ts.Parts, p):
+		case slices.Contains(ts.Partitions, p):
 		case strings.HasSuffix(p, " attached"):
 			return "had a partition attached"
 		case slices.Contains(now.Fingerprint.preloaded, oid):
@@ -289,28 +289,28 @@ func (ts *tableState) changedPartitions(now *tableState) string {
 
 // same reports whether the stored state already matches the current one.
 func (ts *tableState) same(now *tableState) bool {
-	return ts.Published == now.Published && ts.Key == now.Key && ts.To == now.To && slices.Equal(ts.Columns, now.Columns) &&
-		slices.Equal(ts.Parts, now.Parts) && slices.Equal(ts.Excluded, now.Excluded) && ts.Fingerprint.equal(now.Fingerprint)
+	return ts.Published == now.Published && ts.Key == now.Key && ts.Target == now.Target && slices.Equal(ts.Columns, now.Columns) &&
+		slices.Equal(ts.Partitions, now.Partitions) && slices.Equal(ts.Excluded, now.Excluded) && ts.Fingerprint.equal(now.Fingerprint)
 }
 
 // compare compares the current table states with those in the checkpoint. It returns the checkpoint changes and, as
 // determined by changed, the reasons why known tables need a new snapshot. read reports whether a table that is new to
 // the source gets a snapshot.
-func (p *position) compare(now map[string]*tableState, read func(name string) bool, changed func(was, now *tableState) string) (changes patch, again []string) {
+func (p *checkpoint) compare(now map[string]*tableState, read func(name string) bool, changed func(was, now *tableState) string) (changes patch, again []string) {
 	changes = patch{}
 	for name, m := range now {
 		was := p.Tables[name]
 		switch {
 		case was == nil:
-			m.Unread = read(name)
+			m.NeedsSnapshot = read(name)
 		default:
-			why := changed(was, m)
+			reason := changed(was, m)
 			m.inherit(was)
-			if m.Unread = was.Unread || why != ""; why == "" {
-				m.After = was.After
+			if m.NeedsSnapshot = was.NeedsSnapshot || reason != ""; reason == "" {
+				m.ResumeKey = was.ResumeKey
 			}
-			if why != "" {
-				again = append(again, name+" "+why)
+			if reason != "" {
+				again = append(again, name+" "+reason)
 			} else if was.same(m) {
 				continue
 			}

@@ -10,14 +10,14 @@ import (
 	"github.com/gesta-db/gesta/internal/source"
 )
 
-// gap returns a *source.Gap, which stops the source because changes may have been lost. A resync repairs it.
+// gap returns a *source.GapError, which stops the source because changes may have been lost. A resync repairs it.
 func gap(format string, args ...any) error {
-	return &source.Gap{Message: fmt.Sprintf(format, args...), Rereadable: true}
+	return &source.GapError{Message: fmt.Sprintf(format, args...), Resyncable: true}
 }
 
 // checkHistory returns an error unless the server has the checkpoint's history, at least up to the checkpoint's
 // position.
-func (s *server) checkHistory(ctx context.Context, replication session, p position) error {
+func (s *server) checkHistory(ctx context.Context, replication session, p checkpoint) error {
 	switch {
 	case p.System != s.system:
 		return gap("the database system identifier changed (now %s, was %s): the database was upgraded, restored or reinstalled", s.system, p.System)

@@ -9,7 +9,7 @@ import (
 	"github.com/gesta-db/gesta/internal/source"
 )
 
-func (j *journal) refused() error {
+func (j *fakeLog) openError() error {
 	j.t.Helper()
 	j.close()
 	err := j.open()
@@ -19,35 +19,35 @@ func (j *journal) refused() error {
 	return err
 }
 
-func (j *journal) expectGap(words string) {
+func (j *fakeLog) expectGap(words string) {
 	j.t.Helper()
-	var gap *source.Gap
-	if err := j.refused(); !errors.As(err, &gap) || !strings.Contains(gap.Message, words) {
+	var gap *source.GapError
+	if err := j.openError(); !errors.As(err, &gap) || !strings.Contains(gap.Message, words) {
 		j.t.Fatalf("got %v, wanted a gap with %q", err, words)
 	}
 }
 
-func (j *journal) expectStop(words string) {
+func (j *fakeLog) expectStop(words string) {
 	j.t.Helper()
-	var stop *source.Stop
-	if err := j.refused(); !errors.As(err, &stop) || !strings.Contains(stop.Message, words) {
+	var stop *source.StopError
+	if err := j.openError(); !errors.As(err, &stop) || !strings.Contains(stop.Message, words) {
 		j.t.Fatalf("got %v, wanted a stop with %q", err, words)
 	}
 }
 
 // disconnect closes the feed and waits until the server has noticed.
-func (j *journal) disconnect(sql session) {
+func (j *fakeLog) disconnect(sql session) {
 	j.t.Helper()
 	j.close()
 	eventually(j.t, "the slot is free", func() bool {
-		return run(j.t, sql, "select active from pg_replication_slots where slot_name = "+literal(j.origin.name))[0][0] == "f"
+		return run(j.t, sql, "select active from pg_replication_slots where slot_name = "+literal(j.connector.name))[0][0] == "f"
 	})
 }
 
 // A slot that was advanced, dropped, or recreated under the same name is a gap.
 func TestSlotGaps(t *testing.T) {
-	j, sql := items(t)
-	name := literal(j.origin.name)
+	j, sql := startItemsCapture(t)
+	name := literal(j.connector.name)
 	j.disconnect(sql)
 	run(t, sql, "insert into items values (1)")
 	run(t, sql, "select pg_replication_slot_advance("+name+", pg_current_wal_lsn())")
@@ -59,45 +59,45 @@ func TestSlotGaps(t *testing.T) {
 }
 
 func TestAcceptHistory(t *testing.T) {
-	j, sql := items(t)
+	j, sql := startItemsCapture(t)
 	j.close()
-	j.cursor["system"], j.cursor["timeline"] = "1", 7
+	j.checkpoint["system"], j.checkpoint["timeline"] = "1", 7
 	j.expectGap("system identifier changed")
 	run(t, sql, "insert into items values (1)")
-	j.cursor["resume"] = "accept"
+	j.checkpoint["resume"] = "accept"
 	must(t, j.open())
-	j.until("I items >1,n")
-	if j.cursor["resume"] != nil || j.cursor["system"] == "1" {
-		t.Fatalf("the checkpoint is %v", j.cursor)
+	j.readUntil("I items >1,n")
+	if j.checkpoint["resume"] != nil || j.checkpoint["system"] == "1" {
+		t.Fatalf("the checkpoint is %v", j.checkpoint)
 	}
 	j.close()
 	must(t, j.open())
 }
 
 func TestResync(t *testing.T) {
-	j, sql := items(t)
+	j, sql := startItemsCapture(t)
 	run(t, sql, "insert into items values (1)")
-	j.until("I items >1,n")
+	j.readUntil("I items >1,n")
 	j.disconnect(sql)
-	run(t, sql, "select pg_drop_replication_slot("+literal(j.origin.name)+")")
+	run(t, sql, "select pg_drop_replication_slot("+literal(j.connector.name)+")")
 	j.expectGap("no longer exists")
-	j.cursor["resume"] = "resync"
+	j.checkpoint["resume"] = "resync"
 	j.commits = nil
 	must(t, j.open())
-	j.until("R items >1,n")
+	j.readUntil("R items >1,n")
 	run(t, sql, "insert into items values (2)")
-	j.until("I items >2,n")
+	j.readUntil("I items >2,n")
 	j.expect("R items >1,n", "-", "I items >2,n", "-")
 }
 
 // A restored backup has the same system identifier, but its WAL ends before the checkpoint.
 func TestRestoredBackupIsAGap(t *testing.T) {
-	j, _ := items(t)
+	j, _ := startItemsCapture(t)
 	j.close()
-	at := j.cursor["at"]
-	j.cursor["at"] = "FFFF/0"
+	at := j.checkpoint["at"]
+	j.checkpoint["at"] = "FFFF/0"
 	j.expectGap("restored from a backup")
-	j.cursor["at"], j.cursor["timeline"] = at, 7
+	j.checkpoint["at"], j.checkpoint["timeline"] = at, 7
 	j.expectStop("a former primary")
 }
 
@@ -108,7 +108,7 @@ func TestTimelineFork(t *testing.T) {
 			t.Errorf("timeline %d: got %s, %v; wanted %s", older, got, err, want)
 		}
 	}
-	var gap *source.Gap
+	var gap *source.GapError
 	if _, err := forkIn(history, 3); !errors.As(err, &gap) {
 		t.Errorf("got %v, wanted a gap", err)
 	}
@@ -119,19 +119,19 @@ func TestSlotNameInUse(t *testing.T) {
 	run(t, sql, "create table items(id int primary key)")
 	run(t, sql, "select pg_create_logical_replication_slot('taken', 'pgoutput')")
 	t.Cleanup(func() { _, _ = sql.run(context.Background(), "select pg_drop_replication_slot('taken')") })
-	j := newJournal(t, settings{url: url, name: "taken", tables: []tableName{{"public", "items"}}})
+	j := newFakeLog(t, settings{url: url, name: "taken", tables: []tableName{{"public", "items"}}})
 	j.expectStop("replication slot taken already exists")
 }
 
 // A source's new session displaces its old one on a partitioned node.
 func TestNewSessionDisplacesOld(t *testing.T) {
-	j, sql := items(t)
+	j, sql := startItemsCapture(t)
 	j.awaitStream()
-	second := newJournal(t, j.origin.settings)
-	second.cursor = j.cursor
+	second := newFakeLog(t, j.connector.settings)
+	second.checkpoint = j.checkpoint
 	must(t, second.open())
 	run(t, sql, "insert into items values (1)")
-	second.until("I items >1,n")
+	second.readUntil("I items >1,n")
 	if _, err := j.next(); err == nil {
 		t.Fatal("the old session is still running")
 	}
@@ -144,8 +144,8 @@ func TestBlockedSlotListsTransactions(t *testing.T) {
 	run(t, sql, "begin; insert into items values (1); prepare transaction 'forgotten'")
 	// it would block other tests
 	t.Cleanup(func() { _, _ = sql.run(context.Background(), "rollback prepared 'forgotten'") })
-	j := newJournal(t, settings{url: url, tables: []tableName{{"public", "items"}}})
-	j.origin.slotTimeout = 100_000_000
+	j := newFakeLog(t, settings{url: url, tables: []tableName{{"public", "items"}}})
+	j.connector.slotTimeout = 100_000_000
 	must(t, j.open())
 	b, err := j.next()
 	must(t, err)

@@ -20,10 +20,10 @@ func (f *feed) complete(ctx context.Context, c *Change, at changePos) error {
 	if c.Op != opUpdate {
 		return nil
 	}
-	if c.Complete(); !f.connector.fromEnd && !f.connector.entities && !c.MovesKey() {
+	if c.Complete(); !f.connector.fromEnd && !f.connector.entities && !c.ChangesKey() {
 		return nil
 	}
-	missing := c.Lacks()
+	missing := c.MissingColumns()
 	if len(missing) == 0 {
 		return nil
 	}

@@ -13,9 +13,9 @@ const idleWAL = 16 << 20
 // emitFunc receives a batch and the position that may be confirmed once the batch is committed.
 type emitFunc func(b source.Batch, upTo LSN) error
 
-// transactions assembles pgoutput messages into batches: one per transaction, or several if it is too large. It skips
+// txnAssembler assembles pgoutput messages into batches: one per transaction, or several if it is too large. It skips
 // changes that the checkpoint already covers. It performs no I/O itself, so it can be tested with recorded streams.
-type transactions struct {
+type txnAssembler struct {
 	decoder
 	translator
 	bounds cdc.Bounds
@@ -50,7 +50,7 @@ type transactions struct {
 }
 
 // handle processes one pgoutput message.
-func (t *transactions) handle(b []byte) error {
+func (t *txnAssembler) handle(b []byte) error {
 	m := &t.message
 	if err := t.decode(b, m); err != nil {
 		return err
@@ -82,24 +82,24 @@ func (t *transactions) handle(b []byte) error {
 }
 
 // begin starts a transaction and determines whether the checkpoint already covers it.
-func (t *transactions) begin(m *message) error {
+func (t *txnAssembler) begin(m *message) error {
 	t.open, t.commit, t.changes = true, m.commit, 0
 	t.pos = changePos{lsn: m.commit, time: m.time, xid: m.xid, resumed: t.inParts()}
 	// t.at is the end of a record, and m.commit is the start of the commit record. The commit record therefore starts
 	// before t.at exactly if it also ends at or before it. Its end is not known until the Commit message.
 	t.covered = m.commit < t.at
 	if t.part != nil && !t.covered && m.commit > t.part.Commit {
-		return &source.Gap{Message: "the rest of the transaction at " + t.part.Commit.String() + " is missing", Rereadable: true}
+		return &source.GapError{Message: "the rest of the transaction at " + t.part.Commit.String() + " is missing", Resyncable: true}
 	}
 	return nil
 }
 
 // inParts reports whether part of the current transaction is already in the log.
-func (t *transactions) inParts() bool { return t.part != nil && t.part.Commit == t.commit }
+func (t *txnAssembler) inParts() bool { return t.part != nil && t.part.Commit == t.commit }
 
 // change adds the events for one change. A transaction's changes always arrive in the same order, so their index serves
 // as a position; their LSNs cannot.
-func (t *transactions) change(c *Change) error {
+func (t *txnAssembler) change(c *Change) error {
 	t.changes++
 	// The first change to a partition follows a Relation message for the root and then one for the partition.
 	if t.pos.leaf, t.described = t.described, 0; t.pos.leaf == c.Relation.ID || c.Op == opTruncate {
@@ -130,7 +130,7 @@ func (t *transactions) change(c *Change) error {
 }
 
 // markLost requests a new snapshot of the named table, if any, with the transaction's next batch.
-func (t *transactions) markLost(name string) {
+func (t *txnAssembler) markLost(name string) {
 	if name == "" || t.lost[name] != nil {
 		return
 	}
@@ -141,7 +141,7 @@ func (t *transactions) markLost(name string) {
 }
 
 // add appends the events for a change and starts a new part of the transaction if necessary.
-func (t *transactions) add(c *Change) error {
+func (t *txnAssembler) add(c *Change) error {
 	before := len(t.events)
 	t.events = t.Append(t.events, c, &t.pos)
 	if t.splitter.Split(t.events, before, t.bounds) {
@@ -151,7 +151,7 @@ func (t *transactions) add(c *Change) error {
 }
 
 // split emits the first count events of a split transaction, which cover the changes before the current one.
-func (t *transactions) split(count int) error {
+func (t *txnAssembler) split(count int) error {
 	next := &part{Commit: t.commit, Changes: t.changes - 1, Number: 1}
 	if t.inParts() {
 		next.Number += t.part.Number
@@ -164,7 +164,7 @@ func (t *transactions) split(count int) error {
 }
 
 // finish handles a Commit message. It emits the transaction's remaining events with the new position.
-func (t *transactions) finish(m *message) error {
+func (t *txnAssembler) finish(m *message) error {
 	t.open = false
 	if t.covered {
 		return nil
@@ -176,10 +176,10 @@ func (t *transactions) finish(m *message) error {
 	case t.inParts():
 		cdc.MarkPart(events, t.commit.String(), t.part.Number+1, true)
 		t.part, t.written = nil, t.at
-		return t.emit(source.Batch{Events: events, Patch: t.withLost(patch{"at": t.at, "part": nil}), Due: len(events) == 0}, t.at)
+		return t.emit(source.Batch{Events: events, Patch: t.withLost(patch{"at": t.at, "part": nil}), ForceCheckpoint: len(events) == 0}, t.at)
 	case t.lost != nil:
 		t.written = t.at
-		return t.emit(source.Batch{Events: events, Patch: t.withLost(patch{"at": t.at}), Due: true}, t.at)
+		return t.emit(source.Batch{Events: events, Patch: t.withLost(patch{"at": t.at}), ForceCheckpoint: true}, t.at)
 	case len(events) == 0:
 		return t.flushIfIdle()
 	}
@@ -189,7 +189,7 @@ func (t *transactions) finish(m *message) error {
 
 // withLost encodes the checkpoint update p. It adds, and then clears, the entries of t.lost, which make the next feed
 // take a new snapshot of those tables.
-func (t *transactions) withLost(p patch) []byte {
+func (t *txnAssembler) withLost(p patch) []byte {
 	if t.lost != nil {
 		p["tables"], t.lost = t.lost, nil
 	}
@@ -197,7 +197,7 @@ func (t *transactions) withLost(p patch) []byte {
 }
 
 // idle reports that the server has no more changes up to end. It is ignored within a transaction.
-func (t *transactions) idle(end LSN, replyRequested bool) error {
+func (t *txnAssembler) idle(end LSN, replyRequested bool) error {
 	if t.open {
 		return nil
 	}
@@ -210,7 +210,7 @@ func (t *transactions) idle(end LSN, replyRequested bool) error {
 
 // flushIfIdle writes the checkpoint after idleWAL bytes without events. Otherwise, the server would retain its WAL
 // indefinitely.
-func (t *transactions) flushIfIdle() error {
+func (t *txnAssembler) flushIfIdle() error {
 	if t.at < t.written+idleWAL {
 		return nil
 	}
@@ -218,9 +218,9 @@ func (t *transactions) flushIfIdle() error {
 }
 
 // flush emits a batch that only writes the current position to the checkpoint.
-func (t *transactions) flush() error {
+func (t *txnAssembler) flush() error {
 	t.written = t.at
-	return t.emit(source.Batch{Patch: positionPatch(t.at), Due: true}, t.at)
+	return t.emit(source.Batch{Patch: positionPatch(t.at), ForceCheckpoint: true}, t.at)
 }
 
 // changePos is the position of a change in the replication stream.
@@ -234,4 +234,4 @@ type changePos struct {
 }
 
 func (p *changePos) String() string  { return p.lsn.String() }
-func (p *changePos) When() time.Time { return p.time }
+func (p *changePos) Time() time.Time { return p.time }

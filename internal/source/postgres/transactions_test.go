@@ -23,7 +23,7 @@ func BenchmarkTransactions(b *testing.B) {
 	q := cdc.NewQueue()
 	f := &feed{connector: &Connector{}, queue: q}
 	c := newSnapshotter(f, newRowEvents(sourceOf("shop", "public.orders")))
-	t := transactions{translator: c, bounds: cdc.Bounds{Events: 4096, Bytes: 4 << 20}, emit: func(batch source.Batch, upTo LSN) error {
+	t := txnAssembler{translator: c, bounds: cdc.Bounds{Events: 4096, Bytes: 4 << 20}, emit: func(batch source.Batch, upTo LSN) error {
 		_, err := q.Put(b.Context(), batch, uint64(upTo))
 		return err
 	}}

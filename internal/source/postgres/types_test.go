@@ -14,8 +14,8 @@ type typeCase struct{ typ, text, json string }
 
 var inQuotes = regexp.MustCompile("`([^`]*)`")
 
-// page returns the text of the reference page.
-func page(t *testing.T) string {
+// referencePage returns the text of the reference page.
+func referencePage(t *testing.T) string {
 	t.Helper()
 	text, err := os.ReadFile("../../../docs/reference/postgres-source.md")
 	must(t, err)
@@ -31,10 +31,10 @@ func sqlBlocks(part string) (blocks []string) {
 	return blocks
 }
 
-// pageOfTypes returns the SQL that creates the page's custom types, and its type mapping table.
-func pageOfTypes(t *testing.T) (made string, all []typeCase) {
+// documentedTypes returns the SQL that creates the page's custom types, and its type mapping table.
+func documentedTypes(t *testing.T) (made string, all []typeCase) {
 	t.Helper()
-	_, section, _ := strings.Cut(page(t), "## Types")
+	_, section, _ := strings.Cut(referencePage(t), "## Types")
 	section, _, _ = strings.Cut(section, "\n## ")
 	var types []string
 	for line := range strings.Lines(section) {
@@ -62,7 +62,7 @@ func pageOfTypes(t *testing.T) (made string, all []typeCase) {
 // A row with one column per documented type is snapshotted and then updated. Both events must match the documentation.
 func TestDocumentedTypes(t *testing.T) {
 	url, sql := database(t)
-	made, all := pageOfTypes(t)
+	made, all := documentedTypes(t)
 	if len(all) < 50 {
 		t.Fatalf("the page has %d values only", len(all))
 	}
@@ -73,8 +73,8 @@ func TestDocumentedTypes(t *testing.T) {
 		list += fmt.Sprint(", c", i)
 	}
 	run(t, sql, made+"; create table typed("+columns+"); insert into typed values ("+values+")")
-	j := newJournal(t, settings{url: url, tables: []tableName{{"public", "typed"}}})
-	j.origin.translate = translatorOf(sourceOf("shop", "typed"))
+	j := newFakeLog(t, settings{url: url, tables: []tableName{{"public", "typed"}}})
+	j.connector.translate = translatorOf(sourceOf("shop", "typed"))
 	must(t, j.open())
 	run(t, sql, "insert into typed select 2, "+strings.TrimPrefix(list, "id, ")+" from typed")
 	for seen := map[string]bool{}; len(seen) < 2; {
@@ -97,7 +97,7 @@ func TestDocumentedTypes(t *testing.T) {
 // For every type on the server, an undocumented type becomes a string and an array becomes a list of its element type.
 func TestUndocumentedTypes(t *testing.T) {
 	_, sql := database(t)
-	_, all := pageOfTypes(t)
+	_, all := documentedTypes(t)
 	named := map[string]bool{}
 	for _, v := range all {
 		named[run(t, sql, "select to_regtype("+literal(v.typ)+")::oid")[0][0]] = true
@@ -105,7 +105,7 @@ func TestUndocumentedTypes(t *testing.T) {
 	for _, row := range run(t, sql, `select oid, typname, case typinput when 'array_in'::regproc then typelem else 0 end
 		from pg_type t where typtype not in ('p', 'c', 'd') and typnamespace = 'pg_catalog'::regnamespace
 		and not exists(select from pg_type e where e.oid = t.typelem and e.typtype = 'c')`) {
-		oid, element := number(row[0]), number(row[2])
+		oid, element := parseNumber(row[0]), parseNumber(row[2])
 		switch c := codecOf(&Column{Type: oid}); {
 		case element != 0 && (c.form != asList || c.element != forms[element]):
 			t.Errorf("%s is not a list of its elements", row[1])

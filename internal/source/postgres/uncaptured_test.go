@@ -18,9 +18,9 @@ func TestReaderListsUncapturedTables(t *testing.T) {
 	if len(tables) != 1 || len(uncaptured) != 1 {
 		t.Fatalf("got the tables %v and the uncaptured tables %v, want one of each", tables, uncaptured)
 	}
-	for table, why := range uncaptured {
-		if table.Source != "shop" || table.Name != "unpublished" || table.Topic != "unpublished" || why == "" {
-			t.Errorf("got %+v with the reason %q", table, why)
+	for table, reason := range uncaptured {
+		if table.Source != "shop" || table.Name != "unpublished" || table.Topic != "unpublished" || reason == "" {
+			t.Errorf("got %+v with the reason %q", table, reason)
 		}
 	}
 }

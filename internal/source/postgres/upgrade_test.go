@@ -25,26 +25,26 @@ func TestUpgradeReplacesKeysWithIncludedColumns(t *testing.T) {
 			r.close()
 
 			// Replace the log and the checkpoint with those of an earlier release.
-			r.log, r.rows = newShelf(), map[string]map[string]any{}
-			r.origin.written = r.log
+			r.log, r.rows = newMemStreams(), map[string]map[string]any{}
+			r.connector.written = r.log
 			old := &Relation{Schema: "public", Table: "items", Columns: []Column{
 				{Name: "x", Type: 23, Key: true}, {Name: "id", Type: c.oid, Key: true},
 			}}
 			var events []source.Event
 			for _, row := range [][]Cell{cells("10", "1"), cells("20", "2")} {
-				events = r.origin.translate().Append(events, &Change{Op: opRead, Relation: old, New: row}, here)
+				events = r.connector.translate().Append(events, &Change{Op: opRead, Relation: old, New: row}, testPosition)
 			}
 			r.log.take(events)
 			for _, e := range events {
 				r.apply(e)
 			}
-			for _, state := range r.cursor["tables"].(map[string]any) {
+			for _, state := range r.checkpoint["tables"].(map[string]any) {
 				delete(state.(map[string]any), "fingerprint")
 			}
 			if c.resync {
-				r.cursor["resume"] = resumeResync
+				r.checkpoint["resume"] = resumeResync
 				must(t, r.open())
-				delete(r.cursor, "at")
+				delete(r.checkpoint, "at")
 				r.awaitSlot()
 			}
 

@@ -56,8 +56,8 @@ func (f *feed) watch(ctx context.Context) error {
 
 // poll runs one round of checks and updates the feed's warnings. An error ends the feed.
 func (w *watcher) poll(ctx context.Context) error {
-	if w.queue.Stuck(w.connector.stuckAfter) {
-		return fmt.Errorf("changes have not been consumed for %s; releasing the replication slot", w.connector.stuckAfter)
+	if w.queue.Stuck(w.connector.stallTimeout) {
+		return fmt.Errorf("changes have not been consumed for %s; releasing the replication slot", w.connector.stallTimeout)
 	}
 	warnings := slices.Concat(w.warnings, w.selection, w.excluded.warnings())
 	lost, err := w.protectUpdates(ctx)
@@ -70,7 +70,7 @@ func (w *watcher) poll(ctx context.Context) error {
 		return err
 	}
 	warnings = append(warnings, held...)
-	w.state.Change(func(is *source.FeedStatus) { is.Warnings = warnings })
+	w.state.Update(func(is *source.FeedStatus) { is.Warnings = warnings })
 	return w.checkSchema(ctx)
 }
 
@@ -78,7 +78,7 @@ func (w *watcher) poll(ctx context.Context) error {
 // identity.
 const unidentifiedSQL = `select n.nspname, t.relname from pg_publication p join pg_publication_rel r on r.prpubid = p.oid
 	join pg_class t on t.oid = r.prrelid join pg_namespace n on n.oid = t.relnamespace
-	where p.pubname = $1 and (p.pubupdate or p.pubdelete) and not (` + allIdentified + `)`
+	where p.pubname = $1 and (p.pubupdate or p.pubdelete) and not (` + allHaveIdentitySQL + `)`
 
 // protectUpdates keeps the application's updates from failing. It moves a table that has lost its replica identity to
 // the inserts-only publication.
@@ -117,8 +117,8 @@ type slotUsage struct {
 	sync           string // sync_state, which shows whether commits wait for the source
 }
 
-// behind returns the number of WAL bytes that the source has not confirmed.
-func (u *slotUsage) behind() uint64 { return uint64(max(u.end, u.confirmed) - u.confirmed) }
+// unconfirmedBytes returns the number of WAL bytes that the source has not confirmed.
+func (u *slotUsage) unconfirmedBytes() uint64 { return uint64(max(u.end, u.confirmed) - u.confirmed) }
 
 // walRange is a range of WAL positions.
 type walRange struct{ from, to LSN }
@@ -135,7 +135,7 @@ func (u *slotUsage) lag(uncaptured *walRange) uint64 {
 
 // slotUsage returns the slot's usage, or nil if there is no slot.
 func (w *watcher) slotUsage(ctx context.Context) (*slotUsage, error) {
-	all, err := w.sql.query(ctx, slotUsageSQL, w.at.Slot)
+	all, err := w.sql.query(ctx, slotUsageSQL, w.checkpoint.Slot)
 	if err != nil {
 		return nil, err
 	}
@@ -162,8 +162,8 @@ func (w *watcher) checkSlot(ctx context.Context) (warnings []string, err error) 
 	if k == nil || err != nil {
 		return nil, err
 	}
-	w.state.Change(func(is *source.FeedStatus) {
-		is.Held, is.LagBytes, is.Position = k.wal, k.lag(w.uncaptured.Load()), k.confirmed.String()
+	w.state.Update(func(is *source.FeedStatus) {
+		is.RetainedBytes, is.LagBytes, is.Position = k.wal, k.lag(w.uncaptured.Load()), k.confirmed.String()
 	})
 	if k.sync != "" && k.sync != "async" {
 		return nil, stop("application commits are waiting for this source because synchronous_standby_names matches gesta "+
@@ -172,8 +172,8 @@ func (w *watcher) checkSlot(ctx context.Context) (warnings []string, err error) 
 	if !w.connector.exceedsLimits(k) {
 		return nil, nil
 	}
-	if k.behind() < k.wal/2 {
-		return []string{"the database retains " + size(k.wal) + " of WAL although the source is caught up, because " + w.oldest(ctx) +
+	if k.unconfirmedBytes() < k.wal/2 {
+		return []string{"the database retains " + formatSize(k.wal) + " of WAL although the source is caught up, because " + w.oldestTransaction(ctx) +
 			" is still open. Commit it or roll it back"}, nil
 	}
 	return nil, w.abandonSlot(ctx, k)
@@ -182,20 +182,20 @@ func (w *watcher) checkSlot(ctx context.Context) (warnings []string, err error) 
 // protectOnce runs the watcher's safeguards once when the feed cannot open, so that the application's updates keep
 // working and the disk does not fill up. If it drops the slot, it returns a suffix for the error message.
 func (f *feed) protectOnce(ctx context.Context) (more string) {
-	if f.sql.PgConn == nil || f.server.version == 0 || f.server.standby || f.at.Slot == "" {
+	if f.sql.PgConn == nil || f.server.version == 0 || f.server.standby || f.checkpoint.Slot == "" {
 		return "" // no object here is known to belong to this source
 	}
 	w := &watcher{feed: f, sql: f.sql}
 	_, _ = w.protectUpdates(ctx) // the next feed retries
 	k, err := w.slotUsage(ctx)
-	if k == nil || err != nil || !f.connector.exceedsLimits(k) || k.behind() < k.wal/2 || dropSlot(ctx, f.sql, f.at.Slot, f.server.version) != nil {
+	if k == nil || err != nil || !f.connector.exceedsLimits(k) || k.unconfirmedBytes() < k.wal/2 || dropSlot(ctx, f.sql, f.checkpoint.Slot, f.server.version) != nil {
 		return ""
 	}
-	return ". The replication slot was dropped because it retained " + size(k.wal) + " of WAL"
+	return ". The replication slot was dropped because it retained " + formatSize(k.wal) + " of WAL"
 }
 
-// oldest describes the transaction that holds back the slot. A new slot would have to wait for it too.
-func (w *watcher) oldest(ctx context.Context) string {
+// oldestTransaction describes the transaction that holds back the slot. A new slot would have to wait for it too.
+func (w *watcher) oldestTransaction(ctx context.Context) string {
 	names, err := openTransactions(ctx, w.sql)
 	if err != nil || len(names) == 0 {
 		return "a transaction"
@@ -205,14 +205,14 @@ func (w *watcher) oldest(ctx context.Context) string {
 
 // abandonSlot drops the slot. This causes a gap for the source but frees the database's disk.
 func (w *watcher) abandonSlot(ctx context.Context, k *slotUsage) error {
-	why := gap("the replication slot was dropped to protect the database: the source was so far behind that the slot "+
-		"retained %s of WAL and catalog rows for %d transactions. Resync the source", size(k.wal), k.age)
-	w.cancel(why) // end the slot's session first, so that this is the reported cause
-	return dropSlot(context.WithoutCancel(ctx), w.sql, w.at.Slot, w.server.version)
+	reason := gap("the replication slot was dropped to protect the database: the source was so far behind that the slot "+
+		"retained %s of WAL and catalog rows for %d transactions. Resync the source", formatSize(k.wal), k.age)
+	w.cancel(reason) // end the slot's session first, so that this is the reported cause
+	return dropSlot(context.WithoutCancel(ctx), w.sql, w.checkpoint.Slot, w.server.version)
 }
 
-// size formats a number of bytes with a binary unit.
-func size(n uint64) string {
+// formatSize formats a number of bytes with a binary unit.
+func formatSize(n uint64) string {
 	const units = "KMGTPE"
 	value, unit := float64(n)/1024, 0
 	for value >= 1024 && unit < len(units)-1 {

@@ -10,15 +10,15 @@ import (
 	"github.com/gesta-db/gesta/internal/source"
 )
 
-// watchful reopens the feed with very short watcher intervals.
-func watchful(j *journal) {
+// useShortWatchIntervals reopens the feed with very short watcher intervals.
+func useShortWatchIntervals(j *fakeLog) {
 	j.close()
-	j.origin.watchInterval, j.origin.tablesInterval = 20*time.Millisecond, 0
+	j.connector.watchInterval, j.connector.tablesInterval = 20*time.Millisecond, 0
 	must(j.t, j.open())
 }
 
-// fails commits batches until the feed ends, and returns its error.
-func (j *journal) fails() error {
+// readUntilError commits batches until the feed ends, and returns its error.
+func (j *fakeLog) readUntilError() error {
 	j.t.Helper()
 	for {
 		b, err := j.next()
@@ -31,10 +31,10 @@ func (j *journal) fails() error {
 
 // A migration drops the key of a published table. The application's updates fail only briefly.
 func TestDroppedKeyDoesNotBlockUpdates(t *testing.T) {
-	j, sql := items(t)
+	j, sql := startItemsCapture(t)
 	j.close()
 	// A comparison of the tables could end the feed before the watcher has moved the table, and leave that to the next.
-	j.origin.watchInterval, j.origin.tablesInterval = 20*time.Millisecond, time.Hour
+	j.connector.watchInterval, j.connector.tablesInterval = 20*time.Millisecond, time.Hour
 	must(t, j.open())
 	run(t, sql, "insert into items values (1, 'one'); alter table items drop constraint items_pkey")
 	eventually(t, "updates work", func() bool {
@@ -44,26 +44,26 @@ func TestDroppedKeyDoesNotBlockUpdates(t *testing.T) {
 	if _, err := (&watcher{feed: j.feed.(*feed), sql: sql}).compareSelection(t.Context()); !errors.As(err, new(restartError)) {
 		t.Fatalf("got %v, want a restart", err)
 	}
-	watchful(j)
-	j.until("R items >1,two")
-	eventually(t, "the warning appears", func() bool { return j.warns("public.items has no primary key") })
+	useShortWatchIntervals(j)
+	j.readUntil("R items >1,two")
+	eventually(t, "the warning appears", func() bool { return j.hasWarning("public.items has no primary key") })
 	run(t, sql, "alter table items add primary key (id)")
-	_ = j.fails()
-	watchful(j)
-	j.until("R items >1,two")
+	_ = j.readUntilError()
+	useShortWatchIntervals(j)
+	j.readUntil("R items >1,two")
 	run(t, sql, "update items set name = 'three'")
-	j.until("U items >1,three")
+	j.readUntil("U items >1,three")
 }
 
 func TestSynchronousStandbyIsRejected(t *testing.T) {
-	j, sql := items(t)
+	j, sql := startItemsCapture(t)
 	run(t, sql, "alter system set synchronous_standby_names = '*'")
 	run(t, sql, "select pg_reload_conf()")
-	watchful(j)
-	err := j.fails()
+	useShortWatchIntervals(j)
+	err := j.readUntilError()
 	run(t, sql, "alter system reset synchronous_standby_names")
 	run(t, sql, "select pg_reload_conf()")
-	var stop *source.Stop
+	var stop *source.StopError
 	if !errors.As(err, &stop) || !strings.Contains(stop.Message, "synchronous_standby_names") {
 		t.Fatalf("got %v", err)
 	}
@@ -72,8 +72,8 @@ func TestSynchronousStandbyIsRejected(t *testing.T) {
 // The database's disk must not fill up while the log accepts no writes. The slot is kept if an open transaction holds
 // it back, because a new slot would be held back too.
 func TestWALLimit(t *testing.T) {
-	j, sql := items(t)
-	holder := sessionAt(t, j.origin.url)
+	j, sql := startItemsCapture(t)
+	holder := sessionAt(t, j.connector.url)
 	run(t, holder, "begin")
 	run(t, holder, "insert into others values (1)")
 	run(t, sql, "insert into others select n, repeat('x', 1000) from generate_series(1, 20000) n")
@@ -82,12 +82,12 @@ func TestWALLimit(t *testing.T) {
 	j.write(b)
 	must(t, j.feed.(*feed).stream.Load().status(false))
 	eventually(t, "the position is confirmed", func() bool {
-		return len(run(t, sql, "select from pg_replication_slots where slot_name = "+literal(j.origin.name)+
-			" and confirmed_flush_lsn = "+literal(j.cursor["at"].(string)))) > 0
+		return len(run(t, sql, "select from pg_replication_slots where slot_name = "+literal(j.connector.name)+
+			" and confirmed_flush_lsn = "+literal(j.checkpoint["at"].(string)))) > 0
 	})
 	j.disconnect(sql)
-	j.origin.walLimit = 18 << 20
-	watchful(j)
+	j.connector.walLimit = 18 << 20
+	useShortWatchIntervals(j)
 	eventually(t, "the warning identifies the transaction", func() bool {
 		return strings.Contains(strings.Join(j.feed.Status().Warnings, "\n"), "although the source is caught up, because session")
 	})
@@ -100,7 +100,7 @@ func TestWALLimit(t *testing.T) {
 	for err == nil {
 		_, err = j.next()
 	}
-	var gap *source.Gap
+	var gap *source.GapError
 	if !errors.As(err, &gap) || !strings.Contains(gap.Message, "slot was dropped") {
 		t.Fatalf("got %v", err)
 	}
@@ -112,39 +112,39 @@ func TestSnapshotWithIdentityIndex(t *testing.T) {
 	url, sql := database(t)
 	run(t, sql, `create table seats(number int not null unique, name text); alter table seats replica identity using index seats_number_key;
 		insert into seats values (1, 'ann'), (2, 'bob')`)
-	j := newJournal(t, settings{url: url, tables: []tableName{{"public", "seats"}}})
+	j := newFakeLog(t, settings{url: url, tables: []tableName{{"public", "seats"}}})
 	must(t, j.open())
-	j.until("R seats >2,bob")
+	j.readUntil("R seats >2,bob")
 	run(t, sql, "update seats set name = 'cyd' where number = 1")
-	j.until("U seats >1,cyd")
+	j.readUntil("U seats >1,cyd")
 	j.expect("R seats >1,ann", "R seats >2,bob", "-", "U seats >1,cyd", "-")
 }
 
 func TestFirstKeyCausesSnapshot(t *testing.T) {
 	url, sql := database(t)
 	run(t, sql, "create table notes(id int, text text); alter table notes replica identity full; insert into notes values (1, 'old')")
-	j := newJournal(t, settings{url: url, tables: []tableName{{"public", "notes"}}})
+	j := newFakeLog(t, settings{url: url, tables: []tableName{{"public", "notes"}}})
 	must(t, j.open())
-	j.until("R notes >1,old")
-	watchful(j)
+	j.readUntil("R notes >1,old")
+	useShortWatchIntervals(j)
 	run(t, sql, "alter table notes add primary key (id)")
-	if err := j.fails(); !strings.Contains(err.Error(), "public.notes has a new primary key") {
+	if err := j.readUntilError(); !strings.Contains(err.Error(), "public.notes has a new primary key") {
 		t.Fatal(err)
 	}
 	j.close()
 	must(t, j.open())
-	j.until("R notes >1,old")
+	j.readUntil("R notes >1,old")
 }
 
 // A key that is not the replica identity is not reported as a missing key.
 func TestKeyWithoutReplicaIdentity(t *testing.T) {
 	url, sql := database(t)
 	run(t, sql, `create table later(id int primary key deferrable); create table hidden(id int primary key); alter table hidden replica identity nothing`)
-	j := newJournal(t, settings{url: url, tables: []tableName{{"public", "later"}, {"public", "hidden"}}})
+	j := newFakeLog(t, settings{url: url, tables: []tableName{{"public", "later"}, {"public", "hidden"}}})
 	must(t, j.open())
 	j.awaitSlot()
 	eventually(t, "the warnings appear", func() bool {
-		return j.warns("public.later has no usable replica identity") && j.warns("public.hidden has no usable replica identity")
+		return j.hasWarning("public.later has no usable replica identity") && j.hasWarning("public.hidden has no usable replica identity")
 	})
 }
 
@@ -161,17 +161,17 @@ func TestSilentChangesCauseSnapshot(t *testing.T) {
 		"renamed column": {"alter table items rename name to title", "R items >1,one"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			j, sql := items(t)
+			j, sql := startItemsCapture(t)
 			run(t, sql, "insert into items values (1, 'one')")
-			j.until("I items >1,one")
-			watchful(j)
+			j.readUntil("I items >1,one")
+			useShortWatchIntervals(j)
 			run(t, sql, c.do)
-			if err := j.fails(); !strings.Contains(err.Error(), "restarting the source") {
+			if err := j.readUntilError(); !strings.Contains(err.Error(), "restarting the source") {
 				t.Fatal(err)
 			}
 			j.close()
 			must(t, j.open())
-			j.until(c.want)
+			j.readUntil(c.want)
 			run(t, sql, "insert into items(id) values (2)")
 			for len(j.commits) == 0 || len(j.commits[len(j.commits)-1].Events) == 0 || j.commits[len(j.commits)-1].Events[0].Key != "2" {
 				b, err := j.next()
@@ -186,15 +186,15 @@ func TestSilentChangesCauseSnapshot(t *testing.T) {
 func TestDroppedTableDoesNotStopOthers(t *testing.T) {
 	url, sql := database(t)
 	run(t, sql, "create table items(id int primary key, name text); create table old(id int primary key)")
-	j := newJournal(t, settings{url: url, tables: []tableName{{"public", "items"}, {"public", "old"}}})
+	j := newFakeLog(t, settings{url: url, tables: []tableName{{"public", "items"}, {"public", "old"}}})
 	must(t, j.open())
 	j.awaitSlot()
 	must(t, j.drainInto(j.write)) // a table that is dropped during its snapshot gives another error
-	again := func(do, why string) {
+	again := func(do, reason string) {
 		t.Helper()
-		watchful(j)
+		useShortWatchIntervals(j)
 		run(t, sql, do)
-		if err := j.fails(); !strings.Contains(err.Error(), why) {
+		if err := j.readUntilError(); !strings.Contains(err.Error(), reason) {
 			t.Fatal(err)
 		}
 		j.close()
@@ -205,36 +205,36 @@ func TestDroppedTableDoesNotStopOthers(t *testing.T) {
 		return strings.Contains(strings.Join(j.feed.Status().Warnings, "\n"), "table public.old not found. The other tables are captured")
 	})
 	run(t, sql, "insert into items values (1, 'one')")
-	j.until("I items >1,one")
+	j.readUntil("I items >1,one")
 	again("create table old(id int primary key); insert into old values (7)", "public.old now exists")
-	j.until("R old >7")
+	j.readUntil("R old >7")
 	run(t, sql, "insert into old values (8)")
-	j.until("I old >8")
+	j.readUntil("I old >8")
 }
 
 // After a key change, the rows' streams are named after the new key.
 func TestKeyChangeCausesSnapshot(t *testing.T) {
-	j, sql := items(t)
+	j, sql := startItemsCapture(t)
 	run(t, sql, "insert into items values (1, 'one')")
-	j.until("I items >1,one")
-	watchful(j)
+	j.readUntil("I items >1,one")
+	useShortWatchIntervals(j)
 	run(t, sql, "alter table items drop constraint items_pkey, add primary key (name)")
-	if err := j.fails(); !strings.Contains(err.Error(), "public.items has a different primary key") {
+	if err := j.readUntilError(); !strings.Contains(err.Error(), "public.items has a different primary key") {
 		t.Fatal(err)
 	}
 	j.close()
 	must(t, j.open())
-	j.until("R items >1,one")
+	j.readUntil("R items >1,one")
 }
 
 // After the source's definition changes, the rows in the log have the wrong topic or columns.
 func TestDefinitionChangeCausesSnapshot(t *testing.T) {
-	j, sql := items(t)
+	j, sql := startItemsCapture(t)
 	run(t, sql, "insert into items values (1, 'one')")
-	j.until("I items >1,one")
+	j.readUntil("I items >1,one")
 	declare := func(topic string, excluded ...string) {
 		j.close()
-		j.origin.declared = &resource.Source{Topic: topic, Postgres: &resource.PostgresSource{Tables: []string{"items"}, ExcludeColumns: excluded}}
+		j.connector.routing = &resource.Source{Topic: topic, Postgres: &resource.PostgresSource{Tables: []string{"items"}, ExcludeColumns: excluded}}
 		must(t, j.open())
 	}
 	declare("a")
@@ -242,14 +242,14 @@ func TestDefinitionChangeCausesSnapshot(t *testing.T) {
 	must(t, err)
 	j.write(b)
 	declare("b", "items.name")
-	j.until("R items >1,one")
-	for j.cursor["tables"].(map[string]any)["public.items"].(map[string]any)["unread"] == true {
+	j.readUntil("R items >1,one")
+	for j.checkpoint["tables"].(map[string]any)["public.items"].(map[string]any)["unread"] == true {
 		b, err := j.next()
 		must(t, err)
 		j.write(b)
 	}
 	declare("b")
-	j.until("R items >1,one")
+	j.readUntil("R items >1,one")
 }
 
 func TestPartitions(t *testing.T) {
@@ -257,13 +257,13 @@ func TestPartitions(t *testing.T) {
 	run(t, sql, `create table days(id int primary key) partition by range (id);
 		create table days1 partition of days for values from (0) to (10);
 		create table days2(id int primary key); insert into days2 values (10)`)
-	j := newJournal(t, settings{url: url, tables: []tableName{{"public", "days"}}, fromEnd: true})
+	j := newFakeLog(t, settings{url: url, tables: []tableName{{"public", "days"}}, fromEnd: true})
 	must(t, j.open())
 	j.awaitSlot()
 	run(t, sql, "insert into days values (1)")
-	j.until("I days >1")
+	j.readUntil("I days >1")
 	states := func() map[string]*tableState {
-		m, err := j.feed.(*feed).readTableStates(t.Context(), sql, j.origin.tables...)
+		m, err := j.feed.(*feed).readTableStates(t.Context(), sql, j.connector.tables...)
 		must(t, err)
 		return m
 	}
@@ -284,20 +284,20 @@ func TestPartitions(t *testing.T) {
 
 // A source that cannot start because its table is missing still protects the database.
 func TestFailedOpenProtectsDatabase(t *testing.T) {
-	j, sql := items(t, func(s *settings) { s.walLimit = 18 << 20 })
-	run(t, sql, "create table kept(id int primary key); alter publication "+quoted(j.origin.name)+" add table kept; insert into kept values (1)")
+	j, sql := startItemsCapture(t, func(s *settings) { s.walLimit = 18 << 20 })
+	run(t, sql, "create table kept(id int primary key); alter publication "+quoted(j.connector.name)+" add table kept; insert into kept values (1)")
 	j.close()
 	run(t, sql, "drop table items; alter table kept drop constraint kept_pkey")
-	_ = j.refused()
-	before := j.origin.Held()
+	_ = j.openError()
+	before := j.connector.RetainedBytes()
 	run(t, sql, "insert into others select n, repeat('x', 1000) from generate_series(1, 10000) n")
-	_ = j.refused()
-	if now := j.origin.Held(); now < before+10_000_000 {
+	_ = j.openError()
+	if now := j.connector.RetainedBytes(); now < before+10_000_000 {
 		t.Errorf("the database retains %d bytes, but the source reports %d", before+10_000_000, now)
 	}
 	run(t, sql, "insert into others select n, repeat('x', 1000) from generate_series(1, 20000) n")
 	err := j.open()
-	var stop *source.Stop
+	var stop *source.StopError
 	if !errors.As(err, &stop) || !strings.Contains(stop.Message, "table public.items not found") || !strings.Contains(stop.Message, "slot was dropped") {
 		t.Errorf("got %v", err)
 	}

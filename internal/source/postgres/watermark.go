@@ -61,13 +61,13 @@ func (m *merger) note(xid uint32, c *Change) {
 	case c.Op == opTruncate:
 		n.wholeTable = true
 		m.notes = append(m.notes, n)
-	case c.Op == opUpdate && !c.MovesKey():
-		n.key, n.updated, n.omitted = c.Relation.NameOf(c.New), true, c.Lacks()
+	case c.Op == opUpdate && !c.ChangesKey():
+		n.key, n.updated, n.omitted = c.Relation.RowID(c.New), true, c.MissingColumns()
 		m.notes = append(m.notes, n)
 	default:
 		for _, row := range [][]Cell{c.Old, c.New} {
 			if row != nil {
-				n.key = c.Relation.NameOf(row)
+				n.key = c.Relation.RowID(row)
 				m.notes = append(m.notes, n)
 			}
 		}
@@ -122,7 +122,7 @@ func (m *merger) merge(mark int) *chunk {
 		return c
 	}
 	c.rows = slices.DeleteFunc(c.rows, func(row []Cell) bool {
-		n, ok := changed[c.rel.NameOf(row)]
+		n, ok := changed[c.rel.RowID(row)]
 		return ok && !n.keepOmitted(c.rel, row)
 	})
 	return c

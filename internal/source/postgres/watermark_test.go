@@ -32,8 +32,8 @@ const (
 var rules = []string{ruleMark, ruleCompare, ruleColumns, ruleUpdated, ruleFence, ruleRestart, ruleBegin, ruleNoted, ruleRevision, ruleFetch, ruleUntil}
 
 const (
-	worldRows  = 3
-	worldChunk = 2
+	simRows      = 3
+	simChunkRows = 2
 )
 
 // pair is a row with a small column and a large one.
@@ -51,7 +51,7 @@ const (
 	running = iota
 	committed
 	visible
-	undone
+	aborted
 )
 
 type step struct {
@@ -94,10 +94,10 @@ type written struct {
 	age      int
 }
 
-// world simulates a database with one table, the log and the source between them.
-type world struct {
+// simulation simulates a database with one table, the log and the source between them.
+type simulation struct {
 	*rand.Rand
-	without string
+	disabledRule string
 
 	start pairs
 	all   []transaction // indexed by transaction ID
@@ -107,7 +107,7 @@ type world struct {
 	at, age, began, last int // WAL position; number of snapshots; the latest snapshot; the last row read
 	reading, swept       bool
 	known                int  // number of drops that the last snapshot knew about
-	disorder             bool // an older version of a row was written after a newer one
+	outOfOrder           bool // an older version of a row was written after a newer one
 
 	// The remaining fields are lost in a crash.
 	*merger
@@ -116,9 +116,9 @@ type world struct {
 	found                       map[string]int // the stale streams that the sweep found, with their revisions
 }
 
-func newWorld(seed uint64, without string) *world {
-	w := &world{Rand: rand.New(rand.NewPCG(seed, 0)), without: without, start: pairs{}, log: map[string]*written{}, known: -1, swept: true}
-	for row := range worldRows {
+func newSimulation(seed uint64, without string) *simulation {
+	w := &simulation{Rand: rand.New(rand.NewPCG(seed, 0)), disabledRule: without, start: pairs{}, log: map[string]*written{}, known: -1, swept: true}
+	for row := range simRows {
 		if w.IntN(2) == 0 {
 			w.start[row] = pair{"s", "s"}
 		}
@@ -130,16 +130,16 @@ func newWorld(seed uint64, without string) *world {
 	return w
 }
 
-func (w *world) restart() {
+func (w *simulation) restart() {
 	w.merger, w.Events = &merger{}, newRowEvents(sourceOf("t", "public.t"))
 	w.markAt, w.beginAt, w.found = -1, -1, nil
-	if w.without == ruleRestart && w.reading {
+	if w.disabledRule == ruleRestart && w.reading {
 		w.fencePassed = true
 	}
 }
 
 // table returns the rows that a snapshot sees after the given number of commits.
-func (w *world) table(commits int, sees func(xid int) bool) pairs {
+func (w *simulation) table(commits int, sees func(xid int) bool) pairs {
 	rows := maps.Clone(w.start)
 	for _, xid := range w.wal[:commits] {
 		for _, s := range w.all[xid].changes {
@@ -153,9 +153,9 @@ func (w *world) table(commits int, sees func(xid int) bool) pairs {
 
 func everything(int) bool { return true }
 
-func (w *world) isVisible(xid int) bool { return w.all[xid].state == visible }
+func (w *simulation) isVisible(xid int) bool { return w.all[xid].state == visible }
 
-func (w *world) snapshot() snapshot {
+func (w *simulation) snapshot() snapshot {
 	s := snapshot{xmax: uint64(len(w.all))}
 	for xid, t := range w.all {
 		if t.state == running || t.state == committed {
@@ -169,7 +169,7 @@ func (w *world) snapshot() snapshot {
 }
 
 // application performs one step: a transaction begins, commits, rolls back or becomes visible.
-func (w *world) application() {
+func (w *simulation) application() {
 	if w.IntN(3) == 0 {
 		w.all = append(w.all, transaction{})
 		return
@@ -182,14 +182,14 @@ func (w *world) application() {
 	case t.state == committed:
 		t.state = visible
 	case t.state == running && w.IntN(5) == 0:
-		t.state = undone
+		t.state = aborted
 	case t.state == running:
 		w.commit(xid)
 	}
 }
 
 // commit lets a transaction change unlocked rows. Rows written by others stay locked until they are visible.
-func (w *world) commit(xid int) {
+func (w *simulation) commit(xid int) {
 	locked, all := map[int]bool{}, false
 	for _, t := range w.all {
 		for _, s := range t.changes {
@@ -200,10 +200,10 @@ func (w *world) commit(xid int) {
 	}
 	rows, t := w.table(len(w.wal), everything), &w.all[xid]
 	for n := range 1 + w.IntN(2) {
-		s := step{op: []string{"insert", "insert", "update", "update", "large", "delete", "move", "truncate", "drop"}[w.IntN(9)], row: w.IntN(worldRows),
+		s := step{op: []string{"insert", "insert", "update", "update", "large", "delete", "move", "truncate", "drop"}[w.IntN(9)], row: w.IntN(simRows),
 			value: fmt.Sprint("t", xid, ".", n)}
 		if s.to = s.row; s.op == "move" {
-			s.to = w.IntN(worldRows)
+			s.to = w.IntN(simRows)
 		}
 		if all || locked[s.row] || locked[s.to] || s.op == "truncate" && len(locked) > 0 || s.op == "move" && s.to == s.row || !s.possible(rows) {
 			continue
@@ -218,7 +218,7 @@ var simulated = &Relation{ID: 1, Schema: "public", Table: "t", Identity: 'd',
 	Columns: []Column{{Name: "id", Type: 23, Key: true}, {Name: "small", Type: 25}, {Name: "large", Type: 25}}}
 
 // stepSource performs the source's next step and reports whether there was one.
-func (w *world) stepSource() bool {
+func (w *simulation) stepSource() bool {
 	switch drops := w.drops(); {
 	case w.beginAt == w.at:
 		w.begin(w.beginKnown)
@@ -227,7 +227,7 @@ func (w *world) stepSource() bool {
 	case w.at < len(w.wal) && w.IntN(3) > 0:
 		w.deliver()
 	case w.beginAt < 0 && !w.reading && w.known != drops:
-		if w.beginAt, w.beginKnown = len(w.wal), drops; w.without == ruleBegin {
+		if w.beginAt, w.beginKnown = len(w.wal), drops; w.disabledRule == ruleBegin {
 			w.begin(drops)
 		}
 	case w.reading && w.chunk == nil:
@@ -245,7 +245,7 @@ func (w *world) stepSource() bool {
 }
 
 // drops returns the number of partitions that have been dropped from the catalog.
-func (w *world) drops() (n int) {
+func (w *simulation) drops() (n int) {
 	for _, t := range w.all {
 		for _, s := range t.changes {
 			if t.state == visible && (s.op == "drop" || s.op == "truncate") {
@@ -256,20 +256,20 @@ func (w *world) drops() (n int) {
 	return n
 }
 
-func (w *world) begin(known int) {
-	if w.without == ruleNoted {
+func (w *simulation) begin(known int) {
+	if w.disabledRule == ruleNoted {
 		known = w.drops()
 	}
 	w.known, w.reading, w.last, w.beginAt, w.markAt = known, true, -1, -1, -1
 	w.age++
 	w.began, w.swept, w.found = w.age, true, nil
-	w.merger = &merger{fencePassed: w.without == ruleFence}
+	w.merger = &merger{fencePassed: w.disabledRule == ruleFence}
 }
 
-func (w *world) query() {
+func (w *simulation) query() {
 	if w.fence == 0 && !w.fencePassed {
 		w.setFence(uint64(len(w.all)))
-		w.all = append(w.all, transaction{state: undone})
+		w.all = append(w.all, transaction{state: aborted})
 	}
 	now := w.snapshot()
 	if !w.ready(&now) {
@@ -278,21 +278,21 @@ func (w *world) query() {
 	rows := w.table(len(w.wal), w.isVisible)
 	c := &chunk{seen: now, rel: simulated}
 	for _, key := range slices.Sorted(maps.Keys(rows)) {
-		if key > w.last && len(c.rows) < worldChunk {
+		if key > w.last && len(c.rows) < simChunkRows {
 			c.rows, c.last = append(c.rows, cells(strconv.Itoa(key), rows[key].small, rows[key].large)), []string{strconv.Itoa(key)}
 		}
 	}
-	if len(c.rows) < worldChunk {
+	if len(c.rows) < simChunkRows {
 		c.last = nil
 	}
-	if w.addChunk(c); w.without == ruleMark {
+	if w.addChunk(c); w.disabledRule == ruleMark {
 		w.write()
 	}
 }
 
-func (w *world) write() {
+func (w *simulation) write() {
 	w.markAt = -1
-	switch w.without {
+	switch w.disabledRule {
 	case ruleCompare:
 		w.notes = nil
 	case ruleColumns:
@@ -313,7 +313,7 @@ func (w *world) write() {
 	for _, row := range c.rows {
 		key, _ := strconv.Atoi(string(row[0].Text))
 		if is, there := now[key]; there && (string(row[2].Text) != is.large || row[1].Kind == cellText && string(row[1].Text) != is.small) {
-			w.disorder = true
+			w.outOfOrder = true
 		}
 		w.fold(w.Events.Append(nil, &Change{Op: opRead, Relation: simulated, New: row}, &changePos{}))
 	}
@@ -325,7 +325,7 @@ func (w *world) write() {
 }
 
 // deliver writes the next transaction of the stream.
-func (w *world) deliver() {
+func (w *simulation) deliver() {
 	xid := w.wal[w.at]
 	rows := w.table(w.at, everything)
 	for _, s := range w.all[xid].changes {
@@ -334,7 +334,7 @@ func (w *world) deliver() {
 		if c == nil {
 			continue
 		}
-		if s.op == "move" && w.without != ruleFetch {
+		if s.op == "move" && w.disabledRule != ruleFetch {
 			w.fetchToast(xid, s.to, c)
 		}
 		w.fold(w.Events.Append(nil, c, &changePos{}))
@@ -367,8 +367,8 @@ func (s step) change(before pairs) *Change {
 }
 
 // fetchToast completes a row whose key changed, once the change is visible.
-func (w *world) fetchToast(xid, key int, c *Change) {
-	if w.without != ruleUntil {
+func (w *simulation) fetchToast(xid, key int, c *Change) {
+	if w.disabledRule != ruleUntil {
 		w.all[xid].state = visible
 	}
 	if row, ok := w.table(len(w.wal), w.isVisible)[key]; ok {
@@ -377,7 +377,7 @@ func (w *world) fetchToast(xid, key int, c *Change) {
 }
 
 // fold applies events to a replica of the table.
-func (w *world) fold(events []source.Event) {
+func (w *simulation) fold(events []source.Event) {
 	for _, e := range events {
 		if e.Type == cdc.TypeTruncated {
 			continue
@@ -404,7 +404,7 @@ func (w *world) fold(events []source.Event) {
 
 // sweep first finds the streams without an event since the snapshot began. On its next call, it deletes those that
 // still have none.
-func (w *world) sweep() {
+func (w *simulation) sweep() {
 	if w.found == nil {
 		w.found = map[string]int{}
 		for key, s := range w.log {
@@ -415,7 +415,7 @@ func (w *world) sweep() {
 		return
 	}
 	for key, revision := range w.found {
-		if s := w.log[key]; s.revision == revision || w.without == ruleRevision {
+		if s := w.log[key]; s.revision == revision || w.disabledRule == ruleRevision {
 			s.row = nil
 			s.revision++
 		}
@@ -424,7 +424,7 @@ func (w *world) sweep() {
 }
 
 // run executes steps in random order and then lets the system settle.
-func (w *world) run(t *testing.T) bool {
+func (w *simulation) run(t *testing.T) bool {
 	for range 60 {
 		switch w.IntN(40) {
 		case 0:
@@ -439,7 +439,7 @@ func (w *world) run(t *testing.T) bool {
 	}
 	for i := range w.all {
 		if w.all[i].state == running {
-			w.all[i].state = undone
+			w.all[i].state = aborted
 		}
 	}
 	for n := 0; ; n++ {
@@ -466,23 +466,23 @@ func (w *world) run(t *testing.T) bool {
 		want[strconv.Itoa(key)] = map[string]any{"id": float64(key), "small": row.small, "large": row.large}
 	}
 	a, b := fmt.Sprint(got), fmt.Sprint(want)
-	if (a != b || w.disorder) && w.without == "" {
-		t.Errorf("the log has  %s\nthe table has %s\nout of order: %t", a, b, w.disorder)
+	if (a != b || w.outOfOrder) && w.disabledRule == "" {
+		t.Errorf("the log has  %s\nthe table has %s\nout of order: %t", a, b, w.outOfOrder)
 	}
-	return a == b && !w.disorder
+	return a == b && !w.outOfOrder
 }
 
 // Once settled, the log matches the table in every run, and disabling any rule makes some run fail.
 func TestWatermarkSimulation(t *testing.T) {
 	for seed := range uint64(1000) {
-		if !newWorld(seed, "").run(t) {
+		if !newSimulation(seed, "").run(t) {
 			t.Fatalf("seed %d", seed)
 		}
 	}
 	for _, rule := range rules {
 		seed, held := uint64(0), true
 		for ; held && seed < 20_000; seed++ {
-			held = newWorld(seed, rule).run(t)
+			held = newSimulation(seed, rule).run(t)
 		}
 		if held {
 			t.Errorf("nothing is lost without the rule that %s", rule)

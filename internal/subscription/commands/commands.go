@@ -60,7 +60,7 @@ var _ subscription.Sink = (*Sink)(nil)
 // Open returns the sink for a subscription with the given unique ID. An error means that the definition is invalid.
 func Open(id string, s *resource.Subscription, options Options) (*Sink, error) {
 	to, language := s.To.Entity, filter.NewValues(s.WithState)
-	o := &Sink{subscription: id, options: options, removals: slices.Contains(s.Types, event.Tombstone), parks: s.OnError == resource.ParkEvent}
+	o := &Sink{subscription: id, options: options, removals: slices.Contains(s.Types, event.Tombstone), parks: s.OnError == resource.OnErrorParkEvent}
 	var err error
 	if o.kind, err = language.Name("to.entity.kind", resource.Template(to.Kind).All()); err != nil {
 		return nil, err
@@ -130,7 +130,7 @@ func (o *Sink) send(ctx context.Context, e *subscription.Event, c *entity.Call) 
 		To:       inbox.Target{Kind: c.Kind, Key: c.Key},
 		Sequence: inbox.Sequence{Recorded: v.Recorded, Revision: v.Revision},
 		Fence:    inbox.Fence{Epoch: e.Epoch, Term: o.options.Term},
-		Late:     e.Late, Parks: o.parks, Execute: execute, Refuses: countsAgainstEvent,
+		Late:     e.Late, Parks: o.parks, Execute: execute, IsRefusal: countsAgainstEvent,
 	})
 }
 
@@ -138,7 +138,7 @@ func (o *Sink) send(ctx context.Context, e *subscription.Event, c *entity.Call) 
 // against the event.
 func failure(err error) *subscription.Failure {
 	f := subscription.EntityFailure(err)
-	if e := errs.As(err); e.Code == errs.Unavailable && e.Details["reason"] == inbox.Reason {
+	if e := errs.As(err); e.Code == errs.Unavailable && e.Details["reason"] == inbox.ReasonReceipt {
 		f.Fault, f.Partial = subscription.FaultSink, true
 	}
 	return f
@@ -147,7 +147,7 @@ func failure(err error) *subscription.Failure {
 // countsAgainstEvent reports whether an error can make the lane skip or park the event.
 func countsAgainstEvent(err error) bool {
 	fault := failure(err).Fault
-	return fault == subscription.FaultEvent || fault == subscription.FaultUnclear
+	return fault == subscription.FaultEvent || fault == subscription.FaultUnknown
 }
 
 // isDuplicate reports whether err means that the command ID was already used for a different command. That happens if

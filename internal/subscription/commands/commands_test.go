@@ -15,13 +15,13 @@ import (
 	"github.com/gesta-db/gesta/internal/subscription"
 )
 
-func paid(t *testing.T, id, data string) subscription.Event {
+func paidEvent(t *testing.T, id, data string) subscription.Event {
 	t.Helper()
-	return recorded(t, id, data, "o-7", 1, 1, 1)
+	return recordedEvent(t, id, data, "o-7", 1, 1, 1)
 }
 
-// recorded returns an event of the topic orders.
-func recorded(t *testing.T, id, data, key string, offset, revision uint64, at int64) subscription.Event {
+// recordedEvent returns an event of the topic orders.
+func recordedEvent(t *testing.T, id, data, key string, offset, revision uint64, at int64) subscription.Event {
 	t.Helper()
 	of := eventwire.Event{ID: id, Type: "OrderPaid", ContentType: "application/json", Data: []byte(data)}
 	e := subscription.Event{Recorded: eventwire.AppendRecorded(nil, eventwire.AppendEvent(nil, &of), offset, revision, []byte("orders"), []byte(key), at)}
@@ -59,7 +59,7 @@ func TestCommand(t *testing.T) {
 	execute := func(_ context.Context, c *entity.Call) error { got = c; return nil }
 	to := resource.Entity{Kind: "invoice-{data.region}", Key: "data.customer", Command: "Open{type}"}
 	to.Data = `{"order": key, "total": data.total, "was": state.n}`
-	e := paid(t, "e1", `{"region":"eu","customer":42,"total":0.10}`)
+	e := paidEvent(t, "e1", `{"region":"eu","customer":42,"total":0.10}`)
 	e.State = &event.State{Payload: event.Payload{Data: []byte(`{"n":3}`)}}
 	send := func(o *Sink, e subscription.Event) *entity.Call {
 		t.Helper()
@@ -78,7 +78,7 @@ func TestCommand(t *testing.T) {
 	if again.ID != c.ID || string(again.Payload.Data) != `{"region":"eu","customer":42,"total":0.10}` {
 		t.Errorf("after a definition change, the event sends %+v; it sent %s before", again, c.ID)
 	}
-	other, restarted := paid(t, "e2", `{"region":"eu","customer":42}`), e
+	other, restarted := paidEvent(t, "e2", `{"region":"eu","customer":42}`), e
 	restarted.Restart = 5
 	ids := map[string]bool{c.ID: true, send(open(t, "s_2", to, execute), e).ID: true}
 	ids[send(open(t, "s_1", to, execute), other).ID] = true
@@ -90,7 +90,7 @@ func TestCommand(t *testing.T) {
 
 // TestRemovals checks that a tombstone produces a command only if the subscription selects its type.
 func TestRemovals(t *testing.T) {
-	c := event.NewRemoval("orders", "o-7", "e1", event.Expect{}, time.Unix(1, 0))
+	c := event.NewErasureTombstone("orders", "o-7", "e1", event.Expect{}, time.Unix(1, 0))
 	e := subscription.Event{Recorded: eventwire.AppendRecorded(nil, c.Streams[0].Events[0].Bytes, 1, 1, []byte("orders"), []byte("o-7"), 1)}
 	if err := eventwire.ViewRecorded(e.Recorded, &e.View); err != nil {
 		t.Fatal(err)
@@ -114,7 +114,7 @@ func TestFaults(t *testing.T) {
 	o := open(t, "s_1", to, func(context.Context, *entity.Call) error { return answer })
 	fault := func(data string) (subscription.Fault, string) {
 		var f *subscription.Failure
-		if err := o.Deliver(t.Context(), []subscription.Event{paid(t, "e1", data)}); err != nil && !errors.As(err, &f) {
+		if err := o.Deliver(t.Context(), []subscription.Event{paidEvent(t, "e1", data)}); err != nil && !errors.As(err, &f) {
 			t.Fatal(err)
 		}
 		if f == nil {
@@ -135,7 +135,7 @@ func TestFaults(t *testing.T) {
 		{errs.New(errs.Unavailable, "nobody").With("reason", "no_handler"), subscription.FaultSink, "unavailable"},
 		{errs.New(errs.Busy, "full"), subscription.FaultSink, "busy"},
 		{inbox.Unavailable(errors.New("cannot read")), subscription.FaultSink, "unavailable"},
-		{errs.New(errs.Internal, "it fails"), subscription.FaultUnclear, "internal"},
+		{errs.New(errs.Internal, "it fails"), subscription.FaultUnknown, "internal"},
 	} {
 		answer = one.err
 		if got, code := fault(`{"customer":"c","total":1}`); got != one.want || code != one.code {

@@ -35,7 +35,7 @@ func TestSimulation(t *testing.T) {
 	counts := map[string]int{}
 	sink := open(t, "s", resource.Entity{Kind: "account", Key: "data.to", Command: "Pay", Data: "data.offset"}, nil)
 	for seed := range seeds {
-		newWorld(t, seed, sink, counts).run()
+		newSimulation(t, seed, sink, counts).run()
 	}
 	for _, what := range []string{"commit", "late commit", "delayed write", "conflict", "deposed", "restore", "replay"} {
 		if counts[what] == 0 {
@@ -44,21 +44,21 @@ func TestSimulation(t *testing.T) {
 	}
 }
 
-// world is the state of one simulation. It implements Receipts.
-type world struct {
-	t      *testing.T
-	seed   uint64
-	rand   *rand.Rand
-	now    time.Time
-	calm   bool // no more faults occur, and the handler accepts
-	trace  []string
-	counts map[string]int
+// simulation is the state of one simulation. It implements Receipts.
+type simulation struct {
+	t              *testing.T
+	seed           uint64
+	rand           *rand.Rand
+	now            time.Time
+	faultsDisabled bool // no more faults occur, and the handler accepts
+	trace          []string
+	counts         map[string]int
 
 	// The source shard. The offset of an event is its index plus 1.
 	sink          *Sink // copied for each worker
-	set           lane.Settings
+	settings      lane.Settings
 	events        []subscription.Event
-	checkpoint    subscription.Cursor
+	checkpoint    subscription.Checkpoint
 	history, term uint64
 	workers       []*worker // the last one leads
 
@@ -88,61 +88,61 @@ type worker struct {
 
 // step is an action that the scheduler runs at a random later time. of is nil for a write that has outlived its caller.
 type step struct {
-	of   *worker
-	run  func()
-	stop func()
+	worker *worker
+	run    func()
+	stop   func()
 }
 
-func newWorld(t *testing.T, seed uint64, sink *Sink, counts map[string]int) *world {
-	w := &world{
+func newSimulation(t *testing.T, seed uint64, sink *Sink, counts map[string]int) *simulation {
+	w := &simulation{
 		t: t, seed: seed, rand: rand.New(rand.NewPCG(seed, 0)), now: time.Unix(1_700_000_000, 0), counts: counts,
 		sink: sink, history: 1, term: 10,
 		receipts: map[string]storedReceipt{}, effects: map[uint64]int{}, decided: map[uint64]bool{}, done: map[uint64]bool{},
 	}
-	w.set = lane.Settings{
-		Commands: true, Concurrency: 2, Batch: 1, BatchBytes: 1 << 20, Window: 100, WindowBytes: 1 << 20,
-		Attempts: 1 + w.rand.IntN(2), Every: 100 * time.Millisecond,
-		OnError: []lane.Policy{lane.ParkStream, lane.ParkEvent, lane.SkipEvent}[w.rand.IntN(3)],
+	w.settings = lane.Settings{
+		Commands: true, Concurrency: 2, BatchEvents: 1, BatchBytes: 1 << 20, WindowEvents: 100, WindowBytes: 1 << 20,
+		Attempts: 1 + w.rand.IntN(2), RetryInterval: 100 * time.Millisecond,
+		OnError: []lane.ErrorPolicy{lane.ParkStream, lane.ParkEvent, lane.SkipEvent}[w.rand.IntN(3)],
 	}
-	w.set.Strict = w.set.OnError != lane.ParkStream && w.chance(30)
+	w.settings.Strict = w.settings.OnError != lane.ParkStream && w.chance(30)
 	revisions := map[string]uint64{}
 	for offset := uint64(1); offset <= 6; offset++ {
 		key := strconv.Itoa(w.rand.IntN(2))
 		revisions[key]++
 		data := fmt.Sprintf(`{"to":%d,"offset":%d}`, w.rand.IntN(2), offset)
-		w.events = append(w.events, recorded(t, fmt.Sprint(offset), data, key, offset, revisions[key], int64(offset/2)))
+		w.events = append(w.events, recordedEvent(t, fmt.Sprint(offset), data, key, offset, revisions[key], int64(offset/2)))
 	}
 	return w
 }
 
-func (w *world) chance(percent int) bool { return !w.calm && w.rand.IntN(100) < percent }
+func (w *simulation) chance(percent int) bool { return !w.faultsDisabled && w.rand.IntN(100) < percent }
 
-func (w *world) note(what string, args ...any) {
+func (w *simulation) logf(what string, args ...any) {
 	w.counts[what]++
 	w.trace = append(w.trace, fmt.Sprint(what, " ", args))
 }
 
-func (w *world) fail(format string, args ...any) {
+func (w *simulation) fail(format string, args ...any) {
 	w.t.Helper()
-	w.t.Fatalf("seed %d: %s\n%+v\n%s", w.seed, fmt.Sprintf(format, args...), w.set, strings.Join(w.trace, "\n"))
+	w.t.Fatalf("seed %d: %s\n%+v\n%s", w.seed, fmt.Sprintf(format, args...), w.settings, strings.Join(w.trace, "\n"))
 }
 
-func (w *world) leader() *worker { return w.workers[len(w.workers)-1] }
+func (w *simulation) leader() *worker { return w.workers[len(w.workers)-1] }
 
-func (w *world) run() {
+func (w *simulation) run() {
 	defer func() { w.end(w.workers...) }()
 	w.elect()
 	for range 150 {
 		switch {
 		case w.chance(2):
-			w.note("crash")
+			w.logf("crash")
 			w.end(w.leader())
 			w.elect()
 		case w.chance(2):
-			w.note("deposed")
+			w.logf("deposed")
 			w.elect()
 		case w.chance(1) && w.checkpoint.Position.History != 0:
-			w.note("restore")
+			w.logf("restore")
 			w.end(w.workers...)
 			w.history, w.term = w.history+1, 0
 			w.elect()
@@ -151,7 +151,7 @@ func (w *world) run() {
 		}
 		w.step()
 	}
-	w.calm = true
+	w.faultsDisabled = true
 	w.end(w.workers[:len(w.workers)-1]...)
 	for i := 0; len(w.steps) > 0 || len(w.checkpoint.Holds) > 0 || w.checkpoint.Position.Offset < uint64(len(w.events)); i++ {
 		if i == 2000 {
@@ -164,35 +164,35 @@ func (w *world) run() {
 	}
 	for i := range w.events {
 		offset := uint64(i + 1)
-		if !w.decided[offset] || w.set.OnError != lane.SkipEvent && !w.done[offset] {
+		if !w.decided[offset] || w.settings.OnError != lane.SkipEvent && !w.done[offset] {
 			w.fail("event %d was lost", offset)
 		}
 	}
 }
 
-func (w *world) replay() {
+func (w *simulation) replay() {
 	if c := w.leader().core; c.Ready() && c.Replay(w.now, subscription.HoldKey{}) == nil {
-		w.note("replay")
+		w.logf("replay")
 	}
 }
 
 // elect starts the worker of a new term. Earlier workers can no longer write the checkpoint.
-func (w *world) elect() {
+func (w *simulation) elect() {
 	w.term++
 	sink := *w.sink
-	sink.parks = w.set.OnError == lane.ParkEvent
+	sink.parks = w.settings.OnError == lane.ParkEvent
 	sink.options = Options{Execute: w.execute, Receipts: w, Term: w.term}
-	w.workers = append(w.workers, &worker{core: lane.NewCore(w.set), sink: &sink})
+	w.workers = append(w.workers, &worker{core: lane.NewCore(w.settings), sink: &sink})
 }
 
 // end stops workers. The writes that they have sent may still arrive.
-func (w *world) end(workers ...*worker) {
+func (w *simulation) end(workers ...*worker) {
 	for _, k := range workers {
 		k.ended = true
 	}
 	var stops []func()
 	w.steps = slices.DeleteFunc(w.steps, func(s *step) bool {
-		ended := s.of != nil && s.of.ended
+		ended := s.worker != nil && s.worker.ended
 		if ended && s.stop != nil {
 			stops = append(stops, s.stop)
 		}
@@ -204,7 +204,7 @@ func (w *world) end(workers ...*worker) {
 }
 
 // step starts the work that the cores request, and then completes one pending step or advances the time.
-func (w *world) step() {
+func (w *simulation) step() {
 	for _, k := range w.workers {
 		if !k.ended {
 			w.start(k)
@@ -215,16 +215,16 @@ func (w *world) step() {
 		return
 	}
 	i := w.rand.IntN(len(w.steps))
-	if s := w.steps[i]; s.of != nil || !w.chance(80) {
+	if s := w.steps[i]; s.worker != nil || !w.chance(80) {
 		w.steps = slices.Delete(w.steps, i, i+1)
 		s.run()
 	}
 }
 
 // start schedules the I/O that a worker's core requests.
-func (w *world) start(k *worker) {
-	later := func(run func()) { w.steps = append(w.steps, &step{of: k, run: run}) }
-	if at, epoch, ok := k.core.From(); ok && epoch != k.epoch {
+func (w *simulation) start(k *worker) {
+	later := func(run func()) { w.steps = append(w.steps, &step{worker: k, run: run}) }
+	if at, epoch, ok := k.core.ReadPosition(); ok && epoch != k.epoch {
 		k.epoch = epoch
 		end := position.Position{Shard: 1, History: w.history, Offset: uint64(len(w.events))}
 		k.core.Read(w.now, epoch, slices.Clone(w.events[at.Offset:]), end)
@@ -242,8 +242,8 @@ func (w *world) start(k *worker) {
 				k.core.Written(w.now, write, errs.New(errs.NoLeader, "deposed"))
 				return
 			}
-			w.checkpoint = w.stored(&write.Cursor)
-			w.note("checkpoint", w.checkpoint.Position.Offset, w.checkpoint.Holds)
+			w.checkpoint = w.stored(&write.Checkpoint)
+			w.logf("checkpoint", w.checkpoint.Position.Offset, w.checkpoint.Holds)
 			k.core.Written(w.now, write, nil)
 		})
 	}
@@ -252,7 +252,7 @@ func (w *world) start(k *worker) {
 			k.core.Replayed(w.now, read, slices.DeleteFunc(slices.Clone(w.events), func(e subscription.Event) bool {
 				v := &e.View
 				return string(v.Key) != read.HoldKey.Key || v.Revision < read.Revision || v.Offset > read.UpTo ||
-					read.HoldKey.Alone != 0 && v.Revision != read.HoldKey.Alone
+					read.HoldKey.EventRevision != 0 && v.Revision != read.HoldKey.EventRevision
 			}), false)
 		})
 	}
@@ -262,18 +262,18 @@ func (w *world) start(k *worker) {
 }
 
 // stored returns a checkpoint as it is read back from the log.
-func (w *world) stored(c *subscription.Cursor) (back subscription.Cursor) {
+func (w *simulation) stored(c *subscription.Checkpoint) (back subscription.Checkpoint) {
 	if c.Position.History == 0 {
 		return back
 	}
-	if err := back.Fold(c.Encode()); err != nil {
+	if err := back.Apply(c.Encode()); err != nil {
 		w.fail("%v", err)
 	}
 	return back
 }
 
 // deliver runs a delivery as a coroutine, which pauses before and after each access to the target shard.
-func (w *world) deliver(k *worker, d *lane.Delivery) {
+func (w *simulation) deliver(k *worker, d *lane.Delivery) {
 	var pause func()
 	e := &d.Events[0]
 	resume, stop := iter.Pull(func(yield func(struct{}) bool) {
@@ -290,11 +290,11 @@ func (w *world) deliver(k *worker, d *lane.Delivery) {
 		}
 		w.pause, w.late = pause, e.Late
 		err := k.sink.Deliver(w.t.Context(), d.Events)
-		w.note("delivered", k.sink.options.Term, e.View.Offset, err)
+		w.logf("delivered", k.sink.options.Term, e.View.Offset, err)
 		w.done[e.View.Offset] = w.done[e.View.Offset] || err == nil && k == w.leader()
 		k.core.Delivered(w.now, d.ID, err)
 	})
-	s := &step{of: k, stop: stop}
+	s := &step{worker: k, stop: stop}
 	s.run = func() {
 		if _, more := resume(); more {
 			w.steps = append(w.steps, s)
@@ -303,9 +303,9 @@ func (w *world) deliver(k *worker, d *lane.Delivery) {
 	w.steps = append(w.steps, s)
 }
 
-func (w *world) Supports(context.Context, string) (bool, error) { return true, nil }
+func (w *simulation) Supports(context.Context, string) (bool, error) { return true, nil }
 
-func (w *world) Newest(_ context.Context, _ inbox.Target, key string) (uint64, []byte, error) {
+func (w *simulation) Newest(_ context.Context, _ inbox.Target, key string) (uint64, []byte, error) {
 	if w.chance(5) {
 		return 0, nil, errs.New(errs.Internal, "cannot read")
 	}
@@ -314,18 +314,18 @@ func (w *world) Newest(_ context.Context, _ inbox.Target, key string) (uint64, [
 	return r.revision, r.data, nil
 }
 
-func (w *world) Append(_ context.Context, _ inbox.Target, c *event.Commit) error {
+func (w *simulation) Append(_ context.Context, _ inbox.Target, c *event.Commit) error {
 	r := c.Receipt()
 	_, err := w.write(func() (entity.Outcome, error) { return entity.Outcome{}, w.store(r) })
 	return err
 }
 
 // write performs a write on the target shard. If it times out, it takes effect later or never.
-func (w *world) write(do func() (entity.Outcome, error)) (entity.Outcome, error) {
+func (w *simulation) write(do func() (entity.Outcome, error)) (entity.Outcome, error) {
 	if w.chance(20) {
 		if w.chance(80) {
 			w.steps = append(w.steps, &step{run: func() {
-				w.note("delayed write")
+				w.logf("delayed write")
 				_, _ = do()
 			}})
 		}
@@ -336,9 +336,9 @@ func (w *world) write(do func() (entity.Outcome, error)) (entity.Outcome, error)
 	return o, err
 }
 
-func (w *world) store(r *event.Receipt) error {
+func (w *simulation) store(r *event.Receipt) error {
 	if w.receipts[r.Key].revision != r.Expected {
-		w.note("conflict")
+		w.logf("conflict")
 		return errs.New(errs.Conflict, "conflict").With("topic", event.Inbox)
 	}
 	w.receipts[r.Key] = storedReceipt{r.Expected + 1, r.Data}
@@ -346,7 +346,7 @@ func (w *world) store(r *event.Receipt) error {
 }
 
 // execute models the entity runtime and a handler.
-func (w *world) execute(_ context.Context, c *entity.Call) (entity.Outcome, error) {
+func (w *simulation) execute(_ context.Context, c *entity.Call) (entity.Outcome, error) {
 	offset, _ := strconv.ParseUint(string(c.Payload.Data), 10, 64)
 	late := w.late
 	return w.write(func() (entity.Outcome, error) {
@@ -371,9 +371,9 @@ func (w *world) execute(_ context.Context, c *entity.Call) (entity.Outcome, erro
 }
 
 // committed checks the properties when the command for an event has written events.
-func (w *world) committed(offset uint64, late bool) {
-	if w.note("commit", offset); late {
-		w.note("late commit")
+func (w *simulation) committed(offset uint64, late bool) {
+	if w.logf("commit", offset); late {
+		w.logf("late commit")
 	}
 	v := &w.events[offset-1].View
 	if w.effects[offset]++; w.effects[offset] > 1 || w.done[offset] {
@@ -390,9 +390,9 @@ func (w *world) committed(offset uint64, late bool) {
 }
 
 // isDue reports whether the stored checkpoint still requires an event to be delivered.
-func (w *world) isDue(offset uint64) bool {
+func (w *simulation) isDue(offset uint64) bool {
 	v := &w.events[offset-1].View
-	key := subscription.HoldKey{Topic: string(v.Topic), Key: string(v.Key), Alone: v.Revision}
+	key := subscription.HoldKey{Topic: string(v.Topic), Key: string(v.Key), EventRevision: v.Revision}
 	if h, held := w.checkpoint.Holds[key]; held {
 		return !h.Parked()
 	}

@@ -16,16 +16,16 @@ import (
 // Attempt is one delivery of an event to at most one consumer.
 type Attempt struct {
 	Event *subscription.Event
-	// Ended reports the result to the core. It is called once and does not block.
-	Ended func(error)
+	// OnDone reports the result to the core. It is called once and does not block.
+	OnDone func(error)
 	// Name, a unique ID, and Consumer are set when a consumer takes the event.
 	Name, Consumer string
 
-	number   uint64
-	until    time.Time // when the lease expires
-	lane     *Sink
-	isolated bool      // the event must be delivered in isolation
-	since    time.Time // when a consumer took the event
+	number      uint64
+	leaseExpiry time.Time // when the lease expires
+	lane        *Sink
+	isolated    bool      // the event must be delivered in isolation
+	leasedAt    time.Time // when a consumer took the event
 }
 
 // Attempts tracks the attempts of one subscription on one node. Like lane.Core, it is a state machine without a clock
@@ -33,7 +33,7 @@ type Attempt struct {
 type Attempts struct {
 	prefix      string     // prefix of attempt names, which identifies the owning node
 	number      uint64     // number of the last attempt
-	Due         []*Attempt // offered but not yet taken, in order
+	Queued      []*Attempt // offered but not yet taken, in order
 	inFlight    map[string]*Attempt
 	perConsumer map[string]int // number of attempts in flight per consumer
 	isolation   isolation
@@ -49,7 +49,7 @@ func (a *Attempts) Offer(t *Attempt) {
 	a.number++
 	t.number = a.number
 	a.isolation.offered(t)
-	a.Due = append(a.Due, t)
+	a.Queued = append(a.Queued, t)
 }
 
 // Take leases up to limit available events to a consumer until the given time.
@@ -58,7 +58,7 @@ func (a *Attempts) Take(consumer string, limit int, until time.Time) []*Attempt 
 	n := len(taken)
 	name := append(make([]byte, 0, 64), a.prefix...)
 	for _, t := range taken {
-		t.Name, t.Consumer, t.until = string(strconv.AppendUint(name, t.number, 10)), consumer, until
+		t.Name, t.Consumer, t.leaseExpiry = string(strconv.AppendUint(name, t.number, 10)), consumer, until
 		a.inFlight[t.Name] = t
 	}
 	if n > 0 {
@@ -84,14 +84,14 @@ func (a *Attempts) end(t *Attempt, err error) {
 	if a.perConsumer[t.Consumer]--; a.perConsumer[t.Consumer] == 0 {
 		delete(a.perConsumer, t.Consumer)
 	}
-	t.Ended(err)
+	t.OnDone(err)
 }
 
 // extend sets a new lease expiry. It reports whether the attempt was still in flight.
 func (a *Attempts) extend(name string, until time.Time) bool {
 	t := a.inFlight[name]
 	if t != nil {
-		t.until = until
+		t.leaseExpiry = until
 	}
 	return t != nil
 }
@@ -102,19 +102,19 @@ func (a *Attempts) withdraw(t *Attempt, err error) {
 		a.end(t, err)
 		return
 	}
-	if i := slices.Index(a.Due, t); i >= 0 {
-		a.Due = slices.Delete(a.Due, i, i+1)
+	if i := slices.Index(a.Queued, t); i >= 0 {
+		a.Queued = slices.Delete(a.Queued, i, i+1)
 		a.isolation.dequeued(t)
-		t.Ended(err)
+		t.OnDone(err)
 	}
 }
 
 // withdrawQueued ends with err the attempts of a lane that no consumer has taken.
 func (a *Attempts) withdrawQueued(lane *Sink, err error) {
-	a.Due = slices.DeleteFunc(a.Due, func(t *Attempt) bool {
+	a.Queued = slices.DeleteFunc(a.Queued, func(t *Attempt) bool {
 		if t.lane == lane {
 			a.isolation.dequeued(t)
-			t.Ended(err)
+			t.OnDone(err)
 		}
 		return t.lane == lane
 	})
@@ -129,19 +129,19 @@ func (a *Attempts) Leave(consumer string, lost bool) {
 // ExpireLeases reclaims the attempts whose leases have expired. It returns the next expiry, or zero if no attempt is in
 // flight.
 func (a *Attempts) ExpireLeases(now time.Time) (next time.Time) {
-	a.reclaim(func(t *Attempt) bool { return !t.until.After(now) }, true)
+	a.reclaim(func(t *Attempt) bool { return !t.leaseExpiry.After(now) }, true)
 	for _, t := range a.inFlight {
-		next = subscription.Earliest(next, t.until)
+		next = subscription.Earliest(next, t.leaseExpiry)
 	}
 	return next
 }
 
 // reclaim takes the selected attempts back from their consumers and fails them, so that the lanes redeliver the events.
 // lost is set if the consumers vanished or timed out instead of disconnecting cleanly.
-func (a *Attempts) reclaim(which func(*Attempt) bool, lost bool) {
+func (a *Attempts) reclaim(match func(*Attempt) bool, lost bool) {
 	var back []*Attempt
 	for _, t := range a.inFlight {
-		if which(t) {
+		if match(t) {
 			back = append(back, t)
 		}
 	}
@@ -156,7 +156,7 @@ func (a *Attempts) reclaim(which func(*Attempt) bool, lost bool) {
 			a.isolation.recordLoss(t)
 		}
 		if lost && alone[t.Consumer] {
-			f = &subscription.Failure{Lost: true, Code: subscription.CodeNoAnswer, Message: "the consumer's connection was lost, or it did not acknowledge in time"}
+			f = &subscription.Failure{Lost: true, Code: subscription.CodeNoResponse, Message: "the consumer's connection was lost, or it did not acknowledge in time"}
 		}
 		a.end(t, f)
 	}

@@ -17,12 +17,12 @@ func TestIsolation(t *testing.T) {
 		for _, o := range offsets {
 			e := subscription.Event{}
 			e.View.Offset = o
-			a.Offer(&Attempt{Event: &e, Ended: func(error) {}})
+			a.Offer(&Attempt{Event: &e, OnDone: func(error) {}})
 		}
 	}
-	took := func(consumer string, want ...uint64) (all []*Attempt) {
+	elapsed := func(consumer string, want ...uint64) (all []*Attempt) {
 		t.Helper()
-		due := a.isDue(consumer)
+		due := a.hasAvailable(consumer)
 		all = a.Take(consumer, 10, until)
 		var got []uint64
 		for _, one := range all {
@@ -34,45 +34,45 @@ func TestIsolation(t *testing.T) {
 		return all
 	}
 	offer(1, 2)
-	took("crashed", 1, 2)
+	elapsed("crashed", 1, 2)
 	a.Leave("crashed", true)
 	offer(1, 2)
-	took("lost", 1, 2) // the first loss isolates nothing
+	elapsed("lost", 1, 2) // the first loss isolates nothing
 	offer(3)
-	busy := took("busy", 3)
+	busy := elapsed("busy", 3)
 	offer(4)
-	other := took("other", 4)
+	other := elapsed("other", 4)
 	a.Leave("lost", true)
 	offer(1, 2, 5)
-	took("busy")     // must drain its events first
-	took("other", 5) // other consumers continue
+	elapsed("busy")     // must drain its events first
+	elapsed("other", 5) // other consumers continue
 	a.Settle(busy[0].Name, nil)
-	first := took("busy", 1)
+	first := elapsed("busy", 1)
 	offer(6)
-	took("busy")
+	elapsed("busy")
 	a.Settle(first[0].Name, nil)
-	took("busy", 2)
-	took("other", 6)
+	elapsed("busy", 2)
+	elapsed("other", 6)
 	a.Settle(other[0].Name, nil)
 	a.Leave("busy", true)
 	offer(2, 7)
-	took("new", 2)
+	elapsed("new", 2)
 	a.Leave("new", false)
 	offer(2)
-	took("newer", 2)
+	elapsed("newer", 2)
 }
 
-// TestFramesOfConsumers checks that a response stays within frameBytes, and that a larger event is sent on its own.
+// TestConsumerFrameSizeLimit checks that a response stays within frameBytes, and that a larger event is sent on its own.
 
-func TestFramesOfConsumers(t *testing.T) {
+func TestConsumerFrameSizeLimit(t *testing.T) {
 	a := NewAttempts("0-x-")
 	for i, size := range []int{frameBytes / 2, frameBytes / 4, frameBytes / 2, 3 * frameBytes, 10} {
 		e := subscription.Event{Recorded: make([]byte, size)}
 		e.View.Offset = uint64(i + 1)
-		a.Offer(&Attempt{Event: &e, Ended: func(error) {}})
+		a.Offer(&Attempt{Event: &e, OnDone: func(error) {}})
 	}
 	var got []int
-	for len(a.Due) > 0 {
+	for len(a.Queued) > 0 {
 		got = append(got, len(a.Take("c", 10, time.Now())))
 	}
 	if fmt.Sprint(got) != "[2 1 1 1]" {

@@ -64,14 +64,14 @@ func (c *Consumer) Take(limit int) (taken []*gestav1.Delivery) {
 	size := 0
 	for _, node := range c.readyNodes() {
 		ctx, cancel := context.WithTimeout(c.ctx, peerTimeout)
-		q := consumerRequest{Do: doTake, Subscription: c.subscriptionID, Consumer: c.name, Most: limit - len(taken), Lease: c.lease, opaque: c.opaque}
+		q := consumerRequest{Do: opTake, Subscription: c.subscriptionID, Consumer: c.name, Most: limit - len(taken), Lease: c.lease, opaque: c.opaque}
 		a, err := c.groups.callNode(ctx, node, &q)
 		cancel()
 		taken, size = append(taken, a.GetDeliveries()...), size+proto.Size(a)
 		if len(taken) >= limit || size >= frameBytes {
 			break
 		}
-		c.set(node, false)
+		c.setAvailable(node, false)
 		go c.await(node, err)
 	}
 	return taken
@@ -89,8 +89,8 @@ func (c *Consumer) readyNodes() (nodes []uint64) {
 	return nodes
 }
 
-// set records whether a node may have events.
-func (c *Consumer) set(node uint64, ready bool) {
+// setAvailable records whether a node may have events.
+func (c *Consumer) setAvailable(node uint64, ready bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.nodes[node] = ready
@@ -103,12 +103,12 @@ func (c *Consumer) await(node uint64, err error) {
 		if err != nil && retry.Sleep(c.ctx, peerRetryInterval) != nil {
 			return
 		}
-		_, err = c.groups.callNode(c.ctx, node, &consumerRequest{Do: doWait, Subscription: c.subscriptionID, Consumer: c.name, Wait: longPollTimeout})
+		_, err = c.groups.callNode(c.ctx, node, &consumerRequest{Do: opWait, Subscription: c.subscriptionID, Consumer: c.name, Wait: longPollTimeout})
 		if c.ctx.Err() != nil {
 			return
 		}
 	}
-	c.set(node, true)
+	c.setAvailable(node, true)
 	select {
 	case c.Available <- struct{}{}:
 	default:
@@ -123,7 +123,7 @@ func (c *Consumer) Leave(lost bool) {
 			ctx, cancel := context.WithTimeout(context.Background(), peerTimeout)
 			defer cancel()
 			// If a node misses this request, the leases expire there.
-			_, _ = c.groups.callNode(ctx, node, &consumerRequest{Do: doLeave, Subscription: c.subscriptionID, Consumer: c.name, Lost: lost})
+			_, _ = c.groups.callNode(ctx, node, &consumerRequest{Do: opLeave, Subscription: c.subscriptionID, Consumer: c.name, Lost: lost})
 		}()
 	}
 }
@@ -143,9 +143,9 @@ func (v *Verdict) err() error {
 }
 
 // Settle forwards verdicts to the nodes that own the attempts. It returns the attempts that had already ended.
-func (g *Groups) Settle(ctx context.Context, of string, all []Verdict) (late []string, err error) {
+func (g *Groups) Settle(ctx context.Context, of string, all []Verdict) (delay []string, err error) {
 	return g.callOwners(ctx, len(all), func(i int) string { return all[i].Attempt }, func(here []int) consumerRequest {
-		q := consumerRequest{Do: doSettle, Subscription: of}
+		q := consumerRequest{Do: opSettle, Subscription: of}
 		for _, i := range here {
 			q.Verdicts = append(q.Verdicts, all[i])
 		}
@@ -154,9 +154,9 @@ func (g *Groups) Settle(ctx context.Context, of string, all []Verdict) (late []s
 }
 
 // Extend renews the leases of attempts. It returns the attempts that had already ended.
-func (g *Groups) Extend(ctx context.Context, of string, all []string, lease time.Duration) (late []string, err error) {
+func (g *Groups) Extend(ctx context.Context, of string, all []string, lease time.Duration) (delay []string, err error) {
 	return g.callOwners(ctx, len(all), func(i int) string { return all[i] }, func(here []int) consumerRequest {
-		q := consumerRequest{Do: doExtend, Subscription: of, Lease: lease}
+		q := consumerRequest{Do: opExtend, Subscription: of, Lease: lease}
 		for _, i := range here {
 			q.Attempts = append(q.Attempts, all[i])
 		}
@@ -165,14 +165,14 @@ func (g *Groups) Extend(ctx context.Context, of string, all []string, lease time
 }
 
 // callOwners groups n attempts by the node that owns them and calls those nodes concurrently. name returns the name of
-// the i-th attempt, and ask builds the request for the attempts with the given indexes. The result lists the attempts
+// the i-th attempt, and req builds the request for the attempts with the given indexes. The result lists the attempts
 // that had already ended, and the names that no node has issued.
-func (g *Groups) callOwners(ctx context.Context, n int, name func(int) string, ask func([]int) consumerRequest) (late []string, err error) {
+func (g *Groups) callOwners(ctx context.Context, n int, name func(int) string, req func([]int) consumerRequest) (delay []string, err error) {
 	owners, nodes := map[uint64][]int{}, g.nodes()
 	for i := range n {
 		owner, ok := attemptOwner(name(i))
 		if !ok || !slices.Contains(nodes, owner) {
-			late = append(late, name(i))
+			delay = append(delay, name(i))
 			continue
 		}
 		owners[owner] = append(owners[owner], i)
@@ -180,11 +180,11 @@ func (g *Groups) callOwners(ctx context.Context, n int, name func(int) string, a
 	var mu sync.Mutex
 	var asked sync.WaitGroup
 	call := func(owner uint64) {
-		q := ask(owners[owner])
+		q := req(owners[owner])
 		a, failed := g.callNode(ctx, owner, &q)
 		mu.Lock()
 		defer mu.Unlock()
-		if late = append(late, a.GetLate()...); failed != nil {
+		if delay = append(delay, a.GetLate()...); failed != nil {
 			err = failed
 		}
 	}
@@ -197,7 +197,7 @@ func (g *Groups) callOwners(ctx context.Context, n int, name func(int) string, a
 		call(g.self()) // the local call does not block
 	}
 	asked.Wait()
-	return late, err
+	return delay, err
 }
 
 // ReadVerdicts validates a consumer's verdicts and converts them to delivery results.

@@ -18,7 +18,7 @@ type Groups struct {
 
 	mu       sync.Mutex
 	hubs     map[string]*hub // by subscription ID
-	declared map[string]bool // IDs of the existing subscriptions
+	existing map[string]bool // IDs of the existing subscriptions
 }
 
 // NewGroups returns the consumer groups of a node. peers is nil on a single node.
@@ -60,17 +60,17 @@ func (g *Groups) hubOf(id string) *hub {
 	return h
 }
 
-// isDeclared reports whether a subscription with the given ID exists, as far as this node's lanes know.
-func (g *Groups) isDeclared(id string) bool {
+// exists reports whether a subscription with the given ID exists, as far as this node's lanes know.
+func (g *Groups) exists(id string) bool {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	return g.declared[id]
+	return g.existing[id]
 }
 
-// SetDeclared records the IDs of the existing subscriptions, and drops the hubs of all others.
-func (g *Groups) SetDeclared(ids map[string]bool) {
+// SetExisting records the IDs of the existing subscriptions, and drops the hubs of all others.
+func (g *Groups) SetExisting(ids map[string]bool) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	g.declared = ids
+	g.existing = ids
 	maps.DeleteFunc(g.hubs, func(id string, _ *hub) bool { return !ids[id] })
 }

@@ -57,9 +57,9 @@ func (h *hub) put(ctx context.Context, all ...*Attempt) {
 	for _, t := range all {
 		switch {
 		case canceled != nil:
-			t.Ended(canceled)
+			t.OnDone(canceled)
 		case t.lane != nil && t.lane.stopping:
-			t.Ended(workerStopped())
+			t.OnDone(workerStopped())
 		default:
 			h.Offer(t)
 		}
@@ -95,7 +95,7 @@ func (h *hub) lease(consumer string, limit int, lease time.Duration) []*Attempt 
 	now := time.Now()
 	taken := h.Take(consumer, limit, now.Add(lease))
 	for _, t := range taken {
-		t.since = now
+		t.leasedAt = now
 	}
 	if len(taken) > 0 {
 		h.scheduleExpiry(now, now.Add(lease))
@@ -103,13 +103,13 @@ func (h *hub) lease(consumer string, limit int, lease time.Duration) []*Attempt 
 	return taken
 }
 
-// giveRemaining is like lease, but drops events that were deleted while they were queued.
-func (h *hub) giveRemaining(ctx context.Context, consumer string, limit int, lease time.Duration) []*Attempt {
+// leaseUndeleted is like lease, but drops events that were deleted while they were queued.
+func (h *hub) leaseUndeleted(ctx context.Context, consumer string, limit int, lease time.Duration) []*Attempt {
 	for {
-		given := h.lease(consumer, limit, lease)
+		leased := h.lease(consumer, limit, lease)
 		var names []string
 		var verdicts []error
-		taken := slices.DeleteFunc(slices.Clone(given), func(t *Attempt) bool {
+		taken := slices.DeleteFunc(slices.Clone(leased), func(t *Attempt) bool {
 			if t.lane == nil || t.lane.exists == nil {
 				return false
 			}
@@ -121,7 +121,7 @@ func (h *hub) giveRemaining(ctx context.Context, consumer string, limit int, lea
 			return true
 		})
 		h.each(names, func(i int) bool { return h.Settle(names[i], verdicts[i]) })
-		if len(taken) > 0 || len(given) == 0 || ctx.Err() != nil {
+		if len(taken) > 0 || len(leased) == 0 || ctx.Err() != nil {
 			return taken
 		}
 	}
@@ -158,7 +158,7 @@ func (h *hub) onExpiry() {
 func (h *hub) wait(ctx context.Context, consumer string) {
 	for {
 		h.mu.Lock()
-		if h.isDue(consumer) {
+		if h.hasAvailable(consumer) {
 			h.mu.Unlock()
 			return
 		}
@@ -177,16 +177,16 @@ func (h *hub) wait(ctx context.Context, consumer string) {
 
 // each calls do for every attempt name while holding the lock. It returns the names for which do returned false,
 // because the attempt had already ended.
-func (h *hub) each(names []string, do func(i int) bool) (late []string) {
+func (h *hub) each(names []string, do func(i int) bool) (delay []string) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	defer h.wakeIfChanged()
 	for i, name := range names {
 		if !do(i) {
-			late = append(late, name)
+			delay = append(delay, name)
 		}
 	}
-	return late
+	return delay
 }
 
 // disconnect reclaims the events of a consumer that has left. lost is set if its connection failed.
@@ -207,7 +207,7 @@ type Sink struct {
 // Deliver offers the delivery's only event to the consumers and waits for the result.
 func (s *Sink) Deliver(ctx context.Context, events []subscription.Event) error {
 	got := make(chan error, 1)
-	t := &Attempt{Event: &events[0], Ended: func(err error) { got <- err }}
+	t := &Attempt{Event: &events[0], OnDone: func(err error) { got <- err }}
 	s.Offer(ctx, t)
 	select {
 	case err := <-got:
@@ -249,7 +249,7 @@ func (s *Sink) StallReason(now time.Time) string {
 	for _, t := range s.hub.inFlight {
 		if t.lane == s {
 			out++
-			first = subscription.Earliest(first, t.since)
+			first = subscription.Earliest(first, t.leasedAt)
 		}
 	}
 	if now.Sub(first) < slowAckThreshold {

@@ -16,12 +16,12 @@ func TestShortLeaseWithLongLease(t *testing.T) {
 	testkit.Bubble(t, func(t *testing.T) {
 		h := &hub{Attempts: NewAttempts("0-x-")}
 		for range 2 {
-			h.put(t.Context(), &Attempt{Event: &subscription.Event{}, Ended: func(error) {}})
+			h.put(t.Context(), &Attempt{Event: &subscription.Event{}, OnDone: func(error) {}})
 		}
 		h.lease("long", 1, time.Hour)
 		<-time.After(time.Second)
 		var lost error
-		h.Due[0].Ended = func(err error) { lost = err }
+		h.Queued[0].OnDone = func(err error) { lost = err }
 		h.lease("short", 1, streamLease)
 		<-time.After(streamLease + 2*expiryInterval)
 		synctest.Wait()
@@ -35,7 +35,7 @@ func TestShortLeaseWithLongLease(t *testing.T) {
 // offerOne offers an event of a lane, and returns the attempt and the results that are reported for it.
 func offerOne(ctx context.Context, lane *Sink, offset uint64) (*Attempt, *[]error) {
 	var results []error
-	t := &Attempt{Event: &subscription.Event{}, Ended: func(err error) { results = append(results, err) }}
+	t := &Attempt{Event: &subscription.Event{}, OnDone: func(err error) { results = append(results, err) }}
 	t.Event.View.Offset = offset
 	lane.Offer(ctx, t)
 	return t, &results
@@ -63,9 +63,9 @@ func TestWithdrawnAttemptsEndOnce(t *testing.T) {
 			if got := *queuedResults; len(got) != 1 || got[0] == nil || errors.Is(got[0], context.Canceled) != c.wantCanceled {
 				t.Errorf("results of the queued attempt: %v", got)
 			}
-			late := h.each([]string{leased.Name}, func(int) bool { return h.Settle(leased.Name, nil) })
-			if got := *leasedResults; len(got) != 1 || (got[0] != nil) != c.leasedEnds || (len(late) > 0) != c.leasedEnds {
-				t.Errorf("results of the leased attempt: %v; late verdicts: %v", got, late)
+			delay := h.each([]string{leased.Name}, func(int) bool { return h.Settle(leased.Name, nil) })
+			if got := *leasedResults; len(got) != 1 || (got[0] != nil) != c.leasedEnds || (len(delay) > 0) != c.leasedEnds {
+				t.Errorf("results of the leased attempt: %v; late verdicts: %v", got, delay)
 			}
 			if left := h.lease("c", 5, time.Minute); len(left) != 1 || left[0] != other || len(*otherResults) > 0 {
 				t.Errorf("%d attempts are left, want only that of the other lane", len(left))
@@ -83,8 +83,8 @@ func TestNothingIsOfferedAfterCancellationOrShutdown(t *testing.T) {
 	_, first := offerOne(canceled, lane, 1)
 	lane.End()
 	_, second := offerOne(t.Context(), lane, 1)
-	if len(*first) != 1 || len(*second) != 1 || (*first)[0] == nil || (*second)[0] == nil || len(h.Due) > 0 {
-		t.Errorf("results %v and %v with %d attempts queued, want two failures and none", *first, *second, len(h.Due))
+	if len(*first) != 1 || len(*second) != 1 || (*first)[0] == nil || (*second)[0] == nil || len(h.Queued) > 0 {
+		t.Errorf("results %v and %v with %d attempts queued, want two failures and none", *first, *second, len(h.Queued))
 	}
 }
 

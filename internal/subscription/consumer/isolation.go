@@ -79,26 +79,26 @@ func (a *Attempts) choose(consumer string, limit int) (taken []*Attempt) {
 	case first != nil && limit > 0:
 		a.isolation.busy[consumer] = true
 		a.isolation.dequeued(first)
-		a.Due = slices.DeleteFunc(a.Due, func(t *Attempt) bool { return t == first })
+		a.Queued = slices.DeleteFunc(a.Queued, func(t *Attempt) bool { return t == first })
 		return []*Attempt{first}
 	case !others:
 		return nil
 	case a.isolation.available == 0:
 		n := 0
-		for n < min(limit, len(a.Due)) && f.tryAdd(a.Due[n]) {
+		for n < min(limit, len(a.Queued)) && f.tryAdd(a.Queued[n]) {
 			n++
 		}
-		taken = slices.Clone(a.Due[:n])
-		clear(a.Due[:n])
-		a.Due = a.Due[n:]
+		taken = slices.Clone(a.Queued[:n])
+		clear(a.Queued[:n])
+		a.Queued = a.Queued[n:]
 		return taken
 	}
-	a.Due = slices.DeleteFunc(a.Due, func(t *Attempt) bool {
-		take := len(taken) < limit && !t.isolated && f.tryAdd(t)
-		if take {
+	a.Queued = slices.DeleteFunc(a.Queued, func(t *Attempt) bool {
+		consume := len(taken) < limit && !t.isolated && f.tryAdd(t)
+		if consume {
 			taken = append(taken, t)
 		}
-		return take
+		return consume
 	})
 	return taken
 }
@@ -129,15 +129,15 @@ func (a *Attempts) nextIsolated(consumer string) (first *Attempt, others bool) {
 		return nil, true
 	case a.perConsumer[consumer] == 0:
 		a.isolation.waiting = ""
-		return a.Due[slices.IndexFunc(a.Due, func(t *Attempt) bool { return t.isolated })], false
+		return a.Queued[slices.IndexFunc(a.Queued, func(t *Attempt) bool { return t.isolated })], false
 	case a.perConsumer[a.isolation.waiting] == 0: // no consumer is draining, or the draining one has left
 		a.isolation.waiting = consumer
 	}
 	return nil, a.isolation.waiting != consumer
 }
 
-// isDue reports whether an event is available to the consumer.
-func (a *Attempts) isDue(consumer string) bool {
+// hasAvailable reports whether an event is available to the consumer.
+func (a *Attempts) hasAvailable(consumer string) bool {
 	first, others := a.nextIsolated(consumer)
-	return first != nil || others && slices.ContainsFunc(a.Due, func(t *Attempt) bool { return !t.isolated })
+	return first != nil || others && slices.ContainsFunc(a.Queued, func(t *Attempt) bool { return !t.isolated })
 }

@@ -42,11 +42,11 @@ var methodConsumers = peer.NewMethod[consumerRequest, *gestav1.ConsumeResponse](
 
 // The operations of a consumerRequest.
 const (
-	doTake   = "take"
-	doWait   = "wait"
-	doSettle = "settle"
-	doExtend = "extend"
-	doLeave  = "leave"
+	opTake   = "take"
+	opWait   = "wait"
+	opSettle = "settle"
+	opExtend = "extend"
+	opLeave  = "leave"
 )
 
 // callNode sends a request to a node, or serves it directly if that is this node.
@@ -67,36 +67,36 @@ func (g *Groups) ServePeers(mux *peer.Mux) {
 
 // serveConsumerRequest executes a consumer's request on this node's hub for the subscription.
 func (g *Groups) serveConsumerRequest(ctx context.Context, q *consumerRequest) (*gestav1.ConsumeResponse, error) {
-	if !g.isDeclared(q.Subscription) {
+	if !g.exists(q.Subscription) {
 		return nil, errs.New(errs.NotFound, "subscription not found on this node; check the name with `gesta get subscription`, or retry if it was just created")
 	}
 	h, a := g.hubOf(q.Subscription), &gestav1.ConsumeResponse{}
-	if q.Do != doLeave {
+	if q.Do != opLeave {
 		defer h.trackRequest()()
 	}
 	switch q.Do {
-	case doTake:
-		for _, t := range h.giveRemaining(ctx, q.Consumer, q.Most, q.Lease) {
+	case opTake:
+		for _, t := range h.leaseUndeleted(ctx, q.Consumer, q.Most, q.Lease) {
 			d, err := t.message(q.opaque)
 			if err != nil {
 				return nil, err
 			}
 			a.Deliveries = append(a.Deliveries, d)
 		}
-	case doWait:
+	case opWait:
 		ctx, cancel := context.WithTimeout(ctx, q.Wait)
 		defer cancel()
 		h.wait(ctx, q.Consumer)
-	case doSettle:
+	case opSettle:
 		names := make([]string, len(q.Verdicts))
 		for i := range q.Verdicts {
 			names[i] = q.Verdicts[i].Attempt
 		}
 		a.Late = h.each(names, func(i int) bool { return h.Settle(names[i], q.Verdicts[i].err()) })
-	case doExtend:
+	case opExtend:
 		until := time.Now().Add(q.Lease)
 		a.Late = h.each(q.Attempts, func(i int) bool { return h.extend(q.Attempts[i], until) })
-	case doLeave:
+	case opLeave:
 		h.disconnect(q.Consumer, q.Lost)
 	default:
 		return nil, errs.New(errs.Unsupported, "this node does not support consumer operation %s; it may run an older version", q.Do)

@@ -16,11 +16,11 @@ import (
 // recreate it.
 func TestDeletedGroupIsDropped(t *testing.T) {
 	g := NewGroups(nil)
-	g.SetDeclared(map[string]bool{"mails_1": true})
+	g.SetExisting(map[string]bool{"mails_1": true})
 	if _, err := g.Extend(t.Context(), "mails_1", []string{"0-x-1"}, time.Minute); err != nil || len(g.hubs) != 1 {
 		t.Fatalf("%d hubs, error %v", len(g.hubs), err)
 	}
-	g.SetDeclared(nil)
+	g.SetExisting(nil)
 	if _, err := g.Extend(t.Context(), "mails_1", []string{"0-x-1"}, time.Minute); errs.CodeOf(err) != errs.NotFound || len(g.hubs) != 0 {
 		t.Errorf("%d hubs are left, error %v", len(g.hubs), err)
 	}

@@ -23,8 +23,8 @@ const (
 	requestsAhead = 64
 )
 
-// Frames is the bidirectional stream of a consumer.
-type Frames interface {
+// ConsumerStream is the bidirectional stream of a consumer.
+type ConsumerStream interface {
 	Context() context.Context
 	Recv() (*gestav1.ConsumeRequest, error)
 	Send(*gestav1.ConsumeResponse) error
@@ -35,7 +35,7 @@ type Frames interface {
 // streamConsumer is a consumer that holds its events for as long as its stream stays open.
 type streamConsumer struct {
 	*Consumer
-	frames   Frames
+	stream   ConsumerStream
 	requests chan *gestav1.ConsumeRequest
 	recvDone chan struct{} // closed when receiving ends; recvErr then holds the cause
 	recvErr  error
@@ -47,11 +47,11 @@ type streamConsumer struct {
 
 // Serve serves a streaming consumer of the subscription with the given ID until it disconnects or the node stops. first
 // is its first request. checkExists returns an error once the subscription has been deleted.
-func (g *Groups) Serve(frames Frames, first *gestav1.ConsumeRequest, id string, checkExists func() error) error {
+func (g *Groups) Serve(frames ConsumerStream, first *gestav1.ConsumeRequest, id string, checkExists func() error) error {
 	ctx, cancel := context.WithCancel(frames.Context())
 	defer cancel()
 	c := &streamConsumer{
-		Consumer: g.NewConsumer(ctx, id, streamLease), frames: frames, inFlight: map[string]bool{}, checkExists: checkExists,
+		Consumer: g.NewConsumer(ctx, id, streamLease), stream: frames, inFlight: map[string]bool{}, checkExists: checkExists,
 		requests: make(chan *gestav1.ConsumeRequest, requestsAhead), recvDone: make(chan struct{}),
 	}
 	c.opaque = true
@@ -69,7 +69,7 @@ func (g *Groups) Serve(frames Frames, first *gestav1.ConsumeRequest, id string, 
 func (c *streamConsumer) receive(ctx context.Context) {
 	defer close(c.recvDone)
 	for {
-		q, err := c.frames.Recv()
+		q, err := c.stream.Recv()
 		if err != nil {
 			c.recvErr = err
 			return
@@ -88,7 +88,7 @@ func (c *streamConsumer) run() error {
 	tick := time.NewTicker(renewInterval)
 	defer tick.Stop()
 	var last <-chan time.Time
-	for draining := c.frames.Draining(); ; {
+	for draining := c.stream.Draining(); ; {
 		if err := c.fill(); err != nil || last != nil && len(c.inFlight) == 0 {
 			return err
 		}
@@ -139,7 +139,7 @@ func (c *streamConsumer) fill() error {
 		for _, d := range got {
 			c.inFlight[d.GetAttempt()] = true
 		}
-		if err := c.frames.Send(&gestav1.ConsumeResponse{Deliveries: got}); err != nil {
+		if err := c.stream.Send(&gestav1.ConsumeResponse{Deliveries: got}); err != nil {
 			return err
 		}
 	}
@@ -170,11 +170,11 @@ func (c *streamConsumer) accept(q *gestav1.ConsumeRequest) error {
 	}
 	ctx, cancel := context.WithTimeout(c.ctx, peerTimeout)
 	defer cancel()
-	late, err := c.groups.Settle(ctx, c.subscriptionID, all)
+	delay, err := c.groups.Settle(ctx, c.subscriptionID, all)
 	for _, v := range all {
 		delete(c.inFlight, v.Attempt)
 	}
-	return c.reportLate(late, err)
+	return c.reportLate(delay, err)
 }
 
 // next returns the next buffered request, or nil if there is none.
@@ -194,20 +194,20 @@ func (c *streamConsumer) renewLeases() error {
 	}
 	ctx, cancel := context.WithTimeout(c.ctx, peerTimeout)
 	defer cancel()
-	late, err := c.groups.Extend(ctx, c.subscriptionID, slices.Collect(maps.Keys(c.inFlight)), c.lease)
-	return c.reportLate(late, err)
+	delay, err := c.groups.Extend(ctx, c.subscriptionID, slices.Collect(maps.Keys(c.inFlight)), c.lease)
+	return c.reportLate(delay, err)
 }
 
 // reportLate notifies the consumer of attempts that had already ended. It ignores the error of an unresponsive node,
 // because that node redelivers its events when their leases expire.
-func (c *streamConsumer) reportLate(late []string, _ error) error {
-	for _, name := range late {
+func (c *streamConsumer) reportLate(delay []string, _ error) error {
+	for _, name := range delay {
 		delete(c.inFlight, name)
 	}
-	if len(late) == 0 {
+	if len(delay) == 0 {
 		return nil
 	}
-	return c.frames.Send(&gestav1.ConsumeResponse{Late: late})
+	return c.stream.Send(&gestav1.ConsumeResponse{Late: delay})
 }
 
 // maxInFlight is the maximum number of unacknowledged events per consumer.

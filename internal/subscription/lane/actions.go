@@ -8,10 +8,10 @@ import (
 // actionsAtHoldLimit reports whether the lane delivers actions and cannot hold another pair until an operator resolves
 // the parked ones.
 func (c *Core) actionsAtHoldLimit() bool {
-	if _, ok := action.KindOf(c.set.Name); !ok || len(c.cursor.Holds) < MaxHolds {
+	if _, ok := action.KindOf(c.settings.Name); !ok || len(c.checkpoint.Holds) < MaxHolds {
 		return false
 	}
-	for _, h := range c.cursor.Holds {
+	for _, h := range c.checkpoint.Holds {
 		if h.Parked() {
 			return true
 		}
@@ -22,11 +22,11 @@ func (c *Core) actionsAtHoldLimit() bool {
 // limitRestart returns the position from which a subscription restarts if the given one is requested. A subscription
 // that delivers actions never moves past an undelivered one, which would leave it without an outcome.
 func (c *Core) limitRestart(at position.Position) position.Position {
-	if _, ok := action.KindOf(c.set.Name); !ok {
+	if _, ok := action.KindOf(c.settings.Name); !ok {
 		return at
 	}
-	at.Offset = min(at.Offset, c.cursor.Position.Offset)
-	for _, h := range c.cursor.Holds {
+	at.Offset = min(at.Offset, c.checkpoint.Position.Offset)
+	for _, h := range c.checkpoint.Holds {
 		at.Offset = min(at.Offset, max(h.Offset, 1)-1)
 	}
 	return at

@@ -9,39 +9,39 @@ import (
 )
 
 const (
-	// A changed checkpoint is written after writeEvents events or after WriteAfter, whichever comes first.
-	writeEvents = 4096
-	WriteAfter  = 5 * time.Second
-	// writeOffsets is how far the position must advance over filtered events to justify a write: about one segment. An
+	// A changed checkpoint is written after checkpointEventThreshold events or after CheckpointInterval, whichever comes first.
+	checkpointEventThreshold = 4096
+	CheckpointInterval       = 5 * time.Second
+	// checkpointOffsetThreshold is how far the position must advance over filtered events to justify a write: about one segment. An
 	// idle lane therefore writes nothing, even when other lanes' checkpoints advance the log.
-	writeOffsets = 100_000
+	checkpointOffsetThreshold = 100_000
 )
 
 // writeScheduler decides when the checkpoint is written.
 type writeScheduler struct {
 	pendingChanges
-	since    time.Time      // time of the first unwritten change
-	at       uint64         // the last position written
-	inFlight uint64         // ID of the write in flight, or 0
-	taken    pendingChanges // the changes that this write covers
+	since           time.Time      // time of the first unwritten change
+	lastOffset      uint64         // the last position written
+	inFlight        uint64         // ID of the write in flight, or 0
+	inFlightChanges pendingChanges // the changes that this write covers
 
-	failing      int
+	failures     int
 	failingSince time.Time // time of the first consecutive failure; err is the most recent one
 	err          error
-	retry        time.Time
+	retryAt      time.Time
 }
 
 // pendingChanges summarizes the changes that no write covers yet.
 type pendingChanges struct {
-	must    bool // the checkpoint must be written before the next delivery
-	dirty   bool
-	handled int // number of completed events
+	required  bool // the checkpoint must be written before the next delivery
+	dirty     bool
+	completed int // number of completed events
 }
 
 // Write is a checkpoint to append to the shard's log. It succeeds only if no other worker has written one since.
 type Write struct {
-	ID     uint64
-	Cursor subscription.Cursor
+	ID         uint64
+	Checkpoint subscription.Checkpoint
 }
 
 // changed records that the checkpoint differs from the stored one.
@@ -53,7 +53,7 @@ func (w *writeScheduler) changed(now time.Time) {
 
 // addCompleted records n completed events that the next write must cover.
 func (w *writeScheduler) addCompleted(now time.Time, n int) {
-	w.handled += n
+	w.completed += n
 	w.changed(now)
 }
 
@@ -62,7 +62,7 @@ const staleAfter = time.Minute
 
 // stale returns a status message if checkpoint writes have been failing for staleAfter, and "" otherwise.
 func (w *writeScheduler) stale(now time.Time) string {
-	if w.failing == 0 || now.Sub(w.failingSince) < staleAfter {
+	if w.failures == 0 || now.Sub(w.failingSince) < staleAfter {
 		return ""
 	}
 	return fmt.Sprintf("checkpoint writes have been failing since %s (%v); events delivered since then will be redelivered after a failover",
@@ -70,27 +70,29 @@ func (w *writeScheduler) stale(now time.Time) string {
 }
 
 // settled reports whether all mandatory writes have completed.
-func (w *writeScheduler) settled() bool { return !w.must && !(w.inFlight != 0 && w.taken.must) }
+func (w *writeScheduler) settled() bool {
+	return !w.required && !(w.inFlight != 0 && w.inFlightChanges.required)
+}
 
 // due reports whether a write should start now, given the checkpoint's current offset.
 func (w *writeScheduler) due(now time.Time, position uint64) bool {
-	return w.inFlight == 0 && !w.retry.After(now) &&
-		(w.must || w.handled >= writeEvents || w.dirty && !now.Before(w.since.Add(WriteAfter)) || position-w.at >= writeOffsets)
+	return w.inFlight == 0 && !w.retryAt.After(now) &&
+		(w.required || w.completed >= checkpointEventThreshold || w.dirty && !now.Before(w.since.Add(CheckpointInterval)) || position-w.lastOffset >= checkpointOffsetThreshold)
 }
 
 // begin records the start of a write, which covers all pending changes.
 func (w *writeScheduler) begin(id uint64) {
-	w.inFlight, w.taken, w.pendingChanges = id, w.pendingChanges, pendingChanges{}
+	w.inFlight, w.inFlightChanges, w.pendingChanges = id, w.pendingChanges, pendingChanges{}
 }
 
 // end records the result of a write of the given offset. The changes of a failed write become pending again.
 func (w *writeScheduler) end(now time.Time, position uint64, stored bool) {
-	taken := w.taken
-	if w.inFlight, w.taken = 0, (pendingChanges{}); stored {
-		w.at = position
+	taken := w.inFlightChanges
+	if w.inFlight, w.inFlightChanges = 0, (pendingChanges{}); stored {
+		w.lastOffset = position
 		return
 	}
-	w.must, w.handled = w.must || taken.must, w.handled+taken.handled
+	w.required, w.completed = w.required || taken.required, w.completed+taken.completed
 	if taken.dirty {
 		w.dirty, w.since = true, now
 	}
@@ -98,35 +100,35 @@ func (w *writeScheduler) end(now time.Time, position uint64, stored bool) {
 
 // makeFinal is called when an event is skipped or parked. With Settings.Commands, it makes the next checkpoint write
 // mandatory, because the command would otherwise be decided again after a crash.
-func (c *Core) makeFinal() { c.writes.must = c.writes.must || c.set.Commands }
+func (c *Core) makeFinal() { c.writes.required = c.writes.required || c.settings.Commands }
 
 // write returns the checkpoint if a write to the log is due, and nil otherwise.
 func (c *Core) write() *Write {
-	if c.set.Exact || !c.writes.due(c.now, c.cursor.Position.Offset) {
+	if c.settings.Transactional || !c.writes.due(c.now, c.checkpoint.Position.Offset) {
 		return nil
 	}
 	c.seq++
 	c.writes.begin(c.seq)
-	return &Write{ID: c.seq, Cursor: c.cursor.Clone()}
+	return &Write{ID: c.seq, Checkpoint: c.checkpoint.Clone()}
 }
 
-// Written records the result of a Write. err is ErrMoved if another worker has written the checkpoint.
+// Written records the result of a Write. err is ErrCheckpointConflict if another worker has written the checkpoint.
 func (c *Core) Written(now time.Time, w *Write, err error) {
 	if c.now = now; w.ID != c.writes.inFlight {
 		return
 	}
-	if c.writes.end(now, w.Cursor.Position.Offset, err == nil); err == nil {
-		c.writes.failing = 0
+	if c.writes.end(now, w.Checkpoint.Position.Offset, err == nil); err == nil {
+		c.writes.failures = 0
 		return
 	}
-	if errors.Is(err, subscription.ErrMoved) {
+	if errors.Is(err, subscription.ErrCheckpointConflict) {
 		c.Reload()
 		return
 	}
-	if c.writes.failing == 0 {
+	if c.writes.failures == 0 {
 		c.writes.failingSince = now
 	}
-	c.writes.failing++
+	c.writes.failures++
 	c.writes.err = err
-	c.writes.retry = now.Add(min(ShortWait<<min(c.writes.failing, 10), MaxWait))
+	c.writes.retryAt = now.Add(min(TransientBackoff<<min(c.writes.failures, 10), MaxBackoff))
 }

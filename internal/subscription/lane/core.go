@@ -9,17 +9,17 @@ import (
 	"github.com/gesta-db/gesta/internal/subscription"
 )
 
-// Policy is the error policy: the action to take on an event that keeps failing through its own fault.
-type Policy uint8
+// ErrorPolicy is the error policy: the action to take on an event that keeps failing through its own fault.
+type ErrorPolicy uint8
 
 // The error policies. The zero value parks the event's stream.
 const (
-	ParkStream Policy = iota
+	ParkStream ErrorPolicy = iota
 	ParkEvent
 	SkipEvent
 	StopAll
-	// WaitForIt retries the event indefinitely. It is the default in strict order.
-	WaitForIt
+	// RetryForever retries the event indefinitely. It is the default in strict order.
+	RetryForever
 )
 
 // Settings configures how a lane delivers events.
@@ -28,49 +28,49 @@ type Settings struct {
 	Name string
 	// Lane is the lane's number, for the same purpose.
 	Lane int
-	// Exact is set for a TxSink. One transaction at a time writes the events and advances the checkpoint.
-	Exact bool
-	// Origin is set for custom statements, which must not be applied twice. It requires Exact.
+	// Transactional is set for a TxSink. One transaction at a time writes the events and advances the checkpoint.
+	Transactional bool
+	// Origin is set for custom statements, which must not be applied twice. It requires Transactional.
 	Origin subscription.Origin
 	// Units is set for a SQL sink, whose events are grouped into units; see Assembler.
 	Units bool
-	// Mirror delivers whole units in log order and never parks a stream. It requires Exact.
+	// Mirror delivers whole units in log order and never parks a stream. It requires Transactional.
 	Mirror bool
-	// Refusals records gesta.refused events as parked events instead of passing them to the sink. It requires Exact.
+	// Refusals records gesta.refused events as parked events instead of passing them to the sink. It requires Transactional.
 	Refusals bool
 	// FromForkProblem is the reason why the sink cannot keep the data of lost events, or empty if it can.
 	FromForkProblem string
-	// Strict delivers one batch at a time, in log order. With Exact, a batch is one unit.
+	// Strict delivers one batch at a time, in log order. With Transactional, a batch is one unit.
 	Strict bool
 	// PerCommit makes each commit one batch, which is retried and skipped as a whole. It requires Strict.
 	PerCommit bool
-	OnError   Policy
+	OnError   ErrorPolicy
 	// Commands is set for a sink that sends commands to entities. The outcome of a refused command is final once its
 	// event is skipped or parked, so the lane stores that before it delivers anything else.
 	Commands bool
-	// Shared is set for a consumer group. Consumers work at their own pace, so one failure does not slow the others.
-	Shared bool
+	// ConsumerGroup is set for a consumer group. Consumers work at their own pace, so one failure does not slow the others.
+	ConsumerGroup bool
 	// Concurrency limits the deliveries in flight. Batch and BatchBytes limit the size of each.
-	Concurrency       int
-	Batch, BatchBytes int
-	// The error policy applies after an event has failed on its own Attempts times over a period of at least AtLeast.
-	Attempts int
-	AtLeast  time.Duration
-	// Every is a fixed retry interval. If it is 0, retries back off exponentially so that together they span AtLeast.
-	Every time.Duration
-	// WindowBytes and Window limit the events that have been read but are not complete.
-	WindowBytes, Window int
+	Concurrency             int
+	BatchEvents, BatchBytes int
+	// The error policy applies after an event has failed on its own Attempts times over a period of at least MinRetryDuration.
+	Attempts         int
+	MinRetryDuration time.Duration
+	// RetryInterval is a fixed retry interval. If it is 0, retries back off exponentially so that together they span MinRetryDuration.
+	RetryInterval time.Duration
+	// WindowBytes and WindowEvents limit the events that have been read but are not complete.
+	WindowBytes, WindowEvents int
 }
 
 // Core is the state machine of one lane. It schedules deliveries, interprets failures and computes the checkpoint. It
 // has no clock and performs no I/O: its methods receive the time and the results of I/O, and Next returns the actions
 // to perform. It is not safe for concurrent use.
 type Core struct {
-	set Settings
-	now time.Time
+	settings Settings
+	now      time.Time
 
-	cursor     subscription.Cursor // the checkpoint, including changes that have not been stored yet
-	known      subscription.Row    // with Exact, the row as of the last transaction
+	checkpoint subscription.Checkpoint // the checkpoint, including changes that have not been stored yet
+	storedRow  subscription.Row        // with Transactional, the row as of the last transaction
 	inDoubt    *inDoubt
 	ahead      *aheadOfLog // nil unless the lane is in the state Ahead
 	unreadable bool        // the log could not be read from this epoch's checkpoint
@@ -85,11 +85,11 @@ type Core struct {
 	health     health
 	writes     writeScheduler
 
-	sent   uint64 // the highest offset that has been sent
-	seq    uint64 // sequence number for deliveries and failures
-	turn   bool   // alternates between replays and the window
-	counts Counts
-	rate   rateMeter
+	sent       uint64 // the highest offset that has been sent
+	seq        uint64 // sequence number for deliveries and failures
+	replayTurn bool   // alternates between replays and the window
+	counts     Counts
+	rate       rateMeter
 }
 
 // ioState is the progress of an operation that the worker performs for the core.
@@ -123,25 +123,25 @@ type Counts struct {
 
 // NewCore returns a Core that has not yet loaded its checkpoint.
 func NewCore(set Settings) *Core {
-	c := &Core{set: set}
-	c.health = health{batchSize: set.Batch, concurrency: set.Concurrency}
-	c.reset(subscription.Cursor{})
+	c := &Core{settings: set}
+	c.health = health{batchSize: set.BatchEvents, concurrency: set.Concurrency}
+	c.reset(subscription.Checkpoint{})
 	return c
 }
 
 // reset starts a new epoch at the given checkpoint, discarding buffered events and in-flight deliveries.
-func (c *Core) reset(at subscription.Cursor) {
+func (c *Core) reset(at subscription.Checkpoint) {
 	if at.Holds == nil {
 		at.Holds = map[subscription.HoldKey]subscription.Hold{}
 	}
-	c.cursor, c.unreadable = at, false
+	c.checkpoint, c.unreadable = at, false
 	c.epoch++
 	c.window, c.retries = newWindow(&at), retries{holds: at.Holds, messages: map[subscription.HoldKey]string{}}
 	c.deliveries, c.health.suspect = deliveries{inFlight: map[uint64]*Delivery{}}, nil
 }
 
 // Loaded initializes the core from the stored checkpoint. Call Forked next.
-func (c *Core) Loaded(now time.Time, at subscription.Cursor, row subscription.Row) {
+func (c *Core) Loaded(now time.Time, at subscription.Checkpoint, row subscription.Row) {
 	c.now, c.ahead = now, nil
 	if c.loadFailed {
 		c.loadFailed, c.health.sinkDown, c.health.backoffs = false, false, 0
@@ -150,46 +150,46 @@ func (c *Core) Loaded(now time.Time, at subscription.Cursor, row subscription.Ro
 	if c.load, c.inDoubt = ioDone, nil; row.Paused {
 		c.health.stop("paused by an operator, according to the checkpoint stored in the sink; resume it with `gesta subscriptions resume`")
 	}
-	if inDoubt != nil && sameRow(&c.known, &row) {
+	if inDoubt != nil && sameRow(&c.storedRow, &row) {
 		c.settle(inDoubt.delivery, inDoubt.failure())
 		return
 	}
 	c.reset(at)
-	c.known, c.writes = row, writeScheduler{at: at.Position.Offset}
+	c.storedRow, c.writes = row, writeScheduler{lastOffset: at.Position.Offset}
 	c.loads++
 }
 
 // Reload requests that the checkpoint be read again, because another worker may have moved it.
 func (c *Core) Reload() {
 	c.load = ioNeeded
-	c.reset(c.cursor)
+	c.reset(c.checkpoint)
 }
 
 // LoadFailed records a failure to read the checkpoint.
 func (c *Core) LoadFailed(now time.Time, err error) {
 	c.now, c.load, c.loadFailed = now, ioNeeded, true
-	c.health.sinkFailed(c.now, subscription.AsFailure(err), c.cursor.Holds)
+	c.health.sinkFailed(c.now, subscription.AsFailure(err), c.checkpoint.Holds)
 }
 
-// From returns the position from which to read the log, and the epoch to pass to Read. ok is false until the checkpoint
+// ReadPosition returns the position from which to read the log, and the epoch to pass to Read. ok is false until the checkpoint
 // is loaded.
-func (c *Core) From() (at position.Position, epoch uint64, ok bool) {
-	return c.cursor.Position, c.epoch, c.load == ioDone
+func (c *Core) ReadPosition() (at position.Position, epoch uint64, ok bool) {
+	return c.checkpoint.Position, c.epoch, c.load == ioDone
 }
 
 // Epoch returns the current epoch.
 func (c *Core) Epoch() uint64 { return c.epoch }
 
 // Checkpoint returns a copy of the checkpoint, including changes that have not been stored yet.
-func (c *Core) Checkpoint() subscription.Cursor { return c.cursor.Clone() }
+func (c *Core) Checkpoint() subscription.Checkpoint { return c.checkpoint.Clone() }
 
 // Row returns a TxSink's row as of the last transaction.
-func (c *Core) Row() subscription.Row { return c.known }
+func (c *Core) Row() subscription.Row { return c.storedRow }
 
 // Idle reports whether the lane is running, with an empty window and nothing in flight. valid is false unless the
 // checkpoint is loaded, and is neither lost nor ahead of the log.
 func (c *Core) Idle() (idle, valid bool) {
-	return !c.Busy() && len(c.window.items) == 0 && c.health.stopped == "", c.load == ioDone && !c.known.Lost && c.ahead == nil
+	return !c.Busy() && len(c.window.items) == 0 && c.health.stopReason == "", c.load == ioDone && !c.storedRow.Lost && c.ahead == nil
 }
 
 // Counts returns the lane's counters.
@@ -200,7 +200,7 @@ func (c *Core) Buffered() int { return c.window.bytes }
 
 // BufferedSince returns when the window's first event was read. ok is false unless the lane is running and has one.
 func (c *Core) BufferedSince() (since time.Time, ok bool) {
-	if len(c.window.items) == 0 || c.load != ioDone || c.health.stopped != "" {
+	if len(c.window.items) == 0 || c.load != ioDone || c.health.stopReason != "" {
 		return since, false
 	}
 	return c.window.items[0].event.ReadAt, true
@@ -209,9 +209,9 @@ func (c *Core) BufferedSince() (since time.Time, ok bool) {
 // SetOutOfMemory records whether the node's memory budget keeps the window from growing.
 func (c *Core) SetOutOfMemory(out bool) { c.window.outOfMemory = out }
 
-// Wants reports whether the window has room for more events. It is false while the lane is stopped.
-func (c *Core) Wants() bool {
-	return c.load == ioDone && c.health.stopped == "" && c.window.bytes < c.set.WindowBytes && len(c.window.items) < c.set.Window
+// HasRoom reports whether the window has room for more events. It is false while the lane is stopped.
+func (c *Core) HasRoom() bool {
+	return c.load == ioDone && c.health.stopReason == "" && c.window.bytes < c.settings.WindowBytes && len(c.window.items) < c.settings.WindowEvents
 }
 
 // Read adds the next matching events to the window, in whole units. upTo is the position up to which the log has been
@@ -220,7 +220,7 @@ func (c *Core) Read(now time.Time, epoch uint64, events []subscription.Event, up
 	if c.now = now; epoch != c.epoch {
 		return
 	}
-	c.window.begun = true
+	c.window.started = true
 	items := make([]item, len(events))
 	var key subscription.HoldKey
 	for i := range events {
@@ -235,8 +235,8 @@ func (c *Core) Read(now time.Time, epoch uint64, events []subscription.Event, up
 		s.items++
 		c.window.bytes += len(e.Recorded)
 		*it = item{event: e, stream: s, unit: c.window.units, read: now.UnixMilli()}
-		if slices.Contains(c.cursor.Ahead, e.View.Offset) {
-			it.state = done
+		if slices.Contains(c.checkpoint.Ahead, e.View.Offset) {
+			it.state = itemDone
 		}
 		if e.Removes() {
 			s.deleted = e.View.Offset
@@ -245,7 +245,7 @@ func (c *Core) Read(now time.Time, epoch uint64, events []subscription.Event, up
 		c.window.items = append(c.window.items, it)
 	}
 	if c.window.read = max(c.window.read, upTo.Offset); upTo.History != 0 {
-		c.cursor.Position.History, c.cursor.Position.Shard = upTo.History, upTo.Shard
+		c.checkpoint.Position.History, c.checkpoint.Position.Shard = upTo.History, upTo.Shard
 	}
 	c.advancePosition()
 }
@@ -253,7 +253,7 @@ func (c *Core) Read(now time.Time, epoch uint64, events []subscription.Event, up
 // streamOf returns the stream state for a new item. A mirror delivers in log order, so its items need not share the
 // state of a stream without a hold.
 func (c *Core) streamOf(key subscription.HoldKey) *stream {
-	if c.set.Mirror && c.window.streams[key] == nil {
+	if c.settings.Mirror && c.window.streams[key] == nil {
 		return &stream{key: key}
 	}
 	return c.window.stream(key)
@@ -261,23 +261,23 @@ func (c *Core) streamOf(key subscription.HoldKey) *stream {
 
 // advancePosition moves the checkpoint position to the edge and drops the window items before it.
 func (c *Core) advancePosition() {
-	n, offset := c.window.edge(c.cursor.Position.Offset, false)
+	n, offset := c.window.edge(c.checkpoint.Position.Offset, false)
 	for _, it := range c.window.items[:n] {
 		if it.stream.held {
 			c.passHeld(it)
 		}
 	}
 	c.window.drop(n)
-	c.cursor.Position.Offset = offset
+	c.checkpoint.Position.Offset = offset
 }
 
 // Next returns the actions to perform now. Call it after every input or batch of delivery results, and at Work.Wake.
 func (c *Core) Next(now time.Time) Work {
 	var w Work
 	c.now = now
-	if c.window.outdated && c.Ready() && c.health.stopped == "" {
+	if c.window.outdated && c.Ready() && c.health.stopReason == "" {
 		c.Reload()
-		c.health.until = time.Time{}
+		c.health.backoffUntil = time.Time{}
 	}
 	blocked := c.health.isBlocked(now)
 	switch {
@@ -285,9 +285,9 @@ func (c *Core) Next(now time.Time) Work {
 		w.Load = c.load == ioNeeded
 		c.load = ioPending
 	case c.load == ioDone && !blocked:
-		c.health.raiseConcurrency(c.now, c.set.Concurrency)
+		c.health.raiseConcurrency(c.now, c.settings.Concurrency)
 		w.Streams = c.replaysDue()
-		if w.Deliver = c.deliver(); c.health.stopped == "" && c.deferStreams() {
+		if w.Deliver = c.deliver(); c.health.stopReason == "" && c.deferStreams() {
 			w.Streams = append(w.Streams, c.replaysDue()...)
 		}
 	}
@@ -315,9 +315,9 @@ func (c *Core) deliver() (all []*Delivery) {
 // precede it.
 func (c *Core) mayDeliver() bool {
 	switch {
-	case c.set.Exact:
+	case c.settings.Transactional:
 		return len(c.deliveries.inFlight) == 0
-	case c.set.Strict:
+	case c.settings.Strict:
 		return len(c.deliveries.inFlight) == 0 && c.writes.settled()
 	}
 	if at := c.nextSlot(); !at.IsZero() && !at.After(c.now) {
@@ -333,34 +333,34 @@ func (c *Core) nextWake() (at time.Time) {
 			at = t
 		}
 	}
-	consider(c.health.until, c.health.stopped == "")
-	consider(c.health.repeatAt, c.health.stopped == "")
+	consider(c.health.backoffUntil, c.health.stopReason == "")
+	consider(c.health.retryFailingAt, c.health.stopReason == "")
 	consider(c.nextSlot(), true)
 	consider(c.deferralTime(), true)
 	if s := c.health.suspect; s != nil {
-		consider(s.until, true)
+		consider(s.deadline, true)
 	}
 	consider(c.retries.nextTry, c.load == ioDone)
-	consider(c.writes.since.Add(WriteAfter), c.writes.dirty)
-	consider(c.writes.retry, c.load == ioDone)
+	consider(c.writes.since.Add(CheckpointInterval), c.writes.dirty)
+	consider(c.writes.retryAt, c.load == ioDone)
 	return at
 }
 
 // nextDelivery builds the next delivery from the window or from a replay. It returns nil if there is nothing to send.
 func (c *Core) nextDelivery() *Delivery {
-	c.turn = !c.turn
+	c.replayTurn = !c.replayTurn
 	d, mayRetry := &Delivery{failures: c.health.failures}, c.mayRetry()
-	if c.turn {
-		d.items, d.replay = c.retries.pickReplay(c.health.batchSize, c.set.Strict, mayRetry)
+	if c.replayTurn {
+		d.items, d.replay = c.retries.pickReplay(c.health.batchSize, c.settings.Strict, mayRetry)
 	}
 	// A mirror stores a command's effect on its own, because its next batch may fail indefinitely.
-	if d.items == nil && !(c.set.Mirror && c.writes.must) {
-		d.items, d.whole = c.window.pick(&c.set, &c.health, mayRetry), c.set.PerCommit
+	if d.items == nil && !(c.settings.Mirror && c.writes.required) {
+		d.items, d.atomic = c.window.pick(&c.settings, &c.health, mayRetry), c.settings.PerCommit
 	}
-	if d.items == nil && !c.turn {
-		d.items, d.replay = c.retries.pickReplay(c.health.batchSize, c.set.Strict, mayRetry)
+	if d.items == nil && !c.replayTurn {
+		d.items, d.replay = c.retries.pickReplay(c.health.batchSize, c.settings.Strict, mayRetry)
 	}
-	if d.items == nil && !(c.set.Exact && c.writes.due(c.now, c.cursor.Position.Offset)) {
+	if d.items == nil && !(c.settings.Transactional && c.writes.due(c.now, c.checkpoint.Position.Offset)) {
 		return nil
 	}
 	c.send(d)
@@ -370,44 +370,44 @@ func (c *Core) nextDelivery() *Delivery {
 // send marks a delivery as in flight and fills in the fields that the sink needs.
 func (c *Core) send(d *Delivery) {
 	c.seq++
-	d.ID, d.at = c.seq, c.now
+	d.ID, d.sentAt = c.seq, c.now
 	c.deliveries.inFlight[d.ID], c.deliveries.lastSent = d, c.now
 	d.Events = slices.Grow(d.Events, len(d.items))
 	for _, it := range d.items {
-		it.state = inFlight
+		it.state = itemInFlight
 		it.stream.inFlight++
 		d.retry = d.retry || it.stream.failing
-		it.event.Restart, it.event.Epoch, it.event.Rewound = restartAt(&c.cursor, it.offset()), c.cursor.Restart, c.cursor.Rewound
-		it.event.Repeated = it.offset() <= c.cursor.Repeated
+		it.event.Restart, it.event.Epoch, it.event.Rewound = restartAt(&c.checkpoint, it.offset()), c.checkpoint.Restart, c.checkpoint.Rewound
+		it.event.Repeated = it.offset() <= c.checkpoint.Repeated
 		if d.replay != nil {
-			it.event.Late, it.event.Failures = d.replay.key.Alone != 0, c.cursor.Holds[d.replay.key].Tries
+			it.event.Late, it.event.Failures = d.replay.key.EventRevision != 0, c.checkpoint.Holds[d.replay.key].Attempts
 		}
 		c.sent = max(c.sent, it.offset())
 		d.Events = append(d.Events, *it.event)
 	}
 	if len(d.items) > 0 {
 		c.counts.Attempts++
-		if s := c.health.suspect; c.set.Commands && s != nil && s.key == d.holdKey() {
+		if s := c.health.suspect; c.settings.Commands && s != nil && s.key == d.holdKey() {
 			s.exempt = true // the event must not be skipped or parked while this attempt can still be accepted
 		}
 	}
 	if d.retry {
 		c.deliveries.retries++
 	}
-	if c.set.Mirror {
+	if c.settings.Mirror {
 		moveDefinitionsFirst(d.Events)
 	}
-	if c.set.Exact {
-		d.Known, d.Next = c.known, c.cursorAfter(d)
+	if c.settings.Transactional {
+		d.Known, d.Next = c.storedRow, c.checkpointAfter(d)
 		c.writes.begin(d.ID)
 	}
 }
 
-// cursorAfter returns the encoded checkpoint that results if d succeeds.
-func (c *Core) cursorAfter(d *Delivery) []byte {
-	next := c.cursor
-	n, offset := c.window.edge(c.cursor.Position.Offset, true)
-	next.Position.Offset, next.Ahead, next.Reached = offset, c.window.ahead(n, c.cursor.Ahead), reachedAfter(&c.cursor, d)
+// checkpointAfter returns the encoded checkpoint that results if d succeeds.
+func (c *Core) checkpointAfter(d *Delivery) []byte {
+	next := c.checkpoint
+	n, offset := c.window.edge(c.checkpoint.Position.Offset, true)
+	next.Position.Offset, next.Ahead, next.Reached = offset, c.window.ahead(n, c.checkpoint.Ahead), reachedAfter(&c.checkpoint, d)
 	next.Applied = c.appliedAfter(d)
 	if d.replay != nil {
 		next = next.Clone()
@@ -415,7 +415,7 @@ func (c *Core) cursorAfter(d *Delivery) []byte {
 	}
 	if c.affectsRefusals(d) {
 		next = next.Clone()
-		updateRefusals(&next, d.items, c.set.Mirror)
+		updateRefusals(&next, d.items, c.settings.Mirror)
 	}
 	return next.Encode()
 }
@@ -431,9 +431,9 @@ func (c *Core) Delivered(now time.Time, id uint64, err error) {
 		c.deliveries.retries--
 	}
 	switch {
-	case errors.Is(err, subscription.ErrMoved):
+	case errors.Is(err, subscription.ErrCheckpointConflict):
 		c.Reload()
-	case errors.Is(err, subscription.ErrUnknown):
+	case errors.Is(err, subscription.ErrOutcomeUnknown):
 		c.load, c.inDoubt = ioNeeded, &inDoubt{d, err}
 	default:
 		c.settle(d, err)
@@ -444,13 +444,13 @@ func (c *Core) Delivered(now time.Time, id uint64, err error) {
 func (c *Core) settle(d *Delivery, err error) {
 	for _, it := range d.items {
 		it.stream.inFlight--
-		it.state = waiting
+		it.state = itemWaiting
 		if it.stream.held && (d.replay == nil || d.isLate()) {
 			c.retries.scheduleRetry(c.now) // the replay of a deferred stream has waited for this delivery
 		}
 	}
-	if c.set.Exact {
-		c.writes.end(c.now, c.cursor.Position.Offset, err == nil)
+	if c.settings.Transactional {
+		c.writes.end(c.now, c.checkpoint.Position.Offset, err == nil)
 	}
 	if d.skipped {
 		if c.endSkipped(d); d.replay != nil { // the hold already records the outcome
@@ -463,13 +463,13 @@ func (c *Core) settle(d *Delivery, err error) {
 		}
 	}
 	if err != nil {
-		c.failed(d, failureOf(subscription.AsFailure(err), d))
+		c.handleFailure(d, failureOf(subscription.AsFailure(err), d))
 		c.advancePosition() // the position can move past a stream that now has a hold
 		return
 	}
-	if c.set.Exact {
-		c.known, c.cursor.Reached = subscription.Row{Counter: c.known.Counter + 1, Cursor: d.Next}, reachedAfter(&c.cursor, d)
-		c.cursor.Applied = c.appliedAfter(d)
+	if c.settings.Transactional {
+		c.storedRow, c.checkpoint.Reached = subscription.Row{Counter: c.storedRow.Counter + 1, Cursor: d.Next}, reachedAfter(&c.checkpoint, d)
+		c.checkpoint.Applied = c.appliedAfter(d)
 	}
 	c.succeeded(d)
 }
@@ -477,13 +477,13 @@ func (c *Core) settle(d *Delivery, err error) {
 // succeeded marks the events of a delivery as complete.
 func (c *Core) succeeded(d *Delivery) {
 	for _, it := range d.items {
-		it.state = done
+		it.state = itemDone
 		it.stream.failed, it.stream.failing = 0, false
 		if d.replay == nil && it.stream.held { // deferred while the event was in flight
-			advanceHold(&c.cursor, it.stream.key, it)
+			advanceHold(&c.checkpoint, it.stream.key, it)
 		}
 		if c.health.isLastFailure(it) {
-			c.health.revision = 0
+			c.health.lastFailedRevision = 0
 		}
 	}
 	if d.replay != nil {
@@ -491,14 +491,14 @@ func (c *Core) succeeded(d *Delivery) {
 	}
 	var refused uint64
 	if c.affectsRefusals(d) {
-		refused = updateRefusals(&c.cursor, d.items, c.set.Mirror)
+		refused = updateRefusals(&c.checkpoint, d.items, c.settings.Mirror)
 	}
 	if n := len(d.items); n > 0 {
-		c.cursor.Reached = reachedAfter(&c.cursor, d)
+		c.checkpoint.Reached = reachedAfter(&c.checkpoint, d)
 		c.counts.Delivered += uint64(n) - refused
 		c.counts.Parked += refused
 		c.rate.add(c.now, n)
-		if !c.set.Exact { // a TxSink has already stored its checkpoint with the events
+		if !c.settings.Transactional { // a TxSink has already stored its checkpoint with the events
 			c.writes.addCompleted(c.now, n)
 		}
 		c.markHealthy(d)
@@ -507,7 +507,7 @@ func (c *Core) succeeded(d *Delivery) {
 }
 
 // reachedAfter returns the offset of the newest delivered event, assuming that d succeeds.
-func reachedAfter(c *subscription.Cursor, d *Delivery) uint64 {
+func reachedAfter(c *subscription.Checkpoint, d *Delivery) uint64 {
 	newest := c.Reached
 	for _, it := range d.items {
 		newest = max(newest, it.offset())

@@ -12,7 +12,7 @@ import (
 // Ready reports whether the core can accept an operator command: the checkpoint is loaded, and no transaction that
 // would move it is in flight.
 func (c *Core) Ready() bool {
-	return c.load == ioDone && !(c.set.Exact && len(c.deliveries.inFlight) > 0)
+	return c.load == ioDone && !(c.settings.Transactional && len(c.deliveries.inFlight) > 0)
 }
 
 // Settled reports whether the effects of all operator commands have been stored in the checkpoint.
@@ -28,27 +28,27 @@ func (c *Core) Loads() int { return c.loads }
 // were delivered before are redelivered and marked as repeated.
 func (c *Core) Restart(now time.Time, at position.Position) {
 	c.now = now
-	next := subscription.Cursor{Position: at, Restart: nextRestart(&c.cursor, c.now), Repeated: max(c.cursor.Repeated, c.cursor.Position.Offset, c.sent),
-		Reached: c.cursor.Reached, Applied: c.cursor.Applied}
-	if !c.set.Exact {
+	next := subscription.Checkpoint{Position: at, Restart: nextRestart(&c.checkpoint, c.now), Repeated: max(c.checkpoint.Repeated, c.checkpoint.Position.Offset, c.sent),
+		Reached: c.checkpoint.Reached, Applied: c.checkpoint.Applied}
+	if !c.settings.Transactional {
 		next.Reached = at.Offset
 	}
-	if c.set.Commands {
+	if c.settings.Commands {
 		next.Rewound = next.Restart
 	}
-	next.Holds = maps.Clone(c.cursor.Holds)
+	next.Holds = maps.Clone(c.checkpoint.Holds)
 	maps.DeleteFunc(next.Holds, func(_ subscription.HoldKey, h subscription.Hold) bool { return !h.Refused || h.Offset > at.Offset })
 	c.reset(next)
 	c.ahead = nil
 	c.health.resume()
-	c.health.revision = 0
-	c.writes.must = true
+	c.health.lastFailedRevision = 0
+	c.writes.required = true
 }
 
 // Move is an operator's request to restart a lane.
 type Move struct {
 	To position.Position
-	// Accepted is the value of Cursor.Accepted at that position.
+	// Accepted is the value of Checkpoint.Accepted at that position.
 	Accepted uint64
 	// NoRewind, if not nil, is the reason why the sink cannot receive events again.
 	NoRewind error
@@ -58,39 +58,39 @@ type Move struct {
 
 // Move validates an operator's restart and performs it.
 func (c *Core) Move(now time.Time, m Move) error {
-	if m.NoRewind != nil && c.ahead == nil && m.To.Offset < c.cursor.Reached {
+	if m.NoRewind != nil && c.ahead == nil && m.To.Offset < c.checkpoint.Reached {
 		return m.NoRewind
 	}
 	err := c.Rewind(now, c.limitRestart(m.To), m.Emptied, m.Dry)
 	if err == nil && !m.Dry {
-		c.cursor.Accepted = m.Accepted
+		c.checkpoint.Accepted = m.Accepted
 	}
 	return err
 }
 
 // Flush requests a checkpoint write, unless the lane must be resumed first. It never fails.
 func (c *Core) Flush() error {
-	c.writes.must = c.writes.must || !c.needsResume()
+	c.writes.required = c.writes.required || !c.needsResume()
 	return nil
 }
 
 // FlushRebuild requests a checkpoint write for a rebuild. The checkpoint is marked as Synced if it has reached offset
 // end, and then also as Supersedes if supersedes is set.
 func (c *Core) FlushRebuild(end uint64, supersedes bool) error {
-	if c.health.stopped != "" {
+	if c.health.stopReason != "" {
 		return errNeedsResume
 	}
-	c.writes.must, c.cursor.Synced = true, c.cursor.Position.Offset >= end
-	c.cursor.Supersedes = c.cursor.Synced && supersedes
+	c.writes.required, c.checkpoint.Synced = true, c.checkpoint.Position.Offset >= end
+	c.checkpoint.Supersedes = c.checkpoint.Synced && supersedes
 	return nil
 }
 
 // Apply runs an operator command on a core that delivers nothing, and reports whether the command requires the
 // checkpoint to be stored.
 func (c *Core) Apply(command func(*Core) error) (store bool, err error) {
-	c.writes.must = false
+	c.writes.required = false
 	err = command(c)
-	return c.writes.must, err
+	return c.writes.required, err
 }
 
 // Replay immediately retries the events blocked at the given key, or all blocked events if the key is zero. The
@@ -100,7 +100,7 @@ func (c *Core) Replay(now time.Time, p subscription.HoldKey) error {
 		return errNeedsResume
 	}
 	found, refused := false, false
-	for q, h := range c.cursor.Holds {
+	for q, h := range c.checkpoint.Holds {
 		if p != (subscription.HoldKey{}) && p != q && p != q.Stream() {
 			continue
 		}
@@ -108,8 +108,8 @@ func (c *Core) Replay(now time.Time, p subscription.HoldKey) error {
 			refused = true
 			continue
 		}
-		h.Tries, h.Since, h.Next = 0, 0, now.UnixMilli()
-		c.cursor.Holds[q], found = h, true
+		h.Attempts, h.Since, h.RetryAt = 0, 0, now.UnixMilli()
+		c.checkpoint.Holds[q], found = h, true
 	}
 	all, stalled := p == subscription.HoldKey{}, c.stalledTransaction(now)
 	switch {
@@ -123,7 +123,7 @@ func (c *Core) Replay(now time.Time, p subscription.HoldKey) error {
 	}
 	c.retries.scheduleRetry(now)
 	c.health.resume()
-	c.writes.must = c.writes.must || found
+	c.writes.required = c.writes.required || found
 	return nil
 }
 
@@ -132,13 +132,13 @@ func (c *Core) Skip(now time.Time, p subscription.HoldKey, revision uint64) erro
 	if c.now = now; c.needsResume() {
 		return errNeedsResume
 	}
-	h, held := c.cursor.Holds[p]
-	if alone := (subscription.HoldKey{Topic: p.Topic, Key: p.Key, Alone: revision}); p.Alone == 0 && (!held || c.cursor.Holds[alone].Refused) {
+	h, held := c.checkpoint.Holds[p]
+	if alone := (subscription.HoldKey{Topic: p.Topic, Key: p.Key, EventRevision: revision}); p.EventRevision == 0 && (!held || c.checkpoint.Holds[alone].Refused) {
 		p = alone
-		h, held = c.cursor.Holds[p]
+		h, held = c.checkpoint.Holds[p]
 	}
 	if h.Deferred() { // its next event can be skipped only between two failed attempts
-		held = c.health.at == p && c.health.revision == revision && c.window.stream(p).inFlight == 0
+		held = c.health.lastFailedStream == p && c.health.lastFailedRevision == revision && c.window.stream(p).inFlight == 0
 	}
 	switch {
 	case held && h.Revision == revision:
@@ -152,23 +152,23 @@ func (c *Core) Skip(now time.Time, p subscription.HoldKey, revision uint64) erro
 			revision, p.Stream())
 	}
 	c.health.resume()
-	c.writes.must = true
+	c.writes.required = true
 	return nil
 }
 
 // skipWaiting skips an event that blocks the whole lane, and reports whether it found one.
 func (c *Core) skipWaiting(p subscription.HoldKey, revision uint64) bool {
-	if c.set.Mirror {
+	if c.settings.Mirror {
 		return c.skipInFailingUnit(p, revision)
 	}
-	if c.health.at != p || c.health.revision != revision {
+	if c.health.lastFailedStream != p || c.health.lastFailedRevision != revision {
 		return false
 	}
 	for _, it := range c.window.items {
-		if it.stream.key != p || it.event.View.Revision != revision || it.state == done {
+		if it.stream.key != p || it.event.View.Revision != revision || it.state == itemDone {
 			continue
 		}
-		if it.state != inFlight {
+		if it.state != itemInFlight {
 			c.skipFirst(it)
 			return true
 		}
@@ -181,7 +181,7 @@ func (c *Core) skipWaiting(p subscription.HoldKey, revision uint64) bool {
 
 // needsResume reports whether the checkpoint row is lost, paused or ahead of the log. Each requires an explicit decision,
 // which another command must not make as a side effect.
-func (c *Core) needsResume() bool { return c.known.Lost || c.known.Paused || c.ahead != nil }
+func (c *Core) needsResume() bool { return c.storedRow.Lost || c.storedRow.Paused || c.ahead != nil }
 
 // errNeedsResume rejects an operator command while needsResume is true.
 var errNeedsResume = errs.New(errs.Conflict, "the subscription is paused or ahead of the log, or its checkpoint could not be loaded; check `gesta subscriptions describe` and resume it first")
@@ -195,28 +195,28 @@ func (c *Core) Resume(now time.Time) error {
 		return err
 	}
 	c.now = now
-	if c.known.Paused && !c.known.Lost {
+	if c.storedRow.Paused && !c.storedRow.Lost {
 		c.Reload()
 	}
-	c.writes.must = c.writes.must || c.known.Lost
+	c.writes.required = c.writes.required || c.storedRow.Lost
 	c.health.resume()
 	return nil
 }
 
 // Stop halts delivery until an operator resumes the lane.
 func (c *Core) Stop(f *subscription.Failure) {
-	c.health.last = f
+	c.health.lastFailure = f
 	c.health.stop(f.Error())
 }
 
 // Busy reports whether a delivery or a checkpoint write is in flight.
 func (c *Core) Busy() bool { return len(c.deliveries.inFlight) > 0 || c.writes.inFlight != 0 }
 
-// Last returns the checkpoint to write at shutdown. It returns nil if the checkpoint is unchanged or a write is in
+// FinalWrite returns the checkpoint to write at shutdown. It returns nil if the checkpoint is unchanged or a write is in
 // flight.
-func (c *Core) Last(now time.Time) *Write {
-	if c.now = now; c.set.Exact || c.load != ioDone || c.writes.inFlight != 0 || !c.writes.dirty && !c.writes.must {
+func (c *Core) FinalWrite(now time.Time) *Write {
+	if c.now = now; c.settings.Transactional || c.load != ioDone || c.writes.inFlight != 0 || !c.writes.dirty && !c.writes.required {
 		return nil
 	}
-	return &Write{Cursor: c.cursor.Clone()}
+	return &Write{Checkpoint: c.checkpoint.Clone()}
 }

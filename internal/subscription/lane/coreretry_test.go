@@ -11,7 +11,7 @@ import (
 	"github.com/gesta-db/gesta/internal/subscription"
 )
 
-var coreSettings = Settings{Concurrency: 4, Batch: 50, BatchBytes: 1 << 20, Attempts: 5, AtLeast: time.Minute, WindowBytes: 1 << 20, Window: 1000}
+var coreSettings = Settings{Concurrency: 4, BatchEvents: 50, BatchBytes: 1 << 20, Attempts: 5, MinRetryDuration: time.Minute, WindowBytes: 1 << 20, WindowEvents: 1000}
 
 // streamA is the stream whose retries the tests in this file control.
 var streamA = subscription.HoldKey{Topic: "t", Key: "a"}
@@ -25,20 +25,20 @@ func eventsOf(key string, revisions ...uint64) (events []subscription.Event) {
 }
 
 // loadedCore returns a core that has loaded a checkpoint, and that delivers one event per call.
-func loadedCore(now time.Time, set Settings, at subscription.Cursor) *Core {
-	set.Batch = 1
+func loadedCore(now time.Time, set Settings, at subscription.Checkpoint) *Core {
+	set.BatchEvents = 1
 	c := NewCore(set)
 	c.Next(now)
 	c.Loaded(now, at, subscription.Row{})
 	return c
 }
 
-// TestRecoveredStreamIsNotBlamed checks that the error policy does not apply to the event after one whose retry has
+// TestFailureIsNotAttributedToRecoveredStream checks that the error policy does not apply to the event after one whose retry has
 // succeeded before its failure was attributed.
-func TestRecoveredStreamIsNotBlamed(t *testing.T) {
+func TestFailureIsNotAttributedToRecoveredStream(t *testing.T) {
 	now, set := time.Now(), coreSettings
-	set.Attempts, set.AtLeast, set.OnError = 1, time.Millisecond, SkipEvent
-	c := loadedCore(now, set, subscription.Cursor{})
+	set.Attempts, set.MinRetryDuration, set.OnError = 1, time.Millisecond, SkipEvent
+	c := loadedCore(now, set, subscription.Checkpoint{})
 	c.Read(now, c.epoch, append(eventsOf("b", 1), eventsOf("a", 2, 3)...), position.Position{Offset: 3})
 	first := c.Next(now).Deliver
 	c.Delivered(now, first[0].ID, nil)
@@ -46,8 +46,8 @@ func TestRecoveredStreamIsNotBlamed(t *testing.T) {
 	now = now.Add(100 * time.Millisecond)
 	c.Replayed(now, c.Next(now).Streams[0], eventsOf("a", 2), true)
 	c.Delivered(now, c.Next(now).Deliver[0].ID, nil)
-	c.Next(now.Add(WitnessWait))
-	if h := c.cursor.Holds[streamA]; c.counts.Skipped > 0 || h.Revision != 3 {
+	c.Next(now.Add(AttributionTimeout))
+	if h := c.checkpoint.Holds[streamA]; c.counts.Skipped > 0 || h.Revision != 3 {
 		t.Errorf("an event that has not failed was skipped: %+v", h)
 	}
 }
@@ -55,8 +55,8 @@ func TestRecoveredStreamIsNotBlamed(t *testing.T) {
 // TestStaleReplayReadIsIgnored checks that a replay does not deliver the events that an earlier replay has requested.
 func TestStaleReplayReadIsIgnored(t *testing.T) {
 	now := time.Now()
-	c := loadedCore(now, coreSettings, subscription.Cursor{
-		Position: position.Position{Offset: 2}, Holds: map[subscription.HoldKey]subscription.Hold{streamA: {Revision: 1, Offset: 1, Tries: 1, Next: 1}},
+	c := loadedCore(now, coreSettings, subscription.Checkpoint{
+		Position: position.Position{Offset: 2}, Holds: map[subscription.HoldKey]subscription.Hold{streamA: {Revision: 1, Offset: 1, Attempts: 1, RetryAt: 1}},
 	})
 	stale := c.Next(now).Streams[0]
 	if err := c.Skip(now, streamA, 1); err != nil {
@@ -80,21 +80,21 @@ func TestStaleReplayReadIsIgnored(t *testing.T) {
 // it.
 func TestSkipInDeferredStream(t *testing.T) {
 	now := time.Now()
-	c := loadedCore(now, coreSettings, subscription.Cursor{
-		Position: position.Position{Offset: 9}, Holds: map[subscription.HoldKey]subscription.Hold{streamA: {Revision: 2, Offset: 1, Next: 1, Newest: 9}},
+	c := loadedCore(now, coreSettings, subscription.Checkpoint{
+		Position: position.Position{Offset: 9}, Holds: map[subscription.HoldKey]subscription.Hold{streamA: {Revision: 2, Offset: 1, RetryAt: 1, Newest: 9}},
 	})
 	c.Replayed(now, c.Next(now).Streams[0], eventsOf("a", 5, 9), false)
 	c.Delivered(now, c.Next(now).Deliver[0].ID, &subscription.Failure{Fault: subscription.FaultSink})
-	if err := c.Skip(now, streamA, 5); err != nil || c.cursor.Holds[streamA].Revision != 6 {
-		t.Errorf("Skip returned %v; hold: %+v", err, c.cursor.Holds[streamA])
+	if err := c.Skip(now, streamA, 5); err != nil || c.checkpoint.Holds[streamA].Revision != 6 {
+		t.Errorf("Skip returned %v; hold: %+v", err, c.checkpoint.Holds[streamA])
 	}
 }
 
 // TestSkipDuringRetry checks that a retry that fails after its event was skipped does not block the stream again.
 func TestSkipDuringRetry(t *testing.T) {
 	now := time.Now()
-	c := loadedCore(now, coreSettings, subscription.Cursor{
-		Position: position.Position{Offset: 2}, Holds: map[subscription.HoldKey]subscription.Hold{streamA: {Revision: 2, Offset: 2, Tries: 1, Next: 1}},
+	c := loadedCore(now, coreSettings, subscription.Checkpoint{
+		Position: position.Position{Offset: 2}, Holds: map[subscription.HoldKey]subscription.Hold{streamA: {Revision: 2, Offset: 2, Attempts: 1, RetryAt: 1}},
 	})
 	c.Replayed(now, c.Next(now).Streams[0], eventsOf("a", 2), false)
 	retry := c.Next(now).Deliver[0]
@@ -102,15 +102,15 @@ func TestSkipDuringRetry(t *testing.T) {
 		t.Fatal(err)
 	}
 	c.Replayed(now, c.Next(now).Streams[0], nil, false)
-	if c.Delivered(now, retry.ID, &subscription.Failure{Fault: subscription.FaultSink}); len(c.cursor.Holds) > 0 {
-		t.Errorf("the stream would be delivered again: %+v", c.cursor.Holds)
+	if c.Delivered(now, retry.ID, &subscription.Failure{Fault: subscription.FaultSink}); len(c.checkpoint.Holds) > 0 {
+		t.Errorf("the stream would be delivered again: %+v", c.checkpoint.Holds)
 	}
 }
 
 // TestPartialOutageSuggestsNoSkip checks that the status does not suggest skipping an event that lacks only a handler.
 func TestPartialOutageSuggestsNoSkip(t *testing.T) {
 	now := time.Now()
-	c := loadedCore(now, coreSettings, subscription.Cursor{})
+	c := loadedCore(now, coreSettings, subscription.Checkpoint{})
 	for i, key := range []string{"a", "b"} {
 		offset := uint64(i + 1)
 		c.Read(now, c.epoch, eventsOf(key, offset), position.Position{Offset: offset})
@@ -126,8 +126,8 @@ func TestPartialOutageSuggestsNoSkip(t *testing.T) {
 func TestRetryingEndsWithTheFailingEvent(t *testing.T) {
 	for _, outcome := range []string{"parked", "skipped"} {
 		now, set := time.Now(), coreSettings
-		set.Attempts, set.AtLeast = 1, time.Millisecond
-		c := loadedCore(now, set, subscription.Cursor{})
+		set.Attempts, set.MinRetryDuration = 1, time.Millisecond
+		c := loadedCore(now, set, subscription.Checkpoint{})
 		c.Read(now, c.epoch, append(eventsOf("b", 1), eventsOf("a", 2)...), position.Position{Offset: 2})
 		first := c.Next(now).Deliver
 		c.Delivered(now, first[0].ID, nil)
@@ -139,7 +139,7 @@ func TestRetryingEndsWithTheFailingEvent(t *testing.T) {
 			t.Fatalf("state of a failing lane is %s", s.State)
 		}
 		if outcome == "parked" {
-			now = now.Add(WitnessWait)
+			now = now.Add(AttributionTimeout)
 			c.Next(now)
 		} else if err := c.Skip(now, streamA, 2); err != nil {
 			t.Fatal(err)

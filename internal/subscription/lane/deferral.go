@@ -22,21 +22,21 @@ const (
 // assumes that all possible deliveries have started.
 func (c *Core) deferralTime() time.Time {
 	w := &c.window
-	if c.set.Exact || c.set.Strict || c.set.Concurrency == 1 || len(w.items) == 0 || len(c.deliveries.skipping) > 0 {
+	if c.settings.Transactional || c.settings.Strict || c.settings.Concurrency == 1 || len(w.items) == 0 || len(c.deliveries.skipping) > 0 {
 		return time.Time{}
 	}
-	first, full := w.items[0], w.outOfMemory || !c.Wants()
+	first, full := w.items[0], w.outOfMemory || !c.HasRoom()
 	var delays bool
 	switch {
 	case c.health.sinkDown:
 		// The cause may be a run of bad events, and the streams that could show this cannot be read.
-		delays = full && !c.health.repeatAt.IsZero() && first.stream.failing
+		delays = full && !c.health.retryFailingAt.IsZero() && first.stream.failing
 	case len(c.deliveries.inFlight) < c.health.concurrency:
 		// The sink has spare capacity, but further events cannot be read, or a retry waits for the position.
-		delays = full || c.retries.awaited > c.cursor.Position.Offset
+		delays = full || c.retries.awaited > c.checkpoint.Position.Offset
 	default:
 		// The sink is saturated, and the stream takes more than its share.
-		size := c.set.Window
+		size := c.settings.WindowEvents
 		if full {
 			size = len(w.items)
 		}
@@ -55,11 +55,11 @@ func (c *Core) deferStreams() (some bool) {
 			return some
 		}
 		it := c.window.items[0]
-		if countDeferred(&c.cursor) >= maxDeferred || !canHold(&c.cursor, it.stream.key) {
+		if countDeferred(&c.checkpoint) >= maxDeferred || !canHold(&c.checkpoint, it.stream.key) {
 			return some
 		}
 		v := &it.event.View
-		c.cursor.Holds[it.stream.key] = subscription.Hold{Revision: v.Revision, Offset: v.Offset, Recorded: v.Recorded, Next: c.now.UnixMilli(), Newest: v.Revision}
+		c.checkpoint.Holds[it.stream.key] = subscription.Hold{Revision: v.Revision, Offset: v.Offset, Recorded: v.Recorded, RetryAt: c.now.UnixMilli(), Newest: v.Revision}
 		it.stream.held, c.window.outOfMemory, some = true, false, true
 		c.retries.scheduleRetry(c.now)
 		c.writes.changed(c.now)
@@ -68,7 +68,7 @@ func (c *Core) deferStreams() (some bool) {
 }
 
 // countDeferred returns the number of deferred streams.
-func countDeferred(c *subscription.Cursor) (n int) {
+func countDeferred(c *subscription.Checkpoint) (n int) {
 	for _, h := range c.Holds {
 		if h.Deferred() {
 			n++
@@ -81,9 +81,9 @@ func countDeferred(c *subscription.Cursor) (n int) {
 func (c *Core) passHeld(it *item) {
 	s := it.stream
 	s.passed = it.offset()
-	if h := c.cursor.Holds[s.key]; h.Deferred() {
+	if h := c.checkpoint.Holds[s.key]; h.Deferred() {
 		h.Newest = it.event.View.Revision
-		c.cursor.Holds[s.key] = h
+		c.checkpoint.Holds[s.key] = h
 	}
 }
 

@@ -14,10 +14,10 @@ const removalDelay = 5 * time.Second
 // the sink must receive the tombstone.
 func (c *Core) unparkDeleted(stream subscription.HoldKey) {
 	maps.DeleteFunc(c.retries.messages, func(p subscription.HoldKey, _ string) bool { return p.Stream() == stream })
-	for p, h := range c.cursor.Holds {
+	for p, h := range c.checkpoint.Holds {
 		if p.Stream() == stream && h.Parked() && !h.Refused {
-			h.Tries, h.Since, h.Next = 0, 0, c.now.Add(removalDelay).UnixMilli()
-			c.cursor.Holds[p] = h
+			h.Attempts, h.Since, h.RetryAt = 0, 0, c.now.Add(removalDelay).UnixMilli()
+			c.checkpoint.Holds[p] = h
 			c.retries.scheduleRetry(c.now.Add(removalDelay))
 			c.writes.changed(c.now)
 			c.health.redactLast()
@@ -28,7 +28,7 @@ func (c *Core) unparkDeleted(stream subscription.HoldKey) {
 // unparkIfDeleted calls unparkDeleted for a hold that has just been parked, if its stream's tombstone was read first. It
 // does so once per tombstone, so that an event that still exists is not retried indefinitely.
 func (c *Core) unparkIfDeleted(p subscription.HoldKey) {
-	if s := c.window.streams[p.Stream()]; s != nil && s.deleted > c.cursor.Holds[p].Offset {
+	if s := c.window.streams[p.Stream()]; s != nil && s.deleted > c.checkpoint.Holds[p].Offset {
 		s.deleted = 0
 		c.unparkDeleted(s.key)
 	}
@@ -36,8 +36,8 @@ func (c *Core) unparkIfDeleted(p subscription.HoldKey) {
 
 // redactLast discards the sink's message for the last failure, because it may quote deleted data.
 func (h *health) redactLast() {
-	if h.last != nil {
-		kept := *h.last
-		kept.Message, h.last = "", &kept
+	if h.lastFailure != nil {
+		kept := *h.lastFailure
+		kept.Message, h.lastFailure = "", &kept
 	}
 }

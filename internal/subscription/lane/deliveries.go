@@ -6,7 +6,7 @@ import (
 	"github.com/gesta-db/gesta/internal/subscription"
 )
 
-// Delivery is a batch of events for the sink. With Settings.Exact, Known and Next are the arguments of TxSink.Commit,
+// Delivery is a batch of events for the sink. With Settings.Transactional, Known and Next are the arguments of TxSink.Commit,
 // and Events may be empty.
 type Delivery struct {
 	ID     uint64
@@ -19,14 +19,14 @@ type Delivery struct {
 	items    []*item
 	replay   *replay
 	failures int // the lane's failure count when the delivery was sent
-	at       time.Time
+	sentAt   time.Time
 	retry    bool // the delivery includes a failing stream
-	whole    bool // the items are a commit that must not be split
+	atomic   bool // the items are a commit that must not be split
 	skipped  bool // its first event was skipped or parked while in flight
 }
 
 // indivisible reports whether the delivery has events and cannot be split, so that it fails as its first event.
-func (d *Delivery) indivisible() bool { return len(d.items) == 1 || d.whole && len(d.items) > 0 }
+func (d *Delivery) indivisible() bool { return len(d.items) == 1 || d.atomic && len(d.items) > 0 }
 
 // deliveries tracks the calls to the sink that have not returned. It belongs to a Core, for one epoch.
 type deliveries struct {
@@ -39,7 +39,7 @@ type deliveries struct {
 // oldestInFlight returns the start time of the oldest in-flight delivery, or zero if there is none.
 func (s *deliveries) oldestInFlight() (at time.Time) {
 	for _, d := range s.inFlight {
-		at = subscription.Earliest(at, d.at)
+		at = subscription.Earliest(at, d.sentAt)
 	}
 	return at
 }
@@ -48,7 +48,7 @@ func (s *deliveries) oldestInFlight() (at time.Time) {
 func (s *deliveries) inFlightFor(now time.Time, it *item) (time.Duration, bool) {
 	for _, d := range s.inFlight {
 		if d.indivisible() && d.items[0] == it {
-			return now.Sub(d.at), true
+			return now.Sub(d.sentAt), true
 		}
 	}
 	return 0, false

@@ -12,8 +12,8 @@ import (
 // unclear reason, and its retry is in flight.
 func suspectedCore(now time.Time, commands bool) (*Core, *Delivery) {
 	set := coreSettings
-	set.Attempts, set.AtLeast, set.OnError, set.Commands = 1, time.Millisecond, SkipEvent, commands
-	c := loadedCore(now, set, subscription.Cursor{})
+	set.Attempts, set.MinRetryDuration, set.OnError, set.Commands = 1, time.Millisecond, SkipEvent, commands
+	c := loadedCore(now, set, subscription.Checkpoint{})
 	c.Read(now, c.epoch, append(eventsOf("b", 1), eventsOf("a", 2, 3)...), position.Position{Offset: 3})
 	first := c.Next(now).Deliver
 	c.Delivered(now, first[0].ID, nil)
@@ -23,16 +23,16 @@ func suspectedCore(now time.Time, commands bool) (*Core, *Delivery) {
 	return c, c.Next(now).Deliver[0]
 }
 
-// TestOutageAfterRecoveredEventIsNotBlamed checks that the failure of one event is not attributed to the next one, which
+// TestOutageIsNotAttributedToRecoveredEvent checks that the failure of one event is not attributed to the next one, which
 // has only met a partial outage.
-func TestOutageAfterRecoveredEventIsNotBlamed(t *testing.T) {
+func TestOutageIsNotAttributedToRecoveredEvent(t *testing.T) {
 	now := time.Now()
 	c, retry := suspectedCore(now, false)
 	now = now.Add(200 * time.Millisecond)
 	c.Delivered(now, retry.ID, nil)
 	c.Delivered(now, c.Next(now).Deliver[0].ID, &subscription.Failure{Fault: subscription.FaultSink, Partial: true})
-	if c.Next(now.Add(WitnessWait)); c.counts.Skipped > 0 {
-		t.Errorf("an event was skipped because of an outage: %+v", c.cursor.Holds)
+	if c.Next(now.Add(AttributionTimeout)); c.counts.Skipped > 0 {
+		t.Errorf("an event was skipped because of an outage: %+v", c.checkpoint.Holds)
 	}
 }
 
@@ -43,6 +43,6 @@ func TestCommandInFlightIsNotSkipped(t *testing.T) {
 	now = now.Add(200 * time.Millisecond)
 	c.Read(now, c.epoch, eventsOf("b", 4), position.Position{Offset: 4})
 	if c.Delivered(now, c.Next(now).Deliver[0].ID, nil); c.counts.Skipped > 0 {
-		t.Errorf("an event was skipped during its retry: %+v", c.cursor.Holds)
+		t.Errorf("an event was skipped during its retry: %+v", c.checkpoint.Holds)
 	}
 }

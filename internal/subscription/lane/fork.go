@@ -27,7 +27,7 @@ type Fork struct {
 }
 
 // restartAt returns the restart number of the event at an offset.
-func restartAt(c *subscription.Cursor, offset uint64) int64 {
+func restartAt(c *subscription.Checkpoint, offset uint64) int64 {
 	for _, e := range c.Earlier {
 		if offset <= e.UpTo {
 			return e.Restart
@@ -40,23 +40,23 @@ func restartAt(c *subscription.Cursor, offset uint64) int64 {
 // the fork increases, so that sinks treat them as new even though they reuse revisions. If the sink has the effects of
 // lost events, the lane stops, and nothing is stored until an operator decides.
 func (c *Core) Forked(now time.Time, f Fork) {
-	at := c.cursor.Clone()
+	at := c.checkpoint.Clone()
 	if at.Position.History == 0 || at.Position.History == f.History {
 		return
 	}
-	stored, reached := len(c.known.Cursor) > 0, at.Reached
+	stored, reached := len(c.storedRow.Cursor) > 0, at.Reached
 	if !stored && (!f.Known || at.Position.Offset > f.Offset) {
 		return // the log reader reports the invalid position
 	}
 	at.Earlier = append(slices.Clone(at.Earlier), subscription.EarlierRestart{UpTo: f.Offset, Restart: at.Restart})
 	at.Restart, at.Position.History = nextRestart(&at, now), f.History
-	if rewindTo(&at, f.Offset); c.known.Lost && !f.Known {
+	if rewindTo(&at, f.Offset); c.storedRow.Lost && !f.Known {
 		at.Reached = reached // custom statements may have been applied to any event
 	}
 	c.reset(at)
-	c.writes.at = at.Position.Offset
-	if !stored || c.known.Lost || reached <= f.Offset {
-		c.writes.must = true
+	c.writes.lastOffset = at.Position.Offset
+	if !stored || c.storedRow.Lost || reached <= f.Offset {
+		c.writes.required = true
 		return
 	}
 	c.ahead = &aheadOfLog{reached: reached, fork: f}
@@ -64,7 +64,7 @@ func (c *Core) Forked(now time.Time, f Fork) {
 }
 
 // rewindTo removes everything after an offset from the checkpoint. The caller must own c.Holds.
-func rewindTo(c *subscription.Cursor, offset uint64) {
+func rewindTo(c *subscription.Checkpoint, offset uint64) {
 	c.Position.Offset, c.Reached, c.Repeated = min(c.Position.Offset, offset), min(c.Reached, offset), min(c.Repeated, offset)
 	c.Ahead = slices.DeleteFunc(slices.Clone(c.Ahead), func(o uint64) bool { return o > offset })
 	maps.DeleteFunc(c.Holds, func(_ subscription.HoldKey, h subscription.Hold) bool { return h.Offset > offset })
@@ -85,14 +85,14 @@ type aheadOfLog struct {
 
 // aheadReason describes the state Ahead and its remedies.
 func (c *Core) aheadReason() string {
-	a, name := c.ahead, c.set.Name
+	a, name := c.ahead, c.settings.Name
 	text := fmt.Sprintf("the target is ahead of the log by %d offsets: it has events up to offset %d, but a recovery or restore "+
 		"kept the log only up to offset %d", a.reached-a.fork.Offset, a.reached, a.fork.Offset)
 	if !a.fork.Known {
 		text = fmt.Sprintf("the target has events up to offset %d of a history that this log does not contain, such as that of another restore", a.reached)
 	}
 	var remedies []string
-	if c.set.Units && !c.set.Mirror {
+	if c.settings.Units && !c.settings.Mirror {
 		remedies = append(remedies, fmt.Sprintf("run `gesta subscriptions rebuild %s`, which removes their rows", name))
 	}
 	if c.fromForkProblem() == "" {
@@ -109,12 +109,12 @@ func (c *Core) fromForkProblem() string {
 	if !c.ahead.fork.Known {
 		return "the point at which the histories diverged is unknown"
 	}
-	return c.set.FromForkProblem
+	return c.settings.FromForkProblem
 }
 
 // errAhead returns the error for a command that is not possible while the lane is ahead.
-func (c *Core) errAhead(what string) error {
-	return errs.New(errs.Invalid, "subscription %s %s; %s", c.set.Name, what, c.aheadReason())
+func (c *Core) errAhead(action string) error {
+	return errs.New(errs.Invalid, "subscription %s %s; %s", c.settings.Name, action, c.aheadReason())
 }
 
 // ResumeFromFork continues a lane that is ahead from the fork. It does nothing for any other lane.
@@ -125,14 +125,14 @@ func (c *Core) ResumeFromFork() error {
 	if problem := c.fromForkProblem(); problem != "" {
 		return c.errAhead("cannot resume from the fork, because " + problem)
 	}
-	c.ahead, c.writes.must = nil, true
+	c.ahead, c.writes.required = nil, true
 	c.health.resume()
 	return nil
 }
 
 // AwaitsRebuild reports whether the lane has stopped at a checkpoint that a rebuild may replace.
 func (c *Core) AwaitsRebuild() bool {
-	return c.ahead != nil || c.set.Units && c.unreadable && c.health.stopped != ""
+	return c.ahead != nil || c.settings.Units && c.unreadable && c.health.stopReason != ""
 }
 
 // StopUnreadable stops a lane because the log cannot be read from its checkpoint.
@@ -141,17 +141,17 @@ func (c *Core) StopUnreadable(f *subscription.Failure) {
 	c.unreadable = true
 }
 
-// StoredCursor returns the checkpoint that a TxSink has stored. If that is ahead of the log, it returns the checkpoint
+// StoredCheckpoint returns the checkpoint that a TxSink has stored. If that is ahead of the log, it returns the checkpoint
 // at the fork, after which the lane still needs all events.
-func (c *Core) StoredCursor() []byte {
+func (c *Core) StoredCheckpoint() []byte {
 	if c.ahead != nil {
-		return c.cursor.Encode()
+		return c.checkpoint.Encode()
 	}
-	return c.known.Cursor
+	return c.storedRow.Cursor
 }
 
 // nextRestart returns the value of Restart after a restart or a history change: the current time in Unix milliseconds,
 // but always above the previous value, because sinks compare it to discard stale deliveries.
-func nextRestart(c *subscription.Cursor, now time.Time) int64 {
+func nextRestart(c *subscription.Checkpoint, now time.Time) int64 {
 	return max(now.UnixMilli(), c.Restart+1)
 }

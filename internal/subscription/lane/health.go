@@ -23,40 +23,40 @@ type health struct {
 	lastSuccess            uint64 // ID of the newest successful delivery, and the time of the last success
 	lastSuccessAt          time.Time
 	sinkDown               bool // the sink is considered down
-	unproven               bool // an event is failing, and no other stream has provided evidence
+	unattributed           bool // an event is failing, and no other stream has provided evidence
 	backoffs               int  // number of consecutive backoffs
 	transient              int  // number of consecutive transient failures since transientSince
 	transientSince         time.Time
-	until                  time.Time
+	backoffUntil           time.Time
 	downSince              time.Time
-	repeatAt               time.Time // set while the sink is down for some streams at least: when to retry those
-	stopped                string    // if not empty, why the lane is stopped until an operator resumes it
-	tries                  int       // in strict order, the failure count of the first event
-	since                  time.Time // time of the first of those failures
-	last                   *subscription.Failure
-	at                     subscription.HoldKey // the stream of the last failure
-	revision               uint64
+	retryFailingAt         time.Time // set while the sink is down for some streams at least: when to retry those
+	stopReason             string    // if not empty, why the lane is stopped until an operator resumes it
+	attempts               int       // in strict order, the failure count of the first event
+	failingSince           time.Time // time of the first of those failures
+	lastFailure            *subscription.Failure
+	lastFailedStream       subscription.HoldKey // the stream of the last failure
+	lastFailedRevision     uint64
 }
 
 // suspect is an event that failed on its own and whose failure has not been attributed yet.
 type suspect struct {
-	key    subscription.HoldKey
-	at     uint64    // sequence number of the failure
-	proven bool      // another stream succeeded recently or since the previous failure
-	exempt bool      // the failure does not count: it is a partial outage, or a retry may have taken effect
-	until  time.Time // deadline for evidence from another stream
+	key       subscription.HoldKey
+	seq       uint64    // sequence number of the failure
+	confirmed bool      // another stream succeeded recently or since the previous failure
+	exempt    bool      // the failure does not count: it is a partial outage, or a retry may have taken effect
+	deadline  time.Time // deadline for evidence from another stream
 }
 
 const (
-	// FirstWait and MaxWait bound the backoff while a sink is unavailable.
-	FirstWait = time.Second
-	MaxWait   = 30 * time.Second
-	// ShortWait is the initial delay after a transient failure.
-	ShortWait = 20 * time.Millisecond
-	// overdueRetryDelay is the retry delay for an event that has been failing for AtLeast while the sink is up.
+	// InitialBackoff and MaxBackoff bound the backoff while a sink is unavailable.
+	InitialBackoff = time.Second
+	MaxBackoff     = 30 * time.Second
+	// TransientBackoff is the initial delay after a transient failure.
+	TransientBackoff = 20 * time.Millisecond
+	// overdueRetryDelay is the retry delay for an event that has been failing for MinRetryDuration while the sink is up.
 	overdueRetryDelay = 200 * time.Millisecond
-	// WitnessWait is how long to wait for another stream's event that could attribute a failure.
-	WitnessWait = time.Second
+	// AttributionTimeout is how long to wait for another stream's event that could attribute a failure.
+	AttributionTimeout = time.Second
 	// recentSuccess is how long after a success the sink is assumed to be up.
 	recentSuccess = 10 * time.Second
 	// After FaultSize, the batch size does not grow for sizeBackoffFactor times the duration of the failed delivery.
@@ -70,39 +70,39 @@ var farFuture = time.Unix(1<<40, 0)
 
 // stuck reports whether transient failures have persisted, for example because another session holds a lock.
 func (h *health) stuck(now time.Time) bool {
-	return h.transient > 1 && now.Sub(h.transientSince) >= MaxWait
+	return h.transient > 1 && now.Sub(h.transientSince) >= MaxBackoff
 }
 
 // probing reports whether the next deliveries serve to attribute a failure.
 func (h *health) probing() bool { return h.suspect != nil || h.sinkDown }
 
-// failed handles a failed delivery. None of its events is complete.
-func (c *Core) failed(d *Delivery, f *subscription.Failure) {
+// handleFailure handles a failed delivery. None of its events is complete.
+func (c *Core) handleFailure(d *Delivery, f *subscription.Failure) {
 	h := &c.health
 	alone := h.failures == d.failures // no other delivery failed in the meantime
 	h.failures++
 	c.counts.Failures++
-	if d.isLate() && c.cursor.Holds[d.replay.key].First != 0 { // a parked commit is neither split nor retried
+	if d.isLate() && c.checkpoint.Holds[d.replay.key].FirstOffset != 0 { // a parked commit is neither split nor retried
 		c.parkFailedReplay(d, f)
 		return
 	}
-	if h.last = f; len(d.items) > 0 {
+	if h.lastFailure = f; len(d.items) > 0 {
 		v := &d.items[0].event.View
-		h.at, h.revision = d.items[0].stream.key, v.Revision
+		h.lastFailedStream, h.lastFailedRevision = d.items[0].stream.key, v.Revision
 	}
-	if f.Event.Alone != 0 {
-		h.at, h.revision = f.Event.Stream(), f.Event.Alone
+	if f.Event.EventRevision != 0 {
+		h.lastFailedStream, h.lastFailedRevision = f.Event.Stream(), f.Event.EventRevision
 	}
-	if c.set.Units && f.Fault == subscription.FaultUnclear && f.Lost && len(d.items) > 0 && !d.items[0].lost {
+	if c.settings.Units && f.Fault == subscription.FaultUnknown && f.Lost && len(d.items) > 0 && !d.items[0].lost {
 		d.items[0].lost = true // more likely a database restart than a bad event, and isolating one would split units
 		return
 	}
-	if c.set.Mirror && len(d.items) > 0 && c.failedMirror(d, f) {
+	if c.settings.Mirror && len(d.items) > 0 && c.handleMirrorFailure(d, f) {
 		return
 	}
-	if f.Partial && !c.set.Strict && !c.set.Mirror {
+	if f.Partial && !c.settings.Strict && !c.settings.Mirror {
 		unclear := *f
-		unclear.Fault, f = subscription.FaultUnclear, &unclear
+		unclear.Fault, f = subscription.FaultUnknown, &unclear
 	}
 	if len(d.items) == 1 && f.Fault != subscription.FaultSink && !(f.Fault == subscription.FaultTransient && f.Lost) {
 		d.items[0].stream.failing = true
@@ -115,17 +115,17 @@ func (c *Core) failed(d *Delivery, f *subscription.Failure) {
 		if h.transient == 0 {
 			h.transientSince = c.now
 		}
-		h.until = c.now.Add(min(ShortWait<<min(h.transient, 10), FirstWait))
+		h.backoffUntil = c.now.Add(min(TransientBackoff<<min(h.transient, 10), InitialBackoff))
 		h.transient++
 	case f.Fault == subscription.FaultSink || len(d.items) == 0:
-		c.health.sinkFailed(c.now, f, c.cursor.Holds)
-		c.retries.postponeReplay(c.now, d, c.health.until)
+		c.health.sinkFailed(c.now, f, c.checkpoint.Holds)
+		c.retries.postponeReplay(c.now, d, c.health.backoffUntil)
 	case f.Fault == subscription.FaultPark && d.indivisible():
 		c.parkAt(d, f)
 	case f.Fault == subscription.FaultSize && !d.indivisible():
 		h.batchSize = min(len(d.items)/2, c.window.narrow(d))
-		h.growAt = c.now.Add(sizeBackoffFactor * c.now.Sub(d.at))
-	case !d.indivisible() || !alone && !d.retry && f.Fault == subscription.FaultUnclear:
+		h.growAt = c.now.Add(sizeBackoffFactor * c.now.Sub(d.sentAt))
+	case !d.indivisible() || !alone && !d.retry && f.Fault == subscription.FaultUnknown:
 		c.window.narrow(d)
 		h.batchSize, h.concurrency, h.widenAt = 1, 1, c.now.Add(WidenAfter)
 	default:
@@ -135,42 +135,42 @@ func (c *Core) failed(d *Delivery, f *subscription.Failure) {
 
 // sinkFailed marks the sink as down and backs off exponentially. It corrects the failure count of the suspect in
 // holds.
-func (h *health) sinkFailed(now time.Time, f *subscription.Failure, holds map[subscription.HoldKey]subscription.Hold) {
-	h.clearSuspect(holds)
+func (h *health) sinkFailed(now time.Time, f *subscription.Failure, validFor map[subscription.HoldKey]subscription.Hold) {
+	h.clearSuspect(validFor)
 	if !h.sinkDown {
 		h.downSince = now
 	}
-	h.last, h.sinkDown, h.repeatAt = f, true, time.Time{}
+	h.lastFailure, h.sinkDown, h.retryFailingAt = f, true, time.Time{}
 	h.batchSize, h.concurrency = 1, 1
-	wait := min(FirstWait<<min(h.backoffs, 10), MaxWait)
+	wait := min(InitialBackoff<<min(h.backoffs, 10), MaxBackoff)
 	h.backoffs++
-	h.until = now.Add(max(wait, f.RetryAfter))
+	h.backoffUntil = now.Add(max(wait, f.RetryAfter))
 }
 
 // clearSuspect discounts the suspect's last failure, because the sink is failing other events too.
-func (h *health) clearSuspect(holds map[subscription.HoldKey]subscription.Hold) {
+func (h *health) clearSuspect(validFor map[subscription.HoldKey]subscription.Hold) {
 	if s := h.suspect; s != nil {
 		h.suspect = nil
-		if hold, ok := holds[s.key]; ok {
-			hold.Tries = max(hold.Tries-1, 0)
-			holds[s.key] = hold
+		if hold, ok := validFor[s.key]; ok {
+			hold.Attempts = max(hold.Attempts-1, 0)
+			validFor[s.key] = hold
 		}
 	}
 }
 
 // eventFailed handles the failure of a delivery with a single event.
 func (c *Core) eventFailed(d *Delivery, f *subscription.Failure) {
-	it, certain := d.items[0], f.Fault != subscription.FaultUnclear
+	it, certain := d.items[0], f.Fault != subscription.FaultUnknown
 	before := it.stream.failed
 	c.seq++
 	it.stream.failed = c.seq
-	if c.set.Strict {
-		c.failedStrict(d, f)
+	if c.settings.Strict {
+		c.handleStrictFailure(d, f)
 		return
 	}
 	if !certain && (c.health.sinkDown || before == 0 && c.health.isWitness(d)) {
-		c.health.streamsFailed(c.now, f, c.cursor.Holds)
-		c.retries.postponeReplay(c.now, d, c.health.until)
+		c.health.streamsFailed(c.now, f, c.checkpoint.Holds)
+		c.retries.postponeReplay(c.now, d, c.health.backoffUntil)
 		return
 	}
 	p := d.holdKey()
@@ -178,7 +178,7 @@ func (c *Core) eventFailed(d *Delivery, f *subscription.Failure) {
 		return
 	}
 	if certain {
-		c.blame(p)
+		c.attributeFailure(p)
 		c.retries.honorRetryAfter(c.now, p, f.RetryAfter)
 		return
 	}
@@ -189,83 +189,83 @@ func (c *Core) eventFailed(d *Delivery, f *subscription.Failure) {
 		if s.key == p { // the stream's newest failure decides, which may be that of a later event
 			s.exempt = f.Partial
 		}
-		c.health.unproven = c.health.unproven || !f.Partial
-		c.retries.postpone(c.now, p, max(2*WitnessWait, min(c.set.retryDelay(c.cursor.Holds[p].Tries), MaxWait)))
+		c.health.unattributed = c.health.unattributed || !f.Partial
+		c.retries.postpone(c.now, p, max(2*AttributionTimeout, min(c.settings.retryDelay(c.checkpoint.Holds[p].Attempts), MaxBackoff)))
 		return
 	}
-	proven := c.health.lastSuccess > before || c.now.Sub(c.health.lastSuccessAt) < recentSuccess
-	c.health.suspect = &suspect{key: p, at: c.seq, proven: proven, exempt: f.Partial, until: c.now.Add(WitnessWait)}
+	confirmed := c.health.lastSuccess > before || c.now.Sub(c.health.lastSuccessAt) < recentSuccess
+	c.health.suspect = &suspect{key: p, seq: c.seq, confirmed: confirmed, exempt: f.Partial, deadline: c.now.Add(AttributionTimeout)}
 }
 
 // isWitness reports whether d started after the suspect failed and belongs to another stream. If so, its result
 // attributes the suspect's failure.
 func (h *health) isWitness(d *Delivery) bool {
 	s := h.suspect
-	return s != nil && d.ID > s.at && d.items[0].stream.key != s.key.Stream()
+	return s != nil && d.ID > s.seq && d.items[0].stream.key != s.key.Stream()
 }
 
 // holdAt creates or updates the hold for a failed event. It returns false if the limit on holds has been reached.
 func (c *Core) holdAt(p subscription.HoldKey, it *item, f *subscription.Failure) bool {
-	h, known := c.cursor.Holds[p]
-	if !known && !canHold(&c.cursor, p) {
-		c.tooManyHolds(f)
+	h, known := c.checkpoint.Holds[p]
+	if !known && !canHold(&c.checkpoint, p) {
+		c.backOffAtHoldLimit(f)
 		return false
 	}
 	h.Revision, h.Offset, h.Recorded = it.event.View.Revision, it.offset(), it.event.View.Recorded
-	if h.Tries++; h.Tries == 1 {
+	if h.Attempts++; h.Attempts == 1 {
 		h.Since = c.now.UnixMilli()
 	}
 	h.Newest = 0
-	c.cursor.Holds[p] = h
-	c.explainHold(p, it.event, f)
-	if c.writes.changed(c.now); p.Alone == 0 {
+	c.checkpoint.Holds[p] = h
+	c.recordHoldFailure(p, it.event, f)
+	if c.writes.changed(c.now); p.EventRevision == 0 {
 		it.stream.held = true
 	}
 	switch {
-	case f.Lost && h.Tries == 1:
+	case f.Lost && h.Attempts == 1:
 		c.retries.postpone(c.now, p, 0)
 	case f.Partial:
-		c.retries.postpone(c.now, p, min(FirstWait<<min(h.Tries-1, 10), MaxWait))
+		c.retries.postpone(c.now, p, min(InitialBackoff<<min(h.Attempts-1, 10), MaxBackoff))
 	default:
-		c.retries.postpone(c.now, p, c.set.retryDelay(h.Tries))
+		c.retries.postpone(c.now, p, c.settings.retryDelay(h.Attempts))
 	}
 	return true
 }
 
-// tooManyHolds backs off as for an unavailable sink, because so many failures are unlikely to be caused by individual
+// backOffAtHoldLimit backs off as for an unavailable sink, because so many failures are unlikely to be caused by individual
 // events.
-func (c *Core) tooManyHolds(f *subscription.Failure) {
-	backOff, holds := c.health.streamsFailed, c.cursor.Holds
-	if c.set.Strict { // no other stream can be tried
+func (c *Core) backOffAtHoldLimit(f *subscription.Failure) {
+	backOff, validFor := c.health.streamsFailed, c.checkpoint.Holds
+	if c.settings.Strict { // no other stream can be tried
 		backOff = c.health.sinkFailed
 	}
 	backOff(c.now, &subscription.Failure{Fault: subscription.FaultSink, Code: f.Code, Table: f.Table, Column: f.Column,
-		Message: fmt.Sprintf("%d streams or events are parked or failing, which is the maximum; fix the cause and replay them, or skip them", len(holds))}, holds)
+		Message: fmt.Sprintf("%d streams or events are parked or failing, which is the maximum; fix the cause and replay them, or skip them", len(validFor))}, validFor)
 }
 
-// retryDelay returns the delay after the given number of failures. Unless Every is set, it doubles each time, so that
-// all attempts together span AtLeast.
-func (s *Settings) retryDelay(tries int) time.Duration {
-	if s.Every > 0 {
-		return s.Every
+// retryDelay returns the delay after the given number of failures. Unless RetryInterval is set, it doubles each time, so that
+// all attempts together span MinRetryDuration.
+func (s *Settings) retryDelay(attempts int) time.Duration {
+	if s.RetryInterval > 0 {
+		return s.RetryInterval
 	}
 	n := min(max(s.Attempts-1, 1), 20)
-	first := max(s.AtLeast/time.Duration(1<<n-1), 10*time.Millisecond)
-	return min(first<<min(tries-1, 20), max(MaxWait, s.AtLeast))
+	first := max(s.MinRetryDuration/time.Duration(1<<n-1), 10*time.Millisecond)
+	return min(first<<min(attempts-1, 20), max(MaxBackoff, s.MinRetryDuration))
 }
 
 // markHealthy records a successful delivery, which proves that the sink is up.
 func (c *Core) markHealthy(d *Delivery) {
 	h := &c.health
 	if h.sinkDown {
-		h.sinkDown, h.backoffs, h.widenAt, h.repeatAt = false, 0, c.now.Add(WidenAfter), time.Time{}
+		h.sinkDown, h.backoffs, h.widenAt, h.retryFailingAt = false, 0, c.now.Add(WidenAfter), time.Time{}
 	}
-	if c.set.Shared && !h.probing() {
-		h.concurrency = c.set.Concurrency
+	if c.settings.ConsumerGroup && !h.probing() {
+		h.concurrency = c.settings.Concurrency
 	}
-	h.tries, h.transient = 0, 0
+	h.attempts, h.transient = 0, 0
 	if !h.growAt.After(c.now) {
-		h.batchSize = min(max(h.batchSize*2, 1), c.set.Batch)
+		h.batchSize = min(max(h.batchSize*2, 1), c.settings.BatchEvents)
 	}
 	h.lastSuccess, h.lastSuccessAt = max(h.lastSuccess, d.ID), c.now
 	if c.health.isWitness(d) {
@@ -273,16 +273,16 @@ func (c *Core) markHealthy(d *Delivery) {
 		h.suspect = nil
 		c.resolve(s)
 	}
-	if h.unproven {
-		h.unproven = false
-		c.retries.retryOverdue(c.now, &c.set)
+	if h.unattributed {
+		h.unattributed = false
+		c.retries.retryOverdue(c.now, &c.settings)
 	}
 }
 
 // expireSuspect resolves the suspect if no other stream has provided evidence in time, and reports whether it did.
 func (c *Core) expireSuspect() bool {
 	s := c.health.suspect
-	if s == nil || len(c.deliveries.inFlight) > 0 || s.until.After(c.now) {
+	if s == nil || len(c.deliveries.inFlight) > 0 || s.deadline.After(c.now) {
 		return false
 	}
 	c.health.suspect = nil
@@ -295,56 +295,56 @@ func (c *Core) expireSuspect() bool {
 func (c *Core) resolve(s *suspect) {
 	switch {
 	case s.exempt:
-	case s.proven:
-		c.blame(s.key)
+	case s.confirmed:
+		c.attributeFailure(s.key)
 	default:
-		c.health.unproven = true
+		c.health.unattributed = true
 	}
 }
 
-// isOverdue reports whether an event has been failing for at least Settings.AtLeast.
+// isOverdue reports whether an event has been failing for at least Settings.MinRetryDuration.
 func (s *Settings) isOverdue(now time.Time, h subscription.Hold) bool {
-	return now.UnixMilli()-h.Since >= s.AtLeast.Milliseconds()
+	return now.UnixMilli()-h.Since >= s.MinRetryDuration.Milliseconds()
 }
 
-// blame attributes a failure to the event, and applies the error policy once its attempts are exhausted.
-func (c *Core) blame(p subscription.HoldKey) {
-	h, ok := c.cursor.Holds[p]
-	if !ok || h.Parked() || h.Tries == 0 { // the hold may have moved on to an event that has not failed
+// attributeFailure attributes a failure to the event, and applies the error policy once its attempts are exhausted.
+func (c *Core) attributeFailure(p subscription.HoldKey) {
+	h, ok := c.checkpoint.Holds[p]
+	if !ok || h.Parked() || h.Attempts == 0 { // the hold may have moved on to an event that has not failed
 		return
 	}
-	h.Proven++
-	c.cursor.Holds[p] = h
-	switch old := c.set.isOverdue(c.now, h); {
-	case old && h.Proven >= c.set.Attempts:
-		c.giveUp(p, h)
+	h.Attributed++
+	c.checkpoint.Holds[p] = h
+	switch old := c.settings.isOverdue(c.now, h); {
+	case old && h.Attributed >= c.settings.Attempts:
+		c.applyErrorPolicy(p, h)
 	case old:
-		c.retries.postpone(c.now, p, max(overdueRetryDelay, c.set.Every))
+		c.retries.postpone(c.now, p, max(overdueRetryDelay, c.settings.RetryInterval))
 	}
 }
 
-// giveUp applies the error policy to a hold.
-func (c *Core) giveUp(p subscription.HoldKey, h subscription.Hold) {
+// applyErrorPolicy applies the error policy to a hold.
+func (c *Core) applyErrorPolicy(p subscription.HoldKey, h subscription.Hold) {
 	c.retries.endReplay(p)
 	switch {
-	case c.set.OnError == StopAll:
-		c.health.stop(fmt.Sprintf("%s failed at revision %d (attempts: %d): %s%s", p, h.Revision, h.Tries, h.Reason, ThenResume))
-	case c.set.OnError == SkipEvent:
+	case c.settings.OnError == StopAll:
+		c.health.stop(fmt.Sprintf("%s failed at revision %d (attempts: %d): %s%s", p, h.Revision, h.Attempts, h.Reason, ResumeHint))
+	case c.settings.OnError == SkipEvent:
 		c.counts.Skipped++
 		c.skipHeld(p)
-	case c.set.OnError == ParkEvent && p.Alone == 0:
-		alone := subscription.HoldKey{Topic: p.Topic, Key: p.Key, Alone: h.Revision}
-		if !canHold(&c.cursor, alone) {
-			c.tooManyHolds(c.health.last)
+	case c.settings.OnError == ParkEvent && p.EventRevision == 0:
+		alone := subscription.HoldKey{Topic: p.Topic, Key: p.Key, EventRevision: h.Revision}
+		if !canHold(&c.checkpoint, alone) {
+			c.backOffAtHoldLimit(c.health.lastFailure)
 			return
 		}
-		h.Next = 0
-		c.cursor.Holds[alone] = h
+		h.RetryAt = 0
+		c.checkpoint.Holds[alone] = h
 		c.counts.Parked++
 		c.skipHeld(p)
 		c.unparkIfDeleted(alone)
-		c.writes.must = true // store the hold before delivering later events
-	case c.set.OnError == WaitForIt:
+		c.writes.required = true // store the hold before delivering later events
+	case c.settings.OnError == RetryForever:
 	default:
 		c.park(p, h)
 	}
@@ -354,8 +354,8 @@ func (c *Core) giveUp(p subscription.HoldKey, h subscription.Hold) {
 func (c *Core) park(p subscription.HoldKey, h subscription.Hold) {
 	c.makeFinal()
 	c.deliveries.cancelReplay(p)
-	h.Next = 0
-	c.cursor.Holds[p] = h
+	h.RetryAt = 0
+	c.checkpoint.Holds[p] = h
 	c.counts.Parked++
 	c.writes.changed(c.now)
 	c.unparkIfDeleted(p)
@@ -363,7 +363,7 @@ func (c *Core) park(p subscription.HoldKey, h subscription.Hold) {
 
 // parkAt parks the delivery's event or stream at the sink's request.
 func (c *Core) parkAt(d *Delivery, f *subscription.Failure) {
-	if c.set.Strict {
+	if c.settings.Strict {
 		c.parkStrict(d, f)
 		return
 	}
@@ -371,12 +371,12 @@ func (c *Core) parkAt(d *Delivery, f *subscription.Failure) {
 	if !c.holdAt(p, d.items[0], f) {
 		return
 	}
-	if c.set.OnError == ParkEvent {
-		c.giveUp(p, c.cursor.Holds[p])
+	if c.settings.OnError == ParkEvent {
+		c.applyErrorPolicy(p, c.checkpoint.Holds[p])
 		return
 	}
 	c.retries.endReplay(p)
-	c.park(p, c.cursor.Holds[p])
+	c.park(p, c.checkpoint.Holds[p])
 }
 
 // holdKey returns the key of the hold to use if the delivery's first event fails.
@@ -392,20 +392,20 @@ func (c *Core) skipHeld(p subscription.HoldKey) {
 	c.makeFinal()
 	c.retries.endReplay(p)
 	c.deliveries.cancelReplay(p)
-	h := c.cursor.Holds[p]
-	if c.writes.changed(c.now); p.Alone != 0 {
+	h := c.checkpoint.Holds[p]
+	if c.writes.changed(c.now); p.EventRevision != 0 {
 		c.releaseHold(p)
 		return
 	}
-	c.cursor.Holds[p] = subscription.Hold{Revision: h.Revision + 1, Offset: h.Offset, Recorded: h.Recorded, Next: c.now.UnixMilli(), Newest: h.Newest}
+	c.checkpoint.Holds[p] = subscription.Hold{Revision: h.Revision + 1, Offset: h.Offset, Recorded: h.Recorded, RetryAt: c.now.UnixMilli(), Newest: h.Newest}
 	c.retries.scheduleRetry(c.now)
 }
 
 // stop halts delivery until an operator resumes the lane. The reason must state the remedy.
-func (h *health) stop(why string) { h.stopped = why }
+func (h *health) stop(reason string) { h.stopReason = reason }
 
-// ThenResume is the remedy that ends the reason for a stop.
-const ThenResume = "; fix the cause, then run `gesta subscriptions resume`"
+// ResumeHint is the remedy that ends the reason for a stop.
+const ResumeHint = "; fix the cause, then run `gesta subscriptions resume`"
 
 // raiseConcurrency doubles the concurrency, up to limit, after a period without failures.
 func (h *health) raiseConcurrency(now time.Time, limit int) {
@@ -417,9 +417,11 @@ func (h *health) raiseConcurrency(now time.Time, limit int) {
 }
 
 // isBlocked reports whether the whole lane is stopped or backing off.
-func (h *health) isBlocked(now time.Time) bool { return h.stopped != "" || h.until.After(now) }
+func (h *health) isBlocked(now time.Time) bool {
+	return h.stopReason != "" || h.backoffUntil.After(now)
+}
 
 // resume clears a stop and any backoff, so that delivery continues immediately.
 func (h *health) resume() {
-	h.stopped, h.until, h.repeatAt, h.backoffs, h.tries = "", time.Time{}, time.Time{}, 0, 0
+	h.stopReason, h.backoffUntil, h.retryFailingAt, h.backoffs, h.attempts = "", time.Time{}, time.Time{}, 0, 0
 }

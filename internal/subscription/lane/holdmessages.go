@@ -24,7 +24,7 @@ const maxHoldMessage = 500
 // keepMessage records the sink's message about a held event, and drops those of events that are no longer held.
 func (q *retries) keepMessage(event subscription.HoldKey, message string) {
 	maps.DeleteFunc(q.messages, func(p subscription.HoldKey, _ string) bool {
-		return q.holds[p].Revision != p.Alone && q.holds[p.Stream()].Revision != p.Alone
+		return q.holds[p].Revision != p.EventRevision && q.holds[p.Stream()].Revision != p.EventRevision
 	})
 	if len(message) > maxHoldMessage {
 		message = message[:maxHoldMessage] + "…"
@@ -32,18 +32,18 @@ func (q *retries) keepMessage(event subscription.HoldKey, message string) {
 	q.messages[event] = strings.ToValidUTF8(message, "")
 }
 
-// explainHold records the failure of an event in its hold, which must already be stored under p.
-func (c *Core) explainHold(p subscription.HoldKey, e *subscription.Event, f *subscription.Failure) {
-	h := c.cursor.Holds[p]
-	h.Reason, h.Sealed = TruncateReason(f.StoredReason()), ""
+// recordHoldFailure records the failure of an event in its hold, which must already be stored under p.
+func (c *Core) recordHoldFailure(p subscription.HoldKey, e *subscription.Event, f *subscription.Failure) {
+	h := c.checkpoint.Holds[p]
+	h.Reason, h.EncryptedReason = TruncateReason(f.StoredReason()), ""
 	if f.Reason == parkedByConsumer {
 		stored := e.Stored
 		if stored == nil {
 			stored = e.View.Event
 		}
-		h.Sealed = seal(stored, TruncateReason(f.Message))
+		h.EncryptedReason = encryptReason(stored, TruncateReason(f.Message))
 	}
-	c.cursor.Holds[p] = h
+	c.checkpoint.Holds[p] = h
 	c.retries.keepMessage(p.Event(h.Revision), f.Message)
 }
 
@@ -58,15 +58,15 @@ func cipherOf(event []byte) cipher.AEAD {
 	return gcm
 }
 
-// seal encrypts text with an event as the key. The nonce is derived from both, so that the core stays deterministic.
-func seal(event []byte, text string) string {
+// encryptReason encrypts text with an event as the key. The nonce is derived from both, so that the core stays deterministic.
+func encryptReason(event []byte, text string) string {
 	gcm, sum := cipherOf(event), sha256.Sum256(slices.Concat(event, []byte{0}, []byte(text)))
 	nonce := sum[:gcm.NonceSize()]
 	return base64.RawStdEncoding.EncodeToString(gcm.Seal(slices.Clone(nonce), nonce, []byte(text), nil))
 }
 
-// Unseal is the inverse of seal. It returns "" if event is not the one that the text was sealed with.
-func Unseal(event []byte, sealed string) string {
+// DecryptReason is the inverse of seal. It returns "" if event is not the one that the text was sealed with.
+func DecryptReason(event []byte, sealed string) string {
 	gcm := cipherOf(event)
 	b, err := base64.RawStdEncoding.DecodeString(sealed)
 	if err != nil || len(b) < gcm.NonceSize() {
@@ -86,21 +86,21 @@ func failureOf(f *subscription.Failure, d *Delivery) *subscription.Failure {
 	if len(d.items) == 0 || f.Lost || outage && f.Code+f.Table+f.Column == "" || f.Fault == subscription.FaultStop && f.Code == "" {
 		return f
 	}
-	about := SubjectOf(&d.items[0].event.View)
+	subject := SubjectOf(&d.items[0].event.View)
 	if len(d.items) > 1 || d.items[0].event.IsDefinition() {
-		about = sensitive.Subject{Read: d.at}
+		subject = sensitive.Subject{Read: d.sentAt}
 		for _, it := range d.items {
 			topic := string(it.event.View.Topic)
 			if it.event.IsDefinition() {
 				topic = it.event.Table.Topic
 			}
-			if !slices.Contains(about.Topics, topic) {
-				about.Topics = append(about.Topics, topic)
+			if !slices.Contains(subject.Topics, topic) {
+				subject.Topics = append(subject.Topics, topic)
 			}
 		}
 	}
 	marked := *f
-	if marked.Quotes = &about; f.Fault == subscription.FaultPark && f.Reason != "" {
+	if marked.Quotes = &subject; f.Fault == subscription.FaultPark && f.Reason != "" {
 		marked.Reason, marked.Message = parkedByConsumer, f.Reason
 	}
 	return &marked

@@ -11,20 +11,20 @@ const (
 	// rather than individual events.
 	MaxHolds     = 1000
 	maxHoldBytes = 256 << 10
-	// maxReason is the maximum length of a stored failure reason, in bytes.
-	maxReason = 200
+	// maxReasonBytes is the maximum length of a stored failure reason, in bytes.
+	maxReasonBytes = 200
 )
 
 // holdSize estimates the number of bytes that a hold adds to the encoded checkpoint.
 func holdSize(p subscription.HoldKey, h subscription.Hold) int {
-	return len(p.Topic) + len(p.Key) + len(h.Reason) + len(h.Sealed) + len(h.Source) + 100
+	return len(p.Topic) + len(p.Key) + len(h.Reason) + len(h.EncryptedReason) + len(h.Source) + 100
 }
 
 // failingHolds returns the holds whose event has failed. It omits deferred streams, and streams that are catching up
 // after their failed event was skipped or delivered.
-func failingHolds(c *subscription.Cursor) (failing []subscription.HoldKey) {
+func failingHolds(c *subscription.Checkpoint) (failing []subscription.HoldKey) {
 	for p, h := range c.Holds {
-		if !h.Deferred() && (h.Parked() || h.Tries > 0 || h.Reason != "") {
+		if !h.Deferred() && (h.Parked() || h.Attempts > 0 || h.Reason != "") {
 			failing = append(failing, p)
 		}
 	}
@@ -32,18 +32,18 @@ func failingHolds(c *subscription.Cursor) (failing []subscription.HoldKey) {
 }
 
 // canHold reports whether the checkpoint has room for another hold.
-func canHold(c *subscription.Cursor, p subscription.HoldKey) bool {
-	bytes := holdSize(p, subscription.Hold{}) + maxReason
+func canHold(c *subscription.Checkpoint, p subscription.HoldKey) bool {
+	bytes := holdSize(p, subscription.Hold{}) + maxReasonBytes
 	for q, h := range c.Holds {
 		bytes += holdSize(q, h)
 	}
 	return len(c.Holds) < MaxHolds && bytes <= maxHoldBytes
 }
 
-// TruncateReason limits a failure reason to maxReason bytes.
+// TruncateReason limits a failure reason to maxReasonBytes bytes.
 func TruncateReason(reason string) string {
-	if len(reason) > maxReason {
-		return strings.ToValidUTF8(reason[:maxReason], "")
+	if len(reason) > maxReasonBytes {
+		return strings.ToValidUTF8(reason[:maxReasonBytes], "")
 	}
 	return reason
 }

@@ -22,5 +22,5 @@ func sameRow(r *subscription.Row, now *subscription.Row) bool {
 // failure returns the failure for a transaction that did not commit. The event may be the cause, for example if it
 // terminates the database session every time.
 func (d *inDoubt) failure() *subscription.Failure {
-	return &subscription.Failure{Lost: true, Code: subscription.CodeNoAnswer, Message: strings.TrimPrefix(d.err.Error(), subscription.ErrUnknown.Error()+": ")}
+	return &subscription.Failure{Lost: true, Code: subscription.CodeNoResponse, Message: strings.TrimPrefix(d.err.Error(), subscription.ErrOutcomeUnknown.Error()+": ")}
 }

@@ -15,10 +15,10 @@ import (
 // and the window holds the next batch while one is in flight.
 func (s *Settings) ForMirror() {
 	s.Mirror, s.Strict = true, false
-	s.Batch, s.BatchBytes = 8192, 8<<20
-	s.Window, s.WindowBytes = 2*s.Batch, 2*s.BatchBytes
+	s.BatchEvents, s.BatchBytes = 8192, 8<<20
+	s.WindowEvents, s.WindowBytes = 2*s.BatchEvents, 2*s.BatchBytes
 	if s.OnError != StopAll {
-		s.OnError = WaitForIt
+		s.OnError = RetryForever
 	}
 }
 
@@ -27,7 +27,7 @@ func (w *window) pickInOrder(size, maxBytes int) (picked []*item) {
 	var defined []*tabledef.Table
 	bytes := 0
 	conflicts := func(it *item) bool {
-		return it.state == waiting && it.event.IsDefinition() && (len(picked) > len(defined) ||
+		return it.state == itemWaiting && it.event.IsDefinition() && (len(picked) > len(defined) ||
 			slices.ContainsFunc(defined, func(t *tabledef.Table) bool { return isSameTable(t, it.event.Table) }))
 	}
 	for rest := w.items; len(rest) > 0 && len(picked) < size && bytes < maxBytes; {
@@ -36,7 +36,7 @@ func (w *window) pickInOrder(size, maxBytes int) (picked []*item) {
 			break
 		}
 		for _, it := range unit {
-			if it.state != waiting {
+			if it.state != itemWaiting {
 				continue
 			}
 			if picked, bytes = append(picked, it), bytes+len(it.event.Recorded); it.event.IsDefinition() {
@@ -59,17 +59,17 @@ func moveDefinitionsFirst(events []subscription.Event) {
 	}
 }
 
-// failedMirror handles a failed batch of a mirror. It returns false if the failure is to be handled as for any sink.
-func (c *Core) failedMirror(d *Delivery, f *subscription.Failure) bool {
-	h, several := &c.health, d.lastUnitStart() > 0
-	if several {
-		h.revision = 0 // the failing unit is unknown, so there is nothing to skip yet
+// handleMirrorFailure handles a failed batch of a mirror. It returns false if the failure is to be handled as for any sink.
+func (c *Core) handleMirrorFailure(d *Delivery, f *subscription.Failure) bool {
+	h, multipleUnits := &c.health, d.lastUnitStart() > 0
+	if multipleUnits {
+		h.lastFailedRevision = 0 // the failing unit is unknown, so there is nothing to skip yet
 	}
-	if f.Fault == subscription.FaultTransient || f.Fault == subscription.FaultSink || f.Fault == subscription.FaultSize && several || f.Fault == subscription.FaultStop && !several {
+	if f.Fault == subscription.FaultTransient || f.Fault == subscription.FaultSink || f.Fault == subscription.FaultSize && multipleUnits || f.Fault == subscription.FaultStop && !multipleUnits {
 		return false
 	}
-	if h.batchSize = 1; !several {
-		c.failedStrict(d, f)
+	if h.batchSize = 1; !multipleUnits {
+		c.handleStrictFailure(d, f)
 	}
 	return true
 }
@@ -79,7 +79,7 @@ func (c *Core) failingUnit() []*item {
 	if len(c.window.items) == 0 || !c.health.isLastFailure(c.window.items[0]) {
 		return nil
 	}
-	return slices.DeleteFunc(slices.Clone(leadingUnit(c.window.items)), func(it *item) bool { return it.state == done })
+	return slices.DeleteFunc(slices.Clone(leadingUnit(c.window.items)), func(it *item) bool { return it.state == itemDone })
 }
 
 // skipFailingUnit skips the unit that blocks a mirror's lane, and reports whether there is one. If the unit has both
@@ -109,10 +109,10 @@ func (c *Core) skipInFailingUnit(p subscription.HoldKey, revision uint64) bool {
 // mirrorRemedy returns the end of a blocked mirror's status reason, which describes how to get past the failing unit.
 func (c *Core) mirrorRemedy() string {
 	unit := c.failingUnit()
-	if len(unit) == 0 || c.health.last.Fault == subscription.FaultSink || c.health.last.Fault == subscription.FaultTransient {
+	if len(unit) == 0 || c.health.lastFailure.Fault == subscription.FaultSink || c.health.lastFailure.Fault == subscription.FaultTransient {
 		return ""
 	}
-	first, skip := unit[0].event, fmt.Sprintf("`gesta subscriptions skip %s --lane %d`", c.set.Name, c.set.Lane)
+	first, skip := unit[0].event, fmt.Sprintf("`gesta subscriptions skip %s --lane %d`", c.settings.Name, c.settings.Lane)
 	if len(unit) == 1 && first.IsDefinition() {
 		return fmt.Sprintf("; the definition of table %s cannot be applied and blocks all later changes; fix the cause in the "+
 			"target database, because the table's later rows need it", first.Table.QualifiedName())
@@ -128,10 +128,10 @@ func (c *Core) Reread(epoch uint64) { c.window.outdated = c.window.outdated || e
 // isPreparing reports whether a mirror has yet to receive its initial definitions.
 func (c *Core) isPreparing() bool {
 	w := &c.window
-	return c.set.Mirror && (!w.begun || len(w.items) > 0 && w.items[0].event.Initial)
+	return c.settings.Mirror && (!w.started || len(w.items) > 0 && w.items[0].event.Initial)
 }
 
-// MirrorRepair describes the alternative to rewinding or rebuilding a mirror.
-func MirrorRepair(source string) string {
+// MirrorRepairHint describes the alternative to rewinding or rebuilding a mirror.
+func MirrorRepairHint(source string) string {
 	return "to repair the copy, take a new snapshot with " + resyncCommand(source) + ", or mirror to an empty database with a new subscription"
 }

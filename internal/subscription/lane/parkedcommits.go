@@ -7,7 +7,7 @@ import (
 	"github.com/gesta-db/gesta/internal/subscription"
 )
 
-// With Settings.PerCommit, a commit is parked as a whole. Its single hold is on its last event, and Hold.First records
+// With Settings.PerCommit, a commit is parked as a whole. Its single hold is on its last event, and Hold.FirstOffset records
 // where it starts. A replay reads that range of offsets and delivers it in one call.
 
 // ParkFailing moves the failing event or commit of a lane with strict order to the dead-letter queue, regardless of its
@@ -18,11 +18,11 @@ func (c *Core) ParkFailing(now time.Time) error {
 	}
 	it := c.blockingItem()
 	switch {
-	case !c.set.Strict || c.set.OnError != ParkEvent:
+	case !c.settings.Strict || c.settings.OnError != ParkEvent:
 		return errs.New(errs.Invalid, "parking a failing event requires `order: strict` and `on_error: park_event`").With("field", "park")
 	case it == nil:
 		return errs.New(errs.NotFound, "no failing event to park; see `gesta subscriptions describe`")
-	case it.state == inFlight:
+	case it.state == itemInFlight:
 		return errs.New(errs.Busy, "the failing event is being retried; repeat the request when that attempt has ended")
 	case !c.parkSingle(it, &subscription.Failure{Reason: subscription.ParkedByOperator}):
 		return errs.New(errs.Rejected, "the dead-letter queue is full; replay or skip some of its events")

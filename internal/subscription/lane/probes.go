@@ -18,28 +18,28 @@ const (
 )
 
 // streamsFailed marks the sink as down after a failure that need not affect the streams that have not been tried.
-func (h *health) streamsFailed(now time.Time, f *subscription.Failure, holds map[subscription.HoldKey]subscription.Hold) {
-	repeatAt, backoffs := h.repeatAt, h.backoffs
-	if h.sinkFailed(now, f, holds); f.RetryAfter > 0 {
+func (h *health) streamsFailed(now time.Time, f *subscription.Failure, validFor map[subscription.HoldKey]subscription.Hold) {
+	repeatAt, backoffs := h.retryFailingAt, h.backoffs
+	if h.sinkFailed(now, f, validFor); f.RetryAfter > 0 {
 		return
 	}
-	if h.repeatAt = h.until; repeatAt.After(now) { // a probe does not extend the backoff
-		h.repeatAt, h.backoffs = repeatAt, backoffs
+	if h.retryFailingAt = h.backoffUntil; repeatAt.After(now) { // a probe does not extend the backoff
+		h.retryFailingAt, h.backoffs = repeatAt, backoffs
 	}
-	h.until = now.Add(min(max(now.Sub(h.downSince)/probeDivisor, minProbeDelay), maxProbeDelay))
+	h.backoffUntil = now.Add(min(max(now.Sub(h.downSince)/probeDivisor, minProbeDelay), maxProbeDelay))
 }
 
 // mayRetry reports whether the next delivery may include failing streams. Their deliveries are often slow, so they get
 // at most half of the concurrency.
 func (c *Core) mayRetry() bool {
-	return !c.health.repeatAt.After(c.now) && c.deliveries.retries < max(c.health.concurrency/2, 1)
+	return !c.health.retryFailingAt.After(c.now) && c.deliveries.retries < max(c.health.concurrency/2, 1)
 }
 
 // nextSlot returns when another delivery may start although those in flight use up a reduced concurrency, or zero if it
 // may not. Otherwise, one request that gets no response would block the lane until it times out.
 func (c *Core) nextSlot() time.Time {
 	h, n := &c.health, len(c.deliveries.inFlight)
-	if n < h.concurrency || n >= c.set.Concurrency || h.sinkDown && h.repeatAt.IsZero() {
+	if n < h.concurrency || n >= c.settings.Concurrency || h.sinkDown && h.retryFailingAt.IsZero() {
 		return time.Time{}
 	}
 	return c.deliveries.lastSent.Add(WidenAfter)

@@ -57,7 +57,7 @@ func WithoutRefused(events []subscription.Event) []subscription.Event {
 
 // affectsRefusals reports whether the success of d can change the checkpoint's refusals.
 func (c *Core) affectsRefusals(d *Delivery) bool {
-	return c.set.Refusals && (len(c.cursor.Holds) > 0 || slices.ContainsFunc(d.items, func(it *item) bool { return isRefused(it.event) }))
+	return c.settings.Refusals && (len(c.checkpoint.Holds) > 0 || slices.ContainsFunc(d.items, func(it *item) bool { return isRefused(it.event) }))
 }
 
 // refusalSet indexes the refusals among the holds of a checkpoint.
@@ -70,7 +70,7 @@ type refusalSet struct {
 
 // updateRefusals adds the refusals among delivered items and removes those that the items resolve. It returns the number
 // of refused changes.
-func updateRefusals(c *subscription.Cursor, items []*item, mirror bool) (refused uint64) {
+func updateRefusals(c *subscription.Checkpoint, items []*item, mirror bool) (refused uint64) {
 	s := refusalSet{holds: c.Holds, byStream: map[subscription.HoldKey]subscription.HoldKey{}}
 	for p, h := range c.Holds {
 		if h.Unlisted > 0 {
@@ -83,7 +83,7 @@ func updateRefusals(c *subscription.Cursor, items []*item, mirror bool) (refused
 		if isRefused(it.event) {
 			s.add(it)
 			refused++
-		} else if p, ok := s.byStream[it.stream.key]; ok && p.Alone < it.event.View.Revision && replacesStream(it.event, mirror) {
+		} else if p, ok := s.byStream[it.stream.key]; ok && p.EventRevision < it.event.View.Revision && replacesStream(it.event, mirror) {
 			s.remove(p)
 		}
 	}
@@ -93,7 +93,7 @@ func updateRefusals(c *subscription.Cursor, items []*item, mirror bool) (refused
 // add records a refused change.
 func (s *refusalSet) add(it *item) {
 	v, p := &it.event.View, it.stream.key
-	p.Alone = v.Revision
+	p.EventRevision = v.Revision
 	h := subscription.Hold{Revision: v.Revision, Offset: v.Offset, Recorded: v.Recorded, Since: time.Unix(0, v.Recorded).UnixMilli(), Refused: true}
 	if t := it.event.Table; t != nil {
 		h.Source = t.Source

@@ -30,14 +30,14 @@ type StreamRead struct {
 }
 
 // Replayed supplies the result of a StreamRead. more is true if the stream has further events up to the offset.
-func (c *Core) Replayed(now time.Time, ask StreamRead, events []subscription.Event, more bool) {
+func (c *Core) Replayed(now time.Time, req StreamRead, events []subscription.Event, more bool) {
 	c.now = now
-	r := c.retries.replayOf(ask.HoldKey)
-	if ask.Epoch != c.epoch || r != ask.replay {
+	r := c.retries.replayOf(req.HoldKey)
+	if req.Epoch != c.epoch || r != req.replay {
 		return
 	}
 	r.read, r.more = ioDone, more
-	s := c.window.stream(ask.HoldKey.Stream())
+	s := c.window.stream(req.HoldKey.Stream())
 	for i := range events {
 		r.queue = append(r.queue, &item{event: &events[i], stream: s})
 	}
@@ -47,16 +47,16 @@ func (c *Core) Replayed(now time.Time, ask StreamRead, events []subscription.Eve
 }
 
 // ReplayFailed records that a held stream could not be read. The read is retried later.
-func (c *Core) ReplayFailed(now time.Time, ask StreamRead) {
-	if c.now = now; ask.Epoch == c.epoch && c.retries.replayOf(ask.HoldKey) == ask.replay {
-		c.retries.postpone(c.now, ask.HoldKey, time.Second)
+func (c *Core) ReplayFailed(now time.Time, req StreamRead) {
+	if c.now = now; req.Epoch == c.epoch && c.retries.replayOf(req.HoldKey) == req.replay {
+		c.retries.postpone(c.now, req.HoldKey, time.Second)
 	}
 }
 
 // continueReplay handles a replay whose queue is empty. It requests the events that the position has passed in the
 // meantime, or releases the hold if the stream has caught up.
 func (c *Core) continueReplay(r *replay) {
-	if r.more || r.key.Alone == 0 && r.upTo < c.window.stream(r.key).passed {
+	if r.more || r.key.EventRevision == 0 && r.upTo < c.window.stream(r.key).passed {
 		r.read = ioNeeded
 		return
 	}
@@ -67,8 +67,8 @@ func (c *Core) continueReplay(r *replay) {
 func (c *Core) replayed(d *Delivery) {
 	r, last := d.replay, d.items[len(d.items)-1]
 	r.queue = r.queue[len(d.items):]
-	advanceHold(&c.cursor, r.key, last)
-	if c.writes.changed(c.now); r.key.Alone != 0 {
+	advanceHold(&c.checkpoint, r.key, last)
+	if c.writes.changed(c.now); r.key.EventRevision != 0 {
 		c.releaseHold(r.key)
 		return
 	}
@@ -78,22 +78,22 @@ func (c *Core) replayed(d *Delivery) {
 }
 
 // advanceHold moves a hold past a delivered event.
-func advanceHold(c *subscription.Cursor, p subscription.HoldKey, last *item) {
-	if p.Alone != 0 {
+func advanceHold(c *subscription.Checkpoint, p subscription.HoldKey, last *item) {
+	if p.EventRevision != 0 {
 		delete(c.Holds, p)
 		return
 	}
 	h := c.Holds[p]
 	v := &last.event.View
-	c.Holds[p] = subscription.Hold{Revision: v.Revision + 1, Offset: v.Offset, Recorded: v.Recorded, Next: h.Next, Newest: h.Newest}
+	c.Holds[p] = subscription.Hold{Revision: v.Revision + 1, Offset: v.Offset, Recorded: v.Recorded, RetryAt: h.RetryAt, Newest: h.Newest}
 }
 
 // releaseHold releases a hold, so that its stream rejoins the window.
 func (c *Core) releaseHold(p subscription.HoldKey) {
-	delete(c.cursor.Holds, p)
+	delete(c.checkpoint.Holds, p)
 	c.retries.endReplay(p)
 	c.writes.changed(c.now)
-	if s := c.window.stream(p.Stream()); p.Alone == 0 {
+	if s := c.window.stream(p.Stream()); p.EventRevision == 0 {
 		s.held = false
 		c.window.forget(s)
 	}

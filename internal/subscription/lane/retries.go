@@ -34,7 +34,7 @@ type replay struct {
 // replaysDue starts the replays that are due, and returns a read for each replay that needs more events. The
 // checkpoint's position limits the reads.
 func (c *Core) replaysDue() (reads []StreamRead) {
-	q, position := &c.retries, c.cursor.Position
+	q, position := &c.retries, c.checkpoint.Position
 	if len(q.replays) < maxReplays && !q.nextTry.After(c.now) {
 		q.beginReplays(c.now, position.Offset, &c.window)
 	}
@@ -45,9 +45,9 @@ func (c *Core) replaysDue() (reads []StreamRead) {
 		h := q.holds[r.key]
 		r.read, r.upTo = ioPending, position.Offset
 		read := StreamRead{HoldKey: r.key, Revision: h.Revision, UpTo: r.upTo, Epoch: c.epoch, replay: r, Replays: len(q.replays)}
-		if h.First != 0 {
+		if h.FirstOffset != 0 {
 			read.Before, read.Last = position, h.Offset
-			read.Before.Offset = h.First - 1
+			read.Before.Offset = h.FirstOffset - 1
 		}
 		if h.Deferred() {
 			read.Retained = position
@@ -79,7 +79,7 @@ func (q *retries) beginReplays(now time.Time, position uint64, w *window) {
 	q.nextTry, q.awaited = farFuture, 0
 	for _, p := range slices.SortedFunc(maps.Keys(q.holds), subscription.CompareHoldKeys) {
 		h := q.holds[p]
-		at := time.UnixMilli(h.Next)
+		at := time.UnixMilli(h.RetryAt)
 		switch {
 		case h.Parked() || q.replayOf(p) != nil:
 		case at.After(now):
@@ -107,9 +107,9 @@ func (q *retries) scheduleRetry(at time.Time) {
 func (q *retries) postpone(now time.Time, p subscription.HoldKey, after time.Duration) {
 	q.endReplay(p)
 	h := q.holds[p]
-	h.Next = now.Add(after).UnixMilli()
+	h.RetryAt = now.Add(after).UnixMilli()
 	q.holds[p] = h
-	q.scheduleRetry(time.UnixMilli(h.Next))
+	q.scheduleRetry(time.UnixMilli(h.RetryAt))
 }
 
 // pickReplay selects the next batch from the replays, which take turns. An event that has failed before is sent on its
@@ -121,10 +121,10 @@ func (q *retries) pickReplay(batchSize int, strict, mayRetry bool) ([]*item, *re
 		}
 		q.replays = append(slices.Delete(q.replays, i, i+1), r)
 		n := min(len(r.queue), batchSize)
-		if q.holds[r.key].Tries > 0 || strict {
+		if q.holds[r.key].Attempts > 0 || strict {
 			n = 1
 		}
-		if q.holds[r.key].First != 0 {
+		if q.holds[r.key].FirstOffset != 0 {
 			n = len(r.queue)
 		}
 		return r.queue[:n:n], r
@@ -151,12 +151,12 @@ func (q *retries) honorRetryAfter(now time.Time, p subscription.HoldKey, after t
 	}
 }
 
-// retryOverdue immediately retries the events that have been failing for AtLeast. Another stream has just succeeded, so
+// retryOverdue immediately retries the events that have been failing for MinRetryDuration. Another stream has just succeeded, so
 // their next failure can be attributed to them.
 func (q *retries) retryOverdue(now time.Time, set *Settings) {
 	for p, h := range q.holds {
 		if !h.Parked() && set.isOverdue(now, h) {
-			h.Next = now.UnixMilli()
+			h.RetryAt = now.UnixMilli()
 			q.holds[p] = h
 			q.scheduleRetry(now)
 		}

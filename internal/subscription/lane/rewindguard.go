@@ -9,7 +9,7 @@ import (
 	"github.com/gesta-db/gesta/internal/subscription"
 )
 
-// Custom statements may not be idempotent, so a lane that runs them must not start before Cursor.Reached. A lane
+// Custom statements may not be idempotent, so a lane that runs them must not start before Checkpoint.Reached. A lane
 // without a checkpoint takes Reached from the evidence that remains: the log's copy of a lost checkpoint, or the
 // checkpoints that earlier definitions have left in the sink. Core.checkRewind then treats it like a restart.
 
@@ -24,13 +24,13 @@ func succeeds(o subscription.Origin, earlier subscription.Origin) bool {
 	return !isRebuild && !wasRebuild && o.Cluster == earlier.Cluster && (o.Name == earlier.Name || o.Digest == earlier.Digest)
 }
 
-// appliedAfter returns the value of Cursor.Applied, assuming that d succeeds.
+// appliedAfter returns the value of Checkpoint.Applied, assuming that d succeeds.
 func (c *Core) appliedAfter(d *Delivery) subscription.Applied {
-	if !c.set.HasStatements() {
-		return c.cursor.Applied
+	if !c.settings.HasStatements() {
+		return c.checkpoint.Applied
 	}
-	next := subscription.Applied{Origin: c.set.Origin, Topics: map[string]uint64{}}
-	maps.Copy(next.Topics, c.cursor.Applied.Topics)
+	next := subscription.Applied{Origin: c.settings.Origin, Topics: map[string]uint64{}}
+	maps.Copy(next.Topics, c.checkpoint.Applied.Topics)
 	for _, it := range d.items {
 		next.Record(it.stream.key.Topic, it.offset())
 	}
@@ -39,22 +39,22 @@ func (c *Core) appliedAfter(d *Delivery) subscription.Applied {
 
 // checkRewind returns an error if delivering the events after an offset would apply custom statements twice.
 func (c *Core) checkRewind(offset uint64) error {
-	if !c.set.HasStatements() || offset >= c.cursor.Reached {
+	if !c.settings.HasStatements() || offset >= c.checkpoint.Reached {
 		return nil
 	}
-	reached := position.Position{Shard: c.cursor.Position.Shard, History: c.cursor.Position.History, Offset: c.cursor.Reached}
+	reached := position.Position{Shard: c.checkpoint.Position.Shard, History: c.checkpoint.Position.History, Offset: c.checkpoint.Reached}
 	return errs.New(errs.Invalid, "subscription %s uses custom statements, which would be applied twice; pause it, empty its "+
 		"tables, restart it with --emptied, and resume it; or, to keep the tables and continue after offset %d, run "+
 		"`gesta subscriptions restart %[1]s --shard %[3]d --lane %d --from pos:%s --yes`",
-		c.set.Name, reached.Offset, reached.Shard, c.set.Lane, reached).With("field", "emptied")
+		c.settings.Name, reached.Offset, reached.Shard, c.settings.Lane, reached).With("field", "emptied")
 }
 
 // checkStartOver is checkRewind for a lane that has no valid checkpoint and would resume from its starting point.
 func (c *Core) checkStartOver() error {
-	if !c.known.Lost {
+	if !c.storedRow.Lost {
 		return nil
 	}
-	return c.checkRewind(c.cursor.Position.Offset)
+	return c.checkRewind(c.checkpoint.Position.Offset)
 }
 
 // StopLost stops a lane whose checkpoint or table is lost.
@@ -80,8 +80,8 @@ func (c *Core) Recheck() bool {
 // according to the given checkpoints. It ignores those that it cannot decode.
 func AppliedEarlier(origin subscription.Origin, checkpoints [][]byte, reads func(topic string) bool) (reached uint64) {
 	for _, encoded := range checkpoints {
-		var at subscription.Cursor
-		if at.Fold(encoded) != nil || !succeeds(origin, at.Applied.Origin) {
+		var at subscription.Checkpoint
+		if at.Apply(encoded) != nil || !succeeds(origin, at.Applied.Origin) {
 			continue
 		}
 		for topic, offset := range at.Applied.Topics {
@@ -96,17 +96,17 @@ func AppliedEarlier(origin subscription.Origin, checkpoints [][]byte, reads func
 // UpdateOrigin schedules a checkpoint write if the loaded checkpoint names another origin, or none. In the latter case,
 // assume returns the record of the events up to an offset.
 func (c *Core) UpdateOrigin(assume func(offset uint64) subscription.Applied) {
-	if !c.set.HasStatements() || c.cursor.Reached == 0 || c.needsResume() || c.cursor.Applied.Origin == c.set.Origin {
+	if !c.settings.HasStatements() || c.checkpoint.Reached == 0 || c.needsResume() || c.checkpoint.Applied.Origin == c.settings.Origin {
 		return
 	}
-	if c.writes.must = true; c.cursor.Applied.Origin == (subscription.Origin{}) {
-		c.cursor.Applied = assume(c.cursor.Reached)
+	if c.writes.required = true; c.checkpoint.Applied.Origin == (subscription.Origin{}) {
+		c.checkpoint.Applied = assume(c.checkpoint.Reached)
 	}
 }
 
-// Reached returns Cursor.Reached. known is false while the checkpoint is not loaded or is lost.
+// Reached returns Checkpoint.Reached. known is false while the checkpoint is not loaded or is lost.
 func (c *Core) Reached() (offset uint64, known bool) {
-	return c.cursor.Reached, c.load == ioDone && !c.known.Lost
+	return c.checkpoint.Reached, c.load == ioDone && !c.storedRow.Lost
 }
 
 // Rewind is like Restart. Unless the sink's tables have been emptied, it refuses to apply custom statements twice, and to
@@ -122,7 +122,7 @@ func (c *Core) Rewind(now time.Time, at position.Position, emptied, dry bool) er
 		return nil
 	}
 	if c.Restart(now, at); emptied {
-		c.cursor.Reached, c.cursor.Applied = 0, subscription.Applied{}
+		c.checkpoint.Reached, c.checkpoint.Applied = 0, subscription.Applied{}
 	}
 	return nil
 }

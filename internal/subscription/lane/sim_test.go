@@ -27,29 +27,29 @@ func seeds() int { return cmp.Or(*seedsFlag, testkit.Seeds(400)) }
 // is the only one. A seed decides the order of all events: responses are lost or late, workers crash, the sink goes
 // down, and operators replay, skip and restart.
 type simulation struct {
-	t     *testing.T
-	r     *rand.Rand
-	set   Settings
-	now   time.Time
-	log   []subscription.Event
-	steps int
+	t        *testing.T
+	r        *rand.Rand
+	settings Settings
+	now      time.Time
+	log      []subscription.Event
+	steps    int
 
-	poison  map[uint64]bool // offsets that the sink rejects
-	refused map[uint64]bool // offsets that it has ever rejected
-	outage  bool
-	workers [2]*simWorker
-	late    []func() // in-flight requests whose sender has given up
+	poison   map[uint64]bool // offsets that the sink rejects
+	rejected map[uint64]bool // offsets that it has ever rejected
+	outage   bool
+	workers  [2]*simWorker
+	late     []func() // in-flight requests whose sender has given up
 
 	// row is the checkpoint of a TxSink.
 	row subscription.Row
-	// kept is the checkpoint of a Sink in the log, and version counts its writes.
-	kept     subscription.Cursor
-	version  int
-	receiver map[string]newest
-	effects  map[uint64]int
-	skipped  map[uint64]bool
+	// logCheckpoint is the checkpoint of a Sink in the log, and version counts its writes.
+	logCheckpoint subscription.Checkpoint
+	version       int
+	sinkVersions  map[string]streamVersion
+	effects       map[uint64]int
+	skipped       map[uint64]bool
 
-	calm, restarted bool
+	faultsDisabled, restarted bool
 	// consumers, if not nil, handles deliveries as a consumer group.
 	consumers func(*simWorker, *Delivery)
 	// source, if not nil, writes the log like a CDC source, and the sink is a SQL sink.
@@ -58,8 +58,8 @@ type simulation struct {
 	rewinds *simRewinds
 }
 
-// newest is the per-stream state of a sink that discards stale deliveries.
-type newest struct {
+// streamVersion is the per-stream state of a sink that discards stale deliveries.
+type streamVersion struct {
 	restart  int64
 	revision uint64
 }
@@ -79,19 +79,19 @@ const simHistory = 7
 
 func newSimulation(t *testing.T, seed uint64, exact bool) *simulation {
 	r := rand.New(rand.NewPCG(seed, 1))
-	w := &simulation{t: t, r: r, now: time.Unix(1_700_000_000, 0), poison: map[uint64]bool{}, receiver: map[string]newest{}, effects: map[uint64]int{}, skipped: map[uint64]bool{}}
-	w.set = Settings{Exact: exact, Concurrency: 1 + r.IntN(4), Batch: 1 + r.IntN(5), BatchBytes: 1 << 20, Attempts: 4 + r.IntN(2), AtLeast: time.Minute, WindowBytes: 1 << 20, Window: 4 + r.IntN(20)}
-	w.set.OnError = []Policy{ParkStream, ParkStream, ParkEvent}[r.IntN(3)]
-	w.set.Strict = r.IntN(6) == 0
-	if w.set.Strict {
-		w.set.OnError = WaitForIt
+	w := &simulation{t: t, r: r, now: time.Unix(1_700_000_000, 0), poison: map[uint64]bool{}, sinkVersions: map[string]streamVersion{}, effects: map[uint64]int{}, skipped: map[uint64]bool{}}
+	w.settings = Settings{Transactional: exact, Concurrency: 1 + r.IntN(4), BatchEvents: 1 + r.IntN(5), BatchBytes: 1 << 20, Attempts: 4 + r.IntN(2), MinRetryDuration: time.Minute, WindowBytes: 1 << 20, WindowEvents: 4 + r.IntN(20)}
+	w.settings.OnError = []ErrorPolicy{ParkStream, ParkStream, ParkEvent}[r.IntN(3)]
+	w.settings.Strict = r.IntN(6) == 0
+	if w.settings.Strict {
+		w.settings.OnError = RetryForever
 	}
 	w.grow(6 + r.IntN(30))
 	for range r.IntN(4) {
 		w.poison[1+r.Uint64N(uint64(len(w.log)))] = true
 	}
-	w.refused = w.poison
-	w.row, w.kept = subscription.Row{}, subscription.Cursor{Holds: map[subscription.HoldKey]subscription.Hold{}}
+	w.rejected = w.poison
+	w.row, w.logCheckpoint = subscription.Row{}, subscription.Checkpoint{Holds: map[subscription.HoldKey]subscription.Hold{}}
 	return w
 }
 
@@ -122,7 +122,7 @@ func (w *simulation) logf(format string, args ...any) {
 	}
 }
 
-func (w *simulation) chance(n int) bool { return !w.calm && w.r.IntN(n) == 0 }
+func (w *simulation) chance(n int) bool { return !w.faultsDisabled && w.r.IntN(n) == 0 }
 
 // step performs one random action and checks the invariants.
 func (w *simulation) step() {
@@ -158,7 +158,7 @@ func (w *simulation) step() {
 // begin replaces a worker. The old worker's requests remain in flight.
 func (w *simulation) begin() {
 	i := w.r.IntN(2)
-	s := &simWorker{number: i, core: NewCore(w.set)}
+	s := &simWorker{number: i, core: NewCore(w.settings)}
 	w.workers[i] = s
 	w.logf("worker %d begins", i)
 	w.work(s)
@@ -173,8 +173,8 @@ func (w *simulation) pass(s *simWorker) {
 }
 
 func (w *simulation) read(s *simWorker) bool {
-	at, epoch, ok := s.core.From()
-	if !ok || !s.core.Wants() {
+	at, epoch, ok := s.core.ReadPosition()
+	if !ok || !s.core.HasRoom() {
 		return false
 	}
 	if s.epoch != epoch {
@@ -217,8 +217,8 @@ func (w *simulation) work(s *simWorker) {
 			w.logf("%d sends%s", s.number, offsets(d))
 			s.ops = append(s.ops, func() { w.deliver(s, d) })
 		}
-		for _, ask := range k.Streams {
-			s.ops = append(s.ops, func() { w.stream(s, ask) })
+		for _, req := range k.Streams {
+			s.ops = append(s.ops, func() { w.stream(s, req) })
 		}
 		if k.Write != nil {
 			s.ops = append(s.ops, func() { w.write(s, k.Write) })
@@ -234,7 +234,7 @@ func offsets(d *Delivery) (s string) {
 }
 
 func (w *simulation) load(s *simWorker) {
-	if w.outage && w.set.Exact || w.chance(20) {
+	if w.outage && w.settings.Transactional || w.chance(20) {
 		s.core.LoadFailed(w.now, &subscription.Failure{Fault: subscription.FaultSink})
 		return
 	}
@@ -242,34 +242,34 @@ func (w *simulation) load(s *simWorker) {
 		w.loadRewound(s.core)
 		return
 	}
-	at := w.cursor()
+	at := w.checkpoint()
 	s.version = w.version
 	s.core.Loaded(w.now, at.Clone(), w.row)
 }
 
-// cursor returns the stored checkpoint.
-func (w *simulation) cursor() subscription.Cursor {
-	if !w.set.Exact {
-		return w.kept.Clone()
+// checkpoint returns the stored checkpoint.
+func (w *simulation) checkpoint() subscription.Checkpoint {
+	if !w.settings.Transactional {
+		return w.logCheckpoint.Clone()
 	}
-	var c subscription.Cursor
+	var c subscription.Checkpoint
 	if len(w.row.Cursor) > 0 {
-		if err := c.Fold(w.row.Cursor); err != nil {
+		if err := c.Apply(w.row.Cursor); err != nil {
 			w.t.Fatal(err)
 		}
 	}
 	return c
 }
 
-func (w *simulation) stream(s *simWorker, ask StreamRead) {
+func (w *simulation) stream(s *simWorker, req StreamRead) {
 	if w.chance(20) {
-		s.core.ReplayFailed(w.now, ask)
+		s.core.ReplayFailed(w.now, req)
 		return
 	}
 	var events []subscription.Event
 	more := false
-	for _, e := range w.log[:ask.UpTo] {
-		if string(e.View.Key) != ask.HoldKey.Key || e.View.Revision < ask.Revision || !selects(&e) || ask.HoldKey.Alone != 0 && e.View.Revision > ask.Revision {
+	for _, e := range w.log[:req.UpTo] {
+		if string(e.View.Key) != req.HoldKey.Key || e.View.Revision < req.Revision || !selects(&e) || req.HoldKey.EventRevision != 0 && e.View.Revision > req.Revision {
 			continue
 		}
 		if more = len(events) == 3; more {
@@ -277,7 +277,7 @@ func (w *simulation) stream(s *simWorker, ask StreamRead) {
 		}
 		events = append(events, e)
 	}
-	s.core.Replayed(w.now, ask, events, more)
+	s.core.Replayed(w.now, req, events, more)
 }
 
 func (w *simulation) write(s *simWorker, k *Write) {
@@ -285,12 +285,12 @@ func (w *simulation) write(s *simWorker, k *Write) {
 	case w.chance(10):
 		s.core.Written(w.now, k, fmt.Errorf("not written"))
 	case s.version != w.version:
-		s.core.Written(w.now, k, subscription.ErrMoved)
+		s.core.Written(w.now, k, subscription.ErrCheckpointConflict)
 	default:
 		w.version++
 		s.version = w.version
-		w.kept = k.Cursor
-		w.logf("%d writes %s", s.number, k.Cursor.Encode())
+		w.logCheckpoint = k.Checkpoint
+		w.logf("%d writes %s", s.number, k.Checkpoint.Encode())
 		s.core.Written(w.now, k, nil)
 	}
 }
@@ -301,7 +301,7 @@ func (w *simulation) deliver(s *simWorker, d *Delivery) {
 		w.consumers(s, d)
 		return
 	}
-	if w.set.Exact {
+	if w.settings.Transactional {
 		s.core.Delivered(w.now, d.ID, w.commit(d))
 		return
 	}
@@ -328,7 +328,7 @@ func (w *simulation) refusal(d *Delivery) error {
 	}
 	for _, e := range d.Events {
 		if w.poison[e.View.Offset] {
-			return &subscription.Failure{Fault: []subscription.Fault{subscription.FaultUnclear, subscription.FaultEvent}[e.View.Offset%2], Code: "500"}
+			return &subscription.Failure{Fault: []subscription.Fault{subscription.FaultUnknown, subscription.FaultEvent}[e.View.Offset%2], Code: "500"}
 		}
 	}
 	return nil
@@ -336,10 +336,10 @@ func (w *simulation) refusal(d *Delivery) error {
 
 func (w *simulation) commit(d *Delivery) error {
 	if d.Known.Counter != w.row.Counter {
-		return subscription.ErrMoved
+		return subscription.ErrCheckpointConflict
 	}
 	if w.chance(20) && w.source.mayLose(d) {
-		return subscription.ErrUnknown
+		return subscription.ErrOutcomeUnknown
 	}
 	if err := w.refusal(d); err != nil {
 		return err
@@ -353,16 +353,16 @@ func (w *simulation) commit(d *Delivery) error {
 		w.checkBatch(d.Events)
 	}
 	if w.chance(20) {
-		return subscription.ErrUnknown
+		return subscription.ErrOutcomeUnknown
 	}
 	return nil
 }
 
 func (w *simulation) arrive(d *Delivery) {
 	for _, e := range d.Events {
-		n := w.receiver[string(e.View.Key)]
+		n := w.sinkVersions[string(e.View.Key)]
 		if e.Restart > n.restart {
-			n = newest{restart: e.Restart}
+			n = streamVersion{restart: e.Restart}
 			for o := range w.effects {
 				if string(w.log[o-1].View.Key) == string(e.View.Key) {
 					delete(w.effects, o)
@@ -373,7 +373,7 @@ func (w *simulation) arrive(d *Delivery) {
 			w.effect(&e)
 			n.revision = max(n.revision, e.View.Revision)
 		}
-		w.receiver[string(e.View.Key)] = n
+		w.sinkVersions[string(e.View.Key)] = n
 	}
 }
 
@@ -392,7 +392,7 @@ func (w *simulation) effect(e *subscription.Event) {
 
 // parkedSingly reports whether the error policy may have parked the event individually.
 func (w *simulation) parkedSingly(e *subscription.Event) bool {
-	return w.set.OnError == ParkEvent && w.refused[e.View.Offset]
+	return w.settings.OnError == ParkEvent && w.rejected[e.View.Offset]
 }
 
 // check compares the stored checkpoint with the sink's contents.
@@ -400,35 +400,35 @@ func (w *simulation) check() {
 	if w.rewinds != nil && !w.checkRewinds() {
 		return
 	}
-	c := w.cursor()
+	c := w.checkpoint()
 	for _, e := range w.log {
 		o := e.View.Offset
 		if !selects(&e) || w.skipped[o] {
 			continue
 		}
-		finished := finished(&c, &e)
-		if w.set.Exact && w.effects[o] != map[bool]int{true: 1}[finished] {
+		finished := isComplete(&c, &e)
+		if w.settings.Transactional && w.effects[o] != map[bool]int{true: 1}[finished] {
 			w.t.Fatalf("step %d: event %d (%s%d) was applied %d times; checkpoint: %s", w.steps, o, e.View.Key, e.View.Revision, w.effects[o], c.Encode())
 		}
-		if !w.set.Exact && finished && w.effects[o] == 0 && w.receiver[string(e.View.Key)].restart <= c.Restart {
+		if !w.settings.Transactional && finished && w.effects[o] == 0 && w.sinkVersions[string(e.View.Key)].restart <= c.Restart {
 			w.t.Fatalf("step %d: the cursor has passed event %d, which has not arrived: %s", w.steps, o, c.Encode())
 		}
 	}
 	for p, h := range c.Holds {
-		if h.Parked() && !h.Refused && !w.poison[h.Offset] && !w.calm {
+		if h.Parked() && !h.Refused && !w.poison[h.Offset] && !w.faultsDisabled {
 			w.t.Fatalf("step %d: %s is parked at revision %d, which the sink accepts", w.steps, p, h.Revision)
 		}
 	}
 }
 
-func finished(c *subscription.Cursor, e *subscription.Event) bool {
-	return e.View.Offset <= c.Position.Offset && !holds(c, e) || slices.Contains(c.Ahead, e.View.Offset)
+func isComplete(c *subscription.Checkpoint, e *subscription.Event) bool {
+	return e.View.Offset <= c.Position.Offset && !isHeld(c, e) || slices.Contains(c.Ahead, e.View.Offset)
 }
 
-func holds(c *subscription.Cursor, e *subscription.Event) bool {
+func isHeld(c *subscription.Checkpoint, e *subscription.Event) bool {
 	p := subscription.HoldKey{Topic: string(e.View.Topic), Key: string(e.View.Key)}
 	h, ok := c.Holds[p]
-	p.Alone = e.View.Revision
+	p.EventRevision = e.View.Revision
 	single, alone := c.Holds[p]
 	return alone && !single.Refused || ok && e.View.Revision >= h.Revision
 }
@@ -443,10 +443,10 @@ func (w *simulation) operate(s *simWorker) {
 		w.logf("replays all")
 		w.replayAll(s)
 	case 1:
-		if w.set.Mirror {
+		if w.settings.Mirror {
 			w.skipInMirror(s)
 		}
-		if !w.set.Exact && !w.restarted {
+		if !w.settings.Transactional && !w.restarted {
 			w.restarted = true
 			w.logf("restarts")
 			s.core.Restart(w.now, position.Position{Shard: 1, History: simHistory})
@@ -465,7 +465,7 @@ func (w *simulation) replayAll(s *simWorker) {
 
 // settle ends all faults and runs a new worker until it has caught up.
 func (w *simulation) settle() {
-	w.calm, w.outage = true, false
+	w.faultsDisabled, w.outage = true, false
 	if w.rewinds != nil && len(w.row.Cursor) == 0 {
 		w.restartPaused(false)
 	}
@@ -473,17 +473,17 @@ func (w *simulation) settle() {
 	for _, op := range w.late {
 		op()
 	}
-	s := &simWorker{core: NewCore(w.set)}
+	s := &simWorker{core: NewCore(w.settings)}
 	w.workers = [2]*simWorker{s, s}
 	w.work(s)
 	for n := 0; ; n++ {
 		w.step()
-		c := w.cursor()
+		c := w.checkpoint()
 		if n%50 == 49 && s.core.Ready() {
 			w.replayAll(s)
 			w.work(s)
 		}
-		if !slices.ContainsFunc(w.log, func(e subscription.Event) bool { return selects(&e) && !finished(&c, &e) }) {
+		if !slices.ContainsFunc(w.log, func(e subscription.Event) bool { return selects(&e) && !isComplete(&c, &e) }) {
 			break
 		}
 		if n > 20_000 {

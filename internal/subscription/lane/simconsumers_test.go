@@ -24,18 +24,18 @@ func (c *simConsumers) deliver(s *simWorker, d *Delivery) {
 		a = &n
 		c.attempts[s] = a
 	}
-	a.Offer(&consumer.Attempt{Event: &d.Events[0], Ended: func(err error) { s.core.Delivered(c.now, d.ID, err) }})
-	var take func()
-	take = func() {
+	a.Offer(&consumer.Attempt{Event: &d.Events[0], OnDone: func(err error) { s.core.Delivered(c.now, d.ID, err) }})
+	var consume func()
+	consume = func() {
 		a.ExpireLeases(c.now)
 		for _, t := range a.Take(string(rune('x'+c.r.IntN(3))), 1+c.r.IntN(3), c.now.Add(30*time.Second)) {
 			s.ops = append(s.ops, func() { c.finish(a, t) })
 		}
-		if len(a.Due) > 0 { // the remaining events go to another consumer, or later
-			s.ops = append(s.ops, take)
+		if len(a.Queued) > 0 { // the remaining events go to another consumer, or later
+			s.ops = append(s.ops, consume)
 		}
 	}
-	s.ops = append(s.ops, take)
+	s.ops = append(s.ops, consume)
 }
 
 func (c *simConsumers) finish(a *consumer.Attempts, t *consumer.Attempt) {
@@ -60,7 +60,7 @@ func (c *simConsumers) finish(a *consumer.Attempts, t *consumer.Attempt) {
 func TestSimulationConsumers(t *testing.T) {
 	for n := uint64(1); n <= uint64(seeds()); n++ {
 		w := newSimulation(t, cmp.Or(*seed, n), false)
-		w.set.Batch, w.set.Strict, w.set.OnError, w.restarted = 1, false, ParkStream, true
+		w.settings.BatchEvents, w.settings.Strict, w.settings.OnError, w.restarted = 1, false, ParkStream, true
 		w.consumers = (&simConsumers{w, map[*simWorker]*consumer.Attempts{}}).deliver
 		for range cmp.Or(w.r.IntN(600), 1) {
 			w.step()

@@ -19,11 +19,11 @@ const maxFlowDelay = 10 * time.Second
 // "good", and trouble determines its response to all others.
 type flowSimulation struct {
 	*simulation
-	worker    *simWorker
-	trouble   func() (time.Duration, error)
-	responses []simResponse // ordered by time
-	revisions map[string]uint64
-	appended  map[uint64]time.Time // the healthy events that the sink has not received
+	worker         *simWorker
+	faultyResponse func() (time.Duration, error)
+	responses      []simResponse // ordered by time
+	revisions      map[string]uint64
+	appended       map[uint64]time.Time // the healthy events that the sink has not received
 }
 
 // simResponse is the sink's pending response to a delivery.
@@ -35,8 +35,8 @@ type simResponse struct {
 
 func newFlowSimulation(w *simulation) *flowSimulation {
 	f := &flowSimulation{simulation: w, revisions: map[string]uint64{}, appended: map[uint64]time.Time{}}
-	w.log, w.poison, w.calm, w.consumers = nil, nil, true, f.receive
-	w.set.Strict, w.set.OnError, w.set.Concurrency, w.set.Window = false, ParkStream, 4+w.r.IntN(5), 128
+	w.log, w.poison, w.faultsDisabled, w.consumers = nil, nil, true, f.receive
+	w.settings.Strict, w.settings.OnError, w.settings.Concurrency, w.settings.WindowEvents = false, ParkStream, 4+w.r.IntN(5), 128
 	return f
 }
 
@@ -61,11 +61,11 @@ func (f *flowSimulation) appendStreams(prefix string, streams, n int) {
 // receive schedules the response to a delivery.
 func (f *flowSimulation) receive(_ *simWorker, d *Delivery) {
 	var err error
-	took := 10 * time.Millisecond
+	elapsed := 10 * time.Millisecond
 	if slices.ContainsFunc(d.Events, func(e subscription.Event) bool { return !strings.HasPrefix(string(e.View.Key), "good") }) {
-		took, err = f.trouble()
+		elapsed, err = f.faultyResponse()
 	}
-	f.responses = append(f.responses, simResponse{f.now.Add(took), d, err})
+	f.responses = append(f.responses, simResponse{f.now.Add(elapsed), d, err})
 	slices.SortStableFunc(f.responses, func(a, b simResponse) int { return a.at.Compare(b.at) })
 }
 
@@ -74,7 +74,7 @@ func (f *flowSimulation) respond() {
 	r := f.responses[0]
 	f.responses = f.responses[1:]
 	if r.err == nil {
-		if f.set.Exact {
+		if f.settings.Transactional {
 			r.err = f.commit(r.delivery)
 		} else {
 			f.arrive(r.delivery)
@@ -89,7 +89,7 @@ func (f *flowSimulation) respond() {
 // run advances the clock by d. The core is called only after an input and at the time that it has requested.
 func (f *flowSimulation) run(d time.Duration) {
 	if f.worker == nil {
-		f.worker = &simWorker{core: NewCore(f.set)}
+		f.worker = &simWorker{core: NewCore(f.settings)}
 		f.work(f.worker)
 	}
 	for s, end := f.worker, f.now.Add(d); ; f.work(s) {
@@ -130,7 +130,7 @@ func (f *flowSimulation) checkFlow() {
 
 // failWith makes the sink fail the troubled streams after the given time.
 func (f *flowSimulation) failWith(after time.Duration, err error) {
-	f.trouble = func() (time.Duration, error) { return after, err }
+	f.faultyResponse = func() (time.Duration, error) { return after, err }
 }
 
 // appendRun appends a run of troubled streams, which may surround healthy ones.
@@ -153,9 +153,9 @@ func TestSimulationFlow(t *testing.T) {
 		}},
 		"saturated": {false, func(f *flowSimulation) {
 			f.failWith(500*time.Millisecond, nil)
-			f.set.Batch = 1
+			f.settings.BatchEvents = 1
 			for i := range 400 {
-				f.append(fmt.Sprint("busy", i%(f.set.Concurrency+1)), 1)
+				f.append(fmt.Sprint("busy", i%(f.settings.Concurrency+1)), 1)
 			}
 		}},
 		"no response": {false, func(f *flowSimulation) {
@@ -166,12 +166,12 @@ func TestSimulationFlow(t *testing.T) {
 		}},
 		"timeouts": {false, func(f *flowSimulation) {
 			f.failWith(30*time.Second, &subscription.Failure{Message: "timeout"})
-			f.set.Batch = 1
-			f.appendStreams("slow", 1+f.r.IntN(f.set.Concurrency), 2)
+			f.settings.BatchEvents = 1
+			f.appendStreams("slow", 1+f.r.IntN(f.settings.Concurrency), 2)
 			f.run(35 * time.Second) // their first attempts may use up the concurrency
 		}},
 		"rejected": {true, func(f *flowSimulation) {
-			f.failWith(10*time.Millisecond, &subscription.Failure{Fault: []subscription.Fault{subscription.FaultUnclear, subscription.FaultUnclear, subscription.FaultEvent}[f.r.IntN(3)], Code: "422"})
+			f.failWith(10*time.Millisecond, &subscription.Failure{Fault: []subscription.Fault{subscription.FaultUnknown, subscription.FaultUnknown, subscription.FaultEvent}[f.r.IntN(3)], Code: "422"})
 			f.appendRun()
 		}},
 		"rejected backlogs": {false, func(f *flowSimulation) {

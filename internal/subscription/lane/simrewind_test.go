@@ -10,7 +10,7 @@ import (
 // simRewinds adds the operator actions that move the checkpoint of custom statements backwards.
 type simRewinds struct {
 	earlier [][]byte // the checkpoints of earlier definitions
-	lost    uint64   // Cursor.Reached of a checkpoint that has been lost
+	lost    uint64   // Checkpoint.Reached of a checkpoint that has been lost
 }
 
 var simStart = position.Position{Shard: 1, History: simHistory}
@@ -18,7 +18,7 @@ var simStart = position.Position{Shard: 1, History: simHistory}
 // TestSimulationRewinds checks that no sequence of operator actions applies an event twice.
 func TestSimulationRewinds(t *testing.T) {
 	simulate(t, true, func(w *simulation) {
-		w.set.Origin, w.rewinds = subscription.Origin{Name: "totals", Digest: "1"}, &simRewinds{}
+		w.settings.Origin, w.rewinds = subscription.Origin{Name: "totals", Digest: "1"}, &simRewinds{}
 	})
 }
 
@@ -28,7 +28,7 @@ func (w *simulation) rewind(s *simWorker) {
 	switch w.r.IntN(6) {
 	case 0:
 		w.logf("loses the checkpoint")
-		r.lost, w.row = max(r.lost, w.cursor().Reached), subscription.Row{Counter: w.row.Counter + 1}
+		r.lost, w.row = max(r.lost, w.checkpoint().Reached), subscription.Row{Counter: w.row.Counter + 1}
 	case 1:
 		if r.lost == 0 { // a new definition has no evidence of a checkpoint that was lost before
 			w.logf("recreates the subscription") // by a rollback, a change of lanes, or a deletion and an apply
@@ -53,13 +53,13 @@ func (w *simulation) rewind(s *simWorker) {
 	}
 }
 
-// loadRewound is the simulation's counterpart of the worker's loadCursor.
+// loadRewound is the simulation's counterpart of the worker's loadCheckpoint.
 func (w *simulation) loadRewound(c *Core) {
-	at, row := w.cursor(), w.row
+	at, row := w.checkpoint(), w.row
 	if len(row.Cursor) == 0 {
-		at.Reached = max(w.rewinds.lost, AppliedEarlier(w.set.Origin, w.rewinds.earlier, func(string) bool { return true }))
+		at.Reached = max(w.rewinds.lost, AppliedEarlier(w.settings.Origin, w.rewinds.earlier, func(string) bool { return true }))
 		if row.Lost = at.Reached > 0; w.rewinds.lost > 0 {
-			at.Applied = subscription.Applied{Origin: w.set.Origin, Topics: map[string]uint64{"t": at.Reached}}
+			at.Applied = subscription.Applied{Origin: w.settings.Origin, Topics: map[string]uint64{"t": at.Reached}}
 		}
 	}
 	if c.Loaded(w.now, at, row); row.Lost {
@@ -70,12 +70,12 @@ func (w *simulation) loadRewound(c *Core) {
 // restartPaused performs one of the two remedies: it empties the tables and starts over, or continues after the newest
 // applied event.
 func (w *simulation) restartPaused(emptied bool) {
-	c, at := NewCore(w.set), simStart
+	c, at := NewCore(w.settings), simStart
 	if w.loadRewound(c); emptied {
 		clear(w.effects)
 		clear(w.skipped)
 	} else {
-		at.Offset = c.cursor.Reached
+		at.Offset = c.checkpoint.Reached
 	}
 	for offset := range at.Offset {
 		w.skipped[offset+1] = w.effects[offset+1] == 0
@@ -84,7 +84,7 @@ func (w *simulation) restartPaused(emptied bool) {
 	if err := c.Rewind(w.now, at, emptied, false); err != nil {
 		w.t.Fatal(err)
 	}
-	w.row, w.rewinds.lost = subscription.Row{Counter: w.row.Counter + 1, Cursor: c.cursor.Encode()}, 0
+	w.row, w.rewinds.lost = subscription.Row{Counter: w.row.Counter + 1, Cursor: c.checkpoint.Encode()}, 0
 }
 
 // checkRewinds checks that no event was applied twice, and reports whether there is a checkpoint to compare with.

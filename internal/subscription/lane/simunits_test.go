@@ -48,7 +48,7 @@ func withSource(w *simulation) {
 		commit: map[uint64]int{}, transaction: map[uint64]int{}, ends: map[string]uint64{}, divisible: map[int]bool{},
 		revisions: map[subscription.HoldKey]uint64{}, tables: map[string]*tabledef.Table{}, lost: map[uint64]bool{}, healthy: w.r.IntN(2) == 0,
 	}
-	w.set.Units, w.set.Refusals, w.log = true, true, nil
+	w.settings.Units, w.settings.Refusals, w.log = true, true, nil
 	w.grow(10 + w.r.IntN(40))
 	clear(w.poison)
 	for n := w.r.IntN(4); n > 0 && !w.source.healthy; n-- {
@@ -57,8 +57,8 @@ func withSource(w *simulation) {
 }
 
 func asMirror(w *simulation) {
-	w.set.Mirror, w.set.Strict, w.set.OnError = true, false, WaitForIt
-	w.set.Batch *= 1 + w.r.IntN(4)
+	w.settings.Mirror, w.settings.Strict, w.settings.OnError = true, false, RetryForever
+	w.settings.BatchEvents *= 1 + w.r.IntN(4)
 }
 
 // writeEvent appends an event to the current commit.
@@ -81,7 +81,7 @@ func (w *simulation) writeEvent(transaction int, topic, key string, table *table
 func (w *simulation) writeCommit(transaction, n int, metadata map[string]string) {
 	s := w.source
 	s.commits++
-	for w.set.Mirror && w.r.IntN(4) == 0 {
+	for w.settings.Mirror && w.r.IntN(4) == 0 {
 		name := []string{"a", "b"}[w.r.IntN(2)]
 		s.tables[name] = &tabledef.Table{Name: name, Topic: "t", KeyPrefix: name + "/"}
 		w.writeEvent(0, event.Tables, "t/"+name+"/", s.tables[name], &eventwire.Event{Type: tabledef.EventType})
@@ -166,7 +166,7 @@ func (w *simulation) skipInMirror(s *simWorker) {
 		w.t.Fatal(err)
 	}
 	for _, it := range unit {
-		if it.state == done {
+		if it.state == itemDone {
 			w.logf("skips %d", it.offset())
 			w.skipped[it.offset()] = true
 		}
@@ -175,10 +175,10 @@ func (w *simulation) skipInMirror(s *simWorker) {
 
 // checkBatch checks the state of the sink after it has committed a batch.
 func (w *simulation) checkBatch(batch []subscription.Event) {
-	if w.set.Mirror {
+	if w.settings.Mirror {
 		w.checkMirrorOrder(batch)
 	}
-	if w.set.Mirror || w.source.healthy {
+	if w.settings.Mirror || w.source.healthy {
 		w.checkAtomic(batch)
 		w.checkRefusals()
 	}
@@ -223,7 +223,7 @@ func (w *simulation) checkMirrorOrder(batch []subscription.Event) {
 			w.t.Fatalf("step %d: event %d was applied before an earlier one", w.steps, o)
 		}
 	}
-	for p, h := range w.cursor().Holds {
+	for p, h := range w.checkpoint().Holds {
 		if !h.Refused {
 			w.t.Fatalf("step %d: a mirror holds %s", w.steps, p)
 		}
@@ -242,9 +242,9 @@ func (w *simulation) checkRefusals() {
 			delete(want, key)
 		}
 	}
-	for p, h := range w.cursor().Holds {
+	for p, h := range w.checkpoint().Holds {
 		if h.Refused {
-			got[p.Key] = p.Alone
+			got[p.Key] = p.EventRevision
 		}
 	}
 	if !maps.Equal(got, want) {

@@ -36,14 +36,14 @@ type Status struct {
 	FilterErrors FilterErrors
 	// Rate is the number of events delivered per second.
 	Rate float64
-	// PolicyHeld is set while the error policy is suspended and failures are retried indefinitely.
-	PolicyHeld bool
+	// PolicySuspended is set while the error policy is suspended and failures are retried indefinitely.
+	PolicySuspended bool
 
 	// The remaining fields are not part of the API. The runner completes them if no worker has the checkpoint.
 
 	// Loaded is set if the worker has loaded its checkpoint. Otherwise, Last is its previous checkpoint, if any.
 	Loaded bool
-	Last   *subscription.Cursor
+	Last   *subscription.Checkpoint
 	// Restart is the time of the last restart. A history change does not count, because it skips no event.
 	Restart int64
 	// Pending is the number of incomplete events up to the offset Scanned.
@@ -79,40 +79,40 @@ type Held struct {
 // Status returns the part of the lane's status that the core knows.
 func (c *Core) Status(now time.Time) Status {
 	s := Status{State: subscription.Running, Counts: c.counts, Rate: c.rate.valueAt(now), Loaded: c.load == ioDone, Preparing: c.isPreparing()}
-	if s.SetProgress(&c.cursor); !s.Loaded && c.loads > 0 {
-		last := c.cursor.Clone()
+	if s.SetProgress(&c.checkpoint); !s.Loaded && c.loads > 0 {
+		last := c.checkpoint.Clone()
 		s.Last = &last
 	}
 	h := &c.health
-	if h.last != nil {
-		s.LastError = h.last.Error()
+	if h.lastFailure != nil {
+		s.LastError = h.lastFailure.Error()
 	}
-	switch retrying := h.sinkDown || h.tries > 0 || h.stuck(now); {
+	switch retrying := h.sinkDown || h.attempts > 0 || h.stuck(now); {
 	case c.ahead != nil && s.Loaded:
 		s.State, s.Reason = subscription.Ahead, c.aheadReason()
-	case h.stopped != "" && c.set.Mirror && h.tries > 0:
-		s.State, s.Reason = subscription.Stopped, h.stopped+c.mirrorRemedy()
-	case h.stopped != "":
-		s.State, s.Reason = subscription.Stopped, h.stopped
+	case h.stopReason != "" && c.settings.Mirror && h.attempts > 0:
+		s.State, s.Reason = subscription.Stopped, h.stopReason+c.mirrorRemedy()
+	case h.stopReason != "":
+		s.State, s.Reason = subscription.Stopped, h.stopReason
 	case c.actionsAtHoldLimit():
 		s.State, s.Reason = subscription.Retrying, fmt.Sprintf("%d actions are parked or failing, which is the maximum, so further failures stall the others; replay or abandon them", MaxHolds)
-	case retrying && c.set.Mirror:
-		s.State, s.Reason = subscription.Retrying, fmt.Sprintf("delivery is stalled: %s%s", h.last, c.mirrorRemedy())
+	case retrying && c.settings.Mirror:
+		s.State, s.Reason = subscription.Retrying, fmt.Sprintf("delivery is stalled: %s%s", h.lastFailure, c.mirrorRemedy())
 	case retrying:
-		s.State, s.Reason = subscription.Retrying, c.health.stallReason(c.set.Name)
+		s.State, s.Reason = subscription.Retrying, c.health.stallReason(c.settings.Name)
 	case c.load != ioDone:
 		s.State, s.Reason = subscription.Starting, s.LastError
-	case h.last != nil && h.last.Partial && c.cursor.Holds[h.at].Tries > 0:
-		s.State, s.Reason = subscription.Retrying, fmt.Sprintf("stream %s is waiting while others continue: %s", h.at, h.last)
-	case h.unproven && hasFailingHold(&c.cursor): // the event may have been parked or skipped since
-		s.State, s.Reason = subscription.Retrying, c.health.unprovenReason(c.set.Name)
+	case h.lastFailure != nil && h.lastFailure.Partial && c.checkpoint.Holds[h.lastFailedStream].Attempts > 0:
+		s.State, s.Reason = subscription.Retrying, fmt.Sprintf("stream %s is waiting while others continue: %s", h.lastFailedStream, h.lastFailure)
+	case h.unattributed && hasFailingHold(&c.checkpoint): // the event may have been parked or skipped since
+		s.State, s.Reason = subscription.Retrying, c.health.unattributedReason(c.settings.Name)
 	default:
 		if stale := c.writes.stale(now); stale != "" {
 			s.State, s.Reason = subscription.Retrying, stale
-		} else if since := c.deliveries.oldestInFlight(); !since.IsZero() && now.Sub(since) >= slowResponse && !c.set.Shared { // slow consumers are normal
+		} else if since := c.deliveries.oldestInFlight(); !since.IsZero() && now.Sub(since) >= slowResponse && !c.settings.ConsumerGroup { // slow consumers are normal
 			s.Reason = "waiting for the sink to respond since " + since.UTC().Format(time.RFC3339)
 		} else if t := c.stalledTransaction(now); t != nil {
-			s.Reason = t.reason(c.set.Name)
+			s.Reason = t.reason(c.settings.Name)
 		} else {
 			s.Reason = s.refusalReason()
 		}
@@ -124,21 +124,21 @@ func (c *Core) Status(now time.Time) Status {
 	}
 	s.Scanned = max(s.Scanned, c.window.read)
 	for _, it := range c.window.items {
-		if it.state != done && !it.event.Initial {
+		if it.state != itemDone && !it.event.Initial {
 			s.Pending++
 		}
 	}
-	if s.State == subscription.Retrying && h.last != nil && h.last.RetryAfter > 0 && h.until.After(now) {
+	if s.State == subscription.Retrying && h.lastFailure != nil && h.lastFailure.RetryAfter > 0 && h.backoffUntil.After(now) {
 		s.Reason += fmt.Sprintf("; the sink requested a delay, so the next attempt is at %s (in %s); to retry now, run `gesta subscriptions replay %s`",
-			h.until.UTC().Format(time.RFC3339), h.until.Sub(now).Round(time.Second), c.set.Name)
+			h.backoffUntil.UTC().Format(time.RFC3339), h.backoffUntil.Sub(now).Round(time.Second), c.settings.Name)
 	}
 	return s
 }
 
 // hasFailingHold reports whether any event has failed and will be retried.
-func hasFailingHold(c *subscription.Cursor) bool {
+func hasFailingHold(c *subscription.Checkpoint) bool {
 	for _, h := range c.Holds {
-		if h.Tries > 0 && !h.Parked() {
+		if h.Attempts > 0 && !h.Parked() {
 			return true
 		}
 	}
@@ -146,7 +146,7 @@ func hasFailingHold(c *subscription.Cursor) bool {
 }
 
 // SetProgress copies the position and holds from a checkpoint.
-func (s *Status) SetProgress(at *subscription.Cursor) {
+func (s *Status) SetProgress(at *subscription.Checkpoint) {
 	s.Position, s.Reached, s.Restart, s.Held = at.Position, at.Reached, restartAt(at, 0), nil
 	s.Pending, s.Scanned, s.Oldest = 0, at.Position.Offset, time.Time{}
 	for _, p := range slices.SortedFunc(maps.Keys(at.Holds), subscription.CompareHoldKeys) {
@@ -160,17 +160,17 @@ func (s *Status) SetProgress(at *subscription.Cursor) {
 
 // stallReason describes the failure that is being retried. name is the name of the subscription.
 func (h *health) stallReason(name string) string {
-	text := fmt.Sprintf("delivery is stalled: %s", h.last)
-	if h.revision > 0 && h.last.Fault != subscription.FaultSink && h.last.Fault != subscription.FaultTransient && !h.last.Partial {
-		text += fmt.Sprintf("; the last attempted event was revision %d of %s; if it is the cause, skip it with %s", h.revision, h.at, SkipCommand(name, h.at, h.revision))
+	text := fmt.Sprintf("delivery is stalled: %s", h.lastFailure)
+	if h.lastFailedRevision > 0 && h.lastFailure.Fault != subscription.FaultSink && h.lastFailure.Fault != subscription.FaultTransient && !h.lastFailure.Partial {
+		text += fmt.Sprintf("; the last attempted event was revision %d of %s; if it is the cause, skip it with %s", h.lastFailedRevision, h.lastFailedStream, SkipCommand(name, h.lastFailedStream, h.lastFailedRevision))
 	}
 	return text
 }
 
-// unprovenReason describes a failure that cannot be attributed yet. name is the name of the subscription.
-func (h *health) unprovenReason(name string) string {
+// unattributedReason describes a failure that cannot be attributed yet. name is the name of the subscription.
+func (h *health) unattributedReason(name string) string {
 	return fmt.Sprintf("revision %d of %s is failing and is being retried; it is not parked, because failures count toward on_error only while other streams succeed, which rules out an outage; check the sink or consumers or, if the event is the cause, skip it with %s",
-		h.revision, h.at, SkipCommand(name, h.at, h.revision))
+		h.lastFailedRevision, h.lastFailedStream, SkipCommand(name, h.lastFailedStream, h.lastFailedRevision))
 }
 
 // SkipCommand returns the CLI command that skips an event.

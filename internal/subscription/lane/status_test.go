@@ -9,12 +9,12 @@ import (
 	"github.com/gesta-db/gesta/internal/subscription"
 )
 
-// TestCursorNotWritten checks that failing checkpoint writes are retried and reported in the status.
-func TestCursorNotWritten(t *testing.T) {
+// TestCheckpointWriteFailure checks that failing checkpoint writes are retried and reported in the status.
+func TestCheckpointWriteFailure(t *testing.T) {
 	c, now := NewCore(coreSettings), time.Now()
 	c.Next(now)
-	c.Loaded(now, subscription.Cursor{}, subscription.Row{})
-	c.writes.must = true
+	c.Loaded(now, subscription.Checkpoint{}, subscription.Row{})
+	c.writes.required = true
 	for range 20 {
 		if k := c.Next(now); k.Write != nil {
 			c.Written(now, k.Write, errors.New("no leader"))
@@ -24,7 +24,7 @@ func TestCursorNotWritten(t *testing.T) {
 	if s := c.Status(now); s.State != subscription.Retrying || !strings.Contains(s.Reason, "no leader") {
 		t.Errorf("%+v", s)
 	}
-	now = now.Add(MaxWait)
+	now = now.Add(MaxBackoff)
 	c.Written(now, c.Next(now).Write, nil)
 	if s := c.Status(now); s.State != subscription.Running || s.Reason != "" {
 		t.Errorf("%+v", s)
@@ -43,7 +43,7 @@ func TestRateMeter(t *testing.T) {
 }
 
 func TestReasonWithoutResponse(t *testing.T) {
-	if got := (&inDoubt{err: subscription.ErrUnknown}).failure().StoredReason(); got != "no response" {
+	if got := (&inDoubt{err: subscription.ErrOutcomeUnknown}).failure().StoredReason(); got != "no response" {
 		t.Errorf("got reason %q", got)
 	}
 }
@@ -59,7 +59,7 @@ func TestSinkRecovers(t *testing.T) {
 	}
 	now = now.Add(time.Minute)
 	c.Next(now)
-	c.Loaded(now, subscription.Cursor{}, subscription.Row{})
+	c.Loaded(now, subscription.Checkpoint{}, subscription.Row{})
 	if s := c.Status(now); s.State != subscription.Running || s.Reason != "" {
 		t.Errorf("%+v", s)
 	}

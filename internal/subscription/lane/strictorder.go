@@ -12,38 +12,38 @@ import (
 // In strict order, the first remaining event is part of every delivery, so other streams cannot attribute its failure.
 // The error policy counts the sink's rejections instead.
 
-// failedStrict handles a rejected event in strict order. The lane retries it until the error policy applies.
-func (c *Core) failedStrict(d *Delivery, f *subscription.Failure) {
+// handleStrictFailure handles a rejected event in strict order. The lane retries it until the error policy applies.
+func (c *Core) handleStrictFailure(d *Delivery, f *subscription.Failure) {
 	if d.isLate() {
 		c.parkFailedReplay(d, f)
 		return
 	}
 	h := &c.health
-	h.tries++
-	if h.tries == 1 {
-		h.since = c.now
+	h.attempts++
+	if h.attempts == 1 {
+		h.failingSince = c.now
 	}
-	if h.tries >= c.set.Attempts && c.now.Sub(h.since) >= c.set.AtLeast && c.giveUpStrict(d.items[0], f) {
+	if h.attempts >= c.settings.Attempts && c.now.Sub(h.failingSince) >= c.settings.MinRetryDuration && c.applyErrorPolicyStrict(d.items[0], f) {
 		return
 	}
-	wait := c.set.retryDelay(h.tries)
-	if c.set.Every == 0 {
-		wait = min(wait, MaxWait)
+	wait := c.settings.retryDelay(h.attempts)
+	if c.settings.RetryInterval == 0 {
+		wait = min(wait, MaxBackoff)
 	}
-	h.until = c.now.Add(max(wait, f.RetryAfter))
+	h.backoffUntil = c.now.Add(max(wait, f.RetryAfter))
 }
 
-// giveUpStrict applies the error policy to an event whose attempts are exhausted. It reports whether the lane continues
+// applyErrorPolicyStrict applies the error policy to an event whose attempts are exhausted. It reports whether the lane continues
 // past the event.
-func (c *Core) giveUpStrict(it *item, f *subscription.Failure) bool {
-	switch c.set.OnError {
+func (c *Core) applyErrorPolicyStrict(it *item, f *subscription.Failure) bool {
+	switch c.settings.OnError {
 	case SkipEvent:
 		c.skipFirst(it)
 		return true
 	case ParkEvent:
 		return c.parkSingle(it, f)
 	case StopAll:
-		c.health.stop(fmt.Sprintf("revision %d of %s failed (attempts: %d): %s%s", it.event.View.Revision, it.stream.key, c.health.tries, f, ThenResume))
+		c.health.stop(fmt.Sprintf("revision %d of %s failed (attempts: %d): %s%s", it.event.View.Revision, it.stream.key, c.health.attempts, f, ResumeHint))
 	}
 	return false
 }
@@ -53,25 +53,25 @@ func (c *Core) giveUpStrict(it *item, f *subscription.Failure) bool {
 func (c *Core) parkSingle(first *item, f *subscription.Failure) bool {
 	parked := c.withRestOfCommit(first)
 	it := parked[len(parked)-1]
-	at := subscription.HoldKey{Topic: it.stream.key.Topic, Key: it.stream.key.Key, Alone: it.event.View.Revision}
-	if !canHold(&c.cursor, at) {
-		c.tooManyHolds(f)
+	at := subscription.HoldKey{Topic: it.stream.key.Topic, Key: it.stream.key.Key, EventRevision: it.event.View.Revision}
+	if !canHold(&c.checkpoint, at) {
+		c.backOffAtHoldLimit(f)
 		return false
 	}
-	tries := max(c.health.tries, 1)
+	attempts := max(c.health.attempts, 1)
 	since := c.now
-	if tries > 1 {
-		since = c.health.since
+	if attempts > 1 {
+		since = c.health.failingSince
 	}
-	hold := subscription.Hold{Revision: it.event.View.Revision, Offset: it.offset(), Recorded: it.event.View.Recorded, Tries: tries, Since: since.UnixMilli()}
-	if c.set.PerCommit {
-		hold.First = first.offset()
+	hold := subscription.Hold{Revision: it.event.View.Revision, Offset: it.offset(), Recorded: it.event.View.Recorded, Attempts: attempts, Since: since.UnixMilli()}
+	if c.settings.PerCommit {
+		hold.FirstOffset = first.offset()
 	}
-	c.cursor.Holds[at] = hold
-	c.explainHold(at, it.event, f)
+	c.checkpoint.Holds[at] = hold
+	c.recordHoldFailure(at, it.event, f)
 	c.unparkIfDeleted(at)
 	c.counts.Parked++
-	c.writes.must = true // store the hold before delivering later events
+	c.writes.required = true // store the hold before delivering later events
 	for _, it := range parked {
 		c.passItem(it)
 	}
@@ -80,27 +80,27 @@ func (c *Core) parkSingle(first *item, f *subscription.Failure) bool {
 
 // withRestOfCommit returns an event and, with Settings.PerCommit, the later events of its commit.
 func (c *Core) withRestOfCommit(it *item) []*item {
-	if i := slices.Index(c.window.items, it); c.set.PerCommit && i >= 0 {
+	if i := slices.Index(c.window.items, it); c.settings.PerCommit && i >= 0 {
 		return c.window.pickUnit(i)
 	}
 	return []*item{it}
 }
 
 // isLate reports whether d replays an individually parked event.
-func (d *Delivery) isLate() bool { return d.replay != nil && d.replay.key.Alone != 0 }
+func (d *Delivery) isLate() bool { return d.replay != nil && d.replay.key.EventRevision != 0 }
 
 // parkFailedReplay parks an event whose replay failed. Other events do not wait for it.
 func (c *Core) parkFailedReplay(d *Delivery, f *subscription.Failure) {
 	c.makeFinal()
 	p := d.replay.key
-	h := c.cursor.Holds[p]
-	h.Tries, h.Next = h.Tries+1, 0
+	h := c.checkpoint.Holds[p]
+	h.Attempts, h.RetryAt = h.Attempts+1, 0
 	if h.Since == 0 {
 		h.Since = c.now.UnixMilli()
 	}
 	c.retries.endReplay(p)
-	c.cursor.Holds[p] = h
-	c.explainHold(p, d.items[0].event, f)
+	c.checkpoint.Holds[p] = h
+	c.recordHoldFailure(p, d.items[0].event, f)
 	c.unparkIfDeleted(p)
 	c.writes.changed(c.now)
 }
@@ -112,11 +112,11 @@ func (c *Core) parkStrict(d *Delivery, f *subscription.Failure) {
 	switch {
 	case d.isLate():
 		c.parkFailedReplay(d, f)
-	case c.set.OnError == SkipEvent || c.set.OnError == ParkEvent:
-		c.giveUpStrict(it, f)
+	case c.settings.OnError == SkipEvent || c.settings.OnError == ParkEvent:
+		c.applyErrorPolicyStrict(it, f)
 	default:
 		c.health.stop(fmt.Sprintf("revision %d of %s failed permanently (%s) and blocks later events because the order is strict; "+
-			"skip it with %s", it.event.View.Revision, it.stream.key, f, SkipCommand(c.set.Name, it.stream.key, it.event.View.Revision)))
+			"skip it with %s", it.event.View.Revision, it.stream.key, f, SkipCommand(c.settings.Name, it.stream.key, it.event.View.Revision)))
 	}
 }
 
@@ -136,11 +136,11 @@ func (c *Core) skipItem(it *item) {
 
 // passItem marks an event in the window as complete without delivering it.
 func (c *Core) passItem(it *item) {
-	it.state = done
-	if !c.set.Exact { // for a TxSink, Reached counts only committed events
-		c.cursor.Reached = max(c.cursor.Reached, it.offset())
+	it.state = itemDone
+	if !c.settings.Transactional { // for a TxSink, Reached counts only committed events
+		c.checkpoint.Reached = max(c.checkpoint.Reached, it.offset())
 	}
-	c.health.tries = 0
+	c.health.attempts = 0
 	c.writes.changed(c.now)
 	c.advancePosition()
 }
@@ -150,23 +150,23 @@ func (c *Core) SkipFailing(now time.Time) error {
 	if c.now = now; c.needsResume() {
 		return errNeedsResume
 	}
-	it, failing := c.blockingItem(), failingHolds(&c.cursor)
+	it, failing := c.blockingItem(), failingHolds(&c.checkpoint)
 	switch {
-	case c.set.Mirror && c.skipFailingUnit():
-	case it != nil && it.state == inFlight:
+	case c.settings.Mirror && c.skipFailingUnit():
+	case it != nil && it.state == itemInFlight:
 		c.deliveries.skipInFlight(it)
 	case it != nil:
 		c.skipFirst(it)
-	case len(failing) == 1 && !c.set.Strict:
+	case len(failing) == 1 && !c.settings.Strict:
 		c.counts.Skipped++
 		c.skipHeld(failing[0])
-	case len(failing) > 1 && !c.set.Strict:
+	case len(failing) > 1 && !c.settings.Strict:
 		return errs.New(errs.Invalid, "%d events or streams are failing; specify which one to skip (see `gesta subscriptions describe`)", len(failing))
 	default:
 		return errs.New(errs.NotFound, "no failing event to skip; see `gesta subscriptions describe`")
 	}
 	c.health.resume()
-	c.writes.must = true
+	c.writes.required = true
 	return nil
 }
 
@@ -177,14 +177,14 @@ const slowResponse = 10 * time.Second
 // blockingItem returns the event that blocks the lane because it failed or has had no response for too long, or nil.
 func (c *Core) blockingItem() *item {
 	for _, it := range c.window.items {
-		if it.state == done || it.stream.held {
+		if it.state == itemDone || it.stream.held {
 			continue
 		}
 		elapsed, alone := c.deliveries.inFlightFor(c.now, it)
-		if c.health.isLastFailure(it) && (alone || it.state == waiting) || alone && c.set.Strict && elapsed >= slowResponse {
+		if c.health.isLastFailure(it) && (alone || it.state == itemWaiting) || alone && c.settings.Strict && elapsed >= slowResponse {
 			return it
 		}
-		if c.set.Strict {
+		if c.settings.Strict {
 			break
 		}
 	}
@@ -193,11 +193,11 @@ func (c *Core) blockingItem() *item {
 
 // isLastFailure reports whether it is the event that failed most recently.
 func (h *health) isLastFailure(it *item) bool {
-	return h.revision != 0 && it.event.View.Revision == h.revision && it.stream.key == h.at
+	return h.lastFailedRevision != 0 && it.event.View.Revision == h.lastFailedRevision && it.stream.key == h.lastFailedStream
 }
 
 // endSkipped records the end of a delivery that was skipped while in flight.
 func (c *Core) endSkipped(d *Delivery) {
 	c.deliveries.skipping = slices.DeleteFunc(c.deliveries.skipping, func(one *Delivery) bool { return one == d })
-	c.writes.must = true
+	c.writes.required = true
 }

@@ -15,7 +15,7 @@ type window struct {
 	// item becomes due.
 	notDue int
 
-	begun    bool                // the log reader has reported its first result
+	started  bool                // the log reader has reported its first result
 	outdated bool                // the events must be read again
 	awaited  *AwaitedTransaction // nil unless the log reader withholds an incomplete unit
 	// outOfMemory is set while the node's memory budget keeps the log reader from adding events.
@@ -23,12 +23,12 @@ type window struct {
 }
 
 // newWindow returns an empty window that begins at a checkpoint.
-func newWindow(at *subscription.Cursor) window {
+func newWindow(at *subscription.Checkpoint) window {
 	w := window{read: at.Position.Offset, streams: map[subscription.HoldKey]*stream{}}
 	for p, h := range at.Holds {
-		if p.Alone == 0 {
+		if p.EventRevision == 0 {
 			s := w.stream(p)
-			s.held, s.failing = true, h.Tries > 0
+			s.held, s.failing = true, h.Attempts > 0
 		}
 	}
 	return w
@@ -40,17 +40,17 @@ type item struct {
 	stream *stream
 	unit   uint64 // equal for the items that are delivered together; 0 in a replay
 	read   int64  // when the item was added to the window, in Unix milliseconds
-	state  state
+	state  itemState
 	lost   bool // a delivery that began with this item has lost its connection
 }
 
-// state is the delivery state of an item.
-type state uint8
+// itemState is the delivery state of an item.
+type itemState uint8
 
 const (
-	waiting state = iota
-	inFlight
-	done // delivered, skipped or parked individually
+	itemWaiting itemState = iota
+	itemInFlight
+	itemDone // delivered, skipped or parked individually
 )
 
 // offset returns the offset of the event in its shard. It is 0 for an initial definition, which precedes all other
@@ -97,7 +97,7 @@ func (w *window) forget(s *stream) {
 // a hold. If sent is true, in-flight events count as complete.
 func (w *window) edge(checkpoint uint64, sent bool) (passed int, offset uint64) {
 	for i, it := range w.items {
-		if it.state != done && !it.stream.held && (!sent || it.state != inFlight) {
+		if it.state != itemDone && !it.stream.held && (!sent || it.state != itemInFlight) {
 			return i, max(it.offset(), checkpoint+1) - 1
 		}
 	}
@@ -105,13 +105,13 @@ func (w *window) edge(checkpoint uint64, sent bool) (passed int, offset uint64) 
 }
 
 // ahead returns the offsets beyond the edge that are complete or in flight: those in the window from index n, and those
-// in loaded, the checkpoint's Cursor.Ahead, that have not been read again yet.
+// in loaded, the checkpoint's Checkpoint.Ahead, that have not been read again yet.
 func (w *window) ahead(n int, loaded []uint64) (offsets []uint64) {
 	if n == len(w.items) && len(loaded) == 0 {
 		return nil
 	}
 	for _, it := range w.items[n:] {
-		if it.state != waiting && !it.event.Initial {
+		if it.state != itemWaiting && !it.event.Initial {
 			offsets = append(offsets, it.offset())
 		}
 	}
@@ -135,7 +135,7 @@ func (w *window) pick(set *Settings, h *health, mayRetry bool) []*item {
 		return w.pickFirst(set, h.batchSize)
 	case h.batchSize == 1 && h.probing():
 		// For a SQL sink, an event from another unit would split that unit, so the first witness is the next event.
-		if !h.repeatAt.IsZero() || h.suspect != nil && !set.Units {
+		if !h.retryFailingAt.IsZero() || h.suspect != nil && !set.Units {
 			if probe := w.pickUntried(h.failures); probe != nil {
 				return probe
 			}
@@ -166,7 +166,7 @@ func (w *window) pick(set *Settings, h *health, mayRetry bool) []*item {
 // due reports whether an event can be sent now, together with the earlier events of its stream that this scan selected.
 func (it *item) due() bool {
 	s := it.stream
-	return it.state == waiting && !s.held && s.inFlight == 0
+	return it.state == itemWaiting && !s.held && s.inFlight == 0
 }
 
 // pickFirst selects the unit of the first incomplete event of a stream without a hold, for strict order. A sink that is
@@ -174,10 +174,10 @@ func (it *item) due() bool {
 func (w *window) pickFirst(set *Settings, batchSize int) (picked []*item) {
 	bytes := 0
 	for i, it := range w.items {
-		if it.state == done || it.stream.held {
+		if it.state == itemDone || it.stream.held {
 			continue
 		}
-		if set.Exact || set.PerCommit {
+		if set.Transactional || set.PerCommit {
 			return w.pickUnit(i)
 		}
 		if bytes += len(it.event.Recorded); len(picked) > 0 && (len(picked) >= batchSize || bytes > set.BatchBytes) {

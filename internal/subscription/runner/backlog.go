@@ -66,7 +66,7 @@ func (n *flushLimiter) forget(shard uint32, want map[laneKey]definition) {
 // Backlogs returns the backlog up to offset upTo of every lane that reads the shard. It uses stored checkpoints,
 // because a lane's next worker would resume from them.
 func (m *Subscriptions) Backlogs(ctx context.Context, shard uint32, log Log, upTo uint64) (all []Backlog, err error) {
-	declared, _, _ := m.o.Declared("subscription")
+	declared, _, _ := m.opts.Resources("subscription")
 	topics, _ := m.topics()
 	want := lanesOf(m.subscriptions(declared), topics, map[uint32]Log{shard: log})
 	m.flushLimiter.forget(shard, want)
@@ -77,7 +77,7 @@ func (m *Subscriptions) Backlogs(ctx context.Context, shard uint32, log Log, upT
 			return nil, err
 		}
 		b := Backlog{
-			Subscription: s.name, Hold: time.Duration(s.spec.Hold), Reads: s.topics(lane), Since: s.declared, Position: c.Position.Offset, Held: map[subscription.HoldKey]subscription.Hold{},
+			Subscription: s.name, Hold: time.Duration(s.spec.Hold), Reads: s.topics(lane), Since: s.appliedAt, Position: c.Position.Offset, Held: map[subscription.HoldKey]subscription.Hold{},
 		}
 		if b.Actions = s.deliversActions(); b.Actions && b.Position < upTo {
 			if b.Position, err = beforeNextAction(ctx, log, &s, c.Position, upTo); err != nil {
@@ -113,7 +113,7 @@ func beforeNextAction(ctx context.Context, log Log, s *definition, at position.P
 
 // laneCheckpoint returns a lane's checkpoint to a caller on the shard's leader. If the lane has none, it writes the
 // starting position, so that the next leader can tell which events the lane has not received.
-func (m *Subscriptions) laneCheckpoint(ctx context.Context, at laneKey, s *definition, log Log, upTo uint64) (subscription.Cursor, error) {
+func (m *Subscriptions) laneCheckpoint(ctx context.Context, at laneKey, s *definition, log Log, upTo uint64) (subscription.Checkpoint, error) {
 	lane := subscription.Lane{Subscription: s.id, Shard: at.shard, Number: at.lane}
 	c, found, err := logCheckpoint(ctx, log, lane, s)
 	passed := c.Position.Offset >= upTo && s.spec.To.SQLite == nil // rewinding a SQLite lane does not update this log
@@ -131,15 +131,15 @@ func (m *Subscriptions) laneCheckpoint(ctx context.Context, at laneKey, s *defin
 	if found || err != nil {
 		return c, err
 	}
-	if c, err = startCursor(ctx, log, &Source{Lane: lane, Start: c.Position, Spec: s.readScope(lane)}); err != nil {
+	if c, err = initialCheckpoint(ctx, log, &Pipeline{Lane: lane, Start: c.Position, Spec: s.readScope(lane)}); err != nil {
 		return c, err
 	}
 	return c, m.copyCheckpoint(ctx, lane, log, c)
 }
 
 // logCheckpoint reads a lane's checkpoint from the log. If there is none, it returns the lane's starting position.
-func logCheckpoint(ctx context.Context, log Log, lane subscription.Lane, s *definition) (c subscription.Cursor, found bool, err error) {
-	k := logCursor{log: log, key: cursorKey(lane), noBarrier: true}
+func logCheckpoint(ctx context.Context, log Log, lane subscription.Lane, s *definition) (c subscription.Checkpoint, found bool, err error) {
+	k := checkpointLog{log: log, key: checkpointKey(lane), noBarrier: true}
 	if c, found, err = k.load(ctx); !found {
 		c.Position = s.start(lane)
 	}
@@ -147,12 +147,12 @@ func logCheckpoint(ctx context.Context, log Log, lane subscription.Lane, s *defi
 }
 
 // copyCheckpoint writes a copy of a transactional sink's checkpoint to the log.
-func (m *Subscriptions) copyCheckpoint(ctx context.Context, lane subscription.Lane, log Log, at subscription.Cursor) error {
-	k := logCursor{log: log, key: cursorKey(lane)}
+func (m *Subscriptions) copyCheckpoint(ctx context.Context, lane subscription.Lane, log Log, at subscription.Checkpoint) error {
+	k := checkpointLog{log: log, key: checkpointKey(lane)}
 	if _, _, err := k.load(ctx); err != nil {
 		return err
 	}
-	if err := k.write(ctx, at); !errors.Is(err, subscription.ErrMoved) {
+	if err := k.write(ctx, at); !errors.Is(err, subscription.ErrCheckpointConflict) {
 		return err
 	}
 	return nil // the lane's worker has written a newer checkpoint
@@ -170,23 +170,23 @@ type checkpointRequest struct {
 
 // sinkCheckpoint returns a checkpoint that is stored in a transactional sink. It asks the lane's worker, which may run
 // on another node.
-func (m *Subscriptions) sinkCheckpoint(ctx context.Context, at laneKey) (c subscription.Cursor, known bool) {
-	if c, known = m.localCheckpoint(ctx, at); known || m.o.Nodes == nil {
+func (m *Subscriptions) sinkCheckpoint(ctx context.Context, at laneKey) (c subscription.Checkpoint, known bool) {
+	if c, known = m.localCheckpoint(ctx, at); known || m.opts.Nodes == nil {
 		return c, known
 	}
-	ctx, cancel := context.WithTimeout(ctx, 2*StatusWait)
+	ctx, cancel := context.WithTimeout(ctx, 2*StatusTimeout)
 	defer cancel()
-	for _, node := range m.o.Nodes.Others() {
-		answer, err := methodCheckpoint.Send(ctx, peer.To(m.o.Nodes, node), checkpointRequest{at.id, at.shard, at.lane})
-		if err == nil && len(answer) > 0 && c.Fold(answer) == nil {
+	for _, node := range m.opts.Nodes.Others() {
+		resp, err := methodCheckpoint.Send(ctx, peer.To(m.opts.Nodes, node), checkpointRequest{at.id, at.shard, at.lane})
+		if err == nil && len(resp) > 0 && c.Apply(resp) == nil {
 			return c, true
 		}
 	}
-	return subscription.Cursor{}, false
+	return subscription.Checkpoint{}, false
 }
 
 // localCheckpoint is like sinkCheckpoint, but considers only the lanes on this node.
-func (m *Subscriptions) localCheckpoint(ctx context.Context, at laneKey) (c subscription.Cursor, known bool) {
+func (m *Subscriptions) localCheckpoint(ctx context.Context, at laneKey) (c subscription.Checkpoint, known bool) {
 	r := m.lanes.Get(at)
 	if r == nil {
 		return c, false
@@ -195,17 +195,17 @@ func (m *Subscriptions) localCheckpoint(ctx context.Context, at laneKey) (c subs
 	w, _ := r.state()
 	if w == nil {
 		err := r.Guard(func() (err error) {
-			c, known, err = m.storedCursor(ctx, r)
+			c, known, err = m.peekCheckpoint(ctx, r)
 			return err
 		})
 		return c, known && err == nil
 	}
 	got := make(chan []byte, 1)
-	if !w.post(func() { got <- w.core.StoredCursor() }) {
+	if !w.post(func() { got <- w.core.StoredCheckpoint() }) {
 		return c, false
 	}
-	cursor := <-got
-	return c, len(cursor) > 0 && c.Fold(cursor) == nil
+	checkpoint := <-got
+	return c, len(checkpoint) > 0 && c.Apply(checkpoint) == nil
 }
 
 // handleCheckpoint serves methodCheckpoint.

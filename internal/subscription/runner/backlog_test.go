@@ -13,18 +13,18 @@ import (
 
 // forEachPausedSink runs a test for each sink type, with a paused subscription that is created after three events.
 func forEachPausedSink(t *testing.T, test func(t *testing.T, m *Subscriptions, log *subscriptiontest.MemLog, resume func())) {
-	for name, spec := range map[string]string{"http": subscriptiontest.Mails, "postgres": table, "sqlite": file} {
+	for name, spec := range map[string]string{"http": subscriptiontest.WebhookSpec, "postgres": postgresSpec, "sqlite": sqliteSpec} {
 		t.Run(name, func(t *testing.T) {
 			testkit.Bubble(t, func(t *testing.T) {
-				d, log, to := &fakeResources{}, subscriptiontest.NewMemLog(), subscription.Receiver{TxSink: subscriptiontest.NewMemTable()}
+				d, log, to := &fakeResources{}, subscriptiontest.NewMemLog(), subscription.OpenedSink{TxSink: subscriptiontest.NewMemTable()}
 				if name == "http" {
-					to = subscription.Receiver{Sink: &subscriptiontest.MemHook{}}
+					to = subscription.OpenedSink{Sink: &subscriptiontest.MemSink{}}
 				}
 				log.Add("orders", "a", "Paid", 3)
-				d.set(hook("mails", 1, true, spec))
-				m, _ := observe(t, d, log, map[string]subscription.Receiver{name: to})
+				d.set(subscriptionResource("mails", 1, true, spec))
+				m, _ := startWithSinks(t, d, log, map[string]subscription.OpenedSink{name: to})
 				test(t, m, log, func() {
-					d.set(hook("mails", 1, false, spec))
+					d.set(subscriptionResource("mails", 1, false, spec))
 					<-time.After(time.Hour)
 				})
 			})
@@ -50,15 +50,15 @@ func TestTrimmedBeforeFirstEvent(t *testing.T) {
 		}
 		log.Trim(3)
 		resume()
-		if s := one(t, m); s.State != subscription.Stopped || !strings.HasPrefix(s.Reason, trimmedPrefix) {
+		if s := singleLaneStatus(t, m); s.State != subscription.Stopped || !strings.HasPrefix(s.Reason, trimmedPrefix) {
 			t.Errorf("it is %s at %v: %s", s.State, s.Position, s.Reason)
 		}
 	})
 }
 
-// TestBacklogAfterARestart checks that the backlog of a paused subscription starts at the position to which an operator
+// TestBacklogAfterRestart checks that the backlog of a paused subscription starts at the position to which an operator
 // has rewound it.
-func TestBacklogAfterARestart(t *testing.T) {
+func TestBacklogAfterRestart(t *testing.T) {
 	forEachPausedSink(t, func(t *testing.T, m *Subscriptions, log *subscriptiontest.MemLog, _ func()) {
 		for _, at := range []uint64{3, 0} {
 			from := event.Point{Kind: event.AtPosition, Position: log.Position(int(at))}

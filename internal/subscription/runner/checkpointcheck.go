@@ -27,20 +27,20 @@ type checkpointCheck struct {
 
 // verifyCheckpoint starts a verification if one is due. It returns the time at which to call it again.
 func (w *worker) verifyCheckpoint(ctx context.Context) time.Time {
-	sink, can := w.src.TxSink.(subscription.Verifier)
+	sink, can := w.pipeline.TxSink.(subscription.Verifier)
 	if !can {
 		return time.Time{}
 	}
 	c, waiters, now := w.core, w.check.waiters, time.Now()
 	w.check.waiters = nil
-	answer := func(valid bool) {
+	resp := func(valid bool) {
 		for _, got := range waiters {
 			got <- valid
 		}
 	}
 	if idle, valid := c.Idle(); !valid || !idle {
 		w.check.at = now
-		answer(valid)
+		resp(valid)
 		return time.Time{}
 	}
 	if next := w.check.at.Add(verifyInterval); len(waiters) == 0 && next.After(now) {
@@ -51,7 +51,7 @@ func (w *worker) verifyCheckpoint(ctx context.Context) time.Time {
 	w.spawn(func() {
 		limited, cancel := context.WithTimeout(ctx, verifyTimeout)
 		defer cancel()
-		err := sink.Verify(limited, w.src.Lane, known)
+		err := sink.Verify(limited, w.pipeline.Lane, known)
 		if errs.Escalate(ctx, err) {
 			return
 		}
@@ -60,7 +60,7 @@ func (w *worker) verifyCheckpoint(ctx context.Context) time.Time {
 			if f := (*subscription.Failure)(nil); err != nil && !(errors.As(err, &f) && f.Fault == subscription.FaultTransient) {
 				c.Reload() // also reports a sink that is unavailable
 			}
-			answer(err == nil)
+			resp(err == nil)
 		})
 	})
 	return time.Time{}
@@ -68,11 +68,11 @@ func (w *worker) verifyCheckpoint(ctx context.Context) time.Time {
 
 // confirm reports whether the lane's progress is backed by its sink, as far as that can be checked.
 func (r *laneRunner) confirm(ctx context.Context) bool {
-	w, why := r.state()
+	w, reason := r.state()
 	if w == nil {
-		return why != "" // otherwise, a worker is about to start
+		return reason != "" // otherwise, a worker is about to start
 	}
-	if _, can := w.src.TxSink.(subscription.Verifier); !can {
+	if _, can := w.pipeline.TxSink.(subscription.Verifier); !can {
 		return true
 	}
 	got := make(chan bool, 1)

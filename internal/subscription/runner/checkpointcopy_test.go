@@ -15,22 +15,22 @@ import (
 type slowLog struct{ *subscriptiontest.MemLog }
 
 func (l slowLog) Append(ctx context.Context, c *event.Commit) (event.Outcome, error) {
-	if retry.Sleep(ctx, shutdownWait/5) != nil {
+	if retry.Sleep(ctx, shutdownTimeout/5) != nil {
 		return event.Outcome{}, ctx.Err()
 	}
 	return l.MemLog.Append(ctx, c)
 }
 
 // A paused subscription reports its lag from the cursor copy, so stopping the worker must not cancel that write.
-func TestCursorCopyInFlightSurvivesStop(t *testing.T) {
+func TestCheckpointCopyInFlightSurvivesStop(t *testing.T) {
 	testkit.Bubble(t, func(t *testing.T) {
 		log := subscriptiontest.NewMemLog()
 		log.Add("orders", "a", "Paid", 1)
-		src := ordersOf(Source{TxSink: &subscriptiontest.MemTable{Counts: map[string]int{}}, Copied: true})
-		_, stop := start(t, src, slowLog{log})
+		pipeline := ordersPipeline(Pipeline{TxSink: &subscriptiontest.MemTable{Counts: map[string]int{}}, CopyCheckpoint: true})
+		_, stop := start(t, pipeline, slowLog{log})
 		synctest.Wait()
 		stop()
-		copied := logCursor{log: log, key: cursorKey(src.Lane)}
+		copied := checkpointLog{log: log, key: checkpointKey(pipeline.Lane)}
 		if at, found, err := copied.load(t.Context()); !found || err != nil || at.Reached != 1 {
 			t.Errorf("cursor copy: %+v, found %t, error %v", at, found, err)
 		}

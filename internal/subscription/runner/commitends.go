@@ -52,9 +52,9 @@ func markReplayed(b *event.Batch, events []subscription.Event, set *lane.Setting
 // commitOf returns the value of Event.Commit for an event of a batch whose commits begin at the given offsets. If the
 // batch does not list them, all events with the same recorded time count as one commit. That may merge consecutive
 // commits, but never splits one.
-func commitOf(starts []uint64, v *eventwire.View) uint64 {
-	if n, _ := slices.BinarySearch(starts, v.Offset+1); n > 0 {
-		return starts[n-1]
+func commitOf(commitStarts []uint64, v *eventwire.View) uint64 {
+	if n, _ := slices.BinarySearch(commitStarts, v.Offset+1); n > 0 {
+		return commitStarts[n-1]
 	}
 	return uint64(v.Recorded)
 }

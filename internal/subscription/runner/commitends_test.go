@@ -85,8 +85,8 @@ func TestPerCommitSurvivesFailures(t *testing.T) {
 				}
 				return nil
 			}}
-			d.set(hook("mails", 1, false, perCommit("wait")))
-			lead(t, d, log, sink)
+			d.set(subscriptionResource("mails", 1, false, perCommit("wait")))
+			startSubscriptions(t, d, log, sink)
 			<-time.After(20 * time.Minute)
 			accepted, rejected := sink.requests()
 			if !slices.Equal(accepted, want) || slices.ContainsFunc(rejected, func(r string) bool { return !slices.Contains(want, r) }) {
@@ -119,8 +119,8 @@ func TestPerCommitSkipsWholeCommit(t *testing.T) {
 					}
 					return nil
 				}}
-				d.set(hook("mails", 1, false, perCommit(c.onError)))
-				m := lead(t, d, log, sink)
+				d.set(subscriptionResource("mails", 1, false, perCommit(c.onError)))
+				m := startSubscriptions(t, d, log, sink)
 				<-time.After(5*time.Minute + time.Millisecond)
 				if err := c.skip(m); err != nil {
 					t.Fatal(err)
@@ -149,8 +149,8 @@ func TestPerCommitParksWholeCommit(t *testing.T) {
 				}
 				return nil
 			}}
-			d.set(hook("mails", 1, false, perCommit("park_event")))
-			m := lead(t, d, log, sink)
+			d.set(subscriptionResource("mails", 1, false, perCommit("park_event")))
+			m := startSubscriptions(t, d, log, sink)
 			<-time.After(5*time.Minute + time.Millisecond)
 			if err := m.ParkFailing(t.Context(), "mails", 0); (err == nil) != (fault == subscription.FaultSink) {
 				t.Fatalf("fault %d: ParkFailing returned %v", fault, err)
@@ -192,8 +192,8 @@ func TestCommitEndsPerStream(t *testing.T) {
 				}
 				return nil
 			}}
-			d.set(hook("mails", 1, false, subscriptiontest.Mails))
-			lead(t, d, log, sink)
+			d.set(subscriptionResource("mails", 1, false, subscriptiontest.WebhookSpec))
+			startSubscriptions(t, d, log, sink)
 			<-time.After(5 * time.Minute)
 			accepted, _ := sink.requests()
 			slices.SortStableFunc(accepted, func(a, b string) int { return int(a[0]) - int(b[0]) })

@@ -12,8 +12,8 @@ import (
 // delivery consists of one event, and a goroutine for each would dominate the cost. Deliveries that may block (for
 // throttling, entity states or a deletion check) or whose migration failed are left to worker.deliver.
 func (w *worker) offerToGroup(ctx context.Context, all []*lane.Delivery) (others []*lane.Delivery) {
-	sink, shared := w.src.Sink.(*consumer.Sink)
-	if !shared || len(all) == 0 || w.src.State != nil || w.throttle.Busy(w.src.Lane.Shard) {
+	sink, shared := w.pipeline.Sink.(*consumer.Sink)
+	if !shared || len(all) == 0 || w.pipeline.State != nil || w.throttle.Busy(w.pipeline.Lane.Shard) {
 		return all
 	}
 	offers, now, last := make([]*consumer.Attempt, 0, len(all)), time.Now(), lastRemoval(w.log)
@@ -23,7 +23,7 @@ func (w *worker) offerToGroup(ctx context.Context, all []*lane.Delivery) (others
 			others = append(others, d)
 			continue
 		}
-		t := &consumer.Attempt{Event: e, Ended: func(err error) { w.results.add(deliveryResult{id: d.ID, err: err}) }}
+		t := &consumer.Attempt{Event: e, OnDone: func(err error) { w.results.add(deliveryResult{id: d.ID, err: err}) }}
 		d.Cancel = func() { sink.Cancel(t) }
 		offers = append(offers, t)
 	}
@@ -34,7 +34,7 @@ func (w *worker) offerToGroup(ctx context.Context, all []*lane.Delivery) (others
 // deliveryContext returns the parent context for a delivery. Consumer group deliveries are canceled with their epoch,
 // so that they cannot overlap with those of the next one.
 func (w *worker) deliveryContext(ctx context.Context) context.Context {
-	if _, shared := w.src.Sink.(*consumer.Sink); shared {
+	if _, shared := w.pipeline.Sink.(*consumer.Sink); shared {
 		return w.groupCtx
 	}
 	return ctx
@@ -43,7 +43,7 @@ func (w *worker) deliveryContext(ctx context.Context) context.Context {
 // cancelGroupDeliveries cancels the consumer group deliveries of the current epoch.
 func (w *worker) cancelGroupDeliveries() {
 	w.cancelGroup()
-	if sink, shared := w.src.Sink.(*consumer.Sink); shared {
+	if sink, shared := w.pipeline.Sink.(*consumer.Sink); shared {
 		sink.CancelAll()
 	}
 }

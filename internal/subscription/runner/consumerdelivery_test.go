@@ -22,13 +22,13 @@ const testGroupID = "group_1"
 
 func newTestGroup(t *testing.T) testGroup {
 	g := testGroup{consumer.NewGroups(nil), t}
-	g.SetDeclared(map[string]bool{testGroupID: true})
+	g.SetExisting(map[string]bool{testGroupID: true})
 	return g
 }
 
-// source returns the Source of a lane that delivers the orders in log to the group.
-func (g testGroup) source(log Log) Source {
-	return ordersOf(Source{Sink: g.NewSink(testGroupID, existsIn(log))})
+// source returns the Pipeline of a lane that delivers the orders in log to the group.
+func (g testGroup) source(log Log) Pipeline {
+	return ordersPipeline(Pipeline{Sink: g.NewSink(testGroupID, existsIn(log))})
 }
 
 // take leases up to limit events without waiting.
@@ -40,11 +40,11 @@ func (g testGroup) take(limit int, lease time.Duration) []*gestav1.Delivery {
 
 // respond acknowledges a delivery, or fails it if f is not nil. It reports whether the attempt was still in flight.
 func (g testGroup) respond(d *gestav1.Delivery, f *subscription.Failure) bool {
-	late, err := g.Settle(g.t.Context(), testGroupID, []consumer.Verdict{{Attempt: d.GetAttempt(), Failure: f}})
+	delay, err := g.Settle(g.t.Context(), testGroupID, []consumer.Verdict{{Attempt: d.GetAttempt(), Failure: f}})
 	if err != nil {
 		g.t.Fatal(err)
 	}
-	return len(late) == 0
+	return len(delay) == 0
 }
 
 type busyThrottle struct{ noThrottle }
@@ -64,7 +64,7 @@ func TestOfferToGroupLeavesDeliveriesThatMayBlock(t *testing.T) {
 		"possibly deleted": {subscription.Event{ReadAt: now.Add(-time.Hour)}, noThrottle{}, 0},
 	} {
 		group := newTestGroup(t)
-		w := &worker{src: Source{Sink: group.NewSink(testGroupID, nil)}, throttle: c.throttle}
+		w := &worker{pipeline: Pipeline{Sink: group.NewSink(testGroupID, nil)}, throttle: c.throttle}
 		left := w.offerToGroup(t.Context(), []*lane.Delivery{{Events: []subscription.Event{c.event}}})
 		if offered := len(group.take(9, time.Minute)); offered != c.offered || len(left) != 1-c.offered {
 			t.Errorf("%s: %d deliveries were offered and %d left, want %d offered", name, offered, len(left), c.offered)

@@ -47,14 +47,14 @@ func TestManyConsumers(t *testing.T) {
 	testkit.Bubble(t, func(t *testing.T) {
 		const consumers, streams = 50, 2000
 		d, log, handled := &fakeResources{}, subscriptiontest.NewMemLog(), atomic.Int64{}
-		d.set(hook("mails", 1, false, `{"topic":"orders"}`))
-		m, _ := observe(t, d, log, nil)
+		d.set(subscriptionResource("mails", 1, false, `{"topic":"orders"}`))
+		m, _ := startWithSinks(t, d, log, nil)
 		for i := range streams {
 			log.Add("orders", fmt.Sprint(i), "Paid", 1)
 		}
 		id, began := "mails_1", time.Now()
-		ctx, leave := context.WithCancel(t.Context())
-		defer leave()
+		ctx, release := context.WithCancel(t.Context())
+		defer release()
 		for i := range consumers {
 			go func() {
 				c := m.groups.NewConsumer(ctx, id, time.Minute)
@@ -83,19 +83,19 @@ func TestManyConsumers(t *testing.T) {
 		for handled.Load() < streams-9 {
 			<-time.After(time.Second)
 		}
-		if took, alone := time.Since(began), streams*100*time.Millisecond; took > alone/consumers*4 {
-			t.Errorf("%d consumers took %v; a single consumer takes %v", consumers, took, alone)
+		if elapsed, alone := time.Since(began), streams*100*time.Millisecond; elapsed > alone/consumers*4 {
+			t.Errorf("%d consumers took %v; a single consumer takes %v", consumers, elapsed, alone)
 		}
 	})
 }
 
-// TestEventThatCrashesConsumer checks that an event that crashes every consumer that takes it is parked, and that the
+// TestPoisonEventCrashesConsumer checks that an event that crashes every consumer that takes it is parked, and that the
 // other events in the same batches complete.
-func TestEventThatCrashesConsumer(t *testing.T) {
+func TestPoisonEventCrashesConsumer(t *testing.T) {
 	testkit.Bubble(t, func(t *testing.T) {
 		d, log, handled := &fakeResources{}, subscriptiontest.NewMemLog(), map[string]bool{}
-		d.set(hook("mails", 1, false, `{"topic":"orders"}`))
-		m, _ := observe(t, d, log, nil)
+		d.set(subscriptionResource("mails", 1, false, `{"topic":"orders"}`))
+		m, _ := startWithSinks(t, d, log, nil)
 		for i := range 30 {
 			log.Add("orders", fmt.Sprint(i), "Paid", 1)
 		}
@@ -111,8 +111,8 @@ func TestEventThatCrashesConsumer(t *testing.T) {
 					killed++
 					break
 				}
-				if late, err := m.groups.Settle(ctx, "mails_1", []consumer.Verdict{{Attempt: e.GetAttempt()}}); err != nil || len(late) > 0 {
-					t.Fatal(late, err)
+				if delay, err := m.groups.Settle(ctx, "mails_1", []consumer.Verdict{{Attempt: e.GetAttempt()}}); err != nil || len(delay) > 0 {
+					t.Fatal(delay, err)
 				}
 				handled[e.GetEvent().GetKey()] = true
 			}
@@ -122,7 +122,7 @@ func TestEventThatCrashesConsumer(t *testing.T) {
 				log.Add("orders", "another", "Paid", 1)
 			}
 		}
-		if s := one(t, m); len(handled) != 30 || len(s.Held) != 1 || s.Held[0].Key != "7" || !s.Held[0].Parked() || killed > 10 {
+		if s := singleLaneStatus(t, m); len(handled) != 30 || len(s.Held) != 1 || s.Held[0].Key != "7" || !s.Held[0].Parked() || killed > 10 {
 			t.Errorf("%d streams completed, %d consumers crashed: %+v", len(handled), killed, s)
 		}
 	})
@@ -133,13 +133,13 @@ func TestEventThatCrashesConsumer(t *testing.T) {
 func TestParkInStrictOrder(t *testing.T) {
 	for onError, want := range map[string]string{"wait": subscription.Stopped, "stop": subscription.Stopped, "skip": subscription.Running} {
 		testkit.Bubble(t, func(t *testing.T) {
-			d, log, sink := &fakeResources{}, subscriptiontest.NewMemLog(), &subscriptiontest.PickySink{Refuses: "bad", With: &subscription.Failure{Fault: subscription.FaultPark, Reason: "no such customer"}}
-			d.set(hook("mails", 1, false, `{"topic":"orders","order":"strict","on_error":"`+onError+`","to":{"http":{"url":"http://mail.example"}}}`))
-			m := lead(t, d, log, sink)
+			d, log, sink := &fakeResources{}, subscriptiontest.NewMemLog(), &subscriptiontest.RejectingSink{RejectKey: "bad", Failure: &subscription.Failure{Fault: subscription.FaultPark, Reason: "no such customer"}}
+			d.set(subscriptionResource("mails", 1, false, `{"topic":"orders","order":"strict","on_error":"`+onError+`","to":{"http":{"url":"http://mail.example"}}}`))
+			m := startSubscriptions(t, d, log, sink)
 			log.Add("orders", "bad", "Paid", 1)
 			log.Add("orders", "good", "Paid", 1)
 			<-time.After(time.Second)
-			if s := one(t, m); s.State != want || want == subscription.Stopped && !strings.Contains(sensitive.Reveal(s.Reason), "revision 1 of orders/bad failed permanently (no such customer)") {
+			if s := singleLaneStatus(t, m); s.State != want || want == subscription.Stopped && !strings.Contains(sensitive.Reveal(s.Reason), "revision 1 of orders/bad failed permanently (no such customer)") {
 				t.Errorf("%s: %+v", onError, s)
 			}
 			if err := m.Skip(t.Context(), "mails", subscription.HoldKey{Topic: "orders", Key: "bad"}, 1); err != nil && want == subscription.Stopped {
@@ -156,8 +156,8 @@ func TestParkInStrictOrder(t *testing.T) {
 func TestDeletedSubscriptionIsPruned(t *testing.T) {
 	testkit.Bubble(t, func(t *testing.T) {
 		d := &fakeResources{}
-		d.set(hook("mails", 1, false, `{"topic":"orders"}`))
-		m := lead(t, d, subscriptiontest.NewMemLog(), nil)
+		d.set(subscriptionResource("mails", 1, false, `{"topic":"orders"}`))
+		m := startSubscriptions(t, d, subscriptiontest.NewMemLog(), nil)
 		for _, want := range []errs.Code{"", errs.NotFound} {
 			<-time.After(time.Minute)
 			synctest.Wait()
@@ -170,13 +170,13 @@ func TestDeletedSubscriptionIsPruned(t *testing.T) {
 	})
 }
 
-// TestConsumerThatLeaves checks that a disconnected consumer's events are available again immediately, and that the
+// TestConsumerDisconnect checks that a disconnected consumer's events are available again immediately, and that the
 // disconnect is not a failure of the subscription.
-func TestConsumerThatLeaves(t *testing.T) {
+func TestConsumerDisconnect(t *testing.T) {
 	testkit.Bubble(t, func(t *testing.T) {
 		d, log := &fakeResources{}, subscriptiontest.NewMemLog()
-		d.set(hook("mails", 1, false, `{"topic":"orders"}`))
-		m, _ := observe(t, d, log, nil)
+		d.set(subscriptionResource("mails", 1, false, `{"topic":"orders"}`))
+		m, _ := startWithSinks(t, d, log, nil)
 		for i := range 20 {
 			log.Add("orders", fmt.Sprint(i), "Paid", 1)
 		}
@@ -190,7 +190,7 @@ func TestConsumerThatLeaves(t *testing.T) {
 			synctest.Wait()
 		}
 		<-time.After(time.Hour)
-		if s := one(t, m); s.State != subscription.Running || s.Reason != "no consumer is connected" {
+		if s := singleLaneStatus(t, m); s.State != subscription.Running || s.Reason != "no consumer is connected" {
 			t.Errorf("%s: %s", s.State, s.Reason)
 		}
 	})
@@ -201,15 +201,15 @@ func TestConsumerThatLeaves(t *testing.T) {
 func TestOneConsumerCrash(t *testing.T) {
 	testkit.Bubble(t, func(t *testing.T) {
 		d, log := &fakeResources{}, subscriptiontest.NewMemLog()
-		d.set(hook("mails", 1, false, `{"topic":"orders"}`))
-		m, _ := observe(t, d, log, nil)
+		d.set(subscriptionResource("mails", 1, false, `{"topic":"orders"}`))
+		m, _ := startWithSinks(t, d, log, nil)
 		for i := range 100 {
 			log.Add("orders", fmt.Sprint(i), "Paid", 1)
 		}
 		for crashes, want := range []int{100, 100, 1} {
 			synctest.Wait()
 			c := m.groups.NewConsumer(t.Context(), "mails_1", time.Minute)
-			if got, held := len(c.Take(100)), one(t, m).Held; got != want || len(held) > 0 {
+			if got, held := len(c.Take(100)), singleLaneStatus(t, m).Held; got != want || len(held) > 0 {
 				t.Errorf("after %d crashes: took %d events, want %d; holds: %v", crashes, got, want, held)
 			}
 			c.Leave(true)

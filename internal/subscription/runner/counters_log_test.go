@@ -12,9 +12,9 @@ import (
 
 func TestFirstFilterErrorIsLogged(t *testing.T) {
 	var out strings.Builder
-	where, src := &condition{}, Source{totals: new(totals)}
-	src.Spec.Where = where
-	w := &worker{src: src, core: lane.NewCore(lane.Settings{}), logger: slog.New(slog.NewTextHandler(&out, nil))}
+	where, pipeline := &condition{}, Pipeline{totals: new(totals)}
+	pipeline.Spec.Where = where
+	w := &worker{pipeline: pipeline, core: lane.NewCore(lane.Settings{}), logger: slog.New(slog.NewTextHandler(&out, nil))}
 	for offset := range uint64(3) {
 		w.count()
 		where.recordError(&eventwire.View{Offset: 7 + offset, Type: []byte("Paid")}, errors.New("payload value"))

@@ -18,7 +18,7 @@ const busyEvents = 100
 
 // gatedSink blocks the deliveries of the stream "busy" until open is closed.
 type gatedSink struct {
-	subscriptiontest.PickySink
+	subscriptiontest.RejectingSink
 	open chan struct{}
 }
 
@@ -30,13 +30,13 @@ func (s *gatedSink) Deliver(ctx context.Context, events []subscription.Event) er
 			return ctx.Err()
 		}
 	}
-	return s.PickySink.Deliver(ctx, events)
+	return s.RejectingSink.Deliver(ctx, events)
 }
 
 // deferBusyStream runs a subscription until it has deferred a busy stream and delivered the event that follows it.
 func deferBusyStream(t *testing.T) (*Subscriptions, *subscriptiontest.MemLog, *gatedSink) {
 	d, log, sink := &fakeResources{}, subscriptiontest.NewMemLog(), &gatedSink{open: make(chan struct{})}
-	d.set(hook("mails", 1, false, strings.Replace(subscriptiontest.Mails, `{"topic"`, `{"concurrency":8,"topic"`, 1)))
+	d.set(subscriptionResource("mails", 1, false, strings.Replace(subscriptiontest.WebhookSpec, `{"topic"`, `{"concurrency":8,"topic"`, 1)))
 	for range busyEvents {
 		e := event.Event{ID: "large", Type: "Paid", Data: make([]byte, 64<<10)}
 		if _, err := log.Append(t.Context(), event.NewSystem("orders", "busy", event.Expect{}, &e, nil)); err != nil {
@@ -44,9 +44,9 @@ func deferBusyStream(t *testing.T) (*Subscriptions, *subscriptiontest.MemLog, *g
 		}
 	}
 	log.Add("orders", "quiet", "Paid", 1)
-	m := lead(t, d, log, sink)
+	m := startSubscriptions(t, d, log, sink)
 	if <-time.After(5 * time.Second); sink.Count("quiet") != 1 {
-		t.Fatalf("the quiet stream waits for the busy one: %+v", one(t, m))
+		t.Fatalf("the quiet stream waits for the busy one: %+v", singleLaneStatus(t, m))
 	}
 	return m, log, sink
 }
@@ -55,7 +55,7 @@ func deferBusyStream(t *testing.T) (*Subscriptions, *subscriptiontest.MemLog, *g
 func TestDeferredStream(t *testing.T) {
 	testkit.Bubble(t, func(t *testing.T) {
 		m, _, sink := deferBusyStream(t)
-		if s := one(t, m); s.State != subscription.Running || len(s.Held) > 0 || s.Lag() != busyEvents || s.Position.Offset != 0 || s.Oldest.IsZero() {
+		if s := singleLaneStatus(t, m); s.State != subscription.Running || len(s.Held) > 0 || s.Lag() != busyEvents || s.Position.Offset != 0 || s.Oldest.IsZero() {
 			t.Errorf("lag %d: %+v", s.Lag(), s)
 		}
 		for _, err := range []error{m.SkipFailing(t.Context(), "mails", 0), m.Skip(t.Context(), "mails", subscription.HoldKey{Topic: "orders", Key: "busy"}, 1)} {
@@ -77,7 +77,7 @@ func TestDeferredStreamIsTrimmed(t *testing.T) {
 		log.Trim(50)
 		close(sink.open)
 		<-time.After(time.Minute)
-		if s := one(t, m); s.State != subscription.Stopped || !strings.HasPrefix(s.Reason, trimmedPrefix) || sink.Count("busy") != 1 {
+		if s := singleLaneStatus(t, m); s.State != subscription.Stopped || !strings.HasPrefix(s.Reason, trimmedPrefix) || sink.Count("busy") != 1 {
 			t.Errorf("%d events were delivered: %+v", sink.Count("busy"), s)
 		}
 	})

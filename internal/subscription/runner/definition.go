@@ -16,12 +16,12 @@ import (
 type definition struct {
 	name string
 	// id is the name under which checkpoints are stored. change is the resource version of the definition.
-	id       string
-	change   uint64
-	declared time.Time
-	// planned is the resource version at which the lane was planned. It also counts the changes of other resources.
-	planned uint64
-	spec    *resource.Subscription
+	id        string
+	version   uint64
+	appliedAt time.Time
+	// plannedVersion is the resource version at which the lane was planned. It also counts the changes of other resources.
+	plannedVersion uint64
+	spec           *resource.Subscription
 	// from holds each scope's starting position in the shards that existed then. Other shards are read from the start.
 	from []position.List
 	// scopes partition the subscription's topics. If it is nil, a single scope contains all of them.
@@ -31,10 +31,10 @@ type definition struct {
 	pausedLanes     []int
 	autoPaused      bool // see resource.Resource.AutoPaused
 	policySuspended bool // on_error is suspended, so failures are retried indefinitely
-	// reading is the schema view used to read events. schemaMark is a fingerprint of the schemas of the subscription's
+	// schemaView is the schema view used to read events. schemaFingerprint is a fingerprint of the schemas of the subscription's
 	// topics in that view, or 0 if their events are read as stored.
-	reading    event.Reading
-	schemaMark uint64
+	schemaView        event.SchemaView
+	schemaFingerprint uint64
 	// secrets names the secrets that the sink reads when it is opened. secretVersion is their version.
 	secrets       []string
 	secretVersion uint64
@@ -49,7 +49,7 @@ func (s definition) forLane(lane int) definition {
 
 // canKeepWorker reports whether a worker that was started for s can continue to run for o.
 func (s *definition) canKeepWorker(o *definition) bool {
-	return s.change == o.change && s.schemaMark == o.schemaMark && s.paused == o.paused && s.policySuspended == o.policySuspended &&
+	return s.version == o.version && s.schemaFingerprint == o.schemaFingerprint && s.paused == o.paused && s.policySuspended == o.policySuspended &&
 		s.secretVersion == o.secretVersion
 }
 
@@ -98,13 +98,13 @@ func (s *definition) parseScopes(r *resource.Resource) error {
 // hasStatements reports whether the sink runs custom SQL statements. They may not be idempotent, so a rewind could
 // apply an event twice.
 func (s *definition) hasStatements() bool {
-	t := s.spec.To.Rows()
+	t := s.spec.To.TableMapping()
 	return t != nil && len(t.Statements) > 0
 }
 
 // isTransactional reports whether the sink is transactional and stores the checkpoint.
 func (s *definition) isTransactional() bool {
-	return s.spec.To.Rows() != nil || s.spec.To.Kafka != nil && s.spec.To.Kafka.Exact()
+	return s.spec.To.TableMapping() != nil || s.spec.To.Kafka != nil && s.spec.To.Kafka.IsExactlyOnce()
 }
 
 // deliversActions reports whether this is the built-in subscription that delivers actions to a kind.
@@ -112,7 +112,7 @@ func (s *definition) deliversActions() bool { return s.spec.Topic == event.Outbo
 
 // refills reports whether a lost table is refilled automatically.
 func (s *definition) refills() bool {
-	t := s.spec.To.Rows()
+	t := s.spec.To.TableMapping()
 	return t != nil && t.OnLoss == "refill"
 }
 
@@ -121,7 +121,7 @@ func (m *Subscriptions) subscriptions(declared []resource.Resource) (all []defin
 	for i := range declared {
 		r := &declared[i]
 		s := definition{
-			name: r.Name, id: r.ID, change: r.Version().Change, declared: r.Version().Time, paused: r.Paused, autoPaused: r.AutoPaused,
+			name: r.Name, id: r.ID, version: r.Version().Change, appliedAt: r.Version().Time, paused: r.Paused, autoPaused: r.AutoPaused,
 			pausedLanes: r.PausedLanes, policySuspended: r.RetryForever,
 		}
 		var err error
@@ -129,7 +129,7 @@ func (m *Subscriptions) subscriptions(declared []resource.Resource) (all []defin
 			err = s.parseScopes(r)
 		}
 		if err != nil {
-			m.o.Logger.Error("ignoring a subscription with an unreadable definition", "subscription", r.Name, "error", err)
+			m.opts.Logger.Error("ignoring a subscription with an unreadable definition", "subscription", r.Name, "error", err)
 			continue
 		}
 		all = append(all, s)
@@ -145,7 +145,7 @@ func (s *definition) settings() lane.Settings {
 	set := settingsOf(s.spec)
 	set.Name, set.Origin = s.name, s.origin()
 	if s.policySuspended {
-		set.OnError = lane.WaitForIt
+		set.OnError = lane.RetryForever
 	}
 	return set
 }
@@ -153,27 +153,27 @@ func (s *definition) settings() lane.Settings {
 // settingsOf returns the delivery settings that a subscription's definition specifies.
 func settingsOf(s *resource.Subscription) lane.Settings {
 	set := lane.Settings{
-		Strict: s.Order == resource.Strict, Concurrency: max(s.Concurrency, 1), Batch: defaultBatch, BatchBytes: 4 << 20,
-		Attempts: 5, AtLeast: time.Minute, WindowBytes: 4 << 20, Window: 8192,
+		Strict: s.Order == resource.OrderStrict, Concurrency: max(s.Concurrency, 1), BatchEvents: defaultBatch, BatchBytes: 4 << 20,
+		Attempts: 5, MinRetryDuration: time.Minute, WindowBytes: 4 << 20, WindowEvents: 8192,
 	}
 	if s.Retry != nil {
-		set.Attempts, set.AtLeast, set.Every = s.Retry.Attempts, time.Duration(s.Retry.AtLeast), time.Duration(s.Retry.Every)
+		set.Attempts, set.MinRetryDuration, set.RetryInterval = s.Retry.Attempts, time.Duration(s.Retry.AtLeast), time.Duration(s.Retry.Every)
 	}
-	if set.Every > 0 {
-		set.AtLeast = 0
+	if set.RetryInterval > 0 {
+		set.MinRetryDuration = 0
 	}
 	if h := s.To.HTTP; h != nil {
-		set.Batch, set.PerCommit = max(h.Batch, 1), h.PerCommit
+		set.BatchEvents, set.PerCommit = max(h.Batch, 1), h.PerCommit
 	} else if set.Strict { // only a webhook receives the events of a batch in order
-		set.Batch = 1
+		set.BatchEvents = 1
 	}
 	if s.To.Entity != nil || s.To.Kind() == "" {
-		set.Batch, set.Shared, set.Commands = 1, s.To.Entity == nil, s.To.Entity != nil
+		set.BatchEvents, set.ConsumerGroup, set.Commands = 1, s.To.Entity == nil, s.To.Entity != nil
 	}
-	set.OnError = map[string]lane.Policy{
-		resource.ParkEvent: lane.ParkEvent, resource.Skip: lane.SkipEvent, resource.Stop: lane.StopAll, resource.Wait: lane.WaitForIt,
+	set.OnError = map[string]lane.ErrorPolicy{
+		resource.OnErrorParkEvent: lane.ParkEvent, resource.OnErrorSkip: lane.SkipEvent, resource.OnErrorStop: lane.StopAll, resource.OnErrorWait: lane.RetryForever,
 	}[s.OnError]
-	if t := s.To.Rows(); t != nil {
+	if t := s.To.TableMapping(); t != nil {
 		// A subscription that selects only the placeholders stores them on purpose.
 		set.Refusals = (t.Mirror || len(t.Upsert) > 0) && !slices.Equal(s.Types, []string{resource.TypeRefused})
 		if t.Mirror {
@@ -189,62 +189,62 @@ func settingsOf(s *resource.Subscription) lane.Settings {
 	return set
 }
 
-// newSource returns a Source that selects the lane's events. Its sink is not set.
-func (m *Subscriptions) newSource(s *definition, lane subscription.Lane) (src Source, err error) {
-	src = Source{Lane: lane, Start: s.start(lane), Refill: s.refills(), json: m.o.JSON, totals: m.totalsOf(s.id), memory: m.memory}
-	if m.o.Cluster != nil {
-		src.Cluster = m.o.Cluster()
+// newPipeline returns a Pipeline that selects the lane's events. Its sink is not set.
+func (m *Subscriptions) newPipeline(s *definition, lane subscription.Lane) (pipeline Pipeline, err error) {
+	pipeline = Pipeline{Lane: lane, Start: s.start(lane), Refill: s.refills(), json: m.opts.JSON, totals: m.totalsOf(s.id), memory: m.memory}
+	if m.opts.Cluster != nil {
+		pipeline.Cluster = m.opts.Cluster()
 	}
 	if s.hasStatements() {
-		src.inScope = func(other subscription.Lane) bool { return s.scope(other) == s.scope(lane) }
-		src.reached = src.totals.reachedBy(lane, s.spec.To.SQLite)
+		pipeline.inScope = func(other subscription.Lane) bool { return s.scope(other) == s.scope(lane) }
+		pipeline.reached = pipeline.totals.reachedBy(lane, s.spec.To.SQLite)
 	}
 	spec := s.readScope(lane)
 	spec.Types, spec.Tags, spec.KeyPrefix = toBytes(s.spec.Types), toBytes(s.spec.Tags), []byte(s.spec.KeyPrefix)
-	spec.Commits, src.reads = s.spec.To.Rows() != nil || s.spec.To.HTTP != nil, s.topics(lane)
-	src.topics = func() topicShards {
+	spec.Commits, pipeline.reads = s.spec.To.TableMapping() != nil || s.spec.To.HTTP != nil, s.topics(lane)
+	pipeline.topics = func() topicShards {
 		all, _ := m.topics()
 		return all
 	}
-	if to := s.spec.To; to.Rows() != nil && to.Rows().Delete != "" {
-		src.copiesOnly = func(topic string) bool { return m.isOnlyInput(topic, to) }
+	if to := s.spec.To; to.TableMapping() != nil && to.TableMapping().Delete != "" {
+		pipeline.copiesOnly = func(topic string) bool { return m.isOnlyInput(topic, to) }
 	}
 	one := spec.Scope == event.ScopeTopic
 	if s.spec.Lanes > 1 {
-		src.Keep = func(v *eventwire.View) bool {
+		pipeline.Filter = func(v *eventwire.View) bool {
 			return subscription.LaneOf(v.Key, s.spec.Lanes) == lane.Number%s.spec.Lanes
 		}
 	}
-	s.applySchemas(&src, &spec)
+	s.applySchemas(&pipeline, &spec)
 	// These two sinks accept only commands and known event types. In the outbox, a tombstone releases an erased pair.
 	spec.Removals = s.spec.To.Entity == nil && s.spec.To.ChiefOfState == nil || s.deliversActions()
-	where := &condition{topics: src.reads, all: one, keep: src.Keep, migrator: src.migrator, removals: spec.Removals}
+	where := &condition{topics: pipeline.reads, all: one, laneFilter: pipeline.Filter, migrator: pipeline.migrator, removals: spec.Removals}
 	if s.spec.Where != "" {
-		if where.where, err = m.o.Compile(string(s.spec.Where)); err != nil {
-			return src, err
+		if where.where, err = m.opts.Compile(string(s.spec.Where)); err != nil {
+			return pipeline, err
 		}
 	}
 	if !one || s.spec.Where != "" || len(spec.Types) > len(s.spec.Types) {
 		spec.Where = where
 	}
 	if s.spec.WithState {
-		src.State = m.o.State
+		pipeline.State = m.opts.State
 	}
 	if s.spec.To.ChiefOfState != nil {
-		src.State = storedSnapshot
+		pipeline.State = storedSnapshot
 	}
-	src.Spec = spec
-	return src, nil
+	pipeline.Spec = spec
+	return pipeline, nil
 }
 
 // applySchemas configures the read to decode and migrate events with the registered schemas.
-func (s *definition) applySchemas(src *Source, spec *event.ReadSpec) {
-	if s.schemaMark == 0 {
+func (s *definition) applySchemas(pipeline *Pipeline, spec *event.ReadSpec) {
+	if s.schemaFingerprint == 0 {
 		return
 	}
-	if src.json = s.reading.Data; s.spec.Schema != resource.Stored {
-		src.migrator = &migrator{s.reading, spec.Types}
-		spec.Types = s.reading.Names(spec.Topic, spec.Types)
+	if pipeline.json = s.schemaView.DataAsJSON; s.spec.Schema != resource.SchemaStored {
+		pipeline.migrator = &migrator{s.schemaView, spec.Types}
+		spec.Types = s.schemaView.WithAliases(spec.Topic, spec.Types)
 	}
 }
 

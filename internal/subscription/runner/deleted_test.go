@@ -34,10 +34,10 @@ func (p funcSink) Deliver(_ context.Context, events []subscription.Event) error 
 
 func (funcSink) Close() {}
 
-// TestRemovedWhileParked checks that deleting a parked stream unparks it, so that the sink receives the tombstone and
+// TestStreamDeletedWhileParked checks that deleting a parked stream unparks it, so that the sink receives the tombstone and
 // later events.
-func TestRemovedWhileParked(t *testing.T) {
-	for _, policy := range []lane.Policy{lane.ParkStream, lane.ParkEvent} {
+func TestStreamDeletedWhileParked(t *testing.T) {
+	for _, policy := range []lane.ErrorPolicy{lane.ParkStream, lane.ParkEvent} {
 		testkit.Bubble(t, func(t *testing.T) {
 			log, set := subscriptiontest.NewMemLog(), testSettings
 			set.OnError = policy
@@ -51,14 +51,14 @@ func TestRemovedWhileParked(t *testing.T) {
 			})
 			log.Add("orders", "a", "Bad", 1)
 			log.Add("orders", "b", "Paid", 1)
-			w, stop := startBy(t, ordersOf(Source{Sink: sink}), set, log)
+			w, stop := startWithSettings(t, ordersPipeline(Pipeline{Sink: sink}), set, log)
 			defer stop()
 			<-time.After(time.Hour)
 			if s := w.status(t.Context(), 0); len(s.Held) != 1 || !s.Held[0].Parked() {
 				t.Fatalf("%+v", s.Held)
 			}
 			log.Remove(1)
-			if _, err := log.Append(t.Context(), event.NewRemoval("orders", "a", "gone", event.Expect{}, time.Now())); err != nil {
+			if _, err := log.Append(t.Context(), event.NewErasureTombstone("orders", "a", "gone", event.Expect{}, time.Now())); err != nil {
 				t.Fatal(err)
 			}
 			log.Add("orders", "a", "Paid", 1)
@@ -71,8 +71,8 @@ func TestRemovedWhileParked(t *testing.T) {
 	}
 }
 
-// TestRemovedWhileWaiting checks that an event that is deleted while it is buffered is not delivered.
-func TestRemovedWhileWaiting(t *testing.T) {
+// TestEventDeletedWhileBuffered checks that an event that is deleted while it is buffered is not delivered.
+func TestEventDeletedWhileBuffered(t *testing.T) {
 	testkit.Bubble(t, func(t *testing.T) {
 		log := subscriptiontest.NewMemLog()
 		var open atomic.Bool
@@ -88,11 +88,11 @@ func TestRemovedWhileWaiting(t *testing.T) {
 		for _, key := range []string{"a", "b", "c"} {
 			log.Add("orders", key, "Paid", 1)
 		}
-		_, stop := start(t, ordersOf(Source{Sink: sink}), log)
+		_, stop := start(t, ordersPipeline(Pipeline{Sink: sink}), log)
 		defer stop()
 		one := testSettings
-		one.Batch, one.Shared = 1, true
-		_, end := startBy(t, group.source(log), one, log)
+		one.BatchEvents, one.ConsumerGroup = 1, true
+		_, end := startWithSettings(t, group.source(log), one, log)
 		defer end()
 		<-time.After(time.Minute)
 		log.Remove(2)
@@ -147,14 +147,14 @@ func TestTopicDeletedOnRemoteReplica(t *testing.T) {
 // failingCondition is a Condition that always fails, as if a field were missing.
 type failingCondition struct{}
 
-func (failingCondition) Answer([]byte, *eventwire.View) (bool, error) {
+func (failingCondition) MatchStrict([]byte, *eventwire.View) (bool, error) {
 	return false, errors.New("no such field")
 }
 
-// TestRemovedPassesConditions checks that tombstones bypass the filter for sinks that want them, and are never counted
+// TestTombstonesBypassFilter checks that tombstones bypass the filter for sinks that want them, and are never counted
 // as filter errors.
-func TestRemovedPassesConditions(t *testing.T) {
-	c := event.NewRemoval("orders", "a", "gone", event.Expect{}, time.Unix(1, 0))
+func TestTombstonesBypassFilter(t *testing.T) {
+	c := event.NewErasureTombstone("orders", "a", "gone", event.Expect{}, time.Unix(1, 0))
 	recorded := eventwire.AppendRecorded(nil, c.Streams[0].Events[0].Bytes, 1, 1, []byte("orders"), []byte("a"), 1)
 	var v eventwire.View
 	if err := eventwire.ViewRecorded(recorded, &v); err != nil {
@@ -221,7 +221,7 @@ func TestErasedJustAfterRead(t *testing.T) {
 				log := &reportingLog{MemLog: subscriptiontest.NewMemLog(), inexact: during == "inexact read"}
 				log.Add("orders", "a", "Paid", 3)
 				var got []uint64
-				src := Source{Sink: funcSink(func(e *subscription.Event) error {
+				pipeline := Pipeline{Sink: funcSink(func(e *subscription.Event) error {
 					if during == "replay" && log.removals.Load() == 0 {
 						return &subscription.Failure{Fault: subscription.FaultEvent}
 					}
@@ -238,7 +238,7 @@ func TestErasedJustAfterRead(t *testing.T) {
 					}
 				}
 				if during == "state" {
-					src.State = func(_ context.Context, _, _ string, revision uint64, _ *event.State) (*event.State, error) {
+					pipeline.State = func(_ context.Context, _, _ string, revision uint64, _ *event.State) (*event.State, error) {
 						if revision == 2 {
 							log.erase(2)
 						}
@@ -246,8 +246,8 @@ func TestErasedJustAfterRead(t *testing.T) {
 					}
 				}
 				set := testSettings
-				set.Batch = 1
-				_, stop := startBy(t, ordersOf(src), set, log)
+				set.BatchEvents = 1
+				_, stop := startWithSettings(t, ordersPipeline(pipeline), set, log)
 				<-time.After(time.Minute)
 				if stop(); !slices.Equal(got, []uint64{1, 3}) {
 					t.Errorf("delivered offsets %v, want [1 3]", got)
@@ -262,9 +262,9 @@ func TestErasedJustAfterRead(t *testing.T) {
 func TestErasedJustAfterOffer(t *testing.T) {
 	testkit.Bubble(t, func(t *testing.T) {
 		log, group, set := &reportingLog{MemLog: subscriptiontest.NewMemLog()}, newTestGroup(t), testSettings
-		set.Batch, set.Shared = 1, true
+		set.BatchEvents, set.ConsumerGroup = 1, true
 		log.Add("orders", "a", "Paid", 1)
-		_, stop := startBy(t, group.source(log), set, log)
+		_, stop := startWithSettings(t, group.source(log), set, log)
 		defer stop()
 		consume := func() int {
 			synctest.Wait()

@@ -16,14 +16,14 @@ import (
 // may be nil) if the handlers still write that format. Otherwise, it folds the events. The state is JSON if possible.
 // The error is Gone if the entity was deleted at that revision, and Unavailable if no handler can compute the state
 // now.
-type StateOf func(ctx context.Context, kind, key string, revision uint64, carried *event.State) (*event.State, error)
+type StateOf func(ctx context.Context, kind, key string, revision uint64, snapshot *event.State) (*event.State, error)
 
 // storedSnapshot is the StateOf for sinks that accept snapshots exactly as stored.
-func storedSnapshot(_ context.Context, kind, key string, revision uint64, carried *event.State) (*event.State, error) {
-	if carried == nil {
+func storedSnapshot(_ context.Context, kind, key string, revision uint64, snapshot *event.State) (*event.State, error) {
+	if snapshot == nil {
 		return nil, errs.New(errs.Invalid, "revision %d of %s/%s was appended without a snapshot, but this sink requires the entity state", revision, kind, key)
 	}
-	return carried, nil
+	return snapshot, nil
 }
 
 const (
@@ -35,7 +35,7 @@ const (
 
 // addStates sets the State of each event, if the subscription requests states. Any error fails the whole delivery.
 func (w *worker) addStates(ctx context.Context, events []subscription.Event) error {
-	if w.src.State == nil {
+	if w.pipeline.State == nil {
 		return nil
 	}
 	size := 0
@@ -76,22 +76,22 @@ func (w *worker) stateAfter(ctx context.Context, v *eventwire.View) (*event.Stat
 	if string(v.Type) == event.Tombstone {
 		return nil, nil
 	}
-	spec := event.LoadSpec{Topic: v.Topic, Key: v.Key, AtMost: v.Revision, StateAlone: true}
+	spec := event.LoadSpec{Topic: v.Topic, Key: v.Key, MaxRevision: v.Revision, SnapshotOnly: true}
 	l, err := w.log.Load(ctx, spec)
 	if err != nil {
 		return nil, err
 	}
-	carried := l.Carried
+	snapshot := l.Snapshot
 	if l.Base != v.Revision {
-		carried = nil
+		snapshot = nil
 	}
-	state, err := w.src.State(ctx, string(v.Topic), string(v.Key), v.Revision, carried)
+	state, err := w.pipeline.State(ctx, string(v.Topic), string(v.Key), v.Revision, snapshot)
 	switch {
 	case errs.CodeOf(err) == errs.Gone:
 		return nil, nil
 	case err != nil:
 		f := subscription.EntityFailure(err)
-		f.Partial = f.Partial && w.src.Spec.Scope != event.ScopeTopic // the streams of a topic share their handlers
+		f.Partial = f.Partial && w.pipeline.Spec.Scope != event.ScopeTopic // the streams of a topic share their handlers
 		f.Message = "cannot compute the entity state after the event: " + f.Message
 		return nil, f
 	}

@@ -21,10 +21,10 @@ func jsonState(text string) *event.State {
 	return &event.State{Version: 1, Payload: of}
 }
 
-// TestStates checks the state that accompanies each event: from a snapshot, folded, or nil after a deletion.
-func TestStates(t *testing.T) {
+// TestEntityStates checks the state that accompanies each event: from a snapshot, folded, or nil after a deletion.
+func TestEntityStates(t *testing.T) {
 	testkit.Bubble(t, func(t *testing.T) {
-		log, hook := subscriptiontest.NewMemLog(), &subscriptiontest.MemHook{}
+		log, hook := subscriptiontest.NewMemLog(), &subscriptiontest.MemSink{}
 		log.Add("orders", "a", "Paid", 3)
 		last := event.Event{ID: "last", Type: "Paid"}
 		carrying := event.NewSystem("orders", "a", event.Expect{}, &last, jsonState(`"carried"`))
@@ -34,10 +34,10 @@ func TestStates(t *testing.T) {
 		log.Add("orders", "b", event.Tombstone, 1)
 		log.Add("orders", "c", "Paid", 1)
 		var served atomic.Bool
-		fold := func(_ context.Context, kind, key string, revision uint64, carried *event.State) (*event.State, error) {
+		fold := func(_ context.Context, kind, key string, revision uint64, snapshot *event.State) (*event.State, error) {
 			switch {
-			case carried != nil:
-				return carried, nil
+			case snapshot != nil:
+				return snapshot, nil
 			case !served.Load():
 				return nil, errs.New(errs.Unavailable, "no handler serves %s", kind).With("reason", "no_handler")
 			case key == "c":
@@ -45,7 +45,7 @@ func TestStates(t *testing.T) {
 			}
 			return jsonState(fmt.Sprintf(`"%s at %d"`, key, revision)), nil
 		}
-		w, stop := start(t, ordersOf(Source{Sink: hook, State: fold}), log)
+		w, stop := start(t, ordersPipeline(Pipeline{Sink: hook, State: fold}), log)
 		defer stop()
 		<-time.After(10 * time.Minute)
 		s := w.status(t.Context(), 10)
@@ -69,14 +69,14 @@ func TestStates(t *testing.T) {
 	})
 }
 
-// TestLargeStates checks that batches shrink if the states are large.
-func TestLargeStates(t *testing.T) {
+// TestLargeEntityStates checks that batches shrink if the states are large.
+func TestLargeEntityStates(t *testing.T) {
 	testkit.Bubble(t, func(t *testing.T) {
-		log, hook, limit := subscriptiontest.NewMemLog(), &subscriptiontest.MemHook{}, 0
+		log, hook, limit := subscriptiontest.NewMemLog(), &subscriptiontest.MemSink{}, 0
 		log.Add("orders", "a", "Paid", 200)
 		large := jsonState(strings.Repeat(" ", 1<<20) + "1")
 		fold := func(context.Context, string, string, uint64, *event.State) (*event.State, error) { return large, nil }
-		_, stop := start(t, ordersOf(Source{Sink: countBatches{hook, &limit}, State: fold}), log)
+		_, stop := start(t, ordersPipeline(Pipeline{Sink: batchCountingSink{hook, &limit}, State: fold}), log)
 		defer stop()
 		<-time.After(time.Hour)
 		synctest.Wait()
@@ -86,12 +86,12 @@ func TestLargeStates(t *testing.T) {
 	})
 }
 
-type countBatches struct {
-	*subscriptiontest.MemHook
+type batchCountingSink struct {
+	*subscriptiontest.MemSink
 	limit *int
 }
 
-func (c countBatches) Deliver(ctx context.Context, events []subscription.Event) error {
+func (c batchCountingSink) Deliver(ctx context.Context, events []subscription.Event) error {
 	*c.limit = max(*c.limit, len(events))
-	return c.MemHook.Deliver(ctx, events)
+	return c.MemSink.Deliver(ctx, events)
 }

@@ -20,31 +20,31 @@ import (
 	"github.com/gesta-db/gesta/test/testkit"
 )
 
-// narrowSink accepts batches up to a limit. It records the batch sizes and the number of concurrent requests.
-type narrowSink struct {
+// batchLimitSink accepts batches up to a limit. It records the batch sizes and the number of concurrent requests.
+type batchLimitSink struct {
 	mu          sync.Mutex
 	limit       int
 	fault       subscription.Fault
 	unreachable bool
 	sizes       []int
-	under       int
-	widest      map[time.Time]int
+	inFlight    int
+	maxInFlight map[time.Time]int
 }
 
-func (n *narrowSink) Deliver(_ context.Context, events []subscription.Event) error {
+func (n *batchLimitSink) Deliver(_ context.Context, events []subscription.Event) error {
 	began := time.Now()
 	n.mu.Lock()
-	n.under++
-	if n.widest == nil {
-		n.widest = map[time.Time]int{}
+	n.inFlight++
+	if n.maxInFlight == nil {
+		n.maxInFlight = map[time.Time]int{}
 	}
-	n.widest[began] = max(n.widest[began], n.under)
+	n.maxInFlight[began] = max(n.maxInFlight[began], n.inFlight)
 	n.sizes = append(n.sizes, len(events))
 	unreachable, large := n.unreachable, len(events) > n.limit
 	n.mu.Unlock()
 	<-time.After(100 * time.Millisecond)
 	n.mu.Lock()
-	n.under--
+	n.inFlight--
 	n.mu.Unlock()
 	switch {
 	case unreachable:
@@ -55,19 +55,19 @@ func (n *narrowSink) Deliver(_ context.Context, events []subscription.Event) err
 	return nil
 }
 
-func (n *narrowSink) Close() {}
+func (n *batchLimitSink) Close() {}
 
-// TestBatchesThatAreTooLarge checks that an oversized batch is split down to single events, and that an event that is
+// TestOversizedBatches checks that an oversized batch is split down to single events, and that an event that is
 // too large on its own is parked.
-func TestBatchesThatAreTooLarge(t *testing.T) {
+func TestOversizedBatches(t *testing.T) {
 	for limit, parked := range map[int]int{3: 0, 1: 0, 0: 1} {
 		testkit.Bubble(t, func(t *testing.T) {
-			d, log, sink := &fakeResources{}, subscriptiontest.NewMemLog(), &narrowSink{limit: limit, fault: subscription.FaultSize}
-			d.set(hook("mails", 1, false, strings.Replace(subscriptiontest.Mails, `example"`, `example","batch":40`, 1)))
+			d, log, sink := &fakeResources{}, subscriptiontest.NewMemLog(), &batchLimitSink{limit: limit, fault: subscription.FaultSize}
+			d.set(subscriptionResource("mails", 1, false, strings.Replace(subscriptiontest.WebhookSpec, `example"`, `example","batch":40`, 1)))
 			log.Add("orders", "a", "Paid", 40)
-			m := lead(t, d, log, sink)
+			m := startSubscriptions(t, d, log, sink)
 			<-time.After(10 * time.Minute)
-			if s := one(t, m); len(s.Held) != parked || parked == 0 && s.Lag() != 0 || parked > 0 && !s.Held[0].Parked() {
+			if s := singleLaneStatus(t, m); len(s.Held) != parked || parked == 0 && s.Lag() != 0 || parked > 0 && !s.Held[0].Parked() {
 				t.Errorf("up to %d events: %+v", limit, s)
 			}
 			if limit > 0 && len(sink.sizes) > 60 || !slices.Equal(sink.sizes[:4], []int{40, 20, 10, 5}) {
@@ -81,28 +81,28 @@ func TestBatchesThatAreTooLarge(t *testing.T) {
 // increases.
 func TestSlowStartAfterOutage(t *testing.T) {
 	testkit.Bubble(t, func(t *testing.T) {
-		d, log, sink := &fakeResources{}, subscriptiontest.NewMemLog(), &narrowSink{limit: 1, unreachable: true}
-		d.set(hook("mails", 1, false, strings.Replace(subscriptiontest.Mails, "{", `{"concurrency":8,`, 1)))
-		lead(t, d, log, sink)
+		d, log, sink := &fakeResources{}, subscriptiontest.NewMemLog(), &batchLimitSink{limit: 1, unreachable: true}
+		d.set(subscriptionResource("mails", 1, false, strings.Replace(subscriptiontest.WebhookSpec, "{", `{"concurrency":8,`, 1)))
+		startSubscriptions(t, d, log, sink)
 		for i := range 2000 {
 			log.Add("orders", fmt.Sprint("k", i), "Paid", 1)
 		}
 		<-time.After(time.Hour)
 		sink.mu.Lock()
-		sink.unreachable, sink.widest = false, nil
+		sink.unreachable, sink.maxInFlight = false, nil
 		sink.mu.Unlock()
 		<-time.After(time.Minute)
 		synctest.Wait()
 		var first time.Time
-		for at := range sink.widest {
+		for at := range sink.maxInFlight {
 			first = subscription.Earliest(first, at)
 		}
-		for at, n := range sink.widest {
+		for at, n := range sink.maxInFlight {
 			if after := at.Sub(first); after < lane.WidenAfter && n > 1 || after < 2*lane.WidenAfter && n > 2 || n > 8 {
 				t.Errorf("%d requests at a time after %v", n, after)
 			}
 		}
-		if len(sink.widest) == 0 || slices.Max(widths(sink.widest)) != 8 {
+		if len(sink.maxInFlight) == 0 || slices.Max(widths(sink.maxInFlight)) != 8 {
 			t.Error("concurrency never reached 8")
 		}
 	})
@@ -118,9 +118,9 @@ func widths(of map[time.Time]int) (all []int) {
 // TestSinkPanicIsIsolated checks that a sink's panic stops only its own subscription and appears in the status.
 func TestSinkPanicIsIsolated(t *testing.T) {
 	testkit.Bubble(t, func(t *testing.T) {
-		d, log, well := &fakeResources{}, subscriptiontest.NewMemLog(), &subscriptiontest.PickySink{}
-		d.set(hook("broken", 1, false, table), hook("mails", 1, false, subscriptiontest.Mails))
-		m, _ := observe(t, d, log, map[string]subscription.Receiver{"http": {Sink: well}, "postgres": {TxSink: panicking{}}})
+		d, log, well := &fakeResources{}, subscriptiontest.NewMemLog(), &subscriptiontest.RejectingSink{}
+		d.set(subscriptionResource("broken", 1, false, postgresSpec), subscriptionResource("mails", 1, false, subscriptiontest.WebhookSpec))
+		m, _ := startWithSinks(t, d, log, map[string]subscription.OpenedSink{"http": {Sink: well}, "postgres": {TxSink: panickingTxSink{}}})
 		log.Add("orders", "a", "Paid", 10)
 		<-time.After(time.Minute)
 		lanes, err := m.Lanes(t.Context(), "")
@@ -133,22 +133,22 @@ func TestSinkPanicIsIsolated(t *testing.T) {
 	})
 }
 
-type panicking struct{ subscription.TxSink }
+type panickingTxSink struct{ subscription.TxSink }
 
-func (panicking) Load(context.Context, subscription.Lane) (subscription.Row, error) {
+func (panickingTxSink) Load(context.Context, subscription.Lane) (subscription.Row, error) {
 	panic("no such driver")
 }
-func (panicking) Close() {}
+func (panickingTxSink) Close() {}
 
 // TestOpenFailureIsIsolated checks that a subscription whose sink cannot be opened does not block others.
 func TestOpenFailureIsIsolated(t *testing.T) {
 	testkit.Bubble(t, func(t *testing.T) {
-		d, log, well := &fakeResources{}, subscriptiontest.NewMemLog(), &subscriptiontest.PickySink{}
-		d.set(hook("broken", 1, false, table), hook("mails", 1, false, subscriptiontest.Mails))
+		d, log, well := &fakeResources{}, subscriptiontest.NewMemLog(), &subscriptiontest.RejectingSink{}
+		d.set(subscriptionResource("broken", 1, false, postgresSpec), subscriptionResource("mails", 1, false, subscriptiontest.WebhookSpec))
 		m := NewSubscriptions(Options{
-			Declared: d.list, Logger: slog.New(slog.DiscardHandler), Shard: func(uint32) (uint64, bool) { return 0, false },
-			Factories: map[string]subscription.Factory{"http": func(*resource.Subscription) (subscription.Receiver, error) {
-				return subscription.Receiver{Sink: well}, nil
+			Resources: d.list, Logger: slog.New(slog.DiscardHandler), ShardState: func(uint32) (uint64, bool) { return 0, false },
+			Factories: map[string]subscription.Factory{"http": func(*resource.Subscription) (subscription.OpenedSink, error) {
+				return subscription.OpenedSink{Sink: well}, nil
 			}},
 		})
 		go m.Lead(t.Context(), 1, log)
@@ -164,36 +164,36 @@ func TestOpenFailureIsIsolated(t *testing.T) {
 // definition restarts nothing.
 func TestChangedWhileParked(t *testing.T) {
 	testkit.Bubble(t, func(t *testing.T) {
-		d, log, sink := &fakeResources{}, subscriptiontest.NewMemLog(), &subscriptiontest.PickySink{Refuses: "bad", With: &subscription.Failure{Fault: subscription.FaultPark, Reason: "no such customer"}}
-		d.set(hook("mails", 1, false, subscriptiontest.Mails))
-		m := lead(t, d, log, sink)
+		d, log, sink := &fakeResources{}, subscriptiontest.NewMemLog(), &subscriptiontest.RejectingSink{RejectKey: "bad", Failure: &subscription.Failure{Fault: subscription.FaultPark, Reason: "no such customer"}}
+		d.set(subscriptionResource("mails", 1, false, subscriptiontest.WebhookSpec))
+		m := startSubscriptions(t, d, log, sink)
 		log.Add("orders", "bad", "Paid", 2)
 		<-time.After(time.Minute)
 		before, _ := m.localLanes("mails", nil)[0].state()
-		d.set(hook("mails", 1, false, subscriptiontest.Mails))
+		d.set(subscriptionResource("mails", 1, false, subscriptiontest.WebhookSpec))
 		synctest.Wait()
 		if after, _ := m.localLanes("mails", nil)[0].state(); after != before {
 			t.Error("an identical definition restarted the worker")
 		}
-		d.set(hook("mails", 2, false, strings.Replace(subscriptiontest.Mails, "{", `{"concurrency":2,`, 1)))
+		d.set(subscriptionResource("mails", 2, false, strings.Replace(subscriptiontest.WebhookSpec, "{", `{"concurrency":2,`, 1)))
 		<-time.After(time.Minute)
-		if s := one(t, m); len(s.Held) != 1 || !s.Held[0].Parked() || s.Held[0].Revision != 1 || sensitive.Reveal(s.Held[0].Reason) != "no such customer" {
+		if s := singleLaneStatus(t, m); len(s.Held) != 1 || !s.Held[0].Parked() || s.Held[0].Revision != 1 || sensitive.Reveal(s.Held[0].Reason) != "no such customer" {
 			t.Errorf("%+v", s)
 		}
 	})
 }
 
-// TestGone checks that a sink that responds with FaultStop is not called again until the subscription is resumed, and
+// TestFaultStopHaltsUntilResume checks that a sink that responds with FaultStop is not called again until the subscription is resumed, and
 // that delivery then continues from the checkpoint.
-func TestGone(t *testing.T) {
+func TestFaultStopHaltsUntilResume(t *testing.T) {
 	testkit.Bubble(t, func(t *testing.T) {
-		d, log, sink := &fakeResources{}, subscriptiontest.NewMemLog(), &subscriptiontest.PickySink{Refuses: "*", With: &subscription.Failure{Fault: subscription.FaultStop, Code: "410"}}
-		d.set(hook("mails", 1, false, subscriptiontest.Mails))
-		m := lead(t, d, log, sink)
+		d, log, sink := &fakeResources{}, subscriptiontest.NewMemLog(), &subscriptiontest.RejectingSink{RejectKey: "*", Failure: &subscription.Failure{Fault: subscription.FaultStop, Code: "410"}}
+		d.set(subscriptionResource("mails", 1, false, subscriptiontest.WebhookSpec))
+		m := startSubscriptions(t, d, log, sink)
 		log.Add("orders", "a", "Paid", 10)
 		<-time.After(24 * time.Hour)
-		if s := one(t, m); s.State != subscription.Stopped || !strings.Contains(s.Reason, "410") || sink.Tried() > 8 {
-			t.Errorf("%d tries, %+v", sink.Tried(), s)
+		if s := singleLaneStatus(t, m); s.State != subscription.Stopped || !strings.Contains(s.Reason, "410") || sink.AttemptCount() > 8 {
+			t.Errorf("%d tries, %+v", sink.AttemptCount(), s)
 		}
 		sink.Accept()
 		if err := m.Resume(t.Context(), "mails", nil); err != nil {
@@ -205,19 +205,19 @@ func TestGone(t *testing.T) {
 	})
 }
 
-// TestSessionThatDies checks that an event that always terminates the database session blocks only its own stream, like
+// TestEventTerminatesSession checks that an event that always terminates the database session blocks only its own stream, like
 // a rejected one, and that retries back off.
-func TestSessionThatDies(t *testing.T) {
+func TestEventTerminatesSession(t *testing.T) {
 	testkit.Bubble(t, func(t *testing.T) {
 		d, log, db := &fakeResources{}, subscriptiontest.NewMemLog(), &fatalTable{MemTable: subscriptiontest.MemTable{Counts: map[string]int{}}}
-		d.set(hook("mails", 1, false, table))
-		m, _ := observe(t, d, log, map[string]subscription.Receiver{"postgres": {TxSink: db}})
+		d.set(subscriptionResource("mails", 1, false, postgresSpec))
+		m, _ := startWithSinks(t, d, log, map[string]subscription.OpenedSink{"postgres": {TxSink: db}})
 		log.Add("orders", "bad", "Paid", 2)
 		for range 10 {
 			log.Add("orders", "good", "Paid", 1)
 			<-time.After(20 * time.Second)
 		}
-		if s := one(t, m); len(s.Held) != 1 || !s.Held[0].Parked() || db.Len() != 10 || db.tries.Load() > 60 {
+		if s := singleLaneStatus(t, m); len(s.Held) != 1 || !s.Held[0].Parked() || db.Len() != 10 || db.tries.Load() > 60 {
 			t.Errorf("%d events, %d tries, %+v", db.Len(), db.tries.Load(), s)
 		}
 	})
@@ -234,7 +234,7 @@ func (f *fatalTable) Commit(ctx context.Context, lane subscription.Lane, known s
 	f.tries.Add(1)
 	for _, e := range events {
 		if string(e.View.Key) == "bad" {
-			return fmt.Errorf("%w: the session has ended", subscription.ErrUnknown)
+			return fmt.Errorf("%w: the session has ended", subscription.ErrOutcomeUnknown)
 		}
 	}
 	return f.MemTable.Commit(ctx, lane, known, next, events)
@@ -244,23 +244,23 @@ func (f *fatalTable) Commit(ctx context.Context, lane subscription.Lane, known s
 func TestLongHeldLock(t *testing.T) {
 	testkit.Bubble(t, func(t *testing.T) {
 		d, log, locked := &fakeResources{}, subscriptiontest.NewMemLog(), subscriptiontest.NewMemTable()
-		tries := 0
-		locked.Refuse = func(*subscription.Event) error {
-			tries++
+		attempts := 0
+		locked.Reject = func(*subscription.Event) error {
+			attempts++
 			return &subscription.Failure{Fault: subscription.FaultTransient, Code: "55P03"}
 		}
-		d.set(hook("mails", 1, false, table))
-		m, _ := observe(t, d, log, map[string]subscription.Receiver{"postgres": {TxSink: locked}})
+		d.set(subscriptionResource("mails", 1, false, postgresSpec))
+		m, _ := startWithSinks(t, d, log, map[string]subscription.OpenedSink{"postgres": {TxSink: locked}})
 		log.Add("orders", "a", "Paid", 10)
 		<-time.After(time.Hour)
-		if s := one(t, m); s.State != subscription.Retrying || !strings.Contains(s.Reason, "55P03") || len(s.Held) > 0 || tries > 3700 {
-			t.Errorf("%d tries, %+v", tries, s)
+		if s := singleLaneStatus(t, m); s.State != subscription.Retrying || !strings.Contains(s.Reason, "55P03") || len(s.Held) > 0 || attempts > 3700 {
+			t.Errorf("%d tries, %+v", attempts, s)
 		}
 		locked.Mu.Lock()
-		locked.Refuse = nil
+		locked.Reject = nil
 		locked.Mu.Unlock()
 		<-time.After(time.Minute)
-		if s := one(t, m); s.State != subscription.Running || locked.Len() != 10 {
+		if s := singleLaneStatus(t, m); s.State != subscription.Running || locked.Len() != 10 {
 			t.Errorf("%d events, %+v", locked.Len(), s)
 		}
 	})
@@ -271,21 +271,21 @@ func TestLongHeldLock(t *testing.T) {
 
 func TestParkedEventsAreBounded(t *testing.T) {
 	testkit.Bubble(t, func(t *testing.T) {
-		d, log, sink := &fakeResources{}, subscriptiontest.NewMemLog(), &subscriptiontest.PickySink{Refuses: "bad", With: &subscription.Failure{Fault: subscription.FaultPark, Reason: "no such customer"}}
-		d.set(hook("mails", 1, false, strings.Replace(subscriptiontest.Mails, "{", `{"on_error":"park_event",`, 1)))
-		before := subscription.Cursor{Holds: map[subscription.HoldKey]subscription.Hold{}}
+		d, log, sink := &fakeResources{}, subscriptiontest.NewMemLog(), &subscriptiontest.RejectingSink{RejectKey: "bad", Failure: &subscription.Failure{Fault: subscription.FaultPark, Reason: "no such customer"}}
+		d.set(subscriptionResource("mails", 1, false, strings.Replace(subscriptiontest.WebhookSpec, "{", `{"on_error":"park_event",`, 1)))
+		before := subscription.Checkpoint{Holds: map[subscription.HoldKey]subscription.Hold{}}
 		for i := range uint64(lane.MaxHolds - 10) {
-			before.Holds[subscription.HoldKey{Topic: "orders", Key: "earlier", Alone: i + 1}] = subscription.Hold{Revision: i + 1}
+			before.Holds[subscription.HoldKey{Topic: "orders", Key: "earlier", EventRevision: i + 1}] = subscription.Hold{Revision: i + 1}
 		}
-		k := logCursor{log: log, key: cursorKey(subscription.Lane{Subscription: "mails_1"})}
+		k := checkpointLog{log: log, key: checkpointKey(subscription.Lane{Subscription: "mails_1"})}
 		if err := k.write(t.Context(), before); err != nil {
 			t.Fatal(err)
 		}
-		m := lead(t, d, log, sink)
+		m := startSubscriptions(t, d, log, sink)
 		log.Add("orders", "bad", "Paid", 50)
 		log.Add("orders", "good", "Paid", 10)
 		<-time.After(time.Hour)
-		s := one(t, m)
+		s := singleLaneStatus(t, m)
 		if len(s.Held) != lane.MaxHolds || s.State != subscription.Retrying || !strings.Contains(s.Reason, "which is the maximum") {
 			t.Errorf("%d holds; state %s: %s", len(s.Held), s.State, s.Reason)
 		}
@@ -299,21 +299,21 @@ func TestParkedEventsAreBounded(t *testing.T) {
 // to actions, and that other pairs continue.
 func TestParkedActionsAtTheLimit(t *testing.T) {
 	testkit.Bubble(t, func(t *testing.T) {
-		d, log, sink := &fakeResources{}, subscriptiontest.NewMemLog(), &subscriptiontest.PickySink{Refuses: "bad", With: &subscription.Failure{Fault: subscription.FaultPark}}
-		d.set(hook("@actions.payment", 1, false, subscriptiontest.Mails))
-		before := subscription.Cursor{Holds: map[subscription.HoldKey]subscription.Hold{}}
+		d, log, sink := &fakeResources{}, subscriptiontest.NewMemLog(), &subscriptiontest.RejectingSink{RejectKey: "bad", Failure: &subscription.Failure{Fault: subscription.FaultPark}}
+		d.set(subscriptionResource("@actions.payment", 1, false, subscriptiontest.WebhookSpec))
+		before := subscription.Checkpoint{Holds: map[subscription.HoldKey]subscription.Hold{}}
 		for i := range lane.MaxHolds {
 			before.Holds[subscription.HoldKey{Topic: "orders", Key: fmt.Sprint(i)}] = subscription.Hold{Revision: 1}
 		}
-		k := logCursor{log: log, key: cursorKey(subscription.Lane{Subscription: "@actions.payment_1"})}
+		k := checkpointLog{log: log, key: checkpointKey(subscription.Lane{Subscription: "@actions.payment_1"})}
 		if err := k.write(t.Context(), before); err != nil {
 			t.Fatal(err)
 		}
-		m := lead(t, d, log, sink)
+		m := startSubscriptions(t, d, log, sink)
 		for _, key := range []string{"good", "bad", "later"} {
 			log.Add("orders", key, "Paid", 1)
 			<-time.After(time.Minute)
-			if s := one(t, m); s.State != subscription.Retrying || !strings.Contains(s.Reason, "replay or abandon") {
+			if s := singleLaneStatus(t, m); s.State != subscription.Retrying || !strings.Contains(s.Reason, "replay or abandon") {
 				t.Errorf("after %s, the state is %s: %s", key, s.State, s.Reason)
 			}
 		}

@@ -15,16 +15,16 @@ import (
 // Condition is a compiled filter expression. Answer returns an error if the expression cannot be evaluated for an
 // event, for example because a field is missing.
 type Condition interface {
-	Answer(recorded []byte, v *eventwire.View) (bool, error)
+	MatchStrict(recorded []byte, v *eventwire.View) (bool, error)
 }
 
 // condition applies the filters that the index cannot evaluate: topic patterns and the subscription's expression. It is
 // safe for concurrent use by several readers. An event on which the expression fails is counted and does not match.
 type condition struct {
-	topics   func(topic string) bool    // reports whether the lane reads a topic
-	all      bool                       // the read is already limited to the right topics
-	keep     func(*eventwire.View) bool // excludes the events of other lanes; nil if there is only one lane
-	migrator *migrator                  // nil if events are filtered as stored, without migration
+	topics     func(topic string) bool    // reports whether the lane reads a topic
+	all        bool                       // the read is already limited to the right topics
+	laneFilter func(*eventwire.View) bool // excludes the events of other lanes; nil if there is only one lane
+	migrator   *migrator                  // nil if events are filtered as stored, without migration
 	// removals makes events that delete a stream's history match regardless of the expression.
 	removals bool
 
@@ -50,12 +50,12 @@ func (c *condition) Match(recorded []byte, v *eventwire.View) (_ bool, err error
 	case !c.all && !c.readsTopic(v.Topic):
 		return false, nil
 	case c.removals && subscription.DeletesHistory(v):
-		return c.keep == nil || c.keep(v), nil
+		return c.laneFilter == nil || c.laneFilter(v), nil
 	case c.migrator != nil && !c.migrator.wants(v):
 		return false, nil
 	case c.where == nil:
 		return true, nil
-	case c.keep != nil && !c.keep(v):
+	case c.laneFilter != nil && !c.laneFilter(v):
 		return false, nil
 	}
 	if c.migrator != nil {
@@ -65,7 +65,7 @@ func (c *condition) Match(recorded []byte, v *eventwire.View) (_ bool, err error
 		}
 		v = &newest
 	}
-	ok, err := c.where.Answer(recorded, v)
+	ok, err := c.where.MatchStrict(recorded, v)
 	if errs.AsPanic(err) != nil {
 		return false, err
 	}
@@ -92,7 +92,7 @@ func (c *condition) readsTopic(topic []byte) bool {
 const maxCachedTopics = 1024
 
 // recordError counts an event on which the expression failed, unless it has been counted before.
-func (c *condition) recordError(v *eventwire.View, why error) {
+func (c *condition) recordError(v *eventwire.View, reason error) {
 	c.errorsMu.Lock()
 	defer c.errorsMu.Unlock()
 	u := &c.filterErrors
@@ -102,14 +102,14 @@ func (c *condition) recordError(v *eventwire.View, why error) {
 	u.Count++
 	u.Offset = v.Offset
 	u.Last = fmt.Sprintf("revision %d of %s/%s: %s", v.Revision, v.Topic, v.Key,
-		sensitive.Mark(lane.SubjectOf(v), "the filter could not be evaluated", lane.TruncateReason(why.Error())))
+		sensitive.Mark(lane.SubjectOf(v), "the filter could not be evaluated", lane.TruncateReason(reason.Error())))
 	if t := string(v.Type); len(u.Types) < maxErrorTypes && !slices.Contains(u.Types, t) {
 		u.Types = append(u.Types, t)
 	}
 }
 
 // filterErrors returns the lane's filter errors. Types is append-only, so it need not be copied.
-func (s *Source) filterErrors() (u lane.FilterErrors) {
+func (s *Pipeline) filterErrors() (u lane.FilterErrors) {
 	if c, is := s.Spec.Where.(*condition); is {
 		c.errorsMu.Lock()
 		defer c.errorsMu.Unlock()

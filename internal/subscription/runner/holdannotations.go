@@ -30,21 +30,21 @@ func annotateHolds(ctx context.Context, r *laneRunner, all []lane.Held, detailed
 	}
 	for i := range all {
 		h := &all[i]
-		if h.Refused || h.Sealed == "" && (!detailed || i >= maxAnnotated) {
+		if h.Refused || h.EncryptedReason == "" && (!detailed || i >= maxAnnotated) {
 			continue
 		}
 		next, stored, err := firstEventFrom(ctx, r.log, h)
-		about, message := sensitive.Event(h.Topic, h.Key, h.Revision), messages[h.Event(h.Revision)]
+		subject, message := sensitive.Event(h.Topic, h.Key, h.Revision), messages[h.Event(h.Revision)]
 		switch {
 		case err != nil:
 		case next == 0:
 			h.Reason = "the event has been deleted and there is nothing to replay; original error: " + h.Reason
 		case next != h.Revision:
 			h.Reason = fmt.Sprintf("the event has been deleted, so a replay starts at revision %d; original error: %s", next, h.Reason)
-		case h.Sealed != "":
-			h.Reason = sensitive.Mark(about, h.Reason, cmp.Or(lane.Unseal(stored, h.Sealed), h.Reason))
+		case h.EncryptedReason != "":
+			h.Reason = sensitive.Mark(subject, h.Reason, cmp.Or(lane.DecryptReason(stored, h.EncryptedReason), h.Reason))
 		case !strings.Contains(h.Reason, message):
-			h.Reason = sensitive.Mark(about, h.Reason, h.Reason+": "+message)
+			h.Reason = sensitive.Mark(subject, h.Reason, h.Reason+": "+message)
 		}
 	}
 }

@@ -25,12 +25,12 @@ type manualGroup struct {
 	worker *worker
 }
 
-func withManualGroup(t *testing.T, policy lane.Policy, test func(g *manualGroup)) {
+func withManualGroup(t *testing.T, policy lane.ErrorPolicy, test func(g *manualGroup)) {
 	testkit.Bubble(t, func(t *testing.T) {
 		set := testSettings
-		set.Batch, set.Shared, set.OnError, set.Attempts, set.AtLeast, set.Every = 1, true, policy, 1, 0, 100*time.Millisecond
+		set.BatchEvents, set.ConsumerGroup, set.OnError, set.Attempts, set.MinRetryDuration, set.RetryInterval = 1, true, policy, 1, 0, 100*time.Millisecond
 		log, group := subscriptiontest.NewMemLog(), newTestGroup(t)
-		w, stop := startBy(t, group.source(log), set, log)
+		w, stop := startWithSettings(t, group.source(log), set, log)
 		defer stop()
 		test(&manualGroup{t, log, group, w})
 	})
@@ -56,11 +56,11 @@ func (g *manualGroup) respond(a *gestav1.Delivery, f *subscription.Failure) {
 }
 
 // wantIdle checks that nothing more is delivered, and that the given number of holds remain.
-func (g *manualGroup) wantIdle(holds int) {
+func (g *manualGroup) wantIdle(validFor int) {
 	g.t.Helper()
 	<-time.After(time.Minute)
-	if left, held := g.group.take(9, time.Hour), g.worker.status(g.t.Context(), 0).Held; len(left) > 0 || len(held) != holds {
-		g.t.Errorf("%d events are available, and the holds are %+v; want none and %d holds", len(left), held, holds)
+	if left, held := g.group.take(9, time.Hour), g.worker.status(g.t.Context(), 0).Held; len(left) > 0 || len(held) != validFor {
+		g.t.Errorf("%d events are available, and the holds are %+v; want none and %d holds", len(left), held, validFor)
 	}
 }
 
@@ -116,7 +116,7 @@ func TestSkipIgnoresStreamThatIsCatchingUp(t *testing.T) {
 
 // A failure can be attributed to an event after its next retry has been offered.
 func TestErrorPolicyCancelsRetry(t *testing.T) {
-	for policy, holds := range map[lane.Policy]int{lane.ParkStream: 1, lane.ParkEvent: 1, lane.SkipEvent: 0} {
+	for policy, validFor := range map[lane.ErrorPolicy]int{lane.ParkStream: 1, lane.ParkEvent: 1, lane.SkipEvent: 0} {
 		t.Run(fmt.Sprint("policy ", policy), func(t *testing.T) {
 			withManualGroup(t, policy, func(g *manualGroup) {
 				g.log.Add("orders", "good", "Paid", 1)
@@ -125,23 +125,23 @@ func TestErrorPolicyCancelsRetry(t *testing.T) {
 				g.respond(g.take("bad/1"), &subscription.Failure{Message: "rejected"})
 				g.log.Add("orders", "good", "Paid", 1)
 				witness := g.take("good/2")
-				<-time.After(lane.WitnessWait / 2)
+				<-time.After(lane.AttributionTimeout / 2)
 				g.respond(witness, nil)
-				g.wantIdle(holds)
+				g.wantIdle(validFor)
 			})
 		})
 	}
 }
 
 func TestParkedAfterDeletion(t *testing.T) {
-	for _, policy := range []lane.Policy{lane.ParkStream, lane.ParkEvent} {
+	for _, policy := range []lane.ErrorPolicy{lane.ParkStream, lane.ParkEvent} {
 		for _, fault := range []subscription.Fault{subscription.FaultPark, subscription.FaultEvent} {
 			t.Run(fmt.Sprintf("policy %d, fault %d", policy, fault), func(t *testing.T) {
 				withManualGroup(t, policy, func(g *manualGroup) {
 					g.log.Add("orders", "a", "Paid", 1)
 					inFlight := g.take("a/1")
 					g.log.Remove(1)
-					if _, err := g.log.Append(g.t.Context(), event.NewRemoval("orders", "a", "gone", event.Expect{}, time.Now())); err != nil {
+					if _, err := g.log.Append(g.t.Context(), event.NewErasureTombstone("orders", "a", "gone", event.Expect{}, time.Now())); err != nil {
 						g.t.Fatal(err)
 					}
 					synctest.Wait()

@@ -19,12 +19,12 @@ import (
 // idleLag holds a lane's progress while no worker has its checkpoint, because the lane is paused or its sink is
 // unavailable. It lets the status report a growing lag for such a lane too.
 type idleLag struct {
-	mu     sync.Mutex
-	known  bool // cursor is valid
-	cursor subscription.Cursor
-	reads  *event.ReadSpec // resumes after the last event that was scanned
-	keep   func(*eventwire.View) bool
-	oldest time.Time // recorded time of the first pending event, or zero if none has been found
+	mu         sync.Mutex
+	known      bool // cursor is valid
+	checkpoint subscription.Checkpoint
+	reads      *event.ReadSpec // resumes after the last event that was scanned
+	filter     func(*eventwire.View) bool
+	oldest     time.Time // recorded time of the first pending event, or zero if none has been found
 	// pending is the number of pending events up to the offset scanned.
 	pending, scanned uint64
 }
@@ -39,23 +39,23 @@ type peeker interface {
 }
 
 // set records the last worker's checkpoint, if it had one.
-func (r *idleLag) set(at subscription.Cursor, known bool) {
+func (r *idleLag) set(at subscription.Checkpoint, known bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.reset(at, known)
 }
 
 // reset is set for a caller that holds mu.
-func (r *idleLag) reset(at subscription.Cursor, known bool) {
-	r.cursor, r.known = at, known
+func (r *idleLag) reset(at subscription.Checkpoint, known bool) {
+	r.checkpoint, r.known = at, known
 	r.reads, r.oldest, r.pending, r.scanned = nil, time.Time{}, 0, 0
 }
 
 // get returns the checkpoint that was last recorded or read, if there is one.
-func (r *idleLag) get() (at subscription.Cursor, known bool) {
+func (r *idleLag) get() (at subscription.Checkpoint, known bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	return r.cursor, r.known
+	return r.checkpoint, r.known
 }
 
 // idleStatus fills in the progress of a lane whose checkpoint no worker has loaded.
@@ -64,13 +64,13 @@ func (m *Subscriptions) idleStatus(ctx context.Context, r *laneRunner, s *lane.S
 	at.mu.Lock()
 	defer at.mu.Unlock()
 	if !at.known {
-		c, _, err := m.storedCursor(ctx, r)
+		c, _, err := m.peekCheckpoint(ctx, r)
 		if err != nil {
 			return err
 		}
-		at.known, at.cursor = true, c
+		at.known, at.checkpoint = true, c
 	}
-	s.SetProgress(&at.cursor)
+	s.SetProgress(&at.checkpoint)
 	return m.addPending(ctx, r, at, s)
 }
 
@@ -79,8 +79,8 @@ func (m *Subscriptions) countUnread(ctx context.Context, r *laneRunner, s *lane.
 	at, from := &r.unreadLag, s.Position
 	at.mu.Lock()
 	defer at.mu.Unlock()
-	if from.Offset = s.Scanned; at.cursor.Position != from {
-		at.reset(subscription.Cursor{Position: from}, true)
+	if from.Offset = s.Scanned; at.checkpoint.Position != from {
+		at.reset(subscription.Checkpoint{Position: from}, true)
 	}
 	return m.addPending(ctx, r, at, s)
 }
@@ -94,32 +94,32 @@ func (m *Subscriptions) addPending(ctx context.Context, r *laneRunner, at *idleL
 	return err
 }
 
-// storedCursor reads a lane's checkpoint without side effects. If there is none, it returns the starting position.
-func (m *Subscriptions) storedCursor(ctx context.Context, r *laneRunner) (at subscription.Cursor, found bool, err error) {
+// peekCheckpoint reads a lane's checkpoint without side effects. If there is none, it returns the starting position.
+func (m *Subscriptions) peekCheckpoint(ctx context.Context, r *laneRunner) (at subscription.Checkpoint, found bool, err error) {
 	defer errs.Recover(&err)
-	at = subscription.Cursor{Position: r.sub.start(r.lane)}
+	at = subscription.Checkpoint{Position: r.sub.start(r.lane)}
 	if !r.remote {
-		k := logCursor{log: r.log, key: cursorKey(r.lane)}
+		k := checkpointLog{log: r.log, key: checkpointKey(r.lane)}
 		if c, found, err := k.load(ctx); found || err != nil {
 			return c, found, err
 		}
 		return at, false, nil
 	}
-	open := m.o.Factories[r.sub.spec.To.Kind()]
+	open := m.opts.Factories[r.sub.spec.To.Kind()]
 	if open == nil {
 		return at, false, nil
 	}
-	receiver, err := open(r.sub.spec)
+	opened, err := open(r.sub.spec)
 	if err != nil {
 		return at, false, err
 	}
-	defer receiver.Close()
-	if p, can := receiver.TxSink.(peeker); can {
+	defer opened.Close()
+	if p, can := opened.TxSink.(peeker); can {
 		row, err := p.Peek(ctx, r.lane)
 		if err != nil || len(row.Cursor) == 0 {
 			return at, false, err
 		}
-		err = at.Fold(row.Cursor)
+		err = at.Apply(row.Cursor)
 		return at, true, err
 	}
 	return at, false, nil
@@ -129,14 +129,14 @@ func (m *Subscriptions) storedCursor(ctx context.Context, r *laneRunner) (at sub
 // search ended.
 func (m *Subscriptions) findPending(ctx context.Context, r *laneRunner, at *idleLag) error {
 	if at.reads == nil {
-		src, err := m.newSource(&r.sub, r.lane)
+		pipeline, err := m.newPipeline(&r.sub, r.lane)
 		if err != nil {
 			return err
 		}
-		at.reads, at.keep = &src.Spec, src.Keep
+		at.reads, at.filter = &pipeline.Spec, pipeline.Filter
 		at.reads.Stale, at.reads.ReportEnd = true, true
-		at.reads.Needs.Accepted = math.MaxUint64 // count the events that remain
-		if p := at.cursor.Position; p.Offset > 0 {
+		at.reads.Requirements.AcceptedExpiry = math.MaxUint64 // count the events that remain
+		if p := at.checkpoint.Position; p.Offset > 0 {
 			at.reads.From = event.Point{Kind: event.AtPosition, Position: p}
 		}
 	}
@@ -172,8 +172,8 @@ func (r *idleLag) scan(recorded [][]byte) error {
 		if err := eventwire.ViewRecorded(e, &v); err != nil {
 			return err
 		}
-		h, held := r.cursor.Holds[subscription.HoldKey{Topic: string(v.Topic), Key: string(v.Key)}]
-		if held && !h.Deferred() || slices.Contains(r.cursor.Ahead, v.Offset) || r.keep != nil && !r.keep(&v) {
+		h, held := r.checkpoint.Holds[subscription.HoldKey{Topic: string(v.Topic), Key: string(v.Key)}]
+		if held && !h.Deferred() || slices.Contains(r.checkpoint.Ahead, v.Offset) || r.filter != nil && !r.filter(&v) {
 			continue
 		}
 		if r.pending++; r.oldest.IsZero() {

@@ -15,13 +15,13 @@ func TestLagExcludesOtherTopics(t *testing.T) {
 	for state, fault := range map[string]subscription.Fault{subscription.Retrying: subscription.FaultSink, subscription.Stopped: subscription.FaultStop} {
 		testkit.Bubble(t, func(t *testing.T) {
 			d, log := &fakeResources{}, subscriptiontest.NewMemLog()
-			d.set(hook("mails", 1, false, subscriptiontest.Mails))
-			m := lead(t, d, log, &subscriptiontest.PickySink{Refuses: "*", With: &subscription.Failure{Fault: fault}})
+			d.set(subscriptionResource("mails", 1, false, subscriptiontest.WebhookSpec))
+			m := startSubscriptions(t, d, log, &subscriptiontest.RejectingSink{RejectKey: "*", Failure: &subscription.Failure{Fault: fault}})
 			for want := range uint64(4) {
 				log.Add("orders", "a", "Paid", 1)
 				log.Add("clicks", "a", "Clicked", 50)
 				<-time.After(time.Minute)
-				if s := one(t, m); s.State != state || s.Lag() != want+1 {
+				if s := singleLaneStatus(t, m); s.State != state || s.Lag() != want+1 {
 					t.Errorf("lag is %d, want %d: %+v", s.Lag(), want+1, s)
 				}
 			}
@@ -33,11 +33,11 @@ func TestLagExcludesOtherTopics(t *testing.T) {
 func TestRetryAfterIsShown(t *testing.T) {
 	testkit.Bubble(t, func(t *testing.T) {
 		d, log := &fakeResources{}, subscriptiontest.NewMemLog()
-		d.set(hook("mails", 1, false, subscriptiontest.Mails))
-		m := lead(t, d, log, &subscriptiontest.PickySink{Refuses: "*", With: &subscription.Failure{Fault: subscription.FaultSink, Code: "429", RetryAfter: 30 * time.Minute}})
+		d.set(subscriptionResource("mails", 1, false, subscriptiontest.WebhookSpec))
+		m := startSubscriptions(t, d, log, &subscriptiontest.RejectingSink{RejectKey: "*", Failure: &subscription.Failure{Fault: subscription.FaultSink, Code: "429", RetryAfter: 30 * time.Minute}})
 		log.Add("orders", "a", "Paid", 1)
 		<-time.After(10 * time.Minute)
-		if s := one(t, m); !strings.Contains(s.Reason, "2000-01-01T00:30:00Z (in 20m0s)") {
+		if s := singleLaneStatus(t, m); !strings.Contains(s.Reason, "2000-01-01T00:30:00Z (in 20m0s)") {
 			t.Error(s.Reason)
 		}
 	})

@@ -148,7 +148,7 @@ func (m *Subscriptions) Wait(ctx context.Context, name string, upTo position.Lis
 
 // waitFor blocks until a lane has completed all events up to an offset.
 func (m *Subscriptions) waitFor(ctx context.Context, r *laneRunner, want uint64) error {
-	confirmed := r.sub.spec.To.Rows() == nil
+	confirmed := r.sub.spec.To.TableMapping() == nil
 	for poll := (retry.Backoff{Min: MinPollInterval, Max: MaxPollInterval}); ; {
 		current := m.lanes.Get(r.key()) // follows the lane across replacements
 		if current == nil {

@@ -41,22 +41,22 @@ func (d *fakeResources) set(all ...resource.Resource) {
 	d.changed = make(chan struct{})
 }
 
-func hook(name string, change uint64, paused bool, spec string) resource.Resource {
+func subscriptionResource(name string, change uint64, paused bool, spec string) resource.Resource {
 	return resource.Resource{Kind: "subscription", Name: name, ID: name + "_1", Paused: paused,
 		Versions: []resource.Version{{Change: change, Spec: json.RawMessage(spec)}}}
 }
 
-// lead runs subscriptions on an in-memory log.
-func lead(t *testing.T, d *fakeResources, log *subscriptiontest.MemLog, sink subscription.Sink) *Subscriptions {
-	return leadTo(t, d, log, subscription.Receiver{Sink: sink})
+// startSubscriptions runs subscriptions on an in-memory log.
+func startSubscriptions(t *testing.T, d *fakeResources, log *subscriptiontest.MemLog, sink subscription.Sink) *Subscriptions {
+	return startSubscriptionsWith(t, d, log, subscription.OpenedSink{Sink: sink})
 }
 
-func leadTo(t *testing.T, d *fakeResources, log *subscriptiontest.MemLog, to subscription.Receiver) *Subscriptions {
-	open := func(*resource.Subscription) (subscription.Receiver, error) { return to, nil }
+func startSubscriptionsWith(t *testing.T, d *fakeResources, log *subscriptiontest.MemLog, to subscription.OpenedSink) *Subscriptions {
+	open := func(*resource.Subscription) (subscription.OpenedSink, error) { return to, nil }
 	m := NewSubscriptions(Options{
-		Declared: d.list, Logger: slog.New(slog.DiscardHandler),
+		Resources: d.list, Logger: slog.New(slog.DiscardHandler),
 		Factories: map[string]subscription.Factory{"http": open, "postgres": open},
-		Shard: func(uint32) (uint64, bool) {
+		ShardState: func(uint32) (uint64, bool) {
 			_, end, _ := log.Head(context.Background(), nil, nil)
 			return end.Offset, false
 		},
@@ -70,13 +70,13 @@ func leadTo(t *testing.T, d *fakeResources, log *subscriptiontest.MemLog, to sub
 
 func upTo(offset uint64) position.List { return position.List{{Shard: 1, Offset: offset}} }
 
-// TestOnePoisonedStream follows a rejected event: its stream is parked while others continue, Wait reports it, and
+// TestPoisonEventParksStream follows a rejected event: its stream is parked while others continue, Wait reports it, and
 // after a fix a replay delivers the whole stream in order.
-func TestOnePoisonedStream(t *testing.T) {
+func TestPoisonEventParksStream(t *testing.T) {
 	testkit.Bubble(t, func(t *testing.T) {
-		d, log, sink := &fakeResources{}, subscriptiontest.NewMemLog(), &subscriptiontest.PickySink{Refuses: "bad"}
-		d.set(hook("mails", 1, false, subscriptiontest.Mails))
-		m := lead(t, d, log, sink)
+		d, log, sink := &fakeResources{}, subscriptiontest.NewMemLog(), &subscriptiontest.RejectingSink{RejectKey: "bad"}
+		d.set(subscriptionResource("mails", 1, false, subscriptiontest.WebhookSpec))
+		m := startSubscriptions(t, d, log, sink)
 		log.Add("orders", "bad", "Paid", 3)
 		log.Add("orders", "good", "Paid", 3)
 		for range 10 {
@@ -102,13 +102,13 @@ func TestOnePoisonedStream(t *testing.T) {
 	})
 }
 
-// TestOneStreamAlone checks that nothing is parked while no other stream can attribute the failure, and that the status
+// TestUnattributedFailureIsNotParked checks that nothing is parked while no other stream can attribute the failure, and that the status
 // names the event so that it can be skipped.
-func TestOneStreamAlone(t *testing.T) {
+func TestUnattributedFailureIsNotParked(t *testing.T) {
 	testkit.Bubble(t, func(t *testing.T) {
-		d, log, sink := &fakeResources{}, subscriptiontest.NewMemLog(), &subscriptiontest.PickySink{Refuses: "bad"}
-		d.set(hook("mails", 1, false, subscriptiontest.Mails))
-		m := lead(t, d, log, sink)
+		d, log, sink := &fakeResources{}, subscriptiontest.NewMemLog(), &subscriptiontest.RejectingSink{RejectKey: "bad"}
+		d.set(subscriptionResource("mails", 1, false, subscriptiontest.WebhookSpec))
+		m := startSubscriptions(t, d, log, sink)
 		log.Add("orders", "bad", "Paid", 2)
 		<-time.After(time.Hour)
 		synctest.Wait()
@@ -140,9 +140,9 @@ func TestOneStreamAlone(t *testing.T) {
 func TestSinkOutage(t *testing.T) {
 	for _, f := range []*subscription.Failure{{Fault: subscription.FaultSink, Code: "401"}, {Code: "500"}} {
 		testkit.Bubble(t, func(t *testing.T) {
-			d, log, sink := &fakeResources{}, subscriptiontest.NewMemLog(), &subscriptiontest.PickySink{Refuses: "*", With: f}
-			d.set(hook("mails", 1, false, subscriptiontest.Mails))
-			m := lead(t, d, log, sink)
+			d, log, sink := &fakeResources{}, subscriptiontest.NewMemLog(), &subscriptiontest.RejectingSink{RejectKey: "*", Failure: f}
+			d.set(subscriptionResource("mails", 1, false, subscriptiontest.WebhookSpec))
+			m := startSubscriptions(t, d, log, sink)
 			for i := range 40 {
 				log.Add("orders", fmt.Sprint(i%5), "Paid", 1)
 			}
@@ -151,8 +151,8 @@ func TestSinkOutage(t *testing.T) {
 			if lanes, _ := m.Lanes(t.Context(), "mails"); lanes[0].Counts.Parked != 0 || lanes[0].State != subscription.Retrying {
 				t.Fatalf("%+v", lanes[0])
 			}
-			if tries := sink.Tried(); tries > 3*3600/20 {
-				t.Errorf("%d attempts in three hours", tries)
+			if attempts := sink.AttemptCount(); attempts > 3*3600/20 {
+				t.Errorf("%d attempts in three hours", attempts)
 			}
 			sink.Accept()
 			if err := m.Wait(t.Context(), "mails", upTo(40)); err != nil || sink.Total() != 40 {
@@ -166,12 +166,12 @@ func TestSinkOutage(t *testing.T) {
 // checkpoint.
 func TestPauseAndReapply(t *testing.T) {
 	testkit.Bubble(t, func(t *testing.T) {
-		d, log, sink := &fakeResources{}, subscriptiontest.NewMemLog(), &subscriptiontest.PickySink{}
-		d.set(hook("mails", 1, false, subscriptiontest.Mails))
-		lead(t, d, log, sink)
+		d, log, sink := &fakeResources{}, subscriptiontest.NewMemLog(), &subscriptiontest.RejectingSink{}
+		d.set(subscriptionResource("mails", 1, false, subscriptiontest.WebhookSpec))
+		startSubscriptions(t, d, log, sink)
 		log.Add("orders", "a", "Paid", 10)
 		synctest.Wait()
-		d.set(hook("mails", 1, true, subscriptiontest.Mails))
+		d.set(subscriptionResource("mails", 1, true, subscriptiontest.WebhookSpec))
 		synctest.Wait()
 		log.Add("orders", "a", "Paid", 10)
 		<-time.After(time.Hour)
@@ -179,7 +179,7 @@ func TestPauseAndReapply(t *testing.T) {
 		if sink.Total() != 10 {
 			t.Fatalf("%d events were delivered", sink.Total())
 		}
-		d.set(hook("mails", 2, false, subscriptiontest.Mails))
+		d.set(subscriptionResource("mails", 2, false, subscriptiontest.WebhookSpec))
 		synctest.Wait()
 		if sink.Total() != 20 {
 			t.Fatalf("%d events were delivered", sink.Total())
@@ -190,12 +190,12 @@ func TestPauseAndReapply(t *testing.T) {
 // TestRetryAfterInStrictOrder checks that a sink's RetryAfter is honored in strict order too.
 func TestRetryAfterInStrictOrder(t *testing.T) {
 	testkit.Bubble(t, func(t *testing.T) {
-		d, log, sink := &fakeResources{}, subscriptiontest.NewMemLog(), &subscriptiontest.PickySink{Refuses: "*", With: &subscription.Failure{Fault: subscription.FaultEvent, RetryAfter: time.Hour}}
-		d.set(hook("mails", 1, false, strings.Replace(subscriptiontest.Mails, "{", `{"order":"strict",`, 1)))
-		lead(t, d, log, sink)
+		d, log, sink := &fakeResources{}, subscriptiontest.NewMemLog(), &subscriptiontest.RejectingSink{RejectKey: "*", Failure: &subscription.Failure{Fault: subscription.FaultEvent, RetryAfter: time.Hour}}
+		d.set(subscriptionResource("mails", 1, false, strings.Replace(subscriptiontest.WebhookSpec, "{", `{"order":"strict",`, 1)))
+		startSubscriptions(t, d, log, sink)
 		log.Add("orders", "a", "Paid", 1)
 		<-time.After(90 * time.Minute)
-		if n := sink.Tried(); n != 2 {
+		if n := sink.AttemptCount(); n != 2 {
 			t.Errorf("%d attempts in 90 minutes", n)
 		}
 	})

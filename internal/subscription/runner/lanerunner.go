@@ -52,7 +52,7 @@ func (r *laneRunner) definition() definition {
 // the end of a rebuild is such a change.
 func (r *laneRunner) adopt(next definition) bool {
 	r.currentName.Store(&next.name)
-	if w, _ := r.Worker(); w != nil && w.awaitsRebuild.Load() && next.planned != r.sub.planned {
+	if w, _ := r.Worker(); w != nil && w.awaitsRebuild.Load() && next.plannedVersion != r.sub.plannedVersion {
 		return false
 	}
 	return next.canKeepWorker(&r.sub)
@@ -60,7 +60,7 @@ func (r *laneRunner) adopt(next definition) bool {
 
 // state returns the lane's worker, if it has one, and the reason why it is not delivering, if one is known. Both are
 // empty while the lane is starting.
-func (r *laneRunner) state() (w *worker, why string) {
+func (r *laneRunner) state() (w *worker, reason string) {
 	w, err := r.Worker()
 	switch {
 	case r.sub.paused:
@@ -76,19 +76,19 @@ func (r *laneRunner) state() (w *worker, why string) {
 
 // execute runs an operator command on the lane's worker and waits until its effect is stored in the checkpoint.
 func (r *laneRunner) execute(ctx context.Context, do func(*lane.Core) error) error {
-	w, why := r.state()
+	w, reason := r.state()
 	if w == nil {
-		return r.errNoWorker(why)
+		return r.errNoWorker(reason)
 	}
 	return w.execute(ctx, do)
 }
 
 // errNoWorker returns the error for a command that needs a worker, given the reason that state returned.
-func (r *laneRunner) errNoWorker(why string) error {
-	if why == "" {
+func (r *laneRunner) errNoWorker(reason string) error {
+	if reason == "" {
 		return supervisor.ErrWorkerStopped
 	}
-	return errs.New(errs.Unavailable, "subscription %s is not running on shard %d (%s); fix the cause, then retry", r.name(), r.lane.Shard, why)
+	return errs.New(errs.Unavailable, "subscription %s is not running on shard %d (%s); fix the cause, then retry", r.name(), r.lane.Shard, reason)
 }
 
 // flushCheckpoint writes the lane's checkpoint if that is possible quickly. A new definition must not see events that
@@ -98,7 +98,7 @@ func (r *laneRunner) flushCheckpoint(ctx context.Context) {
 	if w == nil {
 		return
 	}
-	ctx, cancel := context.WithTimeout(ctx, 2*StatusWait)
+	ctx, cancel := context.WithTimeout(ctx, 2*StatusTimeout)
 	defer cancel()
 	w.status(ctx, math.MaxUint64) // makes the reader report its position
 	// On failure, some events may be delivered again.

@@ -56,11 +56,11 @@ func (f *logReader) run(ctx context.Context) {
 			continue
 		}
 		if code := errs.CodeOf(err); code == errs.Invalid || code == errs.Trimmed {
-			why := &subscription.Failure{Fault: subscription.FaultStop, Message: err.Error() + lane.ThenResume}
+			reason := &subscription.Failure{Fault: subscription.FaultStop, Message: err.Error() + lane.ResumeHint}
 			if code == errs.Trimmed {
-				why = trimmedFailure(f.at.Offset, err, f.w.isRebuildable())
+				reason = trimmedFailure(f.at.Offset, err, f.w.isRebuildable())
 			}
-			f.w.post(func() { f.w.core.StopUnreadable(why) })
+			f.w.post(func() { f.w.core.StopUnreadable(reason) })
 			continue // the read blocks until an operator resumes the lane
 		}
 		f.w.logger.Warn("failed to read the log; retrying", "error", err)
@@ -92,7 +92,7 @@ func (f *logReader) read(ctx, epoch context.Context) error {
 		return err
 	}
 	defer releaseReader()
-	spec := f.w.src.accepting(f.accepted)
+	spec := f.w.pipeline.readSpecFor(f.accepted)
 	spec.Follow, spec.Stale, spec.Quiet = true, true, true
 	spec.From = event.Point{Kind: event.AtPosition, Position: f.at}
 	r, err := f.w.log.Read(ctx, spec)
@@ -155,7 +155,7 @@ func (f *logReader) forwardBatch(ctx, epoch context.Context, b *event.Batch, liv
 // forward passes on the first n of a batch's remaining events, for which size bytes have been reserved, and returns the
 // others. If the read reports commits, it exceeds the reservation to complete the last commit.
 func (f *logReader) forward(ctx context.Context, b *event.Batch, left [][]byte, n, size int, live bool) (_ [][]byte, err error) {
-	if f.w.src.Spec.Commits {
+	if f.w.pipeline.Spec.Commits {
 		more, bytes, err := restOfCommit(b, left, n)
 		if err != nil {
 			f.w.account.add(-size)
@@ -164,14 +164,14 @@ func (f *logReader) forward(ctx context.Context, b *event.Batch, left [][]byte, 
 		f.w.account.add(bytes)
 		n, size = n+more, size+bytes
 	}
-	events, last, err := f.w.src.take(left[:n], f.removal, f.w.src.Keep)
+	events, last, err := f.w.pipeline.copyEvents(left[:n], f.removal, f.w.pipeline.Filter)
 	upTo := b.Position
 	if left = left[n:]; len(left) > 0 {
 		upTo.Offset = last
 	}
 	if err == nil && f.units != nil {
 		events, err = f.units.assemble(ctx, b, events, f.at, upTo, live && len(left) == 0)
-	} else if f.w.src.Spec.Commits {
+	} else if f.w.pipeline.Spec.Commits {
 		markCommits(b, events, &f.w.set)
 	}
 	if err != nil {

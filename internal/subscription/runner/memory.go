@@ -7,16 +7,16 @@ import (
 	"time"
 )
 
-// memory is the node's budget for events that have been read but are not complete. Each lane has a guaranteed share, so
+// memoryBudget is the node's budget for events that have been read but are not complete. Each lane has a guaranteed share, so
 // that an unavailable sink cannot block other lanes. A lane may use more while memory is free.
-type memory struct {
+type memoryBudget struct {
 	total int64
 	lanes atomic.Int64 // includes lanes that are about to start
-	held  atomic.Int64 // bytes in use by all lanes
+	used  atomic.Int64 // bytes in use by all lanes
 	// reserveMu serializes reservations, so that two lanes cannot claim the same free memory.
 	reserveMu sync.Mutex
-	// reading is a semaphore for lanes that read segment files, since each reader uses memory too.
-	reading chan struct{}
+	// readers is a semaphore for lanes that read segment files, since each reader uses memory too.
+	readers chan struct{}
 	waiting atomic.Int64 // number of lanes blocked on reading
 	// overdrafts is a semaphore for lanes that exceed the budget. The first lane that waits for it holds overdraftQueue.
 	overdrafts, overdraftQueue chan struct{}
@@ -31,13 +31,13 @@ const (
 	maxReaders = 32
 )
 
-// newMemory returns a budget of total bytes, or of defaultMemory if total is 0.
-func newMemory(total int64) *memory {
+// newMemoryBudget returns a budget of total bytes, or of defaultMemory if total is 0.
+func newMemoryBudget(total int64) *memoryBudget {
 	if total == 0 {
 		total = defaultMemory
 	}
-	return &memory{
-		total: total, reading: make(chan struct{}, maxReaders),
+	return &memoryBudget{
+		total: total, readers: make(chan struct{}, maxReaders),
 		overdrafts: make(chan struct{}, maxOverdrafts), overdraftQueue: make(chan struct{}, 1),
 	}
 }
@@ -45,20 +45,20 @@ func newMemory(total int64) *memory {
 // share returns the number of bytes that each lane may buffer even when memory is scarce. The shares add up to half of
 // the budget, unless minShare raises them. A lane may exceed its share only while less than half of the budget is in
 // use, so the two rules together stay within the budget.
-func (m *memory) share() int {
+func (m *memoryBudget) share() int {
 	return int(max(m.total/2/max(m.lanes.Load(), 1), minShare))
 }
 
 // acquireReader waits for permission to read segment files. The returned function releases it and is idempotent.
-func (m *memory) acquireReader(ctx context.Context) (end func(), err error) {
+func (m *memoryBudget) acquireReader(ctx context.Context) (end func(), err error) {
 	m.waiting.Add(1)
 	defer m.waiting.Add(-1)
 	select {
-	case m.reading <- struct{}{}:
+	case m.readers <- struct{}{}:
 		var ended atomic.Bool
 		return func() {
 			if !ended.Swap(true) {
-				<-m.reading
+				<-m.readers
 			}
 		}, nil
 	case <-ctx.Done():
@@ -67,11 +67,11 @@ func (m *memory) acquireReader(ctx context.Context) (end func(), err error) {
 }
 
 // hasWaiters reports whether a lane is blocked in acquireReader.
-func (m *memory) hasWaiters() bool { return m.waiting.Load() > 0 }
+func (m *memoryBudget) hasWaiters() bool { return m.waiting.Load() > 0 }
 
 // memoryAccount tracks one lane's use of the node's budget.
 type memoryAccount struct {
-	budget *memory
+	budget *memoryBudget
 	limit  int // the lane's maximum
 	bytes  atomic.Int64
 	known  int // the part of bytes that is in the core's window
@@ -80,7 +80,7 @@ type memoryAccount struct {
 }
 
 // begin attaches the account to the node's budget. limit is the most that the lane may buffer.
-func (h *memoryAccount) begin(all *memory, limit int) { h.budget, h.limit = all, limit }
+func (h *memoryAccount) begin(all *memoryBudget, limit int) { h.budget, h.limit = all, limit }
 
 // end returns the window's memory to the budget when the worker stops.
 func (h *memoryAccount) end() {
@@ -91,7 +91,7 @@ func (h *memoryAccount) end() {
 // add charges bytes to the lane and to the budget. A negative number releases them.
 func (h *memoryAccount) add(bytes int) {
 	h.bytes.Add(int64(bytes))
-	h.budget.held.Add(int64(bytes))
+	h.budget.used.Add(int64(bytes))
 }
 
 // count updates the account with the current size of the core's window. It ends an overdraft when the window has
@@ -109,7 +109,7 @@ func (h *memoryAccount) count(bytes int) {
 // free returns how many more bytes the lane may reserve now.
 func (h *memoryAccount) free() int {
 	limit := h.limit
-	if h.budget.held.Load() >= h.budget.total/2 {
+	if h.budget.used.Load() >= h.budget.total/2 {
 		limit = min(limit, h.budget.share())
 	}
 	held := int(h.bytes.Load())

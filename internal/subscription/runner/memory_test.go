@@ -20,21 +20,21 @@ import (
 func TestSharedMemoryBudget(t *testing.T) {
 	testkit.Bubble(t, func(t *testing.T) {
 		const lanes, total = 50, 2 << 20
-		d, log, well := &fakeResources{}, subscriptiontest.NewMemLog(), &subscriptiontest.PickySink{}
-		all := []resource.Resource{hook("well", 1, false, subscriptiontest.Mails)}
+		d, log, well := &fakeResources{}, subscriptiontest.NewMemLog(), &subscriptiontest.RejectingSink{}
+		all := []resource.Resource{subscriptionResource("well", 1, false, subscriptiontest.WebhookSpec)}
 		for i := range lanes {
-			all = append(all, hook(fmt.Sprint("away-", i), 1, false, strings.Replace(subscriptiontest.Mails, "mail.", "away.", 1)))
+			all = append(all, subscriptionResource(fmt.Sprint("away-", i), 1, false, strings.Replace(subscriptiontest.WebhookSpec, "mail.", "away.", 1)))
 		}
 		d.set(all...)
 		m := NewSubscriptions(Options{
-			Declared: d.list, Logger: slog.New(slog.DiscardHandler), Memory: total,
-			Factories: map[string]subscription.Factory{"http": func(s *resource.Subscription) (subscription.Receiver, error) {
+			Resources: d.list, Logger: slog.New(slog.DiscardHandler), Memory: total,
+			Factories: map[string]subscription.Factory{"http": func(s *resource.Subscription) (subscription.OpenedSink, error) {
 				if strings.Contains(s.To.HTTP.URL.Value, "away") {
-					return subscription.Receiver{Sink: &subscriptiontest.PickySink{Refuses: "*", With: &subscription.Failure{Fault: subscription.FaultSink}}}, nil
+					return subscription.OpenedSink{Sink: &subscriptiontest.RejectingSink{RejectKey: "*", Failure: &subscription.Failure{Fault: subscription.FaultSink}}}, nil
 				}
-				return subscription.Receiver{Sink: well}, nil
+				return subscription.OpenedSink{Sink: well}, nil
 			}},
-			Shard: func(uint32) (uint64, bool) { return 0, false },
+			ShardState: func(uint32) (uint64, bool) { return 0, false },
 		})
 		ctx, cancel := context.WithCancel(t.Context())
 		defer cancel()
@@ -43,7 +43,7 @@ func TestSharedMemoryBudget(t *testing.T) {
 			log.Add("orders", strings.Repeat("k", 1000), "Paid", 200)
 			<-time.After(time.Minute)
 			// each lane may exceed it by an event, and some by a batch
-			if held := m.memory.held.Load(); held > total+total/4 {
+			if held := m.memory.used.Load(); held > total+total/4 {
 				t.Fatalf("%d lanes hold %d bytes; the budget is %d", lanes, held, total)
 			}
 		}
@@ -52,7 +52,7 @@ func TestSharedMemoryBudget(t *testing.T) {
 		}
 		cancel()
 		synctest.Wait()
-		if held, lanes := m.memory.held.Load(), m.memory.lanes.Load(); held != 0 || lanes != 0 {
+		if held, lanes := m.memory.used.Load(), m.memory.lanes.Load(); held != 0 || lanes != 0 {
 			t.Errorf("after shutdown, %d lanes hold %d bytes", lanes, held)
 		}
 	})

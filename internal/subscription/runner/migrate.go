@@ -11,22 +11,22 @@ import (
 // migrator converts events to their latest schema version. A worker keeps the schema view that it started with, so that
 // it reads all events with schemas of the same resource version as its subscription.
 type migrator struct {
-	event.Reading
+	event.SchemaView
 	types [][]byte // the selected event types; empty means all
 }
 
 // wants reports whether the event has one of the selected types.
-func (l *migrator) wants(v *eventwire.View) bool { return len(l.types) == 0 || l.Is(v, l.types) }
+func (l *migrator) wants(v *eventwire.View) bool { return len(l.types) == 0 || l.HasType(v, l.types) }
 
 // migrate returns the event in the form that the subscription's expressions see.
 func (l *migrator) migrate(recorded []byte, v *eventwire.View) ([]byte, error) {
-	v.JSON = l.Data
+	v.JSON = l.DataAsJSON
 	return l.Latest(recorded, v)
 }
 
-// take copies the lane's events out of the reader's buffer and migrates them. A migration error is stored in the event
+// copyEvents copies the lane's events out of the reader's buffer and migrates them. A migration error is stored in the event
 // and reported when it is delivered. before is the log's mark from before the events were read.
-func (s *Source) take(recorded [][]byte, before removalMark, keep func(*eventwire.View) bool) (events []subscription.Event, last uint64, err error) {
+func (s *Pipeline) copyEvents(recorded [][]byte, before removalMark, keep func(*eventwire.View) bool) (events []subscription.Event, last uint64, err error) {
 	events, last, err = copyEvents(recorded, keep)
 	for i := range events {
 		events[i].Removal = before.entry
@@ -45,9 +45,9 @@ func (s *Source) take(recorded [][]byte, before removalMark, keep func(*eventwir
 // checkMigrated returns a failure if any of the events could not be migrated.
 func checkMigrated(events []subscription.Event) error {
 	for i := range events {
-		if why := events[i].MigrateErr; why != nil {
+		if reason := events[i].MigrateErr; reason != nil {
 			// safe to store: it quotes no event data
-			return (&subscription.Failure{Fault: subscription.FaultEvent, Reason: why.Error()}).CausedBy(why)
+			return (&subscription.Failure{Fault: subscription.FaultEvent, Reason: reason.Error()}).CausedBy(reason)
 		}
 	}
 	return nil

@@ -16,7 +16,7 @@ import (
 // rewindProblem returns an error that explains why a mirror cannot apply the events after an offset a second time, or
 // nil if it can. err reports a failure to read the definitions.
 func (w *worker) rewindProblem(ctx context.Context, name string, at position.Position) (problem, err error) {
-	all, err := newTableCatalog(w.log, &w.src).histories(ctx)
+	all, err := newTableCatalog(w.log, &w.pipeline).histories(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -38,17 +38,17 @@ func (w *worker) rewindProblem(ctx context.Context, name string, at position.Pos
 	}
 	slices.Sort(causes)
 	return errs.New(errs.Invalid, "mirror %s cannot be rewound: %s; %s", name, strings.Join(causes[:min(len(causes), 3)], "; "),
-		lane.MirrorRepair(slices.Min(sources))).With("field", "from"), nil
+		lane.MirrorRepairHint(slices.Min(sources))).With("field", "from"), nil
 }
 
 // checkPostponed fetches a mirror's postponed changes, and logs the new ones. The log omits the target's message, which
 // may quote user data.
 func (w *worker) checkPostponed() {
-	mirror, ok := w.src.TxSink.(subscription.Mirror)
+	mirror, ok := w.pipeline.TxSink.(subscription.Mirror)
 	if !ok {
 		return
 	}
-	current := mirror.Postponed(w.src.Lane)
+	current := mirror.Postponed(w.pipeline.Lane)
 	for _, c := range current {
 		if !slices.ContainsFunc(w.postponed, func(known subscription.PostponedChange) bool { return known.Table == c.Table }) {
 			w.logger.Warn("failed to complete a schema change in the target; see `gesta subscriptions describe`",

@@ -49,21 +49,21 @@ func TestMirrorReceivesDefinitions(t *testing.T) {
 		log.Part(2, false, define("shop.items", "", 2), row("shop.items", "4"))
 		log.Part(3, true, define("shop.orders", "", 4), row("shop.orders", "5"))
 		table.want(t, "items=2 3@3 4@2 | orders=4 5@4")
-		if s := one(t, m); s.Lag() != 0 {
+		if s := singleLaneStatus(t, m); s.Lag() != 0 {
 			t.Errorf("lag is %d", s.Lag())
 		}
 	})
 }
 
-func TestMirrorStartsInTheMiddle(t *testing.T) {
+func TestMirrorStartsMidLog(t *testing.T) {
 	testkit.Bubble(t, func(t *testing.T) {
 		log, table := subscriptiontest.NewMemLog(), &batchTable{MemTable: subscriptiontest.NewMemTable()}
 		log.Transaction(define("shop.orders", "", 1), define("shop.empty", "", 1), row("shop.orders", "1"))
 		log.Transaction(define("shop.orders", "", 2))
-		r := hook("copy", 1, false, mirrorSpec)
+		r := subscriptionResource("copy", 1, false, mirrorSpec)
 		r.From = log.Position(len(log.Events)).String()
 		table.failWith(func(*subscription.Event) error { return &subscription.Failure{Fault: subscription.FaultSink} })
-		m, _ := copyOf(t, log, table, r)
+		m, _ := startCopy(t, log, table, r)
 		if code := waitBriefly(t, m); code != errs.Unavailable {
 			t.Errorf("wait ended with %q before the tables were created", code)
 		}
@@ -100,11 +100,11 @@ func TestMirrorIgnoresDeletedTopics(t *testing.T) {
 		log.Transaction(define("shop.orders", "", 1), define("shop.deleted", "", 1))
 		<-time.After(2 * topicDelay)
 		log.Transaction(define("shop.new", "", 1))
-		src := Source{Lane: subscription.Lane{Subscription: "copy", Shard: 1}, TxSink: table, reads: func(string) bool { return true }}
-		src.Spec, src.topics = event.ReadSpec{Scope: event.ScopeAll, Commits: true}, func() topicShards { return topicShards{"shop.orders": {1}} }
+		pipeline := Pipeline{Lane: subscription.Lane{Subscription: "copy", Shard: 1}, TxSink: table, reads: func(string) bool { return true }}
+		pipeline.Spec, pipeline.topics = event.ReadSpec{Scope: event.ScopeAll, Commits: true}, func() topicShards { return topicShards{"shop.orders": {1}} }
 		set := testSettings
 		set.ForMirror()
-		_, stop := startBy(t, src, set, log)
+		_, stop := startWithSettings(t, pipeline, set, log)
 		defer stop()
 		table.want(t, "orders=1 new=1")
 	})
@@ -124,7 +124,7 @@ func TestMirrorWaitsAtAFailingTransaction(t *testing.T) {
 			<-time.After(10 * time.Minute)
 			table.want(t, "1 2")
 			want := map[string]string{"wait": subscription.Retrying, "stop": subscription.Stopped}[policy]
-			if s := one(t, m); s.State != want || len(s.Held) > 0 || !strings.Contains(s.Reason, "23514") || !strings.Contains(s.Reason, "skip copy --lane 0") {
+			if s := singleLaneStatus(t, m); s.State != want || len(s.Held) > 0 || !strings.Contains(s.Reason, "23514") || !strings.Contains(s.Reason, "skip copy --lane 0") {
 				t.Fatalf("status: %+v", s)
 			}
 
@@ -143,7 +143,7 @@ func TestMirrorWaitsAtAFailingTransaction(t *testing.T) {
 			table.failWith(nil)
 			<-time.After(10 * time.Second)
 			table.want(t, "7 8 bad | 9")
-			if s := one(t, m); s.State != subscription.Running || s.Counts.Skipped != 4 {
+			if s := singleLaneStatus(t, m); s.State != subscription.Running || s.Counts.Skipped != 4 {
 				t.Errorf("status: %+v", s)
 			}
 		})
@@ -181,7 +181,7 @@ func TestMirrorRewind(t *testing.T) {
 				m, table := newCopy(t, log, mirrorSpec)
 				table.take()
 				for _, dry := range []bool{true, false} {
-					if _, err := m.Restart(t.Context(), "copy", nil, RestartOptions{Dry: dry}); c.allowed != (err == nil) || err != nil && errs.CodeOf(err) != errs.Invalid {
+					if _, err := m.Restart(t.Context(), "copy", nil, RestartOptions{DryRun: dry}); c.allowed != (err == nil) || err != nil && errs.CodeOf(err) != errs.Invalid {
 						t.Fatalf("rewind: %v", err)
 					}
 				}
@@ -197,8 +197,8 @@ func TestMirrorRewind(t *testing.T) {
 }
 
 func TestMirrorCannotBeRebuilt(t *testing.T) {
-	r := hook("copy", 1, false, mirrorSpec)
-	in := hook("shop", 1, false, `{"topic":"shop.{table}","postgres":{"url":"postgres://db/y","tables":["*"]}}`)
+	r := subscriptionResource("copy", 1, false, mirrorSpec)
+	in := subscriptionResource("shop", 1, false, `{"topic":"shop.{table}","postgres":{"url":"postgres://db/y","tables":["*"]}}`)
 	in.Kind = resource.KindSource
 	err := ValidateRebuild(&r, nil, []resource.Resource{in})
 	if errs.CodeOf(err) != errs.Invalid || !strings.Contains(err.Error(), "`gesta sources resync shop`") {

@@ -48,20 +48,20 @@ func TestFewLanesExceedTheMemoryBudget(t *testing.T) {
 		}
 		var all []resource.Resource
 		for i := range lanes {
-			all = append(all, hook(fmt.Sprint("copy-", i), 1, false, upsertSpec))
+			all = append(all, subscriptionResource(fmt.Sprint("copy-", i), 1, false, upsertSpec))
 		}
 		d.set(all...)
-		gate, arrived, tables := make(chan struct{}), new(atomic.Int64), make(chan *batchTable, lanes)
+		gw, arrived, tables := make(chan struct{}), new(atomic.Int64), make(chan *batchTable, lanes)
 		m := NewSubscriptions(Options{
-			Declared: d.list, Logger: slog.New(slog.DiscardHandler), Memory: 64 << 10,
-			Factories: map[string]subscription.Factory{"postgres": func(*resource.Subscription) (subscription.Receiver, error) {
+			Resources: d.list, Logger: slog.New(slog.DiscardHandler), Memory: 64 << 10,
+			Factories: map[string]subscription.Factory{"postgres": func(*resource.Subscription) (subscription.OpenedSink, error) {
 				table := &batchTable{MemTable: subscriptiontest.NewMemTable()}
 				tables <- table
-				return subscription.Receiver{TxSink: gatedTable{table, gate, arrived}}, nil
+				return subscription.OpenedSink{TxSink: gatedTable{table, gw, arrived}}, nil
 			}},
-			Shard: func(uint32) (uint64, bool) { return 0, false },
+			ShardState: func(uint32) (uint64, bool) { return 0, false },
 		})
-		m.memory.held.Add(m.memory.total) // other lanes have used up the budget, so each lane has only its share
+		m.memory.used.Add(m.memory.total) // other lanes have used up the budget, so each lane has only its share
 		ctx, cancel := context.WithCancel(t.Context())
 		defer cancel()
 		go m.Lead(ctx, 1, log)
@@ -71,7 +71,7 @@ func TestFewLanesExceedTheMemoryBudget(t *testing.T) {
 		if after := arrived.Load(); before != maxOverdrafts || after != before+1 {
 			t.Fatalf("%d lanes assembled the transaction before the timeout, and %d after it", before, after)
 		}
-		close(gate)
+		close(gw)
 		for range lanes {
 			(<-tables).wantSizes(t, parts*partRows)
 		}

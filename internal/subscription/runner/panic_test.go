@@ -19,8 +19,8 @@ import (
 	"github.com/gesta-db/gesta/test/testkit"
 )
 
-// buggy is a TxSink, a Sink and a Condition that panics at one entry point until it is fixed.
-type buggy struct {
+// panicInjector is a TxSink, a Sink and a Condition that panics at one entry point until it is fixed.
+type panicInjector struct {
 	*subscriptiontest.MemTable
 	at             string
 	fixed          atomic.Bool
@@ -29,7 +29,7 @@ type buggy struct {
 }
 
 // enter panics at the chosen entry point, or returns a recovered panic as an expression or a schema check would.
-func (b *buggy) enter(point string) error {
+func (b *panicInjector) enter(point string) error {
 	if b.fixed.Load() || strings.TrimSuffix(b.at, " error") != point {
 		return nil
 	}
@@ -40,14 +40,14 @@ func (b *buggy) enter(point string) error {
 	return errs.Guard(func() error { panic("injected bug") })
 }
 
-func (b *buggy) Load(ctx context.Context, l subscription.Lane) (subscription.Row, error) {
+func (b *panicInjector) Load(ctx context.Context, l subscription.Lane) (subscription.Row, error) {
 	if err := b.enter("load"); err != nil {
 		return subscription.Row{}, err
 	}
 	return b.MemTable.Load(ctx, l)
 }
 
-func (b *buggy) Commit(ctx context.Context, l subscription.Lane, known subscription.Row, next []byte, events []subscription.Event) error {
+func (b *panicInjector) Commit(ctx context.Context, l subscription.Lane, known subscription.Row, next []byte, events []subscription.Event) error {
 	if err := b.enter("commit"); err != nil {
 		return subscription.EventFailure(err)
 	}
@@ -55,12 +55,12 @@ func (b *buggy) Commit(ctx context.Context, l subscription.Lane, known subscript
 	return b.MemTable.Commit(ctx, l, known, next, events)
 }
 
-func (b *buggy) Pause(ctx context.Context, l subscription.Lane, paused bool) error {
+func (b *panicInjector) Pause(ctx context.Context, l subscription.Lane, paused bool) error {
 	_ = b.enter("pause")
 	return b.MemTable.Pause(ctx, l, paused)
 }
 
-func (b *buggy) Deliver(_ context.Context, events []subscription.Event) error {
+func (b *panicInjector) Deliver(_ context.Context, events []subscription.Event) error {
 	if err := b.enter("deliver"); err != nil {
 		return subscription.EventFailure(err)
 	}
@@ -68,51 +68,53 @@ func (b *buggy) Deliver(_ context.Context, events []subscription.Event) error {
 	return nil
 }
 
-func (b *buggy) Answer([]byte, *eventwire.View) (bool, error) { return true, b.enter("where") }
+func (b *panicInjector) MatchStrict([]byte, *eventwire.View) (bool, error) {
+	return true, b.enter("where")
+}
 
-func (b *buggy) Close() { _ = b.enter("close") }
+func (b *panicInjector) Close() { _ = b.enter("close") }
 
 // Write counts the stacks in the log.
-func (b *buggy) Write(line []byte) (int, error) {
+func (b *panicInjector) Write(line []byte) (int, error) {
 	b.stacks.Add(int32(strings.Count(string(line), "stack=")))
 	return len(line), nil
 }
 
 // lead runs the subscription "broken" on b, next to a healthy subscription.
-func (b *buggy) lead(t *testing.T, d *fakeResources, log *subscriptiontest.MemLog, healthy subscription.Sink) *Subscriptions {
+func (b *panicInjector) lead(t *testing.T, d *fakeResources, log *subscriptiontest.MemLog, healthy subscription.Sink) *Subscriptions {
 	m := NewSubscriptions(Options{
-		Declared: d.list, Logger: slog.New(slog.NewTextHandler(b, nil)),
+		Resources: d.list, Logger: slog.New(slog.NewTextHandler(b, nil)),
 		Factories: map[string]subscription.Factory{
-			"postgres": func(*resource.Subscription) (subscription.Receiver, error) {
-				return subscription.Receiver{TxSink: b}, b.enter("open")
+			"postgres": func(*resource.Subscription) (subscription.OpenedSink, error) {
+				return subscription.OpenedSink{TxSink: b}, b.enter("open")
 			},
-			"http": func(s *resource.Subscription) (subscription.Receiver, error) {
+			"http": func(s *resource.Subscription) (subscription.OpenedSink, error) {
 				if s.Where == "" {
-					return subscription.Receiver{Sink: healthy}, nil
+					return subscription.OpenedSink{Sink: healthy}, nil
 				}
-				return subscription.Receiver{Sink: b}, nil
+				return subscription.OpenedSink{Sink: b}, nil
 			},
 		},
 		Compile: func(string) (Condition, error) { return b, b.enter("compile") },
 		State: func(context.Context, string, string, uint64, *event.State) (*event.State, error) {
 			return &event.State{}, b.enter("state")
 		},
-		Shard: func(uint32) (uint64, bool) { return 0, false },
+		ShardState: func(uint32) (uint64, bool) { return 0, false },
 	})
 	go m.Lead(t.Context(), 1, log)
 	return m
 }
 
 const (
-	buggyTable = `{"topic":"orders","where":"true","with_state":true,"on_error":"skip",` +
+	panickingTableSpec = `{"topic":"orders","where":"true","with_state":true,"on_error":"skip",` +
 		`"to":{"postgres":{"url":"postgres://db/shop","table":"orders"}}}`
-	buggyHook = `{"topic":"orders","where":"true","on_error":"skip","to":{"http":{"url":"http://mail.example"}}}`
+	panickingWebhookSpec = `{"topic":"orders","where":"true","on_error":"skip","to":{"http":{"url":"http://mail.example"}}}`
 )
 
 func TestPanicStopsOnlyItsSubscription(t *testing.T) {
 	points := map[string]string{
-		"open": buggyTable, "load": buggyTable, "commit": buggyTable, "state": buggyTable,
-		"compile": buggyHook, "where": buggyHook, "deliver": buggyHook,
+		"open": panickingTableSpec, "load": panickingTableSpec, "commit": panickingTableSpec, "state": panickingTableSpec,
+		"compile": panickingWebhookSpec, "where": panickingWebhookSpec, "deliver": panickingWebhookSpec,
 	}
 	for point, spec := range points {
 		for _, at := range []string{point, point + " error"} {
@@ -123,9 +125,9 @@ func TestPanicStopsOnlyItsSubscription(t *testing.T) {
 
 func testPanicAt(t *testing.T, at, spec string) {
 	const events = 6
-	d, log, healthy := &fakeResources{}, subscriptiontest.NewMemLog(), &subscriptiontest.PickySink{}
-	b := &buggy{MemTable: &subscriptiontest.MemTable{Counts: map[string]int{}}, at: at}
-	d.set(hook("broken", 1, false, spec), hook("mails", 1, false, subscriptiontest.Mails))
+	d, log, healthy := &fakeResources{}, subscriptiontest.NewMemLog(), &subscriptiontest.RejectingSink{}
+	b := &panicInjector{MemTable: &subscriptiontest.MemTable{Counts: map[string]int{}}, at: at}
+	d.set(subscriptionResource("broken", 1, false, spec), subscriptionResource("mails", 1, false, subscriptiontest.WebhookSpec))
 	for i := range events {
 		log.Add("orders", fmt.Sprint(i), "Paid", 1)
 	}
@@ -160,8 +162,8 @@ func testPanicAt(t *testing.T, at, spec string) {
 func TestPanicInAdministrativeCall(t *testing.T) {
 	for _, at := range []string{"pause", "close"} {
 		testkit.Bubble(t, func(t *testing.T) {
-			d, b := &fakeResources{}, &buggy{MemTable: &subscriptiontest.MemTable{Counts: map[string]int{}}, at: at}
-			d.set(hook("broken", 1, false, buggyTable))
+			d, b := &fakeResources{}, &panicInjector{MemTable: &subscriptiontest.MemTable{Counts: map[string]int{}}, at: at}
+			d.set(subscriptionResource("broken", 1, false, panickingTableSpec))
 			m := b.lead(t, d, subscriptiontest.NewMemLog(), nil)
 			synctest.Wait()
 			if err := m.Pause(t.Context(), "broken", nil); errs.AsPanic(err) == nil {
@@ -178,8 +180,8 @@ func TestPanicInAdministrativeCall(t *testing.T) {
 // An operator can move a stopped subscription past the event that causes the panic.
 func TestRestartAfterPanic(t *testing.T) {
 	testkit.Bubble(t, func(t *testing.T) {
-		d, log, b := &fakeResources{}, subscriptiontest.NewMemLog(), &buggy{at: "deliver"}
-		d.set(hook("broken", 1, false, buggyHook))
+		d, log, b := &fakeResources{}, subscriptiontest.NewMemLog(), &panicInjector{at: "deliver"}
+		d.set(subscriptionResource("broken", 1, false, panickingWebhookSpec))
 		log.Add("orders", "a", "Paid", 1)
 		m := b.lead(t, d, log, nil)
 		<-time.After(time.Minute)

@@ -21,7 +21,7 @@ const pauseTimeout = 10 * time.Second
 // lanes stop as soon as the pause is stored in the resource. A nil lane selects all lanes.
 func (m *Subscriptions) Pause(ctx context.Context, name string, lane *uint32) error {
 	err := m.setPaused(ctx, name, lane, true)
-	ctx, cancel := context.WithTimeout(ctx, StatusWait)
+	ctx, cancel := context.WithTimeout(ctx, StatusTimeout)
 	defer cancel()
 	for m.pausePending(name, lane) && retry.Sleep(ctx, MinPollInterval) == nil { // the caller may restart the subscription immediately
 	}
@@ -92,14 +92,14 @@ func (m *Subscriptions) setPaused(ctx context.Context, name string, lane *uint32
 		if !r.sub.isTransactional() {
 			continue
 		}
-		err := m.withTxSink(r, func(ledger subscription.TxSink) error { return ledger.Pause(ctx, r.lane, paused) })
+		err := m.withTxSink(r, func(sink subscription.TxSink) error { return sink.Pause(ctx, r.lane, paused) })
 		if err != nil && failed == nil {
-			what := "resumed"
+			action := "resumed"
 			if paused {
-				what = "paused"
+				action = "paused"
 			}
 			failed = errs.New(errs.Unavailable, "subscription %s is %s in Gesta, but its sink did not respond (%w); "+
-				"repeat the command when the sink is available", r.name(), what, err)
+				"repeat the command when the sink is available", r.name(), action, err)
 		}
 	}
 	return failed
@@ -108,28 +108,28 @@ func (m *Subscriptions) setPaused(ctx context.Context, name string, lane *uint32
 // withTxSink opens the lane's TxSink outside of its worker and calls f with it. A panic stops the lane.
 func (m *Subscriptions) withTxSink(r *laneRunner, f func(subscription.TxSink) error) error {
 	return r.Guard(func() error {
-		w, leave, err := m.idleWorker(r)
+		w, release, err := m.idleWorker(r)
 		if err != nil {
 			return err
 		}
-		defer leave()
-		return f(w.src.TxSink)
+		defer release()
+		return f(w.pipeline.TxSink)
 	})
 }
 
 // idleWorker returns a worker that is not running, for reading or changing a lane's checkpoint.
-func (m *Subscriptions) idleWorker(r *laneRunner) (w *worker, leave func(), err error) {
+func (m *Subscriptions) idleWorker(r *laneRunner) (w *worker, release func(), err error) {
 	of := r.definition()
-	src, err := m.newSource(&of, r.lane)
+	pipeline, err := m.newPipeline(&of, r.lane)
 	if err != nil {
 		return nil, nil, err
 	}
-	var to subscription.Receiver
+	var to subscription.OpenedSink
 	if of.isTransactional() {
 		if to, err = m.open(&of); err != nil {
 			return nil, nil, err
 		}
-		src.TxSink, src.Copied = to.TxSink, !r.remote
+		pipeline.TxSink, pipeline.CopyCheckpoint = to.TxSink, !r.remote
 	}
-	return newWorker(src, of.settings(), r.log, m, m.o.Logger), to.Close, nil
+	return newWorker(pipeline, of.settings(), r.log, m, m.opts.Logger), to.Close, nil
 }

@@ -22,13 +22,13 @@ func stateOf(t *testing.T, m *Subscriptions, name string) lane.Status {
 	return lanes[0]
 }
 
-// TestPauseInTheRow checks that the pause flag in the sink fences a worker that is unaware of the pause, and that
+// TestPauseFlagFencesWorker checks that the pause flag in the sink fences a worker that is unaware of the pause, and that
 // delivery continues after a resume.
-func TestPauseInTheRow(t *testing.T) {
+func TestPauseFlagFencesWorker(t *testing.T) {
 	testkit.Bubble(t, func(t *testing.T) {
 		d, log, table := &fakeResources{}, subscriptiontest.NewMemLog(), &subscriptiontest.MemTable{Counts: map[string]int{}}
-		d.set(hook("orders", 1, false, subscriptiontest.OrderTable))
-		m := leadTo(t, d, log, subscription.Receiver{TxSink: table})
+		d.set(subscriptionResource("orders", 1, false, subscriptiontest.OrderTableSpec))
+		m := startSubscriptionsWith(t, d, log, subscription.OpenedSink{TxSink: table})
 		log.Add("orders", "a", "Paid", 2)
 		synctest.Wait()
 		if err := m.Pause(t.Context(), "orders", nil); err != nil {
@@ -52,14 +52,14 @@ func TestPauseInTheRow(t *testing.T) {
 	})
 }
 
-// TestAReplacedTable checks that a subscription stops when its table is replaced, and continues only after an operator
+// TestReplacedTableStopsSubscription checks that a subscription stops when its table is replaced, and continues only after an operator
 // resumes or restarts it.
-func TestAReplacedTable(t *testing.T) {
+func TestReplacedTableStopsSubscription(t *testing.T) {
 	for _, restarts := range []bool{false, true} {
 		testkit.Bubble(t, func(t *testing.T) {
 			d, log, table := &fakeResources{}, subscriptiontest.NewMemLog(), &subscriptiontest.MemTable{Counts: map[string]int{}}
-			d.set(hook("orders", 1, false, subscriptiontest.OrderTable))
-			m := leadTo(t, d, log, subscription.Receiver{TxSink: table})
+			d.set(subscriptionResource("orders", 1, false, subscriptiontest.OrderTableSpec))
+			m := startSubscriptionsWith(t, d, log, subscription.OpenedSink{TxSink: table})
 			log.Add("orders", "a", "Paid", 2)
 			synctest.Wait()
 			table.Mu.Lock()
@@ -92,12 +92,12 @@ func TestAReplacedTable(t *testing.T) {
 func TestRewindWithStatements(t *testing.T) {
 	testkit.Bubble(t, func(t *testing.T) {
 		d, log, table := &fakeResources{}, subscriptiontest.NewMemLog(), &subscriptiontest.MemTable{Counts: map[string]int{}}
-		d.set(hook("balances", 1, false, subscriptiontest.Balances))
-		m := leadTo(t, d, log, subscription.Receiver{TxSink: table})
+		d.set(subscriptionResource("balances", 1, false, subscriptiontest.BalancesSpec))
+		m := startSubscriptionsWith(t, d, log, subscription.OpenedSink{TxSink: table})
 		back := func(to RestartOptions, want errs.Code) {
 			t.Helper()
 			to.From = event.Point{Kind: event.Start}
-			for _, to.Dry = range []bool{true, false} {
+			for _, to.DryRun = range []bool{true, false} {
 				if _, err := m.Restart(t.Context(), "balances", nil, to); errs.CodeOf(err) != want {
 					t.Errorf("%+v: %v", to, err)
 				}
@@ -111,7 +111,7 @@ func TestRewindWithStatements(t *testing.T) {
 		synctest.Wait()
 		back(RestartOptions{}, errs.Invalid)
 		back(RestartOptions{Emptied: true}, errs.Invalid)
-		d.set(hook("balances", 1, true, subscriptiontest.Balances))
+		d.set(subscriptionResource("balances", 1, true, subscriptiontest.BalancesSpec))
 		synctest.Wait()
 		if err := m.Pause(t.Context(), "balances", nil); err != nil {
 			t.Fatal(err)
@@ -121,11 +121,11 @@ func TestRewindWithStatements(t *testing.T) {
 		if table.Times("a/1") != 1 || !table.Row.Paused {
 			t.Errorf("%v %+v", table.Counts, table.Row)
 		}
-		var at subscription.Cursor
-		if err := at.Fold(table.Row.Cursor); err != nil || at.Position.Offset != 0 {
+		var at subscription.Checkpoint
+		if err := at.Apply(table.Row.Cursor); err != nil || at.Position.Offset != 0 {
 			t.Errorf("%+v %v", at, err)
 		}
-		d.set(hook("balances", 1, false, subscriptiontest.Balances))
+		d.set(subscriptionResource("balances", 1, false, subscriptiontest.BalancesSpec))
 		if err := m.Resume(t.Context(), "balances", nil); err != nil {
 			t.Fatal(err)
 		}

@@ -17,10 +17,10 @@ type topicShards map[string][]uint32
 
 // topics returns the shards of each topic, and a channel that is closed when that changes.
 func (m *Subscriptions) topics() (topicShards, <-chan struct{}) {
-	if m.o.Topics == nil {
+	if m.opts.Topics == nil {
 		return nil, nil
 	}
-	return m.o.Topics()
+	return m.opts.Topics()
 }
 
 // shardsOf returns the sorted shards that hold the subscription's topics.
@@ -115,7 +115,7 @@ func missingLane(s *definition, state, reason string) lane.Status {
 	if s.paused {
 		state = subscription.Paused
 	}
-	return lane.Status{Subscription: s.name, State: state, Reason: reason, PolicyHeld: s.policySuspended}
+	return lane.Status{Subscription: s.name, State: state, Reason: reason, PolicySuspended: s.policySuspended}
 }
 
 // ShardsOf returns the shards for which this node runs lanes of the subscription.

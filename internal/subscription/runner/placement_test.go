@@ -13,22 +13,22 @@ import (
 	"github.com/gesta-db/gesta/test/testkit"
 )
 
-// TestLagOfAWiderScope checks that events from before a topic was added do not count as lag, even while the
+// TestLagAfterAddingTopics checks that events from before a topic was added do not count as lag, even while the
 // subscription is paused.
-func TestLagOfAWiderScope(t *testing.T) {
+func TestLagAfterAddingTopics(t *testing.T) {
 	testkit.Bubble(t, func(t *testing.T) {
 		store, topics := subscriptiontest.NewMemStore(), &subscriptiontest.FakeTopics{}
 		topics.Set(map[string][]uint32{"orders": {1}, "sent": {2}})
 		log := subscriptiontest.NewMemLog()
 		m := NewSubscriptions(Options{
-			Declared: store.Declared, Topics: topics.List, Logger: slog.New(slog.DiscardHandler),
-			Shard: func(uint32) (uint64, bool) {
+			Resources: store.Resources, Topics: topics.List, Logger: slog.New(slog.DiscardHandler),
+			ShardState: func(uint32) (uint64, bool) {
 				_, end, _ := log.Head(context.Background(), nil, nil)
 				return end.Offset, false
 			},
 		})
 		go m.Lead(t.Context(), 2, log)
-		subscriptiontest.Declare(store, "mails", `{"topics":["orders"],"to":{"http":{"url":"http://mail.example"}}}`)
+		subscriptiontest.ApplySubscription(store, "mails", `{"topics":["orders"],"to":{"http":{"url":"http://mail.example"}}}`)
 		if err := store.Pause(t.Context(), "subscription", "mails", true); err != nil {
 			t.Fatal(err)
 		}
@@ -40,7 +40,7 @@ func TestLagOfAWiderScope(t *testing.T) {
 			Kind: "subscription", Name: "mails", Spec: []byte(`{"topics":["orders","sent"],"to":{"http":{"url":"http://mail.example"}}}`),
 			Scopes: []resource.Scope{{Topics: []string{"orders"}}, {Topics: []string{"sent"}, From: position.List{end}.String()}},
 		}
-		if _, _, err := store.Declare(t.Context(), resource.Application{Items: []resource.Item{wider}}); err != nil {
+		if _, _, err := store.ApplyResources(t.Context(), resource.ChangeSet{Items: []resource.Item{wider}}); err != nil {
 			t.Fatal(err)
 		}
 		<-time.After(time.Hour)
@@ -52,23 +52,23 @@ func TestLagOfAWiderScope(t *testing.T) {
 	})
 }
 
-// TestWiderScope checks that added topics start at their scope's position, both on a shard that the subscription
+// TestAddedTopicsStartAtScopePosition checks that added topics start at their scope's position, both on a shard that the subscription
 // already reads and on a new one.
-func TestWiderScope(t *testing.T) {
+func TestAddedTopicsStartAtScopePosition(t *testing.T) {
 	testkit.Bubble(t, func(t *testing.T) {
-		store, topics, sink, table := subscriptiontest.NewMemStore(), &subscriptiontest.FakeTopics{}, &subscriptiontest.PickySink{}, &subscriptiontest.LaneTables{}
+		store, topics, sink, table := subscriptiontest.NewMemStore(), &subscriptiontest.FakeTopics{}, &subscriptiontest.RejectingSink{}, &subscriptiontest.LaneTables{}
 		topics.Set(map[string][]uint32{"orders": {1}, "paid": {1}, "sent": {2}})
 		m := NewSubscriptions(Options{
-			Declared: store.Declared, Topics: topics.List, Logger: slog.New(slog.DiscardHandler),
+			Resources: store.Resources, Topics: topics.List, Logger: slog.New(slog.DiscardHandler),
 			Factories: map[string]subscription.Factory{
-				"http": func(*resource.Subscription) (subscription.Receiver, error) {
-					return subscription.Receiver{Sink: sink}, nil
+				"http": func(*resource.Subscription) (subscription.OpenedSink, error) {
+					return subscription.OpenedSink{Sink: sink}, nil
 				},
-				"postgres": func(*resource.Subscription) (subscription.Receiver, error) {
-					return subscription.Receiver{TxSink: table}, nil
+				"postgres": func(*resource.Subscription) (subscription.OpenedSink, error) {
+					return subscription.OpenedSink{TxSink: table}, nil
 				},
 			},
-			Shard: func(uint32) (uint64, bool) { return 0, false },
+			ShardState: func(uint32) (uint64, bool) { return 0, false },
 		})
 		logs := map[uint32]*subscriptiontest.MemLog{1: subscriptiontest.NewMemLog(), 2: subscriptiontest.NewMemLog()}
 		for shard, log := range logs {
@@ -80,7 +80,7 @@ func TestWiderScope(t *testing.T) {
 			} {
 				spec := `{"topics":[` + topics + `],"to":` + to + `}`
 				one := resource.Item{Kind: "subscription", Name: name, Spec: []byte(spec), Scopes: scopes}
-				_, _, _ = store.Declare(t.Context(), resource.Application{Items: []resource.Item{one}})
+				_, _, _ = store.ApplyResources(t.Context(), resource.ChangeSet{Items: []resource.Item{one}})
 			}
 			<-time.After(time.Minute)
 		}
@@ -101,7 +101,7 @@ func TestWiderScope(t *testing.T) {
 		logs[2].Add("sent", "c", "Paid", 1)
 		<-time.After(time.Minute)
 		if sink.Count("a") != 3 || sink.Count("b") != 1 || sink.Count("c") != 1 || table.Len() != 5 {
-			t.Errorf("%v came, and %d rows", sink.Got, table.Len())
+			t.Errorf("%v came, and %d rows", sink.Received, table.Len())
 		}
 	})
 }

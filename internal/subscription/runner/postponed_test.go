@@ -34,14 +34,14 @@ func TestStatusShowsPostponedChanges(t *testing.T) {
 	testkit.Bubble(t, func(t *testing.T) {
 		log, d := subscriptiontest.NewMemLog(), &fakeResources{changed: make(chan struct{})}
 		sink := &postponingMirror{batchTable: &batchTable{MemTable: subscriptiontest.NewMemTable()}}
-		d.set(hook("copy", 1, false, mirrorSpec))
-		m, _ := observe(t, d, log, map[string]subscription.Receiver{"postgres": {TxSink: sink}})
+		d.set(subscriptionResource("copy", 1, false, mirrorSpec))
+		m, _ := startWithSinks(t, d, log, map[string]subscription.OpenedSink{"postgres": {TxSink: sink}})
 		log.Transaction(define("shop.orders", "", 1))
 		for _, failing := range []bool{true, false} {
 			sink.failing.Store(failing)
 			log.Transaction(row("shop.orders", "1"))
 			sink.take()
-			if s := one(t, m); s.State != subscription.Running || strings.Contains(s.Reason, "must be owner") != failing {
+			if s := singleLaneStatus(t, m); s.State != subscription.Running || strings.Contains(s.Reason, "must be owner") != failing {
 				t.Errorf("failing is %t: got state %s, reason %q", failing, s.State, s.Reason)
 			}
 		}

@@ -37,8 +37,8 @@ func (m *Subscriptions) Rebuildable(ctx context.Context, name string) (events ui
 		if i > 0 {
 			continue
 		}
-		err = m.withTxSink(r, func(ledger subscription.TxSink) (err error) {
-			of, can := ledger.(subscription.Rebuilder)
+		err = m.withTxSink(r, func(sink subscription.TxSink) (err error) {
+			of, can := sink.(subscription.Rebuilder)
 			if !can {
 				return errs.New(errs.Invalid, "subscription %s does not write to a table; use `gesta subscriptions restart` to redeliver events", name)
 			}
@@ -89,8 +89,8 @@ func (m *Subscriptions) AbandonRebuild(ctx context.Context, name string) error {
 	if len(all) == 0 {
 		return errNoLanes(name)
 	}
-	return m.withTxSink(all[0], func(ledger subscription.TxSink) error {
-		return ledger.(subscription.Rebuilder).Abandon(ctx, all[0].sub.id)
+	return m.withTxSink(all[0], func(sink subscription.TxSink) error {
+		return sink.(subscription.Rebuilder).Abandon(ctx, all[0].sub.id)
 	})
 }
 
@@ -123,8 +123,8 @@ func ValidateRebuild(live *resource.Resource, all, sources []resource.Resource) 
 		return refuse("is itself a rebuild of another subscription; specify that subscription instead")
 	case !of.isTransactional():
 		return refuse("does not write to a table; use `gesta subscriptions restart` to redeliver events")
-	case of.spec.Mirrors():
-		return refuse("is a mirror and cannot be rebuilt; %s", lane.MirrorRepair(onlySourceOf(spec, sources)))
+	case of.spec.IsMirror():
+		return refuse("is a mirror and cannot be rebuilt; %s", lane.MirrorRepairHint(onlySourceOf(spec, sources)))
 	case live.Paused || len(live.PausedLanes) > 0:
 		return refuse("is paused: resume it first with `gesta subscriptions resume %s`", live.Name)
 	case spec.Disabled:
@@ -144,8 +144,8 @@ func ValidateRebuild(live *resource.Resource, all, sources []resource.Resource) 
 
 // RebuildOf returns the change that creates the rebuild of a subscription. Applying it does not affect a rebuild that
 // is in progress.
-func RebuildOf(live *resource.Resource) resource.Application {
-	return resource.Application{Actor: "rebuild", Salt: strings.ToLower(rand.Text()[:8]), Items: []resource.Item{
+func RebuildOf(live *resource.Resource) resource.ChangeSet {
+	return resource.ChangeSet{Actor: "rebuild", Salt: strings.ToLower(rand.Text()[:8]), Items: []resource.Item{
 		{
 			Kind: live.Kind, Name: live.Name + subscription.RebuildSuffix, Spec: live.Version().Spec,
 			From: live.From, Scopes: live.Scopes,
@@ -202,9 +202,9 @@ func (m *Subscriptions) switchTable(ctx context.Context, r *laneRunner, w *worke
 // offset end on, the rebuild counts as caught up with the log.
 func (m *Subscriptions) trySwitchTable(ctx context.Context, r *laneRunner, w *worker, end uint64) error {
 	name, _ := subscription.RebuildTarget(r.name())
-	live, declared := m.o.Store.Resource(resource.KindSubscription, name)
-	rebuild, exists := m.o.Store.Resource(resource.KindSubscription, r.name())
-	table, state := w.src.TxSink.(subscription.Rebuilder), w.status(ctx, end).State // also makes the reader report its position
+	live, declared := m.opts.Store.Resource(resource.KindSubscription, name)
+	rebuild, exists := m.opts.Store.Resource(resource.KindSubscription, r.name())
+	table, state := w.pipeline.TxSink.(subscription.Rebuilder), w.status(ctx, end).State // also makes the reader report its position
 	switch {
 	case !exists || rebuild.ID != r.sub.id: // the lane is about to stop
 		return nil
@@ -227,8 +227,8 @@ func (m *Subscriptions) trySwitchTable(ctx context.Context, r *laneRunner, w *wo
 	if err != nil || !done {
 		return err
 	}
-	m.o.Logger.Info("switched to the rebuilt table", "subscription", name)
-	return WithdrawRebuild(ctx, m.o.Store, &rebuild)
+	m.opts.Logger.Info("switched to the rebuilt table", "subscription", name)
+	return DeleteRebuild(ctx, m.opts.Store, &rebuild)
 }
 
 // liveAwaitsRebuild reports whether the live subscription's counterpart of a lane has stopped at a checkpoint that a
@@ -247,12 +247,12 @@ func (m *Subscriptions) isUnused(ctx context.Context, s *resource.Subscription, 
 		topics, _ := m.topics()
 		return topics != nil && !slices.Contains(topics.shardsOf(s), shard)
 	}
-	return unused() && m.o.Store.Refresh(ctx) == nil && unused()
+	return unused() && m.opts.Store.Refresh(ctx) == nil && unused()
 }
 
 // outdated reports whether the schemas of the subscription's topics have changed since the resource was applied.
 func (s *definition) outdated(r *resource.Resource) bool {
-	return s.schemaMark != 0 && s.reading.Since(s.spec.Reads, r.Version().Change)
+	return s.schemaFingerprint != 0 && s.schemaView.ChangedSince(s.spec.Reads, r.Version().Change)
 }
 
 // restartRebuild abandons a rebuild whose live subscription or schemas have changed, or that is ahead of the log. It
@@ -261,22 +261,22 @@ func (m *Subscriptions) restartRebuild(ctx context.Context, table subscription.R
 	if err := table.Abandon(ctx, rebuild.ID); err != nil {
 		return err
 	}
-	if err := WithdrawRebuild(ctx, m.o.Store, rebuild); err != nil || !again {
+	if err := DeleteRebuild(ctx, m.opts.Store, rebuild); err != nil || !again {
 		return err
 	}
-	_, _, err := m.o.Store.Declare(ctx, RebuildOf(live))
+	_, _, err := m.opts.Store.ApplyResources(ctx, RebuildOf(live))
 	return err
 }
 
-// WithdrawRebuild deletes a rebuild unless it is already gone. Successive rebuilds share a name, so the deletion is
+// DeleteRebuild deletes a rebuild unless it is already gone. Successive rebuilds share a name, so the deletion is
 // conditional on the ID.
-func WithdrawRebuild(ctx context.Context, s Store, rebuild *resource.Resource) error {
+func DeleteRebuild(ctx context.Context, s Store, rebuild *resource.Resource) error {
 	for {
-		_, change, _ := s.Declared(rebuild.Kind)
+		_, change, _ := s.Resources(rebuild.Kind)
 		if now, exists := s.Resource(rebuild.Kind, rebuild.Name); !exists || now.ID != rebuild.ID {
 			return nil
 		}
-		err := s.Withdraw(ctx, rebuild.Kind, rebuild.Name, &change)
+		err := s.DeleteResource(ctx, rebuild.Kind, rebuild.Name, &change)
 		if code := errs.CodeOf(err); code == errs.NotFound {
 			return nil
 		} else if code != errs.Conflict {

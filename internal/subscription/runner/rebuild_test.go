@@ -9,20 +9,20 @@ import (
 )
 
 func TestValidateRebuild(t *testing.T) {
-	shared := hook("payments", 1, false, strings.Replace(subscriptiontest.OrderTable, `"topic":"orders"`, `"topic":"payments"`, 1))
+	shared := subscriptionResource("payments", 1, false, strings.Replace(subscriptiontest.OrderTableSpec, `"topic":"orders"`, `"topic":"payments"`, 1))
 	for _, c := range []struct {
 		live    resource.Resource
 		others  []resource.Resource
 		wantErr string
 	}{
-		{live: hook("orders", 1, false, subscriptiontest.OrderTable)},
-		{live: hook("orders", 1, false, subscriptiontest.OrderTable), others: []resource.Resource{hook("orders@rebuild", 2, false, subscriptiontest.OrderTable), hook("mails", 3, false, subscriptiontest.Mails)}},
-		{live: hook("orders", 1, true, subscriptiontest.OrderTable), wantErr: "paused"},
-		{live: hook("mails", 1, false, subscriptiontest.Mails), wantErr: "does not write to a table"},
-		{live: hook("balances", 1, false, subscriptiontest.Balances), others: []resource.Resource{shared}},
-		{live: hook("orders", 1, false, subscriptiontest.OrderTable), others: []resource.Resource{hook("sums", 1, false, strings.Replace(subscriptiontest.Balances, "balance", "public.Orders", 1))}, wantErr: "sums"},
-		{live: hook("orders@rebuild", 1, false, subscriptiontest.OrderTable), wantErr: "itself a rebuild"},
-		{live: hook("orders", 1, false, subscriptiontest.OrderTable), others: []resource.Resource{shared}, wantErr: "payments"},
+		{live: subscriptionResource("orders", 1, false, subscriptiontest.OrderTableSpec)},
+		{live: subscriptionResource("orders", 1, false, subscriptiontest.OrderTableSpec), others: []resource.Resource{subscriptionResource("orders@rebuild", 2, false, subscriptiontest.OrderTableSpec), subscriptionResource("mails", 3, false, subscriptiontest.WebhookSpec)}},
+		{live: subscriptionResource("orders", 1, true, subscriptiontest.OrderTableSpec), wantErr: "paused"},
+		{live: subscriptionResource("mails", 1, false, subscriptiontest.WebhookSpec), wantErr: "does not write to a table"},
+		{live: subscriptionResource("balances", 1, false, subscriptiontest.BalancesSpec), others: []resource.Resource{shared}},
+		{live: subscriptionResource("orders", 1, false, subscriptiontest.OrderTableSpec), others: []resource.Resource{subscriptionResource("sums", 1, false, strings.Replace(subscriptiontest.BalancesSpec, "balance", "public.Orders", 1))}, wantErr: "sums"},
+		{live: subscriptionResource("orders@rebuild", 1, false, subscriptiontest.OrderTableSpec), wantErr: "itself a rebuild"},
+		{live: subscriptionResource("orders", 1, false, subscriptiontest.OrderTableSpec), others: []resource.Resource{shared}, wantErr: "payments"},
 	} {
 		err := ValidateRebuild(&c.live, append(c.others, c.live), nil)
 		if (err == nil) != (c.wantErr == "") || err != nil && !strings.Contains(err.Error(), c.wantErr) {

@@ -23,7 +23,7 @@ func refusedChange(topic, key string) subscriptiontest.Change {
 func wantRefusals(t *testing.T, m *Subscriptions, want string) {
 	t.Helper()
 	synctest.Wait()
-	s := one(t, m)
+	s := singleLaneStatus(t, m)
 	var got []string
 	for _, h := range s.Held {
 		if got = append(got, fmt.Sprint(h.Key, "#", h.Revision)); !h.Parked() || !strings.Contains(h.Reason, "too large") {
@@ -42,7 +42,7 @@ func TestRefusedChangesAreDeadLetters(t *testing.T) {
 	for _, spec := range []string{upsertSpec, mirrorSpec} {
 		testkit.Bubble(t, func(t *testing.T) {
 			log, table := subscriptiontest.NewMemLog(), &batchTable{MemTable: subscriptiontest.NewMemTable()}
-			m, stop := copyOf(t, log, table, hook("copy", 1, false, spec))
+			m, stop := startCopy(t, log, table, subscriptionResource("copy", 1, false, spec))
 			for _, key := range []string{"1", "2", "3", "3", "4"} {
 				log.Transaction(refusedChange("shop.orders", key))
 			}
@@ -51,7 +51,7 @@ func TestRefusedChangesAreDeadLetters(t *testing.T) {
 			wantRefusals(t, m, "1#1 2#1 3#2 4#1")
 
 			stop()
-			m, _ = copyOf(t, log, table, hook("copy", 1, false, spec))
+			m, _ = startCopy(t, log, table, subscriptionResource("copy", 1, false, spec))
 			if _, err := m.Restart(t.Context(), "copy", nil, RestartOptions{From: event.Point{Kind: event.End}}); err != nil {
 				t.Fatal(err)
 			}
@@ -99,12 +99,12 @@ func TestRefusalsAreBounded(t *testing.T) {
 		for _, r := range all {
 			log.Transaction(refusedChange(r.Topic, r.Key))
 		}
-		if table.take(); len(one(t, m).Held) != lane.MaxRefusals+1 {
-			t.Fatalf("%d holds", len(one(t, m).Held))
+		if table.take(); len(singleLaneStatus(t, m).Held) != lane.MaxRefusals+1 {
+			t.Fatalf("%d holds", len(singleLaneStatus(t, m).Held))
 		}
 		log.Transaction(all...)
 		table.take()
-		held := one(t, m).Held
+		held := singleLaneStatus(t, m).Held
 		if len(held) != 1 || held[0].Unlisted != 2*lane.MaxRefusals {
 			t.Fatalf("holds: %+v", held)
 		}
@@ -135,8 +135,8 @@ func TestRefusalNamesItsSource(t *testing.T) {
 		log := subscriptiontest.NewMemLog()
 		m, table := newCopy(t, log, upsertSpec)
 		log.Transaction(define("shop.orders", "", 1), refusedChange("shop.orders", "1"))
-		if table.take(); !strings.Contains(one(t, m).Reason, "`gesta sources resync shop`") {
-			t.Errorf("reason: %s", one(t, m).Reason)
+		if table.take(); !strings.Contains(singleLaneStatus(t, m).Reason, "`gesta sources resync shop`") {
+			t.Errorf("reason: %s", singleLaneStatus(t, m).Reason)
 		}
 	})
 }
@@ -147,8 +147,8 @@ func TestRefusalWithoutTableSuggestsSkip(t *testing.T) {
 		log := subscriptiontest.NewMemLog()
 		m, table := newCopy(t, log, upsertSpec)
 		log.Transaction(refusedChange("shop.orders", "1"))
-		if table.take(); !strings.Contains(one(t, m).Reason, "run `gesta subscriptions skip`; if the source captures tables") {
-			t.Errorf("reason: %s", one(t, m).Reason)
+		if table.take(); !strings.Contains(singleLaneStatus(t, m).Reason, "run `gesta subscriptions skip`; if the source captures tables") {
+			t.Errorf("reason: %s", singleLaneStatus(t, m).Reason)
 		}
 	})
 }

@@ -16,12 +16,12 @@ import (
 
 // replay reads a held stream and passes the result to the core. units is nil unless the sink is a SQL sink.
 // accepted is the lane's Cursor.Accepted.
-func (w *worker) replay(ctx context.Context, ask lane.StreamRead, units *unitReader, accepted uint64) {
-	events, more, err := w.readStream(ctx, ask, units)
+func (w *worker) replay(ctx context.Context, req lane.StreamRead, units *unitReader, accepted uint64) {
+	events, more, err := w.readStream(ctx, req, units)
 	var trimmed *subscription.Failure
-	if at := ask.Retained; err == nil && at.History != 0 && (len(events) == 0 || events[0].View.Revision != ask.Revision) {
+	if at := req.Retained; err == nil && at.History != 0 && (len(events) == 0 || events[0].View.Revision != req.Revision) {
 		// The read skips deleted events, and no failure has alerted an operator to this stream.
-		spec := w.src.accepting(accepted)
+		spec := w.pipeline.readSpecFor(accepted)
 		if err = checkRetained(ctx, w.log, &spec, at); errs.CodeOf(err) == errs.Trimmed {
 			trimmed = trimmedFailure(at.Offset, err, w.isRebuildable())
 		}
@@ -30,27 +30,27 @@ func (w *worker) replay(ctx context.Context, ask lane.StreamRead, units *unitRea
 		return
 	}
 	w.post(func() {
-		if trimmed != nil && ask.Epoch == w.core.Epoch() {
+		if trimmed != nil && req.Epoch == w.core.Epoch() {
 			w.core.Stop(trimmed)
 		}
 		if err != nil {
-			w.core.ReplayFailed(time.Now(), ask)
+			w.core.ReplayFailed(time.Now(), req)
 			return
 		}
-		w.core.Replayed(time.Now(), ask, events, more)
+		w.core.Replayed(time.Now(), req, events, more)
 	})
 }
 
 // readStream reads one batch of a held stream's events. more is true if the requested range has further events.
-func (w *worker) readStream(ctx context.Context, ask lane.StreamRead, units *unitReader) (events []subscription.Event, more bool, err error) {
-	if ask.Last != 0 {
-		events, err = w.readParkedCommit(ctx, ask)
+func (w *worker) readStream(ctx context.Context, req lane.StreamRead, units *unitReader) (events []subscription.Event, more bool, err error) {
+	if req.Last != 0 {
+		events, err = w.readParkedCommit(ctx, req)
 		return events, false, err
 	}
-	spec := w.src.Spec
-	spec.Scope, spec.Topic, spec.Key = event.ScopeStream, []byte(ask.HoldKey.Topic), []byte(ask.HoldKey.Key)
+	spec := w.pipeline.Spec
+	spec.Scope, spec.Topic, spec.Key = event.ScopeStream, []byte(req.HoldKey.Topic), []byte(req.HoldKey.Key)
 	spec.KeyPrefix, spec.Stale = nil, true
-	spec.From = event.Point{Kind: event.Number, Number: ask.Revision}
+	spec.From = event.Point{Kind: event.Number, Number: req.Revision}
 	releaseReader, err := w.account.budget.acquireReader(ctx)
 	if err != nil {
 		return nil, false, err
@@ -62,11 +62,11 @@ func (w *worker) readStream(ctx context.Context, ask lane.StreamRead, units *uni
 		return nil, false, err
 	}
 	defer r.Close()
-	limit := min(replayBytes, w.account.budget.share()/max(ask.Replays, minReplayShares))
+	limit := min(replayBytes, w.account.budget.share()/max(req.Replays, minReplayShares))
 	beyond := func(v *eventwire.View) bool {
-		return v.Offset > ask.UpTo || ask.HoldKey.Alone != 0 && v.Revision > ask.Revision
+		return v.Offset > req.UpTo || req.HoldKey.EventRevision != 0 && v.Revision > req.Revision
 	}
-	for size, count, over := 0, 0, false; !over; {
+	for size, count, done := 0, 0, false; !done; {
 		b, err := r.Next(ctx)
 		if errors.Is(err, io.EOF) {
 			return events, false, nil
@@ -74,11 +74,11 @@ func (w *worker) readStream(ctx context.Context, ask lane.StreamRead, units *uni
 		if err != nil {
 			return nil, false, err
 		}
-		some, _, err := w.src.take(b.Events, before, func(v *eventwire.View) bool {
-			if over = over || beyond(v); over {
+		some, _, err := w.pipeline.copyEvents(b.Events, before, func(v *eventwire.View) bool {
+			if done = done || beyond(v); done {
 				return false
 			}
-			if more = size >= limit || count >= replayEvents; more || w.src.Keep != nil && !w.src.Keep(v) {
+			if more = size >= limit || count >= replayEvents; more || w.pipeline.Filter != nil && !w.pipeline.Filter(v) {
 				return false
 			}
 			size, count = size+len(v.Event), count+1
@@ -100,9 +100,9 @@ func (w *worker) readStream(ctx context.Context, ask lane.StreamRead, units *uni
 }
 
 // readParkedCommit reads the remaining events of a parked commit.
-func (w *worker) readParkedCommit(ctx context.Context, ask lane.StreamRead) (events []subscription.Event, err error) {
-	spec := w.src.accepting(math.MaxUint64) // like any replay, it skips expired events
-	spec.Stale, spec.From = true, event.Point{Kind: event.AtPosition, Position: ask.Before}
+func (w *worker) readParkedCommit(ctx context.Context, req lane.StreamRead) (events []subscription.Event, err error) {
+	spec := w.pipeline.readSpecFor(math.MaxUint64) // like any replay, it skips expired events
+	spec.Stale, spec.From = true, event.Point{Kind: event.AtPosition, Position: req.Before}
 	releaseReader, err := w.account.budget.acquireReader(ctx)
 	if err != nil {
 		return nil, err
@@ -122,10 +122,10 @@ func (w *worker) readParkedCommit(ctx context.Context, ask lane.StreamRead) (eve
 		if err != nil {
 			return nil, err
 		}
-		some, _, err := w.src.take(b.Events, before, func(v *eventwire.View) bool {
-			return v.Offset <= ask.Last && (w.src.Keep == nil || w.src.Keep(v))
+		some, _, err := w.pipeline.copyEvents(b.Events, before, func(v *eventwire.View) bool {
+			return v.Offset <= req.Last && (w.pipeline.Filter == nil || w.pipeline.Filter(v))
 		})
-		if events = append(events, some...); err != nil || b.Position.Offset >= ask.Last {
+		if events = append(events, some...); err != nil || b.Position.Offset >= req.Last {
 			return events, err
 		}
 	}

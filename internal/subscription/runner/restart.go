@@ -12,8 +12,8 @@ import (
 // RestartOptions configures Restart.
 type RestartOptions struct {
 	From event.Point
-	// Dry validates the restart without changing anything.
-	Dry bool
+	// DryRun validates the restart without changing anything.
+	DryRun bool
 	// Emptied confirms that the tables written by custom statements have been emptied since the subscription was
 	// paused. Otherwise, the statements would be applied twice.
 	Emptied bool
@@ -35,7 +35,7 @@ func (m *Subscriptions) Restart(ctx context.Context, name string, shard *uint32,
 				n, err = m.restart(ctx, r, to)
 				return err
 			})
-			if err == nil && !to.Dry {
+			if err == nil && !to.DryRun {
 				r.Resume()
 			}
 			return err
@@ -50,14 +50,14 @@ func (m *Subscriptions) Restart(ctx context.Context, name string, shard *uint32,
 
 // restart moves one lane. If the lane is paused or was stopped by a panic, it changes the stored checkpoint directly.
 func (m *Subscriptions) restart(ctx context.Context, r *laneRunner, to RestartOptions) (events uint64, err error) {
-	w, why := r.state()
+	w, reason := r.state()
 	order := func(do func(*lane.Core) error) error { return w.execute(ctx, do) }
 	if w == nil && (r.sub.paused || r.Panic() != nil) {
-		idle, leave, err := m.idleWorker(r)
+		idle, release, err := m.idleWorker(r)
 		if err != nil {
 			return 0, err
 		}
-		defer leave()
+		defer release()
 		w, order = idle, func(do func(*lane.Core) error) error {
 			err := idle.runOnce(ctx, do)
 			if err == nil {
@@ -67,13 +67,13 @@ func (m *Subscriptions) restart(ctx context.Context, r *laneRunner, to RestartOp
 		}
 	}
 	if w == nil {
-		return 0, r.errNoWorker(why)
+		return 0, r.errNoWorker(reason)
 	}
-	at, err := resolve(ctx, w.log, w.src.Lane.Shard, to.From)
+	at, err := resolve(ctx, w.log, w.pipeline.Lane.Shard, to.From)
 	if err != nil {
 		return 0, err
 	}
-	accepted, err := expiryAfter(ctx, w.log, &w.src.Spec, at)
+	accepted, err := expiryAfter(ctx, w.log, &w.pipeline.Spec, at)
 	if err != nil {
 		return 0, err
 	}
@@ -82,13 +82,13 @@ func (m *Subscriptions) restart(ctx context.Context, r *laneRunner, to RestartOp
 		return 0, err
 	}
 	var noRewind error
-	if r.sub.spec.Mirrors() {
+	if r.sub.spec.IsMirror() {
 		if noRewind, err = w.rewindProblem(ctx, r.name(), at); err != nil {
 			return 0, err
 		}
 	}
-	if !to.Dry || r.sub.hasStatements() || noRewind != nil || w.awaitsRebuild.Load() {
-		move := lane.Move{To: at, Accepted: accepted, NoRewind: noRewind, Emptied: to.Emptied && r.sub.paused, Dry: to.Dry}
+	if !to.DryRun || r.sub.hasStatements() || noRewind != nil || w.awaitsRebuild.Load() {
+		move := lane.Move{To: at, Accepted: accepted, NoRewind: noRewind, Emptied: to.Emptied && r.sub.paused, Dry: to.DryRun}
 		err = order(func(c *lane.Core) error { return c.Move(time.Now(), move) })
 	}
 	return newest - min(at.Offset, newest), err
@@ -97,7 +97,7 @@ func (m *Subscriptions) restart(ctx context.Context, r *laneRunner, to RestartOp
 // runOnce executes an operator command for a lane without a running worker. It loads the checkpoint, applies do and
 // stores the result.
 func (w *worker) runOnce(ctx context.Context, do func(*lane.Core) error) error {
-	at, row, err := w.loadCursor(ctx)
+	at, row, err := w.loadCheckpoint(ctx)
 	if err != nil && !row.Lost {
 		return err
 	}
@@ -110,9 +110,9 @@ func (w *worker) runOnce(ctx context.Context, do func(*lane.Core) error) error {
 	if store, err := w.core.Apply(do); err != nil || !store {
 		return err
 	}
-	if next := w.core.Checkpoint(); w.src.TxSink == nil {
-		err = w.logCursor.write(ctx, next)
-	} else if err = w.src.TxSink.Commit(ctx, w.src.Lane, row, next.Encode(), nil); err == nil && w.src.Copied {
+	if next := w.core.Checkpoint(); w.pipeline.TxSink == nil {
+		err = w.checkpointLog.write(ctx, next)
+	} else if err = w.pipeline.TxSink.Commit(ctx, w.pipeline.Lane, row, next.Encode(), nil); err == nil && w.pipeline.CopyCheckpoint {
 		err = w.writeCopy(ctx, next)
 	}
 	if err != nil {

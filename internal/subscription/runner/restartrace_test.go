@@ -11,15 +11,15 @@ import (
 // because a lane could be missing for less than an instant of virtual time.
 func TestStatusDuringReplacement(t *testing.T) {
 	const lanes = 8
-	d, spec := &fakeResources{}, `{"lanes":8,`+subscriptiontest.Mails[1:]
-	d.set(hook("mails", 1, false, spec))
-	m := lead(t, d, subscriptiontest.NewMemLog(), &subscriptiontest.PickySink{})
+	d, spec := &fakeResources{}, `{"lanes":8,`+subscriptiontest.WebhookSpec[1:]
+	d.set(subscriptionResource("mails", 1, false, spec))
+	m := startSubscriptions(t, d, subscriptiontest.NewMemLog(), &subscriptiontest.RejectingSink{})
 	for len(m.localLanes("mails", nil)) < lanes {
 		runtime.Gosched()
 	}
 	for i := range 100 {
 		paused := i%2 == 0
-		d.set(hook("mails", 1, paused, spec))
+		d.set(subscriptionResource("mails", 1, paused, spec))
 		for replaced := false; !replaced; runtime.Gosched() {
 			all := m.localLanes("mails", nil)
 			if len(all) != lanes {

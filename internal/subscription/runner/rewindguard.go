@@ -17,29 +17,29 @@ func (s *definition) origin() subscription.Origin {
 	if !s.hasStatements() {
 		return subscription.Origin{}
 	}
-	definition, _ := json.Marshal([]any{s.spec.To.Rows().Statements, s.spec.Types, s.spec.Tags, s.spec.KeyPrefix, s.spec.Where})
+	definition, _ := json.Marshal([]any{s.spec.To.TableMapping().Statements, s.spec.Types, s.spec.Tags, s.spec.KeyPrefix, s.spec.Where})
 	digest := sha256.Sum256(definition)
 	return subscription.Origin{Name: s.name, Digest: hex.EncodeToString(digest[:8])}
 }
 
 // checkPredecessors returns a FaultStop failure if an earlier definition of the subscription has applied events after
 // the position of a new lane. It then sets at.Reached.
-func (w *worker) checkPredecessors(ctx context.Context, at *subscription.Cursor) error {
-	lister, can := w.src.TxSink.(subscription.CheckpointLister)
+func (w *worker) checkPredecessors(ctx context.Context, at *subscription.Checkpoint) error {
+	lister, can := w.pipeline.TxSink.(subscription.CheckpointLister)
 	if !can || !w.set.HasStatements() {
 		return nil
 	}
-	all, err := lister.ListCheckpoints(ctx, w.src.Lane.Shard)
+	all, err := lister.ListCheckpoints(ctx, w.pipeline.Lane.Shard)
 	if err != nil {
 		return err
 	}
 	var others [][]byte
 	for lane, encoded := range all {
-		if lane.Subscription != w.src.Lane.Subscription || !w.src.inScope(lane) {
+		if lane.Subscription != w.pipeline.Lane.Subscription || !w.pipeline.inScope(lane) {
 			others = append(others, encoded)
 		}
 	}
-	reached := lane.AppliedEarlier(w.set.Origin, others, w.src.reads)
+	reached := lane.AppliedEarlier(w.set.Origin, others, w.pipeline.reads)
 	if reached <= at.Position.Offset {
 		return nil
 	}
@@ -50,8 +50,8 @@ func (w *worker) checkPredecessors(ctx context.Context, at *subscription.Cursor)
 // assumeApplied returns the record of a lane that may have applied the events of all its topics up to an offset.
 func (w *worker) assumeApplied(offset uint64) subscription.Applied {
 	a := subscription.Applied{Origin: w.set.Origin, Topics: map[string]uint64{}}
-	for topic, shards := range w.src.topics() {
-		if w.src.reads(topic) && slices.Contains(shards, w.src.Lane.Shard) {
+	for topic, shards := range w.pipeline.topics() {
+		if w.pipeline.reads(topic) && slices.Contains(shards, w.pipeline.Lane.Shard) {
 			a.Record(topic, offset)
 		}
 	}
@@ -61,7 +61,7 @@ func (w *worker) assumeApplied(offset uint64) subscription.Applied {
 // rememberReached keeps Cursor.Reached beyond the worker's lifetime. It is newer than the log's copy, and a SQLite sink
 // has no such copy.
 func (w *worker) rememberReached() {
-	if reached, known := w.core.Reached(); w.src.reached != nil && known {
-		w.src.reached.Store(reached)
+	if reached, known := w.core.Reached(); w.pipeline.reached != nil && known {
+		w.pipeline.reached.Store(reached)
 	}
 }

@@ -36,7 +36,7 @@ func (d *countingDatabase) Load(_ context.Context, l subscription.Lane) (subscri
 
 func (d *countingDatabase) Verify(ctx context.Context, l subscription.Lane, known subscription.Row) error {
 	if row, _ := d.Load(ctx, l); row.Counter != known.Counter {
-		return subscription.ErrMoved
+		return subscription.ErrCheckpointConflict
 	}
 	return nil
 }
@@ -45,7 +45,7 @@ func (d *countingDatabase) Commit(_ context.Context, l subscription.Lane, known 
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	if d.rows[rowKey(l)].Counter != known.Counter {
-		return subscription.ErrMoved
+		return subscription.ErrCheckpointConflict
 	}
 	d.rows[rowKey(l)] = subscription.Row{Counter: known.Counter + 1, Cursor: next}
 	d.count += len(events)
@@ -83,35 +83,35 @@ func (d *countingDatabase) want(t *testing.T, count int) {
 	}
 }
 
-// counted runs the subscription balances until it has counted two events.
-func counted(t *testing.T) (*Subscriptions, *fakeResources, *subscriptiontest.MemLog, *countingDatabase) {
+// startCounting runs the subscription balances until it has counted two events.
+func startCounting(t *testing.T) (*Subscriptions, *fakeResources, *subscriptiontest.MemLog, *countingDatabase) {
 	d, log, db := &fakeResources{}, subscriptiontest.NewMemLog(), &countingDatabase{rows: map[subscription.Lane]subscription.Row{}}
-	d.set(hook("balances", 1, false, subscriptiontest.Balances))
-	m := leadTo(t, d, log, subscription.Receiver{TxSink: db})
+	d.set(subscriptionResource("balances", 1, false, subscriptiontest.BalancesSpec))
+	m := startSubscriptionsWith(t, d, log, subscription.OpenedSink{TxSink: db})
 	log.Add("orders", "a", "Paid", 2)
 	db.want(t, 2)
 	return m, d, log, db
 }
 
-func recreated(name, spec string) resource.Resource {
-	r := hook(name, 2, false, spec)
+func recreatedResource(name, spec string) resource.Resource {
+	r := subscriptionResource(name, 2, false, spec)
 	r.ID = name + "_2"
 	return r
 }
 
 func TestNewLaneDoesNotRepeatStatements(t *testing.T) {
-	readded := hook("balances", 2, false, subscriptiontest.Balances)
+	readded := subscriptionResource("balances", 2, false, subscriptiontest.BalancesSpec)
 	readded.Scopes = []resource.Scope{{}, {Topics: []string{"orders"}}}
 	for name, next := range map[string]resource.Resource{
-		"same definition":   recreated("balances", subscriptiontest.Balances),
-		"other statement":   recreated("balances", strings.Replace(subscriptiontest.Balances, "+ 1", "+ 2", 1)),
-		"other name":        recreated("totals", subscriptiontest.Balances),
-		"more lanes":        recreated("balances", strings.Replace(subscriptiontest.Balances, "{", `{"lanes":2,`, 1)),
+		"same definition":   recreatedResource("balances", subscriptiontest.BalancesSpec),
+		"other statement":   recreatedResource("balances", strings.Replace(subscriptiontest.BalancesSpec, "+ 1", "+ 2", 1)),
+		"other name":        recreatedResource("totals", subscriptiontest.BalancesSpec),
+		"more lanes":        recreatedResource("balances", strings.Replace(subscriptiontest.BalancesSpec, "{", `{"lanes":2,`, 1)),
 		"topic added again": readded,
 	} {
 		t.Run(name, func(t *testing.T) {
 			testkit.Bubble(t, func(t *testing.T) {
-				m, d, log, db := counted(t)
+				m, d, log, db := startCounting(t)
 				d.set(next)
 				db.want(t, 2)
 				if err := m.Resume(t.Context(), next.Name, nil); errs.CodeOf(err) != errs.Invalid {
@@ -133,18 +133,18 @@ func TestNewLaneDoesNotRepeatStatements(t *testing.T) {
 
 func TestNewLaneOfOtherTopicsStarts(t *testing.T) {
 	testkit.Bubble(t, func(t *testing.T) {
-		_, d, log, db := counted(t)
+		_, d, log, db := startCounting(t)
 		log.Add("refunds", "a", "Paid", 4)
 		log.Add("orders", "a", "Paid", 1)
 		db.want(t, 3)
-		d.set(recreated("balances", strings.Replace(subscriptiontest.Balances, "orders", "refunds", 1)))
+		d.set(recreatedResource("balances", strings.Replace(subscriptiontest.BalancesSpec, "orders", "refunds", 1)))
 		db.want(t, 7)
 	})
 }
 
 func TestLostCheckpointDoesNotRepeatStatements(t *testing.T) {
 	testkit.Bubble(t, func(t *testing.T) {
-		m, _, log, db := counted(t)
+		m, _, log, db := startCounting(t)
 		saved := db.swap(map[subscription.Lane]subscription.Row{}, 2)
 		log.Add("orders", "a", "Paid", 1)
 		db.want(t, 2)
@@ -166,11 +166,11 @@ func TestLostCheckpointDoesNotRepeatStatements(t *testing.T) {
 	})
 }
 
-// TestIdleLaneNoticesRestore restores the database to an earlier checkpoint while no events arrive.
-func TestIdleLaneNoticesRestore(t *testing.T) {
+// TestIdleLaneDetectsRestore restores the database to an earlier checkpoint while no events arrive.
+func TestIdleLaneDetectsRestore(t *testing.T) {
 	for _, waits := range []bool{false, true} {
 		testkit.Bubble(t, func(t *testing.T) {
-			m, _, log, db := counted(t)
+			m, _, log, db := startCounting(t)
 			lane := subscription.Lane{Subscription: "balances_1", Shard: 1}
 			dump, _ := db.Load(t.Context(), lane)
 			log.Add("orders", "a", "Paid", 3)

@@ -19,13 +19,13 @@ func TestRotatedSecretReopensSink(t *testing.T) {
 		var opened atomic.Int32
 		secret.Store("first")
 		store := subscriptiontest.NewMemStore()
-		subscriptiontest.Declare(store, "mails", `{"topic":"orders","to":{"http":{"url":"http://mail.example","headers":{"A":{"secret":"token"}}}}}`)
+		subscriptiontest.ApplySubscription(store, "mails", `{"topic":"orders","to":{"http":{"url":"http://mail.example","headers":{"A":{"secret":"token"}}}}}`)
 		m := NewSubscriptions(Options{
-			Declared: store.Declared, Logger: slog.New(slog.DiscardHandler), Shard: func(uint32) (uint64, bool) { return 0, false },
+			Resources: store.Resources, Logger: slog.New(slog.DiscardHandler), ShardState: func(uint32) (uint64, bool) { return 0, false },
 			Secrets: supervisor.NewSecrets(func(string) (string, error) { return secret.Load().(string), nil }),
-			Factories: map[string]subscription.Factory{"http": func(*resource.Subscription) (subscription.Receiver, error) {
+			Factories: map[string]subscription.Factory{"http": func(*resource.Subscription) (subscription.OpenedSink, error) {
 				opened.Add(1)
-				return subscription.Receiver{Sink: &subscriptiontest.MemHook{}}, nil
+				return subscription.OpenedSink{Sink: &subscriptiontest.MemSink{}}, nil
 			}},
 		})
 		done := make(chan struct{})

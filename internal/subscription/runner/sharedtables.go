@@ -17,11 +17,11 @@ func sameTable(a, b *resource.To) bool {
 	default:
 		return false
 	}
-	if x, y := a.Rows().Table, b.Rows().Table; x != "" && y != "" {
+	if x, y := a.TableMapping().Table, b.TableMapping().Table; x != "" && y != "" {
 		return x == y || a.SQLite != nil && strings.EqualFold(x, y)
 	}
-	others := writtenTables(b.Rows())
-	return slices.ContainsFunc(writtenTables(a.Rows()), func(name string) bool { return slices.Contains(others, name) })
+	others := writtenTables(b.TableMapping())
+	return slices.ContainsFunc(writtenTables(a.TableMapping()), func(name string) bool { return slices.Contains(others, name) })
 }
 
 // writeTarget matches the table that a statement writes. The second group is empty for an UPDATE that names no table.

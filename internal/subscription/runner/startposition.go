@@ -19,7 +19,7 @@ import (
 // "start", this is the position before the first retained event, so that later trimming is detected.
 func resolve(ctx context.Context, log Log, shard uint32, point event.Point) (position.Position, error) {
 	if point.Kind == event.AtPosition {
-		at, ok := point.Place().In(shard)
+		at, ok := point.FullPosition().In(shard)
 		if point.Position, point.Others = at, nil; !ok {
 			point = event.Point{} // the shard was created later
 		}
@@ -47,14 +47,14 @@ func resolve(ctx context.Context, log Log, shard uint32, point event.Point) (pos
 	}
 }
 
-// startCursor returns the checkpoint of a lane that has none yet.
-func startCursor(ctx context.Context, log Log, src *Source) (at subscription.Cursor, err error) {
-	if at.Position = src.Start; at.Position.Offset == 0 {
-		if at.Position, err = resolve(ctx, log, src.Lane.Shard, event.Point{}); err != nil {
+// initialCheckpoint returns the checkpoint of a lane that has none yet.
+func initialCheckpoint(ctx context.Context, log Log, pipeline *Pipeline) (at subscription.Checkpoint, err error) {
+	if at.Position = pipeline.Start; at.Position.Offset == 0 {
+		if at.Position, err = resolve(ctx, log, pipeline.Lane.Shard, event.Point{}); err != nil {
 			return at, err
 		}
 	}
-	at.Accepted, err = expiryAfter(ctx, log, &src.Spec, at.Position)
+	at.Accepted, err = expiryAfter(ctx, log, &pipeline.Spec, at.Position)
 	return at, err
 }
 
@@ -72,7 +72,7 @@ func expiryAfter(ctx context.Context, log Log, of *event.ReadSpec, at position.P
 }
 
 // findFork returns the fork between the history of a checkpoint and the log that ends at end.
-func findFork(ctx context.Context, log Log, at *subscription.Cursor, end position.Position) (lane.Fork, error) {
+func findFork(ctx context.Context, log Log, at *subscription.Checkpoint, end position.Position) (lane.Fork, error) {
 	f, beyond := lane.Fork{History: end.History}, position.Position{Shard: end.Shard, History: at.Position.History, Offset: math.MaxInt64}
 	if beyond.History == 0 || beyond.History == f.History {
 		return f, nil

@@ -60,18 +60,18 @@ func (m *Subscriptions) localLanes(name string, shard *uint32) (all []*laneRunne
 
 // status returns a lane's current status, whether or not it has a worker.
 func (m *Subscriptions) status(ctx context.Context, r *laneRunner) lane.Status {
-	ctx, cancel := context.WithTimeout(ctx, StatusWait)
+	ctx, cancel := context.WithTimeout(ctx, StatusTimeout)
 	defer cancel()
 	s := lane.Status{State: subscription.Starting}
 	head, lost := m.newestOffset(ctx, r)
 	if lost == nil {
 		r.head.Store(head)
 	}
-	w, why := r.state()
+	w, reason := r.state()
 	if w != nil {
 		s = w.status(ctx, head)
-		s.FilterErrors = w.src.filterErrors()
-		if r.sub.spec.Mirrors() {
+		s.FilterErrors = w.pipeline.filterErrors()
+		if r.sub.spec.IsMirror() {
 			s.Incomplete = w.tables.Load().incompleteReason()
 		}
 	}
@@ -79,33 +79,33 @@ func (m *Subscriptions) status(ctx context.Context, r *laneRunner) lane.Status {
 		r.idleLag.set(*s.Last, true)
 	}
 	if !s.Loaded {
-		s.Preparing = r.sub.spec.Mirrors() && !r.sub.paused
+		s.Preparing = r.sub.spec.IsMirror() && !r.sub.paused
 		lost = errors.Join(lost, r.Guard(func() error { return m.idleStatus(ctx, r, &s) }))
 	} else if (s.State == subscription.Stopped || s.State == subscription.Ahead) && s.Scanned < head {
 		_ = r.Guard(func() error { return m.countUnread(ctx, r, &s) }) // on failure, the lag remains an upper bound
 	}
 	cause := r.Panic()
 	if cause != nil {
-		_, why = r.state()
+		_, reason = r.state()
 		s.LastError = cause.Error()
 	}
 	s.Subscription, s.Shard, s.Lane, s.Head = r.name(), r.lane.Shard, r.lane.Number, r.head.Load()
-	s.PolicyHeld = r.sub.policySuspended
+	s.PolicySuspended = r.sub.policySuspended
 	switch {
-	case why == subscription.Paused && r.sub.spec.Disabled:
+	case reason == subscription.Paused && r.sub.spec.Disabled:
 		s.State, s.Reason = subscription.Paused, ErrDisabled(s.Subscription).Error()
-	case why == subscription.Paused && r.sub.autoPaused:
+	case reason == subscription.Paused && r.sub.autoPaused:
 		s.State, s.Reason = subscription.Paused, "paused by a recovery, a restore or --paused; resume it with `gesta subscriptions resume "+s.Subscription+"`"
-	case why == subscription.Paused:
+	case reason == subscription.Paused:
 		s.State, s.Reason = subscription.Paused, "paused by an operator; resume it with `gesta subscriptions resume`"
 	case cause != nil:
-		s.State, s.Reason = subscription.Stopped, why
-	case why != "":
-		s.State, s.Reason = subscription.Retrying, why
+		s.State, s.Reason = subscription.Stopped, reason
+	case reason != "":
+		s.State, s.Reason = subscription.Retrying, reason
 	case lost != nil && s.Reason == "":
 		s.Reason = "the log is unavailable: " + lost.Error()
 	case s.State == subscription.Running && s.Reason == "" && w != nil:
-		if shared, is := w.src.Sink.(*consumer.Sink); is {
+		if shared, is := w.pipeline.Sink.(*consumer.Sink); is {
 			s.Reason = shared.StallReason(time.Now())
 		} else {
 			s.Reason = s.Incomplete
@@ -121,9 +121,9 @@ func (m *Subscriptions) newestOffset(ctx context.Context, r *laneRunner) (newest
 	if r.remote {
 		newest, err = firstOffset(ctx, r.log, last)
 	} else {
-		newest, _ = m.o.Shard(r.lane.Shard)
+		newest, _ = m.opts.ShardState(r.lane.Shard)
 	}
-	if err != nil || !r.sub.spec.Mirrors() {
+	if err != nil || !r.sub.spec.IsMirror() {
 		return newest, err
 	}
 	last.Scope, last.Topic = event.ScopeTopic, []byte(event.Tables)

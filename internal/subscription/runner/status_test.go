@@ -27,24 +27,24 @@ import (
 // evenRevisions is a Condition that matches even revisions and fails on events of type Broken.
 type evenRevisions struct{}
 
-func (evenRevisions) Answer(_ []byte, v *eventwire.View) (bool, error) {
+func (evenRevisions) MatchStrict(_ []byte, v *eventwire.View) (bool, error) {
 	if string(v.Type) == "Broken" {
 		return false, errors.New("no such key: total")
 	}
 	return v.Revision%2 == 0, nil
 }
 
-// observe runs subscriptions on an in-memory log, with the given sink for each sink type.
-func observe(t *testing.T, d *fakeResources, log *subscriptiontest.MemLog, receivers map[string]subscription.Receiver) (*Subscriptions, func()) {
+// startWithSinks runs subscriptions on an in-memory log, with the given sink for each sink type.
+func startWithSinks(t *testing.T, d *fakeResources, log *subscriptiontest.MemLog, sinks map[string]subscription.OpenedSink) (*Subscriptions, func()) {
 	factories := map[string]subscription.Factory{}
-	for name, r := range receivers {
-		factories[name] = func(*resource.Subscription) (subscription.Receiver, error) { return r, nil }
+	for name, r := range sinks {
+		factories[name] = func(*resource.Subscription) (subscription.OpenedSink, error) { return r, nil }
 	}
 	m := NewSubscriptions(Options{
-		Declared: d.list, Logger: slog.New(slog.DiscardHandler), Factories: factories,
-		Compile: func(string) (Condition, error) { return evenRevisions{}, nil },
-		Mine:    func(string) bool { return true },
-		Shard: func(uint32) (uint64, bool) {
+		Resources: d.list, Logger: slog.New(slog.DiscardHandler), Factories: factories,
+		Compile:     func(string) (Condition, error) { return evenRevisions{}, nil },
+		IsLocalNode: func(string) bool { return true },
+		ShardState: func(uint32) (uint64, bool) {
 			_, end, _ := log.Head(context.Background(), nil, nil)
 			return end.Offset, false
 		},
@@ -62,7 +62,7 @@ func observe(t *testing.T, d *fakeResources, log *subscriptiontest.MemLog, recei
 	return m, stop
 }
 
-func one(t *testing.T, m *Subscriptions) lane.Status {
+func singleLaneStatus(t *testing.T, m *Subscriptions) lane.Status {
 	t.Helper()
 	lanes, err := m.Lanes(t.Context(), "")
 	if err != nil || len(lanes) != 1 {
@@ -71,28 +71,28 @@ func one(t *testing.T, m *Subscriptions) lane.Status {
 	return lanes[0]
 }
 
-const file = `{"topic":"orders","to":{"sqlite":{"file":"x.db","table":"t"}}}`
+const sqliteSpec = `{"topic":"orders","to":{"sqlite":{"file":"x.db","table":"t"}}}`
 
-const table = `{"topic":"orders","to":{"postgres":{"url":"postgres://x/y","table":"t"}}}`
+const postgresSpec = `{"topic":"orders","to":{"postgres":{"url":"postgres://x/y","table":"t"}}}`
 
 // TestLagWhilePaused checks that the lag of a paused subscription grows, and is known to a leader that has never run
 // it.
 func TestLagWhilePaused(t *testing.T) {
-	for name, spec := range map[string]string{"http": subscriptiontest.Mails, "postgres": table, "sqlite": file} {
+	for name, spec := range map[string]string{"http": subscriptiontest.WebhookSpec, "postgres": postgresSpec, "sqlite": sqliteSpec} {
 		t.Run(name, func(t *testing.T) {
 			testkit.Bubble(t, func(t *testing.T) {
 				d, log := &fakeResources{}, subscriptiontest.NewMemLog()
-				receivers := map[string]subscription.Receiver{"http": {Sink: &subscriptiontest.MemHook{}}, "postgres": {TxSink: subscriptiontest.NewMemTable()}, "sqlite": {TxSink: subscriptiontest.NewMemTable()}}
-				d.set(hook("mails", 1, false, spec))
-				m, stop := observe(t, d, log, receivers)
+				sinks := map[string]subscription.OpenedSink{"http": {Sink: &subscriptiontest.MemSink{}}, "postgres": {TxSink: subscriptiontest.NewMemTable()}, "sqlite": {TxSink: subscriptiontest.NewMemTable()}}
+				d.set(subscriptionResource("mails", 1, false, spec))
+				m, stop := startWithSinks(t, d, log, sinks)
 				log.Add("orders", "a", "Paid", 10)
 				synctest.Wait()
-				d.set(hook("mails", 1, true, spec))
+				d.set(subscriptionResource("mails", 1, true, spec))
 				synctest.Wait()
-				at := one(t, m).Position
+				at := singleLaneStatus(t, m).Position
 				log.Add("others", "a", "Paid", 3)
 				<-time.After(time.Hour)
-				if s := one(t, m); s.State != subscription.Paused || !s.Oldest.IsZero() {
+				if s := singleLaneStatus(t, m); s.State != subscription.Paused || !s.Oldest.IsZero() {
 					t.Errorf("nothing waits: %+v", s)
 				}
 				due := time.Now()
@@ -100,35 +100,35 @@ func TestLagWhilePaused(t *testing.T) {
 				<-time.After(time.Hour)
 				held := func(m *Subscriptions) {
 					t.Helper()
-					if s := one(t, m); at.Offset < 10 || s.Position != at || s.Lag() != 5 || !s.Oldest.Equal(due) {
+					if s := singleLaneStatus(t, m); at.Offset < 10 || s.Position != at || s.Lag() != 5 || !s.Oldest.Equal(due) {
 						t.Errorf("at %v, due since %v: %+v", at, due, s)
 					}
 				}
 				held(m)
 				stop()
-				m, _ = observe(t, d, log, receivers)
+				m, _ = startWithSinks(t, d, log, sinks)
 				held(m)
 			})
 		})
 	}
 }
 
-// fragileTable is a TxSink whose connection can fail.
-type fragileTable struct {
+// unreachableTable is a TxSink whose connection can fail.
+type unreachableTable struct {
 	subscriptiontest.MemTable
 	unreachable atomic.Bool
 }
 
-func (f *fragileTable) Load(ctx context.Context, lane subscription.Lane) (subscription.Row, error) {
+func (f *unreachableTable) Load(ctx context.Context, lane subscription.Lane) (subscription.Row, error) {
 	if f.unreachable.Load() {
 		return subscription.Row{}, &subscription.Failure{Fault: subscription.FaultSink, Message: "connection refused"}
 	}
 	return f.MemTable.Load(ctx, lane)
 }
 
-func (f *fragileTable) Commit(ctx context.Context, lane subscription.Lane, known subscription.Row, next []byte, events []subscription.Event) error {
+func (f *unreachableTable) Commit(ctx context.Context, lane subscription.Lane, known subscription.Row, next []byte, events []subscription.Event) error {
 	if f.unreachable.Load() {
-		return subscription.ErrUnknown
+		return subscription.ErrOutcomeUnknown
 	}
 	return f.MemTable.Commit(ctx, lane, known, next, events)
 }
@@ -137,10 +137,10 @@ func (f *fragileTable) Commit(ctx context.Context, lane subscription.Lane, known
 // leader.
 func TestLagDuringOutage(t *testing.T) {
 	testkit.Bubble(t, func(t *testing.T) {
-		d, log, broken := &fakeResources{}, subscriptiontest.NewMemLog(), &fragileTable{MemTable: subscriptiontest.MemTable{Counts: map[string]int{}}}
-		d.set(hook("mails", 1, false, table))
-		receivers := map[string]subscription.Receiver{"postgres": {TxSink: broken}}
-		m, stop := observe(t, d, log, receivers)
+		d, log, broken := &fakeResources{}, subscriptiontest.NewMemLog(), &unreachableTable{MemTable: subscriptiontest.MemTable{Counts: map[string]int{}}}
+		d.set(subscriptionResource("mails", 1, false, postgresSpec))
+		sinks := map[string]subscription.OpenedSink{"postgres": {TxSink: broken}}
+		m, stop := startWithSinks(t, d, log, sinks)
 		log.Add("orders", "a", "Paid", 100)
 		<-time.After(time.Minute)
 		broken.unreachable.Store(true)
@@ -148,78 +148,78 @@ func TestLagDuringOutage(t *testing.T) {
 		log.Add("orders", "a", "Paid", 1)
 		for range 2 {
 			<-time.After(time.Hour)
-			s := one(t, m)
+			s := singleLaneStatus(t, m)
 			unreachable := s.State == subscription.Retrying && strings.Contains(s.Reason, "connection refused")
 			if !unreachable || s.Lag() == 0 || s.Lag() > 3 || !s.Oldest.Equal(due) {
 				t.Errorf("%+v, lag %d, due since %v", s, s.Lag(), due)
 			}
 			stop()
-			m, stop = observe(t, d, log, receivers)
+			m, stop = startWithSinks(t, d, log, sinks)
 		}
 	})
 }
 
-// TestRefusedFromTheStart checks that a sink that has accepted nothing yet is not mistaken for one that has lost its
+// TestSinkFailingBeforeFirstCommit checks that a sink that has accepted nothing yet is not mistaken for one that has lost its
 // checkpoint.
-func TestRefusedFromTheStart(t *testing.T) {
+func TestSinkFailingBeforeFirstCommit(t *testing.T) {
 	testkit.Bubble(t, func(t *testing.T) {
 		d, log, full := &fakeResources{}, subscriptiontest.NewMemLog(), subscriptiontest.NewMemTable()
-		full.Refuse = func(*subscription.Event) error {
+		full.Reject = func(*subscription.Event) error {
 			return &subscription.Failure{Fault: subscription.FaultSink, Code: "53100"}
 		}
-		d.set(hook("mails", 1, false, table))
-		receivers := map[string]subscription.Receiver{"postgres": {TxSink: full}}
-		_, stop := observe(t, d, log, receivers)
+		d.set(subscriptionResource("mails", 1, false, postgresSpec))
+		sinks := map[string]subscription.OpenedSink{"postgres": {TxSink: full}}
+		_, stop := startWithSinks(t, d, log, sinks)
 		log.Add("orders", "a", "Paid", 10)
 		<-time.After(time.Minute)
 		stop()
-		full.Refuse = nil
-		m, _ := observe(t, d, log, receivers)
+		full.Reject = nil
+		m, _ := startWithSinks(t, d, log, sinks)
 		<-time.After(time.Minute)
-		if s := one(t, m); s.State != subscription.Running || full.Len() != 10 {
+		if s := singleLaneStatus(t, m); s.State != subscription.Running || full.Len() != 10 {
 			t.Errorf("%d events, %+v", full.Len(), s)
 		}
 	})
 }
 
-// silent is a Sink that never responds.
-type silent struct{}
+// unresponsiveSink is a Sink that never responds.
+type unresponsiveSink struct{}
 
-func (silent) Deliver(ctx context.Context, _ []subscription.Event) error {
+func (unresponsiveSink) Deliver(ctx context.Context, _ []subscription.Event) error {
 	<-ctx.Done()
 	return ctx.Err()
 }
 
-func (silent) Close() {}
+func (unresponsiveSink) Close() {}
 
 // TestUnresponsiveSink checks that the status reports a sink that has not responded for a long time.
 func TestUnresponsiveSink(t *testing.T) {
 	testkit.Bubble(t, func(t *testing.T) {
 		d, log := &fakeResources{}, subscriptiontest.NewMemLog()
-		d.set(hook("mails", 1, false, subscriptiontest.Mails))
-		m, _ := observe(t, d, log, map[string]subscription.Receiver{"http": {Sink: silent{}}})
+		d.set(subscriptionResource("mails", 1, false, subscriptiontest.WebhookSpec))
+		m, _ := startWithSinks(t, d, log, map[string]subscription.OpenedSink{"http": {Sink: unresponsiveSink{}}})
 		log.Add("orders", "a", "Paid", 1)
 		began := time.Now().UTC().Format(time.RFC3339)
 		<-time.After(5 * time.Second)
-		if s := one(t, m); s.State != subscription.Running || s.Reason != "" {
+		if s := singleLaneStatus(t, m); s.State != subscription.Running || s.Reason != "" {
 			t.Errorf("%+v", s)
 		}
 		<-time.After(15 * time.Second)
-		if s := one(t, m); s.Reason != "waiting for the sink to respond since "+began {
+		if s := singleLaneStatus(t, m); s.Reason != "waiting for the sink to respond since "+began {
 			t.Errorf("%+v", s)
 		}
 	})
 }
 
-// TestSkipIsNamed checks that the status contains a skip command that can be pasted into a shell.
-func TestSkipIsNamed(t *testing.T) {
+// TestStatusIncludesSkipCommand checks that the status contains a skip command that can be pasted into a shell.
+func TestStatusIncludesSkipCommand(t *testing.T) {
 	testkit.Bubble(t, func(t *testing.T) {
 		d, log := &fakeResources{}, subscriptiontest.NewMemLog()
-		d.set(hook("mails", 1, false, subscriptiontest.Mails))
-		m, _ := observe(t, d, log, map[string]subscription.Receiver{"http": {Sink: &subscriptiontest.PickySink{Refuses: "Ann's"}}})
+		d.set(subscriptionResource("mails", 1, false, subscriptiontest.WebhookSpec))
+		m, _ := startWithSinks(t, d, log, map[string]subscription.OpenedSink{"http": {Sink: &subscriptiontest.RejectingSink{RejectKey: "Ann's"}}})
 		log.Add("orders", "Ann's", "Paid", 1)
 		<-time.After(20 * time.Second)
-		if s := one(t, m); !strings.Contains(s.Reason, "`gesta subscriptions skip mails 'orders/Ann'\\''s' 1`") {
+		if s := singleLaneStatus(t, m); !strings.Contains(s.Reason, "`gesta subscriptions skip mails 'orders/Ann'\\''s' 1`") {
 			t.Errorf("%+v", s)
 		}
 	})
@@ -228,16 +228,16 @@ func TestSkipIsNamed(t *testing.T) {
 // TestUndelivered checks that the age of parked events counts, although the position has passed them.
 func TestUndelivered(t *testing.T) {
 	testkit.Bubble(t, func(t *testing.T) {
-		d, log, sink := &fakeResources{}, subscriptiontest.NewMemLog(), &subscriptiontest.PickySink{Refuses: "bad"}
-		d.set(hook("mails", 1, false, subscriptiontest.Mails))
-		m, _ := observe(t, d, log, map[string]subscription.Receiver{"http": {Sink: sink}})
+		d, log, sink := &fakeResources{}, subscriptiontest.NewMemLog(), &subscriptiontest.RejectingSink{RejectKey: "bad"}
+		d.set(subscriptionResource("mails", 1, false, subscriptiontest.WebhookSpec))
+		m, _ := startWithSinks(t, d, log, map[string]subscription.OpenedSink{"http": {Sink: sink}})
 		began := time.Now()
 		log.Add("orders", "bad", "Paid", 1)
 		for range 10 {
 			log.Add("orders", "good", "Paid", 1)
 			<-time.After(20 * time.Second)
 		}
-		s := one(t, m)
+		s := singleLaneStatus(t, m)
 		if len(s.Held) != 1 || !s.Held[0].Parked() || !s.Oldest.IsZero() || !s.Undelivered().Equal(began) {
 			t.Errorf("%+v", s)
 		}
@@ -251,10 +251,10 @@ func TestUndelivered(t *testing.T) {
 func TestFilterErrors(t *testing.T) {
 	for _, lanes := range []int{1, 3} {
 		testkit.Bubble(t, func(t *testing.T) {
-			d, log, sink := &fakeResources{}, subscriptiontest.NewMemLog(), &subscriptiontest.MemHook{}
+			d, log, sink := &fakeResources{}, subscriptiontest.NewMemLog(), &subscriptiontest.MemSink{}
 			spec := `{"topic":"orders","where":"data.total > 1","lanes":%d,"to":{"http":{"url":"http://m.example"}}}`
-			d.set(hook("mails", 1, false, fmt.Sprintf(spec, lanes)))
-			m, _ := observe(t, d, log, map[string]subscription.Receiver{"http": {Sink: sink}})
+			d.set(subscriptionResource("mails", 1, false, fmt.Sprintf(spec, lanes)))
+			m, _ := startWithSinks(t, d, log, map[string]subscription.OpenedSink{"http": {Sink: sink}})
 			for i := range 6 {
 				log.Add("orders", fmt.Sprint("k", i), "Paid", 2)
 				log.Add("orders", fmt.Sprint("k", i), "Broken", 1)
@@ -288,18 +288,18 @@ func TestFilterErrors(t *testing.T) {
 func TestNoConsumer(t *testing.T) {
 	testkit.Bubble(t, func(t *testing.T) {
 		d, log := &fakeResources{}, subscriptiontest.NewMemLog()
-		d.set(hook("mails", 1, false, `{"topic":"orders"}`))
-		m, _ := observe(t, d, log, nil)
+		d.set(subscriptionResource("mails", 1, false, `{"topic":"orders"}`))
+		m, _ := startWithSinks(t, d, log, nil)
 		log.Add("orders", "a", "Paid", 1)
 		<-time.After(time.Minute)
-		if s := one(t, m); s.Reason != "no consumer is connected" {
+		if s := singleLaneStatus(t, m); s.Reason != "no consumer is connected" {
 			t.Errorf("%+v", s)
 		}
-		ctx, leave := context.WithCancel(t.Context())
+		ctx, release := context.WithCancel(t.Context())
 		c := m.groups.NewConsumer(ctx, "mails_1", time.Minute)
 		taken := c.Take(2)
 		<-time.After(30 * time.Second)
-		if s := one(t, m); len(taken) != 1 || s.Reason != "" {
+		if s := singleLaneStatus(t, m); len(taken) != 1 || s.Reason != "" {
 			t.Errorf("%d events, %+v", len(taken), s)
 		}
 		for range 4 {
@@ -308,13 +308,13 @@ func TestNoConsumer(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
-		if s := one(t, m); !strings.Contains(s.Reason, "1 events are unacknowledged, the oldest since 2000-01-01T00:01:00Z") {
+		if s := singleLaneStatus(t, m); !strings.Contains(s.Reason, "1 events are unacknowledged, the oldest since 2000-01-01T00:01:00Z") {
 			t.Errorf("%+v", s)
 		}
-		leave()
+		release()
 		c.Leave(false)
 		<-time.After(time.Minute)
-		if s := one(t, m); s.Reason != "no consumer is connected" {
+		if s := singleLaneStatus(t, m); s.Reason != "no consumer is connected" {
 			t.Errorf("%+v", s)
 		}
 	})
@@ -326,9 +326,9 @@ func TestSummaries(t *testing.T) {
 	testkit.Bubble(t, func(t *testing.T) {
 		d, log := &fakeResources{}, subscriptiontest.NewMemLog()
 		d.set()
-		m, _ := observe(t, d, log, map[string]subscription.Receiver{"http": {Sink: &subscriptiontest.MemHook{}}})
+		m, _ := startWithSinks(t, d, log, map[string]subscription.OpenedSink{"http": {Sink: &subscriptiontest.MemSink{}}})
 		for change := range uint64(3) {
-			d.set(hook("c", change+1, false, subscriptiontest.Mails), hook("a", change+1, false, subscriptiontest.Mails), hook("b", change+1, change == 2, subscriptiontest.Mails))
+			d.set(subscriptionResource("c", change+1, false, subscriptiontest.WebhookSpec), subscriptionResource("a", change+1, false, subscriptiontest.WebhookSpec), subscriptionResource("b", change+1, change == 2, subscriptiontest.WebhookSpec))
 			synctest.Wait()
 			log.Add("orders", "a", "Paid", 10)
 			<-time.After(time.Minute)
@@ -346,9 +346,9 @@ func TestSummaries(t *testing.T) {
 // TestAbandonedCommand checks that a command that could not start before its caller gave up is not executed later.
 func TestAbandonedCommand(t *testing.T) {
 	testkit.Bubble(t, func(t *testing.T) {
-		table := &fragileTable{MemTable: subscriptiontest.MemTable{Counts: map[string]int{}}}
+		table := &unreachableTable{MemTable: subscriptiontest.MemTable{Counts: map[string]int{}}}
 		table.unreachable.Store(true)
-		w, stop := start(t, ordersOf(Source{TxSink: table}), subscriptiontest.NewMemLog())
+		w, stop := start(t, ordersPipeline(Pipeline{TxSink: table}), subscriptiontest.NewMemLog())
 		defer stop()
 		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 		defer cancel()
@@ -375,15 +375,15 @@ func (l *fullLog) Append(ctx context.Context, c *event.Commit) (event.Outcome, e
 	return l.MemLog.Append(ctx, c)
 }
 
-// TestCursorOnAFullDisk checks that the status explains why the checkpoint cannot be written, and that it is written as
+// TestCheckpointOnFullDisk checks that the status explains why the checkpoint cannot be written, and that it is written as
 // soon as there is space.
 
-func TestCursorOnAFullDisk(t *testing.T) {
+func TestCheckpointOnFullDisk(t *testing.T) {
 	testkit.Bubble(t, func(t *testing.T) {
-		log, sink := &fullLog{MemLog: subscriptiontest.NewMemLog()}, &subscriptiontest.PickySink{}
+		log, sink := &fullLog{MemLog: subscriptiontest.NewMemLog()}, &subscriptiontest.RejectingSink{}
 		log.Add("orders", "a", "Paid", 10)
 		log.full.Store(true)
-		w, stop := start(t, ordersOf(Source{Sink: sink}), log)
+		w, stop := start(t, ordersPipeline(Pipeline{Sink: sink}), log)
 		defer stop()
 		<-time.After(5 * time.Minute)
 		if s := w.status(t.Context(), 10); s.State != subscription.Retrying || !strings.Contains(s.Reason, "the disk is full") {
@@ -397,15 +397,15 @@ func TestCursorOnAFullDisk(t *testing.T) {
 	})
 }
 
-// TestLagCountsEventsOfUsers checks that internal events do not count as lag.
-func TestLagCountsEventsOfUsers(t *testing.T) {
+// TestLagExcludesInternalEvents checks that internal events do not count as lag.
+func TestLagExcludesInternalEvents(t *testing.T) {
 	testkit.Bubble(t, func(t *testing.T) {
 		d, log := &fakeResources{}, subscriptiontest.NewMemLog()
-		d.set(hook("mails", 1, true, file))
-		m, _ := observe(t, d, log, map[string]subscription.Receiver{"sqlite": {TxSink: subscriptiontest.NewMemTable()}})
+		d.set(subscriptionResource("mails", 1, true, sqliteSpec))
+		m, _ := startWithSinks(t, d, log, map[string]subscription.OpenedSink{"sqlite": {TxSink: subscriptiontest.NewMemTable()}})
 		log.Add("orders", "a", "Paid", 1)
 		log.Add(event.Cursors, "others_1/0", "cursor.moved", 10)
-		if s := one(t, m); s.Lag() != 1 {
+		if s := singleLaneStatus(t, m); s.Lag() != 1 {
 			t.Errorf("one event waits: lag %d", s.Lag())
 		}
 	})
@@ -414,11 +414,11 @@ func TestLagCountsEventsOfUsers(t *testing.T) {
 // TestStopReasonHasRemedy checks that the stop reason contains the sink's own remedy and no contradictory one.
 func TestStopReasonHasRemedy(t *testing.T) {
 	const gone = "the table is gone; restart the subscription, or resume it to go on with the next event"
-	for policy, want := range map[string]string{"": gone, `,"on_error":"stop"`: "(attempts: 5): refused" + lane.ThenResume} {
+	for policy, want := range map[string]string{"": gone, `,"on_error":"stop"`: "(attempts: 5): refused" + lane.ResumeHint} {
 		testkit.Bubble(t, func(t *testing.T) {
 			d, log := &fakeResources{}, subscriptiontest.NewMemLog()
-			d.set(hook("mails", 1, false, strings.TrimSuffix(subscriptiontest.Mails, "}")+policy+"}"))
-			m, _ := observe(t, d, log, map[string]subscription.Receiver{"http": {Sink: funcSink(func(e *subscription.Event) error {
+			d.set(subscriptionResource("mails", 1, false, strings.TrimSuffix(subscriptiontest.WebhookSpec, "}")+policy+"}"))
+			m, _ := startWithSinks(t, d, log, map[string]subscription.OpenedSink{"http": {Sink: funcSink(func(e *subscription.Event) error {
 				switch {
 				case policy == "":
 					return &subscription.Failure{Fault: subscription.FaultStop, Message: gone}
@@ -429,7 +429,7 @@ func TestStopReasonHasRemedy(t *testing.T) {
 			})}})
 			log.Add("orders", "bad", "Paid", 1)
 			<-time.After(time.Hour)
-			if s := one(t, m); s.State != subscription.Stopped || !strings.HasSuffix(s.Reason, want) {
+			if s := singleLaneStatus(t, m); s.State != subscription.Stopped || !strings.HasSuffix(s.Reason, want) {
 				t.Errorf("it is %s: %s; want %s", s.State, s.Reason, want)
 			}
 		})
@@ -441,13 +441,13 @@ func TestStopReasonHasRemedy(t *testing.T) {
 func TestFailingEventOnIdleTopic(t *testing.T) {
 	testkit.Bubble(t, func(t *testing.T) {
 		d, log := &fakeResources{}, subscriptiontest.NewMemLog()
-		d.set(hook("mails", 1, false, subscriptiontest.Mails))
-		m := lead(t, d, log, &subscriptiontest.PickySink{Refuses: "bad"})
+		d.set(subscriptionResource("mails", 1, false, subscriptiontest.WebhookSpec))
+		m := startSubscriptions(t, d, log, &subscriptiontest.RejectingSink{RejectKey: "bad"})
 		log.Add("orders", "bad", "Paid", 1)
 		log.Add("orders", "good", "Paid", 1)
 		for range 20 {
 			<-time.After(time.Minute)
-			s := one(t, m)
+			s := singleLaneStatus(t, m)
 			if s.State != subscription.Retrying || !strings.Contains(s.Reason, "not parked") || !strings.Contains(s.Reason, "gesta subscriptions skip mails orders/bad 1") {
 				t.Fatalf("%s: %s", s.State, s.Reason)
 			}

@@ -13,17 +13,17 @@ import (
 // TestStrictOrderBatches checks that a webhook receives full batches in strict order, one at a time.
 func TestStrictOrderBatches(t *testing.T) {
 	testkit.Bubble(t, func(t *testing.T) {
-		d, log, sink := &fakeResources{}, subscriptiontest.NewMemLog(), &narrowSink{limit: 20}
-		d.set(hook("mails", 1, false, `{"topic":"orders","order":"strict","to":{"http":{"url":"http://mail.example","batch":20}}}`))
+		d, log, sink := &fakeResources{}, subscriptiontest.NewMemLog(), &batchLimitSink{limit: 20}
+		d.set(subscriptionResource("mails", 1, false, `{"topic":"orders","order":"strict","to":{"http":{"url":"http://mail.example","batch":20}}}`))
 		for i := range 50 {
 			log.Add("orders", fmt.Sprint(i), "Paid", 1)
 		}
-		lead(t, d, log, sink)
+		startSubscriptions(t, d, log, sink)
 		<-time.After(time.Minute)
 		sink.mu.Lock()
 		defer sink.mu.Unlock()
-		if !slices.Equal(sink.sizes, []int{20, 20, 10}) || slices.Max(widths(sink.widest)) != 1 {
-			t.Errorf("batch sizes %v, concurrent requests %v", sink.sizes, widths(sink.widest))
+		if !slices.Equal(sink.sizes, []int{20, 20, 10}) || slices.Max(widths(sink.maxInFlight)) != 1 {
+			t.Errorf("batch sizes %v, concurrent requests %v", sink.sizes, widths(sink.maxInFlight))
 		}
 	})
 }

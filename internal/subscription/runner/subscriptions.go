@@ -28,45 +28,45 @@ type Store interface {
 	Pause(ctx context.Context, kind, name string, on bool) error
 	// PauseLane is like Pause for one lane. all is the subscription's total number of lanes.
 	PauseLane(ctx context.Context, name string, lane, all int, on bool) error
-	// HoldPolicy suspends or restores the error policy. While it is suspended, failures are retried indefinitely.
-	HoldPolicy(ctx context.Context, name string, on bool) error
+	// SetRetryForever suspends or restores the error policy. While it is suspended, failures are retried indefinitely.
+	SetRetryForever(ctx context.Context, name string, on bool) error
 	Resource(kind, name string) (resource.Resource, bool)
-	Declared(kind string) (all []resource.Resource, change uint64, changed <-chan struct{})
-	Declare(ctx context.Context, a resource.Application) (effects []resource.Effect, change uint64, err error)
-	// Withdraw deletes a resource, provided that expect is the current resource version.
-	Withdraw(ctx context.Context, kind, name string, expect *uint64) error
+	Resources(kind string) (all []resource.Resource, change uint64, changed <-chan struct{})
+	ApplyResources(ctx context.Context, a resource.ChangeSet) (effects []resource.Effect, change uint64, err error)
+	// DeleteResource deletes a resource, provided that expect is the current resource version.
+	DeleteResource(ctx context.Context, kind, name string, expect *uint64) error
 }
 
 // Options holds the dependencies of Subscriptions.
 type Options struct {
-	// Declared returns the resources of a kind, the resource version, and a channel that is closed on the next change.
-	Declared func(kind string) (all []resource.Resource, change uint64, changed <-chan struct{})
+	// Resources returns the resources of a kind, the resource version, and a channel that is closed on the next change.
+	Resources func(kind string) (all []resource.Resource, change uint64, changed <-chan struct{})
 	// Topics returns the shards of each topic, and a channel that is closed when a topic is created or deleted. It must
 	// list event.Outbox on all shards. If it is nil, every topic is on every shard.
 	Topics func() (all map[string][]uint32, changed <-chan struct{})
-	// Leads reports whether this node leads a shard, in which case Lead is running or about to be called for it. It may
+	// IsLeader reports whether this node leads a shard, in which case Lead is running or about to be called for it. It may
 	// be nil.
-	Leads func(shard uint32) bool
+	IsLeader func(shard uint32) bool
 	// Factories maps each sink type in a subscription's `to` to its implementation in this build.
 	Factories map[string]subscription.Factory
 	// Secrets detects rotated secrets. It may be nil.
 	Secrets *supervisor.Secrets
 	// Compile compiles a filter expression. The result is used by one goroutine at a time.
 	Compile func(expression string) (Condition, error)
-	// Mine reports whether node names this node, for SQLite files. An empty name refers to the only node.
-	Mine func(node string) bool
+	// IsLocalNode reports whether node names this node, for SQLite files. An empty name refers to the only node.
+	IsLocalNode func(node string) bool
 	// JSON converts non-JSON event data to JSON for expressions. It may be nil.
 	JSON func(*eventwire.View) []byte
-	// Reading returns the current schema view. If it is nil, events are read as stored.
-	Reading func() event.Reading
+	// SchemaView returns the current schema view. If it is nil, events are read as stored.
+	SchemaView func() event.SchemaView
 	// State computes an entity's state after an event.
 	State StateOf
 	// Commands opens the sink that sends events as commands to entities. id is the subscription's permanent ID,
 	// and log is the value that was passed to Lead.
 	Commands func(id string, s *resource.Subscription, log Log) (subscription.Sink, error)
-	// Shard returns the offset of a shard's newest event and reports whether appends are queued, in which case
+	// ShardState returns the offset of a shard's newest event and reports whether appends are queued, in which case
 	// deliveries yield briefly.
-	Shard func(number uint32) (newest uint64, busy bool)
+	ShardState func(number uint32) (newest uint64, busy bool)
 	// Store is used to create and delete rebuilds.
 	Store Store
 	// Nodes provides calls to other nodes. It is nil on a single node.
@@ -83,8 +83,8 @@ type Options struct {
 // Subscriptions runs the subscriptions of the shards that this node leads, and executes management commands on their
 // lanes. It is safe for concurrent use.
 type Subscriptions struct {
-	o            Options
-	memory       *memory
+	opts         Options
+	memory       *memoryBudget
 	lanes        supervisor.Group[laneKey, definition, *laneRunner]
 	groups       *consumer.Groups
 	flushLimiter flushLimiter
@@ -98,7 +98,7 @@ type Subscriptions struct {
 // NewSubscriptions returns a Subscriptions with no lanes. Lead runs the lanes of a shard that this node leads, and
 // Follow runs those that write to this node's SQLite files.
 func NewSubscriptions(o Options) *Subscriptions {
-	return &Subscriptions{o: o, memory: newMemory(o.Memory), totals: map[string]*totals{}, groups: consumer.NewGroups(o.Nodes)}
+	return &Subscriptions{opts: o, memory: newMemoryBudget(o.Memory), totals: map[string]*totals{}, groups: consumer.NewGroups(o.Nodes)}
 }
 
 // Groups returns the node's consumer groups.
@@ -118,12 +118,14 @@ func (m *Subscriptions) Lead(ctx context.Context, shard uint32, log Log) {
 // Follow runs the subscriptions that write to this node's SQLite files until ctx is done. It reads all shards,
 // regardless of which nodes lead them.
 func (m *Subscriptions) Follow(ctx context.Context, shards func() map[uint32]Log) {
-	m.supervise(ctx, shards, func(s *definition) bool { return s.spec.To.SQLite != nil && m.o.Mine(s.spec.To.SQLite.NodeID) })
+	m.supervise(ctx, shards, func(s *definition) bool {
+		return s.spec.To.SQLite != nil && m.opts.IsLocalNode(s.spec.To.SQLite.NodeID)
+	})
 }
 
 // supervise keeps the lanes of the selected subscriptions and shards in line with the resources until ctx is done. A
 // lane whose definition or secrets have changed is replaced, and resumes from its checkpoint.
-func (m *Subscriptions) supervise(ctx context.Context, shards func() map[uint32]Log, which func(*definition) bool) {
+func (m *Subscriptions) supervise(ctx context.Context, shards func() map[uint32]Log, match func(*definition) bool) {
 	var (
 		logs    map[uint32]Log
 		all     []definition // parsed again only when the resources change
@@ -133,11 +135,11 @@ func (m *Subscriptions) supervise(ctx context.Context, shards func() map[uint32]
 	plan := func() supervisor.Plan[laneKey, definition] {
 		declared, change, changed, reading := m.currentResources()
 		if changed != known || change != version {
-			all = slices.DeleteFunc(m.subscriptions(declared), func(s definition) bool { return !which(&s) })
+			all = slices.DeleteFunc(m.subscriptions(declared), func(s definition) bool { return !match(&s) })
 			for i := range all {
 				s := &all[i]
 				if reading != nil {
-					s.reading, s.schemaMark = reading, reading.Mark(s.spec.Reads)
+					s.schemaView, s.schemaFingerprint = reading, reading.Fingerprint(s.spec.Reads)
 				}
 				if s.spec.To.Kafka == nil { // Kafka clients read their secrets on every login
 					s.secrets = (&resource.Declaration{Body: s.spec}).Secrets()
@@ -147,9 +149,9 @@ func (m *Subscriptions) supervise(ctx context.Context, shards func() map[uint32]
 			m.pruneDeleted(declared, change)
 		}
 		for i := range all {
-			all[i].secretVersion, all[i].planned = m.o.Secrets.Version(all[i].secrets), change
+			all[i].secretVersion, all[i].plannedVersion = m.opts.Secrets.Version(all[i].secrets), change
 		}
-		rotated := func(s definition) bool { return m.o.Secrets.Version(s.secrets) != s.secretVersion }
+		rotated := func(s definition) bool { return m.opts.Secrets.Version(s.secrets) != s.secretVersion }
 		topics, topicsChanged := m.topics()
 		logs = shards()
 		return supervisor.Plan[laneKey, definition]{
@@ -161,7 +163,7 @@ func (m *Subscriptions) supervise(ctx context.Context, shards func() map[uint32]
 		Plan: plan,
 		Keep: (*laneRunner).adopt,
 		BeforeStop: func(r *laneRunner, next definition) {
-			if next.change != r.sub.change || next.schemaMark != r.sub.schemaMark || next.secretVersion != r.sub.secretVersion ||
+			if next.version != r.sub.version || next.schemaFingerprint != r.sub.schemaFingerprint || next.secretVersion != r.sub.secretVersion ||
 				next.paused && !r.sub.paused && !r.sub.isTransactional() {
 				r.flushCheckpoint(ctx)
 			}
@@ -189,18 +191,18 @@ func (m *Subscriptions) pruneDeleted(existing []resource.Resource, version uint6
 		return
 	}
 	m.prunedVersion = version
-	m.groups.SetDeclared(ids)
+	m.groups.SetExisting(ids)
 	maps.DeleteFunc(m.totals, func(id string, _ *totals) bool { return !ids[id] })
 }
 
 // currentResources returns the subscription resources and a schema view of the same resource version.
-func (m *Subscriptions) currentResources() (all []resource.Resource, change uint64, changed <-chan struct{}, by event.Reading) {
+func (m *Subscriptions) currentResources() (all []resource.Resource, change uint64, changed <-chan struct{}, by event.SchemaView) {
 	for {
-		all, change, changed = m.o.Declared(resource.KindSubscription)
-		if m.o.Reading == nil {
+		all, change, changed = m.opts.Resources(resource.KindSubscription)
+		if m.opts.SchemaView == nil {
 			return all, change, changed, nil
 		}
-		if by = m.o.Reading(); by.Change() == change {
+		if by = m.opts.SchemaView(); by.ResourceVersion() == change {
 			return all, change, changed, by
 		}
 	}
@@ -216,17 +218,17 @@ const CommandSyncTimeout = 5 * time.Second
 func (m *Subscriptions) WaitStarted(ctx context.Context, name string, timeout time.Duration) {
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
-	declared, change, _ := m.o.Declared(resource.KindSubscription)
+	declared, change, _ := m.opts.Resources(resource.KindSubscription)
 	m.lanes.SyncUntil(ctx, change, func() bool {
 		i := slices.IndexFunc(declared, func(r resource.Resource) bool { return r.Name == name })
-		return i < 0 || !m.missesLanes(&declared[i])
+		return i < 0 || !m.hasMissingLanes(&declared[i])
 	})
 }
 
-// missesLanes reports whether this node should run the subscription on a shard for which it has no lane yet.
-func (m *Subscriptions) missesLanes(r *resource.Resource) bool {
+// hasMissingLanes reports whether this node should run the subscription on a shard for which it has no lane yet.
+func (m *Subscriptions) hasMissingLanes(r *resource.Resource) bool {
 	spec, err := r.Subscription()
-	if err != nil || m.o.Leads == nil {
+	if err != nil || m.opts.IsLeader == nil {
 		return false
 	}
 	topics, _ := m.topics()
@@ -236,9 +238,9 @@ func (m *Subscriptions) missesLanes(r *resource.Resource) bool {
 			return false
 		}
 		if file := spec.To.SQLite; file != nil {
-			return m.o.Mine(file.NodeID)
+			return m.opts.IsLocalNode(file.NodeID)
 		}
-		return m.o.Leads(shard)
+		return m.opts.IsLeader(shard)
 	})
 }
 
@@ -247,14 +249,14 @@ func (m *Subscriptions) missesLanes(r *resource.Resource) bool {
 func (m *Subscriptions) newLane(at laneKey, s definition, log Log) *laneRunner {
 	r := &laneRunner{sub: s, lane: subscription.Lane{Subscription: s.id, Shard: at.shard, Number: at.lane, Name: s.name}, log: log, remote: s.spec.To.SQLite != nil}
 	r.currentName.Store(&s.name)
-	logger := m.o.Logger.With("subscription", s.name, "shard", at.shard, "lane", at.lane)
+	logger := m.opts.Logger.With("subscription", s.name, "shard", at.shard, "lane", at.lane)
 	if !s.paused {
 		m.memory.lanes.Add(1)
 	}
 	r.Task = supervisor.NewTask[worker](supervisor.Config{
-		Kind: "subscription", Logger: logger, Paused: s.paused, Backoff: retry.Backoff{Min: lane.FirstWait, Max: lane.MaxWait},
+		Kind: "subscription", Logger: logger, Paused: s.paused, Backoff: retry.Backoff{Min: lane.InitialBackoff, Max: lane.MaxBackoff},
 		Work:     func(ctx context.Context) error { return m.runWorker(ctx, r, logger) },
-		Panicked: func(error) { r.idleLag.set(subscription.Cursor{}, false) }, // the status now comes from the stored checkpoint
+		Panicked: func(error) { r.idleLag.set(subscription.Checkpoint{}, false) }, // the status now comes from the stored checkpoint
 		Stopped:  func() { m.memory.lanes.Add(-1) },
 	})
 	return r
@@ -263,12 +265,12 @@ func (m *Subscriptions) newLane(at laneKey, s definition, log Log) *laneRunner {
 // runWorker opens a lane's sink and runs a worker until ctx is done. It returns an error if the worker cannot start.
 func (m *Subscriptions) runWorker(ctx context.Context, r *laneRunner, logger *slog.Logger) error {
 	of := r.definition()
-	src, set, err := m.source(&of, r.lane, r.log)
+	pipeline, set, err := m.openPipeline(&of, r.lane, r.log)
 	if err != nil {
 		return err
 	}
-	defer subscription.Receiver{Sink: src.Sink, TxSink: src.TxSink}.Close()
-	w := newWorker(src, set, r.log, m, logger)
+	defer subscription.OpenedSink{Sink: pipeline.Sink, TxSink: pipeline.TxSink}.Close()
+	w := newWorker(pipeline, set, r.log, m, logger)
 	r.Set(w, nil)
 	if _, is := subscription.RebuildTarget(of.name); is {
 		defer m.startReplacing(ctx, r, w)()
@@ -278,34 +280,34 @@ func (m *Subscriptions) runWorker(ctx context.Context, r *laneRunner, logger *sl
 	return nil
 }
 
-// source returns a lane's Source, with its sink opened, and its delivery settings.
-func (m *Subscriptions) source(s *definition, lane subscription.Lane, log Log) (src Source, set lane.Settings, err error) {
-	if src, err = m.newSource(s, lane); err != nil {
-		return src, set, err
+// openPipeline returns a lane's Pipeline, with its sink opened, and its delivery settings.
+func (m *Subscriptions) openPipeline(s *definition, lane subscription.Lane, log Log) (pipeline Pipeline, set lane.Settings, err error) {
+	if pipeline, err = m.newPipeline(s, lane); err != nil {
+		return pipeline, set, err
 	}
 	if s.spec.To.Entity != nil {
-		src.Sink, err = m.o.Commands(s.id, s.spec, log)
-		return src, s.settings(), err
+		pipeline.Sink, err = m.opts.Commands(s.id, s.spec, log)
+		return pipeline, s.settings(), err
 	}
 	if s.spec.To.Kind() == "" {
-		src.Sink = m.groups.NewSink(s.id, existsIn(log))
-		return src, s.settings(), nil
+		pipeline.Sink = m.groups.NewSink(s.id, existsIn(log))
+		return pipeline, s.settings(), nil
 	}
-	receiver, err := m.open(s)
+	opened, err := m.open(s)
 	if err != nil {
-		return src, set, err
+		return pipeline, set, err
 	}
-	src.Sink, src.TxSink = receiver.Sink, receiver.TxSink
+	pipeline.Sink, pipeline.TxSink = opened.Sink, opened.TxSink
 	// a SQLite lane may run on a node that cannot write to the shard
-	src.Copied = src.TxSink != nil && s.spec.To.SQLite == nil
-	return src, s.settings(), nil
+	pipeline.CopyCheckpoint = pipeline.TxSink != nil && s.spec.To.SQLite == nil
+	return pipeline, s.settings(), nil
 }
 
 // open opens the subscription's sink. For a rebuild, it directs the sink to the shadow table.
-func (m *Subscriptions) open(s *definition) (subscription.Receiver, error) {
-	open := m.o.Factories[s.spec.To.Kind()]
+func (m *Subscriptions) open(s *definition) (subscription.OpenedSink, error) {
+	open := m.opts.Factories[s.spec.To.Kind()]
 	if open == nil {
-		return subscription.Receiver{}, errs.New(errs.Unsupported, "this build does not support sink type %q", s.spec.To.Kind())
+		return subscription.OpenedSink{}, errs.New(errs.Unsupported, "this build does not support sink type %q", s.spec.To.Kind())
 	}
 	to, err := open(s.spec)
 	if _, is := subscription.RebuildTarget(s.name); is && err == nil {
@@ -322,7 +324,7 @@ const (
 
 // Busy implements Throttle.
 func (m *Subscriptions) Busy(shard uint32) bool {
-	_, busy := m.o.Shard(shard)
+	_, busy := m.opts.ShardState(shard)
 	return busy
 }
 
@@ -342,9 +344,9 @@ func (m *Subscriptions) Acquire(ctx context.Context, shard uint32) error {
 // WaitAllApplied waits until the lanes and the other resource-driven workers on this node run the current resource
 // version and no earlier one.
 func (m *Subscriptions) WaitAllApplied(ctx context.Context) {
-	_, change, _ := m.o.Declared(resource.KindSubscription)
+	_, change, _ := m.opts.Resources(resource.KindSubscription)
 	m.lanes.Sync(ctx, change)
-	if m.o.WaitOtherWorkers != nil {
-		m.o.WaitOtherWorkers(ctx)
+	if m.opts.WaitOtherWorkers != nil {
+		m.opts.WaitOtherWorkers(ctx)
 	}
 }

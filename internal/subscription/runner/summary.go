@@ -12,8 +12,8 @@ import (
 	"github.com/gesta-db/gesta/internal/subscription/lane"
 )
 
-// Others is the name of the Summary that aggregates all subscriptions without their own.
-const Others = "(other)"
+// OtherSubscriptions is the name of the Summary that aggregates all subscriptions without their own.
+const OtherSubscriptions = "(other)"
 
 // Summary aggregates the status of a subscription's lanes on this node.
 type Summary struct {
@@ -33,7 +33,7 @@ type Summary struct {
 func (m *Subscriptions) Summaries(ctx context.Context, limit int) []*Summary {
 	named := m.firstNames(limit)
 	lanes := m.localLanes("", nil)
-	all := []*Summary{{Subscription: Others, States: map[string]int{}}}
+	all := []*Summary{{Subscription: OtherSubscriptions, States: map[string]int{}}}
 	counted := map[string]bool{}
 	for i, s := range m.statuses(ctx, lanes) {
 		sum := all[0]
@@ -54,7 +54,7 @@ func (m *Subscriptions) Summaries(ctx context.Context, limit int) []*Summary {
 
 // firstNames returns the first limit subscription names in sorted order.
 func (m *Subscriptions) firstNames(limit int) (names []string) {
-	declared, _, _ := m.o.Declared("subscription")
+	declared, _, _ := m.opts.Resources("subscription")
 	for i := range declared {
 		names = append(names, declared[i].Name)
 	}
@@ -113,9 +113,9 @@ type reportedCounts struct {
 
 // count adds the worker's activity since the last call to the totals, and logs its first filter error.
 func (w *worker) count() {
-	failed := w.src.filterErrors()
+	failed := w.pipeline.filterErrors()
 	now := reportedCounts{w.core.Counts(), failed.Count}
-	t, before := w.src.totals, w.counted
+	t, before := w.pipeline.totals, w.counted
 	if t == nil || now == before {
 		return
 	}

@@ -63,13 +63,13 @@ func (h tableHistory) endsWith(e *subscription.Event) bool {
 }
 
 // newTableCatalog returns an empty catalog for the topics of a lane.
-func newTableCatalog(log Log, src *Source) *tableCatalog {
+func newTableCatalog(log Log, pipeline *Pipeline) *tableCatalog {
 	c := &tableCatalog{
-		log: log, reads: src.reads,
+		log: log, reads: pipeline.reads,
 		topics: map[string]map[string]tableHistory{}, revisions: map[string]uint64{}, undefined: map[string]bool{},
 	}
-	if src.Spec.Scope == event.ScopeTopic {
-		c.prefix = []byte(string(src.Spec.Topic) + "/")
+	if pipeline.Spec.Scope == event.ScopeTopic {
+		c.prefix = []byte(string(pipeline.Spec.Topic) + "/")
 	}
 	return c
 }

@@ -30,8 +30,8 @@ func (w *worker) checkTrimmed(ctx context.Context) time.Time {
 		return next
 	}
 	w.trimCheckedAt, w.checkingTrim = now, true
-	at, epoch, _ := c.From()
-	spec := w.src.accepting(c.Checkpoint().Accepted)
+	at, epoch, _ := c.ReadPosition()
+	spec := w.pipeline.readSpecFor(c.Checkpoint().Accepted)
 	w.spawn(func() {
 		err := checkRetained(ctx, w.log, &spec, at)
 		w.post(func() {
@@ -52,13 +52,13 @@ func checkRetained(ctx context.Context, log Log, of *event.ReadSpec, at position
 
 // retainedSpec returns an unfiltered read of the same scope and topics as of, after position at.
 func retainedSpec(of *event.ReadSpec, at position.Position) event.ReadSpec {
-	return event.ReadSpec{Scope: of.Scope, Topic: of.Topic, Needs: of.Needs, From: event.Point{Kind: event.AtPosition, Position: at}}
+	return event.ReadSpec{Scope: of.Scope, Topic: of.Topic, Requirements: of.Requirements, From: event.Point{Kind: event.AtPosition, Position: at}}
 }
 
-// accepting returns the lane's read for a checkpoint with the given Cursor.Accepted.
-func (s *Source) accepting(expiry uint64) event.ReadSpec {
+// readSpecFor returns the lane's read for a checkpoint with the given Cursor.Accepted.
+func (s *Pipeline) readSpecFor(expiry uint64) event.ReadSpec {
 	spec := s.Spec
-	spec.Needs.Accepted = expiry
+	spec.Requirements.AcceptedExpiry = expiry
 	return spec
 }
 
@@ -68,14 +68,14 @@ func (s *definition) readScope(l subscription.Lane) event.ReadSpec {
 	if s.deliversActions() || len(patterns) == 1 && event.CheckTopic(patterns[0]) == nil && s.scopes == nil {
 		return event.ReadSpec{Scope: event.ScopeTopic, Topic: []byte(patterns[0])}
 	}
-	needs := event.Needs{Topics: patterns}
+	needs := event.ReadRequirements{Topics: patterns}
 	if s.scopes != nil {
 		needs.Topics = s.scopes[s.scope(l)].Topics
 		for _, earlier := range s.scopes[:s.scope(l)] {
 			needs.Except = append(needs.Except, earlier.Topics...)
 		}
 	}
-	return event.ReadSpec{Scope: event.ScopeAll, Needs: needs}
+	return event.ReadSpec{Scope: event.ScopeAll, Requirements: needs}
 }
 
 // trimmedPrefix is the beginning of the status reason of a lane that has stopped because retention deleted (trimmed)
@@ -90,10 +90,10 @@ func trimmedFailure(after uint64, err error, table bool) *subscription.Failure {
 	if offset := errs.As(err).Details["first_offset"]; offset != "" {
 		first = "offset " + offset
 	}
-	how := "`gesta subscriptions restart NAME --from start` continues with the retained events"
+	hint := "`gesta subscriptions restart NAME --from start` continues with the retained events"
 	if table {
-		how = "`gesta subscriptions rebuild NAME` rebuilds the table from the retained events, and " + how + " and keeps the existing rows"
+		hint = "`gesta subscriptions rebuild NAME` rebuilds the table from the retained events, and " + hint + " and keeps the existing rows"
 	}
 	return &subscription.Failure{Fault: subscription.FaultStop, Message: fmt.Sprintf(
-		"%s, from offset %d up to %s, because the subscription lagged for longer than its retention hold; %s", trimmedPrefix, after+1, first, how)}
+		"%s, from offset %d up to %s, because the subscription lagged for longer than its retention hold; %s", trimmedPrefix, after+1, first, hint)}
 }

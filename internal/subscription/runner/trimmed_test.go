@@ -17,12 +17,12 @@ import (
 func TestTrimmedWhileBuffered(t *testing.T) {
 	testkit.Bubble(t, func(t *testing.T) {
 		log, one := subscriptiontest.NewMemLog(), testSettings
-		one.Batch, one.Shared = 1, true
+		one.BatchEvents, one.ConsumerGroup = 1, true
 		for range 3 {
 			log.Add("orders", "a", "Paid", 1)
 		}
 		group := newTestGroup(t)
-		w, stop := startBy(t, group.source(log), one, log)
+		w, stop := startWithSettings(t, group.source(log), one, log)
 		defer stop()
 		<-time.After(time.Hour)
 		if s := w.status(t.Context(), 3); s.State == subscription.Stopped {

@@ -19,15 +19,15 @@ import (
 
 // checkTruncation returns a FaultStop failure if a batch contains a TRUNCATE that would leave rows in the sink's table.
 func (w *worker) checkTruncation(ctx context.Context, batch []subscription.Event) error {
-	matcher, ok := w.src.TxSink.(subscription.RowMatcher)
-	if !ok || w.src.copiesOnly == nil {
+	matcher, ok := w.pipeline.TxSink.(subscription.RowMatcher)
+	if !ok || w.pipeline.copiesOnly == nil {
 		return nil
 	}
 	i := slices.IndexFunc(batch, func(e subscription.Event) bool {
 		// In a table without a key, the event also starts each snapshot, and no deletions accompany it.
 		return string(e.View.Type) == resource.TypeTruncated && (e.Table == nil || len(e.Table.Key) > 0)
 	})
-	if i < 0 || !w.src.copiesOnly(string(batch[i].View.Topic)) {
+	if i < 0 || !w.pipeline.copiesOnly(string(batch[i].View.Topic)) {
 		return nil
 	}
 	v := &batch[i].View
@@ -39,7 +39,7 @@ func (w *worker) checkTruncation(ctx context.Context, batch []subscription.Event
 	if err != nil || n == 0 {
 		return err
 	}
-	name, at := w.set.Name, subscription.HoldKey{Topic: string(v.Topic), Key: string(v.Key), Alone: v.Revision}
+	name, at := w.set.Name, subscription.HoldKey{Topic: string(v.Topic), Key: string(v.Key), EventRevision: v.Revision}
 	return &subscription.Failure{Fault: subscription.FaultStop, Event: at, Message: fmt.Sprintf("cannot follow a TRUNCATE in %s: the target table has "+
 		"rows (at least %d) without events in the log, and the source writes no deletions for those; delete the truncated rows "+
 		"from the target and run `gesta subscriptions resume %s`, or keep them with %s; a sink with `mirror: true` does not "+
@@ -49,12 +49,12 @@ func (w *worker) checkTruncation(ctx context.Context, batch []subscription.Event
 // readNewestFirst yields the events that all lanes read from a topic, before any filter on their contents.
 func (w *worker) readNewestFirst(ctx context.Context, topic []byte, yield func([]subscription.Event, error) bool) {
 	spec := event.ReadSpec{
-		Scope: event.ScopeTopic, Topic: topic, KeyPrefix: w.src.Spec.KeyPrefix, From: event.Point{Kind: event.End}, Backwards: true,
+		Scope: event.ScopeTopic, Topic: topic, KeyPrefix: w.pipeline.Spec.KeyPrefix, From: event.Point{Kind: event.End}, Backwards: true,
 	}
 	err := readBatches(ctx, w.log, spec, func(b *event.Batch) (bool, error) {
 		events, _, err := copyEvents(b.Events, nil)
 		for i := range events {
-			events[i].View.JSON = w.src.json
+			events[i].View.JSON = w.pipeline.json
 		}
 		return err == nil && yield(events, nil), err
 	})
@@ -67,7 +67,7 @@ func (w *worker) readNewestFirst(ctx context.Context, topic []byte, yield func([
 // a SQL sink.
 func (m *Subscriptions) isOnlyInput(topic string, to *resource.To) bool {
 	existing, _ := m.topics()
-	declared, _, _ := m.o.Declared("subscription")
+	declared, _, _ := m.opts.Resources("subscription")
 	for _, s := range m.subscriptions(declared) {
 		if !isSameTarget(s.spec.To, to) {
 			continue
@@ -87,7 +87,7 @@ func (m *Subscriptions) isOnlyInput(topic string, to *resource.To) bool {
 // isSameTarget reports whether a sink has the same database and table as the SQL sink b.
 func isSameTarget(a, b *resource.To) bool {
 	switch {
-	case a.Kind() != b.Kind() || a.Rows().Table != b.Rows().Table:
+	case a.Kind() != b.Kind() || a.TableMapping().Table != b.TableMapping().Table:
 		return false
 	case a.Postgres != nil:
 		return a.Postgres.URL == b.Postgres.URL

@@ -40,13 +40,13 @@ func (f *filledTable) UnmatchedRows(_ context.Context, events iter.Seq2[[]subscr
 // subscription is named copy. Row 1 has an event, and the TRUNCATE is followed by the insertion of row 3.
 func truncateCopy(t *testing.T, before subscriptiontest.Change, specs ...string) (*Subscriptions, *filledTable) {
 	log, table := subscriptiontest.NewMemLog(), &filledTable{&batchTable{MemTable: subscriptiontest.NewMemTable()}, []string{"1", "2"}}
-	all := []resource.Resource{hook("copy", 1, false, specs[0])}
+	all := []resource.Resource{subscriptionResource("copy", 1, false, specs[0])}
 	for _, spec := range specs[1:] {
-		all = append(all, hook("other", 1, true, spec))
+		all = append(all, subscriptionResource("other", 1, true, spec))
 	}
 	d := &fakeResources{changed: make(chan struct{})}
 	d.set(all...)
-	m, _ := observe(t, d, log, map[string]subscription.Receiver{"postgres": {TxSink: table}})
+	m, _ := startWithSinks(t, d, log, map[string]subscription.OpenedSink{"postgres": {TxSink: table}})
 	log.Transaction(before)
 	table.take()
 	log.Transaction(subscriptiontest.Change{Topic: "shop.orders", Key: "1", Typ: subscription.TypeRowDeleted},
@@ -61,7 +61,7 @@ func TestTruncationStopsAtRowsWithoutEvents(t *testing.T) {
 			for range 2 {
 				table.want(t, "")
 				const skip = "`gesta subscriptions skip copy shop.orders/ 1`"
-				if s := one(t, m); s.State != subscription.Stopped || !strings.Contains(s.Reason, "TRUNCATE") || !strings.Contains(s.Reason, skip) {
+				if s := singleLaneStatus(t, m); s.State != subscription.Stopped || !strings.Contains(s.Reason, "TRUNCATE") || !strings.Contains(s.Reason, skip) {
 					t.Fatalf("state %s: %s", s.State, s.Reason)
 				}
 				if remedy == "skip" {

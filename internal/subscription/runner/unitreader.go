@@ -22,7 +22,7 @@ type unitReader struct {
 	lane.Assembler
 	tables *tableCatalog
 	mirror bool
-	topics func() topicShards // Source.topics
+	topics func() topicShards // Pipeline.topics
 
 	started   bool            // a mirror's initial definitions have been passed on
 	sentEarly map[uint64]bool // the offsets of those definitions
@@ -41,11 +41,11 @@ const (
 
 // newUnitReader returns the unitReader for one epoch of a worker.
 func newUnitReader(w *worker) *unitReader {
-	tables := newTableCatalog(w.log, &w.src)
+	tables := newTableCatalog(w.log, &w.pipeline)
 	w.tables.Store(tables)
 	return &unitReader{
 		Assembler: lane.Assembler{MaxEvents: lane.MaxJoinedEvents, MaxBytes: lane.MaxJoinedBytes},
-		tables:    tables, mirror: w.set.Mirror, topics: w.src.topics,
+		tables:    tables, mirror: w.set.Mirror, topics: w.pipeline.topics,
 	}
 }
 
@@ -210,7 +210,7 @@ func (f *logReader) watchDefinitions(ctx context.Context) {
 // continues or ends a split transaction.
 func partOf(e *subscription.Event) (number int, changes bool) {
 	var patch struct{ Part json.RawMessage }
-	if string(e.View.Type) != cursorMoved || json.Unmarshal(e.Data(), &patch) != nil || patch.Part == nil {
+	if string(e.View.Type) != checkpointDeltaType || json.Unmarshal(e.Data(), &patch) != nil || patch.Part == nil {
 		return 0, false
 	}
 	var part struct{ Number int }

@@ -114,21 +114,21 @@ func (b *batchTable) want(t *testing.T, want string) {
 func (b *batchTable) failWith(refuse func(*subscription.Event) error) {
 	b.Mu.Lock()
 	defer b.Mu.Unlock()
-	b.Refuse = refuse
+	b.Reject = refuse
 }
 
-// copyOf runs a subscription named copy on a log. The returned function stops it.
-func copyOf(t *testing.T, log *subscriptiontest.MemLog, table *batchTable, r resource.Resource) (*Subscriptions, func()) {
+// startCopy runs a subscription named copy on a log. The returned function stops it.
+func startCopy(t *testing.T, log *subscriptiontest.MemLog, table *batchTable, r resource.Resource) (*Subscriptions, func()) {
 	d := &fakeResources{changed: make(chan struct{})}
 	d.set(r)
-	return observe(t, d, log, map[string]subscription.Receiver{"postgres": {TxSink: table}})
+	return startWithSinks(t, d, log, map[string]subscription.OpenedSink{"postgres": {TxSink: table}})
 }
 
 func newCopy(t *testing.T, log *subscriptiontest.MemLog, spec string) (*Subscriptions, *batchTable) {
 	table := &batchTable{MemTable: subscriptiontest.NewMemTable()}
-	r := hook("copy", 1, false, spec)
+	r := subscriptionResource("copy", 1, false, spec)
 	r.ID = rand.Text()
-	m, _ := copyOf(t, log, table, r)
+	m, _ := startCopy(t, log, table, r)
 	return m, table
 }
 
@@ -143,17 +143,17 @@ func TestBatchesEndAtCommits(t *testing.T) {
 				<-time.After(time.Millisecond)
 			}
 			table.failWith(func(*subscription.Event) error { return &subscription.Failure{Fault: subscription.FaultSink} })
-			src := Source{Lane: subscription.Lane{Subscription: "copy", Shard: 1}, TxSink: table, memory: newMemory(1), reads: func(string) bool { return true }}
-			src.Spec = event.ReadSpec{Scope: event.ScopeAll, Commits: true}
+			pipeline := Pipeline{Lane: subscription.Lane{Subscription: "copy", Shard: 1}, TxSink: table, memory: newMemoryBudget(1), reads: func(string) bool { return true }}
+			pipeline.Spec = event.ReadSpec{Scope: event.ScopeAll, Commits: true}
 			set := testSettings
-			set.Window = 100
-			_, stop := startBy(t, src, set, log)
+			set.WindowEvents = 100
+			_, stop := startWithSettings(t, pipeline, set, log)
 			<-time.After(time.Minute)
 			table.failWith(nil)
 			<-time.After(time.Minute)
 			table.wantSizes(t, slices.Repeat([]int{300}, 8)...)
-			if stop(); src.memory.held.Load() != 0 {
-				t.Errorf("%d bytes are still charged to the budget", src.memory.held.Load())
+			if stop(); pipeline.memory.used.Load() != 0 {
+				t.Errorf("%d bytes are still charged to the budget", pipeline.memory.used.Load())
 			}
 		})
 	}
@@ -180,7 +180,7 @@ func TestPartsAreJoined(t *testing.T) {
 					log.Part(2, false, rows(1500, 1500)...)
 					<-time.After(20 * time.Second)
 					table.wantSizes(t)
-					if s := one(t, m); s.Reason == "" || s.Lag() == 0 || s.Oldest.IsZero() {
+					if s := singleLaneStatus(t, m); s.Reason == "" || s.Lag() == 0 || s.Oldest.IsZero() {
 						t.Errorf("the status does not show the wait: %+v", s)
 					}
 					c.end(log)
@@ -251,7 +251,7 @@ func TestPartsBeyondTheLimit(t *testing.T) {
 	})
 }
 
-func TestRowsCarryTheirDefinition(t *testing.T) {
+func TestRowEventsHaveTableDefinition(t *testing.T) {
 	testkit.Bubble(t, func(t *testing.T) {
 		log := subscriptiontest.NewMemLog()
 		log.Transaction(row("shop.orders", "a/1"), row("shop.orders", "c/1"))

@@ -19,20 +19,20 @@ import (
 	"github.com/gesta-db/gesta/internal/subscription/lane"
 )
 
-// Source describes the events that a lane reads and the sink that receives them.
-type Source struct {
+// Pipeline describes the events that a lane reads and the sink that receives them.
+type Pipeline struct {
 	Lane subscription.Lane
 	// Spec selects events by scope, topic and filters. Keep, if not nil, filters them further. Spec.Commits is set for
 	// a webhook, and for a SQL sink, which receives whole units and table definitions.
-	Spec event.ReadSpec
-	Keep func(*eventwire.View) bool
+	Spec   event.ReadSpec
+	Filter func(*eventwire.View) bool
 	// Start is the position of a lane that has no checkpoint. Offset 0 means before the first retained event.
 	Start position.Position
 	// Either Sink or TxSink is set. The worker does not close it.
 	Sink   subscription.Sink
 	TxSink subscription.TxSink
-	// Copied is set if the log keeps a copy of the TxSink's checkpoint.
-	Copied bool
+	// CopyCheckpoint is set if the log keeps a copy of the TxSink's checkpoint.
+	CopyCheckpoint bool
 	// Refill restarts a TxSink that has lost its checkpoint from Start. Otherwise, the lane stops for an operator.
 	Refill bool
 	// State computes entity states. It is nil unless the subscription requests them.
@@ -45,7 +45,7 @@ type Source struct {
 	topics   func() topicShards           // returns the topics that exist; may be nil
 	migrator *migrator                    // nil if events are delivered as stored
 	totals   *totals                      // the subscription's counters; may be nil
-	memory   *memory                      // the node's budget; if nil, the worker gets its own
+	memory   *memoryBudget                // the node's budget; if nil, the worker gets its own
 	// copiesOnly reports whether all rows of the sink's table come from a topic. It is nil if the sink deletes no rows.
 	copiesOnly func(topic string) bool
 	// inScope and reached are set for custom statements. inScope reports whether another lane of the subscription reads
@@ -56,13 +56,13 @@ type Source struct {
 
 // worker runs the Core of one lane and performs its I/O, for one term of the shard's leader.
 type worker struct {
-	src       Source
-	log       Log
-	set       lane.Settings
-	core      *lane.Core
-	logCursor logCursor
-	throttle  Throttle
-	logger    *slog.Logger
+	pipeline      Pipeline
+	log           Log
+	set           lane.Settings
+	core          *lane.Core
+	checkpointLog checkpointLog
+	throttle      Throttle
+	logger        *slog.Logger
 
 	supervised context.Context // set by run; identifies the lane to errs.Contain
 
@@ -102,17 +102,17 @@ type Throttle interface {
 
 // command is an operator request that is queued for a lane's core.
 type command struct {
-	do    func(*lane.Core) error
-	got   chan error // receives the result
-	began bool       // do has been called
-	loads int        // Core.Loads at that time
+	run     func(*lane.Core) error
+	result  chan error // receives the result
+	started bool       // do has been called
+	loads   int        // Core.Loads at that time
 }
 
 const (
-	// shutdownWait limits how long a stopping worker waits for in-flight work in order to avoid redelivery.
-	shutdownWait = 500 * time.Millisecond
-	// StatusWait limits how long a status request waits for the log reader.
-	StatusWait = time.Second
+	// shutdownTimeout limits how long a stopping worker waits for in-flight work in order to avoid redelivery.
+	shutdownTimeout = 500 * time.Millisecond
+	// StatusTimeout limits how long a status request waits for the log reader.
+	StatusTimeout = time.Second
 	// replayBytes and replayEvents limit one read of a held stream. With many lanes, the effective limit is lower.
 	replayBytes, replayEvents = 1 << 20, 1000
 	// One such read uses at most 1/minReplayShares of the lane's share of memory.
@@ -120,14 +120,14 @@ const (
 )
 
 // newWorker returns a worker that has not been started.
-func newWorker(src Source, set lane.Settings, log Log, throttle Throttle, logger *slog.Logger) *worker {
-	set.Exact, set.Units, set.Lane = src.TxSink != nil, src.TxSink != nil && src.Spec.Commits, src.Lane.Number
-	set.Origin.Cluster = src.Cluster
-	if src.memory == nil {
-		src.memory = newMemory(0)
+func newWorker(pipeline Pipeline, set lane.Settings, log Log, throttle Throttle, logger *slog.Logger) *worker {
+	set.Transactional, set.Units, set.Lane = pipeline.TxSink != nil, pipeline.TxSink != nil && pipeline.Spec.Commits, pipeline.Lane.Number
+	set.Origin.Cluster = pipeline.Cluster
+	if pipeline.memory == nil {
+		pipeline.memory = newMemoryBudget(0)
 	}
 	return &worker{
-		src: src, log: log, set: set, core: lane.NewCore(set), logCursor: logCursor{log: log, key: cursorKey(src.Lane)}, throttle: throttle, logger: logger,
+		pipeline: pipeline, log: log, set: set, core: lane.NewCore(set), checkpointLog: checkpointLog{log: log, key: checkpointKey(pipeline.Lane)}, throttle: throttle, logger: logger,
 		in: make(chan func()), results: resultQueue{ready: make(chan struct{}, 1)}, done: make(chan struct{}), stopReading: func() {}, cancelGroup: func() {},
 	}
 }
@@ -137,8 +137,8 @@ func newWorker(src Source, set lane.Settings, log Log, throttle Throttle, logger
 // goroutines cancels ctx.
 func (w *worker) run(ctx context.Context) {
 	w.supervised = ctx
-	hard, cancel := context.WithCancel(context.WithoutCancel(ctx))
-	w.account.begin(w.src.memory, w.set.WindowBytes)
+	hardCtx, cancel := context.WithCancel(context.WithoutCancel(ctx))
+	w.account.begin(w.pipeline.memory, w.set.WindowBytes)
 	defer func() {
 		cancel()
 		w.cancelGroupDeliveries()
@@ -154,7 +154,7 @@ func (w *worker) run(ctx context.Context) {
 	timer := time.NewTimer(0)
 	defer timer.Stop()
 	for ctx.Err() == nil {
-		if at := w.step(hard); at.IsZero() {
+		if at := w.step(hardCtx); at.IsZero() {
 			timer.Stop()
 		} else {
 			timer.Reset(time.Until(at))
@@ -168,7 +168,7 @@ func (w *worker) run(ctx context.Context) {
 		case <-ctx.Done():
 		}
 	}
-	w.finish(hard)
+	w.finish(hardCtx)
 }
 
 // step starts the actions that the core requests, and returns the time at which to call it again.
@@ -197,16 +197,16 @@ func (w *worker) step(ctx context.Context) time.Time {
 		for _, d := range k.End {
 			d.Cancel()
 		}
-		for _, ask := range k.Streams {
+		for _, req := range k.Streams {
 			reader := w.reader
-			w.spawn(func() { w.replay(ctx, ask, reader.units, reader.accepted) })
+			w.spawn(func() { w.replay(ctx, req, reader.units, reader.accepted) })
 		}
 		if k.Write != nil {
 			w.spawn(func() { w.write(ctx, k.Write) })
 		}
 		if !k.Load && len(k.Deliver)+len(k.Streams) == 0 && k.Write == nil {
 			w.processCommands()
-			return subscription.Earliest(subscription.Earliest(k.Wake, w.copyCursor(ctx)), subscription.Earliest(w.checkTrimmed(ctx), w.verifyCheckpoint(ctx)))
+			return subscription.Earliest(subscription.Earliest(k.Wake, w.copyCheckpointToLog(ctx)), subscription.Earliest(w.checkTrimmed(ctx), w.verifyCheckpoint(ctx)))
 		}
 	}
 }
@@ -231,7 +231,7 @@ func (w *worker) post(f func()) bool {
 
 // load reads the checkpoint and passes the result to the core. It runs outside the worker's loop.
 func (w *worker) load(ctx context.Context) {
-	at, row, err := w.loadCursor(ctx)
+	at, row, err := w.loadCheckpoint(ctx)
 	if errs.Escalate(ctx, err) {
 		return
 	}
@@ -252,40 +252,40 @@ func (w *worker) load(ctx context.Context) {
 
 // locate relates a checkpoint that was just read to the log's current history. A checkpoint without a history gets the
 // current one.
-func (w *worker) locate(ctx context.Context, at *subscription.Cursor) (lane.Fork, error) {
-	_, end, err := w.log.Head(ctx, []byte(event.Cursors), []byte(w.logCursor.key))
+func (w *worker) locate(ctx context.Context, at *subscription.Checkpoint) (lane.Fork, error) {
+	_, end, err := w.log.Head(ctx, []byte(event.Cursors), []byte(w.checkpointLog.key))
 	if err != nil {
 		return lane.Fork{}, err
 	}
 	if at.Position.Offset == 0 && (at.Position.History == 0 || at.Reached == 0) {
-		at.Position = position.Position{Shard: w.src.Lane.Shard, History: end.History}
+		at.Position = position.Position{Shard: w.pipeline.Lane.Shard, History: end.History}
 	}
 	if at.Position.History == end.History {
 		at.Reached = min(at.Reached, end.Offset) // it may come from a checkpoint of an earlier history
 	}
 	fork, err := findFork(ctx, w.log, at, end)
-	if err != nil || fork.Known || at.Position.History == end.History || at.Reached > 0 || w.src.TxSink == nil {
+	if err != nil || fork.Known || at.Position.History == end.History || at.Reached > 0 || w.pipeline.TxSink == nil {
 		return fork, err
 	}
 	// The sink has followed a history that the log does not contain, but has received no event.
-	if *at, err = startCursor(ctx, w.log, &w.src); err != nil {
+	if *at, err = initialCheckpoint(ctx, w.log, &w.pipeline); err != nil {
 		return fork, err
 	}
 	return findFork(ctx, w.log, at, end)
 }
 
-// loadCursor reads the checkpoint from the sink or the log. A lane without one starts at its configured position.
-func (w *worker) loadCursor(ctx context.Context) (at subscription.Cursor, row subscription.Row, err error) {
-	if w.src.TxSink == nil {
-		at, found, err := w.logCursor.load(ctx)
+// loadCheckpoint reads the checkpoint from the sink or the log. A lane without one starts at its configured position.
+func (w *worker) loadCheckpoint(ctx context.Context) (at subscription.Checkpoint, row subscription.Row, err error) {
+	if w.pipeline.TxSink == nil {
+		at, found, err := w.checkpointLog.load(ctx)
 		if err == nil && !found {
-			at, err = startCursor(ctx, w.log, &w.src)
+			at, err = initialCheckpoint(ctx, w.log, &w.pipeline)
 		}
 		return at, row, err
 	}
-	row, err = w.src.TxSink.Load(ctx, w.src.Lane)
+	row, err = w.pipeline.TxSink.Load(ctx, w.pipeline.Lane)
 	if len(row.Cursor) > 0 {
-		if broken := at.Fold(row.Cursor); broken != nil {
+		if broken := at.Apply(row.Cursor); broken != nil {
 			return at, row, broken
 		}
 	} else if err == nil {
@@ -301,7 +301,7 @@ func (w *worker) loadCursor(ctx context.Context) (at subscription.Cursor, row su
 func (w *worker) deliver(ctx context.Context, d *lane.Delivery) error {
 	defer d.Cancel()
 	if !w.set.Mirror { // the queued appends are usually the changes that a mirror has to keep up with
-		if err := w.throttle.Acquire(ctx, w.src.Lane.Shard); err != nil {
+		if err := w.throttle.Acquire(ctx, w.pipeline.Lane.Shard); err != nil {
 			return err
 		}
 	}
@@ -320,8 +320,8 @@ func (w *worker) deliver(ctx context.Context, d *lane.Delivery) error {
 		return err
 	}
 	for i := range events {
-		events[i].Subscription, events[i].Cluster = w.src.Lane.Subscription, w.src.Cluster
-		events[i].View.JSON = w.src.json
+		events[i].Subscription, events[i].Cluster = w.pipeline.Lane.Subscription, w.pipeline.Cluster
+		events[i].View.JSON = w.pipeline.json
 	}
 	if err := w.checkTruncation(ctx, events); err != nil {
 		return err
@@ -332,27 +332,27 @@ func (w *worker) deliver(ctx context.Context, d *lane.Delivery) error {
 		}
 	}
 	switch {
-	case w.src.TxSink != nil:
-		return w.src.TxSink.Commit(ctx, w.src.Lane, d.Known, d.Next, events)
+	case w.pipeline.TxSink != nil:
+		return w.pipeline.TxSink.Commit(ctx, w.pipeline.Lane, d.Known, d.Next, events)
 	case len(events) > 0:
-		return w.src.Sink.Deliver(ctx, events)
+		return w.pipeline.Sink.Deliver(ctx, events)
 	}
 	return nil
 }
 
 // isRebuildable reports whether a rebuild may be a remedy for the lane's sink.
-func (w *worker) isRebuildable() bool { return w.src.TxSink != nil && !w.set.Mirror }
+func (w *worker) isRebuildable() bool { return w.pipeline.TxSink != nil && !w.set.Mirror }
 
 // write writes a checkpoint to the log and passes the result to the core. It runs outside the worker's loop.
 func (w *worker) write(ctx context.Context, k *lane.Write) {
-	err := w.logCursor.write(ctx, k.Cursor)
+	err := w.checkpointLog.write(ctx, k.Checkpoint)
 	w.post(func() { w.core.Written(time.Now(), k, err) })
 }
 
 // read starts a new log reader when the epoch changes, and signals it when the window has room.
 func (w *worker) read(ctx context.Context) {
 	w.account.count(w.core.Buffered())
-	at, epoch, ok := w.core.From()
+	at, epoch, ok := w.core.ReadPosition()
 	if ok && epoch != w.epoch {
 		w.stopReading()
 		w.cancelGroupDeliveries()
@@ -368,7 +368,7 @@ func (w *worker) read(ctx context.Context) {
 			w.spawn(func() { f.watchDefinitions(ctx) })
 		}
 	}
-	if ok && w.core.Wants() {
+	if ok && w.core.HasRoom() {
 		w.reader.signalRoom()
 	}
 }
@@ -378,7 +378,7 @@ func (w *worker) read(ctx context.Context) {
 func (w *worker) onRead(epoch uint64, events []subscription.Event, upTo position.Position, live bool, awaited *lane.AwaitedTransaction) {
 	w.core.Await(epoch, awaited)
 	if w.core.Read(time.Now(), epoch, events, upTo); live {
-		w.answerStatus()
+		w.respondStatus()
 	}
 }
 
@@ -388,10 +388,10 @@ func (w *worker) status(ctx context.Context, head uint64) lane.Status {
 	got := make(chan lane.Status, 1)
 	w.post(func() {
 		w.statusWaiters = append(w.statusWaiters, got)
-		if at, _, ok := w.core.From(); ok && at.Offset < head && w.core.Wants() && w.account.free() > 0 && w.reader != nil {
+		if at, _, ok := w.core.ReadPosition(); ok && at.Offset < head && w.core.HasRoom() && w.account.free() > 0 && w.reader != nil {
 			w.reader.requestProgress()
 		} else {
-			w.answerStatus()
+			w.respondStatus()
 		}
 	})
 	select {
@@ -399,10 +399,10 @@ func (w *worker) status(ctx context.Context, head uint64) lane.Status {
 		return s
 	case <-w.done:
 		return lane.Status{State: subscription.Starting}
-	case <-time.After(StatusWait):
+	case <-time.After(StatusTimeout):
 	case <-ctx.Done():
 	}
-	w.post(w.answerStatus)
+	w.post(w.respondStatus)
 	select {
 	case s := <-got:
 		return s
@@ -411,8 +411,8 @@ func (w *worker) status(ctx context.Context, head uint64) lane.Status {
 	}
 }
 
-// answerStatus responds to all pending status requests.
-func (w *worker) answerStatus() {
+// respondStatus responds to all pending status requests.
+func (w *worker) respondStatus() {
 	w.count()
 	for _, got := range w.statusWaiters {
 		s := w.core.Status(time.Now())
@@ -431,23 +431,23 @@ func (w *worker) answerStatus() {
 // finish waits briefly for in-flight work and writes the checkpoint while that is still possible.
 func (w *worker) finish(ctx context.Context) {
 	w.stopReading()
-	if s, shared := w.src.Sink.(*consumer.Sink); shared {
+	if s, shared := w.pipeline.Sink.(*consumer.Sink); shared {
 		s.End()
 	}
 	w.drainInFlight()
 	w.finalCopy(ctx)
-	if k := w.core.Last(time.Now()); k != nil {
-		ctx, cancel := context.WithTimeout(ctx, shutdownWait)
+	if k := w.core.FinalWrite(time.Now()); k != nil {
+		ctx, cancel := context.WithTimeout(ctx, shutdownTimeout)
 		defer cancel()
-		if err := w.logCursor.write(ctx, k.Cursor); err != nil {
+		if err := w.checkpointLog.write(ctx, k.Checkpoint); err != nil {
 			w.logger.Info("failed to write the checkpoint at shutdown; some events will be redelivered", "error", err)
 		}
 	}
 }
 
-// drainInFlight waits up to shutdownWait for in-flight deliveries and writes.
+// drainInFlight waits up to shutdownTimeout for in-flight deliveries and writes.
 func (w *worker) drainInFlight() {
-	timer := time.NewTimer(shutdownWait)
+	timer := time.NewTimer(shutdownTimeout)
 	defer timer.Stop()
 	for w.core.Busy() || w.copies.writing {
 		select {
@@ -463,10 +463,10 @@ func (w *worker) drainInFlight() {
 
 // execute runs an operator command on the core and waits until its effect is stored in the checkpoint.
 func (w *worker) execute(ctx context.Context, do func(*lane.Core) error) error {
-	o := &command{do: do, got: make(chan error, 1)}
+	o := &command{run: do, result: make(chan error, 1)}
 	w.post(func() { w.commands = append(w.commands, o) })
 	select {
-	case err := <-o.got:
+	case err := <-o.result:
 		return err
 	case <-w.done:
 		return supervisor.ErrWorkerStopped
@@ -474,7 +474,7 @@ func (w *worker) execute(ctx context.Context, do func(*lane.Core) error) error {
 		w.post(func() { w.withdraw(o, ctx.Err()) })
 	}
 	select {
-	case err := <-o.got:
+	case err := <-o.result:
 		return err
 	case <-w.done:
 		return supervisor.ErrWorkerStopped
@@ -483,18 +483,18 @@ func (w *worker) execute(ctx context.Context, do func(*lane.Core) error) error {
 
 // withdraw cancels a command whose caller has stopped waiting. A command that has not started is dropped, so that it
 // cannot take effect unexpectedly later.
-func (w *worker) withdraw(o *command, why error) {
+func (w *worker) withdraw(o *command, reason error) {
 	i := slices.Index(w.commands, o)
 	if i < 0 {
 		return // already answered
 	}
 	w.commands = slices.Delete(w.commands, i, i+1)
-	if o.began {
-		o.got <- errs.New(errs.UnknownOutcome, "the request was canceled (%w) but may have taken effect; check `gesta subscriptions describe`", why)
+	if o.started {
+		o.result <- errs.New(errs.UnknownOutcome, "the request was canceled (%w) but may have taken effect; check `gesta subscriptions describe`", reason)
 		return
 	}
-	o.got <- errs.New(errs.Unavailable, "nothing was changed: timed out loading the subscription's checkpoint (%w); check "+
-		"`gesta subscriptions describe` and retry", why)
+	o.result <- errs.New(errs.Unavailable, "nothing was changed: timed out loading the subscription's checkpoint (%w); check "+
+		"`gesta subscriptions describe` and retry", reason)
 }
 
 // errCheckpointMoved is the result of a command whose effect was lost because the checkpoint was reloaded.
@@ -504,18 +504,18 @@ var errCheckpointMoved = errs.New(errs.Unavailable, "another worker moved the ch
 func (w *worker) processCommands() {
 	left := w.commands[:0]
 	for _, o := range w.commands {
-		if !o.began && w.core.Ready() {
-			o.began, o.loads = true, w.core.Loads()
-			if err := o.do(w.core); err != nil {
-				o.got <- err
+		if !o.started && w.core.Ready() {
+			o.started, o.loads = true, w.core.Loads()
+			if err := o.run(w.core); err != nil {
+				o.result <- err
 				continue
 			}
 		}
 		switch {
-		case o.began && o.loads != w.core.Loads():
-			o.got <- errCheckpointMoved
-		case o.began && w.core.Settled():
-			o.got <- nil
+		case o.started && o.loads != w.core.Loads():
+			o.result <- errCheckpointMoved
+		case o.started && w.core.Settled():
+			o.result <- nil
 		default:
 			left = append(left, o)
 		}
@@ -526,7 +526,7 @@ func (w *worker) processCommands() {
 // rejectCommands fails the queued commands when the worker stops.
 func (w *worker) rejectCommands() {
 	for _, o := range w.commands {
-		o.got <- supervisor.ErrWorkerStopped
+		o.result <- supervisor.ErrWorkerStopped
 	}
 	w.commands = nil
 }

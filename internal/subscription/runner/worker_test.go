@@ -23,21 +23,21 @@ type noThrottle struct{}
 func (noThrottle) Acquire(context.Context, uint32) error { return nil }
 func (noThrottle) Busy(uint32) bool                      { return false }
 
-var testSettings = lane.Settings{Concurrency: 4, Batch: 50, BatchBytes: 1 << 20, Attempts: 5, AtLeast: time.Minute, WindowBytes: 1 << 20, Window: 1000}
+var testSettings = lane.Settings{Concurrency: 4, BatchEvents: 50, BatchBytes: 1 << 20, Attempts: 5, MinRetryDuration: time.Minute, WindowBytes: 1 << 20, WindowEvents: 1000}
 
-func ordersOf(s Source) Source {
+func ordersPipeline(s Pipeline) Pipeline {
 	s.Lane = subscription.Lane{Subscription: "table_1", Shard: 1}
 	s.Spec = event.ReadSpec{Scope: event.ScopeTopic, Topic: []byte("orders")}
 	return s
 }
 
 // start runs a worker. The returned function stops it, as a leadership transfer does.
-func start(t *testing.T, src Source, log Log) (*worker, func()) {
-	return startBy(t, src, testSettings, log)
+func start(t *testing.T, pipeline Pipeline, log Log) (*worker, func()) {
+	return startWithSettings(t, pipeline, testSettings, log)
 }
 
-func startBy(t *testing.T, src Source, set lane.Settings, log Log) (*worker, func()) {
-	w := newWorker(src, set, log, noThrottle{}, slog.New(slog.DiscardHandler))
+func startWithSettings(t *testing.T, pipeline Pipeline, set lane.Settings, log Log) (*worker, func()) {
+	w := newWorker(pipeline, set, log, noThrottle{}, slog.New(slog.DiscardHandler))
 	ctx, cancel := context.WithCancel(t.Context())
 	done := make(chan error)
 	go func() {
@@ -52,14 +52,14 @@ func startBy(t *testing.T, src Source, set lane.Settings, log Log) (*worker, fun
 	}
 }
 
-// TestTableFollows checks the runtime end to end: despite worker restarts and lost responses, the table has each event
+// TestTxSinkExactlyOnce checks the runtime end to end: despite worker restarts and lost responses, the table has each event
 // once.
-func TestTableFollows(t *testing.T) {
+func TestTxSinkExactlyOnce(t *testing.T) {
 	testkit.Bubble(t, func(t *testing.T) {
 		log, table, n := subscriptiontest.NewMemLog(), &subscriptiontest.MemTable{Counts: map[string]int{}}, 0
-		table.Lose = func() bool { n++; return n%3 == 0 }
+		table.DropResponse = func() bool { n++; return n%3 == 0 }
 		for i := range 10 {
-			_, stop := start(t, ordersOf(Source{TxSink: table}), log)
+			_, stop := start(t, ordersPipeline(Pipeline{TxSink: table}), log)
 			log.Add("orders", fmt.Sprint("k", i%3), "Paid", 100)
 			log.Add("others", "x", "Paid", 10)
 			if i%2 == 0 {
@@ -68,7 +68,7 @@ func TestTableFollows(t *testing.T) {
 			}
 			stop()
 		}
-		_, stop := start(t, ordersOf(Source{TxSink: table}), log)
+		_, stop := start(t, ordersPipeline(Pipeline{TxSink: table}), log)
 		defer stop()
 		synctest.Wait()
 		if table.Len() != 1000 {
@@ -86,9 +86,9 @@ func TestTableFollows(t *testing.T) {
 // marks events as repeated.
 func TestSinkResumes(t *testing.T) {
 	testkit.Bubble(t, func(t *testing.T) {
-		log, hook := subscriptiontest.NewMemLog(), &subscriptiontest.MemHook{}
+		log, hook := subscriptiontest.NewMemLog(), &subscriptiontest.MemSink{}
 		log.Add("orders", "a", "Paid", 10)
-		_, stop := start(t, ordersOf(Source{Sink: hook}), log)
+		_, stop := start(t, ordersPipeline(Pipeline{Sink: hook}), log)
 		<-time.After(time.Minute)
 		synctest.Wait()
 		if log.Writes != 1 || len(hook.Got) != 10 {
@@ -97,7 +97,7 @@ func TestSinkResumes(t *testing.T) {
 		log.Add("orders", "a", "Paid", 5)
 		synctest.Wait()
 		stop()
-		w, stop := start(t, ordersOf(Source{Sink: hook}), log)
+		w, stop := start(t, ordersPipeline(Pipeline{Sink: hook}), log)
 		defer stop()
 		<-time.After(time.Hour)
 		synctest.Wait()
@@ -117,14 +117,14 @@ func TestSinkResumes(t *testing.T) {
 }
 
 // stuckSink never responds for the key "stuck".
-type stuckSink struct{ subscriptiontest.PickySink }
+type stuckSink struct{ subscriptiontest.RejectingSink }
 
 func (s *stuckSink) Deliver(ctx context.Context, events []subscription.Event) error {
 	if string(events[0].View.Key) == "stuck" {
 		<-ctx.Done()
 		return ctx.Err()
 	}
-	return s.PickySink.Deliver(ctx, events)
+	return s.RejectingSink.Deliver(ctx, events)
 }
 
 // TestStopWithDeliveryInFlight checks that a graceful stop redelivers only the events that were in flight.
@@ -132,12 +132,12 @@ func TestStopWithDeliveryInFlight(t *testing.T) {
 	testkit.Bubble(t, func(t *testing.T) {
 		log, sink := subscriptiontest.NewMemLog(), &stuckSink{}
 		log.Add("orders", "a", "Paid", 10)
-		_, stop := start(t, ordersOf(Source{Sink: sink}), log)
+		_, stop := start(t, ordersPipeline(Pipeline{Sink: sink}), log)
 		synctest.Wait()
 		log.Add("orders", "stuck", "Paid", 1)
 		synctest.Wait()
 		stop()
-		_, stop = start(t, ordersOf(Source{Sink: sink}), log)
+		_, stop = start(t, ordersPipeline(Pipeline{Sink: sink}), log)
 		defer stop()
 		synctest.Wait()
 		if n := sink.Count("a"); n != 10 {
@@ -165,7 +165,7 @@ func TestIdleLaneReopensItsReader(t *testing.T) {
 		log, table := &failingReads{MemLog: subscriptiontest.NewMemLog()}, subscriptiontest.NewMemTable()
 		log.left.Store(5)
 		log.Add("orders", "a", "Paid", 3)
-		_, stop := start(t, ordersOf(Source{TxSink: table}), log)
+		_, stop := start(t, ordersPipeline(Pipeline{TxSink: table}), log)
 		defer stop()
 		<-time.After(10 * time.Second)
 		if table.Len() != 3 {

@@ -11,10 +11,10 @@ import (
 
 // ActionCheckpoints returns the stored checkpoints of the subscriptions that deliver a shard's actions, by the kind of
 // their targets. It works on any node. A checkpoint may lag behind its lane.
-func (s *Server) ActionCheckpoints(ctx context.Context, shard uint32, log runner.Log) (map[string]subscription.Cursor, error) {
+func (s *Server) ActionCheckpoints(ctx context.Context, shard uint32, log runner.Log) (map[string]subscription.Checkpoint, error) {
 	s.tryRefresh(ctx)
-	declared, _, _ := s.store.Declared(resource.KindSubscription)
-	all := map[string]subscription.Cursor{}
+	declared, _, _ := s.store.Resources(resource.KindSubscription)
+	all := map[string]subscription.Checkpoint{}
 	for i := range declared {
 		kind, ok := action.KindOf(declared[i].Name)
 		if !ok {

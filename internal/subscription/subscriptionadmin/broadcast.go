@@ -39,7 +39,7 @@ type namedRequest interface {
 // withCoverage returns the handler for a request that another node has broadcast.
 func withCoverage[Q namedRequest, R proto.Message](s *Server, serve func(context.Context, Q) (R, error)) func(context.Context, Q) (covered[R], error) {
 	return func(ctx context.Context, q Q) (covered[R], error) {
-		timeout := runner.StatusWait
+		timeout := runner.StatusTimeout
 		if _, list := any(q).(*gestav1.ListSubscriptionsRequest); !list {
 			s.tryRefresh(ctx) // the sender may have changed the subscription just before
 			timeout = runner.CommandSyncTimeout
@@ -54,7 +54,7 @@ func withCoverage[Q namedRequest, R proto.Message](s *Server, serve func(context
 // tryRefresh briefly waits for this node to see the latest resources. An error is ignored, so that lanes can be managed
 // while the meta group has no leader.
 func (s *Server) tryRefresh(ctx context.Context) {
-	ctx, cancel := context.WithTimeout(ctx, runner.StatusWait)
+	ctx, cancel := context.WithTimeout(ctx, runner.StatusTimeout)
 	defer cancel()
 	_ = s.store.Refresh(ctx)
 }
@@ -109,7 +109,7 @@ func broadcast[Q namedRequest, R proto.Message](
 		err = missing
 	}
 	var unreachable error
-	for _, o := range method.Broadcast(ctx, s.others, q) {
+	for _, o := range method.Broadcast(ctx, s.callPeers, q) {
 		switch errs.CodeOf(o.Err) {
 		case errs.NotFound:
 			continue

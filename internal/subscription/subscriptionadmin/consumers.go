@@ -18,7 +18,7 @@ const maxPullWait = time.Minute
 func (s *Server) consumerGroup(name string) (id string, ackTimeout time.Duration, err error) {
 	r, known := s.store.Resource(resource.KindSubscription, name)
 	if !known {
-		return "", 0, errNotDeclared(name)
+		return "", 0, errSubscriptionNotFound(name)
 	}
 	spec, err := r.Subscription()
 	if err != nil {
@@ -43,19 +43,19 @@ func (s *Server) Pull(ctx context.Context, q *gestav1.PullRequest) (*gestav1.Pul
 	waiting, cancel := context.WithCancel(ctx)
 	defer cancel()
 	c := s.local.Groups().NewConsumer(waiting, id, lease)
-	late := time.NewTimer(wait)
-	defer late.Stop()
+	delay := time.NewTimer(wait)
+	defer delay.Stop()
 	for {
 		if got := c.Take(int(max(q.GetMax(), 1))); len(got) > 0 || wait == 0 {
 			return &gestav1.PullResponse{Deliveries: got}, nil
 		}
 		select {
 		case <-c.Available:
-		case <-late.C:
+		case <-delay.C:
 			return &gestav1.PullResponse{}, nil
 		case <-ctx.Done():
-			if why := context.Cause(ctx); why != ctx.Err() { // the caller is no longer allowed to consume
-				return nil, why
+			if reason := context.Cause(ctx); reason != ctx.Err() { // the caller is no longer allowed to consume
+				return nil, reason
 			}
 			return &gestav1.PullResponse{}, nil
 		}
@@ -72,8 +72,8 @@ func (s *Server) Settle(ctx context.Context, q *gestav1.SettleRequest) (*gestav1
 	if err != nil {
 		return nil, err
 	}
-	late, err := s.local.Groups().Settle(ctx, id, verdicts)
-	return &gestav1.SettleResponse{Late: late}, err
+	delay, err := s.local.Groups().Settle(ctx, id, verdicts)
+	return &gestav1.SettleResponse{Late: delay}, err
 }
 
 // Extend renews the leases of attempts for a full acknowledgment timeout.
@@ -82,12 +82,12 @@ func (s *Server) Extend(ctx context.Context, q *gestav1.ExtendRequest) (*gestav1
 	if err != nil {
 		return nil, err
 	}
-	late, err := s.local.Groups().Extend(ctx, id, q.GetAttempts(), lease)
-	return &gestav1.ExtendResponse{Late: late}, err
+	delay, err := s.local.Groups().Extend(ctx, id, q.GetAttempts(), lease)
+	return &gestav1.ExtendResponse{Late: delay}, err
 }
 
 // ServeConsumer serves a streaming consumer until it disconnects or the node stops.
-func (s *Server) ServeConsumer(frames consumer.Frames) error {
+func (s *Server) ServeConsumer(frames consumer.ConsumerStream) error {
 	first, err := frames.Recv()
 	if err != nil {
 		return err
@@ -103,7 +103,7 @@ func (s *Server) ServeConsumer(frames consumer.Frames) error {
 	return s.local.Groups().Serve(frames, first, id, func() error {
 		now, _, err := s.consumerGroup(name)
 		if err == nil && now != id {
-			err = errNotDeclared(name) // deleted and recreated under the same name
+			err = errSubscriptionNotFound(name) // deleted and recreated under the same name
 		}
 		return err
 	})

@@ -19,15 +19,15 @@ func TestDeletedWithConsumers(t *testing.T) {
 	testkit.Bubble(t, func(t *testing.T) {
 		store, topics := subscriptiontest.NewMemStore(), &subscriptiontest.FakeTopics{}
 		topics.Set(map[string][]uint32{"orders": {1}})
-		s, lead := placed(t, store, topics)
-		subscriptiontest.Declare(store, "mails", `{"topic":"orders"}`)
+		s, lead := newPlacementServer(t, store, topics)
+		subscriptiontest.ApplySubscription(store, "mails", `{"topic":"orders"}`)
 		lead(1)
-		frames := &memFrames{ctx: t.Context(), asks: make(chan *gestav1.ConsumeRequest, 1)}
-		frames.asks <- &gestav1.ConsumeRequest{Name: "mails", Max: proto.Uint32(1)}
+		frames := &memConsumerStream{ctx: t.Context(), requests: make(chan *gestav1.ConsumeRequest, 1)}
+		frames.requests <- &gestav1.ConsumeRequest{Name: "mails", Max: proto.Uint32(1)}
 		ended := make(chan error)
 		go func() { ended <- s.ServeConsumer(frames) }()
 		synctest.Wait()
-		if err := store.Withdraw(t.Context(), "subscription", "mails", nil); err != nil {
+		if err := store.DeleteResource(t.Context(), "subscription", "mails", nil); err != nil {
 			t.Fatal(err)
 		}
 		if err := <-ended; errs.CodeOf(err) != errs.NotFound {
@@ -36,19 +36,19 @@ func TestDeletedWithConsumers(t *testing.T) {
 	})
 }
 
-// memFrames is an in-memory consumer stream.
-type memFrames struct {
-	ctx  context.Context
-	asks chan *gestav1.ConsumeRequest
+// memConsumerStream is an in-memory consumer stream.
+type memConsumerStream struct {
+	ctx      context.Context
+	requests chan *gestav1.ConsumeRequest
 }
 
-func (f *memFrames) Context() context.Context            { return f.ctx }
-func (f *memFrames) Send(*gestav1.ConsumeResponse) error { return nil }
-func (f *memFrames) Draining() <-chan struct{}           { return nil }
+func (f *memConsumerStream) Context() context.Context            { return f.ctx }
+func (f *memConsumerStream) Send(*gestav1.ConsumeResponse) error { return nil }
+func (f *memConsumerStream) Draining() <-chan struct{}           { return nil }
 
-func (f *memFrames) Recv() (*gestav1.ConsumeRequest, error) {
+func (f *memConsumerStream) Recv() (*gestav1.ConsumeRequest, error) {
 	select {
-	case q := <-f.asks:
+	case q := <-f.requests:
 		return q, nil
 	case <-f.ctx.Done():
 		return nil, io.EOF

@@ -17,13 +17,13 @@ import (
 // only while the event exists.
 func TestHoldMessages(t *testing.T) {
 	testkit.Bubble(t, func(t *testing.T) {
-		log, sink := subscriptiontest.NewMemLog(), &subscriptiontest.PickySink{Refuses: "*", With: &subscription.Failure{Fault: subscription.FaultPark, Code: "422", Message: "no customer Ada"}}
+		log, sink := subscriptiontest.NewMemLog(), &subscriptiontest.RejectingSink{RejectKey: "*", Failure: &subscription.Failure{Fault: subscription.FaultPark, Code: "422", Message: "no customer Ada"}}
 		leader := inLanes(t, log, sink, `,"on_error":"park_event"`)
 		follower := NewServer(runner.NewSubscriptions(webhookOptions(leader.store, log, sink)), leader.store, func(ctx context.Context, method string, body []byte) []peer.Result[peer.Raw] {
 			var mux peer.Mux
 			leader.ServePeers(&mux)
-			answer, err := mux.Serve(ctx, method, body)
-			return []peer.Result[peer.Raw]{{Response: answer, Err: err}}
+			resp, err := mux.Serve(ctx, method, body)
+			return []peer.Result[peer.Raw]{{Response: resp, Err: err}}
 		})
 		log.Add("orders", keyIn(1), "Paid", 2)
 		<-time.After(time.Minute)

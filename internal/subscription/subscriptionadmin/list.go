@@ -21,12 +21,12 @@ func (s *Server) ListSubscriptions(ctx context.Context, q *gestav1.ListSubscript
 	if err := s.checkExists(ctx, q.GetName()); err != nil {
 		return nil, err
 	}
-	s.local.WaitStarted(ctx, q.GetName(), runner.StatusWait)
+	s.local.WaitStarted(ctx, q.GetName(), runner.StatusTimeout)
 	list, err := s.list(ctx, q)
 	if err != nil {
 		return nil, err
 	}
-	for _, other := range methodList.Collect(ctx, s.others, q) {
+	for _, other := range methodList.Collect(ctx, s.callPeers, q) {
 		list.Lanes = append(list.Lanes, other.response.GetLanes()...)
 	}
 	s.addMissing(q.GetName(), list)
@@ -49,13 +49,13 @@ func (s *Server) checkExists(ctx context.Context, name string) error {
 		return err
 	}
 	if _, declared := s.store.Resource(resource.KindSubscription, name); !declared {
-		return errNotDeclared(name)
+		return errSubscriptionNotFound(name)
 	}
 	return nil
 }
 
-// errNotDeclared returns the error for a subscription that does not exist.
-func errNotDeclared(name string) error {
+// errSubscriptionNotFound returns the error for a subscription that does not exist.
+func errSubscriptionNotFound(name string) error {
 	return errs.New(errs.NotFound, "subscription %.80q not found; see `gesta get subscription`", name).With("field", "name")
 }
 
@@ -79,11 +79,11 @@ func (s *Server) addMissing(name string, list *gestav1.ListSubscriptionsResponse
 	for _, l := range list.GetLanes() {
 		exists[place{l.GetSubscription(), l.GetShard(), l.GetLane()}] = true
 	}
-	declared, _, _ := s.store.Declared(resource.KindSubscription)
+	declared, _, _ := s.store.Resources(resource.KindSubscription)
 	reported := func(name string, shard, number uint32) bool { return exists[place{name, shard, number}] }
 	for _, l := range s.local.Unreported(declared, name, reported) {
 		list.Lanes = append(list.Lanes, &gestav1.SubscriptionLane{
-			Subscription: l.Subscription, Shard: l.Shard, Lane: uint32(l.Lane), State: l.State, Reason: l.Reason, PolicyHeld: l.PolicyHeld,
+			Subscription: l.Subscription, Shard: l.Shard, Lane: uint32(l.Lane), State: l.State, Reason: l.Reason, PolicyHeld: l.PolicySuspended,
 		})
 	}
 }
@@ -95,12 +95,12 @@ func laneMessage(l *lane.Status) *gestav1.SubscriptionLane {
 		Position: l.Position.String(), Offset: l.Position.Offset, Head: l.Head, Lag: l.Lag(), WaitingSince: timeMessage(l.Oldest),
 		Delivered: l.Counts.Delivered, Failures: l.Counts.Failures, Skipped: l.Counts.Skipped, LastError: l.LastError,
 		Unanswered: l.FilterErrors.Count, UnansweredTypes: l.FilterErrors.Types, LastUnanswered: l.FilterErrors.Last, Rate: math.Round(l.Rate*10) / 10,
-		PolicyHeld: l.PolicyHeld, NewestHandled: l.Reached,
+		PolicyHeld: l.PolicySuspended, NewestHandled: l.Reached,
 	}
 	for _, h := range l.Held {
 		m.Held = append(m.Held, &gestav1.HeldStream{
-			Topic: h.Topic, Key: h.Key, Revision: h.Revision, Alone: h.Alone != 0, Parked: h.Parked(), Tries: uint32(h.Tries),
-			Since: timeMessage(fromUnixMilli(h.Since)), Next: timeMessage(fromUnixMilli(h.Next)), Reason: h.Reason,
+			Topic: h.Topic, Key: h.Key, Revision: h.Revision, Alone: h.EventRevision != 0, Parked: h.Parked(), Tries: uint32(h.Attempts),
+			Since: timeMessage(fromUnixMilli(h.Since)), Next: timeMessage(fromUnixMilli(h.RetryAt)), Reason: h.Reason,
 		})
 	}
 	return m

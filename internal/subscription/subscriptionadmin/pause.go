@@ -39,7 +39,7 @@ func (s *Server) storePause(ctx context.Context, q *gestav1.PauseSubscriptionReq
 		}
 	}
 	if q.WithPolicy != nil {
-		if err := s.store.HoldPolicy(ctx, q.GetName(), !q.GetWithPolicy()); err != nil {
+		if err := s.store.SetRetryForever(ctx, q.GetName(), !q.GetWithPolicy()); err != nil {
 			return err
 		}
 	}
@@ -58,7 +58,7 @@ func (s *Server) lanesOf(ctx context.Context, name string, lane *uint32) (int, e
 	if err := s.checkExists(ctx, name); err != nil {
 		return 0, err
 	}
-	declared, _, _ := s.store.Declared(resource.KindSubscription)
+	declared, _, _ := s.store.Resources(resource.KindSubscription)
 	all, found := s.local.LaneCount(declared, name)
 	if !found {
 		return 0, errs.New(errs.Invalid, "a lane was specified without a subscription; specify the subscription's name too").With("field", "name")

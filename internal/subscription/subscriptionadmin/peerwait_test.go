@@ -18,16 +18,16 @@ import (
 func TestWaitOnFollower(t *testing.T) {
 	testkit.Bubble(t, func(t *testing.T) {
 		log := subscriptiontest.NewMemLog()
-		leader := inLanes(t, log, &subscriptiontest.PickySink{Refuses: "*"}, "")
+		leader := inLanes(t, log, &subscriptiontest.RejectingSink{RejectKey: "*"}, "")
 		log.Add("orders", "a", "Paid", 1)
 		callLeader := func(ctx context.Context, method string, body []byte) []peer.Result[peer.Raw] {
 			var mux peer.Mux
 			leader.ServePeers(&mux)
-			answer, err := mux.Serve(ctx, method, body)
+			resp, err := mux.Serve(ctx, method, body)
 			if <-time.After(7 * time.Millisecond); ctx.Err() != nil {
 				err = errs.New(errs.UnknownOutcome, "the node did not answer")
 			}
-			return []peer.Result[peer.Raw]{{Response: answer, Err: err}}
+			return []peer.Result[peer.Raw]{{Response: resp, Err: err}}
 		}
 		options := webhookOptions(leader.store, log, nil)
 		options.Topics = func() (map[string][]uint32, <-chan struct{}) { return map[string][]uint32{"orders": {1}}, nil }

@@ -18,14 +18,14 @@ import (
 	"github.com/gesta-db/gesta/test/testkit"
 )
 
-// placed returns a Server for the store and topics, and a function that starts leading a shard.
-func placed(t *testing.T, store *subscriptiontest.MemStore, topics *subscriptiontest.FakeTopics) (*Server, func(shard uint32) (end func())) {
-	hook := func(*resource.Subscription) (subscription.Receiver, error) {
-		return subscription.Receiver{Sink: &subscriptiontest.MemHook{}}, nil
+// newPlacementServer returns a Server for the store and topics, and a function that starts leading a shard.
+func newPlacementServer(t *testing.T, store *subscriptiontest.MemStore, topics *subscriptiontest.FakeTopics) (*Server, func(shard uint32) (end func())) {
+	hook := func(*resource.Subscription) (subscription.OpenedSink, error) {
+		return subscription.OpenedSink{Sink: &subscriptiontest.MemSink{}}, nil
 	}
 	m := runner.NewSubscriptions(runner.Options{
-		Declared: store.Declared, Topics: topics.List, Logger: slog.New(slog.DiscardHandler), Factories: map[string]subscription.Factory{"http": hook},
-		Shard: func(uint32) (uint64, bool) { return 0, false },
+		Resources: store.Resources, Topics: topics.List, Logger: slog.New(slog.DiscardHandler), Factories: map[string]subscription.Factory{"http": hook},
+		ShardState: func(uint32) (uint64, bool) { return 0, false },
 	})
 	none := func(context.Context, string, []byte) []peer.Result[peer.Raw] { return nil }
 	return NewServer(m, store, none), func(shard uint32) func() {
@@ -58,9 +58,9 @@ func TestLanePlacement(t *testing.T) {
 	testkit.Bubble(t, func(t *testing.T) {
 		store, topics := subscriptiontest.NewMemStore(), &subscriptiontest.FakeTopics{}
 		topics.Set(map[string][]uint32{"orders": {1}, "paid": {2, 3}})
-		s, lead := placed(t, store, topics)
-		subscriptiontest.Declare(store, "mails", subscriptiontest.Mails)
-		subscriptiontest.Declare(store, "eu", `{"topic":"eu-*","to":{"http":{"url":"http://mail.example"}}}`)
+		s, lead := newPlacementServer(t, store, topics)
+		subscriptiontest.ApplySubscription(store, "mails", subscriptiontest.WebhookSpec)
+		subscriptiontest.ApplySubscription(store, "eu", `{"topic":"eu-*","to":{"http":{"url":"http://mail.example"}}}`)
 		for shard := range uint32(3) {
 			lead(shard + 1)
 		}
@@ -87,8 +87,8 @@ func TestShardWithoutLeader(t *testing.T) {
 	testkit.Bubble(t, func(t *testing.T) {
 		store, topics := subscriptiontest.NewMemStore(), &subscriptiontest.FakeTopics{}
 		topics.Set(map[string][]uint32{"orders": {1, 2}})
-		s, lead := placed(t, store, topics)
-		subscriptiontest.Declare(store, "mails", subscriptiontest.Mails)
+		s, lead := newPlacementServer(t, store, topics)
+		subscriptiontest.ApplySubscription(store, "mails", subscriptiontest.WebhookSpec)
 		lead(1)
 		if got := s.shards(t, ""); len(got) != 2 || got[1] != subscription.Running || got[2] != subscription.Starting {
 			t.Errorf("shard 2 has no leader, and lanes are %v", got)
@@ -115,11 +115,11 @@ func TestUnreachableNode(t *testing.T) {
 	testkit.Bubble(t, func(t *testing.T) {
 		store, topics := subscriptiontest.NewMemStore(), &subscriptiontest.FakeTopics{}
 		topics.Set(map[string][]uint32{"orders": {1, 2}})
-		s, lead := placed(t, store, topics)
-		s.others = func(context.Context, string, []byte) []peer.Result[peer.Raw] {
+		s, lead := newPlacementServer(t, store, topics)
+		s.callPeers = func(context.Context, string, []byte) []peer.Result[peer.Raw] {
 			return []peer.Result[peer.Raw]{{Err: errs.New(errs.Unavailable, "node 3 cannot be reached")}}
 		}
-		subscriptiontest.Declare(store, "mails", subscriptiontest.Mails)
+		subscriptiontest.ApplySubscription(store, "mails", subscriptiontest.WebhookSpec)
 		lead(1)
 		replay := func() error {
 			_, err := s.ReplaySubscription(t.Context(), &gestav1.ReplaySubscriptionRequest{Name: "mails"})

@@ -52,7 +52,7 @@ func (m *memTxSink) Commit(_ context.Context, lane subscription.Lane, known subs
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if r := m.rows[lane]; r.Counter != known.Counter || r.Paused && len(events) > 0 {
-		return subscription.ErrMoved
+		return subscription.ErrCheckpointConflict
 	}
 	for _, e := range events {
 		m.tables[m.table][fmt.Sprintf("%s/%d", e.View.Key, e.View.Revision)]++
@@ -102,30 +102,30 @@ func (m *memDatabase) live() map[string]int {
 	return maps.Clone(m.tables["orders"])
 }
 
-// spoil corrupts the live table, as a wrong expression would.
-func (m *memDatabase) spoil() {
+// corrupt corrupts the live table, as a wrong expression would.
+func (m *memDatabase) corrupt() {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	clear(m.tables["orders"])
 	m.tables["orders"]["junk"] = 7
 }
 
-// rebuilding runs a subscription that fills a table, and returns a Server for it.
-func rebuilding(t *testing.T, with ...func(*runner.Options)) (*Server, *subscriptiontest.MemStore, *memDatabase, *subscriptiontest.MemLog) {
+// newRebuildServer runs a subscription that fills a table, and returns a Server for it.
+func newRebuildServer(t *testing.T, opts ...func(*runner.Options)) (*Server, *subscriptiontest.MemStore, *memDatabase, *subscriptiontest.MemLog) {
 	store, log := subscriptiontest.NewMemStore(), subscriptiontest.NewMemLog()
 	db := &memDatabase{rows: map[subscription.Lane]subscription.Row{}, tables: map[string]map[string]int{}}
-	subscriptiontest.Declare(store, "orders", subscriptiontest.OrderTable)
+	subscriptiontest.ApplySubscription(store, "orders", subscriptiontest.OrderTableSpec)
 	o := runner.Options{
-		Declared: store.Declared, Store: store, Logger: slog.New(slog.DiscardHandler),
-		Factories: map[string]subscription.Factory{"postgres": func(*resource.Subscription) (subscription.Receiver, error) {
-			return subscription.Receiver{TxSink: &memTxSink{db, "orders"}}, nil
+		Resources: store.Resources, Store: store, Logger: slog.New(slog.DiscardHandler),
+		Factories: map[string]subscription.Factory{"postgres": func(*resource.Subscription) (subscription.OpenedSink, error) {
+			return subscription.OpenedSink{TxSink: &memTxSink{db, "orders"}}, nil
 		}},
-		Shard: func(uint32) (uint64, bool) {
+		ShardState: func(uint32) (uint64, bool) {
 			_, end, _ := log.Head(context.Background(), nil, nil)
 			return end.Offset, false
 		},
 	}
-	for _, set := range with {
+	for _, set := range opts {
 		set(&o)
 	}
 	m := runner.NewSubscriptions(o)
@@ -161,14 +161,14 @@ func (m *memDatabase) has(t *testing.T, events int) {
 // TestRebuild rebuilds a table twice while events arrive, and checks that delivery continues.
 func TestRebuild(t *testing.T) {
 	testkit.Bubble(t, func(t *testing.T) {
-		s, store, db, log := rebuilding(t)
+		s, store, db, log := newRebuildServer(t)
 		log.Add("orders", "a", "Paid", 5)
 		synctest.Wait()
 		if a := s.rebuild(t, &gestav1.RebuildSubscriptionRequest{DryRun: true}); a.GetEvents() < 5 || len(a.GetNotes()) != 1 || len(store.All) != 1 {
 			t.Errorf("%v; %d resources exist", a, len(store.All))
 		}
 		for n := range 2 {
-			db.spoil()
+			db.corrupt()
 			s.rebuild(t, &gestav1.RebuildSubscriptionRequest{})
 			s.rebuild(t, &gestav1.RebuildSubscriptionRequest{}) // already in progress
 			log.Add("orders", "a", "Paid", 5)
@@ -189,16 +189,16 @@ func TestRebuild(t *testing.T) {
 // leaves nothing behind.
 func TestRebuildAfterChange(t *testing.T) {
 	testkit.Bubble(t, func(t *testing.T) {
-		s, store, db, log := rebuilding(t)
+		s, store, db, log := newRebuildServer(t)
 		db.slow = true
 		log.Add("orders", "a", "Paid", 5)
 		synctest.Wait()
 		rebuild := s.rebuild(t, &gestav1.RebuildSubscriptionRequest{}).GetRebuild()
 		first, _ := store.Resource("", rebuild)
-		subscriptiontest.Declare(store, "orders", strings.Replace(subscriptiontest.OrderTable, "{", `{"key_prefix":"a",`, 1))
+		subscriptiontest.ApplySubscription(store, "orders", strings.Replace(subscriptiontest.OrderTableSpec, "{", `{"key_prefix":"a",`, 1))
 		<-time.After(5 * time.Second)
 		synctest.Wait()
-		if second, under := store.Resource("", rebuild); !under || second.ID == first.ID || len(db.tables) != 2 {
+		if second, rebuilding := store.Resource("", rebuild); !rebuilding || second.ID == first.ID || len(db.tables) != 2 {
 			t.Fatalf("%+v, and %d tables", second, len(db.tables))
 		}
 		s.rebuild(t, &gestav1.RebuildSubscriptionRequest{Cancel: true})
@@ -210,27 +210,29 @@ func TestRebuildAfterChange(t *testing.T) {
 	})
 }
 
-// fakeReading is an event.Reading that migrates nothing. since is the resource version at which it last changed.
-type fakeReading struct {
+// fakeSchemaView is an event.SchemaView that migrates nothing. since is the resource version at which it last changed.
+type fakeSchemaView struct {
 	change func() uint64
 	since  atomic.Uint64
 }
 
-func (r *fakeReading) Change() uint64                                         { return r.change() }
-func (r *fakeReading) Mark(func(string) bool) uint64                          { return r.since.Load() }
-func (r *fakeReading) Since(_ func(string) bool, change uint64) bool          { return r.since.Load() > change }
-func (r *fakeReading) Names(_ []byte, types [][]byte) [][]byte                { return types }
-func (r *fakeReading) Is(*eventwire.View, [][]byte) bool                      { return true }
-func (r *fakeReading) Latest(event []byte, _ *eventwire.View) ([]byte, error) { return event, nil }
-func (r *fakeReading) Data(*eventwire.View) []byte                            { return nil }
+func (r *fakeSchemaView) ResourceVersion() uint64              { return r.change() }
+func (r *fakeSchemaView) Fingerprint(func(string) bool) uint64 { return r.since.Load() }
+func (r *fakeSchemaView) ChangedSince(_ func(string) bool, change uint64) bool {
+	return r.since.Load() > change
+}
+func (r *fakeSchemaView) WithAliases(_ []byte, types [][]byte) [][]byte          { return types }
+func (r *fakeSchemaView) HasType(*eventwire.View, [][]byte) bool                 { return true }
+func (r *fakeSchemaView) Latest(event []byte, _ *eventwire.View) ([]byte, error) { return event, nil }
+func (r *fakeSchemaView) DataAsJSON(*eventwire.View) []byte                      { return nil }
 
 // A rebuilt table must never mix rows from an older and a newer migration.
 func TestRebuildRestartsAfterSchemaChange(t *testing.T) {
 	testkit.Bubble(t, func(t *testing.T) {
-		by := &fakeReading{}
-		s, store, db, log := rebuilding(t, func(o *runner.Options) {
-			by.change = func() uint64 { _, change, _ := o.Store.Declared(""); return change }
-			o.Reading = func() event.Reading { return by }
+		by := &fakeSchemaView{}
+		s, store, db, log := newRebuildServer(t, func(o *runner.Options) {
+			by.change = func() uint64 { _, change, _ := o.Store.Resources(""); return change }
+			o.SchemaView = func() event.SchemaView { return by }
 		})
 		db.slow = true
 		log.Add("orders", "a", "Paid", 5)
@@ -238,11 +240,11 @@ func TestRebuildRestartsAfterSchemaChange(t *testing.T) {
 		rebuild := s.rebuild(t, &gestav1.RebuildSubscriptionRequest{}).GetRebuild()
 		first, _ := store.Resource("", rebuild)
 		by.since.Store(first.Version().Change + 1)
-		subscriptiontest.Declare(store, "other", strings.Replace(subscriptiontest.OrderTable, "orders", "others", 1))
+		subscriptiontest.ApplySubscription(store, "other", strings.Replace(subscriptiontest.OrderTableSpec, "orders", "others", 1))
 		<-time.After(5 * time.Second)
 		synctest.Wait()
-		second, under := store.Resource("", rebuild)
-		if !under || second.ID == first.ID {
+		second, rebuilding := store.Resource("", rebuild)
+		if !rebuilding || second.ID == first.ID {
 			t.Fatalf("%+v", second)
 		}
 		<-time.After(5 * time.Second)
@@ -253,14 +255,14 @@ func TestRebuildRestartsAfterSchemaChange(t *testing.T) {
 	})
 }
 
-// Events that are appended after Taken returns must be delivered under the new definition.
-func TestTakenStopsOldWorkers(t *testing.T) {
+// Events that are appended after WaitApplied returns must be delivered under the new definition.
+func TestWaitAppliedStopsOldWorkers(t *testing.T) {
 	testkit.Bubble(t, func(t *testing.T) {
-		s, store, db, log := rebuilding(t)
+		s, store, db, log := newRebuildServer(t)
 		log.Add("orders", "a", "Paid", 1)
 		synctest.Wait()
-		subscriptiontest.Declare(store, "orders", strings.Replace(subscriptiontest.OrderTable, "orders", "payments", 1))
-		s.Taken(t.Context())
+		subscriptiontest.ApplySubscription(store, "orders", strings.Replace(subscriptiontest.OrderTableSpec, "orders", "payments", 1))
+		s.WaitApplied(t.Context())
 		log.Add("orders", "a", "Paid", 1)
 		log.Add("payments", "b", "Paid", 1)
 		synctest.Wait()

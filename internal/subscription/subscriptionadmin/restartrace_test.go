@@ -26,15 +26,15 @@ func (slowTable) Close() { <-time.After(100 * time.Millisecond) }
 func slowNode(t *testing.T) (*Server, *subscriptiontest.MemStore, *subscriptiontest.FakeTopics) {
 	store, topics, tables := subscriptiontest.NewMemStore(), &subscriptiontest.FakeTopics{}, &subscriptiontest.LaneTables{}
 	topics.Set(map[string][]uint32{"orders": {1}})
-	subscriptiontest.Declare(store, "table", subscriptiontest.OrderTable)
+	subscriptiontest.ApplySubscription(store, "table", subscriptiontest.OrderTableSpec)
 	m := runner.NewSubscriptions(runner.Options{
-		Declared: store.Declared, Topics: topics.List, Logger: slog.New(slog.DiscardHandler),
-		Factories: map[string]subscription.Factory{"postgres": func(*resource.Subscription) (subscription.Receiver, error) {
+		Resources: store.Resources, Topics: topics.List, Logger: slog.New(slog.DiscardHandler),
+		Factories: map[string]subscription.Factory{"postgres": func(*resource.Subscription) (subscription.OpenedSink, error) {
 			<-time.After(100 * time.Millisecond)
-			return subscription.Receiver{TxSink: slowTable{tables}}, nil
+			return subscription.OpenedSink{TxSink: slowTable{tables}}, nil
 		}},
-		Shard: func(uint32) (uint64, bool) { return 0, false },
-		Leads: func(uint32) bool { return true },
+		ShardState: func(uint32) (uint64, bool) { return 0, false },
+		IsLeader:   func(uint32) bool { return true },
 	})
 	for _, shard := range []uint32{1, 2} {
 		done := make(chan struct{})
@@ -80,13 +80,13 @@ func TestCallsWhileLanesRestart(t *testing.T) {
 	causes := map[string]func(*subscriptiontest.MemStore, *subscriptiontest.FakeTopics){
 		"node start": nil,
 		"new definition": func(store *subscriptiontest.MemStore, _ *subscriptiontest.FakeTopics) {
-			subscriptiontest.Declare(store, "table", `{"concurrency":2,`+subscriptiontest.OrderTable[1:])
+			subscriptiontest.ApplySubscription(store, "table", `{"concurrency":2,`+subscriptiontest.OrderTableSpec[1:])
 		},
 		"new shard": func(_ *subscriptiontest.MemStore, topics *subscriptiontest.FakeTopics) {
 			topics.Set(map[string][]uint32{"orders": {1, 2}})
 		},
 		"policy change": func(store *subscriptiontest.MemStore, _ *subscriptiontest.FakeTopics) {
-			_ = store.HoldPolicy(context.Background(), "table", true)
+			_ = store.SetRetryForever(context.Background(), "table", true)
 		},
 	}
 	for cause, change := range causes {
@@ -139,9 +139,9 @@ func TestOneStreamOnSeveralNodes(t *testing.T) {
 	testkit.Bubble(t, func(t *testing.T) {
 		store, topics := subscriptiontest.NewMemStore(), &subscriptiontest.FakeTopics{}
 		topics.Set(map[string][]uint32{"orders": {1, 2}})
-		subscriptiontest.Declare(store, "mails", subscriptiontest.Mails)
-		s, _ := placed(t, store, topics)
-		s.others = func(context.Context, string, []byte) []peer.Result[peer.Raw] {
+		subscriptiontest.ApplySubscription(store, "mails", subscriptiontest.WebhookSpec)
+		s, _ := newPlacementServer(t, store, topics)
+		s.callPeers = func(context.Context, string, []byte) []peer.Result[peer.Raw] {
 			return []peer.Result[peer.Raw]{{Response: coversShard1}, {Err: errs.New(errs.NotFound, "no failing event")}}
 		}
 		q := &gestav1.SkipEventRequest{Name: "mails", Topic: "orders", Key: "a", Revision: 1}
@@ -170,9 +170,9 @@ func TestSkipFailingIsNotRetried(t *testing.T) {
 		testkit.Bubble(t, func(t *testing.T) {
 			store, topics := subscriptiontest.NewMemStore(), &subscriptiontest.FakeTopics{}
 			topics.Set(map[string][]uint32{"orders": {1, 2}})
-			subscriptiontest.Declare(store, "mails", subscriptiontest.Mails)
-			s, _ := placed(t, store, topics)
-			s.others = func(context.Context, string, []byte) []peer.Result[peer.Raw] { return c.peers }
+			subscriptiontest.ApplySubscription(store, "mails", subscriptiontest.WebhookSpec)
+			s, _ := newPlacementServer(t, store, topics)
+			s.callPeers = func(context.Context, string, []byte) []peer.Result[peer.Raw] { return c.peers }
 			_, err := s.SkipEvent(t.Context(), &gestav1.SkipEventRequest{Name: "mails", Lane: new(uint32)})
 			if c.unknown && errs.CodeOf(err) != errs.UnknownOutcome || !c.unknown && err != nil {
 				t.Errorf("%s: got %v, want an unknown outcome: %v", name, err, c.unknown)

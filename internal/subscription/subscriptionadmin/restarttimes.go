@@ -13,7 +13,7 @@ var methodRestartTimes = peer.NewMethod[peer.Empty, runner.RestartTimes]("subscr
 // RestartTimes returns the restart times of the lanes on all nodes that respond.
 func (s *Server) RestartTimes(ctx context.Context) runner.RestartTimes {
 	all := s.local.RestartTimes(ctx)
-	for _, some := range methodRestartTimes.Collect(ctx, s.others, peer.Empty{}) {
+	for _, some := range methodRestartTimes.Collect(ctx, s.callPeers, peer.Empty{}) {
 		for name, shards := range some {
 			for shard, at := range shards {
 				all.Add(name, shard, at)

@@ -25,14 +25,14 @@ import (
 // the other nodes for theirs.
 type Server struct {
 	gestav1.UnimplementedSubscriptionsServer
-	local  *runner.Subscriptions
-	store  runner.Store
-	others peer.Broadcaster
+	local     *runner.Subscriptions
+	store     runner.Store
+	callPeers peer.Broadcaster
 }
 
 // NewServer returns a Server.
 func NewServer(here *runner.Subscriptions, s runner.Store, others peer.Broadcaster) *Server {
-	return &Server{local: here, store: s, others: others}
+	return &Server{local: here, store: s, callPeers: others}
 }
 
 // methodWaitApplied is the peer method that waits until a node runs the current resource version.
@@ -41,13 +41,13 @@ var methodWaitApplied = peer.NewMethod[peer.Empty, peer.Empty]("subscriptions.ta
 // waitAppliedTimeout limits how long an apply waits for that. A worker may be unable to stop until its sink responds.
 const waitAppliedTimeout = 3 * time.Second
 
-// Taken waits until subscriptions and other resource-driven workers run the current resource version on all nodes, so
+// WaitApplied waits until subscriptions and other resource-driven workers run the current resource version on all nodes, so
 // that events appended afterwards are not delivered under an old definition. It gives up after a few seconds.
-func (s *Server) Taken(ctx context.Context) {
+func (s *Server) WaitApplied(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, waitAppliedTimeout)
 	defer cancel()
 	var others sync.WaitGroup
-	others.Go(func() { methodWaitApplied.Broadcast(ctx, s.others, peer.Empty{}) })
+	others.Go(func() { methodWaitApplied.Broadcast(ctx, s.callPeers, peer.Empty{}) })
 	s.local.WaitAllApplied(ctx)
 	others.Wait()
 }
@@ -102,7 +102,7 @@ func (s *Server) restart(ctx context.Context, q *gestav1.RestartSubscriptionRequ
 	if err != nil {
 		return nil, err
 	}
-	n, err := s.local.Restart(ctx, q.GetName(), q.Shard, runner.RestartOptions{From: from, Dry: q.GetDryRun(), Emptied: q.GetEmptied(), Lane: q.Lane})
+	n, err := s.local.Restart(ctx, q.GetName(), q.Shard, runner.RestartOptions{From: from, DryRun: q.GetDryRun(), Emptied: q.GetEmptied(), Lane: q.Lane})
 	return &gestav1.RestartSubscriptionResponse{Events: n}, err
 }
 
@@ -118,8 +118,8 @@ func (s *Server) RebuildSubscription(ctx context.Context, q *gestav1.RebuildSubs
 	if !ok {
 		return nil, errs.New(errs.NotFound, "subscription %s not found; see `gesta get subscription`", q.GetName())
 	}
-	declared, _, _ := s.store.Declared(resource.KindSubscription)
-	sources, _, _ := s.store.Declared(resource.KindSource)
+	declared, _, _ := s.store.Resources(resource.KindSubscription)
+	sources, _, _ := s.store.Resources(resource.KindSource)
 	if err := runner.ValidateRebuild(&live, declared, sources); err != nil {
 		return nil, err
 	}
@@ -136,7 +136,7 @@ func (s *Server) RebuildSubscription(ctx context.Context, q *gestav1.RebuildSubs
 		sum.Notes = append(sum.Notes, slices.DeleteFunc(a.GetNotes(), func(note string) bool { return slices.Contains(sum.Notes, note) })...)
 	}
 	if err == nil && !q.GetDryRun() {
-		_, _, err = s.store.Declare(ctx, runner.RebuildOf(&live))
+		_, _, err = s.store.ApplyResources(ctx, runner.RebuildOf(&live))
 	}
 	return sum, err
 }
@@ -144,15 +144,15 @@ func (s *Server) RebuildSubscription(ctx context.Context, q *gestav1.RebuildSubs
 // cancelRebuild drops the shadow table of a rebuild in progress and deletes the rebuild.
 func (s *Server) cancelRebuild(ctx context.Context, q *gestav1.RebuildSubscriptionRequest) (*gestav1.RebuildSubscriptionResponse, error) {
 	none := &gestav1.RebuildSubscriptionResponse{}
-	rebuild, under := s.store.Resource(resource.KindSubscription, q.GetName()+subscription.RebuildSuffix)
-	if !under {
+	rebuild, rebuilding := s.store.Resource(resource.KindSubscription, q.GetName()+subscription.RebuildSuffix)
+	if !rebuilding {
 		return none, errs.New(errs.NotFound, "no rebuild is in progress for subscription %s", q.GetName())
 	}
 	_, err := broadcast(ctx, s, methodRebuild, q, s.rebuildable)
 	if err != nil && errs.CodeOf(err) != errs.NotFound {
 		return none, err
 	}
-	return none, runner.WithdrawRebuild(ctx, s.store, &rebuild)
+	return none, runner.DeleteRebuild(ctx, s.store, &rebuild)
 }
 
 // rebuildable handles a rebuild request for the lanes on this node. It does not modify resources.
@@ -183,7 +183,7 @@ func (s *Server) ReplaySubscription(ctx context.Context, q *gestav1.ReplaySubscr
 
 // replay retries the blocked events of the lanes on this node.
 func (s *Server) replay(ctx context.Context, q *gestav1.ReplaySubscriptionRequest) (*gestav1.ReplaySubscriptionResponse, error) {
-	return &gestav1.ReplaySubscriptionResponse{}, s.local.Replay(ctx, q.GetName(), subscription.HoldKey{Topic: q.GetTopic(), Key: q.GetKey(), Alone: q.GetRevision()})
+	return &gestav1.ReplaySubscriptionResponse{}, s.local.Replay(ctx, q.GetName(), subscription.HoldKey{Topic: q.GetTopic(), Key: q.GetKey(), EventRevision: q.GetRevision()})
 }
 
 // SkipEvent skips a failing event on the node whose lane it blocks.

@@ -22,12 +22,12 @@ import (
 
 // webhookOptions returns the options of a node whose webhooks deliver to sink.
 func webhookOptions(store runner.Store, log runner.Log, sink subscription.Sink) runner.Options {
-	open := func(*resource.Subscription) (subscription.Receiver, error) {
-		return subscription.Receiver{Sink: sink}, nil
+	open := func(*resource.Subscription) (subscription.OpenedSink, error) {
+		return subscription.OpenedSink{Sink: sink}, nil
 	}
 	return runner.Options{
-		Declared: store.Declared, Logger: slog.New(slog.DiscardHandler), Factories: map[string]subscription.Factory{"http": open},
-		Shard: func(uint32) (uint64, bool) {
+		Resources: store.Resources, Logger: slog.New(slog.DiscardHandler), Factories: map[string]subscription.Factory{"http": open},
+		ShardState: func(uint32) (uint64, bool) {
 			_, end, _ := log.Head(context.Background(), nil, nil)
 			return end.Offset, false
 		},
@@ -39,7 +39,7 @@ func inLanes(t *testing.T, log runner.Log, sink subscription.Sink, more string) 
 	store := subscriptiontest.NewMemStore()
 	spec := `{"topic":"orders","lanes":4,"order":"strict","from":"start","to":{"http":{"url":"http://mail.example"}}` + more + "}"
 	item := resource.Item{Kind: "subscription", Name: "Mails", Spec: json.RawMessage(spec)}
-	if _, _, err := store.Declare(t.Context(), resource.Application{Items: []resource.Item{item}}); err != nil {
+	if _, _, err := store.ApplyResources(t.Context(), resource.ChangeSet{Items: []resource.Item{item}}); err != nil {
 		t.Fatal(err)
 	}
 	m := runner.NewSubscriptions(webhookOptions(store, log, sink))
@@ -68,9 +68,9 @@ func keyIn(lane int) string {
 	}
 }
 
-// TestPoliciesInOrder checks each error policy in strict order. Only the failing event's lane is affected, and a parked
+// TestErrorPoliciesInStrictOrder checks each error policy in strict order. Only the failing event's lane is affected, and a parked
 // event is listed and can be replayed.
-func TestPoliciesInOrder(t *testing.T) {
+func TestErrorPoliciesInStrictOrder(t *testing.T) {
 	for policy, want := range map[string]struct {
 		state          string
 		tries, good    int
@@ -89,7 +89,7 @@ func TestPoliciesInOrder(t *testing.T) {
 				for subscription.LaneOf([]byte(next), 4) != 1 {
 					next += "0"
 				}
-				log, sink := subscriptiontest.NewMemLog(), &subscriptiontest.PickySink{Refuses: bad}
+				log, sink := subscriptiontest.NewMemLog(), &subscriptiontest.RejectingSink{RejectKey: bad}
 				s := inLanes(t, log, sink, policy)
 				log.Add("orders", bad, "Paid", 1)
 				log.Add("orders", next, "Paid", 2)
@@ -99,8 +99,8 @@ func TestPoliciesInOrder(t *testing.T) {
 				if lane.GetState() != want.state || len(lane.GetHeld()) != want.held || sink.Count(next) != want.good || sink.Count(other) != 3 {
 					t.Errorf("%v; %d and %d were delivered", lane, sink.Count(next), sink.Count(other))
 				}
-				if tries := sink.Tried() - sink.Total(); tries != want.tries {
-					t.Errorf("%d attempts", tries)
+				if attempts := sink.AttemptCount() - sink.Total(); attempts != want.tries {
+					t.Errorf("%d attempts", attempts)
 				}
 				sink.Accept()
 				if _, err := s.ReplaySubscription(t.Context(), &gestav1.ReplaySubscriptionRequest{Name: "Mails"}); err != nil {
@@ -115,10 +115,10 @@ func TestPoliciesInOrder(t *testing.T) {
 	}
 }
 
-// TestReplayThatFailsInOrder checks that an event whose replay fails is parked again and blocks nothing.
-func TestReplayThatFailsInOrder(t *testing.T) {
+// TestFailedReplayInStrictOrder checks that an event whose replay fails is parked again and blocks nothing.
+func TestFailedReplayInStrictOrder(t *testing.T) {
 	testkit.Bubble(t, func(t *testing.T) {
-		log, sink := subscriptiontest.NewMemLog(), &subscriptiontest.PickySink{Refuses: keyIn(1)}
+		log, sink := subscriptiontest.NewMemLog(), &subscriptiontest.RejectingSink{RejectKey: keyIn(1)}
 		s := inLanes(t, log, sink, `,"on_error":"park_event","retry":{"attempts":1,"every":"5s"}`)
 		log.Add("orders", keyIn(1), "Paid", 1)
 		<-time.After(time.Second)
@@ -128,8 +128,8 @@ func TestReplayThatFailsInOrder(t *testing.T) {
 			}
 			<-time.After(time.Second)
 		}
-		if l := s.lane(t, 1); sink.Tried() != 3 || l.GetState() != subscription.Running || len(l.GetHeld()) != 1 || !l.GetHeld()[0].GetParked() {
-			t.Errorf("%d tries, %v", sink.Tried(), l)
+		if l := s.lane(t, 1); sink.AttemptCount() != 3 || l.GetState() != subscription.Running || len(l.GetHeld()) != 1 || !l.GetHeld()[0].GetParked() {
+			t.Errorf("%d tries, %v", sink.AttemptCount(), l)
 		}
 	})
 }
@@ -137,7 +137,7 @@ func TestReplayThatFailsInOrder(t *testing.T) {
 // TestOneLane pauses, resumes, restarts and skips in one lane while the others continue.
 func TestOneLane(t *testing.T) {
 	testkit.Bubble(t, func(t *testing.T) {
-		log, sink := subscriptiontest.NewMemLog(), &subscriptiontest.PickySink{}
+		log, sink := subscriptiontest.NewMemLog(), &subscriptiontest.RejectingSink{}
 		s := inLanes(t, log, sink, "")
 		one, other, number := keyIn(1), keyIn(2), uint32(1)
 		pause := func(paused bool) {
@@ -176,7 +176,7 @@ func TestOneLane(t *testing.T) {
 // TestSkipFailing checks that a skip affects only the failing event, even during a retry.
 func TestSkipFailing(t *testing.T) {
 	testkit.Bubble(t, func(t *testing.T) {
-		log, sink := subscriptiontest.NewMemLog(), &subscriptiontest.PickySink{Refuses: keyIn(1)}
+		log, sink := subscriptiontest.NewMemLog(), &subscriptiontest.RejectingSink{RejectKey: keyIn(1)}
 		s := inLanes(t, log, sink, "")
 		skip := func(lane uint32) errs.Code {
 			_, err := s.SkipEvent(t.Context(), &gestav1.SkipEventRequest{Name: "Mails", Lane: &lane})
@@ -201,7 +201,7 @@ func TestSkipFailing(t *testing.T) {
 
 // hangingSink blocks on a stream's first event until the delivery is canceled.
 type hangingSink struct {
-	subscriptiontest.PickySink
+	subscriptiontest.RejectingSink
 	hung chan struct{}
 }
 
@@ -211,7 +211,7 @@ func (h *hangingSink) Deliver(ctx context.Context, events []subscription.Event) 
 		close(h.hung)
 		return ctx.Err()
 	}
-	return h.PickySink.Deliver(ctx, events)
+	return h.RejectingSink.Deliver(ctx, events)
 }
 
 // TestSkipUnresponsive checks that an event can be skipped while the sink is not responding to it.
@@ -235,7 +235,7 @@ func TestSkipUnresponsive(t *testing.T) {
 // TestPolicySuspended checks that a suspended error policy does not apply until the subscription is resumed with it.
 func TestPolicySuspended(t *testing.T) {
 	testkit.Bubble(t, func(t *testing.T) {
-		log, sink, no, yes := subscriptiontest.NewMemLog(), &subscriptiontest.PickySink{Refuses: "*"}, false, true
+		log, sink, no, yes := subscriptiontest.NewMemLog(), &subscriptiontest.RejectingSink{RejectKey: "*"}, false, true
 		s := inLanes(t, log, sink, `,"on_error":"stop","retry":{"attempts":1,"every":"5s"}`)
 		for _, q := range []*gestav1.PauseSubscriptionRequest{{Paused: true, WithPolicy: &no}, {}} {
 			q.Name = "Mails"
@@ -245,7 +245,7 @@ func TestPolicySuspended(t *testing.T) {
 		}
 		log.Add("orders", keyIn(1), "Paid", 1)
 		<-time.After(time.Minute)
-		if l := s.lane(t, 1); l.GetState() != subscription.Retrying || !l.GetPolicyHeld() || sink.Tried() < 5 {
+		if l := s.lane(t, 1); l.GetState() != subscription.Retrying || !l.GetPolicyHeld() || sink.AttemptCount() < 5 {
 			t.Fatal(l)
 		}
 		if _, err := s.PauseSubscription(t.Context(), &gestav1.PauseSubscriptionRequest{Name: "Mails", WithPolicy: &yes}); err != nil {
@@ -261,12 +261,12 @@ func TestPolicySuspended(t *testing.T) {
 // TestDisabled checks that a disabled subscription delivers nothing and cannot be resumed.
 func TestDisabled(t *testing.T) {
 	testkit.Bubble(t, func(t *testing.T) {
-		log, sink := subscriptiontest.NewMemLog(), &subscriptiontest.PickySink{}
+		log, sink := subscriptiontest.NewMemLog(), &subscriptiontest.RejectingSink{}
 		s := inLanes(t, log, sink, `,"disabled":true`)
 		log.Add("orders", keyIn(1), "Paid", 1)
 		<-time.After(time.Second)
 		_, err := s.PauseSubscription(t.Context(), &gestav1.PauseSubscriptionRequest{Name: "Mails"})
-		if l := s.lane(t, 1); errs.CodeOf(err) != errs.Conflict || sink.Tried() != 0 || l.GetState() != subscription.Paused {
+		if l := s.lane(t, 1); errs.CodeOf(err) != errs.Conflict || sink.AttemptCount() != 0 || l.GetState() != subscription.Paused {
 			t.Errorf("%v %v", l, err)
 		}
 	})
@@ -299,10 +299,10 @@ func (r *watchedReader) Next(ctx context.Context) (event.Batch, error) {
 	return r.Reader.Next(ctx)
 }
 
-// TestIdleLanesCostNothing checks that lanes without events neither read nor write.
-func TestIdleLanesCostNothing(t *testing.T) {
+// TestIdleLanesPerformNoIO checks that lanes without events neither read nor write.
+func TestIdleLanesPerformNoIO(t *testing.T) {
 	testkit.Bubble(t, func(t *testing.T) {
-		log, sink := &watchedLog{MemLog: subscriptiontest.NewMemLog()}, &subscriptiontest.PickySink{}
+		log, sink := &watchedLog{MemLog: subscriptiontest.NewMemLog()}, &subscriptiontest.RejectingSink{}
 		inLanes(t, log, sink, "")
 		log.Add("orders", keyIn(1), "Paid", 3)
 		<-time.After(time.Minute)

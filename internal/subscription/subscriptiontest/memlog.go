@@ -22,12 +22,12 @@ import (
 
 // MemLog is an in-memory runner.Log.
 type MemLog struct {
-	mu     sync.Mutex
-	Events []subscription.Event
-	states map[string]*event.State
-	at     map[string]uint64 // revision of each snapshot in states
-	grown  chan struct{}
-	heads  map[subscription.HoldKey]uint64 // revision of each stream
+	mu             sync.Mutex
+	Events         []subscription.Event
+	states         map[string]*event.State
+	stateRevisions map[string]uint64 // revision of each snapshot in states
+	appended       chan struct{}
+	heads          map[subscription.HoldKey]uint64 // revision of each stream
 	// NoCommits simulates a node whose version does not report commits.
 	NoCommits bool
 	// TableReads counts the reads of table definitions.
@@ -44,7 +44,7 @@ type MemLog struct {
 
 // NewMemLog returns an empty log.
 func NewMemLog() *MemLog {
-	return &MemLog{grown: make(chan struct{}), states: map[string]*event.State{}, at: map[string]uint64{}, heads: map[subscription.HoldKey]uint64{}}
+	return &MemLog{appended: make(chan struct{}), states: map[string]*event.State{}, stateRevisions: map[string]uint64{}, heads: map[subscription.HoldKey]uint64{}}
 }
 
 // Trim deletes the events before an offset, as retention does.
@@ -112,10 +112,10 @@ func (l *MemLog) Append(_ context.Context, c *event.Commit) (o event.Outcome, er
 		l.Writes++
 	}
 	if c.State != nil {
-		l.states[string(s.Key)], l.at[string(s.Key)] = c.State, l.heads[streamKey(s)]
+		l.states[string(s.Key)], l.stateRevisions[string(s.Key)] = c.State, l.heads[streamKey(s)]
 	}
-	close(l.grown)
-	l.grown = make(chan struct{})
+	close(l.appended)
+	l.appended = make(chan struct{})
 	return o, nil
 }
 
@@ -132,11 +132,11 @@ func (l *MemLog) Position(offset int) position.Position {
 }
 
 // Load implements runner.Log.
-func (l *MemLog) Load(_ context.Context, spec event.LoadSpec) (got event.Loaded, err error) {
+func (l *MemLog) Load(_ context.Context, spec event.LoadSpec) (got event.LoadResult, err error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if s := l.states[string(spec.Key)]; s != nil && spec.After == 0 {
-		got.Carried, got.Base = s, l.at[string(spec.Key)]
+		got.Snapshot, got.Base = s, l.stateRevisions[string(spec.Key)]
 	}
 	got.Revision = max(got.Base, spec.After)
 	for _, e := range l.Events {
@@ -210,7 +210,7 @@ func (r *memReader) Next(ctx context.Context) (b event.Batch, err error) {
 			b.Events, commit = append(b.Events, e.Recorded), e.Commit
 		}
 		b.Position = r.l.Position(r.next)
-		grown := r.l.grown
+		grown := r.l.appended
 		r.l.mu.Unlock()
 		if len(b.Events) > 0 {
 			return b, nil

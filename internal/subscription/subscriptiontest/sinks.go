@@ -8,76 +8,76 @@ import (
 	"github.com/gesta-db/gesta/internal/subscription"
 )
 
-// PickySink rejects the events of one key, or of all keys if it is "*".
-type PickySink struct {
-	mu      sync.Mutex
-	Refuses string
-	With    *subscription.Failure
-	Got     map[string]int
-	tries   int
+// RejectingSink rejects the events of one key, or of all keys if it is "*".
+type RejectingSink struct {
+	mu        sync.Mutex
+	RejectKey string
+	Failure   *subscription.Failure
+	Received  map[string]int
+	attempts  int
 }
 
 // Deliver implements subscription.Sink.
-func (p *PickySink) Deliver(_ context.Context, events []subscription.Event) error {
+func (p *RejectingSink) Deliver(_ context.Context, events []subscription.Event) error {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.tries++
+	p.attempts++
 	for _, e := range events {
-		if key := string(e.View.Key); p.Refuses == "*" || key == p.Refuses {
-			if p.With != nil {
-				return p.With
+		if key := string(e.View.Key); p.RejectKey == "*" || key == p.RejectKey {
+			if p.Failure != nil {
+				return p.Failure
 			}
 			return &subscription.Failure{Code: "500"}
 		}
 	}
 	for _, e := range events {
-		if p.Got == nil {
-			p.Got = map[string]int{}
+		if p.Received == nil {
+			p.Received = map[string]int{}
 		}
-		p.Got[string(e.View.Key)]++
+		p.Received[string(e.View.Key)]++
 	}
 	return nil
 }
 
-// Tried returns the number of calls of Deliver.
-func (p *PickySink) Tried() int {
+// AttemptCount returns the number of calls of Deliver.
+func (p *RejectingSink) AttemptCount() int {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	return p.tries
+	return p.attempts
 }
 
 // Close implements subscription.Sink.
-func (p *PickySink) Close() {}
+func (p *RejectingSink) Close() {}
 
 // Accept makes the sink accept all events.
-func (p *PickySink) Accept() {
+func (p *RejectingSink) Accept() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.Refuses = ""
+	p.RejectKey = ""
 }
 
 // Count returns the number of accepted events of a key.
-func (p *PickySink) Count(key string) int {
+func (p *RejectingSink) Count(key string) int {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	return p.Got[key]
+	return p.Received[key]
 }
 
 // Total returns the number of accepted events.
-func (p *PickySink) Total() (n int) {
+func (p *RejectingSink) Total() (n int) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	for _, of := range p.Got {
+	for _, of := range p.Received {
 		n += of
 	}
 	return n
 }
 
 // LaneTables is a TxSink with one row per lane.
-type LaneTables struct{ of sync.Map }
+type LaneTables struct{ byLane sync.Map }
 
 func (l *LaneTables) lane(lane subscription.Lane) *MemTable {
-	table, _ := l.of.LoadOrStore(lane, NewMemTable())
+	table, _ := l.byLane.LoadOrStore(lane, NewMemTable())
 	return table.(*MemTable)
 }
 
@@ -101,7 +101,7 @@ func (l *LaneTables) Close() {}
 
 // Len returns the sum of MemTable.Len over all lanes.
 func (l *LaneTables) Len() (n int) {
-	l.of.Range(func(_, table any) bool {
+	l.byLane.Range(func(_, table any) bool {
 		n += table.(*MemTable).Len()
 		return true
 	})
@@ -113,9 +113,9 @@ type MemTable struct {
 	Mu     sync.Mutex
 	Row    subscription.Row
 	Counts map[string]int
-	Refuse func(*subscription.Event) error
-	// Lose reports whether to drop the response to a committed transaction.
-	Lose func() bool
+	Reject func(*subscription.Event) error
+	// DropResponse reports whether to drop the response to a committed transaction.
+	DropResponse func() bool
 	// Replaced simulates a checkpoint whose table has been replaced.
 	Replaced bool
 }
@@ -155,12 +155,12 @@ func (m *MemTable) Commit(_ context.Context, _ subscription.Lane, known subscrip
 	m.Mu.Lock()
 	defer m.Mu.Unlock()
 	if known.Counter != m.Row.Counter || m.Row.Paused && len(events) > 0 || m.Replaced && !known.Lost {
-		return subscription.ErrMoved
+		return subscription.ErrCheckpointConflict
 	}
 	m.Replaced = false
 	for i := range events {
-		if m.Refuse != nil {
-			if err := m.Refuse(&events[i]); err != nil {
+		if m.Reject != nil {
+			if err := m.Reject(&events[i]); err != nil {
 				return err
 			}
 		}
@@ -168,8 +168,8 @@ func (m *MemTable) Commit(_ context.Context, _ subscription.Lane, known subscrip
 	for _, e := range events {
 		m.Counts[fmt.Sprintf("%s/%d", e.View.Key, e.View.Revision)]++
 	}
-	if m.Row = (subscription.Row{Counter: m.Row.Counter + 1, Cursor: next, Paused: m.Row.Paused}); m.Lose != nil && m.Lose() {
-		return subscription.ErrUnknown
+	if m.Row = (subscription.Row{Counter: m.Row.Counter + 1, Cursor: next, Paused: m.Row.Paused}); m.DropResponse != nil && m.DropResponse() {
+		return subscription.ErrOutcomeUnknown
 	}
 	return nil
 }
@@ -191,14 +191,14 @@ func (m *MemTable) Len() int {
 	return len(m.Counts)
 }
 
-// MemHook is an in-memory Sink.
-type MemHook struct {
+// MemSink is an in-memory Sink.
+type MemSink struct {
 	mu  sync.Mutex
 	Got []subscription.Event
 }
 
 // Deliver implements subscription.Sink.
-func (m *MemHook) Deliver(_ context.Context, events []subscription.Event) error {
+func (m *MemSink) Deliver(_ context.Context, events []subscription.Event) error {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.Got = append(m.Got, events...)
@@ -206,4 +206,4 @@ func (m *MemHook) Deliver(_ context.Context, events []subscription.Event) error 
 }
 
 // Close implements subscription.Sink.
-func (m *MemHook) Close() {}
+func (m *MemSink) Close() {}

@@ -13,13 +13,13 @@ import (
 	"github.com/gesta-db/gesta/internal/resource"
 )
 
-// Mails is the definition of a subscription that delivers orders to a webhook.
-const Mails = `{"topic":"orders","to":{"http":{"url":"http://mail.example"}}}`
+// WebhookSpec is the definition of a subscription that delivers orders to a webhook.
+const WebhookSpec = `{"topic":"orders","to":{"http":{"url":"http://mail.example"}}}`
 
 // Definitions of subscriptions that write orders to PostgreSQL.
 const (
-	OrderTable = `{"topic":"orders","to":{"postgres":{"url":"postgres://db.example/x","table":"orders"}}}`
-	Balances   = `{"topic":"orders","to":{"postgres":{"url":"postgres://db.example/x","statements":{"Paid":{"sql":"update balance set total = total + 1"}}}}}`
+	OrderTableSpec = `{"topic":"orders","to":{"postgres":{"url":"postgres://db.example/x","table":"orders"}}}`
+	BalancesSpec   = `{"topic":"orders","to":{"postgres":{"url":"postgres://db.example/x","statements":{"Paid":{"sql":"update balance set total = total + 1"}}}}}`
 )
 
 // FakeTopics is a mutable map of topics to their shards.
@@ -29,7 +29,7 @@ type FakeTopics struct {
 	changed chan struct{}
 }
 
-// List implements runner.Options.Topics.
+// List implements runner.Options.MaxTopics.
 func (l *FakeTopics) List() (map[string][]uint32, <-chan struct{}) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -87,8 +87,8 @@ func (s *MemStore) PauseLane(_ context.Context, name string, lane, _ int, on boo
 	return nil
 }
 
-// HoldPolicy implements runner.Store.
-func (s *MemStore) HoldPolicy(_ context.Context, name string, on bool) error {
+// SetRetryForever implements runner.Store.
+func (s *MemStore) SetRetryForever(_ context.Context, name string, on bool) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	r := s.All[name]
@@ -112,8 +112,8 @@ func (s *MemStore) Resource(_, name string) (resource.Resource, bool) {
 	return r, ok
 }
 
-// Declared implements runner.Store.
-func (s *MemStore) Declared(string) (all []resource.Resource, change uint64, changed <-chan struct{}) {
+// Resources implements runner.Store.
+func (s *MemStore) Resources(string) (all []resource.Resource, change uint64, changed <-chan struct{}) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for _, name := range slices.Sorted(maps.Keys(s.All)) {
@@ -122,8 +122,8 @@ func (s *MemStore) Declared(string) (all []resource.Resource, change uint64, cha
 	return all, s.change, s.changed
 }
 
-// Declare implements runner.Store.
-func (s *MemStore) Declare(_ context.Context, a resource.Application) (effects []resource.Effect, change uint64, err error) {
+// ApplyResources implements runner.Store.
+func (s *MemStore) ApplyResources(_ context.Context, a resource.ChangeSet) (effects []resource.Effect, change uint64, err error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for _, item := range a.Items {
@@ -145,8 +145,8 @@ func (s *MemStore) Declare(_ context.Context, a resource.Application) (effects [
 	return nil, s.change, nil
 }
 
-// Withdraw implements runner.Store.
-func (s *MemStore) Withdraw(_ context.Context, _, name string, expect *uint64) error {
+// DeleteResource implements runner.Store.
+func (s *MemStore) DeleteResource(_ context.Context, _, name string, expect *uint64) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if _, known := s.All[name]; !known {
@@ -161,7 +161,7 @@ func (s *MemStore) Withdraw(_ context.Context, _, name string, expect *uint64) e
 	return nil
 }
 
-// Declare creates or updates a subscription.
-func Declare(s *MemStore, name, spec string) {
-	_, _, _ = s.Declare(context.Background(), resource.Application{Items: []resource.Item{{Kind: "subscription", Name: name, Spec: []byte(spec)}}})
+// ApplySubscription creates or updates a subscription.
+func ApplySubscription(s *MemStore, name, spec string) {
+	_, _, _ = s.ApplyResources(context.Background(), resource.ChangeSet{Items: []resource.Item{{Kind: "subscription", Name: name, Spec: []byte(spec)}}})
 }

@@ -40,7 +40,7 @@ const programEnv = "COSBANK_TEST_AS"
 func TestMain(m *testing.M) {
 	switch os.Getenv(programEnv) {
 	case "gesta":
-		os.Exit(cli.Main(os.Args[1:], cli.Process("v0.0.0-test")))
+		os.Exit(cli.Main(os.Args[1:], cli.ProcessEnvironment("v0.0.0-test")))
 	case "cosbank":
 		main()
 		os.Exit(0)
@@ -160,8 +160,8 @@ func (d *deployment) node(i int, peers, env []string) {
 	d.clients = append(d.clients, cospb.NewChiefOfStateServiceClient(conn))
 }
 
-// ask sends a command to any node, waiting for the node if it is down.
-func (d *deployment) ask(id, command string, amount uint64) (*cospb.ProcessCommandResponse, error) {
+// send sends a command to any node, waiting for the node if it is down.
+func (d *deployment) send(id, command string, amount uint64) (*cospb.ProcessCommandResponse, error) {
 	ctx, cancel := context.WithTimeout(context.Background(), testTimeout)
 	defer cancel()
 	return d.clients[testkit.Random.IntN(len(d.clients))].ProcessCommand(ctx, &cospb.ProcessCommandRequest{EntityId: id, Command: pack(command, amount)}, grpc.WaitForReady(true))
@@ -171,7 +171,7 @@ func (d *deployment) ask(id, command string, amount uint64) (*cospb.ProcessComma
 func (d *deployment) open(id string) {
 	d.t.Helper()
 	for deadline := time.Now().Add(testTimeout); ; {
-		_, err := d.ask(id, "open", 0)
+		_, err := d.send(id, "open", 0)
 		switch status.Code(err) {
 		case codes.OK, codes.AlreadyExists:
 			return
@@ -190,10 +190,10 @@ type account struct {
 	unknown  uint64 // credits with an unknown outcome
 }
 
-// use credits an account repeatedly.
-func (a *account) use(ctx context.Context, d *deployment, id string) error {
+// creditLoop credits an account repeatedly.
+func (a *account) creditLoop(ctx context.Context, d *deployment, id string) error {
 	for ctx.Err() == nil {
-		resp, err := d.ask(id, "credit", 1)
+		resp, err := d.send(id, "credit", 1)
 		switch status.Code(err) {
 		case codes.OK:
 			a.credited++
@@ -306,7 +306,7 @@ func (d *deployment) killUnderLoad(accounts []account) {
 	var using sync.WaitGroup
 	for i := range accounts {
 		using.Go(func() {
-			if err := accounts[i].use(ctx, d, fmt.Sprint("acc-", i)); err != nil {
+			if err := accounts[i].creditLoop(ctx, d, fmt.Sprint("acc-", i)); err != nil {
 				d.t.Error(err)
 			}
 		})

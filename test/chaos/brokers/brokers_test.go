@@ -24,7 +24,7 @@ import (
 	"github.com/gesta-db/gesta/test/testkit"
 )
 
-var last = flag.Duration("last", 0, "how long to inject faults; each fault runs at least once")
+var faultDuration = flag.Duration("last", 0, "how long to inject faults; each fault runs at least once")
 
 const (
 	// settleTimeout is how long the system may take to converge on a busy machine.
@@ -38,7 +38,7 @@ const asGesta = "BROKERS_TEST_AS_GESTA"
 
 func TestMain(m *testing.M) {
 	if os.Getenv(asGesta) != "" {
-		os.Exit(cli.Main(os.Args[1:], cli.Process("v0.0.0-test")))
+		os.Exit(cli.Main(os.Args[1:], cli.ProcessEnvironment("v0.0.0-test")))
 	}
 	_ = os.Setenv(asGesta, "yes")
 	os.Exit(m.Run())
@@ -87,7 +87,7 @@ func runWithFaults(t *testing.T, nodes int) {
 	}
 	working.Go(func() { w.produceExternally(ctx) })
 	appends.awaitProgress(t)
-	for began, first := time.Now(), true; first || time.Since(began) < *last; first = false {
+	for began, first := time.Now(), true; first || time.Since(began) < *faultDuration; first = false {
 		for _, which := range testkit.Random.Perm(faultKinds) {
 			w.injectFault(which)
 			if testkit.Random.IntN(3) > 0 {
@@ -99,7 +99,7 @@ func runWithFaults(t *testing.T, nodes int) {
 	cancel()
 	working.Wait()
 	appends.settle(t)
-	t.Logf("%d appends have succeeded", appends.wrote.Load())
+	t.Logf("%d appends have succeeded", appends.written.Load())
 	w.compare(appends)
 }
 
@@ -107,7 +107,7 @@ func runWithFaults(t *testing.T, nodes int) {
 func start(t *testing.T, nodes int) *testbed {
 	// A killed broker can rejoin only after its session expires.
 	k, err := servers.StartKafka("broker.session.timeout.ms=2000", "broker.heartbeat.interval.ms=500")
-	servers.Need(t, err)
+	servers.Require(t, err)
 	t.Cleanup(k.Stop)
 	w := &testbed{t: t, broker: k}
 	_, err = kadm.NewClient(w.kafka()).CreateTopic(t.Context(), partitions, 1, nil, "copies")
@@ -122,7 +122,7 @@ func start(t *testing.T, nodes int) *testbed {
 		w.nodes.Close(ctx)
 	})
 	must(t, w.nodes.StartAll(t.Context()))
-	must(t, w.nodes.Settled(t.Context()))
+	must(t, w.nodes.WaitStable(t.Context()))
 	file := filepath.Join(t.TempDir(), "declared.yaml")
 	must(t, os.WriteFile(file, fmt.Appendf(nil, resources, k.Addr), 0o600))
 	if out, err := w.gesta("apply", file, "--force"); err != nil {

@@ -45,7 +45,7 @@ func (w *testbed) compare(appends *history) {
 		case op.err != nil:
 		case op.result.Streams[0].FirstRevision != uint64(at):
 			w.t.Errorf("%s is in Kafka at revision %d of %s, but the append returned revision %d", data, at, key, op.result.Streams[0].FirstRevision)
-		case op.result.Overtaken == op.met(at):
+		case op.result.Overtaken == op.expectationMet(at):
 			w.t.Errorf("%s expected %s and has revision %d, overtaken: %t", data, op.append.Expect, at, op.result.Overtaken)
 		case slices.Contains(want[key][at:], data):
 			w.t.Errorf("%s is in Kafka more than once", data)

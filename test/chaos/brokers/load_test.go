@@ -21,8 +21,8 @@ func keyOf(i int) string { return fmt.Sprint("account-", i) }
 
 // history records the clients' appends and their results.
 type history struct {
-	client *client.Client
-	wrote  atomic.Int64
+	client  *client.Client
+	written atomic.Int64
 
 	mu  sync.Mutex
 	all []*appendOp
@@ -30,14 +30,14 @@ type history struct {
 
 // appendOp is an append and its result.
 type appendOp struct {
-	append client.Append
-	result client.Result
-	err    error
-	unsure bool // an earlier attempt may have written the event
+	append       client.Append
+	result       client.Result
+	err          error
+	maybeWritten bool // an earlier attempt may have written the event
 }
 
-// met reports whether the append's expected revision held, given the revision that the event received.
-func (op *appendOp) met(revision int) bool {
+// expectationMet reports whether the append's expected revision held, given the revision that the event received.
+func (op *appendOp) expectationMet(revision int) bool {
 	return op.append.Expect == client.Any() || op.append.Expect == client.Revision(uint64(revision-1))
 }
 
@@ -67,16 +67,16 @@ func (l *history) try(op *appendOp) {
 	defer cancel()
 	op.result, op.err = l.client.Append(ctx, op.append)
 	if op.err == nil {
-		l.wrote.Add(1)
+		l.written.Add(1)
 	}
-	op.unsure = op.unsure || client.CodeOf(op.err) == client.CodeUnknownOutcome
+	op.maybeWritten = op.maybeWritten || client.CodeOf(op.err) == client.CodeUnknownOutcome
 }
 
 // awaitProgress waits for another successful append, and then for a short random time.
 func (l *history) awaitProgress(t *testing.T) {
 	t.Helper()
-	before, began := l.wrote.Load(), time.Now()
-	for l.wrote.Load() == before {
+	before, began := l.written.Load(), time.Now()
+	for l.written.Load() == before {
 		if time.Since(began) > settleTimeout {
 			t.Fatalf("nothing was appended for %s", settleTimeout)
 		}
@@ -91,7 +91,7 @@ func (l *history) settle(t *testing.T) {
 	t.Helper()
 	deadline := time.Now().Add(settleTimeout)
 	for _, op := range l.all {
-		for op.unsure && op.err != nil && client.CodeOf(op.err) != client.CodeConflict {
+		for op.maybeWritten && op.err != nil && client.CodeOf(op.err) != client.CodeConflict {
 			if l.try(op); time.Now().After(deadline) {
 				t.Fatalf("the outcome of %s is unknown: %v", op.append.Events[0].ID, op.err)
 			}

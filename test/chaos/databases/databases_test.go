@@ -22,8 +22,8 @@ import (
 )
 
 var (
-	last = flag.Duration("last", 6*time.Second, "how long to run the workload while killing processes")
-	rows = flag.Int("rows", 50_000, "how many rows a large transaction has")
+	workloadDuration = flag.Duration("last", 6*time.Second, "how long to run the workload while killing processes")
+	rows             = flag.Int("rows", 50_000, "how many rows a large transaction has")
 )
 
 // settleTimeout is how long the target tables may take to catch up on a busy machine.
@@ -37,7 +37,7 @@ const asGesta = "DATABASES_TEST_AS_GESTA"
 
 func TestMain(m *testing.M) {
 	if os.Getenv(asGesta) != "" {
-		os.Exit(cli.Main(os.Args[1:], cli.Process("v0.0.0-test")))
+		os.Exit(cli.Main(os.Args[1:], cli.ProcessEnvironment("v0.0.0-test")))
 	}
 	_ = os.Setenv(asGesta, "yes")
 	os.Exit(m.Run())
@@ -111,7 +111,7 @@ func (w *testbed) start(count int) {
 		w.nodes.Close(ctx)
 	})
 	must(w.t, w.nodes.StartAll(w.t.Context()))
-	must(w.t, w.nodes.Settled(w.t.Context()))
+	must(w.t, w.nodes.WaitStable(w.t.Context()))
 }
 
 // apply applies resources. It uses --force because the connection check may time out on a busy machine.
@@ -143,7 +143,7 @@ func runWithFaults(t *testing.T, nodes int) {
 	for i := range uint64(3) {
 		working.Go(func() { app.work(ctx, rand.New(rand.NewPCG(i, uint64(nodes)))) })
 	}
-	for began := time.Now(); time.Since(began) < *last || app.committed.Load() < minTransactions; pause(ctx, time.Duration(testkit.Random.IntN(1500))*time.Millisecond) {
+	for began := time.Now(); time.Since(began) < *workloadDuration || app.committed.Load() < minTransactions; pause(ctx, time.Duration(testkit.Random.IntN(1500))*time.Millisecond) {
 		w.kill()
 	}
 	cancel()
@@ -258,7 +258,7 @@ func (w *testbed) logs() {
 func database(t *testing.T, settings ...string) *servers.Postgres {
 	t.Helper()
 	p, err := servers.StartPostgres(append(settings, "fsync=off")...)
-	servers.Need(t, err)
+	servers.Require(t, err)
 	t.Cleanup(p.Stop)
 	run(t, p, schema)
 	return p

@@ -21,7 +21,7 @@ func onMySQL(t *testing.T, f func(w *testbed, db *sql.DB, server *servers.MySQL,
 	for _, kind := range []string{"mysql", "mariadb"} {
 		t.Run(kind, func(t *testing.T) {
 			server, err := servers.StartMySQL(kind, "--sync-binlog=0", "--innodb-flush-log-at-trx-commit=2")
-			servers.Need(t, err)
+			servers.Require(t, err)
 			t.Cleanup(server.Stop)
 			config := driver.NewConfig()
 			config.User, config.Net, config.MultiStatements, config.Logger = "root", "tcp", true, &driver.NopLogger{}
@@ -186,8 +186,8 @@ var everyType = [][2]string{
 	{"point", "point(1, 2)"}, {"json", `'{"b": 1.5, "a": [1, null, "x\\"y"]}'`}, {"json", `'"text"'`}, {"json", "'[]'"},
 }
 
-// TestEveryTypeOfMySQL replicates values of every type into a table with the same definition.
-func TestEveryTypeOfMySQL(t *testing.T) {
+// TestAllMySQLTypes replicates values of every type into a table with the same definition.
+func TestAllMySQLTypes(t *testing.T) {
 	testkit.Chaos(t)
 	onMySQL(t, func(w *testbed, db *sql.DB, server *servers.MySQL, kind string) {
 		url := strings.TrimSuffix(server.URL, "/shop")

@@ -11,10 +11,10 @@ import (
 // skewedClock is a clock whose wall time can be offset while its monotonic time stays correct, as on a machine whose
 // clock is set wrong. A time.Time holds both readings.
 type skewedClock struct {
-	mu     sync.Mutex
-	ahead  time.Duration
-	gains  float64   // seconds gained per second
-	gained time.Time // when the drift started
+	mu         sync.Mutex
+	offset     time.Duration
+	driftRate  float64   // seconds gained per second
+	driftStart time.Time // when the drift started
 }
 
 var _ clock.Clock = (*skewedClock)(nil)
@@ -24,26 +24,26 @@ func (w *skewedClock) Now() time.Time {
 	now := time.Now()
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	return shiftWall(now, w.aheadAt(now))
+	return shiftWall(now, w.offsetAt(now))
 }
 
-func (w *skewedClock) aheadAt(now time.Time) time.Duration {
-	return w.ahead + time.Duration(w.gains*float64(now.Sub(w.gained)))
+func (w *skewedClock) offsetAt(now time.Time) time.Duration {
+	return w.offset + time.Duration(w.driftRate*float64(now.Sub(w.driftStart)))
 }
 
 // set offsets the clock by d and stops any drift.
 func (w *skewedClock) set(d time.Duration) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	w.ahead, w.gains = d, 0
+	w.offset, w.driftRate = d, 0
 }
 
 // drift makes the clock gain the given number of seconds per second from now on.
-func (w *skewedClock) drift(gains float64) {
+func (w *skewedClock) drift(rate float64) {
 	now := time.Now()
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	w.ahead, w.gained, w.gains = w.aheadAt(now), now, gains
+	w.offset, w.driftStart, w.driftRate = w.offsetAt(now), now, rate
 }
 
 // These constants describe the bit layout of a time.Time that has a monotonic reading. See the definition of time.Time.

@@ -32,7 +32,7 @@ func main() {
 			os.Exit(1)
 		}
 	}
-	process := cli.Process("faulty")
+	process := cli.ProcessEnvironment("faulty")
 	process.Node = []node.Option{node.WithFS(disk), node.WithClock(wall)}
 	os.Exit(cli.Main(os.Args[1:], process))
 }

@@ -25,10 +25,10 @@ import (
 // slow.
 const killRounds = 12
 
-// TestKilledServerKeepsWhatItAcknowledged repeatedly kills the real binary under load, on one data directory. Every
+// TestAcknowledgedWritesSurviveKill repeatedly kills the real binary under load, on one data directory. Every
 // acknowledged event must end up at its acknowledged position, exactly once and in each client's order, and gesta check
 // must pass.
-func TestKilledServerKeepsWhatItAcknowledged(t *testing.T) {
+func TestAcknowledgedWritesSurviveKill(t *testing.T) {
 	testkit.Chaos(t)
 	if runtime.GOOS == "windows" {
 		t.Skip("requires SIGKILL")

@@ -31,11 +31,11 @@ var (
 	clusterSeed   = flag.Uint64("kill-seed", 0, "says what is killed when; 0: another each time")
 )
 
-// TestKilledClusterOfEntities kills handlers, servers or both in a three-node cluster under load. Clients retry each
+// TestClusterEntitiesSurviveKills kills handlers, servers or both in a three-node cluster under load. Clients retry each
 // command on random nodes until it is answered, and another client appends directly to the same streams. Each command
 // must take effect at most once, every reply must match the log, and every node must report the states that the log
 // folds to.
-func TestKilledClusterOfEntities(t *testing.T) {
+func TestClusterEntitiesSurviveKills(t *testing.T) {
 	testkit.Chaos(t)
 	if runtime.GOOS == "windows" {
 		t.Skip("requires SIGKILL")
@@ -82,12 +82,12 @@ type killCluster struct {
 
 type killNode struct {
 	killFixture // this node's server and handler
-	more        []string
+	extraArgs   []string
 	entity      gestav1.EntitiesClient
 }
 
 func newKillCluster(t *testing.T) *killCluster {
-	w := &killCluster{killFixture: killFixture{t: t, bin: testbin.Gesta(t), answers: map[string]commandReply{}, foreign: map[string]bool{}}, nodes: make([]killNode, 3)}
+	w := &killCluster{killFixture: killFixture{t: t, bin: testbin.Gesta(t), replies: map[string]commandReply{}, directIDs: map[string]bool{}}, nodes: make([]killNode, 3)}
 	var members []string
 	for i := range w.nodes {
 		members = append(members, fmt.Sprintf("n%d=%s", i+1, testkit.FreeAddr(t)))
@@ -97,7 +97,7 @@ func newKillCluster(t *testing.T) *killCluster {
 		n := &w.nodes[i]
 		name, peer, _ := strings.Cut(members[i], "=")
 		n.killFixture = killFixture{t: t, bin: w.bin, data: filepath.Join(dir, name), addr: testkit.FreeAddr(t)}
-		n.more = []string{"--node-id", name, "--peer-listen", peer, "--initial-members", strings.Join(members, ",")}
+		n.extraArgs = []string{"--node-id", name, "--peer-listen", peer, "--initial-members", strings.Join(members, ",")}
 		conn, err := grpc.NewClient(n.addr, grpc.WithTransportCredentials(insecure.NewCredentials()))
 		if err != nil {
 			t.Fatal(err)
@@ -117,7 +117,7 @@ func newKillCluster(t *testing.T) *killCluster {
 }
 
 func (n *killNode) start() {
-	n.server = serve(n.t, n.bin, n.data, append([]string{"--grpc", n.addr}, n.more...)...)
+	n.server = serve(n.t, n.bin, n.data, append([]string{"--grpc", n.addr}, n.extraArgs...)...)
 }
 
 // round kills or gracefully stops one node's server or handler, and restarts it.
@@ -179,7 +179,7 @@ func (w *killCluster) command(rng *rand.Rand, key, id string, by int) {
 		}
 		w.mu.Lock()
 		if err == nil || a.rejected {
-			w.answers[id] = a
+			w.replies[id] = a
 			w.mu.Unlock()
 			return
 		}
@@ -203,7 +203,7 @@ func (w *killCluster) appendDirectly(ctx context.Context) {
 	for n := 0; ctx.Err() == nil; n++ {
 		id := fmt.Sprint("stranger-", n)
 		w.mu.Lock()
-		w.foreign[id] = true
+		w.directIDs[id] = true
 		w.mu.Unlock()
 		// not ctx: a canceled append could still be committed later
 		trying, cancel := context.WithTimeout(context.Background(), 10*time.Second)

@@ -73,7 +73,7 @@ func TestKilledHandlersAndServers(t *testing.T) {
 	if runtime.GOOS == "windows" {
 		t.Skip("requires SIGKILL")
 	}
-	w := &killFixture{t: t, bin: testbin.Gesta(t), data: filepath.Join(t.TempDir(), "data"), addr: testkit.FreeAddr(t), answers: map[string]commandReply{}}
+	w := &killFixture{t: t, bin: testbin.Gesta(t), data: filepath.Join(t.TempDir(), "data"), addr: testkit.FreeAddr(t), replies: map[string]commandReply{}}
 	w.startServer()
 	w.startHandler()
 	stop := w.callers()
@@ -120,10 +120,10 @@ type killFixture struct {
 	server  *server
 	handler *exec.Cmd
 
-	mu      sync.Mutex
-	answers map[string]commandReply
-	retries int
-	foreign map[string]bool // IDs of events that were appended directly
+	mu        sync.Mutex
+	replies   map[string]commandReply
+	retries   int
+	directIDs map[string]bool // IDs of events that were appended directly
 }
 
 func (w *killFixture) startServer() {
@@ -194,7 +194,7 @@ func (w *killFixture) send(c *client.Client, key, id string, by int) {
 		}
 		w.mu.Lock()
 		if err == nil || a.rejected {
-			w.answers[id] = a
+			w.replies[id] = a
 			w.mu.Unlock()
 			return
 		}
@@ -214,18 +214,18 @@ func (w *killFixture) verify() (states map[string]*folded) {
 	defer c.Close()
 	states = w.fold(c)
 	rejected := 0
-	for id, a := range w.answers {
+	for id, a := range w.replies {
 		if a.rejected {
 			rejected++
-		} else if !a.found(states) {
+		} else if !a.matchesLog(states) {
 			t.Errorf("command %s got reply %+v, which does not match the log", id, a)
 		}
 	}
 	checkStates(t, c, states)
-	if len(w.answers) < 100 || rejected == 0 {
-		t.Fatalf("only %d commands were answered and %d rejected; too few for a meaningful test", len(w.answers), rejected)
+	if len(w.replies) < 100 || rejected == 0 {
+		t.Fatalf("only %d commands were answered and %d rejected; too few for a meaningful test", len(w.replies), rejected)
 	}
-	t.Logf("%d commands answered, %d of them rejected, %d attempts failed", len(w.answers), rejected, w.retries)
+	t.Logf("%d commands answered, %d of them rejected, %d attempts failed", len(w.replies), rejected, w.retries)
 	return states
 }
 
@@ -251,7 +251,7 @@ type folded struct {
 	after []int
 }
 
-func (a *commandReply) found(states map[string]*folded) bool {
+func (a *commandReply) matchesLog(states map[string]*folded) bool {
 	s := states[a.key]
 	return s != nil && a.revision > 0 && a.revision <= uint64(len(s.after)) && s.after[a.revision-1] == a.balance
 }
@@ -282,14 +282,14 @@ func (w *killFixture) fold(c *client.Client) map[string]*folded {
 			t.Fatal(err)
 		}
 		id := e.Metadata["causation_id"]
-		if w.foreign[e.ID] {
+		if w.directIDs[e.ID] {
 			id = e.ID
 		}
-		a, known := w.answers[id]
+		a, known := w.replies[id]
 		switch {
 		case effects[id]:
 			t.Errorf("command %s took effect twice", id)
-		case w.foreign[e.ID]:
+		case w.directIDs[e.ID]:
 		case m.Before != s.Balance:
 			t.Errorf("command %s saw a balance of %d, want %d", id, m.Before, s.Balance)
 		case known && (a.rejected || a.key != e.Key || a.revision != e.Revision):

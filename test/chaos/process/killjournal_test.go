@@ -24,24 +24,24 @@ import (
 	"github.com/gesta-db/gesta/test/testkit"
 )
 
-// TestKilledImportOfAJournal kills a Chief of State journal import and its target server in turn. Every event must end
+// TestJournalImportSurvivesKill kills a Chief of State journal import and its target server in turn. Every event must end
 // up in the log exactly once, at the right revision.
-func TestKilledImportOfAJournal(t *testing.T) {
+func TestJournalImportSurvivesKill(t *testing.T) {
 	testkit.Chaos(t)
 	if runtime.GOOS == "windows" {
 		t.Skip("requires SIGKILL")
 	}
 	database, err := servers.StartPostgres("fsync=off")
-	servers.Need(t, err)
+	servers.Require(t, err)
 	defer database.Stop()
 	db, err := pgx.Connect(t.Context(), database.URL)
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer db.Close(context.Background())
-	made, err := cosjournal.New(t.Context(), db, "public", cosjournal.Newest)
+	made, err := cosjournal.New(t.Context(), db, "public", cosjournal.LatestVersion)
 	if err == nil {
-		err = made.Use(t.Context(), 500, 20)
+		err = made.Populate(t.Context(), 500, 20)
 	}
 	if err != nil {
 		t.Fatal(err)
@@ -65,11 +65,11 @@ func TestKilledImportOfAJournal(t *testing.T) {
 		if err := cmd.Start(); err != nil {
 			t.Fatal(err)
 		}
-		untilEvents(t, c, arrived)
+		awaitEvents(t, c, arrived)
 		if round%2 == 1 { // kill the server; the import waits for it
 			s.end(t, os.Kill)
 			s = serve(t, bin, data, "--grpc", addr)
-			untilEvents(t, c, arrived+100)
+			awaitEvents(t, c, arrived+100)
 		}
 		_ = cmd.Process.Kill() // it may have exited already
 		_ = cmd.Wait()
@@ -77,11 +77,11 @@ func TestKilledImportOfAJournal(t *testing.T) {
 	if out, err := run().CombinedOutput(); err != nil || !strings.Contains(string(out), "verified against snapshots") {
 		t.Fatalf("%v\n%s", err, out)
 	}
-	sameEvents(t, from, c)
+	checkSameEvents(t, from, c)
 }
 
-// untilEvents waits until the entity topic has at least n events.
-func untilEvents(t *testing.T, c *client.Client, n uint64) {
+// awaitEvents waits until the entity topic has at least n events.
+func awaitEvents(t *testing.T, c *client.Client, n uint64) {
 	t.Helper()
 	tick := time.NewTicker(5 * time.Millisecond)
 	defer tick.Stop()
@@ -97,8 +97,8 @@ func untilEvents(t *testing.T, c *client.Client, n uint64) {
 	}
 }
 
-// sameEvents compares the events of every entity with the journal's.
-func sameEvents(t *testing.T, from chiefofstate.Journal, c *client.Client) {
+// checkSameEvents compares the events of every entity with the journal's.
+func checkSameEvents(t *testing.T, from chiefofstate.Journal, c *client.Client) {
 	t.Helper()
 	j, err := journal.Open(t.Context(), from)
 	if err != nil {

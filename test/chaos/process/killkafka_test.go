@@ -32,18 +32,18 @@ kafka: {brokers: ["BROKER"], topic: clicks}
 // which takes seconds to restart.
 const kafkaRounds = 5
 
-// TestKafkaSourceOfAKilledServer kills the real binary and the broker at random times while a Kafka topic grows. The
+// TestKafkaSourceSurvivesKills kills the real binary and the broker at random times while a Kafka topic grows. The
 // log must end up with every committed record exactly once, in order per key, and with no aborted record.
-func TestKafkaSourceOfAKilledServer(t *testing.T) {
+func TestKafkaSourceSurvivesKills(t *testing.T) {
 	testkit.Chaos(t)
 	if runtime.GOOS == "windows" {
 		t.Skip("requires SIGKILL")
 	}
 	broker, err := servers.StartKafka()
-	servers.Need(t, err)
+	servers.Require(t, err)
 	defer broker.Stop()
 	w := newClicks(t, broker.Addr)
-	w.twice(t)
+	w.writeDuplicate(t)
 	bin, data := testbin.Gesta(t), filepath.Join(t.TempDir(), "data")
 	for round := range kafkaRounds {
 		s := serve(t, bin, data)
@@ -105,8 +105,8 @@ func clicksClient(t *testing.T, addr string) *kgo.Client {
 	return c
 }
 
-// twice writes two events with the same ID, as a retrying producer would.
-func (w *clicks) twice(t *testing.T) {
+// writeDuplicate writes two events with the same ID, as a retrying producer would.
+func (w *clicks) writeDuplicate(t *testing.T) {
 	t.Helper()
 	headers := []kgo.RecordHeader{
 		{Key: "ce_specversion", Value: []byte("1.0")}, {Key: "ce_id", Value: []byte("1")}, {Key: "ce_source", Value: []byte("/web")}, {Key: "ce_type", Value: []byte("Clicked")},

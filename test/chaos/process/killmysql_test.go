@@ -24,9 +24,9 @@ topic: shop
 mysql: {url: "URL", tables: [orders]}
 `
 
-// TestMySQLSourceOfAKilledServer kills the real binary, and sometimes the database, at random times during updates. The
+// TestMySQLSourceSurvivesKills kills the real binary, and sometimes the database, at random times during updates. The
 // log must end up with every change exactly once and in order, and fold to the table.
-func TestMySQLSourceOfAKilledServer(t *testing.T) {
+func TestMySQLSourceSurvivesKills(t *testing.T) {
 	testkit.Chaos(t)
 	if runtime.GOOS == "windows" {
 		t.Skip("requires SIGKILL")
@@ -35,7 +35,7 @@ func TestMySQLSourceOfAKilledServer(t *testing.T) {
 	for _, kind := range []string{"mysql", "mariadb"} {
 		t.Run(kind, func(t *testing.T) {
 			database, err := servers.StartMySQL(kind)
-			servers.Need(t, err)
+			servers.Require(t, err)
 			defer database.Stop()
 			db := sessionOf(t, database.URL)
 			changeMySQL(t, db, "create table orders (id int primary key, changes int)")
@@ -44,7 +44,7 @@ func TestMySQLSourceOfAKilledServer(t *testing.T) {
 			for round := range sourceRounds {
 				s := serve(t, bin, data)
 				if round == 0 {
-					apply(t, bin, s.addr, strings.Replace(mysqlSource, "URL", database.Follower, 1))
+					apply(t, bin, s.addr, strings.Replace(mysqlSource, "URL", database.ReplicationURL, 1))
 				}
 				for until := time.Now().Add(time.Duration(50+testkit.Random.IntN(500)) * time.Millisecond); time.Now().Before(until); {
 					i := testkit.Random.IntN(90)

@@ -28,15 +28,15 @@ postgres: {url: "URL", tables: [orders]}
 // sourceRounds is how often the server is killed while the database is being updated.
 const sourceRounds = 6
 
-// TestSourceOfAKilledServer kills the real binary at random times while a database is being updated. The log must end
+// TestPostgresSourceSurvivesKills kills the real binary at random times while a database is being updated. The log must end
 // up with every change exactly once and in order, and fold to the table.
-func TestSourceOfAKilledServer(t *testing.T) {
+func TestPostgresSourceSurvivesKills(t *testing.T) {
 	testkit.Chaos(t)
 	if runtime.GOOS == "windows" {
 		t.Skip("requires SIGKILL")
 	}
 	database, err := servers.StartPostgres("wal_level=logical", "fsync=off")
-	servers.Need(t, err)
+	servers.Require(t, err)
 	defer database.Stop()
 	db, err := pgx.Connect(t.Context(), database.URL)
 	if err != nil {

@@ -52,9 +52,9 @@ type order struct {
 	total, revision, events, totals int64
 }
 
-// TestTableOfAKilledServer kills the real binary at random times while it maintains SQL projections. The tables must
+// TestTableSinkSurvivesKills kills the real binary at random times while it maintains SQL projections. The tables must
 // end up equal to a fold of the log.
-func TestTableOfAKilledServer(t *testing.T) {
+func TestTableSinkSurvivesKills(t *testing.T) {
 	testkit.Chaos(t)
 	if runtime.GOOS == "windows" {
 		t.Skip("requires SIGKILL")

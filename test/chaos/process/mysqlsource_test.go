@@ -16,13 +16,13 @@ func TestManagedMySQLSource(t *testing.T) {
 	for _, kind := range []string{"mysql", "mariadb"} {
 		t.Run(kind, func(t *testing.T) {
 			database, err := servers.StartMySQL(kind)
-			servers.Need(t, err)
+			servers.Require(t, err)
 			t.Cleanup(database.Stop)
 			db := sessionOf(t, database.URL)
 			changeMySQL(t, db, "create table orders (id int primary key, changes int)")
 			changeMySQL(t, db, "insert into orders values (1, 1)")
 			s := serve(t, testbin.Gesta(t), filepath.Join(t.TempDir(), "data"))
-			apply(t, testbin.Gesta(t), s.addr, strings.Replace(mysqlSource, "URL", database.Follower, 1))
+			apply(t, testbin.Gesta(t), s.addr, strings.Replace(mysqlSource, "URL", database.ReplicationURL, 1))
 			log, err := client.New(client.Options{Addrs: []string{s.addr}})
 			if err != nil {
 				t.Fatal(err)
@@ -30,7 +30,7 @@ func TestManagedMySQLSource(t *testing.T) {
 			t.Cleanup(func() { _ = log.Close() })
 			c := &sourceFixture{server: s, t: t, bin: testbin.Gesta(t), log: log}
 
-			c.until("Read")
+			c.waitUntil("Read")
 			changeMySQL(t, db, "insert into orders values (2, 1), (3, 1), (4, 1)")
 			changeMySQL(t, db, "create table others (id int)")
 			if got := c.run("sources", "pause", "--drain", "shop"); !strings.Contains(got, "paused shop") {
@@ -41,7 +41,7 @@ func TestManagedMySQLSource(t *testing.T) {
 			}
 			changeMySQL(t, db, "update orders set changes = 2 where id = 1")
 			c.run("sources", "resume", "shop")
-			c.until("Read Inserted Inserted Inserted Updated")
+			c.waitUntil("Read Inserted Inserted Inserted Updated")
 
 			c.run("sources", "pause", "shop")
 			changeMySQL(t, db, "set sql_log_bin = 0")
@@ -49,11 +49,11 @@ func TestManagedMySQLSource(t *testing.T) {
 			changeMySQL(t, db, "set sql_log_bin = 1")
 			c.run("sources", "resync", "shop")
 			c.run("sources", "resume", "shop")
-			c.until("Read Inserted Inserted Inserted Updated Read Read Read Deleted")
+			c.waitUntil("Read Inserted Inserted Inserted Updated Read Read Read Deleted")
 
 			changeMySQL(t, db, "truncate orders")
-			c.until("Read Inserted Inserted Inserted Updated Read Read Read Deleted Deleted Deleted Deleted TableTruncated")
-			c.untilDescribed("running", "streaming")
+			c.waitUntil("Read Inserted Inserted Inserted Updated Read Read Read Deleted Deleted Deleted Deleted TableTruncated")
+			c.awaitDescription("running", "streaming")
 			c.run("delete", "source", "shop")
 		})
 	}

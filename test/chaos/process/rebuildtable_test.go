@@ -25,9 +25,9 @@ topic: orders
 to: {sqlite: {file: orders.db, table: history}}
 `
 
-// TestRebuildOnAKilledServer rebuilds two tables concurrently, twice, while orders are placed and the server is killed.
+// TestRebuildSurvivesKills rebuilds two tables concurrently, twice, while orders are placed and the server is killed.
 // The tables must end up equal to a fold of the log.
-func TestRebuildOnAKilledServer(t *testing.T) {
+func TestRebuildSurvivesKills(t *testing.T) {
 	testkit.Chaos(t)
 	if runtime.GOOS == "windows" {
 		t.Skip("requires SIGKILL")

@@ -29,7 +29,7 @@ type sourceFixture struct {
 func newSourceFixture(t *testing.T) *sourceFixture {
 	t.Helper()
 	database, err := servers.StartPostgres("wal_level=logical", "fsync=off")
-	servers.Need(t, err)
+	servers.Require(t, err)
 	t.Cleanup(database.Stop)
 	db, err := pgx.Connect(t.Context(), database.URL)
 	if err != nil {
@@ -74,7 +74,7 @@ func (c *sourceFixture) types() string {
 	}
 }
 
-func (c *sourceFixture) until(want string) {
+func (c *sourceFixture) waitUntil(want string) {
 	c.t.Helper()
 	tick := time.NewTicker(20 * time.Millisecond)
 	defer tick.Stop()
@@ -87,8 +87,8 @@ func (c *sourceFixture) until(want string) {
 	}
 }
 
-// untilDescribed waits until the source's description contains all the given strings.
-func (c *sourceFixture) untilDescribed(want ...string) {
+// awaitDescription waits until the source's description contains all the given strings.
+func (c *sourceFixture) awaitDescription(want ...string) {
 	c.t.Helper()
 	testkit.Eventually(c.t, "the source reports "+strings.Join(want, " and "), func() bool {
 		got := c.run("sources", "describe", "shop")
@@ -100,7 +100,7 @@ func (c *sourceFixture) untilDescribed(want ...string) {
 // after each step.
 func TestManagedSource(t *testing.T) {
 	c := newSourceFixture(t)
-	c.until("Read")
+	c.waitUntil("Read")
 	change(t, c.db, "insert into orders select i, 1 from generate_series(2, 4) i")
 	if got := c.run("sources", "pause", "--drain", "shop"); !strings.Contains(got, "paused shop") {
 		t.Error(got)
@@ -113,10 +113,10 @@ func TestManagedSource(t *testing.T) {
 		t.Error(got)
 	}
 	c.run("sources", "resume", "shop")
-	c.until("Read Inserted Inserted Inserted Updated")
+	c.waitUntil("Read Inserted Inserted Inserted Updated")
 	c.run("sources", "resync", "shop")
-	c.until("Read Inserted Inserted Inserted Updated Read Read Read Read")
-	c.untilDescribed("running", "streaming")
+	c.waitUntil("Read Inserted Inserted Inserted Updated Read Read Read Read")
+	c.awaitDescription("running", "streaming")
 	if got := c.run("delete", "source", "shop"); !strings.Contains(got, "dropped") {
 		t.Error(got)
 	}
@@ -141,29 +141,29 @@ func (c *sourceFixture) dropSlot(id int) {
 // confirm that nothing was lost.
 func TestLostSlot(t *testing.T) {
 	c := newSourceFixture(t)
-	c.until("Read")
+	c.waitUntil("Read")
 	c.dropSlot(2)
 	c.run("sources", "resume", "shop")
-	c.untilDescribed("gesta sources resync shop")
+	c.awaitDescription("gesta sources resync shop")
 	c.run("sources", "resync", "shop")
-	c.until("Read Read Read")
+	c.waitUntil("Read Read Read")
 	c.dropSlot(3)
 	c.run("sources", "resync", "shop") // the request is kept until the source is resumed
 	c.run("sources", "resume", "shop")
-	c.until("Read Read Read Read Read Read")
+	c.waitUntil("Read Read Read Read Read Read")
 	c.dropSlot(4)
 	c.run("sources", "resume", "--accept-history", "shop")
-	c.untilDescribed("streaming")
+	c.awaitDescription("streaming")
 	change(t, c.db, "insert into orders values (5, 1)")
-	c.until("Read Read Read Read Read Read Inserted")
+	c.waitUntil("Read Read Read Read Read Read Inserted")
 }
 
 func TestConfirmingExclusionsDoesNotAcceptAGap(t *testing.T) {
 	c := newSourceFixture(t)
-	c.until("Read")
+	c.waitUntil("Read")
 	c.dropSlot(2)
 	c.run("sources", "resume", "--confirm-exclusions", "shop")
-	c.untilDescribed("gesta sources resync shop")
+	c.awaitDescription("gesta sources resync shop")
 	c.run("sources", "resync", "shop")
-	c.until("Read Read Read")
+	c.waitUntil("Read Read Read")
 }

@@ -35,7 +35,7 @@ func TestServerSentEventsResumeAfterRestarts(t *testing.T) {
 		stop()
 	}
 	s := serve(t, bin, data)
-	last := endOf(t, s.addr)
+	last := lastOffset(t, s.addr)
 	f.follow(t, s, last, os.Interrupt)
 	if f.offset != last || acked.last > last || acked.n == 0 {
 		t.Fatalf("followed up to %d of %d; %d were acknowledged, the last at %d", f.offset, last, acked.n, acked.last)
@@ -158,8 +158,8 @@ func (f *follower) dispatch(t *testing.T, block []string) {
 	f.offset = e.Offset
 }
 
-// endOf returns the offset of the shard's latest event.
-func endOf(t *testing.T, addr string) uint64 {
+// lastOffset returns the offset of the shard's latest event.
+func lastOffset(t *testing.T, addr string) uint64 {
 	t.Helper()
 	c, err := client.New(client.Options{Addrs: []string{addr}})
 	if err != nil {

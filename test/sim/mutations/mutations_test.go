@@ -26,8 +26,8 @@ var (
 
 const root = "../../.."
 
-// TestListFollowsTheSource checks that each mutation's excerpt occurs exactly once.
-func TestListFollowsTheSource(t *testing.T) {
+// TestListMatchesSource checks that each mutation's excerpt occurs exactly once.
+func TestListMatchesSource(t *testing.T) {
 	for _, m := range slices.Concat(List, Kafka) {
 		b, err := os.ReadFile(filepath.Join(root, m.File))
 		if err != nil {
@@ -36,8 +36,8 @@ func TestListFollowsTheSource(t *testing.T) {
 		if n := strings.Count(string(b), m.Old); n != 1 {
 			t.Errorf("%s: its excerpt occurs in %s %d times", m.Rule, m.File, n)
 		}
-		if (m.Test == "") != (m.Why == "") {
-			t.Errorf("%s: Test and Why must be set together", m.Rule)
+		if (m.Test == "") != (m.Reason == "") {
+			t.Errorf("%s: Test and Reason must be set together", m.Rule)
 		}
 	}
 }
@@ -96,7 +96,7 @@ func (m *Mutation) try(t *testing.T) (how string, err error) {
 // runOwnTest runs the mutation's dedicated test. A compilation failure does not count as catching it.
 func (m *Mutation) runOwnTest(overlay string) (string, error) {
 	args := strings.Fields(m.Test)
-	out, err := in(root, 5*time.Minute, "go", append([]string{"test", "-count=1", "-timeout=4m", "-overlay=" + overlay}, args...)...)
+	out, err := runIn(root, 5*time.Minute, "go", append([]string{"test", "-count=1", "-timeout=4m", "-overlay=" + overlay}, args...)...)
 	switch {
 	case err == nil:
 		return "", nil
@@ -109,12 +109,12 @@ func (m *Mutation) runOwnTest(overlay string) (string, error) {
 // runSimulations runs each scenario in batches of a hundred seeds.
 func (m *Mutation) runSimulations(dir, overlay string) (string, error) {
 	binary := filepath.Join(dir, "sim.test")
-	if out, err := in(root, 5*time.Minute, "go", "test", "-c", "-ldflags=-s -w", "-overlay="+overlay, "-o", binary, "./test/sim"); err != nil {
+	if out, err := runIn(root, 5*time.Minute, "go", "test", "-c", "-ldflags=-s -w", "-overlay="+overlay, "-o", binary, "./test/sim"); err != nil {
 		return "", fmt.Errorf("%w\n%s", err, out)
 	}
 	began := time.Now()
 	for first := 1; time.Since(began) < *budget; first += 100 {
-		out, err := in(dir, *budget, binary, "-test.failfast", "-test.run=^Test(Seeds|Members|Removals|Schemas|Meta|OneNode|Copies|Histories)$", "-seeds=100", fmt.Sprint("-seed=", first))
+		out, err := runIn(dir, *budget, binary, "-test.failfast", "-test.run=^Test(Seeds|Members|Removals|Schemas|Meta|OneNode|Copies|Histories)$", "-seeds=100", fmt.Sprint("-seed=", first))
 		if errors.Is(err, context.DeadlineExceeded) {
 			break
 		}
@@ -125,7 +125,7 @@ func (m *Mutation) runSimulations(dir, overlay string) (string, error) {
 	return "", nil
 }
 
-func in(dir string, within time.Duration, name string, args ...string) ([]byte, error) {
+func runIn(dir string, within time.Duration, name string, args ...string) ([]byte, error) {
 	ctx, cancel := context.WithTimeout(context.Background(), within)
 	defer cancel()
 	c := exec.CommandContext(ctx, name, args...)

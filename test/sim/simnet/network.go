@@ -15,31 +15,31 @@ import (
 // Network carries bytes between nodes like TCP: intact and in order, but delayed, and not at all while a link is cut.
 // Data sent over a cut link arrives when the link heals, unless the connection was closed or reset in the meantime.
 type Network struct {
-	Far       time.Duration // base latency of every link, for a multi-site cluster
-	Calm      bool          // disables packet loss
-	mu        sync.Mutex
-	rng       *rand.Rand
-	listeners map[string]*listener // by address
-	cuts      map[Way]bool
-	slow      map[Way]time.Duration
-	conns     map[*conn]bool
-	healed    chan struct{} // closed and replaced by Heal
+	BaseLatency  time.Duration // base latency of every link, for a multi-site cluster
+	NoPacketLoss bool          // disables packet loss
+	mu           sync.Mutex
+	rng          *rand.Rand
+	listeners    map[string]*listener // by address
+	cuts         map[Link]bool
+	delays       map[Link]time.Duration
+	conns        map[*conn]bool
+	healed       chan struct{} // closed and replaced by Heal
 }
 
-// Way is a directed link between two machines.
-type Way struct{ From, To string }
+// Link is a directed link between two machines.
+type Link struct{ From, To string }
 
 // New returns a network whose delays are determined by seed.
 func New(seed uint64) *Network {
-	return &Network{rng: rand.New(rand.NewPCG(seed, 0x6e6574)), listeners: map[string]*listener{}, cuts: map[Way]bool{}, slow: map[Way]time.Duration{}, conns: map[*conn]bool{}, healed: make(chan struct{})}
+	return &Network{rng: rand.New(rand.NewPCG(seed, 0x6e6574)), listeners: map[string]*listener{}, cuts: map[Link]bool{}, delays: map[Link]time.Duration{}, conns: map[*conn]bool{}, healed: make(chan struct{})}
 }
 
 // Socket is one process's connection to the network. A restarted process needs a new one.
 type Socket struct {
-	n         *Network
-	name      string
-	off       bool
-	listeners []*listener
+	n            *Network
+	name         string
+	disconnected bool
+	listeners    []*listener
 }
 
 // Socket attaches the named machine to the network.
@@ -47,7 +47,7 @@ func (n *Network) Socket(name string) *Socket { return &Socket{n: n, name: name}
 
 // Listen listens on an address whose host is the machine's name.
 func (m *Socket) Listen(addr string) (net.Listener, error) {
-	l := &listener{m: m, addr: address(addr), accept: make(chan *conn, 64), gone: make(chan struct{})}
+	l := &listener{m: m, addr: address(addr), accept: make(chan *conn, 64), closed: make(chan struct{})}
 	m.n.mu.Lock()
 	defer m.n.mu.Unlock()
 	if m.n.listeners[addr] != nil {
@@ -82,10 +82,10 @@ func (m *Socket) connect(host, addr string) (c net.Conn, retry <-chan struct{}, 
 	n := m.n
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	if m.off {
+	if m.disconnected {
 		return nil, nil, syscall.ENETDOWN
 	}
-	out, back := Way{m.name, host}, Way{host, m.name}
+	out, back := Link{m.name, host}, Link{host, m.name}
 	if n.cuts[out] || n.cuts[back] {
 		return nil, n.healed, nil
 	}
@@ -104,31 +104,31 @@ func (m *Socket) connect(host, addr string) (c net.Conn, retry <-chan struct{}, 
 	return a, nil, nil
 }
 
-// TurnOff disconnects the machine. With notify set, as after a process exit, the peers' connections are reset. Without
+// Disconnect disconnects the machine. With notify set, as after a process exit, the peers' connections are reset. Without
 // it, as after a power failure, the peers notice nothing.
-func (m *Socket) TurnOff(notify bool) {
+func (m *Socket) Disconnect(notify bool) {
 	n := m.n
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	if m.off {
+	if m.disconnected {
 		return
 	}
-	m.off = true
+	m.disconnected = true
 	for _, l := range m.listeners {
-		l.leave()
+		l.release()
 	}
 	for c := range n.conns {
 		switch {
-		case c.way.From == m.name:
+		case c.link.From == m.name:
 			c.fail(syscall.ENETDOWN)
-		case c.way.To == m.name && notify:
+		case c.link.To == m.name && notify:
 			c.fail(syscall.ECONNRESET)
 		}
 	}
 }
 
 // Cut blocks all traffic in one direction until Heal is called.
-func (n *Network) Cut(w Way) {
+func (n *Network) Cut(w Link) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	n.cuts[w] = true
@@ -139,7 +139,7 @@ func (n *Network) Heal() {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	clear(n.cuts)
-	clear(n.slow)
+	clear(n.delays)
 	close(n.healed)
 	n.healed = make(chan struct{})
 	for c := range n.conns {
@@ -147,11 +147,11 @@ func (n *Network) Heal() {
 	}
 }
 
-// SlowDown sets an additional delay for one direction.
-func (n *Network) SlowDown(w Way, by time.Duration) {
+// SetDelay sets an additional delay for one direction.
+func (n *Network) SetDelay(w Link, by time.Duration) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	n.slow[w] = by
+	n.delays[w] = by
 }
 
 // Reset resets each connection between two machines with a probability of one half, and returns how many it reset.
@@ -159,7 +159,7 @@ func (n *Network) Reset(a, b string) (broken int) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	for c := range n.conns {
-		if c.way == (Way{a, b}) && n.rng.IntN(2) == 0 {
+		if c.link == (Link{a, b}) && n.rng.IntN(2) == 0 {
 			c.fail(syscall.ECONNRESET)
 			c.peer.fail(syscall.ECONNRESET)
 			broken++
@@ -169,16 +169,16 @@ func (n *Network) Reset(a, b string) (broken int) {
 }
 
 // latency returns the delay of the next write, which sometimes includes a retransmission. The caller must hold n.mu.
-func (n *Network) latency(w Way) time.Duration {
+func (n *Network) latency(w Link) time.Duration {
 	d := time.Duration(50+n.rng.IntN(950)) * time.Microsecond
 	switch x := n.rng.IntN(1000); {
-	case n.Calm:
+	case n.NoPacketLoss:
 	case x < 5:
 		d += time.Duration(200+n.rng.IntN(400)) * time.Millisecond
 	case x < 50:
 		d += time.Duration(n.rng.IntN(20)) * time.Millisecond
 	}
-	return d + n.Far + n.slow[w]
+	return d + n.BaseLatency + n.delays[w]
 }
 
 // listener implements net.Listener.
@@ -186,7 +186,7 @@ type listener struct {
 	m      *Socket
 	addr   address
 	accept chan *conn
-	gone   chan struct{}
+	closed chan struct{}
 	once   sync.Once
 }
 
@@ -195,7 +195,7 @@ func (l *listener) Accept() (net.Conn, error) {
 	select {
 	case c := <-l.accept:
 		return c, nil
-	case <-l.gone:
+	case <-l.closed:
 		return nil, net.ErrClosed
 	}
 }
@@ -204,16 +204,16 @@ func (l *listener) Accept() (net.Conn, error) {
 func (l *listener) Close() error {
 	l.m.n.mu.Lock()
 	defer l.m.n.mu.Unlock()
-	l.leave()
+	l.release()
 	return nil
 }
 
-// leave releases the address. The caller must hold the network's mu.
-func (l *listener) leave() {
+// release releases the address. The caller must hold the network's mu.
+func (l *listener) release() {
 	if l.m.n.listeners[string(l.addr)] == l {
 		delete(l.m.n.listeners, string(l.addr))
 	}
-	l.once.Do(func() { close(l.gone) })
+	l.once.Do(func() { close(l.closed) })
 }
 
 // Addr returns the listener's address.
@@ -230,7 +230,7 @@ func (a address) String() string { return string(a) }
 // conn is one end of a connection.
 type conn struct {
 	n             *Network
-	way           Way // the link that it sends on
+	link          Link // the link that it sends on
 	local, remote address
 	peer          *conn
 	arrived       chan struct{} // wakes a blocked Read
@@ -249,8 +249,8 @@ type chunk struct {
 	bytes []byte
 }
 
-func newConn(n *Network, w Way, local, remote address) *conn {
-	return &conn{n: n, way: w, local: local, remote: remote, arrived: make(chan struct{}, 1), ended: make(chan struct{})}
+func newConn(n *Network, w Link, local, remote address) *conn {
+	return &conn{n: n, link: w, local: local, remote: remote, arrived: make(chan struct{}, 1), ended: make(chan struct{})}
 }
 
 // fail closes this end and discards the data in flight to it. The caller must hold n.mu.
@@ -310,7 +310,7 @@ func (c *conn) read(b []byte) (k int, wait time.Duration, err error) {
 			return 0, 0, os.ErrDeadlineExceeded
 		}
 	}
-	if n.cuts[c.peer.way] {
+	if n.cuts[c.peer.link] {
 		return 0, wait, nil
 	}
 	if len(c.chunks) == 0 {
@@ -346,7 +346,7 @@ func (c *conn) Write(b []byte) (int, error) {
 	default:
 	}
 	p := c.peer
-	if due := time.Now().Add(c.n.latency(c.way)); due.After(p.last) {
+	if due := time.Now().Add(c.n.latency(c.link)); due.After(p.last) {
 		p.last = due
 	}
 	p.chunks = append(p.chunks, chunk{p.last, append([]byte(nil), b...)})
@@ -364,7 +364,7 @@ func (c *conn) Close() error {
 	default:
 	}
 	p := c.peer
-	if due := time.Now().Add(c.n.latency(c.way)); due.After(p.last) {
+	if due := time.Now().Add(c.n.latency(c.link)); due.After(p.last) {
 		p.last = due
 	}
 	p.peerClosed = true

@@ -38,8 +38,8 @@ type payment struct {
 }
 
 // openBank creates the accounts' topic on two shards and starts the clients.
-func (w *world) openBank() {
-	w.until(60*time.Second, "the accounts are on two shards", func() bool {
+func (w *simulation) openBank() {
+	w.waitUntil(60*time.Second, "the accounts are on two shards", func() bool {
 		if !w.allReady() {
 			return false
 		}
@@ -50,24 +50,24 @@ func (w *world) openBank() {
 			_, _ = clusterOf(g).AddShard(ctx, &gestav1.AddShardRequest{Factor: 3})
 			return false
 		}
-		_, err := gestav1.NewTopicsClient(g.As(simCaller)).CreateTopic(ctx, &gestav1.CreateTopicRequest{Name: accountKind, Partitions: 2})
+		_, err := gestav1.NewTopicsClient(g.AdminConn(simCaller)).CreateTopic(ctx, &gestav1.CreateTopicRequest{Name: accountKind, Partitions: 2})
 		return err == nil || errs.CodeOf(err) == errs.Exists
 	})
 	w.bankOpen.Store(true)
 	for i := range uint64(3) {
-		w.tellers.Add(1)
+		w.bankClients.Add(1)
 		w.running.Go(func() {
-			defer w.tellers.Done()
+			defer w.bankClients.Done()
 			w.sendTransfers(rand.New(rand.NewPCG(w.cfg.Seed, 300+i)))
 		})
 	}
 }
 
 // sendTransfers starts transfers through random nodes until the clients are stopped. Their results do not matter.
-func (w *world) sendTransfers(rng *rand.Rand) {
+func (w *simulation) sendTransfers(rng *rand.Rand) {
 	for !w.stopping() && !w.hasFailed() {
 		w.sleep(time.Duration(1+rng.IntN(120)) * time.Millisecond)
-		l := w.anyOf(rng).running()
+		l := w.randomMachine(rng).running()
 		if l == nil {
 			continue
 		}
@@ -106,7 +106,7 @@ func (l *process) serveAccounts() {
 }
 
 // runTask decides a task's commands, as a handler without sessions. A snapshot is never so old that a task has parts.
-func (w *world) runTask(t *handling.Task) *handling.Result {
+func (w *simulation) runTask(t *handling.Task) *handling.Result {
 	balance, revision := openingBalance, t.Revision
 	if t.Carried != nil {
 		balance, _ = strconv.Atoi(string(t.Carried.Data))
@@ -151,7 +151,7 @@ func (w *world) runTask(t *handling.Task) *handling.Result {
 var effects = map[string]int{"Transfer": -1, "Deposit": 1, "Refund": 1}
 
 // paymentOf returns the type and data of an account's recorded event.
-func (w *world) paymentOf(recorded []byte) (typ string, p payment) {
+func (w *simulation) paymentOf(recorded []byte) (typ string, p payment) {
 	var r eventwire.Recorded
 	err := eventwire.DecodeRecorded(recorded, &r)
 	if err == nil {
@@ -164,10 +164,10 @@ func (w *world) paymentOf(recorded []byte) (typ string, p payment) {
 }
 
 // auditBank waits until no transfer is pending and the sum of the balances is what it was at the start.
-func (w *world) auditBank() {
-	w.tellers.Wait()
+func (w *simulation) auditBank() {
+	w.bankClients.Wait()
 	var counts map[string]int
-	w.until(3*time.Minute, "every withdrawal is deposited or refunded", func() (balanced bool) {
+	w.waitUntil(3*time.Minute, "every withdrawal is deposited or refunded", func() (balanced bool) {
 		w.sleep(time.Second)
 		counts, balanced = w.audit()
 		return balanced
@@ -177,7 +177,7 @@ func (w *world) auditBank() {
 
 // audit reads all accounts, and fails the run if a transfer has two outcomes or has overtaken another. It returns the
 // number of events by type, and whether all transfers are complete.
-func (w *world) audit() (counts map[string]int, balanced bool) {
+func (w *simulation) audit() (counts map[string]int, balanced bool) {
 	var events [][]byte
 	for _, m := range w.machines {
 		if l := m.running(); l != nil && !m.removed.Load() && events == nil {

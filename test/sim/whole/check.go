@@ -22,7 +22,7 @@ import (
 const responseTimeout = 5 * time.Second
 
 // probe checks that every node accepts appends.
-func (w *world) probe() bool {
+func (w *simulation) probe() bool {
 	for _, m := range w.machines {
 		l := m.running()
 		if l == nil || m.removed.Load() {
@@ -30,7 +30,7 @@ func (w *world) probe() bool {
 		}
 		for _, topic := range []string{"plain", "parts"} {
 			err := w.appendProbe(l, topic)
-			if m.noteRemoval(err) {
+			if m.recordRemoval(err) {
 				break
 			}
 			if err != nil {
@@ -44,7 +44,7 @@ func (w *world) probe() bool {
 
 // appendProbe appends one event within responseTimeout. Like a client, it retries an unknown outcome: a removal that its
 // caller abandoned can still take effect after the fault phase, and disconnect a leader.
-func (w *world) appendProbe(l *process, topic string) error {
+func (w *simulation) appendProbe(l *process, topic string) error {
 	ctx, cancel := context.WithTimeout(context.Background(), responseTimeout)
 	defer cancel()
 	e := eventwire.Event{ID: "probe-" + l.m.name, Type: "Probed"}
@@ -69,7 +69,7 @@ type finalEvent struct {
 
 // compare reads all shards through every node. It checks that all nodes return the same events without gaps, and that
 // their indexes agree with the log.
-func (w *world) compare() {
+func (w *simulation) compare() {
 	for _, m := range w.machines {
 		l := m.running()
 		if l == nil || m.removed.Load() {
@@ -82,7 +82,7 @@ func (w *world) compare() {
 		}
 		for _, s := range shards {
 			if err := w.readShard(l, s.Shard); err != nil {
-				if m.noteRemoval(err) {
+				if m.recordRemoval(err) {
 					break
 				}
 				w.fail("shard %d as read from %s: %w", s.Shard, m.name, err)
@@ -94,7 +94,7 @@ func (w *world) compare() {
 
 // retryNoLeader retries call while there is briefly no leader. That happens when preferred leaders take over, or when a
 // leader loses its quorum to a burst of packet loss.
-func (w *world) retryNoLeader(call func() error) error {
+func (w *simulation) retryNoLeader(call func() error) error {
 	for end := time.Now().Add(responseTimeout); ; {
 		err := call()
 		if code := errs.CodeOf(err); code != errs.NoLeader && code != errs.Unavailable || time.Now().After(end) {
@@ -105,7 +105,7 @@ func (w *world) retryNoLeader(call func() error) error {
 }
 
 // readShard reads and checks a whole shard.
-func (w *world) readShard(l *process, shard uint32) error {
+func (w *simulation) readShard(l *process, shard uint32) error {
 	es, err := w.readAll(l.gateway(), shard, event.ReadSpec{Scope: event.ScopeAll})
 	if err != nil {
 		return err
@@ -127,7 +127,7 @@ func (w *world) readShard(l *process, shard uint32) error {
 		}
 		f.shard = shard
 		streams[name] = append(streams[name], f)
-		w.note(shard, f.offset, e, l.m.name)
+		w.recordRead(shard, f.offset, e, l.m.name)
 	}
 	if known := len(w.record.seen[shard]); known > len(es) {
 		return fmt.Errorf("the log ends at offset %d, but %d events were read earlier", len(es), known)
@@ -141,7 +141,7 @@ func (w *world) readShard(l *process, shard uint32) error {
 }
 
 // sameStream compares a stream as read through a node's index with the log.
-func (w *world) sameStream(l *process, shard uint32, want []*finalEvent) error {
+func (w *simulation) sameStream(l *process, shard uint32, want []*finalEvent) error {
 	topic, key := []byte(want[0].topic), []byte(want[0].key)
 	es, err := w.readAll(l.gateway(), shard, event.ReadSpec{Scope: event.ScopeStream, Topic: topic, Key: key})
 	if err != nil {
@@ -166,7 +166,7 @@ func (w *world) sameStream(l *process, shard uint32, want []*finalEvent) error {
 	})
 }
 
-func (w *world) readAll(g *gateway.Gateway, shard uint32, spec event.ReadSpec) (es [][]byte, err error) {
+func (w *simulation) readAll(g *gateway.Gateway, shard uint32, spec event.ReadSpec) (es [][]byte, err error) {
 	err = w.retryNoLeader(func() error {
 		es, err = readAll(g, shard, spec)
 		return err
@@ -203,7 +203,7 @@ func finalEventOf(recorded []byte) (*finalEvent, error) {
 }
 
 // check compares all responses with the final log and inspects every disk.
-func (w *world) check() {
+func (w *simulation) check() {
 	events := map[string][]*finalEvent{}
 	for shard, at := range w.record.seen {
 		for _, e := range at {
@@ -255,18 +255,18 @@ func (o *op) verify(events map[string][]*finalEvent) error {
 		}
 	}
 	switch {
-	case o.first != nil: // the duplicate flag can be lost with a connection; the position is checked above
+	case o.original != nil: // the duplicate flag can be lost with a connection; the position is checked above
 		if o.conflict {
 			return errors.New("a retry of a committed append returned a conflict")
 		}
-	case written > 0 && (o.conflict && o.lasting || o.refused):
+	case written > 0 && (o.conflict && o.permanent || o.rejected):
 		return errors.New("the append was reported as not written but is in the log")
 	}
 	return nil
 }
 
 // linearizable checks each stream's history for linearizability.
-func (w *world) linearizable(events map[string][]*finalEvent) error {
+func (w *simulation) linearizable(events map[string][]*finalEvent) error {
 	streams := map[string][]sim.Operation{}
 	opsByStream := map[string][]*op{}
 	for _, o := range w.record.history {
@@ -299,15 +299,15 @@ func (w *world) linearizable(events map[string][]*finalEvent) error {
 func (o *op) steps(i int, events map[string][]*finalEvent) (list []sim.Operation) {
 	p := o.parts[i]
 	switch {
-	case o.read && o.done && !o.refused:
+	case o.read && o.done && !o.rejected:
 		return []sim.Operation{{Kind: sim.Read, Actual: o.actual}}
-	case o.read, o.first != nil, o.refused:
+	case o.read, o.original != nil, o.rejected:
 		return nil
-	case o.conflict && o.where == i:
+	case o.conflict && o.conflictPart == i:
 		list = append(list, sim.Operation{Kind: sim.Conflict, Expect: p.expect, Actual: o.actual})
 	}
 	if fs := events[p.topic+"/"+p.key+"/"+p.ids[0]]; len(fs) > 0 {
-		s := sim.Operation{Kind: sim.Append, Expect: p.expect, Begins: p.begins, Count: uint64(len(p.ids)), First: fs[0].revision}
+		s := sim.Operation{Kind: sim.Append, Expect: p.expect, FirstRevision: p.firstRevision, Count: uint64(len(p.ids)), First: fs[0].revision}
 		if !o.acked {
 			s.Returned = math.MaxInt64
 		}
@@ -317,14 +317,14 @@ func (o *op) steps(i int, events map[string][]*finalEvent) (list []sim.Operation
 }
 
 // checkDisks runs the offline check on every machine's disk.
-func (w *world) checkDisks() {
+func (w *simulation) checkDisks() {
 	for _, m := range w.machines {
 		r, err := inspect.Check(inspect.Options{FS: m.disk, Dir: dataDir})
 		switch {
 		case errs.CodeOf(err) == errs.NotFound: // the node never started
 		case err != nil:
 			w.fail("cannot inspect the disk of %s: %w", m.name, err)
-		case !r.Sound() && !m.removed.Load():
+		case !r.Intact() && !m.removed.Load():
 			w.fail("the disk of %s is corrupt: %+v", m.name, r.Findings)
 		}
 	}

@@ -20,28 +20,28 @@ var simCaller = gateway.Caller{Name: "sim"}
 
 const (
 	keys = 5
-	// overdue is how long after its deadline a response may arrive. It exceeds the largest clock jump.
-	overdue = 10 * time.Second
+	// responseGrace is how long after its deadline a response may arrive. It exceeds the largest clock jump.
+	responseGrace = 10 * time.Second
 )
 
 // client runs one operation at a time, through any node. It retries with the same IDs until it learns the outcome or
 // gives up.
 type client struct {
-	w      *world
-	number int
-	rng    *rand.Rand
-	count  int
-	last   []*op // completed appends, which are sometimes sent again
-	ended  atomic.Bool
-	doing  atomic.Pointer[op]
+	w       *simulation
+	number  int
+	rng     *rand.Rand
+	count   int
+	last    []*op // completed appends, which are sometimes sent again
+	ended   atomic.Bool
+	current atomic.Pointer[op]
 }
 
 // part is the part of an operation for one stream.
 type part struct {
-	topic, key string
-	expect     event.Expect
-	begins     uint64 // the requested first revision of the stream; 0 if none
-	ids        []string
+	topic, key    string
+	expect        event.Expect
+	firstRevision uint64 // the requested first revision of the stream; 0 if none
+	ids           []string
 }
 
 // op is one logical operation, from its first attempt to its final response.
@@ -51,16 +51,16 @@ type op struct {
 	read              bool
 	command           string
 	commit            *event.Commit
-	first             *op // the operation that this one duplicates, or nil
+	original          *op // the operation that this one duplicates, or nil
 	invoked, returned int64
-	tries             []string // the node and result of each attempt
+	attempts          []string // the node and result of each attempt
 	done              bool
 	acked             bool
 	conflict          bool
-	refused           bool // abandoned after every attempt reported that nothing was written
-	open              bool // an attempt had an unknown outcome, so it may have been written
-	lasting           bool // for a conflict: no earlier attempt can still be written
-	where             int  // the index of the part that conflicted
+	rejected          bool // abandoned after every attempt reported that nothing was written
+	outcomeUnknown    bool // an attempt had an unknown outcome, so it may have been written
+	permanent         bool // for a conflict: no earlier attempt can still be written
+	conflictPart      int  // the index of the part that conflicted
 	actual            uint64
 	outcome           event.Outcome
 }
@@ -74,8 +74,8 @@ type record struct {
 	stats   Stats
 }
 
-// moment returns the next value of a logical clock that orders invocations and returns.
-func (r *record) moment() int64 {
+// nextLogicalTime returns the next value of a logical clock that orders invocations and returns.
+func (r *record) nextLogicalTime() int64 {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.clock++
@@ -88,7 +88,7 @@ func (r *record) count(add func(*Stats)) {
 	add(&r.stats)
 }
 
-func newClient(w *world, number int) *client {
+func newClient(w *simulation, number int) *client {
 	return &client{w: w, number: number, rng: rand.New(rand.NewPCG(w.cfg.Seed, 100+uint64(number)))}
 }
 
@@ -106,14 +106,14 @@ func (c *client) run() {
 	for !c.stopped() {
 		c.sleep(1 + c.rng.IntN(120))
 		o := c.begin()
-		c.doing.Store(o)
+		c.current.Store(o)
 		for !o.done && !c.w.hasFailed() {
-			c.try(o)
+			c.attempt(o)
 			if !o.done {
 				c.sleep(1 + c.rng.IntN(400))
 			}
 		}
-		c.doing.Store(nil)
+		c.current.Store(nil)
 	}
 }
 
@@ -128,11 +128,11 @@ func (c *client) begin() *op {
 		o.read, o.parts = true, []part{{topic: c.topic(), key: c.key()}}
 	case x < 25 && len(c.last) > 0:
 		f := c.last[c.rng.IntN(len(c.last))]
-		o.first, o.parts, o.command, o.commit = f, f.parts, f.command, f.commit
+		o.original, o.parts, o.command, o.commit = f, f.parts, f.command, f.commit
 	default:
 		c.compose(o)
 	}
-	o.invoked = r.moment()
+	o.invoked = r.nextLogicalTime()
 	r.mu.Lock()
 	r.history = append(r.history, o)
 	r.mu.Unlock()
@@ -163,7 +163,7 @@ func (c *client) compose(o *op) {
 	}
 	commit := &event.Commit{CommandID: []byte(o.command)}
 	for _, p := range o.parts {
-		a := event.Append{Topic: []byte(p.topic), Key: []byte(p.key), Expect: p.expect, FirstRevision: p.begins}
+		a := event.Append{Topic: []byte(p.topic), Key: []byte(p.key), Expect: p.expect, FirstRevision: p.firstRevision}
 		for _, id := range p.ids {
 			e := eventwire.Event{ID: id, Type: "Happened", Data: []byte(strings.Repeat("p", c.rng.IntN(700)))}
 			b := eventwire.AppendEvent(nil, &e)
@@ -183,18 +183,18 @@ func (c *client) part(topic, key string, n int) part {
 	switch c.rng.IntN(6) {
 	case 0:
 		if p.expect = (event.Expect{Kind: event.None}); c.count%2 == 1 {
-			p.begins = uint64(2 + 50*c.count)
+			p.firstRevision = uint64(2 + 50*c.count)
 		}
 	case 1:
 		p.expect = event.Expect{Kind: event.Exists}
 	case 2, 3:
-		p.expect = event.Expect{Kind: event.Exact, Revision: c.w.record.guess(topic, key)}
+		p.expect = event.Expect{Kind: event.Exact, Revision: c.w.record.ackedRevision(topic, key)}
 	}
 	return p
 }
 
-// guess returns the highest acknowledged revision of a stream.
-func (r *record) guess(topic, key string) (revision uint64) {
+// ackedRevision returns the highest acknowledged revision of a stream.
+func (r *record) ackedRevision(topic, key string) (revision uint64) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	for _, o := range r.history {
@@ -210,9 +210,9 @@ func (r *record) guess(topic, key string) (revision uint64) {
 	return revision
 }
 
-// try makes one attempt through a random node.
-func (c *client) try(o *op) {
-	m := c.w.anyOf(c.rng)
+// attempt makes one attempt through a random node.
+func (c *client) attempt(o *op) {
+	m := c.w.randomMachine(c.rng)
 	l := m.running()
 	if l == nil {
 		return
@@ -223,14 +223,14 @@ func (c *client) try(o *op) {
 		return
 	}
 	err := c.append(o, l, timeout)
-	c.answered(o, l, err)
+	c.handleResponse(o, l, err)
 }
 
 // append submits a commit and waits for the response. An overdue response fails the run.
 func (c *client) append(o *op, l *process, timeout time.Duration) error {
 	done := make(chan struct{})
 	call := &gateway.Call{Commit: o.commit, Deadline: l.m.clock.Now().Add(timeout), Done: func(*gateway.Call) { close(done) }}
-	late := time.NewTimer(timeout + overdue)
+	late := time.NewTimer(timeout + responseGrace)
 	defer late.Stop()
 	ctx, cancel := context.WithTimeout(context.Background(), timeout)
 	defer cancel()
@@ -243,19 +243,19 @@ func (c *client) append(o *op, l *process, timeout time.Duration) error {
 		return call.Err
 	case <-late.C:
 		if !l.dead.Load() {
-			c.w.fail("client %d got no response from %s within %v after the deadline: %s\n%s", c.number, l.m.name, overdue, o, c.w.describe())
+			c.w.fail("client %d got no response from %s within %v after the deadline: %s\n%s", c.number, l.m.name, responseGrace, o, c.w.describe())
 		}
 		return errs.New(errs.UnknownOutcome, "no response")
 	}
 }
 
-func (c *client) answered(o *op, l *process, err error) {
+func (c *client) handleResponse(o *op, l *process, err error) {
 	code := errs.CodeOf(err)
 	// a member that never started has not reported its feature level
-	if code == errs.Unsupported && o.commit.BringsHistory() {
+	if code == errs.Unsupported && o.commit.ImportsHistory() {
 		code = errs.Unavailable
 	}
-	o.tries = append(o.tries, fmt.Sprintf("%s: %s", l.m.name, outcomeOf(err)))
+	o.attempts = append(o.attempts, fmt.Sprintf("%s: %s", l.m.name, outcomeOf(err)))
 	stats := func(add func(*Stats)) { c.w.record.count(add) }
 	switch code {
 	case "":
@@ -264,45 +264,45 @@ func (c *client) answered(o *op, l *process, err error) {
 		c.w.record.mu.Unlock()
 		stats(func(s *Stats) {
 			s.Acked++
-			if o.outcome.Repeated {
-				s.Repeated++
+			if o.outcome.Duplicate {
+				s.Duplicates++
 			}
 		})
-		if o.first == nil {
+		if o.original == nil {
 			c.last = append(c.last, o)
 		}
 		c.end(o)
 	case errs.Conflict:
 		o.conflict = true
-		c.conflicted(o, errs.As(err))
+		c.recordConflict(o, errs.As(err))
 		stats(func(s *Stats) { s.Conflicts++ })
 		c.end(o)
 	case errs.UnknownOutcome:
-		o.open = true
+		o.outcomeUnknown = true
 		stats(func(s *Stats) { s.Unknown++ })
 	case errs.NoLeader, errs.Busy, errs.Unavailable, errs.NoSpace:
-		if !o.open && c.rng.IntN(8) == 0 && !c.w.faultsStopped.Load() {
-			o.refused = true
-			stats(func(s *Stats) { s.Refused++ })
+		if !o.outcomeUnknown && c.rng.IntN(8) == 0 && !c.w.faultsStopped.Load() {
+			o.rejected = true
+			stats(func(s *Stats) { s.Rejected++ })
 			c.end(o)
 		}
 	default:
 		if l.dead.Load() { // a process whose disk is gone can return any error
-			o.open = true
+			o.outcomeUnknown = true
 			return
 		}
 		c.w.fail("client %d got an unexpected error from %s: %v (%s)", c.number, l.m.name, err, o)
 	}
 }
 
-// conflicted records the details of a conflict.
-func (c *client) conflicted(o *op, e *errs.Error) {
+// recordConflict records the details of a conflict.
+func (c *client) recordConflict(o *op, e *errs.Error) {
 	for i, p := range o.parts {
 		if p.topic == e.Details["topic"] && p.key == e.Details["key"] {
-			o.where = i
+			o.conflictPart = i
 		}
 	}
-	o.lasting = !o.open || e.Details["lasting"] != ""
+	o.permanent = !o.outcomeUnknown || e.Details["lasting"] != ""
 	if _, err := fmt.Sscan(e.Details["actual_revision"], &o.actual); err != nil {
 		c.w.fail("conflict error does not include the revision: %v %v", e, e.Details)
 	}
@@ -316,7 +316,7 @@ func outcomeOf(err error) string {
 }
 
 func (c *client) end(o *op) {
-	o.done, o.returned = true, c.w.record.moment()
+	o.done, o.returned = true, c.w.record.nextLogicalTime()
 	c.w.trace("client %d: %s", c.number, o)
 }
 
@@ -328,7 +328,7 @@ func (o *op) String() string {
 	switch {
 	case o.read:
 		b.WriteString("read")
-	case o.first != nil:
+	case o.original != nil:
 		b.WriteString("repeat")
 	default:
 		b.WriteString("append")
@@ -346,16 +346,16 @@ func (o *op) String() string {
 	}
 	switch {
 	case o.acked:
-		fmt.Fprintf(&b, ": written %v (duplicate %v)", o.outcome.Streams, o.outcome.Repeated)
+		fmt.Fprintf(&b, ": written %v (duplicate %v)", o.outcome.Streams, o.outcome.Duplicate)
 	case o.conflict:
-		fmt.Fprintf(&b, ": conflict in part %d at %d", o.where, o.actual)
-	case o.refused:
+		fmt.Fprintf(&b, ": conflict in part %d at %d", o.conflictPart, o.actual)
+	case o.rejected:
 		b.WriteString(": rejected")
 	case o.done:
 		fmt.Fprintf(&b, ": %d", o.actual)
 	default:
 		b.WriteString(": unknown outcome")
 	}
-	fmt.Fprintf(&b, " [%d,%d] %q", o.invoked, o.returned, o.tries)
+	fmt.Fprintf(&b, " [%d,%d] %q", o.invoked, o.returned, o.attempts)
 	return b.String()
 }

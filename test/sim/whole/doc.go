@@ -3,7 +3,7 @@
 // Package sim steps the deterministic cores of the replica, shard and meta group in one goroutine. Here each node runs
 // the production code, from its listeners to its disk, with all its goroutines. Only the network, clocks and disks are
 // simulated. The nodes run in a testing/synctest bubble, where time advances only when all goroutines are blocked, so a
-// simulated minute takes a second or two. Start with [Run] in world.go; faults.go injects the faults.
+// simulated minute takes a second or two. Start with [Run] in simulation.go; faults.go injects the faults.
 //
 // The network behaves like TCP. Data is delayed, sometimes by a lot, links are cut in one or both directions, and
 // connections break, but a stream never loses bytes in the middle. One machine or all lose power, and with it their

@@ -15,9 +15,9 @@ import (
 )
 
 // act injects one random fault or administrative action.
-func (w *world) act() {
+func (w *simulation) act() {
 	w.cutScheduledPower()
-	m := w.anyOf(w.rng)
+	m := w.randomMachine(w.rng)
 	o := w.other(m)
 	switch x := w.rng.IntN(100); {
 	case x < 12:
@@ -40,7 +40,7 @@ func (w *world) act() {
 	case x < 70:
 		by := time.Duration(w.rng.IntN(700)) * time.Millisecond
 		w.trace("slow %s to %s by %v", m.name, o.name, by)
-		w.net.SlowDown(simnet.Way{From: m.name, To: o.name}, by)
+		w.net.SetDelay(simnet.Link{From: m.name, To: o.name}, by)
 	case x < 75:
 		w.jump(m)
 	case x < 79:
@@ -58,16 +58,16 @@ func (w *world) act() {
 	}
 }
 
-func (w *world) other(m *machine) *machine {
+func (w *simulation) other(m *machine) *machine {
 	for {
-		if o := w.anyOf(w.rng); o != m {
+		if o := w.randomMachine(w.rng); o != m {
 			return o
 		}
 	}
 }
 
 // later calls do after a random delay, unless the fault phase has ended by then.
-func (w *world) later(within time.Duration, do func()) {
+func (w *simulation) later(within time.Duration, do func()) {
 	after := time.Duration(w.rng.Int64N(int64(within)))
 	w.running.Go(func() {
 		w.sleep(after)
@@ -79,20 +79,20 @@ func (w *world) later(within time.Duration, do func()) {
 
 // kill crashes a node's process, possibly after a failed sync, or cuts its machine's power. Sometimes the node restarts
 // immediately and then loses power.
-func (w *world) kill(m *machine) {
+func (w *simulation) kill(m *machine) {
 	if !m.up() {
 		return
 	}
-	power := w.rng.IntN(2) == 0 && !w.degraded()
-	if !power && w.rng.IntN(2) == 0 && !w.degraded() {
+	powerFailure := w.rng.IntN(2) == 0 && !w.degraded()
+	if !powerFailure && w.rng.IntN(2) == 0 && !w.degraded() {
 		w.trace("the disk of %s fails a sync", m.name)
 		m.failSync()
 		w.sleep(time.Duration(w.rng.IntN(100)) * time.Millisecond)
 	}
-	w.trace("kill %s (power %v)", m.name, power)
-	m.crash(power, w.rng)
+	w.trace("kill %s (power %v)", m.name, powerFailure)
+	m.crash(powerFailure, w.rng)
 	w.record.count(func(s *Stats) { s.Crashes++ })
-	if !power && w.rng.IntN(2) == 0 {
+	if !powerFailure && w.rng.IntN(2) == 0 {
 		w.nextPowerCut = m
 		m.start()
 		return
@@ -101,7 +101,7 @@ func (w *world) kill(m *machine) {
 }
 
 // cutScheduledPower cuts the power of the machine that kill has scheduled for it, if any.
-func (w *world) cutScheduledPower() {
+func (w *simulation) cutScheduledPower() {
 	m := w.nextPowerCut
 	w.nextPowerCut = nil
 	if m == nil || !m.up() || w.degraded() {
@@ -115,7 +115,7 @@ func (w *world) cutScheduledPower() {
 
 // lose deletes a shard's directory while its node is down, and then replaces the node as an operator would. It does so
 // at most once per run, and only if the other replicas suffice and none of them is being removed.
-func (w *world) lose(m *machine) {
+func (w *simulation) lose(m *machine) {
 	if !m.up() || w.lost || w.degraded() || !w.canLoseReplica(gateway.FirstShard) {
 		return
 	}
@@ -139,7 +139,7 @@ func (w *world) lose(m *machine) {
 // canLoseReplica reports whether a shard can tolerate the loss of a replica, according to its leader. That status can
 // be slightly outdated, so all voters must also be steady: one may have stopped, or restarted without the end of its
 // log.
-func (w *world) canLoseReplica(shard uint32) bool {
+func (w *simulation) canLoseReplica(shard uint32) bool {
 	for _, m := range w.all() {
 		l := m.running()
 		if l == nil || m.removed.Load() {
@@ -160,10 +160,10 @@ func (w *world) canLoseReplica(shard uint32) bool {
 // degraded reports whether a group still counts a voter that was lost or removed. Until that ends, no machine loses
 // power and no sync fails. A voter that lost its newest entries and one that is gone may be the majority that had them,
 // which no rule can detect (see decision 0004).
-func (w *world) degraded() bool { return w.leaving.Load() > 0 }
+func (w *simulation) degraded() bool { return w.leaving.Load() > 0 }
 
 // awaitSettled waits for the given time, and then until no group counts the departed node any more.
-func (w *world) awaitSettled(after time.Duration) {
+func (w *simulation) awaitSettled(after time.Duration) {
 	for w.sleep(after + maxStatusAge); !w.hasFailed() && !w.stopping() && !slices.ContainsFunc(w.all(), (*machine).sawSettled); {
 		w.sleep(100 * time.Millisecond)
 	}
@@ -188,7 +188,7 @@ func (m *machine) sawSettled() bool {
 }
 
 // replace removes a node that cannot rejoin under its identity. It retries until a node confirms the removal.
-func (w *world) replace(m *machine) {
+func (w *simulation) replace(m *machine) {
 	for !w.hasFailed() && !w.stopping() && !m.removed.Load() {
 		w.sleep(500 * time.Millisecond)
 		for _, o := range w.all() {
@@ -208,7 +208,7 @@ func (w *world) replace(m *machine) {
 }
 
 // evacuate moves the shards whose only replica is on m to other nodes.
-func (w *world) evacuate(ctx context.Context, g *gateway.Gateway, m *machine) {
+func (w *simulation) evacuate(ctx context.Context, g *gateway.Gateway, m *machine) {
 	shards, _ := shardsOf(context.Background(), g)
 	for _, p := range shards {
 		for _, o := range w.all() {
@@ -221,7 +221,7 @@ func (w *world) evacuate(ctx context.Context, g *gateway.Gateway, m *machine) {
 }
 
 // powerCut cuts the power of all machines at once.
-func (w *world) powerCut() {
+func (w *simulation) powerCut() {
 	if w.degraded() {
 		return
 	}
@@ -234,14 +234,14 @@ func (w *world) powerCut() {
 }
 
 // restart restarts a node gracefully.
-func (w *world) restart(m *machine) {
+func (w *simulation) restart(m *machine) {
 	l := m.running()
 	if l == nil {
 		return
 	}
 	w.record.count(func(s *Stats) { s.Restarts++ })
 	after := time.Duration(w.rng.IntN(2000)) * time.Millisecond
-	w.acts.Go(func() {
+	w.adminActions.Go(func() {
 		l.stop()
 		w.sleep(after)
 		if !w.faultsStopped.Load() {
@@ -251,7 +251,7 @@ func (w *world) restart(m *machine) {
 }
 
 // isolate cuts the link between two machines, or between one and all others, sometimes in only one direction.
-func (w *world) isolate(m, o *machine) {
+func (w *simulation) isolate(m, o *machine) {
 	all, in, out := w.rng.IntN(2) == 0, w.rng.IntN(3) > 0, w.rng.IntN(3) > 0
 	w.trace("cut %s (from all %v, else from %s; in %v, out %v)", m.name, all, o.name, in, out)
 	for _, x := range w.machines {
@@ -259,10 +259,10 @@ func (w *world) isolate(m, o *machine) {
 			continue
 		}
 		if in {
-			w.net.Cut(simnet.Way{From: x.name, To: m.name})
+			w.net.Cut(simnet.Link{From: x.name, To: m.name})
 		}
 		if out {
-			w.net.Cut(simnet.Way{From: m.name, To: x.name})
+			w.net.Cut(simnet.Link{From: m.name, To: x.name})
 		}
 	}
 	w.record.count(func(s *Stats) { s.Cuts++ })
@@ -272,25 +272,25 @@ func (w *world) isolate(m, o *machine) {
 }
 
 // jump changes a machine's clock offset, sometimes by a large amount.
-func (w *world) jump(m *machine) {
+func (w *simulation) jump(m *machine) {
 	by := w.skew()
 	if w.rng.IntN(4) == 0 {
 		by *= 20
 	}
 	w.trace("skew the clock of %s by %v", m.name, by)
-	m.clock.by.Store(int64(by))
+	m.clock.offset.Store(int64(by))
 	w.record.count(func(s *Stats) { s.Jumps++ })
 }
 
 // admin runs an administrative call through a random node. Faults can make it fail or leave its outcome unknown; only
 // internal and corruption errors fail the run.
-func (w *world) admin(what string, do func(context.Context, *gateway.Gateway) error, done func()) {
-	m := w.anyOf(w.rng)
+func (w *simulation) admin(what string, do func(context.Context, *gateway.Gateway) error, done func()) {
+	m := w.randomMachine(w.rng)
 	l := m.running()
 	if l == nil {
 		return
 	}
-	w.acts.Go(func() {
+	w.adminActions.Go(func() {
 		ctx, cancel := context.WithTimeout(context.Background(), 5*time.Second)
 		defer cancel()
 		err := do(ctx, l.gateway())
@@ -306,7 +306,7 @@ func (w *world) admin(what string, do func(context.Context, *gateway.Gateway) er
 	})
 }
 
-func (w *world) transfer(to *machine) {
+func (w *simulation) transfer(to *machine) {
 	shard := uint32(w.rng.IntN(4))
 	w.admin(fmt.Sprintf("make %s the leader of shard %d", to.name, shard), func(ctx context.Context, g *gateway.Gateway) error {
 		return transfer(ctx, g, shard, to.name)
@@ -315,7 +315,7 @@ func (w *world) transfer(to *machine) {
 }
 
 // move moves one replica of a random shard to a machine.
-func (w *world) move(to *machine) {
+func (w *simulation) move(to *machine) {
 	draw := w.rng.Uint64()
 	w.admin("move a shard to "+to.name, func(ctx context.Context, g *gateway.Gateway) error {
 		shards, err := shardsOf(context.Background(), g)
@@ -338,14 +338,14 @@ func (w *world) move(to *machine) {
 
 // replicate changes a shard's replication factor. The first shard always keeps several replicas, because one of them
 // may be lost.
-func (w *world) replicate() {
+func (w *simulation) replicate() {
 	shard, copies := uint32(2+w.rng.IntN(2)), []uint32{1, 3, 5}[w.rng.IntN(3)]
 	w.admin(fmt.Sprintf("use %d replicas for shard %d", copies, shard), func(ctx context.Context, g *gateway.Gateway) error {
-		return failure(clusterOf(g).ReplicateShard(ctx, &gestav1.ReplicateShardRequest{Shard: shard, Factor: copies}))
+		return errOnly(clusterOf(g).ReplicateShard(ctx, &gestav1.ReplicateShardRequest{Shard: shard, Factor: copies}))
 	}, func() { w.record.count(func(s *Stats) { s.Replicated++ }) })
 }
 
-func (w *world) drain(m *machine) {
+func (w *simulation) drain(m *machine) {
 	if w.drained[m.name] {
 		delete(w.drained, m.name)
 		w.running.Go(func() { w.undrain(m.name) })
@@ -357,7 +357,7 @@ func (w *world) drain(m *machine) {
 }
 
 // undrain ends a node's drain. It retries until a node confirms that, or reports that the node does not exist.
-func (w *world) undrain(name string) {
+func (w *simulation) undrain(name string) {
 	for !w.hasFailed() && !w.stopping() {
 		for _, m := range w.all() {
 			l := m.running()
@@ -375,7 +375,7 @@ func (w *world) undrain(name string) {
 	}
 }
 
-func (w *world) stopping() bool {
+func (w *simulation) stopping() bool {
 	select {
 	case <-w.stop:
 		return true
@@ -385,10 +385,10 @@ func (w *world) stopping() bool {
 }
 
 // grow adds a shard or creates a partitioned topic.
-func (w *world) grow() {
+func (w *simulation) grow() {
 	if w.rng.IntN(2) == 0 {
 		w.admin("create a partitioned topic", func(ctx context.Context, g *gateway.Gateway) error {
-			return failure(gestav1.NewTopicsClient(g.As(simCaller)).CreateTopic(ctx, &gestav1.CreateTopicRequest{Name: "parts", Partitions: 2}))
+			return errOnly(gestav1.NewTopicsClient(g.AdminConn(simCaller)).CreateTopic(ctx, &gestav1.CreateTopicRequest{Name: "parts", Partitions: 2}))
 		}, func() {})
 		return
 	}
@@ -404,7 +404,7 @@ func (w *world) grow() {
 }
 
 // changeMembers adds or removes a node.
-func (w *world) changeMembers(m *machine) {
+func (w *simulation) changeMembers(m *machine) {
 	members := 0
 	for _, m := range w.machines {
 		if !m.removed.Load() {

@@ -28,7 +28,7 @@ const (
 
 // machine hosts a node. Its disk and clock outlive the node's process.
 type machine struct {
-	w     *world
+	w     *simulation
 	name  string
 	disk  *crashfs.FS
 	index *indexfs.MemFS // the index's files
@@ -42,10 +42,10 @@ type machine struct {
 }
 
 // skewedClock is a clock with an adjustable offset.
-type skewedClock struct{ by atomic.Int64 }
+type skewedClock struct{ offset atomic.Int64 }
 
 // Now returns the machine's time.
-func (o *skewedClock) Now() time.Time { return time.Now().Add(time.Duration(o.by.Load())) }
+func (o *skewedClock) Now() time.Time { return time.Now().Add(time.Duration(o.offset.Load())) }
 
 // process is one run of a node on a machine, from start to exit.
 type process struct {
@@ -53,7 +53,7 @@ type process struct {
 	net     *simnet.Socket
 	since   time.Time
 	node    atomic.Pointer[node.Node] // set once the node has started
-	begun   chan struct{}             // closed when startup has succeeded or failed
+	started chan struct{}             // closed when startup has succeeded or failed
 	dead    atomic.Bool               // killed; its errors are no longer meaningful
 	closing atomic.Bool
 	closed  chan struct{} // closed when the process has exited
@@ -61,16 +61,18 @@ type process struct {
 	cancel  context.CancelFunc // cancels startup and speeds up shutdown
 }
 
-func (w *world) newMachine(name string, joins bool) *machine {
+func (w *simulation) newMachine(name string, joins bool) *machine {
 	m := &machine{w: w, name: name, disk: crashfs.New(w.rng.Uint64()), index: indexfs.NewCrashableMem(), joins: joins}
-	m.clock.by.Store(int64(w.skew()))
+	m.clock.offset.Store(int64(w.skew()))
 	w.machinesMu.Lock()
 	defer w.machinesMu.Unlock()
 	w.machines = append(w.machines, m)
 	return m
 }
 
-func (w *world) skew() time.Duration { return time.Duration(w.rng.IntN(400)-200) * time.Millisecond }
+func (w *simulation) skew() time.Duration {
+	return time.Duration(w.rng.IntN(400)-200) * time.Millisecond
+}
 
 // config returns the configuration of the machine's node.
 func (m *machine) config() node.Config {
@@ -92,20 +94,20 @@ func (m *machine) config() node.Config {
 }
 
 // all returns all machines.
-func (w *world) all() []*machine {
+func (w *simulation) all() []*machine {
 	w.machinesMu.Lock()
 	defer w.machinesMu.Unlock()
 	return w.machines // the slice is append-only
 }
 
-// anyOf returns a random machine.
-func (w *world) anyOf(rng *rand.Rand) *machine {
+// randomMachine returns a random machine.
+func (w *simulation) randomMachine(rng *rand.Rand) *machine {
 	all := w.all()
 	return all[rng.IntN(len(all))]
 }
 
 // members returns the peer addresses of the machines that have not been removed.
-func (w *world) members() string {
+func (w *simulation) members() string {
 	var list []string
 	for _, m := range w.all() {
 		if !m.removed.Load() {
@@ -122,7 +124,7 @@ func (m *machine) start() {
 	if m.proc != nil || m.removed.Load() {
 		return
 	}
-	l := &process{m: m, net: m.w.net.Socket(m.name), since: time.Now(), begun: make(chan struct{}), closed: make(chan struct{})}
+	l := &process{m: m, net: m.w.net.Socket(m.name), since: time.Now(), started: make(chan struct{}), closed: make(chan struct{})}
 	l.context, l.cancel = context.WithCancel(context.Background())
 	m.proc = l
 	disk, index := m.disk, m.index
@@ -137,7 +139,7 @@ func (l *process) run(disk *crashfs.FS, index *indexfs.MemFS) {
 	if err == nil {
 		l.node.Store(n)
 	}
-	close(l.begun)
+	close(l.started)
 	if err != nil {
 		m.w.trace("%s failed to start: %v", m.name, err)
 		l.exited(err)
@@ -150,7 +152,7 @@ func (l *process) run(disk *crashfs.FS, index *indexfs.MemFS) {
 	case <-l.context.Done():
 	case err := <-n.Failed():
 		m.w.trace("%s exited unexpectedly: %v", m.name, err)
-		m.noteRemoval(err)
+		m.recordRemoval(err)
 		m.w.running.Go(func() { l.stop() })
 	}
 }
@@ -158,7 +160,7 @@ func (l *process) run(disk *crashfs.FS, index *indexfs.MemFS) {
 // exited cleans up after the process has exited.
 func (l *process) exited(err error) {
 	l.cancel()
-	l.net.TurnOff(true)
+	l.net.Disconnect(true)
 	m := l.m
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -167,13 +169,13 @@ func (l *process) exited(err error) {
 	}
 	m.proc = nil
 	if !l.dead.Load() {
-		m.noteRemoval(err)
+		m.recordRemoval(err)
 	}
 }
 
-// noteRemoval records that the node was removed from the cluster if err says so, and reports whether it has been
+// recordRemoval records that the node was removed from the cluster if err says so, and reports whether it has been
 // removed.
-func (m *machine) noteRemoval(err error) (gone bool) {
+func (m *machine) recordRemoval(err error) (removed bool) {
 	if err != nil && strings.Contains(err.Error(), "node "+m.name+" was removed from the cluster") {
 		m.removed.Store(true)
 	}
@@ -192,7 +194,7 @@ func (m *machine) tune(o *shard.Options, index *indexfs.MemFS) {
 
 // crash kills the process immediately. Without a power failure, the next process reads everything that was written,
 // durable or not. With one, the disk keeps the synced data and possibly some of the rest.
-func (m *machine) crash(power bool, rng *rand.Rand) {
+func (m *machine) crash(powerFailure bool, rng *rand.Rand) {
 	m.mu.Lock()
 	l := m.proc
 	m.proc = nil
@@ -201,16 +203,16 @@ func (m *machine) crash(power bool, rng *rand.Rand) {
 		return
 	}
 	l.dead.Store(true)
-	if power {
+	if powerFailure {
 		m.disk = m.disk.Crash()
 		m.index = m.index.CrashClone(indexfs.CrashCloneCfg{UnsyncedDataPercent: rng.IntN(101), RNG: rng})
 	} else {
 		m.disk = m.disk.CrashKeepAll()
-		m.disk.Forget()
+		m.disk.EvictCleanPages()
 		m.index = m.index.CrashClone(indexfs.CrashCloneCfg{UnsyncedDataPercent: 100, RNG: rng})
 	}
 	m.mu.Unlock()
-	l.net.TurnOff(!power)
+	l.net.Disconnect(!powerFailure)
 	l.cancel()
 	m.w.running.Go(l.stop) // only cleanup; the process can no longer reach the disk or the network
 }
@@ -232,7 +234,7 @@ func (l *process) stop() {
 	}
 	defer close(l.closed)
 	l.m.w.trace("%s stops", l.m.name)
-	<-l.begun
+	<-l.started
 	if n := l.node.Load(); n != nil {
 		if err := n.Close(l.context); err != nil && !l.dead.Load() {
 			l.m.w.fail("%s did not shut down cleanly: %v", l.m.name, err)
@@ -259,10 +261,10 @@ func (m *machine) steady() bool {
 	return l != nil && !m.removed.Load() && time.Since(l.since) > maxStatusAge
 }
 
-func (l *process) gateway() *gateway.Gateway { return l.node.Load().Gate() }
+func (l *process) gateway() *gateway.Gateway { return l.node.Load().Gateway() }
 
 // logger returns a logger that writes a node's log to the trace.
-func (w *world) logger(name string) *slog.Logger {
+func (w *simulation) logger(name string) *slog.Logger {
 	return slog.New(slog.NewTextHandler(logLine{w, name}, &slog.HandlerOptions{ReplaceAttr: withoutTime}))
 }
 
@@ -275,7 +277,7 @@ func withoutTime(_ []string, a slog.Attr) slog.Attr {
 }
 
 type logLine struct {
-	w    *world
+	w    *simulation
 	name string
 }
 

@@ -27,7 +27,7 @@ func (c *client) read(o *op, l *process, timeout time.Duration) {
 	} else {
 		revision, err = c.readAll(ctx, l, p)
 	}
-	o.tries = append(o.tries, fmt.Sprintf("%s: %s", l.m.name, outcomeOf(err)))
+	o.attempts = append(o.attempts, fmt.Sprintf("%s: %s", l.m.name, outcomeOf(err)))
 	switch code := errs.CodeOf(err); {
 	case err == nil:
 		o.actual = revision
@@ -35,7 +35,7 @@ func (c *client) read(o *op, l *process, timeout time.Duration) {
 		c.end(o)
 	case code == errs.NoLeader, code == errs.Unavailable, code == errs.UnknownOutcome, code == errs.Busy, ctx.Err() != nil, l.dead.Load():
 		if !c.w.faultsStopped.Load() || c.stopped() {
-			o.read, o.refused = true, true
+			o.read, o.rejected = true, true
 			c.end(o)
 		}
 	default:
@@ -72,13 +72,13 @@ func (c *client) readAll(ctx context.Context, l *process, p part) (revision uint
 			if revision++; v.Revision != revision || string(v.Key) != p.key || string(v.Topic) != p.topic {
 				c.w.fail("a read of %s/%s at %s returned revision %d of %s/%s, want revision %d", p.topic, p.key, l.m.name, v.Revision, v.Topic, v.Key, revision)
 			}
-			c.w.note(b.Position.Shard, v.Offset, e, l.m.name)
+			c.w.recordRead(b.Position.Shard, v.Offset, e, l.m.name)
 		}
 	}
 }
 
-// note compares an event with any earlier read of the same offset, because committed events must never change.
-func (w *world) note(shard uint32, offset uint64, recorded []byte, where string) {
+// recordRead compares an event with any earlier read of the same offset, because committed events must never change.
+func (w *simulation) recordRead(shard uint32, offset uint64, recorded []byte, where string) {
 	r := &w.record
 	r.mu.Lock()
 	defer r.mu.Unlock()

@@ -13,7 +13,7 @@ import (
 
 // reader follows a shard continuously. It switches between nodes and resumes from its last position.
 type reader struct {
-	w       *world
+	w       *simulation
 	number  int
 	rng     *rand.Rand
 	context context.Context
@@ -23,7 +23,7 @@ type reader struct {
 	next    uint64            // the next expected offset
 }
 
-func newReader(w *world, number int) *reader {
+func newReader(w *simulation, number int) *reader {
 	r := &reader{w: w, number: number, rng: rand.New(rand.NewPCG(w.cfg.Seed, 200+uint64(number))), shard: gateway.FirstShard + uint32(number), next: 1}
 	r.context, r.cancel = context.WithCancel(context.Background())
 	return r
@@ -32,7 +32,7 @@ func newReader(w *world, number int) *reader {
 func (r *reader) run() {
 	for r.context.Err() == nil {
 		r.w.sleep(time.Duration(1+r.rng.IntN(300)) * time.Millisecond)
-		if l := r.w.anyOf(r.rng).running(); l != nil {
+		if l := r.w.randomMachine(r.rng).running(); l != nil {
 			r.follow(l)
 		}
 	}
@@ -56,13 +56,13 @@ func (r *reader) follow(l *process) {
 		if err != nil {
 			return
 		}
-		if !r.take(&b, l.m.name) {
+		if !r.handleBatch(&b, l.m.name) {
 			return
 		}
 	}
 }
 
-func (r *reader) take(b *event.Batch, where string) bool {
+func (r *reader) handleBatch(b *event.Batch, where string) bool {
 	for _, e := range b.Events {
 		var v eventwire.View
 		if err := eventwire.ViewRecorded(e, &v); err != nil {
@@ -73,7 +73,7 @@ func (r *reader) take(b *event.Batch, where string) bool {
 			r.w.fail("reader %d of shard %d got offset %d from %s, want %d", r.number, r.shard, v.Offset, where, r.next)
 			return false
 		}
-		r.w.note(r.shard, v.Offset, e, where)
+		r.w.recordRead(r.shard, v.Offset, e, where)
 		r.next++
 		r.w.record.count(func(s *Stats) { s.Followed++ })
 	}

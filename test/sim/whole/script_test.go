@@ -20,12 +20,12 @@ import (
 )
 
 // script runs a fixed scenario instead of random faults, followed by all checks.
-func script(t *testing.T, do func(*world)) {
+func script(t *testing.T, do func(*simulation)) {
 	t.Helper()
 	var trace bytes.Buffer
 	var err error
 	testkit.Bubble(t, func(*testing.T) {
-		w := newWorld(Config{Seed: 1, Trace: &trace})
+		w := newSimulation(Config{Seed: 1, Trace: &trace})
 		w.bootstrap()
 		do(w)
 		err = w.end()
@@ -37,9 +37,9 @@ func script(t *testing.T, do func(*world)) {
 
 // Nodes learn each other's addresses from their peers, and the meta group stores them. All nodes may stop before it
 // has.
-func TestPowerCutWhileForming(t *testing.T) {
-	script(t, func(w *world) {
-		w.until(time.Second, "the cluster has bootstrapped", func() bool {
+func TestPowerFailureDuringBootstrap(t *testing.T) {
+	script(t, func(w *simulation) {
+		w.waitUntil(time.Second, "the cluster has bootstrapped", func() bool {
 			return w.machines[0].up() && w.machines[1].up() && w.machines[2].up()
 		})
 		for _, m := range w.machines {
@@ -49,29 +49,29 @@ func TestPowerCutWhileForming(t *testing.T) {
 }
 
 // A node that was down while another joined and became leader does not know the leader's address.
-func TestAnUnknownLeader(t *testing.T) {
+func TestUnknownLeaderAddress(t *testing.T) {
 	for _, far := range []time.Duration{0, 95 * time.Millisecond} {
-		t.Run(far.String(), func(t *testing.T) { script(t, func(w *world) { w.net.Far = far; unknownLeader(w) }) })
+		t.Run(far.String(), func(t *testing.T) { script(t, func(w *simulation) { w.net.BaseLatency = far; unknownLeader(w) }) })
 	}
 }
 
-func unknownLeader(w *world) {
-	w.until(10*time.Second, "the cluster serves", w.allReady)
+func unknownLeader(w *simulation) {
+	w.waitUntil(10*time.Second, "the cluster serves", w.allReady)
 	away := w.machines[2]
 	away.crash(false, w.rng)
 	n4, n5 := w.newMachine("n4", true), w.newMachine("n5", true)
 	n4.start()
 	n5.start()
-	w.until(10*time.Second, "n4 and n5 serve", func() bool { return n4.up() && n5.up() })
+	w.waitUntil(10*time.Second, "n4 and n5 serve", func() bool { return n4.up() && n5.up() })
 	lead := func() bool {
 		ctx, cancel := context.WithTimeout(context.Background(), time.Second)
 		defer cancel()
 		_ = transfer(ctx, w.machines[0].running().gateway(), 0, "n4")
 		return n4.leadsMeta()
 	}
-	w.until(20*time.Second, "n4 leads the meta group", lead)
+	w.waitUntil(20*time.Second, "n4 leads the meta group", lead)
 	away.start()
-	w.until(20*time.Second, "n3 knows of n4", func() bool {
+	w.waitUntil(20*time.Second, "n3 knows of n4", func() bool {
 		l := away.running()
 		if l == nil {
 			return false
@@ -91,30 +91,30 @@ func (m *machine) leadsMeta() bool {
 }
 
 // remove removes m through the node on machine by.
-func (w *world) remove(by, m *machine) error {
+func (w *simulation) remove(by, m *machine) error {
 	ctx, cancel := context.WithTimeout(context.Background(), 5*time.Second)
 	defer cancel()
 	err := remove(ctx, by.running().gateway(), m.name)
 	if err == nil {
 		m.removed.Store(true)
-		w.until(10*time.Second, m.name+" stops", func() bool { return !m.up() })
+		w.waitUntil(10*time.Second, m.name+" stops", func() bool { return !m.up() })
 	}
 	return err
 }
 
-// fourth adds a fourth node to the cluster.
-func (w *world) fourth() *machine {
+// addFourthNode adds a fourth node to the cluster.
+func (w *simulation) addFourthNode() *machine {
 	n4 := w.newMachine("n4", true)
 	n4.start()
-	w.until(20*time.Second, "four nodes serve", w.allReady)
+	w.waitUntil(20*time.Second, "four nodes serve", w.allReady)
 	return n4
 }
 
 // A removed node stops immediately, so the remaining nodes must form a quorum in every group that still counts it.
 func TestRemovalKeepsAQuorum(t *testing.T) {
-	script(t, func(w *world) {
-		w.until(10*time.Second, "the cluster serves", w.allReady)
-		w.until(10*time.Second, "one of three is removed", func() bool { return w.remove(w.machines[0], w.machines[2]) == nil })
+	script(t, func(w *simulation) {
+		w.waitUntil(10*time.Second, "the cluster serves", w.allReady)
+		w.waitUntil(10*time.Second, "one of three is removed", func() bool { return w.remove(w.machines[0], w.machines[2]) == nil })
 		w.sleep(5 * time.Second)
 		if err := w.remove(w.machines[0], w.machines[1]); errs.CodeOf(err) != errs.Conflict {
 			w.fail("remove one of two: %v", err)
@@ -124,13 +124,13 @@ func TestRemovalKeepsAQuorum(t *testing.T) {
 
 // When two nodes are removed concurrently, each removal sees the other node as present. The remaining nodes must still
 // have a quorum.
-func TestTwoAreRemovedAtOnce(t *testing.T) {
+func TestConcurrentNodeRemovals(t *testing.T) {
 	testkit.Slow(t, "simulates whole nodes for minutes")
-	script(t, func(w *world) {
-		n4 := w.fourth()
+	script(t, func(w *simulation) {
+		n4 := w.addFourthNode()
 		w.sleep(3 * time.Second) // until the groups have settled
 		for _, m := range []*machine{w.machines[0], w.machines[1]} {
-			w.acts.Go(func() {
+			w.adminActions.Go(func() {
 				ctx, cancel := context.WithTimeout(context.Background(), 10*time.Second)
 				defer cancel()
 				if remove(ctx, n4.running().gateway(), m.name) == nil {
@@ -138,19 +138,19 @@ func TestTwoAreRemovedAtOnce(t *testing.T) {
 				}
 			})
 		}
-		w.acts.Wait()
+		w.adminActions.Wait()
 	})
 }
 
 // A removal freezes the membership of the node's groups. If its caller gives up, they must not stay frozen.
 func TestAbandonedRemovalReleasesItsLocks(t *testing.T) {
-	script(t, func(w *world) {
-		n4 := w.fourth()
+	script(t, func(w *simulation) {
+		n4 := w.addFourthNode()
 		w.sleep(3 * time.Second) // until the groups have settled
 		ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
 		defer cancel()
 		gw := w.machines[0].running().gateway()
-		w.until(20*time.Second, "n1 leads the meta group and n2 leads the shard", func() bool {
+		w.waitUntil(20*time.Second, "n1 leads the meta group and n2 leads the shard", func() bool {
 			err := errors.Join(transfer(ctx, gw, 0, "n1"), transfer(ctx, gw, 1, "n2"))
 			shards, _ := shardsOf(ctx, gw)
 			return err == nil && w.machines[0].leadsMeta() && len(shards) > 0 && shards[0].Leader == "n2"
@@ -158,7 +158,7 @@ func TestAbandonedRemovalReleasesItsLocks(t *testing.T) {
 		w.sleep(3 * time.Second)
 
 		// n2 takes the lock, but its response arrives after the caller's deadline.
-		w.net.SlowDown(simnet.Way{From: "n2", To: "n1"}, 200*time.Millisecond)
+		w.net.SetDelay(simnet.Link{From: "n2", To: "n1"}, 200*time.Millisecond)
 		impatient, cancel := context.WithTimeout(ctx, 100*time.Millisecond)
 		defer cancel()
 		if remove(impatient, gw, "n3") == nil {
@@ -166,8 +166,8 @@ func TestAbandonedRemovalReleasesItsLocks(t *testing.T) {
 		}
 		w.net.Heal()
 
-		w.until(time.Second, "the shard moves", func() bool { return move(ctx, gw, 1, "n3", n4.name) == nil })
-		w.until(3*time.Second, "n4 is a voter", func() bool {
+		w.waitUntil(time.Second, "the shard moves", func() bool { return move(ctx, gw, 1, "n3", n4.name) == nil })
+		w.waitUntil(3*time.Second, "n4 is a voter", func() bool {
 			status, err := clusterOf(w.machines[1].running().gateway()).Status(ctx, &gestav1.ClusterStatusRequest{})
 			return err == nil && slices.Contains(status.Groups[1].Voters, n4.name)
 		})
@@ -176,20 +176,20 @@ func TestAbandonedRemovalReleasesItsLocks(t *testing.T) {
 
 // A voter that lost the end of its log may be waiting for the node that is to be removed. That node must stay until the
 // voter has caught up.
-func TestRemovalWaitsForVoterInDoubt(t *testing.T) {
+func TestRemovalWaitsForRestrictedVoter(t *testing.T) {
 	testkit.Slow(t, "simulates whole nodes for minutes")
-	script(t, func(w *world) {
-		decides := w.fourth()
+	script(t, func(w *simulation) {
+		decides := w.addFourthNode()
 		w.newMachine("n5", true).start()
-		w.until(20*time.Second, "five nodes serve", w.allReady)
-		w.until(20*time.Second, "n4 leads the meta group", func() bool {
+		w.waitUntil(20*time.Second, "five nodes serve", w.allReady)
+		w.waitUntil(20*time.Second, "n4 leads the meta group", func() bool {
 			ctx, cancel := context.WithTimeout(context.Background(), time.Second)
 			defer cancel()
 			_ = transfer(ctx, w.machines[0].running().gateway(), 0, decides.name)
 			return decides.leadsMeta()
 		})
 		leads := 0
-		w.until(10*time.Second, "an initial node leads the shard", func() bool {
+		w.waitUntil(10*time.Second, "an initial node leads the shard", func() bool {
 			shards, err := shardsOf(context.Background(), decides.running().gateway())
 			leads = slices.IndexFunc(w.machines[:3], func(m *machine) bool { return err == nil && m.name == shards[0].Leader })
 			return leads >= 0
@@ -199,30 +199,30 @@ func TestRemovalWaitsForVoterInDoubt(t *testing.T) {
 		}
 		leader, torn, goes := w.machines[leads], w.machines[(leads+1)%3], w.machines[(leads+2)%3]
 		for _, other := range []*machine{leader, goes} {
-			w.net.Cut(simnet.Way{From: other.name, To: torn.name})
-			w.net.Cut(simnet.Way{From: torn.name, To: other.name})
+			w.net.Cut(simnet.Link{From: other.name, To: torn.name})
+			w.net.Cut(simnet.Link{From: torn.name, To: other.name})
 		}
 		torn.crash(false, w.rng)
-		torn.doubt(t, "/data/shards/0001")
+		torn.restrictVoting(t, "/data/shards/0001")
 		torn.start()
-		w.until(20*time.Second, "the node is ready again", torn.up)
+		w.waitUntil(20*time.Second, "the node is ready again", torn.up)
 		w.sleep(3 * time.Second)
 		if err := w.remove(decides, goes); errs.CodeOf(err) != errs.Conflict {
 			w.fail("remove %s, which %s waits for: %v", goes.name, torn.name, err)
 		}
 		w.net.Heal()
-		w.until(20*time.Second, "the node is removed", func() bool { return w.remove(decides, goes) == nil })
+		w.waitUntil(20*time.Second, "the node is removed", func() bool { return w.remove(decides, goes) == nil })
 	})
 }
 
-// doubt marks a closed replica as having lost the end of its log.
-func (m *machine) doubt(t *testing.T, dir string) {
+// restrictVoting marks a closed replica as having lost the end of its log.
+func (m *machine) restrictVoting(t *testing.T, dir string) {
 	t.Helper()
 	d, err := replica.OpenDisk(seglog.Options{FS: m.disk, Dir: dir, Shard: 1, SegmentBytes: segmentBytes}, nil)
 	if err != nil {
 		t.Fatal(err)
 	}
-	lost := func(h *replica.HardState) { h.Doubt, h.DoubtTerm = d.Log.Last()+1000, h.Term }
+	lost := func(h *replica.HardState) { h.MaxLostIndex, h.MaxLostTerm = d.Log.Last()+1000, h.Term }
 	if err := errors.Join(d.State.Update(lost), d.Close()); err != nil {
 		t.Fatal(err)
 	}
@@ -232,8 +232,8 @@ func (m *machine) doubt(t *testing.T, dir string) {
 // shard no longer needs the node.
 func TestRemoveNodeDuringShardMove(t *testing.T) {
 	testkit.Slow(t, "simulates whole nodes for minutes")
-	script(t, func(w *world) {
-		w.until(20*time.Second, "three nodes serve", w.allReady)
+	script(t, func(w *simulation) {
+		w.waitUntil(20*time.Second, "three nodes serve", w.allReady)
 		gw := w.machines[0].running().gateway()
 		ctx, cancel := context.WithTimeout(context.Background(), 60*time.Second)
 		defer cancel()
@@ -242,7 +242,7 @@ func TestRemoveNodeDuringShardMove(t *testing.T) {
 			return
 		}
 		var from, to *machine
-		w.until(10*time.Second, "the shard is placed", func() bool {
+		w.waitUntil(10*time.Second, "the shard is placed", func() bool {
 			shards, _ := shardsOf(ctx, gw)
 			for _, m := range w.machines {
 				if len(shards) == 2 && len(shards[1].NodeIds) == 1 && shards[1].NodeIds[0] == m.name {
@@ -253,8 +253,8 @@ func TestRemoveNodeDuringShardMove(t *testing.T) {
 			}
 			return from != nil
 		})
-		w.until(10*time.Second, "the shard moves", func() bool { return move(ctx, gw, 2, from.name, to.name) == nil })
-		w.until(20*time.Second, "the node is removed", func() bool {
+		w.waitUntil(10*time.Second, "the shard moves", func() bool { return move(ctx, gw, 2, from.name, to.name) == nil })
+		w.waitUntil(20*time.Second, "the node is removed", func() bool {
 			if remove(ctx, to.running().gateway(), from.name) == nil {
 				from.removed.Store(true)
 			}
@@ -264,11 +264,11 @@ func TestRemoveNodeDuringShardMove(t *testing.T) {
 }
 
 // After a shard has moved, its old node frees the space, and can host the shard again later.
-func TestSpaceOfAMovedShard(t *testing.T) {
+func TestMovedShardFreesSpace(t *testing.T) {
 	testkit.Slow(t, "simulates whole nodes for minutes")
-	script(t, func(w *world) {
-		w.until(20*time.Second, "three nodes serve", w.allReady)
-		n4 := w.fourth()
+	script(t, func(w *simulation) {
+		w.waitUntil(20*time.Second, "three nodes serve", w.allReady)
+		n4 := w.addFourthNode()
 		ctx, cancel := context.WithTimeout(context.Background(), 5*time.Minute)
 		defer cancel()
 		gw := w.machines[0].running().gateway()
@@ -281,8 +281,8 @@ func TestSpaceOfAMovedShard(t *testing.T) {
 		}
 		before := old.segments(dir)
 		moves := func(from, to string) {
-			w.until(20*time.Second, "the shard moves to "+to, func() bool { return move(ctx, gw, 1, from, to) == nil })
-			w.until(20*time.Second, "the shard has moved", func() bool {
+			w.waitUntil(20*time.Second, "the shard moves to "+to, func() bool { return move(ctx, gw, 1, from, to) == nil })
+			w.waitUntil(20*time.Second, "the shard has moved", func() bool {
 				groups, err := clusterOf(gw).Status(ctx, &gestav1.ClusterStatusRequest{})
 				return err == nil && groups.Groups[1].Settled && slices.Contains(groups.Groups[1].Voters, to)
 			})
@@ -291,10 +291,10 @@ func TestSpaceOfAMovedShard(t *testing.T) {
 		if now := old.segments(dir); now < before {
 			w.fail("the log was deleted immediately, from %d segments to %d", before, now)
 		}
-		w.until(2*time.Minute, "the space is free", func() bool { return old.segments(dir) == 1 })
+		w.waitUntil(2*time.Minute, "the space is free", func() bool { return old.segments(dir) == 1 })
 		old.crash(true, w.rng)
 		old.start()
-		w.until(20*time.Second, "four nodes serve again", w.allReady)
+		w.waitUntil(20*time.Second, "four nodes serve again", w.allReady)
 		moves(n4.name, old.name)
 		if now := old.segments(dir); now < before {
 			w.fail("the old node votes again with %d of %d segments", now, before)
@@ -318,17 +318,17 @@ func (m *machine) segments(dir string) (n int) {
 func TestRemoveLastRemainingReplica(t *testing.T) {
 	testkit.Slow(t, "simulates whole nodes for minutes")
 	for _, after := range []time.Duration{0, time.Millisecond, 3 * time.Millisecond, 5 * time.Millisecond, 10 * time.Millisecond, 30 * time.Millisecond, 300 * time.Millisecond} {
-		t.Run(after.String(), func(t *testing.T) { script(t, func(w *world) { theOnlyOneThatStaysGoes(w, after) }) })
+		t.Run(after.String(), func(t *testing.T) { script(t, func(w *simulation) { removeLastRemainingReplica(w, after) }) })
 	}
 }
 
-func theOnlyOneThatStaysGoes(w *world, after time.Duration) {
-	n4 := w.fourth()
+func removeLastRemainingReplica(w *simulation, after time.Duration) {
+	n4 := w.addFourthNode()
 	w.sleep(3 * time.Second) // until the groups have settled
 	gw := n4.running().gateway()
 	shards, _ := shardsOf(context.Background(), gw)
 	stays := w.machines[slices.IndexFunc(w.machines, func(m *machine) bool { return m.name != shards[0].Leader })]
-	w.acts.Go(func() {
+	w.adminActions.Go(func() {
 		ctx, cancel := context.WithTimeout(context.Background(), 10*time.Second)
 		defer cancel()
 		// the preferred leader is the one that stays, but it does not lead yet
@@ -338,17 +338,17 @@ func theOnlyOneThatStaysGoes(w *world, after time.Duration) {
 	})
 	w.sleep(after)
 	w.trace("remove %s: %v", stays.name, w.remove(n4, stays))
-	w.acts.Wait()
+	w.adminActions.Wait()
 }
 
 // A node that misses the notification of its removal detects it, although its outgoing connections still work.
-func TestARemovedNodeFindsOut(t *testing.T) {
+func TestRemovedNodeDetectsRemoval(t *testing.T) {
 	testkit.Slow(t, "simulates whole nodes for minutes")
-	script(t, func(w *world) {
-		n4 := w.fourth()
+	script(t, func(w *simulation) {
+		n4 := w.addFourthNode()
 		w.sleep(3 * time.Second) // until the groups have settled
 		for _, m := range w.machines[:3] {
-			w.net.Cut(simnet.Way{From: m.name, To: n4.name})
+			w.net.Cut(simnet.Link{From: m.name, To: n4.name})
 		}
 		ctx, cancel := context.WithTimeout(context.Background(), 5*time.Second)
 		defer cancel()
@@ -357,30 +357,30 @@ func TestARemovedNodeFindsOut(t *testing.T) {
 		}
 		n4.removed.Store(true)
 		w.net.Heal()
-		w.until(15*time.Second, "the node stops", func() bool { return !n4.up() })
+		w.waitUntil(15*time.Second, "the node stops", func() bool { return !n4.up() })
 	})
 }
 
 // The same holds for a node that is removed before it has learned the membership.
-func TestARemovedNewcomerFindsOut(t *testing.T) {
+func TestRemovedNewNodeDetectsRemoval(t *testing.T) {
 	testkit.Slow(t, "simulates whole nodes for minutes")
-	script(t, func(w *world) {
-		w.until(20*time.Second, "three nodes serve", w.allReady)
+	script(t, func(w *simulation) {
+		w.waitUntil(20*time.Second, "three nodes serve", w.allReady)
 		n4 := w.newMachine("n4", true)
 		for _, m := range w.machines[:3] {
-			w.net.SlowDown(simnet.Way{From: m.name, To: n4.name}, 200*time.Millisecond)
+			w.net.SetDelay(simnet.Link{From: m.name, To: n4.name}, 200*time.Millisecond)
 		}
 		n4.start()
-		w.until(10*time.Second, "the node is admitted", n4.up)
+		w.waitUntil(10*time.Second, "the node is admitted", n4.up)
 		n4.crash(true, w.rng)
 		w.net.Heal()
-		w.until(20*time.Second, "the node is removed", func() bool {
+		w.waitUntil(20*time.Second, "the node is removed", func() bool {
 			ctx, cancel := context.WithTimeout(context.Background(), 5*time.Second)
 			defer cancel()
 			return remove(ctx, w.machines[0].running().gateway(), n4.name) == nil
 		})
 		n4.start()
-		w.until(15*time.Second, "the node stops", func() bool { return !n4.up() && n4.removed.Load() })
+		w.waitUntil(15*time.Second, "the node stops", func() bool { return !n4.up() && n4.removed.Load() })
 	})
 }
 
@@ -388,8 +388,8 @@ func TestARemovedNewcomerFindsOut(t *testing.T) {
 // about the move. The shard must stay available.
 func TestRemoveNodeRightAfterShardMove(t *testing.T) {
 	testkit.Slow(t, "simulates whole nodes for minutes")
-	script(t, func(w *world) {
-		n4 := w.fourth()
+	script(t, func(w *simulation) {
+		n4 := w.addFourthNode()
 		w.sleep(8 * time.Second) // until no node counts as recently started
 		ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
 		defer cancel()
@@ -400,15 +400,15 @@ func TestRemoveNodeRightAfterShardMove(t *testing.T) {
 		}
 		decides := status.Groups[0].Leader
 		to := w.machines[slices.IndexFunc(w.machines, func(m *machine) bool { return m.name != decides })]
-		w.net.SlowDown(simnet.Way{From: n4.name, To: decides}, 800*time.Millisecond)
+		w.net.SetDelay(simnet.Link{From: n4.name, To: decides}, 800*time.Millisecond)
 		gw := to.running().gateway()
 		made, err := clusterOf(gw).AddShard(ctx, &gestav1.AddShardRequest{Factor: 1})
 		if err != nil || made.GetShard().GetNodeIds()[0] != n4.name {
 			w.fail("add a shard: %+v %v", made, err)
 			return
 		}
-		w.until(10*time.Second, "the shard moves", func() bool { return move(ctx, gw, made.GetShard().GetShard(), n4.name, to.name) == nil })
-		w.until(30*time.Second, "the node is removed", func() bool { return w.remove(to, n4) == nil })
+		w.waitUntil(10*time.Second, "the shard moves", func() bool { return move(ctx, gw, made.GetShard().GetShard(), n4.name, to.name) == nil })
+		w.waitUntil(30*time.Second, "the node is removed", func() bool { return w.remove(to, n4) == nil })
 		w.net.Heal()
 	})
 }

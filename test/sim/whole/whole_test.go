@@ -14,10 +14,10 @@ import (
 )
 
 var (
-	seedsFlag = flag.Int("seeds", 0, "number of seeds to run (default 8, or a tenth with -short)")
-	first     = flag.Uint64("seed", 1, "the first seed")
-	soak      = flag.Duration("soak", 0, "how long TestSoak runs with new seeds")
-	lasts     = flag.Duration("lasts", 40*time.Second, "duration of a run's fault phase, in virtual time")
+	seedsFlag     = flag.Int("seeds", 0, "number of seeds to run (default 8, or a tenth with -short)")
+	first         = flag.Uint64("seed", 1, "the first seed")
+	soak          = flag.Duration("soak", 0, "how long TestSoak runs with new seeds")
+	faultDuration = flag.Duration("lasts", 40*time.Second, "duration of a run's fault phase, in virtual time")
 )
 
 // TestWhole simulates complete clusters.
@@ -27,7 +27,7 @@ func TestWhole(t *testing.T) {
 		total.add(runSeed(t, seed, false))
 	}
 	t.Logf("%d seeds: %+v", seeds(), total)
-	if seeds() > 5 && (total.Acked == 0 || total.Repeated == 0 || total.Conflicts == 0 || total.Unknown == 0 || total.Reads == 0 || total.Followed == 0 || total.Crashes == 0 || total.Doomed == 0 ||
+	if seeds() > 5 && (total.Acked == 0 || total.Duplicates == 0 || total.Conflicts == 0 || total.Unknown == 0 || total.Reads == 0 || total.Followed == 0 || total.Crashes == 0 || total.Doomed == 0 ||
 		total.PowerCuts == 0 || total.Restarts == 0 || total.Cuts == 0 || total.Resets == 0 || total.Transfers == 0 || total.Shards == 0 || total.Joined == 0 || total.Removed == 0) {
 		t.Fatalf("the runs did not exercise the intended cases: %+v", total)
 	}
@@ -63,7 +63,7 @@ func runSeed(t *testing.T, seed uint64, bank bool) (stats Stats) {
 	t.Helper()
 	var trace bytes.Buffer
 	var err error
-	cfg := Config{Seed: seed, Lasts: *lasts, Bank: bank, Trace: &trace}
+	cfg := Config{Seed: seed, Duration: *faultDuration, Bank: bank, Trace: &trace}
 	testkit.Bubble(t, func(*testing.T) { stats, err = Run(cfg) })
 	if err == nil {
 		return stats
@@ -77,10 +77,10 @@ func runSeed(t *testing.T, seed uint64, bank bool) (stats Stats) {
 
 func (s *Stats) add(o Stats) {
 	s.Acked += o.Acked
-	s.Repeated += o.Repeated
+	s.Duplicates += o.Duplicates
 	s.Conflicts += o.Conflicts
 	s.Unknown += o.Unknown
-	s.Refused += o.Refused
+	s.Rejected += o.Rejected
 	s.Reads += o.Reads
 	s.Followed += o.Followed
 	s.Crashes += o.Crashes

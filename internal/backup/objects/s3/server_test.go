@@ -16,7 +16,7 @@ import (
 
 func TestRealServer(t *testing.T) {
 	server, err := servers.StartS3()
-	servers.Need(t, err)
+	servers.Require(t, err)
 	t.Cleanup(server.Stop)
 	config := s3.Config{Endpoint: server.Endpoint, Bucket: server.Bucket, AccessKeyID: server.AccessKeyID, SecretAccessKey: server.SecretAccessKey}
 

@@ -44,11 +44,11 @@ type header struct {
 }
 
 // Mark returns a text that resolves to either detail or summary. It is unmarked if the two are equal.
-func Mark(about Subject, summary, detail string) string {
+func Mark(subject Subject, summary, detail string) string {
 	if summary == detail {
 		return summary
 	}
-	h, _ := json.Marshal(header{about, Redact(summary)}) // cannot fail for these types
+	h, _ := json.Marshal(header{subject, Redact(summary)}) // cannot fail for these types
 	detail = strings.ToValidUTF8(strings.ReplaceAll(Redact(detail), "\x00", ""), "")
 	return opening + string(h) + separator + detail + closing
 }

@@ -7,21 +7,21 @@ func (d *FS) Clone() *FS {
 	rng := *d.rng
 	clone := newFS(&rng)
 	clone.capacity, clone.crashed = d.capacity, d.crashed
-	c := cloning{disk: clone, nodes: map[*inode]*inode{}, changes: map[*change]*change{}, dirs: map[*dir]*dir{}}
+	c := cloner{disk: clone, nodes: map[*inode]*inode{}, changes: map[*change]*change{}, dirs: map[*dir]*dir{}}
 	clone.dirs = nil
 	clone.root = c.node(d.root)
 	c.keepOrder(d.dirs)
 	return clone
 }
 
-type cloning struct {
+type cloner struct {
 	disk    *FS
 	nodes   map[*inode]*inode
 	changes map[*change]*change
 	dirs    map[*dir]*dir
 }
 
-func (c *cloning) node(old *inode) *inode {
+func (c *cloner) node(old *inode) *inode {
 	if old == nil {
 		return nil
 	}
@@ -41,7 +41,7 @@ func (c *cloning) node(old *inode) *inode {
 	return copied
 }
 
-func (c *cloning) dir(old *dir) *dir {
+func (c *cloner) dir(old *dir) *dir {
 	if known := c.dirs[old]; known != nil {
 		return known
 	}
@@ -59,22 +59,22 @@ func (c *cloning) dir(old *dir) *dir {
 	return copied
 }
 
-func (c *cloning) change(old *change) *change {
+func (c *cloner) change(old *change) *change {
 	if old == nil || c.changes[old] != nil {
 		return c.changes[old]
 	}
 	copied := &change{done: old.done}
 	c.changes[old] = copied
 	copied.in = c.dir(old.in)
-	copied.needs = c.change(old.needs)
+	copied.dependsOn = c.change(old.dependsOn)
 	for i, n := range old.names {
-		copied.names[i] = named{n.name, c.node(n.node)}
+		copied.names[i] = dirEntry{n.name, c.node(n.node)}
 	}
 	return copied
 }
 
 // keepOrder lists the cloned directories in the original order, which determines the order of random choices.
-func (c *cloning) keepOrder(dirs []*dir) {
+func (c *cloner) keepOrder(dirs []*dir) {
 	for _, old := range dirs {
 		c.disk.dirs = append(c.disk.dirs, c.dir(old))
 	}

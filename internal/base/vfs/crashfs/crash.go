@@ -24,18 +24,18 @@ func (d *FS) CrashKeepAll() *FS {
 	return after
 }
 
-// Forget evicts all or some clean pages from the simulated page cache, as chosen by the seed, so that they are read
+// EvictCleanPages evicts all or some clean pages from the simulated page cache, as chosen by the seed, so that they are read
 // from the disk again. This exposes the effects of a failed sync.
-func (d *FS) Forget() {
+func (d *FS) EvictCleanPages() {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	rng := rand.New(d.rng)
 	for _, f := range d.files() {
-		f.decide(&seeded{rng})
+		f.resolveFailedWrites(&seeded{rng})
 		all := rng.IntN(2) == 0
 		for _, i := range slices.Sorted(maps.Keys(f.clean)) {
 			if all || rng.IntN(2) == 0 {
-				f.forget(i)
+				f.evict(i)
 			}
 		}
 	}
@@ -83,10 +83,10 @@ func (d *FS) survivors(f crashPolicy) map[*dir]int {
 // supported returns the number of the directory's surviving changes before the first that depends on a lost change.
 func (f *dir) supported(kept map[*dir]int) int {
 	for i, c := range f.pending[:kept[f]] {
-		if c.needs == nil || c.needs.done {
+		if c.dependsOn == nil || c.dependsOn.done {
 			continue
 		}
-		if at := slices.Index(c.needs.in.pending, c.needs); at >= kept[c.needs.in] {
+		if at := slices.Index(c.dependsOn.in.pending, c.dependsOn); at >= kept[c.dependsOn.in] {
 			return i
 		}
 	}
@@ -148,7 +148,7 @@ func (all fixed) changes(n int) int {
 func (all fixed) bytes(writes []write, d *data) {
 	if all {
 		for _, w := range writes {
-			w.whole(d)
+			w.applyAll(d)
 		}
 	}
 }
@@ -178,12 +178,12 @@ func (s *seeded) bytes(writes []write, d *data) {
 	case 1:
 		fixed(true).bytes(writes, d)
 	default:
-		s.some(writes, d)
+		s.applyWrites(writes, d)
 	}
 }
 
-// some applies the writes between two truncations in random order, each completely, partly or not at all.
-func (s *seeded) some(writes []write, d *data) {
+// applyWrites applies the writes between two truncations in random order, each completely, partly or not at all.
+func (s *seeded) applyWrites(writes []write, d *data) {
 	for len(writes) > 0 {
 		n := slices.IndexFunc(writes, func(w write) bool { return w.truncate })
 		if n == 0 {
@@ -192,24 +192,24 @@ func (s *seeded) some(writes []write, d *data) {
 			n = len(writes)
 		}
 		for _, i := range s.rng.Perm(n) {
-			s.one(writes[i], d)
+			s.applyWrite(writes[i], d)
 		}
 		writes = writes[n:]
 	}
 }
 
-func (s *seeded) one(w write, d *data) {
+func (s *seeded) applyWrite(w write, d *data) {
 	switch s.rng.IntN(3) {
 	case 0:
 	case 1:
-		w.whole(d)
+		w.applyAll(d)
 	default:
-		s.torn(w, d)
+		s.applyTorn(w, d)
 	}
 }
 
-// torn applies some sectors of a write: usually a prefix or a suffix, and sometimes an arbitrary subset.
-func (s *seeded) torn(w write, d *data) {
+// applyTorn applies some sectors of a write: usually a prefix or a suffix, and sometimes an arbitrary subset.
+func (s *seeded) applyTorn(w write, d *data) {
 	if w.truncate {
 		return
 	}
@@ -217,28 +217,28 @@ func (s *seeded) torn(w write, d *data) {
 	n := int((w.off+w.length-1)/sectorBytes-first) + 1
 	switch cut := s.rng.IntN(n + 1); s.rng.IntN(3) {
 	case 0:
-		w.sectors(d, first, first+int64(cut))
+		w.applySectors(d, first, first+int64(cut))
 	case 1:
-		w.sectors(d, first+int64(cut), first+int64(n))
+		w.applySectors(d, first+int64(cut), first+int64(n))
 	default:
-		s.scattered(w, d, first, n)
+		s.applyScattered(w, d, first, n)
 	}
 }
 
-// scattered applies alternating runs of sectors, so that a large write needs few random numbers.
-func (s *seeded) scattered(w write, d *data, first int64, n int) {
+// applyScattered applies alternating runs of sectors, so that a large write needs few random numbers.
+func (s *seeded) applyScattered(w write, d *data, first int64, n int) {
 	longest := max(1, n/8)
 	for at, keep := 0, s.rng.IntN(2) == 0; at < n; keep = !keep {
 		run := min(1+s.rng.IntN(longest), n-at)
 		if keep {
-			w.sectors(d, first+int64(at), first+int64(at+run))
+			w.applySectors(d, first+int64(at), first+int64(at+run))
 		}
 		at += run
 	}
 }
 
-// whole applies all of w.
-func (w write) whole(d *data) {
+// applyAll applies all of w.
+func (w write) applyAll(d *data) {
 	if w.truncate {
 		d.resize(w.off)
 		return
@@ -246,8 +246,8 @@ func (w write) whole(d *data) {
 	d.put(w, 0, w.length)
 }
 
-// sectors applies the part of w that lies in the sectors [first, end) of the file.
-func (w write) sectors(d *data, first, end int64) {
+// applySectors applies the part of w that lies in the sectors [first, end) of the file.
+func (w write) applySectors(d *data, first, end int64) {
 	from := max(first*sectorBytes-w.off, 0)
 	to := min(end*sectorBytes-w.off, w.length)
 	if from < to {

@@ -41,7 +41,7 @@ func content(t testing.TB, d *FS, name string) string {
 	return string(b)
 }
 
-func TestSyncedSurvivesUnsyncedMayNot(t *testing.T) {
+func TestCrashPreservesSyncedData(t *testing.T) {
 	seen := map[string]bool{}
 	for seed := range uint64(200) {
 		d := New(seed)
@@ -210,7 +210,7 @@ func TestKeepSyncedAndKeepAll(t *testing.T) {
 }
 
 // Data that a killed process had not synced can still be lost in a later power failure.
-func TestKilledThenPowerCut(t *testing.T) {
+func TestProcessCrashThenPowerFailure(t *testing.T) {
 	d := New(1)
 	f := create(t, d, "a")
 	must(t, d.SyncDir("."))
@@ -231,7 +231,7 @@ func TestKilledThenPowerCut(t *testing.T) {
 }
 
 // Data from a failed sync stays readable but is never written, until it is rewritten or evicted.
-func TestAFailedSyncLeavesCleanPages(t *testing.T) {
+func TestFailedSyncLeavesCleanPages(t *testing.T) {
 	old, copied := strings.Repeat("o", 3*pageBytes), strings.Repeat("n", 3*pageBytes)
 	pages := func(d *FS) [3]string {
 		all := content(t, d, "a")
@@ -254,7 +254,7 @@ func TestAFailedSyncLeavesCleanPages(t *testing.T) {
 			t.Fatalf("seed %d: other bytes are read", seed)
 		}
 		forgot := d.Clone()
-		forgot.Forget()
+		forgot.EvictCleanPages()
 		read := pages(forgot)
 		for i, disk := range pages(forgot.CrashKeepSynced()) {
 			if read[i] != disk && read[i] != copied[:pageBytes] {
@@ -279,7 +279,7 @@ func TestAFailedSyncLeavesCleanPages(t *testing.T) {
 	}
 }
 
-func TestAfterACrashEverythingOldFails(t *testing.T) {
+func TestOperationsFailAfterCrash(t *testing.T) {
 	d := New(1)
 	f := create(t, d, "a")
 	_, err := d.Lock("lock")
@@ -369,7 +369,7 @@ func TestCloneIsIndependent(t *testing.T) {
 	}
 }
 
-func TestFlipIsThereNowAndAfterACrash(t *testing.T) {
+func TestFlipSurvivesCrash(t *testing.T) {
 	for _, unsynced := range []bool{false, true} {
 		d := New(4)
 		f := create(t, d, "a")
@@ -454,7 +454,7 @@ func TestOverwritingWithZeros(t *testing.T) {
 }
 
 // This is a typical simulation workload: a preallocated segment, some batches and a crash.
-func BenchmarkCrashOfAPreallocatedFile(b *testing.B) {
+func BenchmarkCrashPreallocatedFile(b *testing.B) {
 	d := New(1)
 	f := create(b, d, "a")
 	chunk := make([]byte, 1<<20)

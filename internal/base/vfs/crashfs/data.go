@@ -52,16 +52,16 @@ func (d *data) sync(f crashPolicy) {
 	if len(d.pending) == d.failedWrites {
 		return
 	}
-	d.decide(f)
+	d.resolveFailedWrites(f)
 	maps.DeleteFunc(d.synced, func(i int, _ *page) bool { return !d.clean[i] })
-	d.syncedSize = d.reached()
+	d.syncedSize = d.sizeAfterPending()
 	d.pending = nil
 	d.owner = new(owner)
 }
 
-// reached returns the on-disk size after the pending changes are written. It is the file's size, unless a failed sync
+// sizeAfterPending returns the on-disk size after the pending changes are written. It is the file's size, unless a failed sync
 // left the end of the file clean.
-func (d *data) reached() int64 {
+func (d *data) sizeAfterPending() int64 {
 	size := d.syncedSize
 	for _, w := range d.pending {
 		if w.truncate {
@@ -84,8 +84,8 @@ func (d *data) fail() {
 	d.owner = new(owner)
 }
 
-// decide determines which of the writes covered by a failed sync reached the disk.
-func (d *data) decide(f crashPolicy) {
+// resolveFailedWrites determines which of the writes covered by a failed sync reached the disk.
+func (d *data) resolveFailedWrites(f crashPolicy) {
 	if d.failedWrites == 0 {
 		return
 	}
@@ -101,8 +101,8 @@ func (d *data) decide(f crashPolicy) {
 	d.pending, d.failedWrites = d.pending[d.failedWrites:], 0
 }
 
-// forget evicts a clean page, so that reads return its on-disk version.
-func (d *data) forget(i int) {
+// evict evicts a clean page, so that reads return its on-disk version.
+func (d *data) evict(i int) {
 	if old, other := d.synced[i]; other && i < len(d.pages) {
 		d.pages[i] = old
 	}
@@ -183,7 +183,7 @@ func (d *data) put(w write, from, to int64) {
 		if w.bytes == nil {
 			d.zeroPage(int(at/pageBytes), in, in+int(n))
 		} else {
-			copy(d.own(int(at / pageBytes)).bytes[in:], w.bytes[from:from+n])
+			copy(d.writablePage(int(at / pageBytes)).bytes[in:], w.bytes[from:from+n])
 		}
 		from += n
 	}
@@ -194,20 +194,20 @@ func (d *data) zeroPage(i, from, to int) {
 	case d.pages[i] == nil:
 		delete(d.clean, i)
 	case from == 0 && to == pageBytes:
-		d.remember(i)
+		d.saveSyncedPage(i)
 		d.pages[i] = nil
 	default:
-		clear(d.own(i).bytes[from:to])
+		clear(d.writablePage(i).bytes[from:to])
 	}
 }
 
-// own returns page i for writing, copying it if it is shared.
-func (d *data) own(i int) *page {
+// writablePage returns page i for writing, copying it if it is shared.
+func (d *data) writablePage(i int) *page {
 	p := d.pages[i]
 	if p != nil && p.owner == d.owner {
 		return p
 	}
-	d.remember(i)
+	d.saveSyncedPage(i)
 	fresh := &page{owner: d.owner}
 	if p != nil {
 		fresh.bytes = p.bytes
@@ -216,8 +216,8 @@ func (d *data) own(i int) *page {
 	return fresh
 }
 
-// remember saves the synced version of page i before its first change after a sync.
-func (d *data) remember(i int) {
+// saveSyncedPage saves the synced version of page i before its first change after a sync.
+func (d *data) saveSyncedPage(i int) {
 	delete(d.clean, i)
 	if i >= pagesFor(d.syncedSize) {
 		return
@@ -230,7 +230,7 @@ func (d *data) remember(i int) {
 func (d *data) resize(size int64) {
 	n := pagesFor(size)
 	for i := n; i < len(d.pages); i++ {
-		d.remember(i)
+		d.saveSyncedPage(i)
 	}
 	if n <= len(d.pages) {
 		clear(d.pages[n:])
@@ -254,12 +254,12 @@ func (d *data) flip(off int64) {
 }
 
 func (p *page) flipped(in int64) *page {
-	rotten := new(page)
+	corrupted := new(page)
 	if p != nil {
-		rotten.bytes = p.bytes
+		corrupted.bytes = p.bytes
 	}
-	rotten.bytes[in] ^= 1
-	return rotten
+	corrupted.bytes[in] ^= 1
+	return corrupted
 }
 
 // clone returns a copy that shares all pages. Both sides copy on write afterwards.

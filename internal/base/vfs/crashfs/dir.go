@@ -26,14 +26,14 @@ type dir struct {
 // change is one atomic change to a directory. It maps each name to its new inode, or to nil for a removal.
 type change struct {
 	in    *dir
-	names [2]named // a rename has two
-	// needs is a change in another directory that must survive for this one to survive. It ensures that a moved file is
+	names [2]dirEntry // a rename has two
+	// dependsOn is a change in another directory that must survive for this one to survive. It ensures that a moved file is
 	// not removed from the source directory before it is in the target.
-	needs *change
-	done  bool // durable
+	dependsOn *change
+	done      bool // durable
 }
 
-type named struct {
+type dirEntry struct {
 	name string
 	node *inode
 }
@@ -45,7 +45,7 @@ func (d *FS) newDir() *dir {
 }
 
 func (f *dir) set(name string, node *inode) *change {
-	return f.do(&change{names: [2]named{{name, node}}})
+	return f.do(&change{names: [2]dirEntry{{name, node}}})
 }
 
 func (f *dir) unset(name string) *change { return f.set(name, nil) }
@@ -53,11 +53,11 @@ func (f *dir) unset(name string) *change { return f.set(name, nil) }
 // move renames node from x in a to y in b.
 func move(a *dir, x string, b *dir, y string, node *inode) {
 	if a == b {
-		a.do(&change{names: [2]named{{y, node}, {x, nil}}})
+		a.do(&change{names: [2]dirEntry{{y, node}, {x, nil}}})
 		return
 	}
 	put := b.set(y, node)
-	a.do(&change{names: [2]named{{x, nil}}, needs: put})
+	a.do(&change{names: [2]dirEntry{{x, nil}}, dependsOn: put})
 }
 
 func (f *dir) do(c *change) *change {
@@ -87,8 +87,8 @@ func (f *dir) keep(n int) {
 	kept := f.pending[:n]
 	f.pending = f.pending[n:]
 	for _, c := range kept {
-		if c.needs != nil && !c.needs.done {
-			c.needs.in.keepThrough(c.needs)
+		if c.dependsOn != nil && !c.dependsOn.done {
+			c.dependsOn.in.keepThrough(c.dependsOn)
 		}
 		c.apply(f.durable)
 		c.done = true

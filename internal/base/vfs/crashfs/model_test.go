@@ -9,10 +9,10 @@ import (
 
 // model is a file as plain bytes: its current contents, and the values that each byte may have after a crash.
 type model struct {
-	now    []byte
-	synced []byte
-	may    map[int][]byte // possible on-disk values other than the synced one
-	dirty  map[int]bool   // pages that the next sync writes
+	now      []byte
+	synced   []byte
+	possible map[int][]byte // possible on-disk values other than the synced one
+	dirty    map[int]bool   // pages that the next sync writes
 }
 
 func (m *model) write(b []byte, off int) {
@@ -21,7 +21,7 @@ func (m *model) write(b []byte, off int) {
 	}
 	copy(m.now[off:], b)
 	for i, c := range b {
-		m.may[off+i] = append(m.may[off+i], c)
+		m.possible[off+i] = append(m.possible[off+i], c)
 		m.dirty[(off+i)/pageBytes] = true
 	}
 }
@@ -34,7 +34,7 @@ func (m *model) sync() {
 		}
 		copy(m.synced[from:to], m.now[from:to])
 		for i := from; i < to; i++ {
-			delete(m.may, i)
+			delete(m.possible, i)
 		}
 	}
 	clear(m.dirty)
@@ -42,7 +42,7 @@ func (m *model) sync() {
 
 func (m *model) crash(found []byte) {
 	m.now, m.synced = found, slices.Clone(found)
-	clear(m.may)
+	clear(m.possible)
 	clear(m.dirty)
 }
 
@@ -58,7 +58,7 @@ func TestModel(t *testing.T) {
 		if err := d.SyncDir("."); err != nil {
 			t.Fatal(err)
 		}
-		m := &model{may: map[int][]byte{}, dirty: map[int]bool{}}
+		m := &model{possible: map[int][]byte{}, dirty: map[int]bool{}}
 		steps := rapid.IntRange(1, 30).Draw(t, "steps")
 		for range steps {
 			switch rapid.SampledFrom([]string{"write", "write", "write", "zeros", "sync", "sync", "fail", "kill", "crash"}).Draw(t, "op") {
@@ -117,7 +117,7 @@ func allowed(t *rapid.T, d *FS, m *model) []byte {
 		if i < len(m.synced) {
 			old = m.synced[i]
 		}
-		if c != old && !slices.Contains(m.may[i], c) {
+		if c != old && !slices.Contains(m.possible[i], c) {
 			t.Fatalf("byte %d is %d: neither synced nor written", i, c)
 		}
 	}

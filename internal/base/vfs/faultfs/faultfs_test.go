@@ -48,7 +48,7 @@ func TestRuleByOperationNameAndCount(t *testing.T) {
 	must(t, other.SyncData())
 }
 
-func TestRuleOverTheWholePath(t *testing.T) {
+func TestRuleMatchesFullPath(t *testing.T) {
 	d, _, _ := newDisk(t)
 	must(t, d.MkdirAll("x"))
 	d.Fail(Rule{Op: Create, Path: filepath.Join("x", "*")})
@@ -95,7 +95,7 @@ func TestEveryOperationCanFail(t *testing.T) {
 	}
 }
 
-func TestShortWritePassesAPart(t *testing.T) {
+func TestShortWrite(t *testing.T) {
 	d, inner, f := newDisk(t)
 	d.Fail(Rule{Op: Write, Short: 3})
 	n, err := f.WriteAt([]byte("12345"), 0)
@@ -133,7 +133,7 @@ func TestFailNthAndAllAfter(t *testing.T) {
 	}
 }
 
-func TestAFailedSyncLeavesCleanPages(t *testing.T) {
+func TestFailedSyncLeavesCleanPages(t *testing.T) {
 	lost := 0
 	for seed := range uint64(20) {
 		inner := crashfs.New(seed)
@@ -181,7 +181,7 @@ func TestDelay(t *testing.T) {
 	}
 }
 
-func TestAFailedCloseStillCloses(t *testing.T) {
+func TestFailedCloseStillCloses(t *testing.T) {
 	d, _, f := newDisk(t)
 	d.Fail(Rule{Op: Close})
 	if err := f.Close(); !errors.Is(err, syscall.EIO) {

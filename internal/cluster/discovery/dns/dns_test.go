@@ -100,7 +100,7 @@ func TestErrors(t *testing.T) {
 	}
 }
 
-func TestEndsWithItsContext(t *testing.T) {
+func TestContextCancellation(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
 	if got, err := host(t, "peers.test.:7090", zone{}).Seeds(ctx); err == nil {

@@ -82,13 +82,13 @@ func (a apiAccess) list(ctx context.Context, selector string) ([]byte, error) {
 	req.Header.Set("Accept", "application/json")
 	resp, err := a.client().Do(req)
 	if err != nil {
-		return nil, a.unreachable(err)
+		return nil, a.errUnreachable(err)
 	}
 	defer resp.Body.Close()
 	body, err := io.ReadAll(io.LimitReader(resp.Body, maxResponseBytes+1))
 	switch {
 	case err != nil:
-		return nil, a.unreachable(err)
+		return nil, a.errUnreachable(err)
 	case resp.StatusCode != http.StatusOK:
 		return nil, a.statusError(resp, body)
 	case len(body) > maxResponseBytes:
@@ -108,7 +108,7 @@ func (a apiAccess) client() *http.Client {
 	}
 }
 
-func (a apiAccess) unreachable(err error) error {
+func (a apiAccess) errUnreachable(err error) error {
 	var untrusted *tls.CertificateVerificationError
 	var plain tls.RecordHeaderError
 	if errors.As(err, &untrusted) || errors.As(err, &plain) {
@@ -131,9 +131,9 @@ func (a apiAccess) statusError(resp *http.Response, body []byte) error {
 	case code == http.StatusTooManyRequests || code >= 500:
 		return errs.New(errs.Unavailable, "Kubernetes API at %s is temporarily unavailable: %s", a.host, status.Message)
 	}
-	return a.notTheAPI(status.Message)
+	return a.errUnexpectedResponse(status.Message)
 }
 
-func (a apiAccess) notTheAPI(reason string) error {
+func (a apiAccess) errUnexpectedResponse(reason string) error {
 	return errs.New(errs.Unavailable, "the server at %s is not the Kubernetes API; check KUBERNETES_SERVICE_HOST and KUBERNETES_SERVICE_PORT: %s", a.host, reason)
 }

@@ -21,12 +21,12 @@ import (
 
 // api is a fake Kubernetes API with one namespace and one valid token.
 type api struct {
-	t       *testing.T
-	server  *httptest.Server
-	dir     string
-	token   string
-	handler http.HandlerFunc // serves authenticated requests
-	asked   []*url.URL
+	t        *testing.T
+	server   *httptest.Server
+	dir      string
+	token    string
+	handler  http.HandlerFunc // serves authenticated requests
+	requests []*url.URL
 }
 
 func newAPI(t *testing.T, handler http.HandlerFunc) *api {
@@ -53,7 +53,7 @@ func (a *api) write(name, text string) {
 }
 
 func (a *api) serve(w http.ResponseWriter, r *http.Request) {
-	a.asked = append(a.asked, r.URL)
+	a.requests = append(a.requests, r.URL)
 	if r.Header.Get("Authorization") != "Bearer "+a.token {
 		status(http.StatusUnauthorized, "Unauthorized")(w, r)
 		return
@@ -108,7 +108,7 @@ func TestSeeds(t *testing.T) {
 	if want := []string{"10.1.0.1:7090", "10.1.0.2:7090", "10.1.0.4:7090", "[fd00::6]:7090"}; err != nil || !slices.Equal(got, want) {
 		t.Fatalf("%v, %v; want %v", got, err, want)
 	}
-	if u := a.asked[0]; u.Path != "/api/v1/namespaces/prod/pods" || u.Query().Get("labelSelector") != "app=gesta,tier=db" || u.Query().Get("limit") != "100" {
+	if u := a.requests[0]; u.Path != "/api/v1/namespaces/prod/pods" || u.Query().Get("labelSelector") != "app=gesta,tier=db" || u.Query().Get("limit") != "100" {
 		t.Errorf("asked %s", u)
 	}
 }
@@ -121,7 +121,7 @@ func TestNamespaceAndPort(t *testing.T) {
 			t.Errorf("%s: %v, %v", setting, got, err)
 		}
 	}
-	if path := a.asked[0].Path; path != "/api/v1/namespaces/test/pods" {
+	if path := a.requests[0].Path; path != "/api/v1/namespaces/test/pods" {
 		t.Errorf("asked %s", path)
 	}
 }
@@ -228,7 +228,7 @@ func plainServer(t *testing.T) string {
 	return port
 }
 
-func TestEndsWithItsContext(t *testing.T) {
+func TestContextCancellation(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	a := newAPI(t, func(_ http.ResponseWriter, r *http.Request) {
 		cancel()

@@ -47,7 +47,7 @@ func (p *Pods) Seeds(ctx context.Context) ([]string, error) {
 	}
 	var pods podList
 	if err := json.Unmarshal(body, &pods); err != nil || pods.Kind != "PodList" {
-		return nil, a.notTheAPI("response is not a PodList")
+		return nil, a.errUnexpectedResponse("response is not a PodList")
 	}
 	return p.addresses(pods, a.namespace)
 }

@@ -29,8 +29,8 @@ func readMessage(data []byte, m protoreflect.Message) error {
 	fields := m.Descriptor().Fields()
 	for i := range fields.Len() {
 		f := fields.Get(i)
-		value, given := members[string(f.Name())]
-		if !given || string(value) == "null" {
+		value, ok := members[string(f.Name())]
+		if !ok || string(value) == "null" {
 			continue
 		}
 		if err := readField(value, m, f); err != nil {

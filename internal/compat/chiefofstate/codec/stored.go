@@ -72,8 +72,8 @@ func stringHeaders(meta *cospb.MetaData) map[string]string {
 
 // DecodeEvent reconstructs the message that the handler returned. It is the inverse of EncodeEvent.
 func DecodeEvent(e *gestav1.Event) *anypb.Any {
-	url, given := e.GetMetadata()[typeURLKey]
-	if !given {
+	url, ok := e.GetMetadata()[typeURLKey]
+	if !ok {
 		url = typeURLPrefix + e.GetType()
 	}
 	return &anypb.Any{TypeUrl: url, Value: e.GetData()}

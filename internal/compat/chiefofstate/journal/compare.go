@@ -27,7 +27,7 @@ type Comparison struct {
 
 // Compare verifies an import by checking each entity's last revision, the total event count, and every state that has a
 // snapshot. It returns errs.Corrupt on a mismatch.
-func (j *Journal) Compare(ctx context.Context, p *Plan, log Log, step Step) (c Comparison, err error) {
+func (j *Journal) Compare(ctx context.Context, p *Plan, log Log, step ProgressFunc) (c Comparison, err error) {
 	if c.Entities, err = j.compareEntities(ctx, p, log); err != nil {
 		return c, err
 	}
@@ -51,7 +51,7 @@ func mismatchError(format string, values ...any) error {
 func (j *Journal) compareEntities(ctx context.Context, p *Plan, log Log) (n int64, err error) {
 	rows, err := j.tx.Query(ctx, "SELECT persistence_id, max(sequence_number) FROM "+j.table("event_journal")+" j "+
 		"WHERE persistence_id <> ALL ($1) AND "+j.importFilter()+
-		` GROUP BY persistence_id ORDER BY persistence_id COLLATE "C"`, nonNil(p.Without))
+		` GROUP BY persistence_id ORDER BY persistence_id COLLATE "C"`, nonNil(p.Excluded))
 	if err != nil {
 		return 0, dbError(err)
 	}
@@ -83,7 +83,7 @@ func (j *Journal) compareEntities(ctx context.Context, p *Plan, log Log) (n int6
 }
 
 // compareStates compares each Chief of State snapshot with the imported state.
-func (j *Journal) compareStates(ctx context.Context, p *Plan, log Log, c *Comparison, step Step) error {
+func (j *Journal) compareStates(ctx context.Context, p *Plan, log Log, c *Comparison, step ProgressFunc) error {
 	if !j.tables["state_snapshot"] {
 		return nil
 	}
@@ -95,7 +95,7 @@ func (j *Journal) compareStates(ctx context.Context, p *Plan, log Log, c *Compar
 		EXISTS (SELECT FROM `+j.table("event_journal")+` j
 		WHERE j.persistence_id = s.persistence_id AND j.sequence_number = s.sequence_number AND `+j.importFilter()+`),
 		EXISTS (SELECT FROM `+j.table("event_journal")+` j WHERE j.persistence_id = s.persistence_id)
-		FROM `+j.table("state_snapshot")+" s WHERE s.persistence_id <> ALL ($1)", nonNil(p.Without))
+		FROM `+j.table("state_snapshot")+" s WHERE s.persistence_id <> ALL ($1)", nonNil(p.Excluded))
 	if err != nil {
 		return dbError(err)
 	}

@@ -9,11 +9,11 @@
 // only through the [Log] interface.
 package journal
 
-// Marks is the topic of import markers. An import is in progress if its latest event is not of type Ended.
-const Marks = "chief-of-state.import"
+// MarkerTopic is the topic of import markers. An import is in progress if its latest event is not of type TypeImportEnded.
+const MarkerTopic = "chief-of-state.import"
 
-// These are the event types in Marks.
+// These are the event types in MarkerTopic.
 const (
-	Began = "ImportBegan"
-	Ended = "ImportEnded"
+	TypeImportBegan = "ImportBegan"
+	TypeImportEnded = "ImportEnded"
 )

@@ -44,7 +44,7 @@ func database(t testing.TB) (*pgx.Conn, chiefofstate.Journal) {
 	t.Helper()
 	started.Store(true)
 	server, err := shared()
-	servers.Need(t, err)
+	servers.Require(t, err)
 	name := fmt.Sprintf("cos%d", numbers.Add(1))
 	first := session(t, server.URL)
 	if _, err := first.Exec(t.Context(), "CREATE DATABASE "+name); err != nil {
@@ -52,7 +52,7 @@ func database(t testing.TB) (*pgx.Conn, chiefofstate.Journal) {
 	}
 	db := session(t, strings.Replace(server.URL, "/postgres?", "/"+name+"?", 1))
 	return db, chiefofstate.Journal{
-		Given: true, Host: db.Config().Host, Port: int(db.Config().Port), Database: name, Schema: "public", User: "postgres", Password: "unasked",
+		Configured: true, Host: db.Config().Host, Port: int(db.Config().Port), Database: name, Schema: "public", User: "postgres", Password: "unasked",
 	}
 }
 
@@ -66,16 +66,16 @@ func session(t testing.TB, url string) *pgx.Conn {
 	return db
 }
 
-// made returns an empty journal.
-func made(t testing.TB) (*cosjournal.Journal, chiefofstate.Journal) {
+// newTestJournal returns an empty journal.
+func newTestJournal(t testing.TB) (*cosjournal.Journal, chiefofstate.Journal) {
 	t.Helper()
 	db, from := database(t)
-	j, err := cosjournal.New(t.Context(), db, "public", cosjournal.Newest)
+	j, err := cosjournal.New(t.Context(), db, "public", cosjournal.LatestVersion)
 	must(t, err)
 	return j, from
 }
 
-func opened(t testing.TB, from chiefofstate.Journal) *Journal {
+func openJournal(t testing.TB, from chiefofstate.Journal) *Journal {
 	t.Helper()
 	j, err := Open(t.Context(), from)
 	must(t, err)
@@ -93,7 +93,7 @@ func must(t testing.TB, err error) {
 // errFull is returned by a memoryLog that has reached its limit.
 var errFull = errors.New("full")
 
-func noStep(int64, float64) {}
+func noProgress(int64, float64) {}
 
 // memoryLog is an in-memory Log that fails after a given number of events. A negative limit never fails.
 type memoryLog struct {

@@ -23,7 +23,7 @@ const (
 type Log interface {
 	// Newest returns the latest event of any entity, with revision 0 if there is none. ours reports whether Append
 	// wrote it.
-	Newest(ctx context.Context) (entity string, revision uint64, ours bool, err error)
+	Newest(ctx context.Context) (entity string, revision uint64, imported bool, err error)
 	// Revision returns the revision of an entity's latest event, or 0 if it has none.
 	Revision(ctx context.Context, entity string) (uint64, error)
 	// Append sends events of one entity, ordered after all earlier calls, and returns a function that waits until they
@@ -46,14 +46,14 @@ type Entity struct {
 // Begin returns a Sender that resumes after any earlier import. It returns errs.Conflict if the log has events that did
 // not come from this journal.
 func (j *Journal) Begin(ctx context.Context, p *Plan, to Log) (*Sender, error) {
-	s := &Sender{journal: j, plan: p, to: to, revisions: map[string]uint64{}}
+	s := &Sender{journal: j, plan: p, log: to, revisions: map[string]uint64{}}
 	return s, s.begin(ctx)
 }
 
 // Import sends the events that the log lacks, waits until they are durable, and returns their number.
-func (s *Sender) Import(ctx context.Context, step Step) (sent int64, err error) {
-	s.step = step
-	err = s.journal.Rows(ctx, s.resumeAfter, s.plan.Without, func(r *Row) error { return s.add(ctx, r) })
+func (s *Sender) Import(ctx context.Context, step ProgressFunc) (sent int64, err error) {
+	s.progress = step
+	err = s.journal.Rows(ctx, s.resumeAfter, s.plan.Excluded, func(r *Row) error { return s.add(ctx, r) })
 	if err == nil {
 		err = s.flush(ctx)
 	}
@@ -64,12 +64,12 @@ func (s *Sender) Import(ctx context.Context, step Step) (sent int64, err error) 
 type Sender struct {
 	journal     *Journal
 	plan        *Plan
-	to          Log
-	step        Step
+	log         Log
+	progress    ProgressFunc
 	resumeAfter int64 // all events up to this ordering are known to be imported
 
-	// Whole reports whether the log already has the journal's latest event.
-	Whole bool
+	// Complete reports whether the log already has the journal's latest event.
+	Complete bool
 
 	toCheck   int               // number of events still to be checked against the log
 	revisions map[string]uint64 // latest revision in the log of each entity checked so far
@@ -90,7 +90,7 @@ type pendingCommit struct {
 // begin finds where an earlier import stopped. A failover can disturb the order in which events arrive, so the events
 // near the latest one are checked individually.
 func (s *Sender) begin(ctx context.Context) error {
-	entity, revision, ours, err := s.to.Newest(ctx)
+	entity, revision, imported, err := s.log.Newest(ctx)
 	if err != nil || revision == 0 {
 		return err
 	}
@@ -98,27 +98,27 @@ func (s *Sender) begin(ctx context.Context) error {
 	table := s.journal.table("event_journal")
 	err = s.journal.tx.QueryRow(ctx, "SELECT ordering FROM "+table+" WHERE persistence_id = $1 AND sequence_number "+
 		"= $2", entity, int64(revision)).Scan(&at)
-	if !ours || errors.Is(err, pgx.ErrNoRows) {
+	if !imported || errors.Is(err, pgx.ErrNoRows) {
 		return errs.New(errs.Conflict, "server already has an event that is not from this journal (revision %d of entity %q); import into a server without entities", revision, entity)
 	}
 	if err != nil {
 		return dbError(err)
 	}
 	s.toCheck = 2 * maxInFlight
-	without := nonNil(s.plan.Without)
+	excluded := nonNil(s.plan.Excluded)
 	for entity := range s.plan.Gaps {
-		without = append(without, entity)
+		excluded = append(excluded, entity)
 	}
-	s.Whole = at >= s.plan.last
+	s.Complete = at >= s.plan.last
 	return s.journal.row(ctx, `SELECT coalesce(min(ordering), 1) - 1 FROM (SELECT ordering FROM `+table+` j
 		WHERE ordering <= $1 AND persistence_id <> ALL ($2) AND `+s.journal.importFilter()+` ORDER BY ordering DESC LIMIT $3) AS near`,
-		[]any{at, without, maxInFlight}, &s.resumeAfter)
+		[]any{at, excluded, maxInFlight}, &s.resumeAfter)
 }
 
 func (s *Sender) add(ctx context.Context, r *Row) error {
-	if r.Fault != nil {
+	if r.DecodeErr != nil {
 		return errs.New(errs.Corrupt, "cannot decode revision %d of entity %q (ordering %d): %v", r.Revision,
-			r.Entity, r.Ordering, r.Fault)
+			r.Entity, r.Ordering, r.DecodeErr)
 	}
 	if r.Revision < s.plan.Gaps[r.Entity] {
 		return nil
@@ -158,7 +158,7 @@ func (s *Sender) alreadyImported(ctx context.Context, r *Row) (there bool, err e
 	}
 	newest, known := s.revisions[r.Entity]
 	if !known {
-		if newest, err = s.to.Revision(ctx, r.Entity); err != nil {
+		if newest, err = s.log.Revision(ctx, r.Entity); err != nil {
 			return false, err
 		}
 		s.revisions[r.Entity] = newest
@@ -173,7 +173,7 @@ func (s *Sender) send(ctx context.Context) error {
 	if err := s.wait(maxInFlight - len(s.group)); err != nil {
 		return err
 	}
-	s.pending = append(s.pending, pendingCommit{len(s.group), s.group[len(s.group)-1].Ordering, s.to.Append(ctx, s.group)})
+	s.pending = append(s.pending, pendingCommit{len(s.group), s.group[len(s.group)-1].Ordering, s.log.Append(ctx, s.group)})
 	s.inFlight += len(s.group)
 	s.group, s.bytes = nil, 0
 	return ctx.Err()
@@ -187,7 +187,7 @@ func (s *Sender) wait(limit int) error {
 			return err
 		}
 		s.pending, s.inFlight, s.sent = s.pending[1:], s.inFlight-f.events, s.sent+int64(f.events)
-		s.step(s.sent, s.journal.progress(f.last))
+		s.progress(s.sent, s.journal.progress(f.last))
 	}
 	return nil
 }

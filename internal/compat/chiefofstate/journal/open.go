@@ -203,7 +203,7 @@ func (j *Journal) findTables(ctx context.Context, schema string) error {
 		return errs.New(errs.NotFound, "Chief of State journal not found in schema %s, but found in %s; set COS_DB_SCHEMA", schema, strings.Join(others, ", "))
 	}
 	if found[schema]["cos_migrations"] || found[schema]["journal"] {
-		return tooOld("no event_journal")
+		return errTooOld("no event_journal")
 	}
 	return errs.New(errs.NotFound, "Chief of State journal not found in this database; check COS_DB_HOST, COS_DB_NAME and COS_DB_SCHEMA")
 }
@@ -222,12 +222,12 @@ func (j *Journal) findVersion(ctx context.Context) error {
 	case j.Version == 0:
 		j.Version = minVersion
 	case j.Version < minVersion:
-		return tooOld(fmt.Sprintf("version %d", j.Version))
+		return errTooOld(fmt.Sprintf("version %d", j.Version))
 	}
 	return nil
 }
 
-func tooOld(detail string) error {
+func errTooOld(detail string) error {
 	return errs.New(errs.Unsupported, "tables from Chief of State before 0.8.1 (%s) use an unsupported format; run release 0.8.1 or 0.8.2 "+
 		"against this database once to migrate them (later releases cannot), then stop it and import", detail)
 }

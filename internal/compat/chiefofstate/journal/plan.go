@@ -7,8 +7,8 @@ import (
 	"github.com/gesta-db/gesta/internal/base/errs"
 )
 
-// maxFaults limits how many entities with undecodable events are named in an error.
-const maxFaults = 20
+// maxDecodeErrors limits how many entities with undecodable events are named in an error.
+const maxDecodeErrors = 20
 
 // maxGaps limits the number of entities with missing revisions. A journal with more is considered corrupt.
 const maxGaps = 10_000
@@ -18,40 +18,40 @@ type Plan struct {
 	Events    int64
 	Entities  int64
 	ReadSides []*ReadSide
-	// Without lists the entities that the operator excluded.
-	Without []string
+	// Excluded lists the entities that the operator excluded.
+	Excluded []string
 	// Gaps maps each entity with missing revisions to the first revision after its last gap. Only events from that
 	// revision on are imported.
 	Gaps map[string]uint64
-	// LeftOut counts the events skipped because they precede a gap.
-	LeftOut int64
+	// Skipped counts the events skipped because they precede a gap.
+	Skipped int64
 
 	last     int64          // ordering of the latest event to import
 	barriers map[int64]bool // read side checkpoints, at which the sender must flush before continuing
 }
 
-// Step is a progress callback. It receives an event count and the fraction completed.
-type Step func(events int64, share float64)
+// ProgressFunc is a progress callback. It receives an event count and the fraction completed.
+type ProgressFunc func(events int64, fraction float64)
 
 // Plan scans the whole journal, so that problems are found before anything is written. tags is the value of
 // COS_NUM_SHARDS after the import. If events cannot be decoded, it returns an errs.Invalid error that lists them.
-func (j *Journal) Plan(ctx context.Context, tags int, without []string, step Step) (*Plan, error) {
-	p := &Plan{Without: without, barriers: map[int64]bool{}}
+func (j *Journal) Plan(ctx context.Context, tags int, excluded []string, step ProgressFunc) (*Plan, error) {
+	p := &Plan{Excluded: excluded, barriers: map[int64]bool{}}
 	var err error
-	if p.Gaps, err = j.gaps(ctx, without); err != nil {
+	if p.Gaps, err = j.gaps(ctx, excluded); err != nil {
 		return nil, err
 	}
 	if p.ReadSides, err = j.ReadSides(ctx, tags); err != nil {
 		return nil, err
 	}
-	var faults faults
-	err = j.Rows(ctx, 0, without, func(r *Row) error {
-		if r.Fault != nil {
+	var faults decodeErrors
+	err = j.Rows(ctx, 0, excluded, func(r *Row) error {
+		if r.DecodeErr != nil {
 			faults.add(r)
 			return nil
 		}
 		if r.Revision < p.Gaps[r.Entity] {
-			p.LeftOut++
+			p.Skipped++
 			return nil
 		}
 		p.Events, p.last = p.Events+1, r.Ordering
@@ -69,7 +69,7 @@ func (j *Journal) Plan(ctx context.Context, tags int, without []string, step Ste
 		err = faults.err()
 	}
 	for _, s := range p.ReadSides {
-		for _, place := range s.Places {
+		for _, place := range s.Positions {
 			p.barriers[place.Ordering] = true
 		}
 	}
@@ -82,12 +82,12 @@ func (j *Journal) progress(ordering int64) float64 {
 }
 
 // gaps returns, for each entity with missing revisions, the first revision after its last gap.
-func (j *Journal) gaps(ctx context.Context, without []string) (map[string]uint64, error) {
+func (j *Journal) gaps(ctx context.Context, excluded []string) (map[string]uint64, error) {
 	rows, err := j.tx.Query(ctx, `SELECT persistence_id, max(sequence_number) FROM (
 		SELECT persistence_id, sequence_number,
 			lag(sequence_number) OVER (PARTITION BY persistence_id ORDER BY sequence_number) AS before
 		FROM `+j.table("event_journal")+` j WHERE persistence_id <> ALL ($1) AND `+j.importFilter()+`) AS steps
-		WHERE before <> sequence_number - 1 GROUP BY persistence_id LIMIT $2`, nonNil(without), maxGaps+1)
+		WHERE before <> sequence_number - 1 GROUP BY persistence_id LIMIT $2`, nonNil(excluded), maxGaps+1)
 	if err != nil {
 		return nil, dbError(err)
 	}
@@ -107,27 +107,27 @@ func (j *Journal) gaps(ctx context.Context, without []string) (map[string]uint64
 	return found, dbError(rows.Err())
 }
 
-// faults collects the first undecodable event of up to maxFaults entities.
-type faults struct {
+// decodeErrors collects the first undecodable event of up to maxDecodeErrors entities.
+type decodeErrors struct {
 	entities map[string]bool
 	text     string
 }
 
-func (f *faults) add(r *Row) {
-	if f.entities[r.Entity] || len(f.entities) > maxFaults {
+func (f *decodeErrors) add(r *Row) {
+	if f.entities[r.Entity] || len(f.entities) > maxDecodeErrors {
 		return
 	}
 	if f.entities == nil {
 		f.entities = map[string]bool{}
 	}
-	if f.entities[r.Entity] = true; len(f.entities) <= maxFaults {
-		f.text += fmt.Sprintf("\nentity %q, revision %d (ordering %d): %v", r.Entity, r.Revision, r.Ordering, r.Fault)
+	if f.entities[r.Entity] = true; len(f.entities) <= maxDecodeErrors {
+		f.text += fmt.Sprintf("\nentity %q, revision %d (ordering %d): %v", r.Entity, r.Revision, r.Ordering, r.DecodeErr)
 	} else {
 		f.text += "\nand others"
 	}
 }
 
-func (f *faults) err() error {
+func (f *decodeErrors) err() error {
 	if len(f.entities) == 0 {
 		return nil
 	}

@@ -12,8 +12,8 @@ import (
 // ReadSide is the progress of a read side.
 type ReadSide struct {
 	Name string
-	// Places holds the checkpoint of each current tag: the latest event that was handled along with all earlier ones.
-	Places []Place
+	// Positions holds the checkpoint of each current tag: the latest event that was handled along with all earlier ones.
+	Positions []Position
 	// Paused reports, for each tag, whether it is paused.
 	Paused []bool
 
@@ -21,20 +21,20 @@ type ReadSide struct {
 	ended   []bool        // by tag: an unhandled event has been seen
 }
 
-// Place identifies an event in the journal. The zero value precedes all events.
-type Place struct {
+// Position identifies an event in the journal. The zero value precedes all events.
+type Position struct {
 	Ordering int64
 	Entity   string
 	Revision uint64
 }
 
-// ReadSides returns the journal's read sides. Plan computes their Places by passing every event to advance.
+// ReadSides returns the journal's read sides. Plan computes their Positions by passing every event to advance.
 func (j *Journal) ReadSides(ctx context.Context, tags int) ([]*ReadSide, error) {
 	var all []*ReadSide
 	byName := map[string]*ReadSide{}
 	readSide := func(name string) *ReadSide {
 		if byName[name] == nil {
-			byName[name] = &ReadSide{Name: name, Places: make([]Place, tags), Paused: make([]bool, tags),
+			byName[name] = &ReadSide{Name: name, Positions: make([]Position, tags), Paused: make([]bool, tags),
 				handled: map[int]int64{}, ended: make([]bool, tags)}
 			all = append(all, byName[name])
 		}
@@ -86,7 +86,7 @@ func (s *ReadSide) advance(r *Row, tag int) {
 		s.ended[tag] = true
 		return
 	}
-	s.Places[tag] = Place{r.Ordering, r.Entity, r.Revision}
+	s.Positions[tag] = Position{r.Ordering, r.Entity, r.Revision}
 }
 
 // Tag returns an entity's tag: the absolute value of Java's String.hashCode modulo tags.
@@ -100,4 +100,4 @@ func Tag(entity string, tags int) int {
 }
 
 // String formats p for messages.
-func (p Place) String() string { return fmt.Sprintf("revision %d of %q", p.Revision, p.Entity) }
+func (p Position) String() string { return fmt.Sprintf("revision %d of %q", p.Revision, p.Entity) }

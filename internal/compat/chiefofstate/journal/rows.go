@@ -29,8 +29,8 @@ type Row struct {
 	First    bool // the entity's first retained event
 	Tag      int  // tag under which the event was stored; -1 if unknown
 	*cospb.EventWrapper
-	// Fault is set if the event cannot be decoded. EventWrapper must not be used in that case.
-	Fault error
+	// DecodeErr is set if the event cannot be decoded. EventWrapper must not be used in that case.
+	DecodeErr error
 }
 
 // Size returns the approximate size of r in bytes.
@@ -85,12 +85,12 @@ func readRow(rows pgx.Rows) (*Row, error) {
 	}
 	r.Revision, r.Tag = uint64(revision), tagOf(tag)
 	if kind != serializer || name != eventName {
-		r.Fault = fmt.Errorf("manifest %q with serializer %d is not a Chief of State event", name, kind)
+		r.DecodeErr = fmt.Errorf("manifest %q with serializer %d is not a Chief of State event", name, kind)
 		return &r, nil
 	}
 	r.EventWrapper = &cospb.EventWrapper{}
 	if err := proto.Unmarshal(payload, r.EventWrapper); err != nil {
-		r.Fault = errors.New("payload is corrupt")
+		r.DecodeErr = errors.New("payload is corrupt")
 		return &r, nil
 	}
 	r.fillMeta(time.UnixMilli(written))

@@ -17,38 +17,38 @@ type Server interface {
 // delayedServer wraps a server that opens later than its node.
 type delayedServer struct {
 	Server
-	p     *ImportGate
-	ended chan struct{} // closed when Open's goroutine exits; nil until Open is called
+	gate *ImportGate
+	done chan struct{} // closed when Open's goroutine exits; nil until Open is called
 }
 
 // Delay wraps a server so that it opens only when no events are missing. Call it before the node starts.
 func (p *ImportGate) Delay(d Server) Server {
 	p.pending.Add(1)
-	return &delayedServer{Server: d, p: p}
+	return &delayedServer{Server: d, gate: p}
 }
 
 // Open returns immediately, and opens the wrapped server once no events are missing.
 func (h *delayedServer) Open(g *gateway.Gateway) {
-	h.ended = make(chan struct{})
-	h.p.start(g)
+	h.done = make(chan struct{})
+	h.gate.start(g)
 	go func() {
-		defer close(h.ended)
+		defer close(h.done)
 		select {
-		case <-h.p.open:
+		case <-h.gate.open:
 			h.Server.Open(g)
-			if h.p.pending.Add(-1) == 0 {
-				h.p.o.Logger.Info("serving Chief of State clients")
+			if h.gate.pending.Add(-1) == 0 {
+				h.gate.opts.Logger.Info("serving Chief of State clients")
 			}
-		case <-h.p.ctx.Done():
+		case <-h.gate.ctx.Done():
 		}
 	}()
 }
 
 // Close closes the wrapped server, even if it never opened.
 func (h *delayedServer) Close(ctx context.Context) error {
-	h.p.shutdown()
-	if h.ended != nil {
-		<-h.ended
+	h.gate.shutdown()
+	if h.done != nil {
+		<-h.done
 	}
 	return h.Server.Close(ctx)
 }

@@ -39,7 +39,7 @@ type GateOptions struct {
 
 // ImportGate decides when the servers may open.
 type ImportGate struct {
-	o            GateOptions
+	opts         GateOptions
 	reason       atomic.Pointer[string] // why the servers are waiting
 	pending      atomic.Int64           // number of delayed servers that have not opened yet
 	open         chan struct{}          // closed when the servers may open
@@ -55,7 +55,7 @@ type ImportGate struct {
 
 // NewImportGate returns an ImportGate that delays no servers yet.
 func NewImportGate(o GateOptions) *ImportGate {
-	p := &ImportGate{o: o, open: make(chan struct{})}
+	p := &ImportGate{opts: o, open: make(chan struct{})}
 	p.ctx, p.stop = context.WithCancel(context.Background())
 	p.reason.Store(new("checking whether the journal has been imported"))
 	return p
@@ -90,7 +90,7 @@ func (p *ImportGate) poll(ctx context.Context, g *gateway.Gateway) {
 		p.reason.Store(&reason)
 		if ctx.Err() == nil && (reason != p.lastLogged || time.Since(p.lastLoggedAt) >= logInterval) {
 			p.lastLogged, p.lastLoggedAt = reason, time.Now()
-			p.o.Logger.Warn("Chief of State API is not available yet", "reason", reason)
+			p.opts.Logger.Warn("Chief of State API is not available yet", "reason", reason)
 		}
 		if retry.Sleep(ctx, pollInterval) != nil {
 			return
@@ -104,18 +104,18 @@ func (p *ImportGate) waitReason(ctx context.Context, g *gateway.Gateway) string 
 	if _, err := latestType(ctx, g, event.ReadSpec{Scope: event.ScopeAll}); err != nil {
 		return "log is not ready: " + err.Error()
 	}
-	mark, err := latestType(ctx, g, topicSpec(p.o.MarkerTopic))
+	mark, err := latestType(ctx, g, topicSpec(p.opts.MarkerTopic))
 	if err != nil {
 		return "cannot check for an import in progress: " + err.Error()
 	}
-	if mark != "" && mark != p.o.EndMarker {
+	if mark != "" && mark != p.opts.EndMarker {
 		return "a journal import is incomplete; wait for it, or run gesta import-journal again to resume it"
 	}
 	last, err := latestType(ctx, g, topicSpec(chiefofstate.Topic))
 	if err != nil {
 		return "cannot check for existing events: " + err.Error()
 	}
-	if last != "" || p.o.Journal == nil {
+	if last != "" || p.opts.Journal == nil {
 		return ""
 	}
 	return p.checkJournal(ctx)
@@ -126,7 +126,7 @@ func (p *ImportGate) checkJournal(ctx context.Context) string {
 	if !p.lastQuery.IsZero() && time.Since(p.lastQuery) < journalInterval {
 		return *p.reason.Load()
 	}
-	found, err := p.o.Journal(ctx)
+	found, err := p.opts.Journal(ctx)
 	p.lastQuery = time.Now()
 	switch {
 	case err != nil:

@@ -20,7 +20,7 @@ import (
 // testTimeout bounds operations that are expected to succeed, even on a loaded machine.
 const testTimeout = time.Minute
 
-const marks, began, ended = "import", "Began", "Ended"
+const markerTopic, began, ended = "import", "Began", "Ended"
 
 // fakeServer records when it is opened and closed.
 type fakeServer struct{ opened, closed chan struct{} }
@@ -31,38 +31,38 @@ func (d fakeServer) Open(*gateway.Gateway) { close(d.opened) }
 
 func (d fakeServer) Close(context.Context) error { close(d.closed); return nil }
 
-// journal is a fake journal check with a configurable result.
-type journal struct {
+// fakeJournal is a fake journal check with a configurable result.
+type fakeJournal struct {
 	mu    sync.Mutex
-	asked int
+	calls int
 	found bool
 	err   error
 }
 
-func (j *journal) check(context.Context) (bool, error) {
+func (j *fakeJournal) check(context.Context) (bool, error) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
-	j.asked++
+	j.calls++
 	return j.found, j.err
 }
 
-func (j *journal) set(found bool, err error) {
+func (j *fakeJournal) set(found bool, err error) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	j.found, j.err = found, err
 }
 
 // start runs a node in dir with one held server, and returns both.
-func start(t *testing.T, dir string, j *journal) (*node.Node, *ImportGate, fakeServer) {
+func start(t *testing.T, dir string, j *fakeJournal) (*node.Node, *ImportGate, fakeServer) {
 	t.Helper()
 	c := node.DefaultConfig()
 	c.Data, c.GRPC, c.HTTP, c.DrainTimeout = dir, "127.0.0.1:0", "127.0.0.1:0", testTimeout
-	p := NewImportGate(GateOptions{MarkerTopic: marks, EndMarker: ended, Journal: j.check, Logger: slog.New(slog.DiscardHandler)})
+	p := NewImportGate(GateOptions{MarkerTopic: markerTopic, EndMarker: ended, Journal: j.check, Logger: slog.New(slog.DiscardHandler)})
 	d := fakeServer{make(chan struct{}), make(chan struct{})}
 	holds := p.Delay(d)
 	ctx, cancel := context.WithTimeout(t.Context(), testTimeout)
 	defer cancel()
-	n, err := node.Start(ctx, c, node.WithCheck(p.Check), node.WithServer(node.ExtraServer{Name: "held", Addr: "127.0.0.1:0", New: func(*node.Parts) node.Server { return holds }}))
+	n, err := node.Start(ctx, c, node.WithCheck(p.Check), node.WithServer(node.ExtraServer{Name: "held", Addr: "127.0.0.1:0", New: func(*node.Components) node.Server { return holds }}))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -85,7 +85,7 @@ func awaitReason(t *testing.T, n *node.Node, text string) {
 	tick := time.NewTicker(5 * time.Millisecond)
 	defer tick.Stop()
 	for deadline := time.After(testTimeout); ; {
-		ready, checks := n.Gate().Ready()
+		ready, checks := n.Gateway().Ready()
 		last := checks[len(checks)-1]
 		if !ready && strings.Contains(last.Reason, text) {
 			return
@@ -98,12 +98,12 @@ func awaitReason(t *testing.T, n *node.Node, text string) {
 	}
 }
 
-func opens(t *testing.T, n *node.Node, d fakeServer) {
+func awaitOpen(t *testing.T, n *node.Node, d fakeServer) {
 	t.Helper()
 	select {
 	case <-d.opened:
 	case <-time.After(testTimeout):
-		_, checks := n.Gate().Ready()
+		_, checks := n.Gateway().Ready()
 		t.Fatalf("server did not open: %v", checks)
 	}
 }
@@ -123,29 +123,29 @@ func write(t *testing.T, n *node.Node, topic, kind string) {
 // TestServersWaitForImport takes a journal from unreachable to populated to imported. It must not be queried after the
 // import.
 func TestServersWaitForImport(t *testing.T) {
-	dir, j := filepath.Join(t.TempDir(), "data"), &journal{err: errors.New("connection refused")}
+	dir, j := filepath.Join(t.TempDir(), "data"), &fakeJournal{err: errors.New("connection refused")}
 	n, _, d := start(t, dir, j)
 	awaitReason(t, n, "connection refused")
 	j.set(true, nil)
 	awaitReason(t, n, "gesta import-journal")
-	write(t, n, marks, began)
+	write(t, n, markerTopic, began)
 	awaitReason(t, n, "import is incomplete")
 	write(t, n, chiefofstate.Topic, "bank.Opened")
-	write(t, n, marks, ended)
-	opens(t, n, d)
+	write(t, n, markerTopic, ended)
+	awaitOpen(t, n, d)
 	stop(t, n)
 
-	never := &journal{err: errors.New("it is gone")}
+	never := &fakeJournal{err: errors.New("it is gone")}
 	n, _, d = start(t, dir, never)
-	opens(t, n, d)
-	if never.asked > 0 {
+	awaitOpen(t, n, d)
+	if never.calls > 0 {
 		t.Error("journal was queried although the node has events")
 	}
 }
 
 func TestEmptyJournalDoesNotBlock(t *testing.T) {
-	n, p, d := start(t, filepath.Join(t.TempDir(), "data"), &journal{})
-	opens(t, n, d)
+	n, p, d := start(t, filepath.Join(t.TempDir(), "data"), &fakeJournal{})
+	awaitOpen(t, n, d)
 	for until := time.After(testTimeout); !p.Check().OK; {
 		select {
 		case <-until:
@@ -157,7 +157,7 @@ func TestEmptyJournalDoesNotBlock(t *testing.T) {
 
 // TestShutdownWhileWaiting stops a node whose servers have not opened.
 func TestShutdownWhileWaiting(t *testing.T) {
-	n, _, d := start(t, filepath.Join(t.TempDir(), "data"), &journal{found: true})
+	n, _, d := start(t, filepath.Join(t.TempDir(), "data"), &fakeJournal{found: true})
 	awaitReason(t, n, "gesta import-journal")
 	stop(t, n)
 	select {

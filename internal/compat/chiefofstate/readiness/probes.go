@@ -27,7 +27,7 @@ type Reporter interface {
 // Probes serves the probe endpoints.
 type Probes struct {
 	starting Reporter
-	gate     atomic.Pointer[gateway.Gateway]
+	gateway  atomic.Pointer[gateway.Gateway]
 	server   *http.Server
 }
 
@@ -57,7 +57,7 @@ func (d *Probes) Serve(l net.Listener) error {
 }
 
 // Open stores the gateway, which enables authentication and the membership endpoints.
-func (d *Probes) Open(g *gateway.Gateway) { d.gate.Store(g) }
+func (d *Probes) Open(g *gateway.Gateway) { d.gateway.Store(g) }
 
 // Close waits for in-flight requests, and aborts them if ctx is done first.
 func (d *Probes) Close(ctx context.Context) error {
@@ -71,7 +71,7 @@ func (d *Probes) Close(ctx context.Context) error {
 // caller authenticates the request and reports whether it has the observe permission. Before Open, every request has
 // it.
 func (d *Probes) caller(r *http.Request) (caller gateway.Caller, canObserve bool) {
-	g := d.gate.Load()
+	g := d.gateway.Load()
 	if g == nil {
 		return caller, true
 	}
@@ -116,7 +116,7 @@ type nodes struct {
 }
 
 func (d *Probes) nodes(r *http.Request) (n nodes, err error) {
-	g := d.gate.Load()
+	g := d.gateway.Load()
 	if g == nil {
 		return n, errors.New("node is starting")
 	}
@@ -124,7 +124,7 @@ func (d *Probes) nodes(r *http.Request) (n nodes, err error) {
 	if !canObserve {
 		return n, errors.New("access control is enforced; send a token with the observe permission")
 	}
-	s, err := gestav1.NewClusterClient(g.As(caller)).Status(r.Context(), &gestav1.ClusterStatusRequest{})
+	s, err := gestav1.NewClusterClient(g.AdminConn(caller)).Status(r.Context(), &gestav1.ClusterStatusRequest{})
 	if err != nil {
 		return n, err
 	}
@@ -144,7 +144,7 @@ func (d *Probes) nodes(r *http.Request) (n nodes, err error) {
 			n.leader = m.Node
 		}
 		n.members = append(n.members, m)
-		if node.GetState() == gateway.NodeSilent {
+		if node.GetState() == gateway.NodeUnresponsive {
 			n.unreachable = append(n.unreachable, m)
 		}
 	}

@@ -23,11 +23,11 @@ import (
 // addrReporter wraps a server and reports its listen address.
 type addrReporter struct {
 	*Probes
-	at chan string
+	addr chan string
 }
 
 func (h addrReporter) Serve(l net.Listener) error {
-	h.at <- l.Addr().String()
+	h.addr <- l.Addr().String()
 	return h.Probes.Serve(l)
 }
 
@@ -49,7 +49,7 @@ func TestProbes(t *testing.T) {
 	c := node.DefaultConfig()
 	c.Data, c.GRPC, c.HTTP, c.Cluster.NodeID = t.TempDir(), "127.0.0.1:0", "127.0.0.1:0", "n1"
 	at, closed := make(chan string, 1), atomic.Bool{}
-	own := node.ExtraServer{Name: "probes", Addr: "127.0.0.1:0", New: func(p *node.Parts) node.Server { return addrReporter{NewProbes(p.Starting), at} }}
+	own := node.ExtraServer{Name: "probes", Addr: "127.0.0.1:0", New: func(p *node.Components) node.Server { return addrReporter{NewProbes(p.Starting), at} }}
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
 	n, err := node.Start(ctx, c, node.WithServer(own), node.WithCheck(func() gateway.Check {
@@ -106,22 +106,22 @@ func (emptyCluster) Status(context.Context, *gestav1.ClusterStatusRequest) (*ges
 
 // TestEnforcedModeHidesReasons checks that unauthorized callers see only the names of the checks.
 func TestEnforcedModeHidesReasons(t *testing.T) {
-	guard := gatewaytest.Closed(authz.Rule{Name: "ops", Subjects: []string{"token:ops"}, Actions: []authz.Action{authz.Observe}})
+	guard := gatewaytest.NewEnforcingGuard(authz.Rule{Name: "ops", Subjects: []string{"token:ops"}, Actions: []authz.Action{authz.Observe}})
 	d, lim := NewProbes(notReady{}), limits.Default()
 	g := gateway.New(gateway.Options{Authorizer: guard, Authenticator: guard, Limits: &lim})
 	gestav1.RegisterClusterServer(g.Admin(), emptyCluster{})
 	d.Open(g)
 	for shown, may := range map[string]bool{"Bearer ops": true, "Bearer ann": false, "Bearer wrong": false, "": false} {
-		ask := func(path string) *httptest.ResponseRecorder {
+		request := func(path string) *httptest.ResponseRecorder {
 			w, r := httptest.NewRecorder(), httptest.NewRequest(http.MethodGet, path, nil)
 			r.Header.Set("Authorization", shown)
 			d.server.Handler.ServeHTTP(w, r)
 			return w
 		}
-		if got := ask("/ready"); got.Code != http.StatusInternalServerError || strings.Contains(got.Body.String(), "full") != may || !strings.Contains(got.Body.String(), "disk") {
+		if got := request("/ready"); got.Code != http.StatusInternalServerError || strings.Contains(got.Body.String(), "full") != may || !strings.Contains(got.Body.String(), "disk") {
 			t.Errorf("%q: %d %s", shown, got.Code, got.Body)
 		}
-		if got := ask("/cluster/members"); (got.Code == http.StatusOK) != may {
+		if got := request("/cluster/members"); (got.Code == http.StatusOK) != may {
 			t.Errorf("%q: %d %s", shown, got.Code, got.Body)
 		}
 	}

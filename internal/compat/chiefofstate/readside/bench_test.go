@@ -16,13 +16,13 @@ import (
 	"github.com/gesta-db/gesta/test/testkit"
 )
 
-// counting is a trivial read handler.
-type counting struct {
+// countingHandler is a trivial read handler.
+type countingHandler struct {
 	cospb.UnimplementedReadSideHandlerServiceServer
 	events atomic.Int64
 }
 
-func (c *counting) HandleReadSide(context.Context, *cospb.HandleReadSideRequest) (*cospb.HandleReadSideResponse, error) {
+func (c *countingHandler) HandleReadSide(context.Context, *cospb.HandleReadSideRequest) (*cospb.HandleReadSideResponse, error) {
 	c.events.Add(1)
 	return &cospb.HandleReadSideResponse{Successful: true}, nil
 }
@@ -31,7 +31,7 @@ func (c *counting) HandleReadSide(context.Context, *cospb.HandleReadSideRequest)
 // time per event.
 func BenchmarkSixteenTags(b *testing.B) {
 	const entities, together = 64, 50
-	h := &counting{}
+	h := &countingHandler{}
 	at, _ := serve(b, func(s *grpc.Server) { cospb.RegisterReadSideHandlerServiceServer(s, h) })
 	d := deploy(b, 16, Definition{ID: "reads", Handler: at, Enabled: true}) // starts paused
 	var sent sync.WaitGroup

@@ -37,7 +37,7 @@ func (c *reconciler) addCompaction(ctx context.Context, q *gestav1.ApplyResource
 	}
 	switch was := spec.Keep; {
 	case c.retained > 0:
-		spec.Keep = &resource.Keep{State: snapshotType, States: c.retained}
+		spec.Keep = &resource.RetentionPolicy{State: snapshotType, States: c.retained}
 	case was != nil && was.State == snapshotType && was.States > 0:
 		spec.Keep = nil
 	default:

@@ -16,12 +16,12 @@ import (
 func TestCompactionIsApplied(t *testing.T) {
 	h := &readHandler{}
 	at, _ := serveRead(t, h)
-	reads := read1(Definition{ID: "reads", Handler: at})
+	reads := enabledDefinition(Definition{ID: "reads", Handler: at})
 	d := deploy(t, 9, reads)
 	d.send("a", "x")
 	spec := func(kind, name string) any {
-		conn := d.gate.Load().As(gateway.Caller{Name: callerName, Local: true, Identity: authz.Server()})
-		r, err := gestav1.NewResourcesClient(conn).GetResource(within(t), &gestav1.GetResourceRequest{Kind: kind, Name: name})
+		conn := d.gateway.Load().AdminConn(gateway.Caller{Name: callerName, Local: true, Identity: authz.Server()})
+		r, err := gestav1.NewResourcesClient(conn).GetResource(testContext(t), &gestav1.GetResourceRequest{Kind: kind, Name: name})
 		if err != nil {
 			return nil
 		}
@@ -31,14 +31,14 @@ func TestCompactionIsApplied(t *testing.T) {
 		}
 		return body
 	}
-	keep := func() *resource.Keep {
+	keep := func() *resource.RetentionPolicy {
 		if topic, is := spec(resource.KindTopic, chiefofstate.Topic).(*resource.Topic); is {
 			return topic.Keep
 		}
 		return nil
 	}
 	d.stop()
-	d.settings.Compaction = chiefofstate.Compaction{Deletes: true, Every: 10, Retain: 3}
+	d.settings.Compaction = chiefofstate.Compaction{DeleteEvents: true, SnapshotInterval: 10, Retain: 3}
 	d.start(reads)
 	testkit.Eventually(t, "the topic keeps the newest states", func() bool {
 		k := keep()
@@ -49,9 +49,9 @@ func TestCompactionIsApplied(t *testing.T) {
 		return is && s.Hold == unlimitedHold
 	})
 	d.send("a", "y")
-	testkit.Eventually(t, "both events arrive", func() bool { return len(h.of("a")) >= 2 })
+	testkit.Eventually(t, "both events arrive", func() bool { return len(h.callsFor("a")) >= 2 })
 	d.stop()
-	d.settings.Compaction.Off = true
+	d.settings.Compaction.SnapshotsDisabled = true
 	d.start(reads)
 	testkit.Eventually(t, "the topic keeps everything", func() bool { return keep() == nil })
 }

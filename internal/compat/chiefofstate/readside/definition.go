@@ -21,13 +21,13 @@ type Definition struct {
 
 // The failure policies determine how an event that the handler rejects is treated.
 const (
-	stop       = "STOP"
-	skip       = "SKIP"
-	replaySkip = "REPLAY_SKIP"
-	replayStop = "REPLAY_STOP"
+	policyStop       = "STOP"
+	policySkip       = "SKIP"
+	policyReplaySkip = "REPLAY_SKIP"
+	policyReplayStop = "REPLAY_STOP"
 )
 
-var idForm = regexp.MustCompile(`^[A-Za-z0-9]([A-Za-z0-9_-]*[A-Za-z0-9])?$`)
+var idPattern = regexp.MustCompile(`^[A-Za-z0-9]([A-Za-z0-9_-]*[A-Za-z0-9])?$`)
 
 const maxIDLen = 128 // the limit for subscription names
 
@@ -36,7 +36,7 @@ func (d *Definition) check() error {
 	switch {
 	case d.ID == "":
 		return errs.New(errs.Invalid, "readSideId is required")
-	case !idForm.MatchString(d.ID) || len(d.ID) > maxIDLen:
+	case !idPattern.MatchString(d.ID) || len(d.ID) > maxIDLen:
 		return errs.New(errs.Invalid, "invalid readSideId %.140q: use letters, digits, - and _, starting and ending with a letter or digit, up to %d characters", d.ID, maxIDLen)
 	case d.Host == "":
 		return errs.New(errs.Invalid, "read side %s requires a host", d.ID)
@@ -49,10 +49,10 @@ func (d *Definition) check() error {
 // parsePolicy parses a failure policy, ignoring case.
 func parsePolicy(text string) (string, error) {
 	switch p := strings.ToUpper(strings.TrimSpace(text)); p {
-	case "", stop, skip, replaySkip, replayStop:
+	case "", policyStop, policySkip, policyReplaySkip, policyReplayStop:
 		return p, nil
 	}
-	return "", errs.New(errs.Invalid, "invalid failurePolicy %.60q: must be %s, %s, %s or %s", text, stop, skip, replaySkip, replayStop)
+	return "", errs.New(errs.Invalid, "invalid failurePolicy %.60q: must be %s, %s, %s or %s", text, policyStop, policySkip, policyReplaySkip, policyReplayStop)
 }
 
 // parseProtocol parses a protocol name and reports whether it is HTTP.

@@ -11,7 +11,7 @@ import (
 	"github.com/gesta-db/gesta/internal/compat/chiefofstate"
 )
 
-func define1(t *testing.T, text string) ([]Definition, error) {
+func loadDefinitions(t *testing.T, text string) ([]Definition, error) {
 	t.Helper()
 	file := filepath.Join(t.TempDir(), "read-sides.yaml")
 	if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
@@ -21,7 +21,7 @@ func define1(t *testing.T, text string) ([]Definition, error) {
 }
 
 func TestDocuments(t *testing.T) {
-	all, err := define1(t, `# comment
+	all, err := loadDefinitions(t, `# comment
 ---
 readSideId: READSIDE_1
 host: localhost
@@ -46,7 +46,7 @@ unknown: {of: later releases}
 	if all[0] != want {
 		t.Errorf("%+v", all[0])
 	}
-	want = Definition{ID: "second-1", Handler: chiefofstate.Handler{Host: "reads", Port: 81, TLS: true, HTTP: true}, Timeout: 1500 * time.Millisecond, Policy: replaySkip}
+	want = Definition{ID: "second-1", Handler: chiefofstate.Handler{Host: "reads", Port: 81, TLS: true, HTTP: true}, Timeout: 1500 * time.Millisecond, Policy: policyReplaySkip}
 	if all[1] != want {
 		t.Errorf("%+v", all[1])
 	}
@@ -71,7 +71,7 @@ func TestInvalidDefinitions(t *testing.T) {
 		"- " + strings.ReplaceAll(good, "\n", "\n  "): "readSideId",
 		good + "---\nreadSideId: b":                   "line 5",
 	} {
-		if _, err := define1(t, text); errs.CodeOf(err) != errs.Invalid || !strings.Contains(err.Error(), wants) {
+		if _, err := loadDefinitions(t, text); errs.CodeOf(err) != errs.Invalid || !strings.Contains(err.Error(), wants) {
 			t.Errorf("%s\ngot %v", text, err)
 		}
 	}
@@ -126,7 +126,7 @@ func TestVariables(t *testing.T) {
 		return Definitions(&chiefofstate.ReadSides{Enabled: true, Variables: all})
 	}
 	all, err := read("AUTO_START__READSIDE_1", "yes", "USE_TLS__READSIDE_1", "on", "ENABLED__READSIDE_1", "no", "FAILURE_POLICY__READSIDE_1", "skip")
-	want := Definition{ID: "READSIDE_1", Handler: chiefofstate.Handler{Host: "h", Port: 9010}, Enabled: true, Policy: skip}
+	want := Definition{ID: "READSIDE_1", Handler: chiefofstate.Handler{Host: "h", Port: 9010}, Enabled: true, Policy: policySkip}
 	if err != nil || len(all) != 1 || all[0] != want {
 		t.Errorf("%+v %v", all, err)
 	}

@@ -80,11 +80,11 @@ type walker struct {
 }
 
 func (w *walker) visit(path string, depth int) error {
-	real, err := filepath.EvalSymlinks(path)
-	if err != nil || w.seen[real] || depth > maxDepth {
+	resolved, err := filepath.EvalSymlinks(path)
+	if err != nil || w.seen[resolved] || depth > maxDepth {
 		return err
 	}
-	w.seen[real] = true
+	w.seen[resolved] = true
 	entries, err := os.ReadDir(path)
 	if err != nil {
 		return err

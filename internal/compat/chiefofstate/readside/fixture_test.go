@@ -29,7 +29,7 @@ import (
 // testTimeout bounds operations that are expected to succeed, even on a loaded machine.
 const testTimeout = time.Minute
 
-func within(t testing.TB) context.Context {
+func testContext(t testing.TB) context.Context {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), testTimeout)
 	t.Cleanup(cancel)
@@ -68,32 +68,32 @@ type call struct {
 // readHandler records its calls and responds as the test configures.
 type readHandler struct {
 	cospb.UnimplementedReadSideHandlerServiceServer
-	mu     sync.Mutex
-	calls  []call
-	answer func(context.Context, *cospb.HandleReadSideRequest) (bool, error) // nil always succeeds
+	mu      sync.Mutex
+	calls   []call
+	respond func(context.Context, *cospb.HandleReadSideRequest) (bool, error) // nil always succeeds
 }
 
 func (h *readHandler) HandleReadSide(ctx context.Context, q *cospb.HandleReadSideRequest) (*cospb.HandleReadSideResponse, error) {
 	headers, _ := metadata.FromIncomingContext(ctx)
 	h.mu.Lock()
 	h.calls = append(h.calls, call{q, headers})
-	answer := h.answer
+	resp := h.respond
 	h.mu.Unlock()
-	if answer == nil {
+	if resp == nil {
 		return &cospb.HandleReadSideResponse{Successful: true}, nil
 	}
-	successful, err := answer(ctx, q)
+	successful, err := resp(ctx, q)
 	return &cospb.HandleReadSideResponse{Successful: successful}, err
 }
 
-func (h *readHandler) reachable(how func(context.Context, *cospb.HandleReadSideRequest) (bool, error)) {
+func (h *readHandler) reachable(respond func(context.Context, *cospb.HandleReadSideRequest) (bool, error)) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	h.answer = how
+	h.respond = respond
 }
 
-// of returns the calls for an entity, or all calls if entity is empty.
-func (h *readHandler) of(entity string) (some []call) {
+// callsFor returns the calls for an entity, or all calls if entity is empty.
+func (h *readHandler) callsFor(entity string) (some []call) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	for _, c := range h.calls {
@@ -123,14 +123,14 @@ type stableAddr struct {
 // connListener is the listener of one server instance.
 type connListener struct {
 	net.Listener
-	come   chan net.Conn
+	conns  chan net.Conn
 	closed context.Context
 	end    context.CancelFunc
 }
 
 func (v *connListener) Accept() (net.Conn, error) {
 	select {
-	case c := <-v.come:
+	case c := <-v.conns:
 		return c, nil
 	case <-v.closed.Done():
 		return nil, net.ErrClosed
@@ -140,7 +140,7 @@ func (v *connListener) Accept() (net.Conn, error) {
 func (v *connListener) Close() error { v.end(); return nil }
 
 func (p *stableAddr) start() {
-	v := &connListener{Listener: p.Listener, come: make(chan net.Conn)}
+	v := &connListener{Listener: p.Listener, conns: make(chan net.Conn)}
 	v.closed, v.end = context.WithCancel(context.Background())
 	server := grpc.NewServer()
 	p.register(server)
@@ -167,7 +167,7 @@ func (p *stableAddr) forward() {
 			continue
 		}
 		select {
-		case v.come <- c:
+		case v.conns <- c:
 		case <-v.closed.Done():
 			_ = c.Close()
 		}
@@ -200,7 +200,7 @@ type deployment struct {
 	data     string
 	settings chiefofstate.Settings
 	node     *node.Node
-	gate     atomic.Pointer[gateway.Gateway]
+	gateway  atomic.Pointer[gateway.Gateway]
 	conn     *grpc.ClientConn
 }
 
@@ -219,17 +219,17 @@ func deploy(t testing.TB, tags int, all ...Definition) *deployment {
 // addrReporter wraps a server and reports its listen address and gateway.
 type addrReporter struct {
 	Server
-	at   chan string
-	gate *atomic.Pointer[gateway.Gateway]
+	addr    chan string
+	gateway *atomic.Pointer[gateway.Gateway]
 }
 
 func (h addrReporter) Open(g *gateway.Gateway) {
 	h.Server.Open(g)
-	h.gate.Store(g)
+	h.gateway.Store(g)
 }
 
 func (h addrReporter) Serve(l net.Listener) error {
-	h.at <- l.Addr().String()
+	h.addr <- l.Addr().String()
 	return h.Server.Serve(l)
 }
 
@@ -240,19 +240,19 @@ func (d *deployment) start(all ...Definition) {
 	if err != nil {
 		d.t.Fatal(err)
 	}
-	reads := &ReadSides{enabled: true, all: all, tags: d.settings.Tags, retained: d.settings.Compaction.Behind(), log: log}
+	reads := &ReadSides{enabled: true, all: all, tags: d.settings.Tags, retained: d.settings.Compaction.RetainedEvents(), log: log}
 	at := make(chan string, 1)
-	server := node.ExtraServer{Name: "chief-of-state", Addr: "127.0.0.1:0", New: func(p *node.Parts) node.Server {
+	server := node.ExtraServer{Name: "chief-of-state", Addr: "127.0.0.1:0", New: func(p *node.Components) node.Server {
 		g := write.GRPC(p.RPC())
 		reads.Register(g)
-		return addrReporter{reads.Wrap(g), at, &d.gate}
+		return addrReporter{reads.Wrap(g), at, &d.gateway}
 	}}
 	c := node.DefaultConfig()
 	c.Limits.SegmentBytes, c.Limits.CommitEvents = 4<<20, 64
 	c.Limits.CommitBytes, c.Limits.EventBytes, c.Limits.StateBytes, c.Limits.EntryBytes = 128<<10, 64<<10, 64<<10, 128<<10
 	c.Data, c.GRPC, c.HTTP, c.DrainTimeout = d.data, "127.0.0.1:0", "127.0.0.1:0", testTimeout
 	receivers := map[string]subscription.Factory{"chief_of_state": Open(chiefofstate.Keepalive{})}
-	if d.node, err = node.Start(within(d.t), c, node.WithSinks(receivers), node.WithServer(server)); err != nil {
+	if d.node, err = node.Start(testContext(d.t), c, node.WithSinks(receivers), node.WithServer(server)); err != nil {
 		d.t.Fatal(err)
 	}
 	if d.conn, err = grpc.NewClient(<-at, grpc.WithTransportCredentials(insecure.NewCredentials())); err != nil {
@@ -283,7 +283,7 @@ func (d *deployment) send(entity, text string) *cospb.MetaData {
 	var err error
 	testkit.Eventually(d.t, fmt.Sprintf("a command of %q is processed", entity), func() bool {
 		q := &cospb.ProcessCommandRequest{EntityId: entity, Command: message("test.Add", text)}
-		traced := metadata.AppendToOutgoingContext(within(d.t), "traceparent", "00-"+trace+"-00f067aa0ba902b7-01")
+		traced := metadata.AppendToOutgoingContext(testContext(d.t), "traceparent", "00-"+trace+"-00f067aa0ba902b7-01")
 		r, err = cospb.NewChiefOfStateServiceClient(d.conn).ProcessCommand(traced, q)
 		return err == nil
 	})
@@ -298,7 +298,7 @@ func (d *deployment) manager() cospb.ReadSideManagerServiceClient {
 func (d *deployment) offsets(id string) (all []uint64) {
 	d.t.Helper()
 	testkit.Eventually(d.t, id+" has offsets", func() bool {
-		r, err := d.manager().GetLatestOffset(within(d.t), &cospb.GetLatestOffsetRequest{ReadSideId: id})
+		r, err := d.manager().GetLatestOffset(testContext(d.t), &cospb.GetLatestOffsetRequest{ReadSideId: id})
 		all = nil
 		for i, o := range r.GetOffsets() {
 			if o.GetClusterShardNumber() != uint64(i) {

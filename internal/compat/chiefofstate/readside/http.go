@@ -46,16 +46,16 @@ func (h *httpHandler) handle(ctx context.Context, q *cospb.HandleReadSideRequest
 	for _, one := range headers {
 		post.Header.Set(one.name, one.value)
 	}
-	answer, err := h.client.Do(post)
+	resp, err := h.client.Do(post)
 	if err != nil {
 		return false, transientFailure("connection", err)
 	}
-	defer answer.Body.Close()
-	text, err := io.ReadAll(io.LimitReader(answer.Body, maxResponseBytes))
+	defer resp.Body.Close()
+	text, err := io.ReadAll(io.LimitReader(resp.Body, maxResponseBytes))
 	if err != nil {
 		return false, transientFailure("connection", err)
 	}
-	return parseResponse(answer.StatusCode, text)
+	return parseResponse(resp.StatusCode, text)
 }
 
 // parseResponse interprets an HTTP response. Only 200 is a success. Statuses that typically come from a proxy mean that
@@ -78,15 +78,15 @@ func parseResponse(code int, text []byte) (successful bool, err error) {
 func (h *httpHandler) reachable(ctx context.Context) bool {
 	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
 	defer cancel()
-	ask, err := http.NewRequestWithContext(ctx, http.MethodOptions, h.base, nil)
+	req, err := http.NewRequestWithContext(ctx, http.MethodOptions, h.base, nil)
 	if err != nil {
 		return false
 	}
-	ask.URL.Opaque, ask.Close = "*", true
-	answer, err := h.client.Do(ask)
+	req.URL.Opaque, req.Close = "*", true
+	resp, err := h.client.Do(req)
 	if err != nil {
 		return false
 	}
-	_ = answer.Body.Close()
+	_ = resp.Body.Close()
 	return true
 }

@@ -31,7 +31,7 @@ const managementTimeout = 30 * time.Second
 var errUnknownTag = status.Error(codes.Unknown, "Application error processing RPC")
 
 func (m *management) subscriptions(ctx context.Context) gestav1.SubscriptionsClient {
-	return gestav1.NewSubscriptionsClient(m.server.Gate().As(m.server.Caller(ctx)))
+	return gestav1.NewSubscriptionsClient(m.server.Gateway().AdminConn(m.server.Caller(ctx)))
 }
 
 // target is the read side or lane that a call addresses.
@@ -43,7 +43,7 @@ type target struct {
 
 // lookup resolves the target of a call. A nil tag selects all lanes.
 func (m *management) lookup(ctx context.Context, id string, tag *uint64) (t target, err error) {
-	resources := gestav1.NewResourcesClient(m.server.Gate().As(m.server.Caller(ctx)))
+	resources := gestav1.NewResourcesClient(m.server.Gateway().AdminConn(m.server.Caller(ctx)))
 	r, err := resources.GetResource(ctx, &gestav1.GetResourceRequest{Kind: resource.KindSubscription, Name: id})
 	if err != nil && errs.CodeOf(err) != errs.NotFound {
 		return t, internalError(err)

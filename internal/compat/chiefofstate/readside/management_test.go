@@ -29,10 +29,10 @@ func (noQuorum) GetResource(ctx context.Context, _ *gestav1.GetResourceRequest) 
 // isolatedServer is the gRPC server of a node in that cluster.
 type isolatedServer struct {
 	grpc.ServiceRegistrar
-	gate *gateway.Gateway
+	gateway *gateway.Gateway
 }
 
-func (a isolatedServer) Gate() *gateway.Gateway              { return a.gate }
+func (a isolatedServer) Gateway() *gateway.Gateway           { return a.gateway }
 func (isolatedServer) Caller(context.Context) gateway.Caller { return gateway.Caller{Local: true} }
 
 // TestManagementTimeout checks that every call times out even if the client sets no deadline.
@@ -40,8 +40,8 @@ func TestManagementTimeout(t *testing.T) {
 	topics := gatewaytest.NewTopics()
 	g := gateway.New(gateway.Options{Log: gatewaytest.Log(topics, gatewaytest.NewShard()), Topics: topics})
 	gestav1.RegisterResourcesServer(g.Admin(), noQuorum{})
-	m := &management{server: isolatedServer{gate: g}, timeout: time.Millisecond}
-	ctx := within(t)
+	m := &management{server: isolatedServer{gateway: g}, timeout: time.Millisecond}
+	ctx := testContext(t)
 	for name, call := range map[string]func() error{
 		"offsets": func() error {
 			_, err := m.GetLatestOffset(ctx, &cospb.GetLatestOffsetRequest{ReadSideId: "a"})

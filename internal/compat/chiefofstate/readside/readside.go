@@ -32,13 +32,13 @@ func New(s *chiefofstate.Settings, log *slog.Logger) (*ReadSides, error) {
 	if err == nil && s.ReadSides.Enabled && len(all) == 0 {
 		log.Warn("read sides are enabled, but none is defined", "config", s.ReadSides.Config)
 	}
-	return &ReadSides{enabled: s.ReadSides.Enabled, all: all, tags: s.Tags, retained: s.Compaction.Behind(), log: log}, err
+	return &ReadSides{enabled: s.ReadSides.Enabled, all: all, tags: s.Tags, retained: s.Compaction.RetainedEvents(), log: log}, err
 }
 
 // Registrar is a gRPC server on which the management service can be registered.
 type Registrar interface {
 	grpc.ServiceRegistrar
-	Gate() *gateway.Gateway
+	Gateway() *gateway.Gateway
 	Caller(ctx context.Context) gateway.Caller
 }
 

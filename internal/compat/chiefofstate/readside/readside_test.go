@@ -21,7 +21,7 @@ import (
 	"github.com/gesta-db/gesta/test/testkit"
 )
 
-func read1(at Definition) Definition {
+func enabledDefinition(at Definition) Definition {
 	at.AutoStart, at.Enabled = true, true
 	return at
 }
@@ -32,7 +32,7 @@ func (d *deployment) lane(id string, tag uint32) *gestav1.SubscriptionLane {
 	var lane *gestav1.SubscriptionLane
 	testkit.Eventually(d.t, id+" exists", func() bool {
 		q := &gestav1.ListSubscriptionsRequest{Name: id, Lane: &tag}
-		r, err := gestav1.NewSubscriptionsClient(d.node.Connect()).ListSubscriptions(within(d.t), q)
+		r, err := gestav1.NewSubscriptionsClient(d.node.Connect()).ListSubscriptions(testContext(d.t), q)
 		if err != nil || len(r.GetLanes()) != 1 {
 			return false
 		}
@@ -47,14 +47,14 @@ func TestDelivery(t *testing.T) {
 	one, two := &readHandler{}, &readHandler{}
 	atOne, _ := serveRead(t, one)
 	atTwo, _ := serveRead(t, two)
-	d := deploy(t, 9, read1(Definition{ID: "READSIDE_1", Handler: atOne}), read1(Definition{ID: "readside_1", Handler: atTwo, Policy: stop}))
+	d := deploy(t, 9, enabledDefinition(Definition{ID: "READSIDE_1", Handler: atOne}), enabledDefinition(Definition{ID: "readside_1", Handler: atTwo, Policy: policyStop}))
 	var last *cospb.MetaData
 	for _, text := range []string{"a", "b", "c"} {
 		last = d.send("ä", text)
 	}
 	for _, h := range []*readHandler{one, two} {
-		testkit.Eventually(t, "three events have arrived", func() bool { return len(h.of("ä")) == 3 })
-		got := h.of("ä")[2]
+		testkit.Eventually(t, "three events have arrived", func() bool { return len(h.callsFor("ä")) == 3 })
+		got := h.callsFor("ä")[2]
 		if !proto.Equal(got.GetMeta(), last) || string(got.GetState().GetValue()) != "abc" || string(got.GetEvent().GetValue()) != "c" {
 			t.Errorf("got %v, but the command returned %v", got, last)
 		}
@@ -76,12 +76,12 @@ func TestManager(t *testing.T) {
 	h := &readHandler{}
 	at, _ := serveRead(t, h)
 	off := Definition{ID: "off", Handler: at, AutoStart: true}
-	d := deploy(t, 9, read1(Definition{ID: "reads", Handler: at}), off)
+	d := deploy(t, 9, enabledDefinition(Definition{ID: "reads", Handler: at}), off)
 	d.offsets("reads")
 	d.send("test-id-0", "x") // tag 5
 	d.send("test-id-1", "x") // tag 4
-	testkit.Eventually(t, "both have arrived", func() bool { return len(h.of("")) == 2 })
-	m, ctx := d.manager(), within(t)
+	testkit.Eventually(t, "both have arrived", func() bool { return len(h.callsFor("")) == 2 })
+	m, ctx := d.manager(), testContext(t)
 
 	if r, err := m.PauseReadSide(ctx, &cospb.PauseReadSideRequest{ReadSideId: "reads"}); err != nil || !r.GetSuccessful() {
 		t.Fatal(r, err)
@@ -91,19 +91,19 @@ func TestManager(t *testing.T) {
 	}
 	d.send("test-id-0", "y")
 	d.send("test-id-1", "y")
-	testkit.Eventually(t, "the resumed tag continues", func() bool { return endsWith(h.of("test-id-1"), "x", "y") })
-	before := len(h.of("test-id-1"))
-	if d.lane("reads", 5).GetState() != subscription.Paused || len(h.of("test-id-0")) != 1 {
+	testkit.Eventually(t, "the resumed tag continues", func() bool { return endsWith(h.callsFor("test-id-1"), "x", "y") })
+	before := len(h.callsFor("test-id-1"))
+	if d.lane("reads", 5).GetState() != subscription.Paused || len(h.callsFor("test-id-0")) != 1 {
 		t.Errorf("other tags are not paused: %v", d.lane("reads", 5))
 	}
 	if r, err := m.RestartReadSideByShard(ctx, &cospb.RestartReadSideByShardRequest{ReadSideId: "reads", ClusterShardNumber: 4}); err != nil || !r.GetSuccessful() {
 		t.Fatal(r, err)
 	}
-	testkit.Eventually(t, "the tag restarts", func() bool { return endsWith(h.of("test-id-1")[before:], "x", "y") })
+	testkit.Eventually(t, "the tag restarts", func() bool { return endsWith(h.callsFor("test-id-1")[before:], "x", "y") })
 	if r, err := m.ResumeReadSide(ctx, &cospb.ResumeReadSideRequest{ReadSideId: "reads"}); err != nil || !r.GetSuccessful() {
 		t.Fatal(r, err)
 	}
-	testkit.Eventually(t, "all tags resume", func() bool { return endsWith(h.of("test-id-0"), "x", "y") })
+	testkit.Eventually(t, "all tags resume", func() bool { return endsWith(h.callsFor("test-id-0"), "x", "y") })
 	testkit.Eventually(t, "the offset passes the tag's first event", func() bool { return d.offsets("reads")[5] > 1 })
 	one, err := m.GetLatestOffsetByShard(ctx, &cospb.GetLatestOffsetByShardRequest{ReadSideId: "reads", ClusterShardNumber: 5})
 	if err != nil || one.GetOffsets().GetClusterShardNumber() != 5 || one.GetOffsets().GetOffset() != d.offsets("reads")[5] {
@@ -133,22 +133,22 @@ func TestSkipOffset(t *testing.T) {
 		return string(q.GetEvent().GetValue()) != "bad", nil
 	})
 	at, _ := serveRead(t, h)
-	d := deploy(t, 9, read1(Definition{ID: "reads", Handler: at}))
+	d := deploy(t, 9, enabledDefinition(Definition{ID: "reads", Handler: at}))
 	d.send("test-id-0", "bad")
 	d.send("test-id-1", "good")
 	d.send("test-id-0", "good")
-	testkit.Eventually(t, "the event fails", func() bool { return len(h.of("test-id-0")) > 0 && len(h.of("test-id-1")) == 1 })
+	testkit.Eventually(t, "the event fails", func() bool { return len(h.callsFor("test-id-0")) > 0 && len(h.callsFor("test-id-1")) == 1 })
 	testkit.Eventually(t, "the failure is reported", func() bool { return d.lane("reads", 5).GetFailures() > 0 })
 	testkit.Eventually(t, "the other tag's event is handled", func() bool { return d.offsets("reads")[4] > 0 })
 	before := d.offsets("reads")
-	if r, err := d.manager().SkipOffset(within(t), &cospb.SkipOffsetRequest{ReadSideId: "reads"}); err != nil || !r.GetSuccessful() {
+	if r, err := d.manager().SkipOffset(testContext(t), &cospb.SkipOffsetRequest{ReadSideId: "reads"}); err != nil || !r.GetSuccessful() {
 		t.Fatal(r, err)
 	}
 	if after := d.offsets("reads"); after[5] <= before[5] || after[4] != before[4] {
 		t.Errorf("the offsets were %v and are %v", before, after)
 	}
 	testkit.Eventually(t, "later events arrive", func() bool {
-		all := h.of("test-id-0")
+		all := h.callsFor("test-id-0")
 		return string(all[len(all)-1].GetEvent().GetValue()) == "good"
 	})
 }
@@ -159,20 +159,20 @@ func TestSkipOffsetWhileUnreachable(t *testing.T) {
 	h := &readHandler{}
 	at, handler := serveRead(t, h)
 	handler.stop()
-	d := deploy(t, 9, read1(Definition{ID: "reads", Handler: at}))
+	d := deploy(t, 9, enabledDefinition(Definition{ID: "reads", Handler: at}))
 	for _, text := range []string{"a", "b", "c"} {
 		d.send("test-id-0", text)
 	}
 	testkit.Eventually(t, "the failure is reported", func() bool { return d.lane("reads", 5).GetFailures() > 0 })
-	if r, err := d.manager().SkipOffset(within(t), &cospb.SkipOffsetRequest{ReadSideId: "reads"}); err != nil || !r.GetSuccessful() || d.lane("reads", 5).GetSkipped() != 0 {
+	if r, err := d.manager().SkipOffset(testContext(t), &cospb.SkipOffsetRequest{ReadSideId: "reads"}); err != nil || !r.GetSuccessful() || d.lane("reads", 5).GetSkipped() != 0 {
 		t.Errorf("%v %v, %v", r, err, d.lane("reads", 5))
 	}
 	one := &cospb.SkipOffsetByShardRequest{ReadSideId: "reads", ClusterShardNumber: 5}
-	if r, err := d.manager().SkipOffsetByShard(within(t), one); err != nil || !r.GetSuccessful() || d.lane("reads", 5).GetSkipped() != 1 {
+	if r, err := d.manager().SkipOffsetByShard(testContext(t), one); err != nil || !r.GetSuccessful() || d.lane("reads", 5).GetSkipped() != 1 {
 		t.Errorf("%v %v, %v", r, err, d.lane("reads", 5))
 	}
 	handler.start()
-	testkit.Eventually(t, "the others arrive", func() bool { return len(h.of("test-id-0")) == 2 })
+	testkit.Eventually(t, "the others arrive", func() bool { return len(h.callsFor("test-id-0")) == 2 })
 }
 
 // TestPolicies checks how each policy treats a rejected event, and that other tags continue.
@@ -181,7 +181,7 @@ func TestPolicies(t *testing.T) {
 		onError  string
 		attempts int
 	}{
-		"": {resource.Wait, 1}, stop: {resource.Stop, 1}, skip: {resource.ParkEvent, 1}, replaySkip: {resource.ParkEvent, 6}, replayStop: {resource.Stop, 6},
+		"": {resource.OnErrorWait, 1}, policyStop: {resource.OnErrorStop, 1}, policySkip: {resource.OnErrorParkEvent, 1}, policyReplaySkip: {resource.OnErrorParkEvent, 6}, policyReplayStop: {resource.OnErrorStop, 6},
 	} {
 		s := (&Definition{Policy: policy}).Spec(9)
 		if s.OnError != want.onError || s.Retry.Attempts != want.attempts || policy != "" && s.Retry.Every.String() != "5s" {
@@ -195,47 +195,47 @@ func TestPolicies(t *testing.T) {
 			return string(q.GetEvent().GetValue()) != "bad", nil
 		})
 		at, _ := serveRead(t, h)
-		all = append(all, read1(Definition{ID: id, Handler: at, Policy: map[string]string{"stops": stop, "skips": skip}[id]}))
+		all = append(all, enabledDefinition(Definition{ID: id, Handler: at, Policy: map[string]string{"stops": policyStop, "skips": policySkip}[id]}))
 	}
 	d := deploy(t, 9, all...)
 	d.send("test-id-0", "bad")
 	d.send("test-id-0", "good")
 	d.send("test-id-1", "good")
-	testkit.Eventually(t, "the skipping read side continues", func() bool { return len(skips.of("test-id-0")) == 2 && len(skips.of("test-id-1")) == 1 })
+	testkit.Eventually(t, "the skipping read side continues", func() bool { return len(skips.callsFor("test-id-0")) == 2 && len(skips.callsFor("test-id-1")) == 1 })
 	testkit.Eventually(t, "the other has stopped", func() bool { return d.lane("stops", 5).GetState() == subscription.Stopped })
-	if n := len(stops.of("test-id-0")); n != 1 || d.lane("stops", 4).GetState() != subscription.Running {
+	if n := len(stops.callsFor("test-id-0")); n != 1 || d.lane("stops", 4).GetState() != subscription.Running {
 		t.Errorf("it was tried %d times; the next tag: %v", n, d.lane("stops", 4))
 	}
 	if held := d.lane("skips", 5).GetHeld(); len(held) != 1 || !held[0].GetParked() || held[0].GetRevision() != 1 {
 		t.Errorf("skipped event is not parked: %v", held)
 	}
 	skips.reachable(nil)
-	if _, err := gestav1.NewSubscriptionsClient(d.node.Connect()).ReplaySubscription(within(t), &gestav1.ReplaySubscriptionRequest{Name: "skips"}); err != nil {
+	if _, err := gestav1.NewSubscriptionsClient(d.node.Connect()).ReplaySubscription(testContext(t), &gestav1.ReplaySubscriptionRequest{Name: "skips"}); err != nil {
 		t.Fatal(err)
 	}
-	testkit.Eventually(t, "the skipped event is delivered", func() bool { return len(skips.of("test-id-0")) == 3 })
+	testkit.Eventually(t, "the skipped event is delivered", func() bool { return len(skips.callsFor("test-id-0")) == 3 })
 }
 
 // TestConcurrentApply applies the same definitions from several nodes and checks that only one version is created.
 // Subscriptions created by an import are also managed as read sides.
 func TestConcurrentApply(t *testing.T) {
 	at, _ := serveRead(t, &readHandler{})
-	all := []Definition{read1(Definition{ID: "one", Handler: at}), read1(Definition{ID: "TWO", Handler: at, Policy: skip})}
+	all := []Definition{enabledDefinition(Definition{ID: "one", Handler: at}), enabledDefinition(Definition{ID: "TWO", Handler: at, Policy: policySkip})}
 	d := deploy(t, 9)
-	var gate *gateway.Gateway
-	testkit.Eventually(t, "the node serves", func() bool { gate = d.gate.Load(); return gate != nil })
+	var gw *gateway.Gateway
+	testkit.Eventually(t, "the node serves", func() bool { gw = d.gateway.Load(); return gw != nil })
 	declare := func(all []Definition) {
 		var nodes sync.WaitGroup
 		for range 3 {
 			r := &ReadSides{enabled: true, all: all, tags: 9, log: slog.New(slog.DiscardHandler)}
-			nodes.Go(func() { r.applyWithRetry(within(t), gate) })
+			nodes.Go(func() { r.applyWithRetry(testContext(t), gw) })
 		}
 		nodes.Wait()
 	}
 	declare(all)
 	resources := gestav1.NewResourcesClient(d.node.Connect())
 	versions := func(name string) int {
-		r, err := resources.ListResourceVersions(within(t), &gestav1.ListResourceVersionsRequest{Kind: resource.KindSubscription, Name: name})
+		r, err := resources.ListResourceVersions(testContext(t), &gestav1.ListResourceVersionsRequest{Kind: resource.KindSubscription, Name: name})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -253,26 +253,26 @@ func TestConcurrentApply(t *testing.T) {
 func TestDefinitionsChange(t *testing.T) {
 	h := &readHandler{}
 	at, _ := serveRead(t, h)
-	reads := read1(Definition{ID: "reads", Handler: at})
+	reads := enabledDefinition(Definition{ID: "reads", Handler: at})
 	waits := Definition{ID: "waits", Handler: at, Enabled: true}
 	d := deploy(t, 9, reads, waits)
 	d.send("test-id-0", "x")
-	testkit.Eventually(t, "the event arrives", func() bool { return len(h.of("")) == 1 })
+	testkit.Eventually(t, "the event arrives", func() bool { return len(h.callsFor("")) == 1 })
 	if s := d.lane("waits", 5).GetState(); s != subscription.Paused {
 		t.Errorf("new read side without autoStart is %s", s)
 	}
-	if _, err := d.manager().ResumeReadSide(within(t), &cospb.ResumeReadSideRequest{ReadSideId: "waits"}); err != nil {
+	if _, err := d.manager().ResumeReadSide(testContext(t), &cospb.ResumeReadSideRequest{ReadSideId: "waits"}); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := d.manager().PauseReadSide(within(t), &cospb.PauseReadSideRequest{ReadSideId: "reads"}); err != nil {
+	if _, err := d.manager().PauseReadSide(testContext(t), &cospb.PauseReadSideRequest{ReadSideId: "reads"}); err != nil {
 		t.Fatal(err)
 	}
-	testkit.Eventually(t, "delivery continues", func() bool { return len(h.of("")) == 2 })
+	testkit.Eventually(t, "delivery continues", func() bool { return len(h.callsFor("")) == 2 })
 
 	d.stop()
 	d.start(reads, waits)
 	d.send("test-id-0", "y")
-	testkit.Eventually(t, "the resumed read side continues", func() bool { return endsWith(h.of(""), "y") })
+	testkit.Eventually(t, "the resumed read side continues", func() bool { return endsWith(h.callsFor(""), "y") })
 	if s := d.lane("reads", 5).GetState(); s != subscription.Paused {
 		t.Errorf("pause did not survive the restart: %s", s)
 	}
@@ -280,7 +280,7 @@ func TestDefinitionsChange(t *testing.T) {
 	d.stop()
 	d.start(reads)
 	testkit.Eventually(t, "the undefined read side is disabled", func() bool {
-		_, err := d.manager().GetLatestOffset(within(t), &cospb.GetLatestOffsetRequest{ReadSideId: "waits"})
+		_, err := d.manager().GetLatestOffset(testContext(t), &cospb.GetLatestOffsetRequest{ReadSideId: "waits"})
 		return status.Code(err) == codes.Internal
 	})
 	d.send("test-id-0", "z")
@@ -289,7 +289,7 @@ func TestDefinitionsChange(t *testing.T) {
 	d.settings.Tags = 16 // test-id-0 has the tag 7
 	d.start(reads, waits)
 	testkit.Eventually(t, "delivery resumes from the checkpoint", func() bool {
-		all := h.of("")
+		all := h.callsFor("")
 		last := all[len(all)-1]
 		return string(last.GetEvent().GetValue()) == "z" && last.metadata.Get("x-cos-event-tag")[0] == "7"
 	})
@@ -301,7 +301,7 @@ func TestAtLeastOnceDelivery(t *testing.T) {
 	const entities, each = 12, 16
 	h := &readHandler{}
 	at, handler := serveRead(t, h)
-	all := []Definition{read1(Definition{ID: "skips", Handler: at, Policy: skip}), read1(Definition{ID: "stops", Handler: at, Policy: stop})}
+	all := []Definition{enabledDefinition(Definition{ID: "skips", Handler: at, Policy: policySkip}), enabledDefinition(Definition{ID: "stops", Handler: at, Policy: policyStop})}
 	d := deploy(t, 4, all...)
 	for i := range each {
 		var sent sync.WaitGroup
@@ -323,7 +323,7 @@ func TestAtLeastOnceDelivery(t *testing.T) {
 	for _, reads := range all {
 		for e := range entities {
 			newest := func() (n uint32) {
-				for _, c := range h.of(fmt.Sprint("e", e)) {
+				for _, c := range h.callsFor(fmt.Sprint("e", e)) {
 					if c.GetReadSideId() != reads.ID {
 						continue
 					}
@@ -336,7 +336,7 @@ func TestAtLeastOnceDelivery(t *testing.T) {
 				return n
 			}
 			q := &cospb.GetStateRequest{EntityId: fmt.Sprint("e", e)}
-			r, err := cospb.NewChiefOfStateServiceClient(d.conn).GetState(within(t), q)
+			r, err := cospb.NewChiefOfStateServiceClient(d.conn).GetState(testContext(t), q)
 			if err != nil {
 				t.Fatal(err)
 			}

@@ -30,7 +30,7 @@ const (
 // Spec returns the subscription that implements the read side. Its resource name is the read side's ID.
 func (d *Definition) Spec(tags int) *resource.Subscription {
 	s := &resource.Subscription{
-		Topic: chiefofstate.Topic, From: "start", Lanes: tags, Order: resource.Strict, WithState: true, StartPaused: !d.AutoStart, Disabled: !d.Enabled,
+		Topic: chiefofstate.Topic, From: "start", Lanes: tags, Order: resource.OrderStrict, WithState: true, StartPaused: !d.AutoStart, Disabled: !d.Enabled,
 		To: &resource.To{ChiefOfState: &resource.ChiefOfState{
 			ReadSide: d.ID, Host: d.Host, Port: d.Port, TLS: d.TLS, Protocol: "grpc", Timeout: resource.Duration(d.Timeout),
 		}},
@@ -38,22 +38,22 @@ func (d *Definition) Spec(tags int) *resource.Subscription {
 	if d.HTTP {
 		s.To.ChiefOfState.Protocol = "http"
 	}
-	s.OnError = map[string]string{stop: resource.Stop, replayStop: resource.Stop, skip: resource.ParkEvent, replaySkip: resource.ParkEvent, "": resource.Wait}[d.Policy]
-	attempts, every := 1, policyRetryInterval
+	s.OnError = map[string]string{policyStop: resource.OnErrorStop, policyReplayStop: resource.OnErrorStop, policySkip: resource.OnErrorParkEvent, policyReplaySkip: resource.OnErrorParkEvent, "": resource.OnErrorWait}[d.Policy]
+	attempts, interval := 1, policyRetryInterval
 	switch d.Policy {
-	case replayStop, replaySkip:
+	case policyReplayStop, policyReplaySkip:
 		attempts = 6
 	case "":
-		every = defaultRetryInterval
+		interval = defaultRetryInterval
 	}
-	pause, _ := resource.ParseDuration(every)
+	pause, _ := resource.ParseDuration(interval)
 	s.Retry = &resource.Retry{Attempts: attempts, Every: pause}
 	return s
 }
 
 // applyWithRetry applies the read side subscriptions, retrying until it succeeds or ctx is done.
 func (r *ReadSides) applyWithRetry(ctx context.Context, g *gateway.Gateway) {
-	conn := g.As(gateway.Caller{Name: callerName, Local: true, Identity: authz.Server()})
+	conn := g.AdminConn(gateway.Caller{Name: callerName, Local: true, Identity: authz.Server()})
 	c := reconciler{ReadSides: r, resources: gestav1.NewResourcesClient(conn), subscriptions: gestav1.NewSubscriptionsClient(conn)}
 	for lastLogged := ""; ctx.Err() == nil; {
 		err := c.apply(ctx)

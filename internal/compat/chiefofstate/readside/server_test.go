@@ -12,11 +12,11 @@ import (
 func TestSubscriptionsExistWhenServerOpens(t *testing.T) {
 	at, _ := serveRead(t, &readHandler{})
 	began := time.Now()
-	d := deploy(t, 9, read1(Definition{ID: "reads", Handler: at}))
+	d := deploy(t, 9, enabledDefinition(Definition{ID: "reads", Handler: at}))
 	waited := time.Since(began) >= applyTimeout // the server then opens without them
-	conn := d.gate.Load().As(gateway.Caller{Name: "test", Local: true, Identity: authz.Server()})
+	conn := d.gateway.Load().AdminConn(gateway.Caller{Name: "test", Local: true, Identity: authz.Server()})
 	request := &gestav1.GetResourceRequest{Kind: "subscription", Name: "reads"}
-	if _, err := gestav1.NewResourcesClient(conn).GetResource(within(t), request); err != nil && !waited {
+	if _, err := gestav1.NewResourcesClient(conn).GetResource(testContext(t), request); err != nil && !waited {
 		t.Errorf("the server opened before its read side was applied: %v", err)
 	}
 }

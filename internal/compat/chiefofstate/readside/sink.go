@@ -44,7 +44,7 @@ func Open(k chiefofstate.Keepalive) subscription.Factory {
 		k = defaultKeepalive
 	}
 	all := &connPool{keepalive: k}
-	return func(s *resource.Subscription) (subscription.Receiver, error) {
+	return func(s *resource.Subscription) (subscription.OpenedSink, error) {
 		to := s.To.ChiefOfState
 		at := chiefofstate.Handler{Host: to.Host, Port: to.Port, TLS: to.TLS, HTTP: to.Protocol == "http"}
 		o := &sink{id: to.ReadSide, tags: max(s.Lanes, 1), timeout: time.Duration(to.Timeout)}
@@ -54,7 +54,7 @@ func Open(k chiefofstate.Keepalive) subscription.Factory {
 		} else {
 			o.handler, err = newGRPCHandler(at, all)
 		}
-		return subscription.Receiver{Sink: o}, err
+		return subscription.OpenedSink{Sink: o}, err
 	}
 }
 
@@ -81,7 +81,7 @@ func (o *sink) deliverOne(ctx context.Context, e *subscription.Event) error {
 	}
 	key := e.View.Key
 	headers := append([]header{
-		{"x-cos-entity-id", chiefofstate.Plain(string(key))}, {"x-cos-event-tag", strconv.Itoa(subscription.LaneOf(key, o.tags))},
+		{"x-cos-entity-id", chiefofstate.SanitizeHeaderValue(string(key))}, {"x-cos-event-tag", strconv.Itoa(subscription.LaneOf(key, o.tags))},
 	}, trace...)
 	callCtx, cancel := ctx, context.CancelFunc(func() {})
 	if o.timeout > 0 {
@@ -137,7 +137,7 @@ func (o *sink) request(e *subscription.Event) (q *cospb.HandleReadSideRequest, t
 	}
 	for _, name := range []string{"traceparent", "tracestate", "baggage"} {
 		if value := stored.Metadata[name]; value != "" {
-			trace = append(trace, header{name, chiefofstate.Plain(value)})
+			trace = append(trace, header{name, chiefofstate.SanitizeHeaderValue(value)})
 		}
 	}
 	msg := codec.DecodeEvent(&gestav1.Event{Type: stored.Type, Metadata: stored.Metadata, Data: stored.Data})

@@ -72,10 +72,10 @@ func TestTags(t *testing.T) {
 		}
 		s := open(t, Definition{ID: "r", Handler: at}, tags)
 		for entity, tag := range want {
-			if err := s.Deliver(within(t), []subscription.Event{stored(t, entity)}); err != nil {
+			if err := s.Deliver(testContext(t), []subscription.Event{stored(t, entity)}); err != nil {
 				t.Fatal(err)
 			}
-			all := h.of(entity)
+			all := h.callsFor(entity)
 			headers := all[len(all)-1].metadata
 			id := map[string]string{"ä": "?", "日本": "??", "😀": "?"}[entity]
 			if id == "" {
@@ -102,10 +102,10 @@ func TestHandlerRequest(t *testing.T) {
 	h := &readHandler{}
 	at, _ := serveRead(t, h)
 	e := stored(t, "a")
-	if err := open(t, Definition{ID: "READSIDE_1", Handler: at}, 9).Deliver(within(t), []subscription.Event{e}); err != nil {
+	if err := open(t, Definition{ID: "READSIDE_1", Handler: at}, 9).Deliver(testContext(t), []subscription.Event{e}); err != nil {
 		t.Fatal(err)
 	}
-	got := h.of("a")[0]
+	got := h.callsFor("a")[0]
 	kept, err := codec.DecodeState(e.State.Data)
 	if err != nil || !proto.Equal(got.GetMeta(), kept.GetMeta()) || !proto.Equal(got.GetState(), message("test.List", "wx")) ||
 		got.GetEvent().GetTypeUrl() != "example.com/test.Added" || string(got.GetEvent().GetValue()) != "x" || got.GetReadSideId() != "READSIDE_1" {
@@ -133,7 +133,7 @@ func TestFailureClassification(t *testing.T) {
 	s := open(t, Definition{ID: "r", Handler: at, Timeout: testTimeout}, 9)
 	deliver := func() subscription.Fault {
 		t.Helper()
-		return faultOf(t, s.Deliver(within(t), []subscription.Event{stored(t, "a")}))
+		return faultOf(t, s.Deliver(testContext(t), []subscription.Event{stored(t, "a")}))
 	}
 	h.reachable(func(context.Context, *cospb.HandleReadSideRequest) (bool, error) { return false, nil })
 	if f := deliver(); f != subscription.FaultEvent {
@@ -156,7 +156,7 @@ func TestFailureClassification(t *testing.T) {
 		return false, ctx.Err()
 	})
 	hasty := open(t, Definition{ID: "r", Handler: at, Timeout: 50 * time.Millisecond}, 9)
-	if f := faultOf(t, hasty.Deliver(within(t), []subscription.Event{stored(t, "a")})); f != subscription.FaultEvent {
+	if f := faultOf(t, hasty.Deliver(testContext(t), []subscription.Event{stored(t, "a")})); f != subscription.FaultEvent {
 		t.Errorf("timeout: got fault %d", f)
 	}
 	handler.stop()
@@ -176,7 +176,7 @@ func TestFrozenHandler(t *testing.T) {
 	number, _ := strconv.Atoi(port)
 	for _, httpHandler := range []bool{false, true} {
 		s := open(t, Definition{ID: "r", Handler: chiefofstate.Handler{Host: host, Port: number, HTTP: httpHandler}, Timeout: 50 * time.Millisecond}, 9)
-		if f := faultOf(t, s.Deliver(within(t), []subscription.Event{stored(t, "a")})); f != subscription.FaultTransient {
+		if f := faultOf(t, s.Deliver(testContext(t), []subscription.Event{stored(t, "a")})); f != subscription.FaultTransient {
 			t.Errorf("HTTP=%v: got fault %d", httpHandler, f)
 		}
 	}
@@ -185,7 +185,7 @@ func TestFrozenHandler(t *testing.T) {
 // TestOverHTTP checks the JSON request and the interpretation of responses.
 func TestOverHTTP(t *testing.T) {
 	var code int
-	var answer, path string
+	var resp, path string
 	var headers http.Header
 	var body map[string]any
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -194,7 +194,7 @@ func TestOverHTTP(t *testing.T) {
 		body = nil
 		_ = json.Unmarshal(text, &body)
 		w.WriteHeader(code)
-		_, _ = io.WriteString(w, answer)
+		_, _ = io.WriteString(w, resp)
 	}))
 	defer server.Close()
 	host, port, _ := net.SplitHostPort(server.Listener.Addr().String())
@@ -211,8 +211,8 @@ func TestOverHTTP(t *testing.T) {
 		{201, `{"successful":true}`, false, subscription.FaultEvent}, {500, "no", false, subscription.FaultEvent}, {302, "", false, subscription.FaultEvent},
 		{502, "", false, subscription.FaultTransient}, {503, "", false, subscription.FaultTransient},
 	} {
-		code, answer = one.code, one.answer
-		err := s.Deliver(within(t), []subscription.Event{stored(t, "ä")})
+		code, resp = one.code, one.answer
+		err := s.Deliver(testContext(t), []subscription.Event{stored(t, "ä")})
 		if one.fine != (err == nil) || err != nil && faultOf(t, err) != one.fault {
 			t.Errorf("%d %s: got %v", one.code, one.answer, err)
 		}
@@ -224,7 +224,7 @@ func TestOverHTTP(t *testing.T) {
 		t.Errorf("the body is %v", body)
 	}
 	server.Close()
-	if f := faultOf(t, s.Deliver(within(t), []subscription.Event{stored(t, "a")})); f != subscription.FaultTransient {
+	if f := faultOf(t, s.Deliver(testContext(t), []subscription.Event{stored(t, "a")})); f != subscription.FaultTransient {
 		t.Errorf("stopped handler: got fault %d", f)
 	}
 }

@@ -23,9 +23,9 @@ func clientError(err error, trailer metadata.MD) error {
 		return nil
 	}
 	s, _ := status.FromError(err)
-	rest, differ := strings.CutPrefix(s.Message(), mismatchPrefix)
+	rest, isMismatch := strings.CutPrefix(s.Message(), mismatchPrefix)
 	detailed := trailer.Get(detailsKey)
-	if !differ || len(detailed) != 1 {
+	if !isMismatch || len(detailed) != 1 {
 		return s.Err()
 	}
 	st := &spb.Status{}

@@ -107,7 +107,7 @@ func httpHeaderValue(h *cospb.Header) string {
 	if b, ok := h.GetValue().(*cospb.Header_BytesValue); ok {
 		return base64.StdEncoding.EncodeToString(b.BytesValue)
 	}
-	return chiefofstate.Plain(h.GetStringValue())
+	return chiefofstate.SanitizeHeaderValue(h.GetStringValue())
 }
 
 // truncate returns the first maxErrorRunes characters of text.

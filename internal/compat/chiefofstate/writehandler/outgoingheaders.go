@@ -39,5 +39,5 @@ func headerValue(h *cospb.Header) string {
 	if b, ok := h.GetValue().(*cospb.Header_BytesValue); ok {
 		return string(b.BytesValue)
 	}
-	return chiefofstate.Plain(h.GetStringValue())
+	return chiefofstate.SanitizeHeaderValue(h.GetStringValue())
 }

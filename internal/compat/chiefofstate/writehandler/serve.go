@@ -97,8 +97,8 @@ func (s *session) serve(ctx context.Context, attach Attach) error {
 // Stateless indicates that the server stores states on behalf of the write handler.
 func (s *session) Stateless() {}
 
-// OneByOne indicates that each task has one command, so that the next command sees its result.
-func (s *session) OneByOne() {}
+// SingleCommand indicates that each task has one command, so that the next command sees its result.
+func (s *session) SingleCommand() {}
 
 // FoldsOnce indicates that stored events are never replayed to the write handler.
 func (s *session) FoldsOnce() {}

@@ -15,16 +15,16 @@ import (
 	"github.com/gesta-db/gesta/internal/node"
 )
 
-// trivial is a minimal write handler.
-type trivial struct {
+// trivialHandler is a minimal write handler.
+type trivialHandler struct {
 	cospb.UnimplementedWriteSideHandlerServiceServer
 }
 
-func (trivial) HandleCommand(_ context.Context, q *cospb.HandleCommandRequest) (*cospb.HandleCommandResponse, error) {
+func (trivialHandler) HandleCommand(_ context.Context, q *cospb.HandleCommandRequest) (*cospb.HandleCommandResponse, error) {
 	return &cospb.HandleCommandResponse{Event: q.GetCommand()}, nil
 }
 
-func (trivial) HandleEvent(_ context.Context, q *cospb.HandleEventRequest) (*cospb.HandleEventResponse, error) {
+func (trivialHandler) HandleEvent(_ context.Context, q *cospb.HandleEventRequest) (*cospb.HandleEventResponse, error) {
 	return &cospb.HandleEventResponse{ResultingState: q.GetEvent()}, nil
 }
 
@@ -59,10 +59,10 @@ func listenAndServe(b *testing.B, register func(*grpc.Server)) string {
 
 // BenchmarkProcessCommand compares command throughput with a stateless proxy that makes the same handler calls.
 func BenchmarkProcessCommand(b *testing.B) {
-	handler := listenAndServe(b, func(s *grpc.Server) { cospb.RegisterWriteSideHandlerServiceServer(s, trivial{}) })
+	handler := listenAndServe(b, func(s *grpc.Server) { cospb.RegisterWriteSideHandlerServiceServer(s, trivialHandler{}) })
 	c := node.DefaultConfig()
 	targets := map[string]*grpc.ClientConn{
-		"node": startNode(b, settings(split(b, handler)), c).ClientConn,
+		"node": startNode(b, settings(splitHostPort(b, handler)), c).ClientConn,
 		"proxy": dial(b, listenAndServe(b, func(s *grpc.Server) {
 			cospb.RegisterChiefOfStateServiceServer(s, proxy{handler: cospb.NewWriteSideHandlerServiceClient(dial(b, handler))})
 		})),

@@ -35,7 +35,7 @@ func cluster(t *testing.T, a *application, nodes int, change func(*chiefofstate.
 	configs := make([]node.Config, nodes)
 	for i := range configs {
 		c := node.DefaultConfig()
-		small(&c)
+		smallSegments(&c)
 		c.Data, c.GRPC, c.HTTP, c.DrainTimeout = t.TempDir(), "127.0.0.1:0", "127.0.0.1:0", testTimeout
 		c.Cluster.NodeID, c.Cluster.PeerListen = fmt.Sprint("n", i+1), testkit.FreeAddr(t)
 		initial = append(initial, c.Cluster.NodeID+"="+c.Cluster.PeerListen)
@@ -45,7 +45,7 @@ func cluster(t *testing.T, a *application, nodes int, change func(*chiefofstate.
 		member
 		err error
 	}
-	ctx, got := within(t), make(chan started)
+	ctx, got := testContext(t), make(chan started)
 	for _, c := range configs {
 		c.Cluster.Initial = strings.Join(initial, ",")
 		s := settings(host, port)
@@ -55,7 +55,7 @@ func cluster(t *testing.T, a *application, nodes int, change func(*chiefofstate.
 			t.Fatal(err)
 		}
 		go func() {
-			server, at := listens("chief-of-state", func(p *node.Parts) node.Server { return side.GRPC(p.RPC()) })
+			server, at := withListener("chief-of-state", func(p *node.Components) node.Server { return side.GRPC(p.RPC()) })
 			n, err := node.Start(ctx, c, server)
 			if err != nil {
 				got <- started{err: err}
@@ -85,8 +85,8 @@ func cluster(t *testing.T, a *application, nodes int, change func(*chiefofstate.
 // TestSubscriptionSurvivesNodeStop stops a node that may be the leader during a subscription. Only three of the four
 // nodes have a replica, so the subscriber may be reading remotely.
 func TestSubscriptionSurvivesNodeStop(t *testing.T) {
-	members := cluster(t, &application{}, 4, subscribing)
-	stream, err := cospb.NewChiefOfStateServiceClient(members[0]).SubscribeAll(within(t), &cospb.SubscribeAllRequest{})
+	members := cluster(t, &application{}, 4, enableSubscriptions)
+	stream, err := cospb.NewChiefOfStateServiceClient(members[0]).SubscribeAll(testContext(t), &cospb.SubscribeAllRequest{})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -106,7 +106,7 @@ func TestSubscriptionSurvivesNodeStop(t *testing.T) {
 // TestAcrossNodes checks that any node accepts commands and queries, that subscribers see events written through other
 // nodes, and that any node can cancel a subscription.
 func TestAcrossNodes(t *testing.T) {
-	a, no := &application{}, failing().decide
+	a, no := &application{}, failingApplication().decide
 	a.decide = func(ctx context.Context, q *cospb.HandleCommandRequest) (*cospb.HandleCommandResponse, error) {
 		if string(q.GetCommand().GetValue()) == "detailed" {
 			return no(ctx, q)
@@ -116,7 +116,7 @@ func TestAcrossNodes(t *testing.T) {
 	conns := cluster(t, a, 3, func(s *chiefofstate.Settings) {
 		s.Subscriptions, s.WriteSide.Persisted = true, []string{"x-user"}
 	})
-	ctx := within(t)
+	ctx := testContext(t)
 	stream, err := cospb.NewChiefOfStateServiceClient(conns[0]).SubscribeAll(ctx, &cospb.SubscribeAllRequest{SubscriptionId: "s"})
 	if err != nil {
 		t.Fatal(err)
@@ -160,7 +160,7 @@ func TestAcrossNodes(t *testing.T) {
 		if err != nil || r.GetMeta().GetRevisionNumber() != 4 || len(r.GetMeta().GetHeaders()) != 1 || r.GetMeta().GetHeaders()[0].GetStringValue() != "ann" {
 			t.Errorf("%v %v", r, err)
 		}
-		if s, _ := fails(t, conn, "e0", "detailed"); s.Code() != codes.FailedPrecondition || len(s.Details()) != 2 {
+		if s, _ := mustFail(t, conn, "e0", "detailed"); s.Code() != codes.FailedPrecondition || len(s.Details()) != 2 {
 			t.Errorf("%v with %d details", s, len(s.Details()))
 		}
 	}

@@ -18,8 +18,8 @@ import (
 	"github.com/gesta-db/gesta/internal/node"
 )
 
-// deciding returns an application that looks up its response by the command's text.
-func deciding(table map[string]*cospb.HandleCommandResponse) *application {
+// tableApplication returns an application that looks up its response by the command's text.
+func tableApplication(table map[string]*cospb.HandleCommandResponse) *application {
 	return &application{decide: func(_ context.Context, q *cospb.HandleCommandRequest) (*cospb.HandleCommandResponse, error) {
 		return table[string(q.GetCommand().GetValue())], nil
 	}}
@@ -28,7 +28,7 @@ func deciding(table map[string]*cospb.HandleCommandResponse) *application {
 // TestCommandResponses checks which parts of a response count as events and how they are stored.
 func TestCommandResponses(t *testing.T) {
 	added := func(s string) *anypb.Any { return message("test.Added", s) }
-	conn := start(t, deciding(map[string]*cospb.HandleCommandResponse{
+	conn := start(t, tableApplication(map[string]*cospb.HandleCommandResponse{
 		"one":      {Event: added("a")},
 		"several":  {Events: []*anypb.Any{added("b"), added("c"), added("d")}},
 		"both":     {Event: added("x"), Events: []*anypb.Any{added("e")}},
@@ -62,9 +62,9 @@ func TestCommandResponses(t *testing.T) {
 // TestHandlerRequests checks that the state and metadata are always set, and that multiple events are folded in
 // sequence.
 func TestHandlerRequests(t *testing.T) {
-	a := deciding(map[string]*cospb.HandleCommandResponse{"": {Events: []*anypb.Any{message("test.Added", "a"), message("test.Added", "b")}}, "no": {}})
+	a := tableApplication(map[string]*cospb.HandleCommandResponse{"": {Events: []*anypb.Any{message("test.Added", "a"), message("test.Added", "b")}}, "no": {}})
 	conn := start(t, a)
-	if _, err := cospb.NewChiefOfStateServiceClient(conn).ProcessCommand(within(t), &cospb.ProcessCommandRequest{EntityId: "e"}); err != nil {
+	if _, err := cospb.NewChiefOfStateServiceClient(conn).ProcessCommand(testContext(t), &cospb.ProcessCommandRequest{EntityId: "e"}); err != nil {
 		t.Fatal(err)
 	}
 	last := send(t, conn, "e", "no")
@@ -93,7 +93,7 @@ func TestHandlerRequests(t *testing.T) {
 // TestRestart checks that an entity is reloaded after a restart without replaying its events to the handler.
 func TestRestart(t *testing.T) {
 	a, c := &application{}, node.DefaultConfig()
-	small(&c)
+	smallSegments(&c)
 	c.Data = t.TempDir()
 	s := settings(serve(t, a))
 	t.Run("first", func(t *testing.T) {
@@ -124,7 +124,7 @@ func TestHeaders(t *testing.T) {
 		s.WriteSide.Propagated, s.WriteSide.Persisted = []string{"X-Tenant", "x-raw-bin", "absent", "Authorization"}, []string{"X-User", "x-Key-Bin", "x-tenant"}
 	})
 	parent := "00-0af7651916cd43dd8448eb211c80319c-b7ad6b7169203331-01"
-	ctx := metadata.AppendToOutgoingContext(within(t), "x-user", "ann", "x-tenant", "t1", "x-other", "no", "x-user", "bob", "authorization", "Bearer of-the-application", "x-raw-bin", "\x00\xff", "x-key-bin", "\x01",
+	ctx := metadata.AppendToOutgoingContext(testContext(t), "x-user", "ann", "x-tenant", "t1", "x-other", "no", "x-user", "bob", "authorization", "Bearer of-the-application", "x-raw-bin", "\x00\xff", "x-key-bin", "\x01",
 		"traceparent", parent)
 	r, err := cospb.NewChiefOfStateServiceClient(conn).ProcessCommand(ctx, &cospb.ProcessCommandRequest{EntityId: "e", Command: message("test.Add", "a")})
 	if err != nil {
@@ -158,7 +158,7 @@ func TestHeaders(t *testing.T) {
 func TestCompressedRequests(t *testing.T) {
 	conn := start(t, &application{})
 	q := &cospb.ProcessCommandRequest{EntityId: "e", Command: message("test.Add", "a")}
-	r, err := cospb.NewChiefOfStateServiceClient(conn).ProcessCommand(within(t), q, grpc.UseCompressor(gzip.Name))
+	r, err := cospb.NewChiefOfStateServiceClient(conn).ProcessCommand(testContext(t), q, grpc.UseCompressor(gzip.Name))
 	if err != nil || string(r.GetState().GetValue()) != "a" {
 		t.Errorf("%v %v", r, err)
 	}

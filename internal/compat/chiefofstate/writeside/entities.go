@@ -62,7 +62,7 @@ type callResult struct {
 func (e *WriteSide) execute(ctx context.Context, caller gateway.Caller, c *entity.Call) (callResult, error) {
 	done := make(chan struct{})
 	c.Done = func(*entity.Call) { close(done) }
-	e.gate.Execute(caller, []*entity.Call{c})
+	e.gateway.Execute(caller, []*entity.Call{c})
 	select {
 	case <-done:
 	case <-ctx.Done():
@@ -71,7 +71,7 @@ func (e *WriteSide) execute(ctx context.Context, caller gateway.Caller, c *entit
 	}
 	err := c.Err
 	if err == nil && c.Outcome.State == nil {
-		err = e.gate.CompleteState(ctx, c) // the outcome of a duplicate has no state
+		err = e.gateway.CompleteState(ctx, c) // the outcome of a duplicate has no state
 	}
 	return callResult{c.Outcome, c.ID}, err
 }
@@ -85,7 +85,7 @@ func (e *WriteSide) state(ctx context.Context, caller gateway.Caller, id string)
 	return e.withRetry(ctx, id, func(until time.Time) (entity.Outcome, string, error) {
 		ctx, cancel := context.WithDeadline(ctx, until)
 		defer cancel()
-		o, err := e.gate.State(ctx, caller, query)
+		o, err := e.gateway.State(ctx, caller, query)
 		return o, "", err
 	})
 }

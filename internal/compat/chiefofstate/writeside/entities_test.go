@@ -41,7 +41,7 @@ func TestRetries(t *testing.T) {
 			c.within = testTimeout
 		}
 		w, calls := &WriteSide{settings: &chiefofstate.Settings{CommandTimeout: c.within}}, 0
-		_, err := w.withRetry(within(t), "e", func(time.Time) (entity.Outcome, string, error) {
+		_, err := w.withRetry(testContext(t), "e", func(time.Time) (entity.Outcome, string, error) {
 			calls++
 			return entity.Outcome{State: state}, c.id, c.tries[min(calls, len(c.tries))-1]
 		})

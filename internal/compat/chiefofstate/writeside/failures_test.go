@@ -25,19 +25,19 @@ import (
 	"github.com/gesta-db/gesta/test/testkit"
 )
 
-// fails executes a command that must fail, and returns its status and the status in the trailer.
-func fails(t *testing.T, conn grpc.ClientConnInterface, id, command string) (*status.Status, *spb.Status) {
+// mustFail executes a command that must fail, and returns its status and the status in the trailer.
+func mustFail(t *testing.T, conn grpc.ClientConnInterface, id, command string) (*status.Status, *spb.Status) {
 	t.Helper()
 	var trailer metadata.MD
 	q := &cospb.ProcessCommandRequest{EntityId: id, Command: message("test.Do", command)}
-	_, err := cospb.NewChiefOfStateServiceClient(conn).ProcessCommand(within(t), q, grpc.Trailer(&trailer))
+	_, err := cospb.NewChiefOfStateServiceClient(conn).ProcessCommand(testContext(t), q, grpc.Trailer(&trailer))
 	if err == nil {
 		t.Errorf("%s succeeds", command)
 	}
-	return status.Convert(err), whole(t, trailer)
+	return status.Convert(err), statusFromTrailer(t, trailer)
 }
 
-func whole(t *testing.T, trailer metadata.MD) *spb.Status {
+func statusFromTrailer(t *testing.T, trailer metadata.MD) *spb.Status {
 	t.Helper()
 	in := trailer.Get(detailsKey)
 	s := &spb.Status{}
@@ -47,8 +47,8 @@ func whole(t *testing.T, trailer metadata.MD) *spb.Status {
 	return s
 }
 
-// failing returns an application that fails in the way that the command's text selects.
-func failing() *application {
+// failingApplication returns an application that fails in the way that the command's text selects.
+func failingApplication() *application {
 	reason := &errdetails.ErrorInfo{Reason: "POOR", Domain: "bank"}
 	a := &application{}
 	a.decide = func(ctx context.Context, q *cospb.HandleCommandRequest) (*cospb.HandleCommandResponse, error) {
@@ -101,7 +101,7 @@ func failing() *application {
 // TestHandlerErrors checks that the code, message and details reach the client, that the trailer matches the status,
 // and that nothing is stored.
 func TestHandlerErrors(t *testing.T) {
-	conn := start(t, failing(), func(s *chiefofstate.Settings) {
+	conn := start(t, failingApplication(), func(s *chiefofstate.Settings) {
 		s.WriteSide.Validate, s.WriteSide.Events, s.WriteSide.States = true, []string{"test.Added"}, []string{"test.List"}
 	})
 	for command, want := range map[string]struct {
@@ -119,7 +119,7 @@ func TestHandlerErrors(t *testing.T) {
 		"unknown state": {codes.InvalidArgument, "invalid state: type.googleapis.com/test.Other", 0},
 		"empty state":   {codes.InvalidArgument, "invalid state: ", 0},
 	} {
-		s, trailerStatus := fails(t, conn, "e", command)
+		s, trailerStatus := mustFail(t, conn, "e", command)
 		if s.Code() != want.code || s.Message() != want.message || len(s.Details()) != want.details {
 			t.Errorf("%s: %v, %q with %d details", command, s.Code(), s.Message(), len(s.Details()))
 		}
@@ -128,9 +128,9 @@ func TestHandlerErrors(t *testing.T) {
 		}
 	}
 	var trailer metadata.MD
-	_, err := cospb.NewChiefOfStateServiceClient(conn).GetState(within(t), &cospb.GetStateRequest{EntityId: "e"}, grpc.Trailer(&trailer))
+	_, err := cospb.NewChiefOfStateServiceClient(conn).GetState(testContext(t), &cospb.GetStateRequest{EntityId: "e"}, grpc.Trailer(&trailer))
 	wantStatus(t, err, codes.NotFound, "")
-	if trailerStatus := whole(t, trailer); trailerStatus.GetCode() != int32(codes.NotFound) || trailerStatus.GetMessage() != "" {
+	if trailerStatus := statusFromTrailer(t, trailer); trailerStatus.GetCode() != int32(codes.NotFound) || trailerStatus.GetMessage() != "" {
 		t.Errorf("trailer status is %v", trailerStatus)
 	}
 }
@@ -139,7 +139,7 @@ func TestHandlerErrors(t *testing.T) {
 func TestEmptyEntityID(t *testing.T) {
 	a := &application{}
 	conn := start(t, a)
-	_, err := cospb.NewChiefOfStateServiceClient(conn).ProcessCommand(within(t), &cospb.ProcessCommandRequest{Command: message("test.Add", "a")})
+	_, err := cospb.NewChiefOfStateServiceClient(conn).ProcessCommand(testContext(t), &cospb.ProcessCommandRequest{Command: message("test.Add", "a")})
 	wantStatus(t, err, codes.InvalidArgument, "empty entity ID")
 	_, err = state(t, conn, "")
 	wantStatus(t, err, codes.InvalidArgument, "empty entity ID")
@@ -152,11 +152,11 @@ func TestEmptyEntityID(t *testing.T) {
 // once the handler is up.
 func TestUnreachableHandler(t *testing.T) {
 	at := testkit.FreeAddr(t)
-	s := settings(split(t, at))
+	s := settings(splitHostPort(t, at))
 	s.CommandTimeout = 24 * time.Hour
 	conn := startWith(t, s)
 	for range 20 { // there is no circuit breaker
-		if s, _ := fails(t, conn, "e", "a"); s.Code() != codes.Unavailable {
+		if s, _ := mustFail(t, conn, "e", "a"); s.Code() != codes.Unavailable {
 			t.Fatal(s)
 		}
 	}
@@ -168,7 +168,7 @@ func TestUnreachableHandler(t *testing.T) {
 	cospb.RegisterWriteSideHandlerServiceServer(server, &application{})
 	go func() { _ = server.Serve(l) }()
 	t.Cleanup(server.Stop)
-	for ctx := within(t); ; {
+	for ctx := testContext(t); ; {
 		q := &cospb.ProcessCommandRequest{EntityId: "e", Command: message("test.Add", "a")}
 		r, err := cospb.NewChiefOfStateServiceClient(conn).ProcessCommand(ctx, q)
 		if err == nil {
@@ -183,8 +183,8 @@ func TestUnreachableHandler(t *testing.T) {
 	}
 }
 
-// held returns an application whose commands block until they are released or canceled.
-func held() (a *application, begun chan string, release chan struct{}) {
+// blockingApplication returns an application whose commands block until they are released or canceled.
+func blockingApplication() (a *application, begun chan string, release chan struct{}) {
 	begun, release = make(chan string, 16), make(chan struct{})
 	return &application{decide: func(ctx context.Context, q *cospb.HandleCommandRequest) (*cospb.HandleCommandResponse, error) {
 		text := string(q.GetCommand().GetValue())
@@ -199,15 +199,15 @@ func held() (a *application, begun chan string, release chan struct{}) {
 // TestCommandTimeout checks that a command fails with INTERNAL if the handler outlasts the command timeout. The late
 // response and the commands queued behind it are discarded.
 func TestCommandTimeout(t *testing.T) {
-	a, begun, release := held()
+	a, begun, release := blockingApplication()
 	conn := start(t, a, func(s *chiefofstate.Settings) { s.CommandTimeout = 700 * time.Millisecond })
 	type failure struct {
 		s             *status.Status
 		trailerStatus *spb.Status
 	}
 	both := make(chan failure, 2)
-	ask := func() {
-		s, trailerStatus := fails(t, conn, "e", "hold")
+	request := func() {
+		s, trailerStatus := mustFail(t, conn, "e", "hold")
 		both <- failure{s, trailerStatus}
 	}
 	late := func(f failure) {
@@ -217,7 +217,7 @@ func TestCommandTimeout(t *testing.T) {
 		}
 	}
 	for asked := false; !asked; { // on a loaded machine the command may time out earlier
-		go ask()
+		go request()
 		select {
 		case <-begun:
 			asked = true
@@ -225,7 +225,7 @@ func TestCommandTimeout(t *testing.T) {
 			late(f)
 		}
 	}
-	go ask()
+	go request()
 	late(<-both)
 	late(<-both)
 	close(release)
@@ -248,8 +248,8 @@ func TestUnknownOutcome(t *testing.T) {
 	send(t, conn, "e", "a")
 	s.CommandTimeout = 300 * time.Millisecond
 	disk.Fail(faultfs.Rule{Op: faultfs.SyncData, Block: func() { <-stuck }})
-	for ctx, code := within(t), codes.OK; code != codes.DeadlineExceeded; {
-		s, _ := fails(t, conn, "e", "b")
+	for ctx, code := testContext(t), codes.OK; code != codes.DeadlineExceeded; {
+		s, _ := mustFail(t, conn, "e", "b")
 		// on a loaded machine the command may time out earlier
 		if code = s.Code(); code != codes.Internal && code != codes.DeadlineExceeded || ctx.Err() != nil {
 			t.Fatal(s)
@@ -267,10 +267,10 @@ func TestUnknownOutcome(t *testing.T) {
 // freed.
 func TestStorageFailure(t *testing.T) {
 	a, c := &application{}, node.DefaultConfig()
-	small(&c)
+	smallSegments(&c)
 	c.MinFreeDisk = 1 << 60
 	conn := startNode(t, settings(serve(t, a)), c)
-	if s, trailerStatus := fails(t, conn, "e", "a"); s.Code() != codes.Internal || s.Message() == "" || trailerStatus.GetMessage() != s.Message() {
+	if s, trailerStatus := mustFail(t, conn, "e", "a"); s.Code() != codes.Internal || s.Message() == "" || trailerStatus.GetMessage() != s.Message() {
 		t.Errorf("%v, and in the trailer %v", s, trailerStatus)
 	}
 }
@@ -278,10 +278,10 @@ func TestStorageFailure(t *testing.T) {
 // TestHandlerTimeout checks that DEADLINE_EXCEEDED is returned if the handler timeout expires before the command
 // timeout.
 func TestHandlerTimeout(t *testing.T) {
-	a, _, release := held()
+	a, _, release := blockingApplication()
 	defer close(release)
 	conn := start(t, a, func(s *chiefofstate.Settings) { s.WriteSide.Timeout = 50 * time.Millisecond })
-	if s, _ := fails(t, conn, "e", "hold"); s.Code() != codes.DeadlineExceeded {
+	if s, _ := mustFail(t, conn, "e", "hold"); s.Code() != codes.DeadlineExceeded {
 		t.Error(s)
 	}
 }
@@ -315,16 +315,16 @@ func TestHandlerDeadline(t *testing.T) {
 
 // TestCallerCancels checks that a queued command is dropped, without calling the handler, if its caller cancels.
 func TestCallerCancels(t *testing.T) {
-	a, begun, release := held()
+	a, begun, release := blockingApplication()
 	conn := start(t, a)
 	process := func(ctx context.Context, text string) error {
 		_, err := conn.side.process(ctx, gateway.Caller{}, "e", message("test.Do", text), grpcHeaders(nil))
 		return err
 	}
 	first := make(chan error, 1)
-	go func() { first <- process(within(t), "hold") }()
+	go func() { first <- process(testContext(t), "hold") }()
 	<-begun
-	ctx, leave := context.WithCancel(within(t))
+	ctx, leave := context.WithCancel(testContext(t))
 	leave()
 	if err := process(ctx, "gone"); status.Code(err) != codes.Canceled {
 		t.Error(err)
@@ -348,7 +348,7 @@ func TestDuplicateCommand(t *testing.T) {
 	client := cospb.NewChiefOfStateServiceClient(conn)
 	var answers []*cospb.ProcessCommandResponse
 	for _, try := range []string{"1", "2"} {
-		ctx := metadata.AppendToOutgoingContext(within(t), "x-command-id", "c-1", "x-try", try)
+		ctx := metadata.AppendToOutgoingContext(testContext(t), "x-command-id", "c-1", "x-try", try)
 		r, err := client.ProcessCommand(ctx, &cospb.ProcessCommandRequest{EntityId: "e", Command: message("test.Add", "a")})
 		if err != nil {
 			t.Fatal(err)
@@ -364,7 +364,7 @@ func TestDuplicateCommand(t *testing.T) {
 	if got, err := state(t, conn, "e"); err != nil || string(got.GetState().GetValue()) != "ab" {
 		t.Errorf("the state is %v, %v", got, err)
 	}
-	ctx := metadata.AppendToOutgoingContext(within(t), "x-command-id", "c-1")
+	ctx := metadata.AppendToOutgoingContext(testContext(t), "x-command-id", "c-1")
 	if _, err := client.ProcessCommand(ctx, &cospb.ProcessCommandRequest{EntityId: "e", Command: message("test.Add", "other")}); status.Code(err) != codes.InvalidArgument {
 		t.Errorf("another command of the same id: %v", err)
 	}

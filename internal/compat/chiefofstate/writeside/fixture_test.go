@@ -27,7 +27,7 @@ import (
 // testTimeout bounds operations that are expected to succeed, even on a loaded machine.
 const testTimeout = time.Minute
 
-func within(t testing.TB) context.Context {
+func testContext(t testing.TB) context.Context {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), testTimeout)
 	t.Cleanup(cancel)
@@ -46,14 +46,14 @@ type handlerCall struct {
 type application struct {
 	cospb.UnimplementedWriteSideHandlerServiceServer
 
-	mu     sync.Mutex
-	asked  []handlerCall
-	decide func(context.Context, *cospb.HandleCommandRequest) (*cospb.HandleCommandResponse, error)
-	fold   func(context.Context, *cospb.HandleEventRequest) (*cospb.HandleEventResponse, error)
+	mu       sync.Mutex
+	received []handlerCall
+	decide   func(context.Context, *cospb.HandleCommandRequest) (*cospb.HandleCommandResponse, error)
+	fold     func(context.Context, *cospb.HandleEventRequest) (*cospb.HandleEventResponse, error)
 }
 
 func (a *application) HandleCommand(ctx context.Context, q *cospb.HandleCommandRequest) (*cospb.HandleCommandResponse, error) {
-	a.note(ctx, handlerCall{command: q})
+	a.record(ctx, handlerCall{command: q})
 	if a.decide == nil {
 		return &cospb.HandleCommandResponse{Event: message("test.Added", string(q.GetCommand().GetValue()))}, nil
 	}
@@ -61,25 +61,25 @@ func (a *application) HandleCommand(ctx context.Context, q *cospb.HandleCommandR
 }
 
 func (a *application) HandleEvent(ctx context.Context, q *cospb.HandleEventRequest) (*cospb.HandleEventResponse, error) {
-	a.note(ctx, handlerCall{event: q})
+	a.record(ctx, handlerCall{event: q})
 	if a.fold == nil {
 		return &cospb.HandleEventResponse{ResultingState: message("test.List", string(q.GetPriorState().GetValue())+string(q.GetEvent().GetValue()))}, nil
 	}
 	return a.fold(ctx, q)
 }
 
-func (a *application) note(ctx context.Context, one handlerCall) {
+func (a *application) record(ctx context.Context, one handlerCall) {
 	one.metadata, _ = metadata.FromIncomingContext(ctx)
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	a.asked = append(a.asked, one)
+	a.received = append(a.received, one)
 }
 
 // calls returns the calls received so far.
 func (a *application) calls() []handlerCall {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	return append([]handlerCall(nil), a.asked...)
+	return append([]handlerCall(nil), a.received...)
 }
 
 func message(name, value string) *anypb.Any {
@@ -97,10 +97,10 @@ func serve(t testing.TB, a *application) (host string, port int) {
 	cospb.RegisterWriteSideHandlerServiceServer(server, a)
 	go func() { _ = server.Serve(l) }()
 	t.Cleanup(server.Stop)
-	return split(t, l.Addr().String())
+	return splitHostPort(t, l.Addr().String())
 }
 
-func split(t testing.TB, addr string) (host string, port int) {
+func splitHostPort(t testing.TB, addr string) (host string, port int) {
 	t.Helper()
 	host, text, err := net.SplitHostPort(addr)
 	if err != nil {
@@ -116,18 +116,18 @@ func split(t testing.TB, addr string) (host string, port int) {
 // addrReporter wraps a server and reports its listen address.
 type addrReporter struct {
 	node.Server
-	at chan string
+	addr chan string
 }
 
 func (h addrReporter) Serve(l net.Listener) error {
-	h.at <- l.Addr().String()
+	h.addr <- l.Addr().String()
 	return h.Server.Serve(l)
 }
 
-// listens returns an option that adds a server on a free port, and a channel that receives its address.
-func listens(name string, newServer func(*node.Parts) node.Server) (node.Option, chan string) {
+// withListener returns an option that adds a server on a free port, and a channel that receives its address.
+func withListener(name string, newServer func(*node.Components) node.Server) (node.Option, chan string) {
 	at := make(chan string, 1)
-	return node.WithServer(node.ExtraServer{Name: name, Addr: "127.0.0.1:0", New: func(p *node.Parts) node.Server { return addrReporter{newServer(p), at} }}), at
+	return node.WithServer(node.ExtraServer{Name: name, Addr: "127.0.0.1:0", New: func(p *node.Components) node.Server { return addrReporter{newServer(p), at} }}), at
 }
 
 // settings returns the settings for a write handler at the given address.
@@ -137,15 +137,15 @@ func settings(host string, port int) *chiefofstate.Settings {
 	}}
 }
 
-// served is a client connection to a test node, with the node's components.
-type served struct {
+// testNode is a client connection to a test node, with the node's components.
+type testNode struct {
 	*grpc.ClientConn
 	side *WriteSide
 	web  string // address of the HTTP API
 }
 
 // start runs a node that serves an application.
-func start(t testing.TB, a *application, change ...func(*chiefofstate.Settings)) *served {
+func start(t testing.TB, a *application, change ...func(*chiefofstate.Settings)) *testNode {
 	t.Helper()
 	s := settings(serve(t, a))
 	for _, c := range change {
@@ -154,14 +154,14 @@ func start(t testing.TB, a *application, change ...func(*chiefofstate.Settings))
 	return startWith(t, s)
 }
 
-func startWith(t testing.TB, s *chiefofstate.Settings, with ...node.Option) *served {
+func startWith(t testing.TB, s *chiefofstate.Settings, opts ...node.Option) *testNode {
 	t.Helper()
 	c := node.DefaultConfig()
-	small(&c)
-	return startNode(t, s, c, with...)
+	smallSegments(&c)
+	return startNode(t, s, c, opts...)
 }
 
-func startNode(t testing.TB, s *chiefofstate.Settings, c node.Config, with ...node.Option) *served {
+func startNode(t testing.TB, s *chiefofstate.Settings, c node.Config, opts ...node.Option) *testNode {
 	t.Helper()
 	side, err := New(s, slog.New(slog.DiscardHandler))
 	if err != nil {
@@ -171,15 +171,15 @@ func startNode(t testing.TB, s *chiefofstate.Settings, c node.Config, with ...no
 		c.Data = t.TempDir()
 	}
 	c.GRPC, c.HTTP, c.DrainTimeout = "127.0.0.1:0", "127.0.0.1:0", testTimeout
-	grpcOption, grpcAt := listens("chief-of-state", func(p *node.Parts) node.Server { return side.GRPC(p.RPC()) })
-	httpOption, httpAt := listens("chief-of-state-http", func(p *node.Parts) node.Server { return side.HTTP(p.RPC()) })
-	n, err := node.Start(within(t), c, append(with, grpcOption, httpOption)...)
+	grpcOption, grpcAt := withListener("chief-of-state", func(p *node.Components) node.Server { return side.GRPC(p.RPC()) })
+	httpOption, httpAt := withListener("chief-of-state-http", func(p *node.Components) node.Server { return side.HTTP(p.RPC()) })
+	n, err := node.Start(testContext(t), c, append(opts, grpcOption, httpOption)...)
 	if err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { stopNode(t, n) })
 	awaitSettled(t, n)
-	return &served{dial(t, <-grpcAt), side, "http://" + <-httpAt}
+	return &testNode{dial(t, <-grpcAt), side, "http://" + <-httpAt}
 }
 
 // awaitSettled waits until a new node calls the handler only once for each command.
@@ -189,7 +189,7 @@ func awaitSettled(t testing.TB, n *node.Node) {
 	testkit.Eventually(t, "the feature level is raised", func() bool { return n.Internals().Host.FeatureLevel() >= meta.FeatureResources })
 	// So is the first command, if its topic cannot be marked as used within half a second.
 	testkit.Eventually(t, "the topic is marked as used", func() bool {
-		return n.Internals().Host.Meta().UseTopics(within(t), []string{chiefofstate.Topic}) == nil
+		return n.Internals().Host.Meta().UseTopics(testContext(t), []string{chiefofstate.Topic}) == nil
 	})
 }
 
@@ -202,8 +202,8 @@ func stopNode(t testing.TB, n *node.Node) {
 	}
 }
 
-// small configures small segments, which are quick to preallocate.
-func small(c *node.Config) {
+// smallSegments configures small segments, which are quick to preallocate.
+func smallSegments(c *node.Config) {
 	c.Limits.SegmentBytes, c.Limits.CommitEvents = 4<<20, 64
 	c.Limits.CommitBytes, c.Limits.EventBytes, c.Limits.StateBytes, c.Limits.EntryBytes = 128<<10, 64<<10, 64<<10, 128<<10
 }
@@ -222,7 +222,7 @@ func dial(t testing.TB, addr string) *grpc.ClientConn {
 func send(t *testing.T, conn grpc.ClientConnInterface, id, text string) *cospb.ProcessCommandResponse {
 	t.Helper()
 	q := &cospb.ProcessCommandRequest{EntityId: id, Command: message("test.Add", text)}
-	r, err := cospb.NewChiefOfStateServiceClient(conn).ProcessCommand(within(t), q)
+	r, err := cospb.NewChiefOfStateServiceClient(conn).ProcessCommand(testContext(t), q)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -232,7 +232,7 @@ func send(t *testing.T, conn grpc.ClientConnInterface, id, text string) *cospb.P
 // state returns an entity's current state.
 func state(t *testing.T, conn grpc.ClientConnInterface, id string) (*cospb.GetStateResponse, error) {
 	t.Helper()
-	return cospb.NewChiefOfStateServiceClient(conn).GetState(within(t), &cospb.GetStateRequest{EntityId: id})
+	return cospb.NewChiefOfStateServiceClient(conn).GetState(testContext(t), &cospb.GetStateRequest{EntityId: id})
 }
 
 // wantStatus checks the code and message of an error.

@@ -16,9 +16,9 @@ const readRetryInterval = 50 * time.Millisecond
 
 // follower tails new events.
 type follower struct {
-	gate   *gateway.Gateway
-	caller gateway.Caller
-	spec   event.ReadSpec
+	gateway *gateway.Gateway
+	caller  gateway.Caller
+	spec    event.ReadSpec
 	// onReady is called once, when all later events are guaranteed to be read.
 	onReady func() error
 	// onEvent is called for each event.
@@ -47,7 +47,7 @@ func (f *follower) run(ctx context.Context) error {
 }
 
 func (f *follower) read(ctx context.Context) error {
-	r, err := f.gate.Read(ctx, f.caller, 0, f.spec)
+	r, err := f.gateway.Read(ctx, f.caller, 0, f.spec)
 	if err != nil {
 		return err
 	}

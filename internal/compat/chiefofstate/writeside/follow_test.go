@@ -22,7 +22,7 @@ func TestNoDuplicatesAfterReconnect(t *testing.T) {
 	enough := errors.New("enough")
 	var got []uint64
 	lost := false
-	f := follower{gate: g, spec: event.ReadSpec{Scope: event.ScopeTopic, Topic: []byte("t")}}
+	f := follower{gateway: g, spec: event.ReadSpec{Scope: event.ScopeTopic, Topic: []byte("t")}}
 	f.onReady = func() error {
 		commit := gatewaytest.Commit(event.Expect{}, [2]string{"t", "a"}, [2]string{"t", "b"}, [2]string{"t", "c"})
 		_, _, err := g.Append(t.Context(), gateway.Caller{}, commit)

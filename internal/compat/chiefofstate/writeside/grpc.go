@@ -17,30 +17,30 @@ const maxSubscriptions = 16384
 // Server serves the gRPC API. Other services may be registered on it before Serve is called.
 type Server struct {
 	*rpc.Server
-	side   *WriteSide
-	limits *limits.Limits
+	writeSide *WriteSide
+	limits    *limits.Limits
 }
 
 // GRPC returns a gRPC server that has not been started.
 func (w *WriteSide) GRPC(o rpc.Options) *Server {
-	o.Status, o.Foreign = statusOf, true
+	o.Status, o.IgnoreForeignAuth = statusOf, true
 	o.MaxStreams, o.Window = maxSubscriptions, 64*limits.KiB
-	d := &Server{Server: rpc.New(o), side: w, limits: o.Limits}
+	d := &Server{Server: rpc.New(o), writeSide: w, limits: o.Limits}
 	cospb.RegisterChiefOfStateServiceServer(d, &service{server: d})
 	return d
 }
 
 // Open attaches the write handler and starts accepting calls.
 func (d *Server) Open(g *gateway.Gateway) {
-	d.side.open(g)
+	d.writeSide.open(g)
 	d.Server.Open(g)
 }
 
 // Close waits for in-flight calls and stops the server.
 func (d *Server) Close(ctx context.Context) error {
 	err := d.Server.Close(ctx)
-	if d.Gate() != nil {
-		d.side.close()
+	if d.Gateway() != nil {
+		d.writeSide.close()
 	}
 	return err
 }

@@ -43,7 +43,7 @@ func selectHeaders(r request, names []string) (all []*cospb.Header) {
 	for _, name := range names {
 		lower := strings.ToLower(name)
 		for _, v := range r.values(lower) {
-			h := &cospb.Header{Key: name, Value: &cospb.Header_StringValue{StringValue: rpc.Valid(v)}}
+			h := &cospb.Header{Key: name, Value: &cospb.Header_StringValue{StringValue: rpc.ValidUTF8(v)}}
 			if r.binary() && strings.HasSuffix(lower, "-bin") {
 				h.Value = &cospb.Header_BytesValue{BytesValue: []byte(v)}
 			}

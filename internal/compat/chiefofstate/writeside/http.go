@@ -22,20 +22,20 @@ const (
 	maxHeaderBytes    = 64 * limits.KiB
 )
 
-// Web serves the HTTP/JSON API.
-type Web struct {
-	side   *WriteSide
-	o      rpc.Options
-	server *http.Server
-	opened atomic.Bool
+// HTTPServer serves the HTTP/JSON API.
+type HTTPServer struct {
+	writeSide *WriteSide
+	opts      rpc.Options
+	server    *http.Server
+	opened    atomic.Bool
 	// CheckHost returns an error for a request that may be a DNS rebinding attack. It may be nil.
 	CheckHost func(*http.Request) error
 }
 
 // HTTP returns an HTTP server that has not been started. It uses only the options that the node sets.
-func (w *WriteSide) HTTP(o rpc.Options) *Web {
-	o.Foreign = true
-	d := &Web{side: w, o: o}
+func (w *WriteSide) HTTP(o rpc.Options) *HTTPServer {
+	o.IgnoreForeignAuth = true
+	d := &HTTPServer{writeSide: w, opts: o}
 	d.server = &http.Server{
 		Handler: d.routes(), TLSConfig: o.TLS, MaxHeaderBytes: maxHeaderBytes, ReadHeaderTimeout: readHeaderTimeout, ReadTimeout: readTimeout, IdleTimeout: idleTimeout,
 	}
@@ -43,8 +43,8 @@ func (w *WriteSide) HTTP(o rpc.Options) *Web {
 }
 
 // Serve accepts connections on l until Close is called, then closes l and returns nil.
-func (d *Web) Serve(l net.Listener) error {
-	err := tlsmux.ServeHTTP(d.server, l, d.o.Plain)
+func (d *HTTPServer) Serve(l net.Listener) error {
+	err := tlsmux.ServeHTTP(d.server, l, d.opts.AllowPlaintext)
 	if errors.Is(err, http.ErrServerClosed) {
 		return nil
 	}
@@ -52,19 +52,19 @@ func (d *Web) Serve(l net.Listener) error {
 }
 
 // Open attaches the write handler and starts accepting calls.
-func (d *Web) Open(g *gateway.Gateway) {
-	d.side.open(g)
+func (d *HTTPServer) Open(g *gateway.Gateway) {
+	d.writeSide.open(g)
 	d.opened.Store(true)
 }
 
 // Close waits for in-flight requests, and aborts them if ctx is done first.
-func (d *Web) Close(ctx context.Context) error {
+func (d *HTTPServer) Close(ctx context.Context) error {
 	err := d.server.Shutdown(ctx)
 	if err != nil {
 		_ = d.server.Close()
 	}
 	if d.opened.Load() {
-		d.side.close()
+		d.writeSide.close()
 	}
 	return err
 }

@@ -48,7 +48,7 @@ func decoded(t *testing.T, v any) *anypb.Any {
 // call makes a request and returns the response and its body.
 func call(t *testing.T, method, url, body string, headers ...string) (*http.Response, string) {
 	t.Helper()
-	q, err := http.NewRequestWithContext(within(t), method, url, strings.NewReader(body))
+	q, err := http.NewRequestWithContext(testContext(t), method, url, strings.NewReader(body))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -100,7 +100,7 @@ func TestHTTPClients(t *testing.T) {
 
 // TestHTTPErrors covers the error responses.
 func TestHTTPErrors(t *testing.T) {
-	conn := start(t, failing())
+	conn := start(t, failingApplication())
 	command := func(s string) string { return `{"command":"` + encodeAny(t, message("test.Do", s)) + `"}` }
 	for _, c := range []struct {
 		method, path, body, kind string
@@ -130,21 +130,21 @@ func TestHTTPErrors(t *testing.T) {
 	}
 }
 
-// webHandler is an HTTP write handler, implemented from the protocol documentation.
-type webHandler struct {
+// httpWriteHandler is an HTTP write handler, implemented from the protocol documentation.
+type httpWriteHandler struct {
 	*testing.T
-	mu    sync.Mutex
-	asked []object
-	heads []http.Header
+	mu       sync.Mutex
+	requests []object
+	headers  []http.Header
 }
 
-func (h *webHandler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+func (h *httpWriteHandler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	var q object
 	if err := json.NewDecoder(r.Body).Decode(&q); err != nil || r.Method != http.MethodPost || r.Header.Get("Content-Type") != "application/json" {
 		h.Errorf("%s %v: %v", r.Method, r.Header, err)
 	}
 	h.mu.Lock()
-	h.asked, h.heads = append(h.asked, q), append(h.heads, r.Header)
+	h.requests, h.headers = append(h.requests, q), append(h.headers, r.Header)
 	h.mu.Unlock()
 	var a object
 	switch r.URL.Path {
@@ -178,13 +178,13 @@ func (h *webHandler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 
 // TestHTTPHandler runs commands through an HTTP write handler.
 func TestHTTPHandler(t *testing.T) {
-	h := &webHandler{T: t}
+	h := &httpWriteHandler{T: t}
 	server := httptest.NewServer(h)
 	defer server.Close()
-	s := settings(split(t, server.Listener.Addr().String()))
+	s := settings(splitHostPort(t, server.Listener.Addr().String()))
 	s.WriteSide.HTTP, s.WriteSide.Propagated, s.WriteSide.Persisted = true, []string{"X-Tenant", "x-raw-bin"}, []string{"x-user"}
 	conn := startWith(t, s)
-	ctx := metadata.AppendToOutgoingContext(within(t), "x-tenant", "t1", "x-raw-bin", "\xff", "x-user", "ann")
+	ctx := metadata.AppendToOutgoingContext(testContext(t), "x-tenant", "t1", "x-raw-bin", "\xff", "x-user", "ann")
 	client := cospb.NewChiefOfStateServiceClient(conn)
 	r, err := client.ProcessCommand(ctx, &cospb.ProcessCommandRequest{EntityId: "e", Command: message("test.Add", "a")})
 	if err != nil || string(r.GetState().GetValue()) != "a" {
@@ -194,7 +194,7 @@ func TestHTTPHandler(t *testing.T) {
 		t.Errorf("a command without events: %v", r)
 	}
 	h.mu.Lock()
-	first, event, heads := h.asked[0], h.asked[1], h.heads
+	first, event, heads := h.requests[0], h.requests[1], h.headers
 	h.mu.Unlock()
 	if m, _ := first["prior_event_meta"].(object); m["entity_id"] != "e" || len(m) != 1 || decoded(t, first["prior_state"]).GetTypeUrl() != "type.googleapis.com/google.protobuf.Empty" {
 		t.Errorf("the first command came as %v", first)
@@ -210,19 +210,19 @@ func TestHTTPHandler(t *testing.T) {
 		"created": "HTTP command handler request failed with status 201 Created: {}\n",
 		"bad":     "HTTP event handler request failed with status 500 Internal Server Error: cannot fold\n",
 	} {
-		if s, _ := fails(t, conn, "e", command); s.Code() != codes.Internal || s.Message() != want {
+		if s, _ := mustFail(t, conn, "e", command); s.Code() != codes.Internal || s.Message() != want {
 			t.Errorf("%s: %v; want %s", command, s, want)
 		}
 	}
 	server.Close()
-	if s, _ := fails(t, conn, "e", "a"); s.Code() != codes.Internal {
+	if s, _ := mustFail(t, conn, "e", "a"); s.Code() != codes.Internal {
 		t.Errorf("unreachable handler: %v", s)
 	}
 }
 
 // TestBodiesOfUnknownLength sends many concurrent commands without a Content-Length.
 func TestBodiesOfUnknownLength(t *testing.T) {
-	a, begun, release := held()
+	a, begun, release := blockingApplication()
 	conn := start(t, a)
 	const callers = 8
 	body := `{"command":"` + encodeAny(t, message("test.Do", "hold")) + `"}`

@@ -34,7 +34,7 @@ func (h httpHeaders) values(name string) []string { return http.Header(h).Values
 func (h httpHeaders) binary() bool                { return false }
 
 // routes returns the request router. It matches the escaped path, so an entity ID may contain encoded slashes and dots.
-func (d *Web) routes() http.Handler {
+func (d *HTTPServer) routes() http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		for _, route := range []struct {
 			method, before, after string
@@ -51,7 +51,7 @@ func (d *Web) routes() http.Handler {
 				http.Error(w, "HTTP method not allowed, supported methods: "+route.method, http.StatusMethodNotAllowed)
 				return
 			case !d.opened.Load():
-				_, checks := d.o.Starting.Ready()
+				_, checks := d.opts.Starting.Ready()
 				writeError(w, http.StatusServiceUnavailable, status.Error(codes.Unavailable, gateway.ErrStarting(checks).Error()))
 				return
 			default:
@@ -65,17 +65,17 @@ func (d *Web) routes() http.Handler {
 
 // pathSegment returns the single unescaped path segment between before and after.
 func pathSegment(path, before, after string) (id string, ok bool) {
-	path, begins := strings.CutPrefix(path, before)
+	path, hasPrefix := strings.CutPrefix(path, before)
 	path, ends := strings.CutSuffix(path, after)
-	if !begins || !ends || path == "" || strings.Contains(path, "/") {
+	if !hasPrefix || !ends || path == "" || strings.Contains(path, "/") {
 		return "", false
 	}
 	id, err := url.PathUnescape(path)
 	return id, err == nil
 }
 
-func (d *Web) process(w http.ResponseWriter, r *http.Request, id string) {
-	body := &meteredBody{ReadCloser: http.MaxBytesReader(w, r.Body, maxBodyBytes), memory: d.o.Memory}
+func (d *HTTPServer) process(w http.ResponseWriter, r *http.Request, id string) {
+	body := &meteredBody{ReadCloser: http.MaxBytesReader(w, r.Body, maxBodyBytes), memory: d.opts.Memory}
 	defer body.free()
 	r.Body = body
 	q := &cospb.ProcessCommandRequest{}
@@ -88,29 +88,29 @@ func (d *Web) process(w http.ResponseWriter, r *http.Request, id string) {
 		writeResponse(w, nil, err)
 		return
 	}
-	s, err := d.side.process(r.Context(), caller, id, q.GetCommand(), httpHeaders(r.Header))
+	s, err := d.writeSide.process(r.Context(), caller, id, q.GetCommand(), httpHeaders(r.Header))
 	writeResponse(w, s, err)
 }
 
-func (d *Web) state(w http.ResponseWriter, r *http.Request, id string) {
+func (d *HTTPServer) state(w http.ResponseWriter, r *http.Request, id string) {
 	caller, err := d.caller(r)
 	if err != nil {
 		writeResponse(w, nil, err)
 		return
 	}
-	s, err := d.side.state(r.Context(), caller, id)
+	s, err := d.writeSide.state(r.Context(), caller, id)
 	writeResponse(w, s, err)
 }
 
 // caller authenticates the request. In enforced mode it rejects invalid credentials.
-func (d *Web) caller(r *http.Request) (caller gateway.Caller, err error) {
+func (d *HTTPServer) caller(r *http.Request) (caller gateway.Caller, err error) {
 	if d.CheckHost != nil {
 		if err := d.CheckHost(r); err != nil {
 			return caller, statusOf(err)
 		}
 	}
 	caller.Addr = r.RemoteAddr
-	caller.Identity, err = d.o.Identify(r.Context(), d.side.gate, authz.NewCredential(r.Header.Values, r.TLS, r.RemoteAddr))
+	caller.Identity, err = d.opts.Identify(r.Context(), d.writeSide.gateway, authz.NewCredential(r.Header.Values, r.TLS, r.RemoteAddr))
 	if err != nil {
 		err = statusOf(err)
 	}

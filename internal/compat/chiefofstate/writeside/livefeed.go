@@ -34,9 +34,9 @@ type liveEvent struct {
 
 // liveFeed serves live subscriptions through a node's gateway.
 type liveFeed struct {
-	gate   *gateway.Gateway
-	limits *limits.Limits
-	self   gateway.Caller // internal identity that reads and writes the control streams
+	gateway *gateway.Gateway
+	limits  *limits.Limits
+	self    gateway.Caller // internal identity that reads and writes the control streams
 }
 
 // newUUID returns a random UUID for use as a subscription ID.
@@ -61,7 +61,7 @@ func (f *liveFeed) subscribe(ctx context.Context, caller gateway.Caller, entity,
 	case <-ctx.Done():
 		return ignoreCanceled(context.Cause(ctx))
 	}
-	events := follower{gate: f.gate, caller: caller, spec: event.ReadSpec{Scope: event.ScopeTopic, Topic: []byte(chiefofstate.Topic)}, onReady: onReady}
+	events := follower{gateway: f.gateway, caller: caller, spec: event.ReadSpec{Scope: event.ScopeTopic, Topic: []byte(chiefofstate.Topic)}, onReady: onReady}
 	if entity != "" {
 		events.spec.Scope, events.spec.Key = event.ScopeStream, []byte(entity)
 	}
@@ -85,7 +85,7 @@ type cancelWatch struct {
 func (f *liveFeed) watchCancel(ctx context.Context, id string, end context.CancelCauseFunc) cancelWatch {
 	w := cancelWatch{make(chan struct{}), make(chan struct{})}
 	ends := follower{
-		gate: f.gate, caller: f.self, spec: event.ReadSpec{Scope: event.ScopeStream, Topic: []byte(controlTopic), Key: []byte(id)},
+		gateway: f.gateway, caller: f.self, spec: event.ReadSpec{Scope: event.ScopeStream, Topic: []byte(controlTopic), Key: []byte(id)},
 		onReady: func() error { close(w.ready); return nil },
 		onEvent: func(*eventwire.View) error { return errCanceled },
 	}
@@ -108,7 +108,7 @@ func (f *liveFeed) withState(ctx context.Context, caller gateway.Caller, v *even
 	if string(v.Type) == event.Tombstone {
 		return nil, nil
 	}
-	state, err := f.gate.StateAfter(ctx, caller, v.Topic, v.Key, v.Revision)
+	state, err := f.gateway.StateAfter(ctx, caller, v.Topic, v.Key, v.Revision)
 	if err != nil {
 		return nil, err
 	}
@@ -134,6 +134,6 @@ func (f *liveFeed) cancel(ctx context.Context, id string) error {
 	if err != nil {
 		return err
 	}
-	_, _, err = f.gate.Append(ctx, f.self, commit)
+	_, _, err = f.gateway.Append(ctx, f.self, commit)
 	return err
 }

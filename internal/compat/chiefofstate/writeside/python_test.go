@@ -47,8 +47,8 @@ func (p python) command(program string, args ...string) *exec.Cmd {
 	return c
 }
 
-// listens runs a program until the test ends, and returns the port that it prints.
-func (p python) listens(t *testing.T, program string) (port int) {
+// startServer runs a program until the test ends, and returns the port that it prints.
+func (p python) startServer(t *testing.T, program string) (port int) {
 	t.Helper()
 	c := p.command(program)
 	c.Stderr = os.Stderr
@@ -73,13 +73,13 @@ func TestPythonApplication(t *testing.T) {
 	testkit.Slow(t, "installs a Python application")
 	p := installPython(t)
 	t.Run("gRPC", func(t *testing.T) {
-		conn := startWith(t, settings("127.0.0.1", p.listens(t, "handler.py")))
+		conn := startWith(t, settings("127.0.0.1", p.startServer(t, "handler.py")))
 		if out, err := p.command("client.py", conn.Target()).CombinedOutput(); err != nil {
 			t.Errorf("%v\n%s", err, out)
 		}
 	})
 	t.Run("HTTP", func(t *testing.T) {
-		s := settings("127.0.0.1", p.listens(t, "webhandler.py"))
+		s := settings("127.0.0.1", p.startServer(t, "webhandler.py"))
 		s.WriteSide.HTTP = true
 		conn := startWith(t, s)
 		if out, err := p.command("webclient.py", conn.web).CombinedOutput(); err != nil {

@@ -20,7 +20,7 @@ type service struct {
 // ProcessCommand executes a command and returns the resulting state.
 func (s *service) ProcessCommand(ctx context.Context, q *cospb.ProcessCommandRequest) (*cospb.ProcessCommandResponse, error) {
 	headers, _ := metadata.FromIncomingContext(ctx)
-	w, err := s.server.side.process(ctx, s.server.Caller(ctx), q.GetEntityId(), q.GetCommand(), grpcHeaders(headers))
+	w, err := s.server.writeSide.process(ctx, s.server.Caller(ctx), q.GetEntityId(), q.GetCommand(), grpcHeaders(headers))
 	if err != nil {
 		return nil, withDetailsTrailer(ctx, err)
 	}
@@ -29,7 +29,7 @@ func (s *service) ProcessCommand(ctx context.Context, q *cospb.ProcessCommandReq
 
 // GetState returns an entity's current state.
 func (s *service) GetState(ctx context.Context, q *cospb.GetStateRequest) (*cospb.GetStateResponse, error) {
-	w, err := s.server.side.state(ctx, s.server.Caller(ctx), q.GetEntityId())
+	w, err := s.server.writeSide.state(ctx, s.server.Caller(ctx), q.GetEntityId())
 	if err != nil {
 		return nil, withDetailsTrailer(ctx, err)
 	}

@@ -48,14 +48,14 @@ func (s *service) UnsubscribeAll(ctx context.Context, q *cospb.UnsubscribeAllReq
 }
 
 func (s *service) checkSubscriptionsEnabled() error {
-	if s.server.side.settings.Subscriptions {
+	if s.server.writeSide.settings.Subscriptions {
 		return nil
 	}
 	return status.Error(codes.Unimplemented, "Subscription is not enabled; configure subscription to use streaming")
 }
 
 func (s *service) feed() *liveFeed {
-	return &liveFeed{gate: s.server.Gate(), limits: s.server.limits, self: internalCaller()}
+	return &liveFeed{gateway: s.server.Gateway(), limits: s.server.limits, self: internalCaller()}
 }
 
 // subscribe sends events until the client disconnects, the subscription is canceled or the node shuts down. It sends

@@ -17,37 +17,37 @@ import (
 	"github.com/gesta-db/gesta/internal/compat/chiefofstate/cospb"
 )
 
-func subscribing(s *chiefofstate.Settings) { s.Subscriptions = true }
+func enableSubscriptions(s *chiefofstate.Settings) { s.Subscriptions = true }
 
 // TestSubscriptionsDisabled checks the response to subscription calls when they are disabled.
 func TestSubscriptionsDisabled(t *testing.T) {
 	client := cospb.NewChiefOfStateServiceClient(start(t, &application{}))
 	const wantText = "Subscription is not enabled; configure subscription to use streaming"
-	one, err := client.Subscribe(within(t), &cospb.SubscribeRequest{EntityId: "e"})
+	one, err := client.Subscribe(testContext(t), &cospb.SubscribeRequest{EntityId: "e"})
 	if err == nil {
 		_, err = one.Recv()
 	}
 	wantStatus(t, err, codes.Unimplemented, wantText)
-	all, err := client.SubscribeAll(within(t), &cospb.SubscribeAllRequest{})
+	all, err := client.SubscribeAll(testContext(t), &cospb.SubscribeAllRequest{})
 	if err == nil {
 		_, err = all.Recv()
 	}
 	wantStatus(t, err, codes.Unimplemented, wantText)
-	_, err = client.Unsubscribe(within(t), &cospb.UnsubscribeRequest{SubscriptionId: "s"})
+	_, err = client.Unsubscribe(testContext(t), &cospb.UnsubscribeRequest{SubscriptionId: "s"})
 	wantStatus(t, err, codes.Unimplemented, wantText)
-	_, err = client.UnsubscribeAll(within(t), &cospb.UnsubscribeAllRequest{SubscriptionId: "s"})
+	_, err = client.UnsubscribeAll(testContext(t), &cospb.UnsubscribeAllRequest{SubscriptionId: "s"})
 	wantStatus(t, err, codes.Unimplemented, wantText)
 }
 
 // TestSubscriptions checks that events are delivered from the time the response headers arrive until cancellation.
 func TestSubscriptions(t *testing.T) {
-	a := deciding(map[string]*cospb.HandleCommandResponse{
+	a := tableApplication(map[string]*cospb.HandleCommandResponse{
 		"a": {Event: message("test.Added", "a")}, "bc": {Events: []*anypb.Any{message("test.Added", "b"), message("test.Added", "c")}}, "no": {},
 	})
-	conn := start(t, a, subscribing)
+	conn := start(t, a, enableSubscriptions)
 	client := cospb.NewChiefOfStateServiceClient(conn)
 	send(t, conn, "one", "a") // before subscribing
-	ctx := within(t)
+	ctx := testContext(t)
 	all, err := client.SubscribeAll(ctx, &cospb.SubscribeAllRequest{})
 	if err != nil {
 		t.Fatal(err)
@@ -111,15 +111,15 @@ func TestSubscriptions(t *testing.T) {
 
 // TestInvalidSubscriptions covers invalid requests.
 func TestInvalidSubscriptions(t *testing.T) {
-	client := cospb.NewChiefOfStateServiceClient(start(t, &application{}, subscribing))
-	s, err := client.Subscribe(within(t), &cospb.SubscribeRequest{})
+	client := cospb.NewChiefOfStateServiceClient(start(t, &application{}, enableSubscriptions))
+	s, err := client.Subscribe(testContext(t), &cospb.SubscribeRequest{})
 	if err == nil {
 		_, err = s.Recv()
 	}
 	wantStatus(t, err, codes.InvalidArgument, "entity_id is required")
-	_, err = client.Unsubscribe(within(t), &cospb.UnsubscribeRequest{})
+	_, err = client.Unsubscribe(testContext(t), &cospb.UnsubscribeRequest{})
 	wantStatus(t, err, codes.InvalidArgument, "subscription_id is required")
-	_, err = client.UnsubscribeAll(within(t), &cospb.UnsubscribeAllRequest{})
+	_, err = client.UnsubscribeAll(testContext(t), &cospb.UnsubscribeAllRequest{})
 	wantStatus(t, err, codes.InvalidArgument, "subscription_id is required")
 }
 
@@ -128,7 +128,7 @@ func TestShutdownWithSubscribers(t *testing.T) {
 	var stream grpc.ServerStreamingClient[cospb.SubscribeAllResponse]
 	outer := t
 	t.Run("node", func(t *testing.T) {
-		conn := dial(outer, start(t, &application{}, subscribing).Target()) // outlives the node
+		conn := dial(outer, start(t, &application{}, enableSubscriptions).Target()) // outlives the node
 		s, err := cospb.NewChiefOfStateServiceClient(conn).SubscribeAll(context.WithoutCancel(t.Context()), &cospb.SubscribeAllRequest{})
 		if err != nil {
 			t.Fatal(err)

@@ -26,7 +26,7 @@ func topicResources(s *chiefofstate.Settings) string {
 // applyTopics applies the topic resources, retrying until it succeeds or ctx is done. Commands with multiple events
 // wait for it.
 func (w *WriteSide) applyTopics(ctx context.Context, g *gateway.Gateway) {
-	resources := gestav1.NewResourcesClient(g.As(internalCaller()))
+	resources := gestav1.NewResourcesClient(g.AdminConn(internalCaller()))
 	q := &gestav1.ApplyResourcesRequest{Files: []*gestav1.ResourceFile{{Name: "chief-of-state", Text: []byte(topicResources(w.settings))}}}
 	for logged := false; ctx.Err() == nil; {
 		_, err := resources.ApplyResources(ctx, q)

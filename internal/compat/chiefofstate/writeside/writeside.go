@@ -21,7 +21,7 @@ type WriteSide struct {
 	log      *slog.Logger
 
 	mu      sync.Mutex
-	gate    *gateway.Gateway
+	gateway *gateway.Gateway
 	servers int // number of open servers
 	stop    context.CancelFunc
 	tasks   sync.WaitGroup // background goroutines
@@ -49,7 +49,7 @@ func (w *WriteSide) open(g *gateway.Gateway) {
 		return
 	}
 	ctx, stop := context.WithCancel(context.Background())
-	w.gate, w.stop = g, stop
+	w.gateway, w.stop = g, stop
 	w.tasks.Go(func() { w.applyTopics(ctx, g) })
 	w.tasks.Go(func() {
 		writehandler.Serve(ctx, w.handler, w.settings, func(ctx context.Context, hello *gestav1.Hello, h entity.Handler) (*entity.Attached, *gestav1.Welcome, error) {

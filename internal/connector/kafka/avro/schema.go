@@ -247,7 +247,7 @@ func (p *parser) fields(s *Schema, doc map[string]any, depth int) (err error) {
 		attributes, _ := one.(map[string]any)
 		var f field
 		f.name, _ = attributes["name"].(string)
-		if _, twice := s.indexes[f.name]; twice || f.name == "" {
+		if _, duplicate := s.indexes[f.name]; duplicate || f.name == "" {
 			return fmt.Errorf("record %.80s has a field without a name, or two fields with the same name", s.name)
 		}
 		if f.schema, err = p.parse(attributes["type"], namespace, depth+1); err != nil {

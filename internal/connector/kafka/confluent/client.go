@@ -106,7 +106,7 @@ func (c *client) call(ctx context.Context, path string, body *document, result a
 	case err != nil:
 		return fmt.Errorf("failed to read the response of the schema registry at %s: %w", c.config.URL, err)
 	case response.StatusCode != http.StatusOK:
-		return refusal(request, response.StatusCode, text, secrets)
+		return responseError(request, response.StatusCode, text, secrets)
 	case len(text) > maxSchemaBytes:
 		return schemaError("the schema at %s is larger than %d bytes", request.URL, maxSchemaBytes)
 	case json.Unmarshal(text, result) != nil:
@@ -131,8 +131,8 @@ func (c *client) authorize(request *http.Request) (redact.Redactor, error) {
 	return redact.Redactor{}, nil
 }
 
-// refusal returns the error for an unsuccessful response.
-func refusal(request *http.Request, status int, body []byte, secrets redact.Redactor) error {
+// responseError returns the error for an unsuccessful response.
+func responseError(request *http.Request, status int, body []byte, secrets redact.Redactor) error {
 	var detail struct {
 		Code    int    `json:"error_code"`
 		Message string `json:"message"`

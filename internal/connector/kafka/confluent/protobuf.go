@@ -165,7 +165,7 @@ func (f *protoFile) decode(payload []byte, _ int) (text []byte, name string, err
 		return nil, "", violation
 	}
 	if text, ok = m.JSON(data, true); !ok {
-		return nil, "", fmt.Errorf("the %s has no JSON form: %s", name, m.WhyNoJSON(data))
+		return nil, "", fmt.Errorf("the %s has no JSON form: %s", name, m.JSONFailureReason(data))
 	}
 	if m.hasDecimals {
 		text, err = convertDecimals(m.Descriptor(), text, decimalToNumber)

@@ -29,18 +29,18 @@ func NewBrokers(topics map[string]int32) *Brokers {
 	return b
 }
 
-// Holder is the owner of a transactional ID. Old selects the protocol from before Kafka 4.0, in which an epoch spans
+// Owner is the owner of a transactional ID. Old selects the protocol from before Kafka 4.0, in which an epoch spans
 // several transactions.
-type Holder struct {
-	ID       string
-	Producer int64
-	Epoch    int16
-	Old      bool
+type Owner struct {
+	ID             string
+	Producer       int64
+	Epoch          int16
+	LegacyProtocol bool
 }
 
 // Add adds partitions to the holder's transaction, starting one if necessary.
-func (b *Brokers) Add(h Holder, parts ...kafka.Partition) error {
-	t, err := b.held(h)
+func (b *Brokers) Add(h Owner, parts ...kafka.Partition) error {
+	t, err := b.transactionOf(h)
 	if err != nil {
 		return err
 	}
@@ -53,12 +53,12 @@ func (b *Brokers) Add(h Holder, parts ...kafka.Partition) error {
 		return kerr.ConcurrentTransactions
 	}
 	if t.state != ongoing {
-		t.state, t.began, t.parts = ongoing, b.now(), nil
+		t.state, t.began, t.partitions = ongoing, b.now(), nil
 	}
-	t.old = h.Old
+	t.legacyProtocol = h.LegacyProtocol
 	for _, p := range parts {
-		if !slices.Contains(t.parts, p) {
-			t.parts = append(t.parts, p)
+		if !slices.Contains(t.partitions, p) {
+			t.partitions = append(t.partitions, p)
 		}
 	}
 	return nil
@@ -66,7 +66,7 @@ func (b *Brokers) Add(h Holder, parts ...kafka.Partition) error {
 
 // Produce writes a batch whose first record has sequence number first. With the old protocol, the partition must
 // already be part of the transaction.
-func (b *Brokers) Produce(h Holder, to kafka.Partition, first int32, records []Record) (offset int64, err error) {
+func (b *Brokers) Produce(h Owner, to kafka.Partition, first int32, records []Record) (offset int64, err error) {
 	p := b.partitions[to]
 	if p == nil {
 		return -1, kerr.UnknownTopicOrPartition
@@ -83,12 +83,12 @@ func (b *Brokers) Produce(h Holder, to kafka.Partition, first int32, records []R
 }
 
 // verify checks with the coordinator that a partition is in the transaction. Since Kafka 4.0, this adds it implicitly.
-func (b *Brokers) verify(h Holder, p kafka.Partition) error {
-	if !h.Old {
+func (b *Brokers) verify(h Owner, p kafka.Partition) error {
+	if !h.LegacyProtocol {
 		return b.Add(h, p)
 	}
-	t, err := b.held(h)
-	if err == nil && (t.state != ongoing || !slices.Contains(t.parts, p)) {
+	t, err := b.transactionOf(h)
+	if err == nil && (t.state != ongoing || !slices.Contains(t.partitions, p)) {
 		err = kerr.InvalidTxnState
 	}
 	return err

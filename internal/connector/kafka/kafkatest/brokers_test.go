@@ -15,13 +15,13 @@ import (
 
 // pair is the state of one producer on both the simulated and the real cluster.
 type pair struct {
-	here, there Holder
-	next        map[kafka.Partition]int32
+	simulated, real Owner
+	next            map[kafka.Partition]int32
 }
 
-// TestAsARealBroker sends the same requests to Brokers and to a real broker, from current and fenced producers with
+// TestMatchesRealBroker sends the same requests to Brokers and to a real broker, from current and fenced producers with
 // both protocols. The responses and the committed records must be identical.
-func TestAsARealBroker(t *testing.T) {
+func TestMatchesRealBroker(t *testing.T) {
 	r := startReal(t)
 	for seed := range uint64(12) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
@@ -45,9 +45,9 @@ func TestAsARealBroker(t *testing.T) {
 func expire(t *testing.T, r *realBroker, name string, old bool) {
 	b, p := NewBrokers(map[string]int32{name: 2}), kafka.Partition{Topic: name}
 	here, err := b.Acquire(name)
-	there, other := r.take(name, time.Second)
+	there, other := r.acquire(name, time.Second)
 	same(t, "take", err, other)
-	here.Old, there.Old = old, old
+	here.LegacyProtocol, there.LegacyProtocol = old, old
 	if old {
 		same(t, "add", b.Add(here, p), r.add(there, p))
 	}
@@ -66,7 +66,7 @@ func expire(t *testing.T, r *realBroker, name string, old bool) {
 		same(t, fmt.Sprint("end, commit ", commit), err, other)
 	}
 	here, err = b.Acquire(name)
-	there, other = r.take(name, time.Second)
+	there, other = r.acquire(name, time.Second)
 	if same(t, "take again", err, other); here.Epoch != there.Epoch {
 		t.Errorf("got epoch %d; the real broker returned %d", here.Epoch, there.Epoch)
 	}
@@ -84,50 +84,50 @@ func compare(t *testing.T, r *realBroker, name string, random *rand.Rand) {
 			b.Settle()
 			here, err = b.Acquire(id)
 		}
-		there, other := r.take(id, time.Minute)
+		there, other := r.acquire(id, time.Minute)
 		same(t, "take "+id, err, other)
 		if here.Epoch != there.Epoch {
 			t.Fatalf("%s is taken with epoch %d, and from the real broker with %d", id, here.Epoch, there.Epoch)
 		}
-		here.Old, there.Old = old, old
+		here.LegacyProtocol, there.LegacyProtocol = old, old
 		newest[id] = &pair{here, there, map[kafka.Partition]int32{}}
 		holders = append(holders, newest[id])
 	}
 	take(false)
 	for range 60 {
 		h, p := holders[max(0, len(holders)-1-random.IntN(3))], parts[random.IntN(2)]
-		what := fmt.Sprintf("%s, epoch %d, old %t, ", h.here.ID, h.here.Epoch, h.here.Old)
+		description := fmt.Sprintf("%s, epoch %d, old %t, ", h.simulated.ID, h.simulated.Epoch, h.simulated.LegacyProtocol)
 		switch chance := random.IntN(10); {
 		case chance == 0:
 			take(random.IntN(2) == 0)
 		case chance < 6:
-			if h.here.Old {
-				same(t, what+"adds", b.Add(h.here, p), r.add(h.there, p))
+			if h.simulated.LegacyProtocol {
+				same(t, description+"adds", b.Add(h.simulated, p), r.add(h.real, p))
 			}
 			value := fmt.Sprint(random.Uint32())
 			for range 1 + random.IntN(5)/4 { // sometimes sent twice
-				here, err := b.Produce(h.here, p, h.next[p], []Record{{Value: []byte(value)}})
-				there, other := r.produce(h.there, p, h.next[p], value)
-				same(t, fmt.Sprintf("%sproduces number %d in %d", what, h.next[p], p.Number), err, other)
+				here, err := b.Produce(h.simulated, p, h.next[p], []Record{{Value: []byte(value)}})
+				there, other := r.produce(h.real, p, h.next[p], value)
+				same(t, fmt.Sprintf("%sproduces number %d in %d", description, h.next[p], p.Number), err, other)
 				if err == nil && here != there {
-					t.Fatalf("%sproduces: offset %d, and %d on the real broker", what, here, there)
+					t.Fatalf("%sproduces: offset %d, and %d on the real broker", description, here, there)
 				}
 			}
 			h.next[p]++
 		default:
 			commit := random.IntN(3) > 0
-			here, err := b.end(h.here, commit)
-			there, other := r.end(h.there, commit)
-			same(t, fmt.Sprintf("%sends, commit %t", what, commit), err, other)
+			here, err := b.end(h.simulated, commit)
+			there, other := r.end(h.real, commit)
+			same(t, fmt.Sprintf("%sends, commit %t", description, commit), err, other)
 			if err == nil {
-				r.settle(h.here.ID)
+				r.settle(h.simulated.ID)
 			}
 			if here.Epoch != there.Epoch {
-				t.Fatalf("%sgets epoch %d, and %d from the real broker", what, here.Epoch, there.Epoch)
+				t.Fatalf("%sgets epoch %d, and %d from the real broker", description, here.Epoch, there.Epoch)
 			}
 			// otherwise, the response is lost
-			if !h.here.Old && err == nil && newest[h.here.ID] == h && random.IntN(5) > 0 {
-				h.here, h.there = here, there
+			if !h.simulated.LegacyProtocol && err == nil && newest[h.simulated.ID] == h && random.IntN(5) > 0 {
+				h.simulated, h.real = here, there
 				clear(h.next)
 			}
 		}
@@ -135,7 +135,7 @@ func compare(t *testing.T, r *realBroker, name string, random *rand.Rand) {
 	}
 	for i := range 2 { // aborts open transactions
 		holders = holders[:0]
-		for len(holders) == 0 || holders[0].here.ID != fmt.Sprint(name, "-", i) {
+		for len(holders) == 0 || holders[0].simulated.ID != fmt.Sprint(name, "-", i) {
 			holders = holders[:0]
 			take(false)
 		}
@@ -154,10 +154,10 @@ func compare(t *testing.T, r *realBroker, name string, random *rand.Rand) {
 	}
 }
 
-func same(t *testing.T, what string, here, there error) {
+func same(t *testing.T, description string, here, there error) {
 	t.Helper()
-	t.Logf("%s: %v", what, here)
+	t.Logf("%s: %v", description, here)
 	if !errors.Is(here, there) && !errors.Is(there, here) {
-		t.Fatalf("%s: %v, and the real broker answers %v", what, here, there)
+		t.Fatalf("%s: %v, and the real broker answers %v", description, here, there)
 	}
 }

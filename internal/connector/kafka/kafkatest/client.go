@@ -18,22 +18,22 @@ import (
 
 // client mimics the franz-go client. In particular, it automatically retries requests that get no response.
 type client struct {
-	w      *World
+	w      *Simulation
 	name   string
 	role   kafka.Role
 	closed context.Context
 	close  context.CancelFunc
 
-	holder        Holder
-	taken         bool
-	broken        error // if not nil, no further transaction can begin
+	owner         Owner
+	acquired      bool
+	fatalErr      error // if not nil, no further transaction can begin
 	inTransaction bool  // a transaction is open
 	tried         bool  // a write was attempted in the open transaction
 	mu            sync.Mutex
 	added         map[kafka.Partition]bool
 	next          map[kafka.Partition]int32
 
-	at           map[int32]int64
+	offsets      map[int32]int64
 	stale        bool // the client is reading from a deposed broker
 	disconnected bool // the connections are closed, which the client notices on their next use
 }
@@ -41,15 +41,15 @@ type client struct {
 // A request without a response is attempted up to tries times, with a delay of backoff. The odd value ensures that no
 // deadline is a multiple of it, because simultaneous timers fire in no defined order.
 const (
-	backoff = 250*time.Millisecond + 7*time.Microsecond
-	tries   = 4
+	backoff     = 250*time.Millisecond + 7*time.Microsecond
+	maxAttempts = 4
 )
 
 func (p *Process) connect(role kafka.Role) (kafka.Client, error) {
 	if p.dead.Err() != nil {
 		return nil, errClosed
 	}
-	c := &client{w: p.w, role: role, added: map[kafka.Partition]bool{}, next: map[kafka.Partition]int32{}, at: map[int32]int64{}}
+	c := &client{w: p.w, role: role, added: map[kafka.Partition]bool{}, next: map[kafka.Partition]int32{}, offsets: map[int32]int64{}}
 	p.w.mu.Lock()
 	defer p.w.mu.Unlock()
 	p.w.clients = append(p.w.clients, c)
@@ -58,7 +58,7 @@ func (p *Process) connect(role kafka.Role) (kafka.Client, error) {
 	c.closed, c.close = context.WithCancel(p.dead)
 	if role.Topic != "" {
 		for number, place := range role.From {
-			c.at[number] = max(0, place.Offset)
+			c.offsets[number] = max(0, place.Offset)
 		}
 		p.w.readers = append(p.w.readers, c)
 	}
@@ -67,18 +67,18 @@ func (p *Process) connect(role kafka.Role) (kafka.Client, error) {
 
 func (c *client) Close() { c.close() }
 
-// request is the kind of a request. All but plain ones are retried while the previous transaction is completing. The
+// requestKind is the kind of a request. All but plain ones are retried while the previous transaction is completing. The
 // caller retries plain ones.
-type request uint8
+type requestKind uint8
 
 const (
-	taking request = iota
-	plain
-	writing
+	initRequest requestKind = iota
+	plainRequest
+	writeRequest
 )
 
 type result struct {
-	holder Holder
+	owner  Owner
 	offset int64
 	err    error
 }
@@ -92,20 +92,20 @@ func (r result) String() string {
 
 // sendWithRetry retries a request that gets no response, as the library does. It calls Role.Lost for each such request,
 // unless the request acquires an ID.
-func (c *client) sendWithRetry(ctx context.Context, kind request, what string, do func() result) (result, error) {
+func (c *client) sendWithRetry(ctx context.Context, kind requestKind, description string, do func() result) (result, error) {
 	for try := 0; ; {
-		got, err := c.send(ctx, what, do)
+		got, err := c.send(ctx, description, do)
 		switch {
-		case errors.Is(err, errNoAnswer):
-			if c.role.Lost != nil && kind != taking {
+		case errors.Is(err, errNoResponse):
+			if c.role.Lost != nil && kind != initRequest {
 				c.role.Lost()
 			}
-			if try++; try == tries {
+			if try++; try == maxAttempts {
 				return got, err
 			}
 		case err != nil:
 			return got, err
-		case !errors.Is(got.err, kerr.ConcurrentTransactions) || kind == plain:
+		case !errors.Is(got.err, kerr.ConcurrentTransactions) || kind == plainRequest:
 			return got, got.err
 		}
 		select {
@@ -120,31 +120,31 @@ func (c *client) sendWithRetry(ctx context.Context, kind request, what string, d
 
 // send sends a request once. On closed connections, it gets no response. A client that has not acquired its ID yet
 // reconnects.
-func (c *client) send(ctx context.Context, what string, do func() result) (got result, err error) {
+func (c *client) send(ctx context.Context, description string, do func() result) (got result, err error) {
 	c.w.mu.Lock()
 	cut := c.disconnected
-	c.disconnected = cut && c.taken
+	c.disconnected = cut && c.acquired
 	c.w.mu.Unlock()
 	if cut {
-		return got, errNoAnswer
+		return got, errNoResponse
 	}
-	return submit(ctx, c, what, nil, do)
+	return submit(ctx, c, description, nil, do)
 }
 
 // ProducerID acquires the transactional ID on the first call, and returns the producer ID and epoch.
 func (c *client) ProducerID(ctx context.Context) (int64, int16, error) {
-	if !c.taken {
-		got, err := c.sendWithRetry(ctx, taking, "takes the id", func() (r result) {
-			r.holder, r.err = c.w.Acquire(c.role.ID)
+	if !c.acquired {
+		got, err := c.sendWithRetry(ctx, initRequest, "takes the id", func() (r result) {
+			r.owner, r.err = c.w.Acquire(c.role.ID)
 			return r
 		})
 		if err != nil {
 			return -1, -1, err
 		}
-		c.holder, c.taken = got.holder, true
-		c.holder.Old = c.w.Old
+		c.owner, c.acquired = got.owner, true
+		c.owner.LegacyProtocol = c.w.LegacyProtocol
 	}
-	return c.holder.Producer, c.holder.Epoch, nil
+	return c.owner.Producer, c.owner.Epoch, nil
 }
 
 // Request handles the requests that end empty transactions with the old protocol, and that describe an ID's latest
@@ -152,7 +152,7 @@ func (c *client) ProducerID(ctx context.Context) (int64, int16, error) {
 func (c *client) Request(ctx context.Context, r kmsg.Request) (kmsg.Response, error) {
 	switch r := r.(type) {
 	case *kmsg.AddPartitionsToTxnRequest:
-		h := Holder{ID: r.TransactionalID, Producer: r.ProducerID, Epoch: r.ProducerEpoch, Old: true}
+		h := Owner{ID: r.TransactionalID, Producer: r.ProducerID, Epoch: r.ProducerEpoch, LegacyProtocol: true}
 		resp := kmsg.NewPtrAddPartitionsToTxnResponse()
 		var all []kafka.Partition
 		for _, t := range r.Topics {
@@ -166,7 +166,7 @@ func (c *client) Request(ctx context.Context, r kmsg.Request) (kmsg.Response, er
 			}
 			resp.Topics = append(resp.Topics, topic)
 		}
-		got, err := c.sendWithRetry(ctx, plain, fmt.Sprint("adds ", all), func() result { return result{err: c.w.Add(h, all...)} })
+		got, err := c.sendWithRetry(ctx, plainRequest, fmt.Sprint("adds ", all), func() result { return result{err: c.w.Add(h, all...)} })
 		for i := range resp.Topics {
 			for j := range resp.Topics[i].Partitions {
 				resp.Topics[i].Partitions[j].ErrorCode = code(got.err)
@@ -174,20 +174,20 @@ func (c *client) Request(ctx context.Context, r kmsg.Request) (kmsg.Response, er
 		}
 		return resp, transportError(got, err)
 	case *kmsg.EndTxnRequest:
-		h := Holder{ID: r.TransactionalID, Producer: r.ProducerID, Epoch: r.ProducerEpoch, Old: true}
+		h := Owner{ID: r.TransactionalID, Producer: r.ProducerID, Epoch: r.ProducerEpoch, LegacyProtocol: true}
 		resp := kmsg.NewPtrEndTxnResponse()
-		got, err := c.end(ctx, plain, h, r.Commit)
+		got, err := c.end(ctx, plainRequest, h, r.Commit)
 		resp.ErrorCode = code(got.err)
 		return resp, transportError(got, err)
 	case *kmsg.ApiVersionsRequest:
 		resp := kmsg.NewPtrApiVersionsResponse()
-		if !c.w.Old {
+		if !c.w.LegacyProtocol {
 			resp.ApiKeys = append(resp.ApiKeys, kmsg.ApiVersionsResponseApiKey{ApiKey: int16(kmsg.DescribeTransactions)})
 		}
 		return resp, nil
 	case *kmsg.DescribeTransactionsRequest:
 		resp := kmsg.NewPtrDescribeTransactionsResponse()
-		_, err := c.sendWithRetry(ctx, taking, "asks how the last transaction has ended", func() result {
+		_, err := c.sendWithRetry(ctx, initRequest, "asks how the last transaction has ended", func() result {
 			one := kmsg.NewDescribeTransactionsResponseTransactionState()
 			one.State = c.w.State(r.TransactionalIDs[0])
 			resp.TransactionStates = []kmsg.DescribeTransactionsResponseTransactionState{one}
@@ -213,17 +213,17 @@ func code(err error) int16 {
 	return 0
 }
 
-func (c *client) end(ctx context.Context, kind request, h Holder, commit bool) (result, error) {
+func (c *client) end(ctx context.Context, kind requestKind, h Owner, commit bool) (result, error) {
 	return c.sendWithRetry(ctx, kind, fmt.Sprintf("ends the transaction of epoch %d, commit %t", h.Epoch, commit), func() (r result) {
-		r.holder, r.err = c.w.end(h, commit)
+		r.owner, r.err = c.w.end(h, commit)
 		return r
 	})
 }
 
 // BeginTransaction starts a transaction locally, without sending a request.
 func (c *client) BeginTransaction() error {
-	if c.broken != nil || c.inTransaction {
-		return fmt.Errorf("no transaction can begin: %w", c.broken)
+	if c.fatalErr != nil || c.inTransaction {
+		return fmt.Errorf("no transaction can begin: %w", c.fatalErr)
 	}
 	c.inTransaction, c.tried = true, false
 	return nil
@@ -236,19 +236,19 @@ func (c *client) EndTransaction(ctx context.Context, how kgo.TransactionEndTry) 
 	}
 	c.inTransaction = false
 	if len(c.added) == 0 {
-		if c.holder.Old || !c.tried {
+		if c.owner.LegacyProtocol || !c.tried {
 			return nil
 		}
 		how = kgo.TryAbort
 	}
 	clear(c.added)
-	got, err := c.end(ctx, writing, c.holder, bool(how))
+	got, err := c.end(ctx, writeRequest, c.owner, bool(how))
 	if err != nil {
-		c.broken, c.inTransaction = err, true
+		c.fatalErr, c.inTransaction = err, true
 		return err
 	}
-	if !c.holder.Old {
-		c.holder = got.holder
+	if !c.owner.LegacyProtocol {
+		c.owner = got.owner
 		clear(c.next)
 	}
 	return nil
@@ -285,7 +285,7 @@ func (c *client) ProduceSync(ctx context.Context, records ...*kgo.Record) (all k
 	return all
 }
 
-// partition returns the partition that was set with kafka.In, or else that of the record's key.
+// partition returns the partition that was set with kafka.ForcePartition, or else that of the record's key.
 func (c *client) partition(r *kgo.Record) int32 {
 	n := c.w.Partitions(r.Topic)
 	switch {
@@ -300,11 +300,11 @@ func (c *client) partition(r *kgo.Record) int32 {
 // add adds partitions to the transaction explicitly, as the protocol requires before Kafka 4.0.
 func (c *client) add(ctx context.Context, parts []kafka.Partition) error {
 	parts = slices.DeleteFunc(slices.Clone(parts), func(p kafka.Partition) bool { return c.added[p] })
-	if !c.holder.Old || len(parts) == 0 {
+	if !c.owner.LegacyProtocol || len(parts) == 0 {
 		return nil
 	}
-	h := c.holder
-	_, err := c.sendWithRetry(ctx, writing, fmt.Sprint("adds ", parts), func() result { return result{err: c.w.Add(h, parts...)} })
+	h := c.owner
+	_, err := c.sendWithRetry(ctx, writeRequest, fmt.Sprint("adds ", parts), func() result { return result{err: c.w.Add(h, parts...)} })
 	if err == nil {
 		for _, p := range parts {
 			c.added[p] = true
@@ -319,9 +319,9 @@ func (c *client) produce(ctx context.Context, p kafka.Partition, records []*kgo.
 		batch[i] = Record{Key: slices.Clone(r.Key), Value: slices.Clone(r.Value), Headers: slices.Clone(r.Headers), Time: time.Now()}
 	}
 	c.mu.Lock()
-	h, first := c.holder, c.next[p]
+	h, first := c.owner, c.next[p]
 	c.mu.Unlock()
-	got, err := c.sendWithRetry(ctx, writing, fmt.Sprintf("writes %d to %v", len(batch), p), func() (r result) {
+	got, err := c.sendWithRetry(ctx, writeRequest, fmt.Sprintf("writes %d to %v", len(batch), p), func() (r result) {
 		r.offset, r.err = c.w.Produce(h, p, first, batch)
 		return r
 	})
@@ -343,7 +343,7 @@ func (c *client) PollFetches(ctx context.Context) kgo.Fetches {
 		if c.stale {
 			return false
 		}
-		for number, at := range c.at {
+		for number, at := range c.offsets {
 			if at < c.w.Stable(kafka.Partition{Topic: c.role.Topic, Number: number}) {
 				return true
 			}
@@ -354,7 +354,7 @@ func (c *client) PollFetches(ctx context.Context) kgo.Fetches {
 		got, err := submit(ctx, c, "reads", ready, c.fetch)
 		if err == nil {
 			return kgo.Fetches{{Topics: []kgo.FetchTopic{{Topic: c.role.Topic, Partitions: got}}}}
-		} else if !errors.Is(err, errNoAnswer) {
+		} else if !errors.Is(err, errNoResponse) {
 			return kgo.NewErrFetch(err)
 		}
 	}
@@ -372,14 +372,14 @@ func (f fetched) String() string {
 	return fmt.Sprint("offsets ", offsets)
 }
 
-// fetch runs on the World's goroutine. The client is blocked meanwhile, so its read positions can be accessed safely.
+// fetch runs on the Simulation's goroutine. The client is blocked meanwhile, so its read positions can be accessed safely.
 func (c *client) fetch() (all fetched) {
-	for _, number := range slices.Sorted(maps.Keys(c.at)) {
+	for _, number := range slices.Sorted(maps.Keys(c.offsets)) {
 		from := kafka.Partition{Topic: c.role.Topic, Number: number}
 		part := kgo.FetchPartition{Partition: number, HighWatermark: c.w.End(from), LastStableOffset: c.w.Stable(from)}
-		upTo := min(part.LastStableOffset, c.at[number]+1+c.w.Random.Int64N(8))
-		c.w.Committed(from, c.at[number], upTo, func(offset int64, r *Record) { part.Records = append(part.Records, record(from, offset, r)) })
-		c.at[number] = upTo
+		upTo := min(part.LastStableOffset, c.offsets[number]+1+c.w.Random.Int64N(8))
+		c.w.Committed(from, c.offsets[number], upTo, func(offset int64, r *Record) { part.Records = append(part.Records, record(from, offset, r)) })
+		c.offsets[number] = upTo
 		all = append(all, part)
 	}
 	return all

@@ -26,14 +26,14 @@ type realBroker struct {
 	t       *testing.T
 	ctx     context.Context
 	cluster *kafka.Cluster
-	// old uses the protocol from before Kafka 4.0.
-	old, young *kgo.Client
-	topic      [16]byte
+	// legacy uses the protocol from before Kafka 4.0.
+	legacy, current *kgo.Client
+	topic           [16]byte
 }
 
 func startReal(t *testing.T) *realBroker {
 	k, err := servers.StartKafka("transaction.abort.timed.out.transaction.cleanup.interval.ms=100")
-	servers.Need(t, err)
+	servers.Require(t, err)
 	t.Cleanup(k.Stop)
 	r := &realBroker{t: t}
 	if r.cluster, err = kafka.New(&resource.KafkaCluster{Brokers: []string{k.Addr}}, nil); err != nil {
@@ -42,14 +42,14 @@ func startReal(t *testing.T) *realBroker {
 	ctx, cancel := context.WithTimeout(t.Context(), 4*time.Minute)
 	t.Cleanup(cancel)
 	r.ctx = ctx
-	if r.old, err = r.cluster.Client(kgo.MaxVersions(kversion.V3_7_0())); err == nil {
-		r.young, err = r.cluster.Client()
+	if r.legacy, err = r.cluster.Client(kgo.MaxVersions(kversion.V3_7_0())); err == nil {
+		r.current, err = r.cluster.Client()
 	}
 	if err != nil {
 		t.Fatal(err)
 	}
-	t.Cleanup(r.old.Close)
-	t.Cleanup(r.young.Close)
+	t.Cleanup(r.legacy.Close)
+	t.Cleanup(r.current.Close)
 	return r
 }
 
@@ -65,17 +65,17 @@ func (r *realBroker) create(topic string) {
 	r.topic = about.ID
 }
 
-func (r *realBroker) speaks(h Holder) *kgo.Client {
-	if h.Old {
-		return r.old
+func (r *realBroker) clientFor(h Owner) *kgo.Client {
+	if h.LegacyProtocol {
+		return r.legacy
 	}
-	return r.young
+	return r.current
 }
 
 // settled retries a request until the previous transaction's markers are written, like Brokers.Settle.
-func (r *realBroker) settled(ask func() (int16, error)) error {
+func (r *realBroker) settled(req func() (int16, error)) error {
 	for {
-		code, err := ask()
+		code, err := req()
 		if err != nil {
 			r.t.Fatal(err) // a transport error, not a response
 		}
@@ -91,28 +91,28 @@ func (r *realBroker) settled(ask func() (int16, error)) error {
 	}
 }
 
-func (r *realBroker) take(id string, within time.Duration) (h Holder, err error) {
-	ask := kmsg.NewPtrInitProducerIDRequest()
-	ask.TransactionalID, ask.TransactionTimeoutMillis = &id, int32(within.Milliseconds())
+func (r *realBroker) acquire(id string, within time.Duration) (h Owner, err error) {
+	req := kmsg.NewPtrInitProducerIDRequest()
+	req.TransactionalID, req.TransactionTimeoutMillis = &id, int32(within.Milliseconds())
 	err = r.settled(func() (int16, error) {
-		resp, err := ask.RequestWith(r.ctx, r.old)
+		resp, err := req.RequestWith(r.ctx, r.legacy)
 		if err != nil {
 			return 0, err
 		}
-		h = Holder{ID: id, Producer: resp.ProducerID, Epoch: resp.ProducerEpoch}
+		h = Owner{ID: id, Producer: resp.ProducerID, Epoch: resp.ProducerEpoch}
 		return resp.ErrorCode, nil
 	})
 	return h, err
 }
 
-func (r *realBroker) add(h Holder, p kafka.Partition) error {
-	ask := kmsg.NewPtrAddPartitionsToTxnRequest()
-	ask.TransactionalID, ask.ProducerID, ask.ProducerEpoch = h.ID, h.Producer, h.Epoch
+func (r *realBroker) add(h Owner, p kafka.Partition) error {
+	req := kmsg.NewPtrAddPartitionsToTxnRequest()
+	req.TransactionalID, req.ProducerID, req.ProducerEpoch = h.ID, h.Producer, h.Epoch
 	topic := kmsg.NewAddPartitionsToTxnRequestTopic()
 	topic.Topic, topic.Partitions = p.Topic, []int32{p.Number}
-	ask.Topics = append(ask.Topics, topic)
+	req.Topics = append(req.Topics, topic)
 	return r.settled(func() (int16, error) {
-		resp, err := ask.RequestWith(r.ctx, r.old)
+		resp, err := req.RequestWith(r.ctx, r.legacy)
 		if err != nil {
 			return 0, err
 		}
@@ -120,15 +120,15 @@ func (r *realBroker) add(h Holder, p kafka.Partition) error {
 	})
 }
 
-func (r *realBroker) produce(h Holder, p kafka.Partition, first int32, value string) (offset int64, err error) {
-	ask := kmsg.NewPtrProduceRequest()
-	ask.TransactionID, ask.Acks, ask.TimeoutMillis = &h.ID, -1, 10_000
+func (r *realBroker) produce(h Owner, p kafka.Partition, first int32, value string) (offset int64, err error) {
+	req := kmsg.NewPtrProduceRequest()
+	req.TransactionID, req.Acks, req.TimeoutMillis = &h.ID, -1, 10_000
 	topic, part := kmsg.NewProduceRequestTopic(), kmsg.NewProduceRequestTopicPartition()
 	part.Partition, part.Records = p.Number, encode(h, first, value)
 	topic.Topic, topic.TopicID, topic.Partitions = p.Topic, r.topic, append(topic.Partitions, part)
-	ask.Topics = append(ask.Topics, topic)
+	req.Topics = append(req.Topics, topic)
 	err = r.settled(func() (int16, error) {
-		resp, err := r.speaks(h).Broker(1).RetriableRequest(r.ctx, ask)
+		resp, err := r.clientFor(h).Broker(1).RetriableRequest(r.ctx, req)
 		if err != nil {
 			return 0, err
 		}
@@ -140,7 +140,7 @@ func (r *realBroker) produce(h Holder, p kafka.Partition, first int32, value str
 }
 
 // encode returns a batch with one record.
-func encode(h Holder, first int32, value string) []byte {
+func encode(h Owner, first int32, value string) []byte {
 	r := kmsg.Record{Value: []byte(value)}
 	r.Length = int32(len(r.AppendTo(nil)) - 1)
 	now := time.Now().UnixMilli()
@@ -155,15 +155,15 @@ func encode(h Holder, first int32, value string) []byte {
 	return raw
 }
 
-func (r *realBroker) end(h Holder, commit bool) (Holder, error) {
-	ask := kmsg.NewPtrEndTxnRequest()
-	ask.TransactionalID, ask.ProducerID, ask.ProducerEpoch, ask.Commit = h.ID, h.Producer, h.Epoch, commit
+func (r *realBroker) end(h Owner, commit bool) (Owner, error) {
+	req := kmsg.NewPtrEndTxnRequest()
+	req.TransactionalID, req.ProducerID, req.ProducerEpoch, req.Commit = h.ID, h.Producer, h.Epoch, commit
 	err := r.settled(func() (int16, error) {
-		resp, err := ask.RequestWith(r.ctx, r.speaks(h))
+		resp, err := req.RequestWith(r.ctx, r.clientFor(h))
 		if err != nil {
 			return 0, err
 		}
-		if !h.Old && resp.ErrorCode == 0 {
+		if !h.LegacyProtocol && resp.ErrorCode == 0 {
 			h.Producer, h.Epoch = resp.ProducerID, resp.ProducerEpoch
 		}
 		return resp.ErrorCode, nil
@@ -174,7 +174,7 @@ func (r *realBroker) end(h Holder, commit bool) (Holder, error) {
 // settle waits until a transaction has ended and its markers are written.
 func (r *realBroker) settle(id string) {
 	for r.ctx.Err() == nil {
-		all, err := kadm.NewClient(r.young).DescribeTransactions(r.ctx, id)
+		all, err := kadm.NewClient(r.current).DescribeTransactions(r.ctx, id)
 		if one := all[id]; err == nil && one.Err == nil && one.State != "Ongoing" && !strings.HasPrefix(one.State, "Prepare") {
 			return
 		}
@@ -210,7 +210,7 @@ func line(offset int64, epoch int16, marker bool, value string) string {
 }
 
 func (r *realBroker) ends(p kafka.Partition) (stable, end int64) {
-	admin := kadm.NewClient(r.young)
+	admin := kadm.NewClient(r.current)
 	of := func(all kadm.ListedOffsets, err error) int64 {
 		one, found := all.Lookup(p.Topic, p.Number)
 		if err != nil || !found || one.Err != nil {

@@ -12,14 +12,14 @@ import (
 
 // transaction is the coordinator's state for a transactional ID.
 type transaction struct {
-	producer int64
-	epoch    int16
-	state    transactionState
-	commit   bool // the decided outcome
-	old      bool // started with the old protocol
-	began    time.Time
-	parts    []kafka.Partition // partitions that have no end marker yet
-	forgot   bool              // a partition will never get its end marker
+	producer       int64
+	epoch          int16
+	state          transactionState
+	commit         bool // the decided outcome
+	legacyProtocol bool // started with the old protocol
+	began          time.Time
+	partitions     []kafka.Partition // partitions that have no end marker yet
+	markerLost     bool              // a partition will never get its end marker
 }
 
 type transactionState uint8
@@ -31,7 +31,7 @@ const (
 	ended
 )
 
-func (b *Brokers) held(h Holder) (*transaction, error) {
+func (b *Brokers) transactionOf(h Owner) (*transaction, error) {
 	switch t := b.ids[h.ID]; {
 	case t == nil || t.producer != h.Producer:
 		return nil, kerr.InvalidProducerIDMapping
@@ -43,7 +43,7 @@ func (b *Brokers) held(h Holder) (*transaction, error) {
 }
 
 // Acquire assigns an ID to a new owner. It fails while a transaction is open or completing, and aborts an open one.
-func (b *Brokers) Acquire(id string) (Holder, error) {
+func (b *Brokers) Acquire(id string) (Owner, error) {
 	t := b.ids[id]
 	if t == nil {
 		b.producers++
@@ -53,13 +53,13 @@ func (b *Brokers) Acquire(id string) (Holder, error) {
 	switch t.state {
 	case ongoing:
 		b.Expire(id)
-		return Holder{}, kerr.ConcurrentTransactions
+		return Owner{}, kerr.ConcurrentTransactions
 	case ending:
-		return Holder{}, kerr.ConcurrentTransactions
+		return Owner{}, kerr.ConcurrentTransactions
 	}
 	t.epoch++
 	t.state = empty
-	return Holder{ID: id, Producer: t.producer, Epoch: t.epoch}, nil
+	return Owner{ID: id, Producer: t.producer, Epoch: t.epoch}, nil
 }
 
 // Expire aborts an open transaction, which fences its owner.
@@ -87,45 +87,45 @@ func (b *Brokers) State(id string) string {
 	return state + "Abort"
 }
 
-// Forget makes the coordinator omit a marker. A coordinator that is starting up mistakes leaderless partitions for
+// DropMarker makes the coordinator omit a marker. A coordinator that is starting up mistakes leaderless partitions for
 // deleted ones.
-func (b *Brokers) Forget(m Mark) {
-	b.ids[m.ID].forgot = true
+func (b *Brokers) DropMarker(m Marker) {
+	b.ids[m.ID].markerLost = true
 	b.done(m)
 }
 
-// Forgot reports whether a transaction's outcome is known only to its coordinator. That remains so until a producer
+// HasLostMarker reports whether a transaction's outcome is known only to its coordinator. That remains so until a producer
 // acquires the ID and ends another transaction with the same outcome.
-func (b *Brokers) Forgot() bool {
+func (b *Brokers) HasLostMarker() bool {
 	for _, t := range b.ids {
-		if t.forgot {
+		if t.markerLost {
 			return true
 		}
 	}
 	return false
 }
 
-func (b *Brokers) done(m Mark) {
+func (b *Brokers) done(m Marker) {
 	t := b.ids[m.ID]
-	t.parts = slices.DeleteFunc(t.parts, func(p kafka.Partition) bool { return p == m.In })
-	if len(t.parts) == 0 {
+	t.partitions = slices.DeleteFunc(t.partitions, func(p kafka.Partition) bool { return p == m.Partition })
+	if len(t.partitions) == 0 {
 		t.state = ended
 	}
 }
 
 // Commit commits a transaction. The markers are written later. A repeated request gets the same response. Since Kafka
 // 4.0, the holder continues with the returned epoch.
-func (b *Brokers) Commit(h Holder) (Holder, error) { return b.end(h, true) }
+func (b *Brokers) Commit(h Owner) (Owner, error) { return b.end(h, true) }
 
 // Abort is like Commit, but discards the transaction's records.
-func (b *Brokers) Abort(h Holder) (Holder, error) { return b.end(h, false) }
+func (b *Brokers) Abort(h Owner) (Owner, error) { return b.end(h, false) }
 
-func (b *Brokers) end(h Holder, commit bool) (Holder, error) {
+func (b *Brokers) end(h Owner, commit bool) (Owner, error) {
 	t := b.ids[h.ID]
 	if t == nil || t.producer != h.Producer {
 		return h, kerr.InvalidProducerIDMapping
 	}
-	again := !h.Old && h.Epoch+1 == t.epoch && t.state >= ending
+	again := !h.LegacyProtocol && h.Epoch+1 == t.epoch && t.state >= ending
 	if h.Epoch != t.epoch && !again {
 		return h, kerr.ProducerFenced
 	}
@@ -133,53 +133,53 @@ func (b *Brokers) end(h Holder, commit bool) (Holder, error) {
 	case t.state == ongoing:
 	case t.state == ending && t.commit == commit:
 		return h, kerr.ConcurrentTransactions
-	case t.state == ended && t.commit == commit && (h.Old || again):
+	case t.state == ended && t.commit == commit && (h.LegacyProtocol || again):
 		h.Epoch = t.epoch
 		return h, nil
-	case t.state == ending || again || h.Old || commit:
+	case t.state == ending || again || h.LegacyProtocol || commit:
 		return h, kerr.InvalidTxnState
 	}
-	if !h.Old {
+	if !h.LegacyProtocol {
 		t.epoch++
 	}
-	t.state, t.commit, t.forgot = ending, commit, false
+	t.state, t.commit, t.markerLost = ending, commit, false
 	h.Epoch = t.epoch
 	return h, nil
 }
 
-// Marks returns the markers that coordinators have yet to write.
-func (b *Brokers) Marks() (missing []Mark) {
+// PendingMarkers returns the markers that coordinators have yet to write.
+func (b *Brokers) PendingMarkers() (missing []Marker) {
 	for _, id := range slices.Sorted(maps.Keys(b.ids)) {
 		t := b.ids[id]
 		if t.state != ending {
 			continue
 		}
-		for _, p := range t.parts {
-			missing = append(missing, Mark{id, p})
+		for _, p := range t.partitions {
+			missing = append(missing, Marker{id, p})
 		}
-		if len(t.parts) == 0 {
+		if len(t.partitions) == 0 {
 			t.state = ended
 		}
 	}
 	return missing
 }
 
-// Mark identifies the end marker of an ID's transaction in one partition.
-type Mark struct {
-	ID string
-	In kafka.Partition
+// Marker identifies the end marker of an ID's transaction in one partition.
+type Marker struct {
+	ID        string
+	Partition kafka.Partition
 }
 
-// Mark writes a marker.
-func (b *Brokers) Mark(m Mark) {
+// WriteMarker writes a marker.
+func (b *Brokers) WriteMarker(m Marker) {
 	t := b.ids[m.ID]
-	b.partitions[m.In].end(t.producer, t.epoch, t.commit, b.now())
+	b.partitions[m.Partition].end(t.producer, t.epoch, t.commit, b.now())
 	b.done(m)
 }
 
 // Settle writes all pending markers.
 func (b *Brokers) Settle() {
-	for _, m := range b.Marks() {
-		b.Mark(m)
+	for _, m := range b.PendingMarkers() {
+		b.WriteMarker(m)
 	}
 }

@@ -9,7 +9,7 @@ import (
 	"github.com/gesta-db/gesta/internal/base/errs"
 )
 
-func TestFramesWithTooManyElementsAreRefused(t *testing.T) {
+func TestFramesWithTooManyElementsAreRejected(t *testing.T) {
 	field := func(number protowire.Number, value []byte) []byte {
 		return protowire.AppendBytes(protowire.AppendTag(nil, number, protowire.BytesType), value)
 	}

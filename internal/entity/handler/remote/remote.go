@@ -28,8 +28,8 @@ type Stream interface {
 	Context() context.Context
 	// Recv returns the next frame, which is valid until free is called. It returns io.EOF at the end.
 	Recv() (frame []byte, free func(), err error)
-	// Room returns an empty buffer with capacity for a frame of about n bytes.
-	Room(n int) *[]byte
+	// NewBuffer returns an empty buffer with capacity for a frame of about n bytes.
+	NewBuffer(n int) *[]byte
 	// Send sends a frame and takes ownership of its buffer. It may block.
 	Send(frame *[]byte) error
 	// Draining returns a channel that is closed when the server starts draining.
@@ -206,7 +206,7 @@ func (p *process) flush(a *entity.Attached) error {
 		return nil
 	}
 	hasParts := false
-	buf := p.stream.Room(estimateFrameSize(frames))
+	buf := p.stream.NewBuffer(estimateFrameSize(frames))
 	write := func(part entity.Frame) {
 		out := wire.ServerFrame{Frame: part}
 		*buf = out.Append(*buf)
@@ -220,7 +220,7 @@ func (p *process) flush(a *entity.Attached) error {
 				if err := p.stream.Send(buf); err != nil {
 					return err
 				}
-				buf = p.stream.Room(initialFrameCap)
+				buf = p.stream.NewBuffer(initialFrameCap)
 			}
 			write(entity.Frame{Tasks: f.Tasks[j : j+1]})
 		}

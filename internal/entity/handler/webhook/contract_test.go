@@ -77,7 +77,7 @@ func TestStatuses(t *testing.T) {
 		{504, ``, 0, true},
 	} {
 		r := parseResponse(task, &http.Response{StatusCode: c.status, Header: http.Header{}}, []byte(c.text))
-		if away := c.status == 502 || c.status == 504; r.Away != away || strings.Contains(r.Failure, "oops") {
+		if unavailable := c.status == 502 || c.status == 504; r.Away != unavailable || strings.Contains(r.Failure, "oops") {
 			t.Errorf("%d %s: %+v", c.status, c.text, r)
 		}
 		if r.TaskID != 7 || r.Failed != c.failed || !c.failed && (len(r.Decisions) != 2 || r.Decisions[0].Verdict != c.verdict) || r.Kept {

@@ -29,7 +29,7 @@ func hookAt(t *testing.T, url string, log io.Writer) *hook {
 }
 
 // Repeated requests reuse their connections.
-func TestConnectionsAreKept(t *testing.T) {
+func TestConnectionsAreReused(t *testing.T) {
 	var made atomic.Int32
 	s := httptest.NewUnstartedServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { _, _ = io.WriteString(w, `{"decisions":[]}`) }))
 	s.Config.ConnState = func(_ net.Conn, state http.ConnState) {
@@ -139,7 +139,7 @@ func TestParseValidatesConfig(t *testing.T) {
 // Events that exceed one request are folded in parts, each starting from the state that the previous one returned.
 func TestLongHistoriesAreFoldedInParts(t *testing.T) {
 	states := true
-	var asked []string
+	var requests []string
 	s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		var q request
 		if err := json.NewDecoder(r.Body).Decode(&q); err != nil {
@@ -150,7 +150,7 @@ func TestLongHistoriesAreFoldedInParts(t *testing.T) {
 			_ = json.Unmarshal(q.State.Data, &n)
 		}
 		n += len(q.Events)
-		asked = append(asked, fmt.Sprintf("%d events to %d, %d commands, %v", len(q.Events), q.Revision, len(q.Commands), q.WantState))
+		requests = append(requests, fmt.Sprintf("%d events to %d, %d commands, %v", len(q.Events), q.Revision, len(q.Commands), q.WantState))
 		a := map[string]any{"decisions": []any{map[string]any{"reply": map[string]any{"data": n}}}}
 		if q.WantState {
 			a = map[string]any{}
@@ -177,8 +177,8 @@ func TestLongHistoriesAreFoldedInParts(t *testing.T) {
 		}
 		return h.decide(l, &entity.Task{ID: 7, Revision: 30, Commands: []*entity.Command{{}}})
 	}
-	if r := decide(); r.Failed || string(r.Decisions[0].Reply.Data) != "30" || !strings.HasSuffix(asked[len(asked)-1], "to 30, 1 commands, false") {
-		t.Errorf("%+v after %q", r, asked)
+	if r := decide(); r.Failed || string(r.Decisions[0].Reply.Data) != "30" || !strings.HasSuffix(requests[len(requests)-1], "to 30, 1 commands, false") {
+		t.Errorf("%+v after %q", r, requests)
 	}
 	states = false
 	if r := decide(); !r.Failed || errs.CodeOf(r.Err) != errs.TooLarge || errs.As(r.Err).Details["limit"] != "request_bytes" {
@@ -196,9 +196,9 @@ func TestReplacedDefaultTransport(t *testing.T) {
 	http.DefaultTransport = embedded{usual}
 	s := httptest.NewServer(http.NotFoundHandler())
 	defer s.Close()
-	answer, err := newClient(&Config{InFlight: 1, Timeout: time.Minute}).Get(s.URL)
+	resp, err := newClient(&Config{InFlight: 1, Timeout: time.Minute}).Get(s.URL)
 	if err != nil {
 		t.Fatal(err)
 	}
-	_ = answer.Body.Close()
+	_ = resp.Body.Close()
 }

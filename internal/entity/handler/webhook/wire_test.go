@@ -7,7 +7,7 @@ import (
 )
 
 // The request is valid JSON even if a stored payload is mislabeled as JSON.
-func TestPayloadsKeepTheRequestJSON(t *testing.T) {
+func TestPayloadsPreserveRequestJSON(t *testing.T) {
 	for _, c := range []struct{ contentType, data, want string }{
 		{"application/json", "{\"a\": 1}\n", `{"content_type":"application/json","data":{"a":1}}`},
 		{"application/json", "\ufeff{}", `{"content_type":"application/json","data":{}}`},

@@ -80,7 +80,7 @@ func (t *Backend) Acquire(ctx context.Context) (backed.Writer, []source.Mark, er
 	t.acquired = true
 	marks := make([]source.Mark, n)
 	for i := range marks {
-		marks[i] = source.Mark{Part: int32(i), Writer: mark.ProducerID, Epoch: mark.Epoch}
+		marks[i] = source.Mark{Partition: int32(i), ProducerID: mark.ProducerID, Epoch: mark.Epoch}
 	}
 	w := &writer{Producer: p, backend: t, partitions: n, partitioner: kafka.Partitioner(t.partitioner).ForTopic(t.spec.Topic)}
 	ctx, w.cancel = context.WithCancel(context.WithoutCancel(ctx))
@@ -153,8 +153,8 @@ func (w *writer) Write(all []*event.Commit) error {
 	case err == nil:
 		w.Settled() // appends that arrive meanwhile join the next transaction
 		return nil
-	case errors.Is(err, kafka.ErrUnknown):
-		return fmt.Errorf("%w: %w", backed.ErrUnknown, err)
+	case errors.Is(err, kafka.ErrOutcomeUnknown):
+		return fmt.Errorf("%w: %w", backed.ErrOutcomeUnknown, err)
 	case errs.CodeOf(err) == errs.Invalid:
 		return err
 	case tooLarge(err):
@@ -197,14 +197,14 @@ func (w *writer) record(r *kgo.Record, s *event.Append) error {
 		return err
 	}
 	r.Topic, r.Value = w.backend.spec.Topic, kafka.Value(&of.Event)
-	r.Headers = append(headers, kgo.RecordHeader{Key: "ce_" + kafka.ExpectsName, Value: []byte(expected(s.Expect))})
-	key, partition := kafka.Bytes(string(s.Key))
+	r.Headers = append(headers, kgo.RecordHeader{Key: "ce_" + kafka.ExpectedRevisionName, Value: []byte(formatExpect(s.Expect))})
+	key, partition := kafka.RecordKey(string(s.Key))
 	if r.Key = key; partition < 0 {
 		if partition, err = w.partition(r, s); err != nil {
 			return err
 		}
 	}
-	r.Partition = kafka.In(partition)
+	r.Partition = kafka.ForcePartition(partition)
 	return w.checkReadBack(r, partition, &of)
 }
 
@@ -232,14 +232,14 @@ func (w *writer) checkReadBack(r *kgo.Record, partition int32, of *eventwire.Rec
 	if int(partition) >= w.partitions {
 		return fmt.Errorf("key %s stands for the records without a key in partition %d, but the Kafka topic has no such partition", of.Key, partition)
 	}
-	if key := kafka.Key(r.Key, partition); key != of.Key {
+	if key := kafka.StreamKey(r.Key, partition); key != of.Key {
 		return fmt.Errorf("key %s has an unescaped backslash; use the key %s, which is written to Kafka as %[1]s", of.Key, key)
 	}
 	if of.Source == "" {
 		return nil
 	}
-	back, err := kafka.Event(r)
-	if err == nil && back.Source != of.Source {
+	decoded, err := kafka.Event(r)
+	if err == nil && decoded.Source != of.Source {
 		err = fmt.Errorf("source %s is reserved for events without a source; omit it", of.Source)
 	}
 	return err
@@ -249,8 +249,8 @@ func (w *writer) checkReadBack(r *kgo.Record, partition int32, of *eventwire.Rec
 // headers that are CloudEvents attributes, because they would change the event's identity and the append would not be
 // recognized when it is read back.
 func headersOf(of *eventwire.Recorded) ([]kgo.RecordHeader, error) {
-	if _, taken := of.Metadata[kafka.ExpectsName]; taken {
-		return nil, fmt.Errorf("metadata key %s is reserved; remove it", kafka.ExpectsName)
+	if _, taken := of.Metadata[kafka.ExpectedRevisionName]; taken {
+		return nil, fmt.Errorf("metadata key %s is reserved; remove it", kafka.ExpectedRevisionName)
 	}
 	headers, err := kafka.Headers(make([]kgo.RecordHeader, 0, 16), of)
 	list := of.Metadata[kafka.HeadersName]
@@ -261,8 +261,8 @@ func headersOf(of *eventwire.Recorded) ([]kgo.RecordHeader, error) {
 	return append(headers, slices.DeleteFunc(more, func(h kgo.RecordHeader) bool { return kafka.IsAttribute(&h) })...), err
 }
 
-// expected formats an expected revision as a header value.
-func expected(e event.Expect) string {
+// formatExpect formats an expected revision as a header value.
+func formatExpect(e event.Expect) string {
 	switch e.Kind {
 	case event.None:
 		return "0"

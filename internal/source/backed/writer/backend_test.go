@@ -47,8 +47,8 @@ func TestMain(m *testing.M) {
 	os.Exit(code)
 }
 
-// rig is a Kafka topic with a client that writes to it directly.
-type rig struct {
+// kafkaFixture is a Kafka topic with a client that writes to it directly.
+type kafkaFixture struct {
 	t     testing.TB
 	addr  string
 	topic string
@@ -56,17 +56,17 @@ type rig struct {
 	admin *kadm.Client
 }
 
-func newRig(t testing.TB) *rig {
+func newKafkaFixture(t testing.TB) *kafkaFixture {
 	t.Helper()
 	shared.once.Do(func() { shared.Kafka, shared.err = servers.StartKafka() })
-	servers.Need(t, shared.err)
-	k := &rig{t: t, addr: shared.Addr, topic: strings.ToLower(strings.NewReplacer("/", ".", "=", "_").Replace(t.Name()))}
+	servers.Require(t, shared.err)
+	k := &kafkaFixture{t: t, addr: shared.Addr, topic: strings.ToLower(strings.NewReplacer("/", ".", "=", "_").Replace(t.Name()))}
 	k.Client = k.client()
 	k.admin = kadm.NewClient(k.Client)
 	return k
 }
 
-func (k *rig) client(options ...kgo.Opt) *kgo.Client {
+func (k *kafkaFixture) client(options ...kgo.Opt) *kgo.Client {
 	k.t.Helper()
 	c, err := kgo.NewClient(append([]kgo.Opt{kgo.SeedBrokers(k.addr), kgo.MetadataMinAge(10 * time.Millisecond)}, options...)...)
 	must(k.t, err)
@@ -81,21 +81,21 @@ func must(t testing.TB, err error) {
 	}
 }
 
-func within(t testing.TB) context.Context {
+func testContext(t testing.TB) context.Context {
 	ctx, cancel := context.WithTimeout(context.Background(), testTimeout)
 	t.Cleanup(cancel)
 	return ctx
 }
 
-// make creates the topic. Settings have the form cleanup.policy=compact.
-func (k *rig) make(partitions int32, settings ...string) {
+// createTopic creates the topic. Settings have the form cleanup.policy=compact.
+func (k *kafkaFixture) createTopic(partitions int32, settings ...string) {
 	k.t.Helper()
 	kafkatest.CreateTopic(k.t, k.admin, k.topic, partitions, settings...)
 }
 
-func (k *rig) write(key, value string) {
+func (k *kafkaFixture) write(key, value string) {
 	k.t.Helper()
-	must(k.t, k.ProduceSync(within(k.t), &kgo.Record{Topic: k.topic, Key: []byte(key), Value: []byte(value)}).FirstErr())
+	must(k.t, k.ProduceSync(testContext(k.t), &kgo.Record{Topic: k.topic, Key: []byte(key), Value: []byte(value)}).FirstErr())
 }
 
 // options returns the node options that the binary uses.
@@ -112,7 +112,7 @@ func options() []node.Option {
 			if err != nil {
 				return nil, err
 			}
-			return writer.Read(o, at.Backing, text)
+			return writer.NewConnector(o, at.Backing, text)
 		},
 	)}
 }
@@ -122,19 +122,19 @@ func start(t testing.TB, dir string) (*node.Node, *client.Client) {
 	c := node.DefaultConfig()
 	c.Data, c.GRPC, c.HTTP = dir, "127.0.0.1:0", "127.0.0.1:0"
 	c.Limits.SegmentBytes = 64 << 20
-	n, err := node.Start(within(t), c, options()...)
+	n, err := node.Start(testContext(t), c, options()...)
 	must(t, err)
-	t.Cleanup(func() { _ = n.Close(within(t)) })
+	t.Cleanup(func() { _ = n.Close(testContext(t)) })
 	to, err := client.New(client.Options{Addrs: []string{n.Addr()}, Timeout: testTimeout})
 	must(t, err)
 	t.Cleanup(func() { _ = to.Close() })
 	return n, to
 }
 
-// declare applies a Kafka-backed topic and returns the notes.
-func (k *rig) declare(c *client.Client, more string) ([]string, error) {
+// applyTopic applies a Kafka-backed topic and returns the notes.
+func (k *kafkaFixture) applyTopic(c *client.Client, more string) ([]string, error) {
 	text := fmt.Sprintf("kind: topic\nname: %s\nkafka: {brokers: [%q], topic: %s%s}\n", k.topic, k.addr, k.topic, more)
-	effects, _, err := c.Apply(within(k.t), []client.Declarations{{Name: "topic.yaml", Text: []byte(text)}})
+	effects, _, err := c.Apply(testContext(k.t), []client.Declarations{{Name: "topic.yaml", Text: []byte(text)}})
 	var notes []string
 	for _, e := range effects {
 		notes = append(notes, e.Notes...)
@@ -142,15 +142,15 @@ func (k *rig) declare(c *client.Client, more string) ([]string, error) {
 	return notes, err
 }
 
-func (k *rig) append(c *client.Client, key, id string, e client.Expect) (client.Result, error) {
+func (k *kafkaFixture) append(c *client.Client, key, id string, e client.Expect) (client.Result, error) {
 	event := client.Event{ID: id, Type: "Paid", Data: []byte(`{"id":"` + id + `"}`), Metadata: map[string]string{"actor": "ann"}, Tags: []string{"x"}}
-	return c.Append(within(k.t), client.Append{Topic: k.topic, Key: key, Events: []client.Event{event}, Expect: e})
+	return c.Append(testContext(k.t), client.Append{Topic: k.topic, Key: key, Events: []client.Event{event}, Expect: e})
 }
 
 // read returns the events of the Gesta topic in order, each as its key followed by its value.
-func (k *rig) read(c *client.Client, o client.ReadOptions) (all []string) {
+func (k *kafkaFixture) read(c *client.Client, o client.ReadOptions) (all []string) {
 	k.t.Helper()
-	r := c.Read(within(k.t), client.TopicScope(k.topic), o)
+	r := c.Read(testContext(k.t), client.TopicScope(k.topic), o)
 	defer r.Close()
 	for {
 		e, err := r.Next()
@@ -163,10 +163,10 @@ func (k *rig) read(c *client.Client, o client.ReadOptions) (all []string) {
 }
 
 // kafkaRecords returns Kafka's committed records, partition by partition.
-func (k *rig) kafkaRecords() (all []string) {
+func (k *kafkaFixture) kafkaRecords() (all []string) {
 	k.t.Helper()
 	// The last stable offset would not do: it moves only when the markers are written, after a commit is acknowledged.
-	ends, err := k.admin.ListEndOffsets(within(k.t), k.topic)
+	ends, err := k.admin.ListEndOffsets(testContext(k.t), k.topic)
 	must(k.t, err)
 	must(k.t, ends.Error())
 	byPart, left, from := map[int32][]string{}, map[int32]int64{}, map[int32]kgo.Offset{}
@@ -176,12 +176,12 @@ func (k *rig) kafkaRecords() (all []string) {
 		}
 	})
 	c := k.client(kgo.ConsumePartitions(map[string]map[int32]kgo.Offset{k.topic: from}), kgo.FetchIsolationLevel(kgo.ReadCommitted()), kgo.KeepControlRecords())
-	for ctx := within(k.t); len(left) > 0; {
+	for ctx := testContext(k.t); len(left) > 0; {
 		fetches := c.PollFetches(ctx)
 		must(k.t, ctx.Err())
 		for _, r := range fetches.Records() {
 			if !r.Attrs.IsControl() {
-				byPart[r.Partition] = append(byPart[r.Partition], kafka.Key(r.Key, r.Partition)+"="+string(r.Value))
+				byPart[r.Partition] = append(byPart[r.Partition], kafka.StreamKey(r.Key, r.Partition)+"="+string(r.Value))
 			}
 			if r.Offset+1 >= left[r.Partition] {
 				delete(left, r.Partition)
@@ -205,7 +205,7 @@ func mapsKeys(m map[int32][]string) func(func(int32) bool) {
 }
 
 // expectSame checks that the log and Kafka have the same records, in the same order for each key.
-func (k *rig) expectSame(c *client.Client) {
+func (k *kafkaFixture) expectSame(c *client.Client) {
 	k.t.Helper()
 	byKey := func(all []string) map[string][]string {
 		keys := map[string][]string{}
@@ -217,7 +217,7 @@ func (k *rig) expectSame(c *client.Client) {
 	}
 	there := k.kafkaRecords()
 	here := k.read(c, client.ReadOptions{})
-	for ctx := within(k.t); len(here) < len(there) && ctx.Err() == nil; here = k.read(c, client.ReadOptions{}) {
+	for ctx := testContext(k.t); len(here) < len(there) && ctx.Err() == nil; here = k.read(c, client.ReadOptions{}) {
 		select { // wait for the source to ingest them
 		case <-time.After(10 * time.Millisecond):
 		case <-ctx.Done():
@@ -237,10 +237,10 @@ func (k *rig) expectSame(c *client.Client) {
 // TestAppendsAreRecords covers topic creation, conditional appends, deduplication, conflicts, other producers and a
 // restart.
 func TestAppendsAreRecords(t *testing.T) {
-	k := newRig(t)
+	k := newKafkaFixture(t)
 	dir := t.TempDir()
 	n, c := start(t, dir)
-	notes, err := k.declare(c, ", partitions: 3")
+	notes, err := k.applyTopic(c, ", partitions: 3")
 	must(t, err)
 	if !slices.ContainsFunc(notes, func(s string) bool { return strings.Contains(s, "will be created in Kafka") }) {
 		t.Errorf("notes: %q", notes)
@@ -269,7 +269,7 @@ func TestAppendsAreRecords(t *testing.T) {
 		}
 		break
 	}
-	must(t, n.Close(within(t)))
+	must(t, n.Close(testContext(t)))
 	_, c = start(t, dir)
 	if again, err := k.append(c, "7", "c", client.Revision(2)); err != nil || !again.Repeated {
 		t.Errorf("%+v, %v", again, err)
@@ -291,22 +291,22 @@ func TestAppendsAreRecords(t *testing.T) {
 
 // TestCustomHeaders verifies that headers listed in an event's metadata cannot change its identity.
 func TestCustomHeaders(t *testing.T) {
-	k := newRig(t)
+	k := newKafkaFixture(t)
 	_, c := start(t, t.TempDir())
-	_, err := k.declare(c, "")
+	_, err := k.applyTopic(c, "")
 	must(t, err)
 	add := func(name, value string) error {
-		ctx, cancel := context.WithTimeout(within(t), 30*time.Second)
+		ctx, cancel := context.WithTimeout(testContext(t), 30*time.Second)
 		defer cancel()
 		e := client.Event{ID: "mine", Type: "Paid", Metadata: map[string]string{name: value}}
 		_, err := c.Append(ctx, client.Append{Topic: k.topic, Key: name, Events: []client.Event{e}})
 		return err
 	}
-	if err := add(kafka.ExpectsName, "5"); client.CodeOf(err) != client.CodeInvalid || !strings.Contains(err.Error(), "is reserved") {
+	if err := add(kafka.ExpectedRevisionName, "5"); client.CodeOf(err) != client.CodeInvalid || !strings.Contains(err.Error(), "is reserved") {
 		t.Errorf("%v", err)
 	}
 	must(t, add(kafka.HeadersName, `[["ce_id","other"],["Content-Type","text/plain"],["order","3"]]`))
-	r := k.client(kgo.ConsumeTopics(k.topic), kgo.FetchIsolationLevel(kgo.ReadCommitted())).PollRecords(within(t), 1).Records()[0]
+	r := k.client(kgo.ConsumeTopics(k.topic), kgo.FetchIsolationLevel(kgo.ReadCommitted())).PollRecords(testContext(t), 1).Records()[0]
 	var extra []string
 	for _, h := range r.Headers {
 		if h.Key == "ce_id" || !kafka.IsAttribute(&h) {

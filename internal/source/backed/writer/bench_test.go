@@ -17,9 +17,9 @@ import (
 const callers = 256
 
 // data is the payload of each event or record.
-var data = []byte(`{"order":"0123456789","total":12.5,"lines":[{"sku":"a-1","n":2},{"sku":"b-2","n":1}],"note":"` + string(make256()) + `"}`)
+var data = []byte(`{"order":"0123456789","total":12.5,"lines":[{"sku":"a-1","n":2},{"sku":"b-2","n":1}],"note":"` + string(benchPayload()) + `"}`)
 
-func make256() []byte {
+func benchPayload() []byte {
 	b := make([]byte, 128)
 	for i := range b {
 		b[i] = 'a' + byte(i%26)
@@ -29,10 +29,10 @@ func make256() []byte {
 
 // BenchmarkAppend measures concurrent appends to a Kafka-backed topic.
 func BenchmarkAppend(b *testing.B) {
-	k := newRig(b)
+	k := newKafkaFixture(b)
 	k.topic += fmt.Sprint(b.N)
 	_, c := start(b, b.TempDir())
-	if _, err := k.declare(c, ", partitions: 3"); err != nil {
+	if _, err := k.applyTopic(c, ", partitions: 3"); err != nil {
 		b.Fatal(err)
 	}
 	if _, err := k.append(c, "first", "first", client.None()); err != nil {
@@ -40,7 +40,7 @@ func BenchmarkAppend(b *testing.B) {
 	}
 	b.SetBytes(int64(len(data)))
 	b.ResetTimer()
-	together(b.N, func(i int) error {
+	runConcurrently(b.N, func(i int) error {
 		_, err := c.Append(context.Background(), client.Append{Topic: k.topic, Key: fmt.Sprint(i % 100_000), Events: []client.Event{{Type: "Paid", Data: data}}})
 		return err
 	}, b)
@@ -50,16 +50,16 @@ func BenchmarkAppend(b *testing.B) {
 // of all callers and of half of them. Appends behave like the latter: one half is written while the other is read back.
 func BenchmarkFranz(b *testing.B) {
 	for _, size := range []int{callers, callers / 2} {
-		b.Run(fmt.Sprint(size), func(b *testing.B) { franz(b, size) })
+		b.Run(fmt.Sprint(size), func(b *testing.B) { benchmarkFranz(b, size) })
 	}
 }
 
-func franz(b *testing.B, size int) {
-	k := newRig(b)
+func benchmarkFranz(b *testing.B, size int) {
+	k := newKafkaFixture(b)
 	k.topic += fmt.Sprint(b.N)
-	k.make(3)
+	k.createTopic(3)
 	c := k.client(kgo.TransactionalID(k.topic), kgo.ProducerLinger(0), kgo.ProducerBatchCompression(kgo.Lz4Compression()))
-	ctx := within(b)
+	ctx := testContext(b)
 	transact := func(n, from int) {
 		must(b, c.BeginTransaction())
 		records := make([]*kgo.Record, n)
@@ -77,7 +77,7 @@ func franz(b *testing.B, size int) {
 	}
 }
 
-func together(n int, do func(i int) error, b *testing.B) {
+func runConcurrently(n int, do func(i int) error, b *testing.B) {
 	var all sync.WaitGroup
 	var next atomic.Int64
 	for range callers {
@@ -95,9 +95,9 @@ func together(n int, do func(i int) error, b *testing.B) {
 
 // TestLatency measures the latency of a single caller.
 func TestLatency(t *testing.T) {
-	k := newRig(t)
+	k := newKafkaFixture(t)
 	_, c := start(t, t.TempDir())
-	_, err := k.declare(c, "")
+	_, err := k.applyTopic(c, "")
 	must(t, err)
 	for i := range 20 {
 		began := time.Now()

@@ -14,15 +14,15 @@ import (
 	"github.com/gesta-db/gesta/test/testkit"
 )
 
-// TestTwoClustersTakeTurns lets two clusters increment a counter in the same stream. No number may be used twice, and
+// TestTwoClustersWriteSameStream lets two clusters increment a counter in the same stream. No number may be used twice, and
 // no append may be overtaken.
-func TestTwoClustersTakeTurns(t *testing.T) {
+func TestTwoClustersWriteSameStream(t *testing.T) {
 	const each = 2
-	k := newRig(t)
+	k := newKafkaFixture(t)
 	var clusters []*client.Client
 	for range 2 {
 		_, c := start(t, t.TempDir())
-		_, err := k.declare(c, ", partitions: 2, transactional_id: both")
+		_, err := k.applyTopic(c, ", partitions: 2, transactional_id: both")
 		must(t, err)
 		clusters = append(clusters, c)
 	}
@@ -34,7 +34,7 @@ func TestTwoClustersTakeTurns(t *testing.T) {
 				r, err := k.append(c, "counter", fmt.Sprint(n, "-", i), client.Revision(at))
 				switch client.CodeOf(err) {
 				case client.CodeConflict:
-					head, err := c.Head(within(t), k.topic, "counter")
+					head, err := c.Head(testContext(t), k.topic, "counter")
 					if err != nil {
 						t.Error(err)
 						return
@@ -66,24 +66,24 @@ func TestTwoClustersTakeTurns(t *testing.T) {
 
 // TestEventReportsKafkaPosition appends an event that requests its partition and offset and has a custom header.
 func TestEventReportsKafkaPosition(t *testing.T) {
-	k := newRig(t)
-	k.make(1, "retention.ms=-1")
+	k := newKafkaFixture(t)
+	k.createTopic(1, "retention.ms=-1")
 	_, c := start(t, t.TempDir())
-	_, err := k.declare(c, "")
+	_, err := k.applyTopic(c, "")
 	must(t, err)
 	k.write("other", "x")
 	for range 2 {
 		e := client.Event{ID: "a", Type: "Paid", Metadata: map[string]string{"kafka_offset": "", "kafka_headers": `[["order","3"]]`}}
-		_, err = c.Append(within(t), client.Append{Topic: k.topic, Key: "7", Events: []client.Event{e}})
+		_, err = c.Append(testContext(t), client.Append{Topic: k.topic, Key: "7", Events: []client.Event{e}})
 		must(t, err)
 	}
-	r := c.Read(within(t), client.StreamScope(k.topic, "7"), client.ReadOptions{})
+	r := c.Read(testContext(t), client.StreamScope(k.topic, "7"), client.ReadOptions{})
 	defer r.Close()
 	got, err := r.Next()
 	must(t, err)
 	consumer := k.client(kgo.ConsumeTopics(k.topic), kgo.FetchIsolationLevel(kgo.ReadCommitted()))
 	for {
-		for _, record := range consumer.PollFetches(within(t)).Records() {
+		for _, record := range consumer.PollFetches(testContext(t)).Records() {
 			if string(record.Key) != "7" {
 				continue
 			}
@@ -102,10 +102,10 @@ func TestEventReportsKafkaPosition(t *testing.T) {
 // order them as one that followed the topic, and must accept appends although no partitioner matches.
 func TestKeysInSeveralPartitions(t *testing.T) {
 	const partitions, keys, records = 4, 3, 24
-	k := newRig(t)
-	k.make(partitions, "retention.ms=-1")
+	k := newKafkaFixture(t)
+	k.createTopic(partitions, "retention.ms=-1")
 	_, live := start(t, t.TempDir())
-	_, err := k.declare(live, "")
+	_, err := k.applyTopic(live, "")
 	must(t, err)
 	_, err = k.append(live, "first", "first", client.None())
 	must(t, err)
@@ -114,11 +114,11 @@ func TestKeysInSeveralPartitions(t *testing.T) {
 	for i := range records {
 		r := &kgo.Record{Topic: k.topic, Partition: random.Int32N(partitions), Key: fmt.Append(nil, i%keys), Value: fmt.Append(nil, i)}
 		r.Timestamp = written.Add(time.Duration(i+1) * time.Millisecond)
-		must(t, producer.ProduceSync(within(t), r).FirstErr())
+		must(t, producer.ProduceSync(testContext(t), r).FirstErr())
 		testkit.Eventually(t, "the record is ingested", func() bool { return len(k.read(live, client.ReadOptions{})) == i+2 })
 	}
 	_, late := start(t, t.TempDir())
-	_, err = k.declare(late, "")
+	_, err = k.applyTopic(late, "")
 	must(t, err)
 	testkit.Eventually(t, "the late cluster has caught up", func() bool { return len(k.read(late, client.ReadOptions{})) == 1+records })
 	if got, want := k.read(late, client.ReadOptions{}), k.read(live, client.ReadOptions{}); !slices.Equal(got, want) {

@@ -20,8 +20,8 @@ type Connector struct {
 	spec    *resource.KafkaTopic
 }
 
-// Read returns a Connector that wraps source.
-func Read(source source.Connector, of *resource.KafkaTopic, text func(resource.Text) (string, error)) (*Connector, error) {
+// NewConnector returns a Connector that wraps source.
+func NewConnector(source source.Connector, of *resource.KafkaTopic, text func(resource.Text) (string, error)) (*Connector, error) {
 	cluster, err := kafka.New(&of.KafkaCluster, text)
 	if err != nil {
 		return nil, err
@@ -31,7 +31,7 @@ func Read(source source.Connector, of *resource.KafkaTopic, text func(resource.T
 
 // Open implements source.Connector. If nothing has been read yet, it creates or configures the Kafka topic. Later it
 // only verifies the configuration, because a recreated topic would have a different history.
-func (f *Connector) Open(ctx context.Context, at source.Cursor) (source.Feed, error) {
+func (f *Connector) Open(ctx context.Context, at source.Checkpoint) (source.Feed, error) {
 	verify := f.verify
 	if len(at) == 0 {
 		verify = f.prepare
@@ -58,7 +58,7 @@ func (f *Connector) prepare(ctx context.Context) error {
 	if found == nil {
 		return f.cluster.Create(ctx, f.spec.Topic, f.spec.Partitions, unlimitedRetention)
 	}
-	if limited(found) {
+	if onlyRetentionLimited(found) {
 		if err := f.cluster.Configure(ctx, f.spec.Topic, map[string]string{"retention.ms": "-1", "retention.bytes": "-1"}); err != nil {
 			return stop(fmt.Errorf("%w (failed to alter the topic configuration: %w)", CheckRetention(f.spec.Topic, found), err))
 		}
@@ -67,7 +67,7 @@ func (f *Connector) prepare(ctx context.Context) error {
 	return stop(CheckRetention(f.spec.Topic, found))
 }
 
-// verify returns a *source.Stop if the topic's configuration allows Kafka to delete records.
+// verify returns a *source.StopError if the topic's configuration allows Kafka to delete records.
 func (f *Connector) verify(ctx context.Context) error {
 	found, err := describe(ctx, f.cluster, f.spec.Topic)
 	if err != nil || found == nil {
@@ -80,7 +80,7 @@ func stop(err error) error {
 	if err == nil {
 		return nil
 	}
-	return &source.Stop{Message: err.Error()}
+	return &source.StopError{Message: err.Error()}
 }
 
 // Check implements source.Checker. It does not modify the Kafka topic.
@@ -94,7 +94,7 @@ func (f *Connector) Check(ctx context.Context) (notes []string, err error) {
 		return nil, err
 	case found == nil:
 		return []string{"topic " + f.spec.Topic + " will be created in Kafka with unlimited retention"}, nil
-	case limited(found):
+	case onlyRetentionLimited(found):
 		return []string{fmt.Sprintf("Kafka topic %s has limited retention (retention.ms=%s, retention.bytes=%s); both will be set to -1 (unlimited)",
 			f.spec.Topic, found.Settings["retention.ms"], found.Settings["retention.bytes"])}, nil
 	}
@@ -133,7 +133,7 @@ type monitoredFeed struct {
 // still open in two consecutive polls.
 func (w *monitoredFeed) watch(ctx context.Context) {
 	defer errs.Contain(ctx)
-	before := map[kafka.Open]bool{}
+	before := map[kafka.OpenTransaction]bool{}
 	for ticks := time.NewTicker(pollInterval); ; {
 		select {
 		case <-ctx.Done():
@@ -141,11 +141,11 @@ func (w *monitoredFeed) watch(ctx context.Context) {
 			return
 		case <-ticks.C:
 		}
-		open, err := w.connector.cluster.Blocked(ctx, w.connector.spec.Topic)
+		open, err := w.connector.cluster.OpenTransactions(ctx, w.connector.spec.Topic)
 		if err != nil {
 			continue // the feed itself reports connection errors
 		}
-		now, blocked := map[kafka.Open]bool{}, []string(nil)
+		now, blocked := map[kafka.OpenTransaction]bool{}, []string(nil)
 		for _, o := range open {
 			if now[o] = true; before[o] {
 				blocked = append(blocked, o.String())

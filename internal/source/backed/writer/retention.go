@@ -22,8 +22,8 @@ func describe(ctx context.Context, cluster *kafka.Cluster, name string) (*kafka.
 	return t, err
 }
 
-// limited reports whether retention limits are the topic's only unsuitable settings.
-func limited(t *kafka.Topic) bool {
+// onlyRetentionLimited reports whether retention limits are the topic's only unsuitable settings.
+func onlyRetentionLimited(t *kafka.Topic) bool {
 	return t.Settings["cleanup.policy"] == "delete" && (t.Settings["retention.ms"] != "-1" || t.Settings["retention.bytes"] != "-1")
 }
 

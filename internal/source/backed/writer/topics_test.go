@@ -23,10 +23,10 @@ import (
 	"github.com/gesta-db/gesta/test/servers"
 )
 
-// until waits for a condition that is expected shortly.
-func until(t testing.TB, what string, is func() bool) {
+// waitFor waits for a condition that is expected shortly.
+func waitFor(t testing.TB, what string, is func() bool) {
 	t.Helper()
-	for ctx := within(t); !is(); {
+	for ctx := testContext(t); !is(); {
 		select {
 		case <-ctx.Done():
 			t.Fatal("timed out waiting until " + what)
@@ -36,9 +36,9 @@ func until(t testing.TB, what string, is func() bool) {
 }
 
 // setting returns one of the Kafka topic's settings.
-func (k *rig) setting(name string) string {
+func (k *kafkaFixture) setting(name string) string {
 	k.t.Helper()
-	all, err := k.admin.DescribeTopicConfigs(within(k.t), k.topic)
+	all, err := k.admin.DescribeTopicConfigs(testContext(k.t), k.topic)
 	must(k.t, err)
 	for _, of := range all {
 		for _, one := range of.Configs {
@@ -54,14 +54,14 @@ func (k *rig) setting(name string) string {
 // retention, and that a compacted topic is rejected. Records without a value become events, and keys use the other
 // producers' partitions.
 func TestExistingTopics(t *testing.T) {
-	k := newRig(t)
+	k := newKafkaFixture(t)
 	_, c := start(t, t.TempDir())
-	k.make(5, "retention.ms=604800000")
+	k.createTopic(5, "retention.ms=604800000")
 	for i := range 50 {
 		k.write(fmt.Sprint("key", i), "1")
 	}
-	must(t, k.ProduceSync(within(t), &kgo.Record{Topic: k.topic, Key: []byte("key0")}).FirstErr())
-	notes, err := k.declare(c, "")
+	must(t, k.ProduceSync(testContext(t), &kgo.Record{Topic: k.topic, Key: []byte("key0")}).FirstErr())
+	notes, err := k.applyTopic(c, "")
 	if must(t, err); !strings.Contains(strings.Join(notes, "\n"), "both will be set to -1") {
 		t.Errorf("notes: %q", notes)
 	}
@@ -79,34 +79,34 @@ func TestExistingTopics(t *testing.T) {
 	}
 	old := k.topic
 	k.topic += "-compacted"
-	k.make(1, "cleanup.policy=compact")
-	if _, err := k.declare(c, ""); client.CodeOf(err) != client.CodeInvalid || !strings.Contains(err.Error(), "compacted") {
+	k.createTopic(1, "cleanup.policy=compact")
+	if _, err := k.applyTopic(c, ""); client.CodeOf(err) != client.CodeInvalid || !strings.Contains(err.Error(), "compacted") {
 		t.Errorf("%v", err)
 	}
 	k.topic = old
-	if topic, err := c.Topic(within(t), k.topic); err != nil || topic.Kafka != k.topic {
+	if topic, err := c.Topic(testContext(t), k.topic); err != nil || topic.Kafka != k.topic {
 		t.Errorf("%+v, %v", topic, err)
 	}
 }
 
-// TestMorePartitions verifies that the old partitions are ingested before anything is written with the new partition
+// TestAddedPartitions verifies that the old partitions are ingested before anything is written with the new partition
 // count.
-func TestMorePartitions(t *testing.T) {
-	k := newRig(t)
+func TestAddedPartitions(t *testing.T) {
+	k := newKafkaFixture(t)
 	_, c := start(t, t.TempDir())
-	_, err := k.declare(c, ", partitions: 1")
+	_, err := k.applyTopic(c, ", partitions: 1")
 	must(t, err)
 	const keys = 12
 	for i := range keys {
 		_, err := k.append(c, fmt.Sprint(i), "a", client.None())
 		must(t, err)
 	}
-	known, err := k.admin.UpdatePartitions(within(t), 4, k.topic)
+	known, err := k.admin.UpdatePartitions(testContext(t), 4, k.topic)
 	must(t, err)
 	must(t, known.Error())
 	var elsewhere atomic.Int32
-	until(t, "a record is in a new partition", func() bool {
-		ends, err := k.admin.ListEndOffsets(within(t), k.topic)
+	waitFor(t, "a record is in a new partition", func() bool {
+		ends, err := k.admin.ListEndOffsets(testContext(t), k.topic)
 		must(t, err)
 		for n := int32(1); n < 4; n++ {
 			if o, _ := ends.Lookup(k.topic, n); o.Offset > 1 {
@@ -130,17 +130,17 @@ func TestMorePartitions(t *testing.T) {
 // TestOpenTransaction verifies that another producer's open transaction blocks ingestion. The caller gets an unknown
 // outcome at its deadline, a retry gets the actual outcome, and the status identifies the blocking producer.
 func TestOpenTransaction(t *testing.T) {
-	k := newRig(t)
+	k := newKafkaFixture(t)
 	_, c := start(t, t.TempDir())
-	_, err := k.declare(c, ", partitions: 1")
+	_, err := k.applyTopic(c, ", partitions: 1")
 	must(t, err)
 	_, err = k.append(c, "1", "a", client.None())
 	must(t, err)
 	other := k.client(kgo.TransactionalID(k.topic + "-other"))
 	must(t, other.BeginTransaction())
-	must(t, other.ProduceSync(within(t), &kgo.Record{Topic: k.topic, Key: []byte("2"), Value: []byte("1")}).FirstErr())
+	must(t, other.ProduceSync(testContext(t), &kgo.Record{Topic: k.topic, Key: []byte("2"), Value: []byte("1")}).FirstErr())
 	event := client.Event{ID: "b", Type: "Paid", Data: []byte(`{"id":"b"}`), Metadata: map[string]string{"actor": "ann"}, Tags: []string{"x"}}
-	until(t, "the append is sent to Kafka before its deadline", func() bool {
+	waitFor(t, "the append is sent to Kafka before its deadline", func() bool {
 		soon, cancel := context.WithTimeout(t.Context(), 2*time.Second)
 		defer cancel()
 		_, err = c.Append(soon, client.Append{Topic: k.topic, Key: "1", Events: []client.Event{event}, Expect: client.Revision(1)})
@@ -149,29 +149,29 @@ func TestOpenTransaction(t *testing.T) {
 	if client.CodeOf(err) != client.CodeUnknownOutcome {
 		t.Errorf("%v", err)
 	}
-	until(t, "the status identifies the blocking producer", func() bool {
-		all, err := c.Sources(within(t), k.topic)
+	waitFor(t, "the status identifies the blocking producer", func() bool {
+		all, err := c.Sources(testContext(t), k.topic)
 		must(t, err)
 		return len(all) == 1 && strings.Contains(strings.Join(all[0].Warnings, "\n"), "an open transaction")
 	})
-	must(t, other.EndTransaction(within(t), kgo.TryAbort))
+	must(t, other.EndTransaction(testContext(t), kgo.TryAbort))
 	if r, err := k.append(c, "1", "b", client.Revision(1)); err != nil || r.Streams[0].FirstRevision != 2 {
 		t.Errorf("%+v, %v", r, err)
 	}
 	k.expectSame(c)
 }
 
-// TestTopicIsGone verifies that a topic whose Kafka topic was deleted rejects appends with the reason and remains
+// TestDeletedKafkaTopic verifies that a topic whose Kafka topic was deleted rejects appends with the reason and remains
 // readable.
-func TestTopicIsGone(t *testing.T) {
-	k := newRig(t)
+func TestDeletedKafkaTopic(t *testing.T) {
+	k := newKafkaFixture(t)
 	_, c := start(t, t.TempDir())
-	_, err := k.declare(c, "")
+	_, err := k.applyTopic(c, "")
 	must(t, err)
 	_, err = k.append(c, "1", "a", client.None())
 	must(t, err)
 	kafkatest.DeleteTopic(t, k.admin, k.topic)
-	until(t, "appends are rejected immediately", func() bool {
+	waitFor(t, "appends are rejected immediately", func() bool {
 		soon, cancel := context.WithTimeout(t.Context(), 5*time.Second)
 		defer cancel()
 		_, err := c.Append(soon, client.Append{Topic: k.topic, Key: "1", Events: []client.Event{{Type: "T"}}})
@@ -187,10 +187,10 @@ func TestTopicIsGone(t *testing.T) {
 
 // TestTooLargeForKafka verifies that an event that is too large for Kafka fails without affecting other appends.
 func TestTooLargeForKafka(t *testing.T) {
-	k := newRig(t)
+	k := newKafkaFixture(t)
 	_, c := start(t, t.TempDir())
-	k.make(1, "max.message.bytes=20000", "compression.type=uncompressed")
-	_, err := k.declare(c, "")
+	k.createTopic(1, "max.message.bytes=20000", "compression.type=uncompressed")
+	_, err := k.applyTopic(c, "")
 	must(t, err)
 	large := make([]byte, 100_000)
 	for i := range large {
@@ -203,7 +203,7 @@ func TestTooLargeForKafka(t *testing.T) {
 			if i%5 == 0 {
 				e.Data, want = bytes.Clone(large), client.CodeTooLarge
 			}
-			_, err := c.Append(within(t), client.Append{Topic: k.topic, Key: fmt.Sprint(i), Events: []client.Event{e}})
+			_, err := c.Append(testContext(t), client.Append{Topic: k.topic, Key: fmt.Sprint(i), Events: []client.Event{e}})
 			if client.CodeOf(err) != want {
 				t.Errorf("%d: %v", i, err)
 			}
@@ -215,12 +215,12 @@ func TestTooLargeForKafka(t *testing.T) {
 // TestLargeTransaction verifies that incompressible events which together exceed the topic's batch limit can still
 // share a transaction.
 func TestLargeTransaction(t *testing.T) {
-	k := newRig(t)
-	k.make(1, "retention.ms=-1", "retention.bytes=-1")
+	k := newKafkaFixture(t)
+	k.createTopic(1, "retention.ms=-1", "retention.bytes=-1")
 	of := &resource.KafkaTopic{KafkaCluster: resource.KafkaCluster{Brokers: []string{k.addr}}, Topic: k.topic}
 	there, err := writer.New(backed.Target{ID: k.topic, Topic: k.topic}, of, nil)
 	must(t, err)
-	w, _, err := there.Acquire(within(t))
+	w, _, err := there.Acquire(testContext(t))
 	must(t, err)
 	defer w.Close()
 	all := make([]*event.Commit, 40)
@@ -243,15 +243,15 @@ func TestLargeTransaction(t *testing.T) {
 // once.
 func TestBrokerIsKilled(t *testing.T) {
 	broker, err := servers.StartKafka()
-	servers.Need(t, err)
+	servers.Require(t, err)
 	t.Cleanup(broker.Stop)
-	k := newRig(t)
+	k := newKafkaFixture(t)
 	k.addr = broker.Addr
 	k.Client = k.client()
 	k.admin = adminOf(k.Client)
 	dir := t.TempDir()
 	n, c := start(t, dir)
-	_, err = k.declare(c, ", partitions: 2")
+	_, err = k.applyTopic(c, ", partitions: 2")
 	must(t, err)
 	var done atomic.Int64
 	end, stop := context.WithCancel(t.Context())
@@ -276,15 +276,15 @@ func TestBrokerIsKilled(t *testing.T) {
 			}
 		})
 	}
-	until(t, "some appends have completed", func() bool { return done.Load() > 40 })
+	waitFor(t, "some appends have completed", func() bool { return done.Load() > 40 })
 	broker.Kill()
 	must(t, broker.Start())
 	was := done.Load()
-	until(t, "appends have resumed", func() bool { return done.Load() > was+40 })
+	waitFor(t, "appends have resumed", func() bool { return done.Load() > was+40 })
 	stop()
 	writers.Wait()
 	k.expectSame(c)
-	must(t, n.Close(within(t)))
+	must(t, n.Close(testContext(t)))
 	_, c = start(t, dir)
 	k.expectSame(c)
 	if here := k.read(c, client.ReadOptions{}); int64(len(here)) != done.Load() {

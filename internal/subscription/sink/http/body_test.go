@@ -11,7 +11,7 @@ import (
 
 // TestEndlessResponseBody checks that a delivery does not wait for a response body until its timeout.
 func TestEndlessResponseBody(t *testing.T) {
-	r := receive(t, func(w http.ResponseWriter, request *http.Request) {
+	r := startReceiver(t, func(w http.ResponseWriter, request *http.Request) {
 		_ = http.NewResponseController(w).Flush()
 		<-request.Context().Done()
 	})
@@ -19,7 +19,7 @@ func TestEndlessResponseBody(t *testing.T) {
 	o.timeout = time.Hour
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
-	if err := o.Deliver(ctx, []subscription.Event{at(t, 1, `{}`)}); err != nil || ctx.Err() != nil {
+	if err := o.Deliver(ctx, []subscription.Event{eventAt(t, 1, `{}`)}); err != nil || ctx.Err() != nil {
 		t.Errorf("Deliver returned %v; context error: %v", err, ctx.Err())
 	}
 }

@@ -14,8 +14,8 @@ import (
 	"github.com/gesta-db/gesta/internal/subscription"
 )
 
-// faults classifies HTTP status codes. All others are FaultUnclear.
-var faults = map[int]subscription.Fault{
+// faultByStatus classifies HTTP status codes. All others are FaultUnknown.
+var faultByStatus = map[int]subscription.Fault{
 	http.StatusUnauthorized: subscription.FaultSink, http.StatusForbidden: subscription.FaultSink, http.StatusProxyAuthRequired: subscription.FaultSink,
 	http.StatusTooManyRequests: subscription.FaultSink, http.StatusInsufficientStorage: subscription.FaultSink,
 	http.StatusRequestEntityTooLarge: subscription.FaultSize, http.StatusGone: subscription.FaultStop,
@@ -27,25 +27,25 @@ func isTimeout(status int) bool {
 }
 
 func (o *Sink) statusFailure(resp *http.Response, body []byte, events int) error {
-	f := &subscription.Failure{Fault: faults[resp.StatusCode], Code: itoa(resp.StatusCode), RetryAfter: retryAfter(resp.Header.Get("Retry-After"), time.Now())}
-	words := resp.Status
+	f := &subscription.Failure{Fault: faultByStatus[resp.StatusCode], Code: itoa(resp.StatusCode), RetryAfter: retryAfter(resp.Header.Get("Retry-After"), time.Now())}
+	message := resp.Status
 	switch {
 	case resp.StatusCode/100 == 3:
 		f.Fault = subscription.FaultStop
-		words += ": the webhook redirects to " + resp.Header.Get("Location") + ", and redirects are not followed; change the URL, then resume the subscription"
+		message += ": the webhook redirects to " + resp.Header.Get("Location") + ", and redirects are not followed; change the URL, then resume the subscription"
 	case resp.StatusCode == http.StatusGone:
-		words += ": the webhook no longer accepts events; resume the subscription to continue from its checkpoint"
+		message += ": the webhook no longer accepts events; resume the subscription to continue from its checkpoint"
 	case isTimeout(resp.StatusCode) && events > 1:
 		f.Fault = subscription.FaultSize
 	case o.strict && (resp.StatusCode == http.StatusBadGateway || resp.StatusCode == http.StatusServiceUnavailable):
 		f.Fault = subscription.FaultSink // no other stream can show that this is an outage
-	case f.RetryAfter > 0 && f.Fault == subscription.FaultUnclear:
+	case f.RetryAfter > 0 && f.Fault == subscription.FaultUnknown:
 		f.Fault = subscription.FaultSink
 	}
 	if text := strings.TrimSpace(string(body)); text != "" && utf8.ValidString(text) {
-		words += ": " + text
+		message += ": " + text
 	}
-	f.Message = o.secrets.Redact(words)
+	f.Message = o.secrets.Redact(message)
 	if len(f.Message) > maxMessageBytes {
 		f.Message = strings.ToValidUTF8(f.Message[:maxMessageBytes], "") + "…"
 	}

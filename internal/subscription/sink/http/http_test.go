@@ -27,18 +27,18 @@ import (
 // receiver is a webhook that records its requests.
 type receiver struct {
 	*httptest.Server
-	mu     sync.Mutex
-	got    []*http.Request
-	bodies []string
+	mu       sync.Mutex
+	requests []*http.Request
+	bodies   []string
 }
 
-func receive(t testing.TB, resp http.HandlerFunc) *receiver {
+func startReceiver(t testing.TB, resp http.HandlerFunc) *receiver {
 	t.Helper()
 	r := &receiver{}
 	r.Server = httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, request *http.Request) {
 		body, _ := io.ReadAll(request.Body)
 		r.mu.Lock()
-		r.got, r.bodies = append(r.got, request), append(r.bodies, string(body))
+		r.requests, r.bodies = append(r.requests, request), append(r.bodies, string(body))
 		r.mu.Unlock()
 		if resp != nil {
 			resp(w, request)
@@ -48,26 +48,26 @@ func receive(t testing.TB, resp http.HandlerFunc) *receiver {
 	return r
 }
 
-func secretOf(t resource.Text) (string, error) {
+func resolveSecret(t resource.Text) (string, error) {
 	if t.Secret != "" {
 		return "hidden-" + t.Secret, nil
 	}
 	return t.Value, nil
 }
 
-func try(t testing.TB, url, declared string, withState bool) (*Sink, error) {
+func tryOpen(t testing.TB, url, spec string, withState bool) (*Sink, error) {
 	t.Helper()
 	to := &resource.HTTP{}
-	if err := json.Unmarshal([]byte(declared), to); err != nil {
+	if err := json.Unmarshal([]byte(spec), to); err != nil {
 		t.Fatal(err)
 	}
 	to.URL = resource.Text{Value: url}
-	return Open(&resource.Subscription{To: &resource.To{HTTP: to}, WithState: withState}, secretOf)
+	return Open(&resource.Subscription{To: &resource.To{HTTP: to}, WithState: withState}, resolveSecret)
 }
 
-func open(t testing.TB, url, declared string, withState bool) *Sink {
+func open(t testing.TB, url, spec string, withState bool) *Sink {
 	t.Helper()
-	o, err := try(t, url, declared, withState)
+	o, err := tryOpen(t, url, spec, withState)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -75,7 +75,7 @@ func open(t testing.TB, url, declared string, withState bool) *Sink {
 	return o
 }
 
-func at(t testing.TB, offset uint64, data string) subscription.Event {
+func eventAt(t testing.TB, offset uint64, data string) subscription.Event {
 	t.Helper()
 	rec := eventwire.Event{ID: fmt.Sprint("e", offset), Type: "Paid", Source: "/shop", Data: []byte(data)}
 	d := subscription.Event{Restart: 1767323045000, Recorded: eventwire.AppendRecorded(nil, eventwire.AppendEvent(nil, &rec), offset, offset, []byte("orders"), []byte("k"), 1e18)}
@@ -85,11 +85,11 @@ func at(t testing.TB, offset uint64, data string) subscription.Event {
 	return d
 }
 
-const paid = `{"specversion":"1.0","id":"e1","source":"/shop","type":"Paid","subject":"k","gestatopic":"orders","gestarevision":1,"gestaoffset":1,"gestarecorded":"2001-09-09T01:46:40Z","data":{"total":1.50},"gestarestart":"1767323045000"`
+const paidEventJSON = `{"specversion":"1.0","id":"e1","source":"/shop","type":"Paid","subject":"k","gestatopic":"orders","gestarevision":1,"gestaoffset":1,"gestarecorded":"2001-09-09T01:46:40Z","data":{"total":1.50},"gestarestart":"1767323045000"`
 
 func TestBodies(t *testing.T) {
-	r := receive(t, nil)
-	one, two := at(t, 1, `{"total":1.50}`), at(t, 2, `{"total":2}`)
+	r := startReceiver(t, nil)
+	one, two := eventAt(t, 1, `{"total":1.50}`), eventAt(t, 2, `{"total":2}`)
 	two.State, two.Repeated, two.Late = &event.State{}, true, true
 	two.State.Data = []byte(`{"sum": 3.10}`)
 	const second = `{"specversion":"1.0","id":"e2","source":"/shop","type":"Paid","subject":"k","gestatopic":"orders","gestarevision":2,"gestaoffset":2,"gestarecorded":"2001-09-09T01:46:40Z","data":{"total":2},"gestarestart":"1767323045000","gestarepeated":true,"gestalate":true}`
@@ -100,19 +100,19 @@ func TestBodies(t *testing.T) {
 		mediaType string
 		want      string
 	}{
-		{`{}`, false, []subscription.Event{one}, "application/cloudevents+json", paid + "}"},
-		{`{"batch": 10}`, false, []subscription.Event{one, two}, "application/cloudevents-batch+json", "[" + paid + "}," + second + "]"},
+		{`{}`, false, []subscription.Event{one}, "application/cloudevents+json", paidEventJSON + "}"},
+		{`{"batch": 10}`, false, []subscription.Event{one, two}, "application/cloudevents-batch+json", "[" + paidEventJSON + "}," + second + "]"},
 		{`{}`, true, []subscription.Event{two}, "application/json", `{"event":` + second + `,"state":{"sum": 3.10}}`},
-		{`{"batch": 10}`, true, []subscription.Event{one}, "application/json", `[{"event":` + paid + `},"state":null}]`},
+		{`{"batch": 10}`, true, []subscription.Event{one}, "application/json", `[{"event":` + paidEventJSON + `},"state":null}]`},
 		{`{"body": "{\"order\": key, \"total\": data.total}"}`, false, []subscription.Event{one}, "application/json", `{"order":"k","total":1.50}`},
 		{`{"body": "data.total", "batch": 5}`, false, []subscription.Event{one, two}, "application/json", `[1.50,2]`},
 	} {
 		if err := open(t, r.URL, c.declared, c.withState).Deliver(t.Context(), c.events); err != nil {
 			t.Fatal(err)
 		}
-		last := len(r.got) - 1
-		if got := r.bodies[last]; got != c.want || r.got[last].Header.Get("Content-Type") != c.mediaType {
-			t.Errorf("%s: %s\n%s, want\n%s", c.declared, r.got[last].Header.Get("Content-Type"), got, c.want)
+		last := len(r.requests) - 1
+		if got := r.bodies[last]; got != c.want || r.requests[last].Header.Get("Content-Type") != c.mediaType {
+			t.Errorf("%s: %s\n%s, want\n%s", c.declared, r.requests[last].Header.Get("Content-Type"), got, c.want)
 		}
 	}
 	var f *subscription.Failure
@@ -121,47 +121,47 @@ func TestBodies(t *testing.T) {
 	}
 }
 
-// TestRemovedStream checks that tombstones are posted, unless the custom body needs their data.
-func TestRemovedStream(t *testing.T) {
-	r := receive(t, nil)
-	one, gone := at(t, 1, `{"total":1.50}`), at(t, 2, "")
-	c := event.NewRemoval("orders", "k", "e2", event.Expect{}, time.Unix(1, 0))
+// TestDeletedStream checks that tombstones are posted, unless the custom body needs their data.
+func TestDeletedStream(t *testing.T) {
+	r := startReceiver(t, nil)
+	one, gone := eventAt(t, 1, `{"total":1.50}`), eventAt(t, 2, "")
+	c := event.NewErasureTombstone("orders", "k", "e2", event.Expect{}, time.Unix(1, 0))
 	gone.Recorded = eventwire.AppendRecorded(nil, c.Streams[0].Events[0].Bytes, 2, 2, []byte("orders"), []byte("k"), 1e18)
 	if err := eventwire.ViewRecorded(gone.Recorded, &gone.View); err != nil {
 		t.Fatal(err)
 	}
-	for declared, want := range map[string][]string{
+	for spec, want := range map[string][]string{
 		`{"body": "data.total"}`:                              {"1.50"},
 		`{"body": "data.total", "batch": 5}`:                  {"[1.50]"},
 		`{"body": "{\"type\": type, \"total\": data.total}"}`: {`{"type":"Paid","total":1.50}`, `{"type":"gesta.deleted"}`},
 	} {
 		r.bodies = nil
-		if err := open(t, r.URL, declared, false).Deliver(t.Context(), []subscription.Event{one, gone}); err != nil || !slices.Equal(r.bodies, want) {
-			t.Errorf("%s: %q, %v", declared, r.bodies, err)
+		if err := open(t, r.URL, spec, false).Deliver(t.Context(), []subscription.Event{one, gone}); err != nil || !slices.Equal(r.bodies, want) {
+			t.Errorf("%s: %q, %v", spec, r.bodies, err)
 		}
 	}
 }
 
 func TestIdempotencyKey(t *testing.T) {
-	r := receive(t, nil)
+	r := startReceiver(t, nil)
 	o := open(t, r.URL, `{"body": "key"}`, false)
-	one := at(t, 1, `{}`)
-	moved := at(t, 1, `{}`)
+	one := eventAt(t, 1, `{}`)
+	moved := eventAt(t, 1, `{}`)
 	moved.View.Offset = 7
-	again := at(t, 1, `{}`)
+	again := eventAt(t, 1, `{}`)
 	again.Restart++
-	other := at(t, 1, `{}`)
+	other := eventAt(t, 1, `{}`)
 	other.Subscription = "other_1"
-	for _, e := range []subscription.Event{one, moved, again, at(t, 2, `{}`), other} {
+	for _, e := range []subscription.Event{one, moved, again, eventAt(t, 2, `{}`), other} {
 		if err := o.Deliver(t.Context(), []subscription.Event{e}); err != nil {
 			t.Fatal(err)
 		}
 	}
-	key := func(i int) string { return r.got[i].Header.Get("Idempotency-Key") }
+	key := func(i int) string { return r.requests[i].Header.Get("Idempotency-Key") }
 	if len(key(0)) != 64 || key(0) != key(1) || key(0) == key(2) || key(0) == key(3) || key(0) == key(4) {
 		t.Errorf("%s %s %s %s %s", key(0), key(1), key(2), key(3), key(4))
 	}
-	if h := r.got[2].Header; h.Get("Gesta-Restart") != "1767323045001" || h.Get("Gesta-Revision") != "1" || h.Get("Gesta-Late") != "" {
+	if h := r.requests[2].Header; h.Get("Gesta-Restart") != "1767323045001" || h.Get("Gesta-Revision") != "1" || h.Get("Gesta-Late") != "" {
 		t.Error(h)
 	}
 	if err := open(t, r.URL, `{"batch": 2}`, false).Deliver(t.Context(), []subscription.Event{one}); err != nil || key(5) != "" {
@@ -170,12 +170,12 @@ func TestIdempotencyKey(t *testing.T) {
 }
 
 func TestSignatures(t *testing.T) {
-	r := receive(t, nil)
+	r := startReceiver(t, nil)
 	o := open(t, r.URL, `{"sign": ["whsec_MfKQ9r8GKYqrTwjUPD8ILPZIo2LaLaSw", {"secret": "new"}], "headers": {"Authorization": {"secret": "token"}, "Host": "mail.example", "Content-Type": "text/x"}}`, false)
-	if err := o.Deliver(t.Context(), []subscription.Event{at(t, 1, `{}`)}); err != nil {
+	if err := o.Deliver(t.Context(), []subscription.Event{eventAt(t, 1, `{}`)}); err != nil {
 		t.Fatal(err)
 	}
-	h := r.got[0].Header
+	h := r.requests[0].Header
 	var want []string
 	old, _ := base64.StdEncoding.DecodeString("MfKQ9r8GKYqrTwjUPD8ILPZIo2LaLaSw")
 	for _, key := range [][]byte{old, []byte("hidden-new")} {
@@ -186,22 +186,22 @@ func TestSignatures(t *testing.T) {
 	if h.Get("webhook-signature") != strings.Join(want, " ") || h.Get("webhook-id") != h.Get("Idempotency-Key") {
 		t.Errorf("%v, want %s", h, want)
 	}
-	if h.Get("Authorization") != "hidden-token" || r.got[0].Host != "mail.example" || h.Get("Content-Type") != "text/x" {
-		t.Errorf("%s %v", r.got[0].Host, h)
+	if h.Get("Authorization") != "hidden-token" || r.requests[0].Host != "mail.example" || h.Get("Content-Type") != "text/x" {
+		t.Errorf("%s %v", r.requests[0].Host, h)
 	}
 }
 
 func TestStatuses(t *testing.T) {
 	var status int
 	var header string
-	r := receive(t, func(w http.ResponseWriter, _ *http.Request) {
+	r := startReceiver(t, func(w http.ResponseWriter, _ *http.Request) {
 		w.Header().Set("Location", "https://elsewhere.example/hidden-token")
 		w.Header().Set("Retry-After", header)
 		w.WriteHeader(status)
 		fmt.Fprint(w, "you sent hidden-token")
 	})
 	o := open(t, r.URL, `{"batch": 10, "headers": {"Authorization": {"secret": "token"}}}`, false)
-	one, two := []subscription.Event{at(t, 1, `{}`)}, []subscription.Event{at(t, 1, `{}`), at(t, 2, `{}`)}
+	one, two := []subscription.Event{eventAt(t, 1, `{}`)}, []subscription.Event{eventAt(t, 1, `{}`), eventAt(t, 2, `{}`)}
 	for _, c := range []struct {
 		status int
 		header string
@@ -210,11 +210,11 @@ func TestStatuses(t *testing.T) {
 		wait   time.Duration
 	}{
 		{301, "", one, subscription.FaultStop, 0}, {308, "", one, subscription.FaultStop, 0}, {410, "", one, subscription.FaultStop, 0},
-		{400, "", one, subscription.FaultUnclear, 0}, {404, "", one, subscription.FaultUnclear, 0}, {422, "", one, subscription.FaultUnclear, 0}, {500, "", one, subscription.FaultUnclear, 0},
+		{400, "", one, subscription.FaultUnknown, 0}, {404, "", one, subscription.FaultUnknown, 0}, {422, "", one, subscription.FaultUnknown, 0}, {500, "", one, subscription.FaultUnknown, 0},
 		{401, "", one, subscription.FaultSink, 0}, {403, "", one, subscription.FaultSink, 0}, {407, "", one, subscription.FaultSink, 0},
-		{429, "7", one, subscription.FaultSink, 7 * time.Second}, {503, "7", one, subscription.FaultSink, 7 * time.Second}, {503, "", one, subscription.FaultUnclear, 0},
+		{429, "7", one, subscription.FaultSink, 7 * time.Second}, {503, "7", one, subscription.FaultSink, 7 * time.Second}, {503, "", one, subscription.FaultUnknown, 0},
 		{429, "999999999", one, subscription.FaultSink, time.Hour}, {429, "soon", one, subscription.FaultSink, 0}, {429, "Wed, 21 Oct 2015 07:28:00 GMT", one, subscription.FaultSink, 0},
-		{413, "", two, subscription.FaultSize, 0}, {413, "", one, subscription.FaultSize, 0}, {504, "", two, subscription.FaultSize, 0}, {504, "", one, subscription.FaultUnclear, 0},
+		{413, "", two, subscription.FaultSize, 0}, {413, "", one, subscription.FaultSize, 0}, {504, "", two, subscription.FaultSize, 0}, {504, "", one, subscription.FaultUnknown, 0},
 		{408, "", two, subscription.FaultSize, 0},
 	} {
 		status, header = c.status, c.header
@@ -227,7 +227,7 @@ func TestStatuses(t *testing.T) {
 			t.Errorf("%d: %v", c.status, err)
 		}
 	}
-	for _, method := range r.got {
+	for _, method := range r.requests {
 		if method.Method != http.MethodPost {
 			t.Errorf("a redirect was followed by a %s", method.Method)
 		}
@@ -243,7 +243,7 @@ func TestConnectionRefused(t *testing.T) {
 	var f *subscription.Failure
 	for _, url := range []string{"http://ada:hidden-word@" + l.Addr().String(), "http://nowhere.invalid"} {
 		o := open(t, url, `{}`, false)
-		if err := o.Deliver(t.Context(), []subscription.Event{at(t, 1, `{}`)}); !errors.As(err, &f) || f.Fault != subscription.FaultSink || strings.Contains(err.Error(), "hidden") {
+		if err := o.Deliver(t.Context(), []subscription.Event{eventAt(t, 1, `{}`)}); !errors.As(err, &f) || f.Fault != subscription.FaultSink || strings.Contains(err.Error(), "hidden") {
 			t.Errorf("%s: %+v", url, f)
 		}
 		if o.Reach(t.Context()) == nil {
@@ -252,37 +252,37 @@ func TestConnectionRefused(t *testing.T) {
 	}
 }
 
-func TestAConnectionThatBreaks(t *testing.T) {
-	r := receive(t, func(w http.ResponseWriter, _ *http.Request) { panic(http.ErrAbortHandler) })
+func TestBrokenConnection(t *testing.T) {
+	r := startReceiver(t, func(w http.ResponseWriter, _ *http.Request) { panic(http.ErrAbortHandler) })
 	var f *subscription.Failure
-	if err := open(t, r.URL, `{}`, false).Deliver(t.Context(), []subscription.Event{at(t, 1, `{}`)}); !errors.As(err, &f) || f.Fault != subscription.FaultUnclear {
+	if err := open(t, r.URL, `{}`, false).Deliver(t.Context(), []subscription.Event{eventAt(t, 1, `{}`)}); !errors.As(err, &f) || f.Fault != subscription.FaultUnknown {
 		t.Errorf("%+v", f)
 	}
 }
 
 func TestTimeouts(t *testing.T) {
 	late := make(chan struct{})
-	r := receive(t, func(http.ResponseWriter, *http.Request) { <-late })
+	r := startReceiver(t, func(http.ResponseWriter, *http.Request) { <-late })
 	defer close(late)
 	o := open(t, r.URL, `{"batch": 5}`, false)
 	o.timeout = 50 * time.Millisecond
 	var f *subscription.Failure
-	for events, fault := range map[int]subscription.Fault{1: subscription.FaultUnclear, 2: subscription.FaultSize} {
-		if err := o.Deliver(t.Context(), []subscription.Event{at(t, 1, `{}`), at(t, 2, `{}`)}[:events]); !errors.As(err, &f) || f.Fault != fault {
+	for events, fault := range map[int]subscription.Fault{1: subscription.FaultUnknown, 2: subscription.FaultSize} {
+		if err := o.Deliver(t.Context(), []subscription.Event{eventAt(t, 1, `{}`), eventAt(t, 2, `{}`)}[:events]); !errors.As(err, &f) || f.Fault != fault {
 			t.Errorf("%d events: %+v", events, f)
 		}
 	}
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
-	if err := o.Deliver(ctx, []subscription.Event{at(t, 1, `{}`)}); err == nil {
+	if err := o.Deliver(ctx, []subscription.Event{eventAt(t, 1, `{}`)}); err == nil {
 		t.Error("want the delivery to be canceled")
 	}
 }
 
 func TestReach(t *testing.T) {
-	r := receive(t, nil)
-	if err := open(t, r.URL, `{}`, false).Reach(t.Context()); err != nil || len(r.got) > 0 {
-		t.Errorf("%v, and %d requests", err, len(r.got))
+	r := startReceiver(t, nil)
+	if err := open(t, r.URL, `{}`, false).Reach(t.Context()); err != nil || len(r.requests) > 0 {
+		t.Errorf("%v, and %d requests", err, len(r.requests))
 	}
 	secure := httptest.NewTLSServer(nil)
 	defer secure.Close()
@@ -308,19 +308,19 @@ func TestCustomDefaultTransport(t *testing.T) {
 	usual := http.DefaultTransport
 	t.Cleanup(func() { http.DefaultTransport = usual })
 	http.DefaultTransport = embedded{usual}
-	r := receive(t, nil)
-	if err := open(t, r.URL, `{}`, false).Deliver(t.Context(), []subscription.Event{at(t, 1, `{}`)}); err != nil || len(r.got) != 1 {
-		t.Errorf("%d events arrived: %v", len(r.got), err)
+	r := startReceiver(t, nil)
+	if err := open(t, r.URL, `{}`, false).Deliver(t.Context(), []subscription.Event{eventAt(t, 1, `{}`)}); err != nil || len(r.requests) != 1 {
+		t.Errorf("%d events arrived: %v", len(r.requests), err)
 	}
 }
 
-func TestRefused(t *testing.T) {
+func TestInvalidConfig(t *testing.T) {
 	for _, c := range []struct{ url, declared, want string }{
 		{"ftp://x", `{}`, "to.http.url"}, {"http://", `{}`, "to.http.url"}, {"http://ada:hidden%zz@x", `{}`, "to.http.url"},
 		{"http://x", `{"headers": {"A": "b\nC: d"}}`, "to.http.headers.A"}, {"http://x", `{"headers": {"A b": "c"}}`, "to.http.headers.A b"},
 		{"http://x", `{"sign": "whsec_!"}`, "to.http.sign"}, {"http://x", `{"sign": ""}`, "to.http.sign"}, {"http://x", `{"body": "dat"}`, "to.http.body"},
 	} {
-		if _, err := try(t, c.url, c.declared, false); err == nil || !strings.HasPrefix(err.Error(), c.want) || strings.Contains(err.Error(), "hidden") {
+		if _, err := tryOpen(t, c.url, c.declared, false); err == nil || !strings.HasPrefix(err.Error(), c.want) || strings.Contains(err.Error(), "hidden") {
 			t.Errorf("%s %s: %v", c.url, c.declared, err)
 		}
 	}
@@ -328,8 +328,8 @@ func TestRefused(t *testing.T) {
 
 // A Protobuf message is sent as JSON if a schema describes it.
 func TestMessagesAreSentAsJSON(t *testing.T) {
-	r := receive(t, nil)
-	one := at(t, 1, "\x08\x01")
+	r := startReceiver(t, nil)
+	one := eventAt(t, 1, "\x08\x01")
 	one.View.JSON = func(*eventwire.View) []byte { return []byte(`{"cents":1}`) }
 	if err := open(t, r.URL, `{}`, false).Deliver(t.Context(), []subscription.Event{one}); err != nil {
 		t.Fatal(err)

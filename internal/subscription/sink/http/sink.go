@@ -52,7 +52,7 @@ const (
 // first use. An error means that the definition is invalid.
 func Open(s *resource.Subscription, text func(resource.Text) (string, error)) (*Sink, error) {
 	to := s.To.HTTP
-	o := &Sink{header: http.Header{}, timeout: time.Duration(to.Timeout), withState: s.WithState, strict: s.Order == resource.Strict}
+	o := &Sink{header: http.Header{}, timeout: time.Duration(to.Timeout), withState: s.WithState, strict: s.Order == resource.OrderStrict}
 	o.batch, o.perCommit, o.committed = to.Batch > 0 || to.PerCommit, to.PerCommit, to.Committed
 	if o.timeout <= 0 {
 		o.timeout = defaultTimeout
@@ -198,7 +198,7 @@ func (o *Sink) request(ctx context.Context, method string, m *message) (*http.Re
 		request.Header[name] = values
 	}
 	for name, values := range o.header {
-		if _, ours := m.header[name]; !ours || name == "Content-Type" {
+		if _, isSet := m.header[name]; !isSet || name == "Content-Type" {
 			request.Header[name] = values
 		}
 	}

@@ -15,10 +15,10 @@ import (
 // ingested from, if any. In structured mode, it wraps the record's value, which must already be set.
 func (m *recordBuilder) fillAttributes(r *kgo.Record, of *eventwire.Recorded, e *subscription.Event, room *kafka.HeaderArena) error {
 	origin := of.Metadata[kafka.OriginName]
-	if here := e.Cluster + "/" + of.Topic; origin == "" {
-		origin = here
-	} else if !kafka.HasBeen(origin, here) {
-		origin += " " + here
+	if self := e.Cluster + "/" + of.Topic; origin == "" {
+		origin = self
+	} else if !kafka.OriginContains(origin, self) {
+		origin += " " + self
 	}
 	others := restoreRecord(of)
 	if m.structured && r.Value != nil { // a tombstone must keep its null value, so it is always in binary mode

@@ -13,7 +13,7 @@ import (
 
 // TestContentModes checks that both modes carry the same event, with its original subject and headers.
 func TestContentModes(t *testing.T) {
-	e := made(t, 7, eventwire.Event{
+	e := newEvent(t, 7, eventwire.Event{
 		ID: "e-1", Source: "/crm", Type: "Signed", ContentType: "application/json", Data: []byte(`{"n":1.50}`),
 		Metadata: map[string]string{"actor": "ada", kafka.SubjectName: "42.pdf", kafka.HeadersName: `[["x","1"]]`, metaOffset: "3"},
 	}, "a")
@@ -40,12 +40,12 @@ func TestTombstones(t *testing.T) {
 		{Type: kafka.TombstoneType}, {Type: event.Tombstone}, {Type: "Removed", Metadata: map[string]string{kafka.TombstoneName: "true"}},
 	} {
 		for _, options := range []string{"", ", cloudevents: structured", ", data: data.n, timestamp: data.at", ", data: data", `, data: '{"n": data.n}'`} {
-			r, err := record(t, "topic: t"+options, made(t, 1, of, "a"))
+			r, err := record(t, "topic: t"+options, newEvent(t, 1, of, "a"))
 			if err != nil || r.Value != nil || header(r, "ce_type") != of.Type || header(r, "ce_gestametadata") != "" || !r.Timestamp.Equal(now) {
 				t.Errorf("%s%s: %+v, %v", of.Type, options, r, err)
 			}
 		}
-		if r, err := record(t, `topic: t, data: '{"is": type, "n": data.n}'`, made(t, 1, of, "a")); err != nil || string(r.Value) != `{"is":"`+of.Type+`"}` {
+		if r, err := record(t, `topic: t, data: '{"is": type, "n": data.n}'`, newEvent(t, 1, of, "a")); err != nil || string(r.Value) != `{"is":"`+of.Type+`"}` {
 			t.Errorf("%s with an expression that reads the type: %+v, %v", of.Type, r, err)
 		}
 	}
@@ -53,7 +53,7 @@ func TestTombstones(t *testing.T) {
 
 func TestTimestampRange(t *testing.T) {
 	for _, at := range []string{"1755933141855875", "-5", `"0001-01-01T00:00:00Z"`, `"9999-12-31T00:00:00Z"`} {
-		e := made(t, 1, eventwire.Event{Type: "A", Data: []byte(`{"at":` + at + `}`)}, "a")
+		e := newEvent(t, 1, eventwire.Event{Type: "A", Data: []byte(`{"at":` + at + `}`)}, "a")
 		if r, err := record(t, "topic: t, timestamp: data.at", e); err == nil || !strings.Contains(err.Error(), "is not a valid time") {
 			t.Errorf("%s: %+v, %v", at, r, err)
 		}
@@ -62,8 +62,8 @@ func TestTimestampRange(t *testing.T) {
 
 // TestOldTimestamp checks that a record's timestamp does not count toward its delivery timeout.
 func TestOldTimestamp(t *testing.T) {
-	k, topic := shared(t), fresh()
-	declared, old := "topic: "+topic+", timestamp: data.at", fact{"A", "a", `{"at":1700000000000}`}
+	k, topic := sharedBroker(t), uniqueTopic()
+	declared, old := "topic: "+topic+", timestamp: data.at", testEvent{"A", "a", `{"at":1700000000000}`}
 	kafkatest.CreateTopic(t, k.admin, topic, 1, "retention.ms=-1")
 	s := k.open(declared)
 	s.commit(old)

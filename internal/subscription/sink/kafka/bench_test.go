@@ -15,7 +15,7 @@ import (
 // BenchmarkTransactions compares the sink with a plain client loop that writes the same records to the same broker.
 // They alternate in runs of ten equal transactions. The ratio metric is the sink's throughput relative to the loop.
 func BenchmarkTransactions(b *testing.B) {
-	k, topic, bare := shared(b), fresh(), fresh()
+	k, topic, bare := sharedBroker(b), uniqueTopic(), uniqueTopic()
 	s := k.open("topic: " + topic + ", partitions: 6")
 	if _, err := k.admin.CreateTopic(b.Context(), 6, 1, nil, bare); err != nil {
 		b.Fatal(err)
@@ -26,7 +26,7 @@ func BenchmarkTransactions(b *testing.B) {
 	}
 	defer client.Close()
 	const batch, inRow, rounds = 1000, 10, 6
-	took := map[string]time.Duration{}
+	elapsed := map[string]time.Duration{}
 	count := 0
 	loop := func(records []*kgo.Record) error {
 		if err := client.BeginTransaction(); err != nil {
@@ -43,7 +43,7 @@ func BenchmarkTransactions(b *testing.B) {
 			for i := range events {
 				s.next++
 				data := fmt.Sprintf(`{"customer": "c-%d", "total": %d.50, "items": [{"sku": "a-%d", "n": 1}, {"sku": "b", "n": 2}], "note": "as usual"}`, i, s.next, i)
-				events[i] = made(b, s.next, eventwire.Event{Type: "OrderPlaced", ContentType: "application/json", Data: []byte(data)}, fmt.Sprint("order-", i))
+				events[i] = newEvent(b, s.next, eventwire.Event{Type: "OrderPlaced", ContentType: "application/json", Data: []byte(data)}, fmt.Sprint("order-", i))
 			}
 			count += len(events)
 			records, err := s.builder.records(events, 0, time.Now())
@@ -58,7 +58,7 @@ func BenchmarkTransactions(b *testing.B) {
 				if err := f(); err != nil {
 					b.Fatal(name, err)
 				}
-				took[name] += time.Since(begin)
+				elapsed[name] += time.Since(begin)
 			}
 			turns := []func(){
 				func() {
@@ -89,20 +89,20 @@ func BenchmarkTransactions(b *testing.B) {
 		}
 	}
 	for _, name := range []string{"ledger", "bare"} {
-		b.ReportMetric(float64(count)/took[name].Seconds(), name+"/s")
+		b.ReportMetric(float64(count)/elapsed[name].Seconds(), name+"/s")
 	}
-	b.ReportMetric(took["bare"].Seconds()/took["ledger"].Seconds(), "ratio")
+	b.ReportMetric(elapsed["bare"].Seconds()/elapsed["ledger"].Seconds(), "ratio")
 }
 
 // BenchmarkRecords measures the conversion of events to records.
 func BenchmarkRecords(b *testing.B) {
-	m, err := newRecordBuilder((&kafkaFor{t: b, address: "k:9092"}).subscription("topic: t").To.Kafka, false)
+	m, err := newRecordBuilder((&testBroker{t: b, address: "k:9092"}).subscription("topic: t").To.Kafka, false)
 	if err != nil {
 		b.Fatal(err)
 	}
 	events := make([]subscription.Event, 1000)
 	for i := range events {
-		events[i] = made(b, uint64(i+1), eventwire.Event{Type: "OrderPlaced", ContentType: "application/json", Data: []byte(`{"total": 1}`)}, fmt.Sprint("order-", i))
+		events[i] = newEvent(b, uint64(i+1), eventwire.Event{Type: "OrderPlaced", ContentType: "application/json", Data: []byte(`{"total": 1}`)}, fmt.Sprint("order-", i))
 	}
 	b.ReportAllocs()
 	for b.Loop() {

@@ -24,20 +24,20 @@ const checkID = "gesta-check-"
 
 // check verifies that the brokers provide everything that delivery needs, without writing records. The checks run
 // concurrently, because the caller of apply is waiting.
-func (c *common) check(ctx context.Context, at configuredCluster) (notes []string, err error) {
+func (c *baseSink) check(ctx context.Context, at configuredCluster) (notes []string, err error) {
 	var checks []func() error
 	var checkpointTopic *kafka.Topic
-	if c.to.Exact() {
+	if c.config.IsExactlyOnce() {
 		checks = append(checks,
 			func() error { return checkTransactions(ctx, at) },
 			func() (err error) {
-				checkpointTopic, err = checkTopic(ctx, at, c.to.Cursors, partitions, minimalSettings, "READ", "WRITE", "DESCRIBE", "DESCRIBE_CONFIGS")
+				checkpointTopic, err = checkTopic(ctx, at, c.config.Cursors, partitions, minimalSettings, "READ", "WRITE", "DESCRIBE", "DESCRIBE_CONFIGS")
 				return err
 			})
 	}
 	if c.builder.topic != "" {
 		checks = append(checks, func() error {
-			found, err := checkTopic(ctx, at, c.builder.topic, c.to.Partitions, nil, "WRITE", "DESCRIBE")
+			found, err := checkTopic(ctx, at, c.builder.topic, c.config.Partitions, nil, "WRITE", "DESCRIBE")
 			if err == nil && found != nil {
 				notes, err = c.builder.validateTopic(found)
 			}
@@ -50,7 +50,7 @@ func (c *common) check(ctx context.Context, at configuredCluster) (notes []strin
 	if checkpointTopic != nil && checkpointTopic.SettingsErr != nil {
 		notes = append(notes, fmt.Sprintf("%s; make sure that the topic is compacted, or it will lose checkpoints", checkpointTopic.SettingsErr))
 	}
-	if c.to.Exact() {
+	if c.config.IsExactlyOnce() {
 		notes = append(notes, "Kafka consumers must use isolation.level=read_committed to see each event exactly once")
 	}
 	return notes, nil
@@ -60,8 +60,8 @@ func (c *common) check(ctx context.Context, at configuredCluster) (notes []strin
 func runChecks(checks []func() error) error {
 	results := make([]error, len(checks))
 	var asked sync.WaitGroup
-	for i, ask := range checks {
-		asked.Go(func() { results[i] = errs.Guard(ask) })
+	for i, check := range checks {
+		asked.Go(func() { results[i] = errs.Guard(check) })
 	}
 	asked.Wait()
 	return cmp.Or(results...)
@@ -88,9 +88,9 @@ func checkTopic(ctx context.Context, at configuredCluster, name string, partitio
 		return nil, err
 	}
 	if found == nil {
-		return nil, at.MayCreate(ctx, name, partitions, settings)
+		return nil, at.CheckCreate(ctx, name, partitions, settings)
 	}
-	if missing := found.Lacks(permissions...); len(missing) > 0 {
+	if missing := found.MissingOperations(permissions...); len(missing) > 0 {
 		return nil, &subscription.Failure{Fault: subscription.FaultSink, Message: fmt.Sprintf("the Kafka user lacks permissions on topic %s: %s", name, strings.Join(missing, ", "))}
 	}
 	if settings != nil {

@@ -17,7 +17,7 @@ import (
 )
 
 // check runs the checks of an apply.
-func (k *kafkaFor) check(declared string, text func(resource.Text) (string, error)) ([]string, error) {
+func (k *testBroker) check(declared string, text func(resource.Text) (string, error)) ([]string, error) {
 	k.t.Helper()
 	r, err := Open(k.subscription(declared), text)
 	if err != nil {
@@ -35,7 +35,7 @@ func (k *kafkaFor) check(declared string, text func(resource.Text) (string, erro
 
 // TestCheck checks that unusable configurations are reported at apply time, and that the check creates nothing.
 func TestCheck(t *testing.T) {
-	k, topic, compacted, small := shared(t), fresh(), fresh(), fresh()
+	k, topic, compacted, small := sharedBroker(t), uniqueTopic(), uniqueTopic(), uniqueTopic()
 	kafkatest.CreateTopic(t, k.admin, compacted, 1, "cleanup.policy=compact")
 	kafkatest.CreateTopic(t, k.admin, small, 1, "max.message.bytes=1000", "retention.ms=3600000")
 	for _, c := range []struct{ declared, notes, problem string }{
@@ -62,8 +62,8 @@ func TestCheck(t *testing.T) {
 // TestPermissions grants ACLs one by one and checks that each missing permission is named.
 func TestPermissions(t *testing.T) {
 	t.Parallel()
-	b, err := servers.StartKafka(secured...)
-	servers.Need(t, err)
+	b, err := servers.StartKafka(securedBrokerSettings...)
+	servers.Require(t, err)
 	defer b.Stop()
 	password := "wrong"
 	text := func(t resource.Text) (string, error) {
@@ -73,8 +73,8 @@ func TestPermissions(t *testing.T) {
 		return t.Value, nil
 	}
 	const as = ", sasl: {mechanism: PLAIN, user: gesta, password: {secret: p}}"
-	k := &kafkaFor{t: t, address: b.Addr}
-	admin := k.as("admin", "admin-pw")
+	k := &testBroker{t: t, address: b.Addr}
+	admin := k.adminAs("admin", "admin-pw")
 	try := func(want string) {
 		t.Helper()
 		for begun := time.Now(); ; <-time.After(50 * time.Millisecond) { // ACLs take effect after a short delay
@@ -121,20 +121,20 @@ func TestPermissions(t *testing.T) {
 	s := &sink{TxSink: r.TxSink.(*TxSink), t: t, lane: subscription.Lane{Subscription: "a"}}
 	s.load()
 	for begun, n := time.Now(), 0; time.Since(begun) < 9*time.Second; n++ {
-		s.commit(fact{"A", "a", fmt.Sprint(n)})
+		s.commit(testEvent{"A", "a", fmt.Sprint(n)})
 	}
 
 	// The brokers expire an ID that is idle for a few seconds. The worker must then reload its checkpoint and continue.
 	for there := true; there; <-time.After(100 * time.Millisecond) {
-		found, err := admin.DescribeTransactions(t.Context(), idOf(s.lane))
+		found, err := admin.DescribeTransactions(t.Context(), transactionalID(s.lane))
 		if err != nil {
 			t.Fatal(err)
 		}
-		there = found[idOf(s.lane)].Err == nil
+		there = found[transactionalID(s.lane)].Err == nil
 	}
-	if err := s.try(fact{"A", "a", "late"}); !errors.Is(err, subscription.ErrMoved) {
+	if err := s.try(testEvent{"A", "a", "late"}); !errors.Is(err, subscription.ErrCheckpointConflict) {
 		t.Errorf("worker with an expired ID: %v", err)
 	}
 	s.load()
-	s.commit(fact{"A", "a", "late"})
+	s.commit(testEvent{"A", "a", "late"})
 }

@@ -36,8 +36,8 @@ const (
 	headerCounter = "counter"
 	headerPaused  = "paused"
 	headerTopic   = "topic"
-	headerBy      = "by"
-	headerApart   = "apart"
+	headerWriter  = "by"
+	headerSplit   = "apart"
 )
 
 const (
@@ -48,27 +48,27 @@ const (
 	partitions = 8
 )
 
-// keyOf returns the key of a lane's checkpoint record.
-func keyOf(l subscription.Lane) string {
+// checkpointKey returns the key of a lane's checkpoint record.
+func checkpointKey(l subscription.Lane) string {
 	return fmt.Sprintf("%s/%d/%d", l.Subscription, l.Shard, l.Number)
 }
 
-// idOf returns a lane's transactional ID.
-func idOf(l subscription.Lane) string {
+// transactionalID returns a lane's transactional ID.
+func transactionalID(l subscription.Lane) string {
 	return fmt.Sprintf("gesta-%s-%d-%d", l.Subscription, l.Shard, l.Number)
 }
 
 // partitionOf returns the partition of a lane's records. The mapping must never change.
 func partitionOf(l subscription.Lane) int32 {
 	h := fnv.New32a()
-	_, _ = h.Write([]byte(keyOf(l))) // never fails
+	_, _ = h.Write([]byte(checkpointKey(l))) // never fails
 	return int32(h.Sum32() % partitions)
 }
 
 // apply applies a record of the checkpoint topic, if it belongs to the lane with the given key.
 func (p *checkpoint) apply(key string, r *kgo.Record) error {
-	rest, ours := strings.CutPrefix(string(r.Key), key)
-	if !ours || rest != "" && rest[0] != '/' {
+	rest, found := strings.CutPrefix(string(r.Key), key)
+	if !found || rest != "" && rest[0] != '/' {
 		return nil
 	}
 	if rest != "" {
@@ -92,9 +92,9 @@ func (p *checkpoint) apply(key string, r *kgo.Record) error {
 			if n, broken := hex.Decode(p.topic[:], h.Value[:min(len(h.Value), 2*len(p.topic))]); broken != nil || n < len(p.topic) {
 				err = fmt.Errorf("invalid topic ID %q", value)
 			}
-		case headerBy:
+		case headerWriter:
 			p.writer = value
-		case headerApart:
+		case headerSplit:
 			p.isSplit = true
 		}
 		if err != nil {
@@ -110,8 +110,8 @@ func (p *checkpoint) row() (subscription.Row, error) {
 	if !p.isSplit {
 		return row, nil
 	}
-	var c subscription.Cursor
-	if err := c.Fold(p.Cursor); err != nil {
+	var c subscription.Checkpoint
+	if err := c.Apply(p.Cursor); err != nil {
 		return row, err
 	}
 	for key, value := range p.splitHolds {
@@ -133,7 +133,7 @@ type hold struct {
 
 // advance returns the checkpoint that has next as its cursor and the given writer, and the records that store it.
 func (p *checkpoint) advance(lane subscription.Lane, topic, writer string, next []byte) (now *checkpoint, records []*kgo.Record, err error) {
-	key := keyOf(lane)
+	key := checkpointKey(lane)
 	now = &checkpoint{Row: subscription.Row{Counter: p.Counter + 1, Cursor: next, Paused: p.Paused}, topic: p.topic, writer: writer}
 	if now.isSplit = len(next) > largeCursor || p.isSplit && len(next) > smallCursor; now.isSplit {
 		if err := now.split(key); err != nil {
@@ -141,7 +141,7 @@ func (p *checkpoint) advance(lane subscription.Lane, topic, writer string, next 
 		}
 	}
 	record := func(key string, value []byte) *kgo.Record {
-		r := &kgo.Record{Topic: topic, Partition: kafka.In(partitionOf(lane)), Key: []byte(key), Value: value}
+		r := &kgo.Record{Topic: topic, Partition: kafka.ForcePartition(partitionOf(lane)), Key: []byte(key), Value: value}
 		records = append(records, r)
 		return r
 	}
@@ -164,8 +164,8 @@ func (p *checkpoint) advance(lane subscription.Lane, topic, writer string, next 
 
 // split moves the holds from the cursor to splitHolds.
 func (p *checkpoint) split(key string) error {
-	var c subscription.Cursor
-	if err := c.Fold(p.Cursor); err != nil {
+	var c subscription.Checkpoint
+	if err := c.Apply(p.Cursor); err != nil {
 		return err
 	}
 	p.splitHolds = make(map[string][]byte, len(c.Holds))
@@ -174,7 +174,7 @@ func (p *checkpoint) split(key string) error {
 		if err != nil {
 			return err
 		}
-		p.splitHolds[fmt.Sprintf("%s/%d/%s/%s", key, at.Alone, at.Topic, at.Key)] = value
+		p.splitHolds[fmt.Sprintf("%s/%d/%s/%s", key, at.EventRevision, at.Topic, at.Key)] = value
 	}
 	c.Holds = nil
 	p.Cursor = c.Encode()
@@ -184,7 +184,7 @@ func (p *checkpoint) split(key string) error {
 func (p *checkpoint) headers() []kgo.RecordHeader {
 	all := []kgo.RecordHeader{
 		{Key: headerCounter, Value: strconv.AppendUint(nil, p.Counter, 10)},
-		{Key: headerBy, Value: []byte(p.writer)},
+		{Key: headerWriter, Value: []byte(p.writer)},
 	}
 	if p.topic != [16]byte{} {
 		all = append(all, kgo.RecordHeader{Key: headerTopic, Value: hex.AppendEncode(nil, p.topic[:])})
@@ -193,7 +193,7 @@ func (p *checkpoint) headers() []kgo.RecordHeader {
 		all = append(all, kgo.RecordHeader{Key: headerPaused, Value: []byte("true")})
 	}
 	if p.isSplit {
-		all = append(all, kgo.RecordHeader{Key: headerApart, Value: []byte("true")})
+		all = append(all, kgo.RecordHeader{Key: headerSplit, Value: []byte("true")})
 	}
 	return all
 }

@@ -24,7 +24,7 @@ var minimalSettings = map[string]string{"cleanup.policy": "compact"}
 // ensureCheckpointTopic creates the checkpoint topic if it is missing, and rejects one whose cleanup policy would lose
 // checkpoints.
 func (l *TxSink) ensureCheckpointTopic(ctx context.Context) error {
-	name := l.to.Cursors
+	name := l.config.Cursors
 	found, err := l.cluster.Topic(ctx, name)
 	if err == nil && found == nil {
 		err = l.cluster.Create(ctx, name, partitions, checkpointSettings)
@@ -71,12 +71,12 @@ func (l *TxSink) takeOver(ctx context.Context, id string, lane subscription.Lane
 	if err != nil {
 		return nil, nil, err
 	}
-	at := kafka.Partition{Topic: l.to.Cursors, Number: partitionOf(lane)}
+	at := kafka.Partition{Topic: l.config.Cursors, Number: partitionOf(lane)}
 	p, mark, err := l.cluster.TakeOver(ctx, id, append(written, at))
 	if err != nil {
 		return nil, nil, err
 	}
-	found, err := l.readTo(ctx, at, mark, keyOf(lane))
+	found, err := l.readTo(ctx, at, mark, checkpointKey(lane))
 	if err != nil {
 		p.Close()
 		return nil, nil, err

@@ -22,7 +22,7 @@ type Cluster interface {
 }
 
 // Producer is the subset of kafka.Producer that a TxSink uses. A record's partition derives from its key, unless it was
-// set with kafka.In. Close may be called during a Commit, which then returns promptly.
+// set with kafka.ForcePartition. Close may be called during a Commit, which then returns promptly.
 type Producer interface {
 	Commit(records []*kgo.Record) error
 	// Settled waits briefly for the previous transaction to complete.

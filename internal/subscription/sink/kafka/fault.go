@@ -41,17 +41,17 @@ var errorClasses = map[int16]errorClass{
 }
 
 // failure classifies an error by its Kafka error code, never by its text.
-func (c *common) failure(err error) error {
-	if subscription.Classified(err) {
+func (c *baseSink) failure(err error) error {
+	if subscription.IsClassified(err) {
 		return err
 	}
 	f := &subscription.Failure{Fault: subscription.FaultSink, Message: err.Error()}
 	var kafkaErr *kerr.Error
 	if errors.As(err, &kafkaErr) {
 		f.Code = strconv.Itoa(int(kafkaErr.Code))
-		if means, is := errorClasses[kafkaErr.Code]; is {
-			f.Fault = means.fault
-			f.Message += "; " + means.hint
+		if class, is := errorClasses[kafkaErr.Code]; is {
+			f.Fault = class.fault
+			f.Message += "; " + class.hint
 		}
 		if kafkaErr.Code == kerr.InvalidTimestamp.Code && c.builder.timestamp != nil {
 			f.Fault = subscription.FaultEvent
@@ -64,13 +64,13 @@ func (c *common) failure(err error) error {
 // topicFaults classifies the errors that can be specific to one topic, for a sink that computes topic names.
 var topicFaults = map[int16]subscription.Fault{
 	kerr.InvalidTopicException.Code:    subscription.FaultEvent, // for example, a.b collides with an existing a_b
-	kerr.TopicAuthorizationFailed.Code: subscription.FaultUnclear,
-	kerr.PolicyViolation.Code:          subscription.FaultUnclear,
+	kerr.TopicAuthorizationFailed.Code: subscription.FaultUnknown,
+	kerr.PolicyViolation.Code:          subscription.FaultUnknown,
 }
 
 // deliveryFailure is like failure, for an attempt to write events. An error for a topic whose name came from an event
 // blocks only that event's stream.
-func (c *common) deliveryFailure(err error) error {
+func (c *baseSink) deliveryFailure(err error) error {
 	failed := c.failure(err)
 	var kafkaErr *kerr.Error
 	var f *subscription.Failure
@@ -82,9 +82,9 @@ func (c *common) deliveryFailure(err error) error {
 	return failed
 }
 
-// fenced reports whether another producer has taken the transactional ID, or the brokers have aborted the transaction.
+// isFenced reports whether another producer has taken the transactional ID, or the brokers have aborted the transaction.
 // The two cases are indistinguishable.
-func fenced(err error) bool {
+func isFenced(err error) bool {
 	return slices.ContainsFunc([]*kerr.Error{
 		kerr.ProducerFenced, kerr.InvalidProducerEpoch, kerr.InvalidProducerIDMapping, kerr.InvalidTxnState, kerr.UnknownProducerID, kerr.TransactionAbortable,
 	}, func(one *kerr.Error) bool { return errors.Is(err, one) })

@@ -14,7 +14,7 @@ import (
 
 // TestFaults checks the classification and the hint for Kafka error codes.
 func TestFaults(t *testing.T) {
-	k := &kafkaFor{t: t, address: "k:9092"}
+	k := &testBroker{t: t, address: "k:9092"}
 	for _, c := range []struct {
 		declared string
 		err      error
@@ -33,7 +33,7 @@ func TestFaults(t *testing.T) {
 		{"", errors.New("no route to pa55word"), subscription.FaultSink, "no route to ***"},
 	} {
 		s := k.subscription("topic: t" + c.declared)
-		common, err := newCommon(s, configuredCluster{})
+		common, err := newBaseSink(s, configuredCluster{})
 		if err != nil {
 			t.Fatal(err)
 		}

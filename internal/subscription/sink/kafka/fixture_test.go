@@ -63,22 +63,22 @@ func TestMain(m *testing.M) {
 	os.Exit(code)
 }
 
-// kafkaFor is a test's handle to the broker.
-type kafkaFor struct {
+// testBroker is a test's handle to the broker.
+type testBroker struct {
 	t       testing.TB
 	address string
 	admin   *kadm.Client
 }
 
-func shared(t testing.TB) *kafkaFor {
+func sharedBroker(t testing.TB) *testBroker {
 	t.Helper()
 	started = true
 	k, err := broker()
-	servers.Need(t, err)
-	return at(t, k.Addr)
+	servers.Require(t, err)
+	return brokerAt(t, k.Addr)
 }
 
-func at(t testing.TB, address string) *kafkaFor {
+func brokerAt(t testing.TB, address string) *testBroker {
 	t.Helper()
 	// By default, the client would remember for five seconds that a topic does not exist.
 	client, err := kgo.NewClient(kgo.SeedBrokers(address), kgo.MetadataMinAge(10*time.Millisecond))
@@ -86,11 +86,11 @@ func at(t testing.TB, address string) *kafkaFor {
 		t.Fatal(err)
 	}
 	t.Cleanup(client.Close)
-	return &kafkaFor{t, address, kadm.NewClient(client)}
+	return &testBroker{t, address, kadm.NewClient(client)}
 }
 
-// secured configures a broker with authentication and ACLs.
-var secured = []string{
+// securedBrokerSettings configures a broker with authentication and ACLs.
+var securedBrokerSettings = []string{
 	"listener.security.protocol.map=PLAINTEXT:SASL_PLAINTEXT,CONTROLLER:PLAINTEXT", "inter.broker.listener.name=PLAINTEXT",
 	"sasl.enabled.mechanisms=PLAIN", "sasl.mechanism.inter.broker.protocol=PLAIN", "connections.max.reauth.ms=4000",
 	"transactional.id.expiration.ms=8000", "transaction.remove.expired.transaction.cleanup.interval.ms=1000",
@@ -99,8 +99,8 @@ var secured = []string{
 	"authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer", "super.users=User:admin;User:ANONYMOUS",
 }
 
-// as returns an admin client that authenticates as the given user.
-func (k *kafkaFor) as(user, password string) *kadm.Client {
+// adminAs returns an admin client that authenticates as the given user.
+func (k *testBroker) adminAs(user, password string) *kadm.Client {
 	k.t.Helper()
 	client, err := kgo.NewClient(kgo.SeedBrokers(k.address), kgo.SASL(plain.Auth{User: user, Pass: password}.AsMechanism()))
 	if err != nil {
@@ -110,14 +110,14 @@ func (k *kafkaFor) as(user, password string) *kadm.Client {
 	return kadm.NewClient(client)
 }
 
-// fresh returns a unique topic name.
-func fresh() string {
+// uniqueTopic returns a unique topic name.
+func uniqueTopic() string {
 	serial++
 	return fmt.Sprint("topic-", serial)
 }
 
 // records returns all records of a topic that are visible to read_committed consumers.
-func (k *kafkaFor) records(topic string) (all []*kgo.Record) {
+func (k *testBroker) records(topic string) (all []*kgo.Record) {
 	k.t.Helper()
 	ctx, cancel := context.WithTimeout(k.t.Context(), time.Minute)
 	defer cancel()
@@ -179,7 +179,7 @@ func header(r *kgo.Record, name string) string {
 }
 
 // subscription returns a subscription to the broker. declared holds the other Kafka sink fields, as YAML.
-func (k *kafkaFor) subscription(declared string) *resource.Subscription {
+func (k *testBroker) subscription(declared string) *resource.Subscription {
 	k.t.Helper()
 	text := fmt.Sprintf(`kind: subscription
 name: orders
@@ -203,20 +203,20 @@ type sink struct {
 	next uint64
 }
 
-func (k *kafkaFor) open(declared string) *sink {
+func (k *testBroker) open(declared string) *sink {
 	k.t.Helper()
 	serial++
 	return k.openAs(subscription.Lane{Subscription: fmt.Sprint("orders_", serial), Shard: 1}, declared)
 }
 
-func (k *kafkaFor) openAs(lane subscription.Lane, declared string) *sink {
+func (k *testBroker) openAs(lane subscription.Lane, declared string) *sink {
 	k.t.Helper()
 	s := &sink{TxSink: k.txSink(declared), t: k.t, lane: lane}
 	s.load()
 	return s
 }
 
-func (k *kafkaFor) txSink(declared string) *TxSink {
+func (k *testBroker) txSink(declared string) *TxSink {
 	k.t.Helper()
 	r, err := Open(k.subscription(declared), plainText)
 	if err != nil {
@@ -243,18 +243,18 @@ func (s *sink) load() {
 	}
 }
 
-// fact is the type, key and data of an event in the topic orders.
-type fact [3]string
+// testEvent is the type, key and data of an event in the topic orders.
+type testEvent [3]string
 
-func (s *sink) events(all ...fact) (out []subscription.Event) {
+func (s *sink) events(all ...testEvent) (out []subscription.Event) {
 	for _, e := range all {
 		s.next++
-		out = append(out, made(s.t, s.next, eventwire.Event{Type: e[0], Data: []byte(e[2])}, e[1]))
+		out = append(out, newEvent(s.t, s.next, eventwire.Event{Type: e[0], Data: []byte(e[2])}, e[1]))
 	}
 	return out
 }
 
-func made(t testing.TB, offset uint64, of eventwire.Event, key string) subscription.Event {
+func newEvent(t testing.TB, offset uint64, of eventwire.Event, key string) subscription.Event {
 	t.Helper()
 	if of.ID == "" {
 		of.ID = fmt.Sprint("e", offset)
@@ -268,7 +268,7 @@ func made(t testing.TB, offset uint64, of eventwire.Event, key string) subscript
 }
 
 // try commits events, with the last offset as the cursor.
-func (s *sink) try(all ...fact) error {
+func (s *sink) try(all ...testEvent) error {
 	before := s.next
 	events := s.events(all...)
 	next := fmt.Append(nil, s.next)
@@ -281,7 +281,7 @@ func (s *sink) try(all ...fact) error {
 	return nil
 }
 
-func (s *sink) commit(all ...fact) {
+func (s *sink) commit(all ...testEvent) {
 	s.t.Helper()
 	if err := s.try(all...); err != nil {
 		s.t.Fatal(err)

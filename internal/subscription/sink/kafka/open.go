@@ -11,66 +11,66 @@ import (
 	"github.com/gesta-db/gesta/internal/subscription"
 )
 
-// common holds the state that Sink and TxSink share.
-type common struct {
-	to      *resource.Kafka
+// baseSink holds the state that Sink and TxSink share.
+type baseSink struct {
+	config  *resource.Kafka
 	builder *recordBuilder
 	topics  *topics
 	encoder *confluent.Encoder // nil if there is no schema registry
 	secrets redact.Redactor
-	at      *configuredCluster // nil if the cluster is simulated
+	brokers *configuredCluster // nil if the cluster is simulated
 }
 
 // Open returns the subscription's sink: a TxSink, or a Sink if exactly-once delivery is disabled. text resolves a
 // literal value or a secret reference. The sink connects on first use. An error means that the definition is invalid.
-func Open(s *resource.Subscription, text func(resource.Text) (string, error)) (subscription.Receiver, error) {
+func Open(s *resource.Subscription, text func(resource.Text) (string, error)) (subscription.OpenedSink, error) {
 	to := s.To.Kafka
-	words, err := saslSecrets(to.SASL, text)
+	secrets, err := saslSecrets(to.SASL, text)
 	if err != nil {
-		return subscription.Receiver{}, err
+		return subscription.OpenedSink{}, err
 	}
 	cluster, err := kafka.New(&to.KafkaCluster, text)
 	if err != nil { // a TLS file on this node is unreadable
-		return subscription.Receiver{}, errs.New(errs.Unavailable, "to.kafka.%w", err).With("field", "to.kafka.tls")
+		return subscription.OpenedSink{}, errs.New(errs.Unavailable, "to.kafka.%w", err).With("field", "to.kafka.tls")
 	}
 	d := configuredCluster{cluster, optionsOf(to)}
-	c, err := newCommon(s, d)
+	c, err := newBaseSink(s, d)
 	if err != nil {
-		return subscription.Receiver{}, err
+		return subscription.OpenedSink{}, err
 	}
 	if c.encoder, err = newEncoder(to, text); err != nil {
-		return subscription.Receiver{}, err
+		return subscription.OpenedSink{}, err
 	}
-	c.secrets, c.at = words, &d
-	if to.Exact() {
-		return subscription.Receiver{TxSink: newTxSink(c, d)}, nil
+	c.secrets, c.brokers = secrets, &d
+	if to.IsExactlyOnce() {
+		return subscription.OpenedSink{TxSink: newTxSink(c, d)}, nil
 	}
-	return subscription.Receiver{Sink: &Sink{common: c, turn: make(chan struct{}, 1)}}, nil
+	return subscription.OpenedSink{Sink: &Sink{baseSink: c, turn: make(chan struct{}, 1)}}, nil
 }
 
 // New returns a TxSink that writes to the given cluster.
 func New(s *resource.Subscription, at Cluster) (*TxSink, error) {
-	c, err := newCommon(s, at)
+	c, err := newBaseSink(s, at)
 	if err != nil {
 		return nil, err
 	}
 	return newTxSink(c, at), nil
 }
 
-func newCommon(s *resource.Subscription, at Cluster) (c common, err error) {
-	c.to = s.To.Kafka
-	_, plain := c.to.Name()
-	c.topics = &topics{at: at, partitions: c.to.Partitions, computed: !plain}
-	c.builder, err = newRecordBuilder(c.to, s.WithState)
+func newBaseSink(s *resource.Subscription, at Cluster) (c baseSink, err error) {
+	c.config = s.To.Kafka
+	_, plain := c.config.Name()
+	c.topics = &topics{admin: at, partitions: c.config.Partitions, computed: !plain}
+	c.builder, err = newRecordBuilder(c.config, s.WithState)
 	return c, err
 }
 
 // Check verifies that events could be written, without writing any. The notes are warnings for the operator.
-func (c *common) Check(ctx context.Context) (notes []string, err error) {
-	if c.at == nil {
+func (c *baseSink) Check(ctx context.Context) (notes []string, err error) {
+	if c.brokers == nil {
 		return nil, nil
 	}
-	if notes, err = c.check(ctx, *c.at); err == nil && c.encoder != nil {
+	if notes, err = c.check(ctx, *c.brokers); err == nil && c.encoder != nil {
 		var more []string
 		more, err = c.encoder.CheckTopic(ctx, c.builder.topic)
 		notes = append(notes, more...)

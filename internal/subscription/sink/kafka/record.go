@@ -138,18 +138,18 @@ func (m *recordBuilder) fill(r *kgo.Record, e *subscription.Event, scope *filter
 	return m.fillAttributes(r, &of, e, headers)
 }
 
-var errNone = errors.New("the expression reads a field that the event does not have")
+var errMissingField = errors.New("the expression reads a field that the event does not have")
 
 // lacksData reports whether an expression failed only because the event is a tombstone, which has no data.
 func lacksData(of *eventwire.Recorded, err error) bool {
-	return errors.Is(err, errNone) && kafka.IsTombstone(&of.Event)
+	return errors.Is(err, errMissingField) && kafka.IsTombstone(&of.Event)
 }
 
 // valueOf evaluates an expression that must have a value.
 func valueOf(x *filter.Value, scope *filter.Scope) (filter.Result, error) {
 	result, err := x.Eval(scope)
 	if err == nil && result.Kind == filter.None {
-		err = fmt.Errorf("%s: %w", x.Field(), errNone)
+		err = fmt.Errorf("%s: %w", x.Field(), errMissingField)
 	}
 	return result, err
 }
@@ -195,8 +195,8 @@ func textOf(r filter.Result) string {
 func (m *recordBuilder) fillKey(r *kgo.Record, of *eventwire.Recorded, scope *filter.Scope) error {
 	if m.key == nil {
 		partition := int32(-1)
-		if r.Key, partition = kafka.Bytes(of.Key); partition >= 0 {
-			r.Partition = kafka.In(partition)
+		if r.Key, partition = kafka.RecordKey(of.Key); partition >= 0 {
+			r.Partition = kafka.ForcePartition(partition)
 		}
 		return nil
 	}

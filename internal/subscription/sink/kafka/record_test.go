@@ -18,7 +18,7 @@ var now = time.Date(2026, 5, 1, 0, 0, 0, 0, time.UTC)
 // record returns the record that a sink configuration builds from an event.
 func record(t *testing.T, declared string, e subscription.Event) (*kgo.Record, error) {
 	t.Helper()
-	s := (&kafkaFor{t: t, address: "k:9092"}).subscription(declared)
+	s := (&testBroker{t: t, address: "k:9092"}).subscription(declared)
 	s.WithState = true
 	m, err := newRecordBuilder(s.To.Kafka, true)
 	if err != nil {
@@ -33,7 +33,7 @@ func record(t *testing.T, declared string, e subscription.Event) (*kgo.Record, e
 
 // TestRecord checks that the value is the unmodified data and that the headers hold the event's attributes.
 func TestRecord(t *testing.T) {
-	e := made(t, 7, eventwire.Event{
+	e := newEvent(t, 7, eventwire.Event{
 		ID: "e-1", Type: "Placed", ContentType: "application/json", Data: []byte(`{"total": 1.50}`), Tags: []string{"eu"},
 		Metadata: map[string]string{"actor": "ada", "correlation_id": "c", "traceparent": "00-1"},
 	}, "a/1")
@@ -81,10 +81,10 @@ func TestRoundTrip(t *testing.T) {
 		want     kgo.Record
 	}{
 		{`a\xff`, "KafkaRecord", []byte("\x00\x00\x00\x00\x01{}"), kgo.Record{Key: []byte("a\xff"), Value: []byte("\x00\x00\x00\x00\x01{}")}},
-		{`\N3`, "KafkaRecord", nil, kgo.Record{Value: []byte{}, Partition: kafka.In(3)}},
+		{`\N3`, "KafkaRecord", nil, kgo.Record{Value: []byte{}, Partition: kafka.ForcePartition(3)}},
 		{"", "KafkaTombstone", nil, kgo.Record{Key: []byte{}}},
 	} {
-		r, err := record(t, "topic: orders", made(t, 1, eventwire.Event{Type: c.typ, Data: c.data, Metadata: metadata}, c.key))
+		r, err := record(t, "topic: orders", newEvent(t, 1, eventwire.Event{Type: c.typ, Data: c.data, Metadata: metadata}, c.key))
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -109,21 +109,21 @@ func TestRoundTrip(t *testing.T) {
 			seen[h.Key] = true
 		}
 	}
-	r, err := record(t, "topic: orders", made(t, 1, eventwire.Event{Type: "A", Metadata: map[string]string{kafka.HeadersName: "mine"}}, "a"))
+	r, err := record(t, "topic: orders", newEvent(t, 1, eventwire.Event{Type: "A", Metadata: map[string]string{kafka.HeadersName: "mine"}}, "a"))
 	if err != nil || header(r, "ce_gestametadata") != `{"kafka_headers":"mine"}` {
 		t.Errorf("user metadata with the same name: %v, %v", r, err)
 	}
 }
 
-// TestRemovedStream checks that a tombstone deletes its key, provided that the key and topic do not depend on data.
-func TestRemovedStream(t *testing.T) {
-	gone := made(t, 7, eventwire.Event{Type: event.Tombstone, Metadata: map[string]string{event.RemovesHistoryName: "true"}}, "a")
+// TestDeletedStream checks that a tombstone deletes its key, provided that the key and topic do not depend on data.
+func TestDeletedStream(t *testing.T) {
+	gone := newEvent(t, 7, eventwire.Event{Type: event.Tombstone, Metadata: map[string]string{event.RemovesHistoryName: "true"}}, "a")
 	for declared, want := range map[string]int{
 		"topic: t, timestamp: data.at, data: data.n": 1,
 		"topic: t, key: data.n":                      0,
 		`topic: "t-{data.region}"`:                   0,
 	} {
-		m, err := newRecordBuilder((&kafkaFor{t: t, address: "k:9092"}).subscription(declared).To.Kafka, false)
+		m, err := newRecordBuilder((&testBroker{t: t, address: "k:9092"}).subscription(declared).To.Kafka, false)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -135,7 +135,7 @@ func TestRemovedStream(t *testing.T) {
 }
 
 func TestExpressions(t *testing.T) {
-	e := made(t, 7, eventwire.Event{
+	e := newEvent(t, 7, eventwire.Event{
 		Type: "Placed", ContentType: "application/json", Data: []byte(`{"n": 1.50, "region": "eu", "at": "2026-01-02T03:04:05Z", "ms": 1700000000000, "none": null}`),
 	}, "a")
 	e.State = &event.State{Payload: event.Payload{Data: []byte(`{"sum": 2.0}`)}}

@@ -47,7 +47,7 @@ func payloadAsJSON(scope *filter.Scope, payload []byte) []byte {
 }
 
 // encode replaces the JSON values of records with Confluent's wire format, if the sink has a schema registry.
-func (c *common) encode(ctx context.Context, records []*kgo.Record) error {
+func (c *baseSink) encode(ctx context.Context, records []*kgo.Record) error {
 	if c.encoder == nil {
 		return nil
 	}
@@ -72,8 +72,8 @@ func (c *common) encode(ctx context.Context, records []*kgo.Record) error {
 
 // encodingFailure blames the event if it does not match the schema, or if it selected a subject that cannot be used.
 // For any other error, delivery waits.
-func (c *common) encodingFailure(err error) error {
-	fixedSubject := c.builder.topic != "" || c.to.ValueSchema != nil && c.to.ValueSchema.Subject != ""
+func (c *baseSink) encodingFailure(err error) error {
+	fixedSubject := c.builder.topic != "" || c.config.ValueSchema != nil && c.config.ValueSchema.Subject != ""
 	if errors.Is(err, confluent.ErrData) || errors.Is(err, confluent.ErrSchema) && !fixedSubject {
 		return subscription.EventFailure(err)
 	}

@@ -24,7 +24,7 @@ const (
 // encoded returns the record that a sink with a schema registry writes for an event.
 func encoded(t *testing.T, r *registrytest.Registry, declared string, e subscription.Event) (*kgo.Record, error) {
 	t.Helper()
-	s := (&kafkaFor{t: t, address: "k:9092"}).txSink(declared + ", schema_registry: {url: '" + r.URL + "'}")
+	s := (&testBroker{t: t, address: "k:9092"}).txSink(declared + ", schema_registry: {url: '" + r.URL + "'}")
 	records, err := s.builder.records([]subscription.Event{e}, 0, now)
 	if err != nil {
 		t.Fatal(err)
@@ -46,7 +46,7 @@ func TestValuesAreEncoded(t *testing.T) {
 		"expression":  {", data: data.order", eventwire.Event{ContentType: jsondata.TypeJSON, Data: []byte(`{"order":` + jsonOrder + `}`)}},
 	} {
 		c.event.Type = "Placed"
-		e := made(t, 1, c.event, "k")
+		e := newEvent(t, 1, c.event, "k")
 		if name == "Protobuf" {
 			e.View.JSON = func(*eventwire.View) []byte { return []byte(jsonOrder) }
 		}
@@ -55,7 +55,7 @@ func TestValuesAreEncoded(t *testing.T) {
 			t.Errorf("%s: %+v, %v", name, got, err)
 		}
 	}
-	if got, err := encoded(t, r, "topic: orders", made(t, 1, eventwire.Event{Type: kafka.TombstoneType}, "k")); err != nil || got.Value != nil {
+	if got, err := encoded(t, r, "topic: orders", newEvent(t, 1, eventwire.Event{Type: kafka.TombstoneType}, "k")); err != nil || got.Value != nil {
 		t.Errorf("tombstone: %+v, %v", got, err)
 	}
 }
@@ -65,7 +65,7 @@ func TestEncodingFaults(t *testing.T) {
 	r.Add(registrytest.Schema{Subject: "orders-value", Text: orderSchema})
 	expect := func(declared, data string, want subscription.Fault) {
 		t.Helper()
-		_, err := encoded(t, r, declared, made(t, 1, eventwire.Event{Type: "Placed", Data: []byte(data)}, "k"))
+		_, err := encoded(t, r, declared, newEvent(t, 1, eventwire.Event{Type: "Placed", Data: []byte(data)}, "k"))
 		if f := (*subscription.Failure)(nil); !errors.As(err, &f) || f.Fault != want {
 			t.Errorf("%s, %q: %#v; want fault %v", declared, data, err, want)
 		}
@@ -82,16 +82,16 @@ func TestEncodingFaults(t *testing.T) {
 
 // TestSinksWriteEncodedValues checks both sinks against a broker.
 func TestSinksWriteEncodedValues(t *testing.T) {
-	k, r, topic := shared(t), registrytest.Start(t), fresh()
+	k, r, topic := sharedBroker(t), registrytest.Start(t), uniqueTopic()
 	declared := "topic: " + topic + ", partitions: 1, schema_registry: {url: '" + r.URL + "'}, value_schema: {format: avro, definition: '" + orderSchema + "'}"
 	s := k.open(declared)
-	s.commit(fact{"Placed", "a", jsonOrder})
+	s.commit(testEvent{"Placed", "a", jsonOrder})
 	plain, err := Open(k.subscription(declared+", exactly_once: false"), plainText)
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer plain.Sink.Close()
-	if err := plain.Sink.Deliver(t.Context(), s.events(fact{"Placed", "b", jsonOrder})); err != nil {
+	if err := plain.Sink.Deliver(t.Context(), s.events(testEvent{"Placed", "b", jsonOrder})); err != nil {
 		t.Fatal(err)
 	}
 	if got := texts(k.records(topic)); got != "a="+avroOrder+" b="+avroOrder {

@@ -25,15 +25,15 @@ var (
 
 func seeds() int { return cmp.Or(*seedsFlag, testkit.Seeds(200)) }
 
-// inMemory is a simulated cluster in which all topics exist.
-type inMemory struct {
+// simulatedCluster is a simulated cluster in which all topics exist.
+type simulatedCluster struct {
 	configuredCluster
-	of *kafkatest.World
+	sim *kafkatest.Simulation
 }
 
-func (m inMemory) Topic(_ context.Context, name string) (*kafka.Topic, error) {
+func (m simulatedCluster) Topic(_ context.Context, name string) (*kafka.Topic, error) {
 	settings := map[string]string{"cleanup.policy": "compact"}
-	return &kafka.Topic{ID: [16]byte{1}, Partitions: int(m.of.Partitions(name)), Settings: settings}, nil
+	return &kafka.Topic{ID: [16]byte{1}, Partitions: int(m.sim.Partitions(name)), Settings: settings}, nil
 }
 
 var simulated = subscription.Lane{Subscription: "orders", Shard: 1}
@@ -53,7 +53,7 @@ type leader struct {
 func (w *simulation) lead(number int) *leader {
 	l := &leader{Process: w.Process(fmt.Sprint("leader ", number)), t: w.t, events: w.events}
 	var err error
-	if l.txSink, err = New(w.k.subscription("topic: "+w.topic), inMemory{configuredCluster{Cluster: l.Cluster()}, w.World}); err != nil {
+	if l.txSink, err = New(w.k.subscription("topic: "+w.topic), simulatedCluster{configuredCluster{Cluster: l.Cluster()}, w.Simulation}); err != nil {
 		w.t.Fatal(err)
 	}
 	l.Go(l.run)
@@ -99,9 +99,9 @@ func (l *leader) deliver(ctx context.Context, row subscription.Row) {
 
 // simulation models leaders that take over from each other.
 type simulation struct {
-	*kafkatest.World
+	*kafkatest.Simulation
 	t      *testing.T
-	k      *kafkaFor
+	k      *testBroker
 	topic  string // as configured
 	events []subscription.Event
 }
@@ -109,7 +109,7 @@ type simulation struct {
 func (w *simulation) run() (seen []string) {
 	all := []*leader{w.lead(1)}
 	for range 100 + w.Random.IntN(300) {
-		if w.Forgot() {
+		if w.HasLostMarker() {
 			w.Step()
 			continue
 		}
@@ -124,7 +124,7 @@ func (w *simulation) run() (seen []string) {
 	for _, l := range all { // the deposed leaders stop
 		l.Kill()
 	}
-	w.Calm = true
+	w.FaultsDisabled = true
 	last := w.lead(len(all) + 1)
 	for steps := 0; !last.done; steps++ {
 		if steps > 5000 {
@@ -146,13 +146,13 @@ func (w *simulation) run() (seen []string) {
 // TestSimulation checks that under any interleaving of leader and broker faults, read_committed consumers see each
 // event once and in order, and that all events arrive once the faults stop.
 func TestSimulation(t *testing.T) {
-	k := &kafkaFor{t: t, address: "nowhere:1"}
+	k := &testBroker{t: t, address: "nowhere:1"}
 	var events []subscription.Event
 	var want []string
 	for i := range simEvents {
 		value := fmt.Sprint(i + 1)
 		want = append(want, value)
-		events = append(events, made(t, uint64(i+1), eventwire.Event{Type: "made", Data: []byte(value)}, "k"))
+		events = append(events, newEvent(t, uint64(i+1), eventwire.Event{Type: "made", Data: []byte(value)}, "k"))
 	}
 	first, count := uint64(1), seeds()
 	if *seed != 0 {
@@ -165,9 +165,9 @@ func TestSimulation(t *testing.T) {
 		for i := range uint64(count) {
 			name := fmt.Sprintf("old brokers %t, topic %s, seed %d", kind.old, kind.topic, first+i)
 			testkit.Bubble(t, func(t *testing.T) {
-				w := &simulation{kafkatest.NewWorld(first+i, map[string]int32{"target": 1, k.subscription("topic: target").To.Kafka.Cursors: partitions}), t, k, kind.topic, events}
+				w := &simulation{kafkatest.NewSimulation(first+i, map[string]int32{"target": 1, k.subscription("topic: target").To.Kafka.Cursors: partitions}), t, k, kind.topic, events}
 				defer w.Stop()
-				if w.Old = kind.old; *seed != 0 {
+				if w.LegacyProtocol = kind.old; *seed != 0 {
 					w.Logf = t.Logf
 				}
 				w.Foreign = w.foreign

@@ -11,7 +11,7 @@ import (
 // Sink writes a subscription's events to Kafka without transactions. An event may be duplicated, but never overtakes an
 // earlier one. Deliveries are serialized.
 type Sink struct {
-	common
+	baseSink
 	turn   chan struct{}
 	writer *kafka.Writer // nil before the first delivery and after a failure
 }
@@ -41,7 +41,7 @@ func (s *Sink) deliver(ctx context.Context, events []subscription.Event) (err er
 		return err
 	}
 	if s.writer == nil {
-		if s.writer, err = s.at.Write(s.at.options...); err != nil {
+		if s.writer, err = s.brokers.Write(s.brokers.options...); err != nil {
 			return err
 		}
 	}

@@ -14,14 +14,14 @@ import (
 
 // TestWithoutTransactions checks that no record overtakes a rejected one in its partition.
 func TestWithoutTransactions(t *testing.T) {
-	k, topic := shared(t), fresh()
+	k, topic := sharedBroker(t), uniqueTopic()
 	r, err := Open(k.subscription("topic: "+topic+", partitions: 1, compression: none, exactly_once: false"), plainText)
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer r.Sink.Close()
 	made := &sink{t: t}
-	first := made.events(fact{"A", "a", "1"}, fact{"A", "a", strings.Repeat("x", 1<<20)}, fact{"A", "a", "3"})
+	first := made.events(testEvent{"A", "a", "1"}, testEvent{"A", "a", strings.Repeat("x", 1<<20)}, testEvent{"A", "a", "3"})
 	var f *subscription.Failure
 	if err := r.Sink.Deliver(t.Context(), first); !errors.As(err, &f) || f.Fault != subscription.FaultSize {
 		t.Errorf("%v", err)
@@ -29,7 +29,7 @@ func TestWithoutTransactions(t *testing.T) {
 	if got := texts(k.records(topic)); got != "" {
 		t.Errorf("records overtook the rejected one: %.100s", got)
 	}
-	for _, events := range [][]subscription.Event{first[:1], first[2:], made.events(fact{"A", "b", "4"}, fact{"A", "c", "5"})} {
+	for _, events := range [][]subscription.Event{first[:1], first[2:], made.events(testEvent{"A", "b", "4"}, testEvent{"A", "c", "5"})} {
 		if err := r.Sink.Deliver(t.Context(), events); err != nil {
 			t.Fatal(err)
 		}
@@ -42,13 +42,13 @@ func TestWithoutTransactions(t *testing.T) {
 // TestFirstDeliveryIsOneBatch checks that a new client, which still has to load the topic's metadata, does not send part of
 // a delivery while it is batching the rest.
 func TestFirstDeliveryIsOneBatch(t *testing.T) {
-	k, topic := shared(t), fresh()
+	k, topic := sharedBroker(t), uniqueTopic()
 	r, err := Open(k.subscription("topic: "+topic+", partitions: 1, compression: none, exactly_once: false"), plainText)
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer r.Sink.Close()
-	facts := append(slices.Repeat([]fact{{"A", "a", "1"}}, 2000), fact{"A", "a", strings.Repeat("x", 1<<20)})
+	facts := append(slices.Repeat([]testEvent{{"A", "a", "1"}}, 2000), testEvent{"A", "a", strings.Repeat("x", 1<<20)})
 	var f *subscription.Failure
 	if err := r.Sink.Deliver(t.Context(), (&sink{t: t}).events(facts...)); !errors.As(err, &f) || f.Fault != subscription.FaultSize {
 		t.Errorf("got %v, want a size failure", err)
@@ -61,7 +61,7 @@ func TestFirstDeliveryIsOneBatch(t *testing.T) {
 // TestQuota checks that throttling by the brokers does not cause a failure.
 func TestQuota(t *testing.T) {
 	t.Parallel() // only with TestPermissions, which has its own broker: the quota applies to all sinks
-	k, topic := shared(t), fresh()
+	k, topic := sharedBroker(t), uniqueTopic()
 	s := k.open("topic: " + topic + ", compression: none")
 	quota := func(remove bool) {
 		t.Helper()
@@ -81,6 +81,6 @@ func TestQuota(t *testing.T) {
 		for i := range data {
 			data[i] = 'a' + byte(noise.IntN(26))
 		}
-		s.commit(fact{"A", "a", string(data)})
+		s.commit(testEvent{"A", "a", string(data)})
 	}
 }

@@ -15,7 +15,7 @@ import (
 
 // topics creates missing destination topics before records are written to them.
 type topics struct {
-	at interface {
+	admin interface {
 		Topic(ctx context.Context, name string) (*kafka.Topic, error)
 		Create(ctx context.Context, name string, partitions int, settings map[string]string) error
 	}
@@ -54,10 +54,10 @@ func (t *topics) has(name string) bool {
 
 // describe returns a topic's metadata, creating the topic if it is missing.
 func (t *topics) describe(ctx context.Context, name string) (*kafka.Topic, error) {
-	found, err := t.at.Topic(ctx, name)
+	found, err := t.admin.Topic(ctx, name)
 	if err == nil && found == nil {
-		if err = t.at.Create(ctx, name, t.partitions, nil); err == nil {
-			found, err = t.at.Topic(ctx, name)
+		if err = t.admin.Create(ctx, name, t.partitions, nil); err == nil {
+			found, err = t.admin.Topic(ctx, name)
 		}
 	}
 	if err != nil {
@@ -81,13 +81,13 @@ func (t *topics) describe(ctx context.Context, name string) (*kafka.Topic, error
 // forbidden reports whether the result of describing a topic with a computed name shows that the user may not write to
 // it. Such a topic must stay out of transactions, which would fail for all other topics too.
 func (t *topics) forbidden(found *kafka.Topic, err error) bool {
-	return t.computed && (errors.Is(err, kerr.TopicAuthorizationFailed) || found != nil && len(found.Lacks("WRITE")) > 0)
+	return t.computed && (errors.Is(err, kerr.TopicAuthorizationFailed) || found != nil && len(found.MissingOperations("WRITE")) > 0)
 }
 
 // allPartitions returns all partitions of those named topics that exist and are not forbidden.
 func (t *topics) allPartitions(ctx context.Context, names []string) (parts []kafka.Partition, err error) {
 	for _, name := range names {
-		found, err := t.at.Topic(ctx, name)
+		found, err := t.admin.Topic(ctx, name)
 		if t.forbidden(found, err) {
 			continue
 		}

@@ -20,7 +20,7 @@ func (restrictedCluster) Topic(_ context.Context, name string) (*kafka.Topic, er
 	case "hidden":
 		return nil, kerr.TopicAuthorizationFailed
 	case "readonly":
-		return &kafka.Topic{Partitions: 1, Rights: []string{"READ", "DESCRIBE"}}, nil
+		return &kafka.Topic{Partitions: 1, AuthorizedOperations: []string{"READ", "DESCRIBE"}}, nil
 	case "open":
 		return &kafka.Topic{Partitions: 1}, nil
 	}
@@ -34,17 +34,17 @@ func (restrictedCluster) Create(_ context.Context, name string, _ int, _ map[str
 
 // TestComputedTopicFaults checks that an unusable topic name from an event does not stop the other streams.
 func TestComputedTopicFaults(t *testing.T) {
-	l, err := New((&kafkaFor{t: t, address: "k:9092"}).subscription(`topic: "{data.to}", cursors: mine`), restrictedCluster{})
+	l, err := New((&testBroker{t: t, address: "k:9092"}).subscription(`topic: "{data.to}", cursors: mine`), restrictedCluster{})
 	if err != nil {
 		t.Fatal(err)
 	}
 	*l.lane(simulated) = laneState{producer: struct{ Producer }{}, checkpoint: &checkpoint{}}
 	for name, want := range map[string]subscription.Fault{
 		"mine": subscription.FaultEvent, "gesta-cursors": subscription.FaultEvent, "__consumer_offsets": subscription.FaultEvent,
-		"web.app": subscription.FaultEvent, "hidden": subscription.FaultUnclear, "readonly": subscription.FaultUnclear,
-		"policy": subscription.FaultUnclear, "down": subscription.FaultSink,
+		"web.app": subscription.FaultEvent, "hidden": subscription.FaultUnknown, "readonly": subscription.FaultUnknown,
+		"policy": subscription.FaultUnknown, "down": subscription.FaultSink,
 	} {
-		err := (&sink{TxSink: l, t: t, lane: simulated}).try(fact{"A", "a", `{"to":"` + name + `"}`})
+		err := (&sink{TxSink: l, t: t, lane: simulated}).try(testEvent{"A", "a", `{"to":"` + name + `"}`})
 		if f := (*subscription.Failure)(nil); !errors.As(err, &f) || f.Fault != want {
 			t.Errorf("%s: got %#v, want fault %d", name, err, want)
 		}

@@ -17,7 +17,7 @@ import (
 
 // TxSink writes a subscription's events to Kafka exactly once. It may be used by several lanes concurrently.
 type TxSink struct {
-	common
+	baseSink
 	cluster Cluster
 	name    string // random writer ID that identifies this sink's checkpoint records
 
@@ -27,8 +27,8 @@ type TxSink struct {
 
 var _ subscription.TxSink = (*TxSink)(nil)
 
-func newTxSink(c common, at Cluster) *TxSink {
-	return &TxSink{common: c, cluster: at, name: rand.Text(), lanes: map[subscription.Lane]*laneState{}}
+func newTxSink(c baseSink, at Cluster) *TxSink {
+	return &TxSink{baseSink: c, cluster: at, name: rand.Text(), lanes: map[subscription.Lane]*laneState{}}
 }
 
 // laneState is the state of a lane whose transactional ID this sink has acquired. It is used by one goroutine at a
@@ -91,7 +91,7 @@ func (l *TxSink) load(ctx context.Context, lane subscription.Lane, h *laneState)
 			return row, err
 		}
 	}
-	p, found, err := l.takeOver(ctx, idOf(lane), lane, h.wrote...)
+	p, found, err := l.takeOver(ctx, transactionalID(lane), lane, h.wrote...)
 	if err != nil {
 		return row, err
 	}
@@ -100,7 +100,7 @@ func (l *TxSink) load(ctx context.Context, lane subscription.Lane, h *laneState)
 	if row, err = found.row(); err != nil || row.Paused {
 		return row, err
 	}
-	if err = h.fencing.check(idOf(lane), foreign); err == nil && topic != nil {
+	if err = h.fencing.check(transactionalID(lane), foreign); err == nil && topic != nil {
 		err = l.checkTopicID(found, topic)
 	}
 	h.lost = err != nil
@@ -125,9 +125,9 @@ func (l *TxSink) Commit(ctx context.Context, lane subscription.Lane, known subsc
 
 func (l *TxSink) commit(ctx context.Context, lane subscription.Lane, h *laneState, known subscription.Row, next []byte, events []subscription.Event) error {
 	if h.producer == nil || h.checkpoint.Counter != known.Counter || h.checkpoint.Paused && len(events) > 0 || h.lost && !known.Lost {
-		return subscription.ErrMoved
+		return subscription.ErrCheckpointConflict
 	}
-	now, cursor, err := h.checkpoint.advance(lane, l.to.Cursors, l.name, next)
+	now, cursor, err := h.checkpoint.advance(lane, l.config.Cursors, l.name, next)
 	if err != nil {
 		return err
 	}
@@ -179,22 +179,22 @@ const slowTransaction = 10 * time.Second
 
 // commitFailure classifies a failed transaction. If the Producer is no longer usable, it is closed, so that the ID is
 // acquired again.
-func (l *TxSink) commitFailure(h *laneState, err error, took time.Duration, events int) error {
-	over := h.producer.Expired()
-	if over {
+func (l *TxSink) commitFailure(h *laneState, err error, elapsed time.Duration, events int) error {
+	expired := h.producer.Expired()
+	if expired {
 		h.closeProducer()
 	}
 	l.topics.forget()
 	switch {
-	case errors.Is(err, kafka.ErrUnknown):
-		return fmt.Errorf("%w: %s", subscription.ErrUnknown, l.secrets.Redact(err.Error()))
-	case !over:
+	case errors.Is(err, kafka.ErrOutcomeUnknown):
+		return fmt.Errorf("%w: %s", subscription.ErrOutcomeUnknown, l.secrets.Redact(err.Error()))
+	case !expired:
 		return err
-	case took > slowTransaction && events > 1:
-		return &subscription.Failure{Fault: subscription.FaultSize, Message: "the Kafka transaction failed after " + took.Round(time.Second).String() + ": " + err.Error()}
-	case fenced(err):
+	case elapsed > slowTransaction && events > 1:
+		return &subscription.Failure{Fault: subscription.FaultSize, Message: "the Kafka transaction failed after " + elapsed.Round(time.Second).String() + ": " + err.Error()}
+	case isFenced(err):
 		h.fencing.fenced = true
-		return subscription.ErrMoved
+		return subscription.ErrCheckpointConflict
 	}
 	return err
 }
@@ -210,7 +210,7 @@ func (l *TxSink) pause(ctx context.Context, lane subscription.Lane, paused bool)
 		return err
 	}
 	if !paused { // read with another ID, so that an unpaused lane is not fenced
-		p, found, err := l.takeOver(ctx, idOf(lane)+"-look", lane)
+		p, found, err := l.takeOver(ctx, transactionalID(lane)+"-look", lane)
 		if err != nil {
 			return err
 		}
@@ -218,7 +218,7 @@ func (l *TxSink) pause(ctx context.Context, lane subscription.Lane, paused bool)
 			return nil
 		}
 	}
-	p, found, err := l.takeOver(ctx, idOf(lane), lane, l.lane(lane).wrote...)
+	p, found, err := l.takeOver(ctx, transactionalID(lane), lane, l.lane(lane).wrote...)
 	if err != nil {
 		return err
 	}
@@ -228,7 +228,7 @@ func (l *TxSink) pause(ctx context.Context, lane subscription.Lane, paused bool)
 		return err
 	}
 	found.Paused = paused
-	_, records, err := found.advance(lane, l.to.Cursors, found.writer, row.Cursor)
+	_, records, err := found.advance(lane, l.config.Cursors, found.writer, row.Cursor)
 	if err != nil {
 		return err
 	}

@@ -21,22 +21,22 @@ import (
 // TestExactlyOnce checks that records and checkpoint are committed together, and that the next worker resumes from the
 // checkpoint.
 func TestExactlyOnce(t *testing.T) {
-	k, topic := shared(t), fresh()
+	k, topic := sharedBroker(t), uniqueTopic()
 	s := k.open("topic: " + topic)
 	if s.row.Counter != 0 || len(s.row.Cursor) > 0 {
 		t.Errorf("want an empty checkpoint, got %+v", s.row)
 	}
-	s.commit(fact{"Placed", "a", "1"}, fact{"Placed", "b", "2"})
+	s.commit(testEvent{"Placed", "a", "1"}, testEvent{"Placed", "b", "2"})
 	s.commit()
-	s.commit(fact{"Paid", "a", "3"})
+	s.commit(testEvent{"Paid", "a", "3"})
 	next := k.openAs(s.lane, "topic: "+topic)
 	if string(next.row.Cursor) != "3" || next.row.Counter != 3 {
 		t.Errorf("%d %s", next.row.Counter, next.row.Cursor)
 	}
-	if err := s.try(fact{"Late", "a", "4"}); !errors.Is(err, subscription.ErrMoved) {
+	if err := s.try(testEvent{"Late", "a", "4"}); !errors.Is(err, subscription.ErrCheckpointConflict) {
 		t.Errorf("fenced worker: %v", err)
 	}
-	next.commit(fact{"Paid", "b", "4"})
+	next.commit(testEvent{"Paid", "b", "4"})
 	if got := texts(k.records(topic)); got != "a=1 b=2 a=3 b=4" {
 		t.Error(got)
 	}
@@ -44,9 +44,9 @@ func TestExactlyOnce(t *testing.T) {
 
 // TestPaused checks that no batch starts while the lane is paused, even from a worker that is unaware of the pause.
 func TestPaused(t *testing.T) {
-	k, topic := shared(t), fresh()
+	k, topic := sharedBroker(t), uniqueTopic()
 	s, operator := k.open("topic: "+topic), k.txSink("topic: "+topic)
-	s.commit(fact{"A", "a", "1"})
+	s.commit(testEvent{"A", "a", "1"})
 	pause := func(paused bool) {
 		t.Helper()
 		if err := operator.Pause(t.Context(), s.lane, paused); err != nil {
@@ -54,20 +54,20 @@ func TestPaused(t *testing.T) {
 		}
 	}
 	pause(false)
-	s.commit(fact{"A", "a", "2"}) // the ID was not taken over
+	s.commit(testEvent{"A", "a", "2"}) // the ID was not taken over
 	pause(true)
-	if err := s.try(fact{"A", "a", "3"}); !errors.Is(err, subscription.ErrMoved) {
+	if err := s.try(testEvent{"A", "a", "3"}); !errors.Is(err, subscription.ErrCheckpointConflict) {
 		t.Errorf("a batch started while paused: %v", err)
 	}
 	if s.load(); !s.row.Paused || string(s.row.Cursor) != "2" {
 		t.Errorf("%+v", s.row)
 	}
-	if err := s.try(fact{"A", "a", "3"}); !errors.Is(err, subscription.ErrMoved) {
+	if err := s.try(testEvent{"A", "a", "3"}); !errors.Is(err, subscription.ErrCheckpointConflict) {
 		t.Errorf("a batch started while paused: %v", err)
 	}
 	pause(false)
 	s.load()
-	s.commit(fact{"A", "a", "3"})
+	s.commit(testEvent{"A", "a", "3"})
 	if got := texts(k.records(topic)); got != "a=1 a=2 a=3" {
 		t.Error(got)
 	}
@@ -75,26 +75,26 @@ func TestPaused(t *testing.T) {
 
 // TestTopicDeleted checks that the lane stops if its topic is deleted, because the checkpoint no longer describes it.
 func TestTopicDeleted(t *testing.T) {
-	k, topic := shared(t), fresh()
+	k, topic := sharedBroker(t), uniqueTopic()
 	s := k.open("topic: " + topic)
-	s.commit(fact{"A", "a", "1"})
+	s.commit(testEvent{"A", "a", "1"})
 	kafkatest.DeleteTopic(t, k.admin, topic)
-	if err := s.try(fact{"A", "a", "2"}); err == nil {
+	if err := s.try(testEvent{"A", "a", "2"}); err == nil {
 		t.Error("an event was written to a deleted topic")
 	}
 	row, err := s.Load(t.Context(), s.lane)
-	f := stopped(t, err)
+	f := requireStopFailure(t, err)
 	if !strings.Contains(f.Message, "topic "+topic+" was deleted and recreated") || string(row.Cursor) != "1" {
 		t.Errorf("%s; %s", f.Message, row.Cursor)
 	}
 	s.row = row
-	if err := s.try(fact{"A", "a", "2"}); !errors.Is(err, subscription.ErrMoved) {
+	if err := s.try(testEvent{"A", "a", "2"}); !errors.Is(err, subscription.ErrCheckpointConflict) {
 		t.Errorf("the lane continued without a resume: %v", err)
 	}
 	s.row.Lost = true
-	s.commit(fact{"A", "a", "2"})
+	s.commit(testEvent{"A", "a", "2"})
 	s.load()
-	s.commit(fact{"A", "a", "3"})
+	s.commit(testEvent{"A", "a", "3"})
 	if got := texts(k.records(topic)); got != "a=2 a=3" {
 		t.Error(got)
 	}
@@ -102,32 +102,32 @@ func TestTopicDeleted(t *testing.T) {
 
 // TestTopicRecreated checks that the lane also stops if the topic is recreated before the next event.
 func TestTopicRecreated(t *testing.T) {
-	k, topic := shared(t), fresh()
+	k, topic := sharedBroker(t), uniqueTopic()
 	s := k.open("topic: " + topic)
-	s.commit(fact{"A", "a", "1"})
+	s.commit(testEvent{"A", "a", "1"})
 	kafkatest.DeleteTopic(t, k.admin, topic)
 	kafkatest.CreateTopic(t, k.admin, topic, 1)
-	if err := s.try(fact{"A", "a", "2"}); err == nil {
+	if err := s.try(testEvent{"A", "a", "2"}); err == nil {
 		t.Fatal("an event was written to a recreated topic")
 	}
 	_, err := s.Load(t.Context(), s.lane)
-	stopped(t, err)
+	requireStopFailure(t, err)
 }
 
-// TestDeletedAmongSeveral checks that with computed topic names, a deleted topic does not block the others.
-func TestDeletedAmongSeveral(t *testing.T) {
-	k, topic := shared(t), fresh()
+// TestDeletedComputedTopic checks that with computed topic names, a deleted topic does not block the others.
+func TestDeletedComputedTopic(t *testing.T) {
+	k, topic := sharedBroker(t), uniqueTopic()
 	s := k.open(`topic: "` + topic + `-{type}"`)
-	s.commit(fact{"a", "k", "1"}, fact{"b", "k", "2"})
+	s.commit(testEvent{"a", "k", "1"}, testEvent{"b", "k", "2"})
 	kafkatest.DeleteTopic(t, k.admin, topic+"-a")
 	s.load()
-	s.commit(fact{"b", "k", "3"})
+	s.commit(testEvent{"b", "k", "3"})
 	if s.next != 3 {
 		t.Errorf("the checkpoint is at %d", s.next)
 	}
 }
 
-func stopped(t *testing.T, err error) *subscription.Failure {
+func requireStopFailure(t *testing.T, err error) *subscription.Failure {
 	t.Helper()
 	var f *subscription.Failure
 	if !errors.As(err, &f) || f.Fault != subscription.FaultStop {
@@ -138,31 +138,31 @@ func stopped(t *testing.T, err error) *subscription.Failure {
 
 // TestFencing checks that the ID is reacquired once, and that the lane stops if another producer writes again.
 func TestFencing(t *testing.T) {
-	k, topic := shared(t), fresh()
+	k, topic := sharedBroker(t), uniqueTopic()
 	s := k.open("topic: " + topic)
-	s.commit(fact{"A", "a", "1"})
+	s.commit(testEvent{"A", "a", "1"})
 	for round := range 2 {
-		k.openAs(s.lane, "topic: "+topic).commit(fact{"A", "copy", fmt.Sprint(round)})
-		if err := s.try(fact{"A", "a", "2"}); !errors.Is(err, subscription.ErrMoved) {
+		k.openAs(s.lane, "topic: "+topic).commit(testEvent{"A", "copy", fmt.Sprint(round)})
+		if err := s.try(testEvent{"A", "a", "2"}); !errors.Is(err, subscription.ErrCheckpointConflict) {
 			t.Errorf("round %d: %v", round, err)
 		}
 		if round == 0 {
 			s.load()
-			s.commit(fact{"A", "a", "2"})
+			s.commit(testEvent{"A", "a", "2"})
 		}
 	}
 	_, err := s.Load(t.Context(), s.lane)
-	if f := stopped(t, err); !strings.Contains(f.Message, "another producer is using transactional ID "+idOf(s.lane)) {
+	if f := requireStopFailure(t, err); !strings.Contains(f.Message, "another producer is using transactional ID "+transactionalID(s.lane)) {
 		t.Error(f.Message)
 	}
 }
 
 // TestDeposedLeader checks that a deposed leader's worker stops before it reacquires the ID.
 func TestDeposedLeader(t *testing.T) {
-	k, topic := shared(t), fresh()
+	k, topic := sharedBroker(t), uniqueTopic()
 	s := k.open("topic: " + topic)
 	next := k.openAs(s.lane, "topic: "+topic)
-	if err := s.try(fact{"A", "a", "1"}); !errors.Is(err, subscription.ErrMoved) {
+	if err := s.try(testEvent{"A", "a", "1"}); !errors.Is(err, subscription.ErrCheckpointConflict) {
 		t.Fatal(err)
 	}
 	ctx, cancel := context.WithCancel(t.Context())
@@ -170,15 +170,15 @@ func TestDeposedLeader(t *testing.T) {
 	if _, err := s.Load(ctx, s.lane); err == nil {
 		t.Error("the deposed worker reacquired the ID")
 	}
-	next.commit(fact{"A", "a", "1"})
+	next.commit(testEvent{"A", "a", "1"})
 }
 
 // TestOpenTransactions checks that a checkpoint is read only after all earlier transactions in its partition have
 // ended.
 func TestOpenTransactions(t *testing.T) {
-	k, topic := shared(t), fresh()
+	k, topic := sharedBroker(t), uniqueTopic()
 	s := k.open("topic: " + topic)
-	s.commit(fact{"A", "a", "1"})
+	s.commit(testEvent{"A", "a", "1"})
 	foreign, err := kgo.NewClient(kgo.SeedBrokers(k.address), kgo.TransactionalID("foreign-"+topic), kgo.TransactionTimeout(5*time.Minute), kgo.RecordPartitioner(kgo.ManualPartitioner()))
 	if err != nil {
 		t.Fatal(err)
@@ -191,7 +191,7 @@ func TestOpenTransactions(t *testing.T) {
 	if err := foreign.ProduceSync(t.Context(), record).FirstErr(); err != nil {
 		t.Fatal(err)
 	}
-	s.commit(fact{"A", "a", "2"}) // hidden from read_committed consumers by the open transaction
+	s.commit(testEvent{"A", "a", "2"}) // hidden from read_committed consumers by the open transaction
 	read := make(chan *sink, 1)
 	go func() { read <- k.openAs(s.lane, "topic: "+topic) }()
 	select {
@@ -210,7 +210,7 @@ func TestOpenTransactions(t *testing.T) {
 // TestCheckpointTopicSettings checks that a topic that would lose checkpoints is rejected, and that a missing one is
 // created with the right settings.
 func TestCheckpointTopicSettings(t *testing.T) {
-	k := shared(t)
+	k := sharedBroker(t)
 	for want, make := range map[string]func(name string) (kadm.CreateTopicResponse, error){
 		"cleanup.policy=delete": func(name string) (kadm.CreateTopicResponse, error) {
 			return k.admin.CreateTopic(t.Context(), 8, 1, nil, name)
@@ -219,18 +219,18 @@ func TestCheckpointTopicSettings(t *testing.T) {
 			return k.admin.CreateTopic(t.Context(), 1, 1, map[string]*string{"cleanup.policy": kadm.StringPtr("compact")}, name)
 		},
 	} {
-		name := fresh()
+		name := uniqueTopic()
 		if _, err := make(name); err != nil {
 			t.Fatal(err)
 		}
-		_, err := k.txSink("topic: "+fresh()+", cursors: "+name).Load(t.Context(), subscription.Lane{Subscription: "a"})
+		_, err := k.txSink("topic: "+uniqueTopic()+", cursors: "+name).Load(t.Context(), subscription.Lane{Subscription: "a"})
 		var f *subscription.Failure
 		if !errors.As(err, &f) || f.Fault != subscription.FaultSink || !strings.Contains(f.Message, want) {
 			t.Errorf("%v, want %s", err, want)
 		}
 	}
-	name := fresh()
-	k.open("topic: " + fresh() + ", cursors: " + name)
+	name := uniqueTopic()
+	k.open("topic: " + uniqueTopic() + ", cursors: " + name)
 	made, err := k.admin.DescribeTopicConfigs(t.Context(), name)
 	if err != nil {
 		t.Fatal(err)
@@ -245,7 +245,7 @@ func TestCheckpointTopicSettings(t *testing.T) {
 // TestManyHolds checks that many holds are stored as separate records, and that only the changed ones are written.
 func TestManyHolds(t *testing.T) {
 	lane := subscription.Lane{Subscription: "a", Shard: 1, Number: 2}
-	cursor := subscription.Cursor{Position: position.Position{Shard: 1, History: 2, Offset: 3}, Holds: map[subscription.HoldKey]subscription.Hold{}}
+	cursor := subscription.Checkpoint{Position: position.Position{Shard: 1, History: 2, Offset: 3}, Holds: map[subscription.HoldKey]subscription.Hold{}}
 	for i := range 1000 {
 		cursor.Holds[subscription.HoldKey{Topic: "orders", Key: fmt.Sprint("order/", i)}] = subscription.Hold{Revision: uint64(i), Reason: strings.Repeat("x", 100)}
 	}
@@ -268,7 +268,7 @@ func TestManyHolds(t *testing.T) {
 		now, topic = next, append(topic, records...)
 		read := &checkpoint{}
 		for _, r := range topic {
-			if err := read.apply(keyOf(lane), r); err != nil {
+			if err := read.apply(checkpointKey(lane), r); err != nil {
 				t.Fatal(err)
 			}
 		}
@@ -285,26 +285,26 @@ func TestManyHolds(t *testing.T) {
 	move(1)
 	delete(cursor.Holds, subscription.HoldKey{Topic: "orders", Key: "order/7"})
 	move(2)
-	cursor.Holds[subscription.HoldKey{Topic: "orders", Key: "order/8", Alone: 5}] = subscription.Hold{Revision: 5}
+	cursor.Holds[subscription.HoldKey{Topic: "orders", Key: "order/8", EventRevision: 5}] = subscription.Hold{Revision: 5}
 	move(2)
 	clear(cursor.Holds)
 	move(1001)
 	move(1)
 }
 
-// TestTooLarge checks that the broker enforces the size limit, and that a rejected batch leaves no records.
-func TestTooLarge(t *testing.T) {
-	k, topic := shared(t), fresh()
+// TestOversizedRecord checks that the broker enforces the size limit, and that a rejected batch leaves no records.
+func TestOversizedRecord(t *testing.T) {
+	k, topic := sharedBroker(t), uniqueTopic()
 	s := k.open("topic: " + topic + ", compression: none")
-	large := fact{"A", "large", strings.Repeat("x", 1<<20)}
-	for _, events := range [][]fact{{{"A", "a", "1"}, large}, {large}} {
+	large := testEvent{"A", "large", strings.Repeat("x", 1<<20)}
+	for _, events := range [][]testEvent{{{"A", "a", "1"}, large}, {large}} {
 		err := s.try(events...)
 		var f *subscription.Failure
 		if !errors.As(err, &f) || f.Fault != subscription.FaultSize || f.Code != "10" || !strings.Contains(f.Message, "max.message.bytes") {
 			t.Errorf("%v", err)
 		}
 	}
-	s.commit(fact{"A", "a", "1"})
+	s.commit(testEvent{"A", "a", "1"})
 	if got := texts(k.records(topic)); got != "a=1" {
 		t.Errorf("%.100s", got)
 	}
@@ -314,9 +314,9 @@ func TestTooLarge(t *testing.T) {
 
 // TestManyTopics checks that computed topics are created before their batch.
 func TestManyTopics(t *testing.T) {
-	k, topic := shared(t), fresh()
+	k, topic := sharedBroker(t), uniqueTopic()
 	s := k.open(`topic: "` + topic + `.{data.region}", partitions: 2`)
-	s.commit(fact{"A", "a", `{"region": "eu"}`}, fact{"A", "b", `{"region": "us"}`}, fact{"A", "c", `{"region": "eu"}`})
+	s.commit(testEvent{"A", "a", `{"region": "eu"}`}, testEvent{"A", "b", `{"region": "us"}`}, testEvent{"A", "c", `{"region": "eu"}`})
 	if got := texts(k.records(topic + ".us")); got != `b={"region": "us"}` {
 		t.Error(got)
 	}
@@ -329,18 +329,18 @@ func TestManyTopics(t *testing.T) {
 	}
 }
 
-// TestCompacted checks that a keyless record for a compacted topic is classified as FaultEvent.
-func TestCompacted(t *testing.T) {
-	k, topic := shared(t), fresh()
+// TestCompactedTopic checks that a keyless record for a compacted topic is classified as FaultEvent.
+func TestCompactedTopic(t *testing.T) {
+	k, topic := sharedBroker(t), uniqueTopic()
 	if _, err := k.admin.CreateTopic(t.Context(), 1, 1, map[string]*string{"cleanup.policy": kadm.StringPtr("compact")}, topic); err != nil {
 		t.Fatal(err)
 	}
 	s := k.open("topic: " + topic)
-	events := []subscription.Event{made(t, 1, eventwire.Event{Type: "KafkaRecord"}, `\N0`)}
+	events := []subscription.Event{newEvent(t, 1, eventwire.Event{Type: "KafkaRecord"}, `\N0`)}
 	err := s.Commit(t.Context(), s.lane, s.row, []byte("1"), events)
 	var f *subscription.Failure
 	if !errors.As(err, &f) || f.Fault != subscription.FaultEvent || !strings.Contains(f.Message, "requires a record key") {
 		t.Errorf("%v", err)
 	}
-	s.commit(fact{"A", "a", "1"})
+	s.commit(testEvent{"A", "a", "1"})
 }

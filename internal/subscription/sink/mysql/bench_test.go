@@ -21,7 +21,7 @@ func BenchmarkUpsert(b *testing.B) {
 
 func benchUpsert(b *testing.B, kind string) {
 	server, err := servers.StartMySQL(kind, servers.DurableMySQL...)
-	servers.Need(b, err)
+	servers.Require(b, err)
 	defer server.Stop()
 	db := connect(b, server.URL)
 	const batch, keys, rounds = 1000, 50_000, 21
@@ -58,8 +58,8 @@ func benchUpsert(b *testing.B, kind string) {
 						return err
 					})
 				},
-				func() { measure("each", func() error { return db.each(ready, totals) }) },
-				func() { measure("together", func() error { return db.together(ready, totals) }) },
+				func() { measure("each", func() error { return db.upsertEach(ready, totals) }) },
+				func() { measure("together", func() error { return db.upsertBatch(ready, totals) }) },
 			}
 			for i := range turns { // rotate, since the first pays for the setup's garbage
 				turns[(i+round)%len(turns)]()
@@ -75,8 +75,8 @@ func benchUpsert(b *testing.B, kind string) {
 
 const change = " on duplicate key update paid_at = values(paid_at), total = values(total)"
 
-// each writes one statement per row.
-func (d *database) each(events []subscription.Event, given []string) error {
+// upsertEach writes one statement per row.
+func (d *database) upsertEach(events []subscription.Event, given []string) error {
 	tx, err := d.Begin()
 	if err != nil {
 		return err
@@ -95,8 +95,8 @@ func (d *database) each(events []subscription.Event, given []string) error {
 	return tx.Commit()
 }
 
-// together writes a single statement, with each key once.
-func (d *database) together(events []subscription.Event, given []string) error {
+// upsertBatch writes a single statement, with each key once.
+func (d *database) upsertBatch(events []subscription.Event, given []string) error {
 	tx, err := d.Begin()
 	if err != nil {
 		return err

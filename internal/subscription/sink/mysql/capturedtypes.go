@@ -15,7 +15,7 @@ import (
 // ServerCatalog holds the properties of a server that determine names and types.
 type ServerCatalog struct {
 	*ServerInfo
-	FoldTables bool
+	CaseInsensitiveTables bool
 	// collations maps each collation to the maximum size of a character in bytes.
 	collations map[string]int
 }
@@ -23,7 +23,7 @@ type ServerCatalog struct {
 // ReadServerCatalog reads the ServerCatalog of a session's server.
 func ReadServerCatalog(ctx context.Context, s *Session) (*ServerCatalog, error) {
 	name := "collation_name"
-	if s.Info.Maria && !older(s.Info.Version, [3]int{10, 10, 1}) {
+	if s.Info.MariaDB && !olderThan(s.Info.Version, [3]int{10, 10, 1}) {
 		name = "full_collation_name"
 	}
 	results, err := s.Query(ctx, "select @@lower_case_table_names; select "+name+`, maxlen
@@ -32,7 +32,7 @@ func ReadServerCatalog(ctx context.Context, s *Session) (*ServerCatalog, error) 
 	if err != nil {
 		return nil, err
 	}
-	c := &ServerCatalog{ServerInfo: s.Info, FoldTables: results[0][0][0].String != "0", collations: map[string]int{}}
+	c := &ServerCatalog{ServerInfo: s.Info, CaseInsensitiveTables: results[0][0][0].String != "0", collations: map[string]int{}}
 	for _, row := range results[1] {
 		c.collations[row[0].String] = atoi(row[1].String)
 	}
@@ -112,18 +112,18 @@ var largerText = map[string]string{"tinytext": "text", "text": "mediumtext", "me
 // differ, so that values may be larger than in the source.
 func (c *ServerCatalog) nativeType(engine tabledef.Engine, source *tabledef.Type, key bool) (t *SQLType, same bool) {
 	t = ParseType(source.Native)
-	sameEngine := c.Maria == (engine == tabledef.MariaDB)
+	sameEngine := c.MariaDB == (engine == tabledef.MariaDB)
 	if engine == tabledef.Postgres || t.Kind() == "" || source.Kind == tabledef.JSONText || key && t.IsOpaque() {
 		return nil, false
 	}
-	if !c.Maria && t.Name == "decimal" && t.Size(1) > maxScale { // MariaDB allows 38 fractional digits
+	if !c.MariaDB && t.Name == "decimal" && t.Size(1) > maxScale { // MariaDB allows 38 fractional digits
 		return nil, false
 	}
 	if since, special := mariaDBSince[t.Name]; special {
-		if !c.Maria {
+		if !c.MariaDB {
 			since = [3]int{9, 0, 0}
 		}
-		if !sameEngine || older(c.Version, since) {
+		if !sameEngine || olderThan(c.Version, since) {
 			return nil, false
 		}
 	}
@@ -132,7 +132,7 @@ func (c *ServerCatalog) nativeType(engine tabledef.Engine, source *tabledef.Type
 			t.Labels = source.Labels
 		}
 		if HasDuplicates(t.Labels) { // no collation distinguishes them
-			return &SQLType{Name: "text", Collation: BinaryCollation[c.Maria]}, false
+			return &SQLType{Name: "text", Collation: BinaryCollation[c.MariaDB]}, false
 		}
 	} else if t.Kind() != tabledef.Text {
 		t.Collation = ""
@@ -148,7 +148,7 @@ func (c *ServerCatalog) nativeType(engine tabledef.Engine, source *tabledef.Type
 	if !key && t.Kind() == tabledef.Text && strings.HasSuffix(t.Collation, "_ci") {
 		t.Collation = "utf8mb4_unicode_520_ci"
 	} else {
-		t.Collation = BinaryCollation[c.Maria]
+		t.Collation = BinaryCollation[c.MariaDB]
 	}
 	return t, false
 }
@@ -157,7 +157,7 @@ func (c *ServerCatalog) nativeType(engine tabledef.Engine, source *tabledef.Type
 func (c *ServerCatalog) portableType(t *tabledef.Type, key bool) *SQLType {
 	sized := func(name string, sizes ...int) *SQLType { return &SQLType{Name: name, Sizes: sizes} }
 	textual := func(name string, sizes ...int) *SQLType {
-		return &SQLType{Name: name, Sizes: sizes, Collation: BinaryCollation[c.Maria]}
+		return &SQLType{Name: name, Sizes: sizes, Collation: BinaryCollation[c.MariaDB]}
 	}
 	fractional := func(name string) *SQLType {
 		if t.Scale <= 0 {
@@ -204,11 +204,11 @@ func (c *ServerCatalog) portableType(t *tabledef.Type, key bool) *SQLType {
 		return textual("varchar", 64)
 	case tabledef.JSON, tabledef.Array:
 		// PostgreSQL's json type keeps duplicate members and their order, which MySQL's does not.
-		if !key && (c.Maria || t.Native != "json" && (t.Element == nil || t.Element.Native != "json")) {
+		if !key && (c.MariaDB || t.Native != "json" && (t.Element == nil || t.Element.Native != "json")) {
 			return sized("json")
 		}
 	case tabledef.JSONText:
-		if !key && c.Maria {
+		if !key && c.MariaDB {
 			return sized("json")
 		}
 	case tabledef.Other, tabledef.Set:

@@ -15,13 +15,13 @@ import (
 )
 
 // CursorsTable and deleted are the internal tables that this package maintains.
-const CursorsTable, deleted = "gesta_cursors", "gesta_deleted"
+const CursorsTable, deletedTable = "gesta_cursors", "gesta_deleted"
 
 // createInternalTables creates the internal tables. It checks for them first, because an unprivileged user may not run
 // even CREATE TABLE IF NOT EXISTS.
 func (d *Dialect) createInternalTables(ctx context.Context, s *Session) error {
 	results, err := s.Query(ctx, fmt.Sprintf(`select table_name from information_schema.tables
-		where table_schema = %s and table_name in ('%s', '%s')`, Text(d.Database), CursorsTable, deleted))
+		where table_schema = %s and table_name in ('%s', '%s')`, Text(d.Database), CursorsTable, deletedTable))
 	if err != nil {
 		return err
 	}
@@ -29,7 +29,7 @@ func (d *Dialect) createInternalTables(ctx context.Context, s *Session) error {
 	for _, row := range results[0] {
 		have = append(have, row[0].String)
 	}
-	for _, missing := range d.InternalDDL(have, s.Info.Maria) {
+	for _, missing := range d.InternalDDL(have, s.Info.MariaDB) {
 		if err := s.Run(ctx, missing); err != nil {
 			return err
 		}
@@ -38,16 +38,16 @@ func (d *Dialect) createInternalTables(ctx context.Context, s *Session) error {
 }
 
 // InternalDDL returns the statements that create the internal tables that are not listed in have.
-func (d *Dialect) InternalDDL(have []string, maria bool) (all []string) {
+func (d *Dialect) InternalDDL(have []string, mariaDB bool) (all []string) {
 	is := func(name string) bool { return strings.Contains(" "+strings.Join(have, " ")+" ", " "+name+" ") }
 	if !is(CursorsTable) {
-		all = append(all, d.InternalTableDDL(CursorsTable, maria, `subscription varchar(255) not null, shard bigint not null,
+		all = append(all, d.InternalTableDDL(CursorsTable, mariaDB, `subscription varchar(255) not null, shard bigint not null,
 			lane bigint not null, counter bigint unsigned not null default 0, $cursor longblob not null,
 			paused boolean not null default false, table_name text, mark varchar(64),
 			primary key (subscription, shard, lane)`))
 	}
-	if d.plan.Version != "" && !is(deleted) {
-		all = append(all, d.InternalTableDDL(deleted, maria, `mark varchar(255) not null, hash binary(32) not null,
+	if d.plan.Version != "" && !is(deletedTable) {
+		all = append(all, d.InternalTableDDL(deletedTable, mariaDB, `mark varchar(255) not null, hash binary(32) not null,
 			$key longtext not null, version text not null, primary key (mark, hash)`))
 	}
 	return all
@@ -55,9 +55,9 @@ func (d *Dialect) InternalDDL(have []string, maria bool) (all []string) {
 
 // InternalTableDDL returns the CREATE statement for an internal table. In columns, a $ marks a name that must be quoted
 // because it is a reserved word.
-func (d *Dialect) InternalTableDDL(name string, maria bool, columns string) string {
+func (d *Dialect) InternalTableDDL(name string, mariaDB bool, columns string) string {
 	columns = reserved.ReplaceAllString(columns, "`$1`")
-	return fmt.Sprintf("create table if not exists %s (%s)%s collate=%s", d.Qualified(name), columns, TableOptions, BinaryCollation[maria])
+	return fmt.Sprintf("create table if not exists %s (%s)%s collate=%s", d.Qualified(name), columns, TableOptions, BinaryCollation[mariaDB])
 }
 
 var reserved = regexp.MustCompile(`\$(\w+)`)
@@ -85,11 +85,11 @@ func (d *Dialect) LoadCheckpoint(ctx context.Context, s *Session, lane subscript
 // LockCheckpoint begins a transaction and locks the lane's row. It does not wait for another transaction's lock,
 // because connections are scarce and the lock holder may need another one to finish.
 func (d *Dialect) LockCheckpoint(ctx context.Context, s *Session, lane subscription.Lane,
-	meanwhile func()) (*sqlsink.Checkpoint, error) {
-	return sqlsink.Overlap(func() (*sqlsink.Checkpoint, error) { return d.lock(ctx, s, lane, false) }, meanwhile)
+	concurrently func()) (*sqlsink.Checkpoint, error) {
+	return sqlsink.LockConcurrently(func() (*sqlsink.Checkpoint, error) { return d.lock(ctx, s, lane, false) }, concurrently)
 }
 
-// lock begins a transaction and locks the lane's row. It returns ErrMoved if there is no row. It waits for another
+// lock begins a transaction and locks the lane's row. It returns ErrCheckpointConflict if there is no row. It waits for another
 // transaction's lock only if wait is set.
 func (d *Dialect) lock(ctx context.Context, s *Session, lane subscription.Lane, wait bool) (*sqlsink.Checkpoint, error) {
 	how, first := " for update nowait; ", ""
@@ -102,7 +102,7 @@ func (d *Dialect) lock(ctx context.Context, s *Session, lane subscription.Lane, 
 	r := &sqlsink.Checkpoint{}
 	var dbErr *driver.MySQLError
 	if errors.As(err, &dbErr) && dbErr.Number == 1146 || err == nil && len(results[0]) == 0 {
-		return r, subscription.ErrMoved // the checkpoint table or this row was deleted
+		return r, subscription.ErrCheckpointConflict // the checkpoint table or this row was deleted
 	} else if err != nil {
 		return r, err
 	}

@@ -18,15 +18,15 @@ func (d *database) suite(t *testing.T) *sqlsinktest.Database {
 }
 
 func TestConformance(t *testing.T) {
-	for _, p := range products {
+	for _, p := range testServers {
 		t.Run(p.kind, func(t *testing.T) {
-			sqlsinktest.Run(t, func(t *testing.T) *sqlsinktest.Database { return p.fresh(t).suite(t) })
+			sqlsinktest.Run(t, func(t *testing.T) *sqlsinktest.Database { return p.newDatabase(t).suite(t) })
 		})
 	}
 }
 
 func TestRoundTrips(t *testing.T) {
-	onBoth(t, func(t *testing.T, db *database) {
+	forEachServer(t, func(t *testing.T, db *database) {
 		sqlsinktest.CheckRoundTrips(t, db.url, func(url, mapping string) *sqlsinktest.Worker {
 			return open(t, url, mapping).Worker
 		})
@@ -34,10 +34,10 @@ func TestRoundTrips(t *testing.T) {
 }
 
 func TestRebuildKeepsForeignKeys(t *testing.T) {
-	onBoth(t, func(t *testing.T, d *database) {
+	forEachServer(t, func(t *testing.T, d *database) {
 		db, all := d.suite(t), []event{{"", "a", `{"total": 1}`}, {"", "b", `{"total": 4.5}`}}
 		db.Worker(orders, "o").Advance(all...)
-		db.Exec("create table items (of_order varchar(768) collate "+BinaryCollation[d.maria]+
+		db.Exec("create table items (of_order varchar(768) collate "+BinaryCollation[d.mariaDB]+
 			" primary key, foreign key (of_order) references orders (id))",
 			"insert into items values ('a')", "update orders set total = 2")
 		if notes, err := db.Sink(orders).Rebuildable(t.Context()); err != nil || len(notes) != 1 || !strings.Contains(notes[0], "items") {
@@ -51,7 +51,7 @@ func TestRebuildKeepsForeignKeys(t *testing.T) {
 }
 
 func TestRebuildInAnotherDatabase(t *testing.T) {
-	onBoth(t, func(t *testing.T, db *database) {
+	forEachServer(t, func(t *testing.T, db *database) {
 		db.exec("create database " + db.name + "_other")
 		table := db.name + "_other.orders"
 		db.suite(t).CheckRebuild(table, strings.Replace(orders, "orders", table, 1))

@@ -16,12 +16,12 @@ import (
 type conversion struct{ exact, asText string }
 
 // retypes returns the conversions that make the copies of captured columns follow a change of type.
-func (d *Dialect) retypes(t *table, b *sqlsink.Batch, maria bool) (all []conversion) {
+func (d *Dialect) retypes(t *table, b *sqlsink.Batch, mariaDB bool) (all []conversion) {
 	if b == nil || d.plan.NoCreate {
 		return nil
 	}
 	for _, c := range t.columns {
-		typeOf := func(origin sqlsink.Origin) string { return d.copyType(c.name, origin, maria) }
+		typeOf := func(origin sqlsink.Origin) string { return d.copyType(c.name, origin, mariaDB) }
 		origin, changed := b.Retyped(c.name, c.comment, typeOf)
 		if !changed {
 			continue
@@ -34,7 +34,7 @@ func (d *Dialect) retypes(t *table, b *sqlsink.Batch, maria bool) (all []convers
 		}
 		fallback := "longtext"
 		if d.isKey(c.name) {
-			fallback = d.textKey(maria)
+			fallback = d.textKey(mariaDB)
 		}
 		all = append(all, conversion{modify(typeOf(origin)), modify(fallback)})
 	}
@@ -71,8 +71,8 @@ type mappedTypes struct {
 }
 
 // copyType returns the type that a mirror gives to a captured column, adjusted so that a key needs no prefix index.
-func (d *Dialect) copyType(column string, origin sqlsink.Origin, maria bool) string {
-	server := &ServerCatalog{ServerInfo: &ServerInfo{Maria: maria}}
+func (d *Dialect) copyType(column string, origin sqlsink.Origin, mariaDB bool) string {
+	server := &ServerCatalog{ServerInfo: &ServerInfo{MariaDB: mariaDB}}
 	mapped := d.mapped.Load()
 	if mapped == nil || mapped.def != origin.Table {
 		mapped = &mappedTypes{def: origin.Table}
@@ -96,5 +96,5 @@ func (d *Dialect) copyType(column string, origin sqlsink.Origin, maria bool) str
 	case t.Kind() == tabledef.Bytes:
 		return fmt.Sprintf("varbinary(%d)", limit)
 	}
-	return d.textKey(maria)
+	return d.textKey(mariaDB)
 }

@@ -78,13 +78,13 @@ func (d *Dialect) validateCalls(ctx context.Context, s *Session) ([]call, error)
 		if len(c) == 1 && statement.Args() > 0 && strings.Contains(statement.SQL, "$1") {
 			return nil, d.inStatement(statement, d.configFailure("MySQL does not support $1 placeholders; use one ? for each of the args, in order"))
 		}
-		takes, err := s.parameters(ctx, strings.Join(c, "?"))
+		paramCount, err := s.parameters(ctx, strings.Join(c, "?"))
 		if err != nil {
 			return nil, d.inStatement(statement, err)
 		}
-		if takes != statement.Args() || len(c) != takes+1 {
+		if paramCount != statement.Args() || len(c) != paramCount+1 {
 			return nil, d.inStatement(statement, d.configFailure(
-				"the statement has %d parameters but %d args; specify one expression for each ?", takes, statement.Args()))
+				"the statement has %d parameters but %d args; specify one expression for each ?", paramCount, statement.Args()))
 		}
 		if err := d.checkTransactional(ctx, s, statement.Field, statement.SQL); err != nil {
 			return nil, err

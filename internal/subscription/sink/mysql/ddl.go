@@ -89,7 +89,7 @@ func (d *Dialect) requirements(t *table, b *sqlsink.Batch) (names []string, all 
 }
 
 // typeOf returns the type and comment for a new column, or "" if the type is not known yet.
-func (d *Dialect) typeOf(c *sqlsink.Column, w *requirement, maria bool) string {
+func (d *Dialect) typeOf(c *sqlsink.Column, w *requirement, mariaDB bool) string {
 	if w == nil {
 		w = &requirement{}
 	}
@@ -102,16 +102,16 @@ func (d *Dialect) typeOf(c *sqlsink.Column, w *requirement, maria bool) string {
 	case c.Type != "":
 		return c.Type + " comment 'Gesta'"
 	case w.origin.Table != nil:
-		of := d.copyType(c.Name, w.origin, maria)
+		of := d.copyType(c.Name, w.origin, mariaDB)
 		return of + " comment " + Text(w.origin.Mark(of))
 	case c.Document:
 		return "longtext comment 'Gesta: JSON'" // accepts values that json rejects, and preserves all digits
-	case c.Whole:
+	case c.Integer:
 		return "bigint comment 'Gesta'"
 	case kind == filter.Number:
 		return w.size.String() + " comment 'Gesta: any number'"
 	case key && (kind == filter.Text || kind == filter.JSON):
-		return d.textKey(maria) + " comment 'Gesta'"
+		return d.textKey(mariaDB) + " comment 'Gesta'"
 	case key && kind == filter.Bytes:
 		return fmt.Sprintf("varbinary(%d) comment 'Gesta'", MaxKeyBytes/len(d.plan.Keys))
 	}
@@ -127,8 +127,8 @@ func (d *Dialect) isKey(column string) bool {
 }
 
 // textKey returns the type of a key column for strings.
-func (d *Dialect) textKey(maria bool) string {
-	return fmt.Sprintf("varchar(%d) character set utf8mb4 collate %s", MaxKeyBytes/4/len(d.plan.Keys), BinaryCollation[maria])
+func (d *Dialect) textKey(mariaDB bool) string {
+	return fmt.Sprintf("varchar(%d) character set utf8mb4 collate %s", MaxKeyBytes/4/len(d.plan.Keys), BinaryCollation[mariaDB])
 }
 
 // MaxKeyBytes is the maximum size of an index key.
@@ -142,10 +142,10 @@ const TableOptions = " engine=InnoDB default charset=utf8mb4"
 
 // create returns the CREATE TABLE statement, with the columns whose types are known. It returns "" if the type of a key
 // column is not known yet.
-func (d *Dialect) create(names []string, wants map[string]*requirement, maria bool) string {
+func (d *Dialect) create(names []string, requirements map[string]*requirement, mariaDB bool) string {
 	var columns, keys []string
 	for _, c := range d.plan.Keys {
-		of := d.typeOf(&c, wants[c.Name], maria)
+		of := d.typeOf(&c, requirements[c.Name], mariaDB)
 		if of == "" {
 			return ""
 		}
@@ -159,7 +159,7 @@ func (d *Dialect) create(names []string, wants map[string]*requirement, maria bo
 		}
 	}
 	for _, c := range others {
-		if of := d.typeOf(&c, wants[c.Name], maria); of != "" {
+		if of := d.typeOf(&c, requirements[c.Name], mariaDB); of != "" {
 			columns = append(columns, Quote(c.Name)+" "+of)
 		}
 	}
@@ -176,7 +176,7 @@ func notNull(of string) string {
 
 // neededDDL returns the DDL statements that a batch needs and that are permitted. If b is nil, it returns those that do
 // not depend on events.
-func (d *Dialect) neededDDL(t *table, b *sqlsink.Batch, maria bool) []string {
+func (d *Dialect) neededDDL(t *table, b *sqlsink.Batch, mariaDB bool) []string {
 	switch {
 	case d.live != "" && !t.exists:
 		return d.copyTable()
@@ -186,29 +186,29 @@ func (d *Dialect) neededDDL(t *table, b *sqlsink.Batch, maria bool) []string {
 	if b == nil {
 		b = &sqlsink.Batch{}
 	}
-	names, wants := d.requirements(t, b)
+	names, requirements := d.requirements(t, b)
 	if !t.exists {
-		if made := d.create(names, wants, maria); made != "" {
-			return []string{made}
+		if ddl := d.create(names, requirements, mariaDB); ddl != "" {
+			return []string{ddl}
 		}
 		return nil
 	}
-	return d.alter(t, names, wants, maria)
+	return d.alter(t, names, requirements, mariaDB)
 }
 
 // alter returns statements that add a batch's new columns and widen numeric ones.
-func (d *Dialect) alter(t *table, names []string, wants map[string]*requirement, maria bool) (all []string) {
+func (d *Dialect) alter(t *table, names []string, requirements map[string]*requirement, mariaDB bool) (all []string) {
 	var parts []string
 	added := 0
 	for _, name := range names {
 		c, has := d.plan.Column(name), t.find(name)
-		switch w := wants[name]; {
+		switch w := requirements[name]; {
 		case has == nil:
-			parts, added = append(parts, fmt.Sprintf("add column %s %s", Quote(name), d.typeOf(&c, w, maria))), added+1
-		case has.scale >= 0 && w.kind == filter.Number && !has.holds(w.size):
+			parts, added = append(parts, fmt.Sprintf("add column %s %s", Quote(name), d.typeOf(&c, w, mariaDB))), added+1
+		case has.scale >= 0 && w.kind == filter.Number && !has.canStore(w.size):
 			// grow in steps, because altering a large table is slow
 			w.size.scale = max(w.size.scale, min(2*has.scale, maxScale))
-			of := d.typeOf(&c, w, maria)
+			of := d.typeOf(&c, w, mariaDB)
 			if has.required {
 				of = notNull(of)
 			}
@@ -224,8 +224,8 @@ func (d *Dialect) alter(t *table, names []string, wants map[string]*requirement,
 	return all
 }
 
-// holds reports whether a managed numeric column can store values of the given size.
-func (c *column) holds(z numberSize) bool {
+// canStore reports whether a managed numeric column can store values of the given size.
+func (c *column) canStore(z numberSize) bool {
 	return z.scale <= c.scale && (!z.large || c.class != integer)
 }
 
@@ -242,8 +242,8 @@ func (d *Dialect) Prepare(ctx context.Context, s *Session, b *sqlsink.Batch) (_ 
 		return nil, false, err
 	}
 	t := d.known.Load()
-	if ended = t == nil || !t.exists || t.writesJSONNull(b) || len(d.neededDDL(t, b, s.Info.Maria)) > 0 ||
-		len(d.retypes(t, b, s.Info.Maria)) > 0; ended {
+	if ended = t == nil || !t.exists || t.writesJSONNull(b) || len(d.neededDDL(t, b, s.Info.MariaDB)) > 0 ||
+		len(d.retypes(t, b, s.Info.MariaDB)) > 0; ended {
 		s.Rollback()
 		if t, err = d.prepare(ctx, s, b); err != nil {
 			return nil, true, err
@@ -259,7 +259,7 @@ func (d *Dialect) prepare(ctx context.Context, s *Session, b *sqlsink.Batch) (*t
 	if err != nil {
 		return nil, err
 	}
-	if change, retypes := d.neededDDL(t, b, s.Info.Maria), d.retypes(t, b, s.Info.Maria); len(change)+len(retypes) > 0 {
+	if change, retypes := d.neededDDL(t, b, s.Info.MariaDB), d.retypes(t, b, s.Info.MariaDB); len(change)+len(retypes) > 0 {
 		if err := b.CheckOneType(); err != nil {
 			return nil, err
 		}

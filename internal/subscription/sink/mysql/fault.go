@@ -12,8 +12,8 @@ import (
 	"github.com/gesta-db/gesta/internal/subscription"
 )
 
-// faults classifies server error numbers. All others are FaultUnclear.
-var faults = map[subscription.Fault][]uint16{
+// faultByCode classifies server error numbers. All others are FaultUnknown.
+var faultByCode = map[subscription.Fault][]uint16{
 	subscription.FaultEvent: {
 		1048, 1062, 1216, 1217, 1264, 1265, 1292, 1364, 1366, 1367, 1406, 1411, 1416, 1451, 1452, 1525, 1690,
 		3140, 3141, 3157, 3158, 3819, 4025, 4038,
@@ -38,7 +38,7 @@ var sessionEnded = []uint16{1053, 1180, 1927, 4031}
 
 var faultOf = func() map[uint16]subscription.Fault {
 	all := map[uint16]subscription.Fault{}
-	for fault, numbers := range faults {
+	for fault, numbers := range faultByCode {
 		for _, number := range numbers {
 			all[number] = fault
 		}
@@ -48,7 +48,7 @@ var faultOf = func() map[uint16]subscription.Fault {
 
 // Failure classifies an error.
 func (d *Dialect) Failure(err error) error {
-	if subscription.Classified(err) {
+	if subscription.IsClassified(err) {
 		return err
 	}
 	oneLine := strings.ReplaceAll(err.Error(), "\n", "; ")
@@ -62,8 +62,8 @@ func (d *Dialect) Failure(err error) error {
 	}
 	f.Fault, f.Code = faultOf[dbErr.Number], strconv.Itoa(int(dbErr.Number))
 	f.Message = d.Pool.secrets.Redact(dbErr.Message + d.hint(dbErr))
-	if dbErr.Number == 1054 && d.plan.Open { // a single bad event may name an unknown column
-		f.Fault = subscription.FaultUnclear
+	if dbErr.Number == 1054 && d.plan.DynamicColumns { // a single bad event may name an unknown column
+		f.Fault = subscription.FaultUnknown
 	}
 	if f.Fault == subscription.FaultEvent {
 		f.Column = d.columnIn(dbErr.Message)

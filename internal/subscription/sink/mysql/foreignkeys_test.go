@@ -3,5 +3,5 @@ package mysql
 import "testing"
 
 func TestForeignKeyCycles(t *testing.T) {
-	onBoth(t, func(t *testing.T, db *database) { db.suite(t).CheckForeignKeys() })
+	forEachServer(t, func(t *testing.T, db *database) { db.suite(t).CheckForeignKeys() })
 }

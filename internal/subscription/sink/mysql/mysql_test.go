@@ -17,27 +17,27 @@ import (
 	"github.com/gesta-db/gesta/test/servers"
 )
 
-// product is a server that all tests share. Each test has its own databases.
-type product struct {
+// testServer is a server that all tests share. Each test has its own databases.
+type testServer struct {
 	kind    string
 	start   func() (*servers.MySQL, error)
 	started bool
 }
 
-func sharedOf(kind string) *product {
-	return &product{kind: kind, start: sync.OnceValues(func() (*servers.MySQL, error) {
+func sharedServer(kind string) *testServer {
+	return &testServer{kind: kind, start: sync.OnceValues(func() (*servers.MySQL, error) {
 		return servers.StartMySQL(kind, "--max-allowed-packet=1M")
 	})}
 }
 
 var (
-	products = []*product{sharedOf("mysql"), sharedOf("mariadb")}
-	serial   int
+	testServers = []*testServer{sharedServer("mysql"), sharedServer("mariadb")}
+	serial      int
 )
 
 func TestMain(m *testing.M) {
 	code := m.Run()
-	for _, p := range products {
+	for _, p := range testServers {
 		if p.started {
 			if s, err := p.start(); err == nil {
 				s.Stop()
@@ -52,26 +52,26 @@ type database struct {
 	*sql.DB
 	t         testing.TB
 	name, url string
-	maria     bool
+	mariaDB   bool
 }
 
-// onBoth runs a test against both MySQL and MariaDB.
-func onBoth(t *testing.T, f func(t *testing.T, db *database)) {
-	for _, p := range products {
-		t.Run(p.kind, func(t *testing.T) { f(t, p.fresh(t)) })
+// forEachServer runs a test against both MySQL and MariaDB.
+func forEachServer(t *testing.T, f func(t *testing.T, db *database)) {
+	for _, p := range testServers {
+		t.Run(p.kind, func(t *testing.T) { f(t, p.newDatabase(t)) })
 	}
 }
 
-func (p *product) fresh(t testing.TB) *database {
+func (p *testServer) newDatabase(t testing.TB) *database {
 	t.Helper()
 	p.started = true
 	s, err := p.start()
-	servers.Need(t, err)
+	servers.Require(t, err)
 	serial++
 	name := fmt.Sprint("test", serial)
 	connect(t, s.URL).exec("create database " + name)
 	db := connect(t, strings.Replace(s.URL, "/shop", "/"+name, 1))
-	db.name, db.maria = name, p.kind == "mariadb"
+	db.name, db.mariaDB = name, p.kind == "mariadb"
 	return db
 }
 
@@ -125,7 +125,7 @@ func open(t testing.TB, url, declared string) *sink {
 
 func openAs(t testing.TB, url, declared string, lane subscription.Lane) *sink {
 	t.Helper()
-	l, err := try(t, url, declared)
+	l, err := tryOpen(t, url, declared)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -141,7 +141,7 @@ func asTxSink(s subscription.TxSink, err error) (*TxSink, error) {
 	return sink, err
 }
 
-func try(t testing.TB, url, declared string) (*TxSink, error) {
+func tryOpen(t testing.TB, url, declared string) (*TxSink, error) {
 	t.Helper()
 	l, err := asTxSink(new(Pools).Open(definition(sqlsinktest.Table(t, declared)), url))
 	if err == nil {
@@ -155,7 +155,7 @@ type event = sqlsinktest.Event
 const orders = sqlsinktest.Orders
 
 func TestUpsert(t *testing.T) {
-	onBoth(t, func(t *testing.T, db *database) {
+	forEachServer(t, func(t *testing.T, db *database) {
 		s := open(t, db.url, orders)
 		s.Write(event{"Placed", "a", `{"total": 0.12345678901234567890}`}, event{"Placed", "b", `{"total": 9007199254740993}`}, event{"Paid", "a", `{}`})
 		db.expect("select * from orders order by id",

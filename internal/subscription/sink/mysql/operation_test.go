@@ -15,8 +15,8 @@ import (
 	"github.com/gesta-db/gesta/test/servers"
 )
 
-// with opens a sink with one session variable overridden.
-func with(t *testing.T, url, declared, name, value string) *sink {
+// openWithVariable opens a sink with one session variable overridden.
+func openWithVariable(t *testing.T, url, declared, name, value string) *sink {
 	t.Helper()
 	before := variables[name]
 	variables[name] = value
@@ -26,7 +26,7 @@ func with(t *testing.T, url, declared, name, value string) *sink {
 
 // TestAlteredTableIsNotLost checks that DDL which keeps the table's comment does not stop the subscription.
 func TestAlteredTableIsNotLost(t *testing.T) {
-	onBoth(t, func(t *testing.T, db *database) {
+	forEachServer(t, func(t *testing.T, db *database) {
 		s := open(t, db.url, orders)
 		s.Write(event{"", "a", `{"total": 1}`})
 		db.exec("create table other like orders; truncate orders; alter table orders add index (paid_at); rename table orders to o, o to orders")
@@ -34,9 +34,9 @@ func TestAlteredTableIsNotLost(t *testing.T) {
 	})
 }
 
-// TestATableReplacedWithinABatch checks that a table that is replaced between the lock and the first write is detected.
-func TestATableReplacedWithinABatch(t *testing.T) {
-	onBoth(t, func(t *testing.T, db *database) {
+// TestTableReplacedDuringBatch checks that a table that is replaced between the lock and the first write is detected.
+func TestTableReplacedDuringBatch(t *testing.T) {
+	forEachServer(t, func(t *testing.T, db *database) {
 		s := open(t, db.url, orders)
 		s.Write(event{"", "a", `{"total": 1}`})
 		mark := s.dialect.known.Load().mark
@@ -64,7 +64,7 @@ type proxy struct {
 	cut    atomic.Bool
 }
 
-func cutting(t *testing.T, url string) (*proxy, string) {
+func startDisconnectingProxy(t *testing.T, url string) (*proxy, string) {
 	t.Helper()
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
@@ -121,12 +121,12 @@ func (p *proxy) forward(client, server net.Conn) {
 }
 
 func TestCommitWithoutResponse(t *testing.T) {
-	onBoth(t, func(t *testing.T, db *database) {
-		p, url := cutting(t, db.url)
+	forEachServer(t, func(t *testing.T, db *database) {
+		p, url := startDisconnectingProxy(t, db.url)
 		s := open(t, url, orders)
 		s.Write(event{"", "a", `{"total": 1}`})
 		p.cut.Store(true)
-		if err := s.Try(event{"", "a", `{"total": 2}`}); !errors.Is(err, subscription.ErrUnknown) {
+		if err := s.Try(event{"", "a", `{"total": 2}`}); !errors.Is(err, subscription.ErrOutcomeUnknown) {
 			t.Fatal(err)
 		}
 		counter := s.Row.Counter
@@ -137,10 +137,10 @@ func TestCommitWithoutResponse(t *testing.T) {
 	})
 }
 
-// TestALockThatIsHeld checks that the whole batch is rolled back if the server aborts one statement on a lock timeout.
-func TestALockThatIsHeld(t *testing.T) {
-	onBoth(t, func(t *testing.T, db *database) {
-		s := with(t, db.url, orders, "innodb_lock_wait_timeout", "1")
+// TestLockTimeoutRollsBackBatch checks that the whole batch is rolled back if the server aborts one statement on a lock timeout.
+func TestLockTimeoutRollsBackBatch(t *testing.T) {
+	forEachServer(t, func(t *testing.T, db *database) {
+		s := openWithVariable(t, db.url, orders, "innodb_lock_wait_timeout", "1")
 		s.Write(event{"", "a", `{"total": 1}`}, event{"", "b", `{"total": 1}`})
 		tx, err := db.Begin()
 		if err != nil {
@@ -160,9 +160,9 @@ func TestALockThatIsHeld(t *testing.T) {
 	})
 }
 
-// TestADeadLeader checks that the server ends a silent session that has locked the checkpoint row.
-func TestADeadLeader(t *testing.T) {
-	onBoth(t, func(t *testing.T, db *database) {
+// TestDeadLeaderReleasesLock checks that the server ends a silent session that has locked the checkpoint row.
+func TestDeadLeaderReleasesLock(t *testing.T) {
+	forEachServer(t, func(t *testing.T, db *database) {
 		s := open(t, db.url, orders)
 		dead, err := s.dialect.Connect(t.Context())
 		if err != nil {
@@ -182,8 +182,8 @@ func TestADeadLeader(t *testing.T) {
 	})
 }
 
-func TestAProcedureThatCommits(t *testing.T) {
-	onBoth(t, func(t *testing.T, db *database) {
+func TestCommitInProcedure(t *testing.T) {
+	forEachServer(t, func(t *testing.T, db *database) {
 		db.exec("create table sums (id varchar(9) primary key, n int); insert into sums values ('a', 0); create procedure count_it(k varchar(9)) begin set sql_mode = '', time_zone = '+09:00', autocommit = 0; update sums set n = n + 1 where id = k; commit; end")
 		s := open(t, db.url, `{"statements": {"": {"sql": "call count_it(?)", "args": ["key"]}, "Bad": {"sql": "insert into sums values ('a', 1)"}}}`)
 		for _, of := range []struct {
@@ -212,7 +212,7 @@ func TestAProcedureThatCommits(t *testing.T) {
 }
 
 func TestReadOnlyServer(t *testing.T) {
-	onBoth(t, func(t *testing.T, db *database) {
+	forEachServer(t, func(t *testing.T, db *database) {
 		db.exec("create user app_" + db.name + "@'127.0.0.1'; grant all on " + db.name + ".* to app_" + db.name + "@'127.0.0.1'")
 		s := open(t, strings.Replace(db.url, "root@", "app_"+db.name+"@", 1), orders)
 		s.Write(event{"", "a", `{"total": 1}`})
@@ -228,9 +228,9 @@ func TestReadOnlyServer(t *testing.T) {
 	})
 }
 
-// TestSettingsOfTheServer checks that the server's SQL mode and time zone do not affect the results.
-func TestSettingsOfTheServer(t *testing.T) {
-	onBoth(t, func(t *testing.T, db *database) {
+// TestServerSettingsAreIgnored checks that the server's SQL mode and time zone do not affect the results.
+func TestServerSettingsAreIgnored(t *testing.T) {
+	forEachServer(t, func(t *testing.T, db *database) {
 		db.exec("set @mode = @@global.sql_mode; create table t (id int auto_increment primary key, note varchar(3), at timestamp(0) null)")
 		db.exec("set global sql_mode = 'NO_BACKSLASH_ESCAPES,ANSI_QUOTES', global time_zone = '+05:00'")
 		defer db.exec("set global sql_mode = @mode, global time_zone = 'SYSTEM'")
@@ -242,7 +242,7 @@ func TestSettingsOfTheServer(t *testing.T) {
 		db.expect("select id, note, at from t", `0 | \' | 2026-01-02 03:04:05`)
 		db.exec("set global binlog_format = 'STATEMENT'")
 		defer db.exec("set global binlog_format = 'ROW'")
-		l, err := try(t, db.url, orders)
+		l, err := tryOpen(t, db.url, orders)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -255,7 +255,7 @@ func TestSettingsOfTheServer(t *testing.T) {
 
 // TestLargeBatches checks batches that exceed the server's 1 MiB packet limit.
 func TestLargeBatches(t *testing.T) {
-	onBoth(t, func(t *testing.T, db *database) {
+	forEachServer(t, func(t *testing.T, db *database) {
 		s := open(t, db.url, `{"table": "t", "upsert": {"id": "key"}, "columns": {"v": "data.v"}}`)
 		db.exec("create table u (id varchar(9) primary key, v longtext, w int unique)")
 		strict := openAs(t, db.url, `{"table": "u", "upsert": {"id": "key"}, "columns": {"v": "data.v"}}`, subscription.Lane{Subscription: "u"})
@@ -273,8 +273,8 @@ func TestLargeBatches(t *testing.T) {
 	})
 }
 
-func TestAColumnThatIsAltered(t *testing.T) {
-	onBoth(t, func(t *testing.T, db *database) {
+func TestAlteredColumn(t *testing.T) {
+	forEachServer(t, func(t *testing.T, db *database) {
 		s := open(t, db.url, orders)
 		s.Write(event{"", "a", `{"total": 1}`})
 		db.exec("alter table orders modify total text")
@@ -284,9 +284,9 @@ func TestAColumnThatIsAltered(t *testing.T) {
 	})
 }
 
-func TestErrorsShowNoSecrets(t *testing.T) {
-	sqlsinktest.CheckRedaction(t, products[0].fresh(t).url, func(url string) error {
-		l, err := try(t, url, orders)
+func TestErrorsRedactSecrets(t *testing.T) {
+	sqlsinktest.CheckRedaction(t, testServers[0].newDatabase(t).url, func(url string) error {
+		l, err := tryOpen(t, url, orders)
 		if err != nil {
 			return err
 		}
@@ -303,7 +303,7 @@ func TestKilledServer(t *testing.T) {
 
 func killServer(t *testing.T, kind string) {
 	server, err := servers.StartMySQL(kind)
-	servers.Need(t, err)
+	servers.Require(t, err)
 	defer server.Stop()
 	connect(t, server.URL).exec("create table sums (id int primary key, n int, total int); insert into sums values (1, 0, 0)")
 	s := open(t, server.URL, `{"statements": {"": {"sql": "update sums set n = n + 1, total = total + ?", "args": ["data.n"]}}}`)
@@ -314,11 +314,11 @@ func killServer(t *testing.T, kind string) {
 
 func TestOldServers(t *testing.T) {
 	for serverVersion, is := range map[string]bool{"8.0.16": true, "8.0.17": false, "9.6.0": false, "5.7.44-log": true, "whatever": false} {
-		if older(serverVersion, minVersion[false]) != is {
+		if olderThan(serverVersion, minVersion[false]) != is {
 			t.Error(serverVersion)
 		}
 	}
-	if !older("10.4.34-MariaDB", minVersion[true]) || older("10.11.6-MariaDB-0+deb12u1", minVersion[true]) {
+	if !olderThan("10.4.34-MariaDB", minVersion[true]) || olderThan("10.11.6-MariaDB-0+deb12u1", minVersion[true]) {
 		t.Error("MariaDB")
 	}
 }

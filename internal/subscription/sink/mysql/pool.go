@@ -48,7 +48,7 @@ var DefaultSettings = SessionSettings{BeginSQL: begin}
 
 // variables are the default session variables.
 var variables = map[string]string{
-	"sql_mode":                 mode,
+	"sql_mode":                 sqlMode,
 	"wait_timeout":             strconv.Itoa(idleTransaction),
 	"innodb_lock_wait_timeout": "10",
 	"lock_wait_timeout":        "10",
@@ -73,10 +73,10 @@ type Pool struct {
 
 // ServerInfo describes a database server.
 type ServerInfo struct {
-	Maria   bool
+	MariaDB bool
 	Version string
-	// packet is the server's max_allowed_packet, in bytes.
-	packet int
+	// maxPacket is the server's max_allowed_packet, in bytes.
+	maxPacket int
 }
 
 // OpenPool returns a pool for a URL, without connecting. If secretURL is set, the whole URL is redacted from errors,
@@ -138,12 +138,12 @@ func (p *Pool) detectServer(ctx context.Context, s *Session) (*ServerInfo, error
 		return nil, err
 	}
 	versionString := results[0][0][0].String
-	info := &ServerInfo{Maria: strings.Contains(strings.ToLower(versionString), "mariadb"), Version: versionString}
-	info.packet, err = strconv.Atoi(results[0][0][1].String)
+	info := &ServerInfo{MariaDB: strings.Contains(strings.ToLower(versionString), "mariadb"), Version: versionString}
+	info.maxPacket, err = strconv.Atoi(results[0][0][1].String)
 	if err != nil {
 		return nil, err
 	}
-	if least := minVersion[info.Maria]; older(versionString, least) {
+	if minimum := minVersion[info.MariaDB]; olderThan(versionString, minimum) {
 		return nil, &subscription.Failure{Fault: subscription.FaultSink,
 			Message: "unsupported server version " + versionString + "; MySQL 8.0.17 or MariaDB 10.5 or later is required"}
 	}
@@ -151,14 +151,14 @@ func (p *Pool) detectServer(ctx context.Context, s *Session) (*ServerInfo, error
 	return info, nil
 }
 
-func older(versionString string, least [3]int) bool {
+func olderThan(versionString string, minimum [3]int) bool {
 	parts := version.FindStringSubmatch(versionString)
 	if parts == nil {
 		return false
 	}
 	for i, part := range parts[1:] {
-		if n, _ := strconv.Atoi(part); n != least[i] {
-			return n < least[i]
+		if n, _ := strconv.Atoi(part); n != minimum[i] {
+			return n < minimum[i]
 		}
 	}
 	return false

@@ -17,7 +17,7 @@ func (d *Dialect) Check(ctx context.Context, s *Session) error {
 		if _, err := d.validateCalls(ctx, s); err != nil {
 			return err
 		}
-		return s.PrepareAll(ctx, d.InternalDDL(nil, s.Info.Maria))
+		return s.PrepareAll(ctx, d.InternalDDL(nil, s.Info.MariaDB))
 	}
 	t, err := d.read(ctx, s, d.name())
 	if err == nil {
@@ -27,9 +27,9 @@ func (d *Dialect) Check(ctx context.Context, s *Session) error {
 	case err != nil:
 		return err
 	case t.exists:
-		return s.PrepareAll(ctx, append(d.InternalDDL(nil, s.Info.Maria), d.trialStatements(t)...))
+		return s.PrepareAll(ctx, append(d.InternalDDL(nil, s.Info.MariaDB), d.trialStatements(t)...))
 	case d.plan.NoCreate:
-		return sqlsink.Missing(d.plan.Table, d.target())
+		return sqlsink.MissingTableFailure(d.plan.Table, d.target())
 	}
 	found, err := s.Query(ctx, "select 1 from information_schema.schemata where schema_name = "+Text(d.Database))
 	if err != nil {
@@ -38,12 +38,12 @@ func (d *Dialect) Check(ctx context.Context, s *Session) error {
 	if len(found[0]) == 0 {
 		return d.configFailure("database %s does not exist, or user %s cannot access it", Quote(d.Database), Text(d.Pool.User))
 	}
-	names, wants := []string(nil), map[string]*requirement{}
+	names, requirements := []string(nil), map[string]*requirement{}
 	for _, c := range append(d.plan.Keys[:len(d.plan.Keys):len(d.plan.Keys)], d.plan.Columns...) {
 		// no events are available, so assume strings
-		names, wants[c.Name] = append(names, c.Name), &requirement{kind: filter.Text}
+		names, requirements[c.Name] = append(names, c.Name), &requirement{kind: filter.Text}
 	}
-	return s.PrepareAll(ctx, append(d.InternalDDL(nil, s.Info.Maria), d.create(names, wants, s.Info.Maria)))
+	return s.PrepareAll(ctx, append(d.InternalDDL(nil, s.Info.MariaDB), d.create(names, requirements, s.Info.MariaDB)))
 }
 
 // PrepareAll has the server validate statements without executing them.

@@ -123,11 +123,11 @@ func (d *Dialect) planCopy(ctx context.Context, s *Session, add bool) (*copyPlan
 		case slices.ContainsFunc(d.plan.Keys, named):
 			both.keys = append(both.keys, c)
 			continue
-		case c.generated || !d.plan.Open && !slices.ContainsFunc(d.plan.Columns, named) || has == nil && !live.managed:
+		case c.generated || !d.plan.DynamicColumns && !slices.ContainsFunc(d.plan.Columns, named) || has == nil && !live.managed:
 			continue
 		case has == nil:
 			change = "add"
-		case has.declared != c.declared && live.managed: // the column was widened
+		case has.declaredType != c.declaredType && live.managed: // the column was widened
 			change = "modify"
 		}
 		both.others = append(both.others, c)
@@ -143,7 +143,7 @@ func (d *Dialect) planCopy(ctx context.Context, s *Session, add bool) (*copyPlan
 				comment = "Gesta: JSON"
 			}
 			alter := fmt.Sprintf("alter table %s %s column %s %s comment '%s'",
-				d.Qualified(d.live), change, Quote(c.name), c.declared, comment)
+				d.Qualified(d.live), change, Quote(c.name), c.declaredType, comment)
 			if err := s.Run(ctx, alter); err != nil {
 				return nil, err
 			}
@@ -167,8 +167,8 @@ func (d *Dialect) Switch(ctx context.Context, s *Session, r *subscription.Replac
 	}
 	if d.plan.Version != "" {
 		was, now := Text(markOfRows(live, both.live)), Text(markOfRows(d.target(), both.rebuilt))
-		w.Add(fmt.Sprintf("delete from %s where mark = %s", d.Qualified(deleted), was))
-		w.Add(fmt.Sprintf("update %s set mark = %s where mark = %s", d.Qualified(deleted), was, now))
+		w.Add(fmt.Sprintf("delete from %s where mark = %s", d.Qualified(deletedTable), was))
+		w.Add(fmt.Sprintf("update %s set mark = %s where mark = %s", d.Qualified(deletedTable), was, now))
 	}
 	return true, d.transferCheckpoints(ctx, s, r, Text(both.live.mark))
 }

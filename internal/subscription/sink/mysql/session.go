@@ -67,7 +67,7 @@ func (s *Session) Commit(ctx context.Context) error {
 	}
 	err := s.Run(ctx, last)
 	if err != nil && outcomeUnknown(err) {
-		return fmt.Errorf("%w: %s", subscription.ErrUnknown, s.Pool.secrets.Redact(err.Error()))
+		return fmt.Errorf("%w: %s", subscription.ErrOutcomeUnknown, s.Pool.secrets.Redact(err.Error()))
 	}
 	s.releaseLock()
 	s.committed = err == nil
@@ -167,14 +167,14 @@ func (s *Session) releaseLock() {
 	s.userLock = ""
 }
 
-// mode is the SQL mode on every server. It rejects invalid values instead of silently altering them.
-const mode = "'STRICT_TRANS_TABLES,NO_ENGINE_SUBSTITUTION,NO_AUTO_VALUE_ON_ZERO'"
+// sqlMode is the SQL mode on every server. It rejects invalid values instead of silently altering them.
+const sqlMode = "'STRICT_TRANS_TABLES,NO_ENGINE_SUBSTITUTION,NO_AUTO_VALUE_ON_ZERO'"
 
 // begin starts a transaction. It resets session settings that a procedure may have changed. READ COMMITTED avoids gap
 // locks, which reduces contention, and READ WRITE makes a read-only server fail immediately.
 const begin = resetSession + StartTransaction
 
-const resetSession = "set autocommit = 1, sql_mode = " + mode + ", time_zone = '+00:00'; "
+const resetSession = "set autocommit = 1, sql_mode = " + sqlMode + ", time_zone = '+00:00'; "
 
 // StartTransaction is like begin, but leaves the session settings unchanged.
 const StartTransaction = "set transaction isolation level read committed; start transaction read write; "

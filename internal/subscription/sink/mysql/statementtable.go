@@ -23,7 +23,7 @@ func (d *Dialect) StatementTable(name string) sqlsink.StatementTable[*Session] {
 }
 
 // Columns returns the column names.
-func (t statementTable) Columns(ctx context.Context, s *Session) (names []string, obstacle string, err error) {
+func (t statementTable) Columns(ctx context.Context, s *Session) (names []string, problem string, err error) {
 	live, err := t.read(ctx, s, t.name())
 	if err != nil {
 		return nil, "", err

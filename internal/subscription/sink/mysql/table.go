@@ -39,10 +39,10 @@ type table struct {
 }
 
 type column struct {
-	name, declared string
-	typ            SQLType // declared, parsed
-	class          class
-	precision      int // fractional second digits of a time column
+	name, declaredType string
+	typ                SQLType // declared, parsed
+	class              class
+	precision          int // fractional second digits of a time column
 	// scale is the number of fractional digits of a managed column that is widened on demand, and -1 otherwise.
 	scale int
 	// required is set if an insert must supply a value. generated is set if the server computes it.
@@ -133,7 +133,7 @@ func checkFieldNames(names []string) error {
 	for _, name := range names {
 		folded := strings.ToLower(name)
 		if !isName(name) || seen[folded] {
-			return sqlsink.Refuse(name, fmt.Errorf("field %.80q cannot be used as a column: "+
+			return sqlsink.MappingFailure(name, fmt.Errorf("field %.80q cannot be used as a column: "+
 				"MySQL column names have 1 to %d characters and are case-insensitive", name, MaxNameLength))
 		}
 		seen[folded] = true
@@ -165,13 +165,13 @@ func markIn(comment string) string {
 }
 
 // describe returns the catalog queries for a table.
-func (d *Dialect) describe(name string, maria bool) string {
+func (d *Dialect) describe(name string, mariaDB bool) string {
 	at := func(schema, table string) string {
 		return fmt.Sprintf(" where %s = %s and %s = %s", schema, Text(d.Database), table, Text(name))
 	}
 	usual := at("table_schema", "table_name")
 	checks := "select check_clause from information_schema.check_constraints" + at("constraint_schema", "table_name")
-	if !maria {
+	if !mariaDB {
 		checks = `select check_clause from information_schema.table_constraints t
 			join information_schema.check_constraints c using (constraint_schema, constraint_name)` +
 			at("t.table_schema", "t.table_name") + " and t.constraint_type = 'CHECK' and t.enforced = 'YES'"
@@ -192,7 +192,7 @@ func (d *Dialect) describe(name string, maria bool) string {
 
 // read returns the description of a table in the target table's database.
 func (d *Dialect) read(ctx context.Context, s *Session, name string) (*table, error) {
-	results, err := s.Query(ctx, d.describe(name, s.Info.Maria))
+	results, err := s.Query(ctx, d.describe(name, s.Info.MariaDB))
 	if err != nil {
 		return nil, err
 	}
@@ -212,10 +212,10 @@ func parseTable(results []Result) *table {
 	}
 	commented := 0
 	for i, row := range results[1] {
-		c := column{name: row[0].String, declared: row[2].String, class: classes[row[1].String], scale: -1}
+		c := column{name: row[0].String, declaredType: row[2].String, class: classes[row[1].String], scale: -1}
 		c.required, c.generated, c.notNull = yes(results[1], i, 5), yes(results[1], i, 6), yes(results[1], i, 8)
 		c.precision, _ = strconv.Atoi(row[3].String)
-		c.comment, c.typ = row[7].String, *ParseType(c.declared)
+		c.comment, c.typ = row[7].String, *ParseType(c.declaredType)
 		collation := row[4].String
 		c.folds = collation != "" && collation != "utf8mb4_0900_bin" && collation != "utf8mb4_nopad_bin"
 		if at := columnComment.FindStringSubmatch(row[7].String); at != nil {
@@ -245,7 +245,7 @@ func (c *column) applyComment(annotation string) {
 		c.class = document
 	case "any number":
 		c.scale = 0
-		if _, scale, ok := strings.Cut(c.declared, ","); ok {
+		if _, scale, ok := strings.Cut(c.declaredType, ","); ok {
 			c.scale, _ = strconv.Atoi(strings.TrimRight(scale, ") "))
 		}
 	}

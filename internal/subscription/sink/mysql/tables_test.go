@@ -10,15 +10,15 @@ import (
 )
 
 func TestColumnTypesAreInferred(t *testing.T) {
-	onBoth(t, func(t *testing.T, db *database) {
+	forEachServer(t, func(t *testing.T, db *database) {
 		s := open(t, db.url, `{"table": "Order Log", "upsert": {"id": "data.id"}, "columns": {"userId": "data.user", "n": "data.n", "paid": "data.paid", "at": "recorded",
 			"rev": "revision", "items": "data.items", "whole": "data", "price": {"value": "data.price", "type": "decimal(8,2)"}, "later": "data.later"}}`)
 		// the key's type is unknown until the first event
 		db.expect("select count(*) from information_schema.tables where table_schema = database() and table_name = 'Order Log'", "0")
 		s.Write(event{"A", "k", `{"id": 7, "user": "Ada", "n": 1, "paid": true, "items": [1], "price": 3.1, "later": null}`})
 		s.Write(event{"A", "k", `{"id": 7, "later": "x", "nul": "\u0000\ud800", "n": 1.50}`})
-		document := map[bool]string{false: "json", true: "longtext"}[db.maria]
-		bigint := map[bool]string{false: "bigint", true: "bigint(20)"}[db.maria]
+		document := map[bool]string{false: "json", true: "longtext"}[db.mariaDB]
+		bigint := map[bool]string{false: "bigint", true: "bigint(20)"}[db.mariaDB]
 		db.expect("select column_name, column_type from information_schema.columns where table_schema = database() and table_name = 'Order Log' order by ordinal_position",
 			"id | "+bigint+"; at | datetime(6); items | "+document+"; n | decimal(65,2); paid | tinyint(1); price | decimal(8,2); rev | "+bigint+"; userId | longtext; whole | longtext; later | longtext")
 		db.expect("select userId, n, later, length(whole), paid from `Order Log`", "Ada | 1.50 | x | 57 | 1")
@@ -31,8 +31,8 @@ func TestColumnTypesAreInferred(t *testing.T) {
 	})
 }
 
-func TestARowForEachEvent(t *testing.T) {
-	onBoth(t, func(t *testing.T, db *database) {
+func TestRowPerEvent(t *testing.T) {
+	forEachServer(t, func(t *testing.T, db *database) {
 		s := open(t, db.url, `{"table": "log"}`)
 		db.expect("select * from log", "")
 		s.Write(event{"A", "k", `{"n": 1.0, "zero": "\u0000"}`}, event{"B", "k", `text`})
@@ -42,9 +42,9 @@ func TestARowForEachEvent(t *testing.T) {
 	})
 }
 
-// TestRemovedStreamsUnderACollation checks that a tombstone keeps the rows of a stream whose key differs only in case.
-func TestRemovedStreamsUnderACollation(t *testing.T) {
-	onBoth(t, func(t *testing.T, db *database) {
+// TestDeletedStreamsWithCollation checks that a tombstone keeps the rows of a stream whose key differs only in case.
+func TestDeletedStreamsWithCollation(t *testing.T) {
+	forEachServer(t, func(t *testing.T, db *database) {
 		db.exec("create table folded (id varchar(20), line int, n int, primary key (id, line))")
 		s := open(t, db.url, `{"table": "folded", "upsert": {"id": "key", "line": "data.line"}, "columns": {"n": "data.n"}}`)
 		s.Write(event{"A", "a", `{"line": 1, "n": 1}`}, event{"A", "a", `{"line": 2, "n": 2}`}, event{"A", "A", `{"line": 9, "n": 3}`})
@@ -55,7 +55,7 @@ func TestRemovedStreamsUnderACollation(t *testing.T) {
 
 // TestExistingTables checks that the constraints of a user's own table are enforced, and no others.
 func TestExistingTables(t *testing.T) {
-	onBoth(t, func(t *testing.T, db *database) {
+	forEachServer(t, func(t *testing.T, db *database) {
 		sales := db.name + "_sales"
 		db.exec("create database " + sales)
 		db.exec(`create table ` + sales + `.orders (id bigint primary key, customer varchar(99) not null, total decimal(6,2) default 9.5, note varchar(5), mail varchar(99) unique,
@@ -69,7 +69,7 @@ func TestExistingTables(t *testing.T) {
 		db.expect("select id, customer, total, note, tags, info, at, hex(token), hex(raw_), feeling, day, n, twice, latin, flag + 0 from "+sales+".orders order by id",
 			`1 | Ada | 1.00 | null | null | null | null | null | null | null | null | null | null | null | null; `+
 				`2 | Bob's \ " | 9.50 | null | a b,c | "text" | 2026-01-02 01:04:05.999 | 00FF0000 | 00FF | ok | 2026-01-02 | 100 | 200 | é | 5`)
-		check := map[bool]string{false: "3819", true: "4025"}[db.maria]
+		check := map[bool]string{false: "3819", true: "4025"}[db.mariaDB]
 		for _, c := range []struct {
 			key, data, code string
 			fault           subscription.Fault
@@ -87,7 +87,7 @@ func TestExistingTables(t *testing.T) {
 			{"3", `{"customer": "c", "latin": "中"}`, "1366", subscription.FaultEvent},
 			{"3", `{"customer": "c\ud800"}`, "", subscription.FaultEvent},
 			// a user's table is never altered
-			{"3", `{"customer": "c", "other": 1}`, "1054", subscription.FaultUnclear},
+			{"3", `{"customer": "c", "other": 1}`, "1054", subscription.FaultUnknown},
 			{"3", `{"customer": "c", "` + strings.Repeat("x", 65) + `": 1}`, "", subscription.FaultEvent},
 			{"3", `{"customer": "c", "n": 1, "N": 2}`, "", subscription.FaultEvent},
 			{"007", `{"customer": "c"}`, "", subscription.FaultEvent},
@@ -106,9 +106,9 @@ func TestExistingTables(t *testing.T) {
 	})
 }
 
-// TestKeysThatAreTheSameRow checks that one stream never silently overwrites another stream's row.
-func TestKeysThatAreTheSameRow(t *testing.T) {
-	onBoth(t, func(t *testing.T, db *database) {
+// TestKeyCollisions checks that one stream never silently overwrites another stream's row.
+func TestKeyCollisions(t *testing.T) {
+	forEachServer(t, func(t *testing.T, db *database) {
 		s := open(t, db.url, `{"table": "made", "upsert": {"id": "key"}, "columns": {"v": "data.v"}}`)
 		for i, key := range []string{"a", "A", "ä", "a ", "a\\'", ""} {
 			s.Write(event{"", key, fmt.Sprintf(`{"v": %d}`, i)})
@@ -141,9 +141,9 @@ func TestKeysThatAreTheSameRow(t *testing.T) {
 	})
 }
 
-// TestKeysOfOtherTypes checks that keys of every type match the form in which the server returns them.
-func TestKeysOfOtherTypes(t *testing.T) {
-	onBoth(t, func(t *testing.T, db *database) {
+// TestKeyTypes checks that keys of every type match the form in which the server returns them.
+func TestKeyTypes(t *testing.T) {
+	forEachServer(t, func(t *testing.T, db *database) {
 		for kind, keys := range map[string][2]string{
 			"datetime(3)": {`"2026-01-02T03:04:05.5"`, `"2026-01-02T05:04:05.500+02:00"`}, "date": {`"2026-01-02"`, `"2026-01-02T03:04:05Z"`},
 			"binary(2)": {`"\\x00ff"`, `"\\x00FF"`}, "decimal(9,2)": {"1.5", "1.50"}, "bigint unsigned": {"18446744073709551615", `"18446744073709551615"`},
@@ -165,7 +165,7 @@ func TestKeysOfOtherTypes(t *testing.T) {
 
 // TestIndexAddedLater checks that a unique index that is added later does not cause another key's row to be updated.
 func TestIndexAddedLater(t *testing.T) {
-	onBoth(t, func(t *testing.T, db *database) {
+	forEachServer(t, func(t *testing.T, db *database) {
 		s := open(t, db.url, `{"table": "t", "upsert": {"id": "key"}, "columns": {"mail": "data.mail"}}`)
 		s.Write(event{"", "a", `{"mail":"ann@example.com"}`})
 		db.exec("alter table t add unique index by_mail (mail(99))")
@@ -179,16 +179,16 @@ func TestIndexAddedLater(t *testing.T) {
 	})
 }
 
-// TestRowsAreFoundByTheirIndex checks that no statement scans the whole table.
-func TestRowsAreFoundByTheirIndex(t *testing.T) {
-	onBoth(t, func(t *testing.T, db *database) {
+// TestLookupsUseIndex checks that no statement scans the whole table.
+func TestLookupsUseIndex(t *testing.T) {
+	forEachServer(t, func(t *testing.T, db *database) {
 		const rows = 5000
 		db.exec("create table t (a bigint, b varchar(99), v int, w int unique, primary key (a, b))")
 		db.exec("insert into t (a, b) with recursive n(i) as (select 1 union all select i + 1 from n where i < 1000) select x.i + 1000 * y.i, 'k' from n x join n y on y.i <= 5")
 		s := open(t, db.url, `{"table": "t", "upsert": {"a": "data.a", "b": "data.b"}, "columns": {"v": "data.v"}, "version": "v", "delete": "type == \"Gone\""}`)
 		rowsScanned := func() (n int) {
 			t.Helper()
-			if err := db.QueryRow("select sum(variable_value) from " + map[bool]string{false: "performance_schema", true: "information_schema"}[db.maria] +
+			if err := db.QueryRow("select sum(variable_value) from " + map[bool]string{false: "performance_schema", true: "information_schema"}[db.mariaDB] +
 				".global_status where variable_name in ('handler_read_next', 'handler_read_rnd_next')").Scan(&n); err != nil {
 				t.Fatal(err)
 			}
@@ -205,9 +205,9 @@ func TestRowsAreFoundByTheirIndex(t *testing.T) {
 	})
 }
 
-// TestNamesInCapitals checks that field names match columns regardless of case.
-func TestNamesInCapitals(t *testing.T) {
-	onBoth(t, func(t *testing.T, db *database) {
+// TestUppercaseNames checks that field names match columns regardless of case.
+func TestUppercaseNames(t *testing.T) {
+	forEachServer(t, func(t *testing.T, db *database) {
 		s := open(t, db.url, `{"table": "t", "upsert": {"id": "data.key.ID"}, "columns": "data.after"}`)
 		s.Write(event{"RowRead", "7", `{"key": {"ID": 7}, "after": {"ID": 7, "Note": "a"}}`})
 		s.Write(event{"RowUpdated", "7", `{"key": {"ID": 7}, "after": {"ID": 7, "NOTE": "b"}}`})
@@ -215,9 +215,9 @@ func TestNamesInCapitals(t *testing.T) {
 	})
 }
 
-// TestKeysAlone checks tables that have only key columns, and very long keys.
-func TestKeysAlone(t *testing.T) {
-	onBoth(t, func(t *testing.T, db *database) {
+// TestKeyOnlyTables checks tables that have only key columns, and very long keys.
+func TestKeyOnlyTables(t *testing.T) {
+	forEachServer(t, func(t *testing.T, db *database) {
 		db.exec("create table others (id varchar(9) primary key, n int unique)")
 		for _, table := range []string{"made", "others"} {
 			s := openAs(t, db.url, `{"table": "`+table+`", "upsert": {"id": "key"}, "delete": "type == \"Gone\""}`, subscription.Lane{Subscription: table})
@@ -248,7 +248,7 @@ func TestParameters(t *testing.T) {
 }
 
 func TestStatements(t *testing.T) {
-	onBoth(t, func(t *testing.T, db *database) {
+	forEachServer(t, func(t *testing.T, db *database) {
 		db.exec("create table totals (id varchar(9) primary key, total decimal(40,20), info longtext, tags json, at datetime(6), paid boolean)")
 		s := open(t, db.url, `{"statements": {
 			"Placed": {"sql": "insert into totals values (?, ?, ?, ?, ?, ?); ", "args": ["key", "data.total", "data.info", "tags", "recorded", "data.paid"]},
@@ -268,7 +268,7 @@ func TestStatements(t *testing.T) {
 }
 
 func TestReach(t *testing.T) {
-	onBoth(t, func(t *testing.T, db *database) {
+	forEachServer(t, func(t *testing.T, db *database) {
 		db.exec(`create table t (id int, v int); create table log (id int primary key); create table kept (id int primary key) engine=MyISAM;
 			create table audited (id int primary key); create trigger audit after insert on audited for each row insert into kept values (new.id);
 			create view seen as select * from log; create table near (id double primary key)`)
@@ -291,9 +291,9 @@ func TestReach(t *testing.T) {
 			{`{"statements": {"A": {"sql": "insert into tt values (1)"}}}`, "1146", "to.mysql.statements.A"},
 			{`{"statements": {"A": {"sql": "insert into kept values (1)"}}}`, "", "ENGINE=InnoDB"},
 			{`{"statements": {"A": {"sql": "insert into t values (1, 1); drop table t"}}}`, "1064", "drop table"},
-			{`{"table": "t2", "upsert": {"id": {"value": "key", "type": "txt"}}}`, map[bool]string{false: "1064", true: "4161"}[db.maria], "txt"},
+			{`{"table": "t2", "upsert": {"id": {"value": "key", "type": "txt"}}}`, map[bool]string{false: "1064", true: "4161"}[db.mariaDB], "txt"},
 		} {
-			l, err := try(t, db.url, c.declared)
+			l, err := tryOpen(t, db.url, c.declared)
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -309,7 +309,7 @@ func TestReach(t *testing.T) {
 		// a check creates nothing
 		db.expect("select table_name from information_schema.tables where table_schema = database() and table_name regexp 'gesta|orders|log2|made'", "")
 		db.exec("create user if not exists guest@'127.0.0.1'; grant select on " + db.name + ".* to guest@'127.0.0.1'")
-		l, err := try(t, strings.Replace(db.url, "root@", "guest@", 1), orders)
+		l, err := tryOpen(t, strings.Replace(db.url, "root@", "guest@", 1), orders)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -327,7 +327,7 @@ func TestInvalidDefinitions(t *testing.T) {
 		`{"table": "t", "upsert": {"id": "key"}, "columns": {"ID": "key"}}`:           "is a duplicate",
 		`{"table": "t"}`: "does not specify a database",
 	} {
-		if _, err := try(t, "mysql://127.0.0.1", declared); err == nil || !strings.Contains(err.Error(), words) {
+		if _, err := tryOpen(t, "mysql://127.0.0.1", declared); err == nil || !strings.Contains(err.Error(), words) {
 			t.Errorf("%s: %v", declared, err)
 		}
 	}

@@ -94,7 +94,7 @@ func (p *Pool) Connect(ctx context.Context) (*Session, error) {
 		_ = c.Close()
 		return nil, err
 	}
-	s.Script.Limit = min(s.Info.packet/2, maxPacketBytes)
+	s.Script.Limit = min(s.Info.maxPacket/2, maxPacketBytes)
 	return s, nil
 }
 

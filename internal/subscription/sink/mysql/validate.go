@@ -19,16 +19,16 @@ func (d *Dialect) validateTable(ctx context.Context, s *Session, t *table) error
 		return nil
 	case t.view:
 		return d.configFailure("%s is a view; specify the underlying table", d.target())
-	case t.engine != engine:
+	case t.engine != storageEngine:
 		return d.configFailure("%s uses the non-transactional engine %s; run: ALTER TABLE %[1]s ENGINE=InnoDB",
 			d.target(), t.engine)
 	}
 	var keys []string
 	for _, k := range d.plan.Keys {
 		keys = append(keys, strings.ToLower(k.Name))
-		if c := t.find(k.Name); c != nil && (c.class == float || strings.HasPrefix(c.declared, "bit")) {
+		if c := t.find(k.Name); c != nil && (c.class == float || strings.HasPrefix(c.declaredType, "bit")) {
 			return d.configFailure("key column %s has type %s, which does not compare values exactly; "+
-				"use another column or type", Quote(k.Name), c.declared)
+				"use another column or type", Quote(k.Name), c.declaredType)
 		}
 	}
 	t.keyIsPrimary = sameNames(t.unique["PRIMARY"], keys)
@@ -52,8 +52,8 @@ func (d *Dialect) configFailure(format string, args ...any) *subscription.Failur
 	return &subscription.Failure{Fault: subscription.FaultSink, Table: d.plan.Table, Message: fmt.Sprintf(format, args...)}
 }
 
-// engine is the storage engine that supports rollback. With any other, a failed batch would be partially applied.
-const engine = "InnoDB"
+// storageEngine is the storage engine that supports rollback. With any other, a failed batch would be partially applied.
+const storageEngine = "InnoDB"
 
 func sameNames(index, keys []string) bool {
 	if len(index) != len(keys) {
@@ -70,14 +70,14 @@ func sameNames(index, keys []string) bool {
 // checkTransactional rejects a statement that refers to a non-transactional table.
 func (d *Dialect) checkTransactional(ctx context.Context, s *Session, who, statement string) error {
 	results, err := s.Query(ctx, fmt.Sprintf(`select table_name, engine from information_schema.tables
-		where table_schema = %s and table_type = 'BASE TABLE' and engine <> '%s'`, Text(d.Database), engine))
+		where table_schema = %s and table_type = 'BASE TABLE' and engine <> '%s'`, Text(d.Database), storageEngine))
 	if err != nil {
 		return err
 	}
 	for _, row := range results[0] {
 		name := row[0].String
-		alone := regexp.MustCompile(`(?i)(^|[^\pL\pN_$])` + regexp.QuoteMeta(name) + `($|[^\pL\pN_$])`)
-		if alone.MatchString(statement) {
+		wholeWord := regexp.MustCompile(`(?i)(^|[^\pL\pN_$])` + regexp.QuoteMeta(name) + `($|[^\pL\pN_$])`)
+		if wholeWord.MatchString(statement) {
 			return d.configFailure("%s refers to table %s, which uses the non-transactional engine %s; run: "+
 				"ALTER TABLE %[2]s ENGINE=InnoDB",
 				who, d.Qualified(name), row[1].String)

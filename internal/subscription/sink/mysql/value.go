@@ -45,7 +45,7 @@ var classes = map[string]class{
 
 var (
 	errUnpairedSurrogate = errors.New("the string contains an unpaired surrogate, which this column cannot store; use a json column")
-	errWhole             = errors.New("the column requires an integer value; use round(x) in the expression to round a fraction")
+	errNotInteger        = errors.New("the column requires an integer value; use round(x) in the expression to round a fraction")
 	errYear              = errors.New("the column would add a century to a year below 100")
 	errNegative          = errors.New("the column cannot store a negative number")
 	errLabel             = errors.New("the value is not one of the column's labels, in their exact spelling")
@@ -68,7 +68,7 @@ func (c *column) write(dst []byte, v filter.Result) ([]byte, error) {
 	s, err := c.format(v)
 	switch {
 	case err != nil:
-		return dst, sqlsink.Refuse(c.name, err)
+		return dst, sqlsink.MappingFailure(c.name, err)
 	case c.class == integer:
 		return append(dst, s...), nil
 	case c.class == binary, v.Kind == filter.Bytes:
@@ -86,7 +86,7 @@ func (c *column) writeDocument(dst, doc []byte) ([]byte, error) {
 			}
 			dst, err := AppendJSON(dst, doc)
 			if err != nil {
-				return nil, sqlsink.Refuse(c.name, err)
+				return nil, sqlsink.MappingFailure(c.name, err)
 			}
 			return dst, nil
 		}
@@ -110,12 +110,12 @@ func (c *column) format(v filter.Result) (string, error) {
 	case integer, decimal, float:
 		return c.formatNumber(v)
 	case instant:
-		t, err := sqlsink.ReadTimestamp(s)
+		t, err := sqlsink.ParseTimestamp(s)
 		return t.Date + " " + cmp.Or(t.Clock, "00:00:00") + sqlsink.Fraction(t.Fraction+"000000", c.precision) + t.Era, err
 	case date:
-		return sqlsink.ReadDate(s)
+		return sqlsink.ParseDate(s)
 	case clock:
-		return sqlsink.ReadClock(s, c.precision, false)
+		return sqlsink.ParseClock(s, c.precision, false)
 	case enum:
 		return s, c.checkLabels(s)
 	case set:
@@ -161,14 +161,14 @@ func (c *column) formatNumber(v filter.Result) (string, error) {
 	case c.typ.Name == "year" && v.Text == "0000":
 		return "0", nil
 	}
-	n, err := sqlsink.ReadNumber(v)
+	n, err := sqlsink.ParseNumber(v)
 	if err != nil {
 		return "", err
 	}
 	if c.class == integer {
 		s := sqlsink.Integer(v)
 		if !wholeDigit.MatchString(s) {
-			return "", errWhole
+			return "", errNotInteger
 		} else if c.typ.Name == "year" && len(s) <= 2 && s != "0" {
 			return "", errYear
 		} else if c.typ.Name == "bit" && strings.HasPrefix(n.String(), "-") { // bit(64) would store the two's complement
@@ -219,11 +219,11 @@ func (c *column) checkLabels(names ...string) error {
 func (c *column) key(v filter.Result) (string, error) {
 	s, err := c.format(v)
 	if err != nil {
-		return "", sqlsink.Refuse(c.name, err)
+		return "", sqlsink.MappingFailure(c.name, err)
 	}
 	switch c.class {
 	case integer:
-		return s, sqlsink.WholeKey(c.name, s)
+		return s, sqlsink.CheckIntegerKey(c.name, s)
 	case decimal:
 		return sqlsink.ShortDecimal(s), nil
 	case binary:

@@ -9,7 +9,7 @@ import (
 )
 
 func TestValuesAreExact(t *testing.T) {
-	onBoth(t, func(t *testing.T, db *database) {
+	forEachServer(t, func(t *testing.T, db *database) {
 		numbers, texts := sqlsinktest.Numbers, sqlsinktest.Strings
 		const at = `"2026-03-01 10:00:00+02"`
 		db.suite(t).CheckValues([]sqlsinktest.ColumnType{
@@ -43,7 +43,7 @@ func TestValuesAreExact(t *testing.T) {
 
 // A double(M,D) column must accept the values that such a column holds, although they have more than D digits.
 func TestDoubleWithScale(t *testing.T) {
-	onBoth(t, func(t *testing.T, db *database) {
+	forEachServer(t, func(t *testing.T, db *database) {
 		db.exec("create table t (id varchar(9) primary key, v double(12,2)); insert into t values ('a', 1.14), ('b', -0.01)")
 		const captured = "1.1400000000000001; -0.010000000000000009"
 		db.expect("select cast(v as double) from t order by id", captured)
@@ -55,7 +55,7 @@ func TestDoubleWithScale(t *testing.T) {
 }
 
 func TestNegativeBits(t *testing.T) {
-	onBoth(t, func(t *testing.T, db *database) {
+	forEachServer(t, func(t *testing.T, db *database) {
 		db.exec("create table t (id varchar(9) primary key, v bit(64))")
 		s := open(t, db.url, `{"table": "t", "upsert": {"id": "key"}, "columns": "data"}`)
 		sqlsinktest.WantFailure(t, s.Try(event{"", "a", `{"v": -1}`}), subscription.FaultEvent, "")

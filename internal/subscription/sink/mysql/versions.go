@@ -35,14 +35,14 @@ func (w *writer) Versions(ctx context.Context, keys [][]string) (map[string]*sql
 	if guard == nil {
 		guard = &column{name: w.plan.Version}
 	}
-	gone, mark := w.Qualified(deleted), Text(w.mark())
+	deletedTableName, mark := w.Qualified(deletedTable), Text(w.mark())
 	// locks until the transaction ends
 	turn := "insert into %s values (%s, %s, '', '') on duplicate key update version = version"
 	results, err := w.session.Query(ctx, strings.Join([]string{
-		fmt.Sprintf(turn, gone, mark, hash("")),
+		fmt.Sprintf(turn, deletedTableName, mark, hash("")),
 		fmt.Sprintf("select %s, %s from %s where %s", joinColumns(w.keys, "?", ", "), Quote(guard.name), w.target(), w.in(keys)),
 		fmt.Sprintf("select `key`, version from %s where mark = %s and hash in (%s)",
-			gone, mark, strings.Join(hashes, ", ")),
+			deletedTableName, mark, strings.Join(hashes, ", ")),
 	}, "; "))
 	if err != nil {
 		return nil, err
@@ -50,13 +50,13 @@ func (w *writer) Versions(ctx context.Context, keys [][]string) (map[string]*sql
 	known := map[string]*sqlsink.Version{}
 	for _, row := range results[0] {
 		key := w.keyOf(row)
-		if v := sqlsink.ReadVersion(versionText(row[len(key)].String)); v != nil {
-			known[sqlsink.Name(key)] = v
+		if v := sqlsink.ParseVersion(versionText(row[len(key)].String)); v != nil {
+			known[sqlsink.MapKey(key)] = v
 		}
 	}
 	for _, row := range results[1] {
-		if v := sqlsink.ReadVersion(row[1].String); v != nil {
-			known[sqlsink.Name(sqlsink.ReadKey(row[0].String))] = v
+		if v := sqlsink.ParseVersion(row[1].String); v != nil {
+			known[sqlsink.MapKey(sqlsink.ParseKey(row[0].String))] = v
 		}
 	}
 	return known, nil
@@ -75,14 +75,14 @@ func (w *writer) recordDeletions(changes []*sqlsink.Change) {
 	if w.plan.Version == "" {
 		return
 	}
-	gone, mark := w.Qualified(deleted), Text(w.mark())
+	deletedTableName, mark := w.Qualified(deletedTable), Text(w.mark())
 	for _, c := range changes {
 		key := sqlsink.KeyText(c.Key)
 		if c.Write {
-			w.session.Script.Add(fmt.Sprintf("delete from %s where mark = %s and hash = %s", gone, mark, hash(key)))
+			w.session.Script.Add(fmt.Sprintf("delete from %s where mark = %s and hash = %s", deletedTableName, mark, hash(key)))
 		} else {
 			w.session.Script.Add(fmt.Sprintf("insert into %s values (%s, %s, %s, %s) on duplicate key update version = values(version)",
-				gone, mark, hash(key), Text(key), Text(c.Version.String())))
+				deletedTableName, mark, hash(key), Text(key), Text(c.Version.String())))
 		}
 	}
 }

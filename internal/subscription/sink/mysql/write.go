@@ -93,12 +93,12 @@ func (w *writer) Apply(ctx context.Context, changes []*sqlsink.Change) error {
 // case, or is not created until it has a value.
 func (w *writer) omits(i int, v filter.Result) bool {
 	c := w.columns[i]
-	return c.generated && w.plan.Open || slices.Contains(w.keys, c) ||
+	return c.generated && w.plan.DynamicColumns || slices.Contains(w.keys, c) ||
 		v.Kind == filter.Null && w.table.managed && w.table.find(c.name) == nil
 }
 
-// lacks reports whether the shape omits a column that an insert requires.
-func (w *writer) lacks(s *shape) bool {
+// omitsRequired reports whether the shape omits a column that an insert requires.
+func (w *writer) omitsRequired(s *shape) bool {
 	for i := range w.table.columns {
 		if c := &w.table.columns[i]; c.required && !c.generated && !slices.Contains(s.columns, c) {
 			return true
@@ -135,11 +135,11 @@ func (w *writer) row(dst []byte, s *shape, c *sqlsink.Change) (_ []byte, err err
 // fits rejects a row that exceeds the server's packet limit on its own.
 func (w *writer) fits(bytes int) error {
 	const others = 64 << 10 // reserved for the other statements
-	if bytes+others < w.session.Info.packet {
+	if bytes+others < w.session.Info.maxPacket {
 		return nil
 	}
 	return &subscription.Failure{Fault: subscription.FaultEvent, Code: "1153", Message: fmt.Sprintf(
-		"the row has %d bytes, but the server's max_allowed_packet is %d; raise that setting", bytes, w.session.Info.packet)}
+		"the row has %d bytes, but the server's max_allowed_packet is %d; raise that setting", bytes, w.session.Info.maxPacket)}
 }
 
 // upsert writes rows with multi-row INSERT ... ON DUPLICATE KEY UPDATE statements.
@@ -196,21 +196,21 @@ func (w *writer) insert(s *shape, tail string) error {
 // full row satisfies but the partial change does not, or if it could conflict on another unique index. In those cases,
 // the keys are looked up first and missing rows are written with a plain INSERT.
 func (w *writer) write(ctx context.Context, s *shape) error {
-	single := w.table.strict || w.lacks(s)
+	single := w.table.strict || w.omitsRequired(s)
 	if !single && !w.table.otherUnique {
 		return w.upsert(s)
 	}
 	if err := w.session.sendQueued(ctx); err != nil { // the lookup must not find rows that the batch deletes
 		return err
 	}
-	there, err := w.lock(ctx, s.changes)
+	existing, err := w.lock(ctx, s.changes)
 	if err != nil {
 		return err
 	}
 	add, change := *s, *s
 	add.changes, change.changes = nil, nil
 	for _, c := range s.changes {
-		if c.Clear || !there[sqlsink.Name(c.Key)] {
+		if c.Clear || !existing[sqlsink.MapKey(c.Key)] {
 			add.changes = append(add.changes, c)
 		} else {
 			change.changes = append(change.changes, c)
@@ -249,17 +249,17 @@ func (w *writer) update(s *shape) (err error) {
 
 // lock locks the existing rows among the changes and returns the set of their key names.
 func (w *writer) lock(ctx context.Context, changes []*sqlsink.Change) (map[string]bool, error) {
-	there := map[string]bool{}
+	existing := map[string]bool{}
 	for part := range slices.Chunk(changes, maxKeysPerQuery) {
 		found, err := w.find(ctx, part, " for update")
 		if err != nil {
 			return nil, err
 		}
 		for _, row := range found {
-			there[sqlsink.Name(w.keyOf(row))] = true
+			existing[sqlsink.MapKey(w.keyOf(row))] = true
 		}
 	}
-	return there, nil
+	return existing, nil
 }
 
 // find selects the keys of the existing rows among the changes.
@@ -353,14 +353,14 @@ func (w *writer) checkCollisions(ctx context.Context, changes []*sqlsink.Change)
 		return err
 	}
 	written := slices.DeleteFunc(slices.Clone(changes), func(c *sqlsink.Change) bool { return !c.Write })
-	there, err := w.lock(ctx, written)
+	existing, err := w.lock(ctx, written)
 	if err != nil {
 		return err
 	}
 	for _, c := range written {
-		if !there[sqlsink.Name(c.Key)] {
+		if !existing[sqlsink.MapKey(c.Key)] {
 			const why = "key %.200q collides with another row's key under the column's collation; change the collation to %s"
-			return sqlsink.Refuse(w.keys[0].name, fmt.Errorf(why, c.Key, BinaryCollation[w.session.Info.Maria]))
+			return sqlsink.MappingFailure(w.keys[0].name, fmt.Errorf(why, c.Key, BinaryCollation[w.session.Info.MariaDB]))
 		}
 	}
 	return nil

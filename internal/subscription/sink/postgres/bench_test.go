@@ -17,7 +17,7 @@ import (
 // each loop.
 func BenchmarkUpsert(b *testing.B) {
 	server, err := servers.StartPostgres("fsync=on", "max_wal_size=4GB")
-	servers.Need(b, err)
+	servers.Require(b, err)
 	defer server.Stop()
 	db := connect(b, server.URL)
 	const batch, keys, rounds = 1000, 50_000, 21

@@ -42,8 +42,8 @@ func (d *Dialect) createInternalTables(ctx context.Context, s *Session) error {
 	if err != nil || len(d.InternalDDL(results[0])) == 0 {
 		return err
 	}
-	turn := Query{SQL: "select pg_advisory_xact_lock(hashtextextended('gesta', 0))"}
-	if results, err = s.Run(ctx, append(Begin(), turn, d.InternalTablesQuery())...); err != nil {
+	lockQuery := Query{SQL: "select pg_advisory_xact_lock(hashtextextended('gesta', 0))"}
+	if results, err = s.Run(ctx, append(Begin(), lockQuery, d.InternalTablesQuery())...); err != nil {
 		return err
 	}
 	_, err = s.Run(ctx, append(d.InternalDDL(results[len(results)-1]), Query{SQL: "commit"})...)
@@ -75,11 +75,11 @@ func (d *Dialect) LoadCheckpoint(ctx context.Context, s *Session, lane subscript
 // LockCheckpoint begins a transaction and locks the lane's row. It does not wait for another transaction's lock,
 // because connections are scarce and the lock holder may need another one to finish.
 func (d *Dialect) LockCheckpoint(ctx context.Context, s *Session, lane subscription.Lane,
-	meanwhile func()) (*sqlsink.Checkpoint, error) {
-	return sqlsink.Overlap(func() (*sqlsink.Checkpoint, error) { return d.lock(ctx, s, lane, false) }, meanwhile)
+	concurrently func()) (*sqlsink.Checkpoint, error) {
+	return sqlsink.LockConcurrently(func() (*sqlsink.Checkpoint, error) { return d.lock(ctx, s, lane, false) }, concurrently)
 }
 
-// lock begins a transaction and locks the lane's row. It returns ErrMoved if there is no row. It waits for another
+// lock begins a transaction and locks the lane's row. It returns ErrCheckpointConflict if there is no row. It waits for another
 // transaction's lock only if wait is set.
 func (d *Dialect) lock(ctx context.Context, s *Session, lane subscription.Lane, wait bool) (*sqlsink.Checkpoint, error) {
 	forUpdate := " for update nowait"
@@ -94,14 +94,14 @@ func (d *Dialect) lock(ctx context.Context, s *Session, lane subscription.Lane, 
 	r := &sqlsink.Checkpoint{}
 	var dbErr *pgconn.PgError
 	if errors.As(err, &dbErr) && dbErr.Code == "42P01" {
-		return r, subscription.ErrMoved // the checkpoint table was dropped
+		return r, subscription.ErrCheckpointConflict // the checkpoint table was dropped
 	} else if err != nil {
 		return r, err
 	}
 	s.rowSecurity = len(results[len(results)-3].Rows) > 0
 	rows, now := results[len(results)-2].Rows, results[len(results)-1].Rows
 	if len(rows) != 1 {
-		return r, subscription.ErrMoved
+		return r, subscription.ErrCheckpointConflict
 	}
 	r.Current = TableID(now[0][0])
 	if !d.Plan.Custom() { // custom statements have no single target table

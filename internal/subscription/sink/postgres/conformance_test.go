@@ -24,7 +24,7 @@ func openSQL(t *testing.T, url string) *sql.DB {
 }
 
 func suiteDatabase(t *testing.T) *sqlsinktest.Database {
-	url, pools := fresh(t).url, new(Pools)
+	url, pools := newDatabase(t).url, new(Pools)
 	open := func(table resource.Table) (sqlsinktest.Sink, error) { return openTable(pools, table, url) }
 	return &sqlsinktest.Database{T: t, DB: openSQL(t, url), Open: open, Connections: pools.Connections}
 }
@@ -32,7 +32,7 @@ func suiteDatabase(t *testing.T) *sqlsinktest.Database {
 func TestConformance(t *testing.T) { sqlsinktest.Run(t, suiteDatabase) }
 
 func TestRoundTrips(t *testing.T) {
-	sqlsinktest.CheckRoundTrips(t, fresh(t).url, func(url, mapping string) *sqlsinktest.Worker {
+	sqlsinktest.CheckRoundTrips(t, newDatabase(t).url, func(url, mapping string) *sqlsinktest.Worker {
 		return open(t, url, mapping).Worker
 	})
 }

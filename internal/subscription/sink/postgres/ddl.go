@@ -21,7 +21,7 @@ func typeOf(c *sqlsink.Column, seen filter.Kind) string {
 		return c.Type
 	case c.Document:
 		return "json" // accepts values that text and jsonb reject
-	case c.Whole:
+	case c.Integer:
 		return "bigint"
 	}
 	return map[filter.Kind]string{filter.Bool: "boolean", filter.Number: "numeric", filter.Text: "text", filter.Time: "timestamptz",
@@ -130,11 +130,11 @@ func (d *Dialect) prepare(ctx context.Context, s *Session, b *sqlsink.Batch) (*t
 		if err := b.CheckOneType(); err != nil {
 			return nil, err
 		}
-		made, err := d.runDDL(ctx, s, t.oid == "", change)
+		created, err := d.runDDL(ctx, s, t.oid == "", change)
 		if err != nil {
 			return nil, err
 		}
-		t = made
+		t = created
 	}
 	d.known.Store(t)
 	return t, nil

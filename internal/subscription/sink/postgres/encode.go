@@ -48,8 +48,8 @@ var classes = map[string]class{
 }
 
 var (
-	errZero      = errors.New("the string contains U+0000 or an unpaired surrogate, which this column cannot store; use a json column")
-	errTruncated = errors.New("the column would truncate the string; change the column to text")
+	errInvalidCharacter = errors.New("the string contains U+0000 or an unpaired surrogate, which this column cannot store; use a json column")
+	errTruncated        = errors.New("the column would truncate the string; change the column to text")
 )
 
 // write returns a value in the column's input format. null is true for SQL NULL.
@@ -63,7 +63,7 @@ func (c *column) write(v filter.Result) (s string, null bool, err error) {
 		s, err = c.scalar(c.class, v)
 	}
 	if err != nil {
-		return "", false, sqlsink.Refuse(c.name, err)
+		return "", false, sqlsink.MappingFailure(c.name, err)
 	}
 	return s, false, nil
 }
@@ -81,11 +81,11 @@ func (c *column) scalar(of class, v filter.Result) (string, error) {
 	case of == bytea && v.Kind == filter.Bytes:
 		return `\x` + hex.EncodeToString([]byte(s)), nil
 	case of != bytea && strings.IndexByte(s, 0) >= 0, !utf8.ValidString(s):
-		return "", errZero
+		return "", errInvalidCharacter
 	}
 	switch of {
 	case integer:
-		_, err := sqlsink.ReadNumber(v)
+		_, err := sqlsink.ParseNumber(v)
 		return sqlsink.Integer(v), err
 	case decimal, float4, float8, money:
 		return s, c.checkNumber(of, v)
@@ -93,7 +93,7 @@ func (c *column) scalar(of class, v filter.Result) (string, error) {
 		if s == "infinity" || s == "-infinity" {
 			return s, nil
 		} else if of == date {
-			return sqlsink.ReadDate(s)
+			return sqlsink.ParseDate(s)
 		}
 		written, err := c.timestamp(v)
 		if err != nil && of == zonedInstant && inNamedZone.MatchString(s) {
@@ -101,7 +101,7 @@ func (c *column) scalar(of class, v filter.Result) (string, error) {
 		}
 		return written, err
 	case clock, zonedClock:
-		return sqlsink.ReadClock(s, c.precision(), of == zonedClock)
+		return sqlsink.ParseClock(s, c.precision(), of == zonedClock)
 	case varchar:
 		if c.modifier >= typmodHeader {
 			return s, sqlsink.CheckSpaces(s, c.modifier-typmodHeader)
@@ -132,7 +132,7 @@ var (
 
 // checkNumber rejects a value that a numeric, floating-point or money column would change.
 func (c *column) checkNumber(of class, v filter.Result) error {
-	n, err := sqlsink.ReadNumber(v)
+	n, err := sqlsink.ParseNumber(v)
 	switch {
 	case err != nil && nonFinite.MatchString(v.Text):
 		return nil
@@ -172,7 +172,7 @@ func (c *column) checkFormattedMoney(s string) error {
 	if m == nil {
 		return nil
 	}
-	fraction, err := sqlsink.ReadNumber(filter.Result{Kind: filter.Number, Text: "0." + m[2]})
+	fraction, err := sqlsink.ParseNumber(filter.Result{Kind: filter.Number, Text: "0." + m[2]})
 	return cmp.Or(err, fraction.CheckScale(c.modifier))
 }
 
@@ -187,7 +187,7 @@ func (c *column) precision() int {
 // timestamp returns the text of a timestamp. It includes the zone Z, which the server ignores for a column without one.
 // The text of a key is stored in gesta_deleted, so the format must not change.
 func (c *column) timestamp(v filter.Result) (string, error) {
-	t, err := sqlsink.ReadTimestamp(v.Text)
+	t, err := sqlsink.ParseTimestamp(v.Text)
 	if err != nil || t.Clock == "" {
 		return v.Text, err
 	}
@@ -208,7 +208,7 @@ func (c *column) key(v filter.Result) (string, error) {
 	case err != nil:
 		return "", err
 	case c.class == integer:
-		return s, sqlsink.WholeKey(c.name, s)
+		return s, sqlsink.CheckIntegerKey(c.name, s)
 	case c.class == decimal:
 		s = sqlsink.ShortDecimal(s)
 	case c.class == uuid:

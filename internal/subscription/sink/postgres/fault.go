@@ -11,8 +11,8 @@ import (
 	"github.com/gesta-db/gesta/internal/subscription/sink/sqlsink"
 )
 
-// faults classifies SQLSTATE codes by their longest matching prefix.
-var faults = map[string]subscription.Fault{
+// faultByCode classifies SQLSTATE codes by their longest matching prefix.
+var faultByCode = map[string]subscription.Fault{
 	"22": subscription.FaultEvent, "23": subscription.FaultEvent, "54000": subscription.FaultEvent, "44": subscription.FaultEvent,
 
 	"40001": subscription.FaultTransient, "40P01": subscription.FaultTransient, "55P03": subscription.FaultTransient, "26000": subscription.FaultTransient,
@@ -31,16 +31,16 @@ func faultOf(e *pgconn.PgError) subscription.Fault {
 		return subscription.FaultTransient
 	}
 	for n := len(e.Code); n >= 2; n-- {
-		if fault, ok := faults[e.Code[:n]]; ok {
+		if fault, ok := faultByCode[e.Code[:n]]; ok {
 			return fault
 		}
 	}
-	return subscription.FaultUnclear
+	return subscription.FaultUnknown
 }
 
 // Failure classifies an error. If the server is read-only, it also resets the pool's connections.
 func (d *Dialect) Failure(err error) error {
-	if subscription.Classified(err) {
+	if subscription.IsClassified(err) {
 		return err
 	}
 	f := &subscription.Failure{Fault: subscription.FaultSink, Message: d.pool.secrets.Redact(reason(err))}
@@ -49,8 +49,8 @@ func (d *Dialect) Failure(err error) error {
 		f.Fault, f.Code, f.Table, f.Column = faultOf(dbErr), dbErr.Code, dbErr.TableName, dbErr.ColumnName
 		f.Message = d.pool.secrets.Redact(ErrorText(dbErr))
 	}
-	if f.Code == "42703" && d.Plan.Open { // a single bad event may name an unknown column
-		f.Fault = subscription.FaultUnclear
+	if f.Code == "42703" && d.Plan.DynamicColumns { // a single bad event may name an unknown column
+		f.Fault = subscription.FaultUnknown
 	}
 	if f.Code == "25006" {
 		d.pool.Reset()

@@ -14,10 +14,10 @@ func TestForeignKeyCycles(t *testing.T) {
 	db.CheckCycle("not null", "deferrable initially deferred", "x", "y")
 }
 
-// TestCycleThatCannotBeSuspended checks that only a copy that can never get a row is refused in advance.
-func TestCycleThatCannotBeSuspended(t *testing.T) {
+// TestUnsuspendableForeignKeyCycle checks that only a copy that can never get a row is refused in advance.
+func TestUnsuspendableForeignKeyCycle(t *testing.T) {
 	for _, cause := range []string{"triggers", "deferrable", "GRANT SET"} {
-		db := fresh(t)
+		db := newDatabase(t)
 		suite, url := &sqlsinktest.Database{T: t, DB: openSQL(t, db.url)}, db.url
 		suite.CreateCycle("not null", "", "store", "staff")
 		suite.CreateCycle("null", "", "a", "b")

@@ -15,7 +15,7 @@ import (
 )
 
 func TestLockedTable(t *testing.T) {
-	db := fresh(t)
+	db := newDatabase(t)
 	s := open(t, db.url, orders)
 	s.Write(event{"", "a", `{}`})
 	db.exec("begin; lock table orders")
@@ -27,7 +27,7 @@ func TestLockedTable(t *testing.T) {
 		<-time.After(10 * time.Millisecond)
 	}
 	cancel() // the batch and its COMMIT have been sent
-	if err := <-result; !errors.Is(err, subscription.ErrUnknown) {
+	if err := <-result; !errors.Is(err, subscription.ErrOutcomeUnknown) {
 		t.Fatalf("the table is locked: %v", err)
 	}
 	db.exec("rollback")
@@ -35,8 +35,8 @@ func TestLockedTable(t *testing.T) {
 	s.Write(event{"", "a", `{}`})
 }
 
-func TestAColumnThatIsAltered(t *testing.T) {
-	db := fresh(t)
+func TestAlteredColumn(t *testing.T) {
+	db := newDatabase(t)
 	s := open(t, db.url, orders)
 	s.Write(event{"", "a", `{"total": 1}`})
 	db.exec("alter table orders alter total type text")
@@ -48,7 +48,7 @@ func TestAColumnThatIsAltered(t *testing.T) {
 }
 
 func TestReadOnlyServer(t *testing.T) {
-	db := fresh(t)
+	db := newDatabase(t)
 	s := open(t, db.url, orders)
 	s.Write(event{"", "a", `{"total": 1}`})
 	db.exec("alter system set default_transaction_read_only = on")
@@ -58,7 +58,7 @@ func TestReadOnlyServer(t *testing.T) {
 		db.exec("select pg_reload_conf()")
 	}()
 	fault := func() *subscription.Failure {
-		l, err := try(t, db.url, orders)
+		l, err := tryOpen(t, db.url, orders)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -75,9 +75,9 @@ func TestReadOnlyServer(t *testing.T) {
 	}
 }
 
-func TestErrorsShowNoSecrets(t *testing.T) {
-	sqlsinktest.CheckRedaction(t, fresh(t).url, func(url string) error {
-		l, err := try(t, url, orders)
+func TestErrorsRedactSecrets(t *testing.T) {
+	sqlsinktest.CheckRedaction(t, newDatabase(t).url, func(url string) error {
+		l, err := tryOpen(t, url, orders)
 		if err != nil {
 			return err
 		}
@@ -88,7 +88,7 @@ func TestErrorsShowNoSecrets(t *testing.T) {
 // TestAllModes checks that the URL's query execution mode does not affect values.
 func TestAllModes(t *testing.T) {
 	for _, mode := range []string{"cache_statement", "cache_describe", "describe_exec", "exec", "simple_protocol"} {
-		db := fresh(t)
+		db := newDatabase(t)
 		s := open(t, db.url+"&default_query_exec_mode="+mode, `{"table": "t", "upsert": {"id": "key"}, "columns": {"a": "data.a", "j": {"value": "data.j", "type": "jsonb"}}}`)
 		s.Write(event{"", "k", `{"a": "hello", "j": {"n": 1}}`}, event{"", "l", `{"a": "hello", "j": "x"}`})
 		if got := db.rows("select length(a) as n, jsonb_typeof(j) as t from t order by id"); got != `[{"n":5,"t":"object"},{"n":5,"t":"string"}]` {
@@ -97,18 +97,18 @@ func TestAllModes(t *testing.T) {
 	}
 }
 
-// TestBehindAPooler runs through a transaction pooler, where any leftover session state would affect the next
+// TestConnectionPooler runs through a transaction pooler, where any leftover session state would affect the next
 // transaction.
-func TestBehindAPooler(t *testing.T) {
-	db := fresh(t)
+func TestConnectionPooler(t *testing.T) {
+	db := newDatabase(t)
 	server, err := shared()
-	servers.Need(t, err)
+	servers.Require(t, err)
 	url, stop, err := servers.StartPgBouncer(server)
-	servers.Need(t, err)
+	servers.Require(t, err)
 	defer stop()
 	url = strings.Replace(url, "/postgres?", "/"+db.Config().Database+"?", 1)
 	declared := strings.Replace(orders, "{", `{"version": "revision", `, 1)
-	if l, err := try(t, url, declared); err != nil || l.Reach(t.Context()) != nil {
+	if l, err := tryOpen(t, url, declared); err != nil || l.Reach(t.Context()) != nil {
 		t.Fatal(err, l.Reach(t.Context()))
 	}
 	var all sync.WaitGroup
@@ -131,7 +131,7 @@ func TestBehindAPooler(t *testing.T) {
 
 func TestKilledServer(t *testing.T) {
 	server, err := servers.StartPostgres()
-	servers.Need(t, err)
+	servers.Require(t, err)
 	defer server.Stop()
 	connect(t, server.URL).exec("create table sums (n int, total int); insert into sums values (0, 0)")
 	s := open(t, server.URL, `{"statements": {"": {"sql": "update sums set n = n + 1, total = total + $1", "args": ["data.n"]}}}`)

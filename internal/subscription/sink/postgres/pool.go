@@ -32,13 +32,13 @@ type pool struct {
 // openPool returns a pool for a URL, without connecting. If secretURL is set, the whole URL is redacted from errors,
 // not only its password.
 func openPool(url string, secretURL bool) (*pool, error) {
-	words := redact.Of(redact.Passwords(url)...)
+	redactor := redact.Of(redact.Passwords(url)...)
 	if secretURL {
-		words = redact.Of(url)
+		redactor = redact.Of(url)
 	}
 	config, err := pgxpool.ParseConfig(url)
 	if err != nil {
-		return nil, errs.New(errs.Invalid, "cannot parse the database URL: %s", words.Redact(err.Error()))
+		return nil, errs.New(errs.Invalid, "cannot parse the database URL: %s", redactor.Redact(err.Error()))
 	}
 	if !strings.Contains(url, "pool_max_conns") {
 		config.MaxConns = defaultMaxConns
@@ -55,9 +55,9 @@ func openPool(url string, secretURL bool) (*pool, error) {
 	}
 	opened, err := pgxpool.NewWithConfig(context.Background(), config)
 	if err != nil {
-		return nil, errs.New(errs.Invalid, "invalid database URL: %s", words.Redact(err.Error()))
+		return nil, errs.New(errs.Invalid, "invalid database URL: %s", redactor.Redact(err.Error()))
 	}
-	return &pool{Pool: opened, user: config.ConnConfig.User, secrets: words}, nil
+	return &pool{Pool: opened, user: config.ConnConfig.User, secrets: redactor}, nil
 }
 
 // Connections returns the number of open connections in all pools.

@@ -40,11 +40,11 @@ type database struct {
 	url string
 }
 
-func fresh(t testing.TB) *database {
+func newDatabase(t testing.TB) *database {
 	t.Helper()
 	started = true
 	s, err := shared()
-	servers.Need(t, err)
+	servers.Require(t, err)
 	serial++
 	name := fmt.Sprint("test", serial)
 	admin := connect(t, s.URL)
@@ -92,7 +92,7 @@ func open(t testing.TB, url, declared string) *sink {
 
 func openAs(t testing.TB, url, declared string, lane subscription.Lane) *sink {
 	t.Helper()
-	l, err := try(t, url, declared)
+	l, err := tryOpen(t, url, declared)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -103,7 +103,7 @@ func definition(table resource.Table) *resource.Subscription {
 	return &resource.Subscription{To: &resource.To{Postgres: &resource.Postgres{Table: table}}, WithState: true}
 }
 
-func try(t testing.TB, url, declared string) (*TxSink, error) {
+func tryOpen(t testing.TB, url, declared string) (*TxSink, error) {
 	t.Helper()
 	l, err := openTable(new(Pools), sqlsinktest.Table(t, declared), url)
 	if err == nil {
@@ -123,7 +123,7 @@ type event = sqlsinktest.Event
 const orders = sqlsinktest.Orders
 
 func TestUpsert(t *testing.T) {
-	db := fresh(t)
+	db := newDatabase(t)
 	s := open(t, db.url, orders)
 	s.Write(event{"Placed", "a", `{"total": 0.12345678901234567890}`}, event{"Placed", "b", `{"total": 9007199254740993}`}, event{"Paid", "a", `{}`})
 	want := `[{"id":"a","paid_at":"2026-01-02T03:04:05.123456+00:00","total":0.12345678901234567890},{"id":"b","paid_at":"2026-01-02T03:04:05.123456+00:00","total":9007199254740993}]`

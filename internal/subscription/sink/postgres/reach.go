@@ -27,7 +27,7 @@ func (d *Dialect) Check(ctx context.Context, s *Session) error {
 	t := parseTable(results[len(results)-1])
 	if t.oid == "" {
 		if d.Plan.NoCreate {
-			return sqlsink.Missing(d.Plan.Table, d.target())
+			return sqlsink.MissingTableFailure(d.Plan.Table, d.target())
 		}
 		if results, err = s.Run(ctx, append(d.create(&sqlsink.Batch{}, d.assumeText()), d.describe())...); err != nil {
 			return d.AddGrantHint(err)

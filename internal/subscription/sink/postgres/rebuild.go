@@ -22,11 +22,11 @@ func (d *Dialect) Shadow(name string) {
 // table.
 func (d *Dialect) copyTable() []Query {
 	mark := fmt.Sprintf("comment on table %s is %s", d.target(), Literal(managedComment))
-	markIfOurs := fmt.Sprintf("begin if obj_description(%s::regclass, 'pg_class') like 'Made by Gesta%%' then execute %s; end if; end",
+	markIfManaged := fmt.Sprintf("begin if obj_description(%s::regclass, 'pg_class') like 'Made by Gesta%%' then execute %s; end if; end",
 		Literal(d.live), Literal(mark))
 	return []Query{
 		{SQL: fmt.Sprintf("create table %s (like %s including all)", d.target(), d.live)},
-		{SQL: "do " + Literal(markIfOurs)},
+		{SQL: "do " + Literal(markIfManaged)},
 	}
 }
 
@@ -129,7 +129,7 @@ func (d *Dialect) switchOver(live, rebuilt *table, r *subscription.Replacement) 
 	keys, others, added := d.columnsToCopy(live, rebuilt)
 	var all []Query
 	for _, c := range added {
-		all = append(all, Query{SQL: fmt.Sprintf("alter table %s add column %s %s", d.live, Quote(c.name), c.declared)})
+		all = append(all, Query{SQL: fmt.Sprintf("alter table %s add column %s %s", d.live, Quote(c.name), c.declaredType)})
 	}
 	all = append(all, merge(d.live, d.target(), keys, others)...)
 	if deleted := d.qualified(internalTables[1].name); d.Plan.Version != "" {
@@ -160,7 +160,7 @@ func (d *Dialect) columnsToCopy(live, rebuilt *table) (keys, others, added []*co
 		switch {
 		case slices.ContainsFunc(d.Plan.Keys, named):
 			keys = append(keys, c)
-		case c.generated || !d.Plan.Open && !slices.ContainsFunc(d.Plan.Columns, named):
+		case c.generated || !d.Plan.DynamicColumns && !slices.ContainsFunc(d.Plan.Columns, named):
 		case live.find(c.name) != nil:
 			others = append(others, live.find(c.name))
 		case live.managed:

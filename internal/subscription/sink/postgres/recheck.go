@@ -12,12 +12,12 @@ import (
 )
 
 // Diagnose rereads the catalog before a failure is attributed to an event. If the table has changed, the failure
-// becomes transient or ErrMoved, so that the batch is written again. For a single event, it also identifies the column,
+// becomes transient or ErrCheckpointConflict, so that the batch is written again. For a single event, it also identifies the column,
 // which the server reports for only a few errors.
 func (d *Dialect) Diagnose(ctx context.Context, s *Session, w *sqlsink.Work, err error) error {
 	var f *subscription.Failure
 	if errors.As(err, &f) && f.Code == "57014" && w.Events == 1 {
-		f.Fault = subscription.FaultUnclear // the batch cannot shrink, and the server may be slow in general
+		f.Fault = subscription.FaultUnknown // the batch cannot shrink, and the server may be slow in general
 	}
 	// A failure with a column but no code is a value that this package has rejected for the column's cached type.
 	if !errors.As(err, &f) || f.Code == "" && f.Column == "" || f.Fault == subscription.FaultTransient || f.Fault == subscription.FaultSize {
@@ -27,7 +27,7 @@ func (d *Dialect) Diagnose(ctx context.Context, s *Session, w *sqlsink.Work, err
 	known := d.known.Load()
 	switch d.detectSchemaChange(ctx, s) {
 	case replacedTable:
-		return subscription.ErrMoved
+		return subscription.ErrCheckpointConflict
 	case columnsChanged:
 		now := d.known.Load()
 		if f.Code == "" && known != nil && now != nil && reflect.DeepEqual(known.find(f.Column), now.find(f.Column)) {
@@ -95,7 +95,7 @@ func (d *Dialect) findRejectedColumn(ctx context.Context, s *Session, b *sqlsink
 		}
 		read := Query{SQL: "select jsonb_populate_record(null::" + d.target() + ", jsonb_build_object($1::text, $2::text))", Params: []Param{Text(c.name), Text(written)}}
 		if c.class == document {
-			read = Query{SQL: "select $1::text::" + c.declared, Params: []Param{Text(written)}}
+			read = Query{SQL: "select $1::text::" + c.declaredType, Params: []Param{Text(written)}}
 		}
 		var dbErr *pgconn.PgError
 		if _, err := s.Run(ctx, read); errors.As(err, &dbErr) && dbErr.Code == code {

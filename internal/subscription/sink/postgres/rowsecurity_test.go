@@ -11,7 +11,7 @@ import (
 )
 
 func TestRowSecurity(t *testing.T) {
-	db := fresh(t)
+	db := newDatabase(t)
 	role := fmt.Sprint("writer", serial)
 	db.exec(fmt.Sprintf(`create role %s login; grant create on schema public to %[1]s;
 		create table t (id text primary key, n int); grant all on t to %[1]s`, role))

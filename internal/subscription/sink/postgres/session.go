@@ -144,11 +144,11 @@ func collect(pipeline *pgconn.Pipeline, all []Query) ([]*pgconn.Result, error) {
 	}
 	results := make([]*pgconn.Result, len(all))
 	for i, q := range all {
-		answer, err := pipeline.GetResults()
+		result, err := pipeline.GetResults()
 		if err != nil {
 			return nil, &failedQuery{err, q.custom}
 		}
-		reader, ok := answer.(*pgconn.ResultReader)
+		reader, ok := result.(*pgconn.ResultReader)
 		if !ok {
 			return nil, errors.New("the server returned fewer results than expected")
 		}
@@ -186,9 +186,9 @@ func (s *Session) Commit(ctx context.Context) error {
 	result, err := s.Flush(ctx, Query{SQL: "commit"})
 	switch {
 	case err != nil && outcomeUnknown(err):
-		return fmt.Errorf("%w: %s", subscription.ErrUnknown, s.pool.secrets.Redact(err.Error()))
+		return fmt.Errorf("%w: %s", subscription.ErrOutcomeUnknown, s.pool.secrets.Redact(err.Error()))
 	case replaced(err):
-		return subscription.ErrMoved
+		return subscription.ErrCheckpointConflict
 	case err != nil:
 		return err
 	}

@@ -20,7 +20,7 @@ func (d *Dialect) StatementTable(name string) sqlsink.StatementTable[*Session] {
 
 // Columns returns the column names. It rejects an identity column, because the shadow table would have a sequence of
 // its own.
-func (t statementTable) Columns(ctx context.Context, s *Session) (names []string, obstacle string, err error) {
+func (t statementTable) Columns(ctx context.Context, s *Session) (names []string, problem string, err error) {
 	results, err := s.Run(ctx, Query{Params: []Param{Text(t.target())},
 		SQL: "select attname, attidentity <> '' from pg_attribute where attrelid = to_regclass($1) and attnum > 0 and not attisdropped"})
 	if err != nil {
@@ -28,10 +28,10 @@ func (t statementTable) Columns(ctx context.Context, s *Session) (names []string
 	}
 	for _, row := range results[0].Rows {
 		if names = append(names, string(row[0])); string(row[1]) == "t" {
-			obstacle = "has the identity column " + string(row[0])
+			problem = "has the identity column " + string(row[0])
 		}
 	}
-	return names, obstacle, nil
+	return names, problem, nil
 }
 
 // CreateShadow creates the shadow table if it is missing.

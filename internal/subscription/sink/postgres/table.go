@@ -30,9 +30,9 @@ type table struct {
 
 type column struct {
 	name string
-	// declared is the column's type. cast is that type without domains and modifiers.
-	declared, cast string
-	class          class
+	// declaredType is the column's type. cast is that type without domains and modifiers.
+	declaredType, cast string
+	class              class
 	// modifier is the length, precision or scale of the base type in the catalog's encoding, or -1.
 	modifier int
 	// groupSeparator separates the thousands of a money value in the server's locale.
@@ -120,7 +120,7 @@ func checkNames(p *sqlsink.Plan, at string) error {
 func checkFieldNames(names []string) error {
 	for _, name := range names {
 		if name == "" || len(name) > MaxNameLength || strings.Contains(name, "\x00") || slices.Contains(systemColumns, name) {
-			return sqlsink.Refuse(name, fmt.Errorf("field %.80q cannot be used as a column: PostgreSQL column names have 1 to %d bytes and must not be system column names", name, MaxNameLength))
+			return sqlsink.MappingFailure(name, fmt.Errorf("field %.80q cannot be used as a column: PostgreSQL column names have 1 to %d bytes and must not be system column names", name, MaxNameLength))
 		}
 	}
 	return nil
@@ -197,7 +197,7 @@ func parseTable(r *pgconn.Result) *table {
 			c.name, c.required, c.generated = string(row[4]), yes(5), yes(6)
 			c.jsonNull, c.identity = c.class == document && yes(8), yes(9)
 			c.dimensions, _ = strconv.Atoi(string(row[10]))
-			c.comment, c.declared = string(row[11]), string(row[12])
+			c.comment, c.declaredType = string(row[11]), string(row[12])
 			modifier, _ := strconv.Atoi(string(row[13]))
 			c.modifier = max(c.modifier, modifier)
 			c.folds = yes(7) ||

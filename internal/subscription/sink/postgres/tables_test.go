@@ -9,7 +9,7 @@ import (
 )
 
 func TestColumnTypesAreInferred(t *testing.T) {
-	db := fresh(t)
+	db := newDatabase(t)
 	s := open(t, db.url, `{"table": "Order Log", "upsert": {"id": "data.id"}, "columns": {"userId": "data.user", "n": "data.n", "paid": "data.paid", "at": "recorded",
 		"rev": "revision", "items": "data.items", "whole": "data", "price": {"value": "data.price", "type": "numeric(8,2)"}, "later": "data.later"}}`)
 	if got := db.rows("select to_regclass('\"Order Log\"') is null as none"); got != `[{"none":true}]` {
@@ -30,8 +30,8 @@ func TestColumnTypesAreInferred(t *testing.T) {
 	sqlsinktest.WantFailure(t, s.Try(event{"A", "k", `{"id": 7, "later": "y"}`}), subscription.FaultSink, "42703")
 }
 
-func TestARowForEachEvent(t *testing.T) {
-	db := fresh(t)
+func TestRowPerEvent(t *testing.T) {
+	db := newDatabase(t)
 	s := open(t, db.url, `{"table": "log"}`)
 	if got := db.rows("select * from log"); got != "[]" {
 		t.Error(got)
@@ -45,7 +45,7 @@ func TestARowForEachEvent(t *testing.T) {
 
 // TestExistingTables checks that the constraints of a user's own table are enforced, and no others.
 func TestExistingTables(t *testing.T) {
-	db := fresh(t)
+	db := newDatabase(t)
 	db.exec(`create schema sales; create type mood as enum ('sad', 'ok'); create domain plz as text check (value ~ '^[0-9]+$');
 		create table sales.orders (id bigint primary key, customer text not null, total numeric(6,2) default 9.5, note varchar(5), mail text unique,
 			tags text[], info jsonb, at timestamp, token uuid, raw bytea, feeling mood, zip plz, n int, twice int generated always as (n * 2) stored, check (total is null or customer <> 'x'))`)
@@ -74,7 +74,7 @@ func TestExistingTables(t *testing.T) {
 		{"3", `{"customer": "c", "info": "\u0000"}`, "22P05", subscription.FaultEvent},
 		{"3", `{"customer": "c\u0000"}`, "", subscription.FaultEvent},
 		{"3", `{"customer": "c", "zip": "x"}`, "23514", subscription.FaultEvent},
-		{"3", `{"customer": "c", "other": 1}`, "42703", subscription.FaultUnclear}, // a user's table is never altered
+		{"3", `{"customer": "c", "other": 1}`, "42703", subscription.FaultUnknown}, // a user's table is never altered
 		{"3", `{"customer": "c", "` + strings.Repeat("x", 64) + `": 1}`, "", subscription.FaultEvent},
 		{"007", `{"customer": "c"}`, "", subscription.FaultEvent},
 		{"x", `{"customer": "c"}`, "", subscription.FaultEvent},
@@ -92,8 +92,8 @@ func TestExistingTables(t *testing.T) {
 	}
 }
 
-func TestKeysThatAreTheSameRow(t *testing.T) {
-	db := fresh(t)
+func TestKeyCollisions(t *testing.T) {
+	db := newDatabase(t)
 	db.exec(`create table n (id numeric primary key, v int); create table u (id uuid primary key, v int);
 		create collation nocase (provider = icu, locale = 'und-u-ks-level2', deterministic = false); create table c (id text collate nocase primary key, v int)`)
 	s := open(t, db.url, `{"table": "n", "upsert": {"id": "data.id"}, "columns": {"v": "data.v"}}`)
@@ -115,7 +115,7 @@ func TestKeysThatAreTheSameRow(t *testing.T) {
 }
 
 func TestStatements(t *testing.T) {
-	db := fresh(t)
+	db := newDatabase(t)
 	db.exec(`create table totals (id text primary key, total numeric, info jsonb, tags text[], at timestamptz)`)
 	s := open(t, db.url, `{"statements": {
 		"Placed": {"sql": "insert into totals values ($1, $2, $3, $4, $5)", "args": ["key", "data.total", "data.info", "tags", "recorded"]},
@@ -132,7 +132,7 @@ func TestStatements(t *testing.T) {
 }
 
 func TestReach(t *testing.T) {
-	db := fresh(t)
+	db := newDatabase(t)
 	db.exec(`create table t (id int, v int); create table log (id int primary key);
 		create role guest login; create schema private`)
 	for _, c := range []struct{ declared, code, words string }{
@@ -149,7 +149,7 @@ func TestReach(t *testing.T) {
 		{`{"statements": {"A": {"sql": "insert into t values (1, 1); drop table t"}}}`, "42601", "multiple"},
 		{`{"table": "t2", "upsert": {"id": {"value": "key", "type": "txt"}}}`, "42704", "txt"},
 	} {
-		l, err := try(t, db.url, c.declared)
+		l, err := tryOpen(t, db.url, c.declared)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -166,7 +166,7 @@ func TestReach(t *testing.T) {
 		t.Errorf("a check leaves nothing: %s", got)
 	}
 	guest := strings.Replace(db.url, "postgres@", "guest@", 1)
-	l, err := try(t, guest, orders)
+	l, err := tryOpen(t, guest, orders)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -178,15 +178,15 @@ func TestReach(t *testing.T) {
 func TestNamesTooLong(t *testing.T) {
 	long := strings.Repeat("x", 64)
 	for _, declared := range []string{`{"table": "` + long + `"}`, `{"table": "t", "upsert": {"id": "key"}, "columns": {"` + long + `": "key"}}`} {
-		if _, err := try(t, "postgres://127.0.0.1/x", declared); err == nil || !strings.Contains(err.Error(), "at most 63") {
+		if _, err := tryOpen(t, "postgres://127.0.0.1/x", declared); err == nil || !strings.Contains(err.Error(), "at most 63") {
 			t.Error(err)
 		}
 	}
 }
 
-// TestMembersNamedLikeSystemColumns checks that only the event with a field named like a system column is rejected.
-func TestMembersNamedLikeSystemColumns(t *testing.T) {
-	db := fresh(t)
+// TestFieldsNamedLikeSystemColumns checks that only the event with a field named like a system column is rejected.
+func TestFieldsNamedLikeSystemColumns(t *testing.T) {
+	db := newDatabase(t)
 	s := open(t, db.url, `{"table": "t", "upsert": {"id": "key"}, "columns": "data"}`)
 	sqlsinktest.WantFailure(t, s.Try(event{"", "a", `{"n": 1, "xmin": 5}`}), subscription.FaultEvent, "")
 	s.Reload()

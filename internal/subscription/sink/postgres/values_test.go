@@ -51,7 +51,7 @@ func TestValuesAreExact(t *testing.T) {
 	})
 }
 
-func TestValuesThatTheServerParses(t *testing.T) {
+func TestServerParsedValues(t *testing.T) {
 	db := suiteDatabase(t)
 	db.Exec("create table t (id text primary key, zoned timestamptz, plain timestamp, clock timetz, f float8)")
 	w := db.Worker(`{"table": "t", "upsert": {"id": "key"}, "columns": "data"}`, "o")
@@ -82,7 +82,7 @@ func TestRejectedValueFitsAfterAlter(t *testing.T) {
 }
 
 func TestDatabaseEncoding(t *testing.T) {
-	admin := fresh(t)
+	admin := newDatabase(t)
 	name := fmt.Sprint("latin", serial)
 	admin.exec("create database " + name + " encoding 'LATIN1' locale 'C' template template0")
 	u, err := url.Parse(admin.url)

@@ -25,12 +25,12 @@ func (w *writer) Versions(ctx context.Context, keys [][]string) (map[string]*sql
 			key[i] = string(row[i])
 		}
 		if v, ok := sqlsink.NumberVersion(string(row[len(key)])); ok {
-			known[sqlsink.Name(key)] = v
+			known[sqlsink.MapKey(key)] = v
 		}
 	}
 	for _, row := range results[2].Rows {
 		if v, ok := sqlsink.NumberVersion(string(row[1])); ok {
-			known[sqlsink.Name(sqlsink.ReadKey(string(row[0])))] = v
+			known[sqlsink.MapKey(sqlsink.ParseKey(string(row[0])))] = v
 		}
 	}
 	return known, nil

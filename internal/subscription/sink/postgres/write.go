@@ -86,7 +86,7 @@ func (w *writer) Apply(ctx context.Context, changes []*sqlsink.Change) error {
 // omits reports whether a value is not written, because its column is generated or is not created until it has a value.
 func (w *writer) omits(i int, v filter.Result) bool {
 	c := w.columns[i]
-	return c.generated && w.Plan.Open || v.Kind == filter.Null && w.table.managed && w.table.find(c.name) == nil
+	return c.generated && w.Plan.DynamicColumns || v.Kind == filter.Null && w.table.managed && w.table.find(c.name) == nil
 }
 
 // rows holds the values for one statement, as one array per column.
@@ -194,7 +194,7 @@ func (w *writer) upsert(s *rows) (all []Query) {
 	if len(others) > 0 {
 		conflict = "update set " + joinColumns(others, "? = excluded.?", ", ")
 	}
-	if w.table.strict || w.lacks(s) {
+	if w.table.strict || w.omitsRequired(s) {
 		if len(others) > 0 {
 			all = append(all, Query{SQL: fmt.Sprintf("update %s as t set %s from %s where %s", w.target(), joinColumns(others, "? = n.?", ", "), from, same), Params: params})
 		}
@@ -204,8 +204,8 @@ func (w *writer) upsert(s *rows) (all []Query) {
 		w.target(), joinColumns(s.columns, "?", ", "), joinColumns(s.columns, "n.?", ", "), from, only, joinColumns(w.keys, "?", ", "), conflict)})
 }
 
-// lacks reports whether s omits a column that an insert requires.
-func (w *writer) lacks(s *rows) bool {
+// omitsRequired reports whether s omits a column that an insert requires.
+func (w *writer) omitsRequired(s *rows) bool {
 	for _, c := range w.table.columns {
 		found := !c.required
 		for _, has := range s.columns {

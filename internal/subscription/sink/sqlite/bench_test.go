@@ -50,7 +50,7 @@ func BenchmarkUpsert(b *testing.B) {
 					ledger += time.Since(begin)
 					continue
 				}
-				if err := each1(bare, ready, totals); err != nil {
+				if err := upsertEach(bare, ready, totals); err != nil {
 					b.Fatal(err)
 				}
 				loop += time.Since(begin)
@@ -62,7 +62,7 @@ func BenchmarkUpsert(b *testing.B) {
 	b.ReportMetric(loop.Seconds()/ledger.Seconds(), "ratio")
 }
 
-func each1(db *sql.DB, events []subscription.Event, totals []float64) error {
+func upsertEach(db *sql.DB, events []subscription.Event, totals []float64) error {
 	tx, err := db.Begin()
 	if err != nil {
 		return err

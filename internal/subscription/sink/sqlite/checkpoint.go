@@ -44,10 +44,10 @@ func (d *Dialect) LoadCheckpoint(ctx context.Context, s *Session, lane subscript
 	return r, nil
 }
 
-// LockCheckpoint calls meanwhile before it takes the file's write lock, so that lanes map their events in parallel.
+// LockCheckpoint calls concurrently before it takes the file's write lock, so that lanes map their events in parallel.
 func (d *Dialect) LockCheckpoint(ctx context.Context, s *Session, lane subscription.Lane,
-	meanwhile func()) (*sqlsink.Checkpoint, error) {
-	meanwhile()
+	concurrently func()) (*sqlsink.Checkpoint, error) {
+	concurrently()
 	if err := d.file.await(ctx, lane.Subscription); err != nil {
 		return nil, err
 	}

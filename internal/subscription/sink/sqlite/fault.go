@@ -14,8 +14,8 @@ import (
 	"github.com/gesta-db/gesta/internal/subscription/sink/sqlsink"
 )
 
-// faults classifies primary result codes. All others are FaultSink.
-var faults = map[int]subscription.Fault{
+// faultByCode classifies primary result codes. All others are FaultSink.
+var faultByCode = map[int]subscription.Fault{
 	lib.SQLITE_CONSTRAINT: subscription.FaultEvent, lib.SQLITE_MISMATCH: subscription.FaultEvent, lib.SQLITE_TOOBIG: subscription.FaultEvent,
 	lib.SQLITE_BUSY: subscription.FaultTransient, lib.SQLITE_LOCKED: subscription.FaultTransient, lib.SQLITE_SCHEMA: subscription.FaultTransient,
 }
@@ -26,7 +26,7 @@ var columnInMessage = regexp.MustCompile(`([^\s.,]+)\.([^\s.,]+?)(?:, .*)?(?: \(
 // failure classifies an error. running is set if the statement was prepared successfully, in which case a value may be
 // the cause.
 func failure(err error, running bool) error {
-	if subscription.Classified(err) {
+	if subscription.IsClassified(err) {
 		return err
 	}
 	f := &subscription.Failure{Fault: subscription.FaultSink, Message: err.Error()}
@@ -36,10 +36,10 @@ func failure(err error, running bool) error {
 	}
 	f.Code = strconv.Itoa(dbErr.Code())
 	primary := dbErr.Code() & 0xff
-	if fault, ok := faults[primary]; ok {
+	if fault, ok := faultByCode[primary]; ok {
 		f.Fault = fault
 	} else if primary == lib.SQLITE_ERROR && running {
-		f.Fault = subscription.FaultUnclear
+		f.Fault = subscription.FaultUnknown
 	}
 	if at := columnInMessage.FindStringSubmatch(dbErr.Error()); at != nil && f.Fault == subscription.FaultEvent {
 		f.Table, f.Column = at[1], at[2]
@@ -53,11 +53,11 @@ func commitFailure(err error) error {
 	if err == nil || errors.As(err, &dbErr) && dbErr.Code()&0xff == lib.SQLITE_BUSY {
 		return failure(err, false)
 	}
-	return fmt.Errorf("%w: %w", subscription.ErrUnknown, err)
+	return fmt.Errorf("%w: %w", subscription.ErrOutcomeUnknown, err)
 }
 
 // Failure classifies an error. If the columns are derived from event fields, a single bad event may name an unknown one.
-func (d *Dialect) Failure(err error) error { return failure(err, d.plan.Open) }
+func (d *Dialect) Failure(err error) error { return failure(err, d.plan.DynamicColumns) }
 
 // Diagnose returns err, because the schema cannot have changed during the batch.
 func (*Dialect) Diagnose(_ context.Context, _ *Session, _ *sqlsink.Work, err error) error { return err }

@@ -45,30 +45,30 @@ type file struct {
 
 // hold blocks a subscription's writes until the returned function is called.
 func (f *file) hold(sub string) (release func()) {
-	over := make(chan struct{})
-	f.held.Store(sub, over)
+	released := make(chan struct{})
+	f.held.Store(sub, released)
 	return func() {
-		f.held.CompareAndDelete(sub, over)
-		close(over)
+		f.held.CompareAndDelete(sub, released)
+		close(released)
 	}
 }
 
 // await waits while a subscription is blocked by hold.
 func (f *file) await(ctx context.Context, sub string) error {
-	over, held := f.held.Load(sub)
+	released, held := f.held.Load(sub)
 	if !held {
 		return nil
 	}
 	select {
-	case <-over.(chan struct{}):
+	case <-released.(chan struct{}):
 		return nil
 	case <-ctx.Done():
 		return ctx.Err()
 	}
 }
 
-// idleAfter is the time without writes after which the write-ahead log is truncated.
-const idleAfter = 5 * time.Second
+// idleTimeout is the time without writes after which the write-ahead log is truncated.
+const idleTimeout = 5 * time.Second
 
 func (f *Files) acquire(name string) (*file, error) {
 	return f.open.Acquire(name, func() (*file, error) { return f.openFile(name) })
@@ -90,7 +90,7 @@ func (f *Files) openFile(name string) (*file, error) {
 		return nil, errs.New(errs.Unavailable, "cannot open %s: %w", of.path, err)
 	}
 	of.SetMaxOpenConns(1)
-	of.idle = time.AfterFunc(idleAfter, of.truncateWAL)
+	of.idle = time.AfterFunc(idleTimeout, of.truncateWAL)
 	of.purger = startPurger(of)
 	return of, nil
 }

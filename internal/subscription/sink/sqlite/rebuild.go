@@ -47,7 +47,7 @@ func (d *Dialect) copyTable(ctx context.Context, tx *sql.Tx) (*table, error) {
 	}
 	var parts, keys []string
 	for _, c := range live.columns {
-		part := Quote(c.name) + " " + c.declared
+		part := Quote(c.name) + " " + c.declaredType
 		if d.hasColumn(d.plan.Keys, c.name) {
 			part, keys = part+" not null", append(keys, Quote(c.name))
 		} else if c.jsonNull {
@@ -201,14 +201,14 @@ func (d *Dialect) columnsToCopy(ctx context.Context, tx *sql.Tx, live, rebuilt *
 		switch {
 		case d.hasColumn(d.plan.Keys, c.name):
 			keys = append(keys, c)
-		case !d.plan.Open && !d.hasColumn(d.plan.Columns, c.name):
+		case !d.plan.DynamicColumns && !d.hasColumn(d.plan.Columns, c.name):
 		case live.find(c.name) != nil:
 			if !live.find(c.name).generated { // an ordinary column in the shadow table
 				others = append(others, c)
 			}
 		case live.mark != "":
 			others = append(others, c)
-			if _, err := tx.ExecContext(ctx, fmt.Sprintf("alter table %s add column %s %s", Quote(d.live), Quote(c.name), c.declared)); err != nil {
+			if _, err := tx.ExecContext(ctx, fmt.Sprintf("alter table %s add column %s %s", Quote(d.live), Quote(c.name), c.declaredType)); err != nil {
 				return nil, nil, err
 			}
 			if _, err := tx.ExecContext(ctx, "insert into gesta_columns values (?, ?) on conflict do nothing", live.mark, c.name); err != nil {

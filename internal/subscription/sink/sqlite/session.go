@@ -51,7 +51,7 @@ func (s *Session) Commit(ctx context.Context) error {
 			return err
 		}
 	}
-	s.file.idle.Reset(idleAfter)
+	s.file.idle.Reset(idleTimeout)
 	return commitFailure(s.Tx.Commit())
 }
 

@@ -32,7 +32,7 @@ func asTxSink(s subscription.TxSink, err error) (*TxSink, error) {
 	return sink, err
 }
 
-func try(t testing.TB, files *Files, declared string) (*TxSink, error) {
+func tryOpen(t testing.TB, files *Files, declared string) (*TxSink, error) {
 	t.Helper()
 	l, err := asTxSink(files.Open(definition(sqlsinktest.Table(t, declared))))
 	if err == nil {
@@ -43,7 +43,7 @@ func try(t testing.TB, files *Files, declared string) (*TxSink, error) {
 
 func open(t testing.TB, files *Files, declared, sub string) *sink {
 	t.Helper()
-	l, err := try(t, files, declared)
+	l, err := tryOpen(t, files, declared)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -87,7 +87,7 @@ func (s *sink) rows(text string) string {
 	return strings.Join(lines, " ")
 }
 
-func failure1(t testing.TB, err error, fault subscription.Fault, column string) *subscription.Failure {
+func requireFailure(t testing.TB, err error, fault subscription.Fault, column string) *subscription.Failure {
 	t.Helper()
 	var f *subscription.Failure
 	if !errors.As(err, &f) || f.Fault != fault || f.Column != column {
@@ -120,7 +120,7 @@ func TestUpsert(t *testing.T) {
 	}
 }
 
-func TestARowForEachEvent(t *testing.T) {
+func TestRowPerEvent(t *testing.T) {
 	s := open(t, &Files{Dir: t.TempDir()}, `{"table": "log"}`, "o")
 	s.Write(event{"A", "k", `{"n": 1.0}`}, event{"B", "k", "text"})
 	want := `{1, 1, "orders", "k", 1, "e1", "A", 0, "2026-01-02T03:04:05.123456Z", interface {}(nil), "", "", "[\"eu\",\"a\\\"b\"]", "{}", "{\"n\": 1.0}"}`
@@ -129,14 +129,14 @@ func TestARowForEachEvent(t *testing.T) {
 	}
 }
 
-func TestMembers(t *testing.T) {
+func TestColumnsFromObjectFields(t *testing.T) {
 	s := open(t, &Files{Dir: t.TempDir()}, `{"table": "t", "upsert": {"id": "data.key.id"}, "columns": "data.after", "delete": "type == \"Gone\""}`, "o")
 	s.Write(event{"", "", `{"key": {"id": 7}, "after": {"id": 7, "a": 1}}`}, event{"", "", `{"key": {"id": 7}, "after": {"b": "x"}, "unchanged": ["a"]}`})
 	if got := s.rows("select id, a, b from t"); got != `{"7", 1, "x"}` {
 		t.Error(got)
 	}
-	failure1(t, s.Try(event{"", "", `{"key": {"id": 7}, "after": {"c": "x", "C": "y"}}`}), subscription.FaultEvent, "C")
-	failure1(t, s.Try(event{"", "", `{"key": {"id": 7}, "after": {"": "x"}}`}), subscription.FaultEvent, "")
+	requireFailure(t, s.Try(event{"", "", `{"key": {"id": 7}, "after": {"c": "x", "C": "y"}}`}), subscription.FaultEvent, "C")
+	requireFailure(t, s.Try(event{"", "", `{"key": {"id": 7}, "after": {"": "x"}}`}), subscription.FaultEvent, "")
 }
 
 func TestExistingTables(t *testing.T) {
@@ -147,10 +147,10 @@ func TestExistingTables(t *testing.T) {
 	c := open(t, files, `{"table": "customers", "upsert": {"id": "key"}, "columns": "data"}`, "c")
 	c.Write(event{"", "a", `{"name": "Ada", "mail": "a@x"}`})
 	c.Write(event{"", "a", `{"n": 5}`}, event{"", "b", `{"name": "Bob"}`})
-	failure1(t, c.Try(event{"", "c", `{"n": 5}`}), subscription.FaultEvent, "name")
-	failure1(t, c.Try(event{"", "b", `{"mail": "a@x"}`}), subscription.FaultEvent, "mail")
-	failure1(t, c.Try(event{"", "b", `{"n": -1}`}), subscription.FaultEvent, "")
-	failure1(t, c.Try(event{"", "b", `{"other": -1}`}), subscription.FaultUnclear, "")
+	requireFailure(t, c.Try(event{"", "c", `{"n": 5}`}), subscription.FaultEvent, "name")
+	requireFailure(t, c.Try(event{"", "b", `{"mail": "a@x"}`}), subscription.FaultEvent, "mail")
+	requireFailure(t, c.Try(event{"", "b", `{"n": -1}`}), subscription.FaultEvent, "")
+	requireFailure(t, c.Try(event{"", "b", `{"other": -1}`}), subscription.FaultUnknown, "")
 	if got := c.rows("select * from customers"); got != `{"a", "Ada", "a@x", 5} {"b", "Bob", interface {}(nil), interface {}(nil)}` {
 		t.Error(got)
 	}
@@ -166,7 +166,7 @@ func TestExistingTables(t *testing.T) {
 		`{"statements": {"A": {"sql": "insert into plain values ($1, ?2)", "args": ["key"]}}}`:           "to.sqlite.statements.A",
 		`{"statements": {"A": {"sql": "insert into plan values (1, 2)"}}}`:                               "no such table",
 	} {
-		l, err := try(t, files, declared)
+		l, err := tryOpen(t, files, declared)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -174,7 +174,7 @@ func TestExistingTables(t *testing.T) {
 			t.Errorf("%s: %v, want %s", declared, err, want)
 		}
 	}
-	if _, err := try(t, files, `{"statements": {"A": {"sql": "insert into plain values (';', 1); drop table plain"}}}`); err == nil || !strings.Contains(err.Error(), "multiple statements") {
+	if _, err := tryOpen(t, files, `{"statements": {"A": {"sql": "insert into plain values (';', 1); drop table plain"}}}`); err == nil || !strings.Contains(err.Error(), "multiple statements") {
 		t.Error(err)
 	}
 	if got := s.rows("select name from sqlite_schema where name = 'made'"); got != "" {
@@ -182,14 +182,14 @@ func TestExistingTables(t *testing.T) {
 	}
 	w := open(t, files, `{"table": "whole", "upsert": {"id": {"value": "key", "type": "integer"}}, "columns": {"v": "data.v"}}`, "w")
 	w.Write(event{"", "7", `{"v": 1}`})
-	failure1(t, w.Try(event{"", "007", `{"v": 1}`}), subscription.FaultEvent, "id")
+	requireFailure(t, w.Try(event{"", "007", `{"v": 1}`}), subscription.FaultEvent, "id")
 }
 
 // TestPeek checks that Peek creates no file and sees the committed checkpoint.
 func TestPeek(t *testing.T) {
 	files := &Files{Dir: t.TempDir()}
 	lane := subscription.Lane{Subscription: "s", Shard: 1}
-	l, err := try(t, files, `{"table":"orders"}`)
+	l, err := tryOpen(t, files, `{"table":"orders"}`)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -214,7 +214,7 @@ func TestStatements(t *testing.T) {
 	open(t, files, `{"table": "log"}`, "x").exec("create table totals (id text primary key, total any) strict")
 	s := open(t, files, `{"statements": {"Placed": {"sql": "insert into totals values ($1, $2)", "args": ["key", "data.total"]}, "Added": {"sql": "update totals set total = total + ?2 where id = ?1", "args": ["key", "data.n"]}}}`, "s")
 	s.Write(event{"Placed", "a", `{"total": 1.5}`}, event{"Added", "a", `{"n": 2}`}, event{"Other", "a", `{}`})
-	if f := failure1(t, s.Try(event{"Added", "a", `{"n": 2}`}, event{"Placed", "a", `{}`}), subscription.FaultEvent, "id"); !strings.Contains(f.Message, "to.sqlite.statements.Placed") {
+	if f := requireFailure(t, s.Try(event{"Added", "a", `{"n": 2}`}, event{"Placed", "a", `{}`}), subscription.FaultEvent, "id"); !strings.Contains(f.Message, "to.sqlite.statements.Placed") {
 		t.Error(f.Message)
 	}
 	if got := s.rows("select * from totals"); got != `{"a", 3.5}` {
@@ -222,7 +222,7 @@ func TestStatements(t *testing.T) {
 	}
 }
 
-func TestAnotherProgramHoldsTheFile(t *testing.T) {
+func TestFileLockedByAnotherProcess(t *testing.T) {
 	files := &Files{Dir: t.TempDir()}
 	s := open(t, files, orders, "o")
 	other, err := sql.Open("sqlite", dataSourceName(s.dialect.file.path, map[string][]string{"_txlock": {"immediate"}}))
@@ -235,7 +235,7 @@ func TestAnotherProgramHoldsTheFile(t *testing.T) {
 		t.Fatal(err)
 	}
 	s.exec("pragma busy_timeout = 10")
-	failure1(t, s.Try(event{"", "a", `{}`}), subscription.FaultTransient, "")
+	requireFailure(t, s.Try(event{"", "a", `{}`}), subscription.FaultTransient, "")
 	if err := tx.Rollback(); err != nil {
 		t.Fatal(err)
 	}
@@ -275,13 +275,13 @@ func TestManagedTableColumns(t *testing.T) {
 		t.Errorf("newly configured column: %s, want %s", got, want)
 	}
 	more.exec("alter table t drop column b")
-	failure1(t, more.Try(event{"E", "3", `{"b": 3}`}), subscription.FaultSink, "")
+	requireFailure(t, more.Try(event{"E", "3", `{"b": 3}`}), subscription.FaultSink, "")
 	if err := more.Reach(t.Context()); err == nil {
 		t.Error("want a failure for a dropped column")
 	}
 }
 
-func TestFileRemovedMeanwhile(t *testing.T) {
+func TestFileDeletedWhileOpen(t *testing.T) {
 	files := &Files{Dir: t.TempDir()}
 	s := open(t, files, orders, "o")
 	s.Write(event{"Placed", "1", `{"total": 1}`})
@@ -290,7 +290,7 @@ func TestFileRemovedMeanwhile(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	if err := s.Try(event{"Placed", "2", `{"total": 2}`}); !errors.Is(err, subscription.ErrMoved) {
+	if err := s.Try(event{"Placed", "2", `{"total": 2}`}); !errors.Is(err, subscription.ErrCheckpointConflict) {
 		t.Fatalf("%v: the file has no cursor", err)
 	}
 	if s.Reload(); len(s.Row.Cursor) > 0 {

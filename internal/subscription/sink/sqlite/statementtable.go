@@ -22,7 +22,7 @@ func (d *Dialect) StatementTable(name string) sqlsink.StatementTable[*Session] {
 }
 
 // Columns returns the column names. It rejects a virtual table, and one that a foreign key references.
-func (t statementTable) Columns(ctx context.Context, s *Session) (names []string, obstacle string, err error) {
+func (t statementTable) Columns(ctx context.Context, s *Session) (names []string, problem string, err error) {
 	var found sql.NullString
 	err = s.Tx.QueryRowContext(ctx, `select coalesce(
 		(select 'is a virtual table' from pragma_table_list where type = 'virtual' and name = ?1 collate nocase),

@@ -25,9 +25,9 @@ type table struct {
 }
 
 type column struct {
-	name     string
-	declared string // the declared type
-	affinity Affinity
+	name         string
+	declaredType string // the declared type
+	affinity     Affinity
 	// converts is set if the column stores numeric text as a number.
 	converts bool
 	// required is set if an insert must supply a value. generated is set if SQLite computes it.
@@ -62,9 +62,9 @@ func (t *table) named(names []string) []*column {
 func Quote(name string) string { return `"` + strings.ReplaceAll(name, `"`, `""`) + `"` }
 
 var (
-	// MarkOf matches the mark in a managed table's definition.
-	MarkOf = regexp.MustCompile(`/\* made by Gesta: (\w+) \*/`)
-	checks = regexp.MustCompile(`(?i)\bcheck\s*\(`)
+	// MarkPattern matches the mark in a managed table's definition.
+	MarkPattern  = regexp.MustCompile(`/\* made by Gesta: (\w+) \*/`)
+	checkPattern = regexp.MustCompile(`(?i)\bcheck\s*\(`)
 )
 
 func (d *Dialect) describe(ctx context.Context, tx *sql.Tx) (*table, error) {
@@ -80,8 +80,8 @@ func describe(ctx context.Context, tx *sql.Tx, name string) (*table, error) {
 	} else if err != nil {
 		return nil, err
 	}
-	t.exists, t.strict = true, triggers > 0 || checks.MatchString(declared)
-	if at := MarkOf.FindStringSubmatch(declared); at != nil {
+	t.exists, t.strict = true, triggers > 0 || checkPattern.MatchString(declared)
+	if at := MarkPattern.FindStringSubmatch(declared); at != nil {
 		t.mark = at[1]
 	}
 	found, err := tx.QueryContext(ctx, `select name, type, "notnull" and dflt_value is null and hidden = 0, hidden > 1,
@@ -94,11 +94,11 @@ func describe(ctx context.Context, tx *sql.Tx, name string) (*table, error) {
 	for found.Next() {
 		var c column
 		var verbatim bool
-		if err := found.Scan(&c.name, &c.declared, &c.required, &c.generated, &c.jsonNull, &verbatim); err != nil {
+		if err := found.Scan(&c.name, &c.declaredType, &c.required, &c.generated, &c.jsonNull, &verbatim); err != nil {
 			return nil, err
 		}
-		c.affinity = AffinityOf(c.declared)
-		if c.declared == "" {
+		c.affinity = AffinityOf(c.declaredType)
+		if c.declaredType == "" {
 			c.affinity = Blob
 		}
 		c.converts = c.affinity != Text && c.affinity != Blob && !verbatim
@@ -112,7 +112,7 @@ func typeOf(c *sqlsink.Column) string {
 	switch {
 	case c.Type != "":
 		return StrictTypes[AffinityOf(c.Type)]
-	case c.Whole:
+	case c.Integer:
 		return "integer"
 	case c.Kind == filter.Text, c.Kind == filter.Time, c.Kind == filter.JSON:
 		return "text"
@@ -174,7 +174,7 @@ func (d *Dialect) prepare(ctx context.Context, tx *sql.Tx, names []string) (*tab
 	}
 	changed := false
 	for _, c := range columns {
-		if there := t.find(c.Name) != nil; there && !made {
+		if exists := t.find(c.Name) != nil; exists && !made {
 			continue
 		}
 		added, err := d.add(ctx, tx, t, &c)
@@ -192,11 +192,11 @@ func (d *Dialect) prepare(ctx context.Context, tx *sql.Tx, names []string) (*tab
 // add records a column in gesta_columns and creates it if it is missing. A column that was recorded earlier has been
 // dropped by the user and is not recreated.
 func (d *Dialect) add(ctx context.Context, tx *sql.Tx, t *table, c *sqlsink.Column) (added bool, err error) {
-	noted, err := tx.ExecContext(ctx, "insert into gesta_columns values (?, ?) on conflict do nothing", t.mark, c.Name)
+	inserted, err := tx.ExecContext(ctx, "insert into gesta_columns values (?, ?) on conflict do nothing", t.mark, c.Name)
 	if err != nil || t.find(c.Name) != nil {
 		return false, err
 	}
-	if n, err := noted.RowsAffected(); n == 0 || err != nil {
+	if n, err := inserted.RowsAffected(); n == 0 || err != nil {
 		return false, err
 	}
 	_, err = tx.ExecContext(ctx, fmt.Sprintf("alter table %s add column %s %s", Quote(d.plan.Table), Quote(c.Name), typeOf(c)))
@@ -208,7 +208,7 @@ func checkFieldNames(names []string) error {
 	seen := make(map[string]bool, len(names))
 	for _, name := range names {
 		if folded := strings.ToLower(name); seen[folded] || name == "" || strings.Contains(name, "\x00") {
-			return sqlsink.Refuse(name, fmt.Errorf("field %.80q cannot be used as a column: its name is invalid or differs from another only in case", name))
+			return sqlsink.MappingFailure(name, fmt.Errorf("field %.80q cannot be used as a column: its name is invalid or differs from another only in case", name))
 		} else {
 			seen[folded] = true
 		}
@@ -235,7 +235,7 @@ func (d *Dialect) create() string {
 func (d *Dialect) checkKeys(t *table) error {
 	for _, k := range d.plan.Keys {
 		c := t.find(k.Name)
-		if c == nil || t.mark != "" || c.affinity == Text || c.affinity == Blob || c.affinity == Integer && (k.Whole || k.Type != "") {
+		if c == nil || t.mark != "" || c.affinity == Text || c.affinity == Blob || c.affinity == Integer && (k.Integer || k.Type != "") {
 			continue
 		}
 		return &subscription.Failure{Fault: subscription.FaultSink, Table: d.plan.Table, Column: k.Name, Message: fmt.Sprintf(

@@ -116,7 +116,7 @@ func (d *Dialect) Check(ctx context.Context, s *Session) error {
 		return err
 	}
 	if !t.exists {
-		return sqlsink.Missing(d.Name())
+		return sqlsink.MissingTableFailure(d.Name())
 	}
 	if err := d.checkKeys(t); err != nil {
 		return err

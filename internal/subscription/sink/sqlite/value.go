@@ -17,7 +17,7 @@ type Affinity uint8
 
 // The affinities.
 const (
-	Anything Affinity = iota // ANY, NUMERIC and similar types
+	AnyAffinity Affinity = iota // ANY, NUMERIC and similar types
 	Integer
 	Float
 	Text
@@ -45,21 +45,21 @@ func AffinityOf(declared string) Affinity {
 	case has("REAL", "FLOA", "DOUB"):
 		return Float
 	}
-	return Anything
+	return AnyAffinity
 }
 
 // StrictTypes maps each affinity to the type that is used in STRICT tables.
-var StrictTypes = map[Affinity]string{Anything: "any", Integer: "integer", Float: "real", Text: "text", Blob: "blob"}
+var StrictTypes = map[Affinity]string{AnyAffinity: "any", Integer: "integer", Float: "real", Text: "text", Blob: "blob"}
 
-// sortable is a fixed-width time layout that sorts as text and that SQLite's date functions accept.
-const sortable = "2006-01-02T15:04:05.000000Z"
+// sortableTimeLayout is a fixed-width time layout that sorts as text and that SQLite's date functions accept.
+const sortableTimeLayout = "2006-01-02T15:04:05.000000Z"
 
 var errUnpairedSurrogate = errors.New("the string contains an unpaired surrogate, which SQLite cannot store")
 
 // write converts a value to the form in which the column stores it.
 func (c *column) write(v filter.Result) (any, error) {
 	if v.Kind != filter.Bytes && !utf8.ValidString(v.Text) {
-		return nil, sqlsink.Refuse(c.name, errUnpairedSurrogate)
+		return nil, sqlsink.MappingFailure(c.name, errUnpairedSurrogate)
 	}
 	switch v.Kind {
 	case filter.None, filter.Null:
@@ -74,11 +74,11 @@ func (c *column) write(v filter.Result) (any, error) {
 			return v.Text == "true", nil
 		}
 	case filter.Time:
-		return sqlsink.FormatTime(v.Text, sortable), nil
+		return sqlsink.FormatTime(v.Text, sortableTimeLayout), nil
 	case filter.Number:
-		if c.converts || c.affinity == Anything && v.Computed { // as text, a long result would not sort as a number
+		if c.converts || c.affinity == AnyAffinity && v.Computed { // as text, a long result would not sort as a number
 			return c.convert(v)
-		} else if c.affinity == Anything {
+		} else if c.affinity == AnyAffinity {
 			return number(v.Text), nil
 		}
 	case filter.Text:
@@ -92,22 +92,22 @@ func (c *column) write(v filter.Result) (any, error) {
 // Numeric matches the text that a column with numeric affinity converts to a number.
 var Numeric = regexp.MustCompile(`^\s*[-+]?(\d+\.?\d*|\.\d+)([eE][-+]?\d+)?\s*$`)
 
-var errNoInteger = errors.New("the column requires an integer of at most 64 bits; use round(x) in the expression to round a fraction")
+var errNotInteger = errors.New("the column requires an integer of at most 64 bits; use round(x) in the expression to round a fraction")
 
 // convert returns the number to store in a column that converts numeric text. It fails if the value would change.
 func (c *column) convert(v filter.Result) (any, error) {
-	n, err := sqlsink.ReadNumber(v)
+	n, err := sqlsink.ParseNumber(v)
 	if err != nil {
-		return nil, sqlsink.Refuse(c.name, err)
+		return nil, sqlsink.MappingFailure(c.name, err)
 	}
 	if whole, ok := n.Int64(); ok && c.affinity != Float {
 		return whole, nil
 	} else if c.affinity == Integer {
-		return nil, sqlsink.Refuse(c.name, errNoInteger)
+		return nil, sqlsink.MappingFailure(c.name, errNotInteger)
 	}
 	f, err := n.Float(64, v.Computed)
 	if err != nil {
-		return nil, sqlsink.Refuse(c.name, err)
+		return nil, sqlsink.MappingFailure(c.name, err)
 	}
 	return f, nil
 }
@@ -148,5 +148,5 @@ func (c *column) key(v filter.Result) (string, error) {
 	case float64:
 		return strconv.FormatFloat(value, 'g', -1, 64), nil
 	}
-	return "", sqlsink.Refuse(c.name, errors.New("the key is not an integer in canonical form (for example, 007 would collide with 7)"))
+	return "", sqlsink.MappingFailure(c.name, errors.New("the key is not an integer in canonical form (for example, 007 would collide with 7)"))
 }

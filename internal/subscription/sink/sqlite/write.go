@@ -142,21 +142,21 @@ func (w *writer) Versions(ctx context.Context, keys [][]string) (map[string]*sql
 	if err != nil {
 		return nil, err
 	}
-	gone, err := w.session.Tx.PrepareContext(ctx, "select version from gesta_deleted where mark = ? and key = ?")
+	deleteStmt, err := w.session.Tx.PrepareContext(ctx, "select version from gesta_deleted where mark = ? and key = ?")
 	if err != nil {
 		return nil, err
 	}
 	for _, key := range keys {
 		var text sql.NullString
 		if err := row.QueryRowContext(ctx, anyOf(key)...).Scan(&text); err == sql.ErrNoRows {
-			err = gone.QueryRowContext(ctx, w.mark(), sqlsink.KeyText(key)).Scan(&text)
+			err = deleteStmt.QueryRowContext(ctx, w.mark(), sqlsink.KeyText(key)).Scan(&text)
 			if err != nil && err != sql.ErrNoRows {
 				return nil, err
 			}
 		} else if err != nil {
 			return nil, err
 		}
-		known[sqlsink.Name(key)] = sqlsink.ReadVersion(text.String)
+		known[sqlsink.MapKey(key)] = sqlsink.ParseVersion(text.String)
 	}
 	return known, nil
 }
@@ -210,7 +210,7 @@ func (w *writer) newUpsert(set []*column) *upsert {
 		update: fmt.Sprintf("update %s set %s where %s", table, change, joinColumns(w.keys, "? = %", " and ")),
 		insert: fmt.Sprintf("insert into %s (%s) values (%s) on conflict (%s) do %s",
 			table, joinColumns(all, "?", ", "), joinColumns(all, "%", ", "), joinColumns(w.keys, "?", ", "), conflict),
-		updateFirst: w.table.strict || w.table.lacks(all),
+		updateFirst: w.table.strict || w.table.omitsRequired(all),
 	}
 }
 
@@ -226,7 +226,7 @@ func (w *writer) change(ctx context.Context, c *sqlsink.Change) error {
 	args, set := make([]any, 0, len(c.Key)+len(c.Values)), make([]*column, 0, len(c.Values))
 	name := make([]byte, len(c.Values))
 	for i, v := range c.Values {
-		if v.Kind == filter.None || w.columns[i].generated && w.plan.Open {
+		if v.Kind == filter.None || w.columns[i].generated && w.plan.DynamicColumns {
 			continue
 		}
 		value, err := w.columns[i].write(v)
@@ -258,8 +258,8 @@ func (w *writer) put(ctx context.Context, u *upsert, args []any) error {
 	return err
 }
 
-// lacks reports whether columns omits a column that an insert requires.
-func (t *table) lacks(columns []*column) bool {
+// omitsRequired reports whether columns omits a column that an insert requires.
+func (t *table) omitsRequired(columns []*column) bool {
 	for _, c := range t.columns {
 		found := !c.required
 		for _, has := range columns {

@@ -25,8 +25,8 @@ type Change struct {
 	Event int
 }
 
-// Name encodes a row key as an unambiguous map key.
-func Name(key []string) string {
+// MapKey encodes a row key as an unambiguous map key.
+func MapKey(key []string) string {
 	if len(key) == 1 {
 		return key[0]
 	}
@@ -47,7 +47,7 @@ next:
 		key := make([]string, len(t.Key))
 		for k, value := range t.Key {
 			var err error
-			if key[k], err = write(k, value); err != nil && t.Forget {
+			if key[k], err = write(k, value); err != nil && t.StreamDeleted {
 				continue next
 			} else if err != nil {
 				return nil, err
@@ -67,16 +67,16 @@ func (b *Batch) Changes(keys [][]string, version string, known map[string]*Versi
 	byName := make(map[string]*Change, len(keys))
 	changes := make([]*Change, 0, len(keys))
 	for i := range b.Touches {
-		t, name := &b.Touches[i], Name(keys[i])
+		t, name := &b.Touches[i], MapKey(keys[i])
 		c := byName[name]
 		if c == nil {
 			c = &Change{Key: keys[i], Version: known[name]}
 			byName[name], changes = c, append(changes, c)
 		}
-		if version != "" && t.Forget && c.Version == nil {
+		if version != "" && t.StreamDeleted && c.Version == nil {
 			c.Version, _ = NumberVersion("0")
 		}
-		if version != "" && !t.Forget {
+		if version != "" && !t.StreamDeleted {
 			v, err := versionOf(t, guard, version)
 			if err != nil {
 				return nil, err
@@ -135,7 +135,7 @@ func timeVersion(text string) (*Version, bool) {
 // String returns the version in a form that NumberVersion parses. A time is in Unix microseconds.
 func (v *Version) String() string { return (*big.Float)(v).Text('f', -1) }
 
-func (v *Version) less(than *Version) bool { return (*big.Float)(v).Cmp((*big.Float)(than)) < 0 }
+func (v *Version) less(other *Version) bool { return (*big.Float)(v).Cmp((*big.Float)(other)) < 0 }
 
 func versionOf(t *Touch, guard int, name string) (v *Version, err error) {
 	var value filter.Result
@@ -150,13 +150,13 @@ func versionOf(t *Touch, guard int, name string) (v *Version, err error) {
 		v, ok = timeVersion(value.Text)
 	}
 	if !ok {
-		return nil, Refuse(name, errNoVersion)
+		return nil, MappingFailure(name, errNoVersion)
 	}
 	return v, nil
 }
 
-// ReadVersion parses a stored version, which is a number or a time. It returns nil for anything else.
-func ReadVersion(text string) *Version {
+// ParseVersion parses a stored version, which is a number or a time. It returns nil for anything else.
+func ParseVersion(text string) *Version {
 	if v, ok := NumberVersion(text); ok {
 		return v
 	}

@@ -84,7 +84,7 @@ func (b *Batch) CheckOneType() error {
 			if slices.ContainsFunc(all[:i], func(other Origin) bool {
 				return other.Type().Native != o.Type().Native && other.Table.StreamKey() == o.Table.StreamKey()
 			}) {
-				return Refuse(column, errMixedTypes)
+				return MappingFailure(column, errMixedTypes)
 			}
 		}
 	}
@@ -155,7 +155,7 @@ func (b *Batch) ResolveCopies(target func(column string) Stores) error {
 					continue
 				}
 				if err := b.readColumnText(texts, t.Event); err != nil {
-					return Refuse(name, err)
+					return MappingFailure(name, err)
 				}
 				if text, ok := texts[t.Event][o.Table.Columns[o.Index].Name]; ok && kind == tabledef.JSON {
 					*v = filter.Result{Kind: filter.JSON, Text: "null"}

@@ -18,8 +18,8 @@ func KeyText(key []string) string {
 	return string(text)
 }
 
-// ReadKey decodes the result of KeyText. It returns nil for any other input.
-func ReadKey(text string) (key []string) {
+// ParseKey decodes the result of KeyText. It returns nil for any other input.
+func ParseKey(text string) (key []string) {
 	if json.Unmarshal([]byte(text), &key) != nil {
 		return nil
 	}
@@ -48,18 +48,18 @@ func Integer(v filter.Result) string {
 	return f.Text('f', 0)
 }
 
-// WholeKey rejects a key that is not an integer in canonical form.
-func WholeKey(column, s string) error {
+// CheckIntegerKey rejects a key that is not an integer in canonical form.
+func CheckIntegerKey(column, s string) error {
 	if n, err := strconv.ParseInt(s, 10, 64); err == nil && strconv.FormatInt(n, 10) == s {
 		return nil
 	}
 	if n, err := strconv.ParseUint(s, 10, 64); err == nil && strconv.FormatUint(n, 10) == s {
 		return nil
 	}
-	return Refuse(column, errNotWhole)
+	return MappingFailure(column, errNotInteger)
 }
 
-var errNotWhole = fmt.Errorf("the key is not an integer in canonical form (for example, 007 would collide with 7)")
+var errNotInteger = fmt.Errorf("the key is not an integer in canonical form (for example, 007 would collide with 7)")
 
 // CheckSpaces rejects a string that exceeds a column's length and ends with a space. A database rejects any other string
 // that is too long, but silently removes trailing spaces.

@@ -60,10 +60,10 @@ func (k ForeignKey) onCycle(all []ForeignKey) bool {
 }
 
 // cycleRemedy describes how to proceed if the checks cannot be suspended.
-func (k ForeignKey) cycleRemedy(why CannotSuspendError) string {
+func (k ForeignKey) cycleRemedy(reason CannotSuspendError) string {
 	return fmt.Sprintf("foreign key %s of table %s is part of a cycle, and the sink cannot suspend its checks because %s; "+
 		"alternatively, drop that foreign key in the target, or copy all tables in one subscription with `mirror: true`",
-		k.Name, k.Table, why)
+		k.Name, k.Table, reason)
 }
 
 // retryOnCycle calls write again without foreign key checks if it has failed because of a foreign key on a cycle.
@@ -92,10 +92,10 @@ func (s *Sink[C]) retryOnCycle(ctx context.Context, c C, b *Batch, failed error,
 		return failed
 	}
 	err = write(func() error { return db.SuspendForeignKeys(ctx, c) })
-	var why CannotSuspendError
+	var reason CannotSuspendError
 	var f *subscription.Failure
-	if errors.As(err, &why) && errors.As(s.dialect.Failure(failed), &f) {
-		f.Message += "; " + all[i].cycleRemedy(why)
+	if errors.As(err, &reason) && errors.As(s.dialect.Failure(failed), &f) {
+		f.Message += "; " + all[i].cycleRemedy(reason)
 		return f
 	}
 	return err
@@ -103,7 +103,7 @@ func (s *Sink[C]) retryOnCycle(ctx context.Context, c C, b *Batch, failed error,
 
 // deletes reports whether the batch can delete a row.
 func (b *Batch) deletes() bool {
-	return len(b.Gone)+len(b.lists) > 0 || slices.ContainsFunc(b.Touches, func(t Touch) bool { return t.Delete })
+	return len(b.DeletedStreams)+len(b.lists) > 0 || slices.ContainsFunc(b.Touches, func(t Touch) bool { return t.Delete })
 }
 
 // checkCycles returns an error if a copy can never receive its first row: it is empty, is on a cycle of required foreign
@@ -130,9 +130,9 @@ func (s *Sink[C]) checkCycles(ctx context.Context, c C) error {
 	if rows, err := table.List(ctx, 1); err != nil || len(rows) > 0 {
 		return err
 	}
-	var why CannotSuspendError
-	if err = db.SuspendForeignKeys(ctx, c); errors.As(err, &why) {
-		return &subscription.Failure{Fault: subscription.FaultSink, Message: "no row can be inserted: " + all[i].cycleRemedy(why)}
+	var reason CannotSuspendError
+	if err = db.SuspendForeignKeys(ctx, c); errors.As(err, &reason) {
+		return &subscription.Failure{Fault: subscription.FaultSink, Message: "no row can be inserted: " + all[i].cycleRemedy(reason)}
 	}
 	return err
 }

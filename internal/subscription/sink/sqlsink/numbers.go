@@ -49,22 +49,22 @@ func parseDecimal(s string) (d Decimal, ok bool) {
 	return d, true
 }
 
-var errNoNumber = errors.New(`the column requires a number, but the value is not a plain decimal number; ` +
+var errNotNumber = errors.New(`the column requires a number, but the value is not a plain decimal number; ` +
 	`correct the value, or change the column to a text type to store values such as "007"`)
 
-// ReadNumber returns the value for a numeric column. It accepts a string only if that is unmistakably a number, unlike
+// ParseNumber returns the value for a numeric column. It accepts a string only if that is unmistakably a number, unlike
 // "007", "+49" or "12E3".
-func ReadNumber(v filter.Result) (Decimal, error) {
+func ParseNumber(v filter.Result) (Decimal, error) {
 	d, ok := parseDecimal(v.Text)
 	if !ok || v.Kind != filter.Number && strings.ContainsAny(v.Text, "eE") && !strings.ContainsAny(v.Text[1:], ".+-") {
-		return d, errNoNumber
+		return d, errNotNumber
 	}
 	return d, nil
 }
 
 // IsUnknownNotation reports whether err means that a number, timestamp or time of day could not be parsed.
 func IsUnknownNotation(err error) bool {
-	return errors.Is(err, errNoNumber) || errors.Is(err, errNoTimestamp) || errors.Is(err, errNoClock)
+	return errors.Is(err, errNotNumber) || errors.Is(err, errInvalidTimestamp) || errors.Is(err, errInvalidClock)
 }
 
 // String returns the number in exponent notation.

@@ -15,11 +15,11 @@ import (
 type Plan struct {
 	// Table is the configured table name. It is empty with custom statements.
 	Table string
-	// Keys identify a row. Columns are the other configured columns, sorted by name. If Open is set, events may add
+	// Keys identify a row. Columns are the other configured columns, sorted by name. If DynamicColumns is set, events may add
 	// more.
 	Keys, Columns []Column
-	// Open is set if the columns are the fields of an object that an expression returns.
-	Open bool
+	// DynamicColumns is set if the columns are the fields of an object that an expression returns.
+	DynamicColumns bool
 	// Version is the name of the version column, or "".
 	Version string
 	// NoCreate forbids DDL on the table. Refill is set if a dropped or replaced table is filled again from the start.
@@ -30,7 +30,7 @@ type Plan struct {
 	// stream lists the columns that identify a row's stream, as indexes into Keys followed by Columns.
 	stream     []int
 	copiesRow  bool // members is data.after
-	members    *filter.Value
+	fields     *filter.Value
 	split      *split
 	delete     *filter.Value
 	unchanged  *filter.Value
@@ -44,8 +44,8 @@ type Column struct {
 	// Type is the configured SQL type, or "".
 	Type string
 	// Kind is the kind of all values, if it is known statically. Whole is set if they are integers.
-	Kind  filter.Kind
-	Whole bool
+	Kind    filter.Kind
+	Integer bool
 	// Document is set if the value is the event's entire payload.
 	Document bool
 
@@ -58,7 +58,7 @@ type Column struct {
 // the invalid field. Expressions can use the entity state only if withState is set.
 func Compile(t *resource.Table, at string, withState bool) (*Plan, error) {
 	c := compiler{language: filter.NewValues(withState), at: at}
-	p := &Plan{Table: t.Table, Version: t.Version, Open: t.Columns.Members != ""}
+	p := &Plan{Table: t.Table, Version: t.Version, DynamicColumns: t.Columns.Members != ""}
 	p.NoCreate, p.Refill, p.AllowDrop = t.NoCreate, t.OnLoss == "refill", t.AllowDrop
 	switch {
 	case t.Mirror: // the plan has no table
@@ -73,7 +73,7 @@ func Compile(t *resource.Table, at string, withState bool) (*Plan, error) {
 		c.orderSplitKeys(p)
 		p.stream = streamColumns(p.Keys)
 		p.Columns = c.columns("columns", t.Columns.Each)
-		p.members = c.value("columns", t.Columns.Members)
+		p.fields = c.value("columns", t.Columns.Members)
 		p.copiesRow = strings.TrimSpace(string(t.Columns.Members)) == "data.after"
 		p.delete = c.condition("delete", t.Delete)
 		if p.split != nil {
@@ -122,19 +122,19 @@ func SplitName(configured string) (schema, name string) {
 
 // streamColumns returns the indexes of the columns that identify a row's stream, or nil if none of them is the stream
 // key.
-func streamColumns(columns []Column) (places []int) {
+func streamColumns(columns []Column) (indexes []int) {
 	known := false
 	for i, c := range columns {
 		if e, is := c.value.(expression); is && e.Value != nil && !c.perItem {
-			if same, named := e.OfStream(); same {
-				places, known = append(places, i), known || named
+			if same, named := e.IsConstantPerStream(); same {
+				indexes, known = append(indexes, i), known || named
 			}
 		}
 	}
 	if !known {
 		return nil
 	}
-	return places
+	return indexes
 }
 
 // compiler compiles expressions and records the first error.
@@ -174,14 +174,14 @@ func (c *compiler) columns(field string, from map[string]resource.Column) []Colu
 func (c *compiler) column(field, name string, from resource.Column) Column {
 	column := Column{Name: name, Type: from.Type, perItem: c.usesItem(from.Value), copies: copiedColumn(from.Value)}
 	if from.Type != "" && !typeName().MatchString(from.Type) {
-		c.refuse(field+"."+name+".type", "is %.60q, which is not a valid SQL type such as numeric(12,2)", from.Type)
+		c.errorf(field+"."+name+".type", "is %.60q, which is not a valid SQL type such as numeric(12,2)", from.Type)
 	}
 	switch v := c.value(field+"."+name, from.Value); {
 	case v != nil:
-		column.Kind, column.Whole = v.Kind()
+		column.Kind, column.Integer = v.Kind()
 		column.value, column.Document = expression{v}, strings.TrimSpace(v.String()) == "data"
 	case c.err == nil:
-		c.refuse(field+"."+name, "has no expression; specify one, for example data.%s", name)
+		c.errorf(field+"."+name, "has no expression; specify one, for example data.%s", name)
 	}
 	return column
 }
@@ -189,7 +189,7 @@ func (c *compiler) column(field, name string, from resource.Column) Column {
 // typeName keeps anything but a type name out of generated SQL. The database checks whether the type exists.
 var typeName = lazy.Regexp(`^[\pL_][\pL\pN_ .]*(\([0-9]+( ?, ?[0-9]+)?\))?[\pL ]*(\[\])?$`)
 
-func (c *compiler) refuse(field, format string, args ...any) {
+func (c *compiler) errorf(field, format string, args ...any) {
 	if c.err == nil {
 		field = c.at + "." + field
 		c.err = errs.New(errs.Invalid, field+" "+format, args...).With("field", field)
@@ -200,11 +200,11 @@ func (c *compiler) refuse(field, format string, args ...any) {
 // attribute is added as a column.
 func (c *compiler) version(p *Plan) {
 	named := func(column Column) bool { return column.Name == p.Version }
-	if p.Version == "" || p.Open || slices.ContainsFunc(p.Columns, named) {
+	if p.Version == "" || p.DynamicColumns || slices.ContainsFunc(p.Columns, named) {
 		return
 	}
-	if !resource.Grows(p.Version) {
-		c.refuse("version", "is %.60q, which is not listed in columns", p.Version)
+	if !resource.IsMonotonic(p.Version) {
+		c.errorf("version", "is %.60q, which is not listed in columns", p.Version)
 		return
 	}
 	p.Columns = append(p.Columns, c.column("version", p.Version, resource.Column{Value: resource.Expression(p.Version)}))
@@ -215,7 +215,7 @@ func (c *compiler) version(p *Plan) {
 // shard.
 func (c *compiler) eventTableColumns() (keys, columns []Column) {
 	keys = []Column{
-		{Name: "shard", Kind: filter.Number, Whole: true, value: shard{}},
+		{Name: "shard", Kind: filter.Number, Integer: true, value: shard{}},
 		c.column("table", "offset", resource.Column{Value: "offset"}),
 	}
 	for _, name := range []string{"topic", "key", "revision", "id", "type", "schema_version", "recorded", "time", "source", "content_type", "tags", "metadata"} {

@@ -36,7 +36,7 @@ func (s *Sink[C]) Rebuildable(ctx context.Context) (notes []string, err error) {
 	if s.plan.Custom() {
 		return s.statementsRebuildable(ctx)
 	}
-	var unfit error
+	var redirectErr error
 	_, name := s.dialect.Name()
 	err = s.WithConn(ctx, func(c C) error {
 		t, err := s.dialect.Inspect(ctx, c)
@@ -45,10 +45,10 @@ func (s *Sink[C]) Rebuildable(ctx context.Context) (notes []string, err error) {
 			return err
 		case t == nil:
 			const remedy = "restart the subscription to populate it from the start"
-			unfit = errs.New(errs.Invalid, "table %s does not exist; %s", name, remedy)
+			redirectErr = errs.New(errs.Invalid, "table %s does not exist; %s", name, remedy)
 			return nil
 		case !t.BaseTable:
-			unfit = errs.New(errs.Invalid, "%s is not a base table; a view or foreign table cannot be rebuilt", name)
+			redirectErr = errs.New(errs.Invalid, "%s is not a base table; a view or foreign table cannot be rebuilt", name)
 			return nil
 		}
 		if t.Triggers != "" {
@@ -60,7 +60,7 @@ func (s *Sink[C]) Rebuildable(ctx context.Context) (notes []string, err error) {
 		}
 		return s.dialect.TryShadow(ctx, c, "gesta_rebuild_trial")
 	})
-	return notes, cmp.Or(unfit, err)
+	return notes, cmp.Or(redirectErr, err)
 }
 
 // Replace copies the shadow table's rows to the live table. It blocks the live subscription once the rebuild has almost
@@ -84,7 +84,7 @@ func (s *Sink[C]) replace(ctx context.Context, c C, r *subscription.Replacement)
 	if behind, err := p.behind(); err != nil || behind > subscription.MaxSwitchLag {
 		return false, err
 	}
-	if err := cmp.Or(s.shadow.unfit, s.checkStatementTables(ctx, c, s.shadow.live)); err != nil {
+	if err := cmp.Or(s.shadow.redirectErr, s.checkStatementTables(ctx, c, s.shadow.live)); err != nil {
 		return false, err
 	}
 	if blocked, err := s.dialect.BlockLive(ctx, c, r); err != nil || !blocked {

@@ -31,7 +31,7 @@ func compile(t testing.TB, declared string) *Plan {
 	return p
 }
 
-func at(t testing.TB, offset uint64, typ, key, data string) subscription.Event {
+func eventAt(t testing.TB, offset uint64, typ, key, data string) subscription.Event {
 	t.Helper()
 	e := eventwire.Event{ID: fmt.Sprint("e", offset), Type: typ, Data: []byte(data)}
 	b := eventwire.AppendRecorded(nil, eventwire.AppendEvent(nil, &e), offset, offset, []byte("orders"), []byte(key), int64(offset)*1_000_000_000)
@@ -61,8 +61,8 @@ func changes(t testing.TB, p *Plan, known map[string]*Version, events ...subscri
 	return b, c
 }
 
-// shown formats changes like "o-1: clear write total=5".
-func shown(b *Batch, all []*Change) string {
+// formatChanges formats changes like "o-1: clear write total=5".
+func formatChanges(b *Batch, all []*Change) string {
 	var lines []string
 	for _, c := range all {
 		line := strings.Join(c.Key, "/") + ":"
@@ -111,33 +111,33 @@ func TestChanges(t *testing.T) {
 		p := compile(t, c.declared)
 		var all []subscription.Event
 		for i, e := range c.events {
-			all = append(all, at(t, uint64(i+1), e[0], e[1], e[2]))
+			all = append(all, eventAt(t, uint64(i+1), e[0], e[1], e[2]))
 		}
-		if got := shown(changes(t, p, nil, all...)); got != c.want {
+		if got := formatChanges(changes(t, p, nil, all...)); got != c.want {
 			t.Errorf("%s:\n%s, want\n%s", c.name, got, c.want)
 		}
 	}
 }
 
-func TestARowForEachEvent(t *testing.T) {
+func TestRowPerEvent(t *testing.T) {
 	p := compile(t, `{"table": "log"}`)
-	e := at(t, 9, "OrderPlaced", "a", `{"n": 1.0}`)
-	got := shown(changes(t, p, nil, e))
+	e := eventAt(t, 9, "OrderPlaced", "a", `{"n": 1.0}`)
+	got := formatChanges(changes(t, p, nil, e))
 	want := `3/9: write topic="orders" key="a" revision=9 id="e9" type="OrderPlaced" schema_version=0 recorded="1970-01-01T00:00:09Z" time=null source="" content_type="" tags=[] metadata={} data={"n": 1.0}`
 	if got != want {
 		t.Errorf("%s, want\n%s", got, want)
 	}
 	for data, want := range map[string]string{"hello": `"hello"`, "\xff": `"/w=="`, "": "null"} {
-		if got := shown(changes(t, p, nil, at(t, 9, "X", "a", data))); !strings.HasSuffix(got, " data="+want) {
+		if got := formatChanges(changes(t, p, nil, eventAt(t, 9, "X", "a", data))); !strings.HasSuffix(got, " data="+want) {
 			t.Errorf("%q: %s", data, got)
 		}
 	}
 }
 
-func TestRefused(t *testing.T) {
+func TestUnmappableEvents(t *testing.T) {
 	for data, column := range map[string]string{`{"id": null, "n": 1}`: "id", `{"n": 1}`: "id", `{"id": 1, "n": 0, "after": 6}`: "c", `{"id": 1, "n": 1, "after": 5}`: "c"} {
 		p := compile(t, `{"table": "t", "upsert": {"id": "data.id"}, "columns": {"c": "data.after == 5 ? 1 / 0 : 1 / int(data.n)"}}`)
-		_, err := p.Touches(subscription.Lane{}, []subscription.Event{at(t, 1, "X", "a", data)})
+		_, err := p.Touches(subscription.Lane{}, []subscription.Event{eventAt(t, 1, "X", "a", data)})
 		var f *subscription.Failure
 		if !errors.As(err, &f) || f.Fault != subscription.FaultEvent || f.Column != column {
 			t.Errorf("%s: %v", data, err)
@@ -145,7 +145,7 @@ func TestRefused(t *testing.T) {
 	}
 }
 
-func TestCompileRefuses(t *testing.T) {
+func TestCompileErrors(t *testing.T) {
 	for declared, want := range map[string]string{
 		`{"table": "t", "upsert": {"id": "kee"}}`:                                                    "to.postgres.upsert.id: line 1",
 		`{"table": "t", "upsert": {"id": "key"}, "columns": {"c": {"value": ""}}}`:                   "to.postgres.columns.c has no expression",
@@ -168,7 +168,7 @@ func TestCompileRefuses(t *testing.T) {
 
 func TestCalls(t *testing.T) {
 	p := compile(t, `{"statements": {"A": [{"sql": "insert into t values ($1, $2)", "args": ["key", "data.x"]}, {"sql": "-- why\n(select f())"}], "B": {"sql": "WITH x AS (select 1) update t set a = 1"}}}`)
-	calls, err := p.Calls([]subscription.Event{at(t, 1, "B", "k", `{}`), at(t, 2, "C", "k", `{}`), at(t, 3, "A", "k", `{"x": 1.0}`), at(t, 4, "A", "k", `{}`)})
+	calls, err := p.Calls([]subscription.Event{eventAt(t, 1, "B", "k", `{}`), eventAt(t, 2, "C", "k", `{}`), eventAt(t, 3, "A", "k", `{"x": 1.0}`), eventAt(t, 4, "A", "k", `{}`)})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -189,7 +189,7 @@ type table map[string]map[string]string
 
 func (tb table) apply(b *Batch, all []*Change) {
 	for _, c := range all {
-		name := Name(c.Key)
+		name := MapKey(c.Key)
 		if c.Clear {
 			delete(tb, name)
 		}
@@ -224,7 +224,7 @@ func TestBatchingIsTransparent(t *testing.T) {
 					}
 				}
 				data, _ := json.Marshal(map[string]any{"id": rapid.IntRange(0, 3).Draw(rt, "id"), "set": set})
-				events = append(events, at(t, uint64(i+1), rapid.SampledFrom([]string{"Set", "Set", "Gone"}).Draw(rt, "type"), "k", string(data)))
+				events = append(events, eventAt(t, uint64(i+1), rapid.SampledFrom([]string{"Set", "Set", "Gone"}).Draw(rt, "type"), "k", string(data)))
 			}
 			want, got := table{}, table{}
 			versions := map[string]int{}
@@ -261,7 +261,7 @@ func TestBatchingIsTransparent(t *testing.T) {
 				b, all := changes(t, p, known, rest[:n]...)
 				got.apply(b, all)
 				for _, c := range all {
-					known[Name(c.Key)] = c.Version
+					known[MapKey(c.Key)] = c.Version
 				}
 				rest = rest[n:]
 			}
@@ -272,8 +272,8 @@ func TestBatchingIsTransparent(t *testing.T) {
 	}
 }
 
-// TestRemovedStreamsInBatches checks that batching is also transparent for tombstones of streams with several rows.
-func TestRemovedStreamsInBatches(t *testing.T) {
+// TestDeletedStreamsInBatches checks that batching is also transparent for tombstones of streams with several rows.
+func TestDeletedStreamsInBatches(t *testing.T) {
 	type row struct{ name, stream, event string }
 	for _, declared := range []string{
 		`{"table": "t", "upsert": {"id": "\"c-\" + key", "line": "data.line"}, "columns": {"event": "id"}}`,
@@ -287,23 +287,23 @@ func TestRemovedStreamsInBatches(t *testing.T) {
 				if rapid.IntRange(0, 4).Draw(rt, "removal") == 0 {
 					events = append(events, removal(t, offset, key))
 				} else {
-					events = append(events, at(t, offset, "Set", key, fmt.Sprintf(`{"line": %d}`, rapid.IntRange(0, 2).Draw(rt, "line"))))
+					events = append(events, eventAt(t, offset, "Set", key, fmt.Sprintf(`{"line": %d}`, rapid.IntRange(0, 2).Draw(rt, "line"))))
 				}
 			}
 			fold := func(all []row, events []subscription.Event) []row {
 				b, changed := changes(t, p, nil, events...)
-				for _, gone := range b.GoneKeys(text) {
-					all = slices.DeleteFunc(all, func(r row) bool { return r.stream == Name(gone) })
+				for _, deleted := range b.DeletedStreamKeys(text) {
+					all = slices.DeleteFunc(all, func(r row) bool { return r.stream == MapKey(deleted) })
 				}
 				for _, c := range changed {
-					name := Name(c.Key)
+					name := MapKey(c.Key)
 					all = slices.DeleteFunc(all, func(r row) bool { return r.name == name })
 					if !c.Write {
 						continue
 					}
 					r := row{name: name, stream: c.Key[0]}
 					if p.rowPerEvent() {
-						r.stream = Name([]string{c.Values[0].Text, c.Values[1].Text})
+						r.stream = MapKey([]string{c.Values[0].Text, c.Values[1].Text})
 					}
 					r.event = fmt.Sprint(c.Event + int(events[0].View.Offset))
 					all = append(all, r)
@@ -328,7 +328,7 @@ func TestRemovedStreamsInBatches(t *testing.T) {
 
 func removal(t testing.TB, offset uint64, key string) subscription.Event {
 	t.Helper()
-	c := event.NewRemoval("orders", key, fmt.Sprint("e", offset), event.Expect{}, time.Unix(int64(offset), 0))
+	c := event.NewErasureTombstone("orders", key, fmt.Sprint("e", offset), event.Expect{}, time.Unix(int64(offset), 0))
 	e := subscription.Event{Recorded: eventwire.AppendRecorded(nil, c.Streams[0].Events[0].Bytes, offset, offset, []byte("orders"), []byte(key), int64(offset)*1_000_000_000)}
 	if err := eventwire.ViewRecorded(e.Recorded, &e.View); err != nil {
 		t.Fatal(err)
@@ -366,41 +366,41 @@ func TestVersions(t *testing.T) {
 	}
 }
 
-func TestNamesDiffer(t *testing.T) {
+func TestMapKeysAreDistinct(t *testing.T) {
 	seen := map[string][]string{}
 	for _, key := range [][]string{{"a", "b"}, {"ab", ""}, {"", "ab"}, {"a\x00", "b"}, {"a", "\x00b"}, {"a\x00\x00b", ""}} {
-		if other, twice := seen[Name(key)]; twice {
+		if other, twice := seen[MapKey(key)]; twice {
 			t.Errorf("%q and %q have the same name", key, other)
 		}
-		seen[Name(key)] = key
+		seen[MapKey(key)] = key
 	}
 }
 
 func TestState(t *testing.T) {
 	p := compile(t, `{"table": "accounts", "upsert": {"id": "key"}, "version": "revision", "columns": {"balance": "state.balance"}, "delete": "state == null"}`)
-	with, without := at(t, 1, "Paid", "a", `{}`), at(t, 2, "Closed", "b", `{}`)
+	with, without := eventAt(t, 1, "Paid", "a", `{}`), eventAt(t, 2, "Closed", "b", `{}`)
 	with.State = &event.State{}
 	with.State.Data = []byte(`{"balance": 1.10}`)
-	if got := shown(changes(t, p, nil, with, without)); got != `a: write balance=1.10 revision=1; b: clear` {
+	if got := formatChanges(changes(t, p, nil, with, without)); got != `a: write balance=1.10 revision=1; b: clear` {
 		t.Error(got)
 	}
 }
 
-// TestRemoved checks that a tombstone deletes its stream's row regardless of the version, and that a later event
+// TestTombstoneDeletesRow checks that a tombstone deletes its stream's row regardless of the version, and that a later event
 // recreates it. Rows that are not keyed by the stream are kept.
-func TestRemoved(t *testing.T) {
-	gone := removal(t, 3, "1")
+func TestTombstoneDeletesRow(t *testing.T) {
+	deleted := removal(t, 3, "1")
 	byKey := compile(t, `{"table":"t","upsert":{"id":"key"},"columns":{"name":"data.name","version":"data.version"},"version":"version"}`)
-	_, all := changes(t, byKey, nil, at(t, 1, "Placed", "1", `{"name":"Ann","version":9}`), gone)
+	_, all := changes(t, byKey, nil, eventAt(t, 1, "Placed", "1", `{"name":"Ann","version":9}`), deleted)
 	if len(all) != 1 || !all[0].Clear || all[0].Write || all[0].Key[0] != "1" {
 		t.Errorf("%+v", all[0])
 	}
-	_, all = changes(t, byKey, nil, gone, at(t, 4, "Placed", "1", `{"name":"Ben","version":10}`))
+	_, all = changes(t, byKey, nil, deleted, eventAt(t, 4, "Placed", "1", `{"name":"Ben","version":10}`))
 	if len(all) != 1 || !all[0].Clear || !all[0].Write {
 		t.Errorf("%+v", all[0])
 	}
 	for _, id := range []string{"data.id", "topic", "type", `\"all\"`} { // the row may belong to other streams too
-		if b, _ := changes(t, compile(t, `{"table":"t","upsert":{"id":"`+id+`"},"columns":{"name":"data.name"}}`), nil, gone); !b.Empty() {
+		if b, _ := changes(t, compile(t, `{"table":"t","upsert":{"id":"`+id+`"},"columns":{"name":"data.name"}}`), nil, deleted); !b.Empty() {
 			t.Errorf("%s: %+v", id, b)
 		}
 	}

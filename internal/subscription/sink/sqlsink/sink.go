@@ -36,8 +36,8 @@ func (s *Sink[C]) Reach(ctx context.Context) error {
 // FaultStop failure. Passing that row to Commit continues with the table in its current state.
 func (s *Sink[C]) Load(ctx context.Context, lane subscription.Lane) (row subscription.Row, err error) {
 	if s.shadow != nil {
-		if s.shadow.unfit != nil {
-			return row, s.dialect.Failure(s.shadow.unfit)
+		if s.shadow.redirectErr != nil {
+			return row, s.dialect.Failure(s.shadow.redirectErr)
 		}
 		defer s.dropIfRetired(ctx, lane)
 	}
@@ -57,7 +57,7 @@ func (s *Sink[C]) load(ctx context.Context, c C, lane subscription.Lane, r *Chec
 	if !r.Paused && r.TableLost() {
 		if !s.plan.Refill {
 			configured, quoted := s.dialect.Name()
-			return lost(configured, quoted, !r.Current.Exists)
+			return lostTableFailure(configured, quoted, !r.Current.Exists)
 		}
 		r.Counter, r.Cursor = r.Counter+1, nil
 		if err := s.dialect.ResetCheckpoint(ctx, c, lane); err != nil {
@@ -110,8 +110,8 @@ func (s *Sink[C]) commit(ctx context.Context, c C, lane subscription.Lane, known
 		s.dialect.ClearCache()
 	}
 	var refused error
-	lock := func(meanwhile func()) (*Checkpoint, error) {
-		r, err := s.dialect.LockCheckpoint(ctx, c, lane, meanwhile)
+	lock := func(concurrently func()) (*Checkpoint, error) {
+		r, err := s.dialect.LockCheckpoint(ctx, c, lane, concurrently)
 		if err = cmp.Or(refused, err); err != nil {
 			return nil, err
 		}

@@ -48,7 +48,7 @@ func (c *compiler) beginSplit(p *Plan, list resource.Expression, withState bool)
 	p.split = &split{list: c.value("split", list)}
 	if c.err == nil {
 		if kind, _ := p.split.list.Kind(); kind != filter.None && kind != filter.JSON {
-			c.refuse("split", "must return a list, for example data.items")
+			c.errorf("split", "must return a list, for example data.items")
 		}
 	}
 	c.withoutItem, c.language = c.language, filter.NewRowValues(withState)
@@ -67,7 +67,7 @@ func (c *compiler) usesItem(text resource.Expression) bool {
 // miss an event that deletes the parent and has no list.
 func (c *compiler) splitDeletion(p *Plan, condition resource.Expression) {
 	if p.split.deletesItems = c.usesItem(condition); c.err == nil && p.split.deletesItems && p.delete.Reads("type") {
-		c.refuse("delete", "uses both the item and the event's type, so it would miss events without a list; "+
+		c.errorf("delete", "uses both the item and the event's type, so it would miss events without a list; "+
 			"test only the type here, and omit items in split, as in data.items.filter(i, i.quantity > 0)")
 	}
 }
@@ -85,16 +85,16 @@ func (c *compiler) orderSplitKeys(p *Plan) {
 			item = append(item, k)
 			continue
 		}
-		same, named := k.value.(expression).OfStream()
+		same, named := k.value.(expression).IsConstantPerStream()
 		parent, varies = append(parent, k), varies || !same || named
 	}
 	p.Keys, p.split.parentKeys = slices.Concat(parent, item), len(parent)
 	const example = "as in {order_id: key, sku: item.sku}"
 	switch {
 	case len(item) == 0:
-		c.refuse("upsert", "needs a column that uses item or index to tell the rows of a list apart, "+example)
+		c.errorf("upsert", "needs a column that uses item or index to tell the rows of a list apart, "+example)
 	case !varies:
-		c.refuse("upsert", "needs a column that identifies the list's owner without using item or index, "+example)
+		c.errorf("upsert", "needs a column that identifies the list's owner without using item or index, "+example)
 	}
 }
 
@@ -102,7 +102,7 @@ func (c *compiler) orderSplitKeys(p *Plan) {
 func (p *Plan) splitAll(lane subscription.Lane, b *Batch, events []subscription.Event) error {
 	m := splitMapping{mapping: mapping{Plan: p, lane: lane, batch: b}}
 	for i := range events {
-		if events[i].Removes() || resource.NamesNoRow(string(events[i].View.Type)) {
+		if events[i].Removes() || resource.IsRowless(string(events[i].View.Type)) {
 			continue
 		}
 		m.setEvent(&events[i])
@@ -122,7 +122,7 @@ type splitMapping struct {
 // items returns the current event's list. It is null if the event deletes all rows, and None if the event has no list.
 func (m *mapping) items() (list filter.Result, err error) {
 	if m.delete != nil && !m.split.deletesItems {
-		if deletes, err := m.delete.Holds(&m.scope); err != nil || deletes {
+		if deletes, err := m.delete.IsTrue(&m.scope); err != nil || deletes {
 			return filter.Result{Kind: filter.Null}, err
 		}
 	}
@@ -137,7 +137,7 @@ func (m *mapping) items() (list filter.Result, err error) {
 func (m *splitMapping) addList(event int) error {
 	list, err := m.items()
 	if err != nil {
-		return Refuse("", err)
+		return MappingFailure("", err)
 	}
 	if list.Kind == filter.None {
 		return nil
@@ -152,7 +152,7 @@ func (m *splitMapping) addList(event int) error {
 	for _, item := range list.Members() {
 		if n++; n > maxItems {
 			const tooLong = "%s: the list has more than %d items, which is a fixed limit"
-			return Refuse("", fmt.Errorf(tooLong, m.split.list.Field(), maxItems))
+			return MappingFailure("", fmt.Errorf(tooLong, m.split.list.Field(), maxItems))
 		}
 		if n == 1 {
 			if shared, err = m.sharedValues(); err != nil {
@@ -174,8 +174,8 @@ func (m *mapping) sharedValues() (values []filter.Result, err error) {
 		if c.perItem {
 			continue
 		}
-		if values[i], err = c.value.of(m); err != nil {
-			return nil, Refuse(c.Name, err)
+		if values[i], err = c.value.eval(m); err != nil {
+			return nil, MappingFailure(c.Name, err)
 		}
 	}
 	return values, m.omitUnchanged(values)
@@ -184,8 +184,8 @@ func (m *mapping) sharedValues() (values []filter.Result, err error) {
 // addRow maps the current item.
 func (m *splitMapping) addRow(event int, parent, shared []filter.Result) error {
 	if m.split.deletesItems {
-		if deletes, err := m.delete.Holds(&m.scope); err != nil {
-			return Refuse("", err)
+		if deletes, err := m.delete.IsTrue(&m.scope); err != nil {
+			return MappingFailure("", err)
 		} else if deletes {
 			return nil
 		}
@@ -204,7 +204,7 @@ func (m *splitMapping) addRow(event int, parent, shared []filter.Result) error {
 	}
 	if m.bytes > maxSplitBytes { // a batch of several events is split and tried again
 		const tooLarge = "%s: the rows take more than %d MiB, which is a fixed limit; copy less of the event into each row"
-		return Refuse("", fmt.Errorf(tooLarge, m.split.list.Field(), maxSplitBytes>>20))
+		return MappingFailure("", fmt.Errorf(tooLarge, m.split.list.Field(), maxSplitBytes>>20))
 	}
 	m.batch.Touches = append(m.batch.Touches, t)
 	return nil
@@ -213,7 +213,7 @@ func (m *splitMapping) addRow(event int, parent, shared []filter.Result) error {
 // itemValues returns the values of the current item's row. A field that the item lacks is null, because the row would
 // otherwise keep the value of an earlier item.
 func (m *mapping) itemValues(shared []filter.Result) (values []filter.Result, err error) {
-	if m.Open {
+	if m.DynamicColumns {
 		return m.appendFields(nil)
 	}
 	values = slices.Clone(shared)
@@ -221,8 +221,8 @@ func (m *mapping) itemValues(shared []filter.Result) (values []filter.Result, er
 		if !c.perItem {
 			continue
 		}
-		if values[i], err = c.value.of(m); err != nil {
-			return nil, Refuse(c.Name, err)
+		if values[i], err = c.value.eval(m); err != nil {
+			return nil, MappingFailure(c.Name, err)
 		}
 		values[i].Kind = max(values[i].Kind, filter.Null)
 	}
@@ -251,27 +251,27 @@ func (b *Batch) mergeLists(p *Plan, keys [][]string, encode keyEncoder) ([][]str
 		if !ok {
 			continue // no such rows exist, and Key has rejected any touch of this list
 		}
-		after, replaced := later[Name(parent)]
+		after, replaced := later[MapKey(parent)]
 		rows, listed := map[string][]string{}, map[string]bool{}
 		for ; next > 0 && b.Touches[next-1].Event == list.event; next-- {
 			t, key := b.Touches[next-1], keys[next-1]
 			if t.Delete {
 				continue // the stream is deleted later in the batch
 			}
-			name := Name(key)
+			name := MapKey(key)
 			if listed[name] {
 				const duplicate = "%s: two items have the key %.200q; add a column that tells them apart to upsert, such as index"
-				return nil, nil, Refuse(p.Keys[len(parent)].Name, fmt.Errorf(duplicate, p.split.list.Field(), key[len(parent):]))
+				return nil, nil, MappingFailure(p.Keys[len(parent)].Name, fmt.Errorf(duplicate, p.split.list.Field(), key[len(parent):]))
 			}
 			if listed[name] = true; !replaced || after.rows[name] != nil {
 				first--
 				b.Touches[first], keys[first], rows[name] = t, key, key
 			}
 		}
-		if p.Open { // the columns that an item lacks are unknown, so only a new row is free of earlier values
+		if p.DynamicColumns { // the columns that an item lacks are unknown, so only a new row is free of earlier values
 			rows = nil
 		}
-		later[Name(parent)] = survivors{parent, rows}
+		later[MapKey(parent)] = survivors{parent, rows}
 	}
 	parents := make([]Parent, 0, len(later))
 	for _, s := range later {

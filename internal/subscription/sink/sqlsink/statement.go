@@ -39,7 +39,7 @@ func (c *compiler) statements(p *Plan, from map[string]resource.Statements) {
 			field := "statements." + kind
 			if text := beforeStatement.ReplaceAllString(s.SQL, ""); !changesRows.MatchString(text) {
 				word, _, _ := strings.Cut(strings.TrimSpace(text), " ")
-				c.refuse(field, "starts with %.40q; only insert, update, delete, merge, or a select that calls a function is allowed", word)
+				c.errorf(field, "starts with %.40q; only insert, update, delete, merge, or a select that calls a function is allowed", word)
 			}
 			ready := &Statement{number: len(p.all), Field: c.at + "." + field, SQL: s.SQL}
 			for _, arg := range s.Args {
@@ -82,7 +82,7 @@ func (p *Plan) Calls(events []subscription.Event) (calls []Call, err error) {
 			call := Call{Statement: s, Args: make([]filter.Result, len(s.args))}
 			for a, arg := range s.args {
 				if call.Args[a], err = arg.Eval(&m.scope); err != nil {
-					return nil, Refuse("", err)
+					return nil, MappingFailure("", err)
 				}
 			}
 			calls = append(calls, call)

@@ -18,7 +18,7 @@ type StatementTable[C Conn] interface {
 	Inspect(ctx context.Context, c C) (*Relation, error)
 	Shadow(name string)
 	// Columns is called after Inspect. It returns the table's column names, or why it cannot be rebuilt.
-	Columns(ctx context.Context, c C) (names []string, obstacle string, err error)
+	Columns(ctx context.Context, c C) (names []string, problem string, err error)
 	// CreateShadow creates the shadow table, with the live table's keys and defaults, if it is missing. No transaction
 	// is open before or after the call.
 	CreateShadow(ctx context.Context, c C) error
@@ -33,14 +33,14 @@ type shadowTables[C Conn] struct {
 	// live names the tables of custom statements, and tables holds their shadow tables.
 	live   []string
 	tables []StatementTable[C]
-	// unfit is set if the statements could not be redirected. They must not run.
-	unfit error
+	// redirectErr is set if the statements could not be redirected. They must not run.
+	redirectErr error
 }
 
 // redirectStatements makes the custom statements write shadow tables.
 func (s *Sink[C]) redirectStatements(name string) {
 	x := s.dialect.Syntax()
-	s.shadow.live, s.shadow.unfit = s.plan.statementTables(x)
+	s.shadow.live, s.shadow.redirectErr = s.plan.statementTables(x)
 	for i, table := range s.shadow.live {
 		t := s.dialect.StatementTable(table)
 		t.Shadow(shadowName(name, i))
@@ -53,18 +53,18 @@ func (s *Sink[C]) redirectStatements(name string) {
 
 // statementsRebuildable implements Rebuildable for custom statements.
 func (s *Sink[C]) statementsRebuildable(ctx context.Context) (notes []string, err error) {
-	tables, unfit := s.plan.statementTables(s.dialect.Syntax())
-	if unfit == nil {
+	tables, redirectErr := s.plan.statementTables(s.dialect.Syntax())
+	if redirectErr == nil {
 		err = s.WithConn(ctx, func(c C) error {
 			err := s.checkStatementTables(ctx, c, tables)
 			if errs.CodeOf(err) == errs.Invalid {
-				unfit = err
+				redirectErr = err
 			}
 			return err
 		})
 	}
-	if unfit != nil {
-		return nil, errs.New(errs.Invalid, "%w; instead, pause the subscription, empty its tables and restart it with --emptied", unfit)
+	if redirectErr != nil {
+		return nil, errs.New(errs.Invalid, "%w; instead, pause the subscription, empty its tables and restart it with --emptied", redirectErr)
 	}
 	return []string{"all rows of these tables will be replaced: " + strings.Join(tables, ", ")}, err
 }
@@ -72,19 +72,19 @@ func (s *Sink[C]) statementsRebuildable(ctx context.Context) (notes []string, er
 // checkStatementTables returns an Invalid error if one of the tables cannot be rebuilt. It leaves no transaction open.
 func (s *Sink[C]) checkStatementTables(ctx context.Context, c C, tables []string) error {
 	for _, table := range tables {
-		obstacle, err := inspectStatementTable(ctx, c, s.dialect.StatementTable(table), tables)
+		problem, err := inspectStatementTable(ctx, c, s.dialect.StatementTable(table), tables)
 		if c.Rollback(); err != nil {
 			return err
 		}
-		if obstacle != "" {
-			return errs.New(errs.Invalid, "table %s %s", table, obstacle)
+		if problem != "" {
+			return errs.New(errs.Invalid, "table %s %s", table, problem)
 		}
 	}
 	return nil
 }
 
 // inspectStatementTable returns why t, which is one of tables, cannot be rebuilt, or "".
-func inspectStatementTable[C Conn](ctx context.Context, c C, t StatementTable[C], tables []string) (obstacle string, err error) {
+func inspectStatementTable[C Conn](ctx context.Context, c C, t StatementTable[C], tables []string) (problem string, err error) {
 	switch r, err := t.Inspect(ctx, c); {
 	case err != nil:
 		return "", err
@@ -97,11 +97,11 @@ func inspectStatementTable[C Conn](ctx context.Context, c C, t StatementTable[C]
 	case r.ReferencedBy != "":
 		return "is referenced by a foreign key of " + r.ReferencedBy, nil
 	}
-	columns, obstacle, err := t.Columns(ctx, c)
+	columns, problem, err := t.Columns(ctx, c)
 	if i := slices.IndexFunc(columns, func(name string) bool { return indexOfTable(tables, name) >= 0 }); i >= 0 {
 		return "has a column with the same name as table " + columns[i], nil
 	}
-	return obstacle, err
+	return problem, err
 }
 
 // createShadows creates the missing shadow tables of custom statements. It checks the live tables again, because a

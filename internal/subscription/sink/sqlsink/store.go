@@ -60,7 +60,7 @@ func (s Store[C]) ListCheckpoints(ctx context.Context, shard uint32) (all map[su
 // database is unavailable.
 func CommitRepeatable(ctx context.Context, c Conn) error {
 	err := c.Commit(ctx)
-	if errors.Is(err, subscription.ErrUnknown) {
+	if errors.Is(err, subscription.ErrOutcomeUnknown) {
 		return &subscription.Failure{Fault: subscription.FaultSink, Message: err.Error()}
 	}
 	return err

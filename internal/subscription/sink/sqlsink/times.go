@@ -30,10 +30,10 @@ var (
 	timestampSyntax = regexp.MustCompile(`^(\d{4,7}-\d\d-\d\d)(?:[Tt ](\d\d:\d\d)` + secondsSyntax + zoneSyntax + `)?( BC)?$`)
 	clockSyntax     = regexp.MustCompile(`^(-?\d{1,3}:\d\d)` + secondsSyntax + zoneSyntax + `$`)
 
-	errNoTimestamp = errors.New("the column requires a date or time in ISO 8601 format, such as 2026-01-31T12:00:00Z")
-	errNoClock     = errors.New("the column requires a time of day, such as 12:00:00")
-	errClockZone   = errors.New("the column has no time zone, and would drop the value's offset")
-	errDateZone    = errors.New("the value has one date in its own time zone and another in UTC; " +
+	errInvalidTimestamp = errors.New("the column requires a date or time in ISO 8601 format, such as 2026-01-31T12:00:00Z")
+	errInvalidClock     = errors.New("the column requires a time of day, such as 12:00:00")
+	errClockZone        = errors.New("the column has no time zone, and would drop the value's offset")
+	errDateZone         = errors.New("the value has one date in its own time zone and another in UTC; " +
 		"change the column to a timestamp type, or write only the date")
 )
 
@@ -66,9 +66,9 @@ func matchTimestamp(s string) []string {
 // hasOffset reports whether a match of zoneSyntax differs from UTC.
 func hasOffset(zone string) bool { return strings.ContainsAny(zone, "123456789") }
 
-// ReadTimestamp parses the value for a timestamp column. Databases accept more formats, but the meaning of some
+// ParseTimestamp parses the value for a timestamp column. Databases accept more formats, but the meaning of some
 // depends on settings (01/02/2026) or on the time of delivery (today), and the offset of others is ignored.
-func ReadTimestamp(s string) (Timestamp, error) {
+func ParseTimestamp(s string) (Timestamp, error) {
 	const clockAt, fractionAt = len("2006-01-02T"), len("2006-01-02T15:04:05.")
 	if _, err := time.Parse(time.RFC3339Nano, s); err == nil && s[len(s)-1] == 'Z' && s[fractionAt-4] == ':' {
 		// the usual case, without the cost of a regular expression
@@ -77,7 +77,7 @@ func ReadTimestamp(s string) (Timestamp, error) {
 	}
 	at := matchTimestamp(s)
 	if at == nil {
-		return Timestamp{}, errNoTimestamp
+		return Timestamp{}, errInvalidTimestamp
 	}
 	zone := strings.ReplaceAll(at[5], ":", "")
 	t := Timestamp{Date: at[1], Fraction: at[4], UTC: zone != "", Era: at[6]}
@@ -89,29 +89,29 @@ func ReadTimestamp(s string) (Timestamp, error) {
 	}
 	local, err := time.Parse(time.DateTime+"-070000", t.Date+" "+t.Clock+(zone + "0000")[:len("-070000")])
 	if err != nil || t.Era != "" {
-		return t, errNoTimestamp
+		return t, errInvalidTimestamp
 	}
 	t.Date, t.Clock, _ = strings.Cut(local.UTC().Format(time.DateTime), " ")
 	t.shifted = t.Date != at[1]
 	return t, nil
 }
 
-// ReadDate returns the value for a date column. It accepts a timestamp whose date is unambiguous.
-func ReadDate(s string) (string, error) {
-	t, err := ReadTimestamp(s)
+// ParseDate returns the value for a date column. It accepts a timestamp whose date is unambiguous.
+func ParseDate(s string) (string, error) {
+	t, err := ParseTimestamp(s)
 	if t.shifted {
 		return "", errDateZone
 	}
 	return t.Date + t.Era, err
 }
 
-// ReadClock returns the value for a time column with the given number of fractional digits. zoned reports whether the
+// ParseClock returns the value for a time column with the given number of fractional digits. zoned reports whether the
 // column stores an offset.
-func ReadClock(s string, precision int, zoned bool) (string, error) {
+func ParseClock(s string, precision int, zoned bool) (string, error) {
 	at := clockSyntax.FindStringSubmatch(s)
 	switch {
 	case at == nil:
-		return "", errNoClock
+		return "", errInvalidClock
 	case !zoned && hasOffset(at[4]):
 		return "", errClockZone
 	}

@@ -2,7 +2,7 @@ package sqlsink
 
 import "testing"
 
-func TestReadTimestamp(t *testing.T) {
+func TestParseTimestamp(t *testing.T) {
 	const utc, local, date, rejected = "2026-03-01 08:00:00Z", "2026-03-01 08:00:00", "2026-03-01", ""
 	for want, all := range map[string][]string{
 		utc: {"2026-03-01T08:00:00Z", "2026-03-01T10:00:00+02:00", "2026-03-01T10:00+0200", "2026-03-01 03:00:00-05",
@@ -15,7 +15,7 @@ func TestReadTimestamp(t *testing.T) {
 			"2026-03-01 10:00:00 UTC+2", "Sun, 01 Mar 2026 03:00:00 EST"},
 	} {
 		for _, s := range all {
-			at, err := ReadTimestamp(s)
+			at, err := ParseTimestamp(s)
 			got := at.Date
 			if at.Clock != "" {
 				got += " " + at.Clock + Fraction(at.Fraction, 6)

@@ -16,10 +16,10 @@ type Batch struct {
 	// Columns names the elements of Touch.Values: first the plan's columns, then those derived from event fields.
 	Columns []string
 	Touches []Touch
-	// Gone identifies deleted streams by their values for the columns in OfStream. All matching rows are deleted before
+	// DeletedStreams identifies deleted streams by their values for the columns in StreamColumns. All matching rows are deleted before
 	// anything is written.
-	Gone     [][]filter.Result
-	OfStream []string
+	DeletedStreams [][]filter.Result
+	StreamColumns  []string
 
 	// lists holds the lists of a plan with split, in event order.
 	lists []itemList
@@ -34,15 +34,15 @@ type Touch struct {
 	Event  int
 	Key    []filter.Result
 	Delete bool
-	// Forget deletes the row regardless of its version, because its stream has been deleted.
-	Forget bool
+	// StreamDeleted deletes the row regardless of its version, because its stream has been deleted.
+	StreamDeleted bool
 	// Values is parallel to Batch.Columns. A value that is missing or of kind None leaves the column unchanged.
 	Values []filter.Result
 }
 
 // source computes a column's value.
 type source interface {
-	of(m *mapping) (filter.Result, error)
+	eval(m *mapping) (filter.Result, error)
 }
 
 // mapping holds the state for applying a plan to a sequence of events.
@@ -55,18 +55,18 @@ type mapping struct {
 
 type expression struct{ *filter.Value }
 
-func (e expression) of(m *mapping) (filter.Result, error) { return e.Eval(&m.scope) }
+func (e expression) eval(m *mapping) (filter.Result, error) { return e.Eval(&m.scope) }
 
 type shard struct{}
 
-func (shard) of(m *mapping) (filter.Result, error) {
-	return filter.Whole(int64(m.lane.Shard)), nil
+func (shard) eval(m *mapping) (filter.Result, error) {
+	return filter.IntResult(int64(m.lane.Shard)), nil
 }
 
 // payload is the source for an event's data, in any format.
 type payload struct{}
 
-func (payload) of(m *mapping) (filter.Result, error) { return m.scope.Payload(), nil }
+func (payload) eval(m *mapping) (filter.Result, error) { return m.scope.Payload(), nil }
 
 var errNoVersion = errors.New("the row version must be a number or a time")
 
@@ -93,7 +93,7 @@ func (p *Plan) Touches(lane subscription.Lane, events []subscription.Event) (*Ba
 func (p *Plan) touchEach(lane subscription.Lane, b *Batch, events []subscription.Event) error {
 	b.Touches = make([]Touch, len(events))
 	half := 0
-	if !p.Open && len(events) >= parallelThreshold {
+	if !p.DynamicColumns && len(events) >= parallelThreshold {
 		half = len(events) / 2
 	}
 	first := make(chan error, 1)
@@ -108,13 +108,13 @@ const parallelThreshold = 100
 func (p *Plan) touchAll(lane subscription.Lane, b *Batch, events []subscription.Event, from, to int) (err error) {
 	m := mapping{Plan: p, lane: lane, batch: b}
 	for i := from; i < to; i++ {
-		if p.unchanged != nil && resource.NamesNoRow(string(events[i].View.Type)) {
+		if p.unchanged != nil && resource.IsRowless(string(events[i].View.Type)) {
 			continue // a touch without a key is dropped later
 		}
 		m.setEvent(&events[i])
 		if events[i].Removes() && !p.rowPerEvent() {
 			if len(p.stream) == len(p.Keys) {
-				if b.Touches[i], err = m.forget(); err != nil {
+				if b.Touches[i], err = m.streamDeletion(); err != nil {
 					return err
 				}
 				b.Touches[i].Event = i
@@ -136,14 +136,14 @@ func (m *mapping) setEvent(e *subscription.Event) {
 // rowPerEvent reports whether the table has one row per event.
 func (p *Plan) rowPerEvent() bool { return len(p.Keys) > 0 && p.Keys[0].value == shard{} }
 
-// forget returns the touch that deletes a deleted stream's row, for tables with one row per stream. If the key has no
+// streamDeletion returns the touch that deletes a deleted stream's row, for tables with one row per stream. If the key has no
 // value, there is no such row.
-func (m *mapping) forget() (Touch, error) {
-	t := Touch{Key: make([]filter.Result, len(m.Keys)), Delete: true, Forget: true}
+func (m *mapping) streamDeletion() (Touch, error) {
+	t := Touch{Key: make([]filter.Result, len(m.Keys)), Delete: true, StreamDeleted: true}
 	for i, c := range m.Keys {
 		var err error
-		if t.Key[i], err = c.value.of(m); errs.AsPanic(err) != nil {
-			return Touch{}, Refuse(c.Name, err)
+		if t.Key[i], err = c.value.eval(m); errs.AsPanic(err) != nil {
+			return Touch{}, MappingFailure(c.Name, err)
 		}
 		if err != nil || t.Key[i].Kind <= filter.Null {
 			return Touch{}, nil
@@ -153,7 +153,7 @@ func (m *mapping) forget() (Touch, error) {
 }
 
 // clear handles deleted streams for tables with several rows per stream. It turns the batch's earlier touches into
-// deletions, and adds the stream to Batch.Gone for the stored rows.
+// deletions, and adds the stream to Batch.DeletedStreams for the stored rows.
 func (p *Plan) clear(b *Batch, events []subscription.Event) (err error) {
 	if len(p.stream) == 0 || len(p.stream) == len(p.Keys) && !p.rowPerEvent() {
 		return nil
@@ -165,22 +165,22 @@ func (p *Plan) clear(b *Batch, events []subscription.Event) (err error) {
 			continue
 		}
 		m.setEvent(&events[i])
-		gone := make([]filter.Result, len(p.stream))
+		deleted := make([]filter.Result, len(p.stream))
 		for n, at := range p.stream {
-			if gone[n], err = columns[at].value.of(&m); err != nil {
-				return Refuse(columns[at].Name, err)
+			if deleted[n], err = columns[at].value.eval(&m); err != nil {
+				return MappingFailure(columns[at].Name, err)
 			}
 		}
 		for n := 0; n < len(b.Touches) && b.Touches[n].Event < i; n++ {
-			if t := &b.Touches[n]; p.has(t, gone) {
-				*t = Touch{Event: t.Event, Key: t.Key, Delete: true, Forget: true}
+			if t := &b.Touches[n]; p.has(t, deleted) {
+				*t = Touch{Event: t.Event, Key: t.Key, Delete: true, StreamDeleted: true}
 			}
 		}
-		b.Gone = append(b.Gone, gone)
+		b.DeletedStreams = append(b.DeletedStreams, deleted)
 	}
-	if len(b.Gone) > 0 {
+	if len(b.DeletedStreams) > 0 {
 		for _, at := range p.stream {
-			b.OfStream = append(b.OfStream, columns[at].Name)
+			b.StreamColumns = append(b.StreamColumns, columns[at].Name)
 		}
 	}
 	return nil
@@ -200,11 +200,11 @@ func (p *Plan) has(t *Touch, stream []filter.Result) bool {
 	return true
 }
 
-// GoneKeys encodes Gone for the columns in OfStream. It omits values that a column cannot represent, because no such
+// DeletedStreamKeys encodes DeletedStreams for the columns in StreamColumns. It omits values that a column cannot represent, because no such
 // rows exist.
-func (b *Batch) GoneKeys(encode keyEncoder) (keys [][]string) {
-	for _, gone := range b.Gone {
-		if key, ok := encodeKey(gone, encode); ok {
+func (b *Batch) DeletedStreamKeys(encode keyEncoder) (keys [][]string) {
+	for _, deleted := range b.DeletedStreams {
+		if key, ok := encodeKey(deleted, encode); ok {
 			keys = append(keys, key)
 		}
 	}
@@ -228,17 +228,17 @@ func encodeKey(values []filter.Result, encode keyEncoder) (key []string, ok bool
 }
 
 // Empty reports whether the batch changes no row.
-func (b *Batch) Empty() bool { return len(b.Touches)+len(b.Gone)+len(b.lists) == 0 }
+func (b *Batch) Empty() bool { return len(b.Touches)+len(b.DeletedStreams)+len(b.lists) == 0 }
 
 // key returns the values of key columns.
 func (m *mapping) key(columns []Column) (key []filter.Result, err error) {
 	key = make([]filter.Result, len(columns))
 	for i, c := range columns {
-		if key[i], err = c.value.of(m); err != nil {
-			return nil, Refuse(c.Name, err)
+		if key[i], err = c.value.eval(m); err != nil {
+			return nil, MappingFailure(c.Name, err)
 		}
 		if key[i].Kind <= filter.Null {
-			return nil, Refuse(c.Name, errors.New("the event has no value for this key column"))
+			return nil, MappingFailure(c.Name, errors.New("the event has no value for this key column"))
 		}
 	}
 	return key, nil
@@ -249,8 +249,8 @@ func (m *mapping) touch() (t Touch, err error) {
 		return t, err
 	}
 	if m.delete != nil {
-		if t.Delete, err = m.delete.Holds(&m.scope); err != nil {
-			return t, Refuse("", err)
+		if t.Delete, err = m.delete.IsTrue(&m.scope); err != nil {
+			return t, MappingFailure("", err)
 		}
 	}
 	if !t.Delete || m.Version != "" {
@@ -262,11 +262,11 @@ func (m *mapping) touch() (t Touch, err error) {
 func (m *mapping) values() (values []filter.Result, err error) {
 	values = make([]filter.Result, len(m.batch.Columns))
 	for i, c := range m.Columns {
-		if values[i], err = c.value.of(m); err != nil {
-			return nil, Refuse(c.Name, err)
+		if values[i], err = c.value.eval(m); err != nil {
+			return nil, MappingFailure(c.Name, err)
 		}
 	}
-	if m.members != nil {
+	if m.fields != nil {
 		if values, err = m.appendFields(values); err != nil {
 			return nil, err
 		}
@@ -276,14 +276,14 @@ func (m *mapping) values() (values []filter.Result, err error) {
 
 // appendFields adds the fields of the columns object to values. It skips key columns, which already have their values.
 func (m *mapping) appendFields(values []filter.Result) ([]filter.Result, error) {
-	object, err := m.members.Eval(&m.scope)
+	object, err := m.fields.Eval(&m.scope)
 	switch {
 	case err != nil:
-		return nil, Refuse("", err)
+		return nil, MappingFailure("", err)
 	case object.Kind <= filter.Null:
 		return values, nil
 	case !object.IsObject():
-		return nil, Refuse("", errors.New(m.members.Field()+": the expression must return an object whose fields are the columns"))
+		return nil, MappingFailure("", errors.New(m.fields.Field()+": the expression must return an object whose fields are the columns"))
 	}
 	for name, value := range object.Members() {
 		if slices.ContainsFunc(m.Keys, func(c Column) bool { return c.Name == name }) {
@@ -304,12 +304,12 @@ func (m *mapping) appendFields(values []filter.Result) ([]filter.Result, error) 
 
 // omitUnchanged clears the values that the event lists in data.unchanged, by column name or by source field.
 func (m *mapping) omitUnchanged(values []filter.Result) error {
-	if m.unchanged == nil || !m.scope.Mentions(`"unchanged"`) {
+	if m.unchanged == nil || !m.scope.DataContains(`"unchanged"`) {
 		return nil
 	}
 	names, err := m.unchanged.Eval(&m.scope)
 	if err != nil {
-		return Refuse("", err)
+		return MappingFailure("", err)
 	}
 	for _, name := range names.Members() {
 		for i := range values {
@@ -323,7 +323,7 @@ func (m *mapping) omitUnchanged(values []filter.Result) error {
 
 func (c *Column) last() string {
 	if e, ok := c.value.(expression); ok {
-		return e.Last()
+		return e.LastMember()
 	}
 	return ""
 }

@@ -33,7 +33,7 @@ func (s *Sink[C]) UnmatchedRows(ctx context.Context, events iter.Seq2[[]subscrip
 			return err
 		}
 		for _, row := range rows {
-			unmatched[Name(row)] = true
+			unmatched[MapKey(row)] = true
 		}
 		encode := table.KeyEncoder(s.plan.KeyNames())
 		for batch, err := range events {
@@ -49,7 +49,7 @@ func (s *Sink[C]) UnmatchedRows(ctx context.Context, events iter.Seq2[[]subscrip
 					return err
 				}
 				for _, row := range rows {
-					delete(unmatched, Name(row))
+					delete(unmatched, MapKey(row))
 				}
 				if len(unmatched) == 0 {
 					return nil

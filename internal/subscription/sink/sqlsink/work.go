@@ -73,8 +73,8 @@ func (b *Batch) write(ctx context.Context, p *Plan, to Writer) error {
 	if err != nil {
 		return err
 	}
-	if gone := b.GoneKeys(to.KeyEncoder(b.OfStream)); len(gone) > 0 {
-		if err := to.DeleteMatching(ctx, b.OfStream, gone); err != nil {
+	if deleted := b.DeletedStreamKeys(to.KeyEncoder(b.StreamColumns)); len(deleted) > 0 {
+		if err := to.DeleteMatching(ctx, b.StreamColumns, deleted); err != nil {
 			return err
 		}
 	}
@@ -84,7 +84,7 @@ func (b *Batch) write(ctx context.Context, p *Plan, to Writer) error {
 func distinct(keys [][]string) (once [][]string) {
 	seen := make(map[string]bool, len(keys))
 	for _, key := range keys {
-		if name := Name(key); !seen[name] {
+		if name := MapKey(key); !seen[name] {
 			seen[name], once = true, append(once, key)
 		}
 	}

@@ -12,10 +12,10 @@ import (
 func testTwoWorkers(_ *testing.T, db *Database) {
 	old, replacement := db.Worker(Orders, "o"), db.Worker(Orders, "o")
 	old.Write(Event{"", "a", `{"total": 1}`})
-	replacement.wantMoved(Event{"", "a", `{"total": 2}`})
+	replacement.wantCheckpointConflict(Event{"", "a", `{"total": 2}`})
 	replacement.Reload()
 	replacement.Write(Event{"", "a", `{"total": 3}`})
-	old.wantMoved()
+	old.wantCheckpointConflict()
 	db.Expect("select total from orders", "3")
 }
 
@@ -29,7 +29,7 @@ func (w *Worker) pause(paused bool) {
 func testPause(t *testing.T, db *Database) {
 	w := db.Worker(Orders, "o")
 	w.pause(true)
-	w.wantMoved(Event{"", "a", `{}`})
+	w.wantCheckpointConflict(Event{"", "a", `{}`})
 	if w.Reload(); !w.Row.Paused {
 		t.Error("the row is not paused")
 	}
@@ -37,7 +37,7 @@ func testPause(t *testing.T, db *Database) {
 	if w.Reload(); !w.Row.Paused {
 		t.Error("moving the checkpoint cleared the pause flag")
 	}
-	w.wantMoved(Event{"", "a", `{}`})
+	w.wantCheckpointConflict(Event{"", "a", `{}`})
 	w.pause(false)
 	w.Reload()
 	w.pause(false) // does not change a row that is not paused
@@ -49,7 +49,7 @@ func testLostTable(t *testing.T, db *Database) {
 	w.Write(Event{"", "a", `{"total": 1}`})
 	for _, lose := range []string{"drop table orders", "create table orders (id varchar(9) primary key, total int, paid_at text)"} {
 		db.Exec(lose)
-		w.wantMoved(next)
+		w.wantCheckpointConflict(next)
 		row, err := w.sink.Load(t.Context(), w.Lane)
 		if f := WantFailure(t, err, subscription.FaultStop, ""); f.Table != "orders" || string(row.Cursor) != "at 1" {
 			t.Errorf("got %v with cursor %q", f, row.Cursor)
@@ -59,7 +59,7 @@ func testLostTable(t *testing.T, db *Database) {
 	// Resuming from a pause does not accept the replaced table. Resuming from the stop does, even if the table is
 	// dropped again.
 	w.pause(false)
-	w.wantMoved(next)
+	w.wantCheckpointConflict(next)
 	db.Exec("drop table orders")
 	w.Row.Lost = true
 	w.Write(next)
@@ -83,7 +83,7 @@ func testOlderCheckpoint(t *testing.T, db *Database) {
 	db.Exec("create table saved as select * from gesta_cursors")
 	w.Write(Event{"", "a", `{"total": 2}`})
 	db.Exec("update orders set total = 1", "delete from gesta_cursors", "insert into gesta_cursors select * from saved")
-	w.wantMoved(Event{"", "a", `{"total": 3}`})
+	w.wantCheckpointConflict(Event{"", "a", `{"total": 3}`})
 	if w.Reload(); string(w.Row.Cursor) != "at 1" {
 		t.Errorf("got cursor %q", w.Row.Cursor)
 	}

@@ -37,15 +37,15 @@ func testRebuild(t *testing.T, db *Database) {
 			t.Error("the rebuild's checkpoint is not paused after the switch")
 		}
 		db.expectNoTable(name)
-		live.wantMoved(Event{"", "e", `{}`})
+		live.wantCheckpointConflict(Event{"", "e", `{}`})
 		live.Reload()
 	}
 	live.Write(Event{"", "b", `{"total": 9}`})
 	db.Expect("select total from orders where id = 'b'", "9")
 }
 
-// keepReplacing attempts the switch until it succeeds or fails.
-func (r *Rebuild) keepReplacing() {
+// retryReplace attempts the switch until it succeeds or fails.
+func (r *Rebuild) retryReplace() {
 	for {
 		done, err := r.Replace()
 		if err != nil && !errors.Is(err, subscription.ErrBehind) && !transient(err) {
@@ -65,7 +65,7 @@ func testRebuildIsBehind(t *testing.T, db *Database) {
 	r := db.Rebuild(Orders, "o", "close_rebuild")
 	r.Advance(Event{"", "a", `{}`})
 	var switching sync.WaitGroup
-	switching.Go(r.keepReplacing)
+	switching.Go(r.retryReplace)
 	<-time.After(200 * time.Millisecond) // gives a premature switch its chance; the result does not depend on it
 	// Loading the checkpoint afterwards would inspect the shadow table while the switch drops it.
 	r.commitWithCursor(Event{"", "b", `{}`})
@@ -94,8 +94,8 @@ func testRebuildByTwoNodes(_ *testing.T, db *Database) {
 	one, other := db.Rebuild(Orders, "o", "orders_rebuild"), db.Rebuild(Orders, "o", "orders_rebuild")
 	one.Advance(Event{"", "a", `{"total": 1}`})
 	var both sync.WaitGroup
-	both.Go(one.keepReplacing)
-	both.Go(other.keepReplacing)
+	both.Go(one.retryReplace)
+	both.Go(other.retryReplace)
 	both.Wait()
 	db.Expect("select total from orders", "1")
 	db.Expect("select counter from gesta_cursors where subscription = 'o'", "2")

@@ -20,7 +20,7 @@ func testUpsert(t *testing.T, db *Database) {
 	}
 }
 
-func testDeleteAndInsertInABatch(_ *testing.T, db *Database) {
+func testDeleteAndInsertInBatch(_ *testing.T, db *Database) {
 	w := db.Worker(Orders, "o")
 	w.Write(Event{"", "a", `{"total": 1}`}, Event{"Gone", "a", `{}`}, Event{"", "a", `{}`},
 		Event{"", "b", `{"total": 2}`}, Event{"", "c", `{"total": 3}`})
@@ -44,8 +44,8 @@ func testFailedBatch(t *testing.T, db *Database) {
 	}
 }
 
-// testRemovedStreams checks that a tombstone deletes all rows of its stream and no others.
-func testRemovedStreams(_ *testing.T, db *Database) {
+// testDeletedStreams checks that a tombstone deletes all rows of its stream and no others.
+func testDeletedStreams(_ *testing.T, db *Database) {
 	lines := db.Worker(`{"table": "items", "upsert": {"id": {"value": "key", "type": "int"}, "line": "data.line"},
 		"columns": {"n": "data.n"}}`, "items")
 	for _, w := range []*Worker{lines, db.Worker(`{"table": "log"}`, "log")} {

@@ -41,7 +41,7 @@ func CheckCrashes(t *testing.T, w *Worker, events, kills int, kill func(), start
 		w.Offset = uint64(at)
 		err := w.Try(batch...)
 		killing.Wait()
-		if errors.Is(err, subscription.ErrUnknown) {
+		if errors.Is(err, subscription.ErrOutcomeUnknown) {
 			unknown++
 		}
 		if at += len(batch); err != nil {

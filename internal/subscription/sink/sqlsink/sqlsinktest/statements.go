@@ -62,7 +62,7 @@ func testVerifyAndList(t *testing.T, db *Database) {
 	}
 	for _, change := range []string{"update gesta_cursors set counter = 0", "drop table orders", "drop table gesta_cursors"} {
 		db.Exec("update gesta_cursors set counter = 1", change)
-		if err := verify(); !errors.Is(err, subscription.ErrMoved) {
+		if err := verify(); !errors.Is(err, subscription.ErrCheckpointConflict) {
 			t.Errorf("after %s: got %v, want ErrMoved", change, err)
 		}
 	}
@@ -100,7 +100,7 @@ func testRebuildOfStatements(t *testing.T, db *Database) {
 	db.Expect("select * from visits", "visits | 2 | 4")
 	db.Expect("select * from notes", "visits")
 	db.expectNoTable("finished_1")
-	live.wantMoved(all[1])
+	live.wantCheckpointConflict(all[1])
 	live.Reload()
 	live.Write(all[1])
 	db.Expect("select n from visits", "3")
@@ -129,7 +129,7 @@ func testRecreatedShadow(_ *testing.T, db *Database) {
 	r := db.Rebuild(Orders, "o", "late")
 	r.Advance(Event{"", "a", `{"total": 1}`})
 	r.Switch()
-	for _, notice := range []func(){func() { r.wantMoved() }, r.Reload} {
+	for _, notice := range []func(){func() { r.wantCheckpointConflict() }, r.Reload} {
 		db.Exec("create table late (id int)")
 		for range 15 { // the cleanup has a short timeout, which a loaded machine can exceed
 			notice()

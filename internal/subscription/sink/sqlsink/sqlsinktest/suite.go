@@ -34,9 +34,9 @@ func Run(t *testing.T, fresh func(*testing.T) *Database) {
 		run  func(*testing.T, *Database)
 	}{
 		{"Upsert", testUpsert},
-		{"DeleteAndInsertInABatch", testDeleteAndInsertInABatch},
+		{"DeleteAndInsertInABatch", testDeleteAndInsertInBatch},
 		{"FailedBatch", testFailedBatch},
-		{"RemovedStreams", testRemovedStreams},
+		{"RemovedStreams", testDeletedStreams},
 		{"RecreatedStream", testRecreatedStream},
 		{"SplitMatchesModel", testSplitMatchesModel},
 		{"SplitRejectsLists", testSplitRejectsLists},

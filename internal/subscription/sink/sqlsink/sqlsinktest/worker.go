@@ -131,16 +131,16 @@ func (w *Worker) Advance(all ...Event) {
 func (w *Worker) commitWithCursor(all ...Event) {
 	w.t.Helper()
 	events := w.Events(all...)
-	at := subscription.Cursor{Position: position.Position{Shard: 1, History: 1, Offset: w.Offset}, Reached: w.Offset}
+	at := subscription.Checkpoint{Position: position.Position{Shard: 1, History: 1, Offset: w.Offset}, Reached: w.Offset}
 	if err := w.sink.Commit(w.t.Context(), w.Lane, w.Row, at.Encode(), events); err != nil {
 		w.t.Fatal(err)
 	}
 }
 
-// wantMoved asserts that a batch fails with ErrMoved.
-func (w *Worker) wantMoved(all ...Event) {
+// wantCheckpointConflict asserts that a batch fails with ErrCheckpointConflict.
+func (w *Worker) wantCheckpointConflict(all ...Event) {
 	w.t.Helper()
-	if err := w.Try(all...); !errors.Is(err, subscription.ErrMoved) {
+	if err := w.Try(all...); !errors.Is(err, subscription.ErrCheckpointConflict) {
 		w.t.Fatalf("got %v, want ErrMoved", err)
 	}
 }
