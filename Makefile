@@ -31,7 +31,7 @@ SLOWEST_FIRST := ./test/... ./internal/source/... ./internal/subscription/... ./
 # The consensus simulator, and the deterministic simulations in other packages. Those run all their seeds only without the
 # race detector (testkit.Seeds).
 SIMULATOR   := /test/sim$$
-SIMULATIONS := -run '^TestSimulation' $(addprefix ./internal/,source source/backed subscription subscription/sink/kafka action/timers)
+SIMULATIONS  = -run '^TestSimulation' $$(grep -rl --include='*_test.go' 'testkit\.Seeds' ./internal | xargs -n 1 dirname | sort -u | grep -vE '$(NO_RACE)')
 
 # If Go is missing or too old, tools/golang downloads it into bin/tools/go.
 ifneq ($(filter-out help clean,$(MAKECMDGOALS)),)
@@ -131,12 +131,13 @@ test-sdk: build ## run the Python and TypeScript SDKs' own tests; needs Python a
 test-console: build ## drive the web console in a browser; needs Node and Chromium
 	tools/console test
 
-# The integration tests keep their files in memory if there is room. The quick tests and the chaos tests use the disk.
+# The integration tests keep their files in memory if there is room and TMPDIR is not set.
+# The quick tests and the chaos tests use the disk.
 MEMORY_DIR = $(shell [ "$$(df -Pk /dev/shm 2>/dev/null | awk 'NR == 2 { print $$4 }')" -gt 12000000 ] 2>/dev/null && ! grep -q ' /dev/shm .*noexec' /proc/mounts && echo /dev/shm)
 
 # Tests of clusters and external servers spend much of their time waiting, so a third package uses the idle CPU time.
 test-integration: ## test clusters, real databases, Kafka, docs, examples and upgrades
-	@failed=0; export TMPDIR="$(or $(MEMORY_DIR),$(TMPDIR))"; \
+	@failed=0; export TMPDIR="$(or $(TMPDIR),$(MEMORY_DIR),/tmp)"; \
 	  $(TEST) $$(go list $(SLOWEST_FIRST) | grep -E '$(NO_RACE)') || failed=1; \
 	  $(RACE_TEST) -p 3 $(RACE_PACKAGES) || failed=1; \
 	  exit $$failed
