@@ -50,7 +50,7 @@ func mayImportFoundation(name string, at rule) bool {
 // testMayImport reports whether a package's tests may import another package. Tests may import from their own layer and
 // lower ones, and the packages listed in upwardTestImports.
 func testMayImport(name, to string, from rule) bool {
-	if within(name, "client") && strings.HasPrefix(to, "internal/") {
+	if within(name, "client") && (within(to, "internal") || within(to, "test")) {
 		// "go mod tidy" in a program that imports the client also downloads what the client's tests import.
 		return to == "test/testkit" || to == "test/testbin" || slices.Contains(upwardTestImports[name], to)
 	}

@@ -79,6 +79,8 @@ func TestCheckImport(t *testing.T) {
 		{"client", module + "api/eventwire", false, true},
 		{"client", module + "internal/base/errs", false, false},
 		{"client", module + "internal/node", true, false},
+		{"client", module + "test/sim/whole", true, false},
+		{"client", module + "test/testkit", true, true},
 		{"client", module + "test/testbin", true, true},
 		{"api/eventwire", module + "internal/base/errs", false, false},
 		{"api/eventwire", module + "client", false, false},

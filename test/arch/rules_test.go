@@ -124,7 +124,7 @@ func TestTestsDoNotSleep(t *testing.T) {
 	})
 	for name := range sleepAllowlist {
 		if !asleep[name] {
-			t.Errorf("%s no longer sleeps: remove it from sleepers", name)
+			t.Errorf("%s no longer sleeps: remove it from sleepAllowlist", name)
 		}
 	}
 }
