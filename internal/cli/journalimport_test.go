@@ -43,7 +43,7 @@ type journalFixture struct {
 
 func newJournalFixture(t testing.TB) journalFixture {
 	t.Helper()
-	server, err := servers.StartPostgres("fsync=off")
+	server, err := servers.StartPostgres()
 	servers.Require(t, err)
 	t.Cleanup(server.Stop)
 	db, err := pgx.Connect(t.Context(), server.URL)

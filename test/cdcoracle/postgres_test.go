@@ -25,7 +25,7 @@ type postgres struct {
 
 // startPostgres starts a server whose default output formats differ from those of change events.
 func startPostgres(string) (server, error) {
-	s, err := servers.StartPostgres("wal_level=logical", "fsync=off", "full_page_writes=off", "shared_buffers=32MB", "jit=off", "deadlock_timeout=100ms",
+	s, err := servers.StartPostgres("wal_level=logical", "full_page_writes=off", "shared_buffers=32MB", "jit=off", "deadlock_timeout=100ms",
 		"timezone=Asia/Kolkata", "datestyle=SQL,DMY", "intervalstyle=iso_8601", "bytea_output=escape", "extra_float_digits=0")
 	if err != nil {
 		return nil, err

@@ -45,7 +45,7 @@ func startEngines(t *testing.T) []*engine {
 	var postgresErr, mysqlErr error
 	var started sync.WaitGroup
 	started.Go(func() {
-		postgres, postgresErr = servers.StartPostgres("wal_level=logical", "fsync=off", "max_connections=300", "max_replication_slots=50", "max_wal_senders=50")
+		postgres, postgresErr = servers.StartPostgres("wal_level=logical", "max_connections=300", "max_replication_slots=50", "max_wal_senders=50")
 		if postgresErr == nil {
 			t.Cleanup(postgres.Stop)
 		}

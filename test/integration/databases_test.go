@@ -31,7 +31,7 @@ func startDatabase(t *testing.T, kind string) *killableDatabase {
 	t.Helper()
 	d := &killableDatabase{kind: kind}
 	if kind == "postgres" {
-		server, err := servers.StartPostgres("fsync=off", "wal_level=logical")
+		server, err := servers.StartPostgres("wal_level=logical")
 		servers.Require(t, err)
 		d.process, d.url = server, server.URL
 	} else {

@@ -278,7 +278,7 @@ func sqliteStateSink(t *testing.T) stateSink {
 }
 
 func postgresStateSink(t *testing.T) stateSink {
-	server, err := servers.StartPostgres("fsync=off")
+	server, err := servers.StartPostgres()
 	servers.Require(t, err)
 	t.Cleanup(server.Stop)
 	read := func() (*sql.DB, error) { return sql.Open("pgx", server.URL) }

@@ -257,7 +257,7 @@ func (w *testbed) logs() {
 
 func database(t *testing.T, settings ...string) *servers.Postgres {
 	t.Helper()
-	p, err := servers.StartPostgres(append(settings, "fsync=off")...)
+	p, err := servers.StartPostgres(settings...)
 	servers.Require(t, err)
 	t.Cleanup(p.Stop)
 	run(t, p, schema)

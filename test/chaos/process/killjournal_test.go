@@ -31,7 +31,7 @@ func TestJournalImportSurvivesKill(t *testing.T) {
 	if runtime.GOOS == "windows" {
 		t.Skip("requires SIGKILL")
 	}
-	database, err := servers.StartPostgres("fsync=off")
+	database, err := servers.StartPostgres()
 	servers.Require(t, err)
 	defer database.Stop()
 	db, err := pgx.Connect(t.Context(), database.URL)

@@ -35,7 +35,7 @@ func TestPostgresSourceSurvivesKills(t *testing.T) {
 	if runtime.GOOS == "windows" {
 		t.Skip("requires SIGKILL")
 	}
-	database, err := servers.StartPostgres("wal_level=logical", "fsync=off")
+	database, err := servers.StartPostgres("wal_level=logical")
 	servers.Require(t, err)
 	defer database.Stop()
 	db, err := pgx.Connect(t.Context(), database.URL)

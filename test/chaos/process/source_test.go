@@ -28,7 +28,7 @@ type sourceFixture struct {
 
 func newSourceFixture(t *testing.T) *sourceFixture {
 	t.Helper()
-	database, err := servers.StartPostgres("wal_level=logical", "fsync=off")
+	database, err := servers.StartPostgres("wal_level=logical")
 	servers.Require(t, err)
 	t.Cleanup(database.Stop)
 	db, err := pgx.Connect(t.Context(), database.URL)

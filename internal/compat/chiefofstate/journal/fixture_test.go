@@ -24,7 +24,7 @@ import (
 )
 
 var (
-	shared  = sync.OnceValues(func() (*servers.Postgres, error) { return servers.StartPostgres("fsync=off") })
+	shared  = sync.OnceValues(func() (*servers.Postgres, error) { return servers.StartPostgres() })
 	started atomic.Bool
 	numbers atomic.Int64
 )
