@@ -4,7 +4,7 @@ import { useCan } from "../api/session";
 import { dash, formatDuration, formatNumber, formatRate, plural } from "../lib/format";
 import { href, navigate, useRoute } from "../lib/router";
 import { Async, Badge, Button, Empty, LinkButton, Page, Panel, Segmented, Table } from "../ui";
-import { Graph } from "./graph";
+import { Graph, type Selection } from "./graph";
 import { needsAttention, typeName, type Definition, type Source, type Subscription } from "./model";
 import { Requires, Status } from "./parts";
 import { useFlows, type FlowList } from "./queries";
@@ -15,12 +15,6 @@ const views = [
   ["graph", "Graph"],
   ["table", "Table"],
 ] as const;
-
-/** How a flow is selected. Selecting keeps the view and the filter. */
-export interface Selection {
-  link: (flow: Source | Subscription) => string;
-  has: (flow: Source | Subscription) => boolean;
-}
 
 export function Flows() {
   const { query } = useRoute();

@@ -3,7 +3,6 @@ import { useLayoutEffect, useRef } from "preact/hooks";
 import { formatDuration, formatNumber, formatRate, plural } from "../lib/format";
 import { topicLink } from "../lib/router";
 import { Icon } from "../ui";
-import type { Selection } from "./flows";
 import { corner, grid, layOut, route, type Cell, type Edge } from "./layout";
 import { needsAttention, typeName, type Source, type Subscription } from "./model";
 import { Status } from "./parts";
@@ -43,6 +42,12 @@ function connect(flows: Flow[]): { topics: Map<string, { exists: boolean }>; edg
 function box(cell: Cell) {
   const { x, y } = corner(cell);
   return { left: `${x}px`, top: `${y}px`, width: `${grid.width}px`, height: `${grid.height}px` };
+}
+
+/** How a flow is selected. Selecting keeps the view and the filter. */
+export interface Selection {
+  link: (flow: Source | Subscription) => string;
+  has: (flow: Source | Subscription) => boolean;
 }
 
 /** Draws the sources, topics and subscriptions in the direction in which events flow. */

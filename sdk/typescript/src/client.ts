@@ -7,13 +7,13 @@ import type { Timestamp } from "@bufbuild/protobuf/wkt";
 
 import { Cluster } from "./cluster.js";
 import { checkArray, checkInteger, checkMembers, checkMetadata, checkString, decode, encode, toNumber } from "./codec.js";
-import type { AnyEntity, CommandInput, Entity } from "./entity.js";
+import type { CommandInput } from "./definition.js";
+import { type AnyEntity, type Entity, modelOf } from "./entity.js";
 import { GestaError, invalid, messageOf } from "./errors.js";
 import { encodeEvent, type NewEvent } from "./events.js";
 import { type Cursor as CursorMessage, Cursors } from "./gen/gesta/v1/cursors_pb.js";
 import { Entities, type EntityState } from "./gen/gesta/v1/entities_pb.js";
 import { type ExpectationSchema, Log, StreamState } from "./gen/gesta/v1/log_pb.js";
-import { modelOf } from "./model.js";
 import { type CallOptions, type ClientOptions, resolveOptions } from "./options.js";
 import { type Reader, reader, type ReadOptions, type Scope, startingPoint } from "./read.js";
 import { interruption, unary, type Write } from "./retry.js";

@@ -23,18 +23,17 @@ export { Client } from "./client.js";
 export type { Encoded, Schema } from "./codec.js";
 export { bytes } from "./codec.js";
 export type {
-  AnyEntity,
   Command,
   CommandInput,
   CommandSchemas,
   Context,
   Decision,
-  Entity,
   EntityDefinition,
   EntityEvent,
   EventInput,
   EventSchemas,
-} from "./entity.js";
+} from "./definition.js";
+export type { AnyEntity, Entity } from "./entity.js";
 export { entity } from "./entity.js";
 export type { Details, ErrorCode } from "./errors.js";
 export { GestaError, Park, park, reject, Rejection, Retry, retryAfter } from "./errors.js";

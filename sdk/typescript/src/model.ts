@@ -3,8 +3,8 @@ import { durationFromMs } from "@bufbuild/protobuf/wkt";
 
 import type { Action } from "./actions.js";
 import { checkArray, checkInteger, checkMembers, checkString, checkStrings, decode, decodeAs, difference, encode, normalize, type Payload, type Schema, synchronous } from "./codec.js";
+import type { CommandSchemas, Context, EntityDefinition, EventSchemas } from "./definition.js";
 import { encodeAction, type StoredAction } from "./encode-action.js";
-import type { AnyEntity, CommandSchemas, Context, Entity, EntityDefinition, EventSchemas } from "./entity.js";
 import { GestaError, invalid, messageOf, reject, Rejection, Retry } from "./errors.js";
 import { encodeEvent, MAX_UINT32, type NewEvent, type RecordedEvent } from "./events.js";
 import { type EntityState, EntityStateSchema } from "./gen/gesta/v1/entities_pb.js";
@@ -33,13 +33,6 @@ export interface Accepted {
   actions: StoredAction[];
   reply: Payload | undefined;
   delete: boolean;
-}
-
-/** Returns the model of an entity that any copy of this package has defined. */
-export function modelOf(entity: AnyEntity): Model {
-  const model = (entity as Partial<Entity> | undefined)?.model;
-  if (!model) throw invalid("entity", "must be the result of entity()");
-  return model;
 }
 
 /** A validated entity definition. It calls the user's functions and schemas, and does no I/O. */

@@ -3,11 +3,11 @@ import { create, fromBinary, type MessageInitShape, toBinary } from "@bufbuild/p
 import type { Cluster } from "./cluster.js";
 import { checkInteger, checkMembers, checkString } from "./codec.js";
 import type { Stream } from "./connection.js";
-import type { AnyEntity } from "./entity.js";
+import { type AnyEntity, modelOf } from "./entity.js";
 import { invalid } from "./errors.js";
 import { MAX_UINT32 } from "./events.js";
 import { HandlerFrameSchema, Runtime, type ServerFrame, ServerFrameSchema } from "./gen/gesta/v1/runtime_pb.js";
-import { type Model, modelOf } from "./model.js";
+import type { Model } from "./model.js";
 import type { Logger } from "./options.js";
 import { asFailure, Reconnector } from "./retry.js";
 import { type Failure, unavailable } from "./status.js";

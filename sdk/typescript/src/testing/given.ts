@@ -4,11 +4,12 @@ import { inspect } from "node:util";
 import { type Action, type ActionCommand, cancel, send, timer } from "../actions.js";
 import { checkMembers, decode, difference, encode, type Payload } from "../codec.js";
 import { encodeAction } from "../encode-action.js";
-import type { CommandInput, Context, Entity, EventInput } from "../entity.js";
+import type { CommandInput, Context, EventInput } from "../definition.js";
+import { type Entity, modelOf } from "../entity.js";
 import { type Details, GestaError, Rejection, Retry } from "../errors.js";
 import type { NewEvent } from "../events.js";
 import type { Event } from "../gen/gesta/v1/event_pb.js";
-import { type Accepted, type Model, modelOf } from "../model.js";
+import type { Accepted, Model } from "../model.js";
 import { describeAction, refusal } from "./actions.js";
 
 /** @internal The default time of a command. */

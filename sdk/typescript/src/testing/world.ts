@@ -2,9 +2,10 @@ import assert from "node:assert";
 
 import type { ActionFailure } from "../actions.js";
 import { checkInteger, checkMembers, encode, NO_PAYLOAD, type Payload } from "../codec.js";
-import type { CommandInput, Context, Entity, EntityEvent } from "../entity.js";
+import type { CommandInput, Context, EntityEvent } from "../definition.js";
+import { type Entity, modelOf } from "../entity.js";
 import { messageOf, reject, Rejection, Retry } from "../errors.js";
-import { type Accepted, type Model, modelOf } from "../model.js";
+import type { Accepted, Model } from "../model.js";
 import { millisecondsOf } from "./actions.js";
 import { type Outcome, START_TIME_MS, Step } from "./given.js";
 

@@ -1,0 +1,110 @@
+// The types with which an application defines an entity kind. model.ts validates and runs a definition.
+
+import type { StandardSchemaV1 } from "@standard-schema/spec";
+
+import type { Action } from "./actions.js";
+import type { Schema } from "./codec.js";
+import type { Envelope } from "./events.js";
+
+type Input<S> = S extends Schema ? StandardSchemaV1.InferInput<S> : never;
+export type Output<S> = S extends Schema ? StandardSchemaV1.InferOutput<S> : never;
+
+/** Maps command names to the schemas of their data. */
+export type CommandSchemas = Record<string, Schema>;
+/** Maps event types to the schema of version 0, or to a schema for each version. */
+export type EventSchemas = Record<string, Schema | Record<number, Schema>>;
+
+type Versions<S> = S extends Schema ? { 0: S } : S;
+
+/** The highest number of a union. Above 100, it is the union of the remaining numbers. */
+type Highest<N, Counter extends unknown[] = []> = [Exclude<N, Counter["length"]>] extends [never]
+  ? N
+  : Counter["length"] extends 100
+    ? N
+    : Highest<Exclude<N, Counter["length"]>, [...Counter, 0]>;
+
+/** The member `data`, which is optional if the schema accepts no value or an empty object. */
+type Data<T> = undefined extends T ? { data?: T } : Record<string, never> extends T ? { data?: T } : { data: T };
+
+/** A command as a caller sends it. */
+export type CommandInput<C> = { [K in keyof C & string]: { type: K } & Data<Input<C[K]>> }[keyof C & string];
+
+/** A command as `decide` receives it, after validation. */
+export type Command<C> = { [K in keyof C & string]: { type: K; data: Output<C[K]> } }[keyof C & string];
+
+type VersionInput<S> = {
+  [V in keyof S]: (V extends Highest<keyof S> ? { version?: V } : { version: V }) & Data<Input<S[V]>>;
+}[keyof S];
+
+/** An event as `decide` emits it. Without `version`, it has its type's highest version. */
+export type EventInput<E> = { [K in keyof E & string]: { type: K } & VersionInput<Versions<E[K]>> & Envelope }[keyof E & string];
+
+type VersionOutput<K, S> = { [V in keyof S]: { type: K; version: V; data: Output<S[V]> } }[keyof S];
+
+/** An event as `fold` receives it: encoded, decoded and validated. */
+export type EntityEvent<E> = { [K in keyof E & string]: VersionOutput<K, Versions<E[K]>> }[keyof E & string];
+
+/** The effects of an accepted command. They are committed atomically. */
+export interface Decision<E = EventSchemas> {
+  events?: readonly EventInput<E>[] | undefined;
+  /** Commands and timers, which are performed after the commit. They need at least one event, or `delete`. */
+  actions?: readonly Action[] | undefined;
+  /** The value to return to the caller. */
+  reply?: unknown;
+  /** Deletes the entity after the events. */
+  delete?: boolean | undefined;
+}
+
+/** Describes the command that is being decided. */
+export interface Context {
+  readonly kind: string;
+  readonly key: string;
+  /** The command's ID. */
+  readonly id: string;
+  /** The revision of the state on which the command is decided. */
+  readonly revision: number;
+  readonly metadata: Readonly<Record<string, string>>;
+  /** When the server received the command. Use it instead of the clock. */
+  readonly now: Date;
+}
+
+export interface EntityDefinition<S extends Schema, C extends CommandSchemas, E extends EventSchemas, D> {
+  /** The name of the kind and of its topic: 1 to 128 characters of [a-z0-9._-]. */
+  kind: string;
+  /** The schema of the state. A state must survive JSON and this schema unchanged. */
+  state: S;
+  /** Returns a new state for an entity without events. */
+  initial: () => NoInfer<Output<S>>;
+  commands: C;
+  events: E;
+  /** The kinds that its actions may address. A kind that sets timers for itself must list its own name. */
+  sends?: readonly string[];
+  /** Decides a command. It must be synchronous and pure, and must not modify the state. */
+  decide: (state: Readonly<Output<S>>, command: Command<C>, context: Context) => D;
+  /** Returns the state after an event. It must be synchronous and pure, but may modify the state and return it. */
+  fold: (state: Output<S>, event: EntityEvent<E>) => NoInfer<Output<S>>;
+  /** Maps event types to the versions that are not folded. An empty list ignores all versions that `events` lacks. */
+  ignored?: Readonly<Record<string, readonly number[]>>;
+  /** The type name that is stored with snapshots. The default is the kind. */
+  stateType?: string;
+  /** Increase it when older snapshots no longer fit. They are then ignored, unless `oldStates` converts them. */
+  stateVersion?: number;
+  /** Maps older state versions to functions that convert their decoded data to the current state. */
+  oldStates?: Readonly<Record<number, (data: unknown) => NoInfer<Output<S>>>>;
+  /** The number of events between snapshots, or "never". The default is 100. */
+  snapshotEvery?: number | "never";
+  /** How long an entity stays in memory without commands. The default is 2 minutes. */
+  idleMs?: number;
+  /** The time limit of a decision. The default is 10 seconds. */
+  timeoutMs?: number;
+  /** Allows a deleted entity to be recreated. */
+  newLife?: boolean;
+  /** Makes the server verify each loaded snapshot against the state that is folded from the events. */
+  checkReplay?: boolean;
+  /** The limit on entities in progress on each node. The default is 1,024. */
+  concurrency?: number;
+  /** The limit on waiting commands on each node. The default is 65,536. */
+  queue?: number;
+  /** The limit on waiting commands for one entity. The default is 4,096. */
+  entityQueue?: number;
+}
