@@ -3,6 +3,7 @@ package compat
 import (
 	"go/ast"
 	"go/token"
+	"go/types"
 	"regexp"
 	"slices"
 	"strconv"
@@ -13,8 +14,11 @@ var (
 	variableName     = regexp.MustCompile(`^[A-Z]{3,}(_[A-Z]+)+_*$`)
 	peerCallName     = regexp.MustCompile(`^[a-z]+([./][a-z_]+)*$`)
 	peerCallConstant = regexp.MustCompile(`(?i)method|^ask`)
-	systemEventType  = regexp.MustCompile(`^(gesta|cursor)\.[a-z_]+$`)
-	reasonValue      = regexp.MustCompile(`^[a-z_]+$`)
+	// peerMethodDeclarer matches a generic function or type that declares a call between nodes, as in
+	// peer.NewMethod[Request, Response]("name").
+	peerMethodDeclarer = regexp.MustCompile(`Method$`)
+	systemEventType    = regexp.MustCompile(`^(gesta|cursor)\.[a-z_]+$`)
+	reasonValue        = regexp.MustCompile(`^[a-z_]+$`)
 )
 
 // frozenLiterals returns, by kind, the string literals that other programs and nodes depend on: the variables and the
@@ -46,6 +50,9 @@ func frozenLiterals(tree *sourceTree) map[string][]string {
 						add("event type", n.Values[0], systemEventType)
 					}
 				case *ast.CallExpr:
+					if f, ok := n.Fun.(*ast.IndexListExpr); ok && len(n.Args) > 0 && peerMethodDeclarer.MatchString(types.ExprString(f.X)) {
+						add("peer call", n.Args[0], peerCallName)
+					}
 					if f, ok := n.Fun.(*ast.SelectorExpr); ok && f.Sel.Name == "With" && len(n.Args) == 2 {
 						if key, _ := stringOf(n.Args[0]); key == "reason" {
 							add("error reason", n.Args[1], reasonValue)

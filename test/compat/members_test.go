@@ -22,12 +22,13 @@ func TestSerializedNames(t *testing.T) {
 	t.Parallel()
 	tree := loadSource(t, "../..")
 	structs, literals := jsonStructs(t, tree), stringLiterals(tree)
-	forEachReleaseWithResources(t, func(t *testing.T, r release) {
+	everyReleaseThat(t, release.hasResources, func(t *testing.T, r release) {
 		var recorded map[string][]string
 		r.decode(t, "members.json", &recorded)
+		successors := successorsByName(recorded, structs)
 		for _, name := range unmatched(recorded, structs) {
 			r.report(t, fmt.Sprintf("no struct has the JSON members of %s: %s (the type of that name now has %s); "+
-				"keep the old name in a json tag", name, recorded[name], structs[name]))
+				"keep the old name in a json tag", name, recorded[name], structs[successors[name]]))
 		}
 		var names map[string][]string
 		r.decode(t, "literals.json", &names)
@@ -47,11 +48,14 @@ func TestUnmatchedStructs(t *testing.T) {
 		current map[string][]string
 		want    []string
 	}{
-		"types renamed":   {map[string][]string{"b.X": {"ID", "Last"}, "b.Y": {"ID"}}, nil},
-		"member added":    {map[string][]string{"a.One": {"ID", "New"}, "a.Two": {"ID", "Last"}}, nil},
-		"member renamed":  {map[string][]string{"a.One": {"Number"}, "a.Two": {"ID", "Last"}}, []string{"a.One"}},
-		"both renamed":    {map[string][]string{"b.X": {"ID", "Last"}, "b.Y": {"Number"}}, []string{"a.One"}},
-		"lookalike added": {map[string][]string{"a.One": {"N"}, "a.Two": {"ID", "Last"}, "c.Z": {"ID"}}, []string{"a.One"}},
+		"types renamed":          {map[string][]string{"b.X": {"ID", "Last"}, "b.Y": {"ID"}}, nil},
+		"member added":           {map[string][]string{"a.One": {"ID", "New"}, "a.Two": {"ID", "Last"}}, nil},
+		"member renamed":         {map[string][]string{"a.One": {"Number"}, "a.Two": {"ID", "Last"}}, []string{"a.One"}},
+		"both renamed":           {map[string][]string{"b.X": {"ID", "Last"}, "b.Y": {"Number"}}, []string{"a.One"}},
+		"moved with a lookalike": {map[string][]string{"x/a.One": {"N"}, "x/a.Two": {"ID", "Last"}, "c.One": {"ID"}}, []string{"a.One"}},
+		"split with a lookalike": {map[string][]string{"b.one": {"ID"}, "b.two": {"ID", "N"}, "c.Z": {"ID", "Last"}}, []string{"a.Two"}},
+		"name used elsewhere":    {map[string][]string{"b.One": {"N"}, "b.X": {"ID"}, "a.Two": {"ID", "Last"}}, nil},
+		"lookalike added":        {map[string][]string{"a.One": {"N"}, "a.Two": {"ID", "Last"}, "c.Z": {"ID"}}, []string{"a.One"}},
 	} {
 		if got := unmatched(recorded, c.current); !slices.Equal(got, c.want) {
 			t.Errorf("%s: got %v, want %v", name, got, c.want)
@@ -59,18 +63,53 @@ func TestUnmatchedStructs(t *testing.T) {
 	}
 }
 
-// unmatched returns the recorded structs that have lost a member. A struct that still has its Go name is compared with
-// itself. The others may have been renamed or moved, so each is paired with a distinct struct that has all of its
-// members and whose name is new.
+// successorsByName maps recorded structs to the current structs that their names identify. It tries the whole name,
+// then the package's last path element with the type name, and then the type name alone. The last two ignore case,
+// because a move may export a type. A key counts only if one recorded and one current struct have it. Unrelated types
+// often have the same name, so the type name alone also requires a common member.
+func successorsByName(recorded, current map[string][]string) map[string]string {
+	successors, taken := map[string]string{}, map[string]bool{}
+	for step, key := range []func(string) string{
+		func(name string) string { return name },
+		func(name string) string { return strings.ToLower(path.Base(name)) },
+		func(name string) string { return strings.ToLower(path.Ext(name)) },
+	} {
+		was, now := map[string][]string{}, map[string][]string{}
+		for name := range recorded {
+			was[key(name)] = append(was[key(name)], name)
+		}
+		for name := range current {
+			now[key(name)] = append(now[key(name)], name)
+		}
+		for k, names := range was {
+			if len(names) != 1 || len(now[k]) != 1 {
+				continue
+			}
+			from, to := names[0], now[k][0]
+			related := step < 2 || slices.ContainsFunc(recorded[from], func(m string) bool { return slices.Contains(current[to], m) })
+			if related && successors[from] == "" && !taken[to] {
+				successors[from], taken[to] = to, true
+			}
+		}
+	}
+	return successors
+}
+
+// unmatched returns the recorded structs that have lost a member. A struct is compared with its successor by name.
+// If it has none, it is paired with a distinct struct that has all of its members and is not a successor.
 func unmatched(recorded, current map[string][]string) (lost []string) {
+	successors := successorsByName(recorded, current)
 	covers := func(now, was string) bool {
 		return !slices.ContainsFunc(recorded[was], func(m string) bool { return !slices.Contains(current[now], m) })
 	}
 	candidates, owner := slices.Sorted(maps.Keys(current)), map[string]string{}
+	for _, now := range successors {
+		candidates = slices.DeleteFunc(candidates, func(name string) bool { return name == now })
+	}
 	var pair func(was string, tried map[string]bool) bool // searches an augmenting path
 	pair = func(was string, tried map[string]bool) bool {
 		for _, now := range candidates {
-			if recorded[now] != nil || tried[now] || !covers(now, was) {
+			if tried[now] || !covers(now, was) {
 				continue
 			}
 			tried[now] = true
@@ -85,7 +124,7 @@ func unmatched(recorded, current map[string][]string) (lost []string) {
 		return cmp.Or(len(recorded[b])-len(recorded[a]), cmp.Compare(a, b))
 	})
 	for _, was := range largestFirst {
-		if current[was] != nil && !covers(was, was) || current[was] == nil && !pair(was, map[string]bool{}) {
+		if now, named := successors[was]; named && !covers(now, was) || !named && !pair(was, map[string]bool{}) {
 			lost = append(lost, was)
 		}
 	}
@@ -95,30 +134,32 @@ func unmatched(recorded, current map[string][]string) (lost []string) {
 // jsonStructs returns the JSON member names of every struct that may be passed to encoding/json, by type name.
 // Resource YAML is decoded through the same tags.
 //
-// It finds the structs that have a json tag and, in packages that import encoding/json, those that are passed to it,
-// that a function of this module takes or returns as any, or that instantiate a generic function of the package. It
-// adds all structs that these contain.
+// It finds the structs that have a json tag, that are the request or response of a peer method, or that are passed as
+// any to encoding/json or to a package of this module that imports it. In the packages that import encoding/json, it
+// also finds those that any function of this module takes or returns as any, or that instantiate a generic function
+// of the package. It adds all structs that these contain.
 func jsonStructs(t *testing.T, tree *sourceTree) map[string][]string {
-	c := structCollector{}
-	for _, p := range tree.packages {
-		if !slices.Contains(p.Imports, "encoding/json") {
-			continue
-		}
+	c, encoders := structCollector{}, map[string]bool{"encoding/json": true}
+	for _, p := range tree.packages { // dependencies come first
+		encodes := slices.Contains(p.Imports, "encoding/json")
+		encoders[p.ImportPath] = encodes
 		info := tree.typeCheck(t, p)
 		for _, o := range info.Defs {
-			if name, ok := o.(*types.TypeName); ok && hasJSONTag(name.Type()) {
+			if name, ok := o.(*types.TypeName); ok && hasTag(name.Type(), "json") {
 				c.add(name.Type(), p.ImportPath)
 			}
 		}
 		for id, instance := range info.Instances {
-			if f, ok := info.Uses[id].(*types.Func); ok && f.Pkg().Path() == p.ImportPath {
+			f, ok := info.Uses[id].(*types.Func)
+			if ok && encodes && f.Pkg().Path() == p.ImportPath || peerMethodDeclarer.MatchString(id.Name) {
 				for argument := range instance.TypeArgs.Types() {
 					c.add(argument, p.ImportPath)
 				}
 			}
 		}
+		mayEncode := func(path string) bool { return encoders[path] || encodes && strings.HasPrefix(path, module) }
 		for _, file := range p.syntax {
-			for _, e := range encodedExpressions(file, info) {
+			for _, e := range encodedExpressions(file, info, mayEncode, encodes) {
 				c.add(info.TypeOf(e), p.ImportPath)
 			}
 		}
@@ -126,9 +167,9 @@ func jsonStructs(t *testing.T, tree *sourceTree) map[string][]string {
 	return c
 }
 
-// encodedExpressions returns the expressions that are converted to any by a return statement or by a call to
-// encoding/json or to this module. Variadic arguments are left out, because they are formatted.
-func encodedExpressions(file *ast.File, info *types.Info) (all []ast.Expr) {
+// encodedExpressions returns the expressions that are converted to any by a call to a package that mayEncode selects
+// or, if returns is set, by a return statement. Variadic arguments are left out, because they are formatted.
+func encodedExpressions(file *ast.File, info *types.Info, mayEncode func(path string) bool, returns bool) (all []ast.Expr) {
 	collect := func(values []ast.Expr, declared *types.Tuple, count int) {
 		for i := range min(len(values), count) {
 			if to, ok := declared.At(i).Type().Underlying().(*types.Interface); ok && to.Empty() {
@@ -139,7 +180,7 @@ func encodedExpressions(file *ast.File, info *types.Info) (all []ast.Expr) {
 	ast.PreorderStack(file, nil, func(n ast.Node, stack []ast.Node) bool {
 		switch n := n.(type) {
 		case *ast.CallExpr:
-			if s, ok := info.TypeOf(n.Fun).(*types.Signature); ok && mayEncode(n.Fun, info) {
+			if s, ok := info.TypeOf(n.Fun).(*types.Signature); ok && mayEncode(packageOf(n.Fun, info)) {
 				count := s.Params().Len()
 				if s.Variadic() {
 					count--
@@ -147,24 +188,26 @@ func encodedExpressions(file *ast.File, info *types.Info) (all []ast.Expr) {
 				collect(n.Args, s.Params(), count)
 			}
 		case *ast.ReturnStmt:
-			results := enclosingFunction(stack, info).Results()
-			collect(n.Results, results, results.Len())
+			if returns {
+				results := enclosingFunction(stack, info).Results()
+				collect(n.Results, results, results.Len())
+			}
 		}
 		return true
 	})
 	return all
 }
 
-func mayEncode(callee ast.Expr, info *types.Info) bool {
+// packageOf returns the path of the package that declares a called function, or "" if it is not known.
+func packageOf(callee ast.Expr, info *types.Info) string {
 	if selector, ok := callee.(*ast.SelectorExpr); ok {
 		callee = selector.Sel
 	}
 	id, ok := callee.(*ast.Ident)
 	if !ok || info.Uses[id] == nil || info.Uses[id].Pkg() == nil {
-		return false
+		return ""
 	}
-	from := info.Uses[id].Pkg().Path()
-	return from == "encoding/json" || strings.HasPrefix(from, module)
+	return info.Uses[id].Pkg().Path()
 }
 
 func enclosingFunction(stack []ast.Node, info *types.Info) *types.Signature {
@@ -179,10 +222,10 @@ func enclosingFunction(stack []ast.Node, info *types.Info) *types.Signature {
 	panic("return statement outside a function")
 }
 
-func hasJSONTag(t types.Type) bool {
+func hasTag(t types.Type, key string) bool {
 	s, ok := t.Underlying().(*types.Struct)
 	for i := 0; ok && i < s.NumFields(); i++ {
-		if _, tagged := reflect.StructTag(s.Tag(i)).Lookup("json"); tagged {
+		if _, tagged := reflect.StructTag(s.Tag(i)).Lookup(key); tagged {
 			return true
 		}
 	}
@@ -208,10 +251,15 @@ func (c structCollector) add(t types.Type, from string) {
 	case interface{ Elem() types.Type }:
 		c.add(u.Elem(), from)
 	case *types.Struct:
-		members := jsonMembers(u)
-		if custom, _, _ := types.LookupFieldOrMethod(t, true, nil, "MarshalJSON"); custom != nil {
-			return // what the method passes to encoding/json is found there
+		if hasTag(u, "cmd") || hasTag(u, "env") || hasTag(u, "protobuf") {
+			return // commands and Protobuf messages have their own checks
 		}
+		for _, method := range []string{"MarshalJSON", "MarshalPeer"} {
+			if custom, _, _ := types.LookupFieldOrMethod(t, true, nil, method); custom != nil {
+				return // what the method passes to encoding/json is found there
+			}
+		}
+		members := jsonMembers(u)
 		names := slices.Sorted(maps.Keys(members))
 		name := strings.TrimPrefix(path.Join(".", strings.TrimPrefix(from, module)), "internal/") + "."
 		if named != nil && named.Obj().Parent() == named.Obj().Pkg().Scope() {
