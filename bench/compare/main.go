@@ -25,7 +25,7 @@ import (
 )
 
 // lastRelease is the default base revision.
-const lastRelease = "a99c56c"
+const lastRelease = "10b97c4e"
 
 type options struct {
 	base, candidate string

@@ -2,17 +2,20 @@ package compat
 
 import (
 	"os/exec"
-	"path/filepath"
 	"testing"
+
+	"github.com/gesta-db/gesta/test/testkit"
 )
 
-// TestGoAPI compiles a program that uses every released exported name with its released type.
+// TestGoAPI compiles, for each release, a package that uses every exported name with its released type.
 func TestGoAPI(t *testing.T) {
+	testkit.Slow(t, "compiles other packages")
 	t.Parallel()
-	forEachRelease(t, func(t *testing.T, r release) {
-		build := exec.CommandContext(t.Context(), "go", "build", "-trimpath", "-gcflags=-e", "-o", filepath.Join(t.TempDir(), "api"), "./"+r.path("api"))
-		if output, err := build.CombinedOutput(); err != nil {
-			t.Errorf("programs written for %s do not compile: keep the name and its type, and add a new name instead\n%s", r.name, output)
-		}
-	})
+	build := exec.CommandContext(t.Context(), "go", "build", "-trimpath", "-gcflags=-e")
+	for _, r := range releases {
+		build.Args = append(build.Args, "./"+r.path("api"))
+	}
+	if output, err := build.CombinedOutput(); err != nil {
+		t.Errorf("programs written for a release do not compile: keep the name and its type, and add a new name instead\n%s", output)
+	}
 }

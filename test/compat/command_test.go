@@ -43,14 +43,15 @@ func execute(t *testing.T, program string, env []string, stdin string, args ...s
 }
 
 // offline are the commands of the scripts that have no --addr flag.
-var offline = []string{"--version", "version", "help", "completion", "check", "recover", "nonsense"}
+var offline = []string{"--version", "version", "help", "completion", "check", "recover", "nonsense", "backup restore"}
 
 // withAddrFlag passes GESTA_ADDR of env as a flag. The flag parser reads the environment of the process, which
 // parallel tests share, so without the flag a command would connect to the default address.
 func withAddrFlag(args, env []string) []string {
+	invoked := func(command string) bool { return strings.HasPrefix(strings.Join(args, " ")+" ", command+" ") }
 	for _, variable := range env {
 		addr, ok := strings.CutPrefix(variable, "GESTA_ADDR=")
-		if ok && len(args) > 0 && !slices.Contains(offline, args[0]) && !slices.Contains(args, "--addr") {
+		if ok && len(args) > 0 && !slices.ContainsFunc(offline, invoked) && !slices.Contains(args, "--addr") {
 			return slices.Concat(args, []string{"--addr", addr})
 		}
 	}

@@ -11,7 +11,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/go-sql-driver/mysql"
+	_ "github.com/go-sql-driver/mysql"
 	_ "github.com/jackc/pgx/v5/stdlib"
 
 	"github.com/gesta-db/gesta/client"
@@ -25,35 +25,26 @@ import (
 func TestPostgresUpgrade(t *testing.T) {
 	testkit.Slow(t, "starts an external server")
 	t.Parallel()
-	forEachReleaseWithResources(t, func(t *testing.T, r release) {
-		server, err := servers.StartPostgres("wal_level=logical", "fsync=off")
-		servers.Require(t, err)
-		t.Cleanup(server.Stop)
-		db, err := sql.Open("pgx", server.URL)
-		must(t, err)
-		upgradeSQL(t, r, db, "postgres", server.URL, "$1")
-	})
+	server, err := servers.StartPostgres("wal_level=logical", "fsync=off")
+	servers.Require(t, err)
+	t.Cleanup(server.Stop)
+	upgradeSQL(t, server.URL, "$1", func(address *url.URL) (*sql.DB, error) { return sql.Open("pgx", address.String()) })
 }
 
 func TestMySQLUpgrade(t *testing.T) {
 	testkit.Slow(t, "starts an external server")
 	t.Parallel()
-	forEachReleaseWithResources(t, func(t *testing.T, r release) {
-		for _, kind := range []string{"mysql", "mariadb"} { // their positions have different formats
-			t.Run(kind, func(t *testing.T) {
-				server, err := servers.StartMySQL(kind, "--binlog-row-metadata=FULL")
-				servers.Require(t, err)
-				t.Cleanup(server.Stop)
-				address, err := url.Parse(server.URL)
-				must(t, err)
-				config := mysql.NewConfig()
-				config.User, config.Net, config.Addr, config.DBName = "root", "tcp", address.Host, "shop"
-				connector, err := mysql.NewConnector(config)
-				must(t, err)
-				upgradeSQL(t, r, sql.OpenDB(connector), "mysql", server.URL, "?")
+	for _, kind := range []string{"mysql", "mariadb"} { // their positions have different formats
+		t.Run(kind, func(t *testing.T) {
+			t.Parallel()
+			server, err := servers.StartMySQL(kind, "--binlog-row-metadata=FULL")
+			servers.Require(t, err)
+			t.Cleanup(server.Stop)
+			upgradeSQL(t, server.URL, "?", func(address *url.URL) (*sql.DB, error) {
+				return sql.Open("mysql", "root@tcp("+address.Host+")"+address.Path)
 			})
-		}
-	})
+		})
+	}
 }
 
 // sqlResources takes the connector's name, the database's URL and the SQL placeholder. The statement is not
@@ -74,32 +65,69 @@ topic: orders
 to: {%[1]s: {url: "%[2]s", table: mirror, upsert: {id: key}, columns: {total: data.total}, version: revision}}
 `
 
-func upgradeSQL(t *testing.T, r release, db *sql.DB, connector, address, placeholder string) {
-	t.Cleanup(func() { _ = db.Close() })
-	exec := func(statement string) {
-		t.Helper()
+// mirrorResource takes the connector's name and the URL of the target database.
+const mirrorResource = `{kind: subscription, name: copy, topic: items, to: {%s: {url: "%s", mirror: true}}}`
+
+// database is a database on an external server.
+type database struct {
+	*sql.DB
+	url *url.URL // the scheme is the connector's name
+}
+
+// upgradeSQL upgrades from each release. The releases share the server, and each has its own databases.
+func upgradeSQL(t *testing.T, server, placeholder string, open func(*url.URL) (*sql.DB, error)) {
+	connect := func(address url.URL) database {
+		db, err := open(&address)
+		must(t, err)
+		t.Cleanup(func() { _ = db.Close() })
+		return database{db, &address}
+	}
+	address, err := url.Parse(server)
+	must(t, err)
+	admin := connect(*address)
+	forEachReleaseThat(t, release.hasResources, func(t *testing.T, r release) {
+		create := func(prefix string) database {
+			name := prefix + strings.ReplaceAll(r.name, ".", "_")
+			execSQL(t, admin.DB, "create database "+name)
+			address.Path = "/" + name
+			return connect(*address)
+		}
+		upgradeDatabase(t, r, create("shop_"), create("copy_"), placeholder)
+	})
+}
+
+func execSQL(t *testing.T, db *sql.DB, statements ...string) {
+	t.Helper()
+	for _, statement := range statements {
 		_, err := db.ExecContext(t.Context(), statement)
 		must(t, err)
 	}
-	exec("create table items (id int primary key, n int)")
-	exec("create table deliveries (id varchar(10))")
-	exec("insert into items values (1, 0), (2, 0)")
+}
+
+func upgradeDatabase(t *testing.T, r release, shop, target database, placeholder string) {
+	db := shop.DB
+	execSQL(t, db, "create table items (id int primary key, n int)", "create table deliveries (id varchar(10))",
+		"insert into items values (1, 0), (2, 0)")
 	data := t.TempDir()
 
 	old := serve(t, r.binary(t), data)
-	gesta(t, old.grpc, fmt.Sprintf(sqlResources, connector, address, placeholder), "apply", "-")
+	gesta(t, old.grpc, fmt.Sprintf(sqlResources, shop.url.Scheme, shop.url, placeholder), "apply", "-")
 	awaitEvents(t, old.grpc, "items", 2)
-	exec("insert into items values (3, 0)")
+	execSQL(t, db, "insert into items values (3, 0)")
 	awaitEvents(t, old.grpc, "items", 3)
+	if r.hasActions() {
+		gesta(t, old.grpc, fmt.Sprintf(mirrorResource, target.url.Scheme, target.url), "apply", "-")
+		awaitDelivery(t, old.grpc, "copy")
+	}
 	placeOrders(t, old.grpc, "1", "2")
 	awaitDelivery(t, old.grpc, "counter")
 	awaitDelivery(t, old.grpc, "mirror")
 	placeOrders(t, old.grpc, "3") // may or may not be delivered before the kill
 	old.kill(t)
-	exec("update items set n = 1 where id = 1")
+	execSQL(t, db, "update items set n = 1 where id = 1")
 
 	upgraded := serve(t, current(t), data)
-	exec("delete from items where id = 2")
+	execSQL(t, db, "delete from items where id = 2")
 	placeOrders(t, upgraded.grpc, "4")
 	got := awaitEvents(t, upgraded.grpc, "items", 5)
 	slices.Sort(got[:2]) // the order of a snapshot is not specified
@@ -108,30 +136,36 @@ func upgradeSQL(t *testing.T, r release, db *sql.DB, connector, address, placeho
 	gesta(t, upgraded.grpc, "", "subscriptions", "wait", "mirror")
 	expectRows(t, db, "select id from deliveries order by id", "1", "2", "3", "4")
 	expectRows(t, db, "select concat(id, ' ', total) from mirror order by id", "o-1 1", "o-2 2", "o-3 3", "o-4 4")
+	if r.hasActions() {
+		gesta(t, upgraded.grpc, "", "subscriptions", "wait", "copy")
+		expectRows(t, target.DB, "select concat(id, ' ', n) from items order by id", "1 1", "3 0")
+	}
 	upgraded.stop(t)
 }
 
 // kafkaResources sends orders to Kafka and ingests them again, so that a duplicate of either connector is visible.
+// They take the broker's address and a suffix for the names in Kafka.
 const (
 	kafkaResources = `
 {kind: topic, name: orders}
 ---
-{kind: subscription, name: out, topic: orders, to: {kafka: {brokers: ["%[1]s"], topic: out, partitions: 1}}}
+{kind: subscription, name: out, topic: orders, to: {kafka: {brokers: ["%[1]s"], topic: out-%[2]s, partitions: 1}}}
 ---
 kind: topic
 name: backed
-kafka: {brokers: ["%[1]s"], topic: backed, partitions: 1, partitioner: java, transactional_id: backed-writer}
+kafka: {brokers: ["%[1]s"], topic: backed-%[2]s, partitions: 1, partitioner: java, transactional_id: writer-%[2]s}
 `
-	kafkaSource = `{kind: source, name: back, topic: back, kafka: {brokers: ["%s"], topic: out}}`
+	kafkaSource = `{kind: source, name: back, topic: back, kafka: {brokers: ["%s"], topic: out-%s}}`
 )
 
 func TestKafkaUpgrade(t *testing.T) {
 	testkit.Slow(t, "starts an external server")
 	t.Parallel()
-	forEachReleaseWithResources(t, func(t *testing.T, r release) {
-		broker, err := servers.StartKafka()
-		servers.Require(t, err)
-		t.Cleanup(broker.Stop)
+	broker, err := servers.StartKafka()
+	servers.Require(t, err)
+	t.Cleanup(broker.Stop)
+	forEachReleaseThat(t, release.hasResources, func(t *testing.T, r release) {
+		t.Parallel()
 		t.Run("connectors", func(t *testing.T) { upgradeKafka(t, r, broker.Addr) })
 		t.Run("bkes", func(t *testing.T) { upgradeBKES(t, r, broker.Addr) })
 	})
@@ -144,11 +178,11 @@ func upgradeKafka(t *testing.T, r release, broker string) {
 	defer cancel()
 	until(t, ctx, "the new broker offers transactions, so that the resources are accepted", func() bool {
 		env := []string{"GESTA_ADDR=" + old.grpc}
-		return execute(t, inProcess, env, fmt.Sprintf(kafkaResources, broker), "apply", "-").exit == 0
+		return execute(t, inProcess, env, fmt.Sprintf(kafkaResources, broker, r.name), "apply", "-").exit == 0
 	})
 	placeOrders(t, old.grpc, "1", "2")
 	awaitDelivery(t, old.grpc, "out")
-	gesta(t, old.grpc, fmt.Sprintf(kafkaSource, broker), "apply", "-")
+	gesta(t, old.grpc, fmt.Sprintf(kafkaSource, broker, r.name), "apply", "-")
 	awaitEvents(t, old.grpc, "back", 2)
 	gesta(t, old.grpc, "", "append", "backed/a", "First", "{}", "--id", "1", "--expect", "none")
 	placeOrders(t, old.grpc, "3") // may or may not be delivered before the kill

@@ -78,6 +78,9 @@ func open(t *testing.T, dir string, newest time.Time) *seeder {
 	if clock.began.Before(newest) { // the machine's clock is behind, and deadlines use it
 		clock.base = clock.began
 	}
+	for _, m := range members {
+		net.real.Store(m.Peer, "") // dialing fails until the node listens
+	}
 	var starting sync.WaitGroup
 	nodes := make([]*node.Node, len(members))
 	for i, m := range members {

@@ -9,23 +9,33 @@
 //	settings.json   settings passed by file, variable and flag, and their effective values
 //	session.json    commands and requests to one node, with exit codes, statuses and JSON members; the routes
 //	resources.json  the same for resources (with every YAML field), schemas, access control and deletion
+//	operations.json the same for timers, actions, backups, CSV imports and the YAML fields of feature level 6
 //	metrics.json    all metrics, with their labels
 //	members.json    the JSON member names of the structs that reach disk, another node or another program
 //	literals.json   names of peer calls, error reasons, and the variables and protocols of the "gesta as" modes
 //	folders/        data directories of a stopped node, a killed node and a cluster, with a list of their contents
 //	stored.tar.gz   a data directory with resources, tokens, checkpoints, and trimmed, compacted and erased segments
 //	stored.json     what the release returned after reopening that directory
+//	pending.tar.gz  a data directory with pending timers, undelivered actions, receipts and a mirror that lags
+//	pending.json    what the release returned while it completed that work
+//	backup.tar.gz   an encrypted backup of that directory, with restore points and an erasure
+//	restored-*.json what the release returned after restoring it
+//	sdk/            the public APIs of the Python and TypeScript SDKs, which "tools/sdk api" checks
 //	corrected.json  differences that correct a fault: a regular expression for the test's message, and the reason
+//
+// An early release lacks the files for features that it did not have.
 //
 // A test fails if something is missing or has changed its meaning. Additions are allowed. The wording of messages and
 // help is not compared; codes, reasons, member names and exit codes are. A renamed command or flag passes if its old
 // name is still accepted, even if it is hidden. Add a renamed setting to renamedSettings.
 //
-// The upgrade tests run the release's binary: a rolling upgrade of three nodes under load, sources and sinks on
-// PostgreSQL, MySQL, MariaDB and Kafka, and the "gesta as" modes. The binary is built from the git history and cached
-// in bin/released. Without the history these tests are skipped, or fail in CI. They are also skipped with -short.
+// The upgrade tests run the release's binary: a rolling upgrade of three nodes under load, sources, sinks and
+// mirrors on PostgreSQL, MySQL, MariaDB and Kafka, and the "gesta as" modes. The binary is built from the git history
+// and cached in bin/released. Without the history these tests are skipped, or fail in CI. They are also skipped with
+// -short, which compiles nothing and checks only the newest release.
 //
-// To record a release, run
+// To record a release, add it to releases, extend the scripts with its new features, and run this with PostgreSQL
+// installed:
 //
 //	make baseline RELEASE=TAG
 //

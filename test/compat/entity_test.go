@@ -4,6 +4,7 @@ import (
 	"context"
 	"sync"
 	"testing"
+	"time"
 
 	"github.com/gesta-db/gesta/client"
 )
@@ -29,14 +30,49 @@ type (
 	added   struct{ N int }
 )
 
-// serveTally runs the handler for tally until the test ends.
-func serveTally(t *testing.T, c *client.Client) {
+// planner is an entity that adds to the tally with the same key, immediately or with a timer. Its handler raises the
+// cluster to the feature level of actions.
+var planner = &client.Entity[struct{}, any, any]{
+	Kind: "planner", Sends: []string{tally.Kind},
+	Decide: func(_ struct{}, command any, about *client.About) (client.Decision[any], error) {
+		d := client.Decision[any]{Events: []any{command}}
+		if p, ok := command.(plan); ok {
+			d.Actions = []client.Action{p.action(about.Key)}
+		}
+		return d, nil
+	},
+	Fold:     func(s struct{}, _ any) struct{} { return s },
+	Commands: client.Commands[any]{"Plan": plan{}, "Fail": planFailed{}},
+	Events:   client.Events[any]{"Planned": {0: plan{}}, "Failed": {0: planFailed{}}},
+}
+
+type (
+	plan struct {
+		N     int    // 0 cancels the timer
+		Timer string // empty to add immediately
+		Year  int    // when the timer is due
+	}
+	planFailed client.ActionFailure
+)
+
+func (p plan) action(key string) client.Action {
+	switch {
+	case p.N == 0:
+		return client.Cancel(p.Timer)
+	case p.Timer == "":
+		return client.Send(tally.Kind, key, "Add", add{p.N}).OnFailure("Fail").With("actor", key)
+	}
+	return client.Timer(p.Timer, time.Date(p.Year, 1, 1, 0, 0, 0, 0, time.UTC), "Add", add{p.N}).To(tally.Kind, key)
+}
+
+// serveTally runs the handler for tally and other kinds until the test ends.
+func serveTally(t *testing.T, c *client.Client, others ...client.Kind) {
 	t.Helper()
 	ctx, stop := context.WithCancel(context.Background())
 	attached, served := make(chan struct{}), make(chan error, 1)
 	var once sync.Once
 	go func() {
-		served <- c.Serve(ctx, client.Service{Name: "tallies", Kinds: []client.Kind{tally}, OnAttach: func(string) { once.Do(func() { close(attached) }) }})
+		served <- c.Serve(ctx, client.Service{Name: "tallies", Kinds: append(others, tally), OnAttach: func(string) { once.Do(func() { close(attached) }) }})
 	}()
 	select {
 	case <-attached:

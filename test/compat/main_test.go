@@ -1,8 +1,11 @@
 package compat
 
 import (
+	"flag"
 	"os"
 	"path/filepath"
+	"runtime"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -33,7 +36,8 @@ func TestMain(m *testing.M) {
 		os.Exit(cli.Main(os.Args[1:], process))
 	}
 	// A command that runs in this process without --addr must fail instead of reaching a server of the developer.
-	if err := os.Setenv("GESTA_ADDR", "no address"); err != nil {
+	// Most tests wait for servers, so the default of -parallel is doubled.
+	if err := errorsOf(os.Setenv("GESTA_ADDR", "no address"), flag.Set("test.parallel", strconv.Itoa(2*runtime.GOMAXPROCS(0)))); err != nil {
 		panic(err)
 	}
 	os.Exit(m.Run())

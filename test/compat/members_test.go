@@ -22,7 +22,7 @@ func TestSerializedNames(t *testing.T) {
 	t.Parallel()
 	tree := loadSource(t, "../..")
 	structs, literals := jsonStructs(t, tree), stringLiterals(tree)
-	everyReleaseThat(t, release.hasResources, func(t *testing.T, r release) {
+	forEachReleaseThat(t, release.hasResources, func(t *testing.T, r release) {
 		var recorded map[string][]string
 		r.decode(t, "members.json", &recorded)
 		successors := successorsByName(recorded, structs)

@@ -5,6 +5,7 @@ import (
 	"database/sql"
 	"fmt"
 	"maps"
+	"os"
 	"path/filepath"
 	"slices"
 	"sync"
@@ -20,6 +21,8 @@ type pipelines struct {
 	w   *workload
 	f   *localcluster.Fleet
 	dir string
+
+	backupDir string // empty if the release has neither backups nor actions
 
 	mu       sync.Mutex
 	consumed map[string]bool // by stream and id
@@ -37,12 +40,25 @@ const pipelineResources = `
 {kind: schema, name: loaded, topic: load, type: Loaded, versions: {0: {json: {type: number}}}}
 `
 
+// backupAndPlanner places the senders of actions on another shard than their targets.
+const backupAndPlanner = `
+{kind: backup, name: local, to: {directory: %q}}
+---
+{kind: topic, name: planner, shards: [%d]}
+`
+
 // startPipelines applies the resources and consumes until the test ends. dir contains the nodes' data directories.
-func startPipelines(t *testing.T, ctx context.Context, w *workload, f *localcluster.Fleet, dir string) *pipelines {
+func startPipelines(t *testing.T, ctx context.Context, r release, w *workload, f *localcluster.Fleet, dir string) *pipelines {
 	p := &pipelines{w: w, f: f, dir: dir, consumed: map[string]bool{}}
 	shard, err := w.c.AddShard(ctx, 0)
 	must(t, err)
 	gesta(t, f.Addrs()[0], fmt.Sprintf(pipelineResources, shard.Shard), "apply", "-")
+	if r.hasActions() {
+		p.backupDir = filepath.Join(dir, "backup")
+		must(t, os.Mkdir(p.backupDir, 0o755))
+		gesta(t, f.Addrs()[0], fmt.Sprintf(backupAndPlanner, p.backupDir, shard.Shard), "apply", "-")
+		serveTally(t, w.c, planner)
+	}
 	ctx, stop := context.WithCancel(ctx)
 	var consumer sync.WaitGroup
 	consumer.Go(func() {
@@ -89,6 +105,9 @@ func (p *pipelines) moveLeadership(t *testing.T, ctx context.Context, leader, ot
 	} {
 		gesta(t, other.GRPC, "", args...)
 	}
+	if p.backupDir != "" {
+		p.useActionsAndBackup(t, ctx, other, name)
+	}
 	until(t, ctx, other.ID+" has the health reports of all nodes", func() bool {
 		status, err := c.Cluster(ctx)
 		return err == nil && !slices.ContainsFunc(status.Nodes, func(n client.ClusterNode) bool {
@@ -101,6 +120,22 @@ func (p *pipelines) moveLeadership(t *testing.T, ctx context.Context, leader, ot
 		gesta(t, other.GRPC, "", "shards", "replicate", fmt.Sprint(p.w.beats.shard), replicas)
 	}
 	must(t, p.f.WaitStable(ctx))
+}
+
+// useActionsAndBackup delivers an action, fires a timer and creates a restore point through one node.
+func (p *pipelines) useActionsAndBackup(t *testing.T, ctx context.Context, through *localcluster.Node, name string) {
+	sender := "planner/" + name
+	for _, args := range [][]string{
+		{"send", sender, "Plan", `{"N":1}`}, {"send", sender, "Plan", `{"N":2,"Timer":"later","Year":2100}`},
+		{"timers", "list", sender}, {"timers", "fire", sender, "later"}, {"actions", "list"}, {"entities", "list"},
+		{"backup", "create", name}, {"backup", "status"}, {"backup", "list"},
+	} {
+		gesta(t, through.GRPC, "", args...)
+	}
+	until(t, ctx, "both actions of "+sender+" are delivered", func() bool {
+		state, _, err := tally.State(ctx, p.w.c, name)
+		return err == nil && state.Sum == 3
+	})
 }
 
 // awaitDelivery waits until a subscription on a released server has caught up. Such a server may report not_found while
@@ -140,6 +175,11 @@ func (p *pipelines) check(t *testing.T, ctx context.Context) {
 	must(t, err)
 	defer db.Close()
 	expectRows(t, db, "select count(*) || ' ' || count(distinct key || '/' || id) from load", fmt.Sprint(len(want), len(want)))
+
+	if p.backupDir != "" { // both versions have written to one timeline
+		gesta(t, p.f.Addrs()[0], "", "backup", "create", "upgraded")
+		gesta(t, p.f.Addrs()[0], "", "backup", "verify", "--from", p.backupDir, "--restore", "--at", "upgraded")
+	}
 
 	gesta(t, p.f.Addrs()[0], "", "subscriptions", "wait", "consumed")
 	p.mu.Lock()

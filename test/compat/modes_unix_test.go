@@ -22,12 +22,16 @@ import (
 )
 
 // These tests run a "gesta as" mode from the release's binary, and then from the current code with the same variables
-// and data. The clients and handlers of Chief of State and Goethe are built from the release's source.
+// and data. The clients and handlers of Chief of State and Goethe implement protocols that do not change, so
+// they are built once, from the first release that had these modes.
+
+var firstWithModes = release{name: "a99c56c"}
 
 func TestChiefOfStateUpgrade(t *testing.T) {
 	t.Parallel()
-	forEachReleaseWithResources(t, func(t *testing.T, r release) {
-		bank, dir := r.buildApp(t, "internal/compat/chiefofstate", "cosbank"), t.TempDir()
+	forEachReleaseThat(t, release.hasResources, func(t *testing.T, r release) {
+		t.Parallel()
+		bank, dir := firstWithModes.build(t, "internal/compat/chiefofstate/cosbank"), t.TempDir()
 		statement := filepath.Join(dir, "statement")
 		writeSide, readSide := startHandler(t, bank, "writeside"), startHandler(t, bank, "readside", statement)
 		var addr, probes string
@@ -70,8 +74,9 @@ func TestChiefOfStateUpgrade(t *testing.T) {
 
 func TestGoetheUpgrade(t *testing.T) {
 	t.Parallel()
-	forEachReleaseWithResources(t, func(t *testing.T, r release) {
-		goethecall, data := r.buildApp(t, "internal/compat/goethe", "goethecall"), t.TempDir()
+	forEachReleaseThat(t, release.hasResources, func(t *testing.T, r release) {
+		t.Parallel()
+		goethecall, data := firstWithModes.build(t, "internal/compat/goethe/goethecall"), t.TempDir()
 		var addr, metrics string
 		startMode := func(program string) *process {
 			addr, metrics = testkit.FreeAddr(t), testkit.FreeAddr(t)
@@ -125,7 +130,7 @@ func upgradeBKES(t *testing.T, r release, broker string) {
 	data, key := t.TempDir(), []byte("account")
 	startMode := func(program string) (*process, bkespb.BkesClient) {
 		addr := testkit.FreeAddr(t)
-		env := []string{"KAFKA_TOPIC=bank_events", "KAFKA_BROKERS=" + broker, "API_PORT=" + portOf(addr), "DATA_PATH=" + data}
+		env := []string{"KAFKA_TOPIC=bank_" + r.name, "KAFKA_BROKERS=" + broker, "API_PORT=" + portOf(addr), "DATA_PATH=" + data}
 		p := start(t, program, env, "as", "bkes", "--reply-bytes", "65536")
 		conn, err := grpc.NewClient(addr, grpc.WithTransportCredentials(insecure.NewCredentials()), grpc.WithNoProxy(),
 			grpc.WithDefaultCallOptions(grpc.WaitForReady(true)))
@@ -157,17 +162,6 @@ func upgradeBKES(t *testing.T, r release, broker string) {
 		t.Errorf("Retrieve: %v", reply)
 	}
 	upgraded.stop(t)
-}
-
-// buildApp builds one of the release's test applications. They are in test/apps, or in oldDir in early releases.
-func (r release) buildApp(t *testing.T, oldDir, name string) string {
-	t.Helper()
-	lookup := exec.CommandContext(t.Context(), "git", "cat-file", "-e", r.name+":./test/apps/"+name)
-	lookup.Dir = "../.."
-	if lookup.Run() == nil {
-		return r.build(t, "test/apps/"+name)
-	}
-	return r.build(t, oldDir+"/"+name)
 }
 
 // startHandler runs a handler of cosbank until the test ends, and returns its address.

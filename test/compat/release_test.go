@@ -1,35 +1,48 @@
 package compat
 
 import (
-	"os"
+	"errors"
+	"flag"
 	"path/filepath"
 	"testing"
+
+	"github.com/gesta-db/gesta/internal/cluster/meta"
 )
 
-// release is a release with a directory in testdata. Its name is a Git tag or commit.
-type release struct{ name string }
+var record = flag.String("record", "", "a tag or commit: record it in testdata as a compatibility baseline")
+
+// release is a release with a directory in testdata.
+type release struct {
+	name  string // a Git tag or commit
+	level uint32 // the highest feature level that it supports
+}
+
+// releases lists the recorded releases, newest first.
+var releases = []release{
+	{"10b97c4e", meta.FeatureActions},
+	{"a99c56c", meta.FeatureRemovals},
+	{"956b377", meta.FeatureLayouts},
+}
 
 func (r release) path(name string) string { return filepath.Join("testdata", r.name, name) }
 
-// predatesResources reports whether the release lacks resources, access control, imported histories and deletion
-// (feature levels 3 and higher).
-func (r release) predatesResources() bool { return r.name == "956b377" }
+// hasResources reports whether the release has resources, access control, imported histories and deletion.
+func (r release) hasResources() bool { return r.level >= meta.FeatureRemovals }
+
+// hasActions reports whether the release has actions and timers, mirrors and backups.
+func (r release) hasActions() bool { return r.level >= meta.FeatureActions }
 
 func forEachRelease(t *testing.T, check func(*testing.T, release)) {
-	dirs, err := os.ReadDir("testdata")
-	if err != nil || len(dirs) == 0 {
-		t.Fatal("there is no release under testdata: ", err)
-	}
-	for _, f := range dirs {
-		t.Run(f.Name(), func(t *testing.T) { check(t, release{f.Name()}) })
+	forEachReleaseThat(t, func(release) bool { return true }, check)
+}
+
+// forEachReleaseThat runs check as a subtest for each release that has a feature. With -short, it checks only the newest.
+func forEachReleaseThat(t *testing.T, has func(release) bool, check func(*testing.T, release)) {
+	for i, r := range releases {
+		if has(r) && (i == 0 || !testing.Short()) {
+			t.Run(r.name, func(t *testing.T) { check(t, r) })
+		}
 	}
 }
 
-// forEachReleaseWithResources is forEachRelease for the parts that are not recorded for releases without resources.
-func forEachReleaseWithResources(t *testing.T, check func(*testing.T, release)) {
-	forEachRelease(t, func(t *testing.T, r release) {
-		if !r.predatesResources() {
-			check(t, r)
-		}
-	})
-}
+func errorsOf(list ...error) error { return errors.Join(list...) }

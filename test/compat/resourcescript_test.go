@@ -12,19 +12,13 @@ import (
 func TestResourceSession(t *testing.T) {
 	testkit.Slow(t, "runs hundreds of commands")
 	t.Parallel()
-	forEachReleaseWithResources(t, func(t *testing.T, r release) {
-		was := r.read(t, "resources.json")
-		r.compare(t, was, map[string]any{"session": newSession(t, current(t), inProcess).runScript(scriptOf(t, was))})
-	})
+	forEachReleaseThat(t, release.hasResources, replay("resources.json", newSession))
 }
 
 // TestResourceSessionWithOldClient replays the same session with the release's command line.
 func TestResourceSessionWithOldClient(t *testing.T) {
 	t.Parallel()
-	forEachReleaseWithResources(t, func(t *testing.T, r release) {
-		was, old := r.read(t, "resources.json"), r.binary(t)
-		r.compare(t, was, map[string]any{"session": newSession(t, current(t), old).runScript(scriptOf(t, was))})
-	})
+	forEachReleaseThat(t, release.hasResources, replayWithOldClient("resources.json", newSession))
 }
 
 // command returns a command whose arguments contain no spaces. jsonCommand also asks for JSON output.
@@ -51,7 +45,7 @@ func withCheckpoints(script []exchange) []exchange {
 	return script
 }
 
-// everyField uses each field of each kind of resource, and each type of source and sink.
+// everyField uses each field of each kind of resource, and each type of source and sink, up to feature level 5.
 //
 //go:embed everyfield.yaml
 var everyField string

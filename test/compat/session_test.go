@@ -41,8 +41,9 @@ type exchange struct {
 
 // session runs commands and requests against its own server, which has a handler for tallies.
 //
-// Arguments, bodies and headers may contain placeholders: {position} and {attempt} for the last such member of a
-// result, {saved} for the last saved output, {dir} for the session's directory, and {http} for the server's address.
+// Arguments, bodies and headers may contain placeholders: {position}, {id} and {attempt} for the last such member
+// of a result, {saved} for the last saved output, {dir} for the session's directory, and {http} for the server's
+// address.
 type session struct {
 	t           *testing.T
 	program     string // runs the commands
@@ -50,7 +51,7 @@ type session struct {
 	dir         string
 	unreachable string // replaces unreachableAddr
 
-	position, attempt, saved string
+	position, id, attempt, saved string
 }
 
 // Scripts and recordings use these values for the address and the port of an unreachable server.
@@ -58,6 +59,9 @@ const (
 	unreachableAddr = "127.0.0.1:1"
 	unreachablePort = "11111"
 )
+
+// sessionOpener starts a session in which program runs the commands against server.
+type sessionOpener func(t *testing.T, server, program string) *session
 
 func newSession(t *testing.T, server, program string) *session {
 	s := openSession(t, server, program, t.TempDir(), "--cors-origins", "https://example.org")
@@ -72,8 +76,9 @@ func openSession(t *testing.T, server, program, dir string, flags ...string) *se
 	return s
 }
 
-// serveTallies attaches the handler for tallies. It authenticates as an administrator if the release has tokens.
-func (s *session) serveTallies() {
+// serveTallies attaches the handler for tallies and other kinds. It authenticates as an administrator if the release
+// has tokens.
+func (s *session) serveTallies(others ...client.Kind) {
 	t := s.t
 	admin, err := os.ReadFile(s.dir + "/data/admin.token")
 	if err != nil && !os.IsNotExist(err) {
@@ -82,7 +87,7 @@ func (s *session) serveTallies() {
 	c, err := client.New(client.Options{Addrs: []string{s.p.grpc}, Token: strings.TrimSpace(string(admin))})
 	must(t, err)
 	t.Cleanup(func() { _ = c.Close() })
-	serveTally(t, c)
+	serveTally(t, c, others...)
 }
 
 // unreachableServer returns the address of a listener that closes every connection.
@@ -117,12 +122,21 @@ func (s *session) runScript(script []exchange) []exchange {
 	return answered
 }
 
+// mustPlay runs a script in which every exchange must succeed.
+func (s *session) mustPlay(script []exchange) {
+	for _, x := range script {
+		if x = s.runExchange(x); x.Exit != 0 || x.Status >= 300 {
+			s.t.Fatalf("failed: %.1000s", jsonText(x))
+		}
+	}
+}
+
 // readsStatus reports whether an exchange only reads a status that the server updates in the background. Such an
 // exchange is repeated until the status has the recorded members.
 func (x exchange) readsStatus() bool {
-	lists := len(x.Run) > 1 && (x.Run[1] == "list" || x.Run[1] == "describe")
+	lists := len(x.Run) > 1 && (x.Run[1] == "list" || x.Run[1] == "describe" || x.Run[1] == "status")
 	receipts := len(x.Run) > 0 && x.Run[0] == "erasures" // they appear once the shard's retention worker has started
-	return x.Request == "GET /ready" || receipts || x.Shape && (lists || strings.HasPrefix(x.Request, "GET "))
+	return x.Request == "GET /ready" || x.Request == "GET /metrics" || receipts || x.Shape && (lists || strings.HasPrefix(x.Request, "GET "))
 }
 
 // runExchange runs an exchange and returns it with the new result.
@@ -137,8 +151,8 @@ func (s *session) runExchange(x exchange) exchange {
 }
 
 func (s *session) fill(text string) string {
-	return strings.NewReplacer("{position}", s.position, "{attempt}", s.attempt, "{saved}", s.saved, "{dir}", s.dir,
-		"{http}", s.p.http, unreachableAddr, s.unreachable, "port: "+unreachablePort, "port: "+portOf(s.unreachable)).Replace(text)
+	return strings.NewReplacer("{position}", s.position, "{id}", s.id, "{attempt}", s.attempt, "{saved}", s.saved,
+		"{dir}", s.dir, "{http}", s.p.http, unreachableAddr, s.unreachable, "port: "+unreachablePort, "port: "+portOf(s.unreachable)).Replace(text)
 }
 
 func portOf(addr string) string { return addr[strings.LastIndex(addr, ":")+1:] }
@@ -149,7 +163,11 @@ func (s *session) run(x *exchange) {
 		args[i] = s.fill(arg)
 	}
 	env := []string{"GESTA_ADDR=" + s.p.grpc, "HOME=" + s.dir}
-	ctx, cancel := context.WithTimeout(s.t.Context(), 10*testTimeout) // retention takes minutes while a release is recorded
+	timeout := testTimeout
+	if *record != "" {
+		timeout *= 10 // retention takes minutes while a release is recorded
+	}
+	ctx, cancel := context.WithTimeout(s.t.Context(), timeout)
 	defer cancel()
 	var r result
 	until(s.t, ctx, fmt.Sprintf("the output of %q matches %s", x.Run, x.Until), func() bool {
@@ -271,6 +289,9 @@ func (s *session) lines(text []byte) any {
 		if object, ok := v.(map[string]any); ok {
 			if position, ok := object["position"].(string); ok {
 				s.position = position
+			}
+			if id, ok := object["id"].(string); ok {
+				s.id = id
 			}
 		}
 		values = append(values, v)

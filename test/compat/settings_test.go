@@ -22,11 +22,11 @@ import (
 
 // givenSettings are the settings passed to the server when a release is recorded.
 var givenSettings = map[string]any{
-	"data": "./elsewhere", "grpc": "127.0.0.1:0", "http": "127.0.0.1:0", "drain_timeout": "3s", "disk_floor": "65MiB", "memory_limit": "1GiB", "insecure": "true",
+	"data": "./elsewhere", "grpc": "127.0.0.1:0", "http": "127.0.0.1:0", "drain_timeout": "3s", "min_free_disk": "65MiB", "memory_limit": "1GiB", "insecure": "true",
 	"tls.cert": "cert.pem", "tls.key": "key.pem", "tls.peer_ca": "cert.pem", "log.level": "debug", "log.format": "json",
 	"node_id": "node-7", "peer_listen": "127.0.0.1:0", "peer_advertise": "127.0.0.1:7091", "advertise": "127.0.0.1:7071", "http_advertise": "127.0.0.1:7081",
 	"initial_members": "node-7=127.0.0.1:7091", "zone": "east", "replication": "5", "webhooks": "webhooks.json", "admin": "127.0.0.1:0", "trace.stream_every": "7",
-	"http_header_timeout": "6s", "http_body_timeout": "11s", "http_answer_timeout": "31s", "http_idle_timeout": "3m0s", "http_heartbeat": "16s",
+	"http_header_timeout": "6s", "http_body_timeout": "11s", "http_write_timeout": "31s", "http_idle_timeout": "3m0s", "http_heartbeat": "16s",
 	"cors_origins": "https://example.org", "join": "", "join_wait": "false", "discover": "",
 	"limits.event_bytes": "2MiB", "limits.commit_bytes": "5MiB", "limits.commit_events": "1000", "limits.commit_streams": "99", "limits.entry_bytes": "2MiB",
 	"limits.key_bytes": "2KiB", "limits.topic_bytes": "99B", "limits.id_bytes": "99B", "limits.type_bytes": "99B", "limits.metadata_entries": "65",
@@ -34,8 +34,9 @@ var givenSettings = map[string]any{
 	"limits.segment_bytes": "65MiB", "limits.uncommitted_bytes": "65MiB", "limits.in_flight_bytes": "17MiB", "limits.shards": "65", "limits.topics": "9999",
 	"limits.heads_cache_bytes": "129MiB", "limits.block_cache_bytes": "65MiB", "limits.entity_cache_bytes": "257MiB", "limits.id_window_events": "9999999",
 	"limits.id_window": "25h0m0s", "paused": "true", "tls.mode": "prefer", "tls.client_ca": "cert.pem", "tls.peer_cert": "cert.pem",
-	"tls.peer_key": "key.pem", "initial_access": "closed", "admin_token_file": "first.token", "door_caller": "token:shop", "secrets": ".",
+	"tls.peer_key": "key.pem", "initial_access": "closed", "admin_token_file": "first.token", "compat_subject": "token:shop", "secrets": ".",
 	"sqlite": "tables", "founders": "0", "http_hosts": "gesta.example.org", "metrics_private": "true", "http_client_certificates": "true",
+	"cluster_name": "shop", "timers.max_clock_jump": "2h0m0s", "timers.test_clock": "true",
 }
 
 // renamedSettings maps released names to the names under which the server logs those settings now.

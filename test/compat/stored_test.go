@@ -17,7 +17,8 @@ import (
 // after a restart, and continue each source and subscription exactly once.
 func TestStoredResources(t *testing.T) {
 	t.Parallel()
-	forEachReleaseWithResources(t, func(t *testing.T, r release) {
+	forEachReleaseThat(t, release.hasResources, func(t *testing.T, r release) {
+		t.Parallel()
 		was := r.read(t, "stored.json")
 		s := openStored(t, r, current(t), inProcess)
 		r.compare(t, was, map[string]any{"session": s.runScript(scriptOf(t, was))})
@@ -25,11 +26,16 @@ func TestStoredResources(t *testing.T) {
 		db := openSQLite(t, s.dir)
 		expectRows(t, db, "select count(*) from deliveries", "5")
 		expectRows(t, db, "select id || buyer from orders order by id", "o-1ann", "o-2bob", "o-4dan")
-		s.p.stop(t)
-		if checked := execute(t, inProcess, nil, "", "check", s.dir+"/data"); checked.exit != 0 {
-			t.Errorf("gesta check failed: %s%s", checked.stdout, checked.stderr)
-		}
+		s.stopAndCheck(t)
 	})
+}
+
+// stopAndCheck stops the server and checks its data directory for corruption.
+func (s *session) stopAndCheck(t *testing.T) {
+	s.p.stop(t)
+	if checked := execute(t, inProcess, nil, "", "check", s.dir+"/data"); checked.exit != 0 {
+		t.Errorf("gesta check failed: %s%s", checked.stdout, checked.stderr)
+	}
 }
 
 func openStored(t *testing.T, r release, server, program string) *session {
@@ -71,22 +77,15 @@ func recordStored(t *testing.T, r release) {
 	must(t, os.MkdirAll(filepath.Join(dir, "data"), 0o755))
 	t.Run("fill", func(t *testing.T) {
 		s := openSession(t, old, old, dir, smallSegments...)
-		succeed := func(script []exchange) {
-			for _, x := range s.runScript(script) {
-				if x.Exit != 0 || x.Status >= 300 {
-					t.Fatalf("failed: %.1000s", jsonText(x))
-				}
-			}
-		}
-		succeed(storeTopics)
+		s.mustPlay(storeTopics)
 		s.serveTallies()
-		succeed(storeResources)
+		s.mustPlay(storeResources)
 		db := openSQLite(t, dir)
 		_, err := db.Exec("create table deliveries (id text)")
 		must(t, errorsOf(err, db.Close()))
-		succeed(storeCheckpoints)
-		succeed(storeRewrittenSegments())
-		succeed(storeAccess)
+		s.mustPlay(storeCheckpoints)
+		s.mustPlay(storeRewrittenSegments())
+		s.mustPlay(storeAccess)
 		s.p.stop(t)
 	})
 	if t.Failed() {

@@ -38,19 +38,45 @@ func TestSettings(t *testing.T) {
 // TestSession checks that commands and requests return the recorded exit codes, statuses and JSON members.
 func TestSession(t *testing.T) {
 	t.Parallel()
-	checkRecorded(t, "session.json", func(t *testing.T, was map[string]any) any {
-		return map[string]any{"session": newSession(t, current(t), inProcess).runScript(scriptOf(t, was))}
-	})
+	forEachRelease(t, replay("session.json", newSession))
+}
+
+// replay returns a check that plays a release's recorded script with the current code. Releases that were recorded
+// with the same script share one run, so the check must not run in parallel.
+func replay(file string, open sessionOpener) func(*testing.T, release) {
+	played := map[string][]exchange{}
+	return func(t *testing.T, r release) {
+		was := r.read(t, file)
+		script, key := scriptOf(t, was), ""
+		for _, x := range script {
+			key += jsonText([]any{x.Run, x.Input, x.Request, x.Header, x.Until, x.Save})
+		}
+		if played[key] == nil {
+			played[key] = open(t, current(t), inProcess).runScript(script)
+		}
+		r.compare(t, was, map[string]any{"session": played[key]})
+	}
+}
+
+// replayWithOldClient returns a check that plays a release's recorded script with its own command line against the
+// current server.
+func replayWithOldClient(file string, open sessionOpener) func(*testing.T, release) {
+	return func(t *testing.T, r release) {
+		t.Parallel()
+		was, old := r.read(t, file), r.binary(t)
+		r.compare(t, was, map[string]any{"session": open(t, current(t), old).runScript(scriptOf(t, was))})
+	}
 }
 
 // TestOldPrograms runs the release's command line, including its client and handlers, against the current server.
 func TestOldPrograms(t *testing.T) {
 	t.Parallel()
 	forEachRelease(t, func(t *testing.T, r release) {
-		was := r.read(t, "session.json")
+		t.Parallel()
+		was, old := r.read(t, "session.json"), r.binary(t)
 		script := list(was["session"])
 		was["session"] = script[:slices.IndexFunc(script, func(x any) bool { return object(x)["request"] != nil })] // commands come first
-		s := newSession(t, current(t), r.binary(t))
+		s := newSession(t, current(t), old)
 		r.compare(t, was, map[string]any{"session": s.runScript(scriptOf(t, was))})
 		for _, x := range s.runScript([]exchange{run("bench", "execute", "--duration", "1s", "--warmup", "0s"), run("bench", "append", "--duration", "1s", "--warmup", "0s")}) {
 			if x.Exit != 0 {

@@ -16,6 +16,7 @@ import (
 
 // TestRollingUpgrade upgrades three nodes one after another under load, and checks that no acknowledged write is lost.
 // If the release has resources, a source and subscriptions run meanwhile, and old and new nodes take turns as leader.
+// If it has actions, so do timers, actions and a backup.
 func TestRollingUpgrade(t *testing.T) {
 	t.Parallel()
 	forEachRelease(t, func(t *testing.T, r release) {
@@ -35,8 +36,8 @@ func TestRollingUpgrade(t *testing.T) {
 		end := w.begin(t, ctx)
 		t.Cleanup(end)
 		var p *pipelines
-		if !r.predatesResources() {
-			p = startPipelines(t, ctx, w, f, dir)
+		if r.hasResources() {
+			p = startPipelines(t, ctx, r, w, f, dir)
 		}
 		w.awaitProgress(t, ctx, "all nodes ran the release")
 		program.switchTo(t, testBinary(t))
@@ -48,8 +49,8 @@ func TestRollingUpgrade(t *testing.T) {
 			must(t, f.WaitStable(ctx))
 			w.awaitProgress(t, ctx, fmt.Sprintf("%d of 3 nodes were today's", i+1))
 			until(t, ctx, n.ID+" has registered its new version", func() bool { return w.upgraded(t, ctx) == i+1 })
-			w.importHistory(t, ctx, i+1 == len(f.Nodes()) || !r.predatesResources())
-			if i+1 < len(f.Nodes()) && r.predatesResources() {
+			w.importHistory(t, ctx, i+1 == len(f.Nodes()) || r.hasResources())
+			if i+1 < len(f.Nodes()) && !r.hasResources() {
 				w.beats.checkDeletionRejected(t, ctx, f)
 			}
 			if old := f.Nodes()[len(f.Nodes())-1]; n != old && p != nil {
@@ -101,25 +102,28 @@ func (w *workload) begin(t *testing.T, ctx context.Context) (end func()) {
 	var running sync.WaitGroup
 	for caller := range callers {
 		running.Go(func() {
-			for i := 0; ctx.Err() == nil; i++ {
-				w.do(t, ctx, func(ctx context.Context) error { return w.append(ctx, fmt.Sprint(caller), fmt.Sprint(i)) })
-			}
+			w.repeat(t, ctx, func(ctx context.Context, id string) error { return w.append(ctx, fmt.Sprint(caller), id) })
 		})
 	}
+	running.Go(func() { w.repeat(t, ctx, w.send) })
 	running.Go(func() {
-		for i := 0; ctx.Err() == nil; i++ {
-			w.do(t, ctx, func(ctx context.Context) error { return w.send(ctx, fmt.Sprint(i)) })
-		}
-	})
-	running.Go(func() {
-		for ctx.Err() == nil {
-			w.do(t, ctx, func(ctx context.Context) error { return w.beats.appendLive(ctx, w.c) })
-		}
+		w.repeat(t, ctx, func(ctx context.Context, _ string) error { return w.beats.appendLive(ctx, w.c) })
 	})
 	w.do(t, ctx, func(ctx context.Context) error { return w.append(ctx, "first", "0") }) // creates the topic
 	running.Go(func() { w.follow(t, ctx, loadTopic, callers+1, &w.seen) })
 	running.Go(func() { w.follow(t, ctx, retentionTopic, len(initialStreams)+1, &w.beats.seen) })
 	return func() { stop(); running.Wait() }
+}
+
+// repeat performs an operation with consecutive IDs until ctx is done. It limits the rate, so that the load does not use
+// all CPU time while the test waits for the cluster.
+func (w *workload) repeat(t *testing.T, ctx context.Context, what func(ctx context.Context, id string) error) {
+	tick := time.NewTicker(25 * time.Millisecond)
+	defer tick.Stop()
+	for i := 0; ctx.Err() == nil; i++ {
+		w.do(t, ctx, func(ctx context.Context) error { return what(ctx, fmt.Sprint(i)) })
+		<-tick.C
+	}
 }
 
 // do retries an operation on transient errors. Once started, it completes even if ctx is canceled.
