@@ -200,6 +200,7 @@ generate: $(PROTO_TOOLS) ## generate the Go code and the SDKs' stubs from the .p
 baseline: bin/tools/buf ## record a release for the compatibility tests (RELEASE=TAG)
 	$(BUF) build api --exclude-source-info -o api/baseline.binpb
 	go test -count=1 -timeout 30m ./test/compat -run '^TestRecord$$' -record '$(RELEASE)'
+	tools/sdk baseline '$(RELEASE)'
 
 soak-hostile: ## run chaos tests for DURATION (10m) from SEED; needs root
 	go test -count=1 -v -timeout 0 -run TestSoak ./test/chaos -soak $(DURATION) -seed $(SEED)
