@@ -11,7 +11,7 @@ import (
 	"github.com/gesta-db/gesta/internal/base/retry"
 )
 
-// bootstrapByDiscovery bootstraps a cluster once Forming.Join has discovered enough nodes, or joins an existing
+// bootstrapByDiscovery bootstraps a cluster once BootstrapConfig.Join has discovered enough nodes, or joins an existing
 // cluster.
 func (b *bootstrapper) bootstrapByDiscovery(ctx context.Context) error {
 	for {

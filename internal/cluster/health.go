@@ -38,7 +38,7 @@ type ServiceHandlers struct {
 	Since time.Time `json:"since"`
 	// AllowsRecreate is set if deleted entities may be recreated.
 	AllowsRecreate bool `json:"new_life,omitempty"`
-	// State and Version identify the states that the handlers write. Reads lists the versions that all of them can
+	// State and Version identify the states that the handlers write. ReadableStates lists the versions that all of them can
 	// read; older nodes leave it nil.
 	State            string   `json:"state,omitempty"`
 	Version          uint32   `json:"version,omitempty"`
@@ -47,7 +47,7 @@ type ServiceHandlers struct {
 
 // Load is a node's load, averaged over the last few seconds.
 type Load struct {
-	// Appends is the rate of successful appends per second. Processors is the number of CPUs kept busy.
+	// Appends is the rate of successful appends per second. CPUs is the number of CPUs kept busy.
 	Appends float64 `json:"appends_per_second"`
 	CPUs    float64 `json:"processors"`
 	// AppendLatency is the mean duration of those appends, or 0 if there were none.

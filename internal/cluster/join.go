@@ -16,7 +16,7 @@ type joinRequest struct {
 	Member meta.Member `json:"member"`
 	// Cluster is the cluster of the node's data directory, or empty if the directory is new.
 	Cluster string `json:"cluster,omitempty"`
-	// Wait asks to be admitted only after an operator has added the node to the cluster (see Host.Expect).
+	// Wait asks to be admitted only after an operator has added the node to the cluster (see Host.AddExpectedNode).
 	Wait bool `json:"wait,omitempty"`
 }
 

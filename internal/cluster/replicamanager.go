@@ -76,7 +76,7 @@ func (rm *replicaManager) recordOpenResult(s meta.Shard, err error) error {
 	return err
 }
 
-// shardOptions completes Options.ShardState with the initial voters and the callbacks that connect a replica to the cluster.
+// shardOptions completes Options.Shard with the initial voters and the callbacks that connect a replica to the cluster.
 func (rm *replicaManager) shardOptions(number uint32) shard.Options {
 	sh, _ := rm.roster.meta.Shard(number)
 	o := rm.o.Shard(number)

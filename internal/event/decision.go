@@ -74,7 +74,7 @@ type Stamp struct {
 	ID string
 	// Time is when the command arrived.
 	Time time.Time
-	// Metadata is the command's metadata, sorted by name. Cause is the command's ID.
+	// Metadata is the command's metadata, sorted by name. CausationID is the command's ID.
 	Metadata    []Pair
 	CausationID string
 	// AllowsType reports whether the handler may emit an event type. If it is nil, all types are allowed.

@@ -11,15 +11,15 @@
 //   - An entity is a stream whose events a handler decides in response to commands. A decision is the handler's result:
 //     events, a reply and optionally a snapshot.
 //   - A snapshot ([State], [Snapshot]) is an entity's state, stored in the log with an event. A tombstone is the event
-//     that deletes a stream. A recreated stream (NewLife) continues after its tombstone.
+//     that deletes a stream. A recreated stream (AllowRecreate) continues after its tombstone.
 //   - An entry is one Raft log entry. It consists of records, which hold the events and other parts of its commits.
 //   - A [Removal] is the record that deletes events from the log. An [Erasure] is a request to delete a stream's events
 //     and rewrite the files that contain them.
 //   - A system topic starts with @ and holds the server's own state, such as checkpoints.
 //   - For a Kafka-backed topic, Kafka is the source of truth, and an event is stored here once it is read back. A note
-//     keeps the rest of its decision until then. An append is overtaken if an interleaved write of another producer
+//     keeps the rest of its decision until then. An append is interleaved if a write by another producer
 //     took its expected revision.
-//   - A resource version (Change) numbers the changes to the cluster's resources, such as schemas.
+//   - A resource version numbers the changes to the cluster's resources, such as schemas.
 //
 // # Guarantees
 //

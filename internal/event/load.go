@@ -70,7 +70,7 @@ type Lookup struct {
 	Topic, Key []byte
 	// IDs are the command IDs to look up. Empty ones are skipped.
 	IDs []string
-	// Head and Known are the results. Head is the stream's newest revision at some time after the query was made. Known
+	// Head and Results are set by the query. Head is the stream's newest revision at some time after the query was made. Results
 	// lists the commands whose IDs have been used.
 	Head    uint64
 	Results []CommandResult

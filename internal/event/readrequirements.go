@@ -12,7 +12,7 @@ import (
 //
 // Retention can delete one topic's events while older events of other topics remain. A position before the deleted
 // events then does not show whether its reader has lost them or started after they were deleted. A reader that stores
-// Accepted with its position can tell the two apart.
+// AcceptedExpiry with its position can tell the two apart.
 type ReadRequirements struct {
 	// Topics and Except apply to ScopeAll. They are patterns for the topics that the reader uses, and for those among
 	// them that it does not. Without Topics, the read fails only if the start of the log was trimmed.
@@ -33,7 +33,7 @@ func (n *ReadRequirements) Includes(topic string) bool {
 // ExpiryDetail is the detail of an errs.Trimmed error that holds the number of the shard's newest expiry, if it has one.
 const ExpiryDetail = "expiry"
 
-// ExpiryOf returns the value for Needs.AcceptedExpiry that accepts the loss that err reports. It returns 0 for other errors.
+// ExpiryOf returns the value for ReadRequirements.AcceptedExpiry that accepts the loss that err reports. It returns 0 for other errors.
 func ExpiryOf(err error) uint64 {
 	if err == nil || errs.CodeOf(err) != errs.Trimmed {
 		return 0

@@ -97,7 +97,7 @@ func (es *entityService) watchGrants(ctx context.Context, caller Caller, grants 
 	}
 }
 
-// grantKinds returns a StartServerSpan grant for each kind and an Execute grant for each other kind that it sends actions to, or
+// grantKinds returns a Serve grant for each kind and an Execute grant for each other kind that it sends actions to, or
 // the error for the first permission that the caller lacks.
 func (es *entityService) grantKinds(caller Caller, kinds []entity.KindConfig) (grants []*authz.Grant, err error) {
 	grant := func(action Action, kind string) {

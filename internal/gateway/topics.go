@@ -30,7 +30,7 @@ type topicsServer struct {
 	auth      Authorizer
 	limits    *limits.Limits
 	clock     clock.Clock
-	retention func(ctx context.Context, t *Topic, all bool) *gestav1.TopicKeep // see Options.Keep
+	retention func(ctx context.Context, t *Topic, all bool) *gestav1.TopicKeep // see Options.Retention
 }
 
 // errUnknownTopic returns the NotFound error for a topic.

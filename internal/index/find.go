@@ -144,7 +144,7 @@ func (f *Finder) inTable(t *table, dst []Posting) (int, error) {
 }
 
 // deferToScan reports whether the rest of the segment consists only of candidates, and if so leaves it to the caller;
-// see Whole.
+// see ScanEnd.
 func (f *Finder) deferToScan(list offsetSource, m SegmentSummary) bool {
 	if r, ok := list.(run); !ok || f.backwards || r.last() != m.LastOffset || r.first > f.at {
 		return false

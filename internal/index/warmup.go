@@ -29,7 +29,7 @@ func (w *warmer) close() {
 	<-w.heads
 }
 
-// WaitLoaded waits for the background loading that follows Open. Exchange and Free require it, because they remove or
+// WaitLoaded waits for the background loading that follows Open. ReplaceTable and Free require it, because they remove or
 // replace the tables being read.
 func (sc *sealedCaches) WaitLoaded() {
 	<-sc.warm.done

@@ -60,7 +60,7 @@ type link struct {
 	Target string          `json:"target"`
 	// Type is the last result of ColumnTypes. An adopted column can have another type.
 	Type string `json:"type"`
-	// Adopted is set if the mirror found the column in the target. Kept is set if the source has dropped it.
+	// Adopted is set if the mirror found the column in the target. Retained is set if the source has dropped it.
 	Adopted  bool `json:"adopted,omitempty"`
 	Retained bool `json:"kept,omitempty"`
 	// Adding and Renaming note a step that may or may not have happened. Renaming is the new name.

@@ -12,8 +12,8 @@
 //   - A batch is a group of entries that is written with one fsync. A mark is a write that follows the last batch when
 //     the log is idle, and proves that the batch was synced. A sealed segment is a log file that is no longer appended
 //     to.
-//   - A voting restriction limits the votes of a replica that may have lost acknowledged entries. Stored fields call
-//     it MaxLostIndex.
+//   - A voting restriction limits the votes of a replica that may have lost acknowledged entries. The hard state records
+//     it in MaxLostIndex and MaxLostTerm.
 //   - A run is one incarnation of a replica, from Open to Close, with a random run ID. The file that stores the IDs
 //     is named "openings".
 //   - A stale copy is a replica directory that was restored from an earlier copy.
@@ -116,11 +116,11 @@
 // in its message, and the follower compares it and any overlapping entries. Two logs that share an entry by content are
 // identical up to it, because every replica that accepted the entry had the same predecessors. A leader that lacks a
 // locally committed entry is ignored, and such a candidate gets no vote. If both sides have committed different
-// entries, the follower stops (Differs).
+// entries, the follower stops (see DivergedAtDetail).
 //
 // # Removed replicas
 //
-// When a group no longer uses a replica, its log can be deleted to reclaim space (Leave). The replica may have been
+// When a group no longer uses a replica, its log can be deleted to reclaim space (PrepareLogDeletion). The replica may have been
 // part of the majority for an entry, and a voter that missed the change may still request its vote. So its hard state
 // is kept, with a restriction that covers the whole log, and the rule above applies. It also does not report its log
 // until it has caught up again: other members may have deleted their logs too, and their reports would end each other's

@@ -13,9 +13,9 @@ import (
 func HasPeers(fsys vfs.FS, dir string) bool { return hasPeers(fsys, dir) }
 
 // PrepareLogReset prepares a replica whose log does not open to restart with an empty log. The group must have several voters,
-// and the directory must not be open. Forget keeps and returns the hard state, with a voting restriction that covers
+// and the directory must not be open. PrepareLogReset keeps and returns the hard state, with a voting restriction that covers
 // everything the log could have held. The replica then fetches the committed entries from its peers and stays
-// restricted until it has caught up. Forget returns errs.Corrupt if the log is missing entirely, because then the loss
+// restricted until it has caught up. PrepareLogReset returns errs.Corrupt if the log is missing entirely, because then the loss
 // cannot be bounded.
 func PrepareLogReset(o seglog.Options) (HardState, error) {
 	upTo, err := seglog.HighestIndex(o)
@@ -31,7 +31,7 @@ func PrepareLogReset(o seglog.Options) (HardState, error) {
 }
 
 // PrepareLogDeletion prepares a replica that its group no longer uses for the deletion of its log. The directory must not be open.
-// Leave keeps and returns the hard state. Until the log has caught up again, the replica has a voting restriction and
+// PrepareLogDeletion keeps and returns the hard state. Until the log has caught up again, the replica has a voting restriction and
 // does not report its log; see the package comment. held is false, and the directory is unchanged, if the log is empty
 // or the replica believes that it is the sole voter.
 func PrepareLogDeletion(o seglog.Options, id uint64) (h HardState, held bool, err error) {

@@ -4,7 +4,7 @@
 // # Terms
 //
 //   - A Declaration is a resource as parsed from a file, and a Resource is its stored form, with versions and runtime
-//     state. An ChangeSet is an atomic change to several resources.
+//     state. A ChangeSet is an atomic change to several resources.
 //   - The spec is a resource's definition as canonical JSON, and the body is the spec decoded into the Go type of its
 //     kind, such as Topic. A body's check method validates it, and setDefaults fills in dependent defaults.
 //   - A shape describes the YAML values that a field accepts.

@@ -66,7 +66,7 @@ func (a *KafkaAWS) check(at string, report reportFunc) {
 	switch byURL := a.CredentialsURL != none; {
 	case byURL && (a.AccessKeyID != none || a.SecretAccessKey != none || a.SessionToken != none):
 		report(at, "must have either an access key or credentials_url, not both")
-	case a.CredentialsToken.Value != "": // Reveal would keep an inline token when the URL changes
+	case a.CredentialsToken.Value != "": // RestoreSecrets would keep an inline token when the URL changes
 		report(at+".credentials_token", "must refer to a secret: {secret: NAME}")
 	case byURL:
 		checkURL(report, at+".credentials_url", a.CredentialsURL, "http", "https")

@@ -33,9 +33,9 @@ type RetentionPolicy struct {
 }
 
 const (
-	// KeepNewest is the short form of a Keep that sets only Newest.
+	// KeepNewest is the short form of a RetentionPolicy that sets only Newest.
 	KeepNewest = "newest"
-	// defaultCompactionDelay is the default of Keep.After.
+	// defaultCompactionDelay is the default of RetentionPolicy.After.
 	defaultCompactionDelay = 7 * 24 * time.Hour
 	// minAge and minBytes are the lowest limits. Below them, events could be deleted before they can be read.
 	minAge   = Duration(time.Minute)
@@ -54,7 +54,7 @@ func (k *RetentionPolicy) UnmarshalJSON(b []byte) error {
 	return json.Unmarshal(b, (*plain)(k))
 }
 
-// MarshalJSON uses the short form for a Keep that sets only Newest.
+// MarshalJSON uses the short form for a RetentionPolicy that sets only Newest.
 func (k RetentionPolicy) MarshalJSON() ([]byte, error) {
 	if k == (RetentionPolicy{Newest: true}) {
 		return json.Marshal(KeepNewest)

@@ -2,7 +2,7 @@ package resource
 
 import "github.com/gesta-db/gesta/internal/base/errs"
 
-// The limits on an ChangeSet. It is a single entry in the meta group's log, and blocks the group while it is
+// The limits on a ChangeSet. It is a single entry in the meta group's log, and blocks the group while it is
 // validated.
 const (
 	MaxApplyBytes     = 1 << 20

@@ -168,7 +168,7 @@ type Item struct {
 	SkipGracePeriod bool `json:"now,omitempty"`
 }
 
-// Effect is the effect of an ChangeSet on one resource.
+// Effect is the effect of a ChangeSet on one resource.
 type Effect struct {
 	Action string
 	// Old is the previous state, or nil for a new resource.

@@ -30,7 +30,7 @@ const checkpointKey = "retention"
 // checkpoint is the retention state that is stored in the log.
 type checkpoint struct {
 	Time time.Time `json:"time"`
-	// JumpedAt is when the clock last jumped, or zero if it is trusted. Doubts lists the jumps that are not trusted yet;
+	// JumpedAt is when the clock last jumped, or zero if it is trusted. Jumps lists the jumps that are not trusted yet;
 	// older versions do not write it.
 	JumpedAt time.Time   `json:"doubt,omitzero"`
 	Jumps    []clockJump `json:"doubts,omitempty"`
@@ -42,7 +42,7 @@ type checkpoint struct {
 }
 
 // clockJump is a jump of the wall clock. A long downtime looks the same, because no process measured the elapsed time.
-// Off is the size of the jump. Left is how long the clock must stay stable before the jump is trusted.
+// Size is the size of the jump. Remaining is how long the clock must stay stable before the jump is trusted.
 type clockJump struct {
 	Size      time.Duration `json:"off"`
 	Remaining time.Duration `json:"left"`

@@ -22,8 +22,8 @@ type Policy struct {
 	// After is the age that a newer event or snapshot must reach before it supersedes others. It applies to Newest and
 	// State.
 	After time.Duration
-	// EffectiveFrom is the end of the grace period. Until then, an event is deleted only if the previous policy, Before, deletes
-	// it too. A nil Before keeps everything.
+	// EffectiveFrom is the end of the grace period. Until then, an event is deleted only if the Previous policy deletes
+	// it too. A nil Previous keeps everything.
 	EffectiveFrom time.Time
 	Previous      *Policy
 	// ForcedAt is when an operator last requested immediate deletion, which also confirms the clock after an earlier

@@ -37,11 +37,11 @@ type Options struct {
 	AllowExpiry func(ctx context.Context) error
 	// Readers returns the readers that may not have processed a shard's events up to an offset.
 	Readers func(ctx context.Context, shard uint32, log Log, upTo uint64) ([]LaggingReader, error)
-	// CarryCursor re-appends the state of a cursor stream, so that its earlier events can be deleted. Forgets reports whether
+	// CarryCursor re-appends the state of a cursor stream, so that its earlier events can be deleted. IsOrphanedCursor reports whether
 	// the stream's owner no longer exists.
 	CarryCursor      func(ctx context.Context, log Log, key string) error
 	IsOrphanedCursor func(key string) bool
-	// DroppedTopics returns the topics that were deleted with their events, and the shards that still have some. Closed
+	// DroppedTopics returns the topics that were deleted with their events, and the shards that still have some. TopicClosed
 	// records that a shard has none left.
 	DroppedTopics func() map[string][]uint32
 	TopicClosed   func(ctx context.Context, topic string, shard uint32) error

@@ -28,7 +28,7 @@ type trimmer struct {
 // cachedUsage is the cached event count and size of a topic in one segment.
 type cachedUsage struct {
 	shard.TopicSize
-	generation, hiddenRemoval uint64 // the segment's Generation and Hides when it was measured
+	generation, hiddenRemoval uint64 // the segment's Generation and HiddenRemoval when it was measured
 	whole                     bool   // the segment is sealed and has been measured to its end
 }
 

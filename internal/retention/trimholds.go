@@ -21,7 +21,7 @@ type LaggingReader struct {
 	Since time.Time
 	// Reads reports whether the reader consumes a topic.
 	Reads func(topic string) bool
-	// Position is the offset up to which all events are processed, except those in Held.
+	// Position is the offset up to which all events are processed, except those in Parked.
 	Position uint64
 	// Parked lists the events before Position that the reader still needs, because they or their streams are parked.
 	Parked []ParkedEvent

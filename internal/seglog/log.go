@@ -27,7 +27,7 @@ type Options struct {
 	OpenFiles int
 	// Salvage lets Open truncate the last segment at corruption that cannot be a torn write, instead of failing with
 	// errs.Corrupt. The lost entries may have been acknowledged and committed. The caller must be able to fetch them
-	// elsewhere, and must distrust its log up to Cut.HighestIndex.
+	// elsewhere, and must distrust its log up to Truncation.HighestIndex.
 	Salvage bool
 	// StartSegment makes Open ignore the segments before the one that starts at this index. They may be corrupt or missing,
 	// and are left unchanged.
@@ -84,7 +84,7 @@ type Listener struct {
 	Poisoned      func(error)
 }
 
-// Log is an open segment log. Append, Mark, Truncate, Trim and Close are for a single writer. Prepare, Seal and any
+// Log is an open segment log. Append, Mark, Truncate, Trim and Close are for a single writer. Preallocate, Seal and any
 // number of reads may run concurrently with it.
 type Log struct {
 	segmentSet // serves all reads; the other fields belong to the write side

@@ -79,7 +79,7 @@ func checkOne(o *Options, name string, next *header) (header, error) {
 }
 
 // FillGap moves a sealed segment from directory from into a gap. The log must not be open, and the caller must have synced
-// and fully verified the file. Fill returns errs.Invalid if the segment does not match the gap.
+// and fully verified the file. FillGap returns errs.Invalid if the segment does not match the gap.
 func FillGap(o Options, g Gap, from string) error {
 	in := o
 	in.Dir = from

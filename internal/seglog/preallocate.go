@@ -83,7 +83,7 @@ func (l *Log) Preallocate() error {
 	return nil
 }
 
-// ensureSpare ensures that the next segment's file exists with at least size bytes. The caller must hold l.preparing.
+// ensureSpare ensures that the next segment's file exists with at least size bytes. The caller must hold l.preallocating.
 func (l *Log) ensureSpare(size int64) error {
 	if l.next == nil {
 		s, err := makeSpare(l.o.FS, filepath.Join(l.o.Dir, spareName))

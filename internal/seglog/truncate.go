@@ -41,7 +41,7 @@ func (l *Log) Truncate(from uint64) error {
 }
 
 // truncate implements Truncate. It rewrites the segment that contains from, removes the later ones and publishes the
-// result. The caller must hold l.writing, l.sealing and l.preparing.
+// result. The caller must hold l.writing, l.sealing and l.preallocating.
 func (l *Log) truncate(s *state, from uint64) error {
 	seg := s.find(from)
 	t, err := l.rewrite(seg, from)

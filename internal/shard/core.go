@@ -38,7 +38,7 @@ type Config struct {
 	// failure cannot explain. The segment is truncated there, and the replica restricts its voting until it has caught
 	// up past the entries that it may have lost.
 	Salvage bool
-	// TopicUsed reports whether the cluster's metadata marks a topic as having events. Use sets that mark, before a topic's
+	// TopicUsed reports whether the cluster's metadata marks a topic as having events. MarkTopicsUsed sets that mark, before a topic's
 	// first event is written to this shard; it may be slow, and if it fails, nothing is written. If they are nil,
 	// topics are not checked.
 	TopicUsed      func(topic []byte) bool

@@ -21,7 +21,7 @@ type EntryDecoder struct {
 	LastTime   int64
 	// Settings is set once an entry with the shard's settings has been decoded.
 	Settings *event.Settings
-	// Events, Commands, States and Begins describe the last entry decoded. Entry reuses the array of Events.
+	// Events, Commands, States and StreamStarts describe the last entry decoded. Decode reuses the array of Events.
 	Events        []index.Event
 	Commands      []Command
 	States        []State

@@ -8,8 +8,8 @@
 // # Terms
 //
 //   - A commit is one atomic append to one or more streams. An entry is one Raft log entry, identified by its index; it
-//     holds a batch of commits as a sequence of records, the first of which is a header called the prelude. A
-//     [EntryDecoder] decodes consecutive entries; it is unrelated to folding events into an entity's state.
+//     holds a batch of commits as a sequence of records, the first of which is a header called the prelude. An
+//     [EntryDecoder] decodes consecutive entries.
 //   - An offset numbers an event within the shard, and a revision within its stream. A stream's head is its newest
 //     event. A tombstone is an event that marks its stream as deleted. A posting is the index's reference to an event.
 //   - A snapshot (State in identifiers) is an entity's state, stored with an event. It is unrelated to a Raft snapshot.
@@ -22,13 +22,13 @@
 //     ReadIndex request, which proves that the leader is still the leader.
 //   - A removal record is a log entry that deletes events. A trim deletes whole segments from the start of the log.
 //     Other removed events are hidden from readers at once, and stay in their file until compaction rewrites it. An
-//     erasure is a removal whose files must be rewritten soon. A list (event.RemovalList) holds the offsets of all removed
+//     erasure is a removal whose files must be rewritten soon. A removal list (event.RemovalList) holds the offsets of all removed
 //     events of one segment.
 //   - A segment's generation is the index of the removal record for which it was last compacted, or 0. The index has an
 //     unrelated generation, a counter that changes when data moves from memory to its tables.
 //   - A history is one line of descent of the log, with a random ID that client positions carry. A forced recovery or a
 //     restore forks a new history; see [Lineage].
-//   - A replica is in doubt if it may have lost entries that it acknowledged; see replica.VotingRestriction.
+//   - A replica has a voting restriction if it may have lost entries that it acknowledged; see replica.VotingRestriction.
 //
 // # Guarantees
 //

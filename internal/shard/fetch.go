@@ -33,8 +33,8 @@ type Source interface {
 	Fetch(ctx context.Context, file string, from int64, onChunk func([]byte) error) error
 }
 
-// RateLimiter is a rate limiter. It delays the transfer or verification of the given number of bytes, so that background work
-// does not disturb clients. A nil Pace never delays.
+// RateLimiter delays the transfer or verification of the given number of bytes, so that background work
+// does not disturb clients. A nil RateLimiter never delays.
 type RateLimiter func(ctx context.Context, bytes int) error
 
 // wait blocks until the limiter allows the given number of bytes. It fails if ctx is done.

@@ -88,7 +88,7 @@ func (l *Lineage) widen(window time.Duration, now int64) time.Duration {
 
 // Recover performs a forced recovery after a permanent loss of quorum: it makes the replica stored in dir the only
 // member of its Raft group. Entries that only other replicas had are lost. No Shard may have dir open. See
-// replica.Alone.
+// replica.ForceSingleMember.
 func Recover(cfg Config, fsys vfs.FS, dir string) error {
 	if err := finishInstall(cfg, fsys, dir); err != nil {
 		return err

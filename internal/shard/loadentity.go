@@ -161,7 +161,7 @@ type loader struct {
 	upTo uint64 // the last revision to load
 }
 
-// load fills in l.Loaded as specified by l.spec.
+// load fills in l.LoadResult as specified by l.spec.
 func (l *loader) load() error {
 	h, err := l.r.s.removed.load().head(l.r.s.ix, l.spec.Topic, l.spec.Key)
 	if err != nil {

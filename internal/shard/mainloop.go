@@ -22,7 +22,7 @@ type mainLoop struct {
 	maint     *maintainer
 	stop      <-chan struct{} // closed by Shard.Close
 	group     *sync.WaitGroup // the goroutines that Shard.Close waits for
-	// onLeadership calls Options.Leads. It is nil if that is not set.
+	// onLeadership calls Options.OnLeadership. It is nil if that is not set.
 	onLeadership func(term uint64)
 
 	ticks           *ticker
@@ -178,7 +178,7 @@ func (l *mainLoop) publish() {
 	})
 }
 
-// reportLeadership calls Options.Leads when the term in which this replica leads changes. Term 0 means that it is not the
+// reportLeadership calls Options.OnLeadership when the term in which this replica leads changes. Term 0 means that it is not the
 // leader.
 func (l *mainLoop) reportLeadership(term uint64) {
 	if term == l.reportedTerm {

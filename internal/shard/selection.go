@@ -95,7 +95,7 @@ func (s *Shard) RemoveSelected(ctx context.Context, x *Selection, erase bool) er
 var errStaleList = errors.New("a newer removal record covers events in this segment")
 
 // removeBatch commits one removal record with the selected events of the first n segments, as many as fit in an entry.
-// losses summarizes the whole selection by topic.
+// topicRemovals summarizes the whole selection by topic.
 func (s *Shard) removeBatch(ctx context.Context, x *Selection, segments []uint64, topicRemovals []event.TopicRemoval, erase bool) (n int, err error) {
 	known := s.removed.load()
 	limit := int(min(int64(s.o.Limits.EntryBytes), s.status.Load().settings.SegmentBytes/2))

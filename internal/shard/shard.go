@@ -41,12 +41,12 @@ type Options struct {
 	Send func([]*pb.Message)
 	// OnSnapshotOffer is called with a leader's snapshot offer when this replica is too far behind for log replication. The
 	// host should call Fetch, close the shard, call Install, reopen the shard, and call ReportSnapshot on the leader.
-	// The offer is repeated every few seconds. Offered must not block. If it is nil, the replica never catches up.
+	// The offer is repeated every few seconds. OnSnapshotOffer must not block. If it is nil, the replica never catches up.
 	OnSnapshotOffer func(Manifest)
 	// OnLeadership, if set, is called with the term once this replica serves appends as the leader, and with 0 when it stops.
 	// It must not block.
 	OnLeadership func(s *Shard, term uint64)
-	// Divert takes over the calls for Kafka-backed topics and returns the others. Elsewhere reports whether a topic is
+	// Divert takes over the calls for Kafka-backed topics and returns the others. IsKafkaBacked reports whether a topic is
 	// Kafka-backed. Both may be nil.
 	Divert        func([]*event.Call) []*event.Call
 	IsKafkaBacked func(topic string) bool

@@ -23,7 +23,7 @@ type Stepped struct {
 	core     *Core
 	resolver *resolver
 
-	offer *Manifest // the newest snapshot offer that Offer has not returned yet
+	offer *Manifest // the newest snapshot offer that TakeOffer has not returned yet
 }
 
 // OpenStepped opens a shard's directory with an index that the caller has opened.

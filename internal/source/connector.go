@@ -14,8 +14,8 @@ import (
 
 // Connector provides access to the upstream system of one source.
 type Connector interface {
-	// Open starts a feed at the given checkpoint, or from the beginning if at is empty. It returns a *Gap if the
-	// upstream system cannot resume from the checkpoint, and a *Stop if an operator must intervene. Any other error is
+	// Open starts a feed at the given checkpoint, or from the beginning if at is empty. It returns a *GapError if the
+	// upstream system cannot resume from the checkpoint, and a *StopError if an operator must intervene. Any other error is
 	// considered transient and is retried.
 	Open(ctx context.Context, at Checkpoint) (Feed, error)
 	// Remove drops the objects that Open created upstream. It is retried until it succeeds.

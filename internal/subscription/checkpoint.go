@@ -84,7 +84,7 @@ type Hold struct {
 	Since    int64 `json:"since,omitempty"`
 	// Attributed counts the failures that were attributed to the event rather than the sink.
 	Attributed int `json:"proven,omitempty"`
-	// RetryAt is the time of the next retry, or 0 if the hold is parked. Next and Since are in Unix milliseconds.
+	// RetryAt is the time of the next retry, or 0 if the hold is parked. RetryAt and Since are in Unix milliseconds.
 	RetryAt int64 `json:"next,omitempty"`
 	// Reason is the part of the failure that is safe to store.
 	Reason string `json:"reason,omitempty"`

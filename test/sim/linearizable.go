@@ -24,7 +24,7 @@ type Operation struct {
 	Client int
 	Kind   Kind
 	// Expect is the condition of an Append or a Conflict. Count is the number of events that an Append wrote, and First
-	// is the revision of the first. Begins is the requested first revision of the stream, or 0.
+	// is the revision of the first. FirstRevision is the requested first revision of the stream, or 0.
 	Expect                      event.Expect
 	Count, First, FirstRevision uint64
 	// Actual is the revision that a Conflict or a Read returned.

@@ -48,7 +48,7 @@ type Options struct {
 	AdminTokenSource func(authz.Token) string
 	// Issuers authenticates tokens that the cluster did not issue.
 	Issuers Issuers
-	// NodeID is this node's ID. Others sends a request to all other members.
+	// NodeID is this node's ID. CallPeers sends a request to all other members.
 	NodeID    string
 	CallPeers peer.Broadcaster
 	// Restarted is set if the node has been restarted, and has therefore lost its record of earlier denials.

@@ -76,7 +76,7 @@ func newProviderClient(spec *resource.Issuer) (*providerClient, error) {
 	return w, nil
 }
 
-// readToken reads the bearer token to send to the provider. It rejects anything but a JSON Web TokenID, so that the
+// readToken reads the bearer token to send to the provider. It rejects anything but a JSON Web Token, so that the
 // setting cannot be used to leak other files.
 func readToken(name string) (string, error) {
 	if name == "" {

@@ -23,7 +23,7 @@ import (
 // Options configures Issuers.
 type Options struct {
 	Now func() time.Time
-	// Load and Store read and write an issuer's cached keys, which survive a restart. Keep deletes the entry if text is
+	// Load and Store read and write an issuer's cached keys, which survive a restart. Store deletes the entry if text is
 	// nil. Load returns nil if there is no entry.
 	Load   func(name string) ([]byte, error)
 	Store  func(name string, text []byte) error

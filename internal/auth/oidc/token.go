@@ -79,7 +79,7 @@ func (t *unixTime) UnmarshalJSON(b []byte) error {
 	return err
 }
 
-// IsJWT reports whether a token looks like a JSON Web TokenID, from any issuer.
+// IsJWT reports whether a token looks like a JSON Web Token, from any issuer.
 func IsJWT(t authz.Token) bool {
 	return strings.Count(string(t), ".") == 2 && strings.HasPrefix(string(t), "ey")
 }

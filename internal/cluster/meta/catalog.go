@@ -16,7 +16,7 @@ import (
 // catalog publishes the latest applied state and answers all reads from it. Reads take no lock, because a state is
 // immutable. The catalog has one writer at a time: the Raft loop or, after that has stopped, Meta.fetchFromLeader.
 type catalog struct {
-	// enforcedByDefault is Options.Closed: access control is enforced until its mode is set explicitly.
+	// enforcedByDefault is Options.AccessEnforced: access control is enforced until its mode is set explicitly.
 	enforcedByDefault bool
 
 	state atomic.Pointer[state]

@@ -8,13 +8,13 @@
 //
 // # Terms
 //
-//   - A command is one change of the state, and one entry in the log. A refusal is the error with which the state
+//   - A command is one change of the state, and one entry in the log. A rejection is the error with which the state
 //     machine rejects a committed command; the state then stays as it was.
-//   - An application is a set of resources that are applied together, as by gesta apply.
+//   - A change set is a set of resources that are applied together, as by gesta apply.
 //   - A layout selects the shards of a topic. A placement selects the nodes of a shard.
 //   - The feature level is the newest set of stored formats that the cluster may use; see feature.go.
 //   - A lane is one of the partitions of a subscription that are delivered in parallel.
-//   - A replica is in doubt about entries that it may have acknowledged and then lost; see package replica.
+//   - A replica has a voting restriction if it may have lost entries that it acknowledged; see package replica.
 //
 // # Guarantees
 //

@@ -10,7 +10,7 @@ import (
 	"github.com/gesta-db/gesta/internal/resource"
 )
 
-// MaxFeatureLevel levels. The data that a level introduces is written only once every member supports the level. From then on,
+// Feature levels. The data that a level introduces is written only once every member supports the level. From then on,
 // releases that do not support it are rejected, because they would derive a different state from the same log.
 const (
 	// FeatureCluster is the first level: members, shards, cursors, and topics on the first shard.

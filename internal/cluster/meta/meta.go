@@ -43,7 +43,7 @@ type Options struct {
 	// Salt returns the random salt of each segment file. If nil, the system's random source is used.
 	Salt func() uint64
 
-	// segmentBytes and every, if set, override segmentBytes and snapshotEntries.
+	// segmentBytes and snapshotEntries, if set, override the constants of the same names.
 	segmentBytes    int64
 	snapshotEntries uint64
 }

@@ -93,7 +93,7 @@ type state struct {
 	Shards   map[uint32]Shard        `json:"shards,omitempty"`
 	Feature  uint32                  `json:"feature,omitempty"`
 
-	// Resources holds the applied resources. Change is the resource version, and ResourcesIndex is the entry that last changed
+	// Resources holds the applied resources. ResourceVersion is the resource version, and ResourcesIndex is the entry that last changed
 	// or paused a resource.
 	Resources       map[ref]resource.Resource `json:"resources,omitempty"`
 	ResourceVersion uint64                    `json:"change,omitempty"`

@@ -41,7 +41,7 @@ type Options struct {
 	// ClientCAs and RootCAs is set, it is used for both. Both ends must present certificates.
 	TLS func() *tls.Config
 	// AllowPlaintext accepts plaintext connections in addition to TLS, and falls back to plaintext for peers without TLS, unless
-	// Prove rejects plaintext.
+	// Authenticate rejects plaintext.
 	AllowPlaintext bool
 	Limits         *limits.Limits
 	// Logger may be nil.

@@ -92,7 +92,7 @@ func (c *Cluster) Read(topic string, from map[int32]Position, options ...kgo.Opt
 	return &Reader{client: client, decompressor: decompressor, fetch: fetch, next: next, topic: topic}, nil
 }
 
-// Next waits for records. After a *Missing error, the Reader is unusable, because the library may already have skipped
+// Next waits for records. After a *MissingRecordsError, the Reader is unusable, because the library may already have skipped
 // ahead. After *BatchTooLargeError, that partition yields no more records. All other errors are transient.
 func (r *Reader) Next(ctx context.Context) ([]*kgo.Record, error) {
 	if err := r.err; err != nil {

@@ -25,7 +25,7 @@ func (p plannedStore) Resources(string) ([]resource.Resource, uint64, <-chan str
 	return p, 1, nil
 }
 
-// SchemaViewOf returns the Reading for a set of resources that may not have been applied yet.
+// SchemaViewOf returns the SchemaView for a set of resources that may not have been applied yet.
 func SchemaViewOf(all []resource.Resource) SchemaView {
 	return New(plannedStore(all), slog.New(slog.DiscardHandler)).View()
 }
@@ -176,7 +176,7 @@ func (r SchemaView) WithAliases(topic []byte, types [][]byte) [][]byte {
 	return all
 }
 
-// WithAliases calls Reading.WithAliases with the current schemas.
+// WithAliases calls SchemaView.WithAliases with the current schemas.
 func (b *Registry) WithAliases(topic []byte, types [][]byte) [][]byte {
 	return b.View().WithAliases(topic, types)
 }

@@ -11,10 +11,10 @@ import (
 // use.
 type SchemaView struct{ snapshot *snapshot }
 
-// View returns the Reading for the current schemas.
+// View returns the SchemaView for the current schemas.
 func (b *Registry) View() SchemaView { return SchemaView{b.current()} }
 
-// Latest calls Reading.Latest with the current schemas.
+// Latest calls SchemaView.Latest with the current schemas.
 func (b *Registry) Latest(recorded []byte, v *eventwire.View) ([]byte, error) {
 	return b.View().Latest(recorded, v)
 }

@@ -100,7 +100,7 @@ type Actions struct {
 	// StoreAttachments lists validated appends that carry a reply or snapshots, which must be stored in the log before the event is
 	// written to Kafka. Report each result to AttachmentStored with Generation.
 	StoreAttachments []*Append
-	// Write lists the appends to write in one transaction. Report the result to Wrote.
+	// Write lists the appends to write in one transaction. Report the result to WriteDone.
 	Write []*Append
 	// Done lists the calls that have an outcome.
 	Done []*event.Call

@@ -47,7 +47,7 @@ const (
 	resumeAccept = "accept"
 )
 
-// commitStamp identifies a transaction and its commit time, in Unix microseconds. Behind has the same meaning as in
+// commitStamp identifies a transaction and its commit time, in Unix microseconds. Previous has the same meaning as in
 // preparedTxn.
 type commitStamp struct {
 	GTID     string `json:"gtid"`
@@ -62,7 +62,7 @@ type part struct {
 	Number int    `json:"number"` // number of the part
 }
 
-// preparedTxn is an XA transaction that is prepared but not yet committed or rolled back. Behind is set only for
+// preparedTxn is an XA transaction that is prepared but not yet committed or rolled back. Previous is set only for
 // MariaDB. It is the server ID and sequence number of the preceding transaction in the same domain, such as 1-269, from
 // which the stream must restart to read this transaction again.
 type preparedTxn struct {

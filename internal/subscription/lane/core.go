@@ -50,7 +50,7 @@ type Settings struct {
 	Commands bool
 	// ConsumerGroup is set for a consumer group. Consumers work at their own pace, so one failure does not slow the others.
 	ConsumerGroup bool
-	// Concurrency limits the deliveries in flight. Batch and BatchBytes limit the size of each.
+	// Concurrency limits the deliveries in flight. BatchEvents and BatchBytes limit the size of each.
 	Concurrency             int
 	BatchEvents, BatchBytes int
 	// The error policy applies after an event has failed on its own Attempts times over a period of at least MinRetryDuration.

@@ -12,7 +12,7 @@ import (
 // rejoins the window. This preserves its order and does not affect the position.
 
 // StreamRead requests up to one batch of a held stream's matching events, from a revision up to an offset. If the key
-// has Alone set, it requests only that event.
+// has EventRevision set, it requests only that event.
 type StreamRead struct {
 	HoldKey  subscription.HoldKey
 	Revision uint64

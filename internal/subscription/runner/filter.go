@@ -12,7 +12,7 @@ import (
 	"github.com/gesta-db/gesta/internal/subscription/lane"
 )
 
-// Condition is a compiled filter expression. Answer returns an error if the expression cannot be evaluated for an
+// Condition is a compiled filter expression. MatchStrict returns an error if the expression cannot be evaluated for an
 // event, for example because a field is missing.
 type Condition interface {
 	MatchStrict(recorded []byte, v *eventwire.View) (bool, error)

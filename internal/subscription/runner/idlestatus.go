@@ -20,7 +20,7 @@ import (
 // unavailable. It lets the status report a growing lag for such a lane too.
 type idleLag struct {
 	mu         sync.Mutex
-	known      bool // cursor is valid
+	known      bool // checkpoint is valid
 	checkpoint subscription.Checkpoint
 	reads      *event.ReadSpec // resumes after the last event that was scanned
 	filter     func(*eventwire.View) bool

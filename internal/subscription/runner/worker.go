@@ -22,7 +22,7 @@ import (
 // Pipeline describes the events that a lane reads and the sink that receives them.
 type Pipeline struct {
 	Lane subscription.Lane
-	// Spec selects events by scope, topic and filters. Keep, if not nil, filters them further. Spec.Commits is set for
+	// Spec selects events by scope, topic and filters. Filter, if not nil, filters them further. Spec.Commits is set for
 	// a webhook, and for a SQL sink, which receives whole units and table definitions.
 	Spec   event.ReadSpec
 	Filter func(*eventwire.View) bool

@@ -29,7 +29,7 @@ type FakeTopics struct {
 	changed chan struct{}
 }
 
-// List implements runner.Options.MaxTopics.
+// List implements runner.Options.Topics.
 func (l *FakeTopics) List() (map[string][]uint32, <-chan struct{}) {
 	l.mu.Lock()
 	defer l.mu.Unlock()

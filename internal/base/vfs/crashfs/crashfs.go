@@ -10,7 +10,7 @@
 //     rename between directories never loses both names.
 //
 // As on Linux, a failed sync marks the pages clean. The disk then holds what it would after a power failure, but reads
-// still return the new data, and no later sync writes those pages until they are modified again. Forget evicts them.
+// still return the new data, and no later sync writes those pages until they are modified again. EvictCleanPages evicts them.
 // FailSync and package faultfs make syncs fail. Names are not lost this way, because they go through a journal that
 // accepts nothing more after a failure.
 //

@@ -21,7 +21,7 @@ const (
 
 // Log is the destination of an import.
 type Log interface {
-	// Newest returns the latest event of any entity, with revision 0 if there is none. ours reports whether Append
+	// Newest returns the latest event of any entity, with revision 0 if there is none. imported reports whether Append
 	// wrote it.
 	Newest(ctx context.Context) (entity string, revision uint64, imported bool, err error)
 	// Revision returns the revision of an entity's latest event, or 0 if it has none.

@@ -29,7 +29,7 @@ func NewBrokers(topics map[string]int32) *Brokers {
 	return b
 }
 
-// Owner is the owner of a transactional ID. Old selects the protocol from before Kafka 4.0, in which an epoch spans
+// Owner is the owner of a transactional ID. LegacyProtocol selects the protocol from before Kafka 4.0, in which an epoch spans
 // several transactions.
 type Owner struct {
 	ID             string

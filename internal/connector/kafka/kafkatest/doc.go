@@ -5,7 +5,7 @@
 // with their epochs, under the protocols before and since Kafka 4.0. Each method is a request and behaves as on a real
 // broker, which a test verifies.
 //
-// World is a seeded simulation of the requests of several processes. It decides which request runs next, and which gets
+// Simulation is a seeded simulation of the requests of several processes. It decides which request runs next, and which gets
 // no response and takes effect later or never. Meanwhile, other producers hold transactions open, coordinators abort
 // slow transactions, and deposed brokers keep serving readers. Each process gets a *kafka.Cluster, so the production
 // Producer and Reader are under test.

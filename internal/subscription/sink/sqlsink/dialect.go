@@ -93,7 +93,7 @@ type Writer interface {
 	// KeyEncoder returns a function that encodes a value of the i-th of the given columns, so that values that are
 	// equal in the database have equal text.
 	KeyEncoder(columns []string) func(i int, value filter.Result) (string, error)
-	// Versions returns the versions of the existing and deleted rows among the distinct keys, by Name. It excludes
+	// Versions returns the versions of the existing and deleted rows among the distinct keys, by MapKey. It excludes
 	// other writers of the table until the transaction ends.
 	Versions(ctx context.Context, keys [][]string) (map[string]*Version, error)
 	// DeleteMatching deletes all rows whose values in the given columns equal one of the keys.

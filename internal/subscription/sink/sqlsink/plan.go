@@ -29,7 +29,7 @@ type Plan struct {
 
 	// stream lists the columns that identify a row's stream, as indexes into Keys followed by Columns.
 	stream     []int
-	copiesRow  bool // members is data.after
+	copiesRow  bool // fields is data.after
 	fields     *filter.Value
 	split      *split
 	delete     *filter.Value
@@ -43,7 +43,7 @@ type Column struct {
 	Name string
 	// Type is the configured SQL type, or "".
 	Type string
-	// Kind is the kind of all values, if it is known statically. Whole is set if they are integers.
+	// Kind is the kind of all values, if it is known statically. Integer is set if they are integers.
 	Kind    filter.Kind
 	Integer bool
 	// Document is set if the value is the event's entire payload.

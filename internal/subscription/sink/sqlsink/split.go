@@ -242,7 +242,7 @@ type Parent struct {
 func (b *Batch) mergeLists(p *Plan, keys [][]string, encode keyEncoder) ([][]string, []Parent, error) {
 	type survivors struct {
 		parent []string
-		rows   map[string][]string // by Name
+		rows   map[string][]string // by MapKey
 	}
 	later := map[string]survivors{}
 	first, next := len(keys), len(keys) // the remaining touches are moved to [first:], and [:next] are not examined yet
