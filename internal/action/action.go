@@ -46,7 +46,8 @@ type Action struct {
 	Revision uint64
 	// Name is the name of a timer. It may be empty.
 	Name string
-	// Due is the time of a timer in Unix nanoseconds, not before the deciding command was received. It is 0 for an immediate command.
+	// Due is the time of a timer in Unix nanoseconds, not before the deciding command was received. It is 0 for an
+	// immediate command.
 	Due     int64
 	Command string
 	Payload event.Payload

@@ -175,8 +175,8 @@ func changesRunningWorkers(e resource.Effect) bool {
 		e.New.Kind == resource.KindSchema && e.Action != resource.Unchanged
 }
 
-// restoreSecrets replaces redaction markers with the stored passwords. It also returns the resource version that they were read
-// from.
+// restoreSecrets replaces redaction markers with the stored passwords. It also returns the resource version that they
+// were read from.
 func (s *Server) restoreSecrets(all []*resource.Declaration) (full []*resource.Declaration, at *uint64, err error) {
 	_, change, _ := s.store.Resources("")
 	var problems resource.Problems

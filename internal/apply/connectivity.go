@@ -22,7 +22,8 @@ type connectivityCheck struct {
 	err         error
 }
 
-// uncheckedKinds lists the kinds that checkAll skips. They depend on no other system, except for backups; see prepareBackups.
+// uncheckedKinds lists the kinds that checkAll skips. They depend on no other system, except for backups; see
+// prepareBackups.
 var uncheckedKinds = []string{resource.KindAccess, resource.KindSchema, resource.KindBackup}
 
 // checkAll checks that the caller may apply each changed resource, and that the systems it names are usable. A failed

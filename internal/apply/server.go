@@ -24,8 +24,8 @@ import (
 type Store interface {
 	// Refresh waits until all changes that were committed before the call are visible on this node.
 	Refresh(ctx context.Context) error
-	// Resources returns the resources of a kind, sorted by name, and the current resource version. An empty kind selects
-	// all.
+	// Resources returns the resources of a kind, sorted by name, and the current resource version. An empty kind
+	// selects all.
 	Resources(kind string) (all []resource.Resource, change uint64, changed <-chan struct{})
 	Resource(kind, name string) (resource.Resource, bool)
 	// Plan returns the effects that ApplyResources would have now.
@@ -66,15 +66,16 @@ type Options struct {
 	PrepareBackup func(ctx context.Context, r *resource.Resource, dryRun bool) (notes []string, err error)
 	// RemoveSource pauses a source and drops the objects that it created upstream.
 	RemoveSource func(ctx context.Context, name string) error
-	// WaitSchemaEnforced waits until a schema change has been written to the shards' logs. It returns the position from which the
-	// change is enforced, and the shards that have not confirmed it. It may be nil.
+	// WaitSchemaEnforced waits until a schema change has been written to the shards' logs. It returns the position from
+	// which the change is enforced, and the shards that have not confirmed it. It may be nil.
 	WaitSchemaEnforced func(ctx context.Context, change uint64) (from string, left []uint32)
-	// AllowExtendedSchema returns an error unless all nodes can compile every JSON Schema that this one can. It may be nil.
+	// AllowExtendedSchema returns an error unless all nodes can compile every JSON Schema that this one can. It may be
+	// nil.
 	AllowExtendedSchema func(ctx context.Context) error
 	// HandlerService returns the service that has a handler for an entity kind, or "" if there is none. It may be nil.
 	HandlerService func(kind string) string
-	// SnapshotType returns the snapshot type and version that a kind's newest handler writes, or "" if they are unknown. It
-	// may be nil.
+	// SnapshotType returns the snapshot type and version that a kind's newest handler writes, or "" if they are
+	// unknown. It may be nil.
 	SnapshotType func(kind string) (state string, version uint32)
 	// EstimateRemoval estimates what a retention policy would delete now. It may be nil.
 	EstimateRemoval func(ctx context.Context, topic string, k *resource.RetentionPolicy) (Removal, error)

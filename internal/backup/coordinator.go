@@ -21,8 +21,8 @@ const (
 	idleInterval = 5 * time.Minute
 	// cursorInterval is the minimum time between uploads of the named cursors. An older cursor only repeats events.
 	cursorInterval = time.Minute
-	// checkTimeout is how long a new coordinator waits for a shard whose requests fail before it commits without that shard.
-	// It outlasts the elections after a start.
+	// checkTimeout is how long a new coordinator waits for a shard whose requests fail before it commits without that
+	// shard. It outlasts the elections after a start.
 	checkTimeout = time.Minute
 	// maxRequested limits the segments, and the spans to repair, in one request.
 	maxRequested = 256

@@ -17,8 +17,8 @@ import (
 )
 
 const (
-	// shipTimeout limits one request to a shipper, commitTimeout the writing of a checkpoint, and loadTimeout the reading
-	// of a catalog.
+	// shipTimeout limits one request to a shipper, commitTimeout the writing of a checkpoint, and loadTimeout the
+	// reading of a catalog.
 	shipTimeout   = 2 * time.Minute
 	commitTimeout = 2 * time.Minute
 	loadTimeout   = 10 * time.Minute

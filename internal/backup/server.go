@@ -160,7 +160,8 @@ type CachedStatus struct {
 	Created time.Time
 }
 
-// CachedStatuses returns the last known status of each backup without calling another node, so it works without a coordinator.
+// CachedStatuses returns the last known status of each backup without calling another node, so it works without a
+// coordinator.
 func (s *Server) CachedStatuses() (all []CachedStatus) {
 	sessions := s.all()
 	s.mu.Lock()

@@ -20,8 +20,8 @@ const (
 	// clockMargin is subtracted from a watermark. It is twice the clock offset that a leader may have, so no later
 	// leader records an entry at or before the watermark.
 	clockMargin = 2 * time.Second
-	// maxShipTime is the time after which a shipper reports what it has uploaded so far, and maxChunks limits the chunks
-	// in a report.
+	// maxShipTime is the time after which a shipper reports what it has uploaded so far, and maxChunks limits the
+	// chunks in a report.
 	maxShipTime = 2 * time.Second
 	maxChunks   = 64
 	// maxErasures limits the erasure events that one report covers.

@@ -154,8 +154,8 @@ func addSettings(command any) {
 	}
 }
 
-// grammarOf returns a command tree with only the named top-level command, or the whole tree if there is no such command.
-// Building the parser for the whole tree takes longer than most commands do.
+// grammarOf returns a command tree with only the named top-level command, or the whole tree if there is no such
+// command. Building the parser for the whole tree takes longer than most commands do.
 func grammarOf(name string) any {
 	for f := range reflect.TypeFor[commands]().Fields() {
 		if f.Tag.Get("name") != name {

@@ -13,9 +13,9 @@ import (
 	"github.com/gesta-db/gesta/internal/node"
 )
 
-// This file replaces kong's Parse, Validate and Run. They look up methods by name, which forces the linker to keep every
-// exported method of every dependency and makes the binary much larger. Kong's hooks, validators and "and" groups are
-// therefore not available to commands.
+// This file replaces kong's Parse, Validate and Run. They look up methods by name, which forces the linker to keep
+// every exported method of every dependency and makes the binary much larger. Kong's hooks, validators and "and" groups
+// are therefore not available to commands.
 
 // runner is a command that can be run, as opposed to a group of commands.
 type runner interface{ Run(*command.App) error }

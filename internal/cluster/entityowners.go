@@ -38,15 +38,15 @@ func (t *healthTracker) AllowsRecreate(kind string) bool {
 	return (*t.serving.Load())[kind].allowsRecreate
 }
 
-// WrittenState returns the type and version of the states that a kind's handlers write, using the newest version if they
-// differ. The type is empty if no handler is known.
+// WrittenState returns the type and version of the states that a kind's handlers write, using the newest version if
+// they differ. The type is empty if no handler is known.
 func (t *healthTracker) WrittenState(kind string) (state string, version uint32) {
 	k := (*t.serving.Load())[kind]
 	return k.state, k.version
 }
 
-// ReadableStates returns the snapshot formats (state versions) that every handler of an entity kind can load, across all builds,
-// or nil if the kind is not served.
+// ReadableStates returns the snapshot formats (state versions) that every handler of an entity kind can load, across
+// all builds, or nil if the kind is not served.
 func (t *healthTracker) ReadableStates(kind string) *event.SnapshotSelector {
 	return (*t.serving.Load())[kind].reads
 }

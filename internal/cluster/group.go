@@ -22,8 +22,8 @@ type group struct {
 type groupControl interface {
 	ChangeConf(...replica.ConfChange) error
 	Transfer(to uint64) error
-	// StableMembers returns the group's replicas, provided that no configuration change is in progress. Otherwise it returns
-	// an error.
+	// StableMembers returns the group's replicas, provided that no configuration change is in progress. Otherwise it
+	// returns an error.
 	StableMembers() ([]replica.Member, error)
 }
 

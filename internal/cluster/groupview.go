@@ -18,7 +18,8 @@ type GroupView struct {
 	Unresponsive []string
 	// Lagging lists the responsive voters that lag behind the leader. They cannot help to commit until they catch up.
 	Lagging []string
-	// FailureTolerance is the number of arbitrary node failures that the group can survive, or -1 if it has no quorum now.
+	// FailureTolerance is the number of arbitrary node failures that the group can survive, or -1 if it has no quorum
+	// now.
 	FailureTolerance int
 	// Converged is set if the replicas and the number of voters match the desired state.
 	Converged bool

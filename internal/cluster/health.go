@@ -38,8 +38,8 @@ type ServiceHandlers struct {
 	Since time.Time `json:"since"`
 	// AllowsRecreate is set if deleted entities may be recreated.
 	AllowsRecreate bool `json:"new_life,omitempty"`
-	// State and Version identify the states that the handlers write. ReadableStates lists the versions that all of them can
-	// read; older nodes leave it nil.
+	// State and Version identify the states that the handlers write. ReadableStates lists the versions that all of them
+	// can read; older nodes leave it nil.
 	State            string   `json:"state,omitempty"`
 	Version          uint32   `json:"version,omitempty"`
 	ReadableVersions []uint32 `json:"reads,omitzero"`

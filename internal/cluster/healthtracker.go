@@ -156,8 +156,8 @@ func (t *healthTracker) inContact(id uint64) bool {
 	return t.roster.isReachable(id) && (id == t.roster.self || t.o.Clock.Now().Sub(at) <= reportTimeout)
 }
 
-// unresponsivePeers returns the nodes that are reachable but send no health reports. They may still be dialing a previous
-// address of this node.
+// unresponsivePeers returns the nodes that are reachable but send no health reports. They may still be dialing a
+// previous address of this node.
 func (t *healthTracker) unresponsivePeers() (ids []uint64) {
 	for _, id := range t.roster.others() {
 		if t.roster.isReachable(id) && !t.inContact(id) {
@@ -167,8 +167,8 @@ func (t *healthTracker) unresponsivePeers() (ids []uint64) {
 	return ids
 }
 
-// recomputeFromReports recomputes everything that is derived from the nodes' health reports: each group's leader and latest
-// leader report, and the handlers of each entity kind. It also notes when a shard's desired placement changes.
+// recomputeFromReports recomputes everything that is derived from the nodes' health reports: each group's leader and
+// latest leader report, and the handlers of each entity kind. It also notes when a shard's desired placement changes.
 func (t *healthTracker) recomputeFromReports() {
 	t.reportsMu.Lock()
 	defer t.reportsMu.Unlock()

@@ -142,9 +142,9 @@ func (b *bootstrapper) checkFoundersRegistered() error {
 	return nil
 }
 
-// AddExpectedNode implements gesta cluster add: it allows a node to join later under the given name and address. The node need
-// not be running yet, but if the address answers, it must be that node, and its data directory must not belong to
-// another cluster.
+// AddExpectedNode implements gesta cluster add: it allows a node to join later under the given name and address. The
+// node need not be running yet, but if the address answers, it must be that node, and its data directory must not
+// belong to another cluster.
 func (b *bootstrapper) AddExpectedNode(ctx context.Context, node, addr string) error {
 	m, err := b.roster.openedMeta()
 	if err != nil {

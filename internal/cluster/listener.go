@@ -6,8 +6,8 @@ type Listener struct {
 	// Elected reports by how many terms a local group has advanced; each term is one election. It is called once with 0
 	// when a group is first seen.
 	Elected func(group uint32, terms uint64)
-	// Repaired reports that a corrupt segment was replaced with another replica's copy. OnCorruption reports corruption that
-	// the scrubber found and could not repair.
+	// Repaired reports that a corrupt segment was replaced with another replica's copy. OnCorruption reports corruption
+	// that the scrubber found and could not repair.
 	Repaired, OnCorruption func(shard uint32)
 	// Poisoned reports a failed write or sync of the meta group's log. Shards have their own listeners.
 	Poisoned func(error)

@@ -29,16 +29,16 @@ type Transport interface {
 	SetPeers(replicas []uint64)
 	// Connected reports whether a member is currently reachable.
 	Connected(to uint64) bool
-	// LeftByRecovery reports whether a forced recovery turned a member into a separate cluster that continues this cluster's
-	// data.
+	// LeftByRecovery reports whether a forced recovery turned a member into a separate cluster that continues this
+	// cluster's data.
 	LeftByRecovery(member uint64) bool
 }
 
 // Seed is the name and address of an initial member.
 type Seed struct{ Node, Addr string }
 
-// BootstrapConfig configures how a new data directory bootstraps or joins a cluster. It does not affect a directory that
-// already belongs to one.
+// BootstrapConfig configures how a new data directory bootstraps or joins a cluster. It does not affect a directory
+// that already belongs to one.
 type BootstrapConfig struct {
 	// Initial lists the nodes that bootstrap the cluster together, including this one.
 	Initial []Seed

@@ -9,9 +9,9 @@ import (
 
 // Placement is computed on the meta group's leader, by pure functions of the meta group's state.
 
-// placeReplicas chooses the nodes for a shard's replicas. Existing replicas stay unless their node was removed. Missing ones go
-// to eligible nodes that are not draining, preferring zones without a replica of the shard and then nodes with few
-// replicas.
+// placeReplicas chooses the nodes for a shard's replicas. Existing replicas stay unless their node was removed. Missing
+// ones go to eligible nodes that are not draining, preferring zones without a replica of the shard and then nodes with
+// few replicas.
 func placeReplicas(s meta.Shard, members []meta.Member, shards []meta.Shard, removed, eligible func(uint64) bool) []uint64 {
 	kept := slices.DeleteFunc(slices.Clone(s.Replicas), removed)
 	for len(kept) < s.Factor {

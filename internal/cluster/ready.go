@@ -117,8 +117,8 @@ func (rd *readiness) Ready() (bool, []string) {
 	return len(reason) == 0, reason
 }
 
-// recoveredMemberReasons describes the members that gesta recover turned into separate clusters. Such a cluster supersedes this
-// one, so clients should go there.
+// recoveredMemberReasons describes the members that gesta recover turned into separate clusters. Such a cluster
+// supersedes this one, so clients should go there.
 func (rd *readiness) recoveredMemberReasons() (reason []string) {
 	for _, id := range rd.roster.others() {
 		if node := rd.roster.displayName(id); rd.o.Transport.LeftByRecovery(id) {

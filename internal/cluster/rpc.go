@@ -37,8 +37,8 @@ type shardRequest struct {
 	Shard uint32 `json:"shard"`
 }
 
-// peerRPC sends this package's RPCs. It also finds the meta group's leader for the RPCs that must run there. It does not
-// change after New.
+// peerRPC sends this package's RPCs. It also finds the meta group's leader for the RPCs that must run there. It does
+// not change after New.
 type peerRPC struct {
 	o      *Options
 	roster *roster

@@ -1,5 +1,5 @@
-// Package datadir manages a node's data directory: its lock, its identity file, and the markers of a forced recovery and
-// of a restore. A node calls [Open]. [Recover] and [BeginRestore] work on a directory that no node is using.
+// Package datadir manages a node's data directory: its lock, its identity file, and the markers of a forced recovery
+// and of a restore. A node calls [Open]. [Recover] and [BeginRestore] work on a directory that no node is using.
 //
 // A node's incarnation is a random number that identifies its data directory and serves as its Raft replica ID.
 //

@@ -141,8 +141,8 @@ func (d *Dir) nameRestoredNode(nodeID string) error {
 	})
 }
 
-// ReapplyErasures passes reapply the erasures that were requested after the time to which the directory was restored, and
-// returns their number. Call it before clients are admitted. After a crash, it passes them again with the same id.
+// ReapplyErasures passes reapply the erasures that were requested after the time to which the directory was restored,
+// and returns their number. Call it before clients are admitted. After a crash, it passes them again with the same id.
 func (d *Dir) ReapplyErasures(ctx context.Context, reapply func(ctx context.Context, id string, all []UndoneErasure) error) (int, error) {
 	text, err := d.readFile(restoredName)
 	if isNotExist(err) {

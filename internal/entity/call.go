@@ -44,7 +44,8 @@ type Call struct {
 	Crashes int
 	// Received is the arrival time, and Deadline is when the caller stops waiting.
 	Received, Deadline time.Time
-	// ClockShift is how far the clock of handlers and timers has been advanced for testing. It does not affect timeouts.
+	// ClockShift is how far the clock of handlers and timers has been advanced for testing. It does not affect
+	// timeouts.
 	ClockShift time.Duration
 	// Done is called once, on the dispatcher's goroutine, after Outcome and Err are set. It must not block.
 	Done func(*Call)

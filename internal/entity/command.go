@@ -94,8 +94,8 @@ type write struct {
 	resolved bool // the log has reported the outcome
 }
 
-// lastRevision returns the revision of a stored write's last event. It is higher than expected if the write starts a stream
-// in a topic from which retention has deleted whole streams, because revisions never restart.
+// lastRevision returns the revision of a stored write's last event. It is higher than expected if the write starts a
+// stream in a topic from which retention has deleted whole streams, because revisions never restart.
 func (w *write) lastRevision() uint64 {
 	if streams := w.call.Outcome.Streams; len(streams) > 0 {
 		return max(w.cmd.revision, streams[0].LastRevision)

@@ -234,8 +234,8 @@ func (p *handlerPool) Displace(kind, service string) {
 	}
 }
 
-// ErrServiceConflict returns the error for a handler of service other that tried to attach for a kind, while the service named
-// by already serves that kind.
+// ErrServiceConflict returns the error for a handler of service other that tried to attach for a kind, while the
+// service named by already serves that kind.
 func ErrServiceConflict(kind, by, other string) error {
 	return errs.New(errs.Exists, "entity kind %s is already served by service %s, so service %s cannot attach; stop the first service, or give the entity kind another name", kind, by, other).With("kind", kind).With("service", by)
 }

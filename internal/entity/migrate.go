@@ -9,8 +9,9 @@ import (
 // Implementations must be safe for concurrent use. Values must be comparable, and equal only if they migrate events in
 // the same way.
 type Migrations interface {
-	// MigrateFor migrates a recorded event, whose view is v, to the first type and version that reads accepts, and updates v.
-	// It returns the event unchanged if reads already accepts it or no migration leads to an accepted version.
+	// MigrateFor migrates a recorded event, whose view is v, to the first type and version that reads accepts, and
+	// updates v. It returns the event unchanged if reads already accepts it or no migration leads to an accepted
+	// version.
 	MigrateFor(recorded []byte, v *eventwire.View, reads func(typ []byte, version uint32) bool) ([]byte, error)
 	// CanMigrate reports whether a chain of migrations converts events of a type and version to one that reads accepts.
 	CanMigrate(topic, typ []byte, version uint32, reads func(typ []byte, version uint32) bool) bool

@@ -46,7 +46,8 @@ func (o *output) take() Step {
 	return out
 }
 
-// complete completes a call with err, or with the outcome already set in it if err is nil, and reports it to the metrics.
+// complete completes a call with err, or with the outcome already set in it if err is nil, and reports it to the
+// metrics.
 func (o *output) complete(call *Call, err error) {
 	call.Err = err
 	if notify := o.cfg.Listener.Executed; notify != nil {

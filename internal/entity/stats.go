@@ -21,8 +21,8 @@ type Serving struct {
 	Processes      int       // number of handler processes, excluding draining ones
 	Since          time.Time // when the service began serving the kind on this node
 	AllowsRecreate bool      // deleted entities may be recreated
-	// State and Version identify the states that the newest handler writes. ReadableVersions lists the versions that all handlers
-	// read.
+	// State and Version identify the states that the newest handler writes. ReadableVersions lists the versions that
+	// all handlers read.
 	State            string
 	Version          uint32
 	ReadableVersions []uint32

@@ -10,9 +10,9 @@ import (
 	"github.com/gesta-db/gesta/internal/base/errs"
 )
 
-// InterleavedWrites is the system topic that records appends to Kafka-backed topics that an interleaved write moved from
-// their expected revision. Once its ID has left the deduplication window, an append is normally found at its expected
-// revision; these are found here instead. Each has its own stream, whose newest event is current.
+// InterleavedWrites is the system topic that records appends to Kafka-backed topics that an interleaved write moved
+// from their expected revision. Once its ID has left the deduplication window, an append is normally found at its
+// expected revision; these are found here instead. Each has its own stream, whose newest event is current.
 const InterleavedWrites = "@overtaken"
 
 // interleavedAppend is the data of an event in the InterleavedWrites topic: where the append was actually stored.
@@ -37,8 +37,8 @@ func InterleavedKey(of *Append) string {
 	return InterleavedPrefix(of.Topic) + base64.RawURLEncoding.EncodeToString(h.Sum(nil)[:18])
 }
 
-// NewInterleavedWrite returns the commit that records the outcome of an append that an interleaved write displaced. id must
-// be unique.
+// NewInterleavedWrite returns the commit that records the outcome of an append that an interleaved write displaced. id
+// must be unique.
 func NewInterleavedWrite(id string, of *Append, o *Outcome) *Commit {
 	s, at := &o.Streams[0], o.Position
 	data, _ := json.Marshal(interleavedAppend{s.FirstRevision, s.FirstOffset, at.Shard, at.History}) // cannot fail for numbers

@@ -31,8 +31,8 @@ type LoadSpec struct {
 	Barrier bool
 }
 
-// SnapshotSelector selects snapshots of one type in the given versions. All selects every snapshot, for callers on the shard's
-// own node.
+// SnapshotSelector selects snapshots of one type in the given versions. All selects every snapshot, for callers on the
+// shard's own node.
 type SnapshotSelector struct {
 	Type     string
 	Versions []uint32
@@ -70,8 +70,8 @@ type Lookup struct {
 	Topic, Key []byte
 	// IDs are the command IDs to look up. Empty ones are skipped.
 	IDs []string
-	// Head and Results are set by the query. Head is the stream's newest revision at some time after the query was made. Results
-	// lists the commands whose IDs have been used.
+	// Head and Results are set by the query. Head is the stream's newest revision at some time after the query was
+	// made. Results lists the commands whose IDs have been used.
 	Head    uint64
 	Results []CommandResult
 }

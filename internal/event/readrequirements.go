@@ -17,7 +17,8 @@ type ReadRequirements struct {
 	// Topics and Except apply to ScopeAll. They are patterns for the topics that the reader uses, and for those among
 	// them that it does not. Without Topics, the read fails only if the start of the log was trimmed.
 	Topics, Except []string
-	// AcceptedExpiry is the number of the newest expiry (see TopicRemoval.Expiry) whose events the read skips without failing.
+	// AcceptedExpiry is the number of the newest expiry (see TopicRemoval.Expiry) whose events the read skips without
+	// failing.
 	AcceptedExpiry uint64
 }
 
@@ -30,10 +31,12 @@ func (n *ReadRequirements) Includes(topic string) bool {
 	return !IsSystem([]byte(topic)) && slices.ContainsFunc(n.Topics, matches) && !slices.ContainsFunc(n.Except, matches)
 }
 
-// ExpiryDetail is the detail of an errs.Trimmed error that holds the number of the shard's newest expiry, if it has one.
+// ExpiryDetail is the detail of an errs.Trimmed error that holds the number of the shard's newest expiry, if it has
+// one.
 const ExpiryDetail = "expiry"
 
-// ExpiryOf returns the value for ReadRequirements.AcceptedExpiry that accepts the loss that err reports. It returns 0 for other errors.
+// ExpiryOf returns the value for ReadRequirements.AcceptedExpiry that accepts the loss that err reports. It returns 0
+// for other errors.
 func ExpiryOf(err error) uint64 {
 	if err == nil || errs.CodeOf(err) != errs.Trimmed {
 		return 0

@@ -5,8 +5,8 @@ import (
 	"github.com/gesta-db/gesta/internal/base/errs"
 )
 
-// Inbox is the system topic that holds receipts, in the shard of the entity that received the commands. The newest event
-// of each stream is current; see package inbox.
+// Inbox is the system topic that holds receipts, in the shard of the entity that received the commands. The newest
+// event of each stream is current; see package inbox.
 const Inbox = "@inbox"
 
 // receiptType is the type of the events in the Inbox topic.

@@ -21,8 +21,8 @@ type Removal struct {
 	Entry, Offset uint64
 	// Topics lists the topics that have had events deleted, sorted by name.
 	Topics []TopicRemoval
-	// ListRefs refers to earlier removals for the segments whose deleted events they list. Lists holds the lists in this
-	// removal. Both are sorted by segment, and no segment is in both.
+	// ListRefs refers to earlier removals for the segments whose deleted events they list. Lists holds the lists in
+	// this removal. Both are sorted by segment, and no segment is in both.
 	ListRefs []RemovalListRef
 	Lists    []RemovalList
 }
@@ -34,16 +34,17 @@ type TopicRemoval struct {
 	Offset uint64
 	// Floor is the highest revision of any stream that was deleted entirely. A new stream starts above it.
 	Floor uint64
-	// DeletedUpTo is the topic's newest offset at the time the topic was deleted, or 0 if it never was. Its events up to
-	// that offset are ignored.
+	// DeletedUpTo is the topic's newest offset at the time the topic was deleted, or 0 if it never was. Its events up
+	// to that offset are ignored.
 	DeletedUpTo uint64
-	// ExpiredUpTo is the offset up to which retention has deleted all of the topic's events from segments that remain in
-	// the log, or 0. Expiry is the number of the removal that last advanced it. A shard numbers such removals from 1.
+	// ExpiredUpTo is the offset up to which retention has deleted all of the topic's events from segments that remain
+	// in the log, or 0. Expiry is the number of the removal that last advanced it. A shard numbers such removals
+	// from 1.
 	ExpiredUpTo, Expiry uint64
 }
 
-// RemovalListRef identifies the removal that has the newest list for a segment. Both are entry indexes; a segment is identified
-// by its first.
+// RemovalListRef identifies the removal that has the newest list for a segment. Both are entry indexes; a segment is
+// identified by its first.
 type RemovalListRef struct{ Segment, Removal uint64 }
 
 // RemovalList holds all deleted events of a retained segment, including those from earlier removals.

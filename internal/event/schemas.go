@@ -36,8 +36,8 @@ func NewSchemaChange(change uint64) *Commit {
 // maxLeadingZeros limits how often one change can be written within the deduplication window.
 const maxLeadingZeros = 64
 
-// RewriteSchemaChange returns a commit that rewrites a schema change, given the ID of the event that recorded it. The ID is
-// parsed as a number, so a leading zero gives a new event ID for the same version.
+// RewriteSchemaChange returns a commit that rewrites a schema change, given the ID of the event that recorded it. The
+// ID is parsed as a number, so a leading zero gives a new event ID for the same version.
 func RewriteSchemaChange(id string) *Commit {
 	if change := strings.TrimLeft(id, "0"); len(id)-len(change) < maxLeadingZeros {
 		id = "0" + id

@@ -2,13 +2,13 @@ package event
 
 import "github.com/gesta-db/gesta/api/eventwire"
 
-// SchemaView describes how events are migrated and decoded on read under one version of the schemas. It is immutable and
-// safe for concurrent use.
+// SchemaView describes how events are migrated and decoded on read under one version of the schemas. It is immutable
+// and safe for concurrent use.
 type SchemaView interface {
 	// ResourceVersion returns the newest resource version that it reflects.
 	ResourceVersion() uint64
-	// Fingerprint returns a fingerprint that differs between two Readings if they may read events of the selected topics
-	// differently. It is 0 if those events are read as stored.
+	// Fingerprint returns a fingerprint that differs between two Readings if they may read events of the selected
+	// topics differently. It is 0 if those events are read as stored.
 	Fingerprint(topics func(topic string) bool) uint64
 	// ChangedSince reports whether events of the selected topics may be read differently since a resource version.
 	ChangedSince(topics func(topic string) bool, change uint64) bool

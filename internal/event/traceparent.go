@@ -58,8 +58,8 @@ func (p *Prepared) Traceparent() string {
 	return eventwire.CheckTraceparent(string(at.metadata[0].value))
 }
 
-// splitAtTraceparent splits a canonical event around its traceparent entry. entry is nil if there is none. It also removes the
-// attribute types entry, so that events stored before that entry was introduced still compare equal.
+// splitAtTraceparent splits a canonical event around its traceparent entry. entry is nil if there is none. It also
+// removes the attribute types entry, so that events stored before that entry was introduced still compare equal.
 func splitAtTraceparent(b []byte) (before, entry, after []byte) {
 	var f, name wire.Field
 	for rest := b; len(rest) > 0; {

@@ -33,8 +33,8 @@ type Commit struct {
 	// when the decision depends on that exact event, because an event from another writer would also satisfy the
 	// revision.
 	ExpectedID []byte
-	// RecreateTopics lists the topics in which the commit may recreate deleted streams, because the entity kind allows it or
-	// the commit copies such streams.
+	// RecreateTopics lists the topics in which the commit may recreate deleted streams, because the entity kind allows
+	// it or the commit copies such streams.
 	RecreateTopics [][]byte
 	// AlreadyStored skips the check for duplicate event IDs. It is set for events that are already stored in another
 	// system, and for those whose IDs were just generated. Expectations are still checked.
@@ -45,15 +45,15 @@ type Commit struct {
 	// NoCreate rejects the commit if a topic does not exist yet.
 	NoCreate bool
 	// NotBefore is the recorded time of the event that caused the commit, in Unix nanoseconds, or 0. The commit is not
-	// recorded earlier even if this shard's clock is behind, so that a restore to a time never includes an effect without
-	// its cause. It reaches another node only as part of a Receipt.
+	// recorded earlier even if this shard's clock is behind, so that a restore to a time never includes an effect
+	// without its cause. It reaches another node only as part of a Receipt.
 	NotBefore int64
 	// Bytes is the total size of the canonical events, reply and snapshots. It counts toward queue and batch limits.
 	Bytes int
 }
 
-// ImportsHistory reports whether the commit uses a feature of imported histories: a stream that starts above revision 1,
-// or a snapshot after every event. All cluster members must support these before the commit is written.
+// ImportsHistory reports whether the commit uses a feature of imported histories: a stream that starts above revision
+// 1, or a snapshot after every event. All cluster members must support these before the commit is written.
 func (c *Commit) ImportsHistory() bool {
 	return len(c.EarlierStates) > 0 || slices.ContainsFunc(c.Streams, func(s Append) bool { return s.FirstRevision > 0 })
 }
@@ -196,12 +196,12 @@ type Call struct {
 	Done    func(*Call)
 	Outcome Outcome
 	Err     error
-	// FencingToken, if not nil, must still be valid when the commit is validated. Otherwise nothing is written and Err is
-	// errs.NoLeader.
+	// FencingToken, if not nil, must still be valid when the commit is validated. Otherwise nothing is written and Err
+	// is errs.NoLeader.
 	FencingToken *FencingToken
-	// DryRun validates the commit without writing it. If it would be accepted, Outcome and Err stay empty. The events are
-	// then written to another system first and may arrive later than expected, so duplicates are detected for as long
-	// as the index has their IDs.
+	// DryRun validates the commit without writing it. If it would be accepted, Outcome and Err stay empty. The events
+	// are then written to another system first and may arrive later than expected, so duplicates are detected for as
+	// long as the index has their IDs.
 	DryRun bool
 	// User is for the submitter's own use.
 	User any
@@ -209,7 +209,8 @@ type Call struct {
 	Shard any
 }
 
-// FencingToken is a fencing token for a worker that runs on a shard's leader. It is valid for at most the leader's term.
+// FencingToken is a fencing token for a worker that runs on a shard's leader. It is valid for at most the leader's
+// term.
 type FencingToken struct {
 	Term    uint64
 	revoked atomic.Bool

@@ -17,8 +17,8 @@ func programOptions() []cel.ProgramOption {
 	}
 }
 
-// abort ends the current evaluation as if it had exceeded the step limit. Unlike an error value, this cannot be absorbed
-// by || or &&.
+// abort ends the current evaluation as if it had exceeded the step limit. Unlike an error value, this cannot be
+// absorbed by || or &&.
 func abort(reason string) {
 	panic(interpreter.EvalCancelledError{Cause: interpreter.CostLimitExceeded, Message: reason})
 }

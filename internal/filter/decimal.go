@@ -130,8 +130,8 @@ func toDouble(args ...ref.Val) ref.Val {
 	return fromRat(r)
 }
 
-// toInteger returns the implementation of int() or uint(). Unlike the library's functions, it converts a large double to
-// the decimal number that it stands for, not to its binary value.
+// toInteger returns the implementation of int() or uint(). Unlike the library's functions, it converts a large double
+// to the decimal number that it stands for, not to its binary value.
 func toInteger(to *types.Type) func(args ...ref.Val) ref.Val {
 	return func(args ...ref.Val) ref.Val {
 		switch v := args[0].(type) {

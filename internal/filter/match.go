@@ -37,8 +37,8 @@ func (x *Expression) Match(_ []byte, v *eventwire.View) (bool, error) {
 	return ok, err
 }
 
-// MatchStrict is like Match, but it also returns an error if the expression fails, for example on a missing field. It has no
-// time limit, because its callers act on the result permanently.
+// MatchStrict is like Match, but it also returns an error if the expression fails, for example on a missing field. It
+// has no time limit, because its callers act on the result permanently.
 func (x *Expression) MatchStrict(_ []byte, v *eventwire.View) (bool, error) { return x.eval(v, false) }
 
 func (x *Expression) eval(v *eventwire.View, timed bool) (bool, error) {
@@ -183,8 +183,8 @@ func (a *vars) payload(e *eventwire.Event) any {
 	return a.data
 }
 
-// convertedPayload returns a non-JSON payload converted to JSON. It returns nil if the payload is already JSON or cannot be
-// converted.
+// convertedPayload returns a non-JSON payload converted to JSON. It returns nil if the payload is already JSON or
+// cannot be converted.
 func (a *vars) convertedPayload(e *eventwire.Event) []byte {
 	if a.override != nil {
 		return a.override

@@ -58,8 +58,8 @@ func checkRegex(pattern string) error {
 	return nil
 }
 
-// precompiledRegex replaces a call to matches with one that uses a precompiled pattern and rejects input that would exceed
-// the step limit.
+// precompiledRegex replaces a call to matches with one that uses a precompiled pattern and rejects input that would
+// exceed the step limit.
 var precompiledRegex = &interpreter.RegexOptimization{
 	Function: overloads.Matches, RegexIndex: 1,
 	Factory: func(call interpreter.InterpretableCall, pattern string) (interpreter.InterpretableCall, error) {

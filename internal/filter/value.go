@@ -13,9 +13,9 @@ import (
 
 // Value is a compiled expression that returns a value. It is safe for concurrent use.
 //
-// CEL does not preserve the notation of JSON numbers, so it evaluates only the parts that need computation. A path copies
-// its value verbatim. This includes paths that are members of an object literal, elements of a list
-// literal or branches of a conditional, as in {"order": key, "total": data.total}.
+// CEL does not preserve the notation of JSON numbers, so it evaluates only the parts that need computation. A path
+// copies its value verbatim. This includes paths that are members of an object literal, elements of a list literal or
+// branches of a conditional, as in {"order": key, "total": data.total}.
 type Value struct {
 	text, field string
 	root        node
@@ -146,8 +146,8 @@ func (x *Value) Field() string { return x.field }
 // on the event.
 func (x *Value) Kind() (kind Kind, whole bool) { return x.eventType, x.isInteger }
 
-// LastMember returns the final member name of a plain path, such as total for data.total. For other expressions it returns
-// "".
+// LastMember returns the final member name of a plain path, such as total for data.total. For other expressions it
+// returns "".
 func (x *Value) LastMember() string {
 	p, ok := x.root.(path)
 	if !ok || len(p.steps) == 0 {
@@ -156,8 +156,8 @@ func (x *Value) LastMember() string {
 	return p.steps[len(p.steps)-1].name
 }
 
-// IsConstantPerStream reports whether the expression has the same value for all events of a stream, and whether it reads the
-// stream's key.
+// IsConstantPerStream reports whether the expression has the same value for all events of a stream, and whether it
+// reads the stream's key.
 func (x *Value) IsConstantPerStream() (same, named bool) {
 	for name := range x.reads {
 		if name != "key" && name != "topic" {

@@ -59,7 +59,8 @@ type appender struct {
 	isReserved func(topic []byte) bool // see Options.IsReserved; may be nil
 	// canRecreate reports whether deleted entities of a kind may be recreated.
 	canRecreate func(kind string) bool
-	// enableImport holds Options.EnableHistoryImport. It becomes nil permanently once the cluster accepts imported history.
+	// enableImport holds Options.EnableHistoryImport. It becomes nil permanently once the cluster accepts imported
+	// history.
 	enableImport atomic.Pointer[func(ctx context.Context) error]
 	finish       func(*event.Call) // onCallDone, cached because a method value allocates
 }

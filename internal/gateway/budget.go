@@ -21,8 +21,8 @@ type Budget struct {
 	freed chan struct{} // created by a waiter; closed and cleared when bytes are released
 }
 
-// Memory holds the budgets shared by all connections of a node: Requests for requests, and Responses for responses. They
-// are separate so that clients that stop reading cannot block other clients' writes.
+// Memory holds the budgets shared by all connections of a node: Requests for requests, and Responses for responses.
+// They are separate so that clients that stop reading cannot block other clients' writes.
 type Memory struct {
 	Requests, Responses *Budget
 }
@@ -122,8 +122,8 @@ func (b *Budget) Add(n int) {
 	}
 }
 
-// reserve reserves n bytes. On failure it returns the exhausted budget and a channel that is closed when that budget next
-// releases bytes.
+// reserve reserves n bytes. On failure it returns the exhausted budget and a channel that is closed when that budget
+// next releases bytes.
 func (b *Budget) reserve(n int64) (full *Budget, freed <-chan struct{}) {
 	b.mu.Lock()
 	defer b.mu.Unlock()

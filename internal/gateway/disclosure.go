@@ -20,8 +20,8 @@ import (
 const (
 	// disclosureTimeout limits the reads that check whether quoted data still exists. Unchecked details are withheld.
 	disclosureTimeout = 5 * time.Second
-	// erasureMargin covers the clock difference between nodes, and the time for which a subscription delivers a buffered
-	// event without checking that it still exists.
+	// erasureMargin covers the clock difference between nodes, and the time for which a subscription delivers a
+	// buffered event without checking that it still exists.
 	erasureMargin = 2 * time.Second
 )
 

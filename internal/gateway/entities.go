@@ -40,7 +40,8 @@ type EntityOptions struct {
 	Compaction func(kind string) entity.Compaction
 	Migrations func() entity.Migrations
 
-	// EnableActions prepares the cluster to deliver actions to the given kinds. If it is nil, actions are not supported.
+	// EnableActions prepares the cluster to deliver actions to the given kinds. If it is nil, actions are not
+	// supported.
 	EnableActions func(ctx context.Context, kinds []string) error
 
 	// ClockShift returns the value for entity.Call.ClockShift. It is nil without a test clock.
@@ -185,8 +186,8 @@ func (es *entityService) CompleteState(ctx context.Context, c *entity.Call) erro
 	return nil
 }
 
-// StateType returns the state type and version written by the kind's newest handler on this node. The type is empty if it
-// is unknown.
+// StateType returns the state type and version written by the kind's newest handler on this node. The type is empty if
+// it is unknown.
 func (es *entityService) StateType(kind string) (state string, version uint32) {
 	if es.dispatcher == nil {
 		return "", 0

@@ -28,8 +28,8 @@ type Options struct {
 	Retention func(ctx context.Context, t *Topic, all bool) *gestav1.TopicKeep
 	// Converter converts Protobuf events to and from JSON. If nil, events are not converted.
 	Converter PayloadConverter
-	// EnableHistoryImport enables commits that import history (see event.Commit.ImportsHistory), or returns the reason why the
-	// cluster cannot accept them yet. If nil, they are always accepted.
+	// EnableHistoryImport enables commits that import history (see event.Commit.ImportsHistory), or returns the reason
+	// why the cluster cannot accept them yet. If nil, they are always accepted.
 	EnableHistoryImport func(ctx context.Context) error
 	// ClusterReady reports whether this node has caught up with the cluster and can serve calls. The strings are the
 	// reasons if it cannot, and warnings otherwise. If nil, the node counts as caught up.

@@ -34,7 +34,8 @@ func (noopSpan) End(error)                {}
 // TracingEnabled reports whether tracing is enabled.
 func (g *Gateway) TracingEnabled() bool { return g.tracer != nil }
 
-// StartServerSpan starts the span of an incoming call. If tracing is disabled, it returns ctx and a no-op span at no cost.
+// StartServerSpan starts the span of an incoming call. If tracing is disabled, it returns ctx and a no-op span at no
+// cost.
 func (g *Gateway) StartServerSpan(ctx context.Context, name, traceparent string) (context.Context, Span) {
 	if g.tracer == nil {
 		return ctx, noopSpan{}
@@ -42,7 +43,8 @@ func (g *Gateway) StartServerSpan(ctx context.Context, name, traceparent string)
 	return g.tracer.StartServerSpan(ctx, name, traceparent)
 }
 
-// StartCallSpan starts the span of a call that is about to be submitted. The span ends before the call's Done is called.
+// StartCallSpan starts the span of a call that is about to be submitted. The span ends before the call's Done is
+// called.
 func (g *Gateway) StartCallSpan(ctx context.Context, name, traceparent string, c *Call) {
 	_, span := g.StartServerSpan(ctx, name, traceparent)
 	annotateCommit(span, c.Commit)

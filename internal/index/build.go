@@ -37,7 +37,8 @@ func (ix *Index) Build(segment uint64, file string) (BuiltTable, error) {
 	return ix.buildFrom(t, file, startedAt)
 }
 
-// buildFrom writes the frozen table t to file and notifies the listener. startedAt is the start of the reported duration.
+// buildFrom writes the frozen table t to file and notifies the listener. startedAt is the start of the reported
+// duration.
 func (st *store) buildFrom(t *table, file string, startedAt time.Time) (BuiltTable, error) {
 	b := &builder{t: t}
 	size, err := st.writeTable(file, b)

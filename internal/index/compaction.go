@@ -81,9 +81,9 @@ func (st *store) Verify(segment uint64, file string) (*Replacement, error) {
 	return &Replacement{of: s, file: file}, nil
 }
 
-// ReplaceTable replaces a segment's table after compaction. Compaction preserves stream heads, so cached heads and merged
-// tables remain valid. The caller must ensure that WaitLoaded has returned and that no read, merge or ingestion runs
-// concurrently.
+// ReplaceTable replaces a segment's table after compaction. Compaction preserves stream heads, so cached heads and
+// merged tables remain valid. The caller must ensure that WaitLoaded has returned and that no read, merge or ingestion
+// runs concurrently.
 func (ix *Index) ReplaceTable(r *Replacement) error {
 	ix.ingestMu.Lock()
 	defer ix.ingestMu.Unlock()

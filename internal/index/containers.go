@@ -37,8 +37,8 @@ type slots struct {
 	n     int
 }
 
-// maxLoadEighths is how many eighths of a hash table may be used. Most lookups are misses, which probe 4 slots on average
-// at this load, but 32 at seven eighths.
+// maxLoadEighths is how many eighths of a hash table may be used. Most lookups are misses, which probe 4 slots on
+// average at this load, but 32 at seven eighths.
 const maxLoadEighths = 5
 
 // newSlots returns a hash table that holds the expected number of positions without growing.

@@ -24,8 +24,8 @@ func (ix *Index) Drop(first, front uint64) {
 	ix.generation.Add(1)
 }
 
-// Free releases the disk space of dropped segments. The caller must ensure that WaitLoaded has returned and that no read,
-// merge or ingestion runs concurrently.
+// Free releases the disk space of dropped segments. The caller must ensure that WaitLoaded has returned and that no
+// read, merge or ingestion runs concurrently.
 func (ix *Index) Free() error {
 	v := ix.view.Load()
 	if v.first == 0 || ix.corrupt.Load() {

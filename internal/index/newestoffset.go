@@ -2,8 +2,8 @@ package index
 
 import "slices"
 
-// NewestExcluding returns the offset of the newest event, at or before last, that is in none of the given topics, or 0 if
-// there is none. It skips segments that contain only those topics, without reading their postings.
+// NewestExcluding returns the offset of the newest event, at or before last, that is in none of the given topics, or 0
+// if there is none. It skips segments that contain only those topics, without reading their postings.
 func (ix *Index) NewestExcluding(topics []string, last uint64) (uint64, error) {
 	for v := ix.view.Load(); last > 0; {
 		u := v.containing(last)
@@ -51,8 +51,8 @@ func (ix *Index) eventsIn(u segmentRef, topics []string) (n uint64, err error) {
 // newestExcludingPostings is the number of postings that newestExcludingIn reads at a time.
 const newestExcludingPostings = 256
 
-// newestExcludingIn implements NewestExcluding for one segment. The result is below the segment's first offset if there is no such
-// event.
+// newestExcludingIn implements NewestExcluding for one segment. The result is below the segment's first offset if there
+// is no such event.
 func (ix *Index) newestExcludingIn(u segmentRef, topics []string, last uint64) (uint64, error) {
 	buffers := make([][newestExcludingPostings]Posting, len(topics))
 	newest := make([][]Posting, len(topics)) // per topic, the newest postings up to last

@@ -141,8 +141,8 @@ func (t *table) startRow(s *streamRow, from uint64, backwards bool) uint32 {
 	return t.walkBackward(s.last, want, backwards)
 }
 
-// walkForward follows a stream forward from row i to the relative revision want. If that revision is missing, it returns the
-// next row in the direction of the read.
+// walkForward follows a stream forward from row i to the relative revision want. If that revision is missing, it
+// returns the next row in the direction of the read.
 func (t *table) walkForward(i, want uint32, backwards bool) uint32 {
 	for t.rows.at(i).revision < want {
 		i = t.rows.at(i).next

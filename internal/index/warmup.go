@@ -29,8 +29,8 @@ func (w *warmer) close() {
 	<-w.heads
 }
 
-// WaitLoaded waits for the background loading that follows Open. ReplaceTable and Free require it, because they remove or
-// replace the tables being read.
+// WaitLoaded waits for the background loading that follows Open. ReplaceTable and Free require it, because they remove
+// or replace the tables being read.
 func (sc *sealedCaches) WaitLoaded() {
 	<-sc.warm.done
 	sc.startLoadingHeads() // start it now, so that it cannot start later

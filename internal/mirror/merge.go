@@ -38,7 +38,8 @@ func (b *batch) merge() error {
 type merger struct {
 	*tableBatch
 	binding *binding
-	// byKey indexes changes. It is nil while their identities ascend, as in most snapshots, and highest is the last one.
+	// byKey indexes changes. It is nil while their identities ascend, as in most snapshots, and highest is the last
+	// one.
 	byKey   map[string]*change
 	highest []byte
 	// byValues indexes the first indexed elements of added.

@@ -33,7 +33,8 @@ func (m *migration[C]) readRecord(key string) error {
 
 func (m *migration[C]) save() error { return m.lane.save(m.ctx, m.conn, m.record) }
 
-// describe reads the table from the catalog. It returns ErrCheckpointConflict if the table is lost, so that Load reports that.
+// describe reads the table from the catalog. It returns ErrCheckpointConflict if the table is lost, so that Load
+// reports that.
 func (m *migration[C]) describe() (err error) {
 	if m.table, err = m.lane.dialect.Describe(m.ctx, m.conn, m.Name); err == nil && m.lost(m.currentID()) {
 		return subscription.ErrCheckpointConflict

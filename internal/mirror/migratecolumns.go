@@ -173,7 +173,8 @@ func (m *migration[C]) retype(l *link, c *tabledef.Column, to string) error {
 	return m.step(Step{Op: ResetColumn, Column: l.Target, Type: to})
 }
 
-// lengthened reports whether a type is a varchar or varbinary that differs from its predecessor only by a greater length.
+// lengthened reports whether a type is a varchar or varbinary that differs from its predecessor only by a greater
+// length.
 func lengthened(was, now *tabledef.Type) bool {
 	withoutLength := func(t *tabledef.Type) string {
 		name, rest, _ := strings.Cut(t.Native, "(")

@@ -22,9 +22,9 @@ const (
 	inFlightShare = 2
 	// deliveryShare divides the memory limit to give the budget for events that are being delivered to sinks.
 	deliveryShare = 8
-	// maxGCPercent lets garbage grow to twice the live heap before a collection. Appends produce much short-lived garbage
-	// on a small heap, and the default would spend a tenth of the time marking. The runtime collects sooner near the
-	// memory limit.
+	// maxGCPercent lets garbage grow to twice the live heap before a collection. Appends produce much short-lived
+	// garbage on a small heap, and the default would spend a tenth of the time marking. The runtime collects sooner
+	// near the memory limit.
 	maxGCPercent = 200
 	// minGCPercent limits the rate of collections on a large heap.
 	minGCPercent = 25

@@ -64,8 +64,8 @@ func (c *logComparer) agrees(m *pb.Message) bool {
 // peer that sends stamps understands the query, so it is retried without limit.
 const maxUnstampedAttempts = 10
 
-// mayAcceptLeader reports whether to accept a message from a leader whose log has not yet been compared with this one in the
-// leader's term. After the comparison, the replica follows that leader.
+// mayAcceptLeader reports whether to accept a message from a leader whose log has not yet been compared with this one
+// in the leader's term. After the comparison, the replica follows that leader.
 func (c *logComparer) mayAcceptLeader(m *pb.Message) bool {
 	compared := c.matched.leader == m.GetFrom() && c.matched.term == m.GetTerm()
 	return m.GetTerm() < c.state.term || compared || c.agreement(m.GetFrom()).upTo > 0 || c.agrees(m)

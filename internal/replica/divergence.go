@@ -159,9 +159,9 @@ func (c *logComparer) acceptAck(m *pb.Message) bool {
 	return !c.agreement(m.GetFrom()).diverged
 }
 
-// handleConflict handles a local entry that is different or missing in the leader's log. If the leader has committed that
-// index, the histories have diverged and this replica stops. Until then the replica only ignores the leader, which may
-// still be replaced by one that has the entry.
+// handleConflict handles a local entry that is different or missing in the leader's log. If the leader has committed
+// that index, the histories have diverged and this replica stops. Until then the replica only ignores the leader, which
+// may still be replaced by one that has the entry.
 func (c *logComparer) handleConflict(m *pb.Message, at uint64) (accept bool) {
 	committed := m.GetCommit()
 	if m.GetType() == pb.MsgReadIndexResp {
@@ -182,8 +182,8 @@ func (c *logComparer) warnDiverged(id, at uint64) {
 	a.diverged = true
 }
 
-// DivergedAtDetail is the error detail that is set when a replica stops because its log has diverged from the group's. Its value
-// is the first index known to differ.
+// DivergedAtDetail is the error detail that is set when a replica stops because its log has diverged from the group's.
+// Its value is the first index known to differ.
 const DivergedAtDetail = "differs_at"
 
 // divergedError returns the error that stops a replica whose committed entry at index at differs from the leader's.

@@ -12,16 +12,16 @@
 //   - A batch is a group of entries that is written with one fsync. A mark is a write that follows the last batch when
 //     the log is idle, and proves that the batch was synced. A sealed segment is a log file that is no longer appended
 //     to.
-//   - A voting restriction limits the votes of a replica that may have lost acknowledged entries. The hard state records
-//     it in MaxLostIndex and MaxLostTerm.
+//   - A voting restriction limits the votes of a replica that may have lost acknowledged entries. The hard state
+//     records it in MaxLostIndex and MaxLostTerm.
 //   - A run is one incarnation of a replica, from Open to Close, with a random run ID. The file that stores the IDs
 //     is named "openings".
 //   - A stale copy is a replica directory that was restored from an earlier copy.
 //   - A fingerprint is a checksum of an entry's content. A stamp is the data that this package adds to a Raft message:
 //     the sender's run ID, its last index and a fingerprint.
 //   - A side-channel message is a pre-vote with a special context, which replicas exchange without passing it to Raft.
-//   - A [Pump] stores a replica's writes on its own goroutine, and [WriteScheduler] limits how many pumps of a node write at
-//     once.
+//   - A [Pump] stores a replica's writes on its own goroutine, and [WriteScheduler] limits how many pumps of a node
+//     write at once.
 //
 // # Guarantees
 //
@@ -120,11 +120,11 @@
 //
 // # Removed replicas
 //
-// When a group no longer uses a replica, its log can be deleted to reclaim space (PrepareLogDeletion). The replica may have been
-// part of the majority for an entry, and a voter that missed the change may still request its vote. So its hard state
-// is kept, with a restriction that covers the whole log, and the rule above applies. It also does not report its log
-// until it has caught up again: other members may have deleted their logs too, and their reports would end each other's
-// restriction. It rejoins like any lagging replica.
+// When a group no longer uses a replica, its log can be deleted to reclaim space (PrepareLogDeletion). The replica may
+// have been part of the majority for an entry, and a voter that missed the change may still request its vote. So its
+// hard state is kept, with a restriction that covers the whole log, and the rule above applies. It also does not report
+// its log until it has caught up again: other members may have deleted their logs too, and their reports would end each
+// other's restriction. It rejoins like any lagging replica.
 //
 // # A sole voter
 //
@@ -137,11 +137,11 @@
 //
 // # Lagging replicas
 //
-// For Raft, the log begins a few segments before the active one (Config.CatchUpSegments). Everything earlier is sealed, and
-// therefore committed and applied, and remains available to readers. A leader offers a snapshot to a replica that is
-// further behind. The snapshot consists of the state machine's data (Config.Snapshot) and the configuration as of its
-// last entry. The hard state retains configurations back to the newest sealed segment, so adding a replica, which is
-// itself a later entry, never has to wait for a segment to fill.
+// For Raft, the log begins a few segments before the active one (Config.CatchUpSegments). Everything earlier is sealed,
+// and therefore committed and applied, and remains available to readers. A leader offers a snapshot to a replica that
+// is further behind. The snapshot consists of the state machine's data (Config.Snapshot) and the configuration as of
+// its last entry. The hard state retains configurations back to the newest sealed segment, so adding a replica, which
+// is itself a later entry, never has to wait for a segment to fill.
 //
 // The receiver does not pass the offer to Raft, which would discard the log immediately. It passes an empty append at
 // the same entry, which also implies that the entry is committed. If the log has the entry, Raft acknowledges it and
@@ -151,12 +151,13 @@
 // election timeouts offers again, and the response reveals the replica's position.
 //
 // Install discards the part of the log that diverges from the offered one. Let (i, t) be the offered entry, which is
-// committed and missing from the log. (The owner checks this with Disk.HasEntry after closing the replica, because the log
-// may have caught up.) Suppose that an entry above i in this log is committed, now or later, by a leader that counted
-// this replica's acknowledgement. That leader and all later ones have the entry, and have or will have (i, t). Two logs
-// that share an entry are identical up to it, so this log would have (i, t). It does not, so no such entry is needed,
-// and an append from the leader would replace it too. The term and vote are kept, except that a term below t is raised
-// to t with no vote. A restriction is also kept until the log reaches its bound, through appends or the installation.
+// committed and missing from the log. (The owner checks this with Disk.HasEntry after closing the replica, because the
+// log may have caught up.) Suppose that an entry above i in this log is committed, now or later, by a leader that
+// counted this replica's acknowledgement. That leader and all later ones have the entry, and have or will have (i, t).
+// Two logs that share an entry are identical up to it, so this log would have (i, t). It does not, so no such entry is
+// needed, and an append from the leader would replace it too. The term and vote are kept, except that a term below t is
+// raised to t with no vote. A restriction is also kept until the log reaches its bound, through appends or the
+// installation.
 //
 // A replica that is not in its own configuration never campaigns. It is opened with the group's initial configuration,
 // receives entries from index 1 or a snapshot, and learns the membership from them.

@@ -12,11 +12,11 @@ import (
 // entries.
 func HasPeers(fsys vfs.FS, dir string) bool { return hasPeers(fsys, dir) }
 
-// PrepareLogReset prepares a replica whose log does not open to restart with an empty log. The group must have several voters,
-// and the directory must not be open. PrepareLogReset keeps and returns the hard state, with a voting restriction that covers
-// everything the log could have held. The replica then fetches the committed entries from its peers and stays
-// restricted until it has caught up. PrepareLogReset returns errs.Corrupt if the log is missing entirely, because then the loss
-// cannot be bounded.
+// PrepareLogReset prepares a replica whose log does not open to restart with an empty log. The group must have several
+// voters, and the directory must not be open. PrepareLogReset keeps and returns the hard state, with a voting
+// restriction that covers everything the log could have held. The replica then fetches the committed entries from its
+// peers and stays restricted until it has caught up. PrepareLogReset returns errs.Corrupt if the log is missing
+// entirely, because then the loss cannot be bounded.
 func PrepareLogReset(o seglog.Options) (HardState, error) {
 	upTo, err := seglog.HighestIndex(o)
 	if err != nil {
@@ -30,10 +30,10 @@ func PrepareLogReset(o seglog.Options) (HardState, error) {
 	return s.Load(), errors.Join(err, s.close())
 }
 
-// PrepareLogDeletion prepares a replica that its group no longer uses for the deletion of its log. The directory must not be open.
-// PrepareLogDeletion keeps and returns the hard state. Until the log has caught up again, the replica has a voting restriction and
-// does not report its log; see the package comment. held is false, and the directory is unchanged, if the log is empty
-// or the replica believes that it is the sole voter.
+// PrepareLogDeletion prepares a replica that its group no longer uses for the deletion of its log. The directory must
+// not be open. PrepareLogDeletion keeps and returns the hard state. Until the log has caught up again, the replica has
+// a voting restriction and does not report its log; see the package comment. held is false, and the directory is
+// unchanged, if the log is empty or the replica believes that it is the sole voter.
 func PrepareLogDeletion(o seglog.Options, id uint64) (h HardState, held bool, err error) {
 	if c, err := ReadConf(o.FS, o.Dir); err != nil || c.isSoleVoter(id) {
 		return h, false, err

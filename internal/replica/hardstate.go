@@ -32,20 +32,21 @@ type Conf struct {
 	AutoLeave                                      bool
 }
 
-// HasMultipleVoters reports whether no voter decides alone, even in one half of a joint configuration. Every committed entry is
-// then on at least two replicas.
+// HasMultipleVoters reports whether no voter decides alone, even in one half of a joint configuration. Every committed
+// entry is then on at least two replicas.
 func (c *Conf) HasMultipleVoters() bool { return len(c.Voters) > 1 && len(c.VotersOutgoing) != 1 }
 
 // HardState is the durable state that is stored outside the log.
 type HardState struct {
 	Term, Vote uint64
-	// MaxLostIndex and MaxLostTerm are the voting restriction: the highest index and term that a truncated batch may have held;
-	// see the package comment.
+	// MaxLostIndex and MaxLostTerm are the voting restriction: the highest index and term that a truncated batch may
+	// have held; see the package comment.
 	MaxLostIndex, MaxLostTerm uint64
 	// ConfIndex is the entry that created Conf, or 0 for the initial configuration.
 	ConfIndex uint64
 	Conf      Conf
-	// PastConfs lists the configurations before Conf, oldest first, as far back as a snapshot may need them; see ConfAt.
+	// PastConfs lists the configurations before Conf, oldest first, as far back as a snapshot may need them; see
+	// ConfAt.
 	PastConfs []PastConf
 }
 
@@ -69,8 +70,8 @@ func (h *HardState) ConfAt(i uint64) (Conf, uint64, bool) {
 	return Conf{}, 0, false
 }
 
-// logDeletedFlag is a flag in MaxLostTerm. It marks a replica that has deleted its log and must not report it; see the package
-// comment.
+// logDeletedFlag is a flag in MaxLostTerm. It marks a replica that has deleted its log and must not report it; see the
+// package comment.
 const logDeletedFlag = 1 << 63
 
 // lostUpTo returns the upper bound of the entries that the log may have lost.
@@ -90,9 +91,9 @@ func (h *HardState) restrict(upTo uint64, end logEnd) {
 // maxPastConfs limits the past configurations, so that the state fits in a slot with any allowed number of members.
 const maxPastConfs = 8
 
-// setConf sets a new configuration and retains the past ones that a snapshot at or after index sealed may need. If there
-// are too many, it drops those in the middle. The oldest belongs to the newest sealed segment, which is offered until
-// another is sealed, and the next segment to be sealed ends after the newest.
+// setConf sets a new configuration and retains the past ones that a snapshot at or after index sealed may need. If
+// there are too many, it drops those in the middle. The oldest belongs to the newest sealed segment, which is offered
+// until another is sealed, and the next segment to be sealed ends after the newest.
 func (h *HardState) setConf(c Conf, index, sealed uint64) {
 	h.PastConfs = append(slices.Clone(h.PastConfs), PastConf{h.ConfIndex, h.Conf})
 	h.Conf, h.ConfIndex = c, index

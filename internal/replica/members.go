@@ -142,8 +142,8 @@ func (r *Replica) ChangeConf(changes ...ConfChange) (err error) {
 	return nil
 }
 
-// StableMembers returns the members if the membership is stable. It returns errs.Busy during a change, and errs.NoLeader if
-// this replica is not the leader or has not yet applied an entry of its own term.
+// StableMembers returns the members if the membership is stable. It returns errs.Busy during a change, and
+// errs.NoLeader if this replica is not the leader or has not yet applied an entry of its own term.
 func (r *Replica) StableMembers() ([]Member, error) {
 	switch {
 	case r.stopped():

@@ -19,8 +19,8 @@ type Pump struct {
 	onWritten func([]*Write, error)
 	// Scheduler schedules this group's writes among the groups of the node. It is optional and must be set before Run.
 	Scheduler *WriteScheduler
-	// OnDiskFull is called with the error when writes start waiting for disk space, and with nil when they resume. It is
-	// optional and must be set before Run.
+	// OnDiskFull is called with the error when writes start waiting for disk space, and with nil when they resume. It
+	// is optional and must be set before Run.
 	OnDiskFull func(error)
 
 	latency writeLatency
@@ -178,8 +178,8 @@ const latencyExpiry = time.Minute
 // stallThreshold is the duration after which an unfinished write counts toward the latency.
 const stallThreshold = time.Second
 
-// Latency returns the typical latency of recent writes, or the duration of the current write if it has stalled. It returns
-// 0 if there has been no recent write.
+// Latency returns the typical latency of recent writes, or the duration of the current write if it has stalled. It
+// returns 0 if there has been no recent write.
 func (p *Pump) Latency() time.Duration { return p.latency.estimate(time.Now()) }
 
 // writeLatency estimates a disk's write latency.

@@ -5,8 +5,8 @@ import (
 	"encoding/binary"
 )
 
-// readIndexRequests tracks the ReadIndex requests of one open replica. The nonce prevents a response that was in flight during a
-// restart from being mistaken for the response to a newer request with the same number.
+// readIndexRequests tracks the ReadIndex requests of one open replica. The nonce prevents a response that was in flight
+// during a restart from being mistaken for the response to a newer request with the same number.
 type readIndexRequests struct {
 	nonce [8]byte
 	// committed maps each pending request to the local commit index at the time it was sent.

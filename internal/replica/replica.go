@@ -25,8 +25,8 @@ type Config struct {
 	EntryBytes, UncommittedBytes uint64
 	// CacheBytes limits the newest entries that are cached for peers, for applying and for readers at the tail.
 	CacheBytes int
-	// CatchUpSegments is the number of segments before the active one that peers can receive as entries. A peer that is further
-	// behind is offered a snapshot. The default is 4.
+	// CatchUpSegments is the number of segments before the active one that peers can receive as entries. A peer that is
+	// further behind is offered a snapshot. The default is 4.
 	CatchUpSegments int
 	// Snapshot returns the snapshot to offer, without reading the disk. If it is nil or fails, the peer waits and the
 	// call is retried.
@@ -160,8 +160,8 @@ func newReplica(cfg Config, m Machine) *Replica {
 	return r
 }
 
-// Open creates a replica from the contents of its disk. The state machine must load the entries up to Disk.LoadableIndex
-// itself; Apply starts after them.
+// Open creates a replica from the contents of its disk. The state machine must load the entries up to
+// Disk.LoadableIndex itself; Apply starts after them.
 func Open(cfg Config, m Machine) (_ *Replica, err error) {
 	r := newReplica(cfg, m)
 	defer r.guard(&err)

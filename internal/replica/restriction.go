@@ -137,8 +137,8 @@ func (d *restriction) unreported() (ids []uint64) {
 	return ids
 }
 
-// withholdsLogReport reports whether the replica has deleted its log and not caught up since. It must not report its log end until
-// it has.
+// withholdsLogReport reports whether the replica has deleted its log and not caught up since. It must not report its
+// log end until it has.
 func (d *restriction) withholdsLogReport(own logEnd) bool { return d.logDeleted && !d.complete(own) }
 
 // hasNewestLog reports whether every other voter has reported its log and none is newer than end.
@@ -160,7 +160,8 @@ type VotingRestriction struct {
 	Diverged []uint64
 }
 
-// VotingRestriction returns the state of this replica's voting restriction, and the peers whose logs have diverged from its own.
+// VotingRestriction returns the state of this replica's voting restriction, and the peers whose logs have diverged from
+// its own.
 func (r *Replica) VotingRestriction() (d VotingRestriction) {
 	for id, a := range r.comparer.agreements {
 		if a.diverged {

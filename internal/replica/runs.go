@@ -35,8 +35,8 @@ type runHistory struct {
 	seq uint64 // incremented on every save; selects the slot
 	// past lists the IDs of this directory's runs, oldest first. The last is the current one.
 	past []uint64
-	// staleRuns is the number of runs since, and including, the one that detected a stale copy. It is 0 if the directory is
-	// not stale or has caught up.
+	// staleRuns is the number of runs since, and including, the one that detected a stale copy. It is 0 if the
+	// directory is not stale or has caught up.
 	staleRuns int
 	// lastVoteTerm is the last term in which the replica may have cast a forgotten vote. It votes only in later terms.
 	lastVoteTerm uint64
@@ -170,8 +170,8 @@ func saveRuns(fsys vfs.FS, dir string, o runHistory) error {
 	return err
 }
 
-// VerifyRunHistory checks both slots of the file "openings", which holds the run history. A missing file is not an error,
-// because earlier versions did not write one.
+// VerifyRunHistory checks both slots of the file "openings", which holds the run history. A missing file is not an
+// error, because earlier versions did not write one.
 func VerifyRunHistory(fsys vfs.FS, dir string) error {
 	name := filepath.Join(dir, runsFileName)
 	f, err := fsys.Open(name)

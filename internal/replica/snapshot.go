@@ -20,8 +20,8 @@ type Snapshot struct {
 	Data        []byte
 }
 
-// defaultCatchUpSegments is the default for Config.CatchUpSegments. It leaves some room so that entries written during a snapshot
-// transfer are still available when the transfer ends.
+// defaultCatchUpSegments is the default for Config.CatchUpSegments. It leaves some room so that entries written during
+// a snapshot transfer are still available when the transfer ends.
 const defaultCatchUpSegments = 4
 
 // offerRetryTimeouts is the number of election timeouts after which an unanswered snapshot is offered again. Both the
@@ -134,8 +134,8 @@ func (d *Disk) HasEntry(index, term uint64) bool {
 	return err == nil && t == term
 }
 
-// RestrictionIndex returns the index of the voting restriction, which is the highest index that a truncated batch may have held.
-// It returns 0 once the log has reached that index; see the package comment.
+// RestrictionIndex returns the index of the voting restriction, which is the highest index that a truncated batch may
+// have held. It returns 0 once the log has reached that index; see the package comment.
 func (d *Disk) RestrictionIndex() uint64 {
 	if st := d.State.Load(); st.MaxLostIndex > d.Log.Last() && st.MaxLostTerm != 0 {
 		return st.MaxLostIndex
@@ -160,8 +160,8 @@ type Installation struct {
 }
 
 // Install replaces a replica's log with one that ends at a committed entry. The directory must not be open. Install is
-// idempotent and must be repeated after a crash; see seglog.Assemble. The caller must have checked with HasEntry that the
-// log lacks that entry. The package comment explains why the replaced entries are not needed.
+// idempotent and must be repeated after a crash; see seglog.Assemble. The caller must have checked with HasEntry that
+// the log lacks that entry. The package comment explains why the replaced entries are not needed.
 func Install(o seglog.Options, in Installation) error {
 	if err := seglog.Assemble(o, in.Assembly); err != nil {
 		return err

@@ -54,8 +54,8 @@ type staleCopy struct {
 	// leader is the leader that was accepted in term. A leader is rejected if its term is at most floor, or if its term
 	// is at most term and its messages have no stamp.
 	leader, term, floor uint64
-	// maxReportedTerm is the highest term in which another voter reported its log. Any forgotten vote that counted was cast in
-	// this term or an earlier one.
+	// maxReportedTerm is the highest term in which another voter reported its log. Any forgotten vote that counted was
+	// cast in this term or an earlier one.
 	maxReportedTerm uint64
 }
 
@@ -124,8 +124,8 @@ func (r *Replica) recognizes(m *pb.Message) bool {
 	return true
 }
 
-// isKnownRun reports whether runID is the newest known run of a peer. It accepts the first run that it sees. For any other
-// unknown run, it asks the peer about the one on record.
+// isKnownRun reports whether runID is the newest known run of a peer. It accepts the first run that it sees. For any
+// other unknown run, it asks the peer about the one on record.
 func (r *Replica) isKnownRun(from, runID uint64) bool {
 	known, met := r.runs.peers[from]
 	switch {

@@ -19,8 +19,8 @@ type stamp struct {
 	// last is the sender's last index. fingerprint identifies the entry at the message's index, and is 0 if unknown.
 	last        uint64
 	fingerprint uint32
-	// countedRun is set by a leader to the first run of the recipient whose acknowledgements it has counted in its term, or
-	// 0 if there is none yet.
+	// countedRun is set by a leader to the first run of the recipient whose acknowledgements it has counted in its
+	// term, or 0 if there is none yet.
 	countedRun uint64
 }
 

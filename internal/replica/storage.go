@@ -13,8 +13,8 @@ type storage struct {
 	log   *seglog.Log
 	last  uint64 // the last durable index
 	cache cache
-	// firstAfterCorruption is the first index after a corrupt sealed segment, where the log begins for peers. failed is an
-	// unrecoverable error.
+	// firstAfterCorruption is the first index after a corrupt sealed segment, where the log begins for peers. failed is
+	// an unrecoverable error.
 	firstAfterCorruption uint64
 	failed               error
 }

@@ -7,15 +7,15 @@ import (
 )
 
 const (
-	// maxSlotWait is the longest that a group waits for its turn. A disk with slower fsyncs performs better with many in
-	// parallel.
+	// maxSlotWait is the longest that a group waits for its turn. A disk with slower fsyncs performs better with many
+	// in parallel.
 	maxSlotWait = time.Millisecond
 	// sharedDiskWindow is how long the disk counts as shared after two groups wrote concurrently.
 	sharedDiskWindow = 100 * time.Millisecond
 )
 
-// WriteScheduler limits the groups of a node that write concurrently to the number of processors. More would only compete for
-// CPU, and a waiting group accumulates a larger batch. A nil *WriteScheduler imposes no limit.
+// WriteScheduler limits the groups of a node that write concurrently to the number of processors. More would only
+// compete for CPU, and a waiting group accumulates a larger batch. A nil *WriteScheduler imposes no limit.
 type WriteScheduler struct {
 	slots   chan struct{} // semaphore with one slot per concurrent writer
 	epoch   time.Time     // start of the hour in which the node started; ticks are aligned to it
@@ -44,8 +44,8 @@ func (t *WriteScheduler) Shared() bool {
 	return at != 0 && time.Since(t.epoch)-time.Duration(at) < sharedDiskWindow
 }
 
-// UntilNextTick returns the time until the next tick of the given period. All groups of a node tick together, so that their
-// heartbeats share frames and the process wakes once. For a nil *WriteScheduler it returns period.
+// UntilNextTick returns the time until the next tick of the given period. All groups of a node tick together, so that
+// their heartbeats share frames and the process wakes once. For a nil *WriteScheduler it returns period.
 func (t *WriteScheduler) UntilNextTick(period time.Duration) time.Duration {
 	if t == nil {
 		return period

@@ -15,7 +15,8 @@ import (
 type Backup struct {
 	// To is the location of the repository. Set either directory or s3.
 	To BackupLocation `json:"to"`
-	// Every is the interval between uploads, from 1s to 1h. If all nodes are lost, so are the writes of about this long.
+	// Every is the interval between uploads, from 1s to 1h. If all nodes are lost, so are the writes of about this
+	// long.
 	Every Duration `json:"every,omitempty" default:"5s"`
 	// Keep specifies how long backups are retained.
 	Keep *BackupRetention `json:"keep,omitempty" default:"{}"`

@@ -6,9 +6,9 @@ import (
 	"strings"
 )
 
-// FeedbackLoop reports whether the subscription feeds itself through a table: it writes the table, and the source captures it
-// into a topic that the subscription reads. A subscription with a filter is assumed to exclude those events. For a
-// mirror, table is empty, and the result is true if it writes to a database that the source captures.
+// FeedbackLoop reports whether the subscription feeds itself through a table: it writes the table, and the source
+// captures it into a topic that the subscription reads. A subscription with a filter is assumed to exclude those
+// events. For a mirror, table is empty, and the result is true if it writes to a database that the source captures.
 func (s *Subscription) FeedbackLoop(in *Source) (table string, loops bool) {
 	from, to := in.rows(), s.To.TableMapping()
 	if from == nil || to == nil || to.Table == "" && !to.Mirror || s.Where != "" || s.To.Kind() != from.system {

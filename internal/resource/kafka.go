@@ -59,8 +59,8 @@ type KafkaAWS struct {
 	SecretAccessKey Text `json:"secret_access_key,omitzero"`
 	// SessionToken is the session token of a temporary access key.
 	SessionToken Text `json:"session_token,omitzero"`
-	// CredentialsURL is an endpoint that returns temporary credentials in the format of Amazon ECS and EKS Pod Identity.
-	// It replaces the access key.
+	// CredentialsURL is an endpoint that returns temporary credentials in the format of Amazon ECS and EKS Pod
+	// Identity. It replaces the access key.
 	CredentialsURL Text `json:"credentials_url,omitzero"`
 	// CredentialsToken is the value of the Authorization header in requests to credentials_url. It must be a secret.
 	CredentialsToken Text `json:"credentials_token,omitzero"`

@@ -310,7 +310,8 @@ type body interface {
 
 func (k *kind) shape() *shape { return shapeOf(k.body) }
 
-// newDeclaration builds a Declaration from parsed fields. It encodes the spec again from the Go type to make it canonical.
+// newDeclaration builds a Declaration from parsed fields. It encodes the spec again from the Go type to make it
+// canonical.
 func (k *kind) newDeclaration(members map[string]any) (*Declaration, error) {
 	d := &Declaration{Kind: k.name}
 	d.Name, _ = members["name"].(string)

@@ -49,8 +49,8 @@ func Redact(kind string, spec json.RawMessage) json.RawMessage {
 	return shown
 }
 
-// RestoreSecrets replaces each redaction marker with the password from was, the current spec. It reports a problem if no
-// password is stored or the address has changed, so that a password is never sent to a different server.
+// RestoreSecrets replaces each redaction marker with the password from was, the current spec. It reports a problem if
+// no password is stored or the address has changed, so that a password is never sent to a different server.
 func (d *Declaration) RestoreSecrets(was json.RawMessage) (*Declaration, Problems) {
 	if !strings.Contains(string(d.Spec), Redacted) {
 		return d, nil

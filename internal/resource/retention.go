@@ -7,7 +7,8 @@ import (
 	"time"
 )
 
-// RetentionPolicy is a topic's retention and compaction policy. The oldest events are deleted when any limit is exceeded.
+// RetentionPolicy is a topic's retention and compaction policy. The oldest events are deleted when any limit is
+// exceeded.
 type RetentionPolicy struct {
 	// Age is how long events are retained, measured from their recorded time, such as 30d. The minimum is 1m. Default:
 	// no limit.
@@ -40,7 +41,8 @@ const (
 	// minAge and minBytes are the lowest limits. Below them, events could be deleted before they can be read.
 	minAge   = Duration(time.Minute)
 	minBytes = Size(1 << 20)
-	// RetentionGracePeriod is the delay before a new or stricter policy takes effect, which leaves time to notice a mistake.
+	// RetentionGracePeriod is the delay before a new or stricter policy takes effect, which leaves time to notice a
+	// mistake.
 	RetentionGracePeriod = time.Hour
 )
 
@@ -166,8 +168,9 @@ func retentionPolicyOf(spec []byte) *RetentionPolicy {
 	return t.Keep
 }
 
-// UpdateRetention updates r.Retention, which records when the retention policy takes effect, for a topic that was applied at the
-// given time. was is the previous resource, if any. If immediately is set, a stricter policy has no grace period.
+// UpdateRetention updates r.Retention, which records when the retention policy takes effect, for a topic that was
+// applied at the given time. was is the previous resource, if any. If immediately is set, a stricter policy has no
+// grace period.
 func (r *Resource) UpdateRetention(was *Resource, at time.Time, immediately bool) {
 	if r.Kind != KindTopic {
 		return

@@ -103,7 +103,8 @@ func (a *ChangeSet) HasRetention() bool {
 	return a.anyTopic(func(t *Topic) bool { return t.Keep != nil })
 }
 
-// HasMirrorOrTablePattern reports whether the application contains a mirror, or a source that selects tables by a pattern.
+// HasMirrorOrTablePattern reports whether the application contains a mirror, or a source that selects tables by a
+// pattern.
 func (a *ChangeSet) HasMirrorOrTablePattern() bool {
 	return slices.ContainsFunc(a.Items, func(d Item) bool {
 		if d.Kind != KindSource && d.Kind != KindSubscription {

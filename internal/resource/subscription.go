@@ -42,7 +42,8 @@ type Subscription struct {
 	// OnError is the action to take when an event's retries are exhausted. `park` moves the event and the later events
 	// of its stream to the dead-letter queue. `park_event` moves only that event there. `skip` skips the event. `stop`
 	// stops the subscription. `wait` keeps retrying. With `order: strict`, `park` is not allowed. With `order: stream`,
-	// `wait` is not allowed. A mirror allows only `wait` and `stop`. Default: park, or wait with strict order or a mirror.
+	// `wait` is not allowed. A mirror allows only `wait` and `stop`. Default: park, or wait with strict order or a
+	// mirror.
 	OnError string `json:"on_error,omitempty" enum:"park,park_event,skip,stop,wait"`
 	// WithState delivers each event together with the entity's state after that event.
 	WithState bool `json:"with_state,omitempty"`

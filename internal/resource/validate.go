@@ -264,8 +264,8 @@ func (t *Table) check(at string, report reportFunc) {
 	}
 }
 
-// IsMonotonic reports whether name is an event attribute that increases monotonically. Such an attribute can be the version
-// column without being listed in columns.
+// IsMonotonic reports whether name is an event attribute that increases monotonically. Such an attribute can be the
+// version column without being listed in columns.
 func IsMonotonic(name string) bool {
 	return slices.Contains([]string{"revision", "offset", "recorded", "time"}, name)
 }

@@ -43,8 +43,8 @@ func (b *Backup) holders(e *event.Erasure, now time.Time) (all []Holder) {
 		add("may contain the events; its repository could not be read: %v", b.Err)
 		return all
 	}
-	// A backup of any time between the first event and the rewriting of the files may contain the events. A deletion has no
-	// deadline for that.
+	// A backup of any time between the first event and the rewriting of the files may contain the events. A deletion
+	// has no deadline for that.
 	until, rewritten := now.Add(rewriteMargin), e.Removal > 0 && !e.Due.IsZero()
 	if !e.Due.IsZero() && (rewritten || e.Due.After(now)) {
 		until = e.Due.Add(rewriteMargin)

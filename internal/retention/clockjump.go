@@ -13,8 +13,8 @@ import (
 const (
 	// jumpThreshold is the largest deviation from the expected time that does not count as a clock jump.
 	jumpThreshold = time.Minute
-	// After a jump, the clock must stay stable for the size of the jump, but at most maxUntrustedPeriod, before it is trusted
-	// again.
+	// After a jump, the clock must stay stable for the size of the jump, but at most maxUntrustedPeriod, before it is
+	// trusted again.
 	maxUntrustedPeriod = 24 * time.Hour
 	// checkpointInterval is how often the current time is written to the log while a policy depends on it. The next
 	// leader uses it to detect that its own clock differs.

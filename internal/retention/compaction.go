@@ -120,8 +120,8 @@ func (c *compactor) policies(ctx context.Context) (map[string]*Policy, error) {
 	return all, c.updateClock(ctx)
 }
 
-// resetIfPoliciesChanged discards the selection if a policy that produced it no longer applies, so that those events are
-// kept.
+// resetIfPoliciesChanged discards the selection if a policy that produced it no longer applies, so that those events
+// are kept.
 func (c *compactor) resetIfPoliciesChanged(policies map[string]*Policy) {
 	for topic, at := range c.scanned {
 		if r := policies[topic]; r == nil || !r.sameCompaction(&at.policy) {

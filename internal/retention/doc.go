@@ -2,14 +2,15 @@
 // shard's leader. It compares the log with the topics' policies and asks the shard to remove the events that have
 // expired or been superseded.
 //
-// Start with [Retention.RunOnLeader] in retention.go and the job list in jobs.go. plan.go decides which events have expired,
-// and trim.go and expire.go delete them. compaction.go deletes superseded events, and erasureservice.go, erase.go and
-// erasejob.go implement erasure, and eraseactions.go extends it to an entity's timers and actions.
+// Start with [Retention.RunOnLeader] in retention.go and the job list in jobs.go. plan.go decides which events have
+// expired, and trim.go and expire.go delete them. compaction.go deletes superseded events, and erasureservice.go,
+// erase.go and erasejob.go implement erasure, and eraseactions.go extends it to an entity's timers and actions.
 // policies.go reads the policies from the cluster's metadata, and topics.go has the operations on whole topics.
 //
 // # Terms
 //
-//   - A policy ([Policy]) is a topic's keep setting. A job is one kind of retention work, and a round runs each job once.
+//   - A policy ([Policy]) is a topic's keep setting. A job is one kind of retention work, and a round runs each job
+//     once.
 //   - A segment is one file of a shard's log, described by a shard.SegmentStats. The open segment receives appends; all
 //     others are sealed. To roll is to seal the open segment early.
 //   - Trimming deletes whole segments from the start of the log. An expiry deletes one topic's oldest events from

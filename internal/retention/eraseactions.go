@@ -69,9 +69,9 @@ func (w *Worker) countActions(ctx context.Context, sender action.Entity) uint64 
 	return n
 }
 
-// endActionStreams adds the markers for an entity's action streams to the commit of its tombstone. If there are too many
-// for one commit, it appends the others first. Each marker expects its stream's revision, and the tombstone expects the
-// entity's, so a concurrent decision or firing causes a conflict.
+// endActionStreams adds the markers for an entity's action streams to the commit of its tombstone. If there are too
+// many for one commit, it appends the others first. Each marker expects its stream's revision, and the tombstone
+// expects the entity's, so a concurrent decision or firing causes a conflict.
 func (w *Worker) endActionStreams(ctx context.Context, sender action.Entity, tombstone *event.Commit) error {
 	var markers *event.Commit
 	err := w.eachActionStream(sender, func(topic string, s event.StreamHead) error {

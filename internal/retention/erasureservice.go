@@ -56,8 +56,8 @@ type Reader struct {
 	// Residue describes output of the reader that a stream deletion does not reach, and how to clean it up. It is empty
 	// if no such output is known.
 	Residue string
-	// Restarted is when the reader was last restarted, or zero. A restart can move Offset past an undelivered tombstone,
-	// and Remedy describes how to remove the stream's data in that case.
+	// Restarted is when the reader was last restarted, or zero. A restart can move Offset past an undelivered
+	// tombstone, and Remedy describes how to remove the stream's data in that case.
 	Restarted time.Time
 	Remedy    string
 }
@@ -66,8 +66,8 @@ type Reader struct {
 type ErasureOptions struct {
 	// Topic looks up a topic.
 	Topic func(ctx context.Context, name string) (TopicInfo, error)
-	// RequireFeatureLevel waits until every cluster member supports removal records, or returns an error that names one that does
-	// not.
+	// RequireFeatureLevel waits until every cluster member supports removal records, or returns an error that names one
+	// that does not.
 	RequireFeatureLevel func(ctx context.Context) error
 	// CallPeers sends a request to all other nodes.
 	CallPeers peer.Broadcaster
@@ -111,8 +111,8 @@ func NewErasures(r *Retention, o ErasureOptions) *Erasures { return &Erasures{r:
 const (
 	// maxErasuresPerCall limits the number of keys or event IDs in one call.
 	maxErasuresPerCall = 1_000
-	// leaderTimeout is how long a call waits for the leaders of the shards that it needs. leaderRetryInterval is the pause
-	// between attempts.
+	// leaderTimeout is how long a call waits for the leaders of the shards that it needs. leaderRetryInterval is the
+	// pause between attempts.
 	leaderTimeout       = 15 * time.Second
 	leaderRetryInterval = 50 * time.Millisecond
 	// removalTimeout is how long a leader waits for the events to be hidden before it replies that the removal is in

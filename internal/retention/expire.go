@@ -9,9 +9,9 @@ import (
 	"github.com/gesta-db/gesta/internal/shard"
 )
 
-// A trim stops at the first event that must be kept. Beyond it, each topic's expired events are listed in a removal, one
-// whole segment at a time. Each event is examined once, when it is selected. The replicas rewrite a file when that frees
-// enough space.
+// A trim stops at the first event that must be kept. Beyond it, each topic's expired events are listed in a removal,
+// one whole segment at a time. Each event is examined once, when it is selected. The replicas rewrite a file when that
+// frees enough space.
 
 // allowExpiry returns an error if the cluster cannot delete the expired events of the given topics yet, and records
 // that as their reason in the plan.

@@ -14,8 +14,8 @@ import (
 	"github.com/gesta-db/gesta/internal/resource"
 )
 
-// Lineage finds the topics that hold events derived from a topic, including those whose source has since been changed or
-// deleted. It uses the retained versions of the sources, and the IDs of derived events, which identify their inputs.
+// Lineage finds the topics that hold events derived from a topic, including those whose source has since been changed
+// or deleted. It uses the retained versions of the sources, and the IDs of derived events, which identify their inputs.
 type Lineage struct {
 	// Sources returns the source resources, and Topics the names of all topics.
 	Sources func() []resource.Resource

@@ -7,11 +7,12 @@ import (
 	"github.com/gesta-db/gesta/internal/event"
 )
 
-// An action in the outbox is kept until it has an outcome, without a time limit: it blocks the trimming of its segment, and
-// the compaction of the outbox from that segment on. The expired events of other topics are still deleted; see expire.go.
+// An action in the outbox is kept until it has an outcome, without a time limit: it blocks the trimming of its segment,
+// and the compaction of the outbox from that segment on. The expired events of other topics are still deleted; see
+// expire.go.
 
-// outboxPolicy is the policy of the outbox. Delivered actions are kept for a week, so that they can be sent again if the
-// shard of their target is restored.
+// outboxPolicy is the policy of the outbox. Delivered actions are kept for a week, so that they can be sent again if
+// the shard of their target is restored.
 var outboxPolicy = Policy{Newest: true, After: 7 * 24 * time.Hour}
 
 // hasReaders reports whether readers can block the compaction of a topic.

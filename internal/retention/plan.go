@@ -164,7 +164,8 @@ type Blocker struct {
 	Bytes int64  `json:"bytes"`
 	// Topic names the topic whose expired events are blocked. Older releases leave it empty.
 	Topic string `json:"topic,omitempty"`
-	// CompactedTopic is set instead of Topic if the topic's compaction is blocked, in which case the size is not reported.
+	// CompactedTopic is set instead of Topic if the topic's compaction is blocked, in which case the size is not
+	// reported.
 	CompactedTopic string `json:"replaced,omitempty"`
 	// Since is the recorded time of the first blocked event. Until is when the reader's retention hold expires, or zero
 	// if it never does.

@@ -37,12 +37,12 @@ type Options struct {
 	AllowExpiry func(ctx context.Context) error
 	// Readers returns the readers that may not have processed a shard's events up to an offset.
 	Readers func(ctx context.Context, shard uint32, log Log, upTo uint64) ([]LaggingReader, error)
-	// CarryCursor re-appends the state of a cursor stream, so that its earlier events can be deleted. IsOrphanedCursor reports whether
-	// the stream's owner no longer exists.
+	// CarryCursor re-appends the state of a cursor stream, so that its earlier events can be deleted. IsOrphanedCursor
+	// reports whether the stream's owner no longer exists.
 	CarryCursor      func(ctx context.Context, log Log, key string) error
 	IsOrphanedCursor func(key string) bool
-	// DroppedTopics returns the topics that were deleted with their events, and the shards that still have some. TopicClosed
-	// records that a shard has none left.
+	// DroppedTopics returns the topics that were deleted with their events, and the shards that still have some.
+	// TopicClosed records that a shard has none left.
 	DroppedTopics func() map[string][]uint32
 	TopicClosed   func(ctx context.Context, topic string, shard uint32) error
 	// CountActions returns the number of an entity's pending timers and undelivered actions. It may be nil.
@@ -103,8 +103,8 @@ func (w *Worker) wake() {
 // ScheduleRound schedules the next round no later than the given delay.
 func (w *Worker) ScheduleRound(in time.Duration) { w.nextRoundIn = min(w.nextRoundIn, in) }
 
-// policiesAreCurrent reports whether the round's policies still apply. After downtime, a node may have stale policies that
-// would delete too much.
+// policiesAreCurrent reports whether the round's policies still apply. After downtime, a node may have stale policies
+// that would delete too much.
 func (w *Worker) policiesAreCurrent(ctx context.Context) (bool, error) {
 	if err := w.refresh(ctx); err != nil {
 		return false, err

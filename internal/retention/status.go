@@ -16,8 +16,8 @@ type Status struct {
 	// Bytes is the size of the log. Due is the part that will be deleted next.
 	Bytes int64 `json:"bytes,omitempty"`
 	Due   int64 `json:"due,omitempty"`
-	// ClockJumpedAt is when the clock jumped, or zero if it is trusted. Age-based deletion is delayed by the size of the jump
-	// until the time in ClockTrustedAt, or until an operator confirms the clock.
+	// ClockJumpedAt is when the clock jumped, or zero if it is trusted. Age-based deletion is delayed by the size of
+	// the jump until the time in ClockTrustedAt, or until an operator confirms the clock.
 	ClockJumpedAt  time.Time `json:"doubt,omitzero"`
 	ClockTrustedAt time.Time `json:"trusted,omitzero"`
 	// Blockers lists the readers that block deletion.
@@ -105,8 +105,8 @@ func mergeLanes(all []Blocker) (some []Blocker) {
 	return some
 }
 
-// BlockedUsage returns the size of the expired events whose deletion is blocked, and the largest fraction of its retention hold
-// that any reader has used. At 1, events are deleted before the reader has received them.
+// BlockedUsage returns the size of the expired events whose deletion is blocked, and the largest fraction of its
+// retention hold that any reader has used. At 1, events are deleted before the reader has received them.
 func (r *Retention) BlockedUsage() (bytes int64, used float64) {
 	now := r.o.Clock.Now()
 	for _, s := range r.Status() {

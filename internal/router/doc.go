@@ -15,6 +15,6 @@
 //   - A position identifies a point in one or more shards, from which a read can resume. A head is the newest event of
 //     a stream.
 //   - A worker is a function that runs on a shard's leader for one Raft term, and a run is one execution of it. A
-//     [LeaderHandle] is its handle on the shard. Its writes carry a fencing token (event.FencingToken), so they fail once the run is
-//     fenced.
+//     [LeaderHandle] is its handle on the shard. Its writes carry a fencing token (event.FencingToken), so they fail
+//     once the run is fenced.
 package router

@@ -7,8 +7,8 @@ import (
 	"github.com/gesta-db/gesta/internal/event"
 )
 
-// LeaderHandle is a worker's handle on a shard that this node leads, valid for one term. It reads and writes only the local
-// replica. Once it has expired, writes fail with errs.NoLeader and are not applied.
+// LeaderHandle is a worker's handle on a shard that this node leads, valid for one term. It reads and writes only the
+// local replica. Once it has expired, writes fail with errs.NoLeader and are not applied.
 type LeaderHandle struct {
 	Shard uint32
 	Term  uint64

@@ -94,8 +94,8 @@ func (s *Shard) Read(ctx context.Context, spec event.ReadSpec) (event.Reader, er
 	return s.r.o.Transport.Read(ctx, to, s.number, spec)
 }
 
-// LastRemoval is like LeaderHandle.LastRemoval, and returns 0 if no local replica is running. The result is never exact, because
-// an open reader may be served by another node.
+// LastRemoval is like LeaderHandle.LastRemoval, and returns 0 if no local replica is running. The result is never
+// exact, because an open reader may be served by another node.
 func (s *Shard) LastRemoval() (entry uint64, exact bool) {
 	entry, _ = lastRemoval(s.local())
 	return entry, false

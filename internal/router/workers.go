@@ -68,13 +68,13 @@ func (r *run) ended() bool {
 	}
 }
 
-// RegisterWorker registers a worker that runs for every shard that this node leads, each in its own goroutine. It starts once
-// the leader serves appends: immediately for shards that are already led, and again in every later term.
+// RegisterWorker registers a worker that runs for every shard that this node leads, each in its own goroutine. It
+// starts once the leader serves appends: immediately for shards that are already led, and again in every later term.
 //
 // The worker's context is canceled when leadership is lost, before it is transferred, and before the node stops. The
-// worker may then still write its checkpoint through its LeaderHandle. It is given at most a second, after which the LeaderHandle
-// rejects writes. A worker never runs twice concurrently for the same shard. A panic stops only that worker, until the
-// next term.
+// worker may then still write its checkpoint through its LeaderHandle. It is given at most a second, after which the
+// LeaderHandle rejects writes. A worker never runs twice concurrently for the same shard. A panic stops only that
+// worker, until the next term.
 func (r *Router) RegisterWorker(work func(context.Context, LeaderHandle)) {
 	l := &r.leads
 	l.mu.Lock()
@@ -88,8 +88,8 @@ func (r *Router) RegisterWorker(work func(context.Context, LeaderHandle)) {
 	}
 }
 
-// SetLeaderTerm records that the local replica leads a shard in the given term, or no longer leads it if the term is 0. It
-// does not block.
+// SetLeaderTerm records that the local replica leads a shard in the given term, or no longer leads it if the term is 0.
+// It does not block.
 func (r *Router) SetLeaderTerm(shard uint32, replica Replica, number uint64) {
 	l := &r.leads
 	l.mu.Lock()

@@ -35,7 +35,8 @@ func (t anyTypes) FindMessageByURL(url string) (protoreflect.MessageType, error)
 	return found, err
 }
 
-// opaqueTypes is like anyTypes, but resolves unknown types to opaqueType. It is for messages that wrapUnknown has changed.
+// opaqueTypes is like anyTypes, but resolves unknown types to opaqueType. It is for messages that wrapUnknown has
+// changed.
 type opaqueTypes struct{ anyTypes }
 
 // FindMessageByURL returns the message type that an Any's type URL names, or opaqueType.
@@ -46,8 +47,8 @@ func (t opaqueTypes) FindMessageByURL(url string) (protoreflect.MessageType, err
 	return opaqueType()
 }
 
-// opaqueType returns a message type with a single bytes field. Its JSON name, "@value", cannot be mistaken for a field of
-// the unknown type.
+// opaqueType returns a message type with a single bytes field. Its JSON name, "@value", cannot be mistaken for a field
+// of the unknown type.
 var opaqueType = sync.OnceValues(func() (protoreflect.MessageType, error) {
 	file, err := protodesc.NewFile(&descriptorpb.FileDescriptorProto{
 		Name: new("opaque.proto"),

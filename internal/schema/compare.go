@@ -56,8 +56,8 @@ type comparison struct {
 	// results holds the first change of each pair of terms, or nothing if the pair is compatible. A pair counts as
 	// compatible while it is being compared, which ends the recursion for recursive schemas.
 	results map[string][]Change
-	// compatible lists the keys of the compatible pairs in order. If a pair turns out to be incompatible, those after it
-	// may have relied on it and are forgotten.
+	// compatible lists the keys of the compatible pairs in order. If a pair turns out to be incompatible, those after
+	// it may have relied on it and are forgotten.
 	compatible []string
 	empty      map[string]bool
 }
@@ -100,7 +100,8 @@ func compareJSON(was, now *JSON, mode compareMode) []Change {
 
 func change(path, was, now string) []Change { return []Change{{Field: path, Old: was, New: now}} }
 
-// compare returns no changes only if all values of was are in now. The result is meaningless once the meter is exhausted.
+// compare returns no changes only if all values of was are in now. The result is meaningless once the meter is
+// exhausted.
 func (c *comparison) compare(path string, was, now term) []Change {
 	if c.depth > maxApplyDepth {
 		c.remaining = -1

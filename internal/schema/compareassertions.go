@@ -83,8 +83,8 @@ func (c *comparison) impliesNumber(was term, k *class, keyword string) bool {
 		was.has(func(o *class) bool { return o.MultipleOf != nil && new(big.Rat).Quo(o.MultipleOf, value).IsInt() })
 }
 
-// bound is a lower bound of a number. An upper bound is stored as a lower bound of the negated number. A nil value means
-// that there is no bound.
+// bound is a lower bound of a number. An upper bound is stored as a lower bound of the negated number. A nil value
+// means that there is no bound.
 type bound struct {
 	value     *big.Rat
 	exclusive bool

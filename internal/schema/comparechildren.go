@@ -93,8 +93,8 @@ func (c *comparison) assumedAbsent(was term, mentioned map[string]bool, name str
 	return c.mode != compareExact && !mentioned[name] && len(c.field(was, name, oldSide).classes) == 0
 }
 
-// differInOptionalTag reports whether two alternatives of a tagged union are disjoint although their tag is optional, as
-// generators write it for a tag with a default. An object without the tag then lacks a field that other requires.
+// differInOptionalTag reports whether two alternatives of a tagged union are disjoint although their tag is optional,
+// as generators write it for a tag with a default. An object without the tag then lacks a field that other requires.
 func (c *comparison) differInOptionalTag(t, other term) bool {
 	if c.mode == compareExact || t.kinds&other.kinds != isObject || !other.has(func(k *class) bool {
 		return slices.ContainsFunc(sorted(c.declared([]*class{k})), func(name string) bool {

@@ -16,7 +16,8 @@ type term struct {
 	excluded []*class
 	// open lists the unions of the classes for which no alternative has been chosen.
 	open []*union
-	// enclosing holds the classes that the term is an alternative or a branch of. They only determine which fields are declared.
+	// enclosing holds the classes that the term is an alternative or a branch of. They only determine which fields are
+	// declared.
 	enclosing []*class
 }
 

@@ -170,8 +170,8 @@ func (r *fastRule) addEnum(list []any) bool {
 	return true
 }
 
-// conservativeBound converts a bound to a float. Unless the bound compares exactly as a float, it is moved by a margin in the given
-// direction: 1 for a minimum, and -1 for a maximum.
+// conservativeBound converts a bound to a float. Unless the bound compares exactly as a float, it is moved by a margin
+// in the given direction: 1 for a minimum, and -1 for a maximum.
 func conservativeBound(bound *big.Rat, direction float64) float64 {
 	f, _ := bound.Float64()
 	if math.IsInf(f, 0) {

@@ -226,8 +226,8 @@ func (s *slot) checkPacked(b []byte) *Violation {
 	return nil
 }
 
-// maxUnprunedBytes is the size up to which Subset keeps whole files. Small schemas thus have the same descriptors in all
-// releases, and applying them again after an upgrade changes nothing.
+// maxUnprunedBytes is the size up to which Subset keeps whole files. Small schemas thus have the same descriptors in
+// all releases, and applying them again after an upgrade changes nothing.
 const maxUnprunedBytes = 8 << 10
 
 // Subset returns a canonical descriptor set that contains only the file of the named message and its imports. If those

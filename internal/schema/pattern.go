@@ -72,8 +72,8 @@ func (m *meter) patternSize(source string) (int, error) {
 	return cost.RegexpSize(translated)
 }
 
-// extractLookarounds compiles the lookarounds in re, and leaves empty capture groups in their place. If backward is set,
-// it also reverses re.
+// extractLookarounds compiles the lookarounds in re, and leaves empty capture groups in their place. If backward is
+// set, it also reverses re.
 func (p *ecmaPattern) extractLookarounds(re *syntax.Regexp, backward bool) (err error) {
 	switch {
 	case re.Name == backreferenceGroup:

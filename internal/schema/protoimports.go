@@ -15,8 +15,8 @@ type ProtoSource struct {
 	Path, Text string
 }
 
-// ProtoSources returns a .proto file and all imports that it can find, by import path. name is relative to dir, and read
-// returns the file at a path. Paths use forward slashes. An import is searched for in this order:
+// ProtoSources returns a .proto file and all imports that it can find, by import path. name is relative to dir, and
+// read returns the file at a path. Paths use forward slashes. An import is searched for in this order:
 //
 //  1. The module root, if the file's directory ends with its package, as in proto/shop/v1 for shop.v1.
 //  2. dir.

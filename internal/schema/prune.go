@@ -127,8 +127,8 @@ func (s *selection) addContentsOfAny() {
 	}
 }
 
-// prune reduces the result of describe to the definitions that a message needs. It also removes services, custom options
-// and comments.
+// prune reduces the result of describe to the definitions that a message needs. It also removes services, custom
+// options and comments.
 func prune(description []byte, message protoreflect.FullName) ([]byte, error) {
 	set, err := Parse(description)
 	if err != nil {

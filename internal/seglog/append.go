@@ -123,8 +123,8 @@ func (l *Log) padToPage(at int64) []byte {
 	return padded
 }
 
-// clearMaxLostIndexIfPassed clears the lost index once the log has grown past the highest index that a truncated batch may have
-// held.
+// clearMaxLostIndexIfPassed clears the lost index once the log has grown past the highest index that a truncated batch
+// may have held.
 func (l *Log) clearMaxLostIndexIfPassed() {
 	if l.tail.last >= l.maxLostIndex {
 		l.maxLostIndex = 0

@@ -68,8 +68,8 @@ func errRemoved(index uint64) error {
 	return errs.New(errs.Trimmed, "seglog: entry %d was removed by compaction", index)
 }
 
-// NextRetained returns the first index at or after i whose entry compaction has not removed, or Last()+1 if there is none.
-// It skips removed ranges without reading each entry.
+// NextRetained returns the first index at or after i whose entry compaction has not removed, or Last()+1 if there is
+// none. It skips removed ranges without reading each entry.
 func (ss *segmentSet) NextRetained(i uint64) (uint64, error) {
 	for i <= ss.Last() {
 		s, _, err := ss.acquireSegment(i)

@@ -29,8 +29,8 @@ type Options struct {
 	// errs.Corrupt. The lost entries may have been acknowledged and committed. The caller must be able to fetch them
 	// elsewhere, and must distrust its log up to Truncation.HighestIndex.
 	Salvage bool
-	// StartSegment makes Open ignore the segments before the one that starts at this index. They may be corrupt or missing,
-	// and are left unchanged.
+	// StartSegment makes Open ignore the segments before the one that starts at this index. They may be corrupt or
+	// missing, and are left unchanged.
 	StartSegment uint64
 	// Salt returns the random salt of each new segment. If it is nil, crypto/rand is used. Simulations set it for
 	// determinism.

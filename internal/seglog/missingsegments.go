@@ -78,8 +78,8 @@ func checkOne(o *Options, name string, next *header) (header, error) {
 	return f.head, err
 }
 
-// FillGap moves a sealed segment from directory from into a gap. The log must not be open, and the caller must have synced
-// and fully verified the file. FillGap returns errs.Invalid if the segment does not match the gap.
+// FillGap moves a sealed segment from directory from into a gap. The log must not be open, and the caller must have
+// synced and fully verified the file. FillGap returns errs.Invalid if the segment does not match the gap.
 func FillGap(o Options, g Gap, from string) error {
 	in := o
 	in.Dir = from

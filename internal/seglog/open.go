@@ -20,8 +20,9 @@ type Truncation struct {
 // Recovery is the result of the crash recovery in Open.
 type Recovery struct {
 	Truncation *Truncation // nil unless this Open truncated a batch
-	// MaxLostIndex is the highest index that a batch truncated by this or an earlier Open may have held, or 0 if that is not
-	// above Last(). It is stored in the log until the log grows past it, and increases with every further truncation.
+	// MaxLostIndex is the highest index that a batch truncated by this or an earlier Open may have held, or 0 if that
+	// is not above Last(). It is stored in the log until the log grows past it, and increases with every further
+	// truncation.
 	MaxLostIndex uint64
 	// AtTruncation is set if nothing has been written since this or an earlier Open truncated a batch.
 	AtTruncation bool
@@ -204,8 +205,8 @@ func commitOf(full []*segment, t *tail) uint64 {
 	return commit
 }
 
-// recover truncates a torn last batch, if there is one. It overwrites the batch header with a truncation marker first, so that
-// the truncation is known for as long as any of the batch remains.
+// recover truncates a torn last batch, if there is one. It overwrites the batch header with a truncation marker first,
+// so that the truncation is known for as long as any of the batch remains.
 func (l *Log) recover(sc *scan) (*Truncation, error) {
 	if sc.stop == nil {
 		return nil, nil
@@ -235,15 +236,15 @@ func (s *scan) truncation() *Truncation {
 	return c
 }
 
-// writeTruncationMarker writes a truncation marker in place of the truncated batch, so that the lost index survives a crash before the caller has
-// acted on it.
+// writeTruncationMarker writes a truncation marker in place of the truncated batch, so that the lost index survives a
+// crash before the caller has acted on it.
 func (l *Log) writeTruncationMarker(highest uint64) error {
 	l.raiseMaxLostIndex(highest)
 	return l.write(batchTruncation, nil, nil, 0, l.maxLostIndex)
 }
 
-// raiseMaxLostIndex raises the lost index after a truncation. The lost index increases with every truncation, however small, so that a
-// caller that crashed before acting on one can tell that it happened.
+// raiseMaxLostIndex raises the lost index after a truncation. The lost index increases with every truncation, however
+// small, so that a caller that crashed before acting on one can tell that it happened.
 func (l *Log) raiseMaxLostIndex(highest uint64) {
 	if l.maxLostIndex > 0 {
 		highest = max(highest, l.maxLostIndex+1)

@@ -57,9 +57,9 @@ func writeZeros(f vfs.File, from, to int64) error {
 	return nil
 }
 
-// Preallocate creates the next segment's file, zero-filled to its full size and durable, so that appends only overwrite. It
-// can take as long as writing a segment. Call it after each roll, concurrently with Append. It does nothing if the file
-// exists. A failure (errs.NoSpace or errs.Unavailable) leaves the log unchanged.
+// Preallocate creates the next segment's file, zero-filled to its full size and durable, so that appends only
+// overwrite. It can take as long as writing a segment. Call it after each roll, concurrently with Append. It does
+// nothing if the file exists. A failure (errs.NoSpace or errs.Unavailable) leaves the log unchanged.
 func (l *Log) Preallocate() error {
 	if err := l.usable(); err != nil {
 		return err
@@ -83,7 +83,8 @@ func (l *Log) Preallocate() error {
 	return nil
 }
 
-// ensureSpare ensures that the next segment's file exists with at least size bytes. The caller must hold l.preallocating.
+// ensureSpare ensures that the next segment's file exists with at least size bytes. The caller must hold
+// l.preallocating.
 func (l *Log) ensureSpare(size int64) error {
 	if l.next == nil {
 		s, err := makeSpare(l.o.FS, filepath.Join(l.o.Dir, spareName))

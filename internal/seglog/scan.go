@@ -219,7 +219,8 @@ func (w *readBuffer) entry(f *file, shard, index uint64, pos, end, ahead, limit 
 	return e, nil, nil
 }
 
-// classifyTrailingBytes decides whether the bytes after the last valid batch are free space, a torn write or corruption.
+// classifyTrailingBytes decides whether the bytes after the last valid batch are free space, a torn write or
+// corruption.
 func (s *scan) classifyTrailingBytes() {
 	t := s.tail
 	s.findDataEnd()

@@ -23,8 +23,8 @@ func Describe(o Options, first uint64) (Segment, error) {
 }
 
 // VerifySealed reads and verifies a whole sealed segment file in o.Dir, and describes it. The file can have any name,
-// and may or may not belong to an open log. throttle, if not nil, is called with the number of bytes read and can abort the
-// check with an error. A corrupt or unsealed segment is reported as errs.Corrupt.
+// and may or may not belong to an open log. throttle, if not nil, is called with the number of bytes read and can abort
+// the check with an error. A corrupt or unsealed segment is reported as errs.Corrupt.
 func VerifySealed(o Options, first uint64, file string, throttle func(bytes int) error) (Segment, error) {
 	return VisitSealed(o, first, file, func(e Entry) error {
 		if throttle == nil {

@@ -92,8 +92,8 @@ func (ss *segmentSet) Bytes() int64 {
 	return s.bytes + s.active.end
 }
 
-// SealedBefore returns the first index of the segment n positions before the active one, or of an older segment if earlier
-// ones are unsealed. All entries before it are committed and sealed. The call is cheap.
+// SealedBefore returns the first index of the segment n positions before the active one, or of an older segment if
+// earlier ones are unsealed. All entries before it are committed and sealed. The call is cheap.
 func (ss *segmentSet) SealedBefore(n int) uint64 {
 	s := ss.state.Load()
 	i := max(len(s.full)-n, 0)

@@ -20,9 +20,9 @@ func (o *Options) skipBeforeStart(names []string) ([]string, error) {
 	return names, nil
 }
 
-// DropSkipped removes the segments that Open skipped because of Options.StartSegment, and durably records the new first index.
-// It removes the files first, because a corrupt one would fail the next Open. A crash in between leaves a gap that is
-// detected again; see Gaps.
+// DropSkipped removes the segments that Open skipped because of Options.StartSegment, and durably records the new first
+// index. It removes the files first, because a corrupt one would fail the next Open. A crash in between leaves a gap
+// that is detected again; see Gaps.
 func (l *Log) DropSkipped() error {
 	l.writing.Lock()
 	defer l.writing.Unlock()

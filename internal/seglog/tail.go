@@ -59,8 +59,9 @@ func (t *tail) requiredSize(entries []Entry) int64 {
 	return alignPage(need + growthStep(t.head.segmentBytes))
 }
 
-// encode encodes the next batch, overwriting b. digests holds the result of Entry.digest for each entry. markerIndex is the
-// batch header's extra value: the lost index for batchTruncation, the log's new first index for batchTrim, and otherwise 0.
+// encode encodes the next batch, overwriting b. digests holds the result of Entry.digest for each entry. markerIndex is
+// the batch header's extra value: the lost index for batchTruncation, the log's new first index for batchTrim, and
+// otherwise 0.
 func (t *tail) encode(b []byte, kind uint8, entries []Entry, digests []uint32, commit, markerIndex uint64) []byte {
 	b = append(b[:0], zeros[:batchHeader]...)
 	for i := range entries {

@@ -32,8 +32,9 @@ func (s *Stepped) BackupLog() BackupLog {
 	return BackupLog{log: s.disk.Log, ix: s.ix, files: logOptions(s.cfg, s.fs, s.dir, nil), read: runDirectly}
 }
 
-// WaitProposalsApplied waits until every entry that this replica proposed before the call is applied, and returns the applied index.
-// It fails unless the replica still leads in term, because a follower's barrier covers only committed entries.
+// WaitProposalsApplied waits until every entry that this replica proposed before the call is applied, and returns the
+// applied index. It fails unless the replica still leads in term, because a follower's barrier covers only committed
+// entries.
 func (s *Shard) WaitProposalsApplied(ctx context.Context, term uint64) (applied uint64, err error) {
 	if err := s.barrierWithTimeout(ctx); err != nil {
 		return 0, err

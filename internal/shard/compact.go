@@ -29,8 +29,8 @@ type compactionTask struct {
 	list    *event.RemovalList // the events to drop
 }
 
-// nextCompaction returns the oldest segment to compact, or false if there is none. shouldCompact reports whether dropping a
-// list of events justifies rewriting the segment.
+// nextCompaction returns the oldest segment to compact, or false if there is none. shouldCompact reports whether
+// dropping a list of events justifies rewriting the segment.
 //
 // The removal record must be in a sealed segment on this replica, and with it the events that supersede the removed
 // ones. An unsealed entry can still be truncated, which would lose both the old and the new events.

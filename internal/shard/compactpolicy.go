@@ -57,8 +57,8 @@ func (k *maintainer) deleteTrimmed(before uint64) {
 	k.wake()
 }
 
-// compact rewrites the segments that contain removed events and for which shouldCompact returns true. A failure is logged, and
-// that segment is skipped until the next call.
+// compact rewrites the segments that contain removed events and for which shouldCompact returns true. A failure is
+// logged, and that segment is skipped until the next call.
 func (k *maintainer) compact(shouldCompact func(seglog.Segment, *event.RemovalList) bool) {
 	k.compactMu.Lock()
 	defer k.compactMu.Unlock()
@@ -147,8 +147,9 @@ func (k *maintainer) compactionPolicy() func(seglog.Segment, *event.RemovalList)
 }
 
 // maxHoldTime limits how long compaction is delayed for the sake of deduplication. A removal can ask (with
-// event.RemovalList.Hold) that its events stay in the segment file during the deduplication window, so that a late retry of
-// their append is still recognized as a duplicate. If the window is longer than this, they are compacted away sooner.
+// event.RemovalList.Hold) that its events stay in the segment file during the deduplication window, so that a late
+// retry of their append is still recognized as a duplicate. If the window is longer than this, they are compacted away
+// sooner.
 const maxHoldTime = 24 * time.Hour
 
 // recentSegments is the number of segments before the active one to which followerGracePeriod applies.
@@ -165,8 +166,8 @@ func (k *maintainer) pendingFor(segment uint64) time.Duration {
 	return time.Since(k.firstConsidered[segment])
 }
 
-// throttle is called as compaction reads bytes. While appends are running, it sleeps most of the time, to leave them the
-// disk and CPU. It returns an error if the shard is being closed.
+// throttle is called as compaction reads bytes. While appends are running, it sleeps most of the time, to leave them
+// the disk and CPU. It returns an error if the shard is being closed.
 func (k *maintainer) throttle(bytes int) error {
 	if k.bytesSincePause += bytes; k.bytesSincePause < throttleBytes {
 		return nil

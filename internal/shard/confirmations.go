@@ -131,7 +131,8 @@ func (c *confirmations) failReplies(first int, err error) {
 	c.replies = c.replies[:first]
 }
 
-// requestCommitIndex starts a round in which this follower asks the leader for the commit index, on behalf of the barriers qs.
+// requestCommitIndex starts a round in which this follower asks the leader for the commit index, on behalf of the
+// barriers qs.
 func (c *confirmations) requestCommitIndex(qs []*readBarrier) {
 	for _, q := range qs {
 		c.followerBarriers = append(c.followerBarriers, &followerBarrier{query: q, confirm: c.confirm + 1})

@@ -31,20 +31,20 @@ type Config struct {
 	Lineage *Lineage
 	// Salt returns the random salt of each segment file. If nil, the system's random source is used.
 	Salt func() uint64
-	// CatchUpSegments is the number of segments before the active one that are still replicated as entries instead of files. It
-	// defaults to 4.
+	// CatchUpSegments is the number of segments before the active one that are still replicated as entries instead of
+	// files. It defaults to 4.
 	CatchUpSegments int
 	// Salvage lets a replica in a group of several voters open even if its last segment has corruption that a power
 	// failure cannot explain. The segment is truncated there, and the replica restricts its voting until it has caught
 	// up past the entries that it may have lost.
 	Salvage bool
-	// TopicUsed reports whether the cluster's metadata marks a topic as having events. MarkTopicsUsed sets that mark, before a topic's
-	// first event is written to this shard; it may be slow, and if it fails, nothing is written. If they are nil,
-	// topics are not checked.
+	// TopicUsed reports whether the cluster's metadata marks a topic as having events. MarkTopicsUsed sets that mark,
+	// before a topic's first event is written to this shard; it may be slow, and if it fails, nothing is written. If
+	// they are nil, topics are not checked.
 	TopicUsed      func(topic []byte) bool
 	MarkTopicsUsed func(topics []string) error
-	// CheckSchemas validates a commit against the registered schemas. It uses a schema version at least as new as its second
-	// argument, and waits for that version if necessary. If nil, commits are not checked.
+	// CheckSchemas validates a commit against the registered schemas. It uses a schema version at least as new as its
+	// second argument, and waits for that version if necessary. If nil, commits are not checked.
 	CheckSchemas func(c *event.Commit, minSchemas uint64) (event.SchemaCheck, error)
 	// Shared reports whether other shards on this node are busy too. It may be nil.
 	Shared func() bool

@@ -12,8 +12,8 @@ import (
 	"github.com/gesta-db/gesta/internal/seglog"
 )
 
-// EntryDecoder decodes a shard's entries one after another, and checks that each continues the previous one. It is the one
-// place that knows the structure of an entry, and is used when applying entries, at startup and by offline checks.
+// EntryDecoder decodes a shard's entries one after another, and checks that each continues the previous one. It is the
+// one place that knows the structure of an entry, and is used when applying entries, at startup and by offline checks.
 type EntryDecoder struct {
 	Shard uint32
 	// LastOffset and LastTime are the last offset and the recorded time of the previous entry. Entry advances them.

@@ -5,9 +5,9 @@ import (
 	"github.com/gesta-db/gesta/internal/replica"
 )
 
-// DeleteReplica deletes the log and the index of a closed shard whose group has dropped this replica, to reclaim disk space.
-// Its Raft vote is preserved, and if it returns, it does not participate until it has caught up; see package replica.
-// DeleteReplica returns false if there was nothing to delete.
+// DeleteReplica deletes the log and the index of a closed shard whose group has dropped this replica, to reclaim disk
+// space. Its Raft vote is preserved, and if it returns, it does not participate until it has caught up; see package
+// replica. DeleteReplica returns false if there was nothing to delete.
 func DeleteReplica(o Options) (bool, error) {
 	if err := finishInstall(o.Config, o.FS, o.Dir); err != nil {
 		return false, err

@@ -7,9 +7,9 @@ import (
 	"github.com/gesta-db/gesta/internal/index"
 )
 
-// Deleting a topic with its events first records its newest offset in a removal record (event.TopicRemoval.DeletedUpTo). Its index
-// entries up to that offset are then ignored, so its streams are empty and their IDs can be reused. The events
-// themselves are removed afterward, like any others.
+// Deleting a topic with its events first records its newest offset in a removal record
+// (event.TopicRemoval.DeletedUpTo). Its index entries up to that offset are then ignored, so its streams are empty and
+// their IDs can be reused. The events themselves are removed afterward, like any others.
 
 // liveHead returns the stream head h, or an empty head if h has expired or was written before its topic was deleted.
 func (l *removalView) liveHead(topic []byte, h index.Head) index.Head {

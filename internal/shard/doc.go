@@ -15,20 +15,21 @@
 //   - A snapshot (State in identifiers) is an entity's state, stored with an event. It is unrelated to a Raft snapshot.
 //   - System topics hold Gesta's own data, such as subscription cursors.
 //   - A segment is one file of the log, identified by its first entry index. A full segment is sealed: it becomes
-//     immutable and gets an index table on disk. Unsealed segments are indexed in memory. A [SealedSegment] describes a sealed
-//     segment's file to other replicas.
+//     immutable and gets an index table on disk. Unsealed segments are indexed in memory. A [SealedSegment] describes a
+//     sealed segment's file to other replicas.
 //   - A task is an append being processed. The resolver performs its disk lookups.
 //   - A read barrier waits until all acknowledged writes are applied locally. A confirmation round is a Raft
 //     ReadIndex request, which proves that the leader is still the leader.
 //   - A removal record is a log entry that deletes events. A trim deletes whole segments from the start of the log.
 //     Other removed events are hidden from readers at once, and stay in their file until compaction rewrites it. An
-//     erasure is a removal whose files must be rewritten soon. A removal list (event.RemovalList) holds the offsets of all removed
-//     events of one segment.
+//     erasure is a removal whose files must be rewritten soon. A removal list (event.RemovalList) holds the offsets of
+//     all removed events of one segment.
 //   - A segment's generation is the index of the removal record for which it was last compacted, or 0. The index has an
 //     unrelated generation, a counter that changes when data moves from memory to its tables.
 //   - A history is one line of descent of the log, with a random ID that client positions carry. A forced recovery or a
 //     restore forks a new history; see [Lineage].
-//   - A replica has a voting restriction if it may have lost entries that it acknowledged; see replica.VotingRestriction.
+//   - A replica has a voting restriction if it may have lost entries that it acknowledged; see
+//     replica.VotingRestriction.
 //
 // # Guarantees
 //
@@ -81,11 +82,11 @@
 //
 // # Catching up from segments
 //
-// A replica that is far behind is offered a [Manifest] of the leader's sealed segments (see Options.OnSnapshotOffer). Its host
-// runs [Fetch] while the shard is open, closes the shard, runs [Install], reopens the shard, and calls ReportSnapshot
-// on the leader's shard. Fetched files are fully verified before they receive a segment's name, are durable before
-// anything depends on them, and are never fetched twice. install.go explains why Install is crash-safe. Package replica
-// explains why the rest of the old log can be discarded.
+// A replica that is far behind is offered a [Manifest] of the leader's sealed segments (see Options.OnSnapshotOffer).
+// Its host runs [Fetch] while the shard is open, closes the shard, runs [Install], reopens the shard, and calls
+// ReportSnapshot on the leader's shard. Fetched files are fully verified before they receive a segment's name, are
+// durable before anything depends on them, and are never fetched twice. install.go explains why Install is crash-safe.
+// Package replica explains why the rest of the old log can be discarded.
 //
 // # Entry format
 //

@@ -10,9 +10,9 @@ import (
 )
 
 // An expiry deletes a topic's oldest events from segments that cannot be trimmed, because other events in or before
-// them are retained. One removal record lists the events, and advances the topic's event.TopicRemoval.ExpiredUpTo and RevisionFloor. For
-// that topic, the effect is that of a trim: streams without later events are empty, and reads that would miss events
-// fail.
+// them are retained. One removal record lists the events, and advances the topic's event.TopicRemoval.ExpiredUpTo and
+// RevisionFloor. For that topic, the effect is that of a trim: streams without later events are empty, and reads that
+// would miss events fail.
 
 // SelectExpired adds to a selection all events that the given topics have in a sealed segment. Their events in earlier
 // segments must be removed or selected already.
@@ -89,8 +89,8 @@ func (s *Shard) selectTopicIn(x *Selection, segment uint64, topic []byte) (newes
 	return newest, err
 }
 
-// withExpiry returns topicRemovals extended by the selection's expired events in the given segments, as the shard's next
-// expiry.
+// withExpiry returns topicRemovals extended by the selection's expired events in the given segments, as the shard's
+// next expiry.
 func (x *Selection) withExpiry(topicRemovals []event.TopicRemoval, segments []uint64) []event.TopicRemoval {
 	var expired []event.TopicRemoval
 	for _, segment := range segments {

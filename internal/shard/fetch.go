@@ -175,8 +175,8 @@ func (f *FetchOptions) fetchFrom(ctx context.Context, src Source, in string, p *
 	return err
 }
 
-// dropCache evicts a stored and verified segment from the page cache, so that a long catch-up does not displace the data
-// that clients read.
+// dropCache evicts a stored and verified segment from the page cache, so that a long catch-up does not displace the
+// data that clients read.
 func (f *FetchOptions) dropCache(path string) {
 	if file, err := f.FS.Open(path); err == nil {
 		vfs.DropCache(file)

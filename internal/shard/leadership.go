@@ -14,8 +14,8 @@ func (c *Core) leaderTerm() uint64 {
 	return c.rep.Status().Term
 }
 
-// checkFencingToken rejects an append whose fencing token (event.FencingToken) is no longer valid, because it was issued in another
-// leader term or its worker has stopped.
+// checkFencingToken rejects an append whose fencing token (event.FencingToken) is no longer valid, because it was
+// issued in another leader term or its worker has stopped.
 func (c *Core) checkFencingToken(t *task) error {
 	if t.call.FencingToken == nil || t.call.FencingToken.ValidIn(c.leaderTerm()) {
 		return nil
@@ -24,8 +24,8 @@ func (c *Core) checkFencingToken(t *task) error {
 		t.call.FencingToken.Term, c.cfg.Number)
 }
 
-// failFencedAppends fails the queued appends whose fencing token (event.FencingToken) is no longer valid. No later leader
-// may accept them.
+// failFencedAppends fails the queued appends whose fencing token (event.FencingToken) is no longer valid. No later
+// leader may accept them.
 func (c *Core) failFencedAppends() {
 	c.queue = slices.DeleteFunc(c.queue, func(t *task) bool {
 		err := c.checkFencingToken(t)

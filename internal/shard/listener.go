@@ -13,8 +13,8 @@ type Listener struct {
 	Loading func(done, of int, since time.Duration)
 	// Truncated reports that a possibly incomplete last batch was truncated during startup.
 	Truncated func(seglog.Truncation)
-	// OnCorruption reports corruption that a read or an append ran into. The caller received the same error, with the code
-	// corrupt. The same corruption is reported every time it is encountered.
+	// OnCorruption reports corruption that a read or an append ran into. The caller received the same error, with the
+	// code corrupt. The same corruption is reported every time it is encountered.
 	OnCorruption func(error)
 	// Stopped reports that the shard has stopped because of an error.
 	Stopped func(error)

@@ -372,9 +372,9 @@ func (l *loader) isStreamStart(p index.Posting) (bool, error) {
 	return v.Begins, err
 }
 
-// loadFromStreamStart continues a load for a stream that starts above revision 1. A snapshot stored there represents all earlier
-// history, so it is used regardless of the accepted types: the events alone would yield a different state. If the
-// earlier events were removed instead, the load fails.
+// loadFromStreamStart continues a load for a stream that starts above revision 1. A snapshot stored there represents
+// all earlier history, so it is used regardless of the accepted types: the events alone would yield a different state.
+// If the earlier events were removed instead, the load fails.
 func (l *loader) loadFromStreamStart(p index.Posting) error {
 	first := p.Revision
 	if begins, err := l.isStreamStart(p); err != nil || !begins {

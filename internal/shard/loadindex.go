@@ -15,8 +15,8 @@ import (
 	"github.com/gesta-db/gesta/internal/seglog"
 )
 
-// loadedShard is the result of opening a shard's directory: the log, an index that is up to date with it, and the position
-// at which both end.
+// loadedShard is the result of opening a shard's directory: the log, an index that is up to date with it, and the
+// position at which both end.
 type loadedShard struct {
 	disk       *replica.Disk
 	index      *index.Index

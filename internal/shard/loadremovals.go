@@ -135,9 +135,9 @@ func preludeFrom(log *seglog.Log, entry uint64) (p event.Prelude, found bool, er
 	}
 }
 
-// removalInfoOf returns the generation and the original end (offset and time) of a compacted segment, whose remaining entries
-// f has decoded. The segment's last events may have been removed, so its end offset comes from the next entry. That is
-// at the latest its removal record, which may also be the segment's own last entry.
+// removalInfoOf returns the generation and the original end (offset and time) of a compacted segment, whose remaining
+// entries f has decoded. The segment's last events may have been removed, so its end offset comes from the next entry.
+// That is at the latest its removal record, which may also be the segment's own last entry.
 func removalInfoOf(log *seglog.Log, s seglog.Segment, f *EntryDecoder) (index.RemovalInfo, error) {
 	removalInfo := index.RemovalInfo{Generation: s.Generation, EndOffset: f.LastOffset, EndTime: f.LastTime}
 	p, found, err := preludeFrom(log, s.Last+1)

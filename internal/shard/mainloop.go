@@ -178,8 +178,8 @@ func (l *mainLoop) publish() {
 	})
 }
 
-// reportLeadership calls Options.OnLeadership when the term in which this replica leads changes. Term 0 means that it is not the
-// leader.
+// reportLeadership calls Options.OnLeadership when the term in which this replica leads changes. Term 0 means that it
+// is not the leader.
 func (l *mainLoop) reportLeadership(term uint64) {
 	if term == l.reportedTerm {
 		return
@@ -190,8 +190,8 @@ func (l *mainLoop) reportLeadership(term uint64) {
 	}
 }
 
-// halt stops the shard permanently, and fails every pending request with reason. The outcome of entries in flight becomes
-// unknown.
+// halt stops the shard permanently, and fails every pending request with reason. The outcome of entries in flight
+// becomes unknown.
 func (l *mainLoop) halt(reason error) {
 	in, first := l.mail.close(reason)
 	if !first {

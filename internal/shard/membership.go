@@ -26,7 +26,8 @@ func (s *Shard) Unreachable(id uint64) {
 	s.mail.post(func(in *inbox) { in.calls = append(in.calls, func(r *replica.Replica) { r.Unreachable(id) }) })
 }
 
-// runOnLoop runs f on the main loop, which owns the Raft replica, and returns its result. It fails if the shard has stopped.
+// runOnLoop runs f on the main loop, which owns the Raft replica, and returns its result. It fails if the shard has
+// stopped.
 func (s *Shard) runOnLoop(f func(*replica.Replica) error) error {
 	done := make(chan error, 1)
 	s.mail.post(func(in *inbox) { in.calls = append(in.calls, func(r *replica.Replica) { done <- f(r) }) })

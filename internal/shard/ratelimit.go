@@ -8,8 +8,8 @@ import (
 	"github.com/gesta-db/gesta/internal/base/retry"
 )
 
-// NewRateLimiter returns a rate limiter with a fixed rate, shared by all its users. Unused capacity accumulates for at most a
-// quarter of a second. A rate of 0 or less means no limit.
+// NewRateLimiter returns a rate limiter with a fixed rate, shared by all its users. Unused capacity accumulates for at
+// most a quarter of a second. A rate of 0 or less means no limit.
 func NewRateLimiter(bytesPerSecond int64) RateLimiter {
 	if bytesPerSecond <= 0 {
 		return nil

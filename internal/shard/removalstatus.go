@@ -44,8 +44,8 @@ func (s *Shard) RemovalStatus() RemovalStatus {
 	return r
 }
 
-// PendingRemovals reports why removed events may still be in the files. open is set if compaction must wait, because the
-// newest removal record is in a segment that is not sealed yet. erases is set if any erasure is outstanding.
+// PendingRemovals reports why removed events may still be in the files. open is set if compaction must wait, because
+// the newest removal record is in a segment that is not sealed yet. erases is set if any erasure is outstanding.
 func (s *store) PendingRemovals() (open, erases bool) {
 	l := s.removed.load()
 	return len(l.hidden) > 0 && l.at >= s.disk.Log.SealedBefore(0), len(l.erasing) > 0

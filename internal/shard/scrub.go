@@ -44,8 +44,9 @@ type ScrubOptions struct {
 	// Interval is the pause between two scans of all segments.
 	Interval time.Duration
 	Logger   *slog.Logger
-	// Repaired, if set, is called after a segment has been replaced. OnCorruption, if set, is called with an errs.Corrupt
-	// error, including file and offset, if no replica has an intact copy or if replicas differ despite valid checksums.
+	// Repaired, if set, is called after a segment has been replaced. OnCorruption, if set, is called with an
+	// errs.Corrupt error, including file and offset, if no replica has an intact copy or if replicas differ despite
+	// valid checksums.
 	Repaired     func(first uint64)
 	OnCorruption func(error)
 }

@@ -12,14 +12,14 @@ type SegmentStats struct {
 	Segment uint64
 	// Generation is the entry index of the removal record for which the file was last compacted, or 0.
 	Generation uint64
-	// HiddenRemoval is the entry index of the newest removal record whose events are still in the sealed segment's file, or 0
-	// if there is none.
+	// HiddenRemoval is the entry index of the newest removal record whose events are still in the sealed segment's
+	// file, or 0 if there is none.
 	HiddenRemoval uint64
 	// FirstOffset and LastOffset are the offsets of the first and last event. In a part without events, LastOffset
 	// is that of the preceding event.
 	FirstOffset, LastOffset uint64
-	// FirstTime and LastTime are the recorded times of the first and last event in Unix nanoseconds, or 0 if there are no
-	// events.
+	// FirstTime and LastTime are the recorded times of the first and last event in Unix nanoseconds, or 0 if there are
+	// no events.
 	FirstTime, LastTime int64
 	Bytes               int64
 	Sealed              bool
@@ -182,8 +182,8 @@ func (s *store) StreamFrom(segment uint64, topic, key string) (offset uint64, er
 	return one[0].Offset, err
 }
 
-// TrimPoint is the point up to which the log has been trimmed: the first retained segment and offset. It is zero if nothing
-// has been trimmed.
+// TrimPoint is the point up to which the log has been trimmed: the first retained segment and offset. It is zero if
+// nothing has been trimmed.
 type TrimPoint struct{ Segment, Offset uint64 }
 
 // TrimPoint returns the first retained segment and offset. Files may still contain earlier ones.

@@ -132,8 +132,8 @@ func (s *store) eachWithID(p Span, f func(index.Posting) bool) error {
 	return nil
 }
 
-// NewestSnapshot returns a stream's newest snapshot of the given types and its revision, which is 0 if there is none. A nil
-// state with a nonzero revision is a tombstone, which supersedes all earlier events.
+// NewestSnapshot returns a stream's newest snapshot of the given types and its revision, which is 0 if there is none. A
+// nil state with a nonzero revision is a tombstone, which supersedes all earlier events.
 func (s *store) NewestSnapshot(topic, key []byte, of event.SnapshotSelector) (revision uint64, state *event.State, err error) {
 	if err := s.acquire(); err != nil {
 		return 0, nil, err

@@ -29,8 +29,8 @@ type Options struct {
 	// Voters lists the initial members of a new shard's group. If it is empty, the replica is not new, and Open fails
 	// if the directory has lost it.
 	Voters []uint64
-	// RecordReplica, if set, durably records outside the shard's directory that this replica exists, so that the loss of the
-	// directory can be detected. Open calls it before the replica participates in the group.
+	// RecordReplica, if set, durably records outside the shard's directory that this replica exists, so that the loss
+	// of the directory can be detected. Open calls it before the replica participates in the group.
 	RecordReplica func() error
 	Clock         clock.Clock
 	// ReadTimeout is how long a read waits for a leader to confirm the commit index. It defaults to 5 seconds.
@@ -39,15 +39,16 @@ type Options struct {
 	Scheduler *replica.WriteScheduler
 	// Send sends messages to peers. It must not block, and may be nil for a single replica.
 	Send func([]*pb.Message)
-	// OnSnapshotOffer is called with a leader's snapshot offer when this replica is too far behind for log replication. The
-	// host should call Fetch, close the shard, call Install, reopen the shard, and call ReportSnapshot on the leader.
-	// The offer is repeated every few seconds. OnSnapshotOffer must not block. If it is nil, the replica never catches up.
+	// OnSnapshotOffer is called with a leader's snapshot offer when this replica is too far behind for log replication.
+	// The host should call Fetch, close the shard, call Install, reopen the shard, and call ReportSnapshot on the
+	// leader. The offer is repeated every few seconds. OnSnapshotOffer must not block. If it is nil, the replica never
+	// catches up.
 	OnSnapshotOffer func(Manifest)
-	// OnLeadership, if set, is called with the term once this replica serves appends as the leader, and with 0 when it stops.
-	// It must not block.
+	// OnLeadership, if set, is called with the term once this replica serves appends as the leader, and with 0 when it
+	// stops. It must not block.
 	OnLeadership func(s *Shard, term uint64)
-	// Divert takes over the calls for Kafka-backed topics and returns the others. IsKafkaBacked reports whether a topic is
-	// Kafka-backed. Both may be nil.
+	// Divert takes over the calls for Kafka-backed topics and returns the others. IsKafkaBacked reports whether a topic
+	// is Kafka-backed. Both may be nil.
 	Divert        func([]*event.Call) []*event.Call
 	IsKafkaBacked func(topic string) bool
 	// JSON, if set, converts an event's non-JSON payload to JSON for filter expressions.
@@ -107,8 +108,8 @@ func (s *Shard) ReportSnapshot(id uint64, installed bool) {
 	})
 }
 
-// RejectAppends makes appends fail with e until it is called again with the same cause and a nil error. Causes include a full
-// disk and a sealing backlog.
+// RejectAppends makes appends fail with e until it is called again with the same cause and a nil error. Causes include
+// a full disk and a sealing backlog.
 func (s *Shard) RejectAppends(cause string, e *errs.Error) { s.admission.reject(cause, e) }
 
 // Close stops the shard and closes its files. Pending calls fail, and stored entries are kept. It is safe to call more

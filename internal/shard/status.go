@@ -96,8 +96,8 @@ func (s *store) Index() index.Metrics {
 	return s.ix.Metrics()
 }
 
-// describeVotingRestriction explains why a replica that may have lost acknowledged entries withholds its vote, and suggests a
-// remedy. The result is a suffix for a message, and is empty if nothing was lost.
+// describeVotingRestriction explains why a replica that may have lost acknowledged entries withholds its vote, and
+// suggests a remedy. The result is a suffix for a message, and is empty if nothing was lost.
 func describeVotingRestriction(d replica.VotingRestriction) string {
 	switch {
 	case len(d.Diverged) > 0:

@@ -223,7 +223,8 @@ func (s *Stepped) LastStored() (last uint64, lost bool) {
 	return s.disk.Log.Last(), s.disk.RestrictionIndex() > 0
 }
 
-// VotingRestriction describes the entries that this replica may have acknowledged and lost, and the peers that it is waiting for.
+// VotingRestriction describes the entries that this replica may have acknowledged and lost, and the peers that it is
+// waiting for.
 func (s *Stepped) VotingRestriction() replica.VotingRestriction {
 	return s.core.rep.VotingRestriction()
 }

@@ -22,8 +22,8 @@ func (s *Shard) TrimBefore(ctx context.Context, segment uint64) error {
 // durableTopics lists the system topics whose state outlives the surrounding events.
 var durableTopics = [...]string{event.Cursors, event.Erasures, event.Tables}
 
-// TrimDroppingCursors is like TrimBefore, but may also drop the cursors for which isOrphaned returns true, because their
-// resource no longer exists.
+// TrimDroppingCursors is like TrimBefore, but may also drop the cursors for which isOrphaned returns true, because
+// their resource no longer exists.
 func (s *Shard) TrimDroppingCursors(ctx context.Context, segment uint64, isOrphaned func(cursor string) bool) error {
 	next, err := s.planTrim(segment, isOrphaned)
 	if err != nil {
@@ -62,9 +62,9 @@ func (s *store) planTrim(segment uint64, isOrphaned func(cursor string) bool) (r
 	return r, nil
 }
 
-// planTrimSegment adds to topicRemovals the effect on each topic of trimming the segment from. segment and firstKept are the
-// first segment and offset that the trim retains. It fails if the trim would delete the latest state of a durable
-// system stream, except a cursor for which isOrphaned returns true.
+// planTrimSegment adds to topicRemovals the effect on each topic of trimming the segment from. segment and firstKept
+// are the first segment and offset that the trim retains. It fails if the trim would delete the latest state of a
+// durable system stream, except a cursor for which isOrphaned returns true.
 func (s *store) planTrimSegment(from, segment, firstKept uint64, topicRemovals map[string]event.TopicRemoval, isOrphaned func(cursor string) bool) (err error) {
 	failed := s.ix.EachStream(from, func(topic, key []byte, inSegment index.Head) bool {
 		var head index.Head

@@ -22,7 +22,8 @@ func sourceOf(r *resource.Resource) (*resource.Source, *resource.KafkaTopic, err
 	return &resource.Source{Topic: r.Name, From: resource.FromStart}, t.Kafka, nil
 }
 
-// findSourceResource returns the resource that defines the named source, which is either a source or a Kafka-backed topic.
+// findSourceResource returns the resource that defines the named source, which is either a source or a Kafka-backed
+// topic.
 func findSourceResource(s Store, name string) (r resource.Resource, declared bool) {
 	if r, declared = s.Resource(resource.KindSource, name); declared {
 		return r, true
@@ -47,8 +48,8 @@ func sourceResources(s Store) (all []resource.Resource) {
 	return all
 }
 
-// attachDecisionData attaches the data stored by entity decisions to events that are read back from Kafka. The observer has the data
-// of the current term, and the log has that of earlier terms.
+// attachDecisionData attaches the data stored by entity decisions to events that are read back from Kafka. The observer
+// has the data of the current term, and the log has that of earlier terms.
 func (w *worker) attachDecisionData(ctx context.Context, c *event.Commit) error {
 	w.observer.Attach(c)
 	if err := w.loadDecisionData(ctx, c); err != nil {
@@ -87,7 +88,8 @@ func (w *worker) loadDecisionData(ctx context.Context, c *event.Commit) error {
 	return nil
 }
 
-// loadStreamDecisionData attaches the data stored by the stream's latest decision to the matching event, if there is one.
+// loadStreamDecisionData attaches the data stored by the stream's latest decision to the matching event, if there is
+// one.
 func (w *worker) loadStreamDecisionData(ctx context.Context, s *event.Append) error {
 	spec := event.LoadSpec{Topic: []byte(event.Decisions), Key: []byte(event.DecisionNoteKey(s.Topic, s.Key)), After: math.MaxInt64, MaxBytes: 1}
 	l, err := w.log.Load(ctx, spec)

@@ -35,8 +35,8 @@ func RewriteCheckpoint(ctx context.Context, log interface {
 	return err
 }
 
-// LoadCheckpoint returns a source's checkpoint from the shard that its worker writes to. The result is empty if no checkpoint
-// has been written.
+// LoadCheckpoint returns a source's checkpoint from the shard that its worker writes to. The result is empty if no
+// checkpoint has been written.
 func LoadCheckpoint(ctx context.Context, log streamReader, source string) (Checkpoint, error) {
 	s, err := loadCheckpoint(ctx, log, checkpointKey(source))
 	if err != nil {

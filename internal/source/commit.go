@@ -45,8 +45,8 @@ type commitBuilder struct {
 	ids         uint64
 }
 
-// newCommitBuilder returns a builder for the checkpoint stream with the given key. writerID makes its generated event IDs
-// unique.
+// newCommitBuilder returns a builder for the checkpoint stream with the given key. writerID makes its generated event
+// IDs unique.
 func newCommitBuilder(key, source, fallbackTopic string, lim *limits.Limits, writerID string) *commitBuilder {
 	b := &commitBuilder{key: key, source: source, fallbackTopic: fallbackTopic, limits: *lim, prefix: writerID + "-"}
 	b.limits.CommitStreams = b.limits.CommitEvents // a transaction may change any number of rows
@@ -103,7 +103,8 @@ func (b *commitBuilder) build(w *Write) (*event.Commit, error) {
 			return nil, err
 		}
 	}
-	// Generated IDs are unique, and the checkpoint's revision prevents a repeated write, so the shard need not look them up.
+	// Generated IDs are unique, and the checkpoint's revision prevents a repeated write, so the shard need not look
+	// them up.
 	c.AlreadyStored = b.verbatim || !hasUpstreamIDs(w.Events)
 	return b.addErasures(w, events, c.With(events)), nil
 }

@@ -15,8 +15,8 @@ import (
 // Connector provides access to the upstream system of one source.
 type Connector interface {
 	// Open starts a feed at the given checkpoint, or from the beginning if at is empty. It returns a *GapError if the
-	// upstream system cannot resume from the checkpoint, and a *StopError if an operator must intervene. Any other error is
-	// considered transient and is retried.
+	// upstream system cannot resume from the checkpoint, and a *StopError if an operator must intervene. Any other
+	// error is considered transient and is retried.
 	Open(ctx context.Context, at Checkpoint) (Feed, error)
 	// Remove drops the objects that Open created upstream. It is retried until it succeeds.
 	Remove(ctx context.Context, at Checkpoint) error
@@ -42,8 +42,8 @@ type Environment struct {
 	// Scopes lists the inputs of a derived topic whose selection has been widened. If it is nil, there is a single
 	// scope that started at From.
 	Scopes []resource.Scope
-	// OwnsStream reports whether a stream belongs to this shard. A source whose topic spans several shards has a worker on
-	// each, and each worker ingests only its own streams.
+	// OwnsStream reports whether a stream belongs to this shard. A source whose topic spans several shards has a worker
+	// on each, and each worker ingests only its own streams.
 	OwnsStream func(topic, key string) bool
 	// Written lists the streams that the source has written on this shard. It is nil when the source is only being
 	// checked.
@@ -62,8 +62,8 @@ type Environment struct {
 	Encode func(topic, typ string, version uint32, contentType string, data []byte) (string, []byte)
 	// JSON converts a payload in another format to JSON for use in expressions. It is nil if there is no registry.
 	JSON func(*eventwire.View) []byte
-	// SchemaView migrates this cluster's events as they are read, at the same resource version as the source's definition.
-	// If it is nil, events are read as stored.
+	// SchemaView migrates this cluster's events as they are read, at the same resource version as the source's
+	// definition. If it is nil, events are read as stored.
 	SchemaView event.SchemaView
 	// Limits are the limits of a commit. A larger transaction must be split into several batches.
 	Limits *limits.Limits
@@ -85,12 +85,12 @@ type TableReader interface {
 	ReadTables(ctx context.Context) (tabledef.SourceReader, error)
 }
 
-// RetentionReporter is implemented by a Connector that can report, even without an open feed, how many bytes the upstream system
-// last retained for the source.
+// RetentionReporter is implemented by a Connector that can report, even without an open feed, how many bytes the
+// upstream system last retained for the source.
 type RetentionReporter interface{ RetainedBytes() uint64 }
 
-// Checkpoint is a source's checkpoint: a JSON object whose members are defined by the Connector. It is stored in a stream
-// of a system topic, with one event per update.
+// Checkpoint is a source's checkpoint: a JSON object whose members are defined by the Connector. It is stored in a
+// stream of a system topic, with one event per update.
 type Checkpoint []byte
 
 // After a gap, or at an operator's request, one of these patches is merged into the checkpoint and Open is called
@@ -124,12 +124,14 @@ type Batch struct {
 	// Number starts at 1 and increases with every batch of a feed.
 	Number uint64
 	Events []Event
-	// Tables lists the table definitions that precede the events in the commit. A batch with definitions is ForceCheckpoint.
+	// Tables lists the table definitions that precede the events in the commit. A batch with definitions is
+	// ForceCheckpoint.
 	Tables []*tabledef.Table
 	// Patch is the checkpoint update, as a JSON merge patch (RFC 7396). It is written in the same commit as the events.
 	Patch json.RawMessage
-	// ForceCheckpoint forces the checkpoint to be written even if there are no events, because the upstream system is waiting for a
-	// confirmation. Otherwise, a batch without events advances the checkpoint only in memory until the next write.
+	// ForceCheckpoint forces the checkpoint to be written even if there are no events, because the upstream system is
+	// waiting for a confirmation. Otherwise, a batch without events advances the checkpoint only in memory until the
+	// next write.
 	ForceCheckpoint bool
 	// Marks lists the marks that the batch passes, for a Kafka-backed topic. A batch with marks is ForceCheckpoint.
 	Marks []Mark
@@ -193,8 +195,8 @@ type Event struct {
 // Pair is a metadata entry.
 type Pair = event.Pair
 
-// GapError is the error for a checkpoint from which the upstream system cannot resume, because changes are missing or its
-// history has diverged.
+// GapError is the error for a checkpoint from which the upstream system cannot resume, because changes are missing or
+// its history has diverged.
 type GapError struct {
 	// Message describes the missing changes and the remedy.
 	Message string
@@ -204,8 +206,8 @@ type GapError struct {
 
 func (g *GapError) Error() string { return g.Message }
 
-// StopError is an error that persists until an operator fixes the upstream system or changes the source's definition. The
-// source still retries periodically.
+// StopError is an error that persists until an operator fixes the upstream system or changes the source's definition.
+// The source still retries periodically.
 type StopError struct{ Message string }
 
 func (s *StopError) Error() string { return s.Message }
@@ -221,8 +223,8 @@ type FeedStatus struct {
 	Position string
 	LagBytes uint64
 	Lag      time.Duration
-	// CaughtUpAt is the time at which the feed caught up. Earlier changes are backlog and do not count as lag. It is zero if
-	// the feed has not caught up or cannot determine the time.
+	// CaughtUpAt is the time at which the feed caught up. Earlier changes are backlog and do not count as lag. It is
+	// zero if the feed has not caught up or cannot determine the time.
 	CaughtUpAt time.Time
 	// RetainedBytes is the number of bytes that the upstream system retains only for this source.
 	RetainedBytes uint64

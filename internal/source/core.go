@@ -25,8 +25,8 @@ type Core struct {
 	changes         int    // number of patches since the last full checkpoint
 	fullBytes       int    // size of the last full checkpoint that this worker wrote
 
-	// checkpoint is the checkpoint including every received batch. If it has changes that are not yet part of a write, written
-	// is the checkpoint without them; otherwise written is nil.
+	// checkpoint is the checkpoint including every received batch. If it has changes that are not yet part of a write,
+	// written is the checkpoint without them; otherwise written is nil.
 	checkpoint, written document
 	advanced            bool  // the unwritten changes include batches without events
 	notBefore           int64 // the latest Batch.NotBefore, in Unix nanoseconds
@@ -80,8 +80,8 @@ type Write struct {
 	Patch, Full []byte
 	// Expect is the expected revision of the checkpoint stream.
 	Expect uint64
-	// RegenerateIDs replaces the IDs of all events with generated ones. It is set when an upstream ID was already used for a
-	// different event.
+	// RegenerateIDs replaces the IDs of all events with generated ones. It is set when an upstream ID was already used
+	// for a different event.
 	RegenerateIDs bool
 	// Built caches the commit on behalf of the caller. If it is nil, the commit must be built or rebuilt.
 	Built any
@@ -122,8 +122,8 @@ const (
 	// maxWrites and maxBytes limit the writes in flight. They are large enough to keep the disk busy, but only a small
 	// part of a shard's queue.
 	maxWrites, maxBytes = 4096, 8 << 20
-	// fullInterval is the number of patches after which a full checkpoint is written. A large checkpoint is written less
-	// often, so that it costs at most fullBytesPerPatch for each commit.
+	// fullInterval is the number of patches after which a full checkpoint is written. A large checkpoint is written
+	// less often, so that it costs at most fullBytesPerPatch for each commit.
 	fullInterval, fullBytesPerPatch = 100, 64
 )
 
@@ -385,7 +385,8 @@ func (c *Core) enqueue(w *Write, patch []byte) {
 	c.writes, c.bytes = append(c.writes, w), c.bytes+w.size
 }
 
-// FinalWrites returns the writes to submit when the worker stops, including any checkpoint progress made without events.
+// FinalWrites returns the writes to submit when the worker stops, including any checkpoint progress made without
+// events.
 func (c *Core) FinalWrites() []*Write {
 	if c.advanced && !c.mustReload && c.feed == feedOpen && !c.mustClose {
 		c.enqueue(&Write{}, nil)

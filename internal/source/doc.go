@@ -12,10 +12,10 @@
 //     computed from other topics of this cluster.
 //   - A [Feed] is an open connection to the upstream system. A [Batch] is the part of its changes that becomes one
 //     commit.
-//   - A checkpoint ([Checkpoint]) is a JSON object that records how far the source has read. A patch is a JSON merge patch
-//     that updates it.
-//   - A snapshot is a read of the existing upstream rows. A [GapError] means that the upstream system cannot resume from the
-//     checkpoint, and a resync repairs it with a new snapshot.
+//   - A checkpoint ([Checkpoint]) is a JSON object that records how far the source has read. A patch is a JSON merge
+//     patch that updates it.
+//   - A snapshot is a read of the existing upstream rows. A [GapError] means that the upstream system cannot resume
+//     from the checkpoint, and a resync repairs it with a new snapshot.
 //   - To drain a source is to wait until all changes made upstream so far are committed.
 //   - A placeholder is the [TypeRefused] event that replaces an invalid one.
 //   - A Kafka-backed topic has an implicit source that reads its appends back from Kafka. An [Observer] completes those

@@ -19,9 +19,9 @@ type Drainer interface {
 	Drain(ctx context.Context) (number uint64, err error)
 }
 
-// ErrReopen is returned by Drain if the feed has ended itself because only a new feed can deliver the remaining changes,
-// for example with a new snapshot. The drain continues with that feed. If Feed.Next returns it, the worker opens a new
-// feed at the checkpoint and reports no failure.
+// ErrReopen is returned by Drain if the feed has ended itself because only a new feed can deliver the remaining
+// changes, for example with a new snapshot. The drain continues with that feed. If Feed.Next returns it, the worker
+// opens a new feed at the checkpoint and reports no failure.
 var ErrReopen = errors.New("the feed must be reopened")
 
 // condition is a predicate that a caller is waiting for. The worker's loop evaluates it after each step.
@@ -58,8 +58,8 @@ func (w *worker) notifyWaiters() {
 	w.awaited = waiting
 }
 
-// resume applies a resume patch such as Resync or Accept, and waits until it is committed. If mode is empty, resume only
-// triggers an immediate retry.
+// resume applies a resume patch such as Resync or Accept, and waits until it is committed. If mode is empty, resume
+// only triggers an immediate retry.
 func (w *worker) resume(ctx context.Context, mode string) error {
 	return w.await(ctx, func() func() (bool, error) {
 		if mode == "" {
@@ -158,8 +158,8 @@ func (m *Sources) Resume(ctx context.Context, name, mode string) (parts int, err
 	})
 }
 
-// forEachShard calls f for the named source on each shard that this node leads, and returns the number of successful calls. It
-// waits for a source that is starting or being replaced, and stops at the first error.
+// forEachShard calls f for the named source on each shard that this node leads, and returns the number of successful
+// calls. It waits for a source that is starting or being replaced, and stops at the first error.
 func (m *Sources) forEachShard(ctx context.Context, name string, f func(*sourceRunner) error) (parts int, err error) {
 	for _, r := range m.local(name) {
 		switch err := m.all.Do(ctx, r.key(), f); {

@@ -12,8 +12,8 @@ import (
 // catchUpTimeout limits how long an erasure waits for a source that may import its stream again.
 const catchUpTimeout = 3 * time.Second
 
-// PendingReimports returns the sources that ingest a topic from an external system and that a recovery or restore has paused.
-// It also returns those among earlier that have not caught up with that system.
+// PendingReimports returns the sources that ingest a topic from an external system and that a recovery or restore has
+// paused. It also returns those among earlier that have not caught up with that system.
 func (s *Server) PendingReimports(ctx context.Context, topic string, earlier []string) (names []string) {
 	ctx, cancel := context.WithTimeout(ctx, catchUpTimeout)
 	defer cancel()

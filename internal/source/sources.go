@@ -24,8 +24,8 @@ import (
 type Options struct {
 	// Resources lists the resources of a kind. The channel is closed when any resource changes.
 	Resources func(kind string) (all []resource.Resource, change uint64, changed <-chan struct{})
-	// IsLeader reports whether this node leads a shard, in which case Lead is running or about to be called for it. It may
-	// be nil.
+	// IsLeader reports whether this node leads a shard, in which case Lead is running or about to be called for it. It
+	// may be nil.
 	IsLeader func(shard uint32) bool
 	// Factories holds the available connectors, keyed by the source type used in a definition.
 	Factories map[string]Factory
@@ -95,8 +95,8 @@ type source struct {
 	secretVersion uint64
 }
 
-// sourceRunner is a source on one shard of this node, for one version of its definition and one pause state. Its fields are
-// immutable.
+// sourceRunner is a source on one shard of this node, for one version of its definition and one pause state. Its fields
+// are immutable.
 type sourceRunner struct {
 	*supervisor.Task[worker]
 	def   source
@@ -115,8 +115,8 @@ func (r *sourceRunner) matches(s source) bool {
 // NewSources returns a Sources. No source runs until Lead is called.
 func NewSources(o Options) *Sources { return &Sources{opts: o} }
 
-// Lead runs the sources of a shard on its leader until ctx is done. A source whose definition or secrets have changed is
-// replaced, and resumes from its checkpoint.
+// Lead runs the sources of a shard on its leader until ctx is done. A source whose definition or secrets have changed
+// is replaced, and resumes from its checkpoint.
 func (m *Sources) Lead(ctx context.Context, shard uint32, log Log) {
 	m.all.Run(ctx, supervisor.Loop[sourceKey, source, *sourceRunner]{
 		Plan: func() supervisor.Plan[sourceKey, source] {
@@ -288,7 +288,8 @@ func (m *Sources) open(s *source, shard uint32, log Log) (Connector, error) {
 	}, s.spec)
 }
 
-// CheckpointSuffix ends the key of every source checkpoint stream. The keys of subscription checkpoints end with a number.
+// CheckpointSuffix ends the key of every source checkpoint stream. The keys of subscription checkpoints end with a
+// number.
 const CheckpointSuffix = "/source"
 
 // checkpointKey returns the key of the checkpoint stream for a source ID.

@@ -7,8 +7,8 @@ import (
 	"github.com/gesta-db/gesta/api/position"
 )
 
-// Checkpoint is a lane's checkpoint. All events up to Position are complete, except those blocked by Holds. No later event
-// is complete, except those in Ahead.
+// Checkpoint is a lane's checkpoint. All events up to Position are complete, except those blocked by Holds. No later
+// event is complete, except those in Ahead.
 type Checkpoint struct {
 	Position position.Position
 	// Ahead lists the offsets of events that a TxSink has committed while earlier events are still being retried.
@@ -48,8 +48,8 @@ func (c *Checkpoint) Clone() Checkpoint {
 type HoldKey struct {
 	Topic string `json:"topic"`
 	Key   string `json:"key,omitempty"`
-	// EventRevision is 0 for a hold on a whole stream, which blocks it from Hold.Revision onward. Otherwise, it is the revision
-	// of the one event that is blocked, while the stream's later events continue.
+	// EventRevision is 0 for a hold on a whole stream, which blocks it from Hold.Revision onward. Otherwise, it is the
+	// revision of the one event that is blocked, while the stream's later events continue.
 	EventRevision uint64 `json:"alone,omitempty"`
 }
 
@@ -77,7 +77,8 @@ type Hold struct {
 	Revision uint64 `json:"revision"`
 	Offset   uint64 `json:"offset"`
 	Recorded int64  `json:"recorded,omitempty"`
-	// FirstOffset is set only for a parked commit, whose hold is on its last event. It is the offset of its first event.
+	// FirstOffset is set only for a parked commit, whose hold is on its last event. It is the offset of its first
+	// event.
 	FirstOffset uint64 `json:"first,omitempty"`
 	// Attempts counts how often this event has failed on its own, and Since is the time of the first failure.
 	Attempts int   `json:"tries,omitempty"`

@@ -17,8 +17,8 @@
 //   - A lane delivers a fixed subset of the streams of one shard, selected by a hash of the stream key, and has its
 //     own checkpoint. By default, a subscription has one lane per shard.
 //   - A scope is a set of topics that were added to a subscription together. Each scope has its own lanes.
-//   - The checkpoint ([Checkpoint]) is a lane's stored progress. A transactional sink keeps it in a database row ([Row]).
-//     For other sinks, it is in the log.
+//   - The checkpoint ([Checkpoint]) is a lane's stored progress. A transactional sink keeps it in a database row
+//     ([Row]). For other sinks, it is in the log.
 //   - The window holds the events that have been read but that the checkpoint has not passed. An epoch is the time
 //     between two resets of the window, which happen when the checkpoint is loaded or moved by an operator.
 //   - A unit is a run of events that belong in one batch. For a SQL sink, it is a commit or the joined parts of a split

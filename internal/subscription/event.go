@@ -20,8 +20,8 @@ type Event struct {
 	Cluster string
 	// State is the entity's state after the event, if the subscription requests it. It is nil after a deletion.
 	State *event.State
-	// Restart is the time of the last restart, or of the last history change that precedes the event in the log, in Unix
-	// milliseconds. A sink can discard stale deliveries by tracking the highest pair of restart and revision.
+	// Restart is the time of the last restart, or of the last history change that precedes the event in the log, in
+	// Unix milliseconds. A sink can discard stale deliveries by tracking the highest pair of restart and revision.
 	Restart int64
 	// Epoch is like Restart, but includes the history changes that follow the event.
 	Epoch int64
@@ -38,8 +38,8 @@ type Event struct {
 	// event of type tabledef.EventType, which only a mirror receives, it is the new definition.
 	Table *tabledef.Table
 	// Commit identifies the commit that contains the event. It is set only for SQL sinks and webhooks, and is equal for
-	// two events exactly if they were committed together. A definition has a value of its own. If the events come from a
-	// node whose version does not report commits, consecutive commits can have the same value.
+	// two events exactly if they were committed together. A definition has a value of its own. If the events come from
+	// a node whose version does not report commits, consecutive commits can have the same value.
 	Commit uint64
 	// EndsCommit is set only for webhooks. It marks the lane's last event of a commit in strict order, and otherwise
 	// each stream's last event of a commit.

@@ -36,8 +36,8 @@ type Failure struct {
 	Fault Fault
 	// Code is the sink's error code, such as an HTTP status or a SQLSTATE. Code, Table and Column are safe to store.
 	Code, Table, Column string
-	// Message is the sink's own error message. It may quote user data, so it is shown while the worker runs but is never
-	// stored.
+	// Message is the sink's own error message. It may quote user data, so it is shown while the worker runs but is
+	// never stored.
 	Message string `json:"Words"` // peers know it by this name
 	// Lost means that the connection to the sink or consumer was lost and nothing else is known. The first such failure
 	// is retried immediately. With FaultTransient, all of them are.

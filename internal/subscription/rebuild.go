@@ -30,8 +30,9 @@ type Replacement struct {
 	// Live and Rebuilt are subscription IDs, as in Lane.Subscription. Both have Lanes lanes per shard.
 	Live, Rebuilt string
 	Lanes         int
-	// Unused reports whether a shard has none of the subscription's topics. A live checkpoint of such a shard remains from
-	// a topic that was deleted or lost in a restore, and the rebuild has no lane that could reach it. It may be nil.
+	// Unused reports whether a shard has none of the subscription's topics. A live checkpoint of such a shard remains
+	// from a topic that was deleted or lost in a restore, and the rebuild has no lane that could reach it. It may be
+	// nil.
 	Unused func(shard uint32) bool
 }
 

@@ -40,9 +40,10 @@ type TxSink interface {
 	// Commit locks the row, writes the events (there may be none) and the next checkpoint, and increments the counter,
 	// all in one transaction.
 	//
-	// It returns ErrCheckpointConflict if the counter differs from known's, if the row is paused and there are events, or if the
-	// table has been dropped or replaced and known.Lost is not set. It returns ErrOutcomeUnknown if the transaction may have
-	// committed, in which case Load reveals the outcome. After any error but ErrOutcomeUnknown, nothing was written.
+	// It returns ErrCheckpointConflict if the counter differs from known's, if the row is paused and there are events,
+	// or if the table has been dropped or replaced and known.Lost is not set. It returns ErrOutcomeUnknown if the
+	// transaction may have committed, in which case Load reveals the outcome. After any error but ErrOutcomeUnknown,
+	// nothing was written.
 	Commit(ctx context.Context, lane Lane, known Row, next []byte, events []Event) error
 	// Pause sets or clears the row's pause flag. It also increments the counter, so that a worker that is unaware of
 	// the change detects it.
@@ -58,8 +59,8 @@ type Mirror interface {
 	// ReadTables connects to the target in order to compare its tables with the source's. The reader takes the source's
 	// current definitions, and returns the values in the source's format.
 	ReadTables(ctx context.Context, subscription string) (tabledef.RowReader, error)
-	// Postponed returns the schema changes of a lane that have failed and will be retried, ordered by table. It does not
-	// block, and may be called concurrently with the other methods.
+	// Postponed returns the schema changes of a lane that have failed and will be retried, ordered by table. It does
+	// not block, and may be called concurrently with the other methods.
 	Postponed(lane Lane) []PostponedChange
 }
 

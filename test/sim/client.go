@@ -49,8 +49,8 @@ type op struct {
 
 func newClient(w *simulation, number int) *client { return &client{w: w, number: number} }
 
-// nextLogicalTime returns the next value of a logical clock that orders invocations and returns. Simulated time is not enough,
-// because it does not advance on every step.
+// nextLogicalTime returns the next value of a logical clock that orders invocations and returns. Simulated time is not
+// enough, because it does not advance on every step.
 func (w *simulation) nextLogicalTime() int64 {
 	w.clock++
 	return w.clock

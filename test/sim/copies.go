@@ -12,8 +12,8 @@ import (
 // CopiesStats counts the events of a run with stale copies.
 type CopiesStats struct {
 	Stats
-	// Created and Restored count the copies of a node's disk. MissingEntries is the total number of entries that the restored
-	// copies were missing.
+	// Created and Restored count the copies of a node's disk. MissingEntries is the total number of entries that the
+	// restored copies were missing.
 	Created, Restored, MissingEntries int
 }
 

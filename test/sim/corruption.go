@@ -12,8 +12,8 @@ import (
 	"github.com/gesta-db/gesta/internal/shard"
 )
 
-// corruptSealed flips a bit in a sealed segment. The corruption must be detected, never served, and repaired from another
-// node. Only one node per run is affected, so that the data is intact elsewhere.
+// corruptSealed flips a bit in a sealed segment. The corruption must be detected, never served, and repaired from
+// another node. Only one node per run is affected, so that the data is intact elsewhere.
 func (w *simulation) corruptSealed(n *node) error {
 	if w.cfg.Nodes < 3 || w.cfg.Members || n.shard == nil || w.corruptSealedNode != nil && w.corruptSealedNode != n {
 		return nil
@@ -153,9 +153,9 @@ func (w *simulation) repair(n *node, cause error) (opens bool, err error) {
 	return err == nil, nil
 }
 
-// corruptTail corrupts a node's active segment so that acknowledged entries are truncated, which the group must survive through
-// the doubt rule. Only one node per run is affected. Sometimes the corruption is in the last batch, where it looks like
-// a torn write.
+// corruptTail corrupts a node's active segment so that acknowledged entries are truncated, which the group must survive
+// through the doubt rule. Only one node per run is affected. Sometimes the corruption is in the last batch, where it
+// looks like a torn write.
 func (w *simulation) corruptTail(n *node, active seglog.Segment) {
 	if w.cfg.Nodes < 3 || w.corruptTailNode != nil && w.corruptTailNode != n || w.rng.IntN(3) > 0 || !w.canTolerateLoss(n) {
 		return

@@ -1,7 +1,7 @@
 // Package sim is a deterministic simulator for a Raft group of shard replicas. It runs the real replica, log, index and
 // validation code in one goroutine, on simulated disks, clocks and network, with clients that retry. Start with [Run]
-// in simulation.go, and see check.go for the invariants. Package whole simulates complete nodes, and package mutations tests
-// that the simulator detects bugs.
+// in simulation.go, and see check.go for the invariants. Package whole simulates complete nodes, and package mutations
+// tests that the simulator detects bugs.
 //
 // A seed determines the whole run. One generator makes every choice: which message is delivered, lost, duplicated or
 // delayed (sometimes past a restart of its recipient), when a write reaches the disk, which node crashes during it,

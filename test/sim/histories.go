@@ -16,8 +16,8 @@ import (
 // HistoriesStats counts the results of runs that can fork the history.
 type HistoriesStats struct {
 	Stats
-	// Recognized counts the copies that were detected before a fork. Split counts the forks that were found, after which
-	// the witness was replaced.
+	// Recognized counts the copies that were detected before a fork. Split counts the forks that were found, after
+	// which the witness was replaced.
 	Recognized, Split int
 	// OpsAfterFork counts the client operations after a fork.
 	OpsAfterFork int

@@ -40,7 +40,8 @@ type Options struct {
 	Limits        *limits.Limits
 	// Now returns the node's real time, and TimerNow the time by which timers fire, which the test clock shifts.
 	Now, TimerNow func() time.Time
-	// Advance moves the test clock forward and returns its new time. At each step, it waits until inDelivery returns "".
+	// Advance moves the test clock forward and returns its new time. At each step, it waits until inDelivery returns
+	// "".
 	Advance func(ctx context.Context, d time.Duration, inDelivery func(context.Context) (string, error)) (time.Time, error)
 }
 

@@ -3,8 +3,8 @@
 //
 // Each pair of sender and target has one stream, whose newest event holds the sequence and the outcome of the pair's
 // last command. [Deliver] reads it, and then writes the next receipt with the revision that it has read as a condition:
-// in the commit of the decision if that has events, and otherwise on its own. A delayed attempt therefore fails once any
-// other attempt has recorded an outcome.
+// in the commit of the decision if that has events, and otherwise on its own. A delayed attempt therefore fails once
+// any other attempt has recorded an outcome.
 //
 // # Guarantees
 //
@@ -18,8 +18,8 @@
 //
 // # Assumptions
 //
-// A sender delivers the commands of a pair one at a time, in the order of their sequences. It stores its decision to give
-// up on a refused command before it sends the next one.
+// A sender delivers the commands of a pair one at a time, in the order of their sequences. It stores its decision to
+// give up on a refused command before it sends the next one.
 //
 // # Retention
 //

@@ -57,7 +57,8 @@ type Command struct {
 	Late bool
 	// Parks is set if the sender keeps the refused commands that it moves past, in order to deliver them late.
 	Parks bool
-	// Final is set if the first refusal that is recorded ends the command. It excludes Late and Parks, and needs no Fence.
+	// Final is set if the first refusal that is recorded ends the command. It excludes Late and Parks, and needs no
+	// Fence.
 	Final bool
 	// OnRefusal, if not nil, returns a commit to store atomically with the receipt of a refusal, or nil.
 	OnRefusal func(err error) *event.Commit
@@ -74,16 +75,16 @@ type receipt struct {
 	Refused bool `json:"refused,omitempty"`
 }
 
-// ReasonReceipt is the value of the error detail "reason" if a command's receipt could not be read or written. The command may
-// have taken effect, and must be delivered again.
+// ReasonReceipt is the value of the error detail "reason" if a command's receipt could not be read or written. The
+// command may have taken effect, and must be delivered again.
 const ReasonReceipt = "receipt"
 
 // maxConflicts limits how often one delivery starts again because other attempts have written receipts.
 const maxConflicts = 8
 
-// Deliver executes a command unless its pair's receipt shows that it is complete. It returns nil if the command has been
-// accepted, if the sender had already moved past it, or if it is final and another attempt has recorded its refusal.
-// Otherwise it returns the error of Execute, or an errs.Unavailable error with ReasonReceipt.
+// Deliver executes a command unless its pair's receipt shows that it is complete. It returns nil if the command has
+// been accepted, if the sender had already moved past it, or if it is final and another attempt has recorded its
+// refusal. Otherwise it returns the error of Execute, or an errs.Unavailable error with ReasonReceipt.
 func Deliver(ctx context.Context, s Store, c *Command) error {
 	key := streamKey(c.Sender, c.To)
 	if c.Late {
@@ -157,8 +158,8 @@ func (c *Command) lateKey(of Sequence) string {
 }
 
 // checkParked preserves parked commands when a restore rewinds the sender but not the target. The pair's receipt then
-// shows only that the sender had moved past the command, and the sender no longer knows that it had parked it. A refusal
-// is therefore copied to the command's own stream before the next receipt replaces it.
+// shows only that the sender had moved past the command, and the sender no longer knows that it had parked it. A
+// refusal is therefore copied to the command's own stream before the next receipt replaces it.
 //
 // last is the pair's receipt, and order compares it with the command. done is set if the command needs no attempt.
 func (c *Command) checkParked(ctx context.Context, s Store, last *receipt, order int) (done bool, err error) {

@@ -40,8 +40,8 @@ type Options struct {
 	Execute func(ctx context.Context, c *entity.Call) (entity.Outcome, error)
 	// Receipts must store a receipt even if the target's kind has no topic yet.
 	Receipts inbox.Store
-	// Finished, if not nil, is called with the target's kind when an outcome has been recorded. The outcome is one of the
-	// constants in package handling. The call is missed if the response to the write is lost.
+	// Finished, if not nil, is called with the target's kind when an outcome has been recorded. The outcome is one of
+	// the constants in package handling. The call is missed if the response to the write is lost.
 	Finished func(kind, outcome string)
 	Logger   *slog.Logger
 }
@@ -84,8 +84,8 @@ func Read(shard uint32, v *eventwire.View) (*Entry, error) {
 	return e, nil
 }
 
-// command returns the entry as a command for package inbox, without its functions. The sender includes the shard, because
-// a topic that is recreated on another shard starts a new sequence there.
+// command returns the entry as a command for package inbox, without its functions. The sender includes the shard,
+// because a topic that is recreated on another shard starts a new sequence there.
 func (e *Entry) command() *inbox.Command {
 	return &inbox.Command{Sender: fmt.Appendf(nil, "outbox/%d/%s", e.Shard, e.Stream), To: inbox.Target(e.To), Sequence: e.Sequence, Final: true}
 }
@@ -96,11 +96,12 @@ func (o *Outbox) Done(ctx context.Context, e *Entry) (bool, error) {
 	return inbox.Done(ctx, o.o.Receipts, e.command())
 }
 
-// deliver sends an action's command unless the action has an outcome. It succeeds once an outcome is recorded, even if that
-// is a failure, and returns the receipt if this call wrote it. The pair's earlier actions must have their outcomes.
+// deliver sends an action's command unless the action has an outcome. It succeeds once an outcome is recorded, even if
+// that is a failure, and returns the receipt if this call wrote it. The pair's earlier actions must have their
+// outcomes.
 //
-// If the previous receipt is known, the first attempt does not read it. That is as safe as a read that has become outdated,
-// because the next receipt expects its revision.
+// If the previous receipt is known, the first attempt does not read it. That is as safe as a read that has become
+// outdated, because the next receipt expects its revision.
 func (o *Outbox) deliver(ctx context.Context, e *Entry) (*event.Receipt, error) {
 	written, err := o.finish(ctx, e, e.previous, func(ctx context.Context, r *event.Receipt) (stored bool, err error) {
 		// An attempt that has timed out may still refer to its call, so each has its own.
@@ -120,8 +121,8 @@ func (o *Outbox) deliver(ctx context.Context, e *Entry) (*event.Receipt, error) 
 // errAbandoned is the failure of an abandoned action.
 var errAbandoned = errs.New(errs.Rejected, "an operator abandoned the action")
 
-// Abandon records that an action is abandoned, so that no attempt in flight can deliver it. It returns false if the action already had
-// an outcome. The pair's earlier actions must have theirs.
+// Abandon records that an action is abandoned, so that no attempt in flight can deliver it. It returns false if the
+// action already had an outcome. The pair's earlier actions must have theirs.
 func (o *Outbox) Abandon(ctx context.Context, e *Entry) (abandoned bool, err error) {
 	written, err := o.finish(ctx, e, nil, func(context.Context, *event.Receipt) (bool, error) { return false, errAbandoned })
 	return written != nil, err
@@ -183,8 +184,8 @@ func (s *deliveryStore) Append(ctx context.Context, to inbox.Target, c *event.Co
 	return err
 }
 
-// unknownCommand is the rejection code of a handler that lacks the command. Like a payload that the handler cannot read,
-// which is errs.Invalid, it calls for a fix rather than for compensation.
+// unknownCommand is the rejection code of a handler that lacks the command. Like a payload that the handler cannot
+// read, which is errs.Invalid, it calls for a fix rather than for compensation.
 const unknownCommand = "unknown_command"
 
 // outcomeOf returns the outcome for the result of a command, or "" if the command must be tried again.
@@ -205,8 +206,8 @@ func outcomeOf(err error) string {
 // codeOf returns the rejection code of a final error, or else its outcome.
 func codeOf(err error) string { return cmp.Or(errs.As(err).Details["rejection_code"], outcomeOf(err)) }
 
-// failureReport returns the commit that reports a final error to the sender, or nil if the action does not request that.
-// It goes to the target's shard, as an action of the target.
+// failureReport returns the commit that reports a final error to the sender, or nil if the action does not request
+// that. It goes to the target's shard, as an action of the target.
 func (e *Entry) failureReport(err error) *event.Commit {
 	if e.OnFailure == "" {
 		return nil

@@ -9,8 +9,8 @@ import (
 const (
 	// interval is the span of due times that share a tag.
 	interval = int64(action.Interval)
-	// maxIntervals is the largest number of intervals that are read one by one. For a longer span, it is cheaper to scan
-	// all timers.
+	// maxIntervals is the largest number of intervals that are read one by one. For a longer span, it is cheaper to
+	// scan all timers.
 	maxIntervals = 2048
 	// Checkpoints are written every activeCheckpointInterval while timers are set or fire, and every
 	// waitingCheckpointInterval while timers are only pending.

@@ -8,8 +8,9 @@
 // # Guarantees
 //
 //   - A timer is pending while its set event is the newest of its stream. Only a commit ends that. Firing is one commit
-//     that appends fired, expecting the revision of the set event, and puts the command in the outbox. A timer therefore
-//     fires at most once, and never after a cancellation or replacement, regardless of what any worker believes.
+//     that appends fired, expecting the revision of the set event, and puts the command in the outbox. A timer
+//     therefore fires at most once, and never after a cancellation or replacement, regardless of what any worker
+//     believes.
 //   - A timer does not fire early by its leader's clock. Overdue timers fire in the order of their due times.
 //   - Memory is bounded by the queue's capacity and one batch of firings, regardless of the number of timers.
 //   - A shard without timers is not written to. Checkpoints stop after the latest due time has passed.

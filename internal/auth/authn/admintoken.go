@@ -45,7 +45,8 @@ const minTokenLength = 20
 // randomToken matches the usual forms of a token from admin_token_file: random bytes in hexadecimal or padded Base64.
 var randomToken = regexp.MustCompile(`^(?:[[:alnum:]]{32,}|[[:alnum:]+/]{30,}={1,2})$`)
 
-// LooksLikeToken reports whether text that should be a file name has the form of a token, so that it must not be printed.
+// LooksLikeToken reports whether text that should be a file name has the form of a token, so that it must not be
+// printed.
 func LooksLikeToken(text string) bool {
 	return authz.FindSecret(text) != "" || randomToken.MatchString(strings.TrimSpace(text))
 }

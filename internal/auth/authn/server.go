@@ -44,7 +44,8 @@ type Options struct {
 	StateLoaded func() bool
 	Enforcer    *authz.Enforcer
 	Clock       clock.Clock
-	// AdminTokenSource returns a description of the authentication method if the token is this node's admin token, and "" otherwise.
+	// AdminTokenSource returns a description of the authentication method if the token is this node's admin token, and
+	// "" otherwise.
 	AdminTokenSource func(authz.Token) string
 	// Issuers authenticates tokens that the cluster did not issue.
 	Issuers Issuers
@@ -55,8 +56,8 @@ type Options struct {
 	Restarted bool
 	// EnforcementBlockers returns this node's reasons against enabling enforced mode.
 	EnforcementBlockers func() []string
-	// MissingPeerCredentials returns the credentials that this node would lack to authenticate to its peers in enforced mode, or ""
-	// if it has them. It may be nil.
+	// MissingPeerCredentials returns the credentials that this node would lack to authenticate to its peers in enforced
+	// mode, or "" if it has them. It may be nil.
 	MissingPeerCredentials func() string
 	// AuthorizeChange returns an error if the caller may not change access control. It also applies in permissive mode.
 	AuthorizeChange func(caller admin.Caller) error

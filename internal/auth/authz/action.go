@@ -21,8 +21,8 @@ const (
 const (
 	// GetIdentity is querying the node's identity and the caller's own. Every caller may do it.
 	GetIdentity Action = iota + 100
-	// Discover is listing the members, leaders and topics, which clients need for routing. Any authenticated caller, or any
-	// caller matched by a rule, may do it.
+	// Discover is listing the members, leaders and topics, which clients need for routing. Any authenticated caller, or
+	// any caller matched by a rule, may do it.
 	Discover
 	// Describe is querying one topic. It requires any permission on that topic, or Observe.
 	Describe

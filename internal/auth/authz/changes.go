@@ -114,14 +114,14 @@ func NewRuleDiff(before, after []Rule) RuleDiff {
 }
 
 // Describe returns sentences that state which subjects gain or lose which permissions when one rule changes from was to
-// now. For a new rule, was is the zero Rule. A permission that another rule also grants to the subject, or to anyone, is
-// neither gained nor lost.
+// now. For a new rule, was is the zero Rule. A permission that another rule also grants to the subject, or to anyone,
+// is neither gained nor lost.
 func (d RuleDiff) Describe(was, now *Rule) []string {
 	return append(describeChange(now, d.before, "gain", "already had"), describeChange(was, d.after, "lose", "retaining")...)
 }
 
-// describeChange describes the permissions of a rule that its subjects lack under the other rules. Subjects with the same
-// change share a sentence.
+// describeChange describes the permissions of a rule that its subjects lack under the other rules. Subjects with the
+// same change share a sentence.
 func describeChange(r *Rule, other ruleSet, verb, exception string) (sentences []string) {
 	granted := r.permissions()
 	var changes []string

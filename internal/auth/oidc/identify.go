@@ -8,8 +8,8 @@ import (
 )
 
 // Identify returns the identity for a token, without Addr and Program. The id is unique to the token and the issuer
-// configuration that validated it, and is not secret. Identify returns the error from Verify, or Unauthenticated if t is
-// not a JSON Web Token or no issuer is configured.
+// configuration that validated it, and is not secret. Identify returns the error from Verify, or Unauthenticated if t
+// is not a JSON Web Token or no issuer is configured.
 func (s *Issuers) Identify(ctx context.Context, t authz.Token, wait bool) (identity *authz.Identity, id string, err error) {
 	if !IsJWT(t) || len(s.configured()) == 0 {
 		return nil, "", errs.New(errs.Unauthenticated, "unrecognized token: it is neither a Gesta token (prefix gesta_) nor a JWT from a configured issuer").With("reason", "unknown_token")

@@ -23,8 +23,8 @@ import (
 // Options configures Issuers.
 type Options struct {
 	Now func() time.Time
-	// Load and Store read and write an issuer's cached keys, which survive a restart. Store deletes the entry if text is
-	// nil. Load returns nil if there is no entry.
+	// Load and Store read and write an issuer's cached keys, which survive a restart. Store deletes the entry if text
+	// is nil. Load returns nil if there is no entry.
 	Load   func(name string) ([]byte, error)
 	Store  func(name string, text []byte) error
 	Logger *slog.Logger
@@ -208,8 +208,8 @@ func isInsecureURL(address string) bool {
 	return at.Hostname() != "localhost" && (ip == nil || !ip.IsLoopback())
 }
 
-// CheckIssuer tests an issuer's configuration by fetching its keys, and returns any warnings. It returns an Invalid error if
-// the configuration is wrong.
+// CheckIssuer tests an issuer's configuration by fetching its keys, and returns any warnings. It returns an Invalid
+// error if the configuration is wrong.
 func CheckIssuer(ctx context.Context, spec *resource.Issuer) (notes []string, err error) {
 	ctx, cancel := context.WithTimeout(ctx, fetchTimeout)
 	defer cancel()
@@ -230,8 +230,8 @@ func CheckIssuer(ctx context.Context, spec *resource.Issuer) (notes []string, er
 	return notes, nil
 }
 
-// Verify validates a token. It returns Unauthenticated for an invalid token, and Unavailable if keys are missing. If wait
-// is false, it does not wait for keys to be fetched.
+// Verify validates a token. It returns Unauthenticated for an invalid token, and Unavailable if keys are missing. If
+// wait is false, it does not wait for keys to be fetched.
 func (s *Issuers) Verify(ctx context.Context, t authz.Token, wait bool) (*VerifiedToken, error) {
 	hash := sha256.Sum256([]byte(t))
 	if p := s.cache.get(hash); p != nil && s.stillValid(p) {

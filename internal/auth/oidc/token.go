@@ -120,7 +120,8 @@ func parseToken(t authz.Token) (*parsedToken, error) {
 	return s, nil
 }
 
-// mistypedClaim describes the registered claim whose type caused the decoding error err, or returns "" if there is none.
+// mistypedClaim describes the registered claim whose type caused the decoding error err, or returns "" if there is
+// none.
 func mistypedClaim(claims []byte, err error) string {
 	var all map[string]json.RawMessage
 	if err == nil || json.Unmarshal(claims, &all) != nil {

@@ -188,8 +188,8 @@ func (r *Repository) ReadChunk(ctx context.Context, c Chunk) ([]seglog.Entry, er
 	return entries, nil
 }
 
-// PutSegment verifies and uploads the sealed segment that starts at entry first. log needs FS, Dir and Shard. limiter is
-// called for both reads of the file. It returns errs.Corrupt for a corrupt file, and errs.Unavailable if the file
+// PutSegment verifies and uploads the sealed segment that starts at entry first. log needs FS, Dir and Shard. limiter
+// is called for both reads of the file. It returns errs.Corrupt for a corrupt file, and errs.Unavailable if the file
 // was deleted or replaced before the upload began.
 func (r *Repository) PutSegment(ctx context.Context, timeline string, chain ChainID, log seglog.Options, first uint64, limiter RateLimiter) (Segment, error) {
 	name := seglog.Name(first)

@@ -153,7 +153,8 @@ func (r *Repository) RemoveOtherKeys(ctx context.Context, key string) error {
 	} else if err != nil {
 		return err
 	}
-	// A concurrent call with another key may delete every listed object, but not a copy that is written after its listing.
+	// A concurrent call with another key may delete every listed object, but not a copy that is written after its
+	// listing.
 	if err := r.putWrappedKey(ctx, key); err != nil {
 		return err
 	}

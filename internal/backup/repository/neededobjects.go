@@ -26,8 +26,8 @@ func (n *neededObjects) add(key string, from uint64) {
 	}
 }
 
-// neededObjects returns what is needed from start on, and by the points except those listed. Some time at or after start must
-// be restorable.
+// neededObjects returns what is needed from start on, and by the points except those listed. Some time at or after
+// start must be restorable.
 func (c *Catalog) neededObjects(start time.Time, deletedPoints []string) *neededObjects {
 	n := &neededObjects{from: map[string]uint64{}}
 	// Plans avoid damaged objects, which may yet be uploaded again, so both outcomes must remain possible.

@@ -25,7 +25,8 @@ const (
 	maxCodecs = 4
 )
 
-// RateLimiter delays the transfer of the given number of bytes, or aborts it with an error. A nil RateLimiter never delays.
+// RateLimiter delays the transfer of the given number of bytes, or aborts it with an error. A nil RateLimiter never
+// delays.
 type RateLimiter = func(ctx context.Context, bytes int) error
 
 func wait(ctx context.Context, limiter RateLimiter, bytes int) error {

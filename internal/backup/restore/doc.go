@@ -5,12 +5,12 @@
 // # Steps
 //
 //  1. A marker file keeps nodes from starting in the directory (datadir.BeginRestore).
-//  2. The sealed segments of all shards are downloaded in parallel. A single read of each file verifies its checksums and
-//     offsets and builds its index table, so that the first start does not read it again.
+//  2. The sealed segments of all shards are downloaded in parallel. A single read of each file verifies its checksums
+//     and offsets and builds its index table, so that the first start does not read it again.
 //  3. The remaining entries of each shard are appended to its log, up to the cut.
 //  4. The meta group is written (meta.RestoredState).
-//  5. The marker is replaced by that of a forced recovery. The first start takes a new cluster ID, starts new histories,
-//     pauses everything that contacts other systems, and repeats the erasures.
+//  5. The marker is replaced by that of a forced recovery. The first start takes a new cluster ID, starts new
+//     histories, pauses everything that contacts other systems, and repeats the erasures.
 //
 // # Guarantees
 //

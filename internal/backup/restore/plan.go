@@ -58,14 +58,14 @@ type Plan struct {
 	Shards []Shard   `json:"shards"`
 	// ShardLag is set if a shard is so far behind that the latest consistent state discards this much of the others.
 	ShardLag time.Duration `json:"shard_lag_ns,omitzero"`
-	// ResourcesTime is set if no checkpoint was written near Time, for example during an outage of the store. The events
-	// were uploaded later, but the resources are those of this earlier time.
+	// ResourcesTime is set if no checkpoint was written near Time, for example during an outage of the store. The
+	// events were uploaded later, but the resources are those of this earlier time.
 	ResourcesTime time.Time `json:"resources_time,omitzero"`
 	// Erasures lists the erasures that the first start repeats. SkippedErasures counts those that the request omits.
 	Erasures        []Erasure `json:"erasures"`
 	SkippedErasures int       `json:"skipped_erasures,omitzero"`
-	// DamagedCheckpoint is the key of a later checkpoint or a timeline that cannot be read. The erasures and revocations that only it
-	// records are lost.
+	// DamagedCheckpoint is the key of a later checkpoint or a timeline that cannot be read. The erasures and
+	// revocations that only it records are lost.
 	DamagedCheckpoint string `json:"damaged_checkpoint,omitempty"`
 	// Tokens names the tokens in the newest checkpoint.
 	Tokens      []string `json:"tokens,omitempty"`

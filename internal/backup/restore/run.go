@@ -22,8 +22,8 @@ type Result struct {
 	InferredTopics []string
 }
 
-// Run carries out the plan. It fails if there are MissingChoices. progress, if not nil, is called serially with the number of bytes
-// restored so far, which approaches Bytes.
+// Run carries out the plan. It fails if there are MissingChoices. progress, if not nil, is called serially with the
+// number of bytes restored so far, which approaches Bytes.
 func (p *Plan) Run(ctx context.Context, progress func(bytes int64)) (result Result, err error) {
 	if missing := p.MissingChoices(); len(missing) > 0 {
 		return result, missing[0]

@@ -6,9 +6,9 @@ import (
 	"github.com/gesta-db/gesta/internal/base/vfs"
 )
 
-// memoryScratch is a file system with a single file in memory, whatever its name. Planning reads segments through it, so
-// that it needs no writable directory and leaves no decrypted events on a disk. It supports only the methods below, and
-// is not safe for concurrent use.
+// memoryScratch is a file system with a single file in memory, whatever its name. Planning reads segments through it,
+// so that it needs no writable directory and leaves no decrypted events on a disk. It supports only the methods below,
+// and is not safe for concurrent use.
 type memoryScratch struct {
 	vfs.FS
 	file memoryFile

@@ -29,8 +29,9 @@ func ParseTarget(text string) (repository.Target, error) {
 // isLatest reports whether a target selects the newest restorable state.
 func isLatest(t repository.Target) bool { return t.Time.IsZero() && t.Point == "" }
 
-// Catalogs returns the catalogs of the timelines that cover a target, oldest first. Every timeline with a checkpoint has
-// a latest state, and one with a damaged checkpoint may cover anything. If id is not empty, only that timeline is considered.
+// Catalogs returns the catalogs of the timelines that cover a target, oldest first. Every timeline with a checkpoint
+// has a latest state, and one with a damaged checkpoint may cover anything. If id is not empty, only that timeline is
+// considered.
 func Catalogs(ctx context.Context, repo *repository.Repository, id string, target repository.Target) ([]*repository.Catalog, error) {
 	if id == "" {
 		if err := repo.CheckTimelines(ctx); err != nil {

@@ -137,17 +137,17 @@ func Locked(name string, cause error) error {
 
 type osFile struct{ *os.File }
 
-// DropCache advises the kernel to drop a file from the page cache, so that it does not displace data that is being read.
-// The file must be synced. DropCache does nothing on platforms without such a call.
+// DropCache advises the kernel to drop a file from the page cache, so that it does not displace data that is being
+// read. The file must be synced. DropCache does nothing on platforms without such a call.
 func DropCache(f File) {
 	if f, ok := f.(osFile); ok {
 		uncache(f.File)
 	}
 }
 
-// StartWriteback starts the writeback of a range of a file and waits for the preceding range of the same length. This keeps a
-// file that is written quickly from filling memory and from delaying other fsyncs when it is finally synced. StartWriteback does
-// not guarantee durability. On platforms without such a call it is SyncData.
+// StartWriteback starts the writeback of a range of a file and waits for the preceding range of the same length. This
+// keeps a file that is written quickly from filling memory and from delaying other fsyncs when it is finally synced.
+// StartWriteback does not guarantee durability. On platforms without such a call it is SyncData.
 func StartWriteback(f File, from, length int64) error {
 	if f, ok := f.(osFile); ok {
 		return push(f.File, from, length)

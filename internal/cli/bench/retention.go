@@ -24,8 +24,8 @@ type RetentionResult struct {
 	Seconds         float64 `json:"seconds"`
 	EventsPerSecond float64 `json:"events_per_second"`
 	LimitBytes      uint64  `json:"limit_bytes"`
-	// PeakBytes is the peak size of the shard's log. BytesPerMinute estimates the bytes written in one minute, for which every event
-	// is always retained.
+	// PeakBytes is the peak size of the shard's log. BytesPerMinute estimates the bytes written in one minute, for
+	// which every event is always retained.
 	PeakBytes      uint64 `json:"most_bytes"`
 	BytesPerMinute uint64 `json:"minute_bytes"`
 	// RemainingEvents is the number of events in the topic at the end.

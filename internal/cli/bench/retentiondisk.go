@@ -35,8 +35,8 @@ type RetentionDiskResult struct {
 	Segments int `json:"segments"`
 	Touched  int `json:"segments_rewritten_for_one"`
 	// Updates is the number of acknowledged updates to Keys keys, and Events is the number left after compaction.
-	// NewestBytes is the total size of each key's latest event, RemainingBytes is the size of the log, and OpenMs is the time to reopen
-	// it.
+	// NewestBytes is the total size of each key's latest event, RemainingBytes is the size of the log, and OpenMs is
+	// the time to reopen it.
 	Updates          uint64  `json:"updates"`
 	UpdatesPerSecond float64 `json:"updates_per_second"`
 	Keys             int     `json:"keys"`

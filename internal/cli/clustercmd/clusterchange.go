@@ -85,7 +85,8 @@ func await(a *command.App, server *client.Client, o command.OutputFlag, until fu
 	}
 }
 
-// toleranceTimeout limits the wait for a new leader to hear from its followers. Nodes report their health once a second.
+// toleranceTimeout limits the wait for a new leader to hear from its followers. Nodes report their health once a
+// second.
 const toleranceTimeout = 3 * time.Second
 
 // settledTolerance returns the number of node failures that the cluster tolerates after a change. A new leader or a new

@@ -15,9 +15,9 @@ import (
 // actionStatusTimeout limits how long gesta status waits for other nodes to report on the delivery of actions.
 const actionStatusTimeout = 3 * time.Second
 
-// actionWarnings describes the problems with the delivery of actions in the whole cluster. The Status call cannot report
-// them, because clients use it as a probe, and it must therefore not wait for other nodes. The result is empty if the
-// cluster does not respond.
+// actionWarnings describes the problems with the delivery of actions in the whole cluster. The Status call cannot
+// report them, because clients use it as a probe, and it must therefore not wait for other nodes. The result is empty
+// if the cluster does not respond.
 func actionWarnings(a *command.App, server *client.Client) []string {
 	ctx, cancel := context.WithTimeout(a.Ctx, actionStatusTimeout)
 	defer cancel()

@@ -15,8 +15,8 @@ import (
 )
 
 // setCredentials configures the client's token. It uses the first source that is present, without falling back: the
-// token file, GESTA_TOKEN, GESTA_TOKEN_FILE, or the token saved by gesta login. With none of these, a local node is sent
-// its own admin token if the user can read it.
+// token file, GESTA_TOKEN, GESTA_TOKEN_FILE, or the token saved by gesta login. With none of these, a local node is
+// sent its own admin token if the user can read it.
 func (a *App) setCredentials(o *client.Options, file string) error {
 	if file != "" {
 		return useTokenFile(o, file)

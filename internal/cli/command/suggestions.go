@@ -8,8 +8,8 @@ import (
 	"github.com/gesta-db/gesta/internal/base/text/suggest"
 )
 
-// suggestions returns up to three likely corrections for name, best first. A candidate matches if name has at least 3 bytes
-// and is a prefix of it, or if its edit distance is at most a third of name's length (at least 1 and at most 3).
+// suggestions returns up to three likely corrections for name, best first. A candidate matches if name has at least 3
+// bytes and is a prefix of it, or if its edit distance is at most a third of name's length (at least 1 and at most 3).
 func suggestions(name string, names []string) []string {
 	type candidate struct {
 		name     string

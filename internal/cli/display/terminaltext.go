@@ -9,8 +9,8 @@ import (
 	"github.com/gesta-db/gesta/internal/base/text/usertext"
 )
 
-// EscapeForTerminal makes s safe to print on one line. It escapes invalid UTF-8 and characters that could move the cursor, ring
-// the bell, or reorder or hide text. Other strings are returned unchanged.
+// EscapeForTerminal makes s safe to print on one line. It escapes invalid UTF-8 and characters that could move the
+// cursor, ring the bell, or reorder or hide text. Other strings are returned unchanged.
 func EscapeForTerminal(s string) string {
 	if usertext.IsVisible(s) {
 		return s
@@ -54,8 +54,8 @@ func writeUnicodeEscape(b *strings.Builder, r rune) {
 	fmt.Fprintf(b, `\u%04x\u%04x`, 0xd800+r>>10, 0xdc00+r&0x3ff)
 }
 
-// EscapeJSONForTerminal escapes characters that JSON allows in strings but that a terminal would interpret. Outside strings, JSON
-// contains only whitespace and ASCII, so the value is unchanged.
+// EscapeJSONForTerminal escapes characters that JSON allows in strings but that a terminal would interpret. Outside
+// strings, JSON contains only whitespace and ASCII, so the value is unchanged.
 func EscapeJSONForTerminal(line []byte) []byte {
 	if usertext.IsVisible(string(line)) {
 		return line

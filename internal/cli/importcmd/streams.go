@@ -33,7 +33,8 @@ type streamIndex map[eventIdentity]uint64
 type eventIdentity struct{ id, source string }
 
 const (
-	// MaxCachedStreamEvents and maxCachedStreamBytes are the maximum event count and payload size of a stream that is cached.
+	// MaxCachedStreamEvents and maxCachedStreamBytes are the maximum event count and payload size of a stream that is
+	// cached.
 	MaxCachedStreamEvents = 100
 	maxCachedStreamBytes  = 1 << 20
 	// maxCachedEvents limits the total size of the cache.
@@ -46,8 +47,8 @@ func newStreamCache(server *client.Client, topic string) *streamCache {
 	}}
 }
 
-// find returns the revision of an existing event, or 0 if the stream does not have it. certain is false if the stream is
-// too long to cache, in which case the caller must look the event up.
+// find returns the revision of an existing event, or 0 if the stream does not have it. certain is false if the stream
+// is too long to cache, in which case the caller must look the event up.
 func (s *streamCache) find(ctx context.Context, key string, e *client.Event) (revision uint64, certain bool, err error) {
 	s.mu.Lock()
 	had, known := s.known[key]

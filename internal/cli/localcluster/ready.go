@@ -69,8 +69,8 @@ func (f *Fleet) exitError(n *Node) error {
 	return fmt.Errorf("%s was stopped before it was ready", n.ID)
 }
 
-// WaitStable waits until every running node sees all running nodes as ready, and sees a leader and all running voters for
-// each shard.
+// WaitStable waits until every running node sees all running nodes as ready, and sees a leader and all running voters
+// for each shard.
 func (f *Fleet) WaitStable(ctx context.Context) error {
 	tick := time.NewTicker(readyPollInterval)
 	defer tick.Stop()

@@ -37,7 +37,8 @@ func (t *Table) sample(delimiter string) (all []record, err error) {
 	return all, err
 }
 
-// commonWidth returns the most frequent number of fields above 1, and its frequency. Without such records, it returns 1.
+// commonWidth returns the most frequent number of fields above 1, and its frequency. Without such records, it
+// returns 1.
 func commonWidth(sample []record) (width, frequency int) {
 	width = 1
 	counts := map[int]int{}
@@ -187,8 +188,8 @@ func (t *Table) detectHeader() error {
 	return t.nameColumns(names)
 }
 
-// findHeader returns the index of the header: the first record that fills more than half of the columns. renamed is true
-// if the options name the columns.
+// findHeader returns the index of the header: the first record that fills more than half of the columns. renamed is
+// true if the options name the columns.
 func findHeader(sample []record, renamed bool) (int, error) {
 	common, _ := commonWidth(sample)
 	columns := 0

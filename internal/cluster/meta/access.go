@@ -7,8 +7,8 @@ import (
 	"github.com/gesta-db/gesta/internal/base/vfs"
 )
 
-// InitEnforcedMode records for the whole cluster that it was bootstrapped with access control enforced. It does nothing if
-// that is not the case, or if the mode has been set since.
+// InitEnforcedMode records for the whole cluster that it was bootstrapped with access control enforced. It does nothing
+// if that is not the case, or if the mode has been set since.
 func (m *Meta) InitEnforcedMode(ctx context.Context) error {
 	if !m.o.AccessEnforced || !m.state.Load().Access.ModeChanged.IsZero() {
 		return nil

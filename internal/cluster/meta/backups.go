@@ -51,8 +51,8 @@ func (m *Meta) StartTimeline(ctx context.Context, name, timeline string) error {
 type ExportedState struct {
 	Index  uint64
 	Shards []Shard
-	// State is encoded as by EncodeState, but has no cursors. Digest identifies it regardless of its index, which also advances
-	// when a cursor moves.
+	// State is encoded as by EncodeState, but has no cursors. Digest identifies it regardless of its index, which also
+	// advances when a cursor moves.
 	State  []byte
 	Digest [sha256.Size]byte
 	// Cursors is the JSON list of the named cursors.

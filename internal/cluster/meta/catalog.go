@@ -133,7 +133,8 @@ func (c *catalog) Reserved(topic []byte) bool {
 	return len(s.Resources) > 0 && s.Topics[string(topic)].Reserved
 }
 
-// KafkaBackedTopics returns the shard of every Kafka-backed topic, or nil if there are none. The caller must not modify the map.
+// KafkaBackedTopics returns the shard of every Kafka-backed topic, or nil if there are none. The caller must not modify
+// the map.
 func (c *catalog) KafkaBackedTopics() map[string]uint32 {
 	if all := c.kafkaBacked.Load(); all != nil {
 		return *all
@@ -196,7 +197,8 @@ func (c *catalog) Resource(kind, name string) (resource.Resource, bool) {
 	return r, ok
 }
 
-// ResourceVersion returns the resource version that is applied locally. It does not allocate, because every append calls it.
+// ResourceVersion returns the resource version that is applied locally. It does not allocate, because every append
+// calls it.
 func (c *catalog) ResourceVersion() uint64 { return c.state.Load().ResourceVersion }
 
 // Plan returns the effects that an application would have on the current resources.

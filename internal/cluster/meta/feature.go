@@ -26,8 +26,8 @@ const (
 	FeatureKafkaBacked = 4
 	// FeatureRemovals adds retention policies and removal records in shard logs.
 	FeatureRemovals = 5
-	// FeatureMirrors adds mirrors, backups, command receipts, the expiry of one topic in shared segments, and the resource
-	// fields that requiredLevel lists. An older member would ignore or misread them.
+	// FeatureMirrors adds mirrors, backups, command receipts, the expiry of one topic in shared segments, and the
+	// resource fields that requiredLevel lists. An older member would ignore or misread them.
 	FeatureMirrors = 6
 	// FeatureActions adds the actions of entities: commands to other entities, and timers. An older member would delete
 	// them before they are delivered.
@@ -135,8 +135,8 @@ func (m *Meta) awaitLevel(ctx context.Context, c *command) error {
 	return m.RequireFeatureLevel(ctx, level, what)
 }
 
-// RequireFeatureLevel waits until the cluster has a feature level, raising it if necessary. It is for features that are not meta
-// commands.
+// RequireFeatureLevel waits until the cluster has a feature level, raising it if necessary. It is for features that are
+// not meta commands.
 func (m *Meta) RequireFeatureLevel(ctx context.Context, level uint32, what string) error {
 	for level > FeatureCluster && m.FeatureLevel() < level {
 		for _, o := range m.Members() {

@@ -47,8 +47,8 @@ type Shard struct {
 	// Pinned is set if an operator chose the leader. Rebalancing does not move it.
 	Pinned  bool      `json:"pinned,omitempty"`
 	Created time.Time `json:"created"`
-	// LossAccepted is set if an operator has accepted data loss because too many replicas are lost. Survivor is the replica
-	// from which the shard continues, or 0 until it is chosen.
+	// LossAccepted is set if an operator has accepted data loss because too many replicas are lost. Survivor is the
+	// replica from which the shard continues, or 0 until it is chosen.
 	LossAccepted bool   `json:"lost,omitempty"`
 	Survivor     uint64 `json:"survivor,omitempty"`
 	// History and Forks record the forks of the shard's log by forced recoveries. Both are zero if there were none.

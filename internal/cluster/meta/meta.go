@@ -34,11 +34,11 @@ type Options struct {
 	Poisoned func(error)
 	// Changed, if set, is called when the members or shards may have changed. It must not block.
 	Changed func()
-	// FoundersRegistered reports whether every founder has registered. The feature level is not raised until then. Nil means
-	// true.
+	// FoundersRegistered reports whether every founder has registered. The feature level is not raised until then. Nil
+	// means true.
 	FoundersRegistered func() bool
-	// AccessEnforced is set if this node bootstrapped the cluster with access control enforced. It applies until the mode is
-	// set explicitly.
+	// AccessEnforced is set if this node bootstrapped the cluster with access control enforced. It applies until the
+	// mode is set explicitly.
 	AccessEnforced bool
 	// Salt returns the random salt of each segment file. If nil, the system's random source is used.
 	Salt func() uint64

@@ -11,8 +11,8 @@ import (
 // maxApplyAttempts limits how often an application is replanned because of concurrent changes.
 const maxApplyAttempts = 10
 
-// ApplyResources applies resources atomically, and returns the effects and the resulting resource version. It writes nothing
-// if nothing changes. It returns errs.Conflict if Expect does not match, errs.Exists or errs.NotFound for name
+// ApplyResources applies resources atomically, and returns the effects and the resulting resource version. It writes
+// nothing if nothing changes. It returns errs.Conflict if Expect does not match, errs.Exists or errs.NotFound for name
 // problems, or errs.TooLarge.
 func (m *Meta) ApplyResources(ctx context.Context, a resource.ChangeSet) ([]resource.Effect, uint64, error) {
 	if err := a.CheckSize(); err != nil {

@@ -93,8 +93,8 @@ type state struct {
 	Shards   map[uint32]Shard        `json:"shards,omitempty"`
 	Feature  uint32                  `json:"feature,omitempty"`
 
-	// Resources holds the applied resources. ResourceVersion is the resource version, and ResourcesIndex is the entry that last changed
-	// or paused a resource.
+	// Resources holds the applied resources. ResourceVersion is the resource version, and ResourcesIndex is the entry
+	// that last changed or paused a resource.
 	Resources       map[ref]resource.Resource `json:"resources,omitempty"`
 	ResourceVersion uint64                    `json:"change,omitempty"`
 	ResourcesIndex  uint64                    `json:"touched,omitempty"`

@@ -24,8 +24,8 @@ func (m *Meta) forwardTarget(err error) (leader uint64, can bool) {
 	return leader, code == errs.NoLeader && leader != 0 && leader != m.o.Replica
 }
 
-// EncodeState returns the encoded state for a node whose own replica has stopped. It includes every change committed before
-// the call.
+// EncodeState returns the encoded state for a node whose own replica has stopped. It includes every change committed
+// before the call.
 func (m *Meta) EncodeState(ctx context.Context) ([]byte, error) {
 	if err := m.Stopped(); err != nil {
 		return nil, errs.New(errs.Unavailable, "cannot send the cluster metadata to a node whose meta group has stopped: the meta group is also stopped on this node: %w", err)

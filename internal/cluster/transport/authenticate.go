@@ -14,8 +14,8 @@ import (
 	"github.com/gesta-db/gesta/internal/server/rpc"
 )
 
-// authenticator checks callers against Options.Authenticate. It tracks the accepted connections, so that Reauthenticate can close
-// those that no longer pass. It is safe for concurrent use.
+// authenticator checks callers against Options.Authenticate. It tracks the accepted connections, so that Reauthenticate
+// can close those that no longer pass. It is safe for concurrent use.
 type authenticator struct {
 	opts  *Options // for TLS, AllowPlaintext and Authenticate
 	conns sync.Map // set of *inboundConn
@@ -40,7 +40,8 @@ func (v *inboundConn) Close() error {
 	return v.Conn.Close()
 }
 
-// acceptCredentials returns the credentials for inbound connections, according to Options.TLS and Options.AllowPlaintext.
+// acceptCredentials returns the credentials for inbound connections, according to Options.TLS and
+// Options.AllowPlaintext.
 func (a *authenticator) acceptCredentials() credentials.TransportCredentials {
 	if a.opts.TLS == nil {
 		return trackingCredentials{insecure.NewCredentials(), &a.conns}

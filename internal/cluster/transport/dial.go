@@ -16,8 +16,8 @@ import (
 const (
 	// connectTimeout limits one connection attempt.
 	connectTimeout = time.Second
-	// keepaliveInterval is the shortest keepalive interval that gRPC allows a client; lanes send their own pings more often. A
-	// connection is closed if sent data stays unacknowledged for keepaliveTimeout.
+	// keepaliveInterval is the shortest keepalive interval that gRPC allows a client; lanes send their own pings more
+	// often. A connection is closed if sent data stays unacknowledged for keepaliveTimeout.
 	keepaliveInterval = 10 * time.Second
 	keepaliveTimeout  = 2 * time.Second
 	// The flow-control windows limit the memory that a peer which stops reading can tie up.

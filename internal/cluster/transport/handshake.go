@@ -85,8 +85,8 @@ func helloOf(md metadata.MD) (*peerv1.Hello, error) {
 // reasonKey is the error detail that holds the reason why a peer was rejected.
 const reasonKey = "reason"
 
-// reasonBootstrapping is the rejection reason during bootstrap or a join, when existing members call nodes that have not
-// joined yet. It resolves itself, so it is not logged as a warning.
+// reasonBootstrapping is the rejection reason during bootstrap or a join, when existing members call nodes that have
+// not joined yet. It resolves itself, so it is not logged as a warning.
 const reasonBootstrapping = "forming"
 
 // successorKey is the detail of a "cluster" rejection that names the cluster which gesta recover created from the

@@ -33,15 +33,15 @@ type Resolver func(incarnation uint64) (addr string, ok bool)
 type Options struct {
 	Self     Self
 	Resolver Resolver
-	// ConfirmedAddr optionally returns the address on which an incarnation and the cluster agree. Connections to any other
-	// address are closed. A caller's own claim is not enough for that, because the caller may be a clone.
+	// ConfirmedAddr optionally returns the address on which an incarnation and the cluster agree. Connections to any
+	// other address are closed. A caller's own claim is not enough for that, because the caller may be a clone.
 	ConfirmedAddr Resolver
 	Handler       Handler
 	// TLS optionally returns this node's certificate and trusted CAs, and is called for each connection. If only one of
 	// ClientCAs and RootCAs is set, it is used for both. Both ends must present certificates.
 	TLS func() *tls.Config
-	// AllowPlaintext accepts plaintext connections in addition to TLS, and falls back to plaintext for peers without TLS, unless
-	// Authenticate rejects plaintext.
+	// AllowPlaintext accepts plaintext connections in addition to TLS, and falls back to plaintext for peers without
+	// TLS, unless Authenticate rejects plaintext.
 	AllowPlaintext bool
 	Limits         *limits.Limits
 	// Logger may be nil.

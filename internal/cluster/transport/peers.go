@@ -73,8 +73,8 @@ func (t *Transport) Connected(to uint64) bool {
 	return l != nil && l.status().Connected
 }
 
-// LeftByRecovery reports whether a member has rejected this node because gesta recover turned it into a new cluster that
-// continues this cluster's data. It stays true until the member accepts this node again or is removed.
+// LeftByRecovery reports whether a member has rejected this node because gesta recover turned it into a new cluster
+// that continues this cluster's data. It stays true until the member accepts this node again or is removed.
 func (t *Transport) LeftByRecovery(member uint64) bool {
 	t.mu.RLock()
 	l := t.links[member]

@@ -110,8 +110,8 @@ func (t *Transport) checkCaller(ctx context.Context, unary bool) (Peer, error) {
 	return from, err
 }
 
-// recordRejection counts a rejected peer. Unless the cluster is still forming, it also lists the peer in Rejections and logs
-// the rejection once.
+// recordRejection counts a rejected peer. Unless the cluster is still forming, it also lists the peer in Rejections and
+// logs the rejection once.
 func (t *Transport) recordRejection(from Peer, err error) {
 	reason := errs.As(err).Details[reasonKey]
 	if notify := t.opts.Listener.Rejected; notify != nil {

@@ -78,7 +78,8 @@ func receiptField(c *wire.Codec, number uint32, p **event.Receipt) {
 	c.Close()
 }
 
-// actionFields encodes or decodes the fields of an append that holds actions. Decoding sets only the Bytes of its events.
+// actionFields encodes or decodes the fields of an append that holds actions. Decoding sets only the Bytes of its
+// events.
 func actionFields(c *wire.Codec, s *event.Append) {
 	exact := s.Expect.Kind == event.Exact || s.Expect.Kind == event.None
 	var events [][]byte

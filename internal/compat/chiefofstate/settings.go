@@ -65,7 +65,8 @@ type Compaction struct {
 	Retain            int  // number of snapshots to retain
 }
 
-// RetainedEvents returns the number of events that each entity retains after its oldest one, or 0 if all events are retained.
+// RetainedEvents returns the number of events that each entity retains after its oldest one, or 0 if all events are
+// retained.
 func (c *Compaction) RetainedEvents() int {
 	if !c.DeleteEvents || c.SnapshotsDisabled {
 		return 0

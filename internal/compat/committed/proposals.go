@@ -81,8 +81,8 @@ func propose(r *request) (any, error) {
 // commitPath matches the start of a field's path in a commit.
 var commitPath = regexp.MustCompile(`^streams\[(\d+)\](?:\.events\[(\d+)\])?`)
 
-// forEntities makes a problem name the field of the proposal instead of that of the commit. members holds the indexes of
-// each stream's entities.
+// forEntities makes a problem name the field of the proposal instead of that of the commit. members holds the indexes
+// of each stream's entities.
 func (p *problem) forEntities(members map[int][]int) *problem {
 	path := commitPath.FindStringSubmatch(p.Details["field"])
 	if path == nil {

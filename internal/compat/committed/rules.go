@@ -156,8 +156,8 @@ func checkIngestableChange(was, now *document.Ingestable, env document.Lookup) e
 	return nil
 }
 
-// checkSoleUser returns an error if another syncable fills the table of a syncable, or an ingestable captures it, so that
-// emptying or dropping it would destroy their rows.
+// checkSoleUser returns an error if another syncable fills the table of a syncable, or an ingestable captures it, so
+// that emptying or dropping it would destroy their rows.
 func checkSoleUser(c *catalog, e entry, env document.Lookup, remedy string) error {
 	ofSyncable := func(t *document.Table) tableLocation {
 		return locateTable(c.get(document.KindDatabase, t.Database).current().Database, t.Name, env)

@@ -9,7 +9,8 @@ import (
 	"github.com/gesta-db/gesta/internal/event"
 )
 
-// SharedTopic is the topic that stores all Goethe topics whose names are invalid in Gesta, with the name as the stream key.
+// SharedTopic is the topic that stores all Goethe topics whose names are invalid in Gesta, with the name as the stream
+// key.
 const SharedTopic = "goethe"
 
 // streamOf returns the Gesta topic and key that store a Goethe topic.

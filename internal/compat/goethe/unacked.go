@@ -17,9 +17,9 @@ const maxUnackedStreams = 2048
 var errAbandoned = status.Errorf(codes.Unavailable,
 	"the stream was closed because its first event was not acknowledged and %d newer streams on this connection are in the same state; consume again", maxUnackedStreams)
 
-// unackedStreams closes the streams that clients have abandoned. To read a single event, Goethe's client opens a stream and
-// never acknowledges or closes it. That cannot be distinguished from a slow consumer, so a stream is closed only when
-// its connection has too many, oldest first.
+// unackedStreams closes the streams that clients have abandoned. To read a single event, Goethe's client opens a stream
+// and never acknowledges or closes it. That cannot be distinguished from a slow consumer, so a stream is closed only
+// when its connection has too many, oldest first.
 type unackedStreams struct {
 	mu     sync.Mutex
 	byConn map[*rpc.Conn]*list.List // of context.CancelCauseFunc

@@ -4,7 +4,8 @@
 //
 // # Keys
 //
-// Record keys are bytes or null, whereas stream keys are UTF-8 strings. Key and RecordKey convert between them losslessly:
+// Record keys are bytes or null, whereas stream keys are UTF-8 strings. Key and RecordKey convert between them
+// losslessly:
 //
 //	valid UTF-8    unchanged
 //	backslash      \\

@@ -39,8 +39,9 @@ func StreamKey(key []byte, partition int32) string {
 	return text.String()
 }
 
-// RecordKey is the inverse of StreamKey. For a stream of keyless records, it returns nil and their partition. Otherwise,
-// partition is -1. A key that StreamKey cannot produce, such as one with a single backslash, is returned unchanged.
+// RecordKey is the inverse of StreamKey. For a stream of keyless records, it returns nil and their partition.
+// Otherwise, partition is -1. A key that StreamKey cannot produce, such as one with a single backslash, is returned
+// unchanged.
 func RecordKey(key string) (record []byte, partition int32) {
 	if strings.IndexByte(key, escape) < 0 {
 		return []byte(key), -1

@@ -18,7 +18,8 @@ type Fetcher interface {
 
 // Merger returns a topic's records in an order that does not depend on how they were fetched. It keeps the order of
 // each partition, and otherwise returns the record with the earliest timestamp first. A reader that catches up
-// therefore orders the records of a key as a reader that followed the topic did, even if they are in several partitions.
+// therefore orders the records of a key as a reader that followed the topic did, even if they are in several
+// partitions.
 //
 // It works in rounds. Each round lists the partitions' end offsets and returns all records below them, so the Merger
 // knows which partitions to wait for.

@@ -21,8 +21,8 @@ func fnv1a(key []byte) uint32 {
 	return h.Sum32()
 }
 
-// ForcePartition returns the Record.Partition value that forces a record into the given partition, regardless of its key. A
-// Record.Partition of 0 leaves the choice to the partitioner.
+// ForcePartition returns the Record.Partition value that forces a record into the given partition, regardless of its
+// key. A Record.Partition of 0 leaves the choice to the partitioner.
 func ForcePartition(partition int32) int32 { return -1 - partition }
 
 // Partitioner returns the named partitioner. It honors partitions that were set with ForcePartition.

@@ -237,7 +237,8 @@ var errRequestRetried = errors.New("a broker did not respond while initializing 
 // retriable lists the errors after which the same request may succeed.
 var retriable = []error{kerr.ConcurrentTransactions, kerr.CoordinatorNotAvailable, kerr.CoordinatorLoadInProgress, kerr.NotCoordinator}
 
-// sendWithRetries repeats a request while the previous transaction is still completing or the coordinator is unavailable.
+// sendWithRetries repeats a request while the previous transaction is still completing or the coordinator is
+// unavailable.
 func sendWithRetries(ctx context.Context, send func() error) error {
 	for {
 		err := send()
@@ -250,8 +251,9 @@ func sendWithRetries(ctx context.Context, send func() error) error {
 	}
 }
 
-// Commit writes records in one transaction and sets their partitions and offsets. ErrOutcomeUnknown means that the outcome is
-// unknown. After any other error, nothing was committed. The Producer remains usable until Expired reports true.
+// Commit writes records in one transaction and sets their partitions and offsets. ErrOutcomeUnknown means that the
+// outcome is unknown. After any other error, nothing was committed. The Producer remains usable until Expired reports
+// true.
 //
 // A request without a response makes it unusable, because that request could still take effect until the ID is acquired
 // again.

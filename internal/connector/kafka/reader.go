@@ -23,7 +23,8 @@ type Position struct {
 // Start is the position of a partition's earliest record.
 var Start = Position{Offset: -2, Epoch: -1}
 
-// MissingRecordsError is the error for unread records that no longer exist, because of retention or an unclean leader election.
+// MissingRecordsError is the error for unread records that no longer exist, because of retention or an unclean leader
+// election.
 type MissingRecordsError struct {
 	Partition
 	// Next is the first unread offset, or -1 if it is unknown.
@@ -92,8 +93,8 @@ func (c *Cluster) Read(topic string, from map[int32]Position, options ...kgo.Opt
 	return &Reader{client: client, decompressor: decompressor, fetch: fetch, next: next, topic: topic}, nil
 }
 
-// Next waits for records. After a *MissingRecordsError, the Reader is unusable, because the library may already have skipped
-// ahead. After *BatchTooLargeError, that partition yields no more records. All other errors are transient.
+// Next waits for records. After a *MissingRecordsError, the Reader is unusable, because the library may already have
+// skipped ahead. After *BatchTooLargeError, that partition yields no more records. All other errors are transient.
 func (r *Reader) Next(ctx context.Context) ([]*kgo.Record, error) {
 	if err := r.err; err != nil {
 		r.err = nil

@@ -24,8 +24,8 @@ type Topic struct {
 	// SettingsErr is the reason why the settings are unknown. It is transient unless it wraps ErrSettingsDenied or
 	// ErrSettingsUnsupported.
 	SettingsErr error
-	// AuthorizedOperations lists the authorized operations by their Kafka names, such as WRITE and READ. It is nil if the brokers do
-	// not report them.
+	// AuthorizedOperations lists the authorized operations by their Kafka names, such as WRITE and READ. It is nil if
+	// the brokers do not report them.
 	AuthorizedOperations []string
 }
 

@@ -47,8 +47,8 @@ func (c *Cluster) Write(options ...kgo.Opt) (*Writer, error) {
 	return &Writer{client, unbatched}, nil
 }
 
-// Write writes records. It batches all of them before it flushes, so that none overtakes a rejected one in its partition.
-// After an error, some records may have been written, and the Writer must be closed.
+// Write writes records. It batches all of them before it flushes, so that none overtakes a rejected one in its
+// partition. After an error, some records may have been written, and the Writer must be closed.
 func (w *Writer) Write(ctx context.Context, records []*kgo.Record) error {
 	ctx, cancel := context.WithTimeoutCause(ctx, writeTimeout, kgo.ErrRecordTimeout) // see timedClient
 	defer cancel()

@@ -181,8 +181,8 @@ func testShardReadEnd(ctx context.Context, t *testing.T, s *router.Shard) {
 	}
 }
 
-// testShardFollow checks that a follow returns the existing events, signals that it is live, receives a new event at offset
-// 4, and stops when its context ends.
+// testShardFollow checks that a follow returns the existing events, signals that it is live, receives a new event at
+// offset 4, and stops when its context ends.
 func testShardFollow(ctx context.Context, t *testing.T, s *router.Shard) {
 	t.Helper()
 	ctx, cancel := context.WithCancel(ctx)

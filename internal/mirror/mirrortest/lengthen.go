@@ -6,8 +6,8 @@ import (
 	"github.com/gesta-db/gesta/internal/mirror/tabledef"
 )
 
-// LengthenAfter mirrors the table t with the varchar(20) columns a to e, and runs an operator's statement in the target.
-// The source then lengthens the columns to varchar(40).
+// LengthenAfter mirrors the table t with the varchar(20) columns a to e, and runs an operator's statement in the
+// target. The source then lengthens the columns to varchar(40).
 func (d *Database) LengthenAfter(statement string) {
 	varchar := func(n int) tabledef.Type {
 		return tabledef.Type{Kind: tabledef.Text, Native: fmt.Sprintf("character varying(%d)", n), Length: n}

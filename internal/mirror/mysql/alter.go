@@ -33,8 +33,8 @@ var indexSizeErrors = []uint16{1071, 1170}
 func runDDL(ctx context.Context, s *sink.Session, statement string) error {
 	err := s.Run(ctx, "commit")
 	if err == nil {
-		// Otherwise, a timestamp column can get ON UPDATE CURRENT_TIMESTAMP. The variable is read-only in old releases of
-		// MariaDB, and cannot be set within a transaction in MySQL.
+		// Otherwise, a timestamp column can get ON UPDATE CURRENT_TIMESTAMP. The variable is read-only in old releases
+		// of MariaDB, and cannot be set within a transaction in MySQL.
 		_ = s.Run(ctx, "set explicit_defaults_for_timestamp = 1")
 		err = s.Run(ctx, statement)
 	}

@@ -32,7 +32,8 @@ func exceedsUTF8MB3(name string) bool {
 	return strings.ContainsFunc(name, func(r rune) bool { return r > 0xffff })
 }
 
-// checkNameCharacters fails if a name has a character outside of utf8mb3, which MySQL would replace with a question mark.
+// checkNameCharacters fails if a name has a character outside of utf8mb3, which MySQL would replace with a question
+// mark.
 func checkNameCharacters(def *tabledef.Table) error {
 	failure := func(column, name string) error {
 		return &subscription.Failure{Fault: subscription.FaultSink, Table: def.QualifiedName(), Column: column,

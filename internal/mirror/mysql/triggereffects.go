@@ -14,7 +14,8 @@ type effect struct {
 	trigger, event string
 	table          *mirror.Table
 	inserts        bool
-	// sequence is the AUTO_INCREMENT column that numbers the inserted rows. If it is nil, the rows satisfy all bindings.
+	// sequence is the AUTO_INCREMENT column that numbers the inserted rows. If it is nil, the rows satisfy all
+	// bindings.
 	sequence *mirror.Column
 	bindings []binding
 }

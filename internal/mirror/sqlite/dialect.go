@@ -16,7 +16,8 @@ type mirrorSink struct {
 	dialect *sink.Dialect
 }
 
-// Open returns the mirror for a subscription. An error means that the definition is invalid or the directory is unusable.
+// Open returns the mirror for a subscription. An error means that the definition is invalid or the directory is
+// unusable.
 func Open(files *sink.Files, s *resource.Subscription) (subscription.TxSink, error) {
 	d, err := files.OpenDialect(s)
 	if err != nil {

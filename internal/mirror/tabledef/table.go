@@ -58,8 +58,8 @@ type Column struct {
 	ID   int    `json:"id"`
 	Name string `json:"name"`
 	Type Type   `json:"type"`
-	// NotNull is set if the column has a NOT NULL constraint. A source that lags reads it from a newer catalog, so older
-	// rows can still contain NULL.
+	// NotNull is set if the column has a NOT NULL constraint. A source that lags reads it from a newer catalog, so
+	// older rows can still contain NULL.
 	NotNull bool `json:"not_null,omitempty"`
 	// Number is the source database's stable ID of the column, or 0. Only the source uses it.
 	Number int `json:"number,omitempty"`

@@ -142,7 +142,8 @@ func (e *Edit) sampleEvents(ctx context.Context, log Events, version uint32, cha
 	return have, example, nil
 }
 
-// incompatibleError returns the error for an incompatible edit, with the old and new constraints of each field and a remedy.
+// incompatibleError returns the error for an incompatible edit, with the old and new constraints of each field and a
+// remedy.
 func (e *Edit) incompatibleError(version uint32, changes []schema.Change, example string) error {
 	lines := []string{fmt.Sprintf("schema %s: the change to version %d is not backward compatible", e.New.Name, version)}
 	if example != "" {

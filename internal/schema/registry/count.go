@@ -10,7 +10,8 @@ import (
 	"github.com/gesta-db/gesta/internal/event"
 )
 
-// maxCountedFields limits the number of fields that are counted separately. Further violations are counted without a field.
+// maxCountedFields limits the number of fields that are counted separately. Further violations are counted without a
+// field.
 const maxCountedFields = 1000
 
 // ViolationCount counts the violations of one field in one schema version.
@@ -107,7 +108,8 @@ func withoutIndexes(field string) string {
 	return string(plain)
 }
 
-// ViolationCounts returns the violations counted since this node started, grouped by schema with the most frequent first.
+// ViolationCounts returns the violations counted since this node started, grouped by schema with the most frequent
+// first.
 func (b *Registry) ViolationCounts() []ViolationCount {
 	b.counts.mu.Lock()
 	defer b.counts.mu.Unlock()

@@ -6,8 +6,8 @@
 //
 //   - Every commit is validated against the schemas in effect at its position in the shard's log, however it was
 //     submitted, because [Registry.Check] runs on the shard's leader.
-//   - A schema change takes effect at a position in each shard's log ([Registry.RunOnLeader]). A node that has not seen the
-//     change yet waits for it.
+//   - A schema change takes effect at a position in each shard's log ([Registry.RunOnLeader]). A node that has not seen
+//     the change yet waits for it.
 //   - Errors, counters and logs never contain values from the data. They name only fields, rules and the schema's own
 //     values.
 //   - A schema is compiled once per change.

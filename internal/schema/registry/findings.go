@@ -118,8 +118,8 @@ func (n versionIs) Match(_ []byte, v *eventwire.View) (bool, error) {
 // String returns the equivalent expression, for evaluation on another node.
 func (n versionIs) String() string { return fmt.Sprintf("schema_version == %d", uint32(n)) }
 
-// ValidateSample validates the oldest and newest events of each version against a schema. The oldest are the most likely to
-// differ.
+// ValidateSample validates the oldest and newest events of each version against a schema. The oldest are the most
+// likely to differ.
 func ValidateSample(ctx context.Context, log Events, c *Schema) (*Findings, error) {
 	ctx, cancel := context.WithTimeout(ctx, sampleTimeout)
 	defer cancel()

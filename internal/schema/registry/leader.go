@@ -24,8 +24,8 @@ type Loader interface {
 	Load(ctx context.Context, spec event.LoadSpec) (event.LoadResult, error)
 }
 
-// RunOnLeader records each schema change in the log of a shard that this node leads, until ctx is done. The change is in
-// effect from that position on, under any leader.
+// RunOnLeader records each schema change in the log of a shard that this node leads, until ctx is done. The change is
+// in effect from that position on, under any leader.
 func (b *Registry) RunOnLeader(ctx context.Context, log Log) {
 	var in recordedChange
 	backoff := retry.Backoff{Min: minRetryInterval, Max: maxRetryInterval}

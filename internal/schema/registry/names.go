@@ -80,7 +80,8 @@ func (p storedTypeIs) String() string {
 	return text
 }
 
-// FindEventOfType describes an event whose stored type is exactly typ, ignoring aliases. It returns "" if there is none.
+// FindEventOfType describes an event whose stored type is exactly typ, ignoring aliases. It returns "" if there is
+// none.
 func FindEventOfType(ctx context.Context, log Events, topic, typ string) (location string, err error) {
 	ctx, cancel := context.WithTimeout(ctx, sampleTimeout)
 	defer cancel()
@@ -95,8 +96,8 @@ func FindEventOfType(ctx context.Context, log Events, topic, typ string) (locati
 // ResourceVersion returns the resource version that the reading is based on.
 func (r SchemaView) ResourceVersion() uint64 { return r.snapshot.change }
 
-// Fingerprint returns a fingerprint of the schemas that transform the events of the selected topics on read. It is 0 if the
-// events are read as stored.
+// Fingerprint returns a fingerprint of the schemas that transform the events of the selected topics on read. It is 0 if
+// the events are read as stored.
 func (r SchemaView) Fingerprint(topics func(topic string) bool) (mark uint64) {
 	for c := range r.snapshot.transforming(topics) {
 		h := fnv.New64a()
@@ -106,8 +107,8 @@ func (r SchemaView) Fingerprint(topics func(topic string) bool) (mark uint64) {
 	return mark
 }
 
-// ChangedSince reports whether a schema that transforms the events of the selected topics has changed after the given resource
-// version.
+// ChangedSince reports whether a schema that transforms the events of the selected topics has changed after the given
+// resource version.
 func (r SchemaView) ChangedSince(topics func(topic string) bool, change uint64) bool {
 	for c := range r.snapshot.transforming(topics) {
 		if c.change > change {
@@ -136,8 +137,8 @@ func (e *snapshot) transforming(topics func(topic string) bool) iter.Seq[*Schema
 	}
 }
 
-// DataAsJSON returns an event's Protobuf payload as JSON for expressions. It returns nil if the payload is not Protobuf or
-// has no schema.
+// DataAsJSON returns an event's Protobuf payload as JSON for expressions. It returns nil if the payload is not Protobuf
+// or has no schema.
 func (r SchemaView) DataAsJSON(v *eventwire.View) []byte { return r.snapshot.payloadJSON(v, true) }
 
 // HasType reports whether an event has one of the given types or an alias of one.
@@ -153,8 +154,8 @@ func (r SchemaView) HasType(v *eventwire.View, types [][]byte) bool {
 	return c != nil && slices.ContainsFunc(types, func(one []byte) bool { return t.types[string(one)] == c })
 }
 
-// CanMigrate reports whether events of a type and version are migrated for a reader that accepts only the versions for which
-// reads is true.
+// CanMigrate reports whether events of a type and version are migrated for a reader that accepts only the versions for
+// which reads is true.
 func (r SchemaView) CanMigrate(topic, typ []byte, version uint32, reads func(typ []byte, version uint32) bool) bool {
 	t := r.snapshot.topics[string(topic)]
 	if t == nil || !t.migrates || t.types[string(typ)] == nil {

@@ -252,8 +252,8 @@ func (c *Schema) Versions() []uint32 { return slices.Sorted(maps.Keys(c.versions
 // loaded yet.
 const refreshTimeout = 5 * time.Second
 
-// snapshotAtLeast returns a snapshot that is at least as new as the given resource version. If even the meta group has no such
-// version, it was lost together with the resources, and the latest available schemas apply.
+// snapshotAtLeast returns a snapshot that is at least as new as the given resource version. If even the meta group has
+// no such version, it was lost together with the resources, and the latest available schemas apply.
 func (b *Registry) snapshotAtLeast(change uint64) (*snapshot, error) {
 	e := b.current()
 	if e.change >= change {

@@ -7,8 +7,8 @@ import (
 	"github.com/gesta-db/gesta/internal/filter"
 )
 
-// SchemaView migrates events on read, using the schemas of one resource version. It is immutable and safe for concurrent
-// use.
+// SchemaView migrates events on read, using the schemas of one resource version. It is immutable and safe for
+// concurrent use.
 type SchemaView struct{ snapshot *snapshot }
 
 // View returns the SchemaView for the current schemas.
@@ -26,8 +26,8 @@ func (r SchemaView) Latest(recorded []byte, v *eventwire.View) ([]byte, error) {
 	return r.MigrateFor(recorded, v, nil)
 }
 
-// MigrateFor is like Latest for a reader that accepts only some versions. It stops migrating as soon as reads returns true for
-// the event's type and version. If that never happens, the event is returned unchanged.
+// MigrateFor is like Latest for a reader that accepts only some versions. It stops migrating as soon as reads returns
+// true for the event's type and version. If that never happens, the event is returned unchanged.
 func (r SchemaView) MigrateFor(
 	recorded []byte, v *eventwire.View, reads func(typ []byte, version uint32) bool,
 ) ([]byte, error) {

@@ -20,7 +20,8 @@ type Server struct {
 	registry  *Registry
 	log       Events
 	callPeers peer.Broadcaster
-	// DescribedEvents returns the event descriptions that the handlers on this node have provided for a topic. It may be nil.
+	// DescribedEvents returns the event descriptions that the handlers on this node have provided for a topic. It may
+	// be nil.
 	DescribedEvents func(topic string) []*gestav1.DescribedEvent
 }
 

@@ -8,8 +8,8 @@ import (
 // callSpec declares one call of the admin API.
 type callSpec struct {
 	rpc string
-	// permission is the required permission. It applies to the topic, subscription or source in the request field that topic
-	// names, or to the cluster if topic is empty.
+	// permission is the required permission. It applies to the topic, subscription or source in the request field that
+	// topic names, or to the cluster if topic is empty.
 	permission authz.Action
 	topic      string
 	// prefix is the kind of object that topic names, such as authz.SourceTarget. Only authz.Operate needs it.

@@ -17,8 +17,8 @@ import (
 	"github.com/gesta-db/gesta/api/jsondata"
 )
 
-// ResponseJSON returns the value that encoding/json should write for a response, or nil if the response has no fields. For a
-// list, next is the URL of the next page.
+// ResponseJSON returns the value that encoding/json should write for a response, or nil if the response has no fields.
+// For a list, next is the URL of the next page.
 func (c *Call) ResponseJSON(resp proto.Message, next string) any {
 	m, whole := resp.ProtoReflect(), c.response.bodyField
 	switch {

@@ -10,7 +10,8 @@ import (
 // maxSpansPerFrame limits the spans of one frame, whose appends all behave alike.
 const maxSpansPerFrame = 32
 
-// sampled reports whether to trace the current frame. It selects the first frame and then one in every traceSampleInterval.
+// sampled reports whether to trace the current frame. It selects the first frame and then one in every
+// traceSampleInterval.
 func (srv *Server) sampled() bool {
 	return srv.traceSampleInterval > 0 && (srv.frames.Add(1)-1)%srv.traceSampleInterval == 0
 }

@@ -9,8 +9,8 @@ import (
 	"github.com/gesta-db/gesta/internal/base/errs"
 )
 
-// checkFields rejects requests with fields that this version does not know. Silently ignoring a newer client's condition or
-// filter would produce a wrong result.
+// checkFields rejects requests with fields that this version does not know. Silently ignoring a newer client's
+// condition or filter would produce a wrong result.
 func checkFields(request any) error {
 	if m, ok := request.(proto.Message); ok {
 		if path, found := findUnknown(m.ProtoReflect()); found {

@@ -42,7 +42,8 @@ func (p *HostPolicy) Check(r *http.Request) error {
 }
 
 // fromBrowser detects browsers by headers that they send to every host. The Sec-Fetch-* headers are sent only to some
-// hosts. The fetch functions of Node.js and Deno send Accept-Language: *, and PowerShell imitates a browser's User-Agent.
+// hosts. The fetch functions of Node.js and Deno send Accept-Language: *, and PowerShell imitates a browser's
+// User-Agent.
 func fromBrowser(h http.Header) bool {
 	language, agent := h.Get("Accept-Language"), h.Get("User-Agent")
 	return language != "" && language != "*" || h.Get("Origin") != "" || h.Get("Referer") != "" ||
@@ -60,15 +61,15 @@ func (p *HostPolicy) allowsOrigin(origin string) bool {
 	return origin != "" && (slices.Contains(p.Origins, origin) || slices.Contains(p.Origins, "*"))
 }
 
-// isServiceName reports whether host can be resolved only on a private network, like the name of a Compose or Kubernetes
-// service.
+// isServiceName reports whether host can be resolved only on a private network, like the name of a Compose or
+// Kubernetes service.
 func isServiceName(host string) bool {
 	return !strings.Contains(host, ".") || slices.ContainsFunc(privateDomains, func(d string) bool { return strings.HasSuffix(host, d) })
 }
 
-// usesTLS reports whether the browser connected to the node, or to a proxy in front of it, with TLS. It has then verified
-// that the host name belongs to that server. A page can forge X-Forwarded-Proto, but not Sec-Fetch-Site, which browsers
-// omit from plaintext requests to other hosts than localhost.
+// usesTLS reports whether the browser connected to the node, or to a proxy in front of it, with TLS. It has then
+// verified that the host name belongs to that server. A page can forge X-Forwarded-Proto, but not Sec-Fetch-Site, which
+// browsers omit from plaintext requests to other hosts than localhost.
 func usesTLS(r *http.Request) bool {
 	return r.TLS != nil || r.Header.Get("Sec-Fetch-Site") != "" && r.Header.Get("X-Forwarded-Proto") == "https"
 }

@@ -40,16 +40,16 @@ type Options struct {
 	// Caller is the identity of callers that present no credentials, for protocols whose clients cannot. If nil, such
 	// callers are anonymous.
 	Caller *authz.Identity
-	// IgnoreForeignAuth indicates that the Authorization header is meant for an application behind the server. The header is then
-	// ignored unless it holds a token issued by the cluster.
+	// IgnoreForeignAuth indicates that the Authorization header is meant for an application behind the server. The
+	// header is then ignored unless it holds a token issued by the cluster.
 	IgnoreForeignAuth bool
 
 	// Admit can reject a call before its request is read.
 	Admit func(ctx context.Context) error
 	// Check validates the request of a unary call that generated code handles.
 	Check func(request any) error
-	// CountsAgainstBudget reports whether the request of such a call counts against the connection's in-flight budget. If nil, all
-	// requests count.
+	// CountsAgainstBudget reports whether the request of such a call counts against the connection's in-flight budget.
+	// If nil, all requests count.
 	CountsAgainstBudget func(method string) bool
 	// Status converts an error to a gRPC status error. It defaults to ToStatus.
 	Status func(error) error

@@ -58,8 +58,8 @@ const (
 	minPingInterval = 5 * time.Second
 	// defaultMaxStreams limits the streaming calls per connection. Further ones are rejected.
 	defaultMaxStreams = 2048
-	// unaryReserve is how many more streams HTTP/2 allows. A client at the HTTP/2 limit waits silently for a free stream,
-	// so calls that may never end must not be able to reach it.
+	// unaryReserve is how many more streams HTTP/2 allows. A client at the HTTP/2 limit waits silently for a free
+	// stream, so calls that may never end must not be able to reach it.
 	unaryReserve = 256
 	// oversizeFactor is the multiple of the size limit up to which a message is still read. A handler's result can hold
 	// the events of many commands, and other oversized messages get a descriptive error. gRPC rejects larger messages

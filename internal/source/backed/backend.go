@@ -19,8 +19,8 @@ type Backend interface {
 // Writer holds the exclusive right to write a topic. It is not safe for concurrent use.
 type Writer interface {
 	// Write writes the event of each commit in order, in one transaction, and waits without a timeout for the result.
-	// ErrOutcomeUnknown means that the transaction may have been committed. Any other error means that it was not, and is
-	// returned to the appenders.
+	// ErrOutcomeUnknown means that the transaction may have been committed. Any other error means that it was not, and
+	// is returned to the appenders.
 	Write(all []*event.Commit) error
 	// Expired reports whether the writer has become unusable.
 	Expired() bool

@@ -97,8 +97,8 @@ type Actions struct {
 	// with Generation.
 	Validate   []*Append
 	Generation uint64
-	// StoreAttachments lists validated appends that carry a reply or snapshots, which must be stored in the log before the event is
-	// written to Kafka. Report each result to AttachmentStored with Generation.
+	// StoreAttachments lists validated appends that carry a reply or snapshots, which must be stored in the log before
+	// the event is written to Kafka. Report each result to AttachmentStored with Generation.
 	StoreAttachments []*Append
 	// Write lists the appends to write in one transaction. Report the result to WriteDone.
 	Write []*Append

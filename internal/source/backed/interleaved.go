@@ -8,9 +8,9 @@ import (
 	"github.com/gesta-db/gesta/internal/event"
 )
 
-// interleavedOutcomes stores and looks up the outcomes of appends that ended up at a different revision than expected, because
-// another producer's write was interleaved. Once its ID has left the deduplication window, such an append cannot be
-// found by its expected revision.
+// interleavedOutcomes stores and looks up the outcomes of appends that ended up at a different revision than expected,
+// because another producer's write was interleaved. Once its ID has left the deduplication window, such an append
+// cannot be found by its expected revision.
 type interleavedOutcomes struct {
 	log     Log
 	reader  streamReader // nil if the log cannot be read, as in simulations

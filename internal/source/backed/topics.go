@@ -54,8 +54,8 @@ const maxWaiting = 4096
 // New returns a Topics. No worker runs until Lead is called.
 func New(o Options) *Topics { return &Topics{opts: o, inboxes: map[string]*inbox{}} }
 
-// Intercept intercepts the calls to Kafka-backed topics and returns the remaining calls. Calls from workers on the shard's
-// leader are not intercepted, because they ingest the records that are already in Kafka.
+// Intercept intercepts the calls to Kafka-backed topics and returns the remaining calls. Calls from workers on the
+// shard's leader are not intercepted, because they ingest the records that are already in Kafka.
 func (t *Topics) Intercept(calls []*event.Call) (rest []*event.Call) {
 	backed := t.opts.Backed()
 	if len(backed) == 0 {

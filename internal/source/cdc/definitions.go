@@ -233,8 +233,8 @@ func (d *Definitions) attach(b *source.Batch, eventsSize int) (before []queued, 
 	return before, last.bytes, err
 }
 
-// CheckTopics returns a *source.StopError if a table's topic name is invalid, or if the events of two tables could not be
-// distinguished. It needs only the names of the relations.
+// CheckTopics returns a *source.StopError if a table's topic name is invalid, or if the events of two tables could not
+// be distinguished. It needs only the names of the relations.
 func (d *Database) CheckTopics(s *resource.Source, all []*Relation) error {
 	names := map[tableKey]string{}
 	for _, rel := range all {

@@ -46,8 +46,8 @@ type Codec interface {
 	Append(to, text []byte) []byte
 	// Key returns a value as it appears in a stream key. Append and Key must also accept that form.
 	Key(text []byte) string
-	// IsValidKey reports whether part of a stream key is a valid value of the column. Consumers would fail on a generated
-	// deletion with an invalid key.
+	// IsValidKey reports whether part of a stream key is a valid value of the column. Consumers would fail on a
+	// generated deletion with an invalid key.
 	IsValidKey(text string) bool
 	// Payload returns a value as the payload of an outbox event.
 	Payload(text []byte) (data []byte, contentType string)

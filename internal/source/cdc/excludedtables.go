@@ -72,8 +72,8 @@ func similarTable(name resource.TableName, tables []resource.TableName) (similar
 	return similar, found
 }
 
-// isTypo reports whether two names differ only in case or by one edit. Names with different digits do not count, because
-// they usually belong to a series, such as logs_2025 and logs_2026.
+// isTypo reports whether two names differ only in case or by one edit. Names with different digits do not count,
+// because they usually belong to a series, such as logs_2025 and logs_2026.
 func isTypo(a, b string) bool {
 	digits := func(s string) string {
 		return strings.Map(func(r rune) rune {

@@ -117,10 +117,10 @@ func RenameWarning(table, column, entry string) string {
 		column, table, entry)
 }
 
-// CheckNewColumns returns a *source.StopError if a table that a pattern selects would start to capture a column that is named
-// like an excluded column of any table. The table may be a detached partition, a copy, or the excluded column's own
-// table under a new name, which the source cannot always trace. added lists the columns in question, and renamed the
-// names that excluded columns have got by a rename.
+// CheckNewColumns returns a *source.StopError if a table that a pattern selects would start to capture a column that is
+// named like an excluded column of any table. The table may be a detached partition, a copy, or the excluded column's
+// own table under a new name, which the source cannot always trace. added lists the columns in question, and renamed
+// the names that excluded columns have got by a rename.
 func (d *Database) CheckNewColumns(schema, table string, added, renamed []string) error {
 	rel := &Relation{Schema: schema, Table: table}
 	for _, column := range added {

@@ -16,7 +16,8 @@ type checkpoint struct {
 	At map[part]progress `json:"at,omitempty"`
 	// Accepted holds each part's event.ReadRequirements.AcceptedExpiry, if it is not 0.
 	Accepted map[part]uint64 `json:"accepted,omitempty"`
-	// Refused counts gesta.refused events. MissingField counts events skipped because an expression read a missing field.
+	// Refused counts gesta.refused events. MissingField counts events skipped because an expression read a missing
+	// field.
 	Refused      uint64 `json:"refused,omitempty"`
 	MissingField uint64 `json:"unanswered,omitempty"`
 	// Run counts resyncs. The derived events of each run get different IDs.

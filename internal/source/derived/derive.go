@@ -167,8 +167,8 @@ func (w *derivation) matches() (bool, error) {
 	return false, nil
 }
 
-// countMissingField counts an event for which x read a missing field. Only the worker that owns the event's original key
-// counts it.
+// countMissingField counts an event for which x read a missing field. Only the worker that owns the event's original
+// key counts it.
 func (w *derivation) countMissingField(x *filter.Value) {
 	if w.env.OwnsStream(w.topic, w.input.Key) {
 		w.missingField.add(failureCount{1, x.Missing().Error()})

@@ -32,8 +32,8 @@ type checkpoint struct {
 type partitionPos struct {
 	// Next is the next offset to read.
 	Next int64 `json:"next"`
-	// Last is the offset of the last record read, or -1 if there is none. Epoch is that record's leader epoch, and Checksum
-	// is its checksum.
+	// Last is the offset of the last record read, or -1 if there is none. Epoch is that record's leader epoch, and
+	// Checksum is its checksum.
 	Last     int64  `json:"last"`
 	Epoch    int32  `json:"epoch"`
 	Checksum uint32 `json:"sum"`

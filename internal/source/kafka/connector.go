@@ -36,7 +36,8 @@ type Connector struct {
 
 	refreshInterval time.Duration // overridden only in tests
 
-	// detectedGaps holds, by partition, the gaps that can only be detected while reading. Only one feed uses it at a time.
+	// detectedGaps holds, by partition, the gaps that can only be detected while reading. Only one feed uses it at a
+	// time.
 	detectedGaps map[int32]missingRange
 }
 

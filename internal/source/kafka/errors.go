@@ -20,7 +20,8 @@ var permanentErrors = []*kerr.Error{
 	kerr.IllegalSaslState, kerr.InvalidTopicException, kerr.SecurityDisabled,
 }
 
-// classify converts errors that need an operator into a *source.StopError. Gaps and transient errors are returned unchanged.
+// classify converts errors that need an operator into a *source.StopError. Gaps and transient errors are returned
+// unchanged.
 func classify(err error) error {
 	var lost *source.GapError
 	var held *source.StopError

@@ -29,9 +29,9 @@ type checkpoint struct {
 	DroppedKeys map[string]keyHistory `json:"dropped_keys,omitempty"`
 	// Lineages track the columns of tables that have excluded columns, by name.
 	Lineages map[string]*lineage `json:"lineages,omitempty"`
-	// SnapshotStarts holds, by table name, the end offset of the Gesta log at the start of the table's snapshot. When the
-	// snapshot completes, rows without an event after that offset no longer exist upstream and are deleted. It is set
-	// only for tables that already had rows in the log.
+	// SnapshotStarts holds, by table name, the end offset of the Gesta log at the start of the table's snapshot. When
+	// the snapshot completes, rows without an event after that offset no longer exist upstream and are deleted. It is
+	// set only for tables that already had rows in the log.
 	SnapshotStarts map[string]uint64 `json:"began,omitempty"`
 	// Resume is the recovery mode requested after a gap.
 	Resume string `json:"resume,omitempty"`

@@ -10,9 +10,9 @@ import (
 	"github.com/gesta-db/gesta/internal/source"
 )
 
-// This file writes the definitions of tables without row events. The catalog can be ahead of the stream, so what it shows applies
-// only once the stream has reached the position at which it was read, and only if the stream had no statement for the
-// table on the way. Otherwise, that statement causes another read.
+// This file writes the definitions of tables without row events. The catalog can be ahead of the stream, so what it
+// shows applies only once the stream has reached the position at which it was read, and only if the stream had no
+// statement for the table on the way. Otherwise, that statement causes another read.
 
 // catalogRead holds tables as the catalog showed them when the server had executed at most the given transactions.
 type catalogRead struct {

@@ -7,7 +7,8 @@
 //   - The checkpoint (type position) is stored in the log with the events, and is updated with JSON merge patches.
 //   - Two kinds of error halt the source. A gap (source.GapError) means that changes may have been lost. A stop
 //     (source.StopError) means that an operator must fix something.
-//   - A snapshot reads a table's existing rows, one query (chunk) at a time. A table needs a snapshot until its last chunk is stored.
+//   - A snapshot reads a table's existing rows, one query (chunk) at a time. A table needs a snapshot until its last
+//     chunk is stored.
 //   - A chunk's low and high watermarks are the GTID sets that its query certainly saw and may have seen.
 //   - A note records that a streamed transaction changed a row, so that a chunk does not overwrite it with older data.
 //   - A part is one of the commits into which an oversized transaction is split.

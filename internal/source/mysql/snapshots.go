@@ -42,8 +42,8 @@ func (s *snapshotter) run(ctx context.Context) error {
 	}
 }
 
-// nextSnapshot selects the next table whose snapshot is due, and returns it with its current state. The table whose last
-// attempt is oldest comes first, so that repeated snapshots cannot starve the others. Among the tables without an
+// nextSnapshot selects the next table whose snapshot is due, and returns it with its current state. The table whose
+// last attempt is oldest comes first, so that repeated snapshots cannot starve the others. Among the tables without an
 // attempt, the listed ones come first, in their order, and then the others by name.
 func (f *feed) nextSnapshot() (name string, m *tableState) {
 	f.merger.mu.Lock()

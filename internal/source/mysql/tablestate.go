@@ -22,8 +22,8 @@ type tableState struct {
 	// Key lists the key columns.
 	Key []string `json:"key"`
 	keyHistory
-	// Legacy marks a table without a key that an earlier release has captured. It is not read until a resync, because an
-	// upgrade must not send its rows to the subscriptions again.
+	// Legacy marks a table without a key that an earlier release has captured. It is not read until a resync, because
+	// an upgrade must not send its rows to the subscriptions again.
 	Legacy bool `json:"legacy"`
 	// Types describes the columns at the stream's position, whereas the other fields can be ahead of it.
 	Types declaredTypes `json:"types"`

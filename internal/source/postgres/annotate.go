@@ -48,8 +48,8 @@ func (a *annotator) recordTypes(rel *Relation, modifiers []int32) {
 	a.tables[rel.ID] = &annotated{types: types}
 }
 
-// annotate replaces a change's relation with the annotated one. It reports whether the relation has a different key from
-// the table had when the feed opened.
+// annotate replaces a change's relation with the annotated one. It reports whether the relation has a different key
+// from the table had when the feed opened.
 func (a *annotator) annotate(ctx context.Context, c *Change, at changePos) (otherKey bool, err error) {
 	f, t := a.feed, a.tables[c.Relation.ID]
 	announced := t.from != c.Relation

@@ -53,9 +53,9 @@ type checkpoint struct {
 	Tables map[string]*tableState `json:"tables,omitempty"`
 	// Lineages track the columns of tables that have excluded columns, by table OID.
 	Lineages map[string]*lineage `json:"lineages,omitempty"`
-	// SnapshotStarts holds, by table name, the end offset of the Gesta log at the start of the table's snapshot. When the
-	// snapshot completes, rows without an event after that offset no longer exist upstream and are deleted. It is set
-	// only for tables that already had rows in the log.
+	// SnapshotStarts holds, by table name, the end offset of the Gesta log at the start of the table's snapshot. When
+	// the snapshot completes, rows without an event after that offset no longer exist upstream and are deleted. It is
+	// set only for tables that already had rows in the log.
 	SnapshotStarts map[string]uint64 `json:"began,omitempty"`
 	// Snapshots describes, by table name, the latest snapshots of the tables without a key or a replica identity.
 	Snapshots map[string]*lastSnapshot `json:"snapshots,omitempty"`

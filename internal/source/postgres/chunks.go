@@ -110,9 +110,9 @@ func unsendable(err error) bool {
 	return slices.Contains([]string{"XX000", "54000", "22P05", "22021"}, sqlState(err))
 }
 
-// unsendableRowChunk handles a row that the server failed to send, for example because a value is too large. reason is the
-// server's error, and after is the key of the preceding row. It returns a one-row chunk with only the row's key and the
-// reason, so that the snapshot can report the row and continue.
+// unsendableRowChunk handles a row that the server failed to send, for example because a value is too large. reason is
+// the server's error, and after is the key of the preceding row. It returns a one-row chunk with only the row's key and
+// the reason, so that the snapshot can report the row and continue.
 func (s *snapshotter) unsendableRowChunk(ctx context.Context, t *table, after []string, reason error) (*chunk, error) {
 	found, _, err := s.chunk(ctx, t, keyRange{after: after, limit: 1, keyOnly: true})
 	if err == nil {

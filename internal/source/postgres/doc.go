@@ -8,7 +8,8 @@
 //   - The checkpoint (type position) is stored in the log with the events, and is updated with JSON merge patches.
 //   - Two kinds of error halt the source. A gap (source.GapError) means that changes may have been lost. A stop
 //     (source.StopError) means that an operator must fix something.
-//   - A snapshot reads a table's existing rows, one query (chunk) at a time. A table needs a snapshot until its last chunk is stored.
+//   - A snapshot reads a table's existing rows, one query (chunk) at a time. A table needs a snapshot until its last
+//     chunk is stored.
 //   - A watermark is a logical message, written after a chunk's query, that marks the chunk's place in the stream. The
 //     fence is a transaction ID: chunk queries wait until all older transactions have ended.
 //   - A note records that a streamed transaction changed a row, so that a chunk does not overwrite it with older data.

@@ -61,8 +61,8 @@ func (s *slot) check(at LSN) error {
 	return nil
 }
 
-// terminateHolder terminates the session that holds the slot. It is normally an earlier session of this source whose loss the
-// server has not noticed.
+// terminateHolder terminates the session that holds the slot. It is normally an earlier session of this source whose
+// loss the server has not noticed.
 func (s *slot) terminateHolder(ctx context.Context, sql session) error {
 	if s.pid == "0" {
 		return nil

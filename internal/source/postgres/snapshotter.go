@@ -98,7 +98,8 @@ func (s *snapshotter) currentRound() round {
 	return s.round
 }
 
-// resumeKey returns the key after which the current snapshot of a table continues, or nil if it starts from the beginning.
+// resumeKey returns the key after which the current snapshot of a table continues, or nil if it starts from the
+// beginning.
 func (s *snapshotter) resumeKey(t *table) []string {
 	if s.currentRound().repeated {
 		return nil

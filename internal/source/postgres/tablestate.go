@@ -112,8 +112,8 @@ func (ts *tableState) setTarget(s *resource.Source, rel *Relation) {
 // insertsOnly is the suffix of tableState.Published for a table without a replica identity.
 const insertsOnly = " inserts"
 
-// missedChangesReason returns why changes to a table may have been missed, or "". A move to the inserts-only publication does not
-// count, because the source makes that move itself.
+// missedChangesReason returns why changes to a table may have been missed, or "". A move to the inserts-only
+// publication does not count, because the source makes that move itself.
 func (ts *tableState) missedChangesReason(now *tableState) string {
 	switch {
 	case ts.OID != now.OID:

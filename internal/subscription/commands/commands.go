@@ -1,11 +1,12 @@
 // Package commands implements the subscription sink that sends events as commands to entities.
 //
 // An event can be redelivered, so each command's outcome is recorded as a receipt; see package inbox. The sender is the
-// event's stream in one subscription, until an operator restarts that. A refused command is decided again on each retry,
-// and the refusal becomes final when the lane stores that it has skipped or parked the event.
+// event's stream in one subscription, until an operator restarts that. A refused command is decided again on each
+// retry, and the refusal becomes final when the lane stores that it has skipped or parked the event.
 //
-// If receipts are not available, only the command ID detects a duplicate, within the deduplication window. It is derived
-// only from the event and the subscription, so it stays the same if the subscription is changed to build another command.
+// If receipts are not available, only the command ID detects a duplicate, within the deduplication window. It is
+// derived only from the event and the subscription, so it stays the same if the subscription is changed to build
+// another command.
 package commands
 
 import (

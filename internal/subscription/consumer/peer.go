@@ -111,8 +111,8 @@ func attemptOwner(name string) (uint64, bool) {
 	return owner, ok && err == nil
 }
 
-// message returns the attempt as it is sent to a consumer. If opaque is set, the event's fields are not accessible: they
-// are carried as unknown fields, which are marshaled unchanged.
+// message returns the attempt as it is sent to a consumer. If opaque is set, the event's fields are not accessible:
+// they are carried as unknown fields, which are marshaled unchanged.
 func (t *Attempt) message(opaque bool) (*gestav1.Delivery, error) {
 	d := &gestav1.Delivery{
 		Attempt: t.Name, Event: &gestav1.RecordedEvent{}, Failures: uint32(t.Event.Failures),

@@ -36,7 +36,8 @@ type SplitTransaction struct {
 	First, Last uint64
 	// Recorded is the recorded time of the event at First.
 	Recorded int64
-	// oversized is set once the transaction has been cut at a limit. Joining its remaining parts would only cost memory.
+	// oversized is set once the transaction has been cut at a limit. Joining its remaining parts would only cost
+	// memory.
 	oversized bool
 	sourceCheckpoint
 }

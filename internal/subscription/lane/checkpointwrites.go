@@ -9,11 +9,12 @@ import (
 )
 
 const (
-	// A changed checkpoint is written after checkpointEventThreshold events or after CheckpointInterval, whichever comes first.
+	// A changed checkpoint is written after checkpointEventThreshold events or after CheckpointInterval, whichever
+	// comes first.
 	checkpointEventThreshold = 4096
 	CheckpointInterval       = 5 * time.Second
-	// checkpointOffsetThreshold is how far the position must advance over filtered events to justify a write: about one segment. An
-	// idle lane therefore writes nothing, even when other lanes' checkpoints advance the log.
+	// checkpointOffsetThreshold is how far the position must advance over filtered events to justify a write: about one
+	// segment. An idle lane therefore writes nothing, even when other lanes' checkpoints advance the log.
 	checkpointOffsetThreshold = 100_000
 )
 

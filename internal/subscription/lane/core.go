@@ -36,7 +36,8 @@ type Settings struct {
 	Units bool
 	// Mirror delivers whole units in log order and never parks a stream. It requires Transactional.
 	Mirror bool
-	// Refusals records gesta.refused events as parked events instead of passing them to the sink. It requires Transactional.
+	// Refusals records gesta.refused events as parked events instead of passing them to the sink. It requires
+	// Transactional.
 	Refusals bool
 	// FromForkProblem is the reason why the sink cannot keep the data of lost events, or empty if it can.
 	FromForkProblem string
@@ -48,15 +49,18 @@ type Settings struct {
 	// Commands is set for a sink that sends commands to entities. The outcome of a refused command is final once its
 	// event is skipped or parked, so the lane stores that before it delivers anything else.
 	Commands bool
-	// ConsumerGroup is set for a consumer group. Consumers work at their own pace, so one failure does not slow the others.
+	// ConsumerGroup is set for a consumer group. Consumers work at their own pace, so one failure does not slow the
+	// others.
 	ConsumerGroup bool
 	// Concurrency limits the deliveries in flight. BatchEvents and BatchBytes limit the size of each.
 	Concurrency             int
 	BatchEvents, BatchBytes int
-	// The error policy applies after an event has failed on its own Attempts times over a period of at least MinRetryDuration.
+	// The error policy applies after an event has failed on its own Attempts times over a period of at least
+	// MinRetryDuration.
 	Attempts         int
 	MinRetryDuration time.Duration
-	// RetryInterval is a fixed retry interval. If it is 0, retries back off exponentially so that together they span MinRetryDuration.
+	// RetryInterval is a fixed retry interval. If it is 0, retries back off exponentially so that together they span
+	// MinRetryDuration.
 	RetryInterval time.Duration
 	// WindowBytes and WindowEvents limit the events that have been read but are not complete.
 	WindowBytes, WindowEvents int
@@ -171,8 +175,8 @@ func (c *Core) LoadFailed(now time.Time, err error) {
 	c.health.sinkFailed(c.now, subscription.AsFailure(err), c.checkpoint.Holds)
 }
 
-// ReadPosition returns the position from which to read the log, and the epoch to pass to Read. ok is false until the checkpoint
-// is loaded.
+// ReadPosition returns the position from which to read the log, and the epoch to pass to Read. ok is false until the
+// checkpoint is loaded.
 func (c *Core) ReadPosition() (at position.Position, epoch uint64, ok bool) {
 	return c.checkpoint.Position, c.epoch, c.load == ioDone
 }

@@ -179,8 +179,8 @@ func (c *Core) skipWaiting(p subscription.HoldKey, revision uint64) bool {
 	return false
 }
 
-// needsResume reports whether the checkpoint row is lost, paused or ahead of the log. Each requires an explicit decision,
-// which another command must not make as a side effect.
+// needsResume reports whether the checkpoint row is lost, paused or ahead of the log. Each requires an explicit
+// decision, which another command must not make as a side effect.
 func (c *Core) needsResume() bool { return c.storedRow.Lost || c.storedRow.Paused || c.ahead != nil }
 
 // errNeedsResume rejects an operator command while needsResume is true.
@@ -212,8 +212,8 @@ func (c *Core) Stop(f *subscription.Failure) {
 // Busy reports whether a delivery or a checkpoint write is in flight.
 func (c *Core) Busy() bool { return len(c.deliveries.inFlight) > 0 || c.writes.inFlight != 0 }
 
-// FinalWrite returns the checkpoint to write at shutdown. It returns nil if the checkpoint is unchanged or a write is in
-// flight.
+// FinalWrite returns the checkpoint to write at shutdown. It returns nil if the checkpoint is unchanged or a write is
+// in flight.
 func (c *Core) FinalWrite(now time.Time) *Write {
 	if c.now = now; c.settings.Transactional || c.load != ioDone || c.writes.inFlight != 0 || !c.writes.dirty && !c.writes.required {
 		return nil

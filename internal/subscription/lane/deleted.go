@@ -25,8 +25,8 @@ func (c *Core) unparkDeleted(stream subscription.HoldKey) {
 	}
 }
 
-// unparkIfDeleted calls unparkDeleted for a hold that has just been parked, if its stream's tombstone was read first. It
-// does so once per tombstone, so that an event that still exists is not retried indefinitely.
+// unparkIfDeleted calls unparkDeleted for a hold that has just been parked, if its stream's tombstone was read first.
+// It does so once per tombstone, so that an event that still exists is not retried indefinitely.
 func (c *Core) unparkIfDeleted(p subscription.HoldKey) {
 	if s := c.window.streams[p.Stream()]; s != nil && s.deleted > c.checkpoint.Holds[p].Offset {
 		s.deleted = 0

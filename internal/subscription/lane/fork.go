@@ -11,9 +11,10 @@ import (
 	"github.com/gesta-db/gesta/internal/subscription"
 )
 
-// A forced recovery or a restore forks a shard's log: the offsets after the fork are assigned again, under a new history.
-// A checkpoint that is stored in the log is restored with it. One that is stored in a TxSink is not, and the sink may
-// contain the effects of events that the log has lost. Such a lane is ahead, and stops until an operator decides.
+// A forced recovery or a restore forks a shard's log: the offsets after the fork are assigned again, under a new
+// history. A checkpoint that is stored in the log is restored with it. One that is stored in a TxSink is not, and the
+// sink may contain the effects of events that the log has lost. Such a lane is ahead, and stops until an operator
+// decides.
 
 // Fork describes how the log's history relates to that of a checkpoint.
 type Fork struct {
@@ -141,8 +142,8 @@ func (c *Core) StopUnreadable(f *subscription.Failure) {
 	c.unreadable = true
 }
 
-// StoredCheckpoint returns the checkpoint that a TxSink has stored. If that is ahead of the log, it returns the checkpoint
-// at the fork, after which the lane still needs all events.
+// StoredCheckpoint returns the checkpoint that a TxSink has stored. If that is ahead of the log, it returns the
+// checkpoint at the fork, after which the lane still needs all events.
 func (c *Core) StoredCheckpoint() []byte {
 	if c.ahead != nil {
 		return c.checkpoint.Encode()

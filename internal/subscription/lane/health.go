@@ -9,9 +9,9 @@ import (
 
 // This file attributes failures to the event or the sink by comparing streams. The events of a failed batch are retried
 // one unit at a time, and those of a failed unit one at a time. An event that fails on its own gets a hold and is
-// retried, while other streams continue. If another stream's next event succeeds, the failure is attributed to the first
-// event, and the error policy applies after enough attempts. If that event fails too, the sink is considered down:
-// failures are not counted, and the lane periodically probes with a single unit.
+// retried, while other streams continue. If another stream's next event succeeds, the failure is attributed to the
+// first event, and the error policy applies after enough attempts. If that event fails too, the sink is considered
+// down: failures are not counted, and the lane periodically probes with a single unit.
 
 // health is the core's assessment of the sink.
 type health struct {
@@ -53,7 +53,8 @@ const (
 	MaxBackoff     = 30 * time.Second
 	// TransientBackoff is the initial delay after a transient failure.
 	TransientBackoff = 20 * time.Millisecond
-	// overdueRetryDelay is the retry delay for an event that has been failing for MinRetryDuration while the sink is up.
+	// overdueRetryDelay is the retry delay for an event that has been failing for MinRetryDuration while the sink is
+	// up.
 	overdueRetryDelay = 200 * time.Millisecond
 	// AttributionTimeout is how long to wait for another stream's event that could attribute a failure.
 	AttributionTimeout = time.Second
@@ -232,8 +233,8 @@ func (c *Core) holdAt(p subscription.HoldKey, it *item, f *subscription.Failure)
 	return true
 }
 
-// backOffAtHoldLimit backs off as for an unavailable sink, because so many failures are unlikely to be caused by individual
-// events.
+// backOffAtHoldLimit backs off as for an unavailable sink, because so many failures are unlikely to be caused by
+// individual events.
 func (c *Core) backOffAtHoldLimit(f *subscription.Failure) {
 	backOff, validFor := c.health.streamsFailed, c.checkpoint.Holds
 	if c.settings.Strict { // no other stream can be tried
@@ -243,8 +244,8 @@ func (c *Core) backOffAtHoldLimit(f *subscription.Failure) {
 		Message: fmt.Sprintf("%d streams or events are parked or failing, which is the maximum; fix the cause and replay them, or skip them", len(validFor))}, validFor)
 }
 
-// retryDelay returns the delay after the given number of failures. Unless RetryInterval is set, it doubles each time, so that
-// all attempts together span MinRetryDuration.
+// retryDelay returns the delay after the given number of failures. Unless RetryInterval is set, it doubles each time,
+// so that all attempts together span MinRetryDuration.
 func (s *Settings) retryDelay(attempts int) time.Duration {
 	if s.RetryInterval > 0 {
 		return s.RetryInterval

@@ -58,7 +58,8 @@ func cipherOf(event []byte) cipher.AEAD {
 	return gcm
 }
 
-// encryptReason encrypts text with an event as the key. The nonce is derived from both, so that the core stays deterministic.
+// encryptReason encrypts text with an event as the key. The nonce is derived from both, so that the core stays
+// deterministic.
 func encryptReason(event []byte, text string) string {
 	gcm, sum := cipherOf(event), sha256.Sum256(slices.Concat(event, []byte{0}, []byte(text)))
 	nonce := sum[:gcm.NonceSize()]

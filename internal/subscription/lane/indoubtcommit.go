@@ -13,8 +13,8 @@ type inDoubt struct {
 	err      error
 }
 
-// sameRow reports whether the row is unchanged since r was read. If so, an unacknowledged transaction did not commit, and
-// the core's state is still valid.
+// sameRow reports whether the row is unchanged since r was read. If so, an unacknowledged transaction did not commit,
+// and the core's state is still valid.
 func sameRow(r *subscription.Row, now *subscription.Row) bool {
 	return now.Counter == r.Counter && bytes.Equal(now.Cursor, r.Cursor) && !now.Paused && !now.Lost
 }

@@ -59,7 +59,8 @@ func moveDefinitionsFirst(events []subscription.Event) {
 	}
 }
 
-// handleMirrorFailure handles a failed batch of a mirror. It returns false if the failure is to be handled as for any sink.
+// handleMirrorFailure handles a failed batch of a mirror. It returns false if the failure is to be handled as for any
+// sink.
 func (c *Core) handleMirrorFailure(d *Delivery, f *subscription.Failure) bool {
 	h, multipleUnits := &c.health, d.lastUnitStart() > 0
 	if multipleUnits {

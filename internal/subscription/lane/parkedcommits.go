@@ -7,8 +7,8 @@ import (
 	"github.com/gesta-db/gesta/internal/subscription"
 )
 
-// With Settings.PerCommit, a commit is parked as a whole. Its single hold is on its last event, and Hold.FirstOffset records
-// where it starts. A replay reads that range of offsets and delivers it in one call.
+// With Settings.PerCommit, a commit is parked as a whole. Its single hold is on its last event, and Hold.FirstOffset
+// records where it starts. A replay reads that range of offsets and delivers it in one call.
 
 // ParkFailing moves the failing event or commit of a lane with strict order to the dead-letter queue, regardless of its
 // remaining attempts.

@@ -45,8 +45,9 @@ func (c *Core) nextSlot() time.Time {
 	return c.deliveries.lastSent.Add(WidenAfter)
 }
 
-// pickUntried selects the next event of a stream that is not failing, or returns nil. Bad events tend to be adjacent, so
-// it alternates between the last such stream and positions that are spread evenly over the window. n numbers the probes.
+// pickUntried selects the next event of a stream that is not failing, or returns nil. Bad events tend to be adjacent,
+// so it alternates between the last such stream and positions that are spread evenly over the window. n numbers the
+// probes.
 func (w *window) pickUntried(n int) []*item {
 	var untried []*item
 	for _, it := range w.items {

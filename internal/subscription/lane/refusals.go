@@ -13,9 +13,9 @@ import (
 	"github.com/gesta-db/gesta/internal/subscription"
 )
 
-// A gesta.refused event stands for a change that its source could not capture. A sink that keeps a copy of a table lacks
-// that change, so its lane records a refusal: an individually parked hold, stored in the same transaction as the batch.
-// A stream has at most one, for its newest refused change.
+// A gesta.refused event stands for a change that its source could not capture. A sink that keeps a copy of a table
+// lacks that change, so its lane records a refusal: an individually parked hold, stored in the same transaction as the
+// batch. A stream has at most one, for its newest refused change.
 
 // MaxRefusals and maxRefusalBytes limit the refusals of a checkpoint, which is written with every batch. One additional
 // hold counts those that do not fit.
@@ -68,8 +68,8 @@ type refusalSet struct {
 	overflow subscription.HoldKey // the hold that counts the unlisted refusals, or zero
 }
 
-// updateRefusals adds the refusals among delivered items and removes those that the items resolve. It returns the number
-// of refused changes.
+// updateRefusals adds the refusals among delivered items and removes those that the items resolve. It returns the
+// number of refused changes.
 func updateRefusals(c *subscription.Checkpoint, items []*item, mirror bool) (refused uint64) {
 	s := refusalSet{holds: c.Holds, byStream: map[subscription.HoldKey]subscription.HoldKey{}}
 	for p, h := range c.Holds {

@@ -151,8 +151,8 @@ func (q *retries) honorRetryAfter(now time.Time, p subscription.HoldKey, after t
 	}
 }
 
-// retryOverdue immediately retries the events that have been failing for MinRetryDuration. Another stream has just succeeded, so
-// their next failure can be attributed to them.
+// retryOverdue immediately retries the events that have been failing for MinRetryDuration. Another stream has just
+// succeeded, so their next failure can be attributed to them.
 func (q *retries) retryOverdue(now time.Time, set *Settings) {
 	for p, h := range q.holds {
 		if !h.Parked() && set.isOverdue(now, h) {

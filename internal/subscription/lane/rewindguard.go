@@ -109,8 +109,8 @@ func (c *Core) Reached() (offset uint64, known bool) {
 	return c.checkpoint.Reached, c.load == ioDone && !c.storedRow.Lost
 }
 
-// Rewind is like Restart. Unless the sink's tables have been emptied, it refuses to apply custom statements twice, and to
-// leave the data of lost events in the sink.
+// Rewind is like Restart. Unless the sink's tables have been emptied, it refuses to apply custom statements twice, and
+// to leave the data of lost events in the sink.
 func (c *Core) Rewind(now time.Time, at position.Position, emptied, dry bool) error {
 	if c.ahead != nil && !emptied {
 		return c.errAhead("was not restarted, because that would leave the data of lost events in its target")

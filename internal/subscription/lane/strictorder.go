@@ -33,8 +33,8 @@ func (c *Core) handleStrictFailure(d *Delivery, f *subscription.Failure) {
 	h.backoffUntil = c.now.Add(max(wait, f.RetryAfter))
 }
 
-// applyErrorPolicyStrict applies the error policy to an event whose attempts are exhausted. It reports whether the lane continues
-// past the event.
+// applyErrorPolicyStrict applies the error policy to an event whose attempts are exhausted. It reports whether the lane
+// continues past the event.
 func (c *Core) applyErrorPolicyStrict(it *item, f *subscription.Failure) bool {
 	switch c.settings.OnError {
 	case SkipEvent:

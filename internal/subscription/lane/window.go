@@ -11,8 +11,8 @@ type window struct {
 	streams map[subscription.HoldKey]*stream
 	scan    uint64 // number of calls to pick, each of which is one scan of the items
 	units   uint64 // the last unit number
-	// notDue is the number of leading items that pick can skip. It is valid during one call of Core.deliver, in which no
-	// item becomes due.
+	// notDue is the number of leading items that pick can skip. It is valid during one call of Core.deliver, in which
+	// no item becomes due.
 	notDue int
 
 	started  bool                // the log reader has reported its first result

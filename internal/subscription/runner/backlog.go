@@ -99,8 +99,8 @@ func (m *Subscriptions) Backlogs(ctx context.Context, shard uint32, log Log, upT
 	return all, nil
 }
 
-// beforeNextAction returns the offset that precedes the subscription's first action after a position, or upTo if there is
-// none. A lane that is paused or stalled thus does not hold back the actions of other kinds.
+// beforeNextAction returns the offset that precedes the subscription's first action after a position, or upTo if there
+// is none. A lane that is paused or stalled thus does not hold back the actions of other kinds.
 func beforeNextAction(ctx context.Context, log Log, s *definition, at position.Position, upTo uint64) (uint64, error) {
 	offset, err := firstLocalOffset(ctx, log, event.ReadSpec{
 		Scope: event.ScopeTopic, Topic: []byte(event.Outbox), Types: toBytes(s.spec.Types), From: event.Point{Kind: event.AtPosition, Position: at},

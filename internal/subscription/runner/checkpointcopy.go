@@ -53,8 +53,8 @@ func (w *worker) copyDue() bool {
 	return w.pipeline.CopyCheckpoint && w.copies.counts != w.core.Counts() && len(w.core.Row().Cursor) > 0
 }
 
-// copyCheckpointToLog writes the copy some time after a delivery, and never while the lane is idle. It returns the time at which
-// to call it again.
+// copyCheckpointToLog writes the copy some time after a delivery, and never while the lane is idle. It returns the time
+// at which to call it again.
 func (w *worker) copyCheckpointToLog(ctx context.Context) time.Time {
 	c := &w.copies
 	if c.writing || !w.copyDue() {

@@ -23,8 +23,8 @@ type Log interface {
 	Append(ctx context.Context, commit *event.Commit) (event.Outcome, error)
 }
 
-// checkpointLog stores a checkpoint in the shard's log, as a stream of a system topic that is folded like an entity. Each
-// event holds a delta, and every snapshotInterval events a commit also holds the full checkpoint.
+// checkpointLog stores a checkpoint in the shard's log, as a stream of a system topic that is folded like an entity.
+// Each event holds a delta, and every snapshotInterval events a commit also holds the full checkpoint.
 type checkpointLog struct {
 	log       Log
 	key       string
@@ -37,7 +37,8 @@ type checkpointLog struct {
 const (
 	checkpointDeltaType = "cursor.moved"
 	checkpointFullType  = "cursor"
-	// checkpointRewriteType is the type of an event that repeats a checkpoint, so that retention can delete earlier events.
+	// checkpointRewriteType is the type of an event that repeats a checkpoint, so that retention can delete earlier
+	// events.
 	checkpointRewriteType = "cursor.carried"
 	snapshotInterval      = 100
 	// loadBytes is the size of one read of a checkpoint stream.
@@ -86,7 +87,8 @@ func (k *checkpointLog) load(ctx context.Context) (at subscription.Checkpoint, f
 }
 
 // write appends a checkpoint after the last known one. It retries with the same event ID: indefinitely after an unknown
-// outcome, and for a limited time after a rejection. It returns ErrCheckpointConflict if another worker has written a checkpoint.
+// outcome, and for a limited time after a rejection. It returns ErrCheckpointConflict if another worker has written a
+// checkpoint.
 func (k *checkpointLog) write(ctx context.Context, c subscription.Checkpoint) error {
 	e := event.Event{ID: rand.Text(), Type: checkpointDeltaType, ContentType: "application/json", Data: c.EncodeDelta(&k.last)}
 	expect := event.Expect{Kind: event.Exact, Revision: k.revision}
@@ -125,8 +127,8 @@ func (k *checkpointLog) write(ctx context.Context, c subscription.Checkpoint) er
 	}
 }
 
-// skipRewrites reports whether all events after the known checkpoint were written by RewriteCheckpoint. If so, it advances the known
-// revision past them.
+// skipRewrites reports whether all events after the known checkpoint were written by RewriteCheckpoint. If so, it
+// advances the known revision past them.
 func (k *checkpointLog) skipRewrites(ctx context.Context) bool {
 	l, err := k.log.Load(ctx, event.LoadSpec{Topic: []byte(event.Cursors), Key: []byte(k.key), After: k.revision, MaxBytes: loadBytes, Barrier: true})
 	if err != nil || l.More || len(l.Events) == 0 {
@@ -142,8 +144,8 @@ func (k *checkpointLog) skipRewrites(ctx context.Context) bool {
 	return true
 }
 
-// RewriteCheckpoint appends a full copy of the checkpoint in a stream, so that retention can delete the stream's earlier events.
-// The lane's worker is not affected.
+// RewriteCheckpoint appends a full copy of the checkpoint in a stream, so that retention can delete the stream's
+// earlier events. The lane's worker is not affected.
 func RewriteCheckpoint(ctx context.Context, log Log, key string) error {
 	k := checkpointLog{log: log, key: key}
 	at, found, err := k.load(ctx)

@@ -19,7 +19,8 @@ type definition struct {
 	id        string
 	version   uint64
 	appliedAt time.Time
-	// plannedVersion is the resource version at which the lane was planned. It also counts the changes of other resources.
+	// plannedVersion is the resource version at which the lane was planned. It also counts the changes of other
+	// resources.
 	plannedVersion uint64
 	spec           *resource.Subscription
 	// from holds each scope's starting position in the shards that existed then. Other shards are read from the start.
@@ -31,8 +32,8 @@ type definition struct {
 	pausedLanes     []int
 	autoPaused      bool // see resource.Resource.AutoPaused
 	policySuspended bool // on_error is suspended, so failures are retried indefinitely
-	// schemaView is the schema view used to read events. schemaFingerprint is a fingerprint of the schemas of the subscription's
-	// topics in that view, or 0 if their events are read as stored.
+	// schemaView is the schema view used to read events. schemaFingerprint is a fingerprint of the schemas of the
+	// subscription's topics in that view, or 0 if their events are read as stored.
 	schemaView        event.SchemaView
 	schemaFingerprint uint64
 	// secrets names the secrets that the sink reads when it is opened. secretVersion is their version.

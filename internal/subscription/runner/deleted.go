@@ -71,7 +71,8 @@ func dropDeleted(ctx context.Context, log Log, events []subscription.Event, tabl
 		return nil, existenceUnknown(err)
 	}
 	some := make([]subscription.Event, 0, len(events))
-	// Retention and topic deletion remove a topic's oldest events first, so checks can stop at the first remaining event.
+	// Retention and topic deletion remove a topic's oldest events first, so checks can stop at the first remaining
+	// event.
 	checked := map[string]bool{}
 	for i := range events {
 		e := &events[i]
@@ -124,8 +125,8 @@ type topicDeletionReporter interface {
 
 // deletedWithTopic reports whether a missing event was deleted with its topic, which leaves no erasure record.
 //
-// If another node serves the read, it reports whether the stream is empty, since compaction never empties a stream. That
-// misses a recreated stream and includes an expired one, so the caller must check for trimming afterwards.
+// If another node serves the read, it reports whether the stream is empty, since compaction never empties a stream.
+// That misses a recreated stream and includes an expired one, so the caller must check for trimming afterwards.
 func deletedWithTopic(ctx context.Context, log Log, e *subscription.Event) (bool, error) {
 	r, err := log.Read(ctx, event.ReadSpec{Scope: event.ScopeTopic, Topic: e.View.Topic, From: event.Point{Kind: event.End}, Stale: true})
 	if err != nil {

@@ -9,8 +9,8 @@ import (
 	"github.com/gesta-db/gesta/internal/subscription/lane"
 )
 
-// deliveryPool runs deliveries outside the worker's loop. It reuses its goroutines, because growing the stack of a new one
-// can take longer than the delivery itself. When no delivery is in flight, it keeps only one.
+// deliveryPool runs deliveries outside the worker's loop. It reuses its goroutines, because growing the stack of a new
+// one can take longer than the delivery itself. When no delivery is in flight, it keeps only one.
 type deliveryPool struct {
 	idle []chan deliveryTask // the inputs of the idle goroutines
 	busy int

@@ -17,12 +17,12 @@ import (
 	"github.com/gesta-db/gesta/internal/subscription/lane"
 )
 
-// maxAnnotated is the number of holds per lane that annotateHolds checks, in addition to those with a sealed reason. Each
-// check costs a read.
+// maxAnnotated is the number of holds per lane that annotateHolds checks, in addition to those with a sealed reason.
+// Each check costs a read.
 const maxAnnotated = 100
 
-// annotateHolds completes the reasons of a lane's holds with the consumer's reason. If detailed is set, it also adds the
-// sink's message, or that the event was deleted or outlasted the retention hold.
+// annotateHolds completes the reasons of a lane's holds with the consumer's reason. If detailed is set, it also adds
+// the sink's message, or that the event was deleted or outlasted the retention hold.
 func annotateHolds(ctx context.Context, r *laneRunner, all []lane.Held, detailed bool) {
 	var messages map[subscription.HoldKey]string
 	if detailed && len(all) > 0 {

@@ -7,8 +7,8 @@ import (
 	"time"
 )
 
-// memoryBudget is the node's budget for events that have been read but are not complete. Each lane has a guaranteed share, so
-// that an unavailable sink cannot block other lanes. A lane may use more while memory is free.
+// memoryBudget is the node's budget for events that have been read but are not complete. Each lane has a guaranteed
+// share, so that an unavailable sink cannot block other lanes. A lane may use more while memory is free.
 type memoryBudget struct {
 	total int64
 	lanes atomic.Int64 // includes lanes that are about to start
@@ -18,7 +18,8 @@ type memoryBudget struct {
 	// readers is a semaphore for lanes that read segment files, since each reader uses memory too.
 	readers chan struct{}
 	waiting atomic.Int64 // number of lanes blocked on reading
-	// overdrafts is a semaphore for lanes that exceed the budget. The first lane that waits for it holds overdraftQueue.
+	// overdrafts is a semaphore for lanes that exceed the budget. The first lane that waits for it holds
+	// overdraftQueue.
 	overdrafts, overdraftQueue chan struct{}
 }
 

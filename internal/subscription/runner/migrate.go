@@ -24,8 +24,8 @@ func (l *migrator) migrate(recorded []byte, v *eventwire.View) ([]byte, error) {
 	return l.Latest(recorded, v)
 }
 
-// copyEvents copies the lane's events out of the reader's buffer and migrates them. A migration error is stored in the event
-// and reported when it is delivered. before is the log's mark from before the events were read.
+// copyEvents copies the lane's events out of the reader's buffer and migrates them. A migration error is stored in the
+// event and reported when it is delivered. before is the log's mark from before the events were read.
 func (s *Pipeline) copyEvents(recorded [][]byte, before removalMark, keep func(*eventwire.View) bool) (events []subscription.Event, last uint64, err error) {
 	events, last, err = copyEvents(recorded, keep)
 	for i := range events {

@@ -44,8 +44,8 @@ type Options struct {
 	// Topics returns the shards of each topic, and a channel that is closed when a topic is created or deleted. It must
 	// list event.Outbox on all shards. If it is nil, every topic is on every shard.
 	Topics func() (all map[string][]uint32, changed <-chan struct{})
-	// IsLeader reports whether this node leads a shard, in which case Lead is running or about to be called for it. It may
-	// be nil.
+	// IsLeader reports whether this node leads a shard, in which case Lead is running or about to be called for it. It
+	// may be nil.
 	IsLeader func(shard uint32) bool
 	// Factories maps each sink type in a subscription's `to` to its implementation in this build.
 	Factories map[string]subscription.Factory

@@ -22,8 +22,8 @@ import (
 // Pipeline describes the events that a lane reads and the sink that receives them.
 type Pipeline struct {
 	Lane subscription.Lane
-	// Spec selects events by scope, topic and filters. Filter, if not nil, filters them further. Spec.Commits is set for
-	// a webhook, and for a SQL sink, which receives whole units and table definitions.
+	// Spec selects events by scope, topic and filters. Filter, if not nil, filters them further. Spec.Commits is set
+	// for a webhook, and for a SQL sink, which receives whole units and table definitions.
 	Spec   event.ReadSpec
 	Filter func(*eventwire.View) bool
 	// Start is the position of a lane that has no checkpoint. Offset 0 means before the first retained event.
@@ -296,8 +296,8 @@ func (w *worker) loadCheckpoint(ctx context.Context) (at subscription.Checkpoint
 	return at, row, err
 }
 
-// deliver passes events to the sink and returns the result. Most deliveries to a consumer group bypass it, so a new step
-// must also be considered in offerToGroup.
+// deliver passes events to the sink and returns the result. Most deliveries to a consumer group bypass it, so a new
+// step must also be considered in offerToGroup.
 func (w *worker) deliver(ctx context.Context, d *lane.Delivery) error {
 	defer d.Cancel()
 	if !w.set.Mirror { // the queued appends are usually the changes that a mirror has to keep up with

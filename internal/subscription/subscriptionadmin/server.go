@@ -41,8 +41,8 @@ var methodWaitApplied = peer.NewMethod[peer.Empty, peer.Empty]("subscriptions.ta
 // waitAppliedTimeout limits how long an apply waits for that. A worker may be unable to stop until its sink responds.
 const waitAppliedTimeout = 3 * time.Second
 
-// WaitApplied waits until subscriptions and other resource-driven workers run the current resource version on all nodes, so
-// that events appended afterwards are not delivered under an old definition. It gives up after a few seconds.
+// WaitApplied waits until subscriptions and other resource-driven workers run the current resource version on all
+// nodes, so that events appended afterwards are not delivered under an old definition. It gives up after a few seconds.
 func (s *Server) WaitApplied(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, waitAppliedTimeout)
 	defer cancel()
@@ -253,8 +253,8 @@ func (s *Server) wait(ctx context.Context, q *gestav1.WaitForSubscriptionRequest
 // replyMargin is the time that a wait reserves for reporting why it timed out.
 const replyMargin = 250 * time.Millisecond
 
-// withReplyMargin returns a context that expires shortly before ctx. A response that a peer sends at the deadline itself
-// arrives too late, and the caller would report the peer as unresponsive.
+// withReplyMargin returns a context that expires shortly before ctx. A response that a peer sends at the deadline
+// itself arrives too late, and the caller would report the peer as unresponsive.
 func withReplyMargin(ctx context.Context) (context.Context, context.CancelFunc) {
 	deadline, ok := ctx.Deadline()
 	if !ok {

@@ -104,8 +104,8 @@ func (m *Socket) connect(host, addr string) (c net.Conn, retry <-chan struct{}, 
 	return a, nil, nil
 }
 
-// Disconnect disconnects the machine. With notify set, as after a process exit, the peers' connections are reset. Without
-// it, as after a power failure, the peers notice nothing.
+// Disconnect disconnects the machine. With notify set, as after a process exit, the peers' connections are reset.
+// Without it, as after a power failure, the peers notice nothing.
 func (m *Socket) Disconnect(notify bool) {
 	n := m.n
 	n.mu.Lock()

@@ -17,8 +17,8 @@ import (
 )
 
 // An account withdraws an amount and sends it to another account as an action. The target rejects a deposit that would
-// exceed its maximum balance, and the sender then refunds it. Balances keep changing, so a deposit that was decided twice
-// would soon be both refunded and accepted.
+// exceed its maximum balance, and the sender then refunds it. Balances keep changing, so a deposit that was decided
+// twice would soon be both refunded and accepted.
 
 const (
 	accountKind = "account"

@@ -42,8 +42,8 @@ func (w *simulation) probe() bool {
 	return true
 }
 
-// appendProbe appends one event within responseTimeout. Like a client, it retries an unknown outcome: a removal that its
-// caller abandoned can still take effect after the fault phase, and disconnect a leader.
+// appendProbe appends one event within responseTimeout. Like a client, it retries an unknown outcome: a removal that
+// its caller abandoned can still take effect after the fault phase, and disconnect a leader.
 func (w *simulation) appendProbe(l *process, topic string) error {
 	ctx, cancel := context.WithTimeout(context.Background(), responseTimeout)
 	defer cancel()

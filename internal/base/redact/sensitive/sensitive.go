@@ -1,9 +1,9 @@
 // Package sensitive separates the parts of a status or error message that may quote event data from the rest.
 //
 // Mark returns a string that holds both a detail and a summary without event data. It can be formatted into other
-// messages, wrapped in errors and sent to other nodes like any string. The gateway calls Resolve before a message leaves
-// the cluster, and keeps the detail only if the caller may read the data and it has not been erased. Code that stores
-// or logs such a message must call Redact.
+// messages, wrapped in errors and sent to other nodes like any string. The gateway calls Resolve before a message
+// leaves the cluster, and keeps the detail only if the caller may read the data and it has not been erased. Code that
+// stores or logs such a message must call Redact.
 package sensitive
 
 import (
@@ -19,8 +19,8 @@ type Subject struct {
 	// Key and Revision identify an event of the only topic. Revision is 0 if the detail is not about one known event.
 	Key      string `json:"key,omitempty"`
 	Revision uint64 `json:"revision,omitempty"`
-	// Read is when the data was last known to exist, if Revision is 0. Any later erasure may have removed it. It is zero
-	// if the data does not come from the log, or was read for the current request.
+	// Read is when the data was last known to exist, if Revision is 0. Any later erasure may have removed it. It is
+	// zero if the data does not come from the log, or was read for the current request.
 	Read time.Time `json:"read,omitzero"`
 }
 
@@ -53,9 +53,9 @@ func Mark(subject Subject, summary, detail string) string {
 	return opening + string(h) + separator + detail + closing
 }
 
-// Resolve replaces each marked part of text with its detail if show accepts its subject, and otherwise with its summary.
-// A part never extends past the start of the next, so delimiters in unmarked text, such as a stream key, cannot change
-// the subject of a detail. A truncated part is never shown.
+// Resolve replaces each marked part of text with its detail if show accepts its subject, and otherwise with its
+// summary. A part never extends past the start of the next, so delimiters in unmarked text, such as a stream key,
+// cannot change the subject of a detail. A truncated part is never shown.
 func Resolve(text string, show func(Subject) bool) string {
 	plain, marked, found := strings.Cut(text, opening)
 	if !found {

@@ -24,8 +24,8 @@ func (d *FS) CrashKeepAll() *FS {
 	return after
 }
 
-// EvictCleanPages evicts all or some clean pages from the simulated page cache, as chosen by the seed, so that they are read
-// from the disk again. This exposes the effects of a failed sync.
+// EvictCleanPages evicts all or some clean pages from the simulated page cache, as chosen by the seed, so that they are
+// read from the disk again. This exposes the effects of a failed sync.
 func (d *FS) EvictCleanPages() {
 	d.mu.Lock()
 	defer d.mu.Unlock()

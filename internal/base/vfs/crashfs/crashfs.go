@@ -10,9 +10,9 @@
 //     rename between directories never loses both names.
 //
 // As on Linux, a failed sync marks the pages clean. The disk then holds what it would after a power failure, but reads
-// still return the new data, and no later sync writes those pages until they are modified again. EvictCleanPages evicts them.
-// FailSync and package faultfs make syncs fail. Names are not lost this way, because they go through a journal that
-// accepts nothing more after a failure.
+// still return the new data, and no later sync writes those pages until they are modified again. EvictCleanPages evicts
+// them. FailSync and package faultfs make syncs fail. Names are not lost this way, because they go through a journal
+// that accepts nothing more after a failure.
 //
 // As in POSIX, syncing a file does not make its name durable; that requires SyncDir. After a crash, every operation on
 // the old FS and its open files fails with ErrCrashed. The outcome depends only on the seed and the operations.

@@ -59,8 +59,8 @@ func (d *data) sync(f crashPolicy) {
 	d.owner = new(owner)
 }
 
-// sizeAfterPending returns the on-disk size after the pending changes are written. It is the file's size, unless a failed sync
-// left the end of the file clean.
+// sizeAfterPending returns the on-disk size after the pending changes are written. It is the file's size, unless a
+// failed sync left the end of the file clean.
 func (d *data) sizeAfterPending() int64 {
 	size := d.syncedSize
 	for _, w := range d.pending {

@@ -27,8 +27,8 @@ type dir struct {
 type change struct {
 	in    *dir
 	names [2]dirEntry // a rename has two
-	// dependsOn is a change in another directory that must survive for this one to survive. It ensures that a moved file is
-	// not removed from the source directory before it is in the target.
+	// dependsOn is a change in another directory that must survive for this one to survive. It ensures that a moved
+	// file is not removed from the source directory before it is in the target.
 	dependsOn *change
 	done      bool // durable
 }

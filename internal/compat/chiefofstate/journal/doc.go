@@ -9,7 +9,8 @@
 // only through the [Log] interface.
 package journal
 
-// MarkerTopic is the topic of import markers. An import is in progress if its latest event is not of type TypeImportEnded.
+// MarkerTopic is the topic of import markers. An import is in progress if its latest event is not of type
+// TypeImportEnded.
 const MarkerTopic = "chief-of-state.import"
 
 // These are the event types in MarkerTopic.

@@ -12,7 +12,8 @@ import (
 // ReadSide is the progress of a read side.
 type ReadSide struct {
 	Name string
-	// Positions holds the checkpoint of each current tag: the latest event that was handled along with all earlier ones.
+	// Positions holds the checkpoint of each current tag: the latest event that was handled along with all earlier
+	// ones.
 	Positions []Position
 	// Paused reports, for each tag, whether it is paused.
 	Paused []bool

@@ -29,8 +29,8 @@ func NewBrokers(topics map[string]int32) *Brokers {
 	return b
 }
 
-// Owner is the owner of a transactional ID. LegacyProtocol selects the protocol from before Kafka 4.0, in which an epoch spans
-// several transactions.
+// Owner is the owner of a transactional ID. LegacyProtocol selects the protocol from before Kafka 4.0, in which an
+// epoch spans several transactions.
 type Owner struct {
 	ID             string
 	Producer       int64

@@ -67,8 +67,8 @@ func (p *Process) connect(role kafka.Role) (kafka.Client, error) {
 
 func (c *client) Close() { c.close() }
 
-// requestKind is the kind of a request. All but plain ones are retried while the previous transaction is completing. The
-// caller retries plain ones.
+// requestKind is the kind of a request. All but plain ones are retried while the previous transaction is completing.
+// The caller retries plain ones.
 type requestKind uint8
 
 const (
@@ -372,7 +372,8 @@ func (f fetched) String() string {
 	return fmt.Sprint("offsets ", offsets)
 }
 
-// fetch runs on the Simulation's goroutine. The client is blocked meanwhile, so its read positions can be accessed safely.
+// fetch runs on the Simulation's goroutine. The client is blocked meanwhile, so its read positions can be accessed
+// safely.
 func (c *client) fetch() (all fetched) {
 	for _, number := range slices.Sorted(maps.Keys(c.offsets)) {
 		from := kafka.Partition{Topic: c.role.Topic, Number: number}

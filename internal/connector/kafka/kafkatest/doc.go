@@ -5,10 +5,10 @@
 // with their epochs, under the protocols before and since Kafka 4.0. Each method is a request and behaves as on a real
 // broker, which a test verifies.
 //
-// Simulation is a seeded simulation of the requests of several processes. It decides which request runs next, and which gets
-// no response and takes effect later or never. Meanwhile, other producers hold transactions open, coordinators abort
-// slow transactions, and deposed brokers keep serving readers. Each process gets a *kafka.Cluster, so the production
-// Producer and Reader are under test.
+// Simulation is a seeded simulation of the requests of several processes. It decides which request runs next, and which
+// gets no response and takes effect later or never. Meanwhile, other producers hold transactions open, coordinators
+// abort slow transactions, and deposed brokers keep serving readers. Each process gets a *kafka.Cluster, so the
+// production Producer and Reader are under test.
 //
 // The processes run in a testing/synctest bubble, and a step ends when all of them are blocked. A seed therefore always
 // produces the same run.

@@ -15,8 +15,8 @@ import (
 	"github.com/gesta-db/gesta/internal/connector/kafka"
 )
 
-// Simulation is a simulated cluster in which a seed decides every step. One goroutine in a testing/synctest bubble drives
-// it, and the processes run in others.
+// Simulation is a simulated cluster in which a seed decides every step. One goroutine in a testing/synctest bubble
+// drives it, and the processes run in others.
 type Simulation struct {
 	*Brokers
 	// Random makes all decisions. It may be used only on the Simulation's goroutine.

@@ -94,8 +94,8 @@ func (b *Brokers) DropMarker(m Marker) {
 	b.done(m)
 }
 
-// HasLostMarker reports whether a transaction's outcome is known only to its coordinator. That remains so until a producer
-// acquires the ID and ends another transaction with the same outcome.
+// HasLostMarker reports whether a transaction's outcome is known only to its coordinator. That remains so until a
+// producer acquires the ID and ends another transaction with the same outcome.
 func (b *Brokers) HasLostMarker() bool {
 	for _, t := range b.ids {
 		if t.markerLost {

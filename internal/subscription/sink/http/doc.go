@@ -6,7 +6,8 @@
 //   - Only a 2xx response is a success. Redirects are not followed, because a client would repeat the POST without
 //     its body.
 //   - A single event or a whole commit has the same Idempotency-Key on every attempt, and a new one after the
-//     subscription is restarted. The key derives from event identities, not offsets, so it is stable if the log is moved.
+//     subscription is restarted. The key derives from event identities, not offsets, so it is stable if the log is
+//     moved.
 //   - Each attempt is signed with its own timestamp.
 //   - The status code classifies a failure. If it is ambiguous, the worker compares with another stream's event.
 //   - Unresponsive connections are closed, and all connections have a limited lifetime, so DNS changes take effect.

@@ -41,8 +41,8 @@ func (m *recordBuilder) fillAttributes(r *kgo.Record, of *eventwire.Recorded, e 
 	return nil
 }
 
-// restoreRecord removes the metadata that a Kafka source added to an event. It restores the original subject and returns
-// the original headers.
+// restoreRecord removes the metadata that a Kafka source added to an event. It restores the original subject and
+// returns the original headers.
 func restoreRecord(of *eventwire.Recorded) (headers []kgo.RecordHeader) {
 	var broken error
 	if list := of.Metadata[kafka.HeadersName]; list != "" {

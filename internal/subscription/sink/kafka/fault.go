@@ -82,8 +82,8 @@ func (c *baseSink) deliveryFailure(err error) error {
 	return failed
 }
 
-// isFenced reports whether another producer has taken the transactional ID, or the brokers have aborted the transaction.
-// The two cases are indistinguishable.
+// isFenced reports whether another producer has taken the transactional ID, or the brokers have aborted the
+// transaction. The two cases are indistinguishable.
 func isFenced(err error) bool {
 	return slices.ContainsFunc([]*kerr.Error{
 		kerr.ProducerFenced, kerr.InvalidProducerEpoch, kerr.InvalidProducerIDMapping, kerr.InvalidTxnState, kerr.UnknownProducerID, kerr.TransactionAbortable,

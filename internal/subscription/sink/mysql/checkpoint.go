@@ -89,8 +89,8 @@ func (d *Dialect) LockCheckpoint(ctx context.Context, s *Session, lane subscript
 	return sqlsink.LockConcurrently(func() (*sqlsink.Checkpoint, error) { return d.lock(ctx, s, lane, false) }, concurrently)
 }
 
-// lock begins a transaction and locks the lane's row. It returns ErrCheckpointConflict if there is no row. It waits for another
-// transaction's lock only if wait is set.
+// lock begins a transaction and locks the lane's row. It returns ErrCheckpointConflict if there is no row. It waits for
+// another transaction's lock only if wait is set.
 func (d *Dialect) lock(ctx context.Context, s *Session, lane subscription.Lane, wait bool) (*sqlsink.Checkpoint, error) {
 	how, first := " for update nowait; ", ""
 	if wait {

@@ -155,7 +155,8 @@ func (s *Session) releaseSavepoint(ctx context.Context) error {
 // runCalls sends the statements of several events together. The statements of a single event are sent one at a time, so
 // that a failure can name its statement.
 func (d *Dialect) runCalls(ctx context.Context, s *Session, parsed []call, w *sqlsink.Work) error {
-	// The lanes take turns on an extra row of the checkpoint table. Unlike GET_LOCK, a row lock ends with the transaction.
+	// The lanes take turns on an extra row of the checkpoint table. Unlike GET_LOCK, a row lock ends with the
+	// transaction.
 	s.Script.Add(strings.TrimSuffix(d.ensure(subscription.Lane{Subscription: w.Subscription + "/lock"}), "; "))
 	s.Script.Add(savepoint)
 	s.guarded = true

@@ -52,7 +52,8 @@ func (d *Dialect) configFailure(format string, args ...any) *subscription.Failur
 	return &subscription.Failure{Fault: subscription.FaultSink, Table: d.plan.Table, Message: fmt.Sprintf(format, args...)}
 }
 
-// storageEngine is the storage engine that supports rollback. With any other, a failed batch would be partially applied.
+// storageEngine is the storage engine that supports rollback. With any other, a failed batch would be partially
+// applied.
 const storageEngine = "InnoDB"
 
 func sameNames(index, keys []string) bool {

@@ -77,7 +77,8 @@ func (c *column) write(dst []byte, v filter.Result) ([]byte, error) {
 	return appendText(dst, s), nil
 }
 
-// writeDocument appends a JSON document. MySQL's json type needs an expression for numbers that its parser would change.
+// writeDocument appends a JSON document. MySQL's json type needs an expression for numbers that its parser would
+// change.
 func (c *column) writeDocument(dst, doc []byte) ([]byte, error) {
 	if c.typ.Name == "json" {
 		for _, token := range JSONTokens(doc) {

@@ -12,8 +12,8 @@ import (
 )
 
 // Diagnose rereads the catalog before a failure is attributed to an event. If the table has changed, the failure
-// becomes transient or ErrCheckpointConflict, so that the batch is written again. For a single event, it also identifies the column,
-// which the server reports for only a few errors.
+// becomes transient or ErrCheckpointConflict, so that the batch is written again. For a single event, it also
+// identifies the column, which the server reports for only a few errors.
 func (d *Dialect) Diagnose(ctx context.Context, s *Session, w *sqlsink.Work, err error) error {
 	var f *subscription.Failure
 	if errors.As(err, &f) && f.Code == "57014" && w.Events == 1 {

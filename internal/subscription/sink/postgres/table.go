@@ -153,8 +153,8 @@ from pg_class c
 	left join pg_type t on t.oid = a.atttypid` + JoinBaseType + `
 where c.oid = to_regclass($1) order by a.attnum`
 
-// JoinBaseType resolves the type t through any number of domains and arrays. base.arrays counts the arrays, base.outer_type
-// is the first type that is not a domain, and base.modifier is the type modifier of a domain.
+// JoinBaseType resolves the type t through any number of domains and arrays. base.arrays counts the arrays,
+// base.outer_type is the first type that is not a domain, and base.modifier is the type modifier of a domain.
 const JoinBaseType = `
 	left join lateral (
 		with recursive chain(oid, step, arrays, not_null, modifier, outer_type) as (

@@ -1,6 +1,6 @@
-// Package sqlite is the SQLite dialect of the SQL sink. Package sqlsink implements the delivery protocol and maps events
-// to row changes. Start with Files.Open in txsink.go. Dialect, Session and the SQL helpers are exported for package
-// mirror/sqlite.
+// Package sqlite is the SQLite dialect of the SQL sink. Package sqlsink implements the delivery protocol and maps
+// events to row changes. Start with Files.Open in txsink.go. Dialect, Session and the SQL helpers are exported for
+// package mirror/sqlite.
 //
 // # Guarantees
 //

@@ -56,7 +56,8 @@ func commitFailure(err error) error {
 	return fmt.Errorf("%w: %w", subscription.ErrOutcomeUnknown, err)
 }
 
-// Failure classifies an error. If the columns are derived from event fields, a single bad event may name an unknown one.
+// Failure classifies an error. If the columns are derived from event fields, a single bad event may name an unknown
+// one.
 func (d *Dialect) Failure(err error) error { return failure(err, d.plan.DynamicColumns) }
 
 // Diagnose returns err, because the schema cannot have changed during the batch.

@@ -12,10 +12,10 @@ import (
 	"github.com/gesta-db/gesta/internal/subscription"
 )
 
-// The contents of deleted rows remain in free pages, in the unused space of other pages, and in the write-ahead log. The
-// pragma secure_delete misses the copies that page splits leave behind, and those from before it was enabled. A file is
-// therefore purged after an erasure: vacuumed, and its log truncated. The transaction that deletes the rows creates the
-// table gesta_purge and the purge drops it, so that a pending purge survives a restart.
+// The contents of deleted rows remain in free pages, in the unused space of other pages, and in the write-ahead log.
+// The pragma secure_delete misses the copies that page splits leave behind, and those from before it was enabled. A
+// file is therefore purged after an erasure: vacuumed, and its log truncated. The transaction that deletes the rows
+// creates the table gesta_purge and the purge drops it, so that a pending purge survives a restart.
 
 const (
 	requestPurge   = "create table if not exists gesta_purge (unused integer) strict"

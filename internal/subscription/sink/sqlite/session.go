@@ -19,8 +19,8 @@ type Session struct {
 	target sqlsink.TableID
 	// unblock resumes the live subscription that BlockLive has blocked, or is nil.
 	unblock func()
-	// Suspended holds the statements that recreate the triggers that a mirror has dropped in this transaction. It is nil
-	// until the mirror has examined the triggers.
+	// Suspended holds the statements that recreate the triggers that a mirror has dropped in this transaction. It is
+	// nil until the mirror has examined the triggers.
 	Suspended []string
 	// Reader is set instead of Conn if the session only reads.
 	Reader *sql.DB

@@ -60,8 +60,8 @@ next:
 }
 
 // Changes merges the touches of each row into one change. keys is the result of Key. version names the version column,
-// or is empty. If it is set, known must hold the versions of existing and deleted rows by MapKey. The changes are sorted
-// by key, so that concurrent workers lock rows in the same order.
+// or is empty. If it is set, known must hold the versions of existing and deleted rows by MapKey. The changes are
+// sorted by key, so that concurrent workers lock rows in the same order.
 func (b *Batch) Changes(keys [][]string, version string, known map[string]*Version) ([]*Change, error) {
 	guard := slices.Index(b.Columns, version)
 	byName := make(map[string]*Change, len(keys))

@@ -27,7 +27,8 @@ func (r *Checkpoint) TableLost() bool { return r.Stored.Exists && r.Stored != r.
 // retired reports whether the row belongs to a rebuild that has finished or was abandoned.
 func (r *Checkpoint) retired() bool { return r.Paused && r.Saved && len(r.Cursor) == 0 }
 
-// Check returns ErrCheckpointConflict if the row differs from the worker's copy or does not permit writing that many events.
+// Check returns ErrCheckpointConflict if the row differs from the worker's copy or does not permit writing that many
+// events.
 func (r *Checkpoint) Check(known subscription.Row, events int) error {
 	if r.Counter != known.Counter || r.Paused && events > 0 || r.TableLost() && !known.Lost {
 		return subscription.ErrCheckpointConflict
@@ -35,8 +36,8 @@ func (r *Checkpoint) Check(known subscription.Row, events int) error {
 	return nil
 }
 
-// LockConcurrently runs lock in the background while it calls concurrently, so that events are mapped during a round trip. It waits
-// for lock even if concurrently panics, because the connection must be idle before it is released.
+// LockConcurrently runs lock in the background while it calls concurrently, so that events are mapped during a round
+// trip. It waits for lock even if concurrently panics, because the connection must be idle before it is released.
 func LockConcurrently(lock func() (*Checkpoint, error), concurrently func()) (*Checkpoint, error) {
 	var r *Checkpoint
 	var err error

@@ -28,7 +28,8 @@ type Database[C Conn] interface {
 
 // Conn is a connection that runs one transaction at a time. To save round trips, it may queue writes until Commit.
 type Conn interface {
-	// Commit sends the queued statements and commits. It returns subscription.ErrOutcomeUnknown if the outcome is unknown.
+	// Commit sends the queued statements and commits. It returns subscription.ErrOutcomeUnknown if the outcome is
+	// unknown.
 	Commit(ctx context.Context) error
 	// Rollback discards the queued statements and rolls back any open transaction.
 	Rollback()
@@ -41,8 +42,9 @@ type Checkpoints[C Conn] interface {
 	// LoadCheckpoint creates the internal tables and the lane's row if they are missing, begins a transaction and locks
 	// the row. It waits for another transaction's lock.
 	LoadCheckpoint(ctx context.Context, c C, lane subscription.Lane) (*Checkpoint, error)
-	// LockCheckpoint begins a transaction and locks the lane's row for a batch. It may return subscription.ErrCheckpointConflict if
-	// there is no row. It calls meanwhile exactly once, either before it takes the lock or while it waits for the server.
+	// LockCheckpoint begins a transaction and locks the lane's row for a batch. It may return
+	// subscription.ErrCheckpointConflict if there is no row. It calls meanwhile exactly once, either before it takes
+	// the lock or while it waits for the server.
 	LockCheckpoint(ctx context.Context, c C, lane subscription.Lane, concurrently func()) (*Checkpoint, error)
 	// SaveCheckpoint stores the next cursor in the locked row, increments its counter, and records the target table.
 	SaveCheckpoint(ctx context.Context, c C, lane subscription.Lane, locked *Checkpoint, next []byte) error

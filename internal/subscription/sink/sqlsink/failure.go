@@ -13,8 +13,8 @@ func MappingFailure(column string, reason error) *subscription.Failure {
 	return f
 }
 
-// lostTableFailure returns the failure for a checkpoint whose table has been dropped or replaced. target is the table's display
-// name.
+// lostTableFailure returns the failure for a checkpoint whose table has been dropped or replaced. target is the table's
+// display name.
 func lostTableFailure(table, target string, deleted bool) *subscription.Failure {
 	reason := "was replaced"
 	if deleted {

@@ -106,8 +106,8 @@ func (b *Batch) deletes() bool {
 	return len(b.DeletedStreams)+len(b.lists) > 0 || slices.ContainsFunc(b.Touches, func(t Touch) bool { return t.Delete })
 }
 
-// checkCycles returns an error if a copy can never receive its first row: it is empty, is on a cycle of required foreign
-// keys with other tables, and their checks cannot be suspended.
+// checkCycles returns an error if a copy can never receive its first row: it is empty, is on a cycle of required
+// foreign keys with other tables, and their checks cannot be suspended.
 func (s *Sink[C]) checkCycles(ctx context.Context, c C) error {
 	db, enforces := s.dialect.(ForeignKeyEnforcer[C])
 	if !enforces || !s.plan.copiesTable() {

@@ -15,8 +15,8 @@ import (
 type Plan struct {
 	// Table is the configured table name. It is empty with custom statements.
 	Table string
-	// Keys identify a row. Columns are the other configured columns, sorted by name. If DynamicColumns is set, events may add
-	// more.
+	// Keys identify a row. Columns are the other configured columns, sorted by name. If DynamicColumns is set, events
+	// may add more.
 	Keys, Columns []Column
 	// DynamicColumns is set if the columns are the fields of an object that an expression returns.
 	DynamicColumns bool

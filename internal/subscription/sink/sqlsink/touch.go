@@ -16,8 +16,8 @@ type Batch struct {
 	// Columns names the elements of Touch.Values: first the plan's columns, then those derived from event fields.
 	Columns []string
 	Touches []Touch
-	// DeletedStreams identifies deleted streams by their values for the columns in StreamColumns. All matching rows are deleted before
-	// anything is written.
+	// DeletedStreams identifies deleted streams by their values for the columns in StreamColumns. All matching rows are
+	// deleted before anything is written.
 	DeletedStreams [][]filter.Result
 	StreamColumns  []string
 
@@ -136,8 +136,8 @@ func (m *mapping) setEvent(e *subscription.Event) {
 // rowPerEvent reports whether the table has one row per event.
 func (p *Plan) rowPerEvent() bool { return len(p.Keys) > 0 && p.Keys[0].value == shard{} }
 
-// streamDeletion returns the touch that deletes a deleted stream's row, for tables with one row per stream. If the key has no
-// value, there is no such row.
+// streamDeletion returns the touch that deletes a deleted stream's row, for tables with one row per stream. If the key
+// has no value, there is no such row.
 func (m *mapping) streamDeletion() (Touch, error) {
 	t := Touch{Key: make([]filter.Result, len(m.Keys)), Delete: true, StreamDeleted: true}
 	for i, c := range m.Keys {
@@ -200,8 +200,8 @@ func (p *Plan) has(t *Touch, stream []filter.Result) bool {
 	return true
 }
 
-// DeletedStreamKeys encodes DeletedStreams for the columns in StreamColumns. It omits values that a column cannot represent, because no such
-// rows exist.
+// DeletedStreamKeys encodes DeletedStreams for the columns in StreamColumns. It omits values that a column cannot
+// represent, because no such rows exist.
 func (b *Batch) DeletedStreamKeys(encode keyEncoder) (keys [][]string) {
 	for _, deleted := range b.DeletedStreams {
 		if key, ok := encodeKey(deleted, encode); ok {
