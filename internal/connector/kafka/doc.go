@@ -4,7 +4,7 @@
 //
 // # Keys
 //
-// Record keys are bytes or null, whereas stream keys are UTF-8 strings. Key and RecordKey convert between them
+// Record keys are bytes or null, whereas stream keys are UTF-8 strings. StreamKey and RecordKey convert between them
 // losslessly:
 //
 //	valid UTF-8    unchanged
