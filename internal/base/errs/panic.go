@@ -86,7 +86,7 @@ func raisedByStorage() bool {
 			continue
 		}
 		switch pkg, _, _ := strings.Cut(name, "."); pkg {
-		case "errs", "event", "clock", "limits", "vfs":
+		case "base/errs", "base/clock", "base/limits", "base/vfs", "event":
 		case "shard", "replica", "seglog", "index":
 			return true
 		default:
