@@ -2,6 +2,7 @@ package apply
 
 import (
 	"context"
+	"encoding/json"
 	"slices"
 	"strings"
 	"sync"
@@ -29,7 +30,7 @@ const checkTimeout = 5 * time.Second
 const remoteCheckTimeout = checkTimeout + time.Second
 
 // methodCheck is the peer method that checks whether a resource would currently work on a node.
-var methodCheck = peer.NewMethod[resource.Resource, outcome]("resources.try")
+var methodCheck = peer.NewMethod[json.RawMessage, outcome]("resources.try")
 
 // outcome is the result of one node's check. Code is empty on success.
 type outcome struct {
@@ -42,9 +43,10 @@ type outcome struct {
 
 // ServePeers registers the handlers for other nodes' requests.
 func (s *Server) ServePeers(mux *peer.Mux) {
-	methodCheck.Handle(mux, func(ctx context.Context, r resource.Resource) (outcome, error) {
-		if len(r.Versions) == 0 {
-			return outcome{}, errs.New(errs.Unsupported, "this node cannot parse the resource: it has no version")
+	methodCheck.Handle(mux, func(ctx context.Context, body json.RawMessage) (outcome, error) {
+		var r resource.Resource
+		if err := json.Unmarshal(body, &r); err != nil || len(r.Versions) == 0 { // it may be from a later version
+			return outcome{}, errs.New(errs.Unsupported, "this node cannot parse the resource: %w", err)
 		}
 		return s.checkLocal(ctx, &r, nil), nil
 	})
@@ -170,7 +172,11 @@ func groupOutcomes(nodes []string, found []outcome) (all []*finding) {
 
 // checkRemote checks a resource on another node. It ignores nodes of older versions, which lack the method.
 func (s *Server) checkRemote(ctx context.Context, node string, r *resource.Resource) outcome {
-	o, err := methodCheck.Send(ctx, s.Nodes.Sender(node).WithTimeout(remoteCheckTimeout), *r)
+	body, err := json.Marshal(r)
+	if err != nil {
+		return outcome{Code: errs.Internal, Message: err.Error()}
+	}
+	o, err := methodCheck.Send(ctx, s.Nodes.Sender(node).WithTimeout(remoteCheckTimeout), body)
 	if err != nil && errs.CodeOf(err) != errs.Unsupported {
 		return outcome{unreachable: true}
 	}

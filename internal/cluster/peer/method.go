@@ -59,7 +59,7 @@ func (m Method[Q, R]) Handle(mux *Mux, serve func(context.Context, Q) (R, error)
 	mux.add(m.name, func(ctx context.Context, body []byte) ([]byte, error) {
 		request, err := decode[Q](body)
 		if err != nil {
-			return nil, errs.New(errs.Invalid, "%s: cannot decode the peer's request: %w", m.name, err)
+			return nil, errs.New(errs.Invalid, "%s: cannot decode the peer's request; check that the nodes run compatible versions: %w", m.name, err)
 		}
 		response, err := serve(ctx, request)
 		if err != nil {
@@ -108,7 +108,7 @@ func (m Method[Q, R]) response(body []byte, err error) (none R, _ error) {
 	}
 	response, err := decode[R](body)
 	if err != nil {
-		return none, errs.New(errs.Internal, "%s: cannot decode the peer's response: %w", m.name, err)
+		return none, errs.New(errs.Internal, "%s: cannot decode the peer's response; check that the nodes run compatible versions: %w", m.name, err)
 	}
 	return response, nil
 }
