@@ -35,6 +35,9 @@ type Dialect struct {
 // Open returns the sink for a subscription that is not a mirror. url is the database URL with its secrets resolved. The
 // sink connects on first use. An error means that the definition is invalid.
 func (p *Pools) Open(s *resource.Subscription, url string) (subscription.TxSink, error) {
+	if s.IsMirror() {
+		return nil, sqlsink.ErrMirror
+	}
 	d, err := p.OpenDialect(s, url)
 	if err != nil {
 		return nil, err

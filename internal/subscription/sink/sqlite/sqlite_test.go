@@ -11,6 +11,7 @@ import (
 
 	"github.com/gesta-db/gesta/internal/resource"
 	"github.com/gesta-db/gesta/internal/subscription"
+	"github.com/gesta-db/gesta/internal/subscription/sink/sqlsink"
 	"github.com/gesta-db/gesta/internal/subscription/sink/sqlsink/sqlsinktest"
 )
 
@@ -299,5 +300,11 @@ func TestFileDeletedWhileOpen(t *testing.T) {
 	s.Write(event{"Placed", "1", `{"total": 1}`}, event{"Placed", "2", `{"total": 2}`})
 	if got := s.rows(`select count(*) from "Order s"`); got != "{2}" {
 		t.Error(got)
+	}
+}
+
+func TestMirrorIsRejected(t *testing.T) {
+	if _, err := tryOpen(t, &Files{Dir: t.TempDir()}, `{"mirror":true}`); !errors.Is(err, sqlsink.ErrMirror) {
+		t.Errorf("got %v", err)
 	}
 }

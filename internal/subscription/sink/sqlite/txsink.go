@@ -32,6 +32,9 @@ type Dialect struct {
 // Open returns the sink for a subscription that is not a mirror. An error means that the definition is invalid or the
 // directory is unusable.
 func (f *Files) Open(s *resource.Subscription) (subscription.TxSink, error) {
+	if s.IsMirror() {
+		return nil, sqlsink.ErrMirror
+	}
 	d, err := f.OpenDialect(s)
 	if err != nil {
 		return nil, err

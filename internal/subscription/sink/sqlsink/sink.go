@@ -3,9 +3,13 @@ package sqlsink
 import (
 	"cmp"
 	"context"
+	"errors"
 
 	"github.com/gesta-db/gesta/internal/subscription"
 )
+
+// ErrMirror is returned when a table sink is opened for a mirror.
+var ErrMirror = errors.New("a mirror cannot be opened as a table sink; use its package under internal/mirror")
 
 // Sink is the transactional sink for a SQL database. It may be used by several lanes concurrently.
 type Sink[C Conn] struct {
