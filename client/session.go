@@ -64,9 +64,10 @@ var (
 		ids:       eventIDs,
 	}
 	executeRPC = streamRPC{
-		method:  gestav1.Entities_ExecuteStream_FullMethodName,
-		desc:    grpc.StreamDesc{StreamName: "ExecuteStream", ClientStreams: true, ServerStreams: true},
-		silence: 5 * time.Second, // handlers can be slow
+		method: gestav1.Entities_ExecuteStream_FullMethodName,
+		desc:   grpc.StreamDesc{StreamName: "ExecuteStream", ClientStreams: true, ServerStreams: true},
+		// Handlers can be slow, and a node waits 5 seconds for one to attach before it reports that there is none.
+		silence: 6 * time.Second,
 		// a missing handler must not disrupt other kinds
 		failsOver: func(e *Error) bool { return e.Details["reason"] == "draining" },
 		read:      func(k *call, response []byte) (Result, error) { return Result{}, decodeOutcome(response, k.into) },
