@@ -127,7 +127,7 @@ func TestUnsendableRow(t *testing.T) {
 	url, sql := database(t)
 	run(t, sql, "drop database if exists latin")
 	run(t, sql, "create database latin encoding 'WIN1252' locale 'C' template template0")
-	url = strings.Replace(url, "/testarowthatcannotbesent?", "/latin?", 1)
+	url = strings.Replace(url, "/"+strings.ToLower(t.Name())+"?", "/latin?", 1)
 	run(t, sessionAt(t, url), "create table items(id int primary key, name text); insert into items select n, 'a' from generate_series(1, 300) n;"+
 		"update items set name = chr(129) where id = 77")
 	j := newFakeLog(t, settings{url: url, tables: []tableName{{"public", "items"}}})
