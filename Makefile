@@ -75,7 +75,7 @@ BUF_VERSION := 1.57.2
 .DEFAULT_GOAL := help
 .PHONY: help build demo test test-all test-race test-sdk test-simulations test-integration test-chaos format-check lint lint-go lint-sdk
 .PHONY: console lint-console test-console screenshots bench-console
-.PHONY: unit test-openapi test-release deploy vulnerabilities soak generate
+.PHONY: unit test-upgrades test-openapi test-release deploy vulnerabilities soak generate
 .PHONY: baseline release release-test test-bench bench bench-compare pgo mutate fuzz soak-hostile clean
 .NOTPARALLEL:
 
@@ -113,7 +113,11 @@ test-all: test ## run every test except the release tier; needs root and tools/s
 	  $(MAKE) --no-print-directory $(FOREGROUND); failed=$$?; \
 	  wait $$! || failed=1; cat bin/background.log; exit $$failed
 
-test-release: deploy release-test ## run the release tier: deployment files and release artifacts; needs root and `tools/servers release`
+test-release: deploy release-test ## run the release tier: deployment files, artifacts and upgrades; needs root and `tools/servers release`
+	@$(MAKE) --no-print-directory test-upgrades
+
+test-upgrades: ## run the compatibility tests with the binaries of all releases, not only the newest
+	$(TEST) ./test/compat -older-binaries
 
 test-race: ## run the quick tests of the concurrent packages under the race detector
 	$(RACE_TEST) -short $(RACE_PACKAGES)

@@ -32,7 +32,8 @@
 // The upgrade tests run the release's binary: a rolling upgrade of three nodes under load, sources, sinks and
 // mirrors on PostgreSQL, MySQL, MariaDB and Kafka, and the "gesta as" modes. The binary is built from the git history
 // and cached in bin/released. Without the history these tests are skipped, or fail in CI. They are also skipped with
-// -short, which compiles nothing and checks only the newest release.
+// -short, which compiles nothing and checks only the newest release. Each binary takes minutes to compile, so those of
+// older releases run only with -older-binaries, in the release tier. Their recorded files are checked regardless.
 //
 // To record a release, add it to releases, extend the scripts with its new features, and run this with PostgreSQL
 // installed:

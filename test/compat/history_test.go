@@ -61,6 +61,9 @@ var buildMu sync.Mutex
 func (r release) build(t *testing.T, pkg string) string {
 	t.Helper()
 	testkit.Slow(t, "runs a released binary")
+	if r.name != releases[0].name && !*olderBinaries && *record == "" {
+		t.Skip("in the release tier (make test-upgrades): compiles an older release")
+	}
 	buildMu.Lock()
 	defer buildMu.Unlock()
 	path, err := filepath.Abs(filepath.Join("../../bin/released", filepath.Base(pkg)+"-"+r.name))

@@ -11,6 +11,8 @@ import (
 
 var record = flag.String("record", "", "a tag or commit: record it in testdata as a compatibility baseline")
 
+var olderBinaries = flag.Bool("older-binaries", false, "also run the binaries of the releases before the newest")
+
 // release is a release with a directory in testdata.
 type release struct {
 	name  string // a Git tag or commit
