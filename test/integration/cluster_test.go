@@ -639,10 +639,12 @@ func TestClusterAdminThroughAnyNode(t *testing.T) {
 	}
 	gone := map[string]string{"n1": "n3", "n2": "n1", "n3": "n2"}[leader]
 	c.kill(gone)
-	c.waitUntil(gone+" is silent", func() bool {
-		n, err := clusterOf(c.nodes[other]).GetNode(testContext(t), &gestav1.GetNodeRequest{NodeId: gone})
-		return err == nil && n.GetNode().GetState() == gateway.NodeUnresponsive
-	})
+	for _, name := range []string{leader, other} { // either may lead the meta group, which decides on its own transfer
+		c.waitUntil(name+" sees that "+gone+" is silent", func() bool {
+			n, err := clusterOf(c.nodes[name]).GetNode(testContext(t), &gestav1.GetNodeRequest{NodeId: gone})
+			return err == nil && n.GetNode().GetState() == gateway.NodeUnresponsive
+		})
+	}
 	c.checkTransferRejected(other, gone, gone+" is unreachable")
 }
 
