@@ -98,7 +98,7 @@ demo: build ## start a node, import a sample history and query it (ARGS=--exit s
 # The quick tests mostly wait for timers, so more packages run at once than there are cores.
 test: PACKAGE_TIMEOUT = 10m
 test: VET = all
-test: format-check ## run the quick tests and go vet: a few minutes, no root, no external servers
+test: format-check ## run the quick tests and go vet: no root, no external servers
 	@echo "compiling and testing; each package is listed when it has passed"
 	@$(TEST) -short -p 4 $$(go list ./... | grep -vE '$(CHAOS)')
 	go vet .$(CHAOS)/...
