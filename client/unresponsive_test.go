@@ -55,3 +55,40 @@ func TestNoFailoverWhileLeaderless(t *testing.T) {
 		})
 	}
 }
+
+// handlerlessEntities reports a missing handler, after waiting for one as long as a node does.
+type handlerlessEntities struct {
+	gestav1.UnimplementedEntitiesServer
+}
+
+func (handlerlessEntities) ExecuteStream(s grpc.BidiStreamingServer[gestav1.ExecuteStreamRequest, gestav1.ExecuteStreamResponse]) error {
+	const wait = 5*time.Second + 250*time.Millisecond // includes the node's tick and the round trip
+	for {
+		in, err := s.Recv()
+		if err != nil {
+			return nil
+		}
+		call := in.GetCalls()[0]
+		<-time.After(min(wait, call.GetTimeout().AsDuration()))
+		failure := &gestav1.Error{Code: "unavailable", Message: "no handler is attached"}
+		reply := &gestav1.ExecuteReply{CallId: call.GetCallId(), Outcome: &gestav1.ExecuteReply_Error{Error: failure}}
+		if err := s.Send(&gestav1.ExecuteStreamResponse{Replies: []*gestav1.ExecuteReply{reply}}); err != nil {
+			return err
+		}
+	}
+}
+
+// The client does not leave a node that is waiting for a handler, which would make the outcome unknown.
+func TestNoFailoverWhileWaitingForHandler(t *testing.T) {
+	testkit.VirtualTime(t, func(t *testing.T) {
+		register := func(s *grpc.Server) {
+			gestav1.RegisterClusterServer(s, fakeCluster{leader: "n2"})
+			gestav1.RegisterEntitiesServer(s, handlerlessEntities{})
+		}
+		// The timeout allows a second attempt, by which time the client has connected to the other node.
+		c := newClient(t, Options{Timeout: 14 * time.Second}, newFakeWith(t, register), newFakeWith(t, register))
+		if _, err := c.Execute(t.Context(), Command{Kind: "account", Key: "a", Name: "Open"}); CodeOf(err) != CodeUnavailable {
+			t.Errorf("got %v, want unavailable", err)
+		}
+	})
+}

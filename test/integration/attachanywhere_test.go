@@ -169,14 +169,3 @@ func TestConcurrentServicesConflict(t *testing.T) {
 		t.Errorf("the remaining service: %v", err)
 	}
 }
-
-// TestMissingHandlerIsReported checks that a client does not give up on a node while that node waits for a handler.
-func TestMissingHandlerIsReported(t *testing.T) {
-	c := newTestCluster(t, "n1", "n2", "n3")
-	c.start("n1", "n2", "n3")
-	c.leader(1)
-	ctx, cancel := context.WithTimeout(t.Context(), 9*time.Second)
-	defer cancel()
-	_, err := clientOf(t, c.all()...).Execute(ctx, client.Command{Kind: "account", Key: "a", Name: "Open"})
-	wantCode(t, err, client.CodeUnavailable)
-}
