@@ -32,8 +32,10 @@ const (
 	// FeatureActions adds the actions of entities: commands to other entities, and timers. An older member would delete
 	// them before they are delivered.
 	FeatureActions = 7
+	// FeatureViews adds views, and the commands and fields that requiredLevel lists. An older member would ignore them.
+	FeatureViews = 8
 	// MaxFeatureLevel is the highest level that this release supports.
-	MaxFeatureLevel = FeatureActions
+	MaxFeatureLevel = FeatureViews
 	// FeatureAutomatic is the highest level that a cluster adopts automatically. A higher level is adopted on the first
 	// use of one of its features, so that a downgrade remains possible until then.
 	FeatureAutomatic = FeatureLayouts
