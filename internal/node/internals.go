@@ -5,6 +5,7 @@ import (
 	"github.com/gesta-db/gesta/internal/auth/authz"
 	"github.com/gesta-db/gesta/internal/cluster"
 	"github.com/gesta-db/gesta/internal/event"
+	"github.com/gesta-db/gesta/internal/health"
 	"github.com/gesta-db/gesta/internal/router"
 	"github.com/gesta-db/gesta/internal/source"
 	"github.com/gesta-db/gesta/internal/subscription/runner"
@@ -15,6 +16,7 @@ import (
 type Internals struct {
 	Config        Config
 	Host          *cluster.Host
+	Health        *health.Registry
 	Router        *router.Router
 	Authn         *authn.Server
 	Authorizer    *authz.Enforcer
@@ -33,7 +35,7 @@ func (n *Node) Internals() Internals {
 		listeners = append(listeners, l.name)
 	}
 	return Internals{
-		Config: n.config, Host: n.engine.host, Router: n.engine.router, Authn: n.authn, Authorizer: &n.authorizer,
+		Config: n.config, Host: n.engine.host, Health: n.health, Router: n.engine.router, Authn: n.authn, Authorizer: &n.authorizer,
 		Subscriptions: n.subscriptions, Sources: n.sources, AdminToken: n.access.Admin.Token(), Listeners: listeners,
 		IsStateOutdated: n.states.IsOutdated,
 	}

@@ -1,0 +1,136 @@
+package health
+
+import (
+	"maps"
+	"slices"
+)
+
+// Code identifies a type of problem. Released codes never change, and each has an entry in docs/operations/runbook.md.
+type Code string
+
+// Definition describes a code.
+type Definition struct {
+	// Kind is the kind of object that a problem's subject names.
+	Kind     string
+	Severity Severity
+	// Remedy is the default remedy. SUBJECT stands for the problem's subject.
+	Remedy string
+}
+
+// Codes returns all codes in alphabetical order.
+func Codes() []Code { return slices.Sorted(maps.Keys(catalog)) }
+
+// Definition returns the code's definition, which is empty for a code of a later version.
+func (c Code) Definition() Definition { return catalog[c] }
+
+// Problems of nodes and shards.
+const (
+	NodeDown            Code = "node_down"
+	NodeNotReady        Code = "node_not_ready"
+	NodeUnchecked       Code = "node_unchecked"
+	PeerRejected        Code = "peer_rejected"
+	ClockSkew           Code = "clock_skew"
+	DiskLow             Code = "disk_low"
+	DiskFull            Code = "disk_full"
+	CertificateExpiring Code = "certificate_expiring"
+	TokenExpiring       Code = "token_expiring"
+	NoLeader            Code = "no_leader"
+	QuorumAtRisk        Code = "quorum_at_risk"
+	ReplicaLagging      Code = "replica_lagging"
+	ReplicaStalled      Code = "replica_stalled"
+	ReplicaStopped      Code = "replica_stopped"
+	ReplicaCorrupt      Code = "replica_corrupt"
+)
+
+// Problems of subscriptions, sources, entities and retention.
+const (
+	SubscriptionStopped      Code = "subscription_stopped"
+	SubscriptionStalled      Code = "subscription_stalled"
+	SubscriptionBehind       Code = "subscription_behind"
+	SubscriptionParked       Code = "subscription_parked"
+	SubscriptionPaused       Code = "subscription_paused"
+	SubscriptionFilterFailed Code = "subscription_filter_failed"
+	SourceStopped            Code = "source_stopped"
+	SourceStalled            Code = "source_stalled"
+	SourceBehind             Code = "source_behind"
+	SourcePaused             Code = "source_paused"
+	SourceRefused            Code = "source_refused"
+	SourceWarning            Code = "source_warning"
+	ActionsStalled           Code = "actions_stalled"
+	ActionsParked            Code = "actions_parked"
+	ActionsPaused            Code = "actions_paused"
+	TimersStalled            Code = "timers_stalled"
+	TimersPaused             Code = "timers_paused"
+	HandlerFailing           Code = "handler_failing"
+	SchemaViolated           Code = "schema_violated"
+	RetentionStalled         Code = "retention_stalled"
+	ErasureStalled           Code = "erasure_stalled"
+)
+
+// Problems of backups.
+const (
+	BackupStopped       Code = "backup_stopped"
+	BackupStalled       Code = "backup_stalled"
+	BackupPaused        Code = "backup_paused"
+	BackupCorrupt       Code = "backup_corrupt"
+	BackupGap           Code = "backup_gap"
+	BackupUnverified    Code = "backup_unverified"
+	BackupExpiryFailing Code = "backup_expiry_failing"
+)
+
+// Problems of views.
+const (
+	ViewStopped Code = "view_stopped"
+	ViewStalled Code = "view_stalled"
+)
+
+var catalog = map[Code]Definition{
+	NodeDown:            {"node", Error, "start the node or restore its network; if it is permanently lost, run gesta cluster remove SUBJECT"},
+	NodeNotReady:        {"node", Error, "see the node's /ready and its log"},
+	NodeUnchecked:       {"node", Warning, "see the node's log, and finish the upgrade if one is in progress"},
+	PeerRejected:        {"node", Warning, "correct the rejected node's certificate, cluster or address, or stop it"},
+	ClockSkew:           {"node", Warning, "synchronize the clocks with NTP"},
+	DiskLow:             {"node", Warning, "enlarge the volume or free space on it"},
+	DiskFull:            {"node", Error, "enlarge the volume or free space on it; never delete files in the data directory"},
+	CertificateExpiring: {"certificate", Warning, "replace the certificate's files; the node reloads them"},
+	TokenExpiring:       {"token", Warning, "run gesta tokens rotate SUBJECT, or revoke the token if it is unused"},
+	NoLeader:            {"shard", Error, "bring a majority of the shard's voters back; see gesta cluster status"},
+	QuorumAtRisk:        {"shard", Warning, "bring the missing voters back before you stop another node; see gesta cluster status"},
+	ReplicaLagging:      {"replica", Warning, "check the node's disk and network"},
+	ReplicaStalled:      {"replica", Error, "check the node's disk, its network and its log"},
+	ReplicaStopped:      {"replica", Error, "correct the cause, then restart the node"},
+	ReplicaCorrupt:      {"replica", Error, "check the disk, and see docs/operations/corruption.md"},
+
+	SubscriptionStopped:      {"subscription", Error, "correct the cause, then run gesta subscriptions resume SUBJECT"},
+	SubscriptionStalled:      {"subscription", Error, "correct the cause; delivery resumes automatically"},
+	SubscriptionBehind:       {"subscription", Warning, "speed up the sink or its consumers"},
+	SubscriptionParked:       {"subscription", Warning, "correct the cause, then run gesta subscriptions replay SUBJECT"},
+	SubscriptionPaused:       {"subscription", Warning, "run gesta subscriptions resume SUBJECT"},
+	SubscriptionFilterFailed: {"subscription", Warning, "correct the filter, then restart the subscription from before the skipped events"},
+	SourceStopped:            {"source", Error, "correct the cause, then run gesta sources resume SUBJECT"},
+	SourceStalled:            {"source", Error, "correct the cause; ingestion resumes automatically"},
+	SourceBehind:             {"source", Warning, "check the load on the upstream and on the shard's leader"},
+	SourcePaused:             {"source", Warning, "run gesta sources resume SUBJECT"},
+	SourceRefused:            {"source", Warning, "read the gesta.refused events for the reasons"},
+	SourceWarning:            {"source", Warning, "see gesta sources status SUBJECT"},
+	ActionsStalled:           {"entity", Error, "attach a working handler for SUBJECT; see gesta actions list"},
+	ActionsParked:            {"entity", Error, "correct the cause, then replay or abandon the actions; see gesta actions list"},
+	ActionsPaused:            {"entity", Warning, "resume the kind's subscription; see gesta subscriptions list"},
+	TimersStalled:            {"shard", Error, "correct the cause; overdue timers then fire"},
+	TimersPaused:             {"cluster", Warning, "run gesta timers resume"},
+	HandlerFailing:           {"entity", Error, "see the handler's log, and correct it or roll it back"},
+	SchemaViolated:           {"topic", Warning, "correct the producer or the schema"},
+	RetentionStalled:         {"shard", Warning, "correct the cause; retention resumes automatically"},
+	ErasureStalled:           {"topic", Error, "correct the cause; the erasure resumes automatically"},
+
+	BackupStopped:       {"backup", Error, "see gesta backup status"},
+	BackupStalled:       {"backup", Error, "correct the cause; uploads resume automatically"},
+	BackupPaused:        {"backup", Warning, "run gesta backup resume"},
+	BackupCorrupt:       {"backup", Error, "run gesta backup verify"},
+	BackupGap:           {"backup", Warning, "see gesta backup status for the times that cannot be restored"},
+	BackupUnverified:    {"backup", Warning, "run gesta backup verify"},
+	BackupExpiryFailing: {"backup", Warning, "allow the backup to delete its objects"},
+
+	ViewStopped: {"view", Error, "correct the view's definition and apply it again"},
+	ViewStalled: {"view", Error, "correct the cause; the view resumes automatically"},
+}
