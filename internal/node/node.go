@@ -23,6 +23,7 @@ import (
 	"github.com/gesta-db/gesta/internal/datadir"
 	"github.com/gesta-db/gesta/internal/entity"
 	"github.com/gesta-db/gesta/internal/gateway"
+	"github.com/gesta-db/gesta/internal/health"
 	"github.com/gesta-db/gesta/internal/mirror/verify"
 	"github.com/gesta-db/gesta/internal/retention"
 	grpcserver "github.com/gesta-db/gesta/internal/server/grpc"
@@ -41,6 +42,7 @@ type Node struct {
 	version    string
 	console    fs.FS // nil if the node serves no console
 	metrics    *metrics
+	health     *health.Registry
 	components *Components
 	dataDir    *datadir.Dir
 	// adminAuth is atomic because the admin listener starts before it is set.
@@ -93,6 +95,7 @@ func Start(ctx context.Context, c Config, opts ...Option) (*Node, error) {
 	}
 	n := &Node{
 		config: c, log: o.log, version: o.version, console: o.console, metrics: newMetrics(), failed: make(chan error, 1), starting: &readiness{},
+		health: health.NewRegistry(o.clock, o.stallThreshold),
 	}
 	n.metrics.startGauges(o.version, func() bool { ready, _ := n.starting.Ready(); return ready })
 	if err := n.open(ctx, o); err != nil {
@@ -351,6 +354,7 @@ func (n *Node) startBackground() {
 			case at := <-tick.C:
 				n.load.record(sample{at, n.metrics.appendCount.Load(), time.Duration(n.metrics.appendNanos.Load()), cpuTime()})
 				n.disk.poll()
+				n.health.Problems()
 				publishReadiness()
 				n.certificates.logExpiryWarnings(n.log)
 			}

@@ -7,6 +7,7 @@ import (
 	"io/fs"
 	"log/slog"
 	"net/http"
+	"time"
 
 	"github.com/gesta-db/gesta/internal/auth/authz"
 	"github.com/gesta-db/gesta/internal/backup/objects"
@@ -16,6 +17,7 @@ import (
 	"github.com/gesta-db/gesta/internal/base/vfs"
 	"github.com/gesta-db/gesta/internal/cluster"
 	"github.com/gesta-db/gesta/internal/gateway"
+	"github.com/gesta-db/gesta/internal/health"
 	"github.com/gesta-db/gesta/internal/resource"
 	"github.com/gesta-db/gesta/internal/retention"
 	"github.com/gesta-db/gesta/internal/retention/holders"
@@ -42,6 +44,8 @@ type options struct {
 	extraServers []ExtraServer
 	workers      []Workers
 	checks       []func() gateway.Check
+	// stallThreshold is the time after which work without progress is a problem.
+	stallThreshold time.Duration
 	// sinks holds the sink connectors for subscriptions.
 	sinks       map[string]subscription.Factory
 	sinkUsage   func() SinkUsage
@@ -76,7 +80,7 @@ func WithSecrets(read func(name string) (string, error)) Option {
 func newOptions(opts []Option) *options {
 	o := &options{
 		version: "unknown", log: slog.New(slog.DiscardHandler), fs: vfs.OS(), clock: clock.System(), network: osNetwork{},
-		feature: cluster.MaxFeatureLevel, shard: func(*shard.Options) {},
+		feature: cluster.MaxFeatureLevel, shard: func(*shard.Options) {}, stallThreshold: health.StallThreshold,
 		retention: func(*retention.Options) {}, sinkUsage: func() SinkUsage { return SinkUsage{} }, onListen: func(*Node) {},
 	}
 	for _, set := range opts {
@@ -105,6 +109,9 @@ func WithFeatureLevel(level uint32) Option { return func(o *options) { o.feature
 
 // WithClock replaces the node's wall clock. Timeouts and tickers still use the system clock.
 func WithClock(c clock.Clock) Option { return func(o *options) { o.clock = c } }
+
+// WithStallThreshold sets the time after which work without progress is a problem. Tests shorten it.
+func WithStallThreshold(d time.Duration) Option { return func(o *options) { o.stallThreshold = d } }
 
 // WithNetwork makes the node listen and connect to its peers through n.
 func WithNetwork(n Network) Option { return func(o *options) { o.network = n } }
