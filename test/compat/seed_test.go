@@ -100,6 +100,9 @@ var seedSteps = []step{
 	}},
 	{"a rejection", func(ctx context.Context, s *seeder) (any, error) {
 		_, err := tally.Send(ctx, s.Client, "ten", add{-1}, "negative")
+		for client.CodeOf(err) == client.CodeUnknownOutcome && ctx.Err() == nil { // an attempt was lost while the cluster started
+			_, err = tally.Send(ctx, s.Client, "ten", add{-1}, "negative")
+		}
 		if r := client.RejectionOf(err); r != nil {
 			return r, nil
 		}

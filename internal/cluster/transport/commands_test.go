@@ -111,6 +111,21 @@ func TestCommandErrorsDistinguishUnknownOutcome(t *testing.T) {
 	}
 }
 
+// After a peer has started, a command may reach it before the control lane does.
+func TestCommandsSurviveALateControlLane(t *testing.T) {
+	t.Parallel()
+	a, b := pair(t)
+	held := b.holdCommands()
+	result := a.execute(2, time.Time{}, "early")
+	done := receive(t, held)
+	a.link(2).onDisconnected(Control, false, errNoResponse)
+	a.link(2).onConnected(Control)
+	done([]byte("done"), nil)
+	if r := receive(t, result); r.err != nil || r.response != "done" {
+		t.Errorf("%+v", r)
+	}
+}
+
 // Stalled commands stay within their own in-flight limit and do not block commits.
 func TestInFlightCommandsAreBounded(t *testing.T) {
 	t.Parallel()

@@ -44,6 +44,7 @@ type link struct {
 type connection struct {
 	*grpc.ClientConn
 	created time.Time
+	process string // the peer's process ID from the latest handshake on this connection
 }
 
 // newLink returns the link to an incarnation. It does not connect until start is called.
@@ -104,19 +105,19 @@ func (l *link) conn(class Class) (*grpc.ClientConn, error) {
 	if err != nil {
 		return nil, err
 	}
-	l.conns[class] = connection{c, time.Now()}
+	l.conns[class] = connection{ClientConn: c, created: time.Now()}
 	return c, nil
 }
 
 // closeConns closes the Work and Bulk connections. Calls on them fail, and later calls reconnect.
-func (l *link) closeConns() { l.closeConnsUpTo(time.Now()) }
+func (l *link) closeConns() { l.closeConnsIf(func(connection) bool { return true }) }
 
-// closeConnsUpTo closes the Work and Bulk connections that were created at or before a time.
-func (l *link) closeConnsUpTo(upTo time.Time) {
+// closeConnsIf closes the matching Work and Bulk connections.
+func (l *link) closeConnsIf(match func(connection) bool) {
 	var old []connection
 	l.mu.Lock()
 	for class, c := range l.conns {
-		if !c.created.After(upTo) {
+		if match(c) {
 			old = append(old, c)
 			delete(l.conns, class)
 		}
@@ -152,6 +153,12 @@ func (l *link) open(ctx context.Context, conn *grpc.ClientConn, method string, r
 	l.t.recordHello(h)
 	l.mu.Lock()
 	l.process = processOf(md)
+	for class, c := range l.conns {
+		if c.ClientConn == conn {
+			c.process = l.process
+			l.conns[class] = c
+		}
+	}
 	l.mu.Unlock()
 	return stream, nil
 }
@@ -160,10 +167,11 @@ func (l *link) open(ctx context.Context, conn *grpc.ClientConn, method string, r
 func (l *link) onConnected(class Class) {
 	if class == Control {
 		l.mu.Lock()
-		lastDown := l.lastDown
+		lastDown, process := l.lastDown, l.process
 		l.connected, l.since, l.reason, l.leftByRecovery = true, time.Now(), "", false
 		l.mu.Unlock()
-		l.closeConnsUpTo(lastDown) // older connections may lead to a process that has exited
+		// An older connection may lead to a process that has exited, unless it has reached the current one first.
+		l.closeConnsIf(func(c connection) bool { return !c.created.After(lastDown) && (process == "" || c.process != process) })
 		l.t.logOnce.forget("link " + hex(l.to))
 		l.t.logOnce.forget("seceded " + hex(l.to))
 		l.t.log.Info("connected to peer", "node", l.t.nodeOf(l.to), "incarnation", hex(l.to))
