@@ -100,7 +100,7 @@
 //	expect SERVER METHOD PATTERN   the next message from the client must be this one
 //	repeat SERVER     the next message must equal the previous one
 //	reply RESPONSE    sends a response; a streaming call stays open
-//	finish            ends a streaming call without an error
+//	finish            ends the call without an error
 //	fail CODE DETAILS fails the call with a Gesta error
 //	status NAME       fails the call with a gRPC status, such as UNAVAILABLE, that has no ErrorInfo
 //	cut               closes the server's connections

@@ -171,8 +171,8 @@ func (c *serverCall) serve() error {
 	go c.receive()
 	for {
 		select {
-		case <-c.stream.Context().Done():
-			return nil
+		case <-c.stream.Context().Done(): // the server's deadline may pass before the client's
+			return status.FromContextError(c.stream.Context().Err()).Err()
 		case a := <-c.actions:
 			if a.message != nil {
 				if err := c.stream.SendMsg(a.message); err != nil {

@@ -44,6 +44,8 @@ const refusals: Partial<Record<Status, ErrorCode>> = {
 export function failureOf(address: string, status: StatusObject): Failure {
   const error = serverError(status);
   if (error) return new Failure(error, "server");
+  // gRPC reports a unary call that ended without a message or an error as unimplemented, although it was handled.
+  if (status.details === "No message received") return unavailable(`the call to ${address} ended without a response`, "lost");
   const tooLarge = status.code === Status.RESOURCE_EXHAUSTED && status.details.includes("larger than max");
   const code = tooLarge ? "too_large" : refusals[status.code];
   const message = describe(address, status.details);

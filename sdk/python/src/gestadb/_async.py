@@ -13,7 +13,7 @@ from gestadb import _consumer, _handler, _read
 from gestadb._client import POLL_INTERVAL, BaseClient, check_concurrency
 from gestadb._cluster import PROBE_TIMEOUT, Attempt, Cluster, Discovery, Options
 from gestadb._entity import Entity, has_not_run
-from gestadb._errors import AttemptFailed, GestaError, failure_of
+from gestadb._errors import AttemptFailed, GestaError, failure_of, require_response
 from gestadb._results import (
     AppendResult,
     Batch,
@@ -98,10 +98,10 @@ _GRPC_ERRORS = (grpc.RpcError, grpc.aio.BaseError, asyncio.CancelledError)
 
 async def _unary(attempt: Attempt, method: str, request: bytes, timeout: float) -> bytes:
     try:
-        response: bytes = await attempt.connection.unary(method)(request, timeout=timeout, metadata=attempt.metadata)
+        response = await attempt.connection.unary(method)(request, timeout=timeout, metadata=attempt.metadata)
     except _GRPC_ERRORS as e:
         raise _failure(attempt, e, attempt.connection.closed) from None
-    return response
+    return require_response(attempt.node.addr, response)
 
 
 async def _stream(

@@ -143,6 +143,13 @@ def failure_of(addr: str, rpc_error: Any) -> AttemptFailed:
     return failure
 
 
+def require_response(addr: str, response: bytes | None) -> bytes:
+    """Return the response of a unary call. gRPC returns None if the call ended without a message or an error."""
+    if response is None:
+        raise AttemptFailed(GestaError("unavailable", f"call to {addr} ended without a response"))
+    return response
+
+
 def _server_error(rpc_error: Any) -> GestaError | None:
     for name, value in rpc_error.trailing_metadata() or ():
         if name != "grpc-status-details-bin":

@@ -16,7 +16,7 @@ from gestadb import _consumer, _handler, _read
 from gestadb._client import POLL_INTERVAL, BaseClient, check_concurrency
 from gestadb._cluster import PROBE_TIMEOUT, Attempt, Cluster, Discovery, Options
 from gestadb._entity import Entity, has_not_run
-from gestadb._errors import AttemptFailed, GestaError, failure_of, invalid
+from gestadb._errors import AttemptFailed, GestaError, failure_of, require_response, invalid
 from gestadb._results import (
     AppendResult,
     Batch,
@@ -107,10 +107,10 @@ class _Threads:
 
 def _unary(attempt: Attempt, method: str, request: bytes, timeout: float) -> bytes:
     try:
-        response: bytes = attempt.connection.unary(method)(request, timeout, attempt.metadata)
+        response = attempt.connection.unary(method)(request, timeout, attempt.metadata)
     except (grpc.RpcError, ValueError) as e:
         raise _failure(attempt, e) from None
-    return response
+    return require_response(attempt.node.addr, response)
 
 
 def _failure(attempt: Attempt, error: Exception) -> Exception:
