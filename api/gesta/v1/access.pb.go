@@ -1249,9 +1249,13 @@ type AccessToken struct {
 	// The subject that created the token.
 	Actor string `protobuf:"bytes,5,opt,name=actor,proto3" json:"actor,omitempty"`
 	// The rules that refer to the token.
-	Rules         []string `protobuf:"bytes,6,rep,name=rules,proto3" json:"rules,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	Rules []string `protobuf:"bytes,6,rep,name=rules,proto3" json:"rules,omitempty"`
+	// The time of the last rotation. Unset if the token was never rotated.
+	Rotated *timestamppb.Timestamp `protobuf:"bytes,7,opt,name=rotated,proto3,oneof" json:"rotated,omitempty"`
+	// The end of the overlap period. Unset unless the secret from before the last rotation is still valid.
+	PreviousExpires *timestamppb.Timestamp `protobuf:"bytes,8,opt,name=previous_expires,json=previousExpires,proto3,oneof" json:"previous_expires,omitempty"`
+	unknownFields   protoimpl.UnknownFields
+	sizeCache       protoimpl.SizeCache
 }
 
 func (x *AccessToken) Reset() {
@@ -1322,6 +1326,20 @@ func (x *AccessToken) GetActor() string {
 func (x *AccessToken) GetRules() []string {
 	if x != nil {
 		return x.Rules
+	}
+	return nil
+}
+
+func (x *AccessToken) GetRotated() *timestamppb.Timestamp {
+	if x != nil {
+		return x.Rotated
+	}
+	return nil
+}
+
+func (x *AccessToken) GetPreviousExpires() *timestamppb.Timestamp {
+	if x != nil {
+		return x.PreviousExpires
 	}
 	return nil
 }
@@ -1443,6 +1461,133 @@ func (x *CreateTokenResponse) GetSilentNodes() []string {
 	return nil
 }
 
+type RotateTokenRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The name of the token.
+	Name string `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	// How long the previous secret remains valid, but never beyond its own expiration time. The default is one day. Zero
+	// invalidates all earlier secrets at once.
+	Overlap *durationpb.Duration `protobuf:"bytes,2,opt,name=overlap,proto3" json:"overlap,omitempty"`
+	// How long the new secret is valid. If unset, it has the same lifetime as the previous one.
+	Lifetime      *durationpb.Duration `protobuf:"bytes,3,opt,name=lifetime,proto3" json:"lifetime,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *RotateTokenRequest) Reset() {
+	*x = RotateTokenRequest{}
+	mi := &file_gesta_v1_access_proto_msgTypes[23]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *RotateTokenRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*RotateTokenRequest) ProtoMessage() {}
+
+func (x *RotateTokenRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_gesta_v1_access_proto_msgTypes[23]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use RotateTokenRequest.ProtoReflect.Descriptor instead.
+func (*RotateTokenRequest) Descriptor() ([]byte, []int) {
+	return file_gesta_v1_access_proto_rawDescGZIP(), []int{23}
+}
+
+func (x *RotateTokenRequest) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *RotateTokenRequest) GetOverlap() *durationpb.Duration {
+	if x != nil {
+		return x.Overlap
+	}
+	return nil
+}
+
+func (x *RotateTokenRequest) GetLifetime() *durationpb.Duration {
+	if x != nil {
+		return x.Lifetime
+	}
+	return nil
+}
+
+type RotateTokenResponse struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The new secret. It is not stored and cannot be retrieved later.
+	Secret string `protobuf:"bytes,1,opt,name=secret,proto3" json:"secret,omitempty"`
+	// The token after the rotation.
+	Token *AccessToken `protobuf:"bytes,2,opt,name=token,proto3" json:"token,omitempty"`
+	// The nodes that have not confirmed the rotation. They may accept the previous secret until they receive it.
+	SilentNodes   []string `protobuf:"bytes,3,rep,name=silent_nodes,json=silentNodes,proto3" json:"silent_nodes,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *RotateTokenResponse) Reset() {
+	*x = RotateTokenResponse{}
+	mi := &file_gesta_v1_access_proto_msgTypes[24]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *RotateTokenResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*RotateTokenResponse) ProtoMessage() {}
+
+func (x *RotateTokenResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_gesta_v1_access_proto_msgTypes[24]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use RotateTokenResponse.ProtoReflect.Descriptor instead.
+func (*RotateTokenResponse) Descriptor() ([]byte, []int) {
+	return file_gesta_v1_access_proto_rawDescGZIP(), []int{24}
+}
+
+func (x *RotateTokenResponse) GetSecret() string {
+	if x != nil {
+		return x.Secret
+	}
+	return ""
+}
+
+func (x *RotateTokenResponse) GetToken() *AccessToken {
+	if x != nil {
+		return x.Token
+	}
+	return nil
+}
+
+func (x *RotateTokenResponse) GetSilentNodes() []string {
+	if x != nil {
+		return x.SilentNodes
+	}
+	return nil
+}
+
 type RevokeTokenRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The name of the token.
@@ -1453,7 +1598,7 @@ type RevokeTokenRequest struct {
 
 func (x *RevokeTokenRequest) Reset() {
 	*x = RevokeTokenRequest{}
-	mi := &file_gesta_v1_access_proto_msgTypes[23]
+	mi := &file_gesta_v1_access_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1465,7 +1610,7 @@ func (x *RevokeTokenRequest) String() string {
 func (*RevokeTokenRequest) ProtoMessage() {}
 
 func (x *RevokeTokenRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_gesta_v1_access_proto_msgTypes[23]
+	mi := &file_gesta_v1_access_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1478,7 +1623,7 @@ func (x *RevokeTokenRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RevokeTokenRequest.ProtoReflect.Descriptor instead.
 func (*RevokeTokenRequest) Descriptor() ([]byte, []int) {
-	return file_gesta_v1_access_proto_rawDescGZIP(), []int{23}
+	return file_gesta_v1_access_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *RevokeTokenRequest) GetName() string {
@@ -1500,7 +1645,7 @@ type RevokeTokenResponse struct {
 
 func (x *RevokeTokenResponse) Reset() {
 	*x = RevokeTokenResponse{}
-	mi := &file_gesta_v1_access_proto_msgTypes[24]
+	mi := &file_gesta_v1_access_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1512,7 +1657,7 @@ func (x *RevokeTokenResponse) String() string {
 func (*RevokeTokenResponse) ProtoMessage() {}
 
 func (x *RevokeTokenResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_gesta_v1_access_proto_msgTypes[24]
+	mi := &file_gesta_v1_access_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1525,7 +1670,7 @@ func (x *RevokeTokenResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RevokeTokenResponse.ProtoReflect.Descriptor instead.
 func (*RevokeTokenResponse) Descriptor() ([]byte, []int) {
-	return file_gesta_v1_access_proto_rawDescGZIP(), []int{24}
+	return file_gesta_v1_access_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *RevokeTokenResponse) GetSilentNodes() []string {
@@ -1621,18 +1766,31 @@ const file_gesta_v1_access_proto_rawDesc = "" +
 	"\x16UnblockSubjectResponse\"\x13\n" +
 	"\x11ListTokensRequest\"C\n" +
 	"\x12ListTokensResponse\x12-\n" +
-	"\x06tokens\x18\x01 \x03(\v2\x15.gesta.v1.AccessTokenR\x06tokens\"\xc9\x01\n" +
+	"\x06tokens\x18\x01 \x03(\v2\x15.gesta.v1.AccessTokenR\x06tokens\"\xf1\x02\n" +
 	"\vAccessToken\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x0e\n" +
 	"\x02id\x18\x02 \x01(\tR\x02id\x124\n" +
 	"\acreated\x18\x03 \x01(\v2\x1a.google.protobuf.TimestampR\acreated\x124\n" +
 	"\aexpires\x18\x04 \x01(\v2\x1a.google.protobuf.TimestampR\aexpires\x12\x14\n" +
 	"\x05actor\x18\x05 \x01(\tR\x05actor\x12\x14\n" +
-	"\x05rules\x18\x06 \x03(\tR\x05rules\"_\n" +
+	"\x05rules\x18\x06 \x03(\tR\x05rules\x129\n" +
+	"\arotated\x18\a \x01(\v2\x1a.google.protobuf.TimestampH\x00R\arotated\x88\x01\x01\x12J\n" +
+	"\x10previous_expires\x18\b \x01(\v2\x1a.google.protobuf.TimestampH\x01R\x0fpreviousExpires\x88\x01\x01B\n" +
+	"\n" +
+	"\b_rotatedB\x13\n" +
+	"\x11_previous_expires\"_\n" +
 	"\x12CreateTokenRequest\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x125\n" +
 	"\blifetime\x18\x02 \x01(\v2\x19.google.protobuf.DurationR\blifetime\"}\n" +
 	"\x13CreateTokenResponse\x12\x16\n" +
+	"\x06secret\x18\x01 \x01(\tR\x06secret\x12+\n" +
+	"\x05token\x18\x02 \x01(\v2\x15.gesta.v1.AccessTokenR\x05token\x12!\n" +
+	"\fsilent_nodes\x18\x03 \x03(\tR\vsilentNodes\"\x94\x01\n" +
+	"\x12RotateTokenRequest\x12\x12\n" +
+	"\x04name\x18\x01 \x01(\tR\x04name\x123\n" +
+	"\aoverlap\x18\x02 \x01(\v2\x19.google.protobuf.DurationR\aoverlap\x125\n" +
+	"\blifetime\x18\x03 \x01(\v2\x19.google.protobuf.DurationR\blifetime\"}\n" +
+	"\x13RotateTokenResponse\x12\x16\n" +
 	"\x06secret\x18\x01 \x01(\tR\x06secret\x12+\n" +
 	"\x05token\x18\x02 \x01(\v2\x15.gesta.v1.AccessTokenR\x05token\x12!\n" +
 	"\fsilent_nodes\x18\x03 \x03(\tR\vsilentNodes\"(\n" +
@@ -1640,7 +1798,7 @@ const file_gesta_v1_access_proto_rawDesc = "" +
 	"\x04name\x18\x01 \x01(\tR\x04name\"N\n" +
 	"\x13RevokeTokenResponse\x12!\n" +
 	"\fsilent_nodes\x18\x01 \x03(\tR\vsilentNodes\x12\x14\n" +
-	"\x05rules\x18\x02 \x03(\tR\x05rules2\xf1\x05\n" +
+	"\x05rules\x18\x02 \x03(\tR\x05rules2\xbd\x06\n" +
 	"\x06Access\x12;\n" +
 	"\x06WhoAmI\x12\x17.gesta.v1.WhoAmIRequest\x1a\x18.gesta.v1.WhoAmIResponse\x12D\n" +
 	"\tGetAccess\x12\x1a.gesta.v1.GetAccessRequest\x1a\x1b.gesta.v1.GetAccessResponse\x12J\n" +
@@ -1653,6 +1811,7 @@ const file_gesta_v1_access_proto_rawDesc = "" +
 	"\n" +
 	"ListTokens\x12\x1b.gesta.v1.ListTokensRequest\x1a\x1c.gesta.v1.ListTokensResponse\x12J\n" +
 	"\vCreateToken\x12\x1c.gesta.v1.CreateTokenRequest\x1a\x1d.gesta.v1.CreateTokenResponse\x12J\n" +
+	"\vRotateToken\x12\x1c.gesta.v1.RotateTokenRequest\x1a\x1d.gesta.v1.RotateTokenResponse\x12J\n" +
 	"\vRevokeToken\x12\x1c.gesta.v1.RevokeTokenRequest\x1a\x1d.gesta.v1.RevokeTokenResponseBU\n" +
 	"\x14io.github.gestadb.v1B\vAccessProtoP\x01Z.github.com/gesta-db/gesta/api/gesta/v1;gestav1b\x06proto3"
 
@@ -1668,7 +1827,7 @@ func file_gesta_v1_access_proto_rawDescGZIP() []byte {
 	return file_gesta_v1_access_proto_rawDescData
 }
 
-var file_gesta_v1_access_proto_msgTypes = make([]protoimpl.MessageInfo, 25)
+var file_gesta_v1_access_proto_msgTypes = make([]protoimpl.MessageInfo, 27)
 var file_gesta_v1_access_proto_goTypes = []any{
 	(*WhoAmIRequest)(nil),          // 0: gesta.v1.WhoAmIRequest
 	(*WhoAmIResponse)(nil),         // 1: gesta.v1.WhoAmIResponse
@@ -1693,52 +1852,61 @@ var file_gesta_v1_access_proto_goTypes = []any{
 	(*AccessToken)(nil),            // 20: gesta.v1.AccessToken
 	(*CreateTokenRequest)(nil),     // 21: gesta.v1.CreateTokenRequest
 	(*CreateTokenResponse)(nil),    // 22: gesta.v1.CreateTokenResponse
-	(*RevokeTokenRequest)(nil),     // 23: gesta.v1.RevokeTokenRequest
-	(*RevokeTokenResponse)(nil),    // 24: gesta.v1.RevokeTokenResponse
-	(*timestamppb.Timestamp)(nil),  // 25: google.protobuf.Timestamp
-	(*durationpb.Duration)(nil),    // 26: google.protobuf.Duration
+	(*RotateTokenRequest)(nil),     // 23: gesta.v1.RotateTokenRequest
+	(*RotateTokenResponse)(nil),    // 24: gesta.v1.RotateTokenResponse
+	(*RevokeTokenRequest)(nil),     // 25: gesta.v1.RevokeTokenRequest
+	(*RevokeTokenResponse)(nil),    // 26: gesta.v1.RevokeTokenResponse
+	(*timestamppb.Timestamp)(nil),  // 27: google.protobuf.Timestamp
+	(*durationpb.Duration)(nil),    // 28: google.protobuf.Duration
 }
 var file_gesta_v1_access_proto_depIdxs = []int32{
-	25, // 0: gesta.v1.WhoAmIResponse.until:type_name -> google.protobuf.Timestamp
+	27, // 0: gesta.v1.WhoAmIResponse.until:type_name -> google.protobuf.Timestamp
 	2,  // 1: gesta.v1.WhoAmIResponse.permissions:type_name -> gesta.v1.Permission
-	26, // 2: gesta.v1.GetAccessRequest.since:type_name -> google.protobuf.Duration
-	25, // 3: gesta.v1.GetAccessResponse.changed:type_name -> google.protobuf.Timestamp
+	28, // 2: gesta.v1.GetAccessRequest.since:type_name -> google.protobuf.Duration
+	27, // 3: gesta.v1.GetAccessResponse.changed:type_name -> google.protobuf.Timestamp
 	6,  // 4: gesta.v1.GetAccessResponse.refusals:type_name -> gesta.v1.AccessRefusal
 	7,  // 5: gesta.v1.GetAccessResponse.blocks:type_name -> gesta.v1.SubjectBlock
 	5,  // 6: gesta.v1.GetAccessResponse.warnings:type_name -> gesta.v1.AccessWarning
-	25, // 7: gesta.v1.AccessRefusal.last:type_name -> google.protobuf.Timestamp
-	25, // 8: gesta.v1.SubjectBlock.time:type_name -> google.protobuf.Timestamp
-	26, // 9: gesta.v1.CloseAccessRequest.since:type_name -> google.protobuf.Duration
+	27, // 7: gesta.v1.AccessRefusal.last:type_name -> google.protobuf.Timestamp
+	27, // 8: gesta.v1.SubjectBlock.time:type_name -> google.protobuf.Timestamp
+	28, // 9: gesta.v1.CloseAccessRequest.since:type_name -> google.protobuf.Duration
 	20, // 10: gesta.v1.ListTokensResponse.tokens:type_name -> gesta.v1.AccessToken
-	25, // 11: gesta.v1.AccessToken.created:type_name -> google.protobuf.Timestamp
-	25, // 12: gesta.v1.AccessToken.expires:type_name -> google.protobuf.Timestamp
-	26, // 13: gesta.v1.CreateTokenRequest.lifetime:type_name -> google.protobuf.Duration
-	20, // 14: gesta.v1.CreateTokenResponse.token:type_name -> gesta.v1.AccessToken
-	0,  // 15: gesta.v1.Access.WhoAmI:input_type -> gesta.v1.WhoAmIRequest
-	3,  // 16: gesta.v1.Access.GetAccess:input_type -> gesta.v1.GetAccessRequest
-	8,  // 17: gesta.v1.Access.CloseAccess:input_type -> gesta.v1.CloseAccessRequest
-	10, // 18: gesta.v1.Access.OpenAccess:input_type -> gesta.v1.OpenAccessRequest
-	12, // 19: gesta.v1.Access.CheckAccess:input_type -> gesta.v1.CheckAccessRequest
-	14, // 20: gesta.v1.Access.BlockSubject:input_type -> gesta.v1.BlockSubjectRequest
-	16, // 21: gesta.v1.Access.UnblockSubject:input_type -> gesta.v1.UnblockSubjectRequest
-	18, // 22: gesta.v1.Access.ListTokens:input_type -> gesta.v1.ListTokensRequest
-	21, // 23: gesta.v1.Access.CreateToken:input_type -> gesta.v1.CreateTokenRequest
-	23, // 24: gesta.v1.Access.RevokeToken:input_type -> gesta.v1.RevokeTokenRequest
-	1,  // 25: gesta.v1.Access.WhoAmI:output_type -> gesta.v1.WhoAmIResponse
-	4,  // 26: gesta.v1.Access.GetAccess:output_type -> gesta.v1.GetAccessResponse
-	9,  // 27: gesta.v1.Access.CloseAccess:output_type -> gesta.v1.CloseAccessResponse
-	11, // 28: gesta.v1.Access.OpenAccess:output_type -> gesta.v1.OpenAccessResponse
-	13, // 29: gesta.v1.Access.CheckAccess:output_type -> gesta.v1.CheckAccessResponse
-	15, // 30: gesta.v1.Access.BlockSubject:output_type -> gesta.v1.BlockSubjectResponse
-	17, // 31: gesta.v1.Access.UnblockSubject:output_type -> gesta.v1.UnblockSubjectResponse
-	19, // 32: gesta.v1.Access.ListTokens:output_type -> gesta.v1.ListTokensResponse
-	22, // 33: gesta.v1.Access.CreateToken:output_type -> gesta.v1.CreateTokenResponse
-	24, // 34: gesta.v1.Access.RevokeToken:output_type -> gesta.v1.RevokeTokenResponse
-	25, // [25:35] is the sub-list for method output_type
-	15, // [15:25] is the sub-list for method input_type
-	15, // [15:15] is the sub-list for extension type_name
-	15, // [15:15] is the sub-list for extension extendee
-	0,  // [0:15] is the sub-list for field type_name
+	27, // 11: gesta.v1.AccessToken.created:type_name -> google.protobuf.Timestamp
+	27, // 12: gesta.v1.AccessToken.expires:type_name -> google.protobuf.Timestamp
+	27, // 13: gesta.v1.AccessToken.rotated:type_name -> google.protobuf.Timestamp
+	27, // 14: gesta.v1.AccessToken.previous_expires:type_name -> google.protobuf.Timestamp
+	28, // 15: gesta.v1.CreateTokenRequest.lifetime:type_name -> google.protobuf.Duration
+	20, // 16: gesta.v1.CreateTokenResponse.token:type_name -> gesta.v1.AccessToken
+	28, // 17: gesta.v1.RotateTokenRequest.overlap:type_name -> google.protobuf.Duration
+	28, // 18: gesta.v1.RotateTokenRequest.lifetime:type_name -> google.protobuf.Duration
+	20, // 19: gesta.v1.RotateTokenResponse.token:type_name -> gesta.v1.AccessToken
+	0,  // 20: gesta.v1.Access.WhoAmI:input_type -> gesta.v1.WhoAmIRequest
+	3,  // 21: gesta.v1.Access.GetAccess:input_type -> gesta.v1.GetAccessRequest
+	8,  // 22: gesta.v1.Access.CloseAccess:input_type -> gesta.v1.CloseAccessRequest
+	10, // 23: gesta.v1.Access.OpenAccess:input_type -> gesta.v1.OpenAccessRequest
+	12, // 24: gesta.v1.Access.CheckAccess:input_type -> gesta.v1.CheckAccessRequest
+	14, // 25: gesta.v1.Access.BlockSubject:input_type -> gesta.v1.BlockSubjectRequest
+	16, // 26: gesta.v1.Access.UnblockSubject:input_type -> gesta.v1.UnblockSubjectRequest
+	18, // 27: gesta.v1.Access.ListTokens:input_type -> gesta.v1.ListTokensRequest
+	21, // 28: gesta.v1.Access.CreateToken:input_type -> gesta.v1.CreateTokenRequest
+	23, // 29: gesta.v1.Access.RotateToken:input_type -> gesta.v1.RotateTokenRequest
+	25, // 30: gesta.v1.Access.RevokeToken:input_type -> gesta.v1.RevokeTokenRequest
+	1,  // 31: gesta.v1.Access.WhoAmI:output_type -> gesta.v1.WhoAmIResponse
+	4,  // 32: gesta.v1.Access.GetAccess:output_type -> gesta.v1.GetAccessResponse
+	9,  // 33: gesta.v1.Access.CloseAccess:output_type -> gesta.v1.CloseAccessResponse
+	11, // 34: gesta.v1.Access.OpenAccess:output_type -> gesta.v1.OpenAccessResponse
+	13, // 35: gesta.v1.Access.CheckAccess:output_type -> gesta.v1.CheckAccessResponse
+	15, // 36: gesta.v1.Access.BlockSubject:output_type -> gesta.v1.BlockSubjectResponse
+	17, // 37: gesta.v1.Access.UnblockSubject:output_type -> gesta.v1.UnblockSubjectResponse
+	19, // 38: gesta.v1.Access.ListTokens:output_type -> gesta.v1.ListTokensResponse
+	22, // 39: gesta.v1.Access.CreateToken:output_type -> gesta.v1.CreateTokenResponse
+	24, // 40: gesta.v1.Access.RotateToken:output_type -> gesta.v1.RotateTokenResponse
+	26, // 41: gesta.v1.Access.RevokeToken:output_type -> gesta.v1.RevokeTokenResponse
+	31, // [31:42] is the sub-list for method output_type
+	20, // [20:31] is the sub-list for method input_type
+	20, // [20:20] is the sub-list for extension type_name
+	20, // [20:20] is the sub-list for extension extendee
+	0,  // [0:20] is the sub-list for field type_name
 }
 
 func init() { file_gesta_v1_access_proto_init() }
@@ -1746,13 +1914,14 @@ func file_gesta_v1_access_proto_init() {
 	if File_gesta_v1_access_proto != nil {
 		return
 	}
+	file_gesta_v1_access_proto_msgTypes[20].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_gesta_v1_access_proto_rawDesc), len(file_gesta_v1_access_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   25,
+			NumMessages:   27,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

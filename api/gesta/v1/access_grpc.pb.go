@@ -28,6 +28,7 @@ const (
 	Access_UnblockSubject_FullMethodName = "/gesta.v1.Access/UnblockSubject"
 	Access_ListTokens_FullMethodName     = "/gesta.v1.Access/ListTokens"
 	Access_CreateToken_FullMethodName    = "/gesta.v1.Access/CreateToken"
+	Access_RotateToken_FullMethodName    = "/gesta.v1.Access/RotateToken"
 	Access_RevokeToken_FullMethodName    = "/gesta.v1.Access/RevokeToken"
 )
 
@@ -57,6 +58,10 @@ type AccessClient interface {
 	ListTokens(ctx context.Context, in *ListTokensRequest, opts ...grpc.CallOption) (*ListTokensResponse, error)
 	// CreateToken creates a token. Its secret is returned only once and is not stored.
 	CreateToken(ctx context.Context, in *CreateTokenRequest, opts ...grpc.CallOption) (*CreateTokenResponse, error)
+	// RotateToken replaces a token's secret. The token keeps its name, and therefore its permissions and cursors. The
+	// previous secret remains valid for the overlap period; then the open calls that use it end. At most two secrets are
+	// valid, so RotateToken fails with `conflict` during an earlier overlap period, unless `overlap` is zero.
+	RotateToken(ctx context.Context, in *RotateTokenRequest, opts ...grpc.CallOption) (*RotateTokenResponse, error)
 	// RevokeToken revokes a token and ends the open calls that use it.
 	RevokeToken(ctx context.Context, in *RevokeTokenRequest, opts ...grpc.CallOption) (*RevokeTokenResponse, error)
 }
@@ -159,6 +164,16 @@ func (c *accessClient) CreateToken(ctx context.Context, in *CreateTokenRequest, 
 	return out, nil
 }
 
+func (c *accessClient) RotateToken(ctx context.Context, in *RotateTokenRequest, opts ...grpc.CallOption) (*RotateTokenResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(RotateTokenResponse)
+	err := c.cc.Invoke(ctx, Access_RotateToken_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
 func (c *accessClient) RevokeToken(ctx context.Context, in *RevokeTokenRequest, opts ...grpc.CallOption) (*RevokeTokenResponse, error) {
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
 	out := new(RevokeTokenResponse)
@@ -195,6 +210,10 @@ type AccessServer interface {
 	ListTokens(context.Context, *ListTokensRequest) (*ListTokensResponse, error)
 	// CreateToken creates a token. Its secret is returned only once and is not stored.
 	CreateToken(context.Context, *CreateTokenRequest) (*CreateTokenResponse, error)
+	// RotateToken replaces a token's secret. The token keeps its name, and therefore its permissions and cursors. The
+	// previous secret remains valid for the overlap period; then the open calls that use it end. At most two secrets are
+	// valid, so RotateToken fails with `conflict` during an earlier overlap period, unless `overlap` is zero.
+	RotateToken(context.Context, *RotateTokenRequest) (*RotateTokenResponse, error)
 	// RevokeToken revokes a token and ends the open calls that use it.
 	RevokeToken(context.Context, *RevokeTokenRequest) (*RevokeTokenResponse, error)
 	mustEmbedUnimplementedAccessServer()
@@ -233,6 +252,9 @@ func (UnimplementedAccessServer) ListTokens(context.Context, *ListTokensRequest)
 }
 func (UnimplementedAccessServer) CreateToken(context.Context, *CreateTokenRequest) (*CreateTokenResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method CreateToken not implemented")
+}
+func (UnimplementedAccessServer) RotateToken(context.Context, *RotateTokenRequest) (*RotateTokenResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method RotateToken not implemented")
 }
 func (UnimplementedAccessServer) RevokeToken(context.Context, *RevokeTokenRequest) (*RevokeTokenResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method RevokeToken not implemented")
@@ -420,6 +442,24 @@ func _Access_CreateToken_Handler(srv interface{}, ctx context.Context, dec func(
 	return interceptor(ctx, in, info, handler)
 }
 
+func _Access_RotateToken_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(RotateTokenRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(AccessServer).RotateToken(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Access_RotateToken_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(AccessServer).RotateToken(ctx, req.(*RotateTokenRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
 func _Access_RevokeToken_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
 	in := new(RevokeTokenRequest)
 	if err := dec(in); err != nil {
@@ -480,6 +520,10 @@ var Access_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "CreateToken",
 			Handler:    _Access_CreateToken_Handler,
+		},
+		{
+			MethodName: "RotateToken",
+			Handler:    _Access_RotateToken_Handler,
 		},
 		{
 			MethodName: "RevokeToken",

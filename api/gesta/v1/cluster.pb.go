@@ -929,6 +929,169 @@ func (*ClusterRemoveResponse) Descriptor() ([]byte, []int) {
 	return file_gesta_v1_cluster_proto_rawDescGZIP(), []int{11}
 }
 
+type ListNodeDependentsRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The node's ID.
+	NodeId        string `protobuf:"bytes,1,opt,name=node_id,json=nodeId,proto3" json:"node_id,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ListNodeDependentsRequest) Reset() {
+	*x = ListNodeDependentsRequest{}
+	mi := &file_gesta_v1_cluster_proto_msgTypes[12]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ListNodeDependentsRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ListNodeDependentsRequest) ProtoMessage() {}
+
+func (x *ListNodeDependentsRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_gesta_v1_cluster_proto_msgTypes[12]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ListNodeDependentsRequest.ProtoReflect.Descriptor instead.
+func (*ListNodeDependentsRequest) Descriptor() ([]byte, []int) {
+	return file_gesta_v1_cluster_proto_rawDescGZIP(), []int{12}
+}
+
+func (x *ListNodeDependentsRequest) GetNodeId() string {
+	if x != nil {
+		return x.NodeId
+	}
+	return ""
+}
+
+type ListNodeDependentsResponse struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The shards in numeric order, followed by the resources ordered by kind and name.
+	Dependents    []*NodeDependent `protobuf:"bytes,1,rep,name=dependents,proto3" json:"dependents,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ListNodeDependentsResponse) Reset() {
+	*x = ListNodeDependentsResponse{}
+	mi := &file_gesta_v1_cluster_proto_msgTypes[13]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ListNodeDependentsResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ListNodeDependentsResponse) ProtoMessage() {}
+
+func (x *ListNodeDependentsResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_gesta_v1_cluster_proto_msgTypes[13]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ListNodeDependentsResponse.ProtoReflect.Descriptor instead.
+func (*ListNodeDependentsResponse) Descriptor() ([]byte, []int) {
+	return file_gesta_v1_cluster_proto_rawDescGZIP(), []int{13}
+}
+
+func (x *ListNodeDependentsResponse) GetDependents() []*NodeDependent {
+	if x != nil {
+		return x.Dependents
+	}
+	return nil
+}
+
+// NodeDependent is a shard or resource that depends on a node.
+type NodeDependent struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// `shard`, or the kind of a resource.
+	Kind string `protobuf:"bytes,1,opt,name=kind,proto3" json:"kind,omitempty"`
+	// The shard number or the resource's name.
+	Name string `protobuf:"bytes,2,opt,name=name,proto3" json:"name,omitempty"`
+	// What happens to it when the node is removed.
+	Effect string `protobuf:"bytes,3,opt,name=effect,proto3" json:"effect,omitempty"`
+	// What the operator must do. Empty if the cluster recovers by itself.
+	Remedy        string `protobuf:"bytes,4,opt,name=remedy,proto3" json:"remedy,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *NodeDependent) Reset() {
+	*x = NodeDependent{}
+	mi := &file_gesta_v1_cluster_proto_msgTypes[14]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *NodeDependent) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*NodeDependent) ProtoMessage() {}
+
+func (x *NodeDependent) ProtoReflect() protoreflect.Message {
+	mi := &file_gesta_v1_cluster_proto_msgTypes[14]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use NodeDependent.ProtoReflect.Descriptor instead.
+func (*NodeDependent) Descriptor() ([]byte, []int) {
+	return file_gesta_v1_cluster_proto_rawDescGZIP(), []int{14}
+}
+
+func (x *NodeDependent) GetKind() string {
+	if x != nil {
+		return x.Kind
+	}
+	return ""
+}
+
+func (x *NodeDependent) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *NodeDependent) GetEffect() string {
+	if x != nil {
+		return x.Effect
+	}
+	return ""
+}
+
+func (x *NodeDependent) GetRemedy() string {
+	if x != nil {
+		return x.Remedy
+	}
+	return ""
+}
+
 type ClusterDrainRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The node's ID.
@@ -941,7 +1104,7 @@ type ClusterDrainRequest struct {
 
 func (x *ClusterDrainRequest) Reset() {
 	*x = ClusterDrainRequest{}
-	mi := &file_gesta_v1_cluster_proto_msgTypes[12]
+	mi := &file_gesta_v1_cluster_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -953,7 +1116,7 @@ func (x *ClusterDrainRequest) String() string {
 func (*ClusterDrainRequest) ProtoMessage() {}
 
 func (x *ClusterDrainRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_gesta_v1_cluster_proto_msgTypes[12]
+	mi := &file_gesta_v1_cluster_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -966,7 +1129,7 @@ func (x *ClusterDrainRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClusterDrainRequest.ProtoReflect.Descriptor instead.
 func (*ClusterDrainRequest) Descriptor() ([]byte, []int) {
-	return file_gesta_v1_cluster_proto_rawDescGZIP(), []int{12}
+	return file_gesta_v1_cluster_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *ClusterDrainRequest) GetNodeId() string {
@@ -991,7 +1154,7 @@ type ClusterDrainResponse struct {
 
 func (x *ClusterDrainResponse) Reset() {
 	*x = ClusterDrainResponse{}
-	mi := &file_gesta_v1_cluster_proto_msgTypes[13]
+	mi := &file_gesta_v1_cluster_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1003,7 +1166,7 @@ func (x *ClusterDrainResponse) String() string {
 func (*ClusterDrainResponse) ProtoMessage() {}
 
 func (x *ClusterDrainResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_gesta_v1_cluster_proto_msgTypes[13]
+	mi := &file_gesta_v1_cluster_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1016,7 +1179,7 @@ func (x *ClusterDrainResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClusterDrainResponse.ProtoReflect.Descriptor instead.
 func (*ClusterDrainResponse) Descriptor() ([]byte, []int) {
-	return file_gesta_v1_cluster_proto_rawDescGZIP(), []int{13}
+	return file_gesta_v1_cluster_proto_rawDescGZIP(), []int{16}
 }
 
 type ClusterTransferRequest struct {
@@ -1031,7 +1194,7 @@ type ClusterTransferRequest struct {
 
 func (x *ClusterTransferRequest) Reset() {
 	*x = ClusterTransferRequest{}
-	mi := &file_gesta_v1_cluster_proto_msgTypes[14]
+	mi := &file_gesta_v1_cluster_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1043,7 +1206,7 @@ func (x *ClusterTransferRequest) String() string {
 func (*ClusterTransferRequest) ProtoMessage() {}
 
 func (x *ClusterTransferRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_gesta_v1_cluster_proto_msgTypes[14]
+	mi := &file_gesta_v1_cluster_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1056,7 +1219,7 @@ func (x *ClusterTransferRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClusterTransferRequest.ProtoReflect.Descriptor instead.
 func (*ClusterTransferRequest) Descriptor() ([]byte, []int) {
-	return file_gesta_v1_cluster_proto_rawDescGZIP(), []int{14}
+	return file_gesta_v1_cluster_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *ClusterTransferRequest) GetShard() uint32 {
@@ -1081,7 +1244,7 @@ type ClusterTransferResponse struct {
 
 func (x *ClusterTransferResponse) Reset() {
 	*x = ClusterTransferResponse{}
-	mi := &file_gesta_v1_cluster_proto_msgTypes[15]
+	mi := &file_gesta_v1_cluster_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1093,7 +1256,7 @@ func (x *ClusterTransferResponse) String() string {
 func (*ClusterTransferResponse) ProtoMessage() {}
 
 func (x *ClusterTransferResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_gesta_v1_cluster_proto_msgTypes[15]
+	mi := &file_gesta_v1_cluster_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1106,7 +1269,7 @@ func (x *ClusterTransferResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClusterTransferResponse.ProtoReflect.Descriptor instead.
 func (*ClusterTransferResponse) Descriptor() ([]byte, []int) {
-	return file_gesta_v1_cluster_proto_rawDescGZIP(), []int{15}
+	return file_gesta_v1_cluster_proto_rawDescGZIP(), []int{18}
 }
 
 // Shard is a replicated log and the desired placement of its replicas.
@@ -1130,7 +1293,7 @@ type Shard struct {
 
 func (x *Shard) Reset() {
 	*x = Shard{}
-	mi := &file_gesta_v1_cluster_proto_msgTypes[16]
+	mi := &file_gesta_v1_cluster_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1142,7 +1305,7 @@ func (x *Shard) String() string {
 func (*Shard) ProtoMessage() {}
 
 func (x *Shard) ProtoReflect() protoreflect.Message {
-	mi := &file_gesta_v1_cluster_proto_msgTypes[16]
+	mi := &file_gesta_v1_cluster_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1155,7 +1318,7 @@ func (x *Shard) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Shard.ProtoReflect.Descriptor instead.
 func (*Shard) Descriptor() ([]byte, []int) {
-	return file_gesta_v1_cluster_proto_rawDescGZIP(), []int{16}
+	return file_gesta_v1_cluster_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *Shard) GetShard() uint32 {
@@ -1208,7 +1371,7 @@ type ListShardsRequest struct {
 
 func (x *ListShardsRequest) Reset() {
 	*x = ListShardsRequest{}
-	mi := &file_gesta_v1_cluster_proto_msgTypes[17]
+	mi := &file_gesta_v1_cluster_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1220,7 +1383,7 @@ func (x *ListShardsRequest) String() string {
 func (*ListShardsRequest) ProtoMessage() {}
 
 func (x *ListShardsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_gesta_v1_cluster_proto_msgTypes[17]
+	mi := &file_gesta_v1_cluster_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1233,7 +1396,7 @@ func (x *ListShardsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListShardsRequest.ProtoReflect.Descriptor instead.
 func (*ListShardsRequest) Descriptor() ([]byte, []int) {
-	return file_gesta_v1_cluster_proto_rawDescGZIP(), []int{17}
+	return file_gesta_v1_cluster_proto_rawDescGZIP(), []int{20}
 }
 
 type ListShardsResponse struct {
@@ -1246,7 +1409,7 @@ type ListShardsResponse struct {
 
 func (x *ListShardsResponse) Reset() {
 	*x = ListShardsResponse{}
-	mi := &file_gesta_v1_cluster_proto_msgTypes[18]
+	mi := &file_gesta_v1_cluster_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1258,7 +1421,7 @@ func (x *ListShardsResponse) String() string {
 func (*ListShardsResponse) ProtoMessage() {}
 
 func (x *ListShardsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_gesta_v1_cluster_proto_msgTypes[18]
+	mi := &file_gesta_v1_cluster_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1271,7 +1434,7 @@ func (x *ListShardsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListShardsResponse.ProtoReflect.Descriptor instead.
 func (*ListShardsResponse) Descriptor() ([]byte, []int) {
-	return file_gesta_v1_cluster_proto_rawDescGZIP(), []int{18}
+	return file_gesta_v1_cluster_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *ListShardsResponse) GetShards() []*Shard {
@@ -1291,7 +1454,7 @@ type AddShardRequest struct {
 
 func (x *AddShardRequest) Reset() {
 	*x = AddShardRequest{}
-	mi := &file_gesta_v1_cluster_proto_msgTypes[19]
+	mi := &file_gesta_v1_cluster_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1303,7 +1466,7 @@ func (x *AddShardRequest) String() string {
 func (*AddShardRequest) ProtoMessage() {}
 
 func (x *AddShardRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_gesta_v1_cluster_proto_msgTypes[19]
+	mi := &file_gesta_v1_cluster_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1316,7 +1479,7 @@ func (x *AddShardRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AddShardRequest.ProtoReflect.Descriptor instead.
 func (*AddShardRequest) Descriptor() ([]byte, []int) {
-	return file_gesta_v1_cluster_proto_rawDescGZIP(), []int{19}
+	return file_gesta_v1_cluster_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *AddShardRequest) GetFactor() uint32 {
@@ -1336,7 +1499,7 @@ type AddShardResponse struct {
 
 func (x *AddShardResponse) Reset() {
 	*x = AddShardResponse{}
-	mi := &file_gesta_v1_cluster_proto_msgTypes[20]
+	mi := &file_gesta_v1_cluster_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1348,7 +1511,7 @@ func (x *AddShardResponse) String() string {
 func (*AddShardResponse) ProtoMessage() {}
 
 func (x *AddShardResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_gesta_v1_cluster_proto_msgTypes[20]
+	mi := &file_gesta_v1_cluster_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1361,7 +1524,7 @@ func (x *AddShardResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AddShardResponse.ProtoReflect.Descriptor instead.
 func (*AddShardResponse) Descriptor() ([]byte, []int) {
-	return file_gesta_v1_cluster_proto_rawDescGZIP(), []int{20}
+	return file_gesta_v1_cluster_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *AddShardResponse) GetShard() *Shard {
@@ -1385,7 +1548,7 @@ type MoveShardRequest struct {
 
 func (x *MoveShardRequest) Reset() {
 	*x = MoveShardRequest{}
-	mi := &file_gesta_v1_cluster_proto_msgTypes[21]
+	mi := &file_gesta_v1_cluster_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1397,7 +1560,7 @@ func (x *MoveShardRequest) String() string {
 func (*MoveShardRequest) ProtoMessage() {}
 
 func (x *MoveShardRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_gesta_v1_cluster_proto_msgTypes[21]
+	mi := &file_gesta_v1_cluster_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1410,7 +1573,7 @@ func (x *MoveShardRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MoveShardRequest.ProtoReflect.Descriptor instead.
 func (*MoveShardRequest) Descriptor() ([]byte, []int) {
-	return file_gesta_v1_cluster_proto_rawDescGZIP(), []int{21}
+	return file_gesta_v1_cluster_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *MoveShardRequest) GetShard() uint32 {
@@ -1442,7 +1605,7 @@ type MoveShardResponse struct {
 
 func (x *MoveShardResponse) Reset() {
 	*x = MoveShardResponse{}
-	mi := &file_gesta_v1_cluster_proto_msgTypes[22]
+	mi := &file_gesta_v1_cluster_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1454,7 +1617,7 @@ func (x *MoveShardResponse) String() string {
 func (*MoveShardResponse) ProtoMessage() {}
 
 func (x *MoveShardResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_gesta_v1_cluster_proto_msgTypes[22]
+	mi := &file_gesta_v1_cluster_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1467,7 +1630,106 @@ func (x *MoveShardResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MoveShardResponse.ProtoReflect.Descriptor instead.
 func (*MoveShardResponse) Descriptor() ([]byte, []int) {
-	return file_gesta_v1_cluster_proto_rawDescGZIP(), []int{22}
+	return file_gesta_v1_cluster_proto_rawDescGZIP(), []int{25}
+}
+
+type CancelShardMoveRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The shard number.
+	Shard         uint32 `protobuf:"varint,1,opt,name=shard,proto3" json:"shard,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *CancelShardMoveRequest) Reset() {
+	*x = CancelShardMoveRequest{}
+	mi := &file_gesta_v1_cluster_proto_msgTypes[26]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *CancelShardMoveRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*CancelShardMoveRequest) ProtoMessage() {}
+
+func (x *CancelShardMoveRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_gesta_v1_cluster_proto_msgTypes[26]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use CancelShardMoveRequest.ProtoReflect.Descriptor instead.
+func (*CancelShardMoveRequest) Descriptor() ([]byte, []int) {
+	return file_gesta_v1_cluster_proto_rawDescGZIP(), []int{26}
+}
+
+func (x *CancelShardMoveRequest) GetShard() uint32 {
+	if x != nil {
+		return x.Shard
+	}
+	return 0
+}
+
+type CancelShardMoveResponse struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The node that keeps the replica.
+	FromNodeId string `protobuf:"bytes,1,opt,name=from_node_id,json=fromNodeId,proto3" json:"from_node_id,omitempty"`
+	// The node that was to receive the replica.
+	ToNodeId      string `protobuf:"bytes,2,opt,name=to_node_id,json=toNodeId,proto3" json:"to_node_id,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *CancelShardMoveResponse) Reset() {
+	*x = CancelShardMoveResponse{}
+	mi := &file_gesta_v1_cluster_proto_msgTypes[27]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *CancelShardMoveResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*CancelShardMoveResponse) ProtoMessage() {}
+
+func (x *CancelShardMoveResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_gesta_v1_cluster_proto_msgTypes[27]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use CancelShardMoveResponse.ProtoReflect.Descriptor instead.
+func (*CancelShardMoveResponse) Descriptor() ([]byte, []int) {
+	return file_gesta_v1_cluster_proto_rawDescGZIP(), []int{27}
+}
+
+func (x *CancelShardMoveResponse) GetFromNodeId() string {
+	if x != nil {
+		return x.FromNodeId
+	}
+	return ""
+}
+
+func (x *CancelShardMoveResponse) GetToNodeId() string {
+	if x != nil {
+		return x.ToNodeId
+	}
+	return ""
 }
 
 type ReplicateShardRequest struct {
@@ -1482,7 +1744,7 @@ type ReplicateShardRequest struct {
 
 func (x *ReplicateShardRequest) Reset() {
 	*x = ReplicateShardRequest{}
-	mi := &file_gesta_v1_cluster_proto_msgTypes[23]
+	mi := &file_gesta_v1_cluster_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1494,7 +1756,7 @@ func (x *ReplicateShardRequest) String() string {
 func (*ReplicateShardRequest) ProtoMessage() {}
 
 func (x *ReplicateShardRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_gesta_v1_cluster_proto_msgTypes[23]
+	mi := &file_gesta_v1_cluster_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1507,7 +1769,7 @@ func (x *ReplicateShardRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReplicateShardRequest.ProtoReflect.Descriptor instead.
 func (*ReplicateShardRequest) Descriptor() ([]byte, []int) {
-	return file_gesta_v1_cluster_proto_rawDescGZIP(), []int{23}
+	return file_gesta_v1_cluster_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *ReplicateShardRequest) GetShard() uint32 {
@@ -1534,7 +1796,7 @@ type ReplicateShardResponse struct {
 
 func (x *ReplicateShardResponse) Reset() {
 	*x = ReplicateShardResponse{}
-	mi := &file_gesta_v1_cluster_proto_msgTypes[24]
+	mi := &file_gesta_v1_cluster_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1546,7 +1808,7 @@ func (x *ReplicateShardResponse) String() string {
 func (*ReplicateShardResponse) ProtoMessage() {}
 
 func (x *ReplicateShardResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_gesta_v1_cluster_proto_msgTypes[24]
+	mi := &file_gesta_v1_cluster_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1559,7 +1821,7 @@ func (x *ReplicateShardResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReplicateShardResponse.ProtoReflect.Descriptor instead.
 func (*ReplicateShardResponse) Descriptor() ([]byte, []int) {
-	return file_gesta_v1_cluster_proto_rawDescGZIP(), []int{24}
+	return file_gesta_v1_cluster_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *ReplicateShardResponse) GetShard() *Shard {
@@ -1645,7 +1907,18 @@ const file_gesta_v1_cluster_proto_rawDesc = "" +
 	"\x14ClusterRemoveRequest\x12\x17\n" +
 	"\anode_id\x18\x01 \x01(\tR\x06nodeId\x12(\n" +
 	"\x10accept_data_loss\x18\x02 \x01(\bR\x0eacceptDataLoss\"\x17\n" +
-	"\x15ClusterRemoveResponse\"J\n" +
+	"\x15ClusterRemoveResponse\"4\n" +
+	"\x19ListNodeDependentsRequest\x12\x17\n" +
+	"\anode_id\x18\x01 \x01(\tR\x06nodeId\"U\n" +
+	"\x1aListNodeDependentsResponse\x127\n" +
+	"\n" +
+	"dependents\x18\x01 \x03(\v2\x17.gesta.v1.NodeDependentR\n" +
+	"dependents\"g\n" +
+	"\rNodeDependent\x12\x12\n" +
+	"\x04kind\x18\x01 \x01(\tR\x04kind\x12\x12\n" +
+	"\x04name\x18\x02 \x01(\tR\x04name\x12\x16\n" +
+	"\x06effect\x18\x03 \x01(\tR\x06effect\x12\x16\n" +
+	"\x06remedy\x18\x04 \x01(\tR\x06remedy\"J\n" +
 	"\x13ClusterDrainRequest\x12\x17\n" +
 	"\anode_id\x18\x01 \x01(\tR\x06nodeId\x12\x1a\n" +
 	"\bdraining\x18\x02 \x01(\bR\bdraining\"\x16\n" +
@@ -1674,23 +1947,32 @@ const file_gesta_v1_cluster_proto_rawDesc = "" +
 	"fromNodeId\x12\x1c\n" +
 	"\n" +
 	"to_node_id\x18\x03 \x01(\tR\btoNodeId\"\x13\n" +
-	"\x11MoveShardResponse\"E\n" +
+	"\x11MoveShardResponse\".\n" +
+	"\x16CancelShardMoveRequest\x12\x14\n" +
+	"\x05shard\x18\x01 \x01(\rR\x05shard\"Y\n" +
+	"\x17CancelShardMoveResponse\x12 \n" +
+	"\ffrom_node_id\x18\x01 \x01(\tR\n" +
+	"fromNodeId\x12\x1c\n" +
+	"\n" +
+	"to_node_id\x18\x02 \x01(\tR\btoNodeId\"E\n" +
 	"\x15ReplicateShardRequest\x12\x14\n" +
 	"\x05shard\x18\x01 \x01(\rR\x05shard\x12\x16\n" +
 	"\x06factor\x18\x02 \x01(\rR\x06factor\"?\n" +
 	"\x16ReplicateShardResponse\x12%\n" +
-	"\x05shard\x18\x01 \x01(\v2\x0f.gesta.v1.ShardR\x05shard2\xe1\x05\n" +
+	"\x05shard\x18\x01 \x01(\v2\x0f.gesta.v1.ShardR\x05shard2\x9a\a\n" +
 	"\aCluster\x12I\n" +
 	"\x06Status\x12\x1e.gesta.v1.ClusterStatusRequest\x1a\x1f.gesta.v1.ClusterStatusResponse\x12>\n" +
 	"\aGetNode\x12\x18.gesta.v1.GetNodeRequest\x1a\x19.gesta.v1.GetNodeResponse\x12@\n" +
 	"\x03Add\x12\x1b.gesta.v1.ClusterAddRequest\x1a\x1c.gesta.v1.ClusterAddResponse\x12I\n" +
-	"\x06Remove\x12\x1e.gesta.v1.ClusterRemoveRequest\x1a\x1f.gesta.v1.ClusterRemoveResponse\x12F\n" +
+	"\x06Remove\x12\x1e.gesta.v1.ClusterRemoveRequest\x1a\x1f.gesta.v1.ClusterRemoveResponse\x12_\n" +
+	"\x12ListNodeDependents\x12#.gesta.v1.ListNodeDependentsRequest\x1a$.gesta.v1.ListNodeDependentsResponse\x12F\n" +
 	"\x05Drain\x12\x1d.gesta.v1.ClusterDrainRequest\x1a\x1e.gesta.v1.ClusterDrainResponse\x12O\n" +
 	"\bTransfer\x12 .gesta.v1.ClusterTransferRequest\x1a!.gesta.v1.ClusterTransferResponse\x12G\n" +
 	"\n" +
 	"ListShards\x12\x1b.gesta.v1.ListShardsRequest\x1a\x1c.gesta.v1.ListShardsResponse\x12A\n" +
 	"\bAddShard\x12\x19.gesta.v1.AddShardRequest\x1a\x1a.gesta.v1.AddShardResponse\x12D\n" +
-	"\tMoveShard\x12\x1a.gesta.v1.MoveShardRequest\x1a\x1b.gesta.v1.MoveShardResponse\x12S\n" +
+	"\tMoveShard\x12\x1a.gesta.v1.MoveShardRequest\x1a\x1b.gesta.v1.MoveShardResponse\x12V\n" +
+	"\x0fCancelShardMove\x12 .gesta.v1.CancelShardMoveRequest\x1a!.gesta.v1.CancelShardMoveResponse\x12S\n" +
 	"\x0eReplicateShard\x12\x1f.gesta.v1.ReplicateShardRequest\x1a .gesta.v1.ReplicateShardResponseBV\n" +
 	"\x14io.github.gestadb.v1B\fClusterProtoP\x01Z.github.com/gesta-db/gesta/api/gesta/v1;gestav1b\x06proto3"
 
@@ -1706,78 +1988,88 @@ func file_gesta_v1_cluster_proto_rawDescGZIP() []byte {
 	return file_gesta_v1_cluster_proto_rawDescData
 }
 
-var file_gesta_v1_cluster_proto_msgTypes = make([]protoimpl.MessageInfo, 25)
+var file_gesta_v1_cluster_proto_msgTypes = make([]protoimpl.MessageInfo, 30)
 var file_gesta_v1_cluster_proto_goTypes = []any{
-	(*ClusterStatusRequest)(nil),    // 0: gesta.v1.ClusterStatusRequest
-	(*ClusterStatusResponse)(nil),   // 1: gesta.v1.ClusterStatusResponse
-	(*GetNodeRequest)(nil),          // 2: gesta.v1.GetNodeRequest
-	(*GetNodeResponse)(nil),         // 3: gesta.v1.GetNodeResponse
-	(*ExpectedNode)(nil),            // 4: gesta.v1.ExpectedNode
-	(*ClusterGroup)(nil),            // 5: gesta.v1.ClusterGroup
-	(*ClusterNode)(nil),             // 6: gesta.v1.ClusterNode
-	(*ClusterReplica)(nil),          // 7: gesta.v1.ClusterReplica
-	(*ClusterAddRequest)(nil),       // 8: gesta.v1.ClusterAddRequest
-	(*ClusterAddResponse)(nil),      // 9: gesta.v1.ClusterAddResponse
-	(*ClusterRemoveRequest)(nil),    // 10: gesta.v1.ClusterRemoveRequest
-	(*ClusterRemoveResponse)(nil),   // 11: gesta.v1.ClusterRemoveResponse
-	(*ClusterDrainRequest)(nil),     // 12: gesta.v1.ClusterDrainRequest
-	(*ClusterDrainResponse)(nil),    // 13: gesta.v1.ClusterDrainResponse
-	(*ClusterTransferRequest)(nil),  // 14: gesta.v1.ClusterTransferRequest
-	(*ClusterTransferResponse)(nil), // 15: gesta.v1.ClusterTransferResponse
-	(*Shard)(nil),                   // 16: gesta.v1.Shard
-	(*ListShardsRequest)(nil),       // 17: gesta.v1.ListShardsRequest
-	(*ListShardsResponse)(nil),      // 18: gesta.v1.ListShardsResponse
-	(*AddShardRequest)(nil),         // 19: gesta.v1.AddShardRequest
-	(*AddShardResponse)(nil),        // 20: gesta.v1.AddShardResponse
-	(*MoveShardRequest)(nil),        // 21: gesta.v1.MoveShardRequest
-	(*MoveShardResponse)(nil),       // 22: gesta.v1.MoveShardResponse
-	(*ReplicateShardRequest)(nil),   // 23: gesta.v1.ReplicateShardRequest
-	(*ReplicateShardResponse)(nil),  // 24: gesta.v1.ReplicateShardResponse
-	(*timestamppb.Timestamp)(nil),   // 25: google.protobuf.Timestamp
-	(*durationpb.Duration)(nil),     // 26: google.protobuf.Duration
+	(*ClusterStatusRequest)(nil),       // 0: gesta.v1.ClusterStatusRequest
+	(*ClusterStatusResponse)(nil),      // 1: gesta.v1.ClusterStatusResponse
+	(*GetNodeRequest)(nil),             // 2: gesta.v1.GetNodeRequest
+	(*GetNodeResponse)(nil),            // 3: gesta.v1.GetNodeResponse
+	(*ExpectedNode)(nil),               // 4: gesta.v1.ExpectedNode
+	(*ClusterGroup)(nil),               // 5: gesta.v1.ClusterGroup
+	(*ClusterNode)(nil),                // 6: gesta.v1.ClusterNode
+	(*ClusterReplica)(nil),             // 7: gesta.v1.ClusterReplica
+	(*ClusterAddRequest)(nil),          // 8: gesta.v1.ClusterAddRequest
+	(*ClusterAddResponse)(nil),         // 9: gesta.v1.ClusterAddResponse
+	(*ClusterRemoveRequest)(nil),       // 10: gesta.v1.ClusterRemoveRequest
+	(*ClusterRemoveResponse)(nil),      // 11: gesta.v1.ClusterRemoveResponse
+	(*ListNodeDependentsRequest)(nil),  // 12: gesta.v1.ListNodeDependentsRequest
+	(*ListNodeDependentsResponse)(nil), // 13: gesta.v1.ListNodeDependentsResponse
+	(*NodeDependent)(nil),              // 14: gesta.v1.NodeDependent
+	(*ClusterDrainRequest)(nil),        // 15: gesta.v1.ClusterDrainRequest
+	(*ClusterDrainResponse)(nil),       // 16: gesta.v1.ClusterDrainResponse
+	(*ClusterTransferRequest)(nil),     // 17: gesta.v1.ClusterTransferRequest
+	(*ClusterTransferResponse)(nil),    // 18: gesta.v1.ClusterTransferResponse
+	(*Shard)(nil),                      // 19: gesta.v1.Shard
+	(*ListShardsRequest)(nil),          // 20: gesta.v1.ListShardsRequest
+	(*ListShardsResponse)(nil),         // 21: gesta.v1.ListShardsResponse
+	(*AddShardRequest)(nil),            // 22: gesta.v1.AddShardRequest
+	(*AddShardResponse)(nil),           // 23: gesta.v1.AddShardResponse
+	(*MoveShardRequest)(nil),           // 24: gesta.v1.MoveShardRequest
+	(*MoveShardResponse)(nil),          // 25: gesta.v1.MoveShardResponse
+	(*CancelShardMoveRequest)(nil),     // 26: gesta.v1.CancelShardMoveRequest
+	(*CancelShardMoveResponse)(nil),    // 27: gesta.v1.CancelShardMoveResponse
+	(*ReplicateShardRequest)(nil),      // 28: gesta.v1.ReplicateShardRequest
+	(*ReplicateShardResponse)(nil),     // 29: gesta.v1.ReplicateShardResponse
+	(*timestamppb.Timestamp)(nil),      // 30: google.protobuf.Timestamp
+	(*durationpb.Duration)(nil),        // 31: google.protobuf.Duration
 }
 var file_gesta_v1_cluster_proto_depIdxs = []int32{
 	6,  // 0: gesta.v1.ClusterStatusResponse.nodes:type_name -> gesta.v1.ClusterNode
 	4,  // 1: gesta.v1.ClusterStatusResponse.expected:type_name -> gesta.v1.ExpectedNode
 	5,  // 2: gesta.v1.ClusterStatusResponse.groups:type_name -> gesta.v1.ClusterGroup
 	6,  // 3: gesta.v1.GetNodeResponse.node:type_name -> gesta.v1.ClusterNode
-	25, // 4: gesta.v1.ExpectedNode.added:type_name -> google.protobuf.Timestamp
-	25, // 5: gesta.v1.ClusterNode.joined:type_name -> google.protobuf.Timestamp
-	25, // 6: gesta.v1.ClusterNode.started:type_name -> google.protobuf.Timestamp
-	25, // 7: gesta.v1.ClusterNode.heard:type_name -> google.protobuf.Timestamp
-	26, // 8: gesta.v1.ClusterNode.round_trip:type_name -> google.protobuf.Duration
-	26, // 9: gesta.v1.ClusterNode.clock_offset:type_name -> google.protobuf.Duration
+	30, // 4: gesta.v1.ExpectedNode.added:type_name -> google.protobuf.Timestamp
+	30, // 5: gesta.v1.ClusterNode.joined:type_name -> google.protobuf.Timestamp
+	30, // 6: gesta.v1.ClusterNode.started:type_name -> google.protobuf.Timestamp
+	30, // 7: gesta.v1.ClusterNode.heard:type_name -> google.protobuf.Timestamp
+	31, // 8: gesta.v1.ClusterNode.round_trip:type_name -> google.protobuf.Duration
+	31, // 9: gesta.v1.ClusterNode.clock_offset:type_name -> google.protobuf.Duration
 	7,  // 10: gesta.v1.ClusterNode.replicas:type_name -> gesta.v1.ClusterReplica
-	26, // 11: gesta.v1.ClusterNode.append_latency:type_name -> google.protobuf.Duration
-	25, // 12: gesta.v1.Shard.created:type_name -> google.protobuf.Timestamp
-	16, // 13: gesta.v1.ListShardsResponse.shards:type_name -> gesta.v1.Shard
-	16, // 14: gesta.v1.AddShardResponse.shard:type_name -> gesta.v1.Shard
-	16, // 15: gesta.v1.ReplicateShardResponse.shard:type_name -> gesta.v1.Shard
-	0,  // 16: gesta.v1.Cluster.Status:input_type -> gesta.v1.ClusterStatusRequest
-	2,  // 17: gesta.v1.Cluster.GetNode:input_type -> gesta.v1.GetNodeRequest
-	8,  // 18: gesta.v1.Cluster.Add:input_type -> gesta.v1.ClusterAddRequest
-	10, // 19: gesta.v1.Cluster.Remove:input_type -> gesta.v1.ClusterRemoveRequest
-	12, // 20: gesta.v1.Cluster.Drain:input_type -> gesta.v1.ClusterDrainRequest
-	14, // 21: gesta.v1.Cluster.Transfer:input_type -> gesta.v1.ClusterTransferRequest
-	17, // 22: gesta.v1.Cluster.ListShards:input_type -> gesta.v1.ListShardsRequest
-	19, // 23: gesta.v1.Cluster.AddShard:input_type -> gesta.v1.AddShardRequest
-	21, // 24: gesta.v1.Cluster.MoveShard:input_type -> gesta.v1.MoveShardRequest
-	23, // 25: gesta.v1.Cluster.ReplicateShard:input_type -> gesta.v1.ReplicateShardRequest
-	1,  // 26: gesta.v1.Cluster.Status:output_type -> gesta.v1.ClusterStatusResponse
-	3,  // 27: gesta.v1.Cluster.GetNode:output_type -> gesta.v1.GetNodeResponse
-	9,  // 28: gesta.v1.Cluster.Add:output_type -> gesta.v1.ClusterAddResponse
-	11, // 29: gesta.v1.Cluster.Remove:output_type -> gesta.v1.ClusterRemoveResponse
-	13, // 30: gesta.v1.Cluster.Drain:output_type -> gesta.v1.ClusterDrainResponse
-	15, // 31: gesta.v1.Cluster.Transfer:output_type -> gesta.v1.ClusterTransferResponse
-	18, // 32: gesta.v1.Cluster.ListShards:output_type -> gesta.v1.ListShardsResponse
-	20, // 33: gesta.v1.Cluster.AddShard:output_type -> gesta.v1.AddShardResponse
-	22, // 34: gesta.v1.Cluster.MoveShard:output_type -> gesta.v1.MoveShardResponse
-	24, // 35: gesta.v1.Cluster.ReplicateShard:output_type -> gesta.v1.ReplicateShardResponse
-	26, // [26:36] is the sub-list for method output_type
-	16, // [16:26] is the sub-list for method input_type
-	16, // [16:16] is the sub-list for extension type_name
-	16, // [16:16] is the sub-list for extension extendee
-	0,  // [0:16] is the sub-list for field type_name
+	31, // 11: gesta.v1.ClusterNode.append_latency:type_name -> google.protobuf.Duration
+	14, // 12: gesta.v1.ListNodeDependentsResponse.dependents:type_name -> gesta.v1.NodeDependent
+	30, // 13: gesta.v1.Shard.created:type_name -> google.protobuf.Timestamp
+	19, // 14: gesta.v1.ListShardsResponse.shards:type_name -> gesta.v1.Shard
+	19, // 15: gesta.v1.AddShardResponse.shard:type_name -> gesta.v1.Shard
+	19, // 16: gesta.v1.ReplicateShardResponse.shard:type_name -> gesta.v1.Shard
+	0,  // 17: gesta.v1.Cluster.Status:input_type -> gesta.v1.ClusterStatusRequest
+	2,  // 18: gesta.v1.Cluster.GetNode:input_type -> gesta.v1.GetNodeRequest
+	8,  // 19: gesta.v1.Cluster.Add:input_type -> gesta.v1.ClusterAddRequest
+	10, // 20: gesta.v1.Cluster.Remove:input_type -> gesta.v1.ClusterRemoveRequest
+	12, // 21: gesta.v1.Cluster.ListNodeDependents:input_type -> gesta.v1.ListNodeDependentsRequest
+	15, // 22: gesta.v1.Cluster.Drain:input_type -> gesta.v1.ClusterDrainRequest
+	17, // 23: gesta.v1.Cluster.Transfer:input_type -> gesta.v1.ClusterTransferRequest
+	20, // 24: gesta.v1.Cluster.ListShards:input_type -> gesta.v1.ListShardsRequest
+	22, // 25: gesta.v1.Cluster.AddShard:input_type -> gesta.v1.AddShardRequest
+	24, // 26: gesta.v1.Cluster.MoveShard:input_type -> gesta.v1.MoveShardRequest
+	26, // 27: gesta.v1.Cluster.CancelShardMove:input_type -> gesta.v1.CancelShardMoveRequest
+	28, // 28: gesta.v1.Cluster.ReplicateShard:input_type -> gesta.v1.ReplicateShardRequest
+	1,  // 29: gesta.v1.Cluster.Status:output_type -> gesta.v1.ClusterStatusResponse
+	3,  // 30: gesta.v1.Cluster.GetNode:output_type -> gesta.v1.GetNodeResponse
+	9,  // 31: gesta.v1.Cluster.Add:output_type -> gesta.v1.ClusterAddResponse
+	11, // 32: gesta.v1.Cluster.Remove:output_type -> gesta.v1.ClusterRemoveResponse
+	13, // 33: gesta.v1.Cluster.ListNodeDependents:output_type -> gesta.v1.ListNodeDependentsResponse
+	16, // 34: gesta.v1.Cluster.Drain:output_type -> gesta.v1.ClusterDrainResponse
+	18, // 35: gesta.v1.Cluster.Transfer:output_type -> gesta.v1.ClusterTransferResponse
+	21, // 36: gesta.v1.Cluster.ListShards:output_type -> gesta.v1.ListShardsResponse
+	23, // 37: gesta.v1.Cluster.AddShard:output_type -> gesta.v1.AddShardResponse
+	25, // 38: gesta.v1.Cluster.MoveShard:output_type -> gesta.v1.MoveShardResponse
+	27, // 39: gesta.v1.Cluster.CancelShardMove:output_type -> gesta.v1.CancelShardMoveResponse
+	29, // 40: gesta.v1.Cluster.ReplicateShard:output_type -> gesta.v1.ReplicateShardResponse
+	29, // [29:41] is the sub-list for method output_type
+	17, // [17:29] is the sub-list for method input_type
+	17, // [17:17] is the sub-list for extension type_name
+	17, // [17:17] is the sub-list for extension extendee
+	0,  // [0:17] is the sub-list for field type_name
 }
 
 func init() { file_gesta_v1_cluster_proto_init() }
@@ -1792,7 +2084,7 @@ func file_gesta_v1_cluster_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_gesta_v1_cluster_proto_rawDesc), len(file_gesta_v1_cluster_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   25,
+			NumMessages:   30,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

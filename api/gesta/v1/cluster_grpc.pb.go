@@ -19,16 +19,18 @@ import (
 const _ = grpc.SupportPackageIsVersion9
 
 const (
-	Cluster_Status_FullMethodName         = "/gesta.v1.Cluster/Status"
-	Cluster_GetNode_FullMethodName        = "/gesta.v1.Cluster/GetNode"
-	Cluster_Add_FullMethodName            = "/gesta.v1.Cluster/Add"
-	Cluster_Remove_FullMethodName         = "/gesta.v1.Cluster/Remove"
-	Cluster_Drain_FullMethodName          = "/gesta.v1.Cluster/Drain"
-	Cluster_Transfer_FullMethodName       = "/gesta.v1.Cluster/Transfer"
-	Cluster_ListShards_FullMethodName     = "/gesta.v1.Cluster/ListShards"
-	Cluster_AddShard_FullMethodName       = "/gesta.v1.Cluster/AddShard"
-	Cluster_MoveShard_FullMethodName      = "/gesta.v1.Cluster/MoveShard"
-	Cluster_ReplicateShard_FullMethodName = "/gesta.v1.Cluster/ReplicateShard"
+	Cluster_Status_FullMethodName             = "/gesta.v1.Cluster/Status"
+	Cluster_GetNode_FullMethodName            = "/gesta.v1.Cluster/GetNode"
+	Cluster_Add_FullMethodName                = "/gesta.v1.Cluster/Add"
+	Cluster_Remove_FullMethodName             = "/gesta.v1.Cluster/Remove"
+	Cluster_ListNodeDependents_FullMethodName = "/gesta.v1.Cluster/ListNodeDependents"
+	Cluster_Drain_FullMethodName              = "/gesta.v1.Cluster/Drain"
+	Cluster_Transfer_FullMethodName           = "/gesta.v1.Cluster/Transfer"
+	Cluster_ListShards_FullMethodName         = "/gesta.v1.Cluster/ListShards"
+	Cluster_AddShard_FullMethodName           = "/gesta.v1.Cluster/AddShard"
+	Cluster_MoveShard_FullMethodName          = "/gesta.v1.Cluster/MoveShard"
+	Cluster_CancelShardMove_FullMethodName    = "/gesta.v1.Cluster/CancelShardMove"
+	Cluster_ReplicateShard_FullMethodName     = "/gesta.v1.Cluster/ReplicateShard"
 )
 
 // ClusterClient is the client API for Cluster service.
@@ -48,6 +50,8 @@ type ClusterClient interface {
 	// Remove permanently removes a running or failed node from the cluster, or cancels an Add. It fails with `conflict`
 	// if the removal would leave a Raft group without quorum.
 	Remove(ctx context.Context, in *ClusterRemoveRequest, opts ...grpc.CallOption) (*ClusterRemoveResponse, error)
+	// ListNodeDependents lists the shards and resources that are affected if a node is removed.
+	ListNodeDependents(ctx context.Context, in *ListNodeDependentsRequest, opts ...grpc.CallOption) (*ListNodeDependentsResponse, error)
 	// Drain moves all leadership off a node and stops placing new replicas on it, or reverses that.
 	Drain(ctx context.Context, in *ClusterDrainRequest, opts ...grpc.CallOption) (*ClusterDrainResponse, error)
 	// Transfer moves the leadership of a shard to a node. Shard 0 is the meta group.
@@ -59,6 +63,9 @@ type ClusterClient interface {
 	// MoveShard moves a replica to another node. The new replica catches up and becomes a voter before the old one is
 	// removed. MoveShard fails with `conflict` if the shard has no quorum or a membership change is in progress.
 	MoveShard(ctx context.Context, in *MoveShardRequest, opts ...grpc.CallOption) (*MoveShardResponse, error)
+	// CancelShardMove returns a moving replica to its source node, for example because the destination has failed. It
+	// fails with `conflict` if no move is in progress or the source no longer has the replica.
+	CancelShardMove(ctx context.Context, in *CancelShardMoveRequest, opts ...grpc.CallOption) (*CancelShardMoveResponse, error)
 	// ReplicateShard changes a shard's replication factor. New replicas catch up before they become voters, and surplus
 	// replicas are removed. It fails with `conflict` if the shard has no quorum or a membership change is in progress.
 	ReplicateShard(ctx context.Context, in *ReplicateShardRequest, opts ...grpc.CallOption) (*ReplicateShardResponse, error)
@@ -106,6 +113,16 @@ func (c *clusterClient) Remove(ctx context.Context, in *ClusterRemoveRequest, op
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
 	out := new(ClusterRemoveResponse)
 	err := c.cc.Invoke(ctx, Cluster_Remove_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *clusterClient) ListNodeDependents(ctx context.Context, in *ListNodeDependentsRequest, opts ...grpc.CallOption) (*ListNodeDependentsResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(ListNodeDependentsResponse)
+	err := c.cc.Invoke(ctx, Cluster_ListNodeDependents_FullMethodName, in, out, cOpts...)
 	if err != nil {
 		return nil, err
 	}
@@ -162,6 +179,16 @@ func (c *clusterClient) MoveShard(ctx context.Context, in *MoveShardRequest, opt
 	return out, nil
 }
 
+func (c *clusterClient) CancelShardMove(ctx context.Context, in *CancelShardMoveRequest, opts ...grpc.CallOption) (*CancelShardMoveResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(CancelShardMoveResponse)
+	err := c.cc.Invoke(ctx, Cluster_CancelShardMove_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
 func (c *clusterClient) ReplicateShard(ctx context.Context, in *ReplicateShardRequest, opts ...grpc.CallOption) (*ReplicateShardResponse, error) {
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
 	out := new(ReplicateShardResponse)
@@ -189,6 +216,8 @@ type ClusterServer interface {
 	// Remove permanently removes a running or failed node from the cluster, or cancels an Add. It fails with `conflict`
 	// if the removal would leave a Raft group without quorum.
 	Remove(context.Context, *ClusterRemoveRequest) (*ClusterRemoveResponse, error)
+	// ListNodeDependents lists the shards and resources that are affected if a node is removed.
+	ListNodeDependents(context.Context, *ListNodeDependentsRequest) (*ListNodeDependentsResponse, error)
 	// Drain moves all leadership off a node and stops placing new replicas on it, or reverses that.
 	Drain(context.Context, *ClusterDrainRequest) (*ClusterDrainResponse, error)
 	// Transfer moves the leadership of a shard to a node. Shard 0 is the meta group.
@@ -200,6 +229,9 @@ type ClusterServer interface {
 	// MoveShard moves a replica to another node. The new replica catches up and becomes a voter before the old one is
 	// removed. MoveShard fails with `conflict` if the shard has no quorum or a membership change is in progress.
 	MoveShard(context.Context, *MoveShardRequest) (*MoveShardResponse, error)
+	// CancelShardMove returns a moving replica to its source node, for example because the destination has failed. It
+	// fails with `conflict` if no move is in progress or the source no longer has the replica.
+	CancelShardMove(context.Context, *CancelShardMoveRequest) (*CancelShardMoveResponse, error)
 	// ReplicateShard changes a shard's replication factor. New replicas catch up before they become voters, and surplus
 	// replicas are removed. It fails with `conflict` if the shard has no quorum or a membership change is in progress.
 	ReplicateShard(context.Context, *ReplicateShardRequest) (*ReplicateShardResponse, error)
@@ -225,6 +257,9 @@ func (UnimplementedClusterServer) Add(context.Context, *ClusterAddRequest) (*Clu
 func (UnimplementedClusterServer) Remove(context.Context, *ClusterRemoveRequest) (*ClusterRemoveResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method Remove not implemented")
 }
+func (UnimplementedClusterServer) ListNodeDependents(context.Context, *ListNodeDependentsRequest) (*ListNodeDependentsResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method ListNodeDependents not implemented")
+}
 func (UnimplementedClusterServer) Drain(context.Context, *ClusterDrainRequest) (*ClusterDrainResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method Drain not implemented")
 }
@@ -239,6 +274,9 @@ func (UnimplementedClusterServer) AddShard(context.Context, *AddShardRequest) (*
 }
 func (UnimplementedClusterServer) MoveShard(context.Context, *MoveShardRequest) (*MoveShardResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method MoveShard not implemented")
+}
+func (UnimplementedClusterServer) CancelShardMove(context.Context, *CancelShardMoveRequest) (*CancelShardMoveResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method CancelShardMove not implemented")
 }
 func (UnimplementedClusterServer) ReplicateShard(context.Context, *ReplicateShardRequest) (*ReplicateShardResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method ReplicateShard not implemented")
@@ -336,6 +374,24 @@ func _Cluster_Remove_Handler(srv interface{}, ctx context.Context, dec func(inte
 	return interceptor(ctx, in, info, handler)
 }
 
+func _Cluster_ListNodeDependents_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(ListNodeDependentsRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(ClusterServer).ListNodeDependents(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Cluster_ListNodeDependents_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(ClusterServer).ListNodeDependents(ctx, req.(*ListNodeDependentsRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
 func _Cluster_Drain_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
 	in := new(ClusterDrainRequest)
 	if err := dec(in); err != nil {
@@ -426,6 +482,24 @@ func _Cluster_MoveShard_Handler(srv interface{}, ctx context.Context, dec func(i
 	return interceptor(ctx, in, info, handler)
 }
 
+func _Cluster_CancelShardMove_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(CancelShardMoveRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(ClusterServer).CancelShardMove(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Cluster_CancelShardMove_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(ClusterServer).CancelShardMove(ctx, req.(*CancelShardMoveRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
 func _Cluster_ReplicateShard_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
 	in := new(ReplicateShardRequest)
 	if err := dec(in); err != nil {
@@ -468,6 +542,10 @@ var Cluster_ServiceDesc = grpc.ServiceDesc{
 			Handler:    _Cluster_Remove_Handler,
 		},
 		{
+			MethodName: "ListNodeDependents",
+			Handler:    _Cluster_ListNodeDependents_Handler,
+		},
+		{
 			MethodName: "Drain",
 			Handler:    _Cluster_Drain_Handler,
 		},
@@ -486,6 +564,10 @@ var Cluster_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "MoveShard",
 			Handler:    _Cluster_MoveShard_Handler,
+		},
+		{
+			MethodName: "CancelShardMove",
+			Handler:    _Cluster_CancelShardMove_Handler,
 		},
 		{
 			MethodName: "ReplicateShard",

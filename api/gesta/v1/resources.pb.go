@@ -190,8 +190,8 @@ type ApplyResourcesRequest struct {
 	// Files that the resources reference with @. Each name is the referenced path, resolved relative to the referencing
 	// file. Over HTTP, put their content inline instead.
 	Attachments []*ResourceFile `protobuf:"bytes,5,rep,name=attachments,proto3" json:"attachments,omitempty"`
-	// Enforce retention policies (`keep`) immediately, skipping the one-hour grace period and any delay after a clock
-	// jump.
+	// Enforce retention policies (`keep`) without the one-hour grace period or any delay after a clock jump. Events
+	// are still retained for at least one minute after they were recorded.
 	Now           bool `protobuf:"varint,6,opt,name=now,proto3" json:"now,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

@@ -16,7 +16,7 @@ from google.protobuf import duration_pb2 as google_dot_protobuf_dot_duration__pb
 from google.protobuf import timestamp_pb2 as google_dot_protobuf_dot_timestamp__pb2
 
 
-DESCRIPTOR = POOL.AddSerializedFile(b'\n\x16gesta/v1/cluster.proto\x12\x08gesta.v1\x1a\x1egoogle/protobuf/duration.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\x16\n\x14\x43lusterStatusRequest\"\xd8\x01\n\x15\x43lusterStatusResponse\x12\x12\n\ncluster_id\x18\x01 \x01(\t\x12\x0f\n\x07node_id\x18\x02 \x01(\t\x12\x0f\n\x07\x66\x65\x61ture\x18\x03 \x01(\r\x12$\n\x05nodes\x18\x04 \x03(\x0b\x32\x15.gesta.v1.ClusterNode\x12\x11\n\ttolerates\x18\x07 \x01(\x11\x12(\n\x08\x65xpected\x18\x05 \x03(\x0b\x32\x16.gesta.v1.ExpectedNode\x12&\n\x06groups\x18\x06 \x03(\x0b\x32\x16.gesta.v1.ClusterGroup\"!\n\x0eGetNodeRequest\x12\x0f\n\x07node_id\x18\x01 \x01(\t\"6\n\x0fGetNodeResponse\x12#\n\x04node\x18\x01 \x01(\x0b\x32\x15.gesta.v1.ClusterNode\"`\n\x0c\x45xpectedNode\x12\x0f\n\x07node_id\x18\x01 \x01(\t\x12\x14\n\x0cpeer_address\x18\x02 \x01(\t\x12)\n\x05\x61\x64\x64\x65\x64\x18\x03 \x01(\x0b\x32\x1a.google.protobuf.Timestamp\"s\n\x0c\x43lusterGroup\x12\r\n\x05shard\x18\x01 \x01(\r\x12\x0e\n\x06leader\x18\x02 \x01(\t\x12\x0e\n\x06voters\x18\x03 \x03(\t\x12\x10\n\x08learners\x18\x04 \x03(\t\x12\x11\n\ttolerates\x18\x05 \x01(\x11\x12\x0f\n\x07settled\x18\x06 \x01(\x08\"\xcb\x05\n\x0b\x43lusterNode\x12\x0f\n\x07node_id\x18\x01 \x01(\t\x12\x0c\n\x04zone\x18\x02 \x01(\t\x12\x0f\n\x07version\x18\x03 \x01(\t\x12\x14\n\x0cgrpc_address\x18\x04 \x01(\t\x12\x14\n\x0chttp_address\x18\x05 \x01(\t\x12\x14\n\x0cpeer_address\x18\x06 \x01(\t\x12\r\n\x05state\x18\x07 \x01(\t\x12\x0f\n\x07reasons\x18\x08 \x03(\t\x12*\n\x06joined\x18\t \x01(\x0b\x32\x1a.google.protobuf.Timestamp\x12+\n\x07started\x18\n \x01(\x0b\x32\x1a.google.protobuf.Timestamp\x12)\n\x05heard\x18\x0b \x01(\x0b\x32\x1a.google.protobuf.Timestamp\x12\x11\n\tconnected\x18\x0c \x01(\x08\x12-\n\nround_trip\x18\r \x01(\x0b\x32\x19.google.protobuf.Duration\x12/\n\x0c\x63lock_offset\x18\x0e \x01(\x0b\x32\x19.google.protobuf.Duration\x12\x17\n\x0f\x64isk_free_bytes\x18\x0f \x01(\x04\x12\x18\n\x10\x64isk_floor_bytes\x18\x10 \x01(\x04\x12\x14\n\x0cmemory_bytes\x18\x11 \x01(\x04\x12\x1a\n\x12\x61ppends_per_second\x18\x14 \x01(\x01\x12\x12\n\nprocessors\x18\x15 \x01(\x01\x12*\n\x08replicas\x18\x12 \x03(\x0b\x32\x18.gesta.v1.ClusterReplica\x12\x0f\n\x07\x66\x65\x61ture\x18\x13 \x01(\r\x12\x36\n\x0e\x61ppend_latency\x18\x16 \x01(\x0b\x32\x19.google.protobuf.DurationH\x00\x88\x01\x01\x12\x1d\n\x10\x64isk_total_bytes\x18\x17 \x01(\x04H\x01\x88\x01\x01\x42\x11\n\x0f_append_latencyB\x13\n\x11_disk_total_bytes\"\x88\x01\n\x0e\x43lusterReplica\x12\r\n\x05shard\x18\x01 \x01(\r\x12\x0c\n\x04role\x18\x02 \x01(\t\x12\x0c\n\x04term\x18\x03 \x01(\x04\x12\x15\n\rapplied_index\x18\x04 \x01(\x04\x12\x13\n\x0blag_entries\x18\x05 \x01(\x04\x12\x0f\n\x07stopped\x18\x06 \x01(\t\x12\x0e\n\x06leader\x18\x07 \x01(\t\":\n\x11\x43lusterAddRequest\x12\x0f\n\x07node_id\x18\x01 \x01(\t\x12\x14\n\x0cpeer_address\x18\x02 \x01(\t\"\x14\n\x12\x43lusterAddResponse\"A\n\x14\x43lusterRemoveRequest\x12\x0f\n\x07node_id\x18\x01 \x01(\t\x12\x18\n\x10\x61\x63\x63\x65pt_data_loss\x18\x02 \x01(\x08\"\x17\n\x15\x43lusterRemoveResponse\"8\n\x13\x43lusterDrainRequest\x12\x0f\n\x07node_id\x18\x01 \x01(\t\x12\x10\n\x08\x64raining\x18\x02 \x01(\x08\"\x16\n\x14\x43lusterDrainResponse\"8\n\x16\x43lusterTransferRequest\x12\r\n\x05shard\x18\x01 \x01(\r\x12\x0f\n\x07node_id\x18\x02 \x01(\t\"\x19\n\x17\x43lusterTransferResponse\"\x8f\x01\n\x05Shard\x12\r\n\x05shard\x18\x01 \x01(\r\x12\x0e\n\x06\x66\x61\x63tor\x18\x02 \x01(\r\x12\x0e\n\x06leader\x18\x03 \x01(\t\x12\x18\n\x10preferred_leader\x18\x04 \x01(\t\x12\x10\n\x08node_ids\x18\x05 \x03(\t\x12+\n\x07\x63reated\x18\x06 \x01(\x0b\x32\x1a.google.protobuf.Timestamp\"\x13\n\x11ListShardsRequest\"5\n\x12ListShardsResponse\x12\x1f\n\x06shards\x18\x01 \x03(\x0b\x32\x0f.gesta.v1.Shard\"!\n\x0f\x41\x64\x64ShardRequest\x12\x0e\n\x06\x66\x61\x63tor\x18\x01 \x01(\r\"2\n\x10\x41\x64\x64ShardResponse\x12\x1e\n\x05shard\x18\x01 \x01(\x0b\x32\x0f.gesta.v1.Shard\"K\n\x10MoveShardRequest\x12\r\n\x05shard\x18\x01 \x01(\r\x12\x14\n\x0c\x66rom_node_id\x18\x02 \x01(\t\x12\x12\n\nto_node_id\x18\x03 \x01(\t\"\x13\n\x11MoveShardResponse\"6\n\x15ReplicateShardRequest\x12\r\n\x05shard\x18\x01 \x01(\r\x12\x0e\n\x06\x66\x61\x63tor\x18\x02 \x01(\r\"8\n\x16ReplicateShardResponse\x12\x1e\n\x05shard\x18\x01 \x01(\x0b\x32\x0f.gesta.v1.Shard2\xe1\x05\n\x07\x43luster\x12I\n\x06Status\x12\x1e.gesta.v1.ClusterStatusRequest\x1a\x1f.gesta.v1.ClusterStatusResponse\x12>\n\x07GetNode\x12\x18.gesta.v1.GetNodeRequest\x1a\x19.gesta.v1.GetNodeResponse\x12@\n\x03\x41\x64\x64\x12\x1b.gesta.v1.ClusterAddRequest\x1a\x1c.gesta.v1.ClusterAddResponse\x12I\n\x06Remove\x12\x1e.gesta.v1.ClusterRemoveRequest\x1a\x1f.gesta.v1.ClusterRemoveResponse\x12\x46\n\x05\x44rain\x12\x1d.gesta.v1.ClusterDrainRequest\x1a\x1e.gesta.v1.ClusterDrainResponse\x12O\n\x08Transfer\x12 .gesta.v1.ClusterTransferRequest\x1a!.gesta.v1.ClusterTransferResponse\x12G\n\nListShards\x12\x1b.gesta.v1.ListShardsRequest\x1a\x1c.gesta.v1.ListShardsResponse\x12\x41\n\x08\x41\x64\x64Shard\x12\x19.gesta.v1.AddShardRequest\x1a\x1a.gesta.v1.AddShardResponse\x12\x44\n\tMoveShard\x12\x1a.gesta.v1.MoveShardRequest\x1a\x1b.gesta.v1.MoveShardResponse\x12S\n\x0eReplicateShard\x12\x1f.gesta.v1.ReplicateShardRequest\x1a .gesta.v1.ReplicateShardResponseBV\n\x14io.github.gestadb.v1B\x0c\x43lusterProtoP\x01Z.github.com/gesta-db/gesta/api/gesta/v1;gestav1b\x06proto3')
+DESCRIPTOR = POOL.AddSerializedFile(b'\n\x16gesta/v1/cluster.proto\x12\x08gesta.v1\x1a\x1egoogle/protobuf/duration.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\x16\n\x14\x43lusterStatusRequest\"\xd8\x01\n\x15\x43lusterStatusResponse\x12\x12\n\ncluster_id\x18\x01 \x01(\t\x12\x0f\n\x07node_id\x18\x02 \x01(\t\x12\x0f\n\x07\x66\x65\x61ture\x18\x03 \x01(\r\x12$\n\x05nodes\x18\x04 \x03(\x0b\x32\x15.gesta.v1.ClusterNode\x12\x11\n\ttolerates\x18\x07 \x01(\x11\x12(\n\x08\x65xpected\x18\x05 \x03(\x0b\x32\x16.gesta.v1.ExpectedNode\x12&\n\x06groups\x18\x06 \x03(\x0b\x32\x16.gesta.v1.ClusterGroup\"!\n\x0eGetNodeRequest\x12\x0f\n\x07node_id\x18\x01 \x01(\t\"6\n\x0fGetNodeResponse\x12#\n\x04node\x18\x01 \x01(\x0b\x32\x15.gesta.v1.ClusterNode\"`\n\x0c\x45xpectedNode\x12\x0f\n\x07node_id\x18\x01 \x01(\t\x12\x14\n\x0cpeer_address\x18\x02 \x01(\t\x12)\n\x05\x61\x64\x64\x65\x64\x18\x03 \x01(\x0b\x32\x1a.google.protobuf.Timestamp\"s\n\x0c\x43lusterGroup\x12\r\n\x05shard\x18\x01 \x01(\r\x12\x0e\n\x06leader\x18\x02 \x01(\t\x12\x0e\n\x06voters\x18\x03 \x03(\t\x12\x10\n\x08learners\x18\x04 \x03(\t\x12\x11\n\ttolerates\x18\x05 \x01(\x11\x12\x0f\n\x07settled\x18\x06 \x01(\x08\"\xcb\x05\n\x0b\x43lusterNode\x12\x0f\n\x07node_id\x18\x01 \x01(\t\x12\x0c\n\x04zone\x18\x02 \x01(\t\x12\x0f\n\x07version\x18\x03 \x01(\t\x12\x14\n\x0cgrpc_address\x18\x04 \x01(\t\x12\x14\n\x0chttp_address\x18\x05 \x01(\t\x12\x14\n\x0cpeer_address\x18\x06 \x01(\t\x12\r\n\x05state\x18\x07 \x01(\t\x12\x0f\n\x07reasons\x18\x08 \x03(\t\x12*\n\x06joined\x18\t \x01(\x0b\x32\x1a.google.protobuf.Timestamp\x12+\n\x07started\x18\n \x01(\x0b\x32\x1a.google.protobuf.Timestamp\x12)\n\x05heard\x18\x0b \x01(\x0b\x32\x1a.google.protobuf.Timestamp\x12\x11\n\tconnected\x18\x0c \x01(\x08\x12-\n\nround_trip\x18\r \x01(\x0b\x32\x19.google.protobuf.Duration\x12/\n\x0c\x63lock_offset\x18\x0e \x01(\x0b\x32\x19.google.protobuf.Duration\x12\x17\n\x0f\x64isk_free_bytes\x18\x0f \x01(\x04\x12\x18\n\x10\x64isk_floor_bytes\x18\x10 \x01(\x04\x12\x14\n\x0cmemory_bytes\x18\x11 \x01(\x04\x12\x1a\n\x12\x61ppends_per_second\x18\x14 \x01(\x01\x12\x12\n\nprocessors\x18\x15 \x01(\x01\x12*\n\x08replicas\x18\x12 \x03(\x0b\x32\x18.gesta.v1.ClusterReplica\x12\x0f\n\x07\x66\x65\x61ture\x18\x13 \x01(\r\x12\x36\n\x0e\x61ppend_latency\x18\x16 \x01(\x0b\x32\x19.google.protobuf.DurationH\x00\x88\x01\x01\x12\x1d\n\x10\x64isk_total_bytes\x18\x17 \x01(\x04H\x01\x88\x01\x01\x42\x11\n\x0f_append_latencyB\x13\n\x11_disk_total_bytes\"\x88\x01\n\x0e\x43lusterReplica\x12\r\n\x05shard\x18\x01 \x01(\r\x12\x0c\n\x04role\x18\x02 \x01(\t\x12\x0c\n\x04term\x18\x03 \x01(\x04\x12\x15\n\rapplied_index\x18\x04 \x01(\x04\x12\x13\n\x0blag_entries\x18\x05 \x01(\x04\x12\x0f\n\x07stopped\x18\x06 \x01(\t\x12\x0e\n\x06leader\x18\x07 \x01(\t\":\n\x11\x43lusterAddRequest\x12\x0f\n\x07node_id\x18\x01 \x01(\t\x12\x14\n\x0cpeer_address\x18\x02 \x01(\t\"\x14\n\x12\x43lusterAddResponse\"A\n\x14\x43lusterRemoveRequest\x12\x0f\n\x07node_id\x18\x01 \x01(\t\x12\x18\n\x10\x61\x63\x63\x65pt_data_loss\x18\x02 \x01(\x08\"\x17\n\x15\x43lusterRemoveResponse\",\n\x19ListNodeDependentsRequest\x12\x0f\n\x07node_id\x18\x01 \x01(\t\"I\n\x1aListNodeDependentsResponse\x12+\n\ndependents\x18\x01 \x03(\x0b\x32\x17.gesta.v1.NodeDependent\"K\n\rNodeDependent\x12\x0c\n\x04kind\x18\x01 \x01(\t\x12\x0c\n\x04name\x18\x02 \x01(\t\x12\x0e\n\x06\x65\x66\x66\x65\x63t\x18\x03 \x01(\t\x12\x0e\n\x06remedy\x18\x04 \x01(\t\"8\n\x13\x43lusterDrainRequest\x12\x0f\n\x07node_id\x18\x01 \x01(\t\x12\x10\n\x08\x64raining\x18\x02 \x01(\x08\"\x16\n\x14\x43lusterDrainResponse\"8\n\x16\x43lusterTransferRequest\x12\r\n\x05shard\x18\x01 \x01(\r\x12\x0f\n\x07node_id\x18\x02 \x01(\t\"\x19\n\x17\x43lusterTransferResponse\"\x8f\x01\n\x05Shard\x12\r\n\x05shard\x18\x01 \x01(\r\x12\x0e\n\x06\x66\x61\x63tor\x18\x02 \x01(\r\x12\x0e\n\x06leader\x18\x03 \x01(\t\x12\x18\n\x10preferred_leader\x18\x04 \x01(\t\x12\x10\n\x08node_ids\x18\x05 \x03(\t\x12+\n\x07\x63reated\x18\x06 \x01(\x0b\x32\x1a.google.protobuf.Timestamp\"\x13\n\x11ListShardsRequest\"5\n\x12ListShardsResponse\x12\x1f\n\x06shards\x18\x01 \x03(\x0b\x32\x0f.gesta.v1.Shard\"!\n\x0f\x41\x64\x64ShardRequest\x12\x0e\n\x06\x66\x61\x63tor\x18\x01 \x01(\r\"2\n\x10\x41\x64\x64ShardResponse\x12\x1e\n\x05shard\x18\x01 \x01(\x0b\x32\x0f.gesta.v1.Shard\"K\n\x10MoveShardRequest\x12\r\n\x05shard\x18\x01 \x01(\r\x12\x14\n\x0c\x66rom_node_id\x18\x02 \x01(\t\x12\x12\n\nto_node_id\x18\x03 \x01(\t\"\x13\n\x11MoveShardResponse\"\'\n\x16\x43\x61ncelShardMoveRequest\x12\r\n\x05shard\x18\x01 \x01(\r\"C\n\x17\x43\x61ncelShardMoveResponse\x12\x14\n\x0c\x66rom_node_id\x18\x01 \x01(\t\x12\x12\n\nto_node_id\x18\x02 \x01(\t\"6\n\x15ReplicateShardRequest\x12\r\n\x05shard\x18\x01 \x01(\r\x12\x0e\n\x06\x66\x61\x63tor\x18\x02 \x01(\r\"8\n\x16ReplicateShardResponse\x12\x1e\n\x05shard\x18\x01 \x01(\x0b\x32\x0f.gesta.v1.Shard2\x9a\x07\n\x07\x43luster\x12I\n\x06Status\x12\x1e.gesta.v1.ClusterStatusRequest\x1a\x1f.gesta.v1.ClusterStatusResponse\x12>\n\x07GetNode\x12\x18.gesta.v1.GetNodeRequest\x1a\x19.gesta.v1.GetNodeResponse\x12@\n\x03\x41\x64\x64\x12\x1b.gesta.v1.ClusterAddRequest\x1a\x1c.gesta.v1.ClusterAddResponse\x12I\n\x06Remove\x12\x1e.gesta.v1.ClusterRemoveRequest\x1a\x1f.gesta.v1.ClusterRemoveResponse\x12_\n\x12ListNodeDependents\x12#.gesta.v1.ListNodeDependentsRequest\x1a$.gesta.v1.ListNodeDependentsResponse\x12\x46\n\x05\x44rain\x12\x1d.gesta.v1.ClusterDrainRequest\x1a\x1e.gesta.v1.ClusterDrainResponse\x12O\n\x08Transfer\x12 .gesta.v1.ClusterTransferRequest\x1a!.gesta.v1.ClusterTransferResponse\x12G\n\nListShards\x12\x1b.gesta.v1.ListShardsRequest\x1a\x1c.gesta.v1.ListShardsResponse\x12\x41\n\x08\x41\x64\x64Shard\x12\x19.gesta.v1.AddShardRequest\x1a\x1a.gesta.v1.AddShardResponse\x12\x44\n\tMoveShard\x12\x1a.gesta.v1.MoveShardRequest\x1a\x1b.gesta.v1.MoveShardResponse\x12V\n\x0f\x43\x61ncelShardMove\x12 .gesta.v1.CancelShardMoveRequest\x1a!.gesta.v1.CancelShardMoveResponse\x12S\n\x0eReplicateShard\x12\x1f.gesta.v1.ReplicateShardRequest\x1a .gesta.v1.ReplicateShardResponseBV\n\x14io.github.gestadb.v1B\x0c\x43lusterProtoP\x01Z.github.com/gesta-db/gesta/api/gesta/v1;gestav1b\x06proto3')
 
 _globals = globals()
 _builder.BuildMessageAndEnumDescriptors(DESCRIPTOR, _globals)
@@ -48,32 +48,42 @@ if _descriptor._USE_C_DESCRIPTORS == False:
   _globals['_CLUSTERREMOVEREQUEST']._serialized_end=1654
   _globals['_CLUSTERREMOVERESPONSE']._serialized_start=1656
   _globals['_CLUSTERREMOVERESPONSE']._serialized_end=1679
-  _globals['_CLUSTERDRAINREQUEST']._serialized_start=1681
-  _globals['_CLUSTERDRAINREQUEST']._serialized_end=1737
-  _globals['_CLUSTERDRAINRESPONSE']._serialized_start=1739
-  _globals['_CLUSTERDRAINRESPONSE']._serialized_end=1761
-  _globals['_CLUSTERTRANSFERREQUEST']._serialized_start=1763
-  _globals['_CLUSTERTRANSFERREQUEST']._serialized_end=1819
-  _globals['_CLUSTERTRANSFERRESPONSE']._serialized_start=1821
-  _globals['_CLUSTERTRANSFERRESPONSE']._serialized_end=1846
-  _globals['_SHARD']._serialized_start=1849
-  _globals['_SHARD']._serialized_end=1992
-  _globals['_LISTSHARDSREQUEST']._serialized_start=1994
-  _globals['_LISTSHARDSREQUEST']._serialized_end=2013
-  _globals['_LISTSHARDSRESPONSE']._serialized_start=2015
-  _globals['_LISTSHARDSRESPONSE']._serialized_end=2068
-  _globals['_ADDSHARDREQUEST']._serialized_start=2070
-  _globals['_ADDSHARDREQUEST']._serialized_end=2103
-  _globals['_ADDSHARDRESPONSE']._serialized_start=2105
-  _globals['_ADDSHARDRESPONSE']._serialized_end=2155
-  _globals['_MOVESHARDREQUEST']._serialized_start=2157
-  _globals['_MOVESHARDREQUEST']._serialized_end=2232
-  _globals['_MOVESHARDRESPONSE']._serialized_start=2234
-  _globals['_MOVESHARDRESPONSE']._serialized_end=2253
-  _globals['_REPLICATESHARDREQUEST']._serialized_start=2255
-  _globals['_REPLICATESHARDREQUEST']._serialized_end=2309
-  _globals['_REPLICATESHARDRESPONSE']._serialized_start=2311
-  _globals['_REPLICATESHARDRESPONSE']._serialized_end=2367
-  _globals['_CLUSTER']._serialized_start=2370
-  _globals['_CLUSTER']._serialized_end=3107
+  _globals['_LISTNODEDEPENDENTSREQUEST']._serialized_start=1681
+  _globals['_LISTNODEDEPENDENTSREQUEST']._serialized_end=1725
+  _globals['_LISTNODEDEPENDENTSRESPONSE']._serialized_start=1727
+  _globals['_LISTNODEDEPENDENTSRESPONSE']._serialized_end=1800
+  _globals['_NODEDEPENDENT']._serialized_start=1802
+  _globals['_NODEDEPENDENT']._serialized_end=1877
+  _globals['_CLUSTERDRAINREQUEST']._serialized_start=1879
+  _globals['_CLUSTERDRAINREQUEST']._serialized_end=1935
+  _globals['_CLUSTERDRAINRESPONSE']._serialized_start=1937
+  _globals['_CLUSTERDRAINRESPONSE']._serialized_end=1959
+  _globals['_CLUSTERTRANSFERREQUEST']._serialized_start=1961
+  _globals['_CLUSTERTRANSFERREQUEST']._serialized_end=2017
+  _globals['_CLUSTERTRANSFERRESPONSE']._serialized_start=2019
+  _globals['_CLUSTERTRANSFERRESPONSE']._serialized_end=2044
+  _globals['_SHARD']._serialized_start=2047
+  _globals['_SHARD']._serialized_end=2190
+  _globals['_LISTSHARDSREQUEST']._serialized_start=2192
+  _globals['_LISTSHARDSREQUEST']._serialized_end=2211
+  _globals['_LISTSHARDSRESPONSE']._serialized_start=2213
+  _globals['_LISTSHARDSRESPONSE']._serialized_end=2266
+  _globals['_ADDSHARDREQUEST']._serialized_start=2268
+  _globals['_ADDSHARDREQUEST']._serialized_end=2301
+  _globals['_ADDSHARDRESPONSE']._serialized_start=2303
+  _globals['_ADDSHARDRESPONSE']._serialized_end=2353
+  _globals['_MOVESHARDREQUEST']._serialized_start=2355
+  _globals['_MOVESHARDREQUEST']._serialized_end=2430
+  _globals['_MOVESHARDRESPONSE']._serialized_start=2432
+  _globals['_MOVESHARDRESPONSE']._serialized_end=2451
+  _globals['_CANCELSHARDMOVEREQUEST']._serialized_start=2453
+  _globals['_CANCELSHARDMOVEREQUEST']._serialized_end=2492
+  _globals['_CANCELSHARDMOVERESPONSE']._serialized_start=2494
+  _globals['_CANCELSHARDMOVERESPONSE']._serialized_end=2561
+  _globals['_REPLICATESHARDREQUEST']._serialized_start=2563
+  _globals['_REPLICATESHARDREQUEST']._serialized_end=2617
+  _globals['_REPLICATESHARDRESPONSE']._serialized_start=2619
+  _globals['_REPLICATESHARDRESPONSE']._serialized_end=2675
+  _globals['_CLUSTER']._serialized_start=2678
+  _globals['_CLUSTER']._serialized_end=3600
 # @@protoc_insertion_point(module_scope)

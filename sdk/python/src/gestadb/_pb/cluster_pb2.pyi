@@ -159,6 +159,30 @@ class ClusterRemoveResponse(_message.Message):
     __slots__ = ()
     def __init__(self) -> None: ...
 
+class ListNodeDependentsRequest(_message.Message):
+    __slots__ = ("node_id",)
+    NODE_ID_FIELD_NUMBER: _ClassVar[int]
+    node_id: str
+    def __init__(self, node_id: _Optional[str] = ...) -> None: ...
+
+class ListNodeDependentsResponse(_message.Message):
+    __slots__ = ("dependents",)
+    DEPENDENTS_FIELD_NUMBER: _ClassVar[int]
+    dependents: _containers.RepeatedCompositeFieldContainer[NodeDependent]
+    def __init__(self, dependents: _Optional[_Iterable[_Union[NodeDependent, _Mapping]]] = ...) -> None: ...
+
+class NodeDependent(_message.Message):
+    __slots__ = ("kind", "name", "effect", "remedy")
+    KIND_FIELD_NUMBER: _ClassVar[int]
+    NAME_FIELD_NUMBER: _ClassVar[int]
+    EFFECT_FIELD_NUMBER: _ClassVar[int]
+    REMEDY_FIELD_NUMBER: _ClassVar[int]
+    kind: str
+    name: str
+    effect: str
+    remedy: str
+    def __init__(self, kind: _Optional[str] = ..., name: _Optional[str] = ..., effect: _Optional[str] = ..., remedy: _Optional[str] = ...) -> None: ...
+
 class ClusterDrainRequest(_message.Message):
     __slots__ = ("node_id", "draining")
     NODE_ID_FIELD_NUMBER: _ClassVar[int]
@@ -234,6 +258,20 @@ class MoveShardRequest(_message.Message):
 class MoveShardResponse(_message.Message):
     __slots__ = ()
     def __init__(self) -> None: ...
+
+class CancelShardMoveRequest(_message.Message):
+    __slots__ = ("shard",)
+    SHARD_FIELD_NUMBER: _ClassVar[int]
+    shard: int
+    def __init__(self, shard: _Optional[int] = ...) -> None: ...
+
+class CancelShardMoveResponse(_message.Message):
+    __slots__ = ("from_node_id", "to_node_id")
+    FROM_NODE_ID_FIELD_NUMBER: _ClassVar[int]
+    TO_NODE_ID_FIELD_NUMBER: _ClassVar[int]
+    from_node_id: str
+    to_node_id: str
+    def __init__(self, from_node_id: _Optional[str] = ..., to_node_id: _Optional[str] = ...) -> None: ...
 
 class ReplicateShardRequest(_message.Message):
     __slots__ = ("shard", "factor")
