@@ -50,12 +50,14 @@ var callSpecs = []callSpec{
 	{rpc: gestav1.Cluster_Add_FullMethodName, permission: authz.Admin, http: "POST /v1/cluster/nodes"},
 	{rpc: gestav1.Cluster_GetNode_FullMethodName, permission: authz.Observe, http: "GET /v1/cluster/nodes/{node}"},
 	{rpc: gestav1.Cluster_Remove_FullMethodName, permission: authz.Operate, http: "DELETE /v1/cluster/nodes/{node}"},
+	{rpc: gestav1.Cluster_ListNodeDependents_FullMethodName, permission: authz.Operate, http: "GET /v1/cluster/nodes/{node}/dependents"},
 	{rpc: gestav1.Cluster_Drain_FullMethodName, permission: authz.Operate, http: "POST /v1/cluster/nodes/{node}/drain draining=true"},
 	{rpc: gestav1.Cluster_Drain_FullMethodName, permission: authz.Operate, http: "POST /v1/cluster/nodes/{node}/undrain draining=false"},
 	{rpc: gestav1.Cluster_ListShards_FullMethodName, permission: authz.Discover, http: "GET /v1/shards"},
 	{rpc: gestav1.Cluster_AddShard_FullMethodName, permission: authz.Operate, http: "POST /v1/shards", created: true},
 	{rpc: gestav1.Cluster_Transfer_FullMethodName, permission: authz.Operate, http: "POST /v1/shards/{shard}/transfer"},
 	{rpc: gestav1.Cluster_MoveShard_FullMethodName, permission: authz.Operate, http: "POST /v1/shards/{shard}/move"},
+	{rpc: gestav1.Cluster_CancelShardMove_FullMethodName, permission: authz.Operate, http: "POST /v1/shards/{shard}/cancel"},
 	{rpc: gestav1.Cluster_ReplicateShard_FullMethodName, permission: authz.Operate, http: "POST /v1/shards/{shard}/replicate"},
 	{rpc: gestav1.Node_Status_FullMethodName, permission: authz.GetIdentity, http: "GET /v1/status"},
 
@@ -121,5 +123,6 @@ var callSpecs = []callSpec{
 	{rpc: gestav1.Access_UnblockSubject_FullMethodName, permission: authz.Admin, http: "POST /v1/access/unblock"},
 	{rpc: gestav1.Access_ListTokens_FullMethodName, permission: authz.Admin, http: "GET /v1/tokens"},
 	{rpc: gestav1.Access_CreateToken_FullMethodName, permission: authz.Admin, http: "POST /v1/tokens", created: true},
+	{rpc: gestav1.Access_RotateToken_FullMethodName, permission: authz.Admin, http: "POST /v1/tokens/{name}/rotate"},
 	{rpc: gestav1.Access_RevokeToken_FullMethodName, permission: authz.Admin, http: "DELETE /v1/tokens/{name}"},
 }
