@@ -42,7 +42,7 @@ var foundation = map[string]rule{
 	"internal/base/text/usertext":    {layer: layerFoundation},
 	"internal/base/text/userinput":   {layer: layerFoundation, imports: []string{"internal/base/errs"}},
 	"internal/base/text/yamltext":    {layer: layerFoundation, imports: []string{"internal/base/text/usertext"}},
-	"internal/mirror/tabledef":       {layer: layerFoundation},                                          // describes captured tables, for sources and sinks
+	"internal/mirror/tabledef":       {layer: layerFoundation}, // describes captured tables, for sources and sinks
 	"internal/health":                {layer: layerFoundation, imports: []string{"internal/base/clock"}},
 	"internal/base/tlsmux":           {layer: layerFoundation},                                          // serves TLS and plaintext on one address
 	"internal/cluster/peer":          {layer: layerFoundation, imports: []string{"internal/base/errs"}}, // typed requests between nodes
