@@ -150,7 +150,10 @@ type SourceStatus struct {
 	// Warnings that do not stop ingestion.
 	Warnings []string `protobuf:"bytes,17,rep,name=warnings,proto3" json:"warnings,omitempty"`
 	// The tables whose snapshot is pending or running, and those completed since the source last connected.
-	Tables        []*TableSnapshot `protobuf:"bytes,18,rep,name=tables,proto3" json:"tables,omitempty"`
+	Tables []*TableSnapshot `protobuf:"bytes,18,rep,name=tables,proto3" json:"tables,omitempty"`
+	// True if the lag cannot be measured, for example because the source is not connected. `lag_seconds` and `lag_bytes`
+	// are then lower bounds.
+	LagUnknown    bool `protobuf:"varint,19,opt,name=lag_unknown,json=lagUnknown,proto3" json:"lag_unknown,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -309,6 +312,13 @@ func (x *SourceStatus) GetTables() []*TableSnapshot {
 		return x.Tables
 	}
 	return nil
+}
+
+func (x *SourceStatus) GetLagUnknown() bool {
+	if x != nil {
+		return x.LagUnknown
+	}
+	return false
 }
 
 // TableSnapshot is the progress of one table's snapshot.
@@ -663,7 +673,7 @@ const file_gesta_v1_sources_proto_rawDesc = "" +
 	"\x12ListSourcesRequest\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\"G\n" +
 	"\x13ListSourcesResponse\x120\n" +
-	"\asources\x18\x01 \x03(\v2\x16.gesta.v1.SourceStatusR\asources\"\xa1\x04\n" +
+	"\asources\x18\x01 \x03(\v2\x16.gesta.v1.SourceStatusR\asources\"\xc2\x04\n" +
 	"\fSourceStatus\x12\x16\n" +
 	"\x06source\x18\x01 \x01(\tR\x06source\x12\x14\n" +
 	"\x05shard\x18\x02 \x01(\rR\x05shard\x12\x14\n" +
@@ -687,7 +697,9 @@ const file_gesta_v1_sources_proto_rawDesc = "" +
 	"last_error\x18\x0f \x01(\tR\tlastError\x122\n" +
 	"\x06failed\x18\x10 \x01(\v2\x1a.google.protobuf.TimestampR\x06failed\x12\x1a\n" +
 	"\bwarnings\x18\x11 \x03(\tR\bwarnings\x12/\n" +
-	"\x06tables\x18\x12 \x03(\v2\x17.gesta.v1.TableSnapshotR\x06tables\"w\n" +
+	"\x06tables\x18\x12 \x03(\v2\x17.gesta.v1.TableSnapshotR\x06tables\x12\x1f\n" +
+	"\vlag_unknown\x18\x13 \x01(\bR\n" +
+	"lagUnknown\"w\n" +
 	"\rTableSnapshot\x12\x14\n" +
 	"\x05table\x18\x01 \x01(\tR\x05table\x12\x14\n" +
 	"\x05state\x18\x02 \x01(\tR\x05state\x12\x1b\n" +

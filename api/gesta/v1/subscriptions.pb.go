@@ -167,6 +167,8 @@ type SubscriptionLane struct {
 	PolicyHeld bool `protobuf:"varint,20,opt,name=policy_held,json=policyHeld,proto3" json:"policy_held,omitempty"`
 	// The offset of the latest event that this lane processed, or 0 if there is none.
 	NewestHandled uint64 `protobuf:"varint,21,opt,name=newest_handled,json=newestHandled,proto3" json:"newest_handled,omitempty"`
+	// True if the lag could not be determined, for example because no node runs the lane. `lag` is then meaningless.
+	LagUnknown    bool `protobuf:"varint,22,opt,name=lag_unknown,json=lagUnknown,proto3" json:"lag_unknown,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -346,6 +348,13 @@ func (x *SubscriptionLane) GetNewestHandled() uint64 {
 		return x.NewestHandled
 	}
 	return 0
+}
+
+func (x *SubscriptionLane) GetLagUnknown() bool {
+	if x != nil {
+		return x.LagUnknown
+	}
+	return false
 }
 
 // HeldStream is a stream or single event that is blocked after a failure while others continue.
@@ -1540,7 +1549,7 @@ const file_gesta_v1_subscriptions_proto_rawDesc = "" +
 	"\x04lane\x18\x02 \x01(\rH\x00R\x04lane\x88\x01\x01B\a\n" +
 	"\x05_lane\"M\n" +
 	"\x19ListSubscriptionsResponse\x120\n" +
-	"\x05lanes\x18\x01 \x03(\v2\x1a.gesta.v1.SubscriptionLaneR\x05lanes\"\x96\x05\n" +
+	"\x05lanes\x18\x01 \x03(\v2\x1a.gesta.v1.SubscriptionLaneR\x05lanes\"\xb7\x05\n" +
 	"\x10SubscriptionLane\x12\"\n" +
 	"\fsubscription\x18\x01 \x01(\tR\fsubscription\x12\x14\n" +
 	"\x05shard\x18\x02 \x01(\rR\x05shard\x12\x12\n" +
@@ -1567,7 +1576,9 @@ const file_gesta_v1_subscriptions_proto_rawDesc = "" +
 	"\x0flast_unanswered\x18\x13 \x01(\tR\x0elastUnanswered\x12\x1f\n" +
 	"\vpolicy_held\x18\x14 \x01(\bR\n" +
 	"policyHeld\x12%\n" +
-	"\x0enewest_handled\x18\x15 \x01(\x04R\rnewestHandled\"\x8e\x02\n" +
+	"\x0enewest_handled\x18\x15 \x01(\x04R\rnewestHandled\x12\x1f\n" +
+	"\vlag_unknown\x18\x16 \x01(\bR\n" +
+	"lagUnknown\"\x8e\x02\n" +
 	"\n" +
 	"HeldStream\x12\x14\n" +
 	"\x05topic\x18\x01 \x01(\tR\x05topic\x12\x10\n" +
