@@ -89,6 +89,8 @@ var plan = map[string]rule{
 	"internal/index":  {layer: layerStorage},
 	"internal/filter": {layer: layerStorage}, // evaluates event filters; independent of the log
 
+	"internal/view/sqlite": {layer: layerStorage}, // SQLite connections for views and queries
+
 	// An object store holds a backup. The binary passes the S3 store to the node.
 	"internal/backup/objects":             {layer: layerStorage},
 	"internal/backup/objects/memstore":    {layer: layerStorage, imports: []string{"internal/backup/objects"}},
@@ -389,7 +391,7 @@ var restrictedImports = map[string][]string{
 	"github.com/pelletier/go-toml":    {"internal/compat/committed/document"},
 	"github.com/go-mysql-org":         {"internal/source/mysql"},
 	"github.com/jackc/pgx":            {"internal/subscription/sink/postgres", "internal/mirror/postgres", "internal/source/postgres", "internal/compat/...", "test/cosjournal", "test/apps/shop"},
-	"modernc.org":                     {"internal/subscription/sink/sqlite", "internal/mirror/sqlite", "examples/search"},
+	"modernc.org":                     {"internal/view/sqlite", "internal/subscription/sink/sqlite", "internal/mirror/sqlite", "examples/search"},
 	"github.com/anishathalye":         {"test/sim"},
 	"testing":                         {"internal/gateway/gatewaytest", "internal/backup/objects/objectstest", "client/entitytest", "gestatest", "test/servers", "test/testkit", "test/testbin", "internal/connector/kafka/kafkatest", "internal/connector/kafka/confluent/registrytest", "internal/subscription/sink/sqlsink/sqlsinktest", "internal/mirror/mirrortest"},
 	"pgregory.net/rapid":              {},
