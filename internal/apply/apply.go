@@ -120,6 +120,7 @@ func (s *Server) applyOnce(
 		return nil, 0, err
 	}
 	s.noteTopics(all, effects, resp)
+	s.noteViews(all, effects, resp)
 	noteEmptyScopes(all, resp)
 	s.noteKafkaLoops(effects, resp)
 	if err := s.checkAccessRules(ctx, effects, resp, opts); err != nil {

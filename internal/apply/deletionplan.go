@@ -24,6 +24,7 @@ var deletionNotes = map[string][]string{
 	resource.KindAccess: {"The rule's subjects lose the permissions that no other rule grants them."},
 	resource.KindIssuer: {"Tokens from the issuer are no longer accepted."},
 	resource.KindBackup: {"New events are no longer backed up. The repository's contents remain."},
+	resource.KindView:   {"Every node deletes the view's table, and queries that read it fail. The events remain."},
 }
 
 // PlanResourceDeletion runs the checks of DeleteResource and describes the consequences, without changing anything. It

@@ -81,6 +81,8 @@ type Options struct {
 	EstimateRemoval func(ctx context.Context, topic string, k *resource.RetentionPolicy) (Removal, error)
 	// WaitApplied waits briefly until subscriptions and sources run the current resource version. It may be nil.
 	WaitApplied func(ctx context.Context)
+	// MaintainsViews is set if this node maintains views.
+	MaintainsViews bool
 	// Self is this node's name in Nodes.
 	Self   string
 	Nodes  Nodes

@@ -30,11 +30,15 @@ func (s *Server) noteTopics(all []*resource.Declaration, effects []resource.Effe
 		for _, name := range spec.Patterns() {
 			expected := func(in *resource.Source) bool { return in.HasPatterns() && in.MayWrite(name) }
 			if !strings.Contains(name, "*") && !known[name] && !slices.ContainsFunc(sources, expected) {
-				resp[i].Notes = append(resp[i].Notes, "topic "+name+" does not exist yet"+
-					suggest.DidYouMean(name, slices.Sorted(maps.Keys(known))))
+				resp[i].Notes = append(resp[i].Notes, missingTopicNote(name, known))
 			}
 		}
 	}
+}
+
+// missingTopicNote returns the note for a topic that is not among the known ones.
+func missingTopicNote(name string, known map[string]bool) string {
+	return "topic " + name + " does not exist yet" + suggest.DidYouMean(name, slices.Sorted(maps.Keys(known)))
 }
 
 // tableSourcesAfter returns the sources that will capture tables after the resources are applied.

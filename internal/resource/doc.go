@@ -1,5 +1,6 @@
 // Package resource defines the declarative resources (topics, subscriptions, sources, schemas, access rules,
-// issuers and backups) and parses them. Start with Read in read.go for parsing, and state.go for the stored form.
+// issuers, backups and views) and parses them. Start with Read in read.go for parsing, and state.go for the stored
+// form.
 //
 // # Terms
 //

@@ -67,7 +67,7 @@ func shapeOf(t reflect.Type) *shape {
 		return &shape{scalar: document}
 	case reflect.TypeFor[Text]():
 		return &shape{scalar: text, object: fieldsOf(reflect.TypeFor[secret]())}
-	case reflect.TypeFor[Column]():
+	case reflect.TypeFor[Column](), reflect.TypeFor[ViewColumn]():
 		return &shape{scalar: expression, object: fieldsOf(t)}
 	case reflect.TypeFor[RetentionPolicy]():
 		return &shape{scalar: text, enum: []string{KeepNewest}, object: fieldsOf(t)}

@@ -2,6 +2,7 @@ package resource
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -242,8 +243,12 @@ func (r *reader) accept(d *Declaration) {
 }
 
 // CheckName returns an error if name is not a valid resource name. The rules are those for topic names. Subscription
-// names may also contain capital letters, so that migrated read sides keep their names.
+// names may also contain capital letters, so that migrated read sides keep their names. A view cannot have the name
+// of a built-in table.
 func CheckName(kind, name string) error {
+	if kind == KindView {
+		return cmp.Or(event.CheckTopic(name), checkViewName(name))
+	}
 	if kind == KindSubscription {
 		name = strings.Map(func(r rune) rune {
 			if r >= 'A' && r <= 'Z' {
@@ -265,7 +270,7 @@ type kind struct {
 var kinds = []kind{
 	{KindTopic, reflect.TypeFor[Topic]()}, {KindSubscription, reflect.TypeFor[Subscription]()}, {KindSource, reflect.TypeFor[Source]()},
 	{KindAccess, reflect.TypeFor[Access]()}, {KindIssuer, reflect.TypeFor[Issuer]()}, {KindSchema, reflect.TypeFor[EventSchema]()},
-	{KindBackup, reflect.TypeFor[Backup]()},
+	{KindBackup, reflect.TypeFor[Backup]()}, {KindView, reflect.TypeFor[View]()},
 }
 
 // The resource kinds.
@@ -277,6 +282,7 @@ const (
 	KindIssuer       = "issuer"
 	KindSchema       = "schema"
 	KindBackup       = "backup"
+	KindView         = "view"
 )
 
 // indexOf returns the index of the named kind in kinds, or -1.

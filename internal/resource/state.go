@@ -34,7 +34,7 @@ type Resource struct {
 	// RetryForever suspends a subscription's OnError policy, so that failures are retried indefinitely.
 	RetryForever bool `json:"patient,omitempty"`
 	// Timeline is a random string that is set when an operator starts a new timeline of a backup. The timeline's ID
-	// derives from it and from the cluster ID.
+	// derives from it and from the cluster ID. For a view, it is set when an operator requests a rebuild.
 	Timeline string `json:"timeline,omitempty"`
 	// Retention records when a topic's retention policy takes effect.
 	Retention *RetentionState `json:"keeping,omitempty"`

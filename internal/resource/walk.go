@@ -27,6 +27,9 @@ func walkValue(v reflect.Value, path string, visit func(string, any)) {
 			walkValue(reflect.ValueOf(value.Value), path, visit)
 			return
 		}
+	case ViewColumn:
+		walkValue(reflect.ValueOf(Column(value)), path, visit)
+		return
 	case Columns:
 		walkValue(reflect.ValueOf(value.Members), path, visit)
 		walkValue(reflect.ValueOf(value.Each), path, visit)

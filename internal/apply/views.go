@@ -1,0 +1,67 @@
+package apply
+
+import (
+	"errors"
+	"fmt"
+
+	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
+	"github.com/gesta-db/gesta/internal/filter"
+	"github.com/gesta-db/gesta/internal/resource"
+)
+
+// checkView compiles the expression in a field of a view.
+func (c *expressions) checkView(field, text string, v *resource.View) error {
+	perItem := v.Split != "" && field != "split" && field != "where"
+	language := c.valuesOf(variables{state: v.WithState, item: perItem})
+	compile := language.Value
+	if field == "where" || field == "delete" {
+		compile = language.Condition
+	}
+	x, err := compile(text, field)
+	if err != nil {
+		if _, other := c.valuesOf(variables{state: true, item: perItem}).Value(text, field); other == nil && !v.WithState && field != "where" {
+			if _, plain := language.Value(text, field); plain != nil {
+				return errors.New("state is available only in a view that has with_state: true")
+			}
+		}
+		return err
+	}
+	for _, name := range []string{"data", "type"} {
+		if v.WithState && x.Reads(name) {
+			return fmt.Errorf("a view with with_state depends on the state alone, so it cannot use the event's %s; "+
+				"use a field of state, or remove with_state", name)
+		}
+	}
+	if kind, _ := x.Kind(); field == "split" && kind != filter.None && kind != filter.JSON {
+		return errors.New("it must return a list, for example data.items")
+	}
+	if field == "delete" && perItem && x.Reads("item") && x.Reads("type") {
+		return errors.New("it uses both the item and the event's type, so it would miss events without a list; " +
+			"test only the type here, and omit items in split, as in data.items.filter(i, i.quantity > 0)")
+	}
+	return nil
+}
+
+// noteViews adds advice to the effect of each changed view.
+func (s *Server) noteViews(all []*resource.Declaration, effects []resource.Effect, resp []*gestav1.ResourceEffect) {
+	var known map[string]bool
+	for i, d := range all {
+		v, is := d.Body.(*resource.View)
+		if !is || effects[i].Action == resource.Unchanged {
+			continue
+		}
+		if known == nil {
+			known = s.topicsWith(all)
+		}
+		if !known[v.Topic] {
+			resp[i].Notes = append(resp[i].Notes, missingTopicNote(v.Topic, known))
+		}
+		if v.WithState {
+			resp[i].Notes = append(resp[i].Notes, "a snapshot after every event is recommended for entity kind "+v.Topic+
+				"; without one, every node asks a handler for each new state")
+		}
+		if !s.MaintainsViews {
+			resp[i].Notes = append(resp[i].Notes, "warning: node "+s.Self+" does not maintain views; set Options.Views in the program that embeds it")
+		}
+	}
+}
