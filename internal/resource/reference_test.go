@@ -72,6 +72,15 @@ audiences: [gesta]`,
 to:
   s3: {bucket: acme-backups, prefix: gesta, credentials: {secret: s3}}
 encryption: {key: {secret: backup-key}}`,
+	"view": `name: loans
+topic: loan
+with_state: true
+columns:
+  title: state.title
+  due: {value: state.due, type: timestamp}
+delete: state.returned
+indexes: [[due]]
+search: [title]`,
 }
 
 func TestReferencePage(t *testing.T) {
