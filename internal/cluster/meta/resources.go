@@ -328,7 +328,7 @@ type pause struct {
 	Lanes int  `json:"lanes,omitempty"`
 	// RetryForever, if set, changes only Resource.RetryForever.
 	RetryForever *bool `json:"patient,omitempty"`
-	// Timeline, if set, becomes a backup's Resource.Timeline.
+	// Timeline, if set, becomes the Resource.Timeline of a backup or view.
 	Timeline string `json:"timeline,omitempty"`
 }
 
