@@ -36,6 +36,7 @@ const (
 	TokenExpiring       Code = "token_expiring"
 	NoLeader            Code = "no_leader"
 	QuorumAtRisk        Code = "quorum_at_risk"
+	UnderReplicated     Code = "under_replicated"
 	ReplicaLagging      Code = "replica_lagging"
 	ReplicaStalled      Code = "replica_stalled"
 	ReplicaStopped      Code = "replica_stopped"
@@ -93,9 +94,10 @@ var catalog = map[Code]Definition{
 	DiskLow:             {"node", Warning, "enlarge the volume or free space on it"},
 	DiskFull:            {"node", Error, "enlarge the volume or free space on it; never delete files in the data directory"},
 	CertificateExpiring: {"certificate", Warning, "replace the certificate's files; the node reloads them"},
-	TokenExpiring:       {"token", Warning, "run gesta tokens rotate SUBJECT, or revoke the token if it is unused"},
+	TokenExpiring:       {"token", Warning, "replace the token with gesta tokens rotate, or revoke it if it is unused"},
 	NoLeader:            {"shard", Error, "bring a majority of the shard's voters back; see gesta cluster status"},
 	QuorumAtRisk:        {"shard", Warning, "bring the missing voters back before you stop another node; see gesta cluster status"},
+	UnderReplicated:     {"shard", Warning, "add or start a node, or lower the factor with gesta shards replicate"},
 	ReplicaLagging:      {"replica", Warning, "check the node's disk and network"},
 	ReplicaStalled:      {"replica", Error, "check the node's disk, its network and its log"},
 	ReplicaStopped:      {"replica", Error, "correct the cause, then restart the node"},
@@ -119,7 +121,7 @@ var catalog = map[Code]Definition{
 	TimersStalled:            {"shard", Error, "correct the cause; overdue timers then fire"},
 	TimersPaused:             {"cluster", Warning, "run gesta timers resume"},
 	HandlerFailing:           {"entity", Error, "see the handler's log, and correct it or roll it back"},
-	SchemaViolated:           {"topic", Warning, "correct the producer or the schema"},
+	SchemaViolated:           {"schema", Warning, "correct the producer or the schema; see gesta schemas list"},
 	RetentionStalled:         {"shard", Warning, "correct the cause; retention resumes automatically"},
 	ErasureStalled:           {"topic", Error, "correct the cause; the erasure resumes automatically"},
 

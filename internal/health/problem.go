@@ -34,15 +34,11 @@ type Problem struct {
 	Subject string `json:"subject"`
 	// Since is when the condition began. It defaults to the time at which the registry first saw it.
 	Since time.Time `json:"since"`
-	// Cause states what failed, with the values, in the style of an error message. It must not contain secrets.
+	// Cause states what failed, with the values, in the style of an error message. It must not contain secrets. Text
+	// that may quote keys or event data must be marked with package sensitive.
 	Cause string `json:"cause"`
 	// Remedy states what to do. It defaults to that of the code.
 	Remedy string `json:"remedy"`
-
-	// Detail continues Cause with text that may quote stream keys or event data, such as a sink's error. It is shown
-	// only to callers that may read all of Topics, or every topic if Topics is empty.
-	Detail string   `json:"detail,omitempty"`
-	Topics []string `json:"topics,omitempty"`
 
 	// Transient marks a condition that is normal for a short time, such as a retry or an election. The registry
 	// reports it only once it has lasted for the stall threshold.

@@ -86,8 +86,7 @@ func (p *Progress) Stalled() (since time.Time, cause string, stalled bool) {
 	return since, cause, stalled
 }
 
-// Problems returns one problem with the given code and subject if the worker is stalled, and otherwise none. If the
-// worker's errors can quote event data, use Stalled and put the cause in [Problem.Detail].
+// Problems returns one problem with the given code and subject if the worker is stalled, and otherwise none.
 func (p *Progress) Problems(code Code, subject string) []Problem {
 	since, cause, stalled := p.Stalled()
 	if !stalled {

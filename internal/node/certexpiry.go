@@ -6,11 +6,13 @@ import (
 	"fmt"
 	"log/slog"
 	"time"
+
+	"github.com/gesta-db/gesta/internal/health"
 )
 
 const (
-	// expiryWarningPeriod is how long before a certificate expires the warnings start. It leaves time to request a new
-	// certificate from another team.
+	// expiryWarningPeriod is how long before a certificate or token expires the warnings start. It leaves time to request
+	// a new one from another team.
 	expiryWarningPeriod = 30 * 24 * time.Hour
 	// expiryWarningInterval is how often the warning is logged.
 	expiryWarningInterval = 24 * time.Hour
@@ -37,46 +39,53 @@ func (cs *certificates) presented() [2]nodeCertificate {
 	return all
 }
 
-// expiryWarnings returns a warning for each certificate that has expired or expires soon.
-func (cs *certificates) expiryWarnings() (notes []string) {
+// expiryWarningStart returns when the warnings about a credential start. The warning period is at most a quarter of the
+// lifetime, because short-lived credentials are renewed automatically.
+func expiryWarningStart(issued, expires time.Time) time.Time {
+	return expires.Add(-min(expiryWarningPeriod, expires.Sub(issued)/4))
+}
+
+// expiryProblems returns a problem for each certificate that has expired or expires soon. That includes the CA that
+// signed the peer certificate, whose expiry invalidates every certificate that it signed.
+func (cs *certificates) expiryProblems(node string) (problems []health.Problem) {
+	if cs == nil {
+		return nil
+	}
+	now := cs.clock.Now()
+	add := func(c *x509.Certificate, use, cause, remedy string) {
+		p := health.Problem{Code: health.CertificateExpiring, Subject: node + "/" + use, Since: expiryWarningStart(c.NotBefore, c.NotAfter), Cause: cause, Remedy: remedy}
+		if !now.Before(c.NotAfter) {
+			p.Severity = health.Error
+		}
+		if !now.Before(p.Since) {
+			problems = append(problems, p)
+		}
+	}
 	all := cs.presented()
 	for i, c := range all {
 		if c.leaf == nil || i == 1 && c.setting == all[0].setting && all[0].leaf != nil {
 			continue
 		}
 		end := c.leaf.NotAfter.UTC().Format(time.RFC3339)
-		switch ended, expiresSoon := cs.expiryState(c.leaf); {
-		case ended:
-			notes = append(notes, fmt.Sprintf("the certificate in %s expired at %s and %s reject it; replace the file (no restart is needed)", c.setting, end, c.audience))
-		case expiresSoon:
-			notes = append(notes, fmt.Sprintf("the certificate in %s expires at %s; replace the file (no restart is needed)", c.setting, end))
+		cause := fmt.Sprintf("the certificate in %s expires at %s", c.setting, end)
+		if !now.Before(c.leaf.NotAfter) {
+			cause = fmt.Sprintf("the certificate in %s expired at %s and %s reject it", c.setting, end, c.audience)
 		}
+		add(c.leaf, c.audience, cause, "replace the file (no restart is needed)")
 	}
-	return append(notes, cs.caExpiryWarning(all[1].setting)...)
+	if signer := cs.current().signer; signer != nil {
+		add(signer, "ca", fmt.Sprintf("the CA in tls.peer_ca that signed %s expires at %s, after which nodes reject every certificate that it signed", all[1].setting, signer.NotAfter.UTC().Format(time.RFC3339)),
+			"add a new CA to the file on every node, then install certificates signed by the new CA")
+	}
+	return problems
 }
 
-// expiryState reports whether c has expired or expires soon. The warning period is at most a quarter of the lifetime,
-// because short-lived certificates are renewed automatically.
-func (cs *certificates) expiryState(c *x509.Certificate) (ended, expiresSoon bool) {
-	left := c.NotAfter.Sub(cs.clock.Now())
-	return left <= 0, left <= min(expiryWarningPeriod, c.NotAfter.Sub(c.NotBefore)/4)
-}
-
-// caExpiryWarning returns a warning if the CA that signed the peer certificate has expired or expires soon. Its expiry
-// invalidates every certificate that it signed.
-func (cs *certificates) caExpiryWarning(setting string) []string {
-	if cs == nil {
-		return nil
+// expiryWarnings returns the expiry problems as sentences, for the log and the node's health report.
+func (cs *certificates) expiryWarnings() (notes []string) {
+	for _, p := range cs.expiryProblems("") {
+		notes = append(notes, p.Cause+"; "+p.Remedy)
 	}
-	signer := cs.current().signer
-	if signer == nil {
-		return nil
-	}
-	if ended, expiresSoon := cs.expiryState(signer); ended || expiresSoon {
-		return []string{fmt.Sprintf("the CA in tls.peer_ca that signed %s expires at %s, after which nodes reject every certificate that it signed; "+
-			"add a new CA to the file on every node, then install certificates signed by the new CA", setting, signer.NotAfter.UTC().Format(time.RFC3339))}
-	}
-	return nil
+	return notes
 }
 
 // signerOf returns the CA in the given PEM data that signed leaf. If there are several, it returns the one that expires

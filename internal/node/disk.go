@@ -11,6 +11,7 @@ import (
 	"github.com/gesta-db/gesta/internal/base/limits"
 	"github.com/gesta-db/gesta/internal/base/vfs"
 	"github.com/gesta-db/gesta/internal/gateway"
+	"github.com/gesta-db/gesta/internal/health"
 )
 
 // pollInterval is how often free disk space and readiness are checked. The default of min_free_disk depends on it.
@@ -52,7 +53,7 @@ type diskMonitor struct {
 	low     func(*errs.Error) // transfers leadership and rejects the remaining appends; if nil, the gateway rejects them
 	log     *slog.Logger
 	last    atomic.Pointer[gateway.Disk]
-	below   bool
+	below   atomic.Bool
 	failed  bool
 }
 
@@ -74,8 +75,8 @@ func (m *diskMonitor) poll() {
 	switch {
 	case free < m.minFree:
 		m.rejectAppends(free)
-	case m.below && free >= m.minFree+m.minFree/16:
-		m.below = false
+	case m.below.Load() && free >= m.minFree+m.minFree/16:
+		m.below.Store(false)
 		m.setLowSpace(nil)
 		m.log.Info("free disk space recovered; accepting appends again", "free", approxSizeText(free))
 	}
@@ -83,10 +84,9 @@ func (m *diskMonitor) poll() {
 
 func (m *diskMonitor) rejectAppends(free uint64) {
 	m.setLowSpace(errs.New(errs.NoSpace, "only %d MiB is free on the volume of %s, less than min_free_disk (%d MiB); free up disk space and appends resume automatically", free>>20, m.dir, m.minFree>>20).With("dir", m.dir))
-	if !m.below {
+	if !m.below.Swap(true) {
 		m.log.Error("disk is nearly full; rejecting appends until space is freed", "free", approxSizeText(free), "floor", sizeText(int64(m.minFree)))
 	}
-	m.below = true
 }
 
 func (m *diskMonitor) setLowSpace(reason *errs.Error) {
@@ -102,4 +102,18 @@ func (m *diskMonitor) disk() gateway.Disk {
 		return *d
 	}
 	return gateway.Disk{Floor: m.minFree}
+}
+
+// problems reports a disk that is below min_free_disk, or within twice that.
+func (m *diskMonitor) problems(node string) []health.Problem {
+	d := m.last.Load()
+	if d == nil || d.Free >= 2*m.minFree {
+		return nil
+	}
+	code := health.DiskLow
+	if m.below.Load() {
+		code = health.DiskFull
+	}
+	return []health.Problem{{Code: code, Subject: node, Cause: fmt.Sprintf("only %s is free on the volume of %s; the node stops leading and accepting appends below min_free_disk (%s)",
+		approxSizeText(d.Free), m.dir, sizeText(int64(m.minFree)))}}
 }
