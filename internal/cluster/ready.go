@@ -23,6 +23,7 @@ type readiness struct {
 	health   *healthTracker
 	replicas *replicaSet
 	groups   *groupTracker
+	stalls   *stallTracker
 
 	mu      sync.RWMutex
 	startup startupProgress
@@ -108,7 +109,7 @@ func (rd *readiness) Ready() (bool, []string) {
 	case rd.isIsolated():
 		reason = append(reason, rd.isolationReason(m.MemberCount()))
 	default:
-		reason = append(rd.catchUpReasons(), rd.stoppedReplicaReasons()...)
+		reason = slices.Concat(rd.catchUpReasons(), rd.stoppedReplicaReasons(), rd.stalls.unreadableReasons())
 		// The next node to restart would dial the old address.
 		if o, known := m.Member(rd.roster.self); known && o.Peer != rd.o.Self.Peer {
 			reason = append(reason, "new peer address "+rd.o.Self.Peer+" is not registered with the leader yet")

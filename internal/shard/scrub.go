@@ -64,8 +64,18 @@ type scrubTarget interface {
 type Scrubber struct {
 	o        ScrubOptions
 	s        scrubTarget
-	suspect  chan uint64 // segments to verify immediately, by first entry index
-	repairMu sync.Mutex  // allows one repair at a time
+	suspect  chan suspect // segments to verify immediately
+	repairMu sync.Mutex   // allows one repair at a time
+
+	mu       sync.Mutex
+	corrupt  map[uint64]error // unrepaired corruption, by the segment's first entry index
+	diverged error            // a difference that the last comparison with other replicas found
+}
+
+// suspect is a segment in which a read found corruption.
+type suspect struct {
+	first uint64 // its first entry index
+	err   error
 }
 
 // maxSuspects limits the queue of suspected segments. A dropped one is found again by the next read or scan.
@@ -73,7 +83,31 @@ const maxSuspects = 16
 
 // NewScrubber returns a scrubber that is valid while the shard is open.
 func NewScrubber(o ScrubOptions, s scrubTarget) *Scrubber {
-	return &Scrubber{o: o, s: s, suspect: make(chan uint64, maxSuspects)}
+	return &Scrubber{o: o, s: s, suspect: make(chan suspect, maxSuspects), corrupt: map[uint64]error{}}
+}
+
+// Corruption returns the first known corruption that has not been repaired, or nil if there is none.
+func (b *Scrubber) Corruption() error {
+	b.mu.Lock()
+	corrupt, diverged := maps.Clone(b.corrupt), b.diverged
+	b.mu.Unlock()
+	if len(corrupt) > 0 {
+		for _, s := range b.s.Segments() { // a corrupt segment may have been trimmed
+			if err := corrupt[s.First]; err != nil {
+				return err
+			}
+		}
+	}
+	return diverged
+}
+
+// record records that a segment is corrupt or, if err is nil, that it is intact.
+func (b *Scrubber) record(first uint64, err error) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if b.corrupt[first] = err; err == nil {
+		delete(b.corrupt, first)
+	}
 }
 
 // Run scrubs until ctx is done.
@@ -97,7 +131,7 @@ func (b *Scrubber) Suspect(err error) {
 		return
 	}
 	select {
-	case b.suspect <- first:
+	case b.suspect <- suspect{first, err}:
 	default:
 	}
 }
@@ -117,10 +151,14 @@ func (b *Scrubber) checkSuspects(ctx context.Context) {
 		select {
 		case <-ctx.Done():
 			return
-		case first := <-b.suspect:
+		case found := <-b.suspect:
 			for _, s := range b.s.Segments() {
-				if s.First == first && s.Sealed {
+				switch {
+				case s.First != found.first:
+				case s.Sealed:
 					b.verify(ctx, s, nil)
+				default: // it can be repaired only once it is sealed
+					b.record(s.First, found.err)
 				}
 			}
 		}
@@ -157,7 +195,11 @@ func (b *Scrubber) isNeeded(s seglog.Segment) bool {
 func (b *Scrubber) verify(ctx context.Context, s seglog.Segment, limiter RateLimiter) {
 	o := seglog.Options{FS: b.o.FS, Dir: b.o.Dir, Shard: uint64(b.o.Number)}
 	_, err := seglog.VerifySealed(o, s.First, s.Name, func(n int) error { return limiter.wait(ctx, n) })
-	if err == nil || ctx.Err() != nil || !b.isNeeded(s) {
+	if ctx.Err() != nil {
+		return
+	}
+	if err == nil || !b.isNeeded(s) {
+		b.record(s.First, nil)
 		return
 	}
 	if errors.Is(err, fs.ErrNotExist) {
@@ -171,11 +213,14 @@ func (b *Scrubber) verify(ctx context.Context, s seglog.Segment, limiter RateLim
 	b.o.Logger.Error("sealed segment is corrupt", "segment", s.Name, "error", err)
 	if failed := b.repair(ctx, s); failed != nil {
 		if ctx.Err() == nil {
-			b.reportCorruption(errs.New(errs.Corrupt, "%s is corrupt and could not be repaired: %v (%w)", filepath.Join(b.o.Dir, s.Name), failed, err).
-				With("file", errs.As(err).Details["file"]).With("offset", errs.As(err).Details["offset"]))
+			unrepaired := errs.New(errs.Corrupt, "%s is corrupt and could not be repaired: %v (%w)", filepath.Join(b.o.Dir, s.Name), failed, err).
+				With("file", errs.As(err).Details["file"]).With("offset", errs.As(err).Details["offset"])
+			b.record(s.First, unrepaired)
+			b.reportCorruption(unrepaired)
 		}
 		return
 	}
+	b.record(s.First, nil)
 	b.o.Logger.Info("repaired segment from another replica", "segment", s.Name)
 	if b.o.Repaired != nil {
 		b.o.Repaired(s.First)
@@ -266,6 +311,7 @@ func removedOnPeer(remote []SealedSegment, p SealedSegment, sealed uint64) bool 
 // compare reports segments that differ between replicas although all their checksums are valid. There is no way to
 // determine automatically which copy is wrong.
 func (b *Scrubber) compare(remote map[uint64][]SealedSegment) {
+	var diverged error
 	local := map[uint64]SealedSegment{}
 	for _, s := range b.s.Segments() {
 		if s.Sealed {
@@ -279,8 +325,12 @@ func (b *Scrubber) compare(remote map[uint64][]SealedSegment) {
 				continue
 			}
 			name := seglog.Name(p.First)
-			b.reportCorruption(errs.New(errs.Corrupt, "%s of shard %d differs from the copy on replica %d although both checksums are valid; preserve both directories and report this", name, b.o.Number, id).
-				With("file", filepath.Join(b.o.Dir, name)).With("offset", "0"))
+			diverged = errs.New(errs.Corrupt, "%s of shard %d differs from the copy on replica %d although both checksums are valid; preserve both directories and report this", name, b.o.Number, id).
+				With("file", filepath.Join(b.o.Dir, name)).With("offset", "0")
+			b.reportCorruption(diverged)
 		}
 	}
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.diverged = diverged
 }
