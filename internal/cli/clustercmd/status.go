@@ -15,6 +15,7 @@ import (
 type StatusCmd struct {
 	command.Remote     `embed:""`
 	command.OutputFlag `embed:""`
+	Check              bool `name:"check" help:"Exit with code 5 if the cluster has a problem, including a warning. If the problems cannot be listed, exit with the code of that error."`
 }
 
 // Run executes the command.
@@ -31,15 +32,30 @@ func (c *StatusCmd) Run(a *command.App) error {
 	if s.Version != a.Version {
 		a.Note("server version %s differs from client version %s", s.Version, a.Version)
 	}
-	if s.Ready && s.Uptime > 0 {
-		s.Reasons = append(s.Reasons, actionWarnings(a, server)...)
-	}
+	list := listProblems(a, server, s)
 	if c.JSON() {
-		return a.PrintJSON(statusJSON{s, shardsJSON(s.Shards)})
+		s.Reasons = append(s.Reasons, list.actionReasons()...)
+		out := statusJSON{Status: s, Shards: shardsJSON(s.Shards), Problems: list.problems}
+		if list.err != nil {
+			_, out.ProblemsError = command.CodeOf(list.err)
+		}
+		err = a.PrintJSON(out)
+	} else {
+		err = c.print(a, s, list)
+	}
+	if err != nil || !c.Check {
+		return err
+	}
+	return list.check()
+}
+
+func (c *StatusCmd) print(a *command.App, s client.Status, list problemList) error {
+	if len(list.problems) > 0 && s.Ready && len(s.Reasons) == 0 {
+		s.Reasons = []string{"the cluster has problems"}
 	}
 	if s.Uptime == 0 { // the caller lacks the observe permission
 		a.Note("more details require the observe permission; see gesta whoami")
-		return a.PrintDetails(c.OutputFlag, "address", s.Addr, "node", s.NodeID, "cluster", s.ClusterID, "version", s.Version, "ready", readinessText(s))
+		return a.PrintDetails(c.OutputFlag, "address", s.Addr, "node", s.NodeID, "cluster", s.ClusterID, "version", s.Version, "ready", readinessText(s), "problems", "unknown")
 	}
 	if err := a.PrintDetails(c.OutputFlag,
 		"address", s.Addr,
@@ -48,6 +64,7 @@ func (c *StatusCmd) Run(a *command.App) error {
 		"version", s.Version,
 		"up", s.Uptime.Truncate(time.Second).String(),
 		"ready", readinessText(s),
+		"problems", list.summary(),
 		"topics", display.Thousands(uint64(s.Topics)),
 		"disk free", display.BytesText(s.DiskFreeBytes)+", appends are rejected below "+display.BytesText(s.DiskFloorBytes)); err != nil {
 		return err
@@ -55,13 +72,19 @@ func (c *StatusCmd) Run(a *command.App) error {
 	if _, err := a.Out.Write([]byte{'\n'}); err != nil {
 		return err
 	}
-	return printShards(a, c.OutputFlag, s.Shards)
+	if err := printShards(a, c.OutputFlag, s.Shards); err != nil {
+		return err
+	}
+	return list.print(a)
 }
 
 // statusJSON is the JSON output of gesta status.
 type statusJSON struct {
 	client.Status
 	Shards []shardJSON `json:"shards"`
+	// Problems is null if the problems are unknown, and ProblemsError is then the reason.
+	Problems      []client.Problem `json:"problems"`
+	ProblemsError string           `json:"problems_error,omitempty"`
 }
 
 // shardJSON encodes the history ID in hexadecimal, like the HTTP API, because it is too large for jq and JavaScript

@@ -1,0 +1,86 @@
+package clustercmd
+
+import (
+	"fmt"
+	"strings"
+
+	"github.com/gesta-db/gesta/client"
+	"github.com/gesta-db/gesta/internal/base/errs"
+	"github.com/gesta-db/gesta/internal/cli/command"
+	"github.com/gesta-db/gesta/internal/cli/display"
+)
+
+// problemList is the cluster's problems, or the reason why they are unknown.
+type problemList struct {
+	problems []client.Problem
+	err      error
+}
+
+// listProblems asks for the cluster's problems, unless the node's status shows that the request would be denied.
+func listProblems(a *command.App, server *client.Client, s client.Status) problemList {
+	if s.Uptime == 0 {
+		return problemList{err: errs.New(errs.Forbidden, "listing problems requires the observe permission; see gesta whoami")}
+	}
+	problems, err := server.Problems(a.Ctx)
+	if err == nil {
+		return problemList{problems: problems}
+	}
+	if code, _ := command.CodeOf(err); code == errs.Unsupported {
+		err = errs.New(errs.Unsupported, "server version %s does not report problems; upgrade it", s.Version)
+	}
+	return problemList{err: err}
+}
+
+// summary counts the problems by severity.
+func (l problemList) summary() string {
+	if l.err != nil {
+		_, message := command.CodeOf(l.err)
+		return "unknown: " + message
+	}
+	var parts []string
+	for _, severity := range []string{"error", "warning"} {
+		var n uint64
+		for _, p := range l.problems {
+			if p.Severity == severity {
+				n++
+			}
+		}
+		if n > 0 {
+			parts = append(parts, display.Count(n, severity))
+		}
+	}
+	if len(parts) == 0 {
+		return "none"
+	}
+	return strings.Join(parts, ", ")
+}
+
+// check returns an error unless the cluster is known to have no problem.
+func (l problemList) check() error {
+	if l.err != nil || len(l.problems) == 0 {
+		return l.err
+	}
+	return errs.New(errs.Conflict, "the cluster has %s", display.Count(uint64(len(l.problems)), "problem"))
+}
+
+// actionReasons returns the causes of the problems with actions, which scripts expect among a status's reasons.
+func (l problemList) actionReasons() (reasons []string) {
+	for _, p := range l.problems {
+		if strings.HasPrefix(p.Code, "actions_") {
+			reasons = append(reasons, p.Cause)
+		}
+	}
+	return reasons
+}
+
+// print writes a paragraph for each problem. It uses no table, which would truncate the causes.
+func (l problemList) print(a *command.App) error {
+	for _, p := range l.problems {
+		title := strings.TrimSpace(p.Code + " " + p.Subject)
+		if _, err := fmt.Fprintf(a.Out, "\n%s: %s, since %s\n  cause:  %s\n  remedy: %s\n", display.EscapeForTerminal(p.Severity), display.EscapeForTerminal(title),
+			display.TimeText(p.Since), display.EscapeForTerminal(p.Cause), display.EscapeForTerminal(p.Remedy)); err != nil {
+			return err
+		}
+	}
+	return nil
+}
