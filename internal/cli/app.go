@@ -36,7 +36,7 @@ type commands struct {
 	As      compatcmd.AsCmd       `cmd:"" name:"as" group:"server" help:"Start a server as a drop-in replacement for Chief of State, Goethe, BKES or Committed."`
 	Demo    servecmd.DemoCmd      `cmd:"" name:"demo" group:"server" help:"Run a guided demo on a temporary server with a sample data set."`
 	Dev     servecmd.DevCmd       `cmd:"" name:"dev" group:"server" help:"Run a local multi-node cluster for development and failover testing."`
-	Status  clustercmd.StatusCmd  `cmd:"" name:"status" group:"server" help:"Show the status of a server and its shards."`
+	Status  clustercmd.StatusCmd  `cmd:"" name:"status" group:"server" help:"Show the status of a server and its shards, and the cluster's problems."`
 	Cluster clustercmd.ClusterCmd `cmd:"" name:"cluster" group:"server" help:"Show cluster health, manage nodes, and transfer leadership."`
 	Shards  clustercmd.ShardsCmd  `cmd:"" name:"shards" group:"server" help:"List, add, move and replicate shards."`
 	Backup  backupcmd.BackupCmd   `cmd:"" name:"backup" group:"server" help:"Monitor, verify and restore continuous backups (point-in-time recovery)."`

@@ -43,6 +43,7 @@ type Host struct {
 	members memberManager
 	rescuer rescuer
 	nodeRemover
+	stalls stallTracker
 	readiness
 	admin
 	reconciler reconciler
@@ -102,9 +103,10 @@ func New(o Options) *Host {
 		o: &h.o, roster: &h.roster, health: &h.healthTracker, rpc: &h.peerRPC, replicas: &h.replicaSet,
 		groups: &h.groupTracker, removing: make(chan struct{}, 1),
 	}
+	h.stalls = stallTracker{o: &h.o, health: &h.healthTracker, replicas: &h.replicaSet, groups: &h.groupTracker, leaders: &h.leaderManager}
 	h.readiness = readiness{
 		o: &h.o, life: &h.life, roster: &h.roster, health: &h.healthTracker, replicas: &h.replicaSet,
-		groups: &h.groupTracker, startup: startupProgress{behind: map[uint32]bool{}},
+		groups: &h.groupTracker, stalls: &h.stalls, startup: startupProgress{behind: map[uint32]bool{}},
 	}
 	h.admin = admin{o: &h.o, roster: &h.roster, health: &h.healthTracker, rpc: &h.peerRPC, groups: &h.groupTracker}
 	h.reconciler = reconciler{

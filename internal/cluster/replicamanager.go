@@ -122,7 +122,7 @@ func (rm *replicaManager) startReplica(number uint32, allowRepair bool) error {
 	scrubs := shard.NewScrubber(rm.repairer.scrubOptions(&o), s)
 	scrubber.Store(scrubs)
 	rm.life.running.Go(func() { scrubs.Run(ctx) })
-	rm.replicas.add(number, &hostedShard{s, stop})
+	rm.replicas.add(number, &hostedShard{s, scrubs, stop})
 	return nil
 }
 

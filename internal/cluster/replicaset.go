@@ -29,10 +29,11 @@ type replicaSet struct {
 	lineages map[uint32]*shard.Lineage
 }
 
-// hostedShard is an open replica with the function that stops its scrubber.
+// hostedShard is an open replica with its scrubber, and the function that stops the scrubber.
 type hostedShard struct {
 	*shard.Shard
-	stop context.CancelFunc
+	scrubber *shard.Scrubber
+	stop     context.CancelFunc
 }
 
 // openRetryInterval is the delay before retrying a replica that failed to open. Peers that can repair it, or disk
@@ -64,6 +65,13 @@ func (rs *replicaSet) openReplicas() map[uint32]*shard.Shard {
 		all[number] = s.Shard
 	}
 	return all
+}
+
+// hosted is like openReplicas, but includes the scrubbers.
+func (rs *replicaSet) hosted() map[uint32]*hostedShard {
+	rs.mu.RLock()
+	defer rs.mu.RUnlock()
+	return maps.Clone(rs.shards)
 }
 
 // add makes an open replica available to requests.

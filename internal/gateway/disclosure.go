@@ -53,6 +53,10 @@ func messagesOf(response proto.Message) (all []*string) {
 		}
 	}
 	switch r := response.(type) {
+	case *gestav1.ListProblemsResponse:
+		for _, p := range r.GetProblems() {
+			all = append(all, &p.Cause, &p.Remedy)
+		}
 	case *gestav1.ListSubscriptionsResponse:
 		for _, l := range r.GetLanes() {
 			all = append(all, &l.Reason, &l.LastError, &l.LastUnanswered)

@@ -75,6 +75,11 @@ func (m *metrics) entityMetrics() {
 // entityListener returns a listener that updates the metrics and notifies other nodes when handlers attach or detach.
 func (n *Node) entityListener() *entity.Listener {
 	l := n.metrics.entityListener()
+	countBreaker := l.Breaker
+	l.Breaker = func(kind string, open bool) {
+		countBreaker(kind, open)
+		n.breakers.record(kind, open)
+	}
 	if count := l.Attached; n.engine.peers != nil {
 		l.Attached = func(handlers int) {
 			count(handlers)

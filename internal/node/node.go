@@ -24,6 +24,7 @@ import (
 	"github.com/gesta-db/gesta/internal/entity"
 	"github.com/gesta-db/gesta/internal/gateway"
 	"github.com/gesta-db/gesta/internal/health"
+	"github.com/gesta-db/gesta/internal/health/healthadmin"
 	"github.com/gesta-db/gesta/internal/mirror/verify"
 	"github.com/gesta-db/gesta/internal/retention"
 	grpcserver "github.com/gesta-db/gesta/internal/server/grpc"
@@ -56,6 +57,8 @@ type Node struct {
 	states       gateway.SinkStates
 	disk         *diskMonitor
 	load         loadTracker
+	breakers     openBreakers
+	problems     *healthadmin.Server
 	starting     *readiness
 	push         *otlp.Pusher // nil until started
 
@@ -156,6 +159,7 @@ func (n *Node) open(ctx context.Context, o *options) (err error) {
 	n.openGateway(o)
 	n.serveResources(o.sinks)
 	n.openMetrics()
+	n.serveProblems()
 	if n.engine.peers == nil {
 		if others := n.engine.host.OtherVoters(); len(others) > 0 {
 			return invalidSetting("peer_listen", "is not set, but this node must reach other voters (%s); start it with its previous peer address, or see gesta recover if the other nodes are permanently lost", strings.Join(others, ", "))
@@ -337,6 +341,7 @@ func (n *Node) startBackground() {
 		n.subscriptions.Follow(ctx, func() map[uint32]runner.Log { return remotelog.Shards(n.engine.router, n.engine.schemas.Data) })
 	})
 	n.serving.Go(func() { n.authn.Run(ctx) })
+	n.serving.Go(func() { n.problems.Run(ctx) })
 	n.serving.Go(func() {
 		<-ctx.Done()
 		n.verifier.Close()
@@ -354,7 +359,6 @@ func (n *Node) startBackground() {
 			case at := <-tick.C:
 				n.load.record(sample{at, n.metrics.appendCount.Load(), time.Duration(n.metrics.appendNanos.Load()), cpuTime()})
 				n.disk.poll()
-				n.health.Problems()
 				publishReadiness()
 				n.certificates.logExpiryWarnings(n.log)
 			}

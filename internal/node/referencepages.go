@@ -91,6 +91,7 @@ func metricsPage() string {
 	m.gauges(gaugeSources{})
 	m.clusterGauges(nil, nil)
 	m.expiryGauge(nil)
+	m.problemGauge(nil)
 	m.subscriptionMetrics(nil)
 	m.sinkUsageMetrics(nil)
 	m.actionMetrics()

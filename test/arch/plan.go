@@ -114,6 +114,9 @@ var plan = map[string]rule{
 	// imports.
 	"internal/gateway": {layer: layerServices, imports: []string{"internal/auth/authz", "internal/router", "internal/server/admin", "internal/entity", "internal/event", "internal/filter", "internal/schema"}},
 
+	// healthadmin collects the problems of all members.
+	"internal/health/healthadmin": {layer: layerServices},
+
 	// clusteradmin serves the cluster calls of the admin API.
 	"internal/cluster/clusteradmin": {layer: layerServices, imports: []string{"internal/cluster", "internal/gateway", "internal/cluster/meta", "internal/replica"}},
 

@@ -60,6 +60,7 @@ var callSpecs = []callSpec{
 	{rpc: gestav1.Cluster_CancelShardMove_FullMethodName, permission: authz.Operate, http: "POST /v1/shards/{shard}/cancel"},
 	{rpc: gestav1.Cluster_ReplicateShard_FullMethodName, permission: authz.Operate, http: "POST /v1/shards/{shard}/replicate"},
 	{rpc: gestav1.Node_Status_FullMethodName, permission: authz.GetIdentity, http: "GET /v1/status"},
+	{rpc: gestav1.Problems_ListProblems_FullMethodName, permission: authz.Observe, http: "GET /v1/problems"},
 
 	{rpc: gestav1.Resources_ApplyResources_FullMethodName, permission: authz.Admin, http: "POST /v1/resources?dry_run&expect&force&now", file: true},
 	{rpc: gestav1.Resources_ListResources_FullMethodName, permission: authz.Admin, http: "GET /v1/resources"},
