@@ -25,6 +25,8 @@ type SourceStatus struct {
 	Position   string  `json:"position"`
 	LagBytes   uint64  `json:"lag_bytes"`
 	LagSeconds float64 `json:"lag_seconds"`
+	// LagUnknown is set if the lag cannot be measured, for example because the source is not connected.
+	LagUnknown bool `json:"lag_unknown,omitempty"`
 	// HeldBytes is the amount of log that the upstream system retains for this source.
 	HeldBytes uint64 `json:"held_bytes"`
 	// Counters since the shard's last leader change. Refused counts changes that could not be converted to events.
@@ -66,7 +68,7 @@ func (c *Client) Sources(ctx context.Context, name string) ([]SourceStatus, erro
 		all[i] = SourceStatus{
 			Source: s.GetSource(), Shard: s.GetShard(), State: s.GetState(), Reason: s.GetReason(), Phase: s.GetPhase(),
 			RowsRead: s.GetRowsRead(), RowsTotal: s.GetRowsTotal(), Position: s.GetPosition(), LagBytes: s.GetLagBytes(),
-			LagSeconds: s.GetLagSeconds(), HeldBytes: s.GetHeldBytes(), Commits: s.GetCommits(), Events: s.GetEvents(),
+			LagSeconds: s.GetLagSeconds(), LagUnknown: s.GetLagUnknown(), HeldBytes: s.GetHeldBytes(), Commits: s.GetCommits(), Events: s.GetEvents(),
 			Refused: s.GetRefused(), LastError: s.GetLastError(), Failed: timeOf(s.GetFailed()), Warnings: s.GetWarnings(),
 		}
 		for _, t := range s.GetTables() {

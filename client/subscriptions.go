@@ -24,6 +24,8 @@ type SubscriptionLane struct {
 	// Head is the offset of the shard's newest event, and Lag is the number of unhandled events up to it.
 	Head uint64 `json:"head"`
 	Lag  uint64 `json:"lag"`
+	// LagUnknown is set if Lag could not be determined, for example because no node runs the lane.
+	LagUnknown bool `json:"lag_unknown,omitempty"`
 	// WaitingSince is the recorded time of the oldest waiting event, or zero if there is none.
 	WaitingSince time.Time `json:"waiting_since,omitzero"`
 	// Counters since the last leader change. Unanswered counts events for which the filter expression could not be
@@ -79,7 +81,7 @@ func (c *Client) SubscriptionLanes(ctx context.Context, name string) ([]Subscrip
 func laneOf(l *gestav1.SubscriptionLane) SubscriptionLane {
 	lane := SubscriptionLane{
 		Subscription: l.GetSubscription(), Shard: l.GetShard(), Lane: l.GetLane(), State: l.GetState(), Reason: l.GetReason(),
-		Position: l.GetPosition(), Offset: l.GetOffset(), Head: l.GetHead(), Lag: l.GetLag(), WaitingSince: timeOf(l.GetWaitingSince()),
+		Position: l.GetPosition(), Offset: l.GetOffset(), Head: l.GetHead(), Lag: l.GetLag(), LagUnknown: l.GetLagUnknown(), WaitingSince: timeOf(l.GetWaitingSince()),
 		Delivered: l.GetDelivered(), Failures: l.GetFailures(), Skipped: l.GetSkipped(), Unanswered: l.GetUnanswered(),
 		UnansweredTypes: l.GetUnansweredTypes(), LastUnanswered: l.GetLastUnanswered(), Rate: l.GetRate(), LastError: l.GetLastError(),
 		PolicyHeld: l.GetPolicyHeld(), NewestHandled: l.GetNewestHandled(),

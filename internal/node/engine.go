@@ -149,6 +149,7 @@ func shardOptions(f *datadir.Dir, c *Config, m *metrics, opts *options, number u
 	log := opts.log.With("group", "shard", "shard", number)
 	name := fmt.Sprintf("%04d", number)
 	o := shard.Options{
+		Health: opts.health,
 		Config: shard.Config{
 			Number: number, Cluster: event.OriginalCluster(f.Identity().ClusterID), Replica: f.Identity().Incarnation, Limits: c.Limits,
 			NewHistory: newHistory, Logger: log, Listener: shardListener(log, m),

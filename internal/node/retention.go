@@ -24,10 +24,12 @@ func (n *Node) startRetention(o *options, countActions func(context.Context, act
 		AllowExpiry: func(ctx context.Context) error {
 			return group.RequireFeatureLevel(ctx, meta.FeatureMirrors, "deleting expired events from segments that other topics still use")
 		},
-		Clock: o.clock, Logger: n.log.With("part", "retention"),
+		Clock: o.clock, Logger: n.log.With("part", "retention"), Health: n.health,
 	}
 	o.retention(&opts)
 	here := retention.New(opts)
+	n.health.Register(here.Problems)
+	n.health.Register(retention.PauseCheck(group))
 	n.metrics.retentionMetrics(here)
 	n.engine.router.RegisterWorker(func(ctx context.Context, lead router.LeaderHandle) {
 		if replica := host.Local(lead.Shard); replica != nil {

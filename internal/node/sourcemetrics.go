@@ -14,9 +14,9 @@ var bySource = []string{"source"}
 // sourceDocs lists the source metrics in the order of sourceSum.values, followed by the state gauge.
 var sourceDocs = []metricDoc{
 	{Name: "gesta_source_lag_seconds", Labels: bySource,
-		Help: "Replication lag: the time between the upstream commit of the latest change and its commit in Gesta. While the source is failing, it is the time since the source last made progress."},
+		Help: "Replication lag: the time between the upstream commit of the latest change and its commit in Gesta. While the source is failing, it is the time since the source last made progress. Absent if it is unknown."},
 	{Name: "gesta_source_lag_bytes", Labels: bySource,
-		Help: "Replication lag in bytes of the upstream log."},
+		Help: "Replication lag in bytes of the upstream log. Absent if it is unknown."},
 	{Name: "gesta_source_held_bytes", Labels: bySource,
 		Help: "Bytes of log that the upstream retains for this source. The upstream disk must have room for them."},
 	{Name: "gesta_source_events_total", Kind: "counter", Labels: bySource,
@@ -34,10 +34,16 @@ type sourceSum struct {
 	name   string
 	values [5]float64
 	states map[string]int
+	// lagUnknown is set if the lag of a shard is unknown. The lags in values are then lower bounds.
+	lagUnknown bool
 }
+
+// sourceLagMetrics is the number of leading sourceDocs that measure lag. An unknown lag is never reported as 0.
+const sourceLagMetrics = 2
 
 func (s *sourceSum) add(part *gestav1.SourceStatus) {
 	s.states[part.GetState()]++
+	s.lagUnknown = s.lagUnknown || part.GetLagUnknown()
 	s.values[0] = max(s.values[0], part.GetLagSeconds())
 	for i, v := range []uint64{part.GetLagBytes(), part.GetHeldBytes(), part.GetEvents(), part.GetRefused()} {
 		s.values[i+1] += float64(v)
@@ -67,7 +73,9 @@ func (m *metrics) sourceMetrics(status func(name string) []*gestav1.SourceStatus
 	m.group(sourceDocs, func(emit func(int, float64, ...string)) {
 		for _, s := range sumSources(status("")) {
 			for i, v := range s.values {
-				emit(i, v, s.name)
+				if i >= sourceLagMetrics || !s.lagUnknown || v > 0 {
+					emit(i, v, s.name)
+				}
 			}
 			for _, state := range sourceStates {
 				emit(len(sourceDocs)-1, float64(s.states[state]), s.name, state)

@@ -31,7 +31,7 @@ func (n *Node) newSources(o *options) *source.Sources {
 	maps.Copy(factories, o.sources)
 	factories["events"] = derived.New(derivedInput{n.engine.router, topics})
 	return source.NewSources(source.Options{
-		Resources: group.Resources, Factories: factories, Topics: topics, Limits: &n.config.Limits,
+		Health: n.health, Resources: group.Resources, Factories: factories, Topics: topics, Limits: &n.config.Limits,
 		BackedFactory: o.backedReader, Observer: n.engine.backed.Observer, IsLeader: n.engine.shards.leads, Secrets: o.secrets,
 		BackedUp: func(number uint32) uint64 {
 			s, _ := group.Shard(number)
@@ -44,6 +44,7 @@ func (n *Node) newSources(o *options) *source.Sources {
 
 // startSources registers the source API, and runs the sources on the shards that this node leads.
 func (n *Node) startSources() {
+	n.health.Register(n.sources.HealthCheck())
 	n.metrics.sourceMetrics(n.sources.Status)
 	n.sourceServer = source.NewServer(n.sources, n.engine.host.Meta(), n.engine.callOthers)
 	gestav1.RegisterSourcesServer(n.gateway.Admin(), n.sourceServer)

@@ -15,12 +15,15 @@ const (
 	summaryTimeout = 3 * time.Second
 )
 
+// lagMetrics is the number of leading subscriptionDocs that measure lag. An unknown lag is never reported as 0.
+const lagMetrics = 3
+
 var bySubscription = []string{"subscription"}
 
 // subscriptionDocs lists the subscription metrics in the order of subscriptionValues, followed by the state gauge.
 var subscriptionDocs = []metricDoc{
 	{Name: "gesta_subscription_lag_events", Labels: bySubscription,
-		Help: "Events awaiting delivery (an upper bound for a long backlog), also reported while paused or failing."},
+		Help: "Events awaiting delivery (an upper bound for a long backlog), also reported while paused or failing. Absent if it is unknown."},
 	{Name: "gesta_subscription_lag_seconds", Labels: bySubscription,
 		Help: "Age of the oldest undelivered event, excluding parked and failing streams."},
 	{Name: "gesta_subscription_undelivered_seconds", Labels: bySubscription,
@@ -67,7 +70,9 @@ func (m *metrics) subscriptionMetrics(summaries func(ctx context.Context, limit 
 		now := time.Now()
 		for _, s := range all {
 			for i, v := range subscriptionValues(s, now) {
-				emit(i, v, s.Subscription)
+				if i >= lagMetrics || !s.LagUnknown || v > 0 {
+					emit(i, v, s.Subscription)
+				}
 			}
 			for _, state := range subscriptionStates {
 				emit(len(subscriptionDocs)-1, float64(s.States[state]), s.Subscription, state)

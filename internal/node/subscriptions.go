@@ -2,9 +2,11 @@ package node
 
 import (
 	"context"
+	"slices"
 	"sync"
 
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
+	"github.com/gesta-db/gesta/internal/cluster"
 	"github.com/gesta-db/gesta/internal/event"
 	"github.com/gesta-db/gesta/internal/filter"
 	"github.com/gesta-db/gesta/internal/retention/holders"
@@ -61,7 +63,7 @@ func (n *Node) startSubscriptions(o *options) {
 	actions, openEntitySink := n.entitySinks()
 	n.outbox = actions
 	n.subscriptions = runner.NewSubscriptions(runner.Options{
-		IsLocalNode: n.engine.host.OwnsFiles, IsLeader: n.engine.shards.leads, Secrets: o.secrets,
+		Health: n.health, NodeState: n.nodeState, IsLocalNode: n.engine.host.OwnsFiles, IsLeader: n.engine.shards.leads, Secrets: o.secrets,
 		Resources: n.engine.host.Meta().Resources, Topics: n.engine.host.Meta().SubscribedTopics, Factories: o.sinks, ShardState: n.engine.shards.load, Logger: n.log.With("part", "delivery"),
 		Store: n.engine.host.Meta(), Nodes: otherNodes{n.engine}, Memory: n.config.memoryLimit() / deliveryShare,
 		Compile: func(text string) (runner.Condition, error) { return language().Compile(text) },
@@ -69,6 +71,7 @@ func (n *Node) startSubscriptions(o *options) {
 		WaitOtherWorkers: func(ctx context.Context) { n.sources.WaitApplied(ctx) },
 		State:            n.states.After, Commands: openEntitySink, Cluster: func() string { return event.OriginalCluster(n.dataDir.Identity().ClusterID) },
 	})
+	n.health.Register(n.subscriptions.HealthCheck())
 	n.metrics.subscriptionMetrics(n.subscriptions.Summaries)
 	n.metrics.sinkUsageMetrics(o.sinkUsage)
 	server := subscriptionadmin.NewServer(n.subscriptions, n.engine.host.Meta(), n.engine.callOthers)
@@ -78,4 +81,17 @@ func (n *Node) startSubscriptions(o *options) {
 	server.ServePeers(&n.engine.mux)
 	n.verifier.ServePeers(&n.engine.mux)
 	n.engine.router.RegisterWorker(func(ctx context.Context, lead router.LeaderHandle) { n.subscriptions.Lead(ctx, lead.Shard, lead) })
+}
+
+// nodeState returns the state of the node with the given ID. Every node counts as up until this one knows the members.
+func (n *Node) nodeState(id string) runner.NodeState {
+	nodes := n.engine.host.Nodes()
+	i := slices.IndexFunc(nodes, func(other cluster.Node) bool { return other.Member.Node == id })
+	switch {
+	case i < 0 && n.engine.host.FeatureLevel() > 0:
+		return runner.NodeAbsent
+	case i >= 0 && nodes[i].Unresponsive:
+		return runner.NodeDown
+	}
+	return runner.NodeUp
 }

@@ -50,8 +50,9 @@ func (n *Node) startTimers(o *options) *actionadmin.Server {
 		Control: n.timerControl.Control, Refresh: group.Refresh, Pause: group.PauseTimersForClock,
 		Fired:        func(delay time.Duration) { lateness.Observe(delay.Seconds()) },
 		TopicDeleted: func(topic string, shard uint32) bool { return slices.Contains(group.DroppedTopics()[topic], shard) },
-		MaxClockJump: n.config.Timers.MaxClockJump, Clock: o.clock, Logger: n.log.With("part", "timers"),
+		MaxClockJump: n.config.Timers.MaxClockJump, Clock: o.clock, Logger: n.log.With("part", "timers"), Health: n.health,
 	})
+	n.health.Register(n.timerControl.Problems)
 	n.metrics.timerGauges(n.timers, n.timerControl.Control)
 	n.engine.router.RegisterWorker(func(ctx context.Context, lead router.LeaderHandle) {
 		if replica := n.engine.host.Local(lead.Shard); replica != nil {

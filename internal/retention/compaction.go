@@ -80,7 +80,7 @@ func (c *compactor) round(ctx context.Context) error {
 		if err := c.scan(ctx, &stats[i], policies, waiting); err != nil {
 			return err
 		}
-		if c.selected.Len() >= maxPendingEvents {
+		if c.advance(); c.selected.Len() >= maxPendingEvents {
 			if err := c.remove(ctx, stats); err != nil || c.selected.Len() > 0 {
 				return err
 			}

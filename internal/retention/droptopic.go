@@ -28,6 +28,7 @@ func newDropTopicsJob(w *Worker) func(context.Context) error {
 			if err := w.TopicClosed(ctx, topic, w.Number); err != nil {
 				return err
 			}
+			w.advance()
 		}
 		return nil
 	}

@@ -262,6 +262,7 @@ func (e *eraseJob) remove(ctx context.Context, all []*event.Erasure, erase bool)
 		if err != nil {
 			return err
 		}
+		e.w.advance()
 	}
 	if erase {
 		s.SelectExpiredInFiles(&x) // they may include copies of the erased events

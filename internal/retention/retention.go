@@ -10,6 +10,7 @@ import (
 	"github.com/gesta-db/gesta/internal/action"
 	"github.com/gesta-db/gesta/internal/base/clock"
 	"github.com/gesta-db/gesta/internal/event"
+	"github.com/gesta-db/gesta/internal/health"
 	"github.com/gesta-db/gesta/internal/shard"
 )
 
@@ -49,6 +50,8 @@ type Options struct {
 	CountActions func(ctx context.Context, sender action.Entity) (uint64, error)
 	Clock        clock.Clock
 	Logger       *slog.Logger
+	// Health receives the problems of the jobs. It may be nil.
+	Health *health.Registry
 }
 
 // Retention enforces the retention policies on the shards that this node leads.
@@ -87,6 +90,7 @@ type Worker struct {
 	changed     <-chan struct{} // closed when the policies may have changed
 	nextRoundIn time.Duration
 	tracker     clockTracker
+	running     *job // the job whose round is in progress
 	eraseJob    *eraseJob
 	topics      topicCache
 	wakeCh      chan struct{} // starts a round
@@ -133,12 +137,13 @@ func (r *Retention) RunOnLeader(ctx context.Context, number uint32, log Log, rep
 	all := newJobs(w)
 	defer r.workers.add(w)()
 	defer r.dropStatus(number)
+	defer r.o.Health.Register(func() []health.Problem { return jobProblems(number, all) })()
 	for ctx.Err() == nil {
 		w.Rules, w.changed = r.o.Policies(number)
 		w.nextRoundIn = roundInterval
 		if r.o.Ready() {
 			for _, j := range all {
-				j.round(ctx, w.Logger)
+				j.round(ctx, w)
 			}
 		}
 		next := time.NewTimer(w.nextRoundIn)

@@ -112,9 +112,7 @@ func (r *Retention) BlockedUsage() (bytes int64, used float64) {
 	for _, s := range r.Status() {
 		largest := map[string]int64{} // by topic
 		for _, k := range s.Blockers {
-			if largest[k.Topic] = max(largest[k.Topic], k.Bytes); !k.Until.IsZero() {
-				used = max(used, float64(now.Sub(k.Since))/float64(k.Until.Sub(k.Since)))
-			}
+			largest[k.Topic], used = max(largest[k.Topic], k.Bytes), max(used, k.holdUsed(now))
 		}
 		for _, n := range largest {
 			bytes += n

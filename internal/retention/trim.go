@@ -138,6 +138,7 @@ func (f *trimmer) inspect(ctx context.Context) (*logState, error) {
 		}
 		p.segments = append(p.segments, s)
 		f.settled.observe(&s)
+		f.advance()
 	}
 	f.settled.end()
 	return p, f.measureBytes(ctx, p)

@@ -1,6 +1,7 @@
 package shard
 
 import (
+	"cmp"
 	"context"
 	"maps"
 	"time"
@@ -18,27 +19,30 @@ const (
 	maxHiddenBytes = 64 << 20
 )
 
-// applyRemovals deletes trimmed segments and compacts removed events out of this replica's files.
-func (k *maintainer) applyRemovals() {
+// applyRemovals deletes trimmed segments and compacts removed events out of this replica's files. It logs every
+// failure, and returns one of them.
+func (k *maintainer) applyRemovals() (failure error) {
 	l := k.s.removed.load()
 	if l.Entry > k.deletedBefore && canDeleteTrimmed(k.s.disk.Log, l, k.outOfSpace.Load()) {
-		k.deleteTrimmed(l.Entry)
+		failure = k.deleteTrimmed(l.Entry)
 	}
 	if len(l.hidden) > 0 {
-		k.compact(k.compactionPolicy())
+		failure = cmp.Or(failure, k.compact(k.compactionPolicy()))
 	}
 	if l.at == 0 {
-		return
+		return failure
 	}
 	// Files fetched while this replica was behind may hold further copies of the removed events.
 	if err := dropObsoleteFetches(seglog.Options{FS: k.s.o.FS, Dir: k.s.o.Dir, Shard: uint64(k.s.o.Number)}); err != nil {
 		k.s.o.Logger.Warn("failed to delete unneeded fetched segments; retrying", "error", err)
+		return cmp.Or(failure, err)
 	}
+	return failure
 }
 
 // deleteTrimmed deletes the segment files that precede the entry index before. It then wakes the maintainer, so that
 // work that failed for lack of space is retried at once.
-func (k *maintainer) deleteTrimmed(before uint64) {
+func (k *maintainer) deleteTrimmed(before uint64) error {
 	bytes := int64(0)
 	for _, s := range k.s.disk.Log.Segments() {
 		if s.First < before {
@@ -47,7 +51,7 @@ func (k *maintainer) deleteTrimmed(before uint64) {
 	}
 	if err := deleteTrimmed(k.s.disk.Log, k.s.ix, k.s.o.Dir, before, k.exclusively); err != nil {
 		k.s.o.Logger.Error("failed to delete expired segments; retrying", "error", err)
-		return
+		return err
 	}
 	k.deletedBefore = before
 	if bytes > 0 {
@@ -55,11 +59,12 @@ func (k *maintainer) deleteTrimmed(before uint64) {
 		k.s.o.Logger.Info("deleted expired segments", "first_entry", before, "bytes", bytes)
 	}
 	k.wake()
+	return nil
 }
 
 // compact rewrites the segments that contain removed events and for which shouldCompact returns true. A failure is
-// logged, and that segment is skipped until the next call.
-func (k *maintainer) compact(shouldCompact func(seglog.Segment, *event.RemovalList) bool) {
+// logged, and that segment is skipped until the next call. The last failure is returned.
+func (k *maintainer) compact(shouldCompact func(seglog.Segment, *event.RemovalList) bool) (failure error) {
 	k.compactMu.Lock()
 	defer k.compactMu.Unlock()
 	c, failed := k.newCompactor(), map[uint64]bool{}
@@ -68,18 +73,19 @@ func (k *maintainer) compact(shouldCompact func(seglog.Segment, *event.RemovalLi
 			return !failed[s.First] && shouldCompact(s, list)
 		})
 		if !ok || k.stopped() {
-			return
+			return failure
 		}
 		startedAt := time.Now()
 		result, err := c.run(d)
 		if err != nil {
 			if k.stopped() {
-				return
+				return failure
 			}
-			failed[d.segment.First] = true // continue with the other segments
+			failed[d.segment.First], failure = true, err // continue with the other segments
 			k.s.o.Logger.Error("failed to compact segment; retrying", "segment", d.segment.Name, "error", k.s.reportCorruption(err))
 			continue
 		}
+		k.removals.advance()
 		k.freedBytes.Add(d.segment.Bytes - result.Bytes)
 		k.s.o.Logger.Info("compacted segment", "segment", d.segment.Name, "events", d.list.Offsets.Len(), "bytes", d.segment.Bytes-result.Bytes, "took", time.Since(startedAt).Round(time.Millisecond).String())
 	}
@@ -173,6 +179,7 @@ func (k *maintainer) throttle(bytes int) error {
 		return nil
 	}
 	k.bytesSincePause = 0
+	k.removals.advance()
 	last, busy := k.s.disk.Log.Last(), k.admission.queued.Load() > 0
 	rest := time.Duration(0)
 	if busy || last != k.lastEntry {

@@ -41,6 +41,7 @@ type maintainer struct {
 	compactMu     sync.Mutex
 	deletedBefore uint64       // segments before this one are deleted, with their tables
 	freedBytes    atomic.Int64 // bytes freed by removals since the shard was opened
+	removals      removalHealth
 	// firstConsidered holds, by segment, when its compaction was first delayed for a follower.
 	firstConsidered map[uint64]time.Time
 	hiddenFractions map[uint64]hiddenFraction // by segment
@@ -53,7 +54,7 @@ type maintainer struct {
 // close or when halted is closed.
 func newMaintainer(s *store, a *admission, halted <-chan struct{}) *maintainer {
 	return &maintainer{
-		s: s, admission: a, halted: halted, hiddenFractions: map[uint64]hiddenFraction{},
+		s: s, admission: a, halted: halted, hiddenFractions: map[uint64]hiddenFraction{}, removals: removalHealth{progress: s.o.Health.NewProgress()},
 		wakeCh: make(chan struct{}, 1), stop: make(chan struct{}), merging: make(chan struct{}, 1),
 	}
 }

@@ -18,6 +18,7 @@ const erasePollInterval = 2 * time.Second
 func (k *maintainer) merge() {
 	retry := time.NewTimer(mergeRetryInterval)
 	defer retry.Stop()
+	defer k.s.o.Health.Register(k.removalProblems)()
 	for {
 		k.compactMu.Lock() // tables must not be swapped while they are merged
 		err := mergeAll(k.s.ix, k.stop)
@@ -25,7 +26,9 @@ func (k *maintainer) merge() {
 		if err != nil {
 			k.s.o.Logger.Warn("failed to merge index tables; retrying", "error", err)
 		}
-		k.applyRemovals()
+		k.removals.progress.Working("removing deleted events from the files")
+		err = k.applyRemovals()
+		k.removals.finish(err, k.s.removalBacklog().Oldest)
 		if retry.Reset(mergeRetryInterval); len(k.s.removed.load().erasing) > 0 {
 			retry.Reset(erasePollInterval)
 		}

@@ -16,7 +16,13 @@ type RemovalStatus struct {
 
 // RemovalStatus reports how far this replica's files lag behind the removal records.
 func (s *Shard) RemovalStatus() RemovalStatus {
-	r := RemovalStatus{Freed: s.maint.freedBytes.Load()}
+	r := s.removalBacklog()
+	r.Freed = s.maint.freedBytes.Load()
+	return r
+}
+
+// removalBacklog returns a RemovalStatus without Freed.
+func (s *store) removalBacklog() (r RemovalStatus) {
 	l := s.removed.load()
 	if l.at == 0 || s.acquire() != nil {
 		return r

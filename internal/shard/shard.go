@@ -12,6 +12,7 @@ import (
 	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/base/vfs"
 	"github.com/gesta-db/gesta/internal/event"
+	"github.com/gesta-db/gesta/internal/health"
 	"github.com/gesta-db/gesta/internal/index"
 	"github.com/gesta-db/gesta/internal/replica"
 	"github.com/gesta-db/gesta/internal/seglog"
@@ -61,6 +62,8 @@ type Options struct {
 
 	// tune changes the index's options, for tests.
 	tune func(*index.Options)
+	// Health receives the problems of removing deleted events from the files. It may be nil.
+	Health *health.Registry
 }
 
 // IndexFS is the file system interface that the index uses.

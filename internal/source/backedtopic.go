@@ -22,6 +22,11 @@ func sourceOf(r *resource.Resource) (*resource.Source, *resource.KafkaTopic, err
 	return &resource.Source{Topic: r.Name, From: resource.FromStart}, t.Kafka, nil
 }
 
+// definesSource reports whether a resource is of a kind that may define a source.
+func definesSource(r *resource.Resource) bool {
+	return r.Kind == resource.KindSource || r.Kind == resource.KindTopic
+}
+
 // findSourceResource returns the resource that defines the named source, which is either a source or a Kafka-backed
 // topic.
 func findSourceResource(s Store, name string) (r resource.Resource, declared bool) {
@@ -39,7 +44,7 @@ func findSourceResource(s Store, name string) (r resource.Resource, declared boo
 func sourceResources(s Store) (all []resource.Resource) {
 	declared, _, _ := s.Resources("")
 	for i := range declared {
-		if r := &declared[i]; r.Kind == resource.KindSource || r.Kind == resource.KindTopic {
+		if r := &declared[i]; definesSource(r) {
 			if spec, _, err := sourceOf(r); spec != nil || err != nil {
 				all = append(all, *r)
 			}

@@ -230,6 +230,23 @@ type FeedStatus struct {
 	RetainedBytes uint64
 	// Warnings lists problems that an operator should know about but that do not stop the source.
 	Warnings []string
+	// Notes lists facts that the status shows with the warnings, but that need no action.
+	Notes []string
+	// Backlog reports that the upstream system is known to have changes that the feed has not read.
+	Backlog bool
+	// Err is an error that blocks a part of the feed, which retries by itself. It is nil if there is none.
+	Err error
+	// NextPoll is when the feed next expects a response from the upstream system, even without changes. It is zero if
+	// the feed does not poll.
+	NextPoll time.Time
+}
+
+// pollTimeout is how long the response to a poll may take before the feed's measurements are out of date.
+const pollTimeout = 5 * time.Second
+
+// isOverdue reports whether the upstream system has failed to respond to a poll.
+func (f *FeedStatus) isOverdue() bool {
+	return !f.NextPoll.IsZero() && time.Since(f.NextPoll) > pollTimeout
 }
 
 // TableProgress describes the snapshot of one table.

@@ -40,10 +40,11 @@ type Core struct {
 	logErr     error         // why the log rejects writes, or nil
 
 	feed           feedState
-	mustClose      bool     // the feed must be closed
-	committed      []*Write // committed writes not yet reported to the observer
-	committedBatch uint64   // committedBatch of the feed's latest committed batch
-	confirmed      uint64   // number of the latest batch that was confirmed to the feed
+	openedAt       time.Time // when the latest feed was opened
+	mustClose      bool      // the feed must be closed
+	committed      []*Write  // committed writes not yet reported to the observer
+	committedBatch uint64    // committedBatch of the feed's latest committed batch
+	confirmed      uint64    // number of the latest batch that was confirmed to the feed
 
 	reopenAt        time.Time     // earliest time to reopen the feed
 	upstreamBackoff time.Duration // current backoff for upstream errors
@@ -328,7 +329,7 @@ func (c *Core) Opened(now time.Time, err error) {
 		c.fail(now, err)
 		return
 	}
-	c.feed, c.upstreamErr = feedOpen, nil
+	c.feed, c.upstreamErr, c.openedAt = feedOpen, nil, now
 }
 
 // FeedFailed reports that the feed failed and will return no more batches.

@@ -181,7 +181,7 @@ func (s *Server) addMissing(name string, list *gestav1.ListSourcesResponse) {
 			if slices.Contains(there[r.Name], shard) {
 				continue
 			}
-			missing := &gestav1.SourceStatus{Source: r.Name, Shard: shard, State: Starting, Reason: "status unavailable: the shard has no leader"}
+			missing := &gestav1.SourceStatus{Source: r.Name, Shard: shard, State: Starting, Reason: "status unavailable: the shard has no leader", LagUnknown: true}
 			if r.Paused {
 				missing.State = Paused
 			}

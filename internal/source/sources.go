@@ -16,6 +16,7 @@ import (
 	"github.com/gesta-db/gesta/internal/base/retry"
 	"github.com/gesta-db/gesta/internal/base/supervisor"
 	"github.com/gesta-db/gesta/internal/event"
+	"github.com/gesta-db/gesta/internal/health"
 	"github.com/gesta-db/gesta/internal/mirror/tabledef"
 	"github.com/gesta-db/gesta/internal/resource"
 )
@@ -43,6 +44,8 @@ type Options struct {
 	// Limits are the limits of a commit.
 	Limits *limits.Limits
 	Logger *slog.Logger
+	// Health times the sources' progress; see HealthCheck. It may be nil.
+	Health *health.Registry
 	// Validate is passed on as Environment.Validate.
 	Validate func(topic, typ string, version uint32, contentType string, data []byte) error
 	// Encode is passed on as Environment.Encode.
@@ -81,6 +84,7 @@ type source struct {
 	name, id   string
 	version    uint64 // the resource version of the definition
 	paused     bool
+	autoPaused bool   // see resource.Resource.AutoPaused
 	from       string // see Environment.From
 	scopes     []resource.Scope
 	multiShard bool // the topic may span several shards, with a worker on each
@@ -96,12 +100,14 @@ type source struct {
 }
 
 // sourceRunner is a source on one shard of this node, for one version of its definition and one pause state. Its fields
-// are immutable.
+// are immutable, except for monitor.
 type sourceRunner struct {
 	*supervisor.Task[worker]
 	def   source
 	shard uint32
 	log   Log
+
+	monitor monitor
 }
 
 func (r *sourceRunner) key() sourceKey { return sourceKey{r.def.id, r.shard} }
@@ -175,7 +181,7 @@ func (m *Sources) sources(declared []resource.Resource, by event.SchemaView, sha
 	all := map[sourceKey]source{}
 	for i := range declared {
 		r := &declared[i]
-		if r.Kind != resource.KindSource && r.Kind != resource.KindTopic {
+		if !definesSource(r) {
 			continue
 		}
 		spec, backing, err := sourceOf(r)
@@ -188,7 +194,7 @@ func (m *Sources) sources(declared []resource.Resource, by event.SchemaView, sha
 		}
 		if r.Shard == shard || r.Shard == 0 && slices.Contains(m.opts.Topics.Shards(spec.SingleTopic()), shard) {
 			s := source{
-				name: r.Name, id: r.ID, version: r.Version().Change, paused: r.Paused, from: r.From, scopes: r.Scopes,
+				name: r.Name, id: r.ID, version: r.Version().Change, paused: r.Paused, autoPaused: r.AutoPaused, from: r.From, scopes: r.Scopes,
 				multiShard: r.Shard == 0 && backing == nil, spec: spec, backing: backing,
 			}
 			if spec.Kafka == nil { // Kafka clients read their secrets on every login
@@ -207,7 +213,7 @@ func (m *Sources) sources(declared []resource.Resource, by event.SchemaView, sha
 // newRunner returns a source that has not been started.
 func (m *Sources) newRunner(s source, shard uint32, log Log) *sourceRunner {
 	logger := m.opts.Logger.With("source", s.name, "shard", shard)
-	r := &sourceRunner{def: s, shard: shard, log: log}
+	r := &sourceRunner{def: s, shard: shard, log: log, monitor: monitor{progress: m.opts.Health.NewProgress()}}
 	r.Task = supervisor.NewTask[worker](supervisor.Config{
 		Kind: "source", Logger: logger, Paused: s.paused, Backoff: retry.Backoff{Min: initialUpstreamBackoff, Max: maxUpstreamBackoff},
 		Work: func(ctx context.Context) error { return m.runWorker(ctx, r, logger) },

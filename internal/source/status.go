@@ -26,6 +26,8 @@ const (
 // coreStatus is a copy of the core's state for status reports.
 type coreStatus struct {
 	open                bool
+	openedAt            time.Time
+	writing             bool  // a write has not been committed yet
 	upstreamErr, logErr error // upstream error and log error
 	lastErr             error
 	lastErrAt           time.Time
@@ -35,6 +37,7 @@ type coreStatus struct {
 // status returns a copy of the state that status reports need.
 func (c *Core) status() coreStatus {
 	s := coreStatus{open: c.feed == feedOpen, upstreamErr: c.upstreamErr, logErr: c.logErr, lastErr: c.lastErr, lastErrAt: c.lastErrAt}
+	s.openedAt, s.writing = c.openedAt, len(c.writes) > 0
 	if c.upstreamErr != nil {
 		s.resyncs = len(c.checkpoint.coreState().Resyncs)
 	}
@@ -86,12 +89,14 @@ func (s *coreStatus) remedy(gap *GapError, name string) string {
 	return text
 }
 
-// status returns the worker's current status.
-func (w *worker) status(name string) *gestav1.SourceStatus {
+// sample returns the worker's current state.
+func (w *worker) sample(name string) sample {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	core := w.coreStatus
-	s := &gestav1.SourceStatus{Commits: w.stats.commits, Events: w.stats.events, Refused: w.stats.refused, LagSeconds: w.stats.lag.Seconds()}
+	s := sample{core: core, SourceStatus: &gestav1.SourceStatus{
+		Commits: w.stats.commits, Events: w.stats.events, Refused: w.stats.refused, LagSeconds: w.stats.lag.Seconds(), LagUnknown: true,
+	}}
 	if s.State, s.Reason = core.state(name); core.lastErr != nil {
 		s.LastError, s.Failed = core.lastErr.Error(), timestamppb.New(core.lastErrAt)
 	}
@@ -104,7 +109,7 @@ func (w *worker) status(name string) *gestav1.SourceStatus {
 				s.State, s.Reason, s.LastError = Stopped, panicReason(name, reason), reason.Error()
 				return s
 			}
-			s.Warnings = append(s.Warnings, "appends are blocked: "+reason.Error())
+			s.writeErr, s.Warnings = reason, append(s.Warnings, "appends are blocked: "+reason.Error())
 		}
 	}
 	if w.open == nil {
@@ -116,7 +121,11 @@ func (w *worker) status(name string) *gestav1.SourceStatus {
 	f := w.open.Status()
 	s.Phase, s.RowsRead, s.RowsTotal, s.Position = f.Phase, f.Read, f.Total, f.Position
 	s.Tables = snapshotsOf(f.Tables)
-	s.LagBytes, s.HeldBytes, s.Warnings = f.LagBytes, f.RetainedBytes, append(s.Warnings, f.Warnings...)
+	s.LagBytes, s.HeldBytes, s.Warnings = f.LagBytes, f.RetainedBytes, slices.Concat(s.Warnings, f.Notes, f.Warnings)
+	if f.Err != nil {
+		s.Warnings = append(s.Warnings, f.Err.Error())
+	}
+	s.feed, s.LagUnknown = f, s.State != Running || f.Err != nil || f.isOverdue()
 	if core.upstreamErr == nil && w.stats.newest.Add(-w.stats.lag).Before(f.CaughtUpAt) {
 		s.LagSeconds = 0
 	}
@@ -144,17 +153,17 @@ func snapshotsOf(tables []TableProgress) (all []*gestav1.TableSnapshot) {
 func (m *Sources) Status(name string) []*gestav1.SourceStatus {
 	var all []*gestav1.SourceStatus
 	for _, r := range m.local(name) {
-		all = append(all, r.status())
+		all = append(all, r.sample().SourceStatus)
 	}
 	return all
 }
 
-// status returns the source's status, whether or not it has a worker.
-func (r *sourceRunner) status() *gestav1.SourceStatus {
+// sample returns the source's state, whether or not it has a worker.
+func (r *sourceRunner) sample() sample {
 	w, reason := r.Worker()
-	s := &gestav1.SourceStatus{State: Starting}
+	s := sample{SourceStatus: &gestav1.SourceStatus{State: Starting, LagUnknown: true}}
 	if w != nil {
-		reason = r.Guard(func() error { s = w.status(r.def.name); return nil })
+		reason = r.Guard(func() error { s = w.sample(r.def.name); return nil })
 	}
 	switch {
 	case r.def.paused:
@@ -162,7 +171,7 @@ func (r *sourceRunner) status() *gestav1.SourceStatus {
 	case errs.AsPanic(reason) != nil:
 		s.State, s.Reason, s.LastError = Stopped, panicReason(r.def.name, reason), reason.Error()
 	case reason != nil:
-		s.State, s.Reason, s.LastError = Retrying, reason.Error(), reason.Error()
+		s.State, s.Reason, s.LastError, s.startErr = Retrying, reason.Error(), reason.Error(), reason
 	}
 	if s.Refused > 0 && (r.def.spec.Postgres != nil || r.def.spec.MySQL != nil) {
 		s.Warnings = append(s.Warnings, fmt.Sprintf("%d changes could not be stored, so copies of the data may lack them; "+

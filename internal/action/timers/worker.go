@@ -16,6 +16,7 @@ import (
 	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/base/retry"
 	"github.com/gesta-db/gesta/internal/event"
+	"github.com/gesta-db/gesta/internal/health"
 )
 
 const (
@@ -41,7 +42,7 @@ type Control struct {
 	Shift time.Duration
 }
 
-// Options configures the workers of a node. All fields except MaxClockJump are required.
+// Options configures the workers of a node. All fields except MaxClockJump and Health are required.
 type Options struct {
 	// Control returns the current state. The channel is closed when that may have changed.
 	Control func() (Control, <-chan struct{})
@@ -57,6 +58,7 @@ type Options struct {
 	MaxClockJump time.Duration
 	Clock        clock.Clock
 	Logger       *slog.Logger
+	Health       *health.Registry
 }
 
 // Workers runs the timer workers of the shards that a node leads.
@@ -107,11 +109,15 @@ type worker struct {
 	pausing       bool
 
 	queued, overdue atomic.Int64 // see Stats
+	// progress tracks loading and firing, and following the reader of new timers.
+	progress, following *health.Progress
 }
 
 // RunOnLeader fires the timers of a shard on its leader until ctx is done.
 func (ws *Workers) RunOnLeader(ctx context.Context, shard uint32, log Log) {
 	w := &worker{Options: &ws.o, shard: shard, log: log, logger: ws.o.Logger.With("shard", shard), results: make(chan func())}
+	w.progress, w.following = ws.o.Health.NewProgress(), ws.o.Health.NewProgress()
+	defer ws.o.Health.Register(w.problems)()
 	from, at, ok := w.start(ctx)
 	if !ok {
 		return
@@ -143,17 +149,18 @@ func (w *worker) start(ctx context.Context) (checkpoint, position.Position, bool
 			}
 			continue
 		}
+		w.progress.Working("loading timers")
 		limited, cancel := context.WithTimeout(ctx, metaTimeout)
 		err := w.Refresh(limited)
 		if cancel(); err != nil {
-			w.backOff(ctx, "cannot check whether timers are paused; retrying", err)
+			w.backOff(ctx, w.progress, "cannot check whether timers are paused; retrying", err)
 			continue
 		}
 		cp, at, err := readCheckpoint(ctx, w.log)
 		if err == nil {
 			return cp, at, true
 		}
-		w.backOff(ctx, "failed to read the timer checkpoint; retrying", err)
+		w.backOff(ctx, w.progress, "failed to read the timer checkpoint; retrying", err)
 	}
 	return checkpoint{}, position.Position{}, false
 }
@@ -169,6 +176,7 @@ func (w *worker) run(ctx context.Context) {
 		} else {
 			wakeTimer.Reset(wait)
 		}
+		w.track(control)
 		select {
 		case apply := <-w.results:
 			apply()
@@ -236,8 +244,10 @@ func (w *worker) report(ctx context.Context, apply func()) {
 	}
 }
 
-// backOff logs an error unless it is due to overload or a change of leader, and waits before the next attempt.
-func (w *worker) backOff(ctx context.Context, message string, err error) {
+// backOff logs an error unless it is due to overload or a change of leader, and waits before the next attempt. It
+// records the error in the progress of the work that it blocks, which may be nil.
+func (w *worker) backOff(ctx context.Context, blocked *health.Progress, message string, err error) {
+	blocked.Fail(err)
 	if code := errs.CodeOf(err); ctx.Err() == nil && code != errs.NoLeader && code != errs.Busy {
 		w.logger.Warn(message, "error", err)
 	}
@@ -265,16 +275,20 @@ func (w *worker) follow(ctx context.Context, at position.Position, offset uint64
 	spec.Follow, spec.Quiet = true, true
 	for ctx.Err() == nil {
 		err := readAfter(ctx, w.log, spec, at, offset, func(b *event.Batch) error {
+			w.following.Idle()
 			at, offset = b.Position, b.Position.Offset
 			f := followBatch{offset: offset, live: b.Live}
 			f.sets, f.recorded = w.entries(b)
 			w.report(ctx, func() {
+				if !w.core.live {
+					w.progress.Advance()
+				}
 				now, wall := w.now()
 				w.core.follow(f, now, wall)
 			})
 			return nil
 		})
-		w.backOff(ctx, "failed to read new timers; retrying", err)
+		w.backOff(ctx, w.following, "failed to read new timers; retrying", err)
 	}
 }
 
@@ -297,7 +311,9 @@ func (w *worker) load(ctx context.Context, l load) {
 		return nil
 	})
 	if err != nil {
-		w.backOff(ctx, "failed to load timers; retrying", err)
+		w.backOff(ctx, w.progress, "failed to load timers; retrying", err)
+	} else {
+		w.progress.Advance()
 	}
 	w.report(ctx, func() { w.core.finishLoad(err == nil) })
 }
@@ -306,7 +322,9 @@ func (w *worker) load(ctx context.Context, l load) {
 func (w *worker) fireBatch(ctx context.Context, batch []entry) {
 	failed, err := w.fire(ctx, batch)
 	if len(failed) == len(batch) {
-		w.backOff(ctx, "failed to fire timers; retrying", err)
+		w.backOff(ctx, w.progress, "failed to fire timers; retrying", err)
+	} else {
+		w.progress.Advance()
 	}
 	w.report(ctx, func() { w.core.finishFiring(failed) })
 }
@@ -319,7 +337,7 @@ func (w *worker) writeCheckpoint(ctx context.Context, cp checkpoint) {
 		err = submit(ctx, w.log, []*event.Commit{event.NewSystem(event.Cursors, CheckpointKey, event.Expect{}, e, nil)})[0]
 	}
 	if err != nil {
-		w.backOff(ctx, "failed to write the timer checkpoint", err)
+		w.backOff(ctx, nil, "failed to write the timer checkpoint", err)
 	}
 	w.report(ctx, func() {
 		if w.checkpointing = false; err == nil {
@@ -334,7 +352,7 @@ func (w *worker) pause(ctx context.Context, jump time.Duration, confirmed time.T
 	limited, cancel := context.WithTimeout(ctx, metaTimeout)
 	defer cancel()
 	if err := w.Pause(limited, reason, confirmed); err != nil {
-		w.backOff(ctx, "failed to record that timers are paused: "+reason, err)
+		w.backOff(ctx, w.progress, "failed to record that timers are paused: "+reason, err)
 	} else if control, _ := w.Control(); control.Paused {
 		w.logger.Warn("timers are paused: "+reason, "remedy", "check the clock, then run gesta timers resume")
 	}

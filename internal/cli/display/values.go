@@ -113,8 +113,16 @@ func compact(data []byte) string {
 	return b.String()
 }
 
-// LagText formats the lag of a source.
-func LagText(seconds float64) string { return fmt.Sprintf("%.1f s", seconds) }
+// UnknownLag is shown in place of a lag that could not be determined.
+const UnknownLag = "unknown"
+
+// LagText formats a source's lag.
+func LagText(seconds float64, unknown bool) string {
+	if unknown {
+		return UnknownLag
+	}
+	return fmt.Sprintf("%.1f s", seconds)
+}
 
 // FlagWord formats a flag and its value for a shell. A value that starts with a dash is joined with an equals sign,
 // because it would otherwise be parsed as a flag.

@@ -48,7 +48,7 @@ func printBackedTopic(a *command.App, o command.OutputFlag, server *client.Clien
 	}
 	s, p := &shown.Source, &shown.Guarantees
 	return a.PrintDetails(o, "topic", t.Name, "events", display.Thousands(t.Events), "shards", shardsText(t), "created", display.TimeText(t.Created), "backed by", "Kafka topic "+t.Kafka,
-		"state", s.State, "reason", s.Reason, "position", s.Position, "lag", display.LagText(s.LagSeconds), "last error", s.LastError,
+		"state", s.State, "reason", s.Reason, "position", s.Position, "lag", display.LagText(s.LagSeconds, s.LagUnknown), "last error", s.LastError,
 		"warnings", strings.Join(s.Warnings, "; "),
 		"durability", p.Durability, "order", p.Order, "conditions", p.Conditions, "appends", p.Appends)
 }

@@ -76,7 +76,7 @@ func (c *sourcesListCmd) Run(a *command.App) error {
 		display.Column{Title: "reason"})
 	for _, s := range all {
 		reason, _, _ := strings.Cut(cmp.Or(s.Reason, snapshotSummary(s.Tables)), "\n")
-		more, err := l.Add(s, s.Source, display.Number(uint64(s.Shard)), s.State, s.Phase, rowsRead(&s), display.LagText(s.LagSeconds), display.Thousands(s.Events), reason)
+		more, err := l.Add(s, s.Source, display.Number(uint64(s.Shard)), s.State, s.Phase, rowsRead(&s), display.LagText(s.LagSeconds, s.LagUnknown), display.Thousands(s.Events), reason)
 		if !more || err != nil {
 			return err
 		}
@@ -118,8 +118,8 @@ func (c *sourcesDescribeCmd) Run(a *command.App) error {
 			stored = "unknown" // a paused source does not query its upstream
 		}
 		err := a.PrintDetails(c.OutputFlag, "source", s.Source, "shard", display.Number(uint64(s.Shard)), "state", s.State, "reason", s.Reason, "phase", s.Phase,
-			"rows read", display.Thousands(s.RowsRead), "rows total", total, "position", s.Position, "lag", display.LagText(s.LagSeconds),
-			"lag bytes", display.Thousands(s.LagBytes), "upstream bytes retained", stored, "commits", display.Thousands(s.Commits),
+			"rows read", display.Thousands(s.RowsRead), "rows total", total, "position", s.Position, "lag", display.LagText(s.LagSeconds, s.LagUnknown),
+			"lag bytes", lagCount(s.LagBytes, s.LagUnknown), "upstream bytes retained", stored, "commits", display.Thousands(s.Commits),
 			"events", display.Thousands(s.Events), "rejected", display.Thousands(s.Refused), "last error", s.LastError, "last error at", display.TimeText(s.Failed),
 			"warnings", strings.Join(s.Warnings, "; "))
 		if err != nil {

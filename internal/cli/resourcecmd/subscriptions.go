@@ -142,7 +142,7 @@ func (c *subscriptionsListCmd) Run(a *command.App) error {
 			continue
 		}
 		reason, _, _ := strings.Cut(s.Reason, "\n")
-		more, err := l.Add(s, s.Subscription, display.Number(uint64(s.Shard)), display.Number(uint64(s.Lane)), s.State, display.Thousands(s.Lag), display.PerSecond(s.Rate), display.Number(uint64(len(s.Held))), reason)
+		more, err := l.Add(s, s.Subscription, display.Number(uint64(s.Shard)), display.Number(uint64(s.Lane)), s.State, lagCount(s.Lag, s.LagUnknown), display.PerSecond(s.Rate), display.Number(uint64(len(s.Held))), reason)
 		if !more || err != nil {
 			return err
 		}
@@ -193,7 +193,7 @@ func suspendedPolicyText(s client.SubscriptionLane) string {
 func describeLane(a *command.App, o command.OutputFlag, s client.SubscriptionLane) error {
 	head := max(s.Head, s.Offset) // a checkpoint also passes internal events, which Head excludes
 	details := []string{"subscription", s.Subscription, "shard", display.Number(uint64(s.Shard)), "lane", display.Number(uint64(s.Lane)), "state", s.State,
-		"reason", s.Reason, "offset", display.Thousands(s.Offset), "head", display.Thousands(head), "lag", display.Thousands(s.Lag), "waiting since", display.TimeText(s.WaitingSince),
+		"reason", s.Reason, "offset", display.Thousands(s.Offset), "head", display.Thousands(head), "lag", lagCount(s.Lag, s.LagUnknown), "waiting since", display.TimeText(s.WaitingSince),
 		"delivered", display.Thousands(s.Delivered), "failures", display.Thousands(s.Failures), "skipped", display.Thousands(s.Skipped),
 		"events/s", display.PerSecond(s.Rate), "filter errors", filterErrorsText(s), "last error", s.LastError}
 	if policy := suspendedPolicyText(s); policy != "" {
@@ -361,4 +361,12 @@ func (c *subscriptionsReplayCmd) Run(a *command.App) error {
 
 func (c *subscriptionsWaitCmd) Run(a *command.App) error {
 	return c.withClient(a, "", func(s *client.Client) error { return s.WaitForSubscription(a.Ctx, c.Name, c.Position) })
+}
+
+// lagCount formats a lag in events or bytes.
+func lagCount(n uint64, unknown bool) string {
+	if unknown {
+		return display.UnknownLag
+	}
+	return display.Thousands(n)
 }

@@ -3,6 +3,7 @@ package cdc
 import (
 	"slices"
 	"sync"
+	"time"
 
 	"github.com/gesta-db/gesta/internal/source"
 )
@@ -41,6 +42,11 @@ func (s *State) UpdateTable(name string, by func(*source.TableProgress)) {
 	by(&s.status.Tables[i])
 }
 
+// ExpectPoll records that the next poll of the database should complete after the given time.
+func (s *State) ExpectPoll(after time.Duration) {
+	s.Update(func(is *source.FeedStatus) { is.NextPoll = time.Now().Add(after) })
+}
+
 // ForgetTable removes the snapshot progress of a dropped table.
 func (s *State) ForgetTable(name string) {
 	s.mu.Lock()
@@ -62,5 +68,6 @@ func (s *State) Status() source.FeedStatus {
 	defer s.mu.Unlock()
 	status := s.status
 	status.Tables = slices.Clone(status.Tables)
+	status.Backlog = status.Backlog || status.Phase == "reading"
 	return status
 }

@@ -2,6 +2,7 @@ package derived
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -213,13 +214,13 @@ func (f *feed) Status() source.FeedStatus {
 			s.CaughtUpAt = state.since
 		}
 		if state.since.IsZero() {
-			s.Phase = "reading"
+			s.Phase, s.Backlog = "reading", true
 			if !state.recorded.IsZero() {
 				s.Lag = max(s.Lag, time.Since(state.recorded))
 			}
 		}
 		if state.err != nil {
-			s.Warnings = append(s.Warnings, fmt.Sprintf("cannot read shard %d: %s", p.shard, state.err))
+			s.Err = errors.Join(s.Err, fmt.Errorf("cannot read shard %d: %w", p.shard, state.err))
 		}
 	}
 	if s.Phase == "reading" {
@@ -230,10 +231,10 @@ func (f *feed) Status() source.FeedStatus {
 
 func (f *feed) addFailures(s source.FeedStatus) source.FeedStatus {
 	if len(f.followers) == 0 {
-		s.Warnings = append(s.Warnings, "none of its input topics exists yet")
+		s.Notes = append(s.Notes, "none of its input topics exists yet")
 	}
 	if n := f.checkpoint.Refused; n > 0 {
-		s.Warnings = append(s.Warnings, fmt.Sprintf(
+		s.Notes = append(s.Notes, fmt.Sprintf(
 			"%d events failed the mapping; topic %s has an event of type %s for each%s", n, f.mapping.topic, typeRefused, f.failed.refused.reason()))
 	}
 	if n := f.checkpoint.MissingField; n > 0 {

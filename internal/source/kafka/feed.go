@@ -54,7 +54,7 @@ func (f *feed) open(ctx context.Context) error {
 		f.first = &source.Batch{Events: events, Patch: moved, ForceCheckpoint: true}
 	}
 	f.converter = converter{target: f.connector.target, from: cmp.Or(x.id, f.connector.topic), loopOrigin: f.connector.loopOrigin}
-	f.refreshedAt = time.Now()
+	f.markRefreshed()
 	f.state.begin(&f.at, &x)
 	return f.read()
 }
@@ -200,7 +200,7 @@ func (f *feed) refresh(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if f.refreshedAt = time.Now(); x.id != f.at.Topic {
+	if f.markRefreshed(); x.id != f.at.Topic {
 		return errRecreated
 	}
 	f.state.setExtent(&x)
@@ -208,6 +208,12 @@ func (f *feed) refresh(ctx context.Context) error {
 		return nil
 	}
 	return f.read()
+}
+
+// markRefreshed records that the brokers have just returned the topic's metadata.
+func (f *feed) markRefreshed() {
+	f.refreshedAt = time.Now()
+	f.state.expectRefresh(f.refreshedAt.Add(f.connector.refreshInterval))
 }
 
 // Confirm implements source.Feed. It only updates the status, because Kafka's retention does not depend on consumers.

@@ -3,6 +3,7 @@ package kafka
 import (
 	"fmt"
 	"sync"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 
@@ -15,10 +16,11 @@ type feedState struct {
 	at           checkpoint // only the next offsets are maintained
 	startOffsets int64      // sum of the offsets at which the feed started
 	spans        map[int32]span
-	emitted      uint64 // latest batch that must be committed
-	committed    uint64 // latest batch that is committed
-	caughtUp     bool   // the feed has caught up at least once
-	idlePolls    int    // number of poll intervals without records
+	emitted      uint64    // latest batch that must be committed
+	committed    uint64    // latest batch that is committed
+	caughtUp     bool      // the feed has caught up at least once
+	idlePolls    int       // number of poll intervals without records
+	nextRefresh  time.Time // when the topic's offsets are fetched next
 	changed      chan struct{}
 }
 
@@ -74,6 +76,13 @@ func (s *feedState) first(partition int32) int64 {
 	return s.spans[partition].first
 }
 
+// expectRefresh records when the topic's offsets are fetched next.
+func (s *feedState) expectRefresh(at time.Time) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.nextRefresh = at
+}
+
 // setExtent records the topic's current offsets.
 func (s *feedState) setExtent(x *extent) {
 	s.mu.Lock()
@@ -117,13 +126,13 @@ func (s *feedState) offsets() (next, end int64) {
 func (s *feedState) status(hasRegistry bool) source.FeedStatus {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	is := source.FeedStatus{Phase: "streaming", Position: s.at.String()}
+	is := source.FeedStatus{Phase: "streaming", Position: s.at.String(), NextPoll: s.nextRefresh}
 	next, end := s.offsets()
 	if s.caughtUp = s.caughtUp || next == end && s.committed >= s.emitted; !s.caughtUp {
 		is.Phase, is.Read, is.Total = "reading", uint64(max(next-s.startOffsets, 0)), uint64(max(end-s.startOffsets, 0))
 	}
 	if s.at.Skipped > 0 {
-		is.Warnings = append(is.Warnings, fmt.Sprintf("skipped %d records that originated in the source's target topic, to prevent a loop", s.at.Skipped))
+		is.Notes = append(is.Notes, fmt.Sprintf("skipped %d records that originated in the source's target topic, to prevent a loop", s.at.Skipped))
 	}
 	if s.at.Undecoded > 0 && !hasRegistry {
 		is.Warnings = append(is.Warnings, undecodedWarning(s.at.Undecoded))

@@ -19,12 +19,14 @@ const watchInterval = 10 * time.Second
 // server.
 func (f *feed) watch(ctx context.Context) error {
 	const minInterval = 100 * time.Millisecond
+	f.state.ExpectPoll(0)
 	for {
 		if err := f.scheduleCascadeSnapshots(ctx); err != nil {
 			return err
 		}
 		if executed, err := f.server.executed(ctx, f.sql); err == nil {
 			f.updateStatus(executed)
+			f.state.ExpectPoll(watchInterval)
 		}
 		select {
 		case <-f.watchWake:
@@ -80,6 +82,7 @@ func (f *feed) updateStatus(executed gtids) {
 	const longest = 200 // maximum length of the displayed position
 	f.state.Update(func(is *source.FeedStatus) {
 		is.Lag, is.Position, is.Warnings = lag, positionText[:min(len(positionText), longest)], warnings
+		is.Backlog = lag > 0
 	})
 }
 

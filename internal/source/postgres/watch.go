@@ -34,6 +34,7 @@ type watcher struct {
 
 // watch polls the database until ctx is done or the feed must end.
 func (f *feed) watch(ctx context.Context) error {
+	f.state.ExpectPoll(0)
 	sql, err := connect(ctx, f.connector.config, nil)
 	if err != nil {
 		return err
@@ -46,6 +47,7 @@ func (f *feed) watch(ctx context.Context) error {
 		if err := w.poll(ctx); err != nil {
 			return err
 		}
+		f.state.ExpectPoll(f.connector.watchInterval)
 		select {
 		case <-ctx.Done():
 			return nil
@@ -164,6 +166,7 @@ func (w *watcher) checkSlot(ctx context.Context) (warnings []string, err error) 
 	}
 	w.state.Update(func(is *source.FeedStatus) {
 		is.RetainedBytes, is.LagBytes, is.Position = k.wal, k.lag(w.uncaptured.Load()), k.confirmed.String()
+		is.Backlog = is.LagBytes > 0 && w.connector.backedUp == nil // otherwise the slot waits for the backup
 	})
 	if k.sync != "" && k.sync != "async" {
 		return nil, stop("application commits are waiting for this source because synchronous_standby_names matches gesta "+

@@ -34,6 +34,8 @@ type Status struct {
 	LastError    string
 	Held         []Held
 	FilterErrors FilterErrors
+	// LagUnknown is set if the checkpoint or the end of the log could not be read.
+	LagUnknown bool
 	// Rate is the number of events delivered per second.
 	Rate float64
 	// PolicySuspended is set while the error policy is suspended and failures are retried indefinitely.
@@ -48,6 +50,8 @@ type Status struct {
 	Restart int64
 	// Pending is the number of incomplete events up to the offset Scanned.
 	Pending, Scanned uint64
+	// Awaiting is set while the lane waits for the rest of a source transaction.
+	Awaiting bool
 	// Preparing is set while a mirror may lack the definitions up to Position.
 	Preparing bool
 	// Incomplete explains why the log may lack rows of a table that a mirror copies, if so.
@@ -78,7 +82,8 @@ type Held struct {
 
 // Status returns the part of the lane's status that the core knows.
 func (c *Core) Status(now time.Time) Status {
-	s := Status{State: subscription.Running, Counts: c.counts, Rate: c.rate.valueAt(now), Loaded: c.load == ioDone, Preparing: c.isPreparing()}
+	s := Status{State: subscription.Running, Counts: c.counts, Rate: c.rate.valueAt(now), Loaded: c.load == ioDone, Preparing: c.isPreparing(),
+		Awaiting: c.window.awaited != nil}
 	if s.SetProgress(&c.checkpoint); !s.Loaded && c.loads > 0 {
 		last := c.checkpoint.Clone()
 		s.Last = &last

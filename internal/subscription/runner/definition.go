@@ -120,22 +120,26 @@ func (s *definition) refills() bool {
 // subscriptions parses subscription resources. It logs and omits any that this version cannot read.
 func (m *Subscriptions) subscriptions(declared []resource.Resource) (all []definition) {
 	for i := range declared {
-		r := &declared[i]
-		s := definition{
-			name: r.Name, id: r.ID, version: r.Version().Change, appliedAt: r.Version().Time, paused: r.Paused, autoPaused: r.AutoPaused,
-			pausedLanes: r.PausedLanes, policySuspended: r.RetryForever,
-		}
-		var err error
-		if s.spec, err = r.Subscription(); err == nil {
-			err = s.parseScopes(r)
-		}
+		s, err := parseDefinition(&declared[i])
 		if err != nil {
-			m.opts.Logger.Error("ignoring a subscription with an unreadable definition", "subscription", r.Name, "error", err)
+			m.opts.Logger.Error("ignoring a subscription with an unreadable definition", "subscription", s.name, "error", err)
 			continue
 		}
 		all = append(all, s)
 	}
 	return all
+}
+
+// parseDefinition parses a subscription resource. The name is valid even if it fails.
+func parseDefinition(r *resource.Resource) (s definition, err error) {
+	s = definition{
+		name: r.Name, id: r.ID, version: r.Version().Change, appliedAt: r.Version().Time, paused: r.Paused, autoPaused: r.AutoPaused,
+		pausedLanes: r.PausedLanes, policySuspended: r.RetryForever,
+	}
+	if s.spec, err = r.Subscription(); err == nil {
+		err = s.parseScopes(r)
+	}
+	return s, err
 }
 
 // defaultBatch is the number of events per transaction or delivery, unless the sink specifies another.

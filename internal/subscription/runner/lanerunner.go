@@ -8,6 +8,7 @@ import (
 
 	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/base/supervisor"
+	"github.com/gesta-db/gesta/internal/health"
 	"github.com/gesta-db/gesta/internal/subscription"
 	"github.com/gesta-db/gesta/internal/subscription/lane"
 )
@@ -29,7 +30,8 @@ type laneRunner struct {
 	remote bool // the shard may be led by another node
 
 	currentName atomic.Pointer[string]
-	head        atomic.Uint64 // last known end of the shard
+	head        atomic.Uint64    // last known end of the shard
+	opening     *health.Progress // the lane has no worker yet
 	idleLag     idleLag
 	unreadLag   idleLag // the events beyond the window of a stopped worker
 }

@@ -37,6 +37,9 @@ const (
 	turnBytes = 8 << 20
 )
 
+// readingActivity describes the log reader's work in a problem.
+const readingActivity = "reading the log"
+
 // errReaderIdle closes the current reader. The next reader resumes at the same position.
 var errReaderIdle = errors.New("the reader is idle")
 
@@ -63,6 +66,7 @@ func (f *logReader) run(ctx context.Context) {
 			f.w.post(func() { f.w.core.StopUnreadable(reason) })
 			continue // the read blocks until an operator resumes the lane
 		}
+		f.w.monitor.reading.Fail(err)
 		f.w.logger.Warn("failed to read the log; retrying", "error", err)
 		_ = retry.Sleep(ctx, time.Second)
 	}
@@ -95,6 +99,7 @@ func (f *logReader) read(ctx, epoch context.Context) error {
 	spec := f.w.pipeline.readSpecFor(f.accepted)
 	spec.Follow, spec.Stale, spec.Quiet = true, true, true
 	spec.From = event.Point{Kind: event.AtPosition, Position: f.at}
+	f.w.monitor.reading.Working(readingActivity)
 	r, err := f.w.log.Read(ctx, spec)
 	if err != nil {
 		return err
@@ -132,6 +137,9 @@ func (f *logReader) next(ctx context.Context, r event.Reader, live bool) (event.
 			f.w.post(f.requestProgress)
 		})
 		defer poll.Stop()
+	}
+	if !live {
+		f.w.monitor.reading.Working(readingActivity)
 	}
 	f.removal = lastRemoval(f.w.log)
 	return r.Next(ctx)
@@ -186,6 +194,7 @@ func (f *logReader) forward(ctx context.Context, b *event.Batch, left [][]byte, 
 // postEvents passes the worker the events up to the reader's position, and releases the size bytes of memory that were
 // reserved for reading them.
 func (f *logReader) postEvents(events []subscription.Event, size int, live bool) {
+	f.w.monitor.reading.Idle()
 	upTo := f.at
 	var awaited *lane.AwaitedTransaction
 	if u := f.units; u != nil {

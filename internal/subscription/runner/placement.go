@@ -1,10 +1,12 @@
 package runner
 
 import (
+	"fmt"
 	"maps"
 	"slices"
 	"strings"
 
+	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/resource"
 	"github.com/gesta-db/gesta/internal/subscription"
 	"github.com/gesta-db/gesta/internal/subscription/lane"
@@ -101,7 +103,10 @@ func (m *Subscriptions) Unreported(declared []resource.Resource, name string, re
 				if !reported(sub.name, shard, uint32(number)) {
 					of := sub.forLane(number)
 					l := missingLane(&of, subscription.Starting, "status unavailable: the shard has no leader, or a node is unreachable")
-					l.Shard, l.Lane = shard, number
+					if reason := m.orphanReason(sub.spec); reason != "" {
+						l = missingLane(&of, subscription.Stopped, reason+"; "+orphanRemedy)
+					}
+					l.Shard, l.Lane, l.LagUnknown = shard, number, true
 					all = append(all, l)
 				}
 			}
@@ -129,4 +134,45 @@ func (m *Subscriptions) ShardsOf(name string) (shards []uint32) {
 		}
 	}
 	return shards
+}
+
+// NodeState is the state of a node that stores SQLite files.
+type NodeState uint8
+
+// The states of a node.
+const (
+	NodeUp     NodeState = iota
+	NodeDown             // it is a member, but does not respond
+	NodeAbsent           // it was removed, or belongs to the cluster from whose backup this one was restored
+)
+
+// nodeState returns the state of the node that a SQLite sink names. An empty name always refers to a member.
+func (m *Subscriptions) nodeState(node string) NodeState {
+	if node == "" || m.opts.NodeState == nil {
+		return NodeUp
+	}
+	return m.opts.NodeState(node)
+}
+
+// orphanRemedy is the remedy for the result of orphanReason.
+const orphanRemedy = "apply the subscription with the node_id of a member, or delete it"
+
+// orphanReason explains why no member can run a subscription. It returns "" if one can.
+func (m *Subscriptions) orphanReason(s *resource.Subscription) string {
+	if file := s.To.SQLite; file != nil && m.nodeState(file.NodeID) == NodeAbsent {
+		return fmt.Sprintf("node %s, which stores the SQLite file, is not a member of the cluster", file.NodeID)
+	}
+	return ""
+}
+
+// CheckPlacement returns an error if no member can run the subscription that r declares.
+func (m *Subscriptions) CheckPlacement(r *resource.Resource) error {
+	s, err := r.Subscription()
+	if err != nil {
+		return nil // it has no lanes, which is reported separately
+	}
+	if reason := m.orphanReason(s); reason != "" {
+		return errs.New(errs.Unavailable, "subscription %s cannot run: %s; %s", r.Name, reason, orphanRemedy)
+	}
+	return nil
 }

@@ -90,7 +90,7 @@ func (m *Subscriptions) status(ctx context.Context, r *laneRunner) lane.Status {
 		s.LastError = cause.Error()
 	}
 	s.Subscription, s.Shard, s.Lane, s.Head = r.name(), r.lane.Shard, r.lane.Number, r.head.Load()
-	s.PolicySuspended = r.sub.policySuspended
+	s.PolicySuspended, s.LagUnknown = r.sub.policySuspended, lost != nil
 	switch {
 	case reason == subscription.Paused && r.sub.spec.Disabled:
 		s.State, s.Reason = subscription.Paused, ErrDisabled(s.Subscription).Error()

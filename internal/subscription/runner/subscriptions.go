@@ -15,6 +15,7 @@ import (
 	"github.com/gesta-db/gesta/internal/base/supervisor"
 	"github.com/gesta-db/gesta/internal/cluster/peer"
 	"github.com/gesta-db/gesta/internal/event"
+	"github.com/gesta-db/gesta/internal/health"
 	"github.com/gesta-db/gesta/internal/resource"
 	"github.com/gesta-db/gesta/internal/subscription"
 	"github.com/gesta-db/gesta/internal/subscription/consumer"
@@ -55,6 +56,8 @@ type Options struct {
 	Compile func(expression string) (Condition, error)
 	// IsLocalNode reports whether node names this node, for SQLite files. An empty name refers to the only node.
 	IsLocalNode func(node string) bool
+	// NodeState returns the state of the node with the given ID. If it is nil, all nodes are up.
+	NodeState func(node string) NodeState
 	// JSON converts non-JSON event data to JSON for expressions. It may be nil.
 	JSON func(*eventwire.View) []byte
 	// SchemaView returns the current schema view. If it is nil, events are read as stored.
@@ -77,6 +80,8 @@ type Options struct {
 	WaitOtherWorkers func(ctx context.Context)
 	// Memory limits the buffered events of all lanes, in bytes. The default is 64 MiB.
 	Memory int64
+	// Health times the lanes' progress; see HealthCheck. It may be nil.
+	Health *health.Registry
 	Logger *slog.Logger
 }
 
@@ -249,6 +254,7 @@ func (m *Subscriptions) hasMissingLanes(r *resource.Resource) bool {
 func (m *Subscriptions) newLane(at laneKey, s definition, log Log) *laneRunner {
 	r := &laneRunner{sub: s, lane: subscription.Lane{Subscription: s.id, Shard: at.shard, Number: at.lane, Name: s.name}, log: log, remote: s.spec.To.SQLite != nil}
 	r.currentName.Store(&s.name)
+	r.opening = m.opts.Health.NewProgress()
 	logger := m.opts.Logger.With("subscription", s.name, "shard", at.shard, "lane", at.lane)
 	if !s.paused {
 		m.memory.lanes.Add(1)
@@ -271,6 +277,7 @@ func (m *Subscriptions) runWorker(ctx context.Context, r *laneRunner, logger *sl
 	}
 	defer subscription.OpenedSink{Sink: pipeline.Sink, TxSink: pipeline.TxSink}.Close()
 	w := newWorker(pipeline, set, r.log, m, logger)
+	w.monitor.begin(m.opts.Health)
 	r.Set(w, nil)
 	if _, is := subscription.RebuildTarget(of.name); is {
 		defer m.startReplacing(ctx, r, w)()

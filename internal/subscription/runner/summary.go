@@ -21,6 +21,8 @@ type Summary struct {
 	// States holds the number of lanes in each state.
 	States map[string]int
 	Lag    uint64
+	// LagUnknown is set if the lag of a lane is unknown. Lag, Oldest and Undelivered then cover only the others.
+	LagUnknown bool
 	// Oldest and Undelivered are the minimum over all lanes.
 	Oldest, Undelivered time.Time
 	Parked              int
@@ -65,7 +67,7 @@ func (m *Subscriptions) firstNames(limit int) (names []string) {
 // add includes a lane's state, lag and parked holds in the summary.
 func (s *Summary) add(lane *lane.Status) {
 	s.States[lane.State]++
-	s.Lag += lane.Lag()
+	s.Lag, s.LagUnknown = s.Lag+lane.Lag(), s.LagUnknown || lane.LagUnknown
 	s.Oldest, s.Undelivered = subscription.Earliest(s.Oldest, lane.Oldest), subscription.Earliest(s.Undelivered, lane.Undelivered())
 	for _, h := range lane.Held {
 		if h.Parked() {

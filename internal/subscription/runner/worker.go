@@ -87,7 +87,8 @@ type worker struct {
 	checkingTrim  bool
 	postponed     []subscription.PostponedChange // as of the last checkPostponed
 
-	tables atomic.Pointer[tableCatalog] // the catalog of the latest unitReader, for status reports
+	monitor monitor
+	tables  atomic.Pointer[tableCatalog] // the catalog of the latest unitReader, for status reports
 	// awaitsRebuild publishes Core.AwaitsRebuild to other goroutines.
 	awaitsRebuild atomic.Bool
 }
@@ -159,16 +160,29 @@ func (w *worker) run(ctx context.Context) {
 		} else {
 			timer.Reset(time.Until(at))
 		}
-		select {
-		case f := <-w.in:
-			f()
-		case <-w.results.ready:
-			w.settle()
-		case <-timer.C:
-		case <-ctx.Done():
-		}
+		w.wait(ctx, timer.C)
 	}
 	w.finish(hardCtx)
+}
+
+// wait blocks until the core may have work, and applies the input that ended the wait. It answers the monitor meanwhile.
+func (w *worker) wait(ctx context.Context, timer <-chan time.Time) {
+	for {
+		apply := func() {}
+		select {
+		case <-w.monitor.requests:
+			w.takeSample()
+			continue
+		case apply = <-w.in:
+		case <-w.results.ready:
+			apply = w.settle
+		case <-timer:
+		case <-ctx.Done():
+		}
+		w.monitor.active.Store(true)
+		apply()
+		return
+	}
 }
 
 // step starts the actions that the core requests, and returns the time at which to call it again.

@@ -130,6 +130,9 @@ func broadcast[Q namedRequest, R proto.Message](
 	if err == nil && (len(all) == 0 || !completeOnceApplied(q)) {
 		err = checkCoverage(q, read, led)
 	}
+	if r, declared := s.store.Resource(resource.KindSubscription, q.GetName()); declared && errs.CodeOf(err) == errs.NoLeader {
+		err = cmp.Or(s.local.CheckPlacement(&r), err)
+	}
 	if unreachable != nil && (errs.CodeOf(err) == errs.NoLeader || q.GetName() == "") {
 		err = unreachable
 	}

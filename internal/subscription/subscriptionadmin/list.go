@@ -84,6 +84,7 @@ func (s *Server) addMissing(name string, list *gestav1.ListSubscriptionsResponse
 	for _, l := range s.local.Unreported(declared, name, reported) {
 		list.Lanes = append(list.Lanes, &gestav1.SubscriptionLane{
 			Subscription: l.Subscription, Shard: l.Shard, Lane: uint32(l.Lane), State: l.State, Reason: l.Reason, PolicyHeld: l.PolicySuspended,
+			LagUnknown: l.LagUnknown,
 		})
 	}
 }
@@ -95,7 +96,7 @@ func laneMessage(l *lane.Status) *gestav1.SubscriptionLane {
 		Position: l.Position.String(), Offset: l.Position.Offset, Head: l.Head, Lag: l.Lag(), WaitingSince: timeMessage(l.Oldest),
 		Delivered: l.Counts.Delivered, Failures: l.Counts.Failures, Skipped: l.Counts.Skipped, LastError: l.LastError,
 		Unanswered: l.FilterErrors.Count, UnansweredTypes: l.FilterErrors.Types, LastUnanswered: l.FilterErrors.Last, Rate: math.Round(l.Rate*10) / 10,
-		PolicyHeld: l.PolicySuspended, NewestHandled: l.Reached,
+		PolicyHeld: l.PolicySuspended, NewestHandled: l.Reached, LagUnknown: l.LagUnknown,
 	}
 	for _, h := range l.Held {
 		m.Held = append(m.Held, &gestav1.HeldStream{

@@ -1,0 +1,58 @@
+package shard
+
+import (
+	"fmt"
+	"strconv"
+	"sync/atomic"
+	"time"
+
+	"github.com/gesta-db/gesta/internal/health"
+)
+
+// maxRemovalAge is how long a trim or an erasure may wait for the files to be rewritten. Rewrites are batched, so a
+// shorter wait is normal.
+const maxRemovalAge = 24 * time.Hour
+
+// removalHealth tracks whether the maintainer gets deleted events out of this replica's files.
+type removalHealth struct {
+	progress *health.Progress
+	failing  bool         // the previous pass failed; used only by the merge goroutine
+	oldest   atomic.Int64 // RemovalStatus.Oldest after the previous pass, in Unix nanoseconds, or 0
+}
+
+// advance records progress within a pass. It does not count after a failure, because each retry repeats the same work.
+func (h *removalHealth) advance() {
+	if !h.failing {
+		h.progress.Advance()
+	}
+}
+
+// finish records the result of a pass.
+func (h *removalHealth) finish(err error, oldest time.Time) {
+	if h.failing = err != nil; h.failing {
+		h.progress.Fail(err)
+	} else {
+		h.progress.Idle()
+	}
+	if oldest.IsZero() {
+		h.oldest.Store(0)
+	} else {
+		h.oldest.Store(oldest.UnixNano())
+	}
+}
+
+// removalProblems is the maintainer's health check.
+func (k *maintainer) removalProblems() []health.Problem {
+	code, subject := health.RetentionStalled, strconv.Itoa(int(k.s.o.Number))
+	if len(k.s.removed.load().erasing) > 0 {
+		code = health.ErasureStalled
+	}
+	if problems := k.removals.progress.Problems(code, subject); problems != nil {
+		return problems
+	}
+	if oldest := k.removals.oldest.Load(); oldest != 0 && k.s.o.Clock.Now().Sub(time.Unix(0, oldest)) > maxRemovalAge {
+		cause := fmt.Sprintf("events that were deleted at %s are still in the files", time.Unix(0, oldest).UTC().Format(time.RFC3339))
+		return []health.Problem{{Code: code, Subject: subject, Cause: cause, Remedy: "check the disk and the node's log", Transient: true}}
+	}
+	return nil
+}
