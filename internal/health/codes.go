@@ -65,6 +65,8 @@ const (
 	HandlerFailing           Code = "handler_failing"
 	SchemaViolated           Code = "schema_violated"
 	RetentionStalled         Code = "retention_stalled"
+	RetentionPaused          Code = "retention_paused"
+	RetentionHoldExpiring    Code = "retention_hold_expiring"
 	ErasureStalled           Code = "erasure_stalled"
 )
 
@@ -123,7 +125,9 @@ var catalog = map[Code]Definition{
 	HandlerFailing:           {"entity", Error, "see the handler's log, and correct it or roll it back"},
 	SchemaViolated:           {"schema", Warning, "correct the producer or the schema; see gesta schemas list"},
 	RetentionStalled:         {"shard", Warning, "correct the cause; retention resumes automatically"},
-	ErasureStalled:           {"topic", Error, "correct the cause; the erasure resumes automatically"},
+	RetentionPaused:          {"cluster", Warning, "check the policies, then run gesta topics resume-retention --all"},
+	RetentionHoldExpiring:    {"topic", Warning, "let the reader catch up, or extend its hold"},
+	ErasureStalled:           {"shard", Error, "correct the cause; the erasure resumes automatically"},
 
 	BackupStopped:       {"backup", Error, "see gesta backup status"},
 	BackupStalled:       {"backup", Error, "correct the cause; uploads resume automatically"},

@@ -98,7 +98,7 @@ func Start(ctx context.Context, c Config, opts ...Option) (*Node, error) {
 	}
 	n := &Node{
 		config: c, log: o.log, version: o.version, console: o.console, metrics: newMetrics(), failed: make(chan error, 1), starting: &readiness{},
-		health: health.NewRegistry(o.clock, o.stallThreshold),
+		health: o.health,
 	}
 	n.metrics.startGauges(o.version, func() bool { ready, _ := n.starting.Ready(); return ready })
 	if err := n.open(ctx, o); err != nil {

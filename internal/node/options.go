@@ -62,6 +62,8 @@ type options struct {
 	openS3     func(*resource.BackupS3) (objects.Store, error)
 	// certificates is loaded from the settings. It is nil without TLS.
 	certificates *certificates
+	// health is the node's registry of problems.
+	health *health.Registry
 	// onListen is called once the node's addresses are bound, before the node logs anything.
 	onListen func(*Node)
 	// console holds the web console's files. If it is nil, the node serves no console.
@@ -87,6 +89,7 @@ func newOptions(opts []Option) *options {
 		set(o)
 	}
 	o.log = deduplicated(o.log)
+	o.health = health.NewRegistry(o.clock, o.stallThreshold)
 	return o
 }
 
