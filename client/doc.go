@@ -49,6 +49,9 @@
 //
 // # Read models
 //
+// [Client.Query] runs SQL over the views that the server maintains, and sees every earlier write. [Client.Watch] follows
+// the result of a query.
+//
 // [Client.Project] applies events exactly once to tables in the program's own database. [Client.Subscribe] joins a
 // consumer group, for which the server tracks the acknowledged events. The subscription can include the state after
 // each event.

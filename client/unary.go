@@ -15,6 +15,7 @@ type callKind uint8
 
 const (
 	readCall       callKind = iota // safe to retry, even while another node is still processing it
+	queryCall                      // like readCall, but may be slow, so it is not sent to two nodes at once
 	idempotentCall                 // has an ID, so it is safe to retry after the previous attempt has ended
 	writeCall                      // has no ID, so an unknown outcome is returned to the caller
 )
@@ -125,7 +126,7 @@ func (c *Client) failure(ctx context.Context, addr string, kind callKind, err er
 	if connectionBroke(err) {
 		c.everConnected.Store(true)
 	}
-	if kind != readCall && !neverSent(err) {
+	if kind != readCall && kind != queryCall && !neverSent(err) {
 		e = writeErrorOf(addr, err)
 	}
 	if cause := ctx.Err(); cause != nil {

@@ -1,0 +1,163 @@
+package client
+
+import (
+	"encoding/json"
+	"errors"
+	"math"
+	"net/netip"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/google/go-cmp/cmp"
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/codes"
+
+	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
+)
+
+// scriptedQueries answers each call with the next list of steps. A step is a response or an error.
+type scriptedQueries struct {
+	gestav1.UnimplementedQueriesServer
+	mu       sync.Mutex
+	calls    [][]any
+	requests []*gestav1.QueryRequest
+}
+
+func (s *scriptedQueries) Query(r *gestav1.QueryRequest, stream grpc.ServerStreamingServer[gestav1.QueryResponse]) error {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.requests = append(s.requests, r)
+	if len(s.requests) > len(s.calls) {
+		return failure(codes.InvalidArgument, "invalid", "unexpected call", nil)
+	}
+	for _, step := range s.calls[len(s.requests)-1] {
+		if err, ok := step.(error); ok {
+			return err
+		}
+		if err := stream.Send(step.(*gestav1.QueryResponse)); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func scriptQueries(t *testing.T, calls ...[]any) (*Client, *scriptedQueries) {
+	s := &scriptedQueries{calls: calls}
+	return newClient(t, Options{}, newFakeWith(t, func(g *grpc.Server) { gestav1.RegisterQueriesServer(g, s) })), s
+}
+
+// resultPart returns a response with one row. A position completes the result.
+func resultPart(n int64, position string) *gestav1.QueryResponse {
+	row := &gestav1.Row{Values: []*gestav1.Value{{Kind: &gestav1.Value_Integer{Integer: n}}}}
+	return &gestav1.QueryResponse{Columns: []*gestav1.Column{{Name: "n"}}, Rows: []*gestav1.Row{row}, Position: position, Complete: position != ""}
+}
+
+var errShuttingDown = failure(codes.Unavailable, "unavailable", "shutting down", nil)
+
+func TestQueryDiscardsInterruptedResults(t *testing.T) {
+	c, _ := scriptQueries(t, []any{resultPart(1, ""), errShuttingDown}, []any{resultPart(2, "")}, []any{resultPart(3, ""), resultPart(4, "p")})
+	got, err := c.Query(t.Context(), Query{SQL: "select"})
+	want := &QueryResult{Columns: []Column{{Name: "n"}}, Rows: [][]any{{int64(3)}, {int64(4)}}, Position: "p"}
+	if diff := cmp.Diff(want, got); err != nil || diff != "" {
+		t.Fatal(err, diff)
+	}
+}
+
+func TestQueryBatchesRetriesOnlyBeforeTheFirstBatch(t *testing.T) {
+	c, _ := scriptQueries(t, []any{errShuttingDown}, []any{resultPart(1, ""), resultPart(2, ""), errShuttingDown})
+	var got []any
+	for batch, err := range c.QueryBatches(t.Context(), Query{SQL: "select"}) {
+		if err != nil {
+			got = append(got, CodeOf(err))
+		} else {
+			got = append(got, batch.Rows[0][0])
+		}
+	}
+	if diff := cmp.Diff([]any{int64(1), int64(2), CodeUnavailable}, got); diff != "" {
+		t.Fatal(diff)
+	}
+}
+
+func TestWatchReconnectsAfterItsLastResult(t *testing.T) {
+	c, s := scriptQueries(t, []any{resultPart(1, "p1"), resultPart(2, ""), errShuttingDown}, []any{resultPart(3, ""), resultPart(4, "p2")},
+		[]any{failure(codes.PermissionDenied, "forbidden", "permission was revoked", nil)})
+	var got []any
+	for result, err := range c.Watch(t.Context(), Query{SQL: "select", After: "p0"}) {
+		if err != nil {
+			got = append(got, CodeOf(err))
+		} else {
+			got = append(got, result.Rows)
+		}
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, r := range s.requests {
+		got = append(got, r.GetAfter())
+	}
+	want := []any{[][]any{{int64(1)}}, [][]any{{int64(3)}, {int64(4)}}, CodeForbidden, "p0", "p1", "p2"}
+	if diff := cmp.Diff(want, got); diff != "" {
+		t.Fatal(diff)
+	}
+}
+
+func TestQueryParameters(t *testing.T) {
+	type status string
+	at, seven := time.Date(1969, 7, 20, 20, 17, 40, 5, time.UTC), 7
+	for _, c := range []struct{ in, want any }{
+		{nil, nil}, {(*int)(nil), nil}, {&seven, int64(7)}, {uint8(7), int64(7)}, {int64(math.MinInt64), int64(math.MinInt64)},
+		{1.5, 1.5}, {true, true}, {status("open"), "open"}, {at, at}, {&at, at}, {Decimal("1.10"), Decimal("1.10")}, {[]byte{0}, []byte{0}},
+		{netip.IPv6Loopback(), "::1"}, {[]string{"a"}, json.RawMessage(`["a"]`)}, {json.RawMessage(`{"a":1.10}`), json.RawMessage(`{"a":1.10}`)},
+	} {
+		value, err := encodeParameter(c.in)
+		if diff := cmp.Diff(c.want, decodeCell(value)); err != nil || diff != "" {
+			t.Errorf("%#v: %v %s", c.in, err, diff)
+		}
+	}
+	for _, bad := range []any{uint64(1 << 63), math.NaN(), "\xff", func() {}, time.Unix(1<<50, 0)} {
+		_, err := Query{Named: map[string]any{"x": bad}}.request()
+		if CodeOf(err) != CodeInvalid || !strings.Contains(err.Error(), "parameter x") {
+			t.Errorf("%#v: got %v", bad, err)
+		}
+	}
+}
+
+func TestDecodeRows(t *testing.T) {
+	type Base struct{ Key string }
+	type loan struct {
+		*Base
+		Title    *string `json:"name,omitempty"`
+		IsLate   bool
+		Due, Max time.Time
+		Fine     Decimal
+		Amount   float64
+		Sum      Decimal
+		Tags     []string
+		Items    []int
+		Skipped  int `json:"-"`
+	}
+	at := time.Date(2030, 1, 2, 3, 4, 5, 0, time.UTC)
+	r := &QueryResult{Rows: [][]any{{"k", nil, int64(1), at, "2030-01-02T03:04:05Z", Decimal("1.10"), Decimal("2.5"), int64(3), json.RawMessage(`["a"]`), "[1]", int64(300)}}}
+	for name := range strings.FieldsSeq("key name is_late due max fine amount sum tags items extra") {
+		r.Columns = append(r.Columns, Column{Name: name})
+	}
+	var got []loan
+	err := r.Decode(&got)
+	if diff := cmp.Diff([]loan{{&Base{"k"}, nil, true, at, at, "1.10", 2.5, "3", []string{"a"}, []int{1}, 0}}, got); err != nil || diff != "" {
+		t.Error(err, diff)
+	}
+	var times []time.Time
+	if err := (&QueryResult{Columns: r.Columns[:1], Rows: [][]any{{at}}}).Decode(&times); err != nil || !times[0].Equal(at) {
+		t.Error(times, err)
+	}
+	for want, target := range map[string]any{
+		"pointer to a slice": got, "11 columns": new([]string), "field Titel": new([]struct{ Titel string }),
+		`"extra" of row 1`: new([]struct{ Extra int8 }), `"amount" of row 1`: new([]struct{ Amount int }), `"key" of row 1`: new([]struct{ Key int }),
+	} {
+		var e *Error
+		if err := r.Decode(target); !errors.As(err, &e) || e.Code != CodeInvalid || !strings.Contains(e.Message, want) {
+			t.Errorf("got %v, want %s", err, want)
+		}
+	}
+}

@@ -1,0 +1,78 @@
+package client
+
+import (
+	"context"
+
+	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
+)
+
+// Table describes a view, or the table events.
+type Table struct {
+	Name string `json:"name"`
+	// Topic is the view's topic. It is empty for events.
+	Topic   string   `json:"topic"`
+	Columns []Column `json:"columns"`
+	// Indexes lists the columns of each index, and Search those of the full-text index.
+	Indexes [][]string `json:"indexes,omitempty"`
+	Search  []string   `json:"search,omitempty"`
+}
+
+// Tables returns the tables that the caller may query, sorted by name.
+func (c *Client) Tables(ctx context.Context) ([]Table, error) {
+	m, err := unary(ctx, c, readCall, func(ctx context.Context, conn Conn) (*gestav1.ListTablesResponse, error) {
+		return gestav1.NewQueriesClient(conn).ListTables(ctx, &gestav1.ListTablesRequest{})
+	})
+	var tables []Table
+	for _, t := range m.GetTables() {
+		table := Table{Name: t.GetName(), Topic: t.GetTopic(), Columns: columnsOf(t.GetColumns()), Search: t.GetSearch()}
+		for _, index := range t.GetIndexes() {
+			table.Indexes = append(table.Indexes, index.GetColumns())
+		}
+		tables = append(tables, table)
+	}
+	return tables, err
+}
+
+// ViewStatus is the status of a view on one node.
+type ViewStatus struct {
+	View  string `json:"view"`
+	Node  string `json:"node"`
+	Topic string `json:"topic"`
+	// State is building, ready or stalled. Reason explains why the view is not ready.
+	State     string `json:"state"`
+	Reason    string `json:"reason,omitempty"`
+	Rows      uint64 `json:"rows"`
+	SizeBytes uint64 `json:"size_bytes"`
+	// LagEvents is an upper bound on the number of events after Position that the view has yet to process.
+	LagEvents uint64 `json:"lag_events"`
+	Position  string `json:"position"`
+	// BuildProgress is the completed fraction of the build in progress, from 0 to 1.
+	BuildProgress float64 `json:"build_progress"`
+	// ErrorRows is the number of rows whose _error column is set. Warnings describes the problems with the data.
+	ErrorRows uint64   `json:"error_rows"`
+	Warnings  []string `json:"warnings,omitempty"`
+}
+
+// Views returns the status of the named view on each node, or of all views if name is empty. unreachable lists the
+// nodes that did not report. Errors: CodeNotFound.
+func (c *Client) Views(ctx context.Context, name string) (views []ViewStatus, unreachable []string, err error) {
+	m, err := unary(ctx, c, readCall, func(ctx context.Context, conn Conn) (*gestav1.ListViewsResponse, error) {
+		return gestav1.NewViewsClient(conn).ListViews(ctx, &gestav1.ListViewsRequest{Name: name})
+	})
+	for _, v := range m.GetViews() {
+		views = append(views, ViewStatus{
+			View: v.GetView(), Node: v.GetNode(), Topic: v.GetTopic(), State: v.GetState(), Reason: v.GetReason(), Rows: v.GetRows(),
+			SizeBytes: v.GetSizeBytes(), LagEvents: v.GetLagEvents(), Position: v.GetPosition(), BuildProgress: v.GetBuildProgress(),
+			ErrorRows: v.GetErrorRows(), Warnings: v.GetWarnings(),
+		})
+	}
+	return views, m.GetUnreachableNodes(), err
+}
+
+// RebuildView makes every node build a view again from the log, in the background. Errors: CodeNotFound, CodeNoLeader.
+func (c *Client) RebuildView(ctx context.Context, name string) error {
+	_, err := unary(ctx, c, writeCall, func(ctx context.Context, conn Conn) (*gestav1.RebuildViewResponse, error) {
+		return gestav1.NewViewsClient(conn).RebuildView(ctx, &gestav1.RebuildViewRequest{Name: name})
+	})
+	return err
+}
