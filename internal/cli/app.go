@@ -27,6 +27,7 @@ import (
 	"github.com/gesta-db/gesta/internal/cli/importcmd"
 	"github.com/gesta-db/gesta/internal/cli/resourcecmd"
 	"github.com/gesta-db/gesta/internal/cli/servecmd"
+	"github.com/gesta-db/gesta/internal/cli/sqlcmd"
 	"github.com/gesta-db/gesta/internal/node"
 )
 
@@ -55,6 +56,8 @@ type commands struct {
 	Streams eventcmd.StreamsCmd `cmd:"" name:"streams" group:"events" help:"List and delete streams."`
 	Cursors eventcmd.CursorsCmd `cmd:"" name:"cursors" group:"events" help:"Manage cursors: named read positions stored on the server."`
 
+	SQL sqlcmd.SQLCmd `cmd:"" name:"sql" group:"events" help:"Query views and events with SQL, or start a SQL shell."`
+
 	Erase    eventcmd.EraseCmd    `cmd:"" name:"erase" group:"events" help:"Permanently erase streams or events from all replicas (GDPR erasure)."`
 	Erasures eventcmd.ErasuresCmd `cmd:"" name:"erasures" group:"events" help:"Show the progress of erasures, and where copies of the erased data may remain."`
 
@@ -68,6 +71,7 @@ type commands struct {
 	Schemas       resourcecmd.SchemasCmd       `cmd:"" name:"schemas" group:"resources" help:"Inspect the schema registry, validate stored events, and generate schemas."`
 	Sources       resourcecmd.SourcesCmd       `cmd:"" name:"sources" group:"resources" help:"Monitor and control sources: change data capture (CDC), Kafka ingestion, derived topics."`
 	Subscriptions resourcecmd.SubscriptionsCmd `cmd:"" name:"subscriptions" group:"resources" help:"Monitor and control subscriptions: projections, webhooks, consumer groups, dead letters."`
+	Views         sqlcmd.ViewsCmd              `cmd:"" name:"views" group:"resources" help:"Monitor and rebuild views: the tables that SQL queries read."`
 
 	Access accesscmd.AccessCmd `cmd:"" name:"access" group:"access" help:"Manage access control (RBAC): enable enforcement, check permissions, block subjects."`
 	Tokens accesscmd.TokensCmd `cmd:"" name:"tokens" group:"access" help:"Create, list and revoke authentication tokens."`

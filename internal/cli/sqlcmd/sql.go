@@ -1,0 +1,183 @@
+package sqlcmd
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"regexp"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/gesta-db/gesta/client"
+	"github.com/gesta-db/gesta/internal/base/errs"
+	"github.com/gesta-db/gesta/internal/cli/command"
+	"github.com/gesta-db/gesta/internal/cli/display"
+)
+
+// SQLCmd is "gesta sql".
+type SQLCmd struct {
+	command.Remote `embed:""`
+
+	Statement string   `arg:"" optional:"" name:"statement" help:"One read-only SQL statement, or .tables. Without it, or with -, statements are read from standard input."`
+	Params    []string `name:"param" sep:"none" placeholder:"[NAME=]VALUE" help:"Value of the next ? parameter, or of :NAME. A JSON number, string, true, false or null has that type, and anything else is text. Repeatable."`
+	Follow    bool     `name:"follow" short:"f" help:"Print the result again whenever it changes. For up to 1,000 rows, and not for the table events."`
+	After     string   `name:"after" xor:"consistency" placeholder:"TOKEN" help:"See at least this position, from an append or a read, instead of every earlier write."`
+	Stale     bool     `name:"stale" xor:"consistency" help:"Use the node's local data, which may miss recent writes. Works without a quorum."`
+	Output    string   `name:"output" short:"o" enum:"table,json,csv" default:"table" placeholder:"table|json|csv" help:"Output format: table, json for one object per row, or csv. With --follow, json prints one object per result."`
+}
+
+// Help returns the detailed help for gesta sql.
+func (SQLCmd) Help() string {
+	return `Queries use SQLite's dialect, and read views and the table events. In a terminal, gesta sql without a statement starts a
+shell. Statements end with a semicolon, .tables lists the tables and their columns, and .quit or Ctrl-D exits.
+
+Without --timeout, a query can run until the server's time limit. In CSV output, text that a spreadsheet would run as a
+formula is prefixed with an apostrophe.
+
+Examples:
+
+    gesta sql 'select type, count(*) from events group by type'
+    gesta sql 'select title, due from loans where member = :member' --param member=m-1 -o csv`
+}
+
+// queryTimeout exceeds the server's limit of 30 s, so that the server reports why a query took too long.
+const queryTimeout = 40 * time.Second
+
+// session runs statements with the flags of one invocation.
+type session struct {
+	*command.App
+	flags  *SQLCmd
+	server *client.Client
+}
+
+// Run executes the command.
+func (c *SQLCmd) Run(a *command.App) error {
+	if !a.TimeoutGiven {
+		c.Timeout = queryTimeout
+	}
+	server, err := a.Connect(c.Remote)
+	if err != nil {
+		return err
+	}
+	defer server.Close()
+	s := &session{App: a, flags: c, server: server}
+	if c.Statement == "" || c.Statement == "-" {
+		return s.readStatements()
+	}
+	return s.run(a.Ctx, c.Statement)
+}
+
+// run executes one statement and prints its result.
+func (s *session) run(ctx context.Context, sql string) error {
+	if strings.HasPrefix(sql, ".") {
+		return s.runDotCommand(ctx, sql)
+	}
+	q := client.Query{SQL: sql, After: s.flags.After, Stale: s.flags.Stale, Named: map[string]any{}}
+	for _, p := range s.flags.Params {
+		if name, value, ok := strings.Cut(p, "="); ok && hasParameter(sql, name) {
+			q.Named[name] = parseParameter(value)
+		} else {
+			q.Params = append(q.Params, parseParameter(p))
+		}
+	}
+	if s.flags.Follow {
+		return pointAtMistake(s.follow(ctx, q), sql)
+	}
+	out := newPrinter(s.App, s.flags.Output)
+	for batch, err := range s.server.QueryBatches(ctx, q) {
+		if err == nil {
+			err = out.add(batch)
+		}
+		if err != nil {
+			_ = out.flush() // ends the output after a whole row
+			return pointAtMistake(err, sql)
+		}
+	}
+	return out.end()
+}
+
+// follow prints each result of a live query until ctx is done.
+func (s *session) follow(ctx context.Context, q client.Query) error {
+	first := true
+	for result, err := range s.server.Watch(ctx, q) {
+		if ctx.Err() != nil {
+			break // Ctrl-C is the normal way to exit
+		}
+		if err != nil {
+			return err
+		}
+		if err := printLive(s.App, s.flags.Output, result, first); err != nil {
+			return err
+		}
+		first = false
+	}
+	return nil
+}
+
+func (s *session) runDotCommand(ctx context.Context, line string) error {
+	if strings.TrimRight(line, "; \t") != ".tables" {
+		return errs.New(errs.Invalid, "unknown command %s; use .tables, .quit, or a SQL statement that ends with a semicolon", line)
+	}
+	tables, err := s.server.Tables(ctx)
+	if err != nil {
+		return err
+	}
+	result := &client.QueryResult{Columns: []client.Column{{Name: "table"}, {Name: "column"}, {Name: "type"}}}
+	for _, t := range tables {
+		for _, c := range t.Columns {
+			result.Rows = append(result.Rows, []any{t.Name, c.Name, c.Type})
+		}
+	}
+	return newPrinter(s.App, s.flags.Output).print(result)
+}
+
+// hasParameter reports whether a statement mentions a named parameter. Otherwise, NAME=VALUE is a positional value that
+// happens to contain an equals sign.
+func hasParameter(sql, name string) bool {
+	return name != "" && regexp.MustCompile(`[:@$]`+regexp.QuoteMeta(name)+`($|[^\pL\d_])`).MatchString(sql)
+}
+
+// parseParameter returns the value of a JSON scalar, or else the text itself. An integer that is too large stays exact.
+func parseParameter(text string) any {
+	var value any
+	if json.Unmarshal([]byte(text), &value) != nil || text != strings.TrimSpace(text) {
+		return text
+	}
+	switch value.(type) {
+	case []any, map[string]any:
+		return text
+	case float64:
+		if n, err := strconv.ParseInt(text, 10, 64); err == nil {
+			return n
+		}
+		if !strings.ContainsAny(text, ".eE") {
+			return client.Decimal(text)
+		}
+	}
+	return value
+}
+
+// pointAtMistake adds the line of the statement that an error refers to, with a caret under the position.
+func pointAtMistake(err error, sql string) error {
+	var remote *client.Error
+	if !errors.As(err, &remote) {
+		return err
+	}
+	offset, parseErr := strconv.Atoi(remote.Details["sql_offset"])
+	if parseErr != nil || offset < 0 || offset > len(sql) {
+		return err
+	}
+	const context = 50 // characters on each side
+	before := []rune(sql[strings.LastIndexByte(sql[:offset], '\n')+1 : offset])
+	if len(before) > context {
+		before = append([]rune("…"), before[len(before)-context:]...)
+	}
+	after, _, _ := strings.Cut(sql[offset:], "\n")
+	visible := func(s string) string {
+		return display.EscapeForTerminal(strings.NewReplacer("\t", " ", "\r", "").Replace(s))
+	}
+	prefix := fmt.Sprintf("line %d: %s", 1+strings.Count(sql[:offset], "\n"), visible(string(before)))
+	return command.WithHint(err, prefix+display.Truncate(visible(after), context), strings.Repeat(" ", display.Width(prefix))+"^")
+}
