@@ -14,6 +14,7 @@ inputs:
       - gesta.v1.Entities.Delete
       - gesta.v1.Runtime.Attach
       - gesta.v1.Subscriptions.Consume
+      - gesta.v1.Queries.Query
       - gesta.v1.Cluster.Status
       - gesta.v1.Node.Status
 plugins:

@@ -11,7 +11,7 @@ from pathlib import Path
 
 SDK = Path(__file__).resolve().parent.parent
 API = SDK.parent.parent / "api"
-FILES = ["cluster", "consumers", "cursors", "entities", "event", "log", "node", "runtime"]
+FILES = ["cluster", "consumers", "cursors", "entities", "event", "log", "node", "queries", "runtime"]
 
 
 def protoc(*args: str) -> None:

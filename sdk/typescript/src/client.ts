@@ -3,7 +3,6 @@
 import { randomUUID } from "node:crypto";
 
 import { create, type DescMessage, type DescMethod, fromBinary, type MessageInitShape, type MessageShape, toBinary } from "@bufbuild/protobuf";
-import type { Timestamp } from "@bufbuild/protobuf/wkt";
 
 import { Cluster } from "./cluster.js";
 import { checkArray, checkInteger, checkMembers, checkMetadata, checkString, decode, encode, toNumber } from "./codec.js";
@@ -14,12 +13,14 @@ import { encodeEvent, type NewEvent } from "./events.js";
 import { type Cursor as CursorMessage, Cursors } from "./gen/gesta/v1/cursors_pb.js";
 import { Entities, type EntityState } from "./gen/gesta/v1/entities_pb.js";
 import { type ExpectationSchema, Log, StreamState } from "./gen/gesta/v1/log_pb.js";
+import { Queries } from "./gen/gesta/v1/queries_pb.js";
 import { type CallOptions, type ClientOptions, resolveOptions } from "./options.js";
+import { type Params, Query, type QueryOptions, type QueryResult, type Row, watch, type WatchOptions } from "./query.js";
 import { type Reader, reader, type ReadOptions, type Scope, startingPoint } from "./read.js";
 import { interruption, unary, type Write } from "./retry.js";
 import { DRAIN_TIMEOUT_MS, serve, type ServeOptions } from "./serve.js";
 import { type DeliveryHandler, subscribe, type SubscribeOptions } from "./subscribe.js";
-import { linked, within } from "./time.js";
+import { dateOf, linked, within } from "./time.js";
 
 /** A precondition on a stream: none, no events, at least one event, or exactly this revision. */
 export type Expect = "any" | "none" | "exists" | number;
@@ -140,6 +141,7 @@ const MAX_REQUEST_BYTES = 32 << 20;
 // A RecordedEvent can be appended again, so its additional members are allowed.
 const eventMembers = ["type", "data", "id", "version", "contentType", "time", "source", "metadata", "tags", "topic", "key", "revision", "offset", "recorded"];
 const callOptions = ["signal", "timeoutMs"];
+const watchOptions = ["signal", "row", "after", "stale"];
 const commitOptions = [...callOptions, "id", "noCreate", "newLife"];
 const appendOptions = [...commitOptions, "expect"];
 const deleteOptions = [...callOptions, "id", "expect", "metadata"];
@@ -220,6 +222,22 @@ export class Client {
   /** Reads a stream, a topic or a shard. After a lost connection, the read resumes without gaps or duplicates. */
   read(scope: Scope, options: ReadOptions = {}): Reader {
     return reader(this.#cluster, scope, options);
+  }
+
+  /** Runs a read-only SQL statement over views and the table `events`. By default, it sees every earlier write. */
+  async query<R = Row>(sql: string, params: Params = [], options: QueryOptions<R> = {}): Promise<QueryResult<R>> {
+    checkMembers(options, [...watchOptions, "timeoutMs"], "options");
+    const query = new Query(sql, params, options);
+    return query.result(await this.#call(Queries.method.query, query.request, options));
+  }
+
+  /**
+   * Yields the result of a query, and then a new result whenever it changes. Reconnects without limit, and yields the
+   * current result each time. Leaving the loop cancels it.
+   */
+  watch<R = Row>(sql: string, params: Params = [], options: WatchOptions<R> = {}): AsyncIterableIterator<QueryResult<R>> {
+    checkMembers(options, watchOptions, "options");
+    return watch(this.#cluster, new Query(sql, params, options), options.signal);
   }
 
   /** Returns a cursor. Fails with `not_found` if it does not exist. */
@@ -385,11 +403,6 @@ function stateOf(entity: AnyEntity | string, state: EntityState): unknown {
     // The code invalid would tell the caller of a command that nothing was written.
     throw new GestaError("internal", `the call succeeded, but the handler's state does not fit this definition: ${messageOf(cause)}`, { cause });
   }
-}
-
-/** Truncates to milliseconds, as reads do. A time that was rounded up would be later than its event. */
-function dateOf({ seconds, nanos }: Timestamp): Date {
-  return new Date(Number(seconds) * 1000 + Math.floor(nanos / 1e6));
 }
 
 function cursorOf(cursor: CursorMessage | undefined): Cursor {

@@ -147,20 +147,26 @@ export function decodeAs(schema: Schema, { contentType, data }: Payload, field: 
   if (!/\d{16}/.test(text)) return validate(schema, value, field);
   // JSON.parse rounds integers above 2^53, so the schema gets them as strings. If it wants numbers, it gets only those
   // that JSON.stringify could have written.
-  const large: string[] = [];
-  const quoted = text.replace(stringOrNumber, (token) => {
-    if (!/^-?\d+$/.test(token) || Number.isSafeInteger(Number(token))) return token;
-    large.push(token);
-    return `"${token}"`;
-  });
+  const { quoted, large } = quoteLargeIntegers(text);
   if (large.length === 0) return validate(schema, value, field);
   const exact: unknown = JSON.parse(quoted);
   const asNumbers = large.every((token) => String(Number(token)) === token) && run(schema, exact, field).issues;
   return validate(schema, asNumbers ? value : exact, field);
 }
 
+/** Puts the integers of a JSON text that a number cannot represent in quotes, and lists them. */
+export function quoteLargeIntegers(text: string): { quoted: string; large: string[] } {
+  const large: string[] = [];
+  const quoted = text.replace(stringOrNumber, (token) => {
+    if (!/^-?\d+$/.test(token) || Number.isSafeInteger(Number(token))) return token;
+    large.push(token);
+    return `"${token}"`;
+  });
+  return { quoted, large };
+}
+
 /** Returns the schema's output for a value, or throws `invalid` with the path of the first offending field. */
-function validate(schema: Schema, value: unknown, field: string): unknown {
+export function validate(schema: Schema, value: unknown, field: string): unknown {
   const result = run(schema, value, field);
   if (!result.issues) return result.value;
   const issue = result.issues[0];

@@ -116,16 +116,24 @@ export class Connection {
     return this.#client;
   }
 
-  /** Makes a unary call on a ready connection. Rejects with a Failure. */
+  /**
+   * Makes a call on a ready connection. Rejects with a Failure. The responses of a streaming call are concatenated, which
+   * Protobuf parses as one merged message.
+   */
   call(method: DescMethod, request: Uint8Array, metadata: grpc.Metadata, timeoutMs: number, signal?: AbortSignal): Promise<Buffer> {
     return new Promise((resolve, reject) => {
       const options = { deadline: Math.ceil(Date.now() + timeoutMs) };
-      const call = this.#readyClient().makeUnaryRequest(pathOf(method), serialize, deserialize, request, metadata, options, (error, response) => {
+      const finish = (error: grpc.StatusObject | null, response?: Buffer) => {
         done();
         if (error) return reject(this.#failure(error));
         this.#responded = true;
         resolve(response ?? Buffer.alloc(0));
-      });
+      };
+      const client = this.#readyClient();
+      const call =
+        method.methodKind === "unary"
+          ? client.makeUnaryRequest(pathOf(method), serialize, deserialize, request, metadata, options, finish)
+          : concatenate(client.makeServerStreamRequest(pathOf(method), serialize, deserialize, request, metadata, options), finish);
       const done = this.#track(signal, (failure) => {
         reject(failure);
         call.cancel();
@@ -211,6 +219,18 @@ export async function reachable(address: string, timeoutMs: number, signal: Abor
   } finally {
     for (const socket of sockets) socket.on("error", () => undefined).destroy();
   }
+}
+
+/** Passes the concatenated responses of a call, or its error, to `finish`. */
+function concatenate(call: grpc.ClientReadableStream<Buffer>, finish: (error: grpc.StatusObject | null, response?: Buffer) => void): grpc.ClientReadableStream<Buffer> {
+  const frames: Buffer[] = [];
+  call.once("error", (error: grpc.ServiceError) => finish(error));
+  call.on("data", (frame: Buffer) => frames.push(frame));
+  const ended = new Promise((resolve) => call.once("end", resolve));
+  call.once("status", ({ code }: grpc.StatusObject) => {
+    if (code === grpc.status.OK) void ended.then(() => finish(null, Buffer.concat(frames)));
+  });
+  return call;
 }
 
 /** Makes a trivial call, and returns its status if it fails. */

@@ -1,3 +1,5 @@
+import type { Timestamp } from "@bufbuild/protobuf/wkt";
+
 const listeners = new WeakMap<AbortSignal, Set<() => void>>();
 
 /**
@@ -52,4 +54,9 @@ export async function sleep(ms: number, ...signals: (AbortSignal | undefined)[])
 /** Returns the delay after round `n`, counting from 1. It grows exponentially from 10 ms to `maxMs`, with jitter. */
 export function backoff(n: number, maxMs: number): number {
   return (Math.min(10 * 2 ** (n - 1), maxMs) * (1 + Math.random())) / 2;
+}
+
+/** Truncates to milliseconds, as reads do. A time that was rounded up would be later than its event. */
+export function dateOf({ seconds, nanos }: Timestamp): Date {
+  return new Date(Number(seconds) * 1000 + Math.floor(nanos / 1e6));
 }

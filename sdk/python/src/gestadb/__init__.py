@@ -9,6 +9,7 @@ from gestadb._async import AsyncClient, AsyncReader
 from gestadb._credentials import TLS
 from gestadb._entity import Context, Decision, Entity, Envelope
 from gestadb._errors import ErrorCode, GestaError, Park, Rejected, RetryAfter
+from gestadb._query import Column, QueryResult
 from gestadb._results import (
     AppendResult,
     Batch,
@@ -36,6 +37,7 @@ __all__ = [
     "Batch",
     "Cancel",
     "Client",
+    "Column",
     "CommitResult",
     "Context",
     "Cursor",
@@ -50,6 +52,7 @@ __all__ = [
     "Head",
     "Outcome",
     "Park",
+    "QueryResult",
     "Reader",
     "RecordedEvent",
     "Rejected",

@@ -3,17 +3,18 @@
 import asyncio
 import contextlib
 import inspect
-from collections.abc import AsyncGenerator, AsyncIterator, Callable, Coroutine, Iterable, Mapping
+from collections.abc import AsyncGenerator, AsyncIterator, Awaitable, Callable, Coroutine, Iterable, Mapping
 from datetime import datetime
 from typing import Any, Literal, Self, TypeVar, overload
 
 import grpc
 import grpc.aio
-from gestadb import _consumer, _handler, _read
+from gestadb import _consumer, _handler, _query, _read
 from gestadb._client import POLL_INTERVAL, BaseClient, check_concurrency
-from gestadb._cluster import PROBE_TIMEOUT, Attempt, Cluster, Discovery, Options
+from gestadb._cluster import PROBE_TIMEOUT, Attempt, Cluster, Discovery, Options, closed_error
 from gestadb._entity import Entity, has_not_run
 from gestadb._errors import AttemptFailed, GestaError, failure_of, require_response
+from gestadb._query import Params, QueryResult
 from gestadb._results import (
     AppendResult,
     Batch,
@@ -102,6 +103,15 @@ async def _unary(attempt: Attempt, method: str, request: bytes, timeout: float) 
     except _GRPC_ERRORS as e:
         raise _failure(attempt, e, attempt.connection.closed) from None
     return require_response(attempt.node.addr, response)
+
+
+async def _joined(attempt: Attempt, method: str, request: bytes, timeout: float) -> bytes:
+    """Return the concatenated responses of a streaming call, which Protobuf parses as one merged message."""
+    try:
+        call = attempt.connection.channel.unary_stream(method)(request, timeout=timeout, metadata=attempt.metadata)
+        return b"".join([frame async for frame in call])
+    except _GRPC_ERRORS as e:
+        raise _failure(attempt, e, attempt.connection.closed) from None
 
 
 async def _stream(
@@ -293,6 +303,73 @@ class AsyncClient(BaseClient[AsyncReader]):
     async def head(self, topic: str, key: str, *, timeout: float | None = None) -> Head:
         """Return the latest revision of a stream."""
         return await self._call(self._head(topic, key, timeout))
+
+    @overload
+    async def query(
+        self,
+        sql: str,
+        params: Params = (),
+        *,
+        into: type[T],
+        after: str | None = None,
+        stale: bool = False,
+        timeout: float | None = None,
+    ) -> QueryResult[T]: ...
+
+    @overload
+    async def query(
+        self,
+        sql: str,
+        params: Params = (),
+        *,
+        into: None = None,
+        after: str | None = None,
+        stale: bool = False,
+        timeout: float | None = None,
+    ) -> QueryResult[dict[str, Any]]: ...
+
+    async def query(
+        self,
+        sql: str,
+        params: Params = (),
+        *,
+        into: type[Any] | None = None,
+        after: str | None = None,
+        stale: bool = False,
+        timeout: float | None = None,
+    ) -> QueryResult[Any]:
+        """Run a read-only SQL statement over views and the table `events`, and return all its rows.
+
+        `params` is a sequence for `?` parameters, or a mapping for `:name` parameters. Rows are dicts, or instances of
+        `into`, a dataclass or a pydantic model. The query sees every earlier write, unless it asks only for the
+        position `after`, or for whatever the node has with `stale`.
+        """
+        return await self._call(self._query(_query.Query(sql, params, into, after, stale), timeout), _joined)
+
+    @overload
+    def watch(
+        self, sql: str, params: Params = (), *, into: type[T], after: str | None = None, stale: bool = False
+    ) -> AsyncGenerator[QueryResult[T], None]: ...
+
+    @overload
+    def watch(
+        self, sql: str, params: Params = (), *, into: None = None, after: str | None = None, stale: bool = False
+    ) -> AsyncGenerator[QueryResult[dict[str, Any]], None]: ...
+
+    def watch(
+        self,
+        sql: str,
+        params: Params = (),
+        *,
+        into: type[Any] | None = None,
+        after: str | None = None,
+        stale: bool = False,
+    ) -> AsyncGenerator[QueryResult[Any], None]:
+        """Yield the result of a query, and then a new result whenever it changes. The options are those of `query`.
+
+        The call reconnects without limit, and yields the current result each time. Leaving the loop cancels it.
+        """
+        return self._watch(_query.Query(sql, params, into, after, stale, follow=True))
 
     async def cursor(self, name: str, *, timeout: float | None = None) -> Cursor:
         """Return a stored position. It fails with `not_found` if the cursor does not exist."""
@@ -494,16 +571,37 @@ class AsyncClient(BaseClient[AsyncReader]):
 
         await self._reconnect(f"handler {service}", attach, stop, handler=True)
 
-    async def _call(self, call: Call[T]) -> T:
+    async def _call(self, call: Call[T], send: Callable[[Attempt, str, bytes, float], Awaitable[bytes]] = _unary) -> T:
         self._tasks.enter()
         while True:
             try:
                 with call.begin() as attempt:
-                    response = await _unary(attempt, call.method, call.request, call.remaining())
+                    response = await send(attempt, call.method, call.request, call.remaining())
                 return call.succeeded(response)
             except AttemptFailed as e:
                 failure = e
             await asyncio.sleep(call.failed(failure))
+
+    async def _watch(self, query: _query.Query) -> AsyncGenerator[QueryResult[Any], None]:
+        self._tasks.enter()
+        policy = Reconnect(self._cluster, "live query")
+
+        def closed() -> bool:
+            return self._cluster.closed
+
+        while not closed():
+            try:
+                with policy.begin() as attempt:
+                    async with contextlib.aclosing(_stream(attempt, _query.METHOD, query.request(), closed)) as frames:
+                        async for frame in frames:
+                            policy.responded()
+                            if (result := query.received(frame)) is not None:
+                                yield result
+                await _sleep(policy.ended(), closed)
+            except AttemptFailed as failure:
+                if not closed():
+                    await _sleep(policy.failed(failure), closed)
+        raise closed_error()
 
     async def _reconnect(
         self,

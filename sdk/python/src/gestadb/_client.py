@@ -12,6 +12,8 @@ from gestadb._entity import Entity
 from gestadb._errors import invalid
 from gestadb._handler import AnyEntity
 from gestadb._pb import cursors_pb2, entities_pb2, log_pb2
+from gestadb._query import METHOD as QUERY_METHOD
+from gestadb._query import Query, QueryResult
 from gestadb._read import Read
 from gestadb._results import (
     AppendResult,
@@ -156,6 +158,9 @@ class BaseClient(ABC, Generic[R]):
     def _head(self, topic: str, key: str, timeout: float | None) -> Call[Head]:
         data = log_pb2.HeadRequest(stream={"topic": topic, "key": string("key", key)}).SerializeToString()
         return Call(self._cluster, self._limit(timeout), "read", "/gesta.v1.Log/Head", data, _head)
+
+    def _query(self, query: Query, timeout: float | None) -> Call[QueryResult[Any]]:
+        return Call(self._cluster, self._limit(timeout), "read", QUERY_METHOD, query.request(), query.parse)
 
     def _cursor(self, name: str, timeout: float | None) -> Call[Cursor]:
         data = cursors_pb2.GetCursorRequest(name=name).SerializeToString()

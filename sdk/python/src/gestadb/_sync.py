@@ -12,11 +12,12 @@ from datetime import datetime
 from typing import Any, Literal, Self, TypeVar, overload
 
 import grpc
-from gestadb import _consumer, _handler, _read
+from gestadb import _consumer, _handler, _query, _read
 from gestadb._client import POLL_INTERVAL, BaseClient, check_concurrency
-from gestadb._cluster import PROBE_TIMEOUT, Attempt, Cluster, Discovery, Options
+from gestadb._cluster import PROBE_TIMEOUT, Attempt, Cluster, Discovery, Options, closed_error
 from gestadb._entity import Entity, has_not_run
-from gestadb._errors import AttemptFailed, GestaError, failure_of, require_response, invalid
+from gestadb._errors import AttemptFailed, GestaError, failure_of, invalid, require_response
+from gestadb._query import Params, QueryResult
 from gestadb._results import (
     AppendResult,
     Batch,
@@ -111,6 +112,14 @@ def _unary(attempt: Attempt, method: str, request: bytes, timeout: float) -> byt
     except (grpc.RpcError, ValueError) as e:
         raise _failure(attempt, e) from None
     return require_response(attempt.node.addr, response)
+
+
+def _joined(attempt: Attempt, method: str, request: bytes, timeout: float) -> bytes:
+    """Return the concatenated responses of a streaming call, which Protobuf parses as one merged message."""
+    try:
+        return b"".join(attempt.connection.channel.unary_stream(method)(request, timeout, attempt.metadata))
+    except (grpc.RpcError, ValueError) as e:
+        raise _failure(attempt, e) from None
 
 
 def _failure(attempt: Attempt, error: Exception) -> Exception:
@@ -287,6 +296,73 @@ class Client(BaseClient[Reader]):
     def head(self, topic: str, key: str, *, timeout: float | None = None) -> Head:
         """Return the latest revision of a stream."""
         return self._call(self._head(topic, key, timeout))
+
+    @overload
+    def query(
+        self,
+        sql: str,
+        params: Params = (),
+        *,
+        into: type[T],
+        after: str | None = None,
+        stale: bool = False,
+        timeout: float | None = None,
+    ) -> QueryResult[T]: ...
+
+    @overload
+    def query(
+        self,
+        sql: str,
+        params: Params = (),
+        *,
+        into: None = None,
+        after: str | None = None,
+        stale: bool = False,
+        timeout: float | None = None,
+    ) -> QueryResult[dict[str, Any]]: ...
+
+    def query(
+        self,
+        sql: str,
+        params: Params = (),
+        *,
+        into: type[Any] | None = None,
+        after: str | None = None,
+        stale: bool = False,
+        timeout: float | None = None,
+    ) -> QueryResult[Any]:
+        """Run a read-only SQL statement over views and the table `events`, and return all its rows.
+
+        `params` is a sequence for `?` parameters, or a mapping for `:name` parameters. Rows are dicts, or instances of
+        `into`, a dataclass or a pydantic model. The query sees every earlier write, unless it asks only for the
+        position `after`, or for whatever the node has with `stale`.
+        """
+        return self._call(self._query(_query.Query(sql, params, into, after, stale), timeout), _joined)
+
+    @overload
+    def watch(
+        self, sql: str, params: Params = (), *, into: type[T], after: str | None = None, stale: bool = False
+    ) -> Generator[QueryResult[T], None, None]: ...
+
+    @overload
+    def watch(
+        self, sql: str, params: Params = (), *, into: None = None, after: str | None = None, stale: bool = False
+    ) -> Generator[QueryResult[dict[str, Any]], None, None]: ...
+
+    def watch(
+        self,
+        sql: str,
+        params: Params = (),
+        *,
+        into: type[Any] | None = None,
+        after: str | None = None,
+        stale: bool = False,
+    ) -> Generator[QueryResult[Any], None, None]:
+        """Yield the result of a query, and then a new result whenever it changes. The options are those of `query`.
+
+        The call reconnects without limit, and yields the current result each time. Leaving the loop cancels it.
+        """
+        return self._watch(_query.Query(sql, params, into, after, stale, follow=True))
 
     def cursor(self, name: str, *, timeout: float | None = None) -> Cursor:
         """Return a stored position. It fails with `not_found` if the cursor does not exist."""
@@ -495,16 +571,39 @@ class Client(BaseClient[Reader]):
         with _stop_condition(stop) as stopping:
             self._reconnect(f"handler {service}", attach, stopping, handler=True)
 
-    def _call(self, call: Call[T]) -> T:
+    def _call(self, call: Call[T], send: Callable[[Attempt, str, bytes, float], bytes] = _unary) -> T:
         self._cluster.check_process()
         while True:
             try:
                 with call.begin() as attempt:
-                    response = _unary(attempt, call.method, call.request, call.remaining())
+                    response = send(attempt, call.method, call.request, call.remaining())
                 return call.succeeded(response)
             except AttemptFailed as e:
                 failure = e
             time.sleep(call.failed(failure))
+
+    def _watch(self, query: _query.Query) -> Generator[QueryResult[Any], None, None]:
+        self._cluster.check_process()
+        policy = Reconnect(self._cluster, "live query")
+
+        def closed() -> bool:
+            return self._cluster.closed
+
+        while not closed():
+            try:
+                with (
+                    policy.begin() as attempt,
+                    contextlib.closing(self._threads.frames(attempt, _query.METHOD, query.request(), closed)) as frames,
+                ):
+                    for frame in frames:
+                        policy.responded()
+                        if (result := query.received(frame)) is not None:
+                            yield result
+                _sleep(policy.ended(), closed)
+            except AttemptFailed as failure:
+                if not closed():
+                    _sleep(policy.failed(failure), closed)
+        raise closed_error()
 
     def _reconnect(
         self,

@@ -1,0 +1,156 @@
+"""The encoding of SQL queries and their results. It performs no I/O."""
+
+import functools
+import math
+from collections import Counter
+from collections.abc import Callable, Iterable, Mapping, Sequence
+from dataclasses import dataclass
+from datetime import UTC, datetime
+from decimal import Decimal
+from typing import Any, TypeAlias, TypeVar, cast
+
+import pydantic
+import pydantic_core
+from gestadb._errors import AttemptFailed, GestaError, invalid
+from gestadb._pb import queries_pb2
+from gestadb._writes import aware, string
+
+T = TypeVar("T")
+
+METHOD = "/gesta.v1.Queries/Query"
+
+Params: TypeAlias = Sequence[object] | Mapping[str, object]
+
+
+@dataclass(frozen=True, slots=True)
+class Column:
+    """A column of a result."""
+
+    name: str
+    """The key in each row. A repeated name gets a suffix, as in `key:1`."""
+    type: str
+    """One of text, integer, real, boolean, timestamp, decimal or json. It is empty for most expressions."""
+
+
+class QueryResult(list[T]):
+    """The rows of a query, as a list."""
+
+    columns: tuple[Column, ...]
+    position: str
+    """The position that the result reflects, for use as `after`."""
+    warnings: tuple[str, ...]
+    """Problems that may make the result incomplete, such as values that do not fit their column."""
+
+
+class Query:
+    """A statement with its parameters, and the part of its next result that has arrived."""
+
+    def __init__(
+        self, sql: str, params: Params, into: type[Any] | None, after: str | None, stale: bool, follow: bool = False
+    ) -> None:
+        if isinstance(params, (str, bytes)) or not isinstance(params, (Sequence, Mapping)):
+            raise invalid("params", f"params must be a list or a dict, not {type(params).__name__}")
+        self._request = queries_pb2.QueryRequest(sql=string("sql", sql), after=after, stale=stale, follow=follow)
+        for name, value in params.items() if isinstance(params, Mapping) else enumerate(params):
+            parameter = self._request.params.add(name=string("params", name) if isinstance(params, Mapping) else "")
+            _encode(parameter.value, value, f"params.{name}")
+        self._adapter = _adapter_for(into) if into else None
+        self._partial = queries_pb2.QueryResponse()
+
+    def request(self) -> bytes:
+        """Return the request for a new attempt."""
+        self._partial.Clear()
+        return self._request.SerializeToString()
+
+    def parse(self, data: bytes) -> QueryResult[Any]:
+        """Return the result in the concatenated responses of a call."""
+        if (result := self.received(data)) is None:
+            self._partial.Clear()
+            raise AttemptFailed(GestaError("unavailable", "the server ended the query before its result was complete"))
+        return result
+
+    def received(self, data: bytes) -> QueryResult[Any] | None:
+        """Add a response, and return the result if it is complete."""
+        self._partial.MergeFromString(data)
+        if not self._partial.complete:
+            return None
+        response, self._partial = self._partial, queries_pb2.QueryResponse()
+        if self._request.after and response.position:
+            self._request.after = response.position  # after a reconnect, the node must not return an older result
+        columns = tuple(_columns(response.columns))
+        names = [column.name for column in columns]
+        rows = (dict(zip(names, map(_decode, row.values), strict=True)) for row in response.rows)
+        result = QueryResult[Any](self._convert(index, row) for index, row in enumerate(rows))
+        result.columns, result.position, result.warnings = columns, response.position, tuple(response.warnings)
+        return result
+
+    def _convert(self, index: int, row: dict[str, Any]) -> Any:
+        try:
+            return self._adapter.validate_python(row) if self._adapter else row
+        except pydantic.ValidationError as e:
+            problem = e.errors(include_url=False, include_input=False)[0]
+            field = ".".join(map(str, ["rows", index, *problem["loc"]]))
+            raise invalid(field, f"invalid {e.title}: {field}: {problem['msg']}") from e
+
+
+def _new_adapter(into: type[Any]) -> pydantic.TypeAdapter[Any]:
+    try:
+        return pydantic.TypeAdapter(into)
+    except pydantic.PydanticUserError as e:
+        raise invalid("into", f"cannot decode rows into {into}; use a dataclass or a pydantic model") from e
+
+
+_adapter_for = cast(Callable[[type[Any]], pydantic.TypeAdapter[Any]], functools.lru_cache(maxsize=1024)(_new_adapter))
+
+
+def _columns(columns: Iterable[queries_pb2.Column]) -> Iterable[Column]:
+    seen = Counter[str]()
+    for column in columns:
+        yield Column(f"{column.name}:{seen[column.name]}" if seen[column.name] else column.name, column.type)
+        seen[column.name] += 1
+
+
+def _encode(out: queries_pb2.Value, value: object, field: str) -> None:
+    match value:
+        case None:
+            out.SetInParent()
+        case bool():
+            out.boolean = value
+        case int() if not -(1 << 63) <= value < 1 << 63:
+            raise invalid(field, f"{field} exceeds a signed 64-bit integer; pass it as a Decimal")
+        case int():
+            out.integer = value
+        case float() if math.isnan(value):
+            raise invalid(field, f"{field} is NaN, which SQL cannot represent")
+        case float():
+            out.real = value
+        case str():
+            out.text = string(field, value)
+        case bytes() | bytearray():
+            out.blob = bytes(value)
+        case datetime():
+            out.timestamp.FromDatetime(aware(field, value).astimezone(UTC))
+        case Decimal():
+            out.decimal = format(value, "f")
+        case _:
+            try:
+                plain = pydantic_core.to_jsonable_python(value)
+            except ValueError as e:
+                raise invalid(field, f"cannot encode {field}: {e}") from e
+            if isinstance(plain, (list, dict)):
+                out.json = pydantic_core.to_json(plain).decode()
+            else:
+                _encode(out, plain, field)  # such as a date, a UUID or an enum
+
+
+def _decode(value: queries_pb2.Value) -> Any:
+    match kind := value.WhichOneof("kind"):
+        case None:
+            return None
+        case "timestamp":
+            return value.timestamp.ToDatetime(UTC)
+        case "decimal":
+            return Decimal(value.decimal)
+        case "json":
+            return pydantic_core.from_json(value.json)
+    return getattr(value, kind)

@@ -1,0 +1,147 @@
+import { create, fromBinary, type MessageInitShape, toBinary } from "@bufbuild/protobuf";
+import { timestampFromDate } from "@bufbuild/protobuf/wkt";
+import type { StandardSchemaV1 } from "@standard-schema/spec";
+
+import type { Cluster } from "./cluster.js";
+import { checkDate, checkString, encode, quoteLargeIntegers, validate } from "./codec.js";
+import type { Stream } from "./connection.js";
+import { GestaError, invalid } from "./errors.js";
+import { Queries, type QueryRequest, QueryRequestSchema, type QueryResponse, QueryResponseSchema, type Value, type ValueSchema } from "./gen/gesta/v1/queries_pb.js";
+import type { CallOptions } from "./options.js";
+import { asFailure, interruption, Reconnector } from "./retry.js";
+import { dateOf, linked } from "./time.js";
+
+/**
+ * The values of `?` parameters in order, or of `:name` parameters by name. A value is null, a string, number, bigint,
+ * boolean, Date or Uint8Array. Arrays and other objects are sent as JSON.
+ */
+export type Params = readonly unknown[] | Readonly<Record<string, unknown>>;
+
+/**
+ * A row by column name. Timestamps are Dates, decimals are strings, and JSON is parsed. An integer is a number, or a
+ * bigint if a number cannot represent it.
+ */
+export type Row = Record<string, unknown>;
+
+export interface WatchOptions<R = Row> {
+  /** A schema, such as a zod object, that validates and converts each row. */
+  row?: StandardSchemaV1<unknown, R> | undefined;
+  /** Sees at least this position, without contacting the leader. */
+  after?: string | undefined;
+  /** Uses the node's local data, which may miss recent writes. */
+  stale?: boolean | undefined;
+  /** Cancels the call. */
+  signal?: AbortSignal | undefined;
+}
+
+export interface QueryOptions<R = Row> extends WatchOptions<R>, CallOptions {}
+
+export interface Column {
+  /** The key in each row. A repeated name gets a suffix, as in `key:1`. */
+  name: string;
+  /** One of text, integer, real, boolean, timestamp, decimal or json. It is empty for most expressions. */
+  type: string;
+}
+
+export interface QueryResult<R = Row> {
+  columns: Column[];
+  rows: R[];
+  /** The position that the result reflects, for use as `after`. */
+  position: string;
+  /** Problems that may make the result incomplete, such as values that do not fit their column. */
+  warnings: string[];
+}
+
+/** @internal */
+export class Query<R> {
+  readonly request: QueryRequest;
+  readonly #schema: WatchOptions<R>["row"];
+
+  constructor(sql: string, params: Params, options: WatchOptions<R>) {
+    const positional = Array.isArray(params);
+    if (!positional && Object.prototype.toString.call(params) !== "[object Object]") throw invalid("params", "must be an array or an object");
+    this.#schema = options.row;
+    this.request = create(QueryRequestSchema, {
+      sql: checkString(sql, "sql"),
+      params: Object.entries(params).map(([name, value]) => ({ name: positional ? "" : name, value: encodeValue(value, `params.${name}`) })),
+      after: checkString(options.after ?? "", "after"),
+      stale: Boolean(options.stale),
+    });
+  }
+
+  /** Converts the merged responses of one result. */
+  result(response: QueryResponse): QueryResult<R> {
+    if (!response.complete) throw new GestaError("unavailable", "the server ended the query before its result was complete");
+    const seen = new Map<string, number>();
+    const columns = response.columns.map(({ name, type }) => {
+      const earlier = seen.get(name) ?? 0;
+      seen.set(name, earlier + 1);
+      return { name: earlier > 0 ? `${name}:${earlier}` : name, type };
+    });
+    const rows = response.rows.map(({ values }, index) => {
+      const row = Object.fromEntries(columns.map(({ name }, i) => [name, decodeValue(values[i])]));
+      return (this.#schema ? validate(this.#schema, row, `rows.${index}`) : row) as R;
+    });
+    return { columns, rows, position: response.position, warnings: response.warnings };
+  }
+}
+
+/** @internal */
+export async function* watch<R>(cluster: Cluster, query: Query<R>, signal: AbortSignal | undefined): AsyncGenerator<QueryResult<R>> {
+  const [stop, detach] = linked(signal, cluster.closed);
+  const reconnector = new Reconnector(cluster, "a live query", stop.signal);
+  const request = { ...query.request, follow: true };
+  let stream: Stream | undefined;
+  try {
+    for (;;) {
+      const stopped = interruption(cluster, signal);
+      if (stopped) throw stopped;
+      try {
+        stream = await reconnector.open(Queries.method.query, toBinary(QueryRequestSchema, request), stop.signal);
+        let partial: QueryResponse | undefined;
+        for (let frame; (frame = await stream.receive()); ) {
+          reconnector.responded();
+          const part = fromBinary(QueryResponseSchema, frame);
+          partial = partial ? { ...part, columns: partial.columns, rows: partial.rows.concat(part.rows) } : part;
+          if (!partial.complete) continue;
+          request.after &&= partial.position || request.after; // after a reconnect, the node must not return an older result
+          yield query.result(partial);
+          partial = undefined;
+        }
+        await reconnector.recover(undefined);
+      } catch (error) {
+        const failure = asFailure(error);
+        if (!stop.signal.aborted) await reconnector.recover(failure);
+      }
+    }
+  } finally {
+    stream?.cancel();
+    detach();
+  }
+}
+
+function encodeValue(value: unknown, field: string): MessageInitShape<typeof ValueSchema> {
+  if (value === null) return {};
+  if (value === undefined || Number.isNaN(value)) throw invalid(field, "is undefined or NaN; pass null for NULL");
+  if (typeof value === "string") return { kind: { case: "text", value: checkString(value, field) } };
+  if (typeof value === "boolean") return { kind: { case: "boolean", value } };
+  if (typeof value === "number") return { kind: Number.isSafeInteger(value) ? { case: "integer", value: BigInt(value) } : { case: "real", value } };
+  if (typeof value === "bigint") {
+    if (BigInt.asIntN(64, value) !== value) throw invalid(field, "exceeds a signed 64-bit integer; pass it as a string");
+    return { kind: { case: "integer", value } };
+  }
+  if (value instanceof Date) return { kind: { case: "timestamp", value: timestampFromDate(checkDate(value, field)) } };
+  if (value instanceof Uint8Array) return { kind: { case: "blob", value } };
+  const json = Buffer.from(encode(value, field).data).toString();
+  // An object such as a decimal number or a URL encodes itself as a string.
+  return { kind: json.startsWith('"') ? { case: "text", value: JSON.parse(json) as string } : { case: "json", value: json } };
+}
+
+function decodeValue(value: Value | undefined): unknown {
+  const kind = value?.kind;
+  if (kind?.case === "integer") return Number.isSafeInteger(Number(kind.value)) ? Number(kind.value) : kind.value;
+  if (kind?.case === "timestamp") return dateOf(kind.value);
+  if (kind?.case === "json") return JSON.parse(quoteLargeIntegers(kind.value).quoted);
+  if (kind?.case === "blob") return new Uint8Array(kind.value);
+  return kind?.value ?? null;
+}
