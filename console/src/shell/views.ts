@@ -1,5 +1,6 @@
 import type { ComponentType } from "preact";
 import { Cluster, Flows, Overview, Resources } from "../ops";
+import { Sql } from "../sql";
 import { Topics } from "../topics";
 
 export interface View {
@@ -14,6 +15,7 @@ export interface View {
 export const views: [View, ...View[]] = [
   { path: "", label: "Overview", component: Overview },
   { path: "topics", label: "Topics", component: Topics },
+  { path: "sql", label: "SQL", component: Sql },
   { path: "flows", label: "Flows", component: Flows },
   { path: "cluster", label: "Cluster", component: Cluster },
   { path: "resources", label: "Resources", component: Resources },

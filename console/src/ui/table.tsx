@@ -34,8 +34,8 @@ export function Table<T>({ label, columns, rows, rowKey, href, selected }: Table
       <table class="table" aria-label={label}>
         <thead>
           <tr>
-            {columns.map((column) => (
-              <th key={column.title} scope="col" class={columnClass({ ...column, mono: false })}>
+            {columns.map((column, index) => (
+              <th key={index} scope="col" class={columnClass({ ...column, mono: false })}>
                 {column.title}
               </th>
             ))}
@@ -50,7 +50,7 @@ export function Table<T>({ label, columns, rows, rowKey, href, selected }: Table
               onClick={href && ((event) => opensRow(event) && navigate(href(row)))}
             >
               {columns.map((column, index) => (
-                <td key={column.title} class={columnClass(column)}>
+                <td key={index} class={columnClass(column)}>
                   {href && index === 0 ? <a href={href(row)}>{column.cell(row)}</a> : column.cell(row)}
                 </td>
               ))}
