@@ -6,7 +6,6 @@ import (
 	"encoding/hex"
 	"errors"
 	"fmt"
-	"maps"
 	"net"
 	"path/filepath"
 	"slices"
@@ -184,14 +183,14 @@ func (d *Dir) checkAllShardsPresent() error {
 // them.
 func (d *Dir) checkTokenPolicy(policy Tokens) error {
 	tokens := meta.ReadAccess(d.fs, d.Path("meta")).Tokens
-	if policy != RequireTokenPolicy || len(tokens) == 0 {
+	if policy != RequireTokenPolicy || tokens.Len() == 0 {
 		return nil
 	}
 	var all []string
-	for _, name := range slices.Sorted(maps.Keys(tokens)) {
-		all = append(all, fmt.Sprintf("%s (created %s)", name, tokens[name].Created.Format(time.DateOnly)))
+	for name, t := range tokens.All() {
+		all = append(all, fmt.Sprintf("%s (created %s)", name, t.Created.Format(time.DateOnly)))
 	}
-	return errs.New(errs.Conflict, "the data directory contains access tokens: %s. Any of them that was revoked after this directory was last updated would become valid again. Run gesta recover with --keep-tokens to accept that, or with --drop-tokens to revoke them all; admin.token remains valid either way", strings.Join(all, ", ")).
+	return errs.New(errs.Conflict, "the data directory contains access tokens: %s. Any of them that was revoked or rotated after this directory was last updated would become valid again, with its old secret. Run gesta recover with --keep-tokens to accept that, or with --drop-tokens to revoke them all; admin.token remains valid either way", strings.Join(all, ", ")).
 		With("field", "keep-tokens")
 }
 

@@ -71,18 +71,28 @@ const (
 // ctx.
 func (es *entityService) watchGrants(ctx context.Context, caller Caller, grants []*authz.Grant, a *entity.Attached, h entity.Handler) {
 	grantCtx := ctx
+	var shortened <-chan time.Time // all grants have the same caller
 	for _, k := range grants {
 		defer k.Release()
 		var end context.CancelFunc
 		grantCtx, end = k.WithContext(grantCtx)
 		defer end()
+		shortened = k.Shortened()
 	}
-	if until := caller.Identity.Expires; !until.IsZero() {
-		remaining := until.Sub(es.clock.Now())
-		drain := func() { a.Drain("handler credentials expire soon; attach again with new ones") }
-		defer time.AfterFunc(remaining-min(remaining/10, maxEarlyDrain), drain).Stop()
+	var expiring <-chan time.Time
+	for until := caller.Identity.Expires; grantCtx.Err() == nil; {
+		if !until.IsZero() {
+			remaining := until.Sub(es.clock.Now())
+			expiring = time.After(remaining - min(remaining/10, maxEarlyDrain))
+		}
+		select {
+		case until = <-shortened:
+		case <-expiring:
+			a.Drain("handler credentials expire soon; attach again with new ones")
+			<-grantCtx.Done()
+		case <-grantCtx.Done():
+		}
 	}
-	<-grantCtx.Done()
 	if ctx.Err() != nil {
 		return
 	}

@@ -1240,7 +1240,7 @@ type AccessToken struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The name of the token.
 	Name string `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
-	// The token's ID.
+	// The ID of the token's current secret.
 	Id string `protobuf:"bytes,2,opt,name=id,proto3" json:"id,omitempty"`
 	// The creation time.
 	Created *timestamppb.Timestamp `protobuf:"bytes,3,opt,name=created,proto3" json:"created,omitempty"`
@@ -1252,7 +1252,7 @@ type AccessToken struct {
 	Rules []string `protobuf:"bytes,6,rep,name=rules,proto3" json:"rules,omitempty"`
 	// The time of the last rotation. Unset if the token was never rotated.
 	Rotated *timestamppb.Timestamp `protobuf:"bytes,7,opt,name=rotated,proto3,oneof" json:"rotated,omitempty"`
-	// The end of the overlap period. Unset unless the secret from before the last rotation is still valid.
+	// The end of the overlap period. Unset unless a secret from before the last rotation is still valid.
 	PreviousExpires *timestamppb.Timestamp `protobuf:"bytes,8,opt,name=previous_expires,json=previousExpires,proto3,oneof" json:"previous_expires,omitempty"`
 	unknownFields   protoimpl.UnknownFields
 	sizeCache       protoimpl.SizeCache

@@ -59,8 +59,8 @@ type AccessClient interface {
 	// CreateToken creates a token. Its secret is returned only once and is not stored.
 	CreateToken(ctx context.Context, in *CreateTokenRequest, opts ...grpc.CallOption) (*CreateTokenResponse, error)
 	// RotateToken replaces a token's secret. The token keeps its name, and therefore its permissions and cursors. The
-	// previous secret remains valid for the overlap period; then the open calls that use it end. At most two secrets are
-	// valid, so RotateToken fails with `conflict` during an earlier overlap period, unless `overlap` is zero.
+	// previous secret remains valid for the overlap period; then the open calls that use it end. A rotation can be
+	// repeated, but fails with `conflict` if more than four earlier secrets would remain valid.
 	RotateToken(ctx context.Context, in *RotateTokenRequest, opts ...grpc.CallOption) (*RotateTokenResponse, error)
 	// RevokeToken revokes a token and ends the open calls that use it.
 	RevokeToken(ctx context.Context, in *RevokeTokenRequest, opts ...grpc.CallOption) (*RevokeTokenResponse, error)
@@ -211,8 +211,8 @@ type AccessServer interface {
 	// CreateToken creates a token. Its secret is returned only once and is not stored.
 	CreateToken(context.Context, *CreateTokenRequest) (*CreateTokenResponse, error)
 	// RotateToken replaces a token's secret. The token keeps its name, and therefore its permissions and cursors. The
-	// previous secret remains valid for the overlap period; then the open calls that use it end. At most two secrets are
-	// valid, so RotateToken fails with `conflict` during an earlier overlap period, unless `overlap` is zero.
+	// previous secret remains valid for the overlap period; then the open calls that use it end. A rotation can be
+	// repeated, but fails with `conflict` if more than four earlier secrets would remain valid.
 	RotateToken(context.Context, *RotateTokenRequest) (*RotateTokenResponse, error)
 	// RevokeToken revokes a token and ends the open calls that use it.
 	RevokeToken(context.Context, *RevokeTokenRequest) (*RevokeTokenResponse, error)

@@ -66,7 +66,7 @@ func (s *Server) WhoAmI(ctx context.Context, _ *gestav1.WhoAmIRequest) (*gestav1
 	if identity == nil {
 		return r, nil
 	}
-	r.Subject, r.Groups, r.By, r.Until = identity.Subject, identity.Groups, identity.AuthMethod, timestampOrNil(identity.Expires)
+	r.Subject, r.Groups, r.By, r.Until = identity.Subject, identity.Groups, identity.AuthMethod, timestampOrNil(s.Enforcer.Policy().Expires(identity))
 	r.Rules, r.Actions = p.RulesOf(identity), p.ActionsOf(identity)
 	for _, scope := range p.ScopesOf(identity) {
 		r.Permissions = append(r.Permissions, &gestav1.Permission{

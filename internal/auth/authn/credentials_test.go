@@ -88,7 +88,7 @@ func TestSecretIsNeverAcceptedAsName(t *testing.T) {
 
 	// A block that an earlier release stored is reported, and can be removed.
 	subject := "token:" + issued
-	m.state.Blocked = map[string]authz.Block{subject: {Subject: subject}}
+	m.state.Blocked.Set(subject, authz.Block{Subject: subject})
 	status, err := s.GetAccess(ctx, &gestav1.GetAccessRequest{})
 	if err != nil || len(status.GetWarnings()) != 1 || !strings.Contains(status.GetWarnings()[0].GetMessage(), "token billing") {
 		t.Error(status.GetWarnings(), err)

@@ -73,10 +73,10 @@ func (s *Server) identifyBearer(ctx context.Context, c authz.Credential) (*authz
 		t = s.Enforcer.Policy().Token(hash)
 	}
 	if t == nil {
-		return nil, errs.New(errs.Unauthenticated, "unknown token: it was revoked or belongs to another cluster").With("reason", "unknown_token")
+		return nil, errs.New(errs.Unauthenticated, "unknown token: it was revoked, was replaced by a rotation, or belongs to another cluster").With("reason", "unknown_token")
 	}
-	return s.identities.getOrCreate(identityKey{name: t.Subject(), id: t.ID, addr: c.Addr, program: c.Program}, func() *authz.Identity {
-		return &authz.Identity{Subject: t.Subject(), AuthMethod: "a token", TokenID: t.ID, Expires: t.Expires, Addr: c.Addr, Program: c.Program}
+	return s.identities.getOrCreate(identityKey{name: t.Token.Subject(), id: t.ID, addr: c.Addr, program: c.Program}, func() *authz.Identity {
+		return &authz.Identity{Subject: t.Token.Subject(), AuthMethod: "a token", TokenID: t.ID, Expires: t.Expires, Addr: c.Addr, Program: c.Program}
 	}), nil
 }
 

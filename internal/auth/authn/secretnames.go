@@ -17,7 +17,7 @@ func (s *Server) checkNotSecret(field, text string) error {
 		return nil
 	}
 	if t := s.Enforcer.Policy().Token(hashOf(secret)); t != nil {
-		return errs.New(errs.Invalid, "%s contains the secret of token %s, not its name; use the name %[2]s, or the subject %s", field, t.Name, t.Subject()).
+		return errs.New(errs.Invalid, "%s contains the secret of token %s, not its name; use the name %[2]s, or the subject %s", field, t.Token.Name, t.Token.Subject()).
 			With("field", field)
 	}
 	return errs.New(errs.Invalid, "%s contains the secret of a token, not its name; `gesta whoami` shows the subject that a token authenticates as", field).
@@ -33,7 +33,7 @@ func storedSecrets(p *authz.Policy) (all []*gestav1.AccessWarning) {
 		}
 		name := "a token"
 		if t := p.Token(hashOf(authz.FindSecret(subjects[i]))); t != nil {
-			name = "token " + t.Name
+			name = "token " + t.Token.Name
 		}
 		all = append(all, &gestav1.AccessWarning{
 			Rule: rule, Message: what + " contains the secret of " + name + " instead of its name, so it does not apply to that token",

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -123,8 +122,7 @@ func (s *Server) GetAccess(ctx context.Context, q *gestav1.GetAccessRequest) (*g
 			Last: timestamppb.New(one.Last), Count: one.Count,
 		})
 	}
-	for _, subject := range slices.Sorted(maps.Keys(state.Blocked)) {
-		b := state.Blocked[subject]
+	for subject, b := range state.Blocked.All() {
 		r.Blocks = append(r.Blocks, &gestav1.SubjectBlock{Subject: subject, Time: timestamppb.New(b.Time), Actor: b.Actor})
 	}
 	if r.Obstacles = all.Blockers; !state.Enforced {
@@ -160,7 +158,7 @@ func (s *Server) exists(subject string) bool {
 	if !is {
 		return true
 	}
-	t, known := s.Store.Access().Tokens[name]
+	t, known := s.Store.Access().Tokens.Get(name)
 	return known && !t.Expired(s.Clock.Now())
 }
 

@@ -1,12 +1,14 @@
 package authn
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"slices"
 	"strings"
 	"time"
 
+	"google.golang.org/protobuf/types/known/durationpb"
 	"google.golang.org/protobuf/types/known/timestamppb"
 
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
@@ -28,12 +30,12 @@ func (s *Server) CreateToken(ctx context.Context, q *gestav1.CreateTokenRequest)
 	if err := event.CheckTopic(q.GetName()); err != nil {
 		return nil, errs.New(errs.Invalid, "invalid token name (the rules for topic names apply): %w", err).With("field", "name")
 	}
-	if l := q.GetLifetime(); l != nil && (l.CheckValid() != nil || l.AsDuration() <= 0) {
+	if !isLifetime(q.GetLifetime()) {
 		return nil, errs.New(errs.Invalid, "lifetime must be positive; omit it for a token that is valid until revoked").With("field", "lifetime")
 	}
-	secret := authz.Token(Prefix + strings.ToLower(rand.Text()+rand.Text()))
+	secret, id := newSecret()
 	now := s.Clock.Now().UTC()
-	t := authz.IssuedToken{ID: strings.ToLower(rand.Text()[:12]), Name: q.GetName(), Hash: hashOf(secret), Created: now, Actor: nameOf(caller)}
+	t := authz.IssuedToken{ID: id, Name: q.GetName(), Hash: hashOf(secret), Created: now, Actor: nameOf(caller)}
 	if q.GetLifetime() != nil {
 		t.Expires = now.Add(q.GetLifetime().AsDuration())
 	}
@@ -42,6 +44,52 @@ func (s *Server) CreateToken(ctx context.Context, q *gestav1.CreateTokenRequest)
 		return nil, err
 	}
 	return &gestav1.CreateTokenResponse{Secret: string(secret), Token: s.tokenMessage(&t), SilentNodes: unreachable}, nil
+}
+
+// newSecret returns a random secret and its ID.
+func newSecret() (secret authz.Token, id string) {
+	return authz.Token(Prefix + strings.ToLower(rand.Text()+rand.Text())), strings.ToLower(rand.Text()[:12])
+}
+
+// isLifetime reports whether a duration is unset or positive.
+func isLifetime(d *durationpb.Duration) bool {
+	return d == nil || d.CheckValid() == nil && d.AsDuration() > 0
+}
+
+// defaultOverlap is how long the previous secret remains valid after a rotation, unless the request specifies it.
+const defaultOverlap = 24 * time.Hour
+
+// RotateToken replaces a token's secret and returns the new one. A token may not rotate itself unless it is an admin's,
+// because whoever stole it could then renew it forever and lock out its owner.
+func (s *Server) RotateToken(ctx context.Context, q *gestav1.RotateTokenRequest) (*gestav1.RotateTokenResponse, error) {
+	if err := s.AuthorizeChange(admin.CallerOf(ctx)); err != nil {
+		return nil, err
+	}
+	overlap := cmp.Or(q.GetOverlap(), durationpb.New(defaultOverlap))
+	if overlap.CheckValid() != nil || overlap.AsDuration() < 0 {
+		return nil, errs.New(errs.Invalid, "overlap must not be negative; use zero to invalidate the previous secret at once").With("field", "overlap")
+	}
+	if !isLifetime(q.GetLifetime()) {
+		return nil, errs.New(errs.Invalid, "lifetime must be positive; omit it to keep the lifetime of the previous secret").With("field", "lifetime")
+	}
+	if err := s.refresh(ctx); err != nil {
+		return nil, err
+	}
+	// Check before proposing, so that a mistyped name does not raise the cluster's feature level.
+	t, err := s.Store.Access().Token(q.GetName())
+	if err != nil {
+		return nil, cmp.Or(s.checkNotSecret("name", q.GetName()), err)
+	}
+	secret, id := newSecret()
+	r := authz.Rotation{Name: q.GetName(), ID: id, Hash: hashOf(secret), Overlap: overlap.AsDuration(), Lifetime: q.GetLifetime().AsDuration()}
+	unreachable, err := s.change(ctx, authz.Change{Rotate: &r})
+	if err != nil {
+		return nil, err
+	}
+	if rotated, exists := s.Store.Access().Tokens.Get(r.Name); exists { // unless it was revoked meanwhile
+		t = rotated
+	}
+	return &gestav1.RotateTokenResponse{Secret: string(secret), Token: s.tokenMessage(&t), SilentNodes: unreachable}, nil
 }
 
 // ListTokens lists the tokens.
@@ -63,7 +111,7 @@ func (s *Server) RevokeToken(ctx context.Context, q *gestav1.RevokeTokenRequest)
 		return nil, err
 	}
 	name := q.GetName()
-	_, exists := s.Store.Access().Tokens[name] // earlier releases accepted any name
+	exists := s.Store.Access().Tokens.Has(name) // earlier releases accepted any name
 	if err := s.checkNotSecret("name", name); err != nil && !exists {
 		return nil, err
 	}
@@ -90,6 +138,7 @@ func (s *Server) checkNotLastAdmin(caller admin.Caller, subject string) error {
 func (s *Server) tokenMessage(t *authz.IssuedToken) *gestav1.AccessToken {
 	return &gestav1.AccessToken{
 		Name: t.Name, Id: t.ID, Created: timestamppb.New(t.Created), Expires: timestampOrNil(t.Expires), Actor: t.Actor, Rules: s.rulesFor(t.Subject()),
+		Rotated: timestampOrNil(t.Rotated), PreviousExpires: timestampOrNil(t.OverlapEnd(s.Clock.Now())),
 	}
 }
 

@@ -57,7 +57,7 @@ func (j *Enforcer) Allow(identity *Identity, a Action, target []byte) error {
 		return checkBeforePolicy(identity, a)
 	}
 	target = target[:min(len(target), maxNameLen)] // no valid name is longer, and the name is cached
-	d, expired := p.Decide(identity, a, target), j.expired(identity)
+	d, expired := p.Decide(identity, a, target), j.expired(p, identity)
 	if d.Allowed && !expired {
 		return nil
 	}
@@ -77,7 +77,7 @@ func (j *Enforcer) Allow(identity *Identity, a Action, target []byte) error {
 	case !p.Enforced:
 		return nil
 	case expired:
-		return errExpired(identity, time.Unix(0, now))
+		return p.errExpired(identity, time.Unix(0, now))
 	}
 	return d.Err(identity, a, target)
 }
@@ -101,12 +101,13 @@ func (j *Enforcer) RulesAllow(identity *Identity, a Action, target []byte) bool 
 	if identity == nil {
 		identity = anonymous
 	}
-	return j.Policy().Decide(identity, a, target).Allowed && !j.expired(identity)
+	p := j.Policy()
+	return p.Decide(identity, a, target).Allowed && !j.expired(p, identity)
 }
 
 // expired reports whether an identity's credentials have expired.
-func (j *Enforcer) expired(identity *Identity) bool {
-	return !identity.Expires.IsZero() && !identity.Expires.After(time.Unix(0, j.now.Load()))
+func (j *Enforcer) expired(p *Policy, identity *Identity) bool {
+	return hasExpired(p.Expires(identity), time.Unix(0, j.now.Load()))
 }
 
 // reasonExpired is the denial reason for a caller whose credentials have expired.
@@ -117,8 +118,9 @@ const maxNameLen = 255
 
 // recheck returns the reason why a recorded request would still be denied, or "" if it would now be allowed.
 func (j *Enforcer) recheck(e *denialEntry) string {
-	switch d := j.Policy().Decide(e.identity, e.action, []byte(e.target)); {
-	case j.expired(e.identity):
+	p := j.Policy()
+	switch d := p.Decide(e.identity, e.action, []byte(e.target)); {
+	case j.expired(p, e.identity):
 		return reasonExpired
 	case d.Allowed, d.reauthenticate:
 		return ""
@@ -142,6 +144,10 @@ type Grant struct {
 	revoked  chan struct{}
 	err      error                   // set under the enforcer's lock, before ended is closed
 	end      context.CancelCauseFunc // cancels the context from WithContext; nil if there is none
+	// shortened is the channel that Shortened returns, and expires the last time sent on it. Both are guarded by the
+	// enforcer's lock.
+	shortened chan time.Time
+	expires   time.Time
 }
 
 // Grant authorizes a long-lived call, or returns the error from Allow. The caller must release the grant when the call
@@ -178,6 +184,31 @@ func (g *Grant) Err() error {
 	}
 }
 
+// Shortened returns a channel that receives the new expiration time of the caller's credentials, within a tick of a
+// rotation that has shortened them.
+func (g *Grant) Shortened() <-chan time.Time {
+	if g.enforcer == nil {
+		return nil
+	}
+	g.enforcer.mu.Lock()
+	defer g.enforcer.mu.Unlock()
+	if g.shortened == nil {
+		g.shortened, g.expires = make(chan time.Time, 1), g.identity.Expires
+	}
+	return g.shortened
+}
+
+// reportExpiry sends a changed expiration time to the channel of Shortened. If that is full, the next tick retries.
+func (g *Grant) reportExpiry(p *Policy) {
+	if expires := p.Expires(g.identity); !expires.Equal(g.expires) && !expires.IsZero() {
+		select {
+		case g.shortened <- expires:
+			g.expires = expires
+		default:
+		}
+	}
+}
+
 // Release unregisters the grant. It is idempotent.
 func (g *Grant) Release() {
 	if g.enforcer == nil {
@@ -196,6 +227,7 @@ func (j *Enforcer) revokeStaleGrants() {
 		return
 	}
 	for g := range j.grants {
+		g.reportExpiry(j.Policy())
 		if err := j.Allow(g.identity, g.action, g.target); err != nil {
 			g.err = err
 			close(g.revoked)

@@ -29,9 +29,9 @@ type Identity struct {
 	Groups []string
 	// AuthMethod describes the authentication method for display, such as "a token".
 	AuthMethod string
-	// TokenID is the ID of the caller's cluster token or, for an OIDC token, the ID of the issuer resource.
+	// TokenID identifies the secret of the caller's cluster token or is, for an OIDC token, the ID of the issuer resource.
 	TokenID string
-	// Expires is when the credentials expire, or zero if they do not.
+	// Expires is when the credentials expire, or zero if they do not. See also Policy.Expires.
 	Expires time.Time
 	// Admin is set if the caller presented this node's admin.token, which allows everything regardless of the rules.
 	Admin bool

@@ -36,21 +36,31 @@ type Policy struct {
 	NotLoaded bool
 
 	blocked map[string]bool
-	hashes  map[string]*IssuedToken
-	ids     map[string]bool
+	hashes  map[string]*TokenSecret
+	ids     map[string]*TokenSecret // nil for an issuer
+}
+
+// TokenSecret is a secret and the token to which it belongs.
+type TokenSecret struct {
+	Secret
+	Token *IssuedToken
 }
 
 // NewPolicy builds a Policy. The zero PolicySpec is permissive mode without rules.
 func NewPolicy(f PolicySpec) *Policy {
-	p := &Policy{PolicySpec: f, blocked: map[string]bool{}, hashes: map[string]*IssuedToken{}, ids: map[string]bool{}}
+	p := &Policy{PolicySpec: f, blocked: map[string]bool{}, hashes: map[string]*TokenSecret{}, ids: map[string]*TokenSecret{}}
 	for _, subject := range f.Blocked {
 		p.blocked[subject] = true
 	}
 	for _, id := range f.Issuers {
-		p.ids[id] = true
+		p.ids[id] = nil
 	}
 	for i := range f.Tokens {
-		p.hashes[f.Tokens[i].Hash], p.ids[f.Tokens[i].ID] = &f.Tokens[i], true
+		t := &f.Tokens[i]
+		for _, s := range t.secrets() {
+			secret := &TokenSecret{Secret: s, Token: t}
+			p.hashes[s.Hash], p.ids[s.ID] = secret, secret
+		}
 	}
 	return p
 }
@@ -60,8 +70,12 @@ func (p *Policy) Equal(other *Policy) bool {
 	return p.NotLoaded == other.NotLoaded && reflect.DeepEqual(p.PolicySpec, other.PolicySpec)
 }
 
-// Token returns the token with the given hash, or nil if there is none.
-func (p *Policy) Token(hash string) *IssuedToken { return p.hashes[hash] }
+// Token returns the secret with the given hash, or nil if there is none.
+func (p *Policy) Token(hash string) *TokenSecret { return p.hashes[hash] }
+
+// Expires returns when an identity's credentials expire, or zero if they do not. That is earlier than Identity.Expires
+// if its token has been rotated since it authenticated.
+func (p *Policy) Expires(identity *Identity) time.Time { return p.permissionsOf(identity).expires }
 
 // Decision is the result of an access check and its reason.
 type Decision struct {
@@ -106,6 +120,7 @@ type permissions struct {
 	// override, if not nil, is the decision for every request, regardless of the rules.
 	override  *Decision
 	rules     []*Rule
+	expires   time.Time
 	decisions atomic.Pointer[map[decisionKey]*Decision]
 }
 
@@ -152,7 +167,10 @@ func (p *Policy) permissionsOf(identity *Identity) *permissions {
 	if r := identity.cached.Load(); r != nil && r.policy == p {
 		return r
 	}
-	r := &permissions{policy: p, override: p.override(identity)}
+	r := &permissions{policy: p, override: p.override(identity), expires: identity.Expires}
+	if s := p.ids[identity.TokenID]; s != nil && s.ID != s.Token.ID {
+		r.expires = s.Expires
+	}
 	subjects := identity.subjects()
 	for i := range p.Rules {
 		if slices.ContainsFunc(p.Rules[i].Subjects, func(s string) bool { return slices.Contains(subjects, s) }) {
@@ -165,15 +183,16 @@ func (p *Policy) permissionsOf(identity *Identity) *permissions {
 
 // override returns the decision for an identity to which the rules do not apply, or nil if they do.
 func (p *Policy) override(identity *Identity) *Decision {
+	_, current := p.ids[identity.TokenID]
 	switch {
 	case identity.Server, identity.Admin:
 		return &Decision{Allowed: true, Reason: identity.AuthMethod}
 	case identity.AuthErr != nil:
 		return &Decision{Reason: identity.AuthErr.Error(), reauthenticate: errs.CodeOf(identity.AuthErr) == errs.Unavailable, err: identity.AuthErr}
-	case !strings.HasPrefix(identity.Subject, "token:") && identity.TokenID != "" && !p.ids[identity.TokenID]:
+	case !strings.HasPrefix(identity.Subject, "token:") && identity.TokenID != "" && !current:
 		return &Decision{Reason: "the token's issuer was modified", reauthenticate: true, err: errs.New(errs.Unavailable,
 			"the issuer of the token for %s was modified or deleted; nothing was written; retry to validate the token again", identity.Subject)}
-	case identity.TokenID != "" && !p.ids[identity.TokenID]:
+	case identity.TokenID != "" && !current:
 		return &Decision{Reason: "the token was revoked", err: errRevoked(identity)}
 	}
 	for _, subject := range identity.subjects() {
@@ -187,16 +206,18 @@ func (p *Policy) override(identity *Identity) *Decision {
 }
 
 func errRevoked(identity *Identity) error {
-	return errs.New(errs.Unauthenticated, "%s was revoked; request a new token", identity.Subject).With("reason", "revoked")
+	return errs.New(errs.Unauthenticated, "%s was revoked or rotated; request a new token", identity.Subject).With("reason", "revoked")
 }
 
-func errExpired(identity *Identity, now time.Time) error {
+func (p *Policy) errExpired(identity *Identity, now time.Time) error {
 	remedy := "get a new token and resume"
 	if strings.HasPrefix(identity.Subject, "cert:") {
 		remedy = "renew the client certificate and reconnect"
+	} else if s := p.ids[identity.TokenID]; s != nil && s.ID != s.Token.ID {
+		remedy = "the token was rotated; use its new secret"
 	}
 	return errs.New(errs.Unauthenticated, "credentials for %s expired at %s (now %s); %s",
-		identity.Subject, identity.Expires.UTC().Format(time.RFC3339), now.UTC().Format(time.RFC3339), remedy).With("reason", "expired")
+		identity.Subject, p.Expires(identity).UTC().Format(time.RFC3339), now.UTC().Format(time.RFC3339), remedy).With("reason", "expired")
 }
 
 // errDenied returns an error that names the caller, action and topic. An anonymous caller is asked to authenticate.

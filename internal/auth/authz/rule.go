@@ -3,7 +3,6 @@ package authz
 import (
 	"slices"
 	"strings"
-	"time"
 )
 
 // Rule grants actions to subjects.
@@ -73,16 +72,3 @@ func Matches(pattern, name string) bool {
 	}
 	return ok
 }
-
-// IssuedToken is a token issued by the cluster, without its secret.
-type IssuedToken struct {
-	ID      string    `json:"id"`
-	Name    string    `json:"name"`
-	Hash    string    `json:"hash"` // SHA-256 of the token, in hexadecimal
-	Created time.Time `json:"created"`
-	Expires time.Time `json:"expires,omitzero"` // zero if the token never expires
-	Actor   string    `json:"actor,omitempty"`  // creator of the token
-}
-
-// Subject returns the name that rules use for the token.
-func (t *IssuedToken) Subject() string { return "token:" + t.Name }

@@ -1,19 +1,18 @@
 package authz
 
 import (
-	"maps"
-	"slices"
 	"time"
 
 	"github.com/gesta-db/gesta/internal/base/errs"
+	"github.com/gesta-db/gesta/internal/base/ordered"
 )
 
 // State is a cluster's access control state, apart from its rules. It is never modified in place.
 type State struct {
-	Enforced    bool                   `json:"closed,omitzero"`
-	ModeChanged time.Time              `json:"changed,omitzero"` // time of the last mode change
-	Tokens      map[string]IssuedToken `json:"tokens,omitempty"` // by name
-	Blocked     map[string]Block       `json:"blocked,omitempty"`
+	Enforced    bool                     `json:"closed,omitzero"`
+	ModeChanged time.Time                `json:"changed,omitzero"` // time of the last mode change
+	Tokens      ordered.Map[IssuedToken] `json:"tokens,omitzero"`  // by name
+	Blocked     ordered.Map[Block]       `json:"blocked,omitzero"`
 }
 
 // Block denies a subject all access.
@@ -30,6 +29,7 @@ type Change struct {
 	// OnlyIfUnset makes Enforce take effect only if the mode has never been set.
 	OnlyIfUnset bool         `json:"first,omitempty"`
 	Issue       *IssuedToken `json:"issue,omitempty"`
+	Rotate      *Rotation    `json:"rotate,omitempty"`
 	Revoke      *string      `json:"revoke,omitempty"` // name of the token to revoke
 	Block       *Block       `json:"block,omitempty"`
 	Unblock     *string      `json:"unblock,omitempty"`
@@ -52,79 +52,84 @@ func (s State) Apply(c *Change) (State, error) {
 		}
 	case c.Issue != nil:
 		return s.issue(c.Issue, c.Time)
-	case c.Revoke != nil:
-		if _, known := s.Tokens[*c.Revoke]; !known {
-			return s, errs.New(errs.NotFound, "token %s not found; see `gesta tokens list`", *c.Revoke).With("token", *c.Revoke)
+	case c.Rotate != nil:
+		t, err := s.Token(c.Rotate.Name)
+		if err == nil {
+			err = t.rotate(c.Rotate, c.Time)
 		}
-		s.Tokens = maps.Clone(s.Tokens)
-		delete(s.Tokens, *c.Revoke)
+		if err != nil {
+			return s, err
+		}
+		s.Tokens.Set(t.Name, t)
+	case c.Revoke != nil:
+		if _, err := s.Token(*c.Revoke); err != nil {
+			return s, err
+		}
+		s.Tokens.Delete(*c.Revoke)
 	case c.RevokeAll:
-		s.Tokens = nil
+		s.Tokens = ordered.Map[IssuedToken]{}
 	case c.Block != nil:
 		return s.block(c.Block)
 	case c.Unblock != nil:
-		if _, known := s.Blocked[*c.Unblock]; !known {
+		if !s.Blocked.Has(*c.Unblock) {
 			return s, errs.New(errs.NotFound, "cannot unblock %s: it is not blocked", *c.Unblock).With("subject", *c.Unblock)
 		}
-		s.Blocked = maps.Clone(s.Blocked)
-		delete(s.Blocked, *c.Unblock)
+		s.Blocked.Delete(*c.Unblock)
 	}
 	return s, nil
+}
+
+// Token returns the token with the given name, or a NotFound error.
+func (s State) Token(name string) (IssuedToken, error) {
+	t, known := s.Tokens.Get(name)
+	if !known {
+		return t, errs.New(errs.NotFound, "token %s not found; see `gesta tokens list`", name).With("token", name)
+	}
+	return t, nil
 }
 
 // issue adds a token. It may replace an expired token with the same name.
 func (s State) issue(t *IssuedToken, now time.Time) (State, error) {
-	previous, known := s.Tokens[t.Name]
+	previous, known := s.Tokens.Get(t.Name)
 	switch {
 	case known && !previous.Expired(now):
-		return s, errs.New(errs.Exists, "token %s already exists; revoke it first (`gesta tokens revoke %[1]s`) or choose another name", t.Name).With("token", t.Name)
-	case !known && len(s.Tokens) >= maxTokens:
+		return s, errs.New(errs.Exists, "token %s already exists; replace its secret (`gesta tokens rotate %[1]s`), revoke it first, or choose another name", t.Name).With("token", t.Name)
+	case !known && s.Tokens.Len() >= maxTokens:
 		return s, errs.New(errs.TooLarge, "the cluster has %d tokens, which is a fixed limit; revoke unused tokens", maxTokens).With("limit", "tokens")
 	}
-	if s.Tokens = maps.Clone(s.Tokens); s.Tokens == nil {
-		s.Tokens = map[string]IssuedToken{}
-	}
-	s.Tokens[t.Name] = *t
+	s.Tokens.Set(t.Name, *t)
 	return s, nil
 }
 
 func (s State) block(b *Block) (State, error) {
-	if _, known := s.Blocked[b.Subject]; known {
+	if s.Blocked.Has(b.Subject) {
 		return s, nil
 	}
-	if len(s.Blocked) >= maxBlocks {
+	if s.Blocked.Len() >= maxBlocks {
 		return s, errs.New(errs.TooLarge, "%d subjects are blocked, which is a fixed limit; revoke their tokens or remove their rules, then unblock them", maxBlocks).
 			With("limit", "blocks")
 	}
-	if s.Blocked = maps.Clone(s.Blocked); s.Blocked == nil {
-		s.Blocked = map[string]Block{}
-	}
-	s.Blocked[b.Subject] = *b
+	s.Blocked.Set(b.Subject, *b)
 	return s, nil
-}
-
-// Expired reports whether the token has expired at the given time.
-func (t *IssuedToken) Expired(now time.Time) bool {
-	return !t.Expires.IsZero() && !t.Expires.After(now)
 }
 
 // PolicySpec combines the state with the given rules.
 func (s State) PolicySpec(rules []Rule) PolicySpec {
-	f := PolicySpec{Enforced: s.Enforced, Rules: rules, Blocked: slices.Sorted(maps.Keys(s.Blocked))}
-	for _, name := range slices.Sorted(maps.Keys(s.Tokens)) {
-		f.Tokens = append(f.Tokens, s.Tokens[name])
+	f := PolicySpec{Enforced: s.Enforced, Rules: rules, Blocked: s.Blocked.Keys()}
+	for _, t := range s.Tokens.All() {
+		f.Tokens = append(f.Tokens, t)
 	}
 	return f
 }
 
-// Bytes returns an upper bound on the state's encoded size.
-func (s State) Bytes() (total int) {
+// Growth returns by how many bytes the upper bound on the state's encoded size exceeds that of an earlier state.
+func (s State) Growth(since State) (bytes int) {
 	const part = 300 // field names, hashes and times
-	for name := range s.Tokens {
-		total += part + 2*len(name) + len(s.Tokens[name].Actor)
-	}
-	for subject := range s.Blocked {
-		total += part + 2*len(subject) + len(s.Blocked[subject].Actor)
-	}
-	return total
+	ordered.Diff(since.Tokens, s.Tokens, func(name string, t *IssuedToken, sign int) {
+		bytes += sign * (part*(1+len(t.Previous)) + 2*len(name) + len(t.Actor))
+	})
+	ordered.Diff(since.Blocked, s.Blocked, func(subject string, b *Block, sign int) {
+		bytes += sign * (part + 2*len(subject) + len(b.Actor))
+	})
+	return bytes
 }

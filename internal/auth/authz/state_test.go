@@ -44,7 +44,7 @@ func TestState(t *testing.T) {
 		if errs.CodeOf(err) != c.code {
 			t.Fatalf("change %d: %v", i, err)
 		}
-		if got := fmt.Sprint(next.Enforced, len(next.Tokens), len(next.Blocked)); got != c.want {
+		if got := fmt.Sprint(next.Enforced, next.Tokens.Len(), next.Blocked.Len()); got != c.want {
 			t.Fatalf("change %d: %s, want %s", i, got, c.want)
 		}
 		s = next
@@ -57,7 +57,7 @@ func TestExpiredTokenCanBeReplaced(t *testing.T) {
 	first, _ := State{}.Apply(&Change{Time: now, Issue: &IssuedToken{ID: "1", Name: "a", Expires: now.Add(time.Minute)}})
 	later := now.Add(time.Minute)
 	second, err := first.Apply(&Change{Time: later, Issue: &IssuedToken{ID: "2", Name: "a"}})
-	if err != nil || second.Tokens["a"].ID != "2" || first.Tokens["a"].ID != "1" {
+	if err != nil || second.Tokens.At("a").ID != "2" || first.Tokens.At("a").ID != "1" {
 		t.Error(err, first, second)
 	}
 }
