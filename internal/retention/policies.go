@@ -15,7 +15,6 @@ type Policies struct {
 
 	mu               sync.Mutex
 	resourcesChanged <-chan struct{}
-	layoutChanged    <-chan struct{}
 	byShard          map[uint32]map[string]Policy
 	ids              map[string]bool // IDs of all existing resources
 }
@@ -31,14 +30,14 @@ func (p *Policies) ForShard(shard uint32) (map[string]Policy, <-chan struct{}) {
 	return p.byShard[shard], p.resourcesChanged
 }
 
-// refresh rebuilds the cache if resources or topic placement have changed. p.mu must be held.
+// refresh rebuilds the cache if resources have changed. A topic's shards cannot change while it has a resource. p.mu
+// must be held.
 func (p *Policies) refresh() {
-	if p.resourcesChanged != nil && !closed(p.resourcesChanged) && !closed(p.layoutChanged) {
+	if p.resourcesChanged != nil && !closed(p.resourcesChanged) {
 		return
 	}
 	all, _, declared := p.meta.Resources("")
-	topics, laid := p.meta.TopicShards()
-	p.resourcesChanged, p.layoutChanged = declared, laid
+	p.resourcesChanged = declared
 	p.byShard, p.ids = map[uint32]map[string]Policy{}, map[string]bool{}
 	for i := range all {
 		r := &all[i]
@@ -46,8 +45,9 @@ func (p *Policies) refresh() {
 		if r.Kind != resource.KindTopic {
 			continue
 		}
-		policy := PolicyOf(r, len(topics[r.Name]))
-		for _, shard := range topics[r.Name] {
+		shards := p.meta.ShardsOf(r.Name)
+		policy := PolicyOf(r, len(shards))
+		for _, shard := range shards {
 			if policy == nil {
 				continue
 			}

@@ -22,7 +22,7 @@ func ReadAccess(fsys vfs.FS, dir string) authz.State { return readCatalog(fsys, 
 
 // RevokeAllTokens revokes all tokens.
 func (m *Meta) RevokeAllTokens(ctx context.Context) error {
-	if len(m.Access().Tokens) == 0 {
+	if m.Access().Tokens.Len() == 0 {
 		return nil
 	}
 	return m.ChangeAccess(ctx, authz.Change{RevokeAll: true})
@@ -42,7 +42,7 @@ func (s *state) changeAccess(c *authz.Change) error {
 	if next.Access, err = s.Access.Apply(c); err != nil {
 		return err
 	}
-	if err := next.checkSize(); err != nil && next.Access.Bytes() > s.Access.Bytes() {
+	if err := next.checkSize(); err != nil && next.Access.Growth(s.Access) > 0 {
 		return err
 	}
 	next.ResourcesIndex = next.Index

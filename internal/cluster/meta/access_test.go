@@ -30,7 +30,7 @@ func TestAccessSurvivesRestart(t *testing.T) {
 	_ = m.Close()
 	m = open(t, options(cut))
 	defer m.Close()
-	if s := m.Access(); !s.Enforced || s.Tokens["billing"].ID != "1" {
+	if s := m.Access(); !s.Enforced || s.Tokens.At("billing").ID != "1" {
 		t.Fatal(s)
 	}
 }

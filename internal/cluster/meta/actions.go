@@ -4,10 +4,12 @@ import (
 	"context"
 	"crypto/rand"
 	"encoding/json"
+	"maps"
 	"strings"
 
 	"github.com/gesta-db/gesta/internal/action"
 	"github.com/gesta-db/gesta/internal/base/errs"
+	"github.com/gesta-db/gesta/internal/base/ordered"
 	"github.com/gesta-db/gesta/internal/event"
 	"github.com/gesta-db/gesta/internal/resource"
 )
@@ -59,20 +61,27 @@ func deliversActions(item resource.Item) bool {
 func (s *state) checkActionKind(d *resource.Item) error {
 	kind, uses := action.KindOf(d.Name)
 	if d.Kind == resource.KindTopic {
-		_, uses = s.Resources[ref{resource.KindSubscription, action.SubscriptionName(kind)}]
+		uses = s.Resources.Has(ref{resource.KindSubscription, action.SubscriptionName(kind)}.key())
 	}
-	if !uses || s.Topics[kind].Kafka == "" {
+	if !uses || s.Topics.At(kind).Kafka == "" {
 		return nil
 	}
 	return errs.New(errs.Unsupported, "kind %s cannot both be Kafka-backed and send or receive actions; use a subscription with to.entity instead of actions", kind).With("topic", kind)
 }
 
-// SubscribedTopics returns the shards of each topic that subscriptions can read, and a channel that is closed when a
+// SubscribedTopics returns the topics of each shard that subscriptions can read, and a channel that is closed when a
 // topic is created or deleted. Every shard has an outbox, whose actions outlive the topic of their sender.
-func (c *catalog) SubscribedTopics() (map[string][]uint32, <-chan struct{}) {
-	topics, changed := c.TopicShards()
-	for _, s := range c.Shards() {
-		topics[event.Outbox] = append(topics[event.Outbox], s.Number)
+func (c *catalog) SubscribedTopics() (byShard map[uint32]ordered.Set, changed <-chan struct{}) {
+	c.watchMu.Lock()
+	changed = c.topicsChanged
+	c.watchMu.Unlock()
+	s := c.state.Load() // Load the state after the channel, so that no change is missed.
+	byShard = make(map[uint32]ordered.Set, len(s.Shards))
+	maps.Copy(byShard, s.summary.byShard)
+	for number := range s.Shards {
+		topics := byShard[number]
+		topics.Set(event.Outbox, struct{}{})
+		byShard[number] = topics
 	}
-	return topics, changed
+	return byShard, changed
 }

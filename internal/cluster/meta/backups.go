@@ -9,6 +9,7 @@ import (
 	"slices"
 
 	"github.com/gesta-db/gesta/internal/base/errs"
+	"github.com/gesta-db/gesta/internal/base/ordered"
 	"github.com/gesta-db/gesta/internal/resource"
 )
 
@@ -21,12 +22,9 @@ func (s *state) checkBackups(a *resource.ChangeSet) error {
 		return nil
 	}
 	var all []resource.Resource
-	for _, r := range s.Resources {
-		if r.Kind == resource.KindBackup {
-			all = append(all, r)
-		}
+	for _, r := range s.resourcesOf(resource.KindBackup) {
+		all = append(all, r)
 	}
-	slices.SortFunc(all, func(a, b resource.Resource) int { return compareRefs(refOf(&a), refOf(&b)) })
 	var locations []resource.BackupLocation
 	for _, r := range all {
 		b, err := r.Backup()
@@ -76,7 +74,7 @@ func (m *Meta) Export(ctx context.Context, known uint64) (ExportedState, error) 
 	cursors, _ := page(s.Cursors, "", "", maxCursors)
 	var failures [3]error
 	e.Cursors, failures[0] = json.Marshal(cursors)
-	s.Cursors = nil
+	s.Cursors = ordered.Map[Cursor]{}
 	e.State, failures[1] = json.Marshal(&s)
 	s.Index = 0
 	var unindexed []byte

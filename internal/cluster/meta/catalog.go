@@ -20,8 +20,6 @@ type catalog struct {
 	enforcedByDefault bool
 
 	state atomic.Pointer[state]
-	// kafkaBacked caches the result of state.kafkaBackedTopics, which every append needs.
-	kafkaBacked atomic.Pointer[map[string]uint32]
 
 	// watchMu guards the channels below. No other lock is acquired while it is held.
 	watchMu sync.Mutex
@@ -33,6 +31,7 @@ type catalog struct {
 
 // setState publishes a new state, and wakes the waiters for resources, topics or timers if those have changed.
 func (c *catalog) setState(next *state) {
+	next.summarize()
 	was := c.state.Swap(next)
 	if was == nil || was.Timers != next.Timers || was.Feature != next.Feature {
 		c.watchMu.Lock()
@@ -40,12 +39,10 @@ func (c *catalog) setState(next *state) {
 		c.watchMu.Unlock()
 	}
 	resourcesChanged := was == nil || was.ResourcesIndex != next.ResourcesIndex
-	laid := was == nil || was.TopicsIndex != next.TopicsIndex || len(was.Topics) != len(next.Topics)
+	laid := was == nil || was.TopicsIndex != next.TopicsIndex || was.Topics.Len() != next.Topics.Len()
 	if !resourcesChanged && !laid {
 		return
 	}
-	backed := next.kafkaBackedTopics()
-	c.kafkaBacked.Store(&backed)
 	c.watchMu.Lock()
 	defer c.watchMu.Unlock()
 	if resourcesChanged {
@@ -83,17 +80,16 @@ func (c *catalog) applyEntry(e replica.Entry) (rejection, err error) {
 
 // Topic returns a topic by name.
 func (c *catalog) Topic(name string) (Topic, bool) {
-	t, ok := c.state.Load().Topics[name]
-	return t, ok
+	return c.state.Load().Topics.Get(name)
 }
 
 // Topics returns a page of topics, sorted by name.
 func (c *catalog) Topics(prefix, after string, limit int) ([]Topic, bool) {
-	return c.state.Load().list(prefix, after, limit)
+	return page(c.state.Load().Topics, prefix, after, limit)
 }
 
 // TopicNames returns the names of all topics, sorted.
-func (c *catalog) TopicNames() []string { return slices.Sorted(maps.Keys(c.state.Load().Topics)) }
+func (c *catalog) TopicNames() []string { return c.state.Load().Topics.Keys() }
 
 // ShardsOf returns the shards that store a topic, or nil if the topic does not exist.
 func (c *catalog) ShardsOf(topic string) []uint32 {
@@ -104,52 +100,34 @@ func (c *catalog) ShardsOf(topic string) []uint32 {
 }
 
 // TopicCount returns the number of topics.
-func (c *catalog) TopicCount() int { return len(c.state.Load().Topics) }
-
-// TopicShards returns the shards of every topic. The channel is closed when a topic is created or deleted.
-func (c *catalog) TopicShards() (topics map[string][]uint32, changed <-chan struct{}) {
-	c.watchMu.Lock()
-	changed = c.topicsChanged
-	c.watchMu.Unlock()
-	s := c.state.Load() // Load the state after the channel, so that no change is missed.
-	topics = make(map[string][]uint32, len(s.Topics))
-	for name, t := range s.Topics {
-		topics[name] = t.shards()
-	}
-	return topics, changed
-}
+func (c *catalog) TopicCount() int { return c.state.Load().Topics.Len() }
 
 // Used reports whether a topic is marked as used, which blocks DeleteTopic. While some member does not support marks,
 // all topics count as marked, and a deletion relies on its caller's check of the shards.
 func (c *catalog) Used(topic []byte) bool {
 	s := c.state.Load()
-	return s.Topics[string(topic)].Used || s.Feature < FeatureLayouts
+	return s.Topics.AtBytes(topic).Used || s.Feature < FeatureLayouts
 }
 
 // Reserved reports whether only a topic's entity handler may append to it. It does not allocate, because every append
 // calls it.
 func (c *catalog) Reserved(topic []byte) bool {
 	s := c.state.Load()
-	return len(s.Resources) > 0 && s.Topics[string(topic)].Reserved
+	return s.Resources.Len() > 0 && s.Topics.AtBytes(topic).Reserved
 }
 
 // KafkaBackedTopics returns the shard of every Kafka-backed topic, or nil if there are none. The caller must not modify
 // the map.
-func (c *catalog) KafkaBackedTopics() map[string]uint32 {
-	if all := c.kafkaBacked.Load(); all != nil {
-		return *all
-	}
-	return nil
-}
+func (c *catalog) KafkaBackedTopics() map[string]uint32 { return c.state.Load().summary.kafkaBacked }
 
-// DroppedTopics returns the topics that were deleted with their events, and the shards that still have some.
-func (c *catalog) DroppedTopics() map[string][]uint32 { return c.state.Load().Dropped }
+// DroppedTopics returns the deleted topics whose events have not been removed yet, and the shards that still have some.
+// The caller must not modify the map.
+func (c *catalog) DroppedTopics() map[string][]uint32 { return c.state.Load().summary.deleting }
 
 // UsersOf returns the kind and name of every other resource that refers to a topic.
 func (c *catalog) UsersOf(topic string) (users []string) {
-	s := c.state.Load()
-	for _, at := range slices.SortedFunc(maps.Keys(s.Resources), compareRefs) {
-		r, uses := s.Resources[at], false
+	for _, r := range c.state.Load().Resources.All() {
+		uses := false
 		switch r.Kind {
 		case resource.KindSubscription:
 			body, err := r.Subscription()
@@ -167,8 +145,7 @@ func (c *catalog) UsersOf(topic string) (users []string) {
 
 // Cursor returns a cursor by name.
 func (c *catalog) Cursor(name string) (Cursor, bool) {
-	cursor, ok := c.state.Load().Cursors[name]
-	return cursor, ok
+	return c.state.Load().Cursors.Get(name)
 }
 
 // Cursors returns a page of the cursors with the given prefix, sorted by name.
@@ -183,18 +160,15 @@ func (c *catalog) Resources(kind string) (all []resource.Resource, change uint64
 	changed = c.resourcesChanged
 	c.watchMu.Unlock()
 	s := c.state.Load() // Load the state after the channel, so that no change is missed.
-	for _, name := range slices.SortedFunc(maps.Keys(s.Resources), compareRefs) {
-		if kind == "" || name.Kind == kind {
-			all = append(all, s.Resources[name])
-		}
+	for _, r := range s.resourcesOf(kind) {
+		all = append(all, r)
 	}
 	return all, s.ResourceVersion, changed
 }
 
 // Resource returns a resource by kind and name.
 func (c *catalog) Resource(kind, name string) (resource.Resource, bool) {
-	r, ok := c.state.Load().Resources[ref{kind, name}]
-	return r, ok
+	return c.state.Load().Resources.Get(ref{kind, name}.key())
 }
 
 // ResourceVersion returns the resource version that is applied locally. It does not allocate, because every append

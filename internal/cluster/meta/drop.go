@@ -2,11 +2,9 @@ package meta
 
 import (
 	"context"
-	"maps"
 	"slices"
 
 	"github.com/gesta-db/gesta/internal/base/errs"
-	"github.com/gesta-db/gesta/internal/resource"
 )
 
 // Deleting a topic with its events has three steps. First, the topic is removed from the metadata, which stops writes
@@ -25,39 +23,30 @@ type topicOnShard struct {
 
 // dropTopic removes a topic that may have events.
 func (s *state) dropTopic(name string) error {
-	t, ok := s.Topics[name]
+	t, ok := s.Topics.Get(name)
 	if !ok {
 		return errs.New(errs.NotFound, "topic %s not found", name).With("topic", name)
 	}
 	if source := s.writerOf(name); source != "" {
 		return errs.New(errs.Conflict, "source %s writes to topic %s; delete the source first (gesta delete source %[1]s)", source, name).With("topic", name)
 	}
-	s.Topics, s.Dropped, s.TopicsIndex = maps.Clone(s.Topics), maps.Clone(s.Dropped), s.Index
-	if s.Dropped == nil {
-		s.Dropped = map[string][]uint32{}
-	}
-	delete(s.Topics, name)
-	s.Dropped[name] = slices.Clone(t.shards())
-	if r := (ref{resource.KindTopic, name}); s.Resources[r].ID != "" {
-		return s.deleteResource(&resourceDeletion{Ref: r})
-	}
-	return nil
+	s.Dropped.Set(name, t.shards())
+	return s.removeTopic(name)
 }
 
 // closeTopic records that a shard has removed a topic's events.
 func (s *state) closeTopic(c *topicOnShard) {
-	left, ok := s.Dropped[c.Topic]
+	left, ok := s.Dropped.Get(c.Topic)
 	if !ok {
 		return
 	}
-	s.Dropped = maps.Clone(s.Dropped)
-	s.Dropped[c.Topic] = slices.DeleteFunc(slices.Clone(left), func(shard uint32) bool { return shard == c.Shard })
-	if len(s.Dropped) <= maxDropped {
+	s.Dropped.Set(c.Topic, slices.DeleteFunc(slices.Clone(left), func(shard uint32) bool { return shard == c.Shard }))
+	if s.Dropped.Len() <= maxDropped {
 		return
 	}
-	for _, name := range slices.Sorted(maps.Keys(s.Dropped)) {
-		if len(s.Dropped[name]) == 0 {
-			delete(s.Dropped, name)
+	for name, left := range s.Dropped.All() {
+		if len(left) == 0 {
+			s.Dropped.Delete(name)
 			return
 		}
 	}
@@ -65,15 +54,10 @@ func (s *state) closeTopic(c *topicOnShard) {
 
 // reclaimName frees the name of a deleted topic once all its events are removed.
 func (s *state) reclaimName(name string) error {
-	left, dropped := s.Dropped[name]
-	if !dropped {
-		return nil
-	}
-	if len(left) > 0 {
+	if left := s.Dropped.At(name); len(left) > 0 {
 		return errs.New(errs.Conflict, "topic %s is still being deleted from shard %d; retry shortly", name, left[0]).With("topic", name)
 	}
-	s.Dropped = maps.Clone(s.Dropped)
-	delete(s.Dropped, name)
+	s.Dropped.Delete(name)
 	return nil
 }
 

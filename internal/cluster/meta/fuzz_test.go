@@ -4,8 +4,6 @@ import (
 	"encoding/json"
 	"testing"
 
-	"github.com/google/go-cmp/cmp"
-
 	"github.com/gesta-db/gesta/internal/base/errs"
 )
 
@@ -35,7 +33,7 @@ func FuzzDecodeSnapshot(f *testing.F) {
 			t.Fatal(err)
 		}
 		rejoined, err := decodeSnapshot("snapshot", encodeSnapshot(again))
-		if err != nil || !cmp.Equal(rejoined, s) {
+		if err != nil || encoded(t, rejoined) != encoded(t, s) {
 			t.Fatalf("%+v became %+v, %v", s, rejoined, err)
 		}
 	})
@@ -53,9 +51,9 @@ func FuzzApply(f *testing.F) {
 	f.Add([]byte(`{}`))
 	f.Fuzz(func(t *testing.T, payload []byte) {
 		s := newState()
-		s.Topics["a"] = Topic{Name: "a"}
+		s.Topics.Set("a", Topic{Name: "a"})
 		next, rejection, err := s.apply(9, payload)
-		if len(s.Topics) != 1 || len(s.Cursors) != 0 || s.Index != 0 {
+		if s.Topics.Len() != 1 || s.Cursors.Len() != 0 || s.Index != 0 {
 			t.Fatal("the state was changed in place")
 		}
 		switch {
@@ -63,7 +61,7 @@ func FuzzApply(f *testing.F) {
 			t.Fatal("apply returned both a state and an error")
 		case err == nil && next.Index != 9:
 			t.Fatalf("the state is of entry %d", next.Index)
-		case err == nil && rejection != nil && (len(next.Topics) != 1 || len(next.Cursors) != 0):
+		case err == nil && rejection != nil && (next.Topics.Len() != 1 || next.Cursors.Len() != 0):
 			t.Fatal("a refused command changed something")
 		}
 	})

@@ -53,7 +53,7 @@ func decodeInstallation(name string, b []byte) (*installation, error) {
 		return nil, err
 	}
 	in := &installation{State: newState()}
-	if err := json.Unmarshal(body, in); err != nil || in.State == nil || in.State.Topics == nil {
+	if err := json.Unmarshal(body, in); err != nil || in.State == nil {
 		return nil, errs.New(errs.Corrupt, "%s does not contain a valid meta group state", name).With("file", name).With("offset", "0")
 	}
 	return in, nil

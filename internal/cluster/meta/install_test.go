@@ -126,7 +126,8 @@ func TestInstallCrashAtEveryStep(t *testing.T) {
 		t.Fatal(err)
 	}
 	s := newState()
-	s.Index, s.Topics["new"] = 500, Topic{Name: "new"}
+	s.Index = 500
+	s.Topics.Set("new", Topic{Name: "new"})
 	in := &installation{State: s, Term: 9, Conf: replica.Conf{Voters: []uint64{1}}, ConfIndex: 400}
 	for n := 1; ; n++ {
 		disk := created.Clone()

@@ -8,7 +8,7 @@ import (
 // checkBacking rejects a change to the Kafka topic that backs a topic if the topic already has events, spans several
 // shards, or conflicts with a source.
 func (s *state) checkBacking(t *Topic, kafkaTopic string) error {
-	_, taken := s.Resources[ref{resource.KindSource, t.Name}]
+	taken := s.Resources.Has(ref{resource.KindSource, t.Name}.key())
 	switch {
 	case t.Kafka == kafkaTopic:
 		return nil
@@ -25,18 +25,4 @@ func (s *state) checkBacking(t *Topic, kafkaTopic string) error {
 		return errs.New(errs.Conflict, "source %s writes to topic %s, so the topic cannot be Kafka-backed; point the source at another topic", source, t.Name).With("topic", t.Name)
 	}
 	return nil
-}
-
-// kafkaBackedTopics returns the shard of every Kafka-backed topic, or nil if there are none.
-func (s *state) kafkaBackedTopics() (all map[string]uint32) {
-	for name, t := range s.Topics {
-		if t.Kafka == "" {
-			continue
-		}
-		if all == nil {
-			all = map[string]uint32{}
-		}
-		all[name] = t.Shard
-	}
-	return all
 }

@@ -17,8 +17,9 @@ func (s *state) checkKafkaLoops(a *resource.ChangeSet) error {
 		return nil
 	}
 	backing := map[string]*resource.KafkaTopic{}
-	for at, r := range s.Resources {
-		if at.Kind != resource.KindTopic {
+	for name := range s.summarize().kafkaBacked {
+		r, applied := s.Resources.Get(ref{resource.KindTopic, name}.key())
+		if !applied {
 			continue
 		}
 		if t, err := r.Topic(); err == nil && t.Kafka != nil {
@@ -29,11 +30,7 @@ func (s *state) checkKafkaLoops(a *resource.ChangeSet) error {
 		return nil
 	}
 	names := slices.Sorted(maps.Keys(backing))
-	for _, at := range slices.SortedFunc(maps.Keys(s.Resources), compareRefs) {
-		r := s.Resources[at]
-		if r.Kind != resource.KindSubscription {
-			continue
-		}
+	for _, r := range s.resourcesOf(resource.KindSubscription) {
 		sub, err := r.Subscription()
 		if err != nil {
 			continue // an undecodable subscription does not run

@@ -44,7 +44,7 @@ func (s *state) assignShards(t *Topic, l *Layout) error {
 func (s *state) resolveLayout(l *Layout) ([]uint32, error) {
 	switch {
 	case l.Colocate != "":
-		other, ok := s.Topics[l.Colocate]
+		other, ok := s.Topics.Get(l.Colocate)
 		if !ok {
 			return nil, errs.New(errs.NotFound, "--colocate: topic %s not found", l.Colocate).With("topic", l.Colocate).With("field", "colocate")
 		}
@@ -70,14 +70,9 @@ func (s *state) leastUsedShards(n int) ([]uint32, error) {
 	if n > len(s.Shards) {
 		return nil, errs.New(errs.Invalid, "%d partitions require as many shards, but the cluster has %d; add shards with gesta shards add", n, len(s.Shards)).With("field", "partitions")
 	}
-	load := map[uint32]int{}
-	for _, t := range s.Topics {
-		for _, shard := range t.shards() {
-			load[shard]++
-		}
-	}
+	load := s.summarize().byShard
 	all := slices.Collect(maps.Keys(s.Shards))
-	slices.SortFunc(all, func(a, b uint32) int { return cmp.Or(cmp.Compare(load[a], load[b]), cmp.Compare(a, b)) })
+	slices.SortFunc(all, func(a, b uint32) int { return cmp.Or(cmp.Compare(load[a].Len(), load[b].Len()), cmp.Compare(a, b)) })
 	chosen := all[:n:n]
 	slices.Sort(chosen)
 	return chosen, nil

@@ -54,7 +54,7 @@ func TestLayouts(t *testing.T) {
 			t.Fatalf("%s: %v", c.name, err)
 		}
 		s = next
-		created := s.Topics[c.name]
+		created := s.Topics.At(c.name)
 		if got := created.shards(); !slices.Equal(got, c.want) || created.Shard != c.want[0] {
 			t.Errorf("%s is on shards %v, first %d, want %v", c.name, got, created.Shard, c.want)
 		}
@@ -78,7 +78,7 @@ func TestInvalidLayouts(t *testing.T) {
 		if e := errs.As(err); err == nil || e.Code != c.code || e.Details["field"] != c.field || !strings.Contains(err.Error(), c.message) {
 			t.Errorf("%+v: %v", c.l, err)
 		}
-		if len(next.Topics) != 0 {
+		if next.Topics.Len() != 0 {
 			t.Errorf("%+v made a topic", c.l)
 		}
 	}
@@ -90,7 +90,7 @@ func TestSingleShardTopicEncodingIsStable(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	b, err := json.Marshal(s.Topics["a"])
+	b, err := json.Marshal(s.Topics.At("a"))
 	if err != nil || string(b) != `{"name":"a","created":"0001-01-01T00:00:00Z","shard":2}` {
 		t.Errorf("%s %v", b, err)
 	}

@@ -296,7 +296,8 @@ func TestDeleteOrUse(t *testing.T) {
 func TestSnapshotCorruption(t *testing.T) {
 	disk := crashfs.New(1)
 	s := newState()
-	s.Index, s.Topics["a"] = 7, Topic{Name: "a", Shard: 1}
+	s.Index = 7
+	s.Topics.Set("a", Topic{Name: "a", Shard: 1})
 	if err := errors.Join(disk.MkdirAll("meta"), saveSnapshot(disk, "meta", s)); err != nil {
 		t.Fatal(err)
 	}
@@ -314,7 +315,7 @@ func TestSnapshotCorruption(t *testing.T) {
 			t.Fatalf("cut at %d: %v", i, err)
 		}
 	}
-	if got, err := loadSnapshot(disk, "meta"); err != nil || !cmp.Equal(got, s) {
+	if got, err := loadSnapshot(disk, "meta"); err != nil || encoded(t, got) != encoded(t, s) {
 		t.Fatalf("%+v, %v", got, err)
 	}
 }

@@ -44,7 +44,7 @@ func (m *Meta) ApplyResources(ctx context.Context, a resource.ChangeSet) ([]reso
 // version.
 func (m *Meta) DeleteResource(ctx context.Context, kind, name string, expect *uint64) error {
 	r := ref{kind, name}
-	if _, ok := m.state.Load().Resources[r]; !ok {
+	if _, ok := m.Resource(kind, name); !ok {
 		return errResourceNotFound(r)
 	}
 	return m.propose(ctx, command{DeleteResource: &resourceDeletion{Ref: r, Expect: expect}})

@@ -5,7 +5,7 @@ import (
 	"cmp"
 	"encoding/json"
 	"fmt"
-	"maps"
+	"iter"
 	"slices"
 	"strings"
 
@@ -27,11 +27,25 @@ type ref struct {
 	Name string `json:"name"`
 }
 
-// refOf returns the key of a resource in state.Resources.
+// refOf returns the ref of a resource.
 func refOf(r *resource.Resource) ref { return ref{r.Kind, r.Name} }
 
-// MarshalText encodes a ref as a JSON object key.
-func (r ref) MarshalText() ([]byte, error) { return []byte(r.Kind + "/" + r.Name), nil }
+// key returns the resource's key in state.Resources. Keys sort by kind and then by name.
+func (r ref) key() string { return r.Kind + "/" + r.Name }
+
+// resourcesOf returns the resources of a kind with their keys, sorted by name. An empty kind selects all.
+func (s *state) resourcesOf(kind string) iter.Seq2[string, resource.Resource] {
+	if kind == "" {
+		return s.Resources.All()
+	}
+	return s.Resources.Range(ref{Kind: kind}.key(), "")
+}
+
+// setResource adds or replaces a resource.
+func (s *state) setResource(r resource.Resource) { s.Resources.Set(refOf(&r).key(), r) }
+
+// MarshalText encodes a ref as its key.
+func (r ref) MarshalText() ([]byte, error) { return []byte(r.key()), nil }
 
 // UnmarshalText decodes the output of MarshalText.
 func (r *ref) UnmarshalText(b []byte) error {
@@ -49,10 +63,6 @@ func (s *state) applyResources(a *resource.ChangeSet) ([]resource.Effect, error)
 			With("actual", fmt.Sprint(s.ResourceVersion))
 	}
 	next := *s
-	next.Resources, next.Topics = maps.Clone(s.Resources), maps.Clone(s.Topics)
-	if next.Resources == nil {
-		next.Resources = map[ref]resource.Resource{}
-	}
 	next.ResourceVersion++
 	effects := make([]resource.Effect, len(a.Items))
 	for _, topics := range []bool{true, false} { // Apply topics first, since other resources refer to them.
@@ -81,8 +91,8 @@ func (s *state) applyResources(a *resource.ChangeSet) ([]resource.Effect, error)
 	if err := next.checkBackups(a); err != nil {
 		return nil, err
 	}
-	if len(next.Resources) > maxResources {
-		return nil, errs.New(errs.TooLarge, "%d resources would exceed the fixed limit of %d; delete unused resources", len(next.Resources), maxResources).With("limit", "resources")
+	if next.Resources.Len() > maxResources {
+		return nil, errs.New(errs.TooLarge, "%d resources would exceed the fixed limit of %d; delete unused resources", next.Resources.Len(), maxResources).With("limit", "resources")
 	}
 	if err := next.trimVersions(); err != nil {
 		return nil, err
@@ -95,7 +105,7 @@ func (s *state) applyResources(a *resource.ChangeSet) ([]resource.Effect, error)
 	return effects, nil
 }
 
-// put applies one resource. The state's maps must already be cloned.
+// put applies one resource.
 func (s *state) put(d *resource.Item, a *resource.ChangeSet) (resource.Effect, error) {
 	was, known, err := s.rename(d)
 	if err != nil {
@@ -106,7 +116,7 @@ func (s *state) put(d *resource.Item, a *resource.ChangeSet) (resource.Effect, e
 			return resource.Effect{}, err
 		}
 	}
-	if s.Topics[d.Name].Kafka != "" && d.Kind == resource.KindSource {
+	if s.Topics.At(d.Name).Kafka != "" && d.Kind == resource.KindSource {
 		return resource.Effect{}, errs.New(errs.Exists, "the name %s is used by the source of a Kafka-backed topic; choose another name for this source", d.Name).With("field", "name")
 	}
 	if err := s.checkActionKind(d); err != nil {
@@ -123,7 +133,7 @@ func (s *state) put(d *resource.Item, a *resource.ChangeSet) (resource.Effect, e
 			From: d.From, Scopes: d.Scopes, Shard: shard, Paused: d.Paused,
 		}
 		created.UpdateRetention(nil, a.Time, d.SkipGracePeriod)
-		s.Resources[refOf(&created)] = created
+		s.setResource(created)
 		return resource.Effect{Action: resource.Created, New: created}, nil
 	}
 	now, action := was, resource.Unchanged
@@ -147,17 +157,17 @@ func (s *state) put(d *resource.Item, a *resource.ChangeSet) (resource.Effect, e
 	if action == resource.Unchanged && now.Retention != was.Retention {
 		action = resource.Changed
 	}
-	s.Resources[refOf(&now)] = now
+	s.setResource(now)
 	return resource.Effect{Action: action, Old: &was, New: now}, nil
 }
 
 // rename finds the resource that an item replaces, and frees its old name.
 func (s *state) rename(d *resource.Item) (was resource.Resource, known bool, err error) {
-	was, known = s.Resources[ref{d.Kind, d.Name}]
+	was, known = s.Resources.Get(ref{d.Kind, d.Name}.key())
 	if d.PreviousName == "" {
 		return was, known, nil
 	}
-	old, exists := s.Resources[ref{d.Kind, d.PreviousName}]
+	old, exists := s.Resources.Get(ref{d.Kind, d.PreviousName}.key())
 	switch {
 	case known && exists:
 		return was, known, errs.New(errs.Exists, "cannot rename %s %s to %s: both exist; delete one, or remove the `was` field (the previous name)", d.Kind, d.PreviousName, d.Name).With("field", "was")
@@ -168,7 +178,7 @@ func (s *state) rename(d *resource.Item) (was resource.Resource, known bool, err
 	case d.Kind == resource.KindTopic:
 		return was, known, errs.New(errs.Invalid, "cannot rename topic %s: its name is stored in its events", d.PreviousName).With("field", "was")
 	}
-	delete(s.Resources, ref{d.Kind, d.PreviousName})
+	s.Resources.Delete(ref{d.Kind, d.PreviousName}.key())
 	return old, true, nil
 }
 
@@ -182,14 +192,9 @@ func (s *state) newResourceID(name, salt string) string {
 		return r
 	}, strings.ToLower(name[:min(len(name), maxPrefix)]))
 	prefix := fmt.Sprintf("%s_%d_", plain, s.ResourceVersion)
-	taken := map[string]bool{} // by other names in the same change that have the same prefix
-	for _, r := range s.Resources {
-		if strings.HasPrefix(r.ID, prefix) {
-			taken[r.ID] = true
-		}
-	}
+	taken := s.summarize().resourceIDs.counts // by other names in the same change that have the same prefix
 	id := prefix + salt
-	for n := 2; taken[id]; n++ {
+	for n := 2; taken.Has(id); n++ {
 		id = fmt.Sprintf("%s%d_%s", prefix, n, salt)
 	}
 	return id
@@ -202,12 +207,12 @@ func (s *state) putTopic(d *resource.Item, a *resource.ChangeSet) error {
 		return errs.New(errs.Invalid, "cannot decode topic %s: %w", d.Name, err)
 	}
 	l := Layout{Shards: wanted.Shards, Partitions: wanted.Partitions, Colocate: wanted.Colocate}
-	t, exists := s.Topics[d.Name]
+	t, exists := s.Topics.Get(d.Name)
 	if !exists {
 		if err := s.addTopic(&Topic{Name: d.Name, Created: a.Time}, &l, a.MaxTopics); err != nil {
 			return err
 		}
-		t = s.Topics[d.Name]
+		t = s.Topics.At(d.Name)
 	} else if err := s.checkSameLayout(&t, &l); err != nil {
 		return err
 	}
@@ -219,13 +224,13 @@ func (s *state) putTopic(d *resource.Item, a *resource.ChangeSet) error {
 		return err
 	}
 	t.Reserved, t.Kafka = wanted.Writers == resource.WritersHandler, kafkaTopic
-	s.Topics[d.Name] = t
+	s.Topics.Set(d.Name, t)
 	return nil
 }
 
 // checkSameLayout rejects a change to a topic's layout. Omitted fields stay unchanged.
 func (s *state) checkSameLayout(t *Topic, l *Layout) error {
-	other, colocated := s.Topics[l.Colocate]
+	other, colocated := s.Topics.Get(l.Colocate)
 	switch {
 	case l.Partitions > 0 && l.Partitions != len(t.shards()),
 		len(l.Shards) > 0 && !slices.Equal(l.Shards, t.shards()),
@@ -239,29 +244,24 @@ func (s *state) checkSameLayout(t *Topic, l *Layout) error {
 // trimVersions drops the oldest versions until the resources fit in maxResourceBytes. Current versions are never
 // dropped.
 func (s *state) trimVersions() error {
-	total := 0
-	var old []oldVersion
-	for at, r := range s.Resources {
-		for i := range r.Versions {
-			total += len(r.Versions[i].Spec)
-			if i < len(r.Versions)-1 {
-				old = append(old, oldVersion{at, r.Versions[i].Change, len(r.Versions[i].Spec)})
-			}
-		}
-	}
+	total := s.summarize().specBytes
 	if total <= maxResourceBytes {
 		return nil
 	}
-	slices.SortFunc(old, func(a, b oldVersion) int {
-		return cmp.Or(cmp.Compare(a.version, b.version), compareRefs(a.ref, b.ref))
-	})
+	var old []oldVersion
+	for key, r := range s.Resources.All() {
+		for i := range len(r.Versions) - 1 {
+			old = append(old, oldVersion{key, r.Versions[i].Change, len(r.Versions[i].Spec)})
+		}
+	}
+	slices.SortStableFunc(old, func(a, b oldVersion) int { return cmp.Compare(a.version, b.version) })
 	for _, v := range old {
 		if total <= maxResourceBytes {
 			return nil
 		}
-		r := s.Resources[v.ref]
+		r := s.Resources.At(v.key)
 		r.Versions = r.Versions[1:]
-		s.Resources[v.ref] = r
+		s.setResource(r)
 		total -= v.bytes
 	}
 	if total <= maxResourceBytes {
@@ -272,17 +272,9 @@ func (s *state) trimVersions() error {
 
 // oldVersion is a superseded version of a resource.
 type oldVersion struct {
-	ref     ref
+	key     string
 	version uint64
 	bytes   int
-}
-
-// compareRefs orders resources by kind and then by name.
-func compareRefs(a, b ref) int {
-	if a.Kind != b.Kind {
-		return strings.Compare(a.Kind, b.Kind)
-	}
-	return strings.Compare(a.Name, b.Name)
 }
 
 // resourceDeletion is the command that deletes a resource.
@@ -298,7 +290,7 @@ func errResourceNotFound(r ref) error {
 
 // deleteResource deletes a resource and increases the resource version.
 func (s *state) deleteResource(w *resourceDeletion) error {
-	if _, known := s.Resources[w.Ref]; !known {
+	if !s.Resources.Has(w.Ref.key()) {
 		return errResourceNotFound(w.Ref)
 	}
 	if kind, is := action.KindOf(w.Ref.Name); is {
@@ -307,8 +299,7 @@ func (s *state) deleteResource(w *resourceDeletion) error {
 	if w.Expect != nil && *w.Expect != s.ResourceVersion {
 		return errs.New(errs.Conflict, "resources were modified concurrently (version %d, expected %d); review them and retry", s.ResourceVersion, *w.Expect).With("actual", fmt.Sprint(s.ResourceVersion))
 	}
-	s.Resources = maps.Clone(s.Resources)
-	delete(s.Resources, w.Ref)
+	s.Resources.Delete(w.Ref.key())
 	s.ResourceVersion++
 	s.ResourcesIndex = s.Index
 	return nil
@@ -363,18 +354,19 @@ func (p *pause) apply(r *resource.Resource) {
 func (s *state) pause(p *pause) error {
 	of := p.Refs
 	if len(of) == 0 {
-		of = slices.Collect(maps.Keys(s.Resources))
+		for _, r := range s.Resources.All() {
+			of = append(of, refOf(&r))
+		}
 	}
 	for _, name := range of {
-		if _, known := s.Resources[name]; !known {
+		if !s.Resources.Has(name.key()) {
 			return errResourceNotFound(name)
 		}
 	}
-	s.Resources = maps.Clone(s.Resources)
 	for _, name := range of {
-		r := s.Resources[name]
+		r := s.Resources.At(name.key())
 		p.apply(&r)
-		s.Resources[name] = r
+		s.setResource(r)
 	}
 	s.ResourcesIndex = s.Index
 	return nil

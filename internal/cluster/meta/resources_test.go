@@ -156,7 +156,7 @@ func TestOldVersionsAreDropped(t *testing.T) {
 		}
 	}
 	total := 0
-	for _, r := range s.Resources {
+	for _, r := range s.Resources.All() {
 		if n := len(r.Versions); n > maxVersions || n < 15 || string(r.Version().Spec) != string(spec(29)) {
 			t.Errorf("%s has %d versions", r.Name, n)
 		}
@@ -173,8 +173,8 @@ func TestOldVersionsAreDropped(t *testing.T) {
 	}
 	_, err := s.applyResources(&resource.ChangeSet{Items: all})
 	wantCode(t, err, errs.TooLarge)
-	if len(s.Resources) != 4 {
-		t.Errorf("%d resources", len(s.Resources))
+	if s.Resources.Len() != 4 {
+		t.Errorf("%d resources", s.Resources.Len())
 	}
 }
 
@@ -187,13 +187,13 @@ func TestStateWithoutResourcesIsBackwardCompatible(t *testing.T) {
 }
 
 func TestResourceIDsWithACommonPrefix(t *testing.T) {
-	s, prefix := &state{Resources: map[ref]resource.Resource{}}, strings.Repeat("a", 32)
+	s, prefix := newState(), strings.Repeat("a", 32)
 	for i, want := range []string{"_0_salt", "_0_2_salt", "_0_3_salt"} {
 		name := fmt.Sprint(prefix, i)
 		id := s.newResourceID(name, "salt")
 		if id != prefix+want {
 			t.Errorf("the ID of %s is %s, want %s", name, id, prefix+want)
 		}
-		s.Resources[ref{"subscription", name}] = resource.Resource{ID: id}
+		s.setResource(resource.Resource{Kind: "subscription", Name: name, ID: id})
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/gesta-db/gesta/internal/base/errs"
+	"github.com/gesta-db/gesta/internal/base/ordered"
 	"github.com/gesta-db/gesta/internal/base/vfs"
 	"github.com/gesta-db/gesta/internal/replica"
 	"github.com/gesta-db/gesta/internal/resource"
@@ -62,9 +63,9 @@ func NewRestoredState(b BackupStates) (*RestoredState, error) {
 	s.Feature, s.ResourcesIndex, s.TopicsIndex = max(s.Feature, next.Feature, newest.Feature), s.Index, s.Index
 	s.Members, s.Removed, s.Expected = newest.Members, newest.Removed, nil
 	s.copyAccess(newest)
-	s.Cursors = map[string]Cursor{}
+	s.Cursors = ordered.Map[Cursor]{}
 	for _, c := range b.Cursors {
-		s.Cursors[c.Name] = c
+		s.Cursors.Set(c.Name, c)
 	}
 	r := &RestoredState{next: next}
 	r.setState(s)
@@ -73,19 +74,15 @@ func NewRestoredState(b BackupStates) (*RestoredState, error) {
 
 // copyAccess replaces the tokens, blocks, access rules and issuers with those of another state.
 func (s *state) copyAccess(from *state) {
-	isAccess := func(r ref) bool { return r.Kind == resource.KindAccess || r.Kind == resource.KindIssuer }
-	resources := map[ref]resource.Resource{}
-	for name, r := range s.Resources {
-		if !isAccess(name) {
-			resources[name] = r
+	for _, kind := range []string{resource.KindAccess, resource.KindIssuer} {
+		for key := range s.resourcesOf(kind) {
+			s.Resources.Delete(key)
+		}
+		for key, r := range from.resourcesOf(kind) {
+			s.Resources.Set(key, r)
 		}
 	}
-	for name, r := range from.Resources {
-		if isAccess(name) {
-			resources[name] = r
-		}
-	}
-	s.Access, s.Resources = from.Access, resources
+	s.Access = from.Access
 }
 
 // Write replaces the meta group in dir with one whose only member is the replica id, and which places every shard on
@@ -96,7 +93,6 @@ func (s *state) copyAccess(from *state) {
 // their events.
 func (r *RestoredState) Write(fsys vfs.FS, dir string, id uint64, logs map[uint32]RestoredLog, now time.Time) (inferred []string, err error) {
 	s := *r.state.Load()
-	s.Topics, s.Dropped = maps.Clone(s.Topics), maps.Clone(s.Dropped)
 	inferred = s.addRestoredTopics(r.next, logs, now)
 	s.placeRestoredShards(r.next, logs, id, now)
 	for _, l := range logs {
@@ -117,15 +113,15 @@ func (s *state) addRestoredTopics(next *state, logs map[uint32]RestoredLog, now 
 	found := map[string][]uint32{}
 	for _, number := range slices.Sorted(maps.Keys(logs)) {
 		for _, name := range logs[number].Topics {
-			if !slices.Contains(s.Dropped[name], number) { // otherwise the shard has yet to remove the events
+			if !slices.Contains(s.Dropped.At(name), number) { // otherwise the shard has yet to remove the events
 				found[name] = append(found[name], number)
 			}
 		}
 	}
 	for _, name := range slices.Sorted(maps.Keys(found)) {
-		t, known := s.Topics[name]
+		t, known := s.Topics.Get(name)
 		if !known {
-			t, known = next.Topics[name]
+			t, known = next.Topics.Get(name)
 			t.Kafka = "" // the resource that configures the backing is not restored
 		}
 		if !known {
@@ -136,8 +132,8 @@ func (s *state) addRestoredTopics(next *state, logs map[uint32]RestoredLog, now 
 			inferred = append(inferred, name)
 		}
 		t.Used = true
-		s.Topics[name] = t
-		delete(s.Dropped, name)
+		s.Topics.Set(name, t)
+		s.Dropped.Delete(name)
 	}
 	return inferred
 }
@@ -146,7 +142,7 @@ func (s *state) addRestoredTopics(next *state, logs map[uint32]RestoredLog, now 
 // all shards on the replica id.
 func (s *state) placeRestoredShards(next *state, logs map[uint32]RestoredLog, id uint64, now time.Time) {
 	needed := slices.AppendSeq(slices.Collect(maps.Keys(s.Shards)), maps.Keys(logs))
-	for _, t := range s.Topics {
+	for _, t := range s.Topics.All() {
 		needed = append(needed, t.shards()...)
 	}
 	shards := map[uint32]Shard{}

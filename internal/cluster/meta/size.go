@@ -19,23 +19,16 @@ const (
 	partitionBytes = 8
 )
 
-// bytes returns an upper bound for the state's encoded size.
-func (s *state) bytes() (total int) {
-	for name := range s.Topics {
-		total += itemOverhead + 2*len(name) + partitionBytes*len(s.Topics[name].Partitions)
-	}
-	for name := range s.Cursors {
-		total += itemOverhead + 2*len(name) + len(s.Cursors[name].Position)
-	}
-	for at := range s.Resources {
-		r := s.Resources[at]
-		total += bytesOf(&r)
-	}
-	return total + s.Access.Bytes()
+// topicBytes returns an upper bound for the encoded size of a topic.
+func topicBytes(name string, t *Topic) int {
+	return itemOverhead + 2*len(name) + partitionBytes*len(t.Partitions)
 }
 
-// bytesOf returns an upper bound for the encoded size of a resource, including its old versions.
-func bytesOf(r *resource.Resource) int {
+// cursorBytes returns an upper bound for the encoded size of a cursor.
+func cursorBytes(name string, c *Cursor) int { return itemOverhead + 2*len(name) + len(c.Position) }
+
+// resourceBytes returns an upper bound for the encoded size of a resource, including its old versions.
+func resourceBytes(r *resource.Resource) int {
 	total := itemOverhead + 2*len(r.Name) + len(r.ID) + len(r.From)
 	for _, scope := range r.Scopes {
 		total += itemOverhead + len(scope.From)
@@ -55,7 +48,7 @@ func (s *state) checkSize() error {
 	if s.Feature < FeatureResources {
 		return nil
 	}
-	if size := s.bytes(); size > maxStateBytes {
+	if size := s.summarize().bytes; size > maxStateBytes {
 		return errs.New(errs.TooLarge, "topics, cursors and resources would total %d bytes, exceeding the fixed limit of %d for cluster metadata; delete unused topics, cursors or resources",
 			size, maxStateBytes).With("limit", "meta_bytes")
 	}

@@ -37,7 +37,7 @@ func TestStateFitsInAMessage(t *testing.T) {
 	position := strings.Repeat("p", 30_000)
 	for i := range 1000 {
 		name := fmt.Sprintf("cursor-%04d", i)
-		s.Cursors[name] = Cursor{Name: name, Position: position, Updated: time.Now()}
+		s.Cursors.Set(name, Cursor{Name: name, Position: position, Updated: time.Now()})
 	}
 	name := func(i int) string { return fmt.Sprintf("t%05d%s", i, strings.Repeat("t", 120)) }
 	for i := 0; ; i += 500 {
@@ -48,7 +48,7 @@ func TestStateFitsInAMessage(t *testing.T) {
 		next, rejection := applyCommand(t, s, command{ApplyResources: a})
 		if rejection != nil {
 			wantCode(t, rejection, errs.TooLarge)
-			if len(next.Topics) != len(s.Topics) || next.ResourceVersion != s.ResourceVersion {
+			if next.Topics.Len() != s.Topics.Len() || next.ResourceVersion != s.ResourceVersion {
 				t.Fatal("a rejected change was partly applied")
 			}
 			break
@@ -68,17 +68,17 @@ func TestStateFitsInAMessage(t *testing.T) {
 	}
 	longer := &setCursor{Cursor: Cursor{Name: "cursor-0001", Position: position + position}}
 	next, rejection := applyCommand(t, s, command{SetCursor: longer})
-	if wantCode(t, rejection, errs.TooLarge); next.Cursors["cursor-0001"].Position != position {
+	if wantCode(t, rejection, errs.TooLarge); next.Cursors.At("cursor-0001").Position != position {
 		t.Error("the cursor moved")
 	}
 	moved := strings.Repeat("q", 30_000)
 	next, rejection = applyCommand(t, s, command{SetCursor: &setCursor{Cursor: Cursor{Name: "cursor-0001", Position: moved}}})
-	if rejection != nil || next.Cursors["cursor-0001"].Position != moved {
+	if rejection != nil || next.Cursors.At("cursor-0001").Position != moved {
 		t.Error(rejection)
 	}
 	gone := "cursor-0002"
 	next, _ = applyCommand(t, next, command{DeleteCursor: &gone})
-	if next, rejection = applyCommand(t, next, command{CreateTopic: &Topic{Name: "one-more"}}); rejection != nil || next.Topics["one-more"].Name == "" {
+	if next, rejection = applyCommand(t, next, command{CreateTopic: &Topic{Name: "one-more"}}); rejection != nil || next.Topics.At("one-more").Name == "" {
 		t.Error(rejection)
 	}
 }

@@ -83,7 +83,7 @@ func decodeSnapshot(name string, b []byte) (*state, error) {
 		return nil, err
 	}
 	s := newState()
-	if err := json.Unmarshal(body, s); err != nil || s.Topics == nil {
+	if err := json.Unmarshal(body, s); err != nil {
 		return nil, errCorruptSnapshot(name)
 	}
 	return s, nil

@@ -1,7 +1,6 @@
 package meta
 
 import (
-	"maps"
 	"slices"
 
 	"github.com/gesta-db/gesta/internal/base/errs"
@@ -15,7 +14,7 @@ func (s *state) putSource(d *resource.Item, shard uint32, a *resource.ChangeSet)
 		return 0, nil
 	}
 	for _, name := range d.Topics {
-		t, exists := s.Topics[name]
+		t, exists := s.Topics.Get(name)
 		switch {
 		case !exists:
 		case t.Kafka != "":
@@ -51,11 +50,7 @@ func (s *state) checkSourceCycles(a *resource.ChangeSet) error {
 		return nil
 	}
 	var all resource.CycleDetector
-	for _, at := range slices.SortedFunc(maps.Keys(s.Resources), compareRefs) {
-		r := s.Resources[at]
-		if r.Kind != resource.KindSource {
-			continue
-		}
+	for _, r := range s.resourcesOf(resource.KindSource) {
 		if body, err := r.Source(); err == nil { // an undecodable source does not run
 			all.Add(r.Name, body)
 		}
@@ -89,11 +84,7 @@ func (s *state) writerOf(topic string) string {
 
 // findSource returns the name of the first source that meets a condition, or "" if there is none.
 func (s *state) findSource(matches func(*resource.Source) bool) string {
-	for _, at := range slices.SortedFunc(maps.Keys(s.Resources), compareRefs) {
-		r := s.Resources[at]
-		if r.Kind != resource.KindSource {
-			continue
-		}
+	for _, r := range s.resourcesOf(resource.KindSource) {
 		if body, err := r.Source(); err == nil && matches(body) {
 			return r.Name
 		}

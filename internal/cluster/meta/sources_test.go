@@ -51,7 +51,7 @@ func TestSourceInANewCluster(t *testing.T) {
 	if shard, err := s.putSource(&resource.Item{Kind: resource.KindSource, Name: "shop", Topics: []string{"orders"}, SingleShard: true}, 0, &resource.ChangeSet{}); err != nil || shard != firstShard {
 		t.Fatal(shard, err)
 	}
-	if at := s.Topics["orders"].Shard; at != firstShard {
+	if at := s.Topics.At("orders").Shard; at != firstShard {
 		t.Errorf("its topic is on shard %d", at)
 	}
 }

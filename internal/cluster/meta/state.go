@@ -2,13 +2,11 @@ package meta
 
 import (
 	"encoding/json"
-	"maps"
-	"slices"
-	"strings"
 	"time"
 
 	"github.com/gesta-db/gesta/internal/auth/authz"
 	"github.com/gesta-db/gesta/internal/base/errs"
+	"github.com/gesta-db/gesta/internal/base/ordered"
 	"github.com/gesta-db/gesta/internal/resource"
 )
 
@@ -82,34 +80,37 @@ type command struct {
 }
 
 // state is the result of applying all commands. It is immutable: apply returns a new one, so readers need no lock.
+// The collections that can be large are ordered.Maps, so the cost of a command does not grow with their size.
 type state struct {
-	Index   uint64            `json:"index"`
-	Topics  map[string]Topic  `json:"topics"`
-	Cursors map[string]Cursor `json:"cursors,omitempty"`
-	Members map[string]Member `json:"members,omitempty"` // by node name
+	Index   uint64              `json:"index"`
+	Topics  ordered.Map[Topic]  `json:"topics"`
+	Cursors ordered.Map[Cursor] `json:"cursors,omitzero"`
+	Members map[string]Member   `json:"members,omitempty"` // by node name
 	// Expected holds the nodes that were added but have not joined, by name.
 	Expected map[string]ExpectedNode `json:"expected,omitempty"`
 	Removed  map[uint64]string       `json:"gone,omitempty"` // node names of removed replicas
 	Shards   map[uint32]Shard        `json:"shards,omitempty"`
 	Feature  uint32                  `json:"feature,omitempty"`
 
-	// Resources holds the applied resources. ResourceVersion is the resource version, and ResourcesIndex is the entry
-	// that last changed or paused a resource.
-	Resources       map[ref]resource.Resource `json:"resources,omitempty"`
-	ResourceVersion uint64                    `json:"change,omitempty"`
-	ResourcesIndex  uint64                    `json:"touched,omitempty"`
+	// Resources holds the applied resources by ref.key. ResourceVersion is the resource version, and ResourcesIndex is
+	// the entry that last changed or paused a resource.
+	Resources       ordered.Map[resource.Resource] `json:"resources,omitzero"`
+	ResourceVersion uint64                         `json:"change,omitempty"`
+	ResourcesIndex  uint64                         `json:"touched,omitempty"`
 	// Dropped holds the topics that were deleted with their events, and the shards that have not removed those yet.
-	Dropped map[string][]uint32 `json:"dropped,omitempty"`
+	Dropped ordered.Map[[]uint32] `json:"dropped,omitzero"`
 	// TopicsIndex is the entry that last created or deleted a topic.
 	TopicsIndex uint64 `json:"placed,omitempty"`
 	// Access is the access-control state, other than the rules, which are resources.
 	Access authz.State `json:"access,omitzero"`
 	// Timers controls the timer workers.
 	Timers Timers `json:"timers,omitzero"`
+
+	summary summary
 }
 
 // newState returns the state of an empty log.
-func newState() *state { return &state{Topics: map[string]Topic{}, Cursors: map[string]Cursor{}} }
+func newState() *state { return &state{} }
 
 // apply applies one command. The result must depend only on the state and the command, so that all replicas agree. A
 // rejected command changes nothing, and rejection reports the reason to its proposer.
@@ -137,11 +138,10 @@ func (s *state) apply(index uint64, payload []byte) (next *state, rejection, err
 			next.Cursors = s.Cursors
 		}
 	case c.DeleteCursor != nil:
-		if _, ok := s.Cursors[*c.DeleteCursor]; !ok {
+		if !s.Cursors.Has(*c.DeleteCursor) {
 			rejection = errs.New(errs.NotFound, "cursor %s not found", *c.DeleteCursor).With("cursor", *c.DeleteCursor)
 		}
-		next.Cursors = maps.Clone(s.Cursors)
-		delete(next.Cursors, *c.DeleteCursor)
+		next.Cursors.Delete(*c.DeleteCursor)
 	case c.PutMember != nil:
 		rejection = next.putMember(c.PutMember)
 	case c.RemoveMember != nil:
@@ -176,11 +176,10 @@ func (s *state) apply(index uint64, payload []byte) (next *state, rejection, err
 
 // createTopic creates a topic unless it exists, provided that the state stays within its size limit.
 func (s *state) createTopic(t *Topic, l *Layout, limit int, again bool) error {
-	if _, dropped := s.Dropped[t.Name]; dropped && !again {
+	if s.Dropped.Has(t.Name) && !again {
 		return errs.New(errs.NotFound, "topic %s was deleted with its events and is not recreated automatically; create it with gesta topics create %[1]s", t.Name).With("topic", t.Name)
 	}
 	next := *s
-	next.Topics = maps.Clone(s.Topics)
 	if err := next.addTopic(t, l, limit); err != nil {
 		return err
 	}
@@ -191,17 +190,16 @@ func (s *state) createTopic(t *Topic, l *Layout, limit int, again bool) error {
 	return nil
 }
 
-// addTopic is like createTopic, but requires an already cloned map. The caller checks the size limit after adding all
-// topics.
+// addTopic is like createTopic, but the caller checks the size limit after adding all topics.
 func (s *state) addTopic(t *Topic, l *Layout, limit int) error {
-	if _, ok := s.Topics[t.Name]; ok {
+	if s.Topics.Has(t.Name) {
 		return nil
 	}
 	if err := s.reclaimName(t.Name); err != nil {
 		return err
 	}
-	if limit > 0 && len(s.Topics) >= limit {
-		return errs.New(errs.TooLarge, "cluster has reached the limit of %d topics; delete empty topics, or use one topic with many keys instead of many topics", len(s.Topics)).With("limit", "topics")
+	if limit > 0 && s.Topics.Len() >= limit {
+		return errs.New(errs.TooLarge, "cluster has reached the limit of %d topics; delete empty topics, or use one topic with many keys instead of many topics", s.Topics.Len()).With("limit", "topics")
 	}
 	laid := *t
 	if l != nil {
@@ -210,7 +208,7 @@ func (s *state) addTopic(t *Topic, l *Layout, limit int) error {
 		}
 	}
 	s.TopicsIndex = s.Index
-	s.Topics[t.Name] = laid
+	s.Topics.Set(t.Name, laid)
 	return nil
 }
 
@@ -218,31 +216,35 @@ func (s *state) addTopic(t *Topic, l *Layout, limit int) error {
 // deletion comes first and the event is not written.
 func (s *state) useTopics(names []string) error {
 	for _, name := range names {
-		if _, ok := s.Topics[name]; !ok {
+		if !s.Topics.Has(name) {
 			return errs.New(errs.Unavailable, "topic %s was deleted concurrently; nothing was written, retry to recreate it", name).With("topic", name)
 		}
 	}
-	s.Topics = maps.Clone(s.Topics)
 	for _, name := range names {
-		t := s.Topics[name]
+		t := s.Topics.At(name)
 		t.Used = true
-		s.Topics[name] = t
+		s.Topics.Set(name, t)
 	}
 	return nil
 }
 
 // deleteTopic deletes a topic that has never been used, together with its resource.
 func (s *state) deleteTopic(name string) error {
-	if s.Topics[name].Used {
+	if s.Topics.At(name).Used {
 		return errs.New(errs.Conflict, "topic %s has events or an append in flight; this operation deletes only empty topics", name).With("topic", name)
 	}
 	if source := s.writerOf(name); source != "" {
 		return errs.New(errs.Conflict, "source %s writes to topic %s; delete the source first (gesta delete source %[1]s)", source, name).
 			With("topic", name)
 	}
-	s.Topics, s.TopicsIndex = maps.Clone(s.Topics), s.Index
-	delete(s.Topics, name)
-	if r := (ref{resource.KindTopic, name}); s.Resources[r].ID != "" {
+	return s.removeTopic(name)
+}
+
+// removeTopic removes a topic and its resource, if it has one.
+func (s *state) removeTopic(name string) error {
+	s.Topics.Delete(name)
+	s.TopicsIndex = s.Index
+	if r := (ref{resource.KindTopic, name}); s.Resources.Has(r.key()) {
 		return s.deleteResource(&resourceDeletion{Ref: r})
 	}
 	return nil
@@ -253,42 +255,34 @@ const maxCursors = 10_000
 
 // setCursor creates or moves a cursor. After an error, the caller must restore s.Cursors.
 func (s *state) setCursor(c *setCursor) error {
-	was, ok := s.Cursors[c.Name]
+	was, ok := s.Cursors.Get(c.Name)
 	if c.Expect != nil && was.Position != *c.Expect {
 		return errs.New(errs.Conflict, "cursor %s is at %q, expected %q: another reader moved it; reload it and retry", c.Name, was.Position, *c.Expect).
 			With("cursor", c.Name).With("actual_position", was.Position)
 	}
-	if !ok && len(s.Cursors) >= maxCursors {
+	if !ok && s.Cursors.Len() >= maxCursors {
 		return errs.New(errs.TooLarge, "cluster has reached the fixed limit of %d cursors; delete unused cursors", maxCursors).With("limit", "cursors")
-	}
-	if s.Cursors = maps.Clone(s.Cursors); s.Cursors == nil {
-		s.Cursors = map[string]Cursor{}
 	}
 	if ok {
 		c.Owner = was.Owner
 	}
-	s.Cursors[c.Name] = c.Cursor
+	s.Cursors.Set(c.Name, c.Cursor)
 	if len(c.Position) <= len(was.Position) {
 		return nil
 	}
 	return s.checkSize()
 }
 
-// list returns, in order, the topics whose names have the prefix and sort after the given name.
-func (s *state) list(prefix, after string, limit int) (ts []Topic, more bool) {
-	return page(s.Topics, prefix, after, limit)
-}
-
 // page returns, in key order, the values whose keys have the prefix and sort after the given key.
-func page[T any](m map[string]T, prefix, after string, limit int) (found []T, more bool) {
-	for _, name := range slices.Sorted(maps.Keys(m)) {
-		if !strings.HasPrefix(name, prefix) || name <= after {
+func page[T any](m ordered.Map[T], prefix, after string, limit int) (found []T, more bool) {
+	for name, item := range m.Range(prefix, after) {
+		if name == after {
 			continue
 		}
 		if len(found) == limit {
 			return found, true
 		}
-		found = append(found, m[name])
+		found = append(found, item)
 	}
 	return found, false
 }

@@ -7,11 +7,11 @@ import (
 	"github.com/gesta-db/gesta/internal/base/vfs/crashfs"
 )
 
-// TestTopicShards checks that topic watchers are woken when a topic is created or deleted, and by nothing else.
-func TestTopicShards(t *testing.T) {
+// TestSubscribedTopics checks that topic watchers are woken when a topic is created or deleted, and by nothing else.
+func TestSubscribedTopics(t *testing.T) {
 	m := open(t, options(crashfs.New(1)))
 	defer m.Close()
-	_, changed := m.TopicShards()
+	_, changed := m.SubscribedTopics()
 	closed := func() bool {
 		select {
 		case <-changed:
@@ -26,15 +26,15 @@ func TestTopicShards(t *testing.T) {
 	if _, err := m.EnsureTopic(t.Context(), "orders", Layout{}); err != nil || !closed() {
 		t.Fatalf("creating a topic did not wake the watchers (%v)", err)
 	}
-	topics, changed := m.TopicShards()
-	if !slices.Equal(topics["orders"], []uint32{firstShard}) {
+	topics, changed := m.SubscribedTopics()
+	if !slices.Equal(topics[firstShard].Keys(), []string{"orders"}) {
 		t.Fatalf("topics are %v", topics)
 	}
 	if err := m.DeleteTopic(t.Context(), "orders"); err != nil {
 		t.Fatal(err)
 	}
 	<-changed
-	if topics, _ = m.TopicShards(); len(topics) != 0 {
+	if topics, _ = m.SubscribedTopics(); len(topics) != 0 {
 		t.Fatalf("topics are %v", topics)
 	}
 }

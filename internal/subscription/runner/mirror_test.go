@@ -101,7 +101,7 @@ func TestMirrorIgnoresDeletedTopics(t *testing.T) {
 		<-time.After(2 * topicDelay)
 		log.Transaction(define("shop.new", "", 1))
 		pipeline := Pipeline{Lane: subscription.Lane{Subscription: "copy", Shard: 1}, TxSink: table, reads: func(string) bool { return true }}
-		pipeline.Spec, pipeline.topics = event.ReadSpec{Scope: event.ScopeAll, Commits: true}, func() topicShards { return topicShards{"shop.orders": {1}} }
+		pipeline.Spec, pipeline.topics = event.ReadSpec{Scope: event.ScopeAll, Commits: true}, func() topicShards { return subscriptiontest.ByShard(map[string][]uint32{"shop.orders": {1}}) }
 		set := testSettings
 		set.ForMirror()
 		_, stop := startWithSettings(t, pipeline, set, log)

@@ -64,8 +64,8 @@ func (m *Subscriptions) ExpiredTopics(ctx context.Context, name string) (expired
 	topics, _ := m.topics()
 	for _, r := range m.localLanes(name, nil) {
 		reads := r.sub.topics(r.lane)
-		for topic, shards := range topics {
-			if !reads(topic) || !slices.Contains(shards, r.lane.Shard) || slices.Contains(expired, topic) {
+		for topic := range topics[r.lane.Shard].All() {
+			if !reads(topic) || slices.Contains(expired, topic) {
 				continue
 			}
 			_, at, err := r.log.Head(ctx, []byte(topic), nil)

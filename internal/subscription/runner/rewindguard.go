@@ -6,7 +6,6 @@ import (
 	"encoding/hex"
 	"encoding/json"
 	"fmt"
-	"slices"
 
 	"github.com/gesta-db/gesta/internal/subscription"
 	"github.com/gesta-db/gesta/internal/subscription/lane"
@@ -50,8 +49,8 @@ func (w *worker) checkPredecessors(ctx context.Context, at *subscription.Checkpo
 // assumeApplied returns the record of a lane that may have applied the events of all its topics up to an offset.
 func (w *worker) assumeApplied(offset uint64) subscription.Applied {
 	a := subscription.Applied{Origin: w.set.Origin, Topics: map[string]uint64{}}
-	for topic, shards := range w.pipeline.topics() {
-		if w.pipeline.reads(topic) && slices.Contains(shards, w.pipeline.Lane.Shard) {
+	for topic := range w.pipeline.topics()[w.pipeline.Lane.Shard].All() {
+		if w.pipeline.reads(topic) {
 			a.Record(topic, offset)
 		}
 	}

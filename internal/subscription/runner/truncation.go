@@ -75,13 +75,13 @@ func (m *Subscriptions) isOnlyInput(topic string, to *resource.To) bool {
 		if slices.ContainsFunc(s.spec.Patterns(), func(p string) bool { return p != topic && !strings.Contains(p, "*") }) {
 			return false
 		}
-		for other := range existing {
-			if other != topic && s.spec.Reads(other) {
+		for _, topics := range existing {
+			if slices.ContainsFunc(topics.Keys(), func(other string) bool { return other != topic && s.spec.Reads(other) }) {
 				return false
 			}
 		}
 	}
-	return len(existing[topic]) <= 1
+	return existing.partitions(topic) <= 1
 }
 
 // isSameTarget reports whether a sink has the same database and table as the SQL sink b.

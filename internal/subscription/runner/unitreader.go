@@ -163,8 +163,7 @@ func (u *unitReader) orphans() func(*subscription.Event) bool {
 		existing = u.topics()
 	}
 	return func(e *subscription.Event) bool {
-		_, exists := existing[e.Table.Topic]
-		return existing != nil && !exists && time.Since(time.Unix(0, e.View.Recorded)) > topicDelay
+		return existing != nil && existing.partitions(e.Table.Topic) == 0 && time.Since(time.Unix(0, e.View.Recorded)) > topicDelay
 	}
 }
 

@@ -8,6 +8,7 @@ import (
 
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
 	"github.com/gesta-db/gesta/internal/base/errs"
+	"github.com/gesta-db/gesta/internal/base/ordered"
 	"github.com/gesta-db/gesta/internal/cluster/peer"
 	"github.com/gesta-db/gesta/internal/subscription/runner"
 	"github.com/gesta-db/gesta/internal/subscription/subscriptiontest"
@@ -30,7 +31,9 @@ func TestWaitOnFollower(t *testing.T) {
 			return []peer.Result[peer.Raw]{{Response: resp, Err: err}}
 		}
 		options := webhookOptions(leader.store, log, nil)
-		options.Topics = func() (map[string][]uint32, <-chan struct{}) { return map[string][]uint32{"orders": {1}}, nil }
+		options.Topics = func() (map[uint32]ordered.Set, <-chan struct{}) {
+			return subscriptiontest.ByShard(map[string][]uint32{"orders": {1}}), nil
+		}
 		follower := NewServer(runner.NewSubscriptions(options), leader.store, callLeader)
 		ctx, cancel := context.WithTimeout(t.Context(), 15*time.Second)
 		defer cancel()

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/gesta-db/gesta/internal/base/errs"
+	"github.com/gesta-db/gesta/internal/base/ordered"
 	"github.com/gesta-db/gesta/internal/resource"
 )
 
@@ -30,10 +31,26 @@ type FakeTopics struct {
 }
 
 // List implements runner.Options.Topics.
-func (l *FakeTopics) List() (map[string][]uint32, <-chan struct{}) {
+func (l *FakeTopics) List() (map[uint32]ordered.Set, <-chan struct{}) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return l.all, l.changed
+	return ByShard(l.all), l.changed
+}
+
+// ByShard converts the shards of each topic to the topics of each shard. It returns nil for a nil map.
+func ByShard(topics map[string][]uint32) map[uint32]ordered.Set {
+	if topics == nil {
+		return nil
+	}
+	byShard := map[uint32]ordered.Set{}
+	for topic, shards := range topics {
+		for _, shard := range shards {
+			names := byShard[shard]
+			names.Set(topic, struct{}{})
+			byShard[shard] = names
+		}
+	}
+	return byShard
 }
 
 // Set replaces the topics and notifies their watchers.
