@@ -42,7 +42,7 @@ type Options struct {
 	// reports whether the stream's owner no longer exists.
 	CarryCursor      func(ctx context.Context, log Log, key string) error
 	IsOrphanedCursor func(key string) bool
-	// DroppedTopics returns the topics that were deleted with their events, and the shards that still have some.
+	// DroppedTopics returns the deleted topics that still have events, and the shards that have them.
 	// TopicClosed records that a shard has none left.
 	DroppedTopics func() map[string][]uint32
 	TopicClosed   func(ctx context.Context, topic string, shard uint32) error

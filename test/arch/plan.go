@@ -33,6 +33,7 @@ var foundation = map[string]rule{
 	"internal/base/limits":           {layer: layerFoundation, imports: []string{"internal/base/errs"}},
 	"internal/base/cost":             {layer: layerFoundation, imports: []string{"internal/base/errs", "internal/base/limits"}},
 	"internal/base/vfs":              {layer: layerFoundation, imports: []string{"internal/base/errs"}},
+	"internal/base/ordered":          {layer: layerFoundation},
 	"internal/base/ports":            {layer: layerFoundation},
 	"internal/base/retry":            {layer: layerFoundation},
 	"internal/base/supervisor":       {layer: layerFoundation, imports: []string{"internal/base/errs", "internal/base/retry"}},

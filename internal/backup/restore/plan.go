@@ -207,7 +207,7 @@ func (p *Plan) loadMeta(ctx context.Context) error {
 	if p.meta, err = meta.NewRestoredState(b); err != nil {
 		return err
 	}
-	p.Tokens, p.KafkaTopics = slices.Sorted(maps.Keys(p.meta.Access().Tokens)), slices.Sorted(maps.Keys(p.meta.KafkaBackedTopics()))
+	p.Tokens, p.KafkaTopics = p.meta.Access().Tokens.Keys(), slices.Sorted(maps.Keys(p.meta.KafkaBackedTopics()))
 	return nil
 }
 

@@ -44,6 +44,8 @@ const (
 // requiredLevel returns the feature level that a command requires, and a description of the feature.
 func (c *command) requiredLevel() (level uint32, what string) {
 	switch {
+	case c.Access != nil && c.Access.Rotate != nil:
+		return FeatureViews, "rotating a token"
 	case c.ApplyResources != nil && slices.ContainsFunc(c.ApplyResources.Items, isView):
 		return FeatureViews, "a view"
 	case c.ApplyResources != nil && slices.ContainsFunc(c.ApplyResources.Items, deliversActions):

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/gesta-db/gesta/internal/base/errs"
+	"github.com/gesta-db/gesta/internal/base/ordered"
 	"github.com/gesta-db/gesta/internal/resource"
 	"github.com/gesta-db/gesta/internal/subscription"
 	"github.com/gesta-db/gesta/internal/subscription/lane"
@@ -14,10 +15,10 @@ import (
 
 // A subscription has lanes only on the shards that hold its topics.
 
-// topicShards maps each topic to its shards. A nil map means that every topic is on every shard.
-type topicShards map[string][]uint32
+// topicShards maps each shard to its topics. A nil map means that every topic is on every shard.
+type topicShards map[uint32]ordered.Set
 
-// topics returns the shards of each topic, and a channel that is closed when that changes.
+// topics returns the topics of each shard, and a channel that is closed when that changes.
 func (m *Subscriptions) topics() (topicShards, <-chan struct{}) {
 	if m.opts.Topics == nil {
 		return nil, nil
@@ -26,28 +27,39 @@ func (m *Subscriptions) topics() (topicShards, <-chan struct{}) {
 }
 
 // shardsOf returns the sorted shards that hold the subscription's topics.
-func (p topicShards) shardsOf(s *resource.Subscription) []uint32 {
-	on := map[uint32]bool{}
-	add := func(topic string) {
-		for _, shard := range p[topic] {
-			on[shard] = true
+func (p topicShards) shardsOf(s *resource.Subscription) (shards []uint32) {
+	for shard, topics := range p {
+		if slices.ContainsFunc(s.Patterns(), func(pattern string) bool { return readsAny(s, pattern, topics) }) {
+			shards = append(shards, shard)
 		}
 	}
-	patterns := slices.DeleteFunc(slices.Clone(s.Patterns()), func(pattern string) bool {
-		name := !strings.Contains(pattern, "*")
-		if name {
-			add(pattern)
-		}
-		return name
-	})
-	if len(patterns) > 0 {
-		for topic := range p {
-			if s.Reads(topic) {
-				add(topic)
-			}
+	slices.Sort(shards)
+	return shards
+}
+
+// readsAny reports whether the subscription reads one of the topics that its pattern can match. It runs whenever a
+// topic is created, so it visits only those with the pattern's literal prefix.
+func readsAny(s *resource.Subscription, pattern string, topics ordered.Set) bool {
+	prefix, _, wildcard := strings.Cut(pattern, "*")
+	if !wildcard {
+		return topics.Has(pattern)
+	}
+	for topic := range topics.Range(prefix, "") {
+		if s.Reads(topic) {
+			return true
 		}
 	}
-	return slices.Sorted(maps.Keys(on))
+	return false
+}
+
+// partitions returns the number of shards that hold a topic.
+func (p topicShards) partitions(topic string) (n int) {
+	for _, topics := range p {
+		if topics.Has(topic) {
+			n++
+		}
+	}
+	return n
 }
 
 // lanesOf returns the lanes that the subscriptions need on the given shards.

@@ -11,6 +11,7 @@ import (
 
 	"github.com/gesta-db/gesta/api/eventwire"
 	"github.com/gesta-db/gesta/internal/base/errs"
+	"github.com/gesta-db/gesta/internal/base/ordered"
 	"github.com/gesta-db/gesta/internal/base/retry"
 	"github.com/gesta-db/gesta/internal/base/supervisor"
 	"github.com/gesta-db/gesta/internal/cluster/peer"
@@ -42,9 +43,9 @@ type Store interface {
 type Options struct {
 	// Resources returns the resources of a kind, the resource version, and a channel that is closed on the next change.
 	Resources func(kind string) (all []resource.Resource, change uint64, changed <-chan struct{})
-	// Topics returns the shards of each topic, and a channel that is closed when a topic is created or deleted. It must
+	// Topics returns the topics of each shard, and a channel that is closed when a topic is created or deleted. It must
 	// list event.Outbox on all shards. If it is nil, every topic is on every shard.
-	Topics func() (all map[string][]uint32, changed <-chan struct{})
+	Topics func() (all map[uint32]ordered.Set, changed <-chan struct{})
 	// IsLeader reports whether this node leads a shard, in which case Lead is running or about to be called for it. It
 	// may be nil.
 	IsLeader func(shard uint32) bool
