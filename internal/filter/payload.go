@@ -34,6 +34,18 @@ func parse(e *eventwire.Event) any {
 	return v
 }
 
+// DataAsJSON returns the text of what expressions see as data, or nil if that is null. e is the event that v views.
+func DataAsJSON(v *eventwire.View, e *eventwire.Event) ([]byte, error) {
+	if v.JSON != nil && !jsondata.IsType(e.ContentType) {
+		if doc := v.JSON(v); len(doc) > 0 {
+			return doc, nil
+		} else if doc != nil {
+			return nil, conversionError(v, doc)
+		}
+	}
+	return jsondata.Value(unframed(e.ContentType, e.Data)), nil
+}
+
 // frameBytes is the length of the prefix that schema registry clients write before a value: a zero byte and the schema
 // ID.
 const frameBytes = 5

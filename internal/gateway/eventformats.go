@@ -3,6 +3,7 @@ package gateway
 import (
 	"github.com/gesta-db/gesta/api/eventwire"
 	"github.com/gesta-db/gesta/internal/event"
+	"github.com/gesta-db/gesta/internal/filter"
 )
 
 // PayloadConverter converts events between JSON and the Protobuf messages that their schemas describe.
@@ -24,6 +25,14 @@ func (s *readService) Latest() event.Migrator {
 		return nil
 	}
 	return s.formConverter
+}
+
+// DataAsJSON returns the data of the event e, which v views, as expressions see it. It returns nil if that is null.
+func (s *readService) DataAsJSON(v *eventwire.View, e *eventwire.Event) ([]byte, error) {
+	if s.formConverter != nil {
+		v.JSON = s.formConverter.Data
+	}
+	return filter.DataAsJSON(v, e)
 }
 
 // AsJSON returns an encoded recorded event for display. If a schema describes its payload as a Protobuf message, the

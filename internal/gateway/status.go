@@ -32,6 +32,14 @@ type Disk struct {
 // SetDisk records the result of the latest disk space check.
 func (g *Gateway) SetDisk(d Disk) { g.disk.Store(&d) }
 
+// Disk returns the result of the latest disk space check, and false if there has been none.
+func (g *Gateway) Disk() (Disk, bool) {
+	if d := g.disk.Load(); d != nil {
+		return *d, true
+	}
+	return Disk{}, false
+}
+
 // Check is the result of one readiness check.
 type Check struct {
 	Name   string `json:"name"`

@@ -46,6 +46,9 @@ func (s *Shard) local() Replica {
 	return nil
 }
 
+// IsLocal reports whether reads are served by a replica on this node.
+func (s *Shard) IsLocal() bool { return s.local() != nil }
+
 // log returns the target for queries. If no other node can be reached, it returns even a stopped replica, whose errors
 // explain the cause.
 func (s *Shard) log() (event.Log, error) {

@@ -7,6 +7,7 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/protobuf/proto"
 
+	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
 	"github.com/gesta-db/gesta/internal/server/admin"
 	"github.com/gesta-db/gesta/internal/server/rpc"
 )
@@ -27,6 +28,17 @@ func (srv *Server) adminServices() (services []*grpc.ServiceDesc) {
 		}
 	}
 	return services
+}
+
+// streamsOf returns the streaming methods of an admin service.
+func (srv *Server) streamsOf(service string) []grpc.StreamDesc {
+	switch service {
+	case gestav1.Subscriptions_ServiceDesc.ServiceName:
+		return []grpc.StreamDesc{{StreamName: "Consume", ClientStreams: true, ServerStreams: true, Handler: srv.consume}}
+	case gestav1.Queries_ServiceDesc.ServiceName:
+		return []grpc.StreamDesc{{StreamName: "Query", ServerStreams: true, Handler: srv.query}}
+	}
+	return nil
 }
 
 func (srv *Server) adminCall(c *admin.Call) grpc.MethodHandler {

@@ -61,7 +61,7 @@ func (c *Consumer) close() error {
 	return nil
 }
 
-// consume serves Consume, the only streaming method of the admin API.
+// consume serves Subscriptions.Consume.
 func (srv *Server) consume(_ any, stream grpc.ServerStream) error {
 	if srv.consumers == nil {
 		return errs.New(errs.Unsupported, "subscriptions are not available on this node")
@@ -74,12 +74,4 @@ func (srv *Server) consume(_ any, stream grpc.ServerStream) error {
 		return stopped
 	}
 	return err
-}
-
-// streamsOf returns the streaming methods of an admin service.
-func (srv *Server) streamsOf(service string) []grpc.StreamDesc {
-	if service != gestav1.Subscriptions_ServiceDesc.ServiceName {
-		return nil
-	}
-	return []grpc.StreamDesc{{StreamName: "Consume", ClientStreams: true, ServerStreams: true, Handler: srv.consume}}
 }

@@ -132,7 +132,7 @@ func head(resp *http.Response) string {
 // Every example in the HTTP reference produces its documented output, and every route and method in openapi.yaml has an
 // example. In a command, POSITION is replaced with the most recently returned position.
 func TestDocumentedExamples(t *testing.T) {
-	f := open(t)
+	f := openQueries(t)
 	address := f.listen(t)
 	without, position := map[string]bool{}, ""
 	described := handWrittenSpec()["paths"].(map[string]any)

@@ -24,6 +24,7 @@ var requiredPermissions = map[string]authz.Action{
 	"POST /v1/entities/{kind}/{key}/commands/{command}": authz.Execute, "DELETE /v1/entities/{kind}/{key}": authz.Execute,
 	"GET /v1/entities/{kind}/{key}/state":  authz.Read,
 	"GET /v1/entities/{kind}/{key}/states": authz.Read,
+	"POST /v1/query":                       authz.Discover,
 	"POST /v1/commits":                     authz.Append,
 	"GET /v1/topics/{topic}/streams":       authz.Read, "HEAD /v1/topics/{topic}/streams": authz.Read,
 	"GET /v1/cursors/{name}": authz.UseCursors, "HEAD /v1/cursors/{name}": authz.UseCursors, "PUT /v1/cursors/{name}": authz.UseCursors, "DELETE /v1/cursors/{name}": authz.UseCursors,
@@ -36,6 +37,7 @@ var openRoutes = []string{"/", "/health", "/ready", "/version", "/metrics", "/op
 var bodies = map[string]string{
 	"/v1/streams/{topic}/{key}/events": `{"events":[{"type":"T","data":{}}]}`, "/v1/topics/{topic}/events": `{"events":[{"type":"T","data":{}}]}`,
 	"/v1/cursors/{name}": `{"position":"x"}`,
+	"/v1/query":          `{"sql":"select 1"}`,
 	"/v1/commits":        `{"streams":[{"topic":"orders","key":"k","events":[{"type":"T","data":{}}]}]}`,
 }
 

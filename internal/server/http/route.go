@@ -37,6 +37,7 @@ type route struct {
 	del          handler
 	needsGateway bool // unavailable until Open
 	streaming    bool // GET responses may be unbounded and manage their own deadlines
+	streamsPost  bool // the same for POST
 }
 
 // The largest numbers of segments and parameters in any route. They size arrays, so that routing does not allocate.
@@ -57,6 +58,7 @@ func (srv *Server) routeTable() []route {
 		{pattern: "/v1/entities/{kind}/{key}/events", get: srv.readStream, head: srv.headStream, needsGateway: true, streaming: true},
 		{pattern: "/v1/entities/{kind}/{key}", del: srv.deleteEntity, needsGateway: true},
 		{pattern: "/v1/commits", post: srv.appendCommit, needsGateway: true},
+		{pattern: "/v1/query", post: srv.runQuery, needsGateway: true, streamsPost: true},
 		{pattern: "/v1/shards/{shard}/events", get: srv.readShard, head: headOf(srv.readShard), needsGateway: true, streaming: true},
 		{pattern: "/v1/topics/{topic}/streams", get: srv.listStreams, head: srv.listStreams, needsGateway: true},
 		{pattern: "/v1/cursors/{name}", get: srv.getCursor, head: srv.getCursor, put: srv.putCursor, del: srv.deleteCursor, needsGateway: true},
@@ -154,7 +156,7 @@ func (srv *Server) dispatch(w http.ResponseWriter, c *call, found *route) error 
 		if err := c.identify(); err != nil {
 			return err
 		}
-		if !found.streaming || c.Method != http.MethodGet {
+		if streams := found.streaming && c.Method == http.MethodGet || found.streamsPost; !streams {
 			ctx, cancel := srv.withResponseTimeout(c.Context())
 			defer cancel()
 			c.Request = c.WithContext(ctx)

@@ -21,7 +21,9 @@ import (
 
 const (
 	// progressInterval is the number of virtual machine instructions between two checks for an interruption.
-	progressInterval = 1000
+	progressInterval = 128
+	// yieldInterval is the number of those checks between two calls of the function given to OnProgress.
+	yieldInterval = 8
 	// scratchBytes is the size of the buffer through which short strings are passed to SQLite.
 	scratchBytes = 4096
 	// busyTimeout is the default time that a statement waits for another connection's lock.
@@ -34,11 +36,17 @@ type Conn struct {
 	db      uintptr
 	scratch uintptr
 
-	done    <-chan struct{}
-	now     string          // the value of now() in the running statement
-	cause   error           // why a callback failed the running statement
-	objects map[uintptr]any // the Go state of aggregates, virtual tables and cursors, by their address in SQLite
-	sandbox *sandbox
+	done     <-chan struct{}
+	progress func()
+	checks   uint
+	now      string          // the value of now() in the running statement
+	cause    error           // why a callback failed the running statement
+	objects  map[uintptr]any // the Go state of aggregates, virtual tables and cursors, by their address in SQLite
+	sandbox  *sandbox
+	tables   []virtualTable
+
+	cursorAt uintptr // the address of cursor
+	cursor   Cursor  // the cursor that was used last
 }
 
 // conns maps the thread state that SQLite passes to every callback to its connection. The map is replaced, never modified.
@@ -66,8 +74,10 @@ func updateConns(update func(map[*libc.TLS]*Conn)) {
 	conns.Store(&next)
 }
 
-// Open opens the database file at path for reading and writing, and creates it if it is missing. The path ":memory:" opens
-// a private database in memory.
+// Memory is the path of a private database in memory.
+const Memory = ":memory:"
+
+// Open opens the database file at path for reading and writing, and creates it if it is missing.
 func Open(path string) (*Conn, error) {
 	return open(path, lib.SQLITE_OPEN_READWRITE|lib.SQLITE_OPEN_CREATE, 0, nil)
 }
@@ -128,7 +138,18 @@ func (c *Conn) interrupted() bool {
 	}
 }
 
-func onProgress(tls *libc.TLS, _ uintptr) int32 { return libc.Bool32(connOf(tls).interrupted()) }
+// OnProgress sets a function that is called about every thousand instructions. It may block, and may be nil.
+func (c *Conn) OnProgress(f func()) { c.progress = f }
+
+func onProgress(tls *libc.TLS, _ uintptr) int32 { return libc.Bool32(connOf(tls).checkProgress()) }
+
+// checkProgress reports whether the statement must stop.
+func (c *Conn) checkProgress() bool {
+	if c.checks++; c.checks%yieldInterval == 0 && c.progress != nil {
+		c.progress()
+	}
+	return c.interrupted()
+}
 
 // SetBusyTimeout sets how long a statement or checkpoint waits for another connection. The default is 5 seconds.
 func (c *Conn) SetBusyTimeout(d time.Duration) {
@@ -184,6 +205,7 @@ var (
 	ErrStatement   = errors.New("the statement is invalid")
 	ErrBusy        = errors.New("the database is locked")
 	ErrCorrupt     = errors.New("the database is corrupt")
+	ErrCannotOpen  = errors.New("the database cannot be opened")
 	ErrFull        = errors.New("the disk is full")
 	ErrInterrupted = errors.New("the statement was interrupted")
 	ErrMemory      = errors.New("out of memory")
@@ -193,7 +215,8 @@ var (
 var classes = map[int]error{
 	lib.SQLITE_ERROR: ErrStatement, lib.SQLITE_MISMATCH: ErrStatement, lib.SQLITE_RANGE: ErrStatement, lib.SQLITE_AUTH: ErrStatement,
 	lib.SQLITE_BUSY: ErrBusy, lib.SQLITE_LOCKED: ErrBusy, lib.SQLITE_CORRUPT: ErrCorrupt, lib.SQLITE_NOTADB: ErrCorrupt,
-	lib.SQLITE_FULL: ErrFull, lib.SQLITE_INTERRUPT: ErrInterrupted, lib.SQLITE_NOMEM: ErrMemory, lib.SQLITE_TOOBIG: ErrTooBig,
+	lib.SQLITE_CANTOPEN: ErrCannotOpen,
+	lib.SQLITE_FULL:     ErrFull, lib.SQLITE_INTERRUPT: ErrInterrupted, lib.SQLITE_NOMEM: ErrMemory, lib.SQLITE_TOOBIG: ErrTooBig,
 }
 
 // check converts a result code. The error of a callback takes precedence, because SQLite reports only its code.

@@ -1,8 +1,10 @@
 package sqlite
 
 import (
+	"encoding/json"
 	"errors"
 	"math/big"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -18,8 +20,11 @@ type function struct {
 	call  func(Result, arguments)
 }
 
+const hasTagIndex = 0
+
 // functions lists the scalar functions of every connection.
-var functions = []function{
+var functions = [...]function{
+	hasTagIndex: {"has_tag", 2, hasTag},
 	{"now", 0, now},
 	{"search_terms", 1, searchTerms},
 }
@@ -80,6 +85,16 @@ func now(r Result, _ arguments) {
 		r.c.now = Timestamp(time.Now())
 	}
 	r.Text(r.c.now)
+}
+
+// hasTag reports whether a JSON array contains a string.
+func hasTag(r Result, args arguments) {
+	var tags []any
+	if json.Unmarshal(args.at(0).Bytes(), &tags) != nil {
+		r.fail("has_tag: the first argument must be a JSON array, such as the column tags of events")
+		return
+	}
+	r.Int(int64(libc.Bool32(slices.Contains(tags, any(args.at(1).Text())))))
 }
 
 // maxSearchBytes limits the input of search_terms, because each word costs a lookup in the index.

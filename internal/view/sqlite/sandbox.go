@@ -3,6 +3,7 @@ package sqlite
 import (
 	"errors"
 	"fmt"
+	"os"
 	"sync/atomic"
 	"unsafe"
 
@@ -12,16 +13,16 @@ import (
 
 // Limits bounds the statements of a sandboxed connection.
 type Limits struct {
-	// StatementBytes and ValueBytes limit the length of a statement, and of a string, BLOB or stored row.
-	StatementBytes, ValueBytes int
-	// PatternBytes limits the pattern of LIKE and GLOB.
-	PatternBytes int
+	// ValueBytes limits the length of a string, a BLOB or a stored row.
+	ValueBytes int32
+	// TextWork limits the product of the lengths of two arguments, for the functions whose time depends on it.
+	TextWork int64
 	// Memory limits the memory of all sandboxed connections in the process. Other connections are neither counted nor
 	// refused. A statement that has allocated less than MemoryReserve is not refused either, so that the statement that
 	// exhausts the budget is the one that fails.
 	Memory, MemoryReserve int64
-	// TempDir is the directory of temporary files.
-	TempDir string
+	// CreateTemp creates a temporary file, which the connection removes.
+	CreateTemp func() (*os.File, error)
 	// Spill is called before temporary files grow, with their new size for all sandboxed connections in the process and
 	// for this one. Its error fails the statement.
 	Spill func(total, own int64) error
@@ -31,8 +32,6 @@ type Limits struct {
 type Access struct {
 	// Table is a table that the statement reads. Column is empty if it reads none of the columns.
 	Table, Column string
-	// Via is the innermost SQL view or common table expression through which Table is read.
-	Via string
 	// Function is a function that the statement calls.
 	Function string
 }
@@ -47,24 +46,30 @@ type sandbox struct {
 	spilled   int64
 }
 
-// OpenSandbox opens an existing database for untrusted statements. The connection cannot write, and it is subject to limits.
+// OpenSandbox opens an existing database for untrusted statements. The connection cannot write to a file, and it is subject to
+// limits.
 func OpenSandbox(path string, limits Limits) (*Conn, error) {
 	if errAllocator != nil {
 		return nil, errAllocator
 	}
-	c, err := open(path, lib.SQLITE_OPEN_READONLY, sandboxVFS(), &sandbox{Limits: limits})
+	flags := int32(lib.SQLITE_OPEN_READONLY)
+	if path == Memory {
+		flags = lib.SQLITE_OPEN_READWRITE
+	}
+	c, err := open(path, flags, sandboxVFS(), &sandbox{Limits: limits})
 	if err != nil {
 		return nil, err
 	}
-	for limit, value := range map[int32]int{
-		lib.SQLITE_LIMIT_SQL_LENGTH: limits.StatementBytes, lib.SQLITE_LIMIT_LENGTH: limits.ValueBytes,
-		lib.SQLITE_LIMIT_LIKE_PATTERN_LENGTH: limits.PatternBytes, lib.SQLITE_LIMIT_ATTACHED: 0, lib.SQLITE_LIMIT_WORKER_THREADS: 0,
-	} {
-		lib.Xsqlite3_limit(c.tls, c.db, limit, int32(value))
-	}
+	lib.Xsqlite3_limit(c.tls, c.db, lib.SQLITE_LIMIT_LENGTH, limits.ValueBytes)
+	lib.Xsqlite3_limit(c.tls, c.db, lib.SQLITE_LIMIT_ATTACHED, 0)
+	// Remove dbstat and sqlite_dbpage, among others. SQLite adds json_each and json_tree on demand.
+	fts5, free := c.cString("fts5")
+	defer free()
+	*at[[2]uintptr](c.scratch) = [2]uintptr{fts5, 0}
+	lib.Xsqlite3_drop_modules(c.tls, c.db, c.scratch)
 	lib.Xsqlite3_set_authorizer(c.tls, c.db, callback(onAuthorize), 0)
 	// With the planner's stability guarantee, a statement is not compiled again for each value of a parameter.
-	if err := errors.Join(c.configure(lib.SQLITE_DBCONFIG_DEFENSIVE, 1), c.configure(lib.SQLITE_DBCONFIG_ENABLE_QPSG, 1)); err != nil {
+	if err := errors.Join(c.configure(lib.SQLITE_DBCONFIG_DEFENSIVE, 1), c.configure(lib.SQLITE_DBCONFIG_ENABLE_QPSG, 1), c.guardFunctions()); err != nil {
 		return nil, errors.Join(err, c.Close())
 	}
 	return c, nil
@@ -77,14 +82,14 @@ func (c *Conn) Authorize(authorize func(Access) error) {
 	c.sandbox.authorize, c.sandbox.allocated = authorize, 0
 }
 
-func onAuthorize(tls *libc.TLS, _ uintptr, action int32, first, second, _, via uintptr) int32 {
+func onAuthorize(tls *libc.TLS, _ uintptr, action int32, first, second, _, _ uintptr) int32 {
 	c := connOf(tls)
 	authorize := c.sandbox.authorize
 	var err error
 	switch {
 	case authorize == nil, action == lib.SQLITE_SELECT, action == lib.SQLITE_RECURSIVE:
 	case action == lib.SQLITE_READ:
-		err = authorize(Access{Table: libc.GoString(first), Column: libc.GoString(second), Via: libc.GoString(via)})
+		err = authorize(Access{Table: libc.GoString(first), Column: libc.GoString(second)})
 	case action == lib.SQLITE_FUNCTION:
 		err = authorize(Access{Function: libc.GoString(second)})
 	case action == lib.SQLITE_PRAGMA && libc.GoString(first) == "data_version": // FTS5 uses it

@@ -2,6 +2,7 @@ package sqlite
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -147,10 +148,21 @@ func (s *Stmt) Query(row func(*Stmt) error, args ...any) error {
 // ReadOnly reports whether the statement leaves the database file unchanged.
 func (s *Stmt) ReadOnly() bool { return lib.Xsqlite3_stmt_readonly(s.c.tls, s.p) != 0 }
 
-// Explains reports whether the statement starts with EXPLAIN, and whether that is followed by QUERY PLAN.
-func (s *Stmt) Explains() (explain, queryPlan bool) {
-	mode := lib.Xsqlite3_stmt_isexplain(s.c.tls, s.p)
-	return mode != 0, mode == 2
+// ReadsSchema reports whether the statement reads sqlite_schema.
+func (s *Stmt) ReadsSchema() bool {
+	const rootPage = 1
+	return slices.ContainsFunc(s.program(), func(op lib.TOp) bool { return op.Fopcode == lib.OP_OpenRead && op.Fp2 == rootPage })
+}
+
+// program returns the statement's instructions.
+func (s *Stmt) program() []lib.TOp {
+	v := at[lib.TVdbe](s.p)
+	return slice[lib.TOp](v.FaOp, v.FnOp)
+}
+
+// Bytes returns the memory that the statement uses.
+func (s *Stmt) Bytes() int {
+	return int(lib.Xsqlite3_stmt_status(s.c.tls, s.p, lib.SQLITE_STMTSTATUS_MEMUSED, 0))
 }
 
 // Parameters returns the name of each parameter with its prefix, such as ":id" or "?2". It is empty for "?".
@@ -162,8 +174,9 @@ func (s *Stmt) Parameters() []string {
 	return names
 }
 
-// Column describes a column of a result. Its type is empty unless the column is that of a table and has a type.
-type Column struct{ Name, Type string }
+// Column describes a column of a result. If its values come from a table unchanged, it has that column's type, and Table
+// and Origin name that column.
+type Column struct{ Name, Type, Table, Origin string }
 
 // Columns returns the columns of the result.
 func (s *Stmt) Columns() []Column {
@@ -171,6 +184,8 @@ func (s *Stmt) Columns() []Column {
 	for i := range columns {
 		columns[i].Name = libc.GoString(lib.Xsqlite3_column_name(s.c.tls, s.p, int32(i)))
 		columns[i].Type = TypeOf(libc.GoString(lib.Xsqlite3_column_decltype(s.c.tls, s.p, int32(i))))
+		columns[i].Table = libc.GoString(lib.Xsqlite3_column_table_name(s.c.tls, s.p, int32(i)))
+		columns[i].Origin = libc.GoString(lib.Xsqlite3_column_origin_name(s.c.tls, s.p, int32(i)))
 	}
 	return columns
 }

@@ -53,7 +53,7 @@ func onOpen(tls *libc.TLS, _, name, file uintptr, flags int32, outFlags uintptr)
 	}
 	c := connOf(tls)
 	at[lib.Tsqlite3_file](file).FpMethods = 0
-	f, err := os.CreateTemp(c.sandbox.TempDir, "query-*.tmp")
+	f, err := c.sandbox.CreateTemp()
 	if err != nil {
 		return c.failIO(err)
 	}
@@ -72,7 +72,7 @@ func (c *Conn) failIO(err error) int32 {
 	case err != nil:
 		c.cause = err
 		return lib.SQLITE_IOERR
-	case c.interrupted():
+	case c.checkProgress():
 		return lib.SQLITE_INTERRUPT
 	}
 	return lib.SQLITE_OK

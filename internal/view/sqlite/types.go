@@ -26,12 +26,12 @@ func Declaration(columnType string) string {
 // TypeOf returns the column type for the type name in a Declaration.
 func TypeOf(declared string) string { return strings.TrimSuffix(strings.ToLower(declared), "_text") }
 
-// timestampLayout has a fixed width, so stored timestamps also sort correctly without their collation.
-const timestampLayout = "2006-01-02T15:04:05.000000000Z"
+// TimestampBytes is the length of a stored timestamp. It is fixed, so they also sort correctly without their collation.
+const TimestampBytes = len("2006-01-02T15:04:05.000000000Z")
 
 // Timestamp returns the stored form of t, whose year in UTC must be between 0 and 9999.
 func Timestamp(t time.Time) string {
-	return string(AppendTimestamp(make([]byte, 0, len(timestampLayout)), t))
+	return string(AppendTimestamp(make([]byte, 0, TimestampBytes), t))
 }
 
 // AppendTimestamp appends the stored form of t to b.

@@ -1,0 +1,69 @@
+package gateway
+
+import (
+	"context"
+
+	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
+	"github.com/gesta-db/gesta/internal/auth/authz"
+	"github.com/gesta-db/gesta/internal/base/errs"
+	"github.com/gesta-db/gesta/internal/server/admin"
+)
+
+// QueryEngine runs SQL. It asks the gateway which topics the caller may read. It is an interface so that only programs
+// with views link SQLite.
+type QueryEngine interface {
+	// Query passes the parts of the result to send, which may keep them.
+	Query(ctx context.Context, caller Caller, q *gestav1.QueryRequest, send func(*gestav1.QueryResponse) error) error
+	// Tables describes the tables that the caller may query.
+	Tables(ctx context.Context, caller Caller) ([]*gestav1.Table, error)
+}
+
+// queryService admits queries and passes them to the engine.
+type queryService struct {
+	admission *admission
+	auth      Authorizer
+	engine    QueryEngine // nil on a node without views
+}
+
+// SetQueryEngine enables queries. Call it before the first request arrives.
+func (s *queryService) SetQueryEngine(e QueryEngine) { s.engine = e }
+
+func (s *queryService) admitQuery() error {
+	if s.engine == nil {
+		return errs.New(errs.Unsupported, "this node does not support queries; enable views in the program that embeds it, or use another node")
+	}
+	return s.admission.admit()
+}
+
+// Query runs a statement and passes the parts of its result to send. A live query ends only with an error.
+func (s *queryService) Query(ctx context.Context, caller Caller, q *gestav1.QueryRequest, send func(*gestav1.QueryResponse) error) error {
+	grant, err := s.auth.Grant(caller, authz.Discover, nil)
+	if err != nil {
+		return err
+	}
+	defer grant.Release()
+	if err := s.admitQuery(); err != nil {
+		return err
+	}
+	ctx, end := grant.WithContext(ctx)
+	defer end()
+	if err = s.engine.Query(ctx, caller, q, send); err != nil && grant.Err() != nil {
+		return grant.Err()
+	}
+	return err
+}
+
+// queriesServer serves the unary calls of the Queries service.
+type queriesServer struct {
+	gestav1.UnimplementedQueriesServer
+	queries *queryService
+}
+
+// ListTables lists the tables that the caller may query.
+func (s queriesServer) ListTables(ctx context.Context, _ *gestav1.ListTablesRequest) (*gestav1.ListTablesResponse, error) {
+	if err := s.queries.admitQuery(); err != nil {
+		return nil, err
+	}
+	tables, err := s.queries.engine.Tables(ctx, admin.CallerOf(ctx))
+	return &gestav1.ListTablesResponse{Tables: tables}, err
+}
