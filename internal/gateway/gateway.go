@@ -60,7 +60,7 @@ type Identity struct {
 
 // Gateway authorizes, validates and routes the requests of all protocol servers. It is safe for concurrent use.
 //
-// The embedded components serve appends, reads and entities. Gateway's own methods serve the admin API, readiness,
+// The embedded components serve appends, reads, entities and queries. Gateway's own methods serve the admin API, readiness,
 // authentication and tracing.
 type Gateway struct {
 	admission
@@ -69,6 +69,7 @@ type Gateway struct {
 	readService
 	entityRouter
 	entityService
+	queryService
 
 	auth          Authorizer
 	authenticator authz.Authenticator // if nil, all callers are anonymous
@@ -104,6 +105,7 @@ func New(o Options) *Gateway {
 		log: o.Log, admission: &g.admission, auth: o.Authorizer, limits: o.Limits, listener: *o.Listener,
 		formConverter: o.Converter, language: sync.OnceValue(filter.New),
 	}
+	g.queryService = queryService{admission: &g.admission, auth: o.Authorizer}
 	g.entityRouter = entityRouter{admission: &g.admission, clock: o.Clock}
 	if o.Entities != nil {
 		log := &entityLog{Router: o.Log, admission: &g.admission, topics: &g.topicManager, appender: &g.appender}

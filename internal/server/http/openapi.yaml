@@ -16,6 +16,7 @@ tags:
   - {name: append, description: 'Write events. A successful response means that they are durable.'}
   - {name: read, description: 'Read and follow events.'}
   - {name: entities, description: 'Send commands to entities and get their states.'}
+  - {name: sql, description: 'Query views and events with SQL.'}
   - {name: cursors, description: 'Store named reader positions.'}
   - {name: lists, description: 'Manage topics and list their streams.'}
   - {name: cluster, description: 'Manage the nodes and shards of a cluster.'}
@@ -233,6 +234,36 @@ paths:
         '429': {$ref: '#/components/responses/TryAgain'}
         '503': {$ref: '#/components/responses/TryAgain'}
         '504': {$ref: '#/components/responses/Problem'}
+        '507': {$ref: '#/components/responses/TryAgain'}
+        default: {$ref: '#/components/responses/Problem'}
+  /v1/query:
+    parameters:
+      - {$ref: '#/components/parameters/traceparent'}
+    post:
+      tags: [sql]
+      operationId: query
+      summary: Run a read-only SQL statement
+      description: >-
+        By default, the query sees every write that was acknowledged before it began. A large result is streamed, and the
+        response is aborted if the query fails after its start. With `Accept: text/event-stream`, the query is live.
+      requestBody:
+        required: true
+        content:
+          application/json: {schema: {$ref: '#/components/schemas/SQLQuery'}}
+      responses:
+        '200':
+          description: The result.
+          content:
+            application/json: {schema: {$ref: '#/components/schemas/SQLResult'}}
+            text/event-stream:
+              schema: {type: string, description: 'An event `result` with the whole result whenever it changes, and an event `problem` before the response ends.'}
+        '400': {$ref: '#/components/responses/Problem'}
+        '406': {$ref: '#/components/responses/Problem'}
+        '408': {$ref: '#/components/responses/Problem'}
+        '413': {$ref: '#/components/responses/Problem'}
+        '429': {$ref: '#/components/responses/TryAgain'}
+        '501': {$ref: '#/components/responses/Problem'}
+        '503': {$ref: '#/components/responses/TryAgain'}
         '507': {$ref: '#/components/responses/TryAgain'}
         default: {$ref: '#/components/responses/Problem'}
   /v1/topics:
@@ -1099,6 +1130,40 @@ components:
   schemas:
     Position:
       {type: string, pattern: '^[A-Za-z0-9_-]+$', description: 'An opaque position in the log. Pass it as `from=pos:…` to resume reading.'}
+    SQLQuery:
+      type: object
+      additionalProperties: false
+      required: [sql]
+      properties:
+        sql: {type: string, description: 'One read-only statement in SQLite''s dialect.'}
+        params:
+          description: 'The values of positional parameters as an array, or of named ones as an object. A value that is an array or object is passed as JSON text.'
+          oneOf:
+            - {type: array, items: {}}
+            - {type: object, additionalProperties: {}}
+            - {type: 'null'}
+        after: {type: [string, 'null'], description: 'A position. The query sees at least this position, without asking the leader.'}
+        stale: {type: [boolean, 'null'], description: 'Use whatever the node has. This works without a quorum. It cannot be combined with after.'}
+    SQLResult:
+      type: object
+      required: [columns, rows, position, warnings]
+      properties:
+        columns:
+          type: array
+          items:
+            type: object
+            required: [name, type]
+            properties:
+              name: {type: string}
+              type: {type: string, enum: ['', text, integer, real, boolean, timestamp, decimal, json], description: 'Empty if the column has no declared type.'}
+              key_of: {type: string, description: 'If the column is the key of a view, the view''s topic.'}
+        rows:
+          type: array
+          items:
+            type: array
+            items: {description: 'An integer has all its digits. A timestamp (RFC 3339), a decimal and an infinity are strings. JSON is embedded, and a BLOB is an object with the member base64.'}
+        position: {type: string, description: 'The position that the result reflects, for use as after. It is empty if the statement reads no table.'}
+        warnings: {type: array, items: {type: string}, description: 'Problems that may make the result incomplete.'}
     NewEvent:
       type: object
       additionalProperties: false
