@@ -50,7 +50,13 @@ type Options struct {
 	Settings map[string]string
 	// Logger receives the node's log. By default, nothing is logged.
 	Logger *slog.Logger
+	// Views enables views and SQL queries. Set it to views.Engine(), from package github.com/gesta-db/gesta/views. By
+	// default, the node has neither, and the program does not link SQLite.
+	Views ViewEngine
 }
+
+// ViewEngine maintains the views of a node and runs its queries. Package views provides the only implementation.
+type ViewEngine = node.ViewEngine
 
 // loopback is the default listen address: a free port on the loopback interface.
 const loopback = "127.0.0.1:0"
@@ -112,7 +118,7 @@ func Open(ctx context.Context, o Options) (*Node, error) {
 	if err != nil {
 		return nil, clientError(err)
 	}
-	running, err := node.Start(ctx, c, node.WithLogger(o.Logger), node.WithVersion(version()))
+	running, err := node.Start(ctx, c, node.WithLogger(o.Logger), node.WithVersion(version()), node.WithViews(o.Views))
 	if err != nil {
 		return nil, clientError(err)
 	}

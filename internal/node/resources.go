@@ -19,13 +19,13 @@ import (
 )
 
 // serveResources registers the API for applying resources. See declaration.Options for the callbacks.
-func (n *Node) serveResources(sinks map[string]subscription.Factory) {
+func (n *Node) serveResources(o *options) {
 	server := declaration.New(declaration.Options{
 		Store: n.engine.host.Meta(), Log: applyLog{n.engine.router, n.engine.shards, n.gateway}, AuthorizeExternal: n.access.CheckExternalAccess, CheckRules: n.authn.ValidateRules,
-		Self: n.ID(), Nodes: resourceNodes{otherNodes{n.engine}},
+		MaintainsViews: o.views != nil, Self: n.ID(), Nodes: resourceNodes{otherNodes{n.engine}},
 		TrySource: n.sources.Check, TryIssuer: oidc.CheckIssuer, Logger: n.log,
 		TrySink: func(ctx context.Context, s *resource.Subscription, timeout time.Duration) ([]string, error) {
-			return subscription.CheckSink(ctx, sinks[s.To.Kind()], s, timeout)
+			return subscription.CheckSink(ctx, o.sinks[s.To.Kind()], s, timeout)
 		},
 		AllowExtendedSchema: func(ctx context.Context) error {
 			return n.engine.host.Meta().RequireFeatureLevel(ctx, meta.FeatureMirrors,

@@ -24,11 +24,17 @@ type fileProgress struct {
 	UpTo map[uint32]uint64
 	// Sinks lists the sinks' files that may contain erased events.
 	Sinks []Holder `json:",omitempty"`
+	// Views describes the files of the node's views.
+	Views []ViewProgress `json:",omitempty"`
 }
 
 // localProgress returns this node's report.
 func (s *Erasures) localProgress(ctx context.Context) fileProgress {
-	return fileProgress{Node: s.o.Self, UpTo: s.o.ErasedUpTo(), Sinks: s.o.Files(ctx)}
+	p := fileProgress{Node: s.o.Self, UpTo: s.o.ErasedUpTo(), Sinks: s.o.Files(ctx)}
+	if s.o.Views != nil {
+		p.Views = s.o.Views()
+	}
+	return p
 }
 
 // listRequest asks for one page of a topic's erasures.
@@ -207,12 +213,13 @@ func (s *Erasures) collectFileProgress(ctx context.Context) map[string]fileProgr
 
 // clusterState holds the cluster-wide inputs to an erasure receipt.
 type clusterState struct {
-	files    map[string]fileProgress // by node
-	replicas map[uint32][]string
-	removed  []string
-	readers  []Reader
-	backups  []Backup
-	now      time.Time
+	files     map[string]fileProgress // by node
+	replicas  map[uint32][]string
+	removed   []string
+	viewNodes []string // the nodes that may have views
+	readers   []Reader
+	backups   []Backup
+	now       time.Time
 }
 
 // collectClusterState collects the inputs to the receipts of the given erasures.
@@ -224,6 +231,9 @@ func (s *Erasures) collectClusterState(ctx context.Context, all []eraseResult) *
 	// Readers come first, so that the report on a file is at least as new as the progress of its subscription.
 	readers := s.o.Readers(ctx, slices.Sorted(maps.Keys(shards)))
 	o := &clusterState{files: s.collectFileProgress(ctx), replicas: s.o.Replicas(), removed: s.o.Removed(), readers: readers, now: s.r.o.Clock.Now()}
+	if s.o.ViewNodes != nil {
+		o.viewNodes = s.o.ViewNodes()
+	}
 	if s.o.Backups != nil && len(all) > 0 {
 		o.backups = s.o.Backups(ctx)
 	}
@@ -237,6 +247,7 @@ func (o *clusterState) receipt(f *eraseResult) (state string, holders []Holder) 
 			holders = append(holders, Holder{HolderNode, node, reason})
 		}
 	}
+	holders = append(holders, o.viewHolders(f, holders)...)
 	switch {
 	case !f.Removed:
 		state = StateRequested

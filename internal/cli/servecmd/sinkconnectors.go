@@ -15,9 +15,10 @@ import (
 	"github.com/gesta-db/gesta/internal/subscription/sink/mysql"
 	"github.com/gesta-db/gesta/internal/subscription/sink/postgres"
 	"github.com/gesta-db/gesta/internal/subscription/sink/sqlite"
+	"github.com/gesta-db/gesta/internal/view/viewnode"
 )
 
-// sinkOptions returns the node options that add the sink connectors. SQLite files are stored in dir.
+// sinkOptions returns the node options that add the sink connectors and views. The sinks' SQLite files are stored in dir.
 func sinkOptions(secrets redact.Store, dir string) []node.Option {
 	text := func(t resource.Text) (string, error) { return secretText(secrets, t) }
 	var postgresPools postgres.Pools
@@ -78,5 +79,5 @@ func sinkOptions(secrets redact.Store, dir string) []node.Option {
 	taken := func() node.SinkUsage {
 		return node.SinkUsage{Connections: postgresPools.Connections(), MySQLConnections: mysqlPools.Connections(), FileBytes: files.Size()}
 	}
-	return []node.Option{node.WithSinks(factories), node.WithSinkUsage(taken), node.WithSinkResidue(files.Residue)}
+	return []node.Option{node.WithSinks(factories), node.WithSinkUsage(taken), node.WithSinkResidue(files.Residue), node.WithViews(viewnode.Start)}
 }

@@ -1,0 +1,144 @@
+package node
+
+import (
+	"log/slog"
+	"os"
+	"path/filepath"
+	"slices"
+
+	"github.com/gesta-db/gesta/internal/base/errs"
+	"github.com/gesta-db/gesta/internal/cluster"
+	"github.com/gesta-db/gesta/internal/cluster/meta"
+	"github.com/gesta-db/gesta/internal/cluster/peer"
+	"github.com/gesta-db/gesta/internal/event"
+	"github.com/gesta-db/gesta/internal/gateway"
+	"github.com/gesta-db/gesta/internal/health"
+	"github.com/gesta-db/gesta/internal/retention"
+	"github.com/gesta-db/gesta/internal/router"
+	"github.com/gesta-db/gesta/internal/view/feed"
+)
+
+// ViewHost holds the components that a node provides to views and queries. See view.Options for most fields.
+type ViewHost struct {
+	Dir, Node  string
+	Cluster    func() string
+	Gateway    *gateway.Gateway
+	Router     *router.Router
+	Meta       *meta.Meta
+	Topic      func(name []byte) (router.Topic, bool)
+	Feed       *feed.Feed
+	Schemas    func() event.SchemaView
+	States     viewStates
+	CheckSpace func() error
+	Peers      peer.Broadcaster
+	Mux        *peer.Mux
+	Health     *health.Registry
+	Logger     *slog.Logger
+}
+
+// ViewService maintains a node's views.
+type ViewService interface {
+	// Erased reports which removals the views' files reflect.
+	Erased() []retention.ViewProgress
+	Close()
+}
+
+// ViewEngine starts the views of a node.
+type ViewEngine func(*ViewHost) (ViewService, error)
+
+// WithViews makes the node maintain views and answer queries. A nil engine does not.
+func WithViews(start ViewEngine) Option { return func(o *options) { o.views = start } }
+
+// startViews serves the feed of removals to the other nodes, and starts this node's views.
+func (n *Node) startViews(o *options) (err error) {
+	e, dir := n.engine, filepath.Join(n.config.Data, "views")
+	removals := &feed.Feed{Local: e.runningReplica, Others: e.replicaSenders}
+	removals.ServePeers(&e.mux)
+	if o.views == nil {
+		// The files of an earlier run would keep erased data. A node on a simulated file system has none.
+		if _, err := o.fs.List(dir); err != nil {
+			return nil
+		}
+		return os.RemoveAll(dir)
+	}
+	n.views, err = o.views(&ViewHost{
+		Dir: dir, Node: n.ID(), Cluster: func() string { return e.host.Identity().Cluster },
+		Gateway: n.gateway, Router: e.router, Meta: e.host.Meta(), Topic: e.shards.Topic, Feed: removals,
+		Schemas: func() event.SchemaView { return e.schemas.View() }, States: viewStates{n.states, e.host}, CheckSpace: n.checkViewSpace,
+		Peers: e.callOthers, Mux: &e.mux, Health: n.health, Logger: n.log.With("part", "views"),
+	})
+	return err
+}
+
+func (n *Node) closeViews() {
+	if n.views != nil {
+		n.views.Close()
+	}
+}
+
+// erasedInViews reports which removals the files of this node's views reflect.
+func (n *Node) erasedInViews() []retention.ViewProgress {
+	if n.views == nil {
+		return nil
+	}
+	return n.views.Erased()
+}
+
+// viewNodes returns the nodes that may have views. A node that is down may still have those that were deleted meanwhile.
+func (n *Node) viewNodes() (nodes []string) {
+	if group := n.engine.host.Meta(); group.FeatureLevel() >= meta.FeatureViews {
+		for _, m := range group.Members() {
+			nodes = append(nodes, m.Node)
+		}
+	}
+	return nodes
+}
+
+// viewMargin is the free space above min_free_disk at which views stop. It exceeds what they write between two checks.
+const viewMargin = 128 << 20
+
+// checkViewSpace returns an error while the remaining disk space is reserved for the log.
+func (n *Node) checkViewSpace() error {
+	if d := n.disk.last.Load(); d != nil && d.Free < d.Floor+viewMargin {
+		return errs.New(errs.NoSpace, "only %d MiB is free on the data volume, and views stop below %d MiB; free up disk space and they resume automatically",
+			d.Free>>20, (d.Floor+viewMargin)>>20)
+	}
+	return nil
+}
+
+// runningReplica returns the local replica of a shard if it is running.
+func (e *engine) runningReplica(shard uint32) feed.Replica {
+	if l := e.host.Local(shard); l != nil && l.Running() {
+		return l
+	}
+	return nil
+}
+
+// replicaSenders returns the connected nodes that have a replica of a shard, starting with the leader.
+func (e *engine) replicaSenders(shard uint32) (all []peer.Sender) {
+	for _, id := range e.host.OtherReplicas(shard) {
+		if e.peers == nil || !e.peers.transport.Connected(id) {
+			continue
+		}
+		at := len(all)
+		if id == e.host.Leader(shard) {
+			at = 0
+		}
+		all = slices.Insert(all, at, peer.To(otherNodes{e}, id))
+	}
+	return all
+}
+
+// viewStates provides views with the states of entities.
+type viewStates struct {
+	gateway.SinkStates
+	host *cluster.Host
+}
+
+// Handlers returns the newest state version that the handlers of a kind write, and whether one is attached to any node.
+func (s viewStates) Handlers(kind string) (version uint32, attached bool) {
+	state, local := s.Gateway.StateType(kind)
+	_, remote := s.host.WrittenState(kind)
+	_, node := s.host.Service(kind)
+	return max(local, remote), state != "" || node != 0
+}

@@ -1,0 +1,373 @@
+package view
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/gesta-db/gesta/api/eventwire"
+	"github.com/gesta-db/gesta/internal/event"
+	"github.com/gesta-db/gesta/internal/filter"
+	"github.com/gesta-db/gesta/internal/resource"
+	"github.com/gesta-db/gesta/internal/view/sqlite"
+)
+
+const (
+	// maxItems limits the length of a list, as in a SQL sink.
+	maxItems = 10_000
+	// valueOverhead approximates the memory of a value in addition to its text.
+	valueOverhead = 32
+)
+
+// plan is a compiled view. It is safe for concurrent use.
+type plan struct {
+	topic               string
+	withState, perEvent bool
+	schemas             event.SchemaView
+	types               [][]byte
+	// columns lists the built-in columns, then those that values computes, then _error.
+	columns  []Column
+	builtins int
+	values   []*expression
+	// expressions lists values, followed by those of the fields below that are not nil.
+	expressions          []*expression
+	where, split, delete *expression
+	deletesItems         bool // delete applies to each item
+}
+
+// expression is one of a view's expressions.
+type expression struct {
+	*filter.Value
+	name  string // the column or field, which is its key in _error
+	index int    // in plan.expressions
+}
+
+// languages holds the languages by whether they have state, and by whether they have item.
+var languages = sync.OnceValue(func() map[[2]bool]*filter.Language {
+	return map[[2]bool]*filter.Language{
+		{false, false}: filter.NewValues(false), {true, false}: filter.NewValues(true),
+		{false, true}: filter.NewRowValues(false), {true, true}: filter.NewRowValues(true),
+	}
+})
+
+// unchangedFields lists the columns that a captured row omits although they have values.
+var unchangedFields = sync.OnceValue(func() *filter.Value {
+	v, _ := languages()[[2]bool{}].Value("data.unchanged", "columns") // a valid constant
+	return v
+})
+
+var (
+	builtinTypes = map[string]string{
+		"key": "text", "revision": "integer", "recorded": "timestamp", "type": "text", "offset": "integer", "item_index": "integer",
+	}
+	// impliedTypes has the kinds of values that SQLite could not tell from numbers and strings without a column type.
+	impliedTypes = map[filter.Kind]string{filter.Bool: "boolean", filter.Time: "timestamp", filter.JSON: "json"}
+)
+
+func compile(v *resource.View, schemas event.SchemaView) (_ *plan, err error) {
+	p := &plan{topic: v.Topic, withState: v.WithState, perEvent: v.PerEvent, schemas: schemas}
+	whole, row := languages()[[2]bool{v.WithState, false}], languages()[[2]bool{v.WithState, v.Split != ""}]
+	add := func(as func(text, field string) (*filter.Value, error), name, field string, text resource.Expression) *expression {
+		if text == "" || err != nil {
+			return nil
+		}
+		x := &expression{name: name, index: len(p.expressions)}
+		x.Value, err = as(string(text), field)
+		p.expressions = append(p.expressions, x)
+		return x
+	}
+	for _, name := range v.Types {
+		p.types = append(p.types, []byte(name))
+	}
+	for _, name := range v.BuiltinColumns() {
+		p.columns = append(p.columns, Column{name, builtinTypes[name]})
+	}
+	p.builtins = len(p.columns)
+	for _, name := range slices.Sorted(maps.Keys(v.Columns)) {
+		c := v.Columns[name]
+		x := add(row.Value, name, "columns."+name, c.Value)
+		if err != nil || x == nil {
+			return nil, errors.Join(err, fmt.Errorf("column %s has no valid expression", name))
+		}
+		if kind, _ := x.Kind(); c.Type == "" {
+			c.Type = impliedTypes[kind]
+		}
+		p.values, p.columns = append(p.values, x), append(p.columns, Column{name, c.Type})
+	}
+	p.columns = append(p.columns, Column{resource.ErrorColumn, "text"})
+	p.where = add(whole.Condition, "where", "where", v.Where)
+	p.split = add(whole.Value, "split", "split", v.Split)
+	if p.delete = add(row.Condition, "delete", "delete", v.Delete); p.delete != nil {
+		_, needsItem := whole.Condition(string(v.Delete), "delete")
+		p.deletesItems = needsItem != nil
+	}
+	return p, err
+}
+
+// merges reports whether an event updates its stream's row, as opposed to replacing or adding rows.
+func (p *plan) merges() bool { return !p.withState && !p.perEvent && p.split == nil }
+
+// record is an event that was read from the log.
+type record struct {
+	encoded []byte
+	eventwire.View
+}
+
+// isTombstone reports whether the event deletes its stream's rows. A stream without a key cannot be deleted.
+func (r *record) isTombstone() bool { return string(r.Type) == event.Tombstone && len(r.Key) > 0 }
+
+// change is the effect of one event on its stream's rows.
+type change struct {
+	key       string
+	offset    uint64
+	tombstone bool
+	// clear deletes the stream's rows first.
+	clear bool
+	// rows holds the rows to write. Each has one value for each of plan.columns.
+	rows [][]any
+	// missing has a 1 for each of plan.values that leaves its column unchanged, or is empty if none does.
+	missing string
+}
+
+// presence records whether the fields that an expression reads have existed.
+type presence int
+
+const (
+	notEvaluated presence = iota
+	alwaysMissing
+	present
+)
+
+// observations holds what mapping events has revealed about the data.
+type observations struct {
+	// Fields is parallel to plan.expressions.
+	Fields []presence `json:"fields"`
+	// Unmatched counts the events that were skipped because where failed.
+	Unmatched uint64 `json:"unmatched"`
+	// OldestState is the lowest version of any state, or nil if there was none.
+	OldestState *uint32 `json:"oldest_state"`
+}
+
+func (o *observations) add(more *observations) {
+	for i, p := range more.Fields {
+		if i == len(o.Fields) {
+			o.Fields = append(o.Fields, p)
+		}
+		o.Fields[i] = max(o.Fields[i], p)
+	}
+	o.Unmatched += more.Unmatched
+	if v := more.OldestState; v != nil && (o.OldestState == nil || *v < *o.OldestState) {
+		o.OldestState = v
+	}
+}
+
+// mapper computes the changes of events. It is not safe for concurrent use.
+type mapper struct {
+	*plan
+	observations
+	bytes     int  // the memory of all rows so far
+	hasErrors bool // some row has an error
+
+	scope   filter.Scope
+	view    eventwire.View
+	toJSON  func(*eventwire.View) []byte
+	failure error // why the current event or state is unreadable
+}
+
+func newMapper(p *plan) *mapper {
+	return &mapper{plan: p, observations: observations{Fields: make([]presence, len(p.expressions))}, toJSON: p.schemas.DataAsJSON}
+}
+
+// mapEvent returns the change of an event in a view without states. It reports false if the event has no effect.
+func (m *mapper) mapEvent(r *record) (c change, ok bool) {
+	c = change{key: string(r.Key), offset: r.Offset, tombstone: r.isTombstone()}
+	if c.tombstone {
+		c.clear = true
+		return c, true
+	}
+	if resource.IsRowless(string(r.Type)) || len(m.types) > 0 && !m.schemas.HasType(&r.View, m.types) {
+		return c, false
+	}
+	m.view = r.View
+	m.view.JSON = m.toJSON
+	_, m.failure = m.schemas.Latest(r.encoded, &m.view)
+	m.view.JSON = m.toJSON
+	m.scope.Set(&m.view, nil)
+	if m.where != nil && m.failure == nil {
+		matches, err := m.isTrue(m.where)
+		if err != nil {
+			m.Unmatched++
+		}
+		if !matches {
+			return c, false
+		}
+	}
+	m.fill(&c)
+	return c, c.clear || len(c.rows) > 0
+}
+
+// mapState sets c to the rows of the state after an event, or of the failure to compute that state.
+func (m *mapper) mapState(c *change, r *record, state *event.State, failure error) {
+	data := []byte{}
+	if failure == nil {
+		version := state.Version
+		m.add(&observations{OldestState: &version})
+		if state.Data != nil {
+			data = state.Data
+		}
+	}
+	m.view, m.failure = r.View, failure
+	m.scope.Set(&m.view, data)
+	m.fill(c)
+}
+
+// fill sets the rows of the current event or state.
+func (m *mapper) fill(c *change) {
+	var problems map[string]string
+	if m.delete != nil && !m.deletesItems {
+		deletes, err := m.isTrue(m.delete)
+		if deletes {
+			c.clear = !m.perEvent
+			return
+		}
+		problems = m.delete.report(nil, err)
+	}
+	if m.split == nil {
+		c.rows = [][]any{m.row(c, problems, nil)}
+		return
+	}
+	list, err := m.eval(m.split)
+	c.clear = m.withState || list.Kind != filter.None || err != nil
+	if err == nil && list.Kind > filter.Null && (list.Kind != filter.JSON || list.IsObject()) {
+		err = errors.New("the value is not a list")
+	}
+	if err == nil {
+		err = m.fillItems(c, list, problems)
+	}
+	if err != nil { // one row stands for the list
+		row := m.builtinValues(c.key, int64(0))
+		row[len(row)-1] = m.errorValue(m.split.report(problems, err))
+		c.rows = [][]any{row}
+	}
+}
+
+func (m *mapper) fillItems(c *change, list filter.Result, shared map[string]string) error {
+	index := int64(-1)
+	for _, item := range list.Members() {
+		if index++; index == maxItems {
+			return fmt.Errorf("the list has more than %d items, which is a fixed limit", maxItems)
+		}
+		m.scope.SetItem(item.AppendJSON(nil))
+		problems := maps.Clone(shared)
+		if m.deletesItems {
+			deletes, err := m.isTrue(m.delete)
+			if deletes {
+				continue
+			}
+			problems = m.delete.report(problems, err)
+		}
+		c.rows = append(c.rows, m.row(c, problems, index))
+	}
+	return nil
+}
+
+// builtinValues returns a row that has only its built-in columns set. index is nil unless the view is split.
+func (m *mapper) builtinValues(key string, index any) []any {
+	row := make([]any, len(m.columns))
+	row[0], row[1], row[2] = key, m.view.Revision, sqlite.Timestamp(time.Unix(0, m.view.Recorded))
+	if m.perEvent {
+		row[3], row[4] = string(m.view.Type), m.view.Offset
+	} else if index != nil {
+		row[3] = index
+	}
+	m.bytes += len(key) + valueOverhead*len(row)
+	return row
+}
+
+// row computes one row. problems holds the errors that the row has already.
+func (m *mapper) row(c *change, problems map[string]string, index any) []any {
+	row := m.builtinValues(c.key, index)
+	unchanged := m.unchanged()
+	var missing []byte
+	for i, x := range m.values {
+		value, err := m.eval(x)
+		if unchanged != nil && (slices.Contains(unchanged, x.name) || slices.Contains(unchanged, x.LastMember())) {
+			value, err = filter.Result{}, nil
+		}
+		if err == nil {
+			row[m.builtins+i], err = convert(value, m.columns[m.builtins+i].Type)
+		}
+		m.bytes += len(value.Text)
+		if problems = x.report(problems, err); err == nil && value.Kind == filter.None && m.merges() {
+			if missing == nil {
+				missing = make([]byte, len(m.values))
+			}
+			missing[i] = 1
+		}
+	}
+	c.missing, row[len(row)-1] = string(missing), m.errorValue(problems)
+	return row
+}
+
+// unchanged returns the names in data.unchanged.
+func (m *mapper) unchanged() (names []string) {
+	if !m.merges() || m.failure != nil || !m.scope.DataContains(`"unchanged"`) {
+		return nil
+	}
+	list, _ := unchangedFields().Eval(&m.scope) // the columns report an unreadable payload
+	for _, name := range list.Members() {
+		if name.Kind == filter.Text && name.Text != "" {
+			names = append(names, name.Text)
+		}
+	}
+	return names
+}
+
+// errorValue returns the value of the column _error.
+func (m *mapper) errorValue(problems map[string]string) any {
+	if problems == nil {
+		return nil
+	}
+	encoded, _ := json.Marshal(problems) // cannot fail for strings
+	m.hasErrors, m.bytes = true, m.bytes+len(encoded)
+	return string(encoded)
+}
+
+// report adds the expression's error, if there is one, to the errors of a row.
+func (x *expression) report(problems map[string]string, err error) map[string]string {
+	if err == nil {
+		return problems
+	}
+	if problems == nil {
+		problems = map[string]string{}
+	}
+	problems[x.name] = fmt.Sprintf("%.500s", strings.TrimPrefix(err.Error(), x.Field()+": "))
+	return problems
+}
+
+func (m *mapper) eval(x *expression) (filter.Result, error) {
+	if m.failure != nil {
+		return filter.Result{}, m.failure
+	}
+	value, err := x.Eval(&m.scope)
+	if err != nil || value.Kind != filter.None {
+		m.Fields[x.index] = present
+	} else {
+		m.Fields[x.index] = max(m.Fields[x.index], alwaysMissing)
+	}
+	return value, err
+}
+
+// isTrue evaluates a condition. As in a subscription, one that reads a missing field is false.
+func (m *mapper) isTrue(x *expression) (bool, error) {
+	value, err := m.eval(x)
+	if err == nil && value.Kind > filter.Bool {
+		err = errors.New("the value is not a boolean")
+	}
+	return err == nil && value.Text == "true", err
+}

@@ -1,0 +1,269 @@
+package view
+
+import (
+	"context"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"math"
+
+	"github.com/gesta-db/gesta/internal/event"
+	"github.com/gesta-db/gesta/internal/view/feed"
+	"github.com/gesta-db/gesta/internal/view/sqlite"
+)
+
+// Removal records list offsets, and the removed events can no longer be read. Each table therefore stores the offset and key
+// of every event that has affected it, its sources. They are packed into chunks, so that they add one row to a transaction,
+// not one to each event. A chunk's ID is its shard and an offset that none of its sources exceeds.
+
+const (
+	chunkBytes = 1900 // two chunks fit in a page
+	// chunksPerCommit and streamsPerCommit limit the transactions that apply removals.
+	chunksPerCommit  = 64
+	streamsPerCommit = 256
+	offsetBits       = 48
+)
+
+func chunkID(shard uint32, offset uint64) uint64 { return uint64(shard)<<offsetBits | offset }
+
+// chunk is a sequence of sources. Each is encoded as the distance from the previous offset, a flag for a tombstone, and the
+// key.
+type chunk struct {
+	data []byte
+	last uint64
+}
+
+func (k *chunk) add(c *change) {
+	head := (c.offset - k.last) << 1
+	if c.tombstone {
+		head |= 1
+	}
+	k.data = append(binary.AppendUvarint(binary.AppendUvarint(k.data, head), uint64(len(c.key))), c.key...)
+	k.last = c.offset
+}
+
+func decodeChunk(data []byte) (sources []change, err error) {
+	for offset := uint64(0); len(data) > 0; {
+		head, n := binary.Uvarint(data)
+		size, m := binary.Uvarint(data[max(n, 0):])
+		if n <= 0 || m <= 0 || size > uint64(len(data)-n-m) {
+			return nil, fmt.Errorf("%w: a list of events is malformed", sqlite.ErrCorrupt)
+		}
+		offset, data = offset+head>>1, data[n+m:]
+		sources = append(sources, change{key: string(data[:size]), offset: offset, tombstone: head&1 != 0})
+		data = data[size:]
+	}
+	return sources, nil
+}
+
+// addSources records the events of changes.
+func (t *table) addSources(f *file, shard uint32, changes []change) error {
+	insert := "insert into " + t.internal(" sources") + " values (?, ?)"
+	var k chunk
+	for i := range changes {
+		if k.add(&changes[i]); len(k.data) >= chunkBytes || i == len(changes)-1 {
+			if err := f.exec(insert, chunkID(shard, k.last), k.data); err != nil {
+				return err
+			}
+			k = chunk{data: k.data[:0]}
+		}
+	}
+	return nil
+}
+
+// applyRemovals finds the streams that the next removal record affects, and marks them for recomputation.
+func (r *runner) applyRemovals(ctx context.Context, m member, end feed.Mark) error {
+	upTo := end.Removal
+	if m.Offset > 0 { // otherwise, the table has read nothing that could be removed
+		var removal event.Removal
+		var err error
+		if removal, upTo, err = r.store.o.Feed.Removals(ctx, r.shard, m.Removal); err != nil {
+			return err
+		}
+		if upTo == m.Removal {
+			return errors.New("the replica has not applied the newest removal yet")
+		}
+		if err := r.removeSources(m, 0, max(removal.Offset, 1)-1, func(uint64) bool { return true }); err != nil {
+			return err
+		}
+		for i := range removal.Lists {
+			offsets := &removal.Lists[i].Offsets
+			if err := r.removeSources(m, offsets.First(), offsets.Last(), offsets.Has); err != nil {
+				return err
+			}
+		}
+	}
+	m.lanes[r.shard].stall.Advance()
+	return r.commit(&update{t: m.table, advance: func(c *cursor) {
+		if c.Removal = upTo; !c.Dirty {
+			c.Purged = upTo
+		}
+	}})
+}
+
+// removeSources removes the sources from first to last that isRemoved selects.
+func (r *runner) removeSources(m member, first, last uint64, isRemoved func(offset uint64) bool) error {
+	for first <= min(last, m.Offset) && last > 0 {
+		chunks, err := r.readChunks(m.table, first)
+		if err != nil || len(chunks) == 0 {
+			return err
+		}
+		var removed []change
+		rest := map[uint64][]byte{}
+		for _, stored := range chunks {
+			sources, err := decodeChunk(stored.data)
+			if err != nil {
+				r.file.damage.Store(&err)
+				return err
+			}
+			var kept chunk
+			before := len(removed)
+			for i := range sources {
+				if c := &sources[i]; c.offset <= last && isRemoved(c.offset) {
+					removed = append(removed, *c)
+				} else {
+					kept.add(c)
+				}
+			}
+			if first = stored.last + 1; len(removed) > before {
+				rest[chunkID(r.shard, stored.last)] = kept.data
+			}
+		}
+		if len(removed) > 0 {
+			write := func() error { return m.invalidate(r.file, r.shard, rest, removed) }
+			if err := r.commit(&update{t: m.table, write: write, advance: func(c *cursor) { c.Dirty = true }, removes: true}); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// readChunks returns the next chunks that may have sources at or after an offset.
+func (r *runner) readChunks(t *table, first uint64) (chunks []chunk, err error) {
+	err = r.query(t, "select id, events from "+t.internal(" sources")+" where id between ? and ? order by id limit ?", func(row *sqlite.Stmt) error {
+		chunks = append(chunks, chunk{last: uint64(row.Column(0).Int()) - chunkID(r.shard, 0), data: []byte(row.Column(1).Text())})
+		return nil
+	}, chunkID(r.shard, first), chunkID(r.shard+1, 0)-1, chunksPerCommit)
+	return chunks, err
+}
+
+// query reads one of a table's internal tables. It finds no rows if the table has been dropped.
+func (r *runner) query(t *table, sql string, row func(*sqlite.Stmt) error, args ...any) error {
+	f := r.file
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if t.dropped {
+		return nil
+	}
+	return f.transact(func() error { return f.query(sql, row, args...) }, f.commit)
+}
+
+// invalidate replaces chunks with what is left of them, and marks the streams of the removed sources as dirty. If the table
+// has one row per event, deleting that row suffices, unless the event had deleted others.
+func (t *table) invalidate(f *file, shard uint32, rest map[uint64][]byte, removed []change) (err error) {
+	sources := t.internal(" sources")
+	for id, data := range rest {
+		if len(data) == 0 {
+			err = f.exec("delete from "+sources+" where id = ?", id)
+		} else {
+			err = f.exec("update "+sources+" set events = ? where id = ?", data, id)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	deleteRow := "delete from " + t.name() + ` where key = ? and "offset" = ?`
+	markDirty := "insert or ignore into " + t.internal(" dirty") + " values (?, ?)"
+	for _, c := range removed {
+		if t.plan.perEvent && !c.tombstone {
+			err = f.exec(deleteRow, c.key, c.offset)
+		} else {
+			err = f.exec(markDirty, shard, c.key)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// recompute computes some dirty streams again from their retained events. If that fails, it deletes the rows of all dirty
+// streams, so that an erasure depends on neither a handler nor free disk space.
+func (r *runner) recompute(ctx context.Context, m member) error {
+	dirty := m.internal(" dirty")
+	var keys []string
+	err := r.query(m.table, "select key from "+dirty+" where shard = ? limit ?", func(row *sqlite.Stmt) error {
+		keys = append(keys, row.Column(0).Text())
+		return nil
+	}, r.shard, min(r.limit, streamsPerCommit))
+	if err != nil {
+		return err
+	}
+	if len(keys) == 0 {
+		return r.commit(&update{t: m.table, write: func() error { return nil }, advance: func(c *cursor) { c.Dirty, c.Purged = false, c.Removal }})
+	}
+	if err = r.recomputeStreams(ctx, m, keys); err == nil {
+		r.limit = min(2*r.limit, maxBatchEvents)
+	}
+	if err == nil || errors.Is(err, errBatchTooLarge) || m.Purged == m.Removal || ctx.Err() != nil {
+		return err
+	}
+	return errors.Join(err, r.commit(&update{t: m.table, removes: true, advance: func(c *cursor) { c.Purged = c.Removal }, write: func() error {
+		return r.file.exec("delete from "+m.name()+" where key in (select key from "+dirty+" where shard = ?)", r.shard)
+	}}))
+}
+
+// recomputeStreams replaces the rows of dirty streams. A long stream takes several transactions.
+func (r *runner) recomputeStreams(ctx context.Context, m member, keys []string) error {
+	var changes []change
+	for _, key := range keys {
+		changes = append(changes, change{key: key, clear: true})
+	}
+	var b batch
+	flush := func(done []string) error {
+		records := make([]*record, 0, len(b.records))
+		for i := range b.records {
+			if b.records[i].Offset <= m.Offset {
+				records = append(records, &b.records[i])
+			}
+		}
+		budget := math.MaxInt
+		if len(keys) > 1 {
+			budget = maxBatchBytes
+		}
+		mapped := newMapper(m.plan)
+		more, err := r.mapRecords(ctx, m, mapped, records, budget)
+		if err == nil && len(more) > 0 {
+			err = r.store.o.CheckSpace()
+		}
+		if err != nil {
+			return err
+		}
+		all := append(changes, more...)
+		changes, b, mapped.Unmatched = nil, batch{}, 0 // the events were counted when they were first read
+		return r.commit(&update{t: m.table, mapped: mapped, removes: true, write: func() error {
+			err := m.writeChanges(r.file, all)
+			for i := 0; i < len(done) && err == nil; i++ {
+				err = r.file.exec("delete from "+m.internal(" dirty")+" where shard = ? and key = ?", r.shard, done[i])
+			}
+			return err
+		}})
+	}
+	for _, key := range keys {
+		spec := event.ReadSpec{Scope: event.ScopeStream, Topic: []byte(m.plan.topic), Key: []byte(key), From: event.Point{Kind: event.Start}}
+		if m.plan.withState {
+			spec.From, spec.Backwards, spec.Limit = r.point(m.cursor), true, 1
+		}
+		err := r.scan(ctx, spec, m.Removal, func(next event.Batch) (more bool, err error) {
+			if err = b.add(next.Events); err == nil && (len(b.records) >= busyBatchEvents || b.bytes >= maxBatchBytes) {
+				err = flush(nil)
+			}
+			return m.plan.withState || next.Position.Offset < m.Offset, err
+		})
+		if err != nil {
+			return err
+		}
+	}
+	return flush(keys)
+}

@@ -1,0 +1,436 @@
+package view
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"io"
+	"math"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/gesta-db/gesta/api/eventwire"
+	"github.com/gesta-db/gesta/api/position"
+	"github.com/gesta-db/gesta/internal/base/errs"
+	"github.com/gesta-db/gesta/internal/base/retry"
+	"github.com/gesta-db/gesta/internal/event"
+	"github.com/gesta-db/gesta/internal/router"
+	"github.com/gesta-db/gesta/internal/view/feed"
+)
+
+const (
+	// pollInterval is how often a runner looks for new events. A query that needs them wakes it at once. Waking it for
+	// every append would make transactions small, and take CPU from the appends.
+	pollInterval = 100 * time.Millisecond
+	// maxBatchEvents limits a transaction. While queries are waiting for runners, the limit is busyBatchEvents, so that
+	// a build does not occupy the writer for long.
+	maxBatchEvents  = 32 << 10
+	busyBatchEvents = 1 << 10
+	// maxBatchBytes limits the events of a transaction, and separately its rows, unless they are those of one commit.
+	maxBatchBytes = 16 << 20
+	// readTimeout limits a read, which may be served by a node that hangs.
+	readTimeout = 10 * time.Second
+)
+
+// errBatchTooLarge means that the rows of a batch exceed maxBatchBytes.
+var errBatchTooLarge = errors.New("the rows of a batch are too large")
+
+// runner advances tables through one shard. The shard's shared runner advances all tables that are up to date, in one
+// transaction. A table that needs more than that, such as a build, a recomputation or a slow handler, has its own.
+type runner struct {
+	store  *Store
+	file   *file
+	shard  uint32
+	shared bool
+	wake   chan struct{}
+
+	log      *router.Shard
+	limit    int  // the number of events in the next batch
+	caughtUp bool // the runner has reached the end of the log at least once
+	slow     bool // the last states took too long for the shared runner
+}
+
+// member is a table of a runner, with its cursor.
+type member struct {
+	*table
+	cursor
+}
+
+// startRunner starts a runner, which finds its tables once the caller has released s.mu.
+func (s *Store) startRunner(f *file, shard uint32, shared bool) *runner {
+	r := &runner{store: s, file: f, shard: shard, shared: shared, wake: make(chan struct{}, 1), limit: busyBatchEvents}
+	f.spawn(r.run)
+	return r
+}
+
+func (r *runner) run(ctx context.Context) {
+	backoff := retry.Backoff{Min: 10 * time.Millisecond, Max: 500 * time.Millisecond}
+	poll := time.NewTicker(pollInterval)
+	defer poll.Stop()
+	for ctx.Err() == nil {
+		members := r.members()
+		if len(members) == 0 && !r.shared {
+			return
+		}
+		done := true
+		err := errs.Guard(func() (err error) {
+			if len(members) > 0 {
+				done, err = r.step(ctx, members)
+			}
+			return err
+		})
+		switch {
+		case errors.Is(err, errBatchTooLarge):
+			r.limit = max(r.limit/4, 1)
+		case err != nil && r.shared:
+			r.evict(members...) // each table's own runner finds out whether the error concerns it
+		case err != nil:
+			errs.LogPanic(r.store.o.Logger, err)
+			r.limit = max(r.limit/2, 1)
+			r.report(members[0], err)
+			_ = backoff.Wait(ctx)
+		case done:
+			backoff.Reset()
+			select {
+			case <-r.wake:
+			case <-poll.C:
+			case <-ctx.Done():
+			}
+		}
+	}
+}
+
+func (r *runner) members() (all []member) {
+	r.store.inspect(func() {
+		for _, t := range r.store.tables {
+			if l := t.lanes[r.shard]; l != nil && l.runner == r && !t.foreign {
+				all = append(all, member{t, t.progress.Cursors[r.shard]})
+			}
+		}
+	})
+	return all
+}
+
+// evict moves tables from the shared runner to runners of their own.
+func (r *runner) evict(members ...member) {
+	s := r.store
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, m := range members {
+		if l := m.lanes[r.shard]; l.runner == r && s.file == r.file {
+			l.runner = s.startRunner(r.file, r.shard, false)
+		}
+	}
+}
+
+// join moves a table to the shared runner.
+func (r *runner) join(m member) {
+	s := r.store
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if r.file.shared[r.shard] == nil {
+		r.file.shared[r.shard] = s.startRunner(r.file, r.shard, true)
+	}
+	shared := r.file.shared[r.shard]
+	m.lanes[r.shard].runner = shared
+	signal(shared.wake)
+}
+
+// report records the outcome of an attempt to advance a table.
+func (r *runner) report(m member, err error) {
+	l := m.lanes[r.shard]
+	if err != nil {
+		l.stall.Fail(err)
+	} else {
+		l.stall.Advance()
+	}
+	r.store.mu.Lock()
+	defer r.store.mu.Unlock()
+	l.cause = err
+}
+
+// step applies the new removals and one batch of events. done is set if that reached the end of the log.
+func (r *runner) step(ctx context.Context, members []member) (done bool, err error) {
+	if r.log, err = r.store.o.Router.Shard(r.shard); err != nil {
+		return false, err
+	}
+	end, err := r.end(ctx, members)
+	if err != nil {
+		return false, err
+	}
+	var others []member
+	for _, m := range members {
+		if m.Offset > end.Offset || m.Offset > 0 && m.History != end.History || m.Removal > end.Removal {
+			r.store.publish(func() { m.foreign = true })
+			signal(r.store.wake)
+			return false, nil
+		}
+		if m.Dirty || m.Removal < end.Removal {
+			others = append(others, m)
+		}
+	}
+	switch {
+	case !r.shared:
+		return r.stepAlone(ctx, members[0], end)
+	case len(others) > 0:
+		r.evict(others...)
+		return false, nil
+	}
+	return r.advance(ctx, members, end)
+}
+
+// end returns the end of the log. If the replica seems to be behind a table, it asks the leader, because only then does
+// that mean that the table belongs to another history.
+func (r *runner) end(ctx context.Context, members []member) (feed.Mark, error) {
+	end, err := r.store.o.Feed.End(ctx, r.shard, true)
+	isAhead := func(m member) bool {
+		return m.Offset > end.Offset || m.Removal > end.Removal || m.Offset > 0 && m.History != end.History
+	}
+	// A build asks too, so that it is not complete while the replica is catching up.
+	if err == nil && slices.ContainsFunc(members, func(m member) bool { return isAhead(m) || !m.Built }) {
+		return r.store.o.Feed.End(ctx, r.shard, false)
+	}
+	return end, err
+}
+
+// stepAlone implements step for a table's own runner. The table joins the shared runner once it has caught up.
+func (r *runner) stepAlone(ctx context.Context, m member, end feed.Mark) (done bool, err error) {
+	l := m.lanes[r.shard]
+	l.stall.Working("catching up with shard " + strconv.Itoa(int(r.shard)))
+	r.store.mu.Lock()
+	l.end = end.Offset
+	r.store.mu.Unlock()
+	if m.Removal < end.Removal {
+		return false, r.applyRemovals(ctx, m, end)
+	}
+	if m.Dirty {
+		err = r.recompute(ctx, m)
+	} else {
+		done, err = r.advance(ctx, []member{m}, end)
+	}
+	if err != nil {
+		return false, err
+	}
+	if r.report(m, nil); !done {
+		return false, nil
+	}
+	if !m.Built {
+		if r.skipsStates(m) { // the events that superseded the skipped ones may be beyond the end of that read
+			r.caughtUp = true
+			return false, nil
+		}
+		if err := r.commit(&update{t: m.table, write: func() error { return nil }, advance: func(c *cursor) { c.Built = true }}); err != nil {
+			return false, err
+		}
+		signal(r.store.wake)
+	}
+	if l.stall.Idle(); r.slow {
+		return true, nil
+	}
+	r.join(m)
+	return false, nil
+}
+
+// advance applies one batch of events. done is set if it reached the end of the log.
+func (r *runner) advance(ctx context.Context, members []member, end feed.Mark) (done bool, err error) {
+	oldest := slices.MinFunc(members, func(a, b member) int { return cmp.Compare(a.Offset, b.Offset) })
+	if oldest.Offset >= end.Offset {
+		return true, nil
+	}
+	if time.Since(time.Unix(0, r.file.lastWait.Load())) < time.Second {
+		r.limit = min(r.limit, busyBatchEvents)
+	}
+	b, err := r.read(ctx, members, oldest.cursor, end)
+	if err != nil {
+		return false, err
+	}
+	var updates []*update
+	for _, m := range members {
+		u, err := r.mapBatch(ctx, m, b)
+		if errors.Is(err, errBatchTooLarge) || err != nil && !r.shared {
+			return false, err
+		} else if err != nil {
+			r.evict(m)
+			continue
+		}
+		updates = append(updates, u)
+	}
+	if err := r.commit(updates...); err != nil {
+		return false, err
+	}
+	if !b.last {
+		r.limit = min(2*r.limit, maxBatchEvents)
+	}
+	return b.last, nil
+}
+
+// mapBatch returns the update that advances a table through a batch.
+func (r *runner) mapBatch(ctx context.Context, m member, b *batch) (*update, error) {
+	var records []*record
+	for i := range b.records {
+		if e := &b.records[i]; e.Offset > m.Offset && string(e.Topic) == m.plan.topic {
+			records = append(records, e)
+		}
+	}
+	u := &update{t: m.table, advance: func(c *cursor) { c.History, c.Offset = b.end.History, max(c.Offset, b.end.Offset) }}
+	if len(records) == 0 {
+		return u, nil
+	}
+	if err := r.store.o.CheckSpace(); err != nil {
+		return nil, err
+	}
+	budget := math.MaxInt
+	if b.commits > 1 {
+		budget = maxBatchBytes
+	}
+	u.mapped = newMapper(m.plan)
+	changes, err := r.mapRecords(ctx, m, u.mapped, records, budget)
+	if len(changes) > 0 {
+		u.write = func() error {
+			if err := m.writeChanges(r.file, changes); err != nil {
+				return err
+			}
+			return m.addSources(r.file, r.shard, changes)
+		}
+	}
+	return u, err
+}
+
+// mapRecords returns the changes of events. It fails with errBatchTooLarge once their rows exceed budget.
+func (r *runner) mapRecords(ctx context.Context, m member, to *mapper, records []*record, budget int) ([]change, error) {
+	if m.plan.withState {
+		return r.mapStates(ctx, m, to, records, budget)
+	}
+	changes := make([]change, 0, len(records))
+	for _, e := range records {
+		if c, ok := to.mapEvent(e); ok {
+			changes = append(changes, c)
+		}
+		if to.bytes > budget {
+			return nil, errBatchTooLarge
+		}
+	}
+	return changes, nil
+}
+
+// batch is a sequence of whole commits.
+type batch struct {
+	records []record
+	bytes   int
+	commits int
+	end     position.Position
+	last    bool // end is the end of the log
+}
+
+// add copies events out of a reader's buffer.
+func (b *batch) add(events [][]byte) error {
+	size := 0
+	for _, e := range events {
+		size += len(e)
+	}
+	arena := make([]byte, 0, size)
+	b.bytes, b.records = b.bytes+size, slices.Grow(b.records, len(events))
+	for _, e := range events {
+		arena = append(arena, e...)
+		b.records = append(b.records, record{encoded: arena[len(arena)-len(e) : len(arena) : len(arena)]})
+		r := &b.records[len(b.records)-1]
+		if err := eventwire.ViewRecorded(r.encoded, &r.View); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// read returns the batch after a cursor. The shared runner scans the end of the log, which is in memory, and other runners
+// use the index of their topic.
+func (r *runner) read(ctx context.Context, members []member, after cursor, end feed.Mark) (*batch, error) {
+	spec := event.ReadSpec{Scope: event.ScopeTopic, Topic: []byte(members[0].plan.topic), ReportEnd: true, Commits: true}
+	if r.shared {
+		topics := topicSet{}
+		for _, m := range members {
+			topics[m.plan.topic] = true
+		}
+		spec.Scope, spec.Shard, spec.Topic, spec.Where = event.ScopeAll, r.shard, nil, topics
+	}
+	spec.From = r.point(after)
+	b, err := r.readBatch(ctx, spec, end.Removal)
+	if errs.CodeOf(err) == errs.Trimmed && !r.shared {
+		// Every event that the table has read has expired, so the removals delete all its rows from this shard.
+		spec.From = event.Point{Kind: event.Start}
+		return r.readBatch(ctx, spec, end.Removal)
+	}
+	return b, err
+}
+
+// point returns the point at which a cursor is.
+func (r *runner) point(c cursor) event.Point {
+	if c.Offset == 0 {
+		return event.Point{Kind: event.Start}
+	}
+	return event.Point{Kind: event.AtPosition, Position: position.Position{Shard: r.shard, History: c.History, Offset: c.Offset}}
+}
+
+func (r *runner) readBatch(ctx context.Context, spec event.ReadSpec, removal uint64) (*batch, error) {
+	ctx, cancel := context.WithTimeout(ctx, readTimeout)
+	defer cancel()
+	b := &batch{last: true}
+	err := r.scan(ctx, spec, removal, func(next event.Batch) (more bool, err error) {
+		first := len(b.records)
+		if err := b.add(next.Events); err != nil {
+			return false, err
+		}
+		b.end = next.Position
+		i := first
+		for _, start := range next.Commits {
+			for b.records[i].Offset < start {
+				i++
+			}
+			if i >= r.limit {
+				b.records, b.end.Offset, b.last = b.records[:i], start-1, false
+				return false, nil
+			}
+			b.commits++
+		}
+		b.last = b.bytes < maxBatchBytes
+		return b.last, nil
+	})
+	return b, err
+}
+
+// scan passes the batches of a read to visit, until that returns false. The replica must have applied the given removal, or
+// a removed event could enter a table after its removal was processed.
+func (r *runner) scan(ctx context.Context, spec event.ReadSpec, removal uint64, visit func(event.Batch) (more bool, err error)) error {
+	applied, _ := r.log.LastRemoval()
+	spec.Stale = applied >= removal
+	reader, err := r.log.Read(ctx, spec)
+	if err != nil {
+		return err
+	}
+	defer reader.Close()
+	for more := true; more && err == nil; {
+		var next event.Batch
+		if next, err = reader.Next(ctx); err == nil {
+			more, err = visit(next)
+		}
+	}
+	if errors.Is(err, io.EOF) {
+		return nil
+	}
+	return err
+}
+
+// topicSet is the predicate that selects the events of some topics.
+type topicSet map[string]bool
+
+func (s topicSet) Match(_ []byte, v *eventwire.View) (bool, error) { return s[string(v.Topic)], nil }
+
+// String returns the predicate as an expression, for a read from another node.
+func (s topicSet) String() string {
+	var quoted []string
+	for topic := range s {
+		quoted = append(quoted, strconv.Quote(topic))
+	}
+	return "topic in [" + strings.Join(quoted, ",") + "]"
+}

@@ -1,0 +1,368 @@
+package view
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/gesta-db/gesta/api/position"
+	"github.com/gesta-db/gesta/internal/base/errs"
+	"github.com/gesta-db/gesta/internal/event"
+	"github.com/gesta-db/gesta/internal/resource"
+	"github.com/gesta-db/gesta/internal/view/feed"
+)
+
+// The errors with which queries are interrupted.
+var (
+	errClosed   = errs.New(errs.Unavailable, "node is shutting down; retry, or use another node").With("reason", "draining")
+	errReplaced = errs.New(errs.Unavailable, "the file of the views was replaced during the query; retry")
+	errOverdue  = errs.New(errs.Unavailable, "the query was ended so that deleted data can leave the file of the views; retry")
+)
+
+// Catalog describes the tables that queries can read. It is immutable, and is replaced when the schema or the file changes.
+type Catalog struct {
+	// Path is the database file, or "" if there are no views. A file that replaces another has a new name.
+	Path string
+	// Tables has the table of each view, by name.
+	Tables map[string]*Table
+}
+
+// Table describes the table of a view. It has the view's name.
+type Table struct {
+	Name, Topic string
+	// Columns includes the built-in columns.
+	Columns []Column
+	Search  []string
+	Indexes [][]string
+
+	t *table
+}
+
+// Column is a column of a view. Its type is empty if each value keeps its JSON type.
+type Column struct{ Name, Type string }
+
+// Owner returns the view to which a table of the file belongs: its own, its full-text table, or one that stores the latter.
+// It returns nil for all others.
+func (c *Catalog) Owner(physical string) *Table {
+	physical = strings.ToLower(physical)
+	if t := c.Tables[physical]; t != nil {
+		return t
+	}
+	if view, ok := resource.SearchedView(physical); ok && c.Tables[view] != nil && len(c.Tables[view].Search) > 0 {
+		return c.Tables[view]
+	}
+	return nil
+}
+
+// Catalog returns the current catalog.
+func (s *Store) Catalog() *Catalog { return s.catalog.Load() }
+
+// Request describes the snapshot that a query needs.
+type Request struct {
+	// Views lists the views that the query reads. Those that do not exist are ignored.
+	Views []string
+	// After is the position that the views must have reached. If it is nil, they must reflect every acknowledged write.
+	After position.List
+	// Stale accepts the views as they are.
+	Stale bool
+	// Begin starts the read transaction. Nothing is committed while it runs.
+	Begin func(*Catalog) error
+	// Interrupt ends the query with an error. It must not block.
+	Interrupt func(error)
+}
+
+// Snapshot is the state of the views that a read transaction sees.
+type Snapshot struct {
+	Catalog *Catalog
+	// Position has, for each shard of the views, the position that all of them have reached.
+	Position position.List
+	Warnings []string
+
+	store     *Store
+	tables    []*table
+	changes   uint64 // the sum of the tables' changes
+	interrupt func(error)
+}
+
+// Snapshot waits until the views have reached the requested position, and are at one position in each shard. It then calls
+// r.Begin. If ctx is done first, the error names a view and the cause. The caller must release the snapshot.
+func (s *Store) Snapshot(ctx context.Context, r Request) (*Snapshot, error) {
+	for {
+		n := &Snapshot{Catalog: s.Catalog(), store: s, interrupt: r.Interrupt}
+		for _, name := range r.Views {
+			if t := n.Catalog.Tables[name]; t != nil && !slices.Contains(n.tables, t.t) {
+				n.tables = append(n.tables, t.t)
+			}
+		}
+		targets, err := n.targets(ctx, &r)
+		if err != nil {
+			return nil, err
+		}
+		began := false
+		failed := s.await(ctx, func() (cause func() error) {
+			if s.Catalog() != n.Catalog {
+				return nil
+			}
+			if t := n.lagging(targets, r.Stale); t != nil {
+				return func() error { return errUnavailable(t.def.Name, t.reason()) }
+			}
+			began, err = true, n.begin(&r)
+			return nil
+		})
+		if err = cmp.Or(failed, err); err != nil {
+			return nil, err
+		} else if began {
+			return n, nil
+		}
+	}
+}
+
+// await calls check under the read lock until it returns nil. If ctx is done first, it returns the error that the result
+// of the last call describes.
+func (s *Store) await(ctx context.Context, check func() (cause func() error)) (err error) {
+	var recheck *time.Ticker // some conditions depend on the metadata, which publishes nothing here
+	for {
+		var cause func() error
+		changed := s.inspect(func() { cause = check() })
+		if cause == nil {
+			return nil
+		}
+		if recheck == nil {
+			recheck = time.NewTicker(reconcileInterval)
+			defer recheck.Stop()
+		}
+		select {
+		case <-changed:
+		case <-recheck.C:
+		case <-s.stopped:
+			return errClosed
+		case <-ctx.Done():
+			s.inspect(func() { err = cause() })
+			return err
+		}
+	}
+}
+
+func errUnavailable(view, reason string) error {
+	return errs.New(errs.Unavailable, "view %s has not caught up: %s", view, reason).With("view", view)
+}
+
+// targets returns the marks that the tables must reach, by shard.
+func (n *Snapshot) targets(ctx context.Context, r *Request) (map[uint32]feed.Mark, error) {
+	if r.Stale && r.After == nil {
+		return nil, nil
+	}
+	o := &n.store.o
+	targets := map[uint32]feed.Mark{}
+	for _, t := range n.tables {
+		if len(t.lanes) == 0 { // the topic may just have been created through another node
+			if _, _, err := o.Router.Topic(ctx, []byte(t.plan.topic)); err != nil {
+				return nil, err
+			}
+		}
+		for shard := range t.lanes {
+			if _, known := targets[shard]; known {
+				continue
+			}
+			var err error
+			if r.After == nil {
+				targets[shard], err = o.Feed.End(ctx, shard, false)
+			} else if p, ok := r.After.In(shard); ok {
+				targets[shard], err = feed.Mark{Offset: p.Offset}, n.store.checkHistory(ctx, t, p)
+			}
+			if err != nil {
+				return nil, err
+			}
+		}
+	}
+	return targets, nil
+}
+
+// checkHistory rejects a position that a recovery or restore has invalidated, as a read does.
+func (s *Store) checkHistory(ctx context.Context, t *table, p position.Position) error {
+	var history uint64
+	if s.inspect(func() { history = t.progress.Cursors[p.Shard].History }); history == p.History {
+		return nil
+	}
+	reader, err := s.o.Router.Read(ctx, event.ReadSpec{
+		Scope: event.ScopeAll, Shard: p.Shard, From: event.Point{Kind: event.AtPosition, Position: p}, Backwards: true, Stale: true,
+	})
+	if errs.CodeOf(err) == errs.Invalid {
+		return errs.New(errs.Invalid, "the position in after is not in this cluster's log, or was lost in a recovery or restore; omit it").With("field", "after")
+	} else if err == nil {
+		reader.Close()
+	}
+	return err
+}
+
+// lagging returns a table that cannot be read yet, or nil, and wakes the runners of all such tables. The caller holds the
+// read lock.
+func (n *Snapshot) lagging(targets map[uint32]feed.Mark, stale bool) (lagging *table) {
+	s := n.store
+	for _, t := range n.tables {
+		if t.foreign || targets != nil && !s.isValid(t) {
+			signal(s.wake)
+			return t
+		}
+		for shard, l := range t.lanes {
+			c, target := t.progress.Cursors[shard], targets[shard]
+			behind := c.Offset < target.Offset
+			if !stale {
+				behind = behind || !c.Built || c.Dirty || c.Removal < target.Removal ||
+					c.Offset > 0 && target.History != 0 && c.History != target.History ||
+					slices.ContainsFunc(n.tables, func(other *table) bool { return other.progress.Cursors[shard].Offset > c.Offset })
+			}
+			if !behind {
+				continue
+			}
+			if signal(l.runner.wake); c.Built {
+				s.file.lastWait.Store(time.Now().UnixNano())
+			}
+			if lagging == nil || l.cause != nil {
+				lagging = t
+			}
+		}
+	}
+	return lagging
+}
+
+// begin starts the read transaction and describes what it sees. The caller holds the read lock.
+func (n *Snapshot) begin(r *Request) error {
+	if err := r.Begin(n.Catalog); err != nil {
+		return err
+	}
+	for _, t := range n.tables {
+		n.changes += t.changes
+		n.Warnings = append(n.Warnings, t.warnings()...)
+		if !t.built() {
+			n.Warnings = append(n.Warnings, "view "+t.def.Name+" is incomplete: "+t.reason())
+		}
+	}
+	n.Position = positionOf(n.tables...)
+	n.store.readersMu.Lock()
+	defer n.store.readersMu.Unlock()
+	n.store.readers[n] = struct{}{}
+	return nil
+}
+
+// positionOf returns the position that all the tables have reached. The caller holds the read lock.
+func positionOf(tables ...*table) (list position.List) {
+	for _, t := range tables {
+		for shard := range t.lanes {
+			c := t.progress.Cursors[shard]
+			p := position.Position{Shard: shard, History: c.History, Offset: c.Offset}
+			i, found := slices.BinarySearchFunc(list, shard, func(p position.Position, shard uint32) int { return cmp.Compare(p.Shard, shard) })
+			if !found {
+				list = slices.Insert(list, i, p)
+			} else if p.Offset < list[i].Offset {
+				list[i] = p
+			}
+		}
+	}
+	return list
+}
+
+// Release reports that the read transaction has ended. It may be called more than once.
+func (n *Snapshot) Release() {
+	n.store.readersMu.Lock()
+	defer n.store.readersMu.Unlock()
+	delete(n.store.readers, n)
+}
+
+func (s *Store) interruptReaders(cause error) {
+	s.readersMu.Lock()
+	defer s.readersMu.Unlock()
+	for n := range s.readers {
+		if n.interrupt != nil {
+			n.interrupt(cause)
+		}
+	}
+}
+
+// WaitChange waits until the rows of the snapshot's views may have changed, or the catalog has.
+func (n *Snapshot) WaitChange(ctx context.Context) error {
+	return n.store.await(ctx, func() func() error {
+		changes := uint64(0)
+		for _, t := range n.tables {
+			changes += t.changes
+		}
+		if changes != n.changes || n.store.Catalog() != n.Catalog {
+			return nil
+		}
+		return ctx.Err
+	})
+}
+
+// Resolve waits until the catalog has a table or column that a statement names, if a view's definition has it. It considers
+// only the views whose topics allowed accepts. If the catalog is unchanged afterward, the name does not exist.
+func (s *Store) Resolve(ctx context.Context, name string, allowed func(topic string) bool) error {
+	_ = s.refresh(ctx) // without a quorum, a misspelled name is still reported as such
+	views, _, _ := s.o.Meta.Resources(resource.KindView)
+	var wanted []definition
+	for i := range views {
+		if d, err := s.definitionOf(&views[i]); err == nil && d.defines(name) && allowed(d.Spec.Topic) {
+			wanted = append(wanted, d)
+		}
+	}
+	if len(wanted) == 0 {
+		return nil
+	}
+	var request uint64
+	s.publish(func() { s.requested++; request = s.requested })
+	signal(s.wake)
+	var failed error
+	err := s.await(ctx, func() func() error {
+		for i := range wanted {
+			want := &wanted[i]
+			if t := s.Catalog().Tables[want.Name]; t != nil && t.t.def.defines(name) {
+				continue
+			}
+			_, current := s.tablesOf(want)
+			if s.reconciled < request {
+				return func() error { return errUnavailable(want.Name, "its table or an index is being created") }
+			} else if cause := cmp.Or(s.invalid[want.Name], s.failure); cause != nil {
+				failed = errUnavailable(want.Name, cause.Error())
+			} else if current != nil && !current.def.Serving {
+				return func() error { return errUnavailable(want.Name, current.reason()) }
+			}
+		}
+		return nil
+	})
+	return cmp.Or(err, failed)
+}
+
+// defines reports whether a name, which may be qualified, is that of the view, its full-text table or one of its columns.
+func (d *definition) defines(name string) bool {
+	names := append(d.Spec.BuiltinColumns(), d.Name)
+	if len(d.Spec.Search) > 0 {
+		names = append(names, d.Name+resource.SearchSuffix)
+	}
+	for column := range d.Spec.Columns {
+		names = append(names, column)
+	}
+	unqualified := name[strings.LastIndexByte(name, '.')+1:]
+	return slices.ContainsFunc(names, func(known string) bool {
+		return strings.EqualFold(known, name) || strings.EqualFold(known, unqualified)
+	})
+}
+
+// Corrupted reports that a query could not read the file at path. It returns once that file has been replaced, or ctx is
+// done.
+func (s *Store) Corrupted(ctx context.Context, path string, cause error) {
+	_ = s.await(ctx, func() func() error {
+		if s.file == nil || s.file.path != path {
+			return nil
+		}
+		// A file that exists may also fail to open for lack of file descriptors, which a rebuild does not cure.
+		if isUnusable(cause) {
+			s.file.damage.Store(&cause)
+		} else if s.file.check() == nil {
+			return nil
+		}
+		signal(s.wake)
+		return func() error { return errors.Join(cause, ctx.Err()) }
+	})
+}

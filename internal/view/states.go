@@ -1,0 +1,164 @@
+package view
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/gesta-db/gesta/internal/base/errs"
+	"github.com/gesta-db/gesta/internal/event"
+)
+
+const (
+	// stateConcurrency limits the states that a runner loads at once. It is far below a handler's capacity, which
+	// remains available to commands.
+	stateConcurrency = 4
+	// sharedStateTimeout is how long one state may delay the other tables of the shared runner. stateTimeout applies to
+	// a table's own runner.
+	sharedStateTimeout = 250 * time.Millisecond
+	stateTimeout       = 30 * time.Second
+	// maxLookups limits the streams in one lookup.
+	maxLookups = 512
+)
+
+// errNoHandler is the cause while a view needs a state that only a handler can compute.
+var errNoHandler = errors.New("no handler is attached, and an event has no snapshot that the view can read; start the handler")
+
+// skipsStates reports whether the runner ignores the events that a later one in the log supersedes, so that a build loads
+// each entity once.
+func (r *runner) skipsStates(m member) bool { return m.plan.withState && !m.Built && !r.caughtUp }
+
+// mapStates implements mapRecords for a view with states. Only the last change of each stream has rows.
+func (r *runner) mapStates(ctx context.Context, m member, to *mapper, records []*record, budget int) ([]change, error) {
+	changes := make([]change, len(records))
+	last := map[string]int{}
+	for i, e := range records {
+		changes[i] = change{key: string(e.Key), offset: e.Offset, tombstone: e.isTombstone(), clear: e.isTombstone()}
+		last[changes[i].key] = i
+	}
+	var wanted []int
+	for i := range changes {
+		if c := &changes[i]; last[c.key] == i && c.key != "" && !c.tombstone { // a stream without a key is not an entity
+			wanted = append(wanted, i)
+		}
+	}
+	if r.skipsStates(m) && !m.Dirty {
+		var err error
+		if wanted, err = r.withoutSuperseded(ctx, records, wanted); err != nil {
+			return nil, err
+		}
+	}
+	var mu sync.Mutex // guards to, wanted, failed and r.slow
+	var failed error
+	r.slow = r.slow && len(wanted) == 0
+	next := func() (i int, ok bool) {
+		mu.Lock()
+		defer mu.Unlock()
+		if ok = len(wanted) > 0 && failed == nil; ok {
+			i, wanted = wanted[0], wanted[1:]
+		}
+		return i, ok
+	}
+	mapOne := func(i int) error {
+		began := time.Now()
+		state, err := r.stateAfter(ctx, records[i])
+		took := time.Since(began)
+		mu.Lock()
+		defer mu.Unlock()
+		r.slow = r.slow || took > sharedStateTimeout
+		switch {
+		case errs.CodeOf(err) == errs.Gone || err == nil && state == nil:
+			changes[i].clear = true
+		case err == nil || isPermanent(err):
+			to.mapState(&changes[i], records[i], state, err)
+		default:
+			return withoutData(err)
+		}
+		if to.bytes > budget {
+			return errBatchTooLarge
+		}
+		return nil
+	}
+	work := func() {
+		for i, ok := next(); ok; i, ok = next() {
+			if err := errs.Guard(func() error { return mapOne(i) }); err != nil {
+				mu.Lock()
+				failed = err
+				mu.Unlock()
+			}
+		}
+	}
+	var workers sync.WaitGroup
+	for range min(len(wanted), stateConcurrency) - 1 {
+		workers.Go(work)
+	}
+	work()
+	workers.Wait()
+	return changes, failed
+}
+
+// withoutSuperseded returns those of the wanted records that are the newest of their streams.
+func (r *runner) withoutSuperseded(ctx context.Context, records []*record, wanted []int) (newest []int, err error) {
+	ctx, cancel := context.WithTimeout(ctx, readTimeout)
+	defer cancel()
+	for some := range slices.Chunk(wanted, maxLookups) {
+		lookups := make([]*event.Lookup, len(some))
+		for n, i := range some {
+			lookups[n] = &event.Lookup{Topic: records[i].Topic, Key: records[i].Key}
+		}
+		if err := r.log.Lookup(ctx, lookups); err != nil {
+			return nil, err
+		}
+		for n, i := range some {
+			if lookups[n].Head <= records[i].Revision {
+				newest = append(newest, i)
+			}
+		}
+	}
+	return newest, nil
+}
+
+// stateAfter returns an entity's state after an event.
+func (r *runner) stateAfter(ctx context.Context, e *record) (*event.State, error) {
+	timeout := stateTimeout
+	if r.shared {
+		timeout = sharedStateTimeout
+	}
+	ctx, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+	loaded, err := r.log.Load(ctx, event.LoadSpec{Topic: e.Topic, Key: e.Key, MaxRevision: e.Revision, SnapshotOnly: true})
+	if err != nil {
+		return nil, err
+	}
+	states, kind := r.store.o.States, string(e.Topic)
+	if _, attached := states.Handlers(kind); loaded.Snapshot == nil && !attached {
+		return nil, errNoHandler
+	}
+	return states.After(ctx, kind, string(e.Key), e.Revision, loaded.Snapshot)
+}
+
+// isPermanent reports whether the failure to compute a state is due to the entity, so that waiting would not help.
+func isPermanent(err error) bool {
+	switch e := errs.As(err); e.Code {
+	case errs.Trimmed, errs.NotFound, errs.Invalid, errs.Rejected, errs.TooLarge:
+		return true
+	case errs.Internal:
+		return e.Details["reason"] != "" // a failure of the handler, not of this node
+	}
+	return false
+}
+
+// withoutData returns the cause of a temporary failure to compute a state. It omits the message, which may quote keys and
+// data.
+func withoutData(err error) error {
+	e := errs.As(err)
+	reason := e.Details["reason"]
+	if errors.Is(err, errNoHandler) || reason == "no_handler" {
+		return errNoHandler
+	} else if reason == "" {
+		reason = string(e.Code)
+	}
+	return errs.New(errs.Unavailable, "cannot get a state from the handler (%s); see gesta status and the handler's log", reason)
+}

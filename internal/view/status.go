@@ -1,0 +1,271 @@
+package view
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
+	"github.com/gesta-db/gesta/api/position"
+	"github.com/gesta-db/gesta/internal/base/errs"
+	"github.com/gesta-db/gesta/internal/base/text/suggest"
+	"github.com/gesta-db/gesta/internal/cluster/peer"
+	"github.com/gesta-db/gesta/internal/health"
+	"github.com/gesta-db/gesta/internal/resource"
+	"github.com/gesta-db/gesta/internal/view/sqlite"
+)
+
+// The values of ViewStatus.State.
+const (
+	stateBuilding = "building"
+	stateReady    = "ready"
+	stateStalled  = "stalled"
+)
+
+// cause returns why the table cannot advance, or nil. Like the following methods, it requires the read lock.
+func (t *table) cause() error {
+	for _, shard := range t.def.Topic.Shards {
+		if err := t.lanes[shard].cause; err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// fraction returns how much of the build is complete.
+func (t *table) fraction() float64 {
+	var done, total uint64
+	for shard, l := range t.lanes {
+		offset := t.progress.Cursors[shard].Offset
+		done, total = done+offset, total+max(l.end, offset)
+	}
+	return float64(done) / float64(max(total, 1))
+}
+
+// reason describes why the table is behind.
+func (t *table) reason() string {
+	if err := t.cause(); err != nil {
+		return err.Error()
+	}
+	if !t.built() {
+		return fmt.Sprintf("building, %d%%", int(100*t.fraction()))
+	}
+	for _, c := range t.progress.Cursors {
+		if c.Dirty {
+			return "recomputing the streams of deleted events"
+		}
+	}
+	if t.plan.withState {
+		return "it is behind the log, or waiting for a handler to compute states"
+	}
+	return "it is behind the log"
+}
+
+// warnings describes the problems with the table's data. They quote none of it.
+func (t *table) warnings() (all []string) {
+	name, p := t.def.Name, &t.progress
+	if p.Errors > 0 {
+		count := fmt.Sprint(p.Errors, " rows have")
+		if p.Errors == 1 {
+			count = "1 row has"
+		} else if p.Errors == maxCountedErrors {
+			count = "at least " + count
+		}
+		all = append(all, fmt.Sprintf("view %s: %s a value that could not be computed or does not fit its type; see the column _error", name, count))
+	}
+	if p.Unmatched > 0 {
+		all = append(all, fmt.Sprintf("view %s: where failed for %d of the events, which were skipped", name, p.Unmatched))
+	}
+	for i, x := range t.plan.expressions {
+		if i < len(p.Fields) && p.Fields[i] == alwaysMissing && t.built() {
+			all = append(all, fmt.Sprintf("view %s: %s reads a field that no event or state has had (%.100s); check its spelling", name, x.Field(), x))
+		}
+	}
+	return all
+}
+
+// updateProblems computes the problems for the health registry, whose checks must not wait for the lock.
+func (s *Store) updateProblems(views []resource.Resource) {
+	var all []health.Problem
+	s.inspect(func() {
+		for i := range views {
+			if err := s.invalid[views[i].Name]; err != nil {
+				all = append(all, health.Problem{Code: health.ViewStopped, Subject: views[i].Name, Cause: err.Error()})
+			} else if s.failure != nil {
+				all = append(all, health.Problem{Code: health.ViewStalled, Subject: views[i].Name, Cause: s.failure.Error(), Transient: true})
+			}
+		}
+		for _, t := range s.tables {
+			for _, l := range t.lanes {
+				all = append(all, l.stall.Problems(health.ViewStalled, t.def.Name)...)
+			}
+			if warnings := t.warnings(); len(warnings) > 0 && t.def.Serving {
+				all = append(all, health.Problem{Code: health.ViewWarning, Subject: t.def.Name, Cause: strings.Join(warnings, ". ")})
+			}
+		}
+	})
+	s.problems.Store(&all)
+}
+
+// Server implements the Views service.
+type Server struct {
+	gestav1.UnimplementedViewsServer
+	Store *Store
+}
+
+var methodList = peer.NewMethod[*gestav1.ListViewsRequest, *gestav1.ListViewsResponse]("views/list")
+
+// listTimeout limits the wait for the other nodes' reports.
+const listTimeout = 10 * time.Second
+
+// ServePeers registers the handlers for other nodes' requests.
+func (v Server) ServePeers(mux *peer.Mux) { methodList.Handle(mux, v.Store.list) }
+
+// ListViews returns the status of the views on all nodes.
+func (v Server) ListViews(ctx context.Context, q *gestav1.ListViewsRequest) (*gestav1.ListViewsResponse, error) {
+	s := v.Store
+	list, err := s.list(ctx, q)
+	if err != nil {
+		return nil, err
+	}
+	if q.GetName() != "" && len(list.Views) == 0 {
+		return nil, s.errNotFound(q.GetName())
+	}
+	ctx, cancel := context.WithTimeout(ctx, listTimeout)
+	defer cancel()
+	for _, r := range methodList.Broadcast(ctx, s.o.Peers, q) {
+		if list.Views = append(list.Views, r.Response.GetViews()...); r.Err != nil {
+			list.UnreachableNodes = append(list.UnreachableNodes, r.Node)
+		}
+	}
+	slices.Sort(list.UnreachableNodes)
+	slices.SortFunc(list.Views, func(a, b *gestav1.ViewStatus) int {
+		return cmp.Or(cmp.Compare(a.View, b.View), cmp.Compare(a.Node, b.Node))
+	})
+	return list, nil
+}
+
+// RebuildView makes every node build a view again.
+func (v Server) RebuildView(ctx context.Context, q *gestav1.RebuildViewRequest) (*gestav1.RebuildViewResponse, error) {
+	err := v.Store.o.Meta.RebuildView(ctx, q.GetName())
+	if errs.CodeOf(err) == errs.NotFound {
+		err = v.Store.errNotFound(q.GetName())
+	}
+	return &gestav1.RebuildViewResponse{}, err
+}
+
+func (s *Store) errNotFound(name string) error {
+	views, _, _ := s.o.Meta.Resources(resource.KindView)
+	var names []string
+	for i := range views {
+		names = append(names, views[i].Name)
+	}
+	return errs.New(errs.NotFound, "view %.128s not found%s", name, suggest.DidYouMean(name, names)).With("view", name)
+}
+
+// list returns the status of the views on this node.
+func (s *Store) list(ctx context.Context, q *gestav1.ListViewsRequest) (*gestav1.ListViewsResponse, error) {
+	_ = s.refresh(ctx) // the status is most needed when there is no quorum
+	views, _, _ := s.o.Meta.Resources(resource.KindView)
+	list := &gestav1.ListViewsResponse{}
+	for i := range views {
+		if q.GetName() == "" || q.GetName() == views[i].Name {
+			list.Views = append(list.Views, s.status(ctx, &views[i]))
+		}
+	}
+	return list, nil
+}
+
+func (s *Store) status(ctx context.Context, r *resource.Resource) *gestav1.ViewStatus {
+	want, err := s.definitionOf(r)
+	m := &gestav1.ViewStatus{View: r.Name, Node: s.o.Node, Topic: want.Spec.Topic, State: stateBuilding, Reason: "starting"}
+	var serving *table
+	s.inspect(func() {
+		var current *table
+		serving, current = s.tablesOf(&want)
+		err = cmp.Or(err, s.invalid[r.Name], s.failure)
+		if serving != nil {
+			m.Warnings = serving.warnings()
+		}
+		if current == nil {
+			return
+		}
+		err, m.BuildProgress = cmp.Or(err, current.cause()), 1
+		switch d := &current.def; {
+		case !current.built():
+			m.Reason, m.BuildProgress = current.reason(), current.fraction()
+		case !d.Serving || d.Name != want.Name || !slices.Equal(d.Spec.Search, want.Spec.Search) ||
+			!slices.EqualFunc(d.Spec.Indexes, want.Spec.Indexes, slices.Equal):
+			m.Reason, err = "updating its table and indexes", cmp.Or(err, s.o.CheckSpace())
+		default:
+			m.State, m.Reason = stateReady, ""
+		}
+	})
+	if err != nil {
+		m.State, m.Reason = stateStalled, err.Error()
+	}
+	if serving == nil {
+		return m
+	}
+	u := s.measure(ctx, serving)
+	m.Rows, m.SizeBytes, m.ErrorRows = u.rows, u.bytes, u.errors
+	var reached position.List
+	s.inspect(func() { reached = positionOf(serving) })
+	for _, p := range reached {
+		if end, err := s.o.Feed.End(ctx, p.Shard, true); err == nil && end.Offset > p.Offset {
+			m.LagEvents += end.Offset - p.Offset
+		}
+		m.Position = reached.String()
+	}
+	return m
+}
+
+// usage is the measured size of a table.
+type usage struct {
+	rows, bytes, errors uint64
+	changes             uint64    // table.changes at the time
+	expires             time.Time // it is reused until then, even if the table changes
+}
+
+// measure returns the size of a table. That takes a scan, so it reuses an earlier result for ten times the duration of the
+// scan, and also if the table cannot be read.
+func (s *Store) measure(ctx context.Context, t *table) usage {
+	var last, u usage
+	var name, path string
+	s.inspect(func() {
+		if last, u.changes = t.usage, t.changes; s.file != nil && slices.Contains(s.tables, t) {
+			name, path = t.def.Name, s.file.path
+		}
+	})
+	if path == "" || !last.expires.IsZero() && (last.changes == u.changes || time.Now().Before(last.expires)) {
+		return last
+	}
+	conn, err := sqlite.Open(path)
+	if err != nil {
+		return last
+	}
+	defer conn.Close()
+	conn.InterruptOn(ctx.Done())
+	began := time.Now()
+	err = conn.Query(fmt.Sprintf(`select (select count(*) from %[1]s), (select count(*) from %[1]s where _error is not null),
+		(select sum((select pgsize from dbstat where name = o.name and aggregate = true)) from sqlite_schema o
+			where tbl_name = ?1 or tbl_name in (?1 || '_search_data', ?1 || '_search_idx', ?1 || '_search_content', ?1 || '_search_docsize')
+				or tbl_name glob '@%[2]d *')`, sqlite.Quote(name), t.id), func(row *sqlite.Stmt) error {
+		u.rows, u.errors, u.bytes = uint64(row.Column(0).Int()), uint64(row.Column(1).Int()), uint64(row.Column(2).Int())
+		return nil
+	}, name)
+	if err != nil {
+		return last
+	}
+	if took := time.Since(began); took > 100*time.Millisecond {
+		began = began.Add(10 * took)
+	}
+	u.expires = began
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	t.usage = u
+	return u
+}

@@ -1,0 +1,281 @@
+package view
+
+import (
+	"encoding/json"
+	"fmt"
+	"maps"
+	"reflect"
+	"slices"
+	"strings"
+
+	"github.com/gesta-db/gesta/internal/health"
+	"github.com/gesta-db/gesta/internal/resource"
+	"github.com/gesta-db/gesta/internal/view/sqlite"
+)
+
+// table is one build of a view. A view has two while it is being rebuilt.
+type table struct {
+	id    int64
+	plan  *plan
+	lanes map[uint32]*lane // one for each shard of the topic
+
+	// Reconciliation changes these fields while it holds both file.mu and Store.mu, so either suffices to read them.
+	def     definition
+	dropped bool
+
+	// Store.mu guards these fields.
+	progress progress
+	changes  uint64 // counts the transactions that have written to the table
+	foreign  bool   // the table was built from another history of a shard
+	usage    usage
+
+	upserts map[string]string // SQL by change.missing; file.mu guards it
+}
+
+// lane is the volatile state of a table in one shard. Store.mu guards its fields.
+type lane struct {
+	runner *runner
+	end    uint64 // the shard's last offset when the build last advanced
+	cause  error  // why the last attempt to advance failed
+	wiped  uint64 // the file contains nothing that the removals up to this one have removed
+	stall  *health.Progress
+}
+
+// definition is the stored description of a table.
+type definition struct {
+	Name string `json:"name"`
+	// Resource and Rebuild are the ID and the Timeline of the resource.
+	Resource string        `json:"resource"`
+	Rebuild  string        `json:"rebuild"`
+	Spec     resource.View `json:"spec"`
+	Topic    placement     `json:"topic"`
+	// Schemas is the fingerprint of the topic's migrations.
+	Schemas uint64 `json:"schemas"`
+	// StateVersion is the version that the handlers wrote when the build started.
+	StateVersion uint32 `json:"state_version"`
+	// Serving is set if queries read the table, and Superseded if a later build is to replace it.
+	Serving    bool `json:"serving"`
+	Superseded bool `json:"superseded"`
+}
+
+// placement distinguishes a topic from earlier ones of the same name. It is zero while the topic does not exist.
+type placement struct {
+	Created int64    `json:"created"`
+	Shards  []uint32 `json:"shards"`
+}
+
+func (p placement) equal(other placement) bool {
+	return p.Created == other.Created && slices.Equal(p.Shards, other.Shards)
+}
+
+func (s *Store) placementOf(topic string) placement {
+	t, exists := s.o.Topic([]byte(topic))
+	if !exists {
+		return placement{}
+	}
+	return placement{t.Created.UnixNano(), t.Shards()}
+}
+
+// progress is the stored state of a table. It is saved in the transactions that write rows.
+type progress struct {
+	Cursors map[uint32]cursor `json:"cursors"`
+	// Errors counts the rows with an error, up to maxCountedErrors.
+	Errors int64 `json:"errors"`
+	observations
+}
+
+// cursor is how far a table has processed a shard.
+type cursor struct {
+	History uint64 `json:"history"`
+	Offset  uint64 `json:"offset"`
+	// Removal is the last removal record whose streams have been identified. Purged is the last one whose data has
+	// left the rows.
+	Removal uint64 `json:"removal"`
+	Purged  uint64 `json:"purged"`
+	// Dirty is set while streams await recomputation.
+	Dirty bool `json:"dirty"`
+	// Built is set once the table has reached the end of the shard.
+	Built bool `json:"built"`
+}
+
+func (p progress) clone() progress {
+	p.Cursors, p.Fields = maps.Clone(p.Cursors), slices.Clone(p.Fields)
+	return p
+}
+
+func (s *Store) newTable(id int64, d definition) (*table, error) {
+	p, err := compile(&d.Spec, s.o.Schemas())
+	if err != nil {
+		return nil, err
+	}
+	t := &table{id: id, plan: p, def: d, lanes: map[uint32]*lane{}, upserts: map[string]string{}}
+	t.progress.Cursors = map[uint32]cursor{}
+	for _, shard := range d.Topic.Shards {
+		t.lanes[shard] = &lane{stall: s.o.Health.NewProgress()}
+	}
+	return t, nil
+}
+
+// built reports whether the table has reached the end of every shard. The caller holds Store.mu.
+func (t *table) built() bool {
+	return !slices.ContainsFunc(t.def.Topic.Shards, func(shard uint32) bool { return !t.progress.Cursors[shard].Built })
+}
+
+// computes reports whether the table has the rows that a definition asks for. The caller holds Store.mu.
+func (t *table) computes(want *definition) bool {
+	a, b := t.def.Spec, want.Spec
+	a.Indexes, a.Search, b.Indexes, b.Search = nil, nil, nil, nil
+	// Comparing with the version at the start as well prevents endless rebuilds while an older handler is attached too.
+	oldest := t.progress.OldestState
+	outdated := want.StateVersion > t.def.StateVersion && oldest != nil && *oldest < want.StateVersion
+	return !outdated && !t.def.Superseded && t.def.Rebuild == want.Rebuild && t.def.Schemas == want.Schemas && reflect.DeepEqual(a, b)
+}
+
+// internal returns the quoted name of one of the table's objects that queries cannot read.
+func (t *table) internal(suffix string) string { return sqlite.Quote(fmt.Sprint("@", t.id, suffix)) }
+
+// names returns the quoted names of the table and its full-text table under a definition.
+func (t *table) names(d *definition) (rows, search string) {
+	if !d.Serving {
+		return t.internal(""), t.internal(resource.SearchSuffix)
+	}
+	return sqlite.Quote(d.Name), sqlite.Quote(d.Name + resource.SearchSuffix)
+}
+
+// name returns the table's current quoted name.
+func (t *table) name() string {
+	name, _ := t.names(&t.def)
+	return name
+}
+
+// create creates the table under its internal name, without the configured indexes.
+func (t *table) create(f *file) error {
+	var columns []string
+	for _, c := range t.plan.columns {
+		columns = append(columns, sqlite.Quote(c.Name)+" "+sqlite.Declaration(c.Type))
+	}
+	unique := "key"
+	if t.plan.split != nil {
+		unique = "key, item_index"
+	} else if t.plan.perEvent {
+		unique = `key, "offset"`
+	}
+	err := f.conn.Exec(fmt.Sprintf(`create table %[1]s (%[2]s);
+		create unique index %[3]s on %[1]s (%[4]s);
+		create index %[5]s on %[1]s (key) where _error is not null;
+		create table %[6]s (id integer primary key, events blob);
+		create table %[7]s (shard integer, key text, primary key (shard, key)) without rowid;
+		create table %[8]s (id integer)`,
+		t.internal(""), strings.Join(columns, ", "), t.internal(" key"), unique, t.internal(" errors"),
+		t.internal(" sources"), t.internal(" dirty"), t.internal(" unindexed")))
+	if err != nil {
+		return err
+	}
+	return f.exec(`insert into "@tables" values (?, '{}', '{}')`, t.id)
+}
+
+func (t *table) drop(f *file) error {
+	rows, search := t.names(&t.def)
+	for _, name := range []string{search, rows, t.internal(" sources"), t.internal(" dirty"), t.internal(" unindexed")} {
+		if err := f.conn.Exec("drop table if exists " + name); err != nil {
+			return err
+		}
+	}
+	return f.exec(`delete from "@tables" where id = ?`, t.id)
+}
+
+// alter changes the table's name, indexes and stored definition from one definition to another.
+func (t *table) alter(f *file, from, to *definition) error {
+	was, wasSearch := t.names(from)
+	name, search := t.names(to)
+	var ddl []string
+	if was != name {
+		ddl = append(ddl, "alter table "+was+" rename to "+name)
+		if len(from.Spec.Search) > 0 {
+			ddl = append(ddl, "alter table "+wasSearch+" rename to "+search)
+		}
+	}
+	indexName := func(columns []string) string { return t.internal(" (" + strings.Join(columns, ", ") + ")") }
+	for _, index := range from.Spec.Indexes {
+		if !slices.ContainsFunc(to.Spec.Indexes, func(other []string) bool { return slices.Equal(index, other) }) {
+			ddl = append(ddl, "drop index "+indexName(index))
+		}
+	}
+	for _, index := range to.Spec.Indexes {
+		ddl = append(ddl, "create index if not exists "+indexName(index)+" on "+name+" ("+quoteAll(index)+")")
+	}
+	if !slices.Equal(from.Spec.Search, to.Spec.Search) {
+		ddl = append(ddl, t.replaceSearch(name, search, to.Spec.Search)...)
+	}
+	if err := f.conn.Exec(strings.Join(ddl, ";")); err != nil {
+		return err
+	}
+	encoded, err := json.Marshal(to)
+	if err != nil {
+		return err
+	}
+	return f.exec(`update "@tables" set definition = ? where id = ?`, string(encoded), t.id)
+}
+
+// replaceSearch returns the statements that replace the full-text table. The triggers only list the changed rows, and
+// indexChanges indexes them together, because FTS5 writes a segment for each statement that a trigger runs.
+func (t *table) replaceSearch(name, search string, columns []string) (ddl []string) {
+	ddl = append(ddl, "drop table if exists "+search)
+	for _, operation := range []string{"insert", "update", "delete"} {
+		ddl = append(ddl, "drop trigger if exists "+t.internal(" "+operation))
+	}
+	if len(columns) == 0 {
+		return ddl
+	}
+	var differs []string
+	for _, c := range columns {
+		differs = append(differs, fmt.Sprintf("old.%[1]s is not new.%[1]s collate binary", sqlite.Quote(c)))
+	}
+	trigger := func(operation, when, row string) string {
+		return fmt.Sprintf("create trigger %s after %s on %s when %s begin insert into %s values (%s.rowid); end",
+			t.internal(" "+operation), operation, name, when, t.internal(" unindexed"), row)
+	}
+	declared := quoteAll(columns)
+	if !slices.Contains(columns, "key") {
+		declared += ", key unindexed"
+	}
+	return append(ddl,
+		"create virtual table "+search+" using fts5("+declared+", tokenize = 'unicode61 remove_diacritics 2')",
+		"insert into "+search+" ("+search+", rank) values ('secure-delete', 1)",
+		copyToSearch(name, search, columns),
+		trigger("insert", "1", "new"), trigger("update", strings.Join(differs, " or "), "new"), trigger("delete", "1", "old"))
+}
+
+// copyToSearch returns the statement that adds all rows to the full-text table.
+func copyToSearch(name, search string, columns []string) string {
+	list := "rowid, " + quoteAll(columns)
+	if !slices.Contains(columns, "key") {
+		list += ", key"
+	}
+	return "insert into " + search + " (" + list + ") select " + list + " from " + name
+}
+
+// indexChanges brings the full-text table up to date with the rows.
+func (t *table) indexChanges(f *file) error {
+	if len(t.def.Spec.Search) == 0 {
+		return nil
+	}
+	name, search := t.names(&t.def)
+	changed := " where rowid in (select id from " + t.internal(" unindexed") + ")"
+	for _, sql := range []string{
+		"delete from " + search + changed, copyToSearch(name, search, t.def.Spec.Search) + changed, "delete from " + t.internal(" unindexed"),
+	} {
+		if err := f.exec(sql); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func quoteAll(names []string) string {
+	quoted := make([]string, len(names))
+	for i, name := range names {
+		quoted[i] = sqlite.Quote(name)
+	}
+	return strings.Join(quoted, ", ")
+}

@@ -1,0 +1,21 @@
+// Package viewnode adds views and SQL queries to a node. It is separate from package node so that a program which embeds a
+// node links SQLite only if it uses them.
+package viewnode
+
+import (
+	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
+	"github.com/gesta-db/gesta/internal/node"
+	"github.com/gesta-db/gesta/internal/view"
+)
+
+// Start starts to maintain a node's views, and registers their services. It is the argument of node.WithViews.
+func Start(h *node.ViewHost) (node.ViewService, error) {
+	store := view.Open(view.Options{
+		Dir: h.Dir, Node: h.Node, Cluster: h.Cluster, Meta: h.Meta, Router: h.Router, Topic: h.Topic, Feed: h.Feed,
+		Schemas: h.Schemas, States: h.States, CheckSpace: h.CheckSpace, Peers: h.Peers, Health: h.Health, Logger: h.Logger,
+	})
+	server := view.Server{Store: store}
+	gestav1.RegisterViewsServer(h.Gateway.Admin(), server)
+	server.ServePeers(h.Mux)
+	return store, nil
+}

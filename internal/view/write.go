@@ -1,0 +1,151 @@
+package view
+
+import (
+	"encoding/json"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/gesta-db/gesta/internal/view/sqlite"
+)
+
+// maxCountedErrors limits the cost of counting a table's rows with errors after each write.
+const maxCountedErrors = 10_000
+
+// update is what one transaction does to one table.
+type update struct {
+	t *table
+	// write changes the table's rows. It is nil if only the progress changes.
+	write func() error
+	// advance changes the cursor of the runner's shard.
+	advance func(*cursor)
+	// mapped is the mapper of the written rows, if there are any.
+	mapped *mapper
+	// removes is set if write deletes removed data.
+	removes bool
+
+	errors int64 // the new value of progress.Errors, if write is set
+}
+
+func (u *update) applyTo(p *progress, shard uint32) {
+	if u.advance != nil {
+		c := p.Cursors[shard]
+		u.advance(&c)
+		p.Cursors[shard] = c
+	}
+	if u.mapped != nil {
+		p.add(&u.mapped.observations)
+	}
+	if u.write != nil {
+		p.Errors = u.errors
+	}
+}
+
+// commit applies updates atomically. If none of them writes rows, it changes only the state in memory: after a restart,
+// the same events and removals are found to have no effect again.
+func (r *runner) commit(updates ...*update) error {
+	s, f := r.store, r.file
+	apply := func() {
+		for _, u := range updates {
+			if u.applyTo(&u.t.progress, r.shard); u.write != nil {
+				u.t.changes++
+			}
+			f.residue = f.residue || u.removes
+		}
+	}
+	if !slices.ContainsFunc(updates, func(u *update) bool { return u.write != nil }) {
+		s.publish(apply)
+		return nil
+	}
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	write := func() error {
+		for _, u := range updates {
+			if err := r.write(u); err != nil {
+				return err
+			}
+		}
+		return nil
+	}
+	return f.transact(write, func() (err error) {
+		s.publish(func() {
+			if err = f.commit(); err == nil {
+				apply()
+			}
+		})
+		return err
+	})
+}
+
+// write writes the rows of an update, and the progress that results from it.
+func (r *runner) write(u *update) (err error) {
+	t, f := u.t, r.file
+	if u.write == nil || t.dropped {
+		return nil
+	}
+	if err := u.write(); err != nil {
+		return err
+	}
+	if err := t.indexChanges(f); err != nil {
+		return err
+	}
+	var p progress
+	r.store.inspect(func() { p = t.progress.clone() })
+	if p.Errors > 0 || u.mapped != nil && u.mapped.hasErrors {
+		if u.errors, err = f.integer("select count(*) from (select 1 from "+t.name()+" where _error is not null limit ?)", maxCountedErrors); err != nil {
+			return err
+		}
+	}
+	u.applyTo(&p, r.shard)
+	encoded, err := json.Marshal(p)
+	if err != nil {
+		return err
+	}
+	return f.exec(`update "@tables" set progress = ? where id = ?`, string(encoded), t.id)
+}
+
+// writeChanges applies changes to the rows, in order.
+func (t *table) writeChanges(f *file, changes []change) error {
+	deleteStream := "delete from " + t.name() + " where key = ?"
+	for i := range changes {
+		c := &changes[i]
+		if c.clear {
+			if err := f.exec(deleteStream, c.key); err != nil {
+				return err
+			}
+		}
+		for _, row := range c.rows {
+			if err := f.exec(t.upsert(c.missing), row...); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// upsert returns the statement that writes a row. An existing row keeps the missing columns, and their errors.
+func (t *table) upsert(missing string) string {
+	if sql, ok := t.upserts[missing]; ok {
+		return sql
+	}
+	p := t.plan
+	sql := "insert into " + t.name() + " values (?" + strings.Repeat(", ?", len(p.columns)-1) + ")"
+	if !p.perEvent && p.split == nil {
+		sql += " on conflict (key) do update set revision = excluded.revision, recorded = excluded.recorded"
+		resolved := map[string]any{"delete": nil}
+		for i, x := range p.values {
+			if missing == "" || missing[i] == 0 {
+				sql += fmt.Sprintf(", %[1]s = excluded.%[1]s", sqlite.Quote(x.name))
+				resolved[x.name] = nil
+			}
+		}
+		patch, _ := json.Marshal(resolved) // cannot fail; column names contain no quotes
+		sql += ", _error = case when _error is null then excluded._error else nullif(json_patch(json_patch(_error, '" + string(patch) +
+			"'), coalesce(excluded._error, '{}')), '{}') end"
+	}
+	if len(t.upserts) == maxStatements {
+		clear(t.upserts)
+	}
+	t.upserts[missing] = sql
+	return sql
+}
