@@ -85,6 +85,7 @@ const (
 const (
 	ViewStopped Code = "view_stopped"
 	ViewStalled Code = "view_stalled"
+	ViewWarning Code = "view_warning"
 )
 
 var catalog = map[Code]Definition{
@@ -139,4 +140,5 @@ var catalog = map[Code]Definition{
 
 	ViewStopped: {"view", Error, "correct the view's definition and apply it again"},
 	ViewStalled: {"view", Error, "correct the cause; the view resumes automatically"},
+	ViewWarning: {"view", Warning, "correct the view's definition or the data; see gesta views describe SUBJECT"},
 }

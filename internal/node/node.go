@@ -78,6 +78,8 @@ type Node struct {
 	erasures      *retention.Erasures       // set before requests are served
 	consumers     *subscriptionadmin.Server // set before requests are served
 
+	views ViewService // nil if the node maintains no views
+
 	stopBackground context.CancelFunc
 	stopWebhooks   context.CancelFunc // set once the node is serving
 	serving        sync.WaitGroup
@@ -157,7 +159,7 @@ func (n *Node) open(ctx context.Context, o *options) (err error) {
 	}
 	n.sources = n.newSources(o)
 	n.openGateway(o)
-	n.serveResources(o.sinks)
+	n.serveResources(o)
 	n.openMetrics()
 	n.serveProblems()
 	if n.engine.peers == nil {
@@ -178,6 +180,9 @@ func (n *Node) open(ctx context.Context, o *options) (err error) {
 	n.startSources()
 	n.startSubscriptions(o) // after sources, which subscriptions wait for
 	actions := n.startTimers(o)
+	if err := n.startViews(o); err != nil { // before retention, which asks them about erasures
+		return err
+	}
 	n.startRetention(o, actions.CountPending)
 	n.startSchemas()
 	repeated, err := n.dataDir.ReapplyErasures(ctx, n.erasures.Reapply)
@@ -409,6 +414,7 @@ func (n *Node) close(ctx context.Context) error {
 		n.log.Warn("failed to transfer leadership", "error", err)
 	}
 	n.closeServers(ctx, stageClients)
+	n.closeViews()
 	n.stopWebhooks()
 	n.gateway.CloseEntities()
 	n.closeServers(ctx, stageAlways)
@@ -438,6 +444,7 @@ func (n *Node) abortStart() {
 	n.closeServers(canceled, stageClients)
 	n.closeServers(canceled, stageAlways)
 	n.listeners.release()
+	n.closeViews()
 	_ = n.push.Close(canceled)
 	if n.gateway != nil {
 		n.gateway.CloseEntities()

@@ -66,6 +66,8 @@ type options struct {
 	health *health.Registry
 	// onListen is called once the node's addresses are bound, before the node logs anything.
 	onListen func(*Node)
+	// views starts the views. If it is nil, the node maintains none.
+	views ViewEngine
 	// console holds the web console's files. If it is nil, the node serves no console.
 	console fs.FS
 }

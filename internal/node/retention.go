@@ -48,6 +48,7 @@ func (n *Node) startRetention(o *options, countActions func(context.Context, act
 	n.erasures = retention.NewErasures(here, retention.ErasureOptions{
 		Topic: topics.Place, TopicEvents: topics.Events, DropTopic: topics.Drop, UsersOf: group.UsersOf, Removed: group.RemovedNodes,
 		Replicas: find.Replicas, ErasedUpTo: find.ErasedUpTo, Readers: find.ErasureReaders, Lineage: find.Lineage(), Files: find.SinkFiles, Backups: find.BackupCopies,
+		Views: n.erasedInViews, ViewNodes: n.viewNodes,
 		Reimports: n.sourceServer.PendingReimports, Self: n.ID(), CallPeers: n.engine.callOthers, Limits: &n.config.Limits,
 		RequireFeatureLevel: func(ctx context.Context) error {
 			return group.RequireFeatureLevel(ctx, meta.FeatureRemovals, "deleting events")

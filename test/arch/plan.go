@@ -186,6 +186,13 @@ var plan = map[string]rule{
 	"internal/backup/restore": {layer: layerServices, imports: []string{"internal/backup/repository", "internal/datadir", "internal/inspect",
 		"internal/cluster/meta", "internal/shard", "internal/replica", "internal/seglog", "internal/index", "internal/event", "internal/resource"}},
 
+	// view maintains the tables of views. The node links only the feed; viewnode adds the rest, which links SQLite.
+	"internal/view/feed": {layer: layerServices, imports: []string{"internal/event"}},
+	"internal/view": {layer: layerServices, imports: []string{"internal/view/feed", "internal/view/sqlite", "internal/event", "internal/filter", "internal/resource",
+		"internal/retention", "internal/router"}},
+	"internal/view/viewnode": {layer: layerTop, imports: []string{"internal/node", "internal/view"}},
+	"views":                  {layer: layerTop, imports: []string{".", "internal/view/viewnode"}}, // views for an embedded node
+
 	// retention deletes expired events. It operates on the segments of the leader's replica.
 	"internal/retention": {layer: layerServices, imports: []string{"internal/action", "internal/action/timers", "internal/datadir", "internal/shard", "internal/index", "internal/event", "internal/resource", "internal/cluster/meta", "internal/entity", "internal/router"}},
 	// holders finds the features that need, or have copies of, the events to delete.
@@ -274,7 +281,7 @@ var plan = map[string]rule{
 	"internal/node": {layer: layerTop, imports: []string{"internal/auth/authz", "internal/auth/oidc", "internal/auth/authn", "internal/entity", "internal/entity/handler/local", "internal/entity/handler/remote", "internal/entity/handler/webhook", "internal/server/rpc", "internal/server/grpc", "internal/server/http", "internal/cluster/transport", "internal/cluster", "internal/cluster/clusteradmin", "internal/server/otlp", "internal/cluster/discovery", "internal/gateway", "internal/router", "internal/subscription", "internal/subscription/runner", "internal/subscription/subscriptionadmin", "internal/subscription/commands", "internal/source", "internal/source/derived", "internal/source/backed", "internal/retention", "internal/resource", "internal/filter", "internal/shard", "internal/cluster/meta",
 		"internal/action", "internal/action/actionadmin", "internal/apply", "internal/action/inbox", "internal/action/outbox", "internal/action/timers", "internal/mirror/verify", "internal/schema/registry", "internal/inspect", "internal/replica", "internal/seglog", "internal/index", "internal/event",
 		"internal/backup", "internal/backup/repository", "internal/backup/objects",
-		"internal/datadir", "internal/auth/peerauth", "internal/retention/holders", "internal/source/placement", "internal/subscription/remotelog"}},
+		"internal/view/feed", "internal/datadir", "internal/auth/peerauth", "internal/retention/holders", "internal/source/placement", "internal/subscription/remotelog"}},
 	"internal/cli/bench":   {layer: layerTop, imports: []string{"client"}},
 	"internal/cli/demo":    {layer: layerTop, imports: []string{"client"}},
 	"internal/cli/tabular": {layer: layerTop},
@@ -298,7 +305,7 @@ var plan = map[string]rule{
 		"internal/source", "internal/source/backed", "internal/source/backed/writer", "internal/source/kafka", "internal/source/mysql", "internal/source/postgres",
 		"internal/subscription", "internal/subscription/sink/http", "internal/subscription/sink/kafka", "internal/subscription/sink/mysql",
 		"internal/subscription/sink/postgres", "internal/subscription/sink/sqlite", "internal/compat/...",
-		"internal/mirror/postgres", "internal/mirror/mysql", "internal/mirror/sqlite"}},
+		"internal/mirror/postgres", "internal/mirror/mysql", "internal/mirror/sqlite", "internal/view/viewnode"}},
 	"internal/cli": {layer: layerTop, imports: []string{"internal/cli/command", "internal/cli/display", "internal/cli/accesscmd", "internal/cli/backupcmd",
 		"internal/cli/benchcmd", "internal/cli/clustercmd", "internal/cli/compatcmd", "internal/cli/entitycmd", "internal/cli/eventcmd",
 		"internal/cli/importcmd", "internal/cli/resourcecmd", "internal/cli/servecmd", "internal/cli/sqlcmd", "internal/node"}},
@@ -368,7 +375,7 @@ var plan = map[string]rule{
 // connectors lists the packages, including their subpackages, that talk to other products. The binary passes them to
 // the node. A program that embeds a node links only those that it imports itself.
 var connectors = []string{"internal/subscription/sink", "internal/mirror/postgres", "internal/mirror/mysql", "internal/mirror/sqlite", "internal/source/postgres", "internal/source/mysql", "internal/source/kafka",
-	"internal/source/cdc", "internal/source/backed/writer", "internal/connector/kafka", "internal/connector/mysql", "internal/compat", "internal/backup/objects/s3"}
+	"internal/source/cdc", "internal/source/backed/writer", "internal/connector/kafka", "internal/connector/mysql", "internal/compat", "internal/backup/objects/s3", "internal/view/sqlite"}
 
 // restrictedImports maps dependencies to the only packages that may import them, which confines large or far-reaching
 // dependencies. A key also matches its subpackages. Tests may import any dependency.

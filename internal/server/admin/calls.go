@@ -101,6 +101,9 @@ var callSpecs = []callSpec{
 	{rpc: gestav1.Actions_ListActions_FullMethodName, permission: authz.Discover, http: "GET /v1/actions"},
 	{rpc: gestav1.Actions_AbandonAction_FullMethodName, permission: authz.Operate, topic: "kind", prefix: authz.TopicTarget, http: "POST /v1/actions/{kind}/{key}/abandon"},
 
+	{rpc: gestav1.Views_ListViews_FullMethodName, permission: authz.Observe, http: "GET /v1/views"},
+	{rpc: gestav1.Views_RebuildView_FullMethodName, permission: authz.Operate, http: "POST /v1/views/{name}/rebuild"},
+
 	{rpc: gestav1.Backups_ListBackups_FullMethodName, permission: authz.Observe, http: "GET /v1/backups"},
 	{rpc: gestav1.Backups_ListTimelines_FullMethodName, permission: authz.Observe, http: "GET /v1/backups/{name}/timelines"},
 	{rpc: gestav1.Backups_DeleteTimeline_FullMethodName, permission: authz.Admin, http: "DELETE /v1/backups/{name}/timelines/{timeline}"},
