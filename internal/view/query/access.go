@@ -1,0 +1,219 @@
+package query
+
+import (
+	"errors"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/gesta-db/gesta/internal/base/errs"
+	"github.com/gesta-db/gesta/internal/base/text/suggest"
+	"github.com/gesta-db/gesta/internal/view"
+	"github.com/gesta-db/gesta/internal/view/sqlite"
+)
+
+var (
+	// tableFunctions lists the table-valued functions that statements may use.
+	tableFunctions = []string{"json_each", "json_tree", "jsonb_each", "jsonb_tree"}
+	// deniedFunctions lists the functions that reach beyond their arguments.
+	deniedFunctions = []string{"load_extension", "rtreecheck", "sqlite_log", "fts5"}
+	// joinsByName matches the joins whose columns SQLite does not report to the authorizer.
+	joinsByName = regexp.MustCompile(`(?i)using|natural`)
+)
+
+// authorize decides about an access to anything but a view.
+func authorize(a sqlite.Access) error {
+	table := strings.ToLower(a.Table)
+	switch {
+	case slices.Contains(deniedFunctions, strings.ToLower(a.Function)):
+		return errInvalid("the function %s is not available", a.Function)
+	case a.Function != "", table == eventsName, slices.Contains(tableFunctions, table):
+		return nil
+	}
+	return errInternalTable(a.Table)
+}
+
+func errInternalTable(name string) error {
+	return errInvalid("the table %s is not available; to list the tables, use .tables in gesta sql, or GET /v1/query/tables", name)
+}
+
+// authorizeCompiled is the authorizer for a statement whose views are known and permitted. A table without a column may be
+// a common table expression.
+func (x *execution) authorizeCompiled(a sqlite.Access) error {
+	if a.Table != "" && (a.Column == "" || a.Table == typesName || slices.Contains(x.statement.views, x.catalog.Owner(a.Table))) {
+		return nil
+	}
+	return authorize(a)
+}
+
+// prepareAuthorized compiles the caller's SQL, and records in s which tables it reads.
+//
+// The authorizer alone would reveal other views: SQLite reports a missing column before it asks about the table. Unless the
+// authorizer has seen and permitted the whole statement, a schema without those views therefore decides.
+func (x *execution) prepareAuthorized(s *statement) (*sqlite.Stmt, error) {
+	if !joinsByName.MatchString(x.sql) {
+		stmt, err := prepareQuery(x.conn, x.sql, func(a sqlite.Access) error {
+			if t := x.catalog.Owner(a.Table); t != nil && x.mayRead(t.Topic) {
+				s.addView(t)
+				return nil
+			}
+			s.events = s.events || strings.EqualFold(a.Table, eventsName)
+			return authorize(a)
+		})
+		if err == nil || x.ctx.Err() != nil {
+			return stmt, err
+		}
+		*s = statement{catalog: s.catalog, sql: s.sql}
+	}
+	if err := x.checkInVisibleSchema(s); err != nil {
+		return nil, err
+	}
+	x.statement = s
+	return prepareQuery(x.conn, x.sql, x.authorizeCompiled)
+}
+
+// checkInVisibleSchema compiles the caller's SQL in an empty database, to which it adds each view that SQLite misses and
+// the caller may read.
+func (x *execution) checkInVisibleSchema(s *statement) error {
+	c, err := x.openConn(x.catalog, "")
+	if err != nil {
+		return err
+	}
+	defer c.Close()
+	c.attach(x)
+	for {
+		stmt, err := prepareQuery(c, x.sql, func(a sqlite.Access) error {
+			s.events = s.events || strings.EqualFold(a.Table, eventsName)
+			if a.Table != "" && a.Column == "" && a.Table != typesName || slices.Contains(s.views, x.catalog.Owner(a.Table)) {
+				return nil
+			}
+			return authorize(a)
+		})
+		var e *sqlite.Error
+		switch {
+		case err == nil && stmt.ReadsSchema():
+			return errInternalTable("sqlite_schema")
+		case !errors.Is(err, sqlite.ErrStatement) || !errors.As(err, &e):
+			return err
+		}
+		kind, name := missingName(e.Message)
+		t := x.catalog.Owner(name)
+		if kind != "table" || t == nil || !x.mayRead(t.Topic) || slices.Contains(s.views, t) {
+			return x.describeMistake(c, s, e)
+		}
+		s.addView(t)
+		c.Authorize(nil)
+		if err := c.Exec(createEmpty(t)); err != nil {
+			return err
+		}
+	}
+}
+
+// createEmpty returns the statements that create tables with the names and columns of a view's.
+func createEmpty(t *view.Table) string {
+	quoted := func(names ...string) string {
+		list := make([]string, len(names))
+		for i, name := range names {
+			list[i] = sqlite.Quote(name)
+		}
+		return strings.Join(list, ", ")
+	}
+	sql := "create table " + quoted(t.Name) + "(" + quoted(columnNames(t)...) + ");"
+	if len(t.Search) > 0 {
+		sql += "create virtual table " + quoted(t.Name+"_search") + " using fts5(" + quoted(t.Search...) + ", key unindexed)"
+	}
+	return sql
+}
+
+func columnNames(t *view.Table) (names []string) {
+	for _, c := range t.Columns {
+		names = append(names, c.Name)
+	}
+	return names
+}
+
+// missingError is the error for a table or column that a newer definition of a view may provide.
+type missingError struct {
+	error
+	name string
+}
+
+var missingPattern = regexp.MustCompile(`(?s)^(?:no such (table|column|function): (?:main\.)?"?(.*?)(?:" - should this be .*)?|cannot join using (column) (.*) - column not present .*)$`)
+
+// missingName returns the kind and the name of the object that an error message reports as missing, if any.
+func missingName(message string) (kind, name string) {
+	m := missingPattern.FindStringSubmatch(message)
+	if m == nil {
+		return "", ""
+	}
+	return m[1] + m[3], m[2] + m[4]
+}
+
+// describeMistake adds a position and a suggestion to an error in the caller's SQL.
+func (x *execution) describeMistake(c *conn, s *statement, e *sqlite.Error) error {
+	kind, name := missingName(e.Message)
+	word, hint := name, ""
+	if kind == "column" {
+		word = name[strings.LastIndexByte(name, '.')+1:]
+	}
+	if known := x.knownNames(c, s, kind); !slices.Contains(known, word) {
+		hint = suggest.DidYouMean(word, known)
+	}
+	if kind == "table" && hint == "" && !x.mayRead("") {
+		hint = "; a view is visible only to callers who may read its topic"
+	}
+	message := e.Message
+	if hint != "" {
+		message, _, _ = strings.Cut(message, " - should this be ")
+	}
+	err := errs.New(errs.Invalid, "%.1000s%s", strings.ToValidUTF8(message, "\uFFFD"), hint).With("field", "sql")
+	offset := e.Offset
+	switch {
+	case offset >= 0:
+	case e.Message == "incomplete input":
+		offset = len(x.sql)
+	case name != "":
+		offset = offsetOfName(x.sql, word)
+	}
+	if offset >= 0 {
+		err = err.With("sql_offset", strconv.Itoa(offset))
+	}
+	if kind == "table" || kind == "column" {
+		return &missingError{err, name}
+	}
+	return err
+}
+
+// knownNames returns the names of a kind that the caller may use in the statement, in order.
+func (x *execution) knownNames(c *conn, s *statement, kind string) (names []string) {
+	switch kind {
+	case "table":
+		names = append(names, eventsName)
+		for _, t := range x.catalog.Tables {
+			if !x.mayRead(t.Topic) {
+				continue
+			}
+			if names = append(names, t.Name); len(t.Search) > 0 {
+				names = append(names, t.Name+"_search")
+			}
+		}
+	case "column":
+		for _, t := range s.views {
+			names = append(names, columnNames(t)...)
+		}
+		if offsetOfName(x.sql, eventsName) >= 0 {
+			for _, c := range eventColumns {
+				names = append(names, c.Name)
+			}
+		}
+	case "function":
+		c.Authorize(nil)
+		_ = c.Query("pragma function_list", func(row *sqlite.Stmt) error { // a failure costs only the suggestion
+			names = append(names, row.Column(0).Text())
+			return nil
+		})
+	}
+	slices.Sort(names)
+	return names
+}

@@ -1,0 +1,183 @@
+// Package query runs read-only SQL over a node's views and the table events.
+//
+// A query is compiled (statement.go), waits for its views without holding a connection, and then runs in a read transaction
+// on a pooled connection (run.go). Results are never cached. SQLite's authorizer decides what a statement may do, and
+// errors come from a schema that has only the caller's views (access.go). limits.go lists what bounds a query.
+package query
+
+import (
+	"context"
+	"errors"
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
+	"github.com/gesta-db/gesta/api/position"
+	"github.com/gesta-db/gesta/internal/auth/authz"
+	"github.com/gesta-db/gesta/internal/base/errs"
+	"github.com/gesta-db/gesta/internal/gateway"
+	"github.com/gesta-db/gesta/internal/router"
+	"github.com/gesta-db/gesta/internal/view"
+	"github.com/gesta-db/gesta/internal/view/sqlite"
+)
+
+// Options configures an Engine.
+type Options struct {
+	Views *view.Store
+	// Gateway authorizes callers and migrates events.
+	Gateway *gateway.Gateway
+	Log     *router.Router
+	Topic   func(name []byte) (router.Topic, bool)
+	Meta    interface {
+		TopicNames() []string
+		Refresh(context.Context) error
+	}
+	// TempDir is the directory of temporary files. It is created when the first one is needed.
+	TempDir string
+	// Limits defaults to DefaultLimits.
+	Limits *Limits
+}
+
+// Engine implements gateway.QueryEngine. It is safe for concurrent use.
+type Engine struct {
+	Options
+	pool *pool
+	// turns, long and live are semaphores for the fields of Limits with the same names.
+	turns, long, live chan struct{}
+
+	mu         sync.RWMutex
+	statements map[string]*statement
+}
+
+// New returns an Engine, which the caller must close before the views.
+func New(o Options) *Engine {
+	if o.Limits == nil {
+		o.Limits = DefaultLimits()
+	}
+	e := &Engine{
+		Options: o, statements: map[string]*statement{},
+		turns: make(chan struct{}, o.Limits.Turns), long: make(chan struct{}, o.Limits.Long), live: make(chan struct{}, o.Limits.Live),
+	}
+	e.pool = newPool(e)
+	return e
+}
+
+// Close waits for the running queries, whose callers must have canceled them, and closes all connections.
+func (e *Engine) Close() { e.pool.close() }
+
+// request is a validated query.
+type request struct {
+	*Engine
+	caller gateway.Caller
+	sql    string
+	params []*gestav1.Parameter
+	after  position.List
+	stale  bool
+	follow bool
+	isLong bool // the query has an element in the semaphore long
+}
+
+func (q *request) mayRead(topic string) bool {
+	return q.Gateway.Sees(q.caller, authz.Read, []byte(topic))
+}
+
+// Query implements gateway.QueryEngine.
+func (e *Engine) Query(ctx context.Context, caller gateway.Caller, in *gestav1.QueryRequest, send func(*gestav1.QueryResponse) error) (err error) {
+	q := &request{Engine: e, caller: caller, sql: in.GetSql(), params: in.GetParams(), stale: in.GetStale(), follow: in.GetFollow()}
+	switch {
+	case len(q.sql) > maxStatementBytes:
+		return errLimit("query_statement", "the statement has %d bytes, and the limit is %d; pass long values as parameters", len(q.sql), maxStatementBytes)
+	case in.GetAfter() == "":
+	case q.stale:
+		return errs.New(errs.Invalid, "after cannot be combined with stale").With("field", "after")
+	default:
+		if q.after, err = position.ParseList(in.GetAfter()); err != nil {
+			return errs.New(errs.Invalid, "after: %w", err).With("field", "after")
+		}
+	}
+	if q.follow {
+		return q.runLive(ctx, send)
+	}
+	_, err = q.run(ctx, send)
+	return err
+}
+
+// errRestart means that the schema changed before a query returned anything.
+var errRestart = errs.New(errs.Unavailable, "the views changed during the query; retry")
+
+// run runs the query once.
+func (q *request) run(ctx context.Context, send func(*gestav1.QueryResponse) error) (*execution, error) {
+	wait, cancel := q.waitContext(ctx)
+	defer cancel()
+	defer q.endLong()
+	for {
+		x := &execution{request: q, catalog: q.Views.Catalog(), send: send}
+		err := x.execute(ctx, wait)
+		if errors.Is(err, errQueue) {
+			if err = q.waitToBecomeLong(wait); err == nil {
+				continue
+			}
+		}
+		if errors.Is(err, sqlite.ErrCorrupt) || errors.Is(err, sqlite.ErrCannotOpen) {
+			q.Views.Corrupted(wait, x.catalog.Path, err)
+			err = errs.New(errs.Unavailable, "this node is rebuilding its views (%v); retry, or use another node", err)
+		}
+		if retry := errs.CodeOf(err) == errs.Unavailable && q.Views.Catalog() != x.catalog; !retry || x.sent || wait.Err() != nil {
+			return x, err
+		}
+	}
+}
+
+// waitContext limits the time that a query waits for views and for a connection. It ends shortly before the caller's
+// deadline, so that the caller learns the cause.
+func (q *request) waitContext(ctx context.Context) (context.Context, context.CancelFunc) {
+	limit := q.Limits.Time
+	if deadline, ok := ctx.Deadline(); ok {
+		left := time.Until(deadline)
+		limit = min(limit, left-min(left/5, 500*time.Millisecond))
+	}
+	return context.WithTimeout(ctx, limit)
+}
+
+// refreshTimeout limits how long a list of tables waits for resources that were applied through another node.
+const refreshTimeout = time.Second
+
+// Tables implements gateway.QueryEngine.
+func (e *Engine) Tables(ctx context.Context, caller gateway.Caller) ([]*gestav1.Table, error) {
+	q := &request{Engine: e, caller: caller}
+	ctx, cancel := context.WithTimeout(ctx, refreshTimeout)
+	defer cancel()
+	_ = e.Views.Resolve(ctx, eventsName, func(string) bool { return false }) // without a quorum, list what the node has
+	tables := map[string]*gestav1.Table{eventsName: {Name: eventsName}}
+	for _, c := range eventColumns {
+		tables[eventsName].Columns = append(tables[eventsName].Columns, &gestav1.Column{Name: c.Name, Type: c.Type})
+	}
+	for name, v := range e.Views.Catalog().Tables {
+		if !q.mayRead(v.Topic) {
+			continue
+		}
+		t := &gestav1.Table{Name: name, Topic: v.Topic, Search: v.Search}
+		for _, c := range v.Columns {
+			t.Columns = append(t.Columns, &gestav1.Column{Name: c.Name, Type: c.Type, KeyOf: keyOf(v, c.Name)})
+		}
+		for _, columns := range v.Indexes {
+			t.Indexes = append(t.Indexes, &gestav1.TableIndex{Columns: columns})
+		}
+		tables[name] = t
+	}
+	var list []*gestav1.Table
+	for _, name := range slices.Sorted(maps.Keys(tables)) {
+		list = append(list, tables[name])
+	}
+	return list, nil
+}
+
+// keyOf returns the topic whose keys a column holds, if it is the key of a view.
+func keyOf(t *view.Table, column string) string {
+	if t == nil || column != "key" {
+		return ""
+	}
+	return t.Topic
+}

@@ -1,0 +1,204 @@
+package query
+
+import (
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/gesta-db/gesta/internal/view/sqlite"
+)
+
+// SQLite gives the result of a function neither a type nor a collation. A sum of decimals would be plain text, which sorts
+// "9" after "10" and is greater than every number. This file adds both to the calls that return a decimal or a timestamp.
+// It runs after the statement has been authorized, and its output is authorized again.
+
+// typesName is a table with a column of each type. It is compiled into statements that never run.
+const typesName = "@types"
+
+var typeColumns = []sqlite.Column{{Name: "decimal", Type: "decimal"}, {Name: "timestamp", Type: "timestamp"}}
+
+// maxProbes limits the calls of min and max whose type is determined, because each compiles the statement once more.
+const maxProbes = 32
+
+// token is a word, a quoted string or name, or another character.
+type token struct {
+	text       string // in lower case
+	start, end int
+}
+
+var (
+	tokenPattern = regexp.MustCompile(`(?s)--[^\n]*|/\*.*?(?:\*/|$)|(?:'[^']*')+|(?:"[^"]*")+|(?:` + "`[^`]*`" + `)+|\[[^\]]*\]|[:@]?[\w$\x{80}-\x{10FFFF}]+|\S`)
+	typedCalls   = regexp.MustCompile(`(?i)decimal_sum|now|min|max`)
+)
+
+func tokenize(sql string) (tokens []token) {
+	for _, at := range tokenPattern.FindAllStringIndex(sql, -1) {
+		if text := sql[at[0]:at[1]]; !strings.HasPrefix(text, "--") && !strings.HasPrefix(text, "/*") {
+			tokens = append(tokens, token{strings.ToLower(text), at[0], at[1]})
+		}
+	}
+	return tokens
+}
+
+func (t token) name() string { return strings.Trim(t.text, "\"`[]") }
+
+// offsetOfName returns the offset of the first use of a name, or -1. SQLite reports no position for a missing table.
+func offsetOfName(sql, name string) int {
+	tokens := tokenize(sql)
+	first := -1
+	for i, t := range tokens {
+		switch {
+		case !strings.EqualFold(t.name(), name):
+		case i > 0 && (tokens[i-1].text == "from" || tokens[i-1].text == "join"):
+			return t.start
+		case first < 0:
+			first = t.start
+		}
+	}
+	return first
+}
+
+// call is the text of a function call, with its FILTER and OVER clauses.
+type call struct {
+	start, end int
+	columnType string
+}
+
+// rewrite replaces x.stmt with a statement whose calls have types, and adds them to the result's columns.
+func (x *execution) rewrite() {
+	if !typedCalls.MatchString(x.sql) {
+		return
+	}
+	calls := x.findCalls()
+	if len(calls) == 0 {
+		return
+	}
+	sql := replaceCalls(x.sql, calls, func(c call) string {
+		return "(cast(" + x.sql[c.start:c.end] + " as text) collate " + c.columnType + ")"
+	})
+	stmt, err := x.conn.Prepare(sql)
+	if err != nil {
+		return // for example, now(a) names a common table expression
+	}
+	x.stmt.Close()
+	x.stmt, x.statement.sql = stmt, sql
+	probe, err := x.conn.Prepare(replaceCalls(x.sql, calls, func(c call) string {
+		return "(select " + c.columnType + " from " + sqlite.Quote(typesName) + ")"
+	}))
+	if err != nil {
+		return
+	}
+	defer probe.Close()
+	for i, c := range probe.Columns() {
+		if c.Table == typesName && i < len(x.statement.columns) {
+			x.statement.columns[i].Type = c.Type
+		}
+	}
+}
+
+func replaceCalls(sql string, calls []call, replacement func(call) string) string {
+	var b strings.Builder
+	end := 0
+	for _, c := range calls {
+		b.WriteString(sql[end:c.start])
+		b.WriteString(replacement(c))
+		end = c.end
+	}
+	return b.String() + sql[end:]
+}
+
+// findCalls returns the outermost calls that return a decimal or a timestamp, in order.
+func (x *execution) findCalls() (calls []call) {
+	tokens := tokenize(x.sql)
+	is := func(i int, text string) bool { return i < len(tokens) && tokens[i].text == text }
+	var reads map[sqlite.Access]int
+	for i, probes := 0, 0; i < len(tokens); i++ {
+		if !is(i+1, "(") {
+			continue
+		}
+		var columnType string
+		switch name := tokens[i].name(); {
+		case name == "decimal_sum":
+			columnType = "decimal"
+		case name == "now":
+			columnType = "timestamp"
+		case (name == "min" || name == "max") && (is(i+3, ")") || is(i+3, ".") && is(i+5, ")")) && probes < maxProbes:
+			if probes++; reads == nil {
+				reads = x.typedReads(x.sql)
+			}
+			columnType = x.typeOfArgument(reads, tokens[i+2].start, tokens[closing(tokens, i+1)].start)
+		}
+		if columnType == "" {
+			continue
+		}
+		last := closing(tokens, i+1)
+		if is(last+1, "filter") && is(last+2, "(") {
+			last = closing(tokens, last+2)
+		}
+		if is(last+1, "over") && last+2 < len(tokens) {
+			last = closing(tokens, last+2)
+		}
+		calls, i = append(calls, call{tokens[i].start, tokens[last].end, columnType}), last
+	}
+	return calls
+}
+
+// closing returns the index of the parenthesis that closes the one at i, or i if that is another token.
+func closing(tokens []token, i int) int {
+	for depth := 0; i < len(tokens)-1; i++ {
+		switch tokens[i].text {
+		case "(":
+			depth++
+		case ")":
+			depth--
+		}
+		if depth == 0 {
+			break
+		}
+	}
+	return i
+}
+
+// typeOfArgument returns the type of the column that is named between start and end, if it is a decimal or a timestamp.
+// That column is the one that the statement reads less often without the name.
+func (x *execution) typeOfArgument(reads map[sqlite.Access]int, start, end int) string {
+	if len(reads) == 0 {
+		return ""
+	}
+	if without := x.typedReads(x.sql[:start] + "null" + x.sql[end:]); without != nil {
+		for a, n := range reads {
+			if without[a] < n {
+				return x.typeOf(a)
+			}
+		}
+	}
+	return ""
+}
+
+// typedReads counts the uses of decimal and timestamp columns in sql. It returns nil if sql is invalid.
+func (x *execution) typedReads(sql string) map[sqlite.Access]int {
+	reads := map[sqlite.Access]int{}
+	defer x.conn.Authorize(x.authorizeCompiled)
+	stmt, err := prepareQuery(x.conn, sql, func(a sqlite.Access) error {
+		if t := x.typeOf(a); t == "decimal" || t == "timestamp" {
+			reads[a]++
+		}
+		return x.authorizeCompiled(a)
+	})
+	if stmt.Close(); err != nil {
+		return nil
+	}
+	return reads
+}
+
+func (x *execution) typeOf(a sqlite.Access) string {
+	if t := x.catalog.Tables[a.Table]; t != nil {
+		if i := slices.Index(columnNames(t), a.Column); i >= 0 {
+			return t.Columns[i].Type
+		}
+	}
+	if i := eventColumn(a.Column); i >= 0 && a.Table == eventsName {
+		return eventColumns[i].Type
+	}
+	return ""
+}

@@ -1,0 +1,237 @@
+package query
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"time"
+
+	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
+	"github.com/gesta-db/gesta/api/position"
+	"github.com/gesta-db/gesta/internal/auth/authz"
+	"github.com/gesta-db/gesta/internal/base/errs"
+	"github.com/gesta-db/gesta/internal/view"
+	"github.com/gesta-db/gesta/internal/view/sqlite"
+)
+
+// execution is one attempt to run a query.
+type execution struct {
+	*request
+	catalog *view.Catalog
+	send    func(*gestav1.QueryResponse) error
+	sent    bool
+
+	// ctx is stored for SQLite's callbacks. Its cause is the reason why the query was stopped.
+	ctx    context.Context
+	cancel context.CancelCauseFunc
+
+	statement *statement
+	conn      *conn
+	stmt      *sqlite.Stmt
+	snapshot  *view.Snapshot // nil if the statement reads no view
+	events    eventSource
+
+	turnStart time.Time
+	busy      time.Duration
+	hasTurn   bool
+}
+
+// execute runs the query. The context wait limits the time until it starts to read.
+func (x *execution) execute(ctx, wait context.Context) (err error) {
+	x.ctx, x.cancel = context.WithCancelCause(ctx)
+	defer x.cancel(nil)
+	defer x.release()
+	if err := x.compile(wait); err != nil {
+		return err
+	}
+	args, err := arguments(x.statement.parameters, x.params)
+	if err != nil {
+		return err
+	}
+	if err := x.begin(wait); err != nil {
+		return err
+	}
+	defer x.limitTime().Stop()
+	last, err := x.readRows(args)
+	if err != nil {
+		return x.convertError(err)
+	}
+	x.release()
+	last.Complete, last.Position, last.Warnings = true, x.position().String(), x.warnings()
+	x.sent = true
+	return x.send(last)
+}
+
+// limitTime starts the clock for compiling or running the statement.
+func (x *execution) limitTime() *time.Timer {
+	x.turnStart = time.Now()
+	return time.AfterFunc(x.Limits.Time, func() {
+		x.cancel(errLimit("query_time", "the query did not finish within %s, which includes the time to receive its result; read fewer rows, or add an index", x.Limits.Time))
+	})
+}
+
+// release gives up everything that other queries, views or erasures may wait for. It is idempotent.
+func (x *execution) release() {
+	x.endTurn()
+	if x.stmt != nil {
+		x.stmt.Reset()
+		x.conn.keep(x.statement.sql, x.stmt)
+		x.stmt = nil
+	}
+	if x.conn != nil {
+		x.pool.put(x.conn)
+		x.conn = nil
+	}
+	if x.snapshot != nil {
+		x.snapshot.Release()
+	}
+}
+
+// begin waits for the statement's views, takes a connection and starts a read transaction.
+func (x *execution) begin(ctx context.Context) (err error) {
+	if len(x.statement.views) == 0 && !x.follow {
+		x.conn, err = x.pool.get(ctx, x.catalog)
+		return err
+	}
+	// A query that waits has no connection, so that a view that is building does not delay other queries.
+	r := view.Request{Views: x.statement.names, After: x.after, Stale: x.stale, Interrupt: x.cancel, Begin: func(c *view.Catalog) error {
+		if c != x.catalog {
+			return errRestart
+		}
+		if x.conn == nil {
+			if x.conn = x.pool.tryGet(c); x.conn == nil {
+				return nil
+			}
+		}
+		_, err := x.conn.begin.Step()
+		return err
+	}}
+	if x.snapshot, err = x.Views.Snapshot(ctx, r); err != nil || x.conn != nil {
+		return err
+	}
+	x.snapshot.Release()
+	if !r.Stale && len(x.snapshot.Position) > 0 {
+		r.After = x.snapshot.Position
+	}
+	if x.conn, err = x.pool.get(ctx, x.catalog); err == nil {
+		x.snapshot, err = x.Views.Snapshot(ctx, r)
+	}
+	return err
+}
+
+// readRows sends the result, except for its last part, which it returns.
+func (x *execution) readRows(args []any) (part *gestav1.QueryResponse, err error) {
+	x.conn.attach(x)
+	x.conn.Authorize(x.authorizeCompiled)
+	if x.stmt = x.conn.prepared[x.statement.sql]; x.stmt == nil {
+		if x.stmt, err = x.conn.Prepare(x.statement.sql); err != nil {
+			return nil, err
+		}
+	}
+	if err := x.stmt.Bind(args...); err != nil {
+		return nil, err
+	}
+	part = &gestav1.QueryResponse{Columns: x.statement.columns}
+	for size := 0; ; {
+		if more, err := x.stmt.Step(); !more {
+			return part, err
+		}
+		row, rowSize, err := readRow(x.stmt, x.statement.columns)
+		if err != nil {
+			return nil, err
+		}
+		part.Rows, size = append(part.Rows, row), size+rowSize
+		switch {
+		case x.follow && (len(part.Rows) > maxLiveRows || size > maxLiveBytes):
+			return nil, errLiveSize()
+		case !x.follow && size >= partBytes:
+			if err := x.sendPart(part); err != nil {
+				return nil, err
+			}
+			part, size = &gestav1.QueryResponse{}, 0
+		}
+	}
+}
+
+// sendPart sends rows while the statement is running. Sending blocks if the client stops reading, so the connection is
+// released from another goroutine if the query is stopped meanwhile.
+func (x *execution) sendPart(part *gestav1.QueryResponse) error {
+	if err := x.becomeLong(); err != nil {
+		return err
+	}
+	if err := x.checkAccess(); err != nil {
+		return err
+	}
+	x.endTurn()
+	released := make(chan struct{})
+	stop := context.AfterFunc(x.ctx, func() {
+		defer close(released)
+		x.release()
+	})
+	x.sent = true
+	err := x.send(part)
+	if !stop() {
+		<-released
+		return context.Cause(x.ctx)
+	}
+	x.turnStart = time.Now()
+	return err
+}
+
+// checkAccess fails if the caller has lost a permission since the query began.
+func (x *execution) checkAccess() error {
+	topics := x.events.topicsRead()
+	for _, v := range x.statement.views {
+		topics = append(topics, v.Topic)
+	}
+	for _, topic := range topics {
+		if err := x.Gateway.Allow(x.caller, authz.Read, []byte(topic)); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// convertError returns the error that the caller receives for a failure of SQLite or of a callback.
+func (x *execution) convertError(err error) error {
+	var e *sqlite.Error
+	switch {
+	case x.ctx.Err() != nil:
+		return context.Cause(x.ctx)
+	case errors.Is(err, sqlite.ErrNotQuery):
+		return errInvalid("a query must be a SELECT, WITH, VALUES or EXPLAIN statement that only reads; to change data, append events or send commands")
+	case errors.Is(err, sqlite.ErrStatement) && errors.As(err, &e):
+		return errInvalid("%.1000s", e.Message)
+	case errors.Is(err, sqlite.ErrBusy):
+		return errs.New(errs.Unavailable, "the views are locked (%v); retry", err)
+	}
+	return x.limitError(err)
+}
+
+func errInvalid(format string, args ...any) *errs.Error {
+	return errs.New(errs.Invalid, format, args...).With("field", "sql")
+}
+
+// position returns, for each shard that was read, the position that all tables have reached.
+func (x *execution) position() position.List {
+	var all position.List
+	if x.snapshot != nil {
+		all = x.snapshot.Position
+	}
+	if len(x.events.ends) == 0 {
+		return all
+	}
+	all = slices.Clone(all)
+	for _, end := range x.events.ends {
+		all = append(all, end.Position)
+	}
+	slices.SortFunc(all, comparePositions)
+	return slices.CompactFunc(all, func(a, b position.Position) bool { return a.Shard == b.Shard })
+}
+
+func (x *execution) warnings() (warnings []string) {
+	if x.snapshot != nil {
+		warnings = slices.Clip(x.snapshot.Warnings)
+	}
+	return append(warnings, x.events.warnings()...)
+}

@@ -1,0 +1,125 @@
+package query
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"strings"
+
+	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
+	"github.com/gesta-db/gesta/internal/base/limits"
+	"github.com/gesta-db/gesta/internal/view"
+	"github.com/gesta-db/gesta/internal/view/sqlite"
+)
+
+// The statement cache is emptied when it is full. Long statements are rarely repeated.
+const (
+	maxCachedStatements = 1024
+	maxCachedBytes      = 8 * limits.KiB
+)
+
+// statement is what is known about valid SQL before it runs. It is immutable, and shared by the callers who may read its
+// views.
+type statement struct {
+	catalog *view.Catalog
+	// sql is the text to run; see rewrite.go.
+	sql        string
+	columns    []*gestav1.Column
+	parameters []string
+	views      []*view.Table
+	names      []string // of views
+	events     bool
+}
+
+func (s *statement) addView(t *view.Table) {
+	if !slices.Contains(s.views, t) {
+		s.views, s.names = append(s.views, t), append(s.names, t.Name)
+	}
+}
+
+// compile sets x.statement. It returns errRestart if a missing table or column may exist now.
+func (x *execution) compile(wait context.Context) error {
+	x.mu.RLock()
+	s := x.statements[x.sql]
+	x.mu.RUnlock()
+	if s == nil || s.catalog != x.catalog || slices.ContainsFunc(s.views, func(t *view.Table) bool { return !x.mayRead(t.Topic) }) {
+		var err error
+		if s, err = x.analyze(wait); err != nil {
+			return x.resolve(wait, err)
+		}
+		x.remember(s)
+	}
+	if x.statement = s; x.follow && s.events {
+		return errLiveEvents()
+	}
+	return nil
+}
+
+func (x *execution) remember(s *statement) {
+	if len(x.sql) > maxCachedBytes || len(s.columns) > maxCachedBytes/64 || len(s.parameters) > maxCachedBytes/16 {
+		return
+	}
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	if len(x.statements) >= maxCachedStatements {
+		clear(x.statements)
+	}
+	x.statements[x.sql] = s
+}
+
+// resolve waits for a definition that provides the name that a statement misses. It returns err if there is none.
+func (x *execution) resolve(ctx context.Context, err error) error {
+	var missing *missingError
+	if !errors.As(err, &missing) {
+		return err
+	}
+	if x.stale {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(ctx, refreshTimeout)
+		defer cancel()
+	}
+	switch waitErr := x.Views.Resolve(ctx, missing.name, x.mayRead); {
+	case waitErr != nil && !x.stale:
+		return waitErr
+	case x.Views.Catalog() != x.catalog:
+		return errRestart
+	}
+	return missing.error
+}
+
+// analyze compiles the caller's SQL.
+func (x *execution) analyze(wait context.Context) (s *statement, err error) {
+	if x.conn, err = x.pool.get(wait, x.catalog); err != nil {
+		return nil, err
+	}
+	defer x.release()
+	defer x.limitTime().Stop()
+	x.conn.attach(x)
+	s = &statement{catalog: x.catalog, sql: x.sql}
+	stmt, err := x.prepareAuthorized(s)
+	if err != nil {
+		if x.Views.Catalog() != x.catalog {
+			return nil, errRestart
+		}
+		return nil, x.convertError(err)
+	}
+	x.statement, x.stmt, s.parameters = s, stmt, stmt.Parameters()
+	for _, c := range stmt.Columns() {
+		column := &gestav1.Column{Name: strings.ToValidUTF8(c.Name, "\uFFFD"), Type: c.Type, KeyOf: keyOf(x.catalog.Owner(c.Table), c.Origin)}
+		s.columns = append(s.columns, column)
+	}
+	x.conn.Authorize(x.authorizeCompiled)
+	x.rewrite()
+	return s, context.Cause(x.ctx)
+}
+
+// prepareQuery compiles a statement that returns rows and changes nothing.
+func prepareQuery(c *conn, sql string, authorize func(sqlite.Access) error) (*sqlite.Stmt, error) {
+	c.Authorize(authorize)
+	s, err := c.Prepare(sql)
+	if err == nil && (!s.ReadOnly() || len(s.Columns()) == 0) { // the authorizer is not asked about VACUUM, for example
+		s.Close()
+		return nil, sqlite.ErrNotQuery
+	}
+	return s, err
+}
