@@ -190,7 +190,8 @@ var plan = map[string]rule{
 	"internal/view/feed": {layer: layerServices, imports: []string{"internal/event"}},
 	"internal/view": {layer: layerServices, imports: []string{"internal/view/feed", "internal/view/sqlite", "internal/event", "internal/filter", "internal/resource",
 		"internal/retention", "internal/router"}},
-	"internal/view/viewnode": {layer: layerTop, imports: []string{"internal/node", "internal/view"}},
+	"internal/view/query":    {layer: layerServices, imports: []string{"internal/view", "internal/view/sqlite", "internal/auth/authz", "internal/event", "internal/gateway", "internal/router"}},
+	"internal/view/viewnode": {layer: layerTop, imports: []string{"internal/node", "internal/view", "internal/view/query"}},
 	"views":                  {layer: layerTop, imports: []string{".", "internal/view/viewnode"}}, // views for an embedded node
 
 	// retention deletes expired events. It operates on the segments of the leader's replica.

@@ -6,6 +6,7 @@ import (
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
 	"github.com/gesta-db/gesta/internal/node"
 	"github.com/gesta-db/gesta/internal/view"
+	"github.com/gesta-db/gesta/internal/view/query"
 )
 
 // Start starts to maintain a node's views, and registers their services. It is the argument of node.WithViews.
@@ -17,5 +18,19 @@ func Start(h *node.ViewHost) (node.ViewService, error) {
 	server := view.Server{Store: store}
 	gestav1.RegisterViewsServer(h.Gateway.Admin(), server)
 	server.ServePeers(h.Mux)
-	return store, nil
+	queries := query.New(query.Options{Views: store, Gateway: h.Gateway, Log: h.Router, Topic: h.Topic, Meta: h.Meta, TempDir: h.Dir})
+	h.Gateway.SetQueryEngine(queries)
+	return &Service{store, queries}, nil
+}
+
+// Service is the views of a node and the engine that queries them.
+type Service struct {
+	*view.Store
+	Queries *query.Engine
+}
+
+// Close implements node.ViewService.
+func (s *Service) Close() {
+	s.Queries.Close()
+	s.Store.Close()
 }
