@@ -300,7 +300,7 @@ test("a schema violation is a problem that leads to the invalid event", async (t
   await node.append("users", "u-2", { type: "UserJoined", data: { email: 7 } });
 
   const page = await openAsAdmin(t, "");
-  await page.getByRole("link", { name: /Schema user-joined.*written to users/ }).click();
+  await page.getByRole("link", { name: /Schema user-joined.*appended to users: 1 written/ }).click();
   await shows(details(page), /data\.email/);
   await button(page, "Check stored events").click();
   await shows(details(page), /Checked 2 events\. Some are invalid\..*first in u-2 #1/s);

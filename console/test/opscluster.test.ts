@@ -59,7 +59,7 @@ test("the console follows the death and the return of a shard's leader", async (
   await shows(tolerance, /No fault tolerance now/);
 
   await page.getByRole("link", { name: "Overview", exact: true }).click();
-  await page.getByRole("link", { name: new RegExp(`Error Node ${leader} The node has not responded`) }).click();
+  await page.getByRole("link", { name: new RegExp(`Error Node ${leader} Node ${leader} is not responding`) }).click();
   await shows(details(page), /Check that its process is running/);
   await checkScreen(page, "cluster-degraded");
 

@@ -9,7 +9,7 @@ import { sentence } from "../lib/text";
 import { Ago, Async, Badge, Button, Command, Empty, ErrorNotice, Facts, Icon, Notice, Page, Panel, SidePanel, Table, Time, toneIcons } from "../ui";
 import { groupName, needsAttention, nodeLink, type Backup, type ClusterNode, type ClusterStatus, type Group } from "./model";
 import { Confirm, Message, Requires, Section, Status } from "./parts";
-import { backupHealth } from "./problems";
+import { backupHealth } from "./diagnosis";
 import { live, useIfObserver } from "./queries";
 import { diskHealth, faultTolerance, groupHealth, isAvailable, nodeHealth } from "./tolerance";
 
@@ -381,7 +381,7 @@ function BackupPanel({ name, backups }: { name: string; backups: Loaded<{ backup
           ["Restorable to", <Time value={backup.recovery_point} style="seconds" />],
           backup.gaps > 0 && ["Gaps", formatNumber(backup.gaps)],
           ["Size", formatBytes(backup.stored_bytes)],
-          ["Not uploaded yet", formatBytes(backup.pending_bytes)],
+          ["Not uploaded yet", backup.pending_bytes > 0 || ["running", "uploading"].includes(backup.state) ? formatBytes(backup.pending_bytes) : "Unknown"],
           ["Last verified", backup.verified ? <Ago value={backup.verified} /> : "Never"],
           backup.damaged_objects > 0 && ["Missing or corrupt objects", formatNumber(backup.damaged_objects)],
           ["Timeline", <code>{backup.timeline || dash}</code>],

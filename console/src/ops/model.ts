@@ -98,7 +98,7 @@ export function summarizeSubscriptions(all: Lane[], definitions: Definition[], n
     const parked = held.filter((event) => event.parked).length;
     const lagSeconds = Math.max(0, ...lanes.map((lane) => age(lane.waiting_since, now)));
     // The server lists a lane that no node reports without a position.
-    const known = lanes.every((lane) => lane.position !== "" || lane.state === "running");
+    const known = lanes.every((lane) => !lane.lag_unknown && (lane.position !== "" || lane.state === "running"));
 
     let health = stateHealth(state);
     if (state === "retrying" && parked > 0) health = { ...health, label: `${formatNumber(parked)} parked` };
@@ -130,7 +130,7 @@ export function summarizeSubscriptions(all: Lane[], definitions: Definition[], n
 export function summarizeSources(all: SourceShard[], definitions: Definition[]): Source[] {
   return groupBy(all, (shard) => shard.source).map(([name, shards]) => {
     const { state, reason } = worst(shards);
-    const lagSeconds = state === "running" ? Math.max(...shards.map((shard) => shard.lag_seconds)) : undefined;
+    const lagSeconds = state === "running" && !shards.some((shard) => shard.lag_unknown) ? Math.max(...shards.map((shard) => shard.lag_seconds)) : undefined;
     const health: Health = (lagSeconds ?? 0) > maxLag.source ? { tone: "warning", label: "Behind" } : stateHealth(state);
     return { kind: "source", name, definition: definitions.find((definition) => definition.name === name), state, reason, health, shards, lagSeconds };
   });

@@ -1,16 +1,16 @@
-import { ChevronRight, CircleCheck } from "lucide";
 import type { ComponentChildren } from "preact";
 import { useMemo, useRef } from "preact/hooks";
 import { staleSince, type Result } from "../api/client";
-import { useGet, type Loaded } from "../api/hooks";
+import { useGet } from "../api/hooks";
 import { useSession, useGesta } from "../api/session";
 import { dash, formatAgo, formatDuration, formatNumber, formatRate, plural } from "../lib/format";
 import { href, topicLink } from "../lib/router";
 import { useStore } from "../lib/store";
-import { Async, Command, Empty, ErrorNotice, Icon, Loading, Notice, Page, Panel, Sparkline, Table, toneIcons } from "../ui";
+import { Async, Command, Empty, Notice, Page, Panel, Sparkline, Table } from "../ui";
+import { backupHealth } from "./diagnosis";
 import { flowLink, needsAttention, sum, typeName, type Backup, type ClusterStatus, type Subscription } from "./model";
-import { Message, Requires, Status } from "./parts";
-import { backupHealth, backupProblems, bySeverity, clusterProblems, schemaProblems, sourceProblems, subscriptionProblems, type Problem } from "./problems";
+import { Requires, Status } from "./parts";
+import { Problems } from "./problems";
 import { live, useActivity, useFlows, useIfObserver, type FlowList } from "./queries";
 import { faultTolerance } from "./tolerance";
 
@@ -25,23 +25,13 @@ export function Overview() {
   const connected = useStore(staleSince) === undefined;
   const cluster = useGet("/v1/cluster", observer, live);
   const backups = useGet("/v1/backups", observer, live);
-  const schemas = useGet("/v1/schemas", observer, live);
   const flows = useFlows();
   const topics = useActivity();
-
-  const now = Date.now();
-  const problems = bySeverity([
-    ...(cluster.data ? clusterProblems(cluster.data, now) : []),
-    ...(flows.data?.sources.flatMap(sourceProblems) ?? []),
-    ...(flows.data?.subscriptions.flatMap(subscriptionProblems) ?? []),
-    ...(backups.data?.backups.flatMap((backup) => backupProblems(backup, now)) ?? []),
-    ...(schemas.data?.schemas.flatMap((schema) => schemaProblems(schema, now)) ?? []),
-  ]);
   return (
     <Page title="Overview" meta={status && `${connected ? "Connected to" : "Disconnected from"} node ${status.node_id}`}>
       {observer ? (
         <>
-          <Problems problems={problems} checks={{ nodes: cluster, "sources and subscriptions": flows, backups, schemas }} />
+          <Problems />
           <div class="tiles">
             <Throughput topics={topics.data?.topics} />
             <Lag flows={flows.data} />
@@ -63,60 +53,6 @@ export function Overview() {
         </Requires>
       </div>
     </Page>
-  );
-}
-
-/** Identifies a problem by its link, so that a row never leads elsewhere after a new problem has been inserted above it. */
-const problemKey = ({ link }: Problem, index: number, problems: Problem[]): string => `${link} ${index - problems.findIndex((other) => other.link === link)}`;
-
-/** Lists the problems. It reports that there are none only if every check has succeeded. */
-function Problems({ problems, checks }: { problems: Problem[]; checks: Record<string, Loaded<unknown>> }) {
-  const queries = Object.entries(checks);
-  const failed = queries.filter(([, { error, data }]) => error && (error.code !== "unreachable" || !data));
-  const complete = queries.every(([, query]) => query.data && !query.error);
-  if (complete && problems.length === 0) {
-    return (
-      <section class="verdict tone-ok" aria-label="Problems">
-        <Icon icon={CircleCheck} />
-        <div>
-          <h2>No problems found</h2>
-          <p class="muted">Nodes, disks, sources, subscriptions, backups and schemas were checked.</p>
-        </div>
-      </section>
-    );
-  }
-  return (
-    <Panel title="Problems" meta={problems.length > 0 && `${formatNumber(problems.length)} ${problems.length === 1 ? "needs" : "need"} attention`} flush>
-      {failed.map(([name, { error, refresh }]) => (
-        <div key={name} class="failed-check">
-          <strong>Cannot check {name}</strong>
-          <ErrorNotice error={error} retry={refresh} />
-        </div>
-      ))}
-      {problems.length > 0 ? (
-        <ul class="problems">
-          {problems.map((problem, index) => (
-            <li key={problemKey(problem, index, problems)} class={`tone-${problem.tone}`}>
-              <a href={problem.link}>
-                <span class="problem-tone">
-                  <Icon icon={toneIcons[problem.tone]} />
-                  {problem.tone === "error" ? "Error" : "Warning"}
-                </span>
-                <span class="problem-subject truncate">
-                  <span class="muted">{problem.area}</span> <strong>{problem.name}</strong>
-                </span>
-                <span class="problem-text">
-                  <Message text={problem.text} />
-                </span>
-                <Icon icon={ChevronRight} class="problem-arrow" />
-              </a>
-            </li>
-          ))}
-        </ul>
-      ) : (
-        failed.length === 0 && <Loading rows={1} />
-      )}
-    </Panel>
   );
 }
 

@@ -4,7 +4,7 @@ import { Ago, Async, Empty, ErrorNotice, Facts, Notice, SidePanel, Table, TextVi
 import { DefinitionLink, PauseButton, topicLinks, usePause, type PanelProps } from "./flowparts";
 import { needsAttention, sum, typeName, type Source } from "./model";
 import { Message, Section, Status } from "./parts";
-import { diagnoseSource } from "./problems";
+import { diagnoseSource } from "./diagnosis";
 
 export function SourcePanel({ name, flows, onClose }: PanelProps) {
   const source = flows.data?.sources.find((one) => one.name === name);

@@ -12,7 +12,7 @@ import { FailingActions } from "./actions";
 import { DefinitionLink, PauseButton, topicLinks, usePause, type PanelProps } from "./flowparts";
 import { actionTarget, heldId, needsAttention, stateHealth, sum, summarizeSubscriptions, typeName, type Held, type Subscription } from "./model";
 import { Confirm, Message, Section, Status } from "./parts";
-import { diagnose } from "./problems";
+import { diagnose } from "./diagnosis";
 import { live } from "./queries";
 import { explainFailure } from "./reasons";
 

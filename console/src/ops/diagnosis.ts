@@ -1,0 +1,54 @@
+// Describes the state of one subscription, source or backup on its page. The server decides what is a problem.
+
+import { formatDuration, plural } from "../lib/format";
+import { sentence } from "../lib/text";
+import { actionTarget, age, maxLag, sum, type Backup, type Health, type Source, type Subscription } from "./model";
+import { explainFailure } from "./reasons";
+
+const are = (count: number, noun: string) => `${plural(count, noun)} ${count === 1 ? "is" : "are"}`;
+const join = (...sentences: (string | false)[]) => sentences.filter(Boolean).join(" ");
+
+/** Explains in a few sentences why a subscription is not delivering everything. It is empty if nothing is wrong. */
+export function diagnose({ name, definition, lanes, held, parked, state, reason, lag, lagSeconds }: Subscription): string {
+  const noun = actionTarget(name) ? "action" : "event";
+  const stalled = reason.startsWith("delivery is stalled: ");
+  const cause = stalled ? lanes.find((lane) => lane.reason === reason)?.last_error : (held.find((event) => event.parked) ?? held[0])?.reason;
+  const failing = held.length - parked;
+
+  let headline = sentence(reason);
+  if (stalled && cause) headline = "Delivery is stalled.";
+  else if (state === "retrying" && /^(revision \d+ of|stream) /.test(reason) && failing > 0) headline = "";
+  else if (state === "stopped") headline = `Delivery has stopped. ${headline}`;
+  else if (reason.startsWith("paused by an operator")) headline = "An operator paused delivery.";
+
+  const delayed = state !== "running" || reason !== "" || lagSeconds > maxLag.subscription;
+  return join(
+    headline,
+    parked > 0 && `${are(parked, noun)} parked.`,
+    failing > 0 && !stalled && `${are(failing, noun)} being retried.`,
+    !!cause && explainFailure(cause, definition?.type).summary,
+    !!lag && delayed && `${are(lag, noun)} waiting${lagSeconds >= 1 ? `, the oldest for ${formatDuration(Math.floor(lagSeconds))}` : ""}.`,
+  );
+}
+
+/** Explains why a source is not ingesting everything. It is empty if nothing is wrong. */
+export function diagnoseSource({ state, reason, shards, lagSeconds = 0 }: Source): string {
+  const refused = sum(shards, (shard) => shard.refused);
+  return join(
+    state === "stopped" && "Ingestion has stopped.",
+    sentence(reason),
+    lagSeconds > maxLag.source && `The source is ${formatDuration(lagSeconds)} behind.`,
+    refused > 0 && `${plural(refused, "change")} could not be stored; see the gesta.refused events.`,
+    ...new Set(shards.flatMap((shard) => shard.warnings.map(sentence))),
+  );
+}
+
+export function backupHealth(backup: Backup, now: number): Health {
+  if (backup.state === "diverged") return { tone: "error", label: "Diverged" };
+  if (backup.damaged_objects > 0) return { tone: "error", label: "Corrupt" };
+  if (backup.state === "retrying") return { tone: "warning", label: "Retrying" };
+  if (backup.state === "paused") return { tone: "warning", label: "Paused" };
+  if (age(backup.recovery_point, now) > maxLag.backup) return { tone: "warning", label: "Behind" };
+  if (backup.state === "running") return { tone: "ok", label: "Running" };
+  return { tone: "neutral", label: backup.state === "uploading" ? "Uploading" : "Starting" };
+}
