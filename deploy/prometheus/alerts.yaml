@@ -6,6 +6,280 @@
 groups:
   - name: gesta
     rules:
+      # Problems that the nodes report. gesta status shows their causes and remedies.
+      - alert: GestaLogFailed
+        expr: 'gesta_problems{code="replica_stopped"} > 0'
+        for: 0m
+        labels: {severity: page}
+        annotations:
+          summary: "Replica has stopped"
+          description: "Replica {{ $labels.subject }} (node/shard) has stopped, and its node must be restarted."
+          runbook_url: https://github.com/gesta-db/gesta/blob/main/docs/operations/runbook.md#replica_stopped
+      - alert: GestaNoLeader
+        expr: '2 * count by (job, shard) (label_replace(gesta_problems{code="no_leader"} > 0, "shard", "$1", "subject", "(.*)")) > on (job) group_left () count by (job) (gesta_ready)'
+        for: 0m
+        labels: {severity: page}
+        annotations:
+          summary: "Shard has no leader"
+          description: "Most nodes report that shard {{ $labels.shard }} (0 is the meta group) has no leader or no quorum."
+          runbook_url: https://github.com/gesta-db/gesta/blob/main/docs/operations/runbook.md#no_leader
+      - alert: GestaDiskFull
+        expr: 'gesta_problems{code="disk_full"} > 0'
+        for: 0m
+        labels: {severity: page}
+        annotations:
+          summary: "Free disk space is below the minimum"
+          description: "{{ $labels.instance }} has less free space than min_free_disk, or none."
+          runbook_url: https://github.com/gesta-db/gesta/blob/main/docs/operations/runbook.md#disk_full
+      - alert: GestaToleratesNothing
+        expr: 'max by (job, shard) (label_replace(gesta_problems{code="quorum_at_risk"} > 0, "shard", "$1", "subject", "(.*)"))'
+        for: 5m
+        labels: {severity: ticket}
+        annotations:
+          summary: "Shard cannot tolerate another failure"
+          description: "Shard {{ $labels.shard }} (0 is the meta group) will lose its quorum if another node fails."
+          runbook_url: https://github.com/gesta-db/gesta/blob/main/docs/operations/runbook.md#quorum_at_risk
+      - alert: GestaNodeGone
+        expr: 'count by (job) (max by (job, subject) (gesta_problems{code="node_down"} > 0))'
+        for: 2m
+        labels: {severity: ticket}
+        annotations:
+          summary: "Node is unreachable"
+          description: "{{ $value }} nodes are unreachable."
+          runbook_url: https://github.com/gesta-db/gesta/blob/main/docs/operations/runbook.md#node_down
+      - alert: GestaNodeRefused
+        expr: 'gesta_problems{code="peer_rejected"} > 0'
+        for: 5m
+        labels: {severity: ticket}
+        annotations:
+          summary: "Peer connections are being rejected"
+          description: "{{ $labels.instance }} repeatedly rejects a peer. Run gesta status for details."
+          runbook_url: https://github.com/gesta-db/gesta/blob/main/docs/operations/runbook.md#peer_rejected
+      - alert: GestaLag
+        expr: 'label_replace(label_replace(gesta_problems{code="replica_lagging"} > 0, "node", "$1", "subject", "(.*)/.*"), "shard", "$1", "subject", ".*/(.*)")'
+        for: 5m
+        labels: {severity: ticket}
+        annotations:
+          summary: "Replica is lagging"
+          description: "The replica of shard {{ $labels.shard }} on node {{ $labels.node }} is more than a minute behind."
+          runbook_url: https://github.com/gesta-db/gesta/blob/main/docs/operations/runbook.md#replica_lagging
+      - alert: GestaClockApart
+        expr: 'label_replace(gesta_problems{code="clock_skew"} > 0, "node", "$1", "subject", "(.*)")'
+        for: 5m
+        labels: {severity: ticket}
+        annotations:
+          summary: "Clock skew between nodes"
+          description: "The clock of node {{ $labels.node }} differs from the others by more than half a second."
+          runbook_url: https://github.com/gesta-db/gesta/blob/main/docs/operations/runbook.md#clock_skew
+      - alert: GestaDiskLow
+        expr: 'gesta_problems{code=~"disk_low|disk_full"} > 0'
+        for: 5m
+        labels: {severity: ticket}
+        annotations:
+          summary: "Free disk space is near the minimum"
+          description: "{{ $labels.instance }} has less free space than twice min_free_disk."
+          runbook_url: https://github.com/gesta-db/gesta/blob/main/docs/operations/runbook.md#disk_low
+      - alert: GestaUnrepaired
+        expr: 'gesta_problems{code="replica_corrupt"} > 0'
+        for: 5m
+        labels: {severity: page}
+        annotations:
+          summary: "Corruption could not be repaired"
+          description: "Replica {{ $labels.subject }} (node/shard) is corrupt and has not been repaired."
+          runbook_url: https://github.com/gesta-db/gesta/blob/main/docs/operations/runbook.md#replica_corrupt
+      - alert: GestaHandlerFails
+        expr: 'max by (instance, kind) (label_replace(gesta_problems{code="handler_failing"} > 0, "kind", "$1", "subject", "(.*)"))'
+        for: 2m
+        labels: {severity: page}
+        annotations:
+          summary: "Handler circuit breaker is open"
+          description: "Commands for {{ $labels.kind }} are rejected on {{ $labels.instance }} because a handler's recent tasks all failed."
+          runbook_url: https://github.com/gesta-db/gesta/blob/main/docs/operations/runbook.md#handler_failing
+      - alert: GestaSubscriptionStopped
+        expr: 'max by (subscription) (label_replace(gesta_problems{code="subscription_stopped"} > 0, "subscription", "$1", "subject", "(.*)"))'
+        for: 1m
+        labels: {severity: page}
+        annotations:
+          summary: "Subscription has stopped"
+          description: "{{ $labels.subscription }} will not deliver events until it is resumed."
+          runbook_url: https://github.com/gesta-db/gesta/blob/main/docs/operations/runbook.md#subscription_stopped
+      - alert: GestaSubscriptionRetrying
+        expr: 'max by (subscription) (label_replace(gesta_problems{code="subscription_stalled"} > 0, "subscription", "$1", "subject", "(.*)"))'
+        for: 10m
+        labels: {severity: page}
+        annotations:
+          summary: "Subscription is failing to deliver"
+          description: "{{ $labels.subscription }} has undelivered events and makes no progress."
+          runbook_url: https://github.com/gesta-db/gesta/blob/main/docs/operations/runbook.md#subscription_stalled
+      - alert: GestaSubscriptionBehind
+        expr: 'max by (subscription) (label_replace(gesta_problems{code="subscription_behind"} > 0, "subscription", "$1", "subject", "(.*)"))'
+        for: 5m
+        labels: {severity: ticket}
+        annotations:
+          summary: "Subscription is lagging"
+          description: "The oldest undelivered event of {{ $labels.subscription }} is more than 15 minutes old."
+          runbook_url: https://github.com/gesta-db/gesta/blob/main/docs/operations/runbook.md#subscription_behind
+      - alert: GestaSubscriptionParked
+        expr: 'max by (subscription) (label_replace(gesta_problems{code="subscription_parked"} > 0, "subscription", "$1", "subject", "(.*)"))'
+        for: 0m
+        labels: {severity: ticket}
+        annotations:
+          summary: "Subscription has parked events"
+          description: "Streams or events of {{ $labels.subscription }} are parked until they are replayed or skipped."
+          runbook_url: https://github.com/gesta-db/gesta/blob/main/docs/operations/runbook.md#subscription_parked
+      - alert: GestaSubscriptionUnanswered
+        expr: 'max by (subscription) (label_replace(gesta_problems{code="subscription_filter_failed"} > 0, "subscription", "$1", "subject", "(.*)"))'
+        for: 0m
+        labels: {severity: ticket}
+        annotations:
+          summary: "Subscription filter is failing"
+          description: "The filter of {{ $labels.subscription }} failed on events in the last hour. They were not delivered."
+          runbook_url: https://github.com/gesta-db/gesta/blob/main/docs/operations/runbook.md#subscription_filter_failed
+      - alert: GestaActionsParked
+        expr: 'max by (subscription) (label_replace(gesta_problems{code="actions_parked"} > 0, "subscription", "@actions.$1", "subject", "(.*)"))'
+        for: 0m
+        labels: {severity: page}
+        annotations:
+          summary: "Commands between entities are parked"
+          description: "Actions wait in {{ $labels.subscription }} until they are replayed or abandoned."
+          runbook_url: https://github.com/gesta-db/gesta/blob/main/docs/operations/runbook.md#actions_parked
+      - alert: GestaActionsDelayed
+        expr: 'max by (subscription) (label_replace(gesta_problems{code=~"actions_stalled|actions_paused"} > 0, "subscription", "@actions.$1", "subject", "(.*)"))'
+        for: 5m
+        labels: {severity: page}
+        annotations:
+          summary: "Commands between entities are delayed"
+          description: "The delivery of {{ $labels.subscription }} is stalled, behind or paused."
+          runbook_url: https://github.com/gesta-db/gesta/blob/main/docs/operations/runbook.md#actions_stalled
+      - alert: GestaTimersLate
+        expr: 'gesta_problems{code="timers_stalled"} > 0'
+        for: 5m
+        labels: {severity: page}
+        annotations:
+          summary: "Timers are late"
+          description: "Timers of shard {{ $labels.subject }} on {{ $labels.instance }} are due and have not fired."
+          runbook_url: https://github.com/gesta-db/gesta/blob/main/docs/operations/runbook.md#timers_stalled
+      - alert: GestaTimersPaused
+        expr: 'max(gesta_problems{code="timers_paused"}) > 0'
+        for: 15m
+        labels: {severity: page}
+        annotations:
+          summary: "Timers are paused"
+          description: "No timer fires until an operator resumes them."
+          runbook_url: https://github.com/gesta-db/gesta/blob/main/docs/operations/runbook.md#timers_paused
+      - alert: GestaSourceStopped
+        expr: 'max by (source) (label_replace(gesta_problems{code="source_stopped"} > 0, "source", "$1", "subject", "(.*)"))'
+        for: 1m
+        labels: {severity: page}
+        annotations:
+          summary: "Source has stopped"
+          description: "{{ $labels.source }} needs operator action. Its database may be retaining log files in the meantime."
+          runbook_url: https://github.com/gesta-db/gesta/blob/main/docs/operations/runbook.md#source_stopped
+      - alert: GestaSourceRetrying
+        expr: 'max by (source) (label_replace(gesta_problems{code="source_stalled"} > 0, "source", "$1", "subject", "(.*)"))'
+        for: 10m
+        labels: {severity: page}
+        annotations:
+          summary: "Source is failing to ingest"
+          description: "{{ $labels.source }} makes no progress, because its upstream is unavailable or the shard is not accepting appends."
+          runbook_url: https://github.com/gesta-db/gesta/blob/main/docs/operations/runbook.md#source_stalled
+      - alert: GestaSourceBehind
+        expr: 'max by (source) (label_replace(gesta_problems{code="source_behind"} > 0, "source", "$1", "subject", "(.*)"))'
+        for: 5m
+        labels: {severity: ticket}
+        annotations:
+          summary: "Source is lagging"
+          description: "{{ $labels.source }} is more than five minutes behind its upstream."
+          runbook_url: https://github.com/gesta-db/gesta/blob/main/docs/operations/runbook.md#source_behind
+      - alert: GestaSourceRefused
+        expr: 'max by (source) (label_replace(gesta_problems{code="source_refused"} > 0, "source", "$1", "subject", "(.*)"))'
+        for: 0m
+        labels: {severity: ticket}
+        annotations:
+          summary: "Source could not convert changes to events"
+          description: "Changes from {{ $labels.source }} were recorded as gesta.refused events in the last hour."
+          runbook_url: https://github.com/gesta-db/gesta/blob/main/docs/operations/runbook.md#source_refused
+      - alert: GestaCertificateEnds
+        expr: 'max by (instance, use) (label_replace(gesta_problems{code="certificate_expiring"} > 0, "use", "$1", "subject", ".*/(.*)"))'
+        for: 1h
+        labels: {severity: ticket}
+        annotations:
+          summary: "Certificate expires soon"
+          description: "The {{ $labels.use }} certificate of {{ $labels.instance }} expires soon or has expired."
+          runbook_url: https://github.com/gesta-db/gesta/blob/main/docs/operations/runbook.md#certificate_expiring
+      - alert: GestaRemovalLate
+        expr: 'max by (job, instance, shard) (label_replace(gesta_problems{code=~"erasure_stalled|retention_stalled"} > 0, "shard", "$1", "subject", "(.*)"))'
+        for: 1h
+        labels: {severity: ticket}
+        annotations:
+          summary: "Deleted events are still on disk"
+          description: "Shard {{ $labels.shard }} on {{ $labels.instance }} fails to remove expired or erased events."
+          runbook_url: https://github.com/gesta-db/gesta/blob/main/docs/operations/runbook.md#retention_stalled
+      - alert: GestaEventsWait
+        expr: 'gesta_problems{code="retention_hold_expiring"} > 0'
+        for: 1h
+        labels: {severity: ticket}
+        annotations:
+          summary: "Retention hold is more than half used"
+          description: "A lagging reader on {{ $labels.instance }} has used more than half of its retention hold."
+          runbook_url: https://github.com/gesta-db/gesta/blob/main/docs/operations/runbook.md#retention_hold_expiring
+      - alert: GestaBackupBehind
+        expr: 'max by (backup) (label_replace(gesta_problems{code=~"backup_stalled|backup_stopped|backup_paused"} > 0, "backup", "$1", "subject", "(.*)")) or min by (backup) (gesta_backup_recovery_point_age_seconds) > 900'
+        for: 10m
+        labels: {severity: page}
+        annotations:
+          summary: "Backup is not advancing"
+          description: "Backup {{ $labels.backup }} is stalled, stopped or paused, or its newest restorable time is more than 15 minutes old."
+          runbook_url: https://github.com/gesta-db/gesta/blob/main/docs/operations/runbook.md#backup_stalled
+      - alert: GestaBackupUnverified
+        expr: 'max by (backup) (label_replace(gesta_problems{code="backup_unverified"} > 0, "backup", "$1", "subject", "(.*)"))'
+        for: 1h
+        labels: {severity: ticket}
+        annotations:
+          summary: "Backup has not been verified for two days"
+          description: "No verification of backup {{ $labels.backup }} has finished for two days."
+          runbook_url: https://github.com/gesta-db/gesta/blob/main/docs/operations/runbook.md#backup_unverified
+      - alert: GestaBackupDamaged
+        expr: 'max by (backup) (label_replace(gesta_problems{code="backup_corrupt"} > 0, "backup", "$1", "subject", "(.*)"))'
+        for: 1h
+        labels: {severity: ticket}
+        annotations:
+          summary: "Backup has missing or corrupt objects"
+          description: "Objects of backup {{ $labels.backup }} are missing or corrupt."
+          runbook_url: https://github.com/gesta-db/gesta/blob/main/docs/operations/runbook.md#backup_corrupt
+      - alert: GestaBackupGap
+        expr: 'max by (backup) (label_replace(gesta_problems{code="backup_gap"} > 0, "backup", "$1", "subject", "(.*)"))'
+        for: 1h
+        labels: {severity: ticket}
+        annotations:
+          summary: "Some times cannot be restored"
+          description: "Backup {{ $labels.backup }} has gaps in its restorable times."
+          runbook_url: https://github.com/gesta-db/gesta/blob/main/docs/operations/runbook.md#backup_gap
+      - alert: GestaBackupExpiryFailing
+        expr: 'max by (backup) (label_replace(gesta_problems{code="backup_expiry_failing"} > 0, "backup", "$1", "subject", "(.*)"))'
+        for: 3h
+        labels: {severity: ticket}
+        annotations:
+          summary: "Expired backup objects cannot be deleted"
+          description: "Backup {{ $labels.backup }} fails to delete expired objects."
+          runbook_url: https://github.com/gesta-db/gesta/blob/main/docs/operations/runbook.md#backup_expiry_failing
+      - alert: GestaError
+        expr: 'max by (job, code, subject) (gesta_problems{code=~"replica_stalled|view_stalled|view_stopped"} > 0)'
+        for: 5m
+        labels: {severity: page}
+        annotations:
+          summary: "Work has stopped"
+          description: "{{ $labels.code }} {{ $labels.subject }}. Run gesta status for the cause and the remedy."
+          runbook_url: "https://github.com/gesta-db/gesta/blob/main/docs/operations/runbook.md#{{ $labels.code }}"
+      - alert: GestaWarning
+        expr: 'max by (job, code, subject) (gesta_problems{code=~"node_unchecked|retention_paused|schema_violated|source_paused|source_warning|subscription_paused|token_expiring|under_replicated|view_warning"} > 0)'
+        for: 15m
+        labels: {severity: ticket}
+        annotations:
+          summary: "A problem needs attention"
+          description: "{{ $labels.code }} {{ $labels.subject }}. Run gesta status for the cause and the remedy."
+          runbook_url: "https://github.com/gesta-db/gesta/blob/main/docs/operations/runbook.md#{{ $labels.code }}"
+      # Conditions that only Prometheus can see: nodes that do not answer, rates and trends.
       - alert: GestaDown
         expr: 'up{job="gesta"} == 0'
         for: 1m
@@ -22,30 +296,6 @@ groups:
           summary: "Node is not ready"
           description: "{{ $labels.instance }} has not been ready for two minutes. See /ready for the failing check."
           runbook_url: https://github.com/gesta-db/gesta/blob/main/docs/operations/runbook.md#gestanotready
-      - alert: GestaLogFailed
-        expr: 'gesta_log_failed == 1'
-        for: 0m
-        labels: {severity: page}
-        annotations:
-          summary: "Log write or sync failed"
-          description: "{{ $labels.instance }} has stopped writing to the affected log and must be restarted."
-          runbook_url: https://github.com/gesta-db/gesta/blob/main/docs/operations/runbook.md#gestalogfailed
-      - alert: GestaNoLeader
-        expr: 'max by (job, shard) (gesta_shard_leader) == 0'
-        for: 1m
-        labels: {severity: page}
-        annotations:
-          summary: "Shard has no leader"
-          description: "Shard {{ $labels.shard }} has no leader and cannot accept appends."
-          runbook_url: https://github.com/gesta-db/gesta/blob/main/docs/operations/runbook.md#gestanoleader
-      - alert: GestaDiskFull
-        expr: 'gesta_disk_free_bytes < gesta_disk_floor_bytes'
-        for: 0m
-        labels: {severity: page}
-        annotations:
-          summary: "Free disk space is below the minimum"
-          description: "{{ $labels.instance }} has {{ $value | humanize1024 }}B free."
-          runbook_url: https://github.com/gesta-db/gesta/blob/main/docs/operations/runbook.md#gestadiskfull
       - alert: GestaDiskFilling
         expr: 'predict_linear(gesta_disk_free_bytes[6h], 3 * 86400) < gesta_disk_floor_bytes'
         for: 1h
@@ -142,54 +392,6 @@ groups:
           summary: "Node is restarting repeatedly"
           description: "{{ $labels.instance }} started {{ $value }} times in the last hour."
           runbook_url: https://github.com/gesta-db/gesta/blob/main/docs/operations/runbook.md#gestarestarting
-      - alert: GestaToleratesNothing
-        expr: 'max by (job, shard) (gesta_shard_tolerates) < 1 and max by (job, shard) (gesta_shard_voters) > 1'
-        for: 5m
-        labels: {severity: ticket}
-        annotations:
-          summary: "Shard cannot tolerate another failure"
-          description: "Shard {{ $labels.shard }} (0 is the meta group) will lose its quorum if another node fails."
-          runbook_url: https://github.com/gesta-db/gesta/blob/main/docs/operations/runbook.md#gestatoleratesnothing
-      - alert: GestaNodeGone
-        expr: 'max by (job) (gesta_cluster_nodes{state="silent"}) > 0'
-        for: 2m
-        labels: {severity: ticket}
-        annotations:
-          summary: "Node is unreachable"
-          description: "{{ $value }} nodes are unreachable."
-          runbook_url: https://github.com/gesta-db/gesta/blob/main/docs/operations/runbook.md#gestanodegone
-      - alert: GestaNodeRefused
-        expr: 'sum by (instance, reason) (rate(gesta_peer_refused_total{reason!="forming"}[5m])) > 0'
-        for: 5m
-        labels: {severity: ticket}
-        annotations:
-          summary: "Peer connections are being rejected"
-          description: "{{ $labels.instance }} repeatedly rejects a peer ({{ $labels.reason }}). Run gesta cluster status for details."
-          runbook_url: https://github.com/gesta-db/gesta/blob/main/docs/operations/runbook.md#gestanoderefused
-      - alert: GestaLag
-        expr: 'gesta_replica_lag_seconds > 60'
-        for: 5m
-        labels: {severity: ticket}
-        annotations:
-          summary: "Replica is lagging"
-          description: "The replica of shard {{ $labels.shard }} on node {{ $labels.node }} is {{ $value | humanizeDuration }} behind."
-          runbook_url: https://github.com/gesta-db/gesta/blob/main/docs/operations/runbook.md#gestalag
-      - alert: GestaClockApart
-        expr: 'abs(gesta_peer_clock_offset_seconds) > 0.5'
-        for: 5m
-        labels: {severity: ticket}
-        annotations:
-          summary: "Clock skew between nodes"
-          description: "The clock of node {{ $labels.node }} is {{ $value | humanizeDuration }} ahead of {{ $labels.instance }}."
-          runbook_url: https://github.com/gesta-db/gesta/blob/main/docs/operations/runbook.md#gestaclockapart
-      - alert: GestaDiskLow
-        expr: 'gesta_disk_free_bytes < 2 * gesta_disk_floor_bytes'
-        for: 5m
-        labels: {severity: ticket}
-        annotations:
-          summary: "Free disk space is near the minimum"
-          description: "{{ $labels.instance }} has {{ $value | humanize1024 }}B free."
-          runbook_url: https://github.com/gesta-db/gesta/blob/main/docs/operations/runbook.md#gestadisklow
       - alert: GestaElections
         expr: 'sum by (instance, shard) (increase(gesta_elections_total[15m])) > 3'
         for: 0m
@@ -198,118 +400,6 @@ groups:
           summary: "Leader elections are frequent"
           description: "{{ $labels.instance }} observed {{ $value | humanize }} elections for shard {{ $labels.shard }} (0 is the meta group) in 15 minutes."
           runbook_url: https://github.com/gesta-db/gesta/blob/main/docs/operations/runbook.md#gestaelections
-      - alert: GestaUnrepaired
-        expr: 'increase(gesta_scrub_damaged_total[1d]) > 0'
-        for: 0m
-        labels: {severity: page}
-        annotations:
-          summary: "Corruption could not be repaired"
-          description: "The scrubber on {{ $labels.instance }} found corruption, and no intact copy is available."
-          runbook_url: https://github.com/gesta-db/gesta/blob/main/docs/operations/runbook.md#gestaunrepaired
-      - alert: GestaHandlerFails
-        expr: 'sum by (instance, kind) (gesta_handler_breakers_open) > 0'
-        for: 2m
-        labels: {severity: page}
-        annotations:
-          summary: "Handler circuit breaker is open"
-          description: "Commands for {{ $labels.kind }} are rejected on {{ $labels.instance }} because a handler's recent tasks all failed."
-          runbook_url: https://github.com/gesta-db/gesta/blob/main/docs/operations/runbook.md#gestahandlerfails
-      - alert: GestaSubscriptionStopped
-        expr: 'sum by (subscription) (gesta_subscription_state{state=~"stopped|ahead"}) > 0'
-        for: 1m
-        labels: {severity: page}
-        annotations:
-          summary: "Subscription has stopped"
-          description: "{{ $labels.subscription }} will not deliver events until it is resumed."
-          runbook_url: https://github.com/gesta-db/gesta/blob/main/docs/operations/runbook.md#gestasubscriptionstopped
-      - alert: GestaSubscriptionRetrying
-        expr: 'sum by (subscription) (gesta_subscription_state{state="retrying"}) > 0'
-        for: 10m
-        labels: {severity: page}
-        annotations:
-          summary: "Subscription is failing to deliver"
-          description: "{{ $labels.subscription }} is retrying because its sink is unavailable or rejects all events."
-          runbook_url: https://github.com/gesta-db/gesta/blob/main/docs/operations/runbook.md#gestasubscriptionretrying
-      - alert: GestaSubscriptionBehind
-        expr: 'max by (subscription) (gesta_subscription_lag_seconds{subscription!~"@actions.+"}) > 900'
-        for: 5m
-        labels: {severity: ticket}
-        annotations:
-          summary: "Subscription is lagging"
-          description: "The oldest undelivered event of {{ $labels.subscription }} is {{ $value | humanizeDuration }} old."
-          runbook_url: https://github.com/gesta-db/gesta/blob/main/docs/operations/runbook.md#gestasubscriptionbehind
-      - alert: GestaSubscriptionParked
-        expr: 'sum by (subscription) (gesta_subscription_parked{subscription!~"@actions.+"}) > 0'
-        for: 0m
-        labels: {severity: ticket}
-        annotations:
-          summary: "Subscription has parked events"
-          description: "{{ $value }} streams or events of {{ $labels.subscription }} are parked until they are replayed or skipped."
-          runbook_url: https://github.com/gesta-db/gesta/blob/main/docs/operations/runbook.md#gestasubscriptionparked
-      - alert: GestaSubscriptionUnanswered
-        expr: 'sum by (subscription) (increase(gesta_subscription_unanswered_total[1h])) > 0'
-        for: 0m
-        labels: {severity: ticket}
-        annotations:
-          summary: "Subscription filter is failing"
-          description: "The filter of {{ $labels.subscription }} failed on {{ $value | humanize }} events in the last hour. They were not delivered."
-          runbook_url: https://github.com/gesta-db/gesta/blob/main/docs/operations/runbook.md#gestasubscriptionunanswered
-      - alert: GestaActionsParked
-        expr: 'sum by (subscription) (gesta_subscription_parked{subscription=~"@actions.+"}) > 0'
-        for: 0m
-        labels: {severity: page}
-        annotations:
-          summary: "Commands between entities are parked"
-          description: "{{ $value }} pairs of entities wait in {{ $labels.subscription }} until their actions are replayed or abandoned."
-          runbook_url: https://github.com/gesta-db/gesta/blob/main/docs/operations/runbook.md#gestaactionsparked
-      - alert: GestaActionsDelayed
-        expr: 'max by (subscription) (gesta_subscription_lag_seconds{subscription=~"@actions.+"}) > 60'
-        for: 5m
-        labels: {severity: page}
-        annotations:
-          summary: "Commands between entities are delayed"
-          description: "The oldest undelivered action of {{ $labels.subscription }} is {{ $value | humanizeDuration }} old."
-          runbook_url: https://github.com/gesta-db/gesta/blob/main/docs/operations/runbook.md#gestaactionsdelayed
-      - alert: GestaTimersLate
-        expr: 'gesta_timers_overdue_seconds > 60 and gesta_timers_paused == 0'
-        for: 5m
-        labels: {severity: page}
-        annotations:
-          summary: "Timers are late"
-          description: "A timer on {{ $labels.instance }} has been due for {{ $value | humanizeDuration }} and has not fired."
-          runbook_url: https://github.com/gesta-db/gesta/blob/main/docs/operations/runbook.md#gestatimerslate
-      - alert: GestaTimersPaused
-        expr: 'max(gesta_timers_paused) > 0'
-        for: 15m
-        labels: {severity: page}
-        annotations:
-          summary: "Timers are paused"
-          description: "No timer fires until an operator resumes them."
-          runbook_url: https://github.com/gesta-db/gesta/blob/main/docs/operations/runbook.md#gestatimerspaused
-      - alert: GestaSourceStopped
-        expr: 'sum by (source) (gesta_source_state{state="stopped"}) > 0'
-        for: 1m
-        labels: {severity: page}
-        annotations:
-          summary: "Source has stopped"
-          description: "{{ $labels.source }} needs operator action. Its database may be retaining log files in the meantime."
-          runbook_url: https://github.com/gesta-db/gesta/blob/main/docs/operations/runbook.md#gestasourcestopped
-      - alert: GestaSourceRetrying
-        expr: 'sum by (source) (gesta_source_state{state="retrying"}) > 0'
-        for: 10m
-        labels: {severity: page}
-        annotations:
-          summary: "Source is failing to ingest"
-          description: "{{ $labels.source }} is retrying because its upstream is unavailable or the shard is not accepting appends."
-          runbook_url: https://github.com/gesta-db/gesta/blob/main/docs/operations/runbook.md#gestasourceretrying
-      - alert: GestaSourceBehind
-        expr: 'max by (source) (gesta_source_lag_seconds) > 300'
-        for: 5m
-        labels: {severity: ticket}
-        annotations:
-          summary: "Source is lagging"
-          description: "{{ $labels.source }} is {{ $value | humanizeDuration }} behind its upstream."
-          runbook_url: https://github.com/gesta-db/gesta/blob/main/docs/operations/runbook.md#gestasourcebehind
       - alert: GestaSourceHolds
         expr: 'max by (source) (gesta_source_held_bytes) > 10e9'
         for: 5m
@@ -318,14 +408,6 @@ groups:
           summary: "Upstream database is retaining a large log"
           description: "The database of {{ $labels.source }} is retaining {{ $value | humanize1024 }}B of log for it."
           runbook_url: https://github.com/gesta-db/gesta/blob/main/docs/operations/runbook.md#gestasourceholds
-      - alert: GestaSourceRefused
-        expr: 'sum by (source) (increase(gesta_source_refused_total[1h])) > 0'
-        for: 0m
-        labels: {severity: ticket}
-        annotations:
-          summary: "Source could not convert changes to events"
-          description: "{{ $value | humanize }} changes from {{ $labels.source }} were recorded as gesta.refused events in the last hour."
-          runbook_url: https://github.com/gesta-db/gesta/blob/main/docs/operations/runbook.md#gestasourcerefused
       - alert: GestaCallersRefused
         expr: 'sum by (job) (increase(gesta_access_refused_total[10m])) > 100'
         for: 10m
@@ -334,62 +416,6 @@ groups:
           summary: "Requests are repeatedly denied"
           description: "{{ $value | humanize }} requests were denied in ten minutes. Run gesta access status to identify the callers."
           runbook_url: https://github.com/gesta-db/gesta/blob/main/docs/operations/runbook.md#gestacallersrefused
-      - alert: GestaCertificateEnds
-        expr: 'min by (instance, use) (gesta_certificate_expiry_seconds > 0) - time() < 14 * 86400'
-        for: 1h
-        labels: {severity: ticket}
-        annotations:
-          summary: "Certificate expires within two weeks"
-          description: "The {{ $labels.use }} certificate of {{ $labels.instance }} expires in {{ $value | humanizeDuration }}."
-          runbook_url: https://github.com/gesta-db/gesta/blob/main/docs/operations/runbook.md#gestacertificateends
-      - alert: GestaRemovalLate
-        expr: 'gesta_shard_removal_age_seconds > 86400'
-        for: 1h
-        labels: {severity: ticket}
-        annotations:
-          summary: "Deleted events are still on disk after a day"
-          description: "Shard {{ $labels.shard }} on {{ $labels.instance }} still stores events that were deleted {{ $value | humanizeDuration }} ago."
-          runbook_url: https://github.com/gesta-db/gesta/blob/main/docs/operations/runbook.md#gestaremovallate
-      - alert: GestaEventsWait
-        expr: 'gesta_keep_hold_used_ratio > 0.5'
-        for: 1h
-        labels: {severity: ticket}
-        annotations:
-          summary: "Retention hold is more than half used"
-          description: "A lagging reader on {{ $labels.instance }} has used {{ $value | humanizePercentage }} of its retention hold."
-          runbook_url: https://github.com/gesta-db/gesta/blob/main/docs/operations/runbook.md#gestaeventswait
-      - alert: GestaBackupBehind
-        expr: 'min by (backup) (gesta_backup_recovery_point_age_seconds) > 900'
-        for: 5m
-        labels: {severity: page}
-        annotations:
-          summary: "Backup is not advancing"
-          description: "The newest restorable time of backup {{ $labels.backup }} is {{ $value | humanizeDuration }} old."
-          runbook_url: https://github.com/gesta-db/gesta/blob/main/docs/operations/runbook.md#gestabackupbehind
-      - alert: GestaBackupUnverified
-        expr: 'min by (backup) (gesta_backup_verification_age_seconds) > 2 * 86400'
-        for: 1h
-        labels: {severity: ticket}
-        annotations:
-          summary: "Backup has not been verified for two days"
-          description: "Backup {{ $labels.backup }} was last verified {{ $value | humanizeDuration }} ago."
-          runbook_url: https://github.com/gesta-db/gesta/blob/main/docs/operations/runbook.md#gestabackupunverified
-      - alert: GestaBackupDamaged
-        expr: 'max by (backup) (gesta_backup_damaged_objects) > 0'
-        for: 1h
-        labels: {severity: ticket}
-        annotations:
-          summary: "Backup has missing or corrupt objects"
-          description: "{{ $value }} objects of backup {{ $labels.backup }} are missing or corrupt."
-          runbook_url: https://github.com/gesta-db/gesta/blob/main/docs/operations/runbook.md#gestabackupdamaged
-      - alert: GestaBackupGap
-        expr: 'max by (backup) (gesta_backup_gaps) > 0'
-        for: 1h
-        labels: {severity: ticket}
-        annotations:
-          summary: "Some times cannot be restored"
-          description: "Backup {{ $labels.backup }} has {{ $value }} gaps in its restorable times."
-          runbook_url: https://github.com/gesta-db/gesta/blob/main/docs/operations/runbook.md#gestabackupgap
       - alert: GestaBackupWindowShrank
         expr: 'min by (backup) (delta(gesta_backup_oldest_restorable_timestamp_seconds[1h])) > 86400'
         for: 5m
@@ -398,11 +424,3 @@ groups:
           summary: "Oldest restorable time jumped forward"
           description: "The oldest restorable time of backup {{ $labels.backup }} advanced by {{ $value | humanizeDuration }} within an hour."
           runbook_url: https://github.com/gesta-db/gesta/blob/main/docs/operations/runbook.md#gestabackupwindowshrank
-      - alert: GestaBackupExpiryFailing
-        expr: 'max by (backup) (gesta_backup_failed_deletions) > 0'
-        for: 3h
-        labels: {severity: ticket}
-        annotations:
-          summary: "Expired backup objects cannot be deleted"
-          description: "Backup {{ $labels.backup }} failed to delete {{ $value }} expired objects."
-          runbook_url: https://github.com/gesta-db/gesta/blob/main/docs/operations/runbook.md#gestabackupexpiryfailing
