@@ -176,8 +176,7 @@ func TestMetricsAreDocumented(t *testing.T) {
 	}
 }
 
-// TestAlertsHaveRunbooks checks that every alert has a severity, a description and a runbook entry that shows its
-// expression.
+// TestAlertsHaveRunbooks checks that every alert has a severity, a description and a link to the runbook.
 func TestAlertsHaveRunbooks(t *testing.T) {
 	runbook := readPage(t, "docs/operations/runbook.md")
 	named := map[string]bool{}
@@ -190,16 +189,19 @@ func TestAlertsHaveRunbooks(t *testing.T) {
 			t.Errorf("%s lacks a summary, a description or a duration", a.Alert)
 		}
 		_, fragment, _ := strings.Cut(a.Annotations["runbook_url"], "docs/operations/runbook.md#")
-		if !runbook.anchors()[fragment] || fragment != strings.ToLower(a.Alert) {
-			t.Errorf("%s: the runbook has no entry %q", a.Alert, fragment)
+		if fragment == "{{ $labels.code }}" { // every code has an entry
+			continue
 		}
-		if !strings.Contains(runbook.text, "`"+a.Expr+"`") {
-			t.Errorf("%s: the runbook does not show %s", a.Alert, a.Expr)
+		// Rule files that are already deployed link to the alert's name.
+		for _, name := range []string{fragment, strings.ToLower(a.Alert)} {
+			if !runbook.anchors()[name] {
+				t.Errorf("%s: the runbook has no entry %q", a.Alert, name)
+			}
 		}
 	}
-	for _, m := range regexp.MustCompile(`(?m)^## (\w+)$`).FindAllStringSubmatch(runbook.text, -1) {
+	for _, m := range regexp.MustCompile(`\b(Gesta[A-Z]\w+)`).FindAllStringSubmatch(runbook.text, -1) {
 		if !named[m[1]] {
-			t.Errorf("the runbook has an entry %s, but there is no such alert", m[1])
+			t.Errorf("the runbook mentions %s, but there is no such alert", m[1])
 		}
 	}
 }

@@ -18,6 +18,7 @@ var (
 	fenced  = regexp.MustCompile("(?ms)^ *```.*?^ *```$")
 	quoted  = regexp.MustCompile("`[^`\n]*`")
 	link    = regexp.MustCompile(`\]\(([^)\s]+)\)`)
+	htmlID  = regexp.MustCompile(`<a id="([^"]+)">`)
 	heading = regexp.MustCompile(`(?m)^#{1,6} +(.+)$`)
 )
 
@@ -68,6 +69,9 @@ func (p page) anchors() map[string]bool {
 			name = anchor(m[1]) + "-" + strconv.Itoa(n)
 		}
 		names[name] = true
+	}
+	for _, m := range htmlID.FindAllStringSubmatch(p.text, -1) {
+		names[m[1]] = true
 	}
 	return names
 }
