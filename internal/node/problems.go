@@ -61,7 +61,7 @@ func (n *Node) tokenProblems() (problems []health.Problem) {
 		if t.Expires.IsZero() || t.Expired(now) {
 			continue
 		}
-		if since := expiryWarningStart(t.Created, t.Expires); !now.Before(since) {
+		if since := expiryWarningStart(cmp.Or(t.Rotated, t.Created), t.Expires); !now.Before(since) {
 			problems = append(problems, health.Problem{Code: health.TokenExpiring, Subject: t.Name, Since: since, Cause: "a token expires at " + t.Expires.UTC().Format(time.RFC3339)})
 		}
 	}
