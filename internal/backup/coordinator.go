@@ -55,6 +55,8 @@ type Coordinator struct {
 	state           meta.ExportedState
 	uploadedState   [sha256.Size]byte
 	uploadedCursors []byte
+	// stateCurrent is the last time at which the catalog's newest state was seen to be current, or zero.
+	stateCurrent time.Time
 }
 
 // shardProgress is the coordinator's state for the current chain of a shard.
@@ -89,21 +91,22 @@ func (c *Coordinator) Load(ctx context.Context, create bool) error {
 	if c.catalog != nil {
 		return nil
 	}
-	catalog, err := c.Repository.Load(ctx, c.Timeline)
-	if errs.CodeOf(err) == errs.NotFound && create {
-		if err = c.Repository.CreateTimeline(ctx, c.Timeline, c.Cluster); err == nil {
+	catalog, loadErr := c.Repository.Load(ctx, c.Timeline)
+	missing := errs.CodeOf(loadErr) == errs.NotFound && create
+	if loadErr != nil && !missing {
+		return loadErr
+	}
+	state, err := c.Export(ctx, 0)
+	if err == nil && missing {
+		if err = c.Repository.CreateTimeline(ctx, c.Timeline, c.Cluster, histories(state.Shards)...); err == nil {
 			catalog, err = c.Repository.Load(ctx, c.Timeline)
 		}
 	}
 	if err != nil {
 		return err
 	}
-	state, err := c.Export(ctx, 0)
-	if err != nil {
-		return err
-	}
 	c.shards, c.next, c.loaded = map[uint32]*shardProgress{}, repository.Checkpoint{}, c.Now()
-	c.uploadedState, c.uploadedCursors = [sha256.Size]byte{}, nil
+	c.uploadedState, c.uploadedCursors, c.stateCurrent = [sha256.Size]byte{}, nil, time.Time{}
 	if stored := newest(catalog.Metas); stored.Index > state.Index {
 		c.diverged = fmt.Sprintf("the backup has the cluster metadata up to entry %d, but the cluster is at entry %d", stored.Index, state.Index)
 	} else if stored.Index == state.Index {
@@ -115,6 +118,17 @@ func (c *Coordinator) Load(ctx context.Context, create bool) error {
 	c.setCatalog(catalog)
 	c.setState(state)
 	return nil
+}
+
+// histories returns the value of Timeline.Histories for a cluster's shards.
+func histories(shards []meta.Shard) (all []uint64) {
+	if len(shards) == 0 {
+		return nil
+	}
+	for _, fork := range shards[0].Forks {
+		all = append(all, fork.History)
+	}
+	return append(all, shards[0].History)
 }
 
 // newest returns the last of a list of states, or the zero value.
@@ -292,11 +306,14 @@ func (c *Coordinator) Commit(ctx context.Context, force bool) error {
 	if c.diverged != "" {
 		return nil
 	}
+	read := c.Now()
 	state, err := c.Export(ctx, c.state.Index)
 	if err != nil {
 		return fmt.Errorf("cannot read the cluster metadata: %w", err)
 	}
-	c.setState(state)
+	if c.setState(state); c.state.Digest == c.uploadedState && c.next.Meta == nil {
+		c.stateCurrent = read.Round(0).UTC()
+	}
 	for _, p := range c.progress() {
 		if p.diverged != "" {
 			c.diverged = p.diverged
@@ -363,6 +380,7 @@ func (c *Coordinator) uploadState(ctx context.Context, force bool) error {
 		if err != nil {
 			return err
 		}
+		m.NotBefore = c.stateCurrent
 		c.next.Meta, c.uploadedState = &m, c.state.Digest
 	}
 	stored := newest(c.catalog.Cursors)
@@ -428,6 +446,20 @@ func (c *Coordinator) behind() bool {
 // confirmed reports whether the logs of all shards are known to continue the timeline.
 func (c *Coordinator) confirmed() bool {
 	return c.catalog != nil && c.diverged == "" && !slices.ContainsFunc(c.progress(), func(p *shardProgress) bool { return !p.checked })
+}
+
+// logsDiffer reports whether a shipper has found a divergence, which the next Commit records.
+func (c *Coordinator) logsDiffer() bool {
+	return slices.ContainsFunc(c.progress(), func(p *shardProgress) bool { return p.diverged != "" })
+}
+
+// complete reports whether a restore to the latest state includes all that the logs had at their last reports.
+func (c *Coordinator) complete() bool {
+	if !c.confirmed() || c.hasChanges() || slices.ContainsFunc(c.progress(), func(p *shardProgress) bool { return p.behind || p.failure != "" }) {
+		return false
+	}
+	plan, err := c.catalog.Plan(repository.Target{})
+	return err == nil && !slices.ContainsFunc(plan.Shards, func(s repository.ShardPlan) bool { return s.MaxIndex < s.End.Index || s.MaxTime < s.End.Recorded })
 }
 
 // Reported reports whether the shippers have uploaded every write that was acknowledged before t.

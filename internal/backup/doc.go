@@ -10,15 +10,16 @@
 // background and reported in a later round.
 //
 // Neither type starts a goroutine or a timer, so the simulator can run them. [Server] runs them in a node: session.go
-// follows the backup resources, and runner.go schedules the rounds, expiry and verification.
+// follows the backup resources, runner.go schedules the rounds, expiry and verification, and problems.go reports to the
+// health registry.
 //
 // # Guarantees
 //
 //   - All progress is stored in the repository. A new leader continues from the last checkpoint, and an upload that
 //     was never reported or committed is only wasted.
-//   - Appends never wait for a backup, and the log retains nothing for it. If entries are compacted or deleted before
-//     they are uploaded, the shipper skips to the end of the sealed segments and uploads those as they are now. The
-//     restorable times then have a gap.
+//   - Appends never wait for a backup. A leader delays the compaction or deletion of entries until they are uploaded,
+//     but for at most maxFlushWait ([Server.Needs]). If entries are gone before they are uploaded, the shipper skips to
+//     the end of the sealed segments and uploads those as they are now. The restorable times then have a gap.
 //   - A checkpoint is a conditional write, so a deposed coordinator cannot overwrite its successor's.
 //   - A cluster whose log does not continue the timeline, such as a clone or an old copy, stops as diverged. Its
 //     nodes record that in their data directories, so only a new timeline or location ends the state.

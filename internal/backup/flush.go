@@ -2,26 +2,38 @@ package backup
 
 import (
 	"context"
+	"errors"
+	"fmt"
 	"sync"
 	"time"
 
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
+	"github.com/gesta-db/gesta/internal/base/errs"
 )
 
-// maxFlushWait limits how long Flush waits for a slow store.
+// maxFlushWait limits how long a deletion waits for a slow store.
 const maxFlushWait = 10 * time.Second
 
-// Flush waits until the backups contain every write that was acknowledged before the call. Call it before a deletion
-// that rewrites files at once, so that the moment before the deletion can be restored.
+// flushPoint is the name of a restore point that is awaited but not stored. It is not valid in the API.
+const flushPoint = ""
+
+// halfOf returns a context that has half of the time that ctx has left.
+func halfOf(ctx context.Context) (context.Context, context.CancelFunc) {
+	if deadline, ok := ctx.Deadline(); ok {
+		return context.WithTimeout(ctx, time.Until(deadline)/2)
+	}
+	return context.WithCancel(ctx)
+}
+
+// Flush waits until the time of the call is restorable. Call it before a deletion, so that the moment before it can be
+// restored even if the store fails right afterwards.
 //
 // A backup must not block the cluster, so Flush skips one that is paused or failing, and gives up after maxFlushWait or
 // half of the time that ctx has left.
 func (s *Server) Flush(ctx context.Context) {
-	wait := maxFlushWait
-	if deadline, ok := ctx.Deadline(); ok {
-		wait = min(wait, time.Until(deadline)/2)
-	}
-	ctx, cancel := context.WithTimeout(ctx, wait)
+	ctx, cancelHalf := halfOf(ctx)
+	defer cancelHalf()
+	ctx, cancel := context.WithTimeout(ctx, maxFlushWait)
 	defer cancel()
 	var flushed sync.WaitGroup
 	for _, one := range s.all() {
@@ -29,8 +41,7 @@ func (s *Server) Flush(ctx context.Context) {
 			if state := one.fetchStatus(ctx).GetState(); state != Running && state != Uploading {
 				return
 			}
-			q := &gestav1.CreateRestorePointRequest{Name: one.resource.Name, Point: flushPoint}
-			if _, err := methodCreatePoint.Send(ctx, s.leader(coordinatorShard), q); err != nil {
+			if err := one.flush(ctx); err != nil {
 				one.log.Warn("the backup did not catch up before a deletion; the last seconds before it may not be restorable", "error", err)
 			}
 		})
@@ -38,5 +49,98 @@ func (s *Server) Flush(ctx context.Context) {
 	flushed.Wait()
 }
 
-// flushPoint is the name of a restore point that is awaited but not stored. It is not valid in the API.
-const flushPoint = ""
+// flush waits until the time of the call is restorable.
+func (s *session) flush(ctx context.Context) error {
+	_, err := methodCreatePoint.Send(ctx, s.server.leader(coordinatorShard), &gestav1.CreateRestorePointRequest{Name: s.resource.Name, Point: flushPoint})
+	return err
+}
+
+// drain waits until a restore to the latest state includes every write that was acknowledged before the call. Unlike
+// flush, it need not wait for the watermarks, and it fails early if the backup is failing.
+func (s *session) drain(ctx context.Context) error {
+	_, err := methodDrain.Send(ctx, s.server.leader(coordinatorShard), &gestav1.ListBackupsRequest{Name: s.resource.Name})
+	if errs.CodeOf(err) == errs.Unsupported { // the coordinator runs an older release
+		return s.flush(ctx)
+	}
+	return err
+}
+
+// Drain uploads what is pending before the node stops, unless it leads no shard. It uses at most half of the time that
+// ctx has left. The error names each backup that may lack acknowledged writes.
+func (s *Server) Drain(ctx context.Context) error {
+	s.mu.Lock()
+	leads := len(s.leaderships) > 0
+	s.mu.Unlock()
+	if !leads {
+		return nil
+	}
+	ctx, cancel := halfOf(ctx)
+	defer cancel()
+	all := s.all()
+	failures := make([]error, len(all))
+	var drained sync.WaitGroup
+	for i, one := range all {
+		drained.Go(func() {
+			if err := one.drain(ctx); err != nil {
+				failures[i] = fmt.Errorf("backup %s: %w", one.resource.Name, err)
+			}
+		})
+	}
+	drained.Wait()
+	return errors.Join(failures...)
+}
+
+// KeepLeading makes the logs of RunOnLeader available until Close. Call it before the shutdown of a node that has no
+// successor, so that Drain also works after the last request has completed.
+func (s *Server) KeepLeading() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.keepLeading = true
+}
+
+// uploadHold is what one backup still needs of a log. Server.mu guards it.
+type uploadHold struct {
+	// released is the last entry that has been uploaded, or for which the log no longer waits.
+	released uint64
+	draining bool
+}
+
+// hold returns the hold of a backup on the term's log. Server.mu must be held.
+func (l *leadership) hold(backup string) *uploadHold {
+	if l.holds[backup] == nil {
+		l.holds[backup] = &uploadHold{}
+	}
+	return l.holds[backup]
+}
+
+// Needs reports whether a backup has yet to upload the entries of a shard up to the given one, so that rewriting or
+// deleting them now would leave a gap. If so, it starts that upload. The entries are released when the upload ends, when
+// it fails, or after maxFlushWait. Needs does not block.
+func (s *Server) Needs(shard uint32, entry uint64) (needed bool) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	term := s.leaderships[shard]
+	if term == nil {
+		return false
+	}
+	for name, one := range s.sessions {
+		hold := term.hold(name)
+		if one.resource.Paused || entry <= hold.released {
+			continue
+		}
+		if needed = true; hold.draining {
+			continue
+		}
+		hold.draining = true
+		s.start(func() {
+			ctx, cancel := context.WithTimeout(term.ctx, maxFlushWait)
+			defer cancel()
+			applied, _ := term.log.Settle(ctx) // after an error, only entry is released
+			_ = one.drain(ctx)                 // the status reports a failure, and the gap
+			s.mu.Lock()
+			defer s.mu.Unlock()
+			hold.released, hold.draining = max(hold.released, entry, applied), false
+		})
+	}
+	return needed
+}

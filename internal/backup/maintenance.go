@@ -28,8 +28,6 @@ type maintenance struct {
 	// finished is the requested verification whose result the current round commits.
 	finished        *verification
 	failedDeletions uint32
-	// problem describes the failure of the last job.
-	problem string
 }
 
 // verification is a verification of all objects that an operator has requested.
@@ -107,10 +105,13 @@ func (r *runner) startExpiry(ctx context.Context, catalog *repository.Catalog) {
 			r.c.AddExpiry(expiry)
 			m.failedDeletions, err = uint32(expiry.FailedDeletions), expiry.DeleteError
 		}
-		if m.problem = ""; err != nil {
-			m.problem = "cannot delete expired objects: " + err.Error()
-			r.session.log.Warn("failed to delete expired backup objects", "error", err)
+		if err == nil {
+			r.expiryFailure.Store(nil)
+			return
 		}
+		failure := "cannot delete expired objects: " + err.Error()
+		r.expiryFailure.Store(&failure)
+		r.session.log.Warn("failed to delete expired backup objects", "error", err)
 	})
 }
 
@@ -131,6 +132,9 @@ func (r *runner) startVerification(ctx context.Context, catalog *repository.Cata
 	}, func(err error) {
 		if manual != nil {
 			manual.result, manual.err, m.finished = result, err, manual
+			if err == nil && len(result.Problems) == 0 {
+				manual.err = catalog.CheckRestorable(repository.Target{})
+			}
 		}
 		if err != nil {
 			m.verificationFailed = r.c.Now()
@@ -138,6 +142,7 @@ func (r *runner) startVerification(ctx context.Context, catalog *repository.Cata
 			return
 		}
 		r.c.AddVerification(result)
+		r.repaired = time.Time{}
 		if n := len(result.Problems); n > 0 {
 			r.session.log.Error("backup has missing or corrupt objects; uploading them again where possible",
 				"objects", n, "first", result.Problems[0].Key, "reason", result.Problems[0].Reason)

@@ -107,6 +107,9 @@ func (s *Server) Prepare(ctx context.Context, r *resource.Resource, dryRun bool)
 	if failure := objects.DeleteMarker(ctx, store, call.Token); err == nil && failure != nil {
 		err = fmt.Errorf("cannot delete objects: %w", failure)
 	}
+	if err == nil {
+		notes = append(notes, foreignFilesNotes(ctx, store, spec.To)...)
+	}
 	if spec.Encryption != nil {
 		notes = append(notes, fmt.Sprintf("keep a copy of the secret %s outside the cluster; the backup cannot be restored without it", spec.Encryption.Key[0].Secret))
 	}
@@ -117,9 +120,24 @@ func (s *Server) Prepare(ctx context.Context, r *resource.Resource, dryRun bool)
 			_, err = s.probeAll(ctx, probeCall{Spec: call.Spec}) // only now can the nodes compare their keys
 		}
 	case spec.Encryption != nil && len(spec.Encryption.Key) > 1:
-		err = repo.AddKey(ctx, o.Key)
+		err = repo.AddKey(ctx, timelineID(s.o.Cluster(), r), o.Key)
 	}
 	return notes, permanent(err)
+}
+
+// maxNamedFiles limits the foreign files that a note names.
+const maxNamedFiles = 3
+
+// foreignFilesNotes returns a warning if a location contains files that are not part of a backup. A large repository
+// is examined only in part.
+func foreignFilesNotes(ctx context.Context, store objects.Store, at resource.BackupLocation) []string {
+	ctx, cancel := halfOf(ctx)
+	defer cancel()
+	names, _ := repository.ForeignFiles(ctx, store, maxNamedFiles) // the probe has tested listings
+	if len(names) == 0 {
+		return nil
+	}
+	return []string{fmt.Sprintf("warning: %s contains foreign files, such as %.200q; the backup leaves them alone, but give it a directory or prefix of its own", at, names)}
 }
 
 // permanent sets the code errs.Invalid on the failures that waiting cannot resolve: the repository belongs to another

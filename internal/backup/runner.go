@@ -14,6 +14,8 @@ import (
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
 	"github.com/gesta-db/gesta/internal/backup/repository"
 	"github.com/gesta-db/gesta/internal/base/errs"
+	"github.com/gesta-db/gesta/internal/health"
+	"github.com/gesta-db/gesta/internal/resource"
 )
 
 const (
@@ -31,6 +33,10 @@ const (
 	retryInterval     = time.Second
 	slowRetryInterval = 5 * time.Second
 	quickRetries      = 10
+	// drainAttempts is the number of failed rounds in a row after which a drain fails.
+	drainAttempts = 3
+	// repairInterval is the time between checks of the objects without which the repository cannot be opened.
+	repairInterval = 5 * time.Minute
 )
 
 // runner drives a Coordinator for one term of the leader of shard 1.
@@ -39,14 +45,21 @@ type runner struct {
 	status  atomic.Pointer[gestav1.BackupStatus]
 	wakeCh  chan struct{}
 	stopped <-chan struct{}
+	// progress is that of the rounds, and heartbeats that of the heartbeat. expiryFailure describes why the last expiry
+	// could not delete everything, or is nil.
+	progress, heartbeats *health.Progress
+	expiryFailure        atomic.Pointer[string]
 
 	// Only the goroutine of run uses the fields in this group.
 	c              Coordinator
-	inFlight       map[uint32]bool // the shards whose reports are outstanding
+	inFlight       map[uint32]time.Time // when each outstanding request was sent, by shard
 	reports        chan shipResult
 	maintenance    maintenance
-	failures       int // consecutive rounds that ended in the state Retrying
+	failures       int       // consecutive rounds that ended in the state Retrying
+	advanced       time.Time // when progress was last recorded
+	repaired       time.Time // when Repository.Repair last succeeded, or zero if it is due
 	oldKeysRemoved bool
+	beating        bool // the heartbeat has been started
 
 	mu     sync.Mutex
 	points []*pointChange
@@ -64,6 +77,8 @@ type shipResult struct {
 type pointChange struct {
 	name   string
 	create bool
+	// drain marks a flushPoint that only needs the latest state to be complete.
+	drain bool
 	// through is the time that the backup must cover for a new point. It is zero until the cursors have been uploaded.
 	through time.Time
 	// point is set before the result is sent to done.
@@ -73,7 +88,8 @@ type pointChange struct {
 
 func newRunner(ctx context.Context, s *session) *runner {
 	r := &runner{
-		session: s, wakeCh: make(chan struct{}, 1), stopped: ctx.Done(), inFlight: map[uint32]bool{}, reports: make(chan shipResult),
+		session: s, wakeCh: make(chan struct{}, 1), stopped: ctx.Done(), inFlight: map[uint32]time.Time{}, reports: make(chan shipResult),
+		progress: s.o.Health.NewProgress(), heartbeats: s.o.Health.NewProgress(),
 		c: Coordinator{Timeline: s.timeline, Cluster: s.cluster, Export: s.o.Meta.Export, Now: s.o.Clock.Now},
 	}
 	r.status.Store(s.initialStatus())
@@ -90,8 +106,11 @@ func (r *runner) wake() {
 
 // run performs rounds until ctx is done.
 func (r *runner) run(ctx context.Context) {
+	context.AfterFunc(ctx, r.session.o.Health.Register(r.problems))
 	for {
 		began := time.Now()
+		_, _, changed := r.session.o.Meta.Resources(resource.KindBackup)
+		r.progress.Working("uploading to the store at " + r.session.spec.To.String())
 		r.collectMaintenance()
 		err := errs.Guard(func() error { return r.round(ctx) })
 		if ctx.Err() != nil {
@@ -105,12 +124,27 @@ func (r *runner) run(ctx context.Context) {
 			r.session.saveDivergence(r.c.diverged)
 		}
 		r.publish(err)
+		r.failDrains()
+		r.startHeartbeat(ctx)
 		r.scheduleMaintenance(ctx, err)
+		if !r.sleep(ctx, began, changed) {
+			return
+		}
+	}
+}
+
+// sleep waits for the next round after one that started at began, and reports whether ctx is still active. A change of
+// any resource shortens the wait, because only the time of a checkpoint shows when a resource was deleted.
+func (r *runner) sleep(ctx context.Context, began time.Time, changed <-chan struct{}) bool {
+	for interval := r.interval(); ; changed, interval = nil, min(interval, retryInterval) {
 		select {
 		case <-ctx.Done():
-			return
+			return false
 		case <-r.wakeCh:
-		case <-time.After(r.interval() - time.Since(began)):
+			return true
+		case <-time.After(interval - time.Since(began)):
+			return true
+		case <-changed:
 		}
 	}
 }
@@ -134,9 +168,11 @@ func (r *runner) round(ctx context.Context) error {
 	if err := r.load(ctx); err != nil || r.session.resource.Paused || r.c.diverged != "" {
 		return err
 	}
-	r.collectReports(ctx)
+	earlier := r.pendingPoints()
+	answered := r.collectReports(ctx)
 	ctx, cancel := context.WithTimeout(ctx, commitTimeout)
 	defer cancel()
+	repairErr := r.repair(ctx)
 	points := r.pendingPoints()
 	force := slices.ContainsFunc(points, func(p *pointChange) bool {
 		return p.create && (p.through.IsZero() || r.c.Reported(p.through) && r.c.restorable())
@@ -151,14 +187,31 @@ func (r *runner) round(ctx context.Context) error {
 				p.through = p.through.Add(clockMargin)
 			}
 		}
-		if (!p.create || r.c.Covers(p.through)) && r.claimPoint(p) {
+		drained := p.drain && answered && slices.Contains(earlier, p) && r.c.complete()
+		if (!p.create || drained || r.c.Covers(p.through)) && r.claimPoint(p) {
 			err := r.changePoint(ctx, p)
 			if p.done <- err; !r.c.confirmed() {
 				return err
 			}
 		}
 	}
+	if repairErr != nil {
+		return repairErr
+	}
 	return r.removeOldKeys(ctx)
+}
+
+// repair restores the objects without which the repository cannot be opened, if that is due or the last round failed.
+func (r *runner) repair(ctx context.Context) error {
+	now := r.c.Now()
+	if !r.c.confirmed() || r.c.logsDiffer() || r.failures == 0 && now.Sub(r.repaired).Abs() < repairInterval {
+		return nil
+	}
+	if err := r.c.Repository.Repair(ctx, r.c.catalog); err != nil {
+		return fmt.Errorf("cannot check or repair the repository: %w", err)
+	}
+	r.repaired = now
+	return nil
 }
 
 // removeOldKeys completes a change of the encryption key, now that the resource with the new key is committed.
@@ -166,8 +219,12 @@ func (r *runner) removeOldKeys(ctx context.Context) error {
 	if r.oldKeysRemoved || r.session.spec.Encryption == nil {
 		return nil
 	}
-	if err := r.c.Repository.RemoveOtherKeys(ctx, r.session.key); err != nil {
+	keptFor, err := r.c.Repository.RemoveOtherKeys(ctx, r.session.timeline, r.session.key)
+	if err != nil {
 		return fmt.Errorf("cannot remove the old encryption key: %w", err)
+	}
+	if len(keptFor) > 0 {
+		r.session.log.Warn("other encryption keys still open the repository, until the timelines of the clusters that use them are deleted", "timelines", keptFor)
 	}
 	r.oldKeysRemoved = true
 	return nil
@@ -189,8 +246,8 @@ func (r *runner) load(ctx context.Context) (err error) {
 }
 
 // collectReports sends a request to each shipper that has none, and waits briefly for their reports. Those that arrive
-// later are accepted in the next round.
-func (r *runner) collectReports(ctx context.Context) {
+// later are accepted in the next round. It reports whether all shippers have answered a request of this round.
+func (r *runner) collectReports(ctx context.Context) (answered bool) {
 	accept := func(result shipResult) (shard uint32) {
 		shard = result.request.After.Chain.Shard
 		delete(r.inFlight, shard)
@@ -207,12 +264,13 @@ func (r *runner) collectReports(ctx context.Context) {
 	}
 	awaited := map[uint32]bool{}
 	for _, chain := range r.c.Chains() {
-		if !r.inFlight[chain.Shard] {
-			r.inFlight[chain.Shard], awaited[chain.Shard] = true, true
+		if _, outstanding := r.inFlight[chain.Shard]; !outstanding {
+			r.inFlight[chain.Shard], awaited[chain.Shard] = time.Now(), true
 			request := r.c.Request(chain)
 			r.session.server.start(func() { r.ship(ctx, request) })
 		}
 	}
+	answered = len(awaited) == len(r.inFlight)
 	timeout := time.NewTimer(reportTimeout)
 	defer timeout.Stop()
 	for len(awaited) > 0 {
@@ -220,11 +278,12 @@ func (r *runner) collectReports(ctx context.Context) {
 		case result := <-r.reports:
 			delete(awaited, accept(result))
 		case <-timeout.C:
-			return
+			return false
 		case <-ctx.Done():
-			return
+			return false
 		}
 	}
+	return answered
 }
 
 // ship sends a request to the leader of its shard, and passes the result to run.
@@ -250,12 +309,15 @@ func (r *runner) publish(failure error) {
 	st.FailedDeletions = r.maintenance.failedDeletions
 	if !r.session.resource.Paused {
 		st.State, st.Reason = r.c.condition(failure)
-		st.Reason = cmp.Or(st.Reason, r.maintenance.problem)
+		if failure := r.expiryFailure.Load(); failure != nil {
+			st.Reason = cmp.Or(st.Reason, *failure)
+		}
 	}
 	if r.failures++; st.State != Retrying {
 		r.failures = 0
 	}
 	r.status.Store(st)
+	r.recordProgress(st)
 	switch log := r.session.log; {
 	case st.State == was.State:
 	case st.State == Diverged:
@@ -305,12 +367,29 @@ func (r *runner) changePoint(ctx context.Context, p *pointChange) error {
 	return nil
 }
 
+// drain serves session.drain.
+func (r *runner) drain(ctx context.Context) error {
+	if _, err := r.requestPoint(ctx, &pointChange{name: flushPoint, create: true, drain: true}); err != nil {
+		return errs.New(errs.Unavailable, "the upload did not finish: %s", describeState(r.currentStatus()))
+	}
+	return nil
+}
+
+// failDrains ends the drains that wait for a backup that keeps failing or has stopped.
+func (r *runner) failDrains() {
+	for _, p := range r.pendingPoints() {
+		if p.drain && (r.failures >= drainAttempts || r.c.diverged != "") && r.claimPoint(p) {
+			p.done <- errs.New(errs.Unavailable, "the backup is failing")
+		}
+	}
+}
+
 // requestPoint creates or deletes a restore point, and waits for the result.
-func (r *runner) requestPoint(ctx context.Context, name string, create bool) (repository.Point, error) {
+func (r *runner) requestPoint(ctx context.Context, p *pointChange) (repository.Point, error) {
 	if st := r.status.Load(); st.GetState() == Paused || st.GetState() == Diverged {
 		return repository.Point{}, errs.New(errs.Conflict, "cannot change restore points: %s", describeState(st))
 	}
-	p := &pointChange{name: name, create: create, done: make(chan error, 1)}
+	p.done = make(chan error, 1)
 	r.mu.Lock()
 	r.points = append(r.points, p)
 	r.mu.Unlock()
@@ -328,13 +407,13 @@ func (r *runner) requestPoint(ctx context.Context, name string, create bool) (re
 	case <-r.stopped:
 	}
 	if r.claimPoint(p) {
-		return repository.Point{}, errs.New(errs.Unavailable, "timed out before restore point %q could be created or deleted; nothing was changed: %s", name, describeState(r.status.Load()))
+		return repository.Point{}, errs.New(errs.Unavailable, "timed out before restore point %q could be created or deleted; nothing was changed: %s", p.name, describeState(r.currentStatus()))
 	}
 	select {
 	case err := <-p.done:
 		return p.point, err
 	case <-ctx.Done():
-		return repository.Point{}, errs.New(errs.UnknownOutcome, "stopped waiting for restore point %s; check with gesta backup list", name)
+		return repository.Point{}, errs.New(errs.UnknownOutcome, "stopped waiting for restore point %s; check with gesta backup list", p.name)
 	}
 }
 

@@ -22,6 +22,7 @@ import (
 	"github.com/gesta-db/gesta/internal/base/vfs"
 	"github.com/gesta-db/gesta/internal/cluster/meta"
 	"github.com/gesta-db/gesta/internal/cluster/peer"
+	"github.com/gesta-db/gesta/internal/health"
 	"github.com/gesta-db/gesta/internal/resource"
 )
 
@@ -37,6 +38,7 @@ var (
 	methodShip        = peer.NewMethod[shipCall, Report]("backup.ship")
 	methodProbe       = peer.NewMethod[probeCall, probeResult]("backup.probe")
 	methodStatus      = peer.NewMethod[*gestav1.ListBackupsRequest, *gestav1.BackupStatus]("backup.status")
+	methodDrain       = peer.NewMethod[*gestav1.ListBackupsRequest, struct{}]("backup.drain")
 	methodCreatePoint = peer.NewMethod[*gestav1.CreateRestorePointRequest, *gestav1.CreateRestorePointResponse]("backup.create_point")
 	methodDeletePoint = peer.NewMethod[*gestav1.DeleteRestorePointRequest, *gestav1.DeleteRestorePointResponse]("backup.delete_point")
 	methodVerify      = peer.NewMethod[*gestav1.VerifyBackupRequest, *gestav1.VerifyBackupResponse]("backup.verify")
@@ -78,6 +80,8 @@ type Options struct {
 	Limiter repository.RateLimiter
 	Clock   clock.Clock
 	Logger  *slog.Logger
+	// Health receives the problems of the backups. It may be nil.
+	Health *health.Registry
 }
 
 // Server runs a node's part of all backups, and implements the Backups service.
@@ -91,6 +95,7 @@ type Server struct {
 	mu          sync.Mutex
 	sessions    map[string]*session // by the backup's name
 	leaderships map[uint32]*leadership
+	keepLeading bool
 
 	divergenceMu sync.Mutex // held to write a session's divergenceFile
 
@@ -225,7 +230,7 @@ func (s *Server) ListTimelines(ctx context.Context, q *gestav1.ListTimelinesRequ
 	return &gestav1.ListTimelinesResponse{Timelines: all}, err
 }
 
-// DeleteTimeline deletes a timeline other than the current one.
+// DeleteTimeline deletes a timeline that no cluster writes.
 func (s *Server) DeleteTimeline(ctx context.Context, q *gestav1.DeleteTimelineRequest) (*gestav1.DeleteTimelineResponse, error) {
 	one, repo, err := s.findRepository(ctx, q.GetName())
 	if err != nil {
@@ -234,6 +239,9 @@ func (s *Server) DeleteTimeline(ctx context.Context, q *gestav1.DeleteTimelineRe
 	if q.GetTimeline() == one.timeline {
 		return nil, errs.New(errs.Invalid, "cannot delete timeline %s, because this cluster writes it; start another with gesta backup resume --new-timeline", one.timeline).
 			With("field", "timeline")
+	}
+	if err := repo.CheckStopped(ctx, q.GetTimeline(), one.timeline); err != nil {
+		return nil, err
 	}
 	return &gestav1.DeleteTimelineResponse{}, repo.DeleteTimeline(ctx, q.GetTimeline())
 }
@@ -304,14 +312,17 @@ func (s *Server) ServePeers(mux *peer.Mux) {
 	methodShip.Handle(mux, recovering(s, s.handleShip))
 	methodProbe.Handle(mux, recovering(s, s.handleProbe))
 	methodStatus.Handle(mux, coordinate(s, func(_ context.Context, r *runner, _ *gestav1.ListBackupsRequest) (*gestav1.BackupStatus, error) {
-		return r.status.Load(), nil
+		return r.currentStatus(), nil
+	}))
+	methodDrain.Handle(mux, coordinate(s, func(ctx context.Context, r *runner, _ *gestav1.ListBackupsRequest) (struct{}, error) {
+		return struct{}{}, r.drain(ctx)
 	}))
 	methodCreatePoint.Handle(mux, coordinate(s, func(ctx context.Context, r *runner, q *gestav1.CreateRestorePointRequest) (*gestav1.CreateRestorePointResponse, error) {
-		p, err := r.requestPoint(ctx, q.GetPoint(), true)
+		p, err := r.requestPoint(ctx, &pointChange{name: q.GetPoint(), create: true})
 		return &gestav1.CreateRestorePointResponse{Point: &gestav1.RestorePoint{Name: p.Name, Time: timestamp(p.Time)}}, err
 	}))
 	methodDeletePoint.Handle(mux, coordinate(s, func(ctx context.Context, r *runner, q *gestav1.DeleteRestorePointRequest) (*gestav1.DeleteRestorePointResponse, error) {
-		_, err := r.requestPoint(ctx, q.GetPoint(), false)
+		_, err := r.requestPoint(ctx, &pointChange{name: q.GetPoint()})
 		return &gestav1.DeleteRestorePointResponse{}, err
 	}))
 	methodVerify.Handle(mux, coordinate(s, func(ctx context.Context, r *runner, q *gestav1.VerifyBackupRequest) (*gestav1.VerifyBackupResponse, error) {

@@ -5,7 +5,6 @@ import (
 	"crypto/sha256"
 	"encoding/hex"
 	"log/slog"
-	"strings"
 	"sync/atomic"
 	"time"
 
@@ -65,8 +64,11 @@ type session struct {
 
 // leadership is one term in which this node leads a shard.
 type leadership struct {
-	ctx context.Context
-	log Log
+	ctx    context.Context
+	cancel context.CancelFunc
+	log    Log
+	// holds has what each backup still needs of the log, by name.
+	holds map[string]*uploadHold
 }
 
 // shipperWorker is a Shipper with the goroutine that uploads its segments.
@@ -129,16 +131,21 @@ func (s *Server) start(work func()) {
 	}
 }
 
-// RunOnLeader makes the log of a shard that this node leads available until ctx is done.
+// RunOnLeader makes the log of a shard that this node leads available until ctx is done; see also KeepLeading.
 func (s *Server) RunOnLeader(ctx context.Context, shard uint32, log Log) {
+	l := &leadership{log: log, holds: map[string]*uploadHold{}}
+	l.ctx, l.cancel = context.WithCancel(s.ctx)
 	s.mu.Lock()
-	s.leaderships[shard] = &leadership{ctx: ctx, log: log}
+	s.leaderships[shard] = l
 	s.mu.Unlock()
 	s.reconcile()
 	<-ctx.Done()
 	s.mu.Lock()
-	delete(s.leaderships, shard)
-	s.mu.Unlock()
+	defer s.mu.Unlock()
+	if !s.keepLeading {
+		l.cancel()
+		delete(s.leaderships, shard)
+	}
 }
 
 // reconcile replaces the sessions whose definition or repository has changed, and starts the coordinators if this node
@@ -245,7 +252,7 @@ func (s *session) coordinatorLocked() *runner {
 // lastStatusLocked returns the newest status that is available without a call. Server.mu must be held.
 func (s *session) lastStatusLocked() *gestav1.BackupStatus {
 	if r := s.coordinatorLocked(); r != nil {
-		s.known.Store(r.status.Load())
+		s.known.Store(r.currentStatus())
 	}
 	if st := s.known.Load(); st.GetName() == s.resource.Name {
 		return st
@@ -264,7 +271,7 @@ func (s *session) fetchStatus(ctx context.Context) *gestav1.BackupStatus {
 		}
 	}
 	if st.State == Diverged && st.Timeline == s.timeline && st.Location == s.spec.To.String() {
-		s.saveDivergence(strings.TrimSuffix(st.Reason, divergenceRemedy)) // this node may run the next coordinator
+		s.saveDivergence(divergenceOf(st)) // this node may run the next coordinator
 	}
 	s.known.Store(st)
 	return st
@@ -284,7 +291,7 @@ func (s *session) repository(ctx context.Context) (repo *repository.Repository, 
 		}
 		if repo = s.repo.Load(); repo == nil {
 			var first repository.Options
-			repo, first, err = s.server.open(ctx, s.store, s.spec)
+			repo, first, err = s.server.open(ctx, watchedStore{s.store, s}, s.spec)
 			s.key = first.Key
 			s.repo.Store(repo)
 		}
@@ -327,6 +334,10 @@ func (s *session) ship(ctx context.Context, q Request) (Report, error) {
 	if err == nil && report.Diverged == "" && q.Covered > w.covered.Load() {
 		w.covered.Store(q.Covered)
 	}
+	s.server.mu.Lock()
+	hold := w.term.hold(s.resource.Name)
+	hold.released = max(hold.released, q.After.Index)
+	s.server.mu.Unlock()
 	select {
 	case w.wakeCh <- struct{}{}:
 	default:

@@ -26,6 +26,12 @@ const (
 // States lists the states of a backup.
 var States = []string{Starting, Uploading, Running, Retrying, Paused, Diverged}
 
+// PendingIsKnown reports whether the pending bytes of a status are meaningful. A backup that is not running may lack
+// any amount of data, although it knows of none.
+func PendingIsKnown(state string, pendingBytes uint64) bool {
+	return pendingBytes > 0 || state == Running || state == Uploading
+}
+
 // timestamp converts a time to its message, which is nil for the zero time.
 func timestamp(t time.Time) *timestamppb.Timestamp {
 	if t.IsZero() {
@@ -105,6 +111,9 @@ func ListTimelines(ctx context.Context, repo *repository.Repository, current str
 	for _, t := range timelines {
 		catalog, err := repo.Load(ctx, t.ID)
 		if errs.CodeOf(err) == errs.NotFound { // deleted since the listing
+			continue
+		} else if errs.CodeOf(err) == errs.Corrupt && t.ID != current {
+			all = append(all, &gestav1.BackupTimeline{Id: t.ID})
 			continue
 		} else if err != nil {
 			return nil, err

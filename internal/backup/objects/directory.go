@@ -80,7 +80,7 @@ func (d *Directory) write(ctx context.Context, key string, data []byte, publish 
 	if err := errors.Join(CheckPut(key, data), ctx.Err()); err != nil {
 		return err
 	}
-	path, temp := d.path(key), d.path(TempPrefix+strings.ToLower(rand.Text()))
+	path, temp := d.path(key), d.path(unfinishedPrefix+strings.ToLower(rand.Text()))
 	for _, dir := range []string{filepath.Dir(temp), filepath.Dir(path)} {
 		if err := d.makeDir(dir); err != nil {
 			return fileError("write", path, err)
@@ -157,7 +157,7 @@ func (d *Directory) Get(ctx context.Context, key string) ([]byte, error) {
 	}
 	path := d.path(key)
 	f, err := d.open(path)
-	if errors.Is(err, fs.ErrNotExist) {
+	if isAbsent(err) {
 		return nil, errs.New(errs.NotFound, "%s does not exist", path)
 	}
 	if err != nil {
@@ -172,10 +172,18 @@ func (d *Directory) Get(ctx context.Context, key string) ([]byte, error) {
 		return nil, errs.New(errs.Corrupt, "%s is too large to be an object (%d bytes)", path, size)
 	}
 	data := make([]byte, size)
-	if n, err := f.ReadAt(data, 0); n < len(data) {
+	if n, err := f.ReadAt(data, 0); errors.Is(err, syscall.EISDIR) {
+		return nil, errs.New(errs.NotFound, "%s is a directory", path)
+	} else if n < len(data) {
 		return nil, fileError("read", path, err)
 	}
 	return data, nil
+}
+
+// isAbsent reports whether an error means that a path does not exist, perhaps because a foreign file has the name of
+// one of its directories.
+func isAbsent(err error) bool {
+	return errors.Is(err, fs.ErrNotExist) || errors.Is(err, syscall.ENOTDIR)
 }
 
 // sizeOf returns the size of an open file, whose name may since have been replaced.
@@ -206,7 +214,7 @@ func (d *Directory) list(ctx context.Context, found []Info, prefix, after string
 		return nil, err
 	}
 	names, err := d.fs.List(d.path(prefix))
-	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+	if err != nil && !isAbsent(err) {
 		return nil, fileError("list", d.path(prefix), err)
 	}
 	for _, name := range names {
@@ -220,7 +228,10 @@ func (d *Directory) list(ctx context.Context, found []Info, prefix, after string
 		case err != nil:
 			return nil, fileError("list", d.path(key), err)
 		case info.IsDir():
-			if found, err = d.list(ctx, found, key+"/", after); err != nil {
+			below, err := d.list(ctx, found, key+"/", after)
+			if err == nil {
+				found = below
+			} else if errs.CodeOf(err) != errs.Forbidden { // otherwise the directory is another user's
 				return nil, err
 			}
 		case key > after:
@@ -228,6 +239,31 @@ func (d *Directory) list(ctx context.Context, found []Info, prefix, after string
 		}
 	}
 	return found, nil
+}
+
+// Walk implements Walker. It visits a directory as a whole if that cannot be read or its name is not a valid key, and
+// it omits lost+found.
+func (d *Directory) Walk(ctx context.Context, visit func(name string) bool) error {
+	names, err := d.fs.List(d.root)
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return fileError("list", d.root, err)
+	}
+	for len(names) > 0 && ctx.Err() == nil {
+		name := names[len(names)-1]
+		names = names[:len(names)-1]
+		if info, err := d.fs.Stat(d.path(name)); err == nil && info.IsDir() && CheckKey(name) == nil {
+			if children, err := d.fs.List(d.path(name)); err == nil {
+				for _, child := range children {
+					names = append(names, name+"/"+child)
+				}
+				continue
+			}
+		}
+		if name != "lost+found" && !visit(name) {
+			break
+		}
+	}
+	return ctx.Err()
 }
 
 // Delete implements Store.

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/gesta-db/gesta/internal/base/errs"
+	"github.com/gesta-db/gesta/internal/base/lazy"
 )
 
 // MaxBytes is the size of the largest object. Objects are transferred whole, so callers split larger data.
@@ -33,6 +34,26 @@ type Store interface {
 	Delete(ctx context.Context, key string) error
 }
 
+// Walker is a Store that can contain files whose names are not valid keys.
+type Walker interface {
+	// Walk calls visit with the name of everything in the store, in no particular order, until visit returns false.
+	Walk(ctx context.Context, visit func(name string) bool) error
+}
+
+// Walk calls Walker.Walk or, if the store is not a Walker, visits the result of a listing.
+func Walk(ctx context.Context, s Store, visit func(name string) bool) error {
+	if w, ok := s.(Walker); ok {
+		return w.Walk(ctx, visit)
+	}
+	listed, err := s.List(ctx, "", "")
+	for _, o := range listed {
+		if !visit(o.Key) {
+			break
+		}
+	}
+	return err
+}
+
 // Info describes a listed object.
 type Info struct {
 	Key  string
@@ -46,9 +67,17 @@ func Sort(listed []Info) {
 	slices.SortFunc(listed, func(a, b Info) int { return strings.Compare(a.Key, b.Key) })
 }
 
-// TempPrefix holds probes and unfinished writes. A crash can leave objects there, which may be deleted once they are
-// old.
+// TempPrefix holds probes and unfinished writes. Other programs may use it too; see IsTemporary.
 const TempPrefix = "tmp/"
+
+// unfinishedPrefix starts the names of the files that a Directory has not published yet.
+const unfinishedPrefix = TempPrefix + "gesta-"
+
+var temporaryKey = lazy.Regexp(`^(` + unfinishedPrefix + `[a-z2-7]{26}|` + TempPrefix + `probe-[a-z2-7]{26}\.(marker|node-[0-9a-f]+))$`)
+
+// IsTemporary reports whether a key is that of a probe or an unfinished write. A crash can leave those behind, and they
+// may be deleted once they are old.
+func IsTemporary(key string) bool { return temporaryKey().MatchString(key) }
 
 // CheckKey returns errs.Invalid unless each element of key consists of lowercase letters, digits, dots, dashes and
 // underscores, and does not start with a dot. Such keys are valid on all file systems and in URLs.

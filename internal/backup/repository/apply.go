@@ -253,6 +253,11 @@ func (c *Catalog) addErasures(erasures []Erasure) {
 	}
 }
 
+// Knows reports whether the timeline has recorded an erasure, which may come from another timeline.
+func (c *Catalog) Knows(e Erasure) bool {
+	return slices.ContainsFunc(c.Erasures, func(known Erasure) bool { return compareErasures(known, e) == 0 })
+}
+
 // compareErasures orders erasures by request. It returns 0 for two descriptions of the same erasure.
 func compareErasures(a, b Erasure) int {
 	if order := a.Requested.Compare(b.Requested); order != 0 {

@@ -32,6 +32,7 @@ type Catalog struct {
 	hash          Hash      // of the newest checkpoint
 	highest       uint64    // the highest sequence number in use, which exceeds Sequence if Broken is set
 	laterMeta     *Meta     // the newest state in the checkpoints after the broken one
+	laterTime     time.Time // the time of the newest of those checkpoints
 	verifications uint64    // selects the part that the next verification reads back
 	garbage       []Garbage // objects that await deletion
 	saved         savedCatalog

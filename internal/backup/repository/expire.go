@@ -3,7 +3,6 @@ package repository
 import (
 	"context"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/gesta-db/gesta/internal/backup/objects"
@@ -149,8 +148,9 @@ func (r *Repository) delete(ctx context.Context, e *Expiry, key string) bool {
 // deleteGarbage deletes the objects that have not been named since the cutoff.
 func (r *Repository) deleteGarbage(ctx context.Context, c *Catalog, e *Expiry, cutoff time.Time) {
 	for _, g := range c.garbage {
-		deleted := !g.Since.After(cutoff) && (strings.HasPrefix(g.Key, c.Timeline.ID+"/") || strings.HasPrefix(g.Key, objects.TempPrefix))
-		for i := 0; i < g.Parts && deleted; i++ {
+		// Older releases have listed foreign files as garbage. Those only leave the list.
+		deleted, own := !g.Since.After(cutoff), isUpload(c.Timeline.ID, g.Key) || objects.IsTemporary(g.Key)
+		for i := 0; i < g.Parts && deleted && own; i++ {
 			deleted = r.delete(ctx, e, partKey(g.Key, i))
 		}
 		if deleted {
@@ -181,7 +181,7 @@ func (r *Repository) deleteHistory(ctx context.Context, c *Catalog, e *Expiry, c
 	if err != nil {
 		return err
 	}
-	inventories, err := r.store.List(ctx, inventoryPrefix(id), "")
+	inventories, err := r.listTimeline(ctx, id, inventoryPrefix(id))
 	if err != nil {
 		return err
 	}

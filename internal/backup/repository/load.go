@@ -79,24 +79,34 @@ func (r *Repository) Load(ctx context.Context, timeline string) (*Catalog, error
 	if err != nil {
 		return nil, err
 	}
+	c, err := r.load(ctx, t)
+	if err != nil {
+		return nil, err
+	}
+	return c, nil
+}
+
+// load is like Load. With an error, it may return an incomplete catalog that has what could be read.
+func (r *Repository) load(ctx context.Context, t Timeline) (*Catalog, error) {
+	timeline := t.ID
 	c, err := r.loadNewestCatalog(ctx, t)
 	if err != nil {
 		return nil, err
 	}
 	listed, err := r.listSequence(ctx, checkpointPrefix(timeline), c.Sequence)
 	if err != nil {
-		return nil, err
+		return c, err
 	}
 	for _, o := range listed {
 		if err := r.loadCheckpoint(ctx, c, o.Key); err != nil {
-			return nil, err
+			return c, err
 		}
 	}
 	if c.Broken == nil && c.highest > c.Sequence { // a skipped catalog shows that there were more checkpoints
 		c.Broken = errDamaged(sequenceKey(checkpointPrefix(timeline), c.Sequence+1), "is missing")
 	}
 	if c.Broken != nil && c.Sequence == 0 && len(c.saved.skipped) > 0 {
-		return nil, fmt.Errorf("timeline %s has no readable catalog: %w", timeline, c.saved.skipped[0])
+		return c, fmt.Errorf("timeline %s has no readable catalog: %w", timeline, c.saved.skipped[0])
 	}
 	return c, nil
 }
@@ -219,6 +229,7 @@ func (r *Repository) loadCheckpoint(ctx context.Context, c *Catalog, key string)
 		}
 		// A restore to an earlier time must still honor later erasures and revocations.
 		c.addErasures(d.Erasures)
+		c.laterTime = d.Time
 		if d.Meta != nil && c.checkObject(&d.Meta.Object) == nil {
 			c.laterMeta = d.Meta
 		}

@@ -146,8 +146,10 @@ func (r *Repository) upload(ctx context.Context, key string, content io.Reader, 
 func (r *Repository) readPart(ctx context.Context, o *Object, i int, buf []byte) ([]byte, error) {
 	key := partKey(o.Key, i)
 	stored, err := r.get(ctx, key)
-	if err == nil && sha256.Sum256(stored) != o.Parts[i].SHA256 {
-		err = errDamaged(key, "is corrupt: its SHA-256 does not match")
+	if err == nil && sha256.Sum256(stored) != o.Parts[i].SHA256 { // the fault may lie in the transfer
+		if stored, err = r.get(ctx, key); err == nil && sha256.Sum256(stored) != o.Parts[i].SHA256 {
+			err = errDamaged(key, "is corrupt: its SHA-256 does not match")
+		}
 	}
 	if err == nil {
 		buf, err = r.decode(slices.Grow(buf[:0], int(min(o.partContent(i), partBytes))), stored)
@@ -209,6 +211,18 @@ func (r *Repository) encodeDocument(document any) ([]byte, Hash, error) {
 	}
 	stored, err := r.seal(r.compress(nil, text))
 	return stored, sha256.Sum256(text), err
+}
+
+// putDocument creates or replaces an object with a JSON document.
+func (r *Repository) putDocument(ctx context.Context, key string, document any) error {
+	stored, _, err := r.encodeDocument(document)
+	if err == nil {
+		err = r.checkPresent(ctx)
+	}
+	if err != nil {
+		return err
+	}
+	return r.store.Put(ctx, key, stored)
 }
 
 // readDocument reads what encodeDocument returned, and returns the hash of the JSON.

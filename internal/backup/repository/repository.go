@@ -54,8 +54,12 @@ type Repository struct {
 	replaced      atomic.Bool
 	// identity is the repository key, or nil without encryption.
 	identity *age.X25519Identity
-	encoder  *zstd.Encoder
-	decoder  *zstd.Decoder
+	// userKey is the key with which a restore is expected to open the repository.
+	userKey atomic.Pointer[string]
+	// unwrapped caches the results of unwrap, by the hash of its arguments.
+	unwrapped sync.Map
+	encoder   *zstd.Encoder
+	decoder   *zstd.Decoder
 
 	randMu sync.Mutex
 	rand   io.Reader
@@ -74,6 +78,7 @@ type descriptor struct {
 func newRepository(o Options) *Repository {
 	r := &Repository{store: o.Store, noFencing: o.NoFencing, clock: o.Now, rand: o.Rand}
 	r.encoder, r.decoder = newCodecs()
+	r.userKey.Store(&o.Key)
 	if r.clock == nil {
 		r.clock = time.Now
 	}
@@ -93,12 +98,12 @@ func Init(ctx context.Context, o Options) (*Repository, error) {
 		return existing, err
 	}
 	// A new descriptor, and above all a new key, would hide that the existing backups have become unreadable.
-	if timelines, err := o.Store.List(ctx, timelinePrefix, ""); err != nil {
+	r := newRepository(o)
+	if timelines, err := r.Timelines(ctx); err != nil {
 		return nil, err
 	} else if len(timelines) > 0 {
 		return nil, errs.New(errs.Corrupt, "the location contains backups but no %s; restore that file, or use an empty location", descriptorKey)
 	}
-	r := newRepository(o)
 	r.descriptor = descriptor{Format: formatVersion, ID: r.randomName(), Origin: o.Origin}
 	if o.Key != "" {
 		if err := r.generateKey(ctx, o.Key); err != nil {
@@ -157,11 +162,37 @@ func parseDescriptor(raw []byte) (d descriptor, err error) {
 // otherwise fill the disk below a missing mount.
 func (r *Repository) checkPresent(ctx context.Context) error {
 	raw, err := r.readDescriptor(ctx)
-	if err == nil && !bytes.Equal(raw, r.rawDescriptor) {
-		r.replaced.Store(true)
-		return errDamaged(descriptorKey, "has changed since the repository was opened")
+	if err != nil || bytes.Equal(raw, r.rawDescriptor) {
+		return err
 	}
-	return err
+	if d, err := parseDescriptor(raw); errs.CodeOf(err) != errs.Corrupt && (err != nil || d.ID != r.descriptor.ID) {
+		r.replaced.Store(true)
+	}
+	return errDamaged(descriptorKey, "has changed since the repository was opened")
+}
+
+// Repair writes repository.json and the timeline's wrapped key again if they are missing or corrupt. Neither can be
+// derived from other objects, so only a process that has the repository open can do that.
+func (r *Repository) Repair(ctx context.Context, c *Catalog) error {
+	err := r.checkPresent(ctx)
+	if code := errs.CodeOf(err); (code == errs.NotFound || code == errs.Corrupt) && !r.Replaced() && r.hasCheckpoint(ctx, c) {
+		// A file of another size has not decayed; another program has written it.
+		if raw, readErr := r.store.Get(ctx, descriptorKey); errs.CodeOf(readErr) == errs.NotFound {
+			err = r.create(ctx, descriptorKey, r.rawDescriptor)
+		} else if readErr == nil && (len(raw) == len(r.rawDescriptor) || bytes.HasPrefix(r.rawDescriptor, raw)) {
+			err = r.store.Put(ctx, descriptorKey, r.rawDescriptor)
+		}
+	}
+	if err != nil || !r.Encrypted() {
+		return err
+	}
+	return r.AddKey(ctx, c.Timeline.ID, *r.userKey.Load())
+}
+
+// hasCheckpoint reports whether the store has the newest checkpoint of a catalog, which shows that it is the right one.
+func (r *Repository) hasCheckpoint(ctx context.Context, c *Catalog) bool {
+	hash, err := r.readDocument(ctx, sequenceKey(checkpointPrefix(c.Timeline.ID), c.Sequence), &struct{}{})
+	return err == nil && hash == c.hash
 }
 
 // Replaced reports whether an operation has found another repository at the location, which must then be opened again.

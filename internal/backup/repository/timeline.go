@@ -1,6 +1,7 @@
 package repository
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"strings"
@@ -12,25 +13,26 @@ import (
 
 const (
 	timelinePrefix = "timelines/"
-	// erasurePrefix holds the erasures of each deleted timeline.
+	// erasurePrefix holds the erasures of each deleted timeline, and deletedPrefix its deletedDocument.
 	erasurePrefix = "erasures/"
+	deletedPrefix = "deleted-timelines/"
 )
 
 var timelineID = lazy.Regexp(`^[a-z0-9][a-z0-9-]{0,63}$`)
 
 func checkTimelineID(id string) error {
-	if !timelineID().MatchString(id) || slices.Contains([]string{timelinePrefix, erasurePrefix, keyPrefix, objects.TempPrefix}, id+"/") {
+	if !timelineID().MatchString(id) || slices.Contains([]string{timelinePrefix, erasurePrefix, deletedPrefix, keyPrefix, objects.TempPrefix}, id+"/") {
 		return errs.New(errs.Invalid, "invalid timeline ID %q", id).With("field", "timeline")
 	}
 	return nil
 }
 
 // CreateTimeline creates a timeline for a cluster, unless it exists. It returns errs.Conflict if the timeline belongs
-// to another cluster, and errs.Gone if it was deleted.
-func (r *Repository) CreateTimeline(ctx context.Context, id, cluster string) error {
+// to another cluster, and errs.Gone if it was deleted. histories becomes Timeline.Histories.
+func (r *Repository) CreateTimeline(ctx context.Context, id, cluster string, histories ...uint64) error {
 	existing, err := r.timeline(ctx, id)
 	if errs.CodeOf(err) == errs.NotFound {
-		if err = r.putTimeline(ctx, Timeline{ID: id, Cluster: cluster, Created: r.now()}, r.create); errs.CodeOf(err) != errs.Conflict {
+		if err = r.putTimeline(ctx, Timeline{ID: id, Cluster: cluster, Created: r.now(), Histories: histories}, r.create); errs.CodeOf(err) != errs.Conflict {
 			return err
 		}
 		existing, err = r.timeline(ctx, id)
@@ -65,7 +67,7 @@ func (r *Repository) timeline(ctx context.Context, id string) (t Timeline, err e
 	}
 	stored, err := r.store.Get(ctx, timelinePrefix+id)
 	if errs.CodeOf(err) == errs.NotFound {
-		return t, errs.New(errs.NotFound, "the backup repository has no timeline %s", id)
+		return t, errNoTimeline(id)
 	}
 	if err != nil {
 		return t, err
@@ -76,6 +78,24 @@ func (r *Repository) timeline(ctx context.Context, id string) (t Timeline, err e
 	return t, nil
 }
 
+func errNoTimeline(id string) error {
+	return errs.New(errs.NotFound, "the backup repository has no timeline %s", id)
+}
+
+// ownTimeline is like timeline, but returns errs.NotFound for a foreign file: one that cannot be decoded, and to which
+// no other object belongs.
+func (r *Repository) ownTimeline(ctx context.Context, id string) (Timeline, error) {
+	t, err := r.timeline(ctx, id)
+	if errs.CodeOf(err) == errs.Invalid || errs.CodeOf(err) == errs.NotFound || errs.CodeOf(err) == errs.Unavailable || !t.Created.IsZero() {
+		return t, err
+	}
+	listed, listErr := r.listTimeline(ctx, id, checkpointPrefix(id))
+	if listErr == nil && len(listed) == 0 {
+		return Timeline{}, errNoTimeline(id)
+	}
+	return t, cmp.Or(err, listErr)
+}
+
 // Timelines returns all timelines, oldest first.
 func (r *Repository) Timelines(ctx context.Context) (timelines []Timeline, err error) {
 	listed, err := r.store.List(ctx, timelinePrefix, "")
@@ -83,7 +103,7 @@ func (r *Repository) Timelines(ctx context.Context) (timelines []Timeline, err e
 		return nil, err
 	}
 	for _, o := range listed {
-		t, err := r.timeline(ctx, strings.TrimPrefix(o.Key, timelinePrefix))
+		t, err := r.ownTimeline(ctx, strings.TrimPrefix(o.Key, timelinePrefix))
 		switch errs.CodeOf(err) {
 		case "":
 			timelines = append(timelines, t)
@@ -96,20 +116,23 @@ func (r *Repository) Timelines(ctx context.Context) (timelines []Timeline, err e
 	return timelines, nil
 }
 
-// DeleteTimeline deletes a timeline's objects, and keeps its erasures. No cluster may be writing to it. If
-// DeleteTimeline fails, the timeline is still listed and the call can be repeated.
+// DeleteTimeline deletes a timeline's objects, and keeps its erasures. No cluster may be writing to it; see
+// CheckStopped. If DeleteTimeline fails, the timeline is still listed and the call can be repeated.
 func (r *Repository) DeleteTimeline(ctx context.Context, id string) error {
-	if _, err := r.timeline(ctx, id); err != nil {
+	if _, err := r.ownTimeline(ctx, id); err != nil {
 		return err
 	}
-	if err := r.saveErasures(ctx, id); err != nil {
+	if err := r.markDeleted(ctx, id); err != nil {
 		return err
 	}
-	listed, err := r.store.List(ctx, id+"/", "")
+	if err := r.deleteKeysOf(ctx, id); err != nil {
+		return err
+	}
+	listed, err := r.listTimeline(ctx, id, id+"/")
 	if err != nil {
 		return err
 	}
-	for _, o := range listed {
+	for _, o := range slices.Backward(listed) { // ownTimeline may need a checkpoint, and those sort near the start
 		if err := r.store.Delete(ctx, o.Key); err != nil {
 			return err
 		}
@@ -117,55 +140,19 @@ func (r *Repository) DeleteTimeline(ctx context.Context, id string) error {
 	return r.store.Delete(ctx, timelinePrefix+id)
 }
 
-// saveErasures copies a timeline's erasures out of it, unless an earlier attempt did.
-func (r *Repository) saveErasures(ctx context.Context, id string) error {
-	if _, err := r.store.Get(ctx, erasurePrefix+id); errs.CodeOf(err) != errs.NotFound {
+// markDeleted copies what restores of other timelines need out of a timeline, unless an earlier attempt did.
+func (r *Repository) markDeleted(ctx context.Context, id string) error {
+	s := r.summarize(ctx, id)
+	if s.Deleted {
+		return nil
+	}
+	if s.Damage != nil && errs.CodeOf(s.Damage) != errs.Corrupt { // a corrupt timeline must still be deletable
+		return s.Damage
+	}
+	d := deletedDocument{Timeline: s.Timeline, Heartbeat: s.heartbeat}
+	d.Created, d.Heartbeat.Time = s.began, s.Active
+	if err := r.putDocument(ctx, deletedPrefix+id, d); err != nil {
 		return err
 	}
-	var erasures []Erasure
-	// A timeline that cannot be loaded must still be deletable.
-	if c, err := r.Load(ctx, id); err == nil {
-		erasures = c.Erasures
-	} else if errs.CodeOf(err) != errs.Corrupt {
-		return err
-	}
-	stored, _, err := r.encodeDocument(erasures)
-	if err != nil {
-		return err
-	}
-	return r.store.Put(ctx, erasurePrefix+id, stored)
-}
-
-// Erasures returns the erasures of all timelines, including deleted ones, in the order of their requests. An erasure
-// that several timelines know is returned once.
-func (r *Repository) Erasures(ctx context.Context) ([]Erasure, error) {
-	// A timeline's erasures are saved before it disappears, so listing in this order misses none.
-	timelines, err := r.Timelines(ctx)
-	if err != nil {
-		return nil, err
-	}
-	deleted, err := r.store.List(ctx, erasurePrefix, "")
-	if err != nil {
-		return nil, err
-	}
-	var all []Erasure
-	for _, o := range deleted {
-		var erasures []Erasure
-		if _, err := r.readDocument(ctx, o.Key, &erasures); err != nil {
-			return nil, err
-		}
-		all = append(all, erasures...)
-	}
-	for _, t := range timelines {
-		if slices.ContainsFunc(deleted, func(o objects.Info) bool { return o.Key == erasurePrefix+t.ID }) {
-			continue
-		}
-		c, err := r.Load(ctx, t.ID)
-		if err != nil {
-			return nil, err
-		}
-		all = append(all, c.Erasures...)
-	}
-	slices.SortStableFunc(all, compareErasures)
-	return slices.CompactFunc(all, func(a, b Erasure) bool { return compareErasures(a, b) == 0 }), nil
+	return r.putDocument(ctx, erasurePrefix+id, s.Erasures)
 }

@@ -14,6 +14,9 @@ type Timeline struct {
 	ID      string    `json:"id"`
 	Cluster string    `json:"cluster"`
 	Created time.Time `json:"created"`
+	// Histories lists the histories of the cluster's first shard, ending with the one in which the timeline was created.
+	// The earlier ones are those of the clusters from which it was restored. Older releases leave it empty.
+	Histories []uint64 `json:"histories,omitempty"`
 }
 
 // Object refers to immutable content, which is stored in one or more parts.
@@ -95,6 +98,8 @@ type Meta struct {
 	Time time.Time `json:"time"`
 	// Until is the time of the last checkpoint before the next state. It is zero for the newest state.
 	Until time.Time `json:"until,omitzero"`
+	// NotBefore is the last time at which the previous state was seen to be current, or zero if that is unknown.
+	NotBefore time.Time `json:"not_before,omitzero"`
 	// Chains lists all shards of this state with their histories. It is empty for cursors.
 	Chains []ChainID `json:"chains,omitempty"`
 	Object

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/gesta-db/gesta/internal/backup/objects"
+	"github.com/gesta-db/gesta/internal/base/errs"
 )
 
 const (
@@ -87,13 +88,16 @@ func (r *Repository) Verify(ctx context.Context, c *Catalog, o VerifyOptions) (*
 
 // verifyStructure checks what a restore needs before it has a catalog.
 func (r *Repository) verifyStructure(ctx context.Context, c *Catalog, v *Verification) error {
-	if err := v.report(r.checkPresent(ctx)); err != nil {
+	err := r.checkPresent(ctx)
+	if errs.CodeOf(err) == errs.NotFound && r.hasCheckpoint(ctx, c) {
+		err = errDamaged(descriptorKey, "is missing")
+	}
+	if err := v.report(err); err != nil {
 		return err
 	}
 	if r.Encrypted() {
-		keys, err := r.store.List(ctx, keyPrefix, "")
-		if err == nil && len(keys) == 0 {
-			err = errDamaged(keyPrefix, "is missing; the repository cannot be decrypted without it")
+		if _, err = r.findKey(ctx, *r.userKey.Load()); errs.CodeOf(err) == errs.Invalid {
+			err = errDamaged(keyPrefix, "has no intact copy of the repository key; the repository cannot be decrypted without one")
 		}
 		if err := v.report(err); err != nil {
 			return err
@@ -199,9 +203,8 @@ func (c *Catalog) unnamed(listed, temporary []objects.Info) (unnamed []Garbage) 
 	}
 	known := c.knownKeys()
 	for _, o := range slices.Concat(listed, temporary) {
-		kind, _, _ := strings.Cut(strings.TrimPrefix(o.Key, c.Timeline.ID+"/"), "/")
-		isBackupObject := slices.Contains([]string{"log", "segments", "meta", "cursors"}, kind) || strings.HasPrefix(o.Key, objects.TempPrefix)
-		if isBackupObject && !known[o.Key] && checkpoint.Modified.Sub(o.Modified) >= unnamedAge {
+		own := isUpload(c.Timeline.ID, o.Key) || objects.IsTemporary(o.Key)
+		if own && !known[o.Key] && checkpoint.Modified.Sub(o.Modified) >= unnamedAge {
 			unnamed = append(unnamed, Garbage{Key: o.Key, Parts: 1, Since: o.Modified})
 		}
 	}
@@ -235,4 +238,12 @@ func (c *Catalog) applyVerification(v *Verification) {
 			c.inventoryChanged()
 		}
 	}
+}
+
+// CheckRestorable returns an error if the catalog would have no plan for a target even if all its objects were intact.
+func (c *Catalog) CheckRestorable(target Target) error {
+	if _, err := c.repaired().plan(target); err != nil {
+		return errs.New(errs.Corrupt, "timeline %s cannot be restored: %w", c.Timeline.ID, err)
+	}
+	return nil
 }

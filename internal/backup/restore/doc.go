@@ -16,6 +16,8 @@
 //
 //   - Each shard receives a prefix of its committed log. If an object is missing or corrupt, the restore uses another
 //     copy of the same entries or fails and names the object. It never selects another time.
+//   - Only the restored timeline and its successors (repository.Successors) contribute erasures and access control,
+//     unless the request says otherwise. Damage in any other timeline is at most a warning.
 //   - A directory starts only after a restore has completed in it. After a crash or an error, any restore can be run in
 //     the same directory. It keeps the segments that it needs, verifies them again, and replaces everything else.
 package restore

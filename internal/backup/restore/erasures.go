@@ -2,7 +2,6 @@ package restore
 
 import (
 	"cmp"
-	"context"
 	"math"
 	"slices"
 	"sync"
@@ -29,26 +28,12 @@ const never = math.MaxInt64
 type Erasure struct {
 	datadir.UndoneErasure
 	Requested time.Time `json:"requested"`
+	// Timeline is the timeline on which the erasure was requested.
+	Timeline string `json:"timeline"`
 	// Blocked is the reason why an event cannot be erased by itself at the restored time.
 	Blocked string `json:"blocked,omitempty"`
 	// Source names a source that may ingest the erased events again when it is resumed.
 	Source string `json:"source,omitempty"`
-}
-
-// selectErasures collects the erasures that the restored logs may lack.
-func (p *Plan) selectErasures(ctx context.Context) error {
-	all, err := p.repo.Erasures(ctx)
-	if err != nil {
-		return err
-	}
-	all = slices.DeleteFunc(all, func(e repository.Erasure) bool { return !e.Requested.After(p.Time) })
-	for _, e := range p.catalog.Erasures {
-		if !e.Requested.After(p.Time) && e.Requested.After(p.Time.Add(-maxCommitDelay)) {
-			all = append(all, e)
-		}
-	}
-	p.candidates = all
-	return nil
 }
 
 // resolveErasures sets p.Erasures from a scan of the restored logs.
@@ -56,7 +41,7 @@ func (p *Plan) resolveErasures(scan *erasureScan) {
 	p.Erasures, p.SkippedErasures = []Erasure{}, 0
 	listed := map[datadir.UndoneErasure]bool{}
 	for _, c := range p.candidates {
-		e := Erasure{UndoneErasure: datadir.UndoneErasure{Topic: c.Topic, Key: c.Key, Event: c.Event}, Requested: c.Requested.UTC()}
+		e := Erasure{UndoneErasure: datadir.UndoneErasure{Topic: c.Topic, Key: c.Key, Event: c.Event}, Requested: c.Requested.UTC(), Timeline: c.Timeline}
 		switch skipAfter := p.request.SkipErasuresAfter; {
 		case listed[e.UndoneErasure] || !scan.recorded[c.Name()].Before(c.Requested):
 		case !skipAfter.IsZero() && c.Requested.After(skipAfter):

@@ -22,14 +22,16 @@ import (
 // Request.AcceptShardLag. Shards that all have a leader differ by a few seconds.
 const maxShardLag = time.Minute
 
-// maxCheckpointInterval is more than the time between two checkpoints of an idle cluster.
-const maxCheckpointInterval = 6 * time.Minute
-
 // Request describes a restore.
 type Request struct {
 	Target repository.Target
 	// Timeline is required if several timelines cover the target.
 	Timeline string
+	// IncludeTimelines lists timelines whose erasures and access control apply although they belong to a copy of the
+	// cluster. ExcludeTimelines lists timelines to ignore although they continue it.
+	IncludeTimelines, ExcludeTimelines []string
+	// DropBackups leaves out the backup resources, so that the restored cluster has no access to the repository.
+	DropBackups bool
 
 	// Dir is the data directory to build.
 	FS  vfs.FS
@@ -58,8 +60,8 @@ type Plan struct {
 	Shards []Shard   `json:"shards"`
 	// ShardLag is set if a shard is so far behind that the latest consistent state discards this much of the others.
 	ShardLag time.Duration `json:"shard_lag_ns,omitzero"`
-	// ResourcesTime is set if no checkpoint was written near Time, for example during an outage of the store. The
-	// events were uploaded later, but the resources are those of this earlier time.
+	// ResourcesTime is set if a resource was deleted or renamed between two checkpoints around Time, so that the order is
+	// unknown. Such changes after ResourcesTime are not restored.
 	ResourcesTime time.Time `json:"resources_time,omitzero"`
 	// Erasures lists the erasures that the first start repeats. SkippedErasures counts those that the request omits.
 	Erasures        []Erasure `json:"erasures"`
@@ -67,6 +69,13 @@ type Plan struct {
 	// DamagedCheckpoint is the key of a later checkpoint or a timeline that cannot be read. The erasures and
 	// revocations that only it records are lost.
 	DamagedCheckpoint string `json:"damaged_checkpoint,omitempty"`
+	// OtherTimelines lists the timelines of the cluster's successors and copies.
+	OtherTimelines []OtherTimeline `json:"other_timelines,omitempty"`
+	// AccessMode is enforced or permissive. Like the tokens, it comes from the newest checkpoint of AccessTimeline.
+	AccessMode     string `json:"access_mode"`
+	AccessTimeline string `json:"access_timeline"`
+	// DroppedBackups names the backup resources that the request leaves out.
+	DroppedBackups []string `json:"dropped_backups,omitempty"`
 	// Tokens names the tokens in the newest checkpoint.
 	Tokens      []string `json:"tokens,omitempty"`
 	KafkaTopics []string `json:"kafka_backed_topics,omitempty"`
@@ -82,6 +91,10 @@ type Plan struct {
 	meta    *meta.RestoredState
 	// candidates are the erasures that the restored logs may lack.
 	candidates []repository.Erasure
+	// accessSources are the later timelines that may provide the access control, oldest first. opensAccess is set if
+	// that ends the enforcement of the restored timeline.
+	accessSources []*repository.Summary
+	opensAccess   bool
 }
 
 // Shard describes where a shard's log is cut.
@@ -108,9 +121,6 @@ func Prepare(ctx context.Context, repo *repository.Repository, q Request) (*Plan
 	if err := p.selectObjects(ctx); err != nil {
 		return nil, err
 	}
-	if err := p.selectErasures(ctx); err != nil {
-		return nil, err
-	}
 	if err := p.avoidingDamage(func() error { return p.loadMeta(ctx) }); err != nil {
 		return nil, err
 	}
@@ -123,13 +133,19 @@ func Prepare(ctx context.Context, repo *repository.Repository, q Request) (*Plan
 // selectObjects selects the timeline and the objects to restore.
 func (p *Plan) selectObjects(ctx context.Context) error {
 	target := p.request.Target
-	all, err := Catalogs(ctx, p.repo, p.request.Timeline, target)
+	all, err := p.request.survey(ctx, p.repo)
 	if err != nil {
 		return err
 	}
-	if p.catalog, err = selectTimeline(all, target); err != nil {
+	candidates, err := Candidates(all, p.request.Timeline, target)
+	if err != nil {
 		return err
 	}
+	own, err := selectTimeline(all, candidates, target)
+	if err != nil {
+		return err
+	}
+	p.catalog = own.Catalog
 	if isLatest(target) {
 		if p.catalog, err = p.repo.Extend(ctx, p.catalog); err != nil {
 			return err
@@ -141,21 +157,11 @@ func (p *Plan) selectObjects(ctx context.Context) error {
 		return explainGap(err, p.catalog, target.Time)
 	}
 	p.DamagedCheckpoint = repository.DamagedKey(p.catalog.Broken)
-	if p.request.Timeline != "" { // otherwise Catalogs has checked this
-		err := p.repo.CheckTimelines(ctx)
-		if err != nil && repository.DamagedKey(err) == "" {
-			return err
-		}
-		p.DamagedCheckpoint = cmp.Or(p.DamagedCheckpoint, repository.DamagedKey(err))
-	}
 	p.Timeline, p.Time, p.Bytes = p.catalog.Timeline.ID, p.objects.Time.UTC(), p.objects.Bytes()
 	if p.objects.Discarded > maxShardLag && !target.EachShardLatest {
 		p.ShardLag = p.objects.Discarded
 	}
-	if until, next := p.objects.Meta.Until, p.objects.NextMeta; next != nil && p.Time.After(until) && next.Time.Sub(until) > maxCheckpointInterval {
-		p.ResourcesTime = until.UTC()
-	}
-	return nil
+	return p.relateTimelines(all, own)
 }
 
 // avoidingDamage runs read. If an object is missing or corrupt and others have the same content, it selects those and
@@ -186,16 +192,18 @@ func sameState(a, b *repository.Plan) bool {
 }
 
 // loadMeta reads the states of the meta group and the named cursors.
-func (p *Plan) loadMeta(ctx context.Context) error {
-	newest, err := p.newestMeta(ctx)
+func (p *Plan) loadMeta(ctx context.Context) (err error) {
 	read := func(m *repository.Meta) (content []byte) {
 		if m != nil && err == nil {
 			content, err = p.repo.ReadAll(ctx, m.Object)
 		}
 		return content
 	}
-	b := meta.BackupStates{Before: read(&p.objects.Meta), Next: read(p.objects.NextMeta), Newest: read(&newest)}
-	cursors := read(p.objects.Cursors)
+	b := meta.BackupStates{Before: read(&p.objects.Meta), Next: read(p.objects.NextMeta), Time: p.Time}
+	own, cursors := read(&p.objects.NewestMeta), read(p.objects.Cursors)
+	if err == nil {
+		b.Newest, err = p.readAccessState(ctx, own)
+	}
 	if err != nil {
 		return err
 	}
@@ -208,7 +216,30 @@ func (p *Plan) loadMeta(ctx context.Context) error {
 		return err
 	}
 	p.Tokens, p.KafkaTopics = p.meta.Access().Tokens.Keys(), slices.Sorted(maps.Keys(p.meta.KafkaBackedTopics()))
-	return nil
+	if next := p.objects.NextMeta; p.meta.Undated && p.Time.After(p.objects.Meta.Until) && p.Time.After(next.NotBefore) {
+		p.ResourcesTime = slices.MaxFunc([]time.Time{p.objects.Meta.Until, next.NotBefore}, time.Time.Compare).UTC()
+	}
+	if p.request.DropBackups {
+		backups, _, _ := p.meta.Resources(resource.KindBackup)
+		for i := range backups {
+			p.DroppedBackups = append(p.DroppedBackups, backups[i].Name)
+		}
+		p.meta.DropResources(resource.KindBackup)
+	}
+	return p.describeAccess(own)
+}
+
+// describeAccess sets the plan's access mode. own is the newest state of the restored timeline.
+func (p *Plan) describeAccess(own []byte) error {
+	if p.AccessMode = "enforced"; p.meta.Access().Enforced {
+		return nil
+	}
+	if p.AccessMode = "permissive"; p.AccessTimeline == p.Timeline {
+		return nil
+	}
+	state, err := meta.NewRestoredState(meta.BackupStates{Before: own})
+	p.opensAccess = err == nil && state.Access().Enforced
+	return err
 }
 
 // importerOf returns the name of a source that ingests a topic from another system, or "" if there is none.
@@ -237,6 +268,10 @@ func (p *Plan) MissingChoices() (missing []error) {
 	if p.ShardLag > 0 && !p.request.AcceptShardLag {
 		missing = append(missing, errs.New(errs.Conflict, "a shard's backup ends at %s, so the latest consistent state discards %s of the other shards; pass --accept-shard-lag to accept that, or --each-shard-latest to restore all of each shard",
 			formatTime(p.Time), p.ShardLag.Round(time.Second)).With("field", "each-shard-latest"))
+	}
+	if p.opensAccess && !slices.Contains(p.request.IncludeTimelines, p.AccessTimeline) {
+		missing = append(missing, errs.New(errs.Conflict, "timeline %s enforces access control, but the later timeline %s does not; pass --include-timeline %[2]s to restore in permissive mode, or --exclude-timeline %[2]s if it belongs to a copy",
+			p.Timeline, p.AccessTimeline).With("field", "include-timeline"))
 	}
 	if len(p.Tokens) > 0 && p.request.Recovery.Tokens == datadir.RequireTokenPolicy {
 		missing = append(missing, errs.New(errs.Conflict, "the backup contains access tokens: %s. Any of them that was revoked after the last checkpoint would become valid again; pass --keep-tokens to accept that, or --drop-tokens to revoke them all",

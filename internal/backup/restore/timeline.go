@@ -29,41 +29,36 @@ func ParseTarget(text string) (repository.Target, error) {
 // isLatest reports whether a target selects the newest restorable state.
 func isLatest(t repository.Target) bool { return t.Time.IsZero() && t.Point == "" }
 
-// Catalogs returns the catalogs of the timelines that cover a target, oldest first. Every timeline with a checkpoint
-// has a latest state, and one with a damaged checkpoint may cover anything. If id is not empty, only that timeline is
-// considered.
-func Catalogs(ctx context.Context, repo *repository.Repository, id string, target repository.Target) ([]*repository.Catalog, error) {
-	if id == "" {
-		if err := repo.CheckTimelines(ctx); err != nil {
-			return nil, err
-		}
-	}
-	timelines, err := repo.Timelines(ctx)
-	if err != nil {
-		return nil, err
-	}
-	var all []*repository.Catalog
+// Candidates returns the timelines that may have a target, oldest first. all is the result of Repository.Survey. Every
+// timeline with a checkpoint has a latest state. A damaged one may have any time at which its cluster ran, and anything
+// that no other has. If id is not empty, only that timeline is considered.
+func Candidates(all []*repository.Summary, id string, target repository.Target) ([]*repository.Summary, error) {
+	var found, damaged []*repository.Summary
 	var reasons []string
-	for _, t := range timelines {
-		if id != "" && t.ID != id {
+	for _, s := range all {
+		if id != "" && s.ID != id || s.Deleted || s.IsEmpty() {
 			continue
 		}
-		c, err := repo.Load(ctx, t.ID)
-		if err != nil {
-			return nil, fmt.Errorf("load timeline %s: %w", t.ID, err)
+		var err error
+		if s.Catalog != nil && !isLatest(target) {
+			_, err = s.Catalog.Plan(target)
 		}
-		if c.Sequence == 0 && c.Broken == nil {
-			continue
-		}
-		if _, err := c.Plan(target); !isLatest(target) && c.Broken == nil && errs.CodeOf(err) == errs.NotFound {
+		switch t := target.Time; {
+		case isLatest(target), s.Catalog != nil && errs.CodeOf(err) != errs.NotFound:
+			found = append(found, s)
+		case s.Damage == nil:
 			reasons = append(reasons, errs.As(err).Message)
-			continue
+		case errs.CodeOf(s.Damage) == errs.Unavailable, !t.IsZero() && !t.Before(s.Created) && (s.Active.IsZero() || !t.After(s.Active)):
+			found = append(found, s)
+		default:
+			damaged = append(damaged, s)
 		}
-		all = append(all, c)
 	}
 	switch {
-	case len(all) > 0:
-		return all, nil
+	case len(found) > 0:
+		return found, nil
+	case len(damaged) > 0:
+		return damaged, nil
 	case len(reasons) == 1:
 		return nil, errs.New(errs.NotFound, "%s", reasons[0]).With("field", "at")
 	case len(reasons) > 1:
@@ -74,47 +69,134 @@ func Catalogs(ctx context.Context, repo *repository.Repository, id string, targe
 	return nil, errs.New(errs.NotFound, "the repository has no timeline with a checkpoint; the first upload did not finish, or the objects under timelines/ are missing")
 }
 
-// succeeds reports whether a timeline was created after the last checkpoint of another.
-func succeeds(t repository.Timeline, earlier *repository.Catalog) bool {
-	return t.ID != earlier.Timeline.ID && t.Created.After(earlier.Time)
-}
-
-// selectTimeline returns the only one of the timelines that cover a target. The latest state is on the timeline that
-// succeeds all others.
-func selectTimeline(covering []*repository.Catalog, target repository.Target) (*repository.Catalog, error) {
-	newest := covering[len(covering)-1]
-	concurrent := func(c *repository.Catalog) bool { return c != newest && !succeeds(newest.Timeline, c) }
-	if len(covering) == 1 || isLatest(target) && !slices.ContainsFunc(covering, concurrent) {
+// selectTimeline returns the only one of the candidates for a target. The latest state is on the newest timeline if
+// that continues the oldest, and began after all others had ended.
+func selectTimeline(all, candidates []*repository.Summary, target repository.Target) (*repository.Summary, error) {
+	newest := candidates[len(candidates)-1]
+	mayBeLater := func(s *repository.Summary) bool {
+		return s != newest && (s.Active.IsZero() || !s.EndedBefore(newest) || errs.CodeOf(s.Damage) == errs.Unavailable)
+	}
+	if len(candidates) == 1 || isLatest(target) && !slices.ContainsFunc(candidates, mayBeLater) &&
+		(!newest.Created.IsZero() || newest.Catalog == nil) && slices.Contains(repository.Successors(all, candidates[0]), newest) {
+		if newest.Catalog == nil || newest.Damage != nil && errs.CodeOf(newest.Damage) != errs.Corrupt {
+			return nil, fmt.Errorf("load timeline %s: %w", newest.ID, newest.Damage)
+		}
 		return newest, nil
 	}
 	var names []string
-	for _, c := range covering {
-		names = append(names, fmt.Sprintf("%s (%s to %s)", c.Timeline.ID, formatTime(c.Timeline.Created), formatTime(c.Time)))
+	for _, s := range candidates {
+		switch {
+		case errs.CodeOf(s.Damage) == errs.Unavailable:
+			return nil, fmt.Errorf("load timeline %s: %w; try again, or select another with --timeline", s.ID, s.Damage)
+		case s.Catalog == nil:
+			names = append(names, fmt.Sprintf("%s (unreadable: %v)", s.ID, s.Damage))
+		default:
+			names = append(names, fmt.Sprintf("%s (%s to %s)", s.ID, formatTime(s.Created), formatTime(s.Active)))
+		}
 	}
 	return nil, errs.New(errs.Invalid, "several timelines match: %s; select one with --timeline", strings.Join(names, ", ")).With("field", "timeline")
 }
 
-// newestMeta returns the newest state of the meta group in a timeline and the timelines that succeed it. A token that
-// was revoked after an earlier restore thus stays revoked.
-func (p *Plan) newestMeta(ctx context.Context) (repository.Meta, error) {
-	repo, c, own := p.repo, p.catalog, p.objects.NewestMeta
-	timelines, err := repo.Timelines(ctx)
+// OtherTimeline describes a timeline that began after the restored one, or ran at the same time.
+type OtherTimeline struct {
+	ID string `json:"id"`
+	// Included is set if the timeline's erasures and access control apply, because it continues the restored cluster or
+	// the request includes it. Otherwise, OmittedErasures counts the erasures that only it has.
+	Included        bool `json:"included"`
+	OmittedErasures int  `json:"omitted_erasures,omitzero"`
+}
+
+// survey returns the summaries of the repository's timelines, without those that the request excludes.
+func (q *Request) survey(ctx context.Context, repo *repository.Repository) ([]*repository.Summary, error) {
+	all, err := repo.Survey(ctx)
 	if err != nil {
-		return own, err
+		return nil, err
 	}
-	for _, t := range timelines {
-		if !succeeds(t, c) {
+	for _, id := range slices.Concat(q.IncludeTimelines, q.ExcludeTimelines) {
+		if !slices.ContainsFunc(all, func(s *repository.Summary) bool { return s.ID == id }) {
+			return nil, errs.New(errs.NotFound, "cannot include or exclude timeline %.80q: it does not exist; gesta backup list shows the timelines", id)
+		}
+		if slices.Contains(q.ExcludeTimelines, id) && (id == q.Timeline || slices.Contains(q.IncludeTimelines, id)) {
+			return nil, errs.New(errs.Invalid, "timeline %s is both selected and excluded", id).With("field", "exclude-timeline")
+		}
+	}
+	return slices.DeleteFunc(all, func(s *repository.Summary) bool { return slices.Contains(q.ExcludeTimelines, s.ID) }), nil
+}
+
+// relateTimelines decides which other timelines contribute to the restore of own, and collects the erasures that the
+// restored logs may lack.
+func (p *Plan) relateTimelines(all []*repository.Summary, own *repository.Summary) error {
+	p.addCandidates(own.ID, own.Erasures, func(e repository.Erasure) bool { return e.Requested.After(p.Time.Add(-maxCommitDelay)) })
+	later := func(e repository.Erasure) bool { return e.Requested.After(p.Time) }
+	unknown := func(e repository.Erasure) bool { return e.Requested.After(own.Created) && !own.Catalog.Knows(e) }
+	successors, position := repository.Successors(all, own), slices.Index(all, own)
+	for i, s := range all {
+		chosen := slices.Contains(p.request.IncludeTimelines, s.ID)
+		other := OtherTimeline{ID: s.ID, Included: chosen || slices.Contains(successors, s)}
+		switch after := s.ErasuresAfter(own); {
+		case i == position || s.IsEmpty():
 			continue
+		case other.Included:
+			p.addCandidates(s.ID, s.Erasures, func(e repository.Erasure) bool { return later(e) || chosen && unknown(e) })
+			if i > position && s.Meta != nil {
+				p.accessSources = append(p.accessSources, s)
+			}
+		case len(after) > 0:
+			p.addCandidates(s.ID, after, later)
+			other.Included = true
+		default:
+			for _, e := range s.Erasures {
+				if unknown(e) && !slices.ContainsFunc(p.candidates, func(c repository.Erasure) bool { return c.Name() == e.Name() }) {
+					other.OmittedErasures++
+				}
+			}
 		}
-		later, err := repo.Load(ctx, t.ID)
-		if err != nil {
-			return own, fmt.Errorf("load timeline %s, which has newer access control: %w", t.ID, err)
+		if s.Damage != nil && (other.Included || s.Created.IsZero()) { // one of unknown age may be a successor
+			if err := p.tolerate(s.ID, s.Damage); err != nil {
+				return err
+			}
 		}
-		p.DamagedCheckpoint = cmp.Or(p.DamagedCheckpoint, repository.DamagedKey(later.Broken))
-		if m, found := later.NewestMeta(); found {
-			c, own = later, m
+		if other.Included || other.OmittedErasures > 0 || !s.Deleted && (i > position || !s.EndedBefore(own)) {
+			p.OtherTimelines = append(p.OtherTimelines, other)
 		}
 	}
+	slices.SortStableFunc(p.candidates, func(a, b repository.Erasure) int { return a.Requested.Compare(b.Requested) })
+	return nil
+}
+
+// addCandidates adds the selected erasures of a timeline to those that the restored logs may lack.
+func (p *Plan) addCandidates(timeline string, erasures []repository.Erasure, selected func(repository.Erasure) bool) {
+	for _, e := range erasures {
+		if e.Timeline = timeline; selected(e) {
+			p.candidates = append(p.candidates, e)
+		}
+	}
+}
+
+// tolerate records a failure to read another timeline as a warning, unless trying again may help.
+func (p *Plan) tolerate(timeline string, err error) error {
+	if code := errs.CodeOf(err); code != errs.Corrupt && code != errs.Forbidden {
+		return fmt.Errorf("load timeline %s, which may have later erasures: %w; try again, or pass --exclude-timeline %[1]s", timeline, err)
+	}
+	p.DamagedCheckpoint = cmp.Or(p.DamagedCheckpoint, repository.DamagedKey(err), timeline+"/")
+	return nil
+}
+
+// readAccessState returns the newest readable state of the meta group in the restored timeline and the included ones
+// that follow it. A token that was revoked after an earlier restore thus stays revoked. own is the newest state of the
+// restored timeline.
+func (p *Plan) readAccessState(ctx context.Context, own []byte) ([]byte, error) {
+	for _, s := range slices.Backward(p.accessSources) {
+		state, err := p.repo.ReadAll(ctx, s.Meta.Object)
+		if err == nil {
+			p.AccessTimeline = s.ID
+			return state, nil
+		}
+		if err := p.tolerate(s.ID, err); err != nil {
+			return nil, err
+		}
+	}
+	p.AccessTimeline = p.Timeline
 	return own, nil
 }
 

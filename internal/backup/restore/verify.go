@@ -22,6 +22,7 @@ func Verify(ctx context.Context, repo *repository.Repository, timeline string, t
 	if err != nil {
 		return nil, inspect.Report{}, err
 	}
+	p.opensAccess = false // no node will run
 	if _, err := p.Run(ctx, func(bytes int64) { progress(bytes, 2*p.Bytes) }); err != nil {
 		return nil, inspect.Report{}, err
 	}

@@ -24,6 +24,7 @@ type repositoryAccess struct {
 	Endpoint        string `name:"endpoint" placeholder:"URL" help:"URL of the S3-compatible store (default: Amazon S3)."`
 	Region          string `name:"region" placeholder:"REGION" help:"Region of the bucket (default: the region that the store reports)."`
 	CredentialsFile string `name:"credentials-file" placeholder:"FILE" help:"File that contains ACCESS_KEY_ID:SECRET_ACCESS_KEY for the store. Without this flag, credentials come from the AWS environment variables, a web identity or the instance role."`
+	CAFile          string `name:"ca-file" placeholder:"FILE" help:"PEM file of the CA certificates that sign the certificate of the store (default: the system roots and AWS_CA_BUNDLE)."`
 	KeyFile         string `name:"key-file" placeholder:"FILE" help:"File that contains the key of an encrypted backup."`
 }
 
@@ -44,15 +45,15 @@ func (r repositoryAccess) withRepository(a *command.App, location string, use fu
 		store = bucket
 	case strings.Contains(location, "://"):
 		return errs.New(errs.Invalid, "--from must be a directory or s3://BUCKET/PREFIX; pass the URL of an S3-compatible store as --endpoint").With("field", "from")
-	case r.Endpoint+r.Region+r.CredentialsFile != "":
-		return errs.New(errs.Invalid, "--endpoint, --region and --credentials-file require --from s3://BUCKET/PREFIX").With("field", "from")
+	case r.Endpoint+r.Region+r.CredentialsFile+r.CAFile != "":
+		return errs.New(errs.Invalid, "--endpoint, --region, --ca-file and --credentials-file require --from s3://BUCKET/PREFIX").With("field", "from")
 	default:
 		if _, err := os.Stat(location); err != nil {
 			return errs.New(errs.NotFound, "cannot open the backup directory: %w", err).With("field", "from")
 		}
 		store = objects.NewDirectory(vfs.OS(), location)
 	}
-	repo, err := repository.Open(a.Ctx, repository.Options{Store: store, Key: key})
+	repo, err := repository.Open(a.Ctx, repository.Options{Store: objects.RetryReads(store), Key: key})
 	if err != nil && errs.As(err).Details["field"] == "key" {
 		return command.WithHint(err, "--key-file names a file that contains the backup's encryption key")
 	}
@@ -72,6 +73,11 @@ func (r repositoryAccess) openBucket(path string) (*s3.Store, error) {
 	}
 	if credentials != "" && !setS3Credentials(&c, credentials) {
 		return nil, errs.New(errs.Invalid, "--credentials-file must contain ACCESS_KEY_ID:SECRET_ACCESS_KEY").With("field", "credentials-file")
+	}
+	if r.CAFile != "" {
+		if c.CA, err = userinput.ReadText(r.CAFile); err != nil {
+			return nil, errs.New(errs.Invalid, "cannot read --ca-file: %w", err).With("field", "ca-file")
+		}
 	}
 	return s3.New(c)
 }
@@ -100,7 +106,7 @@ type backupSource struct {
 func (s *backupSource) offline() (bool, error) {
 	switch {
 	case s.From == "" && s.repositoryAccess != repositoryAccess{}:
-		return false, errs.New(errs.Invalid, "--endpoint, --region, --credentials-file and --key-file require --from").With("field", "from")
+		return false, errs.New(errs.Invalid, "--endpoint, --region, --ca-file, --credentials-file and --key-file require --from").With("field", "from")
 	case s.From != "" && s.Backup != "":
 		return false, errs.New(errs.Invalid, "--backup selects a backup of a running cluster and cannot be combined with --from").With("field", "backup")
 	}
@@ -125,19 +131,18 @@ func (c *backupListCmd) Run(a *command.App) error {
 		return c.listOnline(a, c.OutputFlag)
 	}
 	return c.withRepository(a, c.From, func(repo *repository.Repository) error {
-		all, err := repo.Timelines(a.Ctx)
+		all, err := repo.Survey(a.Ctx)
 		if err != nil {
 			return err
 		}
 		var timelines []client.BackupTimeline
-		broken := repo.CheckTimelines(a.Ctx) // reported last, so that it does not hide the other timelines
-		for _, t := range all {
-			catalog, err := repo.Load(a.Ctx, t.ID)
-			if err == nil {
-				timelines, err = append(timelines, timelineOf(catalog)), catalog.Broken
+		var broken error // reported last, so that it does not hide the other timelines
+		for _, s := range all {
+			if s.Catalog != nil {
+				timelines = append(timelines, timelineOf(s.Catalog))
 			}
-			if err != nil {
-				broken = cmp.Or(broken, fmt.Errorf("timeline %s: %w", t.ID, err))
+			if s.Damage != nil && !s.Deleted {
+				broken = cmp.Or(broken, fmt.Errorf("timeline %s: %w", s.ID, s.Damage))
 			}
 		}
 		return cmp.Or(printTimelines(a, c.OutputFlag, timelines), broken)
@@ -168,7 +173,7 @@ type backupVerifyCmd struct {
 func (backupVerifyCmd) Help() string {
 	return `Without --from, the cluster verifies its current timeline, and uploads missing or corrupt objects again if it still has
 their data. With --from, the command reads all timelines itself, needs no server, and changes nothing. The exit code is 1
-if an object is missing or corrupt.
+if an object is missing or corrupt, or if the latest state cannot be restored.
 
 --restore needs as much space as the restored cluster in the directory named by TMPDIR, where the events are stored
 unencrypted until the command ends. It starts no node.`
@@ -203,13 +208,16 @@ func (c *backupVerifyCmd) Run(a *command.App) error {
 		return err
 	}
 	return c.withRepository(a, c.From, func(repo *repository.Repository) error {
-		catalogs, err := restore.Catalogs(a.Ctx, repo, c.Timeline, target)
+		all, err := repo.Survey(a.Ctx)
+		if err == nil {
+			all, err = restore.Candidates(all, c.Timeline, target)
+		}
 		if err != nil {
 			return err
 		}
 		var corruption error
-		for _, catalog := range catalogs {
-			v, err := c.verify(a, repo, catalog, target)
+		for _, s := range all {
+			v, err := c.verify(a, repo, s, target)
 			if err == nil {
 				err = c.print(a, &v)
 			}
@@ -225,20 +233,33 @@ func (c *backupVerifyCmd) Run(a *command.App) error {
 }
 
 // verify reads all objects of a timeline and, with --restore and if they are intact, tests a restore.
-func (c *backupVerifyCmd) verify(a *command.App, repo *repository.Repository, catalog *repository.Catalog, target repository.Target) (timelineVerification, error) {
-	v := timelineVerification{Timeline: catalog.Timeline.ID, State: "intact"}
+func (c *backupVerifyCmd) verify(a *command.App, repo *repository.Repository, s *repository.Summary, target repository.Target) (timelineVerification, error) {
+	v := timelineVerification{Timeline: s.ID, State: "intact"}
+	damaged := func(key, problem string) {
+		v.State, v.Damaged = "damaged", append(v.Damaged, client.DamagedObject{Key: cmp.Or(key, s.ID+"/"), Problem: problem})
+	}
+	if s.Damage != nil && errs.CodeOf(s.Damage) != errs.Corrupt {
+		return v, fmt.Errorf("load timeline %s: %w", s.ID, s.Damage)
+	}
+	if s.Catalog == nil {
+		damaged(repository.DamagedKey(s.Damage), s.Damage.Error())
+		return v, nil
+	}
 	line := command.StartProgress(a.Env, "verifying", "MiB")
 	defer line.Finish()
 	phase := func(verb string) func(done, total int64) {
 		return func(done, total int64) { line.SetPhase(verb, done>>20, float64(done)/float64(max(total, 1))) }
 	}
-	found, err := repo.Verify(a.Ctx, catalog, repository.VerifyOptions{All: true, Progress: phase("verifying")})
+	found, err := repo.Verify(a.Ctx, s.Catalog, repository.VerifyOptions{All: true, Progress: phase("verifying")})
 	if err != nil {
 		return v, err
 	}
 	v.Objects, v.ReadBytes = found.Objects, found.BytesRead
 	for _, p := range found.Problems {
-		v.State, v.Damaged = "damaged", append(v.Damaged, client.DamagedObject{Key: p.Key, Problem: p.Reason})
+		damaged(p.Key, p.Reason)
+	}
+	if err := s.Catalog.CheckRestorable(target); err != nil && len(v.Damaged) == 0 {
+		damaged("", err.Error())
 	}
 	if !c.Restore || len(v.Damaged) > 0 {
 		return v, nil

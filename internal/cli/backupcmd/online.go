@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/gesta-db/gesta/client"
+	"github.com/gesta-db/gesta/internal/backup"
 	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/base/retry"
 	"github.com/gesta-db/gesta/internal/cli/command"
@@ -87,9 +88,13 @@ func (c *backupStatusCmd) print(a *command.App, b *client.BackupStatus) error {
 	if b.Reason != "" {
 		pairs = append(pairs, "reason", b.Reason)
 	}
+	pending := "unknown"
+	if backup.PendingIsKnown(b.State, b.PendingBytes) {
+		pending = display.BytesText(b.PendingBytes)
+	}
 	pairs = append(pairs, "timeline", b.Timeline, "recovery point", cmp.Or(restoreTime(b.RecoveryPoint), "none"),
 		"oldest time", cmp.Or(restoreTime(b.Oldest), "none"), "gaps", display.Number(uint64(b.Gaps)),
-		"last verified", cmp.Or(restoreTime(b.Verified), "never"), "stored", display.BytesText(b.StoredBytes), "pending", display.BytesText(b.PendingBytes))
+		"last verified", cmp.Or(restoreTime(b.Verified), "never"), "stored", display.BytesText(b.StoredBytes), "pending", pending)
 	if b.DamagedObjects > 0 {
 		pairs = append(pairs, "damaged objects", display.Number(uint64(b.DamagedObjects)))
 	}
@@ -192,7 +197,7 @@ func (c *backupResumeCmd) Run(a *command.App) error {
 
 type backupDeleteCmd struct {
 	Name         string `arg:"" name:"name" optional:"" help:"Name of the restore point."`
-	Timeline     string `name:"timeline" placeholder:"ID" help:"Delete all objects of this timeline instead. The current timeline cannot be deleted. Requires --yes."`
+	Timeline     string `name:"timeline" placeholder:"ID" help:"Delete all objects of this timeline instead. The timeline of a running cluster cannot be deleted. Requires --yes."`
 	Yes          bool   `name:"yes" help:"Confirm the deletion of a timeline, which cannot be undone."`
 	backupTarget `embed:""`
 }

@@ -22,6 +22,10 @@ type backupRestoreCmd struct {
 	Timeline string `name:"timeline" placeholder:"ID" help:"Timeline to restore. Required if several match --at."`
 	Yes      bool   `name:"yes" help:"Perform the restore. Without this flag, the command only prints its plan."`
 
+	DropBackups     bool     `name:"drop-backups" help:"Leave out the backup resources. Use it for a staging copy, which then has no access to the repository."`
+	IncludeTimeline []string `name:"include-timeline" placeholder:"ID" help:"Also repeat the erasures of this timeline and, if it is newer, use its access control, although it belongs to a copy of the cluster."`
+	ExcludeTimeline []string `name:"exclude-timeline" placeholder:"ID" help:"Ignore this timeline, with its erasures and access control, although it continues the restored cluster."`
+
 	KeepTokens          bool   `name:"keep-tokens" xor:"tokens" help:"Keep the tokens of the newest checkpoint valid. If there are any, either this flag or --drop-tokens is required."`
 	DropTokens          bool   `name:"drop-tokens" xor:"tokens" help:"Revoke all tokens."`
 	AllowReachableNodes bool   `name:"allow-reachable-nodes" help:"Proceed even if a node of the backed-up cluster is reachable. This results in two separate clusters."`
@@ -46,6 +50,9 @@ it is interrupted, run it again; no node starts in the directory until it has co
 
 - Tokens, blocked subjects, access rules and issuers come from the newest checkpoint, so a revoked token stays revoked.
 
+- Both include the timelines on which the cluster has continued after it stopped, but not those of copies that ran at
+the same time. The plan lists them.
+
 - Subscriptions, timers, sources, retention and backups stay paused until you resume them.
 
 Secrets, TLS keys and admin.token are not part of a backup.
@@ -61,6 +68,7 @@ func (c *backupRestoreCmd) request() (q restore.Request, err error) {
 	q = restore.Request{
 		Timeline: c.Timeline, FS: vfs.OS(), Dir: c.Data, Recovery: datadir.Recovery{AllowReachableNodes: c.AllowReachableNodes},
 		AcceptShardLag: c.AcceptShardLag, EraseBlockedStreams: c.EraseBlockedStreams, KeepBlockedEvents: c.KeepBlockedEvents,
+		DropBackups: c.DropBackups, IncludeTimelines: c.IncludeTimeline, ExcludeTimelines: c.ExcludeTimeline,
 	}
 	switch {
 	case c.KeepTokens:
@@ -145,11 +153,18 @@ func (c *backupRestoreCmd) printPlan(a *command.App, p *restore.Plan) error {
 	for _, e := range p.Erasures {
 		pairs = append(pairs, "", erasureText(p, e))
 	}
+	pairs = append(pairs, "access mode", p.AccessMode+", from timeline "+p.AccessTimeline)
+	for _, t := range p.OtherTimelines {
+		pairs = append(pairs, "other timeline", otherTimelineText(t))
+	}
+	if len(p.DroppedBackups) > 0 {
+		pairs = append(pairs, "backups", "leaves out "+strings.Join(p.DroppedBackups, ", "))
+	}
 	if p.DamagedCheckpoint != "" {
 		pairs = append(pairs, "warning", p.DamagedCheckpoint+" is missing or corrupt; an erasure or revocation that only it records is not repeated")
 	}
 	if !p.ResourcesTime.IsZero() {
-		pairs = append(pairs, "warning", "the backup has no checkpoint near that time, so schemas and other resources are restored as of "+restoreTime(p.ResourcesTime)+"; apply later changes again")
+		pairs = append(pairs, "warning", "resources were deleted or renamed near that time; such changes after "+restoreTime(p.ResourcesTime)+" are not restored")
 	}
 	if len(p.Tokens) > 0 {
 		pairs = append(pairs, "tokens", strings.Join(p.Tokens, ", ")+" (from the newest checkpoint)")
@@ -164,6 +179,17 @@ func (c *backupRestoreCmd) printPlan(a *command.App, p *restore.Plan) error {
 		pairs = append(pairs, "directory", "contains an interrupted restore, which is continued")
 	}
 	return a.PrintDetails(command.OutputFlag{}, pairs...)
+}
+
+// otherTimelineText describes what another timeline contributes to a restore.
+func otherTimelineText(t restore.OtherTimeline) string {
+	switch {
+	case t.Included:
+		return t.ID + " continues the cluster, so its erasures and access control apply; --exclude-timeline ignores it"
+	case t.OmittedErasures > 0:
+		return fmt.Sprintf("%s belongs to a separate cluster and is ignored; --include-timeline repeats its %s", t.ID, display.Count(uint64(t.OmittedErasures), "erasure"))
+	}
+	return t.ID + " belongs to a separate cluster and is ignored"
 }
 
 // shardEndText describes where a shard ends and what the backup has beyond that.
@@ -184,7 +210,7 @@ func erasureText(p *restore.Plan, e restore.Erasure) string {
 	if e.Event != "" {
 		text += " event " + e.Event
 	}
-	text += ", requested " + restoreTime(e.Requested)
+	text += ", requested " + restoreTime(e.Requested) + " on timeline " + e.Timeline
 	switch {
 	case p.ErasesStream(e):
 		text += "; the whole stream is erased, because " + e.Blocked

@@ -24,6 +24,12 @@ func S3Option(secrets redact.Store) node.Option {
 				return nil, errs.New(errs.Invalid, "secret %s must have the form ACCESS_KEY_ID:SECRET_ACCESS_KEY, optionally followed by :SESSION_TOKEN", name)
 			}
 		}
+		if at.CA != "" {
+			var err error
+			if config.CA, err = userinput.ReadText(at.CA); err != nil {
+				return nil, errs.New(errs.Unavailable, "cannot read to.s3.ca: %w", err)
+			}
+		}
 		return s3.New(config)
 	})
 }

@@ -8,10 +8,12 @@ import (
 	"crypto/tls"
 	"crypto/x509"
 	"errors"
+	"fmt"
 	"io"
 	"iter"
 	"net/http"
 	"net/url"
+	"os"
 	"strings"
 	"time"
 
@@ -29,6 +31,8 @@ const (
 	maxAttempts = 3
 	// requestTimeout ends a transfer that has stalled.
 	requestTimeout = 10 * time.Minute
+	// idleTimeout ends a download that receives nothing, so that it can be retried.
+	idleTimeout = time.Minute
 	// credentialsTimeout limits a request for the credentials of a role.
 	credentialsTimeout = 10 * time.Second
 )
@@ -45,7 +49,7 @@ type Config struct {
 	// Without an access key, the credentials come from the AWS_* environment variables, a web identity, or the role of
 	// the container or instance.
 	AccessKeyID, SecretAccessKey, SessionToken string
-	// CA holds PEM certificates to trust instead of the system's.
+	// CA holds PEM certificates to trust instead of the system's and those in the file that AWS_CA_BUNDLE names.
 	CA []byte
 }
 
@@ -109,10 +113,18 @@ func errInvalid(field, format string, args ...any) error {
 
 func newTransport(secure bool, ca []byte) (*http.Transport, error) {
 	transport, err := minio.DefaultTransport(secure)
-	if err != nil || len(ca) == 0 {
+	if err != nil || !secure && len(ca) == 0 {
 		return transport, err
 	}
 	roots := x509.NewCertPool()
+	if len(ca) == 0 {
+		if ca, _ = os.ReadFile(os.Getenv("AWS_CA_BUNDLE")); len(ca) == 0 { // the variable may be meant for other programs
+			return transport, nil
+		}
+		if system, err := x509.SystemCertPool(); err == nil {
+			roots = system
+		}
+	}
 	if !roots.AppendCertsFromPEM(ca) {
 		return nil, errInvalid("ca", "the S3 CA contains no PEM certificate")
 	}
@@ -175,7 +187,9 @@ func (s *Store) Get(ctx context.Context, key string) ([]byte, error) {
 	}
 	defer body.Close()
 	data := bytes.NewBuffer(make([]byte, 0, min(max(info.Size, 0), objects.MaxBytes)+bytes.MinRead))
-	if _, err := data.ReadFrom(io.LimitReader(body, objects.MaxBytes+1)); err != nil {
+	idle := time.AfterFunc(idleTimeout, cancel)
+	defer idle.Stop()
+	if _, err := data.ReadFrom(io.LimitReader(watchedReader{body, idle}, objects.MaxBytes+1)); err != nil {
 		return nil, s.wrap("read", key, err)
 	}
 	if data.Len() > objects.MaxBytes {
@@ -184,11 +198,43 @@ func (s *Store) Get(ctx context.Context, key string) ([]byte, error) {
 	return data.Bytes(), nil
 }
 
+// watchedReader restarts a timer with each read.
+type watchedReader struct {
+	io.Reader
+	idle *time.Timer
+}
+
+// Read implements io.Reader.
+func (r watchedReader) Read(b []byte) (int, error) {
+	r.idle.Reset(idleTimeout)
+	return r.Reader.Read(b)
+}
+
 // List implements objects.Store. It ignores names that are not valid keys, such as directory markers.
 func (s *Store) List(ctx context.Context, prefix, after string) (found []objects.Info, err error) {
 	if err := objects.CheckPrefix(prefix); err != nil {
 		return nil, err
 	}
+	err = s.scan(ctx, prefix, after, func(o objects.Info) bool {
+		if o.Key > after && objects.CheckKey(o.Key) == nil {
+			found = append(found, o)
+		}
+		return true
+	})
+	if err != nil {
+		return nil, err
+	}
+	objects.Sort(found) // not all services list in order
+	return found, nil
+}
+
+// Walk implements objects.Walker. It omits directory markers.
+func (s *Store) Walk(ctx context.Context, visit func(name string) bool) error {
+	return s.scan(ctx, "", "", func(o objects.Info) bool { return o.Key == "" || strings.HasSuffix(o.Key, "/") || visit(o.Key) })
+}
+
+// scan visits the entries of a listing until visit returns false.
+func (s *Store) scan(ctx context.Context, prefix, after string, visit func(objects.Info) bool) error {
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
 	options := minio.ListObjectsOptions{Prefix: s.prefix + prefix, Recursive: true}
@@ -197,17 +243,13 @@ func (s *Store) List(ctx context.Context, prefix, after string) (found []objects
 	}
 	for o := range s.client.list(ctx, s.bucket, options) {
 		if o.Err != nil {
-			return nil, s.wrap("list", prefix, o.Err)
+			return s.wrap("list", prefix, o.Err)
 		}
-		if key, ok := strings.CutPrefix(o.Key, s.prefix); ok && key > after && objects.CheckKey(key) == nil {
-			found = append(found, objects.Info{Key: key, Size: o.Size, Modified: o.LastModified})
+		if key, ok := strings.CutPrefix(o.Key, s.prefix); ok && !visit(objects.Info{Key: key, Size: o.Size, Modified: o.LastModified}) {
+			return nil
 		}
 	}
-	if err := ctx.Err(); err != nil { // the iterator then ends early without an error
-		return nil, s.wrap("list", prefix, err)
-	}
-	objects.Sort(found) // not all services list in order
-	return found, nil
+	return s.wrap("list", prefix, ctx.Err()) // the iterator then ends early without an error
 }
 
 // Delete implements objects.Store.
@@ -235,6 +277,8 @@ func (s *Store) wrap(operation, key string, err error) error {
 	_ = errors.As(err, &response) // any other error is Unavailable
 	code := errs.Unavailable
 	switch {
+	case errors.As(err, new(x509.UnknownAuthorityError)):
+		err = fmt.Errorf("%w; to trust a private CA, set to.s3.ca in the backup resource, or pass --ca-file with --from", err)
 	case response.Code == minio.NoSuchKey:
 		code = errs.NotFound
 	case response.Code == minio.NoSuchBucket: // unlike a missing object, this does not mean that a backup is damaged
