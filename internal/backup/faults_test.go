@@ -19,6 +19,7 @@ import (
 	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/base/vfs"
 	"github.com/gesta-db/gesta/internal/cluster/meta"
+	"github.com/gesta-db/gesta/internal/health"
 	"github.com/gesta-db/gesta/internal/resource"
 	"github.com/gesta-db/gesta/internal/seglog"
 	"github.com/gesta-db/gesta/test/testkit"
@@ -56,15 +57,16 @@ func (l *fakeLog) Entries(lo, _, _ uint64) ([]seglog.Entry, error) {
 // fakeCluster is a node with two shards. All instances have the same cluster ID, so each is a clone of the others.
 type fakeCluster struct {
 	fakeNode
-	dir  string
-	logs [2]fakeLog
+	dir    string
+	logs   [2]fakeLog
+	health *health.Registry
 	// coordinator, if set, is the node that leads both shards.
 	coordinator *fakeCluster
 }
 
 // newFakeCluster returns a stopped cluster whose logs end at the given entries.
 func newFakeCluster(t *testing.T, store *memstore.Store, last ...uint64) *fakeCluster {
-	c := &fakeCluster{dir: t.TempDir()}
+	c := &fakeCluster{dir: t.TempDir(), health: health.NewRegistry(clock.System(), health.StallThreshold)}
 	c.t, c.store, c.backup = t, store, backupResource("")
 	c.index.Store(1)
 	for i := range c.logs {
@@ -83,7 +85,14 @@ func backupResource(secrets string) resource.Resource {
 	return resource.Resource{Kind: resource.KindBackup, Name: "offsite", Versions: []resource.Version{{Change: 1, Spec: json.RawMessage(spec + "}")}}}
 }
 
-func fakeSecret(name string) (string, error) { return "the value of the secret " + name, nil }
+const missingSecret = "missing"
+
+func fakeSecret(name string) (string, error) {
+	if name == missingSecret {
+		return "", errs.New(errs.NotFound, "secret %s not found", name)
+	}
+	return "the value of the secret " + name, nil
+}
 
 func (c *fakeCluster) Export(context.Context, uint64) (meta.ExportedState, error) {
 	index := c.index.Load()
@@ -107,7 +116,7 @@ func (c *fakeCluster) Call(ctx context.Context, _ uint64, method string, body []
 func (c *fakeCluster) start(shards ...uint32) {
 	server := NewServer(Options{
 		Meta: c, Nodes: c, Cluster: func() string { return "cluster" }, Clock: clock.System(), Logger: slog.New(slog.DiscardHandler),
-		FS: vfs.OS(), Dir: c.dir, Secret: fakeSecret, OpenStore: func(resource.BackupLocation) (objects.Store, error) { return c.store, nil },
+		Health: c.health, FS: vfs.OS(), Dir: c.dir, Secret: fakeSecret, OpenStore: func(resource.BackupLocation) (objects.Store, error) { return c.store, nil },
 	})
 	c.server = server
 	c.t.Cleanup(func() { server.Close(context.Background()) })

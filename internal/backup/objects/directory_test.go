@@ -170,3 +170,30 @@ func TestDirectoryIgnoresForeignFiles(t *testing.T) {
 		t.Errorf("List = %v, %v", listed, err)
 	}
 }
+
+func TestWalkVisitsForeignNames(t *testing.T) {
+	root := t.TempDir()
+	for _, name := range []string{"README.md", "a/b", "Photos/1.jpg", "lost+found/1", "erasures"} {
+		path := filepath.Join(root, name)
+		if err := errors.Join(os.MkdirAll(filepath.Dir(path), 0o755), os.WriteFile(path, nil, 0o600)); err != nil {
+			t.Fatal(err)
+		}
+	}
+	var names []string
+	d := objects.NewDirectory(vfs.OS(), root)
+	err := d.Walk(t.Context(), func(name string) bool {
+		names = append(names, name)
+		return true
+	})
+	if slices.Sort(names); err != nil || !slices.Equal(names, []string{"Photos", "README.md", "a/b", "erasures"}) {
+		t.Errorf("visited %v (%v)", names, err)
+	}
+	if listed, err := d.List(t.Context(), "erasures/", ""); err != nil || len(listed) > 0 {
+		t.Errorf("a listing below a file returned %v (%v)", listed, err)
+	}
+	for _, key := range []string{"a", "erasures/1"} {
+		if _, err := d.Get(t.Context(), key); errs.CodeOf(err) != errs.NotFound {
+			t.Errorf("reading %s: %v", key, err)
+		}
+	}
+}

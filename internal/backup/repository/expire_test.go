@@ -109,14 +109,19 @@ func TestAbandonedUploadsAreDeleted(t *testing.T) {
 	c.ship()
 	c.write(c.shards[0], 10)
 	abandoned := c.upload()
-	keys := []string{abandoned.Chunks[0].Key, abandoned.Segments[0].Key, objects.TempPrefix + "unfinished"}
-	foreign := []string{"notes.txt", testTimeline + "/notes.txt", "another/log/0001/1"}
+	keys := []string{abandoned.Chunks[0].Key, abandoned.Segments[0].Key, objects.TempPrefix + "gesta-abcdefghijklmnopqrstuvwxyz"}
+	foreign := []string{"notes.txt", testTimeline + "/notes.txt", "another/log/0001/1", "tmp/notes.txt", "tmp/listed.txt"}
+	for _, dir := range []string{"log/0001", "meta", "inventories", "checkpoints", "catalogs"} {
+		foreign = append(foreign, testTimeline+"/"+dir+"/notes.txt")
+	}
 	for _, key := range append(foreign, keys[2]) {
 		must(t, c.store.Put(t.Context(), key, nil))
 	}
 	if v := c.verify(false); len(v.Unnamed) > 0 {
 		t.Errorf("recent uploads count as abandoned: %v", v.Unnamed)
 	}
+	// An older release has listed a foreign file as abandoned.
+	c.commit(Checkpoint{Verification: &Verification{Time: c.now, Unnamed: []Garbage{{Key: "tmp/listed.txt", Parts: 1, Since: c.now}}}})
 	c.idle(day+2*time.Hour, time.Hour, Policy{Window: 14 * day})
 	for _, key := range slices.Concat(keys, foreign) {
 		if exists := slices.Contains(c.store.Keys(), key); exists != slices.Contains(foreign, key) {

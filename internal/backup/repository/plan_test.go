@@ -205,9 +205,9 @@ func TestErasuresOutliveTheirTimeline(t *testing.T) {
 		if !slices.EqualFunc(timelines, want, func(t Timeline, id string) bool { return t.ID == id }) {
 			t.Fatalf("the timelines are %v, want %v", timelines, want)
 		}
-		erasures, err := c.repo.Erasures(t.Context())
+		all, err := c.repo.Survey(t.Context())
 		must(t, err)
-		if !slices.EqualFunc(erasures, []string{"ann", "bo", "cy"}, func(e Erasure, key string) bool { return e.Key == key }) {
+		if erasures := slices.Concat(all[0].Erasures, all[1].Erasures); !slices.EqualFunc(erasures, []string{"ann", "cy", "ann", "bo"}, func(e Erasure, key string) bool { return e.Key == key }) {
 			t.Fatalf("the erasures are %v", erasures)
 		}
 		must(t, c.repo.DeleteTimeline(t.Context(), want[0]))

@@ -60,26 +60,30 @@ func TestEncryptionAndKeyChange(t *testing.T) {
 		}
 		return err
 	}
+	removeOthers := func(key string) error {
+		_, err := c.repo.RemoveOtherKeys(t.Context(), testTimeline, key)
+		return err
+	}
 	const newKey = "the next key, also long enough"
 	wantError(t, open(""), errs.Invalid, "no key")
-	must(t, c.repo.AddKey(t.Context(), newKey))
-	must(t, c.repo.RemoveOtherKeys(t.Context(), "a key that was never added"))
+	must(t, c.repo.AddKey(t.Context(), testTimeline, newKey))
+	must(t, removeOthers("a key that was never added"))
 	for _, op := range []memstore.Op{memstore.Put, memstore.Delete} {
 		c.fail(op, keyPrefix, 1, memstore.Fault{Err: memstore.ErrUnavailable})
-		wantError(t, c.repo.RemoveOtherKeys(t.Context(), newKey), errs.Unavailable, "unavailable")
+		wantError(t, removeOthers(newKey), errs.Unavailable, "unavailable")
 	}
 	must(t, open(testKey))
 	written, removing := c.store.Stats().BytesWritten, false
 	c.store.Inject(func(op memstore.Op, key string) memstore.Fault { // the keys change after Open has listed them
 		if op == memstore.Get && strings.HasPrefix(key, keyPrefix) && !removing {
 			removing = true
-			must(t, c.repo.RemoveOtherKeys(t.Context(), newKey))
+			must(t, removeOthers(newKey))
 		}
 		return memstore.Fault{}
 	})
 	must(t, open(newKey))
-	must(t, c.repo.AddKey(t.Context(), newKey))
-	must(t, c.repo.RemoveOtherKeys(t.Context(), newKey))
+	must(t, c.repo.AddKey(t.Context(), testTimeline, newKey))
+	must(t, removeOthers(newKey))
 	if written = c.store.Stats().BytesWritten - written; written > 300 || len(c.keys(keyPrefix)) != 1 {
 		t.Errorf("removing the old key wrote %d bytes and left %v", written, c.keys(keyPrefix))
 	}

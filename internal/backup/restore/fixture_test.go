@@ -1,13 +1,16 @@
 package restore_test
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"io"
+	"log/slog"
 	"net"
 	"slices"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -45,6 +48,9 @@ type testEnv struct {
 	t     *testing.T
 	store *memstore.Store
 	ids   int // the last event ID
+	// key opens the repository. clock, if not nil, is shared by all nodes.
+	key   string
+	clock *skewedClock
 }
 
 // withTestEnv runs a test with a new single-node cluster that is being backed up.
@@ -113,7 +119,29 @@ type server struct {
 	w     *testEnv
 	node  *node.Node
 	clock *skewedClock
+	log   *logBuffer
 }
+
+// logBuffer collects a node's log.
+type logBuffer struct {
+	mu   sync.Mutex
+	text strings.Builder
+}
+
+func (l *logBuffer) Write(b []byte) (int, error) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.text.Write(b)
+}
+
+func (l *logBuffer) String() string {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.text.String()
+}
+
+// secretValue returns the value of any secret.
+func secretValue(name string) string { return "the value of the secret " + name }
 
 // skewedClock differs from the system clock by an adjustable duration.
 type skewedClock struct{ ahead atomic.Int64 }
@@ -148,9 +176,11 @@ func (w *testEnv) tryStart(d disk, configure func(*node.Config)) (*server, error
 	if configure != nil {
 		configure(&c)
 	}
-	s := &server{w: w, clock: &skewedClock{}}
+	s := &server{w: w, clock: cmp.Or(w.clock, &skewedClock{}), log: &logBuffer{}}
 	var err error
 	s.node, err = node.Start(w.t.Context(), c, node.WithFS(d.FS), node.WithNetwork(network{w.t}), node.WithClock(s.clock),
+		node.WithLogger(slog.New(slog.NewTextHandler(s.log, nil))),
+		node.WithSecrets(func(name string) (string, error) { return secretValue(name), nil }),
 		node.WithS3(func(*resource.BackupS3) (objects.Store, error) { return w.store, nil }),
 		node.WithShards(func(o *shard.Options) {
 			o.IndexFS, o.Limits.SegmentBytes, o.Limits.EntryBytes = d.index, segmentBytes, 4<<10
@@ -193,6 +223,13 @@ func (s *server) apply(yaml string) {
 	s.w.t.Helper()
 	_, _, err := s.Apply(s.w.t.Context(), []client.Declarations{{Name: "test.yaml", Text: []byte(yaml)}})
 	s.w.must(err)
+}
+
+func (s *server) backupStatus() client.BackupStatus {
+	s.w.t.Helper()
+	all, err := s.Backups(s.w.t.Context(), "")
+	s.w.must(err)
+	return all[0]
 }
 
 // newEvent returns an event with a new ID. About ten of them fill a segment.
@@ -244,7 +281,7 @@ func (s *server) wantStream(topic, key string, ids []string) {
 }
 
 func (w *testEnv) repository() (*repository.Repository, error) {
-	return repository.Open(w.t.Context(), repository.Options{Store: w.store})
+	return repository.Open(w.t.Context(), repository.Options{Store: objects.RetryReads(w.store), Key: w.key})
 }
 
 // prepare plans a restore to a disk. It contacts no old node.

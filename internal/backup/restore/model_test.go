@@ -46,7 +46,7 @@ func TestRandomTimes(t *testing.T) {
 				changes := runOperations(s, random, 50)
 				s.finish()
 				covered := slices.DeleteFunc(random.Perm(len(changes)), func(i int) bool { return !w.covers(changes[i].done) })
-				if len(covered) < len(changes)/2 {
+				if len(covered) < len(changes) {
 					w.t.Fatalf("only %d of %d times are restorable", len(covered), len(changes))
 				}
 				for _, i := range append(covered[:4], len(changes)-1) {
@@ -71,9 +71,9 @@ func TestRandomTimes(t *testing.T) {
 func (w *testEnv) covers(t time.Time) bool {
 	repo, err := w.repository()
 	w.must(err)
-	catalogs, err := restore.Catalogs(w.t.Context(), repo, "", repository.Target{})
+	all, err := repo.Survey(w.t.Context())
 	w.must(err)
-	if slices.ContainsFunc(catalogs[0].Ranges(), func(r repository.Range) bool { return !t.Before(r.From) && !t.After(r.To) }) {
+	if slices.ContainsFunc(all[0].Catalog.Ranges(), func(r repository.Range) bool { return !t.Before(r.From) && !t.After(r.To) }) {
 		return true
 	}
 	if _, err := w.prepare(newDisk(), at(t)); err == nil {
@@ -97,9 +97,6 @@ func runOperations(s *server, random *rand.Rand, n int) (changes []change) {
 		var c change
 		at := stream{modelTopics[random.IntN(len(modelTopics))], fmt.Sprint("k", random.IntN(3))}
 		ids, choice := state[at], random.IntN(20)
-		if choice < 7 && len(ids) > 0 {
-			advanceTime(2 * time.Second) // segments that are rewritten before they are uploaded would leave a gap
-		}
 		switch {
 		case choice < 2 && len(ids) > 0:
 			s.erase(at.topic, at.key)

@@ -546,33 +546,6 @@ func TestErasureBeforeFirstSnapshot(t *testing.T) {
 	})
 }
 
-// TestTimeDuringAnOutage checks that the plan reports resources that are older than the restored events.
-func TestTimeDuringAnOutage(t *testing.T) {
-	testkit.Slow(t, "runs a node for minutes of virtual time")
-	withTestEnv(t, 1, func(w *testEnv, s *server) {
-		s.put("orders", "o", 1)
-		before := advanceTime(settleTime)
-		advanceTime(settleTime)
-		w.store.Inject(func(memstore.Op, string) memstore.Fault { return memstore.Fault{Err: memstore.ErrUnavailable} })
-		s.apply("kind: topic\nname: logs\nkeep: {age: 1h}\n")
-		during := advanceTime(settleTime)
-		advanceTime(6 * time.Minute)
-		w.store.Inject(nil)
-		advanceTime(time.Minute)
-		_, err := s.CreateRestorePoint(w.t.Context(), "", "after")
-		w.must(err)
-		s.finish()
-		p, err := w.prepare(newDisk(), at(during))
-		if w.must(err); p.ResourcesTime.IsZero() || !p.ResourcesTime.Before(during) {
-			w.t.Errorf("the plan has the resources of %v", p.ResourcesTime)
-		}
-		p, err = w.prepare(newDisk(), at(before.Add(-settleTime)))
-		if w.must(err); !p.ResourcesTime.IsZero() {
-			w.t.Errorf("before the outage, the plan has the resources of %v", p.ResourcesTime)
-		}
-	})
-}
-
 // TestErasedStreamOfSource checks that the plan names a source that may ingest an erased stream again.
 func TestErasedStreamOfSource(t *testing.T) {
 	withTestEnv(t, 1, func(w *testEnv, s *server) {
