@@ -4,6 +4,7 @@ import (
 	"errors"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"syscall"
 	"testing"
@@ -172,15 +173,13 @@ func TestDirectoryIgnoresForeignFiles(t *testing.T) {
 }
 
 func TestWalkVisitsForeignNames(t *testing.T) {
-	root := t.TempDir()
+	dir := t.TempDir()
 	for _, name := range []string{"README.md", "a/b", "Photos/1.jpg", "lost+found/1", "erasures"} {
-		path := filepath.Join(root, name)
-		if err := errors.Join(os.MkdirAll(filepath.Dir(path), 0o755), os.WriteFile(path, nil, 0o600)); err != nil {
-			t.Fatal(err)
-		}
+		path := filepath.Join(dir, name)
+		must(t, errors.Join(os.MkdirAll(filepath.Dir(path), 0o755), os.WriteFile(path, nil, 0o600)))
 	}
 	var names []string
-	d := objects.NewDirectory(vfs.OS(), root)
+	d := objects.NewDirectory(vfs.OS(), dir)
 	err := d.Walk(t.Context(), func(name string) bool {
 		names = append(names, name)
 		return true
