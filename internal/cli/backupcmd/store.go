@@ -1,6 +1,7 @@
 package backupcmd
 
 import (
+	"os"
 	"strings"
 
 	"github.com/gesta-db/gesta/internal/backup/objects"
@@ -26,7 +27,7 @@ func S3Option(secrets redact.Store) node.Option {
 		}
 		if at.CA != "" {
 			var err error
-			if config.CA, err = userinput.ReadText(at.CA); err != nil {
+			if config.CA, err = os.ReadFile(at.CA); err != nil {
 				return nil, errs.New(errs.Unavailable, "cannot read to.s3.ca: %w", err)
 			}
 		}
