@@ -139,7 +139,7 @@ func (s *Summary) IsEmpty() bool {
 
 // outlived reports whether the timeline's cluster ran after another timeline had begun.
 func (s *Summary) outlived(id string, began time.Time) bool {
-	return !began.After(s.Active) || slices.Contains(s.heartbeat.Timelines, id)
+	return began.Before(s.Active) || slices.Contains(s.heartbeat.Timelines, id)
 }
 
 // EndedBefore reports whether the timeline's cluster had stopped for good when another timeline began.

@@ -53,6 +53,7 @@ func TestTwoClusters(t *testing.T) {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
 			testkit.VirtualTime(t, func(t *testing.T) {
 				clock := &skewedClock{}
+				clock.ahead.Store(int64(-30 * 24 * time.Hour)) // a node whose clock is ahead finds all deadlines expired
 				x := &twoClusters{testEnv: &testEnv{t: t, store: memstore.New(clock.Now), clock: clock}, random: rand.New(rand.NewPCG(seed, 51)), foreign: map[string]string{}}
 				x.startBoth()
 				var steps []func()
