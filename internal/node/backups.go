@@ -34,15 +34,36 @@ func (n *Node) startBackups(o *options) {
 			return o.readSecret(name)
 		},
 		Secrets: o.secrets, Limiter: shard.NewRateLimiter(backupBytesPerSecond), Clock: o.clock, Logger: n.log.With("part", "backup"),
+		Health: n.health,
 	})
 	n.metrics.backupMetrics(n.backups.CachedStatuses, o.clock.Now)
 	gestav1.RegisterBackupsServer(n.gateway.Admin(), n.backups)
 	n.backups.ServePeers(&n.engine.mux)
 	n.engine.router.RegisterWorker(func(ctx context.Context, lead router.LeaderHandle) {
 		if replica := n.engine.host.Local(lead.Shard); replica != nil {
+			replica.DelayRemovals(func(entry uint64) bool { return n.backups.Needs(lead.Shard, entry) })
 			n.backups.RunOnLeader(ctx, lead.Shard, leaderLog{replica.BackupLog(), replica, lead.Term})
 		}
 	})
+}
+
+// drainBackups uploads what is pending at the start of a shutdown, while the node still leads its shards. Call the
+// result after the last request has completed: a node without a successor then uploads the rest.
+func (n *Node) drainBackups(ctx context.Context) (finish func()) {
+	drain := func() {
+		if err := n.backups.Drain(ctx); err != nil {
+			n.log.Warn("failed to upload the last writes to the backup; a restore lacks them until the cluster runs again", "error", err)
+		}
+	}
+	if len(n.engine.host.OtherVoters()) > 0 {
+		drain()
+		return func() {}
+	}
+	n.backups.KeepLeading()
+	if err := n.backups.Drain(ctx); err != nil { // requests in flight may use up the drain timeout
+		n.log.Debug("the backup has not caught up yet", "error", err)
+	}
+	return drain
 }
 
 // leaderLog is the log of a shard's leader in one term.
@@ -80,7 +101,7 @@ var backupDocs = []metricDoc{
 	{Name: "gesta_backup_stored_bytes", Labels: byBackup,
 		Help: "Size of the current timeline in the store."},
 	{Name: "gesta_backup_pending_bytes", Labels: byBackup,
-		Help: "Size of the sealed segments that are not in the backup yet."},
+		Help: "Size of the sealed segments that are not in the backup yet. It is absent if that is unknown, because the backup is not running."},
 	{Name: "gesta_backup_oldest_restorable_timestamp_seconds", Labels: byBackup,
 		Help: "Oldest restorable time of the current timeline, in Unix time. It is absent if nothing is restorable."},
 	{Name: "gesta_backup_state", Labels: []string{"backup", "state"},
@@ -105,7 +126,9 @@ func (m *metrics) backupMetrics(known func() []backup.CachedStatus, now func() t
 				values = append(values, float64(t.GetSeconds()))
 			}
 			for i, v := range values {
-				emit(i, v, b.GetName())
+				if backupDocs[i].Name != "gesta_backup_pending_bytes" || backup.PendingIsKnown(b.GetState(), b.GetPendingBytes()) {
+					emit(i, v, b.GetName())
+				}
 			}
 			for _, state := range backup.States {
 				value := 0.0

@@ -409,6 +409,7 @@ func (n *Node) close(ctx context.Context) error {
 	n.stopBackground()
 	n.gateway.Drain()
 	n.gateway.DrainEntities()
+	finishBackups := n.drainBackups(ctx)
 	n.engine.router.Drain(ctx)
 	if err := n.engine.host.Drain(ctx); err != nil {
 		n.log.Warn("failed to transfer leadership", "error", err)
@@ -417,6 +418,7 @@ func (n *Node) close(ctx context.Context) error {
 	n.closeViews()
 	n.stopWebhooks()
 	n.gateway.CloseEntities()
+	finishBackups()
 	n.closeServers(ctx, stageAlways)
 	if err := n.push.Close(ctx); err != nil { // must precede closing the components that the metrics read
 		n.log.Warn("failed to export the final traces or metrics", "error", err)

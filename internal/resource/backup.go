@@ -49,6 +49,9 @@ type BackupS3 struct {
 	// Credentials is a secret that holds `ACCESS_KEY_ID:SECRET_ACCESS_KEY`. Default: the node's AWS environment
 	// variables, web identity or instance role.
 	Credentials Text `json:"credentials,omitzero"`
+	// CA is the absolute path, on each node, of the CA certificates that sign the store's certificate. Default: the
+	// system roots and the file that AWS_CA_BUNDLE names.
+	CA string `json:"ca,omitempty"`
 }
 
 // BackupRetention is the retention policy of a backup.
@@ -138,6 +141,12 @@ func (s *BackupS3) check(report reportFunc) {
 		if at, err := url.Parse(s.Endpoint); err != nil || !isWebURL(at) || strings.Trim(at.Path, "/") != "" || at.RawQuery != "" {
 			report("to.s3.endpoint", "must be an HTTP or HTTPS URL without credentials or a path, such as https://s3.example.org")
 		}
+	}
+	if s.CA != "" && !path.IsAbs(s.CA) && !windowsPath.MatchString(s.CA) {
+		report("to.s3.ca", "is %.80q; it must be an absolute path that is valid on every node", s.CA)
+	}
+	if s.CA != "" && strings.HasPrefix(s.Endpoint, "http://") {
+		report("to.s3.ca", "requires an HTTPS endpoint")
 	}
 	if s.Credentials.Value != "" {
 		report("to.s3.credentials", "must refer to a secret, because resources are copied into the backup: {secret: NAME}")

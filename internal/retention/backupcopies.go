@@ -51,7 +51,8 @@ func (b *Backup) holders(e *event.Erasure, now time.Time) (all []Holder) {
 	}
 	for _, t := range b.Timelines {
 		if !t.Current {
-			if overlaps(t.Ranges, e.Since, until) || len(pointsIn(t.Points, e.Since, until)) > 0 {
+			// Without ranges, the timeline is incomplete or cannot be read.
+			if len(t.Ranges)+len(t.Points) == 0 || overlaps(t.Ranges, e.Since, until) || len(pointsIn(t.Points, e.Since, until)) > 0 {
 				add("the old timeline %s may contain the events until it is deleted (gesta backup delete --timeline %[1]s)", t.ID)
 			}
 			continue

@@ -11,7 +11,7 @@ import (
 )
 
 // BackupLog is a backup's read-only view of a replica's log. It pins nothing: segments can be compacted or deleted
-// between any two calls.
+// between any two calls, unless DelayRemovals postpones that.
 type BackupLog struct {
 	log   *seglog.Log
 	ix    *index.Index
@@ -30,6 +30,20 @@ func (s *store) BackupLog() BackupLog {
 // BackupLog returns the shard's log for a backup.
 func (s *Stepped) BackupLog() BackupLog {
 	return BackupLog{log: s.disk.Log, ix: s.ix, files: logOptions(s.cfg, s.fs, s.dir, nil), read: runDirectly}
+}
+
+// DelayRemovals postpones the compaction and deletion of segments for as long as needed returns true for their last
+// entry. needed must not block, and must release every entry within a bounded time, because erasures wait for it.
+func (s *store) DelayRemovals(needed func(entry uint64) bool) { s.neededByBackup.Store(&needed) }
+
+// awaitsBackup reports whether a backup needs the entries up to the given one, and if so schedules another attempt.
+func (k *maintainer) awaitsBackup(entry uint64) bool {
+	needed := k.s.neededByBackup.Load()
+	if needed == nil || k.outOfSpace.Load() || !(*needed)(entry) {
+		return false
+	}
+	k.delayed.Store(true)
+	return true
 }
 
 // WaitProposalsApplied waits until every entry that this replica proposed before the call is applied, and returns the

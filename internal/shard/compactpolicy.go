@@ -23,11 +23,14 @@ const (
 // failure, and returns one of them.
 func (k *maintainer) applyRemovals() (failure error) {
 	l := k.s.removed.load()
-	if l.Entry > k.deletedBefore && canDeleteTrimmed(k.s.disk.Log, l, k.outOfSpace.Load()) {
+	if l.Entry > k.deletedBefore && canDeleteTrimmed(k.s.disk.Log, l, k.outOfSpace.Load()) && !k.awaitsBackup(l.Entry-1) {
 		failure = k.deleteTrimmed(l.Entry)
 	}
 	if len(l.hidden) > 0 {
-		failure = cmp.Or(failure, k.compact(k.compactionPolicy()))
+		worthwhile := k.compactionPolicy()
+		failure = cmp.Or(failure, k.compact(func(s seglog.Segment, list *event.RemovalList) bool {
+			return worthwhile(s, list) && !k.awaitsBackup(s.Last)
+		}))
 	}
 	if l.at == 0 {
 		return failure

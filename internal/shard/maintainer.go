@@ -36,6 +36,7 @@ type maintainer struct {
 	backpressureMu sync.Mutex    // serializes applyBackpressure
 	tablesMu       sync.Mutex    // held while changing the index's tables
 	outOfSpace     atomic.Bool   // set while there is no space for the next segment
+	delayed        atomic.Bool   // set when a removal had to wait for a backup
 
 	// compactMu serializes swapping and merging index tables. Acquire it before tablesMu.
 	compactMu     sync.Mutex

@@ -29,7 +29,7 @@ func (k *maintainer) merge() {
 		k.removals.progress.Working("removing deleted events from the files")
 		err = k.applyRemovals()
 		k.removals.finish(err, k.s.removalBacklog().Oldest)
-		if retry.Reset(mergeRetryInterval); len(k.s.removed.load().erasing) > 0 {
+		if retry.Reset(mergeRetryInterval); k.delayed.Swap(false) || len(k.s.removed.load().erasing) > 0 {
 			retry.Reset(erasePollInterval)
 		}
 		select {

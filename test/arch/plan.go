@@ -291,7 +291,7 @@ var plan = map[string]rule{
 	"internal/cli/display":      {layer: layerTop},
 	"internal/cli/command":      {layer: layerTop, imports: []string{"client", "internal/cli/display", "internal/auth/authn"}},
 	"internal/cli/accesscmd":    {layer: layerTop, imports: []string{"client", "internal/cli/command", "internal/cli/display", "internal/resource"}},
-	"internal/cli/backupcmd": {layer: layerTop, imports: []string{"client", "internal/cli/command", "internal/cli/display", "internal/backup/objects", "internal/backup/objects/s3",
+	"internal/cli/backupcmd": {layer: layerTop, imports: []string{"client", "internal/cli/command", "internal/cli/display", "internal/backup", "internal/backup/objects", "internal/backup/objects/s3",
 		"internal/backup/repository", "internal/backup/restore", "internal/inspect", "internal/node", "internal/datadir", "internal/resource", "internal/base/redact"}},
 	"internal/cli/benchcmd":    {layer: layerTop, imports: []string{".", "internal/cli/command", "internal/cli/display", "internal/cli/bench", "internal/cli/localcluster"}},
 	"internal/cli/clustercmd":  {layer: layerTop, imports: []string{"client", "internal/cli/command", "internal/cli/display", "internal/action"}},

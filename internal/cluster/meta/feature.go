@@ -48,6 +48,8 @@ func (c *command) requiredLevel() (level uint32, what string) {
 		return FeatureViews, "rotating a token"
 	case c.ApplyResources != nil && slices.ContainsFunc(c.ApplyResources.Items, isView):
 		return FeatureViews, "a view"
+	case c.ApplyResources != nil && slices.ContainsFunc(c.ApplyResources.Items, trustsPrivateCA):
+		return FeatureViews, "a backup with to.s3.ca"
 	case c.ApplyResources != nil && slices.ContainsFunc(c.ApplyResources.Items, deliversActions):
 		return FeatureActions, actionsFeature
 	case c.ApplyResources != nil && c.ApplyResources.HasMirrorOrTablePattern():

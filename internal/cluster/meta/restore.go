@@ -19,8 +19,10 @@ type BackupStates struct {
 	// Before is the last state before the time to restore. A later one could contain a topic deletion or a retention
 	// policy that would delete the restored events again.
 	Before []byte
-	// Next is the state after Before, or nil. It contributes only the topics and shards that the restored logs need.
+	// Next is the state after Before, or nil. It contributes the changes that were made up to Time, and the topics and
+	// shards that the restored logs need.
 	Next []byte
+	Time time.Time
 	// Newest is the newest state of the backup, or nil if that is Before. It provides access control, so that a revoked
 	// token stays revoked, and the nodes of the old cluster.
 	Newest []byte
@@ -41,7 +43,9 @@ type RestoredLog struct {
 // RestoredState is the state of a cluster that is being restored from a backup. Its read methods are those of Meta.
 type RestoredState struct {
 	catalog
-	next *state
+	// Undated is set if a resource may have been deleted or renamed between BackupStates.Before and BackupStates.Time.
+	Undated bool
+	next    *state
 }
 
 // NewRestoredState combines the states of a backup. It returns errs.Corrupt if one cannot be decoded.
@@ -58,6 +62,7 @@ func NewRestoredState(b BackupStates) (*RestoredState, error) {
 			return nil, errs.New(errs.Corrupt, "cannot decode the cluster metadata in the backup: %w", err)
 		}
 	}
+	undated := s.advance(next, b.Time)
 	// Versions never go back, because the logs and the newest access rules refer to them.
 	s.Index, s.ResourceVersion = max(s.Index, next.Index, newest.Index)+1, max(s.ResourceVersion, next.ResourceVersion, newest.ResourceVersion)
 	s.Feature, s.ResourcesIndex, s.TopicsIndex = max(s.Feature, next.Feature, newest.Feature), s.Index, s.Index
@@ -67,7 +72,7 @@ func NewRestoredState(b BackupStates) (*RestoredState, error) {
 	for _, c := range b.Cursors {
 		s.Cursors.Set(c.Name, c)
 	}
-	r := &RestoredState{next: next}
+	r := &RestoredState{Undated: undated, next: next}
 	r.setState(s)
 	return r, nil
 }
