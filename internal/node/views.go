@@ -10,6 +10,7 @@ import (
 	"github.com/gesta-db/gesta/internal/cluster"
 	"github.com/gesta-db/gesta/internal/cluster/meta"
 	"github.com/gesta-db/gesta/internal/cluster/peer"
+	"github.com/gesta-db/gesta/internal/entity"
 	"github.com/gesta-db/gesta/internal/event"
 	"github.com/gesta-db/gesta/internal/gateway"
 	"github.com/gesta-db/gesta/internal/health"
@@ -135,10 +136,17 @@ type viewStates struct {
 	host *cluster.Host
 }
 
-// Handlers returns the newest state version that the handlers of a kind write, and whether one is attached to any node.
-func (s viewStates) Handlers(kind string) (version uint32, attached bool) {
-	state, local := s.Gateway.StateType(kind)
+// Version returns the newest state version that the handlers of a kind write.
+func (s viewStates) Version(kind string) uint32 {
+	_, local := s.Gateway.StateType(kind)
 	_, remote := s.host.WrittenState(kind)
-	_, node := s.host.Service(kind)
-	return max(local, remote), state != "" || node != 0
+	return max(local, remote)
+}
+
+// HasHandler reports whether a handler of a kind is attached to any node.
+func (s viewStates) HasHandler(kind string) bool {
+	if local, _ := s.host.EntityOwner(kind, ""); !local {
+		return true
+	}
+	return slices.ContainsFunc(s.Gateway.EntityStats().Serving, func(h entity.Serving) bool { return h.Kind == kind && h.Processes > 0 })
 }

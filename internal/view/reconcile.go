@@ -108,7 +108,7 @@ func (s *Store) definitionOf(r *resource.Resource) (definition, error) {
 	d := definition{Name: r.Name, Resource: r.ID, Rebuild: r.Timeline, Spec: *spec, Topic: s.placementOf(spec.Topic)}
 	d.Schemas = s.o.Schemas().Fingerprint(func(topic string) bool { return topic == spec.Topic })
 	if spec.WithState {
-		d.StateVersion, _ = s.o.States.Handlers(spec.Topic)
+		d.StateVersion = s.o.States.Version(spec.Topic)
 	}
 	return d, nil
 }

@@ -179,7 +179,7 @@ func (t *table) invalidate(f *file, shard uint32, rest map[uint64][]byte, remove
 		if t.plan.perEvent && !c.tombstone {
 			err = f.exec(deleteRow, c.key, c.offset)
 		} else {
-			err = f.exec(markDirty, shard, c.key)
+			err = f.exec(markDirty, int64(shard), c.key)
 		}
 		if err != nil {
 			return err
@@ -196,7 +196,7 @@ func (r *runner) recompute(ctx context.Context, m member) error {
 	err := r.query(m.table, "select key from "+dirty+" where shard = ? limit ?", func(row *sqlite.Stmt) error {
 		keys = append(keys, row.Column(0).Text())
 		return nil
-	}, r.shard, min(r.limit, streamsPerCommit))
+	}, int64(r.shard), min(r.limit, streamsPerCommit))
 	if err != nil {
 		return err
 	}
@@ -210,7 +210,7 @@ func (r *runner) recompute(ctx context.Context, m member) error {
 		return err
 	}
 	return errors.Join(err, r.commit(&update{t: m.table, removes: true, advance: func(c *cursor) { c.Purged = c.Removal }, write: func() error {
-		return r.file.exec("delete from "+m.name()+" where key in (select key from "+dirty+" where shard = ?)", r.shard)
+		return r.file.exec("delete from "+m.name()+" where key in (select key from "+dirty+" where shard = ?)", int64(r.shard))
 	}}))
 }
 
@@ -245,7 +245,7 @@ func (r *runner) recomputeStreams(ctx context.Context, m member, keys []string) 
 		return r.commit(&update{t: m.table, mapped: mapped, removes: true, write: func() error {
 			err := m.writeChanges(r.file, all)
 			for i := 0; i < len(done) && err == nil; i++ {
-				err = r.file.exec("delete from "+m.internal(" dirty")+" where shard = ? and key = ?", r.shard, done[i])
+				err = r.file.exec("delete from "+m.internal(" dirty")+" where shard = ? and key = ?", int64(r.shard), done[i])
 			}
 			return err
 		}})

@@ -50,6 +50,7 @@ func (r *runner) mapStates(ctx context.Context, m member, to *mapper, records []
 			return nil, err
 		}
 	}
+	hasHandler := sync.OnceValue(func() bool { return r.store.o.States.HasHandler(m.plan.topic) })
 	var mu sync.Mutex // guards to, wanted, failed and r.slow
 	var failed error
 	r.slow = r.slow && len(wanted) == 0
@@ -63,7 +64,7 @@ func (r *runner) mapStates(ctx context.Context, m member, to *mapper, records []
 	}
 	mapOne := func(i int) error {
 		began := time.Now()
-		state, err := r.stateAfter(ctx, records[i])
+		state, err := r.stateAfter(ctx, records[i], hasHandler)
 		took := time.Since(began)
 		mu.Lock()
 		defer mu.Unlock()
@@ -120,8 +121,9 @@ func (r *runner) withoutSuperseded(ctx context.Context, records []*record, wante
 	return newest, nil
 }
 
-// stateAfter returns an entity's state after an event.
-func (r *runner) stateAfter(ctx context.Context, e *record) (*event.State, error) {
+// stateAfter returns an entity's state after an event. Unlike a command, it does not wait for a handler to attach, because
+// the runner must remain free to apply removals.
+func (r *runner) stateAfter(ctx context.Context, e *record, hasHandler func() bool) (*event.State, error) {
 	timeout := stateTimeout
 	if r.shared {
 		timeout = sharedStateTimeout
@@ -132,11 +134,10 @@ func (r *runner) stateAfter(ctx context.Context, e *record) (*event.State, error
 	if err != nil {
 		return nil, err
 	}
-	states, kind := r.store.o.States, string(e.Topic)
-	if _, attached := states.Handlers(kind); loaded.Snapshot == nil && !attached {
+	if loaded.Snapshot == nil && !hasHandler() {
 		return nil, errNoHandler
 	}
-	return states.After(ctx, kind, string(e.Key), e.Revision, loaded.Snapshot)
+	return r.store.o.States.After(ctx, string(e.Topic), string(e.Key), e.Revision, loaded.Snapshot)
 }
 
 // isPermanent reports whether the failure to compute a state is due to the entity, so that waiting would not help.

@@ -33,8 +33,10 @@ type Meta interface {
 type States interface {
 	// After returns an entity's state at a revision, as JSON. snapshot is the one stored at that revision, or nil.
 	After(ctx context.Context, kind, key string, revision uint64, snapshot *event.State) (*event.State, error)
-	// Handlers returns the newest state version that the handlers of a kind write, and whether one is attached to any node.
-	Handlers(kind string) (version uint32, attached bool)
+	// Version returns the newest state version that the handlers of a kind write.
+	Version(kind string) uint32
+	// HasHandler reports whether a handler of a kind is attached to any node.
+	HasHandler(kind string) bool
 }
 
 // Options holds the dependencies of a Store.
