@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
 	"github.com/gesta-db/gesta/internal/backup/objects/memstore"
 	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/health"
@@ -105,6 +106,35 @@ func TestApplyWarnsAboutForeignFiles(t *testing.T) {
 			if warns := slices.ContainsFunc(notes, func(note string) bool { return strings.Contains(note, foreign) }); warns != (foreign != "") {
 				t.Errorf("with the foreign file %q, the notes are %q", foreign, notes)
 			}
+		}
+	})
+}
+
+func TestMaintenanceProblems(t *testing.T) {
+	testOriginal(t, "", func(t *testing.T, c *fakeCluster) {
+		c.store.Inject(func(op memstore.Op, key string) memstore.Fault {
+			if op == memstore.List && strings.HasSuffix(key, "/checkpoints/") {
+				return memstore.Fault{Err: errs.New(errs.Forbidden, "access denied")}
+			}
+			return memstore.Fault{}
+		})
+		<-time.After(time.Hour)
+		c.wantProblem(2*time.Minute, health.BackupExpiryFailing, "access denied")
+		c.store.Inject(nil)
+		c.wantProblem(2*maintenanceRetryInterval, "", "")
+
+		c.stop()
+		c.logs[0].trimmed = 5
+		c.start(1, 2)
+		c.wantState(Running, "")
+		c.lose("/log/0001/")
+		_, err := c.server.VerifyBackup(t.Context(), &gestav1.VerifyBackupRequest{})
+		c.must(err)
+		<-time.After(time.Minute)
+		c.health.Problems()
+		<-time.After(time.Minute)
+		if problems := c.health.Problems(); !slices.ContainsFunc(problems, func(p health.Problem) bool { return p.Code == health.BackupCorrupt }) {
+			t.Errorf("the problems are %+v", problems)
 		}
 	})
 }

@@ -59,6 +59,7 @@ type runner struct {
 	advanced       time.Time // when progress was last recorded
 	repaired       time.Time // when Repository.Repair last succeeded, or zero if it is due
 	oldKeysRemoved bool
+	announced      bool // Repository.Announce has succeeded
 	beating        bool // the heartbeat has been started
 
 	mu     sync.Mutex
@@ -242,7 +243,13 @@ func (r *runner) load(ctx context.Context) (err error) {
 	if r.c.Repository, err = r.session.repository(ctx); err != nil {
 		return err
 	}
-	return r.c.Load(ctx, !r.session.resource.Paused)
+	paused := r.session.resource.Paused
+	if err := r.c.Load(ctx, !paused); err != nil || paused || r.announced || r.c.catalog.Sequence > 0 {
+		return err
+	}
+	err = r.c.Repository.Announce(ctx, r.c.catalog.Timeline)
+	r.announced = err == nil
+	return err
 }
 
 // collectReports sends a request to each shipper that has none, and waits briefly for their reports. Those that arrive

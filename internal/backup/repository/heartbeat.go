@@ -1,6 +1,7 @@
 package repository
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"strings"
@@ -82,27 +83,76 @@ func (r *Repository) readHeartbeat(ctx context.Context, timeline string) (d hear
 	return d, err
 }
 
-// CheckStopped returns errs.Conflict if the cluster that writes a timeline may still be running. own is the caller's
-// timeline, which need not exist. The call can take MaxPollInterval and a few seconds.
+// awaitHeartbeat reports whether a timeline's heartbeat satisfies a condition within the time that its cluster needs to
+// notice a change in timelinePrefix that was made at changed. last is its last known heartbeat.
+func (r *Repository) awaitHeartbeat(ctx context.Context, timeline string, changed time.Time, last heartbeatDocument, satisfies func(heartbeatDocument) bool) (bool, error) {
+	const step = 250 * time.Millisecond
+	for wait := min(last.PollInterval, MaxPollInterval) + probeSlack; !satisfies(last); {
+		if time.Since(changed) >= wait {
+			return false, nil
+		}
+		err := retry.Sleep(ctx, step)
+		if err == nil {
+			last, err = r.readHeartbeat(ctx, timeline)
+		}
+		if err != nil {
+			return false, err
+		}
+	}
+	return true, nil
+}
+
+// Announce gives the other running clusters time to record a new timeline in their heartbeats. Call it before the
+// timeline's first checkpoint: a copy's changes must not enter the repository before it can be recognized as a copy.
+func (r *Repository) Announce(ctx context.Context, own Timeline) error {
+	began := time.Now()
+	listed, err := r.store.List(ctx, timelinePrefix, "")
+	if err != nil {
+		return err
+	}
+	for _, o := range listed {
+		// A timeline that cannot be read must not block this one.
+		t, err := r.timeline(ctx, strings.TrimPrefix(o.Key, timelinePrefix))
+		if err != nil || t.Cluster == own.Cluster {
+			continue
+		}
+		if last, err := r.readHeartbeat(ctx, t.ID); err == nil && r.now().Sub(last.Time) < stoppedAfter {
+			_, _ = r.awaitHeartbeat(ctx, t.ID, began, last, func(d heartbeatDocument) bool { return slices.Contains(d.Timelines, own.ID) })
+		}
+	}
+	return ctx.Err()
+}
+
+// CheckStopped returns errs.Conflict if another cluster that may still be running writes a timeline, or has continued
+// it. own is the caller's timeline, which need not exist. The call can take MaxPollInterval and a few seconds.
 func (r *Repository) CheckStopped(ctx context.Context, id, own string) error {
 	if _, err := r.ownTimeline(ctx, id); err != nil {
 		return err
 	}
-	other := r.summarize(ctx, id)
-	if other.Deleted {
-		return nil
-	}
-	if other.Damage != nil && errs.CodeOf(other.Damage) != errs.Corrupt {
-		return other.Damage
-	}
-	caller, err := r.timeline(ctx, own)
-	if err != nil && errs.CodeOf(err) != errs.NotFound {
+	all, err := r.survey(ctx, map[string]bool{})
+	if err != nil {
 		return err
 	}
-	running, err := r.mayBeRunning(ctx, other, caller)
+	find := func(among []*Summary, id string) *Summary {
+		if i := slices.IndexFunc(among, func(s *Summary) bool { return s.ID == id }); i >= 0 {
+			return among[i]
+		}
+		return nil
+	}
+	writer, caller := find(all, id), cmp.Or(find(all, own), &Summary{})
+	if writer == nil || writer.Deleted {
+		return nil
+	}
+	if successors := Successors(all, writer); len(successors) > 0 && find(successors, own) == nil {
+		writer = successors[len(successors)-1]
+	}
+	if writer.Damage != nil && errs.CodeOf(writer.Damage) != errs.Corrupt {
+		return writer.Damage
+	}
+	running, err := r.mayBeRunning(ctx, writer, caller.Timeline)
 	if running {
-		return errs.New(errs.Conflict, "timeline %s belongs to a cluster that may still be running; it was last active at %s. Stop that cluster, and try again %s later",
-			id, formatTime(other.Active), stoppedAfter).With("field", "timeline")
+		return errs.New(errs.Conflict, "timeline %s belongs to another cluster, which was active at %s and may still be running; stop that cluster, and try again %d minutes later",
+			id, formatTime(writer.Active), int(stoppedAfter.Minutes())).With("field", "timeline")
 	}
 	return err
 }
@@ -112,7 +162,7 @@ func (r *Repository) CheckStopped(ctx context.Context, id, own string) error {
 // cluster: one that has no timeline, or began it while the other cluster ran.
 func (r *Repository) mayBeRunning(ctx context.Context, other *Summary, caller Timeline) (bool, error) {
 	switch {
-	case r.now().Sub(other.Active) >= stoppedAfter:
+	case other.Deleted, r.now().Sub(other.Active) >= stoppedAfter:
 		return false, nil
 	case other.heartbeat.Time.IsZero(): // an older release, which answers no probes
 		return true, nil
@@ -124,15 +174,5 @@ func (r *Repository) mayBeRunning(ctx context.Context, other *Summary, caller Ti
 		return false, err
 	}
 	defer func() { _ = r.store.Delete(ctx, probe) }() // the next probe replaces a leftover
-	const step = 250 * time.Millisecond
-	for wait := min(other.heartbeat.PollInterval, MaxPollInterval) + probeSlack; wait > 0; wait -= step {
-		if err := retry.Sleep(ctx, step); err != nil {
-			return false, err
-		}
-		answer, err := r.readHeartbeat(ctx, other.ID)
-		if err != nil || !answer.Time.Equal(other.heartbeat.Time) {
-			return err == nil, err
-		}
-	}
-	return false, nil
+	return r.awaitHeartbeat(ctx, other.ID, time.Now(), other.heartbeat, func(d heartbeatDocument) bool { return !d.Time.Equal(other.heartbeat.Time) })
 }

@@ -2,7 +2,8 @@
 // states, commits them with checkpoints, plans restores, and expires and verifies what is stored. DESIGN.md specifies
 // the format and its guarantees.
 //
-// The package starts no goroutines, and takes its clock and randomness from Options, so a simulator can run it.
+// The package starts no goroutines, and takes its clock and randomness from Options, so a simulator can run it. Only
+// the functions that wait for another cluster's heartbeat use timers.
 package repository
 
 import (

@@ -11,6 +11,7 @@ import (
 	"github.com/gesta-db/gesta/internal/backup/objects/memstore"
 	"github.com/gesta-db/gesta/internal/backup/restore"
 	"github.com/gesta-db/gesta/internal/base/errs"
+	"github.com/gesta-db/gesta/internal/health"
 	"github.com/gesta-db/gesta/test/testkit"
 )
 
@@ -18,6 +19,12 @@ import (
 func (s *server) rarely() {
 	s.apply(strings.Replace(backupYAML, "every: 1s", "every: 1h", 1))
 	advanceTime(settleTime)
+}
+
+// problemsAfter returns the node's problems after a while.
+func (s *server) problemsAfter(d time.Duration) []health.Problem {
+	advanceTime(d)
+	return s.node.Internals().Health.Problems()
 }
 
 func (w *testEnv) failStore(fault memstore.Fault) {
@@ -73,8 +80,9 @@ func TestDeletionsLeaveNoGap(t *testing.T) {
 			w.t.Fatalf("no segment was rewritten: %s", log)
 		}
 		_, err = s.CreateRestorePoint(w.t.Context(), "", "after")
-		if w.must(err); s.backupStatus().Gaps > 0 {
-			w.t.Errorf("the status is %+v", s.backupStatus())
+		w.must(err)
+		if problems := s.problemsAfter(70 * time.Second); s.backupStatus().Gaps > 0 || len(problems) > 0 {
+			w.t.Errorf("the status is %+v, and the problems are %+v", s.backupStatus(), problems)
 		}
 		s.stop()
 		r, _ := w.restore(at(before))

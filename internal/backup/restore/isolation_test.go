@@ -42,7 +42,8 @@ type twoClusters struct {
 	random  *rand.Rand
 	both    [2]*modeledCluster
 	foreign map[string]string
-	names   int // the last number in the name of a token, key or file
+	expired bool // an expiry has deleted objects
+	names   int  // the last number in the name of a token, key or file
 }
 
 // TestTwoClusters runs every kind of operation on a cluster and on a restored copy, in random order. Each restore must
@@ -70,9 +71,13 @@ func TestTwoClusters(t *testing.T) {
 				for _, i := range x.random.Perm(len(steps)) {
 					steps[i]()
 				}
-				for _, c := range x.both {
+				for i, c := range x.both {
+					x.deleteTimelineOf(x.both[1-i], c)
 					x.checkPast(c)
 					x.compare(c, restore.Request{Timeline: c.timeline}, c.state)
+				}
+				if !x.expired {
+					t.Error("no expiry has deleted anything")
 				}
 				_, err := x.prepare(newDisk(), restore.Request{})
 				if err == nil || !strings.Contains(err.Error(), "--timeline") {
@@ -122,7 +127,7 @@ func (x *twoClusters) startBoth() {
 
 // awaitTimeline waits until a cluster's new timeline is restorable, and records its ID.
 func (x *twoClusters) awaitTimeline(c *modeledCluster) {
-	advanceTime(settleTime)
+	advanceTime(2 * settleTime)
 	status := c.backupStatus()
 	if status.State != "running" {
 		x.t.Fatalf("the backup of the %s is %+v", c.name, status)
@@ -191,8 +196,11 @@ func (x *twoClusters) changeKey(c *modeledCluster) {
 func (x *twoClusters) expire(*modeledCluster) {
 	x.t.Log("a day passes")
 	advanceTime(settleTime)
+	before := x.store.Keys()
 	x.clock.ahead.Add(int64(26 * time.Hour))
 	advanceTime(2 * settleTime)
+	after := x.store.Keys()
+	x.expired = x.expired || slices.ContainsFunc(before, func(key string) bool { return !slices.Contains(after, key) })
 	for _, c := range x.both {
 		for i := range c.timelines {
 			if c.timelines[i] == c.timeline {
@@ -221,10 +229,16 @@ func (x *twoClusters) startTimeline(c *modeledCluster) {
 	}
 }
 
+// deleteTimelineOf tries to delete the timelines of the other cluster's present and past.
 func (x *twoClusters) deleteTimelineOf(c, other *modeledCluster) {
-	err := c.DeleteBackupTimeline(x.t.Context(), "", other.timeline)
-	if refusal := (*client.Error)(nil); !errors.As(err, &refusal) || refusal.Code != client.CodeConflict {
-		x.t.Fatalf("the %s deleted the timeline of the running %s: %v", c.name, other.name, err)
+	for _, timeline := range slices.Compact(slices.Clone(other.timelines)) {
+		if timeline == "" {
+			continue
+		}
+		err := c.DeleteBackupTimeline(x.t.Context(), "", timeline)
+		if refusal := (*client.Error)(nil); !errors.As(err, &refusal) || refusal.Code != client.CodeConflict {
+			x.t.Fatalf("the %s deleted timeline %s of the running %s: %v", c.name, timeline, other.name, err)
+		}
 	}
 }
 

@@ -15,6 +15,7 @@ import (
 	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/cluster/meta"
 	"github.com/gesta-db/gesta/internal/datadir"
+	"github.com/gesta-db/gesta/internal/health"
 	"github.com/gesta-db/gesta/internal/node"
 	"github.com/gesta-db/gesta/internal/resource"
 	"github.com/gesta-db/gesta/test/testkit"
@@ -292,7 +293,9 @@ func TestTimeInAGap(t *testing.T) {
 		s.erase("people", "ann")
 		advanceTime(30 * time.Second)
 		w.store.Inject(nil)
-		advanceTime(time.Minute)
+		if problems := s.problemsAfter(90 * time.Second); len(problems) != 1 || problems[0].Code != health.BackupGap {
+			w.t.Errorf("the problems are %+v", problems)
+		}
 		s.finish()
 		_, err := w.prepare(newDisk(), q)
 		w.wantError(err, errs.NotFound, "the last restorable time before it")

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/gesta-db/gesta/internal/backup/objects/memstore"
 	"github.com/gesta-db/gesta/internal/backup/restore"
@@ -76,6 +77,22 @@ func TestCopyOfPausedCluster(t *testing.T) {
 		w.wantErasures(q)
 		_, err := w.prepare(newDisk(), restore.Request{})
 		w.wantError(err, errs.Invalid, "--timeline")
+	})
+}
+
+// TestShortLivedCopy plans the restore of an idle cluster as soon as its copy has written a checkpoint.
+func TestShortLivedCopy(t *testing.T) {
+	withTestEnv(t, 1, func(w *testEnv, s *server) {
+		s.put("people", "ann", 1)
+		s.rarely()
+		original := s.backupStatus().Timeline
+		staging, _ := w.restore(restore.Request{})
+		staging.erase("people", "ann")
+		w.must(staging.ResumeBackup(w.t.Context(), "", false))
+		for staging.backupStatus().StoredBytes == 0 {
+			advanceTime(10 * time.Millisecond)
+		}
+		w.wantErasures(restore.Request{Timeline: original})
 	})
 }
 

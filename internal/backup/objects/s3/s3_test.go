@@ -6,8 +6,11 @@ import (
 	"encoding/pem"
 	"fmt"
 	"io"
+	"log"
 	"net/http"
 	"net/http/httptest"
+	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 
@@ -146,6 +149,29 @@ func TestInvalidConfig(t *testing.T) {
 		_, err := s3.New(c) // sends no request
 		if errs.CodeOf(err) != errs.Invalid || errs.As(err).Details["field"] != test.field || strings.Contains(err.Error(), "hunter2") {
 			t.Errorf("New(%+v) = %v, want an invalid %s", c, err, test.field)
+		}
+	}
+}
+
+func TestPrivateCA(t *testing.T) {
+	server := httptest.NewUnstartedServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {}))
+	server.Config.ErrorLog = log.New(io.Discard, "", 0)
+	server.StartTLS()
+	defer server.Close()
+	c, bundle := configFor(t, server), filepath.Join(t.TempDir(), "ca.pem")
+	if err := os.WriteFile(bundle, c.CA, 0o600); err != nil {
+		t.Fatal(err)
+	}
+	c.CA = nil
+	for _, file := range []string{"", bundle} {
+		t.Setenv("AWS_CA_BUNDLE", file)
+		store, err := s3.New(c)
+		if err != nil {
+			t.Fatal(err)
+		}
+		err = store.Put(t.Context(), "a", nil)
+		if _ = store.Close(); file == "" && (err == nil || !strings.Contains(err.Error(), "--ca-file")) || file != "" && err != nil {
+			t.Errorf("with the bundle %q: %v", file, err)
 		}
 	}
 }
