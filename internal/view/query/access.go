@@ -38,10 +38,15 @@ func errInternalTable(name string) error {
 	return errInvalid("the table %s is not available; to list the tables, use .tables in gesta sql, or GET /v1/query/tables", name)
 }
 
+// isRewritten reports whether a table is one that only rewritten statements use.
+func isRewritten(table string) bool {
+	return strings.EqualFold(table, typesName) || strings.EqualFold(table, countsName)
+}
+
 // authorizeCompiled is the authorizer for a statement whose views are known and permitted. A table without a column may be
 // a common table expression.
 func (x *execution) authorizeCompiled(a sqlite.Access) error {
-	if a.Table != "" && (a.Column == "" || a.Table == typesName || slices.Contains(x.statement.views, x.catalog.Owner(a.Table))) {
+	if a.Table != "" && (a.Column == "" || isRewritten(a.Table) || slices.Contains(x.statement.views, x.catalog.Owner(a.Table))) {
 		return nil
 	}
 	return authorize(a)
@@ -85,7 +90,7 @@ func (x *execution) checkInVisibleSchema(s *statement) error {
 	for {
 		stmt, err := prepareQuery(c, x.sql, func(a sqlite.Access) error {
 			s.events = s.events || strings.EqualFold(a.Table, eventsName)
-			if a.Table != "" && a.Column == "" && a.Table != typesName || slices.Contains(s.views, x.catalog.Owner(a.Table)) {
+			if a.Table != "" && a.Column == "" && !isRewritten(a.Table) || slices.Contains(s.views, x.catalog.Owner(a.Table)) {
 				return nil
 			}
 			return authorize(a)

@@ -46,6 +46,8 @@ const (
 	maxTextWork = 1 << 28
 	// reserveBytes is the memory, and the temporary disk space, that a query gets even if others have used up the budget.
 	reserveBytes = 4 * limits.MiB
+	// diskMargin is the free space above min_free_disk that temporary files leave, so that views do not stop.
+	diskMargin = 256 * limits.MiB
 	// maxWaiting limits the queries that wait for a connection.
 	maxWaiting = 4096
 	// partBytes is the size at which a part of a result is sent.
@@ -84,12 +86,15 @@ func (e *Engine) limitError(err error) error {
 
 // spill decides whether temporary files may grow to total bytes, of which own belong to one query.
 func (e *Engine) spill(total, own int64) error {
-	if total > e.Limits.TempDisk && own > reserveBytes {
+	if own <= reserveBytes {
+		return nil
+	}
+	if total > e.Limits.TempDisk {
 		return errLimit("query_temp_disk", "the query needs more temporary disk space than is left of the %d MiB that all queries share; sort or group fewer rows", e.Limits.TempDisk/limits.MiB)
 	}
 	// The free space may have been measured before any of the files were written.
-	if disk, ok := e.Gateway.Disk(); ok && disk.Free < disk.Floor+uint64(total) {
-		return errs.New(errs.NoSpace, "the query's temporary files would reduce the free disk space below min_free_disk; free up disk space, or sort or group fewer rows")
+	if disk, ok := e.Gateway.Disk(); ok && disk.Free < disk.Floor+diskMargin+uint64(total) {
+		return errs.New(errs.NoSpace, "the query's temporary files would take the disk space that appends and views need; free up disk space, or sort or group fewer rows")
 	}
 	return nil
 }
@@ -127,7 +132,13 @@ func (x *execution) yield() {
 	x.turnStart = time.Now()
 }
 
-// endTurn is called before a query waits for anything but the CPU.
+// pause is called before a query waits for anything but the CPU. It returns the function to call afterward.
+func (x *execution) pause() (resume func()) {
+	x.endTurn()
+	x.busy += time.Since(x.turnStart)
+	return func() { x.turnStart = time.Now() }
+}
+
 func (x *execution) endTurn() {
 	if x.hasTurn {
 		x.hasTurn = false

@@ -43,7 +43,10 @@ func (e *Engine) openConn(catalog *view.Catalog, path string) (*conn, error) {
 	}
 	c := &conn{Conn: db, catalog: catalog, prepared: map[string]*sqlite.Stmt{}}
 	c.begin, err = db.Prepare("pragma schema_version")
-	if err = errors.Join(err, db.AddTable(eventsName, eventColumns, eventsTable{c}), db.AddTable(typesName, typeColumns, eventsTable{c})); err != nil {
+	events := eventsTable{c}
+	err = errors.Join(err, db.AddTable(eventsName, eventColumns, events), db.AddTable(typesName, typeColumns, events),
+		db.AddTable(countsName, countColumns, countsTable{events}))
+	if err != nil {
 		_ = db.Close()
 		return nil, err
 	}

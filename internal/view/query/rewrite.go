@@ -22,7 +22,8 @@ const maxProbes = 32
 
 // token is a word, a quoted string or name, or another character.
 type token struct {
-	text       string // in lower case
+	raw        string
+	text       string // raw in lower case
 	start, end int
 }
 
@@ -34,7 +35,7 @@ var (
 func tokenize(sql string) (tokens []token) {
 	for _, at := range tokenPattern.FindAllStringIndex(sql, -1) {
 		if text := sql[at[0]:at[1]]; !strings.HasPrefix(text, "--") && !strings.HasPrefix(text, "/*") {
-			tokens = append(tokens, token{strings.ToLower(text), at[0], at[1]})
+			tokens = append(tokens, token{text, strings.ToLower(text), at[0], at[1]})
 		}
 	}
 	return tokens
@@ -58,14 +59,15 @@ func offsetOfName(sql, name string) int {
 	return first
 }
 
-// call is the text of a function call, with its FILTER and OVER clauses.
-type call struct {
+// edit marks a part of a statement for replacement. For a function call, it includes the FILTER and OVER clauses, and text
+// is the call's type.
+type edit struct {
 	start, end int
-	columnType string
+	text       string
 }
 
-// rewrite replaces x.stmt with a statement whose calls have types, and adds them to the result's columns.
-func (x *execution) rewrite() {
+// addTypes replaces x.stmt with a statement whose calls have types, and adds them to the result's columns.
+func (x *execution) addTypes() {
 	if !typedCalls.MatchString(x.sql) {
 		return
 	}
@@ -73,8 +75,8 @@ func (x *execution) rewrite() {
 	if len(calls) == 0 {
 		return
 	}
-	sql := replaceCalls(x.sql, calls, func(c call) string {
-		return "(cast(" + x.sql[c.start:c.end] + " as text) collate " + c.columnType + ")"
+	sql := applyEdits(x.sql, calls, func(c edit) string {
+		return "(cast(" + x.sql[c.start:c.end] + " as text) collate " + c.text + ")"
 	})
 	stmt, err := x.conn.Prepare(sql)
 	if err != nil {
@@ -82,8 +84,8 @@ func (x *execution) rewrite() {
 	}
 	x.stmt.Close()
 	x.stmt, x.statement.sql = stmt, sql
-	probe, err := x.conn.Prepare(replaceCalls(x.sql, calls, func(c call) string {
-		return "(select " + c.columnType + " from " + sqlite.Quote(typesName) + ")"
+	probe, err := x.conn.Prepare(applyEdits(x.sql, calls, func(c edit) string {
+		return "(select " + c.text + " from " + sqlite.Quote(typesName) + ")"
 	}))
 	if err != nil {
 		return
@@ -96,10 +98,10 @@ func (x *execution) rewrite() {
 	}
 }
 
-func replaceCalls(sql string, calls []call, replacement func(call) string) string {
+func applyEdits(sql string, edits []edit, replacement func(edit) string) string {
 	var b strings.Builder
 	end := 0
-	for _, c := range calls {
+	for _, c := range edits {
 		b.WriteString(sql[end:c.start])
 		b.WriteString(replacement(c))
 		end = c.end
@@ -108,7 +110,7 @@ func replaceCalls(sql string, calls []call, replacement func(call) string) strin
 }
 
 // findCalls returns the outermost calls that return a decimal or a timestamp, in order.
-func (x *execution) findCalls() (calls []call) {
+func (x *execution) findCalls() (calls []edit) {
 	tokens := tokenize(x.sql)
 	is := func(i int, text string) bool { return i < len(tokens) && tokens[i].text == text }
 	var reads map[sqlite.Access]int
@@ -138,7 +140,7 @@ func (x *execution) findCalls() (calls []call) {
 		if is(last+1, "over") && last+2 < len(tokens) {
 			last = closing(tokens, last+2)
 		}
-		calls, i = append(calls, call{tokens[i].start, tokens[last].end, columnType}), last
+		calls, i = append(calls, edit{tokens[i].start, tokens[last].end, columnType}), last
 	}
 	return calls
 }

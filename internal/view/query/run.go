@@ -145,7 +145,7 @@ func (x *execution) readRows(args []any) (part *gestav1.QueryResponse, err error
 		case x.follow && (len(part.Rows) > maxLiveRows || size > maxLiveBytes):
 			return nil, errLiveSize()
 		case !x.follow && size >= partBytes:
-			if err := x.sendPart(part); err != nil {
+			if err := x.sendPart(part, size); err != nil {
 				return nil, err
 			}
 			part, size = &gestav1.QueryResponse{}, 0
@@ -155,18 +155,20 @@ func (x *execution) readRows(args []any) (part *gestav1.QueryResponse, err error
 
 // sendPart sends rows while the statement is running. Sending blocks if the client stops reading, so the connection is
 // released from another goroutine if the query is stopped meanwhile.
-func (x *execution) sendPart(part *gestav1.QueryResponse) error {
+func (x *execution) sendPart(part *gestav1.QueryResponse, size int) error {
 	if err := x.becomeLong(); err != nil {
 		return err
 	}
 	if err := x.checkAccess(); err != nil {
 		return err
 	}
-	x.endTurn()
+	defer x.pause()()
 	released := make(chan struct{})
 	stop := context.AfterFunc(x.ctx, func() {
 		defer close(released)
-		x.release()
+		if x.release(); size < 4*partBytes { // otherwise the query still counts, which bounds the memory of unread rows
+			x.endLong()
+		}
 	})
 	x.sent = true
 	err := x.send(part)
@@ -174,7 +176,6 @@ func (x *execution) sendPart(part *gestav1.QueryResponse) error {
 		<-released
 		return context.Cause(x.ctx)
 	}
-	x.turnStart = time.Now()
 	return err
 }
 

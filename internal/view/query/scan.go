@@ -32,8 +32,8 @@ type eventSource struct {
 type shardEnd struct {
 	position.Position
 	log *router.Shard
-	// reached means that every read sees the position without asking the leader.
-	reached bool
+	// local means that this node has the replica, which has reached the position. Another node's may not have.
+	local bool
 }
 
 type failures struct {
@@ -122,7 +122,7 @@ func (x *execution) scans(s *selection) (scans []*scan, err error) {
 const leaderTimeout = 5 * time.Second
 
 func (x *execution) refresh() error {
-	x.endTurn()
+	defer x.pause()()
 	ctx, cancel := context.WithTimeout(x.ctx, leaderTimeout)
 	defer cancel()
 	x.events.refreshed = true
@@ -134,16 +134,15 @@ func (x *execution) endOf(shard uint32) (end shardEnd, err error) {
 	if end, ok := x.events.ends[shard]; ok {
 		return end, nil
 	}
-	x.endTurn()
+	defer x.pause()()
 	if end.log, err = x.Log.Shard(shard); err != nil {
 		return end, err
 	}
-	end.reached = x.stale || end.log.IsLocal()
-	ctx := x.ctx
+	end.local = end.log.IsLocal()
 	spec := event.ReadSpec{Scope: event.ScopeAll, Shard: shard, Stale: x.stale || x.after != nil, ReportEnd: true}
 	if after, ok := x.after.In(shard); ok { // this read validates the position, and waits for it
 		spec.From = event.Point{Kind: event.AtPosition, Position: after}
-		reader, err := end.log.Read(ctx, spec)
+		reader, err := end.log.Read(x.ctx, spec)
 		switch code := errs.CodeOf(err); {
 		case err == nil:
 			reader.Close()
@@ -152,15 +151,15 @@ func (x *execution) endOf(shard uint32) (end shardEnd, err error) {
 		case code != errs.Trimmed:
 			return end, err
 		}
-		spec.Stale = end.reached
+		spec.Stale = end.local
 	}
 	spec.From = event.Point{Kind: event.End}
-	reader, err := end.log.Read(ctx, spec)
+	reader, err := end.log.Read(x.ctx, spec)
 	if err != nil {
 		return end, err
 	}
 	defer reader.Close()
-	b, err := reader.Next(ctx)
+	b, err := reader.Next(x.ctx)
 	if err != nil {
 		return end, err
 	}
@@ -251,7 +250,7 @@ func (s *scan) fetch() error {
 		err = s.open()
 	}
 	if err == nil {
-		b, err = s.reader.Next(s.x.ctx)
+		b, err = s.nextBatch()
 	}
 	switch {
 	case err == nil:
@@ -272,6 +271,13 @@ func (s *scan) fetch() error {
 	return nil
 }
 
+func (s *scan) nextBatch() (event.Batch, error) {
+	if !s.end.local {
+		defer s.x.pause()()
+	}
+	return s.reader.Next(s.x.ctx)
+}
+
 // open starts a read of the remaining offsets. Only the first read has a limit.
 func (s *scan) open() (err error) {
 	if s.end, err = s.x.endOf(s.spec.Shard); err != nil {
@@ -283,7 +289,7 @@ func (s *scan) open() (err error) {
 	if s.x.events.openReads >= maxOpenReads {
 		return errLimit("query_reads", "the query needs more than %d reads of the log at once; use the table events less often in one statement", maxOpenReads)
 	}
-	s.spec.From, s.spec.Stale, s.spec.Limit = s.startingPoint(), s.end.reached, 0
+	s.spec.From, s.spec.Stale, s.spec.Limit = s.startingPoint(), s.end.local || s.x.stale, 0
 	if !s.opened {
 		s.spec.Limit = s.firstRead
 	}

@@ -22,13 +22,15 @@ const (
 // views.
 type statement struct {
 	catalog *view.Catalog
-	// sql is the text to run; see rewrite.go.
+	// sql is the text to run; see rewrite.go and counts.go.
 	sql        string
 	columns    []*gestav1.Column
 	parameters []string
 	views      []*view.Table
 	names      []string // of views
 	events     bool
+	// countsByType means that a count depends on the types of events, so that they must be migrated.
+	countsByType bool
 }
 
 func (s *statement) addView(t *view.Table) {
@@ -109,7 +111,8 @@ func (x *execution) analyze(wait context.Context) (s *statement, err error) {
 		s.columns = append(s.columns, column)
 	}
 	x.conn.Authorize(x.authorizeCompiled)
-	x.rewrite()
+	x.addTypes()
+	x.countByHour()
 	return s, context.Cause(x.ctx)
 }
 
