@@ -341,6 +341,7 @@ var plan = map[string]rule{
 	"test/sdk": {layer: layerTop, imports: []string{"client", "client/conformance", "internal/cli/localcluster"}},
 
 	"test/projection": {layer: layerTop},
+	"test/queries":    {layer: layerTop},
 	// Tests of the Committed mode, which use only its HTTP API.
 	"test/committed": {layer: layerTop},
 
