@@ -167,6 +167,26 @@ func (c *Client) RemoveLostNode(ctx context.Context, node string) error {
 	return c.removeNode(ctx, &gestav1.ClusterRemoveRequest{NodeId: node, AcceptDataLoss: true})
 }
 
+// NodeDependent is a shard or resource that depends on a node.
+type NodeDependent struct {
+	Kind   string `json:"kind"`             // "shard", or the kind of a resource
+	Name   string `json:"name"`             // the shard number or the resource's name
+	Effect string `json:"effect"`           // what happens to it when the node is removed
+	Remedy string `json:"remedy,omitempty"` // empty if the cluster recovers by itself
+}
+
+// NodeDependents lists what the removal of a node would affect. Errors: CodeNotFound.
+func (c *Client) NodeDependents(ctx context.Context, node string) ([]NodeDependent, error) {
+	m, err := unary(ctx, c, readCall, func(ctx context.Context, conn Conn) (*gestav1.ListNodeDependentsResponse, error) {
+		return gestav1.NewClusterClient(conn).ListNodeDependents(ctx, &gestav1.ListNodeDependentsRequest{NodeId: node})
+	})
+	all := make([]NodeDependent, len(m.GetDependents()))
+	for i, d := range m.GetDependents() {
+		all[i] = NodeDependent{Kind: d.GetKind(), Name: d.GetName(), Effect: d.GetEffect(), Remedy: d.GetRemedy()}
+	}
+	return all, err
+}
+
 func (c *Client) removeNode(ctx context.Context, q *gestav1.ClusterRemoveRequest) error {
 	c.refreshCluster() // discover the other nodes first, in case this is the only known one
 	_, err := unary(ctx, c, writeCall, func(ctx context.Context, conn Conn) (*gestav1.ClusterRemoveResponse, error) {
@@ -209,6 +229,18 @@ func (c *Client) MoveShard(ctx context.Context, shard uint32, from, to string) e
 		return gestav1.NewClusterClient(conn).MoveShard(ctx, &gestav1.MoveShardRequest{Shard: shard, FromNodeId: from, ToNodeId: to})
 	})
 	return err
+}
+
+// CancelShardMove returns a moving replica to its source node, for example because the destination has failed. It
+// returns the nodes that the move had named.
+//
+// Errors: CodeNotFound; CodeConflict if no move is in progress, the source no longer has the replica, or the shard has
+// no quorum.
+func (c *Client) CancelShardMove(ctx context.Context, shard uint32) (from, to string, err error) {
+	m, err := unary(ctx, c, writeCall, func(ctx context.Context, conn Conn) (*gestav1.CancelShardMoveResponse, error) {
+		return gestav1.NewClusterClient(conn).CancelShardMove(ctx, &gestav1.CancelShardMoveRequest{Shard: shard})
+	})
+	return m.GetFromNodeId(), m.GetToNodeId(), err
 }
 
 // ReplicateShard sets the replication factor of a shard to 1, 3 or 5. It returns once the change is requested; see

@@ -57,7 +57,7 @@ func (v *GroupView) checkChangeable() error {
 	if err := v.checkQuorum(); err != nil || v.Converged {
 		return err
 	}
-	return errs.New(errs.Conflict, "a membership change of shard %d is in progress; retry when it completes", v.Number)
+	return errs.New(errs.Conflict, "a membership change of shard %d is in progress; retry when it completes, or cancel a move with gesta shards cancel %[1]d", v.Number)
 }
 
 // checkQuorum returns an error if the shard cannot commit now.

@@ -69,12 +69,17 @@ func (a *admin) withReplicaMoved(s meta.Shard, from, to string) (meta.Shard, err
 	case !target.CanLead():
 		return s, errs.New(errs.Conflict, "node %s is draining or stopping and cannot receive a replica; undrain it first (gesta cluster undrain %s)", to, to).With("node", to)
 	}
-	s.Replicas = append(slices.DeleteFunc(slices.Clone(s.Replicas), func(id uint64) bool { return id == source.Replica }), target.Replica)
+	return withReplicaReplaced(s, source.Replica, target.Replica), nil
+}
+
+// withReplicaReplaced returns the shard with one desired replica replaced by another.
+func withReplicaReplaced(s meta.Shard, from, to uint64) meta.Shard {
+	s.Replicas = append(slices.DeleteFunc(slices.Clone(s.Replicas), func(id uint64) bool { return id == from }), to)
 	slices.Sort(s.Replicas)
-	if s.Leader == source.Replica {
+	if s.Leader == from {
 		s.Leader = 0
 	}
-	return s, nil
+	return s
 }
 
 // checkMove rejects a move that is unsafe in the shard's current state. It uses health reports that can be a few
@@ -94,4 +99,51 @@ func (a *admin) checkMove(s meta.Shard, from, to string) error {
 		return errs.New(errs.Conflict, "cannot move the replica: shard %d cannot tolerate another failure, and its quorum depends on node %s; restore the other replicas first", s.Number, from).With("node", from)
 	}
 	return nil
+}
+
+// CancelMove returns a moving replica to its source, and returns the nodes that the move had named. Like MoveShard, it
+// only writes the desired placement. If the move completes at the same time, the replica therefore moves back.
+func (a *admin) CancelMove(ctx context.Context, number uint32) (from, to string, err error) {
+	m, err := a.roster.openedMeta()
+	if err != nil {
+		return "", "", err
+	}
+	if err := refreshMeta(ctx, m); err != nil {
+		return "", "", err
+	}
+	s, ok := m.Shard(number)
+	if !ok {
+		return "", "", errs.New(errs.NotFound, "shard %d not found", number).With("field", "shard")
+	}
+	var v GroupView
+	if err := retryBriefly(ctx, func() error { v = a.health.viewShard(s, a.health.Nodes()); return v.checkQuorum() }); err != nil {
+		return "", "", err
+	}
+	source, target, err := v.pendingMove(s, m.Members())
+	if err != nil {
+		return "", "", err
+	}
+	return source.Node, target.Node, m.PlaceShard(ctx, withReplicaReplaced(s, target.Replica, source.Replica), s.Replicas)
+}
+
+// pendingMove returns the ends of a move that can be cancelled: a member whose voter is no longer desired, and one whose
+// desired replica does not vote yet.
+func (v *GroupView) pendingMove(s meta.Shard, members []meta.Member) (source, target meta.Member, err error) {
+	var leaving, arriving []meta.Member
+	for _, m := range members {
+		switch desired, votes := slices.Contains(s.Replicas, m.Replica), slices.Contains(v.Voters, m.Node); {
+		case votes && !desired:
+			leaving = append(leaving, m)
+		case desired && !votes:
+			arriving = append(arriving, m)
+		}
+	}
+	switch {
+	case len(leaving) == 1 && len(arriving) == 1:
+		return leaving[0], arriving[0], nil
+	case v.Converged || len(arriving) == 0:
+		return source, target, errs.New(errs.Conflict, "shard %d has no move to cancel; to reverse a move whose destination already votes, move the replica back (gesta shards move)", s.Number)
+	}
+	return source, target, errs.New(errs.Conflict, "shard %d is waiting for a replica on node %s, but has no previous replica to return to; start that node, or remove it (gesta cluster remove %[2]s)", s.Number, arriving[0].Node).
+		With("node", arriving[0].Node)
 }

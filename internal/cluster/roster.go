@@ -294,7 +294,7 @@ func (r *roster) OwnsFiles(node string) bool {
 	if node != "" {
 		return node == r.o.Self.Node
 	}
-	return !slices.ContainsFunc(r.meta.Members(), func(m meta.Member) bool { return m.Replica < r.self })
+	return ownsUnassignedFiles(r.self, r.meta.Members())
 }
 
 // AccessKnown reports whether this node has received the cluster's access-control state. A joining node has none at

@@ -53,7 +53,14 @@ type clusterRemoveCmd struct {
 	command.OutputFlag `embed:""`
 	waitFlag           `embed:""`
 	Node               string `arg:"" name:"node" help:"Node ID."`
+	DryRun             bool   `name:"dry-run" help:"Only list what depends on the node."`
 	Lossy              bool   `name:"accept-data-loss" help:"Remove a permanently lost node even though a shard has no quorum without it. The shard continues from the most up-to-date remaining replica, and events stored only on lost nodes are lost. Fails if the node is still reachable."`
+}
+
+// Help returns the detailed help for gesta cluster remove.
+func (clusterRemoveCmd) Help() string {
+	return `The command first lists what depends on the node: shards, subscriptions whose SQLite file is on it, and entity kinds that have no
+handler elsewhere. The list does not stop the removal, so review it with --dry-run first.`
 }
 
 type clusterDrainCmd struct {

@@ -40,12 +40,12 @@ func TestDrainWithoutSuccessorHint(t *testing.T) {
 		"silent":   "shard 1 is led by n3, and no other node can take over: n1 is draining, n2 is silent; to make one eligible, run: gesta cluster undrain n1",
 	} {
 		s.Nodes[1].State = state
-		if done, what := hasNoLeadership("n3")(s); done || what != want {
+		if done, what, _ := hasNoLeadership("n3")(s); done || what != want {
 			t.Errorf("%s: %v, %s", state, done, what)
 		}
 	}
 	s.Nodes[0].State, s.Nodes[1].State = "silent", "silent"
-	if _, what := hasNoLeadership("n3")(s); !strings.HasSuffix(what, "restart one of these nodes") {
+	if _, what, _ := hasNoLeadership("n3")(s); !strings.HasSuffix(what, "restart one of these nodes") {
 		t.Error(what)
 	}
 }

@@ -19,12 +19,17 @@ type clusterChange struct {
 	NodeID string  `json:"node_id"`
 	Done   string  `json:"done"`
 	Shard  *uint32 `json:"shard,omitempty"`
+	// Dependents lists what depended on a removed node.
+	Dependents []client.NodeDependent `json:"dependents,omitempty"`
 }
 
+// condition reports whether a change is complete and, if not, what is pending. It returns an error if the change will
+// never complete.
+type condition func(client.ClusterStatus) (done bool, pending string, err error)
+
 // change makes a cluster change by calling do, and prints message or, with -o json, result. If until is not nil, change
-// then polls the cluster status until that function reports completion. The string that until returns describes what is
-// still pending.
-func change(a *command.App, r command.Remote, o command.OutputFlag, result clusterChange, message string, do func(*client.Client) error, until func(client.ClusterStatus) (done bool, what string)) error {
+// then polls the cluster status until that function reports completion.
+func change(a *command.App, r command.Remote, o command.OutputFlag, result *clusterChange, message string, do func(*client.Client) error, until condition) error {
 	server, err := a.Connect(r)
 	if err != nil {
 		return err
@@ -57,7 +62,7 @@ const awaitInterval = 200 * time.Millisecond
 
 // await polls until a change is complete, and prints the pending condition whenever it changes. It returns the ID of
 // the node that responded last.
-func await(a *command.App, server *client.Client, o command.OutputFlag, until func(client.ClusterStatus) (bool, string)) (last string, err error) {
+func await(a *command.App, server *client.Client, o command.OutputFlag, until condition) (last string, err error) {
 	tick := time.NewTicker(awaitInterval)
 	defer tick.Stop()
 	for lastPending := ""; ; {
@@ -66,7 +71,10 @@ func await(a *command.App, server *client.Client, o command.OutputFlag, until fu
 			return last, command.WithHint(err, "the change is recorded and continues in the background")
 		}
 		last = s.NodeID
-		done, pending := until(s)
+		done, pending, err := until(s)
+		if err != nil {
+			return last, err
+		}
 		if done {
 			if tolerance := settledTolerance(a, server, s); !o.JSON() {
 				a.Note("done; the cluster tolerates: %s", toleranceText(tolerance))
@@ -113,14 +121,14 @@ func hasDegradedGroup(s client.ClusterStatus) bool {
 }
 
 // replicasReplaced returns a condition that is met when node has no replicas and every group's membership has settled.
-func replicasReplaced(node string) func(client.ClusterStatus) (bool, string) {
-	return func(s client.ClusterStatus) (bool, string) {
+func replicasReplaced(node string) condition {
+	return func(s client.ClusterStatus) (bool, string, error) {
 		for _, g := range s.Groups {
 			if !g.Settled || slices.Contains(g.Voters, node) || slices.Contains(g.Learners, node) {
-				return false, groupStateText(g)
+				return false, groupStateText(g), nil
 			}
 		}
-		return len(s.Groups) > 0, "shard status is not available yet"
+		return len(s.Groups) > 0, "shard status is not available yet", nil
 	}
 }
 
@@ -133,14 +141,14 @@ func groupStateText(g client.ClusterGroup) string {
 }
 
 // hasNoLeadership returns a condition that is met when node leads no group that another node could lead.
-func hasNoLeadership(node string) func(client.ClusterStatus) (bool, string) {
-	return func(s client.ClusterStatus) (bool, string) {
+func hasNoLeadership(node string) condition {
+	return func(s client.ClusterStatus) (bool, string, error) {
 		for _, g := range s.Groups {
 			if g.Leader == node && len(g.Voters) > 1 || g.Leader == "" {
-				return false, GroupText(g.Shard) + " is led by " + cmp.Or(g.Leader, "no node") + noSuccessorReason(g, s.Nodes)
+				return false, GroupText(g.Shard) + " is led by " + cmp.Or(g.Leader, "no node") + noSuccessorReason(g, s.Nodes), nil
 			}
 		}
-		return len(s.Groups) > 0, "shard status is not available yet"
+		return len(s.Groups) > 0, "shard status is not available yet", nil
 	}
 }
 
@@ -170,7 +178,7 @@ func noSuccessorReason(g client.ClusterGroup, nodes []client.ClusterNode) string
 }
 
 // condition returns until, or nil if --no-wait was given.
-func (w waitFlag) condition(until func(client.ClusterStatus) (bool, string)) func(client.ClusterStatus) (bool, string) {
+func (w waitFlag) condition(until condition) condition {
 	if w.NoWait {
 		return nil
 	}
@@ -183,7 +191,7 @@ func (c *clusterAddCmd) Run(a *command.App) error {
 		return errs.New(errs.Invalid, "invalid node %q: expected ID=HOST:PORT with the node's peer address, for example n4=10.0.0.4:7090", c.Node).With("field", "node")
 	}
 	wantText := "node " + node + " is registered at " + addr + "; unless it is already waiting to join, start it there with --node-id " + node + " and --join"
-	return change(a, c.Remote, c.OutputFlag, clusterChange{NodeID: node, Done: "expected"}, wantText,
+	return change(a, c.Remote, c.OutputFlag, &clusterChange{NodeID: node, Done: "expected"}, wantText,
 		func(s *client.Client) error { return s.AddNode(a.Ctx, node, addr) }, nil)
 }
 
@@ -196,9 +204,14 @@ func nodeHint(a *command.App, err error) error {
 }
 
 func (c *clusterRemoveCmd) Run(a *command.App) error {
+	if c.DryRun {
+		return c.listDependents(a)
+	}
 	var missing string
-	err := change(a, c.Remote, c.OutputFlag, clusterChange{NodeID: c.Node, Done: "removed"}, "removed node "+c.Node,
+	result := &clusterChange{NodeID: c.Node, Done: "removed"}
+	err := change(a, c.Remote, c.OutputFlag, result, "removed node "+c.Node,
 		func(s *client.Client) error {
+			result.Dependents = c.noteDependents(a, s)
 			missing = removalWarning(a, s, c.Node)
 			if c.Lossy {
 				return s.RemoveLostNode(a.Ctx, c.Node)
@@ -209,6 +222,40 @@ func (c *clusterRemoveCmd) Run(a *command.App) error {
 		a.Note("warning: %s", missing)
 	}
 	return err
+}
+
+// listDependents prints what depends on the node.
+func (c *clusterRemoveCmd) listDependents(a *command.App) error {
+	server, err := a.Connect(c.Remote)
+	if err != nil {
+		return err
+	}
+	defer server.Close()
+	all, err := server.NodeDependents(a.Ctx, c.Node)
+	if err != nil {
+		return nodeHint(a, err)
+	}
+	l := command.NewListing(a, c.OutputFlag, 0, "dependents", display.Column{Title: "kind"}, display.Column{Title: "name"}, display.Column{Title: "effect"}, display.Column{Title: "remedy"})
+	for _, d := range all {
+		if more, err := l.Add(d, d.Kind, d.Name, d.Effect, cmp.Or(d.Remedy, "-")); !more || err != nil {
+			return err
+		}
+	}
+	return l.End("", "nothing depends on node "+c.Node)
+}
+
+// noteDependents reports and returns what depends on the node. A failure must not prevent the removal: the server may
+// be of an earlier release, and the removal itself reports any other cause.
+func (c *clusterRemoveCmd) noteDependents(a *command.App, server *client.Client) []client.NodeDependent {
+	all, _ := server.NodeDependents(a.Ctx, c.Node)
+	if len(all) == 0 || c.JSON() {
+		return all
+	}
+	a.Note("these depend on node %s:", c.Node)
+	for _, d := range all {
+		a.Note("  %s", strings.TrimSuffix(d.Kind+" "+d.Name+" "+d.Effect+"; "+d.Remedy, "; "))
+	}
+	return all
 }
 
 // removalWarning describes the fault tolerance that the cluster loses without node. It returns "" if the other nodes
@@ -245,29 +292,29 @@ func underReplicationWarning(left int, shards []client.Shard) string {
 }
 
 func (c *clusterDrainCmd) Run(a *command.App) error {
-	return change(a, c.Remote, c.OutputFlag, clusterChange{NodeID: c.Node, Done: "draining"}, "node "+c.Node+" is draining: it transfers its leaderships and is assigned no new replicas",
+	return change(a, c.Remote, c.OutputFlag, &clusterChange{NodeID: c.Node, Done: "draining"}, "node "+c.Node+" is draining: it transfers its leaderships and is assigned no new replicas",
 		func(s *client.Client) error { return s.DrainNode(a.Ctx, c.Node, true) }, c.condition(hasNoLeadership(c.Node)))
 }
 
 func (c *clusterUndrainCmd) Run(a *command.App) error {
-	return change(a, c.Remote, c.OutputFlag, clusterChange{NodeID: c.Node, Done: "undrained"}, "node "+c.Node+" is no longer draining",
+	return change(a, c.Remote, c.OutputFlag, &clusterChange{NodeID: c.Node, Done: "undrained"}, "node "+c.Node+" is no longer draining",
 		func(s *client.Client) error { return s.DrainNode(a.Ctx, c.Node, false) }, nil)
 }
 
 func (c *clusterTransferCmd) Run(a *command.App) error {
-	return change(a, c.Remote, c.OutputFlag, clusterChange{NodeID: c.Node, Done: "transferred", Shard: &c.Shard}, "transferring leadership of "+GroupText(c.Shard)+" to node "+c.Node,
+	return change(a, c.Remote, c.OutputFlag, &clusterChange{NodeID: c.Node, Done: "transferred", Shard: &c.Shard}, "transferring leadership of "+GroupText(c.Shard)+" to node "+c.Node,
 		func(s *client.Client) error { return s.TransferShard(a.Ctx, c.Shard, c.Node) }, c.condition(ledBy(c.Shard, c.Node)))
 }
 
 // ledBy returns a condition that is met when node leads shard.
-func ledBy(shard uint32, node string) func(client.ClusterStatus) (bool, string) {
-	return func(s client.ClusterStatus) (bool, string) {
+func ledBy(shard uint32, node string) condition {
+	return func(s client.ClusterStatus) (bool, string, error) {
 		for _, g := range s.Groups {
 			if g.Shard == shard {
-				return g.Leader == node, GroupText(shard) + " is led by " + cmp.Or(g.Leader, "no node")
+				return g.Leader == node, GroupText(shard) + " is led by " + cmp.Or(g.Leader, "no node"), nil
 			}
 		}
-		return false, "the status of " + GroupText(shard) + " is not available yet"
+		return false, "the status of " + GroupText(shard) + " is not available yet", nil
 	}
 }
 

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/gesta-db/gesta/client"
+	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/cli/command"
 	"github.com/gesta-db/gesta/internal/cli/display"
 )
@@ -16,6 +17,7 @@ type ShardsCmd struct {
 	Add  shardsAddCmd  `cmd:"" name:"add" help:"Add a shard."`
 	Move shardsMoveCmd `cmd:"" name:"move" help:"Move a shard replica to another node."`
 
+	Cancel    shardsCancelCmd    `cmd:"" name:"cancel" help:"Cancel the move of a shard replica, for example if the destination node has failed."`
 	Replicate shardsReplicateCmd `cmd:"" name:"replicate" help:"Change the replication factor of a shard."`
 }
 
@@ -31,25 +33,60 @@ type shardsMoveCmd struct {
 // Help returns the detailed help for gesta shards move.
 func (shardsMoveCmd) Help() string {
 	return `The new replica catches up and becomes a voter before the old one is removed, so fault tolerance is never reduced. The command waits for
-the move to complete. It fails if the shard is already being reconfigured or would lose its quorum.`
+the move to complete. It fails if the shard is already being reconfigured or would lose its quorum. If the destination fails,
+the move waits for it; "gesta shards cancel" ends the move.`
 }
 
 func (c *shardsMoveCmd) Run(a *command.App) error {
-	return change(a, c.Remote, c.OutputFlag, clusterChange{NodeID: c.To, Done: "moved", Shard: &c.Shard}, GroupText(c.Shard)+" is moving from node "+c.From+" to node "+c.To,
+	return change(a, c.Remote, c.OutputFlag, &clusterChange{NodeID: c.To, Done: "moved", Shard: &c.Shard}, GroupText(c.Shard)+" is moving from node "+c.From+" to node "+c.To,
 		func(s *client.Client) error { return s.MoveShard(a.Ctx, c.Shard, c.From, c.To) }, c.condition(movedTo(c.Shard, c.From, c.To)))
 }
 
-// movedTo returns a condition that is met when a shard has a replica on the destination node and none on the source.
-func movedTo(shard uint32, from, to string) func(client.ClusterStatus) (bool, string) {
-	return func(s client.ClusterStatus) (bool, string) {
-		for _, g := range s.Groups {
-			if g.Shard == shard {
-				has := slices.Concat(g.Voters, g.Learners)
-				return g.Settled && slices.Contains(has, to) && !slices.Contains(has, from), groupStateText(g)
-			}
+// movedTo returns a condition that is met when a shard has a replica on the destination node and none on the source. It
+// fails if the shard starts to change and then settles with the replica still on the source.
+func movedTo(shard uint32, from, to string) condition {
+	started := false // until then, the responding node may not know of the move
+	return func(s client.ClusterStatus) (bool, string, error) {
+		i := slices.IndexFunc(s.Groups, func(g client.ClusterGroup) bool { return g.Shard == shard })
+		if i < 0 {
+			return false, "the status of " + GroupText(shard) + " is not available yet", nil
 		}
-		return false, "the status of shard " + display.Number(uint64(shard)) + " is not available yet"
+		g := s.Groups[i]
+		has, pending := slices.Concat(g.Voters, g.Learners), groupStateText(g)
+		if started && g.Settled && slices.Contains(has, from) && !slices.Contains(has, to) {
+			return false, "", errs.New(errs.Conflict, "the move was cancelled; %s", pending)
+		}
+		started = started || g.Leader != "" && !g.Settled
+		if slices.ContainsFunc(s.Nodes, func(n client.ClusterNode) bool { return n.NodeID == to && n.State == "silent" }) {
+			pending += "; node " + to + " is unreachable; to cancel the move, run: gesta shards cancel " + display.Number(uint64(shard))
+		}
+		return g.Settled && slices.Contains(has, to) && !slices.Contains(has, from), pending, nil
 	}
+}
+
+type shardsCancelCmd struct {
+	command.Remote     `embed:""`
+	command.OutputFlag `embed:""`
+	waitFlag           `embed:""`
+	Shard              uint32 `arg:"" name:"shard" help:"Shard number."`
+}
+
+// Help returns the detailed help for gesta shards cancel.
+func (shardsCancelCmd) Help() string {
+	return `The source node keeps its replica, and the incomplete one on the destination is discarded. A move can be cancelled until the new replica
+has become a voter.`
+}
+
+func (c *shardsCancelCmd) Run(a *command.App) error {
+	result := &clusterChange{Done: "cancelled", Shard: &c.Shard}
+	var destination string
+	return change(a, c.Remote, c.OutputFlag, result, "cancelled the move of "+GroupText(c.Shard),
+		func(s *client.Client) (err error) {
+			result.NodeID, destination, err = s.CancelShardMove(a.Ctx, c.Shard)
+			return err
+		}, c.condition(func(s client.ClusterStatus) (bool, string, error) {
+			return movedTo(c.Shard, destination, result.NodeID)(s)
+		}))
 }
 
 type shardsListCmd struct {

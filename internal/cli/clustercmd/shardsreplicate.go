@@ -51,14 +51,14 @@ func (c *shardsReplicateCmd) Run(a *command.App) error {
 
 // replicatedOn returns a condition that is met when a shard has at least the replicas assigned in s, and no more than
 // its replication factor.
-func replicatedOn(s client.Shard) func(client.ClusterStatus) (bool, string) {
-	return func(now client.ClusterStatus) (bool, string) {
+func replicatedOn(s client.Shard) condition {
+	return func(now client.ClusterStatus) (bool, string, error) {
 		for _, g := range now.Groups {
 			if g.Shard == s.Shard {
 				has := len(g.Voters) + len(g.Learners)
-				return g.Settled && has >= len(s.NodeIDs) && has <= int(s.Factor), groupStateText(g)
+				return g.Settled && has >= len(s.NodeIDs) && has <= int(s.Factor), groupStateText(g), nil
 			}
 		}
-		return false, "the status of " + GroupText(s.Shard) + " is not available yet"
+		return false, "the status of " + GroupText(s.Shard) + " is not available yet", nil
 	}
 }

@@ -91,6 +91,15 @@ func (c *Server) MoveShard(ctx context.Context, q *gestav1.MoveShardRequest) (*g
 	return &gestav1.MoveShardResponse{}, c.host.MoveShard(ctx, q.GetShard(), q.GetFromNodeId(), q.GetToNodeId())
 }
 
+// CancelShardMove returns a moving replica to its source node.
+func (c *Server) CancelShardMove(ctx context.Context, q *gestav1.CancelShardMoveRequest) (*gestav1.CancelShardMoveResponse, error) {
+	if err := requireShard(q.GetShard()); err != nil {
+		return nil, err
+	}
+	from, to, err := c.host.CancelMove(ctx, q.GetShard())
+	return &gestav1.CancelShardMoveResponse{FromNodeId: from, ToNodeId: to}, err
+}
+
 // ReplicateShard changes a shard's replication factor.
 func (c *Server) ReplicateShard(ctx context.Context, q *gestav1.ReplicateShardRequest) (*gestav1.ReplicateShardResponse, error) {
 	if err := requireShard(q.GetShard()); err != nil {
