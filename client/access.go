@@ -156,6 +156,9 @@ type IssuedToken struct {
 	Expires time.Time `json:"expires,omitzero"` // zero if valid until revoked
 	Actor   string    `json:"actor,omitempty"`
 	Rules   []string  `json:"rules"` // rules that refer to the token
+	// Rotated is the time of the last rotation. PreviousExpires is set while a secret from before it is still valid.
+	Rotated         time.Time `json:"rotated,omitzero"`
+	PreviousExpires time.Time `json:"previous_expires,omitzero"`
 }
 
 // Tokens lists the tokens of the cluster.
@@ -173,11 +176,11 @@ func (c *Client) Tokens(ctx context.Context) ([]IssuedToken, error) {
 func issuedOf(t *gestav1.AccessToken) IssuedToken {
 	return IssuedToken{
 		Name: t.GetName(), ID: t.GetId(), Created: timeOf(t.GetCreated()), Expires: timeOf(t.GetExpires()), Actor: t.GetActor(),
-		Rules: append([]string{}, t.GetRules()...),
+		Rules: append([]string{}, t.GetRules()...), Rotated: timeOf(t.GetRotated()), PreviousExpires: timeOf(t.GetPreviousExpires()),
 	}
 }
 
-// NewToken is a newly created token. Its secret is not stored anywhere else.
+// NewToken is a newly created or rotated token. Its secret is not stored anywhere else.
 type NewToken struct {
 	IssuedToken
 	Secret string `json:"-"`
@@ -196,6 +199,22 @@ func (t NewToken) GoString() string { return t.String() }
 func (c *Client) CreateToken(ctx context.Context, name string, lifetime time.Duration) (NewToken, error) {
 	m, err := unary(ctx, c, writeCall, func(ctx context.Context, conn Conn) (*gestav1.CreateTokenResponse, error) {
 		return gestav1.NewAccessClient(conn).CreateToken(ctx, &gestav1.CreateTokenRequest{Name: name, Lifetime: durationProto(lifetime)})
+	})
+	if err != nil {
+		return NewToken{}, err
+	}
+	return NewToken{IssuedToken: issuedOf(m.GetToken()), Secret: m.GetSecret(), SilentNodes: m.GetSilentNodes()}, nil
+}
+
+// RotateToken replaces a token's secret. The token keeps its name, permissions and cursors. Earlier secrets remain valid
+// for at most overlap, and not at all if it is 0. The new secret is valid for lifetime, or for as long as the previous
+// one was if lifetime is 0. If the response is lost, rotate the token again.
+//
+// Errors: CodeNotFound; CodeConflict if too many earlier secrets are still valid; CodeUnsupported until all nodes are
+// upgraded.
+func (c *Client) RotateToken(ctx context.Context, name string, overlap, lifetime time.Duration) (NewToken, error) {
+	m, err := unary(ctx, c, writeCall, func(ctx context.Context, conn Conn) (*gestav1.RotateTokenResponse, error) {
+		return gestav1.NewAccessClient(conn).RotateToken(ctx, &gestav1.RotateTokenRequest{Name: name, Overlap: durationpb.New(overlap), Lifetime: durationProto(lifetime)})
 	})
 	if err != nil {
 		return NewToken{}, err

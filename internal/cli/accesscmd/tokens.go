@@ -15,6 +15,7 @@ import (
 type TokensCmd struct {
 	Create tokensCreateCmd `cmd:"" name:"create" help:"Create a token and print it. The token cannot be retrieved later."`
 	List   tokensListCmd   `cmd:"" name:"list" help:"List tokens and the access rules that reference them."`
+	Rotate tokensRotateCmd `cmd:"" name:"rotate" help:"Replace a token's secret and print the new one. The token keeps its permissions and cursors."`
 	Revoke tokensRevokeCmd `cmd:"" name:"revoke" help:"Revoke a token and terminate its active requests."`
 }
 
@@ -34,6 +35,23 @@ When access control is enabled, this token has the permissions that access rules
 the rule format.`
 }
 
+type tokensRotateCmd struct {
+	command.Remote `embed:""`
+	Overlap        string `name:"overlap" placeholder:"DURATION" default:"1d" help:"How long the previous secret remains valid, for example 1h or 7d (default: 1d). With 0, it is invalid at once."`
+	Expires        string `name:"expires" placeholder:"DURATION" help:"Lifetime of the new secret, for example 90d (default: that of the previous one)."`
+	Name           string `arg:"" name:"name" help:"Token name."`
+}
+
+// Help returns the detailed help for gesta tokens rotate.
+func (tokensRotateCmd) Help() string {
+	return `Only the new secret is written to standard output. Replace a token file in one step, so that clients never read it empty:
+
+    (umask 077; gesta tokens rotate billing > billing.new) && mv billing.new billing.token
+
+When the overlap ends, so do the requests that still use the previous secret. Clients that read a token file continue with the new one.
+If the secret has leaked, use --overlap 0.`
+}
+
 type tokensListCmd struct {
 	command.Remote     `embed:""`
 	command.OutputFlag `embed:""`
@@ -44,20 +62,29 @@ type tokensRevokeCmd struct {
 	Name           string `arg:"" name:"name" help:"Token name."`
 }
 
+// parseLifetime parses the flag --expires. It returns 0 if the flag is not given.
+func parseLifetime(text string) (time.Duration, error) {
+	if text == "" {
+		return 0, nil
+	}
+	lifetime, err := resource.ParseDuration(text)
+	if err != nil || lifetime == 0 {
+		return 0, invalidFlag("expires", "is %.40q; it must be a duration such as 90d or 12h", text)
+	}
+	return time.Duration(lifetime), nil
+}
+
 func (c *tokensCreateCmd) Run(a *command.App) error {
-	var lifetime resource.Duration
-	if c.Expires != "" {
-		var err error
-		if lifetime, err = resource.ParseDuration(c.Expires); err != nil || lifetime == 0 {
-			return invalidFlag("expires", "is %.40q; it must be a duration such as 90d or 12h", c.Expires)
-		}
+	lifetime, err := parseLifetime(c.Expires)
+	if err != nil {
+		return err
 	}
 	server, err := a.Connect(c.Remote)
 	if err != nil {
 		return err
 	}
 	defer server.Close()
-	made, err := server.CreateToken(a.Ctx, c.Name, time.Duration(lifetime))
+	made, err := server.CreateToken(a.Ctx, c.Name, lifetime)
 	if err != nil {
 		return err
 	}
@@ -66,6 +93,34 @@ func (c *tokensCreateCmd) Run(a *command.App) error {
 		a.Note("existing access rules reference this token: %s", strings.Join(made.Rules, ", "))
 	}
 	_, err = fmt.Fprintln(a.Out, made.Secret)
+	return err
+}
+
+func (c *tokensRotateCmd) Run(a *command.App) error {
+	lifetime, err := parseLifetime(c.Expires)
+	if err != nil {
+		return err
+	}
+	overlap, err := resource.ParseDuration(c.Overlap)
+	if err != nil {
+		return invalidFlag("overlap", "is %.40q; it must be 0 or a duration such as 1h or 7d", c.Overlap)
+	}
+	server, err := a.Connect(c.Remote)
+	if err != nil {
+		return err
+	}
+	defer server.Close()
+	t, err := server.RotateToken(a.Ctx, c.Name, time.Duration(overlap), lifetime)
+	if err != nil {
+		return err
+	}
+	previous := "is no longer valid"
+	if !t.PreviousExpires.IsZero() {
+		previous = "is valid until " + display.TimeText(t.PreviousExpires)
+	}
+	a.Note("rotated token %s (expires: %s); the previous secret %s", t.Name, expiry(t.IssuedToken), previous)
+	noteUnresponsive(a, t.SilentNodes, "may accept the previous secret until they receive the update")
+	_, err = fmt.Fprintln(a.Out, t.Secret)
 	return err
 }
 
@@ -92,7 +147,13 @@ func (c *tokensListCmd) Run(a *command.App) error {
 			return err
 		}
 	}
-	return l.End("", "no tokens found; create one with \"gesta tokens create NAME\"")
+	err = l.End("", "no tokens found; create one with \"gesta tokens create NAME\"")
+	for _, t := range all {
+		if !t.PreviousExpires.IsZero() && !c.JSON() {
+			a.Note("token %s was rotated; its previous secret is valid until %s", t.Name, display.TimeText(t.PreviousExpires))
+		}
+	}
+	return err
 }
 
 // expiry formats a token's expiration time.
