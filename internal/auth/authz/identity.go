@@ -27,6 +27,8 @@ type Identity struct {
 	Subject string
 	// Groups are additional subjects, such as group:corp/finance.
 	Groups []string
+	// GroupsNote, if not empty, explains in denials why the caller may lack the expected groups.
+	GroupsNote string
 	// AuthMethod describes the authentication method for display, such as "a token".
 	AuthMethod string
 	// TokenID identifies the secret of the caller's cluster token or is, for an OIDC token, the ID of the issuer resource.

@@ -239,6 +239,9 @@ func errDenied(identity *Identity, a Action, target string) error {
 	if a == ShareCursor {
 		remedy = "choose another name, or ask an admin to list the cursor in the `cursors` field of your rule"
 	}
+	if identity.GroupsNote != "" {
+		remedy += "; note that " + identity.GroupsNote
+	}
 	return errs.New(errs.Forbidden, "%s is not permitted to %s: no access rule allows it; %s", identity.Subject, operation, remedy).
 		With("subject", identity.Subject).With("action", a.String()).With("topic", target)
 }

@@ -18,5 +18,5 @@ func (s *Issuers) Identify(ctx context.Context, t authz.Token, wait bool) (ident
 	if err != nil {
 		return nil, "", err
 	}
-	return &authz.Identity{Subject: p.Subject, Groups: p.Groups, AuthMethod: "a token from issuer " + p.Issuer, TokenID: p.ID, Expires: p.Expires}, p.ID + " " + p.TokenID, nil
+	return &authz.Identity{Subject: p.Subject, Groups: p.Groups, GroupsNote: p.groupsNote, AuthMethod: "a token from issuer " + p.Issuer, TokenID: p.ID, Expires: p.Expires}, p.ID + " " + p.TokenID, nil
 }

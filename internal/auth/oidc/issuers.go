@@ -58,6 +58,8 @@ type VerifiedToken struct {
 	Issuer, ID string
 	// TokenID uniquely identifies the token. It is not secret.
 	TokenID string
+
+	groupsNote string // see authz.Identity.GroupsNote
 	// Subject and Groups are in the form that rules use.
 	Subject string
 	Groups  []string
@@ -281,7 +283,7 @@ func (s *Issuers) signer(ctx context.Context, t *parsedToken, wait bool) (*issue
 func (s *Issuers) claimedIssuer(t *parsedToken) (found *issuer) {
 	for _, i := range s.configured() {
 		switch {
-		case i.spec.Issuer != string(t.Issuer):
+		case i.spec.Issuer != t.Issuer:
 		case i.acceptsAudience(t):
 			return i
 		case found == nil:

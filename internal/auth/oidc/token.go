@@ -39,13 +39,13 @@ type parsedToken struct {
 
 // standardClaims holds the registered claims that are validated for every token.
 type standardClaims struct {
-	Issuer    stringClaim `json:"iss"`
-	Audience  audience    `json:"aud"`
-	Expires   *unixTime   `json:"exp"`
-	NotBefore *unixTime   `json:"nbf"`
+	Issuer    string    `json:"iss"`
+	Audience  audience  `json:"aud"`
+	Expires   *unixTime `json:"exp"`
+	NotBefore *unixTime `json:"nbf"`
 }
 
-// stringClaim is a string claim. A value of any other type decodes as "", which matches nothing.
+// stringClaim is an optional string in the header. A value of any other type decodes as "".
 type stringClaim string
 
 func (t *stringClaim) UnmarshalJSON(b []byte) error {
@@ -106,11 +106,9 @@ func parseToken(t authz.Token) (*parsedToken, error) {
 	if err == nil {
 		err = json.Unmarshal(s.claims, &s.standardClaims)
 	}
-	switch claim := mistypedClaim(s.claims, err); {
-	case claim != "":
-		return nil, errInvalidToken("malformed", "malformed token: %s; correct the issuer's configuration", claim)
+	switch {
 	case err != nil:
-		return nil, errInvalidToken("malformed", "malformed token: expected an unmodified JSON Web Token")
+		return nil, errMalformed(head, s.claims)
 	case header.Critical != nil:
 		return nil, errInvalidToken("malformed", "the token has a crit header, which is not supported")
 	case !slices.Contains(algorithms, header.Algorithm):
@@ -120,22 +118,26 @@ func parseToken(t authz.Token) (*parsedToken, error) {
 	return s, nil
 }
 
-// mistypedClaim describes the registered claim whose type caused the decoding error err, or returns "" if there is
-// none.
-func mistypedClaim(claims []byte, err error) string {
-	var all map[string]json.RawMessage
-	if err == nil || json.Unmarshal(claims, &all) != nil {
-		return ""
-	}
-	for _, name := range []string{"exp", "nbf"} {
-		if value, ok := all[name]; ok && json.Unmarshal(value, new(unixTime)) != nil {
-			return "the " + name + " claim must be a JSON number of seconds"
+// errMalformed returns the error for a token that cannot be decoded. It names a registered claim of the wrong type.
+func errMalformed(header, claims []byte) error {
+	for _, c := range []struct {
+		in                 []byte
+		name, want, reason string
+		into               any
+	}{
+		{header, "alg", "a string", "malformed", new(string)},
+		{claims, "exp", "a JSON number of seconds", "malformed", new(unixTime)},
+		{claims, "nbf", "a JSON number of seconds", "malformed", new(unixTime)},
+		{claims, "aud", "a string or a list of strings", "malformed", new(audience)},
+		{claims, "iss", "a string", "issuer", new(string)},
+	} {
+		var all map[string]json.RawMessage
+		_ = json.Unmarshal(c.in, &all)
+		if value, ok := all[c.name]; ok && json.Unmarshal(value, c.into) != nil {
+			return errInvalidToken(c.reason, "malformed token: the %s claim must be %s, but is %s; correct the issuer's configuration", c.name, c.want, jsonType(value))
 		}
 	}
-	if value, ok := all["aud"]; ok && json.Unmarshal(value, new(audience)) != nil {
-		return "the aud claim must be a string or a list of strings"
-	}
-	return ""
+	return errInvalidToken("malformed", "malformed token: expected an unmodified JSON Web Token")
 }
 
 // signedBy reports whether one of the keys signed the token, and whether any of them matches the token's key ID.
