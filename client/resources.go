@@ -75,7 +75,8 @@ func DryRun() ApplyOption { return func(a *applyOptions) { a.dryRun = true } }
 // ExpectChange makes the call fail with CodeConflict unless n is the latest change to any resource.
 func ExpectChange(n uint64) ApplyOption { return func(a *applyOptions) { a.expect = &n } }
 
-// Immediately enforces retention policies without the one-hour grace period or any delay after a clock jump.
+// Immediately enforces retention policies without the one-hour grace period or any delay after a clock jump. Every
+// event is still retained for at least one minute.
 func Immediately() ApplyOption { return func(a *applyOptions) { a.immediately = true } }
 
 // Force applies resources even if they cannot work yet, for example because a secret is missing or an external system

@@ -59,9 +59,9 @@ func (r *Removal) notes(k *resource.RetentionPolicy, when *resource.RetentionSta
 	case r.Events == 0:
 		notes = append(notes, "no events currently exceed the retention limits")
 	case when != nil && when.From.After(time.Now()):
-		notes = append(notes, fmt.Sprintf("%s %s permanently deleted starting at %s, or immediately with --now", what, verb, when.From.UTC().Format(time.RFC3339)))
+		notes = append(notes, fmt.Sprintf("%s %s permanently deleted starting at %s, or without this delay with --now", what, verb, when.From.UTC().Format(time.RFC3339)))
 	default:
-		notes = append(notes, fmt.Sprintf("%s %s permanently deleted immediately", what, verb))
+		notes = append(notes, fmt.Sprintf("%s %s permanently deleted without a grace period; every event is retained for at least one minute", what, verb))
 	}
 	if len(r.UnavailableShards) > 0 {
 		notes = append(notes, "cannot determine the deletions on "+shardsText(r.UnavailableShards)+": no leader is reachable")
@@ -105,7 +105,7 @@ func compactionText(k *resource.RetentionPolicy, when *resource.RetentionState, 
 	}
 	text := fmt.Sprintf(by, verb, resource.Duration(k.CompactionDelay()))
 	if when != nil && when.From.After(time.Now()) {
-		text += fmt.Sprintf(", starting at %s, or immediately with --now", when.From.UTC().Format(time.RFC3339))
+		text += fmt.Sprintf(", starting at %s, or without this delay with --now", when.From.UTC().Format(time.RFC3339))
 	}
 	return text
 }
