@@ -52,6 +52,8 @@ func (t topicsServer) CreateTopic(ctx context.Context, q *gestav1.CreateTopicReq
 	switch {
 	case err != nil:
 		return nil, err
+	case !created && (len(l.Shards) > 0 || l.Partitions > 0 || l.Colocate != ""):
+		return nil, errs.New(errs.Exists, "topic %s already exists, and its layout cannot change; if it is empty, for example because a handler created it, delete it first (gesta topics delete %[1]s)", name).With("topic", name)
 	case !created:
 		return nil, errs.New(errs.Exists, "topic %s already exists", name).With("topic", name)
 	}

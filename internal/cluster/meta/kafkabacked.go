@@ -13,7 +13,7 @@ func (s *state) checkBacking(t *Topic, kafkaTopic string) error {
 	case t.Kafka == kafkaTopic:
 		return nil
 	case len(t.shards()) > 1:
-		return errs.New(errs.Conflict, "topic %s spans shards %s, but a Kafka-backed topic must be on one shard; create a new topic", t.Name, joinNumbers(t.shards())).With("topic", t.Name)
+		return errs.New(errs.Conflict, "topic %s spans shards %s, but a Kafka-backed topic must be on one shard; %s", t.Name, joinNumbers(t.shards()), t.layoutRemedy("create a new topic")).With("topic", t.Name)
 	case taken:
 		return errs.New(errs.Exists, "source %s already exists, and a Kafka-backed topic creates a source with the same name as the topic; rename the source or the topic", t.Name).With("topic", t.Name)
 	case t.Used && t.Kafka != "":

@@ -86,6 +86,15 @@ func (t *Topic) shards() []uint32 {
 	return []uint32{t.Shard}
 }
 
+// layoutRemedy returns the advice for a topic that is on the wrong shards: to delete it if it is unused, and otherwise
+// ifUsed.
+func (t *Topic) layoutRemedy(ifUsed string) string {
+	if t.Used {
+		return ifUsed
+	}
+	return "the topic is unused (a handler or source creates its topics when it starts), so delete it (gesta topics delete " + t.Name + ") and apply again"
+}
+
 // joinNumbers formats a list as "1, 2 and 3".
 func joinNumbers(list []uint32) string {
 	text := ""

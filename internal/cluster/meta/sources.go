@@ -72,7 +72,8 @@ func errWrongShard(source string, t *Topic, shard uint32) error {
 	if shard != 0 {
 		detail = ", but the source writes to shard " + joinNumbers([]uint32{shard})
 	}
-	return errs.New(errs.Conflict, "source %s cannot write to topic %s: the topic is on shard %s%s; make the source write to a new topic, and derive %s from the new one (see docs/guides/derived-topics.md)", source, t.Name, joinNumbers(t.shards()), detail, t.Name).
+	return errs.New(errs.Conflict, "source %s cannot write to topic %s: the topic is on shard %s%s; %s", source, t.Name, joinNumbers(t.shards()), detail,
+		t.layoutRemedy("make the source write to a new topic, and derive "+t.Name+" from the new one (see docs/guides/derived-topics.md)")).
 		With("topic", t.Name).With("field", "topic")
 }
 
