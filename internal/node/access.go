@@ -40,7 +40,7 @@ func (n *Node) initAuthn(o *options) {
 		}
 	}
 	opts := authn.Options{
-		Store: host.Meta(), Enforcer: &n.authorizer, Clock: o.clock, AdminTokenSource: n.access.Admin.TokenSource, NodeID: n.ID(), Restarted: !n.dataDir.Fresh, Issuers: issuers,
+		Store: host.Meta().ForWorkers(), Enforcer: &n.authorizer, Clock: o.clock, AdminTokenSource: n.access.Admin.TokenSource, NodeID: n.ID(), Restarted: !n.dataDir.Fresh, Issuers: issuers,
 		CallPeers: n.engine.callMembers, AuthorizeChange: n.access.CheckAccessChange, Logger: log,
 		StateLoaded:         func() bool { return peers == nil || host.AccessKnown() },
 		EnforcementBlockers: func() []string { return authn.EnforcementWarnings(n.ID(), anonymous, issuers.Problems()) },

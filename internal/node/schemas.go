@@ -22,7 +22,7 @@ func (s resourceStore) ResourceVersion() uint64 { return s.host.Meta().ResourceV
 
 // Resources returns the resources of a kind, the resource version, and a channel that is closed on the next change.
 func (s resourceStore) Resources(kind string) ([]resource.Resource, uint64, <-chan struct{}) {
-	return s.host.Meta().Resources(kind)
+	return s.host.Meta().ForWorkers().Resources(kind)
 }
 
 // startSchemas registers the schema API, and starts recording schema changes in the shards that this node leads.

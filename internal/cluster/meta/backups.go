@@ -31,10 +31,7 @@ func (s *state) checkBackups(a *resource.ChangeSet) error {
 	if !slices.ContainsFunc(a.Items, isBackup) {
 		return nil
 	}
-	var all []resource.Resource
-	for _, r := range s.resourcesOf(resource.KindBackup) {
-		all = append(all, r)
-	}
+	all := s.resourcesOf(resource.KindBackup)
 	var locations []resource.BackupLocation
 	for _, r := range all {
 		b, err := r.Backup()

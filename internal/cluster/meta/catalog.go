@@ -8,6 +8,7 @@ import (
 	"sync/atomic"
 
 	"github.com/gesta-db/gesta/internal/auth/authz"
+	"github.com/gesta-db/gesta/internal/base/ordered"
 	"github.com/gesta-db/gesta/internal/replica"
 	"github.com/gesta-db/gesta/internal/resource"
 	"github.com/gesta-db/gesta/internal/seglog"
@@ -156,14 +157,27 @@ func (c *catalog) Cursors(prefix, after string, limit int) ([]Cursor, bool) {
 // Resources returns the resources of a kind, sorted by name, and the current resource version. An empty kind selects
 // all. The channel is closed when any resource is changed, paused or resumed.
 func (c *catalog) Resources(kind string) (all []resource.Resource, change uint64, changed <-chan struct{}) {
+	s, changed := c.watchResources()
+	return listResources(s.Resources, kind), s.ResourceVersion, changed
+}
+
+// ResourceMap is like Resources for callers that process only the changes, using ordered.Diff.
+func (c *catalog) ResourceMap() (all ordered.Map[resource.Resource], changed <-chan struct{}) {
+	s, changed := c.watchResources()
+	return s.Resources, changed
+}
+
+// watchResources returns the state, and a channel that is closed when its resources change.
+func (c *catalog) watchResources() (*state, <-chan struct{}) {
 	c.watchMu.Lock()
-	changed = c.resourcesChanged
+	changed := c.resourcesChanged
 	c.watchMu.Unlock()
-	s := c.state.Load() // Load the state after the channel, so that no change is missed.
-	for _, r := range s.resourcesOf(kind) {
-		all = append(all, r)
-	}
-	return all, s.ResourceVersion, changed
+	return c.state.Load(), changed // Load the state after the channel, so that no change is missed.
+}
+
+// HasResourceID reports whether a resource has the given ID.
+func (c *catalog) HasResourceID(id string) bool {
+	return c.state.Load().summary.resourceIDs.counts.Has(id)
 }
 
 // Resource returns a resource by kind and name.

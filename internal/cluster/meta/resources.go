@@ -5,12 +5,12 @@ import (
 	"cmp"
 	"encoding/json"
 	"fmt"
-	"iter"
 	"slices"
 	"strings"
 
 	"github.com/gesta-db/gesta/internal/action"
 	"github.com/gesta-db/gesta/internal/base/errs"
+	"github.com/gesta-db/gesta/internal/base/ordered"
 	"github.com/gesta-db/gesta/internal/resource"
 )
 
@@ -33,12 +33,18 @@ func refOf(r *resource.Resource) ref { return ref{r.Kind, r.Name} }
 // key returns the resource's key in state.Resources. Keys sort by kind and then by name.
 func (r ref) key() string { return r.Kind + "/" + r.Name }
 
-// resourcesOf returns the resources of a kind with their keys, sorted by name. An empty kind selects all.
-func (s *state) resourcesOf(kind string) iter.Seq2[string, resource.Resource] {
-	if kind == "" {
-		return s.Resources.All()
+// resourcesOf returns the resources of a kind, sorted by name.
+func (s *state) resourcesOf(kind string) []resource.Resource { return listResources(s.Resources, kind) }
+
+// listResources returns the resources of a kind from a map by ref.key. An empty kind selects all.
+func listResources(m ordered.Map[resource.Resource], kind string) (all []resource.Resource) {
+	if kind != "" {
+		kind = ref{Kind: kind}.key()
 	}
-	return s.Resources.Range(ref{Kind: kind}.key(), "")
+	for _, r := range m.Range(kind, "") {
+		all = append(all, r)
+	}
+	return all
 }
 
 // setResource adds or replaces a resource.
@@ -235,7 +241,8 @@ func (s *state) checkSameLayout(t *Topic, l *Layout) error {
 	case l.Partitions > 0 && l.Partitions != len(t.shards()),
 		len(l.Shards) > 0 && !slices.Equal(l.Shards, t.shards()),
 		l.Colocate != "" && !(colocated && slices.Equal(other.shards(), t.shards())):
-		return errs.New(errs.Conflict, "cannot change the layout of topic %s (shard %s) after creation; omit shards, partitions and colocate, or copy the events to a new topic", t.Name, joinNumbers(t.shards())).
+		return errs.New(errs.Conflict, "cannot change the layout of topic %s (shard %s) after creation; %s", t.Name, joinNumbers(t.shards()),
+			t.layoutRemedy("omit shards, partitions and colocate, or copy the events to a new topic")).
 			With("topic", t.Name)
 	}
 	return nil

@@ -80,11 +80,11 @@ func NewRestoredState(b BackupStates) (*RestoredState, error) {
 // copyAccess replaces the tokens, blocks, access rules and issuers with those of another state.
 func (s *state) copyAccess(from *state) {
 	for _, kind := range []string{resource.KindAccess, resource.KindIssuer} {
-		for key := range s.resourcesOf(kind) {
-			s.Resources.Delete(key)
+		for _, r := range s.resourcesOf(kind) {
+			s.Resources.Delete(refOf(&r).key())
 		}
-		for key, r := range from.resourcesOf(kind) {
-			s.Resources.Set(key, r)
+		for _, r := range from.resourcesOf(kind) {
+			s.setResource(r)
 		}
 	}
 	s.Access = from.Access

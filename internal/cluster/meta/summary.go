@@ -20,11 +20,12 @@ type summary struct {
 		access    authz.State
 	}
 
-	bytes       int                    // upper bound for the state's encoded size
-	specBytes   int                    // total size of all versions of all resources
-	byShard     map[uint32]ordered.Set // the topics of each shard
-	kafkaBacked map[string]uint32      // the shard of each Kafka-backed topic
-	deleting    map[string][]uint32    // the deleted topics that shards have not removed yet
+	bytes       int                            // upper bound for the state's encoded size
+	specBytes   int                            // total size of all versions of all resources
+	byShard     map[uint32]ordered.Set         // the topics of each shard
+	kafkaBacked map[string]uint32              // the shard of each Kafka-backed topic
+	deleting    map[string][]uint32            // the deleted topics that shards have not removed yet
+	forWorkers  ordered.Map[resource.Resource] // see WorkerView
 	resourceIDs multiset
 	eventTypes  multiset // the event types that schemas describe; see describedTypes
 }
@@ -64,10 +65,15 @@ func (x *summary) countTopic(name string, t *Topic, sign int) {
 }
 
 // countResource is like countTopic for a resource.
-func (x *summary) countResource(_ string, r *resource.Resource, sign int) {
+func (x *summary) countResource(key string, r *resource.Resource, sign int) {
 	x.bytes += sign * resourceBytes(r)
 	for i := range r.Versions {
 		x.specBytes += sign * len(r.Versions[i].Spec)
+	}
+	if sign < 0 {
+		x.forWorkers.Delete(key)
+	} else if concernsWorkers(r) {
+		x.forWorkers.Set(key, *r)
 	}
 	x.resourceIDs.add(r.ID, sign)
 	for _, t := range describedTypes(r) {

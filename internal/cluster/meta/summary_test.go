@@ -78,7 +78,8 @@ func TestSummaryMatchesTheState(t *testing.T) {
 	for i := range 1000 {
 		name := fmt.Sprint("n", random.IntN(4))
 		changes, deletions := commandsFor(name)
-		all := append(slices.Concat(changes, deletions), applying(resource.KindTopic, name, `{"kafka":{"topic":"k"}}`))
+		all := append(slices.Concat(changes, deletions), applying(resource.KindTopic, name, `{"kafka":{"topic":"k"}}`),
+			applying(resource.KindTopic, name+"-applied", `{"schemas":"required"}`))
 		_ = apply(all[random.IntN(len(all))])
 
 		s := c.state.Load()
@@ -96,7 +97,11 @@ func TestSummaryMatchesTheState(t *testing.T) {
 		for name, cursor := range s.Cursors.All() {
 			bytes += cursorBytes(name, &cursor)
 		}
+		var forWorkers []resource.Resource
 		for _, r := range s.Resources.All() {
+			if r.Kind != resource.KindTopic || string(r.Version().Spec) != "{}" {
+				forWorkers = append(forWorkers, r)
+			}
 			bytes, types = bytes+resourceBytes(&r), types+len(describedTypes(&r))
 			ids[r.ID]++
 			for _, v := range r.Versions {
@@ -112,8 +117,8 @@ func TestSummaryMatchesTheState(t *testing.T) {
 		for shard, names := range x.byShard {
 			listed[shard] = names.Keys()
 		}
-		got := fmt.Sprint(x.bytes, x.specBytes, x.eventTypes.total, listed, x.kafkaBacked, x.deleting, maps.Collect(x.resourceIDs.counts.All()))
-		if want := fmt.Sprint(bytes, specBytes, types, byShard, kafka, deleting, ids); got != want {
+		got := fmt.Sprint(x.bytes, x.specBytes, x.eventTypes.total, listed, x.kafkaBacked, x.deleting, maps.Collect(x.resourceIDs.counts.All()), listResources(x.forWorkers, ""))
+		if want := fmt.Sprint(bytes, specBytes, types, byShard, kafka, deleting, ids, forWorkers); got != want {
 			t.Fatalf("after command %d, the summary is\n%s, want\n%s", i, got, want)
 		}
 	}
