@@ -1,12 +1,16 @@
 package client
 
-import "crypto/tls"
+import (
+	"crypto/tls"
+
+	"github.com/gesta-db/gesta/api/secretfile"
+)
 
 // CertificateFiles returns a function for [tls.Config.GetClientCertificate] that reads a PEM certificate and its key
 // for each new connection, so that a long-running process picks up a renewed certificate.
 func CertificateFiles(certFile, keyFile string) func(*tls.CertificateRequestInfo) (*tls.Certificate, error) {
 	return func(*tls.CertificateRequestInfo) (*tls.Certificate, error) {
-		cert, err := tls.LoadX509KeyPair(certFile, keyFile)
+		cert, err := secretfile.KeyPair(certFile, keyFile)
 		return &cert, err
 	}
 }

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"os"
 	"strings"
 	"sync/atomic"
 	"time"
@@ -14,6 +13,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
+	"github.com/gesta-db/gesta/api/secretfile"
 )
 
 // TokenSource returns the current bearer token. The client calls it once a minute, and whenever a server rejects the
@@ -24,11 +24,11 @@ type TokenSource func(ctx context.Context) (string, error)
 // account tokens.
 func TokenFile(name string) TokenSource {
 	return func(context.Context) (string, error) {
-		text, err := os.ReadFile(name)
+		text, err := secretfile.Read(name)
 		if err != nil {
 			return "", err
 		}
-		token := strings.TrimSpace(strings.TrimPrefix(string(text), "\ufeff"))
+		token := strings.TrimSpace(string(text))
 		if token == "" {
 			return "", fmt.Errorf("token file %s is empty", name)
 		}

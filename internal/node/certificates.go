@@ -10,6 +10,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/gesta-db/gesta/api/secretfile"
 	"github.com/gesta-db/gesta/internal/auth/authz"
 	"github.com/gesta-db/gesta/internal/base/clock"
 )
@@ -226,14 +227,14 @@ func readCAs(setting, file string) (pool *x509.CertPool, text string, err error)
 	if err != nil {
 		return nil, "", invalidSetting(setting, "cannot be read: %w", err)
 	}
-	pool = x509.NewCertPool()
+	pem, pool = secretfile.Decode(pem), x509.NewCertPool()
 	if !pool.AppendCertsFromPEM(pem) {
 		return nil, "", invalidSetting(setting, "is %s, which contains no PEM certificate", file)
 	}
 	return pool, string(pem), nil
 }
 
-// readPair is like tls.LoadX509KeyPair, but limits the size of the files.
+// readPair is like secretfile.KeyPair, but limits the size of the files.
 func readPair(cert, key string) (pair tls.Certificate, err error) {
 	certPEM, err := readSmallFile(cert)
 	if err != nil {
@@ -243,7 +244,7 @@ func readPair(cert, key string) (pair tls.Certificate, err error) {
 	if err != nil {
 		return pair, err
 	}
-	return tls.X509KeyPair(certPEM, keyPEM)
+	return tls.X509KeyPair(secretfile.Decode(certPEM), secretfile.Decode(keyPEM))
 }
 
 // peerLeaf returns the certificate that this node presents to its peers, or nil if it connects to them without TLS.

@@ -4,10 +4,10 @@ import (
 	"crypto/rand"
 	"crypto/subtle"
 	"net"
-	"os"
 	"regexp"
 	"strings"
 
+	"github.com/gesta-db/gesta/api/secretfile"
 	"github.com/gesta-db/gesta/internal/auth/authz"
 	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/server/admin"
@@ -53,11 +53,11 @@ func LooksLikeToken(text string) bool {
 
 // readToken reads an operator-supplied token. The file is read on every call, so it can be rotated at run time.
 func readToken(file string) (string, error) {
-	text, err := os.ReadFile(file)
+	text, err := secretfile.Read(file)
 	if err != nil {
 		return "", errs.New(errs.Invalid, "cannot read admin_token_file: %w", err).With("field", "admin_token_file")
 	}
-	token := strings.TrimSpace(strings.TrimPrefix(string(text), "\ufeff"))
+	token := strings.TrimSpace(string(text))
 	if len(token) < minTokenLength || strings.ContainsAny(token, " \t\r\n") {
 		return "", errs.New(errs.Invalid, "admin_token_file: %s must contain a single token of at least %d characters; generate one with openssl rand -hex 32", file, minTokenLength).
 			With("field", "admin_token_file")

@@ -56,7 +56,8 @@ func TestAdminTokenFile(t *testing.T) {
 	for _, c := range []struct {
 		text  string
 		valid bool
-	}{{first + "\r\n", true}, {"\ufeff" + first, true}, {"short", false}, {"", false}, {first + " " + first, false}, {second, true}} {
+	}{{first + "\r\n", true}, {"\ufeff" + first, true}, {"\xfe\xff\x00" + strings.Join(strings.Split(first, ""), "\x00"), true},
+		{"short", false}, {"", false}, {first + " " + first, false}, {second, true}} {
 		write(c.text)
 		if _, err := readToken(file); (err == nil) != c.valid {
 			t.Errorf("%q: %v", c.text, err)

@@ -14,6 +14,7 @@ import (
 	"os"
 	"strings"
 
+	"github.com/gesta-db/gesta/api/secretfile"
 	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/resource"
 )
@@ -107,7 +108,7 @@ func readFile(field, name string) ([]byte, error) {
 		err = errors.New("file is too large")
 	}
 	if err == nil {
-		text, err = os.ReadFile(name)
+		text, err = secretfile.Read(name)
 	}
 	if err != nil {
 		return nil, errs.New(errs.Unavailable, "cannot read %s: %w", field, err)

@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 	"strings"
 
+	"github.com/gesta-db/gesta/api/secretfile"
 	"github.com/gesta-db/gesta/internal/base/errs"
 )
 
@@ -56,7 +57,7 @@ func (s Store) Get(name string) (string, error) {
 }
 
 func (s Store) clean(name string, text []byte) (string, error) {
-	text = bytes.TrimRight(bytes.TrimPrefix(text, []byte("\ufeff")), "\r\n")
+	text = bytes.TrimRight(secretfile.Decode(text), "\r\n")
 	if len(text) == 0 || len(text) > maxSecretBytes {
 		return "", errs.New(errs.Invalid, "the secret %s has %d bytes; it must have 1 to %d bytes", name, len(text), maxSecretBytes).With("secret", name)
 	}

@@ -7,6 +7,7 @@ import (
 
 	"golang.org/x/term"
 
+	"github.com/gesta-db/gesta/api/secretfile"
 	"github.com/gesta-db/gesta/client"
 	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/cli/command"
@@ -84,7 +85,7 @@ func readLoginToken(a *command.App, file string) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	token := strings.TrimSpace(strings.TrimPrefix(string(text), "\ufeff"))
+	token := strings.TrimSpace(string(secretfile.Decode(text)))
 	return token, command.CheckToken(token, from)
 }
 

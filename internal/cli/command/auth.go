@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 	"strings"
 
+	"github.com/gesta-db/gesta/api/secretfile"
 	"github.com/gesta-db/gesta/client"
 	"github.com/gesta-db/gesta/internal/auth/authn"
 	"github.com/gesta-db/gesta/internal/base/errs"
@@ -62,7 +63,7 @@ func useTokenFile(o *client.Options, file string) error {
 	if err != nil {
 		return err
 	}
-	token := strings.TrimSpace(strings.TrimPrefix(string(text), "\ufeff"))
+	token := strings.TrimSpace(string(secretfile.Decode(text)))
 	if err := CheckToken(token, file); err != nil {
 		return errs.As(err).With("field", "token-file")
 	}

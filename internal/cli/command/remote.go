@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/gesta-db/gesta/api/secretfile"
 	"github.com/gesta-db/gesta/client"
 	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/cli/display"
@@ -75,7 +76,7 @@ func tlsConfigWithCA(file string) (*tls.Config, error) {
 		return nil, err
 	}
 	roots := x509.NewCertPool()
-	if !roots.AppendCertsFromPEM(pem) {
+	if !roots.AppendCertsFromPEM(secretfile.Decode(pem)) {
 		return nil, errs.New(errs.Invalid, "%s does not contain a PEM certificate; pass a file of CA certificates to --tls-ca", file).With("field", "tls-ca")
 	}
 	return &tls.Config{MinVersion: tls.VersionTLS12, RootCAs: roots}, nil

@@ -8,10 +8,10 @@ import (
 	"log/slog"
 	"net"
 	"net/http"
-	"os"
 	"sync"
 	"sync/atomic"
 
+	"github.com/gesta-db/gesta/api/secretfile"
 	"github.com/gesta-db/gesta/internal/auth/authz"
 	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/base/limits"
@@ -73,7 +73,7 @@ func loadTLS(s *Settings) (*tls.Config, error) {
 	if s.CertFile == "" {
 		return nil, nil
 	}
-	pair, err := tls.LoadX509KeyPair(s.CertFile, s.KeyFile)
+	pair, err := secretfile.KeyPair(s.CertFile, s.KeyFile)
 	if err != nil {
 		return nil, errs.New(errs.Invalid, "cannot load COMMITTED_HTTP_TLS_CERT_FILE and COMMITTED_HTTP_TLS_KEY_FILE: %w", err)
 	}
@@ -81,7 +81,7 @@ func loadTLS(s *Settings) (*tls.Config, error) {
 	if s.ClientCAFile == "" {
 		return config, nil
 	}
-	text, err := os.ReadFile(s.ClientCAFile)
+	text, err := secretfile.Read(s.ClientCAFile)
 	if err != nil {
 		return nil, errs.New(errs.Invalid, "cannot read COMMITTED_HTTP_TLS_CLIENT_CA_FILE: %w", err)
 	}

@@ -5,7 +5,6 @@ import (
 	"crypto/tls"
 	"crypto/x509"
 	"fmt"
-	"os"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -15,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/sasl/plain"
 	"github.com/twmb/franz-go/pkg/sasl/scram"
 
+	"github.com/gesta-db/gesta/api/secretfile"
 	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/resource"
 )
@@ -46,7 +46,7 @@ func LoadTLS(config *resource.KafkaTLS) (*tls.Config, error) {
 	}
 	c := &tls.Config{MinVersion: tls.VersionTLS12}
 	if config.CA != "" {
-		pem, err := os.ReadFile(config.CA)
+		pem, err := secretfile.Read(config.CA)
 		if err != nil {
 			return nil, fmt.Errorf("tls.ca: %w", err)
 		}
@@ -55,11 +55,11 @@ func LoadTLS(config *resource.KafkaTLS) (*tls.Config, error) {
 		}
 	}
 	if config.Cert != "" {
-		if _, err := tls.LoadX509KeyPair(config.Cert, config.Key); err != nil {
+		if _, err := secretfile.KeyPair(config.Cert, config.Key); err != nil {
 			return nil, fmt.Errorf("tls.cert: %w", err)
 		}
 		c.GetClientCertificate = func(*tls.CertificateRequestInfo) (*tls.Certificate, error) {
-			pair, err := tls.LoadX509KeyPair(config.Cert, config.Key) // reloaded, because it may have been renewed
+			pair, err := secretfile.KeyPair(config.Cert, config.Key) // reloaded, because it may have been renewed
 			return &pair, err
 		}
 	}

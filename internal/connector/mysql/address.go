@@ -7,12 +7,13 @@ import (
 	"fmt"
 	"net"
 	"net/url"
-	"os"
 	"slices"
 	"strings"
 	"time"
 
 	driver "github.com/go-sql-driver/mysql"
+
+	"github.com/gesta-db/gesta/api/secretfile"
 )
 
 // Address holds a server's location, the credentials and the TLS settings.
@@ -77,7 +78,7 @@ func (a *Address) configureTLS(params url.Values) error {
 		return fmt.Errorf("invalid ssl-mode %.40q; use DISABLED, PREFERRED, REQUIRED, VERIFY_CA or VERIFY_IDENTITY", mode)
 	}
 	if file := params.Get("ssl-ca"); file != "" {
-		text, err := os.ReadFile(file)
+		text, err := secretfile.Read(file)
 		if err != nil {
 			return fmt.Errorf("cannot read ssl-ca: %w", err)
 		}
@@ -86,7 +87,7 @@ func (a *Address) configureTLS(params url.Values) error {
 		}
 	}
 	if own := params.Get("ssl-cert"); own != "" || params.Get("ssl-key") != "" {
-		pair, err := tls.LoadX509KeyPair(own, params.Get("ssl-key"))
+		pair, err := secretfile.KeyPair(own, params.Get("ssl-key"))
 		if err != nil {
 			return fmt.Errorf("cannot load ssl-cert and ssl-key: %w", err)
 		}

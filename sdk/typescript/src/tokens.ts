@@ -64,8 +64,16 @@ export class Tokens {
   }
 }
 
+/** Returns a file's ASCII text, which may be encoded as UTF-16 or UTF-32 and have a byte order mark. */
+export function asciiText(file: Buffer): string {
+  return file
+    .toString("latin1")
+    .replaceAll("\0", "")
+    .replace(/^[\xef\xbb\xbf\xfe\xff]+/, "");
+}
+
 async function readTokenFile(path: string): Promise<string> {
-  const token = (await readFile(path, "utf8")).trim();
+  const token = asciiText(await readFile(path)).trim();
   if (!token) throw new Error(`token file ${path} is empty`);
   return token;
 }

@@ -36,9 +36,14 @@ class TLS:
             raise invalid("tls", "a client certificate needs both cert and key")
 
 
+def _read_ascii(path: str | os.PathLike[str]) -> bytes:
+    """Returns a file's ASCII text, which may be encoded as UTF-16 or UTF-32 and have a byte order mark."""
+    return Path(path).read_bytes().replace(b"\0", b"").lstrip(b"\xef\xbb\xbf\xfe\xff")
+
+
 def load_credentials(tls: TLS) -> grpc.ChannelCredentials:
     try:
-        ca, key, cert = (Path(name).read_bytes() if name else None for name in (tls.ca, tls.key, tls.cert))
+        ca, key, cert = (_read_ascii(name) if name else None for name in (tls.ca, tls.key, tls.cert))
     except OSError as e:
         raise GestaError("unavailable", f"cannot read a TLS file: {e}") from e
     return grpc.ssl_channel_credentials(ca, key, cert)
@@ -84,7 +89,7 @@ class TokenCache:
     def _fetch(self) -> str:
         source = self._source
         if isinstance(source, os.PathLike):
-            token = Path(source).read_text(encoding="utf-8-sig").strip()
+            token = _read_ascii(source).decode(errors="replace").strip()
             if not token:
                 raise ValueError(f"token file {source} is empty")
         else:
