@@ -151,8 +151,7 @@ func (s *Server) applyOnce(
 		return nil, 0, err
 	}
 	if opts.dryRun || !resource.HasChanges(effects) {
-		_, change, _ := s.store.Resources("")
-		return resp, change, nil
+		return resp, s.store.ResourceVersion(), nil
 	}
 	if err := s.checkSchemaSupport(ctx, all, effects); err != nil {
 		return nil, 0, err
@@ -179,7 +178,7 @@ func changesRunningWorkers(e resource.Effect) bool {
 // restoreSecrets replaces redaction markers with the stored passwords. It also returns the resource version that they
 // were read from.
 func (s *Server) restoreSecrets(all []*resource.Declaration) (full []*resource.Declaration, at *uint64, err error) {
-	_, change, _ := s.store.Resources("")
+	change := s.store.ResourceVersion()
 	var problems resource.Problems
 	for _, d := range all {
 		r, known := s.store.Resource(d.Kind, d.Name)

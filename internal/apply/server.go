@@ -28,6 +28,7 @@ type Store interface {
 	// selects all.
 	Resources(kind string) (all []resource.Resource, change uint64, changed <-chan struct{})
 	Resource(kind, name string) (resource.Resource, bool)
+	ResourceVersion() uint64
 	// Plan returns the effects that ApplyResources would have now.
 	Plan(a resource.ChangeSet) (effects []resource.Effect, change uint64, err error)
 	ApplyResources(ctx context.Context, a resource.ChangeSet) (effects []resource.Effect, change uint64, err error)

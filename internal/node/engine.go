@@ -97,9 +97,11 @@ func openEngine(f *datadir.Dir, c *Config, l listeners, m *metrics, opts *option
 // newBackedTopics creates the component that handles appends to Kafka-backed topics.
 func (e *engine) newBackedTopics(c *Config, opts *options) *backed.Topics {
 	return backed.New(backed.Options{
-		Resources: func(kind string) ([]resource.Resource, uint64, <-chan struct{}) { return e.host.Meta().Resources(kind) },
-		Backed:    func() map[string]uint32 { return e.host.Meta().KafkaBackedTopics() },
-		Open:      opts.backedWriter, Limits: &c.Limits, Logger: opts.log.With("part", "backed"),
+		Resources: func(kind string) ([]resource.Resource, uint64, <-chan struct{}) {
+			return e.host.Meta().ForWorkers().Resources(kind)
+		},
+		Backed: func() map[string]uint32 { return e.host.Meta().KafkaBackedTopics() },
+		Open:   opts.backedWriter, Limits: &c.Limits, Logger: opts.log.With("part", "backed"),
 	})
 }
 

@@ -31,7 +31,7 @@ func (n *Node) newSources(o *options) *source.Sources {
 	maps.Copy(factories, o.sources)
 	factories["events"] = derived.New(derivedInput{n.engine.router, topics})
 	return source.NewSources(source.Options{
-		Health: n.health, Resources: group.Resources, Factories: factories, Topics: topics, Limits: &n.config.Limits,
+		Health: n.health, Resources: group.ForWorkers().Resources, Factories: factories, Topics: topics, Limits: &n.config.Limits,
 		BackedFactory: o.backedReader, Observer: n.engine.backed.Observer, IsLeader: n.engine.shards.leads, Secrets: o.secrets,
 		BackedUp: func(number uint32) uint64 {
 			s, _ := group.Shard(number)

@@ -9,6 +9,7 @@ import (
 	"github.com/gesta-db/gesta/api/position"
 	"github.com/gesta-db/gesta/internal/action"
 	"github.com/gesta-db/gesta/internal/base/clock"
+	"github.com/gesta-db/gesta/internal/base/retry"
 	"github.com/gesta-db/gesta/internal/event"
 	"github.com/gesta-db/gesta/internal/health"
 	"github.com/gesta-db/gesta/internal/shard"
@@ -131,6 +132,10 @@ func (w *Worker) refresh(ctx context.Context) error {
 	return w.Refresh(ctx)
 }
 
+// changeDelayPerPolicy delays the round after a change of the resources. A round visits every policy, so without the
+// delay, applying topics one by one would take quadratic time.
+const changeDelayPerPolicy = 100 * time.Microsecond
+
 // RunOnLeader runs the jobs on a shard's leader until ctx is done.
 func (r *Retention) RunOnLeader(ctx context.Context, number uint32, log Log, replica *shard.Shard) {
 	w := &Worker{Options: r.o, Number: number, Log: log, Shard: replica, Logger: r.o.Logger.With("shard", number), parent: r, wakeCh: make(chan struct{}, 1)}
@@ -149,6 +154,7 @@ func (r *Retention) RunOnLeader(ctx context.Context, number uint32, log Log, rep
 		next := time.NewTimer(w.nextRoundIn)
 		select {
 		case <-w.changed:
+			_ = retry.Sleep(ctx, time.Duration(len(w.Rules))*changeDelayPerPolicy)
 		case <-w.wakeCh:
 		case <-next.C:
 		case <-ctx.Done():

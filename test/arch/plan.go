@@ -60,6 +60,7 @@ var public = map[string]rule{
 	"api/jsondata":    {layer: layerFoundation},
 	"api/jsonwalk":    {layer: layerFoundation},
 	"api/jsonquote":   {layer: layerFoundation},
+	"api/secretfile":  {layer: layerFoundation},
 	"api/partition":   {layer: layerFoundation},
 	"api/wire":        {layer: layerFoundation, imports: []string{"api/gesta/v1", "api/handling", "api/position"}},
 	"api/cloudevents": {layer: layerFoundation, imports: []string{"api/eventwire", "api/jsondata", "api/jsonquote", "api/jsonwalk"}},
@@ -119,7 +120,7 @@ var plan = map[string]rule{
 	"internal/health/healthadmin": {layer: layerServices},
 
 	// clusteradmin serves the cluster calls of the admin API.
-	"internal/cluster/clusteradmin": {layer: layerServices, imports: []string{"internal/cluster", "internal/gateway", "internal/cluster/meta", "internal/replica"}},
+	"internal/cluster/clusteradmin": {layer: layerServices, imports: []string{"internal/cluster", "internal/gateway", "internal/cluster/meta", "internal/replica", "internal/resource"}},
 
 	// The entity runtime declares the log interface that it needs, and the gateway provides it.
 	"internal/entity": {layer: layerServices, imports: []string{"internal/action", "internal/event", "internal/schema"}},

@@ -21,7 +21,7 @@ type ApplyCmd struct {
 	DryRun             bool     `name:"dry-run" help:"Preview the changes without applying them, and test expressions against the latest events."`
 	Expect             *uint64  `name:"expect" placeholder:"N" help:"Apply only if no resource has changed since resource version N (optimistic concurrency control). Every apply or dry run prints the latest version, which is one counter for all resources."`
 	Force              bool     `name:"force" help:"Apply even if a preflight check fails, for example because a secret is missing or an external system is unreachable."`
-	Now                bool     `name:"now" help:"Enforce the retention policies in these files immediately. By default, a new or stricter policy takes effect after one hour, and age-based deletion is delayed after a jump of the system clock."`
+	Now                bool     `name:"now" help:"Enforce the retention policies in these files without the one-hour grace period of a new or stricter policy, and without the delay after a jump of the system clock. Every event is still retained for at least one minute."`
 	Files              []string `arg:"" name:"file" help:"Resource files, directories of .yaml, .yml and .json files, or - for standard input."`
 }
 

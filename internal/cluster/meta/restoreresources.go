@@ -101,8 +101,8 @@ func (s *state) putRestored(key string, r resource.Resource) {
 // DropResources deletes all resources of a kind.
 func (r *RestoredState) DropResources(kind string) {
 	s := *r.state.Load()
-	for key := range s.resourcesOf(kind) {
-		s.Resources.Delete(key)
+	for _, dropped := range s.resourcesOf(kind) {
+		s.Resources.Delete(refOf(&dropped).key())
 	}
 	r.setState(&s)
 }

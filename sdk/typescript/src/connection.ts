@@ -11,6 +11,7 @@ import { Node } from "./gen/gesta/v1/node_pb.js";
 import { hostOf, isLoopback, type TlsOptions } from "./options.js";
 import { type Failure, failureOf, unavailable } from "./status.js";
 import { onAbort, within } from "./time.js";
+import { asciiText } from "./tokens.js";
 
 const { READY, IDLE, TRANSIENT_FAILURE, SHUTDOWN } = grpc.connectivityState;
 
@@ -243,7 +244,7 @@ function probe(client: grpc.Client): Promise<grpc.StatusObject | undefined> {
 
 function credentials(tls: TlsOptions | undefined): grpc.ChannelCredentials {
   if (!tls) return grpc.credentials.createInsecure();
-  const load = (pem: string | Uint8Array | undefined) => (pem === undefined ? null : typeof pem === "string" ? readFileSync(pem) : Buffer.from(pem));
+  const load = (pem: string | Uint8Array | undefined) => (pem === undefined ? null : typeof pem === "string" ? Buffer.from(asciiText(readFileSync(pem))) : Buffer.from(pem));
   try {
     return grpc.credentials.createSsl(load(tls.ca), load(tls.key), load(tls.cert));
   } catch (cause) {

@@ -21,6 +21,7 @@ import (
 	"github.com/minio/minio-go/v7/pkg/credentials"
 	"github.com/minio/minio-go/v7/pkg/s3utils"
 
+	"github.com/gesta-db/gesta/api/secretfile"
 	"github.com/gesta-db/gesta/internal/backup/objects"
 	"github.com/gesta-db/gesta/internal/base/errs"
 )
@@ -125,7 +126,7 @@ func newTransport(secure bool, ca []byte) (*http.Transport, error) {
 			roots = system
 		}
 	}
-	if !roots.AppendCertsFromPEM(ca) {
+	if !roots.AppendCertsFromPEM(secretfile.Decode(ca)) {
 		return nil, errInvalid("ca", "the S3 CA contains no PEM certificate")
 	}
 	transport.TLSClientConfig = &tls.Config{RootCAs: roots, MinVersion: tls.VersionTLS12}
