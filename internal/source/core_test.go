@@ -51,7 +51,7 @@ func (retainingConnector) RetainedBytes() uint64 { return 7 }
 
 func TestRetainedBytesOfStalledSource(t *testing.T) {
 	w := newWorker(retainingConnector{}, nil, NewCore(Settings{}, "me"), nil, nil)
-	if held := w.status("shop").GetHeldBytes(); held != 7 {
+	if held := w.sample("shop").GetHeldBytes(); held != 7 {
 		t.Errorf("held bytes = %d, want 7", held)
 	}
 }

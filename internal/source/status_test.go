@@ -20,7 +20,7 @@ func TestBacklogIsNotLag(t *testing.T) {
 	now := time.Now()
 	for since, want := range map[time.Time]float64{{}: 3600, now.Add(-time.Minute): 0, now.Add(-2 * time.Hour): 3600} {
 		w := &worker{stats: stats{newest: now, lag: time.Hour}, open: statusFeed{FeedStatus: FeedStatus{CaughtUpAt: since}}}
-		if got := w.status("made").GetLagSeconds(); got != want {
+		if got := w.sample("made").GetLagSeconds(); got != want {
 			t.Errorf("caught up at %v with a lag of %v s; want %v", since, got, want)
 		}
 	}

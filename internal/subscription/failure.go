@@ -52,11 +52,15 @@ type Failure struct {
 	// The lane sets the remaining fields, and they are not sent to peers.
 	Quotes   *sensitive.Subject `json:"-"` // the events that Message may quote, or nil
 	Event    HoldKey            `json:"-"` // the event of the batch that an operator can skip, if it is known
+	category string             // the reason in the details of an entity call's error, such as handler_failed
 	panicked error              // the recovered panic that caused the failure, if any
 }
 
 // CodeNoResponse is the Code of a failure in which the sink or consumer did not respond.
 const CodeNoResponse = "no answer"
+
+// ReasonNoHandler is the Reason of a failure to call an entity whose kind has no handler.
+const ReasonNoHandler = "no handler"
 
 // Errors that TxSink.Commit may return in addition to a *Failure.
 var (
@@ -74,7 +78,7 @@ func EventFailure(err error) *Failure {
 // EntityFailure classifies the error of a call to an entity.
 func EntityFailure(err error) *Failure {
 	e := errs.As(err)
-	f := &Failure{Code: string(e.Code), Message: e.Message}
+	f := &Failure{Code: string(e.Code), Message: e.Message, category: e.Details["reason"]}
 	switch e.Code {
 	case errs.Rejected:
 		f.Fault, f.Code = FaultEvent, e.Details["rejection_code"]
@@ -88,7 +92,7 @@ func EntityFailure(err error) *Failure {
 		f.Fault, f.Partial = FaultSink, true
 	case errs.Unavailable:
 		if e.Details["reason"] == "no_handler" {
-			f.Fault, f.Partial, f.Reason = FaultSink, true, "no handler"
+			f.Fault, f.Partial, f.Reason = FaultSink, true, ReasonNoHandler
 		}
 	}
 	return f.CausedBy(err)
@@ -141,6 +145,9 @@ func (f *Failure) Error() string {
 func (f *Failure) Summary() string {
 	if f.Reason+f.Code+f.Table+f.Column == "" {
 		return "delivery failed"
+	}
+	if f.Reason == "" && f.category != "" {
+		return f.StoredReason() + " (" + f.category + ")"
 	}
 	return f.StoredReason()
 }

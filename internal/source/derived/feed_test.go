@@ -182,8 +182,8 @@ func testNewShards(t *testing.T) {
 	one := derive(t, log, copyAllSpec, 0, 1)
 	w.mustOpen()
 	one.mustOpen()
-	if s := one.feed.Status(); len(s.Warnings) != 1 || !strings.Contains(s.Warnings[0], "none of its input topics exists") {
-		t.Errorf("%q", s.Warnings)
+	if s := one.feed.Status(); len(s.Warnings) != 0 || len(s.Notes) != 1 || !strings.Contains(s.Notes[0], "none of its input topics exists") {
+		t.Errorf("warnings %q, notes %q", s.Warnings, s.Notes)
 	}
 	log.topic("orders", 2)
 	log.append(2, orderPlaced("7", "1"))
@@ -252,7 +252,7 @@ func TestStatusReportsFailures(t *testing.T) {
 	w.until(2)
 	w.mustOpen()
 	s := w.feed.Status()
-	if all := strings.Join(s.Warnings, "\n"); !strings.Contains(all, "1 events failed the mapping; topic made has an event of type gesta.refused") ||
+	if all := strings.Join(append(s.Notes, s.Warnings...), "\n"); !strings.Contains(all, "1 events failed the mapping; topic made has an event of type gesta.refused") ||
 		!strings.Contains(all, "1 events were skipped") {
 		t.Errorf("%+v", s)
 	}

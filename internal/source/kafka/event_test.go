@@ -134,7 +134,7 @@ func TestLoopsAreSkipped(t *testing.T) {
 	j := k.source()
 	must(t, j.open())
 	j.expect("2", "3", "5")
-	if s := j.feed.Status(); !strings.Contains(strings.Join(s.Warnings, ""), "skipped 2 records") {
+	if s := j.feed.Status(); !strings.Contains(strings.Join(s.Notes, ""), "skipped 2 records") {
 		t.Errorf("%+v", s)
 	}
 	backed := k.source(asBackedTopic)

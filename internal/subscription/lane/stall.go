@@ -43,8 +43,12 @@ func (c *Core) Blockage() (oldest Blockage) {
 	if w := &c.writes; w.failures > 0 {
 		consider(w.failingSince, "cannot write the checkpoint: "+w.err.Error())
 	}
-	if !c.settings.ConsumerGroup { // its deliveries are in flight while they wait for a slow consumer
-		consider(c.deliveries.oldestInFlight(), "the sink does not respond")
+	switch since := c.deliveries.oldestInFlight(); {
+	case c.settings.ConsumerGroup: // its deliveries are in flight while they wait for a slow consumer
+	case c.settings.Commands:
+		consider(since, "the target entity does not respond")
+	default:
+		consider(since, "the sink does not respond")
 	}
 	return oldest
 }

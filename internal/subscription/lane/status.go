@@ -52,6 +52,8 @@ type Status struct {
 	Pending, Scanned uint64
 	// Awaiting is set while the lane waits for the rest of a source transaction.
 	Awaiting bool
+	// LacksHandler is set while the lane retries because an entity kind has no handler.
+	LacksHandler bool
 	// Preparing is set while a mirror may lack the definitions up to Position.
 	Preparing bool
 	// Incomplete explains why the log may lack rows of a table that a mirror copies, if so.
@@ -122,6 +124,7 @@ func (c *Core) Status(now time.Time) Status {
 			s.Reason = s.refusalReason()
 		}
 	}
+	s.LacksHandler = s.State == subscription.Retrying && h.lastFailure != nil && h.lastFailure.Reason == subscription.ReasonNoHandler
 	if i := slices.IndexFunc(c.window.items, func(it *item) bool { return !it.event.Initial }); i >= 0 {
 		s.Oldest = subscription.Earliest(s.Oldest, time.Unix(0, c.window.items[i].event.View.Recorded))
 	} else if t := c.window.awaited; t != nil {

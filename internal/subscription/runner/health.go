@@ -45,6 +45,14 @@ func about(name string, p health.Problem) health.Problem {
 	return p
 }
 
+// deliveries returns the noun for what the named subscription delivers.
+func deliveries(name string) string {
+	if kind, ok := action.KindOf(name); ok {
+		return "actions to " + kind
+	}
+	return "deliveries"
+}
+
 // HealthCheck returns the check that reports the problems of the subscriptions' definitions and of this node's lanes.
 func (m *Subscriptions) HealthCheck() health.Check {
 	type declarations struct {
@@ -88,11 +96,11 @@ func definitionProblems(s *definition, err error) []health.Problem {
 	case s.spec.Disabled:
 		return nil
 	case s.autoPaused:
-		p.Cause = "paused by a recovery, a restore or --paused"
+		p.Cause = deliveries(s.name) + " are paused by a recovery, a restore or --paused"
 	case s.paused:
-		p.Cause = "paused by an operator"
+		p.Cause = deliveries(s.name) + " are paused by an operator"
 	case len(s.pausedLanes) > 0:
-		p.Cause = fmt.Sprintf("lanes %v are paused by an operator", s.pausedLanes)
+		p.Cause = fmt.Sprintf("%s are paused by an operator in lanes %v", deliveries(s.name), s.pausedLanes)
 	default:
 		return nil
 	}
@@ -132,21 +140,23 @@ func (r *laneRunner) problems(threshold time.Duration) []health.Problem {
 	if s == nil {
 		return w.monitor.loop.Problems(health.SubscriptionStalled, "")
 	}
-	return slices.Concat(w.deliveryProblems(s, threshold), parkedProblems(s.Held), s.filterProblems())
+	return slices.Concat(w.deliveryProblems(r.name(), s, threshold), parkedProblems(r.name(), s.Held), s.filterProblems())
 }
 
 // deliveryProblems returns the most serious reason why the lane does not deliver its events in time, if there is one.
-func (w *worker) deliveryProblems(s *sample, threshold time.Duration) []health.Problem {
+func (w *worker) deliveryProblems(name string, s *sample, threshold time.Duration) []health.Problem {
 	stalled := func(since time.Time, cause string) []health.Problem {
-		return []health.Problem{{Code: health.SubscriptionStalled, Since: since, Cause: cause}}
+		return []health.Problem{{Code: health.SubscriptionStalled, Since: since, Cause: deliveries(name) + " are stalled: " + cause}}
 	}
 	switch {
 	case s.State == subscription.Ahead:
 		return []health.Problem{{Code: health.SubscriptionStopped, Cause: s.Reason, Remedy: "see docs/operations/runbook.md before you change the target"}}
 	case s.State == subscription.Stopped:
 		return []health.Problem{{Code: health.SubscriptionStopped, Cause: s.Reason}}
+	case s.LacksHandler && s.busy:
+		return []health.Problem{{Code: health.SubscriptionStalled, Cause: deliveries(name) + " are waiting because no handler is attached"}}
 	case s.atHoldLimit:
-		return stalled(time.Time{}, fmt.Sprintf("%d streams are parked or failing, which is the maximum, so further failures stall the others; first error: %s",
+		return stalled(time.Time{}, fmt.Sprintf("%d streams are parked or failing, which is the maximum; first error: %s",
 			lane.MaxHolds, s.Held[0].Reason))
 	}
 	if since, _, is := w.monitor.delivery.Stalled(); is {
@@ -164,11 +174,11 @@ func (w *worker) deliveryProblems(s *sample, threshold time.Duration) []health.P
 		return []health.Problem{{Code: health.SubscriptionStalled, Severity: health.Warning, Cause: s.postponed, Remedy: "complete the schema change", Transient: true}}
 	}
 	maxAge := maxEventAge
-	if _, ok := action.KindOf(w.set.Name); ok {
+	if _, ok := action.KindOf(name); ok {
 		maxAge = maxActionAge
 	}
 	if age := s.at.Sub(s.Oldest); !s.Oldest.IsZero() && age > maxAge {
-		cause := fmt.Sprintf("delivery is %s behind", age.Round(time.Second))
+		cause := fmt.Sprintf("%s are %s behind", deliveries(name), age.Round(time.Second))
 		return []health.Problem{{Code: health.SubscriptionBehind, Severity: health.Warning, Cause: cause, Transient: true}}
 	}
 	return nil
@@ -182,8 +192,10 @@ func (w *worker) stallCause(s *sample) string {
 		}
 	}
 	switch {
-	case s.State == subscription.Retrying && s.LastError != "":
-		return "delivery fails: " + s.LastError
+	case s.Counts.Failures > s.failuresBefore && w.set.ConsumerGroup:
+		return "the consumers return errors: " + s.LastError
+	case s.Counts.Failures > s.failuresBefore, s.State == subscription.Retrying && s.LastError != "":
+		return s.LastError
 	case !s.Loaded:
 		return "cannot load the checkpoint: " + cmp.Or(s.LastError, "no response")
 	case s.waitsForMemory:
@@ -195,7 +207,7 @@ func (w *worker) stallCause(s *sample) string {
 }
 
 // parkedProblems reports the holds that wait for an operator.
-func parkedProblems(held []lane.Held) []health.Problem {
+func parkedProblems(name string, held []lane.Held) []health.Problem {
 	p, parked := health.Problem{Code: health.SubscriptionParked}, 0
 	var first lane.Held
 	for _, h := range held {
@@ -209,7 +221,7 @@ func parkedProblems(held []lane.Held) []health.Problem {
 	if parked == 0 {
 		return nil
 	}
-	if p.Cause = fmt.Sprintf("parked streams and events: %d; first error: %s", parked, first.Reason); first.Refused {
+	if p.Cause = fmt.Sprintf("parked %s: %d; first error: %s", deliveries(name), parked, first.Reason); first.Refused {
 		p.Remedy = "the source refused the change, so it cannot be replayed; see gesta subscriptions describe"
 	}
 	return []health.Problem{p}
@@ -234,6 +246,7 @@ type sample struct {
 	waitsForMemory bool   // see overdraftReason
 	postponed      string // see postponedReason
 	filterFailedAt time.Time
+	failuresBefore uint64 // Counts.Failures when the lane last completed an event
 }
 
 // completed returns the number of events that need no further attempt.
@@ -284,7 +297,10 @@ func (w *worker) takeSample() {
 	if previous != nil && previous.FilterErrors.Count == s.FilterErrors.Count {
 		s.filterFailedAt = previous.filterFailedAt
 	}
-	if previous != nil && previous.completed() != s.completed() {
+	if previous != nil && previous.completed() == s.completed() {
+		s.failuresBefore = previous.failuresBefore
+	} else {
+		s.failuresBefore = s.Counts.Failures
 		m.delivery.Advance()
 	}
 	if pending && s.State != subscription.Stopped && s.State != subscription.Ahead {

@@ -184,7 +184,7 @@ func (m *Subscriptions) CheckPlacement(r *resource.Resource) error {
 		return nil // it has no lanes, which is reported separately
 	}
 	if reason := m.orphanReason(s); reason != "" {
-		return errs.New(errs.Unavailable, "subscription %s cannot run: %s; %s", r.Name, reason, orphanRemedy)
+		return errs.New(errs.Conflict, "subscription %s cannot run: %s; %s", r.Name, reason, orphanRemedy)
 	}
 	return nil
 }
