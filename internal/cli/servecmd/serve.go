@@ -152,8 +152,14 @@ func (c *ServeCmd) Serve(a *command.App, config node.Config, log *slog.Logger, e
 	signal.Ignore(syscall.SIGPIPE) // keep running if the log's reader goes away
 	dir := cmp.Or(config.SQLite, filepath.Join(config.Data, "sqlite"))
 	secrets := redact.Store{Dir: config.Secrets, Env: os.LookupEnv, Derived: c.DerivedSecrets}
-	opts := append(sinkOptions(secrets, dir), node.WithSecrets(secrets.Get), backupcmd.S3Option(secrets), node.WithConsole(console.Files()),
-		node.WithVersion(a.Version), node.WithLogger(log), node.WithSources(sourceConnectors(secrets)), backedTopicsOption(secrets))
+	opts := append(Connectors(secrets, dir), node.WithConsole(console.Files()), node.WithVersion(a.Version), node.WithLogger(log))
 	opts = append(opts, extra...)
 	return node.Run(a.Ctx, config, append(opts, c.nodeOptions...)...)
+}
+
+// Connectors returns the options that add all sinks, sources and backup stores to a node. SQLite sinks store their files
+// in dir.
+func Connectors(secrets redact.Store, dir string) []node.Option {
+	return append(sinkOptions(secrets, dir), node.WithSources(sourceConnectors(secrets)), backedTopicsOption(secrets),
+		backupcmd.S3Option(secrets), node.WithSecrets(secrets.Get))
 }
