@@ -107,7 +107,7 @@ var catalog = map[Code]Definition{
 	ReplicaCorrupt:      {"replica", Error, "check the disk, and see docs/operations/corruption.md"},
 
 	SubscriptionStopped:      {"subscription", Error, "correct the cause, then run gesta subscriptions resume SUBJECT"},
-	SubscriptionStalled:      {"subscription", Error, "correct the cause; delivery resumes automatically"},
+	SubscriptionStalled:      {"subscription", Error, "correct the cause, and delivery resumes automatically; see gesta subscriptions describe SUBJECT"},
 	SubscriptionBehind:       {"subscription", Warning, "speed up the sink or its consumers"},
 	SubscriptionParked:       {"subscription", Warning, "correct the cause, then run gesta subscriptions replay SUBJECT"},
 	SubscriptionPaused:       {"subscription", Warning, "run gesta subscriptions resume SUBJECT"},

@@ -323,6 +323,9 @@ var plan = map[string]rule{
 	// Tests of whole nodes and clusters in one process.
 	"test/integration": {layer: layerTop, imports: []string{"client", "internal/node", "internal/cluster"}},
 
+	// Tests of the health model.
+	"test/stalls": {layer: layerTop, imports: []string{"client", "internal/node", "internal/cli/servecmd"}},
+
 	// Backward compatibility tests.
 	"test/compat": {layer: layerTop, imports: []string{".", "client", "internal/cli/localcluster", "internal/node", "internal/cli"}},
 
