@@ -21,7 +21,7 @@ func (r *runner) startHeartbeat(ctx context.Context) {
 	s.server.start(func() {
 		for r.status.Load().GetState() != Diverged {
 			poll, cancel := context.WithTimeout(ctx, commitTimeout)
-			err := errs.Guard(func() error { return h.Poll(poll) })
+			err := errs.Guard(func() error { return h.Poll(poll, time.Unix(0, r.checkpointed.Load())) })
 			cancel()
 			if err == nil {
 				r.heartbeats.Idle()

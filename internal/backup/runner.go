@@ -49,6 +49,8 @@ type runner struct {
 	// could not delete everything, or is nil.
 	progress, heartbeats *health.Progress
 	expiryFailure        atomic.Pointer[string]
+	// checkpointed is the time of the last checkpoint in Unix nanoseconds.
+	checkpointed atomic.Int64
 
 	// Only the goroutine of run uses the fields in this group.
 	c              Coordinator
@@ -312,6 +314,7 @@ func (r *runner) publish(failure error) {
 	st := proto.CloneOf(was)
 	if r.c.catalog != nil {
 		r.c.describe(st)
+		r.checkpointed.Store(r.c.catalog.Time.UnixNano())
 	}
 	st.FailedDeletions = r.maintenance.failedDeletions
 	if !r.session.resource.Paused {

@@ -1,6 +1,7 @@
 package repository
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"slices"
@@ -14,16 +15,17 @@ import (
 
 const (
 	heartbeatName = "heartbeat"
-	// probeSuffix follows a timeline's key in the key of the object that requests a heartbeat from its cluster.
-	probeSuffix = ".probe"
-	// heartbeatInterval is the longest time between the heartbeats of a running cluster.
-	heartbeatInterval = 5 * time.Minute
+	// rollCallKey is the object that requests a heartbeat from every running cluster whenever its content changes.
+	rollCallKey = objects.TempPrefix + "gesta-roll-call"
+	// heartbeatInterval is the longest time for which a running cluster writes neither a heartbeat nor a checkpoint. It
+	// exceeds the time between the checkpoints of an idle cluster.
+	heartbeatInterval = 6 * time.Minute
 	// stoppedAfter is the time without a heartbeat or checkpoint after which a cluster counts as stopped.
-	stoppedAfter = heartbeatInterval + 2*time.Minute
+	stoppedAfter = heartbeatInterval + time.Minute
 	// MaxPollInterval is the upper limit of Heartbeat.PollInterval.
 	MaxPollInterval = 5 * time.Second
-	// probeSlack is the time that a cluster has to answer a probe, in addition to its poll interval.
-	probeSlack = 2 * time.Second
+	// rollCallSlack is the time that a cluster has to answer a roll call, in addition to its poll interval.
+	rollCallSlack = 2 * time.Second
 )
 
 func heartbeatKey(timeline string) string { return timeline + "/" + heartbeatName }
@@ -44,34 +46,41 @@ type Heartbeat struct {
 	// PollInterval is the time between the calls of Poll.
 	PollInterval time.Duration
 
-	written time.Time
-	listed  []objects.Info // the content of timelinePrefix at that time
+	written  time.Time
+	rollCall []byte // the last one that was answered
 }
 
-// Poll writes a heartbeat if one is due, or if a timeline or a probe has appeared since the last.
-func (h *Heartbeat) Poll(ctx context.Context) error {
+// Poll writes a heartbeat if one is due or has been requested. checkpoint is the time of the timeline's last checkpoint.
+// It usually costs two small reads.
+func (h *Heartbeat) Poll(ctx context.Context, checkpoint time.Time) error {
 	r := h.Repository
-	listed, err := r.store.List(ctx, timelinePrefix, "")
-	if err != nil {
+	if err := r.checkPresent(ctx); err != nil {
+		return err
+	}
+	rollCall, err := r.store.Get(ctx, rollCallKey)
+	if err != nil && errs.CodeOf(err) != errs.NotFound {
 		return err
 	}
 	d := heartbeatDocument{Time: r.now(), PollInterval: h.PollInterval}
-	unchanged := slices.EqualFunc(listed, h.listed, func(a, b objects.Info) bool { return a.Key == b.Key && a.Modified.Equal(b.Modified) })
-	if unchanged && !due(h.written, d.Time, heartbeatInterval) {
+	if !h.written.IsZero() && bytes.Equal(rollCall, h.rollCall) && !(due(h.written, d.Time, heartbeatInterval) && due(checkpoint, d.Time, heartbeatInterval)) {
 		return nil
+	}
+	listed, err := r.store.List(ctx, timelinePrefix, "")
+	if err != nil {
+		return err
 	}
 	for _, o := range listed {
 		if id := strings.TrimPrefix(o.Key, timelinePrefix); checkTimelineID(id) == nil {
 			d.Timelines = append(d.Timelines, id)
 		}
 	}
-	if !slices.Contains(d.Timelines, h.Timeline) { // it was deleted, or the volume is not mounted
+	if !slices.Contains(d.Timelines, h.Timeline) { // it was deleted, or its object awaits repair
 		return errNoTimeline(h.Timeline)
 	}
 	if err := r.putDocument(ctx, heartbeatKey(h.Timeline), d); err != nil {
 		return err
 	}
-	h.written, h.listed = d.Time, listed
+	h.written, h.rollCall = d.Time, rollCall
 	return nil
 }
 
@@ -83,44 +92,48 @@ func (r *Repository) readHeartbeat(ctx context.Context, timeline string) (d hear
 	return d, err
 }
 
-// awaitHeartbeat reports whether a timeline's heartbeat satisfies a condition within the time that its cluster needs to
-// notice a change in timelinePrefix that was made at changed. last is its last known heartbeat.
-func (r *Repository) awaitHeartbeat(ctx context.Context, timeline string, changed time.Time, last heartbeatDocument, satisfies func(heartbeatDocument) bool) (bool, error) {
+// callRoll requests a heartbeat from every running cluster, and reports whether the clusters of all the given timelines
+// have written one. It waits for each only as long as that needs to notice the request.
+func (r *Repository) callRoll(ctx context.Context, awaited ...*Summary) (answered bool, err error) {
+	if err := r.store.Put(ctx, rollCallKey, []byte(r.randomName())); err != nil {
+		return false, err
+	}
 	const step = 250 * time.Millisecond
-	for wait := min(last.PollInterval, MaxPollInterval) + probeSlack; !satisfies(last); {
-		if time.Since(changed) >= wait {
-			return false, nil
-		}
-		err := retry.Sleep(ctx, step)
-		if err == nil {
-			last, err = r.readHeartbeat(ctx, timeline)
-		}
-		if err != nil {
-			return false, err
+	called, answered := time.Now(), true
+	for _, s := range awaited {
+		wait := min(s.heartbeat.PollInterval, MaxPollInterval) + rollCallSlack
+		for last := s.heartbeat; last.Time.Equal(s.heartbeat.Time); {
+			if time.Since(called) >= wait {
+				answered = false
+				break
+			}
+			if err = retry.Sleep(ctx, step); err == nil {
+				last, err = r.readHeartbeat(ctx, s.ID)
+			}
+			if err != nil {
+				return false, err
+			}
 		}
 	}
-	return true, nil
+	return answered, nil
 }
 
-// Announce gives the other running clusters time to record a new timeline in their heartbeats. Call it before the
-// timeline's first checkpoint: a copy's changes must not enter the repository before it can be recognized as a copy.
+// recentlyActive reports whether the cluster of a timeline has written to it since stoppedAfter.
+func (r *Repository) recentlyActive(s *Summary) bool {
+	return !s.Deleted && r.now().Sub(s.Active) < stoppedAfter
+}
+
+// Announce lets the other running clusters record a new timeline in their heartbeats. Call it before the timeline's
+// first checkpoint: a copy's changes must not enter the repository before it can be recognized as a copy.
 func (r *Repository) Announce(ctx context.Context, own Timeline) error {
-	began := time.Now()
-	listed, err := r.store.List(ctx, timelinePrefix, "")
-	if err != nil {
+	all, err := r.survey(ctx, map[string]bool{})
+	if err != nil || len(all) <= 1 {
 		return err
 	}
-	for _, o := range listed {
-		// A timeline that cannot be read must not block this one.
-		t, err := r.timeline(ctx, strings.TrimPrefix(o.Key, timelinePrefix))
-		if err != nil || t.Cluster == own.Cluster {
-			continue
-		}
-		if last, err := r.readHeartbeat(ctx, t.ID); err == nil && r.now().Sub(last.Time) < stoppedAfter {
-			_, _ = r.awaitHeartbeat(ctx, t.ID, began, last, func(d heartbeatDocument) bool { return slices.Contains(d.Timelines, own.ID) })
-		}
-	}
-	return ctx.Err()
+	_, err = r.callRoll(ctx, slices.DeleteFunc(all, func(s *Summary) bool {
+		return s.Cluster == own.Cluster || s.heartbeat.Time.IsZero() || !r.recentlyActive(s) || slices.Contains(s.heartbeat.Timelines, own.ID)
+	})...)
+	return err
 }
 
 // CheckStopped returns errs.Conflict if another cluster that may still be running writes a timeline, or has continued
@@ -158,21 +171,16 @@ func (r *Repository) CheckStopped(ctx context.Context, id, own string) error {
 }
 
 // mayBeRunning reports whether the cluster of another timeline may be running. If that was active recently, it must
-// leave a probe unanswered. A probe can be missed, so it does not suffice for a caller that may be a copy of that
+// leave a roll call unanswered. That can be missed, so it does not suffice for a caller that may be a copy of the
 // cluster: one that has no timeline, or began it while the other cluster ran.
 func (r *Repository) mayBeRunning(ctx context.Context, other *Summary, caller Timeline) (bool, error) {
 	switch {
-	case other.Deleted, r.now().Sub(other.Active) >= stoppedAfter:
+	case !r.recentlyActive(other):
 		return false, nil
-	case other.heartbeat.Time.IsZero(): // an older release, which answers no probes
+	case other.heartbeat.Time.IsZero(): // an older release, which answers no roll calls
 		return true, nil
 	case caller.Created.IsZero(), caller.Created.After(other.Created) && other.outlived(caller.ID, caller.Created):
 		return true, nil
 	}
-	probe := timelinePrefix + other.ID + probeSuffix
-	if err := r.store.Put(ctx, probe, nil); err != nil {
-		return false, err
-	}
-	defer func() { _ = r.store.Delete(ctx, probe) }() // the next probe replaces a leftover
-	return r.awaitHeartbeat(ctx, other.ID, time.Now(), other.heartbeat, func(d heartbeatDocument) bool { return !d.Time.Equal(other.heartbeat.Time) })
+	return r.callRoll(ctx, other)
 }

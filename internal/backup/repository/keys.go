@@ -180,7 +180,7 @@ func (r *Repository) findKey(ctx context.Context, userKey string) (*age.X25519Id
 	return nil, errKey("the encryption key does not match the backup repository, or the objects in %s are corrupt", keyPrefix)
 }
 
-// AddKey gives a timeline a wrapped key of its own for userKey, unless it has one. The repository key stays the same.
+// AddKey stores a timeline's own wrapped key for userKey, unless it has one. The repository key stays the same.
 func (r *Repository) AddKey(ctx context.Context, timeline, userKey string) error {
 	if !r.Encrypted() {
 		return errKey("the backup repository is not encrypted; to start encrypting, use a new location")

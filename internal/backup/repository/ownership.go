@@ -43,9 +43,9 @@ func (r *Repository) listTimeline(ctx context.Context, timeline, prefix string) 
 func isRepositoryKey(key string) bool {
 	dir, name, _ := strings.Cut(key, "/")
 	if slices.Contains([]string{timelinePrefix, erasurePrefix, deletedPrefix}, dir+"/") {
-		return generatedID().MatchString(strings.TrimSuffix(name, probeSuffix))
+		return generatedID().MatchString(name)
 	}
-	return key == descriptorKey || wrappedKeyName().MatchString(key) || objects.IsTemporary(key) || inTimeline(dir, key)
+	return key == descriptorKey || key == rollCallKey || wrappedKeyName().MatchString(key) || objects.IsTemporary(key) || inTimeline(dir, key)
 }
 
 // ForeignFiles returns the names of up to limit files in a store that are not part of a repository. After an error, it

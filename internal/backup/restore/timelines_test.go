@@ -21,7 +21,7 @@ func (w *testEnv) resumed(timeline string) (*server, string) {
 	return s, s.backupStatus().Timeline
 }
 
-// lose removes the objects whose keys contain any of the texts.
+// lose removes the objects whose keys contain any of the strings.
 func (w *testEnv) lose(texts ...string) {
 	for _, key := range w.store.Keys() {
 		if slices.ContainsFunc(texts, func(text string) bool { return strings.Contains(key, text) }) {
