@@ -7,6 +7,7 @@ import (
 	"path/filepath"
 	"strings"
 
+	"github.com/gesta-db/gesta/api/secretfile"
 	"github.com/gesta-db/gesta/client"
 	"github.com/gesta-db/gesta/internal/backup/objects"
 	"github.com/gesta-db/gesta/internal/backup/objects/s3"
@@ -75,7 +76,7 @@ func (r repositoryAccess) openBucket(path string) (*s3.Store, error) {
 		return nil, errs.New(errs.Invalid, "--credentials-file must contain ACCESS_KEY_ID:SECRET_ACCESS_KEY").With("field", "credentials-file")
 	}
 	if r.CAFile != "" {
-		if c.CA, err = os.ReadFile(r.CAFile); err != nil {
+		if c.CA, err = secretfile.Read(r.CAFile); err != nil {
 			return nil, errs.New(errs.Invalid, "cannot read --ca-file: %w", err).With("field", "ca-file")
 		}
 	}

@@ -1,9 +1,9 @@
 package backupcmd
 
 import (
-	"os"
 	"strings"
 
+	"github.com/gesta-db/gesta/api/secretfile"
 	"github.com/gesta-db/gesta/internal/backup/objects"
 	"github.com/gesta-db/gesta/internal/backup/objects/s3"
 	"github.com/gesta-db/gesta/internal/base/errs"
@@ -27,7 +27,7 @@ func S3Option(secrets redact.Store) node.Option {
 		}
 		if at.CA != "" {
 			var err error
-			if config.CA, err = os.ReadFile(at.CA); err != nil {
+			if config.CA, err = secretfile.Read(at.CA); err != nil {
 				return nil, errs.New(errs.Unavailable, "cannot read to.s3.ca: %w", err)
 			}
 		}
