@@ -33,7 +33,7 @@ func TestRecoveryRequiresTokenPolicy(t *testing.T) {
 			t.Fatal(err)
 		}
 		n = start(t, c)
-		if s := n.Internals().Host.Meta().Access(); !s.Enforced || (len(s.Tokens) == 1) != (message == datadir.KeepTokens) {
+		if s := n.Internals().Host.Meta().Access(); !s.Enforced || (s.Tokens.Len() == 1) != (message == datadir.KeepTokens) {
 			t.Errorf("%v: %+v", message, s)
 		}
 		if err := n.Internals().Authorizer.Allow(nil, authz.Read, []byte("orders")); errs.CodeOf(err) != errs.Unauthenticated {
