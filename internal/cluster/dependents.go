@@ -30,9 +30,9 @@ func (a *admin) Dependents(ctx context.Context, node string) (d Dependents, err 
 	if err != nil {
 		return d, err
 	}
-	if err := refreshMeta(ctx, m); err != nil {
-		return d, err
-	}
+	ctx, cancel := context.WithTimeout(ctx, proposeTimeout)
+	defer cancel()
+	_ = m.Refresh(ctx) // without a leader, describe the local state
 	member, joined := a.roster.memberNamed(node)
 	if founder, absent := a.roster.absentFounder(node); absent && !joined {
 		member.Replica = founder.Replica

@@ -11,15 +11,17 @@ import (
 	"testing"
 	"time"
 
-	"github.com/gesta-db/gesta/internal/node"
+	"google.golang.org/protobuf/types/known/durationpb"
 
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
 	"github.com/gesta-db/gesta/client"
 	"github.com/gesta-db/gesta/internal/auth/authz"
 	"github.com/gesta-db/gesta/internal/entity"
 	"github.com/gesta-db/gesta/internal/gateway"
+	"github.com/gesta-db/gesta/internal/node"
 	"github.com/gesta-db/gesta/internal/resource"
 	"github.com/gesta-db/gesta/internal/server/admin"
+	"github.com/gesta-db/gesta/test/testkit"
 )
 
 // enforcedNode is a node in enforced mode, on which tokens a and b have all non-admin permissions that a service needs.
@@ -60,6 +62,16 @@ func (g *enforcedNode) revoke(name string) {
 	if _, err := g.Internals().Authn.RevokeToken(g.admin, &gestav1.RevokeTokenRequest{Name: name}); err != nil {
 		g.t.Fatal(err)
 	}
+}
+
+// rotate rotates a token and returns its new secret.
+func (g *enforcedNode) rotate(name string, overlap time.Duration) string {
+	g.t.Helper()
+	r, err := g.Internals().Authn.RotateToken(g.admin, &gestav1.RotateTokenRequest{Name: name, Overlap: durationpb.New(overlap)})
+	if err != nil {
+		g.t.Fatal(err)
+	}
+	return r.GetSecret()
 }
 
 // service is a client with every type of long-lived call: a following read, an entity handler and a consumer.
@@ -120,7 +132,7 @@ func (s *service) checkCalls(t *testing.T, round int) {
 	}
 }
 
-// After a token is revoked, every type of call continues with the token that is now in the token file.
+// After a token is revoked or rotated, every type of call continues with the token that is now in the token file.
 func TestServicesSurviveTokenRotation(t *testing.T) {
 	g, file := newEnforcedNode(t), filepath.Join(t.TempDir(), "token")
 	write := func(token string) {
@@ -138,6 +150,36 @@ func TestServicesSurviveTokenRotation(t *testing.T) {
 	write(g.issue("a"))
 	g.revoke("b")
 	s.checkCalls(t, 3)
+	g.rotate("a", time.Hour) // the response is lost, and the service keeps the previous secret
+	s.checkCalls(t, 4)
+	write(g.rotate("a", 0))
+	s.checkCalls(t, 5)
+}
+
+// A handler that attached before a rotation is asked to reattach before the overlap ends.
+func TestHandlersReattachBeforeOverlapEnds(t *testing.T) {
+	testkit.VirtualTime(t, func(t *testing.T) {
+		g, h := newEnforcedNode(t), drainRecorder{make(chan string, 2)}
+		identity, err := g.Internals().Authn.Identify(t.Context(), authz.Credential{Bearer: authz.Token(g.issue("a"))})
+		if err != nil {
+			t.Fatal(err)
+		}
+		hello := &gestav1.Hello{Service: "s", Protocol: 1, Credit: 1, Kinds: []*gestav1.EntityKind{{Name: "k", State: &gestav1.StateType{Name: "k", Version: 1}}}}
+		a, _, err := g.Gateway().Attach(t.Context(), gateway.Caller{Identity: identity}, hello, h)
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer a.Detach("the test ends")
+		g.rotate("a", 10*time.Second)
+		select {
+		case reason := <-h.reason:
+			if !strings.Contains(reason, "attach again") {
+				t.Error(reason)
+			}
+		case <-testContext(t).Done():
+			t.Error("the handler was not asked to reattach")
+		}
+	})
 }
 
 // drainRecorder is a handler that records the reason when it is asked to drain.

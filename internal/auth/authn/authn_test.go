@@ -31,7 +31,8 @@ type memoryStore struct {
 	rules      []resource.Resource
 	changed    chan struct{}
 	refreshed  atomic.Int32
-	refreshErr error // returned by Refresh
+	refreshErr error            // returned by Refresh
+	now        func() time.Time // if set, the time of each change
 }
 
 func (m *memoryStore) Refresh(context.Context) error { m.refreshed.Add(1); return m.refreshErr }
@@ -47,6 +48,9 @@ func (m *memoryStore) Resources(string) ([]resource.Resource, uint64, <-chan str
 func (m *memoryStore) ChangeAccess(_ context.Context, c authz.Change) (err error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
+	if m.now != nil {
+		c.Time = m.now()
+	}
 	m.state, err = m.state.Apply(&c)
 	return err
 }

@@ -36,7 +36,7 @@ func TestClaims(t *testing.T) {
 			"user:corp/u1 group:corp/a"},
 		"Cognito, not configured": {"", with{"aud": nil, "client_id": "gesta"}, "set audience: claims.client_id"},
 		"Cognito, another client": {"audience: claims.client_id", with{"client_id": "other"}, `(claims.client_id) is ["other"]`},
-		"Cognito, no client":      {"audience: claims.client_id", with{}, "(claims.client_id) is []"},
+		"Cognito, no client":      {"audience: claims.client_id", with{}, "(claims.client_id) is missing"},
 		"computed audiences":      {"audience: claims.apps", with{"apps": []string{"a", "gesta"}}, "user:corp/u1"},
 		"Unicode spaces": {"groups: claims.groups", with{"groups": []string{"a\u3000b", "c\u00a0d\u200ce"}},
 			"user:corp/u1 group:corp/a\u3000b group:corp/c\u00a0d\u200ce"},
@@ -260,6 +260,26 @@ func TestProviderOutage(t *testing.T) {
 	}
 	if got := code(again, true); got != errs.Unauthenticated {
 		t.Error("unconfigured issuer:", got)
+	}
+}
+
+// A groups claim that is not a list is accepted, so the denial that may follow has to explain it.
+func TestDenialExplainsTheGroupsClaim(t *testing.T) {
+	key := newKeyPair(t, "k", "ES256")
+	p, b := newProvider(t, key.public()), newHarness(t)
+	b.Set([]resource.Resource{issuerResource(t, "corp", issuerSpec(p, "groups: claims.groups"))})
+	for want, groups := range map[string]any{
+		`"group:corp/5", because claims.groups is a number`: 5, "claims.groups is a string": "a b", "claims.groups is missing": nil, "": []any{"a", 5},
+	} {
+		identity, _, err := b.Identify(t.Context(), key.sign(t, claims(p, jwt.MapClaims{"groups": groups})), true)
+		if err != nil {
+			t.Fatal(err)
+		}
+		policy := authz.NewPolicy(authz.PolicySpec{Issuers: []string{identity.TokenID}})
+		err = policy.Decide(identity, authz.Read, nil).Err(identity, authz.Read, nil)
+		if errs.CodeOf(err) != errs.Forbidden || !strings.Contains(err.Error(), want) || strings.Contains(err.Error(), "groups") != (want != "") {
+			t.Errorf("groups %v: %v", groups, err)
+		}
 	}
 }
 

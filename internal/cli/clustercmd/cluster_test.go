@@ -62,3 +62,22 @@ func TestTooFewNodesLeft(t *testing.T) {
 		}
 	}
 }
+
+// A waiting gesta shards move must end if the move is cancelled, but not on a status from before the move.
+func TestMoveNoticesCancellation(t *testing.T) {
+	moved := movedTo(1, "a", "b")
+	status := func(learners ...string) client.ClusterStatus {
+		return client.ClusterStatus{
+			Nodes:  []client.ClusterNode{{NodeID: "b", State: "silent"}},
+			Groups: []client.ClusterGroup{{Shard: 1, Leader: "a", Voters: []string{"a"}, Learners: learners, Settled: learners == nil}},
+		}
+	}
+	for _, s := range []client.ClusterStatus{status(), status("b")} {
+		if done, pending, err := moved(s); done || err != nil || !strings.Contains(pending, "gesta shards cancel 1") {
+			t.Fatal(done, pending, err)
+		}
+	}
+	if _, _, err := moved(status()); err == nil {
+		t.Error("the cancellation was not noticed")
+	}
+}

@@ -2,6 +2,7 @@ package meta
 
 import (
 	"testing"
+	"time"
 
 	"github.com/gesta-db/gesta/internal/auth/authz"
 	"github.com/gesta-db/gesta/internal/base/errs"
@@ -79,5 +80,28 @@ func TestLimitedOperateRequiresFeatureLevel(t *testing.T) {
 		if got, _ := apply.requiredLevel(); got != want {
 			t.Errorf("%s: got level %d, want %d", spec, got, want)
 		}
+	}
+}
+
+// An older member would ignore a rotation, and go on accepting only the previous secret.
+func TestRotationRequiresFeatureLevel(t *testing.T) {
+	c := command{Access: &authz.Change{Rotate: &authz.Rotation{Name: "a"}}}
+	if level, _ := c.requiredLevel(); level != FeatureViews {
+		t.Errorf("a rotation requires level %d", level)
+	}
+}
+
+// A restore to a time before a rotation must not revive the secret that it replaced.
+func TestRestoreKeepsRotation(t *testing.T) {
+	before, _ := applyCommand(t, newState(), command{Access: &authz.Change{Issue: &authz.IssuedToken{Name: "a", ID: "1", Hash: "old"}}})
+	rotation := &authz.Change{Time: time.Unix(1000, 0), Rotate: &authz.Rotation{Name: "a", ID: "2", Hash: "new", Overlap: time.Second}}
+	after, _ := applyCommand(t, before, command{Access: rotation})
+	r, err := NewRestoredState(BackupStates{Before: []byte(encoded(t, before)), Newest: []byte(encoded(t, after))})
+	if err != nil {
+		t.Fatal(err)
+	}
+	p := authz.NewPolicy(r.Access().PolicySpec(nil))
+	if old := p.Token("old"); p.Token("new") == nil || old == nil || old.Expires.Unix() != 1001 {
+		t.Errorf("restored tokens: %+v", p.Tokens)
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/gesta-db/gesta/internal/base/errs"
+	"github.com/gesta-db/gesta/internal/resource"
 )
 
 // create applies a command that creates a topic.
@@ -93,5 +94,23 @@ func TestSingleShardTopicEncodingIsStable(t *testing.T) {
 	b, err := json.Marshal(s.Topics.At("a"))
 	if err != nil || string(b) != `{"name":"a","created":"0001-01-01T00:00:00Z","shard":2}` {
 		t.Errorf("%s %v", b, err)
+	}
+}
+
+// Only the refusal for a topic without events may advise deleting it.
+func TestWrongLayoutAdvisesDeletingAnUnusedTopic(t *testing.T) {
+	for _, item := range []resource.Item{
+		{Kind: resource.KindTopic, Name: "a", Spec: []byte(`{"partitions":1}`)},
+		{Kind: resource.KindTopic, Name: "a", Spec: []byte(`{"kafka":{"topic":"k"}}`)},
+		source("shop", "a"),
+	} {
+		for _, used := range []bool{false, true} {
+			s := withShards(2)
+			s.Topics.Set("a", Topic{Name: "a", Shard: 1, Partitions: []uint32{1, 2}, Used: used})
+			_, err := s.applyResources(&resource.ChangeSet{Items: []resource.Item{item}})
+			if errs.CodeOf(err) != errs.Conflict || strings.Contains(err.Error(), "gesta topics delete a") == used {
+				t.Errorf("%s %s, used %t: %v", item.Kind, item.Spec, used, err)
+			}
+		}
 	}
 }

@@ -72,8 +72,11 @@ func errWrongShard(source string, t *Topic, shard uint32) error {
 	if shard != 0 {
 		detail = ", but the source writes to shard " + joinNumbers([]uint32{shard})
 	}
-	return errs.New(errs.Conflict, "source %s cannot write to topic %s: the topic is on shard %s%s; %s", source, t.Name, joinNumbers(t.shards()), detail,
-		t.layoutRemedy("make the source write to a new topic, and derive "+t.Name+" from the new one (see docs/guides/derived-topics.md)")).
+	remedy := "make the source write to a new topic, and derive " + t.Name + " from the new one (see docs/guides/derived-topics.md)"
+	if !t.Used { // its layout may be intended
+		remedy = t.layoutRemedy("") + ", or " + remedy
+	}
+	return errs.New(errs.Conflict, "source %s cannot write to topic %s: the topic is on shard %s%s; %s", source, t.Name, joinNumbers(t.shards()), detail, remedy).
 		With("topic", t.Name).With("field", "topic")
 }
 

@@ -53,6 +53,9 @@ def test_defaults_come_from_the_environment(monkeypatch, tmp_path):
     cluster, driver = new_cluster()
     assert (cluster.size(), authorization(cluster)) == (2, "Bearer from-file")
     assert driver.opened[0][1] is not None
+    for encoding in ("utf-8-sig", "utf-16", "utf-16-be", "utf-32"):
+        (tmp_path / "token").write_text("from-file\n", encoding=encoding)
+        assert authorization(new_cluster()[0]) == "Bearer from-file"
     monkeypatch.setenv("GESTA_TOKEN", "from-variable")
     assert authorization(new_cluster()[0]) == "Bearer from-variable"
     assert authorization(new_cluster(token="")[0]) is None

@@ -44,6 +44,8 @@ test("the environment provides the address, the token and the CA", async (t) => 
 
   setEnv(t, { GESTA_ADDR: ` ${address}, ${address}`, GESTA_TOKEN_FILE: join(directory, "token") });
   assert.equal(await sent(), "Bearer from-file");
+  writeFileSync(join(directory, "token"), "\ufefffrom-utf-16\r\n", "utf16le");
+  assert.equal(await sent(), "Bearer from-utf-16");
   setEnv(t, { GESTA_TOKEN: "from-variable" });
   assert.equal(await sent(), "Bearer from-variable");
   assert.equal(await sent({ token: "" }), "");
