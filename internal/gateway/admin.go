@@ -29,7 +29,6 @@ func (g *Gateway) registerAdminServers(o *Options) {
 			router: &g.entityRouter, auth: o.Authorizer, self: o.Identity.NodeID, otherMembers: o.Entities.OtherMembers,
 		})
 	}
-	gestav1.RegisterQueriesServer(&g.admin, queriesServer{queries: &g.queryService})
 	gestav1.RegisterNodeServer(&g.admin, nodeServer{gateway: g, catalog: o.Topics, log: o.Log, clock: o.Clock})
 }
 

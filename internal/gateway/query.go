@@ -26,13 +26,9 @@ type queryService struct {
 }
 
 // SetQueryEngine enables queries. Call it before the first request arrives.
-func (s *queryService) SetQueryEngine(e QueryEngine) { s.engine = e }
-
-func (s *queryService) admitQuery() error {
-	if s.engine == nil {
-		return errs.New(errs.Unsupported, "this node does not support queries; enable views in the program that embeds it, or use another node")
-	}
-	return s.admission.admit()
+func (g *Gateway) SetQueryEngine(e QueryEngine) {
+	g.queryService.engine = e
+	gestav1.RegisterQueriesServer(&g.admin, queriesServer{engine: e})
 }
 
 // Query runs a statement and passes the parts of its result to send. A live query ends only with an error.
@@ -42,7 +38,10 @@ func (s *queryService) Query(ctx context.Context, caller Caller, q *gestav1.Quer
 		return err
 	}
 	defer grant.Release()
-	if err := s.admitQuery(); err != nil {
+	if s.engine == nil {
+		return errs.New(errs.Unsupported, "this node does not support queries; enable views in the program that embeds it, or use another node")
+	}
+	if err := s.admission.admit(); err != nil {
 		return err
 	}
 	ctx, end := grant.WithContext(ctx)
@@ -56,14 +55,11 @@ func (s *queryService) Query(ctx context.Context, caller Caller, q *gestav1.Quer
 // queriesServer serves the unary calls of the Queries service.
 type queriesServer struct {
 	gestav1.UnimplementedQueriesServer
-	queries *queryService
+	engine QueryEngine
 }
 
 // ListTables lists the tables that the caller may query.
 func (s queriesServer) ListTables(ctx context.Context, _ *gestav1.ListTablesRequest) (*gestav1.ListTablesResponse, error) {
-	if err := s.queries.admitQuery(); err != nil {
-		return nil, err
-	}
-	tables, err := s.queries.engine.Tables(ctx, admin.CallerOf(ctx))
+	tables, err := s.engine.Tables(ctx, admin.CallerOf(ctx))
 	return &gestav1.ListTablesResponse{Tables: tables}, err
 }

@@ -7,7 +7,6 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/base/text/suggest"
 	"github.com/gesta-db/gesta/internal/view"
 	"github.com/gesta-db/gesta/internal/view/sqlite"
@@ -172,7 +171,7 @@ func (x *execution) describeMistake(c *conn, s *statement, e *sqlite.Error) erro
 	if hint != "" {
 		message, _, _ = strings.Cut(message, " - should this be ")
 	}
-	err := errs.New(errs.Invalid, "%.1000s%s", strings.ToValidUTF8(message, "\uFFFD"), hint).With("field", "sql")
+	err := errInvalid("%.1000s%s", message, hint)
 	offset := e.Offset
 	switch {
 	case offset >= 0:

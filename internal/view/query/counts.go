@@ -9,7 +9,7 @@ import (
 	"github.com/gesta-db/gesta/internal/view/sqlite"
 )
 
-// SQLite formats and sorts every row of a GROUP BY, which takes ten times as long as reading the events. A statement that
+// SQLite formats and sorts every row of a GROUP BY, which takes many times as long as reading the events. A statement that
 // only counts events by topic, type and calendar period therefore runs on a table that has one row for all events with the
 // same topic, type and hour, and adds up their numbers.
 
@@ -78,16 +78,14 @@ func (x *execution) countByHour() {
 		}
 	}
 	byType := false
-	x.conn.Authorize(func(a sqlite.Access) error {
+	plan := x.prepareVariant("explain query plan "+s.sql, func(a sqlite.Access) error {
 		byType = byType || a.Column == "type"
 		if slices.Contains(countsFunctions, a.Function) || a.Table == eventsName && slices.Contains([]string{"", "topic", "type", "recorded"}, a.Column) {
 			return nil
 		}
 		return sqlite.ErrNotQuery
 	})
-	plan, err := x.conn.Prepare("explain query plan " + s.sql)
-	x.conn.Authorize(x.authorizeCompiled)
-	if err != nil {
+	if plan == nil {
 		return
 	}
 	defer plan.Close()
@@ -98,7 +96,7 @@ func (x *execution) countByHour() {
 		return
 	}
 	sql := applyEdits(s.sql, edits, func(c edit) string { return c.text })
-	if stmt, err := x.conn.Prepare(sql); err == nil {
+	if stmt := x.prepareVariant(sql, x.authorizeCompiled); stmt != nil {
 		x.stmt.Close()
 		x.stmt, s.sql, s.countsByType = stmt, sql, byType
 	}

@@ -141,7 +141,7 @@ func (q *request) waitContext(ctx context.Context) (context.Context, context.Can
 	return context.WithTimeout(ctx, limit)
 }
 
-// refreshTimeout limits how long a list of tables waits for resources that were applied through another node.
+// refreshTimeout limits how long a list of tables or a stale query waits for resources that were applied through another node.
 const refreshTimeout = time.Second
 
 // Tables implements gateway.QueryEngine.
@@ -149,7 +149,8 @@ func (e *Engine) Tables(ctx context.Context, caller gateway.Caller) ([]*gestav1.
 	q := &request{Engine: e, caller: caller}
 	ctx, cancel := context.WithTimeout(ctx, refreshTimeout)
 	defer cancel()
-	_ = e.Views.Resolve(ctx, eventsName, func(string) bool { return false }) // without a quorum, list what the node has
+	// Every view has a key, so this waits for all new views. Without a quorum, list what the node has.
+	_ = e.Views.Resolve(ctx, "key", q.mayRead)
 	tables := map[string]*gestav1.Table{eventsName: {Name: eventsName}}
 	for _, c := range eventColumns {
 		tables[eventsName].Columns = append(tables[eventsName].Columns, &gestav1.Column{Name: c.Name, Type: c.Type})

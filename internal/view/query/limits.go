@@ -64,7 +64,7 @@ const (
 
 // errLimit returns the error for an exceeded limit. Its code is not one that clients retry.
 func errLimit(name, format string, args ...any) error {
-	return errs.New(errs.TooLarge, format+" (limit %s)", append(args, name)...).With("field", "sql").With("limit", name)
+	return errs.New(errs.TooLarge, format+" (fixed limit %s)", append(args, name)...).With("field", "sql").With("limit", name)
 }
 
 func errValueSize() error {
@@ -169,7 +169,7 @@ func (q *request) waitToBecomeLong(ctx context.Context) error {
 		q.isLong = true
 		return nil
 	case <-ctx.Done():
-		return errs.New(errs.Busy, "this node is already running %d queries that are slow or have large results; retry later, or use another node", q.Limits.Long).
+		return errs.New(errs.Busy, "this node is already running %d queries that are slow or have large results, a fixed limit; retry later, or use another node", q.Limits.Long).
 			With("limit", "query_concurrency")
 	}
 }

@@ -29,7 +29,7 @@ func (q *request) runLive(ctx context.Context, send func(*gestav1.QueryResponse)
 	case q.live <- struct{}{}:
 		defer func() { <-q.live }()
 	default:
-		return errs.New(errs.Busy, "this node already has %d live queries; retry later, or use another node", q.Limits.Live).With("limit", "query_live")
+		return errs.New(errs.Busy, "this node already has %d live queries, a fixed limit; retry later, or use another node", q.Limits.Live).With("limit", "query_live")
 	}
 	var last [sha256.Size]byte
 	sendIfChanged := func(result *gestav1.QueryResponse) error {

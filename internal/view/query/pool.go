@@ -158,7 +158,7 @@ func (p *pool) tryGet(catalog *view.Catalog) (c *conn) {
 // get waits for a connection.
 func (p *pool) get(ctx context.Context, catalog *view.Catalog) (*conn, error) {
 	errBusy := func() error {
-		return errs.New(errs.Busy, "this node is already running %d queries; retry later, or use another node", cap(p.slots)).With("limit", "query_concurrency")
+		return errs.New(errs.Busy, "this node is already running %d queries, a fixed limit; retry later, or use another node", cap(p.slots)).With("limit", "query_concurrency")
 	}
 	defer p.waiting.Add(-1)
 	if p.waiting.Add(1) > maxWaiting {

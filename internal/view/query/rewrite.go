@@ -1,6 +1,7 @@
 package query
 
 import (
+	"errors"
 	"regexp"
 	"slices"
 	"strings"
@@ -8,7 +9,7 @@ import (
 	"github.com/gesta-db/gesta/internal/view/sqlite"
 )
 
-// SQLite gives the result of a function neither a type nor a collation. A sum of decimals would be plain text, which sorts
+// In SQLite, the result of a function has neither a type nor a collation. A sum of decimals would be plain text, which sorts
 // "9" after "10" and is greater than every number. This file adds both to the calls that return a decimal or a timestamp.
 // It runs after the statement has been authorized, and its output is authorized again.
 
@@ -78,16 +79,16 @@ func (x *execution) addTypes() {
 	sql := applyEdits(x.sql, calls, func(c edit) string {
 		return "(cast(" + x.sql[c.start:c.end] + " as text) collate " + c.text + ")"
 	})
-	stmt, err := x.conn.Prepare(sql)
-	if err != nil {
+	stmt := x.prepareVariant(sql, x.authorizeCompiled)
+	if stmt == nil {
 		return // for example, now(a) names a common table expression
 	}
 	x.stmt.Close()
 	x.stmt, x.statement.sql = stmt, sql
-	probe, err := x.conn.Prepare(applyEdits(x.sql, calls, func(c edit) string {
+	probe := x.prepareVariant(applyEdits(x.sql, calls, func(c edit) string {
 		return "(select " + c.text + " from " + sqlite.Quote(typesName) + ")"
-	}))
-	if err != nil {
+	}), x.authorizeCompiled)
+	if probe == nil {
 		return
 	}
 	defer probe.Close()
@@ -96,6 +97,17 @@ func (x *execution) addTypes() {
 			x.statement.columns[i].Type = c.Type
 		}
 	}
+}
+
+// prepareVariant returns nil if a rewritten statement is invalid. A lack of memory stops the query instead, so that it
+// cannot change the meaning of a cached statement.
+func (x *execution) prepareVariant(sql string, authorize func(sqlite.Access) error) *sqlite.Stmt {
+	defer x.conn.Authorize(x.authorizeCompiled)
+	stmt, err := prepareQuery(x.conn, sql, authorize)
+	if errors.Is(err, sqlite.ErrMemory) {
+		x.cancel(x.limitError(err))
+	}
+	return stmt
 }
 
 func applyEdits(sql string, edits []edit, replacement func(edit) string) string {
@@ -180,16 +192,16 @@ func (x *execution) typeOfArgument(reads map[sqlite.Access]int, start, end int) 
 // typedReads counts the uses of decimal and timestamp columns in sql. It returns nil if sql is invalid.
 func (x *execution) typedReads(sql string) map[sqlite.Access]int {
 	reads := map[sqlite.Access]int{}
-	defer x.conn.Authorize(x.authorizeCompiled)
-	stmt, err := prepareQuery(x.conn, sql, func(a sqlite.Access) error {
+	stmt := x.prepareVariant(sql, func(a sqlite.Access) error {
 		if t := x.typeOf(a); t == "decimal" || t == "timestamp" {
 			reads[a]++
 		}
 		return x.authorizeCompiled(a)
 	})
-	if stmt.Close(); err != nil {
+	if stmt == nil {
 		return nil
 	}
+	stmt.Close()
 	return reads
 }
 

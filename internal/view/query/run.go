@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"strings"
 	"time"
 
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
@@ -70,7 +71,7 @@ func (x *execution) limitTime() *time.Timer {
 	})
 }
 
-// release gives up everything that other queries, views or erasures may wait for. It is idempotent.
+// release frees everything that other queries, views or erasures may wait for. It is idempotent.
 func (x *execution) release() {
 	x.endTurn()
 	if x.stmt != nil {
@@ -202,7 +203,7 @@ func (x *execution) convertError(err error) error {
 	case errors.Is(err, sqlite.ErrNotQuery):
 		return errInvalid("a query must be a SELECT, WITH, VALUES or EXPLAIN statement that only reads; to change data, append events or send commands")
 	case errors.Is(err, sqlite.ErrStatement) && errors.As(err, &e):
-		return errInvalid("%.1000s", e.Message)
+		return errInvalid("%.1000s", strings.ToValidUTF8(e.Message, "\uFFFD"))
 	case errors.Is(err, sqlite.ErrBusy):
 		return errs.New(errs.Unavailable, "the views are locked (%v); retry", err)
 	}

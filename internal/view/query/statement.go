@@ -110,7 +110,6 @@ func (x *execution) analyze(wait context.Context) (s *statement, err error) {
 		column := &gestav1.Column{Name: strings.ToValidUTF8(c.Name, "\uFFFD"), Type: c.Type, KeyOf: keyOf(x.catalog.Owner(c.Table), c.Origin)}
 		s.columns = append(s.columns, column)
 	}
-	x.conn.Authorize(x.authorizeCompiled)
 	x.addTypes()
 	x.countByHour()
 	return s, context.Cause(x.ctx)

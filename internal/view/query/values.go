@@ -30,7 +30,7 @@ func arguments(names []string, params []*gestav1.Parameter) ([]any, error) {
 	args := make([]any, len(names))
 	for i, name := range names {
 		at := i
-		// SQLite takes $2 for a name and numbers it by its first use, but whoever writes it means the second value.
+		// SQLite takes $2 for a name and numbers it by its first use, but the caller means the second value.
 		if strings.HasPrefix(name, "$") {
 			if n, err := strconv.Atoi(name[1:]); err == nil && n >= 1 && n <= len(params) {
 				at = n - 1
@@ -148,7 +148,7 @@ func readRow(s *sqlite.Stmt, columns []*gestav1.Column) (*gestav1.Row, int, erro
 	return row, size, nil
 }
 
-// setText gives a cell the type of its column, unless the text does not fit, as can happen in a UNION.
+// setText sets a cell to a value of its column's type, unless the text does not fit, as can happen in a UNION.
 func setText(cell *gestav1.Value, columnType string, b []byte) {
 	text := string(b)
 	switch columnType {
