@@ -54,7 +54,7 @@ def test_overview():
 
 
 def test_reference(node, tmp_path):
-    apply(node, tmp_path, "kind: topic\nname: orders\n---\n" + joined(REFERENCE, "yaml"))
+    apply(node, tmp_path, "---\n".join(["kind: topic\nname: orders\n", *(text for _, text in blocks(REFERENCE, "yaml"))]))
     assert python(node, "-c", joined(REFERENCE, "python")) == joined(REFERENCE, "text")
 
 

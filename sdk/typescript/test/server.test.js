@@ -113,7 +113,7 @@ describe("a real node", { concurrency: true }, () => {
   });
 
   test("the reference runs", async () => {
-    await apply("mailer", blocks(page("reference"), "yaml")[0]);
+    await apply("mailer", blocks(page("reference"), "yaml").join("---\n"));
     assert.match(await program("docs/reference/page.js"), /o-1 is paid\n[^]*mailing Paid for o-1\n/);
   });
 
