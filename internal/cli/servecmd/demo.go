@@ -44,7 +44,7 @@ and compares the results with Git. The exit code is 1 if any stream differs.
 
 Entities: attaches a command handler, sends 4,000 commands, and shows an entity's current and past state.
 
-Projections: projects the events into a SQL table and queries it.
+SQL: defines a view of the events, and queries it.
 
 If the server keeps running, the demo then starts a small bank to explore in the web console, with live payments, a schema, a SQL read model,
 a backup and one parked event. The directory is removed on exit.`
@@ -58,7 +58,6 @@ type demoRun struct {
 	*command.App
 	server *client.Client
 	addr   string
-	tables string // directory of the SQLite files
 	files  map[string]demo.File
 	detach func() // stops the command handler; nil until it is attached
 	cancel context.CancelFunc
@@ -71,10 +70,10 @@ func (c *DemoCmd) Run(a *command.App) error {
 		return errs.New(errs.NoSpace, "cannot create a temporary directory for the demo: %w", err)
 	}
 	defer os.RemoveAll(dir)
-	d := &demoRun{App: a, tables: filepath.Join(dir, "sqlite"), cancel: handleDemoSignals(a, dir)}
+	d := &demoRun{App: a, cancel: handleDemoSignals(a, dir)}
 	defer d.cancel()
 	d.title("Gesta demo: the Git history of a public repository, %s events in %d streams, one per file", display.Thousands(demo.Events), demo.Streams)
-	running, err := c.startNode(a, dir, d.tables)
+	running, err := c.startNode(a, dir)
 	if err != nil {
 		return err
 	}
@@ -148,12 +147,12 @@ func handleDemoSignals(a *command.App, dir string) context.CancelFunc {
 
 // startNode starts a server with default settings that logs only errors. Warnings would interrupt the demo's output,
 // because one of its deliveries fails on purpose.
-func (c *DemoCmd) startNode(a *command.App, dir, tables string) (*node.Node, error) {
+func (c *DemoCmd) startNode(a *command.App, dir string) (*node.Node, error) {
 	config := node.DefaultConfig()
 	config.Data, config.LogLevel, config.Cluster.Name = filepath.Join(dir, "data"), "error", "demo"
 	config.GRPC, config.HTTP = cmp.Or(c.GRPC, addrOrFreePort(config.GRPC)), cmp.Or(c.HTTP, addrOrFreePort(config.HTTP))
 	config.TuneMemory()
-	opts := append(sinkOptions(redact.Store{}, tables), node.WithVersion(a.Version), node.WithLogger(config.NewLogger(a.Err)), node.WithConsole(console.Files()))
+	opts := append(sinkOptions(redact.Store{}, filepath.Join(dir, "sqlite")), node.WithVersion(a.Version), node.WithLogger(config.NewLogger(a.Err)), node.WithConsole(console.Files()))
 	return node.Start(a.Ctx, config, opts...)
 }
 
@@ -173,7 +172,7 @@ func addrOrFreePort(addr string) string {
 
 // runSteps runs the steps of the demo in order, and stops at the first error.
 func (d *demoRun) runSteps() error {
-	for _, step := range []func() error{d.load, d.fold, d.queryPastState, d.check, d.attach, d.sendCommands, d.project} {
+	for _, step := range []func() error{d.load, d.fold, d.queryPastState, d.check, d.attach, d.sendCommands, d.buildView, d.readOwnWrite, d.queryView} {
 		if err := step(); err != nil {
 			return err
 		}
@@ -364,8 +363,8 @@ func (d *demoRun) printNextSteps(consoleURL string) {
 	d.printf(`%s append %s/README.md FileChanged '{"added":1,"removed":0}' --expect %d%s`, gesta, demoTopic, d.files["README.md"].Changes, addr)
 	d.printf(`%s send account/alice Deposit '{"amount":5}' --state%s`, gesta, addr)
 	d.printf("%s state account/alice --at 3%s", gesta, addr)
-	d.printf("%s get subscription changes%s", gesta, addr)
-	d.printf("  sqlite3 %s 'select path, sum(added) from changes group by path order by 2 desc limit 5'", usertext.ShellWord(filepath.Join(d.tables, demoFile)))
+	d.printf("%s get view changes%s", gesta, addr)
+	d.printf("%s sql 'select key, sum(added) from changes group by key order by 2 desc limit 5'%s", gesta, addr)
 	d.printf("\nOpen the web console to see how the account alice reached its balance, and why a receipt is parked.")
 	d.printf("Console: %s", consoleURL)
 	d.printf("\nPress Ctrl-C to stop the server and remove its data.")
