@@ -1,0 +1,131 @@
+"""SQL queries against a real node, with both clients."""
+
+import asyncio
+import contextlib
+from concurrent.futures import ThreadPoolExecutor
+from dataclasses import dataclass
+from datetime import UTC, date, datetime, timedelta, timezone
+from decimal import Decimal
+
+import grpc
+import pydantic
+import pytest
+from gestadb import AsyncClient, Client, Column, Event, GestaError
+from gestadb._pb import queries_pb2
+
+from shared import TIMEOUT, apply
+
+DUE = datetime(2030, 1, 2, 3, 4, 5, 6, timezone(timedelta(hours=2)))
+DATA = {"due": DUE.isoformat(), "fine": "12345678901234567890.10", "n": 2**63 - 1, "late": True, "tags": ["a"]}
+MANY = (
+    "with recursive c(n) as (select 1 union all select n + 1 from c where n < 3000) select n, hex(zeroblob(500)) from c"
+)
+
+
+@dataclass
+class Loan:
+    key: str
+    due: datetime
+    fine: Decimal
+    late: bool
+
+
+class Count(pydantic.BaseModel):
+    loans: int
+
+
+@pytest.fixture
+def loans(node, name, tmp_path):
+    """The name of a view and of its topic."""
+    types = {"due": "timestamp", "fine": "decimal", "n": "integer", "late": "boolean", "tags": "json"}
+    columns = "".join(f"  {column}: {{value: data.{column}, type: {type}}}\n" for column, type in types.items())
+    apply(node, tmp_path, f"kind: view\nname: {name}\ntopic: {name}\ncolumns:\n{columns}")
+    return name
+
+
+def test_values_arrive_exactly(node, loans):
+    with node.client(TIMEOUT) as db:
+        written = db.append(loans, "l-1", Event("Opened", DATA))
+        fine = Decimal(DATA["fine"])
+        rows = db.query(f"select due, fine, n, late, tags, null, x'ff' as n from {loans} where due = ?", [DUE])
+        assert rows == [DATA | {"due": DUE, "fine": fine, "null": None, "n:1": b"\xff"}]
+        assert (rows[0]["due"].tzinfo, str(rows[0]["fine"])) == (UTC, DATA["fine"])
+        assert (rows.columns[0], rows.warnings) == (Column("due", "timestamp"), ())
+        assert rows.position
+        sql, params = f"select * from {loans} where fine = :fine and n = :n", {"fine": fine, "n": DATA["n"]}
+        assert db.query(sql, params, into=Loan, after=written.position) == [Loan("l-1", DUE, fine, True)]
+
+        db.append(loans, "l-2", Event("Opened", DATA | {"due": "soon"}))
+        counted = db.query(f"select count(*) as loans from {loans}", into=Count)
+        assert counted == [Count(loans=2)]
+        assert counted.warnings
+        with pytest.raises(GestaError, match=r"rows\.1\.due"):
+            db.query(f"select * from {loans} order by key", into=Loan)
+
+
+def test_parameters_and_mistakes(node):
+    with node.client(TIMEOUT) as db:
+        row = db.query("select ? a, ? b, ? c, json_array_length(?) d", [None, date(2030, 1, 2), 1.5, [1, 2]])[0]
+        assert row == {"a": None, "b": "2030-01-02", "c": 1.5, "d": 2}
+        assert [row["n"] for row in db.query(MANY)] == list(range(1, 3001))
+        for params in ["a", [2**63], [float("nan")], [DUE.replace(tzinfo=None)], [object()], []]:
+            with pytest.raises(GestaError, match="invalid"):
+                db.query("select ?", params)
+        with pytest.raises(GestaError) as caught:
+            db.query("select nothing_here")
+        assert caught.value.details["sql_offset"] == "7"
+
+
+def test_watch(node, loans):
+    with node.client(TIMEOUT) as db:
+        results = db.watch(f"select count(*) as loans from {loans}", into=Count)
+        assert next(results) == [Count(loans=0)]
+        db.append(loans, "l-1", Event("Opened", DATA))
+        assert next(results) == [Count(loans=1)]
+    with pytest.raises(GestaError, match="closed"):
+        next(results)
+
+
+def test_async(node, loans):
+    async def main():
+        async with node.async_client(TIMEOUT) as db, contextlib.aclosing(db.watch(f"select key from {loans}")) as live:
+            assert await anext(live) == []
+            await db.append(loans, "l-1", Event("Opened", DATA))
+            assert [loan.due for loan in await db.query(f"select * from {loans}", into=Loan)] == [DUE]
+            assert await anext(live) == [{"key": "l-1"}]
+            assert len(await db.query(MANY)) == 3000
+
+    asyncio.run(main())
+
+
+@pytest.mark.parametrize("call", ["query", "watch", "async query", "async watch"])
+def test_an_interrupted_result_is_discarded(call):
+    requests = []
+
+    def query(request, context):
+        requests.append(request)
+        rows = [{"values": [{"integer": len(requests)}]}]
+        yield queries_pb2.QueryResponse(columns=[{"name": "n"}], rows=rows).SerializeToString()
+        if len(requests) == 1:
+            context.abort(grpc.StatusCode.UNAVAILABLE, "shutting down")
+        if len(requests) > 2:  # the second call ends without an error, but too early
+            yield queries_pb2.QueryResponse(rows=rows, complete=True).SerializeToString()
+
+    async def run_async():
+        async with AsyncClient(addr, timeout=TIMEOUT) as db, contextlib.aclosing(db.watch("select")) as live:
+            return await (db.query("select") if call == "async query" else anext(live))
+
+    server = grpc.server(ThreadPoolExecutor(2))
+    methods = {"Query": grpc.unary_stream_rpc_method_handler(query)}
+    server.add_generic_rpc_handlers([grpc.method_handlers_generic_handler("gesta.v1.Queries", methods)])
+    addr = f"127.0.0.1:{server.add_insecure_port('127.0.0.1:0')}"
+    server.start()
+    try:
+        if call.startswith("async"):
+            rows = asyncio.run(run_async())
+        else:
+            with Client(addr, timeout=TIMEOUT) as db:
+                rows = db.query("select") if call == "query" else next(db.watch("select"))
+        assert rows == [{"n": 3}, {"n": 3}]
+    finally:
+        server.stop(None)
