@@ -20,7 +20,7 @@ var tools = regexp.MustCompile(`\b(curl|jq|openssl|python3|sqlite3|tar|gzip|psql
 // TestExamples runs the commands in the documentation.
 func TestExamples(t *testing.T) {
 	built := build(t)
-	for _, p := range pages(t, "README.md", "docs/getting-started", "docs/concepts", "docs/guides", "docs/operations", "docs/migration", "examples") {
+	for _, p := range pages(t, "README.md", "docs/getting-started", "docs/concepts", "docs/guides", "docs/operations", "docs/migration", "docs/reference/sql.md", "examples") {
 		steps := p.steps(t)
 		if len(steps) == 0 {
 			continue
