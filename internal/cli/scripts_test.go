@@ -22,6 +22,7 @@ import (
 	"github.com/gesta-db/gesta/examples/bank/account"
 	"github.com/gesta-db/gesta/internal/base/ports"
 	"github.com/gesta-db/gesta/internal/node"
+	"github.com/gesta-db/gesta/internal/view/viewnode"
 	"github.com/gesta-db/gesta/test/testkit"
 )
 
@@ -116,7 +117,7 @@ func testNode(dir string) (*node.Node, error) {
 	c := node.DefaultConfig()
 	c.Data, c.GRPC, c.HTTP = dir, "127.0.0.1:0", "127.0.0.1:0"
 	c.Limits.CommitBytes, c.Limits.CommitEvents, c.Limits.SegmentBytes = 2<<20, 256, 16<<20
-	return node.Start(context.Background(), c, node.WithVersion("v0.0.0-test"))
+	return node.Start(context.Background(), c, node.WithVersion("v0.0.0-test"), node.WithViews(viewnode.Start))
 }
 
 // scriptServer implements "server", which starts a node in gesta-data and sets GESTA_ADDR and HTTP_ADDR. "! server"
