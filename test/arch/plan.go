@@ -434,10 +434,11 @@ var upwardTestImports = map[string][]string{
 	// tests use a real node and client
 	"internal/source/backed/writer": {"internal/node", "internal/source/kafka", "client"},
 
-	"internal/compat/chiefofstate/readiness": {"internal/node"},         // tests the probes and delayed servers on a real node
-	"internal/compat/chiefofstate/readside":  {"internal/node"},         // tests read sides on a real node
-	"internal/compat/chiefofstate/writeside": {"internal/node"},         // tests the server on a real node
-	"internal/cli":                           {"examples/bank/account"}, // a handler to receive commands
+	"internal/compat/chiefofstate/readiness": {"internal/node"},                                   // tests the probes and delayed servers on a real node
+	"internal/compat/chiefofstate/readside":  {"internal/node"},                                   // tests read sides on a real node
+	"internal/compat/chiefofstate/writeside": {"internal/node"},                                   // tests the server on a real node
+	"internal/cli":                           {"examples/bank/account", "internal/view/viewnode"}, // a handler to receive commands, and views
+	"views":                                  {"client", "gestatest"},
 
 	"internal/compat/goethe": {"internal/cli", "internal/node"}, // uses a real node and kills the binary
 	"internal/compat/bkes":   {"internal/cli"},                  // runs the binary with a broker
