@@ -10,10 +10,10 @@ import (
 
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
 	"github.com/gesta-db/gesta/internal/auth/authz"
+	"github.com/gesta-db/gesta/internal/gateway"
 	"github.com/gesta-db/gesta/internal/health"
 	"github.com/gesta-db/gesta/internal/health/healthadmin"
 	"github.com/gesta-db/gesta/internal/schema/registry"
-	"github.com/gesta-db/gesta/internal/server/admin"
 )
 
 // schemaViolationPeriod is how long a schema violation remains a problem.
@@ -31,7 +31,7 @@ func (n *Node) serveProblems() {
 	}
 	n.problems = healthadmin.NewServer(healthadmin.Options{
 		Node: n.ID(), Registry: n.health, Others: n.engine.callMembers,
-		IsAdmin: func(ctx context.Context) bool { return n.gateway.Sees(admin.CallerOf(ctx), authz.Admin, nil) },
+		IsAdmin: func(caller gateway.Caller) bool { return n.gateway.Sees(caller, authz.Admin, nil) },
 	}, &n.engine.mux)
 	gestav1.RegisterProblemsServer(n.gateway.Admin(), n.problems)
 	n.metrics.problemGauge(func() []health.Problem { return n.problems.Local(context.Background()) })

@@ -16,6 +16,7 @@ import (
 	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/cluster/peer"
 	"github.com/gesta-db/gesta/internal/health"
+	"github.com/gesta-db/gesta/internal/server/admin"
 )
 
 const (
@@ -34,8 +35,8 @@ type Options struct {
 	Node     string // this node's ID
 	Registry *health.Registry
 	Others   peer.Broadcaster
-	// IsAdmin reports whether the caller of a request may see the names of tokens.
-	IsAdmin func(context.Context) bool
+	// IsAdmin reports whether a caller may see the names of tokens.
+	IsAdmin func(admin.Caller) bool
 }
 
 // Server implements the Problems service.
@@ -125,7 +126,7 @@ func (s *Server) collect(ctx context.Context) (all []health.Problem) {
 // ListProblems returns the merged problems of all members. The gateway resolves the sensitive parts of their causes.
 func (s *Server) ListProblems(ctx context.Context, _ *gestav1.ListProblemsRequest) (*gestav1.ListProblemsResponse, error) {
 	problems := s.collect(ctx)
-	if !s.o.IsAdmin(ctx) {
+	if !s.o.IsAdmin(admin.CallerOf(ctx)) {
 		for i, p := range problems {
 			if p.Code == health.TokenExpiring {
 				problems[i].Subject = ""

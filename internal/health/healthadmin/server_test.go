@@ -6,11 +6,12 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"testing/synctest"
 
 	"github.com/gesta-db/gesta/internal/base/clock"
 	"github.com/gesta-db/gesta/internal/cluster/peer"
 	"github.com/gesta-db/gesta/internal/health"
+	"github.com/gesta-db/gesta/internal/server/admin"
+	"github.com/gesta-db/gesta/test/testkit"
 )
 
 // member returns a server with one check, and the sender that reaches it.
@@ -31,12 +32,12 @@ func member(name string, others map[string]peer.Sender, check health.Check) (*Se
 		}
 		return results
 	}
-	return NewServer(Options{Node: name, Registry: registry, Others: broadcast, IsAdmin: func(context.Context) bool { return false }}, mux), mux.Serve
+	return NewServer(Options{Node: name, Registry: registry, Others: broadcast, IsAdmin: func(admin.Caller) bool { return false }}, mux), mux.Serve
 }
 
 // Every member is either checked or listed as a problem.
 func TestListProblems(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testkit.Bubble(t, func(t *testing.T) {
 		release := make(chan struct{})
 		defer close(release)
 		silent := func(ctx context.Context, _ string, _ []byte) ([]byte, error) {
