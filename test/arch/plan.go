@@ -117,7 +117,7 @@ var plan = map[string]rule{
 	"internal/gateway": {layer: layerServices, imports: []string{"internal/auth/authz", "internal/router", "internal/server/admin", "internal/entity", "internal/event", "internal/filter", "internal/schema"}},
 
 	// healthadmin collects the problems of all members.
-	"internal/health/healthadmin": {layer: layerServices},
+	"internal/health/healthadmin": {layer: layerServices, imports: []string{"internal/server/admin"}},
 
 	// clusteradmin serves the cluster calls of the admin API.
 	"internal/cluster/clusteradmin": {layer: layerServices, imports: []string{"internal/cluster", "internal/gateway", "internal/cluster/meta", "internal/replica", "internal/resource"}},
@@ -280,7 +280,7 @@ var plan = map[string]rule{
 	"internal/cluster/discovery/kubernetes": {layer: layerServers},
 
 	// The node constructs, starts and stops all components, so it imports from every lower layer.
-	"internal/node": {layer: layerTop, imports: []string{"internal/auth/authz", "internal/auth/oidc", "internal/auth/authn", "internal/entity", "internal/entity/handler/local", "internal/entity/handler/remote", "internal/entity/handler/webhook", "internal/server/rpc", "internal/server/grpc", "internal/server/http", "internal/cluster/transport", "internal/cluster", "internal/cluster/clusteradmin", "internal/server/otlp", "internal/cluster/discovery", "internal/gateway", "internal/router", "internal/subscription", "internal/subscription/runner", "internal/subscription/subscriptionadmin", "internal/subscription/commands", "internal/source", "internal/source/derived", "internal/source/backed", "internal/retention", "internal/resource", "internal/filter", "internal/shard", "internal/cluster/meta",
+	"internal/node": {layer: layerTop, imports: []string{"internal/health/healthadmin", "internal/auth/authz", "internal/auth/oidc", "internal/auth/authn", "internal/entity", "internal/entity/handler/local", "internal/entity/handler/remote", "internal/entity/handler/webhook", "internal/server/rpc", "internal/server/grpc", "internal/server/http", "internal/cluster/transport", "internal/cluster", "internal/cluster/clusteradmin", "internal/server/otlp", "internal/cluster/discovery", "internal/gateway", "internal/router", "internal/subscription", "internal/subscription/runner", "internal/subscription/subscriptionadmin", "internal/subscription/commands", "internal/source", "internal/source/derived", "internal/source/backed", "internal/retention", "internal/resource", "internal/filter", "internal/shard", "internal/cluster/meta",
 		"internal/action", "internal/action/actionadmin", "internal/apply", "internal/action/inbox", "internal/action/outbox", "internal/action/timers", "internal/mirror/verify", "internal/schema/registry", "internal/inspect", "internal/replica", "internal/seglog", "internal/index", "internal/event",
 		"internal/backup", "internal/backup/repository", "internal/backup/objects",
 		"internal/view/feed", "internal/datadir", "internal/auth/peerauth", "internal/retention/holders", "internal/source/placement", "internal/subscription/remotelog"}},
