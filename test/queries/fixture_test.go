@@ -165,6 +165,9 @@ func startLibrary(t testing.TB, opts ...node.Option) *fixture {
 	f.put("loan", "l-1", `{"member": "ann", "title": "Les Misérables", "due": "2020-03-01T00:30:00+01:00", "fine": 9.50, "renewed": true, "notes": {"a":[1]}, "barcode": 9007199254740993}`)
 	f.put("loan", "l-2", `{"member": "bob", "title": "Dune", "due": "2020-02-29T23:45:00Z", "fine": 10.10}`)
 	f.put("loan", "l-3", `{"member": "bob", "title": "Emma", "due": "2999-01-01T00:00:00Z", "fine": 0.20}`)
-	f.query("select 1 from loans") // waits for the build
+	testkit.Eventually(t, "the view is built", func() bool { // a test may have a short time limit
+		_, err := f.Query(t.Context(), client.Query{SQL: "select 1 from loans"})
+		return err == nil
+	})
 	return f
 }

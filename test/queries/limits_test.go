@@ -104,25 +104,27 @@ func TestEndlessQueriesDoNotStarveOthers(t *testing.T) {
 
 func TestStalledClientDoesNotBlockAnErasure(t *testing.T) {
 	testkit.Slow(t, "waits for the time limit")
-	f := startLibrary(t, withLimits(func(l *query.Limits) { l.Time = 2 * time.Second }))
-	testkit.Eventually(t, "the view is built", func() bool {
-		_, err := f.Query(t.Context(), client.Query{SQL: "select 1 from loans"})
-		return err == nil
-	})
-	var err error
-	stalled := false
-	for _, err = range f.QueryBatches(t.Context(), client.Query{SQL: endless + "select title, zeroblob(100000) from n cross join loans"}) {
-		if stalled || err != nil {
-			continue
+	// A query of events does not delay the erasure at all.
+	for table, limit := range map[string]time.Duration{"loans": 2 * time.Second, "events": time.Hour} {
+		f := startLibrary(t, withLimits(func(l *query.Limits) { l.Time = limit }))
+		var err error
+		stalled := false
+		for _, err = range f.QueryBatches(t.Context(), client.Query{SQL: endless + "select key, zeroblob(100000) from n cross join " + table}) {
+			if stalled || err != nil {
+				continue
+			}
+			stalled = true
+			must(f.Erase(t.Context(), "loan", []string{"l-2"}, client.EraseOptions{Now: true}))(t)
+			testkit.Eventually(t, "the files of the views lack the erased title", func() bool {
+				return !containsText(t, f.node.Internals().Config.Data+"/views", "Dune")
+			})
+			if table == "events" {
+				break
+			}
 		}
-		stalled = true
-		must(f.Erase(t.Context(), "loan", []string{"l-2"}, client.EraseOptions{Now: true}))(t)
-		testkit.Eventually(t, "the files of the views lack the erased title", func() bool {
-			return !containsText(t, f.node.Internals().Config.Data+"/views", "Dune")
-		})
-	}
-	if code := client.CodeOf(err); !stalled || code != client.CodeTooLarge && code != client.CodeUnavailable {
-		t.Errorf("the query ended with %v", err)
+		if code := client.CodeOf(err); !stalled || table == "loans" && code != client.CodeTooLarge && code != client.CodeUnavailable {
+			t.Errorf("the query of %s ended with %v", table, err)
+		}
 	}
 }
 

@@ -80,7 +80,7 @@ func (x *execution) prepareAuthorized(s *statement) (*sqlite.Stmt, error) {
 // checkInVisibleSchema compiles the caller's SQL in an empty database, to which it adds each view that SQLite misses and
 // the caller may read.
 func (x *execution) checkInVisibleSchema(s *statement) error {
-	c, err := x.openConn(x.catalog, "")
+	c, err := x.openConn(noViews)
 	if err != nil {
 		return err
 	}

@@ -23,6 +23,10 @@ const (
 	sweepInterval = time.Second
 )
 
+// noViews is the catalog of statements that read no view. SQLite would start a read transaction on the file for them too,
+// which an erasure would have to wait for.
+var noViews = &view.Catalog{}
+
 // conn is a connection to the views of one catalog.
 type conn struct {
 	*sqlite.Conn
@@ -35,9 +39,9 @@ type conn struct {
 	x *execution
 }
 
-// openConn opens the file at path or, if path is empty, a database in memory.
-func (e *Engine) openConn(catalog *view.Catalog, path string) (*conn, error) {
-	db, err := sqlite.OpenSandbox(cmp.Or(path, sqlite.Memory), e.sandboxLimits())
+// openConn opens the catalog's file or, if it has none, a database in memory.
+func (e *Engine) openConn(catalog *view.Catalog) (*conn, error) {
+	db, err := sqlite.OpenSandbox(cmp.Or(catalog.Path, sqlite.Memory), e.sandboxLimits())
 	if err != nil {
 		return nil, err
 	}
@@ -100,7 +104,7 @@ func newPool(e *Engine) *pool {
 		for {
 			select {
 			case <-tick.C:
-				p.closeIdle(e.Views.Catalog())
+				p.closeIdle(e.Views.Catalog(), noViews)
 			case <-p.closed:
 				return
 			}
@@ -109,15 +113,16 @@ func newPool(e *Engine) *pool {
 	return p
 }
 
-// closeIdle closes the idle connections to other catalogs than current.
-func (p *pool) closeIdle(current *view.Catalog) {
+// closeIdle closes the idle connections to all catalogs but those to keep.
+func (p *pool) closeIdle(keep ...*view.Catalog) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.idle = slices.DeleteFunc(p.idle, func(c *conn) bool {
-		if c.catalog != current {
-			_ = c.Close() // nothing was written
+		if slices.Contains(keep, c.catalog) {
+			return false
 		}
-		return c.catalog != current
+		_ = c.Close() // nothing was written
+		return true
 	})
 }
 
@@ -127,7 +132,7 @@ func (p *pool) close() {
 	for range cap(p.slots) {
 		p.slots <- struct{}{}
 	}
-	p.closeIdle(nil)
+	p.closeIdle()
 }
 
 // takeIdle returns nil if no connection to the catalog is idle. The caller must have a slot.
@@ -174,8 +179,8 @@ func (p *pool) get(ctx context.Context, catalog *view.Catalog) (*conn, error) {
 	if c := p.takeIdle(catalog); c != nil {
 		return c, nil
 	}
-	p.closeIdle(catalog)
-	c, err := p.e.openConn(catalog, catalog.Path)
+	p.closeIdle(p.e.Views.Catalog(), noViews)
+	c, err := p.e.openConn(catalog)
 	if err != nil {
 		<-p.slots
 	}

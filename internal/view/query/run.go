@@ -91,7 +91,7 @@ func (x *execution) release() {
 // begin waits for the statement's views, takes a connection and starts a read transaction.
 func (x *execution) begin(ctx context.Context) (err error) {
 	if len(x.statement.views) == 0 && !x.follow {
-		x.conn, err = x.pool.get(ctx, x.catalog)
+		x.conn, err = x.pool.get(ctx, noViews)
 		return err
 	}
 	// A query that waits has no connection, so that a view that is building does not delay other queries.
