@@ -23,15 +23,17 @@ func (s *Store) maintain(ctx context.Context) {
 	// Until the first refresh, the local metadata may be older than the file, and must not cause tables to be dropped.
 	refreshed := s.file == nil
 	for ctx.Err() == nil {
-		refreshed = refreshed || s.refresh(ctx) == nil
+		var err error
+		if !refreshed {
+			err = s.refresh(ctx)
+		}
 		var requested uint64
 		s.inspect(func() { requested = s.requested })
 		views, _, changed := s.o.Meta.Resources(resource.KindView)
-		var err error
-		if refreshed {
+		if refreshed = err == nil; refreshed {
 			err = errs.Guard(func() error { return s.reconcile(ctx, views) })
 		}
-		if err != nil && ctx.Err() == nil {
+		if err != nil && refreshed && ctx.Err() == nil {
 			s.o.Logger.Error("cannot update the views; retrying", "dir", s.o.Dir, "error", err)
 		}
 		if err != nil || s.failure != nil || requested != s.reconciled {
@@ -189,6 +191,9 @@ func (s *Store) migrate(all []assignment) error {
 				a.t.changes++
 				clear(a.t.upserts)
 			}
+			for _, t := range dropped {
+				t.dropped = true
+			}
 			f.drops += len(dropped)
 			f.residue = f.residue || len(dropped) > 0
 			s.setTables(tables)
@@ -229,9 +234,6 @@ func (s *Store) changeSchema(dropped []*table, changed []assignment) error {
 
 // setTables replaces the tables and the catalog, and starts the runners of new tables. The caller holds s.mu.
 func (s *Store) setTables(tables []*table) {
-	for _, t := range s.tables {
-		t.dropped = t.dropped || s.file != nil && !slices.Contains(tables, t)
-	}
 	s.tables = tables
 	catalog := &Catalog{Tables: map[string]*Table{}}
 	if s.file != nil {

@@ -307,12 +307,20 @@ func (s *Store) Resolve(ctx context.Context, name string, allowed func(topic str
 			wanted = append(wanted, d)
 		}
 	}
-	if len(wanted) == 0 {
-		return nil
-	}
 	var request uint64
 	s.publish(func() { s.requested++; request = s.requested })
 	signal(s.wake)
+	if len(wanted) == 0 { // the caller lists the tables, or suggests one
+		ctx, cancel := context.WithTimeout(ctx, refreshTimeout)
+		defer cancel()
+		_ = s.await(ctx, func() func() error {
+			if s.reconciled < request {
+				return ctx.Err
+			}
+			return nil
+		})
+		return nil
+	}
 	var failed error
 	err := s.await(ctx, func() func() error {
 		for i := range wanted {

@@ -57,11 +57,11 @@ func convertUntyped(v filter.Result) (any, error) {
 	case filter.Time:
 		return convert(v, "timestamp")
 	case filter.Number:
-		if strings.ContainsAny(v.Text, ".eE") {
-			return convert(v, "real")
-		}
-		if n, ok := parseInteger(v.Text); ok {
+		if n, err := strconv.ParseInt(v.Text, 10, 64); err == nil {
 			return n, nil
+		}
+		if v.Computed || strings.ContainsAny(v.Text, ".eE") {
+			return convert(v, "real")
 		}
 		return nil, fmt.Errorf("%.60s does not fit a 64-bit integer; set the column's type to decimal or real", v.Text)
 	}

@@ -1,0 +1,184 @@
+package view_test
+
+import (
+	"context"
+	"fmt"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/gesta-db/gesta/client"
+	"github.com/gesta-db/gesta/internal/event"
+	"github.com/gesta-db/gesta/internal/health"
+	"github.com/gesta-db/gesta/internal/view"
+)
+
+type (
+	account struct {
+		Sum   int64    `json:"sum"`
+		Notes []string `json:"notes"`
+	}
+	deposit struct {
+		N    int64  `json:"n"`
+		Note string `json:"note"`
+	}
+	deposited deposit
+)
+
+// accounts returns an entity whose state is the sum of its deposits times factor.
+func accounts(snapshotEvery int, version uint32, factor int64) *client.Entity[account, deposit, deposited] {
+	return &client.Entity[account, deposit, deposited]{
+		Kind: "account", SnapshotEvery: snapshotEvery, StateVersion: version, NewLife: true,
+		Decide: func(_ account, c deposit, _ *client.About) (client.Decision[deposited], error) {
+			return client.Decision[deposited]{Events: []deposited{deposited(c)}}, nil
+		},
+		Fold: func(s account, e deposited) account {
+			return account{Sum: s.Sum + factor*e.N, Notes: append(s.Notes[:len(s.Notes):len(s.Notes)], e.Note)}
+		},
+		Commands: client.Commands[deposit]{"Deposit": deposit{}}, Events: client.Events[deposited]{"Deposited": {0: deposited{}}},
+	}
+}
+
+// serve attaches a handler until stop is called or the test ends.
+func (c *cluster) serve(kind client.Kind) (stop func()) {
+	ctx, cancel := context.WithCancel(context.Background())
+	attached := make(chan struct{})
+	onAttach := sync.OnceFunc(func() { close(attached) })
+	var served sync.WaitGroup
+	served.Go(func() {
+		_ = c.db.Serve(ctx, client.Service{Name: "accounts", Kinds: []client.Kind{kind}, OnAttach: func(string) { onAttach() }})
+	})
+	stop = func() { cancel(); served.Wait() }
+	c.t.Cleanup(stop)
+	<-attached
+	return stop
+}
+
+func (c *cluster) deposit(key string, n int64, note string) {
+	c.t.Helper()
+	_, err := accounts(0, 0, 1).Send(c.t.Context(), c.db, key, deposit{n, note}, "")
+	c.must(err)
+}
+
+type countedStates struct {
+	view.States
+	loads *atomic.Int64
+}
+
+func (s countedStates) After(ctx context.Context, kind, key string, revision uint64, snapshot *event.State) (*event.State, error) {
+	s.loads.Add(1)
+	return s.States.After(ctx, kind, key, revision, snapshot)
+}
+
+const balancesView = `{kind: view, name: balances, topic: account, with_state: true, columns: {sum: state.sum, notes: state.notes}}`
+
+func TestBuildLoadsEachEntityOnce(t *testing.T) {
+	withCluster(t, 1, func(t *testing.T, c *cluster) {
+		n := c.members[0]
+		c.serve(accounts(-1, 0, 1))
+		for range 6 { // several batches
+			for key := range 10 {
+				c.put("account", fmt.Sprint(key), "Deposited", strings.Fields(strings.Repeat(`{"n":1} `, 60))...)
+			}
+		}
+		c.apply(balancesView)
+		n.want("balances", "select count(*), min(sum), max(revision) from balances", "10|360|360")
+		if loads := n.loads.Load(); loads != 10 {
+			t.Errorf("the build loaded %d states for 10 entities", loads)
+		}
+	})
+}
+
+func TestViewWithoutHandler(t *testing.T) {
+	withCluster(t, 1, func(t *testing.T, c *cluster) {
+		n := c.members[0]
+		c.apply(balancesView + "\n---\n{kind: view, name: deposits, topic: account, per_event: true, columns: {n: data.n}}")
+		stop := c.serve(accounts(-1, 0, 1))
+		c.deposit("ann", 1, "ann-secret")
+		c.deposit("bob", 2, "bob-note")
+		n.want("balances", "select key, sum from balances order by key", "ann|1", "bob|2")
+		stop()
+		c.put("account", "bob", "Deposited", `{"n":3}`)
+
+		n.wantUnavailable("balances", "no handler is attached")
+		n.want("deposits", "select sum(n) from deposits", "6")
+		rows, _, err := n.query(t.Context(), view.Request{Views: []string{"balances", "deposits"}, Stale: true}, "select sum(sum) from balances")
+		if err != nil || rows[0] != "3" {
+			t.Errorf("a stale query returned %v, %v", rows, err)
+		}
+		c.eventually("the view is reported", func() bool { return n.hasProblem(health.ViewStalled, "balances") })
+
+		_, err = c.db.Erase(t.Context(), "account", []string{"ann"}, client.EraseOptions{Now: true})
+		c.must(err)
+		c.eventually("the erasure is complete", func() bool { return c.erasureState("account", "ann") == "erased" })
+		if found := n.filesContain("ann-secret", "bob-note"); len(found) == 0 || strings.Contains(fmt.Sprint(found), "ann") {
+			t.Errorf("the files contain %q, want only the note of bob", found)
+		}
+
+		c.serve(accounts(-1, 0, 1))
+		n.want("balances", "select key, sum from balances", "bob|5")
+		c.eventually("the problem has ended", func() bool { return !n.hasProblem(health.ViewStalled, "balances") })
+	})
+}
+
+func TestSnapshotsNeedNoHandler(t *testing.T) {
+	withCluster(t, 1, func(t *testing.T, c *cluster) {
+		stop := c.serve(accounts(1, 0, 1))
+		c.deposit("ann", 1, "a")
+		c.deposit("ann", 2, "b")
+		stop()
+		c.apply("{kind: view, name: whole, topic: account, with_state: true}\n---\n{kind: view, name: notes, topic: account, with_state: true, split: state.notes}")
+		c.members[0].want("whole", "select state from whole", `{"sum":3,"notes":["a","b"]}`)
+		c.members[0].want("notes", "select item_index, item from notes order by 1", `0|"a"`, `1|"b"`)
+	})
+}
+
+func TestChangedFold(t *testing.T) {
+	withCluster(t, 1, func(t *testing.T, c *cluster) {
+		n := c.members[0]
+		c.apply(balancesView)
+		stop := c.serve(accounts(-1, 1, 1))
+		c.deposit("ann", 1, "")
+		n.want("balances", "select sum from balances", "1")
+
+		stop()
+		stop = c.serve(accounts(-1, 2, 10))
+		c.awaitReady()
+		n.want("balances", "select sum from balances", "10")
+
+		stop()
+		c.serve(accounts(-1, 2, 100))
+		wait(2 * time.Second)
+		n.want("balances", "select sum from balances", "10")
+		c.must(c.db.RebuildView(t.Context(), "balances"))
+		c.awaitReady()
+		n.want("balances", "select sum from balances", "100")
+	})
+}
+
+// TestOldTableServesDuringBuild keeps a build from completing by making it need a handler.
+func TestOldTableServesDuringBuild(t *testing.T) {
+	withCluster(t, 1, func(t *testing.T, c *cluster) {
+		n := c.members[0]
+		c.apply("{kind: view, name: balances, topic: account, columns: {n: data.n}, search: [n]}")
+		c.put("account", "ann", "Deposited", `{"n":1}`)
+		n.want("balances", "select n from balances", "1")
+
+		c.apply(balancesView)
+		c.put("account", "ann", "Deposited", `{"n":2}`)
+		n.want("balances", "select n from balances", "2")
+		ctx, cancel := context.WithTimeout(t.Context(), 3*time.Second)
+		defer cancel()
+		everything := func(string) bool { return true }
+		if err := n.store.Resolve(ctx, "b.sum", everything); err == nil || !strings.Contains(err.Error(), "no handler") {
+			t.Errorf("waiting for the new column: %v", err)
+		}
+		c.must(n.store.Resolve(t.Context(), "sum", func(string) bool { return false }))
+
+		c.serve(accounts(-1, 0, 1))
+		c.must(n.store.Resolve(t.Context(), "sum", everything))
+		n.want("balances", "select sum from balances", "3")
+	})
+}

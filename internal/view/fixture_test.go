@@ -1,0 +1,308 @@
+package view_test
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"log/slog"
+	"net"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
+	"github.com/gesta-db/gesta/client"
+	"github.com/gesta-db/gesta/internal/base/vfs"
+	"github.com/gesta-db/gesta/internal/health"
+	"github.com/gesta-db/gesta/internal/node"
+	"github.com/gesta-db/gesta/internal/retention"
+	"github.com/gesta-db/gesta/internal/view"
+	"github.com/gesta-db/gesta/internal/view/sqlite"
+	"github.com/gesta-db/gesta/test/testkit"
+)
+
+// cluster is a set of nodes in virtual time. Its tests read the views' file directly, as the query engine does.
+type cluster struct {
+	t       *testing.T
+	members []*member
+	// db is a client of all nodes.
+	db *client.Client
+	// skipped is how far the clock of retention is ahead.
+	skipped atomic.Int64
+}
+
+func (c *cluster) Now() time.Time { return time.Now().Add(time.Duration(c.skipped.Load())) }
+
+type member struct {
+	c      *cluster
+	config node.Config
+	node   *node.Node // nil while it is down
+	store  *view.Store
+	// lowDisk makes the node see little more free space than min_free_disk.
+	lowDisk atomic.Bool
+	// loads counts the states that the views have requested.
+	loads atomic.Int64
+}
+
+// withCluster runs a test with a started cluster.
+func withCluster(t *testing.T, size int, test func(*testing.T, *cluster)) {
+	if size > 1 {
+		testkit.Slow(t, "starts a cluster")
+	}
+	testkit.VirtualTime(t, func(t *testing.T) {
+		c := &cluster{t: t}
+		var initial, addrs []string
+		for i := range size {
+			m := c.newMember(t.TempDir())
+			m.config.Cluster.NodeID = fmt.Sprint("n", i+1)
+			if size > 1 {
+				m.config.Cluster.PeerListen = c.address()
+				initial = append(initial, m.config.Cluster.NodeID+"="+m.config.Cluster.PeerListen)
+			}
+			c.members, addrs = append(c.members, m), append(addrs, m.config.GRPC)
+		}
+		var started sync.WaitGroup
+		for _, m := range c.members {
+			m.config.Cluster.Initial = strings.Join(initial, ",")
+			started.Go(m.start)
+		}
+		if started.Wait(); t.Failed() {
+			t.FailNow()
+		}
+		c.db = c.dial(addrs...)
+		c.eventually("the cluster has formed", func() bool {
+			return !slices.ContainsFunc(c.members, func(m *member) bool { return m.node.Internals().Host.FeatureLevel() == 0 })
+		})
+		test(t, c)
+	})
+}
+
+func (c *cluster) newMember(dir string) *member {
+	m := &member{c: c, config: node.DefaultConfig()}
+	m.config.Data, m.config.GRPC, m.config.HTTP = dir, c.address(), c.address()
+	l := &m.config.Limits
+	l.SegmentBytes, l.CommitEvents = 4<<20, 64
+	l.CommitBytes, l.EventBytes, l.StateBytes, l.EntryBytes = 128<<10, 64<<10, 64<<10, 128<<10
+	c.t.Cleanup(m.kill)
+	return m
+}
+
+func (c *cluster) address() string {
+	l := testkit.Listen(c.t, "")
+	defer l.Close()
+	return l.Addr().String()
+}
+
+func (c *cluster) Listen(addr string) (net.Listener, error) { return testkit.Listen(c.t, addr), nil }
+
+func (c *cluster) Dial(ctx context.Context, addr string) (net.Conn, error) {
+	return testkit.Dialer(c.t)(ctx, addr)
+}
+
+func (c *cluster) dial(addrs ...string) *client.Client { return c.dialAs("", addrs...) }
+
+func (c *cluster) dialAs(token string, addrs ...string) *client.Client {
+	db, err := client.New(client.Options{Addrs: addrs, Token: token, Timeout: time.Minute, Dial: c.Dial})
+	c.must(err)
+	c.t.Cleanup(func() { _ = db.Close() })
+	return db
+}
+
+type memberFS struct {
+	vfs.FS
+	m *member
+}
+
+func (f memberFS) Free(string) (uint64, error) {
+	if f.m.lowDisk.Load() {
+		return uint64(f.m.config.MinFreeDisk) + 32<<20, nil
+	}
+	return 1 << 40, nil
+}
+
+func (m *member) start() {
+	views := node.WithViews(func(h *node.ViewHost) (node.ViewService, error) {
+		m.store = view.Open(view.Options{
+			Dir: h.Dir, Node: h.Node, Cluster: h.Cluster, Meta: h.Meta, Router: h.Router, Topic: h.Topic, Feed: h.Feed, Schemas: h.Schemas,
+			States: countedStates{h.States, &m.loads}, CheckSpace: h.CheckSpace, Peers: h.Peers, Health: h.Health, Logger: h.Logger,
+		})
+		gestav1.RegisterViewsServer(h.Gateway.Admin(), view.Server{Store: m.store})
+		view.Server{Store: m.store}.ServePeers(h.Mux)
+		return m.store, nil
+	})
+	log := slog.New(slog.NewTextHandler(m.c.t.Output(), &slog.HandlerOptions{Level: slog.LevelError}))
+	var err error
+	m.node, err = node.Start(m.c.t.Context(), m.config, views, node.WithNetwork(m.c), node.WithFS(memberFS{vfs.OS(), m}), node.WithLogger(log),
+		node.WithStallThreshold(2*time.Second), node.WithRetention(func(o *retention.Options) { o.Clock = m.c }))
+	if err != nil {
+		m.c.t.Error(err)
+	}
+}
+
+// kill stops the node without draining it.
+func (m *member) kill() {
+	if m.node != nil {
+		ctx, cancel := context.WithCancel(context.Background())
+		cancel()
+		_ = m.node.Close(ctx)
+		m.node = nil
+	}
+}
+
+func (c *cluster) must(err error) {
+	c.t.Helper()
+	if err != nil {
+		c.t.Fatal(err)
+	}
+}
+
+// wait lets virtual time pass.
+func wait(d time.Duration) { <-time.After(d) }
+
+func (c *cluster) eventually(description string, condition func() bool) {
+	c.t.Helper()
+	for deadline := time.Now().Add(testkit.Timeout); !condition(); wait(200 * time.Millisecond) {
+		if time.Now().After(deadline) {
+			status, _, err := c.db.Views(c.t.Context(), "")
+			c.t.Fatalf("timed out waiting until %s; the views are %+v, %v", description, status, err)
+		}
+	}
+}
+
+func (c *cluster) apply(yaml string, opts ...client.ApplyOption) {
+	c.t.Helper()
+	_, _, err := c.db.Apply(c.t.Context(), []client.Declarations{{Text: []byte(yaml)}}, opts...)
+	c.must(err)
+}
+
+// put appends one event for each payload, and returns the ID of the last.
+func (c *cluster) put(topic, key, typ string, payloads ...string) (id string) {
+	c.t.Helper()
+	a := client.Append{Topic: topic, Key: key}
+	for _, data := range payloads {
+		id = client.NewID()
+		a.Events = append(a.Events, client.Event{ID: id, Type: typ, ContentType: "application/json", Data: []byte(data)})
+	}
+	_, err := c.db.Append(c.t.Context(), a)
+	c.must(err)
+	return id
+}
+
+// awaitReady waits until every running node serves the current definition of every view.
+func (c *cluster) awaitReady() {
+	c.t.Helper()
+	c.eventually("the views are ready", func() bool {
+		all, unreachable, err := c.db.Views(c.t.Context(), "")
+		down := 0
+		for _, m := range c.members {
+			if m.node == nil {
+				down++
+			}
+		}
+		return err == nil && len(unreachable) == down && !slices.ContainsFunc(all, func(s client.ViewStatus) bool { return s.State != "ready" })
+	})
+}
+
+// erasureState returns the least advanced state of the erasures in a stream.
+func (c *cluster) erasureState(topic, key string) (state string) {
+	for e, err := range c.db.Erasures(c.t.Context(), topic, key) {
+		if err != nil {
+			return ""
+		}
+		if state = e.State; state != "erased" {
+			break
+		}
+	}
+	return state
+}
+
+// query returns a statement's rows, each as its values separated by "|", and the warnings.
+func (m *member) query(ctx context.Context, r view.Request, sql string) (rows, warnings []string, err error) {
+	for _, name := range r.Views {
+		if err := m.store.Resolve(ctx, name, func(string) bool { return true }); err != nil {
+			return nil, nil, err
+		}
+	}
+	var conn *sqlite.Conn
+	r.Begin = func(c *view.Catalog) (err error) {
+		if conn, err = sqlite.Open(c.Path); err != nil {
+			return err
+		}
+		return conn.Exec("begin; select count(*) from sqlite_schema")
+	}
+	snapshot, err := m.store.Snapshot(ctx, r)
+	if conn != nil {
+		defer conn.Close()
+	}
+	if err != nil {
+		return nil, nil, err
+	}
+	defer snapshot.Release()
+	err = conn.Query(sql, func(row *sqlite.Stmt) error {
+		var values []string
+		for i := range row.Columns() {
+			values = append(values, fmt.Sprint(row.Column(i).Any()))
+		}
+		rows = append(rows, strings.Join(values, "|"))
+		return nil
+	})
+	return rows, snapshot.Warnings, err
+}
+
+// want checks the result of a statement that reads one view, with the default consistency.
+func (m *member) want(name, sql string, want ...string) (warnings []string) {
+	t := m.c.t
+	t.Helper()
+	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	defer cancel()
+	got, warnings, err := m.query(ctx, view.Request{Views: []string{name}}, sql)
+	if err != nil || !slices.Equal(got, want) {
+		t.Fatalf("%s on %s:\n got %q, %v\nwant %q", sql, m.node.ID(), got, err, want)
+	}
+	return warnings
+}
+
+// wantUnavailable checks that a query of a view times out with a cause.
+func (m *member) wantUnavailable(name, cause string) {
+	t := m.c.t
+	t.Helper()
+	ctx, cancel := context.WithTimeout(t.Context(), 3*time.Second)
+	defer cancel()
+	_, _, err := m.query(ctx, view.Request{Views: []string{name}}, "select 1")
+	if err == nil || !strings.Contains(err.Error(), "view "+name) || !strings.Contains(err.Error(), cause) {
+		t.Fatalf("got %v, want an error that names view %s and %q", err, name, cause)
+	}
+}
+
+func (m *member) hasProblem(code health.Code, subject string) bool {
+	return slices.ContainsFunc(m.node.Internals().Health.Problems(), func(p health.Problem) bool { return p.Code == code && p.Subject == subject })
+}
+
+func (m *member) viewsDir() string { return filepath.Join(m.config.Data, "views") }
+
+// filesContain returns those of the strings that occur in the bytes of the views' files.
+func (m *member) filesContain(texts ...string) (found []string) {
+	entries, _ := os.ReadDir(m.viewsDir())
+	for _, e := range entries {
+		if strings.HasSuffix(e.Name(), "-shm") { // it has no data, and closing it would release SQLite's locks
+			continue
+		}
+		data, err := os.ReadFile(filepath.Join(m.viewsDir(), e.Name()))
+		if !errors.Is(err, fs.ErrNotExist) {
+			m.c.must(err)
+		}
+		for _, text := range texts {
+			if bytes.Contains(data, []byte(text)) {
+				found = append(found, text)
+			}
+		}
+	}
+	return found
+}

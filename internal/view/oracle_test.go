@@ -1,0 +1,372 @@
+package view_test
+
+import (
+	"encoding/json"
+	"fmt"
+	"maps"
+	"math/rand/v2"
+	"os"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/gesta-db/gesta/client"
+	"github.com/gesta-db/gesta/internal/backup/objects"
+	"github.com/gesta-db/gesta/internal/backup/repository"
+	"github.com/gesta-db/gesta/internal/backup/restore"
+	"github.com/gesta-db/gesta/internal/base/vfs"
+	"github.com/gesta-db/gesta/internal/datadir"
+	"github.com/gesta-db/gesta/internal/event"
+	"github.com/gesta-db/gesta/internal/view"
+	"github.com/gesta-db/gesta/test/testkit"
+)
+
+// oracle applies random operations to a cluster, and compares its views with a fold of the retained events.
+type oracle struct {
+	*cluster
+	random *rand.Rand
+	// version is the number of the views' definition. It is added to the column n, and selects the indexes.
+	version  int
+	retained map[string]int // the events that retain has seen disappear, by topic
+	erased   map[[2]string][]string
+}
+
+// The topic plain is partitioned over a replicated shard and one with a single replica. The others have retention policies.
+var oracleTopics = []string{"plain", "expiring", "compacted"}
+
+type payload struct {
+	Note  *string `json:"note,omitempty"`
+	N     any     `json:"n,omitempty"`
+	Items *[]int  `json:"items,omitempty"`
+	Gone  bool    `json:"gone,omitempty"`
+	Skip  bool    `json:"skip"`
+	Pad   string  `json:"pad"`
+}
+
+func TestViewsEqualFoldOfRetainedEvents(t *testing.T) {
+	for seed := range testkit.Scale(2) {
+		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
+			withCluster(t, 3, func(t *testing.T, c *cluster) {
+				o := &oracle{cluster: c, random: rand.New(rand.NewPCG(uint64(seed), 52)), retained: map[string]int{}, erased: map[[2]string][]string{}}
+				o.run()
+			})
+		})
+	}
+}
+
+func (o *oracle) run() {
+	backups := o.t.TempDir()
+	_, err := o.db.AddShard(o.t.Context(), 1)
+	o.must(err)
+	first := o.members[0]
+	admin := o.dialAs(first.node.Internals().AdminToken, first.config.GRPC)
+	_, _, err = admin.Apply(o.t.Context(), []client.Declarations{{Text: fmt.Appendf(nil, "{kind: backup, name: b, to: {directory: %q}}", backups)}})
+	o.must(err)
+	o.apply("{kind: topic, name: plain, shards: [1, 2]}")
+	o.serve(accounts(3, 0, 1))
+	o.redefine()
+	operations := []func(){o.erase, o.erase, o.eraseEvent, o.eraseEvent, o.deleteStream, o.retain, o.retain, o.redefine, o.restart, o.restart}
+	for round := range 2 {
+		for _, i := range o.random.Perm(len(operations)) {
+			o.write(12)
+			operations[i]()
+			o.check(o.members[o.random.IntN(len(o.members))])
+		}
+		if round == 0 {
+			_, err = o.db.CreateRestorePoint(o.t.Context(), "b", "middle")
+			o.must(err)
+		}
+		o.checkErasures()
+	}
+	if o.retained["expiring"] == 0 || o.retained["compacted"] == 0 {
+		o.t.Errorf("retention has not removed events from both topics: %v", o.retained)
+	}
+	for _, m := range o.members {
+		o.check(m)
+	}
+	o.restore(backups)
+}
+
+// redefine changes the expressions of all views, or only their indexes.
+func (o *oracle) redefine() {
+	o.version += o.random.IntN(2)
+	var all []string
+	add := func(name, topic, fields string) {
+		indexes := []string{"", ", indexes: [[note], [n, key]]", ", search: [note]"}[o.random.IntN(3)]
+		all = append(all, fmt.Sprintf("{kind: view, name: %s, topic: %s, %s%s}", name, topic, fields, indexes))
+	}
+	for _, topic := range oracleTopics {
+		common := `types: [Set], where: "!data.skip", delete: data.gone, `
+		n := fmt.Sprintf(`columns: {note: data.note, n: {value: "data.n + %d.0", type: integer}}`, o.version)
+		add(topic+"_rows", topic, common+n)
+		add(topic+"_log", topic, common+"per_event: true, "+n)
+		add(topic+"_items", topic, common+fmt.Sprintf(`split: data.items, columns: {note: data.note, n: "index + int(item) + %d"}`, o.version))
+	}
+	add("account_rows", "account", fmt.Sprintf(`with_state: true, delete: state.sum < 0, columns: {note: state.notes, n: "int(state.sum) + %d"}`, o.version))
+	o.apply(strings.Join(all, "\n---\n"))
+	o.write(6)
+	o.awaitReady()
+}
+
+func (o *oracle) stream() (topic, key string) {
+	return append(oracleTopics[:3:3], "account")[o.random.IntN(4)], fmt.Sprint("k", o.random.IntN(5))
+}
+
+func (o *oracle) write(commits int) {
+	for range commits {
+		topic, key := o.stream()
+		note := func() string { return fmt.Sprintf("z%016x", o.random.Uint64()) }
+		if topic == "account" {
+			o.deposit(key, o.random.Int64N(20)-8, note())
+			continue
+		}
+		var payloads []string
+		for range 1 + o.random.IntN(3) {
+			p := payload{Gone: o.random.IntN(10) == 0, Skip: o.random.IntN(8) == 0, Pad: strings.Repeat(" ", 2000)}
+			if text := note(); o.random.IntN(3) > 0 {
+				p.Note = &text
+			}
+			p.N = []any{nil, "bad", o.random.IntN(100), o.random.IntN(100)}[o.random.IntN(4)]
+			if items := o.random.Perm(o.random.IntN(4)); o.random.IntN(2) == 0 {
+				p.Items = &items
+			}
+			data, _ := json.Marshal(p)
+			payloads = append(payloads, string(data))
+		}
+		o.put(topic, key, []string{"Set", "Set", "Set", "Other"}[o.random.IntN(4)], payloads...)
+	}
+}
+
+func (o *oracle) read(topic string) (all []client.Recorded) {
+	for e, err := range o.db.Read(o.t.Context(), client.TopicScope(topic), client.ReadOptions{}).All() {
+		if code := client.CodeOf(err); code == client.CodeNotFound {
+			return nil
+		} else if code == client.CodeTrimmed {
+			return o.read(topic)
+		}
+		o.must(err)
+		all = append(all, *e)
+	}
+	slices.SortStableFunc(all, func(a, b client.Recorded) int { return strings.Compare(a.Key, b.Key) })
+	return all
+}
+
+// eventsOf returns the retained events of a stream.
+func (o *oracle) eventsOf(topic, key string) []client.Recorded {
+	return slices.DeleteFunc(o.read(topic), func(e client.Recorded) bool { return e.Key != key })
+}
+
+// noteErased records that the notes of events must leave the files.
+func (o *oracle) noteErased(events ...client.Recorded) {
+	for _, e := range events {
+		var p payload
+		if json.Unmarshal(e.Data, &p) == nil && p.Note != nil {
+			stream := [2]string{e.Topic, e.Key}
+			o.erased[stream] = append(o.erased[stream], (*p.Note)[4:]) // the full-text index stores a term without its shared prefix
+		}
+	}
+}
+
+func (o *oracle) erase() {
+	topic, key := o.stream()
+	if events := o.eventsOf(topic, key); len(events) > 0 {
+		_, err := o.db.Erase(o.t.Context(), topic, []string{key}, client.EraseOptions{Now: true})
+		o.must(err)
+		o.noteErased(events...)
+	}
+}
+
+// eraseEvent erases an event, which may be a tombstone. The erasure is refused if the event is still needed.
+func (o *oracle) eraseEvent() {
+	topic, key := oracleTopics[o.random.IntN(2)], fmt.Sprint("k", o.random.IntN(5))
+	if events := o.eventsOf(topic, key); len(events) > 1 {
+		e := events[max(len(events)-2-o.random.IntN(3), 0)]
+		_, err := o.db.Erase(o.t.Context(), topic, []string{key}, client.EraseOptions{Events: []string{e.ID}, Now: true})
+		if client.CodeOf(err) != client.CodeConflict {
+			o.must(err)
+			o.noteErased(e)
+		}
+	}
+}
+
+func (o *oracle) deleteStream() {
+	topic, key := o.stream()
+	var err error
+	if topic == "account" {
+		_, err = o.db.DeleteEntity(o.t.Context(), client.Deletion{Kind: topic, Key: key})
+	} else if _, erased := o.erased[[2]string{topic, key}]; !erased { // a deletion would replace the receipt
+		_, err = o.db.DeleteStream(o.t.Context(), topic, key, false)
+	}
+	if code := client.CodeOf(err); code != client.CodeNotFound && code != client.CodeGone {
+		o.must(err)
+	}
+}
+
+func (o *oracle) retain() {
+	before := map[string]int{"expiring": len(o.read("expiring")), "compacted": len(o.read("compacted"))}
+	o.apply(fmt.Sprintf("{kind: topic, name: expiring, keep: {events: %d}}\n---\n{kind: topic, name: compacted, keep: {newest: true, after: 0s}}",
+		5+o.random.IntN(10)), client.Immediately())
+	o.skipped.Add(int64(time.Hour))
+	wait(time.Duration(5000+o.random.IntN(2000)) * time.Millisecond)
+	for topic, events := range before {
+		o.retained[topic] += events - len(o.read(topic))
+	}
+}
+
+// restart kills a node, and lets it miss some operations unless that would make a shard unavailable. It may lose its views.
+func (o *oracle) restart() {
+	m := o.members[o.random.IntN(len(o.members))]
+	needed := m.node.Internals().Host.Local(2) != nil
+	m.kill()
+	if !needed {
+		o.write(6)
+		o.erase()
+		o.eraseEvent()
+		o.retain()
+	}
+	if o.random.IntN(3) == 0 {
+		o.must(os.RemoveAll(m.viewsDir()))
+	}
+	m.start()
+	o.awaitReady()
+}
+
+// restore restores an earlier state, and gives the new node the views of the later one.
+func (o *oracle) restore(backups string) {
+	for _, m := range o.members {
+		m.kill()
+	}
+	repo, err := repository.Open(o.t.Context(), repository.Options{Store: objects.NewDirectory(vfs.OS(), backups)})
+	o.must(err)
+	m := o.newMember(o.t.TempDir())
+	target, err := restore.ParseTarget("middle")
+	o.must(err)
+	plan, err := restore.Prepare(o.t.Context(), repo, restore.Request{
+		Target: target, FS: vfs.OS(), Dir: m.config.Data, Recovery: datadir.Recovery{AllowReachableNodes: true}, AcceptShardLag: true, EraseBlockedStreams: true,
+	})
+	o.must(err)
+	_, err = plan.Run(o.t.Context(), nil)
+	o.must(err)
+	o.must(os.CopyFS(m.viewsDir(), os.DirFS(o.members[0].viewsDir())))
+	m.start()
+	o.members, o.db = []*member{m}, o.dial(m.config.GRPC)
+	o.serve(accounts(3, 0, 1))
+	r, _ := m.node.Internals().Host.Meta().Resource("view", "account_rows")
+	spec, err := r.View()
+	o.must(err)
+	_, err = fmt.Sscanf(string(spec.Columns["n"].Value), "int(state.sum) + %d", &o.version)
+	o.must(err)
+	o.awaitReady()
+	o.check(m)
+	o.write(12)
+	o.check(m)
+}
+
+func (o *oracle) checkErasures() {
+	o.skipped.Add(int64(2 * time.Hour)) // the log's files are rewritten at most once an hour
+	for _, stream := range slices.SortedFunc(maps.Keys(o.erased), func(a, b [2]string) int { return slices.Compare(a[:], b[:]) }) {
+		o.eventually(fmt.Sprint("the erasure is complete in ", stream), func() bool { return o.erasureState(stream[0], stream[1]) == "erased" })
+		for _, m := range o.members {
+			if found := m.filesContain(o.erased[stream]...); found != nil {
+				o.t.Fatalf("the views' files on %s contain %q from %s", m.node.ID(), found, stream)
+			}
+		}
+	}
+	clear(o.erased)
+}
+
+// check compares a node's views with the model. It repeats a comparison only if retention changed the log during it.
+func (o *oracle) check(m *member) {
+	o.t.Helper()
+	for _, topic := range append(oracleTopics[:3:3], "account") {
+		for checked := false; !checked; {
+			events := o.read(topic)
+			got, want := map[string][]string{}, o.fold(topic, events)
+			for name := range want {
+				sql := "select key, revision, note, n, _error is not null from " + name + " order by key, revision, rowid"
+				if t := m.store.Catalog().Tables[name]; t != nil && len(t.Search) > 0 { // through the full-text index
+					sql = fmt.Sprintf(`select s.key, revision, s.note, n, _error is not null from %[1]s v full join %[1]s_search s on s.rowid = v.rowid
+						where s.note is null or s.rowid in (select rowid from %[1]s_search(search_terms(s.note))) order by 1, 2, v.rowid`, name)
+				}
+				var err error
+				got[name], _, err = m.query(o.t.Context(), view.Request{Views: []string{name}}, sql)
+				o.must(err)
+			}
+			checked = len(o.read(topic)) == len(events)
+			for name := range want {
+				if checked && !slices.Equal(got[name], want[name]) {
+					o.t.Fatalf("view %s on %s:\n got %q\nwant %q", name, m.node.ID(), got[name], want[name])
+				}
+			}
+		}
+	}
+}
+
+type modelRow struct {
+	revision uint64
+	note, n  any
+	failed   int
+}
+
+// fold returns the rows of a topic's views.
+func (o *oracle) fold(topic string, events []client.Recorded) map[string][]string {
+	rows, log, items := map[string][]modelRow{}, map[string][]modelRow{}, map[string][]modelRow{}
+	states := map[string]account{}
+	for _, e := range events {
+		if e.Type == event.Tombstone {
+			rows[e.Key], log[e.Key], items[e.Key], states[e.Key] = nil, nil, nil, account{}
+			continue
+		}
+		if topic == "account" {
+			var d deposited
+			o.must(json.Unmarshal(e.Data, &d))
+			s := accounts(0, 0, 1).Fold(states[e.Key], d)
+			notes, _ := json.Marshal(s.Notes)
+			if states[e.Key], rows[e.Key] = s, nil; s.Sum >= 0 {
+				rows[e.Key] = []modelRow{{e.Revision, string(notes), s.Sum + int64(o.version), 0}}
+			}
+			continue
+		}
+		var p payload
+		o.must(json.Unmarshal(e.Data, &p))
+		if e.Type != "Set" || p.Skip {
+			continue
+		}
+		if p.Gone {
+			rows[e.Key], items[e.Key] = nil, nil
+			continue
+		}
+		update := func(r modelRow) modelRow {
+			if r.revision = e.Revision; p.Note != nil {
+				r.note = *p.Note
+			}
+			if n, ok := p.N.(float64); ok {
+				r.n, r.failed = int(n)+o.version, 0
+			} else if p.N != nil {
+				r.n, r.failed = nil, 1
+			}
+			return r
+		}
+		rows[e.Key] = []modelRow{update(append(rows[e.Key], modelRow{})[0])}
+		log[e.Key] = append(log[e.Key], update(modelRow{}))
+		if p.Items != nil {
+			items[e.Key] = nil
+			for i, item := range *p.Items {
+				items[e.Key] = append(items[e.Key], modelRow{e.Revision, update(modelRow{}).note, i + item + o.version, 0})
+			}
+		}
+	}
+	format := func(streams map[string][]modelRow) (all []string) {
+		for _, key := range slices.Sorted(maps.Keys(streams)) {
+			for _, r := range streams[key] {
+				all = append(all, fmt.Sprintf("%s|%d|%v|%v|%d", key, r.revision, r.note, r.n, r.failed))
+			}
+		}
+		return all
+	}
+	if topic == "account" {
+		return map[string][]string{"account_rows": format(rows)}
+	}
+	return map[string][]string{topic + "_rows": format(rows), topic + "_log": format(log), topic + "_items": format(items)}
+}
