@@ -36,6 +36,8 @@ type cluster struct {
 	db *client.Client
 	// skipped is how far the clock of retention is ahead.
 	skipped atomic.Int64
+	// holders explains the last incomplete erasure.
+	holders []client.ErasureHolder
 }
 
 func (c *cluster) Now() time.Time { return time.Now().Add(time.Duration(c.skipped.Load())) }
@@ -171,7 +173,7 @@ func (c *cluster) eventually(description string, condition func() bool) {
 	for deadline := time.Now().Add(testkit.Timeout); !condition(); wait(200 * time.Millisecond) {
 		if time.Now().After(deadline) {
 			status, _, err := c.db.Views(c.t.Context(), "")
-			c.t.Fatalf("timed out waiting until %s; the views are %+v, %v", description, status, err)
+			c.t.Fatalf("timed out waiting until %s; holders: %+v; views: %+v, %v", description, c.holders, status, err)
 		}
 	}
 }
@@ -217,6 +219,7 @@ func (c *cluster) erasureState(topic, key string) (state string) {
 			return ""
 		}
 		if state = e.State; state != "erased" {
+			c.holders = e.Holders
 			break
 		}
 	}

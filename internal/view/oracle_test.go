@@ -1,6 +1,7 @@
 package view_test
 
 import (
+	"context"
 	"encoding/json"
 	"fmt"
 	"maps"
@@ -15,6 +16,7 @@ import (
 	"github.com/gesta-db/gesta/internal/backup/objects"
 	"github.com/gesta-db/gesta/internal/backup/repository"
 	"github.com/gesta-db/gesta/internal/backup/restore"
+	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/base/vfs"
 	"github.com/gesta-db/gesta/internal/datadir"
 	"github.com/gesta-db/gesta/internal/event"
@@ -264,9 +266,11 @@ func (o *oracle) restore(backups string) {
 }
 
 func (o *oracle) checkErasures() {
-	o.skipped.Add(int64(2 * time.Hour)) // the log's files are rewritten at most once an hour
 	for _, stream := range slices.SortedFunc(maps.Keys(o.erased), func(a, b [2]string) int { return slices.Compare(a[:], b[:]) }) {
-		o.eventually(fmt.Sprint("the erasure is complete in ", stream), func() bool { return o.erasureState(stream[0], stream[1]) == "erased" })
+		o.eventually(fmt.Sprint("the erasure is complete in ", stream), func() bool {
+			o.skipped.Add(int64(10 * time.Minute)) // the pause between two rewrites of the log's files can be an hour
+			return o.erasureState(stream[0], stream[1]) == "erased"
+		})
 		for _, m := range o.members {
 			if found := m.filesContain(o.erased[stream]...); found != nil {
 				o.t.Fatalf("the views' files on %s contain %q from %s", m.node.ID(), found, stream)
@@ -279,6 +283,8 @@ func (o *oracle) checkErasures() {
 // check compares a node's views with the model. It repeats a comparison only if retention changed the log during it.
 func (o *oracle) check(m *member) {
 	o.t.Helper()
+	ctx, cancel := context.WithTimeout(o.t.Context(), testkit.Timeout)
+	defer cancel()
 	for _, topic := range append(oracleTopics[:3:3], "account") {
 		for checked := false; !checked; {
 			events := o.read(topic)
@@ -289,9 +295,13 @@ func (o *oracle) check(m *member) {
 					sql = fmt.Sprintf(`select s.key, revision, s.note, n, _error is not null from %[1]s v full join %[1]s_search s on s.rowid = v.rowid
 						where s.note is null or s.rowid in (select rowid from %[1]s_search(search_terms(s.note))) order by 1, 2, v.rowid`, name)
 				}
-				var err error
-				got[name], _, err = m.query(o.t.Context(), view.Request{Views: []string{name}}, sql)
-				o.must(err)
+				o.eventually("the shards are available", func() bool {
+					rows, _, err := m.query(ctx, view.Request{Views: []string{name}}, sql)
+					if got[name] = rows; errs.CodeOf(err) != errs.NoLeader { // a client would retry
+						o.must(err)
+					}
+					return err == nil
+				})
 			}
 			checked = len(o.read(topic)) == len(events)
 			for name := range want {
