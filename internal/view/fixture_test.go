@@ -80,7 +80,15 @@ func withCluster(t *testing.T, size int, test func(*testing.T, *cluster)) {
 		}
 		c.db = c.dial(addrs...)
 		c.eventually("the cluster has formed", func() bool {
-			return !slices.ContainsFunc(c.members, func(m *member) bool { return m.node.Internals().Host.FeatureLevel() == 0 })
+			return !slices.ContainsFunc(c.members, func(m *member) bool {
+				host := m.node.Internals().Host
+				for _, other := range host.Nodes() {
+					if other.Unresponsive {
+						return true
+					}
+				}
+				return host.FeatureLevel() == 0
+			})
 		})
 		test(t, c)
 	})
