@@ -427,6 +427,8 @@ var upwardTestImports = map[string][]string{
 	"client":                 {"internal/base/errs", "internal/base/limits"},
 	"internal/source/backed": {"internal/connector/kafka", "internal/connector/kafka/kafkatest"},
 
+	"internal/view": {"internal/node", "client", ".", "gestatest", "views"}, // tests the views of real nodes
+
 	"internal/backup/restore": {"internal/node", "client"}, // starts nodes in the restored directories
 
 	"internal/entity/handler/webhook": {"client/conformance"}, // runs the handler scripts over HTTP
