@@ -46,13 +46,15 @@ type Failure struct {
 	Partial bool `json:",omitempty"`
 	// Reason, if set, is stored instead of the code.
 	Reason string
+	// Category explains Code without quoting user data, for example as handler_failed. It is shown in Summary, but is
+	// neither stored nor sent to peers.
+	Category string `json:"-"`
 	// RetryAfter is the delay that the sink requested, or 0. With FaultEvent, it applies only to the event.
 	RetryAfter time.Duration
 
 	// The lane sets the remaining fields, and they are not sent to peers.
 	Quotes   *sensitive.Subject `json:"-"` // the events that Message may quote, or nil
 	Event    HoldKey            `json:"-"` // the event of the batch that an operator can skip, if it is known
-	category string             // the reason in the details of an entity call's error, such as handler_failed
 	panicked error              // the recovered panic that caused the failure, if any
 }
 
@@ -78,7 +80,7 @@ func EventFailure(err error) *Failure {
 // EntityFailure classifies the error of a call to an entity.
 func EntityFailure(err error) *Failure {
 	e := errs.As(err)
-	f := &Failure{Code: string(e.Code), Message: e.Message, category: e.Details["reason"]}
+	f := &Failure{Code: string(e.Code), Message: e.Message, Category: e.Details["reason"]}
 	switch e.Code {
 	case errs.Rejected:
 		f.Fault, f.Code = FaultEvent, e.Details["rejection_code"]
@@ -146,8 +148,8 @@ func (f *Failure) Summary() string {
 	if f.Reason+f.Code+f.Table+f.Column == "" {
 		return "delivery failed"
 	}
-	if f.Reason == "" && f.category != "" {
-		return f.StoredReason() + " (" + f.category + ")"
+	if f.Reason == "" && f.Category != "" {
+		return f.StoredReason() + ": " + f.Category
 	}
 	return f.StoredReason()
 }

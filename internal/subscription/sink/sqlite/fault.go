@@ -34,8 +34,8 @@ func failure(err error, running bool) error {
 	if !errors.As(err, &dbErr) {
 		return f
 	}
-	f.Code = strconv.Itoa(dbErr.Code())
 	primary := dbErr.Code() & 0xff
+	f.Code, f.Category = strconv.Itoa(dbErr.Code()), driver.ErrorCodeString[primary]
 	if fault, ok := faultByCode[primary]; ok {
 		f.Fault = fault
 	} else if primary == lib.SQLITE_ERROR && running {

@@ -1,8 +1,11 @@
 package stalls
 
 import (
+	"bytes"
 	"context"
 	"fmt"
+	"io"
+	"net/http"
 	"slices"
 	"strings"
 	"testing"
@@ -112,4 +115,27 @@ func TestActionsAtFailureLimit(t *testing.T) {
 			})
 		})
 	})
+}
+
+// TestUnknownSourceLag checks that a source that is not connected reports no lag, instead of a lag of 0.
+func TestUnknownSourceLag(t *testing.T) {
+	testkit.Slow(t, "starts a node")
+	s := newSite(t, 1, health.StallThreshold)
+	s.keepAppending()
+	s.apply("{kind: source, name: x, topic: derived, events: {topic: orders}}")
+	awaitLag := func(unknown bool) {
+		s.await(fmt.Sprint("the lag is unknown: ", unknown), func() bool {
+			all, err := s.client.Sources(t.Context(), "x")
+			s.must(err)
+			response, err := http.Get("http://" + s.members["n1"].HTTPAddr() + "/metrics")
+			s.must(err)
+			defer response.Body.Close()
+			metrics, err := io.ReadAll(response.Body)
+			s.must(err)
+			return all[0].LagUnknown == unknown && bytes.Contains(metrics, []byte(`gesta_source_lag_seconds{source="x"}`)) != unknown
+		})
+	}
+	awaitLag(false)
+	s.must(s.client.PauseSource(t.Context(), "x", false))
+	awaitLag(true)
 }
