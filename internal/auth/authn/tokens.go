@@ -60,7 +60,7 @@ func isLifetime(d *durationpb.Duration) bool {
 const defaultOverlap = 24 * time.Hour
 
 // RotateToken replaces a token's secret and returns the new one. A token may not rotate itself unless it is an admin's,
-// because whoever stole it could then renew it forever and lock out its owner.
+// because a stolen token could then renew itself forever and lock out its owner.
 func (s *Server) RotateToken(ctx context.Context, q *gestav1.RotateTokenRequest) (*gestav1.RotateTokenResponse, error) {
 	if err := s.AuthorizeChange(admin.CallerOf(ctx)); err != nil {
 		return nil, err
