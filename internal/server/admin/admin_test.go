@@ -149,3 +149,17 @@ func TestDescribe(t *testing.T) {
 		t.Error("a complete document was modified")
 	}
 }
+
+// An overlap of zero must not select the default, which would leave a leaked secret valid.
+func TestZeroOverlapIsNotUnset(t *testing.T) {
+	for body, set := range map[string]bool{`{"overlap_seconds":0}`: true, `{}`: false} {
+		q := &gestav1.RotateTokenRequest{}
+		into, apply := CallOf(gestav1.Access_RotateToken_FullMethodName).Body(q)
+		if err := json.Unmarshal([]byte(body), into); err != nil {
+			t.Fatal(err)
+		}
+		if err := apply(); err != nil || (q.GetOverlap() != nil) != set {
+			t.Errorf("%s: %v, %v", body, q, err)
+		}
+	}
+}

@@ -89,7 +89,7 @@ func typeOf(f protoreflect.FieldDescriptor) reflect.Type {
 		return reflect.MapOf(elementOf(f.MapKey()), elementOf(f.MapValue()))
 	case f.IsList():
 		return reflect.SliceOf(elementOf(f))
-	case f.HasPresence() && !isDuration(f):
+	case f.HasPresence() && !zeroIsUnset(f):
 		return reflect.PointerTo(elementOf(f))
 	}
 	return elementOf(f)
@@ -104,6 +104,12 @@ const (
 
 func isDuration(f protoreflect.FieldDescriptor) bool {
 	return f.Message() != nil && f.Message().FullName() == duration
+}
+
+// zeroIsUnset reports whether JSON treats a field's zero as unset. That applies to every duration except an overlap, for
+// which zero revokes a secret.
+func zeroIsUnset(f protoreflect.FieldDescriptor) bool {
+	return isDuration(f) && f.FullName() != "gesta.v1.RotateTokenRequest.overlap"
 }
 
 // wellKnown reports whether a field's message type has a special JSON form.
