@@ -54,7 +54,8 @@ def test_overview():
 
 
 def test_reference(node, tmp_path):
-    apply(node, tmp_path, "---\n".join(["kind: topic\nname: orders\n", *(text for _, text in blocks(REFERENCE, "yaml"))]))
+    resources = ["kind: topic\nname: orders\n", *(text for _, text in blocks(REFERENCE, "yaml"))]
+    apply(node, tmp_path, "---\n".join(resources))
     assert python(node, "-c", joined(REFERENCE, "python")) == joined(REFERENCE, "text")
 
 
