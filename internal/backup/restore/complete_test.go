@@ -105,7 +105,7 @@ func TestResourcesOfATime(t *testing.T) {
 		_, err := s.CreateTopic(ctx, "empty")
 		w.must(err)
 		between := markTime()
-		s.apply("{kind: topic, name: orders, keep: {age: 1d}}\n---\n{kind: topic, name: later}")
+		s.apply("{kind: topic, name: orders, keep: {age: 1d}}\n---\n{kind: topic, name: later}\n---\n{kind: topic, name: old}")
 		w.store.Inject(nil)
 		advanceTime(settleTime)
 		s.finish()

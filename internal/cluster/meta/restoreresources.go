@@ -42,8 +42,8 @@ func (s *state) advance(next *state, t time.Time) (undated bool) {
 		keys[r.ID] = key
 	}
 	if before && !after {
-		for _, key := range keys {
-			if !next.Resources.Has(key) {
+		for id, key := range keys {
+			if r, exists := next.Resources.Get(key); !exists || r.ID != id && r.Versions[0].Change > last {
 				s.Resources.Delete(key)
 			}
 		}
@@ -53,7 +53,8 @@ func (s *state) advance(next *state, t time.Time) (undated bool) {
 		if previous, known := keys[r.ID]; exists && known && previous != key && after { // it may have been renamed after t
 			key, r.Name = previous, s.Resources.At(previous).Name
 		}
-		if exists {
+		// An unchanged resource keeps its state, such as a pause, which has no date either.
+		if was, known := s.Resources.Get(key); exists && (!known || was.Version().Change != r.Version().Change) {
 			s.putRestored(key, r)
 		}
 	}
@@ -77,9 +78,7 @@ func (s *state) resourceAt(r resource.Resource, version uint64, was resource.Res
 		return r, true
 	}
 	r.ID, r.From, r.Scopes, r.Retention = was.ID, was.From, was.Scopes, was.Retention
-	if r.Version().Change != was.Version().Change {
-		r.UpdateRetention(&was, r.Version().Time, false)
-	}
+	r.UpdateRetention(&was, r.Version().Time, false)
 	return r, true
 }
 
