@@ -47,6 +47,7 @@ func enforce(f *fixture) (admin, reader *fixture) {
 // A caller gets the same response whether or not a view that it may not read exists.
 func TestOtherViewsAreInvisible(t *testing.T) {
 	admin, reader := enforce(startLibrary(t))
+	const unusedSubquery = "select 1 from (select (select 1 from Salaries) as unused)"
 	statements := []string{
 		"select * from salaries", "select count(*) from main.SALARIES", "select absent from salaries", "select amount from salaries",
 		"select * from salarie", "select amont from loans", "select * from salaries_search('ann')", "select * from salaries_search_content",
@@ -55,6 +56,7 @@ func TestOtherViewsAreInvisible(t *testing.T) {
 		"select * from loans union select * from salaries", "with salaries as (select 1) select count(*) from salaries",
 		"delete from salaries", "create table salaries(a)", "drop table if exists salaries", "select * from pragma_table_info('salaries')",
 		"select * from loans indexed by salaries", "select distinct topic from events", "select * from events where topic = 'salary'",
+		unusedSubquery, "select 1 from (select (select 1 from salaries_search) as unused)",
 		"select topic from events where key = 'l-1'", "select count(*) from events where type = 'Changed'",
 	}
 	respond := func(sql string) string {
@@ -71,6 +73,7 @@ func TestOtherViewsAreInvisible(t *testing.T) {
 	admin.apply(salariesView)
 	admin.put("salary", "l-1", `{"amount": 100, "name": "ann"}`)
 	admin.want("100", "select amount from salaries")
+	admin.want("1", unusedSubquery)
 	for _, sql := range statements {
 		_, _ = admin.Query(t.Context(), client.Query{SQL: sql}) // fills the caches
 		if got := respond(sql); got != before[sql] {

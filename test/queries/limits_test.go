@@ -12,8 +12,12 @@ import (
 	"testing"
 	"time"
 
+	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
 	"github.com/gesta-db/gesta/client"
+	"github.com/gesta-db/gesta/internal/gateway"
+	"github.com/gesta-db/gesta/internal/node"
 	"github.com/gesta-db/gesta/internal/view/query"
+	"github.com/gesta-db/gesta/internal/view/viewnode"
 	"github.com/gesta-db/gesta/test/testkit"
 )
 
@@ -100,6 +104,30 @@ func TestEndlessQueriesDoNotStarveOthers(t *testing.T) {
 	cancel()
 	callers.Wait()
 	f.want("200000", endless+"select count(*) from (select i from n limit 200000)") // a long query gets its turn
+}
+
+func TestStalledLiveQueriesDoNotBlockSlowQueries(t *testing.T) {
+	testkit.Slow(t, "runs many slow queries")
+	var engine *query.Engine
+	start(t, node.WithViews(func(h *node.ViewHost) (node.ViewService, error) {
+		service, err := viewnode.Start(h)
+		if err == nil {
+			engine = service.(*viewnode.Service).Queries
+		}
+		return service, err
+	}))
+	slow := &gestav1.QueryRequest{Sql: endless + "select count(*) from (select i from n limit 100000)", Follow: true}
+	for range engine.Limits.Long + 1 {
+		stalled := make(chan error, 2)
+		go func() {
+			stalled <- engine.Query(t.Context(), gateway.Caller{}, slow, func(*gestav1.QueryResponse) error {
+				stalled <- nil
+				<-t.Context().Done()
+				return t.Context().Err()
+			})
+		}()
+		must(0, <-stalled)(t)
+	}
 }
 
 func TestStalledClientDoesNotBlockAnErasure(t *testing.T) {

@@ -65,9 +65,14 @@ func (x *execution) prepareAuthorized(s *statement) (*sqlite.Stmt, error) {
 			s.events = s.events || strings.EqualFold(a.Table, eventsName)
 			return authorize(a)
 		})
-		if err == nil || x.ctx.Err() != nil {
-			return stmt, err
+		if x.ctx.Err() != nil {
+			stmt.Close()
+			return nil, x.ctx.Err()
 		}
+		if err == nil && !x.mayNameOtherView(s) {
+			return stmt, nil
+		}
+		stmt.Close()
 		*s = statement{catalog: s.catalog, sql: s.sql}
 	}
 	if err := x.checkInVisibleSchema(s); err != nil {
@@ -75,6 +80,18 @@ func (x *execution) prepareAuthorized(s *statement) (*sqlite.Stmt, error) {
 	}
 	x.statement = s
 	return prepareQuery(x.conn, x.sql, x.authorizeCompiled)
+}
+
+// mayNameOtherView reports whether the caller's SQL contains the name of a view that is not in s. SQLite looks up the tables
+// of a subquery that it then optimizes away, but does not report them to the authorizer.
+func (x *execution) mayNameOtherView(s *statement) bool {
+	sql := strings.ToLower(x.sql)
+	for name, t := range x.catalog.Tables {
+		if !slices.Contains(s.views, t) && strings.Contains(sql, name) {
+			return true
+		}
+	}
+	return false
 }
 
 // checkInVisibleSchema compiles the caller's SQL in an empty database, to which it adds each view that SQLite misses and

@@ -39,6 +39,8 @@ func countable(tokens []token) (bounds int, ok bool) {
 	words := make([]string, len(tokens))
 	for i, t := range tokens {
 		switch words[i] = t.name(); {
+		case i > 0 && tokens[i-1].text == "." && t.text[0] == '\'': // in events.'recorded', the string is a name
+			return 0, false
 		case periodFormat.MatchString(t.raw):
 			words[i] = "'period'"
 		case t.text[0] == '\'' || words[i] != t.text && words[i] != "recorded" && words[i] != "count":

@@ -10,6 +10,7 @@ func TestCountable(t *testing.T) {
 		"select date(recorded), count(*) as n from events where recorded between ? and ? group by 1 order by n desc":            2,
 		"select strftime('%H:%M', recorded), count(*) from events group by 1":                                                   -1,
 		"select count(*), count(type) from events":                                                                              -1,
+		"select events.'recorded', count(*) from events group by 1":                                                             -1,
 		"select count(*) from events, events":                                                                                   -1,
 		"select recorded as r, count(*) from events where r > ? group by r":                                                     -1,
 	} {

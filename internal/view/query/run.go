@@ -57,7 +57,9 @@ func (x *execution) execute(ctx, wait context.Context) (err error) {
 	if err != nil {
 		return x.convertError(err)
 	}
+	// Sending has no time limit, so a client that stops reading must not keep anything that other queries wait for.
 	x.release()
+	x.endLong()
 	last.Complete, last.Position, last.Warnings = true, x.position().String(), x.warnings()
 	x.sent = true
 	return x.send(last)

@@ -30,6 +30,9 @@ const (
 	busyTimeout = 5 * time.Second
 )
 
+// On linux/arm64, SQLite needs this call to learn the size of memory pages. The driver makes it too, but may not be linked.
+func init() { lib.PatchIssue199() }
+
 // Conn is a connection to a database.
 type Conn struct {
 	tls     *libc.TLS

@@ -1,10 +1,10 @@
 package sqlite
 
 import (
+	"bytes"
 	"encoding/json"
 	"errors"
 	"math/big"
-	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -87,14 +87,27 @@ func now(r Result, _ arguments) {
 	r.Text(r.c.now)
 }
 
-// hasTag reports whether a JSON array contains a string.
+// hasTag reports whether a JSON array contains a string. It decodes one item at a time, because Go's heap is not part of
+// Limits.Memory.
 func hasTag(r Result, args arguments) {
-	var tags []any
-	if json.Unmarshal(args.at(0).Bytes(), &tags) != nil {
+	list, tag := args.at(0).Bytes(), args.at(1).Text()
+	items := json.NewDecoder(bytes.NewReader(list))
+	if first, _ := items.Token(); !json.Valid(list) || first != nil && first != json.Delim('[') {
 		r.fail("has_tag: the first argument must be a JSON array, such as the column tags of events")
 		return
 	}
-	r.Int(int64(libc.Bool32(slices.Contains(tags, any(args.at(1).Text())))))
+	var item json.RawMessage
+	var text string
+	for items.More() && items.Decode(&item) == nil {
+		if r.interrupt() {
+			return
+		}
+		if item[0] == '"' && json.Unmarshal(item, &text) == nil && text == tag {
+			r.Int(1)
+			return
+		}
+	}
+	r.Int(0)
 }
 
 // maxSearchBytes limits the input of search_terms, because each word costs a lookup in the index.

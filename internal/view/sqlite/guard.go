@@ -61,6 +61,9 @@ func (c *Conn) guardFunctions() error {
 
 func onGuardedFunction(tls *libc.TLS, ctx uintptr, argc int32, argv uintptr) {
 	c, context, definition := connOf(tls), at[lib.Tsqlite3_context](ctx), lib.Xsqlite3_user_data(tls, ctx)
+	if (Result{c, ctx}).interrupt() {
+		return
+	}
 	builtin, work := at[lib.TFuncDef](definition), int64(1)
 	for _, arg := range slice[uintptr](argv, 2) {
 		if kind := (Value{tls, arg}).Kind(); kind == Text || kind == Blob {

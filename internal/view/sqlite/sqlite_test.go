@@ -79,6 +79,42 @@ func TestInterruptionAfterTheFirstRow(t *testing.T) {
 	}
 }
 
+// A row may have thousands of slow calls, and SQLite checks for an interruption only between rows.
+func TestSlowFunctionsCheckForAnInterruption(t *testing.T) {
+	c, err := OpenSandbox(Memory, Limits{ValueBytes: 1 << 20, TextWork: 1 << 20, MemoryReserve: 1 << 30})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer c.Close()
+	done := make(chan struct{})
+	close(done)
+	for _, sql := range []string{"select instr('ab', 'b')", "select 'ab' like 'a%'", `select has_tag('["a"]', 'b')`} {
+		c.InterruptOn(nil)
+		s, err := c.Prepare(sql)
+		if err != nil {
+			t.Fatal(err)
+		}
+		c.InterruptOn(done)
+		if _, err := s.Step(); !errors.Is(err, ErrInterrupted) {
+			t.Errorf("%s: got %v", sql, err)
+		}
+	}
+}
+
+func TestHasTag(t *testing.T) {
+	c := openMemory(t, "")
+	for list, want := range map[string]string{`[1, null, "\u0061"]`: "1", ` ["b", ["a"], {"a": "a"}]`: "0", "[]": "0", "null": "0"} {
+		if got := column(t, c, "select has_tag(?, 'a')", list); got != want {
+			t.Errorf("%s: got %s", list, got)
+		}
+	}
+	for _, list := range []string{"", `"a"`, `{"a": 1}`, `["a"`} {
+		if err := c.Exec("select has_tag(?, 'a')", list); !errors.Is(err, ErrStatement) {
+			t.Errorf("%s: got %v", list, err)
+		}
+	}
+}
+
 func TestTimestampsCompareByValue(t *testing.T) {
 	c := openMemory(t, "create table t(at "+Declaration("timestamp")+"); create index i on t(at)")
 	at := time.Date(2026, 3, 1, 0, 30, 0, 0, time.FixedZone("", 3600))

@@ -272,6 +272,15 @@ func (r Result) set(v string, set func(*libc.TLS, uintptr, uintptr, int32, uintp
 	}
 }
 
+// interrupt fails the function, and reports true, if the statement must stop. SQLite itself checks only between rows.
+func (r Result) interrupt() bool {
+	stop := r.c.checkProgress()
+	if stop {
+		lib.Xsqlite3_result_error_code(r.c.tls, r.p, lib.SQLITE_INTERRUPT)
+	}
+	return stop
+}
+
 func (r Result) fail(format string, args ...any) {
 	message, free := r.c.cString(fmt.Sprintf(format, args...))
 	defer free()
