@@ -22,6 +22,9 @@ type Store struct {
 	Env func(name string) (string, bool) // like os.LookupEnv
 	// Derived, if set, supplies the secrets that a compatibility mode defines. It returns false for any other name.
 	Derived func(name string) (value string, defined bool, err error)
+	// Verbatim disables the conversion from UTF-16 and UTF-32. It is for encryption keys: stored data depends on their
+	// exact bytes.
+	Verbatim bool
 }
 
 // EnvVar returns the environment variable for a secret, for example GESTA_SECRET_ORDERS_DB for orders-db.
@@ -57,7 +60,12 @@ func (s Store) Get(name string) (string, error) {
 }
 
 func (s Store) clean(name string, text []byte) (string, error) {
-	text = bytes.TrimRight(secretfile.Decode(text), "\r\n")
+	if s.Verbatim {
+		text = bytes.TrimPrefix(text, []byte("\ufeff"))
+	} else {
+		text = secretfile.Decode(text)
+	}
+	text = bytes.TrimRight(text, "\r\n")
 	if len(text) == 0 || len(text) > maxSecretBytes {
 		return "", errs.New(errs.Invalid, "the secret %s has %d bytes; it must have 1 to %d bytes", name, len(text), maxSecretBytes).With("secret", name)
 	}

@@ -28,6 +28,13 @@ func TestStore(t *testing.T) {
 			t.Errorf("%s: %v", name, err)
 		}
 	}
+	// Existing backups are encrypted with these values.
+	s.Verbatim = true
+	for name, want := range map[string]string{"orders-db": "postgres://a:b@c/d", "marked": "key", "utf-16": "\xff\xfek\x00\r\x00\n\x00"} {
+		if got, err := s.Get(name); err != nil || got != want {
+			t.Errorf("verbatim %s is %q, %v", name, got, err)
+		}
+	}
 	s.Dir = ""
 	if _, err := s.Get("orders-db"); err == nil || !strings.Contains(err.Error(), "GESTA_SECRET_ORDERS_DB") {
 		t.Error(err)
