@@ -76,7 +76,7 @@ type options struct {
 func WithConsole(files fs.FS) Option { return func(o *options) { o.console = files } }
 
 // WithSecrets makes the node restart a source, subscription or backup when one of its secrets changes. read returns a
-// secret's current value.
+// secret's current value, and also supplies the encryption keys of backups.
 func WithSecrets(read func(name string) (string, error)) Option {
 	return func(o *options) { o.secrets, o.readSecret = supervisor.NewSecrets(read), read }
 }

@@ -89,7 +89,8 @@ func readSecretFile(flag, name string) (string, error) {
 	if name == "" {
 		return "", nil
 	}
-	secret, err := redact.Store{Dir: filepath.Dir(name), Env: func(string) (string, bool) { return "", false }}.Get(filepath.Base(name))
+	store := redact.Store{Dir: filepath.Dir(name), Env: func(string) (string, bool) { return "", false }, Verbatim: flag == "key-file"}
+	secret, err := store.Get(filepath.Base(name))
 	if err != nil {
 		return "", errs.New(errs.Invalid, "--%s must name a readable file that contains only the secret", flag).With("field", flag)
 	}

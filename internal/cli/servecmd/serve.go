@@ -160,6 +160,8 @@ func (c *ServeCmd) Serve(a *command.App, config node.Config, log *slog.Logger, e
 // Connectors returns the options that add all sinks, sources and backup stores to a node. SQLite sinks store their files
 // in dir.
 func Connectors(secrets redact.Store, dir string) []node.Option {
+	keys := secrets
+	keys.Verbatim = true
 	return append(sinkOptions(secrets, dir), node.WithSources(sourceConnectors(secrets)), backedTopicsOption(secrets),
-		backupcmd.S3Option(secrets), node.WithSecrets(secrets.Get))
+		backupcmd.S3Option(secrets), node.WithSecrets(keys.Get))
 }
