@@ -34,7 +34,8 @@ func parts() []part {
 		{report.Delivery, (*bench).delivery}, {report.Capture, (*bench).capture}, {report.CaptureMySQL, (*bench).captureMySQL},
 		{report.Mirror, (*bench).mirror}, {report.CaptureKafka, (*bench).captureKafka},
 		{report.ChiefOfState, (*bench).chiefOfState},
-		{report.Filters, (*bench).filters}, {report.Schemas, (*bench).schemas}, {report.Keep, (*bench).keep}, {report.Growth, (*bench).growth}, {report.Restart, (*bench).restarts},
+		{report.Filters, (*bench).filters}, {report.Views, (*bench).views},
+		{report.Schemas, (*bench).schemas}, {report.Keep, (*bench).keep}, {report.Growth, (*bench).growth}, {report.Restart, (*bench).restarts},
 	}
 }
 

@@ -49,6 +49,8 @@ type config struct {
 	captured     int   // rows ingested by CDC
 	rewritten    int   // MiB of log rewritten to delete events
 	updates      int   // updates written to the compacted topic
+	viewRows     int   // rows in the view
+	viewEvents   int   // events in the log that SQL queries read
 }
 
 func main() {
@@ -91,6 +93,8 @@ func parse(args []string) (config, error) {
 	set.IntVar(&c.captured, "captured", 100_000, "number of rows in the CDC benchmarks")
 	set.IntVar(&c.rewritten, "rewritten", 1024, "`MiB` of log to rewrite in the retention benchmark")
 	set.IntVar(&c.updates, "updates", 10_000_000, "number of updates in the compaction benchmark")
+	set.IntVar(&c.viewRows, "view-rows", 1_000_000, "number of rows in the view benchmarks")
+	set.IntVar(&c.viewEvents, "view-events", 5_000_000, "number of events in the view benchmarks, including one for each row")
 	set.BoolVar(&c.peers, "peers", true, "also measure the other databases")
 	set.BoolVar(&c.large, "large", false, "run the restart part with 100 million events and the default segment size (needs 45 GB of disk)")
 	set.BoolVar(&c.quick, "quick", false, "smoke test: run one short round")
@@ -102,6 +106,7 @@ func parse(args []string) (config, error) {
 		c.rounds, c.warmup, c.measure, c.probe, c.idle, c.streams = 1, 200*time.Millisecond, time.Second, 200*time.Millisecond, 500*time.Millisecond, 2_000
 		c.growEvents, c.growStreams, c.filterEvents, c.failovers, c.catchUp, c.entities = 300_000, 30_000, 50_000, 1, 96, 2_000
 		c.delivered, c.captured, c.rewritten, c.updates = 5_000, 5_000, 256, 100_000
+		c.viewRows, c.viewEvents = 5_000, 25_000
 		c.out = "bin/bench"
 	}
 	if c.rounds < 1 || c.measure <= 0 {

@@ -18,7 +18,12 @@ type PostgresSource struct {
 
 // OpenPostgresSource starts a server with logical replication enabled.
 func OpenPostgresSource(ctx context.Context, dir string) (*PostgresSource, error) {
-	server, url, err := startPostgres(ctx, Setup{Dir: dir, Callers: 20}, "wal_level = logical\nmax_replication_slots = 20\nmax_wal_senders = 20\n")
+	return OpenPostgresDatabase(ctx, Setup{Dir: dir, Callers: 20}, "wal_level = logical\nmax_replication_slots = 20\nmax_wal_senders = 20\n")
+}
+
+// OpenPostgresDatabase starts a server with additional settings, and connects to it.
+func OpenPostgresDatabase(ctx context.Context, s Setup, settings string) (*PostgresSource, error) {
+	server, url, err := startPostgres(ctx, s, settings)
 	if err != nil {
 		return nil, err
 	}
