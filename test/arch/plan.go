@@ -363,6 +363,8 @@ var plan = map[string]rule{
 	"bench/profile":  {layer: layerTop, imports: []string{"internal/cli"}},                        // records the profile for the compiler
 	"bench/cosbench": {layer: layerTop, imports: []string{"internal/compat/chiefofstate/cospb"}},  // load generator for Chief of State servers
 
+	"bench/viewbench": {layer: layerTop, imports: []string{"client", "internal/view/sqlite"}}, // load generator for views and SQL
+
 	// The root package embeds a node in a Go program. It combines the node and the client.
 	".": {layer: layerTop, imports: []string{"internal/node", "client"}},
 
@@ -408,7 +410,7 @@ var restrictedImports = map[string][]string{
 	"github.com/go-sql-driver/mysql":  {"internal/connector/mysql", "internal/subscription/sink/mysql", "internal/mirror/mysql", "internal/source/mysql", "internal/compat/committed"},
 	"github.com/pelletier/go-toml":    {"internal/compat/committed/document"},
 	"github.com/go-mysql-org":         {"internal/source/mysql"},
-	"github.com/jackc/pgx":            {"internal/subscription/sink/postgres", "internal/mirror/postgres", "internal/source/postgres", "internal/compat/...", "test/cosjournal", "test/apps/shop"},
+	"github.com/jackc/pgx":            {"internal/subscription/sink/postgres", "internal/mirror/postgres", "internal/source/postgres", "internal/compat/...", "test/cosjournal", "test/apps/shop", "bench/viewbench"},
 	"modernc.org":                     {"internal/view/sqlite", "internal/subscription/sink/sqlite", "internal/mirror/sqlite", "examples/search"},
 	"github.com/anishathalye":         {"test/sim"},
 	"testing":                         {"internal/gateway/gatewaytest", "internal/backup/objects/objectstest", "client/entitytest", "gestatest", "test/servers", "test/testkit", "test/testbin", "internal/connector/kafka/kafkatest", "internal/connector/kafka/confluent/registrytest", "internal/subscription/sink/sqlsink/sqlsinktest", "internal/mirror/mirrortest"},
