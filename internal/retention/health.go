@@ -3,6 +3,7 @@ package retention
 import (
 	"cmp"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/gesta-db/gesta/internal/cluster/meta"
@@ -16,8 +17,10 @@ const holdWarningRatio = 0.5
 // have their own check.
 func (r *Retention) Problems() (all []health.Problem) {
 	now := r.o.Clock.Now()
-	for _, s := range r.Status() {
-		for _, k := range s.Blockers {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	for shard, s := range r.status { // Status would copy the reason of every topic
+		for _, k := range slices.Concat(s.Blockers, r.compaction[shard].blockers) {
 			if k.holdUsed(now) > holdWarningRatio {
 				all = append(all, health.Problem{
 					Code: health.RetentionHoldExpiring, Subject: cmp.Or(k.Topic, k.CompactedTopic),
@@ -40,7 +43,7 @@ func (k *Blocker) holdUsed(now time.Time) float64 {
 // PauseCheck returns the health check that reports paused retention policies.
 func PauseCheck(group *meta.Meta) health.Check {
 	return health.Cached(func() ([]health.Problem, <-chan struct{}) {
-		_, _, changed := group.Resources("")
+		_, _, changed := group.ForWorkers().Resources("")
 		paused := group.RetentionTopics(true)
 		if len(paused) == 0 {
 			return nil, changed

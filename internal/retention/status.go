@@ -87,12 +87,12 @@ func (r *Retention) Status() (all []Status) {
 
 // mergeLanes merges the entries for the lanes of a subscription into one, that of the lane that has waited the longest.
 func mergeLanes(all []Blocker) (some []Blocker) {
+	index := map[[4]string]int{}
 	for _, k := range all {
-		same := func(o Blocker) bool {
-			return o.Kind == k.Kind && o.Name == k.Name && o.Topic == k.Topic && o.CompactedTopic == k.CompactedTopic
-		}
-		i := slices.IndexFunc(some, same)
-		if i < 0 {
+		key := [4]string{k.Kind, k.Name, k.Topic, k.CompactedTopic}
+		i, seen := index[key]
+		if !seen {
+			index[key] = len(some)
 			some = append(some, k)
 			continue
 		}
