@@ -29,6 +29,8 @@ type Transport interface {
 	SetPeers(replicas []uint64)
 	// Connected reports whether a member is currently reachable.
 	Connected(to uint64) bool
+	// PeerStopped reports whether a member is known not to run, rather than merely unreachable.
+	PeerStopped(member uint64) bool
 	// LeftByRecovery reports whether a forced recovery turned a member into a separate cluster that continues this
 	// cluster's data.
 	LeftByRecovery(member uint64) bool
@@ -157,6 +159,9 @@ func (NoPeers) Fetch(context.Context, uint64, uint32, string, int64, func([]byte
 
 // Connected always returns false.
 func (NoPeers) Connected(uint64) bool { return false }
+
+// PeerStopped always returns false.
+func (NoPeers) PeerStopped(uint64) bool { return false }
 
 // LeftByRecovery always returns false.
 func (NoPeers) LeftByRecovery(uint64) bool { return false }

@@ -106,7 +106,7 @@ func (rd *readiness) Ready() (bool, []string) {
 	switch {
 	case rd.roster.IsSingleNode():
 		reason = rd.replicas.groupProblems() // no other node can serve these groups
-	case rd.isIsolated():
+	case rd.isIsolated() && !rd.outlivedQuorum():
 		reason = append(reason, rd.isolationReason(m.MemberCount()))
 	default:
 		reason = slices.Concat(rd.catchUpReasons(), rd.stoppedReplicaReasons(), rd.stalls.unreadableReasons())
@@ -199,4 +199,19 @@ func (rd *readiness) isIsolated() bool {
 		}
 	}
 	return 2*inContact <= len(others)+1
+}
+
+// outlivedQuorum reports whether this node had caught up, and so many members are known to have stopped that the rest
+// are no majority. Its isolation then has no local cause, and no other node would serve its clients better.
+func (rd *readiness) outlivedQuorum() bool {
+	rd.mu.RLock()
+	caughtUp := len(rd.startup.behind) == 0 && !rd.startup.since.IsZero()
+	rd.mu.RUnlock()
+	others, stopped := rd.roster.others(), 0
+	for _, id := range others {
+		if rd.o.Transport.PeerStopped(id) {
+			stopped++
+		}
+	}
+	return caughtUp && 2*stopped >= len(others)+1
 }

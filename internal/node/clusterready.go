@@ -3,12 +3,12 @@ package node
 import "slices"
 
 // clusterReady reports whether this node has caught up and can serve requests. If it cannot, the reasons include
-// problems with its peer certificate and the age of its access rules. Otherwise they are warnings.
+// problems with its peer certificate. Otherwise they are warnings. Both include the age of stale access rules.
 func (n *Node) clusterReady() (bool, []string) {
 	host := n.engine.host
 	ok, reasons := host.Ready()
 	if ok {
-		reasons = slices.Concat(reasons, host.Meta().PauseWarnings())
+		reasons = slices.Concat(reasons, host.StaleRulesWarning(), host.Meta().PauseWarnings())
 		if n.starting.gateway.Load() != nil { // n.backups may not be set earlier
 			reasons = append(reasons, n.backups.Warnings()...)
 		}

@@ -108,13 +108,14 @@ func TestBootstrapInEnforcedMode(t *testing.T) {
 	}
 	c.start("n4")
 	refuses("n4")
+	c.waitUntil("n4 is ready", func() bool { return c.isReady("n4") })
 
 	for _, name := range []string{"n1", "n2", "n3"} {
 		c.kill(name)
 	}
 	c.waitUntil("n4 reports the age of its rules", func() bool {
 		ready, checks := c.nodes["n4"].Gateway().Ready()
-		return !ready && strings.Contains(checks[0].Reason, "access rules were last updated at least ")
+		return ready && strings.Contains(checks[0].Reason, "access rules were last updated at least ")
 	})
 }
 

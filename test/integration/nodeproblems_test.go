@@ -210,12 +210,14 @@ func TestProblemsOfMembers(t *testing.T) {
 	thaw := sync.OnceFunc(faults[victim].frozen.Unlock)
 	defer thaw()
 	c.awaitProblemLines(other, "node_down "+victim+": ", "quorum_at_risk 1: .*not responding: "+victim)
+	c.waitUntil("the node that is cut off is not ready", func() bool { return !c.isReady(victim) })
 	thaw()
 	c.awaitProblemLines(other)
 
 	c.kill("n2")
 	c.kill("n3")
 	c.awaitProblemLines("n1", "node_down n2: ", "node_down n3: ", "no_leader 0: .*n2, n3", "no_leader 1: .*n2, n3")
+	c.awaitReadyStatus("n1", http.StatusOK, "") // the loss of the quorum has no local cause
 	c.start("n2")
 	c.waitUntil("n3 is removed", func() bool {
 		_, err := clusterOf(c.nodes["n1"]).Remove(testContext(t), &gestav1.ClusterRemoveRequest{NodeId: "n3"})

@@ -8,16 +8,30 @@ import (
 	"github.com/gesta-db/gesta/internal/server/rpc"
 )
 
+const (
+	// reasonDraining is the reason with which a closing transport rejects work.
+	reasonDraining = "draining"
+	// kindAway is the kind of the errors of a peer that does not answer or is shutting down.
+	kindAway = "away"
+)
+
 // errorKind classifies a connection error, so that each distinct cause is logged once. A draining peer is about to
 // become unreachable, so those two count as the same cause.
 func errorKind(err error) string {
-	if reason := reasonOf(err); reason != "" && reason != "draining" {
+	if reason := reasonOf(err); reason != "" && reason != reasonDraining {
 		return reason
 	}
 	if isTLSError(unwrapStatus(err).Error()) {
 		return "tls"
 	}
-	return "away"
+	return kindAway
+}
+
+// isRefusal reports whether the peer's host answered that nothing listens at the address. gRPC preserves only the text
+// of the error, which differs on Windows.
+func isRefusal(err error) bool {
+	text := err.Error()
+	return strings.Contains(text, "connection refused") || strings.Contains(text, "actively refused")
 }
 
 // isTLSError reports whether an error message comes from TLS or certificate verification. gRPC preserves only the text

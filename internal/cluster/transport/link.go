@@ -38,6 +38,9 @@ type link struct {
 	clock          clockEstimate
 	leftByRecovery bool   // gesta recover has made the peer a separate cluster; see Transport.LeftByRecovery
 	process        string // the peer's process ID from its latest handshake; see processHeader
+	// Evidence for Transport.PeerStopped.
+	refused           bool // the last attempt was refused
+	announcedShutdown bool // the peer's last answer was that it is shutting down
 }
 
 // connection is a Work or Bulk connection.
@@ -169,6 +172,7 @@ func (l *link) onConnected(class Class) {
 		l.mu.Lock()
 		lastDown, process := l.lastDown, l.process
 		l.connected, l.since, l.reason, l.leftByRecovery = true, time.Now(), "", false
+		l.refused, l.announcedShutdown = false, false
 		l.mu.Unlock()
 		// An older connection may lead to a process that has exited, unless it has reached the current one first.
 		l.closeConnsIf(func(c connection) bool { return !c.created.After(lastDown) && (process == "" || c.process != process) })
@@ -195,6 +199,10 @@ func (l *link) onDisconnected(class Class, accepted bool, err error) {
 		l.connected, l.since = false, time.Now()
 	}
 	l.lastDown, l.reason = time.Now(), describeError(err)
+	l.refused = isRefusal(err)
+	if kind := errorKind(err); kind != kindAway || reasonOf(err) == reasonDraining { // the peer has answered
+		l.announcedShutdown = kind == kindAway
+	}
 	next := detailOf(err, successorKey)
 	leftByRecovery := next != "" && next != l.t.self.Load().Cluster
 	l.leftByRecovery = l.leftByRecovery || leftByRecovery // stays set while the peer is down
@@ -212,6 +220,13 @@ func (l *link) onDisconnected(class Class, accepted bool, err error) {
 	if accepted && !endedByPeer(err) {
 		l.closeConns()
 	}
+}
+
+// peerStopped reports whether the results of the connection attempts show that the peer does not run.
+func (l *link) peerStopped() bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.refused || l.announcedShutdown
 }
 
 // endedByPeer reports whether the peer itself ended a stream. Otherwise the network path is broken, possibly for all

@@ -73,6 +73,17 @@ func (t *Transport) Connected(to uint64) bool {
 	return l != nil && l.status().Connected
 }
 
+// PeerStopped reports whether a member is known not to run, rather than merely unreachable: it refused the last
+// connection, or has not answered since it announced its shutdown. An announcement outlasts the attempts that get no
+// answer, because the address of a stopped container disappears.
+func (t *Transport) PeerStopped(member uint64) bool {
+	t.mu.RLock()
+	l, k := t.links[member], t.peers[member]
+	inbound := k != nil && k.streams > 0
+	t.mu.RUnlock()
+	return l != nil && !inbound && l.peerStopped()
+}
+
 // LeftByRecovery reports whether a member has rejected this node because gesta recover turned it into a new cluster
 // that continues this cluster's data. It stays true until the member accepts this node again or is removed.
 func (t *Transport) LeftByRecovery(member uint64) bool {

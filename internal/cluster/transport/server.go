@@ -78,7 +78,7 @@ func (g peerStream) Context() context.Context { return g.ctx }
 
 // errDraining returns the error for work that is rejected because the transport is closing.
 func (t *Transport) errDraining() *errs.Error {
-	return errs.New(errs.Unavailable, "node %s is shutting down; retry, or use another node", t.opts.Self.Node).With(reasonKey, "draining")
+	return errs.New(errs.Unavailable, "node %s is shutting down; retry, or use another node", t.opts.Self.Node).With(reasonKey, reasonDraining)
 }
 
 // checkCaller validates a caller's handshake, and logs and counts a rejection. Set unary for calls, which are allowed
