@@ -110,6 +110,19 @@ func (s *Store) updateProblems(views []resource.Resource) {
 	s.problems.Store(&all)
 }
 
+// healthCheck returns the problems that updateProblems has computed. A write that hangs also blocks updateProblems, so
+// the check detects that itself.
+func (s *Store) healthCheck() []health.Problem {
+	all := slices.Clone(*s.problems.Load())
+	if since, cause, stalled := s.writing.Stalled(); stalled {
+		views, _, _ := s.o.Meta.Resources(resource.KindView)
+		for i := range views {
+			all = append(all, health.Problem{Code: health.ViewStalled, Subject: views[i].Name, Since: since, Cause: cause})
+		}
+	}
+	return all
+}
+
 // Server implements the Views service.
 type Server struct {
 	gestav1.UnimplementedViewsServer

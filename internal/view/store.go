@@ -9,7 +9,6 @@ package view
 import (
 	"context"
 	"log/slog"
-	"slices"
 	"sync"
 	"sync/atomic"
 
@@ -69,6 +68,7 @@ type Store struct {
 
 	catalog  atomic.Pointer[Catalog]
 	problems atomic.Pointer[[]health.Problem]
+	writing  *health.Progress // a runner writes to the file, or waits to
 
 	// mu guards the fields below, and the mutable fields of tables and lanes. The writer holds it while it commits, so
 	// the fields describe exactly what a read transaction that begins under the read lock sees.
@@ -93,12 +93,12 @@ func Open(o Options) *Store {
 	ctx, stop := context.WithCancel(context.Background())
 	s := &Store{
 		o: o, stop: stop, stopped: make(chan struct{}), wake: make(chan struct{}, 1), changed: make(chan struct{}),
-		readers: map[*Snapshot]struct{}{}, strays: true,
+		readers: map[*Snapshot]struct{}{}, strays: true, writing: o.Health.NewProgress(),
 	}
 	s.catalog.Store(&Catalog{})
 	s.problems.Store(new([]health.Problem))
 	s.failure = s.openExisting(ctx) // at once, because stale queries must not wait for a quorum
-	unregister := o.Health.Register(func() []health.Problem { return slices.Clone(*s.problems.Load()) })
+	unregister := o.Health.Register(s.healthCheck)
 	go func() {
 		defer close(s.stopped)
 		defer unregister()

@@ -57,8 +57,12 @@ func (r *runner) commit(updates ...*update) error {
 		s.publish(apply)
 		return nil
 	}
+	const activity = "writing to the file of the views"
+	s.writing.Working(activity)
 	f.mu.Lock()
 	defer f.mu.Unlock()
+	s.writing.Working(activity) // the previous writer has ended the wait
+	defer s.writing.Idle()
 	write := func() error {
 		for _, u := range updates {
 			if err := r.write(u); err != nil {

@@ -33,10 +33,9 @@ func (m *Meta) PauseExternal(ctx context.Context) error {
 
 // RetentionTopics returns the topics that have a retention policy, either those whose policy is paused or the others.
 func (m *Meta) RetentionTopics(paused bool) (names []string) {
-	all, _, _ := m.Resources(resource.KindTopic)
-	for i := range all {
-		if s := all[i].Retention; s != nil && s.Paused == paused {
-			names = append(names, all[i].Name)
+	for _, r := range m.state.Load().Resources.Range(ref{Kind: resource.KindTopic}.key(), "") {
+		if s := r.Retention; s != nil && s.Paused == paused {
+			names = append(names, r.Name)
 		}
 	}
 	return names
@@ -88,10 +87,8 @@ func confirmsBackedUp(item resource.Item) bool {
 // reports paused timers regardless of the cause. It also warns if no backup is running, provided that the cluster has a
 // backup or is still recovering. The warnings contain no resource names, because readiness checks need no credentials.
 func (m *Meta) PauseWarnings() (warnings []string) {
-	all, _, _ := m.Resources("")
 	autoPaused, backups, running := map[string]int{}, 0, 0
-	for i := range all {
-		r := &all[i]
+	for _, r := range m.state.Load().Resources.All() { // every readiness check gets here, so the list is not copied
 		if r.AutoPaused {
 			autoPaused[r.Kind]++
 		}
