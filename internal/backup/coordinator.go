@@ -128,7 +128,9 @@ func histories(shards []meta.Shard) (all []uint64) {
 	for _, fork := range shards[0].Forks {
 		all = append(all, fork.History)
 	}
-	return append(all, shards[0].History)
+	all = append(all, shards[0].History)
+	all[0] = 0 // the metadata has the ID of the original history only after a fork
+	return all
 }
 
 // newest returns the last of a list of states, or the zero value.

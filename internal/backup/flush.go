@@ -65,15 +65,9 @@ func (s *session) drain(ctx context.Context) error {
 	return err
 }
 
-// Drain uploads what is pending before the node stops, unless it leads no shard. It uses at most half of the time that
-// ctx has left. The error names each backup that may lack acknowledged writes.
+// Drain uploads what is pending before the node stops. A follower needs it too, because the quorum may end with it. It
+// uses at most half of the time that ctx has left. The error names each backup that may lack acknowledged writes.
 func (s *Server) Drain(ctx context.Context) error {
-	s.mu.Lock()
-	leads := len(s.leaderships) > 0
-	s.mu.Unlock()
-	if !leads {
-		return nil
-	}
 	ctx, cancel := halfOf(ctx)
 	defer cancel()
 	all := s.all()

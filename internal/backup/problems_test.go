@@ -95,6 +95,17 @@ func TestStoppedBackupsAreProblems(t *testing.T) {
 	})
 }
 
+func TestDrainWithoutLeaderFails(t *testing.T) {
+	testOriginal(t, "", func(t *testing.T, c *fakeCluster) {
+		c.must(c.server.Drain(t.Context()))
+		c.stop()
+		c.start()
+		if err := c.server.Drain(t.Context()); err == nil || !strings.Contains(err.Error(), "backup offsite") {
+			t.Errorf("a node that leads no shard and reaches no coordinator returned %v", err)
+		}
+	})
+}
+
 func TestApplyWarnsAboutForeignFiles(t *testing.T) {
 	testOriginal(t, "", func(t *testing.T, c *fakeCluster) {
 		for _, foreign := range []string{"", "tmp/upload"} {

@@ -37,6 +37,8 @@ const (
 	drainAttempts = 3
 	// repairInterval is the time between checks of the objects without which the repository cannot be opened.
 	repairInterval = 5 * time.Minute
+	// keyRemovalInterval is the time between attempts to remove the encryption keys that other timelines have needed.
+	keyRemovalInterval = time.Hour
 )
 
 // runner drives a Coordinator for one term of the leader of shard 1.
@@ -60,6 +62,7 @@ type runner struct {
 	failures       int       // consecutive rounds that ended in the state Retrying
 	advanced       time.Time // when progress was last recorded
 	repaired       time.Time // when Repository.Repair last succeeded, or zero if it is due
+	oldKeysKept    time.Time // when removeOldKeys last had to keep a key
 	oldKeysRemoved bool
 	announced      bool // Repository.Announce has succeeded
 	beating        bool // the heartbeat has been started
@@ -219,17 +222,17 @@ func (r *runner) repair(ctx context.Context) error {
 
 // removeOldKeys completes a change of the encryption key, now that the resource with the new key is committed.
 func (r *runner) removeOldKeys(ctx context.Context) error {
-	if r.oldKeysRemoved || r.session.spec.Encryption == nil {
+	if r.oldKeysRemoved || r.session.spec.Encryption == nil || r.c.Now().Sub(r.oldKeysKept) < keyRemovalInterval {
 		return nil
 	}
 	keptFor, err := r.c.Repository.RemoveOtherKeys(ctx, r.session.timeline, r.session.key)
 	if err != nil {
 		return fmt.Errorf("cannot remove the old encryption key: %w", err)
 	}
-	if len(keptFor) > 0 {
+	if len(keptFor) > 0 && r.oldKeysKept.IsZero() {
 		r.session.log.Warn("other encryption keys still open the repository, until the timelines of the clusters that use them are deleted", "timelines", keptFor)
 	}
-	r.oldKeysRemoved = true
+	r.oldKeysRemoved, r.oldKeysKept = len(keptFor) == 0, r.c.Now()
 	return nil
 }
 

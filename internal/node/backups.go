@@ -52,7 +52,7 @@ func (n *Node) startBackups(o *options) {
 func (n *Node) drainBackups(ctx context.Context) (finish func()) {
 	drain := func() {
 		if err := n.backups.Drain(ctx); err != nil {
-			n.log.Warn("failed to upload the last writes to the backup; a restore lacks them until the cluster runs again", "error", err)
+			n.log.Warn("failed to upload the last writes to the backup; a restore may lack them until the cluster runs again", "error", err)
 		}
 	}
 	if len(n.engine.host.OtherVoters()) > 0 {

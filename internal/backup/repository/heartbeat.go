@@ -172,7 +172,8 @@ func (r *Repository) CheckStopped(ctx context.Context, id, own string) error {
 
 // mayBeRunning reports whether the cluster of another timeline may be running. If that was active recently, it must
 // leave a roll call unanswered. That can be missed, so it does not suffice for a caller that may be a copy of the
-// cluster: one that has no timeline, or began it while the other cluster ran.
+// cluster: one that has no timeline, began it while the other cluster ran, or was restored from a cluster that has begun
+// another timeline since.
 func (r *Repository) mayBeRunning(ctx context.Context, other *Summary, caller Timeline) (bool, error) {
 	switch {
 	case !r.recentlyActive(other):
@@ -181,6 +182,14 @@ func (r *Repository) mayBeRunning(ctx context.Context, other *Summary, caller Ti
 		return true, nil
 	case caller.Created.IsZero(), caller.Created.After(other.Created) && other.outlived(caller.ID, caller.Created):
 		return true, nil
+	case other.Created.After(caller.Created) && caller.restoredFrom(other.Timeline):
+		return true, nil
 	}
 	return r.callRoll(ctx, other)
+}
+
+// restoredFrom reports whether the timeline's cluster descends from that of another timeline.
+func (t Timeline) restoredFrom(other Timeline) bool {
+	n := len(other.Histories)
+	return n > 0 && len(t.Histories) > n && slices.Contains(t.Histories, other.Histories[n-1])
 }

@@ -15,7 +15,8 @@ type Timeline struct {
 	Cluster string    `json:"cluster"`
 	Created time.Time `json:"created"`
 	// Histories lists the histories of the cluster's first shard, ending with the one in which the timeline was created.
-	// The earlier ones are those of the clusters from which it was restored. Older releases leave it empty.
+	// The earlier ones are those of the clusters from which it was restored, and the first is always 0. Older releases
+	// leave it empty.
 	Histories []uint64 `json:"histories,omitempty"`
 }
 

@@ -96,6 +96,44 @@ func TestShortLivedCopy(t *testing.T) {
 	})
 }
 
+// TestCopyCannotDeleteNewerTimeline checks that a restart of the original, during which it answers no roll call, does not
+// expose a timeline that it began after the copy's.
+func TestCopyCannotDeleteNewerTimeline(t *testing.T) {
+	withTestEnv(t, 1, func(w *testEnv, s *server) {
+		ctx := w.t.Context()
+		first := s.backupStatus().Timeline
+		staging, _ := w.resumed(first)
+		w.must(s.ResumeBackup(ctx, "", true))
+		advanceTime(settleTime)
+		second := s.backupStatus().Timeline
+		s.stop()
+		for _, timeline := range []string{first, second} {
+			if err := staging.DeleteBackupTimeline(ctx, "", timeline); err == nil || !strings.Contains(err.Error(), "may still be running") {
+				w.t.Errorf("deleting timeline %s returned %v", timeline, err)
+			}
+		}
+	})
+}
+
+// TestSuccessorOfOriginalDoesNotContinueCopy restores the original after both it and its copy have stopped.
+func TestSuccessorOfOriginalDoesNotContinueCopy(t *testing.T) {
+	testkit.Slow(t, "runs three clusters")
+	withTestEnv(t, 1, func(w *testEnv, s *server) {
+		s.put("people", "ann", 1)
+		advanceTime(settleTime)
+		first := s.backupStatus().Timeline
+		staging, copied := w.resumed(first)
+		staging.stop()
+		s.stop()
+		advanceTime(settleTime)
+		s, second := w.resumed(first)
+		s.erase("people", "ann")
+		s.stop()
+		w.wantErasures(restore.Request{Timeline: first}, "ann", second)
+		w.wantErasures(restore.Request{Timeline: copied})
+	})
+}
+
 // TestSuccessor checks what the successor of a cluster contributes to a restore of its past.
 func TestSuccessor(t *testing.T) {
 	testkit.Slow(t, "runs three clusters")

@@ -119,7 +119,8 @@ func newTransport(secure bool, ca []byte) (*http.Transport, error) {
 	}
 	roots := x509.NewCertPool()
 	if len(ca) == 0 {
-		if ca, _ = os.ReadFile(os.Getenv("AWS_CA_BUNDLE")); len(ca) == 0 { // the variable may be meant for other programs
+		// The variable may be meant for other programs, so an unusable file is not an error.
+		if ca, _ = os.ReadFile(os.Getenv("AWS_CA_BUNDLE")); !roots.AppendCertsFromPEM(secretfile.Decode(ca)) {
 			return transport, nil
 		}
 		if system, err := x509.SystemCertPool(); err == nil {
