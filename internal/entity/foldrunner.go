@@ -1,6 +1,7 @@
 package entity
 
 import (
+	"slices"
 	"strconv"
 
 	"github.com/gesta-db/gesta/internal/base/errs"
@@ -73,6 +74,8 @@ func (fr *foldRunner) start(f *fold) {
 	switch {
 	case f.awaitsHandler:
 		f.kind.folds = append(f.kind.folds, f)
+	case !b.hasCapacity() && f.call.Background:
+		b.background = append(slices.DeleteFunc(b.background, func(f *fold) bool { return f.finished }), f) // they can time out indefinitely
 	case !b.hasCapacity():
 		b.folds = append(b.folds, f)
 	default:

@@ -96,3 +96,20 @@ func TestStaleSnapshotIsNotUsed(t *testing.T) {
 		}
 	}
 }
+
+// At capacity, an ordinary past-state read precedes a waiting command, and one in the background follows it.
+func TestBackgroundFoldYieldsToCommands(t *testing.T) {
+	for _, background := range []bool{false, true} {
+		s := newHarness(t, &gestav1.EntityKind{Concurrency: 1, State: &gestav1.StateType{Name: "S", Version: 1}})
+		s.events = newHarnessWithOldSnapshot(t).events
+		for _, key := range []string{"running", "waiting"} {
+			s.core.Fold(&Call{Kind: "k", Key: key, Background: background, Received: s.now, Deadline: s.now.Add(time.Minute)}, 1)
+			s.settle()
+		}
+		s.send("command")
+		s.respondWithState(stateOf(1))
+		if len(s.tasks) != 1 || (s.tasks[0].Key == "command") != background {
+			t.Errorf("background %v: the next tasks are %+v", background, s.tasks)
+		}
+	}
+}

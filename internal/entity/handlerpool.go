@@ -279,8 +279,8 @@ func (p *handlerPool) rebalance(k *kind) {
 // process's capacity chooses a handler again immediately.
 func (p *handlerPool) reassign(a *Attachment) {
 	for _, b := range a.bindings {
-		ready, folds := b.waiting, b.folds
-		b.waiting, b.folds = nil, nil
+		ready, folds := b.waiting, append(b.folds, b.background...)
+		b.waiting, b.folds, b.background = nil, nil, nil
 		p.rebalance(b.kind)
 		for _, e := range ready {
 			e.awaitsCapacity = false
@@ -316,8 +316,8 @@ func (p *handlerPool) scheduleAfterLoad(l *LoadRequest) {
 	p.scheduleAttachment(l.binding.attachment)
 }
 
-// scheduleBinding resumes the folds and then the entities that wait for a handler, for as long as it has credit and the
-// kind has a free concurrency slot.
+// scheduleBinding resumes the folds, the entities and the background folds that wait for a handler, in that order, for as
+// long as it has credit and the kind has a free concurrency slot.
 func (p *handlerPool) scheduleBinding(b *binding) {
 	for len(b.folds) > 0 && b.hasCapacity() {
 		f := b.folds[0]
@@ -332,6 +332,11 @@ func (p *handlerPool) scheduleBinding(b *binding) {
 		}
 		e.awaitsCapacity = false
 		p.exec.advance(e)
+	}
+	for len(b.background) > 0 && b.hasCapacity() {
+		f := b.background[0]
+		b.background = b.background[1:]
+		p.folds.start(f)
 	}
 }
 

@@ -44,6 +44,7 @@ type binding struct {
 	conf       *KindConfig
 	waiting    []*entity // entities waiting for credit or a concurrency slot
 	folds      []*fold   // likewise for folds
+	background []*fold   // likewise for the folds of calls with Background
 	breaker
 	streak uint64 // ID of the current run of consecutive failures
 	open   bool   // whether the breaker was last reported as open

@@ -25,8 +25,12 @@ import (
 // which node it considers the owner. If two nodes briefly decide for the same entity, the expected revision lets only
 // one of the commits succeed.
 
-// methodState is the peer method that fetches an entity's state.
-var methodState = peer.NewMethod[*gestav1.StateRequest, *gestav1.StateResponse]("entity.state")
+// stateMethods has the peer methods that fetch an entity's state, by StateQuery.Background. Only views set that, so all
+// members then have the method.
+var stateMethods = map[bool]peer.Method[*gestav1.StateRequest, *gestav1.StateResponse]{
+	false: peer.NewMethod[*gestav1.StateRequest, *gestav1.StateResponse]("entity.state"),
+	true:  peer.NewMethod[*gestav1.StateRequest, *gestav1.StateResponse]("entity.background_state"),
+}
 
 // Nodes sends requests to other nodes.
 type Nodes interface {
@@ -250,7 +254,11 @@ func isRedirect(e *gestav1.Error) bool {
 
 // ServePeers registers the handlers for other nodes' requests about entities.
 func (er *entityRouter) ServePeers(mux *peer.Mux) {
-	methodState.Handle(mux, er.servePeerState)
+	for background, method := range stateMethods {
+		method.Handle(mux, func(ctx context.Context, q *gestav1.StateRequest) (*gestav1.StateResponse, error) {
+			return er.servePeerState(ctx, q, background)
+		})
+	}
 	methodKinds.Handle(mux, er.servePeerKinds)
 }
 
@@ -291,7 +299,7 @@ func (er *entityRouter) remoteState(ctx context.Context, node uint64, query *Sta
 	if query.Revision > 0 {
 		q.Moment = &gestav1.StateRequest_Revision{Revision: query.Revision}
 	}
-	r, err := methodState.Send(ctx, peer.To(er.nodes, node), q)
+	r, err := stateMethods[query.Background].Send(ctx, peer.To(er.nodes, node), q)
 	if err != nil {
 		if errs.CodeOf(err) == errs.UnknownOutcome { // a state query writes nothing
 			err = errs.New(errs.Unavailable, "the node that owns %s/%s did not respond; retry", query.Kind, query.Key)
@@ -303,11 +311,11 @@ func (er *entityRouter) remoteState(ctx context.Context, node uint64, query *Sta
 }
 
 // servePeerState answers the request that remoteState sends.
-func (er *entityRouter) servePeerState(ctx context.Context, q *gestav1.StateRequest) (*gestav1.StateResponse, error) {
+func (er *entityRouter) servePeerState(ctx context.Context, q *gestav1.StateRequest, background bool) (*gestav1.StateResponse, error) {
 	if er.dispatcher == nil {
 		return nil, errNoEntities()
 	}
-	o, err := er.foldLocal(ctx, &StateQuery{Kind: q.GetKind(), Key: q.GetKey(), Revision: q.GetRevision(), JSON: q.GetAsJson(), FromEvents: q.GetFromEvents()})
+	o, err := er.foldLocal(ctx, &StateQuery{Kind: q.GetKind(), Key: q.GetKey(), Revision: q.GetRevision(), JSON: q.GetAsJson(), FromEvents: q.GetFromEvents(), Background: background})
 	if err != nil {
 		return nil, err
 	}
@@ -349,7 +357,7 @@ func (er *entityRouter) fold(ctx context.Context, q *StateQuery) (o entity.Outco
 // foldLocal asks this node's dispatcher for the state that q selects and waits for the result.
 func (er *entityRouter) foldLocal(ctx context.Context, q *StateQuery) (entity.Outcome, error) {
 	done, now := make(chan struct{}), er.clock.Now()
-	c := &entity.Call{Kind: q.Kind, Key: q.Key, JSON: q.JSON, FromEvents: q.FromEvents, Received: now, Deadline: now.Add(DefaultTimeout), Done: func(*entity.Call) { close(done) }}
+	c := &entity.Call{Kind: q.Kind, Key: q.Key, JSON: q.JSON, FromEvents: q.FromEvents, Background: q.Background, Received: now, Deadline: now.Add(DefaultTimeout), Done: func(*entity.Call) { close(done) }}
 	if d, ok := ctx.Deadline(); ok {
 		c.Deadline = InnerDeadline(now, d)
 	}

@@ -17,8 +17,8 @@ type StateQuery struct {
 	Kind, Key string
 	Revision  uint64
 	At        event.Point
-	// JSON and FromEvents have the same meaning as in entity.Call.
-	JSON, FromEvents bool
+	// JSON, FromEvents and Background have the same meaning as in entity.Call.
+	JSON, FromEvents, Background bool
 }
 
 // State returns an entity's current state, or its state at a revision or starting point.

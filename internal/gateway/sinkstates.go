@@ -12,6 +12,8 @@ type SinkStates struct {
 	Caller  Caller
 	// ClusterWrites returns the newest state that a handler of the kind writes on any node.
 	ClusterWrites func(kind string) (state string, version uint32)
+	// Background makes the computation of states yield to commands.
+	Background bool
 }
 
 // After returns an entity's state at a revision. It uses the snapshot stored in the commit unless handlers now
@@ -25,7 +27,7 @@ func (st SinkStates) After(
 			return s, nil
 		}
 	}
-	o, err := st.Gateway.State(ctx, st.Caller, &StateQuery{Kind: kind, Key: key, Revision: revision, JSON: true})
+	o, err := st.Gateway.State(ctx, st.Caller, &StateQuery{Kind: kind, Key: key, Revision: revision, JSON: true, Background: st.Background})
 	return o.State, err
 }
 

@@ -1,11 +1,13 @@
 package node
 
 import (
+	"context"
 	"log/slog"
 	"os"
 	"path/filepath"
 	"slices"
 
+	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
 	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/cluster"
 	"github.com/gesta-db/gesta/internal/cluster/meta"
@@ -56,19 +58,45 @@ func (n *Node) startViews(o *options) (err error) {
 	removals := &feed.Feed{Local: e.runningReplica, Others: e.replicaSenders}
 	removals.ServePeers(&e.mux)
 	if o.views == nil {
+		gestav1.RegisterViewsServer(n.gateway.Admin(), noViews{})
+		gestav1.RegisterQueriesServer(n.gateway.Admin(), noViews{})
 		// The files of an earlier run would keep erased data. A node on a simulated file system has none.
 		if _, err := o.fs.List(dir); err != nil {
 			return nil
 		}
 		return os.RemoveAll(dir)
 	}
+	states := viewStates{n.states, e.host}
+	states.Background = true
 	n.views, err = o.views(&ViewHost{
 		Dir: dir, Node: n.ID(), Cluster: func() string { return e.host.Identity().Cluster },
 		Gateway: n.gateway, Router: e.router, Meta: e.host.Meta(), Topic: e.shards.Topic, Feed: removals,
-		Schemas: func() event.SchemaView { return e.schemas.View() }, States: viewStates{n.states, e.host}, CheckSpace: n.checkViewSpace,
+		Schemas: func() event.SchemaView { return e.schemas.View() }, States: states, CheckSpace: n.checkViewSpace,
 		Peers: e.callOthers, Mux: &e.mux, Health: n.health, Logger: n.log.With("part", "views"),
 	})
 	return err
+}
+
+// noViews implements the Views and Queries services on a node without views.
+type noViews struct {
+	gestav1.UnimplementedViewsServer
+	gestav1.UnimplementedQueriesServer
+}
+
+func (noViews) ListTables(context.Context, *gestav1.ListTablesRequest) (*gestav1.ListTablesResponse, error) {
+	return nil, errNoViews()
+}
+
+func (noViews) ListViews(context.Context, *gestav1.ListViewsRequest) (*gestav1.ListViewsResponse, error) {
+	return nil, errNoViews()
+}
+
+func (noViews) RebuildView(context.Context, *gestav1.RebuildViewRequest) (*gestav1.RebuildViewResponse, error) {
+	return nil, errNoViews()
+}
+
+func errNoViews() error {
+	return errs.New(errs.Unsupported, "this node does not maintain views; enable them in the program that embeds it, or use another node")
 }
 
 func (n *Node) closeViews() {

@@ -64,11 +64,14 @@ func (c *cluster) deposit(key string, n int64, note string) {
 
 type countedStates struct {
 	view.States
-	loads *atomic.Int64
+	m *member
 }
 
 func (s countedStates) After(ctx context.Context, kind, key string, revision uint64, snapshot *event.State) (*event.State, error) {
-	s.loads.Add(1)
+	s.m.loads.Add(1)
+	if delay := s.m.stateDelay.Load(); delay > 0 {
+		wait(time.Duration(delay))
+	}
 	return s.States.After(ctx, kind, key, revision, snapshot)
 }
 
@@ -180,5 +183,39 @@ func TestOldTableServesDuringBuild(t *testing.T) {
 		c.serve(accounts(-1, 0, 1))
 		c.must(n.store.Resolve(t.Context(), "sum", everything))
 		n.want("balances", "select sum from balances", "3")
+	})
+}
+
+// TestJoinWithSlowView appends faster than one state is computed, so the two views never meet by chance.
+func TestJoinWithSlowView(t *testing.T) {
+	withCluster(t, 1, func(t *testing.T, c *cluster) {
+		n := c.members[0]
+		c.serve(accounts(-1, 0, 1))
+		c.apply(balancesView + "\n---\n{kind: view, name: debits, topic: debit, per_event: true}")
+		var stop atomic.Bool
+		var writer sync.WaitGroup
+		defer writer.Wait()
+		defer stop.Store(true)
+		writer.Go(func() {
+			for ; !stop.Load(); wait(90 * time.Millisecond) {
+				if _, err := c.db.Commit(t.Context(), []client.Append{
+					{Topic: "account", Key: "ann", Events: []client.Event{{Type: "Deposited", ContentType: "application/json", Data: []byte(`{"n":1}`)}}},
+					{Topic: "debit", Key: "ann", Events: []client.Event{{Type: "Debited", Data: []byte("1")}}},
+				}); err != nil {
+					t.Error(err)
+				}
+			}
+		})
+		wait(2 * time.Second)
+		c.awaitReady()
+		n.stateDelay.Store(int64(730 * time.Millisecond))
+		for range 5 {
+			wait(2 * time.Second)
+			ctx, cancel := context.WithTimeout(t.Context(), 5*time.Second)
+			rows, _, err := n.query(ctx, view.Request{Views: []string{"balances", "debits"}}, "select sum - (select count(*) from debits) from balances")
+			if cancel(); err != nil || len(rows) != 1 || rows[0] != "0" {
+				t.Fatalf("got %v, %v", rows, err)
+			}
+		}
 	})
 }

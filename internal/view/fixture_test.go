@@ -19,11 +19,13 @@ import (
 
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
 	"github.com/gesta-db/gesta/client"
+	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/base/vfs"
 	"github.com/gesta-db/gesta/internal/health"
 	"github.com/gesta-db/gesta/internal/node"
 	"github.com/gesta-db/gesta/internal/retention"
 	"github.com/gesta-db/gesta/internal/view"
+	"github.com/gesta-db/gesta/internal/view/feed"
 	"github.com/gesta-db/gesta/internal/view/sqlite"
 	"github.com/gesta-db/gesta/test/testkit"
 )
@@ -51,6 +53,9 @@ type member struct {
 	lowDisk atomic.Bool
 	// loads counts the states that the views have requested.
 	loads atomic.Int64
+	// stateDelay is added to the time that each of them takes.
+	stateDelay atomic.Int64
+	feed       *feed.Feed
 }
 
 // withCluster runs a test with a started cluster.
@@ -90,6 +95,7 @@ func withCluster(t *testing.T, size int, test func(*testing.T, *cluster)) {
 				return host.FeatureLevel() == 0
 			})
 		})
+		c.awaitLeaders()
 		test(t, c)
 	})
 }
@@ -139,9 +145,10 @@ func (f memberFS) Free(string) (uint64, error) {
 
 func (m *member) start() {
 	views := node.WithViews(func(h *node.ViewHost) (node.ViewService, error) {
+		m.feed = h.Feed
 		m.store = view.Open(view.Options{
 			Dir: h.Dir, Node: h.Node, Cluster: h.Cluster, Meta: h.Meta, Router: h.Router, Topic: h.Topic, Feed: h.Feed, Schemas: h.Schemas,
-			States: countedStates{h.States, &m.loads}, CheckSpace: h.CheckSpace, Peers: h.Peers, Health: h.Health, Logger: h.Logger,
+			States: countedStates{h.States, m}, CheckSpace: h.CheckSpace, Peers: h.Peers, Health: h.Health, Logger: h.Logger,
 		})
 		gestav1.RegisterViewsServer(h.Gateway.Admin(), view.Server{Store: m.store})
 		view.Server{Store: m.store}.ServePeers(h.Mux)
@@ -186,6 +193,52 @@ func (c *cluster) eventually(description string, condition func() bool) {
 	}
 }
 
+// retry repeats an idempotent call while it fails for lack of a leader or a connection, and returns its last result.
+func (c *cluster) retry(call func() error) (err error) {
+	c.t.Helper()
+	for deadline := time.Now().Add(testkit.Timeout); ; wait(200 * time.Millisecond) {
+		if err = call(); !isTransient(err) || time.Now().After(deadline) {
+			return err
+		}
+		c.t.Log("retrying after:", err)
+	}
+}
+
+func isTransient(err error) bool {
+	code := client.CodeOf(err)
+	return err != nil && (errs.CodeOf(err) == errs.NoLeader || code == client.CodeNoLeader || code == client.CodeUnavailable || code == client.CodeUnknownOutcome)
+}
+
+// awaitLeaders waits until every running node can make a linearizable read of every shard.
+func (c *cluster) awaitLeaders() {
+	c.t.Helper()
+	c.eventually("every node reaches every shard", func() bool {
+		for _, m := range c.members {
+			if m.node == nil {
+				continue
+			}
+			meta := m.node.Internals().Host.Meta()
+			if meta.Refresh(c.t.Context()) != nil {
+				return false
+			}
+			for _, shard := range meta.Shards() {
+				if _, err := m.feed.End(c.t.Context(), shard.Number, false); err != nil {
+					return false
+				}
+			}
+		}
+		return true
+	})
+}
+
+// eraseNow erases a stream, or some of its events.
+func (c *cluster) eraseNow(topic, key string, events ...string) error {
+	return c.retry(func() error {
+		_, err := c.db.Erase(c.t.Context(), topic, []string{key}, client.EraseOptions{Events: events, Now: true})
+		return err
+	})
+}
+
 func (c *cluster) apply(yaml string, opts ...client.ApplyOption) {
 	c.t.Helper()
 	_, _, err := c.db.Apply(c.t.Context(), []client.Declarations{{Text: []byte(yaml)}}, opts...)
@@ -225,6 +278,9 @@ func (c *cluster) erasureState(topic, key string) (state string) {
 	for e, err := range c.db.Erasures(c.t.Context(), topic, key) {
 		if err != nil {
 			return ""
+		}
+		if e.Due.IsZero() { // a deletion has no deadline
+			continue
 		}
 		if state = e.State; state != "erased" {
 			c.holders = e.Holders
@@ -273,7 +329,11 @@ func (m *member) want(name, sql string, want ...string) (warnings []string) {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
-	got, warnings, err := m.query(ctx, view.Request{Views: []string{name}}, sql)
+	var got []string
+	err := m.c.retry(func() (err error) {
+		got, warnings, err = m.query(ctx, view.Request{Views: []string{name}}, sql)
+		return err
+	})
 	if err != nil || !slices.Equal(got, want) {
 		t.Fatalf("%s on %s:\n got %q, %v\nwant %q", sql, m.node.ID(), got, err, want)
 	}

@@ -61,6 +61,7 @@ func (o *oracle) run() {
 	backups := o.t.TempDir()
 	_, err := o.db.AddShard(o.t.Context(), 1)
 	o.must(err)
+	o.awaitLeaders()
 	first := o.members[0]
 	admin := o.dialAs(first.node.Internals().AdminToken, first.config.GRPC)
 	_, _, err = admin.Apply(o.t.Context(), []client.Declarations{{Text: fmt.Appendf(nil, "{kind: backup, name: b, to: {directory: %q}}", backups)}})
@@ -81,9 +82,14 @@ func (o *oracle) run() {
 		}
 		o.checkErasures()
 	}
-	if o.retained["expiring"] == 0 || o.retained["compacted"] == 0 {
-		o.t.Errorf("retention has not removed events from both topics: %v", o.retained)
-	}
+	o.eventually("retention has removed events from both topics", func() bool {
+		done := o.retained["expiring"] > 0 && o.retained["compacted"] > 0
+		if !done {
+			o.write(12)
+			o.retain()
+		}
+		return done
+	})
 	for _, m := range o.members {
 		o.check(m)
 	}
@@ -173,8 +179,7 @@ func (o *oracle) noteErased(events ...client.Recorded) {
 func (o *oracle) erase() {
 	topic, key := o.stream()
 	if events := o.eventsOf(topic, key); len(events) > 0 {
-		_, err := o.db.Erase(o.t.Context(), topic, []string{key}, client.EraseOptions{Now: true})
-		o.must(err)
+		o.must(o.eraseNow(topic, key))
 		o.noteErased(events...)
 	}
 }
@@ -184,8 +189,7 @@ func (o *oracle) eraseEvent() {
 	topic, key := oracleTopics[o.random.IntN(2)], fmt.Sprint("k", o.random.IntN(5))
 	if events := o.eventsOf(topic, key); len(events) > 1 {
 		e := events[max(len(events)-2-o.random.IntN(3), 0)]
-		_, err := o.db.Erase(o.t.Context(), topic, []string{key}, client.EraseOptions{Events: []string{e.ID}, Now: true})
-		if client.CodeOf(err) != client.CodeConflict {
+		if err := o.eraseNow(topic, key, e.ID); client.CodeOf(err) != client.CodeConflict {
 			o.must(err)
 			o.noteErased(e)
 		}
@@ -222,6 +226,7 @@ func (o *oracle) restart() {
 	needed := m.node.Internals().Host.Local(2) != nil
 	m.kill()
 	if !needed {
+		o.awaitLeaders()
 		o.write(6)
 		o.erase()
 		o.eraseEvent()
@@ -231,6 +236,7 @@ func (o *oracle) restart() {
 		o.must(os.RemoveAll(m.viewsDir()))
 	}
 	m.start()
+	o.awaitLeaders()
 	o.awaitReady()
 }
 
@@ -253,6 +259,7 @@ func (o *oracle) restore(backups string) {
 	o.must(os.CopyFS(m.viewsDir(), os.DirFS(o.members[0].viewsDir())))
 	m.start()
 	o.members, o.db = []*member{m}, o.dial(m.config.GRPC)
+	o.awaitLeaders()
 	o.serve(accounts(3, 0, 1))
 	r, _ := m.node.Internals().Host.Meta().Resource("view", "account_rows")
 	spec, err := r.View()

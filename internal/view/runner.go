@@ -235,6 +235,19 @@ func (r *runner) stepAlone(ctx context.Context, m member, end feed.Mark) (done b
 
 // advance applies one batch of events. done is set if it reached the end of the log.
 func (r *runner) advance(ctx context.Context, members []member, end feed.Mark) (done bool, err error) {
+	ceiling := uint64(math.MaxUint64)
+	r.store.inspect(func() {
+		members = slices.DeleteFunc(slices.Clone(members), func(m member) bool {
+			offset := r.store.ceiling(m.table, r.shard)
+			if offset > m.Offset {
+				ceiling = min(ceiling, offset)
+			}
+			return offset <= m.Offset
+		})
+	})
+	if len(members) == 0 {
+		return true, nil
+	}
 	oldest := slices.MinFunc(members, func(a, b member) int { return cmp.Compare(a.Offset, b.Offset) })
 	if oldest.Offset >= end.Offset {
 		return true, nil
@@ -245,6 +258,10 @@ func (r *runner) advance(ctx context.Context, members []member, end feed.Mark) (
 	b, err := r.read(ctx, members, oldest.cursor, end)
 	if err != nil {
 		return false, err
+	}
+	if b.atCommitEnd = b.last || b.end.Offset >= ceiling; b.end.Offset > ceiling {
+		b.records = slices.DeleteFunc(b.records, func(e record) bool { return e.Offset > ceiling })
+		b.end.Offset, b.last = ceiling, false
 	}
 	var updates []*update
 	for _, m := range members {
@@ -274,7 +291,11 @@ func (r *runner) mapBatch(ctx context.Context, m member, b *batch) (*update, err
 			records = append(records, e)
 		}
 	}
-	u := &update{t: m.table, advance: func(c *cursor) { c.History, c.Offset = b.end.History, max(c.Offset, b.end.Offset) }}
+	u := &update{t: m.table, advance: func(c *cursor) {
+		if c.History = b.end.History; b.end.Offset > c.Offset {
+			c.Offset, c.atCommitEnd = b.end.Offset, b.atCommitEnd
+		}
+	}}
 	if len(records) == 0 {
 		return u, nil
 	}
@@ -322,6 +343,8 @@ type batch struct {
 	commits int
 	end     position.Position
 	last    bool // end is the end of the log
+	// atCommitEnd is set if end is known not to be inside a commit, among its events of other topics.
+	atCommitEnd bool
 }
 
 // add copies events out of a reader's buffer.

@@ -83,7 +83,8 @@ type Snapshot struct {
 
 	store     *Store
 	tables    []*table
-	changes   uint64 // the sum of the tables' changes
+	marks     map[uint32]feed.Mark // what the tables must reach
+	changes   uint64               // the sum of the tables' changes
 	interrupt func(error)
 }
 
@@ -101,17 +102,25 @@ func (s *Store) Snapshot(ctx context.Context, r Request) (*Snapshot, error) {
 		if err != nil {
 			return nil, err
 		}
-		began := false
+		n.marks = targets
+		began, waited := false, false
 		failed := s.await(ctx, func() (cause func() error) {
 			if s.Catalog() != n.Catalog {
 				return nil
 			}
 			if t := n.lagging(targets, r.Stale); t != nil {
+				if !waited && !r.Stale {
+					waited = true
+					n.setWaiting(true)
+				}
 				return func() error { return errUnavailable(t.def.Name, t.reason()) }
 			}
 			began, err = true, n.begin(&r)
 			return nil
 		})
+		if waited {
+			n.setWaiting(false)
+		}
 		if err = cmp.Or(failed, err); err != nil {
 			return nil, err
 		} else if began {

@@ -12,8 +12,8 @@ import (
 )
 
 const (
-	// stateConcurrency limits the states that a runner loads at once. It is far below a handler's capacity, which
-	// remains available to commands.
+	// stateConcurrency limits the states that a runner loads at once. They yield to commands that wait for
+	// the handler.
 	stateConcurrency = 4
 	// sharedStateTimeout is how long one state may delay the other tables of the shared runner. stateTimeout applies to
 	// a table's own runner.

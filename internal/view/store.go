@@ -86,6 +86,7 @@ type Store struct {
 
 	readersMu sync.Mutex
 	readers   map[*Snapshot]struct{}
+	waiting   []*Snapshot // the queries that wait for runners, oldest first
 }
 
 // Open starts to maintain the views. It never fails: problems with the file are reported by queries and as health problems.

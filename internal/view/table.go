@@ -96,6 +96,8 @@ type cursor struct {
 	Dirty bool `json:"dirty"`
 	// Built is set once the table has reached the end of the shard.
 	Built bool `json:"built"`
+
+	atCommitEnd bool // see batch; it is not stored
 }
 
 func (p progress) clone() progress {

@@ -258,6 +258,34 @@ func TestErasureClearsMovedRows(t *testing.T) {
 	})
 }
 
+// TestErasureClearsSearchIndex uses terms that differ only at their ends, so that they appear whole as page separators.
+func TestErasureClearsSearchIndex(t *testing.T) {
+	withCluster(t, 1, func(t *testing.T, c *cluster) {
+		n := c.members[0]
+		c.apply("{kind: view, name: v, topic: t, per_event: true, columns: {text: data.text}, search: [text]}")
+		const commits, words = 3, 2400
+		for i := range commits {
+			for _, key := range []string{"erased", "kept"} {
+				var text []string
+				for word := range words {
+					text = append(text, fmt.Sprintf("%02x%ssecret%d", word%2, key, word*commits+i))
+				}
+				c.put("t", key, "Set", fmt.Sprintf(`{"text":%q}`, strings.Join(text, " ")))
+			}
+			n.want("v", "select count(*) from v", fmt.Sprint(2*i+2))
+		}
+		n.want("v", "select count(*) > 0 from v_search_idx where instr(term, cast('erasedsecret' as blob))", "1")
+		c.must(c.eraseNow("t", "erased"))
+		c.eventually("the erasure is complete", func() bool { return c.erasureState("t", "erased") == "erased" })
+		if found := slices.Compact(n.filesContain("erasedsecret", "keptsecret")); !slices.Equal(found, []string{"keptsecret"}) {
+			t.Errorf("the files contain %q", found)
+		}
+		n.want("v", "pragma integrity_check", "ok")
+		n.want("v", fmt.Sprintf(`with recursive w(i) as (select 0 union all select i + 7 from w where i + 7 < %d)
+			select count(*) from w where not exists (select 1 from v_search(printf('"%%02xkeptsecret%%d"', i / %d %% 2, i)))`, commits*words, commits), "0")
+	})
+}
+
 // TestErasureWaitsForReader holds a snapshot, which keeps the erased data in the file until the query is ended.
 func TestErasureWaitsForReader(t *testing.T) {
 	withCluster(t, 1, func(t *testing.T, c *cluster) {
@@ -296,16 +324,20 @@ func TestErasureWaitsForNodeWithoutReplica(t *testing.T) {
 	withCluster(t, 3, func(t *testing.T, c *cluster) {
 		shard, err := c.db.AddShard(t.Context(), 1)
 		c.must(err)
+		c.awaitLeaders()
 		c.apply(fmt.Sprintf("{kind: topic, name: t, shards: [%d]}\n---\n{kind: view, name: v, topic: t}", shard.Shard))
 		c.put("t", "a", "Set", `"a-secret"`)
 		n := c.members[slices.IndexFunc(c.members, func(m *member) bool { return m.node.Internals().Host.Local(shard.Shard) == nil })]
 		n.want("v", "select key from v", "a")
+		id := n.node.ID()
 		n.kill()
-		_, err = c.db.Erase(t.Context(), "t", []string{"a"}, client.EraseOptions{Now: true})
-		c.must(err)
-		wait(15 * time.Second)
-		if state := c.erasureState("t", "a"); state != "removed" || n.filesContain("a-secret") == nil {
-			t.Fatalf("the erasure is %s while a node has the data", state)
+		c.awaitLeaders()
+		c.must(c.eraseNow("t", "a"))
+		c.eventually("the erasure waits only for the stopped node", func() bool {
+			return c.erasureState("t", "a") == "removed" && len(c.holders) == 1 && c.holders[0].Name == id
+		})
+		if n.filesContain("a-secret") == nil {
+			t.Fatal("the stopped node never had the data")
 		}
 		n.start()
 		c.eventually("the erasure is complete", func() bool { return c.erasureState("t", "a") == "erased" })

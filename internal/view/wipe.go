@@ -33,7 +33,7 @@ func (s *Store) wipe(ctx context.Context, f *file) {
 	for pause := wipeInterval; retry.Sleep(ctx, pause) == nil; {
 		purged := map[*lane]uint64{}
 		s.mu.Lock()
-		residue, drops := f.residue, f.drops
+		residue, drops, tables := f.residue, f.drops, s.tables
 		f.residue = false
 		for _, t := range s.tables {
 			for shard, l := range t.lanes {
@@ -45,7 +45,12 @@ func (s *Store) wipe(ctx context.Context, f *file) {
 		var err error
 		if pause = wipeInterval; residue {
 			began := time.Now()
-			err = f.clearUnallocated()
+			for i := 0; i < len(tables) && err == nil; i++ {
+				err = f.clearSearch(tables[i])
+			}
+			if err == nil {
+				err = f.clearUnallocated()
+			}
 			pause = max(pause, wipePauseFactor*time.Since(began))
 		}
 		if err == nil && (residue || f.logBytes() > maxLogBytes) {
