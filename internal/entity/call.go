@@ -38,6 +38,8 @@ type Call struct {
 	JSON bool
 	// FromEvents requests a state folded from all events, without snapshots.
 	FromEvents bool
+	// Background makes a past-state read wait for a handler's capacity behind all commands.
+	Background bool
 	// Forwarded is true if the call came from another node. It is not forwarded again.
 	Forwarded bool
 	// Crashes is the number of handler processes that the command has crashed on other nodes.

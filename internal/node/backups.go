@@ -40,7 +40,7 @@ func (n *Node) startBackups(o *options) {
 	gestav1.RegisterBackupsServer(n.gateway.Admin(), n.backups)
 	n.backups.ServePeers(&n.engine.mux)
 	n.engine.router.RegisterWorker(func(ctx context.Context, lead router.LeaderHandle) {
-		if replica := n.engine.host.Local(lead.Shard); replica != nil {
+		if replica := n.engine.awaitReplica(ctx, lead.Shard); replica != nil {
 			replica.DelayRemovals(func(entry uint64) bool { return n.backups.Needs(lead.Shard, entry) })
 			n.backups.RunOnLeader(ctx, lead.Shard, leaderLog{replica.BackupLog(), replica, lead.Term})
 		}

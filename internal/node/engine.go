@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/gesta-db/gesta/internal/auth/peerauth"
+	"github.com/gesta-db/gesta/internal/base/retry"
 	"github.com/gesta-db/gesta/internal/cluster"
 	"github.com/gesta-db/gesta/internal/cluster/discovery"
 	"github.com/gesta-db/gesta/internal/cluster/meta"
@@ -270,4 +271,14 @@ func (c cursorStore) Cursors(prefix, after string, limit int) ([]gateway.Cursor,
 func (c cursorStore) SetCursor(ctx context.Context, name, position, owner string, expect *string) (gateway.Cursor, error) {
 	set, err := c.Meta.SetCursor(ctx, name, position, owner, expect)
 	return gateway.Cursor(set), err
+}
+
+// awaitReplica returns the local replica of a shard that this node leads, or nil once ctx is done. A sole replica can
+// become the leader, and start its workers, before the host lists it.
+func (e *engine) awaitReplica(ctx context.Context, number uint32) *shard.Shard {
+	for {
+		if replica := e.host.Local(number); replica != nil || retry.Sleep(ctx, time.Millisecond) != nil {
+			return replica
+		}
+	}
 }

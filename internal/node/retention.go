@@ -32,7 +32,7 @@ func (n *Node) startRetention(o *options, countActions func(context.Context, act
 	n.health.Register(retention.PauseCheck(group))
 	n.metrics.retentionMetrics(here)
 	n.engine.router.RegisterWorker(func(ctx context.Context, lead router.LeaderHandle) {
-		if replica := host.Local(lead.Shard); replica != nil {
+		if replica := n.engine.awaitReplica(ctx, lead.Shard); replica != nil {
 			here.RunOnLeader(ctx, lead.Shard, lead, replica)
 		}
 	})

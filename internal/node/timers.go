@@ -55,7 +55,7 @@ func (n *Node) startTimers(o *options) *actionadmin.Server {
 	n.health.Register(n.timerControl.Problems)
 	n.metrics.timerGauges(n.timers, n.timerControl.Control)
 	n.engine.router.RegisterWorker(func(ctx context.Context, lead router.LeaderHandle) {
-		if replica := n.engine.host.Local(lead.Shard); replica != nil {
+		if replica := n.engine.awaitReplica(ctx, lead.Shard); replica != nil {
 			n.timers.RunOnLeader(ctx, lead.Shard, timers.Log{Replica: replica, Submit: lead.Submit})
 		}
 	})
