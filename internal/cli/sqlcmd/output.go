@@ -154,12 +154,13 @@ func printLive(a *command.App, format string, result *client.QueryResult, first 
 
 // memberNames returns the names of the columns. A repeated name gets a suffix, as in key:1.
 func memberNames(columns []client.Column) []string {
-	names, seen := make([]string, len(columns)), map[string]int{}
+	names, taken := make([]string, len(columns)), map[string]bool{}
 	for i, c := range columns {
-		if names[i] = c.Name; seen[c.Name] > 0 {
-			names[i] += ":" + strconv.Itoa(seen[c.Name])
+		names[i] = c.Name
+		for n := 1; taken[names[i]]; n++ {
+			names[i] = c.Name + ":" + strconv.Itoa(n)
 		}
-		seen[c.Name]++
+		taken[names[i]] = true
 	}
 	return names
 }

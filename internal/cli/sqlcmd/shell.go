@@ -14,6 +14,8 @@ import (
 	"syscall"
 
 	"golang.org/x/term"
+	"golang.org/x/text/encoding/unicode"
+	"golang.org/x/text/transform"
 
 	"github.com/gesta-db/gesta/internal/base/errs"
 )
@@ -23,10 +25,7 @@ func (s *session) readStatements() error {
 	if file, ok := s.In.(*os.File); ok && term.IsTerminal(int(file.Fd())) && s.OutTerminal {
 		return s.shell(file)
 	}
-	in := bufio.NewReader(s.In)
-	if mark, _ := in.Peek(3); string(mark) == "\ufeff" {
-		_, _ = in.Discard(3) // cannot fail after Peek
-	}
+	in := decodeScript(s.In)
 	ran := false
 	err := forEachStatement(func(bool) (string, error) {
 		line, err := in.ReadString('\n')
@@ -42,6 +41,12 @@ func (s *session) readStatements() error {
 		return errs.New(errs.Invalid, "standard input has no statement; pass one as an argument, for example gesta sql .tables")
 	}
 	return err
+}
+
+// decodeScript removes a byte order mark, and converts UTF-16 to UTF-8. It does not replace invalid UTF-8, so that a
+// statement in another encoding is rejected.
+func decodeScript(r io.Reader) *bufio.Reader {
+	return bufio.NewReader(transform.NewReader(r, unicode.BOMOverride(transform.Nop)))
 }
 
 // errDiscarded is returned instead of a line if the user has discarded the current statement.
@@ -80,8 +85,9 @@ func forEachStatement(readLine func(continued bool) (string, error), run func(st
 	}
 }
 
-// sqlToken matches a comment, a quoted string or name, a semicolon, or other text. The first two may be unterminated.
-var sqlToken = regexp.MustCompile("(?s)--[^\n]*|/\\*.*?(?:\\*/|$)|'[^']*'?|\"[^\"]*\"?|`[^`]*`?|\\[[^]]*]?|\\w+|\\S")
+// sqlToken matches a comment, a quoted string or name, a named parameter, a semicolon, or other text. The first two may
+// be unterminated.
+var sqlToken = regexp.MustCompile("(?s)--[^\n]*|/\\*.*?(?:\\*/|$)|'[^']*'?|\"[^\"]*\"?|`[^`]*`?|\\[[^]]*]?|[:@$][\\pL_]\\w*|\\w+|\\S")
 
 // splitStatements returns the statements of text that end with a semicolon, and the incomplete rest. It omits
 // statements, and a rest, that consist only of comments.

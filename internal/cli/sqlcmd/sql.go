@@ -5,7 +5,8 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"regexp"
+	"math/big"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -54,6 +55,9 @@ type session struct {
 
 // Run executes the command.
 func (c *SQLCmd) Run(a *command.App) error {
+	if strings.HasSuffix(c.Statement, ".sql") && !strings.ContainsAny(c.Statement, " \t\n") {
+		return errs.New(errs.Invalid, "%q is not a statement; to run a file, use gesta sql < FILE", c.Statement)
+	}
 	if !a.TimeoutGiven {
 		c.Timeout = queryTimeout
 	}
@@ -75,8 +79,9 @@ func (s *session) run(ctx context.Context, sql string) error {
 		return s.runDotCommand(ctx, sql)
 	}
 	q := client.Query{SQL: sql, After: s.flags.After, Stale: s.flags.Stale, Named: map[string]any{}}
+	named := hasNamedParameters(sql)
 	for _, p := range s.flags.Params {
-		if name, value, ok := strings.Cut(p, "="); ok && hasParameter(sql, name) {
+		if name, value, ok := strings.Cut(p, "="); ok && named {
 			q.Named[name] = parseParameter(value)
 		} else {
 			q.Params = append(q.Params, parseParameter(p))
@@ -92,6 +97,9 @@ func (s *session) run(ctx context.Context, sql string) error {
 		}
 		if err != nil {
 			_ = out.flush() // ends the output after a whole row
+			if errors.Is(err, context.DeadlineExceeded) {
+				return command.WithHint(err, fmt.Sprintf("no complete result after %s; raise --timeout for a slow query, or pass --stale if the cluster has no quorum", s.flags.Timeout))
+			}
 			return pointAtMistake(err, sql)
 		}
 	}
@@ -133,26 +141,34 @@ func (s *session) runDotCommand(ctx context.Context, line string) error {
 	return newPrinter(s.App, s.flags.Output).print(result)
 }
 
-// hasParameter reports whether a statement mentions a named parameter. Otherwise, NAME=VALUE is a positional value that
-// happens to contain an equals sign.
-func hasParameter(sql, name string) bool {
-	return name != "" && regexp.MustCompile(`[:@$]`+regexp.QuoteMeta(name)+`($|[^\pL\d_])`).MatchString(sql)
+// hasNamedParameters reports whether a statement has a parameter such as :name. If it has none, NAME=VALUE is a positional
+// value that contains an equals sign.
+func hasNamedParameters(sql string) bool {
+	return slices.ContainsFunc(sqlToken.FindAllString(sql, -1), func(token string) bool {
+		return len(token) > 1 && strings.Contains(":@$", token[:1])
+	})
 }
 
-// parseParameter returns the value of a JSON scalar, or else the text itself. An integer that is too large stays exact.
+// parseParameter returns the value of a JSON scalar, or else the text itself. A number that would be rounded becomes a
+// decimal.
 func parseParameter(text string) any {
 	var value any
 	if json.Unmarshal([]byte(text), &value) != nil || text != strings.TrimSpace(text) {
 		return text
 	}
-	switch value.(type) {
+	switch value := value.(type) {
 	case []any, map[string]any:
 		return text
 	case float64:
 		if n, err := strconv.ParseInt(text, 10, 64); err == nil {
 			return n
 		}
-		if !strings.ContainsAny(text, ".eE") {
+		if strings.ContainsAny(text, "eE") {
+			return value
+		}
+		exact, _ := new(big.Rat).SetString(text)
+		rounded, _ := new(big.Rat).SetString(strconv.FormatFloat(value, 'f', -1, 64))
+		if !strings.Contains(text, ".") || exact.Cmp(rounded) != 0 {
 			return client.Decimal(text)
 		}
 	}

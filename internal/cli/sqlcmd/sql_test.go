@@ -35,10 +35,39 @@ func TestParseParameter(t *testing.T) {
 	for text, want := range map[string]any{
 		"m-1": "m-1", "007": "007", `"7"`: "7", " 7": " 7", "[1]": "[1]", "null": nil, "true": true, "1.5": 1.5,
 		"9007199254740993": int64(9007199254740993), "99999999999999999999": client.Decimal("99999999999999999999"),
+		"0.10": 0.1, "1e3": 1000.0, "12345678901234567890.123": client.Decimal("12345678901234567890.123"),
 	} {
 		if got := parseParameter(text); got != want {
 			t.Errorf("%s: got %#v, want %#v", text, got, want)
 		}
+	}
+}
+
+func TestHasNamedParameters(t *testing.T) {
+	for sql, want := range map[string]bool{
+		"select :member": true, "select 1+@a": true, "select $ä": true, "select ?, $1": false, "select ?, 'a@b', \":c\" -- :d": false,
+	} {
+		if got := hasNamedParameters(sql); got != want {
+			t.Errorf("%s: got %t", sql, got)
+		}
+	}
+}
+
+func TestDecodeScript(t *testing.T) {
+	for input, want := range map[string]string{
+		"é;": "é;", "\ufeffé;": "é;", "\xff\xfe\xe9\x00;\x00": "é;", "\xfe\xff\x00\xe9\x00;": "é;", "'\xe9';": "'\xe9';",
+	} {
+		if got, _ := decodeScript(strings.NewReader(input)).ReadString('\n'); got != want {
+			t.Errorf("%q: got %q, want %q", input, got, want)
+		}
+	}
+}
+
+func TestMemberNamesAreUnique(t *testing.T) {
+	// SQLite itself names a subquery's repeated column key:1.
+	got := memberNames([]client.Column{{Name: "key"}, {Name: "key:1"}, {Name: "key"}})
+	if diff := cmp.Diff([]string{"key", "key:1", "key:2"}, got); diff != "" {
+		t.Error(diff)
 	}
 }
 
