@@ -52,6 +52,7 @@ def test_values_arrive_exactly(node, loans):
         assert (rows[0]["due"].tzinfo, str(rows[0]["fine"])) == (UTC, DATA["fine"])
         assert (rows.columns[0], rows.warnings) == (Column("due", "timestamp"), ())
         assert rows.position
+        assert db.query("select *, 3 as a from (select 1 as a, 2 as a)") == [{"a": 1, "a:1": 2, "a:2": 3}]
         sql, params = f"select * from {loans} where fine = :fine and n = :n", {"fine": fine, "n": DATA["n"]}
         assert db.query(sql, params, into=Loan, after=written.position) == [Loan("l-1", DUE, fine, True)]
 

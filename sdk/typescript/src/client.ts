@@ -15,7 +15,7 @@ import { Entities, type EntityState } from "./gen/gesta/v1/entities_pb.js";
 import { type ExpectationSchema, Log, StreamState } from "./gen/gesta/v1/log_pb.js";
 import { Queries } from "./gen/gesta/v1/queries_pb.js";
 import { type CallOptions, type ClientOptions, resolveOptions } from "./options.js";
-import { type Params, Query, type QueryOptions, type QueryResult, type Row, watch, type WatchOptions } from "./query.js";
+import { type Params, Query, type QueryOptions, type QueryResult, requireComplete, type Row, watch, type WatchOptions } from "./query.js";
 import { type Reader, reader, type ReadOptions, type Scope, startingPoint } from "./read.js";
 import { interruption, unary, type Write } from "./retry.js";
 import { DRAIN_TIMEOUT_MS, serve, type ServeOptions } from "./serve.js";
@@ -228,7 +228,7 @@ export class Client {
   async query<R = Row>(sql: string, params: Params = [], options: QueryOptions<R> = {}): Promise<QueryResult<R>> {
     checkMembers(options, [...watchOptions, "timeoutMs"], "options");
     const query = new Query(sql, params, options);
-    return query.result(await this.#call(Queries.method.query, query.request, options));
+    return query.result(await this.#call(Queries.method.query, query.request, options, undefined, requireComplete));
   }
 
   /**
@@ -364,13 +364,19 @@ export class Client {
     request: NoInfer<MessageInitShape<I>>,
     options: CallOptions,
     write?: Write,
+    check?: (response: MessageShape<O>) => void,
   ): Promise<MessageShape<O>> {
     const encoded = toBinary<I>(method.input, create<I>(method.input, request));
     if (encoded.length > MAX_REQUEST_BYTES) {
       const details = { limit: String(MAX_REQUEST_BYTES) };
       throw new GestaError("too_large", `a request of ${encoded.length} bytes exceeds the client's limit of ${MAX_REQUEST_BYTES}; split it`, { details });
     }
-    return fromBinary<O>(method.output, await unary(this.#cluster, method, encoded, options, write));
+    const decode = (bytes: Buffer) => {
+      const response = fromBinary<O>(method.output, bytes);
+      check?.(response);
+      return response;
+    };
+    return await unary(this.#cluster, method, encoded, decode, options, write);
   }
 }
 

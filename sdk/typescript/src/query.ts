@@ -5,10 +5,11 @@ import type { StandardSchemaV1 } from "@standard-schema/spec";
 import type { Cluster } from "./cluster.js";
 import { checkDate, checkString, encode, quoteLargeIntegers, validate } from "./codec.js";
 import type { Stream } from "./connection.js";
-import { GestaError, invalid } from "./errors.js";
+import { invalid } from "./errors.js";
 import { Queries, type QueryRequest, QueryRequestSchema, type QueryResponse, QueryResponseSchema, type Value, type ValueSchema } from "./gen/gesta/v1/queries_pb.js";
 import type { CallOptions } from "./options.js";
 import { asFailure, interruption, Reconnector } from "./retry.js";
+import { unavailable } from "./status.js";
 import { dateOf, linked } from "./time.js";
 
 /**
@@ -71,12 +72,12 @@ export class Query<R> {
 
   /** Converts the merged responses of one result. */
   result(response: QueryResponse): QueryResult<R> {
-    if (!response.complete) throw new GestaError("unavailable", "the server ended the query before its result was complete");
-    const seen = new Map<string, number>();
-    const columns = response.columns.map(({ name, type }) => {
-      const earlier = seen.get(name) ?? 0;
-      seen.set(name, earlier + 1);
-      return { name: earlier > 0 ? `${name}:${earlier}` : name, type };
+    const taken = new Set<string>();
+    const columns = response.columns.map((column) => {
+      let { name } = column;
+      for (let suffix = 1; taken.has(name); suffix++) name = `${column.name}:${suffix}`;
+      taken.add(name);
+      return { name, type: column.type };
     });
     const rows = response.rows.map(({ values }, index) => {
       const row = Object.fromEntries(columns.map(({ name }, i) => [name, decodeValue(values[i])]));
@@ -84,6 +85,14 @@ export class Query<R> {
     });
     return { columns, rows, position: response.position, warnings: response.warnings };
   }
+}
+
+/**
+ * Fails the attempt, so that it is retried, if the call ended before the last response.
+ * @internal
+ */
+export function requireComplete(response: QueryResponse): void {
+  if (!response.complete) throw unavailable("the server ended the query before its result was complete", "lost");
 }
 
 /** @internal */

@@ -92,8 +92,11 @@ async function tokenRenewed(cluster: Cluster, failure: Failure, used: string | u
   return cluster.tokens.current !== used;
 }
 
-/** Makes a unary call and retries it, with the same bytes, until it succeeds, fails permanently or times out. */
-export async function unary(cluster: Cluster, method: DescMethod, request: Uint8Array, options: CallOptions, write?: Write): Promise<Buffer> {
+/**
+ * Makes a unary call and retries it, with the same bytes, until it succeeds, fails permanently or times out. `decode` can
+ * fail an attempt by throwing a Failure.
+ */
+export async function unary<T>(cluster: Cluster, method: DescMethod, request: Uint8Array, decode: (response: Buffer) => T, options: CallOptions, write?: Write): Promise<T> {
   const { signal } = options;
   const timeoutMs = checkTimeout(options.timeoutMs ?? cluster.settings.timeoutMs);
   const deadline = performance.now() + timeoutMs;
@@ -114,7 +117,7 @@ export async function unary(cluster: Cluster, method: DescMethod, request: Uint8
       if (!node.ready) await node.connect(remaining(), signal, cluster.closed);
       if (signal?.aborted) continue;
       token = cluster.tokens.current;
-      const response = await node.call(method, request, cluster.metadata(), remaining(), signal);
+      const response = decode(await node.call(method, request, cluster.metadata(), remaining(), signal));
       cluster.succeeded(node);
       return response;
     } catch (error) {

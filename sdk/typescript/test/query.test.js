@@ -51,6 +51,7 @@ describe("a real node", () => {
   test("parameters, large results and mistakes", async () => {
     const { rows } = await db.query("select ? a, typeof(?) b, ? c, json_array_length(?) d", [null, 1, 1.5, [1, 2]]);
     assert.deepEqual(rows, [{ a: null, b: "integer", c: 1.5, d: 2 }]);
+    assert.deepEqual((await db.query("select *, 3 as a from (select 1 as a, 2 as a)")).rows, [{ a: 1, "a:1": 2, "a:2": 3 }]);
     const many = await db.query("with recursive c(n) as (select 1 union all select n + 1 from c where n < 3000) select n, hex(zeroblob(500)) from c");
     assert.deepEqual(many.rows.map(({ n }) => n), Array.from({ length: 3000 }, (_, i) => i + 1));
     for (const params of ["a", [2n ** 63n], [NaN], [undefined], new Map(), []]) await assert.rejects(db.query("select ?", params), { code: "invalid" });
@@ -69,12 +70,13 @@ describe("a real node", () => {
   });
 });
 
-for (const call of ["query", "watch"]) {
-  test(`${call} discards an interrupted result`, async (t) => {
+for (const [call, ending] of [["query", "error"], ["query", "end"], ["watch", "error"], ["watch", "end"]]) {
+  test(`${call} discards a result that is interrupted by an ${ending}`, async (t) => {
     let calls = 0;
     const answer = (_request, stream) => {
       const rows = [{ values: [{ kind: { case: "integer", value: BigInt(++calls) } }] }];
       stream.write({ columns: [{ name: "n" }], rows });
+      if (calls === 1 && ending === "end") return stream.end();
       if (calls === 1) return stream.emit("error", { code: grpc.status.UNAVAILABLE, details: "shutting down" });
       stream.write({ rows, complete: true });
       stream.end();

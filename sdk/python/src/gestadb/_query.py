@@ -2,7 +2,6 @@
 
 import functools
 import math
-from collections import Counter
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass
 from datetime import UTC, datetime
@@ -104,10 +103,14 @@ _adapter_for = cast(Callable[[type[Any]], pydantic.TypeAdapter[Any]], functools.
 
 
 def _columns(columns: Iterable[queries_pb2.Column]) -> Iterable[Column]:
-    seen = Counter[str]()
+    taken = set[str]()
     for column in columns:
-        yield Column(f"{column.name}:{seen[column.name]}" if seen[column.name] else column.name, column.type)
-        seen[column.name] += 1
+        name, suffix = column.name, 0
+        while name in taken:
+            suffix += 1
+            name = f"{column.name}:{suffix}"
+        taken.add(name)
+        yield Column(name, column.type)
 
 
 def _encode(out: queries_pb2.Value, value: object, field: str) -> None:
