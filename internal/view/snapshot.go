@@ -182,7 +182,9 @@ func (n *Snapshot) targets(ctx context.Context, r *Request) (map[uint32]feed.Mar
 			} else if p, ok := r.After.In(shard); ok {
 				targets[shard], err = feed.Mark{Offset: p.Offset}, n.store.checkHistory(ctx, t, p)
 			}
-			if err != nil {
+			if err != nil && errors.Is(ctx.Err(), context.DeadlineExceeded) {
+				return nil, errs.New(errs.NoLeader, "shard %d has no leader to confirm the query: quorum is lost or an election is in progress; retry, or use a stale query", shard)
+			} else if err != nil {
 				return nil, err
 			}
 		}
