@@ -65,6 +65,16 @@ func TestStatements(t *testing.T) {
 	}
 }
 
+func TestComparisonWithAnotherTypeWarns(t *testing.T) {
+	f := startLibrary(t)
+	for condition, want := range map[string]int{"due < '03/01/2026'": 1, "due > 1700000000": 1, "fine > '9,50'": 1, "due < '2026-03-01' and fine > 9": 0} {
+		if got := f.query("select key from loans where " + condition).Warnings; len(got) != want {
+			t.Errorf("%s has the warnings %q, want %d", condition, got, want)
+		}
+	}
+	f.want("0", "select count(*) from loans_search where loans_search match search_terms(null)")
+}
+
 func TestParameters(t *testing.T) {
 	f := startLibrary(t)
 	f.want("l-1", "select key from loans where due = ? and fine = ? and renewed = ?",

@@ -57,10 +57,11 @@ func (x *execution) execute(ctx, wait context.Context) (err error) {
 	if err != nil {
 		return x.convertError(err)
 	}
+	last.Warnings = x.warnings()
 	// Sending has no time limit, so a client that stops reading must not keep anything that other queries wait for.
 	x.release()
 	x.endLong()
-	last.Complete, last.Position, last.Warnings = true, x.position().String(), x.warnings()
+	last.Complete, last.Position = true, x.position().String()
 	x.sent = true
 	return x.send(last)
 }
@@ -236,6 +237,10 @@ func (x *execution) position() position.List {
 func (x *execution) warnings() (warnings []string) {
 	if x.snapshot != nil {
 		warnings = slices.Clip(x.snapshot.Warnings)
+	}
+	if kind := x.conn.Mismatch(); kind != "" {
+		example := map[string]string{"timestamp": "'2026-03-01T09:00:00Z'", "decimal": "'12.50'"}[kind]
+		warnings = append(warnings, "a "+kind+" was compared with a value that is not one, so the result may be wrong; write the value like "+example)
 	}
 	return append(warnings, x.events.warnings()...)
 }

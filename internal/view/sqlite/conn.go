@@ -43,6 +43,7 @@ type Conn struct {
 	progress func()
 	checks   uint
 	now      string          // the value of now() in the running statement
+	mismatch string          // see Mismatch
 	cause    error           // why a callback failed the running statement
 	objects  map[uintptr]any // the Go state of aggregates, virtual tables and cursors, by their address in SQLite
 	sandbox  *sandbox

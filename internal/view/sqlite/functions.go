@@ -18,20 +18,22 @@ type function struct {
 	name  string
 	arity int32
 	call  func(Result, arguments)
+	// takesNull is false if the result is NULL whenever an argument is.
+	takesNull bool
 }
 
 const hasTagIndex = 0
 
 // functions lists the scalar functions of every connection.
 var functions = [...]function{
-	hasTagIndex: {"has_tag", 2, hasTag},
-	{"now", 0, now},
-	{"search_terms", 1, searchTerms},
+	hasTagIndex: {"has_tag", 2, hasTag, false},
+	{"now", 0, now, false},
+	{"search_terms", 1, searchTerms, true},
 }
 
 var collations = []struct {
 	name    string
-	compare func(a, b string) int
+	compare func(a, b string) (order int, valid bool)
 }{{"timestamp", compareTimestamps}, {"decimal", compareDecimals}}
 
 func (c *Conn) registerFunctions() (err error) {
@@ -67,17 +69,26 @@ func (a arguments) at(i int) Value { return Value{a.tls, a.values[i]} }
 
 func onFunction(tls *libc.TLS, ctx uintptr, argc int32, argv uintptr) {
 	args := arguments{tls, slice[uintptr](argv, argc)}
+	f := &functions[lib.Xsqlite3_user_data(tls, ctx)]
 	for i := range args.values {
-		if args.at(i).Kind() == Null {
+		if args.at(i).Kind() == Null && !f.takesNull {
 			return
 		}
 	}
-	functions[lib.Xsqlite3_user_data(tls, ctx)].call(Result{connOf(tls), ctx}, args)
+	f.call(Result{connOf(tls), ctx}, args)
 }
 
-func onCompare(_ *libc.TLS, collation uintptr, lenA int32, a uintptr, lenB int32, b uintptr) int32 {
-	return int32(collations[collation].compare(borrow(slice[byte](a, lenA)), borrow(slice[byte](b, lenB))))
+func onCompare(tls *libc.TLS, collation uintptr, lenA int32, a uintptr, lenB int32, b uintptr) int32 {
+	order, valid := collations[collation].compare(borrow(slice[byte](a, lenA)), borrow(slice[byte](b, lenB)))
+	if !valid {
+		connOf(tls).mismatch = collations[collation].name
+	}
+	return int32(order)
 }
+
+// Mismatch returns "timestamp" or "decimal" if the latest statement compared a value of that type with text that is not
+// one, and "" otherwise.
+func (c *Conn) Mismatch() string { return c.mismatch }
 
 // now returns the current time, which is the same throughout a statement.
 func now(r Result, _ arguments) {
@@ -113,8 +124,8 @@ func hasTag(r Result, args arguments) {
 // maxSearchBytes limits the input of search_terms, because each word costs a lookup in the index.
 const maxSearchBytes = 1024
 
-// searchTerms converts any text to an FTS5 expression that requires all its words, the last one as a prefix. Text without
-// words matches nothing.
+// searchTerms converts any text to an FTS5 expression that requires all its words, the last one as a prefix. NULL, and
+// text without words, match nothing.
 func searchTerms(r Result, args arguments) {
 	text := args.at(0).Bytes()
 	words := strings.FieldsFunc(strings.ToValidUTF8(string(text[:min(len(text), maxSearchBytes)]), ""), func(c rune) bool {

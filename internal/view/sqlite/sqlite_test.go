@@ -142,8 +142,8 @@ func TestDecimalsMatchExactArithmetic(t *testing.T) {
 		want, _ := new(big.Rat).SetString(text)
 		got, _ := new(big.Rat).SetString(stored)
 		other, _ := new(big.Rat).SetString(previous)
-		if !ok || got.Cmp(want) != 0 || compareDecimals(text, previous) != want.Cmp(other) {
-			t.Fatalf("%s is stored as %s, and compares as %d with %s", text, stored, compareDecimals(text, previous), previous)
+		if order, _ := compareDecimals(text, previous); !ok || got.Cmp(want) != 0 || order != want.Cmp(other) {
+			t.Fatalf("%s is stored as %s, and compares as %d with %s", text, stored, order, previous)
 		}
 		if err := c.Exec("insert into t values (?)", stored); err != nil {
 			t.Fatal(err)

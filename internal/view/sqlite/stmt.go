@@ -114,7 +114,7 @@ func (s *Stmt) bindBytes(i int32, v string, bind func(*libc.TLS, uintptr, int32,
 // Step advances to the next row and reports whether there is one. Call Reset before running the statement again.
 func (s *Stmt) Step() (bool, error) {
 	if !s.running {
-		s.running, s.c.now, s.c.cause = true, "", nil
+		s.running, s.c.now, s.c.mismatch, s.c.cause = true, "", "", nil
 	}
 	rc := lib.Xsqlite3_step(s.c.tls, s.p)
 	if rc == lib.SQLITE_ROW || rc == lib.SQLITE_DONE {

@@ -67,14 +67,14 @@ func ParseTimestamp(s string) (time.Time, bool) {
 	return time.Time{}, false
 }
 
-// compareTimestamps is the collation "timestamp". Text that is not a time sorts after all times.
-func compareTimestamps(a, b string) int {
+// compareTimestamps is the collation "timestamp". Text that is not a time sorts after all times, and valid is false.
+func compareTimestamps(a, b string) (order int, valid bool) {
 	x, okA := ParseTimestamp(a)
 	y, okB := ParseTimestamp(b)
 	if okA && okB {
-		return x.Compare(y)
+		return x.Compare(y), true
 	}
-	return compareInvalid(a, b, okA, okB)
+	return compareInvalid(a, b, okA, okB), false
 }
 
 func compareInvalid(a, b string, okA, okB bool) int {
@@ -181,23 +181,23 @@ func Decimal(s string) (string, bool) {
 	return d.String(), true
 }
 
-// compareDecimals is the collation "decimal". Text that is not a number sorts after all numbers.
-func compareDecimals(a, b string) int {
+// compareDecimals is the collation "decimal". Text that is not a number sorts after all numbers, and valid is false.
+func compareDecimals(a, b string) (order int, valid bool) {
 	x, okA := parseDecimal(a)
 	y, okB := parseDecimal(b)
 	if !okA || !okB {
-		return compareInvalid(a, b, okA, okB)
+		return compareInvalid(a, b, okA, okB), false
 	}
 	sign := x.sign()
 	if order := cmp.Compare(sign, y.sign()); order != 0 {
-		return order
+		return order, true
 	}
 	highX, lowX := x.powers()
 	highY, lowY := y.powers()
 	for power := max(highX, highY); power >= min(lowX, lowY); power-- {
 		if order := cmp.Compare(x.digit(power), y.digit(power)); order != 0 {
-			return sign * order
+			return sign * order, true
 		}
 	}
-	return 0
+	return 0, true
 }
