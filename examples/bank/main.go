@@ -25,6 +25,7 @@ const usage = `usage: bank serve
        bank open     ACCOUNT OWNER [LIMIT]
        bank deposit  ACCOUNT AMOUNT ID
        bank withdraw ACCOUNT AMOUNT ID
+       bank transfer FROM TO AMOUNT ID
        bank hold     ACCOUNT HOLD AMOUNT
        bank capture  ACCOUNT HOLD
        bank release  ACCOUNT HOLD
@@ -58,6 +59,8 @@ func run(ctx context.Context, args []string, out io.Writer) error {
 	switch {
 	case args[0] == "serve" && len(rest) == 0:
 		return serve(ctx, c)
+	case args[0] == "transfer" && len(rest) == 4:
+		return transfer(ctx, c, rest[0], rest[1], rest[2], rest[3], out)
 	case args[0] == "audit" && (len(rest) == 1 || len(rest) == 2):
 		return audit(ctx, c, rest, out)
 	case args[0] == "totals" && len(rest) < 2:
@@ -137,6 +140,40 @@ func send(ctx context.Context, c *client.Client, key string, command account.Com
 		return err
 	}
 	fmt.Fprintf(out, "balance %d, available %d, at revision %d%s\n", s.Balance, s.Available, outcome.Revision, again)
+	return nil
+}
+
+// transfer moves an amount between two accounts in one transaction. If either account rejects its command, neither
+// changes.
+func transfer(ctx context.Context, c *client.Client, from, to, amount, id string, out io.Writer) error {
+	n, err := strconv.ParseInt(amount, 10, 64)
+	if err != nil {
+		return fmt.Errorf("invalid amount %q", amount)
+	}
+	withdraw, err := account.Entity.Command(from, account.Withdraw{Amount: n})
+	if err != nil {
+		return err
+	}
+	deposit, err := account.Entity.Command(to, account.Deposit{Amount: n})
+	if err != nil {
+		return err
+	}
+	commands := []client.Command{withdraw, deposit}
+	result, err := c.Transact(ctx, client.Transaction{ID: id, Commands: commands})
+	if no := client.RejectionOf(err); no != nil {
+		i, _ := client.FailedCommand(err)
+		return fmt.Errorf("rejected by %s (%s): %s", commands[i].Key, no.Code, no.Message)
+	}
+	if err != nil {
+		return err
+	}
+	for i, r := range result.Results {
+		var s account.Summary
+		if err := r.Reply.Into(&s); err != nil {
+			return err
+		}
+		fmt.Fprintf(out, "%s: balance %d, available %d, at revision %d\n", commands[i].Key, s.Balance, s.Available, r.Revision)
+	}
 	return nil
 }
 

@@ -23,6 +23,7 @@ type actor struct {
 	detached  bool
 	stateless bool // keeps no sessions
 	build     uint32
+	stalled   string // the kind whose tasks it does not answer
 }
 
 type sessionState struct {
@@ -166,12 +167,15 @@ func (h *actor) begin(t *Task) {
 	h.tasks = append(h.tasks, t)
 }
 
-// work answers a random task, if there is one.
-func (h *actor) work() {
-	if len(h.tasks) == 0 {
-		return
+// work answers a random task, and reports whether there was one.
+func (h *actor) work() bool {
+	if !slices.ContainsFunc(h.tasks, func(t *Task) bool { return t.Kind != h.stalled }) {
+		return false
 	}
 	i := h.w.rand.IntN(len(h.tasks))
+	for h.tasks[i].Kind == h.stalled {
+		i = (i + 1) % len(h.tasks)
+	}
 	t := h.tasks[i]
 	h.tasks = append(h.tasks[:i], h.tasks[i+1:]...)
 	defer h.w.core.Grant(h.a, max(1, len(t.Commands)))
@@ -180,6 +184,7 @@ func (h *actor) work() {
 	}
 	h.w.core.Result(h.a, h.result(t))
 	h.answered = append(h.answered, t.ID)
+	return true
 }
 
 func (h *actor) result(t *Task) *Result {

@@ -27,6 +27,8 @@ type Call struct {
 	// revision, nothing is written and the call fails with an error for which event.IsReceiptConflict is true. An
 	// outcome without events does not store it.
 	Receipt *event.Receipt
+	// Part is set if the command belongs to a transaction.
+	Part *Part
 	// Hops is the number of consecutive actions that led to the command, or 0 if it was not sent by an action.
 	Hops int
 	// Expected is the revision that the entity must have, if HasExpected is set.

@@ -26,7 +26,7 @@ func (b *binding) detectCapabilities(h Handler) {
 
 // hasAllStates reports whether the commit stores a snapshot with each of its events.
 func (w *write) hasAllStates() bool {
-	return w.commit.State != nil && len(w.commit.EarlierStates) == len(w.append[0].Events)-1
+	return w.append[0].State != nil && len(w.append[0].EarlierStates) == len(w.append[0].Events)-1
 }
 
 // errIncomplete returns the error for a decision of a FoldsOnce handler that cannot be stored with a snapshot for each

@@ -92,6 +92,8 @@ type write struct {
 	id       [40]byte          // backing store for a short command ID
 	cmd      *command
 	resolved bool // the log has reported the outcome
+	// submitter selects the submitter, modulo their number.
+	submitter uint64
 }
 
 // lastRevision returns the revision of a stored write's last event. It is higher than expected if the write starts a

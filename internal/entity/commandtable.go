@@ -23,6 +23,15 @@ type idKey struct {
 	id     string
 }
 
+// add counts a new command as unfinished. The caller puts it in its entity's queue.
+func (t *commandTable) add(cmd *command) {
+	e := cmd.entity
+	e.markActive()
+	e.kind.queued++
+	e.numCommands++
+	t.pending.add(cmd)
+}
+
 // join attaches cmd, a retry, to first, the unfinished command with the same ID, so that both get one outcome. It fails
 // cmd if their content differs.
 func (t *commandTable) join(first, cmd *command) {
@@ -88,8 +97,12 @@ func (t *commandTable) pruneQueue(e *entity) bool {
 }
 
 // endCommitted answers a command whose write has been stored in the log, and records the write's position in the
-// entity.
+// entity. A command of a transaction has already been answered.
 func (t *commandTable) endCommitted(e *entity, cmd *command) {
+	if cmd.call.Part != nil {
+		t.drop(cmd)
+		return
+	}
 	e.durable = cmd.write.call.Outcome.Position
 	if len(cmd.write.commit.Streams) > 1 {
 		e.durable.Offset = cmd.write.call.Outcome.Streams[0].LastOffset // the commit ends with actions or a receipt
@@ -122,6 +135,8 @@ func (t *commandTable) endIfResolved(e *entity, cmd *command) bool {
 	}
 	w := &cmd.write.call
 	switch {
+	case cmd.call.Part != nil: // its coordinator retries it if necessary
+		t.drop(cmd)
 	case w.Err == nil && w.Outcome.Duplicate:
 		t.end(cmd, duplicateOutcome(&w.Outcome), nil)
 	case w.Err == nil && w.Outcome.Interleaved:

@@ -19,8 +19,8 @@ type commitBuilder struct {
 }
 
 // accept validates an accepted decision, adds the command to the entity's decided queue and, if the decision has events
-// or deletes the entity, requests its commit. An invalid decision fails the command. It returns false if it discarded a
-// write that the handler has already applied to its session.
+// or deletes the entity, requests its commit, unless a transaction's coordinator does. An invalid decision fails the
+// command. It returns false if it discarded a write that the handler has already applied to its session.
 func (cb *commitBuilder) accept(b *binding, e *entity, cmd *command, d *Decision) bool {
 	if err := cb.checkDecision(b.conf, d, cmd.call.ReturnState); err != nil {
 		cb.rejectDecision(b, e, cmd, err)
@@ -35,35 +35,40 @@ func (cb *commitBuilder) accept(b *binding, e *entity, cmd *command, d *Decision
 		e.markDecided(cmd)
 		return true
 	}
-	w := &write{cmd: cmd}
-	w.append[0].Topic, w.append[0].Key = e.kind.topic, e.keyBytes
-	w.append[0].Expect = event.Expect{Kind: event.Exact, Revision: e.revision}
+	w := e.newWrite(cmd)
 	w.commit.Streams = w.append[:]
 	if err := cb.prepare(b, e, cmd, d, w); err != nil {
 		cb.rejectDecision(b, e, cmd, err)
 		return false
 	}
 	n := len(w.append[0].Events)
-	if r := cmd.call.Receipt; r != nil {
-		w.commit.With(r.Commit())
-	}
-	w.call.Commit, w.call.User = &w.commit, w
-	if e.lastWrite != nil {
-		w.commit.ExpectedID = e.lastWrite.write.lastEventID()
-	} else if e.deleted {
-		w.commit.ExpectedID = e.tombstone // the entity is being recreated
+	if part := cmd.call.Part; part != nil {
+		part.NeedsStates = b.foldsOnce
+	} else {
+		cb.submit(e, w)
 	}
 	e.revision += uint64(n)
 	e.deleted = d.Delete
-	if w.commit.State != nil {
+	if w.append[0].State != nil {
 		e.snapshotAt = e.revision
 	}
 	e.pendingWrites++
 	e.lastWrite = cmd
 	cmd.write, cmd.events = w, n
 	e.markDecided(cmd)
-	cb.out.step.Commits = append(cb.out.step.Commits, &w.call)
 	return true
+}
+
+// submit requests the commit of a single command. The write must not count as pending yet.
+func (cb *commitBuilder) submit(e *entity, w *write) {
+	if r := w.cmd.call.Receipt; r != nil {
+		w.commit.With(r.Commit())
+	}
+	if e.followsTransaction = e.followsTransaction && e.pendingWrites > 0; !e.followsTransaction {
+		w.submitter = e.hash
+	}
+	w.call.Commit, w.call.User = &w.commit, w
+	cb.out.step.Commits = append(cb.out.step.Commits, &w.call)
 }
 
 // rejectDecision fails a command whose decision is invalid, and notifies the handler.
@@ -97,10 +102,12 @@ func (cb *commitBuilder) prepare(b *binding, e *entity, cmd *command, d *Decisio
 			w.commit.Bytes += len(d.Reply.Data)
 		}
 	}
-	if w.commit.State = cb.snapshotFor(b, e, d, e.revision+uint64(len(events)), cb.cfg.Limits.CommitBytes-w.commit.Bytes); w.commit.State != nil {
-		w.commit.Bytes += len(w.commit.State.Data)
+	if state := cb.snapshotFor(b, e, d, e.revision+uint64(len(events)), cb.cfg.Limits.CommitBytes-w.commit.Bytes); state != nil {
+		w.append[0].State = state
+		w.commit.Bytes += len(state.Data)
 		cb.addEarlierStates(b, d, w)
 	}
+	w.commit.Streams[0] = w.append[0] // addActions may have moved the list
 	if b.foldsOnce && !w.hasAllStates() {
 		return cb.errIncomplete()
 	}
@@ -148,11 +155,11 @@ func (cb *commitBuilder) addEarlierStates(b *binding, d *Decision, w *write) {
 			return
 		}
 	}
-	w.commit.EarlierStates = states
-	if size := w.commit.EarlierStatesBytes(); size <= cb.cfg.Limits.CommitBytes-w.commit.Bytes {
+	w.append[0].EarlierStates = states
+	if size := w.append[0].EarlierStatesBytes(); size <= cb.cfg.Limits.CommitBytes-w.commit.Bytes {
 		w.commit.Bytes += size
 	} else {
-		w.commit.EarlierStates = nil
+		w.append[0].EarlierStates = nil
 	}
 }
 

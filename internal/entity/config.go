@@ -27,6 +27,11 @@ type Config struct {
 	// Redispatch forwards a call that failed with ReasonMoved to the node that now serves its entity, and reports
 	// whether it did. If it is nil or returns false, the caller gets the error.
 	Redispatch func(*Call) bool
+	// Owner reports whether this node runs an entity and, if not, which node does. It is nil on a single node.
+	Owner func(kind, key string) (local bool, node uint64)
+	// SendToPeer sends a request without blocking. For a Call, it calls decided once the result is set, at the latest
+	// soon after the deadline. It is required with Owner.
+	SendToPeer func(q PeerRequest, decided func(*Call))
 }
 
 // ReasonMoved is the value of the error detail "reason" when this node has no handler for a call's kind but another

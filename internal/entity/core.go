@@ -21,6 +21,7 @@ type Core struct {
 	crashes      *crashMonitor
 	folds        *foldRunner
 	exec         *executor
+	coordinator  *coordinator
 	*handlerPool // provides Attach, Detach, Result and the other methods that concern one handler
 }
 
@@ -52,6 +53,7 @@ func New(cfg Config) *Core {
 	return &Core{
 		env: env, out: out, faults: faults, entities: entities, commands: commands, crashes: crashes,
 		folds: folds, exec: exec, handlerPool: pool,
+		coordinator: &coordinator{env: env, out: out, entities: entities, exec: exec, active: map[*transaction]struct{}{}},
 	}
 }
 
@@ -60,12 +62,28 @@ func (c *Core) At(now time.Time) { c.now = now }
 
 // Take returns the I/O that the core has requested since the previous call, for the caller to perform.
 func (c *Core) Take() Step {
+	for i := 0; i < len(c.out.progress); i++ { // the coordinator may add more
+		c.coordinator.proceed(c.out.progress[i])
+	}
+	clear(c.out.progress)
+	c.out.progress = c.out.progress[:0]
 	c.drainIfIdle()
 	return c.out.take()
 }
 
 // Execute queues a command or a query for the current state. The call is returned in Step.Done once it is answered.
 func (c *Core) Execute(call *Call) { c.exec.execute(call) }
+
+// Transact starts a transaction with the given digest. It is returned in Step.Finished once it is answered.
+func (c *Core) Transact(t *Transaction, digest [32]byte) {
+	c.coordinator.begin(newTransaction(t, digest))
+}
+
+// Decided processes a call from Step.Peers after the caller has set its result.
+func (c *Core) Decided(call *Call) { c.coordinator.proceed(progress{call: call}) }
+
+// Release ends a reservation of a coordinator on another node.
+func (c *Core) Release(r *Release) { c.exec.release(r) }
 
 // Fold queues a query for the state at revision at. The call is returned in Step.Done once it is answered.
 func (c *Core) Fold(call *Call, at uint64) { c.folds.query(call, at) }
@@ -81,7 +99,13 @@ func (c *Core) Loaded(l *LoadRequest) {
 }
 
 // Committed processes a commit from Step.Commits after the log has set its outcome or error.
-func (c *Core) Committed(call *event.Call) { c.exec.committed(call) }
+func (c *Core) Committed(call *event.Call) {
+	if tx, ok := call.User.(*transaction); ok {
+		c.coordinator.committed(tx, call)
+	} else {
+		c.exec.committed(call)
+	}
+}
 
 // Confirmed processes a confirmation from Step.Confirms after the caller has set its result.
 func (c *Core) Confirmed(q *Confirmation) { c.exec.confirmed(q) }
@@ -96,6 +120,8 @@ func (c *Core) Tick() {
 	c.exec.requeueDelayed()
 	c.redirectWaiting()
 	c.exec.expire()
+	c.exec.expireLeases()
+	c.coordinator.resumeDelayed()
 	c.folds.expire()
 	c.checkTimeouts()
 	c.entities.evictIdle()
@@ -136,6 +162,7 @@ func (c *Core) redirectWaiting() {
 // Halt fails all unfinished calls. Commands that may have been committed get an unknown outcome, and the others get
 // cause.
 func (c *Core) Halt(cause error) {
+	c.coordinator.halt()
 	c.commands.halt(cause)
 	c.folds.halt(cause)
 }

@@ -107,7 +107,7 @@ func (d *Dispatcher) Execute(calls []*Call) {
 	var buf [512]byte
 	names := buf[:0]
 	for _, call := range calls {
-		if call.ID == "" || call.Command == "" || !d.completeDuplicate(call, &names) {
+		if call.ID == "" || call.Command == "" || call.Part != nil || !d.completeDuplicate(call, &names) {
 			queued = append(queued, call)
 		}
 	}
@@ -137,6 +137,20 @@ func (d *Dispatcher) completeDuplicate(call *Call, names *[]byte) bool {
 	call.Done(call)
 	return true
 }
+
+// Transact starts a transaction with the given digest and returns without waiting. Its Done receives the result.
+func (d *Dispatcher) Transact(t *Transaction, digest [32]byte) {
+	if !d.runOnLoop(func(c *Core) { c.Transact(t, digest) }) {
+		t.Err = d.stopErr()
+		t.Done(t)
+	}
+}
+
+// Release ends a reservation of a coordinator on another node.
+func (d *Dispatcher) Release(r *Release) { d.runOnLoop(func(c *Core) { c.Release(r) }) }
+
+// decided passes another node's result for a command of a transaction to the loop.
+func (d *Dispatcher) decided(call *Call) { d.runOnLoop(func(c *Core) { c.Decided(call) }) }
 
 // Fold queues a query for an entity's state at revision at. The call's Done receives the result.
 func (d *Dispatcher) Fold(call *Call, at uint64) {
@@ -270,6 +284,12 @@ func (d *Dispatcher) perform(s Step) {
 			call.Done(call)
 		}
 	}
+	for _, q := range s.Peers {
+		d.cfg.SendToPeer(q, d.decided)
+	}
+	for _, t := range s.Finished {
+		t.Done(t)
+	}
 	for _, e := range s.End {
 		e.Attachment.handler.End(e.Err)
 	}
@@ -375,6 +395,9 @@ func (d *Dispatcher) halt() {
 	s := d.core.Take()
 	for _, call := range s.Done {
 		call.Done(call)
+	}
+	for _, t := range s.Finished {
+		t.Done(t)
 	}
 	for _, a := range d.core.attachments {
 		a.handler.End(cause)

@@ -32,6 +32,8 @@
 //   - A fold, as a noun, is a job that has a handler compute the state at one revision, either for a caller (a
 //     past-state read) or to verify a stored snapshot (a check). The early snapshot is one near the start of a
 //     stream, which a check can recompute cheaply from the first event.
+//   - A [Transaction] is a list of commands that are stored in one commit. Its coordinator reserves each of its
+//     entities, the participants, and the owner of an entity decides its part.
 //   - A fault is an invalid result or a failure of a handler.
 //   - A suspect is a command that may have crashed a handler. It is retried in a task of its own, called its trial. If
 //     it crashes a second handler, it is quarantined: rejected for some time without being sent.
@@ -67,6 +69,7 @@
 //   - Commands: executor.go, load.go, longhistory.go, task.go, result.go, commitbuilder.go, submitter.go (passing
 //     commits to the log), respond.go (answering callers), recovery.go (after a failed commit), rejection.go,
 //     tombstone.go.
+//   - Transactions: transaction.go, coordinator.go, participant.go (building the commit), reservation.go (the owner).
 //   - Past states: foldrunner.go, foldcache.go, snapshotcheck.go.
 //   - Failing handlers: faultreporter.go, breaker.go, crashtracker.go, quarantine.go.
 //   - Compatibility of a handler with stored events: eventversions.go, compaction.go, migrate.go, json.go.

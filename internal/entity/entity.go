@@ -31,29 +31,31 @@ type entity struct {
 	cachedState      *event.State      // the state at revision, cached for a stateless handler
 	cachedBytes      int64             // size of cachedState
 
-	queue           commandQueue   // commands waiting to be sent
-	task            *activeTask    // the task in flight
-	loading         *LoadRequest   // the load in progress
-	decided         commandQueue   // decided but unanswered commands, in order of decision
-	pendingWrites   int            // number of writes in decided without an outcome from the log
-	lastWrite       *command       // the command with the newest of those writes
-	confirm         *Confirmation  // the confirmation in progress
-	broken          bool           // decisions rest on an invalid state; see recovery.go
-	barrier         bool           // the next load must be linearizable
-	verifying       bool           // its snapshot is being verified, for check_replay
-	verifiedAt      uint64         // revision of the last verified snapshot
-	awaitsCapacity  bool           // listed in binding.waiting
-	awaitsHandler   bool           // listed in kind.waiting
-	awaitsTrial     bool           // listed in kind.suspects
-	breaker         *entityBreaker // nil if the last task succeeded
-	slowToFold      bool           // a handler timed out while folding its events
-	missingSessions int            // consecutive times that the handler lacked the session
-	numCommands     int            // number of unfinished commands
-	idle            bool           // listed in kind.idle
-	removed         bool           // removed from the kind; the next command creates a new entity
-	lastUsed        time.Time      // when it became idle
-	prev            *entity        // links in kind.idle
-	next            *entity
+	queue              commandQueue   // commands waiting to be sent
+	task               *activeTask    // the task in flight
+	loading            *LoadRequest   // the load in progress
+	decided            commandQueue   // decided but unanswered commands, in order of decision
+	pendingWrites      int            // number of writes in decided without an outcome from the log
+	lastWrite          *command       // the command with the newest of those writes
+	confirm            *Confirmation  // the confirmation in progress
+	holder             *reservation   // the transaction that blocks the queue; see reservation.go
+	followsTransaction bool           // commits must stay behind that of a transaction; see submitters.add
+	broken             bool           // decisions rest on an invalid state; see recovery.go
+	barrier            bool           // the next load must be linearizable
+	verifying          bool           // its snapshot is being verified, for check_replay
+	verifiedAt         uint64         // revision of the last verified snapshot
+	awaitsCapacity     bool           // listed in binding.waiting
+	awaitsHandler      bool           // listed in kind.waiting
+	awaitsTrial        bool           // listed in kind.suspects
+	breaker            *entityBreaker // nil if the last task succeeded
+	slowToFold         bool           // a handler timed out while folding its events
+	missingSessions    int            // consecutive times that the handler lacked the session
+	numCommands        int            // number of unfinished commands
+	idle               bool           // listed in kind.idle
+	removed            bool           // removed from the kind; the next command creates a new entity
+	lastUsed           time.Time      // when it became idle
+	prev               *entity        // links in kind.idle
+	next               *entity
 }
 
 // size returns the estimated memory use of the entity in bytes, excluding its cached state.
@@ -61,7 +63,7 @@ func (e *entity) size() int64 { return entityBytes + int64(2*len(e.key)) }
 
 // hasWork reports whether the entity has any work pending or in flight.
 func (e *entity) hasWork() bool {
-	return e.task != nil || e.loading != nil || e.confirm != nil || e.queue.first != nil || e.decided.first != nil || e.numCommands > 0
+	return e.task != nil || e.loading != nil || e.confirm != nil || e.queue.first != nil || e.decided.first != nil || e.numCommands > 0 || e.holder != nil
 }
 
 // hasStaleSession reports whether the handler's in-memory copy of the entity's state lacks events that other writers
@@ -144,4 +146,25 @@ func (e *entity) precheck(b *binding, cmd *command) error {
 		return conflict
 	}
 	return nil
+}
+
+// newWrite returns a write for a command that expects the entity's current revision and last event.
+func (e *entity) newWrite(cmd *command) *write {
+	w := &write{cmd: cmd}
+	s := &w.append[0]
+	s.Topic, s.Key, s.Expect = e.kind.topic, e.keyBytes, event.Expect{Kind: event.Exact, Revision: e.revision}
+	if e.lastWrite != nil {
+		s.ExpectedID = e.lastWrite.write.lastEventID()
+	} else if e.deleted {
+		s.ExpectedID = e.tombstone
+	}
+	return w
+}
+
+// resolveWrite records that a write of the entity is no longer pending.
+func (e *entity) resolveWrite(w *write) {
+	w.resolved = true
+	if e.pendingWrites--; e.lastWrite == w.cmd {
+		e.lastWrite = nil
+	}
 }

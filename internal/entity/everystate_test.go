@@ -64,7 +64,7 @@ func TestEveryState(t *testing.T) {
 			t.Fatalf("%s: %d commits", name, len(commits))
 		}
 		var carried []string
-		for _, s := range append(slices.Clone(commits[0].Commit.EarlierStates), *commits[0].Commit.State) {
+		for _, s := range append(slices.Clone(commits[0].Commit.Streams[0].EarlierStates), *commits[0].Commit.Streams[0].State) {
 			if s.Data == nil {
 				s.Data = []byte(s.Type)
 			}
@@ -73,7 +73,7 @@ func TestEveryState(t *testing.T) {
 		if got := fmt.Sprint(carried); got != "["+c.carried+"]" {
 			t.Errorf("%s: the commit has states %s, want %s", name, got, c.carried)
 		}
-		if size := commits[0].Commit.Bytes; size > 5000 || size < commits[0].Commit.EarlierStatesBytes() {
+		if size := commits[0].Commit.Bytes; size > 5000 || size < commits[0].Commit.Streams[0].EarlierStatesBytes() {
 			t.Errorf("%s: the commit counts as %d bytes", name, size)
 		}
 	}

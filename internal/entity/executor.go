@@ -18,12 +18,17 @@ type executor struct {
 	crashes  *crashMonitor
 	folds    *foldRunner
 
-	delayed []*command // commands whose handler asked for a later retry
+	delayed []*command     // commands whose handler asked for a later retry
+	holders []*reservation // includes all reservations that block an entity
 }
 
 // execute adds a call to its entity's queue and advances the entity. It fails the call if a queue is full, and joins it
 // to an unfinished command with the same ID.
 func (x *executor) execute(call *Call) {
+	if call.Part != nil && call.Part.Continues {
+		x.continueReservation(call)
+		return
+	}
 	k := x.entities.kind(call.Kind)
 	if err := k.admit(call); err != nil {
 		x.out.complete(call, err)
@@ -42,7 +47,7 @@ func (x *executor) execute(call *Call) {
 	if call.Crashes > 0 {
 		x.crashes.raise(e.crashSubject(), cmd.contentDigest(), call.Crashes, x.now)
 	}
-	if call.ID != "" && call.Command != "" {
+	if call.ID != "" && call.Command != "" && call.Part == nil {
 		cmd.digest = event.RequestDigest(call.Command, &call.Payload)
 		id := idKey{e, call.ID}
 		if first := x.commands.byID[id]; first != nil {
@@ -51,10 +56,7 @@ func (x *executor) execute(call *Call) {
 		}
 		x.commands.byID[id] = cmd
 	}
-	e.markActive()
-	k.queued++
-	e.numCommands++
-	x.commands.pending.add(cmd)
+	x.commands.add(cmd)
 	e.queue.push(cmd)
 	x.advance(e)
 }
@@ -74,6 +76,10 @@ func (x *executor) advance(e *entity) {
 		x.entities.markIdle(e)
 		return
 	}
+	inTransaction := e.holder != nil || e.queue.first.call.Part != nil
+	if inTransaction && !e.mayStart() {
+		return
+	}
 	b := x.entities.bindingFor(e)
 	if b == nil {
 		x.awaitHandler(e)
@@ -85,6 +91,9 @@ func (x *executor) advance(e *entity) {
 	}
 	if !x.admitSuspect(e) {
 		return
+	}
+	if inTransaction && e.holder == nil {
+		x.reserve(e)
 	}
 	if !b.hasCapacity() {
 		e.awaitsCapacity = true
@@ -101,6 +110,8 @@ func (x *executor) advance(e *entity) {
 		x.sendTask(e, b, coldTask(e, x.newID(), &event.LoadResult{Base: e.revision, Snapshot: e.cachedState}))
 	case e.decided.first == nil:
 		x.load(e, b)
+	case e.holder != nil && len(e.holder.writes) > 0:
+		x.reloadReserved(e, b)
 	}
 	// Otherwise, wait until the decided commands are stored, because a load sees only stored events.
 }

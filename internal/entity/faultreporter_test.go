@@ -56,7 +56,7 @@ func TestLargeState(t *testing.T) {
 		return &event.State{Version: 1, Payload: event.Payload{Type: "S", Data: make([]byte, s.core.cfg.Limits.StateBytes+1)}}
 	}
 	for range 3 {
-		if c, w := s.executeWithState(large(), func(*Call) {}); c.Err != nil || w == nil || w.Commit.State != nil {
+		if c, w := s.executeWithState(large(), func(*Call) {}); c.Err != nil || w == nil || w.Commit.Streams[0].State != nil {
 			t.Fatalf("%v %+v", c.Err, w)
 		}
 	}
@@ -74,7 +74,7 @@ func TestOversizedSnapshot(t *testing.T) {
 	s.core.cfg.Limits.CommitBytes = 1000
 	for _, n := range []int{990, 100} {
 		c, w := s.executeWithState(&event.State{Version: 1, Payload: event.Payload{Type: "S", Data: make([]byte, n)}}, func(*Call) {})
-		if c.Err != nil || w == nil || (w.Commit.State != nil) != (n == 100) {
+		if c.Err != nil || w == nil || (w.Commit.Streams[0].State != nil) != (n == 100) {
 			t.Fatalf("%d bytes: %v %+v", n, c.Err, w)
 		}
 	}
@@ -84,7 +84,7 @@ func TestOversizedSnapshot(t *testing.T) {
 func TestUndeclaredStateType(t *testing.T) {
 	s := newHarness(t, kindWithSnapshotPerEvent())
 	for range 3 {
-		if c, w := s.executeWithState(&event.State{Version: 1, Payload: event.Payload{Type: "T"}}, func(*Call) {}); c.Err != nil || w == nil || w.Commit.State != nil {
+		if c, w := s.executeWithState(&event.State{Version: 1, Payload: event.Payload{Type: "T"}}, func(*Call) {}); c.Err != nil || w == nil || w.Commit.Streams[0].State != nil {
 			t.Fatalf("%v %+v", c.Err, w)
 		}
 	}

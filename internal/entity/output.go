@@ -14,6 +14,10 @@ type Step struct {
 	Confirms []*Confirmation
 	// Done lists the calls that have their outcome or error. The caller must invoke their Done callbacks.
 	Done []*Call
+	// Finished lists the transactions that have their result. The caller must invoke their Done callbacks.
+	Finished []*Transaction
+	// Peers must be sent to other nodes.
+	Peers []PeerRequest
 	// End lists the attachments that the core has detached. The caller must close their connections.
 	End []Detachment
 }
@@ -29,8 +33,9 @@ type Detachment struct {
 type output struct {
 	*env
 
-	step  Step
-	dirty []*Attachment // attachments with an unsent frame
+	step     Step
+	dirty    []*Attachment // attachments with an unsent frame
+	progress []progress    // input for the coordinator, which Core.Take processes
 }
 
 // take returns the accumulated Step and starts a new one.
@@ -47,10 +52,14 @@ func (o *output) take() Step {
 }
 
 // complete completes a call with err, or with the outcome already set in it if err is nil, and reports it to the
-// metrics.
+// metrics. The coordinator reports the commands of a transaction.
 func (o *output) complete(call *Call, err error) {
 	call.Err = err
-	if notify := o.cfg.Listener.Executed; notify != nil {
+	if call.Part != nil && call.Part.participant != nil {
+		o.progress = append(o.progress, progress{call: call})
+		return
+	}
+	if notify := o.cfg.Listener.Executed; notify != nil && call.Part == nil {
 		notify(call.Kind, o.now.Sub(call.Received), call.Outcome.Repeated, err)
 	}
 	o.step.Done = append(o.step.Done, call)

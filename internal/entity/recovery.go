@@ -15,6 +15,9 @@ func (x *executor) markBroken(e *entity) {
 	}
 	e.broken, e.barrier = true, true
 	x.entities.cacheState(e, nil)
+	if r := e.holder; r != nil && len(r.writes) > 0 {
+		x.endReservation(r)
+	}
 	x.recoverEntity(e)
 }
 

@@ -9,6 +9,9 @@ func (x *executor) respond(e *entity) {
 		x.recoverEntity(e)
 		return
 	}
+	if e.holder != nil {
+		x.offerDecision(e)
+	}
 	for cmd := e.decided.first; cmd != nil; cmd = e.decided.first {
 		if cmd.write == nil {
 			if !cmd.confirmed {
@@ -31,11 +34,8 @@ func (x *executor) respond(e *entity) {
 // another producer's or got other revisions than expected, the entity's state is invalid and must be reloaded.
 func (x *executor) committed(call *event.Call) {
 	w := call.User.(*write)
-	w.resolved = true
 	e := w.cmd.entity
-	if e.pendingWrites--; e.lastWrite == w.cmd {
-		e.lastWrite = nil
-	}
+	e.resolveWrite(w)
 	if !e.broken && (call.Err != nil || call.Outcome.Duplicate || call.Outcome.Interleaved || w.lastRevision() != w.cmd.revision) {
 		x.invalidate(e) // immediately, so that nothing more is decided on the invalid state
 	} else {

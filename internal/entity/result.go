@@ -107,7 +107,13 @@ func (x *executor) processDecision(b *binding, e *entity, cmd *command, d *Decis
 		cmd.err = rejectionError(d)
 		e.markDecided(cmd)
 	case Later:
-		cmd.phase, cmd.due = phaseDelayed, x.now.Add(min(max(d.After, time.Millisecond), maxRetryDelay))
+		after := min(max(d.After, time.Millisecond), maxRetryDelay)
+		if cmd.call.Part != nil { // the whole transaction waits, without its reservations
+			cmd.err, cmd.confirmed = errRetry(after), true
+			e.markDecided(cmd)
+			break
+		}
+		cmd.phase, cmd.due = phaseDelayed, x.now.Add(after)
 		x.delayed = append(x.delayed, cmd)
 	case Failed:
 		cmd.err = errs.New(errs.Internal, "the handler failed on %s: %.500s", cmd.call.Command, d.Message).With("reason", "handler_failed")

@@ -18,8 +18,17 @@ var (
 // TestSimulation simulates a core with a log that loses appends, external writers, misbehaving handlers and retrying
 // callers. Each event records the state on which it was decided; see world.check and world.checkResponse.
 func TestSimulation(t *testing.T) {
+	simulate(t, false, "acked", "resets", "loads", "warm", "lost", "foreign", "folds", "gift", "failed loads", "failed confirmations", "carried", "carried between", "compacted", "trimmed", "overtaken", "idle", "result", "failure", string(errs.UnknownOutcome), string(errs.Unavailable), string(errs.Rejected), string(errs.Gone))
+}
+
+// simulate runs the seeds, and asserts that they covered the named cases.
+func simulate(t *testing.T, withTransactions bool, cases ...string) {
 	sum := map[string]int{}
-	for s := uint64(1); s <= uint64(*seeds); s++ {
+	n := uint64(*seeds)
+	if withTransactions {
+		n /= 3
+	}
+	for s := uint64(1); s <= n; s++ {
 		if *seed != 0 {
 			s = *seed
 		}
@@ -27,6 +36,9 @@ func TestSimulation(t *testing.T) {
 			w := newSimulation(t, s)
 			w.deletes, w.noRecreate, w.checks, w.builds = s%3 == 0, s%6 == 0, s%4 == 0, s%5 < 3
 			w.foldsOnce, w.singleCommand, w.compacts = s%4 == 2, s%8 < 3, s%7 < 4
+			if withTransactions {
+				w.enableTransactions()
+			}
 			w.run(1500)
 			for k, n := range w.counts {
 				sum[k] += n
@@ -38,7 +50,7 @@ func TestSimulation(t *testing.T) {
 		}
 	}
 	t.Log(sum)
-	for _, must := range []string{"acked", "resets", "loads", "warm", "lost", "foreign", "folds", "gift", "failed loads", "failed confirmations", "carried", "carried between", "compacted", "trimmed", "overtaken", "idle", "result", "failure", string(errs.UnknownOutcome), string(errs.Unavailable), string(errs.Rejected), string(errs.Gone)} {
+	for _, must := range cases {
 		if sum[must] == 0 && *seed == 0 {
 			t.Errorf("no simulation covered %s", must)
 		}
@@ -66,11 +78,16 @@ func (w *simulation) run(steps int) {
 		for _, q := range w.retry {
 			w.send(q)
 		}
-		w.retry = nil
+		if w.retry = nil; w.tx != nil {
+			for _, t := range w.tx.retry {
+				w.transact(t)
+			}
+			w.tx.retry = nil
+		}
 		w.applyStep()
 		w.settle()
 		w.advance(time.Second)
-		if len(w.calls) == 0 && len(w.retry) == 0 {
+		if len(w.calls) == 0 && len(w.retry) == 0 && (w.tx == nil || len(w.tx.open)+len(w.tx.retry) == 0) {
 			break
 		}
 	}
@@ -82,6 +99,11 @@ func (w *simulation) checkIdle() {
 	w.t.Helper()
 	w.settle()
 	w.checkHandlers()
+	if w.tx != nil {
+		w.checkTransactionsIdle()
+		w.advance(Lease)
+		w.settle()
+	}
 	if st := w.core.Stats(); len(w.calls) > 0 || st.Pending != 0 || st.InFlight != 0 {
 		w.t.Fatalf("%d calls have no answer; %+v", len(w.calls), st)
 	}
@@ -96,7 +118,10 @@ func (w *simulation) checkIdle() {
 func (w *simulation) advance(by time.Duration) {
 	w.now = w.now.Add(by)
 	w.core.At(w.now)
-	w.core.Tick()
+	if w.core.Tick(); w.tx != nil {
+		w.tx.remote.At(w.now)
+		w.tx.remote.Tick()
+	}
 	w.applyStep()
 }
 
@@ -104,19 +129,13 @@ func (w *simulation) advance(by time.Duration) {
 func (w *simulation) settle() {
 	for range 10_000 {
 		switch {
-		case len(w.inFlight) > 0:
-			w.commit()
-		case len(w.outcomes) > 0:
-			w.outcome()
-		case len(w.loads) > 0:
-			w.completeLoad(0)
-		case len(w.confirms) > 0:
-			w.completeConfirm(0)
+		case w.stepLog():
+		case w.tx != nil && len(w.tx.messages) > 0:
+			w.deliverMessage()
 		default:
 			busy := false
 			for _, h := range w.handlers {
-				busy = busy || len(h.tasks) > 0
-				h.work()
+				busy = h.work() || busy
 			}
 			if w.applyStep(); !busy && len(w.loads) == 0 {
 				return
@@ -127,10 +146,29 @@ func (w *simulation) settle() {
 	w.t.Fatal("the simulation does not become idle")
 }
 
+// stepLog completes the log's next piece of work, and reports whether there was any.
+func (w *simulation) stepLog() bool {
+	switch {
+	case len(w.inFlight) > 0:
+		w.commit()
+	case len(w.outcomes) > 0:
+		w.outcome()
+	case len(w.loads) > 0:
+		w.completeLoad(0)
+	case len(w.confirms) > 0:
+		w.completeConfirm(0)
+	default:
+		return false
+	}
+	return true
+}
+
 func (w *simulation) outcome() {
 	call := w.outcomes[0]
 	w.outcomes = w.outcomes[1:]
-	if u, _ := call.User.(*write); u != nil {
+	if remote, ok := call.Shard.(*Core); ok {
+		remote.Committed(call)
+	} else if call.User != (*write)(nil) {
 		w.core.Committed(call)
 	}
 }
@@ -150,6 +188,8 @@ func (w *simulation) completeConfirm(i int) {
 // step performs one random action.
 func (w *simulation) step() {
 	switch n := w.rand.IntN(100); {
+	case n < 17 && w.tx != nil:
+		w.stepTransactions()
 	case n < 20:
 		w.sendCommand()
 	case n < 45:

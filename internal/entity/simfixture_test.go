@@ -99,6 +99,8 @@ type simulation struct {
 	loads    []*LoadRequest
 	confirms []*Confirmation
 
+	tx *transactions // nil if the workload has none
+
 	handlers []*actor
 	calls    map[*Call]*request
 	retry    []*request
@@ -165,6 +167,10 @@ func (w *simulation) stream(key string) *stream {
 // applyStep carries out the core's pending Step.
 func (w *simulation) applyStep() {
 	s := w.core.Take()
+	if w.tx != nil {
+		w.applyRemoteStep()
+		w.finishTransactions(s.Finished)
+	}
 	for _, call := range s.Commits {
 		w.validate(call)
 	}
@@ -195,6 +201,10 @@ func (w *simulation) validate(call *event.Call) {
 		return
 	}
 	c := call.Commit
+	if c.Transaction != nil {
+		w.validateTransaction(call)
+		return
+	}
 	key, head := string(c.Streams[0].Key), uint64(0)
 	if head = uint64(len(w.stream(key).records)); w.heads[key] > head {
 		head = w.heads[key]
@@ -213,7 +223,7 @@ func (w *simulation) validate(call *event.Call) {
 			return
 		}
 	}
-	if !c.Streams[0].Expect.Met(head) || c.ExpectedID != nil && string(c.ExpectedID) != w.lastEventID(key) {
+	if !c.Streams[0].Expect.Met(head) || c.Streams[0].ExpectedID != nil && string(c.Streams[0].ExpectedID) != w.lastEventID(key) {
 		call.Err = errs.New(errs.Conflict, "conflict")
 		w.waiting = append(w.waiting, pendingResponse{call, len(w.inFlight)})
 		return
@@ -227,8 +237,10 @@ func (w *simulation) validate(call *event.Call) {
 // lastEventID returns the ID of a stream's last proposed or applied event.
 func (w *simulation) lastEventID(key string) string {
 	for _, f := range slices.Backward(w.inFlight) {
-		if s := f.Commit.Streams[0]; string(s.Key) == key {
-			return string(s.Events[len(s.Events)-1].ID)
+		for _, s := range f.Commit.Streams {
+			if string(s.Key) == key {
+				return string(s.Events[len(s.Events)-1].ID)
+			}
 		}
 	}
 	if rs := w.stream(key).records; len(rs) > 0 {
@@ -248,6 +260,10 @@ func (w *simulation) commit() {
 
 func (w *simulation) apply(call *event.Call) {
 	c := call.Commit
+	if c.Transaction != nil {
+		w.applyTransaction(call)
+		return
+	}
 	key := string(c.Streams[0].Key)
 	s := w.stream(key)
 	if got := uint64(len(s.records)) + 1; call.Outcome.Streams[0].FirstRevision != got {
@@ -294,16 +310,16 @@ func (w *simulation) apply(call *event.Call) {
 // snapshotsOf returns a commit's snapshots, indexed by event.
 func (w *simulation) snapshotsOf(c *event.Commit) []*event.State {
 	states := make([]*event.State, len(c.Streams[0].Events))
-	if c.State != nil {
+	if c.Streams[0].State != nil {
 		w.counts["carried"]++
-		states[len(states)-1] = c.State
+		states[len(states)-1] = c.Streams[0].State
 	}
-	if n := len(c.EarlierStates); n > 0 && n != len(states)-1 {
+	if n := len(c.Streams[0].EarlierStates); n > 0 && n != len(states)-1 {
 		w.t.Fatalf("a commit of %d events has %d earlier states", len(states), n)
 	}
-	for i := range c.EarlierStates {
+	for i := range c.Streams[0].EarlierStates {
 		w.counts["carried between"]++
-		states[i] = &c.EarlierStates[i]
+		states[i] = &c.Streams[0].EarlierStates[i]
 	}
 	return states
 }
@@ -329,6 +345,9 @@ func (w *simulation) check(s *stream, m *gestav1.Event) {
 func (w *simulation) loseLeadership() {
 	w.counts["lost"] += len(w.inFlight)
 	for _, call := range w.inFlight {
+		if call.Commit.Transaction != nil {
+			delete(w.tx.stored, string(call.Commit.CommandID))
+		}
 		call.Outcome, call.Err = event.Outcome{}, errs.New(errs.NoLeader, "lost")
 		w.outcomes = append(w.outcomes, call)
 	}
@@ -513,6 +532,10 @@ func (w *simulation) send(q *request) {
 }
 
 func (w *simulation) done(call *Call) {
+	if call.Part != nil {
+		call.Done(call)
+		return
+	}
 	q, ok := w.calls[call]
 	if !ok {
 		w.t.Fatalf("a call was answered twice: %+v", call)

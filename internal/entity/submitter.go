@@ -39,6 +39,7 @@ func newSubmitters(n int, log Log, done func(*event.Call)) submitters {
 }
 
 // add queues the commits of a Step. All commits of an entity go to the same submitter, which preserves their order.
+// Transactions go to the first, and so do an entity's commits for as long as they build on a transaction.
 func (s submitters) add(commits []*event.Call) {
 	if len(s) == 1 {
 		s[0].add(commits...)
@@ -46,7 +47,10 @@ func (s submitters) add(commits []*event.Call) {
 	}
 	parts := make([][]*event.Call, len(s))
 	for _, c := range commits {
-		i := c.User.(*write).cmd.entity.hash % uint64(len(s))
+		i := uint64(0)
+		if w, ok := c.User.(*write); ok {
+			i = w.submitter % uint64(len(s))
+		}
 		parts[i] = append(parts[i], c)
 	}
 	for i, part := range parts {

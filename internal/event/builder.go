@@ -181,7 +181,7 @@ func (m *builder) checkCommit() error {
 		m.stream = second
 		return m.reject("", invalid("is the same stream as streams[%d]; merge their events", first))
 	}
-	return nil
+	return m.checkGuards()
 }
 
 // checkIDs rejects two events with the same ID and source in the stream with the given index.

@@ -24,11 +24,11 @@ type decisionNote struct {
 }
 
 // HasDecisionData reports whether a single-event commit has a command ID or a snapshot in addition to the event.
-func (c *Commit) HasDecisionData() bool { return len(c.CommandID) > 0 || c.State != nil }
+func (c *Commit) HasDecisionData() bool { return len(c.CommandID) > 0 || c.Streams[0].State != nil }
 
 // DecisionData returns the parts of a single-event commit other than the event.
 func (c *Commit) DecisionData() *DecisionData {
-	b := &DecisionData{CommandID: c.CommandID, State: c.State}
+	b := &DecisionData{CommandID: c.CommandID, State: c.Streams[0].State}
 	if len(c.CommandID) > 0 {
 		b.Digest, b.Reply = c.Digest(), c.Reply
 	}

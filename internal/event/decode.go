@@ -108,6 +108,9 @@ func (m *builder) decodeNames(b []byte) (err error) {
 			m.commit.NoCreate = f.Value != 0
 		case f.Is(4, wire.Varint):
 			recreate = f.Value != 0
+		case f.Is(5, wire.Bytes):
+			m.stream = -1
+			err = m.decodeGuard(f.Bytes)
 		default:
 			m.stream = -1
 			err = m.reject("", unknownField(&f))

@@ -37,8 +37,11 @@ func (p *Prepared) EndsStream() bool { return string(p.Type) == Tombstone && !Re
 func NewErasureTombstone(topic, key, id string, expect Expect, at time.Time) *Commit {
 	b := eventwire.AppendEvent(nil, &Event{ID: id, Type: Tombstone, Time: at, Metadata: map[string]string{RemovesHistoryName: "true"}})
 	return &Commit{
-		Streams: []Append{{Topic: []byte(topic), Key: []byte(key), Expect: expect, Events: []Prepared{{ID: []byte(id), Type: []byte(Tombstone), Bytes: b}}}},
-		State:   &State{Payload: Payload{Type: Tombstone}}, RecreateTopics: [][]byte{[]byte(topic)}, Bytes: len(b),
+		Streams: []Append{{
+			Topic: []byte(topic), Key: []byte(key), Expect: expect, Events: []Prepared{{ID: []byte(id), Type: []byte(Tombstone), Bytes: b}},
+			State: &State{Payload: Payload{Type: Tombstone}},
+		}},
+		RecreateTopics: [][]byte{[]byte(topic)}, Bytes: len(b),
 	}
 }
 

@@ -103,7 +103,7 @@ func (m *builder) scanState(b []byte) (s State, bad *problem) {
 
 // attachStates adds snapshots to the commit: either one per event, or only one after the last event.
 func (m *builder) attachStates(states []State) error {
-	c, events := m.commit, m.commit.Streams[0].Events
+	c, s, events := m.commit, &m.commit.Streams[0], m.commit.Streams[0].Events
 	if len(states) != 1 && len(states) != len(events) {
 		return m.rejectStates()
 	}
@@ -114,12 +114,12 @@ func (m *builder) attachStates(states []State) error {
 		}
 	}
 	last := len(states) - 1
-	if c.State = &states[last]; deletes {
-		c.State.Type = Tombstone
+	if s.State = &states[last]; deletes {
+		s.State.Type = Tombstone
 	}
-	if c.Bytes += len(c.State.Data); last > 0 {
-		c.EarlierStates = states[:last:last]
-		c.Bytes += c.EarlierStatesBytes()
+	if c.Bytes += len(s.State.Data); last > 0 {
+		s.EarlierStates = states[:last:last]
+		c.Bytes += s.EarlierStatesBytes()
 	}
 	if c.Bytes > m.lim.CommitBytes {
 		return m.reject("states", overLimit("commit_bytes", c.Bytes, m.lim.CommitBytes, "bytes in total, including events"))

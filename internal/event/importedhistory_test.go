@@ -50,16 +50,16 @@ func TestHistoryIsAccepted(t *testing.T) {
 	if s := c.Streams[0]; s.FirstRevision != 57 || s.Expect != (Expect{Kind: None}) || !c.ImportsHistory() {
 		t.Fatalf("%+v", s)
 	}
-	if d := cmp.Diff([]any{&last, []State{state("1"), state("2")}}, []any{c.State, c.EarlierStates}); d != "" {
+	if d := cmp.Diff([]any{&last, []State{state("1"), state("2")}}, []any{c.Streams[0].State, c.Streams[0].EarlierStates}); d != "" {
 		t.Fatal(d)
 	}
-	if c, err = decodeAppends(t, importedStream(0, []string{"A", "B"}, sumSnapshot("2"))); err != nil || c.ImportsHistory() || string(c.State.Data) != "2" || c.EarlierStates != nil {
+	if c, err = decodeAppends(t, importedStream(0, []string{"A", "B"}, sumSnapshot("2"))); err != nil || c.ImportsHistory() || string(c.Streams[0].State.Data) != "2" || c.Streams[0].EarlierStates != nil {
 		t.Fatalf("one state is that after the last event: %+v, %v", c, err)
 	}
 	if c, err = decodeAppends(t, importedStream(1, []string{"A"})); err != nil || c.ImportsHistory() || c.Streams[0].Expect != (Expect{Kind: None}) {
 		t.Fatalf("a stream that begins at 1 is any new stream: %+v, %v", c, err)
 	}
-	if c, err = decodeAppends(t, importedStream(0, []string{"A", Tombstone}, sumSnapshot("1"), &gestav1.CarriedState{})); err != nil || c.State.Type != Tombstone || len(c.EarlierStates) != 1 {
+	if c, err = decodeAppends(t, importedStream(0, []string{"A", Tombstone}, sumSnapshot("1"), &gestav1.CarriedState{})); err != nil || c.Streams[0].State.Type != Tombstone || len(c.Streams[0].EarlierStates) != 1 {
 		t.Fatalf("a deletion leads to no state: %+v, %v", c, err)
 	}
 }

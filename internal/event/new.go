@@ -28,7 +28,7 @@ type CommitSpec struct {
 	// State is the snapshot of the first stream after the commit.
 	State *State
 	// ExpectedID is the ID of the event at the first stream's expected revision, if the decision depends on that exact
-	// event. It becomes Commit.ExpectedID.
+	// event. It becomes Append.ExpectedID.
 	ExpectedID string
 }
 
@@ -169,12 +169,12 @@ func (m *builder) fieldsOf(e *Event) eventFields {
 
 // copyDecision validates and sets the fields of a commit that results from a command.
 func (m *builder) copyDecision(spec *CommitSpec) error {
-	c := m.commit
-	if c.Request, c.Reply, c.State = spec.Request, spec.Reply, spec.State; spec.ExpectedID != "" {
-		if c.Streams[0].Expect.Kind != Exact {
+	c, s := m.commit, &m.commit.Streams[0]
+	if c.Request, c.Reply, s.State = spec.Request, spec.Reply, spec.State; spec.ExpectedID != "" {
+		if s.Expect.Kind != Exact {
 			return m.reject("rests_on", invalid("requires an exact expected revision on the first stream"))
 		}
-		c.ExpectedID = []byte(spec.ExpectedID)
+		s.ExpectedID = []byte(spec.ExpectedID)
 	}
 	if c.Reply != nil {
 		if spec.CommandID == "" {
@@ -185,11 +185,11 @@ func (m *builder) copyDecision(spec *CommitSpec) error {
 		}
 		c.Bytes += len(c.Reply.Data)
 	}
-	if c.State != nil {
-		if err := CheckPayload("state", &c.State.Payload, "state_bytes", m.lim.StateBytes); err != nil {
+	if s.State != nil {
+		if err := CheckPayload("state", &s.State.Payload, "state_bytes", m.lim.StateBytes); err != nil {
 			return err
 		}
-		c.Bytes += len(c.State.Data)
+		c.Bytes += len(s.State.Data)
 	}
 	return nil
 }

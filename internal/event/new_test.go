@@ -196,7 +196,7 @@ func TestNewValidatesReplyAndSnapshot(t *testing.T) {
 		t.Fatal(err)
 	}
 	size := len(c.Streams[0].Events[0].Bytes) + 110
-	if c.Digest() != digest || string(c.ExpectedID) != "0" || c.Bytes != size || c.Reply == nil || c.State == nil {
+	if c.Digest() != digest || string(c.Streams[0].ExpectedID) != "0" || c.Bytes != size || c.Reply == nil || c.Streams[0].State == nil {
 		t.Errorf("%+v", c)
 	}
 	for name, r := range map[string]struct {

@@ -16,7 +16,8 @@ import (
 // snapshots, in that order, followed by its events. A settings entry has the settings in place of commits.
 //
 // A commit can carry a snapshot of its first stream after the last event. Since feature level 3, that can be preceded
-// by one snapshot for each earlier event, in revision order.
+// by one snapshot for each earlier event, in revision order. Since feature level 8, a commit can begin with a
+// transaction record in place of the command and reply. It can then have snapshots of every stream, in stream order.
 //
 //	kind  record    payload
 //	1     prelude   format u8 = 1 | term u64 | first offset u64 | events u32 | recorded i64 (29 bytes)
@@ -36,6 +37,9 @@ import (
 //	                lists: count | for each: segment, flags u8, offsets
 //	                (all numbers uvarint; see Removal and offsetsAsBits)
 //	9               reserved
+//	10    transaction
+//	                format u8 = 1 | digest 32 bytes | id (length uvarint, bytes) | last offset uvarint |
+//	                commands uvarint | for each: revision uvarint, events uvarint, has reply uvarint, reply as in kind 5
 //
 // Fixed-width numbers are little-endian. A record with a reserved kind or a newer format must not be skipped: the
 // reader stops with errs.Unsupported.
@@ -50,6 +54,8 @@ const (
 	KindReply    Kind = 5
 	KindState    Kind = 7
 	KindRemoval  Kind = 8
+
+	KindTransaction Kind = 10
 
 	// EndOfCommit is set in the kind of a commit's last record.
 	EndOfCommit Kind = 0x80
@@ -81,6 +87,8 @@ func (k Kind) String() string {
 		return "state"
 	case KindRemoval:
 		return "removal"
+	case KindTransaction:
+		return "transaction"
 	}
 	return fmt.Sprintf("kind %d", uint8(k.Base()))
 }

@@ -31,8 +31,8 @@ func IsSystem(topic []byte) bool { return len(topic) > 0 && topic[0] == '@' }
 // retry of the same write reuses it. state may be nil.
 func NewSystem(topic, key string, expect Expect, e *Event, state *State) *Commit {
 	b := eventwire.AppendEvent(make([]byte, 0, eventwire.SizeEvent(e)), e)
-	c := &Commit{State: state, Bytes: len(b), Streams: []Append{{
-		Topic: []byte(topic), Key: []byte(key), Expect: expect,
+	c := &Commit{Bytes: len(b), Streams: []Append{{
+		Topic: []byte(topic), Key: []byte(key), Expect: expect, State: state,
 		Events: []Prepared{{ID: []byte(e.ID), Type: []byte(e.Type), Bytes: b}},
 	}}}
 	if state != nil {

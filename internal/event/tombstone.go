@@ -48,7 +48,9 @@ func (c *Commit) allowsRecreation(topic []byte) bool {
 // recreation, if the commit copies a recreated stream, or if the commit was decided on that tombstone or on an entity's
 // state, which reflects the deletion. A stream without a key is not an entity: the first release accepted tombstones
 // there, and they do not end the stream. Neither does one in a system topic, where it marks an erasure.
+// stream is an index for Checked. A guard recreates nothing.
 func (c *Commit) MayFollowDeletion(stream int) bool {
-	s := &c.Streams[stream]
-	return len(s.Key) == 0 || len(c.ExpectedID) > 0 || c.Request != nil || c.allowsRecreation(s.Topic) || IsSystem(s.Topic)
+	s := c.Checked(stream)
+	decided := len(s.ExpectedID) > 0 || c.Transaction != nil || stream == 0 && c.Request != nil
+	return decided || len(s.Key) == 0 || len(s.Events) > 0 && c.allowsRecreation(s.Topic) || IsSystem(s.Topic)
 }

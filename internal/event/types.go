@@ -18,6 +18,11 @@ import (
 type Commit struct {
 	// Streams lists the appends in request order. No stream occurs twice.
 	Streams []Append
+	// Guards lists conditions on other streams. They have no events.
+	Guards []Append
+	// Transaction is set if the commit stores the decisions of a transaction. CommandID and Request then identify the
+	// transaction, and Streams may be empty, in which case the commit is validated but writes nothing.
+	Transaction *Transaction
 	// CommandID is the optional idempotency key of the whole request. It is scoped to the first stream.
 	CommandID []byte
 	// Request, if set, is the digest of the command that caused the commit, and Digest returns it. Two entity commands
@@ -25,14 +30,6 @@ type Commit struct {
 	Request *[32]byte
 	// Reply is the response to the command, or nil. It is stored for duplicates and requires a CommandID.
 	Reply *Payload
-	// State is the snapshot of the first stream after this commit, or nil.
-	State *State
-	// EarlierStates is either empty or holds a snapshot after each event except the last, in order. It requires State.
-	EarlierStates []State
-	// ExpectedID, if not nil, is the ID that the event at the first stream's expected revision must have. It is set
-	// when the decision depends on that exact event, because an event from another writer would also satisfy the
-	// revision.
-	ExpectedID []byte
 	// RecreateTopics lists the topics in which the commit may recreate deleted streams, because the entity kind allows
 	// it or the commit copies such streams.
 	RecreateTopics [][]byte
@@ -55,17 +52,28 @@ type Commit struct {
 // ImportsHistory reports whether the commit uses a feature of imported histories: a stream that starts above revision
 // 1, or a snapshot after every event. All cluster members must support these before the commit is written.
 func (c *Commit) ImportsHistory() bool {
-	return len(c.EarlierStates) > 0 || slices.ContainsFunc(c.Streams, func(s Append) bool { return s.FirstRevision > 0 })
+	return slices.ContainsFunc(c.Streams, func(s Append) bool { return s.FirstRevision > 0 || len(s.EarlierStates) > 0 })
+}
+
+// NumChecked returns the number of streams that the commit writes or guards.
+func (c *Commit) NumChecked() int { return len(c.Streams) + len(c.Guards) }
+
+// Checked returns the i-th stream that the commit writes or guards. The guards come last.
+func (c *Commit) Checked(i int) *Append {
+	if i < len(c.Streams) {
+		return &c.Streams[i]
+	}
+	return &c.Guards[i-len(c.Streams)]
 }
 
 // stateOverhead is the size of a snapshot record beyond its data and names.
 const stateOverhead = 64
 
 // EarlierStatesBytes returns the size of EarlierStates in the log, where each includes the stream's topic and key.
-func (c *Commit) EarlierStatesBytes() (size int) {
-	names := len(c.Streams[0].Topic) + len(c.Streams[0].Key)
-	for i := range c.EarlierStates {
-		s := &c.EarlierStates[i]
+func (a *Append) EarlierStatesBytes() (size int) {
+	names := len(a.Topic) + len(a.Key)
+	for i := range a.EarlierStates {
+		s := &a.EarlierStates[i]
 		size += names + len(s.Type) + len(s.ContentType) + len(s.Data) + stateOverhead
 	}
 	return size
@@ -81,11 +89,18 @@ type (
 type Append struct {
 	Topic, Key []byte
 	Expect     Expect
+	// ExpectedID, if not nil, is the ID that the event at the expected revision must have. It is set when a decision
+	// depends on that exact event, because an event from another writer would also satisfy the revision.
+	ExpectedID []byte
 	// FirstRevision is the revision of the first event if the stream starts above revision 1, in which case Expect is
 	// None. If it is 0, the events continue the stream.
 	FirstRevision uint64
 	Events        []Prepared
 	Decisions     []DecisionData // decision data for each event, in event order, if the commit has AlreadyStored set
+	// State is the snapshot of the stream after the last event, or nil.
+	State *State
+	// EarlierStates is either empty or holds a snapshot after each event except the last, in order. It requires State.
+	EarlierStates []State
 }
 
 // DecisionData is the command ID, reply and snapshot that belong to a decision's single event on a Kafka-backed topic.
@@ -180,7 +195,8 @@ type Outcome struct {
 	Position position.Position
 	// Duplicate is set if the commit or its events were duplicates. The outcome is then that of the original write.
 	Duplicate bool
-	// Reply is the original reply if the command ID was a duplicate.
+	// Reply is the original reply if the command ID was a duplicate. For a transaction, it is always set, and its data
+	// is the input of DecodeResults.
 	Reply *Payload
 	// Interleaved is set if the stream did not meet the expectation because of an interleaved write to a Kafka-backed
 	// topic. The commit was written anyway.

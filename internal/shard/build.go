@@ -61,12 +61,12 @@ func (c *Core) notBefore(t *task) int64 {
 // encodedSize returns an estimate of the bytes that the task's records take in an entry, erring on the high side.
 func (t *task) encodedSize() int {
 	n := 3*recordOverhead + len(t.call.Commit.CommandID) + t.call.Commit.Bytes
-	if t.call.Commit.State != nil {
-		n += len(t.call.Commit.Streams[0].Topic) + len(t.call.Commit.Streams[0].Key)
-	}
 	for i := range t.call.Commit.Streams {
 		s := &t.call.Commit.Streams[i]
 		n += len(s.Events) * (len(s.Topic) + len(s.Key) + recordOverhead)
+		if s.State != nil {
+			n += len(s.Topic) + len(s.Key) + len(s.State.Type) + len(s.State.ContentType) + recordOverhead
+		}
 		n += len(s.Decisions) * 3 * (len(s.Topic) + len(s.Key) + recordOverhead)
 	}
 	return n
@@ -101,8 +101,13 @@ func (c *Core) write(b *builder, t *task) {
 	if t.command {
 		b.writeCommand(commit)
 	}
-	if commit.State != nil {
-		b.writeStates(commit, t.baseRevision(0))
+	if commit.Transaction != nil {
+		b.writeTransaction(t, c.proposed.lastOffset)
+	}
+	for i := range commit.Streams {
+		if s := &commit.Streams[i]; s.State != nil {
+			b.writeStates(s, t.baseRevision(i))
+		}
 	}
 	t.call.Outcome.Streams = slices.Grow(t.outcome1[:0], len(commit.Streams))
 	b.proposal.undo = slices.Grow(b.proposal.undo, len(commit.Streams))
@@ -111,7 +116,9 @@ func (c *Core) write(b *builder, t *task) {
 		n += len(commit.Streams[i].Events)
 		o := c.writeStream(b, t, i, pendingHead{id: t.ids[n-1], entry: b.proposal.index}, i == len(commit.Streams)-1)
 		t.call.Outcome.Streams = append(t.call.Outcome.Streams, o)
-		t.call.Outcome.Position = c.position(o.LastOffset)
+		if commit.Transaction == nil || !commit.Streams[i].HoldsActions() {
+			t.call.Outcome.Position = c.position(o.LastOffset)
+		}
 	}
 	for _, h := range t.ids {
 		c.proposed.ids.add(h)
@@ -192,13 +199,13 @@ func (b *builder) writeAttachments(s *event.Append, attached *event.DecisionData
 	}
 }
 
-// writeStates writes the snapshots of the commit's first stream, either after each new event or only after the last.
+// writeStates writes the snapshots of a stream, either after each new event or only after the last.
 // revision is the stream's revision before the commit.
-func (b *builder) writeStates(commit *event.Commit, revision uint64) {
-	for i := range commit.EarlierStates {
-		b.writeState(&commit.Streams[0], revision+uint64(i)+1, &commit.EarlierStates[i])
+func (b *builder) writeStates(s *event.Append, revision uint64) {
+	for i := range s.EarlierStates {
+		b.writeState(s, revision+uint64(i)+1, &s.EarlierStates[i])
 	}
-	b.writeState(&commit.Streams[0], revision+uint64(len(commit.Streams[0].Events)), commit.State)
+	b.writeState(s, revision+uint64(len(s.Events)), s.State)
 }
 
 // writeState writes a record with the entity snapshot of stream s at a revision.

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"io/fs"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"github.com/gesta-db/gesta/internal/base/errs"
@@ -221,7 +222,8 @@ func (r *entryRewriter) add(w *seglog.Records, data []byte) error {
 
 // endCommit writes the remaining records of a commit. A command and its reply are dropped if any of its events is,
 // because its outcome can no longer be reproduced. Actions are not part of that outcome. A snapshot is dropped with the
-// event at its revision.
+// event at its revision. A transaction loses only its replies while any of its events remains, because a retry must not
+// execute it again for the other entities.
 func (r *entryRewriter) endCommit(index uint64) (err error) {
 	defer func() { r.commit = r.commit[:0] }()
 	some, last := false, -1
@@ -239,6 +241,8 @@ func (r *entryRewriter) endCommit(index uint64) (err error) {
 		switch rec.kind.Base() {
 		case event.KindCommand, event.KindReply:
 			rec.removed = some
+		case event.KindTransaction:
+			rec.removed = !slices.ContainsFunc(r.commit, func(e record) bool { return e.kind.Base() == event.KindEvent && !e.removed })
 		case event.KindState:
 			if rec.removed, err = r.isSnapshotRemoved(rec); err != nil {
 				return err
@@ -251,6 +255,13 @@ func (r *entryRewriter) endCommit(index uint64) (err error) {
 	for i := range r.commit {
 		switch rec := &r.commit[i]; {
 		case rec.removed:
+		case some && rec.kind == event.KindTransaction:
+			tx, err := event.DecodeTransaction(rec.payload)
+			if err != nil {
+				return err
+			}
+			tx.DropReplies()
+			r.data = seglog.AppendRecord(r.data, r.shard, index, byte(rec.kind), event.AppendTransaction(nil, &tx))
 		case i == last && !rec.kind.EndsCommit():
 			r.data = seglog.AppendRecord(r.data, r.shard, index, byte(rec.kind|event.EndOfCommit), rec.payload)
 		default:

@@ -44,11 +44,17 @@ type State struct {
 	Loc        index.Loc
 }
 
-// Command describes a command ID in an entry: its hash, the offset of its commit's first event, and the location of its
-// record.
+// Command describes a command ID or a transaction ID in an entry: its hash, the offset of its commit's first event, and
+// the location of its record.
 type Command struct {
 	Hash, Offset uint64
 	Loc          index.Loc
+	lastOffset   uint64 // of a transaction's last event
+}
+
+// Produced reports whether the event at an offset is the first of the command, or belongs to the transaction.
+func (c *Command) Produced(offset uint64) bool {
+	return c.Offset <= offset && offset <= max(c.Offset, c.lastOffset)
 }
 
 // Decode decodes the next entry. It returns an error if the entry is inconsistent with its prelude or with the previous
@@ -101,6 +107,15 @@ func (f *EntryDecoder) record(e replica.Entry, w *seglog.Records) error {
 		f.Commands = append(f.Commands, Command{
 			Hash: index.CommandHash(cmd.Topic, cmd.Key, cmd.ID),
 			Loc:  index.Loc{Entry: e.Index, Off: w.Off(), Size: uint32(len(w.Payload()))},
+		})
+	case event.KindTransaction:
+		tx, err := event.DecodeTransaction(w.Payload())
+		if err != nil {
+			return err
+		}
+		f.Commands = append(f.Commands, Command{
+			Hash: transactionHash(tx.ID), lastOffset: tx.LastOffset,
+			Loc: index.Loc{Entry: e.Index, Off: w.Off(), Size: uint32(len(w.Payload()))},
 		})
 	case event.KindReply:
 		_, err := event.DecodeReply(w.Payload())

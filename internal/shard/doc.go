@@ -92,6 +92,8 @@
 //
 //	prelude | [command [reply]] [state] event … event* | [command [reply]] [state] event … event* | …
 //
+// A transaction has one record in place of the command and reply, and the states of all its streams.
+//
 // The records marked * carry the EndOfCommit flag. Package event defines the record formats, and package seglog their
 // framing and checksums.
 package shard

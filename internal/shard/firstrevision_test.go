@@ -153,9 +153,9 @@ func TestLoadWithFirstRevision(t *testing.T) {
 	defer func() { r.close() }()
 	c := withState(begin("a", 57, "e57", "e58", "e59"), 1, "after 59")
 	for _, at := range []int{57, 58} {
-		c.EarlierStates = append(c.EarlierStates, event.State{Version: 1, Payload: event.Payload{Type: "S", Data: fmt.Append(nil, "after ", at)}})
+		c.Streams[0].EarlierStates = append(c.Streams[0].EarlierStates, event.State{Version: 1, Payload: event.Payload{Type: "S", Data: fmt.Append(nil, "after ", at)}})
 	}
-	c.Bytes += c.EarlierStatesBytes()
+	c.Bytes += c.Streams[0].EarlierStatesBytes()
 	r.mustAppend(c)
 	r.mustAppend(one("bank", "a", event.Expect{}, "e60"))
 	r.mustAppend(begin("bare", 57, "e57", "e58"))

@@ -16,7 +16,8 @@ import (
 
 // Command returns the newest outcome of a command ID in a stream, and the digest of that request. ok is false if the ID
 // does not occur within the deduplication window. It sees only applied entries, so it does not find a command in
-// flight. It reads only memory unless an ID with the same hash exists.
+// flight. It reads only memory unless an ID with the same hash exists. A transaction's ID has the topic
+// event.TransactionScope and no key.
 func (s *store) Command(topic, key, id []byte) (o event.Outcome, digest [32]byte, ok bool, err error) {
 	if err := s.acquire(); err != nil {
 		return o, digest, false, err
@@ -32,8 +33,12 @@ func (s *store) Command(topic, key, id []byte) (o event.Outcome, digest [32]byte
 // findCommand is the slow path of Command. It reads the log, because the index contains the hash of the ID.
 func (s *store) findCommand(topic, key, id []byte) (o event.Outcome, digest [32]byte, ok bool, err error) {
 	t := task{call: &event.Call{Commit: &event.Commit{CommandID: id, Streams: []event.Append{{Topic: topic, Key: key}}, Request: &digest}}}
+	find := s.resolver.findCommand
+	if string(topic) == event.TransactionScope {
+		t.call.Commit.Transaction, find = &event.Transaction{}, s.resolver.findTransaction
+	}
 	hashIDs(&t)
-	if err := s.resolver.findCommand(&t); err != nil || t.prior == nil {
+	if err := find(&t); err != nil || t.prior == nil {
 		return o, digest, false, s.reportCorruption(err)
 	}
 	last, _, _ := s.tail.end()
@@ -46,7 +51,8 @@ func (s *store) findCommand(topic, key, id []byte) (o event.Outcome, digest [32]
 	return o, t.priorDigest, true, nil
 }
 
-// HasCommand reports whether a stream contains the result of a command ID, regardless of the deduplication window.
+// HasCommand reports whether a stream contains the result of a command ID, regardless of the deduplication window. The
+// command may have been part of a transaction.
 func (s *store) HasCommand(topic, key, id []byte) (bool, error) {
 	if err := s.acquire(); err != nil {
 		return false, err
@@ -58,6 +64,10 @@ func (s *store) HasCommand(topic, key, id []byte) (bool, error) {
 		if found, err = s.resolver.command(offsets[i]); found != nil && bytes.Equal(found.ID, id) {
 			return true, nil
 		}
+	}
+	if end := bytes.LastIndexByte(id, '/'); err == nil && end > 0 {
+		found, err := s.resolver.hasTransaction(topic, key, id[:end])
+		return found, s.reportCorruption(err)
 	}
 	return false, s.reportCorruption(err)
 }

@@ -35,7 +35,7 @@ func withReply(c *event.Commit, data string) *event.Commit {
 }
 
 func withState(c *event.Commit, version uint32, data string) *event.Commit {
-	c.State = &event.State{Version: version, Payload: event.Payload{Type: "S", Data: []byte(data)}}
+	c.Streams[0].State = &event.State{Version: version, Payload: event.Payload{Type: "S", Data: []byte(data)}}
 	return c
 }
 
@@ -150,10 +150,10 @@ func TestSnapshotAfterEachEvent(t *testing.T) {
 		}
 		c := withState(command(key, fmt.Sprint("c", after), uint64(after), ids...), 1, fmt.Sprint("after ", after+n))
 		for i := range n - 1 {
-			c.EarlierStates = append(c.EarlierStates, state(after+i+1))
+			c.Streams[0].EarlierStates = append(c.Streams[0].EarlierStates, state(after+i+1))
 		}
 		c.Streams = append(c.Streams, one("bank", key+" other", event.Expect{}, ids[0]).Streams...)
-		c.Bytes += c.EarlierStatesBytes()
+		c.Bytes += c.Streams[0].EarlierStatesBytes()
 		r.mustAppend(c)
 	}
 	check := func(when string) {
@@ -234,7 +234,7 @@ func TestExpectedID(t *testing.T) {
 	defer r.close()
 	next := func(key, id, on string) *event.Commit {
 		c := one("bank", key, event.Expect{Kind: event.Exact, Revision: 1}, id)
-		c.ExpectedID = []byte(on)
+		c.Streams[0].ExpectedID = []byte(on)
 		return c
 	}
 	both := func(key string) {

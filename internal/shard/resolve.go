@@ -40,16 +40,16 @@ func (r *resolver) resolve(t *task) error {
 	}
 	commit := t.call.Commit
 	t.sealedOnly = !commit.AlreadyStored && !r.ix.HasActiveID(t.ids)
-	t.heads = slices.Grow(t.head1[:0], len(commit.Streams))
+	t.heads = slices.Grow(t.head1[:0], commit.NumChecked())
 	n := 0
-	for i := range commit.Streams {
-		s := &commit.Streams[i]
+	for i := range commit.NumChecked() {
+		s := commit.Checked(i)
 		h, err := r.head(t, i)
 		if err != nil {
 			return err
 		}
 		t.heads = append(t.heads, h)
-		if commit.AlreadyStored {
+		if commit.AlreadyStored || len(s.Events) == 0 {
 			continue
 		}
 		for j := range s.Events {
@@ -69,23 +69,28 @@ func (r *resolver) resolve(t *task) error {
 			return err
 		}
 	}
+	if commit.Transaction != nil {
+		if err := r.findTransaction(t); err != nil {
+			return err
+		}
+	}
 	return r.resolveTombstones(t)
 }
 
 // head returns the newest applied event of a task's i-th stream. If that event is in memory, sealed segments need not
 // be searched: either it is still there at validation, or the generation has changed.
 func (r *resolver) head(t *task, i int) (index.Head, error) {
-	s := &t.call.Commit.Streams[i]
+	s := t.call.Commit.Checked(i)
 	if h, ok := r.ix.ActiveHead(s.Topic, s.Key); ok {
 		return h, nil
 	}
 	h, _, err := r.ix.SealedHead(s.Topic, s.Key)
-	if err != nil || i > 0 || len(t.call.Commit.ExpectedID) == 0 {
+	if err != nil || len(s.ExpectedID) == 0 {
 		return h, err
 	}
 	var buf [4]uint64
-	ids, err := r.ix.SealedIDs(t.baseID, buf[:0])
-	t.baseSealed = slices.Contains(ids, h.Offset)
+	ids, err := r.ix.SealedIDs(t.bases[i].id, buf[:0])
+	t.bases[i].sealed = slices.Contains(ids, h.Offset)
 	return h, err
 }
 

@@ -14,23 +14,20 @@ type task struct {
 	// generation is the index generation at the time of the lookups. While it is unchanged, everything that was in
 	// memory then still is.
 	generation uint64
-	// heads holds the head of each of the call's streams, as found by the lookups. deletes marks those that are
+	// heads holds the head of each of the call's streams and guards, as found by the lookups. deletes marks those that are
 	// tombstones.
 	heads   []index.Head
 	deletes []bool
-	// ends holds the end of each of the call's streams, as found during validation.
+	// ends holds the end of each of them, as found during validation.
 	ends []streamEnd
 	// ids holds the hashes of the event IDs of all streams in order, followed by the hashes of the command ID in the
-	// scope of each stream.
+	// scope of each stream, or by the hash of the transaction ID.
 	ids     []uint64
 	command bool // the commit has a command ID
 	// sealedOnly is set if the lookups found none of ids in an active table. Validation checks those tables again.
 	sealedOnly bool
-	// baseID is the hash of the event ID on which the commit depends. baseSealed is set if the first stream's sealed
-	// head has that ID, and baseMatches if its current head has it at validation.
-	baseID      uint64
-	baseSealed  bool
-	baseMatches bool
+	// bases describes the ExpectedID of each stream and guard.
+	bases []baseEvent
 	// schemas is the result of schema validation, which must use at least version minSchemas.
 	schemas    event.SchemaCheck
 	minSchemas uint64
@@ -51,9 +48,17 @@ type task struct {
 	// These arrays back the slices above and the outcome, so that an append to one stream needs no allocation for them.
 	head1    [1]index.Head
 	delete1  [1]bool
+	base1    [1]baseEvent
 	end1     [1]streamEnd
 	id1      [2]uint64
 	outcome1 [1]event.StreamOutcome
+}
+
+// baseEvent is the event on which a commit depends in one stream; see event.Append.ExpectedID.
+type baseEvent struct {
+	id      uint64 // hash of its ID
+	sealed  bool   // the stream's sealed head has that ID
+	changed bool   // the stream's head has another ID at validation
 }
 
 // streamEnd is a stream's newest event as validation sees it: either a proposed event, or the applied event at an
@@ -110,15 +115,22 @@ func hashIDs(t *task) {
 	for i := range c.Streams {
 		events += len(c.Streams[i].Events)
 	}
-	t.ids = slices.Grow(t.id1[:0], events)
+	t.ids = slices.Grow(t.id1[:0], events+1)
 	for i := range c.Streams {
 		s := &c.Streams[i]
 		for j := range s.Events {
 			t.ids = append(t.ids, index.IDHash(s.Topic, s.Key, s.Events[j].ID))
 		}
 	}
-	if len(c.ExpectedID) > 0 {
-		t.baseID = index.IDHash(c.Streams[0].Topic, c.Streams[0].Key, c.ExpectedID)
+	t.bases = slices.Grow(t.base1[:0], c.NumChecked())[:c.NumChecked()]
+	for i := range t.bases {
+		if s := c.Checked(i); len(s.ExpectedID) > 0 {
+			t.bases[i].id = index.IDHash(s.Topic, s.Key, s.ExpectedID)
+		}
+	}
+	if c.Transaction != nil {
+		t.ids = append(t.ids, transactionHash(c.CommandID))
+		return
 	}
 	for i := range c.Streams {
 		for j := range c.Streams[i].Decisions {

@@ -231,7 +231,7 @@ func (e *tombstoneCache) addLoaded(p *tombstoneBlock, offset uint64) {
 // findDeletedStream returns the index of a deleted stream among a task's streams, or -1. unknown is set if a lookup is
 // needed first.
 func (a *appliedState) findDeletedStream(t *task) (stream int, unknown bool) {
-	for i := range t.call.Commit.Streams {
+	for i := range t.ends {
 		if t.ends[i].revision == 0 || t.call.Commit.MayFollowDeletion(i) {
 			continue
 		}

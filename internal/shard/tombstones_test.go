@@ -76,7 +76,7 @@ func TestAppendAfterTombstoneIsRejected(t *testing.T) {
 	if err := late("a", plain); err != nil {
 		t.Fatal("appending to the recreated stream:", err)
 	}
-	if err := late("b", func(c *event.Commit) { c.ExpectedID = []byte("end") }); err != nil {
+	if err := late("b", func(c *event.Commit) { c.Streams[0].ExpectedID = []byte("end") }); err != nil {
 		t.Fatal("decided on the deletion:", err)
 	}
 }

@@ -139,7 +139,7 @@ func (c *Core) validate(t *task) verdict {
 		return verdictReply
 	}
 	if o, same, any := c.findDuplicate(t); any {
-		c.replyDuplicate(t, o, same)
+		c.replyDuplicate(t, o, same && t.call.Commit.Transaction == nil) // only its own ID identifies a transaction
 		return verdictReply
 	}
 	return c.validateHeads(t)
@@ -243,20 +243,25 @@ func (c *Core) replyDuplicate(t *task, o event.Outcome, same bool) {
 // that none of its streams is deleted. A violation is queued as the reply.
 func (c *Core) validateHeads(t *task) verdict {
 	commit := t.call.Commit
-	unmet, permanent := -1, false
-	for i := range commit.Streams {
-		if e, actual := commit.Streams[i].Expect, t.ends[i].revision; !e.Met(actual) {
+	unmet, changed, permanent := -1, -1, false
+	for i := range t.ends {
+		if t.bases[i].changed {
+			changed = i
+		}
+		if e, actual := commit.Checked(i).Expect, t.ends[i].revision; !e.Met(actual) {
 			if unmet < 0 {
 				unmet = i
 			}
-			permanent = permanent || isPermanent(e, actual) && c.removed.load().forTopic(commit.Streams[i].Topic).Offset == 0
+			permanent = permanent || isPermanent(e, actual) && c.removed.load().forTopic(commit.Checked(i).Topic).Offset == 0
 		}
 	}
 	switch {
 	case unmet >= 0:
-		t.call.Err = conflict(&commit.Streams[unmet], t.ends[unmet].revision, permanent)
-	case len(commit.ExpectedID) > 0 && !t.baseMatches:
-		t.call.Err = errBaseChanged(&commit.Streams[0], t.ends[0].revision)
+		t.call.Err = conflict(commit.Checked(unmet), t.ends[unmet].revision, permanent)
+	case changed >= 0:
+		t.call.Err = errBaseChanged(commit.Checked(changed), t.ends[changed].revision)
+	case len(commit.Streams) == 0: // a transaction without events
+		t.call.Outcome = event.Outcome{Position: c.position(c.proposed.lastOffset), Reply: event.EncodeResults(commit.Transaction.Results)}
 	case t.schemas.Err != nil:
 		t.call.Err = t.schemas.Err
 	default:
@@ -267,7 +272,7 @@ func (c *Core) validateHeads(t *task) verdict {
 		if ended < 0 {
 			return verdictAccept
 		}
-		t.call.Err = errStreamDeleted(&commit.Streams[ended], t.ends[ended].revision)
+		t.call.Err = errStreamDeleted(commit.Checked(ended), t.ends[ended].revision)
 	}
 	c.confirms.queueReply(t, func(err error) { t.call.Err = err }, t.call.Deadline)
 	return verdictReply
@@ -287,15 +292,15 @@ func (c *Core) hasUnmarkedTopics(t *task) bool {
 	return len(t.unmarked) > 0
 }
 
-// readEnds finds the current end of each of a task's streams. The in-memory results are valid as long as the index
-// generation is unchanged.
+// readEnds finds the current end of each of a task's streams and guards. The in-memory results are valid as long as
+// the index generation is unchanged.
 func (c *Core) readEnds(t *task) {
-	t.ends, t.baseMatches = slices.Grow(t.end1[:0], len(t.call.Commit.Streams)), false
-	for i := range t.call.Commit.Streams {
-		s := &t.call.Commit.Streams[i]
+	t.ends = slices.Grow(t.end1[:0], len(t.heads))
+	for i := range t.heads {
+		s, base := t.call.Commit.Checked(i), &t.bases[i]
 		if h, ok := c.proposed.head(s.Topic, s.Key); ok {
 			t.ends = append(t.ends, streamEnd{pendingHead: h})
-			t.baseMatches = t.baseMatches || i == 0 && h.id == t.baseID
+			base.changed = len(s.ExpectedID) > 0 && h.id != base.id
 			continue
 		}
 		h, ok := c.ix.ActiveHead(s.Topic, s.Key)
@@ -307,21 +312,19 @@ func (c *Core) readEnds(t *task) {
 		if h.Revision == 0 {
 			t.ends[i].floor = c.removed.load().forTopic(s.Topic).Floor
 		}
-		if i == 0 && len(t.call.Commit.ExpectedID) > 0 {
-			t.baseMatches = c.isBaseAt(t, h.Offset, ok)
-		}
+		base.changed = len(s.ExpectedID) > 0 && !c.isBaseAt(base, h.Offset, ok)
 	}
 }
 
-// isBaseAt reports whether the applied event at an offset is the one on which a task depends (Commit.RestsOn). It
+// isBaseAt reports whether the applied event at an offset is the one on which a task depends. It
 // compares only ID hashes. A collision within one stream is extremely unlikely, and could only admit a commit whose
 // expected revision is correct.
-func (a *appliedState) isBaseAt(t *task, offset uint64, inMemory bool) bool {
+func (a *appliedState) isBaseAt(base *baseEvent, offset uint64, inMemory bool) bool {
 	if !inMemory {
-		return t.baseSealed
+		return base.sealed
 	}
 	var buf [4]uint64
-	return slices.Contains(a.ix.ActiveIDs(t.baseID, buf[:0]), offset)
+	return slices.Contains(a.ix.ActiveIDs(base.id, buf[:0]), offset)
 }
 
 // isPermanent reports whether an unmet expectation can never be met again, given that revisions only grow. In a topic

@@ -85,9 +85,12 @@ func (p payment) encode() []byte {
 
 // serveAccounts keeps a handler attached to the process's node until the process ends.
 func (l *process) serveAccounts() {
-	hello := &gestav1.Hello{Service: "bank", Protocol: 1, Kinds: []*gestav1.EntityKind{{
-		Name: accountKind, Sends: []string{accountKind}, State: &gestav1.StateType{Name: "balance"},
-	}}}
+	l.serve(&gestav1.EntityKind{Name: accountKind, Sends: []string{accountKind}, State: &gestav1.StateType{Name: "balance"}}, l.m.w.runTask)
+}
+
+// serve keeps a handler for a kind attached, which answers each task with run.
+func (l *process) serve(kind *gestav1.EntityKind, run func(*handling.Task) *handling.Result) {
+	hello := &gestav1.Hello{Service: "bank", Protocol: 1, Kinds: []*gestav1.EntityKind{kind}}
 	for w := l.m.w; l.context.Err() == nil; w.sleep(100 * time.Millisecond) {
 		if !w.bankOpen.Load() { // attaching would create the topic on one shard
 			continue
@@ -98,7 +101,7 @@ func (l *process) serveAccounts() {
 		}
 		for f := (handling.Frame{}); link.Receive(&f) == nil && f.Drain == ""; {
 			for _, t := range f.Tasks {
-				link.Results([]*handling.Result{w.runTask(t)}, max(len(t.Commands), 1))
+				link.Results([]*handling.Result{run(t)}, max(len(t.Commands), 1))
 			}
 		}
 		link.Detach("the node is stopping")

@@ -26,6 +26,10 @@
 // With [Config.Bank], the clients instead transfer money between entities on two shards, with a deduplication window of
 // 100 events. Every withdrawal must end as exactly one deposit or refund, in order, so that the sum is conserved.
 //
+// With [Config.Ledger], the clients transfer money among ten accounts in transactions, mixed with single commands, and
+// handlers sometimes outlast a lease. A transaction must be stored completely or not at all, readers must never see
+// half of one, guards must prevent write skew, and each account's history must be linearizable.
+//
 // # Reproducing a failure
 //
 // A seed determines the faults and their timing, the clients' operations, network delays and lost disk writes. It does

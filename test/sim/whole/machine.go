@@ -148,6 +148,9 @@ func (l *process) run(disk *crashfs.FS, index *indexfs.MemFS) {
 	if m.w.cfg.Bank {
 		m.w.running.Go(l.serveAccounts)
 	}
+	if m.w.cfg.Ledger {
+		m.w.running.Go(l.serveLedger)
+	}
 	select {
 	case <-l.context.Done():
 	case err := <-n.Failed():

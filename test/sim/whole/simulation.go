@@ -24,6 +24,8 @@ type Config struct {
 	Duration time.Duration
 	// Bank replaces the appends and reads with transfers between entities; see bank.go.
 	Bank bool
+	// Ledger replaces them with transactions; see ledger.go.
+	Ledger bool
 	// Trace, if not nil, receives a log of the run.
 	Trace io.Writer
 }
@@ -51,6 +53,7 @@ type simulation struct {
 	adminActions  sync.WaitGroup // administrative actions in progress
 	bankClients   sync.WaitGroup // the clients of the bank
 	bankOpen      atomic.Bool    // the topic of the accounts exists
+	ledger        ledger
 	record        record
 	faultsStopped atomic.Bool   // the fault phase is over
 	stop          chan struct{} // closed to stop the clients
@@ -149,6 +152,10 @@ func (w *simulation) bootstrap() {
 		w.openBank()
 		return
 	}
+	if w.cfg.Ledger {
+		w.openLedger()
+		return
+	}
 	for i := range 4 {
 		w.clients = append(w.clients, newClient(w, i))
 	}
@@ -207,6 +214,9 @@ func (w *simulation) settle() {
 	})
 	if w.cfg.Bank {
 		w.auditBank()
+	}
+	if w.cfg.Ledger {
+		w.auditLedger()
 	}
 	if !w.hasFailed() {
 		w.compare()

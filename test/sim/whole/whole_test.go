@@ -24,7 +24,7 @@ var (
 func TestWhole(t *testing.T) {
 	var total Stats
 	for seed := *first; seed < *first+uint64(seeds()); seed++ {
-		total.add(runSeed(t, seed, false))
+		total.add(runSeed(t, seed, "TestWhole"))
 	}
 	t.Logf("%d seeds: %+v", seeds(), total)
 	if seeds() > 5 && (total.Acked == 0 || total.Duplicates == 0 || total.Conflicts == 0 || total.Unknown == 0 || total.Reads == 0 || total.Followed == 0 || total.Crashes == 0 || total.Doomed == 0 ||
@@ -38,9 +38,21 @@ func TestBank(t *testing.T) {
 	testkit.Slow(t, "simulates clusters")
 	var total Stats
 	for seed := *first; seed < *first+uint64(cmp.Or(*seedsFlag, 2)); seed++ {
-		total.add(runSeed(t, seed, true))
+		total.add(runSeed(t, seed, "TestBank"))
 	}
 	if t.Logf("%+v", total); total.Deposits == 0 || total.Refunds == 0 {
+		t.Fatalf("the runs did not exercise the intended cases: %+v", total)
+	}
+}
+
+// TestLedger checks that transactions are atomic and serializable.
+func TestLedger(t *testing.T) {
+	testkit.Slow(t, "simulates clusters")
+	var total Stats
+	for seed := *first; seed < *first+uint64(cmp.Or(*seedsFlag, 2)); seed++ {
+		total.add(runSeed(t, seed, "TestLedger"))
+	}
+	if t.Logf("%+v", total); total.Acked == 0 || total.Rejected == 0 || total.Followed == 0 {
 		t.Fatalf("the runs did not exercise the intended cases: %+v", total)
 	}
 }
@@ -53,24 +65,23 @@ func TestSoak(t *testing.T) {
 	from, began := uint64(time.Now().UnixMicro()), time.Now()
 	seed := from
 	for ; time.Since(began) < *soak; seed++ {
-		runSeed(t, seed, seed%4 == 0)
+		runSeed(t, seed, []string{"TestBank", "TestWhole", "TestLedger", "TestWhole"}[seed%4])
 	}
 	t.Logf("seeds %d to %d: nothing found", from, seed-1)
 }
 
-// runSeed runs one seed and saves the trace if it fails.
-func runSeed(t *testing.T, seed uint64, bank bool) (stats Stats) {
+// runSeed runs one seed with the workload of a test, and saves the trace if it fails.
+func runSeed(t *testing.T, seed uint64, test string) (stats Stats) {
 	t.Helper()
 	var trace bytes.Buffer
 	var err error
-	cfg := Config{Seed: seed, Duration: *faultDuration, Bank: bank, Trace: &trace}
+	cfg := Config{Seed: seed, Duration: *faultDuration, Bank: test == "TestBank", Ledger: test == "TestLedger", Trace: &trace}
 	testkit.Bubble(t, func(*testing.T) { stats, err = Run(cfg) })
 	if err == nil {
 		return stats
 	}
 	name := filepath.Join(os.TempDir(), fmt.Sprintf("whole-%d.trace", seed))
 	_ = os.WriteFile(name, trace.Bytes(), 0o600)
-	test := map[bool]string{false: "TestWhole", true: "TestBank"}[bank]
 	t.Fatalf("%v\nthe full trace is in %s; to reproduce, possibly in several attempts: go test ./test/sim/whole -run %s -seed %d -seeds 1", err, name, test, seed)
 	return stats
 }

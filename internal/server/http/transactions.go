@@ -1,0 +1,130 @@
+package http
+
+import (
+	"cmp"
+	"encoding/json"
+	"maps"
+	"net/http"
+	"slices"
+
+	"github.com/gesta-db/gesta/internal/entity"
+	"github.com/gesta-db/gesta/internal/event"
+	"github.com/gesta-db/gesta/internal/gateway"
+)
+
+// transactionRequest is the body of a transaction.
+type transactionRequest struct {
+	ID       string               `json:"id"`
+	Commands []transactionCommand `json:"commands"`
+}
+
+// transactionCommand is a command in a transactionRequest.
+type transactionCommand struct {
+	Kind             string            `json:"kind"`
+	Key              string            `json:"key"`
+	Command          string            `json:"command"`
+	Type             string            `json:"type"`
+	ContentType      string            `json:"content_type"`
+	Data             json.RawMessage   `json:"data"`
+	DataBase64       []byte            `json:"data_base64"`
+	ExpectedRevision *uint64           `json:"expected_revision"`
+	Metadata         map[string]string `json:"metadata"`
+}
+
+// transactionResponse is the response to a transaction.
+type transactionResponse struct {
+	Results  []commandResult `json:"results"`
+	Position string          `json:"position"`
+	Repeated bool            `json:"repeated"`
+}
+
+// commandResult is the result of a command in a transactionResponse.
+type commandResult struct {
+	Kind     string       `json:"kind"`
+	Key      string       `json:"key"`
+	Revision uint64       `json:"revision"`
+	Events   int          `json:"events"`
+	Reply    *payloadJSON `json:"reply,omitempty"`
+}
+
+// transact executes a transaction and writes its results.
+func (srv *Server) transact(w http.ResponseWriter, c *call) error {
+	t, err := srv.readTransaction(w, c)
+	if err != nil {
+		return err
+	}
+	size := 0
+	for _, command := range t.Commands {
+		size += len(command.Payload.Data)
+	}
+	if err := budgetOf(c).Acquire(size); err != nil {
+		return err
+	}
+	defer budgetOf(c).Release(size)
+	if err := srv.entities(c).Transact(c.Context(), c.caller, t); err != nil {
+		return err
+	}
+	r := transactionResponse{Results: make([]commandResult, len(t.Results)), Position: t.Position.String(), Repeated: t.Repeated}
+	for i, one := range t.Results {
+		r.Results[i] = commandResult{Kind: t.Commands[i].Kind, Key: t.Commands[i].Key, Revision: one.Revision, Events: one.Events}
+		if one.Reply != nil {
+			r.Results[i].Reply = newPayloadJSON(*one.Reply, 0)
+		}
+	}
+	respond(w, http.StatusOK, r)
+	return nil
+}
+
+// readTransaction parses the headers and the body of a transaction. Metadata in the headers applies to every command.
+func (srv *Server) readTransaction(w http.ResponseWriter, c *call) (*gateway.Transaction, error) {
+	_, queryErr := parseQuery(c.Request)
+	key, keyErr := idempotencyKey(c.Header)
+	condition, conditionErr := headerCondition(c.Header)
+	shared, metadataErr := metadataOf(c.Header)
+	if err := cmp.Or(queryErr, keyErr, conditionErr, metadataErr, checkEncoding(c.Header)); err != nil {
+		return nil, err
+	}
+	if condition.given {
+		return nil, invalidField("If-Match", "If-Match and If-None-Match apply to a single entity; set each command's expected_revision in the body")
+	}
+	var body transactionRequest
+	if err := srv.readObjectWithRaw(w, c, &body, "data"); err != nil {
+		return nil, err
+	}
+	if key != "" && body.ID != "" && key != body.ID {
+		return nil, invalidField("id", "Idempotency-Key and id differ; set only one")
+	}
+	t := &gateway.Transaction{Transaction: entity.Transaction{ID: cmp.Or(body.ID, key)}, JSON: true}
+	for i := range body.Commands {
+		command, err := body.Commands[i].call(shared)
+		if t.Commands = append(t.Commands, command); err != nil {
+			return nil, t.CommandError(i, err)
+		}
+	}
+	return t, nil
+}
+
+// call converts the command, and adds the entries of shared that its metadata lacks. It returns a call even on error.
+func (q *transactionCommand) call(shared []event.Pair) (*entity.Call, error) {
+	c := &entity.Call{Kind: q.Kind, Key: q.Key, Command: q.Command, Payload: event.Payload{ContentType: q.ContentType, Type: q.Type, Data: q.Data}}
+	if c.HasExpected = q.ExpectedRevision != nil; c.HasExpected {
+		c.Expected = *q.ExpectedRevision
+	}
+	metadata := map[string]string{}
+	for _, p := range shared {
+		metadata[p.Name] = p.Value
+	}
+	maps.Copy(metadata, q.Metadata)
+	for _, name := range slices.Sorted(maps.Keys(metadata)) {
+		c.Metadata = append(c.Metadata, event.Pair{Name: name, Value: metadata[name]})
+	}
+	switch {
+	case q.Data != nil && q.DataBase64 != nil:
+		return c, invalidField("data_base64", "data_base64 cannot be combined with data")
+	case q.Data != nil && !isJSONType(q.ContentType):
+		return c, invalidField("data", "data must be JSON, but content_type is %.80q; use data_base64", q.ContentType)
+	case q.DataBase64 != nil:
+		c.Payload.Data = q.DataBase64
+	}
+	return c, nil
+}

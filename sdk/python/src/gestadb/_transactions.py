@@ -1,0 +1,99 @@
+"""The commands and results of transactions."""
+
+from collections.abc import Mapping
+from dataclasses import KW_ONLY, dataclass
+from typing import Any, Generic, Literal, TypeVar
+
+from gestadb import _codec
+from gestadb._entity import Entity
+from gestadb._errors import invalid
+from gestadb._pb import entities_pb2
+from gestadb._writes import is_revision, string, string_map
+
+C = TypeVar("C")
+T = TypeVar("T")
+
+
+@dataclass(frozen=True, slots=True)
+class Command(Generic[C]):
+    """A command in a transaction. The fields are the arguments of `execute`.
+
+    `expect` is compared with the entity's revision after the earlier commands of the transaction.
+    """
+
+    entity: Entity[Any, C, Any] | str
+    key: str
+    command: C | None = None
+    _: KW_ONLY
+    name: str | None = None
+    expect: int | Literal["any", "none"] = "any"
+    metadata: Mapping[str, str] | None = None
+
+
+class CommandResult:
+    """The result of a command in a transaction: the entity's revision after it, and the number of its events."""
+
+    __slots__ = ("_reply", "events", "revision")
+
+    def __init__(self, result: entities_pb2.CommandResult) -> None:
+        self._reply = result.reply
+        self.revision: int = result.revision
+        self.events: int = result.events
+
+    @property
+    def reply(self) -> Any:
+        """The reply as parsed JSON, as bytes if it has another content type, or None if there is none."""
+        return _codec.decode(self._reply.content_type, self._reply.data, None)
+
+    def reply_as(self, cls: type[T]) -> T:
+        """Return the reply as a validated dataclass or pydantic model."""
+        return _codec.decode(self._reply.content_type, self._reply.data, cls)
+
+    def __repr__(self) -> str:
+        return f"<CommandResult revision={self.revision} events={self.events}>"
+
+
+@dataclass(frozen=True, slots=True)
+class TransactionResult:
+    """The durable result of a transaction, with one entry in `results` for each command.
+
+    If `repeated` is true, it was a duplicate, and this is the first result. It then has no replies if events of one of
+    the entities have been deleted since.
+    """
+
+    results: tuple[CommandResult, ...]
+    position: str
+    repeated: bool
+
+
+def expected_revision(expect: int | str) -> int | None:
+    if isinstance(expect, int) and is_revision(expect):
+        return expect
+    if expect not in ("any", "none"):
+        raise invalid("expect", f'expect must be a revision, "any" or "none", not {expect!r}')
+    return 0 if expect == "none" else None
+
+
+def command_fields(command: Command[Any]) -> dict[str, Any]:
+    """Return the fields that an ExecuteRequest and a TransactionCommand share."""
+    if not isinstance(command, Command):
+        raise invalid("commands", f"commands must be gestadb.Command(entity, key, command), not {command!r}")
+    entity, name = command.entity, command.name
+    content_type, data = _codec.encode(command.command)
+    if isinstance(entity, Entity):
+        name = name or entity._command_name(command.command)
+    elif not name:
+        raise invalid("name", "a command for a kind that is given as a string needs a name")
+    return {
+        "kind": entity if isinstance(entity, str) else entity.kind,
+        "key": string("key", command.key),
+        "command": name,
+        "payload": {"content_type": content_type, "data": data},
+        "expected_revision": expected_revision(command.expect),
+        "metadata": string_map("metadata", command.metadata),
+    }
+
+
+def transaction_result(data: bytes) -> TransactionResult:
+    response = entities_pb2.TransactResponse.FromString(data)
+    return TransactionResult(tuple(map(CommandResult, response.results)), response.position, response.repeated)
