@@ -93,7 +93,7 @@ var Books = &client.Entity[string, any, any]{
 	},
 }
 
-// Addresses gives each e-mail address at most one owner, who is its state.
+// Addresses allows each e-mail address at most one owner, who is its state.
 var Addresses = &client.Entity[string, any, any]{
 	Kind:     "address",
 	Commands: client.Commands[any]{"Claim": Claim{}, "Release": Release{}},
@@ -143,7 +143,7 @@ func addressKey(secret []byte, email string) string {
 	return hex.EncodeToString(h.Sum(nil))
 }
 
-// ChangeEmail gives a member an address that no other member has. from is the current address, or empty.
+// ChangeEmail assigns a member an address that no other member has. from is the current address, or empty.
 func ChangeEmail(ctx context.Context, db *client.Client, secret []byte, member, from, to, id string) error {
 	release, err1 := Addresses.Command(addressKey(secret, from), Release{Member: member})
 	claim, err2 := Addresses.Command(addressKey(secret, to), Claim{Member: member})

@@ -39,6 +39,7 @@ type entity struct {
 	lastWrite          *command       // the command with the newest of those writes
 	confirm            *Confirmation  // the confirmation in progress
 	holder             *reservation   // the transaction that blocks the queue; see reservation.go
+	overtakes          int            // consecutive holders that already had other reservations
 	followsTransaction bool           // commits must stay behind that of a transaction; see submitters.add
 	broken             bool           // decisions rest on an invalid state; see recovery.go
 	barrier            bool           // the next load must be linearizable

@@ -54,6 +54,9 @@ func (x *executor) reserve(e *entity) {
 	cmd := e.queue.first
 	r := &reservation{id: cmd.call.Part.Reservation, entity: e, pending: cmd, expires: x.now.Add(Lease)}
 	e.holder, e.followsTransaction = r, true
+	if e.overtakes++; !cmd.call.Part.Holds {
+		e.overtakes = 0
+	}
 	x.holders = append(x.holders, r)
 	if p := cmd.call.Part.participant; p != nil {
 		p.reservation = r
@@ -121,21 +124,29 @@ func (x *executor) offerDecision(e *entity) {
 	x.out.complete(cmd.call, cmd.err)
 }
 
+// maxOvertakes limits how many transactions with other reservations go ahead in a row of those without.
+const maxOvertakes = 8
+
 // unblock ends a reservation's hold on its entity's queue. The single commands that have waited go ahead of the other
-// transactions, so they never wait for more than one.
+// transactions, so they never wait for more than one. Transactions that block other entities go next, since each entity
+// in a chain of waiting ones would otherwise multiply the wait by the length of its queue.
 func (r *reservation) unblock() {
 	e := r.entity
 	if e.holder != r {
 		return
 	}
-	var singles, parts commandQueue
+	var singles, blocking, parts commandQueue
 	for cmd := e.queue.pop(); cmd != nil; cmd = e.queue.pop() {
-		if cmd.call.Part == nil {
+		switch part := cmd.call.Part; {
+		case part == nil:
 			singles.push(cmd)
-		} else {
+		case part.Holds && e.overtakes < maxOvertakes:
+			blocking.push(cmd)
+		default:
 			parts.push(cmd)
 		}
 	}
+	parts.pushFront(&blocking)
 	parts.pushFront(&singles)
 	e.holder, e.queue = nil, parts
 }

@@ -72,6 +72,8 @@ type Part struct {
 	Reservation ReservationID
 	// Continues is set if an earlier command of the attempt has reserved the entity.
 	Continues bool
+	// Holds is set if the attempt has reserved other entities, which wait for this one.
+	Holds bool
 
 	// Commit is the result. It has either the entity's stream and actions, or a guard on the entity. It accompanies an
 	// error that depends on the entity's state, and is nil for any other error.

@@ -122,7 +122,7 @@ func (w *simulation) applyRemoteStep() {
 		default:
 			sent := &Call{
 				Kind: c.Kind, Key: c.Key, Command: c.Command, ID: c.ID, Received: c.Received, Deadline: c.Deadline, Forwarded: true,
-				Part: &Part{Reservation: c.Part.Reservation, Continues: c.Part.Continues},
+				Part: &Part{Reservation: c.Part.Reservation, Continues: c.Part.Continues, Holds: c.Part.Holds},
 			}
 			sent.Done = func(*Call) {
 				c.Outcome, c.Err, c.Part.Commit, c.Part.NeedsStates = sent.Outcome, sent.Err, sent.Part.Commit, sent.Part.NeedsStates
@@ -384,5 +384,17 @@ func TestEntityThatOccursTwiceGetsSnapshots(t *testing.T) {
 	}
 	if records := w.stream("k0").records; len(records) != 6 || records[5].state == nil {
 		t.Fatalf("the last of %d events has no snapshot", len(records))
+	}
+}
+
+// A transaction that blocks k0 must not wait for the whole queue of k1.
+func TestTransactionWithReservationGoesFirst(t *testing.T) {
+	w, h := newQuietSimulation(t)
+	for range 10 {
+		w.transactOn(w.core, w.newTransaction().add("k1", "do"), time.Minute)
+	}
+	tx := w.transactOn(w.core, w.newTransaction().add("k0", "do").add("k1", "do"), time.Minute)
+	if w.settleExcept(h, ""); tx.Err != nil || w.tx.open[tx] != nil || tx.Results[1].Revision != 2 {
+		t.Fatalf("got %+v, %v", tx.Results, tx.Err)
 	}
 }

@@ -10,7 +10,7 @@ import (
 	"github.com/gesta-db/gesta/internal/base/limits"
 )
 
-// TransactionScope takes the place of the topic in the lookup of a transaction's ID. The scope of the ID is the shard,
+// TransactionScope replaces the topic in the lookup of a transaction's ID. The scope of the ID is the shard,
 // because the streams that a transaction writes depend on its decisions.
 const TransactionScope = "@transactions"
 

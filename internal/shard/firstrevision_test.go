@@ -205,7 +205,7 @@ func TestDeleteStreamWithFirstRevision(t *testing.T) {
 			r.mustAppend(begin(key, 57, "e57"))
 		}
 		end := tombstone(key, after)
-		end.State = &event.State{Payload: event.Payload{Type: event.Tombstone}}
+		end.Streams[0].State = &event.State{Payload: event.Payload{Type: event.Tombstone}}
 		if after == 0 {
 			end.Streams[0].FirstRevision = 57
 		}

@@ -198,7 +198,7 @@ func TestLoadAfterATombstone(t *testing.T) {
 		r.mustAppend(withState(command("a", "c1", 0, "e1"), 1, "one"))
 		end := tombstone("a", 1)
 		if marked {
-			end.State = &event.State{Payload: event.Payload{Type: event.Tombstone}}
+			end.Streams[0].State = &event.State{Payload: event.Payload{Type: event.Tombstone}}
 		}
 		o := r.mustAppend(end)
 		all := event.LoadSpec{Key: []byte("a"), Accept: event.SnapshotSelector{Type: "S", Versions: []uint32{1}}, MaxBytes: 1 << 20}

@@ -115,7 +115,7 @@ func hashIDs(t *task) {
 	for i := range c.Streams {
 		events += len(c.Streams[i].Events)
 	}
-	t.ids = slices.Grow(t.id1[:0], events+1)
+	t.ids = slices.Grow(t.id1[:0], events)
 	for i := range c.Streams {
 		s := &c.Streams[i]
 		for j := range s.Events {

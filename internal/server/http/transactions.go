@@ -47,20 +47,20 @@ type commandResult struct {
 	Reply    *payloadJSON `json:"reply,omitempty"`
 }
 
-// transact executes a transaction and writes its results.
+// transact serves a transaction.
 func (srv *Server) transact(w http.ResponseWriter, c *call) error {
-	t, err := srv.readTransaction(w, c)
-	if err != nil {
-		return err
-	}
-	size := 0
-	for _, command := range t.Commands {
-		size += len(command.Payload.Data)
-	}
-	if err := budgetOf(c).Acquire(size); err != nil {
-		return err
-	}
-	defer budgetOf(c).Release(size)
+	var body transactionRequest
+	return srv.withObject(w, c, &body, "data", func() error {
+		t, err := body.transaction(c)
+		if err != nil {
+			return err
+		}
+		return srv.runTransaction(w, c, t)
+	})
+}
+
+// runTransaction executes a parsed transaction and writes its results.
+func (srv *Server) runTransaction(w http.ResponseWriter, c *call, t *gateway.Transaction) error {
 	if err := srv.entities(c).Transact(c.Context(), c.caller, t); err != nil {
 		return err
 	}
@@ -75,21 +75,17 @@ func (srv *Server) transact(w http.ResponseWriter, c *call) error {
 	return nil
 }
 
-// readTransaction parses the headers and the body of a transaction. Metadata in the headers applies to every command.
-func (srv *Server) readTransaction(w http.ResponseWriter, c *call) (*gateway.Transaction, error) {
+// transaction combines the body with the request's headers. Metadata in the headers applies to every command.
+func (body *transactionRequest) transaction(c *call) (*gateway.Transaction, error) {
 	_, queryErr := parseQuery(c.Request)
 	key, keyErr := idempotencyKey(c.Header)
 	condition, conditionErr := headerCondition(c.Header)
 	shared, metadataErr := metadataOf(c.Header)
-	if err := cmp.Or(queryErr, keyErr, conditionErr, metadataErr, checkEncoding(c.Header)); err != nil {
+	if err := cmp.Or(queryErr, keyErr, conditionErr, metadataErr); err != nil {
 		return nil, err
 	}
 	if condition.given {
 		return nil, invalidField("If-Match", "If-Match and If-None-Match apply to a single entity; set each command's expected_revision in the body")
-	}
-	var body transactionRequest
-	if err := srv.readObjectWithRaw(w, c, &body, "data"); err != nil {
-		return nil, err
 	}
 	if key != "" && body.ID != "" && key != body.ID {
 		return nil, invalidField("id", "Idempotency-Key and id differ; set only one")

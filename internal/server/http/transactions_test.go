@@ -24,8 +24,8 @@ func (b *fakeEntities) Transact(ctx context.Context, caller gateway.Caller, t *g
 
 func TestTransaction(t *testing.T) {
 	f := open(t)
-	const say = `{"kind":"account","key":"a","command":"Say","data":{"n": 1}}`
-	a := f.post(t, "/v1/transactions", `{"commands":[`+say+`,{"kind":"k","key":"b","command":"Bytes","data_base64":"AAE=","content_type":"application/protobuf",
+	const command = `{"kind":"account","key":"a","command":"Say","data":{"n": 1}}`
+	a := f.post(t, "/v1/transactions", `{"commands":[`+command+`,{"kind":"k","key":"b","command":"Bytes","data_base64":"AAE=","content_type":"application/protobuf",
 		"expected_revision":0,"metadata":{"note":"x"}}]}`, "Idempotency-Key", "again", "Ce-Actor", "ann")
 	got := decodeBody[transactionResponse](t, a)
 	if !got.Repeated || got.Position != fakeEntityPosition.String() || len(got.Results) != 2 || string(got.Results[0].Reply.Data) != `{"n":1}` || got.Results[1].Key != "b" {
@@ -34,17 +34,17 @@ func TestTransaction(t *testing.T) {
 	if c := f.entities.call; !c.HasExpected || string(c.Payload.Data) != "\x00\x01" || !slices.Equal(c.Metadata, []event.Pair{{Name: "actor", Value: "ann"}, {Name: "note", Value: "x"}}) {
 		t.Errorf("the last command is %+v", c)
 	}
-	p := wantProblem(t, f.post(t, "/v1/transactions", `{"commands":[`+say+`,{"kind":"account","key":"b","command":"Refuse"}]}`), http.StatusUnprocessableEntity, "rejected", "")
+	p := wantProblem(t, f.post(t, "/v1/transactions", `{"commands":[`+command+`,{"kind":"account","key":"b","command":"Refuse"}]}`), http.StatusUnprocessableEntity, "rejected", "")
 	if p.Details["command_index"] != "1" || p.Details["rejection_code"] != "insufficient_funds" {
 		t.Errorf("got %+v", p)
 	}
 	for body, field := range map[string]string{
-		`[]`: "body", `{"commands":[{"expect":1}]}`: "body", `{"commands":[{"expected_revision":-1}]}`: "body", `{"id":"other","commands":[` + say + `]}`: "id",
+		`[]`: "body", `{"commands":[{"expect":1}]}`: "body", `{"commands":[{"expected_revision":-1}]}`: "body", `{"id":"other","commands":[` + command + `]}`: "id",
 		`{"commands":[{"data":1,"data_base64":"AA=="}]}`: "data_base64", `{"commands":[{"data":"x","content_type":"text/plain"}]}`: "data",
 	} {
 		wantProblem(t, f.post(t, "/v1/transactions", body, "Idempotency-Key", "id"), http.StatusBadRequest, "invalid", field)
 	}
-	wantProblem(t, f.post(t, "/v1/transactions", `{"commands":[`+say+`]}`, "If-Match", `"1"`), http.StatusBadRequest, "invalid", "If-Match")
+	wantProblem(t, f.post(t, "/v1/transactions", `{"commands":[`+command+`]}`, "If-Match", `"1"`), http.StatusBadRequest, "invalid", "If-Match")
 }
 
 func TestGuards(t *testing.T) {
