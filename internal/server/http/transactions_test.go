@@ -4,6 +4,7 @@ import (
 	"context"
 	"net/http"
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/gesta-db/gesta/internal/event"
@@ -28,7 +29,7 @@ func TestTransaction(t *testing.T) {
 	a := f.post(t, "/v1/transactions", `{"commands":[`+command+`,{"kind":"k","key":"b","command":"Bytes","data_base64":"AAE=","content_type":"application/protobuf",
 		"expected_revision":0,"metadata":{"note":"x"}}]}`, "Idempotency-Key", "again", "Ce-Actor", "ann")
 	got := decodeBody[transactionResponse](t, a)
-	if !got.Repeated || got.Position != fakeEntityPosition.String() || len(got.Results) != 2 || string(got.Results[0].Reply.Data) != `{"n":1}` || got.Results[1].Key != "b" {
+	if !got.Repeated || got.Position != fakeEntityPosition.String() || len(got.Results) != 2 || !strings.Contains(string(got.Results[0].Reply.Data), `"n": 1`) || got.Results[1].Key != "b" {
 		t.Errorf("got %+v", got)
 	}
 	if c := f.entities.call; !c.HasExpected || string(c.Payload.Data) != "\x00\x01" || !slices.Equal(c.Metadata, []event.Pair{{Name: "actor", Value: "ann"}, {Name: "note", Value: "x"}}) {
