@@ -1,6 +1,7 @@
 package entity
 
 import (
+	"slices"
 	"time"
 
 	"github.com/gesta-db/gesta/api/position"
@@ -111,7 +112,7 @@ func (c *coordinator) proceed(ev progress) {
 
 // conclude submits the commit of an attempt whose commands have their results, or the validation of its failure.
 func (c *coordinator) conclude(tx *transaction) {
-	if after, again := retryDelay(tx.failure); again {
+	if after, again := retryDelay(tx.failure); again || slices.ContainsFunc(tx.participants, participant.lostBase) {
 		c.abort(tx)
 		c.retry(tx, after, nil)
 		return
@@ -217,7 +218,7 @@ func (c *coordinator) release(p *participant, keep bool, at position.Position) {
 func (c *coordinator) retry(tx *transaction, after time.Duration, conflict *errs.Error) {
 	for i := range tx.participants {
 		p := &tx.participants[i]
-		if conflict == nil || !p.slow || p.failure != nil && !p.rejected || conflict.Details["topic"] == p.kind && conflict.Details["key"] == p.key {
+		if conflict == nil || !p.slow || p.speculative || p.failure != nil && !p.rejected || conflict.Details["topic"] == p.kind && conflict.Details["key"] == p.key {
 			p.decisions = decisions{}
 		}
 	}

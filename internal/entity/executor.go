@@ -57,7 +57,11 @@ func (x *executor) execute(call *Call) {
 		x.commands.byID[id] = cmd
 	}
 	x.commands.add(cmd)
-	e.queue.push(cmd)
+	if part := call.Part; part != nil && part.Holds && part.Retry && e.holder == nil {
+		e.queue.pushFront(&commandQueue{cmd, cmd}) // its other leases may have expired in this queue before
+	} else {
+		e.queue.push(cmd)
+	}
 	x.advance(e)
 }
 

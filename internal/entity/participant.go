@@ -56,6 +56,7 @@ type decisions struct {
 	failure     error // of the last answered command
 	rejected    bool  // failure depends on the entity's state
 	slow        bool  // deciding took longer than the lease
+	speculative bool  // the decisions may rest on commits that were not stored yet
 	checked     int   // index of stream for Commit.Checked
 }
 
@@ -91,6 +92,10 @@ func (tx *transaction) fail(i int, err error, rejected bool) {
 	}
 }
 
+// lostBase reports whether the participant decided on top of pending commits, and its reservation has ended since. Those
+// commits may have failed and been retried. A retry reuses their event IDs, so the shard would not detect it.
+func (p participant) lostBase() bool { return p.speculative && p.reservation.resolved }
+
 // nextCall returns the call for the participant's next command. Its ID contains the command's index, so the IDs of its
 // events differ from those of the entity's other commands.
 func (p *participant) nextCall() *Call {
@@ -99,7 +104,7 @@ func (p *participant) nextCall() *Call {
 		Call
 		part Part
 	})
-	both.part = Part{Reservation: p.tx.id, Continues: p.answered > 0, Holds: p.index > 0, participant: p}
+	both.part = Part{Reservation: p.tx.id, Continues: p.answered > 0, Holds: p.index > 0, Retry: p.tx.attempts > 0, participant: p}
 	both.Call = Call{
 		Kind: c.Kind, Key: c.Key, Command: c.Command, Payload: c.Payload, ID: p.tx.ID + "/" + strconv.Itoa(i), Metadata: c.Metadata,
 		Expected: c.Expected, HasExpected: c.HasExpected, Received: c.Received, Deadline: c.Deadline, ClockShift: c.ClockShift, Part: &both.part,

@@ -39,14 +39,14 @@ type reservation struct {
 }
 
 // mayStart reports whether the first queued command can be decided now, given that it is part of a transaction or the
-// entity is reserved. A transaction waits until earlier commands are answered. The exception is a transaction of this
-// node that follows others, because their commits are already ahead of it on the way to the log.
+// entity is reserved. A transaction waits until earlier commands are answered. The exception is the first attempt of
+// this node's transaction that follows others, because their commits are already ahead of it on the way to the log.
 func (e *entity) mayStart() bool {
 	if e.holder != nil {
 		return e.holder.pending == e.queue.first
 	}
-	last := e.decided.last
-	return last == nil || last.call.Part != nil && e.queue.first.call.Part.participant != nil
+	last, part := e.decided.last, e.queue.first.call.Part
+	return last == nil || last.call.Part != nil && part.participant != nil && !part.Retry
 }
 
 // reserve makes the transaction of the first queued command the entity's holder.
@@ -59,7 +59,7 @@ func (x *executor) reserve(e *entity) {
 	}
 	x.holders = append(x.holders, r)
 	if p := cmd.call.Part.participant; p != nil {
-		p.reservation = r
+		p.reservation, p.speculative = r, e.pendingWrites > 0
 		x.out.progress = append(x.out.progress, progress{call: cmd.call, reserved: true})
 	}
 }

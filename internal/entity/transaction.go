@@ -74,6 +74,8 @@ type Part struct {
 	Continues bool
 	// Holds is set if the attempt has reserved other entities, which wait for this one.
 	Holds bool
+	// Retry is set after the first attempt.
+	Retry bool
 
 	// Commit is the result. It has either the entity's stream and actions, or a guard on the entity. It accompanies an
 	// error that depends on the entity's state, and is nil for any other error.

@@ -122,7 +122,7 @@ func (w *simulation) applyRemoteStep() {
 		default:
 			sent := &Call{
 				Kind: c.Kind, Key: c.Key, Command: c.Command, ID: c.ID, Received: c.Received, Deadline: c.Deadline, Forwarded: true,
-				Part: &Part{Reservation: c.Part.Reservation, Continues: c.Part.Continues, Holds: c.Part.Holds},
+				Part: &Part{Reservation: c.Part.Reservation, Continues: c.Part.Continues, Holds: c.Part.Holds, Retry: c.Part.Retry},
 			}
 			sent.Done = func(*Call) {
 				c.Outcome, c.Err, c.Part.Commit, c.Part.NeedsStates = sent.Outcome, sent.Err, sent.Part.Commit, sent.Part.NeedsStates
@@ -396,5 +396,59 @@ func TestTransactionWithReservationGoesFirst(t *testing.T) {
 	tx := w.transactOn(w.core, w.newTransaction().add("k0", "do").add("k1", "do"), time.Minute)
 	if w.settleExcept(h, ""); tx.Err != nil || w.tx.open[tx] != nil || tx.Results[1].Revision != 2 {
 		t.Fatalf("got %+v, %v", tx.Results, tx.Err)
+	}
+}
+
+// A transaction decides on top of a commit that then fails. That commit's retry writes the same event ID at the same
+// revision, but on another state, so the shard cannot detect that the waiting transaction's decision is invalid.
+func TestDecisionOnFailedCommitIsDiscarded(t *testing.T) {
+	w, h := newQuietSimulation(t)
+	send := func(t *Transaction) *Transaction { return w.transactOn(w.core, t, time.Minute) }
+	w.sendSingle("other")
+	w.settleExcept(h, "")
+	for range 2 { // revisions 2 and 3 stay in flight
+		send(w.newTransaction().add("other", "do"))
+		w.applyStep()
+		h.work()
+		w.applyStep()
+	}
+	waiting := send(w.newTransaction().add("other", "do").add("k0", "do"))
+	w.applyStep()
+	h.stalled = testKind
+	h.work()
+	w.applyStep()
+	second := w.inFlight[1].User.(*transaction).Transaction
+	w.loseLeadership()
+	w.settleExcept(h, testKind)
+	w.sendSingle("other")
+	w.settleExcept(h, testKind)
+	send(second)
+	w.settleExcept(h, testKind)
+	if w.settle(); waiting.Err != nil || waiting.Results[0].Revision != 4 { // the log checks the state of each decision
+		t.Fatalf("got %+v, %v", waiting.Results, waiting.Err)
+	}
+}
+
+// The lease on one busy entity expires while the transaction is in the long queue of another.
+func TestTransactionIsNotStarvedByALongQueue(t *testing.T) {
+	w, h := newQuietSimulation(t)
+	for _, b := range h.a.bindings {
+		b.singleCommand = true
+	}
+	var tx *Transaction
+	for round := range 60 {
+		for w.core.entities.kinds[testKind].queued < 15 {
+			w.sendSingle("k0")
+		}
+		if w.sendSingle("other"); round == 0 {
+			tx = w.transactOn(w.core, w.newTransaction().add("other", "do").add("k0", "do"), time.Minute)
+		}
+		w.settleExcept(h, testKind)
+		h.work()
+		w.settleExcept(h, testKind)
+		w.advance(Lease / 5)
+	}
+	if w.tx.open[tx] != nil || tx.Err != nil || w.counts["transaction conflicts"] != 1 {
+		t.Fatalf("the transaction did not succeed in its second attempt: %v %v", tx.Err, w.counts)
 	}
 }

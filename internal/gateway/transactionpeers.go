@@ -25,6 +25,7 @@ type decideRequest struct {
 	Reservation entity.ReservationID `json:"reservation"`
 	Continues   bool                 `json:"continues"`
 	Holds       bool                 `json:"holds"`
+	Retry       bool                 `json:"retry"`
 	Command     []byte               `json:"command"` // a gesta.v1.ExecuteRequest
 }
 
@@ -62,7 +63,7 @@ func (er *entityRouter) decideRemotely(send peer.Sender, c *entity.Call) error {
 	if err != nil {
 		return errs.New(errs.Invalid, "cannot forward command to the node that owns %s/%s: %w", c.Kind, c.Key, err)
 	}
-	r, err := methodDecide.Send(ctx, send, decideRequest{Reservation: c.Part.Reservation, Continues: c.Part.Continues, Holds: c.Part.Holds, Command: command})
+	r, err := methodDecide.Send(ctx, send, decideRequest{Reservation: c.Part.Reservation, Continues: c.Part.Continues, Holds: c.Part.Holds, Retry: c.Part.Retry, Command: command})
 	reply := &gestav1.ExecuteReply{}
 	if err == nil {
 		err = proto.Unmarshal(r.Reply, reply)
@@ -92,7 +93,7 @@ func (er *entityRouter) servePeerDecide(ctx context.Context, q decideRequest) (r
 		return r, errs.New(errs.Invalid, "cannot decode forwarded command: %w", err)
 	}
 	c, done := callOf(command), make(chan struct{})
-	c.Part, c.Done = &entity.Part{Reservation: q.Reservation, Continues: q.Continues, Holds: q.Holds}, func(*entity.Call) { close(done) }
+	c.Part, c.Done = &entity.Part{Reservation: q.Reservation, Continues: q.Continues, Holds: q.Holds, Retry: q.Retry}, func(*entity.Call) { close(done) }
 	c.Received, c.ClockShift, c.Forwarded = er.clock.Now(), er.testClockOffset(), true
 	c.Deadline = c.Received.Add(DefaultTimeout)
 	if d, ok := ctx.Deadline(); ok {
