@@ -48,6 +48,15 @@ func (c *Codec) CarriedState(s *handling.State) {
 // Event writes an event of about size bytes, which encode appends.
 func (c *Codec) Event(size int, encode func(dst []byte) []byte) { c.Encoded(4, size, encode) }
 
+// Guard writes a precondition on a stream that the request does not append to.
+func (c *Codec) Guard(topic, key string, e Expectation) {
+	c.Open(5, true)
+	c.Text(1, &topic)
+	c.Text(2, &key)
+	c.Expect(e)
+	c.Close()
+}
+
 // EndAppend writes the fields that apply to the whole request.
 func (c *Codec) EndAppend(commandID string, noCreate, newLife bool) {
 	c.Text(2, &commandID)

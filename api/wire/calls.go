@@ -9,11 +9,21 @@ import (
 // AppendCall appends a call to a frame of an AppendStream or an ExecuteStream. Their calls differ only in the request
 // type.
 func AppendCall(dst []byte, id uint64, request []byte, timeout time.Duration) []byte {
+	return appendCall(dst, id, 2, request, timeout)
+}
+
+// AppendTransaction appends a call with an encoded gesta.v1.TransactRequest to a frame of an ExecuteStream.
+func AppendTransaction(dst []byte, id uint64, request []byte, timeout time.Duration) []byte {
+	return appendCall(dst, id, 4, request, timeout)
+}
+
+// appendCall appends a call that has its request in the field with the given number.
+func appendCall(dst []byte, id uint64, number byte, request []byte, timeout time.Duration) []byte {
 	c := Write(dst)
 	c.OpenAbout(1, len(request)+16)
 	for c.Fields("call") {
 		c.b = protowire.AppendVarint(append(c.b, 1<<3), id)
-		c.b = protowire.AppendBytes(append(c.b, 2<<3|2), request)
+		c.b = protowire.AppendBytes(append(c.b, number<<3|2), request)
 		c.Duration(3, &timeout)
 	}
 	c.Close()
@@ -23,12 +33,14 @@ func AppendCall(dst []byte, id uint64, request []byte, timeout time.Duration) []
 // Reply is one reply in a frame of an AppendStream or an ExecuteStream.
 type Reply struct {
 	ID uint64
-	// Error is nil if the call succeeded. In that case, encoding uses Appended or Executed, and decoding sets Response
-	// to a slice of the frame.
+	// Error is nil if the call succeeded. In that case, encoding uses Appended, Executed or Transacted, and decoding
+	// sets Response to a slice of the frame.
 	Error    *Error
 	Appended *AppendResponse
 	Executed *ExecuteResponse
 	Response []byte
+
+	Transacted *TransactResponse
 }
 
 // Error is a gesta.v1.Error.
@@ -66,12 +78,16 @@ func (r *Reply) fields(c *Codec) {
 		switch {
 		case c.Reading():
 			c.Part(2, &r.Response)
+			c.Part(4, &r.Response)
 		case r.Error != nil:
 		case c.Open(2, r.Appended != nil):
 			r.Appended.fields(c)
 			c.Close()
 		case c.Open(2, r.Executed != nil):
 			r.Executed.fields(c)
+			c.Close()
+		case c.Open(4, r.Transacted != nil):
+			r.Transacted.fields(c)
 			c.Close()
 		}
 		if c.Open(3, r.Error != nil) {

@@ -2,6 +2,7 @@ package gateway
 
 import (
 	"context"
+	"slices"
 	"sync/atomic"
 	"time"
 
@@ -66,7 +67,7 @@ type appender struct {
 }
 
 // Submit queues one caller's calls in order and returns when each is queued or done. It blocks, at most until ctx ends,
-// only if a topic must be created or is being deleted, or if a call is the first to import history into the cluster.
+// only if a topic must be created, looked up or deleted, or if a call is the first to import history into the cluster.
 func (a *appender) Submit(ctx context.Context, caller Caller, calls []*Call) {
 	now := a.clock.Now()
 	b := a.log.Batch(len(calls))
@@ -83,6 +84,12 @@ func (a *appender) Submit(ctx context.Context, caller Caller, calls []*Call) {
 			a.topics.flush(&b)
 			a.topics.orderMu.RUnlock()
 			err = a.enableHistoryImport(ctx, c, *allow)
+			a.topics.orderMu.RLock()
+		}
+		if err == nil && slices.ContainsFunc(c.Commit.Guards, func(g event.Append) bool { return !a.topics.HasTopic(g.Topic) }) {
+			a.topics.flush(&b)
+			a.topics.orderMu.RUnlock()
+			err = a.refreshGuardedTopics(ctx, c)
 			a.topics.orderMu.RLock()
 		}
 		for known := false; err == nil; {
@@ -172,7 +179,8 @@ func (a *appender) end(c *Call, err error) {
 	c.Done(c)
 }
 
-// check returns an error if the node rejects writes, or if the caller may not append to one of the commit's topics.
+// check returns an error if the node rejects writes, or if the caller may not append to one of the commit's topics or
+// read a guarded one.
 func (a *appender) check(caller Caller, commit *event.Commit) error {
 	if err := a.admission.admitAppend(); err != nil {
 		return err
@@ -185,6 +193,24 @@ func (a *appender) check(caller Caller, commit *event.Commit) error {
 		if a.isReserved != nil && a.isReserved(topic) {
 			return errs.New(errs.Forbidden, "cannot append to topic %s: it is configured with \"writers: handler\", so only its entity handler can write events; send a command instead (gesta send)", topic).
 				With("topic", string(topic))
+		}
+	}
+	for i := range commit.Guards {
+		if err := a.auth.Authorize(caller, authz.Read, commit.Guards[i].Topic); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// refreshGuardedTopics makes sure that this node knows each guarded topic that exists. A guard would otherwise be
+// checked on the wrong shard, where its stream is empty.
+func (a *appender) refreshGuardedTopics(ctx context.Context, c *Call) error {
+	ctx, cancel := context.WithDeadline(ctx, c.Deadline)
+	defer cancel()
+	for i := range c.Commit.Guards {
+		if _, exists, err := a.log.Topic(ctx, c.Commit.Guards[i].Topic); err != nil || !exists {
+			return err // one refresh covers all topics
 		}
 	}
 	return nil

@@ -122,7 +122,7 @@ func (es *entityService) tombstone(d *Deletion, revision uint64) (*event.Commit,
 	}
 	digest := event.RequestDigest(event.Tombstone, &event.Payload{})
 	return &event.Commit{
-		Streams:   []event.Append{{Topic: []byte(d.Kind), Key: []byte(d.Key), Expect: event.Expect{Kind: event.Exact, Revision: revision}, Events: events}},
-		CommandID: []byte(d.ID), Request: &digest, State: &event.State{Payload: event.Payload{Type: event.Tombstone}}, Bytes: size,
+		Streams:   []event.Append{{Topic: []byte(d.Kind), Key: []byte(d.Key), Expect: event.Expect{Kind: event.Exact, Revision: revision}, State: &event.State{Payload: event.Payload{Type: event.Tombstone}}, Events: events}},
+		CommandID: []byte(d.ID), Request: &digest, Bytes: size,
 	}, nil
 }

@@ -3,6 +3,7 @@ package gateway
 import (
 	"context"
 	"log/slog"
+	"sync/atomic"
 	"time"
 
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
@@ -44,6 +45,10 @@ type EntityOptions struct {
 	// supported.
 	EnableActions func(ctx context.Context, kinds []string) error
 
+	// EnableTransactions prepares the cluster to store transactions, or returns the reason why it cannot. If it is nil,
+	// they are always accepted.
+	EnableTransactions func(ctx context.Context) error
+
 	// ClockShift returns the value for entity.Call.ClockShift. It is nil without a test clock.
 	ClockShift func() time.Duration
 
@@ -52,7 +57,7 @@ type EntityOptions struct {
 }
 
 // entityService authorizes and validates the entity API: commands, state queries, deletions and the attachment of
-// handlers. It has no mutable state of its own.
+// handlers. It is safe for concurrent use.
 type entityService struct {
 	dispatcher *entity.Dispatcher // runs this node's entities; nil if entities are disabled
 	router     *entityRouter
@@ -65,6 +70,8 @@ type entityService struct {
 	identity   Identity
 
 	enableActions func(ctx context.Context, kinds []string) error // may be nil
+	// enableTransactions holds EntityOptions.EnableTransactions until that has succeeded.
+	enableTransactions atomic.Pointer[func(ctx context.Context) error]
 }
 
 // DrainEntities asks handlers to detach once they have no command in flight. CloseEntities ends any that remain.

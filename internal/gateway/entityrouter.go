@@ -61,6 +61,7 @@ type entityRouter struct {
 	placement  Placement          // may be nil
 	nodes      Nodes              // may be nil
 	admission  *admission
+	limits     *limits.Limits
 	clock      clock.Clock
 	clockShift func() time.Duration // may be nil
 	retries    retryQueue
@@ -73,11 +74,13 @@ func (er *entityRouter) open(o *EntityOptions, l *limits.Limits, log *entityLog)
 		o.Logger = slog.New(slog.DiscardHandler)
 	}
 	er.placement, er.nodes, er.ids.prefix, er.clockShift = o.Placement, o.Nodes, o.IDs, o.ClockShift
+	er.limits = l
 	c := entity.Config{
 		Limits: *l, Logger: o.Logger, Listener: o.Listener, IDPrefix: o.IDs + "c", EveryState: o.EveryState, Compaction: o.Compaction, Migrations: o.Migrations,
 	}
 	if er.clustered() {
 		c.ServedRemotely, c.Redispatch = er.servedRemotely, er.redispatch
+		c.Owner, c.SendToPeer = er.placement.EntityOwner, er.sendToOwner
 	}
 	er.dispatcher = entity.Open(c, log, er.clock)
 }
@@ -259,6 +262,9 @@ func (er *entityRouter) ServePeers(mux *peer.Mux) {
 			return er.servePeerState(ctx, q, background)
 		})
 	}
+	methodDecide.Handle(mux, er.servePeerDecide)
+	methodRelease.Handle(mux, er.servePeerRelease)
+	methodReplyAsJSON.Handle(mux, er.servePeerReplyAsJSON)
 	methodKinds.Handle(mux, er.servePeerKinds)
 }
 

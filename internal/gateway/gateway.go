@@ -117,6 +117,9 @@ func New(o Options) *Gateway {
 	}
 	if o.Entities != nil {
 		g.enableActions = o.Entities.EnableActions
+		if enable := o.Entities.EnableTransactions; enable != nil {
+			g.enableTransactions.Store(&enable)
+		}
 	}
 	g.registerAdminServers(&o)
 	return g

@@ -270,6 +270,9 @@ func (n *Node) openGateway(o *options) {
 				defer cancel()
 				return group.EnableActions(ctx, kinds)
 			},
+			EnableTransactions: func(ctx context.Context) error {
+				return group.RequireFeatureLevel(ctx, meta.FeatureViews, "a transaction")
+			},
 			ClockShift: n.timerControl.CommandShift(),
 		},
 	})

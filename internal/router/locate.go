@@ -9,49 +9,58 @@ import (
 	"github.com/gesta-db/gesta/internal/event"
 )
 
-// Locate returns the shard of a commit. known is false if a topic does not exist. A commit that spans shards is
-// invalid, as is a stream without a key in a partitioned topic.
+// Locate returns the shard of a commit. known is false if a topic that it writes does not exist. A commit that spans
+// shards is invalid, as is a stream without a key in a partitioned topic.
 func (r *Router) Locate(commit *event.Commit) (shard uint32, known bool, err error) {
-	for i := range commit.Streams {
-		s := &commit.Streams[i]
+	shard, first := FirstShard, -1
+	for i := range commit.NumChecked() {
+		s := commit.Checked(i)
 		t, ok := r.o.Topics.Topic(s.Topic)
 		switch {
 		case !ok && i > 0 && (s.IsReceipt() || s.HoldsActions()): // it goes to the shard of the other streams
+			continue
+		case !ok && i >= len(commit.Streams): // a guarded stream of a missing topic is empty on every shard
 			continue
 		case !ok:
 			return 0, false, nil
 		}
 		if len(t.Partitions) > 0 && len(s.Key) == 0 {
-			return 0, true, errNoKey(&t, i)
+			return 0, true, errNoKey(&t, streamField(commit, i, "key"))
 		}
 		at := t.ShardOf(s.Key)
-		if i > 0 && at != shard {
-			return 0, true, errShards(commit, i, shard, at)
+		if first < 0 {
+			shard, first = at, i
+		} else if at != shard {
+			return 0, true, errShards(commit, first, i, shard, at)
 		}
-		shard = at
 	}
 	return shard, true, nil
 }
 
-// errNoKey returns the error for an append without a key to a partitioned topic. stream is its index in the commit.
-func errNoKey(t *Topic, stream int) error {
+// errNoKey returns the error for an append without a key to a partitioned topic.
+func errNoKey(t *Topic, field string) error {
 	return errs.New(errs.Invalid,
 		"topic %s has %d partitions, so events require a key; set a key, or use a single-partition topic", t.Name, len(t.Partitions)).
-		With("field", streamField(stream, "key")).With("topic", t.Name)
+		With("field", field).With("topic", t.Name)
 }
 
-// errShards returns the error for a commit whose first stream is in shard first, while the stream with index other is
-// in shard second.
-func errShards(commit *event.Commit, other int, first, second uint32) error {
-	a, b := &commit.Streams[0], &commit.Streams[other]
+// errShards returns the error for a commit whose stream with index one is in shard first, while the stream with index
+// other is in shard second.
+func errShards(commit *event.Commit, one, other int, first, second uint32) error {
+	a, b := commit.Checked(one), commit.Checked(other)
 	return errs.New(errs.Invalid,
 		"a commit cannot span shards: stream %s/%s is in shard %d and %s/%s is in shard %d; write two commits, or use the same key in colocated topics (gesta topics create --colocate)",
 		a.Topic, a.Key, first, b.Topic, b.Key, second).
-		With("field", streamField(other, "stream")).With("shards", formatShard(first)+","+formatShard(second))
+		With("field", streamField(commit, other, "stream")).With("shards", formatShard(first)+","+formatShard(second))
 }
 
-// streamField returns the path of a field in the append with index i.
-func streamField(i int, name string) string { return "appends[" + strconv.Itoa(i) + "]." + name }
+// streamField returns the path of a field in commit.Checked(i).
+func streamField(commit *event.Commit, i int, name string) string {
+	if i >= len(commit.Streams) {
+		return "guards[" + strconv.Itoa(i-len(commit.Streams)) + "]." + name
+	}
+	return "appends[" + strconv.Itoa(i) + "]." + name
+}
 
 // formatShard formats a shard number.
 func formatShard(n uint32) string { return strconv.FormatUint(uint64(n), 10) }

@@ -392,6 +392,291 @@ func (x *ExecuteResponse) GetOvertaken() bool {
 	return false
 }
 
+// TransactRequest is a list of commands that take effect together or not at all.
+type TransactRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The idempotency key, scoped to the shard: up to 240 bytes. A duplicate gets the results of the first execution that
+	// wrote events. If empty, the server generates an ID and the transaction is not idempotent.
+	Id string `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
+	// 1 to 32 commands. Those for one entity are decided in this order.
+	Commands []*TransactionCommand `protobuf:"bytes,2,rep,name=commands,proto3" json:"commands,omitempty"`
+	// See the field of the same name in ExecuteRequest.
+	AsJson        bool `protobuf:"varint,3,opt,name=as_json,json=asJson,proto3" json:"as_json,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *TransactRequest) Reset() {
+	*x = TransactRequest{}
+	mi := &file_gesta_v1_entities_proto_msgTypes[4]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *TransactRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*TransactRequest) ProtoMessage() {}
+
+func (x *TransactRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_gesta_v1_entities_proto_msgTypes[4]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use TransactRequest.ProtoReflect.Descriptor instead.
+func (*TransactRequest) Descriptor() ([]byte, []int) {
+	return file_gesta_v1_entities_proto_rawDescGZIP(), []int{4}
+}
+
+func (x *TransactRequest) GetId() string {
+	if x != nil {
+		return x.Id
+	}
+	return ""
+}
+
+func (x *TransactRequest) GetCommands() []*TransactionCommand {
+	if x != nil {
+		return x.Commands
+	}
+	return nil
+}
+
+func (x *TransactRequest) GetAsJson() bool {
+	if x != nil {
+		return x.AsJson
+	}
+	return false
+}
+
+// TransactionCommand is a command in a transaction. The fields have the same meaning as in ExecuteRequest.
+type TransactionCommand struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The entity kind.
+	Kind string `protobuf:"bytes,1,opt,name=kind,proto3" json:"kind,omitempty"`
+	// The entity's key.
+	Key string `protobuf:"bytes,2,opt,name=key,proto3" json:"key,omitempty"`
+	// The command name.
+	Command string `protobuf:"bytes,3,opt,name=command,proto3" json:"command,omitempty"`
+	// The command's data.
+	Payload *Payload `protobuf:"bytes,4,opt,name=payload,proto3" json:"payload,omitempty"`
+	// The revision that the entity must have when the command is decided, including the events of earlier commands.
+	ExpectedRevision *uint64 `protobuf:"varint,6,opt,name=expected_revision,json=expectedRevision,proto3,oneof" json:"expected_revision,omitempty"`
+	// Metadata that is passed to the handler and stored with the events.
+	Metadata      map[string]string `protobuf:"bytes,8,rep,name=metadata,proto3" json:"metadata,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *TransactionCommand) Reset() {
+	*x = TransactionCommand{}
+	mi := &file_gesta_v1_entities_proto_msgTypes[5]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *TransactionCommand) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*TransactionCommand) ProtoMessage() {}
+
+func (x *TransactionCommand) ProtoReflect() protoreflect.Message {
+	mi := &file_gesta_v1_entities_proto_msgTypes[5]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use TransactionCommand.ProtoReflect.Descriptor instead.
+func (*TransactionCommand) Descriptor() ([]byte, []int) {
+	return file_gesta_v1_entities_proto_rawDescGZIP(), []int{5}
+}
+
+func (x *TransactionCommand) GetKind() string {
+	if x != nil {
+		return x.Kind
+	}
+	return ""
+}
+
+func (x *TransactionCommand) GetKey() string {
+	if x != nil {
+		return x.Key
+	}
+	return ""
+}
+
+func (x *TransactionCommand) GetCommand() string {
+	if x != nil {
+		return x.Command
+	}
+	return ""
+}
+
+func (x *TransactionCommand) GetPayload() *Payload {
+	if x != nil {
+		return x.Payload
+	}
+	return nil
+}
+
+func (x *TransactionCommand) GetExpectedRevision() uint64 {
+	if x != nil && x.ExpectedRevision != nil {
+		return *x.ExpectedRevision
+	}
+	return 0
+}
+
+func (x *TransactionCommand) GetMetadata() map[string]string {
+	if x != nil {
+		return x.Metadata
+	}
+	return nil
+}
+
+// TransactResponse is the result of a transaction.
+type TransactResponse struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// One entry for each command, in order.
+	Results []*CommandResult `protobuf:"bytes,1,rep,name=results,proto3" json:"results,omitempty"`
+	// The position of the last event. If there is none, a position at or after the states that were decided on.
+	Position string `protobuf:"bytes,2,opt,name=position,proto3" json:"position,omitempty"`
+	// True if the ID is a duplicate. The response is then the original result, but has no replies if events of one of
+	// the entities have been deleted since.
+	Repeated      bool `protobuf:"varint,3,opt,name=repeated,proto3" json:"repeated,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *TransactResponse) Reset() {
+	*x = TransactResponse{}
+	mi := &file_gesta_v1_entities_proto_msgTypes[6]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *TransactResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*TransactResponse) ProtoMessage() {}
+
+func (x *TransactResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_gesta_v1_entities_proto_msgTypes[6]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use TransactResponse.ProtoReflect.Descriptor instead.
+func (*TransactResponse) Descriptor() ([]byte, []int) {
+	return file_gesta_v1_entities_proto_rawDescGZIP(), []int{6}
+}
+
+func (x *TransactResponse) GetResults() []*CommandResult {
+	if x != nil {
+		return x.Results
+	}
+	return nil
+}
+
+func (x *TransactResponse) GetPosition() string {
+	if x != nil {
+		return x.Position
+	}
+	return ""
+}
+
+func (x *TransactResponse) GetRepeated() bool {
+	if x != nil {
+		return x.Repeated
+	}
+	return false
+}
+
+// CommandResult is the result of a command in a transaction.
+type CommandResult struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The handler's reply. Unset if there is none.
+	Reply *Payload `protobuf:"bytes,1,opt,name=reply,proto3" json:"reply,omitempty"`
+	// The entity's revision after the command.
+	Revision uint64 `protobuf:"varint,2,opt,name=revision,proto3" json:"revision,omitempty"`
+	// The number of events that the command produced. They end at `revision`.
+	Events        uint32 `protobuf:"varint,3,opt,name=events,proto3" json:"events,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *CommandResult) Reset() {
+	*x = CommandResult{}
+	mi := &file_gesta_v1_entities_proto_msgTypes[7]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *CommandResult) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*CommandResult) ProtoMessage() {}
+
+func (x *CommandResult) ProtoReflect() protoreflect.Message {
+	mi := &file_gesta_v1_entities_proto_msgTypes[7]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use CommandResult.ProtoReflect.Descriptor instead.
+func (*CommandResult) Descriptor() ([]byte, []int) {
+	return file_gesta_v1_entities_proto_rawDescGZIP(), []int{7}
+}
+
+func (x *CommandResult) GetReply() *Payload {
+	if x != nil {
+		return x.Reply
+	}
+	return nil
+}
+
+func (x *CommandResult) GetRevision() uint64 {
+	if x != nil {
+		return x.Revision
+	}
+	return 0
+}
+
+func (x *CommandResult) GetEvents() uint32 {
+	if x != nil {
+		return x.Events
+	}
+	return 0
+}
+
 // ExecuteStreamRequest is a batch of calls.
 type ExecuteStreamRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -403,7 +688,7 @@ type ExecuteStreamRequest struct {
 
 func (x *ExecuteStreamRequest) Reset() {
 	*x = ExecuteStreamRequest{}
-	mi := &file_gesta_v1_entities_proto_msgTypes[4]
+	mi := &file_gesta_v1_entities_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -415,7 +700,7 @@ func (x *ExecuteStreamRequest) String() string {
 func (*ExecuteStreamRequest) ProtoMessage() {}
 
 func (x *ExecuteStreamRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_gesta_v1_entities_proto_msgTypes[4]
+	mi := &file_gesta_v1_entities_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -428,7 +713,7 @@ func (x *ExecuteStreamRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExecuteStreamRequest.ProtoReflect.Descriptor instead.
 func (*ExecuteStreamRequest) Descriptor() ([]byte, []int) {
-	return file_gesta_v1_entities_proto_rawDescGZIP(), []int{4}
+	return file_gesta_v1_entities_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *ExecuteStreamRequest) GetCalls() []*ExecuteCall {
@@ -438,7 +723,7 @@ func (x *ExecuteStreamRequest) GetCalls() []*ExecuteCall {
 	return nil
 }
 
-// ExecuteCall is one command in a batch.
+// ExecuteCall is one command or transaction in a batch.
 type ExecuteCall struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// An ID chosen by the caller, unique among the calls in flight on this stream.
@@ -447,14 +732,16 @@ type ExecuteCall struct {
 	Request *ExecuteRequest `protobuf:"bytes,2,opt,name=request,proto3" json:"request,omitempty"`
 	// The call's timeout; 10 s by default. On expiry, the reply is `unavailable` if the command was not decided, or
 	// `unknown_outcome` if its events may have been written.
-	Timeout       *durationpb.Duration `protobuf:"bytes,3,opt,name=timeout,proto3" json:"timeout,omitempty"`
+	Timeout *durationpb.Duration `protobuf:"bytes,3,opt,name=timeout,proto3" json:"timeout,omitempty"`
+	// A transaction, in place of request. It is not ordered with the other calls.
+	Transaction   *TransactRequest `protobuf:"bytes,4,opt,name=transaction,proto3" json:"transaction,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *ExecuteCall) Reset() {
 	*x = ExecuteCall{}
-	mi := &file_gesta_v1_entities_proto_msgTypes[5]
+	mi := &file_gesta_v1_entities_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -466,7 +753,7 @@ func (x *ExecuteCall) String() string {
 func (*ExecuteCall) ProtoMessage() {}
 
 func (x *ExecuteCall) ProtoReflect() protoreflect.Message {
-	mi := &file_gesta_v1_entities_proto_msgTypes[5]
+	mi := &file_gesta_v1_entities_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -479,7 +766,7 @@ func (x *ExecuteCall) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExecuteCall.ProtoReflect.Descriptor instead.
 func (*ExecuteCall) Descriptor() ([]byte, []int) {
-	return file_gesta_v1_entities_proto_rawDescGZIP(), []int{5}
+	return file_gesta_v1_entities_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *ExecuteCall) GetCallId() uint64 {
@@ -503,6 +790,13 @@ func (x *ExecuteCall) GetTimeout() *durationpb.Duration {
 	return nil
 }
 
+func (x *ExecuteCall) GetTransaction() *TransactRequest {
+	if x != nil {
+		return x.Transaction
+	}
+	return nil
+}
+
 // ExecuteStreamResponse is a batch of replies.
 type ExecuteStreamResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -514,7 +808,7 @@ type ExecuteStreamResponse struct {
 
 func (x *ExecuteStreamResponse) Reset() {
 	*x = ExecuteStreamResponse{}
-	mi := &file_gesta_v1_entities_proto_msgTypes[6]
+	mi := &file_gesta_v1_entities_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -526,7 +820,7 @@ func (x *ExecuteStreamResponse) String() string {
 func (*ExecuteStreamResponse) ProtoMessage() {}
 
 func (x *ExecuteStreamResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_gesta_v1_entities_proto_msgTypes[6]
+	mi := &file_gesta_v1_entities_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -539,7 +833,7 @@ func (x *ExecuteStreamResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExecuteStreamResponse.ProtoReflect.Descriptor instead.
 func (*ExecuteStreamResponse) Descriptor() ([]byte, []int) {
-	return file_gesta_v1_entities_proto_rawDescGZIP(), []int{6}
+	return file_gesta_v1_entities_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *ExecuteStreamResponse) GetReplies() []*ExecuteReply {
@@ -558,6 +852,7 @@ type ExecuteReply struct {
 	//
 	//	*ExecuteReply_Response
 	//	*ExecuteReply_Error
+	//	*ExecuteReply_Transaction
 	Outcome       isExecuteReply_Outcome `protobuf_oneof:"outcome"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -565,7 +860,7 @@ type ExecuteReply struct {
 
 func (x *ExecuteReply) Reset() {
 	*x = ExecuteReply{}
-	mi := &file_gesta_v1_entities_proto_msgTypes[7]
+	mi := &file_gesta_v1_entities_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -577,7 +872,7 @@ func (x *ExecuteReply) String() string {
 func (*ExecuteReply) ProtoMessage() {}
 
 func (x *ExecuteReply) ProtoReflect() protoreflect.Message {
-	mi := &file_gesta_v1_entities_proto_msgTypes[7]
+	mi := &file_gesta_v1_entities_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -590,7 +885,7 @@ func (x *ExecuteReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExecuteReply.ProtoReflect.Descriptor instead.
 func (*ExecuteReply) Descriptor() ([]byte, []int) {
-	return file_gesta_v1_entities_proto_rawDescGZIP(), []int{7}
+	return file_gesta_v1_entities_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *ExecuteReply) GetCallId() uint64 {
@@ -625,6 +920,15 @@ func (x *ExecuteReply) GetError() *Error {
 	return nil
 }
 
+func (x *ExecuteReply) GetTransaction() *TransactResponse {
+	if x != nil {
+		if x, ok := x.Outcome.(*ExecuteReply_Transaction); ok {
+			return x.Transaction
+		}
+	}
+	return nil
+}
+
 type isExecuteReply_Outcome interface {
 	isExecuteReply_Outcome()
 }
@@ -639,9 +943,16 @@ type ExecuteReply_Error struct {
 	Error *Error `protobuf:"bytes,3,opt,name=error,proto3,oneof"`
 }
 
+type ExecuteReply_Transaction struct {
+	// The result, if the call was a transaction and succeeded.
+	Transaction *TransactResponse `protobuf:"bytes,4,opt,name=transaction,proto3,oneof"`
+}
+
 func (*ExecuteReply_Response) isExecuteReply_Outcome() {}
 
 func (*ExecuteReply_Error) isExecuteReply_Outcome() {}
+
+func (*ExecuteReply_Transaction) isExecuteReply_Outcome() {}
 
 // StateRequest requests an entity's state.
 type StateRequest struct {
@@ -667,7 +978,7 @@ type StateRequest struct {
 
 func (x *StateRequest) Reset() {
 	*x = StateRequest{}
-	mi := &file_gesta_v1_entities_proto_msgTypes[8]
+	mi := &file_gesta_v1_entities_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -679,7 +990,7 @@ func (x *StateRequest) String() string {
 func (*StateRequest) ProtoMessage() {}
 
 func (x *StateRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_gesta_v1_entities_proto_msgTypes[8]
+	mi := &file_gesta_v1_entities_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -692,7 +1003,7 @@ func (x *StateRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StateRequest.ProtoReflect.Descriptor instead.
 func (*StateRequest) Descriptor() ([]byte, []int) {
-	return file_gesta_v1_entities_proto_rawDescGZIP(), []int{8}
+	return file_gesta_v1_entities_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *StateRequest) GetKind() string {
@@ -782,7 +1093,7 @@ type StateResponse struct {
 
 func (x *StateResponse) Reset() {
 	*x = StateResponse{}
-	mi := &file_gesta_v1_entities_proto_msgTypes[9]
+	mi := &file_gesta_v1_entities_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -794,7 +1105,7 @@ func (x *StateResponse) String() string {
 func (*StateResponse) ProtoMessage() {}
 
 func (x *StateResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_gesta_v1_entities_proto_msgTypes[9]
+	mi := &file_gesta_v1_entities_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -807,7 +1118,7 @@ func (x *StateResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StateResponse.ProtoReflect.Descriptor instead.
 func (*StateResponse) Descriptor() ([]byte, []int) {
-	return file_gesta_v1_entities_proto_rawDescGZIP(), []int{9}
+	return file_gesta_v1_entities_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *StateResponse) GetState() *EntityState {
@@ -850,7 +1161,7 @@ type DeleteRequest struct {
 
 func (x *DeleteRequest) Reset() {
 	*x = DeleteRequest{}
-	mi := &file_gesta_v1_entities_proto_msgTypes[10]
+	mi := &file_gesta_v1_entities_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -862,7 +1173,7 @@ func (x *DeleteRequest) String() string {
 func (*DeleteRequest) ProtoMessage() {}
 
 func (x *DeleteRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_gesta_v1_entities_proto_msgTypes[10]
+	mi := &file_gesta_v1_entities_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -875,7 +1186,7 @@ func (x *DeleteRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteRequest.ProtoReflect.Descriptor instead.
 func (*DeleteRequest) Descriptor() ([]byte, []int) {
-	return file_gesta_v1_entities_proto_rawDescGZIP(), []int{10}
+	return file_gesta_v1_entities_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *DeleteRequest) GetKind() string {
@@ -928,7 +1239,7 @@ type DeleteResponse struct {
 
 func (x *DeleteResponse) Reset() {
 	*x = DeleteResponse{}
-	mi := &file_gesta_v1_entities_proto_msgTypes[11]
+	mi := &file_gesta_v1_entities_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -940,7 +1251,7 @@ func (x *DeleteResponse) String() string {
 func (*DeleteResponse) ProtoMessage() {}
 
 func (x *DeleteResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_gesta_v1_entities_proto_msgTypes[11]
+	mi := &file_gesta_v1_entities_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -953,7 +1264,7 @@ func (x *DeleteResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteResponse.ProtoReflect.Descriptor instead.
 func (*DeleteResponse) Descriptor() ([]byte, []int) {
-	return file_gesta_v1_entities_proto_rawDescGZIP(), []int{11}
+	return file_gesta_v1_entities_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *DeleteResponse) GetRevision() uint64 {
@@ -1013,19 +1324,44 @@ const file_gesta_v1_entities_proto_rawDesc = "" +
 	"\x05state\x18\x04 \x01(\v2\x15.gesta.v1.EntityStateR\x05state\x12\x1a\n" +
 	"\brepeated\x18\x05 \x01(\bR\brepeated\x12\x16\n" +
 	"\x06events\x18\x06 \x01(\rR\x06events\x12\x1c\n" +
-	"\tovertaken\x18\a \x01(\bR\tovertaken\"C\n" +
+	"\tovertaken\x18\a \x01(\bR\tovertaken\"t\n" +
+	"\x0fTransactRequest\x12\x0e\n" +
+	"\x02id\x18\x01 \x01(\tR\x02id\x128\n" +
+	"\bcommands\x18\x02 \x03(\v2\x1c.gesta.v1.TransactionCommandR\bcommands\x12\x17\n" +
+	"\aas_json\x18\x03 \x01(\bR\x06asJson\"\xce\x02\n" +
+	"\x12TransactionCommand\x12\x12\n" +
+	"\x04kind\x18\x01 \x01(\tR\x04kind\x12\x10\n" +
+	"\x03key\x18\x02 \x01(\tR\x03key\x12\x18\n" +
+	"\acommand\x18\x03 \x01(\tR\acommand\x12+\n" +
+	"\apayload\x18\x04 \x01(\v2\x11.gesta.v1.PayloadR\apayload\x120\n" +
+	"\x11expected_revision\x18\x06 \x01(\x04H\x00R\x10expectedRevision\x88\x01\x01\x12F\n" +
+	"\bmetadata\x18\b \x03(\v2*.gesta.v1.TransactionCommand.MetadataEntryR\bmetadata\x1a;\n" +
+	"\rMetadataEntry\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01B\x14\n" +
+	"\x12_expected_revision\"}\n" +
+	"\x10TransactResponse\x121\n" +
+	"\aresults\x18\x01 \x03(\v2\x17.gesta.v1.CommandResultR\aresults\x12\x1a\n" +
+	"\bposition\x18\x02 \x01(\tR\bposition\x12\x1a\n" +
+	"\brepeated\x18\x03 \x01(\bR\brepeated\"l\n" +
+	"\rCommandResult\x12'\n" +
+	"\x05reply\x18\x01 \x01(\v2\x11.gesta.v1.PayloadR\x05reply\x12\x1a\n" +
+	"\brevision\x18\x02 \x01(\x04R\brevision\x12\x16\n" +
+	"\x06events\x18\x03 \x01(\rR\x06events\"C\n" +
 	"\x14ExecuteStreamRequest\x12+\n" +
-	"\x05calls\x18\x01 \x03(\v2\x15.gesta.v1.ExecuteCallR\x05calls\"\x8f\x01\n" +
+	"\x05calls\x18\x01 \x03(\v2\x15.gesta.v1.ExecuteCallR\x05calls\"\xcc\x01\n" +
 	"\vExecuteCall\x12\x17\n" +
 	"\acall_id\x18\x01 \x01(\x04R\x06callId\x122\n" +
 	"\arequest\x18\x02 \x01(\v2\x18.gesta.v1.ExecuteRequestR\arequest\x123\n" +
-	"\atimeout\x18\x03 \x01(\v2\x19.google.protobuf.DurationR\atimeout\"I\n" +
+	"\atimeout\x18\x03 \x01(\v2\x19.google.protobuf.DurationR\atimeout\x12;\n" +
+	"\vtransaction\x18\x04 \x01(\v2\x19.gesta.v1.TransactRequestR\vtransaction\"I\n" +
 	"\x15ExecuteStreamResponse\x120\n" +
-	"\areplies\x18\x01 \x03(\v2\x16.gesta.v1.ExecuteReplyR\areplies\"\x94\x01\n" +
+	"\areplies\x18\x01 \x03(\v2\x16.gesta.v1.ExecuteReplyR\areplies\"\xd4\x01\n" +
 	"\fExecuteReply\x12\x17\n" +
 	"\acall_id\x18\x01 \x01(\x04R\x06callId\x127\n" +
 	"\bresponse\x18\x02 \x01(\v2\x19.gesta.v1.ExecuteResponseH\x00R\bresponse\x12'\n" +
-	"\x05error\x18\x03 \x01(\v2\x0f.gesta.v1.ErrorH\x00R\x05errorB\t\n" +
+	"\x05error\x18\x03 \x01(\v2\x0f.gesta.v1.ErrorH\x00R\x05error\x12>\n" +
+	"\vtransaction\x18\x04 \x01(\v2\x1a.gesta.v1.TransactResponseH\x00R\vtransactionB\t\n" +
 	"\aoutcome\"\xa8\x01\n" +
 	"\fStateRequest\x12\x12\n" +
 	"\x04kind\x18\x01 \x01(\tR\x04kind\x12\x10\n" +
@@ -1053,10 +1389,11 @@ const file_gesta_v1_entities_proto_rawDesc = "" +
 	"\x0eDeleteResponse\x12\x1a\n" +
 	"\brevision\x18\x01 \x01(\x04R\brevision\x12\x1a\n" +
 	"\bposition\x18\x02 \x01(\tR\bposition\x12\x1a\n" +
-	"\brepeated\x18\x03 \x01(\bR\brepeated2\x97\x02\n" +
+	"\brepeated\x18\x03 \x01(\bR\brepeated2\xda\x02\n" +
 	"\bEntities\x12>\n" +
 	"\aExecute\x12\x18.gesta.v1.ExecuteRequest\x1a\x19.gesta.v1.ExecuteResponse\x12T\n" +
-	"\rExecuteStream\x12\x1e.gesta.v1.ExecuteStreamRequest\x1a\x1f.gesta.v1.ExecuteStreamResponse(\x010\x01\x128\n" +
+	"\rExecuteStream\x12\x1e.gesta.v1.ExecuteStreamRequest\x1a\x1f.gesta.v1.ExecuteStreamResponse(\x010\x01\x12A\n" +
+	"\bTransact\x12\x19.gesta.v1.TransactRequest\x1a\x1a.gesta.v1.TransactResponse\x128\n" +
 	"\x05State\x12\x16.gesta.v1.StateRequest\x1a\x17.gesta.v1.StateResponse\x12;\n" +
 	"\x06Delete\x12\x17.gesta.v1.DeleteRequest\x1a\x18.gesta.v1.DeleteResponseBW\n" +
 	"\x14io.github.gestadb.v1B\rEntitiesProtoP\x01Z.github.com/gesta-db/gesta/api/gesta/v1;gestav1b\x06proto3"
@@ -1073,51 +1410,65 @@ func file_gesta_v1_entities_proto_rawDescGZIP() []byte {
 	return file_gesta_v1_entities_proto_rawDescData
 }
 
-var file_gesta_v1_entities_proto_msgTypes = make([]protoimpl.MessageInfo, 14)
+var file_gesta_v1_entities_proto_msgTypes = make([]protoimpl.MessageInfo, 19)
 var file_gesta_v1_entities_proto_goTypes = []any{
 	(*Payload)(nil),               // 0: gesta.v1.Payload
 	(*EntityState)(nil),           // 1: gesta.v1.EntityState
 	(*ExecuteRequest)(nil),        // 2: gesta.v1.ExecuteRequest
 	(*ExecuteResponse)(nil),       // 3: gesta.v1.ExecuteResponse
-	(*ExecuteStreamRequest)(nil),  // 4: gesta.v1.ExecuteStreamRequest
-	(*ExecuteCall)(nil),           // 5: gesta.v1.ExecuteCall
-	(*ExecuteStreamResponse)(nil), // 6: gesta.v1.ExecuteStreamResponse
-	(*ExecuteReply)(nil),          // 7: gesta.v1.ExecuteReply
-	(*StateRequest)(nil),          // 8: gesta.v1.StateRequest
-	(*StateResponse)(nil),         // 9: gesta.v1.StateResponse
-	(*DeleteRequest)(nil),         // 10: gesta.v1.DeleteRequest
-	(*DeleteResponse)(nil),        // 11: gesta.v1.DeleteResponse
-	nil,                           // 12: gesta.v1.ExecuteRequest.MetadataEntry
-	nil,                           // 13: gesta.v1.DeleteRequest.MetadataEntry
-	(*durationpb.Duration)(nil),   // 14: google.protobuf.Duration
-	(*Error)(nil),                 // 15: gesta.v1.Error
+	(*TransactRequest)(nil),       // 4: gesta.v1.TransactRequest
+	(*TransactionCommand)(nil),    // 5: gesta.v1.TransactionCommand
+	(*TransactResponse)(nil),      // 6: gesta.v1.TransactResponse
+	(*CommandResult)(nil),         // 7: gesta.v1.CommandResult
+	(*ExecuteStreamRequest)(nil),  // 8: gesta.v1.ExecuteStreamRequest
+	(*ExecuteCall)(nil),           // 9: gesta.v1.ExecuteCall
+	(*ExecuteStreamResponse)(nil), // 10: gesta.v1.ExecuteStreamResponse
+	(*ExecuteReply)(nil),          // 11: gesta.v1.ExecuteReply
+	(*StateRequest)(nil),          // 12: gesta.v1.StateRequest
+	(*StateResponse)(nil),         // 13: gesta.v1.StateResponse
+	(*DeleteRequest)(nil),         // 14: gesta.v1.DeleteRequest
+	(*DeleteResponse)(nil),        // 15: gesta.v1.DeleteResponse
+	nil,                           // 16: gesta.v1.ExecuteRequest.MetadataEntry
+	nil,                           // 17: gesta.v1.TransactionCommand.MetadataEntry
+	nil,                           // 18: gesta.v1.DeleteRequest.MetadataEntry
+	(*durationpb.Duration)(nil),   // 19: google.protobuf.Duration
+	(*Error)(nil),                 // 20: gesta.v1.Error
 }
 var file_gesta_v1_entities_proto_depIdxs = []int32{
 	0,  // 0: gesta.v1.ExecuteRequest.payload:type_name -> gesta.v1.Payload
-	12, // 1: gesta.v1.ExecuteRequest.metadata:type_name -> gesta.v1.ExecuteRequest.MetadataEntry
+	16, // 1: gesta.v1.ExecuteRequest.metadata:type_name -> gesta.v1.ExecuteRequest.MetadataEntry
 	0,  // 2: gesta.v1.ExecuteResponse.reply:type_name -> gesta.v1.Payload
 	1,  // 3: gesta.v1.ExecuteResponse.state:type_name -> gesta.v1.EntityState
-	5,  // 4: gesta.v1.ExecuteStreamRequest.calls:type_name -> gesta.v1.ExecuteCall
-	2,  // 5: gesta.v1.ExecuteCall.request:type_name -> gesta.v1.ExecuteRequest
-	14, // 6: gesta.v1.ExecuteCall.timeout:type_name -> google.protobuf.Duration
-	7,  // 7: gesta.v1.ExecuteStreamResponse.replies:type_name -> gesta.v1.ExecuteReply
-	3,  // 8: gesta.v1.ExecuteReply.response:type_name -> gesta.v1.ExecuteResponse
-	15, // 9: gesta.v1.ExecuteReply.error:type_name -> gesta.v1.Error
-	1,  // 10: gesta.v1.StateResponse.state:type_name -> gesta.v1.EntityState
-	13, // 11: gesta.v1.DeleteRequest.metadata:type_name -> gesta.v1.DeleteRequest.MetadataEntry
-	2,  // 12: gesta.v1.Entities.Execute:input_type -> gesta.v1.ExecuteRequest
-	4,  // 13: gesta.v1.Entities.ExecuteStream:input_type -> gesta.v1.ExecuteStreamRequest
-	8,  // 14: gesta.v1.Entities.State:input_type -> gesta.v1.StateRequest
-	10, // 15: gesta.v1.Entities.Delete:input_type -> gesta.v1.DeleteRequest
-	3,  // 16: gesta.v1.Entities.Execute:output_type -> gesta.v1.ExecuteResponse
-	6,  // 17: gesta.v1.Entities.ExecuteStream:output_type -> gesta.v1.ExecuteStreamResponse
-	9,  // 18: gesta.v1.Entities.State:output_type -> gesta.v1.StateResponse
-	11, // 19: gesta.v1.Entities.Delete:output_type -> gesta.v1.DeleteResponse
-	16, // [16:20] is the sub-list for method output_type
-	12, // [12:16] is the sub-list for method input_type
-	12, // [12:12] is the sub-list for extension type_name
-	12, // [12:12] is the sub-list for extension extendee
-	0,  // [0:12] is the sub-list for field type_name
+	5,  // 4: gesta.v1.TransactRequest.commands:type_name -> gesta.v1.TransactionCommand
+	0,  // 5: gesta.v1.TransactionCommand.payload:type_name -> gesta.v1.Payload
+	17, // 6: gesta.v1.TransactionCommand.metadata:type_name -> gesta.v1.TransactionCommand.MetadataEntry
+	7,  // 7: gesta.v1.TransactResponse.results:type_name -> gesta.v1.CommandResult
+	0,  // 8: gesta.v1.CommandResult.reply:type_name -> gesta.v1.Payload
+	9,  // 9: gesta.v1.ExecuteStreamRequest.calls:type_name -> gesta.v1.ExecuteCall
+	2,  // 10: gesta.v1.ExecuteCall.request:type_name -> gesta.v1.ExecuteRequest
+	19, // 11: gesta.v1.ExecuteCall.timeout:type_name -> google.protobuf.Duration
+	4,  // 12: gesta.v1.ExecuteCall.transaction:type_name -> gesta.v1.TransactRequest
+	11, // 13: gesta.v1.ExecuteStreamResponse.replies:type_name -> gesta.v1.ExecuteReply
+	3,  // 14: gesta.v1.ExecuteReply.response:type_name -> gesta.v1.ExecuteResponse
+	20, // 15: gesta.v1.ExecuteReply.error:type_name -> gesta.v1.Error
+	6,  // 16: gesta.v1.ExecuteReply.transaction:type_name -> gesta.v1.TransactResponse
+	1,  // 17: gesta.v1.StateResponse.state:type_name -> gesta.v1.EntityState
+	18, // 18: gesta.v1.DeleteRequest.metadata:type_name -> gesta.v1.DeleteRequest.MetadataEntry
+	2,  // 19: gesta.v1.Entities.Execute:input_type -> gesta.v1.ExecuteRequest
+	8,  // 20: gesta.v1.Entities.ExecuteStream:input_type -> gesta.v1.ExecuteStreamRequest
+	4,  // 21: gesta.v1.Entities.Transact:input_type -> gesta.v1.TransactRequest
+	12, // 22: gesta.v1.Entities.State:input_type -> gesta.v1.StateRequest
+	14, // 23: gesta.v1.Entities.Delete:input_type -> gesta.v1.DeleteRequest
+	3,  // 24: gesta.v1.Entities.Execute:output_type -> gesta.v1.ExecuteResponse
+	10, // 25: gesta.v1.Entities.ExecuteStream:output_type -> gesta.v1.ExecuteStreamResponse
+	6,  // 26: gesta.v1.Entities.Transact:output_type -> gesta.v1.TransactResponse
+	13, // 27: gesta.v1.Entities.State:output_type -> gesta.v1.StateResponse
+	15, // 28: gesta.v1.Entities.Delete:output_type -> gesta.v1.DeleteResponse
+	24, // [24:29] is the sub-list for method output_type
+	19, // [19:24] is the sub-list for method input_type
+	19, // [19:19] is the sub-list for extension type_name
+	19, // [19:19] is the sub-list for extension extendee
+	0,  // [0:19] is the sub-list for field type_name
 }
 
 func init() { file_gesta_v1_entities_proto_init() }
@@ -1127,22 +1478,24 @@ func file_gesta_v1_entities_proto_init() {
 	}
 	file_gesta_v1_log_proto_init()
 	file_gesta_v1_entities_proto_msgTypes[2].OneofWrappers = []any{}
-	file_gesta_v1_entities_proto_msgTypes[7].OneofWrappers = []any{
+	file_gesta_v1_entities_proto_msgTypes[5].OneofWrappers = []any{}
+	file_gesta_v1_entities_proto_msgTypes[11].OneofWrappers = []any{
 		(*ExecuteReply_Response)(nil),
 		(*ExecuteReply_Error)(nil),
+		(*ExecuteReply_Transaction)(nil),
 	}
-	file_gesta_v1_entities_proto_msgTypes[8].OneofWrappers = []any{
+	file_gesta_v1_entities_proto_msgTypes[12].OneofWrappers = []any{
 		(*StateRequest_Revision)(nil),
 		(*StateRequest_At)(nil),
 	}
-	file_gesta_v1_entities_proto_msgTypes[10].OneofWrappers = []any{}
+	file_gesta_v1_entities_proto_msgTypes[14].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_gesta_v1_entities_proto_rawDesc), len(file_gesta_v1_entities_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   14,
+			NumMessages:   19,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -21,6 +21,7 @@ const _ = grpc.SupportPackageIsVersion9
 const (
 	Entities_Execute_FullMethodName       = "/gesta.v1.Entities/Execute"
 	Entities_ExecuteStream_FullMethodName = "/gesta.v1.Entities/ExecuteStream"
+	Entities_Transact_FullMethodName      = "/gesta.v1.Entities/Transact"
 	Entities_State_FullMethodName         = "/gesta.v1.Entities/State"
 	Entities_Delete_FullMethodName        = "/gesta.v1.Entities/Delete"
 )
@@ -43,6 +44,10 @@ type EntitiesClient interface {
 	// moves to another node because a handler attached or detached: commands in flight may then be decided after later
 	// ones. To prevent that, wait for each reply or set expected_revision.
 	ExecuteStream(ctx context.Context, opts ...grpc.CallOption) (grpc.BidiStreamingClient[ExecuteStreamRequest, ExecuteStreamResponse], error)
+	// Transact executes up to 32 commands for entities on one shard, and stores their results in one commit or not at
+	// all. Transactions are serializable, and the server retries conflicts. If commands fail, the error is that of the
+	// first, with the details `command_index`, `command_kind`, `command_key` and `command_name`.
+	Transact(ctx context.Context, in *TransactRequest, opts ...grpc.CallOption) (*TransactResponse, error)
 	// State returns an entity's current or past state, as folded by the attached handler. It writes nothing. It fails
 	// with `not_found` if the entity had no events at that point, and with `gone` if it was deleted at that point.
 	State(ctx context.Context, in *StateRequest, opts ...grpc.CallOption) (*StateResponse, error)
@@ -82,6 +87,16 @@ func (c *entitiesClient) ExecuteStream(ctx context.Context, opts ...grpc.CallOpt
 // This type alias is provided for backwards compatibility with existing code that references the prior non-generic stream type by name.
 type Entities_ExecuteStreamClient = grpc.BidiStreamingClient[ExecuteStreamRequest, ExecuteStreamResponse]
 
+func (c *entitiesClient) Transact(ctx context.Context, in *TransactRequest, opts ...grpc.CallOption) (*TransactResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(TransactResponse)
+	err := c.cc.Invoke(ctx, Entities_Transact_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
 func (c *entitiesClient) State(ctx context.Context, in *StateRequest, opts ...grpc.CallOption) (*StateResponse, error) {
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
 	out := new(StateResponse)
@@ -120,6 +135,10 @@ type EntitiesServer interface {
 	// moves to another node because a handler attached or detached: commands in flight may then be decided after later
 	// ones. To prevent that, wait for each reply or set expected_revision.
 	ExecuteStream(grpc.BidiStreamingServer[ExecuteStreamRequest, ExecuteStreamResponse]) error
+	// Transact executes up to 32 commands for entities on one shard, and stores their results in one commit or not at
+	// all. Transactions are serializable, and the server retries conflicts. If commands fail, the error is that of the
+	// first, with the details `command_index`, `command_kind`, `command_key` and `command_name`.
+	Transact(context.Context, *TransactRequest) (*TransactResponse, error)
 	// State returns an entity's current or past state, as folded by the attached handler. It writes nothing. It fails
 	// with `not_found` if the entity had no events at that point, and with `gone` if it was deleted at that point.
 	State(context.Context, *StateRequest) (*StateResponse, error)
@@ -141,6 +160,9 @@ func (UnimplementedEntitiesServer) Execute(context.Context, *ExecuteRequest) (*E
 }
 func (UnimplementedEntitiesServer) ExecuteStream(grpc.BidiStreamingServer[ExecuteStreamRequest, ExecuteStreamResponse]) error {
 	return status.Error(codes.Unimplemented, "method ExecuteStream not implemented")
+}
+func (UnimplementedEntitiesServer) Transact(context.Context, *TransactRequest) (*TransactResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method Transact not implemented")
 }
 func (UnimplementedEntitiesServer) State(context.Context, *StateRequest) (*StateResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method State not implemented")
@@ -194,6 +216,24 @@ func _Entities_ExecuteStream_Handler(srv interface{}, stream grpc.ServerStream) 
 // This type alias is provided for backwards compatibility with existing code that references the prior non-generic stream type by name.
 type Entities_ExecuteStreamServer = grpc.BidiStreamingServer[ExecuteStreamRequest, ExecuteStreamResponse]
 
+func _Entities_Transact_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(TransactRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(EntitiesServer).Transact(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Entities_Transact_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(EntitiesServer).Transact(ctx, req.(*TransactRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
 func _Entities_State_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
 	in := new(StateRequest)
 	if err := dec(in); err != nil {
@@ -240,6 +280,10 @@ var Entities_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "Execute",
 			Handler:    _Entities_Execute_Handler,
+		},
+		{
+			MethodName: "Transact",
+			Handler:    _Entities_Transact_Handler,
 		},
 		{
 			MethodName: "State",

@@ -141,7 +141,9 @@ type AppendRequest struct {
 	NoCreate bool `protobuf:"varint,3,opt,name=no_create,json=noCreate,proto3" json:"no_create,omitempty"`
 	// Allow appending after a tombstone, which otherwise fails with `gone`. Use it to copy streams that were deleted and
 	// recreated.
-	NewLife       bool `protobuf:"varint,4,opt,name=new_life,json=newLife,proto3" json:"new_life,omitempty"`
+	NewLife bool `protobuf:"varint,4,opt,name=new_life,json=newLife,proto3" json:"new_life,omitempty"`
+	// Preconditions on streams that the commit does not write. They count toward the 256 streams.
+	Guards        []*Guard `protobuf:"bytes,5,rep,name=guards,proto3" json:"guards,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -204,6 +206,79 @@ func (x *AppendRequest) GetNewLife() bool {
 	return false
 }
 
+func (x *AppendRequest) GetGuards() []*Guard {
+	if x != nil {
+		return x.Guards
+	}
+	return nil
+}
+
+// Guard is a precondition on a stream that a commit does not write. The stream must be on the commit's shard, and the
+// caller needs the permission to read it. A guard creates no topic; the streams of a missing topic are empty. The commit
+// fails with `conflict` if the expectation is not met, and with `gone` if the stream is deleted.
+type Guard struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The topic name.
+	Topic string `protobuf:"bytes,1,opt,name=topic,proto3" json:"topic,omitempty"`
+	// The stream key.
+	Key string `protobuf:"bytes,2,opt,name=key,proto3" json:"key,omitempty"`
+	// A revision, or the state none or exists.
+	Expectation   *Expectation `protobuf:"bytes,3,opt,name=expectation,proto3" json:"expectation,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Guard) Reset() {
+	*x = Guard{}
+	mi := &file_gesta_v1_log_proto_msgTypes[1]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Guard) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Guard) ProtoMessage() {}
+
+func (x *Guard) ProtoReflect() protoreflect.Message {
+	mi := &file_gesta_v1_log_proto_msgTypes[1]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Guard.ProtoReflect.Descriptor instead.
+func (*Guard) Descriptor() ([]byte, []int) {
+	return file_gesta_v1_log_proto_rawDescGZIP(), []int{1}
+}
+
+func (x *Guard) GetTopic() string {
+	if x != nil {
+		return x.Topic
+	}
+	return ""
+}
+
+func (x *Guard) GetKey() string {
+	if x != nil {
+		return x.Key
+	}
+	return ""
+}
+
+func (x *Guard) GetExpectation() *Expectation {
+	if x != nil {
+		return x.Expectation
+	}
+	return nil
+}
+
 // StreamAppend is the part of a commit for one stream.
 type StreamAppend struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -228,7 +303,7 @@ type StreamAppend struct {
 
 func (x *StreamAppend) Reset() {
 	*x = StreamAppend{}
-	mi := &file_gesta_v1_log_proto_msgTypes[1]
+	mi := &file_gesta_v1_log_proto_msgTypes[2]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -240,7 +315,7 @@ func (x *StreamAppend) String() string {
 func (*StreamAppend) ProtoMessage() {}
 
 func (x *StreamAppend) ProtoReflect() protoreflect.Message {
-	mi := &file_gesta_v1_log_proto_msgTypes[1]
+	mi := &file_gesta_v1_log_proto_msgTypes[2]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -253,7 +328,7 @@ func (x *StreamAppend) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StreamAppend.ProtoReflect.Descriptor instead.
 func (*StreamAppend) Descriptor() ([]byte, []int) {
-	return file_gesta_v1_log_proto_rawDescGZIP(), []int{1}
+	return file_gesta_v1_log_proto_rawDescGZIP(), []int{2}
 }
 
 func (x *StreamAppend) GetTopic() string {
@@ -312,7 +387,7 @@ type Expectation struct {
 
 func (x *Expectation) Reset() {
 	*x = Expectation{}
-	mi := &file_gesta_v1_log_proto_msgTypes[2]
+	mi := &file_gesta_v1_log_proto_msgTypes[3]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -324,7 +399,7 @@ func (x *Expectation) String() string {
 func (*Expectation) ProtoMessage() {}
 
 func (x *Expectation) ProtoReflect() protoreflect.Message {
-	mi := &file_gesta_v1_log_proto_msgTypes[2]
+	mi := &file_gesta_v1_log_proto_msgTypes[3]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -337,7 +412,7 @@ func (x *Expectation) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Expectation.ProtoReflect.Descriptor instead.
 func (*Expectation) Descriptor() ([]byte, []int) {
-	return file_gesta_v1_log_proto_rawDescGZIP(), []int{2}
+	return file_gesta_v1_log_proto_rawDescGZIP(), []int{3}
 }
 
 func (x *Expectation) GetRule() isExpectation_Rule {
@@ -403,7 +478,7 @@ type AppendResponse struct {
 
 func (x *AppendResponse) Reset() {
 	*x = AppendResponse{}
-	mi := &file_gesta_v1_log_proto_msgTypes[3]
+	mi := &file_gesta_v1_log_proto_msgTypes[4]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -415,7 +490,7 @@ func (x *AppendResponse) String() string {
 func (*AppendResponse) ProtoMessage() {}
 
 func (x *AppendResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_gesta_v1_log_proto_msgTypes[3]
+	mi := &file_gesta_v1_log_proto_msgTypes[4]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -428,7 +503,7 @@ func (x *AppendResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AppendResponse.ProtoReflect.Descriptor instead.
 func (*AppendResponse) Descriptor() ([]byte, []int) {
-	return file_gesta_v1_log_proto_rawDescGZIP(), []int{3}
+	return file_gesta_v1_log_proto_rawDescGZIP(), []int{4}
 }
 
 func (x *AppendResponse) GetStreams() []*StreamOutcome {
@@ -483,7 +558,7 @@ type StreamOutcome struct {
 
 func (x *StreamOutcome) Reset() {
 	*x = StreamOutcome{}
-	mi := &file_gesta_v1_log_proto_msgTypes[4]
+	mi := &file_gesta_v1_log_proto_msgTypes[5]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -495,7 +570,7 @@ func (x *StreamOutcome) String() string {
 func (*StreamOutcome) ProtoMessage() {}
 
 func (x *StreamOutcome) ProtoReflect() protoreflect.Message {
-	mi := &file_gesta_v1_log_proto_msgTypes[4]
+	mi := &file_gesta_v1_log_proto_msgTypes[5]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -508,7 +583,7 @@ func (x *StreamOutcome) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StreamOutcome.ProtoReflect.Descriptor instead.
 func (*StreamOutcome) Descriptor() ([]byte, []int) {
-	return file_gesta_v1_log_proto_rawDescGZIP(), []int{4}
+	return file_gesta_v1_log_proto_rawDescGZIP(), []int{5}
 }
 
 func (x *StreamOutcome) GetFirstRevision() uint64 {
@@ -550,7 +625,7 @@ type AppendStreamRequest struct {
 
 func (x *AppendStreamRequest) Reset() {
 	*x = AppendStreamRequest{}
-	mi := &file_gesta_v1_log_proto_msgTypes[5]
+	mi := &file_gesta_v1_log_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -562,7 +637,7 @@ func (x *AppendStreamRequest) String() string {
 func (*AppendStreamRequest) ProtoMessage() {}
 
 func (x *AppendStreamRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_gesta_v1_log_proto_msgTypes[5]
+	mi := &file_gesta_v1_log_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -575,7 +650,7 @@ func (x *AppendStreamRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AppendStreamRequest.ProtoReflect.Descriptor instead.
 func (*AppendStreamRequest) Descriptor() ([]byte, []int) {
-	return file_gesta_v1_log_proto_rawDescGZIP(), []int{5}
+	return file_gesta_v1_log_proto_rawDescGZIP(), []int{6}
 }
 
 func (x *AppendStreamRequest) GetCalls() []*AppendCall {
@@ -600,7 +675,7 @@ type AppendCall struct {
 
 func (x *AppendCall) Reset() {
 	*x = AppendCall{}
-	mi := &file_gesta_v1_log_proto_msgTypes[6]
+	mi := &file_gesta_v1_log_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -612,7 +687,7 @@ func (x *AppendCall) String() string {
 func (*AppendCall) ProtoMessage() {}
 
 func (x *AppendCall) ProtoReflect() protoreflect.Message {
-	mi := &file_gesta_v1_log_proto_msgTypes[6]
+	mi := &file_gesta_v1_log_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -625,7 +700,7 @@ func (x *AppendCall) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AppendCall.ProtoReflect.Descriptor instead.
 func (*AppendCall) Descriptor() ([]byte, []int) {
-	return file_gesta_v1_log_proto_rawDescGZIP(), []int{6}
+	return file_gesta_v1_log_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *AppendCall) GetCallId() uint64 {
@@ -660,7 +735,7 @@ type AppendStreamResponse struct {
 
 func (x *AppendStreamResponse) Reset() {
 	*x = AppendStreamResponse{}
-	mi := &file_gesta_v1_log_proto_msgTypes[7]
+	mi := &file_gesta_v1_log_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -672,7 +747,7 @@ func (x *AppendStreamResponse) String() string {
 func (*AppendStreamResponse) ProtoMessage() {}
 
 func (x *AppendStreamResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_gesta_v1_log_proto_msgTypes[7]
+	mi := &file_gesta_v1_log_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -685,7 +760,7 @@ func (x *AppendStreamResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AppendStreamResponse.ProtoReflect.Descriptor instead.
 func (*AppendStreamResponse) Descriptor() ([]byte, []int) {
-	return file_gesta_v1_log_proto_rawDescGZIP(), []int{7}
+	return file_gesta_v1_log_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *AppendStreamResponse) GetReplies() []*AppendReply {
@@ -711,7 +786,7 @@ type AppendReply struct {
 
 func (x *AppendReply) Reset() {
 	*x = AppendReply{}
-	mi := &file_gesta_v1_log_proto_msgTypes[8]
+	mi := &file_gesta_v1_log_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -723,7 +798,7 @@ func (x *AppendReply) String() string {
 func (*AppendReply) ProtoMessage() {}
 
 func (x *AppendReply) ProtoReflect() protoreflect.Message {
-	mi := &file_gesta_v1_log_proto_msgTypes[8]
+	mi := &file_gesta_v1_log_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -736,7 +811,7 @@ func (x *AppendReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AppendReply.ProtoReflect.Descriptor instead.
 func (*AppendReply) Descriptor() ([]byte, []int) {
-	return file_gesta_v1_log_proto_rawDescGZIP(), []int{8}
+	return file_gesta_v1_log_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *AppendReply) GetCallId() uint64 {
@@ -804,7 +879,7 @@ type Error struct {
 
 func (x *Error) Reset() {
 	*x = Error{}
-	mi := &file_gesta_v1_log_proto_msgTypes[9]
+	mi := &file_gesta_v1_log_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -816,7 +891,7 @@ func (x *Error) String() string {
 func (*Error) ProtoMessage() {}
 
 func (x *Error) ProtoReflect() protoreflect.Message {
-	mi := &file_gesta_v1_log_proto_msgTypes[9]
+	mi := &file_gesta_v1_log_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -829,7 +904,7 @@ func (x *Error) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Error.ProtoReflect.Descriptor instead.
 func (*Error) Descriptor() ([]byte, []int) {
-	return file_gesta_v1_log_proto_rawDescGZIP(), []int{9}
+	return file_gesta_v1_log_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *Error) GetCode() string {
@@ -898,7 +973,7 @@ type ReadRequest struct {
 
 func (x *ReadRequest) Reset() {
 	*x = ReadRequest{}
-	mi := &file_gesta_v1_log_proto_msgTypes[10]
+	mi := &file_gesta_v1_log_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -910,7 +985,7 @@ func (x *ReadRequest) String() string {
 func (*ReadRequest) ProtoMessage() {}
 
 func (x *ReadRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_gesta_v1_log_proto_msgTypes[10]
+	mi := &file_gesta_v1_log_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -923,7 +998,7 @@ func (x *ReadRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadRequest.ProtoReflect.Descriptor instead.
 func (*ReadRequest) Descriptor() ([]byte, []int) {
-	return file_gesta_v1_log_proto_rawDescGZIP(), []int{10}
+	return file_gesta_v1_log_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *ReadRequest) GetScope() isReadRequest_Scope {
@@ -1075,7 +1150,7 @@ type StreamRef struct {
 
 func (x *StreamRef) Reset() {
 	*x = StreamRef{}
-	mi := &file_gesta_v1_log_proto_msgTypes[11]
+	mi := &file_gesta_v1_log_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1087,7 +1162,7 @@ func (x *StreamRef) String() string {
 func (*StreamRef) ProtoMessage() {}
 
 func (x *StreamRef) ProtoReflect() protoreflect.Message {
-	mi := &file_gesta_v1_log_proto_msgTypes[11]
+	mi := &file_gesta_v1_log_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1100,7 +1175,7 @@ func (x *StreamRef) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StreamRef.ProtoReflect.Descriptor instead.
 func (*StreamRef) Descriptor() ([]byte, []int) {
-	return file_gesta_v1_log_proto_rawDescGZIP(), []int{11}
+	return file_gesta_v1_log_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *StreamRef) GetTopic() string {
@@ -1136,7 +1211,7 @@ type Filter struct {
 
 func (x *Filter) Reset() {
 	*x = Filter{}
-	mi := &file_gesta_v1_log_proto_msgTypes[12]
+	mi := &file_gesta_v1_log_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1148,7 +1223,7 @@ func (x *Filter) String() string {
 func (*Filter) ProtoMessage() {}
 
 func (x *Filter) ProtoReflect() protoreflect.Message {
-	mi := &file_gesta_v1_log_proto_msgTypes[12]
+	mi := &file_gesta_v1_log_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1161,7 +1236,7 @@ func (x *Filter) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Filter.ProtoReflect.Descriptor instead.
 func (*Filter) Descriptor() ([]byte, []int) {
-	return file_gesta_v1_log_proto_rawDescGZIP(), []int{12}
+	return file_gesta_v1_log_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *Filter) GetTypes() []string {
@@ -1220,7 +1295,7 @@ type ReadResponse struct {
 
 func (x *ReadResponse) Reset() {
 	*x = ReadResponse{}
-	mi := &file_gesta_v1_log_proto_msgTypes[13]
+	mi := &file_gesta_v1_log_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1232,7 +1307,7 @@ func (x *ReadResponse) String() string {
 func (*ReadResponse) ProtoMessage() {}
 
 func (x *ReadResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_gesta_v1_log_proto_msgTypes[13]
+	mi := &file_gesta_v1_log_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1245,7 +1320,7 @@ func (x *ReadResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadResponse.ProtoReflect.Descriptor instead.
 func (*ReadResponse) Descriptor() ([]byte, []int) {
-	return file_gesta_v1_log_proto_rawDescGZIP(), []int{13}
+	return file_gesta_v1_log_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *ReadResponse) GetEvents() []*RecordedEvent {
@@ -1315,7 +1390,7 @@ type HeadRequest struct {
 
 func (x *HeadRequest) Reset() {
 	*x = HeadRequest{}
-	mi := &file_gesta_v1_log_proto_msgTypes[14]
+	mi := &file_gesta_v1_log_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1327,7 +1402,7 @@ func (x *HeadRequest) String() string {
 func (*HeadRequest) ProtoMessage() {}
 
 func (x *HeadRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_gesta_v1_log_proto_msgTypes[14]
+	mi := &file_gesta_v1_log_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1340,7 +1415,7 @@ func (x *HeadRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HeadRequest.ProtoReflect.Descriptor instead.
 func (*HeadRequest) Descriptor() ([]byte, []int) {
-	return file_gesta_v1_log_proto_rawDescGZIP(), []int{14}
+	return file_gesta_v1_log_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *HeadRequest) GetStream() *StreamRef {
@@ -1367,7 +1442,7 @@ type HeadResponse struct {
 
 func (x *HeadResponse) Reset() {
 	*x = HeadResponse{}
-	mi := &file_gesta_v1_log_proto_msgTypes[15]
+	mi := &file_gesta_v1_log_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1379,7 +1454,7 @@ func (x *HeadResponse) String() string {
 func (*HeadResponse) ProtoMessage() {}
 
 func (x *HeadResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_gesta_v1_log_proto_msgTypes[15]
+	mi := &file_gesta_v1_log_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1392,7 +1467,7 @@ func (x *HeadResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HeadResponse.ProtoReflect.Descriptor instead.
 func (*HeadResponse) Descriptor() ([]byte, []int) {
-	return file_gesta_v1_log_proto_rawDescGZIP(), []int{15}
+	return file_gesta_v1_log_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *HeadResponse) GetRevision() uint64 {
@@ -1427,13 +1502,18 @@ var File_gesta_v1_log_proto protoreflect.FileDescriptor
 
 const file_gesta_v1_log_proto_rawDesc = "" +
 	"\n" +
-	"\x12gesta/v1/log.proto\x12\bgesta.v1\x1a\x14gesta/v1/event.proto\x1a\x1egoogle/protobuf/duration.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\x98\x01\n" +
+	"\x12gesta/v1/log.proto\x12\bgesta.v1\x1a\x14gesta/v1/event.proto\x1a\x1egoogle/protobuf/duration.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\xc1\x01\n" +
 	"\rAppendRequest\x120\n" +
 	"\astreams\x18\x01 \x03(\v2\x16.gesta.v1.StreamAppendR\astreams\x12\x1d\n" +
 	"\n" +
 	"command_id\x18\x02 \x01(\tR\tcommandId\x12\x1b\n" +
 	"\tno_create\x18\x03 \x01(\bR\bnoCreate\x12\x19\n" +
-	"\bnew_life\x18\x04 \x01(\bR\anewLife\"\xef\x01\n" +
+	"\bnew_life\x18\x04 \x01(\bR\anewLife\x12'\n" +
+	"\x06guards\x18\x05 \x03(\v2\x0f.gesta.v1.GuardR\x06guards\"h\n" +
+	"\x05Guard\x12\x14\n" +
+	"\x05topic\x18\x01 \x01(\tR\x05topic\x12\x10\n" +
+	"\x03key\x18\x02 \x01(\tR\x03key\x127\n" +
+	"\vexpectation\x18\x03 \x01(\v2\x15.gesta.v1.ExpectationR\vexpectation\"\xef\x01\n" +
 	"\fStreamAppend\x12\x14\n" +
 	"\x05topic\x18\x01 \x01(\tR\x05topic\x12\x10\n" +
 	"\x03key\x18\x02 \x01(\tR\x03key\x127\n" +
@@ -1552,66 +1632,69 @@ func file_gesta_v1_log_proto_rawDescGZIP() []byte {
 }
 
 var file_gesta_v1_log_proto_enumTypes = make([]protoimpl.EnumInfo, 2)
-var file_gesta_v1_log_proto_msgTypes = make([]protoimpl.MessageInfo, 17)
+var file_gesta_v1_log_proto_msgTypes = make([]protoimpl.MessageInfo, 18)
 var file_gesta_v1_log_proto_goTypes = []any{
 	(StreamState)(0),              // 0: gesta.v1.StreamState
 	(ReadOrder)(0),                // 1: gesta.v1.ReadOrder
 	(*AppendRequest)(nil),         // 2: gesta.v1.AppendRequest
-	(*StreamAppend)(nil),          // 3: gesta.v1.StreamAppend
-	(*Expectation)(nil),           // 4: gesta.v1.Expectation
-	(*AppendResponse)(nil),        // 5: gesta.v1.AppendResponse
-	(*StreamOutcome)(nil),         // 6: gesta.v1.StreamOutcome
-	(*AppendStreamRequest)(nil),   // 7: gesta.v1.AppendStreamRequest
-	(*AppendCall)(nil),            // 8: gesta.v1.AppendCall
-	(*AppendStreamResponse)(nil),  // 9: gesta.v1.AppendStreamResponse
-	(*AppendReply)(nil),           // 10: gesta.v1.AppendReply
-	(*Error)(nil),                 // 11: gesta.v1.Error
-	(*ReadRequest)(nil),           // 12: gesta.v1.ReadRequest
-	(*StreamRef)(nil),             // 13: gesta.v1.StreamRef
-	(*Filter)(nil),                // 14: gesta.v1.Filter
-	(*ReadResponse)(nil),          // 15: gesta.v1.ReadResponse
-	(*HeadRequest)(nil),           // 16: gesta.v1.HeadRequest
-	(*HeadResponse)(nil),          // 17: gesta.v1.HeadResponse
-	nil,                           // 18: gesta.v1.Error.DetailsEntry
-	(*Event)(nil),                 // 19: gesta.v1.Event
-	(*CarriedState)(nil),          // 20: gesta.v1.CarriedState
-	(*durationpb.Duration)(nil),   // 21: google.protobuf.Duration
-	(*RecordedEvent)(nil),         // 22: gesta.v1.RecordedEvent
-	(*timestamppb.Timestamp)(nil), // 23: google.protobuf.Timestamp
+	(*Guard)(nil),                 // 3: gesta.v1.Guard
+	(*StreamAppend)(nil),          // 4: gesta.v1.StreamAppend
+	(*Expectation)(nil),           // 5: gesta.v1.Expectation
+	(*AppendResponse)(nil),        // 6: gesta.v1.AppendResponse
+	(*StreamOutcome)(nil),         // 7: gesta.v1.StreamOutcome
+	(*AppendStreamRequest)(nil),   // 8: gesta.v1.AppendStreamRequest
+	(*AppendCall)(nil),            // 9: gesta.v1.AppendCall
+	(*AppendStreamResponse)(nil),  // 10: gesta.v1.AppendStreamResponse
+	(*AppendReply)(nil),           // 11: gesta.v1.AppendReply
+	(*Error)(nil),                 // 12: gesta.v1.Error
+	(*ReadRequest)(nil),           // 13: gesta.v1.ReadRequest
+	(*StreamRef)(nil),             // 14: gesta.v1.StreamRef
+	(*Filter)(nil),                // 15: gesta.v1.Filter
+	(*ReadResponse)(nil),          // 16: gesta.v1.ReadResponse
+	(*HeadRequest)(nil),           // 17: gesta.v1.HeadRequest
+	(*HeadResponse)(nil),          // 18: gesta.v1.HeadResponse
+	nil,                           // 19: gesta.v1.Error.DetailsEntry
+	(*Event)(nil),                 // 20: gesta.v1.Event
+	(*CarriedState)(nil),          // 21: gesta.v1.CarriedState
+	(*durationpb.Duration)(nil),   // 22: google.protobuf.Duration
+	(*RecordedEvent)(nil),         // 23: gesta.v1.RecordedEvent
+	(*timestamppb.Timestamp)(nil), // 24: google.protobuf.Timestamp
 }
 var file_gesta_v1_log_proto_depIdxs = []int32{
-	3,  // 0: gesta.v1.AppendRequest.streams:type_name -> gesta.v1.StreamAppend
-	4,  // 1: gesta.v1.StreamAppend.expectation:type_name -> gesta.v1.Expectation
-	19, // 2: gesta.v1.StreamAppend.events:type_name -> gesta.v1.Event
-	20, // 3: gesta.v1.StreamAppend.states:type_name -> gesta.v1.CarriedState
-	0,  // 4: gesta.v1.Expectation.state:type_name -> gesta.v1.StreamState
-	6,  // 5: gesta.v1.AppendResponse.streams:type_name -> gesta.v1.StreamOutcome
-	8,  // 6: gesta.v1.AppendStreamRequest.calls:type_name -> gesta.v1.AppendCall
-	2,  // 7: gesta.v1.AppendCall.request:type_name -> gesta.v1.AppendRequest
-	21, // 8: gesta.v1.AppendCall.timeout:type_name -> google.protobuf.Duration
-	10, // 9: gesta.v1.AppendStreamResponse.replies:type_name -> gesta.v1.AppendReply
-	5,  // 10: gesta.v1.AppendReply.response:type_name -> gesta.v1.AppendResponse
-	11, // 11: gesta.v1.AppendReply.error:type_name -> gesta.v1.Error
-	18, // 12: gesta.v1.Error.details:type_name -> gesta.v1.Error.DetailsEntry
-	13, // 13: gesta.v1.ReadRequest.stream:type_name -> gesta.v1.StreamRef
-	14, // 14: gesta.v1.ReadRequest.filter:type_name -> gesta.v1.Filter
-	1,  // 15: gesta.v1.ReadRequest.order:type_name -> gesta.v1.ReadOrder
-	22, // 16: gesta.v1.ReadResponse.events:type_name -> gesta.v1.RecordedEvent
-	13, // 17: gesta.v1.HeadRequest.stream:type_name -> gesta.v1.StreamRef
-	23, // 18: gesta.v1.HeadResponse.recorded_time:type_name -> google.protobuf.Timestamp
-	2,  // 19: gesta.v1.Log.Append:input_type -> gesta.v1.AppendRequest
-	7,  // 20: gesta.v1.Log.AppendStream:input_type -> gesta.v1.AppendStreamRequest
-	12, // 21: gesta.v1.Log.Read:input_type -> gesta.v1.ReadRequest
-	16, // 22: gesta.v1.Log.Head:input_type -> gesta.v1.HeadRequest
-	5,  // 23: gesta.v1.Log.Append:output_type -> gesta.v1.AppendResponse
-	9,  // 24: gesta.v1.Log.AppendStream:output_type -> gesta.v1.AppendStreamResponse
-	15, // 25: gesta.v1.Log.Read:output_type -> gesta.v1.ReadResponse
-	17, // 26: gesta.v1.Log.Head:output_type -> gesta.v1.HeadResponse
-	23, // [23:27] is the sub-list for method output_type
-	19, // [19:23] is the sub-list for method input_type
-	19, // [19:19] is the sub-list for extension type_name
-	19, // [19:19] is the sub-list for extension extendee
-	0,  // [0:19] is the sub-list for field type_name
+	4,  // 0: gesta.v1.AppendRequest.streams:type_name -> gesta.v1.StreamAppend
+	3,  // 1: gesta.v1.AppendRequest.guards:type_name -> gesta.v1.Guard
+	5,  // 2: gesta.v1.Guard.expectation:type_name -> gesta.v1.Expectation
+	5,  // 3: gesta.v1.StreamAppend.expectation:type_name -> gesta.v1.Expectation
+	20, // 4: gesta.v1.StreamAppend.events:type_name -> gesta.v1.Event
+	21, // 5: gesta.v1.StreamAppend.states:type_name -> gesta.v1.CarriedState
+	0,  // 6: gesta.v1.Expectation.state:type_name -> gesta.v1.StreamState
+	7,  // 7: gesta.v1.AppendResponse.streams:type_name -> gesta.v1.StreamOutcome
+	9,  // 8: gesta.v1.AppendStreamRequest.calls:type_name -> gesta.v1.AppendCall
+	2,  // 9: gesta.v1.AppendCall.request:type_name -> gesta.v1.AppendRequest
+	22, // 10: gesta.v1.AppendCall.timeout:type_name -> google.protobuf.Duration
+	11, // 11: gesta.v1.AppendStreamResponse.replies:type_name -> gesta.v1.AppendReply
+	6,  // 12: gesta.v1.AppendReply.response:type_name -> gesta.v1.AppendResponse
+	12, // 13: gesta.v1.AppendReply.error:type_name -> gesta.v1.Error
+	19, // 14: gesta.v1.Error.details:type_name -> gesta.v1.Error.DetailsEntry
+	14, // 15: gesta.v1.ReadRequest.stream:type_name -> gesta.v1.StreamRef
+	15, // 16: gesta.v1.ReadRequest.filter:type_name -> gesta.v1.Filter
+	1,  // 17: gesta.v1.ReadRequest.order:type_name -> gesta.v1.ReadOrder
+	23, // 18: gesta.v1.ReadResponse.events:type_name -> gesta.v1.RecordedEvent
+	14, // 19: gesta.v1.HeadRequest.stream:type_name -> gesta.v1.StreamRef
+	24, // 20: gesta.v1.HeadResponse.recorded_time:type_name -> google.protobuf.Timestamp
+	2,  // 21: gesta.v1.Log.Append:input_type -> gesta.v1.AppendRequest
+	8,  // 22: gesta.v1.Log.AppendStream:input_type -> gesta.v1.AppendStreamRequest
+	13, // 23: gesta.v1.Log.Read:input_type -> gesta.v1.ReadRequest
+	17, // 24: gesta.v1.Log.Head:input_type -> gesta.v1.HeadRequest
+	6,  // 25: gesta.v1.Log.Append:output_type -> gesta.v1.AppendResponse
+	10, // 26: gesta.v1.Log.AppendStream:output_type -> gesta.v1.AppendStreamResponse
+	16, // 27: gesta.v1.Log.Read:output_type -> gesta.v1.ReadResponse
+	18, // 28: gesta.v1.Log.Head:output_type -> gesta.v1.HeadResponse
+	25, // [25:29] is the sub-list for method output_type
+	21, // [21:25] is the sub-list for method input_type
+	21, // [21:21] is the sub-list for extension type_name
+	21, // [21:21] is the sub-list for extension extendee
+	0,  // [0:21] is the sub-list for field type_name
 }
 
 func init() { file_gesta_v1_log_proto_init() }
@@ -1620,15 +1703,15 @@ func file_gesta_v1_log_proto_init() {
 		return
 	}
 	file_gesta_v1_event_proto_init()
-	file_gesta_v1_log_proto_msgTypes[2].OneofWrappers = []any{
+	file_gesta_v1_log_proto_msgTypes[3].OneofWrappers = []any{
 		(*Expectation_Revision)(nil),
 		(*Expectation_State)(nil),
 	}
-	file_gesta_v1_log_proto_msgTypes[8].OneofWrappers = []any{
+	file_gesta_v1_log_proto_msgTypes[9].OneofWrappers = []any{
 		(*AppendReply_Response)(nil),
 		(*AppendReply_Error)(nil),
 	}
-	file_gesta_v1_log_proto_msgTypes[10].OneofWrappers = []any{
+	file_gesta_v1_log_proto_msgTypes[11].OneofWrappers = []any{
 		(*ReadRequest_Stream)(nil),
 		(*ReadRequest_Topic)(nil),
 		(*ReadRequest_Shard)(nil),
@@ -1639,7 +1722,7 @@ func file_gesta_v1_log_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_gesta_v1_log_proto_rawDesc), len(file_gesta_v1_log_proto_rawDesc)),
 			NumEnums:      2,
-			NumMessages:   17,
+			NumMessages:   18,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

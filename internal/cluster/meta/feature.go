@@ -32,7 +32,8 @@ const (
 	// FeatureActions adds the actions of entities: commands to other entities, and timers. An older member would delete
 	// them before they are delivered.
 	FeatureActions = 7
-	// FeatureViews adds views, and the commands and fields that requiredLevel lists. An older member would ignore them.
+	// FeatureViews adds views, transaction records in shard logs, and the commands and fields that requiredLevel lists.
+	// An older member would ignore them, or stop at them.
 	FeatureViews = 8
 	// MaxFeatureLevel is the highest level that this release supports.
 	MaxFeatureLevel = FeatureViews

@@ -55,8 +55,13 @@ func (t *Transport) Recall(to uint64, shard uint32) {
 // fill implements callPayload.
 func (c *commit) fill(w *forwardCall) {
 	m := c.call.Commit
-	w.shard, w.commit, w.reply, w.expectedID, w.recreateTopics = c.shard, m, m.Reply, m.ExpectedID, m.RecreateTopics
-	w.state, w.states, w.receipt = m.State, m.EarlierStates, m.Receipt()
+	if w.shard = c.shard; m.Transaction != nil {
+		w.transaction = event.EncodeTransactionCommit(m)
+		return
+	}
+	first := &m.Streams[0] // only a transaction has snapshots or an ExpectedID in other streams
+	w.commit, w.reply, w.expectedID, w.recreateTopics = m, m.Reply, first.ExpectedID, m.RecreateTopics
+	w.state, w.states, w.receipt = first.State, first.EarlierStates, m.Receipt()
 	for i := range m.Streams {
 		if m.Streams[i].HoldsActions() {
 			w.actions = append(w.actions, m.Streams[i])

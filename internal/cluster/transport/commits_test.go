@@ -80,29 +80,29 @@ func TestCommitFieldsAreForwarded(t *testing.T) {
 	a, b := pair(t)
 	c := commitOf("1", event.Expect{}, 300)
 	c.Streams = append(c.Streams, event.Append{Topic: []byte("b"), Expect: event.Expect{Kind: event.None}, FirstRevision: 57, Events: c.Streams[0].Events})
-	c.CommandID, c.NoCreate, c.Request, c.ExpectedID = []byte("cmd"), true, &[32]byte{1, 2, 3}, []byte("before")
+	c.CommandID, c.NoCreate, c.Request, c.Streams[0].ExpectedID = []byte("cmd"), true, &[32]byte{1, 2, 3}, []byte("before")
 	c.RecreateTopics = [][]byte{[]byte("a")}
 	c.Reply = &event.Payload{ContentType: "text/plain", Type: "R", Data: []byte("yes")}
-	c.State = &event.State{Version: 7, Payload: event.Payload{Type: "S", Data: make([]byte, 1000)}}
+	c.Streams[0].State = &event.State{Version: 7, Payload: event.Payload{Type: "S", Data: make([]byte, 1000)}}
 	c.Streams[0].Events = append(slices.Clip(c.Streams[0].Events), commitOf("2", event.Expect{}, 300).Streams[0].Events...)
-	c.EarlierStates = []event.State{{Version: 6, Payload: event.Payload{Type: "S", Data: []byte("earlier")}}}
-	c.Bytes = 3*c.Bytes + 3 + 1000 + c.EarlierStatesBytes()
+	c.Streams[0].EarlierStates = []event.State{{Version: 6, Payload: event.Payload{Type: "S", Data: []byte("earlier")}}}
+	c.Bytes = 3*c.Bytes + 3 + 1000 + c.Streams[0].EarlierStatesBytes()
 	b.h.submit = func(from Peer, shard uint32, calls []*event.Call) {
 		got := calls[0].Commit
 		if from.Node != "n1" || shard != 7 || len(calls) != 1 || calls[0].Deadline.IsZero() {
 			t.Errorf("from %+v for shard %d", from, shard)
 		}
-		if string(got.CommandID) != "cmd" || string(got.ExpectedID) != "before" || !got.NoCreate || *got.Request != *c.Request || got.Bytes != c.Bytes || len(got.Streams) != 2 || got.Digest() != c.Digest() {
+		if string(got.CommandID) != "cmd" || string(got.Streams[0].ExpectedID) != "before" || !got.NoCreate || *got.Request != *c.Request || got.Bytes != c.Bytes || len(got.Streams) != 2 || got.Digest() != c.Digest() {
 			t.Errorf("got %+v", got)
 		}
 		if len(got.RecreateTopics) != 1 || !got.MayFollowDeletion(0) {
 			t.Errorf("NewLife is %q", got.RecreateTopics)
 		}
-		if got.Reply.ContentType != "text/plain" || got.Reply.Type != "R" || string(got.Reply.Data) != "yes" || got.State.Version != 7 || got.State.Type != "S" || len(got.State.Data) != 1000 {
-			t.Errorf("got %+v and %+v", got.Reply, got.State)
+		if got.Reply.ContentType != "text/plain" || got.Reply.Type != "R" || string(got.Reply.Data) != "yes" || got.Streams[0].State.Version != 7 || got.Streams[0].State.Type != "S" || len(got.Streams[0].State.Data) != 1000 {
+			t.Errorf("got %+v and %+v", got.Reply, got.Streams[0].State)
 		}
-		if !reflect.DeepEqual(got.EarlierStates, c.EarlierStates) {
-			t.Errorf("got the earlier states %+v", got.EarlierStates)
+		if !reflect.DeepEqual(got.Streams[0].EarlierStates, c.Streams[0].EarlierStates) {
+			t.Errorf("got the earlier states %+v", got.Streams[0].EarlierStates)
 		}
 		if got.Streams[0].FirstRevision != 0 || got.Streams[1].FirstRevision != 57 {
 			t.Errorf("streams begin at %d and %d", got.Streams[0].FirstRevision, got.Streams[1].FirstRevision)
@@ -126,7 +126,7 @@ func TestForwardedCommitsAreChecked(t *testing.T) {
 	name := commitOf("1", event.Expect{}, 1)
 	name.Streams[0].Topic = []byte("NO")
 	state := commitOf("1", event.Expect{}, 1)
-	state.State = &event.State{Payload: event.Payload{Data: make([]byte, limits.MiB+1)}}
+	state.Streams[0].State = &event.State{Payload: event.Payload{Data: make([]byte, limits.MiB+1)}}
 	reply := commitOf("1", event.Expect{}, 1)
 	reply.Reply = &event.Payload{Data: make([]byte, limits.MiB)}
 	list, done := calls(large, name, state, reply)

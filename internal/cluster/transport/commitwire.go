@@ -32,6 +32,8 @@ type forwardCall struct {
 	receipt        *event.Receipt // the commit's last stream, which an AppendRequest cannot express
 	actions        []event.Append // the streams that hold actions, likewise
 
+	transaction []byte // non-nil if the commit is a transaction's, in which case it replaces all other parts
+
 	command []byte // non-nil if the call is an entity command instead of a commit
 	err     error  // set if this call, but not the frame, is malformed
 }
@@ -65,6 +67,7 @@ func (w *forwardCall) fields(c *wire.Codec) {
 			actionFields(c, wire.Item(c, &w.actions, i))
 			c.Close()
 		}
+		c.Part(15, &w.transaction)
 	}
 }
 
@@ -106,6 +109,10 @@ func appendCommit(c *wire.Codec, commit *event.Commit) {
 			c.Part(4, &s.Events[j].Bytes)
 		}
 		c.Close()
+	}
+	for i := range commit.Guards {
+		g := &commit.Guards[i]
+		c.Guard(unsafeString(g.Topic), unsafeString(g.Key), g.Expect.ToProto())
 	}
 	c.EndAppend(unsafeString(commit.CommandID), commit.NoCreate, false)
 }
@@ -153,6 +160,9 @@ func splitCall(b []byte) (w forwardCall) {
 func (w *forwardCall) decodeCommit(lim *limits.Limits, newID func() string) (*event.Commit, error) {
 	if w.err != nil {
 		return nil, w.err
+	}
+	if w.transaction != nil {
+		return event.DecodeTransactionCommit(w.transaction, lim)
 	}
 	if r := w.receipt; r != nil && (r.Key == "" || r.ID == "" || len(r.Key)+len(r.ID)+len(r.Data) > maxReceiptBytes) {
 		return nil, malformed("a receipt")
@@ -208,18 +218,19 @@ func (w *forwardCall) attachExtras(c *event.Commit, lim *limits.Limits) error {
 		digest := [32]byte(w.digest)
 		c.Request = &digest
 	}
-	c.ExpectedID, c.RecreateTopics, c.Reply, c.State = w.expectedID, append(c.RecreateTopics, w.recreateTopics...), w.reply, w.state
+	s := &c.Streams[0]
+	s.ExpectedID, c.RecreateTopics, c.Reply, s.State = w.expectedID, append(c.RecreateTopics, w.recreateTopics...), w.reply, w.state
 	if c.Reply != nil {
 		if n := len(c.Reply.Data); n > lim.ReplyBytes {
 			return errTooLarge("reply", n, "reply_bytes", lim.ReplyBytes)
 		}
 		c.Bytes += len(c.Reply.Data)
 	}
-	if c.State != nil {
-		if n := len(c.State.Data); n > lim.StateBytes {
+	if s.State != nil {
+		if n := len(s.State.Data); n > lim.StateBytes {
 			return errTooLarge("state", n, "state_bytes", lim.StateBytes)
 		}
-		c.Bytes += len(c.State.Data)
+		c.Bytes += len(s.State.Data)
 	}
 	return w.attachEarlierStates(c, lim)
 }
@@ -230,7 +241,8 @@ func (w *forwardCall) attachEarlierStates(c *event.Commit, lim *limits.Limits) e
 	if len(w.states) == 0 {
 		return nil
 	}
-	if c.State == nil || len(w.states) != len(c.Streams[0].Events)-1 {
+	s := &c.Streams[0]
+	if s.State == nil || len(w.states) != len(s.Events)-1 {
 		return malformed("a forwarded commit")
 	}
 	for i := range w.states {
@@ -238,8 +250,8 @@ func (w *forwardCall) attachEarlierStates(c *event.Commit, lim *limits.Limits) e
 			return errTooLarge("state", n, "state_bytes", lim.StateBytes)
 		}
 	}
-	c.EarlierStates = w.states
-	c.Bytes += c.EarlierStatesBytes()
+	s.EarlierStates = w.states
+	c.Bytes += s.EarlierStatesBytes()
 	return nil
 }
 

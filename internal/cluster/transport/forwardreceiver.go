@@ -126,7 +126,7 @@ func (in *forwardReceiver) submit(at *receivedCall, batch []*event.Call) {
 
 // newCall registers a forwarded commit and decodes it for the handler. The result does not alias the frame.
 func (in *forwardReceiver) newCall(w *forwardCall) *receivedCall {
-	a := &receivedCall{in: in, id: w.id, size: len(w.request) + callOverhead, shard: w.shard}
+	a := &receivedCall{in: in, id: w.id, size: len(w.request) + len(w.transaction) + callOverhead, shard: w.shard}
 	for i := range w.actions {
 		for _, e := range w.actions[i].Events {
 			a.size += len(e.Bytes)

@@ -95,7 +95,7 @@ func fullCommit() *event.Commit {
 		c.Streams = append(c.Streams, event.Append{Topic: []byte("t"), Key: []byte{'a' + byte(kind)}, Expect: event.Expect{Kind: kind}, Events: c.Streams[0].Events})
 	}
 	c.CommandID, c.NoCreate, c.Request = []byte("cmd"), true, &[32]byte{31: 1}
-	c.Reply, c.State = &event.Payload{Data: []byte("r")}, &event.State{Version: 3, Payload: event.Payload{ContentType: "c", Type: "s", Data: []byte("d")}}
+	c.Reply, c.Streams[0].State = &event.Payload{Data: []byte("r")}, &event.State{Version: 3, Payload: event.Payload{ContentType: "c", Type: "s", Data: []byte("d")}}
 	return c
 }
 
@@ -126,13 +126,13 @@ func TestForwardFrames(t *testing.T) {
 		t.Error("the event changed in transit")
 	}
 	list, err := splitCalls(f.Bytes(), nil)
-	if err != nil || len(list) != 2 || list[0].err != nil || list[0].id != 5 || list[0].shard != 6 || !bytes.Equal(list[0].request, got.GetAppend()) || !reflect.DeepEqual(list[0].state, c.State) {
+	if err != nil || len(list) != 2 || list[0].err != nil || list[0].id != 5 || list[0].shard != 6 || !bytes.Equal(list[0].request, got.GetAppend()) || !reflect.DeepEqual(list[0].state, c.Streams[0].State) {
 		t.Errorf("%+v %v", list, err)
 	}
 }
 
 func TestUnknownFieldsAreRejected(t *testing.T) {
-	list, err := splitCalls([]byte{1<<3 | 2, 4, 1 << 3, 7, 15 << 3, 1}, nil)
+	list, err := splitCalls([]byte{1<<3 | 2, 5, 1 << 3, 7, 0x80, 1, 1}, nil)
 	if err != nil || list[0].id != 7 || errs.CodeOf(list[0].err) != errs.Unsupported {
 		t.Errorf("%+v %v", list, err)
 	}
@@ -154,7 +154,7 @@ func TestMalformedCallsAreRejected(t *testing.T) {
 		"unknown in a reply":   {in(7, 9<<3, 1), errs.Invalid},
 		"unknown in a state":   {in(8, 9<<3, 1), errs.Invalid},
 		"unknown in its data":  {in(8, in(2, 9<<3, 1)...), errs.Invalid},
-		"of a newer release":   {in(15), errs.Unsupported},
+		"of a newer release":   {[]byte{0x82, 1, 0}, errs.Unsupported}, // field 16
 		"a caller, and digest": {append(in(5, 'x'), in(6, make([]byte, 32)...)...), ""},
 	} {
 		call := append([]byte{1 << 3, 7}, c.b...)

@@ -109,7 +109,7 @@ var peerDecodeOptions = wire.Options{Unknown: func(message string, number, _ int
 	case "position", "payload", "state", "receipt", "stream of actions":
 		return malformed("a " + message)
 	case "forwarded commit":
-		if number > 14 {
+		if number > 15 {
 			return errs.New(errs.Unsupported,
 				"forwarded commit has a field that this version does not support; nothing was written, upgrade this node")
 		}

@@ -127,9 +127,10 @@ func (s *Shard) process(c *event.Call) (done bool) {
 }
 
 func (s *Shard) commit(c *event.Commit) (o event.Outcome, err error) {
-	for _, a := range c.Streams {
+	for _, a := range slices.Concat(c.Streams, c.Guards) {
 		if actual := s.head(string(a.Topic), string(a.Key)).Revision; !a.Expect.Met(actual) {
-			return o, errs.New(errs.Conflict, "%s/%s is at revision %d", a.Topic, a.Key, actual).With("actual", fmt.Sprint(actual))
+			return o, errs.New(errs.Conflict, "%s/%s is at revision %d", a.Topic, a.Key, actual).With("actual", fmt.Sprint(actual)).
+				With("topic", string(a.Topic)).With("key", string(a.Key))
 		}
 	}
 	for _, a := range c.Streams {

@@ -69,6 +69,9 @@ func (a *appender) decode(wires []rawCall) []*gateway.Call {
 }
 
 func decodeCall(w *rawCall, srv *Server) (*event.Commit, error) {
+	if w.transaction {
+		return nil, errUnknownField("calls.")
+	}
 	if w.err != nil {
 		return nil, w.err
 	}

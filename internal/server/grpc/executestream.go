@@ -55,6 +55,10 @@ func (x *executor) submitChunk(wires []rawCall, overhead int) {
 		if i == len(wires)-1 {
 			c.size += overhead
 		}
+		if w.err == nil && w.transaction {
+			x.transact(w, c.size, now)
+			continue
+		}
 		if c.Err = w.err; c.Err == nil {
 			c.Err = decodeExecute(w.request, &c.Call, x.names, x.server.gw.Limits())
 		}
@@ -126,8 +130,7 @@ func decodeExecute(b []byte, c *entity.Call, known wire.Names, lim *limits.Limit
 	var q wire.ExecuteRequest
 	o := wire.Options{Share: true, Names: known, MostPairs: lim.MetadataEntries, Unknown: unknownInRequest}
 	err := q.Read(bytes.Clone(b), o)
-	c.Kind, c.Key, c.Command, c.ID, c.Payload = q.Kind, q.Key, q.Command, q.ID, q.Payload
-	c.Expected, c.HasExpected, c.ReturnState, c.JSON, c.Metadata = q.Expected, q.Expects, q.ReturnState, q.AsJSON, q.Metadata
+	setCall(c, &q)
 	switch err {
 	case wire.ErrMalformed:
 		return errBadRequest()
@@ -135,6 +138,12 @@ func decodeExecute(b []byte, c *entity.Call, known wire.Names, lim *limits.Limit
 		return event.CheckMetadata(c.Metadata, lim)
 	}
 	return err
+}
+
+// setCall copies a decoded request to c.
+func setCall(c *entity.Call, q *wire.ExecuteRequest) {
+	c.Kind, c.Key, c.Command, c.ID, c.Payload = q.Kind, q.Key, q.Command, q.ID, q.Payload
+	c.Expected, c.HasExpected, c.ReturnState, c.JSON, c.Metadata = q.Expected, q.Expects, q.ReturnState, q.AsJSON, q.Metadata
 }
 
 // unknownInRequest rejects unknown fields that could change the meaning of the request.

@@ -23,6 +23,8 @@ type rawCall struct {
 	request []byte
 	timeout time.Duration // 0 if not set
 	err     error
+	// transaction is set if request is a gesta.v1.TransactRequest.
+	transaction bool
 }
 
 // splitFrame splits a frame into its calls. A returned error applies to the whole frame.
@@ -51,15 +53,18 @@ func splitCall(b []byte) (c rawCall) {
 		var f wire.Field
 		rest, ok := f.Next(b)
 		switch {
-		case f.Number > 3:
+		case f.Number > 4:
 			c.err = errUnknownField("calls.")
 			return c
 		case f.Number > 0 && seen&(1<<f.Number) != 0:
 			return c.malformed("a call in the streaming request has a duplicate field")
 		case ok && f.Is(1, wire.Varint):
 			c.id = f.Value
-		case ok && f.Is(2, wire.Bytes):
-			c.request = f.Bytes
+		case ok && (f.Is(2, wire.Bytes) || f.Is(4, wire.Bytes)):
+			if seen&(1<<2|1<<4) != 0 {
+				return c.malformed("a call in the streaming request has both a request and a transaction")
+			}
+			c.request, c.transaction = f.Bytes, f.Number == 4
 		case ok && f.Is(3, wire.Bytes):
 			if c.timeout = parseTimeout(f.Bytes); c.timeout <= 0 || c.timeout > maxCallTimeout {
 				c.err = errs.New(errs.Invalid, "timeout must be greater than 0 and at most 1h").With("field", "timeout")

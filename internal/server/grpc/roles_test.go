@@ -31,22 +31,24 @@ var requiredPermissions = map[string]authz.Action{
 	gestav1.Log_AppendStream_FullMethodName:       authz.Append,
 	gestav1.Log_Read_FullMethodName:               authz.Read,
 	gestav1.Log_Head_FullMethodName:               authz.Read,
+	gestav1.Entities_Transact_FullMethodName:      authz.Execute,
 	gestav1.Entities_Execute_FullMethodName:       authz.Execute,
 	gestav1.Entities_ExecuteStream_FullMethodName: authz.Execute,
 	gestav1.Entities_Delete_FullMethodName:        authz.Execute,
 	gestav1.Entities_State_FullMethodName:         authz.Read,
-	gestav1.Queries_Query_FullMethodName:         authz.Discover,
+	gestav1.Queries_Query_FullMethodName:          authz.Discover,
 	gestav1.Runtime_Attach_FullMethodName:         authz.Serve,
 	gestav1.Subscriptions_Consume_FullMethodName:  authz.Consume,
 }
 
 // requests holds valid requests for calls that validate before they authorize.
 var requests = map[string]proto.Message{
-	gestav1.Log_Append_FullMethodName:       request("orders", "k"),
-	gestav1.Log_AppendStream_FullMethodName: &gestav1.AppendStreamRequest{Calls: []*gestav1.AppendCall{{Request: request("orders", "k")}}},
-	gestav1.Log_Read_FullMethodName:         &gestav1.ReadRequest{Scope: &gestav1.ReadRequest_Topic{Topic: "orders"}},
-	gestav1.Log_Head_FullMethodName:         &gestav1.HeadRequest{Stream: &gestav1.StreamRef{Topic: "orders", Key: "k"}},
-	gestav1.Entities_Execute_FullMethodName: &gestav1.ExecuteRequest{Kind: "orders", Key: "k", Command: "c"},
+	gestav1.Log_Append_FullMethodName:        request("orders", "k"),
+	gestav1.Log_AppendStream_FullMethodName:  &gestav1.AppendStreamRequest{Calls: []*gestav1.AppendCall{{Request: request("orders", "k")}}},
+	gestav1.Log_Read_FullMethodName:          &gestav1.ReadRequest{Scope: &gestav1.ReadRequest_Topic{Topic: "orders"}},
+	gestav1.Log_Head_FullMethodName:          &gestav1.HeadRequest{Stream: &gestav1.StreamRef{Topic: "orders", Key: "k"}},
+	gestav1.Entities_Transact_FullMethodName: &gestav1.TransactRequest{Commands: []*gestav1.TransactionCommand{{Kind: "orders", Key: "k", Command: "c"}}},
+	gestav1.Entities_Execute_FullMethodName:  &gestav1.ExecuteRequest{Kind: "orders", Key: "k", Command: "c"},
 	gestav1.Entities_ExecuteStream_FullMethodName: &gestav1.ExecuteStreamRequest{Calls: []*gestav1.ExecuteCall{
 		{Request: &gestav1.ExecuteRequest{Kind: "orders", Key: "k", Command: "c"}}}},
 	gestav1.Entities_Delete_FullMethodName:       &gestav1.DeleteRequest{Kind: "orders", Key: "k", Id: "i"},

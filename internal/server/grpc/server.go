@@ -53,7 +53,9 @@ func New(o Options) *Server {
 	srv := &Server{attach: o.Attach, consumers: o.Consume, traceSampleInterval: o.TraceSampleInterval}
 	srv.Server = rpc.New(rpc.Options{
 		Starting: o.Gateway, Limits: o.Limits, Memory: o.Memory, TLS: o.TLS, AllowPlaintext: o.AllowPlaintext, ReceiveTimeout: o.ReceiveTimeout, Pool: pool,
-		Admit: srv.checkClusterID, Check: checkFields, CountsAgainstBudget: func(method string) bool { return method == gestav1.Entities_Execute_FullMethodName },
+		Admit: srv.checkClusterID, Check: checkFields, CountsAgainstBudget: func(method string) bool {
+			return method == gestav1.Entities_Execute_FullMethodName || method == gestav1.Entities_Transact_FullMethodName
+		},
 	})
 	srv.RegisterService(&logService, srv)
 	srv.RegisterService(entitiesService(), entitiesServer{server: srv})

@@ -88,6 +88,12 @@ func (srv *Server) readFile(w http.ResponseWriter, c *call, a *admin.Call, reque
 
 // readObject decodes a small JSON object into v and rejects unknown fields.
 func (srv *Server) readObject(w http.ResponseWriter, c *call, v any) error {
+	return srv.withObject(w, c, v, "", func() error { return nil })
+}
+
+// withObject is like readObject, and then calls use while the body still counts toward the memory limits. Members
+// named raw may be large, because v does not decode them.
+func (srv *Server) withObject(w http.ResponseWriter, c *call, v any, raw string, use func() error) error {
 	if err := checkEncoding(c.Header); err != nil {
 		return err
 	}
@@ -105,7 +111,7 @@ func (srv *Server) readObject(w http.ResponseWriter, c *call, v any) error {
 	if err != nil {
 		return err
 	}
-	if err := cost.CheckJSON(body, cost.MaxMessage, ""); err != nil {
+	if err := cost.CheckJSON(body, cost.MaxMessage, raw); err != nil {
 		return errs.As(err).With("field", "body")
 	}
 	strict := json.NewDecoder(bytes.NewReader(body))
@@ -116,7 +122,7 @@ func (srv *Server) readObject(w http.ResponseWriter, c *call, v any) error {
 		}
 		return errs.New(errs.Invalid, "invalid request body: %w; see /docs", err).With("field", "body")
 	}
-	return nil
+	return use()
 }
 
 // readQuery sets the request's fields from the query parameters.

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"net/http"
 	"net/url"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -28,11 +29,11 @@ const (
 func (s scope) allows() memberSet {
 	switch s {
 	case scopeCommit:
-		return memberStreams | memberCommandID | memberNoCreate
+		return memberStreams | memberGuards | memberCommandID | memberNoCreate
 	case scopeStream:
-		return memberExpectation | memberEvents | memberCommandID | memberNoCreate
+		return memberExpectation | memberEvents | memberGuards | memberCommandID | memberNoCreate
 	}
-	return memberKey | memberExpectation | memberEvents | memberCommandID | memberNoCreate
+	return memberKey | memberExpectation | memberEvents | memberGuards | memberCommandID | memberNoCreate
 }
 
 // Content types with a special meaning. A body of any other type is event data.
@@ -61,10 +62,12 @@ type appendRequest struct {
 	condition condition  // from the headers
 	command   []byte     // command ID; empty if there is none
 	noCreate  bool       // fail instead of creating a missing topic
+	guards    []byte     // the JSON value of "guards"; nil if there is none
 	out       wire.Codec // receives the transcoded native JSON
 
 	// Indexes of the stream and event being parsed, used in field names of errors; -1 outside a stream or event.
 	stream, event int
+	inGuards      bool // stream is the index of a guard
 	// byStream holds the CloudEvents of each stream, so that errors can name an event by its index in the request.
 	byStream [][]cloudEvent
 }
@@ -115,13 +118,21 @@ func (srv *Server) append(w http.ResponseWriter, c *call, s scope) error {
 	}
 	outcome, created, err := c.gw.Append(c.Context(), c.caller, commit)
 	if err != nil {
-		if q.condition.header && errs.CodeOf(err) == errs.Conflict {
+		if q.condition.header && errs.CodeOf(err) == errs.Conflict && !isGuardConflict(commit, err) {
 			return withStatus(http.StatusPreconditionFailed, "precondition failed", err)
 		}
 		return err
 	}
 	buf.out = writeAppendResponse(w, buf.out[:0], commit, &outcome, created)
 	return nil
+}
+
+// isGuardConflict reports whether a conflict is that of one of the commit's guards.
+func isGuardConflict(commit *event.Commit, err error) bool {
+	details := errs.As(err).Details
+	return slices.ContainsFunc(commit.Guards, func(g event.Append) bool {
+		return string(g.Topic) == details["topic"] && string(g.Key) == details["key"]
+	})
 }
 
 // decode builds the commit. It returns nil for an empty batch of CloudEvents, which is valid.
@@ -138,6 +149,9 @@ func (req *appendRequest) decode(body []byte) (*event.Commit, error) {
 	traceparent := req.Header.Get("Traceparent")
 	if req.format != bodyNative {
 		return event.New(req.cloudCommit(traceparent), req.gw.Limits(), rand.Text)
+	}
+	if err := req.nativeGuards(); err != nil {
+		return nil, err
 	}
 	req.out.EndAppend(string(req.command), req.noCreate, false)
 	return event.DecodeTraced(req.out.Bytes(), req.gw.Limits(), rand.Text, traceparent)
@@ -257,7 +271,9 @@ func (req *appendRequest) openStream() {
 // fieldPath returns the full name of a field at the current parse position, in the format of package event.
 func (req *appendRequest) fieldPath(name string) string {
 	var path string
-	if req.stream >= 0 {
+	if req.inGuards {
+		path = "guards[" + strconv.Itoa(req.stream) + "]"
+	} else if req.stream >= 0 {
 		path = "streams[" + strconv.Itoa(req.stream) + "]"
 	}
 	if req.event >= 0 {

@@ -22,6 +22,7 @@ import (
 // Entities is the part of the gateway that the entity routes use.
 type Entities interface {
 	ExecuteOne(context.Context, gateway.Caller, *entity.Call) (entity.Outcome, error)
+	Transact(context.Context, gateway.Caller, *gateway.Transaction) error
 	State(ctx context.Context, caller gateway.Caller, q *gateway.StateQuery) (entity.Outcome, error)
 	States(context.Context, gateway.Caller, *gateway.StatesQuery) (gateway.States, error)
 	DeleteEntity(context.Context, gateway.Caller, *gateway.Deletion) (event.Outcome, error)

@@ -16,7 +16,7 @@ import (
 
 // nativeRequest transcodes a body in the native JSON format to req.out. The body of a commit is
 //
-//	{"streams": [{"topic", "key", "expectation", "events"}], "command_id", "no_create"}
+//	{"streams": [{"topic", "key", "expectation", "events"}], "guards", "command_id", "no_create"}
 //
 // An append to a topic or stream has the members of its single stream in place of "streams", except for those that the
 // path provides.
@@ -128,6 +128,10 @@ func (req *appendRequest) nativeMember(m memberSet, value []byte) error {
 
 // nativeOption parses a member that applies to the whole request.
 func (req *appendRequest) nativeOption(m memberSet, value []byte) error {
+	if m == memberGuards {
+		req.guards = value // transcoded last, outside the stream
+		return nil
+	}
 	if m == memberCommandID {
 		if !isString(value) {
 			return invalidField("command_id", "command_id must be a string")
@@ -139,6 +143,32 @@ func (req *appendRequest) nativeOption(m memberSet, value []byte) error {
 		return invalidField("no_create", "no_create must be true or false")
 	}
 	req.noCreate = req.noCreate || noCreate
+	return nil
+}
+
+// nativeGuards transcodes the "guards" array, whose elements have a stream's members except for the events.
+func (req *appendRequest) nativeGuards() error {
+	if req.guards == nil {
+		return nil
+	}
+	list, ok := jsonwalk.List(req.guards)
+	if !ok {
+		return invalidField("guards", "guards must be an array")
+	}
+	guard := appendRequest{call: req.call, out: req.out, event: -1, inGuards: true}
+	defer func() { req.out = guard.out }()
+	for one, ok := list.Next(); ok; one, ok = list.Next() {
+		w, ok := jsonwalk.Object(one)
+		if !ok {
+			return guard.invalidField("", "must be an object")
+		}
+		guard.out.Open(5, true)
+		if err := guard.nativeStream(w, memberTopic|memberKey|memberExpectation); err != nil {
+			return err
+		}
+		guard.out.Close()
+		guard.stream++
+	}
 	return nil
 }
 
@@ -345,6 +375,7 @@ const (
 	memberSource
 	memberMetadata
 	memberTags
+	memberGuards
 
 	membersOfEvent = memberID | memberType | memberSchemaVersion | memberContentType | memberData | memberDataBase64 | memberTime |
 		memberSource | memberMetadata | memberTags
@@ -359,6 +390,7 @@ var memberNames = map[string]memberSet{
 	"key":            memberKey,
 	"expectation":    memberExpectation,
 	"events":         memberEvents,
+	"guards":         memberGuards,
 	"id":             memberID,
 	"type":           memberType,
 	"schema_version": memberSchemaVersion,

@@ -429,6 +429,33 @@ paths:
         '422': {$ref: '#/components/responses/Problem'}
         '503': {$ref: '#/components/responses/TryAgain'}
         default: {$ref: '#/components/responses/Problem'}
+  /v1/transactions:
+    parameters:
+      - {$ref: '#/components/parameters/traceparent'}
+    post:
+      tags: [entities]
+      operationId: transact
+      summary: Send commands to several entities atomically
+      description: |
+        If every command is accepted, their results are stored in one commit. Otherwise nothing is written, and the error
+        is that of the first command that failed, with the details `command_index`, `command_kind`, `command_key` and
+        `command_name`. All entities must be on one shard. Metadata in `Ce-*` headers applies to every command.
+      parameters:
+        - {$ref: '#/components/parameters/idempotencyKey'}
+        - {$ref: '#/components/parameters/ceActor'}
+      requestBody:
+        required: true
+        content: {application/json: {schema: {$ref: '#/components/schemas/Transaction'}}}
+      responses:
+        '200':
+          description: The results of the commands.
+          content: {application/json: {schema: {$ref: '#/components/schemas/Transacted'}}}
+        '400': {$ref: '#/components/responses/Problem'}
+        '409': {$ref: '#/components/responses/Conflict'}
+        '410': {$ref: '#/components/responses/Problem'}
+        '422': {$ref: '#/components/responses/Problem'}
+        '503': {$ref: '#/components/responses/TryAgain'}
+        default: {$ref: '#/components/responses/Problem'}
   /v1/entities/{kind}/{key}/state:
     parameters:
       - {$ref: '#/components/parameters/traceparent'}
@@ -1185,6 +1212,15 @@ components:
         - {type: integer, minimum: 0}
         - {enum: [any, none, exists]}
         - {type: 'null'}
+    Guard:
+      description: A precondition on a stream of the same shard that the commit does not write. It requires the permission to read that stream, and returns 410 if the stream is deleted.
+      type: object
+      additionalProperties: false
+      required: [topic, expectation]
+      properties:
+        topic: {type: string}
+        key: {type: [string, 'null']}
+        expectation: {oneOf: [{type: integer, minimum: 0}, {enum: [none, exists]}]}
     StreamAppend:
       type: object
       additionalProperties: false
@@ -1192,6 +1228,7 @@ components:
       properties:
         events: &events {type: array, minItems: 1, items: {$ref: '#/components/schemas/NewEvent'}}
         expectation: {$ref: '#/components/schemas/Expectation'}
+        guards: &guards {type: [array, 'null'], items: {$ref: '#/components/schemas/Guard'}}
         command_id: &command {type: [string, 'null'], description: 'The same as Idempotency-Key.'}
         no_create: &create {type: [boolean, 'null'], description: 'Return 404 instead of creating a topic that does not exist.'}
     TopicAppend:
@@ -1202,6 +1239,7 @@ components:
         key: {type: [string, 'null'], description: 'The stream''s key. Without a key, the topic is a plain log.'}
         events: *events
         expectation: {$ref: '#/components/schemas/Expectation'}
+        guards: *guards
         command_id: *command
         no_create: *create
     Commit:
@@ -1221,6 +1259,7 @@ components:
               key: {type: [string, 'null']}
               expectation: {$ref: '#/components/schemas/Expectation'}
               events: *events
+        guards: *guards
         command_id: *command
         no_create: *create
     Outcome:
@@ -1335,6 +1374,48 @@ components:
         reply: {$ref: '#/components/schemas/Value'}
         state: {$ref: '#/components/schemas/Value'}
         overtaken: {type: boolean, description: 'True if the kind is a Kafka-backed topic and another producer wrote to the key while the command was being decided. The command''s event follows the other records.'}
+    Transaction:
+      type: object
+      additionalProperties: false
+      required: [commands]
+      properties:
+        id: {type: [string, 'null'], description: 'The same as Idempotency-Key: up to 240 bytes, unique in the shard.'}
+        commands:
+          type: array
+          minItems: 1
+          description: Up to 32 commands. Those for one entity are decided in this order.
+          items:
+            type: object
+            additionalProperties: false
+            required: [kind, key, command]
+            properties:
+              kind: {type: string}
+              key: {type: string}
+              command: {type: string}
+              data: {description: 'The command''s data, if it is JSON.'}
+              data_base64: {type: [string, 'null'], description: 'The command''s data in base64, in place of data.'}
+              content_type: {type: [string, 'null'], description: 'The media type of the data; application/json by default.'}
+              type: {type: [string, 'null'], description: 'The name of the data''s type; for Protobuf, the message name.'}
+              expected_revision: {type: [integer, 'null'], minimum: 0, description: 'The revision that the entity must have after the earlier commands.'}
+              metadata: {type: [object, 'null'], additionalProperties: {type: string}}
+    Transacted:
+      type: object
+      required: [results, position, repeated]
+      properties:
+        results:
+          type: array
+          description: One entry for each command, in order.
+          items:
+            type: object
+            required: [kind, key, revision, events]
+            properties:
+              kind: {type: string}
+              key: {type: string}
+              revision: {type: integer, minimum: 0, description: 'The entity''s revision after the command.'}
+              events: {type: integer, minimum: 0, description: 'The number of events that the command produced. They end at revision.'}
+              reply: {$ref: '#/components/schemas/Value'}
+        position: {$ref: '#/components/schemas/Position'}
+        repeated: {type: boolean, description: 'True if the ID is a duplicate. The response is then the original result, but has no replies if events of one of the entities have been deleted since.'}
     EntityState:
       type: object
       required: [kind, key, revision, state]

@@ -25,6 +25,7 @@ var requiredPermissions = map[string]authz.Action{
 	"GET /v1/entities/{kind}/{key}/state":  authz.Read,
 	"GET /v1/entities/{kind}/{key}/states": authz.Read,
 	"POST /v1/query":                       authz.Discover,
+	"POST /v1/transactions":                authz.Execute,
 	"POST /v1/commits":                     authz.Append,
 	"GET /v1/topics/{topic}/streams":       authz.Read, "HEAD /v1/topics/{topic}/streams": authz.Read,
 	"GET /v1/cursors/{name}": authz.UseCursors, "HEAD /v1/cursors/{name}": authz.UseCursors, "PUT /v1/cursors/{name}": authz.UseCursors, "DELETE /v1/cursors/{name}": authz.UseCursors,
@@ -38,6 +39,7 @@ var bodies = map[string]string{
 	"/v1/streams/{topic}/{key}/events": `{"events":[{"type":"T","data":{}}]}`, "/v1/topics/{topic}/events": `{"events":[{"type":"T","data":{}}]}`,
 	"/v1/cursors/{name}": `{"position":"x"}`,
 	"/v1/query":          `{"sql":"select 1"}`,
+	"/v1/transactions":   `{"commands":[{"kind":"orders","key":"k","command":"c"}]}`,
 	"/v1/commits":        `{"streams":[{"topic":"orders","key":"k","events":[{"type":"T","data":{}}]}]}`,
 }
 
@@ -128,6 +130,11 @@ type guardedEntities struct{ guard *gatewaytest.Guard }
 
 func (g guardedEntities) ExecuteOne(_ context.Context, caller gateway.Caller, c *entity.Call) (entity.Outcome, error) {
 	return entity.Outcome{}, g.guard.Authorize(caller, authz.Execute, []byte(c.Kind))
+}
+
+func (g guardedEntities) Transact(_ context.Context, caller gateway.Caller, t *gateway.Transaction) error {
+	t.Position, t.Results = fakeEntityPosition, make([]event.Result, len(t.Commands))
+	return g.guard.Authorize(caller, authz.Execute, []byte(t.Commands[0].Kind))
 }
 
 func (g guardedEntities) State(_ context.Context, caller gateway.Caller, q *gateway.StateQuery) (entity.Outcome, error) {

@@ -72,6 +72,11 @@ func (t *Topics) Intercept(calls []*event.Call) (rest []*event.Call) {
 		if rest == nil {
 			rest = append(make([]*event.Call, 0, len(calls)), calls[:i]...)
 		}
+		if c.Commit.Transaction != nil || len(c.Commit.Guards) > 0 {
+			c.Err = errs.New(errs.Unsupported, "topic %s is Kafka-backed, so it cannot be part of a transaction or of a commit with guards; nothing was written; use separate commands or appends", topic).With("topic", topic)
+			c.Done(c)
+			continue
+		}
 		t.inbox(topic).add(c)
 	}
 	if rest == nil {
@@ -86,14 +91,14 @@ func (t *Topics) Has(topic string) bool {
 	return is
 }
 
-// backedTopicOf returns the Kafka-backed topic that a call appends to, if any.
+// backedTopicOf returns the Kafka-backed topic that a call appends to or guards, if any.
 func backedTopicOf(c *event.Call, backed map[string]uint32) (string, bool) {
 	if c.FencingToken != nil {
 		return "", false
 	}
-	for i := range c.Commit.Streams {
-		if _, is := backed[string(c.Commit.Streams[i].Topic)]; is {
-			return string(c.Commit.Streams[i].Topic), true
+	for i := range c.Commit.NumChecked() {
+		if _, is := backed[string(c.Commit.Checked(i).Topic)]; is {
+			return string(c.Commit.Checked(i).Topic), true
 		}
 	}
 	return "", false

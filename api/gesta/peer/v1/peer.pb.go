@@ -735,7 +735,9 @@ type ForwardCall struct {
 	// A receipt to store with the commit. If append is empty, the commit consists of the receipt alone.
 	Receipt *Receipt `protobuf:"bytes,13,opt,name=receipt,proto3" json:"receipt,omitempty"`
 	// Appends that store actions. They follow the streams of append, which may be empty, and precede the receipt.
-	Actions       []*ActionAppend `protobuf:"bytes,14,rep,name=actions,proto3" json:"actions,omitempty"`
+	Actions []*ActionAppend `protobuf:"bytes,14,rep,name=actions,proto3" json:"actions,omitempty"`
+	// The whole commit of a transaction, encoded by the event layer. If set, only id, shard and timeout_nanos apply.
+	Transaction   []byte `protobuf:"bytes,15,opt,name=transaction,proto3" json:"transaction,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -864,6 +866,13 @@ func (x *ForwardCall) GetReceipt() *Receipt {
 func (x *ForwardCall) GetActions() []*ActionAppend {
 	if x != nil {
 		return x.Actions
+	}
+	return nil
+}
+
+func (x *ForwardCall) GetTransaction() []byte {
+	if x != nil {
+		return x.Transaction
 	}
 	return nil
 }
@@ -2909,7 +2918,7 @@ const file_gesta_peer_v1_peer_proto_rawDesc = "" +
 	"\fCallResponse\x12\x12\n" +
 	"\x04body\x18\x01 \x01(\fR\x04body\"B\n" +
 	"\x0eForwardRequest\x120\n" +
-	"\x05calls\x18\x01 \x03(\v2\x1a.gesta.peer.v1.ForwardCallR\x05calls\"\x80\x04\n" +
+	"\x05calls\x18\x01 \x03(\v2\x1a.gesta.peer.v1.ForwardCallR\x05calls\"\xa2\x04\n" +
 	"\vForwardCall\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12\x14\n" +
 	"\x05shard\x18\x02 \x01(\rR\x05shard\x12\x16\n" +
@@ -2925,7 +2934,8 @@ const file_gesta_peer_v1_peer_proto_rawDesc = "" +
 	"\bnew_life\x18\v \x03(\fR\anewLife\x12B\n" +
 	"\x0eearlier_states\x18\f \x03(\v2\x1b.gesta.peer.v1.CarriedStateR\rearlierStates\x120\n" +
 	"\areceipt\x18\r \x01(\v2\x16.gesta.peer.v1.ReceiptR\areceipt\x125\n" +
-	"\aactions\x18\x0e \x03(\v2\x1b.gesta.peer.v1.ActionAppendR\aactions\"\x96\x01\n" +
+	"\aactions\x18\x0e \x03(\v2\x1b.gesta.peer.v1.ActionAppendR\aactions\x12 \n" +
+	"\vtransaction\x18\x0f \x01(\fR\vtransaction\"\x96\x01\n" +
 	"\fActionAppend\x12\x14\n" +
 	"\x05topic\x18\x01 \x01(\fR\x05topic\x12\x10\n" +
 	"\x03key\x18\x02 \x01(\fR\x03key\x12\x16\n" +
