@@ -10,6 +10,7 @@ inputs:
       - gesta.v1.Cursors.GetCursor
       - gesta.v1.Cursors.SetCursor
       - gesta.v1.Entities.Execute
+      - gesta.v1.Entities.Transact
       - gesta.v1.Entities.State
       - gesta.v1.Entities.Delete
       - gesta.v1.Runtime.Attach

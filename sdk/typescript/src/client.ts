@@ -21,6 +21,7 @@ import { interruption, unary, type Write } from "./retry.js";
 import { DRAIN_TIMEOUT_MS, serve, type ServeOptions } from "./serve.js";
 import { type DeliveryHandler, subscribe, type SubscribeOptions } from "./subscribe.js";
 import { dateOf, linked, within } from "./time.js";
+import { encodeCommands, type TransactionCommand, type TransactionCommands, type TransactionResult } from "./transactions.js";
 
 /** A precondition on a stream: none, no events, at least one event, or exactly this revision. */
 export type Expect = "any" | "none" | "exists" | number;
@@ -33,7 +34,16 @@ export interface StreamAppend {
   expect?: Expect | undefined;
 }
 
+/** A precondition on a stream that a commit does not write. The stream must be on the commit's shard. */
+export interface Guard {
+  topic: string;
+  key: string;
+  expect: Exclude<Expect, "any">;
+}
+
 export interface CommitOptions extends CallOptions {
+  /** Fails with `conflict` unless these streams meet their preconditions, and with `gone` if one is deleted. */
+  guards?: readonly Guard[] | undefined;
   /** An idempotency key for the whole commit, scoped to its first stream. Missing event IDs are derived from it. */
   id?: string | undefined;
   /** Fails with `not_found` instead of creating a topic. */
@@ -107,6 +117,11 @@ export interface ExecuteOptions extends DeleteOptions {
   returnState?: boolean | undefined;
 }
 
+export interface TransactOptions extends CallOptions {
+  /** The idempotency key within the shard. The default is random, and deduplicates only the client's own retries. */
+  id?: string | undefined;
+}
+
 export interface DeleteResult extends WriteResult {
   /** The entity's revision after the write. */
   revision: number;
@@ -142,7 +157,7 @@ const MAX_REQUEST_BYTES = 32 << 20;
 const eventMembers = ["type", "data", "id", "version", "contentType", "time", "source", "metadata", "tags", "topic", "key", "revision", "offset", "recorded"];
 const callOptions = ["signal", "timeoutMs"];
 const watchOptions = ["signal", "row", "after", "stale"];
-const commitOptions = [...callOptions, "id", "noCreate", "newLife"];
+const commitOptions = [...callOptions, "id", "noCreate", "newLife", "guards"];
 const appendOptions = [...commitOptions, "expect"];
 const deleteOptions = [...callOptions, "id", "expect", "metadata"];
 const executeOptions = [...deleteOptions, "returnState"];
@@ -183,6 +198,11 @@ export class Client {
       commandId,
       noCreate: Boolean(options.noCreate),
       newLife: Boolean(options.newLife),
+      guards: checkArray(options.guards ?? [], "guards").map((guard, i) => {
+        checkMembers(guard, ["topic", "key", "expect"], `guards.${i}`);
+        const { topic, key, expect } = guard;
+        return { topic: checkString(topic, `guards.${i}.topic`), key: checkString(key, `guards.${i}.key`), expectation: expectation(expect, `guards.${i}.expect`) };
+      }),
       streams: streams.map(({ topic, key, events, expect = "any" }, s) => ({
         topic: checkString(topic, `${prefix(s)}topic`),
         key: checkString(key, `${prefix(s)}key`),
@@ -287,6 +307,23 @@ export class Client {
       repeated: response.repeated,
       eventCount: response.events,
       overtaken: response.overtaken,
+    };
+  }
+
+  /**
+   * Executes up to 32 commands for entities on one shard, and stores their results together or not at all. If commands
+   * fail, it fails with the error of the first, whose `commandIndex` identifies it.
+   */
+  transact<const T extends readonly (AnyEntity | string)[]>(commands: TransactionCommands<T>, options?: TransactOptions): Promise<TransactionResult<T>>;
+  async transact(commands: readonly TransactionCommand[], options: TransactOptions = {}): Promise<TransactionResult> {
+    checkMembers(options, [...callOptions, "id"], "options");
+    const id = checkString(options.id ?? "", "id") || randomUUID();
+    const request = { id, commands: encodeCommands(commands), asJson: commands.some(({ entity }) => typeof entity === "string") };
+    const { results, position, repeated } = await this.#call(Entities.method.transact, request, options, { ids: [id] });
+    return {
+      results: results.map(({ reply, revision, events }) => ({ reply: reply && decode(reply), revision: toNumber(revision, "revision"), eventCount: events })),
+      position,
+      repeated,
     };
   }
 

@@ -63,6 +63,12 @@ export class GestaError extends Error {
   get rejectionCode(): string | undefined {
     return this.details.rejection_code;
   }
+
+  /** The index of the command that made a transaction fail, if a single command did. */
+  get commandIndex(): number | undefined {
+    const index = this.details.command_index;
+    return index === undefined ? undefined : Number(index);
+  }
 }
 
 /** A handler's refusal of a command. Create one with {@link reject}. */

@@ -11,12 +11,14 @@ export type {
   ExecuteOptions,
   ExecuteResult,
   Expect,
+  Guard,
   Head,
   SetCursorOptions,
   StateOptions,
   StateResult,
   StreamAppend,
   StreamResult,
+  TransactOptions,
   WriteResult,
 } from "./client.js";
 export { Client } from "./client.js";
@@ -43,3 +45,4 @@ export type { Column, Params, QueryOptions, QueryResult, Row, WatchOptions } fro
 export type { Batch, Reader, ReadOptions, Scope } from "./read.js";
 export type { ServeOptions } from "./serve.js";
 export type { Delivery, DeliveryHandler, SubscribeOptions } from "./subscribe.js";
+export type { CommandResult, TransactionCommand, TransactionCommands, TransactionResult } from "./transactions.js";

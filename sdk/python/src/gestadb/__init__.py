@@ -24,7 +24,8 @@ from gestadb._results import (
     StreamResult,
 )
 from gestadb._sync import Client, Reader
-from gestadb._writes import Append, Event, Expect
+from gestadb._transactions import Command, CommandResult, TransactionResult
+from gestadb._writes import Append, Event, Expect, Guard
 
 __all__ = [
     "TLS",
@@ -38,6 +39,8 @@ __all__ = [
     "Cancel",
     "Client",
     "Column",
+    "Command",
+    "CommandResult",
     "CommitResult",
     "Context",
     "Cursor",
@@ -49,6 +52,7 @@ __all__ = [
     "Event",
     "Expect",
     "GestaError",
+    "Guard",
     "Head",
     "Outcome",
     "Park",
@@ -62,4 +66,5 @@ __all__ = [
     "StateResult",
     "StreamResult",
     "Timer",
+    "TransactionResult",
 ]

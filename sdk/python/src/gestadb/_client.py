@@ -5,10 +5,8 @@ from collections.abc import Callable, Iterable, Mapping, Sequence
 from datetime import UTC, datetime
 from typing import Any, Generic, Literal, TypeVar
 
-from gestadb import _codec
 from gestadb._cluster import Cluster, Driver
 from gestadb._credentials import TLS, Token
-from gestadb._entity import Entity
 from gestadb._errors import invalid
 from gestadb._handler import AnyEntity
 from gestadb._pb import cursors_pb2, entities_pb2, log_pb2
@@ -27,7 +25,21 @@ from gestadb._results import (
     snapshot_of,
 )
 from gestadb._retry import Call
-from gestadb._writes import Append, Event, Expect, add_stream, aware, is_revision, new_id, string, string_map, strings
+from gestadb._transactions import Command, TransactionResult, command_fields, expected_revision, transaction_result
+from gestadb._writes import (
+    Append,
+    Event,
+    Expect,
+    Guard,
+    add_guards,
+    add_stream,
+    aware,
+    is_revision,
+    new_id,
+    string,
+    string_map,
+    strings,
+)
 
 R = TypeVar("R")
 
@@ -137,20 +149,29 @@ class BaseClient(ABC, Generic[R]):
         key: str,
         events: Event | Iterable[Event],
         expect: Expect,
+        guards: Iterable[Guard],
         id: str | None,
         no_create: bool,
         new_life: bool,
         timeout: float | None,
     ) -> Call[AppendResult]:
         request = log_pb2.AppendRequest(command_id=id, no_create=no_create, new_life=new_life)
+        add_guards(request, guards)
         ids = add_stream(request, topic, key, events, expect)
         data, limit = request.SerializeToString(), self._limit(timeout)
         return Call(self._cluster, limit, "idempotent", "/gesta.v1.Log/Append", data, _appended, [id] if id else ids)
 
     def _commit(
-        self, appends: Iterable[Append], id: str | None, no_create: bool, new_life: bool, timeout: float | None
+        self,
+        appends: Iterable[Append],
+        guards: Iterable[Guard],
+        id: str | None,
+        no_create: bool,
+        new_life: bool,
+        timeout: float | None,
     ) -> Call[CommitResult]:
         request = log_pb2.AppendRequest(command_id=id, no_create=no_create, new_life=new_life)
+        add_guards(request, guards)
         ids = [event_id for a in appends for event_id in add_stream(request, a.topic, a.key, a.events, a.expect)]
         data, limit = request.SerializeToString(), self._limit(timeout)
         return Call(self._cluster, limit, "idempotent", "/gesta.v1.Log/Append", data, _committed, [id] if id else ids)
@@ -190,28 +211,23 @@ class BaseClient(ABC, Generic[R]):
         return_state: bool,
         timeout: float | None,
     ) -> Call[Outcome[Any]]:
-        content_type, data = _codec.encode(command)
-        if isinstance(entity, Entity):
-            name = name or entity._command_name(command)
-        elif not name:
-            raise invalid("name", "a command for a kind that is given as a string needs a name")
-        request = entities_pb2.ExecuteRequest(
-            kind=_kind(entity),
-            key=string("key", key),
-            command=name,
-            payload={"content_type": content_type, "data": data},
-            id=id or new_id(),
-            expected_revision=_expected_revision(expect),
-            return_state=return_state,
-            metadata=string_map("metadata", metadata),
-            as_json=True,
-        )
+        fields = command_fields(Command(entity, key, command, name=name, expect=expect, metadata=metadata))
+        request = entities_pb2.ExecuteRequest(**fields, id=id or new_id(), return_state=return_state, as_json=True)
 
         def parse(response: bytes) -> Outcome[Any]:
             return Outcome(entities_pb2.ExecuteResponse.FromString(response), _state_decoder(entity))
 
         data, limit = request.SerializeToString(), self._limit(timeout)
         return Call(self._cluster, limit, "idempotent", "/gesta.v1.Entities/Execute", data, parse, [request.id])
+
+    def _transact(
+        self, commands: Iterable[Command[Any]], id: str | None, timeout: float | None
+    ) -> Call[TransactionResult]:
+        request = entities_pb2.TransactRequest(
+            id=id or new_id(), commands=[*map(command_fields, commands)], as_json=True
+        )
+        data, limit, method = request.SerializeToString(), self._limit(timeout), "/gesta.v1.Entities/Transact"
+        return Call(self._cluster, limit, "idempotent", method, data, transaction_result, [request.id])
 
     def _state(
         self,
@@ -249,7 +265,7 @@ class BaseClient(ABC, Generic[R]):
             kind=_kind(entity),
             key=string("key", key),
             id=id or new_id(),
-            expected_revision=_expected_revision(expect),
+            expected_revision=expected_revision(expect),
             metadata=string_map("metadata", metadata),
         )
         data, limit = request.SerializeToString(), self._limit(timeout)
@@ -267,14 +283,6 @@ def _kind(entity: AnyEntity | str) -> str:
 
 def _state_decoder(entity: AnyEntity | str) -> Callable[[Snapshot], Any]:
     return (lambda snapshot: snapshot.data) if isinstance(entity, str) else entity.decode_state
-
-
-def _expected_revision(expect: int | str) -> int | None:
-    if isinstance(expect, int) and is_revision(expect):
-        return expect
-    if expect not in ("any", "none"):
-        raise invalid("expect", f'expect must be a revision, "any" or "none", not {expect!r}')
-    return 0 if expect == "none" else None
 
 
 def _point(field: str, point: int | str | datetime) -> str:

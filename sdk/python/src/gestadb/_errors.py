@@ -44,6 +44,12 @@ class GestaError(Exception):
         self.details = dict(details or {})
         self.ids: tuple[str, ...] = ()
 
+    @property
+    def command_index(self) -> int | None:
+        """The index of the command that made a transaction fail, or None if no single command did."""
+        index = self.details.get("command_index", "")
+        return int(index) if index.isdecimal() else None
+
     def __str__(self) -> str:
         return f"{self.code}: {self.message}"
 

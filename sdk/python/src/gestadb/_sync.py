@@ -30,7 +30,8 @@ from gestadb._results import (
     StateResult,
 )
 from gestadb._retry import Call, Reconnect
-from gestadb._writes import Append, Event, Expect
+from gestadb._transactions import Command, TransactionResult
+from gestadb._writes import Append, Event, Expect, Guard
 
 S = TypeVar("S")
 C = TypeVar("C")
@@ -269,6 +270,7 @@ class Client(BaseClient[Reader]):
         events: Event | Iterable[Event],
         *,
         expect: Expect = "any",
+        guards: Iterable[Guard] = (),
         id: str | None = None,
         no_create: bool = False,
         new_life: bool = False,
@@ -276,22 +278,24 @@ class Client(BaseClient[Reader]):
     ) -> AppendResult:
         """Append events to one stream, and return when they are durable.
 
-        It fails with `conflict` if `expect` is not met. `id` is an idempotency key for the whole append. With
-        `no_create`, a missing topic is an error instead of being created. `new_life` allows a deleted stream.
+        It fails with `conflict` if `expect` or one of `guards` is not met. `id` is an idempotency key for the whole
+        append. With `no_create`, a missing topic is an error instead of being created. `new_life` allows a deleted
+        stream.
         """
-        return self._call(self._append(topic, key, events, expect, id, no_create, new_life, timeout))
+        return self._call(self._append(topic, key, events, expect, guards, id, no_create, new_life, timeout))
 
     def commit(
         self,
         appends: Iterable[Append],
         *,
+        guards: Iterable[Guard] = (),
         id: str | None = None,
         no_create: bool = False,
         new_life: bool = False,
         timeout: float | None = None,
     ) -> CommitResult:
         """Append atomically to several streams of one shard. The options are those of `append`."""
-        return self._call(self._commit(appends, id, no_create, new_life, timeout))
+        return self._call(self._commit(appends, guards, id, no_create, new_life, timeout))
 
     def head(self, topic: str, key: str, *, timeout: float | None = None) -> Head:
         """Return the latest revision of a stream."""
@@ -423,6 +427,16 @@ class Client(BaseClient[Reader]):
         the kind as a string, the command's `name`, and any JSON value.
         """
         return self._call(self._execute(entity, key, command, name, id, expect, metadata, return_state, timeout))
+
+    def transact(
+        self, commands: Iterable[Command[Any]], *, id: str | None = None, timeout: float | None = None
+    ) -> TransactionResult:
+        """Execute up to 32 commands for entities on one shard, and store their results together or not at all.
+
+        If commands fail, it raises the error of the first, whose `command_index` identifies it. `id` is an idempotency
+        key: a duplicate returns the first result.
+        """
+        return self._call(self._transact(commands, id, timeout))
 
     @overload
     def state(

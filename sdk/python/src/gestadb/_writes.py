@@ -46,6 +46,15 @@ class Append:
     expect: Expect = "any"
 
 
+@dataclass(frozen=True, slots=True)
+class Guard:
+    """A condition on a stream that a commit does not write. The stream must be on the commit's shard."""
+
+    topic: str
+    key: str
+    expect: int | Literal["none", "exists"]
+
+
 class Attributes(Protocol):
     """The optional attributes that `Event` and `Envelope` share."""
 
@@ -100,19 +109,31 @@ def is_revision(expect: object) -> bool:
     return type(expect) is int and expect >= 0
 
 
+def _set_expectation(into: log_pb2.Expectation, expect: Expect) -> None:
+    if expect == "any":
+        pass
+    elif isinstance(expect, str) and expect in _STREAM_STATES:
+        into.state = _STREAM_STATES[expect]
+    elif isinstance(expect, int) and is_revision(expect):
+        into.revision = expect
+    else:
+        raise invalid("expect", f'expect must be a revision, "any", "none" or "exists", not {expect!r}')
+
+
+def add_guards(request: log_pb2.AppendRequest, guards: Iterable[Guard]) -> None:
+    for guard in guards:
+        if not isinstance(guard, Guard):
+            raise invalid("guards", f"guards must be gestadb.Guard(topic, key, expect), not {type(guard).__name__}")
+        added = request.guards.add(topic=string("topic", guard.topic), key=string("key", guard.key))
+        _set_expectation(added.expectation, guard.expect)
+
+
 def add_stream(
     request: log_pb2.AppendRequest, topic: str, key: str, events: Event | Iterable[Event], expect: Expect
 ) -> list[str]:
     """Add one stream to a commit, and return the IDs of its events."""
     stream = request.streams.add(topic=string("topic", topic), key=string("key", key))
-    if expect == "any":
-        pass
-    elif isinstance(expect, str) and expect in _STREAM_STATES:
-        stream.expectation.state = _STREAM_STATES[expect]
-    elif isinstance(expect, int) and is_revision(expect):
-        stream.expectation.revision = expect
-    else:
-        raise invalid("expect", f'expect must be a revision, "any", "none" or "exists", not {expect!r}')
+    _set_expectation(stream.expectation, expect)
     ids = []
     for event in (events,) if isinstance(events, (Event, dict)) else events:
         if not isinstance(event, Event):

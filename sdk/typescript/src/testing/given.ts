@@ -77,6 +77,10 @@ export class Step {
     return this.deletedAt > 0 && !this.model.definition.newLife;
   }
 
+  get revision(): number {
+    return this.deletedAt + this.events.length;
+  }
+
   when(command: { type: string; data?: unknown }, overrides: Partial<Context> = {}): Step {
     checkMembers(command, ["type", "data"], "command");
     return this.decide(command.type, encode(command.data, "data"), overrides);
@@ -84,9 +88,8 @@ export class Step {
 
   /** Decides an encoded command. */
   decide(type: string, payload: Payload, { key = "key", id = "command", metadata = {}, now = new Date(START_TIME_MS) }: Partial<Context>): Step {
-    const { model } = this;
+    const { model, revision } = this;
     if (this.gone) assert.fail("the entity is deleted; the server returns gone unless the kind sets newLife");
-    const revision = this.deletedAt + this.events.length;
     const context = { key, now: new Date(now).getTime() };
     const decide = (state: unknown) => model.decide(state, type, payload, { kind: model.kind, key, id, revision, metadata: { ...metadata }, now: new Date(now) });
 

@@ -1,11 +1,12 @@
 import assert from "node:assert";
 
 import type { ActionFailure } from "../actions.js";
-import { checkInteger, checkMembers, encode, NO_PAYLOAD, type Payload } from "../codec.js";
+import { checkInteger, checkMembers, decode, encode, NO_PAYLOAD, type Payload } from "../codec.js";
 import type { CommandInput, Context, EntityEvent } from "../definition.js";
-import { type Entity, modelOf } from "../entity.js";
-import { messageOf, reject, Rejection, Retry } from "../errors.js";
+import { type AnyEntity, type Entity, modelOf } from "../entity.js";
+import { GestaError, messageOf, reject, Rejection, Retry } from "../errors.js";
 import type { Accepted, Model } from "../model.js";
+import { type CommandResult, encodeCommands, type TransactionCommand, type TransactionCommands, type TransactionResult } from "../transactions.js";
 import { millisecondsOf } from "./actions.js";
 import { type Outcome, START_TIME_MS, Step } from "./given.js";
 
@@ -24,6 +25,11 @@ export interface World {
   add<State, C, E, Reply>(entity: Entity<State, C, E, Reply>): Kind<State, C, E>;
   /** Moves the clock forward. It stops at each timer's time, and delivers all resulting actions there. */
   advance(ms: number): void;
+  /**
+   * Decides commands as one transaction, and delivers the resulting actions. It returns or throws what `Client.transact`
+   * does, without a position. After an error, the world is unchanged.
+   */
+  transact<const T extends readonly (AnyEntity | string)[]>(commands: TransactionCommands<T>): TransactionResult<T>;
 }
 
 /** The entities of one kind in a {@link World}. */
@@ -62,6 +68,7 @@ export function world(): World {
 }
 
 const MAX_HOPS = 100;
+const MAX_TRANSACTION_COMMANDS = 32;
 /** A timer with at least this delay starts a new chain of actions. */
 const NEW_CHAIN_DELAY_MS = 999;
 const inheritedMetadata = ["actor", "correlation_id", "traceparent"];
@@ -98,14 +105,14 @@ class Simulation implements World {
   #now = START_TIME_MS;
   #lastId = 0;
   readonly #models = new Map<string, Model>();
-  readonly #entities = new Map<string, Step>();
+  #entities = new Map<string, Step>();
   readonly #paused = new Set<string>();
   /** The undelivered commands, oldest first. */
-  readonly #outbox: Message[] = [];
+  #outbox: Message[] = [];
   /** The pending timers, earliest first. */
   #timers: Message[] = [];
   /** The most recently cancelled or replaced timer of each sender and name. */
-  readonly #cancelled = new Map<string, Message>();
+  #cancelled = new Map<string, Message>();
   readonly #failures: ActionFailure[] = [];
 
   get now(): Date {
@@ -157,6 +164,36 @@ class Simulation implements World {
       this.#now = Math.min(this.#timers[0]?.due ?? end, end);
       this.#settle();
     } while (this.#now < end);
+  }
+
+  transact<const T extends readonly (AnyEntity | string)[]>(commands: TransactionCommands<T>): TransactionResult<T>;
+  transact(commands: readonly TransactionCommand[]): TransactionResult {
+    const encoded = encodeCommands(commands);
+    if (encoded.length === 0 || encoded.length > MAX_TRANSACTION_COMMANDS) assert.fail(`a transaction must have 1 to ${MAX_TRANSACTION_COMMANDS} commands, not ${encoded.length}`);
+    const before = [new Map(this.#entities), [...this.#outbox], [...this.#timers], new Map(this.#cancelled)] as const;
+    const [id, deleted] = [this.#nextId(), new Set<string>()];
+    const results = encoded.map(({ kind, key, command, payload, metadata, expectedRevision }, i) => {
+      const result = this.#execute({ id: `${id}/${i}`, to: { kind, key }, command, payload, metadata, due: this.#now, hops: 0 }, expectedRevision, deleted);
+      if (!(result instanceof GestaError)) return result;
+      [this.#entities, this.#outbox, this.#timers, this.#cancelled] = [before[0], [...before[1]], [...before[2]], before[3]];
+      throw new GestaError(result.code, result.message, { details: { ...result.details, command_index: String(i), command_kind: kind, command_key: key, command_name: command } });
+    });
+    this.#settle();
+    return { results, position: "", repeated: false };
+  }
+
+  /** Decides a command of a transaction, whose earlier commands have deleted the entities in `deleted`. */
+  #execute(envelope: Envelope, expected: bigint | undefined, deleted: Set<string>): CommandResult | GestaError {
+    const path = pathOf(envelope.to);
+    const { gone, revision } = this.#entity(envelope.to);
+    if (gone || deleted.has(path)) return new GestaError("gone", `entity ${path} has been deleted`);
+    if (expected !== undefined && expected !== BigInt(revision)) return new GestaError("conflict", `entity ${path} is at revision ${revision}`);
+    const step = this.#decide(envelope);
+    const { decided } = step;
+    if (decided instanceof Rejection) return new GestaError("rejected", decided.message, { details: { ...decided.details, rejection_code: decided.code } });
+    if (!decided || decided instanceof Retry) return new GestaError("unavailable", `entity ${path} asked for a retry`);
+    if (decided.delete) deleted.add(path);
+    return { reply: decided.reply && decode(decided.reply), revision: step.revision, eventCount: step.revision - revision };
   }
 
   #nextId(): string {

@@ -78,6 +78,59 @@ class ExecuteResponse(_message.Message):
     overtaken: bool
     def __init__(self, reply: _Optional[_Union[Payload, _Mapping]] = ..., revision: _Optional[int] = ..., position: _Optional[str] = ..., state: _Optional[_Union[EntityState, _Mapping]] = ..., repeated: bool = ..., events: _Optional[int] = ..., overtaken: bool = ...) -> None: ...
 
+class TransactRequest(_message.Message):
+    __slots__ = ("id", "commands", "as_json")
+    ID_FIELD_NUMBER: _ClassVar[int]
+    COMMANDS_FIELD_NUMBER: _ClassVar[int]
+    AS_JSON_FIELD_NUMBER: _ClassVar[int]
+    id: str
+    commands: _containers.RepeatedCompositeFieldContainer[TransactionCommand]
+    as_json: bool
+    def __init__(self, id: _Optional[str] = ..., commands: _Optional[_Iterable[_Union[TransactionCommand, _Mapping]]] = ..., as_json: bool = ...) -> None: ...
+
+class TransactionCommand(_message.Message):
+    __slots__ = ("kind", "key", "command", "payload", "expected_revision", "metadata")
+    class MetadataEntry(_message.Message):
+        __slots__ = ("key", "value")
+        KEY_FIELD_NUMBER: _ClassVar[int]
+        VALUE_FIELD_NUMBER: _ClassVar[int]
+        key: str
+        value: str
+        def __init__(self, key: _Optional[str] = ..., value: _Optional[str] = ...) -> None: ...
+    KIND_FIELD_NUMBER: _ClassVar[int]
+    KEY_FIELD_NUMBER: _ClassVar[int]
+    COMMAND_FIELD_NUMBER: _ClassVar[int]
+    PAYLOAD_FIELD_NUMBER: _ClassVar[int]
+    EXPECTED_REVISION_FIELD_NUMBER: _ClassVar[int]
+    METADATA_FIELD_NUMBER: _ClassVar[int]
+    kind: str
+    key: str
+    command: str
+    payload: Payload
+    expected_revision: int
+    metadata: _containers.ScalarMap[str, str]
+    def __init__(self, kind: _Optional[str] = ..., key: _Optional[str] = ..., command: _Optional[str] = ..., payload: _Optional[_Union[Payload, _Mapping]] = ..., expected_revision: _Optional[int] = ..., metadata: _Optional[_Mapping[str, str]] = ...) -> None: ...
+
+class TransactResponse(_message.Message):
+    __slots__ = ("results", "position", "repeated")
+    RESULTS_FIELD_NUMBER: _ClassVar[int]
+    POSITION_FIELD_NUMBER: _ClassVar[int]
+    REPEATED_FIELD_NUMBER: _ClassVar[int]
+    results: _containers.RepeatedCompositeFieldContainer[CommandResult]
+    position: str
+    repeated: bool
+    def __init__(self, results: _Optional[_Iterable[_Union[CommandResult, _Mapping]]] = ..., position: _Optional[str] = ..., repeated: bool = ...) -> None: ...
+
+class CommandResult(_message.Message):
+    __slots__ = ("reply", "revision", "events")
+    REPLY_FIELD_NUMBER: _ClassVar[int]
+    REVISION_FIELD_NUMBER: _ClassVar[int]
+    EVENTS_FIELD_NUMBER: _ClassVar[int]
+    reply: Payload
+    revision: int
+    events: int
+    def __init__(self, reply: _Optional[_Union[Payload, _Mapping]] = ..., revision: _Optional[int] = ..., events: _Optional[int] = ...) -> None: ...
+
 class ExecuteStreamRequest(_message.Message):
     __slots__ = ("calls",)
     CALLS_FIELD_NUMBER: _ClassVar[int]
@@ -85,14 +138,16 @@ class ExecuteStreamRequest(_message.Message):
     def __init__(self, calls: _Optional[_Iterable[_Union[ExecuteCall, _Mapping]]] = ...) -> None: ...
 
 class ExecuteCall(_message.Message):
-    __slots__ = ("call_id", "request", "timeout")
+    __slots__ = ("call_id", "request", "timeout", "transaction")
     CALL_ID_FIELD_NUMBER: _ClassVar[int]
     REQUEST_FIELD_NUMBER: _ClassVar[int]
     TIMEOUT_FIELD_NUMBER: _ClassVar[int]
+    TRANSACTION_FIELD_NUMBER: _ClassVar[int]
     call_id: int
     request: ExecuteRequest
     timeout: _duration_pb2.Duration
-    def __init__(self, call_id: _Optional[int] = ..., request: _Optional[_Union[ExecuteRequest, _Mapping]] = ..., timeout: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ...) -> None: ...
+    transaction: TransactRequest
+    def __init__(self, call_id: _Optional[int] = ..., request: _Optional[_Union[ExecuteRequest, _Mapping]] = ..., timeout: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., transaction: _Optional[_Union[TransactRequest, _Mapping]] = ...) -> None: ...
 
 class ExecuteStreamResponse(_message.Message):
     __slots__ = ("replies",)
@@ -101,14 +156,16 @@ class ExecuteStreamResponse(_message.Message):
     def __init__(self, replies: _Optional[_Iterable[_Union[ExecuteReply, _Mapping]]] = ...) -> None: ...
 
 class ExecuteReply(_message.Message):
-    __slots__ = ("call_id", "response", "error")
+    __slots__ = ("call_id", "response", "error", "transaction")
     CALL_ID_FIELD_NUMBER: _ClassVar[int]
     RESPONSE_FIELD_NUMBER: _ClassVar[int]
     ERROR_FIELD_NUMBER: _ClassVar[int]
+    TRANSACTION_FIELD_NUMBER: _ClassVar[int]
     call_id: int
     response: ExecuteResponse
     error: _log_pb2.Error
-    def __init__(self, call_id: _Optional[int] = ..., response: _Optional[_Union[ExecuteResponse, _Mapping]] = ..., error: _Optional[_Union[_log_pb2.Error, _Mapping]] = ...) -> None: ...
+    transaction: TransactResponse
+    def __init__(self, call_id: _Optional[int] = ..., response: _Optional[_Union[ExecuteResponse, _Mapping]] = ..., error: _Optional[_Union[_log_pb2.Error, _Mapping]] = ..., transaction: _Optional[_Union[TransactResponse, _Mapping]] = ...) -> None: ...
 
 class StateRequest(_message.Message):
     __slots__ = ("kind", "key", "revision", "at", "as_json", "from_events")

@@ -28,16 +28,28 @@ READ_ORDER_UNSPECIFIED: ReadOrder
 READ_ORDER_RECORDED: ReadOrder
 
 class AppendRequest(_message.Message):
-    __slots__ = ("streams", "command_id", "no_create", "new_life")
+    __slots__ = ("streams", "command_id", "no_create", "new_life", "guards")
     STREAMS_FIELD_NUMBER: _ClassVar[int]
     COMMAND_ID_FIELD_NUMBER: _ClassVar[int]
     NO_CREATE_FIELD_NUMBER: _ClassVar[int]
     NEW_LIFE_FIELD_NUMBER: _ClassVar[int]
+    GUARDS_FIELD_NUMBER: _ClassVar[int]
     streams: _containers.RepeatedCompositeFieldContainer[StreamAppend]
     command_id: str
     no_create: bool
     new_life: bool
-    def __init__(self, streams: _Optional[_Iterable[_Union[StreamAppend, _Mapping]]] = ..., command_id: _Optional[str] = ..., no_create: bool = ..., new_life: bool = ...) -> None: ...
+    guards: _containers.RepeatedCompositeFieldContainer[Guard]
+    def __init__(self, streams: _Optional[_Iterable[_Union[StreamAppend, _Mapping]]] = ..., command_id: _Optional[str] = ..., no_create: bool = ..., new_life: bool = ..., guards: _Optional[_Iterable[_Union[Guard, _Mapping]]] = ...) -> None: ...
+
+class Guard(_message.Message):
+    __slots__ = ("topic", "key", "expectation")
+    TOPIC_FIELD_NUMBER: _ClassVar[int]
+    KEY_FIELD_NUMBER: _ClassVar[int]
+    EXPECTATION_FIELD_NUMBER: _ClassVar[int]
+    topic: str
+    key: str
+    expectation: Expectation
+    def __init__(self, topic: _Optional[str] = ..., key: _Optional[str] = ..., expectation: _Optional[_Union[Expectation, _Mapping]] = ...) -> None: ...
 
 class StreamAppend(_message.Message):
     __slots__ = ("topic", "key", "expectation", "events", "first_revision", "states")

@@ -10,7 +10,7 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file gesta/v1/entities.proto.
  */
 export const file_gesta_v1_entities: GenFile = /*@__PURE__*/
-  fileDesc("ChdnZXN0YS92MS9lbnRpdGllcy5wcm90bxIIZ2VzdGEudjEiOwoHUGF5bG9hZBIUCgxjb250ZW50X3R5cGUYASABKAkSDAoEdHlwZRgCIAEoCRIMCgRkYXRhGAMgASgMImIKC0VudGl0eVN0YXRlEgwKBHR5cGUYASABKAkSDwoHdmVyc2lvbhgCIAEoDRIUCgxjb250ZW50X3R5cGUYAyABKAkSDAoEZGF0YRgEIAEoDBIQCghyZXZpc2lvbhgFIAEoBCK0AgoORXhlY3V0ZVJlcXVlc3QSDAoEa2luZBgBIAEoCRILCgNrZXkYAiABKAkSDwoHY29tbWFuZBgDIAEoCRIiCgdwYXlsb2FkGAQgASgLMhEuZ2VzdGEudjEuUGF5bG9hZBIKCgJpZBgFIAEoCRIeChFleHBlY3RlZF9yZXZpc2lvbhgGIAEoBEgAiAEBEhQKDHJldHVybl9zdGF0ZRgHIAEoCBI4CghtZXRhZGF0YRgIIAMoCzImLmdlc3RhLnYxLkV4ZWN1dGVSZXF1ZXN0Lk1ldGFkYXRhRW50cnkSDwoHYXNfanNvbhgJIAEoCBovCg1NZXRhZGF0YUVudHJ5EgsKA2tleRgBIAEoCRINCgV2YWx1ZRgCIAEoCToCOAFCFAoSX2V4cGVjdGVkX3JldmlzaW9uIrIBCg9FeGVjdXRlUmVzcG9uc2USIAoFcmVwbHkYASABKAsyES5nZXN0YS52MS5QYXlsb2FkEhAKCHJldmlzaW9uGAIgASgEEhAKCHBvc2l0aW9uGAMgASgJEiQKBXN0YXRlGAQgASgLMhUuZ2VzdGEudjEuRW50aXR5U3RhdGUSEAoIcmVwZWF0ZWQYBSABKAgSDgoGZXZlbnRzGAYgASgNEhEKCW92ZXJ0YWtlbhgHIAEoCCJ7CgxTdGF0ZVJlcXVlc3QSDAoEa2luZBgBIAEoCRILCgNrZXkYAiABKAkSEgoIcmV2aXNpb24YAyABKARIABIMCgJhdBgEIAEoCUgAEg8KB2FzX2pzb24YBSABKAgSEwoLZnJvbV9ldmVudHMYBiABKAhCCAoGbW9tZW50IlkKDVN0YXRlUmVzcG9uc2USJAoFc3RhdGUYASABKAsyFS5nZXN0YS52MS5FbnRpdHlTdGF0ZRIQCghyZXZpc2lvbhgCIAEoBBIQCghwb3NpdGlvbhgDIAEoCSLWAQoNRGVsZXRlUmVxdWVzdBIMCgRraW5kGAEgASgJEgsKA2tleRgCIAEoCRIKCgJpZBgDIAEoCRIeChFleHBlY3RlZF9yZXZpc2lvbhgEIAEoBEgAiAEBEjcKCG1ldGFkYXRhGAUgAygLMiUuZ2VzdGEudjEuRGVsZXRlUmVxdWVzdC5NZXRhZGF0YUVudHJ5Gi8KDU1ldGFkYXRhRW50cnkSCwoDa2V5GAEgASgJEg0KBXZhbHVlGAIgASgJOgI4AUIUChJfZXhwZWN0ZWRfcmV2aXNpb24iRgoORGVsZXRlUmVzcG9uc2USEAoIcmV2aXNpb24YASABKAQSEAoIcG9zaXRpb24YAiABKAkSEAoIcmVwZWF0ZWQYAyABKAgywQEKCEVudGl0aWVzEj4KB0V4ZWN1dGUSGC5nZXN0YS52MS5FeGVjdXRlUmVxdWVzdBoZLmdlc3RhLnYxLkV4ZWN1dGVSZXNwb25zZRI4CgVTdGF0ZRIWLmdlc3RhLnYxLlN0YXRlUmVxdWVzdBoXLmdlc3RhLnYxLlN0YXRlUmVzcG9uc2USOwoGRGVsZXRlEhcuZ2VzdGEudjEuRGVsZXRlUmVxdWVzdBoYLmdlc3RhLnYxLkRlbGV0ZVJlc3BvbnNlQlcKFGlvLmdpdGh1Yi5nZXN0YWRiLnYxQg1FbnRpdGllc1Byb3RvUAFaLmdpdGh1Yi5jb20vZ2VzdGEtZGIvZ2VzdGEvYXBpL2dlc3RhL3YxO2dlc3RhdjFiBnByb3RvMw");
+  fileDesc("ChdnZXN0YS92MS9lbnRpdGllcy5wcm90bxIIZ2VzdGEudjEiOwoHUGF5bG9hZBIUCgxjb250ZW50X3R5cGUYASABKAkSDAoEdHlwZRgCIAEoCRIMCgRkYXRhGAMgASgMImIKC0VudGl0eVN0YXRlEgwKBHR5cGUYASABKAkSDwoHdmVyc2lvbhgCIAEoDRIUCgxjb250ZW50X3R5cGUYAyABKAkSDAoEZGF0YRgEIAEoDBIQCghyZXZpc2lvbhgFIAEoBCK0AgoORXhlY3V0ZVJlcXVlc3QSDAoEa2luZBgBIAEoCRILCgNrZXkYAiABKAkSDwoHY29tbWFuZBgDIAEoCRIiCgdwYXlsb2FkGAQgASgLMhEuZ2VzdGEudjEuUGF5bG9hZBIKCgJpZBgFIAEoCRIeChFleHBlY3RlZF9yZXZpc2lvbhgGIAEoBEgAiAEBEhQKDHJldHVybl9zdGF0ZRgHIAEoCBI4CghtZXRhZGF0YRgIIAMoCzImLmdlc3RhLnYxLkV4ZWN1dGVSZXF1ZXN0Lk1ldGFkYXRhRW50cnkSDwoHYXNfanNvbhgJIAEoCBovCg1NZXRhZGF0YUVudHJ5EgsKA2tleRgBIAEoCRINCgV2YWx1ZRgCIAEoCToCOAFCFAoSX2V4cGVjdGVkX3JldmlzaW9uIrIBCg9FeGVjdXRlUmVzcG9uc2USIAoFcmVwbHkYASABKAsyES5nZXN0YS52MS5QYXlsb2FkEhAKCHJldmlzaW9uGAIgASgEEhAKCHBvc2l0aW9uGAMgASgJEiQKBXN0YXRlGAQgASgLMhUuZ2VzdGEudjEuRW50aXR5U3RhdGUSEAoIcmVwZWF0ZWQYBSABKAgSDgoGZXZlbnRzGAYgASgNEhEKCW92ZXJ0YWtlbhgHIAEoCCJeCg9UcmFuc2FjdFJlcXVlc3QSCgoCaWQYASABKAkSLgoIY29tbWFuZHMYAiADKAsyHC5nZXN0YS52MS5UcmFuc2FjdGlvbkNvbW1hbmQSDwoHYXNfanNvbhgDIAEoCCKJAgoSVHJhbnNhY3Rpb25Db21tYW5kEgwKBGtpbmQYASABKAkSCwoDa2V5GAIgASgJEg8KB2NvbW1hbmQYAyABKAkSIgoHcGF5bG9hZBgEIAEoCzIRLmdlc3RhLnYxLlBheWxvYWQSHgoRZXhwZWN0ZWRfcmV2aXNpb24YBiABKARIAIgBARI8CghtZXRhZGF0YRgIIAMoCzIqLmdlc3RhLnYxLlRyYW5zYWN0aW9uQ29tbWFuZC5NZXRhZGF0YUVudHJ5Gi8KDU1ldGFkYXRhRW50cnkSCwoDa2V5GAEgASgJEg0KBXZhbHVlGAIgASgJOgI4AUIUChJfZXhwZWN0ZWRfcmV2aXNpb24iYAoQVHJhbnNhY3RSZXNwb25zZRIoCgdyZXN1bHRzGAEgAygLMhcuZ2VzdGEudjEuQ29tbWFuZFJlc3VsdBIQCghwb3NpdGlvbhgCIAEoCRIQCghyZXBlYXRlZBgDIAEoCCJTCg1Db21tYW5kUmVzdWx0EiAKBXJlcGx5GAEgASgLMhEuZ2VzdGEudjEuUGF5bG9hZBIQCghyZXZpc2lvbhgCIAEoBBIOCgZldmVudHMYAyABKA0iewoMU3RhdGVSZXF1ZXN0EgwKBGtpbmQYASABKAkSCwoDa2V5GAIgASgJEhIKCHJldmlzaW9uGAMgASgESAASDAoCYXQYBCABKAlIABIPCgdhc19qc29uGAUgASgIEhMKC2Zyb21fZXZlbnRzGAYgASgIQggKBm1vbWVudCJZCg1TdGF0ZVJlc3BvbnNlEiQKBXN0YXRlGAEgASgLMhUuZ2VzdGEudjEuRW50aXR5U3RhdGUSEAoIcmV2aXNpb24YAiABKAQSEAoIcG9zaXRpb24YAyABKAki1gEKDURlbGV0ZVJlcXVlc3QSDAoEa2luZBgBIAEoCRILCgNrZXkYAiABKAkSCgoCaWQYAyABKAkSHgoRZXhwZWN0ZWRfcmV2aXNpb24YBCABKARIAIgBARI3CghtZXRhZGF0YRgFIAMoCzIlLmdlc3RhLnYxLkRlbGV0ZVJlcXVlc3QuTWV0YWRhdGFFbnRyeRovCg1NZXRhZGF0YUVudHJ5EgsKA2tleRgBIAEoCRINCgV2YWx1ZRgCIAEoCToCOAFCFAoSX2V4cGVjdGVkX3JldmlzaW9uIkYKDkRlbGV0ZVJlc3BvbnNlEhAKCHJldmlzaW9uGAEgASgEEhAKCHBvc2l0aW9uGAIgASgJEhAKCHJlcGVhdGVkGAMgASgIMoQCCghFbnRpdGllcxI+CgdFeGVjdXRlEhguZ2VzdGEudjEuRXhlY3V0ZVJlcXVlc3QaGS5nZXN0YS52MS5FeGVjdXRlUmVzcG9uc2USQQoIVHJhbnNhY3QSGS5nZXN0YS52MS5UcmFuc2FjdFJlcXVlc3QaGi5nZXN0YS52MS5UcmFuc2FjdFJlc3BvbnNlEjgKBVN0YXRlEhYuZ2VzdGEudjEuU3RhdGVSZXF1ZXN0GhcuZ2VzdGEudjEuU3RhdGVSZXNwb25zZRI7CgZEZWxldGUSFy5nZXN0YS52MS5EZWxldGVSZXF1ZXN0GhguZ2VzdGEudjEuRGVsZXRlUmVzcG9uc2VCVwoUaW8uZ2l0aHViLmdlc3RhZGIudjFCDUVudGl0aWVzUHJvdG9QAVouZ2l0aHViLmNvbS9nZXN0YS1kYi9nZXN0YS9hcGkvZ2VzdGEvdjE7Z2VzdGF2MWIGcHJvdG8z");
 
 /**
  * Payload is application data: the content of a command, a reply or a state.
@@ -243,6 +243,169 @@ export const ExecuteResponseSchema: GenMessage<ExecuteResponse> = /*@__PURE__*/
   messageDesc(file_gesta_v1_entities, 3);
 
 /**
+ * TransactRequest is a list of commands that take effect together or not at all.
+ *
+ * @generated from message gesta.v1.TransactRequest
+ */
+export type TransactRequest = Message<"gesta.v1.TransactRequest"> & {
+  /**
+   * The idempotency key, scoped to the shard: up to 240 bytes. A duplicate gets the results of the first execution that
+   * wrote events. If empty, the server generates an ID and the transaction is not idempotent.
+   *
+   * @generated from field: string id = 1;
+   */
+  id: string;
+
+  /**
+   * 1 to 32 commands. Those for one entity are decided in this order.
+   *
+   * @generated from field: repeated gesta.v1.TransactionCommand commands = 2;
+   */
+  commands: TransactionCommand[];
+
+  /**
+   * See the field of the same name in ExecuteRequest.
+   *
+   * @generated from field: bool as_json = 3;
+   */
+  asJson: boolean;
+};
+
+/**
+ * Describes the message gesta.v1.TransactRequest.
+ * Use `create(TransactRequestSchema)` to create a new message.
+ */
+export const TransactRequestSchema: GenMessage<TransactRequest> = /*@__PURE__*/
+  messageDesc(file_gesta_v1_entities, 4);
+
+/**
+ * TransactionCommand is a command in a transaction. The fields have the same meaning as in ExecuteRequest.
+ *
+ * @generated from message gesta.v1.TransactionCommand
+ */
+export type TransactionCommand = Message<"gesta.v1.TransactionCommand"> & {
+  /**
+   * The entity kind.
+   *
+   * @generated from field: string kind = 1;
+   */
+  kind: string;
+
+  /**
+   * The entity's key.
+   *
+   * @generated from field: string key = 2;
+   */
+  key: string;
+
+  /**
+   * The command name.
+   *
+   * @generated from field: string command = 3;
+   */
+  command: string;
+
+  /**
+   * The command's data.
+   *
+   * @generated from field: gesta.v1.Payload payload = 4;
+   */
+  payload?: Payload;
+
+  /**
+   * The revision that the entity must have when the command is decided, including the events of earlier commands.
+   *
+   * @generated from field: optional uint64 expected_revision = 6;
+   */
+  expectedRevision?: bigint;
+
+  /**
+   * Metadata that is passed to the handler and stored with the events.
+   *
+   * @generated from field: map<string, string> metadata = 8;
+   */
+  metadata: { [key: string]: string };
+};
+
+/**
+ * Describes the message gesta.v1.TransactionCommand.
+ * Use `create(TransactionCommandSchema)` to create a new message.
+ */
+export const TransactionCommandSchema: GenMessage<TransactionCommand> = /*@__PURE__*/
+  messageDesc(file_gesta_v1_entities, 5);
+
+/**
+ * TransactResponse is the result of a transaction.
+ *
+ * @generated from message gesta.v1.TransactResponse
+ */
+export type TransactResponse = Message<"gesta.v1.TransactResponse"> & {
+  /**
+   * One entry for each command, in order.
+   *
+   * @generated from field: repeated gesta.v1.CommandResult results = 1;
+   */
+  results: CommandResult[];
+
+  /**
+   * The position of the last event. If there is none, a position at or after the states that were decided on.
+   *
+   * @generated from field: string position = 2;
+   */
+  position: string;
+
+  /**
+   * True if the ID is a duplicate. The response is then the original result, but has no replies if events of one of
+   * the entities have been deleted since.
+   *
+   * @generated from field: bool repeated = 3;
+   */
+  repeated: boolean;
+};
+
+/**
+ * Describes the message gesta.v1.TransactResponse.
+ * Use `create(TransactResponseSchema)` to create a new message.
+ */
+export const TransactResponseSchema: GenMessage<TransactResponse> = /*@__PURE__*/
+  messageDesc(file_gesta_v1_entities, 6);
+
+/**
+ * CommandResult is the result of a command in a transaction.
+ *
+ * @generated from message gesta.v1.CommandResult
+ */
+export type CommandResult = Message<"gesta.v1.CommandResult"> & {
+  /**
+   * The handler's reply. Unset if there is none.
+   *
+   * @generated from field: gesta.v1.Payload reply = 1;
+   */
+  reply?: Payload;
+
+  /**
+   * The entity's revision after the command.
+   *
+   * @generated from field: uint64 revision = 2;
+   */
+  revision: bigint;
+
+  /**
+   * The number of events that the command produced. They end at `revision`.
+   *
+   * @generated from field: uint32 events = 3;
+   */
+  events: number;
+};
+
+/**
+ * Describes the message gesta.v1.CommandResult.
+ * Use `create(CommandResultSchema)` to create a new message.
+ */
+export const CommandResultSchema: GenMessage<CommandResult> = /*@__PURE__*/
+  messageDesc(file_gesta_v1_entities, 7);
+
+/**
  * StateRequest requests an entity's state.
  *
  * @generated from message gesta.v1.StateRequest
@@ -306,7 +469,7 @@ export type StateRequest = Message<"gesta.v1.StateRequest"> & {
  * Use `create(StateRequestSchema)` to create a new message.
  */
 export const StateRequestSchema: GenMessage<StateRequest> = /*@__PURE__*/
-  messageDesc(file_gesta_v1_entities, 4);
+  messageDesc(file_gesta_v1_entities, 8);
 
 /**
  * StateResponse contains an entity's state.
@@ -341,7 +504,7 @@ export type StateResponse = Message<"gesta.v1.StateResponse"> & {
  * Use `create(StateResponseSchema)` to create a new message.
  */
 export const StateResponseSchema: GenMessage<StateResponse> = /*@__PURE__*/
-  messageDesc(file_gesta_v1_entities, 5);
+  messageDesc(file_gesta_v1_entities, 9);
 
 /**
  * DeleteRequest requests the deletion of an entity.
@@ -390,7 +553,7 @@ export type DeleteRequest = Message<"gesta.v1.DeleteRequest"> & {
  * Use `create(DeleteRequestSchema)` to create a new message.
  */
 export const DeleteRequestSchema: GenMessage<DeleteRequest> = /*@__PURE__*/
-  messageDesc(file_gesta_v1_entities, 6);
+  messageDesc(file_gesta_v1_entities, 10);
 
 /**
  * DeleteResponse reports where the tombstone was written.
@@ -425,7 +588,7 @@ export type DeleteResponse = Message<"gesta.v1.DeleteResponse"> & {
  * Use `create(DeleteResponseSchema)` to create a new message.
  */
 export const DeleteResponseSchema: GenMessage<DeleteResponse> = /*@__PURE__*/
-  messageDesc(file_gesta_v1_entities, 7);
+  messageDesc(file_gesta_v1_entities, 11);
 
 /**
  * Entities executes commands and returns entity states. An entity is a stream whose events are produced by a handler
@@ -447,6 +610,18 @@ export const Entities: GenService<{
     methodKind: "unary";
     input: typeof ExecuteRequestSchema;
     output: typeof ExecuteResponseSchema;
+  },
+  /**
+   * Transact executes up to 32 commands for entities on one shard, and stores their results in one commit or not at
+   * all. Transactions are serializable, and the server retries conflicts. If commands fail, the error is that of the
+   * first, with the details `command_index`, `command_kind`, `command_key` and `command_name`.
+   *
+   * @generated from rpc gesta.v1.Entities.Transact
+   */
+  transact: {
+    methodKind: "unary";
+    input: typeof TransactRequestSchema;
+    output: typeof TransactResponseSchema;
   },
   /**
    * State returns an entity's current or past state, as folded by the attached handler. It writes nothing. It fails

@@ -14,7 +14,7 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file gesta/v1/log.proto.
  */
 export const file_gesta_v1_log: GenFile = /*@__PURE__*/
-  fileDesc("ChJnZXN0YS92MS9sb2cucHJvdG8SCGdlc3RhLnYxInEKDUFwcGVuZFJlcXVlc3QSJwoHc3RyZWFtcxgBIAMoCzIWLmdlc3RhLnYxLlN0cmVhbUFwcGVuZBISCgpjb21tYW5kX2lkGAIgASgJEhEKCW5vX2NyZWF0ZRgDIAEoCBIQCghuZXdfbGlmZRgEIAEoCCK3AQoMU3RyZWFtQXBwZW5kEg0KBXRvcGljGAEgASgJEgsKA2tleRgCIAEoCRIqCgtleHBlY3RhdGlvbhgDIAEoCzIVLmdlc3RhLnYxLkV4cGVjdGF0aW9uEh8KBmV2ZW50cxgEIAMoCzIPLmdlc3RhLnYxLkV2ZW50EhYKDmZpcnN0X3JldmlzaW9uGAUgASgEEiYKBnN0YXRlcxgGIAMoCzIWLmdlc3RhLnYxLkNhcnJpZWRTdGF0ZSJRCgtFeHBlY3RhdGlvbhISCghyZXZpc2lvbhgBIAEoBEgAEiYKBXN0YXRlGAIgASgOMhUuZ2VzdGEudjEuU3RyZWFtU3RhdGVIAEIGCgRydWxlIokBCg5BcHBlbmRSZXNwb25zZRIoCgdzdHJlYW1zGAEgAygLMhcuZ2VzdGEudjEuU3RyZWFtT3V0Y29tZRIQCghwb3NpdGlvbhgCIAEoCRIQCghyZXBlYXRlZBgDIAEoCBIWCg5jcmVhdGVkX3RvcGljcxgEIAMoCRIRCglvdmVydGFrZW4YBSABKAgiaQoNU3RyZWFtT3V0Y29tZRIWCg5maXJzdF9yZXZpc2lvbhgBIAEoBBIVCg1sYXN0X3JldmlzaW9uGAIgASgEEhQKDGZpcnN0X29mZnNldBgDIAEoBBITCgtsYXN0X29mZnNldBgEIAEoBCK8AgoLUmVhZFJlcXVlc3QSJQoGc3RyZWFtGAEgASgLMhMuZ2VzdGEudjEuU3RyZWFtUmVmSAASDwoFdG9waWMYAiABKAlIABIPCgVzaGFyZBgDIAEoDUgAEgwKBGZyb20YBCABKAkSEQoJYmFja3dhcmRzGAUgASgIEg0KBWxpbWl0GAYgASgEEg4KBmZvbGxvdxgHIAEoCBIgCgZmaWx0ZXIYCCABKAsyEC5nZXN0YS52MS5GaWx0ZXISDQoFc3RhbGUYCSABKAgSIgoFb3JkZXIYCiABKA4yEy5nZXN0YS52MS5SZWFkT3JkZXISEwoLd2l0aF9zdGF0ZXMYCyABKAgSDAoEanNvbhgMIAEoCBIOCgZsYXRlc3QYDSABKAgSEwoLY29tbWl0X2VuZHMYDiABKAhCBwoFc2NvcGUiJwoJU3RyZWFtUmVmEg0KBXRvcGljGAEgASgJEgsKA2tleRgCIAEoCSJICgZGaWx0ZXISDQoFdHlwZXMYASADKAkSEgoKa2V5X3ByZWZpeBgCIAEoCRIMCgR0YWdzGAMgAygJEg0KBXdoZXJlGAQgASgJIr4BCgxSZWFkUmVzcG9uc2USJwoGZXZlbnRzGAEgAygLMhcuZ2VzdGEudjEuUmVjb3JkZWRFdmVudBIQCghwb3NpdGlvbhgCIAEoCRIMCgRsaXZlGAMgASgIEhcKD3Jlc29sdmVkX29mZnNldBgEIAEoBBINCgVzaGFyZBgFIAEoDRIPCgdoaXN0b3J5GAYgASgGEhIKCnVubWlncmF0ZWQYByABKAQSGAoQZmlyc3RfdW5taWdyYXRlZBgIIAEoCSIyCgtIZWFkUmVxdWVzdBIjCgZzdHJlYW0YASABKAsyEy5nZXN0YS52MS5TdHJlYW1SZWYidQoMSGVhZFJlc3BvbnNlEhAKCHJldmlzaW9uGAEgASgEEg4KBm9mZnNldBgCIAEoBBIxCg1yZWNvcmRlZF90aW1lGAMgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcBIQCghwb3NpdGlvbhgEIAEoCSpxCgtTdHJlYW1TdGF0ZRIcChhTVFJFQU1fU1RBVEVfVU5TUEVDSUZJRUQQABIUChBTVFJFQU1fU1RBVEVfQU5ZEAESFQoRU1RSRUFNX1NUQVRFX05PTkUQAhIXChNTVFJFQU1fU1RBVEVfRVhJU1RTEAMqQAoJUmVhZE9yZGVyEhoKFlJFQURfT1JERVJfVU5TUEVDSUZJRUQQABIXChNSRUFEX09SREVSX1JFQ09SREVEEAEysgEKA0xvZxI7CgZBcHBlbmQSFy5nZXN0YS52MS5BcHBlbmRSZXF1ZXN0GhguZ2VzdGEudjEuQXBwZW5kUmVzcG9uc2USNwoEUmVhZBIVLmdlc3RhLnYxLlJlYWRSZXF1ZXN0GhYuZ2VzdGEudjEuUmVhZFJlc3BvbnNlMAESNQoESGVhZBIVLmdlc3RhLnYxLkhlYWRSZXF1ZXN0GhYuZ2VzdGEudjEuSGVhZFJlc3BvbnNlQlIKFGlvLmdpdGh1Yi5nZXN0YWRiLnYxQghMb2dQcm90b1ABWi5naXRodWIuY29tL2dlc3RhLWRiL2dlc3RhL2FwaS9nZXN0YS92MTtnZXN0YXYxYgZwcm90bzM", [file_gesta_v1_event, file_google_protobuf_timestamp]);
+  fileDesc("ChJnZXN0YS92MS9sb2cucHJvdG8SCGdlc3RhLnYxIpIBCg1BcHBlbmRSZXF1ZXN0EicKB3N0cmVhbXMYASADKAsyFi5nZXN0YS52MS5TdHJlYW1BcHBlbmQSEgoKY29tbWFuZF9pZBgCIAEoCRIRCglub19jcmVhdGUYAyABKAgSEAoIbmV3X2xpZmUYBCABKAgSHwoGZ3VhcmRzGAUgAygLMg8uZ2VzdGEudjEuR3VhcmQiTwoFR3VhcmQSDQoFdG9waWMYASABKAkSCwoDa2V5GAIgASgJEioKC2V4cGVjdGF0aW9uGAMgASgLMhUuZ2VzdGEudjEuRXhwZWN0YXRpb24itwEKDFN0cmVhbUFwcGVuZBINCgV0b3BpYxgBIAEoCRILCgNrZXkYAiABKAkSKgoLZXhwZWN0YXRpb24YAyABKAsyFS5nZXN0YS52MS5FeHBlY3RhdGlvbhIfCgZldmVudHMYBCADKAsyDy5nZXN0YS52MS5FdmVudBIWCg5maXJzdF9yZXZpc2lvbhgFIAEoBBImCgZzdGF0ZXMYBiADKAsyFi5nZXN0YS52MS5DYXJyaWVkU3RhdGUiUQoLRXhwZWN0YXRpb24SEgoIcmV2aXNpb24YASABKARIABImCgVzdGF0ZRgCIAEoDjIVLmdlc3RhLnYxLlN0cmVhbVN0YXRlSABCBgoEcnVsZSKJAQoOQXBwZW5kUmVzcG9uc2USKAoHc3RyZWFtcxgBIAMoCzIXLmdlc3RhLnYxLlN0cmVhbU91dGNvbWUSEAoIcG9zaXRpb24YAiABKAkSEAoIcmVwZWF0ZWQYAyABKAgSFgoOY3JlYXRlZF90b3BpY3MYBCADKAkSEQoJb3ZlcnRha2VuGAUgASgIImkKDVN0cmVhbU91dGNvbWUSFgoOZmlyc3RfcmV2aXNpb24YASABKAQSFQoNbGFzdF9yZXZpc2lvbhgCIAEoBBIUCgxmaXJzdF9vZmZzZXQYAyABKAQSEwoLbGFzdF9vZmZzZXQYBCABKAQivAIKC1JlYWRSZXF1ZXN0EiUKBnN0cmVhbRgBIAEoCzITLmdlc3RhLnYxLlN0cmVhbVJlZkgAEg8KBXRvcGljGAIgASgJSAASDwoFc2hhcmQYAyABKA1IABIMCgRmcm9tGAQgASgJEhEKCWJhY2t3YXJkcxgFIAEoCBINCgVsaW1pdBgGIAEoBBIOCgZmb2xsb3cYByABKAgSIAoGZmlsdGVyGAggASgLMhAuZ2VzdGEudjEuRmlsdGVyEg0KBXN0YWxlGAkgASgIEiIKBW9yZGVyGAogASgOMhMuZ2VzdGEudjEuUmVhZE9yZGVyEhMKC3dpdGhfc3RhdGVzGAsgASgIEgwKBGpzb24YDCABKAgSDgoGbGF0ZXN0GA0gASgIEhMKC2NvbW1pdF9lbmRzGA4gASgIQgcKBXNjb3BlIicKCVN0cmVhbVJlZhINCgV0b3BpYxgBIAEoCRILCgNrZXkYAiABKAkiSAoGRmlsdGVyEg0KBXR5cGVzGAEgAygJEhIKCmtleV9wcmVmaXgYAiABKAkSDAoEdGFncxgDIAMoCRINCgV3aGVyZRgEIAEoCSK+AQoMUmVhZFJlc3BvbnNlEicKBmV2ZW50cxgBIAMoCzIXLmdlc3RhLnYxLlJlY29yZGVkRXZlbnQSEAoIcG9zaXRpb24YAiABKAkSDAoEbGl2ZRgDIAEoCBIXCg9yZXNvbHZlZF9vZmZzZXQYBCABKAQSDQoFc2hhcmQYBSABKA0SDwoHaGlzdG9yeRgGIAEoBhISCgp1bm1pZ3JhdGVkGAcgASgEEhgKEGZpcnN0X3VubWlncmF0ZWQYCCABKAkiMgoLSGVhZFJlcXVlc3QSIwoGc3RyZWFtGAEgASgLMhMuZ2VzdGEudjEuU3RyZWFtUmVmInUKDEhlYWRSZXNwb25zZRIQCghyZXZpc2lvbhgBIAEoBBIOCgZvZmZzZXQYAiABKAQSMQoNcmVjb3JkZWRfdGltZRgDIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASEAoIcG9zaXRpb24YBCABKAkqcQoLU3RyZWFtU3RhdGUSHAoYU1RSRUFNX1NUQVRFX1VOU1BFQ0lGSUVEEAASFAoQU1RSRUFNX1NUQVRFX0FOWRABEhUKEVNUUkVBTV9TVEFURV9OT05FEAISFwoTU1RSRUFNX1NUQVRFX0VYSVNUUxADKkAKCVJlYWRPcmRlchIaChZSRUFEX09SREVSX1VOU1BFQ0lGSUVEEAASFwoTUkVBRF9PUkRFUl9SRUNPUkRFRBABMrIBCgNMb2cSOwoGQXBwZW5kEhcuZ2VzdGEudjEuQXBwZW5kUmVxdWVzdBoYLmdlc3RhLnYxLkFwcGVuZFJlc3BvbnNlEjcKBFJlYWQSFS5nZXN0YS52MS5SZWFkUmVxdWVzdBoWLmdlc3RhLnYxLlJlYWRSZXNwb25zZTABEjUKBEhlYWQSFS5nZXN0YS52MS5IZWFkUmVxdWVzdBoWLmdlc3RhLnYxLkhlYWRSZXNwb25zZUJSChRpby5naXRodWIuZ2VzdGFkYi52MUIITG9nUHJvdG9QAVouZ2l0aHViLmNvbS9nZXN0YS1kYi9nZXN0YS9hcGkvZ2VzdGEvdjE7Z2VzdGF2MWIGcHJvdG8z", [file_gesta_v1_event, file_google_protobuf_timestamp]);
 
 /**
  * AppendRequest is one atomic commit.
@@ -51,6 +51,13 @@ export type AppendRequest = Message<"gesta.v1.AppendRequest"> & {
    * @generated from field: bool new_life = 4;
    */
   newLife: boolean;
+
+  /**
+   * Preconditions on streams that the commit does not write. They count toward the 256 streams.
+   *
+   * @generated from field: repeated gesta.v1.Guard guards = 5;
+   */
+  guards: Guard[];
 };
 
 /**
@@ -59,6 +66,43 @@ export type AppendRequest = Message<"gesta.v1.AppendRequest"> & {
  */
 export const AppendRequestSchema: GenMessage<AppendRequest> = /*@__PURE__*/
   messageDesc(file_gesta_v1_log, 0);
+
+/**
+ * Guard is a precondition on a stream that a commit does not write. The stream must be on the commit's shard, and the
+ * caller needs the permission to read it. A guard creates no topic; the streams of a missing topic are empty. The commit
+ * fails with `conflict` if the expectation is not met, and with `gone` if the stream is deleted.
+ *
+ * @generated from message gesta.v1.Guard
+ */
+export type Guard = Message<"gesta.v1.Guard"> & {
+  /**
+   * The topic name.
+   *
+   * @generated from field: string topic = 1;
+   */
+  topic: string;
+
+  /**
+   * The stream key.
+   *
+   * @generated from field: string key = 2;
+   */
+  key: string;
+
+  /**
+   * A revision, or the state none or exists.
+   *
+   * @generated from field: gesta.v1.Expectation expectation = 3;
+   */
+  expectation?: Expectation;
+};
+
+/**
+ * Describes the message gesta.v1.Guard.
+ * Use `create(GuardSchema)` to create a new message.
+ */
+export const GuardSchema: GenMessage<Guard> = /*@__PURE__*/
+  messageDesc(file_gesta_v1_log, 1);
 
 /**
  * StreamAppend is the part of a commit for one stream.
@@ -117,7 +161,7 @@ export type StreamAppend = Message<"gesta.v1.StreamAppend"> & {
  * Use `create(StreamAppendSchema)` to create a new message.
  */
 export const StreamAppendSchema: GenMessage<StreamAppend> = /*@__PURE__*/
-  messageDesc(file_gesta_v1_log, 1);
+  messageDesc(file_gesta_v1_log, 2);
 
 /**
  * Expectation is a precondition on a stream. It is checked linearizably.
@@ -152,7 +196,7 @@ export type Expectation = Message<"gesta.v1.Expectation"> & {
  * Use `create(ExpectationSchema)` to create a new message.
  */
 export const ExpectationSchema: GenMessage<Expectation> = /*@__PURE__*/
-  messageDesc(file_gesta_v1_log, 2);
+  messageDesc(file_gesta_v1_log, 3);
 
 /**
  * AppendResponse reports where the commit was written.
@@ -202,7 +246,7 @@ export type AppendResponse = Message<"gesta.v1.AppendResponse"> & {
  * Use `create(AppendResponseSchema)` to create a new message.
  */
 export const AppendResponseSchema: GenMessage<AppendResponse> = /*@__PURE__*/
-  messageDesc(file_gesta_v1_log, 3);
+  messageDesc(file_gesta_v1_log, 4);
 
 /**
  * StreamOutcome is the range written to one stream. Its revisions are consecutive, and its offsets refer to the shard.
@@ -244,7 +288,7 @@ export type StreamOutcome = Message<"gesta.v1.StreamOutcome"> & {
  * Use `create(StreamOutcomeSchema)` to create a new message.
  */
 export const StreamOutcomeSchema: GenMessage<StreamOutcome> = /*@__PURE__*/
-  messageDesc(file_gesta_v1_log, 4);
+  messageDesc(file_gesta_v1_log, 5);
 
 /**
  * ReadRequest selects the events to read.
@@ -372,7 +416,7 @@ export type ReadRequest = Message<"gesta.v1.ReadRequest"> & {
  * Use `create(ReadRequestSchema)` to create a new message.
  */
 export const ReadRequestSchema: GenMessage<ReadRequest> = /*@__PURE__*/
-  messageDesc(file_gesta_v1_log, 5);
+  messageDesc(file_gesta_v1_log, 6);
 
 /**
  * StreamRef identifies a stream.
@@ -400,7 +444,7 @@ export type StreamRef = Message<"gesta.v1.StreamRef"> & {
  * Use `create(StreamRefSchema)` to create a new message.
  */
 export const StreamRefSchema: GenMessage<StreamRef> = /*@__PURE__*/
-  messageDesc(file_gesta_v1_log, 6);
+  messageDesc(file_gesta_v1_log, 7);
 
 /**
  * Filter selects events. An event must match every field that is set.
@@ -444,7 +488,7 @@ export type Filter = Message<"gesta.v1.Filter"> & {
  * Use `create(FilterSchema)` to create a new message.
  */
 export const FilterSchema: GenMessage<Filter> = /*@__PURE__*/
-  messageDesc(file_gesta_v1_log, 7);
+  messageDesc(file_gesta_v1_log, 8);
 
 /**
  * ReadResponse is a batch of events.
@@ -517,7 +561,7 @@ export type ReadResponse = Message<"gesta.v1.ReadResponse"> & {
  * Use `create(ReadResponseSchema)` to create a new message.
  */
 export const ReadResponseSchema: GenMessage<ReadResponse> = /*@__PURE__*/
-  messageDesc(file_gesta_v1_log, 8);
+  messageDesc(file_gesta_v1_log, 9);
 
 /**
  * HeadRequest identifies a stream.
@@ -538,7 +582,7 @@ export type HeadRequest = Message<"gesta.v1.HeadRequest"> & {
  * Use `create(HeadRequestSchema)` to create a new message.
  */
 export const HeadRequestSchema: GenMessage<HeadRequest> = /*@__PURE__*/
-  messageDesc(file_gesta_v1_log, 9);
+  messageDesc(file_gesta_v1_log, 10);
 
 /**
  * HeadResponse describes a stream's last event. Its fields are zero for a stream without events.
@@ -580,7 +624,7 @@ export type HeadResponse = Message<"gesta.v1.HeadResponse"> & {
  * Use `create(HeadResponseSchema)` to create a new message.
  */
 export const HeadResponseSchema: GenMessage<HeadResponse> = /*@__PURE__*/
-  messageDesc(file_gesta_v1_log, 10);
+  messageDesc(file_gesta_v1_log, 11);
 
 /**
  * StreamState is a precondition that does not name a revision.
