@@ -90,6 +90,19 @@ test("related events are found across topics", async (t) => {
   await expectTexts(group("Effects").locator(".mono"), ["orders/order-17 #2"]);
 });
 
+test("the events of one commit link to each other", async (t) => {
+  const streams = [["members", "m-1"], ["books", "b-7"], ["loans", "l-9"]].map(([topic, key]) => ({ topic, key, events: [{ type: "Lent" }] }));
+  await node.append("books", "b-7", { type: "Added" });
+  await node.api("POST", "/v1/commits", { streams });
+  const page = await open(t, node, "#/topics/members");
+  await column(page, "type").getByText("Lent").click();
+  await link(page, "Related").click();
+  const commit = page.getByRole("group", { name: "Same commit" });
+  await expectTexts(commit.locator(".mono"), ["members/m-1 #1", "books/b-7 #2", "loans/l-9 #1"]);
+  await commit.getByRole("link").last().click();
+  await page.getByRole("heading", { name: "l-9" }).waitFor();
+});
+
 test("every key works in every link, and is shown as text", async (t) => {
   const keys = { "": "(empty key)", ".": ".", "..": "..", "a/b#c?d=e&f": "a/b#c?d=e&f", "100% +%2F": "100% +%2F", "a\u202eb\n": "a\\u202eb\\u000a" } as Record<string, string>;
   const markup = "<img src=x onerror=alert(1)>";

@@ -1,11 +1,12 @@
 import { useEffect, useState } from "preact/hooks";
 import { get, getUrl, url } from "../api/client";
-import { useAction } from "../api/hooks";
+import { useAction, useQuery } from "../api/hooks";
 import { permits, useSession, type Identity } from "../api/session";
 import { formatTime, plural } from "../lib/format";
 import { streamLink } from "../lib/router";
 import { keyLabel, visible } from "../lib/text";
-import { Button, ErrorNotice, Loading, Time } from "../ui";
+import { Async, Button, ErrorNotice, Loading, Time } from "../ui";
+import { readCommit } from "./commit";
 import { eventIdentity, type EventPage, type RecordedEvent } from "./events";
 
 /** A read that moves away from the event, into the past or the future. */
@@ -85,6 +86,7 @@ export function Related({ event }: { event: RecordedEvent }) {
   const correlated = search.events.filter((other) => correlation && other.metadata?.correlation_id === correlation);
   return (
     <>
+      <Commit event={event} />
       <Group title="Caused by" events={causes} none={cause ? `No event with the ID ${visible(cause)} was found. The cause may be a command.` : "This event has no causation ID."} />
       <Group title="Effects" events={effects} none="No event names this event as its cause." />
       <Group title="Same correlation ID" events={correlated} current={event} none={correlation ? "No events were found." : "This event has no correlation ID."} />
@@ -99,6 +101,13 @@ export function Related({ event }: { event: RecordedEvent }) {
       </div>
     </>
   );
+}
+
+function Commit({ event }: { event: RecordedEvent }) {
+  const allowed = permits(useSession().identity, { action: "read", topic: "*" });
+  const commit = useQuery(allowed ? eventIdentity(event) : null, (signal) => readCommit(event, signal));
+  if (!allowed) return <Group title="Same commit" events={[]} none="Listing a commit requires the permission to read all topics." />;
+  return <Async query={commit}>{(events) => <Group title="Same commit" events={events.length > 1 ? events : []} current={event} none="The commit has no other events." />}</Async>;
 }
 
 function Group({ title, events, current, none }: { title: string; events: RecordedEvent[]; current?: RecordedEvent; none: string }) {
