@@ -31,7 +31,7 @@ type bench struct {
 func parts() []part {
 	return []part{
 		{single, (*bench).single}, {report.Releases, (*bench).releases}, {report.Cluster, (*bench).cluster}, {report.Entities, (*bench).entityCommands},
-		{report.Delivery, (*bench).delivery}, {report.Capture, (*bench).capture}, {report.CaptureMySQL, (*bench).captureMySQL},
+		{report.Transactions, (*bench).transactions}, {report.Delivery, (*bench).delivery}, {report.Capture, (*bench).capture}, {report.CaptureMySQL, (*bench).captureMySQL},
 		{report.Mirror, (*bench).mirror}, {report.CaptureKafka, (*bench).captureKafka},
 		{report.ChiefOfState, (*bench).chiefOfState},
 		{report.Filters, (*bench).filters}, {report.Views, (*bench).views},

@@ -13,6 +13,7 @@ const (
 	Mirror       = "mirror"
 	Cluster      = "cluster"
 	Entities     = "entities"
+	Transactions = "transactions"
 	Keep         = "keep"
 	Releases     = "releases"
 
@@ -195,6 +196,19 @@ var layouts = []sectionLayout{
 			{key: "cold p99", workload: "cold load: p99", unit: "ms", target: target{upper: 5}},
 			{key: "touched", workload: "entities accessed once", unit: "entities"},
 			{key: "touched over", workload: "… RssAnon afterwards, in excess of the 256 MiB entity cache", unit: "MiB", target: target{upper: 256}},
+		}},
+	{Transactions, "Transactions",
+		"A transfer sends one command to each of two accounts, and each produces a 256-byte event. PostgreSQL locks and " +
+			"updates two rows and inserts two events in one stored function, with fsync and one connection per caller. " +
+			"Server, handler and callers share the machine, and a failed call fails the run.", []row{
+			{key: "many", workload: "transfers among 10,000 accounts, 256 callers", unit: "/s", baseline: "single", baselineName: "single commands", target: target{lower: 0.35}},
+			{key: "many", workload: "… compared with PostgreSQL", unit: "/s", baseline: "many postgres", baselineName: "PostgreSQL", target: target{lower: 2}},
+			{key: "few", workload: "transfers among 10 accounts, 256 callers", unit: "/s", baseline: "few postgres", baselineName: "PostgreSQL", target: target{lower: 1}},
+			{key: "three p50", workload: "three entities, one caller: p50", unit: "ms", baseline: "single p50", baselineName: "a single command", target: target{upper: 2}},
+			{key: "single", workload: "single commands, 256 callers", unit: "/s"},
+			{key: "single p50", workload: "single command, one caller: p50", unit: "ms"},
+			{key: "many postgres", workload: "PostgreSQL, 10,000 accounts", unit: "/s"},
+			{key: "few postgres", workload: "PostgreSQL, 10 accounts", unit: "/s"},
 		}},
 	{Keep, "Erasure and compaction",
 		"Erasing a stream that has events in every segment forces a rewrite of all segments. This is measured " +
