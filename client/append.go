@@ -53,6 +53,7 @@ type appendOptions struct {
 	commandID string
 	noCreate  bool
 	newLife   bool
+	guards    []Append
 }
 
 // applyAppendOptions returns the result of the options. It allocates only if there are any.
@@ -78,6 +79,14 @@ func NoCreate() AppendOption { return func(o *appendOptions) { o.noCreate = true
 // NewLife allows appending to a deleted stream, which otherwise fails with [CodeGone]. It is intended for copying
 // streams that were deleted and recreated. A server that does not support it returns [CodeUnsupported].
 func NewLife() AppendOption { return func(o *appendOptions) { o.newLife = true } }
+
+// Guard makes the commit depend on a stream that it does not write. The commit fails with [CodeConflict] unless that
+// stream meets the expectation, which must not be [Any], and with [CodeGone] if the stream is deleted. The stream must
+// be on the commit's shard, and the caller must be allowed to read it. A server that does not support guards returns
+// [CodeUnsupported].
+func Guard(topic, key string, expect Expect) AppendOption {
+	return func(o *appendOptions) { o.guards = append(o.guards, Append{Topic: topic, Key: key, Expect: expect}) }
+}
 
 // Append writes events to one stream and returns when they are durable.
 //

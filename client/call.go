@@ -8,13 +8,14 @@ import (
 
 // call is one commit or command in a lane. The lane's lock guards the fields below request until the call is done.
 type call struct {
-	pool     *callPool
-	request  []byte        // an encoded AppendRequest or ExecuteRequest
-	into     *Outcome      // receives a command's outcome before done is signaled
-	done     chan struct{} // signals the caller of lane.do that the call has completed
-	pending  *Pending      // set for calls made with Start; nil for synchronous calls
-	expires  time.Time     // when sweep abandons the call; zero if the caller's context has a deadline
-	deadline time.Time     // sent to the server: expires, or the context's deadline
+	pool        *callPool
+	request     []byte             // an encoded AppendRequest, ExecuteRequest or TransactRequest
+	into        *Outcome           // receives a command's outcome before done is signaled
+	transaction *TransactionResult // replaces into if request is a TransactRequest
+	done        chan struct{}      // signals the caller of lane.do that the call has completed
+	pending     *Pending           // set for calls made with Start; nil for synchronous calls
+	expires     time.Time          // when sweep abandons the call; zero if the caller's context has a deadline
+	deadline    time.Time          // sent to the server: expires, or the context's deadline
 
 	state callState
 	slot  uint32

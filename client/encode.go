@@ -31,6 +31,9 @@ func appendRequest(dst []byte, streams []Append, o appendOptions, traceparent st
 	for i := range streams {
 		appendStream(&c, &streams[i], add)
 	}
+	for i := range o.guards {
+		c.Guard(o.guards[i].Topic, o.guards[i].Key, o.guards[i].Expect.toWire())
+	}
 	c.EndAppend(o.commandID, o.noCreate, o.newLife)
 	return c.Bytes()
 }

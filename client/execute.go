@@ -84,7 +84,7 @@ func (c *Client) Execute(ctx context.Context, command Command) (Outcome, error) 
 // encodeCommand encodes an ExecuteRequest into cl.request.
 func (cl *call) encodeCommand(ctx context.Context, c *Command) error {
 	if c.Expect.rule == ruleExists {
-		return &Error{Code: CodeInvalid, Message: "the expected revision \"exists\" is not supported for commands; use a revision, none or any", Details: map[string]string{"field": "expected_revision"}}
+		return errExpectsExists()
 	}
 	cl.request = appendExecute(cl.request[:0], c, traceparentOf(ctx))
 	if len(cl.request) > maxRequest {
@@ -96,25 +96,35 @@ func (cl *call) encodeCommand(ctx context.Context, c *Command) error {
 	return nil
 }
 
+// errExpectsExists returns the error for a command that expects [Exists].
+func errExpectsExists() *Error {
+	return &Error{Code: CodeInvalid, Message: "the expected revision \"exists\" is not supported for commands; use a revision, none or any", Details: map[string]string{"field": "expected_revision"}}
+}
+
 // appendExecute appends an encoded ExecuteRequest to dst. A command without an ID gets a random one, and a command
 // without a traceparent gets the given one, if any.
 func appendExecute(dst []byte, c *Command, traceparent string) []byte {
 	var pairs [8]handling.Pair // stack-allocated, like id
 	var id [idBytes]byte
-	r := wire.ExecuteRequest{
-		Kind: c.Kind, Key: c.Key, Command: c.Name, Payload: handling.Payload(c.Payload), ID: c.ID, Metadata: pairs[:0],
-		Expected: c.Expect.revision, Expects: c.Expect.rule != ruleAny, ReturnState: c.ReturnState, AsJSON: c.AsJSON,
-	}
+	r := c.toWire(pairs[:0], traceparent)
 	if r.ID == "" {
 		r.ID = unsafeString(appendID(id[:0]))
 	}
+	return r.Append(dst)
+}
+
+// toWire converts the command to its protocol form. It appends the metadata to pairs.
+func (c *Command) toWire(pairs []handling.Pair, traceparent string) wire.ExecuteRequest {
 	for name, value := range c.Metadata {
-		r.Metadata = append(r.Metadata, handling.Pair{Name: name, Value: value})
+		pairs = append(pairs, handling.Pair{Name: name, Value: value})
 	}
 	if _, own := c.Metadata[eventwire.Traceparent]; !own && traceparent != "" {
-		r.Metadata = append(r.Metadata, handling.Pair{Name: eventwire.Traceparent, Value: traceparent})
+		pairs = append(pairs, handling.Pair{Name: eventwire.Traceparent, Value: traceparent})
 	}
-	return r.Append(dst)
+	return wire.ExecuteRequest{
+		Kind: c.Kind, Key: c.Key, Command: c.Name, Payload: handling.Payload(c.Payload), ID: c.ID, Metadata: pairs,
+		Expected: c.Expect.revision, Expects: c.Expect.rule != ruleAny, ReturnState: c.ReturnState, AsJSON: c.AsJSON,
+	}
 }
 
 // unsafeString returns a string that shares memory with b. It is valid only while b is not modified.

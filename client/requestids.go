@@ -18,6 +18,9 @@ func (e *Error) withIDs(ids func() []string) *Error {
 
 // failure returns the error with which the lane reports that k failed with e.
 func (l *lane) failure(k *call, e *Error) *Error {
+	if k.transaction != nil {
+		return e.withIDs(func() []string { return []string{k.transaction.ID} })
+	}
 	return e.withIDs(func() []string { return l.rpc.ids(k.request) })
 }
 

@@ -133,7 +133,11 @@ func (l *lane) send(s *session, calls []*call) error {
 	for _, k := range calls {
 		rest := k.deadline.Sub(now)
 		rest = min(max(rest-deadlineMargin(rest), time.Millisecond), maxServerTimeout)
-		*data = wire.AppendCall(*data, uint64(k.slot), k.request, rest)
+		if k.transaction != nil {
+			*data = wire.AppendTransaction(*data, uint64(k.slot), k.request, rest)
+		} else {
+			*data = wire.AppendCall(*data, uint64(k.slot), k.request, rest)
+		}
 	}
 	return s.stream.SendMsg(&outFrame{data})
 }

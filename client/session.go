@@ -70,8 +70,13 @@ var (
 		silence: 6 * time.Second,
 		// a missing handler must not disrupt other kinds
 		failsOver: func(e *Error) bool { return e.Details["reason"] == "draining" },
-		read:      func(k *call, response []byte) (Result, error) { return Result{}, decodeOutcome(response, k.into) },
-		ids:       commandIDs,
+		read: func(k *call, response []byte) (Result, error) {
+			if k.transaction != nil {
+				return Result{}, k.transaction.decode(response)
+			}
+			return Result{}, decodeOutcome(response, k.into)
+		},
+		ids: commandIDs,
 	}
 )
 

@@ -57,6 +57,10 @@ type Timer struct {
 type receiver interface {
 	// receive decides the command of an action. It returns errGone, or the error from the handler.
 	receive(m *message, about client.About) error
+	// execute decides a command of a transaction, and reports whether it deleted the entity.
+	execute(c *client.Command, about client.About) (r client.CommandResult, deleted bool, err error)
+	// checkpoint returns a function that restores the current history of an entity.
+	checkpoint(key string) (restore func())
 }
 
 // errGone is the result of a command whose target has been deleted.

@@ -77,6 +77,7 @@ type commands struct {
 	Tokens accesscmd.TokensCmd `cmd:"" name:"tokens" group:"access" help:"Create, list and revoke authentication tokens."`
 
 	Send     entitycmd.SendCmd     `cmd:"" name:"send" group:"entities" help:"Send a command to an entity (aggregate)."`
+	Transact entitycmd.TransactCmd `cmd:"" name:"transact" group:"entities" help:"Send commands to several entities as one atomic transaction."`
 	State    entitycmd.StateCmd    `cmd:"" name:"state" group:"entities" help:"Show an entity's current state, or its state at a past revision or time."`
 	Entities entitycmd.EntitiesCmd `cmd:"" name:"entities" group:"entities" help:"List entity kinds and their handlers, and verify snapshots."`
 	Timers   entitycmd.TimersCmd   `cmd:"" name:"timers" group:"entities" help:"List, fire, cancel and pause the durable timers of entities."`

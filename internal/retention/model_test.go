@@ -109,7 +109,7 @@ func (m *model) write(s *modelStream) {
 		s.wrote(id, withSnapshot && i == n-1)
 	}
 	if withSnapshot {
-		c.State = &event.State{Version: 3, Payload: event.Payload{Type: "order", Data: []byte(s.folded())}}
+		c.Streams[0].State = &event.State{Version: 3, Payload: event.Payload{Type: "order", Data: []byte(s.folded())}}
 	}
 	m.append(c)
 }

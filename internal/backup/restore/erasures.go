@@ -165,7 +165,7 @@ func (s *erasureScan) add(entry seglog.Entry, f *shard.EntryDecoder) error {
 				return err
 			}
 		} else if stream := s.streams[string(e.Topic)][string(e.Key)]; stream != nil {
-			s.addEvent(stream, e, slices.ContainsFunc(f.Commands, func(c shard.Command) bool { return c.Offset == e.Offset }))
+			s.addEvent(stream, e, slices.ContainsFunc(f.Commands, func(c shard.Command) bool { return c.Produced(e.Offset) }))
 		}
 	}
 	for _, state := range f.States {

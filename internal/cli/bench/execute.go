@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"math/rand/v2"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -23,6 +24,7 @@ type ExecuteConfig struct {
 	Size        int           // payload bytes per command and per event [256]
 	Duration    time.Duration // length of the measurement [10s]
 	Warmup      time.Duration // warm-up time; negative disables it [2s]
+	Transact    int           // if positive, send transactions with commands for this many different entities
 	Once        bool          // send each entity exactly one command, regardless of Duration
 	Cold        int           // if positive, measure loading past states of entities with this many events
 	NoHandler   bool          // another process provides the handler
@@ -60,6 +62,9 @@ func (c *ExecuteConfig) setDefaults() error {
 		if v < 1 {
 			return invalid("%s must be at least 1, not %d", name, v)
 		}
+	}
+	if c.Transact > c.Entities || c.Transact > 0 && (c.Once || c.Cold > 0) {
+		return invalid("transact must not exceed the number of entities, and cannot be combined with once or cold")
 	}
 	return nil
 }
@@ -289,12 +294,28 @@ func (r *executeRun) caller(ctx context.Context, number int) error {
 		id = r.ids.append(id[:0], number, seq)
 		c.ID = string(id)
 		started := time.Since(r.epoch)
-		_, err := r.client.Execute(context.Background(), c)
+		var err error
+		if r.cfg.Transact > 0 {
+			_, err = r.client.Transact(context.Background(), r.transaction(c, random))
+		} else {
+			_, err = r.client.Execute(context.Background(), c)
+		}
 		if err := r.recordResult(started, err, &failures); err != nil {
 			return err
 		}
 	}
 	return nil
+}
+
+// transaction returns a transaction with c's ID that sends c to its entity and to other random ones.
+func (r *executeRun) transaction(c client.Command, random *rand.Rand) client.Transaction {
+	t := client.Transaction{ID: c.ID, Commands: make([]client.Command, 0, r.cfg.Transact)}
+	for c.ID = ""; len(t.Commands) < r.cfg.Transact; c.Key = r.keys[random.IntN(len(r.keys))] {
+		if !slices.ContainsFunc(t.Commands, func(o client.Command) bool { return o.Key == c.Key }) {
+			t.Commands = append(t.Commands, c)
+		}
+	}
+	return t
 }
 
 // recordResult records the result of a request. It returns an error, which ends the run, after too many consecutive
@@ -310,13 +331,14 @@ func (r *executeRun) recordResult(started time.Duration, err error, failures *in
 		return nil
 	}
 	*failures = 0
-	r.total.Add(1)
+	commands := uint64(max(r.cfg.Transact, 1))
+	r.total.Add(commands)
 	if began := r.began.Load(); began == 0 || r.ends.Load() != 0 || int64(started) < began {
 		if !r.cfg.Once {
 			return nil
 		}
 	}
-	r.counted.Add(1)
+	r.counted.Add(commands)
 	r.hist.record(time.Since(r.epoch) - started)
 	return nil
 }

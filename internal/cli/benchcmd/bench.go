@@ -60,6 +60,7 @@ type benchExecuteCmd struct {
 	Size        int           `name:"size" placeholder:"BYTES" help:"Payload size of each command and its event (default 256)."`
 	Duration    time.Duration `name:"duration" placeholder:"DURATION" help:"Duration of the measurement (default 10s)."`
 	Warmup      time.Duration `name:"warmup" default:"2s" placeholder:"DURATION" help:"Warm-up time before the measurement (default 2s)."`
+	Transact    int           `name:"transact" placeholder:"N" help:"Send transactions, each with commands for N random entities. The rate counts commands, and the latency is that of a transaction."`
 	Once        bool          `name:"once" help:"Send exactly one command to each entity, ignoring --duration."`
 	Cold        int           `name:"cold" placeholder:"EVENTS" help:"Measure how long it takes to load uncached entity states: create 20 entities with this many events each, then load their states at random past revisions."`
 	NoHandler   bool          `name:"no-handler" help:"Do not attach the built-in handler; use one that runs in another process."`
@@ -120,12 +121,12 @@ func (c *benchAppendCmd) Run(a *command.App) error {
 }
 
 func (c *benchExecuteCmd) Run(a *command.App) error {
-	if err := notNegative("concurrency", c.Concurrency, "entities", c.Entities, "size", c.Size, "cold", c.Cold); err != nil {
+	if err := notNegative("concurrency", c.Concurrency, "entities", c.Entities, "size", c.Size, "cold", c.Cold, "transact", c.Transact); err != nil {
 		return err
 	}
 	return runBench(a, c.Remote, c.OutputFlag, func(t bench.Target) (any, bool, []string, error) {
 		r, err := bench.Execute(a.Ctx, bench.ExecuteConfig{Target: t, Concurrency: c.Concurrency, Entities: c.Entities, Size: c.Size, Duration: c.Duration,
-			Warmup: warmup(c.Warmup), Once: c.Once, Cold: c.Cold, NoHandler: c.NoHandler, InProcess: c.InProcess, Open: openNode, NoAppends: c.NoAppends})
+			Warmup: warmup(c.Warmup), Transact: c.Transact, Once: c.Once, Cold: c.Cold, NoHandler: c.NoHandler, InProcess: c.InProcess, Open: openNode, NoAppends: c.NoAppends})
 		what := "commands"
 		if c.Cold > 0 {
 			what = "loads"

@@ -1,6 +1,9 @@
 package eventcmd
 
 import (
+	"errors"
+	"strings"
+
 	"github.com/gesta-db/gesta/client"
 	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/base/text/usertext"
@@ -18,6 +21,7 @@ type AppendCmd struct {
 	Data   *string `arg:"" name:"data" optional:"" help:"Event data, as JSON or text. Use @FILE to read a file, - to read standard input, or @@ for a literal leading @."`
 
 	Expect      string   `name:"expect" default:"any" placeholder:"N|none|exists|any" help:"Expected revision, for optimistic concurrency control: append only if the stream is at revision N, is empty (none), or is not empty (exists). The default, any, skips the check."`
+	Guard       []string `name:"guard" sep:"none" placeholder:"TOPIC/KEY=N|none|exists" help:"Append only if another stream on the same shard is at revision N, is empty (none), or is not empty (exists). Repeatable."`
 	ID          string   `name:"id" placeholder:"ID" help:"Event ID, for idempotent appends: a retry with the same ID is deduplicated (default: a random ID)."`
 	Meta        []string `name:"meta" sep:"none" placeholder:"NAME=VALUE" help:"Metadata to store with the event. Repeatable."`
 	Tag         []string `name:"tag" sep:"none" placeholder:"TAG" help:"Tag that readers can filter by. Repeatable."`
@@ -66,12 +70,16 @@ func (c *AppendCmd) Run(a *command.App) error {
 	if err != nil {
 		return err
 	}
+	options, err := c.options()
+	if err != nil {
+		return err
+	}
 	server, err := a.Connect(c.Remote)
 	if err != nil {
 		return err
 	}
 	defer server.Close()
-	result, err := server.Append(a.Ctx, client.Append{Topic: to.Topic, Key: to.Key, Expect: expect, Events: []client.Event{event}}, c.options()...)
+	result, err := server.Append(a.Ctx, client.Append{Topic: to.Topic, Key: to.Key, Expect: expect, Events: []client.Event{event}}, options...)
 	if err != nil {
 		return c.addHint(a, server, to, event.ID, err)
 	}
@@ -79,11 +87,21 @@ func (c *AppendCmd) Run(a *command.App) error {
 	return c.print(a, to, event, result)
 }
 
-func (c *AppendCmd) options() []client.AppendOption {
+// options returns the options that the flags select.
+func (c *AppendCmd) options() (options []client.AppendOption, err error) {
 	if c.NoCreate {
-		return []client.AppendOption{client.NoCreate()}
+		options = append(options, client.NoCreate())
 	}
-	return nil
+	for _, guard := range c.Guard {
+		split := strings.LastIndexByte(guard, '=') // a key may contain the separator
+		stream, streamErr := command.ParseTarget(guard[:max(split, 0)])
+		expect, expectErr := command.ParseExpect(guard[split+1:])
+		if streamErr != nil || expectErr != nil || expect == client.Any() {
+			return nil, errs.New(errs.Invalid, "invalid --guard %q; use TOPIC/KEY= followed by a revision, none or exists", guard).With("field", "guard")
+		}
+		options = append(options, client.Guard(stream.Topic, stream.Key, expect))
+	}
+	return options, nil
 }
 
 // event builds the event from the flags and the data argument.
@@ -112,6 +130,9 @@ func (c *AppendCmd) addHint(a *command.App, server *client.Client, to command.Ta
 	case client.CodeUnknownOutcome:
 		return command.WithHint(err, "the event may have been written; it is safe to retry with "+display.FlagWord("--id", id))
 	case client.CodeConflict:
+		if e := (*client.Error)(nil); errors.As(err, &e) && e.Details["topic"] != "" { // it may be a guarded stream
+			to.Topic, to.Key = e.Details["topic"], e.Details["key"]
+		}
 		return command.WithHint(err, "to see the latest events, run: gesta read "+usertext.ShellWord(to.Topic+"/"+to.Key)+" --tail 10"+c.Flags(a))
 	case client.CodeNotFound:
 		return a.TopicHint(server, to.Topic, err)

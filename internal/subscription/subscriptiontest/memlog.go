@@ -111,8 +111,8 @@ func (l *MemLog) Append(_ context.Context, c *event.Commit) (o event.Outcome, er
 	if event.IsSystem(s.Topic) {
 		l.Writes++
 	}
-	if c.State != nil {
-		l.states[string(s.Key)], l.stateRevisions[string(s.Key)] = c.State, l.heads[streamKey(s)]
+	if s.State != nil {
+		l.states[string(s.Key)], l.stateRevisions[string(s.Key)] = s.State, l.heads[streamKey(s)]
 	}
 	close(l.appended)
 	l.appended = make(chan struct{})

@@ -80,7 +80,8 @@ type timerCluster struct {
 	db      *client.Client
 }
 
-func newTimerCluster(t testing.TB) *timerCluster {
+// newTimerCluster starts the servers, each with the given additional flags.
+func newTimerCluster(t testing.TB, flags ...string) *timerCluster {
 	if runtime.GOOS == "windows" {
 		t.Skip("requires SIGKILL")
 	}
@@ -91,7 +92,7 @@ func newTimerCluster(t testing.TB) *timerCluster {
 		members = append(members, name+"="+peers[i])
 	}
 	for i, name := range c.names {
-		c.args = append(c.args, []string{"--grpc", addrs[i], "--node-id", name, "--peer-listen", peers[i], "--initial-members", strings.Join(members, ",")})
+		c.args = append(c.args, append([]string{"--grpc", addrs[i], "--node-id", name, "--peer-listen", peers[i], "--initial-members", strings.Join(members, ",")}, flags...))
 	}
 	var running sync.WaitGroup
 	for i := range c.names {
