@@ -172,15 +172,15 @@ func (r *Repository) CheckStopped(ctx context.Context, id, own string) error {
 
 // mayBeRunning reports whether the cluster of another timeline may be running. If that was active recently, it must
 // leave a roll call unanswered. That can be missed, so it does not suffice for a caller that may be a copy of the
-// cluster: one that has no timeline, began it while the other cluster ran, or was restored from a cluster that has begun
-// another timeline since.
+// cluster: one that has no timeline, started or began it while the other cluster ran, or was restored from a cluster
+// that has begun another timeline since.
 func (r *Repository) mayBeRunning(ctx context.Context, other *Summary, caller Timeline) (bool, error) {
 	switch {
 	case !r.recentlyActive(other):
 		return false, nil
 	case other.heartbeat.Time.IsZero(): // an older release, which answers no roll calls
 		return true, nil
-	case caller.Created.IsZero(), caller.Created.After(other.Created) && other.outlived(caller.ID, caller.Created):
+	case caller.Created.IsZero(), caller.Created.After(other.Created) && (other.outlived(caller.ID, caller.Created) || other.outlivedFork(caller)):
 		return true, nil
 	case other.Created.After(caller.Created) && caller.restoredFrom(other.Timeline):
 		return true, nil

@@ -142,8 +142,17 @@ func (s *Summary) outlived(id string, began time.Time) bool {
 	return began.Before(s.Active) || slices.Contains(s.heartbeat.Timelines, id)
 }
 
-// EndedBefore reports whether the timeline's cluster had stopped for good when another timeline began.
-func (s *Summary) EndedBefore(other *Summary) bool { return !s.outlived(other.ID, other.began) }
+// outlivedFork reports whether the timeline's cluster ran after the restored cluster of another timeline had started,
+// which may be long before that resumed its backup.
+func (s *Summary) outlivedFork(t Timeline) bool {
+	separate := s.Cluster != "" && s.Cluster != t.Cluster && !slices.Equal(s.Histories, t.Histories)
+	return separate && !t.Forked.IsZero() && t.Forked.Before(s.Active)
+}
+
+// EndedBefore reports whether the timeline's cluster had stopped for good when another timeline or its cluster began.
+func (s *Summary) EndedBefore(other *Summary) bool {
+	return !s.outlived(other.ID, other.began) && !s.outlivedFork(other.Timeline)
+}
 
 // ErasuresAfter returns the erasures of a deleted timeline whose age is unknown, as far as they were requested after
 // the cluster of another timeline had stopped. For any other timeline, it returns none.

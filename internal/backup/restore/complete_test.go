@@ -192,6 +192,26 @@ func TestVerifyRepairsKeyAndDescriptor(t *testing.T) {
 	})
 }
 
+// TestVerifyPassesAfterRepair loses all chunks, and then their replacements too.
+func TestVerifyPassesAfterRepair(t *testing.T) {
+	withTestEnv(t, 1, func(w *testEnv, s *server) {
+		ids := s.put("orders", "o", 2)
+		advanceTime(settleTime)
+		for range 2 {
+			w.lose("/log/")
+			for _, damaged := range []bool{true, false, false} {
+				v, err := s.VerifyBackup(w.t.Context(), "", nil)
+				if w.must(err); len(v.Damaged) > 0 != damaged {
+					w.t.Fatalf("the verification found %+v, want damage: %t", v.Damaged, damaged)
+				}
+				advanceTime(settleTime)
+			}
+		}
+		r, _ := w.restore(restore.Request{})
+		r.wantStream("orders", "o", ids)
+	})
+}
+
 // TestVerifyNeedsARestorableState verifies a backup whose objects are intact, but whose first upload is incomplete.
 func TestVerifyNeedsARestorableState(t *testing.T) {
 	testkit.VirtualTime(t, func(t *testing.T) {

@@ -96,6 +96,29 @@ func TestShortLivedCopy(t *testing.T) {
 	})
 }
 
+// TestCopyResumesAfterOriginalStopped checks that a copy does not become a successor by resuming its backup late.
+func TestCopyResumesAfterOriginalStopped(t *testing.T) {
+	withTestEnv(t, 1, func(w *testEnv, s *server) {
+		s.put("people", "ann", 1)
+		advanceTime(settleTime)
+		staging, first := w.restore(restore.Request{})
+		staging.put("people", "tester", 1)
+		s.put("people", "bo", 1)
+		s.finish()
+		advanceTime(settleTime)
+		w.must(staging.ResumeBackup(w.t.Context(), "", false))
+		staging.erase("people", "ann")
+		advanceTime(2 * settleTime)
+
+		_, err := w.prepare(newDisk(), restore.Request{})
+		w.wantError(err, errs.Invalid, "select one with --timeline")
+		want := []restore.OtherTimeline{{ID: staging.backupStatus().Timeline, OmittedErasures: 1}}
+		if p := w.wantErasures(restore.Request{Timeline: first.Timeline}); !slices.Equal(p.OtherTimelines, want) || p.AccessTimeline != first.Timeline {
+			w.t.Errorf("the plan is %+v", p)
+		}
+	})
+}
+
 // TestCopyCannotDeleteNewerTimeline checks that a restart of the original, during which it answers no roll call, does not
 // expose a timeline that it began after the copy's.
 func TestCopyCannotDeleteNewerTimeline(t *testing.T) {

@@ -224,7 +224,7 @@ func (c *clusterRemoveCmd) Run(a *command.App) error {
 	return err
 }
 
-// listDependents prints what depends on the node.
+// listDependents prints what depends on the node, and fails if a quorum would prevent the removal.
 func (c *clusterRemoveCmd) listDependents(a *command.App) error {
 	server, err := a.Connect(c.Remote)
 	if err != nil {
@@ -241,7 +241,13 @@ func (c *clusterRemoveCmd) listDependents(a *command.App) error {
 			return err
 		}
 	}
-	return l.End("", "nothing depends on node "+c.Node)
+	if err := l.End("", "nothing depends on node "+c.Node); err != nil {
+		return err
+	}
+	if slices.ContainsFunc(all, func(d client.NodeDependent) bool { return d.Kind == "quorum" && (!c.Lossy || d.Name == "meta") }) {
+		return errs.New(errs.Conflict, "node %s cannot be removed now, because a quorum needs it; restore the other replicas, or add a node first", c.Node)
+	}
+	return nil
 }
 
 // noteDependents reports and returns what depends on the node. A failure must not prevent the removal: the server may

@@ -110,7 +110,25 @@ func (c *shardsListCmd) Run(a *command.App) error {
 	if err != nil {
 		return err
 	}
-	return printPlacement(a, c.OutputFlag, shards)
+	if err := printPlacement(a, c.OutputFlag, shards); err != nil || c.JSON() {
+		return err
+	}
+	status, _ := server.Cluster(a.Ctx) // the list is complete without the notes
+	for _, note := range unfinishedMoves(shards, status.Groups) {
+		a.Note("%s", note)
+	}
+	return nil
+}
+
+// unfinishedMoves describes the shards that still have a voter outside their desired placement.
+func unfinishedMoves(shards []client.Shard, groups []client.ClusterGroup) (notes []string) {
+	for _, g := range groups {
+		i := slices.IndexFunc(shards, func(s client.Shard) bool { return s.Shard == g.Shard })
+		if i >= 0 && slices.ContainsFunc(g.Voters, func(node string) bool { return !slices.Contains(shards[i].NodeIDs, node) }) {
+			notes = append(notes, GroupText(g.Shard)+" is still moving to the listed replicas; it now has "+membersText(g))
+		}
+	}
+	return notes
 }
 
 func printPlacement(a *command.App, o command.OutputFlag, shards []client.Shard) error {

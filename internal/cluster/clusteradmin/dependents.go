@@ -3,6 +3,7 @@ package clusteradmin
 import (
 	"context"
 	"fmt"
+	"slices"
 
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
 	"github.com/gesta-db/gesta/internal/cluster"
@@ -23,15 +24,23 @@ func (c *Server) ListNodeDependents(ctx context.Context, q *gestav1.ListNodeDepe
 	return &gestav1.ListNodeDependentsResponse{Dependents: describeDependents(node, d, subscriptions)}, nil
 }
 
-// describeDependents states the effect of a node's removal on each shard, SQLite sink and entity kind that depends on it.
+// describeDependents states the effect of a node's removal on each quorum, shard, SQLite sink and entity kind.
 func describeDependents(node string, d cluster.Dependents, subscriptions []resource.Resource) (all []*gestav1.NodeDependent) {
 	add := func(kind, name, effect, remedy string) {
 		all = append(all, &gestav1.NodeDependent{Kind: kind, Name: name, Effect: effect, Remedy: remedy})
+	}
+	for _, group := range d.Quorums {
+		name := "meta"
+		if group != 0 {
+			name = fmt.Sprint(group)
+		}
+		add("quorum", name, "needs this node, so the removal is refused", "restore the other replicas, or add a node first")
 	}
 	for _, s := range d.Shards {
 		switch number := fmt.Sprint(s.Number); {
 		case len(s.Replicas) == 1:
 			add("shard", number, "has its only replica on this node", fmt.Sprintf("move it first: gesta shards move %s %s OTHER_NODE", number, node))
+		case slices.Contains(d.Quorums, s.Number): // it would neither continue nor rebuild
 		case s.Replaceable:
 			add("shard", number, "rebuilds its replica on another node", "")
 		default:

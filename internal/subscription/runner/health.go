@@ -186,6 +186,9 @@ func (w *worker) deliveryProblems(name string, s *sample, threshold time.Duratio
 
 // stallCause explains why a lane that has work has completed none.
 func (w *worker) stallCause(s *sample) string {
+	if !s.pending {
+		return s.blockage.Cause
+	}
 	if group, is := w.pipeline.Sink.(*consumer.Sink); is {
 		if reason := group.StallReason(s.at); reason != "" {
 			return reason
@@ -241,6 +244,7 @@ type sample struct {
 	lane.Status
 	at             time.Time
 	blockage       lane.Blockage
+	pending        bool   // the lane has work other than its blockage
 	busy           bool   // the lane has work
 	atHoldLimit    bool   // no further stream can be parked or retried
 	waitsForMemory bool   // see overdraftReason
@@ -291,8 +295,8 @@ func (w *worker) takeSample() {
 		waitsForMemory: w.account.overdraft.Load() == overdraftAwaited, postponed: postponedReason(w.postponed),
 	}
 	s.FilterErrors, s.atHoldLimit = w.pipeline.filterErrors(), len(s.Held) >= lane.MaxHolds
-	pending := !s.Loaded || s.Preparing || s.Pending > 0 || s.Awaiting || s.waitsForMemory
-	s.busy = pending || !s.blockage.Since.IsZero()
+	s.pending = !s.Loaded || s.Preparing || s.Pending > 0 || s.Awaiting || s.waitsForMemory
+	s.busy = s.pending || !s.blockage.Since.IsZero()
 	previous := m.last.Load()
 	if previous != nil && previous.FilterErrors.Count == s.FilterErrors.Count {
 		s.filterFailedAt = previous.filterFailedAt
@@ -303,7 +307,8 @@ func (w *worker) takeSample() {
 		s.failuresBefore = s.Counts.Failures
 		m.delivery.Advance()
 	}
-	if pending && s.State != subscription.Stopped && s.State != subscription.Ahead {
+	// A failed event is still work, so that the wait counts from its first attempt, however long that took.
+	if s.busy && s.State != subscription.Stopped && s.State != subscription.Ahead {
 		m.delivery.Working("delivering events")
 	} else {
 		m.delivery.Idle()

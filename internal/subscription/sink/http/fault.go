@@ -81,9 +81,12 @@ func (o *Sink) requestFailure(err error, events int) error {
 		f.Fault = subscription.FaultSink
 	case errors.Is(err, context.DeadlineExceeded), errors.As(err, &wait) && wait.Timeout():
 		o.client.renew()
+		f.Code, f.Category = subscription.CodeNoResponse, "the request timed out (to.http.timeout is "+o.timeout.String()+")"
 		if events > 1 {
 			f.Fault = subscription.FaultSize
 		}
+	default: // the message may quote a malformed response
+		f.Code, f.Category = subscription.CodeNoResponse, "the connection was closed, or the TLS or HTTP exchange failed"
 	}
 	return f
 }

@@ -255,7 +255,7 @@ func TestConnectionRefused(t *testing.T) {
 func TestBrokenConnection(t *testing.T) {
 	r := startReceiver(t, func(w http.ResponseWriter, _ *http.Request) { panic(http.ErrAbortHandler) })
 	var f *subscription.Failure
-	if err := open(t, r.URL, `{}`, false).Deliver(t.Context(), []subscription.Event{eventAt(t, 1, `{}`)}); !errors.As(err, &f) || f.Fault != subscription.FaultUnknown {
+	if err := open(t, r.URL, `{}`, false).Deliver(t.Context(), []subscription.Event{eventAt(t, 1, `{}`)}); !errors.As(err, &f) || f.Fault != subscription.FaultUnknown || !strings.Contains(f.Summary(), "connection was closed") {
 		t.Errorf("%+v", f)
 	}
 }
@@ -268,7 +268,7 @@ func TestTimeouts(t *testing.T) {
 	o.timeout = 50 * time.Millisecond
 	var f *subscription.Failure
 	for events, fault := range map[int]subscription.Fault{1: subscription.FaultUnknown, 2: subscription.FaultSize} {
-		if err := o.Deliver(t.Context(), []subscription.Event{eventAt(t, 1, `{}`), eventAt(t, 2, `{}`)}[:events]); !errors.As(err, &f) || f.Fault != fault {
+		if err := o.Deliver(t.Context(), []subscription.Event{eventAt(t, 1, `{}`), eventAt(t, 2, `{}`)}[:events]); !errors.As(err, &f) || f.Fault != fault || !strings.Contains(f.Summary(), "timed out") {
 			t.Errorf("%d events: %+v", events, f)
 		}
 	}
