@@ -169,8 +169,8 @@ func (c *Client) RemoveLostNode(ctx context.Context, node string) error {
 
 // NodeDependent is a shard or resource that depends on a node.
 type NodeDependent struct {
-	Kind   string `json:"kind"`             // "shard", or the kind of a resource
-	Name   string `json:"name"`             // the shard number or the resource's name
+	Kind   string `json:"kind"`             // "shard", "quorum" (prevents the removal), or the kind of a resource
+	Name   string `json:"name"`             // the shard number, "meta", or the resource's name
 	Effect string `json:"effect"`           // what happens to it when the node is removed
 	Remedy string `json:"remedy,omitempty"` // empty if the cluster recovers by itself
 }

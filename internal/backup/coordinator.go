@@ -98,7 +98,7 @@ func (c *Coordinator) Load(ctx context.Context, create bool) error {
 	}
 	state, err := c.Export(ctx, 0)
 	if err == nil && missing {
-		if err = c.Repository.CreateTimeline(ctx, c.Timeline, c.Cluster, histories(state.Shards)...); err == nil {
+		if err = c.Repository.CreateTimeline(ctx, c.newTimeline(state.Shards)); err == nil {
 			catalog, err = c.Repository.Load(ctx, c.Timeline)
 		}
 	}
@@ -120,17 +120,22 @@ func (c *Coordinator) Load(ctx context.Context, create bool) error {
 	return nil
 }
 
-// histories returns the value of Timeline.Histories for a cluster's shards.
-func histories(shards []meta.Shard) (all []uint64) {
+// newTimeline describes the timeline of a cluster with the given shards.
+func (c *Coordinator) newTimeline(shards []meta.Shard) repository.Timeline {
+	t := repository.Timeline{ID: c.Timeline, Cluster: c.Cluster}
 	if len(shards) == 0 {
-		return nil
+		return t
 	}
-	for _, fork := range shards[0].Forks {
-		all = append(all, fork.History)
+	forks := shards[0].Forks
+	for _, fork := range forks {
+		t.Histories = append(t.Histories, fork.History)
 	}
-	all = append(all, shards[0].History)
-	all[0] = 0 // the metadata has the ID of the original history only after a fork
-	return all
+	t.Histories = append(t.Histories, shards[0].History)
+	t.Histories[0] = 0 // the metadata has the ID of the original history only after a fork
+	if n := len(forks); n > 0 && forks[n-1].Forked != 0 {
+		t.Forked = time.Unix(0, forks[n-1].Forked).UTC()
+	}
+	return t
 }
 
 // newest returns the last of a list of states, or the zero value.

@@ -132,7 +132,7 @@ func (r *runner) startVerification(ctx context.Context, catalog *repository.Cata
 	}, func(err error) {
 		if manual != nil {
 			manual.result, manual.err, m.finished = result, err, manual
-			if err == nil && len(result.Problems) == 0 {
+			if err == nil && len(result.Unrepaired()) == 0 {
 				manual.err = catalog.CheckRestorable(repository.Target{})
 			}
 		}
@@ -143,9 +143,9 @@ func (r *runner) startVerification(ctx context.Context, catalog *repository.Cata
 		}
 		r.c.AddVerification(result)
 		r.repaired = time.Time{}
-		if n := len(result.Problems); n > 0 {
+		if problems := result.Unrepaired(); len(problems) > 0 {
 			r.session.log.Error("backup has missing or corrupt objects; uploading them again where possible",
-				"objects", n, "first", result.Problems[0].Key, "reason", result.Problems[0].Reason)
+				"objects", len(problems), "first", problems[0].Key, "reason", problems[0].Reason)
 		}
 	})
 }
@@ -179,7 +179,8 @@ func (r *runner) verify(ctx context.Context, run string) (*gestav1.VerifyBackupR
 		return nil, errs.New(errs.CodeOf(v.err), "cannot verify the backup: %w", v.err)
 	}
 	response.State = "intact"
-	for _, p := range v.result.Problems[:min(len(v.result.Problems), maxListedProblems)] {
+	problems := v.result.Unrepaired()
+	for _, p := range problems[:min(len(problems), maxListedProblems)] {
 		response.State, response.Damaged = "damaged", append(response.Damaged, &gestav1.DamagedObject{Key: p.Key, Problem: p.Reason})
 	}
 	return response, nil

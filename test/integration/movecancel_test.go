@@ -67,4 +67,13 @@ func TestCancelMoveToFailedNode(t *testing.T) {
 	c.waitUntil("another move is accepted", func() bool { return db.MoveShard(testContext(t), 1, "n2", "n4") == nil })
 	c.awaitSettled("n1", 1, 1, "n1", "n3", "n4")
 	c.checkHeads("a", 2)
+
+	c.kill("n4")
+	c.waitUntil("the quorum of shard 1 needs n3", func() bool {
+		got := dependents("n3")
+		return slices.Contains(got, "quorum 1 true") && !slices.ContainsFunc(got, func(d string) bool { return d == "shard 1 true" || d == "shard 1 false" })
+	})
+	if err := db.RemoveNode(testContext(t), "n3"); err == nil {
+		t.Error("n3 was removed")
+	}
 }

@@ -1022,9 +1022,9 @@ func (x *ListNodeDependentsResponse) GetDependents() []*NodeDependent {
 // NodeDependent is a shard or resource that depends on a node.
 type NodeDependent struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// `shard`, or the kind of a resource.
+	// `shard`, the kind of a resource, or `quorum` for a Raft group whose quorum prevents the removal.
 	Kind string `protobuf:"bytes,1,opt,name=kind,proto3" json:"kind,omitempty"`
-	// The shard number or the resource's name.
+	// The shard number, `meta` for the meta group, or the resource's name.
 	Name string `protobuf:"bytes,2,opt,name=name,proto3" json:"name,omitempty"`
 	// What happens to it when the node is removed.
 	Effect string `protobuf:"bytes,3,opt,name=effect,proto3" json:"effect,omitempty"`

@@ -84,7 +84,7 @@ func newCluster(t testing.TB, shards int, key string) *cluster {
 func (c *cluster) clock() time.Time { return c.now.Add(c.skew) }
 
 func (c *cluster) startTimeline(id string) {
-	must(c.t, c.repo.CreateTimeline(c.t.Context(), id, "origin-"+id))
+	must(c.t, c.repo.CreateTimeline(c.t.Context(), Timeline{ID: id, Cluster: "origin-" + id}))
 	c.catalog, c.metaTimes = c.load(id), nil
 }
 

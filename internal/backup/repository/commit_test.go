@@ -106,7 +106,7 @@ func TestMissingMountReceivesNoData(t *testing.T) {
 	_, segmentErr := c.repo.PutSegment(t.Context(), testTimeline, s.id, s.options, 1, nil)
 	_, commitErr := c.repo.Commit(t.Context(), c.catalog, Checkpoint{})
 	_, openErr := Open(t.Context(), c.options)
-	for _, err := range []error{chunkErr, segmentErr, commitErr, openErr, c.repo.CreateTimeline(t.Context(), "another", "origin")} {
+	for _, err := range []error{chunkErr, segmentErr, commitErr, openErr, c.repo.CreateTimeline(t.Context(), Timeline{ID: "another", Cluster: "origin"})} {
 		wantError(t, err, errs.NotFound, "mounted")
 	}
 	if keys := c.store.Keys(); len(keys) > 0 {
@@ -187,7 +187,7 @@ func TestCrashAtEveryStep(t *testing.T) {
 		options.Store = store
 		repo, err := Init(ctx, options)
 		if err == nil {
-			err = repo.CreateTimeline(ctx, testTimeline, "origin")
+			err = repo.CreateTimeline(ctx, Timeline{ID: testTimeline, Cluster: "origin"})
 		}
 		if err != nil {
 			return 0, err

@@ -215,7 +215,7 @@ func TestErasuresOutliveTheirTimeline(t *testing.T) {
 			t.Errorf("the deleted timeline still has %v", left)
 		}
 	}
-	wantError(t, c.repo.CreateTimeline(t.Context(), testTimeline, "origin"), errs.Gone, "was deleted")
+	wantError(t, c.repo.CreateTimeline(t.Context(), Timeline{ID: testTimeline, Cluster: "origin"}), errs.Gone, "was deleted")
 	_, err := c.repo.Commit(t.Context(), c.catalog, Checkpoint{})
 	wantError(t, err, errs.NotFound, "no timeline")
 }

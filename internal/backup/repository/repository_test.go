@@ -27,9 +27,9 @@ func TestOpenErrors(t *testing.T) {
 	_, err = Init(t.Context(), Options{Store: memstore.New(nil), Origin: "origin", Key: "short"})
 	wantError(t, err, errs.Invalid, "at least 16 bytes")
 	for _, id := range []string{"", "keys", "tmp", "a/b", "A"} {
-		wantError(t, c.repo.CreateTimeline(t.Context(), id, "origin"), errs.Invalid, "timeline ID")
+		wantError(t, c.repo.CreateTimeline(t.Context(), Timeline{ID: id, Cluster: "origin"}), errs.Invalid, "timeline ID")
 	}
-	wantError(t, c.repo.CreateTimeline(t.Context(), testTimeline, "another"), errs.Conflict, "belongs to")
+	wantError(t, c.repo.CreateTimeline(t.Context(), Timeline{ID: testTimeline, Cluster: "another"}), errs.Conflict, "belongs to")
 
 	must(t, c.store.Put(t.Context(), descriptorKey, []byte(`{"format": 2, "origin": ["a new type"]}`)))
 	_, err = Open(t.Context(), c.options)

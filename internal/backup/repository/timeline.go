@@ -28,11 +28,13 @@ func checkTimelineID(id string) error {
 }
 
 // CreateTimeline creates a timeline for a cluster, unless it exists. It returns errs.Conflict if the timeline belongs
-// to another cluster, and errs.Gone if it was deleted. histories becomes Timeline.Histories.
-func (r *Repository) CreateTimeline(ctx context.Context, id, cluster string, histories ...uint64) error {
+// to another cluster, and errs.Gone if it was deleted. It sets t.Created itself.
+func (r *Repository) CreateTimeline(ctx context.Context, t Timeline) error {
+	id, cluster := t.ID, t.Cluster
 	existing, err := r.timeline(ctx, id)
 	if errs.CodeOf(err) == errs.NotFound {
-		if err = r.putTimeline(ctx, Timeline{ID: id, Cluster: cluster, Created: r.now(), Histories: histories}, r.create); errs.CodeOf(err) != errs.Conflict {
+		t.Created = r.now()
+		if err = r.putTimeline(ctx, t, r.create); errs.CodeOf(err) != errs.Conflict {
 			return err
 		}
 		existing, err = r.timeline(ctx, id)

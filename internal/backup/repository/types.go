@@ -18,6 +18,9 @@ type Timeline struct {
 	// The earlier ones are those of the clusters from which it was restored, and the first is always 0. Older releases
 	// leave it empty.
 	Histories []uint64 `json:"histories,omitempty"`
+	// Forked is when the last of Histories began, which for a restored cluster is its first start. It is zero for the
+	// original history, and in the timelines of older releases.
+	Forked time.Time `json:"forked,omitzero"`
 }
 
 // Object refers to immutable content, which is stored in one or more parts.

@@ -44,6 +44,35 @@ type Problem struct {
 	Key string `json:"key"`
 	// Reason is a sentence that names the object.
 	Reason string `json:"reason"`
+
+	// replaced is set for a chunk that was already known to be damaged, and whose entries are in intact objects.
+	replaced bool
+}
+
+// Unrepaired returns the problems to report. It omits replaced chunks, which stay in the catalog until they expire.
+func (v *Verification) Unrepaired() []Problem {
+	return slices.DeleteFunc(slices.Clone(v.Problems), func(p Problem) bool { return p.replaced })
+}
+
+// markReplaced sets Problem.replaced. c is the catalog that was verified.
+func (v *Verification) markReplaced(c *Catalog) {
+	if len(v.Problems) == 0 {
+		return
+	}
+	problems, now := map[string]*Problem{}, c.clone()
+	for i := range v.Problems {
+		problems[v.Problems[i].Key] = &v.Problems[i]
+	}
+	for o := range now.objects() {
+		o.Damaged = problems[o.Key] != nil
+	}
+	for i, chain := range c.Chains {
+		for _, chunk := range chain.Chunks {
+			if p := problems[chunk.Key]; p != nil && chunk.Damaged {
+				p.replaced = now.Chains[i].covers(chunk.First, chunk.Last)
+			}
+		}
+	}
 }
 
 // found reports whether there is a problem with an object. v may be nil.
@@ -83,6 +112,7 @@ func (r *Repository) Verify(ctx context.Context, c *Catalog, o VerifyOptions) (*
 	if err := r.readBack(ctx, c.partsToRead(listed, o.All, v), o, v); err != nil {
 		return nil, err
 	}
+	v.markReplaced(c)
 	return v, nil
 }
 

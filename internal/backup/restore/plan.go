@@ -71,6 +71,9 @@ type Plan struct {
 	DamagedCheckpoint string `json:"damaged_checkpoint,omitempty"`
 	// OtherTimelines lists the timelines of the cluster's successors and copies.
 	OtherTimelines []OtherTimeline `json:"other_timelines,omitempty"`
+	// Superseded lists the earlier timelines that also have a latest state, if the request selects none. What they
+	// recorded after the restore that began their successor is not restored.
+	Superseded []SupersededTimeline `json:"superseded_timelines,omitempty"`
 	// AccessMode is enforced or permissive. Like the tokens, it comes from the newest checkpoint of AccessTimeline.
 	AccessMode     string `json:"access_mode"`
 	AccessTimeline string `json:"access_timeline"`
@@ -144,6 +147,9 @@ func (p *Plan) selectObjects(ctx context.Context) error {
 	own, err := selectTimeline(all, candidates, target)
 	if err != nil {
 		return err
+	}
+	for _, s := range candidates[:len(candidates)-1] { // own is the last
+		p.Superseded = append(p.Superseded, SupersededTimeline{ID: s.ID, Ended: s.Active.UTC()})
 	}
 	p.catalog = own.Catalog
 	if isLatest(target) {

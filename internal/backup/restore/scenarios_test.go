@@ -322,7 +322,7 @@ func TestTimelines(t *testing.T) {
 		r.finish()
 
 		r, p := w.restore(restore.Request{})
-		if r.wantStream("orders", "o", restored); p.Timeline == first.Timeline || len(p.Erasures) > 0 {
+		if r.wantStream("orders", "o", restored); p.Timeline == first.Timeline || len(p.Erasures) > 0 || len(p.Superseded) != 1 || p.Superseded[0].ID != first.Timeline {
 			w.t.Errorf("the plan for the second timeline is %+v", p)
 		}
 		r.stop()

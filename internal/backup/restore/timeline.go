@@ -70,7 +70,7 @@ func Candidates(all []*repository.Summary, id string, target repository.Target) 
 }
 
 // selectTimeline returns the only one of the candidates for a target. The latest state is on the newest timeline if
-// that continues the oldest, and began after all others had ended.
+// that continues the oldest, and its cluster started after all others had ended.
 func selectTimeline(all, candidates []*repository.Summary, target repository.Target) (*repository.Summary, error) {
 	newest := candidates[len(candidates)-1]
 	mayBeLater := func(s *repository.Summary) bool {
@@ -104,6 +104,12 @@ type OtherTimeline struct {
 	// the request includes it. Otherwise, OmittedErasures counts the erasures that only it has.
 	Included        bool `json:"included"`
 	OmittedErasures int  `json:"omitted_erasures,omitzero"`
+}
+
+// SupersededTimeline describes a timeline whose cluster had stopped before that of the restored one started.
+type SupersededTimeline struct {
+	ID    string    `json:"id"`
+	Ended time.Time `json:"ended"`
 }
 
 // survey returns the summaries of the repository's timelines, without those that the request excludes.

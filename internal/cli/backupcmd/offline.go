@@ -257,7 +257,7 @@ func (c *backupVerifyCmd) verify(a *command.App, repo *repository.Repository, s 
 		return v, err
 	}
 	v.Objects, v.ReadBytes = found.Objects, found.BytesRead
-	for _, p := range found.Problems {
+	for _, p := range found.Unrepaired() {
 		damaged(p.Key, p.Reason)
 	}
 	if err := s.Catalog.CheckRestorable(target); err != nil && len(v.Damaged) == 0 {

@@ -157,6 +157,9 @@ func (c *backupRestoreCmd) printPlan(a *command.App, p *restore.Plan) error {
 	for _, t := range p.OtherTimelines {
 		pairs = append(pairs, "other timeline", otherTimelineText(t))
 	}
+	for _, t := range p.Superseded {
+		pairs = append(pairs, "other timeline", t.ID+" ended earlier, at "+restoreTime(t.Ended)+", and may have events that this one lacks; --timeline selects it")
+	}
 	if len(p.DroppedBackups) > 0 {
 		pairs = append(pairs, "backups", "leaves out "+strings.Join(p.DroppedBackups, ", "))
 	}
