@@ -94,6 +94,8 @@ func TestExportAppliesToAnotherServer(t *testing.T) {
 ---
 {kind: schema, name: paid, topic: orders, type: Paid, versions: {1: {proto: "@paid.proto", message: shop.Paid}}}
 ---
+{kind: view, name: totals, topic: orders, columns: {total: {value: data.total, type: decimal}, note: data.note}, indexes: [[total]]}
+---
 {kind: access, name: admins, subjects: ["token:ops"], actions: [admin]}
 ---
 {kind: backup, name: offsite, to: {directory: '` + t.TempDir() + `'}, encryption: {key: {secret: backup-key}}}
@@ -117,8 +119,8 @@ func TestExportAppliesToAnotherServer(t *testing.T) {
 	}
 	for addr, want := range map[string]string{from: "unchanged", to: "created"} {
 		out := mustRun(t, false, strings.NewReader(exported), "apply", "--force", "-o", "json", "-", "--addr", addr).out
-		if strings.Count(out, `"action":"`+want+`"`) != 11 {
-			t.Errorf("want 11 resources to be %s, got %s", want, out)
+		if strings.Count(out, `"action":"`+want+`"`) != 12 {
+			t.Errorf("want 12 resources to be %s, got %s", want, out)
 		}
 	}
 	if again := mustRun(t, false, nil, "get", "-o", "yaml", "--addr", to).out; again != exported {

@@ -46,7 +46,7 @@ type ViewColumn struct {
 	// Value is the expression that computes the column's value.
 	Value Expression `json:"value"`
 	// Type is the column's type. A value that does not fit it is stored as NULL and reported in the column _error.
-	// Default: each value keeps its JSON type.
+	// Default: strings and numbers keep their type.
 	Type string `json:"type,omitempty" enum:"text,integer,real,boolean,timestamp,decimal,json"`
 }
 

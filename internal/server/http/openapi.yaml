@@ -259,12 +259,10 @@ paths:
               schema: {type: string, description: 'An event `result` with the whole result whenever it changes, and an event `problem` before the response ends.'}
         '400': {$ref: '#/components/responses/Problem'}
         '406': {$ref: '#/components/responses/Problem'}
-        '408': {$ref: '#/components/responses/Problem'}
         '413': {$ref: '#/components/responses/Problem'}
         '429': {$ref: '#/components/responses/TryAgain'}
         '501': {$ref: '#/components/responses/Problem'}
         '503': {$ref: '#/components/responses/TryAgain'}
-        '507': {$ref: '#/components/responses/TryAgain'}
         default: {$ref: '#/components/responses/Problem'}
   /v1/topics:
     parameters:

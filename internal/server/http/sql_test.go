@@ -87,6 +87,21 @@ func TestInvalidQueryRequests(t *testing.T) {
 	wantProblem(t, open(t).post(t, "/v1/query", `{"sql": ""}`), http.StatusNotImplemented, "unsupported", "")
 }
 
+// failingEngine fails each query with the error code that is its statement.
+type failingEngine struct{ gateway.QueryEngine }
+
+func (failingEngine) Query(_ context.Context, _ gateway.Caller, q *gestav1.QueryRequest, _ func(*gestav1.QueryResponse) error) error {
+	return errs.New(errs.Code(q.GetSql()), "failed")
+}
+
+func TestQueryErrorStatuses(t *testing.T) {
+	f := open(t)
+	f.gw.SetQueryEngine(failingEngine{})
+	for code, status := range map[string]int{"too_large": 413, "busy": 429, "unavailable": 503} {
+		wantProblem(t, f.post(t, "/v1/query", `{"sql": "`+code+`"}`), status, code, "")
+	}
+}
+
 func TestFailedQueryAbortsItsResponse(t *testing.T) {
 	body := `{"sql": "fail", "params": ["` + strings.Repeat("x", 100_000) + `"]}`
 	a, err := newClient(t).Post(openQueries(t).listen(t)+"/v1/query", typeJSON, strings.NewReader(body))

@@ -7,11 +7,15 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/event"
 	"github.com/gesta-db/gesta/internal/gateway"
 )
 
 func (b *fakeEntities) Transact(ctx context.Context, caller gateway.Caller, t *gateway.Transaction) error {
+	if code, ok := strings.CutPrefix(t.ID, "fail-"); ok {
+		return t.CommandError(0, errs.New(errs.Code(code), "failed").With("topic", "account").With("key", "a").With("actual_revision", "2"))
+	}
 	t.Position, t.Repeated = fakeEntityPosition, t.ID == "again"
 	for i, c := range t.Commands {
 		o, err := b.ExecuteOne(ctx, caller, c)
@@ -38,6 +42,9 @@ func TestTransaction(t *testing.T) {
 	p := wantProblem(t, f.post(t, "/v1/transactions", `{"commands":[`+command+`,{"kind":"account","key":"b","command":"Refuse"}]}`), http.StatusUnprocessableEntity, "rejected", "")
 	if p.Details["command_index"] != "1" || p.Details["rejection_code"] != "insufficient_funds" {
 		t.Errorf("got %+v", p)
+	}
+	for code, status := range map[string]int{"conflict": 409, "gone": 410, "unavailable": 503} {
+		wantProblem(t, f.post(t, "/v1/transactions", `{"id":"fail-`+code+`","commands":[`+command+`]}`), status, code, "")
 	}
 	for body, field := range map[string]string{
 		`[]`: "body", `{"commands":[{"expect":1}]}`: "body", `{"commands":[{"expected_revision":-1}]}`: "body", `{"id":"other","commands":[` + command + `]}`: "id",
