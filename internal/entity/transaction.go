@@ -1,10 +1,13 @@
 package entity
 
 import (
+	"bytes"
 	"crypto/sha256"
 	"encoding/binary"
+	"encoding/json"
 	"strconv"
 
+	"github.com/gesta-db/gesta/api/jsondata"
 	"github.com/gesta-db/gesta/api/position"
 	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/event"
@@ -28,14 +31,20 @@ type Transaction struct {
 	Err      error
 }
 
-// Digest returns the hash of the transaction's content. It is stored, so its definition must never change.
+// Digest returns the hash of the transaction's content, without the insignificant whitespace of JSON. It is stored, so
+// its definition must never change.
 func (t *Transaction) Digest() [32]byte {
 	b := append(make([]byte, 0, 512), "gesta transaction 1\n"...)
 	for _, c := range t.Commands {
 		for _, name := range []string{c.Kind, c.Key} {
 			b = append(binary.AppendUvarint(b, uint64(len(name))), name...)
 		}
-		content := event.RequestDigest(c.Command, &c.Payload)
+		payload := c.Payload
+		var compact bytes.Buffer
+		if (payload.ContentType == "" || jsondata.IsType(payload.ContentType)) && bytes.ContainsAny(payload.Data, " \t\r\n") && json.Compact(&compact, payload.Data) == nil {
+			payload.Data = compact.Bytes()
+		}
+		content := event.RequestDigest(c.Command, &payload)
 		b = append(b, content[:]...)
 	}
 	return sha256.Sum256(b)

@@ -452,3 +452,16 @@ func TestTransactionIsNotStarvedByALongQueue(t *testing.T) {
 		t.Fatalf("the transaction did not succeed in its second attempt: %v %v", tx.Err, w.counts)
 	}
 }
+
+func TestTransactionDigestIgnoresJSONWhitespace(t *testing.T) {
+	digest := func(contentType, data string) [32]byte {
+		return (&Transaction{Commands: []*Call{{Kind: "k", Key: "a", Command: "Do", Payload: event.Payload{ContentType: contentType, Data: []byte(data)}}}}).Digest()
+	}
+	const typeJSON = "application/json"
+	if digest(typeJSON, `{"n":1}`) != digest(typeJSON, "{\n \"n\": 1}") {
+		t.Error("whitespace changes the digest")
+	}
+	if digest(typeJSON, `"a b"`) == digest(typeJSON, `"ab"`) || digest("text/plain", "[1, 2]") == digest("text/plain", "[1,2]") {
+		t.Error("different content has the same digest")
+	}
+}
