@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"cmp"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"strconv"
 
@@ -106,15 +107,19 @@ func (c *TransactCmd) Run(a *command.App) error {
 
 // read builds the transaction from the file and the flags.
 func (c *TransactCmd) read(a *command.App) (t client.Transaction, err error) {
+	const hint = "to see the format, run: gesta transact --help"
 	data, _, err := a.ReadData("@"+c.File, jsondata.TypeJSON)
 	if err != nil {
-		return t, err
+		return t, command.WithHint(err, hint) // replaces the hint about --content-type
 	}
 	var file transactionFile
 	strict := json.NewDecoder(bytes.NewReader(data))
 	strict.DisallowUnknownFields()
 	if err := strict.Decode(&file); err != nil {
-		return t, command.WithHint(errs.New(errs.Invalid, "invalid transaction: %w", err).With("field", "file"), "to see the format, run: gesta transact --help")
+		if wrong := new(json.UnmarshalTypeError); errors.As(err, &wrong) {
+			err = fmt.Errorf("%s must not be a JSON %s (at byte %d)", cmp.Or(wrong.Field, "the document"), wrong.Value, wrong.Offset)
+		}
+		return t, command.WithHint(errs.New(errs.Invalid, "invalid transaction: %w", err).With("field", "file"), hint)
 	}
 	t = client.Transaction{ID: cmp.Or(c.ID, file.ID, client.NewID()), AsJSON: true}
 	for i, in := range file.Commands {
