@@ -22,9 +22,7 @@ import { DRAIN_TIMEOUT_MS, serve, type ServeOptions } from "./serve.js";
 import { type DeliveryHandler, subscribe, type SubscribeOptions } from "./subscribe.js";
 import { dateOf, linked, within } from "./time.js";
 import { encodeCommands, type TransactionCommand, type TransactionCommands, type TransactionResult } from "./transactions.js";
-
-/** A precondition on a stream: none, no events, at least one event, or exactly this revision. */
-export type Expect = "any" | "none" | "exists" | number;
+import type { Expect, WriteResult } from "./writes.js";
 
 /** The part of a commit for one stream. */
 export interface StreamAppend {
@@ -65,13 +63,6 @@ export interface StreamResult {
   /** The shard offset of the last event. */
   offset: number;
   firstOffset: number;
-}
-
-export interface WriteResult {
-  /** The position of the last event. A read `after` it continues with the next event. */
-  position: string;
-  /** Whether the write was a duplicate. The result is then that of the original. */
-  repeated: boolean;
 }
 
 export interface CommitResult extends WriteResult {

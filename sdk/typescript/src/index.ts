@@ -10,7 +10,6 @@ export type {
   DeleteResult,
   ExecuteOptions,
   ExecuteResult,
-  Expect,
   Guard,
   Head,
   SetCursorOptions,
@@ -19,7 +18,6 @@ export type {
   StreamAppend,
   StreamResult,
   TransactOptions,
-  WriteResult,
 } from "./client.js";
 export { Client } from "./client.js";
 export type { Encoded, Schema } from "./codec.js";
@@ -46,3 +44,4 @@ export type { Batch, Reader, ReadOptions, Scope } from "./read.js";
 export type { ServeOptions } from "./serve.js";
 export type { Delivery, DeliveryHandler, SubscribeOptions } from "./subscribe.js";
 export type { CommandResult, TransactionCommand, TransactionCommands, TransactionResult } from "./transactions.js";
+export type { Expect, WriteResult } from "./writes.js";

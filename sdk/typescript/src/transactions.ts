@@ -1,7 +1,7 @@
-import type { Expect, WriteResult } from "./client.js";
 import { checkArray, checkInteger, checkMembers, checkMetadata, checkString, encode } from "./codec.js";
 import type { CommandInput } from "./definition.js";
 import { type AnyEntity, modelOf } from "./entity.js";
+import type { Expect, WriteResult } from "./writes.js";
 
 type Types<T extends AnyEntity> = NonNullable<T["~types"]>;
 
