@@ -6,7 +6,7 @@ from typing import Any, Generic, Literal, TypeVar
 
 from gestadb import _codec
 from gestadb._entity import Entity
-from gestadb._errors import invalid
+from gestadb._errors import GestaError, invalid
 from gestadb._pb import entities_pb2
 from gestadb._writes import is_revision, string, string_map
 
@@ -46,7 +46,16 @@ class CommandResult:
         return _codec.decode(self._reply.content_type, self._reply.data, None)
 
     def reply_as(self, cls: type[T]) -> T:
-        """Return the reply as a validated dataclass or pydantic model."""
+        """Return the reply as a validated dataclass or pydantic model.
+
+        It raises `not_found` if there is no reply, as in a repeated result after an erasure.
+        """
+        if not self._reply.content_type and not self._reply.data:
+            raise GestaError(
+                "not_found",
+                "the transaction succeeded, but this command has no reply; "
+                "the handler returned none, or events of the transaction have been deleted since",
+            )
         return _codec.decode(self._reply.content_type, self._reply.data, cls)
 
     def __repr__(self) -> str:
