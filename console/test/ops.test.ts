@@ -95,7 +95,7 @@ to: {directory: ${join(node.directory, "backup")}}`);
 
   const page = await openAsAdmin(t, "");
   const problem = page.getByRole("region", { name: "Problems" }).getByRole("link", { name: /Subscription mail/ });
-  await shows(problem, /Parked streams and events: 2; first error: code 422.*subscription_parked/s);
+  await shows(problem, /Parked deliveries: 2; first error: code 422.*subscription_parked/s);
   await shows(page.getByRole("link", { name: /^Last backup/ }), /(ago|just now)\s+Running/);
   await shows(page.getByRole("link", { name: /^Throughput/ }), /events\/s\s+[1-9][\d,]* events in 5 minutes/);
   await checkScreen(page, "overview");
