@@ -16,20 +16,20 @@ const maxRemovalAge = 24 * time.Hour
 // removalHealth tracks whether the maintainer gets deleted events out of this replica's files.
 type removalHealth struct {
 	progress *health.Progress
-	failing  bool         // the previous pass failed; used only by the merge goroutine
+	failing  atomic.Bool  // the previous pass failed
 	oldest   atomic.Int64 // RemovalStatus.Oldest after the previous pass, in Unix nanoseconds, or 0
 }
 
 // advance records progress within a pass. It does not count after a failure, because each retry repeats the same work.
 func (h *removalHealth) advance() {
-	if !h.failing {
+	if !h.failing.Load() {
 		h.progress.Advance()
 	}
 }
 
 // finish records the result of a pass.
 func (h *removalHealth) finish(err error, oldest time.Time) {
-	if h.failing = err != nil; h.failing {
+	if h.failing.Store(err != nil); err != nil {
 		h.progress.Fail(err)
 	} else {
 		h.progress.Idle()
