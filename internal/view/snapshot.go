@@ -41,7 +41,7 @@ type Table struct {
 	t *table
 }
 
-// Column is a column of a view. Its type is empty if each value keeps its JSON type.
+// Column is a column of a view. Its type is empty if the definition declares none.
 type Column struct{ Name, Type string }
 
 // Owner returns the view to which a table of the file belongs: its own, its full-text table, or one that stores the latter.

@@ -83,7 +83,7 @@ func TestLimitedOperateRequiresFeatureLevel(t *testing.T) {
 	}
 }
 
-// An older member would ignore a rotation, and go on accepting only the previous secret.
+// An older member would ignore a rotation and accept only the previous secret.
 func TestRotationRequiresFeatureLevel(t *testing.T) {
 	c := command{Access: &authz.Change{Rotate: &authz.Rotation{Name: "a"}}}
 	if level, _ := c.requiredLevel(); level != FeatureViews {
