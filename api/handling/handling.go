@@ -32,11 +32,13 @@ type Frame struct {
 	Faults []Fault
 	// Drain, if not empty, is the reason why the handler should finish its tasks and detach.
 	Drain string
+	// Warnings describe problems with the handler's build, for its log.
+	Warnings []string
 }
 
 // Empty reports whether the frame has no content.
 func (f *Frame) Empty() bool {
-	return len(f.Evicts) == 0 && len(f.Tasks) == 0 && len(f.Faults) == 0 && f.Drain == ""
+	return len(f.Evicts) == 0 && len(f.Tasks) == 0 && len(f.Faults) == 0 && f.Drain == "" && len(f.Warnings) == 0
 }
 
 // Evict instructs a handler to discard a session.

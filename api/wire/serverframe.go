@@ -87,6 +87,10 @@ func (f *ServerFrame) fields(c *Codec) {
 			}
 			c.Close()
 		}
+		for i := 0; c.Open(6, i < len(f.Warnings)); i++ {
+			message(c, Item(c, &f.Warnings, i))
+			c.Close()
+		}
 	}
 }
 

@@ -50,8 +50,9 @@ func handlerFrame() *gestav1.HandlerFrame {
 
 func serverFrame() *gestav1.ServerFrame {
 	return &gestav1.ServerFrame{
-		Welcome: &gestav1.Welcome{Protocol: 1},
-		Evicts:  []*gestav1.Evict{{Kind: "k", Key: "a", Session: 7}, {Key: "b"}},
+		Welcome:  &gestav1.Welcome{Protocol: 1},
+		Warnings: []*gestav1.Warning{{Message: "a"}, {Message: "b"}},
+		Evicts:   []*gestav1.Evict{{Kind: "k", Key: "a", Session: 7}, {Key: "b"}},
 		Tasks: []*gestav1.Task{
 			{
 				Id: 1, Kind: "k", Key: "a", Session: 7, Revision: 3, Base: gestav1.TaskBase_TASK_BASE_COLD, StateAt: 9, WantState: true,

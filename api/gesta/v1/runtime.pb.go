@@ -177,7 +177,9 @@ type ServerFrame struct {
 	Faults []*Fault `protobuf:"bytes,4,rep,name=faults,proto3" json:"faults,omitempty"`
 	// No more tasks follow, because the handler asked to drain or the server is stopping. Finish the tasks in flight,
 	// send Goodbye, then attach again.
-	Drain         *Drain `protobuf:"bytes,5,opt,name=drain,proto3" json:"drain,omitempty"`
+	Drain *Drain `protobuf:"bytes,5,opt,name=drain,proto3" json:"drain,omitempty"`
+	// Problems with this build that do not end the attachment, for the handler to log.
+	Warnings      []*Warning `protobuf:"bytes,6,rep,name=warnings,proto3" json:"warnings,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -243,6 +245,13 @@ func (x *ServerFrame) GetFaults() []*Fault {
 func (x *ServerFrame) GetDrain() *Drain {
 	if x != nil {
 		return x.Drain
+	}
+	return nil
+}
+
+func (x *ServerFrame) GetWarnings() []*Warning {
+	if x != nil {
+		return x.Warnings
 	}
 	return nil
 }
@@ -2104,6 +2113,52 @@ func (x *Fault) GetMessage() string {
 	return ""
 }
 
+// Warning reports a problem with a handler's build, such as a command that it lacks and that pending timers use.
+type Warning struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// A human-readable description of the problem and its remedy.
+	Message       string `protobuf:"bytes,1,opt,name=message,proto3" json:"message,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Warning) Reset() {
+	*x = Warning{}
+	mi := &file_gesta_v1_runtime_proto_msgTypes[22]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Warning) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Warning) ProtoMessage() {}
+
+func (x *Warning) ProtoReflect() protoreflect.Message {
+	mi := &file_gesta_v1_runtime_proto_msgTypes[22]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Warning.ProtoReflect.Descriptor instead.
+func (*Warning) Descriptor() ([]byte, []int) {
+	return file_gesta_v1_runtime_proto_rawDescGZIP(), []int{22}
+}
+
+func (x *Warning) GetMessage() string {
+	if x != nil {
+		return x.Message
+	}
+	return ""
+}
+
 // Evict makes a handler discard a session and any partially received task for it. The task's remaining parts are not
 // sent.
 type Evict struct {
@@ -2120,7 +2175,7 @@ type Evict struct {
 
 func (x *Evict) Reset() {
 	*x = Evict{}
-	mi := &file_gesta_v1_runtime_proto_msgTypes[22]
+	mi := &file_gesta_v1_runtime_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2132,7 +2187,7 @@ func (x *Evict) String() string {
 func (*Evict) ProtoMessage() {}
 
 func (x *Evict) ProtoReflect() protoreflect.Message {
-	mi := &file_gesta_v1_runtime_proto_msgTypes[22]
+	mi := &file_gesta_v1_runtime_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2145,7 +2200,7 @@ func (x *Evict) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Evict.ProtoReflect.Descriptor instead.
 func (*Evict) Descriptor() ([]byte, []int) {
-	return file_gesta_v1_runtime_proto_rawDescGZIP(), []int{22}
+	return file_gesta_v1_runtime_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *Evict) GetKind() string {
@@ -2180,7 +2235,7 @@ type Drain struct {
 
 func (x *Drain) Reset() {
 	*x = Drain{}
-	mi := &file_gesta_v1_runtime_proto_msgTypes[23]
+	mi := &file_gesta_v1_runtime_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2192,7 +2247,7 @@ func (x *Drain) String() string {
 func (*Drain) ProtoMessage() {}
 
 func (x *Drain) ProtoReflect() protoreflect.Message {
-	mi := &file_gesta_v1_runtime_proto_msgTypes[23]
+	mi := &file_gesta_v1_runtime_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2205,7 +2260,7 @@ func (x *Drain) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Drain.ProtoReflect.Descriptor instead.
 func (*Drain) Descriptor() ([]byte, []int) {
-	return file_gesta_v1_runtime_proto_rawDescGZIP(), []int{23}
+	return file_gesta_v1_runtime_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *Drain) GetReason() string {
@@ -2226,7 +2281,7 @@ type Goodbye struct {
 
 func (x *Goodbye) Reset() {
 	*x = Goodbye{}
-	mi := &file_gesta_v1_runtime_proto_msgTypes[24]
+	mi := &file_gesta_v1_runtime_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2238,7 +2293,7 @@ func (x *Goodbye) String() string {
 func (*Goodbye) ProtoMessage() {}
 
 func (x *Goodbye) ProtoReflect() protoreflect.Message {
-	mi := &file_gesta_v1_runtime_proto_msgTypes[24]
+	mi := &file_gesta_v1_runtime_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2251,7 +2306,7 @@ func (x *Goodbye) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Goodbye.ProtoReflect.Descriptor instead.
 func (*Goodbye) Descriptor() ([]byte, []int) {
-	return file_gesta_v1_runtime_proto_rawDescGZIP(), []int{24}
+	return file_gesta_v1_runtime_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *Goodbye) GetReason() string {
@@ -2271,13 +2326,14 @@ const file_gesta_v1_runtime_proto_rawDesc = "" +
 	"\aresults\x18\x02 \x03(\v2\x10.gesta.v1.ResultR\aresults\x12\x16\n" +
 	"\x06credit\x18\x03 \x01(\rR\x06credit\x12%\n" +
 	"\x05drain\x18\x04 \x01(\v2\x0f.gesta.v1.DrainR\x05drain\x12+\n" +
-	"\agoodbye\x18\x05 \x01(\v2\x11.gesta.v1.GoodbyeR\agoodbye\"\xd9\x01\n" +
+	"\agoodbye\x18\x05 \x01(\v2\x11.gesta.v1.GoodbyeR\agoodbye\"\x88\x02\n" +
 	"\vServerFrame\x12+\n" +
 	"\awelcome\x18\x01 \x01(\v2\x11.gesta.v1.WelcomeR\awelcome\x12'\n" +
 	"\x06evicts\x18\x02 \x03(\v2\x0f.gesta.v1.EvictR\x06evicts\x12$\n" +
 	"\x05tasks\x18\x03 \x03(\v2\x0e.gesta.v1.TaskR\x05tasks\x12'\n" +
 	"\x06faults\x18\x04 \x03(\v2\x0f.gesta.v1.FaultR\x06faults\x12%\n" +
-	"\x05drain\x18\x05 \x01(\v2\x0f.gesta.v1.DrainR\x05drain\"\xd3\x01\n" +
+	"\x05drain\x18\x05 \x01(\v2\x0f.gesta.v1.DrainR\x05drain\x12-\n" +
+	"\bwarnings\x18\x06 \x03(\v2\x11.gesta.v1.WarningR\bwarnings\"\xd3\x01\n" +
 	"\x05Hello\x12\x18\n" +
 	"\aservice\x18\x01 \x01(\tR\aservice\x12\x14\n" +
 	"\x05build\x18\x02 \x01(\tR\x05build\x12\x1a\n" +
@@ -2435,7 +2491,9 @@ const file_gesta_v1_runtime_proto_rawDesc = "" +
 	"\x04kind\x18\x02 \x01(\tR\x04kind\x12\x10\n" +
 	"\x03key\x18\x03 \x01(\tR\x03key\x12\x12\n" +
 	"\x04code\x18\x04 \x01(\tR\x04code\x12\x18\n" +
-	"\amessage\x18\x05 \x01(\tR\amessage\"G\n" +
+	"\amessage\x18\x05 \x01(\tR\amessage\"#\n" +
+	"\aWarning\x12\x18\n" +
+	"\amessage\x18\x01 \x01(\tR\amessage\"G\n" +
 	"\x05Evict\x12\x12\n" +
 	"\x04kind\x18\x01 \x01(\tR\x04kind\x12\x10\n" +
 	"\x03key\x18\x02 \x01(\tR\x03key\x12\x18\n" +
@@ -2466,7 +2524,7 @@ func file_gesta_v1_runtime_proto_rawDescGZIP() []byte {
 }
 
 var file_gesta_v1_runtime_proto_enumTypes = make([]protoimpl.EnumInfo, 1)
-var file_gesta_v1_runtime_proto_msgTypes = make([]protoimpl.MessageInfo, 29)
+var file_gesta_v1_runtime_proto_msgTypes = make([]protoimpl.MessageInfo, 30)
 var file_gesta_v1_runtime_proto_goTypes = []any{
 	(TaskBase)(0),               // 0: gesta.v1.TaskBase
 	(*HandlerFrame)(nil),        // 1: gesta.v1.HandlerFrame
@@ -2491,69 +2549,71 @@ var file_gesta_v1_runtime_proto_goTypes = []any{
 	(*Retry)(nil),               // 20: gesta.v1.Retry
 	(*Failure)(nil),             // 21: gesta.v1.Failure
 	(*Fault)(nil),               // 22: gesta.v1.Fault
-	(*Evict)(nil),               // 23: gesta.v1.Evict
-	(*Drain)(nil),               // 24: gesta.v1.Drain
-	(*Goodbye)(nil),             // 25: gesta.v1.Goodbye
-	nil,                         // 26: gesta.v1.Command.MetadataEntry
-	nil,                         // 27: gesta.v1.SendCommand.MetadataEntry
-	nil,                         // 28: gesta.v1.ActionFailure.DetailsEntry
-	nil,                         // 29: gesta.v1.Rejection.DetailsEntry
-	(*durationpb.Duration)(nil), // 30: google.protobuf.Duration
-	(*EntityState)(nil),         // 31: gesta.v1.EntityState
-	(*RecordedEvent)(nil),       // 32: gesta.v1.RecordedEvent
-	(*Payload)(nil),             // 33: gesta.v1.Payload
-	(*Event)(nil),               // 34: gesta.v1.Event
+	(*Warning)(nil),             // 23: gesta.v1.Warning
+	(*Evict)(nil),               // 24: gesta.v1.Evict
+	(*Drain)(nil),               // 25: gesta.v1.Drain
+	(*Goodbye)(nil),             // 26: gesta.v1.Goodbye
+	nil,                         // 27: gesta.v1.Command.MetadataEntry
+	nil,                         // 28: gesta.v1.SendCommand.MetadataEntry
+	nil,                         // 29: gesta.v1.ActionFailure.DetailsEntry
+	nil,                         // 30: gesta.v1.Rejection.DetailsEntry
+	(*durationpb.Duration)(nil), // 31: google.protobuf.Duration
+	(*EntityState)(nil),         // 32: gesta.v1.EntityState
+	(*RecordedEvent)(nil),       // 33: gesta.v1.RecordedEvent
+	(*Payload)(nil),             // 34: gesta.v1.Payload
+	(*Event)(nil),               // 35: gesta.v1.Event
 }
 var file_gesta_v1_runtime_proto_depIdxs = []int32{
 	3,  // 0: gesta.v1.HandlerFrame.hello:type_name -> gesta.v1.Hello
 	13, // 1: gesta.v1.HandlerFrame.results:type_name -> gesta.v1.Result
-	24, // 2: gesta.v1.HandlerFrame.drain:type_name -> gesta.v1.Drain
-	25, // 3: gesta.v1.HandlerFrame.goodbye:type_name -> gesta.v1.Goodbye
+	25, // 2: gesta.v1.HandlerFrame.drain:type_name -> gesta.v1.Drain
+	26, // 3: gesta.v1.HandlerFrame.goodbye:type_name -> gesta.v1.Goodbye
 	9,  // 4: gesta.v1.ServerFrame.welcome:type_name -> gesta.v1.Welcome
-	23, // 5: gesta.v1.ServerFrame.evicts:type_name -> gesta.v1.Evict
+	24, // 5: gesta.v1.ServerFrame.evicts:type_name -> gesta.v1.Evict
 	11, // 6: gesta.v1.ServerFrame.tasks:type_name -> gesta.v1.Task
 	22, // 7: gesta.v1.ServerFrame.faults:type_name -> gesta.v1.Fault
-	24, // 8: gesta.v1.ServerFrame.drain:type_name -> gesta.v1.Drain
-	4,  // 9: gesta.v1.Hello.kinds:type_name -> gesta.v1.EntityKind
-	5,  // 10: gesta.v1.EntityKind.commands:type_name -> gesta.v1.CommandType
-	6,  // 11: gesta.v1.EntityKind.events:type_name -> gesta.v1.EventType
-	7,  // 12: gesta.v1.EntityKind.state:type_name -> gesta.v1.StateType
-	8,  // 13: gesta.v1.EntityKind.snapshots:type_name -> gesta.v1.SnapshotPolicy
-	30, // 14: gesta.v1.EntityKind.idle:type_name -> google.protobuf.Duration
-	30, // 15: gesta.v1.EntityKind.timeout:type_name -> google.protobuf.Duration
-	6,  // 16: gesta.v1.EntityKind.ignored:type_name -> gesta.v1.EventType
-	10, // 17: gesta.v1.Welcome.limits:type_name -> gesta.v1.HandlerLimits
-	0,  // 18: gesta.v1.Task.base:type_name -> gesta.v1.TaskBase
-	31, // 19: gesta.v1.Task.carried:type_name -> gesta.v1.EntityState
-	32, // 20: gesta.v1.Task.events:type_name -> gesta.v1.RecordedEvent
-	12, // 21: gesta.v1.Task.commands:type_name -> gesta.v1.Command
-	33, // 22: gesta.v1.Command.payload:type_name -> gesta.v1.Payload
-	26, // 23: gesta.v1.Command.metadata:type_name -> gesta.v1.Command.MetadataEntry
-	14, // 24: gesta.v1.Result.decisions:type_name -> gesta.v1.Decision
-	31, // 25: gesta.v1.Result.state:type_name -> gesta.v1.EntityState
-	21, // 26: gesta.v1.Result.failure:type_name -> gesta.v1.Failure
-	15, // 27: gesta.v1.Decision.acceptance:type_name -> gesta.v1.Acceptance
-	19, // 28: gesta.v1.Decision.rejection:type_name -> gesta.v1.Rejection
-	20, // 29: gesta.v1.Decision.retry:type_name -> gesta.v1.Retry
-	21, // 30: gesta.v1.Decision.failure:type_name -> gesta.v1.Failure
-	34, // 31: gesta.v1.Acceptance.events:type_name -> gesta.v1.Event
-	33, // 32: gesta.v1.Acceptance.reply:type_name -> gesta.v1.Payload
-	31, // 33: gesta.v1.Acceptance.state:type_name -> gesta.v1.EntityState
-	16, // 34: gesta.v1.Acceptance.actions:type_name -> gesta.v1.Action
-	31, // 35: gesta.v1.Acceptance.earlier_states:type_name -> gesta.v1.EntityState
-	17, // 36: gesta.v1.Action.send:type_name -> gesta.v1.SendCommand
-	33, // 37: gesta.v1.SendCommand.payload:type_name -> gesta.v1.Payload
-	27, // 38: gesta.v1.SendCommand.metadata:type_name -> gesta.v1.SendCommand.MetadataEntry
-	28, // 39: gesta.v1.ActionFailure.details:type_name -> gesta.v1.ActionFailure.DetailsEntry
-	29, // 40: gesta.v1.Rejection.details:type_name -> gesta.v1.Rejection.DetailsEntry
-	30, // 41: gesta.v1.Retry.after:type_name -> google.protobuf.Duration
-	1,  // 42: gesta.v1.Runtime.Attach:input_type -> gesta.v1.HandlerFrame
-	2,  // 43: gesta.v1.Runtime.Attach:output_type -> gesta.v1.ServerFrame
-	43, // [43:44] is the sub-list for method output_type
-	42, // [42:43] is the sub-list for method input_type
-	42, // [42:42] is the sub-list for extension type_name
-	42, // [42:42] is the sub-list for extension extendee
-	0,  // [0:42] is the sub-list for field type_name
+	25, // 8: gesta.v1.ServerFrame.drain:type_name -> gesta.v1.Drain
+	23, // 9: gesta.v1.ServerFrame.warnings:type_name -> gesta.v1.Warning
+	4,  // 10: gesta.v1.Hello.kinds:type_name -> gesta.v1.EntityKind
+	5,  // 11: gesta.v1.EntityKind.commands:type_name -> gesta.v1.CommandType
+	6,  // 12: gesta.v1.EntityKind.events:type_name -> gesta.v1.EventType
+	7,  // 13: gesta.v1.EntityKind.state:type_name -> gesta.v1.StateType
+	8,  // 14: gesta.v1.EntityKind.snapshots:type_name -> gesta.v1.SnapshotPolicy
+	31, // 15: gesta.v1.EntityKind.idle:type_name -> google.protobuf.Duration
+	31, // 16: gesta.v1.EntityKind.timeout:type_name -> google.protobuf.Duration
+	6,  // 17: gesta.v1.EntityKind.ignored:type_name -> gesta.v1.EventType
+	10, // 18: gesta.v1.Welcome.limits:type_name -> gesta.v1.HandlerLimits
+	0,  // 19: gesta.v1.Task.base:type_name -> gesta.v1.TaskBase
+	32, // 20: gesta.v1.Task.carried:type_name -> gesta.v1.EntityState
+	33, // 21: gesta.v1.Task.events:type_name -> gesta.v1.RecordedEvent
+	12, // 22: gesta.v1.Task.commands:type_name -> gesta.v1.Command
+	34, // 23: gesta.v1.Command.payload:type_name -> gesta.v1.Payload
+	27, // 24: gesta.v1.Command.metadata:type_name -> gesta.v1.Command.MetadataEntry
+	14, // 25: gesta.v1.Result.decisions:type_name -> gesta.v1.Decision
+	32, // 26: gesta.v1.Result.state:type_name -> gesta.v1.EntityState
+	21, // 27: gesta.v1.Result.failure:type_name -> gesta.v1.Failure
+	15, // 28: gesta.v1.Decision.acceptance:type_name -> gesta.v1.Acceptance
+	19, // 29: gesta.v1.Decision.rejection:type_name -> gesta.v1.Rejection
+	20, // 30: gesta.v1.Decision.retry:type_name -> gesta.v1.Retry
+	21, // 31: gesta.v1.Decision.failure:type_name -> gesta.v1.Failure
+	35, // 32: gesta.v1.Acceptance.events:type_name -> gesta.v1.Event
+	34, // 33: gesta.v1.Acceptance.reply:type_name -> gesta.v1.Payload
+	32, // 34: gesta.v1.Acceptance.state:type_name -> gesta.v1.EntityState
+	16, // 35: gesta.v1.Acceptance.actions:type_name -> gesta.v1.Action
+	32, // 36: gesta.v1.Acceptance.earlier_states:type_name -> gesta.v1.EntityState
+	17, // 37: gesta.v1.Action.send:type_name -> gesta.v1.SendCommand
+	34, // 38: gesta.v1.SendCommand.payload:type_name -> gesta.v1.Payload
+	28, // 39: gesta.v1.SendCommand.metadata:type_name -> gesta.v1.SendCommand.MetadataEntry
+	29, // 40: gesta.v1.ActionFailure.details:type_name -> gesta.v1.ActionFailure.DetailsEntry
+	30, // 41: gesta.v1.Rejection.details:type_name -> gesta.v1.Rejection.DetailsEntry
+	31, // 42: gesta.v1.Retry.after:type_name -> google.protobuf.Duration
+	1,  // 43: gesta.v1.Runtime.Attach:input_type -> gesta.v1.HandlerFrame
+	2,  // 44: gesta.v1.Runtime.Attach:output_type -> gesta.v1.ServerFrame
+	44, // [44:45] is the sub-list for method output_type
+	43, // [43:44] is the sub-list for method input_type
+	43, // [43:43] is the sub-list for extension type_name
+	43, // [43:43] is the sub-list for extension extendee
+	0,  // [0:43] is the sub-list for field type_name
 }
 
 func init() { file_gesta_v1_runtime_proto_init() }
@@ -2583,7 +2643,7 @@ func file_gesta_v1_runtime_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_gesta_v1_runtime_proto_rawDesc), len(file_gesta_v1_runtime_proto_rawDesc)),
 			NumEnums:      1,
-			NumMessages:   29,
+			NumMessages:   30,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -35,18 +35,20 @@ class HandlerFrame(_message.Message):
     def __init__(self, hello: _Optional[_Union[Hello, _Mapping]] = ..., results: _Optional[_Iterable[_Union[Result, _Mapping]]] = ..., credit: _Optional[int] = ..., drain: _Optional[_Union[Drain, _Mapping]] = ..., goodbye: _Optional[_Union[Goodbye, _Mapping]] = ...) -> None: ...
 
 class ServerFrame(_message.Message):
-    __slots__ = ("welcome", "evicts", "tasks", "faults", "drain")
+    __slots__ = ("welcome", "evicts", "tasks", "faults", "drain", "warnings")
     WELCOME_FIELD_NUMBER: _ClassVar[int]
     EVICTS_FIELD_NUMBER: _ClassVar[int]
     TASKS_FIELD_NUMBER: _ClassVar[int]
     FAULTS_FIELD_NUMBER: _ClassVar[int]
     DRAIN_FIELD_NUMBER: _ClassVar[int]
+    WARNINGS_FIELD_NUMBER: _ClassVar[int]
     welcome: Welcome
     evicts: _containers.RepeatedCompositeFieldContainer[Evict]
     tasks: _containers.RepeatedCompositeFieldContainer[Task]
     faults: _containers.RepeatedCompositeFieldContainer[Fault]
     drain: Drain
-    def __init__(self, welcome: _Optional[_Union[Welcome, _Mapping]] = ..., evicts: _Optional[_Iterable[_Union[Evict, _Mapping]]] = ..., tasks: _Optional[_Iterable[_Union[Task, _Mapping]]] = ..., faults: _Optional[_Iterable[_Union[Fault, _Mapping]]] = ..., drain: _Optional[_Union[Drain, _Mapping]] = ...) -> None: ...
+    warnings: _containers.RepeatedCompositeFieldContainer[Warning]
+    def __init__(self, welcome: _Optional[_Union[Welcome, _Mapping]] = ..., evicts: _Optional[_Iterable[_Union[Evict, _Mapping]]] = ..., tasks: _Optional[_Iterable[_Union[Task, _Mapping]]] = ..., faults: _Optional[_Iterable[_Union[Fault, _Mapping]]] = ..., drain: _Optional[_Union[Drain, _Mapping]] = ..., warnings: _Optional[_Iterable[_Union[Warning, _Mapping]]] = ...) -> None: ...
 
 class Hello(_message.Message):
     __slots__ = ("service", "build", "protocol", "kinds", "credit", "descriptors", "process")
@@ -373,6 +375,12 @@ class Fault(_message.Message):
     code: str
     message: str
     def __init__(self, task_id: _Optional[int] = ..., kind: _Optional[str] = ..., key: _Optional[str] = ..., code: _Optional[str] = ..., message: _Optional[str] = ...) -> None: ...
+
+class Warning(_message.Message):
+    __slots__ = ("message",)
+    MESSAGE_FIELD_NUMBER: _ClassVar[int]
+    message: str
+    def __init__(self, message: _Optional[str] = ...) -> None: ...
 
 class Evict(_message.Message):
     __slots__ = ("kind", "key", "session")
