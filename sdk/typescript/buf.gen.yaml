@@ -15,6 +15,10 @@ inputs:
       - gesta.v1.Entities.Delete
       - gesta.v1.Runtime.Attach
       - gesta.v1.Subscriptions.Consume
+      - gesta.v1.Subscriptions.WaitForSubscription
+      - gesta.v1.Resources.ApplyResources
+      - gesta.v1.Erasures.Erase
+      - gesta.v1.Erasures.ListErasures
       - gesta.v1.Queries.Query
       - gesta.v1.Cluster.Status
       - gesta.v1.Node.Status

@@ -11,7 +11,20 @@ from pathlib import Path
 
 SDK = Path(__file__).resolve().parent.parent
 API = SDK.parent.parent / "api"
-FILES = ["cluster", "consumers", "cursors", "entities", "event", "log", "node", "queries", "runtime"]
+FILES = [
+    "cluster",
+    "consumers",
+    "cursors",
+    "entities",
+    "erasures",
+    "event",
+    "log",
+    "node",
+    "queries",
+    "resources",
+    "runtime",
+    "subscriptions",
+]
 
 
 def protoc(*args: str) -> None:
