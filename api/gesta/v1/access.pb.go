@@ -179,11 +179,11 @@ func (x *WhoAmIResponse) GetPermissions() []*Permission {
 // Permission is the scope in which a caller may perform an action. In a pattern, an asterisk matches any string.
 type Permission struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// The action: read, append, execute, serve, consume, operate, observe or admin.
+	// The action: read, append, execute, serve, consume, operate, observe, admin, erase or manage_views.
 	Action string `protobuf:"bytes,1,opt,name=action,proto3" json:"action,omitempty"`
 	// True if the action is allowed on the cluster itself. It applies to operate, observe and admin.
 	Cluster bool `protobuf:"varint,2,opt,name=cluster,proto3" json:"cluster,omitempty"`
-	// The names and patterns of topics and entity kinds, for read, append, execute and serve.
+	// The names and patterns of topics and entity kinds, for read, append, execute, serve, erase and manage_views.
 	Topics []string `protobuf:"bytes,3,rep,name=topics,proto3" json:"topics,omitempty"`
 	// The names and patterns of subscriptions, for consume and operate. For operate, it includes the subscriptions that
 	// a rule covers through their topics.
@@ -852,7 +852,7 @@ type CheckAccessRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The subject: token:NAME, cert:NAME, user:ISSUER/NAME, group:ISSUER/NAME or anyone.
 	Subject string `protobuf:"bytes,1,opt,name=subject,proto3" json:"subject,omitempty"`
-	// The action: read, append, execute, serve, consume, operate, observe or admin.
+	// The action: read, append, execute, serve, consume, operate, observe, admin, erase or manage_views.
 	Action string `protobuf:"bytes,2,opt,name=action,proto3" json:"action,omitempty"`
 	// The topic, entity kind or subscription. Empty means all of them, or the cluster.
 	Topic string `protobuf:"bytes,3,opt,name=topic,proto3" json:"topic,omitempty"`

@@ -1109,7 +1109,10 @@ type WaitForSubscriptionRequest struct {
 	// The name of the subscription.
 	Name string `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
 	// A position returned by an append or a read. Empty means the current end of the log.
-	Position      string `protobuf:"bytes,2,opt,name=position,proto3" json:"position,omitempty"`
+	Position string `protobuf:"bytes,2,opt,name=position,proto3" json:"position,omitempty"`
+	// Wait only for the events of these streams, at most 256. Pass the streams of the write that returned `position`, so
+	// that other streams which are parked or failing do not affect the wait. Empty means all streams.
+	Streams       []*StreamRef `protobuf:"bytes,3,rep,name=streams,proto3" json:"streams,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1156,6 +1159,13 @@ func (x *WaitForSubscriptionRequest) GetPosition() string {
 		return x.Position
 	}
 	return ""
+}
+
+func (x *WaitForSubscriptionRequest) GetStreams() []*StreamRef {
+	if x != nil {
+		return x.Streams
+	}
+	return nil
 }
 
 type WaitForSubscriptionResponse struct {
@@ -1543,7 +1553,7 @@ var File_gesta_v1_subscriptions_proto protoreflect.FileDescriptor
 
 const file_gesta_v1_subscriptions_proto_rawDesc = "" +
 	"\n" +
-	"\x1cgesta/v1/subscriptions.proto\x12\bgesta.v1\x1a\x18gesta/v1/consumers.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"P\n" +
+	"\x1cgesta/v1/subscriptions.proto\x12\bgesta.v1\x1a\x18gesta/v1/consumers.proto\x1a\x12gesta/v1/log.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"P\n" +
 	"\x18ListSubscriptionsRequest\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x17\n" +
 	"\x04lane\x18\x02 \x01(\rH\x00R\x04lane\x88\x01\x01B\a\n" +
@@ -1635,10 +1645,11 @@ const file_gesta_v1_subscriptions_proto_rawDesc = "" +
 	"\x04lane\x18\x05 \x01(\rH\x00R\x04lane\x88\x01\x01\x12\x12\n" +
 	"\x04park\x18\x06 \x01(\bR\x04parkB\a\n" +
 	"\x05_lane\"\x13\n" +
-	"\x11SkipEventResponse\"L\n" +
+	"\x11SkipEventResponse\"{\n" +
 	"\x1aWaitForSubscriptionRequest\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x1a\n" +
-	"\bposition\x18\x02 \x01(\tR\bposition\"\x1d\n" +
+	"\bposition\x18\x02 \x01(\tR\bposition\x12-\n" +
+	"\astreams\x18\x03 \x03(\v2\x13.gesta.v1.StreamRefR\astreams\"\x1d\n" +
 	"\x1bWaitForSubscriptionResponse\"q\n" +
 	"\x19VerifySubscriptionRequest\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x16\n" +
@@ -1721,14 +1732,15 @@ var file_gesta_v1_subscriptions_proto_goTypes = []any{
 	(*TableVerification)(nil),           // 18: gesta.v1.TableVerification
 	(*RowDifference)(nil),               // 19: gesta.v1.RowDifference
 	(*timestamppb.Timestamp)(nil),       // 20: google.protobuf.Timestamp
-	(*ConsumeRequest)(nil),              // 21: gesta.v1.ConsumeRequest
-	(*PullRequest)(nil),                 // 22: gesta.v1.PullRequest
-	(*SettleRequest)(nil),               // 23: gesta.v1.SettleRequest
-	(*ExtendRequest)(nil),               // 24: gesta.v1.ExtendRequest
-	(*ConsumeResponse)(nil),             // 25: gesta.v1.ConsumeResponse
-	(*PullResponse)(nil),                // 26: gesta.v1.PullResponse
-	(*SettleResponse)(nil),              // 27: gesta.v1.SettleResponse
-	(*ExtendResponse)(nil),              // 28: gesta.v1.ExtendResponse
+	(*StreamRef)(nil),                   // 21: gesta.v1.StreamRef
+	(*ConsumeRequest)(nil),              // 22: gesta.v1.ConsumeRequest
+	(*PullRequest)(nil),                 // 23: gesta.v1.PullRequest
+	(*SettleRequest)(nil),               // 24: gesta.v1.SettleRequest
+	(*ExtendRequest)(nil),               // 25: gesta.v1.ExtendRequest
+	(*ConsumeResponse)(nil),             // 26: gesta.v1.ConsumeResponse
+	(*PullResponse)(nil),                // 27: gesta.v1.PullResponse
+	(*SettleResponse)(nil),              // 28: gesta.v1.SettleResponse
+	(*ExtendResponse)(nil),              // 29: gesta.v1.ExtendResponse
 }
 var file_gesta_v1_subscriptions_proto_depIdxs = []int32{
 	2,  // 0: gesta.v1.ListSubscriptionsResponse.lanes:type_name -> gesta.v1.SubscriptionLane
@@ -1736,37 +1748,38 @@ var file_gesta_v1_subscriptions_proto_depIdxs = []int32{
 	3,  // 2: gesta.v1.SubscriptionLane.held:type_name -> gesta.v1.HeldStream
 	20, // 3: gesta.v1.HeldStream.since:type_name -> google.protobuf.Timestamp
 	20, // 4: gesta.v1.HeldStream.next:type_name -> google.protobuf.Timestamp
-	18, // 5: gesta.v1.VerifySubscriptionResponse.tables:type_name -> gesta.v1.TableVerification
-	19, // 6: gesta.v1.TableVerification.rows:type_name -> gesta.v1.RowDifference
-	0,  // 7: gesta.v1.Subscriptions.ListSubscriptions:input_type -> gesta.v1.ListSubscriptionsRequest
-	4,  // 8: gesta.v1.Subscriptions.PauseSubscription:input_type -> gesta.v1.PauseSubscriptionRequest
-	6,  // 9: gesta.v1.Subscriptions.RestartSubscription:input_type -> gesta.v1.RestartSubscriptionRequest
-	8,  // 10: gesta.v1.Subscriptions.RebuildSubscription:input_type -> gesta.v1.RebuildSubscriptionRequest
-	10, // 11: gesta.v1.Subscriptions.ReplaySubscription:input_type -> gesta.v1.ReplaySubscriptionRequest
-	12, // 12: gesta.v1.Subscriptions.SkipEvent:input_type -> gesta.v1.SkipEventRequest
-	14, // 13: gesta.v1.Subscriptions.WaitForSubscription:input_type -> gesta.v1.WaitForSubscriptionRequest
-	16, // 14: gesta.v1.Subscriptions.VerifySubscription:input_type -> gesta.v1.VerifySubscriptionRequest
-	21, // 15: gesta.v1.Subscriptions.Consume:input_type -> gesta.v1.ConsumeRequest
-	22, // 16: gesta.v1.Subscriptions.Pull:input_type -> gesta.v1.PullRequest
-	23, // 17: gesta.v1.Subscriptions.Settle:input_type -> gesta.v1.SettleRequest
-	24, // 18: gesta.v1.Subscriptions.Extend:input_type -> gesta.v1.ExtendRequest
-	1,  // 19: gesta.v1.Subscriptions.ListSubscriptions:output_type -> gesta.v1.ListSubscriptionsResponse
-	5,  // 20: gesta.v1.Subscriptions.PauseSubscription:output_type -> gesta.v1.PauseSubscriptionResponse
-	7,  // 21: gesta.v1.Subscriptions.RestartSubscription:output_type -> gesta.v1.RestartSubscriptionResponse
-	9,  // 22: gesta.v1.Subscriptions.RebuildSubscription:output_type -> gesta.v1.RebuildSubscriptionResponse
-	11, // 23: gesta.v1.Subscriptions.ReplaySubscription:output_type -> gesta.v1.ReplaySubscriptionResponse
-	13, // 24: gesta.v1.Subscriptions.SkipEvent:output_type -> gesta.v1.SkipEventResponse
-	15, // 25: gesta.v1.Subscriptions.WaitForSubscription:output_type -> gesta.v1.WaitForSubscriptionResponse
-	17, // 26: gesta.v1.Subscriptions.VerifySubscription:output_type -> gesta.v1.VerifySubscriptionResponse
-	25, // 27: gesta.v1.Subscriptions.Consume:output_type -> gesta.v1.ConsumeResponse
-	26, // 28: gesta.v1.Subscriptions.Pull:output_type -> gesta.v1.PullResponse
-	27, // 29: gesta.v1.Subscriptions.Settle:output_type -> gesta.v1.SettleResponse
-	28, // 30: gesta.v1.Subscriptions.Extend:output_type -> gesta.v1.ExtendResponse
-	19, // [19:31] is the sub-list for method output_type
-	7,  // [7:19] is the sub-list for method input_type
-	7,  // [7:7] is the sub-list for extension type_name
-	7,  // [7:7] is the sub-list for extension extendee
-	0,  // [0:7] is the sub-list for field type_name
+	21, // 5: gesta.v1.WaitForSubscriptionRequest.streams:type_name -> gesta.v1.StreamRef
+	18, // 6: gesta.v1.VerifySubscriptionResponse.tables:type_name -> gesta.v1.TableVerification
+	19, // 7: gesta.v1.TableVerification.rows:type_name -> gesta.v1.RowDifference
+	0,  // 8: gesta.v1.Subscriptions.ListSubscriptions:input_type -> gesta.v1.ListSubscriptionsRequest
+	4,  // 9: gesta.v1.Subscriptions.PauseSubscription:input_type -> gesta.v1.PauseSubscriptionRequest
+	6,  // 10: gesta.v1.Subscriptions.RestartSubscription:input_type -> gesta.v1.RestartSubscriptionRequest
+	8,  // 11: gesta.v1.Subscriptions.RebuildSubscription:input_type -> gesta.v1.RebuildSubscriptionRequest
+	10, // 12: gesta.v1.Subscriptions.ReplaySubscription:input_type -> gesta.v1.ReplaySubscriptionRequest
+	12, // 13: gesta.v1.Subscriptions.SkipEvent:input_type -> gesta.v1.SkipEventRequest
+	14, // 14: gesta.v1.Subscriptions.WaitForSubscription:input_type -> gesta.v1.WaitForSubscriptionRequest
+	16, // 15: gesta.v1.Subscriptions.VerifySubscription:input_type -> gesta.v1.VerifySubscriptionRequest
+	22, // 16: gesta.v1.Subscriptions.Consume:input_type -> gesta.v1.ConsumeRequest
+	23, // 17: gesta.v1.Subscriptions.Pull:input_type -> gesta.v1.PullRequest
+	24, // 18: gesta.v1.Subscriptions.Settle:input_type -> gesta.v1.SettleRequest
+	25, // 19: gesta.v1.Subscriptions.Extend:input_type -> gesta.v1.ExtendRequest
+	1,  // 20: gesta.v1.Subscriptions.ListSubscriptions:output_type -> gesta.v1.ListSubscriptionsResponse
+	5,  // 21: gesta.v1.Subscriptions.PauseSubscription:output_type -> gesta.v1.PauseSubscriptionResponse
+	7,  // 22: gesta.v1.Subscriptions.RestartSubscription:output_type -> gesta.v1.RestartSubscriptionResponse
+	9,  // 23: gesta.v1.Subscriptions.RebuildSubscription:output_type -> gesta.v1.RebuildSubscriptionResponse
+	11, // 24: gesta.v1.Subscriptions.ReplaySubscription:output_type -> gesta.v1.ReplaySubscriptionResponse
+	13, // 25: gesta.v1.Subscriptions.SkipEvent:output_type -> gesta.v1.SkipEventResponse
+	15, // 26: gesta.v1.Subscriptions.WaitForSubscription:output_type -> gesta.v1.WaitForSubscriptionResponse
+	17, // 27: gesta.v1.Subscriptions.VerifySubscription:output_type -> gesta.v1.VerifySubscriptionResponse
+	26, // 28: gesta.v1.Subscriptions.Consume:output_type -> gesta.v1.ConsumeResponse
+	27, // 29: gesta.v1.Subscriptions.Pull:output_type -> gesta.v1.PullResponse
+	28, // 30: gesta.v1.Subscriptions.Settle:output_type -> gesta.v1.SettleResponse
+	29, // 31: gesta.v1.Subscriptions.Extend:output_type -> gesta.v1.ExtendResponse
+	20, // [20:32] is the sub-list for method output_type
+	8,  // [8:20] is the sub-list for method input_type
+	8,  // [8:8] is the sub-list for extension type_name
+	8,  // [8:8] is the sub-list for extension extendee
+	0,  // [0:8] is the sub-list for field type_name
 }
 
 func init() { file_gesta_v1_subscriptions_proto_init() }
@@ -1775,6 +1788,7 @@ func file_gesta_v1_subscriptions_proto_init() {
 		return
 	}
 	file_gesta_v1_consumers_proto_init()
+	file_gesta_v1_log_proto_init()
 	file_gesta_v1_subscriptions_proto_msgTypes[0].OneofWrappers = []any{}
 	file_gesta_v1_subscriptions_proto_msgTypes[4].OneofWrappers = []any{}
 	file_gesta_v1_subscriptions_proto_msgTypes[6].OneofWrappers = []any{}

@@ -54,7 +54,8 @@ type SubscriptionsClient interface {
 	ReplaySubscription(ctx context.Context, in *ReplaySubscriptionRequest, opts ...grpc.CallOption) (*ReplaySubscriptionResponse, error)
 	// SkipEvent skips a failing event. Delivery continues with the next event of its stream.
 	SkipEvent(ctx context.Context, in *SkipEventRequest, opts ...grpc.CallOption) (*SkipEventResponse, error)
-	// WaitForSubscription waits until every event up to a position has been delivered or filtered out.
+	// WaitForSubscription waits until every event up to a position has been delivered or filtered out. It fails with
+	// `rejected` if one of the awaited events is parked.
 	WaitForSubscription(ctx context.Context, in *WaitForSubscriptionRequest, opts ...grpc.CallOption) (*WaitForSubscriptionResponse, error)
 	// VerifySubscription compares a mirror's target with the source databases while both are in use. The comparison runs
 	// in the background, and each call returns its progress within a few seconds. Repeat the call with the returned `run`
@@ -224,7 +225,8 @@ type SubscriptionsServer interface {
 	ReplaySubscription(context.Context, *ReplaySubscriptionRequest) (*ReplaySubscriptionResponse, error)
 	// SkipEvent skips a failing event. Delivery continues with the next event of its stream.
 	SkipEvent(context.Context, *SkipEventRequest) (*SkipEventResponse, error)
-	// WaitForSubscription waits until every event up to a position has been delivered or filtered out.
+	// WaitForSubscription waits until every event up to a position has been delivered or filtered out. It fails with
+	// `rejected` if one of the awaited events is parked.
 	WaitForSubscription(context.Context, *WaitForSubscriptionRequest) (*WaitForSubscriptionResponse, error)
 	// VerifySubscription compares a mirror's target with the source databases while both are in use. The comparison runs
 	// in the background, and each call returns its progress within a few seconds. Repeat the call with the returned `run`

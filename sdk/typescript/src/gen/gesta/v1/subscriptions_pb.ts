@@ -2,16 +2,66 @@
 // @generated from file gesta/v1/subscriptions.proto (package gesta.v1, syntax proto3)
 /* eslint-disable */
 
-import type { GenFile, GenService } from "@bufbuild/protobuf/codegenv2";
-import { fileDesc, serviceDesc } from "@bufbuild/protobuf/codegenv2";
+import type { GenFile, GenMessage, GenService } from "@bufbuild/protobuf/codegenv2";
+import { fileDesc, messageDesc, serviceDesc } from "@bufbuild/protobuf/codegenv2";
 import type { ConsumeRequestSchema, ConsumeResponseSchema } from "./consumers_pb.js";
 import { file_gesta_v1_consumers } from "./consumers_pb.js";
+import type { StreamRef } from "./log_pb.js";
+import { file_gesta_v1_log } from "./log_pb.js";
+import type { Message } from "@bufbuild/protobuf";
 
 /**
  * Describes the file gesta/v1/subscriptions.proto.
  */
 export const file_gesta_v1_subscriptions: GenFile = /*@__PURE__*/
-  fileDesc("ChxnZXN0YS92MS9zdWJzY3JpcHRpb25zLnByb3RvEghnZXN0YS52MTJTCg1TdWJzY3JpcHRpb25zEkIKB0NvbnN1bWUSGC5nZXN0YS52MS5Db25zdW1lUmVxdWVzdBoZLmdlc3RhLnYxLkNvbnN1bWVSZXNwb25zZSgBMAFCXAoUaW8uZ2l0aHViLmdlc3RhZGIudjFCElN1YnNjcmlwdGlvbnNQcm90b1ABWi5naXRodWIuY29tL2dlc3RhLWRiL2dlc3RhL2FwaS9nZXN0YS92MTtnZXN0YXYxYgZwcm90bzM", [file_gesta_v1_consumers]);
+  fileDesc("ChxnZXN0YS92MS9zdWJzY3JpcHRpb25zLnByb3RvEghnZXN0YS52MSJiChpXYWl0Rm9yU3Vic2NyaXB0aW9uUmVxdWVzdBIMCgRuYW1lGAEgASgJEhAKCHBvc2l0aW9uGAIgASgJEiQKB3N0cmVhbXMYAyADKAsyEy5nZXN0YS52MS5TdHJlYW1SZWYiHQobV2FpdEZvclN1YnNjcmlwdGlvblJlc3BvbnNlMrcBCg1TdWJzY3JpcHRpb25zEmIKE1dhaXRGb3JTdWJzY3JpcHRpb24SJC5nZXN0YS52MS5XYWl0Rm9yU3Vic2NyaXB0aW9uUmVxdWVzdBolLmdlc3RhLnYxLldhaXRGb3JTdWJzY3JpcHRpb25SZXNwb25zZRJCCgdDb25zdW1lEhguZ2VzdGEudjEuQ29uc3VtZVJlcXVlc3QaGS5nZXN0YS52MS5Db25zdW1lUmVzcG9uc2UoATABQlwKFGlvLmdpdGh1Yi5nZXN0YWRiLnYxQhJTdWJzY3JpcHRpb25zUHJvdG9QAVouZ2l0aHViLmNvbS9nZXN0YS1kYi9nZXN0YS9hcGkvZ2VzdGEvdjE7Z2VzdGF2MWIGcHJvdG8z", [file_gesta_v1_consumers, file_gesta_v1_log]);
+
+/**
+ * @generated from message gesta.v1.WaitForSubscriptionRequest
+ */
+export type WaitForSubscriptionRequest = Message<"gesta.v1.WaitForSubscriptionRequest"> & {
+  /**
+   * The name of the subscription.
+   *
+   * @generated from field: string name = 1;
+   */
+  name: string;
+
+  /**
+   * A position returned by an append or a read. Empty means the current end of the log.
+   *
+   * @generated from field: string position = 2;
+   */
+  position: string;
+
+  /**
+   * Wait only for the events of these streams, at most 256. Pass the streams of the write that returned `position`, so
+   * that other streams which are parked or failing do not affect the wait. Empty means all streams.
+   *
+   * @generated from field: repeated gesta.v1.StreamRef streams = 3;
+   */
+  streams: StreamRef[];
+};
+
+/**
+ * Describes the message gesta.v1.WaitForSubscriptionRequest.
+ * Use `create(WaitForSubscriptionRequestSchema)` to create a new message.
+ */
+export const WaitForSubscriptionRequestSchema: GenMessage<WaitForSubscriptionRequest> = /*@__PURE__*/
+  messageDesc(file_gesta_v1_subscriptions, 0);
+
+/**
+ * @generated from message gesta.v1.WaitForSubscriptionResponse
+ */
+export type WaitForSubscriptionResponse = Message<"gesta.v1.WaitForSubscriptionResponse"> & {
+};
+
+/**
+ * Describes the message gesta.v1.WaitForSubscriptionResponse.
+ * Use `create(WaitForSubscriptionResponseSchema)` to create a new message.
+ */
+export const WaitForSubscriptionResponseSchema: GenMessage<WaitForSubscriptionResponse> = /*@__PURE__*/
+  messageDesc(file_gesta_v1_subscriptions, 1);
 
 /**
  * Subscriptions monitors and controls subscriptions, and delivers events to consumer groups. These calls do not change
@@ -20,6 +70,17 @@ export const file_gesta_v1_subscriptions: GenFile = /*@__PURE__*/
  * @generated from service gesta.v1.Subscriptions
  */
 export const Subscriptions: GenService<{
+  /**
+   * WaitForSubscription waits until every event up to a position has been delivered or filtered out. It fails with
+   * `rejected` if one of the awaited events is parked.
+   *
+   * @generated from rpc gesta.v1.Subscriptions.WaitForSubscription
+   */
+  waitForSubscription: {
+    methodKind: "unary";
+    input: typeof WaitForSubscriptionRequestSchema;
+    output: typeof WaitForSubscriptionResponseSchema;
+  },
   /**
    * Consume streams a consumer group's events to a client and receives its acknowledgments. Events are leased to the
    * client while the gRPC stream is open, one at a time for each event stream, in order. When the client closes its
