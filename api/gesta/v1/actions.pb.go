@@ -556,6 +556,150 @@ func (*CancelTimerResponse) Descriptor() ([]byte, []int) {
 	return file_gesta_v1_actions_proto_rawDescGZIP(), []int{7}
 }
 
+type CancelTimersRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The senders' kind.
+	Kind string `protobuf:"bytes,1,opt,name=kind,proto3" json:"kind,omitempty"`
+	// Cancel only the timers that the entity with this key has set.
+	Key string `protobuf:"bytes,2,opt,name=key,proto3" json:"key,omitempty"`
+	// Cancel only the timers with this name.
+	Name string `protobuf:"bytes,3,opt,name=name,proto3" json:"name,omitempty"`
+	// Cancel only the timers that send this command.
+	Command string `protobuf:"bytes,4,opt,name=command,proto3" json:"command,omitempty"`
+	// Cancel only the timers that are due within this time, including overdue ones.
+	DueWithin *durationpb.Duration `protobuf:"bytes,5,opt,name=due_within,json=dueWithin,proto3" json:"due_within,omitempty"`
+	// Count the matching timers without canceling them.
+	DryRun        bool `protobuf:"varint,6,opt,name=dry_run,json=dryRun,proto3" json:"dry_run,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *CancelTimersRequest) Reset() {
+	*x = CancelTimersRequest{}
+	mi := &file_gesta_v1_actions_proto_msgTypes[8]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *CancelTimersRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*CancelTimersRequest) ProtoMessage() {}
+
+func (x *CancelTimersRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_gesta_v1_actions_proto_msgTypes[8]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use CancelTimersRequest.ProtoReflect.Descriptor instead.
+func (*CancelTimersRequest) Descriptor() ([]byte, []int) {
+	return file_gesta_v1_actions_proto_rawDescGZIP(), []int{8}
+}
+
+func (x *CancelTimersRequest) GetKind() string {
+	if x != nil {
+		return x.Kind
+	}
+	return ""
+}
+
+func (x *CancelTimersRequest) GetKey() string {
+	if x != nil {
+		return x.Key
+	}
+	return ""
+}
+
+func (x *CancelTimersRequest) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *CancelTimersRequest) GetCommand() string {
+	if x != nil {
+		return x.Command
+	}
+	return ""
+}
+
+func (x *CancelTimersRequest) GetDueWithin() *durationpb.Duration {
+	if x != nil {
+		return x.DueWithin
+	}
+	return nil
+}
+
+func (x *CancelTimersRequest) GetDryRun() bool {
+	if x != nil {
+		return x.DryRun
+	}
+	return false
+}
+
+type CancelTimersResponse struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The number of timers that were canceled, or that a dry run would cancel.
+	Canceled uint64 `protobuf:"varint,1,opt,name=canceled,proto3" json:"canceled,omitempty"`
+	// True if more timers match than one call cancels. Repeat the call to continue.
+	Truncated     bool `protobuf:"varint,2,opt,name=truncated,proto3" json:"truncated,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *CancelTimersResponse) Reset() {
+	*x = CancelTimersResponse{}
+	mi := &file_gesta_v1_actions_proto_msgTypes[9]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *CancelTimersResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*CancelTimersResponse) ProtoMessage() {}
+
+func (x *CancelTimersResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_gesta_v1_actions_proto_msgTypes[9]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use CancelTimersResponse.ProtoReflect.Descriptor instead.
+func (*CancelTimersResponse) Descriptor() ([]byte, []int) {
+	return file_gesta_v1_actions_proto_rawDescGZIP(), []int{9}
+}
+
+func (x *CancelTimersResponse) GetCanceled() uint64 {
+	if x != nil {
+		return x.Canceled
+	}
+	return 0
+}
+
+func (x *CancelTimersResponse) GetTruncated() bool {
+	if x != nil {
+		return x.Truncated
+	}
+	return false
+}
+
 type PauseTimersRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// True to pause timers, false to resume them.
@@ -566,7 +710,7 @@ type PauseTimersRequest struct {
 
 func (x *PauseTimersRequest) Reset() {
 	*x = PauseTimersRequest{}
-	mi := &file_gesta_v1_actions_proto_msgTypes[8]
+	mi := &file_gesta_v1_actions_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -578,7 +722,7 @@ func (x *PauseTimersRequest) String() string {
 func (*PauseTimersRequest) ProtoMessage() {}
 
 func (x *PauseTimersRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_gesta_v1_actions_proto_msgTypes[8]
+	mi := &file_gesta_v1_actions_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -591,7 +735,7 @@ func (x *PauseTimersRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PauseTimersRequest.ProtoReflect.Descriptor instead.
 func (*PauseTimersRequest) Descriptor() ([]byte, []int) {
-	return file_gesta_v1_actions_proto_rawDescGZIP(), []int{8}
+	return file_gesta_v1_actions_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *PauseTimersRequest) GetPaused() bool {
@@ -609,7 +753,7 @@ type PauseTimersResponse struct {
 
 func (x *PauseTimersResponse) Reset() {
 	*x = PauseTimersResponse{}
-	mi := &file_gesta_v1_actions_proto_msgTypes[9]
+	mi := &file_gesta_v1_actions_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -621,7 +765,7 @@ func (x *PauseTimersResponse) String() string {
 func (*PauseTimersResponse) ProtoMessage() {}
 
 func (x *PauseTimersResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_gesta_v1_actions_proto_msgTypes[9]
+	mi := &file_gesta_v1_actions_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -634,7 +778,7 @@ func (x *PauseTimersResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PauseTimersResponse.ProtoReflect.Descriptor instead.
 func (*PauseTimersResponse) Descriptor() ([]byte, []int) {
-	return file_gesta_v1_actions_proto_rawDescGZIP(), []int{9}
+	return file_gesta_v1_actions_proto_rawDescGZIP(), []int{11}
 }
 
 type AdvanceTimeRequest struct {
@@ -647,7 +791,7 @@ type AdvanceTimeRequest struct {
 
 func (x *AdvanceTimeRequest) Reset() {
 	*x = AdvanceTimeRequest{}
-	mi := &file_gesta_v1_actions_proto_msgTypes[10]
+	mi := &file_gesta_v1_actions_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -659,7 +803,7 @@ func (x *AdvanceTimeRequest) String() string {
 func (*AdvanceTimeRequest) ProtoMessage() {}
 
 func (x *AdvanceTimeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_gesta_v1_actions_proto_msgTypes[10]
+	mi := &file_gesta_v1_actions_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -672,7 +816,7 @@ func (x *AdvanceTimeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AdvanceTimeRequest.ProtoReflect.Descriptor instead.
 func (*AdvanceTimeRequest) Descriptor() ([]byte, []int) {
-	return file_gesta_v1_actions_proto_rawDescGZIP(), []int{10}
+	return file_gesta_v1_actions_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *AdvanceTimeRequest) GetDuration() *durationpb.Duration {
@@ -692,7 +836,7 @@ type AdvanceTimeResponse struct {
 
 func (x *AdvanceTimeResponse) Reset() {
 	*x = AdvanceTimeResponse{}
-	mi := &file_gesta_v1_actions_proto_msgTypes[11]
+	mi := &file_gesta_v1_actions_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -704,7 +848,7 @@ func (x *AdvanceTimeResponse) String() string {
 func (*AdvanceTimeResponse) ProtoMessage() {}
 
 func (x *AdvanceTimeResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_gesta_v1_actions_proto_msgTypes[11]
+	mi := &file_gesta_v1_actions_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -717,7 +861,7 @@ func (x *AdvanceTimeResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AdvanceTimeResponse.ProtoReflect.Descriptor instead.
 func (*AdvanceTimeResponse) Descriptor() ([]byte, []int) {
-	return file_gesta_v1_actions_proto_rawDescGZIP(), []int{11}
+	return file_gesta_v1_actions_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *AdvanceTimeResponse) GetNow() *timestamppb.Timestamp {
@@ -741,7 +885,7 @@ type ListActionsRequest struct {
 
 func (x *ListActionsRequest) Reset() {
 	*x = ListActionsRequest{}
-	mi := &file_gesta_v1_actions_proto_msgTypes[12]
+	mi := &file_gesta_v1_actions_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -753,7 +897,7 @@ func (x *ListActionsRequest) String() string {
 func (*ListActionsRequest) ProtoMessage() {}
 
 func (x *ListActionsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_gesta_v1_actions_proto_msgTypes[12]
+	mi := &file_gesta_v1_actions_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -766,7 +910,7 @@ func (x *ListActionsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListActionsRequest.ProtoReflect.Descriptor instead.
 func (*ListActionsRequest) Descriptor() ([]byte, []int) {
-	return file_gesta_v1_actions_proto_rawDescGZIP(), []int{12}
+	return file_gesta_v1_actions_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *ListActionsRequest) GetKind() string {
@@ -802,7 +946,7 @@ type ListActionsResponse struct {
 
 func (x *ListActionsResponse) Reset() {
 	*x = ListActionsResponse{}
-	mi := &file_gesta_v1_actions_proto_msgTypes[13]
+	mi := &file_gesta_v1_actions_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -814,7 +958,7 @@ func (x *ListActionsResponse) String() string {
 func (*ListActionsResponse) ProtoMessage() {}
 
 func (x *ListActionsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_gesta_v1_actions_proto_msgTypes[13]
+	mi := &file_gesta_v1_actions_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -827,7 +971,7 @@ func (x *ListActionsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListActionsResponse.ProtoReflect.Descriptor instead.
 func (*ListActionsResponse) Descriptor() ([]byte, []int) {
-	return file_gesta_v1_actions_proto_rawDescGZIP(), []int{13}
+	return file_gesta_v1_actions_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *ListActionsResponse) GetActions() []*PendingAction {
@@ -870,7 +1014,7 @@ type PendingAction struct {
 
 func (x *PendingAction) Reset() {
 	*x = PendingAction{}
-	mi := &file_gesta_v1_actions_proto_msgTypes[14]
+	mi := &file_gesta_v1_actions_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -882,7 +1026,7 @@ func (x *PendingAction) String() string {
 func (*PendingAction) ProtoMessage() {}
 
 func (x *PendingAction) ProtoReflect() protoreflect.Message {
-	mi := &file_gesta_v1_actions_proto_msgTypes[14]
+	mi := &file_gesta_v1_actions_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -895,7 +1039,7 @@ func (x *PendingAction) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PendingAction.ProtoReflect.Descriptor instead.
 func (*PendingAction) Descriptor() ([]byte, []int) {
-	return file_gesta_v1_actions_proto_rawDescGZIP(), []int{14}
+	return file_gesta_v1_actions_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *PendingAction) GetId() string {
@@ -968,7 +1112,7 @@ type AbandonActionRequest struct {
 
 func (x *AbandonActionRequest) Reset() {
 	*x = AbandonActionRequest{}
-	mi := &file_gesta_v1_actions_proto_msgTypes[15]
+	mi := &file_gesta_v1_actions_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -980,7 +1124,7 @@ func (x *AbandonActionRequest) String() string {
 func (*AbandonActionRequest) ProtoMessage() {}
 
 func (x *AbandonActionRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_gesta_v1_actions_proto_msgTypes[15]
+	mi := &file_gesta_v1_actions_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -993,7 +1137,7 @@ func (x *AbandonActionRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AbandonActionRequest.ProtoReflect.Descriptor instead.
 func (*AbandonActionRequest) Descriptor() ([]byte, []int) {
-	return file_gesta_v1_actions_proto_rawDescGZIP(), []int{15}
+	return file_gesta_v1_actions_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *AbandonActionRequest) GetKind() string {
@@ -1025,7 +1169,7 @@ type AbandonActionResponse struct {
 
 func (x *AbandonActionResponse) Reset() {
 	*x = AbandonActionResponse{}
-	mi := &file_gesta_v1_actions_proto_msgTypes[16]
+	mi := &file_gesta_v1_actions_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1037,7 +1181,7 @@ func (x *AbandonActionResponse) String() string {
 func (*AbandonActionResponse) ProtoMessage() {}
 
 func (x *AbandonActionResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_gesta_v1_actions_proto_msgTypes[16]
+	mi := &file_gesta_v1_actions_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1050,7 +1194,161 @@ func (x *AbandonActionResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AbandonActionResponse.ProtoReflect.Descriptor instead.
 func (*AbandonActionResponse) Descriptor() ([]byte, []int) {
-	return file_gesta_v1_actions_proto_rawDescGZIP(), []int{16}
+	return file_gesta_v1_actions_proto_rawDescGZIP(), []int{18}
+}
+
+type AbandonActionsRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The senders' kind.
+	Kind string `protobuf:"bytes,1,opt,name=kind,proto3" json:"kind,omitempty"`
+	// Abandon only the actions that the entity with this key has sent.
+	Key string `protobuf:"bytes,2,opt,name=key,proto3" json:"key,omitempty"`
+	// Abandon only the actions to entities of this kind.
+	TargetKind string `protobuf:"bytes,3,opt,name=target_kind,json=targetKind,proto3" json:"target_kind,omitempty"`
+	// Abandon only the actions that send this command.
+	Command string `protobuf:"bytes,4,opt,name=command,proto3" json:"command,omitempty"`
+	// Abandon only the actions that are parked, or blocked by a parked one.
+	Parked bool `protobuf:"varint,5,opt,name=parked,proto3" json:"parked,omitempty"`
+	// Count the matching actions without abandoning them.
+	DryRun        bool `protobuf:"varint,6,opt,name=dry_run,json=dryRun,proto3" json:"dry_run,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *AbandonActionsRequest) Reset() {
+	*x = AbandonActionsRequest{}
+	mi := &file_gesta_v1_actions_proto_msgTypes[19]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *AbandonActionsRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*AbandonActionsRequest) ProtoMessage() {}
+
+func (x *AbandonActionsRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_gesta_v1_actions_proto_msgTypes[19]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use AbandonActionsRequest.ProtoReflect.Descriptor instead.
+func (*AbandonActionsRequest) Descriptor() ([]byte, []int) {
+	return file_gesta_v1_actions_proto_rawDescGZIP(), []int{19}
+}
+
+func (x *AbandonActionsRequest) GetKind() string {
+	if x != nil {
+		return x.Kind
+	}
+	return ""
+}
+
+func (x *AbandonActionsRequest) GetKey() string {
+	if x != nil {
+		return x.Key
+	}
+	return ""
+}
+
+func (x *AbandonActionsRequest) GetTargetKind() string {
+	if x != nil {
+		return x.TargetKind
+	}
+	return ""
+}
+
+func (x *AbandonActionsRequest) GetCommand() string {
+	if x != nil {
+		return x.Command
+	}
+	return ""
+}
+
+func (x *AbandonActionsRequest) GetParked() bool {
+	if x != nil {
+		return x.Parked
+	}
+	return false
+}
+
+func (x *AbandonActionsRequest) GetDryRun() bool {
+	if x != nil {
+		return x.DryRun
+	}
+	return false
+}
+
+type AbandonActionsResponse struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The number of actions that were abandoned, or that a dry run would abandon.
+	Abandoned uint64 `protobuf:"varint,1,opt,name=abandoned,proto3" json:"abandoned,omitempty"`
+	// True if more actions match than one call abandons. Repeat the call to continue.
+	Truncated bool `protobuf:"varint,2,opt,name=truncated,proto3" json:"truncated,omitempty"`
+	// The number of matching actions that remain, because an earlier action from the same sender to the same target does
+	// not match and has no outcome yet.
+	Skipped       uint64 `protobuf:"varint,3,opt,name=skipped,proto3" json:"skipped,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *AbandonActionsResponse) Reset() {
+	*x = AbandonActionsResponse{}
+	mi := &file_gesta_v1_actions_proto_msgTypes[20]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *AbandonActionsResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*AbandonActionsResponse) ProtoMessage() {}
+
+func (x *AbandonActionsResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_gesta_v1_actions_proto_msgTypes[20]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use AbandonActionsResponse.ProtoReflect.Descriptor instead.
+func (*AbandonActionsResponse) Descriptor() ([]byte, []int) {
+	return file_gesta_v1_actions_proto_rawDescGZIP(), []int{20}
+}
+
+func (x *AbandonActionsResponse) GetAbandoned() uint64 {
+	if x != nil {
+		return x.Abandoned
+	}
+	return 0
+}
+
+func (x *AbandonActionsResponse) GetTruncated() bool {
+	if x != nil {
+		return x.Truncated
+	}
+	return false
+}
+
+func (x *AbandonActionsResponse) GetSkipped() uint64 {
+	if x != nil {
+		return x.Skipped
+	}
+	return 0
 }
 
 var File_gesta_v1_actions_proto protoreflect.FileDescriptor
@@ -1096,7 +1394,18 @@ const file_gesta_v1_actions_proto_rawDesc = "" +
 	"\x04kind\x18\x01 \x01(\tR\x04kind\x12\x10\n" +
 	"\x03key\x18\x02 \x01(\tR\x03key\x12\x12\n" +
 	"\x04name\x18\x03 \x01(\tR\x04name\"\x15\n" +
-	"\x13CancelTimerResponse\",\n" +
+	"\x13CancelTimerResponse\"\xbc\x01\n" +
+	"\x13CancelTimersRequest\x12\x12\n" +
+	"\x04kind\x18\x01 \x01(\tR\x04kind\x12\x10\n" +
+	"\x03key\x18\x02 \x01(\tR\x03key\x12\x12\n" +
+	"\x04name\x18\x03 \x01(\tR\x04name\x12\x18\n" +
+	"\acommand\x18\x04 \x01(\tR\acommand\x128\n" +
+	"\n" +
+	"due_within\x18\x05 \x01(\v2\x19.google.protobuf.DurationR\tdueWithin\x12\x17\n" +
+	"\adry_run\x18\x06 \x01(\bR\x06dryRun\"P\n" +
+	"\x14CancelTimersResponse\x12\x1a\n" +
+	"\bcanceled\x18\x01 \x01(\x04R\bcanceled\x12\x1c\n" +
+	"\ttruncated\x18\x02 \x01(\bR\ttruncated\",\n" +
 	"\x12PauseTimersRequest\x12\x16\n" +
 	"\x06paused\x18\x01 \x01(\bR\x06paused\"\x15\n" +
 	"\x13PauseTimersResponse\"K\n" +
@@ -1124,16 +1433,30 @@ const file_gesta_v1_actions_proto_rawDesc = "" +
 	"\x04kind\x18\x01 \x01(\tR\x04kind\x12\x10\n" +
 	"\x03key\x18\x02 \x01(\tR\x03key\x12\x0e\n" +
 	"\x02id\x18\x03 \x01(\tR\x02id\"\x17\n" +
-	"\x15AbandonActionResponse2\x9a\x04\n" +
+	"\x15AbandonActionResponse\"\xa9\x01\n" +
+	"\x15AbandonActionsRequest\x12\x12\n" +
+	"\x04kind\x18\x01 \x01(\tR\x04kind\x12\x10\n" +
+	"\x03key\x18\x02 \x01(\tR\x03key\x12\x1f\n" +
+	"\vtarget_kind\x18\x03 \x01(\tR\n" +
+	"targetKind\x12\x18\n" +
+	"\acommand\x18\x04 \x01(\tR\acommand\x12\x16\n" +
+	"\x06parked\x18\x05 \x01(\bR\x06parked\x12\x17\n" +
+	"\adry_run\x18\x06 \x01(\bR\x06dryRun\"n\n" +
+	"\x16AbandonActionsResponse\x12\x1c\n" +
+	"\tabandoned\x18\x01 \x01(\x04R\tabandoned\x12\x1c\n" +
+	"\ttruncated\x18\x02 \x01(\bR\ttruncated\x12\x18\n" +
+	"\askipped\x18\x03 \x01(\x04R\askipped2\xbe\x05\n" +
 	"\aActions\x12G\n" +
 	"\n" +
 	"ListTimers\x12\x1b.gesta.v1.ListTimersRequest\x1a\x1c.gesta.v1.ListTimersResponse\x12D\n" +
 	"\tFireTimer\x12\x1a.gesta.v1.FireTimerRequest\x1a\x1b.gesta.v1.FireTimerResponse\x12J\n" +
-	"\vCancelTimer\x12\x1c.gesta.v1.CancelTimerRequest\x1a\x1d.gesta.v1.CancelTimerResponse\x12J\n" +
+	"\vCancelTimer\x12\x1c.gesta.v1.CancelTimerRequest\x1a\x1d.gesta.v1.CancelTimerResponse\x12M\n" +
+	"\fCancelTimers\x12\x1d.gesta.v1.CancelTimersRequest\x1a\x1e.gesta.v1.CancelTimersResponse\x12J\n" +
 	"\vPauseTimers\x12\x1c.gesta.v1.PauseTimersRequest\x1a\x1d.gesta.v1.PauseTimersResponse\x12J\n" +
 	"\vAdvanceTime\x12\x1c.gesta.v1.AdvanceTimeRequest\x1a\x1d.gesta.v1.AdvanceTimeResponse\x12J\n" +
 	"\vListActions\x12\x1c.gesta.v1.ListActionsRequest\x1a\x1d.gesta.v1.ListActionsResponse\x12P\n" +
-	"\rAbandonAction\x12\x1e.gesta.v1.AbandonActionRequest\x1a\x1f.gesta.v1.AbandonActionResponseBV\n" +
+	"\rAbandonAction\x12\x1e.gesta.v1.AbandonActionRequest\x1a\x1f.gesta.v1.AbandonActionResponse\x12S\n" +
+	"\x0eAbandonActions\x12\x1f.gesta.v1.AbandonActionsRequest\x1a .gesta.v1.AbandonActionsResponseBV\n" +
 	"\x14io.github.gestadb.v1B\fActionsProtoP\x01Z.github.com/gesta-db/gesta/api/gesta/v1;gestav1b\x06proto3"
 
 var (
@@ -1148,59 +1471,68 @@ func file_gesta_v1_actions_proto_rawDescGZIP() []byte {
 	return file_gesta_v1_actions_proto_rawDescData
 }
 
-var file_gesta_v1_actions_proto_msgTypes = make([]protoimpl.MessageInfo, 17)
+var file_gesta_v1_actions_proto_msgTypes = make([]protoimpl.MessageInfo, 21)
 var file_gesta_v1_actions_proto_goTypes = []any{
-	(*ListTimersRequest)(nil),     // 0: gesta.v1.ListTimersRequest
-	(*ListTimersResponse)(nil),    // 1: gesta.v1.ListTimersResponse
-	(*PendingTimer)(nil),          // 2: gesta.v1.PendingTimer
-	(*ActionCommand)(nil),         // 3: gesta.v1.ActionCommand
-	(*FireTimerRequest)(nil),      // 4: gesta.v1.FireTimerRequest
-	(*FireTimerResponse)(nil),     // 5: gesta.v1.FireTimerResponse
-	(*CancelTimerRequest)(nil),    // 6: gesta.v1.CancelTimerRequest
-	(*CancelTimerResponse)(nil),   // 7: gesta.v1.CancelTimerResponse
-	(*PauseTimersRequest)(nil),    // 8: gesta.v1.PauseTimersRequest
-	(*PauseTimersResponse)(nil),   // 9: gesta.v1.PauseTimersResponse
-	(*AdvanceTimeRequest)(nil),    // 10: gesta.v1.AdvanceTimeRequest
-	(*AdvanceTimeResponse)(nil),   // 11: gesta.v1.AdvanceTimeResponse
-	(*ListActionsRequest)(nil),    // 12: gesta.v1.ListActionsRequest
-	(*ListActionsResponse)(nil),   // 13: gesta.v1.ListActionsResponse
-	(*PendingAction)(nil),         // 14: gesta.v1.PendingAction
-	(*AbandonActionRequest)(nil),  // 15: gesta.v1.AbandonActionRequest
-	(*AbandonActionResponse)(nil), // 16: gesta.v1.AbandonActionResponse
-	(*durationpb.Duration)(nil),   // 17: google.protobuf.Duration
-	(*timestamppb.Timestamp)(nil), // 18: google.protobuf.Timestamp
+	(*ListTimersRequest)(nil),      // 0: gesta.v1.ListTimersRequest
+	(*ListTimersResponse)(nil),     // 1: gesta.v1.ListTimersResponse
+	(*PendingTimer)(nil),           // 2: gesta.v1.PendingTimer
+	(*ActionCommand)(nil),          // 3: gesta.v1.ActionCommand
+	(*FireTimerRequest)(nil),       // 4: gesta.v1.FireTimerRequest
+	(*FireTimerResponse)(nil),      // 5: gesta.v1.FireTimerResponse
+	(*CancelTimerRequest)(nil),     // 6: gesta.v1.CancelTimerRequest
+	(*CancelTimerResponse)(nil),    // 7: gesta.v1.CancelTimerResponse
+	(*CancelTimersRequest)(nil),    // 8: gesta.v1.CancelTimersRequest
+	(*CancelTimersResponse)(nil),   // 9: gesta.v1.CancelTimersResponse
+	(*PauseTimersRequest)(nil),     // 10: gesta.v1.PauseTimersRequest
+	(*PauseTimersResponse)(nil),    // 11: gesta.v1.PauseTimersResponse
+	(*AdvanceTimeRequest)(nil),     // 12: gesta.v1.AdvanceTimeRequest
+	(*AdvanceTimeResponse)(nil),    // 13: gesta.v1.AdvanceTimeResponse
+	(*ListActionsRequest)(nil),     // 14: gesta.v1.ListActionsRequest
+	(*ListActionsResponse)(nil),    // 15: gesta.v1.ListActionsResponse
+	(*PendingAction)(nil),          // 16: gesta.v1.PendingAction
+	(*AbandonActionRequest)(nil),   // 17: gesta.v1.AbandonActionRequest
+	(*AbandonActionResponse)(nil),  // 18: gesta.v1.AbandonActionResponse
+	(*AbandonActionsRequest)(nil),  // 19: gesta.v1.AbandonActionsRequest
+	(*AbandonActionsResponse)(nil), // 20: gesta.v1.AbandonActionsResponse
+	(*durationpb.Duration)(nil),    // 21: google.protobuf.Duration
+	(*timestamppb.Timestamp)(nil),  // 22: google.protobuf.Timestamp
 }
 var file_gesta_v1_actions_proto_depIdxs = []int32{
-	17, // 0: gesta.v1.ListTimersRequest.due_within:type_name -> google.protobuf.Duration
+	21, // 0: gesta.v1.ListTimersRequest.due_within:type_name -> google.protobuf.Duration
 	2,  // 1: gesta.v1.ListTimersResponse.timers:type_name -> gesta.v1.PendingTimer
-	18, // 2: gesta.v1.ListTimersResponse.now:type_name -> google.protobuf.Timestamp
-	18, // 3: gesta.v1.PendingTimer.due:type_name -> google.protobuf.Timestamp
-	18, // 4: gesta.v1.PendingTimer.created:type_name -> google.protobuf.Timestamp
+	22, // 2: gesta.v1.ListTimersResponse.now:type_name -> google.protobuf.Timestamp
+	22, // 3: gesta.v1.PendingTimer.due:type_name -> google.protobuf.Timestamp
+	22, // 4: gesta.v1.PendingTimer.created:type_name -> google.protobuf.Timestamp
 	3,  // 5: gesta.v1.PendingTimer.command:type_name -> gesta.v1.ActionCommand
-	17, // 6: gesta.v1.AdvanceTimeRequest.duration:type_name -> google.protobuf.Duration
-	18, // 7: gesta.v1.AdvanceTimeResponse.now:type_name -> google.protobuf.Timestamp
-	14, // 8: gesta.v1.ListActionsResponse.actions:type_name -> gesta.v1.PendingAction
-	18, // 9: gesta.v1.PendingAction.created:type_name -> google.protobuf.Timestamp
-	3,  // 10: gesta.v1.PendingAction.command:type_name -> gesta.v1.ActionCommand
-	0,  // 11: gesta.v1.Actions.ListTimers:input_type -> gesta.v1.ListTimersRequest
-	4,  // 12: gesta.v1.Actions.FireTimer:input_type -> gesta.v1.FireTimerRequest
-	6,  // 13: gesta.v1.Actions.CancelTimer:input_type -> gesta.v1.CancelTimerRequest
-	8,  // 14: gesta.v1.Actions.PauseTimers:input_type -> gesta.v1.PauseTimersRequest
-	10, // 15: gesta.v1.Actions.AdvanceTime:input_type -> gesta.v1.AdvanceTimeRequest
-	12, // 16: gesta.v1.Actions.ListActions:input_type -> gesta.v1.ListActionsRequest
-	15, // 17: gesta.v1.Actions.AbandonAction:input_type -> gesta.v1.AbandonActionRequest
-	1,  // 18: gesta.v1.Actions.ListTimers:output_type -> gesta.v1.ListTimersResponse
-	5,  // 19: gesta.v1.Actions.FireTimer:output_type -> gesta.v1.FireTimerResponse
-	7,  // 20: gesta.v1.Actions.CancelTimer:output_type -> gesta.v1.CancelTimerResponse
-	9,  // 21: gesta.v1.Actions.PauseTimers:output_type -> gesta.v1.PauseTimersResponse
-	11, // 22: gesta.v1.Actions.AdvanceTime:output_type -> gesta.v1.AdvanceTimeResponse
-	13, // 23: gesta.v1.Actions.ListActions:output_type -> gesta.v1.ListActionsResponse
-	16, // 24: gesta.v1.Actions.AbandonAction:output_type -> gesta.v1.AbandonActionResponse
-	18, // [18:25] is the sub-list for method output_type
-	11, // [11:18] is the sub-list for method input_type
-	11, // [11:11] is the sub-list for extension type_name
-	11, // [11:11] is the sub-list for extension extendee
-	0,  // [0:11] is the sub-list for field type_name
+	21, // 6: gesta.v1.CancelTimersRequest.due_within:type_name -> google.protobuf.Duration
+	21, // 7: gesta.v1.AdvanceTimeRequest.duration:type_name -> google.protobuf.Duration
+	22, // 8: gesta.v1.AdvanceTimeResponse.now:type_name -> google.protobuf.Timestamp
+	16, // 9: gesta.v1.ListActionsResponse.actions:type_name -> gesta.v1.PendingAction
+	22, // 10: gesta.v1.PendingAction.created:type_name -> google.protobuf.Timestamp
+	3,  // 11: gesta.v1.PendingAction.command:type_name -> gesta.v1.ActionCommand
+	0,  // 12: gesta.v1.Actions.ListTimers:input_type -> gesta.v1.ListTimersRequest
+	4,  // 13: gesta.v1.Actions.FireTimer:input_type -> gesta.v1.FireTimerRequest
+	6,  // 14: gesta.v1.Actions.CancelTimer:input_type -> gesta.v1.CancelTimerRequest
+	8,  // 15: gesta.v1.Actions.CancelTimers:input_type -> gesta.v1.CancelTimersRequest
+	10, // 16: gesta.v1.Actions.PauseTimers:input_type -> gesta.v1.PauseTimersRequest
+	12, // 17: gesta.v1.Actions.AdvanceTime:input_type -> gesta.v1.AdvanceTimeRequest
+	14, // 18: gesta.v1.Actions.ListActions:input_type -> gesta.v1.ListActionsRequest
+	17, // 19: gesta.v1.Actions.AbandonAction:input_type -> gesta.v1.AbandonActionRequest
+	19, // 20: gesta.v1.Actions.AbandonActions:input_type -> gesta.v1.AbandonActionsRequest
+	1,  // 21: gesta.v1.Actions.ListTimers:output_type -> gesta.v1.ListTimersResponse
+	5,  // 22: gesta.v1.Actions.FireTimer:output_type -> gesta.v1.FireTimerResponse
+	7,  // 23: gesta.v1.Actions.CancelTimer:output_type -> gesta.v1.CancelTimerResponse
+	9,  // 24: gesta.v1.Actions.CancelTimers:output_type -> gesta.v1.CancelTimersResponse
+	11, // 25: gesta.v1.Actions.PauseTimers:output_type -> gesta.v1.PauseTimersResponse
+	13, // 26: gesta.v1.Actions.AdvanceTime:output_type -> gesta.v1.AdvanceTimeResponse
+	15, // 27: gesta.v1.Actions.ListActions:output_type -> gesta.v1.ListActionsResponse
+	18, // 28: gesta.v1.Actions.AbandonAction:output_type -> gesta.v1.AbandonActionResponse
+	20, // 29: gesta.v1.Actions.AbandonActions:output_type -> gesta.v1.AbandonActionsResponse
+	21, // [21:30] is the sub-list for method output_type
+	12, // [12:21] is the sub-list for method input_type
+	12, // [12:12] is the sub-list for extension type_name
+	12, // [12:12] is the sub-list for extension extendee
+	0,  // [0:12] is the sub-list for field type_name
 }
 
 func init() { file_gesta_v1_actions_proto_init() }
@@ -1215,7 +1547,7 @@ func file_gesta_v1_actions_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_gesta_v1_actions_proto_rawDesc), len(file_gesta_v1_actions_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   17,
+			NumMessages:   21,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -19,13 +19,15 @@ import (
 const _ = grpc.SupportPackageIsVersion9
 
 const (
-	Actions_ListTimers_FullMethodName    = "/gesta.v1.Actions/ListTimers"
-	Actions_FireTimer_FullMethodName     = "/gesta.v1.Actions/FireTimer"
-	Actions_CancelTimer_FullMethodName   = "/gesta.v1.Actions/CancelTimer"
-	Actions_PauseTimers_FullMethodName   = "/gesta.v1.Actions/PauseTimers"
-	Actions_AdvanceTime_FullMethodName   = "/gesta.v1.Actions/AdvanceTime"
-	Actions_ListActions_FullMethodName   = "/gesta.v1.Actions/ListActions"
-	Actions_AbandonAction_FullMethodName = "/gesta.v1.Actions/AbandonAction"
+	Actions_ListTimers_FullMethodName     = "/gesta.v1.Actions/ListTimers"
+	Actions_FireTimer_FullMethodName      = "/gesta.v1.Actions/FireTimer"
+	Actions_CancelTimer_FullMethodName    = "/gesta.v1.Actions/CancelTimer"
+	Actions_CancelTimers_FullMethodName   = "/gesta.v1.Actions/CancelTimers"
+	Actions_PauseTimers_FullMethodName    = "/gesta.v1.Actions/PauseTimers"
+	Actions_AdvanceTime_FullMethodName    = "/gesta.v1.Actions/AdvanceTime"
+	Actions_ListActions_FullMethodName    = "/gesta.v1.Actions/ListActions"
+	Actions_AbandonAction_FullMethodName  = "/gesta.v1.Actions/AbandonAction"
+	Actions_AbandonActions_FullMethodName = "/gesta.v1.Actions/AbandonActions"
 )
 
 // ActionsClient is the client API for Actions service.
@@ -44,6 +46,9 @@ type ActionsClient interface {
 	// CancelTimer cancels a pending timer without notifying its sender. It fails with `not_found` if the timer has already
 	// fired or been canceled.
 	CancelTimer(ctx context.Context, in *CancelTimerRequest, opts ...grpc.CallOption) (*CancelTimerResponse, error)
+	// CancelTimers cancels the pending timers of a kind that match a filter, without notifying their senders. It is not
+	// atomic: after an error, some may have been canceled, and the call can be repeated.
+	CancelTimers(ctx context.Context, in *CancelTimersRequest, opts ...grpc.CallOption) (*CancelTimersResponse, error)
 	// PauseTimers pauses or resumes all timers of the cluster. Decisions can set and cancel timers during a pause, and
 	// timers that became due fire when it ends.
 	PauseTimers(ctx context.Context, in *PauseTimersRequest, opts ...grpc.CallOption) (*PauseTimersResponse, error)
@@ -56,6 +61,9 @@ type ActionsClient interface {
 	// AbandonAction gives up on an undelivered command, so that it can never be accepted. If the action has an on_failure
 	// command, the sender receives it. Only the oldest undelivered action from a sender to a target can be abandoned.
 	AbandonAction(ctx context.Context, in *AbandonActionRequest, opts ...grpc.CallOption) (*AbandonActionResponse, error)
+	// AbandonActions abandons the undelivered commands of a kind that match a filter, as AbandonAction does. It is not
+	// atomic: after an error, some may have been abandoned, and the call can be repeated.
+	AbandonActions(ctx context.Context, in *AbandonActionsRequest, opts ...grpc.CallOption) (*AbandonActionsResponse, error)
 }
 
 type actionsClient struct {
@@ -90,6 +98,16 @@ func (c *actionsClient) CancelTimer(ctx context.Context, in *CancelTimerRequest,
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
 	out := new(CancelTimerResponse)
 	err := c.cc.Invoke(ctx, Actions_CancelTimer_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *actionsClient) CancelTimers(ctx context.Context, in *CancelTimersRequest, opts ...grpc.CallOption) (*CancelTimersResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(CancelTimersResponse)
+	err := c.cc.Invoke(ctx, Actions_CancelTimers_FullMethodName, in, out, cOpts...)
 	if err != nil {
 		return nil, err
 	}
@@ -136,6 +154,16 @@ func (c *actionsClient) AbandonAction(ctx context.Context, in *AbandonActionRequ
 	return out, nil
 }
 
+func (c *actionsClient) AbandonActions(ctx context.Context, in *AbandonActionsRequest, opts ...grpc.CallOption) (*AbandonActionsResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(AbandonActionsResponse)
+	err := c.cc.Invoke(ctx, Actions_AbandonActions_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
 // ActionsServer is the server API for Actions service.
 // All implementations must embed UnimplementedActionsServer
 // for forward compatibility.
@@ -152,6 +180,9 @@ type ActionsServer interface {
 	// CancelTimer cancels a pending timer without notifying its sender. It fails with `not_found` if the timer has already
 	// fired or been canceled.
 	CancelTimer(context.Context, *CancelTimerRequest) (*CancelTimerResponse, error)
+	// CancelTimers cancels the pending timers of a kind that match a filter, without notifying their senders. It is not
+	// atomic: after an error, some may have been canceled, and the call can be repeated.
+	CancelTimers(context.Context, *CancelTimersRequest) (*CancelTimersResponse, error)
 	// PauseTimers pauses or resumes all timers of the cluster. Decisions can set and cancel timers during a pause, and
 	// timers that became due fire when it ends.
 	PauseTimers(context.Context, *PauseTimersRequest) (*PauseTimersResponse, error)
@@ -164,6 +195,9 @@ type ActionsServer interface {
 	// AbandonAction gives up on an undelivered command, so that it can never be accepted. If the action has an on_failure
 	// command, the sender receives it. Only the oldest undelivered action from a sender to a target can be abandoned.
 	AbandonAction(context.Context, *AbandonActionRequest) (*AbandonActionResponse, error)
+	// AbandonActions abandons the undelivered commands of a kind that match a filter, as AbandonAction does. It is not
+	// atomic: after an error, some may have been abandoned, and the call can be repeated.
+	AbandonActions(context.Context, *AbandonActionsRequest) (*AbandonActionsResponse, error)
 	mustEmbedUnimplementedActionsServer()
 }
 
@@ -183,6 +217,9 @@ func (UnimplementedActionsServer) FireTimer(context.Context, *FireTimerRequest) 
 func (UnimplementedActionsServer) CancelTimer(context.Context, *CancelTimerRequest) (*CancelTimerResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method CancelTimer not implemented")
 }
+func (UnimplementedActionsServer) CancelTimers(context.Context, *CancelTimersRequest) (*CancelTimersResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method CancelTimers not implemented")
+}
 func (UnimplementedActionsServer) PauseTimers(context.Context, *PauseTimersRequest) (*PauseTimersResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method PauseTimers not implemented")
 }
@@ -194,6 +231,9 @@ func (UnimplementedActionsServer) ListActions(context.Context, *ListActionsReque
 }
 func (UnimplementedActionsServer) AbandonAction(context.Context, *AbandonActionRequest) (*AbandonActionResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method AbandonAction not implemented")
+}
+func (UnimplementedActionsServer) AbandonActions(context.Context, *AbandonActionsRequest) (*AbandonActionsResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method AbandonActions not implemented")
 }
 func (UnimplementedActionsServer) mustEmbedUnimplementedActionsServer() {}
 func (UnimplementedActionsServer) testEmbeddedByValue()                 {}
@@ -270,6 +310,24 @@ func _Actions_CancelTimer_Handler(srv interface{}, ctx context.Context, dec func
 	return interceptor(ctx, in, info, handler)
 }
 
+func _Actions_CancelTimers_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(CancelTimersRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(ActionsServer).CancelTimers(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Actions_CancelTimers_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(ActionsServer).CancelTimers(ctx, req.(*CancelTimersRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
 func _Actions_PauseTimers_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
 	in := new(PauseTimersRequest)
 	if err := dec(in); err != nil {
@@ -342,6 +400,24 @@ func _Actions_AbandonAction_Handler(srv interface{}, ctx context.Context, dec fu
 	return interceptor(ctx, in, info, handler)
 }
 
+func _Actions_AbandonActions_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(AbandonActionsRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(ActionsServer).AbandonActions(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Actions_AbandonActions_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(ActionsServer).AbandonActions(ctx, req.(*AbandonActionsRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
 // Actions_ServiceDesc is the grpc.ServiceDesc for Actions service.
 // It's only intended for direct use with grpc.RegisterService,
 // and not to be introspected or modified (even as a copy)
@@ -362,6 +438,10 @@ var Actions_ServiceDesc = grpc.ServiceDesc{
 			Handler:    _Actions_CancelTimer_Handler,
 		},
 		{
+			MethodName: "CancelTimers",
+			Handler:    _Actions_CancelTimers_Handler,
+		},
+		{
 			MethodName: "PauseTimers",
 			Handler:    _Actions_PauseTimers_Handler,
 		},
@@ -376,6 +456,10 @@ var Actions_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "AbandonAction",
 			Handler:    _Actions_AbandonAction_Handler,
+		},
+		{
+			MethodName: "AbandonActions",
+			Handler:    _Actions_AbandonActions_Handler,
 		},
 	},
 	Streams:  []grpc.StreamDesc{},

@@ -551,9 +551,12 @@ type ErasuresDeleteTopicResponse struct {
 	UsedBy []string `protobuf:"bytes,2,rep,name=used_by,json=usedBy,proto3" json:"used_by,omitempty"`
 	// True if no events are readable any more. Otherwise the shards are still deleting them, and the name cannot be
 	// reused yet.
-	Done          bool `protobuf:"varint,3,opt,name=done,proto3" json:"done,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	Done bool `protobuf:"varint,3,opt,name=done,proto3" json:"done,omitempty"`
+	// The number of pending timers and undelivered commands of the topic's entities, which are discarded with it. Unset
+	// if there are none.
+	UndeliveredActions *uint64 `protobuf:"varint,4,opt,name=undelivered_actions,json=undeliveredActions,proto3,oneof" json:"undelivered_actions,omitempty"`
+	unknownFields      protoimpl.UnknownFields
+	sizeCache          protoimpl.SizeCache
 }
 
 func (x *ErasuresDeleteTopicResponse) Reset() {
@@ -605,6 +608,13 @@ func (x *ErasuresDeleteTopicResponse) GetDone() bool {
 		return x.Done
 	}
 	return false
+}
+
+func (x *ErasuresDeleteTopicResponse) GetUndeliveredActions() uint64 {
+	if x != nil && x.UndeliveredActions != nil {
+		return *x.UndeliveredActions
+	}
+	return 0
 }
 
 type ListErasuresRequest struct {
@@ -775,11 +785,13 @@ const file_gesta_v1_erasures_proto_rawDesc = "" +
 	"\x06reason\x18\x03 \x01(\tR\x06reason\"K\n" +
 	"\x1aErasuresDeleteTopicRequest\x12\x14\n" +
 	"\x05topic\x18\x01 \x01(\tR\x05topic\x12\x17\n" +
-	"\adry_run\x18\x02 \x01(\bR\x06dryRun\"b\n" +
+	"\adry_run\x18\x02 \x01(\bR\x06dryRun\"\xb0\x01\n" +
 	"\x1bErasuresDeleteTopicResponse\x12\x16\n" +
 	"\x06events\x18\x01 \x01(\x04R\x06events\x12\x17\n" +
 	"\aused_by\x18\x02 \x03(\tR\x06usedBy\x12\x12\n" +
-	"\x04done\x18\x03 \x01(\bR\x04done\"k\n" +
+	"\x04done\x18\x03 \x01(\bR\x04done\x124\n" +
+	"\x13undelivered_actions\x18\x04 \x01(\x04H\x00R\x12undeliveredActions\x88\x01\x01B\x16\n" +
+	"\x14_undelivered_actions\"k\n" +
 	"\x13ListErasuresRequest\x12\x14\n" +
 	"\x05topic\x18\x01 \x01(\tR\x05topic\x12\x12\n" +
 	"\x04keys\x18\x02 \x03(\tR\x04keys\x12\x14\n" +
@@ -850,6 +862,7 @@ func file_gesta_v1_erasures_proto_init() {
 		return
 	}
 	file_gesta_v1_erasures_proto_msgTypes[4].OneofWrappers = []any{}
+	file_gesta_v1_erasures_proto_msgTypes[7].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{

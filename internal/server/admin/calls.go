@@ -95,11 +95,13 @@ var callSpecs = []callSpec{
 	{rpc: gestav1.Actions_ListTimers_FullMethodName, permission: authz.Discover, http: "GET /v1/timers"},
 	{rpc: gestav1.Actions_FireTimer_FullMethodName, permission: authz.Operate, topic: "kind", prefix: authz.TopicTarget, http: "POST /v1/timers/{kind}/{key}/fire"},
 	{rpc: gestav1.Actions_CancelTimer_FullMethodName, permission: authz.Operate, topic: "kind", prefix: authz.TopicTarget, http: "POST /v1/timers/{kind}/{key}/cancel"},
+	{rpc: gestav1.Actions_CancelTimers_FullMethodName, permission: authz.Operate, topic: "kind", prefix: authz.TopicTarget, http: "POST /v1/timers/{kind}/cancel"},
 	{rpc: gestav1.Actions_PauseTimers_FullMethodName, permission: authz.Operate, http: "POST /v1/timers/pause paused=true"},
 	{rpc: gestav1.Actions_PauseTimers_FullMethodName, permission: authz.Operate, http: "POST /v1/timers/resume paused=false"},
 	{rpc: gestav1.Actions_AdvanceTime_FullMethodName, permission: authz.Operate, http: "POST /v1/timers/advance"},
 	{rpc: gestav1.Actions_ListActions_FullMethodName, permission: authz.Discover, http: "GET /v1/actions"},
 	{rpc: gestav1.Actions_AbandonAction_FullMethodName, permission: authz.Operate, topic: "kind", prefix: authz.TopicTarget, http: "POST /v1/actions/{kind}/{key}/abandon"},
+	{rpc: gestav1.Actions_AbandonActions_FullMethodName, permission: authz.Operate, topic: "kind", prefix: authz.TopicTarget, http: "POST /v1/actions/{kind}/abandon"},
 
 	{rpc: gestav1.Views_ListViews_FullMethodName, permission: authz.Observe, http: "GET /v1/views"},
 	{rpc: gestav1.Views_RebuildView_FullMethodName, permission: authz.Operate, http: "POST /v1/views/{name}/rebuild"},
