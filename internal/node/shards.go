@@ -13,6 +13,15 @@ import (
 // shards adapts the cluster host to the router's interfaces.
 type shards struct{ *cluster.Host }
 
+// HasFixedLeader reports whether this is the only node, unless the shard is being rescued, which reopens its replica.
+func (s shards) HasFixedLeader(number uint32) bool {
+	if !s.IsSingleNode() {
+		return false
+	}
+	sh, _ := s.Meta().Shard(number)
+	return !sh.LossAccepted
+}
+
 // Shards returns the numbers of all shards. The first shard is included even before the meta group has recorded it.
 func (s shards) Shards() []uint32 {
 	all := s.Meta().Shards()

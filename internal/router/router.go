@@ -19,8 +19,9 @@ const FirstShard = 1
 
 // Cluster is the router's view of the cluster. Every append consults it, so it must answer from memory.
 type Cluster interface {
-	// IsSingleNode reports whether this is the only node, in which case every leader is local.
-	IsSingleNode() bool
+	// HasFixedLeader reports whether the open local replica will remain the shard's leader: this is the only node, and
+	// the replica is not about to be replaced.
+	HasFixedLeader(shard uint32) bool
 	// Shards returns the shards in ascending order. The caller may retain the slice but must not modify it.
 	Shards() []uint32
 	// Replica returns this node's replica of a shard, or nil if it has none.

@@ -40,6 +40,13 @@ type queue struct {
 	watching  bool             // a timer will recall them if the leader changes
 }
 
+// isEmpty reports whether all calls have completed.
+func (q *queue) isEmpty() bool {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	return q.sent == 0 && len(q.parked) == 0
+}
+
 // forwardedCall wraps a call on its way to the leader.
 type forwardedCall struct {
 	shard        *Shard
@@ -52,9 +59,11 @@ type forwardedCall struct {
 
 // Submit sends calls to the leader in order.
 func (s *Shard) Submit(calls []*event.Call) {
-	if l := s.r.o.Cluster.Replica(s.number); l != nil && s.r.o.Cluster.IsSingleNode() {
-		l.Submit(calls) // no other node can lead
-		return
+	if s.r.o.Cluster.HasFixedLeader(s.number) && s.queue.isEmpty() {
+		if l := s.r.o.Cluster.Replica(s.number); l != nil {
+			l.Submit(calls) // nothing will have to be resent
+			return
+		}
 	}
 	s.recall()
 	q := &s.queue

@@ -62,7 +62,7 @@ type remoteCluster struct {
 	reached []uint64
 }
 
-func (remoteCluster) IsSingleNode() bool            { return false }
+func (remoteCluster) HasFixedLeader(uint32) bool    { return false }
 func (remoteCluster) Shards() []uint32              { return []uint32{FirstShard} }
 func (remoteCluster) Replica(uint32) Replica        { return nil }
 func (e remoteCluster) Leader(uint32) uint64        { return e.leader }
@@ -120,34 +120,41 @@ func (l *slowLog) Submit(calls []*event.Call) {
 // localCluster is a cluster whose shards have a local replica.
 type localCluster struct {
 	remoteCluster
-	log *slowLog
+	log    *slowLog
+	single bool
 }
 
-func (h localCluster) Replica(uint32) Replica { return h.log }
+func (h localCluster) Replica(uint32) Replica     { return h.log }
+func (h localCluster) HasFixedLeader(uint32) bool { return h.single && h.log.led.Load() }
 
-// New appends do not overtake those that are being resent.
+// New appends do not overtake those that are being resent, also on a single node whose shard has just been rescued.
 func TestResentAppendsStayInOrder(t *testing.T) {
-	testkit.Bubble(t, func(t *testing.T) {
-		log := &slowLog{accepting: make(chan struct{})}
-		s, err := New(Options{Cluster: localCluster{log: log}, Self: 1, Limits: &limits.Limits{UncommittedBytes: 100}}).Shard(FirstShard)
-		if err != nil {
-			t.Fatal(err)
-		}
-		var ended sync.WaitGroup
-		submit := func(size int) {
-			ended.Add(1)
-			s.Submit([]*event.Call{{Commit: &event.Commit{Bytes: size}, Done: func(*event.Call) { ended.Done() }}})
-		}
-		submit(1)
-		submit(2)
-		log.led.Store(true)
-		<-log.accepting
-		submit(3)
-		ended.Wait()
-		if want := []int{1, 2, 3}; !slices.Equal(log.taken, want) {
-			t.Errorf("calls were accepted in the order %v, want %v", log.taken, want)
-		}
-	})
+	for _, single := range []bool{false, true} {
+		testkit.Bubble(t, func(t *testing.T) { testResentAppendsStayInOrder(t, single) })
+	}
+}
+
+func testResentAppendsStayInOrder(t *testing.T, single bool) {
+	log := &slowLog{accepting: make(chan struct{})}
+	cluster := localCluster{log: log, single: single}
+	s, err := New(Options{Cluster: cluster, Self: 1, Limits: &limits.Limits{UncommittedBytes: 100}}).Shard(FirstShard)
+	if err != nil {
+		t.Fatal(err)
+	}
+	var ended sync.WaitGroup
+	submit := func(size int) {
+		ended.Add(1)
+		s.Submit([]*event.Call{{Commit: &event.Commit{Bytes: size}, Done: func(*event.Call) { ended.Done() }}})
+	}
+	submit(1)
+	submit(2)
+	log.led.Store(true)
+	<-log.accepting
+	submit(3)
+	ended.Wait()
+	if want := []int{1, 2, 3}; !slices.Equal(log.taken, want) {
+		t.Errorf("single node %v: calls were accepted in the order %v, want %v", single, log.taken, want)
+	}
 }
 
 // The queue is bounded without a leader too. A call beyond the limit fails immediately with busy, and expired calls

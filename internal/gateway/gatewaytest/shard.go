@@ -40,7 +40,7 @@ type Replica interface {
 // singleNode is a single-node cluster, represented by its replicas.
 type singleNode []Replica
 
-func (singleNode) IsSingleNode() bool { return true }
+func (singleNode) HasFixedLeader(uint32) bool { return true }
 
 func (a singleNode) Shards() (numbers []uint32) {
 	for i := range a {
