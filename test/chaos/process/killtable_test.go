@@ -125,7 +125,8 @@ func apply(t *testing.T, bin, addr, declarations string) {
 	}
 }
 
-// placeOrders places orders concurrently until ctx is done. The returned function waits for the writers.
+// placeOrders places orders concurrently until ctx is done. The returned function waits for the writers. They slow down
+// after a burst, because the log accepts events faster than SQLite, and a rebuild would never catch up.
 func placeOrders(t *testing.T, ctx context.Context, addr string) (done func()) {
 	t.Helper()
 	c, err := client.New(client.Options{Addrs: []string{addr}})
@@ -136,6 +137,9 @@ func placeOrders(t *testing.T, ctx context.Context, addr string) (done func()) {
 	for caller := range 8 {
 		callers.Go(func() {
 			for n := 0; ctx.Err() == nil; n++ {
+				if n >= 1500 {
+					time.Sleep(20 * time.Millisecond)
+				}
 				e := client.Event{Type: "Placed", Data: fmt.Appendf(nil, `{"total":%d}`, testkit.Random.IntN(1000))}
 				// the log is the source of truth
 				_, _ = c.Append(ctx, client.Append{Topic: "orders", Key: fmt.Sprint("o-", (caller+n)%30), Events: []client.Event{e}})
