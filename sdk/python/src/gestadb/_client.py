@@ -1,10 +1,12 @@
 """What the sync and async clients share: their options, and the encoding of each call and its result."""
 
+import os
 from abc import ABC, abstractmethod
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from datetime import UTC, datetime
 from typing import Any, Generic, Literal, TypeVar
 
+from gestadb import _erasures
 from gestadb._cluster import Cluster, Driver
 from gestadb._credentials import TLS, Token
 from gestadb._errors import invalid
@@ -13,6 +15,7 @@ from gestadb._pb import cursors_pb2, entities_pb2, log_pb2
 from gestadb._query import METHOD as QUERY_METHOD
 from gestadb._query import Query, QueryResult
 from gestadb._read import Read
+from gestadb._resources import STARTUP_TIMEOUT, Apply
 from gestadb._results import (
     AppendResult,
     CommitResult,
@@ -26,6 +29,7 @@ from gestadb._results import (
 )
 from gestadb._retry import Call
 from gestadb._transactions import Command, TransactionResult, command_fields, expected_revision, transaction_result
+from gestadb._waits import StateWait, SubscriptionWait, Write, written_to
 from gestadb._writes import (
     Append,
     Event,
@@ -158,8 +162,12 @@ class BaseClient(ABC, Generic[R]):
         request = log_pb2.AppendRequest(command_id=id, no_create=no_create, new_life=new_life)
         add_guards(request, guards)
         ids = add_stream(request, topic, key, events, expect)
+
+        def parse(response: bytes) -> AppendResult:
+            return written_to(_appended(response), [(topic, key)])
+
         data, limit = request.SerializeToString(), self._limit(timeout)
-        return Call(self._cluster, limit, "idempotent", "/gesta.v1.Log/Append", data, _appended, [id] if id else ids)
+        return Call(self._cluster, limit, "idempotent", "/gesta.v1.Log/Append", data, parse, [id] if id else ids)
 
     def _commit(
         self,
@@ -172,9 +180,14 @@ class BaseClient(ABC, Generic[R]):
     ) -> Call[CommitResult]:
         request = log_pb2.AppendRequest(command_id=id, no_create=no_create, new_life=new_life)
         add_guards(request, guards)
+        appends = list(appends)
         ids = [event_id for a in appends for event_id in add_stream(request, a.topic, a.key, a.events, a.expect)]
+
+        def parse(response: bytes) -> CommitResult:
+            return written_to(_committed(response), ((a.topic, a.key) for a in appends))
+
         data, limit = request.SerializeToString(), self._limit(timeout)
-        return Call(self._cluster, limit, "idempotent", "/gesta.v1.Log/Append", data, _committed, [id] if id else ids)
+        return Call(self._cluster, limit, "idempotent", "/gesta.v1.Log/Append", data, parse, [id] if id else ids)
 
     def _head(self, topic: str, key: str, timeout: float | None) -> Call[Head]:
         data = log_pb2.HeadRequest(stream={"topic": topic, "key": string("key", key)}).SerializeToString()
@@ -215,7 +228,8 @@ class BaseClient(ABC, Generic[R]):
         request = entities_pb2.ExecuteRequest(**fields, id=id or new_id(), return_state=return_state, as_json=True)
 
         def parse(response: bytes) -> Outcome[Any]:
-            return Outcome(entities_pb2.ExecuteResponse.FromString(response), _state_decoder(entity))
+            outcome = Outcome(entities_pb2.ExecuteResponse.FromString(response), _state_decoder(entity))
+            return written_to(outcome, [(request.kind, request.key)])
 
         data, limit = request.SerializeToString(), self._limit(timeout)
         return Call(self._cluster, limit, "idempotent", "/gesta.v1.Entities/Execute", data, parse, [request.id])
@@ -226,8 +240,14 @@ class BaseClient(ABC, Generic[R]):
         request = entities_pb2.TransactRequest(
             id=id or new_id(), commands=[*map(command_fields, commands)], as_json=True
         )
+
+        def parse(response: bytes) -> TransactionResult:
+            result = transaction_result(response)
+            wrote = [c for c, r in zip(request.commands, result.results, strict=False) if r.events]
+            return written_to(result, ((c.kind, c.key) for c in wrote or request.commands))
+
         data, limit, method = request.SerializeToString(), self._limit(timeout), "/gesta.v1.Entities/Transact"
-        return Call(self._cluster, limit, "idempotent", method, data, transaction_result, [request.id])
+        return Call(self._cluster, limit, "idempotent", method, data, parse, [request.id])
 
     def _state(
         self,
@@ -268,8 +288,36 @@ class BaseClient(ABC, Generic[R]):
             expected_revision=expected_revision(expect),
             metadata=string_map("metadata", metadata),
         )
+
+        def parse(response: bytes) -> AppendResult:
+            return written_to(_deleted(response), [(request.kind, request.key)])
+
         data, limit = request.SerializeToString(), self._limit(timeout)
-        return Call(self._cluster, limit, "idempotent", "/gesta.v1.Entities/Delete", data, _deleted, [request.id])
+        return Call(self._cluster, limit, "idempotent", "/gesta.v1.Entities/Delete", data, parse, [request.id])
+
+    def _apply(self, resources: str | os.PathLike[str], dry_run: bool, timeout: float | None) -> Apply:
+        limit = max(self._timeout, STARTUP_TIMEOUT) if timeout is None else self._limit(timeout)
+        return Apply(self._cluster, limit, resources, dry_run)
+
+    def _subscription_wait(self, name: str, write: Write | str | None, timeout: float | None) -> Call[None]:
+        return SubscriptionWait(self._cluster, self._limit(timeout), name, write)
+
+    def _state_wait(
+        self, entity: AnyEntity | str, key: str, predicate: Callable[[Any], object], timeout: float | None
+    ) -> StateWait:
+        def fetch(remaining: float) -> Call[StateResult[Any]]:
+            return self._state(entity, key, None, False, remaining)
+
+        stream = log_pb2.StreamRef(topic=_kind(entity), key=string("key", key))
+        return StateWait(self._cluster, self._limit(timeout), stream, predicate, fetch)
+
+    def _erase(
+        self, topic: AnyEntity | str, key: str, now: bool, id: str | None, timeout: float | None
+    ) -> Call[_erasures.Erasure]:
+        return _erasures.erase(self._cluster, self._limit(timeout), _kind(topic), string("key", key), now, id)
+
+    def _erasure(self, topic: AnyEntity | str, key: str, timeout: float | None) -> Call[_erasures.Erasure]:
+        return _erasures.receipt(self._cluster, self._limit(timeout), _kind(topic), string("key", key))
 
 
 def check_concurrency(concurrency: int) -> None:

@@ -159,8 +159,14 @@ class Batch:
     """Whether a read with `follow` has caught up."""
 
 
+class Written:
+    """The result of a write. It remembers the write's streams for `wait_for_subscription`, outside of its fields."""
+
+    __slots__ = ("_streams",)
+
+
 @dataclass(frozen=True, slots=True)
-class AppendResult:
+class AppendResult(Written):
     """A durable append. If `repeated` is true, it was a duplicate, and the values are those of the original."""
 
     revision: int
@@ -182,7 +188,7 @@ class StreamResult:
 
 
 @dataclass(frozen=True, slots=True)
-class CommitResult:
+class CommitResult(Written):
     """A durable commit, with one entry in `streams` for each `Append`. The other fields are as in `AppendResult`."""
 
     streams: tuple[StreamResult, ...]
@@ -219,7 +225,7 @@ class StateResult(Generic[S]):
     position: str
 
 
-class Outcome(Generic[S]):
+class Outcome(Written, Generic[S]):
     """The durable result of a command. If `repeated` is true, it was a duplicate, and this is the first result."""
 
     __slots__ = ("_decode_state", "_pb", "events", "overtaken", "position", "repeated", "revision")

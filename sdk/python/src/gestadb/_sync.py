@@ -2,6 +2,7 @@
 
 import contextlib
 import inspect
+import os
 import queue
 import signal
 import threading
@@ -16,8 +17,10 @@ from gestadb import _consumer, _handler, _query, _read
 from gestadb._client import POLL_INTERVAL, BaseClient, check_concurrency
 from gestadb._cluster import PROBE_TIMEOUT, Attempt, Cluster, Discovery, Options, closed_error
 from gestadb._entity import Entity, has_not_run
+from gestadb._erasures import Erasure
 from gestadb._errors import AttemptFailed, GestaError, failure_of, invalid, require_response
 from gestadb._query import Params, QueryResult
+from gestadb._resources import Effect
 from gestadb._results import (
     AppendResult,
     Batch,
@@ -31,6 +34,7 @@ from gestadb._results import (
 )
 from gestadb._retry import Call, Reconnect
 from gestadb._transactions import Command, TransactionResult
+from gestadb._waits import Write
 from gestadb._writes import Append, Event, Expect, Guard
 
 S = TypeVar("S")
@@ -488,6 +492,82 @@ class Client(BaseClient[Reader]):
     ) -> AppendResult:
         """Delete an entity by appending a tombstone. Its events remain, and later commands fail with `gone`."""
         return self._call(self._delete_entity(entity, key, id, expect, metadata, timeout))
+
+    @overload
+    def wait_for_state(
+        self, entity: Entity[S, Any, Any], key: str, predicate: Callable[[S], object], *, timeout: float | None = None
+    ) -> StateResult[S]: ...
+
+    @overload
+    def wait_for_state(
+        self, entity: str, key: str, predicate: Callable[[Any], object], *, timeout: float | None = None
+    ) -> StateResult[Any]: ...
+
+    def wait_for_state(
+        self,
+        entity: Entity[Any, Any, Any] | str,
+        key: str,
+        predicate: Callable[[Any], object],
+        *,
+        timeout: float | None = None,
+    ) -> StateResult[Any]:
+        """Return an entity's state as soon as it satisfies `predicate`. The entity need not exist yet.
+
+        The latest state is tested now and after each new event, so a state that lasts only briefly may be missed. It
+        fails with `gone` if the entity is deleted, and with `unavailable` after the timeout.
+        """
+        wait = self._state_wait(entity, key, predicate, timeout)
+        while True:
+            try:
+                found = self._call(wait.fetch())
+            except GestaError as error:
+                if error.code != "not_found":
+                    raise
+            else:
+                if wait.accepts(found):
+                    return found
+            for event in self._reader(wait.next_event()):
+                wait.revision = event.revision
+
+    def wait_for_subscription(
+        self, name: str, write: Write | str | None = None, *, timeout: float | None = None
+    ) -> None:
+        """Wait until a subscription has delivered a write, given as its result.
+
+        With a position instead, it waits for all events up to it, and without either, for all events so far. It fails
+        with `rejected` if an awaited event is parked, and with `unavailable` after the timeout.
+        """
+        self._call(self._subscription_wait(name, write, timeout))
+
+    def apply(
+        self, resources: str | os.PathLike[str], *, dry_run: bool = False, timeout: float | None = None
+    ) -> list[Effect]:
+        """Create or update the resources in YAML text, or in the file at a `Path`, atomically. It deletes nothing.
+
+        Every replica of an application can call it at startup. Unchanged resources are left alone, and the default
+        timeout is at least a minute, so that it waits for a cluster that is starting.
+        """
+        return self._call(self._apply(resources, dry_run, timeout))
+
+    def erase(
+        self,
+        topic: Entity[Any, Any, Any] | str,
+        key: str,
+        *,
+        now: bool = False,
+        id: str | None = None,
+        timeout: float | None = None,
+    ) -> Erasure:
+        """Permanently erase the events of a stream or entity, and return the receipt.
+
+        Files are rewritten within a day, or at once with `now`. `id` is an idempotency key: a duplicate does not erase
+        events that were written since.
+        """
+        return self._call(self._erase(topic, key, now, id, timeout))
+
+    def erasure(self, topic: Entity[Any, Any, Any] | str, key: str, *, timeout: float | None = None) -> Erasure:
+        """Return the current receipt of an erased stream, with all remaining copies, or fail with `not_found`."""
+        return self._call(self._erasure(topic, key, timeout))
 
     def subscribe(
         self,

@@ -8,6 +8,7 @@ from gestadb import _codec
 from gestadb._entity import Entity
 from gestadb._errors import GestaError, invalid
 from gestadb._pb import entities_pb2
+from gestadb._results import Written
 from gestadb._writes import is_revision, string, string_map
 
 C = TypeVar("C")
@@ -63,7 +64,7 @@ class CommandResult:
 
 
 @dataclass(frozen=True, slots=True)
-class TransactionResult:
+class TransactionResult(Written):
     """The durable result of a transaction, with one entry in `results` for each command.
 
     If `repeated` is true, it was a duplicate, and this is the first result. It then has no replies if events of one of
