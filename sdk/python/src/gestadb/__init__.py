@@ -8,8 +8,10 @@ from gestadb._actions import Action, ActionFailure, Cancel, Send, Timer
 from gestadb._async import AsyncClient, AsyncReader
 from gestadb._credentials import TLS
 from gestadb._entity import Context, Decision, Entity, Envelope
+from gestadb._erasures import Erasure, ErasureHolder
 from gestadb._errors import ErrorCode, GestaError, Park, Rejected, RetryAfter
 from gestadb._query import Column, QueryResult
+from gestadb._resources import Effect
 from gestadb._results import (
     AppendResult,
     Batch,
@@ -46,8 +48,11 @@ __all__ = [
     "Cursor",
     "Decision",
     "Delivery",
+    "Effect",
     "Entity",
     "Envelope",
+    "Erasure",
+    "ErasureHolder",
     "ErrorCode",
     "Event",
     "Expect",
