@@ -3,6 +3,7 @@ package client
 import (
 	"context"
 	"io"
+	"strings"
 	"sync"
 	"time"
 
@@ -139,6 +140,9 @@ func (a *attachment) next(f *frame) bool {
 	for i := range f.Faults {
 		t := &f.Faults[i]
 		a.service.Logger.Error("server rejected a handler result", "kind", t.Kind, "key", t.Key, "reason", t.Err)
+	}
+	for _, warning := range f.Warnings {
+		a.service.Logger.Warn(strings.Clone(warning)) // the frame's memory is reused
 	}
 	if f.Drain != "" {
 		a.startDrain(false)

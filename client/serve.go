@@ -1,6 +1,7 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"log/slog"
@@ -33,7 +34,7 @@ type Service struct {
 	// DrainTimeout is how long Serve may continue after its context is done, to finish the commands in progress and let
 	// its entities move to other processes. The default is 10 seconds.
 	DrainTimeout time.Duration
-	// Logger receives panics, faults and reconnects. By default, nothing is logged.
+	// Logger receives panics, faults, warnings about this build and reconnects. By default, nothing is logged.
 	Logger *slog.Logger
 	// OnAttach is called with the node's ID each time a server accepts the handler.
 	OnAttach func(node string)
@@ -122,6 +123,60 @@ func (c *Client) Serve(ctx context.Context, s Service) error {
 		context.AfterFunc(ctx, c.health.watch(n, cancel))
 		return attachTo(ctx, n, first)
 	})
+}
+
+// restartDelay is how long a service that StartServing has started waits after a failure.
+const restartDelay = 5 * time.Second
+
+// StartServing is like [Client.Serve], but serves in the background, and returns once a server has accepted the handler.
+// Call it during startup, so that a build that the server refuses fails to start. ctx limits only that wait. Later
+// failures are logged and retried; the default for s.Logger is [slog.Default].
+//
+// stop finishes the commands in progress and then returns. Closing the client also ends the service.
+//
+// Errors: those of Serve, and CodeUnavailable if ctx is done first.
+func (c *Client) StartServing(ctx context.Context, s Service) (stop func(), err error) {
+	s.Logger = cmp.Or(s.Logger, slog.Default())
+	accepted, accept := context.WithCancel(context.Background())
+	defer accept()
+	onAttach := s.OnAttach
+	s.OnAttach = func(node string) {
+		if onAttach != nil {
+			onAttach(node)
+		}
+		accept()
+	}
+	serving, cancel := context.WithCancel(context.WithoutCancel(ctx))
+	done := make(chan struct{})
+	failure := error(&Error{Code: CodeInternal, Message: "OnAttach of service " + s.Name + " called runtime.Goexit"})
+	go func() {
+		defer close(done)
+		for {
+			err := c.Serve(serving, s)
+			if err == nil || accepted.Err() == nil || c.ctx.Err() != nil {
+				failure = err
+				return
+			}
+			s.Logger.Error("handler failed; retrying", "service", s.Name, "error", err, "delay", restartDelay)
+			select {
+			case <-time.After(restartDelay):
+			case <-serving.Done():
+				return
+			}
+		}
+	}()
+	stop = func() { cancel(); <-done }
+	select {
+	case <-accepted.Done():
+		return stop, nil
+	case <-done:
+		cancel()
+		return nil, failure
+	case <-ctx.Done():
+		stop()
+		e := &Error{Code: CodeUnavailable, Message: "no server accepted service " + s.Name + " (" + ctx.Err().Error() + "); check the address and the server"}
+		return nil, e.Because(ctx.Err())
+	}
 }
 
 // attach keeps the service attached until ctx or lifetimeCtx, the client's lifetime, is done. After an error, it calls

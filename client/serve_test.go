@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -233,6 +234,7 @@ func testOldStates(t *testing.T, play scriptRunner) {
 }
 
 // rejectingRuntime is a server that rejects one attachment for each of its errors, and then records the handler's frames.
+// For a nil error, it accepts the handler, sends a warning and ends the attachment.
 type rejectingRuntime struct {
 	gestav1.UnimplementedRuntimeServer
 	mu     sync.Mutex
@@ -249,6 +251,10 @@ func (r *rejectingRuntime) Attach(s grpc.BidiStreamingServer[gestav1.HandlerFram
 		err := r.errs[0]
 		r.errs = r.errs[1:]
 		r.mu.Unlock()
+		if err == nil {
+			_ = s.Send(&gestav1.ServerFrame{Welcome: &gestav1.Welcome{Protocol: 1}})
+			err = s.Send(&gestav1.ServerFrame{Warnings: []*gestav1.Warning{{Message: "this build lacks a command"}}})
+		}
 		return err
 	}
 	r.mu.Unlock()
@@ -306,4 +312,35 @@ func TestServeRejected(t *testing.T) {
 			t.Error(err)
 		}
 	}
+}
+
+// StartServing fails if the first attachment is refused or takes too long, and retries a later refusal.
+func TestStartServing(t *testing.T) {
+	testkit.VirtualTime(t, func(t *testing.T) {
+		refusal, starting := failure(codes.AlreadyExists, "exists", "another service serves it", nil), failure(codes.Unavailable, "unavailable", "starting", nil)
+		var log lockedText
+		attached := make(chan string, 2)
+		s := Service{Name: "s", Kinds: []Kind{counterKind(nil)}, Logger: slog.New(slog.NewTextHandler(&log, nil)), OnAttach: func(n string) { attached <- n }}
+		_, c := serveRejecting(t, starting, refusal)
+		if _, err := c.StartServing(t.Context(), s); CodeOf(err) != CodeExists {
+			t.Errorf("refused: %v", err)
+		}
+		ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
+		defer cancel()
+		_, c = serveRejecting(t, slices.Repeat([]error{starting}, 1000)...)
+		if _, err := c.StartServing(ctx, s); CodeOf(err) != CodeUnavailable || !errors.Is(err, context.DeadlineExceeded) {
+			t.Errorf("no server: %v", err)
+		}
+		ctx, cancel = context.WithCancel(t.Context())
+		_, c = serveRejecting(t, nil, refusal)
+		stop, err := c.StartServing(ctx, s)
+		if cancel(); err != nil {
+			t.Fatal(err)
+		}
+		<-attached
+		<-attached
+		if stop(); !strings.Contains(log.String(), "another service serves it") || !strings.Contains(log.String(), "lacks a command") {
+			t.Errorf("the log is %s", log.String())
+		}
+	})
 }

@@ -273,26 +273,27 @@ func (s *subscriber) nextTask(first bool) (t handlerTask, ok bool) {
 // errGoexit is the result of a handler that ended its goroutine.
 var errGoexit = errors.New("handler called runtime.Goexit")
 
-// runTask calls the handler for a delivery and queues the verdict.
+// runTask calls the handler for a delivery and queues the verdict, also if the handler or a method of its error panics
+// or calls runtime.Goexit.
 func (s *subscriber) runTask(t handlerTask) {
-	err := errGoexit
+	var v *gestav1.Verdict
 	defer func() {
-		s.finish(verdictOf(t.attempt, err), t.ctx.Err() != nil)
+		cause, d := recover(), t.delivery
+		returned := v != nil
+		switch {
+		case cause != nil:
+			v = verdictOf(t.attempt, fmt.Errorf("panic: %v", cause))
+		case !returned:
+			v, cause = verdictOf(t.attempt, errGoexit), errGoexit
+		}
+		s.finish(v, t.ctx.Err() != nil)
 		t.end()
-	}()
-	err = s.callHandler(t.ctx, t.delivery)
-}
-
-// callHandler calls the user's handler and converts a panic to an error.
-func (s *subscriber) callHandler(ctx context.Context, d *Delivery) (err error) {
-	defer func() {
-		if cause := recover(); cause != nil {
-			err = fmt.Errorf("panic: %v", cause)
+		if !returned {
 			s.client.opts.Logger.Error("subscription handler panicked; the event will be redelivered", "topic", d.Topic, "key", d.Key,
 				"revision", d.Revision, "panic", cause, "stack", string(debug.Stack()))
 		}
 	}()
-	return s.handle(ctx, d)
+	v = verdictOf(t.attempt, s.handle(t.ctx, t.delivery))
 }
 
 // finish queues the verdict (acknowledge, retry or park) for a delivery. It sends none for an interrupted attempt that

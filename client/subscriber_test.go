@@ -19,6 +19,7 @@ func TestHandlersAreIndependent(t *testing.T) {
 		returns = iota
 		blocks
 		panics
+		returnsNilRetry
 		exits
 	)
 	for seed := range uint64(50) {
@@ -35,6 +36,8 @@ func TestHandlersAreIndependent(t *testing.T) {
 						<-release
 					case panics:
 						panic("test")
+					case returnsNilRetry:
+						return (*Retry)(nil)
 					case exits:
 						runtime.Goexit()
 					}
@@ -59,7 +62,7 @@ func TestHandlersAreIndependent(t *testing.T) {
 			}
 			for _, v := range s.verdicts {
 				i, _ := strconv.Atoi(v.GetAttempt())
-				if want := behaviors[i] == panics || behaviors[i] == exits; v.GetRetry() != want {
+				if want := behaviors[i] >= panics; v.GetRetry() != want {
 					t.Errorf("seed %d: delivery %d: retry = %v, want %v", seed, i, v.GetRetry(), want)
 				}
 			}

@@ -6,8 +6,8 @@ import { app } from "./app.js";
 import { shows } from "./shows.js";
 
 const db = new Client();
+await db.startServing(shows, { service: "tickets" }); // a build that the server refuses never listens
 const port = Number(process.env.PORT ?? 8080);
 const http = app(db).listen(port, "127.0.0.1", () => console.log(`listening on http://127.0.0.1:${port}`));
 // The requests in progress still need the handler, so the client is closed after them.
 for (const signal of ["SIGINT", "SIGTERM"]) process.once(signal, () => http.close(() => void db.close()));
-await db.serve(shows, { service: "tickets" });

@@ -4,14 +4,14 @@ import type { Cluster } from "./cluster.js";
 import { checkInteger, checkMembers, checkString } from "./codec.js";
 import type { Stream } from "./connection.js";
 import { type AnyEntity, modelOf } from "./entity.js";
-import { invalid } from "./errors.js";
+import { GestaError, invalid, messageOf } from "./errors.js";
 import { MAX_UINT32 } from "./events.js";
 import { HandlerFrameSchema, Runtime, type ServerFrame, ServerFrameSchema } from "./gen/gesta/v1/runtime_pb.js";
 import type { Model } from "./model.js";
-import type { Logger } from "./options.js";
+import { checkTimeout, type Logger } from "./options.js";
 import { asFailure, Reconnector } from "./retry.js";
 import { type Failure, unavailable } from "./status.js";
-import { onAbort } from "./time.js";
+import { linked, onAbort, sleep, within } from "./time.js";
 import { Worker } from "./worker.js";
 
 export interface ServeOptions {
@@ -31,7 +31,21 @@ export interface ServeOptions {
   signal?: AbortSignal | undefined;
 }
 
+export interface StartServingOptions extends ServeOptions {
+  /** How long to wait for a server to accept the handler. The default is 60 seconds. */
+  timeoutMs?: number | undefined;
+}
+
+/** A handler that serves in the background. */
+export interface Serving extends AsyncDisposable {
+  /** Stops the handler, and resolves after the commands in progress have been decided. */
+  stop(): Promise<void>;
+}
+
 const PROTOCOL_VERSION = 1;
+const STARTUP_TIMEOUT_MS = 60_000;
+/** How long a handler that serves in the background waits after a failure. */
+const RESTART_DELAY_MS = 5000;
 /** How long a handler that is stopping waits for the server to move its entities. */
 export const DRAIN_TIMEOUT_MS = 10_000;
 /** How long the server has to process the last results after Goodbye. */
@@ -85,6 +99,41 @@ export async function serve(cluster: Cluster, entities: readonly AnyEntity[], op
   }
 }
 
+/** Runs a background job of a client. The job's signal is aborted with `signal`, and when the client closes. */
+type Run = (signal: AbortSignal, job: (stop: AbortSignal) => Promise<void>) => Promise<void>;
+
+/**
+ * Serves entities in the background, and resolves once a server has accepted the handler.
+ * @internal
+ */
+export async function startServing(cluster: Cluster, entities: readonly AnyEntity[], { timeoutMs, ...options }: StartServingOptions, run: Run): Promise<Serving> {
+  const limit = checkTimeout(timeoutMs ?? STARTUP_TIMEOUT_MS);
+  const [stopper, detach] = linked(options.signal);
+  const accepted = new AbortController();
+  const onAttach = (nodeId: string) => {
+    options.onAttach?.(nodeId);
+    accepted.abort();
+  };
+  const running = run(stopper.signal, async (stop) => {
+    for (; !stop.aborted; await sleep(RESTART_DELAY_MS, stop)) {
+      try {
+        await serve(cluster, entities, { ...options, onAttach }, stop);
+      } catch (error) {
+        if (!accepted.signal.aborted) throw error;
+        cluster.settings.logger.error(`the handler of ${options.service} failed; retrying in ${RESTART_DELAY_MS / 1000} s: ${messageOf(error)}`);
+      }
+    }
+  }).finally(detach);
+  const stop = async () => {
+    stopper.abort();
+    await running;
+  };
+  const canceled = await within(running.then(() => true), limit, accepted.signal);
+  if (accepted.signal.aborted) return { stop, [Symbol.asyncDispose]: stop };
+  await stop();
+  throw new GestaError("unavailable", canceled ? "the call was canceled" : `no server accepted the handler of ${options.service} within ${limit} ms; check the address and the server`);
+}
+
 /** A handler's connection to one node. Its cached states end with it. */
 class Attachment {
   welcomed = false;
@@ -115,7 +164,7 @@ class Attachment {
     }
   }
 
-  #process({ evicts, tasks, faults, drain }: ServerFrame): void {
+  #process({ evicts, tasks, faults, warnings, drain }: ServerFrame): void {
     for (const evict of evicts) this.worker.evict(evict);
     // Concatenated messages merge, so each result can be encoded on its own.
     let results: Uint8Array[] = [];
@@ -137,6 +186,7 @@ class Attachment {
     }
     flush();
     for (const { kind, key, code, message } of faults) this.logger.error(`the server rejected a result for ${kind}/${key}: ${code}: ${message}`);
+    for (const { message } of warnings) this.logger.warn(message);
     if (drain) this.#goodbye("finished"); // tasks are synchronous, so none is in progress
   }
 

@@ -47,6 +47,8 @@ export interface SubscribeOptions {
 type Verdict = MessageInitShape<typeof VerdictSchema>;
 
 const MAX_REASON_BYTES = 200;
+/** The longest delay that is sent. A much longer one cannot be encoded. */
+const MAX_DELAY_MS = 1e12;
 /** How long the server has to process the final verdicts. */
 const FINAL_ACK_TIMEOUT_MS = 2000;
 
@@ -114,11 +116,10 @@ class Consumer {
 
   #start(message: DeliveryMessage): void {
     const { attempt } = message;
-    const delivery = decodeDelivery(message, this.raw);
     const abort = new AbortController();
     // The callback starts after it has been registered, because it may stop the consumer.
     const done = Promise.resolve().then(async () => {
-      const verdict = await this.#call(delivery, abort.signal);
+      const verdict = await this.#call(message, abort.signal);
       this.#running.delete(attempt);
       if (verdict && this.#verdicts.push({ ...verdict, attempt }) === 1) setImmediate(() => this.#flush());
     });
@@ -126,21 +127,25 @@ class Consumer {
   }
 
   /** Returns the verdict, or undefined for an interrupted attempt, which is redelivered without counting as a failure. */
-  async #call(delivery: Delivery, signal: AbortSignal): Promise<Verdict | undefined> {
-    const { topic, key, revision } = delivery;
+  async #call(message: DeliveryMessage, signal: AbortSignal): Promise<Verdict | undefined> {
     let result: unknown;
     try {
-      result = await this.handle(delivery, { signal });
+      result = await this.handle(decodeDelivery(message, this.raw), { signal });
       if (!(result instanceof Park || result instanceof Retry)) return {};
     } catch (error) {
       result = error;
     }
-    const reason = truncate(messageOf(result), MAX_REASON_BYTES);
-    if (result instanceof Park) return { park: true, reason };
+    try {
+      const reason = truncate(messageOf(result), MAX_REASON_BYTES);
+      if (result instanceof Park) return { park: true, reason };
+      if (result instanceof Retry && !signal.aborted) return { retry: true, after: durationFromMs(Math.min(Math.max(result.delayMs, 0), MAX_DELAY_MS)), reason };
+    } catch (error) {
+      result = error; // for example, a delay that is not a number
+    }
     if (signal.aborted) return undefined;
-    if (result instanceof Retry) return { retry: true, after: durationFromMs(result.delayMs), reason };
+    const { topic, key, revision } = message.event ?? create(RecordedEventSchema);
     this.logger.error(`failed to handle ${topic}/${key} at revision ${revision}; it will be redelivered: ${stackOf(result)}`);
-    return { retry: true, reason };
+    return { retry: true, reason: truncate(messageOf(result), MAX_REASON_BYTES) };
   }
 
   #flush(): void {

@@ -37,18 +37,16 @@ class Consumer:
 
     def settle(self, attempt: str, delivery: Delivery, result: object) -> None:
         """Send the verdict on a delivery, given what its callback returned or raised."""
-        error = result if isinstance(result, Exception) else None
-        verdict = consumers_pb2.Verdict(attempt=attempt)
-        if isinstance(error, Park):
-            verdict.park, verdict.reason = True, truncate(error.reason, MAX_REASON_BYTES)
-        elif isinstance(error, RetryAfter):
-            verdict.retry, verdict.reason = True, truncate(error.reason, MAX_REASON_BYTES)
-            verdict.after.FromNanoseconds(round(min(max(error.delay, 0), 1e9) * 1e9))
-        elif error is not None:
-            log.error("subscription callback failed; %r will be redelivered", delivery, exc_info=error)
-            verdict.retry, verdict.reason = True, truncate(describe(error), MAX_REASON_BYTES)
+        error = result if isinstance(result, BaseException) else None
+        try:
+            verdict = _verdict(error)
+        except Exception as e:  # for example, a delay that is not a number
+            error, verdict = e, _verdict(e)
+        verdict.attempt = attempt
         self._send(consumers_pb2.ConsumeRequest(verdicts=[verdict]).SerializeToString())
         self.abandon(attempt)
+        if error is not None and not isinstance(error, Park | RetryAfter):  # last, because a log filter may raise
+            log.error("subscription callback failed; %r will be redelivered", delivery, exc_info=error)
 
     def abandon(self, attempt: str) -> None:
         """End an attempt. Without a verdict, its event is redelivered and no failure is counted."""
@@ -63,3 +61,15 @@ class Consumer:
                 self._deadline = time.monotonic() + FINAL_ACK_TIMEOUT
                 self._send(None)
             return self._deadline is not None and time.monotonic() >= self._deadline
+
+
+def _verdict(error: BaseException | None) -> consumers_pb2.Verdict:
+    if error is None:
+        return consumers_pb2.Verdict()
+    if isinstance(error, Park):
+        return consumers_pb2.Verdict(park=True, reason=truncate(error.reason, MAX_REASON_BYTES))
+    if not isinstance(error, RetryAfter):
+        return consumers_pb2.Verdict(retry=True, reason=truncate(describe(error), MAX_REASON_BYTES))
+    verdict = consumers_pb2.Verdict(retry=True, reason=truncate(error.reason, MAX_REASON_BYTES))
+    verdict.after.FromNanoseconds(round(min(max(error.delay, 0), 1e9) * 1e9))
+    return verdict

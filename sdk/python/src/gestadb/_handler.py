@@ -9,7 +9,7 @@ from typing import Any, TypeAlias
 
 from gestadb import _codec
 from gestadb._entity import TOMBSTONE, Context, Entity
-from gestadb._errors import GestaError, Rejected, RetryAfter, describe, invalid, truncate
+from gestadb._errors import USER_ERRORS, GestaError, Rejected, RetryAfter, describe, invalid, truncate
 from gestadb._pb import entities_pb2, event_pb2
 from gestadb._pb import runtime_pb2 as pb
 from gestadb._results import snapshot_of, time_of
@@ -21,6 +21,8 @@ AnyEntity: TypeAlias = Entity[Any, Any, Any]
 METHOD = "/gesta.v1.Runtime/Attach"
 PROTOCOL_VERSION = 1
 CREDIT = 1024
+STARTUP_TIMEOUT = 60.0
+RESTART_DELAY = 5.0  # after a failure of a handler that serves in the background
 DRAIN_TIMEOUT = 10.0
 DRAIN_QUIET_PERIOD = 0.5  # how long a draining handler waits for further tasks if the server does not confirm the end
 MAX_TEXT_BYTES = 4 << 10
@@ -35,12 +37,28 @@ class Service:
         self.entities = {entity.kind: entity for entity in entities}
         if not entities or len(self.entities) < len(entities):
             raise invalid("entities", "serve needs at least one entity, and their kinds must be distinct")
-        self.cache_size = cache_size
+        self.name, self.cache_size = name, cache_size
+        self.accepted = False  # by any server, at any time
+        self._refusal: BaseException | None = None
         kinds = [entity._kind for entity in entities]
         hello = pb.Hello(
             service=name, build=build, process=process, protocol=PROTOCOL_VERSION, credit=CREDIT, kinds=kinds
         )
         self.hello = pb.HandlerFrame(hello=hello).SerializeToString()
+
+    def failed(self, error: BaseException) -> bool:
+        """Record the failure of a handler that serves in the background, and report whether to attach it again."""
+        if self.accepted:
+            log.error("handler %s failed; retrying in %g s: %s", self.name, RESTART_DELAY, describe(error))
+        else:
+            self._refusal = error
+        return self.accepted
+
+    def check_started(self, timeout: float) -> None:
+        """Raise the reason why no server has accepted the handler, unless one has."""
+        if not self.accepted:
+            message = f"no server accepted handler {self.name} within {timeout:g} s; check the address and the server"
+            raise self._refusal or GestaError("unavailable", message)
 
 
 @dataclass(slots=True)
@@ -76,7 +94,7 @@ class _Task:
 
     first: pb.Task
     session: _Session | None = None
-    error: Exception | None = None
+    error: BaseException | None = None
 
 
 class Handler:
@@ -101,7 +119,7 @@ class Handler:
         self._idle_since = None
         frame = pb.ServerFrame.FromString(data)
         if frame.HasField("welcome"):
-            self.attached = True
+            self.attached = self._service.accepted = True
             log.info("handler attached to node %s as %s", frame.welcome.node_id, frame.welcome.process)
         for evict in frame.evicts:
             self._evict(evict)
@@ -119,6 +137,8 @@ class Handler:
             self._send(reply.SerializeToString())
         for fault in frame.faults:
             log.error("server rejected a result for %s/%s: %s: %s", fault.kind, fault.key, fault.code, fault.message)
+        for warning in frame.warnings:
+            log.warning("%s", warning.message)
         if frame.HasField("drain"):
             self._goodbye()
         self._idle_since = time.monotonic()
@@ -163,14 +183,14 @@ class Handler:
                 task.session.replay(part.events)
                 if not part.more:
                     return self._finish(task.first, part, task.session)
-        except Exception as e:
+        except USER_ERRORS as e:
             assert task
             log.exception("task for %s/%s failed", task.first.kind, task.first.key)
             task.session, task.error = None, e
         if part.more:
             self._tasks[part.id] = task
             return None
-        if task.error:
+        if task.error is not None:
             return pb.Result(task_id=part.id, failure={"message": truncate(describe(task.error), MAX_TEXT_BYTES)})
         return pb.Result(task_id=part.id, missing=True)
 
@@ -248,7 +268,7 @@ def _decide(session: _Session, key: str, command: pb.Command) -> tuple[pb.Decisi
         return _rejection(e.rejection_code, e.message, details), []
     except RetryAfter as e:
         return _retry(e.delay, e.reason), []
-    except Exception as e:
+    except USER_ERRORS as e:
         log.exception("command %s for %s/%s failed", command.name, entity.kind, key)
         return pb.Decision(failure={"message": truncate(describe(e), MAX_TEXT_BYTES)}), []
 
