@@ -18,7 +18,7 @@ import { type CallOptions, type ClientOptions, resolveOptions } from "./options.
 import { type Params, Query, type QueryOptions, type QueryResult, requireComplete, type Row, watch, type WatchOptions } from "./query.js";
 import { type Reader, reader, type ReadOptions, type Scope, startingPoint } from "./read.js";
 import { interruption, unary, type Write } from "./retry.js";
-import { DRAIN_TIMEOUT_MS, serve, type ServeOptions } from "./serve.js";
+import { DRAIN_TIMEOUT_MS, serve, type ServeOptions, type Serving, startServing, type StartServingOptions } from "./serve.js";
 import { type DeliveryHandler, subscribe, type SubscribeOptions } from "./subscribe.js";
 import { dateOf, linked, within } from "./time.js";
 import { encodeCommands, type TransactionCommand, type TransactionCommands, type TransactionResult } from "./transactions.js";
@@ -352,6 +352,15 @@ export class Client {
   async serve(entities: AnyEntity | readonly AnyEntity[], options: ServeOptions): Promise<void> {
     if (typeof options !== "object") throw invalid("options", 'must be an object such as { service: "orders" }');
     return this.#run(options.signal, (stop) => serve(this.#cluster, [entities].flat(), options, stop));
+  }
+
+  /**
+   * Like `serve`, but serves in the background, and resolves once a server has accepted the handler. Await it during
+   * startup, so that a build that the server refuses fails to start. Later failures are logged and retried.
+   */
+  async startServing(entities: AnyEntity | readonly AnyEntity[], options: StartServingOptions): Promise<Serving> {
+    if (typeof options !== "object") throw invalid("options", 'must be an object such as { service: "orders" }');
+    return startServing(this.#cluster, [entities].flat(), options, (signal, job) => this.#run(signal, job));
   }
 
   /**

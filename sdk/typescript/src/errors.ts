@@ -149,5 +149,9 @@ export function truncate(text: string, limit: number): string {
 
 /** Describes a thrown value for the log, with its stack trace and causes. */
 export function stackOf(thrown: unknown): string {
-  return inspect(thrown);
+  try {
+    return inspect(thrown);
+  } catch {
+    return messageOf(thrown);
+  }
 }

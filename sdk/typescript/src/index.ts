@@ -41,7 +41,7 @@ export type { Envelope, NewEvent, RecordedEvent } from "./events.js";
 export type { CallOptions, ClientOptions, Logger, TlsOptions, TokenSource } from "./options.js";
 export type { Column, Params, QueryOptions, QueryResult, Row, WatchOptions } from "./query.js";
 export type { Batch, Reader, ReadOptions, Scope } from "./read.js";
-export type { ServeOptions } from "./serve.js";
+export type { ServeOptions, Serving, StartServingOptions } from "./serve.js";
 export type { Delivery, DeliveryHandler, SubscribeOptions } from "./subscribe.js";
 export type { CommandResult, TransactionCommand, TransactionCommands, TransactionResult } from "./transactions.js";
 export type { Expect, WriteResult } from "./writes.js";

@@ -1,7 +1,7 @@
 import { BlockList, isIP } from "node:net";
 
 import { checkMembers, checkString, checkStrings } from "./codec.js";
-import { invalid } from "./errors.js";
+import { invalid, messageOf } from "./errors.js";
 
 /** Receives reconnects and failures of user code. `console` and most logging libraries fit. */
 export interface Logger {
@@ -85,8 +85,16 @@ export function resolveOptions(options: ClientOptions): Settings {
     tokenFile,
     tls,
     timeoutMs: checkTimeout(options.timeoutMs ?? defaults.timeoutMs),
-    logger: options.logger ?? defaults.logger,
+    logger: options.logger ? guarded(options.logger) : defaults.logger,
   };
+}
+
+/** Returns a logger that falls back to the console if `logger` fails, so that logging cannot interrupt a consumer. */
+function guarded(logger: Record<keyof Logger, (message: string) => unknown>): Logger {
+  const method = (level: keyof Logger) => (message: string) => {
+    new Promise((resolve) => resolve(logger[level](message))).catch((error: unknown) => defaults.logger[level](`${message} (the logger failed: ${messageOf(error)})`));
+  };
+  return { warn: method("warn"), error: method("error") };
 }
 
 function environment(name: string): string | undefined {

@@ -594,10 +594,12 @@ class AsyncClient(BaseClient[AsyncReader]):
         """
         check_concurrency(concurrency)
         running: dict[str, asyncio.Task[None]] = {}
+        revoked: set[str] = set()  # the running attempts that this client has canceled
 
         def cancel(attempts: Iterable[str]) -> None:
             for attempt in attempts:
                 if attempt in running:
+                    revoked.add(attempt)
                     running[attempt].cancel()
 
         async def handle(consumer: _consumer.Consumer, attempt: str, delivery: Delivery) -> None:
@@ -607,15 +609,22 @@ class AsyncClient(BaseClient[AsyncReader]):
                     result = await result
                 if has_not_run(result):
                     raise TypeError("a subscription callback must not be a generator")
-            except Exception as e:
+            except (KeyboardInterrupt, SystemExit):
+                raise  # they end the event loop
+            except BaseException as e:
+                if attempt in revoked and not isinstance(e, Exception):
+                    raise
                 consumer.settle(attempt, delivery, e)
             else:
                 consumer.settle(attempt, delivery, result)
 
         def start(consumer: _consumer.Consumer, attempt: str, delivery: Delivery) -> None:
-            def finished(_: object) -> None:
-                consumer.abandon(attempt)
+            def finished(task: asyncio.Task[None]) -> None:
                 running.pop(attempt, None)
+                if task.cancelled() and attempt not in revoked:  # other code has canceled it before it started
+                    consumer.settle(attempt, delivery, asyncio.CancelledError())
+                revoked.discard(attempt)
+                consumer.abandon(attempt)
 
             running[attempt] = asyncio.create_task(handle(consumer, attempt, delivery))
             running[attempt].add_done_callback(finished)
@@ -654,8 +663,50 @@ class AsyncClient(BaseClient[AsyncReader]):
         The call reconnects without limit. When `stop` is set or the call is canceled, it first finishes the commands
         in progress.
         """
-        served = _handler.Service(entities, service, build, process, cache_size)
+        await self._serve(_handler.Service(entities, service, build, process, cache_size), stop)
 
+    @contextlib.asynccontextmanager
+    async def serving(
+        self,
+        *entities: Entity[Any, Any, Any],
+        service: str,
+        build: str = "",
+        process: str = "",
+        cache_size: int = 100_000,
+        timeout: float = _handler.STARTUP_TIMEOUT,
+    ) -> AsyncIterator[None]:
+        """Serve entities in the background during an `async with` block. The arguments are those of `serve`.
+
+        Entering the block waits until a server has accepted the handler. It raises the server's refusal, or
+        `unavailable` after `timeout` seconds, so that a faulty build fails its startup. Later failures are logged and
+        retried. Leaving the block finishes the commands in progress.
+        """
+        served, limit = _handler.Service(entities, service, build, process, cache_size), self._limit(timeout)
+        stop = asyncio.Event()
+
+        async def run() -> None:
+            while True:
+                try:
+                    return await self._serve(served, stop)
+                except (asyncio.CancelledError, KeyboardInterrupt, SystemExit):
+                    raise
+                except BaseException as e:
+                    if not served.failed(e) or stop.is_set():
+                        return None
+                await _sleep(_handler.RESTART_DELAY, stop.is_set)
+
+        task = asyncio.create_task(run(), name="gestadb-handler")
+        try:
+            await _sleep(limit, lambda: served.accepted or task.done())
+            if self._cluster.closed:
+                raise closed_error()
+            served.check_started(limit)
+            yield
+        finally:
+            stop.set()
+            await task
+
+    async def _serve(self, served: _handler.Service, stop: asyncio.Event | None) -> None:
         async def attach(attempt: Attempt, policy: Reconnect, stopping: Callable[[], bool]) -> None:
             outbox: asyncio.Queue[bytes | None] = asyncio.Queue()
             handler = _handler.Handler(served, outbox.put_nowait)
@@ -663,7 +714,7 @@ class AsyncClient(BaseClient[AsyncReader]):
                 policy.responded()
                 handler.receive(frame)
 
-        await self._reconnect(f"handler {service}", attach, stop, handler=True)
+        await self._reconnect(f"handler {served.name}", attach, stop, handler=True)
 
     async def _call(self, call: Call[T], send: Callable[[Attempt, str, bytes, float], Awaitable[bytes]] = _unary) -> T:
         self._tasks.enter()

@@ -1,5 +1,6 @@
 """The error type, the exceptions that user code raises, and the conversion of gRPC failures."""
 
+from asyncio import CancelledError
 from collections.abc import Mapping
 from datetime import timedelta
 from typing import Any, Literal, TypeAlias, cast
@@ -95,8 +96,16 @@ def truncate(text: object, max_bytes: int) -> str:
     return str(text).encode(errors="replace")[:max_bytes].decode(errors="ignore")
 
 
+# The exceptions of user code that fail only its command or event. Code raises CancelledError if it waits for a canceled
+# task. If that propagated, the handler or consumer would appear to have been canceled, and end without a trace.
+USER_ERRORS = (Exception, CancelledError)
+
+
 def describe(error: BaseException) -> str:
-    return f"{type(error).__name__}: {error}"
+    try:
+        return f"{type(error).__name__}: {error}"
+    except Exception:  # its __str__ is user code too
+        return type(error).__name__
 
 
 class AttemptFailed(Exception):

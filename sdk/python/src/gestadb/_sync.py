@@ -18,7 +18,7 @@ from gestadb._client import POLL_INTERVAL, BaseClient, check_concurrency
 from gestadb._cluster import PROBE_TIMEOUT, Attempt, Cluster, Discovery, Options, closed_error
 from gestadb._entity import Entity, has_not_run
 from gestadb._erasures import Erasure
-from gestadb._errors import AttemptFailed, GestaError, failure_of, invalid, require_response
+from gestadb._errors import USER_ERRORS, AttemptFailed, GestaError, failure_of, invalid, require_response
 from gestadb._query import Params, QueryResult
 from gestadb._resources import Effect
 from gestadb._results import (
@@ -594,7 +594,7 @@ class Client(BaseClient[Reader]):
         def handle(consumer: _consumer.Consumer, attempt: str, delivery: Delivery) -> None:
             try:
                 result = callback(delivery)
-            except Exception as e:
+            except USER_ERRORS as e:
                 consumer.settle(attempt, delivery, e)
             except BaseException as e:
                 fatal.append(e)
@@ -647,7 +647,49 @@ class Client(BaseClient[Reader]):
         SIGTERM, it finishes the commands in progress and returns.
         """
         served = _handler.Service(entities, service, build, process, cache_size)
+        with _stop_condition(stop) as stopping:
+            self._serve(served, stopping)
 
+    @contextlib.contextmanager
+    def serving(
+        self,
+        *entities: Entity[Any, Any, Any],
+        service: str,
+        build: str = "",
+        process: str = "",
+        cache_size: int = 100_000,
+        timeout: float = _handler.STARTUP_TIMEOUT,
+    ) -> Iterator[None]:
+        """Serve entities in the background during a `with` block. The arguments are those of `serve`.
+
+        Entering the block waits until a server has accepted the handler. It raises the server's refusal, or
+        `unavailable` after `timeout` seconds, so that a faulty build fails its startup. Later failures are logged and
+        retried. Leaving the block finishes the commands in progress.
+        """
+        served, limit = _handler.Service(entities, service, build, process, cache_size), self._limit(timeout)
+        stop = threading.Event()
+
+        def run() -> None:
+            while True:
+                try:
+                    return self._serve(served, stop.is_set)
+                except BaseException as e:  # SystemExit would end only this thread, and silently
+                    if not served.failed(e) or stop.wait(_handler.RESTART_DELAY):
+                        return None
+
+        thread = threading.Thread(target=run, name="gestadb-handler", daemon=True)
+        thread.start()
+        try:
+            _sleep(limit, lambda: served.accepted or not thread.is_alive())
+            if self._cluster.closed:
+                raise closed_error()
+            served.check_started(limit)
+            yield
+        finally:
+            stop.set()
+            thread.join()
+
+    def _serve(self, served: _handler.Service, stopping: Callable[[], bool]) -> None:
         def attach(attempt: Attempt, policy: Reconnect, stopping: Callable[[], bool]) -> None:
             outbox: queue.SimpleQueue[bytes | None] = queue.SimpleQueue()
             handler = _handler.Handler(served, outbox.put)
@@ -662,8 +704,7 @@ class Client(BaseClient[Reader]):
             finally:
                 outbox.put(None)
 
-        with _stop_condition(stop) as stopping:
-            self._reconnect(f"handler {service}", attach, stopping, handler=True)
+        self._reconnect(f"handler {served.name}", attach, stopping, handler=True)
 
     def _call(self, call: Call[T], send: Callable[[Attempt, str, bytes, float], bytes] = _unary) -> T:
         self._cluster.check_process()
