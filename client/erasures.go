@@ -90,6 +90,9 @@ type DeletedTopic struct {
 	UsedBy []string `json:"used_by,omitempty"`
 	// Done is true once no event is readable and the name can be reused.
 	Done bool `json:"done"`
+	// UndeliveredActions is the number of pending timers and undelivered commands of the topic's entities, which are
+	// discarded with it.
+	UndeliveredActions uint64 `json:"undelivered_actions,omitempty"`
 }
 
 // DeleteTopicWithEvents deletes a topic and all of its events. Appends do not recreate the topic; use CreateTopic. With
@@ -102,7 +105,7 @@ func (c *Client) DeleteTopicWithEvents(ctx context.Context, name string, dryRun 
 	if err != nil {
 		return DeletedTopic{}, err
 	}
-	return DeletedTopic{m.GetEvents(), m.GetUsedBy(), m.GetDone()}, nil
+	return DeletedTopic{m.GetEvents(), m.GetUsedBy(), m.GetDone(), m.GetUndeliveredActions()}, nil
 }
 
 // Erasures yields the erasure receipts for up to 1,000 keys of a topic, or for all keys if none is given. It stops

@@ -104,6 +104,41 @@ func (c *Client) CancelTimer(ctx context.Context, kind, key, name string) error 
 	return err
 }
 
+// TimerFilter selects pending timers for [Client.CancelTimers]. Kind is required. Other empty fields match every timer.
+type TimerFilter struct {
+	// Kind selects the timers that entities of this kind have set, and Key those of one such entity.
+	Kind, Key string
+	// Name selects timers by their name, and Command by the command that they send.
+	Name, Command string
+	// DueWithin selects the timers that are due within this time, including overdue ones.
+	DueWithin *time.Duration
+}
+
+// CancelTimers cancels all pending timers that match a filter, without notifying their entities, and returns their
+// number. With dryRun, it only counts them. It is not atomic, and can be repeated after an error. Errors: CodeInvalid,
+// CodeForbidden, CodeUnknownOutcome.
+func (c *Client) CancelTimers(ctx context.Context, f TimerFilter, dryRun bool) (canceled uint64, err error) {
+	request := &gestav1.CancelTimersRequest{Kind: f.Kind, Key: f.Key, Name: f.Name, Command: f.Command, DryRun: dryRun}
+	if f.DueWithin != nil {
+		request.DueWithin = durationpb.New(*f.DueWithin)
+	}
+	for {
+		m, err := longWrite(ctx, c, func(ctx context.Context, conn Conn) (*gestav1.CancelTimersResponse, error) {
+			return gestav1.NewActionsClient(conn).CancelTimers(ctx, request)
+		})
+		if canceled += m.GetCanceled(); err != nil || !m.GetTruncated() {
+			return canceled, err
+		}
+	}
+}
+
+// longWrite makes a call that writes many events, and waits for at least a minute unless ctx has a deadline.
+func longWrite[M any](ctx context.Context, c *Client, call func(context.Context, Conn) (M, error)) (M, error) {
+	ctx, cancel := timeout(ctx, max(c.opts.Timeout, time.Minute))
+	defer cancel()
+	return unary(ctx, c, writeCall, call)
+}
+
 // PauseTimers stops all timers of the cluster from firing until [Client.ResumeTimers] is called.
 func (c *Client) PauseTimers(ctx context.Context) error { return c.pauseTimers(ctx, true) }
 
@@ -121,9 +156,7 @@ func (c *Client) pauseTimers(ctx context.Context, paused bool) error {
 // that became due have fired and their commands have been decided, for at least a minute unless ctx has a deadline.
 // Errors: CodeUnsupported if the server has no test clock, CodeInvalid, CodeUnknownOutcome.
 func (c *Client) AdvanceTime(ctx context.Context, d time.Duration) (time.Time, error) {
-	ctx, cancel := timeout(ctx, max(c.opts.Timeout, time.Minute))
-	defer cancel()
-	m, err := unary(ctx, c, writeCall, func(ctx context.Context, conn Conn) (*gestav1.AdvanceTimeResponse, error) {
+	m, err := longWrite(ctx, c, func(ctx context.Context, conn Conn) (*gestav1.AdvanceTimeResponse, error) {
 		return gestav1.NewActionsClient(conn).AdvanceTime(ctx, &gestav1.AdvanceTimeRequest{Duration: durationpb.New(d)})
 	})
 	return timeOf(m.GetNow()), err
@@ -186,4 +219,39 @@ func (c *Client) AbandonAction(ctx context.Context, kind, key, id string) error 
 		return gestav1.NewActionsClient(conn).AbandonAction(ctx, &gestav1.AbandonActionRequest{Kind: kind, Key: key, Id: id})
 	})
 	return err
+}
+
+// ActionFilter selects undelivered actions for [Client.AbandonActions]. Kind is required. Other empty fields match every
+// action.
+type ActionFilter struct {
+	// Kind selects the actions that entities of this kind have sent, and Key those of one such entity.
+	Kind, Key string
+	// TargetKind selects the actions to entities of this kind, and Command those that send this command.
+	TargetKind, Command string
+	// Parked selects only parked actions. Those that they block are then delivered.
+	Parked bool
+}
+
+// AbandonedActions is the result of [Client.AbandonActions].
+type AbandonedActions struct {
+	Abandoned uint64 `json:"abandoned"`
+	// Skipped is the number of matching actions that remain, because an earlier action from the same sender to the same
+	// target does not match and has no outcome yet.
+	Skipped uint64 `json:"skipped"`
+}
+
+// AbandonActions gives up on all undelivered actions that match a filter, as [Client.AbandonAction] does. With dryRun,
+// it only counts them. It is not atomic, and can be repeated after an error. Errors: CodeInvalid, CodeForbidden,
+// CodeConflict if later actions stay blocked, CodeUnknownOutcome.
+func (c *Client) AbandonActions(ctx context.Context, f ActionFilter, dryRun bool) (AbandonedActions, error) {
+	request := &gestav1.AbandonActionsRequest{Kind: f.Kind, Key: f.Key, TargetKind: f.TargetKind, Command: f.Command, Parked: f.Parked, DryRun: dryRun}
+	var total AbandonedActions
+	for {
+		m, err := longWrite(ctx, c, func(ctx context.Context, conn Conn) (*gestav1.AbandonActionsResponse, error) {
+			return gestav1.NewActionsClient(conn).AbandonActions(ctx, request)
+		})
+		if total = (AbandonedActions{total.Abandoned + m.GetAbandoned(), m.GetSkipped()}); err != nil || !m.GetTruncated() {
+			return total, err
+		}
+	}
 }

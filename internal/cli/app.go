@@ -179,7 +179,7 @@ func newParser(a *command.App) (*kong.Kong, error) { return newParserFor(a, "") 
 // newParserFor returns a parser for the command lines that start with the given argument.
 func newParserFor(a *command.App, first string) (*kong.Kong, error) {
 	return kong.New(grammarOf(first),
-		kong.Name("gesta"), kong.Description(description), groups, kong.Writers(a.Out, a.Err),
+		kong.Name("gesta"), kong.Description(description), groups, durations, kong.Writers(a.Out, a.Err),
 		kong.Exit(func(code int) { panic(exitPanic(code)) }), kong.PostBuild(addFlagAliases), kong.PostBuild(groupSubcommands),
 		kong.ConfigureHelp(kong.HelpOptions{Compact: true, WrapUpperBound: 120, NoExpandSubcommands: true}))
 }

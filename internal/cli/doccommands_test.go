@@ -24,7 +24,7 @@ var (
 // Every command in the documentation exists, with the arguments and flags shown. Console blocks are skipped, because
 // test/doctest runs them.
 func TestDocumentedCommandsParse(t *testing.T) {
-	parser, err := kong.New(newGrammar(), kong.Name("gesta"), groups, kong.Bind(&command.App{}),
+	parser, err := kong.New(newGrammar(), kong.Name("gesta"), groups, durations, kong.Bind(&command.App{}),
 		kong.Writers(io.Discard, io.Discard), kong.Exit(func(int) {}))
 	if err != nil {
 		t.Fatal(err)

@@ -184,7 +184,7 @@ func (cb *commitBuilder) dropInvalidState(e *entity, d *Decision) {
 	d.State = nil
 	e.snapshotAt = e.revision + uint64(len(d.Events)) // wait a full snapshot interval before trying again
 	cb.faults.count(e.kind, "state")
-	cb.faults.warn(e.kind, "entity snapshot not stored, so loading replays all events; reduce the size of the state", "key", e.key, "revision", e.snapshotAt, "error", err)
+	cb.faults.warn(e.kind, "entity snapshot not stored, so loading replays all events; reduce the size of the state", "key", e.key, "revision", e.snapshotAt, "error", FaultSummary(err))
 }
 
 // checkDecision validates a decision against the limits. The state is checked only if the caller requested it.

@@ -15,6 +15,8 @@ type Listener struct {
 	// Faulted is called for each handler fault: "result" for an invalid result, "failure" for a reported failure or a
 	// timeout, and "state" for a snapshot that could not be stored.
 	Faulted func(kind, what string)
+	// FaultCause is called with the cause of each invalid result or failure. It is marked by package sensitive.
+	FaultCause func(kind, cause string)
 	// Breaker is called when a circuit breaker opens or closes.
 	Breaker func(kind string, open bool)
 	// Attached is called with the number of handlers whenever one attaches, detaches or starts draining.

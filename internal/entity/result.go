@@ -172,5 +172,7 @@ func errTaskFailed(r *Result) error {
 	if r.Away {
 		return errs.New(errs.Unavailable, "%.500s; nothing was written; retry later", r.Failure).With("reason", "handler_away")
 	}
-	return errs.New(errs.Internal, "the handler failed: %.500s", r.Failure).With("reason", "handler_failed")
+	e := errs.New(errs.Internal, "the handler failed: %.500s", r.Failure).With("reason", "handler_failed")
+	e.Err = r.Err // possibly a Diagnostic
+	return e
 }

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/gesta-db/gesta/internal/base/limits"
+	"github.com/gesta-db/gesta/internal/resource"
 )
 
 func text(f Field, at func(*Config) *string) Field {
@@ -84,9 +85,9 @@ func count(f Field, at func(*Config) *int64) Field {
 }
 
 func parseDuration(s string) (int64, error) {
-	d, err := time.ParseDuration(s)
-	if err != nil || d < 0 {
-		return 0, fmt.Errorf("%q is not a duration such as 15s or 1m30s", s)
+	d, err := resource.ParseDuration(s)
+	if err != nil {
+		return 0, fmt.Errorf("%q is not a duration such as 15s, 1m30s or 7d", s)
 	}
 	return int64(d), nil
 }

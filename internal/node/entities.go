@@ -80,6 +80,7 @@ func (n *Node) entityListener() *entity.Listener {
 		countBreaker(kind, open)
 		n.breakers.record(kind, open)
 	}
+	l.FaultCause = n.breakers.recordFault
 	if count := l.Attached; n.engine.peers != nil {
 		l.Attached = func(handlers int) {
 			count(handlers)

@@ -31,7 +31,8 @@ func (n *Node) entitySinks() (*outbox.Outbox, func(string, *resource.Subscriptio
 		return n.gateway.ExecuteOne(ctx, subscriptionCaller, c)
 	}
 	actions := outbox.New(outbox.Options{
-		Execute: execute, Receipts: inbox.CreatingStore{LogStore: receipts}, Finished: n.metrics.actionMetrics(), Logger: n.log.With("part", "actions"),
+		Execute: execute, Receipts: inbox.CreatingStore{LogStore: receipts}, Place: receipts.Place,
+		Finished: n.metrics.actionMetrics(), Logger: n.log.With("part", "actions"),
 	})
 	return actions, func(id string, s *resource.Subscription, log runner.Log) (subscription.Sink, error) {
 		lead, _ := log.(router.LeaderHandle)

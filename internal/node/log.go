@@ -18,9 +18,9 @@ func (c *Config) NewLogger(w io.Writer) *slog.Logger {
 	}
 	options := &slog.HandlerOptions{Level: level}
 	if c.LogFormat == "text" || c.LogFormat == "auto" && isTerminal(w) {
-		return slog.New(slog.NewTextHandler(w, options))
+		return slog.New(redactingHandler{slog.NewTextHandler(w, options)})
 	}
-	return slog.New(slog.NewJSONHandler(w, options))
+	return slog.New(redactingHandler{slog.NewJSONHandler(w, options)})
 }
 
 func isTerminal(w io.Writer) bool {

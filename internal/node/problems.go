@@ -90,6 +90,17 @@ func (n *Node) schemaProblems() (problems []health.Problem) {
 type openBreakers struct {
 	mu   sync.Mutex
 	open map[string]int
+	// lastFault has the cause of each kind's last fault, marked by package sensitive. The log omits it.
+	lastFault map[string]string
+}
+
+func (b *openBreakers) recordFault(kind, cause string) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if b.lastFault == nil {
+		b.lastFault = map[string]string{}
+	}
+	b.lastFault[kind] = cause
 }
 
 func (b *openBreakers) record(kind string, open bool) {
@@ -111,7 +122,11 @@ func (b *openBreakers) problems() (problems []health.Problem) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	for kind := range b.open {
-		problems = append(problems, health.Problem{Code: health.HandlerFailing, Subject: kind, Cause: "a handler of " + kind + " failed repeatedly, and its circuit breaker rejects commands"})
+		cause := "a handler of " + kind + " failed repeatedly, and its circuit breaker rejects commands"
+		if last := b.lastFault[kind]; last != "" {
+			cause += "; last error: " + last
+		}
+		problems = append(problems, health.Problem{Code: health.HandlerFailing, Subject: kind, Cause: cause})
 	}
 	return problems
 }

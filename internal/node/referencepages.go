@@ -41,7 +41,7 @@ limits:
 ` + "```" + `
 
 - Sizes are a number of bytes, or a number followed by KiB, MiB, GiB or TiB.
-- Durations are written as 15s, 1m30s or 24h.
+- Durations are written as 15s, 1m30s, 24h or 7d.
 - Paths may start with ` + "`~`" + ` for the home directory. Variables in values are not expanded.
 - Lists are comma-separated, or YAML sequences in the file.
 - A key that is empty or ` + "`null`" + ` in the file is treated as unset.

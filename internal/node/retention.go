@@ -4,7 +4,7 @@ import (
 	"context"
 
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
-	"github.com/gesta-db/gesta/internal/action"
+	"github.com/gesta-db/gesta/internal/action/actionadmin"
 	"github.com/gesta-db/gesta/internal/cluster/meta"
 	"github.com/gesta-db/gesta/internal/retention"
 	"github.com/gesta-db/gesta/internal/retention/holders"
@@ -12,7 +12,7 @@ import (
 )
 
 // startRetention registers the erasure API, and enforces retention policies on the shards that this node leads.
-func (n *Node) startRetention(o *options, countActions func(context.Context, action.Entity) (uint64, error)) {
+func (n *Node) startRetention(o *options, actions *actionadmin.Server) {
 	host, group := n.engine.host, n.engine.host.Meta()
 	find := holders.New(holders.Options{
 		Host: host, Router: n.engine.router, Subscriptions: n.subscriptions, Consumers: n.consumers, Backups: n.backups, SinkResidue: o.sinkResidue, Logger: n.log,
@@ -20,7 +20,7 @@ func (n *Node) startRetention(o *options, countActions func(context.Context, act
 	opts := retention.Options{
 		Policies: n.policies.ForShard, Refresh: group.Refresh, Ready: func() bool { return group.FeatureLevel() >= meta.FeatureRemovals },
 		Readers: find.PendingReaders, CarryCursor: holders.RewriteCheckpoint, IsOrphanedCursor: n.policies.IsOrphaned,
-		DroppedTopics: group.DroppedTopics, TopicClosed: group.TopicClosed, CountActions: countActions,
+		DroppedTopics: group.DroppedTopics, TopicClosed: group.TopicClosed, CountActions: actions.CountPending,
 		AllowExpiry: func(ctx context.Context) error {
 			return group.RequireFeatureLevel(ctx, meta.FeatureMirrors, "deleting expired events from segments that other topics still use")
 		},
@@ -45,8 +45,17 @@ func (n *Node) startRetention(o *options, countActions func(context.Context, act
 		},
 	}
 	n.retention = topics
+	dropTopic := func(ctx context.Context, name string) error {
+		if err := topics.Drop(ctx, name); err != nil {
+			return err
+		}
+		if err := actions.ReplayTo(ctx, name); err != nil {
+			n.log.Warn("actions to a deleted topic may stay parked; see gesta actions list", "topic", name, "error", err)
+		}
+		return nil
+	}
 	n.erasures = retention.NewErasures(here, retention.ErasureOptions{
-		Topic: topics.Place, TopicEvents: topics.Events, DropTopic: topics.Drop, UsersOf: group.UsersOf, Removed: group.RemovedNodes,
+		Topic: topics.Place, TopicEvents: topics.Events, DropTopic: dropTopic, UsersOf: group.UsersOf, Removed: group.RemovedNodes,
 		Replicas: find.Replicas, ErasedUpTo: find.ErasedUpTo, Readers: find.ErasureReaders, Lineage: find.Lineage(), Files: find.SinkFiles, Backups: find.BackupCopies,
 		Views: n.erasedInViews, ViewNodes: n.viewNodes,
 		Reimports: n.sourceServer.PendingReimports, Self: n.ID(), CallPeers: n.engine.callOthers, Limits: &n.config.Limits,

@@ -213,6 +213,9 @@ func (r *Policy) mode() *shard.CompactionMode {
 
 // remove deletes the selected events, unless a reader now needs them.
 func (c *compactor) remove(ctx context.Context, stats []shard.SegmentStats) error {
+	if err := c.releaseTombstones(ctx, c.selected.Newest); err != nil {
+		return err
+	}
 	if current, err := c.policiesAreCurrent(ctx); !current {
 		return err
 	}

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
+	"github.com/gesta-db/gesta/internal/action"
 	"github.com/gesta-db/gesta/internal/base/retry"
 )
 
@@ -56,8 +57,14 @@ func (s *Erasures) DeleteTopic(ctx context.Context, q *gestav1.ErasuresDeleteTop
 	}
 	events, err := s.o.TopicEvents(ctx, name)
 	a := &gestav1.ErasuresDeleteTopicResponse{Events: events, UsedBy: s.o.UsersOf(name)}
-	if err != nil || q.GetDryRun() {
+	if err != nil {
 		return a, err
+	}
+	if n := s.r.o.countDiscarded(ctx, action.Entity{Kind: name}); n > 0 {
+		a.UndeliveredActions = &n
+	}
+	if q.GetDryRun() {
+		return a, nil
 	}
 	if err := s.o.RequireFeatureLevel(ctx); err != nil {
 		return nil, err

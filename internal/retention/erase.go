@@ -11,6 +11,7 @@ import (
 
 	"github.com/gesta-db/gesta/api/eventwire"
 	"github.com/gesta-db/gesta/internal/action"
+	"github.com/gesta-db/gesta/internal/action/timers"
 	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/event"
 	"github.com/gesta-db/gesta/internal/shard"
@@ -209,6 +210,11 @@ func (w *Worker) eraseEvent(ctx context.Context, q *eraseRequest) (e event.Erasu
 	}
 	if err := w.checkNotNeeded(q, all.To, newest); err != nil {
 		return e, 0, err
+	}
+	if !q.Dry { // the event may be the tombstone of a recreated entity
+		if err := timers.CancelIfDeleted(ctx, w.timerLog(), w.Log, action.Entity{Kind: q.Topic, Key: q.Key}); err != nil {
+			return e, 0, err
+		}
 	}
 	e.First, e.End, e.Offset, e.Events, e.Since = all.From, all.To+1, found.Offset, all.Events, all.First
 	if before != nil && before.Removal == 0 { // The files may still contain events from the earlier erasure.

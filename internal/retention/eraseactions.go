@@ -53,18 +53,27 @@ func (w *Worker) eachActionStream(sender action.Entity, visit func(topic string,
 	return nil
 }
 
-// countActions returns the number of an entity's pending timers and undelivered actions. An erasure does not depend on
-// the shards of their targets, so the result is a lower bound if one is unavailable.
+// countActions returns the number of an entity's pending timers and undelivered actions.
 func (w *Worker) countActions(ctx context.Context, sender action.Entity) uint64 {
 	errFound := errors.New("the entity has actions")
-	if w.CountActions == nil || !errors.Is(w.eachActionStream(sender, func(string, event.StreamHead) error { return errFound }), errFound) {
+	if !errors.Is(w.eachActionStream(sender, func(string, event.StreamHead) error { return errFound }), errFound) {
+		return 0
+	}
+	return w.countDiscarded(ctx, sender)
+}
+
+// countDiscarded returns the number of pending timers and undelivered actions that are discarded with an entity or, if
+// the key is empty, with its topic. A deletion does not depend on the shards of their targets, so the result is a lower
+// bound if one is unavailable.
+func (o *Options) countDiscarded(ctx context.Context, sender action.Entity) uint64 {
+	if o.CountActions == nil {
 		return 0
 	}
 	ctx, cancel := context.WithTimeout(ctx, refreshTimeout)
 	defer cancel()
-	n, err := w.CountActions(ctx, sender)
+	n, err := o.CountActions(ctx, sender)
 	if err != nil {
-		w.Logger.Warn("cannot count all undelivered actions; the erasure receipt may report too few", "topic", sender.Kind, "error", err)
+		o.Logger.Warn("cannot count all undelivered actions; the deletion may report too few", "topic", sender.Kind, "error", err)
 	}
 	return n
 }

@@ -34,6 +34,7 @@ func (f *trimmer) allowExpiry(ctx context.Context, topics []string, c *trimPlan)
 // next round, which checks the policies and readers again.
 func (f *trimmer) expire(ctx context.Context, p *logState, c *trimPlan, topics []string) error {
 	var x shard.Selection
+	upTo := map[string]uint64{}
 	for i, n := 0, p.affected(c); i < n && x.Len() < maxPendingEvents; i++ {
 		s := &p.segments[i]
 		due := slices.DeleteFunc(slices.Clone(topics), func(topic string) bool { return i >= c.released[topic] || s.topics[topic].events == 0 })
@@ -43,6 +44,12 @@ func (f *trimmer) expire(ctx context.Context, p *logState, c *trimPlan, topics [
 		if err := f.Shard.SelectExpired(ctx, &x, s.Segment, due); err != nil {
 			return err
 		}
+		for _, topic := range due {
+			upTo[topic] = s.LastOffset
+		}
+	}
+	if err := f.releaseTombstones(ctx, func(topic string) uint64 { return upTo[topic] }); err != nil {
+		return err
 	}
 	if current, err := f.policiesAreCurrent(ctx); !current {
 		return err

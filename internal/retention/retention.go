@@ -95,6 +95,8 @@ type Worker struct {
 	eraseJob    *eraseJob
 	topics      topicCache
 	wakeCh      chan struct{} // starts a round
+
+	releasedUpTo map[string]uint64 // by topic, the offset that releaseTombstones has reached in this term
 }
 
 // wake schedules a round as soon as possible.

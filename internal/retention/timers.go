@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"github.com/gesta-db/gesta/internal/action/timers"
+	"github.com/gesta-db/gesta/internal/event"
 )
 
 // timerCopies describes the copies of pending timers that earlier trims of this term have appended.
@@ -30,7 +31,37 @@ func (f *trimmer) copyTimers(ctx context.Context, p *logState, n int) error {
 	if t := &f.timerCopies; t.count == 0 || before > t.from {
 		*t = timerCopies{from: p.segments[len(p.segments)-1].LastOffset + 1}
 	}
-	written, err := timers.CopyForward(ctx, timers.Log{Replica: f.Shard, Submit: f.Log.Submit}, before)
+	written, err := timers.CopyForward(ctx, f.timerLog(), before)
 	f.timerCopies.count += written
 	return err
+}
+
+// timerLog returns the shard as package timers uses it.
+func (w *Worker) timerLog() timers.Log { return timers.Log{Replica: w.Shard, Submit: w.Log.Submit} }
+
+// releaseTombstones prepares the removal of events from the topics with a policy, up to the offset that upTo returns
+// for each. Only its tombstone keeps the timers of a deleted entity from firing, so they are cancelled first.
+func (w *Worker) releaseTombstones(ctx context.Context, upTo func(topic string) uint64) error {
+	_, from, err := w.Log.Head(ctx, []byte(event.Timers), nil)
+	if err != nil {
+		return err
+	}
+	if some, _, err := w.Log.Streams([]byte(event.Timers), nil, nil, false, 1); len(some) == 0 || err != nil {
+		return err
+	}
+	for topic := range w.Rules {
+		end := upTo(topic)
+		if from.Offset = w.releasedUpTo[topic]; end <= from.Offset {
+			continue
+		}
+		if err := timers.CancelDeleted(ctx, w.timerLog(), w.Log, topic, from, end); err != nil {
+			return err
+		}
+		if w.releasedUpTo == nil {
+			w.releasedUpTo = map[string]uint64{}
+		}
+		w.releasedUpTo[topic] = end
+		w.advance()
+	}
+	return nil
 }

@@ -316,6 +316,9 @@ func (f *trimmer) trim(ctx context.Context, p *logState, n int) error {
 	if err := f.copyTimers(ctx, p, n); err != nil {
 		return err
 	}
+	if err := f.releaseTombstones(ctx, func(string) uint64 { return p.segments[n].FirstOffset - 1 }); err != nil {
+		return err
+	}
 	if err := f.carryForward(ctx, segment); err != nil {
 		return err
 	}

@@ -34,6 +34,8 @@ type Event struct {
 	Late bool
 	// Failures is how often the event has already failed on its own.
 	Failures int
+	// LastFailure is the stored reason of the event's last failure, if its stream is held at it. See Hold.Reason.
+	LastFailure string
 	// Table is the definition in force for a row event of a captured table, or nil. It is set only for SQL sinks. In an
 	// event of type tabledef.EventType, which only a mirror receives, it is the new definition.
 	Table *tabledef.Table

@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"math"
+	"strings"
 	"time"
 
 	"google.golang.org/protobuf/types/known/timestamppb"
@@ -13,6 +14,7 @@ import (
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
 	"github.com/gesta-db/gesta/internal/action"
 	"github.com/gesta-db/gesta/internal/action/outbox"
+	"github.com/gesta-db/gesta/internal/action/timers"
 	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/base/redact/sensitive"
 	"github.com/gesta-db/gesta/internal/event"
@@ -142,31 +144,61 @@ func (s *Server) AbandonAction(ctx context.Context, q *gestav1.AbandonActionRequ
 	if abandoned, err := s.o.Outbox.Abandon(ctx, found); err != nil || !abandoned {
 		return nil, cmp.Or(err, error(notFound))
 	}
-	name := action.SubscriptionName(found.To.Kind)
-	_, err = s.o.Subscriptions.ReplaySubscription(ctx, &gestav1.ReplaySubscriptionRequest{Name: name, Topic: event.Outbox, Key: found.Stream})
-	if err != nil && errs.CodeOf(err) != errs.NotFound && s.mayBeParked(ctx, found) {
-		return nil, errs.New(errs.Conflict, "action %s was abandoned, but later actions to its target stay blocked until you run gesta subscriptions replay %s (%v)", found.ID, name, err)
+	if err := s.unblock(ctx, pairOf(found)); err != nil {
+		return nil, errs.New(errs.Conflict, "action %s was abandoned, but %w", found.ID, err)
 	}
 	return &gestav1.AbandonActionResponse{}, nil
 }
 
-// mayBeParked reports whether an action's stream may be parked.
-func (s *Server) mayBeParked(ctx context.Context, e *outbox.Entry) bool {
-	log, err := s.o.Router.Shard(e.Shard)
+// pair identifies the stream of actions from one sender to one target.
+type pair struct {
+	shard        uint32
+	kind, stream string // kind is the target's
+}
+
+// pairOf returns the pair of an action. The result does not alias it.
+func pairOf(e *outbox.Entry) pair { return pair{e.Shard, strings.Clone(e.To.Kind), e.Stream} }
+
+// unblock resumes the delivery of a pair whose first action has been abandoned.
+func (s *Server) unblock(ctx context.Context, p pair) error {
+	name := action.SubscriptionName(p.kind)
+	_, err := s.o.Subscriptions.ReplaySubscription(ctx, &gestav1.ReplaySubscriptionRequest{Name: name, Topic: event.Outbox, Key: p.stream})
+	if err != nil && errs.CodeOf(err) != errs.NotFound && s.mayBeParked(ctx, p) {
+		return fmt.Errorf("later actions to the same target stay blocked until you run gesta subscriptions replay %s (%v)", name, err)
+	}
+	return nil
+}
+
+// mayBeParked reports whether a pair may be parked.
+func (s *Server) mayBeParked(ctx context.Context, p pair) bool {
+	log, err := s.o.Router.Shard(p.shard)
 	if err != nil {
 		return true
 	}
-	checkpoints, err := s.o.Subscriptions.ActionCheckpoints(ctx, e.Shard, log)
-	h, held := checkpoints[e.To.Kind].Holds[subscription.HoldKey{Topic: event.Outbox, Key: e.Stream}]
+	checkpoints, err := s.o.Subscriptions.ActionCheckpoints(ctx, p.shard, log)
+	h, held := checkpoints[p.kind].Holds[subscription.HoldKey{Topic: event.Outbox, Key: p.stream}]
 	return err != nil || held && h.Parked()
 }
 
-// CountPending returns the number of an entity's pending timers and undelivered actions. After an error, it returns
-// those that it has counted so far.
+// ReplayTo retries the parked actions to a kind, so that they get their outcome after its topic has been deleted.
+func (s *Server) ReplayTo(ctx context.Context, kind string) error {
+	name := action.SubscriptionName(kind)
+	if _, exists := s.o.Meta.Resource(resource.KindSubscription, name); !exists {
+		return nil
+	}
+	_, err := s.o.Subscriptions.ReplaySubscription(ctx, &gestav1.ReplaySubscriptionRequest{Name: name})
+	return err
+}
+
+// CountPending returns the number of pending timers and undelivered actions of an entity or, if the key is empty, of its
+// kind. After an error, it returns those that it has counted so far.
 func (s *Server) CountPending(ctx context.Context, sender action.Entity) (n uint64, err error) {
 	from, err := s.locate(ctx, sender)
 	if err == nil {
-		err = s.eachTimer(ctx, from, math.MaxInt64, func(*gestav1.PendingTimer) { n++ })
+		err = s.eachTimer(ctx, from, timerFilter{before: math.MaxInt64}, func(*router.Shard, *timers.Timer) bool {
+			n++
+			return true
+		})
 	}
 	if err == nil {
 		err = s.eachUndelivered(ctx, from, math.MaxInt, func(*outbox.Entry) { n++ })
@@ -174,8 +206,9 @@ func (s *Server) CountPending(ctx context.Context, sender action.Entity) (n uint
 	return n, err
 }
 
-// eachUndelivered calls visit for the actions of the selected senders that have no outcome. If one entity is selected,
-// it visits each stream in turn, in order. It may omit an action after it has visited limit older ones.
+// eachUndelivered calls visit for the actions of the selected senders that have no outcome. It visits the actions of
+// each stream in order and, if one entity is selected, each stream in turn. It may omit an action after it has visited
+// limit older ones.
 func (s *Server) eachUndelivered(ctx context.Context, from selection, limit int, visit func(*outbox.Entry)) error {
 	for _, number := range from.shards {
 		log, err := s.o.Router.Shard(number)
@@ -272,6 +305,8 @@ func (o *outboxScan) read(ctx context.Context, spec event.ReadSpec, isCandidate 
 				return err
 			}
 		}
+		h, held := o.checkpoints[e.To.Kind].Holds[subscription.HoldKey{Topic: event.Outbox, Key: e.Stream}]
+		e.Parked = held && h.Parked() && h.Revision == e.Sequence.Revision
 		o.visit(e)
 		if visited, undelivered = visited+1, e.Stream; visited == o.limit {
 			return errStop

@@ -6,9 +6,9 @@ import (
 	"math"
 	"time"
 
+	"google.golang.org/protobuf/types/known/durationpb"
 	"google.golang.org/protobuf/types/known/timestamppb"
 
-	"github.com/gesta-db/gesta/api/eventwire"
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
 	"github.com/gesta-db/gesta/internal/action"
 	"github.com/gesta-db/gesta/internal/action/timers"
@@ -26,19 +26,25 @@ func (s *Server) ListTimers(ctx context.Context, q *gestav1.ListTimersRequest) (
 	if err := s.o.Meta.Refresh(ctx); err != nil { // for the pause and the test clock
 		return nil, err
 	}
-	now, before := s.o.TimerNow(), int64(math.MaxInt64)
-	switch within := q.GetDueWithin().AsDuration(); {
-	case within < 0:
-		return nil, errs.New(errs.Invalid, "due_within must not be negative, got %s", within).With("field", "due_within")
-	case q.GetDueWithin() != nil:
-		before = now.UnixNano() + min(int64(within), math.MaxInt64-now.UnixNano()-1) + 1
-	case q.GetKey() == "":
+	now := s.o.TimerNow()
+	before, err := dueBefore(now, q.GetDueWithin())
+	if err != nil {
+		return nil, err
+	}
+	if q.GetDueWithin() == nil && q.GetKey() == "" {
 		return nil, errs.New(errs.Invalid, "specify an entity with kind and key, or a period with due_within").With("field", "due_within")
 	}
 	earliest := firstN[*gestav1.PendingTimer]{limit: int(q.GetLimit()), compare: func(a, b *gestav1.PendingTimer) int {
 		return cmp.Or(a.GetDue().AsTime().Compare(b.GetDue().AsTime()), cmp.Compare(a.GetKind(), b.GetKind()), cmp.Compare(a.GetKey(), b.GetKey()), cmp.Compare(a.GetName(), b.GetName()))
 	}}
-	if err := s.eachTimer(ctx, from, before, earliest.add); err != nil {
+	err = s.eachTimer(ctx, from, timerFilter{before: before}, func(_ *router.Shard, t *timers.Timer) bool {
+		earliest.add(&gestav1.PendingTimer{
+			Kind: t.From.Kind, Key: t.From.Key, Name: cmp.Or(t.Name, t.ID), Due: timestamppb.New(time.Unix(0, t.Due)),
+			Created: timestamppb.New(time.Unix(0, t.Recorded)), Command: commandMessage(t.Action),
+		})
+		return true
+	})
+	if err != nil {
 		return nil, err
 	}
 	state, _ := s.o.Meta.Timers()
@@ -49,85 +55,110 @@ func (s *Server) ListTimers(ctx context.Context, q *gestav1.ListTimersRequest) (
 	return list, nil
 }
 
-// eachTimer calls visit for each pending timer of the selected senders that is due before a time in Unix
-// nanoseconds, in any order.
-func (s *Server) eachTimer(ctx context.Context, from selection, before int64, visit func(*gestav1.PendingTimer)) error {
-	add := func(t *timers.Timer) bool {
-		if t != nil && from.includes(t.From.Kind) && t.Due < before {
-			visit(&gestav1.PendingTimer{
-				Kind: t.From.Kind, Key: t.From.Key, Name: cmp.Or(t.Name, t.ID), Due: timestamppb.New(time.Unix(0, t.Due)),
-				Created: timestamppb.New(time.Unix(0, t.Recorded)), Command: commandMessage(t.Action),
-			})
-		}
-		return true
+// dueBefore returns the time in Unix nanoseconds before which the timers of a due_within filter are due. within may be
+// nil.
+func dueBefore(now time.Time, within *durationpb.Duration) (int64, error) {
+	d := within.AsDuration()
+	switch {
+	case within == nil:
+		return math.MaxInt64, nil
+	case d < 0:
+		return 0, errs.New(errs.Invalid, "due_within must not be negative, got %s", d).With("field", "due_within")
 	}
+	return now.UnixNano() + min(int64(d), math.MaxInt64-now.UnixNano()-1) + 1, nil
+}
+
+// timerFilter selects the timers that are due before a time in Unix nanoseconds. An empty string matches every timer.
+type timerFilter struct {
+	before        int64
+	name, command string
+}
+
+// eachTimer calls visit for each matching timer of the selected senders that can still fire, in any order, until visit
+// returns false.
+func (s *Server) eachTimer(ctx context.Context, from selection, f timerFilter, visit func(*router.Shard, *timers.Timer) bool) error {
+	matches := func(t *timers.Timer) bool {
+		return from.includes(t.From.Kind) && t.Due < f.before && allows(f.name, cmp.Or(t.Name, t.ID)) && allows(f.command, t.Command)
+	}
+	more := true
 	for _, number := range from.shards {
 		log, err := s.o.Router.Shard(number)
 		if err != nil {
 			return err
 		}
+		next := func(t *timers.Timer) bool {
+			more = more && visit(log, t)
+			return more
+		}
 		if from.sender.Key == "" {
-			err = timers.Pending(ctx, log, before, add)
+			err = timers.PendingWhere(ctx, log, f.before, matches, next)
 		} else if _, _, err = log.Head(ctx, []byte(event.Timers), nil); err == nil { // waits until the replica is current
-			err = eachStream(log, event.Timers, from.sender, func(key []byte) error {
-				t, err := pendingTimer(ctx, log, key)
-				add(t)
+			err = timers.OfSender(ctx, log, log, from.sender, func(page []*timers.Timer) error {
+				live, err := timers.Live(ctx, log, page)
+				for _, t := range live {
+					if matches(t) && !next(t) {
+						break
+					}
+				}
 				return err
 			})
 		}
-		if err != nil {
+		if err != nil || !more {
 			return err
 		}
 	}
 	return nil
 }
 
-// pendingTimer returns the timer of a stream, or nil if it has none that is pending.
-func pendingTimer(ctx context.Context, log *router.Shard, key []byte) (t *timers.Timer, err error) {
-	newest := event.ReadSpec{Scope: event.ScopeStream, Topic: []byte(event.Timers), Key: key, From: event.Point{Kind: event.End}, Backwards: true, Limit: 1}
-	err = eachEvent(ctx, log, newest, func(recorded []byte, _ *eventwire.View) (err error) {
-		t, err = timers.Decode(recorded)
-		return err
-	})
-	return t, err
-}
-
-// FireTimer fires a pending timer.
+// FireTimer fires a pending timer, unless its sender has been deleted.
 func (s *Server) FireTimer(ctx context.Context, q *gestav1.FireTimerRequest) (*gestav1.FireTimerResponse, error) {
-	return &gestav1.FireTimerResponse{}, s.endTimer(ctx, q.GetKind(), q.GetKey(), q.GetName(), (*timers.Timer).Fire)
+	log, t, err := s.findTimer(ctx, q.GetKind(), q.GetKey(), q.GetName())
+	if err != nil {
+		return nil, err
+	}
+	if live, err := timers.Live(ctx, log, []*timers.Timer{t}); len(live) == 0 {
+		return nil, cmp.Or(err, error(errs.New(errs.NotFound, "timer %.300q cannot fire, because %s/%s was deleted after it set it", q.GetName(), q.GetKind(), q.GetKey())))
+	}
+	return &gestav1.FireTimerResponse{}, endTimer(ctx, log, t, t.Fire())
 }
 
 // CancelTimer cancels a pending timer.
 func (s *Server) CancelTimer(ctx context.Context, q *gestav1.CancelTimerRequest) (*gestav1.CancelTimerResponse, error) {
-	return &gestav1.CancelTimerResponse{}, s.endTimer(ctx, q.GetKind(), q.GetKey(), q.GetName(), (*timers.Timer).Cancel)
+	log, t, err := s.findTimer(ctx, q.GetKind(), q.GetKey(), q.GetName())
+	if err != nil {
+		return nil, err
+	}
+	return &gestav1.CancelTimerResponse{}, endTimer(ctx, log, t, t.Cancel())
 }
 
-// endTimer appends the commit that end returns for a pending timer. A timer without a name is identified by its ID.
-func (s *Server) endTimer(ctx context.Context, kind, key, name string, end func(*timers.Timer) *event.Commit) error {
+// findTimer returns a pending timer and its shard. A timer without a name is identified by its ID.
+func (s *Server) findTimer(ctx context.Context, kind, key, name string) (*router.Shard, *timers.Timer, error) {
 	from, err := s.locateEntity(ctx, kind, key)
 	if err != nil {
-		return err
+		return nil, nil, err
 	}
 	unnamed := action.Action{From: from.sender, ID: name}
 	for _, number := range from.shards {
 		log, err := s.o.Router.Shard(number)
 		if err != nil {
-			return err
+			return nil, nil, err
 		}
-		t, err := pendingTimer(ctx, log, []byte(action.TimerKey(from.sender, name)))
-		if t == nil && err == nil {
-			t, err = pendingTimer(ctx, log, []byte(unnamed.TimerKey()))
-		}
-		if t != nil {
-			if _, err = log.Append(ctx, end(t)); errs.CodeOf(err) == errs.Conflict {
-				return errs.New(errs.Conflict, "timer %q of %s/%s has just fired or changed; see gesta timers list", name, kind, key)
+		for _, stream := range []string{action.TimerKey(from.sender, name), unnamed.TimerKey()} {
+			if t, err := timers.Newest(ctx, log, []byte(stream)); t != nil || err != nil {
+				return log, t, err
 			}
 		}
-		if t != nil || err != nil {
-			return err
-		}
 	}
-	return errs.New(errs.NotFound, "%s/%s has no pending timer %.300q; see gesta timers list", kind, key, name)
+	return nil, nil, errs.New(errs.NotFound, "%s/%s has no pending timer %.300q; see gesta timers list", kind, key, name)
+}
+
+// endTimer appends the commit that fires or cancels a timer.
+func endTimer(ctx context.Context, log *router.Shard, t *timers.Timer, end *event.Commit) error {
+	_, err := log.Append(ctx, end)
+	if errs.CodeOf(err) == errs.Conflict {
+		return errs.New(errs.Conflict, "timer %q of %s/%s has just fired or changed; see gesta timers list", cmp.Or(t.Name, t.ID), t.From.Kind, t.From.Key)
+	}
+	return err
 }
 
 // PauseTimers pauses or resumes all timers.

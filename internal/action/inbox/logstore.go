@@ -19,6 +19,8 @@ const storeTimeout = 10 * time.Second
 type LogStore struct {
 	Router *router.Router
 	Meta   *meta.Meta
+
+	shard uint32 // if not 0, replaces the shard of every target
 }
 
 // Supports reports whether the commits of an entity kind can carry receipts. Those of a Kafka-backed kind cannot.
@@ -75,11 +77,45 @@ func (s LogStore) Append(ctx context.Context, to Target, c *event.Commit) error 
 
 // shardOf returns the shard of an entity, or nil if its kind has no topic.
 func (s LogStore) shardOf(ctx context.Context, to Target) (*router.Shard, error) {
+	if s.shard != 0 {
+		return s.Router.Shard(s.shard)
+	}
 	t, exists, err := s.Router.Topic(ctx, []byte(to.Kind))
 	if !exists {
 		return nil, err
 	}
 	return s.Router.Shard(t.ShardOf([]byte(to.Key)))
+}
+
+// Placement describes where the receipts of a command are, apart from the shard of its target.
+type Placement struct {
+	// Orphans is set if the target's topic has been deleted. It stores receipts in the sender's shard instead.
+	Orphans Store
+	// Others may have a receipt from before the topic was deleted or recreated.
+	Others []Store
+}
+
+// creationMargin covers the clock difference between the sender's shard and the node that created a topic.
+const creationMargin = 2 * time.Second
+
+// Place returns the placement of a command that was recorded in the shard from, at the time sent.
+func (s LogStore) Place(ctx context.Context, to Target, from uint32, sent time.Time) (p Placement, err error) {
+	ctx, cancel := context.WithTimeout(ctx, storeTimeout)
+	defer cancel()
+	in := func(shard uint32) Store { return LogStore{Router: s.Router, Meta: s.Meta, shard: shard} }
+	t, exists, err := s.Router.Topic(ctx, []byte(to.Kind))
+	switch {
+	case err != nil:
+		return p, Unavailable(err)
+	case exists && sent.Before(t.Created.Add(creationMargin)) && t.ShardOf([]byte(to.Key)) != from:
+		p.Others = []Store{in(from)}
+	case !exists && s.Meta.WasDropped(to.Kind): // the topic's shards are no longer known
+		p.Orphans = in(from)
+		for _, shard := range s.Router.Shards() {
+			p.Others = append(p.Others, in(shard))
+		}
+	}
+	return p, nil
 }
 
 // CreatingStore is a LogStore that can store a receipt for any target.

@@ -12,6 +12,12 @@
 //     acceptance, in the commit of the receipt.
 //
 // The tests check these guarantees for every interleaving of two leaders and an operator.
+//
+// # Deleted topics
+//
+// A target whose topic was deleted has no shard. Unless an earlier receipt is found in any shard, the outcome gone is
+// recorded in the sender's shard. That receipt also applies after the topic is recreated. It cannot fence an attempt that
+// is in flight on another shard at the moment of the deletion or the recreation.
 package outbox
 
 import (
@@ -23,6 +29,7 @@ import (
 	"log/slog"
 	"maps"
 	"slices"
+	"time"
 
 	"github.com/gesta-db/gesta/api/eventwire"
 	"github.com/gesta-db/gesta/api/handling"
@@ -40,6 +47,8 @@ type Options struct {
 	Execute func(ctx context.Context, c *entity.Call) (entity.Outcome, error)
 	// Receipts must store a receipt even if the target's kind has no topic yet.
 	Receipts inbox.Store
+	// Place, if not nil, locates the receipts of actions whose target's topic has been deleted; see inbox.LogStore.Place.
+	Place func(ctx context.Context, to inbox.Target, from uint32, sent time.Time) (inbox.Placement, error)
 	// Finished, if not nil, is called with the target's kind when an outcome has been recorded. The outcome is one of
 	// the constants in package handling. The call is missed if the response to the write is lost.
 	Finished func(kind, outcome string)
@@ -60,6 +69,8 @@ type Entry struct {
 	Stream   string
 	Offset   uint64
 	Sequence inbox.Sequence
+	// Parked is set by the admin API if delivery waits for an operator to replay or abandon the action.
+	Parked bool
 
 	// previous, if not nil, is probably the pair's newest receipt; see deliver.
 	previous *storedReceipt
@@ -93,7 +104,23 @@ func (e *Entry) command() *inbox.Command {
 // Done reports whether the pair's receipt shows that an action has an outcome. An action whose receipt has been trimmed
 // is not reported as done.
 func (o *Outbox) Done(ctx context.Context, e *Entry) (bool, error) {
+	if orphans, done, err := o.place(ctx, e); orphans != nil || done || err != nil {
+		return done, err
+	}
 	return inbox.Done(ctx, o.o.Receipts, e.command())
+}
+
+// place returns the store for an action's receipt if its target's topic has been deleted, and otherwise nil. It also
+// reports whether a shard other than the target's has recorded an outcome.
+func (o *Outbox) place(ctx context.Context, e *Entry) (orphans inbox.Store, done bool, err error) {
+	if o.o.Place == nil {
+		return nil, false, nil
+	}
+	p, err := o.o.Place(ctx, inbox.Target(e.To), e.Shard, time.Unix(0, e.Sequence.Recorded))
+	for i := 0; i < len(p.Others) && !done && err == nil; i++ {
+		done, err = inbox.Done(ctx, p.Others[i], e.command())
+	}
+	return p.Orphans, done, err
 }
 
 // deliver sends an action's command unless the action has an outcome. It succeeds once an outcome is recorded, even if
@@ -129,9 +156,20 @@ func (o *Outbox) Abandon(ctx context.Context, e *Entry) (abandoned bool, err err
 }
 
 // finish records the result of execute as an action's outcome, unless the action has one or the result is not final. It
-// returns the receipt if it wrote one. assumed, if not nil, replaces the first read of the pair's receipt.
+// returns the receipt if it wrote one. assumed, if not nil, replaces the first read of the pair's receipt. If the
+// target's topic has been deleted, the outcome is gone, and execute is not called.
 func (o *Outbox) finish(ctx context.Context, e *Entry, assumed *storedReceipt, execute func(context.Context, *event.Receipt) (bool, error)) (*event.Receipt, error) {
-	store := &deliveryStore{Store: o.o.Receipts, assumed: assumed}
+	orphans, done, err := o.place(ctx, e)
+	if done || err != nil {
+		return nil, err
+	}
+	store, reporter := &deliveryStore{Store: o.o.Receipts, assumed: assumed}, e.To
+	if orphans != nil { // the deletion of a topic removes the actions of its entities, so the sender reports to itself
+		store, reporter = &deliveryStore{Store: orphans}, e.From
+		execute = func(context.Context, *event.Receipt) (bool, error) {
+			return false, errs.New(errs.Gone, "topic %s was deleted", e.To.Kind)
+		}
+	}
 	c := e.command()
 	c.Execute = func(ctx context.Context, r *event.Receipt) (stored bool, err error) {
 		if stored, err = execute(ctx, r); stored {
@@ -140,8 +178,8 @@ func (o *Outbox) finish(ctx context.Context, e *Entry, assumed *storedReceipt, e
 		return stored, err
 	}
 	c.IsRefusal = func(err error) bool { return outcomeOf(err) != "" }
-	c.OnRefusal = e.failureReport
-	err := inbox.Deliver(ctx, store, c)
+	c.OnRefusal = func(err error) *event.Commit { return e.failureReport(reporter, err) }
+	err = inbox.Deliver(ctx, store, c)
 	if store.written == nil {
 		return nil, err
 	}
@@ -207,8 +245,8 @@ func outcomeOf(err error) string {
 func codeOf(err error) string { return cmp.Or(errs.As(err).Details["rejection_code"], outcomeOf(err)) }
 
 // failureReport returns the commit that reports a final error to the sender, or nil if the action does not request
-// that. It goes to the target's shard, as an action of the target.
-func (e *Entry) failureReport(err error) *event.Commit {
+// that. It goes to the receipt's shard, as an action of reporter.
+func (e *Entry) failureReport(reporter action.Entity, err error) *event.Commit {
 	if e.OnFailure == "" {
 		return nil
 	}
@@ -221,7 +259,7 @@ func (e *Entry) failureReport(err error) *event.Commit {
 	}
 	data, _ := json.Marshal(f) // cannot fail for strings
 	report := action.Action{
-		ID: action.NewID(e.To, 0, e.ID, 0), From: e.To, To: e.From, Command: e.OnFailure, Hops: e.Hops + 1, Metadata: slices.Clone(e.Metadata),
+		ID: action.NewID(e.To, 0, e.ID, 0), From: reporter, To: e.From, Command: e.OnFailure, Hops: e.Hops + 1, Metadata: slices.Clone(e.Metadata),
 		Payload: event.Payload{ContentType: jsondata.TypeJSON, Type: handling.ActionFailureType, Data: data},
 	}
 	for i := range report.Metadata {

@@ -33,7 +33,11 @@ type pairAction struct {
 // maxRecent limits the receipts that a sink remembers, at about 200 bytes each.
 const maxRecent = 16 << 10
 
-// Deliver implements subscription.Sink.
+// parkedAtHopLimit is the stored reason of an action whose decision would have made its chain too long.
+var parkedAtHopLimit = (&subscription.Failure{Code: entity.HopsLimit}).StoredReason()
+
+// Deliver implements subscription.Sink. An action that is replayed after it was parked at the hop limit starts a new
+// chain.
 func (s *sink) Deliver(ctx context.Context, events []subscription.Event) error {
 	for i := range events {
 		if string(events[i].View.Type) == event.Tombstone { // the sender has been erased
@@ -41,6 +45,9 @@ func (s *sink) Deliver(ctx context.Context, events []subscription.Event) error {
 		}
 		e, err := Read(s.shard, &events[i].View)
 		if err == nil {
+			if events[i].LastFailure == parkedAtHopLimit { // only an operator's replay retries it
+				e.Hops = 0
+			}
 			err = s.deliver(ctx, e)
 		}
 		if err != nil {
@@ -83,6 +90,7 @@ func failure(err error) *subscription.Failure {
 	switch reason := e.Details["reason"]; {
 	case e.Details["limit"] == entity.HopsLimit:
 		f.Fault, f.Code = subscription.FaultPark, entity.HopsLimit
+		f.Message += "; replay the action to continue with a new chain, or abandon it"
 	case e.Code == errs.Invalid, e.Code == errs.TooLarge, e.Code == errs.Unsupported, reason == "handler_fault", reason == "handler_failed":
 		f.Fault = subscription.FaultEvent
 	case reason == "handler_timeout", reason == "circuit_breaker", reason == "unreadable": // other pairs show whose fault it is

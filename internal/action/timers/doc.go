@@ -2,8 +2,8 @@
 // stored form of a timer, and package outbox delivers its command once it has fired.
 //
 // Start with core.go, which makes all decisions and performs no I/O. worker.go drives it, fire.go builds the commits,
-// retention.go keeps pending timers from being trimmed, and advance.go implements the test clock.
-// controller.go connects the workers and the test clock to the cluster's metadata.
+// retention.go keeps pending timers from being trimmed, sender.go ends those of deleted senders, and advance.go
+// implements the test clock. controller.go connects the workers and the test clock to the cluster's metadata.
 //
 // # Guarantees
 //
@@ -11,6 +11,9 @@
 //     that appends fired, expecting the revision of the set event, and puts the command in the outbox. A timer
 //     therefore fires at most once, and never after a cancellation or replacement, regardless of what any worker
 //     believes.
+//   - A timer does not fire if its sender was deleted before it became due. It is cancelled when it is due or, at the
+//     latest, before the tombstone is removed. The cancellation precedes the removal in the log, so every replica and
+//     every backup has at least one of the two.
 //   - A timer does not fire early by its leader's clock. Overdue timers fire in the order of their due times.
 //   - Memory is bounded by the queue's capacity and one batch of firings, regardless of the number of timers.
 //   - A shard without timers is not written to. Checkpoints stop after the latest due time has passed.

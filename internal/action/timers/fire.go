@@ -84,32 +84,6 @@ func (w *worker) fireDecoded(ctx context.Context, all []*Timer) (failed []*Timer
 	return failed, first
 }
 
-// sendersDeleted reports for each timer whether its sender has been deleted since it set the timer. The sender may have
-// been recreated.
-func sendersDeleted(ctx context.Context, log Reader, all []*Timer) ([]bool, error) {
-	heads, err := revisions(ctx, log, all, func(t *Timer) (topic, key string) { return t.From.Kind, t.From.Key })
-	if err != nil {
-		return nil, err
-	}
-	deleted := make([]bool, len(all))
-	for i, t := range all {
-		if heads[i].Head <= t.Revision {
-			continue
-		}
-		spec := event.ReadSpec{
-			Scope: event.ScopeStream, Topic: heads[i].Topic, Key: heads[i].Key, From: event.Point{Kind: event.Number, Number: t.Revision + 1},
-			Types: [][]byte{[]byte(event.Tombstone)}, Limit: 1, Stale: true, // the lookup was a barrier
-		}
-		if err := read(ctx, log, spec, func(b *event.Batch) error {
-			deleted[i] = deleted[i] || len(b.Events) > 0
-			return nil
-		}); err != nil {
-			return nil, err
-		}
-	}
-	return deleted, nil
-}
-
 // submit writes commits and returns the error of each. If ctx is done first, all outcomes are unknown.
 func submit(ctx context.Context, log Log, commits []*event.Commit) []error {
 	if len(commits) == 0 {

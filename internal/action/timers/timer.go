@@ -189,8 +189,13 @@ func readAfter(ctx context.Context, log Reader, spec event.ReadSpec, at position
 
 // Pending calls visit for each pending timer of a shard that is due before a time in Unix nanoseconds, in no particular
 // order, until visit returns false. The caller may retain the timers. A timer can be reported twice if retention copies
-// it meanwhile.
+// it meanwhile. The timers of deleted senders are omitted, because they never fire.
 func Pending(ctx context.Context, log Reader, before int64, visit func(*Timer) bool) error {
+	return PendingWhere(ctx, log, before, func(*Timer) bool { return true }, visit)
+}
+
+// PendingWhere is like Pending for the timers that match. It does not look up the state of the others.
+func PendingWhere(ctx context.Context, log Reader, before int64, matches, visit func(*Timer) bool) error {
 	cp, at, err := readCheckpoint(ctx, log)
 	if err != nil {
 		return err
@@ -202,9 +207,12 @@ func Pending(ctx context.Context, log Reader, before int64, visit func(*Timer) b
 			for i, recorded := range b.Events {
 				events[i] = bytes.Clone(recorded)
 			}
-			all, err := decodeAll(events, func(t *Timer) bool { return t.Due < before && keep(t) })
+			all, err := decodeAll(events, func(t *Timer) bool { return t.Due < before && keep(t) && matches(t) })
 			if err == nil {
 				all, err = stillPending(ctx, log, all)
+			}
+			if err == nil {
+				all, err = Live(ctx, log, all)
 			}
 			for _, t := range all {
 				if stopped = !visit(t); stopped {

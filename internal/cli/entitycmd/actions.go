@@ -4,6 +4,7 @@ import (
 	"strings"
 
 	"github.com/gesta-db/gesta/client"
+	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/cli/command"
 	"github.com/gesta-db/gesta/internal/cli/display"
 )
@@ -11,7 +12,7 @@ import (
 // ActionsCmd is "gesta actions".
 type ActionsCmd struct {
 	List    actionsListCmd    `cmd:"" name:"list" help:"List the commands that entities have sent and that have no outcome yet."`
-	Abandon actionsAbandonCmd `cmd:"" name:"abandon" help:"Give up on an undelivered command, so that the commands behind it are delivered."`
+	Abandon actionsAbandonCmd `cmd:"" name:"abandon" help:"Give up on one undelivered command, or all that match, so that the commands behind them are delivered."`
 }
 
 type actionsListCmd struct {
@@ -27,11 +28,11 @@ func (actionsListCmd) Help() string {
     parked      is not retried until you run "gesta subscriptions replay @actions.KIND" with the target's kind
     blocked     is behind a failing action from the same sender to the same target
 
-The JSON output includes the payloads.`
+Replaying an action that is parked with action_hops starts a new chain. The JSON output includes the payloads.`
 }
 
 func (c *actionsListCmd) Run(a *command.App) error {
-	t, err := c.sender()
+	t, err := parseSender(c.Sender)
 	if err != nil {
 		return err
 	}
@@ -63,25 +64,49 @@ func (c *actionsListCmd) print(a *command.App, list *client.ActionList) error {
 }
 
 type actionsAbandonCmd struct {
-	command.Remote `embed:""`
-	Sender         string `arg:"" name:"sender" help:"Entity that sent the command, as KIND/KEY."`
-	ID             string `arg:"" name:"id" help:"Action ID, as shown by gesta actions list."`
+	bulkFlags `embed:""`
+	To        string `name:"to" placeholder:"KIND" help:"With --all, select only the actions to entities of this kind."`
+	Parked    bool   `name:"parked" help:"With --all, select only parked actions. Those that they block are then delivered."`
+	Sender    string `arg:"" name:"sender" help:"Entity that sent the command, as KIND/KEY. With --all, KIND selects all entities of a kind."`
+	ID        string `arg:"" name:"id" optional:"" help:"Action ID, as shown by gesta actions list. Omit it with --all."`
 }
 
 // Help returns the detailed help for gesta actions abandon.
 func (actionsAbandonCmd) Help() string {
 	return `This is final: the target can no longer accept the command. If the action names an on_failure command, the sender receives it.
-Only the oldest undelivered action from a sender to a target can be abandoned.`
+The actions from a sender to a target can be abandoned only in order, oldest first.
+
+Without --parked, --all includes the actions that are merely waiting for their turn. If the command is interrupted, run it again.
+
+Examples:
+
+    gesta actions abandon order/o-1 5f0c2a7e9b1d4c3a8e6f7a2b1c0d9e8f
+    gesta actions abandon order --all --parked --yes
+    gesta actions abandon order --all --to coupon --command Redeem --yes`
 }
 
 func (c *actionsAbandonCmd) Run(a *command.App) error {
-	t, err := parseEntity(c.Sender)
+	if !c.All {
+		if err := c.checkOne("the action's ID", c.ID, c.To != "" || c.Parked); err != nil {
+			return err
+		}
+		return changeOne(a, c.Remote, "abandoned action", c.Sender, c.ID, (*client.Client).AbandonAction)
+	}
+	if c.ID != "" {
+		return errs.New(errs.Invalid, "specify either an action's ID or --all")
+	}
+	t, err := parseSender(c.Sender)
 	if err != nil {
 		return err
 	}
-	if err := withClient(a, c.Remote, func(s *client.Client) error { return s.AbandonAction(a.Ctx, t.Topic, t.Key, c.ID) }); err != nil {
-		return err
-	}
-	a.Note("abandoned action %s of %s", display.EscapeForTerminal(c.ID), display.EscapeForTerminal(t.String()))
-	return nil
+	return withClient(a, c.Remote, func(s *client.Client) error {
+		r, err := s.AbandonActions(a.Ctx, client.ActionFilter{Kind: t.Topic, Key: t.Key, TargetKind: c.To, Command: c.Command, Parked: c.Parked}, !c.Yes)
+		if err != nil {
+			return err
+		}
+		if r.Skipped > 0 {
+			a.Note("skipping %s behind earlier actions that do not match", display.Count(r.Skipped, "matching action"))
+		}
+		return c.report(a, "abandoned", r.Abandoned, "action", r)
+	})
 }

@@ -1,6 +1,7 @@
 package entitycmd
 
 import (
+	"context"
 	"strings"
 	"time"
 
@@ -14,7 +15,7 @@ import (
 type TimersCmd struct {
 	List    timersListCmd    `cmd:"" name:"list" help:"List an entity's pending timers, or all timers that are due soon."`
 	Fire    timersFireCmd    `cmd:"" name:"fire" help:"Fire a pending timer immediately, even if timers are paused."`
-	Cancel  timersCancelCmd  `cmd:"" name:"cancel" help:"Cancel a pending timer. The entity that set it is not notified."`
+	Cancel  timersCancelCmd  `cmd:"" name:"cancel" help:"Cancel one pending timer, or all that match. The entities that set them are not notified."`
 	Pause   timersPauseCmd   `cmd:"" name:"pause" help:"Stop all timers of the cluster from firing."`
 	Resume  timersResumeCmd  `cmd:"" name:"resume" help:"Resume timers after a pause, a recovery, a restore or a clock jump. Overdue timers then fire."`
 	Advance timersAdvanceCmd `cmd:"" name:"advance" help:"Move the test clock of gesta dev forward, and fire the timers that become due."`
@@ -28,19 +29,19 @@ type senderFilter struct {
 	Sender             string `arg:"" name:"sender" optional:"" help:"Sending entity as KIND/KEY, or KIND for all entities of a kind. Omit it to include every kind that you may read."`
 }
 
-// sender returns the selected kind and key. Either may be empty.
-func (f senderFilter) sender() (command.Target, error) {
+// parseSender returns the kind and key of KIND/KEY, KIND or the empty string.
+func parseSender(text string) (command.Target, error) {
 	switch {
-	case f.Sender == "":
+	case text == "":
 		return command.Target{}, nil
-	case strings.Contains(f.Sender, "/"):
-		return parseEntity(f.Sender)
+	case strings.Contains(text, "/"):
+		return parseEntity(text)
 	}
-	return command.ParseTarget(f.Sender)
+	return command.ParseTarget(text)
 }
 
 type timersListCmd struct {
-	DueWithin    *time.Duration `name:"due-within" placeholder:"DURATION" help:"List only the timers that are due within this time, such as 1h, including overdue ones. Required unless you specify KIND/KEY."`
+	DueWithin    *time.Duration `name:"due-within" placeholder:"DURATION" help:"List only the timers that are due within this time, such as 1h or 7d, including overdue ones. Required unless you specify KIND/KEY."`
 	senderFilter `embed:""`
 }
 
@@ -56,7 +57,7 @@ Examples:
 }
 
 func (c *timersListCmd) Run(a *command.App) error {
-	t, err := c.sender()
+	t, err := parseSender(c.Sender)
 	if err != nil {
 		return err
 	}
@@ -103,40 +104,97 @@ func withClient(a *command.App, r command.Remote, call func(*client.Client) erro
 	return call(server)
 }
 
-// namedTimer provides the connection flags and the arguments of the commands for one timer.
-type namedTimer struct {
+type timersFireCmd struct {
 	command.Remote `embed:""`
 	Sender         string `arg:"" name:"sender" help:"Entity that set the timer, as KIND/KEY."`
 	Name           string `arg:"" name:"name" help:"Timer name, as shown by gesta timers list."`
 }
 
-// change connects, applies call to the timer, and prints the confirmation.
-func (c namedTimer) change(a *command.App, done string, call func(s *client.Client, sender command.Target) error) error {
-	t, err := parseEntity(c.Sender)
+func (c *timersFireCmd) Run(a *command.App) error {
+	return changeOne(a, c.Remote, "fired timer", c.Sender, c.Name, (*client.Client).FireTimer)
+}
+
+// changeOne connects, applies call to the timer or action with the given name, and prints the confirmation.
+func changeOne(a *command.App, r command.Remote, done, sender, name string, call func(s *client.Client, ctx context.Context, kind, key, name string) error) error {
+	t, err := parseEntity(sender)
 	if err != nil {
 		return err
 	}
-	if err := withClient(a, c.Remote, func(s *client.Client) error { return call(s, t) }); err != nil {
+	if err := withClient(a, r, func(s *client.Client) error { return call(s, a.Ctx, t.Topic, t.Key, name) }); err != nil {
 		return err
 	}
-	a.Note("%s timer %s of %s", done, display.EscapeForTerminal(c.Name), display.EscapeForTerminal(t.String()))
+	a.Note("%s %s of %s", done, display.EscapeForTerminal(name), display.EscapeForTerminal(t.String()))
 	return nil
 }
 
-type timersFireCmd struct {
-	namedTimer `embed:""`
+// bulkFlags provides the flags of the commands that end one timer or action, or all that match.
+type bulkFlags struct {
+	command.Remote     `embed:""`
+	command.OutputFlag `embed:""`
+	All                bool   `name:"all" help:"Select all that match, instead of one."`
+	Yes                bool   `name:"yes" help:"Confirm. Without this flag, --all only reports how many match."`
+	Command            string `name:"command" placeholder:"NAME" help:"With --all, select only those that send this command."`
 }
 
-func (c *timersFireCmd) Run(a *command.App) error {
-	return c.change(a, "fired", func(s *client.Client, t command.Target) error { return s.FireTimer(a.Ctx, t.Topic, t.Key, c.Name) })
+// checkOne validates a command line without --all. filtered reports whether it has a filter other than --command.
+func (f *bulkFlags) checkOne(argument, value string, filtered bool) error {
+	switch {
+	case filtered || f.Command != "":
+		return errs.New(errs.Invalid, "filters require --all")
+	case value == "":
+		return errs.New(errs.Invalid, "specify KIND/KEY and %s, or use --all", argument)
+	}
+	return nil
+}
+
+// report prints the result of a command with --all, which has applied or would apply verb to n objects.
+func (f *bulkFlags) report(a *command.App, verb string, n uint64, noun string, result any) error {
+	switch {
+	case !f.Yes && n > 0:
+		return errs.New(errs.Invalid, "%s would be %s; add --yes to confirm", display.Count(n, noun), verb)
+	case f.JSON():
+		return a.PrintJSON(result)
+	}
+	a.Note("%s %s", verb, display.Count(n, noun))
+	return nil
 }
 
 type timersCancelCmd struct {
-	namedTimer `embed:""`
+	bulkFlags `embed:""`
+	DueWithin *time.Duration `name:"due-within" placeholder:"DURATION" help:"With --all, select only the timers that are due within this time, including overdue ones."`
+	Sender    string         `arg:"" name:"sender" help:"Entity that set the timer, as KIND/KEY. With --all, KIND selects all entities of a kind."`
+	Name      string         `arg:"" name:"name" optional:"" help:"Timer name, as shown by gesta timers list. With --all, omit it to select every name."`
+}
+
+// Help returns the detailed help for gesta timers cancel.
+func (timersCancelCmd) Help() string {
+	return `With --all, the timers are canceled one by one. If the command is interrupted, run it again.
+
+Examples:
+
+    gesta timers cancel order/o-1 deadline
+    gesta timers cancel order deadline --all --yes
+    gesta timers cancel order --all --command Remind --due-within 0s --yes`
 }
 
 func (c *timersCancelCmd) Run(a *command.App) error {
-	return c.change(a, "canceled", func(s *client.Client, t command.Target) error { return s.CancelTimer(a.Ctx, t.Topic, t.Key, c.Name) })
+	if !c.All {
+		if err := c.checkOne("the timer's name", c.Name, c.DueWithin != nil); err != nil {
+			return err
+		}
+		return changeOne(a, c.Remote, "canceled timer", c.Sender, c.Name, (*client.Client).CancelTimer)
+	}
+	t, err := parseSender(c.Sender)
+	if err != nil {
+		return err
+	}
+	return withClient(a, c.Remote, func(s *client.Client) error {
+		n, err := s.CancelTimers(a.Ctx, client.TimerFilter{Kind: t.Topic, Key: t.Key, Name: c.Name, Command: c.Command, DueWithin: c.DueWithin}, !c.Yes)
+		if err != nil {
+			return err
+		}
+		return c.report(a, "canceled", n, "timer", map[string]uint64{"canceled": n})
+	})
 }
 
 type timersPauseCmd struct {
@@ -172,7 +230,7 @@ func (c *timersResumeCmd) Run(a *command.App) error {
 type timersAdvanceCmd struct {
 	command.Remote     `embed:""`
 	command.OutputFlag `embed:""`
-	Duration           time.Duration `arg:"" name:"duration" help:"Time to add to the clock, such as 15m or 48h."`
+	Duration           time.Duration `arg:"" name:"duration" help:"Time to add to the clock, such as 15m or 21d."`
 }
 
 // Help returns the detailed help for gesta timers advance.

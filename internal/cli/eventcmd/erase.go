@@ -347,6 +347,11 @@ func noteDiscardedActions(a *command.App, all []client.Erasure) {
 	for _, e := range all {
 		n += e.UndeliveredActions
 	}
+	noteDiscardedCount(a, n)
+}
+
+// noteDiscardedCount reports that a deletion discards n pending timers and undelivered actions, unless n is 0.
+func noteDiscardedCount(a *command.App, n uint64) {
 	if n > 0 {
 		a.Note("pending timers and undelivered actions that are discarded with the events: %s", display.Thousands(n))
 	}

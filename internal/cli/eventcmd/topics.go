@@ -87,7 +87,9 @@ type topicsDeleteCmd struct {
 // Help returns the detailed help for gesta topics delete.
 func (topicsDeleteCmd) Help() string {
 	return `With --with-events, all events in the topic are permanently deleted. Appends, including those from producers that are still running, do
-not recreate the topic; use "gesta topics create". In a recreated topic, revisions do not restart at 1; they start above the deleted ones.`
+not recreate the topic; use "gesta topics create". In a recreated topic, revisions do not restart at 1; they start above the deleted ones.
+
+The pending timers and undelivered actions of the topic's entities are discarded. Actions to them get the outcome gone.`
 }
 
 // withEvents deletes the topic and its events or, without --yes, reports what would be deleted.
@@ -99,6 +101,7 @@ func (c *topicsDeleteCmd) withEvents(a *command.App, server *client.Client) erro
 	for _, user := range t.UsedBy {
 		a.Note("%s references the topic; that resource and the data it has written are not deleted", display.EscapeForTerminal(user))
 	}
+	noteDiscardedCount(a, t.UndeliveredActions)
 	if !c.Yes {
 		return errs.New(errs.Invalid, "topic %s and %s would be permanently deleted; add --yes to confirm", c.Topic, display.Count(t.Events, "event"))
 	}

@@ -66,6 +66,9 @@ func (m *Meta) DropTopic(ctx context.Context, name string) error {
 	return m.propose(ctx, command{DropTopic: &name})
 }
 
+// WasDropped reports whether a topic was deleted with its events, and has not been recreated.
+func (m *Meta) WasDropped(name string) bool { return m.state.Load().Dropped.Has(name) }
+
 // TopicClosed records that a shard has removed all events of a dropped topic.
 func (m *Meta) TopicClosed(ctx context.Context, name string, shard uint32) error {
 	return m.propose(ctx, command{CloseTopic: &topicOnShard{name, shard}})

@@ -15,6 +15,7 @@ import (
 	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/base/limits"
 	"github.com/gesta-db/gesta/internal/compat/environ"
+	"github.com/gesta-db/gesta/internal/resource"
 )
 
 const variablePrefix = "COMMITTED_"
@@ -59,11 +60,11 @@ func (v *variables) fail(name, format string, args ...any) {
 
 func (v *variables) duration(name, fallback string) time.Duration {
 	text := cmp.Or(v.take(name), fallback)
-	d, err := time.ParseDuration(text)
-	if err != nil || d < 0 {
+	d, err := resource.ParseDuration(text)
+	if err != nil {
 		v.fail(name, "is %.80q; use a duration such as 30s", text)
 	}
-	return d
+	return time.Duration(d)
 }
 
 // ParseSettings parses variables in the format of os.Environ. An error has code errs.Invalid and names the variable.

@@ -384,7 +384,11 @@ func (c *Core) send(d *Delivery) {
 		it.event.Restart, it.event.Epoch, it.event.Rewound = restartAt(&c.checkpoint, it.offset()), c.checkpoint.Restart, c.checkpoint.Rewound
 		it.event.Repeated = it.offset() <= c.checkpoint.Repeated
 		if d.replay != nil {
-			it.event.Late, it.event.Failures = d.replay.key.EventRevision != 0, c.checkpoint.Holds[d.replay.key].Attempts
+			h := c.checkpoint.Holds[d.replay.key]
+			it.event.Late, it.event.Failures = d.replay.key.EventRevision != 0, h.Attempts
+			if h.Revision == it.event.View.Revision {
+				it.event.LastFailure = h.Reason
+			}
 		}
 		c.sent = max(c.sent, it.offset())
 		d.Events = append(d.Events, *it.event)

@@ -106,7 +106,7 @@ func (s *session) FoldsOnce() {}
 // Send starts the tasks of a frame, which run concurrently.
 func (s *session) Send(f entity.Frame) {
 	for _, fault := range f.Faults {
-		s.log.Error("server rejected a decision", "entity", fault.Key, "error", fault.Err)
+		s.log.Error("server rejected a decision", "entity", fault.Key, "error", entity.FaultSummary(fault.Err))
 	}
 	for _, t := range f.Tasks {
 		s.pool.submit(t)

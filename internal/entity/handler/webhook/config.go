@@ -16,6 +16,7 @@ import (
 	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/base/limits"
 	"github.com/gesta-db/gesta/internal/entity"
+	"github.com/gesta-db/gesta/internal/resource"
 )
 
 // Config configures one webhook handler.
@@ -112,7 +113,8 @@ func (h *handlerConfig) config(prefix string, lim *limits.Limits) (c Config, err
 		return c, invalidField(prefix+"request_bytes", "is %d; it must be between %d and %d", c.RequestBytes, minRequestBytes, maxRequestBytes)
 	}
 	if h.Timeout != "" {
-		if c.Timeout, err = time.ParseDuration(h.Timeout); err != nil || c.Timeout <= 0 {
+		timeout, err := resource.ParseDuration(h.Timeout)
+		if c.Timeout = time.Duration(timeout); err != nil || c.Timeout <= 0 {
 			return c, invalidField(prefix+"timeout", "is %q; it must be a duration such as 10s", h.Timeout)
 		}
 	}

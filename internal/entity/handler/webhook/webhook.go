@@ -108,7 +108,7 @@ func (h *hook) serve(ctx context.Context, attach Attach) error {
 // Send starts the tasks of a frame, which run concurrently.
 func (h *hook) Send(f entity.Frame) {
 	for _, fault := range f.Faults {
-		h.log.Error("rejected an invalid webhook response", "kind", fault.Kind, "key", fault.Key, "error", fault.Err)
+		h.log.Error("rejected an invalid webhook response", "kind", fault.Kind, "key", fault.Key, "error", entity.FaultSummary(fault.Err))
 	}
 	h.discardParts(f.Evicts)
 	var parts []*pendingTask
@@ -260,8 +260,11 @@ func (h *hook) post(t *entity.Task, q *request) *entity.Result {
 		return failedResult(t.ID, errs.New(errs.TooLarge, "the webhook response exceeds %d bytes, which is a fixed limit; make the webhook return less data", int(maxResponseBytes)))
 	}
 	r := parseResponse(t, response, text)
-	if r.Failed { // log the body, but do not expose an internal service's output to callers
-		h.log.Warn("the webhook failed", "kind", t.Kind, "status", response.Status, "answer", fmt.Sprintf("%.200q", text))
+	if r.Failed { // the body is an internal service's output, and may quote events
+		h.log.Warn("the webhook failed", "kind", t.Kind, "status", fmt.Sprint(response.StatusCode, " ", http.StatusText(response.StatusCode)))
+		if r.Err == nil && len(text) > 0 {
+			r.Err = entity.Diagnostic(fmt.Sprintf("%.200q", text))
+		}
 	}
 	return r
 }

@@ -1,0 +1,145 @@
+package timers
+
+import (
+	"bytes"
+	"context"
+	"io"
+
+	"github.com/gesta-db/gesta/api/eventwire"
+	"github.com/gesta-db/gesta/api/position"
+	"github.com/gesta-db/gesta/internal/action"
+	"github.com/gesta-db/gesta/internal/base/errs"
+	"github.com/gesta-db/gesta/internal/event"
+)
+
+// StreamLister lists the streams of a shard.
+type StreamLister interface {
+	Streams(topic, prefix, after []byte, hasAfter bool, limit int) (streams []event.StreamHead, more bool, err error)
+}
+
+// Newest returns the timer of a stream in event.Timers, or nil if it has none that is pending.
+func Newest(ctx context.Context, log Reader, key []byte) (t *Timer, err error) {
+	spec := event.ReadSpec{Scope: event.ScopeStream, Topic: []byte(event.Timers), Key: key, From: event.Point{Kind: event.End}, Backwards: true, Limit: 1}
+	err = read(ctx, log, spec, func(b *event.Batch) (err error) {
+		if len(b.Events) > 0 {
+			t, err = Decode(bytes.Clone(b.Events[0]))
+		}
+		return err
+	})
+	return t, err
+}
+
+// streamsPage is the number of a sender's timers that are in memory at once.
+const streamsPage = 256
+
+// OfSender calls visit with each page of a sender's pending timers, whether or not it has been deleted.
+func OfSender(ctx context.Context, log Reader, streams StreamLister, sender action.Entity, visit func([]*Timer) error) error {
+	var after []byte
+	for more := true; more; {
+		var page []event.StreamHead
+		var err error
+		if page, more, err = streams.Streams([]byte(event.Timers), []byte(action.Prefix(sender)), after, after != nil, streamsPage); err != nil {
+			return err
+		}
+		var pending []*Timer
+		for _, s := range page {
+			t, err := Newest(ctx, log, s.Key)
+			if err != nil {
+				return err
+			}
+			if after = s.Key; t != nil {
+				pending = append(pending, t)
+			}
+		}
+		if err := visit(pending); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// Live returns the timers whose senders have not been deleted since they set them.
+func Live(ctx context.Context, log Reader, all []*Timer) (live []*Timer, err error) {
+	deleted, err := sendersDeleted(ctx, log, all)
+	for i := range deleted {
+		if !deleted[i] {
+			live = append(live, all[i])
+		}
+	}
+	return live, err
+}
+
+// sendersDeleted reports for each timer whether its sender has been deleted since it set the timer. The sender may have
+// been recreated.
+func sendersDeleted(ctx context.Context, log Reader, all []*Timer) ([]bool, error) {
+	heads, err := revisions(ctx, log, all, func(t *Timer) (topic, key string) { return t.From.Kind, t.From.Key })
+	if err != nil {
+		return nil, err
+	}
+	deleted := make([]bool, len(all))
+	for i, t := range all {
+		if heads[i].Head <= t.Revision {
+			continue
+		}
+		spec := event.ReadSpec{
+			Scope: event.ScopeStream, Topic: heads[i].Topic, Key: heads[i].Key, From: event.Point{Kind: event.Number, Number: t.Revision + 1},
+			Types: [][]byte{[]byte(event.Tombstone)}, Limit: 1, Stale: true, // the lookup was a barrier
+		}
+		if err := read(ctx, log, spec, func(b *event.Batch) error {
+			deleted[i] = deleted[i] || len(b.Events) > 0
+			return nil
+		}); err != nil {
+			return nil, err
+		}
+	}
+	return deleted, nil
+}
+
+// CancelIfDeleted cancels the pending timers that a sender set before it was deleted. It must succeed before one of the
+// sender's tombstones is removed, because nothing else records the deletion.
+func CancelIfDeleted(ctx context.Context, log Log, streams StreamLister, sender action.Entity) (err error) {
+	for again := true; again && err == nil; {
+		again = false
+		err = OfSender(ctx, log, streams, sender, func(pending []*Timer) error {
+			deleted, err := sendersDeleted(ctx, log, pending)
+			var commits []*event.Commit
+			for i := range deleted {
+				if deleted[i] {
+					c := pending[i].Cancel()
+					c.FreesSpace = true
+					commits = append(commits, c)
+				}
+			}
+			for _, result := range submit(ctx, log, commits) {
+				if errs.CodeOf(result) == errs.Conflict {
+					again = true // the timer has ended, or has been copied forward
+				} else if result != nil {
+					err = result
+				}
+			}
+			return err
+		})
+	}
+	return err
+}
+
+// CancelDeleted calls CancelIfDeleted for each entity of a kind that has a tombstone after the position from, and up to
+// an offset.
+func CancelDeleted(ctx context.Context, log Log, streams StreamLister, kind string, from position.Position, upTo uint64) error {
+	spec := event.ReadSpec{Scope: event.ScopeTopic, Topic: []byte(kind), Types: [][]byte{[]byte(event.Tombstone)}}
+	return readAfter(ctx, log, spec, from, from.Offset, func(b *event.Batch) error {
+		for _, recorded := range b.Events {
+			var v eventwire.View
+			if err := eventwire.ViewRecorded(recorded, &v); err != nil {
+				return err
+			}
+			if v.Offset > upTo {
+				return io.EOF
+			}
+			if err := CancelIfDeleted(ctx, log, streams, action.Entity{Kind: kind, Key: string(v.Key)}); err != nil {
+				return err
+			}
+		}
+		return nil
+	})
+}
