@@ -183,7 +183,7 @@ func (n *Node) open(ctx context.Context, o *options) (err error) {
 	if err := n.startViews(o); err != nil { // before retention, which asks them about erasures
 		return err
 	}
-	n.startRetention(o, actions.CountPending)
+	n.startRetention(o, actions)
 	n.startSchemas()
 	repeated, err := n.dataDir.ReapplyErasures(ctx, n.erasures.Reapply)
 	if repeated > 0 {

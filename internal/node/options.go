@@ -90,7 +90,7 @@ func newOptions(opts []Option) *options {
 	for _, set := range opts {
 		set(o)
 	}
-	o.log = deduplicated(o.log)
+	o.log = deduplicated(slog.New(redactingHandler{o.log.Handler()}))
 	o.health = health.NewRegistry(o.clock, o.stallThreshold)
 	return o
 }

@@ -228,7 +228,7 @@ var plan = map[string]rule{
 
 	// Handlers call user code. Each implements the dispatcher's small interface.
 	"internal/entity/handler/remote":  {layer: layerServers, imports: []string{"internal/entity", "internal/event"}},
-	"internal/entity/handler/webhook": {layer: layerServers, imports: []string{"internal/entity", "internal/event"}},
+	"internal/entity/handler/webhook": {layer: layerServers, imports: []string{"internal/entity", "internal/event", "internal/resource"}},
 	// calls user code through api/handling
 	"internal/entity/handler/local": {layer: layerServers, imports: []string{"internal/entity"}},
 
@@ -310,7 +310,7 @@ var plan = map[string]rule{
 		"internal/mirror/postgres", "internal/mirror/mysql", "internal/mirror/sqlite", "internal/view/viewnode"}},
 	"internal/cli": {layer: layerTop, imports: []string{"internal/cli/command", "internal/cli/display", "internal/cli/accesscmd", "internal/cli/backupcmd",
 		"internal/cli/benchcmd", "internal/cli/clustercmd", "internal/cli/compatcmd", "internal/cli/entitycmd", "internal/cli/eventcmd",
-		"internal/cli/importcmd", "internal/cli/resourcecmd", "internal/cli/servecmd", "internal/cli/sqlcmd", "internal/node"}},
+		"internal/cli/importcmd", "internal/cli/resourcecmd", "internal/cli/servecmd", "internal/cli/sqlcmd", "internal/node", "internal/resource"}},
 	"test/sim": {layer: layerTop, imports: []string{"internal/cluster", "internal/shard", "internal/cluster/meta", "internal/replica", "internal/seglog", "internal/index", "internal/event",
 		"internal/base/vfs/crashfs", "internal/base/vfs/faultfs",
 		"internal/backup", "internal/backup/repository", "internal/backup/objects/memstore"}},

@@ -1207,7 +1207,7 @@ type AbandonActionsRequest struct {
 	TargetKind string `protobuf:"bytes,3,opt,name=target_kind,json=targetKind,proto3" json:"target_kind,omitempty"`
 	// Abandon only the actions that send this command.
 	Command string `protobuf:"bytes,4,opt,name=command,proto3" json:"command,omitempty"`
-	// Abandon only the actions that are parked, or blocked by a parked one.
+	// Abandon only the actions that are parked. Those that they block are then delivered.
 	Parked bool `protobuf:"varint,5,opt,name=parked,proto3" json:"parked,omitempty"`
 	// Count the matching actions without abandoning them.
 	DryRun        bool `protobuf:"varint,6,opt,name=dry_run,json=dryRun,proto3" json:"dry_run,omitempty"`

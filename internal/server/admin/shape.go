@@ -107,9 +107,9 @@ func isDuration(f protoreflect.FieldDescriptor) bool {
 }
 
 // zeroIsUnset reports whether JSON treats a field's zero as unset. That applies to every duration except an overlap, for
-// which zero revokes a secret.
+// which zero revokes a secret, and the filter that cancels only overdue timers.
 func zeroIsUnset(f protoreflect.FieldDescriptor) bool {
-	return isDuration(f) && f.FullName() != "gesta.v1.RotateTokenRequest.overlap"
+	return isDuration(f) && f.FullName() != "gesta.v1.RotateTokenRequest.overlap" && f.FullName() != "gesta.v1.CancelTimersRequest.due_within"
 }
 
 // wellKnown reports whether a field's message type has a special JSON form.
