@@ -70,7 +70,7 @@ func withCluster(t *testing.T, size int, test func(*testing.T, *cluster)) {
 			m := c.newMember(t.TempDir())
 			m.config.Cluster.NodeID = fmt.Sprint("n", i+1)
 			if size > 1 {
-				m.config.Cluster.PeerListen = c.address()
+				m.config.Cluster.PeerListen = testkit.Addr(c.t)
 				initial = append(initial, m.config.Cluster.NodeID+"="+m.config.Cluster.PeerListen)
 			}
 			c.members, addrs = append(c.members, m), append(addrs, m.config.GRPC)
@@ -102,18 +102,12 @@ func withCluster(t *testing.T, size int, test func(*testing.T, *cluster)) {
 
 func (c *cluster) newMember(dir string) *member {
 	m := &member{c: c, config: node.DefaultConfig()}
-	m.config.Data, m.config.GRPC, m.config.HTTP = dir, c.address(), c.address()
+	m.config.Data, m.config.GRPC, m.config.HTTP = dir, testkit.Addr(c.t), testkit.Addr(c.t)
 	l := &m.config.Limits
 	l.SegmentBytes, l.CommitEvents = 4<<20, 64
 	l.CommitBytes, l.EventBytes, l.StateBytes, l.EntryBytes = 128<<10, 64<<10, 64<<10, 128<<10
 	c.t.Cleanup(m.kill)
 	return m
-}
-
-func (c *cluster) address() string {
-	l := testkit.Listen(c.t, "")
-	defer l.Close()
-	return l.Addr().String()
 }
 
 func (c *cluster) Listen(addr string) (net.Listener, error) { return testkit.Listen(c.t, addr), nil }
@@ -241,8 +235,10 @@ func (c *cluster) eraseNow(topic, key string, events ...string) error {
 
 func (c *cluster) apply(yaml string, opts ...client.ApplyOption) {
 	c.t.Helper()
-	_, _, err := c.db.Apply(c.t.Context(), []client.Declarations{{Text: []byte(yaml)}}, opts...)
-	c.must(err)
+	c.must(c.retry(func() error {
+		_, _, err := c.db.Apply(c.t.Context(), []client.Declarations{{Text: []byte(yaml)}}, opts...)
+		return err
+	}))
 }
 
 // put appends one event for each payload, and returns the ID of the last.

@@ -304,7 +304,7 @@ func (o *oracle) check(m *member) {
 				}
 				o.eventually("the shards are available", func() bool {
 					rows, _, err := m.query(ctx, view.Request{Views: []string{name}}, sql)
-					if got[name] = rows; errs.CodeOf(err) != errs.NoLeader { // a client would retry
+					if got[name] = rows; ctx.Err() != nil || errs.CodeOf(err) != errs.NoLeader && errs.CodeOf(err) != errs.Unavailable { // a client would retry
 						o.must(err)
 					}
 					return err == nil

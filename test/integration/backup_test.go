@@ -61,7 +61,6 @@ func allOptions[T any, F ~func(T)](all ...F) F {
 // testBackup runs a test with a started cluster of the named nodes.
 func testBackup(t *testing.T, names []string, test func(*testing.T, *backupFixture)) {
 	testkit.Slow(t, "starts a cluster")
-	t.Parallel()
 	testkit.VirtualTime(t, func(t *testing.T) {
 		s := &backupFixture{testCluster: unstartedCluster(t, names...)}
 		if len(names) == 1 { // A test can skip days, but the clock must not pass the deadlines of requests.
@@ -358,7 +357,7 @@ func TestBackupAfterShardLoss(t *testing.T) {
 		if stalled.RecoveryPoint.After(stalled.Shards[1].Watermark) || stalled.State != "retrying" {
 			t.Errorf("status with a lost shard: %+v", stalled)
 		}
-		s.waitUntil("the lost node is removed", func() bool { return s.host(s.leader(1)).Remove(testContext(t), lost, true) == nil })
+		s.remove(s.leader(1), lost, true)
 		s.awaitState("running")
 		s.awaitCurrent()
 		catalog := s.catalog(before.Timeline, "")

@@ -44,10 +44,7 @@ func TestLostInitialMemberIsReplaced(t *testing.T) {
 	if err := c.host("n1").Remove(testContext(t), "n4", false); errs.CodeOf(err) != errs.NotFound {
 		t.Errorf("removing an unknown node: %v", err)
 	}
-	c.leader(1) // a removal waits only briefly for an election
-	if err := c.host("n2").Remove(testContext(t), "n3", false); err != nil {
-		t.Fatal(err)
-	}
+	c.remove("n2", "n3", false)
 	c.start("n3") // with an empty data directory
 	c.voters(1, "n1", "n2", "n3")
 	c.waitUntil("the cluster reaches the latest feature level", func() bool { return c.host("n1").FeatureLevel() == meta.FeatureAutomatic })

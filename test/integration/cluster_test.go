@@ -21,6 +21,7 @@ import (
 	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/base/vfs"
 	"github.com/gesta-db/gesta/internal/cluster"
+	"github.com/gesta-db/gesta/internal/cluster/meta"
 	"github.com/gesta-db/gesta/internal/event"
 	"github.com/gesta-db/gesta/internal/gateway"
 	"github.com/gesta-db/gesta/internal/router"
@@ -69,23 +70,13 @@ func unstartedCluster(t *testing.T, names ...string) *testCluster {
 // config creates and returns the configuration of an additional node.
 func (c *testCluster) config(name string) node.Config {
 	conf := testConfig(c.t, c.t.TempDir())
-	conf.Cluster.NodeID, conf.Cluster.PeerListen = name, peerAddr(c.t)
+	conf.Cluster.NodeID, conf.Cluster.PeerListen = name, testkit.Addr(c.t)
 	c.conf[name] = conf
 	return conf
 }
 
-// peerAddr reserves an address on the test's network.
-func peerAddr(t *testing.T) string {
-	if !testkit.IsVirtual(t) {
-		return testkit.FreeAddr(t)
-	}
-	l := testkit.Listen(t, "")
-	defer l.Close()
-	return l.Addr().String()
-}
-
 // start starts the named nodes concurrently. If they are the first nodes and include all initial members, it waits until
-// the cluster has formed: the members have registered and are in contact, and the first shard exists.
+// the cluster has formed: the members have registered and are in contact, and the first shard's replicas are open.
 func (c *testCluster) start(names ...string) {
 	c.t.Helper()
 	first := !c.launched
@@ -95,13 +86,22 @@ func (c *testCluster) start(names ...string) {
 	}
 	c.waitUntil("the cluster has formed", func() bool {
 		return !slices.ContainsFunc(c.all(), func(n *node.Node) bool {
-			return !isBootstrapped(n) || slices.ContainsFunc(n.Internals().Host.Nodes(), func(n cluster.Node) bool { return n.Unresponsive })
+			return !isBootstrapped(n) || !hasShards(n, 1) || slices.ContainsFunc(n.Internals().Host.Nodes(), func(n cluster.Node) bool { return n.Unresponsive })
 		})
 	})
 }
 
 // isBootstrapped reports whether a node knows all initial members and the first shard. The feature level stays 0 until then.
 func isBootstrapped(n *node.Node) bool { return n.Internals().Host.FeatureLevel() > 0 }
+
+// hasShards reports whether a node knows at least count shards, and has opened the replicas that are placed on it.
+func hasShards(n *node.Node, count int) bool {
+	host := n.Internals().Host
+	shards := host.Meta().Shards()
+	return len(shards) >= count && !slices.ContainsFunc(shards, func(s meta.Shard) bool {
+		return slices.Contains(s.Replicas, host.Identity().Replica) && host.Local(s.Number) == nil
+	})
+}
 
 // launch is like start, but does not wait for the cluster to form.
 func (c *testCluster) launch(names ...string) {
@@ -164,6 +164,22 @@ func (c *testCluster) kill(name string) {
 		c.t.Fatal(err)
 	}
 	delete(c.nodes, name)
+}
+
+// remove removes a node through the node named at. It retries, because a removal is refused during an election, and
+// until the others have noticed that a node is lost.
+func (c *testCluster) remove(at, name string, acceptLoss bool) {
+	c.t.Helper()
+	var err error
+	defer func() {
+		if err != nil {
+			c.t.Log("the last error:", err)
+		}
+	}()
+	c.waitUntil(name+" is removed", func() bool {
+		err = c.host(at).Remove(testContext(c.t), name, acceptLoss)
+		return err == nil
+	})
 }
 
 func (c *testCluster) host(name string) *cluster.Host { return c.nodes[name].Internals().Host }
@@ -362,10 +378,7 @@ func TestReplaceNode(t *testing.T) {
 
 	old := c.host("n3").Identity().Replica
 	c.kill("n3")
-	c.leader(1) // a removal waits only briefly for an election
-	if err := c.host("n2").Remove(testContext(t), "n3", false); err != nil {
-		t.Fatal(err)
-	}
+	c.remove("n2", "n3", false)
 	c.waitUntil("n2 rejects connections from the removed node", func() bool {
 		return errs.CodeOf(c.host("n2").Admit("n3", old)) == errs.Unavailable
 	})
@@ -446,9 +459,7 @@ func TestForeignNodesAreRejected(t *testing.T) {
 	if _, err := node.Start(testContext(t), twice); errs.CodeOf(err) != errs.Invalid {
 		t.Errorf("n4 under another name: %v", err)
 	}
-	if err := c.host("n1").Remove(testContext(t), "n4", false); err != nil {
-		t.Error(err)
-	}
+	c.remove("n1", "n4", false)
 
 	// An empty data directory cannot take the identity of the initial member that it replaces.
 	c.kill("n3")

@@ -40,6 +40,7 @@ type orderedItem struct {
 // as the source of truth.
 func placeOrders(ctx context.Context, c *client.Client, worker int) {
 	for i := 0; ctx.Err() == nil; i++ {
+		throttle(i)
 		var order struct {
 			Items []orderedItem `json:"items"`
 		}

@@ -11,6 +11,7 @@ import (
 	"github.com/gesta-db/gesta/internal/node"
 
 	"github.com/gesta-db/gesta/client"
+	"github.com/gesta-db/gesta/test/testkit"
 )
 
 // TestPartitionedEntities runs an entity kind on four shards and three nodes. It covers commands, current and past
@@ -153,16 +154,22 @@ func createAndDelete(t *testing.T, c *testCluster, kind *client.Entity[balance, 
 	}
 }
 
-// maxMoveDelay is how long an entity may be unavailable when a node or handler joins, leaves or crashes. It is added to
-// the usual command latency, because the machine may be busy. The aim is to detect waits for timeouts of several
-// seconds.
+// maxMoveDelay is how long an entity may be unavailable when a node or handler joins, leaves or crashes. The aim is to
+// detect waits for timeouts of several seconds.
 const maxMoveDelay = 2 * time.Second
 
 // TestEntitiesMovePromptly measures how long commands wait for entities that are moving between nodes.
 func TestEntitiesMovePromptly(t *testing.T) {
-	c := newTestCluster(t, "n1", "n2", "n3")
+	testkit.Slow(t, "starts a cluster")
+	testkit.VirtualTime(t, testEntitiesMovePromptly)
+}
+
+func testEntitiesMovePromptly(t *testing.T) {
+	c := unstartedCluster(t, "n1", "n2", "n3")
 	c.start("n1", "n2", "n3")
-	c.pinLeader(1)
+	c.waitUntil("n1 leads, so that no election is measured", func() bool {
+		return c.host("n1").TransferShard(testContext(t), 1, "n1") == nil && c.leader(1) == "n1"
+	})
 	handler(t, c.nodes["n1"])
 	stop2 := handler(t, c.nodes["n2"])
 	c.awaitServed("account", 2)
@@ -172,17 +179,13 @@ func TestEntitiesMovePromptly(t *testing.T) {
 	longest := func(what string, change func()) {
 		round++
 		deposits(t, n1, round, entities) // loads every entity into a handler
-		began := time.Now()
-		round++
-		deposits(t, n1, round, entities)
-		usual := time.Since(began)
 		change()
-		began = time.Now()
+		began := time.Now()
 		round++
 		deposits(t, n1, round, entities)
 		took := time.Since(began)
 		t.Logf("%s: all entities answer again after %v", what, took.Round(time.Millisecond))
-		if took > maxMoveDelay+10*usual {
+		if took > maxMoveDelay {
 			t.Errorf("%s: entities took %v to move", what, took)
 		}
 	}
@@ -190,12 +193,6 @@ func TestEntitiesMovePromptly(t *testing.T) {
 	longest("a handler leaves", stop2)
 	handler(t, c.nodes["n2"])
 	c.awaitServed("account", 3)
-	if c.leader(1) == "n3" { // exclude election time from the measurement
-		if err := c.host("n3").TransferShard(testContext(t), 1, "n1"); err != nil {
-			t.Fatal(err)
-		}
-		c.waitUntil("another leads", func() bool { return c.leader(1) != "n3" })
-	}
 	longest("a node dies", func() { c.kill("n3") })
 	longest("a node joins", func() { c.start("n3") })
 }

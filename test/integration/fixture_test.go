@@ -106,6 +106,14 @@ func put(t *testing.T, log gestav1.LogClient, topic, key string) *gestav1.Append
 	return r
 }
 
+// throttle slows a load generator down once it has made many requests. Otherwise, a slow restart would leave a backlog
+// that cannot be processed within testTimeout.
+func throttle(requests int) {
+	if requests >= 1000 {
+		<-time.After(50 * time.Millisecond)
+	}
+}
+
 func get(t *testing.T, n *node.Node, path string) (status int, body string) {
 	t.Helper()
 	resp, err := http.Get("http://" + n.HTTPAddr() + path)

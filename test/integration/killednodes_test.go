@@ -257,6 +257,7 @@ func appendOrders(t *testing.T, c *client.Client) (stop func()) {
 	for w := range 4 {
 		writers.Go(func() {
 			for i := 0; ctx.Err() == nil; i++ {
+				throttle(i)
 				e := client.Event{Type: "Changed", Data: fmt.Appendf(nil, `{"n":%d}`, i)}
 				switch i % 10 {
 				case 3, 4:

@@ -41,7 +41,7 @@ func TestReplicaWithLostDirectoryDoesNotVote(t *testing.T) {
 	ctx := testContext(t)
 	c.waitUntil("the other nodes see that n2's replica is stopped", func() bool { return c.seesStopped("n1", "n2") && c.seesStopped("n3", "n2") })
 	c.waitUntil("n1 cannot be removed", func() bool { return errs.CodeOf(c.host("n3").Remove(ctx, "n1", false)) == errs.Conflict })
-	c.waitUntil("n2 is removed", func() bool { return c.host("n3").Remove(ctx, "n2", false) == nil })
+	c.remove("n3", "n2", false)
 	c.voters(1, "n1", "n3")
 	c.appendN("n1", "a", 1)
 }

@@ -28,6 +28,7 @@ import (
 	"github.com/gesta-db/gesta/internal/gateway"
 	"github.com/gesta-db/gesta/internal/health"
 	"github.com/gesta-db/gesta/internal/node"
+	"github.com/gesta-db/gesta/test/testkit"
 )
 
 // faultyNode is the disk, the clock and the network of a node, which a test can disturb.
@@ -91,6 +92,7 @@ func faultyCluster(t *testing.T) (*testCluster, map[string]*faultyNode) {
 	c.start("n1", "n2", "n3")
 	c.voters(1, "n1", "n2", "n3")
 	c.appendN("n1", "a", 1)
+	c.pinLeader(1) // or a follower might take over while it is disturbed
 	c.awaitProblemLines("n1")
 	return c, faults
 }
@@ -169,9 +171,9 @@ func TestProblemsOfReplicaDisk(t *testing.T) {
 	c.awaitProblemLines(other, "replica_stalled "+victim+"/1: .*disk is full", "replica_lagging "+victim+"/1: .*disk is full",
 		"quorum_at_risk 1: .*not storing new entries: "+victim, "node_not_ready "+victim)
 	c.awaitReadyStatus(victim, http.StatusServiceUnavailable, "disk is full")
-	if _, metrics := get(t, c.nodes[victim], "/metrics"); !strings.Contains(metrics, `gesta_problems{code="disk_full",severity="error",subject="`+victim+`"} 1`) {
-		t.Error("the metric lacks the problem")
-	}
+	c.waitUntil("the metric has the problem", func() bool {
+		return hasMetrics(t, c.nodes[victim], `gesta_problems{code="disk_full",severity="error",subject="`+victim+`"} 1`)
+	})
 	f.disk.Heal()
 	f.space.free.Store(0)
 	c.awaitProblemLines(other)
@@ -275,16 +277,18 @@ func TestProblemsRespectAccessControl(t *testing.T) {
 	if _, err := access.CreateToken(testContext(t), &gestav1.CreateTokenRequest{Name: "billing", Lifetime: durationpb.New(40 * time.Hour)}); err != nil {
 		t.Fatal(err)
 	}
-	if lines := problemLines(t, n, authz.Server()); len(lines) > 0 {
-		t.Errorf("with a new token: %q", lines)
-	}
+	testkit.Eventually(t, "a new token is not a problem", func() bool { return len(problemLines(t, n, authz.Server())) == 0 })
 	now.skew.Store(int64(31 * time.Hour))
 	n.Internals().Health.Register(func() []health.Problem {
 		return []health.Problem{{Code: health.SubscriptionStopped, Subject: "mail", Cause: sensitive.Mark(sensitive.Subject{Topics: []string{"payroll"}}, "rejected", "rejected salary 9000")}}
 	})
-	if _, metrics := get(t, n, "/metrics"); strings.Contains(metrics, "billing") || !strings.Contains(metrics, `gesta_problems{code="token_expiring",severity="warning",subject=""} 1`) {
-		t.Error("the metric names the token, or lacks its problem")
-	}
+	testkit.Eventually(t, "the metric has the token's problem", func() bool {
+		_, metrics := get(t, n, "/metrics")
+		if strings.Contains(metrics, "billing") {
+			t.Fatal("the metric names the token")
+		}
+		return strings.Contains(metrics, `gesta_problems{code="token_expiring",severity="warning",subject=""} 1`)
+	})
 	if _, _, err := clientOf(t, n).Apply(testContext(t), []client.Declarations{{Text: []byte(`{kind: access, name: watchers, subjects: ["cert:watcher"], actions: [observe]}`)}}); err != nil {
 		t.Fatal(err)
 	}
@@ -295,7 +299,12 @@ func TestProblemsRespectAccessControl(t *testing.T) {
 		authz.Server():                    `^subscription_stopped mail: rejected salary 9000\ntoken_expiring billing: a token expires at \S+$`,
 		authz.NewIdentity("cert:watcher"): `^subscription_stopped mail: rejected\ntoken_expiring : a token expires at \S+$`,
 	} {
-		if got := strings.Join(problemLines(t, n, caller), "\n"); !regexp.MustCompile(want).MatchString(got) {
+		var lines []string
+		testkit.Eventually(t, "only these problems remain", func() bool { // after the jump, work in progress looks stalled
+			lines = problemLines(t, n, caller)
+			return len(lines) == 2
+		})
+		if got := strings.Join(lines, "\n"); !regexp.MustCompile(want).MatchString(got) {
 			t.Errorf("%s sees:\n%s", caller.Subject, got)
 		}
 	}

@@ -25,6 +25,7 @@ import (
 	"google.golang.org/grpc/metadata"
 
 	"github.com/gesta-db/gesta/client"
+	"github.com/gesta-db/gesta/test/testkit"
 )
 
 const (
@@ -251,12 +252,7 @@ func TestUnsupportedOTLPProtocol(t *testing.T) {
 // An unreachable collector is logged and does not affect requests.
 func TestUnreachableCollector(t *testing.T) {
 	clearOTelEnv(t)
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	_ = l.Close()
-	t.Setenv("OTEL_EXPORTER_OTLP_ENDPOINT", "http://"+l.Addr().String())
+	t.Setenv("OTEL_EXPORTER_OTLP_ENDPOINT", "http://"+testkit.FreeAddr(t))
 	t.Setenv("OTEL_EXPORTER_OTLP_TIMEOUT", "200")
 	var out bytes.Buffer
 	n, err := node.Start(testContext(t), testConfig(t, t.TempDir()), node.WithLogger(slog.New(slog.NewTextHandler(&out, nil))))

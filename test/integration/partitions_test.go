@@ -15,7 +15,7 @@ import (
 	"github.com/gesta-db/gesta/client"
 )
 
-// addShards adds shards until there are n, and waits until each has a leader.
+// addShards adds shards until there are n, and waits until every node knows them and each has a leader.
 func (c *testCluster) addShards(name string, n, factor int) {
 	c.t.Helper()
 	c.waitUntil("enough nodes have joined", func() bool {
@@ -25,6 +25,9 @@ func (c *testCluster) addShards(name string, n, factor int) {
 		if _, err := c.host(name).AddShard(testContext(c.t), factor); err != nil {
 			c.t.Fatal(err)
 		}
+	}
+	for other, member := range c.nodes {
+		c.waitUntil(other+" has the new shards", func() bool { return hasShards(member, n) })
 	}
 	for number := range n {
 		c.leader(uint32(number) + 1)

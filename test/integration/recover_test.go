@@ -130,7 +130,7 @@ func TestRecoveryWithReachableNodes(t *testing.T) {
 	}
 	c.waitUntil("n3 is ready", func() bool { ready, _ := c.nodes["n3"].Gateway().Ready(); return ready })
 	c.kill("n3")
-	c.waitUntil("the other nodes remove n3", func() bool { return c.host("n1").Remove(testContext(t), "n3", false) == nil })
+	c.remove("n1", "n3", false)
 	c.waitUntil("n2 is ready again", func() bool { ready, _ := c.nodes["n2"].Gateway().Ready(); return ready })
 	c.start("n3") // an ordinary restart
 	if again := c.host("n3").Identity().Cluster; again != made {

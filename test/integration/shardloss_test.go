@@ -46,9 +46,7 @@ func TestShardContinuesFromLastReplica(t *testing.T) {
 		t.Fatal("removed a node without accepting data loss")
 	}
 	for _, name := range lost {
-		if err := c.host(left).Remove(testContext(t), name, true); err != nil {
-			t.Fatalf("remove %s: %v", name, err)
-		}
+		c.remove(left, name, true)
 	}
 	appendTo(t, log, "kept", "a", 5)
 	if events, _ := readAll(t, log, "kept", 10, client.ReadOptions{}); len(events) != 6 {
@@ -72,7 +70,7 @@ func TestLostShardIsRecreatedEmpty(t *testing.T) {
 	if lost == left {
 		left = "n2"
 	}
-	c.waitUntil("the unreachable node is removed", func() bool { return c.host(left).Remove(testContext(t), lost, true) == nil })
+	c.remove(left, lost, true)
 	log := newClient(t, c.nodes[left])
 	if _, err := log.CreateTopic(testContext(t), "anew", client.OnShards(2)); err != nil {
 		t.Fatal(err)

@@ -195,6 +195,10 @@ func (d drainRecorder) End(error) {}
 
 // A handler is asked to reattach before its credentials expire, so that no command has to wait for it.
 func TestHandlersReattachBeforeExpiry(t *testing.T) {
+	testkit.VirtualTime(t, testHandlersReattachBeforeExpiry)
+}
+
+func testHandlersReattachBeforeExpiry(t *testing.T) {
 	n, h := start(t, testConfig(t, t.TempDir())), drainRecorder{make(chan string, 1)}
 	caller := gateway.Caller{Identity: &authz.Identity{Subject: "token:a", Expires: time.Now().Add(time.Second)}}
 	hello := &gestav1.Hello{Service: "s", Protocol: 1, Credit: 1, Kinds: []*gestav1.EntityKind{{Name: "k", State: &gestav1.StateType{Name: "k", Version: 1}}}}

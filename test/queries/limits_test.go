@@ -45,7 +45,7 @@ func TestLimitsKeepTheNodeWithinOneGiB(t *testing.T) {
 		}
 		return
 	}
-	f := startLibrary(t, withLimits(func(l *query.Limits) { l.TempDisk = 32 << 20 }))
+	f := startLibrary(t, withLimits(func(l *query.Limits) { l.TempDisk, l.Time = 32<<20, time.Hour }))
 	for sql, limit := range map[string]string{
 		"select zeroblob(1e9)": "query_value", "select length(randomblob(1e9))": "query_value", "select zeroblob(1e7), zeroblob(1e7)": "query_value",
 		"with recursive s(x) as (select 'x' union all select x || x from s) select max(length(x)) from s": "query_value",

@@ -87,9 +87,7 @@ func (s *site) configure(name string) *member {
 	c.Data, c.GRPC, c.HTTP = s.t.TempDir(), "127.0.0.1:0", "127.0.0.1:0"
 	c.Limits.SegmentBytes, c.Limits.CommitEvents, c.Limits.IDWindow = 4<<20, 64, time.Second
 	c.Limits.CommitBytes, c.Limits.EventBytes, c.Limits.StateBytes, c.Limits.EntryBytes = 128<<10, 64<<10, 64<<10, 128<<10
-	l := testkit.Listen(s.t, "")
-	c.Cluster.NodeID, c.Cluster.PeerListen = name, l.Addr().String()
-	s.must(l.Close())
+	c.Cluster.NodeID, c.Cluster.PeerListen = name, testkit.Addr(s.t)
 	s.members[name] = &member{config: c, disk: &disk{FS: vfs.OS()}}
 	return s.members[name]
 }

@@ -47,6 +47,17 @@ func Listen(t testing.TB, addr string) net.Listener {
 	return l
 }
 
+// Addr returns an unused address for Listen. It opens no real socket, which a concurrently forked process could inherit.
+func Addr(t testing.TB) string {
+	t.Helper()
+	if !IsVirtual(t) {
+		return FreeAddr(t)
+	}
+	l := Listen(t, "")
+	defer l.Close()
+	return l.Addr().String()
+}
+
 // Dialer returns a function that connects to the addresses of Listen.
 func Dialer(t testing.TB) func(ctx context.Context, addr string) (net.Conn, error) {
 	if network, ok := networks.Load(t); ok {
