@@ -61,7 +61,7 @@ func (r *round) readAllNodes() map[uint32][]seenEvent {
 
 // read returns the round's events in a shard from one node, waiting for the node to catch up if necessary.
 func (r *round) read(n *node, shard uint32) (events []seenEvent, digest string, err error) {
-	ctx, cancel := context.WithTimeout(context.Background(), healTimeout)
+	ctx, cancel := context.WithTimeout(context.Background(), readyTimeout)
 	defer cancel()
 	reader := r.c.dial(n.addr()).Read(ctx, client.ShardScope(shard), client.ReadOptions{From: strconv.FormatUint(r.first[shard], 10), Follow: true})
 	defer reader.Close()
@@ -210,7 +210,7 @@ func (r *round) checkLinearizable(events []seenEvent) {
 		}
 	}
 	for key, ops := range byKey {
-		if got := porcupine.CheckOperationsTimeout(streamModel, ops, 20*time.Second); got != porcupine.Ok {
+		if got := porcupine.CheckOperationsTimeout(streamModel, ops, readyTimeout); got != porcupine.Ok {
 			r.t.Errorf("stream %s is not linearizable (%v) over %d operations: %s", key, got, len(ops), staleOperations(ops))
 		}
 	}

@@ -80,7 +80,7 @@ func (r *round) replaceNode(out *node) {
 		r.t.Error(err)
 	}
 	c.nodes[slices.Index(c.nodes, out)], c.spare = in, out
-	r.eventually("every node has its replicas", r.fullyReplicated)
+	r.awaitReplicas()
 }
 
 // fullyReplicated returns an error unless every node is a caught-up voter in every shard.

@@ -150,7 +150,7 @@ func (r *round) failover(times int) {
 		r.awaitAppends(100, n.name+" is killed")
 		gaps = append(gaps, r.longestGap(from, time.Since(r.started)))
 		r.c.start(n)
-		r.eventually("every node has its replicas", r.fullyReplicated)
+		r.awaitReplicas()
 	}
 	slices.Sort(gaps)
 	median, worst := gaps[len(gaps)/2], gaps[len(gaps)-1]
@@ -196,15 +196,26 @@ func (c *cluster) runScenario(t *testing.T, e scenario, rng *rand.Rand, duration
 // eventually polls until is returns nil, and fails the test on timeout.
 func (r *round) eventually(what string, is func() error) {
 	r.t.Helper()
+	r.within(healTimeout, what, is)
+}
+
+// awaitReplicas waits until every node has caught up. How long that takes depends on the log's size and on the machine.
+func (r *round) awaitReplicas() {
+	r.t.Helper()
+	r.within(readyTimeout, "every node has its replicas", r.fullyReplicated)
+}
+
+func (r *round) within(timeout time.Duration, what string, is func() error) {
+	r.t.Helper()
 	tick := time.NewTicker(20 * time.Millisecond)
 	defer tick.Stop()
 	var err error
-	for end := time.Now().Add(healTimeout); time.Now().Before(end); <-tick.C {
+	for end := time.Now().Add(timeout); time.Now().Before(end); <-tick.C {
 		if err = is(); err == nil {
 			return
 		}
 	}
-	r.t.Errorf("timed out after %v: %s: %v", healTimeout, what, err)
+	r.t.Errorf("timed out after %v: %s: %v", timeout, what, err)
 }
 
 // checkNoFailures reports every failed or retried request of a client with all node addresses.

@@ -123,13 +123,14 @@ func (s *server) end(t testing.TB, signal os.Signal) {
 // because they may or may not have been written.
 func load(t *testing.T, s *server, round int, acked map[string]ack, until time.Duration) {
 	t.Helper()
-	c, err := client.New(client.Options{Addrs: []string{s.addr}})
+	c, err := client.New(client.Options{Addrs: []string{s.addr}, Timeout: testkit.Timeout})
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer c.Close()
 	ctx, cancel := context.WithCancel(t.Context())
 	var mu sync.Mutex
+	before := len(acked)
 	var callers sync.WaitGroup
 	for caller := range 16 {
 		callers.Go(func() {
@@ -146,6 +147,11 @@ func load(t *testing.T, s *server, round int, acked map[string]ack, until time.D
 			}
 		})
 	}
+	testkit.Eventually(t, "an append is acknowledged", func() bool {
+		mu.Lock()
+		defer mu.Unlock()
+		return len(acked) > before
+	})
 	<-time.After(until)
 	s.end(t, os.Kill)
 	cancel()

@@ -56,7 +56,7 @@ func TestClusterEntitiesSurviveKills(t *testing.T) {
 	w.addr = w.nodes[0].addr
 	states := w.verify()
 	for i := range w.nodes {
-		c, err := client.New(client.Options{Addrs: []string{w.nodes[i].addr}})
+		c, err := client.New(client.Options{Addrs: []string{w.nodes[i].addr}, Timeout: testkit.Timeout})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -124,18 +124,20 @@ func (n *killNode) start() {
 func (w *killCluster) round(n *killNode, what int) {
 	switch what {
 	case 0: // kill the handler
-		n.stopHandler()
+		w.crash(n.stopHandler)
 	case 1: // kill the server
 		n.server.end(w.t, os.Kill)
 		n.start()
 		return
 	case 2: // kill both
-		n.stopHandler()
+		w.crash(n.stopHandler)
 		n.server.end(w.t, os.Kill)
 		n.start()
-	case 3: // stop the handler gracefully
-		_ = n.handler.Process.Signal(os.Interrupt)
-		_ = n.handler.Wait()
+	case 3: // interrupt the handler, which does not drain
+		w.crash(func() {
+			_ = n.handler.Process.Signal(os.Interrupt)
+			_ = n.handler.Wait()
+		})
 	case 4: // stop the server gracefully
 		n.server.end(w.t, os.Interrupt)
 		n.start()
@@ -153,7 +155,8 @@ func (w *killCluster) load() (stop func()) {
 			rng := rand.New(rand.NewPCG(uint64(caller), 5))
 			for n := 0; ctx.Err() == nil || n < 20; n++ {
 				<-time.After(time.Duration(rng.IntN(5)) * time.Millisecond) // leave CPU time for replication
-				w.command(rng, fmt.Sprint("account-", rng.IntN(8)), fmt.Sprintf("%d-%d", caller, n), rng.IntN(21)-10)
+				key, id, by := w.nextCommand(rng, caller, n)
+				w.command(rng, key, id, by)
 			}
 		})
 	}
@@ -169,7 +172,7 @@ func (w *killCluster) command(rng *rand.Rand, key, id string, by int) {
 	data, _ := json.Marshal(move{By: by})
 	q := &gestav1.ExecuteRequest{Kind: "accounts", Key: key, Command: "move", Id: id, Payload: &gestav1.Payload{ContentType: "application/json", Data: data}}
 	var last error
-	for until := time.Now().Add(time.Minute); time.Now().Before(until); {
+	for until := time.Now().Add(testkit.Timeout); time.Now().Before(until); {
 		ctx, cancel := context.WithTimeout(context.Background(), time.Duration(200+rng.IntN(3000))*time.Millisecond)
 		r, err := w.nodes[rng.IntN(len(w.nodes))].entity.Execute(ctx, q)
 		cancel()
@@ -188,7 +191,7 @@ func (w *killCluster) command(rng *rand.Rand, key, id string, by int) {
 		last = err
 		<-time.After(10 * time.Millisecond)
 	}
-	w.t.Errorf("command %s has no answer after a minute: %v", id, last)
+	w.t.Errorf("command %s has no answer after %v: %v", id, testkit.Timeout, last)
 }
 
 // appendDirectly appends to the accounts' streams, bypassing their handler.

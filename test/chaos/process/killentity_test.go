@@ -11,6 +11,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"runtime"
+	"slices"
 	"sync"
 	"testing"
 	"time"
@@ -82,7 +83,7 @@ func TestKilledHandlersAndServers(t *testing.T) {
 		<-time.After(time.Duration(50+rng.IntN(250)) * time.Millisecond)
 		what := rng.IntN(3)
 		if what != 0 {
-			w.stopHandler()
+			w.crash(w.stopHandler)
 		}
 		if what != 1 {
 			w.server.end(t, os.Kill)
@@ -123,6 +124,8 @@ type killFixture struct {
 	mu        sync.Mutex
 	replies   map[string]commandReply
 	retries   int
+	sent      []string        // IDs of the commands since the last crash of a handler
+	suspects  []string        // IDs of the commands before it
 	directIDs map[string]bool // IDs of events that were appended directly
 }
 
@@ -148,6 +151,35 @@ func (w *killFixture) stopHandler() {
 	_ = w.handler.Wait() // the error only reports the kill
 }
 
+// crash ends a handler, once the commands that preceded the last crash are answered. A command that is in flight during
+// two crashes would be quarantined for minutes.
+func (w *killFixture) crash(end func()) {
+	w.t.Helper()
+	testkit.Eventually(w.t, "the commands before the last crash are answered", func() bool {
+		w.mu.Lock()
+		defer w.mu.Unlock()
+		w.suspects = slices.DeleteFunc(w.suspects, func(id string) bool { _, answered := w.replies[id]; return answered })
+		return len(w.suspects) == 0
+	})
+	end()
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.suspects, w.sent = w.sent, nil
+}
+
+// nextCommand records and returns a caller's nth command. The fifth overdraws any account, so that some are always
+// rejected.
+func (w *killFixture) nextCommand(rng *rand.Rand, caller, n int) (key, id string, by int) {
+	key, id, by = fmt.Sprint("account-", rng.IntN(8)), fmt.Sprintf("%d-%d", caller, n), rng.IntN(21)-10
+	if n == 4 {
+		by = -1e9
+	}
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.sent = append(w.sent, id)
+	return key, id, by
+}
+
 // callers sends commands, retrying each until it is answered, until stop is called. Each client sends at least a few,
 // even on a slow machine.
 func (w *killFixture) callers() (stop func()) {
@@ -166,7 +198,8 @@ func (w *killFixture) callers() (stop func()) {
 					over = true
 				default:
 				}
-				w.send(c, fmt.Sprint("account-", rng.IntN(8)), fmt.Sprintf("%d-%d", caller, n), rng.IntN(21)-10)
+				key, id, by := w.nextCommand(rng, caller, n)
+				w.send(c, key, id, by)
 			}
 		})
 	}
@@ -184,7 +217,7 @@ func (w *killFixture) send(c *client.Client, key, id string, by int) {
 		w.t.Error(err)
 		return
 	}
-	for until := time.Now().Add(time.Minute); time.Now().Before(until); {
+	for until := time.Now().Add(testkit.Timeout); time.Now().Before(until); {
 		ctx, cancel := context.WithTimeout(w.t.Context(), 2*time.Second)
 		o, err := c.Execute(ctx, client.Command{Kind: "accounts", Key: key, Name: "move", ID: id, Payload: payload})
 		cancel()
@@ -201,13 +234,13 @@ func (w *killFixture) send(c *client.Client, key, id string, by int) {
 		w.retries++
 		w.mu.Unlock()
 	}
-	w.t.Errorf("command %s has no answer after a minute", id)
+	w.t.Errorf("command %s has no answer after %v", id, testkit.Timeout)
 }
 
 // verify checks the replies and the states against the log.
 func (w *killFixture) verify() (states map[string]*folded) {
 	t := w.t
-	c, err := client.New(client.Options{Addrs: []string{w.addr}})
+	c, err := client.New(client.Options{Addrs: []string{w.addr}, Timeout: testkit.Timeout})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -260,7 +293,7 @@ func (a *commandReply) matchesLog(states map[string]*folded) bool {
 func (w *killFixture) fold(c *client.Client) map[string]*folded {
 	t := w.t
 	states, effects := map[string]*folded{}, map[string]bool{}
-	ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second)
+	ctx, cancel := context.WithTimeout(t.Context(), testkit.Timeout)
 	defer cancel()
 	r := c.Read(ctx, client.TopicScope("accounts"), client.ReadOptions{})
 	defer r.Close()

@@ -59,7 +59,9 @@ func TestTransactionsSurviveKills(t *testing.T) {
 	}
 	l.execute(0, "opening", opening...)
 	apply(t, l.bin, l.servers[0].addr, balancesTable)
-	if err := l.db.WaitForSubscription(t.Context(), "balances", ""); err != nil {
+	waiting, cancel := context.WithTimeout(t.Context(), testkit.Timeout)
+	defer cancel()
+	if err := l.db.WaitForSubscription(waiting, "balances", ""); err != nil {
 		t.Fatal(err)
 	}
 	table := openFile(t, filepath.Join(tables, "bank.db"))

@@ -31,6 +31,7 @@ func TestManagedMySQLSource(t *testing.T) {
 			c := &sourceFixture{server: s, t: t, bin: testbin.Gesta(t), log: log}
 
 			c.waitUntil("Read")
+			c.awaitDescription("streaming") // a row that is inserted during the snapshot can have two events
 			changeMySQL(t, db, "insert into orders values (2, 1), (3, 1), (4, 1)")
 			changeMySQL(t, db, "create table others (id int)")
 			if got := c.run("sources", "pause", "--drain", "shop"); !strings.Contains(got, "paused shop") {

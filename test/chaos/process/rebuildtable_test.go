@@ -63,7 +63,7 @@ func TestRebuildSurvivesKills(t *testing.T) {
 		cancel()
 		stop()
 	}
-	c, err := client.New(client.Options{Addrs: []string{s.addr}})
+	c, err := client.New(client.Options{Addrs: []string{s.addr}, Timeout: testkit.Timeout})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -101,6 +101,7 @@ func (c *sourceFixture) awaitDescription(want ...string) {
 func TestManagedSource(t *testing.T) {
 	c := newSourceFixture(t)
 	c.waitUntil("Read")
+	c.awaitDescription("streaming") // a row that is inserted during the snapshot can have two events
 	change(t, c.db, "insert into orders select i, 1 from generate_series(2, 4) i")
 	if got := c.run("sources", "pause", "--drain", "shop"); !strings.Contains(got, "paused shop") {
 		t.Error(got)
