@@ -113,6 +113,10 @@ func upgradeDatabase(t *testing.T, r release, shop, target database, placeholder
 	old := serve(t, r.binary(t), data)
 	gesta(t, old.grpc, fmt.Sprintf(sqlResources, shop.url.Scheme, shop.url, placeholder), "apply", "-")
 	awaitEvents(t, old.grpc, "items", 2)
+	// A row that is inserted during the snapshot can have two events.
+	testkit.Eventually(t, "the snapshot is complete", func() bool {
+		return strings.Contains(gesta(t, old.grpc, "", "sources", "describe", "items"), "streaming")
+	})
 	execSQL(t, db, "insert into items values (3, 0)")
 	awaitEvents(t, old.grpc, "items", 3)
 	if r.hasActions() {

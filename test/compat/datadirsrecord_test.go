@@ -87,7 +87,7 @@ func recordCluster(t *testing.T, program, into string) {
 
 func dial(t *testing.T, addrs ...string) *client.Client {
 	t.Helper()
-	c, err := client.New(client.Options{Addrs: addrs})
+	c, err := client.New(client.Options{Addrs: addrs, Timeout: testTimeout})
 	if err != nil {
 		t.Fatal(err)
 	}

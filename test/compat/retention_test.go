@@ -94,7 +94,7 @@ func (b *retentionLoad) checkDeletionRejected(t *testing.T, ctx context.Context,
 // dialOnly returns a client that connects to one node and never to the others that it discovers.
 func dialOnly(t *testing.T, n *localcluster.Node) *client.Client {
 	t.Helper()
-	c, err := client.New(client.Options{Addrs: []string{n.GRPC}, Dial: func(ctx context.Context, addr string) (net.Conn, error) {
+	c, err := client.New(client.Options{Addrs: []string{n.GRPC}, Timeout: testTimeout, Dial: func(ctx context.Context, addr string) (net.Conn, error) {
 		if addr != n.GRPC {
 			return nil, errors.New("this client connects to one node only")
 		}

@@ -136,7 +136,8 @@ func (s *session) mustPlay(script []exchange) {
 func (x exchange) readsStatus() bool {
 	lists := len(x.Run) > 1 && (x.Run[1] == "list" || x.Run[1] == "describe" || x.Run[1] == "status")
 	receipts := len(x.Run) > 0 && x.Run[0] == "erasures" // they appear once the shard's retention worker has started
-	return x.Request == "GET /ready" || x.Request == "GET /metrics" || receipts || x.Shape && (lists || strings.HasPrefix(x.Request, "GET "))
+	states := strings.Contains(x.Request, "/states?")    // they come from snapshots while the handler is slow
+	return x.Request == "GET /ready" || x.Request == "GET /metrics" || receipts || states || x.Shape && (lists || strings.HasPrefix(x.Request, "GET "))
 }
 
 // runExchange runs an exchange and returns it with the new result.

@@ -75,7 +75,7 @@ func TestTableSinkSurvivesKills(t *testing.T) {
 		stop()
 	}
 	s := serve(t, bin, data, more...)
-	c, err := client.New(client.Options{Addrs: []string{s.addr}})
+	c, err := client.New(client.Options{Addrs: []string{s.addr}, Timeout: testkit.Timeout})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -120,7 +120,7 @@ func apply(t *testing.T, bin, addr, declarations string) {
 	if err := os.WriteFile(file, []byte(declarations), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	if out, err := exec.Command(bin, "apply", file, "--addr", addr).CombinedOutput(); err != nil {
+	if out, err := exec.Command(bin, "apply", file, "--addr", addr, "--timeout", testkit.Timeout.String()).CombinedOutput(); err != nil {
 		t.Fatalf("gesta apply: %v\n%s", err, out)
 	}
 }
@@ -138,7 +138,7 @@ func placeOrders(t *testing.T, ctx context.Context, addr string) (done func()) {
 		callers.Go(func() {
 			for n := 0; ctx.Err() == nil; n++ {
 				if n >= 1500 {
-					time.Sleep(20 * time.Millisecond)
+					<-time.After(20 * time.Millisecond)
 				}
 				e := client.Event{Type: "Placed", Data: fmt.Appendf(nil, `{"total":%d}`, testkit.Random.IntN(1000))}
 				// the log is the source of truth
