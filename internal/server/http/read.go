@@ -255,7 +255,7 @@ func (r *readParams) parseFilter(c *call, q query) error {
 // filtered reports whether the read has a filter.
 func (r *readParams) filtered() bool {
 	return len(r.spec.Types) > 0 || len(r.spec.Tags) > 0 || len(r.spec.KeyPrefix) > 0 || r.spec.Where != nil ||
-		r.search != nil && r.search.where != nil
+		r.search != nil && r.search.filters()
 }
 
 // headStream returns the end of a stream in the headers. The result reflects every acknowledged append.

@@ -24,6 +24,7 @@ var requiredPermissions = map[string]authz.Action{
 	"POST /v1/entities/{kind}/{key}/commands/{command}": authz.Execute, "DELETE /v1/entities/{kind}/{key}": authz.Execute,
 	"GET /v1/entities/{kind}/{key}/state":  authz.Read,
 	"GET /v1/entities/{kind}/{key}/states": authz.Read,
+	"GET /v1/entities/{kind}":              authz.Read,
 	"POST /v1/query":                       authz.Discover,
 	"POST /v1/transactions":                authz.Execute,
 	"POST /v1/commits":                     authz.Append,

@@ -57,6 +57,7 @@ func (srv *Server) routeTable() []route {
 		{pattern: "/v1/entities/{kind}/{key}/states", get: srv.entityStates, needsGateway: true},
 		{pattern: "/v1/entities/{kind}/{key}/events", get: srv.readStream, head: srv.headStream, needsGateway: true, streaming: true},
 		{pattern: "/v1/entities/{kind}/{key}", del: srv.deleteEntity, needsGateway: true},
+		{pattern: "/v1/entities/{kind}", get: srv.searchStates, needsGateway: true},
 		{pattern: "/v1/transactions", post: srv.transact, needsGateway: true},
 		{pattern: "/v1/commits", post: srv.appendCommit, needsGateway: true},
 		{pattern: "/v1/query", post: srv.runQuery, needsGateway: true, streamsPost: true},

@@ -1,6 +1,7 @@
 package http
 
 import (
+	"encoding/json"
 	"strconv"
 	"time"
 
@@ -15,6 +16,7 @@ import (
 // the bounds are exact and also apply to shards on other nodes. The shards still apply the indexed filters.
 type search struct {
 	where     event.Predicate // may be nil
+	text      *textFinder     // may be nil
 	backwards bool
 	until     time.Time // zero means no end time
 	maxEvents uint64    // 0 means no limit
@@ -26,7 +28,7 @@ type search struct {
 }
 
 // searchParameters lists the query parameters that make a read a bounded search.
-var searchParameters = []string{"until", "max_scan", "max_scan_ms"}
+var searchParameters = []string{"text", "until", "max_scan", "max_scan_ms"}
 
 // parseSearch sets r.search if the query bounds the read. It must be called after the filter and the order are parsed.
 func (r *readParams) parseSearch(q query) (err error) {
@@ -43,6 +45,8 @@ func (r *readParams) parseSearch(q query) (err error) {
 		return invalidField(given, "%s applies only to pages; set Accept to %s", given, typeJSON)
 	case q.text("order") == "shard":
 		return invalidField("order", "order=shard cannot be combined with %s, which requires order=recorded", given)
+	case r.spec.Commits && q.has("text"):
+		return invalidField("commit_ends", "commit_ends cannot be combined with text")
 	case r.spec.Commits && r.spec.Where != nil: // the shards would mark events that the expression then excludes
 		return invalidField("commit_ends", "commit_ends cannot be combined with both where and %s", given)
 	}
@@ -53,14 +57,23 @@ func (r *readParams) parseSearch(q query) (err error) {
 	if s.maxEvents, err = q.integer("max_scan", 0, 1, maxSafeInteger); err != nil {
 		return err
 	}
-	limit := uint64(pageScanTimeout.Milliseconds())
-	millis, err := q.integer("max_scan_ms", limit, 1, limit)
-	if err != nil {
+	if s.timeout, err = parseScanTimeout(q); err != nil {
 		return err
 	}
-	s.timeout = time.Duration(millis) * time.Millisecond
+	if q.has("text") {
+		if s.text, err = parseText(q); err != nil {
+			return err
+		}
+	}
 	r.search, r.spec.Where, r.spec.Order = s, nil, event.ByRecorded
 	return nil
+}
+
+// parseScanTimeout returns the max_scan_ms parameter, or its maximum if it is absent.
+func parseScanTimeout(q query) (time.Duration, error) {
+	limit := uint64(pageScanTimeout.Milliseconds())
+	millis, err := q.integer("max_scan_ms", limit, 1, limit)
+	return time.Duration(millis) * time.Millisecond, err
 }
 
 // parseUntil returns the time in the until parameter, or the zero time if it is absent.
@@ -77,11 +90,14 @@ func parseUntil(q query) (time.Time, error) {
 	return time.Time{}, invalidField("until", "invalid until %.100q; use time:2006-01-02T15:04:05Z, time:2006-01-02 (UTC) or -2h", q.text("until"))
 }
 
+// filters reports whether the search can exclude an event that the shards return.
+func (s *search) filters() bool { return s.where != nil || s.text != nil }
+
 // readLimit returns the number of events to request from the shards for a page of the given size, or 0 for no limit.
 // One extra event reveals whether there is a next page.
 func (s *search) readLimit(pageSize uint64) uint64 {
 	switch {
-	case s.where == nil:
+	case !s.filters():
 		return pageSize + 1
 	case s.maxEvents > 0:
 		return s.maxEvents + 1
@@ -119,6 +135,9 @@ func (s *search) appendProgress(dst []byte) []byte {
 	if s.examined > 0 {
 		dst = appendTime(append(dst, `,"time":`...), time.Unix(0, s.reached))
 	}
+	if s.text != nil && s.text.opaque > 0 {
+		dst = strconv.AppendUint(append(dst, `,"opaque":`...), s.text.opaque, 10)
+	}
 	return append(dst, '}')
 }
 
@@ -137,17 +156,40 @@ func (p *pageBuilder) searchBatch(c *call, b event.Batch) error {
 		}
 		s.examined, s.reached = s.examined+1, s.view.Recorded
 		p.setPosition(p.positionOf(b.Position, s.view.Offset), b.Others)
-		matches := s.where == nil
-		if !matches {
-			matches, err = c.gw.Matches(s.where, e, &s.view)
-		}
-		if matches && err == nil {
-			err = p.addEvent(e)
-		}
-		if err != nil {
+		if err := p.addIfMatching(c, e); err != nil {
 			return err
 		}
 	}
 	p.setPosition(b.Position, b.Others)
 	return nil
+}
+
+// addIfMatching adds the search's current event to the page if it satisfies the expression and contains the text.
+func (p *pageBuilder) addIfMatching(c *call, recorded []byte) error {
+	s := p.search
+	if s.where != nil {
+		if matches, err := c.gw.Matches(s.where, recorded, &s.view); !matches || err != nil {
+			return err
+		}
+	}
+	if s.text == nil {
+		return p.addEvent(recorded)
+	}
+	var e eventwire.Event
+	if err := eventwire.AliasEvent(s.view.Event, &e); err != nil {
+		return errs.New(errs.Corrupt, "cannot decode stored event: %w", err)
+	}
+	match := s.text.inEnvelope(s.view.Key, &e)
+	if match == nil {
+		doc, _ := c.gw.DataAsJSON(&s.view, &e) // data that cannot be converted is searched as bytes
+		if match = s.text.inPayload("data", doc, e.Data); match == nil {
+			return nil
+		}
+	}
+	if err := p.addEvent(recorded); err != nil || p.encoder.cloudEvents {
+		return err
+	}
+	member, err := json.Marshal(match)
+	p.out = append(append(append(p.out[:len(p.out)-1], `,"match":`...), member...), '}') // inside the event's object
+	return err
 }
