@@ -167,11 +167,13 @@ type eventPage struct {
 	Scan     struct {
 		Examined uint64    `json:"examined"`
 		Time     time.Time `json:"time"`
+		Opaque   int       `json:"opaque"`
 	} `json:"scan"`
 }
 
 // nativeEvent is an event in the native JSON format.
 type nativeEvent struct {
+	Match         textMatch         `json:"match"`
 	Offset        uint64            `json:"offset"`
 	Revision      uint64            `json:"revision"`
 	Topic         string            `json:"topic"`

@@ -70,14 +70,7 @@ func TestTextSearch(t *testing.T) {
 		for _, bounds := range []string{"", "&limit=1", "&max_scan=3&max_data_bytes=0"} {
 			got, opaque := "", 0
 			for next := "/v1/topics/a/events?text=" + url.QueryEscape(c.text) + c.more + bounds; next != ""; {
-				page := decodeBody[struct {
-					Events []struct {
-						Offset int
-						Match  textMatch
-					}
-					Next string
-					Scan struct{ Opaque int }
-				}](t, f.do("GET", next, ""))
+				page, _ := f.page(t, next)
 				for _, e := range page.Events {
 					got += fmt.Sprintf("%d:%s:%s ", e.Offset, e.Match.Field, e.Match.Text)
 				}
