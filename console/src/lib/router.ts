@@ -60,5 +60,7 @@ export const absolute = (to: string): string => new URL(to, location.href).href;
 
 export const topicLink = (topic: string, query: Query = {}): string => href(["topics", topic], query);
 
+export const correlationLink = (id: string): string => href(["search", "correlation"], { id });
+
 /** Returns the link to a stream, or to one of its events. The key is a parameter, because it can be empty. */
 export const streamLink = (topic: string, key: string, revision?: number): string => href(["topics", topic, "stream"], { key, rev: revision });

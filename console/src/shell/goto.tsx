@@ -44,7 +44,7 @@ export function GoTo() {
   );
 }
 
-/** Returns the views, topics and flows whose names contain the text, or the streams for "topic/key". */
+/** Returns the views, topics and flows whose names contain the text, or the streams for "topic/key", and then a search for it. */
 function useTargets(text: string): Target[] {
   const [name = "", ...rest] = text.split("/");
   const key = rest.length > 0 ? rest.join("/") : undefined;
@@ -53,9 +53,10 @@ function useTargets(text: string): Target[] {
   const known = key !== undefined && topics.some((topic) => topic.name === name);
   const streams = useQuery(known ? text : null, (signal) => get("/v1/topics/{topic}/streams", { topic: name, prefix: key, limit: maxTargets }, { signal }));
 
+  const search = text.trim() ? [{ kind: "Text search", label: text.trim(), href: href(["search"], { text: text.trim() }) }] : [];
   if (key !== undefined) {
     const keys = streams.data?.streams.map((stream) => stream.key) ?? (name ? [key] : []);
-    return keys.map((one) => ({ kind: "Stream", label: `${name}/${keyLabel(one)}`, href: streamLink(name, one) }));
+    return keys.map((one) => ({ kind: "Stream", label: `${name}/${keyLabel(one)}`, href: streamLink(name, one) })).concat(search);
   }
   const position = (target: Target) => target.label.toLowerCase().indexOf(text.trim().toLowerCase());
   return [
@@ -66,7 +67,8 @@ function useTargets(text: string): Target[] {
   ]
     .filter((target) => position(target) >= 0)
     .sort((a, b) => position(a) - position(b))
-    .slice(0, maxTargets);
+    .slice(0, maxTargets)
+    .concat(search);
 }
 
 function Palette({ onClose }: { onClose: () => void }) {
@@ -100,10 +102,10 @@ function Palette({ onClose }: { onClose: () => void }) {
           type="text"
           role="combobox"
           aria-label="Go to"
-          aria-expanded={targets.length > 0}
+          aria-expanded
           aria-controls="targets"
-          aria-activedescendant={targets.length > 0 ? `target-${active}` : undefined}
-          placeholder="Topic, topic/key, subscription or source"
+          aria-activedescendant={`target-${active}`}
+          placeholder="Topic, topic/key, flow, or any text"
           spellcheck={false}
           autocapitalize="off"
           value={text}
@@ -111,14 +113,13 @@ function Palette({ onClose }: { onClose: () => void }) {
           onKeyDown={onKeyDown}
         />
       </div>
-      <div id="targets" role="listbox" aria-label="Results" hidden={targets.length === 0}>
+      <div id="targets" role="listbox" aria-label="Results">
         {targets.map((target, at) => (
           <div key={target.href} id={`target-${at}`} role="option" aria-selected={at === active} onClick={() => go(target)} onPointerMove={() => setIndex(at)}>
             <span class="truncate">{target.label}</span> <span class="label">{target.kind}</span>
           </div>
         ))}
       </div>
-      {targets.length === 0 && <p class="palette-empty muted">No results.</p>}
     </dialog>
   );
 }

@@ -1,5 +1,6 @@
 import type { ComponentType } from "preact";
-import { Cluster, Flows, Overview, Resources } from "../ops";
+import { Cluster, Flows, Handlers, Overview, Resources } from "../ops";
+import { Search } from "../search";
 import { Sql } from "../sql";
 import { Topics } from "../topics";
 
@@ -15,8 +16,10 @@ export interface View {
 export const views: [View, ...View[]] = [
   { path: "", label: "Overview", component: Overview },
   { path: "topics", label: "Topics", component: Topics },
+  { path: "search", label: "Search", component: Search },
   { path: "sql", label: "SQL", component: Sql },
   { path: "flows", label: "Flows", component: Flows },
+  { path: "handlers", label: "Handlers", component: Handlers },
   { path: "cluster", label: "Cluster", component: Cluster },
   { path: "resources", label: "Resources", component: Resources },
 ];

@@ -3,7 +3,7 @@ import { useState } from "preact/hooks";
 import { ApiError } from "../api/client";
 import { useAction, useQuery, type Loaded } from "../api/hooks";
 import { formatBytes, formatNumber } from "../lib/format";
-import { hrefWith, topicLink, useRoute } from "../lib/router";
+import { correlationLink, hrefWith, topicLink, useRoute } from "../lib/router";
 import { keyLabel, visible } from "../lib/text";
 import { Async, Button, CopyButton, Empty, ErrorNotice, Facts, JsonView, Notice, Segmented, Tabs, TextView, Time } from "../ui";
 import { decodeBase64, eventIdentity, hexBytes, payloadOf, readEvent, type Payload, type RecordedEvent, type StreamId } from "./events";
@@ -70,7 +70,7 @@ function Metadata({ event }: { event: RecordedEvent }) {
       />
       {metadata.length > 0 && (
         <div class="stack metadata">
-          <Facts facts={metadata.map(([name, value]) => [visible(name), text(value) ?? ""])} />
+          <Facts facts={metadata.map(([name, value]) => [visible(name), name === "correlation_id" && value ? <a href={correlationLink(value)}>{text(value)}</a> : (text(value) ?? "")])} />
         </div>
       )}
     </>

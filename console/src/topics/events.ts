@@ -21,6 +21,15 @@ export const previewBytes = 512;
 /** Identifies an event among all shards. A stream is on one shard, in which offsets are unique. */
 export const eventIdentity = (event: RecordedEvent): string => `${event.offset}/${event.topic}/${event.key}`;
 
+/** Returns a recorded time as text that sorts correctly. A Date would lose the nanoseconds. */
+const sortable = (time: string) => time.slice(0, 19) + time.slice(20, -1).padEnd(9, "0");
+
+/** Orders events by recorded time, and those of one commit by offset. */
+export function byRecordedTime(a: RecordedEvent, b: RecordedEvent): number {
+  const [x, y] = [sortable(a.recorded_time), sortable(b.recorded_time)];
+  return x === y ? a.offset - b.offset : x < y ? -1 : 1;
+}
+
 /** Returns the address of a call on a stream. The key is in the query, because browsers resolve "." and ".." in paths. */
 export function streamUrl(collection: "streams" | "entities", { topic, key }: StreamId, call: string, params: object = {}): string {
   return url(`/v1/${collection}/{topic}/-/${call}`, { topic, key, ...params });

@@ -12,6 +12,7 @@ import { parseRevision, preview, type StreamId } from "./events";
 import { Feed, type Filter } from "./feed";
 import { filterOf, Filters } from "./filters";
 import { Histogram } from "./histogram";
+import { HeldBadge, useHeld } from "./parked";
 import { isReversed } from "./timeinput";
 import { TopicPage, useTopic } from "./topicpage";
 import { FirstEvent } from "./write";
@@ -50,6 +51,7 @@ export function EventsPage({ topic }: { topic: string }) {
   const filter = filterOf(route);
   const feed = useFeed(topic, filter);
   const info = useTopic(topic);
+  const undelivered = useHeld(topic);
   const [paused, setPaused] = useState(false);
   const [view, setView] = useState({ end: 0, scrolled: false });
   const [aiming, onPointerMove] = useAiming();
@@ -104,7 +106,10 @@ export function EventsPage({ topic }: { topic: string }) {
                     {keyLabel(event.key)}
                   </a>,
                   formatNumber(event.revision),
-                  visible(event.type),
+                  <>
+                    <HeldBadge compact held={undelivered.find((one) => one.key === event.key && one.revision === event.revision)} />
+                    {visible(event.type)}
+                  </>,
                   preview(event),
                 ];
               }}

@@ -1,11 +1,13 @@
-import { ChevronRight, ChevronsLeft, Plus, Search, SearchX } from "lucide";
+import { ChevronRight, ChevronsLeft, Plus, Search, SearchX, Unplug } from "lucide";
 import { useRef, useState } from "preact/hooks";
 import { pollInterval, useGet, type Loaded } from "../api/hooks";
 import { dash, formatNumber, formatRate, plural } from "../lib/format";
 import { hrefWith, navigate, streamLink, topicLink, useRoute } from "../lib/router";
 import { keyLabel } from "../lib/text";
-import { Ago, Async, Button, Empty, Icon, LinkButton, Page, Panel, Sparkline, Table, Time } from "../ui";
-import { TopicPage, useKinds, useTopic } from "./topicpage";
+import { Ago, Async, Badge, Button, Empty, Icon, LinkButton, Page, Panel, Sparkline, Table, Time } from "../ui";
+import { useKinds, useUnserved } from "./kinds";
+import { HeldBadge, useHeld } from "./parked";
+import { TopicPage, useTopic } from "./topicpage";
 import { AppendDialog, FirstEvent } from "./write";
 
 const pageSize = 100;
@@ -66,7 +68,16 @@ function NoMatch({ title }: { title: string }) {
 export function TopicList() {
   const paging = usePaging();
   const topics = useSteady(useGet("/v1/topics", { ...paging, activity: true }, { poll: pollInterval }));
-  const kinds = new Set(useKinds("")?.map((kind) => kind.name));
+  const served = useKinds("").data?.kinds;
+  const unserved = useUnserved(topics.data?.topics.flatMap(({ name, events }) => (events > 0 ? [name] : [])) ?? [], served);
+  const kindOf = ({ name, kafka }: { name: string; kafka?: string | null }) =>
+    unserved.includes(name) ? (
+      <Badge tone="warning" icon={Unplug}>
+        Entities, no handler
+      </Badge>
+    ) : (
+      <span class="muted">{served?.some((kind) => kind.name === name) ? "Entities" : kafka ? "Kafka-backed" : "Events"}</span>
+    );
   const [appending, setAppending] = useState(false);
   const complete = topics.data && !topics.data.next && paging.after === undefined;
   const append = (
@@ -89,7 +100,7 @@ export function TopicList() {
                   href={(topic) => topicLink(topic.name)}
                   columns={[
                     { title: "Name", grow: true, cell: (topic) => topic.name },
-                    { title: "Kind", optional: true, cell: (topic) => <span class="muted">{kinds.has(topic.name) ? "Entities" : topic.kafka ? "Kafka-backed" : "Events"}</span> },
+                    { title: "Kind", optional: true, cell: kindOf },
                     { title: "Last 5 minutes", optional: true, cell: (topic) => (topic.activity ? <Sparkline values={topic.activity.counts} /> : dash) },
                     { title: "Rate", numeric: true, cell: (topic) => formatRate(topic.activity?.events_per_second) },
                     { title: "Events", numeric: true, cell: (topic) => formatNumber(topic.events) },
@@ -115,6 +126,8 @@ export function TopicList() {
 export function StreamList({ topic }: { topic: string }) {
   const paging = usePaging();
   const streams = useSteady(useGet("/v1/topics/{topic}/streams", { topic, ...paging }, { poll: pollInterval }));
+  const held = useHeld(topic);
+  const delivery = { title: "Delivery", cell: (stream: { key: string }) => <HeldBadge held={held.find(({ key }) => key === stream.key)} /> };
   return (
     <TopicPage name={topic} topic={useTopic(topic)} tab="streams">
       <Panel flush>
@@ -130,6 +143,7 @@ export function StreamList({ topic }: { topic: string }) {
                   href={(stream) => streamLink(topic, stream.key)}
                   columns={[
                     { title: "Key", grow: true, mono: true, cell: (stream) => keyLabel(stream.key) },
+                    ...(held.length > 0 ? [delivery] : []),
                     { title: "Revision", numeric: true, cell: (stream) => formatNumber(stream.revision) },
                     { title: "Last event", numeric: true, cell: (stream) => <Ago value={stream.recorded_time} /> },
                   ]}

@@ -6,7 +6,7 @@ import { formatNumber } from "../lib/format";
 import { compact } from "../lib/json";
 import { hrefWith, navigate, useRoute } from "../lib/router";
 import { sentence, visible } from "../lib/text";
-import { Async, Empty, JsonDiff, Loading, Notice, Panel, Segmented, TextView } from "../ui";
+import { Async, Empty, JsonDiff, LinkButton, Loading, Notice, Panel, Segmented, TextView } from "../ui";
 import { PayloadView } from "./details";
 import { payloadOf, type StreamId } from "./events";
 import { readStates, type History, type State } from "./history";
@@ -22,15 +22,15 @@ const isNew = (revision: number, before: State | undefined) => revision === 1 ||
 
 const brief = (json: string) => (json[0] === "[" ? "[…]" : json[0] === "{" ? "{…}" : visible(json.slice(0, 40)));
 
-/** Summarizes in one line how an event changed the state. */
-export function ChangeSummary({ revision, history }: { revision: number; history: History }) {
+/** Summarizes in one line how an event changed the state. If that is unknown, it shows `fallback`. */
+export function ChangeSummary({ revision, history, fallback }: { revision: number; history: History; fallback: string }) {
   const [before, after] = [history.state(revision - 1), history.state(revision)];
   const list = useMemo(() => {
     const comparable = stateJson(after) !== undefined && (stateJson(before) !== undefined || isNew(revision, before));
     return comparable ? changes(stateJson(before), stateJson(after)) : undefined;
   }, [before, after]);
   if (after?.origin === "deleted") return <span class="muted">Deleted</span>;
-  if (!list) return null;
+  if (!list) return <span class="muted">{fallback}</span>;
   if (list.length === 0) return <span class="muted">No change</span>;
   return list.slice(0, 6).map((change) => {
     const whole = change.before && change.after && brief(change.before) === brief(change.after);
@@ -61,12 +61,14 @@ export function StatePanel({ stream, revision, history }: { stream: StreamId; re
     return Promise.all([one(revision - 1), one(revision)]);
   });
   const setMode = (name: Mode) => navigate(hrefWith({ state: name === "changes" ? undefined : name }), { replace: true });
+  // By default, a snapshot is stored every 100 revisions.
+  const snapshot = Array.from({ length: 100 }, (_, back) => history.state(revision - back)).find((state) => state?.origin === "snapshot")?.revision;
   return (
-    <Panel flush class="state" title={`State after #${formatNumber(revision)}`} actions={<Segmented label="State view" value={mode} options={modes} onChange={setMode} />}>
+    <Panel flush class="state" title={`State after #${formatNumber(revision)}`} meta={snapshot === revision && "snapshot"} actions={<Segmented label="State view" value={mode} options={modes} onChange={setMode} />}>
       {cached ? (
-        <StateView before={before} after={after} mode={mode} />
+        <StateView before={before} after={after} mode={mode} snapshot={snapshot} />
       ) : history.loaded(revision) ? (
-        <Async query={pair}>{([older, newer]) => newer && <StateView before={older} after={newer} mode={mode} />}</Async>
+        <Async query={pair}>{([older, newer]) => newer && <StateView before={older} after={newer} mode={mode} snapshot={snapshot} />}</Async>
       ) : (
         <Loading />
       )}
@@ -74,12 +76,14 @@ export function StatePanel({ stream, revision, history }: { stream: StreamId; re
   );
 }
 
-function StateView({ before, after, mode }: { before?: State; after: State; mode: Mode }) {
+/** `snapshot` is the nearest earlier revision whose state is available without a handler. */
+function StateView({ before, after, mode, snapshot }: { before?: State; after: State; mode: Mode; snapshot?: number }) {
   if (after.origin === "deleted") return <Empty icon={Eraser} title="This event deleted the entity" />;
   if (!after.state) {
     return (
       <Empty icon={Unplug} title="The state at this revision is unavailable">
         <p>{sentence(visible(after.reason ?? "It requires an attached handler"))}</p>
+        {snapshot && <LinkButton href={hrefWith({ rev: snapshot })}>Show the snapshot at #{formatNumber(snapshot)}</LinkButton>}
       </Empty>
     );
   }

@@ -1,5 +1,5 @@
-import { Eraser, Link, Plug, Plus, Send } from "lucide";
-import { useRef, useState } from "preact/hooks";
+import { Eraser, Link, Plug, Plus, Send, Unplug } from "lucide";
+import { useEffect, useState } from "preact/hooks";
 import { token } from "../api/token";
 import { formatDuration, formatNumber, plural, zoneLabel } from "../lib/format";
 import { absolute, href, hrefWith, navigate, topicLink, useRoute } from "../lib/router";
@@ -10,16 +10,22 @@ import { Async, Badge, Button, CopyButton, Empty, ErrorNotice, Notice, Page, Pan
 import { EventDetails, useEvent } from "./details";
 import { parseRevision, preview, type StreamId } from "./events";
 import { useBounds, useHistory, type Bounds } from "./history";
+import { useKinds, useUnserved } from "./kinds";
+import { HeldBadge, HeldNotices, useHeld, type HeldEvent } from "./parked";
 import { ChangeSummary, StatePanel } from "./state";
 import { chartRange, Timeline } from "./timeline";
-import { useKinds } from "./topicpage";
 import { AppendDialog, FirstEvent, SendDialog } from "./write";
 
 /** A stream's events and, for an entity, its state after each of them. */
 export function StreamPage({ stream }: { stream: StreamId }) {
   const { topic, key } = stream;
   const bounds = useBounds(stream);
-  const kind = useKinds(topic)?.find(({ name }) => name === topic && key !== "");
+  const { kinds: served, unreachable_nodes: silent = [] } = useKinds(topic).data ?? {};
+  const kind = served?.find(({ name }) => name === topic && key !== "");
+  const unserved = useUnserved(key === "" ? [] : [topic], served);
+  const [hasSnapshots, setHasSnapshots] = useState(false);
+  const entity = kind !== undefined || unserved.length > 0 || (served !== undefined && hasSnapshots);
+  const held = useHeld(topic).filter((event) => event.key === key);
   const [dialog, setDialog] = useState<"append" | "send">();
   const write = { streamKey: key, onClose: () => setDialog(undefined), onWritten: bounds.refresh };
   const { first = 0, head = 0 } = bounds.data ?? {};
@@ -27,15 +33,18 @@ export function StreamPage({ stream }: { stream: StreamId }) {
   const meta = (
     <>
       {first > 0 && <span>{first === 1 ? plural(head, "event") : `Revisions ${formatNumber(first)} to ${formatNumber(head)}`}</span>}
-      {kind && (
-        <Badge tone="ok" icon={Plug}>
-          Handler attached
-        </Badge>
+      {entity && (
+        <a href={href(["handlers"])}>
+          <Badge tone={kind ? "ok" : "warning"} icon={kind ? Plug : Unplug}>
+            {kind ? "Handler attached" : silent.length > 0 ? "No handler on the reachable nodes" : "No handler attached"}
+          </Badge>
+        </a>
       )}
+      <HeldBadge held={held[0]} />
     </>
   );
-  const action = kind ? (
-    <Button variant="primary" icon={Send} needs={{ action: "execute", topic }} onClick={() => setDialog("send")}>
+  const action = entity ? (
+    <Button variant="primary" icon={Send} needs={{ action: "execute", topic }} disabled={!kind && silent.length === 0 && `Start a handler for ${topic} first.`} onClick={() => setDialog("send")}>
       Send command
     </Button>
   ) : (
@@ -49,15 +58,18 @@ export function StreamPage({ stream }: { stream: StreamId }) {
   ];
   return (
     <Page title={keyLabel(key)} crumbs={crumbs} meta={meta} actions={action} fill>
+      <HeldNotices stream={stream} held={held} entity={entity} />
       {key !== "" && first > 0 && <PendingTimers kind={topic} entityKey={key} head={head} />}
       {bounds.data && first > 0 ? (
-        <Async query={bounds}>{(data) => <TimeTravel stream={stream} bounds={data} attached={kind !== undefined} />}</Async>
+        <Async query={bounds}>
+          {(data) => <TimeTravel stream={stream} bounds={data} entity={entity} attached={kind !== undefined} held={held} onSnapshot={() => setHasSnapshots(true)} />}
+        </Async>
       ) : (
         <Panel flush class="fills">
           <Async query={bounds} rows={12}>
             {() =>
               head === 0 ? (
-                <FirstEvent title="This stream has no events" topic={topic} streamKey={key} commands={kind?.commands} />
+                <FirstEvent title="This stream has no events" topic={topic} streamKey={key} commands={entity ? (kind?.commands ?? []) : undefined} />
               ) : (
                 <Empty icon={Eraser} title="The events were removed">
                   <p>The stream is at revision {formatNumber(head)}, but retention or erasure has deleted its events.</p>
@@ -76,7 +88,17 @@ export function StreamPage({ stream }: { stream: StreamId }) {
 /** Browsers limit the height of an element, so the table has at most this many rows. The slider reaches all revisions. */
 const maxTableRows = 200_000;
 
-function TimeTravel({ stream, bounds, attached }: { stream: StreamId; bounds: Bounds; attached: boolean }) {
+interface TimeTravelProps {
+  stream: StreamId;
+  bounds: Bounds;
+  entity: boolean;
+  attached: boolean;
+  held: HeldEvent[];
+  /** Reports that the stream has a snapshot, which only an entity has. */
+  onSnapshot: () => void;
+}
+
+function TimeTravel({ stream, bounds, entity, attached, held, onSnapshot }: TimeTravelProps) {
   const { first, head } = bounds;
   const linked = parseRevision(useRoute().query.get("rev"));
   const revision = Math.max(first, Math.min(head, linked ?? head));
@@ -89,18 +111,22 @@ function TimeTravel({ stream, bounds, attached }: { stream: StreamId; bounds: Bo
   const history = useHistory(stream, bounds, [[revision - 1, revision], inView, chartRange(bounds, revision)], `${attached}/${useStore(token)}`);
   const event = useEvent(stream, revision);
 
-  // A stream without a handler counts as an entity once one of its snapshots has been seen.
-  const hasStates = useRef(false);
-  for (let one = Math.min(head, inView[1]); one >= inView[0] && !hasStates.current; one--) hasStates.current = history.state(one)?.state !== undefined;
-  const entity = attached || hasStates.current;
+  let seesSnapshot = false;
+  for (let one = Math.min(head, inView[1]); one >= inView[0] && !seesSnapshot; one--) seesSnapshot = history.state(one)?.origin === "snapshot";
+  useEffect(() => void (seesSnapshot && onSnapshot()), [seesSnapshot]);
 
   const row = (index: number) => {
     const one = top - index;
     const [current, previous] = [history.event(one), history.event(one - 1)];
     if (!current) return [formatNumber(one), current === null && <span class="muted">Removed</span>];
     const elapsed = previous && `+${formatDuration((Date.parse(current.recorded_time) - Date.parse(previous.recorded_time)) / 1000)}`;
-    const change = entity && history.state(one)?.origin !== "unavailable" && history.state(one) && <ChangeSummary revision={one} history={history} />;
-    return [formatNumber(one), visible(current.type), <Time value={current.recorded_time} />, elapsed, change || <span class="muted">{preview(current)}</span>];
+    const type = (
+      <>
+        <HeldBadge compact held={held.find((other) => other.revision === one)} />
+        {visible(current.type)}
+      </>
+    );
+    return [formatNumber(one), type, <Time value={current.recorded_time} />, elapsed, entity ? <ChangeSummary revision={one} history={history} fallback={preview(current)} /> : <span class="muted">{preview(current)}</span>];
   };
   const type = (event.data ?? history.event(revision))?.type;
   const actor = history.event(revision)?.metadata?.actor;
@@ -119,7 +145,7 @@ function TimeTravel({ stream, bounds, attached }: { stream: StreamId; bounds: Bo
               { title: "Type", class: "col-type" },
               { title: `Recorded (${zoneLabel()})`, class: "col-recorded" },
               { title: "Elapsed", class: "col-elapsed numeric" },
-              { title: entity ? "Change" : "Data", class: "col-change mono" },
+              { title: attached ? "Change" : entity ? "Change or data" : "Data", class: "col-change mono" },
             ]}
             count={count}
             shift={top}

@@ -1,11 +1,11 @@
-import { Plus } from "lucide";
+import { Plus, TextSearch } from "lucide";
 import type { ComponentChildren } from "preact";
 import { useState } from "preact/hooks";
 import { pollInterval, useGet } from "../api/hooks";
 import { formatRate, plural } from "../lib/format";
 import { href, topicLink } from "../lib/router";
 import { visible } from "../lib/text";
-import { Button, Page, Tabs } from "../ui";
+import { Button, LinkButton, Page, Tabs } from "../ui";
 import { AppendDialog } from "./write";
 
 /** Returns a topic with its recent activity, or undefined while it is unknown. */
@@ -13,9 +13,6 @@ export function useTopic(name: string) {
   const list = useGet("/v1/topics", { prefix: name, limit: 1, activity: true }, { poll: pollInterval });
   return list.data?.topics.find((topic) => topic.name === name);
 }
-
-/** Returns the entity kinds that have a handler. */
-export const useKinds = (prefix: string) => useGet("/v1/entities", { prefix }, { poll: 2 * pollInterval }).data?.kinds;
 
 interface TopicPageProps {
   name: string;
@@ -34,13 +31,16 @@ export function TopicPage({ name, topic, tab, aside, children }: TopicPageProps)
     topic.partitions.length > 1 && plural(topic.partitions.length, "partition"),
     topic.kafka && `stored in Kafka topic ${topic.kafka}`,
   ];
-  const append = (
-    <Button variant="primary" icon={Plus} needs={{ action: "append", topic: name }} onClick={() => setAppending(true)}>
-      Append
-    </Button>
+  const actions = (
+    <>
+      <LinkButton icon={TextSearch} label="Find text in this topic" href={href(["search"], { topic: name })} />
+      <Button variant="primary" icon={Plus} needs={{ action: "append", topic: name }} onClick={() => setAppending(true)}>
+        Append
+      </Button>
+    </>
   );
   return (
-    <Page title={visible(name)} crumbs={[{ label: "Topics", href: href(["topics"]) }]} meta={facts?.filter(Boolean).join(" · ")} actions={append} aside={aside} fill>
+    <Page title={visible(name)} crumbs={[{ label: "Topics", href: href(["topics"]) }]} meta={facts?.filter(Boolean).join(" · ")} actions={actions} aside={aside} fill>
       <Tabs
         label="Topic"
         tabs={[
