@@ -88,6 +88,7 @@ paths:
         - {$ref: '#/components/parameters/envelope'}
         - {$ref: '#/components/parameters/schema'}
         - {$ref: '#/components/parameters/commitEnds'}
+        - {$ref: '#/components/parameters/text'}
         - {$ref: '#/components/parameters/until'}
         - {$ref: '#/components/parameters/maxScan'}
         - {$ref: '#/components/parameters/maxScanMillis'}
@@ -167,6 +168,7 @@ paths:
         - {$ref: '#/components/parameters/schema'}
         - {$ref: '#/components/parameters/commitEnds'}
         - {$ref: '#/components/parameters/order'}
+        - {$ref: '#/components/parameters/text'}
         - {$ref: '#/components/parameters/until'}
         - {$ref: '#/components/parameters/maxScan'}
         - {$ref: '#/components/parameters/maxScanMillis'}
@@ -481,6 +483,28 @@ paths:
         '404': {$ref: '#/components/responses/Problem'}
         '410': {$ref: '#/components/responses/Problem'}
         '412': {$ref: '#/components/responses/Changed'}
+        default: {$ref: '#/components/responses/Problem'}
+  /v1/entities/{kind}:
+    parameters:
+      - {$ref: '#/components/parameters/traceparent'}
+      - {$ref: '#/components/parameters/kind'}
+    get:
+      tags: [entities]
+      operationId: searchStates
+      summary: Search the current states of a kind's entities for a text
+      description: |
+        The attached handler computes each state, in the order of the keys. If there is none, or if it fails, an entity
+        is searched only if its newest event was stored with a snapshot.
+      parameters:
+        - {name: text, in: query, required: true, schema: {type: string, minLength: 1}, description: 'The literal text, of at most 1,024 bytes. Case is ignored.'}
+        - {name: after, in: query, schema: {type: string}, description: 'Start after this key.'}
+        - {name: limit, in: query, schema: {type: integer, minimum: 1, default: 1000}, description: 'Examine at most this many entities for the page.'}
+        - {$ref: '#/components/parameters/maxScanMillis'}
+      responses:
+        '200':
+          description: The matching entities, ordered by key.
+          content: {application/json: {schema: {$ref: '#/components/schemas/FoundEntities'}}}
+        '400': {$ref: '#/components/responses/Problem'}
         default: {$ref: '#/components/responses/Problem'}
   /v1/entities/{kind}/{key}/states:
     parameters:
@@ -1067,6 +1091,14 @@ components:
         How to merge the events of a partitioned topic: as they arrive from each shard, or by recorded time (descending
         when reading backwards). Ordering by recorded time cannot be combined with follow. Events of one shard always
         stay in order.
+    text:
+      name: text
+      in: query
+      schema: {type: string, minLength: 1}
+      description: |
+        Return only events that contain this literal text, of at most 1,024 bytes, regardless of case. It is searched for in
+        the key, ID, type, source, tags, metadata values and data. Like `until`, it applies only to pages, implies
+        `order=recorded`, and adds `scan` to the page.
     until:
       name: until
       in: query
@@ -1079,7 +1111,7 @@ components:
     maxScan:
       {name: max_scan, in: query, schema: {type: integer, minimum: 1}, description: 'Examine at most this many events for the page. Events that type, tag or key_prefix exclude do not count. If more remain, the page has `next`, even if it has no events.'}
     maxScanMillis:
-      {name: max_scan_ms, in: query, schema: {type: integer, minimum: 1, maximum: 5000, default: 5000}, description: 'End the page after about this many milliseconds of scanning. If more events may remain, the page has `next`, even if it has no events.'}
+      {name: max_scan_ms, in: query, schema: {type: integer, minimum: 1, maximum: 5000, default: 5000}, description: 'End the page after about this many milliseconds of scanning. If more may remain, the page has `next`, even if it is empty.'}
     maxDataBytes:
       {name: max_data_bytes, in: query, schema: {type: integer, minimum: 0}, description: 'Replace longer data with `data_size` and a preview of at most this many bytes. Not supported for CloudEvents.'}
     data:
@@ -1304,6 +1336,7 @@ components:
         data_size: {type: integer, minimum: 1, description: 'The size of the data in bytes, if it exceeds max_data_bytes. The event then has a preview instead of data or data_base64.'}
         data_preview: {type: string, description: 'The beginning of the data, if it is text.'}
         data_preview_base64: {type: string, description: 'The beginning of the data in base64, if it is not text.'}
+        match: {$ref: '#/components/schemas/TextMatch'}
     Page:
       type: object
       required: [events]
@@ -1317,11 +1350,12 @@ components:
         next: {type: string, description: 'The URL of the next page. Omitted on the last page.'}
         scan:
           type: object
-          description: The progress of a read with until, max_scan or max_scan_ms.
+          description: The progress of a read with text, until, max_scan or max_scan_ms.
           required: [examined]
           properties:
             examined: {type: integer, minimum: 0, description: 'The number of events examined for this page.'}
             time: {type: string, format: date-time, description: 'The recorded time of the last event examined.'}
+            opaque: {type: integer, minimum: 1, description: 'With text, the number of events that did not match and have binary data, which may contain the text in another encoding.'}
         empty:
           enum: [no_events, no_match]
           description: 'Why the page is empty: there are no events after the starting point, or none matches the filter.'
@@ -1423,6 +1457,37 @@ components:
         revision: {type: integer, minimum: 1, description: 'The revision of the last event included in the state.'}
         position: {$ref: '#/components/schemas/Position'}
         state: {$ref: '#/components/schemas/Value'}
+    TextMatch:
+      type: object
+      description: An occurrence of the text that was searched for. The escapes of JSON strings are resolved.
+      required: [field, before, text, after]
+      properties:
+        field: {type: string, description: 'One of key, id, type, source, tags, metadata.NAME, data or state.'}
+        before: {type: string, description: 'Up to 60 characters that precede the text.'}
+        text: {type: string, description: 'The text, in the case in which it is stored.'}
+        after: {type: string, description: 'Up to 60 characters that follow the text.'}
+    FoundEntities:
+      type: object
+      required: [entities, scan]
+      properties:
+        entities:
+          type: array
+          items:
+            type: object
+            required: [key, revision, match]
+            properties:
+              key: {type: string}
+              revision: {type: integer, minimum: 1, description: 'The revision whose state was searched.'}
+              match: {$ref: '#/components/schemas/TextMatch'}
+        next: {type: string, description: 'The URL of the next page, if more entities remain. A page without matches can have one.'}
+        scan:
+          type: object
+          required: [examined]
+          properties:
+            examined: {type: integer, minimum: 0, description: 'The number of states searched for this page.'}
+            opaque: {type: integer, minimum: 1, description: 'The number of binary states that did not match. They may contain the text in another encoding.'}
+            unavailable: {type: integer, minimum: 1, description: 'The number of entities that were not searched, because their states are unavailable.'}
+            reason: {type: string, description: 'Why the first of those states is unavailable.'}
     EntityStates:
       type: object
       required: [kind, key, head, handler, states]
