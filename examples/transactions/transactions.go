@@ -1,6 +1,6 @@
-// Package library is a lending library whose rules span several entities, and are enforced with transactions. It has the
-// Go recipes of docs/guides/transactions.md.
-package library
+// Package transactions has the Go recipes of docs/guides/transactions.md: a lending library whose rules span several
+// entities.
+package transactions
 
 import (
 	"context"
