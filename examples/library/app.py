@@ -1,0 +1,153 @@
+"""The pages of a lending library. Each form carries a random ID, so submitting it twice has the effect of once."""
+
+from collections.abc import AsyncIterator
+from contextlib import asynccontextmanager
+from pathlib import Path
+from typing import Annotated, Any
+from uuid import UUID, uuid4
+
+from fastapi import FastAPI, Form, Request
+from fastapi.exceptions import RequestValidationError
+from fastapi.responses import HTMLResponse, RedirectResponse, Response
+from fastapi.sse import EventSourceResponse
+from fastapi.staticfiles import StaticFiles
+from gestadb import AsyncClient, Command, GestaError
+from jinja2 import Environment, FileSystemLoader
+
+from books import Add, Lend, Shelve, books
+from emails import Claim, email_key, emails
+from members import MAX_LOANS, Borrow, Join, Leave, Return, members
+
+HERE = Path(__file__).parent
+db = AsyncClient()
+
+
+@asynccontextmanager
+async def lifespan(app: FastAPI) -> AsyncIterator[None]:
+    async with db, db.serving(members, books, emails, service="library"):
+        await db.apply(HERE / "resources.yaml")
+        yield
+
+
+templates = Environment(loader=FileSystemLoader(HERE / "templates"), autoescape=True)
+templates.globals.update(new_id=uuid4, max_loans=MAX_LOANS)
+app = FastAPI(lifespan=lifespan, openapi_url=None)
+app.mount("/static", StaticFiles(directory=HERE / "static"))
+
+
+def page(name: str, status: int = 200, /, **values: Any) -> Response:
+    return HTMLResponse(templates.get_template(name).render(values), status, {"Cache-Control": "no-store"})
+
+
+def see(path: str) -> Response:
+    return RedirectResponse(path, 303)
+
+
+# Books
+
+
+async def search(words: str) -> list[dict[str, Any]]:
+    if not words.strip():
+        return await db.query("select * from books order by title collate nocase")
+    sql = """select books.* from books_search join books on books.rowid = books_search.rowid
+             where books_search match search_terms(?) order by rank"""
+    return await db.query(sql, [words])
+
+
+@app.get("/")
+async def catalog(q: str = "") -> Response:
+    return page("books.html", q=q, books=await search(q))
+
+
+@app.post("/books/{key}")
+async def add_book(key: UUID, form: Annotated[Add, Form()]) -> Response:
+    await db.execute(books, str(key), form, id=f"add-{key}")
+    return see("/")
+
+
+# Members
+
+
+@app.get("/members")
+async def list_members() -> Response:
+    sql = """select key, name, email, active, count(book) as loans from members left join loans using (key)
+             group by key order by name collate nocase"""
+    return page("members.html", members=await db.query(sql))
+
+
+@app.post("/members/{key}")
+async def join(key: UUID, form: Annotated[Join, Form()]) -> Response:
+    claim = Command(emails, email_key(form.email), Claim(taken=True))
+    await db.transact([Command(members, str(key), form), claim], id=f"join-{key}")
+    return see(f"/members/{key}")
+
+
+@app.get("/members/{key}")
+async def show_member(key: str, q: str = "") -> Response:
+    member = (await db.state(members, key)).state
+    sql = "select book, title, due, status from loans join books on books.key = book where loans.key = ? order by due"
+    return page("member.html", key=key, member=member, loans=await db.query(sql, [key]), q=q, books=await search(q))
+
+
+@app.post("/members/{key}/erasure")
+async def erase_member(key: str) -> Response:
+    member = (await db.state(members, key)).state
+    if member.active:  # otherwise, an earlier attempt was interrupted after this step
+        release = Command(emails, email_key(member.email), Claim(taken=False))
+        await db.transact([Command(members, key, Leave()), release], id=f"leave-{key}")
+    await db.erase(members, key, now=True)
+    return see(f"/members/{key}/erasure")
+
+
+@app.get("/members/{key}/erasure")
+async def show_receipt(key: str) -> Response:
+    return page("receipt.html", receipt=await db.erasure(members, key))
+
+
+# Loans
+
+
+@app.post("/members/{key}/borrow/{book}")
+async def borrow(key: str, book: str, id: UUID) -> Response:
+    await db.transact([Command(members, key, Borrow(book)), Command(books, book, Lend())], id=str(id))
+    return see(f"/members/{key}")
+
+
+@app.post("/members/{key}/return/{book}")
+async def return_book(key: str, book: str, id: UUID) -> Response:
+    await db.transact([Command(members, key, Return(book)), Command(books, book, Shelve())], id=str(id))
+    return see(f"/members/{key}")
+
+
+@app.get("/overdue")
+async def overdue() -> Response:
+    return page("overdue.html")
+
+
+@app.get("/overdue/live", response_class=EventSourceResponse)
+async def overdue_live() -> AsyncIterator[str]:
+    sql = """select loans.key, name, title, due from loans join members using (key) join books on books.key = book
+             where status = 'overdue' order by due limit 1000"""
+    async for loans in db.watch(sql):
+        yield templates.get_template("overdue_list.html").render(loans=loans)
+
+
+@app.get("/statistics")
+async def statistics() -> Response:
+    sql = """select strftime('%Y-%m', time) as month, count(*) as loans from events
+             where topic = 'book' and type = 'Lent' group by month order by month desc"""
+    return page("statistics.html", months=await db.query(sql))
+
+
+# Errors
+
+
+@app.exception_handler(GestaError)
+async def gesta_error(request: Request, error: GestaError) -> Response:
+    status = {"invalid": 400, "not_found": 404, "rejected": 409, "gone": 410}.get(error.code, 503)
+    return page("error.html", status, code=error.code, message=error.message)
+
+
+@app.exception_handler(RequestValidationError)
+async def invalid_form(request: Request, error: RequestValidationError) -> Response:
+    return page("error.html", 422, code="form", fields=[problem["loc"][-1] for problem in error.errors()])

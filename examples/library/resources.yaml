@@ -1,0 +1,19 @@
+kind: view
+name: books
+topic: book
+with_state: true
+columns: {title: state.title, author: state.author, copies: state.copies, available: state.available}
+search: [title]
+---
+kind: view
+name: members
+topic: member
+with_state: true
+columns: {name: state.name, email: state.email, active: state.active}
+---
+kind: view
+name: loans
+topic: member
+with_state: true
+split: state.loans
+columns: {book: item.book, status: item.status, due: {value: item.due, type: timestamp}}

@@ -1,0 +1,103 @@
+"""Tests repeated forms, bad input and deletion, against a real node."""
+
+from concurrent.futures import ThreadPoolExecutor
+from uuid import uuid4
+
+import httpx
+import pytest
+from gestadb import Command
+
+import emails
+from conftest import TIMEOUT, eventually, submit
+from members import Leave, members
+
+
+@pytest.fixture
+def http(url):
+    with httpx.Client(base_url=url, timeout=TIMEOUT, trust_env=False) as client:
+        yield client
+
+
+def join(http, name, email):
+    path = f"/members/{uuid4()}"
+    assert submit(http, "POST", path, name=name, email=email).status_code == 303
+    return path
+
+
+def files_with(directory, *texts):
+    def contains(file):
+        try:
+            return any(text.encode() in file.read_bytes() for text in texts)
+        except FileNotFoundError:  # replaced by a rewrite
+            return False
+
+    return [file for file in directory.rglob("*") if file.is_file() and contains(file)]
+
+
+def test_repeated_forms_take_effect_once(http, node):
+    member, book = uuid4(), uuid4()
+    forms = [
+        (f"/members/{member}", {"name": "Ann", "email": "ann@example.com"}),
+        (f"/books/{book}", {"title": "Walden", "author": "Henry David Thoreau", "copies": 2}),
+        (f"/members/{member}/borrow/{book}?id={uuid4()}", {}),
+        (f"/members/{member}/return/{book}?id={uuid4()}", {}),
+    ]
+    with ThreadPoolExecutor(2) as pool:
+        for form in forms * 2:  # a double click on each form, and then again from the browser's history
+            responses = pool.map(lambda form: submit(http, "POST", form[0], **form[1]), [form, form])
+            assert [response.status_code for response in responses] == [303, 303]
+    with node.client(TIMEOUT) as db:
+        assert [event.type for event in db.read("member", str(member))] == ["Joined", "Borrowed", "Returned"]
+        assert [event.type for event in db.read("book", str(book))] == ["Added", "Lent", "Shelved"]
+
+
+def test_bad_input(http):
+    member = join(http, "Bob", "bob@example.com")
+    for status, method, path, form in [
+        (409, "POST", f"/members/{uuid4()}", {"name": "Robert", "email": " BOB@example.com"}),
+        (422, "POST", f"/members/{uuid4()}", {"name": " ", "email": "robert@example.com"}),
+        (422, "POST", f"/members/{uuid4()}", {"name": "Robert", "email": "robert"}),
+        (422, "POST", "/members/robert@example.com", {"name": "Robert", "email": "robert@example.com"}),
+        (422, "POST", f"/books/{uuid4()}", {"title": "Walden", "author": "Thoreau", "copies": 0}),
+        (409, "POST", f"{member}/borrow/missing?id={uuid4()}", {}),
+        (409, "POST", f"/members/missing/borrow/emma?id={uuid4()}", {}),
+        (404, "POST", "/members/missing/erasure", {}),
+        (404, "GET", f"{member}/erasure", {}),
+        (200, "GET", '/?q="*(-', {}),
+    ]:
+        assert submit(http, method, path, **form).status_code == status, path
+
+
+def test_deletion_leaves_no_trace(http, directory):
+    name, email = "Carla Quixwood", "zq7carla@example.com"
+    member = join(http, name, email)
+    submit(http, "POST", f"{member}/borrow/emma?id={uuid4()}")
+    assert submit(http, "POST", f"{member}/erasure").status_code == 409
+    submit(http, "POST", f"{member}/return/emma?id={uuid4()}")
+    assert submit(http, "POST", f"/members/{uuid4()}", name=name, email=email).status_code == 409
+    assert name in submit(http, "GET", "/members").text
+    assert files_with(directory, name) and files_with(directory, email)
+    statistics = submit(http, "GET", "/statistics").text
+
+    assert submit(http, "POST", f"{member}/erasure").status_code in (303, 410)
+    assert submit(http, "POST", f"{member}/erasure").status_code == 410
+    submit(http, "POST", member, name=name, email=email)  # the original form, from the browser's history
+    assert name not in submit(http, "GET", "/members").text
+    eventually(lambda: "Removed from every disk" in submit(http, "GET", f"{member}/erasure").text)
+    assert files_with(directory, "Quixwood", "zq7carla") == []  # including the logs of both programs
+    assert submit(http, "GET", "/statistics").text == statistics
+    join(http, name, email)
+
+
+def test_interrupted_deletion_can_be_repeated(http, node, directory, monkeypatch):
+    monkeypatch.setattr(emails, "SECRET", (directory / "secret").read_text().strip().encode())
+    member = join(http, "Dora Vexholm", "dora@example.com")
+    with node.client(TIMEOUT) as db:  # the first step, as if the application had crashed after it
+        release = Command(emails.emails, emails.email_key("dora@example.com"), emails.Claim(taken=False))
+        db.transact([Command(members, member.removeprefix("/members/"), Leave()), release])
+    assert "Deletion unfinished" in submit(http, "GET", "/members").text
+    join(http, "Next Owner", "dora@example.com")
+
+    assert submit(http, "POST", f"{member}/erasure").status_code in (303, 410)
+    assert "Vexholm" not in submit(http, "GET", "/members").text
+    assert submit(http, "POST", f"/members/{uuid4()}", name="Third", email="dora@example.com").status_code == 409
