@@ -35,6 +35,7 @@ class Member:
 class Join(BaseModel):
     name: Annotated[str, StringConstraints(strip_whitespace=True, min_length=1, max_length=100)]
     email: Annotated[str, StringConstraints(strip_whitespace=True, max_length=254, pattern=r"^[^@\s]+@[^@\s]+$")]
+    salt: str = ""  # random and never stored, so that the transaction's hash cannot confirm a guess of an erased name
 
 
 @dataclass

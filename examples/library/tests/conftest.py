@@ -8,6 +8,7 @@ import time
 from dataclasses import dataclass
 from pathlib import Path
 
+import httpx
 import pytest
 from gestadb.testing import Server
 
@@ -85,7 +86,10 @@ def submit(http, method, path, **form):
     """Make a request, and repeat it while the library is unavailable, as its error page advises."""
 
     def attempt():
-        response = http.request(method, path, data=form)
+        try:
+            response = http.request(method, path, data=form)
+        except (httpx.ReadError, httpx.RemoteProtocolError):  # the server has just closed an idle connection
+            return None
         return response.status_code != 503 and response
 
     return eventually(attempt)

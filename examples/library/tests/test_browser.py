@@ -6,7 +6,7 @@ from datetime import timedelta
 
 from playwright.sync_api import expect, sync_playwright
 
-from conftest import TIMEOUT
+from conftest import TIMEOUT, eventually
 
 NAME = "Ann <b>O'Hara</b>"  # markup must stay text
 
@@ -16,11 +16,21 @@ def screenshot(page, name):
         page.screenshot(path=f"{directory}/library-{name}.png")
 
 
+def settle(page, response):
+    """Reload the page while the library is unavailable, as it advises."""
+    eventually(lambda: response.status != 503 or page.reload().status != 503)
+
+
+def visit(page, path):
+    settle(page, page.goto(path))
+
+
 def fill(page, button, **fields):
     for name, value in fields.items():
         page.locator(f"input[name={name}]").fill(value)
-    with page.expect_navigation():
+    with page.expect_navigation() as navigation:
         page.get_by_role("button", name=button, exact=True).click()
+    settle(page, navigation.value)
 
 
 def test_life_of_a_loan(url, node):
@@ -34,27 +44,27 @@ def test_life_of_a_loan(url, node):
         context.on("dialog", lambda dialog: dialog.accept())
         desk, wall = context.new_page(), context.new_page()
 
-        desk.goto("/")
+        visit(desk, "/")
         fill(desk, "Add book", title="Thérèse Raquin", author="Émile Zola", copies="2")
         screenshot(desk, "books")
         fill(desk, "Search", q="therese raq")
         expect(desk.locator("#books b")).to_have_text(["Thérèse Raquin"])
 
-        desk.goto("/members")
+        visit(desk, "/members")
         fill(desk, "Add member", name=NAME, email="ann@example.com")
         fill(desk, "Lend Thérèse Raquin")
         expect(desk.locator("#books li", has_text="Raquin")).to_contain_text("1 of 2 available")
         member = desk.url
-        desk.goto("/members")
+        visit(desk, "/members")
         screenshot(desk, "members")
         fill(desk, "Add member", name="Bob", email="ANN@example.com")
         expect(desk.get_by_role("alert")).to_have_text("Another member has this e-mail address.")
         screenshot(desk, "error")
 
-        wall.goto("/overdue")  # never reloaded
+        visit(wall, "/overdue")  # never reloaded
         expect(wall.locator("#overdue")).to_have_text("Nothing is overdue.")
         node.advance(timedelta(days=19))
-        desk.goto(member)
+        visit(desk, member)
         expect(desk.get_by_role("status")).to_contain_text("Reminder: Thérèse Raquin is due")
         screenshot(desk, "member")
         node.advance(timedelta(days=31))
@@ -67,7 +77,7 @@ def test_life_of_a_loan(url, node):
             fill(desk, button)
         expect(desk.get_by_role("heading")).to_contain_text("The member has been deleted")
         screenshot(desk, "receipt")
-        desk.goto("/statistics")
+        visit(desk, "/statistics")
         screenshot(desk, "statistics")
         expect(desk.locator("#months b")).to_have_text(["2", "1"])
         assert errors == []

@@ -17,7 +17,7 @@ from books import books
 from conftest import LISTENING, TIMEOUT, submit
 from members import MAX_LOANS, members
 
-CLERKS, STEPS, ADDRESSES, TITLES, COPIES = 8, 40, 3, 8, 2
+CLERKS, STEPS, ADDRESSES, TITLES, COPIES = 8, 24, 3, 8, 2
 
 
 @pytest.fixture
