@@ -73,7 +73,7 @@ BUF         := PATH="$(CURDIR)/bin/tools:$$PATH" bin/tools/buf
 BUF_VERSION := 1.57.2
 
 .DEFAULT_GOAL := help
-.PHONY: help build demo test test-all test-race test-sdk test-simulations test-integration test-chaos format-check lint lint-go lint-sdk
+.PHONY: help build demo library test test-all test-race test-sdk test-simulations test-integration test-chaos format-check lint lint-go lint-sdk
 .PHONY: console lint-console test-console screenshots bench-console
 .PHONY: unit test-upgrades test-openapi test-release deploy vulnerabilities soak generate
 .PHONY: baseline release release-test test-bench bench bench-compare pgo mutate fuzz soak-hostile clean
@@ -94,6 +94,15 @@ screenshots: build ## regenerate the README's screenshot, and save every screen 
 
 demo: build ## start a node, import a sample history and query it (ARGS=--exit stops it afterwards)
 	@bin/gesta demo $(ARGS)
+
+library: bin/.library/venv/installed build ## run the example web application at http://127.0.0.1:8000; needs Python
+	@PATH="$(CURDIR)/bin/.library/venv/bin:$(CURDIR)/bin:$$PATH" PYTHONPYCACHEPREFIX="$(CURDIR)/bin/.library/pycache" \
+	  examples/library/run bin/.library/state
+
+bin/.library/venv/installed: examples/library/requirements.txt sdk/python/requirements-dev.txt
+	python3 -m venv $(@D)
+	$(@D)/bin/pip install --quiet --no-compile --disable-pip-version-check -c sdk/python/requirements-dev.txt -r $< -e sdk/python
+	@touch $@
 
 # The quick tests mostly wait for timers, so more packages run at once than there are cores.
 test: PACKAGE_TIMEOUT = 10m
@@ -129,7 +138,7 @@ test-bench: $(STATICCHECK) ## lint and test the benchmark driver, which is a sep
 test-openapi: ## check the HTTP API against its OpenAPI description
 	go test -C deploy/openapi -vet=all -count=1 ./...
 
-test-sdk: build ## run the Python and TypeScript SDKs' own tests; needs Python and Node
+test-sdk: build ## run the Python and TypeScript SDKs' own tests, and the library example's; needs Python, Node and Chromium
 	PATH="$(CURDIR)/bin:$$PATH" tools/sdk test
 
 test-console: build ## drive the web console in a browser; needs Node and Chromium
