@@ -2,13 +2,14 @@
 
 import itertools
 import json
+from typing import Annotated
 
 import pytest
 from gestadb import Decision, Envelope, GestaError, Rejected, RetryAfter
 from gestadb._handler import Handler, Service
 from gestadb._pb import runtime_pb2 as pb
 from gestadb.testing import given, server
-from pydantic import BaseModel, Field
+from pydantic import BaseModel, PlainSerializer
 
 from shared import Add, Added, Counter, counter
 
@@ -137,7 +138,7 @@ def test_kit_assertions_fail(check):
 
 
 class Lossy(BaseModel):
-    total: int = Field(0, exclude=True)
+    total: Annotated[int, PlainSerializer(lambda total: 0)] = 0
 
 
 def mutate(state, command, ctx):

@@ -3,7 +3,7 @@
 from collections.abc import Mapping
 from dataclasses import KW_ONLY, dataclass, field
 from datetime import UTC, datetime, timedelta
-from typing import Literal, TypeAlias
+from typing import Any, Literal, TypeAlias
 
 from gestadb import _codec
 from gestadb._errors import invalid
@@ -78,9 +78,9 @@ class ActionFailure:
     details: dict[str, str] = field(default_factory=dict)
 
 
-def write_action(action: object, kind: str, key: str) -> pb.Action:
-    """Encode an action of the entity with this kind and key."""
-    name, at = "", 0
+def write_action(action: object, kind: str, key: str, commands: Mapping[str, type[Any]]) -> pb.Action:
+    """Encode an action of the entity with this kind, key and commands."""
+    name, at, sender = "", 0, kind
     match action:
         case Cancel():
             return pb.Action(name=action.name, cancel=True)
@@ -100,7 +100,8 @@ def write_action(action: object, kind: str, key: str) -> pb.Action:
         on_failure=action.on_failure,
     )
     if action.data is not None:
-        send.payload.content_type, send.payload.data = _codec.encode(action.data)
+        declared = commands.get(action.command) if kind == sender else None
+        send.payload.content_type, send.payload.data = _codec.encode(action.data, declared)
     return pb.Action(name=name, send=send)
 
 

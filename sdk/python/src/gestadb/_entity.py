@@ -7,7 +7,8 @@ from datetime import datetime
 from typing import Any, Generic, TypeVar
 
 from gestadb._actions import Action, write_action
-from gestadb._codec import codec_for
+from gestadb._codec import Changed, codec_for
+from gestadb._compare import difference
 from gestadb._errors import GestaError, Rejected, RetryAfter, invalid
 from gestadb._pb import entities_pb2, event_pb2, runtime_pb2
 from gestadb._results import RecordedEvent, Snapshot
@@ -68,7 +69,7 @@ def has_not_run(result: object) -> bool:
 
 
 def same(a: object, b: object) -> bool:
-    return a == b or repr(a) == repr(b)  # a class need not define equality
+    return a == b or (repr(a) == repr(b) and not difference(a, b))  # a class need not define equality
 
 
 class Entity(Generic[S, C, E]):
@@ -214,7 +215,7 @@ class Entity(Generic[S, C, E]):
 
     def _write_actions(self, actions: Sequence[Action], key: str) -> list[runtime_pb2.Action]:
         """Encode actions and check the kind's own command names, since a typo would otherwise fail only on delivery."""
-        written = [write_action(action, self.kind, key) for action in actions]
+        written = [write_action(action, self.kind, key, self._command_classes) for action in actions]
         for action in written:
             send = action.send
             if send.kind == self.kind and send.command not in self._commands:
@@ -224,10 +225,13 @@ class Entity(Generic[S, C, E]):
         return written
 
     def _write_state(self, state: S, revision: int) -> entities_pb2.EntityState:
-        data, loaded = self._state.round_trip(state)  # an unreadable snapshot would make the entity unavailable
+        changes = f"the state of {self.kind} changes when it is stored and loaded"
+        try:
+            data, loaded = self._state.round_trip(state)  # an unreadable snapshot would make the entity unavailable
+        except Changed as e:
+            raise invalid("state", f"{changes}: {e.message}") from e
         if not same(state, loaded):
-            advice = "annotate its fields precisely, such as dict[int, Decimal] instead of dict"
-            raise invalid("state", f"the state of {self.kind} changes when it is stored and loaded; {advice}")
+            raise invalid("state", f"{changes}; give each field a value of exactly its annotated type")
         own = self._kind.state
         return entities_pb2.EntityState(
             type=own.name, version=own.version, content_type=self._state.content_type, data=data, revision=revision

@@ -107,7 +107,10 @@ class Given(Generic[S, C, E]):
         first = copy.deepcopy(self._replay())
         replayed = self._replay()
         require(same(first, replayed), f"fold is not deterministic: it returned {first!r} and then {replayed!r}")
-        _, restored = entity._state.round_trip(first)
+        try:
+            _, restored = entity._state.round_trip(first)
+        except _codec.Changed as e:
+            raise AssertionError(f"a snapshot changes the state: {e.message}") from e
         require(same(first, restored), f"a snapshot changes the state from {first!r} to {restored!r}")
         return {"on the same state": first, "after a replay": replayed, "after a snapshot": restored}
 
@@ -115,7 +118,9 @@ class Given(Generic[S, C, E]):
         entity = self.entity
         try:
             try:
-                data = entity._commands[context.command].decode(*_encode(command))
+                data = entity._commands[context.command].decode(
+                    *_encode(command, entity._command_classes[context.command])
+                )
             except Rejected:
                 raise
             except GestaError as e:
@@ -196,7 +201,7 @@ class When(Generic[S, C, E]):
 
     def actions(self, *actions: Action) -> Self:
         """Assert that the command was accepted with exactly these actions in this order, which may be none."""
-        wanted = [_describe(write_action(action, self._context.kind, self._context.key)) for action in actions]
+        wanted = [_describe(self._write(action)) for action in actions]
         matches = isinstance(self._result, Decision) and [*map(_describe, self._actions)] == wanted
         return self._expect(matches, f"the actions {wanted}")
 
@@ -210,16 +215,19 @@ class When(Generic[S, C, E]):
         def compared(written: pb.Action) -> dict[str, object]:
             return {name: value for name, value in _describe(written).items() if name not in ignored}
 
-        wanted = compared(write_action(action, self._context.kind, self._context.key))
+        wanted = compared(self._write(action))
         return self._expect(wanted in map(compared, self._actions), f"the action {wanted}")
+
+    def _write(self, action: Action) -> pb.Action:
+        return write_action(action, self._context.kind, self._context.key, self._after.entity._command_classes)
 
     def _expect(self, matches: bool, wanted: str) -> Self:
         require(matches, f"expected {wanted}, but decide {self._description}")
         return self
 
 
-def _encode(command: object) -> tuple[str, bytes]:
-    return (command.content_type, command.data) if isinstance(command, Payload) else _codec.encode(command)
+def _encode(command: object, declared: type[Any]) -> tuple[str, bytes]:
+    return (command.content_type, command.data) if isinstance(command, Payload) else _codec.encode(command, declared)
 
 
 def _as_read(value: object) -> Any:

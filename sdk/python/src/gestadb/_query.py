@@ -1,15 +1,14 @@
 """The encoding of SQL queries and their results. It performs no I/O."""
 
-import functools
 import math
-from collections.abc import Callable, Iterable, Mapping, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass
 from datetime import UTC, datetime
 from decimal import Decimal
-from typing import Any, TypeAlias, TypeVar, cast
+from typing import Any, TypeAlias, TypeVar
 
-import pydantic
 import pydantic_core
+from gestadb import _codec
 from gestadb._errors import AttemptFailed, GestaError, invalid
 from gestadb._pb import queries_pb2
 from gestadb._writes import aware, string
@@ -53,7 +52,7 @@ class Query:
         for name, value in params.items() if isinstance(params, Mapping) else enumerate(params):
             parameter = self._request.params.add(name=string("params", name) if isinstance(params, Mapping) else "")
             _encode(parameter.value, value, f"params.{name}")
-        self._adapter = _adapter_for(into) if into else None
+        self._codec = _codec_for(into) if into else None
         self._partial = queries_pb2.QueryResponse()
 
     def request(self) -> bytes:
@@ -78,28 +77,24 @@ class Query:
             self._request.after = response.position  # after a reconnect, the node must not return an older result
         columns = tuple(_columns(response.columns))
         names = [column.name for column in columns]
-        rows = (dict(zip(names, map(_decode, row.values), strict=True)) for row in response.rows)
+        rows = (dict(zip(names, row.values, strict=True)) for row in response.rows)
         result = QueryResult[Any](self._convert(index, row) for index, row in enumerate(rows))
         result.columns, result.position, result.warnings = columns, response.position, tuple(response.warnings)
         return result
 
-    def _convert(self, index: int, row: dict[str, Any]) -> Any:
-        try:
-            return self._adapter.validate_python(row) if self._adapter else row
-        except pydantic.ValidationError as e:
-            problem = e.errors(include_url=False, include_input=False)[0]
-            field = ".".join(map(str, ["rows", index, *problem["loc"]]))
-            raise invalid(field, f"invalid {e.title}: {field}: {problem['msg']}") from e
+    def _convert(self, index: int, row: dict[str, queries_pb2.Value]) -> Any:
+        if not self._codec:
+            return {name: _decode(value) for name, value in row.items()}
+        texts = {name: value.json for name, value in row.items() if value.HasField("json")}
+        scalars = {name: None if name in texts else _decode(value) for name, value in row.items()}
+        return self._codec.decode_row(scalars, texts, f"rows.{index}")
 
 
-def _new_adapter(into: type[Any]) -> pydantic.TypeAdapter[Any]:
+def _codec_for(into: type[Any]) -> _codec.Codec[Any]:
     try:
-        return pydantic.TypeAdapter(into)
-    except pydantic.PydanticUserError as e:
+        return _codec.codec_for(into)
+    except GestaError as e:
         raise invalid("into", f"cannot decode rows into {into}; use a dataclass or a pydantic model") from e
-
-
-_adapter_for = cast(Callable[[type[Any]], pydantic.TypeAdapter[Any]], functools.lru_cache(maxsize=1024)(_new_adapter))
 
 
 def _columns(columns: Iterable[queries_pb2.Column]) -> Iterable[Column]:
@@ -137,7 +132,7 @@ def _encode(out: queries_pb2.Value, value: object, field: str) -> None:
             out.decimal = format(value, "f")
         case _:
             try:
-                plain = pydantic_core.to_jsonable_python(value)
+                plain = pydantic_core.to_jsonable_python(_codec.untyped(value, field))
             except ValueError as e:
                 raise invalid(field, f"cannot encode {field}: {e}") from e
             if isinstance(plain, (list, dict)):

@@ -1,0 +1,351 @@
+"""Variants of a type's pydantic schema, for the values that pydantic's own JSON would change.
+
+The writer adds what pydantic omits: the values of secrets, excluded fields, and the three keys below. The reader
+understands these keys, and JSON numbers that have more digits than a float. Neither changes the application's classes.
+"""
+
+import base64
+import contextlib
+import dataclasses
+import math
+import threading
+from collections.abc import Callable, Iterator, Mapping
+from collections.abc import Set as AbstractSet
+from contextvars import ContextVar
+from datetime import date, datetime, time
+from decimal import Decimal
+from pathlib import PurePath
+from typing import Any, TypeAlias, TypeVar
+from uuid import UUID
+from zoneinfo import ZoneInfo
+
+from gestadb import _numbers
+from gestadb._compare import SECRETS, SEQUENCES, fields_of, origin_of, zone_of
+from pydantic_core import SchemaSerializer, SchemaValidator, core_schema, to_json, to_jsonable_python
+
+T = TypeVar("T")
+
+PREFIX = "_gesta_"
+TYPE = PREFIX + "type"  # in an object: the name of its class
+ZONES = PREFIX + "zones"  # in an object: the names of the time zones in its fields, by path
+BASE64 = PREFIX + "base64"  # the only key of an object that replaces bytes which are not UTF-8
+
+Node: TypeAlias = Any
+"""A pydantic core schema, or one of its fields."""
+Visit: TypeAlias = Callable[[Node, Mapping[str, Any]], Node]
+
+tagged: ContextVar[AbstractSet[type[Any]]] = ContextVar("tagged", default=frozenset())
+"""The classes whose name the writer stores."""
+
+_CLASSES = ("model", "dataclass")
+_CHILDREN = (
+    *("schema", "items_schema", "values_schema"),
+    *("choices", "definitions", "fields", "steps", "serialization", "arguments_schema", "extras_schema"),
+    *("json_schema", "python_schema", "lax_schema", "strict_schema", "return_schema"),
+)
+_building = threading.Lock()
+
+
+class Schema:
+    """The schema of one type. Each variant is compiled when a value first needs it."""
+
+    def __init__(self, schema: Node, schema_of: Callable[[type[Any]], "Schema"], strict: bool | None) -> None:
+        self._schema, self._schema_of, self._strict = schema, schema_of, strict
+        self._compiled: dict[str, Any] = {}
+        self._enums = {node["ref"]: node for node in schema.get("definitions", ()) if node["type"] == "enum"}
+        self._config: Any = {}
+        self._classes: set[type[Any]] = set()
+        self.has_decimals = self.has_unions = False
+        self.has_unread_keys = False
+        """Whether pydantic writes a field or a dict's item under a key that it does not read."""
+        _rewrite(schema, self._inspect, {})
+
+    @property
+    def writer(self) -> SchemaSerializer:
+        return self._variant("writer", SchemaSerializer, lambda node, config, _: self._write(node, config))
+
+    @property
+    def reader(self) -> SchemaValidator:
+        return self._variant("reader", SchemaValidator, self._read)
+
+    @property
+    def key_reader(self) -> SchemaValidator:
+        """pydantic's validator, except that it reads every key that pydantic writes."""
+        return self._variant("key_reader", SchemaValidator, lambda node, config, _: self._read_keys(node, config))
+
+    def read(self, data: bytes) -> Any:
+        return self.reader.validate_json(data, strict=self._strict)
+
+    def convert(self, value: Any) -> Any:
+        """Return a value as its annotations and validators define it, such as a UUID for a string in a UUID field."""
+        converter = self._variant("converter", SchemaValidator, lambda node, config, _: self._convert(node, config))
+        return converter.validate_python(value, strict=False)
+
+    def _inspect(self, node: Node, config: Mapping[str, Any]) -> Node:
+        if node["type"] in _CLASSES:
+            self._classes.add(node["cls"])
+        self.has_unions |= node["type"] == "union"
+        self.has_decimals |= node["type"] == "decimal"
+        self.has_unread_keys |= self._read_keys(node, config) is not node
+        if "ser_json_inf_nan" in config:
+            self._config["ser_json_inf_nan"] = config["ser_json_inf_nan"]
+        return node
+
+    def _variant(self, name: str, compile: Callable[..., T], visit: Callable[[Node, Any, list[Node]], Node]) -> T:
+        if name not in self._compiled:
+            definitions: list[Node] = []
+            root = _rewrite(self._schema, lambda node, config: visit(node, config, definitions), {})
+            if root["type"] == "definitions":
+                root, definitions = root["schema"], definitions + root["definitions"]
+            with _without_prebuilt(self._classes):
+                self._compiled[name] = compile(core_schema.definitions_schema(root, definitions), self._config)
+        compiled: T = self._compiled[name]
+        return compiled
+
+    def _write(self, node: Node, config: Mapping[str, Any]) -> Node:
+        node.pop("serialization_exclude", None)
+        node.pop("serialization_exclude_if", None)
+        serializer = node.get("serialization", {})
+        function = serializer.get("function")
+        module = getattr(function, "__module__", "")
+        if serializer.get("type") == "any" or getattr(function, "__qualname__", "").startswith("SerializeAsAny."):
+            del node["serialization"]  # SerializeAsAny would bypass the writer
+        if serializer.get("type") == "function-plain" and module == "pydantic.types":
+
+            def reveal(value: Any, *args: Any) -> Any:
+                return write_bytes(value.get_secret_value()) if isinstance(value, SECRETS) else function(value, *args)
+
+            node["serialization"] = {**serializer, "function": reveal, "return_schema": core_schema.any_schema()}
+        elif node["type"] == "bytes" and not serializer and config.get("ser_json_bytes", "utf8") == "utf8":
+            node["serialization"] = core_schema.wrap_serializer_function_ser_schema(
+                lambda value, write: write_bytes(value) if isinstance(value, (bytes, bytearray)) else write(value)
+            )
+        elif node["type"] in _CLASSES:
+            cls = node["cls"]
+
+            def write_object(value: Any, write: Callable[[Any], Any]) -> Any:
+                own = type(value)
+                if own is not cls and isinstance(value, cls) and own in tagged.get():
+                    return self._schema_of(own).to_plain(value)
+                data = write(value)
+                if isinstance(value, origin_of(cls)) and isinstance(data, dict):
+                    if own in tagged.get():
+                        data[TYPE] = cls.__name__
+                    if zones := _zones(value):
+                        data[ZONES] = zones
+                return data
+
+            wrapper = core_schema.wrap_serializer_function_ser_schema(write_object, schema=node)
+            return core_schema.any_schema(serialization=wrapper)
+        return node
+
+    def to_plain(self, value: Any) -> Any:
+        """Return the writer's encoding as dicts, lists and scalars."""
+        return self.writer.to_python(value, mode="json", by_alias=True, round_trip=True, warnings=False)
+
+    def _read_keys(self, node: Node, config: Mapping[str, Any]) -> Node:
+        keys = node.get("keys_schema", {})
+        enum = self._enums.get(keys.get("schema_ref"), keys)
+        if enum.get("type") == "enum" and not enum.get("sub_type"):
+            members = {str(member.value): member for member in enum["members"] if type(member.value) in (int, float)}
+            if members:
+                member = core_schema.no_info_plain_validator_function(members.get)
+                return {**node, "keys_schema": _either(lambda key: key in members, member, keys)}
+        return _read_aliases(node, config)
+
+    def _read(self, node: Node, config: Mapping[str, Any], definitions: list[Node]) -> Node:
+        if node["type"] == "decimal":
+            exact = core_schema.no_info_before_validator_function(lambda data: _numbers.lookup.get()(data), node)
+            return _either(lambda data: type(data) is float and _numbers.lookup.get()(data), exact, node)
+        if node["type"] == "bytes":
+            decoded = core_schema.no_info_before_validator_function(lambda d: base64.b64decode(str(d[BASE64])), node)
+            return _either(lambda data: type(data) is dict and BASE64 in data, decoded, node)
+        if node["type"] not in _CLASSES:
+            return self._read_keys(node, config)
+        cls = node["cls"]
+
+        def read_object(data: dict[str, Any], read: Callable[[str], Any]) -> Any:
+            data = dict(data)
+            own = _subclass(cls, data.pop(TYPE)) if TYPE in data else cls
+            if own is not cls:
+                return self._schema_of(own).read(to_json(data))
+            zones = data.pop(ZONES, None)
+            value = read(to_json(data).decode())
+            if isinstance(zones, dict):
+                _set_zones(value, zones)
+            return value
+
+        ref = f"{PREFIX}{len(definitions)}"
+        definitions.append({**_read_aliases(node, config), "ref": ref})
+        plain = core_schema.definition_reference_schema(ref)
+        marked = core_schema.no_info_wrap_validator_function(read_object, core_schema.json_schema(plain))
+        return _either(lambda data: type(data) is dict and (TYPE in data or ZONES in data), marked, plain)
+
+    def _convert(self, node: Node, config: Mapping[str, Any]) -> Node:
+        node.pop("validation_alias", None)
+        if node["type"] == "str":
+            return core_schema.no_info_before_validator_function(_to_str, node)
+        if node["type"] == "float":
+            number = core_schema.no_info_before_validator_function(_to_float, node)
+            if config.get("ser_json_inf_nan") != "null":
+                return number
+            return core_schema.no_info_after_validator_function(lambda x: x if math.isfinite(x) else None, number)
+        if node["type"] not in _CLASSES:
+            return node
+        cls = node["cls"]
+        node["config"] = {**config, "validate_by_alias": True}
+
+        def convert_object(value: Any, convert: Callable[[Any], Any]) -> Any:
+            if not isinstance(value, cls):
+                if fields_of(value.__class__) is not None:
+                    raise ValueError("an instance of another class")  # even with from_attributes
+                return convert(value)
+            if type(value) is not cls:
+                return self._schema_of(type(value)).convert(value)
+            converted = convert(value)
+            for field in dataclasses.fields(cls) if dataclasses.is_dataclass(cls) else ():
+                if not field.init and hasattr(value, field.name):  # validation has reset it
+                    object.__setattr__(converted, field.name, getattr(value, field.name))
+            return converted
+
+        return core_schema.no_info_wrap_validator_function(convert_object, {**node, "revalidate_instances": "always"})
+
+
+def _rewrite(node: Any, visit: Visit, config: Mapping[str, Any]) -> Any:
+    """Return a copy of a schema in which `visit` has replaced each node, from the leaves up."""
+    if isinstance(node, (list, tuple)):
+        return type(node)(_rewrite(item, visit, config) for item in node)
+    if not isinstance(node, dict):
+        return node
+    if not isinstance(node.get("type"), str):  # the fields of a model, or the choices of a union
+        return {name: _rewrite(item, visit, config) for name, item in node.items()}
+    config = node.get("config", config)
+    copy = {key: _rewrite(item, visit, config) if key in _CHILDREN else item for key, item in node.items()}
+    ref = copy.pop("ref", None)
+    replaced = visit(copy, config)
+    return {**replaced, "ref": ref} if ref else replaced
+
+
+@contextlib.contextmanager
+def _without_prebuilt(classes: set[type[Any]]) -> Iterator[None]:
+    """Make pydantic compile the given schema. For a class that is marked complete, it would reuse the class's own."""
+    with _building:
+        complete = [cls for cls in classes if vars(cls).get("__pydantic_complete__")]
+        try:
+            for cls in complete:
+                cls.__pydantic_complete__ = False
+            yield
+        finally:
+            for cls in complete:
+                cls.__pydantic_complete__ = True
+
+
+def _either(condition: Callable[[Any], object], then: Node, otherwise: Node) -> Node:
+    """Choose a schema by the input. Unlike a validator function, this passes the input on as JSON."""
+    choices = {PREFIX + "then": then, PREFIX + "else": otherwise}
+    return core_schema.tagged_union_schema(choices, lambda data: PREFIX + ("then" if condition(data) else "else"))
+
+
+def _read_aliases(node: Node, config: Mapping[str, Any]) -> Node:
+    """Let the fields of a class be read from the keys under which they are written, after their own aliases."""
+    by_alias = config.get("validate_by_alias") is not False
+    if "config" in node and not by_alias:
+        node = {**node, "config": {**config, "validate_by_alias": True}}
+    if "fields" not in node or node["type"] == "dataclass":
+        return node
+    fields = dict(node["fields"]) if isinstance(node["fields"], dict) else {f["name"]: f for f in node["fields"]}
+    read = {name: _paths(f.get("validation_alias", name) if by_alias else name) for name, f in fields.items()}
+    changed = {}
+    for name, field in fields.items():
+        written = [field.get("serialization_alias", name)]
+        if all(written not in paths for paths in read.values()):
+            changed[name] = {**field, "validation_alias": [*read[name], written]}
+        elif not by_alias:
+            changed[name] = {**field, "validation_alias": read[name]}
+    fields |= changed
+    return {**node, "fields": fields if isinstance(node["fields"], dict) else [*fields.values()]} if changed else node
+
+
+def _paths(alias: Any) -> list[list[Any]]:
+    return [[alias]] if isinstance(alias, str) else alias if isinstance(alias[0], list) else [alias]
+
+
+def _subclass(cls: type[Any], name: object) -> type[Any]:
+    """Return the class of this name among cls and its subclasses. It never imports a module."""
+    found, classes = {}, [cls]
+    for candidate in classes:
+        classes.extend(type.__subclasses__(candidate))
+        if candidate.__name__ == name:
+            found[candidate.__module__, candidate.__qualname__] = candidate  # a redefinition replaces the original
+    if len(found) != 1:
+        problem = "which names several classes; rename one" if found else "so declare it in the field or import it"
+        raise ValueError(f"the value has the class {name}, {problem}")
+    return found.popitem()[1]
+
+
+def write_bytes(value: Any) -> Any:
+    if not isinstance(value, (bytes, bytearray)):
+        return value
+    try:
+        return value.decode()
+    except UnicodeDecodeError:
+        return {BASE64: base64.b64encode(value).decode()}
+
+
+def _to_str(value: Any) -> Any:
+    # Bytes are an inexact match for str, so a union still prefers the value's own type.
+    return to_jsonable_python(value).encode() if isinstance(value, (UUID, Decimal, date, time, PurePath)) else value
+
+
+def _to_float(value: Any) -> Any:
+    if isinstance(value, (int, Decimal)) and value not in (float(value), Decimal(repr(float(value)))):
+        raise ValueError("a float would round the number")
+    return value
+
+
+def _map_times(value: Any, path: str, replace: Callable[[str, datetime], datetime]) -> Any:
+    """Replace the datetimes in a field. Nested classes store their own zones."""
+    if isinstance(value, datetime):
+        return replace(path, value)
+    if not isinstance(value, (Mapping, *SEQUENCES)):
+        return value
+    container: Any = value
+    for step, item in value.items() if isinstance(value, Mapping) else enumerate(list(value)):
+        if isinstance(item, (datetime, Mapping, *SEQUENCES)):
+            replaced = _map_times(item, f"{path}.{to_jsonable_python(step)}", replace)
+            if replaced is not item:
+                container = list(container) if isinstance(container, tuple) else container
+                container[step] = replaced
+    return value if container is value else getattr(value, "_make", tuple)(container)
+
+
+def _zones(value: Any) -> dict[str, str]:
+    zones = {}
+
+    def record(path: str, at: datetime) -> datetime:
+        if zone := zone_of(at):
+            zones[path] = zone
+        return at
+
+    for name in fields_of(value.__class__) or ():
+        _map_times(getattr(value, name, None), name, record)
+    return zones
+
+
+def _set_zones(value: Any, zones: Mapping[str, Any]) -> None:
+    def restore(path: str, at: datetime) -> datetime:
+        if path not in zones or at.tzinfo is None:
+            return at
+        try:
+            zone = ZoneInfo(str(zones[path]))
+        except (KeyError, OSError) as e:
+            raise ValueError(f"unknown time zone {zones[path]}; install or update the package tzdata") from e
+        for fold in (0, 1):
+            if (local := at.replace(tzinfo=zone, fold=fold)).utcoffset() == at.utcoffset():
+                return local
+        return at.astimezone(zone)  # the rules of the zone have changed since
+
+    for name in fields_of(value.__class__) or ():
+        field = getattr(value, name, None)
+        if (restored := _map_times(field, name, restore)) is not field:
+            object.__setattr__(value, name, restored)
