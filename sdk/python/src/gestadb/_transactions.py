@@ -89,7 +89,8 @@ def command_fields(command: Command[Any]) -> dict[str, Any]:
     if not isinstance(command, Command):
         raise invalid("commands", f"commands must be gestadb.Command(entity, key, command), not {command!r}")
     entity, name = command.entity, command.name
-    content_type, data = _codec.encode(command.command)
+    declared = entity._command_classes.get(name) if name and isinstance(entity, Entity) else None
+    content_type, data = _codec.encode(command.command, declared)
     if isinstance(entity, Entity):
         name = name or entity._command_name(command.command)
     elif not name:
