@@ -8,6 +8,7 @@ import (
 	"github.com/gesta-db/gesta/api/eventwire"
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
 	"github.com/gesta-db/gesta/internal/base/errs"
+	"github.com/gesta-db/gesta/internal/base/redact/sensitive"
 	"github.com/gesta-db/gesta/internal/event"
 )
 
@@ -108,5 +109,31 @@ func TestFaultLogIsRateLimited(t *testing.T) {
 	s.wait(logWindow)
 	if !strings.Contains(s.log.String(), "left_out=90") {
 		t.Error("the number of suppressed messages was not logged:", s.log.String())
+	}
+}
+
+// Text from a handler reaches the listener as a marked detail, and never the log.
+func TestFaultLogOmitsHandlerText(t *testing.T) {
+	const data = "555-0142"
+	invalid := eventwire.AppendEvent(nil, &eventwire.Event{Type: "E", Metadata: map[string]string{data + "\n": "v"}})
+	for name, r := range map[string]Result{
+		"failed decision": {Decisions: []Decision{{Verdict: Failed, Message: data}}},
+		"failed task":     {Failed: true, Failure: data},
+		"unavailable":     {Failed: true, Away: true, Failure: data},
+		"diagnostic":      {Failed: true, Failure: "status 500", Err: Diagnostic(data)},
+		"invalid event":   {Decisions: []Decision{{Verdict: Accepted, Events: [][]byte{invalid}}}},
+	} {
+		s, cause := newHarness(t, &gestav1.EntityKind{}), ""
+		s.core.cfg.Listener.FaultCause = func(_, text string) { cause = text }
+		c := s.send("a")
+		r.TaskID = s.tasks[0].ID
+		s.core.Result(s.att, &r)
+		s.settle()
+		if log := s.log.String(); !strings.Contains(log, "key=a") || strings.Contains(log+sensitive.Redact(cause), data) || !strings.Contains(sensitive.Reveal(cause), data) {
+			t.Errorf("%s: the cause is %q, and the log:\n%s", name, cause, log)
+		}
+		if c.Err == nil || name == "diagnostic" && strings.Contains(c.Err.Error(), data) {
+			t.Errorf("%s: the caller received %v", name, c.Err)
+		}
 	}
 }

@@ -44,7 +44,8 @@ const poisonNote = "poison"
 
 // noteService has writers that send notes to readers. The notes are stored only in actions.
 type noteService struct {
-	repaired atomic.Bool
+	repaired      atomic.Bool
+	snapshotEvery int
 
 	mu   sync.Mutex
 	seen map[string][]string // by entity, the notes that it has taken or the outcomes of those that were returned
@@ -64,7 +65,7 @@ func (s *noteService) decide(_ struct{}, command any, about *client.About) (clie
 		return d, nil
 	case takeNote:
 		if text = c.Text; strings.HasPrefix(text, poisonNote) && !s.repaired.Load() {
-			return d, errors.New("cannot read the note")
+			return d, errors.New("cannot read the note " + text)
 		}
 	case noteReturned:
 		text = c.Outcome
@@ -82,7 +83,7 @@ func (s *noteService) serve(t *testing.T, n *node.Node, kinds ...string) (stop f
 	service := client.Service{Name: strings.Join(kinds, "-")}
 	for _, kind := range kinds {
 		e := &client.Entity[struct{}, any, noteHandled]{
-			Kind: kind, NewLife: true, Decide: s.decide, Fold: func(struct{}, noteHandled) struct{} { return struct{}{} },
+			Kind: kind, NewLife: true, SnapshotEvery: s.snapshotEvery, Decide: s.decide, Fold: func(struct{}, noteHandled) struct{} { return struct{}{} },
 			Commands: client.Commands[any]{"Post": postNotes{}, "Take": takeNote{}, "Returned": noteReturned{}},
 			Events:   client.Events[noteHandled]{"Handled": {0: noteHandled{}}},
 		}
@@ -330,7 +331,7 @@ func TestActionPermissions(t *testing.T) {
 		noError(t, err)
 		for name, want := range map[string]string{
 			"author": "timers=writer actions=writer list", "both": "timers=writer actions=writer reason list", "observer": "",
-			"sender": "fire cancel abandon", "target": "replay",
+			"sender": "fire cancel abandon cancel-all abandon-all", "target": "replay",
 		} {
 			if got := permittedActionCalls(t, x.n, name); got != want {
 				t.Errorf("%s: got %q, want %q", name, got, want)
@@ -369,6 +370,10 @@ func permittedActionCalls(t *testing.T, n *node.Node, subject string) string {
 	try("cancel")(api.CancelTimer(ctx, &gestav1.CancelTimerRequest{Kind: "writer", Key: "k", Name: "none"}))
 	try("cancel-other")(api.CancelTimer(ctx, &gestav1.CancelTimerRequest{Kind: "editor", Key: "k", Name: "none"}))
 	try("abandon")(api.AbandonAction(ctx, &gestav1.AbandonActionRequest{Kind: "writer", Key: "k", Id: "none"}))
+	for kind, suffix := range map[string]string{"writer": "", "editor": "-other"} {
+		try("cancel-all" + suffix)(api.CancelTimers(ctx, &gestav1.CancelTimersRequest{Kind: kind, DryRun: true}))
+		try("abandon-all" + suffix)(api.AbandonActions(ctx, &gestav1.AbandonActionsRequest{Kind: kind, DryRun: true}))
+	}
 	try("pause")(api.PauseTimers(ctx, &gestav1.PauseTimersRequest{Paused: true}))
 	try("advance")(api.AdvanceTime(ctx, &gestav1.AdvanceTimeRequest{}))
 	try("replay")(gestav1.NewSubscriptionsClient(conn).ReplaySubscription(ctx, &gestav1.ReplaySubscriptionRequest{Name: "@actions.reader", Topic: "@outbox", Key: "none"}))

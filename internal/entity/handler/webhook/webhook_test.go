@@ -70,6 +70,19 @@ func TestRedirectsAreNotFollowed(t *testing.T) {
 	}
 }
 
+// The body of a failed response is reported to operators, but is neither logged nor returned to callers.
+func TestFailedResponseIsNotLogged(t *testing.T) {
+	s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		http.Error(w, "invalid phone 555-0142", http.StatusInternalServerError)
+	}))
+	defer s.Close()
+	var log strings.Builder
+	r := hookAt(t, s.URL, &log).post(&entity.Task{}, &request{})
+	if d, _ := r.Err.(entity.Diagnostic); !strings.Contains(string(d), "555-0142") || strings.Contains(r.Failure+log.String(), "555-0142") || !strings.Contains(log.String(), "500") {
+		t.Errorf("got %+v, and the log %s", r, log.String())
+	}
+}
+
 // The webhook's address appears in the log, but not in errors for callers.
 func TestUnreachableWebhook(t *testing.T) {
 	var log strings.Builder
