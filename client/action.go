@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"maps"
 	"math"
+	"reflect"
 	"slices"
 	"time"
 	"unicode/utf8"
@@ -132,7 +133,11 @@ func (m *model[S, C, E]) writeSend(key string, a *Action) (*handling.SendCommand
 	case a.timer:
 		s.At = a.at.UnixNano()
 	}
-	p, err := PayloadOf(a.data)
+	encode := PayloadOf
+	if own := m.commands[s.Command]; s.Kind == m.Kind && own.typ == reflect.TypeOf(a.data) {
+		encode = func(v any) (Payload, error) { return own.payload(v, true) }
+	}
+	p, err := encode(a.data)
 	s.Payload = handling.Payload{ContentType: p.ContentType, Type: p.Type, Data: p.Data}
 	return s, err
 }

@@ -47,6 +47,29 @@
 // A decision can also have actions, which [Send] commands to other entities, and set or cancel a [Timer]. The server
 // stores them with the events and performs each exactly once. A saga is an entity that uses them.
 //
+// # Values
+//
+// A value arrives unchanged, or is refused with the path of the field and a remedy. A call fails with [CodeInvalid] and
+// the detail "field", and a decision fails with [CodeInternal] before anything is stored.
+//
+// An entity's events, commands and states are encoded, decoded and compared, unless their type cannot change. Fold
+// receives an event as a replay will read it. The receiver's type of a reply, of a command to another kind, and of
+// [PayloadOf] is unknown, so these are refused only if the JSON itself lacks something: invalid UTF-8, NaN, infinity,
+// fields with the same name, or a struct with only unexported fields.
+//
+//   - An interface field can hold nil, booleans, numbers, strings, and slices and maps of them, which are decoded as by
+//     encoding/json. An integer that a float64 would change becomes an int64, a uint64 or a json.Number. For a union, use
+//     a pointer field for each alternative, or implement UnmarshalJSON.
+//   - A time keeps its instant and its offset, but not the name of its location. Store the name in another field.
+//   - An empty slice or map equals a nil one.
+//   - A type with both a marshaler and an unmarshaler defines its own precision. It must still keep its strings and its
+//     exported fields.
+//   - Unexported fields and fields tagged json:"-" are not sent. If the state has one, the kind takes no snapshots,
+//     unless an unmarshaler restores the field or it is tagged gesta:"transient", as a cache would be. A query
+//     for a past state can still continue from the JSON of an earlier one, so export the fields that Fold reads.
+//
+// A snapshot that would change the state is skipped, and [Service.Logger] receives a warning.
+//
 // # Read models
 //
 // [Client.Query] runs SQL over the views that the server maintains, and sees every earlier write. [Client.Watch] follows

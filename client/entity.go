@@ -15,7 +15,7 @@ import (
 // unaffected.
 //
 // Protobuf messages are encoded as Protobuf, byte slices are stored as is, and all other values are encoded as JSON.
-// Fields that JSON omits are lost when a state or event is decoded; package entitytest detects this.
+// A value that JSON would change is refused; see "Values" in the package documentation.
 //
 // Use an Entity through a pointer, and do not modify it after its first use.
 type Entity[S, C, E any] struct {

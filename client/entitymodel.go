@@ -26,6 +26,8 @@ type model[S, C, E any] struct {
 	emitted      map[reflect.Type]emitted
 	state        valueCodec
 	initialState func() S
+	// inexactEvents reports whether an event can be read back as another Go value, for example without an omitted field.
+	inexactEvents bool
 }
 
 // emitted holds the event type, schema version and codec with which a Go type is written.
@@ -109,6 +111,7 @@ func (m *model[S, C, E]) addEvents() error {
 				return m.invalid("event %s: %w", name, err)
 			}
 			m.events[name][version] = &f
+			m.inexactEvents = m.inexactEvents || f.traits.inexact || f.traits.times
 			if other, taken := m.emitted[f.typ]; taken && other.name != name {
 				return m.invalid("type %v is registered for both events %s and %s; use a separate type for each", f.typ, other.name, name)
 			}
@@ -148,19 +151,50 @@ func (m *model[S, C, E]) ignores(typ string, version uint32) bool {
 	return ok && m.events[typ][version] == nil && (len(versions) == 0 || slices.Contains(versions, version))
 }
 
-// writeEvent appends the encoding of e to data, and sets the type, version and data of into.
-func (m *model[S, C, E]) writeEvent(e E, into *Event, data []byte) ([]byte, error) {
+// writeEvent appends the encoding of e to data, and sets the type, version and data of into. It also returns the event
+// as a replay will read it.
+func (m *model[S, C, E]) writeEvent(e E, into *Event, data []byte) ([]byte, E, error) {
 	t := reflect.TypeOf(e)
 	x, ok := m.emitted[t]
 	if !ok {
-		return data, fmt.Errorf("%v is not a registered event type of %s", t, m.Kind)
+		return data, e, fmt.Errorf("%v is not a registered event type of %s", t, m.Kind)
 	}
-	data, err := x.codec.append(data, e)
+	data, received, err := x.codec.append(data, e, "data", true)
 	if err != nil {
-		return data, fmt.Errorf("cannot encode event %s: %w", x.name, err)
+		return data, e, fmt.Errorf("cannot encode event %s: %w", x.name, err)
 	}
 	into.Type, into.SchemaVersion, into.ContentType, into.Data = x.name, x.version, x.codec.content, data
-	return data, nil
+	return data, received.(E), nil
+}
+
+// takesSnapshots reports whether states are stored. A state with an omitted field is not, because Decide and Fold would
+// find the field empty after a load.
+func (m *model[S, C, E]) takesSnapshots() bool {
+	return m.SnapshotEvery >= 0 && m.state.traits.omitted == ""
+}
+
+// appendState appends the encoding of s to data. A kind that disables snapshots may have a state that it cannot decode.
+func (m *model[S, C, E]) appendState(data []byte, s S) ([]byte, error) {
+	data, _, err := m.state.append(data, s, "state", m.SnapshotEvery >= 0)
+	return data, err
+}
+
+// restoreEmptyMaps recreates the maps of a decoded state that New creates and omitempty has dropped, since Fold would
+// panic on a nil map.
+func (m *model[S, C, E]) restoreEmptyMaps(s *S) {
+	v := reflect.Indirect(reflect.ValueOf(s).Elem())
+	if m.New == nil || m.state.encoding != asJSON || v.Kind() != reflect.Struct {
+		return
+	}
+	for _, f := range jsonTypeOf(v.Type()).fields {
+		field := f.of(v)
+		if field.Kind() != reflect.Map || !field.IsNil() || !field.CanSet() || !slices.Contains(f.options, "omitempty") || f.role != fieldStored {
+			continue
+		}
+		if initial := reflect.Indirect(reflect.ValueOf(m.New())); initial.IsValid() && !f.of(initial).IsNil() {
+			field.Set(reflect.MakeMap(f.Type))
+		}
+	}
 }
 
 // readCommand decodes a command of a task.
@@ -190,7 +224,9 @@ func (m *model[S, C, E]) readState(typ string, version uint32, contentType strin
 		if err != nil {
 			return s, fmt.Errorf("cannot decode state: %w", err)
 		}
-		return v.(S), nil
+		s = v.(S)
+		m.restoreEmptyMaps(&s)
+		return s, nil
 	}
 	read := m.OldStates[version]
 	if read == nil {
@@ -213,7 +249,7 @@ func (m *model[S, C, E]) describe() *gestav1.EntityKind {
 		k.Timeout = durationpb.New(m.Timeout)
 	}
 	switch {
-	case m.SnapshotEvery < 0:
+	case !m.takesSnapshots():
 		k.Snapshots = &gestav1.SnapshotPolicy{Policy: &gestav1.SnapshotPolicy_Never{Never: true}}
 	case m.SnapshotEvery > 0:
 		k.Snapshots = &gestav1.SnapshotPolicy{Policy: &gestav1.SnapshotPolicy_Every{Every: uint32(m.SnapshotEvery)}}

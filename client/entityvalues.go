@@ -2,6 +2,7 @@ package client
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"reflect"
 
@@ -19,7 +20,7 @@ type Payload struct {
 }
 
 // PayloadOf encodes a value: a Protobuf message as Protobuf, a byte slice as is, and anything else as JSON. It returns
-// an empty Payload for nil. Errors have [CodeInvalid].
+// an empty Payload for nil, and refuses a value that its JSON would not fully contain. Errors have [CodeInvalid].
 func PayloadOf(v any) (Payload, error) {
 	if v == nil {
 		return Payload{}, nil
@@ -28,15 +29,15 @@ func PayloadOf(v any) (Payload, error) {
 	if err != nil {
 		return Payload{}, encodingError(err)
 	}
-	data, err := f.append(nil, v)
-	if err != nil {
-		return Payload{}, encodingError(err)
-	}
-	return Payload{ContentType: f.content, Type: f.name(), Data: data}, nil
+	return f.payload(v, false)
 }
 
 func encodingError(err error) *Error {
-	return &Error{Code: CodeInvalid, Message: "cannot encode value: " + err.Error(), cause: err}
+	e := &Error{Code: CodeInvalid, Message: "cannot encode value: " + err.Error(), cause: err}
+	if problem, ok := errors.AsType[*valueError](err); ok {
+		e.Details = map[string]string{"field": problem.field()}
+	}
+	return e
 }
 
 // Into decodes the payload into v, which must be a Protobuf message or a pointer to a value that JSON can decode.
@@ -87,7 +88,7 @@ func (d *Entity[S, C, E]) Command(key string, command C) (Command, error) {
 	if name == "" {
 		return Command{}, &Error{Code: CodeInvalid, Message: fmt.Sprintf("%v is not registered as exactly one command of %s", t, m.Kind)}
 	}
-	p, err := PayloadOf(command)
+	p, err := m.commands[name].payload(command, true)
 	return Command{Kind: m.Kind, Key: key, Name: name, Payload: p}, err
 }
 
@@ -141,7 +142,7 @@ func (d *Entity[S, C, E]) WriteState(s S) (EntityState, error) {
 	if err != nil {
 		return EntityState{}, err
 	}
-	data, err := m.state.append(nil, s)
+	data, err := m.appendState(nil, s)
 	if err != nil {
 		return EntityState{}, encodingError(err)
 	}
@@ -167,7 +168,7 @@ func (d *Entity[S, C, E]) WriteEvent(e E) (into Event, err error) {
 	if err != nil {
 		return into, err
 	}
-	if _, err = m.writeEvent(e, &into, nil); err != nil {
+	if _, _, err = m.writeEvent(e, &into, nil); err != nil {
 		return into, encodingError(err)
 	}
 	return into, nil

@@ -1,11 +1,14 @@
 package client
 
 import (
+	"errors"
 	"fmt"
+	"log/slog"
 	"reflect"
 	"runtime/debug"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/gesta-db/gesta/api/eventwire"
@@ -38,6 +41,7 @@ type entityWorker[S, C, E any] struct {
 	*model[S, C, E]
 	cache  *cache
 	copies map[string]*entityCopy[S] // guarded by the cache's lock
+	warned atomic.Bool               // whether a missing snapshot has been logged
 }
 
 // scratch is the reusable working memory of one runner.
@@ -48,6 +52,7 @@ type scratch struct {
 	about    About
 	data     []byte
 	report   func(panicError)
+	logger   *slog.Logger
 	copy     any // the entity copy of the current task
 }
 
@@ -81,6 +86,9 @@ func (ew *entityWorker[S, C, E]) recoverPanic(w *scratch, h *entityCopy[S], wher
 
 // begin implements kindWorker.
 func (ew *entityWorker[S, C, E]) begin(w *scratch, t *handling.Task) (any, error) {
+	if field := ew.state.traits.omitted; field != "" && ew.SnapshotEvery >= 0 && !ew.warned.Load() {
+		ew.warnNoSnapshot(w, refuse(`JSON omits the field %s; export it, or tag it gesta:"transient" if Decide and Fold work without it`, field).under("state"))
+	}
 	h := ew.acquire(t)
 	if h == nil {
 		return nil, nil
@@ -93,6 +101,13 @@ func (ew *entityWorker[S, C, E]) begin(w *scratch, t *handling.Task) (any, error
 		return nil, err
 	}
 	return h, nil
+}
+
+// warnNoSnapshot logs, once for each attachment, that a state is not stored.
+func (ew *entityWorker[S, C, E]) warnNoSnapshot(w *scratch, reason error) {
+	if w.logger != nil && !ew.warned.Swap(true) {
+		w.logger.Warn("entity snapshots are not stored, so loading replays more events", "kind", ew.Kind, "reason", reason)
+	}
 }
 
 // restore sets the initial state of a copy that the server sends from scratch (a cold task), using the task's snapshot
@@ -226,7 +241,12 @@ func (ew *entityWorker[S, C, E]) decide(
 	if err == nil && (c.ReturnState || want.wantsFinalState(len(d.Events), h.revision)) {
 		into.StateRevision = h.revision
 		into.State, err = ew.writeState(w, h, a)
-		want.record(into.State, h.revision)
+		if problem, ok := errors.AsType[*valueError](err); ok && !c.ReturnState {
+			ew.warnNoSnapshot(w, problem) // the events are intact, so the command does not have to fail
+			into.EarlierStates, want.budget, err = nil, 0, nil
+		} else {
+			want.record(into.State, h.revision)
+		}
 	}
 	if err != nil {
 		*into = failedDecision(err)
@@ -283,14 +303,23 @@ func (ew *entityWorker[S, C, E]) apply(
 	return nil
 }
 
-// encodeDecision encodes the events, the actions and the reply of a decision.
+// encodeDecision encodes the events, the actions and the reply of a decision. It replaces the events by what a replay
+// will read, so that a cached state equals a loaded one.
 func (ew *entityWorker[S, C, E]) encodeDecision(w *scratch, h *entityCopy[S], d *Decision[E], buf *resultBuffer, into *handling.Decision) (err error) {
 	defer ew.recoverPanic(w, h, "Envelope", &err)
 	into.Verdict = handling.Accepted
 	from := len(buf.blobs)
-	for i := range d.Events {
-		if err := ew.envelope(w, d.Events[i]); err != nil {
+	decided := d.Events
+	for i := range decided {
+		received, err := ew.envelope(w, decided[i])
+		if err != nil {
 			return err
+		}
+		if ew.inexactEvents {
+			if i == 0 {
+				d.Events = make([]E, len(decided)) // the slice belongs to Decide
+			}
+			d.Events[i] = received
 		}
 		buf.blobs = append(buf.blobs, buf.claim(eventwire.AppendEvent(buf.reserve(eventwire.SizeEvent(&w.event)), &w.event)))
 		h.foldedBytes += int64(len(w.data))
@@ -306,23 +335,23 @@ func (ew *entityWorker[S, C, E]) encodeDecision(w *scratch, h *entityCopy[S], d 
 	if err != nil {
 		return err
 	}
-	if w.data, err = codec.append(w.data[:0], d.Reply); err != nil {
+	if w.data, _, err = codec.append(w.data[:0], d.Reply, "reply", false); err != nil {
 		return fmt.Errorf("cannot encode reply: %w", err)
 	}
 	into.Reply = buf.addPayload(handling.Payload{ContentType: codec.content, Type: codec.name(), Data: buf.copyBytes(w.data)})
 	return nil
 }
 
-// envelope encodes e into w.event and calls the user's Envelope function.
-func (ew *entityWorker[S, C, E]) envelope(w *scratch, e E) (err error) {
+// envelope encodes e into w.event and calls the user's Envelope function. It returns e as a replay will read it.
+func (ew *entityWorker[S, C, E]) envelope(w *scratch, e E) (received E, err error) {
 	w.event = Event{}
-	if w.data, err = ew.writeEvent(e, &w.event, w.data[:0]); err != nil {
-		return err
+	if w.data, received, err = ew.writeEvent(e, &w.event, w.data[:0]); err != nil {
+		return received, err
 	}
 	if ew.Envelope != nil {
 		ew.Envelope(e, &w.about, &w.event)
 	}
-	return nil
+	return received, nil
 }
 
 // addIntermediateState attaches the state after an event other than the decision's last. A state that cannot be encoded
@@ -348,7 +377,7 @@ func (ew *entityWorker[S, C, E]) writeState(w *scratch, h *entityCopy[S], a *res
 // stateData encodes the state into w.data and updates its size estimate.
 func (ew *entityWorker[S, C, E]) stateData(w *scratch, h *entityCopy[S]) (err error) {
 	defer ew.recoverPanic(w, h, "state encoding", &err)
-	if w.data, err = ew.state.append(w.data[:0], h.state); err != nil {
+	if w.data, err = ew.appendState(w.data[:0], h.state); err != nil {
 		return fmt.Errorf("cannot encode state: %w", err)
 	}
 	h.stateBytes, h.foldedBytes = int64(len(w.data)), 0

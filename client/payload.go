@@ -26,6 +26,7 @@ type valueCodec struct {
 	encoding valueEncoding
 	content  string
 	message  protoreflect.MessageDescriptor // set for Protobuf messages
+	traits   jsonTraits                     // set for JSON
 }
 
 // valueEncoding is the format in which the values of a Go type are stored.
@@ -61,6 +62,8 @@ func codecOf(t reflect.Type) (valueCodec, error) {
 		f.encoding, f.content = asBytes, typeBytes
 	case reflect.PointerTo(t).Implements(messageType):
 		return f, fmt.Errorf("%v is a Protobuf message; pass a pointer to it", t)
+	default:
+		f.traits = traitsOf(f.elem)
 	}
 	return f, nil
 }
@@ -73,16 +76,32 @@ func (c *valueCodec) name() string {
 	return string(c.message.FullName())
 }
 
-// append appends the encoding of v, which must have type c.typ, to dst.
-func (c *valueCodec) append(dst []byte, v any) ([]byte, error) {
-	switch c.encoding {
-	case asProtobuf:
-		return proto.MarshalOptions{Deterministic: true}.MarshalAppend(dst, v.(proto.Message))
-	case asBytes:
-		return append(dst, reflect.ValueOf(v).Bytes()...), nil
+// append appends the encoding of v to dst, or returns a valueError whose path starts with name. For typed and received,
+// see marshal.
+func (c *valueCodec) append(dst []byte, v any, name string, typed bool) (_ []byte, received any, err error) {
+	switch t := reflect.TypeOf(v); {
+	case t != c.typ && (typed || c.encoding != asJSON):
+		return dst, nil, refuse("has the type %v, but would be decoded as %v; use one concrete type", t, c.typ).under(name)
+	case c.encoding == asProtobuf:
+		dst, err = proto.MarshalOptions{Deterministic: true}.MarshalAppend(dst, v.(proto.Message))
+		return dst, v, err
+	case c.encoding == asBytes:
+		return append(dst, reflect.ValueOf(v).Bytes()...), v, nil
 	}
-	data, err := json.Marshal(v)
-	return append(dst, data...), err
+	data, received, problem := c.marshal(v, typed)
+	if problem != nil {
+		return dst, nil, problem.under(name)
+	}
+	return append(dst, data...), received, nil
+}
+
+// payload encodes the data of a command.
+func (c *valueCodec) payload(v any, typed bool) (Payload, error) {
+	data, _, err := c.append(nil, v, "data", typed)
+	if err != nil {
+		return Payload{}, encodingError(err)
+	}
+	return Payload{ContentType: c.content, Type: c.name(), Data: data}, nil
 }
 
 // read decodes a value that shares no memory with data. Empty data decodes to the zero value, or a pointer to it.
@@ -117,10 +136,14 @@ func (c *valueCodec) fill(contentType string, data []byte, into any) error {
 	if len(data) == 0 {
 		return nil
 	}
-	err := json.Unmarshal(data, into)
+	unmarshal := json.Unmarshal
+	if c.traits.dynamic {
+		unmarshal = unmarshalExact
+	}
+	err := unmarshal(data, into)
 	if _, broken := err.(*json.SyntaxError); broken {
 		if text := jsondata.Value(data); text != nil { // handles a byte order mark and UTF-16
-			return json.Unmarshal(text, into)
+			return unmarshal(text, into)
 		}
 	}
 	return err

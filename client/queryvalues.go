@@ -245,5 +245,5 @@ func assign(field reflect.Value, cell any) error {
 			return nil
 		}
 	}
-	return json.Unmarshal(text, field.Addr().Interface())
+	return unmarshalExact(text, field.Addr().Interface())
 }

@@ -52,7 +52,7 @@ func (o *outbox) drop() {
 // startRunner starts a runner. If j is not nil, the runner executes its remaining tasks before waiting for frames.
 func (a *attachment) startRunner(j *job) {
 	r := &runner{a: a, scratch: scratch{buffer: newResultBuffer(a.conn.retainsResults())}}
-	r.scratch.report = a.report
+	r.scratch.report, r.scratch.logger = a.report, a.service.Logger
 	r.current.Store(j)
 	a.mu.Lock()
 	a.runners[r] = struct{}{}

@@ -6,10 +6,10 @@
 //		Then(account.Withdrawn{Amount: 20}).
 //		Replies(account.Summary{Balance: 30, Available: 30})
 //
-// Each command is decided four times: twice on the same state, once on a state folded from encoded and decoded events,
-// and once on a state restored from a snapshot. A test fails if Decide modifies the state, if Decide or Fold is not
-// deterministic, or if encoding loses data that Decide needs. It cannot detect a dependency on the clock or the network
-// that returns the same result each time.
+// Each command is decided five times: twice on the same state, on a state folded from encoded and decoded events, on a
+// state restored from a snapshot, and after the command has been encoded and decoded. A test fails if Decide modifies the
+// state, if Decide or Fold is not deterministic, or if encoding changes a value or omits data that Decide needs. It
+// cannot detect a dependency on the clock or the network that returns the same result each time.
 //
 // A test also fails if the server would refuse a decision's actions. [Answer.Sends], [Answer.SetsTimer] and
 // [Answer.Cancels] check individual actions, and a [World] runs several kinds together and delivers their actions.
@@ -88,6 +88,7 @@ func (c Case[S, C, E]) When(command C) *Answer[S, C, E] {
 	c.checkSameDecision(a, "on a second call with the same state (Decide is not deterministic)", state, command)
 	c.checkSameDecision(a, "on a state folded from encoded and decoded events", c.fold(c.roundTripEvents(c.events)), command)
 	c.checkSameDecision(a, "on a state restored from a snapshot", c.roundTripState(untouched), command)
+	c.checkSameDecision(a, "on the encoded and decoded command", untouched, c.roundTripCommand(command))
 	if err == nil {
 		a.actions = c.writeActions(d.Actions)
 		a.checkActions()
@@ -106,7 +107,7 @@ func (c *Case[S, C, E]) prepareAbout(command C) {
 	c.current.Kind, c.current.Revision = c.entity.Kind, c.before+uint64(len(c.events))
 	if c.current.Command == "" {
 		named, err := c.entity.Command(c.current.Key, command)
-		if err != nil {
+		if named.Name == "" {
 			c.t.Fatalf("the server would reject this command; register its type, or set its name with Case.Asked: %v", err)
 		}
 		c.current.Command = named.Name
@@ -159,6 +160,22 @@ func (c Case[S, C, E]) write(e E) (client.Event, error) {
 		c.entity.Envelope(e, &about, &written)
 	}
 	return written, err
+}
+
+// roundTripCommand encodes and decodes a command, if its type identifies it.
+func (c Case[S, C, E]) roundTripCommand(command C) C {
+	c.t.Helper()
+	written, err := c.entity.Command(c.current.Key, command)
+	if written.Name == "" {
+		return command
+	}
+	if err == nil {
+		command, err = c.entity.ReadCommand(written.Name, written.Payload)
+	}
+	if err != nil {
+		c.t.Fatal(err)
+	}
+	return command
 }
 
 // roundTripEvents encodes and decodes events.

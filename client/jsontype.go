@@ -1,0 +1,182 @@
+package client
+
+import (
+	"cmp"
+	"encoding"
+	"encoding/json"
+	"reflect"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+)
+
+// jsonType describes how encoding/json treats a Go type.
+type jsonType struct {
+	// marshals and unmarshals report whether the type, or a pointer to it, has its own encoding and decoding.
+	marshals, unmarshals bool
+	fields               []jsonField // of a struct, with those of embedded structs
+}
+
+// jsonField is a field of a struct, or of a struct that it embeds.
+type jsonField struct {
+	reflect.StructField        // Index is relative to the outermost struct
+	key                 string // the name in JSON
+	options             []string
+	tagged              bool // whether a tag sets the key
+	role                fieldRole
+}
+
+// fieldRole is what JSON does with a field.
+type fieldRole uint8
+
+const (
+	fieldStored    fieldRole = iota
+	fieldOmitted             // unexported, or tagged json:"-"
+	fieldShadowed            // another field with the same key is stored
+	fieldAmbiguous           // no field with this key is stored
+)
+
+var (
+	timeType  = reflect.TypeFor[time.Time]()
+	jsonTypes sync.Map // reflect.Type → *jsonType
+)
+
+func implements[I any](t reflect.Type) bool { return t.Implements(reflect.TypeFor[I]()) }
+
+func hasMarshaler(t reflect.Type) bool {
+	return implements[json.Marshaler](t) || implements[encoding.TextMarshaler](t)
+}
+
+func jsonTypeOf(t reflect.Type) *jsonType {
+	if j, ok := jsonTypes.Load(t); ok {
+		return j.(*jsonType)
+	}
+	p := reflect.PointerTo(t) // has no methods if t is a pointer or an interface
+	j := &jsonType{marshals: hasMarshaler(p), unmarshals: implements[json.Unmarshaler](p) || implements[encoding.TextUnmarshaler](p)}
+	if t.Kind() == reflect.Struct {
+		j.fields = flattenFields(nil, []reflect.Type{t})
+		resolveKeys(j.fields)
+	}
+	jsonTypes.Store(t, j)
+	return j
+}
+
+// flattenFields lists the fields of the last struct in a chain of embedded structs, which is at index. It leaves out
+// the fields that hold no data: empty types, locks, and omitted fields that are tagged gesta:"transient".
+func flattenFields(index []int, chain []reflect.Type) (fields []jsonField) {
+	for f := range chain[len(chain)-1].Fields() {
+		f.Index = slices.Concat(index, f.Index)
+		tag, target := f.Tag.Get("json"), f.Type
+		if target.Kind() == reflect.Pointer {
+			target = target.Elem()
+		}
+		parts := strings.Split(tag, ",")
+		field := jsonField{StructField: f, key: cmp.Or(parts[0], f.Name), options: parts[1:], tagged: parts[0] != ""}
+		embedsStruct := f.Anonymous && target.Kind() == reflect.Struct
+		switch {
+		case target == reflect.TypeFor[sync.Mutex]() || target == reflect.TypeFor[sync.RWMutex]():
+		case tag == "-" || !f.IsExported() && !embedsStruct:
+			if f.Name != "_" && f.Type.Size() > 0 && f.Tag.Get("gesta") != "transient" {
+				field.key, field.role, field.tagged = f.Name, fieldOmitted, field.tagged && tag != "-"
+				fields = append(fields, field)
+			}
+		case !embedsStruct || field.tagged:
+			fields = append(fields, field)
+		case !slices.Contains(chain, target):
+			fields = append(fields, flattenFields(f.Index, append(slices.Clip(chain), target))...)
+		}
+	}
+	return fields
+}
+
+// resolveKeys applies the rule of encoding/json to fields with the same key: the least deeply embedded one is stored,
+// and among those the only tagged one.
+func resolveKeys(fields []jsonField) {
+	rank := func(f *jsonField) int {
+		if f.tagged {
+			return 2 * len(f.Index)
+		}
+		return 2*len(f.Index) + 1
+	}
+	for i := range fields {
+		f := &fields[i]
+		for j := range fields {
+			switch other := &fields[j]; {
+			case i == j || f.key != other.key || f.role == fieldOmitted || other.role == fieldOmitted:
+			case rank(other) < rank(f):
+				f.role = fieldShadowed
+			case rank(other) == rank(f) && f.role == fieldStored:
+				f.role = fieldAmbiguous
+			}
+		}
+	}
+}
+
+// of returns the field's value in the struct v. Behind a nil embedded pointer, that is the zero value.
+func (f *jsonField) of(v reflect.Value) reflect.Value {
+	if field, err := v.FieldByIndexErr(f.Index); err == nil {
+		return field
+	}
+	return reflect.Zero(f.Type)
+}
+
+// jsonTraits summarizes a type and all types that its values can contain.
+type jsonTraits struct {
+	// inexact is false if each value that can be encoded is decoded unchanged, provided that its strings are UTF-8
+	// and its times are in UTC.
+	inexact bool
+	// times reports whether a value can contain a time.Time.
+	times bool
+	// dynamic reports whether a value can contain an interface.
+	dynamic bool
+	// omitted names a field that JSON omits and no unmarshaler restores, if there is one.
+	omitted string
+}
+
+func traitsOf(t reflect.Type) (traits jsonTraits) {
+	traits.add(t, false, map[reflect.Type]bool{})
+	return traits
+}
+
+// add adds the traits of t. restored reports whether t is part of a type that has an unmarshaler.
+func (traits *jsonTraits) add(t reflect.Type, restored bool, seen map[reflect.Type]bool) {
+	if t == timeType {
+		traits.times = true
+		return
+	}
+	if wasRestored, ok := seen[t]; ok && (restored || !wasRestored) {
+		return
+	}
+	seen[t] = restored
+	j := jsonTypeOf(t)
+	restored = restored || j.unmarshals
+	traits.inexact = traits.inexact || j.marshals || j.unmarshals || t == numberType
+	switch t.Kind() {
+	case reflect.Interface:
+		traits.inexact, traits.dynamic = true, true
+	case reflect.Map:
+		traits.add(t.Key(), restored, seen)
+		traits.add(t.Elem(), restored, seen)
+	case reflect.Pointer:
+		traits.inexact = traits.inexact || nilable(t.Elem().Kind()) // null cannot express a pointer to nil
+		traits.add(t.Elem(), restored, seen)
+	case reflect.Slice, reflect.Array:
+		traits.add(t.Elem(), restored, seen)
+	}
+	for _, f := range j.fields {
+		// Decoding cannot allocate an unexported embedded pointer, and an IsZero method can omit anything.
+		embedded := t.Field(f.Index[0])
+		unusual := len(f.Index) > 2 || embedded.Anonymous && embedded.Type.Kind() == reflect.Pointer || slices.Contains(f.options, "omitzero")
+		traits.inexact = traits.inexact || unusual || f.role != fieldStored
+		if f.role == fieldStored {
+			traits.add(f.Type, restored, seen)
+		} else if f.role == fieldOmitted && !restored && traits.omitted == "" {
+			traits.omitted = t.String() + "." + f.Name
+		}
+	}
+}
+
+func nilable(k reflect.Kind) bool {
+	return k == reflect.Pointer || k == reflect.Slice || k == reflect.Map || k == reflect.Interface
+}
