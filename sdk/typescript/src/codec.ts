@@ -1,8 +1,14 @@
 // The one codec for events, commands, replies and states: bytes are stored as they are, and everything else as JSON.
 
+import { types } from "node:util";
+
 import type { StandardSchemaV1 } from "@standard-schema/spec";
 
+import { className, difference, droppedKey, hasToJson, isObject, isPlain, type Members, ownValue } from "./compare.js";
 import { GestaError, invalid, messageOf } from "./errors.js";
+import { hasLongNumber, isLargeInteger, isRounded, parseQuoting } from "./numbers.js";
+import { revive } from "./revive.js";
+import { resolveUnions, stripped } from "./unions.js";
 
 /** Any Standard Schema, such as a zod, valibot or arktype schema. */
 export type Schema = StandardSchemaV1;
@@ -35,86 +41,137 @@ export interface Payload {
 
 const JSON_TYPE = "application/json";
 const MAX_DEPTH = 1000;
-const stringOrNumber = /"[^"\\]*(?:\\.[^"\\]*)*"|-?\d[\d.eE+-]*/g;
+const REMEDY = "use a schema that restores it from JSON, and a discriminating property in a union";
 const utf8 = new TextDecoder("utf-8", { fatal: true });
 
 export const NO_PAYLOAD: Payload = { contentType: "", data: new Uint8Array() };
 
+/** The state of a walk through a value that is about to be encoded. */
+interface Scan {
+  field: string;
+  path: (string | number)[];
+  /** Whether a schema will read the value, which allows Maps, Sets and nested bytes. */
+  typed: boolean;
+  /** Whether JSON.stringify needs `replace`. */
+  replaces: boolean;
+  /** Whether the value may differ from its parsed JSON, as a Date does. */
+  converts: boolean;
+}
+
+const newScan = (field: string, typed: boolean): Scan => ({ field, path: [], typed, replaces: false, converts: false });
+
 /** Encodes a value. `field` is its path, for error messages. Dates and bigints become strings. */
 export function encode(value: unknown, field: string): Payload {
+  return stringify(value, newScan(field, false));
+}
+
+/** Encodes a value that a schema will read, without checking the result. */
+export function encodeTyped(value: unknown, field: string): Payload {
+  return stringify(value, newScan(field, true));
+}
+
+function stringify(value: unknown, scan: Scan): Payload {
   if (value === undefined) return NO_PAYLOAD;
   if (value instanceof Uint8Array) return { contentType: "application/octet-stream", data: value };
-  const text = checkJson(value, field, []) ? JSON.stringify(value, bigintAsString) : JSON.stringify(value);
-  return { contentType: JSON_TYPE, data: Buffer.from(text) };
+  checkJson(value, scan);
+  return { contentType: JSON_TYPE, data: Buffer.from(scan.replaces ? JSON.stringify(value, replace) : JSON.stringify(value)) };
 }
 
-function bigintAsString(_name: string, value: unknown): unknown {
-  return typeof value === "bigint" ? value.toString() : value;
+/** Returns the JSON form of the values that revive.ts restores. */
+function replace(this: Members, name: string, value: unknown): unknown {
+  if (typeof value === "bigint") return value.toString();
+  if (!isObject(value)) return value;
+  const bytes = types.isUint8Array(value) ? value : this[name]; // a Buffer has toJSON
+  if (types.isUint8Array(bytes)) return Buffer.from(bytes).toString("base64");
+  return types.isMap(value) || types.isSet(value) ? [...value] : value;
 }
 
-/** Throws for a value that JSON.stringify would silently alter or drop. Reports whether the value contains a bigint. */
-function checkJson(value: unknown, field: string, path: (string | number)[]): boolean {
-  let unsupported: string | undefined;
+function unencodable({ field, path }: Scan, what: string, remedy: string): GestaError {
+  return invalid([field, ...path].join("."), `cannot encode ${what} as JSON; ${remedy}`);
+}
+
+/** Throws for a value that JSON.stringify would silently alter or drop. */
+function checkJson(value: unknown, scan: Scan): void {
   switch (typeof value) {
     case "bigint":
-      return true;
+      scan.replaces = scan.converts = true;
+      break;
     case "number":
-      if (!Number.isFinite(value)) unsupported = String(value);
+      if (!Number.isFinite(value)) throw unencodable(scan, String(value), "use null or a string");
+      scan.converts ||= Math.abs(value) > Number.MAX_SAFE_INTEGER;
       break;
     case "string":
-      if (!value.isWellFormed()) unsupported = "a string with an unpaired surrogate";
+      if (!value.isWellFormed()) throw unencodable(scan, "a string with an unpaired surrogate", "do not cut a string within a character, or call toWellFormed()");
       break;
     case "function":
     case "symbol":
-      unsupported = `a ${typeof value}`;
-      break;
+      throw unencodable(scan, `a ${typeof value}`, "remove it");
     case "undefined":
-      if (typeof path.at(-1) === "number") unsupported = "undefined in an array";
+      if (typeof scan.path.at(-1) === "number") throw unencodable(scan, "undefined in an array", "use null");
       break;
-    case "object": {
-      if (value === null) break;
-      if (path.length > MAX_DEPTH) throw invalid(field, "is circular or nested too deeply");
-      unsupported = unsupportedObject(value);
-      if (unsupported) break;
-      if (hasToJson(value)) {
-        const replacement = value.toJSON();
-        return replacement !== value && checkJson(replacement, field, path);
-      }
-      let hasBigint = false;
-      for (const name of Array.isArray(value) ? value.keys() : Object.keys(value)) {
-        if (typeof name === "string") checkJson(name, field, path);
-        path.push(name);
-        hasBigint = checkJson((value as Record<string | number, unknown>)[name], field, path) || hasBigint;
-        path.pop();
-      }
-      return hasBigint;
-    }
+    case "object":
+      if (value !== null) checkObject(value, scan);
   }
-  if (unsupported) throw invalid([field, ...path].join("."), `cannot encode ${unsupported} as JSON`);
-  return false;
 }
 
-function hasToJson(value: object): value is { toJSON(): unknown } {
-  return "toJSON" in value && typeof value.toJSON === "function";
+function checkObject(value: object, scan: Scan): void {
+  if (scan.path.length > MAX_DEPTH) throw invalid(scan.field, "is circular or nested too deeply");
+  const plain = isPlain(value);
+  if (!plain && isCollection(value) && (types.isUint8Array(value) || !hasToJson(value))) {
+    if (!scan.typed) throw unencodable(scan, `a value of type ${className(value)}`, "no schema restores it here, so convert it to an array, an object or a string");
+    scan.replaces = scan.converts = true;
+    if (!types.isUint8Array(value)) checkObject([...value], scan);
+    return;
+  }
+  if (hasToJson(value) && !ArrayBuffer.isView(value)) {
+    if (types.isDate(value) && Number.isNaN(value.getTime())) throw unencodable(scan, "an invalid Date", "use a valid Date or null");
+    const replacement = value.toJSON();
+    if (replacement === undefined) throw unencodable(scan, `a value of type ${className(value)}`, "its toJSON method must return a value");
+    scan.converts = true;
+    if (replacement !== value) return checkJson(replacement, scan);
+  } else if (!plain) {
+    if (isOpaque(value)) throw unencodable(scan, `a value of type ${className(value)}`, "convert it to a plain object, or give it a toJSON method");
+    scan.converts = true;
+  }
+  for (const name of Array.isArray(value) ? value.keys() : Object.keys(value)) {
+    if (typeof name === "string") checkJson(name, scan);
+    scan.path.push(name);
+    checkJson((value as Members)[name], scan);
+    scan.path.pop();
+  }
 }
 
-function unsupportedObject(value: object): string | undefined {
-  if (Array.isArray(value) || Object.getPrototypeOf(value) === Object.prototype) return undefined;
-  if (value instanceof Date) return Number.isNaN(value.getTime()) ? "an invalid Date" : undefined;
-  const type = Object.prototype.toString.call(value).slice(8, -1);
-  return type === "Object" || (hasToJson(value) && !ArrayBuffer.isView(value)) ? undefined : `a value of type ${type}`;
+function isCollection(value: object): value is Map<unknown, unknown> | Set<unknown> | Uint8Array {
+  return types.isMap(value) || types.isSet(value) || types.isUint8Array(value);
+}
+
+/** Reports whether an instance has its data in internal slots, or only in private fields behind getters. */
+function isOpaque(value: object): boolean {
+  if (Object.prototype.toString.call(value) !== "[object Object]") return true;
+  return Object.keys(value).length === 0 && Object.values(Object.getOwnPropertyDescriptors(Object.getPrototypeOf(value))).some((member) => "get" in member);
 }
 
 function isJson(contentType: string): boolean {
   return contentType === JSON_TYPE || /^\s*((application|text)\/json|[^;]*\+json)?\s*(;|$)/i.test(contentType);
 }
 
-/** Decodes data that has no schema. Returns undefined for no data, and a copy of the bytes if they are not JSON. */
+/** The JSON from which `decode` has produced an object, if it has long numbers. */
+const sources = new WeakMap<object, string>();
+
+/**
+ * Decodes data that has no schema. Returns undefined for no data, and a copy of the bytes if they are not JSON. An
+ * integer that a number would round becomes a string, like a bigint.
+ */
 export function decode({ contentType, data }: Payload): unknown {
   if (isJson(contentType)) {
     if (data.length === 0) return undefined;
     try {
-      return JSON.parse(utf8.decode(data));
+      const text = utf8.decode(data);
+      const value: unknown = JSON.parse(text);
+      if (!hasLongNumber(text)) return value;
+      const exact = parseUntyped(text);
+      if (isObject(exact)) sources.set(exact, text);
+      return exact;
     } catch {
       // The server does not check that data matches its content type, and one such event must not block a reader.
     }
@@ -122,59 +179,129 @@ export function decode({ contentType, data }: Payload): unknown {
   return new Uint8Array(data);
 }
 
+function parseUntyped(text: string): unknown {
+  return parseQuoting(text, (token) => isLargeInteger(token) && isRounded(token));
+}
+
+/** Encodes a result of `decode`. Unless it has been modified, its numbers have all their original digits. */
+export function encodeAgain(value: unknown, field: string): Payload {
+  const text = isObject(value) && sources.get(value);
+  return text && !difference(value, parseUntyped(text), field) ? { contentType: JSON_TYPE, data: Buffer.from(text) } : encodeTyped(value, field);
+}
+
 function isBytes(schema: Schema): boolean {
   return schema["~standard"].vendor === "gestadb";
 }
 
 /** Returns the value to encode for a schema. Missing data is an empty object, unless the schema accepts undefined. */
-export function normalize(schema: Schema, value: unknown, field: string): unknown {
+function normalize(schema: Schema, value: unknown, field: string): unknown {
   if (isBytes(schema)) return validate(schema, value, field);
   return value === undefined && run(schema, undefined, field).issues ? {} : value;
 }
 
-/** Decodes data and validates it. Returns the schema's output, which shares no memory with the payload. */
-export function decodeAs(schema: Schema, { contentType, data }: Payload, field: string): unknown {
-  if (isBytes(schema)) return new Uint8Array(data);
-  if (!isJson(contentType)) throw invalid(field, `expected JSON, got the content type ${contentType}`);
-  if (data.length === 0) return validate(schema, normalize(schema, undefined, field), field);
-  let text: string;
-  let value: unknown;
+/**
+ * Encodes the input of a schema and decodes it again. Throws `invalid` unless that gives what the schema returns for the
+ * value itself.
+ */
+export function encodeAs(schema: Schema, value: unknown, field: string): { payload: Payload; decoded: unknown } {
+  const input = normalize(schema, value, field);
+  const scan = newScan(field, true);
+  const payload = stringify(input, scan);
+  // An input that only its JSON makes valid, such as a Date for a string, has no other meaning to preserve.
+  const direct = scan.converts ? run(schema, input, field) : undefined;
+  const valid = direct && !direct.issues;
+  let decoded: unknown;
   try {
-    value = JSON.parse((text = utf8.decode(data)));
+    decoded = decodeReceived(schema, payload, field);
+  } catch (cause) {
+    if (!valid || !(cause instanceof GestaError) || cause.code !== "invalid") throw cause;
+    throw new GestaError("invalid", `${cause.message}; ${REMEDY}`, { details: cause.details, cause });
+  }
+  const changed = valid && difference(resolveUnions(schema, input, direct.value), decoded, field, input);
+  if (changed) throw invalid(changed, `would be read back as another value; ${REMEDY}`);
+  return { payload, decoded };
+}
+
+/** Is like `decodeAs`, for data that can still be refused. Schemas silently drop keys that could pollute a prototype. */
+export function decodeReceived(schema: Schema, payload: Payload, field: string): unknown {
+  const { text, value } = read(schema, payload, field);
+  const names = schema["~standard"].vendor === "valibot" ? ["__proto__", "constructor", "prototype"] : ["__proto__"];
+  const lost = names.some((name) => text.includes(name)) && droppedKey(JSON.parse(text), value, field, names);
+  if (lost) throw invalid(lost, "is a key that the schema drops; rename it, or use a Map");
+  return value;
+}
+
+/** Decodes data and validates it. Returns the schema's output, which shares no memory with the payload. */
+export function decodeAs(schema: Schema, payload: Payload, field: string): unknown {
+  return read(schema, payload, field).value;
+}
+
+function read(schema: Schema, { contentType, data }: Payload, field: string): { text: string; value: unknown } {
+  if (isBytes(schema)) return { text: "", value: new Uint8Array(data) };
+  if (!isJson(contentType)) throw invalid(field, `expected JSON, got the content type ${contentType}`);
+  if (data.length === 0) return { text: "", value: validate(schema, normalize(schema, undefined, field), field) };
+  let text: string;
+  let json: unknown;
+  try {
+    json = JSON.parse((text = utf8.decode(data)));
   } catch (error) {
     throw invalid(field, `is not valid JSON: ${messageOf(error)}`, error);
   }
-  if (!/\d{16}/.test(text)) return validate(schema, value, field);
-  // JSON.parse rounds integers above 2^53, so the schema gets them as strings. If it wants numbers, it gets only those
-  // that JSON.stringify could have written.
-  const { quoted, large } = quoteLargeIntegers(text);
-  if (large.length === 0) return validate(schema, value, field);
-  const exact: unknown = JSON.parse(quoted);
-  const asNumbers = large.every((token) => String(Number(token)) === token) && run(schema, exact, field).issues;
-  return validate(schema, asNumbers ? value : exact, field);
+  return { text, value: outputOf(hasLongNumber(text) ? parseExact(schema, text, field) : parse(schema, json, field), field) };
 }
 
-/** Puts the integers of a JSON text that a number cannot represent in quotes, and lists them. */
-export function quoteLargeIntegers(text: string): { quoted: string; large: string[] } {
-  const large: string[] = [];
-  const quoted = text.replace(stringOrNumber, (token) => {
-    if (!/^-?\d+$/.test(token) || Number.isSafeInteger(Number(token))) return token;
-    large.push(token);
-    return `"${token}"`;
+type Result = StandardSchemaV1.Result<unknown>;
+
+/** Validates parsed JSON, which it converts where the schema expects a type that JSON lacks. */
+function parse(schema: Schema, json: unknown, field: string, numbers?: ReadonlySet<unknown>): Result {
+  for (;;) {
+    const result = run(schema, json, field);
+    if (!result.issues) return stripped(json, result.value) > 0 ? { value: resolveUnions(schema, json, result.value) } : result;
+    json = revive(json, result.issues, numbers);
+    if (json === undefined) return result;
+  }
+}
+
+/**
+ * Is `parse` for JSON with numbers that JSON.parse may round. The schema gets them as strings. If it wants a number, it
+ * gets any fraction, but only the integers that JSON.stringify could have written.
+ */
+function parseExact(schema: Schema, text: string, field: string): Result {
+  const numbers = new Set<unknown>();
+  const fractions = new Set<unknown>();
+  const json = parseQuoting(text, (token) => {
+    const large = isLargeInteger(token);
+    if (large !== isRounded(token)) (large ? numbers : fractions).add(token);
+    return large;
   });
-  return { quoted, large };
+  let result = parse(schema, json, field, numbers);
+  if (fractions.size > 0) {
+    // A fraction stays a number where the schema returns one, as an unknown value does.
+    const restore = (part: unknown, output: unknown): unknown => {
+      if (!isObject(part)) return fractions.has(part) && typeof output === "number" ? Number(part) : part;
+      for (const name of Object.keys(part)) part[name] = restore(part[name], isObject(output) ? ownValue(output, name) : undefined);
+      return part;
+    };
+    const quoted = parseQuoting(text, (token) => isLargeInteger(token) || fractions.has(token));
+    const exact = parse(schema, restore(quoted, result.issues ? undefined : result.value), field, new Set([...numbers, ...fractions]));
+    if (!exact.issues) result = exact;
+  }
+  return result.issues && numbers.size > 0 ? parse(schema, parseUntyped(text), field) : result;
 }
 
 /** Returns the schema's output for a value, or throws `invalid` with the path of the first offending field. */
 export function validate(schema: Schema, value: unknown, field: string): unknown {
-  const result = run(schema, value, field);
+  return outputOf(run(schema, value, field), field);
+}
+
+function outputOf(result: Result, field: string): unknown {
   if (!result.issues) return result.value;
   const issue = result.issues[0];
   const path = Array.from(issue?.path ?? [], (segment) => String(typeof segment === "object" ? segment.key : segment));
   throw invalid([field, ...path].join("."), issue?.message ?? "is invalid");
 }
 
-function run(schema: Schema, value: unknown, field: string): StandardSchemaV1.Result<unknown> {
+function run(schema: Schema, value: unknown, field: string): Result {
   return synchronous(schema["~standard"].validate(value), `the schema of ${field}`);
 }
 
@@ -183,29 +310,6 @@ export function synchronous<T>(result: T | PromiseLike<T>, what: string): T {
   if (typeof (result as Partial<PromiseLike<T>> | null | undefined)?.then !== "function") return result as T;
   Promise.resolve(result).catch(() => undefined); // an unhandled rejection would end the process
   throw new GestaError("internal", `${what} returned a promise, but must be synchronous`);
-}
-
-/** Returns the path at which two values differ, or undefined if they are equal. Undefined members count as absent. */
-export function difference(a: unknown, b: unknown, path: string): string | undefined {
-  if (a === b) return undefined;
-  if (typeof a !== "object" || typeof b !== "object" || a === null || b === null) return path;
-  if (a instanceof Uint8Array && b instanceof Uint8Array) return Buffer.compare(a, b) === 0 ? undefined : path;
-  if (className(a) !== className(b)) return path;
-  if (hasToJson(a) && hasToJson(b)) return difference(a.toJSON(), b.toJSON(), path);
-  for (const name of new Set([...Object.keys(a), ...Object.keys(b)])) {
-    const found = difference(ownValue(a, name), ownValue(b, name), `${path}.${name}`);
-    if (found) return found;
-  }
-  return undefined;
-}
-
-function ownValue(value: object, name: string): unknown {
-  return Object.hasOwn(value, name) ? (value as Record<string, unknown>)[name] : undefined;
-}
-
-// Classes are compared by name, because test runners such as Jest create values in several realms.
-function className(value: object): string {
-  return (Object.getPrototypeOf(value) as object | null)?.constructor.name ?? "Object";
 }
 
 /** Converts a revision or an offset to a number. */

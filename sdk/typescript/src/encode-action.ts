@@ -1,7 +1,7 @@
 import { create } from "@bufbuild/protobuf";
 
 import type { Action } from "./actions.js";
-import { checkMembers, checkMetadata, checkString, encode } from "./codec.js";
+import { checkMembers, checkMetadata, checkString, encode, type Payload } from "./codec.js";
 import { invalid } from "./errors.js";
 import { type Action as StoredAction, ActionSchema } from "./gen/gesta/v1/runtime_pb.js";
 
@@ -10,8 +10,16 @@ export type { StoredAction };
 /** The latest time, in Unix milliseconds, whose nanoseconds fit in 63 bits. */
 const MAX_TIMER_MS = 9_223_372_036_854;
 
+/** The entity that an action belongs to. */
+interface Sender {
+  kind: string;
+  key: string;
+  /** Encodes the data of a command of the sender's own kind. */
+  encode: (type: string, data: unknown, field: string) => Payload;
+}
+
 /** Encodes an action of the given entity. `field` is its path, for error messages. */
-export function encodeAction(action: Action, sender: { kind: string; key: string }, field: string): StoredAction {
+export function encodeAction(action: Action, sender: Sender, field: string): StoredAction {
   if (!["send", "timer", "cancel"].includes((action as Partial<Action> | null | undefined)?.action ?? "")) {
     throw invalid(field, "must be the result of send(), timer() or cancel()");
   }
@@ -21,11 +29,12 @@ export function encodeAction(action: Action, sender: { kind: string; key: string
   checkMembers(command, ["type", "data"], `${field}.command`);
   checkMembers(options, ["onFailure", "metadata", ...(action.action === "timer" ? ["to"] : [])], `${field}.options`);
   const target = action.action === "send" ? action : (action.options.to ?? sender);
+  const path = `${field}.command.data`;
   const value = {
     kind: checkString(target.kind, `${field}.kind`),
     key: checkString(target.key, `${field}.key`),
     command: checkString(command.type, `${field}.command.type`),
-    ...(command.data !== undefined && { payload: encode(command.data, `${field}.command.data`) }),
+    ...(command.data !== undefined && { payload: target.kind === sender.kind ? sender.encode(command.type, command.data, path) : encode(command.data, path) }),
     atUnixNanos: action.action === "timer" ? unixNanos(action.at, `${field}.at`) : 0n,
     metadata: checkMetadata(options.metadata, `${field}.options.metadata`),
     onFailure: checkString(options.onFailure ?? "", `${field}.options.onFailure`),

@@ -1,7 +1,7 @@
 import { create } from "@bufbuild/protobuf";
 import { timestampFromDate } from "@bufbuild/protobuf/wkt";
 
-import { checkDate, checkInteger, checkMetadata, checkString, checkStrings, decode, encode, toNumber } from "./codec.js";
+import { checkDate, checkInteger, checkMetadata, checkString, checkStrings, decode, encode, type Payload, toNumber } from "./codec.js";
 import { type Event, EventSchema } from "./gen/gesta/v1/event_pb.js";
 import type { FieldReader } from "./protobuf.js";
 
@@ -56,8 +56,7 @@ export const MAX_UINT32 = 2 ** 32 - 1;
  * Validates and encodes an event. `prefix` is its path, for error messages.
  * @internal
  */
-export function encodeEvent(event: NewEvent, prefix: string): Event {
-  const payload = encode(event.data, `${prefix}data`);
+export function encodeEvent(event: NewEvent, prefix: string, payload: Payload = encode(event.data, `${prefix}data`)): Event {
   const message = create(EventSchema, {
     id: checkString(event.id ?? "", `${prefix}id`),
     type: checkString(event.type, `${prefix}type`),

@@ -2,7 +2,8 @@ import { create } from "@bufbuild/protobuf";
 import { durationFromMs } from "@bufbuild/protobuf/wkt";
 
 import type { Action } from "./actions.js";
-import { checkArray, checkInteger, checkMembers, checkString, checkStrings, decode, decodeAs, difference, encode, normalize, type Payload, type Schema, synchronous } from "./codec.js";
+import { checkArray, checkInteger, checkMembers, checkString, checkStrings, decode, decodeAs, decodeReceived, encode, encodeAgain, encodeAs, encodeTyped, type Payload, type Schema, synchronous } from "./codec.js";
+import { difference } from "./compare.js";
 import type { CommandSchemas, Context, EntityDefinition, EventSchemas } from "./definition.js";
 import { encodeAction, type StoredAction } from "./encode-action.js";
 import { GestaError, invalid, messageOf, reject, Rejection, Retry } from "./errors.js";
@@ -109,18 +110,36 @@ export class Model {
   }
 
   /** Encodes a command's data, and checks that the handler will accept it. Throws `invalid`. */
-  writeCommand(type: string, data: unknown): Payload {
-    const schema = this.#commandSchema(type);
-    const payload = encode(normalize(schema, data, "data"), "data");
-    decodeAs(schema, payload, "data");
-    return payload;
+  writeCommand(type: string, data: unknown, field = "data"): Payload {
+    return encodeAs(this.#commandSchema(type), data, field).payload;
+  }
+
+  /** Is like `writeCommand`, but leaves it to `decide` to reject an unknown or malformed command. */
+  encodeCommand(type: string, data: unknown, field = "data"): Payload {
+    if (data === undefined) return encode(data, field);
+    try {
+      return this.writeCommand(type, data, field);
+    } catch (error) {
+      const payload = encode(data, field);
+      try {
+        decodeReceived(this.#commandSchema(type), payload, field);
+      } catch {
+        return payload;
+      }
+      throw error; // decide would accept another value than this one
+    }
+  }
+
+  /** Encodes an action of the entity with this key. */
+  encodeAction(action: Action, key: string, field: string): StoredAction {
+    return encodeAction(action, { kind: this.kind, key, encode: (type, data, path) => this.encodeCommand(type, data, path) }, field);
   }
 
   /** Decides a command. Throws if `decide` does, or if it returns something that cannot be stored and read back. */
   decide(state: unknown, type: string, payload: Payload, context: Context): Accepted | Rejection | Retry {
     let data: unknown;
     try {
-      data = decodeAs(this.#commandSchema(type), payload, "data");
+      data = decodeReceived(this.#commandSchema(type), payload, "data");
     } catch (error) {
       if (!(error instanceof GestaError) || error.code !== "invalid") throw error;
       return this.#commands.has(type) ? reject("invalid", error.message, error.details) : reject("unknown_command", error.message);
@@ -151,7 +170,7 @@ export class Model {
 
   /** Encodes an action and checks the kind's own command names, since a typo would otherwise fail only on delivery. */
   #writeAction(action: Action, key: string, field: string): StoredAction {
-    const stored = encodeAction(action, { kind: this.kind, key }, field);
+    const stored = this.encodeAction(action, key, field);
     if (stored.what.case !== "send") return stored;
     const { kind, command, onFailure } = stored.what.value;
     const unknown = (name: string) => `${this.kind} has no command ${JSON.stringify(name.slice(0, 80))}; add it to commands`;
@@ -164,9 +183,8 @@ export class Model {
   writeEvent(event: NewEvent, field: string): Accepted["events"][number] {
     checkMembers(event, eventMembers, field);
     const version = event.version ?? Math.max(0, ...(this.#events.get(event.type)?.keys() ?? []));
-    const data = normalize(this.#eventSchema(event.type, version, `${field}.`), event.data, `${field}.data`);
-    const stored = encodeEvent({ ...event, version, data }, `${field}.`);
-    return { stored, decoded: this.#decodeEvent(stored.type, version, stored, `${field}.`) };
+    const { payload, decoded } = encodeAs(this.#eventSchema(event.type, version, `${field}.`), event.data, `${field}.data`);
+    return { stored: encodeEvent({ ...event, version }, `${field}.`, payload), decoded: { type: event.type, version, data: decoded } };
   }
 
   #eventSchema(type: string, version: number, prefix: string): Schema {
@@ -175,13 +193,13 @@ export class Model {
     return schema;
   }
 
-  #decodeEvent(type: string, version: number, payload: Payload, prefix: string): DecodedEvent {
-    return { type, version, data: decodeAs(this.#eventSchema(type, version, prefix), payload, `${prefix}data`) };
+  #decodeEvent(type: string, version: number, payload: Payload): DecodedEvent {
+    return { type, version, data: decodeAs(this.#eventSchema(type, version, ""), payload, "data") };
   }
 
   /** Decodes and validates a stored event. */
   readEvent(event: Event): DecodedEvent {
-    return this.#decodeEvent(event.type, event.schemaVersion, event, "");
+    return this.#decodeEvent(event.type, event.schemaVersion, event);
   }
 
   #skips(type: string, version: number): boolean {
@@ -191,8 +209,8 @@ export class Model {
 
   parseEvent({ type, version, data }: Pick<RecordedEvent, "type" | "version" | "data">): DecodedEvent | undefined {
     if (type === TOMBSTONE || this.#skips(type, version)) return undefined;
-    const { data: encoded } = encode(data, "data");
-    return this.#decodeEvent(type, version, { contentType: "", data: encoded }, "");
+    const { data: encoded } = encodeAgain(data, "data");
+    return this.#decodeEvent(type, version, { contentType: "", data: encoded });
   }
 
   fold(state: unknown, event: DecodedEvent): unknown {
@@ -210,8 +228,8 @@ export class Model {
 
   /** Encodes a state as a snapshot. Throws if the snapshot would be loaded as a different state. */
   writeState(state: unknown, revision: number): EntityState {
-    const payload = encode(state, "state");
-    const advice = "the state must survive JSON and its schema unchanged, and dates and bigints are stored as strings";
+    const payload = encodeTyped(state, "state");
+    const advice = "the state must survive JSON and its schema unchanged, so the schema must declare each property and its exact type";
     let loaded: unknown;
     try {
       loaded = decodeAs(this.definition.state, payload, "state");
@@ -222,7 +240,7 @@ export class Model {
     const field = difference(state, loaded, "state");
     if (field) throw invalid(field, `changes when it is stored and loaded; ${advice}`);
     // A schema may reorder members. Encoding its output gives the same bytes after a replay, which checkReplay requires.
-    return create(EntityStateSchema, { type: this.#stateType, version: this.#stateVersion, ...encode(loaded, "state"), revision: BigInt(revision) });
+    return create(EntityStateSchema, { type: this.#stateType, version: this.#stateVersion, ...encodeTyped(loaded, "state"), revision: BigInt(revision) });
   }
 
   /** Decodes a snapshot of the current version, or of one in `oldStates`. */

@@ -3,10 +3,11 @@ import { timestampFromDate } from "@bufbuild/protobuf/wkt";
 import type { StandardSchemaV1 } from "@standard-schema/spec";
 
 import type { Cluster } from "./cluster.js";
-import { checkDate, checkString, encode, quoteLargeIntegers, validate } from "./codec.js";
+import { checkDate, checkString, encode, validate } from "./codec.js";
 import type { Stream } from "./connection.js";
 import { invalid } from "./errors.js";
 import { Queries, type QueryRequest, QueryRequestSchema, type QueryResponse, QueryResponseSchema, type Value, type ValueSchema } from "./gen/gesta/v1/queries_pb.js";
+import { isLargeInteger, parseQuoting } from "./numbers.js";
 import type { CallOptions } from "./options.js";
 import { asFailure, interruption, Reconnector } from "./retry.js";
 import { unavailable } from "./status.js";
@@ -150,7 +151,7 @@ function decodeValue(value: Value | undefined): unknown {
   const kind = value?.kind;
   if (kind?.case === "integer") return Number.isSafeInteger(Number(kind.value)) ? Number(kind.value) : kind.value;
   if (kind?.case === "timestamp") return dateOf(kind.value);
-  if (kind?.case === "json") return JSON.parse(quoteLargeIntegers(kind.value).quoted);
+  if (kind?.case === "json") return parseQuoting(kind.value, isLargeInteger);
   if (kind?.case === "blob") return new Uint8Array(kind.value);
   return kind?.value ?? null;
 }

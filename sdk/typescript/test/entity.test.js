@@ -75,9 +75,9 @@ test("a decision that cannot be read back fails, and nothing of it is applied", 
 
 test("a state that does not survive its schema fails the first write", () => {
   for (const [state, next, message] of [
-    [z.object({ n: z.number(), at: z.date().optional() }), { n: 1, at: new Date(0) }, /state\.at: .*must survive JSON/],
+    [z.object({ n: z.number(), at: z.instanceof(URL).optional() }), { n: 1, at: new URL("a:b") }, /state\.at: .*must survive JSON/],
     [amount, { n: 1, extra: true }, /state\.extra: changes when it is stored/],
-    [z.any(), { seen: new Map() }, /state\.seen: cannot encode/],
+    [z.any(), { seen: new Map() }, /state\.seen: changes when it is stored/],
     [amount, undefined, /fold returned no state/],
     [amount, Promise.resolve({ n: 1 }), /fold returned a promise/],
   ]) {

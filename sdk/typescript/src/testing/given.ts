@@ -2,8 +2,8 @@ import assert from "node:assert";
 import { inspect } from "node:util";
 
 import { type Action, type ActionCommand, cancel, send, timer } from "../actions.js";
-import { checkMembers, decode, difference, encode, type Payload } from "../codec.js";
-import { encodeAction } from "../encode-action.js";
+import { checkMembers, decode, encode, type Payload } from "../codec.js";
+import { difference } from "../compare.js";
 import type { CommandInput, Context, EventInput } from "../definition.js";
 import { type Entity, modelOf } from "../entity.js";
 import { type Details, GestaError, Rejection, Retry } from "../errors.js";
@@ -83,7 +83,7 @@ export class Step {
 
   when(command: { type: string; data?: unknown }, overrides: Partial<Context> = {}): Step {
     checkMembers(command, ["type", "data"], "command");
-    return this.decide(command.type, encode(command.data, "data"), overrides);
+    return this.decide(command.type, this.model.encodeCommand(command.type, command.data), overrides);
   }
 
   /** Decides an encoded command. */
@@ -184,7 +184,7 @@ export class Step {
   }
 
   #describeExpected(action: Action, omitted: readonly string[]): object {
-    return describeAction(encodeAction(action, { kind: this.model.kind, key: this.context.key }, "action"), omitted);
+    return describeAction(this.model.encodeAction(action, this.context.key, "action"), omitted);
   }
 
   #accepted(): Accepted {

@@ -134,7 +134,7 @@ class Simulation implements World {
         checkMembers(context, ["metadata"], "context");
         const { type, data } = command as { type: string; data?: unknown };
         const { metadata = {} } = context;
-        const step = this.#decide({ id: this.#nextId(), to: { kind, key }, command: type, payload: encode(data, "data"), metadata, due: this.#now, hops: 0 });
+        const step = this.#decide({ id: this.#nextId(), to: { kind, key }, command: type, payload: model.encodeCommand(type, data), metadata, due: this.#now, hops: 0 });
         this.#settle();
         return step as unknown as Outcome<State, C, E>;
       },

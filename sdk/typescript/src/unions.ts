@@ -1,0 +1,83 @@
+// A union in zod or valibot takes its first member that accepts a value, and that member strips the properties which it
+// does not declare. A value of a later member can thus silently become one of an earlier member. This file corrects that.
+
+import { types } from "node:util";
+
+import type { StandardSchemaV1 } from "@standard-schema/spec";
+
+import { className, isObject, isPlain, listed, type Members, ownValue } from "./compare.js";
+
+/** Returns the number of properties of a schema's input, at any depth, that its output lacks. */
+export function stripped(input: unknown, output: unknown): number {
+  if (!isObject(input) || !isObject(output) || input === output || ArrayBuffer.isView(input)) return 0;
+  const [all, kept] = [listed(input), listed(output)];
+  let count = 0;
+  for (const name of Object.keys(all)) count += Object.hasOwn(kept, name) ? stripped(all[name], kept[name]) : Number(all[name] !== undefined);
+  return count;
+}
+
+/**
+ * Returns a schema's output, in which each value of a union is parsed by the member that fits it best. It does not
+ * look inside transformations, or schemas of other libraries.
+ */
+export function resolveUnions(schema: unknown, input: unknown, output: unknown): unknown {
+  if (!isObject(input) || !isObject(output) || !isSchema(schema) || transforms(schema)) return output;
+  const d = (schema._def ?? schema) as Members;
+  if (Array.isArray(d.options)) return choose(membersOf(schema), input, output);
+  const wrapped = typeof d.getter === "function" ? (d.getter as (input: unknown) => unknown)(input) : (d.innerType ?? d.wrapped);
+  if (wrapped) return resolveUnions(wrapped, input, output);
+
+  const element = d.element ?? d.item ?? d.valueType ?? d.value ?? d.rest ?? d.type;
+  if (types.isMap(input) && types.isMap(output)) return new Map([...output].map(([key, value]) => [key, resolveUnions(element, input.get(key), value)]));
+  if (types.isSet(input) && types.isSet(output) && input.size === output.size) {
+    const elements = [...input];
+    return new Set([...output].map((value, i) => resolveUnions(element, elements[i], value)));
+  }
+  if (!isPlain(output)) return output;
+  const declared = shapeOf(schema) ?? (isObject(d.items) ? d.items : {});
+  const members = Object.entries(output).map(([name, value]) => [name, resolveUnions(ownValue(declared, name) ?? element, input[name], value)] as const);
+  if (members.every(([name, value]) => value === output[name])) return output;
+  return Array.isArray(output) ? members.map(([, value]) => value) : Object.fromEntries(members);
+}
+
+type Inspectable = StandardSchemaV1 & Members;
+
+function isSchema(value: unknown): value is Inspectable {
+  return isObject(value) && ["zod", "valibot"].includes((value as Partial<StandardSchemaV1>)["~standard"]?.vendor ?? "");
+}
+
+function transforms({ pipe }: Inspectable): boolean {
+  return Array.isArray(pipe) && pipe.some((step: Members) => step.kind === "transformation");
+}
+
+/** Returns the properties that an object schema declares, or undefined for any other schema. */
+function shapeOf(schema: Inspectable): Members | undefined {
+  const shape = schema.shape ?? schema.entries;
+  return isObject(shape) && !transforms(schema) ? shape : undefined;
+}
+
+/** Returns the members of a union, with those of the unions among them. */
+function membersOf(schema: Inspectable): Inspectable[] {
+  const { options } = (schema._def ?? schema) as Members;
+  return Array.isArray(options) && !transforms(schema) ? options.filter(isSchema).flatMap(membersOf) : [schema];
+}
+
+/**
+ * Returns the output of the member that restores the input's class. Among object schemas, it is the one that strips the
+ * least, of those that declare all that the first one keeps.
+ */
+function choose(members: readonly Inspectable[], input: Members, output: unknown): unknown {
+  let best: { value: unknown; declared: string[] | undefined } | undefined;
+  for (const member of members) {
+    const shape = shapeOf(member);
+    const isWider = shape && best?.declared?.every((name) => Object.hasOwn(shape, name));
+    if (best && isPlain(input) && !isWider) continue;
+    const result = member["~standard"].validate(input);
+    if (!("value" in result) || result.issues) continue;
+    const value = resolveUnions(member, input, result.value);
+    if (!isPlain(input) && isObject(value) && className(value) === className(input)) return value;
+    if (!best) best = { value, declared: shape && Object.keys(shape).filter((name) => name in input) };
+    else if (isWider && stripped(input, value) < stripped(input, best.value)) best.value = value;
+  }
+  return best ? best.value : output;
+}
