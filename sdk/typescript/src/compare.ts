@@ -9,7 +9,7 @@ export function isObject(value: unknown): value is Members {
 }
 
 export function className(value: object): string {
-  return (Object.getPrototypeOf(value) as Partial<object> | null)?.constructor?.name ?? "Object";
+  return (Object.getPrototypeOf(value) as { constructor?: { name: string } } | null)?.constructor?.name ?? "Object";
 }
 
 /** Reports whether a value is an array or an object without a class. */

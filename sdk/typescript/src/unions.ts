@@ -73,7 +73,7 @@ function choose(members: readonly Inspectable[], input: Members, output: unknown
     const isWider = shape && best?.declared?.every((name) => Object.hasOwn(shape, name));
     if (best && isPlain(input) && !isWider) continue;
     const result = member["~standard"].validate(input);
-    if (!("value" in result) || result.issues) continue;
+    if ("then" in result || result.issues) continue;
     const value = resolveUnions(member, input, result.value);
     if (!isPlain(input) && isObject(value) && className(value) === className(input)) return value;
     if (!best) best = { value, declared: shape && Object.keys(shape).filter((name) => name in input) };
