@@ -208,6 +208,7 @@ def test_value_arrives_unchanged(kind, annotation, value):
         (Any, SecretStr("4711"), "data.x"),
         (str, SecretStr("4711"), "data.x"),
         (Any, Debit(1), "data.x"),
+        (Any, b"\xff", "data.x"),
         (dict, {1: "a"}, "data.x"),
         (Open, Open(price=Decimal(1)), "data.x.price"),
         (list[str | Decimal], ["1", Decimal(1)], "data.x.1"),

@@ -183,7 +183,7 @@ class Codec(Generic[T]):
         return invalid(field, f"invalid {self._name}: {field}: {problem['msg']}")
 
     def _unencodable(self, value: object, error: Exception) -> GestaError:
-        _check_scalars(value, "data", encodable=True)
+        _check_scalars(value, "data", skip=() if "invalid utf-8" in str(error) else (bytes, bytearray))
         return invalid("data", f"cannot encode {self._name}: {error}")
 
     def _changed(self, found: Difference) -> GestaError:
@@ -229,8 +229,8 @@ def _not_finite(value: float) -> str:
     return f'cannot encode {value} as JSON; use None, or a pydantic model with ser_json_inf_nan="strings"'
 
 
-def _check_scalars(value: Any, field: str, encodable: bool = False) -> None:
-    """Raise an error for the first part of a value that has no JSON, if there is one."""
+def _check_scalars(value: Any, field: str, skip: tuple[type, ...] = (object,)) -> None:
+    """Raise an error for the first part of a value that has no JSON, if there is one. Floats are never skipped."""
     items: Any
     if (fields := fields_of(value.__class__)) is not None:
         items = [(name, getattr(value, name, None)) for name in fields]
@@ -239,15 +239,15 @@ def _check_scalars(value: Any, field: str, encodable: bool = False) -> None:
     else:
         if isinstance(value, float) and not math.isfinite(value):
             raise invalid(field, f"{field}: {_not_finite(value)}")
-        if encodable and not isinstance(value, (bytes, bytearray)):
+        if not isinstance(value, skip):
             try:
                 pydantic_core.to_json(value)
             except ValueError as e:
-                remedy = "convert it, or keep it in a private attribute"
+                remedy = "annotate its type, convert it, or keep it in a private attribute"
                 raise invalid(field, f"{field}: cannot encode this {type(value).__name__}; {remedy}: {e}") from e
         return
     for step, item in items:
-        _check_scalars(item, f"{field}.{step}", encodable)
+        _check_scalars(item, f"{field}.{step}", skip)
 
 
 def untyped(value: Any, field: str) -> Any:
