@@ -82,7 +82,7 @@ function KindPanel({ kind: { name, handlers, commands } }: { kind: Kind }) {
           { title: "Process", mono: true, cell: ({ process }) => clipped(process) },
           { title: "Service", optional: true, cell: ({ service }) => clipped(service) },
           { title: "Build", mono: true, cell: ({ build }) => clipped(build) },
-          { title: "Node", cell: ({ node }) => clipped(node) },
+          { title: "Node", optional: true, cell: ({ node }) => clipped(node) },
           { title: "State", cell: ({ state }) => <Status health={states[state] ?? { tone: "neutral", label: state }} /> },
           { title: "Commands", grow: true, cell: declared },
         ]}
