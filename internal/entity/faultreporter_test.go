@@ -7,6 +7,7 @@ import (
 
 	"github.com/gesta-db/gesta/api/eventwire"
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
+	"github.com/gesta-db/gesta/api/handling"
 	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/base/redact/sensitive"
 	"github.com/gesta-db/gesta/internal/event"
@@ -115,15 +116,18 @@ func TestFaultLogIsRateLimited(t *testing.T) {
 // Text from a handler reaches the listener as a marked detail, and never the log.
 func TestFaultLogOmitsHandlerText(t *testing.T) {
 	const data = "555-0142"
-	invalid := eventwire.AppendEvent(nil, &eventwire.Event{Type: "E", Metadata: map[string]string{data + "\n": "v"}})
+	invalid := Decision{
+		Verdict: Accepted, Events: [][]byte{eventwire.AppendEvent(nil, &eventwire.Event{Type: "E"})},
+		ActionList: []handling.Action{{Send: &handling.SendCommand{Kind: data, Key: "a", Command: "C"}}},
+	}
 	for name, r := range map[string]Result{
 		"failed decision": {Decisions: []Decision{{Verdict: Failed, Message: data}}},
 		"failed task":     {Failed: true, Failure: data},
 		"unavailable":     {Failed: true, Away: true, Failure: data},
 		"diagnostic":      {Failed: true, Failure: "status 500", Err: Diagnostic(data)},
-		"invalid event":   {Decisions: []Decision{{Verdict: Accepted, Events: [][]byte{invalid}}}},
+		"invalid result":  {Decisions: []Decision{invalid}},
 	} {
-		s, cause := newHarness(t, &gestav1.EntityKind{}), ""
+		s, cause := newHarness(t, &gestav1.EntityKind{Sends: []string{"k"}}), ""
 		s.core.cfg.Listener.FaultCause = func(_, text string) { cause = text }
 		c := s.send("a")
 		r.TaskID = s.tasks[0].ID
