@@ -3,6 +3,7 @@ package client
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"time"
 
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
@@ -122,6 +123,30 @@ func (c *Client) Apply(ctx context.Context, texts []Declarations, opts ...ApplyO
 		effects[i] = resourceEffectOf(e)
 	}
 	return effects, m.GetChange(), nil
+}
+
+// startupTimeout is the least default timeout of EnsureResources.
+const startupTimeout = time.Minute
+
+// EnsureResources applies resources at the startup of an application, and is safe to call from all of its replicas at
+// once. It is like [Client.Apply], but also retries concurrent changes and unknown outcomes, and waits for a cluster
+// that is not running yet. If ctx has no deadline, it gives up after a minute or Options.Timeout, whichever is longer.
+func (c *Client) EnsureResources(ctx context.Context, yaml string) ([]ResourceEffect, error) {
+	ctx, cancel := timeout(ctx, max(c.opts.Timeout, startupTimeout))
+	defer cancel()
+	var tried attempts
+	for {
+		effects, _, err := c.Apply(ctx, []Declarations{{Text: []byte(yaml)}})
+		var e *Error
+		if !errors.As(err, &e) {
+			return effects, err
+		}
+		tried.failed(e)
+		concurrent := e.Code == CodeConflict && e.Details["actual"] != ""
+		if !e.retryable() && !concurrent || sleep(ctx, retryDelay(tried.n)) != nil {
+			return nil, tried.finalError(e)
+		}
+	}
 }
 
 // Resources returns the resources of a kind, or of all kinds if kind is empty, and the number of the latest change.

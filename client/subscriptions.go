@@ -241,10 +241,7 @@ func (c *Client) SkipFailing(ctx context.Context, name string, lane uint32) erro
 
 // WaitForSubscription waits until all events up to position have been delivered or filtered out. An empty position
 // means the end of the log. Errors: CodeNotFound, CodeRejected if an event before the position is parked,
-// CodeUnavailable.
+// CodeUnavailable. To read your own write, use [Client.WaitForWrite].
 func (c *Client) WaitForSubscription(ctx context.Context, name, position string) error {
-	_, err := unary(ctx, c, readCall, func(ctx context.Context, conn Conn) (*gestav1.WaitForSubscriptionResponse, error) {
-		return gestav1.NewSubscriptionsClient(conn).WaitForSubscription(ctx, &gestav1.WaitForSubscriptionRequest{Name: name, Position: position})
-	})
-	return err
+	return c.WaitForWrite(ctx, name, position)
 }

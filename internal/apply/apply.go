@@ -29,6 +29,9 @@ func (s *Server) ApplyResources(ctx context.Context, q *gestav1.ApplyResourcesRe
 	if len(all) == 0 {
 		return nil, errs.New(errs.Invalid, "no resources found; each resource needs a kind and a name")
 	}
+	if err := s.authorizeDeclared(ctx, all); err != nil {
+		return nil, err
+	}
 	if err := checkSize(all); err != nil {
 		return nil, err
 	}
@@ -104,6 +107,9 @@ func (s *Server) applyOnce(
 	if err != nil {
 		return nil, 0, err
 	}
+	if err := s.authorizeReplaced(ctx, effects); err != nil {
+		return nil, 0, err
+	}
 	resp := make([]*gestav1.ResourceEffect, len(effects))
 	for i := range effects {
 		if resp[i], err = s.effect(ctx, &effects[i], &a.Items[i], all[i]); err != nil {
@@ -120,7 +126,7 @@ func (s *Server) applyOnce(
 		return nil, 0, err
 	}
 	s.noteTopics(all, effects, resp)
-	s.noteViews(all, effects, resp)
+	s.noteViews(ctx, all, effects, resp)
 	noteEmptyScopes(all, resp)
 	s.noteKafkaLoops(effects, resp)
 	if err := s.checkAccessRules(ctx, effects, resp, opts); err != nil {

@@ -21,6 +21,9 @@ func (s *Server) RollbackResource(ctx context.Context, q *gestav1.RollbackResour
 	if err != nil {
 		return nil, err
 	}
+	if err := s.authorizeStored(ctx, &r, v); err != nil {
+		return nil, err
+	}
 	d, err := resource.FromSpec(r.Kind, r.Name, v.Spec)
 	if err != nil {
 		return nil, err

@@ -1,6 +1,7 @@
 package apply
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"log/slog"
@@ -49,8 +50,9 @@ type Log interface {
 
 // Options holds the dependencies of a Server.
 type Options struct {
-	Store Store
-	Log   Log
+	Store  Store
+	Log    Log
+	Access Authorizer
 	// AuthorizeExternal returns an error if the caller may not apply resources that connect to external systems.
 	AuthorizeExternal func(caller admin.Caller) error
 	// CheckRules validates the resulting access rules, and returns notes for the applied ones. Unless force is set, it
@@ -103,6 +105,9 @@ func New(o Options) *Server { return &Server{Options: o, store: o.Store, log: o.
 
 // ListResources returns the resources of one kind, or of all kinds.
 func (s *Server) ListResources(ctx context.Context, q *gestav1.ListResourcesRequest) (*gestav1.ListResourcesResponse, error) {
+	if err := s.authorizeKind(ctx, q.GetKind()); err != nil {
+		return nil, err
+	}
 	if q.GetKind() != "" {
 		if err := resource.CheckKind(q.GetKind()); err != nil {
 			return nil, err
@@ -114,7 +119,7 @@ func (s *Server) ListResources(ctx context.Context, q *gestav1.ListResourcesRequ
 	all, change, _ := s.store.Resources(q.GetKind())
 	list := &gestav1.ListResourcesResponse{Change: change}
 	for i := range all {
-		if resource.CheckName(all[i].Kind, all[i].Name) == nil { // omit internal resources, which cannot be applied
+		if resource.CheckName(all[i].Kind, all[i].Name) == nil && s.sees(ctx, &all[i]) { // internal resources cannot be applied
 			list.Resources = append(list.Resources, resourceMessage(&all[i]))
 		}
 	}
@@ -130,9 +135,9 @@ func resourceMessage(r *resource.Resource) *gestav1.Resource {
 	}
 }
 
-// find returns a resource, including the effects of all acknowledged changes.
+// find returns a resource that the caller may manage, including the effects of all acknowledged changes.
 func (s *Server) find(ctx context.Context, kind, name string) (resource.Resource, error) {
-	if err := resource.CheckKind(kind); err != nil {
+	if err := cmp.Or(s.authorizeKind(ctx, kind), resource.CheckKind(kind)); err != nil {
 		return resource.Resource{}, err
 	}
 	if err := s.store.Refresh(ctx); err != nil {
@@ -143,7 +148,9 @@ func (s *Server) find(ctx context.Context, kind, name string) (resource.Resource
 		all, _, _ := s.store.Resources(kind)
 		var names []string
 		for i := range all {
-			names = append(names, all[i].Name)
+			if s.sees(ctx, &all[i]) {
+				names = append(names, all[i].Name)
+			}
 		}
 		hint := suggest.DidYouMean(name, names)
 		if _, undeclared := s.topicsWith(nil)[name]; undeclared && kind == resource.KindTopic {
@@ -151,7 +158,7 @@ func (s *Server) find(ctx context.Context, kind, name string) (resource.Resource
 		}
 		return r, errs.New(errs.NotFound, "%s resource %s not found%s", kind, name, hint).With(kind, name)
 	}
-	return r, nil
+	return r, s.authorizeStored(ctx, &r, r.Version())
 }
 
 // GetResource returns one resource.
@@ -172,6 +179,9 @@ func (s *Server) ListResourceVersions(ctx context.Context, q *gestav1.ListResour
 	list := &gestav1.ListResourceVersionsResponse{}
 	for i := len(r.Versions) - 1; i >= 0; i-- {
 		v := &r.Versions[i]
+		if err := s.authorizeStored(ctx, &r, v); err != nil {
+			return nil, err
+		}
 		m := &gestav1.ResourceVersion{Change: v.Change, Time: timestamppb.New(v.Time), Actor: v.Actor, SpecJson: resource.Redact(r.Kind, v.Spec)}
 		if i > 0 {
 			m.Differences = differences(r.Kind, r.Versions[i-1].Spec, v.Spec)
@@ -207,8 +217,7 @@ func (s *Server) DeleteResource(ctx context.Context, q *gestav1.DeleteResourceRe
 	}
 	if q.GetKind() == resource.KindTopic { // deleting the topic also deletes its resource
 		if _, version, _ := s.store.Resources(r.Kind); q.Expect != nil && q.GetExpect() != version {
-			return nil, errs.New(errs.Conflict, "resources were modified concurrently (version %d, expected %d); review them and retry",
-				version, q.GetExpect()).With("actual", fmt.Sprint(version))
+			return nil, errModified(version, q.GetExpect())
 		}
 		return &gestav1.DeleteResourceResponse{}, s.log.DeleteTopic(ctx, admin.CallerOf(ctx), q.GetName())
 	}
@@ -218,7 +227,16 @@ func (s *Server) DeleteResource(ctx context.Context, q *gestav1.DeleteResourceRe
 	if err := s.cleanUpUpstream(ctx, q); err != nil {
 		return nil, err
 	}
+	if r.Kind == resource.KindView {
+		return &gestav1.DeleteResourceResponse{}, s.deleteView(ctx, q)
+	}
 	return &gestav1.DeleteResourceResponse{}, s.store.DeleteResource(ctx, q.GetKind(), q.GetName(), q.Expect)
+}
+
+// errModified returns the error for a request that expects another resource version than the current one.
+func errModified(version, expected uint64) error {
+	return errs.New(errs.Conflict, "resources were modified concurrently (version %d, expected %d); review them and retry",
+		version, expected).With("actual", fmt.Sprint(version))
 }
 
 // cleanUpUpstream drops the upstream objects of a source that is being deleted.

@@ -1,12 +1,16 @@
 package apply
 
 import (
+	"context"
 	"errors"
 	"fmt"
+	"maps"
 
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
+	"github.com/gesta-db/gesta/internal/auth/authz"
 	"github.com/gesta-db/gesta/internal/filter"
 	"github.com/gesta-db/gesta/internal/resource"
+	"github.com/gesta-db/gesta/internal/server/admin"
 )
 
 // checkView compiles the expression in a field of a view.
@@ -43,7 +47,7 @@ func (c *expressions) checkView(field, text string, v *resource.View) error {
 }
 
 // noteViews adds advice to the effect of each changed view.
-func (s *Server) noteViews(all []*resource.Declaration, effects []resource.Effect, resp []*gestav1.ResourceEffect) {
+func (s *Server) noteViews(ctx context.Context, all []*resource.Declaration, effects []resource.Effect, resp []*gestav1.ResourceEffect) {
 	var known map[string]bool
 	for i, d := range all {
 		v, is := d.Body.(*resource.View)
@@ -52,6 +56,9 @@ func (s *Server) noteViews(all []*resource.Declaration, effects []resource.Effec
 		}
 		if known == nil {
 			known = s.topicsWith(all)
+			maps.DeleteFunc(known, func(topic string, _ bool) bool { // a suggestion must not reveal other topics
+				return !s.Access.IsAllowed(admin.CallerOf(ctx), authz.Describe, []byte(topic))
+			})
 		}
 		if !known[v.Topic] {
 			resp[i].Notes = append(resp[i].Notes, missingTopicNote(v.Topic, known))

@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
+	"github.com/gesta-db/gesta/internal/auth/authz"
 	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/cluster"
 	"github.com/gesta-db/gesta/internal/cluster/meta"
@@ -18,6 +19,7 @@ import (
 	"github.com/gesta-db/gesta/internal/health"
 	"github.com/gesta-db/gesta/internal/retention"
 	"github.com/gesta-db/gesta/internal/router"
+	"github.com/gesta-db/gesta/internal/server/admin"
 	"github.com/gesta-db/gesta/internal/view/feed"
 )
 
@@ -37,6 +39,8 @@ type ViewHost struct {
 	Mux        *peer.Mux
 	Health     *health.Registry
 	Logger     *slog.Logger
+	// AuthorizeRebuild returns an error unless the caller of a call may rebuild a view of the topic.
+	AuthorizeRebuild func(ctx context.Context, topic string) error
 }
 
 // ViewService maintains a node's views.
@@ -73,6 +77,9 @@ func (n *Node) startViews(o *options) (err error) {
 		Gateway: n.gateway, Router: e.router, Meta: e.host.Meta(), Topic: e.shards.Topic, Feed: removals,
 		Schemas: func() event.SchemaView { return e.schemas.View() }, States: states, CheckSpace: n.checkViewSpace,
 		Peers: e.callOthers, Mux: &e.mux, Health: n.health, Logger: n.log.With("part", "views"),
+		AuthorizeRebuild: func(ctx context.Context, topic string) error {
+			return n.access.AuthorizeView(admin.CallerOf(ctx), authz.RebuildViews, topic)
+		},
 	})
 	return err
 }

@@ -15,10 +15,10 @@ type Access struct {
 	Subjects []string `json:"subjects"`
 	// Actions lists the granted actions. `observe` and `admin` always apply to the whole cluster, and `admin` includes
 	// all other actions. To limit `operate`, grant it in a rule of its own that lists topics, subscriptions or sources.
-	Actions []string `json:"actions" enum:"read,append,execute,serve,consume,operate,observe,admin"`
-	// Topics lists the topics and entity kinds to which the actions `read`, `append`, `execute` and `serve` apply. It
-	// is required if the rule grants any of these actions. It limits `operate` to the subscriptions that read, and the
-	// sources that write, only these topics. Use * as a wildcard.
+	Actions []string `json:"actions" enum:"read,append,execute,serve,consume,operate,observe,admin,erase,manage_views"`
+	// Topics lists the topics and entity kinds to which the actions `read`, `append`, `execute`, `serve`, `erase` and
+	// `manage_views` apply. It is required if the rule grants any of these actions. It limits `operate` to the
+	// subscriptions that read, and the sources that write, only these topics. Use * as a wildcard.
 	Topics []string `json:"topics,omitempty"`
 	// Subscriptions lists the subscriptions to which the actions `consume` and `operate` apply. It is required if the
 	// rule grants `consume`. Use * as a wildcard.
@@ -52,7 +52,7 @@ func (a *Access) check(report reportFunc) {
 	case topicScoped && len(a.Topics) == 0:
 		report("topics", `is missing; list the topics, or use ["*"] for all`)
 	case !topicScoped && !canOperate && len(a.Topics) > 0:
-		report("topics", "is set, but none of the actions applies to topics: it limits only read, append, execute, serve and operate"+clusterWide)
+		report("topics", "is set, but none of the actions applies to topics: it limits only read, append, execute, serve, erase, manage_views and operate"+clusterWide)
 	}
 	switch consumes := slices.Contains(r.Actions, authz.Consume); {
 	case consumes && len(a.Subscriptions) == 0:
@@ -156,4 +156,14 @@ func (a *ChangeSet) ExtendsAccess() bool {
 		}
 		return false
 	})
+}
+
+// GrantsDataManagement reports whether an item is an access rule with erase or manage_views. A release without these
+// actions would ignore the whole rule.
+func GrantsDataManagement(d Item) bool {
+	if d.Kind != KindAccess {
+		return false
+	}
+	body, err := Parse(d.Kind, d.Spec)
+	return err == nil && slices.ContainsFunc(body.(*Access).Rule(d.Name).Actions, authz.Action.ManagesData)
 }

@@ -76,6 +76,17 @@ func (r *Resource) View() (*View, error) {
 	return body.(*View), nil
 }
 
+// ViewTopic returns the topic that a resource's spec reads if it is a view, and otherwise "".
+func ViewTopic(kind string, spec []byte) string {
+	var v struct {
+		Topic string `json:"topic"`
+	}
+	if kind != KindView || json.Unmarshal(spec, &v) != nil {
+		return ""
+	}
+	return v.Topic
+}
+
 // BuiltinColumns returns the names of the columns that precede the configured ones.
 func (v *View) BuiltinColumns() []string {
 	switch {

@@ -127,6 +127,9 @@ func (s *Store) healthCheck() []health.Problem {
 type Server struct {
 	gestav1.UnimplementedViewsServer
 	Store *Store
+	// AuthorizeRebuild returns an error unless the caller may rebuild a view of the topic, which is empty if the view
+	// does not exist.
+	AuthorizeRebuild func(ctx context.Context, topic string) error
 }
 
 var methodList = peer.NewMethod[*gestav1.ListViewsRequest, *gestav1.ListViewsResponse]("views/list")
@@ -163,6 +166,15 @@ func (v Server) ListViews(ctx context.Context, q *gestav1.ListViewsRequest) (*ge
 
 // RebuildView makes every node build a view again.
 func (v Server) RebuildView(ctx context.Context, q *gestav1.RebuildViewRequest) (*gestav1.RebuildViewResponse, error) {
+	_ = v.Store.refresh(ctx) // without a quorum, the rebuild fails below
+	views, _, _ := v.Store.o.Meta.Resources(resource.KindView)
+	topic := ""
+	if i := slices.IndexFunc(views, func(r resource.Resource) bool { return r.Name == q.GetName() }); i >= 0 {
+		topic = resource.ViewTopic(resource.KindView, views[i].Version().Spec)
+	}
+	if err := v.AuthorizeRebuild(ctx, topic); err != nil {
+		return nil, err
+	}
 	err := v.Store.o.Meta.RebuildView(ctx, q.GetName())
 	if errs.CodeOf(err) == errs.NotFound {
 		err = v.Store.errNotFound(q.GetName())

@@ -17,6 +17,11 @@ func (a Authorizer) Authorize(caller admin.Caller, action authz.Action, topic []
 	return a.Rules.Allow(identityOf(caller), action, topic)
 }
 
+// AuthorizeView completes the check of a call that concerns a view of the topic; see authz.Enforcer.AllowView.
+func (a Authorizer) AuthorizeView(caller admin.Caller, admitted authz.Action, topic string) error {
+	return a.Rules.AllowView(identityOf(caller), admitted, topic)
+}
+
 // IsAllowed reports whether the caller may perform the action on the topic. It is used to filter responses.
 func (a Authorizer) IsAllowed(caller admin.Caller, action authz.Action, topic []byte) bool {
 	return a.Rules.Permits(identityOf(caller), action, topic)

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"log/slog"
+	"math/bits"
 	"slices"
 	"strings"
 	"testing"
@@ -21,6 +22,9 @@ import (
 func TestNoRuleSilentlyExceedsItsScope(t *testing.T) {
 	scopes := [][]string{nil, {"mine"}, {"my-*"}, {"*"}, {"mine", "*"}}
 	for set := 1; set < 1<<len(authz.Actions()); set++ {
+		if set >= 1<<authz.Admin && bits.OnesCount(uint(set)) > 3 {
+			continue // to save time, erase and manage_views are combined with at most two other actions
+		}
 		var actions []string
 		for i, a := range authz.Actions() {
 			if set&(1<<i) != 0 {

@@ -7,14 +7,16 @@ type Action uint8
 
 // Actions that rules can grant.
 const (
-	Read    Action = iota + 1 // read the events and states of topics
-	Append                    // append to topics, creating them if necessary
-	Execute                   // send commands to entities and delete them
-	Serve                     // attach as the handler of an entity kind
-	Consume                   // consume the events of a subscription
-	Operate                   // pause, resume and restart; drain nodes and move shards
-	Observe                   // view status, lag and metrics
-	Admin                     // apply resources; includes all other actions
+	Read        Action = iota + 1 // read the events and states of topics
+	Append                        // append to topics, creating them if necessary
+	Execute                       // send commands to entities and delete them
+	Serve                         // attach as the handler of an entity kind
+	Consume                       // consume the events of a subscription
+	Operate                       // pause, resume and restart; drain nodes and move shards
+	Observe                       // view status, lag and metrics
+	Admin                         // apply resources; includes all other actions
+	Erase                         // delete and erase the streams of topics, and view the receipts
+	ManageViews                   // apply, view, rebuild and delete the views of topics
 )
 
 // Implicit actions. Rules do not name them, because they follow from other permissions.
@@ -32,10 +34,26 @@ const (
 	ShareCursor
 	// Authenticate is the action recorded when invalid credentials are denied, regardless of the request.
 	Authenticate
+	// ManageResources is using the Resources service. It requires Admin, or ManageViews on at least one topic, and is
+	// reported as Admin. The service completes the check with Enforcer.AllowView.
+	ManageResources
+	// RebuildViews is like ManageResources, with Operate on the cluster in place of Admin.
+	RebuildViews
 )
 
+// general returns the action that allows ManageResources or RebuildViews without limit. Other actions are unchanged.
+func (a Action) general() Action {
+	switch a {
+	case ManageResources:
+		return Admin
+	case RebuildViews:
+		return Operate
+	}
+	return a
+}
+
 // actionNames lists the names of the grantable actions, in the order of their values.
-var actionNames = []string{"read", "append", "execute", "serve", "consume", "operate", "observe", "admin"}
+var actionNames = []string{"read", "append", "execute", "serve", "consume", "operate", "observe", "admin", "erase", "manage_views"}
 
 // Actions returns the names of the actions that rules can grant.
 func Actions() []string { return slices.Clone(actionNames) }
@@ -45,8 +63,8 @@ func ParseAction(name string) Action { return Action(slices.Index(actionNames, n
 
 // String returns the action's name.
 func (a Action) String() string {
-	switch {
-	case a >= Read && a <= Admin:
+	switch a = a.general(); {
+	case a >= Read && a <= ManageViews:
 		return actionNames[a-1]
 	case a == Describe:
 		return "describe"
@@ -61,4 +79,9 @@ func (a Action) String() string {
 }
 
 // TopicScoped reports whether rules grant the action for specific topics or entity kinds.
-func (a Action) TopicScoped() bool { return a >= Read && a <= Serve }
+func (a Action) TopicScoped() bool { return a.usesData() || a.ManagesData() }
+
+func (a Action) usesData() bool { return a >= Read && a <= Serve }
+
+// ManagesData reports whether the action is one of the parts of Admin that rules can limit to topics.
+func (a Action) ManagesData() bool { return a == Erase || a == ManageViews }

@@ -82,10 +82,24 @@ func (j *Enforcer) Allow(identity *Identity, a Action, target []byte) error {
 	return d.Err(identity, a, target)
 }
 
+// AllowView completes the check of a request that was admitted with ManageResources or RebuildViews, once the topic of
+// the view is known. An empty topic stands for a resource that is not a view.
+func (j *Enforcer) AllowView(identity *Identity, admitted Action, topic string) error {
+	switch {
+	case j.RulesAllow(identity, admitted.general(), nil):
+		return nil
+	case !j.Policy().Enforced && !j.RulesAllow(identity, admitted, nil):
+		return nil // the admission has recorded the would-be denial
+	case topic == "":
+		return j.Allow(identity, admitted.general(), nil)
+	}
+	return j.Allow(identity, ManageViews, []byte(topic))
+}
+
 // checkBeforePolicy decides a request before this node has loaded the policy. It allows only actions that change
 // nothing and reveal no events, so that operators can see what the node is waiting for.
 func checkBeforePolicy(identity *Identity, a Action) error {
-	if identity.Server || identity.Admin || a == Observe || a > Admin && a != UseCursors && a != ShareCursor {
+	if identity.Server || identity.Admin || a == Observe || a == GetIdentity || a == Discover || a == Describe || a == Authenticate {
 		return nil
 	}
 	return errs.New(errs.Unavailable, "this node has not loaded the access rules yet; nothing was written; retry, or use another node").With("reason", "access")

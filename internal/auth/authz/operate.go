@@ -14,12 +14,12 @@ const (
 )
 
 // LimitsOperate reports whether the rule grants Operate only within its scope. That is the case if it has a scope that
-// none of its other actions uses. Otherwise, the rule is valid in releases in which Operate is always cluster-wide, and
-// it keeps that meaning.
+// none of Read, Append, Execute, Serve and Consume uses. Otherwise, the rule may come from a release in which Operate is
+// always cluster-wide, and it keeps that meaning.
 func (r *Rule) LimitsOperate() bool {
 	return slices.Contains(r.Actions, Operate) && (len(r.Sources) > 0 ||
 		len(r.Subscriptions) > 0 && !slices.Contains(r.Actions, Consume) ||
-		len(r.Topics) > 0 && !slices.ContainsFunc(r.Actions, Action.TopicScoped))
+		len(r.Topics) > 0 && !slices.ContainsFunc(r.Actions, Action.usesData))
 }
 
 // actionsPrefix precedes the entity kind in the name of the built-in subscription that delivers actions to that kind.

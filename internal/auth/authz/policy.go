@@ -224,7 +224,7 @@ func (p *Policy) errExpired(identity *Identity, now time.Time) error {
 func errDenied(identity *Identity, a Action, target string) error {
 	operation := a.String()
 	switch {
-	case a == Admin:
+	case a.general() == Admin:
 		operation = "perform admin operations"
 	case target != "":
 		operation += " " + target
@@ -254,14 +254,15 @@ func (p *Policy) RulesOf(identity *Identity) (all []string) {
 	return all
 }
 
-// ActionsOf returns the actions that an identity may perform on at least one resource.
+// ActionsOf returns the actions that an identity may perform on at least one resource. For compatibility, Admin stands
+// for Erase and ManageViews, which are listed only if a rule names them.
 func (p *Policy) ActionsOf(identity *Identity) (all []string) {
 	r := p.permissionsOf(identity)
 	for i, name := range actionNames {
 		a := Action(i + 1)
-		may := r.override != nil && r.override.Allowed
+		may := r.override != nil && r.override.Allowed && !a.ManagesData()
 		for _, rule := range r.rules {
-			may = may || r.override == nil && (slices.Contains(rule.Actions, a) || slices.Contains(rule.Actions, Admin))
+			may = may || r.override == nil && (slices.Contains(rule.Actions, a) || slices.Contains(rule.Actions, Admin) && !a.ManagesData())
 		}
 		if may {
 			all = append(all, name)

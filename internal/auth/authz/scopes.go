@@ -23,7 +23,7 @@ func (p *Policy) ScopesOf(identity *Identity) (all []Scope) {
 	case r.override != nil:
 		return nil
 	}
-	for a := Read; a <= Admin; a++ {
+	for a := Read; a <= ManageViews; a++ {
 		s := Scope{Action: a}
 		for _, rule := range rules {
 			s.add(rule, p.Workers)

@@ -14,6 +14,7 @@ func TestScopesAgreeWithDecisions(t *testing.T) {
 		{Actions: []Action{Execute, Serve, Observe}, Topics: []string{"*"}},
 		{Actions: []Action{Consume}, Subscriptions: []string{"mail"}},
 		{Actions: []Action{Operate}},
+		{Actions: []Action{Erase, ManageViews, Operate}, Topics: []string{"orders*"}},
 		{Actions: []Action{Operate, Read}, Topics: []string{"orders"}},
 		{Actions: []Action{Operate}, Topics: []string{"orders*"}},
 		{Actions: []Action{Operate}, Topics: []string{"*"}},
@@ -37,7 +38,7 @@ func TestScopesAgreeWithDecisions(t *testing.T) {
 				}
 			}
 			for _, name := range []string{"orders", "orders.eu", "payroll", "mail", "table", "shop", "hr"} {
-				for _, a := range []Action{Read, Append, Execute, Serve} {
+				for _, a := range []Action{Read, Append, Execute, Serve, Erase, ManageViews} {
 					check(a, name, covers(scopes[a].Topics, []byte(name)))
 				}
 				check(Consume, name, covers(scopes[Consume].Subscriptions, []byte(name)))

@@ -100,7 +100,8 @@ type subscriptionsReplayCmd struct {
 
 type subscriptionsWaitCmd struct {
 	namedSubscription `embed:""`
-	Position          string `name:"position" placeholder:"TOKEN" help:"Position to wait for, as a token returned by an append or a read (default: the current end of the log)."`
+	Position          string   `name:"position" placeholder:"TOKEN" help:"Position to wait for, as a token returned by an append or a read (default: the current end of the log)."`
+	Streams           []string `name:"stream" sep:"none" placeholder:"TOPIC/KEY" help:"Wait only for this stream, such as that of the write which returned the position, so that other parked streams do not fail the wait. Repeatable."`
 }
 
 // Help returns the detailed help for gesta subscriptions wait.
@@ -360,7 +361,11 @@ func (c *subscriptionsReplayCmd) Run(a *command.App) error {
 }
 
 func (c *subscriptionsWaitCmd) Run(a *command.App) error {
-	return c.withClient(a, "", func(s *client.Client) error { return s.WaitForSubscription(a.Ctx, c.Name, c.Position) })
+	streams := make([]client.StreamID, len(c.Streams))
+	for i, stream := range c.Streams {
+		streams[i].Topic, streams[i].Key, _ = strings.Cut(stream, "/")
+	}
+	return c.withClient(a, "", func(s *client.Client) error { return s.WaitForWrite(a.Ctx, c.Name, c.Position, streams...) })
 }
 
 // lagCount formats a lag in events or bytes.

@@ -70,10 +70,12 @@ func TestBootstrapInEnforcedMode(t *testing.T) {
 	}
 }
 
-func TestLimitedOperateRequiresFeatureLevel(t *testing.T) {
+func TestAccessRulesRequireFeatureLevel(t *testing.T) {
 	for spec, want := range map[string]uint32{
-		`{"actions":["operate","read"],"topics":["a"]}`: FeatureResources,
-		`{"actions":["operate"],"sources":["a"]}`:       FeatureMirrors,
+		`{"actions":["operate","read"],"topics":["a"]}`:         FeatureResources,
+		`{"actions":["operate"],"sources":["a"]}`:               FeatureMirrors,
+		`{"actions":["read","erase"],"topics":["a"]}`:           FeatureViews,
+		`{"actions":["manage_views","operate"],"topics":["a"]}`: FeatureViews,
 	} {
 		item := resource.Item{Kind: resource.KindAccess, Name: "a", Spec: []byte(spec)}
 		apply := command{ApplyResources: &resource.ChangeSet{Items: []resource.Item{item}}}

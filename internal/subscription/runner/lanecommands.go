@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/gesta-db/gesta/api/position"
+	"github.com/gesta-db/gesta/internal/action"
 	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/base/retry"
 	"github.com/gesta-db/gesta/internal/base/supervisor"
@@ -125,11 +126,15 @@ const (
 
 // Wait blocks until all events up to the given positions have been delivered or filtered out. If upTo is empty, it
 // waits for the current end of each shard. It ignores shards that this node does not lead, and returns an error if an
-// event before a position is parked.
-func (m *Subscriptions) Wait(ctx context.Context, name string, upTo position.List) error {
+// event before a position is parked. If streams are given, it ignores the failures of all others, and the lanes that
+// deliver none of them.
+func (m *Subscriptions) Wait(ctx context.Context, name string, upTo position.List, streams ...subscription.HoldKey) error {
 	lanes := m.localLanes(name, nil)
 	if len(lanes) == 0 {
 		return errNoLanes(name)
+	}
+	if _, ok := action.KindOf(name); ok {
+		streams = nil // it delivers the outbox's streams, not those of the write that sent the actions
 	}
 	for _, r := range lanes {
 		want := startIn(upTo, r.lane.Shard).Offset
@@ -139,15 +144,24 @@ func (m *Subscriptions) Wait(ctx context.Context, name string, upTo position.Lis
 				return err
 			}
 		}
-		if err := m.waitFor(ctx, r, want); err != nil {
+		if len(streams) > 0 && (want == 0 || !slices.ContainsFunc(streams, r.delivers)) {
+			continue
+		}
+		if err := m.waitFor(ctx, r, want, streams); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// waitFor blocks until a lane has completed all events up to an offset.
-func (m *Subscriptions) waitFor(ctx context.Context, r *laneRunner, want uint64) error {
+// delivers reports whether a stream's key belongs to the lane.
+func (r *laneRunner) delivers(stream subscription.HoldKey) bool {
+	lanes := max(r.sub.spec.Lanes, 1)
+	return subscription.LaneOf([]byte(stream.Key), lanes) == r.lane.Number%lanes
+}
+
+// waitFor blocks until a lane has completed the events of the streams, or of all streams, up to an offset.
+func (m *Subscriptions) waitFor(ctx context.Context, r *laneRunner, want uint64, streams []subscription.HoldKey) error {
 	confirmed := r.sub.spec.To.TableMapping() == nil
 	for poll := (retry.Backoff{Min: MinPollInterval, Max: MaxPollInterval}); ; {
 		current := m.lanes.Get(r.key()) // follows the lane across replacements
@@ -155,6 +169,9 @@ func (m *Subscriptions) waitFor(ctx context.Context, r *laneRunner, want uint64)
 			return errs.New(errs.NoLeader, "the leader of shard %d, which subscription %s reads, has changed; retry", r.lane.Shard, r.name())
 		}
 		now := m.status(ctx, current)
+		if len(streams) > 0 {
+			now.Held = slices.DeleteFunc(slices.Clone(now.Held), func(h lane.Held) bool { return !slices.Contains(streams, h.Stream()) })
+		}
 		done, err := now.Handled(want)
 		if err != nil {
 			annotateHolds(ctx, current, now.Held, false)

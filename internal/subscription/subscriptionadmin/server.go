@@ -245,9 +245,30 @@ func (s *Server) wait(ctx context.Context, q *gestav1.WaitForSubscriptionRequest
 			return nil, errs.New(errs.Invalid, "cannot parse the position (%w); use one returned by an append or a read", err).With("field", "position")
 		}
 	}
+	streams, err := awaitedStreams(q)
+	if err != nil {
+		return nil, err
+	}
 	ctx, cancel := withReplyMargin(ctx)
 	defer cancel()
-	return &gestav1.WaitForSubscriptionResponse{}, s.local.Wait(ctx, q.GetName(), upTo)
+	return &gestav1.WaitForSubscriptionResponse{}, s.local.Wait(ctx, q.GetName(), upTo, streams...)
+}
+
+// maxAwaitedStreams limits the streams that a wait names.
+const maxAwaitedStreams = 256
+
+// awaitedStreams validates and returns the streams that a wait names.
+func awaitedStreams(q *gestav1.WaitForSubscriptionRequest) (streams []subscription.HoldKey, err error) {
+	if n := len(q.GetStreams()); n > maxAwaitedStreams {
+		return nil, errs.New(errs.TooLarge, "the wait names %d streams, but the limit is %d; split it, or name none to wait for all", n, maxAwaitedStreams).With("field", "streams")
+	}
+	for _, stream := range q.GetStreams() {
+		if err := event.CheckTopic(stream.GetTopic()); err != nil {
+			return nil, err
+		}
+		streams = append(streams, subscription.HoldKey{Topic: stream.GetTopic(), Key: stream.GetKey()})
+	}
+	return streams, nil
 }
 
 // replyMargin is the time that a wait reserves for reporting why it timed out.

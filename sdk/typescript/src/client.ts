@@ -8,20 +8,26 @@ import { Cluster } from "./cluster.js";
 import { checkArray, checkInteger, checkMembers, checkMetadata, checkString, decode, encode, toNumber } from "./codec.js";
 import type { CommandInput } from "./definition.js";
 import { type AnyEntity, type Entity, modelOf } from "./entity.js";
+import { type EraseOptions, type Erasure, erasureOf } from "./erasures.js";
 import { GestaError, invalid, messageOf } from "./errors.js";
 import { encodeEvent, type NewEvent } from "./events.js";
 import { type Cursor as CursorMessage, Cursors } from "./gen/gesta/v1/cursors_pb.js";
 import { Entities, type EntityState } from "./gen/gesta/v1/entities_pb.js";
+import { type Erasure as ErasureMessage, Erasures } from "./gen/gesta/v1/erasures_pb.js";
 import { type ExpectationSchema, Log, StreamState } from "./gen/gesta/v1/log_pb.js";
 import { Queries } from "./gen/gesta/v1/queries_pb.js";
+import { Resources } from "./gen/gesta/v1/resources_pb.js";
+import { Subscriptions } from "./gen/gesta/v1/subscriptions_pb.js";
 import { type CallOptions, type ClientOptions, resolveOptions } from "./options.js";
 import { type Params, Query, type QueryOptions, type QueryResult, requireComplete, type Row, watch, type WatchOptions } from "./query.js";
 import { type Reader, reader, type ReadOptions, type Scope, startingPoint } from "./read.js";
+import { type ApplyOptions, type Effect, retryApply } from "./resources.js";
 import { interruption, unary, type Write } from "./retry.js";
 import { DRAIN_TIMEOUT_MS, serve, type ServeOptions, type Serving, startServing, type StartServingOptions } from "./serve.js";
 import { type DeliveryHandler, subscribe, type SubscribeOptions } from "./subscribe.js";
 import { dateOf, linked, within } from "./time.js";
 import { encodeCommands, type TransactionCommand, type TransactionCommands, type TransactionResult } from "./transactions.js";
+import { waitForState, waitForWrite, writtenTo } from "./waits.js";
 import type { Expect, WriteResult } from "./writes.js";
 
 /** The part of a commit for one stream. */
@@ -172,14 +178,15 @@ export class Client {
     checkMembers(options, appendOptions, "options");
     const { streams, position, repeated, overtaken } = await this.#commit([{ topic, key, events, expect: options.expect }], options, () => "");
     const { revision, firstRevision, offset, firstOffset } = streams[0] as StreamResult;
-    return { revision, firstRevision, offset, firstOffset, position, repeated, overtaken };
+    return writtenTo([{ topic, key }], { revision, firstRevision, offset, firstOffset, position, repeated, overtaken });
   }
 
   /** Atomically appends events to several streams of one shard. */
   async commit(streams: readonly StreamAppend[], options: CommitOptions = {}): Promise<CommitResult> {
     checkMembers(options, commitOptions, "options");
     checkArray(streams, "streams").forEach((stream, i) => checkMembers(stream, ["topic", "key", "events", "expect"], `streams.${i}`));
-    return this.#commit(streams, options, (i) => `streams.${i}.`);
+    const written = streams.map(({ topic, key }) => ({ topic, key }));
+    return writtenTo(written, await this.#commit(streams, options, (i) => `streams.${i}.`));
   }
 
   async #commit(streams: readonly StreamAppend[], options: CommitOptions, prefix: (stream: number) => string): Promise<CommitResult> {
@@ -290,7 +297,7 @@ export class Client {
     const payload = typeof entity === "string" ? encode(command.data, "data") : modelOf(entity).writeCommand(name, command.data);
     const request = { ...entityWrite(entity, key, options), command: name, payload, returnState: Boolean(options.returnState), asJson: typeof entity === "string" };
     const response = await this.#call(Entities.method.execute, request, options, { ids: [request.id] });
-    return {
+    return writtenTo([{ topic: request.kind, key }], {
       reply: response.reply && decode(response.reply),
       state: response.state && stateOf(entity, response.state),
       revision: toNumber(response.revision, "revision"),
@@ -298,7 +305,7 @@ export class Client {
       repeated: response.repeated,
       eventCount: response.events,
       overtaken: response.overtaken,
-    };
+    });
   }
 
   /**
@@ -311,11 +318,13 @@ export class Client {
     const id = checkString(options.id ?? "", "id") || randomUUID();
     const request = { id, commands: encodeCommands(commands), asJson: commands.some(({ entity }) => typeof entity === "string") };
     const { results, position, repeated } = await this.#call(Entities.method.transact, request, options, { ids: [id] });
-    return {
+    const streams = request.commands.map(({ kind, key }) => ({ topic: kind, key }));
+    const written = streams.filter((_, i) => results[i]?.events);
+    return writtenTo(written.length > 0 ? written : streams, {
       results: results.map(({ reply, revision, events }) => ({ reply: reply && decode(reply), revision: toNumber(revision, "revision"), eventCount: events })),
       position,
       repeated,
-    };
+    });
   }
 
   /** Returns an entity's current or past state. Fails with `not_found` if it has no events, or `gone` if it is deleted. */
@@ -342,7 +351,60 @@ export class Client {
     checkMembers(options, deleteOptions, "options");
     const request = entityWrite(entity, key, options);
     const { revision, position, repeated } = await this.#call(Entities.method.delete, request, options, { ids: [request.id] });
-    return { revision: toNumber(revision, "revision"), position, repeated };
+    return writtenTo([{ topic: request.kind, key }], { revision: toNumber(revision, "revision"), position, repeated });
+  }
+
+  /**
+   * Returns an entity's state as soon as it satisfies the predicate. The latest state is tested now and after each new
+   * event, so a state that does not last may be missed. The entity need not exist yet. Fails with `gone` if it is
+   * deleted, and with `unavailable` after the timeout.
+   */
+  waitForState<State, C, E, Reply>(entity: Entity<State, C, E, Reply>, key: string, predicate: (state: State) => unknown, options?: CallOptions): Promise<StateResult<State>>;
+  /** Waits for the state of an entity whose definition this program does not have. */
+  waitForState(kind: string, key: string, predicate: (state: unknown) => unknown, options?: CallOptions): Promise<StateResult>;
+  async waitForState(entity: AnyEntity | string, key: string, predicate: (state: unknown) => unknown, options: CallOptions = {}): Promise<StateResult> {
+    checkMembers(options, callOptions, "options");
+    return waitForState(this.#cluster, { topic: kindOf(entity), key }, predicate, options, (limits) => this.state(entity as string, key, limits));
+  }
+
+  /**
+   * Waits until a subscription has delivered a write, given as its result. With a position instead, it waits for all
+   * events up to it, and without either, for all events so far. Fails with `rejected` if an awaited event is parked, and
+   * with `unavailable` after the timeout.
+   */
+  async waitForSubscription(name: string, write: WriteResult | string = "", options: CallOptions = {}): Promise<void> {
+    checkMembers(options, callOptions, "options");
+    await waitForWrite(write, (awaited) => this.#call(Subscriptions.method.waitForSubscription, { name: checkString(name, "name"), ...awaited }, options));
+  }
+
+  /**
+   * Atomically creates or updates the resources in YAML text, and deletes none. Every replica of an application can call
+   * it at startup: unchanged resources are left alone, and by default it waits at least a minute for the cluster.
+   */
+  async apply(resources: string, options: ApplyOptions = {}): Promise<Effect[]> {
+    checkMembers(options, [...callOptions, "dryRun"], "options");
+    const request = { files: [{ text: Buffer.from(checkString(resources, "resources")) }], dryRun: Boolean(options.dryRun) };
+    const { effects } = await retryApply(this.#cluster, options, (limits) => this.#call(Resources.method.applyResources, request, limits, { ids: [] }));
+    return effects.map(({ kind, name, action, notes }) => ({ kind, name, action: action as Effect["action"], notes }));
+  }
+
+  /** Permanently erases the events of a stream or entity, and returns the receipt. */
+  async erase(topic: AnyEntity | string, key: string, options: EraseOptions = {}): Promise<Erasure> {
+    checkMembers(options, [...callOptions, "now", "id"], "options");
+    const id = checkString(options.id ?? "", "id") || randomUUID();
+    const request = { topic: kindOf(topic), keys: [checkString(key, "key")], now: Boolean(options.now), id };
+    const { erasures } = await this.#call(Erasures.method.erase, request, options, { ids: [id] });
+    return erasureOf(erasures[0] as ErasureMessage);
+  }
+
+  /** Returns the current receipt of an erased stream, with all remaining copies. Fails with `not_found` if there is none. */
+  async erasure(topic: AnyEntity | string, key: string, options: CallOptions = {}): Promise<Erasure> {
+    checkMembers(options, callOptions, "options");
+    // The receipt of a whole stream is listed before those of its single events.
+    const request = { topic: kindOf(topic), keys: [checkString(key, "key")], limit: 1 };
+    const [receipt] = (await this.#call(Erasures.method.listErasures, request, options)).erasures;
+    if (!receipt || receipt.eventId) throw new GestaError("not_found", `stream ${request.topic}/${key} has not been erased`, { details: { topic: request.topic, key } });
+    return erasureOf(receipt);
   }
 
   /**

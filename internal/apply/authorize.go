@@ -1,0 +1,97 @@
+package apply
+
+import (
+	"context"
+
+	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
+	"github.com/gesta-db/gesta/internal/auth/authz"
+	"github.com/gesta-db/gesta/internal/base/errs"
+	"github.com/gesta-db/gesta/internal/resource"
+	"github.com/gesta-db/gesta/internal/server/admin"
+)
+
+// Authorizer completes the gateway's check, which admits admins and callers that may manage the views of any topic.
+type Authorizer interface {
+	// AuthorizeView returns an error unless the caller may make a call that requires the given action for a view of
+	// the topic. An empty topic stands for a resource that is not a view.
+	AuthorizeView(caller admin.Caller, admitted authz.Action, topic string) error
+	// IsAllowed reports whether the caller may perform an action, without recording a denial.
+	IsAllowed(caller admin.Caller, action authz.Action, topic []byte) bool
+}
+
+// authorize returns an error unless the caller may manage the views of a topic or, if it is empty, all resources.
+func (s *Server) authorize(ctx context.Context, topic string) error {
+	return s.Access.AuthorizeView(admin.CallerOf(ctx), authz.ManageResources, topic)
+}
+
+// authorizeKind returns an error unless the caller may manage some resources of a kind.
+func (s *Server) authorizeKind(ctx context.Context, kind string) error {
+	if kind == resource.KindView {
+		return nil
+	}
+	return s.authorize(ctx, "")
+}
+
+// authorizeDeclared returns an error unless the caller may manage resources with these definitions.
+func (s *Server) authorizeDeclared(ctx context.Context, all []*resource.Declaration) error {
+	for _, d := range all {
+		topic := ""
+		if v, is := d.Body.(*resource.View); is {
+			topic = v.Topic
+		}
+		if err := s.authorize(ctx, topic); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// authorizeStored returns an error unless the caller may manage a version of a stored resource. The error does not name
+// the view's topic, of which the caller may know nothing.
+func (s *Server) authorizeStored(ctx context.Context, r *resource.Resource, v *resource.Version) error {
+	err := s.authorize(ctx, resource.ViewTopic(r.Kind, v.Spec))
+	if r.Kind == resource.KindView && errs.CodeOf(err) == errs.Forbidden {
+		return errs.New(errs.Forbidden, "version %d of view %s reads a topic whose views you are not permitted to manage; use another name, or ask an admin",
+			v.Change, r.Name).With("action", authz.ManageViews.String()).With("view", r.Name)
+	}
+	return err
+}
+
+// authorizeReplaced returns an error unless the caller may manage the resources that the effects replace or rename.
+func (s *Server) authorizeReplaced(ctx context.Context, effects []resource.Effect) error {
+	for i := range effects {
+		if old := effects[i].Old; old != nil {
+			if err := s.authorizeStored(ctx, old, old.Version()); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// sees reports whether a response may mention a resource of a kind that authorizeKind has accepted.
+func (s *Server) sees(ctx context.Context, r *resource.Resource) bool {
+	return r.Kind != resource.KindView ||
+		s.Access.IsAllowed(admin.CallerOf(ctx), authz.ManageViews, []byte(resource.ViewTopic(r.Kind, r.Version().Spec)))
+}
+
+// deleteView deletes a view. Unless the caller may manage every view, it expects the resource version at which it has
+// checked the view's topic, because the name could meanwhile pass to a view of another.
+func (s *Server) deleteView(ctx context.Context, q *gestav1.DeleteResourceRequest) error {
+	if s.Access.IsAllowed(admin.CallerOf(ctx), authz.ManageViews, nil) {
+		return s.store.DeleteResource(ctx, q.GetKind(), q.GetName(), q.Expect)
+	}
+	for try := 1; ; try++ {
+		checked := s.store.ResourceVersion()
+		if _, err := s.find(ctx, q.GetKind(), q.GetName()); err != nil {
+			return err
+		}
+		if q.Expect != nil && q.GetExpect() != checked {
+			return errModified(checked, q.GetExpect())
+		}
+		err := s.store.DeleteResource(ctx, q.GetKind(), q.GetName(), &checked)
+		if !isConcurrentChange(err) || q.Expect != nil || try == maxAttempts {
+			return err
+		}
+	}
+}
