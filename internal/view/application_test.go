@@ -100,9 +100,7 @@ func TestWaitForWriteIgnoresOtherStreams(t *testing.T) {
 			c.must(err)
 			ctx, cancel := context.WithTimeout(t.Context(), timeout)
 			defer cancel()
-			err = c.db.WaitForWrite(ctx, "s", r.Position, client.StreamID{Topic: "t", Key: key})
-			t.Log(key, err)
-			return r.Position, err
+			return r.Position, c.db.WaitForWrite(ctx, "s", r.Position, client.StreamID{Topic: "t", Key: key})
 		}
 		for i := range 8 { // enough keys for every lane of both shards
 			if _, err := write(fmt.Sprint("bad", i), time.Minute); client.CodeOf(err) != client.CodeRejected {
