@@ -144,7 +144,7 @@ func (m *member) start() {
 			Dir: h.Dir, Node: h.Node, Cluster: h.Cluster, Meta: h.Meta, Router: h.Router, Topic: h.Topic, Feed: h.Feed, Schemas: h.Schemas,
 			States: countedStates{h.States, m}, CheckSpace: h.CheckSpace, Peers: h.Peers, Health: h.Health, Logger: h.Logger,
 		})
-		gestav1.RegisterViewsServer(h.Gateway.Admin(), view.Server{Store: m.store})
+		gestav1.RegisterViewsServer(h.Gateway.Admin(), view.Server{Store: m.store, AuthorizeRebuild: h.AuthorizeRebuild})
 		view.Server{Store: m.store}.ServePeers(h.Mux)
 		return m.store, nil
 	})

@@ -65,7 +65,9 @@ func roleAllows(role string, needed authz.Action) bool {
 	case authz.Discover:
 		return role != "stranger"
 	case authz.Describe:
-		return slices.Contains([]string{"read", "append", "execute", "serve", "observe", "admin"}, role)
+		return slices.Contains([]string{"read", "append", "execute", "serve", "observe", "admin", "erase", "manage_views"}, role)
+	case authz.ManageResources, authz.RebuildViews:
+		return role == "manage_views" || role == "admin" || role == needed.String()
 	case authz.UseCursors:
 		return role == "read" || role == "admin"
 	}

@@ -35,12 +35,14 @@ export type {
 } from "./definition.js";
 export type { AnyEntity, Entity } from "./entity.js";
 export { entity } from "./entity.js";
+export type { EraseOptions, Erasure, ErasureHolder } from "./erasures.js";
 export type { Details, ErrorCode } from "./errors.js";
 export { GestaError, Park, park, reject, Rejection, Retry, retryAfter } from "./errors.js";
 export type { Envelope, NewEvent, RecordedEvent } from "./events.js";
 export type { CallOptions, ClientOptions, Logger, TlsOptions, TokenSource } from "./options.js";
 export type { Column, Params, QueryOptions, QueryResult, Row, WatchOptions } from "./query.js";
 export type { Batch, Reader, ReadOptions, Scope } from "./read.js";
+export type { ApplyOptions, Effect } from "./resources.js";
 export type { ServeOptions, Serving, StartServingOptions } from "./serve.js";
 export type { Delivery, DeliveryHandler, SubscribeOptions } from "./subscribe.js";
 export type { CommandResult, TransactionCommand, TransactionCommands, TransactionResult } from "./transactions.js";
