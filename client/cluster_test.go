@@ -37,6 +37,22 @@ func (c *testCluster) leader(cl *Client) (name string) {
 	return name
 }
 
+// change repeats a change of the cluster while an election interrupts it, as an operator would. The change must
+// tolerate that an earlier attempt has taken effect.
+func (c *testCluster) change(what string, do func() error) {
+	c.t.Helper()
+	testkit.Eventually(c.t, what, func() bool {
+		err := do()
+		if !slices.Contains([]Code{"", CodeNoLeader, CodeUnavailable, CodeUnknownOutcome, CodeConflict}, CodeOf(err)) {
+			c.t.Fatalf("%s: %v", what, err)
+		}
+		if err != nil {
+			c.t.Logf("%s: retrying after %v", what, err)
+		}
+		return err == nil
+	})
+}
+
 // writers append numbered events until they are stopped, each to its own stream.
 type writers struct {
 	stop    atomic.Bool
@@ -134,9 +150,7 @@ func TestLeaderDiscovery(t *testing.T) {
 			return err == nil && cl.nodes.count() == 3 && cl.nodes.writeTarget(nil).addr == c.nodes[leader].addr
 		})
 		next := map[string]string{"n1": "n2", "n2": "n3", "n3": "n1"}[leader]
-		if err := cl.TransferShard(t.Context(), 1, next); err != nil {
-			t.Fatal(err)
-		}
+		c.change("transfer shard 1", func() error { return cl.TransferShard(t.Context(), 1, next) })
 		testkit.Eventually(t, "appends go to "+next, func() bool {
 			_, err := cl.Append(t.Context(), Append{Topic: "orders", Key: name, Events: []Event{{Type: "T"}}})
 			return err == nil && cl.nodes.writeTarget(nil).addr == c.nodes[next].addr
@@ -193,9 +207,15 @@ func TestRemoveOnlyKnownNode(t *testing.T) {
 	c := startTestCluster(t)
 	cl := newClient(t, Options{Addrs: []string{c.nodes["n1"].addr}, Timeout: longTimeout})
 	c.leader(cl)
-	if err := cl.RemoveNode(t.Context(), "n1"); err != nil {
-		t.Fatal(err)
-	}
+	uncertain := false
+	c.change("remove n1", func() error {
+		err := cl.RemoveNode(t.Context(), "n1")
+		if uncertain && CodeOf(err) == CodeNotFound {
+			return nil
+		}
+		uncertain = true
+		return err
+	})
 	c.kill("n1") // it may already have stopped
 	if s, err := cl.Cluster(t.Context()); err != nil || s.NodeID == "n1" {
 		t.Errorf("%+v %v", s, err)

@@ -110,7 +110,6 @@ func TestReadOfMissingTopicEnds(t *testing.T) {
 }
 
 func TestSilentConnectionIsReplaced(t *testing.T) {
-	t.Parallel()
 	for name, use := range map[string]func(*testing.T, *Client, *fake) func() error{
 		"follower": func(t *testing.T, c *Client, f *fake) func() error {
 			r := c.Read(t.Context(), ShardScope(1), ReadOptions{Follow: true})

@@ -24,15 +24,20 @@ func (c *testCluster) spreadTopic(cl *Client, name string) (leaderOf func(key st
 	t := c.t
 	t.Helper()
 	c.leader(cl)
-	for range 2 {
-		if _, err := cl.AddShard(t.Context(), 3); err != nil {
-			t.Fatal(err)
+	c.change("add two shards", func() error {
+		shards, err := cl.Shards(t.Context())
+		for n := len(shards); err == nil && n < 3; n++ {
+			_, err = cl.AddShard(t.Context(), 3)
 		}
-	}
-	made, err := cl.CreateTopic(t.Context(), name, OnShards(1, 2, 3))
-	if err != nil {
-		t.Fatal(err)
-	}
+		return err
+	})
+	var made Topic
+	c.change("create the topic", func() (err error) {
+		if made, err = cl.CreateTopic(t.Context(), name, OnShards(1, 2, 3)); CodeOf(err) == CodeExists {
+			made, err = cl.Topic(t.Context(), name)
+		}
+		return err
+	})
 	leaderOf = func(key string) string {
 		shards, err := cl.Shards(t.Context())
 		if err != nil {
@@ -102,9 +107,7 @@ func TestAppendsAreRoutedToPartitionLeaders(t *testing.T) {
 	if lanes := len(*cl.appends.all.Load()); lanes != 4 {
 		t.Errorf("%d lanes, want one for each node and one for all", lanes)
 	}
-	if err := cl.TransferShard(t.Context(), 1, "n2"); err != nil {
-		t.Fatal(err)
-	}
+	c.change("transfer shard 1", func() error { return cl.TransferShard(t.Context(), 1, "n2") })
 	straight()
 	for _, p := range started {
 		if _, err := p.Wait(t.Context()); err != nil {

@@ -26,6 +26,7 @@ import (
 	"github.com/gesta-db/gesta/internal/base/vfs"
 	"github.com/gesta-db/gesta/internal/gateway"
 	"github.com/gesta-db/gesta/internal/gateway/gatewaytest"
+	"github.com/gesta-db/gesta/test/testkit"
 )
 
 // testTimeout limits how long a test waits for an expected event. It is generous, to allow for a busy machine; a
@@ -144,10 +145,13 @@ func TestReadyVersionAndMetrics(t *testing.T) {
 	if err := json.Unmarshal([]byte(body), &v); err != nil || status != 200 || v["version"] != "v9.9" || v["node_id"] != n.ID() {
 		t.Fatal(status, body, err)
 	}
-	_, body = get(t, n, "/metrics")
+	testkit.Eventually(t, "the shard's status includes the append", func() bool { // it can follow the response
+		_, body = get(t, n, "/metrics")
+		return strings.Contains(body, `gesta_shard_last_offset{shard="1"} 1`) && strings.Contains(body, `gesta_shard_index_lag_entries{shard="1"} 0`)
+	})
 	for _, line := range []string{
 		`gesta_appends_total{code="ok"} 1`, `gesta_appends_total{code="conflict"} 0`, "gesta_append_events_total 1", "gesta_append_seconds_count 1",
-		`gesta_shard_leader{shard="1"} 1`, `gesta_shard_last_offset{shard="1"} 1`, `gesta_shard_index_lag_entries{shard="1"} 0`, "gesta_topics 1",
+		`gesta_shard_leader{shard="1"} 1`, "gesta_topics 1",
 		"gesta_ready 1", "gesta_grpc_connections 1", "gesta_log_write_seconds_count", "go_goroutines", "process_resident_memory_bytes", "gesta_disk_free_bytes",
 	} {
 		if !strings.Contains(body, line) {

@@ -125,17 +125,29 @@ func (c *cluster) createTopics() {
 	cl := c.dial(c.addrs(0)...)
 	ctx, cancel := context.WithTimeout(context.Background(), readyTimeout)
 	defer cancel()
-	for len(c.shards) < c.config.shards {
-		s, err := cl.AddShard(ctx, 3)
+	// An election can interrupt any of these changes, before or after it takes effect.
+	testkit.Eventually(c.t, "the shards exist", func() bool {
+		shards, err := cl.Shards(ctx)
+		if err == nil && len(shards) < c.config.shards {
+			_, err = cl.AddShard(ctx, 3)
+		}
 		if err != nil {
-			c.t.Fatalf("add a shard: %v", err)
+			c.t.Logf("add a shard: %v", err)
 		}
-		c.shards = append(c.shards, s.Shard)
-		if _, err := cl.CreateTopic(ctx, topicOn(s.Shard), client.OnShards(s.Shard)); err != nil {
-			c.t.Fatalf("create a topic on shard %d: %v", s.Shard, err)
-		}
+		return len(shards) >= c.config.shards
+	})
+	create := func(topic string, shards ...uint32) {
+		testkit.Eventually(c.t, "topic "+topic+" exists", func() bool {
+			_, err := cl.CreateTopic(ctx, topic, client.OnShards(shards...))
+			if err != nil {
+				c.t.Logf("create topic %s: %v", topic, err)
+			}
+			return err == nil || client.CodeOf(err) == client.CodeExists
+		})
 	}
-	if _, err := cl.CreateTopic(ctx, partitionedTopic, client.OnShards(c.shards...)); err != nil {
-		c.t.Fatalf("create a partitioned topic: %v", err)
+	for shard := uint32(2); int(shard) <= c.config.shards; shard++ {
+		c.shards = append(c.shards, shard)
+		create(topicOn(shard), shard)
 	}
+	create(partitionedTopic, c.shards...)
 }

@@ -43,7 +43,7 @@ func (r *round) leadershipIs(n *node, does bool) func() error {
 func (r *round) applyChange(what string, change func(context.Context) error) {
 	r.t.Helper()
 	r.c.timeline.logf("%s", what)
-	r.eventually(what, func() error {
+	r.within(readyTimeout, what, func() error {
 		ctx, cancel := context.WithTimeout(context.Background(), healTimeout/2)
 		defer cancel()
 		return change(ctx)
@@ -66,11 +66,10 @@ func (r *round) replaceNode(out *node) {
 		}
 		return nil
 	})
-	const leaves = healTimeout + 15*time.Second // includes the grace period for in-flight requests
 	select {
 	case <-out.done:
-	case <-time.After(leaves):
-		r.t.Errorf("%s was removed %v ago and still runs", out.name, leaves)
+	case <-time.After(readyTimeout): // its replicas move first
+		r.t.Errorf("%s was removed %v ago and still runs", out.name, readyTimeout)
 		out.kill()
 	}
 	if err := os.RemoveAll(out.data); err != nil {

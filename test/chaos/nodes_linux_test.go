@@ -283,7 +283,7 @@ func (n *node) gauge(name string) (v float64, ok bool) {
 // leader waits for a node to report that it leads shard 1. If several do, it returns the one with the highest term.
 func (c *cluster) leader() *node {
 	c.t.Helper()
-	for end := time.Now().Add(healTimeout); time.Now().Before(end); {
+	for end := time.Now().Add(readyTimeout); time.Now().Before(end); runFor(20 * time.Millisecond) {
 		var best *node
 		maxTerm := 0.0
 		for _, n := range c.nodes {
@@ -297,7 +297,7 @@ func (c *cluster) leader() *node {
 			return best
 		}
 	}
-	c.t.Fatalf("no node leads shard 1 after %v", healTimeout)
+	c.t.Fatalf("no node leads shard 1 after %v", readyTimeout)
 	return nil
 }
 

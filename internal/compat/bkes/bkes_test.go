@@ -166,6 +166,7 @@ func TestKilledWhileWriting(t *testing.T) {
 	dir := t.TempDir()
 	s := startProcess(t, b, dir).awaitReady(t)
 	var next [4]atomic.Uint32 // next order, by key
+	var created atomic.Int32  // keys that have a record
 	var all sync.WaitGroup
 	for n := range next {
 		all.Go(func() {
@@ -178,7 +179,11 @@ func TestKilledWhileWriting(t *testing.T) {
 				} else if r, err := s.Add(testContext(t), q); err != nil || r.GetSuccess() == nil {
 					return
 				}
-				if next[n].Store(order + 1); order == 5 && n == 0 {
+				next[n].Store(order + 1)
+				if order == 0 {
+					created.Add(1)
+				}
+				if order >= 5 && int(created.Load()) == len(next) {
 					_ = s.cmd.Process.Kill()
 				}
 			}

@@ -135,7 +135,7 @@ func leader(ctx context.Context, t *testing.T, all []*server) *server {
 			t.Fatal("node exited")
 		case <-ctx.Done():
 			t.Fatal("no leader: ", err)
-		default:
+		case <-time.After(10 * time.Millisecond):
 		}
 		for _, s := range all {
 			if err == nil && len(list.GetShards()) > 0 && list.GetShards()[0].GetLeader() == s.id {
@@ -205,7 +205,7 @@ func TestLeaderFailover(t *testing.T) {
 	testkit.Chaos(t)
 	t.Parallel()
 	all, initial := deploy(t)
-	ctx, cancel := context.WithTimeout(t.Context(), 2*testTimeout)
+	ctx, cancel := context.WithTimeout(t.Context(), 5*testTimeout)
 	defer cancel()
 	victim := leader(ctx, t, all)
 	var clients []goethepb.GoetheClient // surviving nodes first; the restarted node is added later

@@ -42,6 +42,16 @@ func (d *deployment) lane(id string, tag uint32) *gestav1.SubscriptionLane {
 	return lane
 }
 
+// state returns the state of a read side's tag once its worker has started.
+func (d *deployment) state(id string, tag uint32) (state string) {
+	d.t.Helper()
+	testkit.Eventually(d.t, id+" has started", func() bool {
+		state = d.lane(id, tag).GetState()
+		return state != subscription.Starting
+	})
+	return state
+}
+
 // TestDelivery checks the states and offsets of events delivered to two read sides.
 func TestDelivery(t *testing.T) {
 	one, two := &readHandler{}, &readHandler{}
@@ -93,7 +103,7 @@ func TestManager(t *testing.T) {
 	d.send("test-id-1", "y")
 	testkit.Eventually(t, "the resumed tag continues", func() bool { return endsWith(h.callsFor("test-id-1"), "x", "y") })
 	before := len(h.callsFor("test-id-1"))
-	if d.lane("reads", 5).GetState() != subscription.Paused || len(h.callsFor("test-id-0")) != 1 {
+	if d.state("reads", 5) != subscription.Paused || len(h.callsFor("test-id-0")) != 1 {
 		t.Errorf("other tags are not paused: %v", d.lane("reads", 5))
 	}
 	if r, err := m.RestartReadSideByShard(ctx, &cospb.RestartReadSideByShardRequest{ReadSideId: "reads", ClusterShardNumber: 4}); err != nil || !r.GetSuccessful() {
@@ -202,10 +212,14 @@ func TestPolicies(t *testing.T) {
 	d.send("test-id-0", "good")
 	d.send("test-id-1", "good")
 	testkit.Eventually(t, "the skipping read side continues", func() bool { return len(skips.callsFor("test-id-0")) == 2 && len(skips.callsFor("test-id-1")) == 1 })
-	testkit.Eventually(t, "the other has stopped", func() bool { return d.lane("stops", 5).GetState() == subscription.Stopped })
-	if n := len(stops.callsFor("test-id-0")); n != 1 || d.lane("stops", 4).GetState() != subscription.Running {
+	testkit.Eventually(t, "the other has stopped", func() bool { return d.state("stops", 5) == subscription.Stopped })
+	if n := len(stops.callsFor("test-id-0")); n != 1 || d.state("stops", 4) != subscription.Running {
 		t.Errorf("it was tried %d times; the next tag: %v", n, d.lane("stops", 4))
 	}
+	testkit.Eventually(t, "the skipped event is reported", func() bool {
+		held := d.lane("skips", 5).GetHeld()
+		return len(held) > 0 && held[0].GetParked()
+	})
 	if held := d.lane("skips", 5).GetHeld(); len(held) != 1 || !held[0].GetParked() || held[0].GetRevision() != 1 {
 		t.Errorf("skipped event is not parked: %v", held)
 	}
@@ -258,7 +272,7 @@ func TestDefinitionsChange(t *testing.T) {
 	d := deploy(t, 9, reads, waits)
 	d.send("test-id-0", "x")
 	testkit.Eventually(t, "the event arrives", func() bool { return len(h.callsFor("")) == 1 })
-	if s := d.lane("waits", 5).GetState(); s != subscription.Paused {
+	if s := d.state("waits", 5); s != subscription.Paused {
 		t.Errorf("new read side without autoStart is %s", s)
 	}
 	if _, err := d.manager().ResumeReadSide(testContext(t), &cospb.ResumeReadSideRequest{ReadSideId: "waits"}); err != nil {
@@ -273,7 +287,7 @@ func TestDefinitionsChange(t *testing.T) {
 	d.start(reads, waits)
 	d.send("test-id-0", "y")
 	testkit.Eventually(t, "the resumed read side continues", func() bool { return endsWith(h.callsFor(""), "y") })
-	if s := d.lane("reads", 5).GetState(); s != subscription.Paused {
+	if s := d.state("reads", 5); s != subscription.Paused {
 		t.Errorf("pause did not survive the restart: %s", s)
 	}
 

@@ -24,6 +24,7 @@ import (
 	"github.com/gesta-db/gesta/internal/compat/chiefofstate/cospb"
 	"github.com/gesta-db/gesta/internal/event"
 	"github.com/gesta-db/gesta/internal/subscription"
+	"github.com/gesta-db/gesta/test/testkit"
 )
 
 // stored returns an entity event as a subscription would deliver it.
@@ -156,9 +157,9 @@ func TestFailureClassification(t *testing.T) {
 		return false, ctx.Err()
 	})
 	hasty := open(t, Definition{ID: "r", Handler: at, Timeout: 50 * time.Millisecond}, 9)
-	if f := faultOf(t, hasty.Deliver(testContext(t), []subscription.Event{stored(t, "a")})); f != subscription.FaultEvent {
-		t.Errorf("timeout: got fault %d", f)
-	}
+	testkit.Eventually(t, "a timeout is the event's fault", func() bool { // it is transient while the sink connects
+		return faultOf(t, hasty.Deliver(testContext(t), []subscription.Event{stored(t, "a")})) == subscription.FaultEvent
+	})
 	handler.stop()
 	if f := deliver(); f != subscription.FaultTransient {
 		t.Errorf("stopped handler: got fault %d", f)

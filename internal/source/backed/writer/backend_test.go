@@ -296,10 +296,8 @@ func TestCustomHeaders(t *testing.T) {
 	_, err := k.applyTopic(c, "")
 	must(t, err)
 	add := func(name, value string) error {
-		ctx, cancel := context.WithTimeout(testContext(t), 30*time.Second)
-		defer cancel()
 		e := client.Event{ID: "mine", Type: "Paid", Metadata: map[string]string{name: value}}
-		_, err := c.Append(ctx, client.Append{Topic: k.topic, Key: name, Events: []client.Event{e}})
+		_, err := c.Append(testContext(t), client.Append{Topic: k.topic, Key: name, Events: []client.Event{e}})
 		return err
 	}
 	if err := add(kafka.ExpectedRevisionName, "5"); client.CodeOf(err) != client.CodeInvalid || !strings.Contains(err.Error(), "is reserved") {

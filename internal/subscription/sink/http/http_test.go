@@ -9,7 +9,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"net"
 	"net/http"
 	"net/http/httptest"
 	"slices"
@@ -22,6 +21,7 @@ import (
 	"github.com/gesta-db/gesta/internal/event"
 	"github.com/gesta-db/gesta/internal/resource"
 	"github.com/gesta-db/gesta/internal/subscription"
+	"github.com/gesta-db/gesta/test/testkit"
 )
 
 // receiver is a webhook that records its requests.
@@ -235,13 +235,8 @@ func TestStatuses(t *testing.T) {
 }
 
 func TestConnectionRefused(t *testing.T) {
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	l.Close()
 	var f *subscription.Failure
-	for _, url := range []string{"http://ada:hidden-word@" + l.Addr().String(), "http://nowhere.invalid"} {
+	for _, url := range []string{"http://ada:hidden-word@" + testkit.FreeAddr(t), "http://nowhere.invalid"} {
 		o := open(t, url, `{}`, false)
 		if err := o.Deliver(t.Context(), []subscription.Event{eventAt(t, 1, `{}`)}); !errors.As(err, &f) || f.Fault != subscription.FaultSink || strings.Contains(err.Error(), "hidden") {
 			t.Errorf("%s: %+v", url, f)

@@ -9,7 +9,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/gesta-db/gesta/api/eventwire"
@@ -211,18 +210,12 @@ func TestOpenTransactions(t *testing.T) {
 // created with the right settings.
 func TestCheckpointTopicSettings(t *testing.T) {
 	k := sharedBroker(t)
-	for want, make := range map[string]func(name string) (kadm.CreateTopicResponse, error){
-		"cleanup.policy=delete": func(name string) (kadm.CreateTopicResponse, error) {
-			return k.admin.CreateTopic(t.Context(), 8, 1, nil, name)
-		},
-		"has 1 partitions": func(name string) (kadm.CreateTopicResponse, error) {
-			return k.admin.CreateTopic(t.Context(), 1, 1, map[string]*string{"cleanup.policy": kadm.StringPtr("compact")}, name)
-		},
+	for want, create := range map[string]func(name string){
+		"cleanup.policy=delete": func(name string) { kafkatest.CreateTopic(t, k.admin, name, 8) },
+		"has 1 partitions":      func(name string) { kafkatest.CreateTopic(t, k.admin, name, 1, "cleanup.policy=compact") },
 	} {
 		name := uniqueTopic()
-		if _, err := make(name); err != nil {
-			t.Fatal(err)
-		}
+		create(name)
 		_, err := k.txSink("topic: "+uniqueTopic()+", cursors: "+name).Load(t.Context(), subscription.Lane{Subscription: "a"})
 		var f *subscription.Failure
 		if !errors.As(err, &f) || f.Fault != subscription.FaultSink || !strings.Contains(f.Message, want) {
@@ -332,9 +325,7 @@ func TestManyTopics(t *testing.T) {
 // TestCompactedTopic checks that a keyless record for a compacted topic is classified as FaultEvent.
 func TestCompactedTopic(t *testing.T) {
 	k, topic := sharedBroker(t), uniqueTopic()
-	if _, err := k.admin.CreateTopic(t.Context(), 1, 1, map[string]*string{"cleanup.policy": kadm.StringPtr("compact")}, topic); err != nil {
-		t.Fatal(err)
-	}
+	kafkatest.CreateTopic(t, k.admin, topic, 1, "cleanup.policy=compact")
 	s := k.open("topic: " + topic)
 	events := []subscription.Event{newEvent(t, 1, eventwire.Event{Type: "KafkaRecord"}, `\N0`)}
 	err := s.Commit(t.Context(), s.lane, s.row, []byte("1"), events)
