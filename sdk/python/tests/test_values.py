@@ -5,6 +5,7 @@ import enum
 import json
 import math
 import threading
+import traceback
 from collections.abc import Sequence
 from dataclasses import dataclass, field, make_dataclass
 from datetime import UTC, date, datetime, timedelta
@@ -17,6 +18,7 @@ from zoneinfo import ZoneInfo
 import pydantic
 import pytest
 from gestadb import Command, Decision, Entity, Event, GestaError, Timer, _codec
+from gestadb._pb import event_pb2
 from gestadb.testing import World, given
 from pydantic import AfterValidator, AliasPath, BaseModel, ConfigDict, Field, PlainSerializer, SecretBytes, SecretStr
 
@@ -278,7 +280,7 @@ def test_stored_format(value, stored):
     ("value", "path"),
     [
         ({"a": {1: 1, "1": 2}}, "data.a"),
-        ([Box(ID)], "data.0.item"),
+        ([holder("dataclass", Any, ID)], "data.0.x"),
         ({"a": [math.inf]}, "data.a.0"),
         (math.inf, "data"),
     ],
@@ -331,6 +333,61 @@ def test_serialization_alias_does_not_change_the_member_of_a_stored_union():
     renamed = pydantic.create_model("Renamed", amount=(int, Field(serialization_alias="cents")))
     assert _codec.decode(_codec.JSON, b'{"cents":1}', renamed | Debit) == Debit(1)
     assert transfer(holder("model", renamed | Debit, renamed(amount=1))).x == renamed(amount=1)
+
+
+@pytest.mark.parametrize(
+    ("cls", "value"),
+    [
+        (Credit | Debit, Debit(1)),
+        (Fee | Debit | None | Credit, Debit(1)),
+        (dict[str, list[Cat | Dog]] | None, {"a": [Dog(name="a")]}),
+    ],
+)
+def test_reader_does_not_guess_the_member_of_a_union(cls, value):
+    with pytest.raises(GestaError, match="several members"):
+        _codec.decode(*_codec.encode(value), cls)
+
+
+def test_reader_finds_the_member_of_a_union():
+    noted = make_dataclass("Noted", [("cents", int), ("note", str, "")])
+    for cls, value in [
+        (noted | Debit, Debit(1)),
+        (Debit | Fee, Fee(1, "a")),
+        (list[Posted | Cat], [Posted(Credit(1))]),
+    ]:
+        assert _codec.decode(*_codec.encode(value), cls) == value
+    event = event_pb2.RecordedEvent(event={"type": "Debit", "data": b'{"cents":1}'})
+    assert event.data_as(Credit | Debit) == Debit(1)
+
+
+def test_reader_chooses_the_parameter_of_a_generic_class():
+    for cls, value in [(Box[UUID], Box(ID)), (list[Box[Debit]], [Box(Debit(1))])]:
+        assert repr(_codec.decode(*_codec.encode(value), cls)) == repr(value)
+    assert _codec.encode(Page(items=[Dog(name="a")]))[1] == b'{"items":[{"name":"a"}]}'
+
+
+def test_traceback_does_not_quote_a_secret():
+    data = _codec.encode({"toy": SecretStr("4711")})
+    with pytest.raises(GestaError) as refused:
+        _codec.decode(*data, Puppy)
+    assert "4711" not in "".join(traceback.format_exception(refused.value))
+
+
+def test_iterator_is_not_stored_empty():
+    assert _codec.encode({"ids": map(str, [1, 2])})[1] == b'{"ids":["1","2"]}'
+    for value in (
+        {"x": iter([1]), "pin": SecretStr("1")},
+        holder("dataclass", tuple[Any, datetime], (iter([1]), NINE)),
+    ):
+        with pytest.raises(GestaError, match=r"data\.x.*only once"):
+            _codec.encode(value)
+
+
+def test_stored_name_selects_only_a_subclass():
+    with pytest.raises(GestaError, match="has the class Credit"):
+        _codec.decode(_codec.JSON, b'{"cents":1,"_gesta_type":"Credit"}', Debit)
+    own = {"_gesta_type": "Fee", "_gesta_zones": {"x": "Europe/Berlin"}, "_gesta_base64": "/w=="}
+    assert transfer(holder("dataclass", dict[str, Any], own)).x == own
 
 
 def test_unknown_class_is_not_read_as_another():

@@ -8,9 +8,11 @@ import contextlib
 import functools
 import json
 import math
-from collections.abc import Callable, Mapping
+import operator
+from collections.abc import Callable, Collection, Iterable, Iterator, Mapping
 from collections.abc import Set as AbstractSet
-from typing import Any, Generic, TypeVar, cast
+from types import UnionType
+from typing import Any, Generic, TypeVar, Union, cast, get_args, get_origin
 
 import pydantic
 import pydantic_core
@@ -30,6 +32,9 @@ _ADDED_KEY = f'"{_schema.PREFIX}'.encode()
 class Changed(GestaError):
     """A valid value that a reader would not get back."""
 
+    written: type[Any] | None = None
+    """The class of the part that a reader would get with another value."""
+
 
 def is_json(content_type: str) -> bool:
     media_type = content_type.partition(";")[0].strip().lower()
@@ -40,7 +45,7 @@ class Codec(Generic[T]):
     """Encodes and validates the values of one type. Errors have the code `invalid` and the path of the field."""
 
     def __init__(self, cls: type[T]) -> None:
-        self._name = getattr(cls, "__name__", str(cls))
+        self._cls, self._name = cls, getattr(cls, "__name__", str(cls))
         self._binary = cls in (bytes, bytearray)
         self.content_type = BYTES if self._binary else JSON
         self._annotated = _is_class(cls) or (hasattr(cls, "_fields") and bool(getattr(cls, "__annotations__", None)))
@@ -60,6 +65,23 @@ class Codec(Generic[T]):
     def _validator(self) -> Any:
         return self._schema.key_reader if self._schema.has_unread_keys else self._adapter.validator
 
+    @functools.cached_property
+    def _reordered(self) -> "list[Codec[T]]":
+        """The codecs of this type with each other member first in its unions, except for those within classes."""
+        cls = getattr(self._cls, "__value__", self._cls)  # of a type alias
+        return [Codec(_rotate(cls, n)) for n in range(1, _union_size(cls))]
+
+    def encode_undeclared(self, value: T) -> bytes:
+        """Encode a value whose reader chooses the type, and with it the parameter of a generic class."""
+        try:
+            return self.encode(value)
+        except Changed as e:
+            generic: Any = self._cls
+            if e.written and len(getattr(generic, "__parameters__", ())) == 1:
+                with contextlib.suppress(GestaError):
+                    return codec_for(generic[e.written]).round_trip(value)[0]
+            raise
+
     def encode(self, value: T) -> bytes:
         """Encode a value of exactly this type. A dataclass or a model is validated."""
         if self._annotated or self._binary:
@@ -70,7 +92,8 @@ class Codec(Generic[T]):
                 return data
         except (ValueError, TypeError) as e:
             self._check_circular(e)
-        return self._dump_untyped(value)
+            return self._dump_untyped(value, None)
+        return self._dump_untyped(value, data)
 
     def decode(self, content_type: str, data: bytes) -> T:
         """Decode and validate a value. Missing data counts as an empty object."""
@@ -88,10 +111,28 @@ class Codec(Generic[T]):
             else:
                 value = self._validator.validate_json(data or b"{}", strict=self._strict)
         except pydantic.ValidationError as e:
-            raise self._invalid(e, "data") from e
+            raise self._invalid(e, "data") from self._cause(e)
         if schema.has_unread_keys and schema.has_unions and _ADDED_KEY not in data:
             return self._keep_members(value, lambda: self._adapter.validate_json(data or b"{}", strict=self._strict))
         return value
+
+    def decode_undeclared(self, content_type: str, data: bytes, event_type: str) -> T:
+        """Decode a value whose writer did not know this type, and so has not marked the members of its unions."""
+        value = self.decode(content_type, data)
+        if not self._reordered:
+            return value
+        found = {tuple(classes_in(value)): value}
+        for codec in self._reordered:
+            other = codec.decode(content_type, data)
+            found.setdefault(tuple(classes_in(other)), other)
+        if len(found) == 1:
+            return value
+        matches = [other for other in found.values() if type(other).__name__ == event_type]
+        matches = matches or [other for other in found.values() if _is_encoded_as(other, data)]
+        if len(matches) == 1:
+            return matches[0]
+        remedy = "read it as one class, give each class a Literal field, or put the union in a field of a class"
+        raise invalid("data", f"cannot decode {self._cls}: the data matches several members of the union; {remedy}")
 
     def decode_row(self, row: dict[str, Any], json_columns: Mapping[str, str], field: str) -> T:
         """Validate a row of a query, whose `json_columns` are not parsed yet."""
@@ -101,7 +142,7 @@ class Codec(Generic[T]):
         try:
             value: T = (self._schema.reader if added else self._validator).validate_python(row)
         except pydantic.ValidationError as e:
-            raise self._invalid(e, field) from e
+            raise self._invalid(e, field) from self._cause(e)
         if self._schema.has_unread_keys and self._schema.has_unions and not added:
             return self._keep_members(value, lambda: self._adapter.validate_python(row))
         return value
@@ -132,6 +173,7 @@ class Codec(Generic[T]):
 
     def _write(self, value: T, tagged: set[type[Any]]) -> tuple[bytes, T]:
         """Encode a value that pydantic changes. Store the names of further classes until a reader gets it back."""
+        _check_iterators(value, "data")
         token = _schema.tagged.set(tagged)
         try:
             data = self._dump(self._schema.writer, value)
@@ -170,8 +212,11 @@ class Codec(Generic[T]):
     def _dump(serializer: pydantic_core.SchemaSerializer, value: object) -> bytes:
         return serializer.to_json(value, by_alias=True, round_trip=True, warnings=False)
 
-    def _dump_untyped(self, value: object) -> bytes:
+    def _dump_untyped(self, value: object, dumped: bytes | None) -> bytes:
         complete = untyped(value, "data")
+        if complete is value and dumped is not None:
+            return dumped
+        _check_iterators(value, "data")
         try:
             return self._dump(self._adapter.serializer if complete is value else _ANY.serializer, complete)
         except (ValueError, TypeError, AttributeError) as e:
@@ -181,6 +226,9 @@ class Codec(Generic[T]):
         problem = error.errors(include_url=False, include_input=False)[0]
         field = ".".join([root, *(step for step in map(str, problem["loc"]) if not _is_internal(step))])
         return invalid(field, f"invalid {self._name}: {field}: {problem['msg']}")
+
+    def _cause(self, error: pydantic.ValidationError) -> Exception | None:
+        return None if self._schema.has_secrets else error  # a traceback would quote its input
 
     def _unencodable(self, value: object, error: Exception) -> GestaError:
         _check_scalars(value, "data", skip=() if "invalid utf-8" in str(error) else (bytes, bytearray))
@@ -203,7 +251,9 @@ class Codec(Generic[T]):
                 f"this {written} would be read back with another value; annotate it precisely, and check that its "
                 "serializers, validators and aliases reverse each other, and that it does not have init=False"
             )
-        return Changed("invalid", f"cannot store {self._name}: {field}: {problem}", {"field": field})
+        error = Changed("invalid", f"cannot store {self._name}: {field}: {problem}", {"field": field})
+        error.written = type(found.written)
+        return error
 
 
 codec_for = cast(Callable[[type[Any]], Codec[Any]], functools.lru_cache(maxsize=1024)(Codec))
@@ -213,6 +263,36 @@ _ANY = pydantic.TypeAdapter[Any](Any)
 
 def _is_class(cls: Any) -> bool:
     return isinstance(cls, type) and fields_of(cls) is not None
+
+
+def _arguments(cls: Any) -> tuple[Any, ...]:
+    """Return the members of a union, or the item types of a collection."""
+    origin = get_origin(cls)
+    collection = isinstance(origin, type) and issubclass(origin, Collection) and not _is_class(origin)
+    return get_args(cls) if collection or origin in (Union, UnionType) else ()
+
+
+def _union_size(cls: Any) -> int:
+    """Return the number of members of the largest union that is not within a class."""
+    members = _arguments(cls)
+    is_choice = get_origin(cls) in (Union, UnionType) and len(set(members) - {type(None)}) > 1
+    return max([len(members) if is_choice else 1, *map(_union_size, members)])
+
+
+def _rotate(cls: Any, n: int) -> Any:
+    if not (members := [_rotate(member, n) for member in _arguments(cls)]):
+        return cls
+    origin: Any = get_origin(cls)
+    if origin not in (Union, UnionType):
+        return origin[tuple(members)]
+    n %= len(members)
+    return functools.reduce(operator.or_, members[n:] + members[:n])
+
+
+def _is_encoded_as(value: object, data: bytes) -> bool:
+    with contextlib.suppress(GestaError):
+        return bool(decode(*encode(value), None) == decode(JSON, data or b"{}", None))
+    return False
 
 
 def _is_internal(step: str) -> bool:
@@ -229,14 +309,26 @@ def _not_finite(value: float) -> str:
     return f'cannot encode {value} as JSON; use None, or a pydantic model with ser_json_inf_nan="strings"'
 
 
+def _parts(value: Any) -> Iterable[tuple[Any, Any]] | None:
+    """Return the fields or items of a value with their keys, or None for a scalar."""
+    if (fields := fields_of(value.__class__)) is not None:
+        return [(name, getattr(value, name, None)) for name in fields]
+    if isinstance(value, Mapping):
+        return value.items()
+    return enumerate(value) if isinstance(value, (AbstractSet, *SEQUENCES)) else None
+
+
+def _check_iterators(value: Any, field: str) -> None:
+    """Refuse to encode a value a second time if the first time has consumed a part of it."""
+    if isinstance(value, Iterator):
+        raise Changed("invalid", f"{field}: an iterator can be read only once; pass a list", {"field": field})
+    for step, item in _parts(value) or ():
+        _check_iterators(item, f"{field}.{step}")
+
+
 def _check_scalars(value: Any, field: str, skip: tuple[type, ...] = (object,)) -> None:
     """Raise an error for the first part of a value that has no JSON, if there is one. Floats are never skipped."""
-    items: Any
-    if (fields := fields_of(value.__class__)) is not None:
-        items = [(name, getattr(value, name, None)) for name in fields]
-    elif isinstance(value, (Mapping, AbstractSet, *SEQUENCES)):
-        items = value.items() if isinstance(value, Mapping) else enumerate(value)
-    else:
+    if (items := _parts(value)) is None:
         if isinstance(value, float) and not math.isfinite(value):
             raise invalid(field, f"{field}: {_not_finite(value)}")
         if not isinstance(value, skip):
@@ -277,7 +369,7 @@ def untyped(value: Any, field: str) -> Any:
 def _untyped_object(value: Any, field: str) -> Any:
     try:
         codec = codec_for(type(value))
-        data = codec.encode(value)
+        data = codec.encode_undeclared(value)
     except Changed as e:
         path = field + e.details["field"].removeprefix("data")
         raise invalid(path, e.message.replace(e.details["field"], path, 1)) from e
@@ -311,13 +403,14 @@ def encode(value: object, declared: type[Any] | None = None) -> tuple[str, bytes
         except GestaError as e:  # the reader validates a value of another type, and converts it to its own
             if isinstance(e, Changed) and not _is_class(declared) and e.details["field"] != "data":
                 raise
-    return codec.content_type, codec.encode(value)
+            _check_iterators(value, "data")
+    return codec.content_type, codec.encode(value) if declared is cls else codec.encode_undeclared(value)
 
 
-def decode(content_type: str, data: bytes, cls: type[T] | None) -> T | Any:
+def decode(content_type: str, data: bytes, cls: type[T] | None, event_type: str = "") -> T | Any:
     """Decode data into cls. Without a class, return parsed JSON, the bytes of other content, or None for no data."""
     if cls is not None:
-        return codec_for(cls).decode(content_type, data)
+        return codec_for(cls).decode_undeclared(content_type, data, event_type)
     if not data:
         return None
     if content_type != JSON and not is_json(content_type):

@@ -112,8 +112,8 @@ def _match(written: AbstractSet[Any], read: AbstractSet[Any]) -> dict[Any, Any] 
     if len(written) != len(read):
         return None
     pairs = {}
-    unpaired = [b for b in read if b not in written]
-    for a in written if unpaired else ():
+    unpaired = sorted((b for b in read if b not in written), key=repr)  # so that the first one usually matches
+    for a in sorted(written, key=repr) if unpaired else ():
         if a not in read:
             index = next((i for i, b in enumerate(unpaired) if not difference(a, b)), None)
             if index is None:

@@ -55,7 +55,7 @@ class Schema:
         self._enums = {node["ref"]: node for node in schema.get("definitions", ()) if node["type"] == "enum"}
         self._config: Any = {}
         self._classes: set[type[Any]] = set()
-        self.has_decimals = self.has_unions = False
+        self.has_decimals = self.has_secrets = self.has_unions = False
         self.has_unread_keys = False
         """Whether pydantic writes a field or a dict's item under a key that it does not read."""
         _rewrite(schema, self._inspect, {})
@@ -85,6 +85,7 @@ class Schema:
         if node["type"] in _CLASSES:
             self._classes.add(node["cls"])
         self.has_unions |= node["type"] == "union"
+        self.has_secrets |= _is_secret(node) or bool(node.get("serialization_exclude"))
         self.has_decimals |= node["type"] == "decimal"
         self.has_unread_keys |= self._read_keys(node, config) is not node
         if "ser_json_inf_nan" in config:
@@ -107,10 +108,9 @@ class Schema:
         node.pop("serialization_exclude_if", None)
         serializer = node.get("serialization", {})
         function = serializer.get("function")
-        module = getattr(function, "__module__", "")
         if serializer.get("type") == "any" or getattr(function, "__qualname__", "").startswith("SerializeAsAny."):
             del node["serialization"]  # SerializeAsAny would bypass the writer
-        if serializer.get("type") == "function-plain" and module == "pydantic.types":
+        if _is_secret(node):
 
             def reveal(value: Any, *args: Any) -> Any:
                 return write_bytes(value.get_secret_value()) if isinstance(value, SECRETS) else function(value, *args)
@@ -238,6 +238,12 @@ def _without_prebuilt(classes: set[type[Any]]) -> Iterator[None]:
         finally:
             for cls in complete:
                 cls.__pydantic_complete__ = True
+
+
+def _is_secret(node: Node) -> bool:
+    serializer = node.get("serialization", {})
+    module = getattr(serializer.get("function"), "__module__", "")
+    return bool(serializer.get("type") == "function-plain" and module == "pydantic.types")
 
 
 def _either(condition: Callable[[Any], object], then: Node, otherwise: Node) -> Node:
