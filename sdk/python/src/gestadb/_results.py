@@ -55,7 +55,7 @@ class RecordedEvent(ABC):
     def data_as(self, cls: builtins.type[T]) -> T:
         """Return the data as a validated dataclass or pydantic model."""
         event = self.event
-        return _codec.decode(event.content_type, event.data, cls)
+        return _codec.decode(event.content_type, event.data, cls, event.type)
 
     @property
     def time(self) -> datetime | None:
