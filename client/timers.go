@@ -240,7 +240,7 @@ type AbandonedActions struct {
 	Skipped uint64 `json:"skipped"`
 }
 
-// AbandonActions gives up on all undelivered actions that match a filter, as [Client.AbandonAction] does. With dryRun,
+// AbandonActions abandons all undelivered actions that match a filter, as [Client.AbandonAction] does. With dryRun,
 // it only counts them. It is not atomic, and can be repeated after an error. Errors: CodeInvalid, CodeForbidden,
 // CodeConflict if later actions stay blocked, CodeUnknownOutcome.
 func (c *Client) AbandonActions(ctx context.Context, f ActionFilter, dryRun bool) (AbandonedActions, error) {
