@@ -92,6 +92,7 @@ test("a text is found literally in events and states", async (t) => {
   await expectTexts(panel(page, "Events").locator("mark"), [address, address.toUpperCase(), address]);
   await expectTexts(found(page, "Current states"), ["member/m-1"]);
   await shows(panel(page, "Events"), /Not searched\s+1 binary event.*Searched 10 events, 3 of 3 topics finished/s);
+  await see(page, "No states were searched in audit and mails, where no handler was found.");
   await checkScreen(page, "search");
 
   await search(page, "<img src=x onerror");
@@ -192,9 +193,13 @@ test("an entity is still one without its handler, even after a restart", async (
   await node.api("POST", "/v1/entities/member/m-4/commands/Join", { name: "Kim", email: "kim@example.org" }, { "Idempotency-Key": "kim" });
   await node.kill();
   await serve();
-  const page = await open(t, node, "#/topics", { token: admin });
-  await expectTexts(page.getByRole("row").filter({ hasText: "Entities, no handler" }).getByRole("link"), ["member"]);
+  const page = await open(t, node, "#/search", { token: admin });
   const go = (to: string) => page.goto(`${node.url}/console/${to}`);
+  // The first read of the kind's events fails, as during an election.
+  const problem = { status: 503, contentType: "application/problem+json", json: { code: "no_leader", status: 503, detail: "shard 1 has no leader" } };
+  await page.route(/\/v1\/topics\/member\/events\?.*where=/, (route) => route.fulfill(problem), { times: 1 });
+  await go("#/topics");
+  await expectTexts(page.getByRole("row").filter({ hasText: "Entities, no handler" }).getByRole("link"), ["member"]);
 
   await go("#/topics/member/stream?key=m-4"); // it has no snapshot
   await see(panel(page, "State after #1"), "No handler is attached");

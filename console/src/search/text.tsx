@@ -1,7 +1,9 @@
+import { useState } from "preact/hooks";
 import { ApiError, get, url, type Result, type Schemas } from "../api/client";
-import { formatNumber, zoneLabel } from "../lib/format";
+import { formatNumber, plural, zoneLabel } from "../lib/format";
 import { streamLink } from "../lib/router";
 import { keyLabel, visible } from "../lib/text";
+import { list } from "../ops/reasons";
 import { byRecordedTime, eventIdentity } from "../topics/events";
 import { hasEntities } from "../topics/kinds";
 import { Table, Time } from "../ui";
@@ -47,29 +49,43 @@ export function EventMatches({ scope, text }: { scope: Scope; text: string }) {
   );
 }
 
-/** Returns a source for each entity kind, including those without a handler, whose states are reported as not searched. */
-async function kindSources(scope: Scope, text: string, signal: AbortSignal): Promise<Source[]> {
+/**
+ * Returns a source for each entity kind, including those without a handler, whose states are reported as not searched.
+ * Such a kind is recognized only by its newest events, so the other topics are returned too.
+ */
+async function kindSources(scope: Scope, text: string, signal: AbortSignal): Promise<{ sources: Source[]; others: string[] }> {
   const [topics, { kinds }] = await Promise.all([topicsIn(scope, signal), get("/v1/entities", {}, { signal })]);
   const sources: Source[] = [];
+  const others: string[] = [];
   for (const kind of topics) {
     const source = sourceFor(scope, kind, url("/v1/entities/{kind}", { kind, text, ...pageBounds }));
     try {
       if (kinds.some(({ name }) => name === kind) || (source.next && (await hasEntities(kind, signal)))) sources.push(source);
+      else others.push(kind);
     } catch (error) {
       signal.throwIfAborted();
       sources.push({ name: kind, error: ApiError.from(error) });
     }
   }
-  return sources;
+  return { sources, others };
 }
 
+const maxNamedTopics = 8;
+
 export function StateMatches({ scope, text }: { scope: Scope; text: string }) {
+  const [others, setOthers] = useState<string[]>([]);
   const scan = useScan({
-    sources: (signal) => kindSources(scope, text, signal),
+    sources: async (signal) => {
+      const found = await kindSources(scope, text, signal);
+      setOthers(found.others);
+      return found.sources;
+    },
     results: (page: StatePage, { name }) => page.entities.map((entity) => ({ ...entity, kind: name })),
   });
-  if (scan.sources?.length === 0) return null;
-  return (
+  const named = others.length > maxNamedTopics ? [...others.slice(0, maxNamedTopics), plural(others.length - maxNamedTopics, "more topic")] : others;
+  const note = others.length > 0 && <p class="muted">No states were searched in {list(named)}, where no handler was found.</p>;
+  if (scan.sources?.length === 0) return <>{note}</>;
+  const panel = (
     <ScanPanel title="Current states" noun="state" scan={scan}>
       <Table
         label="Matching states"
@@ -83,5 +99,11 @@ export function StateMatches({ scope, text }: { scope: Scope; text: string }) {
         ]}
       />
     </ScanPanel>
+  );
+  return (
+    <>
+      {panel}
+      {note}
+    </>
   );
 }

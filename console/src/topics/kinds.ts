@@ -1,7 +1,7 @@
 // The server knows an entity kind only while it has a handler. Without one, the kind is recognized by its events.
 
 import { useMemo, useState } from "preact/hooks";
-import { getUrl, url } from "../api/client";
+import { ApiError, getUrl, url } from "../api/client";
 import { pollInterval, useGet, useQuery } from "../api/hooks";
 import { permits, useSession } from "../api/session";
 import type { EventPage } from "./events";
@@ -31,11 +31,18 @@ export function useUnserved(topics: string[], served: { name: string }[] | undef
   const next = served && topics.find((topic) => !known.has(topic) && permits(identity, { action: "read", topic }));
   useQuery(next ?? null, async (signal) => {
     const topic = next as string;
-    // A topic that cannot be read now must not delay the others.
-    const found = await hasEntities(topic, signal).catch(() => false);
+    const found = await hasEntities(topic, signal).catch(ApiError.from);
     signal.throwIfAborted();
-    known.set(topic, found);
+    known.set(topic, found === true);
     update({});
+    // A topic that cannot be read now must not delay the others, so it is read again later.
+    if (found instanceof ApiError && found.transient) {
+      setTimeout(() => {
+        if (known.get(topic)) return;
+        known.delete(topic);
+        update({});
+      }, pollInterval);
+    }
   });
   return served ? topics.filter((topic) => known.get(topic) && !attached.has(topic)) : [];
 }

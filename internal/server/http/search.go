@@ -181,8 +181,13 @@ func (p *pageBuilder) addIfMatching(c *call, recorded []byte) error {
 	}
 	match := s.text.inEnvelope(s.view.Key, &e)
 	if match == nil {
-		doc, _ := c.gw.DataAsJSON(&s.view, &e) // data that cannot be converted is searched as bytes
-		if match = s.text.inPayload("data", doc, e.Data); match == nil {
+		doc, _ := c.gw.DataAsJSON(&s.view, &e) // nil if the data cannot be converted
+		// The JSON form of a Protobuf message lacks unknown fields, and has its bytes fields in base64.
+		stored := e.Data
+		if doc != nil && isJSONType(e.ContentType) {
+			stored = nil
+		}
+		if match = s.text.inPayload("data", doc, stored); match == nil {
 			return nil
 		}
 	}

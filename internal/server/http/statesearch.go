@@ -11,7 +11,6 @@ import (
 	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/event"
 	"github.com/gesta-db/gesta/internal/gateway"
-	"github.com/gesta-db/gesta/internal/server/admin"
 )
 
 // concurrentSearchStates is the number of states that a search requests at a time. It is small, because the handlers
@@ -72,8 +71,7 @@ func (srv *Server) searchStates(w http.ResponseWriter, c *call) error {
 	}
 	defer reserved.free()
 
-	page, last := stateSearchPage{Entities: []foundEntity{}}, ""
-	_, more := admin.LastListItem(list)
+	page, last, more := stateSearchPage{Entities: []foundEntity{}}, "", list.GetMore()
 	for group := range slices.Chunk(list.GetStreams(), concurrentSearchStates) {
 		if last != "" && time.Since(began) > timeout {
 			more = true

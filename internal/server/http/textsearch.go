@@ -82,13 +82,13 @@ func (f *textFinder) in(field string, value []byte) *textMatch {
 	return &textMatch{Field: field, Before: string(before), Text: string(text), After: string(after)}
 }
 
-// inPayload searches the valid JSON document doc with its escapes resolved or, if doc is nil, the bytes of data.
+// inPayload searches the valid JSON document doc with its escapes resolved, and then the bytes of data. Either may be nil.
 func (f *textFinder) inPayload(field string, doc, data []byte) *textMatch {
-	if doc != nil {
-		return f.in(field, jsonwalk.UnquoteName(doc))
+	if m := f.in(field, jsonwalk.UnquoteName(doc)); m != nil {
+		return m
 	}
 	m := f.in(field, data)
-	if m == nil && len(data) > 0 && !isText(data) {
+	if m == nil && doc == nil && !isText(data) {
 		f.opaque++
 	}
 	return m

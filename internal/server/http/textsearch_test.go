@@ -49,6 +49,17 @@ func TestTextFinderAgainstModel(t *testing.T) {
 	}
 }
 
+// TestTextFinderInConvertedPayload uses a Protobuf message with a string, a bytes field and a field that its schema lacks.
+func TestTextFinderInConvertedPayload(t *testing.T) {
+	doc, data := []byte(`{"name":"\u003cAnn\u003e","note":"Ym9i"}`), []byte("\x0a\x05<Ann>\x12\x03bob\x1a\x03eve")
+	for text, want := range map[string]bool{"<ann>": true, "bob": true, "eve": true, "kim": false} {
+		finder := textFinder{text: []byte(text)}
+		if m := finder.inPayload("data", doc, data); (m != nil) != want || finder.opaque != 0 {
+			t.Errorf("%s: got %+v with %d opaque payloads", text, m, finder.opaque)
+		}
+	}
+}
+
 func TestTextSearch(t *testing.T) {
 	f := open(t)
 	binary := func(s string) string { return `"data_base64":"` + base64.StdEncoding.EncodeToString([]byte(s)) + `"` }
