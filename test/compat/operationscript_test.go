@@ -58,7 +58,7 @@ var operationScript = withCheckpoints([]exchange{
 	command("subscriptions resume @actions.tally"), command("subscriptions wait @actions.tally"),
 	jsonCommand("read planner/bob --type Failed --follow --limit 2"),
 	jsonCommand("entities list --prefix t").shapeOnly(), httpRequest("GET /v1/entities?prefix=p").shapeOnly(),
-	httpRequest("GET /v1/entities/tally/ann/states?from=1&to=2"),
+	httpRequest("GET /v1/entities/tally/ann/states?from=1&to=2"), httpRequest("GET /v1/entities/tally?text=1&after=a&limit=1&max_scan_ms=5000").shapeOnly(),
 
 	// Imports and reads.
 	jsonCommand("import - --topic rows --type Paid --key-from data.who --format csv --preview").with("who,sum\nann,1.50\n"),
@@ -68,6 +68,8 @@ var operationScript = withCheckpoints([]exchange{
 	jsonCommand("read rows --commit-ends"), httpRequest("GET /v1/topics/rows/events?commit_ends=true&max_data_bytes=9"),
 	httpRequest("GET /v1/streams/rows/-/events?key=ann&data=base64"),
 	httpRequest("GET /v1/topics/rows/events?direction=backwards&where=has(data.day)&until=-2h&max_scan=1&max_scan_ms=5000"),
+	httpRequest("GET /v1/topics/rows/events?text=ANN"), httpRequest("GET /v1/streams/rows/bob/events?text=ann"),
+	httpRequest("GET /v1/shards/1/events?text=1.50&type=Paid"),
 	httpRequest("GET /v1/topics/rows/types?sample=10"), httpRequest("GET /v1/topics?prefix=rows&activity=true").shapeOnly(),
 
 	// Backups.
