@@ -19,12 +19,17 @@ type Attachment struct {
 	lateEvictions map[uint64]Evict       // by task ID: sessions to evict when a timed-out task returns
 	draining      bool
 	detached      bool
-	crashed       bool           // the process crashed or its connection broke
 	dirty         bool           // listed in output.dirty
 	frame         Frame          // the next frame to send
 	parts         []*LoadRequest // loads waiting for their latest part to be sent
 
+	hung    bool                      // silent past a timeout, which has counted as a crash
+	loads   map[*LoadRequest]struct{} // the multipart loads of which it has received a part
+	trials  []*trial                  // includes all its running trials
+	probeID uint64                    // the ID of the last probe task
+
 	handler Handler // used only by the dispatcher
+	cancel  func()  // ends the dispatcher's background work for the process; may be nil
 }
 
 // Name returns the name of the process, as used in logs.

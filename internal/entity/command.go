@@ -24,7 +24,7 @@ type command struct {
 	entity     *entity
 	phase      phase
 	responded  bool     // the caller has its response, although a task or write may be in flight
-	suspect    bool     // may have crashed a handler, so it is sent in a task of its own
+	trial      *trial   // set if it may have crashed a handler and has been admitted
 	attempts   int      // number of its decisions that were discarded
 	id         string   // the caller's ID, or a generated one
 	digest     [32]byte // hash of the name and payload; zero until it is needed

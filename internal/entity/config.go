@@ -1,6 +1,7 @@
 package entity
 
 import (
+	"context"
 	"log/slog"
 	"time"
 
@@ -24,6 +25,9 @@ type Config struct {
 	Migrations func() Migrations
 	// Compaction returns the compaction policy of a kind's topic. If it is nil, topics retain all events.
 	Compaction func(kind string) Compaction
+	// PendingCommands returns the sorted names of a kind's commands for which wanted returns true, and that pending timers
+	// or actions use. It may take a long time, and may be nil.
+	PendingCommands func(ctx context.Context, kind string, wanted func(command string) bool) ([]string, error)
 	// Redispatch forwards a call that failed with ReasonMoved to the node that now serves its entity, and reports
 	// whether it did. If it is nil or returns false, the caller gets the error.
 	Redispatch func(*Call) bool
@@ -37,6 +41,10 @@ type Config struct {
 // ReasonMoved is the value of the error detail "reason" when this node has no handler for a call's kind but another
 // node has. The call was not executed, and the gateway routes it again.
 const ReasonMoved = "moved"
+
+// ReasonHandlerLost is the value of the error detail "reason" for a command that is delayed after crashes which may have
+// had another cause. The command was not executed, and the error must not count against it.
+const ReasonHandlerLost = "handler_lost"
 
 // CrashesDetail is the name of the error detail that holds the number of handler processes that a command has crashed.
 const CrashesDetail = "losses"

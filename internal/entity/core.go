@@ -126,6 +126,7 @@ func (c *Core) Tick() {
 	c.checkTimeouts()
 	c.entities.evictIdle()
 	for _, k := range c.entities.kinds {
+		c.exec.resumeDeferred(k)
 		c.exec.nextTrial(k)
 		if k.faultLog.n > 0 && c.now.Sub(k.faultLog.since) >= logWindow {
 			c.faults.logSuppressed(k)
@@ -149,7 +150,8 @@ func (c *Core) redirectWaiting() {
 		for _, e := range waiting {
 			e.awaitsHandler = false
 			for cmd := e.queue.first; cmd != nil; cmd = cmd.next {
-				cmd.call.Crashes = c.crashes.statsOf(cmd).crashes
+				s := c.crashes.statsOf(cmd)
+				cmd.call.Crashes = s.forwarded()
 			}
 			c.exec.failQueued(e, err)
 		}

@@ -36,7 +36,7 @@
 //     entities, the participants, and the owner of an entity decides its part.
 //   - A fault is an invalid result or a failure of a handler.
 //   - A suspect is a command that may have crashed a handler. It is retried in a task of its own, called its trial. If
-//     it crashes a second handler, it is quarantined: rejected for some time without being sent.
+//     two crashes have no other explanation, it is quarantined: rejected for some time without being sent.
 //
 // # Guarantees
 //

@@ -47,7 +47,7 @@ type entity struct {
 	verifiedAt         uint64         // revision of the last verified snapshot
 	awaitsCapacity     bool           // listed in binding.waiting
 	awaitsHandler      bool           // listed in kind.waiting
-	awaitsTrial        bool           // listed in kind.suspects
+	awaitsTrial        bool           // listed in kind.suspects or kind.deferred
 	breaker            *entityBreaker // nil if the last task succeeded
 	slowToFold         bool           // a handler timed out while folding its events
 	missingSessions    int            // consecutive times that the handler lacked the session

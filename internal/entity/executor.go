@@ -45,7 +45,7 @@ func (x *executor) execute(call *Call) {
 	}
 	cmd := &command{call: call, entity: e}
 	if call.Crashes > 0 {
-		x.crashes.raise(e.crashSubject(), cmd.contentDigest(), call.Crashes, x.now)
+		x.crashes.raise(requestID{e.crashSubject(), cmd.contentDigest()}, call.Crashes, x.now)
 	}
 	if call.ID != "" && call.Command != "" && call.Part == nil {
 		cmd.digest = event.RequestDigest(call.Command, &call.Payload)
@@ -93,7 +93,7 @@ func (x *executor) advance(e *entity) {
 		x.failQueued(e, err)
 		return
 	}
-	if !x.admitSuspect(e) {
+	if !x.admitSuspect(e, b) {
 		return
 	}
 	if inTransaction && e.holder == nil {

@@ -17,7 +17,7 @@ type fold struct {
 	revision         uint64   // the revision whose state is computed
 	fromEvents       bool     // start from the first event, not from a snapshot
 	finished         bool
-	crashes          int            // handler processes that crashed while working on it
+	trial            *trial         // set if it may have crashed a handler and has been admitted
 	awaitsHandler    bool           // waiting for a suitable handler
 	requiredVersions []eventVersion // event versions that some handlers cannot read
 
@@ -66,7 +66,7 @@ func (fr *foldRunner) query(call *Call, at uint64) {
 // start starts or restarts a fold: it chooses a handler and requests the first load. If there is no suitable handler or
 // no capacity, the fold joins the matching waiting list.
 func (fr *foldRunner) start(f *fold) {
-	if f.finished || fr.crashes.nonEmpty.Load() && !fr.mayStart(f) {
+	if f.finished {
 		return
 	}
 	b := f.kind.choose(hashOf(f.call.Key), requirements{events: f.requiredVersions})
@@ -74,6 +74,7 @@ func (fr *foldRunner) start(f *fold) {
 	switch {
 	case f.awaitsHandler:
 		f.kind.folds = append(f.kind.folds, f)
+	case !fr.admitSuspect(f, b):
 	case !b.hasCapacity() && f.call.Background:
 		b.background = append(slices.DeleteFunc(b.background, func(f *fold) bool { return f.finished }), f) // they can time out indefinitely
 	case !b.hasCapacity():

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 	"strconv"
+	"time"
 
 	"github.com/gesta-db/gesta/internal/base/errs"
 )
@@ -34,7 +35,7 @@ func (p *handlerPool) Attach(h *Hello) (*Attachment, error) {
 			return nil, ErrServiceConflict(k.name, k.service, h.Service)
 		}
 	}
-	a := &Attachment{hello: h, id: p.newID(), credit: h.Credit, tasks: map[uint64]*activeTask{}}
+	a := &Attachment{hello: h, id: p.newID(), credit: h.Credit, tasks: map[uint64]*activeTask{}, loads: map[*LoadRequest]struct{}{}}
 	a.name = p.uniqueName(a)
 	a.hash = hashOf(a.name)
 	for i := range h.Kinds {
@@ -47,7 +48,7 @@ func (p *handlerPool) Attach(h *Hello) (*Attachment, error) {
 		b := &binding{attachment: a, kind: k, conf: &h.Kinds[i]}
 		a.bindings = append(a.bindings, b)
 		k.bindings = append(k.bindings, b)
-		k.crashed = 0
+		k.crashedAt, k.failedTrials = time.Time{}, 0
 		p.crashes.clearReplacedBuilds(k)
 		p.rebalance(k)
 	}
@@ -79,7 +80,7 @@ func (p *handlerPool) uniqueName(a *Attachment) string {
 // reported as a fault.
 func (p *handlerPool) Result(a *Attachment, r *Result) {
 	lastResponse := a.lastResponse
-	if a.lastResponse = p.now.UnixNano(); a.unresponsive && !a.detached {
+	if a.lastResponse, a.hung = p.now.UnixNano(), false; a.unresponsive && !a.detached {
 		p.markResponsive(a)
 	}
 	t := a.tasks[r.TaskID]
@@ -92,9 +93,15 @@ func (p *handlerPool) Result(a *Attachment, r *Result) {
 	}
 	t.remove()
 	defer p.exec.nextTrial(t.binding.kind)
-	// A slow task is not a hang if other tasks were answered meanwhile.
-	if r.Lost && (!r.Away || lastResponse <= t.startedAt) {
-		p.crashes.recordCrash(t, &crashCharges{})
+	switch {
+	case t.id == a.probeID:
+		for _, b := range a.bindings {
+			defer p.exec.resumeDeferred(b.kind)
+		}
+	case r.Lost && (!r.Away || lastResponse <= t.startedAt): // a slow task is not a hang if others were answered meanwhile
+		p.crashes.recordCrash(a, []*activeTask{t}, nil, false)
+	case !r.Lost && !r.Away && !r.Missing && (t.fold == nil || !t.fold.finished):
+		p.crashes.clearTask(t)
 	}
 	switch {
 	case r.Lost && !r.Away:
@@ -166,32 +173,28 @@ func (p *handlerPool) unbind(a *Attachment) {
 }
 
 // Lost is like Detach, for a handler that disconnected unexpectedly. Its tasks in flight are suspected of crashing it.
-func (p *handlerPool) Lost(a *Attachment, reason string) {
-	a.crashed = true
-	p.Detach(a, reason)
-}
+func (p *handlerPool) Lost(a *Attachment, reason string) { p.detach(a, reason, true) }
 
 // Detach removes a handler and requeues its tasks in flight for other handlers.
-func (p *handlerPool) Detach(a *Attachment, reason string) {
+func (p *handlerPool) Detach(a *Attachment, reason string) { p.detach(a, reason, false) }
+
+// detach implements Lost and Detach.
+func (p *handlerPool) detach(a *Attachment, reason string, crashed bool) {
 	if a.detached {
 		return
 	}
-	a.detached = true
+	if a.detached = true; a.cancel != nil {
+		a.cancel()
+	}
 	p.attachments = slices.DeleteFunc(p.attachments, func(o *Attachment) bool { return o == a })
 	tasks := a.sortedTasks()
 	a.frame = Frame{}
+	if crashed { // first, so that no suspect is reassigned without a trial
+		p.crashes.recordCrash(a, tasks, a.loads, a.hung)
+	}
 	if !a.draining {
 		a.draining = true
 		p.unbind(a)
-	}
-	if a.crashed && len(tasks)+len(a.parts) > 0 {
-		p.crashes.countCrash(a)
-	}
-	if a.crashed {
-		var charges crashCharges
-		for _, t := range tasks {
-			p.crashes.recordCrash(t, &charges)
-		}
 	}
 	for _, t := range tasks {
 		p.requeueTask(t)
@@ -199,7 +202,6 @@ func (p *handlerPool) Detach(a *Attachment, reason string) {
 	parts := a.parts
 	a.parts = nil
 	for _, l := range parts {
-		p.crashes.recordLoadCrash(l)
 		l.release()
 		if l.fold != nil {
 			p.folds.start(l.fold)

@@ -25,13 +25,13 @@ type kind struct {
 	queued      int                // number of unfinished commands and past-state reads
 	inFlight    int                // concurrency slots in use: tasks and loads in flight
 
-	trial     *command  // the suspect on trial, which blocks the other suspects
-	trialEnds time.Time // when the trial stops blocking them
-	suspects  []*entity // entities whose next command is a suspect waiting for its trial
-	// crashed counts the processes that crashed with work in flight while others remained, since a handler last
-	// attached.
-	crashed   int
-	crashedAt time.Time // time of the last such crash
+	trial         *trial    // the latest trial of a command, which may block the other suspects
+	suspects      []*entity // entities whose next command is a suspect that waits for that trial
+	deferred      []*entity // entities whose next command is a suspect that cannot be admitted yet
+	deferredFolds []*fold   // likewise for folds
+	// The next two fields are reset when a handler attaches.
+	crashedAt    time.Time // when a process last crashed with work in flight
+	failedTrials int       // crashes during the trial of a lost request, since the last quarantine
 
 	faultLog logLimiter
 }

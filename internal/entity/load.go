@@ -38,6 +38,7 @@ func (l *LoadRequest) trimmed() bool { return l.Spec.After > 0 && errs.CodeOf(l.
 // entity as no longer loading.
 func (l *LoadRequest) release() {
 	l.binding.kind.inFlight--
+	delete(l.binding.attachment.loads, l)
 	if l.binding.attachment.credit++; l.entity != nil {
 		l.entity.loading = nil
 	}
@@ -99,7 +100,6 @@ func (x *executor) loaded(l *LoadRequest) {
 		x.failQueued(e, l.Err)
 		return
 	case !keepsBinding:
-		x.crashes.recordLoadCrash(l)
 		x.out.evictLoaded(l)
 		x.advance(e)
 		return

@@ -243,6 +243,8 @@ func TestTimeout(t *testing.T) {
 		t.Errorf("%d faults", s.faults)
 	}
 	c = s.send("a")
+	s.wait(settleTime)
+	s.respond(true) // the probe
 	s.respond(true)
 	s.failed(c, errs.Rejected, "rejection_code", "no")
 }

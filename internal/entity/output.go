@@ -110,7 +110,7 @@ func (o *output) evictLate(a *Attachment, task uint64) {
 func (o *output) sendPart(l *LoadRequest, t *Task) {
 	t.More, t.Events = true, l.Result.Events
 	if l.taskID == 0 {
-		l.taskID = o.newID()
+		l.taskID, l.binding.attachment.loads[l] = o.newID(), struct{}{}
 		if l.entity != nil {
 			l.session = o.newID()
 			l.entity.snapshotAt = l.Result.Base

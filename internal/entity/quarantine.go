@@ -1,6 +1,7 @@
 package entity
 
 import (
+	"encoding/binary"
 	"slices"
 	"strconv"
 	"time"
@@ -10,33 +11,37 @@ import (
 )
 
 // A command can crash the process that decides it, for example by exhausting memory or through a fault in a native
-// library. Retrying it on one process after another would crash them all. Commands that were in flight during a crash
-// therefore become suspects, which are retried one at a time. A suspect that crashes a second process is quarantined:
-// it is rejected no matter how often it is resent.
+// library. Retrying it on one process after another would crash them all. But processes also stop for unrelated
+// reasons, often several at once. Every loss therefore delays the request's next attempt, which contains the damage,
+// while only a loss without another explanation counts toward a quarantine. DESIGN.md has the rules.
 
 const (
-	// maxCrashes is how many handler processes a command may crash before it is quarantined. The first crash may have
-	// had another cause.
-	maxCrashes = 2
-	// minQuarantine is the initial duration of a quarantine. It doubles with each further crash, up to maxQuarantine.
+	// maxStrikes is how many strikes lead to a quarantine. The first may be a coincidence.
+	maxStrikes = 2
+	// settleTime is how long it takes to notice all processes that stop together. A lost request waits this long for
+	// its trial, and four times longer after each further loss.
+	settleTime = 500 * time.Millisecond
+	// noiseWindow is how long before and after a crash of another cause a loss is not a strike.
+	noiseWindow = 10 * time.Second
+	// minQuarantine is the initial duration of a quarantine. It doubles with each further strike, up to maxQuarantine.
 	minQuarantine = 2 * time.Minute
 	maxQuarantine = 30 * time.Minute
-	// minNameQuarantine is how long all commands with one name are rejected after maxCrashes crashes without a success,
-	// across all entities. It doubles with each further crash.
+	// minNameQuarantine is the equivalent for a command name, which affects all entities.
 	minNameQuarantine = 5 * time.Second
+	// maxDoublings suffices for every delay to reach maxQuarantine.
+	maxDoublings = 10
 	// crashWindow is how long crashes are remembered after the last one.
 	crashWindow = time.Hour
 	// maxSuspects limits the number of records in a crashTracker.
 	maxSuspects = 16_384
-	// trialDuration is the longest time that the retry of one suspect delays the next. Most crashes happen immediately.
+	// trialDuration is the longest time that the trial of one command delays the next. Most crashes happen immediately.
 	trialDuration = 50 * time.Millisecond
-	// lastProcessProtection is how long suspects are kept away from a kind's last process after several others have
-	// crashed.
+	// lastProcessProtection is how long likely causes of a crash are kept away from a kind's last process.
 	lastProcessProtection = time.Minute
 )
 
-// crashMonitor attributes handler crashes to the commands and entities that were in flight, and determines which
-// commands are suspect or quarantined. Only the embedded crashTracker is safe for concurrent use.
+// crashMonitor attributes handler crashes to the requests that were in flight, and determines when a suspect may be
+// sent. Only the embedded crashTracker is safe for concurrent use.
 type crashMonitor struct {
 	*env
 	faults *faultReporter
@@ -44,111 +49,263 @@ type crashMonitor struct {
 	crashTracker
 }
 
-// isSuspect reports whether a command may have crashed a handler and must be sent in a task of its own. It also stores
-// the answer in cmd.suspect.
-func (m *crashMonitor) isSuspect(cmd *command) bool {
-	s := m.statsOf(cmd)
-	cmd.suspect = s.suspicious()
-	return cmd.suspect
-}
-
-// statsOf returns the recent handler crashes that concern a command.
+// statsOf returns the evidence that concerns a command.
 func (m *crashMonitor) statsOf(cmd *command) crashStats {
 	return m.lookup(cmd.entity.crashSubject(), cmd.call.Command, cmd.contentDigest, m.now)
 }
 
-// quarantineError returns the error for a command if it, its entity or its name is quarantined according to its crash
-// statistics s. It returns nil if the command may be tried.
-func (m *crashMonitor) quarantineError(cmd *command, s *crashStats) error {
-	until, whole := s.quarantine(m.now)
-	at := until.UTC().Format(time.RFC3339)
-	nameUntil := s.lastNameCrash.Add(min(minNameQuarantine<<min(max(s.nameCrashes-maxCrashes, 0), 10), maxQuarantine))
-	switch {
-	case until.IsZero() && s.nameCrashes >= maxCrashes && m.now.Before(nameUntil):
-		return errNameQuarantined(cmd, s.nameCrashes, nameUntil.UTC().Format(time.RFC3339))
-	case until.IsZero():
-		return nil
-	case whole:
-		return errEntityQuarantined(cmd.entity.kind.name, cmd.entity.key, s.streak, at)
+// crashSubject returns the key under which crashes are recorded for the fold's entity.
+func (f *fold) crashSubject() crashSubject { return crashSubject{kind: f.kind.name, key: f.call.Key} }
+
+// contentDigest identifies the fold among the requests of its entity.
+func (f *fold) contentDigest() (digest [32]byte) {
+	if binary.BigEndian.PutUint64(digest[:], f.revision); f.done != nil {
+		digest[8] = 1
 	}
-	return errCommandQuarantined(cmd.entity.kind.name, cmd.entity.key, cmd.call.Command, s.crashes, at)
+	return digest
 }
 
-// errNameQuarantined returns the error for a command that is rejected until the given time, because commands with its
-// name have crashed that many handler processes.
-func errNameQuarantined(cmd *command, crashes int, until string) error {
-	return errs.New(errs.Unavailable, "%d handler processes of entity kind %s crashed or hung while executing %s, and no command with that name has completed since; the command was not executed; check the handler logs; at %s, one such command will be let through to test whether the handler has recovered", crashes, cmd.entity.kind.name, cmd.call.Command, until).
-		With("reason", "circuit_breaker")
+// clearTask deletes the evidence against the requests of a task that a handler has answered.
+func (m *crashMonitor) clearTask(t *activeTask) {
+	if f := t.fold; f != nil {
+		f.trial = nil
+		m.clear(f.crashSubject(), "", f.contentDigest)
+	}
+	for cmd := t.commands.first; cmd != nil; cmd = cmd.next {
+		cmd.trial = nil
+		m.clear(t.entity.crashSubject(), cmd.call.Command, cmd.contentDigest)
+	}
 }
 
-// errEntityQuarantined returns the error for a call that is rejected until the given time, because the last streak
-// tasks of its entity each crashed a handler.
-func errEntityQuarantined(kind, key string, streak int, until string) error {
-	return errs.New(errs.Unavailable, "the handler process crashed or hung on the last %d tasks for %s/%s; the command was not executed; the entity is quarantined until %s, or until a different handler build replaces this one", streak, kind, key, until).
-		With("reason", "circuit_breaker")
+// recordCrash attributes the crash or hang of process a to the given tasks and multipart loads, and ends their trials.
+// If exactly one request was on trial, it is the only candidate. known is true if the process was already hanging.
+func (m *crashMonitor) recordCrash(a *Attachment, tasks []*activeTask, loads map[*LoadRequest]struct{}, known bool) {
+	var all, tried []candidate
+	add := func(c candidate, on **trial) {
+		if t := *on; t != nil {
+			c.admitted, *on = t.began, nil
+			tried = append(tried, c)
+		}
+		all = append(all, c)
+	}
+	addCommand := func(cmd *command) {
+		add(candidate{requestID: requestID{cmd.entity.crashSubject(), cmd.contentDigest()}, name: cmd.call.Command}, &cmd.trial)
+	}
+	addLoad := func(e *entity, f *fold) {
+		if f != nil && !f.finished {
+			add(candidate{requestID: requestID{f.crashSubject(), f.contentDigest()}}, &f.trial)
+		} else if e != nil && e.queue.first != nil {
+			addCommand(e.queue.first)
+		}
+	}
+	for _, t := range tasks {
+		if t.fold != nil || t.loadOnly {
+			addLoad(t.entity, t.fold)
+		}
+		for cmd := t.commands.first; cmd != nil; cmd = cmd.next {
+			addCommand(cmd)
+		}
+		if t.entity != nil {
+			m.faults.logFailure(t.entity, errs.New(errs.Internal, "process %s stopped or hung while the task was in flight", a.name))
+		}
+	}
+	for l := range loads {
+		addLoad(l.entity, l.fold)
+	}
+	c := crash{at: m.now, build: a.hello.Build, candidates: all, known: known}
+	if len(tried) == 1 {
+		c.candidates = tried
+	}
+	for _, b := range a.bindings {
+		c.kinds = append(c.kinds, b.kind.name)
+	}
+	sole := m.add(&c)
+	for _, b := range a.bindings {
+		if a.detached && len(c.candidates) > 0 {
+			b.kind.countCrash(&sole, m.now)
+		}
+	}
+}
+
+// countCrash notes the loss of a busy process, for protectsLastProcess. sole is the evidence against the only
+// candidate, or zero.
+func (k *kind) countCrash(sole *evidence, now time.Time) {
+	k.crashedAt = now
+	switch {
+	case sole.convicted():
+		k.failedTrials = 0
+	case sole.losses > 1:
+		k.failedTrials++
+	}
+}
+
+// protectsLastProcess reports whether a suspect must be kept away from the only process that remains after a crash. That
+// requires more than a loss, because the other processes may have been stopped on purpose.
+func (k *kind) protectsLastProcess(s *crashStats, now time.Time) bool {
+	if len(k.bindings) != 1 || now.Sub(k.crashedAt) >= lastProcessProtection {
+		return false
+	}
+	return s.request.losses > 1 && len(s.request.strikes) > 0 || s.request.losses > 0 && k.failedTrials >= maxStrikes ||
+		s.entity.convicted() || s.name.convicted()
+}
+
+// trial is the permission to send a suspect to one process.
+type trial struct {
+	binding *binding
+	began   time.Time
+	entity  crashSubject
+	// exclusive is true for a request that was lost repeatedly. It shares its process with no other suspect.
+	exclusive bool
+	// running reports whether the request still has this trial and has not been answered.
+	running func() bool
+}
+
+// admission is the result of crashMonitor.admit.
+type admission uint8
+
+const (
+	admitNow       admission = iota // the trial may begin
+	admitLater                      // ask again at the next tick
+	admitIfAlive                    // ask again when the process has responded
+	admitOnAnother                  // wait for a further process
+)
+
+// admit determines whether a suspect of an entity may be sent to handler b. command is its name, or empty. It returns
+// an error if the suspect is quarantined, or would have to wait longer than for a handler.
+func (m *crashMonitor) admit(s *crashStats, entity crashSubject, command string, b *binding) (admission, error) {
+	against, err := s.quarantine(entity, command, m.now)
+	notBefore, a := s.notBefore(), b.attachment
+	switch {
+	case err != nil && m.now.Sub(against.last) < settleTime: // another crash may yet explain the last strike
+		return admitLater, nil
+	case err != nil:
+		return 0, err
+	case notBefore.Sub(m.now) > handlerWaitTimeout:
+		return 0, errDelayed(entity, notBefore)
+	case m.now.Before(notBefore):
+		return admitLater, nil
+	case b.kind.protectsLastProcess(s, m.now):
+		return admitOnAnother, nil
+	}
+	a.trials = slices.DeleteFunc(a.trials, func(t *trial) bool { return !t.running() })
+	// A request may depend on a fold of its own entity, so those do not exclude each other.
+	if slices.ContainsFunc(a.trials, func(t *trial) bool { return t.entity != entity && (t.exclusive || s.request.losses > 1) }) {
+		return admitLater, nil
+	}
+	if responded := time.Unix(0, a.lastResponse); responded.Before(notBefore) || m.now.Sub(responded) > settleTime {
+		return admitIfAlive, nil
+	}
+	return admitNow, nil
+}
+
+// begin starts the trial of an admitted suspect and stores it in *slot. pending reports whether the request is
+// unanswered.
+func (m *crashMonitor) begin(s *crashStats, entity crashSubject, b *binding, slot **trial, pending func() bool) {
+	t := &trial{binding: b, began: m.now, entity: entity, exclusive: s.request.losses > 1}
+	t.running = func() bool { return *slot == t && pending() }
+	*slot, b.attachment.trials = t, append(b.attachment.trials, t)
+}
+
+// admits reports whether t, which may be nil, permits a suspect with the given evidence to be sent to handler b. A
+// loss in one of the suspect's groups ends the permission.
+func (t *trial) admits(s *crashStats, b *binding) bool {
+	return t != nil && t.binding == b && !t.began.Before(s.notBefore())
+}
+
+// quarantine returns the error for a request if it, its entity or its command name is quarantined, and the evidence for
+// that.
+func (s *crashStats) quarantine(entity crashSubject, command string, now time.Time) (*evidence, error) {
+	const hint = "or until a different handler build replaces this one"
+	if until := s.request.quarantinedUntil(minQuarantine, now); !until.IsZero() {
+		what, n := "executing "+command, len(s.request.strikes)
+		if command == "" {
+			what = "computing the state"
+		}
+		return &s.request, errs.New(errs.Internal, "the handler failed: its process crashed or hung %d times while %s for %s/%s; nothing was written; check the handler's log; this request is quarantined until %s, %s", n, what, entity.kind, entity.key, formatTime(until), hint).
+			With("reason", "handler_failed").With(CrashesDetail, strconv.Itoa(n))
+	}
+	if until := s.entity.quarantinedUntil(minQuarantine, now); !until.IsZero() {
+		return &s.entity, errs.New(errs.Unavailable, "the handler process crashed or hung on the last %d requests for %s/%s; the command was not executed; the entity is quarantined until %s, %s", s.entity.losses, entity.kind, entity.key, formatTime(until), hint).
+			With("reason", "circuit_breaker")
+	}
+	if until := s.name.quarantinedUntil(minNameQuarantine, now); !until.IsZero() {
+		return &s.name, errs.New(errs.Unavailable, "%d handler processes of entity kind %s crashed or hung while executing %s, and no command with that name has completed since; the command was not executed; check the handler logs; at %s, one such command will be let through to test whether the handler has recovered", s.name.losses, entity.kind, command, formatTime(until)).
+			With("reason", "circuit_breaker")
+	}
+	return nil, nil
+}
+
+// formatTime formats a time for an error message.
+func formatTime(t time.Time) string { return t.UTC().Format(time.RFC3339) }
+
+// errDelayed returns the error for a suspect whose trial cannot begin before the given time.
+func errDelayed(entity crashSubject, until time.Time) error {
+	return errs.New(errs.Unavailable, "handler processes stopped repeatedly during this or a similar request for %s/%s, possibly for unrelated reasons; it was not executed; check the handler logs, and retry after %s", entity.kind, entity.key, formatTime(until)).
+		With("reason", ReasonHandlerLost).With("kind", entity.kind)
 }
 
 // errLastProcessProtected returns the error for a suspect that was not sent because it might crash the kind's last
 // handler process.
 func errLastProcessProtected(kind, key string) error {
 	return errs.New(errs.Unavailable, "several handler processes of entity kind %s just crashed, possibly because of this command for %s/%s; the command was not executed, so that it cannot crash the last remaining process; check the handler logs and start more processes", kind, kind, key).
-		With("reason", "handler_lost").With("kind", kind)
+		With("reason", ReasonHandlerLost).With("kind", kind)
 }
 
-// errCommandQuarantined returns the error for a command, or a state query if command is empty, that is rejected until
-// the given time because it crashed that many handler processes.
-func errCommandQuarantined(kind, key, command string, crashes int, until string) error {
-	what := "executing " + command
-	if command == "" {
-		what = "computing the state"
-	}
-	return errs.New(errs.Internal, "the handler failed: its process crashed or hung %d times while %s for %s/%s; nothing was written; check the handler's log; this request is quarantined until %s, or until a different handler build replaces this one", crashes, what, kind, key, until).
-		With("reason", "handler_failed").With(CrashesDetail, strconv.Itoa(crashes))
-}
-
-// admitSuspect reports whether an entity's next command may be sent, given recent handler crashes. It fails a
-// quarantined command. It makes a suspect wait while another of the kind is on trial or only one process is left, and
-// otherwise starts its trial.
-func (x *executor) admitSuspect(e *entity) bool {
-	if !x.crashes.nonEmpty.Load() {
-		return true
-	}
+// admitSuspect reports whether an entity's next command may be sent to handler b, given recent crashes. Otherwise it
+// has failed the command or made the entity wait.
+func (x *executor) admitSuspect(e *entity, b *binding) bool {
 	cmd, k := e.queue.first, e.kind
-	s := x.crashes.statsOf(cmd)
-	if cmd.suspect = s.suspicious(); !cmd.suspect {
+	if !x.crashes.nonEmpty.Load() {
+		cmd.trial = nil
 		return true
 	}
-	if err := x.crashes.quarantineError(cmd, &s); err != nil {
+	s := x.crashes.statsOf(cmd)
+	if cmd.trial.admits(&s, b) {
+		return true
+	}
+	if cmd.trial = nil; !s.suspicious() {
+		return true
+	}
+	switch when, err := x.crashes.admit(&s, e.crashSubject(), cmd.call.Command, b); {
+	case err != nil:
 		e.queue.pop()
 		x.commands.end(cmd, Outcome{}, err)
 		x.advance(e)
-		return false
-	}
-	switch {
-	case k.trial == cmd:
+	case when == admitOnAnother:
+		e.awaitHandler()
+	case when != admitNow:
+		if when == admitIfAlive {
+			x.folds.probe(b)
+		}
+		e.awaitsTrial = true
+		k.deferred = append(k.deferred, e)
 	case k.trialActive(x.now):
 		e.awaitsTrial = true
 		k.suspects = append(k.suspects, e)
-		return false
-	case k.protectsLastProcess(x.now):
-		e.awaitHandler()
-		return false
 	default:
-		k.trial, k.trialEnds = cmd, x.now.Add(trialDuration)
+		x.crashes.begin(&s, e.crashSubject(), b, &cmd.trial, func() bool { return cmd.phase <= phaseInTask })
+		k.trial = cmd.trial
+		return true
 	}
-	return true
+	return false
 }
 
-// trialActive reports whether a suspect is being retried and has neither been decided nor used up trialDuration. The
-// kind's other suspects wait meanwhile, so that a crash identifies its cause.
+// mayJoin reports whether a command may be added to a task for handler b. A suspect needs a trial and a task of its own.
+func (m *crashMonitor) mayJoin(cmd *command, t *activeTask, b *binding) bool {
+	if t.numCommands > 0 && (cmd.trial != nil || t.commands.first.trial != nil) {
+		return false
+	}
+	if !m.nonEmpty.Load() {
+		return true
+	}
+	s := m.statsOf(cmd)
+	return !s.suspicious() || cmd.trial.admits(&s, b)
+}
+
+// trialActive reports whether the latest trial of a command has neither ended nor used up trialDuration. The kind's
+// other suspects wait meanwhile, so that a crash identifies its cause.
 func (k *kind) trialActive(now time.Time) bool {
-	return k.trial != nil && k.trial.phase <= phaseInTask && now.Before(k.trialEnds)
-}
-
-// protectsLastProcess reports whether suspects must be kept away from the only remaining process, because others have
-// just crashed.
-func (k *kind) protectsLastProcess(now time.Time) bool {
-	return len(k.bindings) == 1 && k.crashed >= maxCrashes && now.Sub(k.crashedAt) < lastProcessProtection
+	return k.trial != nil && k.trial.running() && now.Sub(k.trial.began) < trialDuration
 }
 
 // nextTrial resumes the entities of a kind whose next command is a waiting suspect, until one of them starts a trial.
@@ -164,102 +321,77 @@ func (x *executor) nextTrial(k *kind) {
 	}
 }
 
-// crashCharges tracks the commands that one crash has been attributed to, across all tasks of the crashed process, so
-// that the crash counts against at most one suspect and only once per command name.
-type crashCharges struct {
-	suspected bool     // a suspect has been charged
-	names     []string // command names that have been charged
-}
-
-// recordCrash attributes a crash or hang to a task that was in flight: to its entity, its commands and their names.
-// charges is shared by all tasks of the process. If the process had several suspects, only the first is charged.
-func (m *crashMonitor) recordCrash(t *activeTask, charges *crashCharges) {
-	if t.entity == nil && t.fold.finished {
-		return
+// resumeDeferred asks again whether the deferred suspects of a kind may be sent.
+func (x *executor) resumeDeferred(k *kind) {
+	entities, folds := k.deferred, k.deferredFolds
+	k.deferred, k.deferredFolds = nil, nil
+	for _, e := range entities {
+		e.awaitsTrial = false
+		x.advance(e)
 	}
-	if t.entity == nil {
-		t.fold.crashes++
-		m.add(crashSubject{kind: t.fold.kind.name, key: t.fold.call.Key}, t.binding.attachment.hello.Build, m.now)
-		return
-	}
-	var commands [][32]byte
-	if first := t.entity.queue.first; t.loadOnly && first != nil {
-		commands = append(commands, first.contentDigest())
-	}
-	for cmd := t.commands.first; cmd != nil; cmd = cmd.next {
-		if cmd.suspect {
-			if charges.suspected {
-				return
-			}
-			charges.suspected = true
-		}
-		// A command that has caused a crash before is charged individually, not by its name.
-		if name := cmd.call.Command; name != "" && !slices.Contains(charges.names, name) && m.statsOf(cmd).crashes == 0 {
-			charges.names = append(charges.names, name)
-			m.add(crashSubject{kind: t.entity.kind.name, command: name}, t.binding.attachment.hello.Build, m.now)
-		}
-		if d := cmd.contentDigest(); !slices.Contains(commands, d) {
-			commands = append(commands, d)
-		}
-	}
-	m.add(t.entity.crashSubject(), t.binding.attachment.hello.Build, m.now, commands...)
-	m.faults.logFailure(t.entity, errs.New(errs.Internal, "process %s crashed or hung while the task was in flight", t.binding.attachment.name))
-}
-
-// recordLoadCrash attributes a crash to the entity whose multipart load the process was receiving. It does nothing if
-// the process did not crash or no part was sent.
-func (m *crashMonitor) recordLoadCrash(l *LoadRequest) {
-	if l.taskID == 0 || !l.binding.attachment.crashed {
-		return
-	}
-	if l.fold != nil {
-		l.fold.crashes++
-		m.add(crashSubject{kind: l.fold.kind.name, key: l.fold.call.Key}, l.binding.attachment.hello.Build, m.now)
-	} else if first := l.entity.queue.first; first != nil {
-		m.add(l.entity.crashSubject(), l.binding.attachment.hello.Build, m.now, first.contentDigest())
+	for _, f := range folds {
+		x.folds.start(f)
 	}
 }
 
-// CrashCount returns the number of handler processes that a call's command has crashed, including those reported by
-// other nodes. The gateway sends it along when it forwards the call.
-func (d *Dispatcher) CrashCount(call *Call) int {
-	contents := func() [32]byte { return event.RequestDigest(call.Command, &call.Payload) }
-	s := d.core.crashes.lookup(crashSubject{kind: call.Kind, key: call.Key}, "", contents, d.clock.Now())
-	return s.crashes
-}
-
-// RecordCrashes records that, according to another node, a call's command has crashed that many handler processes.
-func (d *Dispatcher) RecordCrashes(call *Call, crashes int) {
-	d.core.crashes.raise(crashSubject{kind: call.Kind, key: call.Key}, event.RequestDigest(call.Command, &call.Payload), crashes, d.clock.Now())
-}
-
-// mayStart reports whether a fold may be sent, given the handler crashes recorded for its entity. If not, it has failed
-// the fold as quarantined, or made it wait to protect the kind's last process.
-func (fr *foldRunner) mayStart(f *fold) bool {
-	s := fr.crashes.lookup(crashSubject{kind: f.kind.name, key: f.call.Key}, "", func() (none [32]byte) { return none }, fr.now)
-	until, _ := s.quarantine(fr.now)
-	at := until.UTC().Format(time.RFC3339)
-	switch {
-	case !until.IsZero():
-		fr.end(f, nil, errEntityQuarantined(f.kind.name, f.call.Key, s.streak, at))
-	case f.crashes >= maxCrashes:
-		fr.end(f, nil, errCommandQuarantined(f.kind.name, f.call.Key, "", f.crashes, fr.now.Add(minQuarantine).UTC().Format(time.RFC3339)))
-	case s.streak > 0 && f.kind.protectsLastProcess(fr.now):
+// admitSuspect is like the executor's method, for a fold.
+func (fr *foldRunner) admitSuspect(f *fold, b *binding) bool {
+	s, k := fr.crashes.lookup(f.crashSubject(), "", f.contentDigest, fr.now), f.kind
+	if f.trial.admits(&s, b) {
+		return true
+	}
+	if f.trial = nil; !s.suspicious() {
+		return true
+	}
+	switch when, err := fr.crashes.admit(&s, f.crashSubject(), "", b); {
+	case err != nil:
+		fr.end(f, nil, err)
+	case when == admitOnAnother:
 		f.awaitsHandler = true
-		f.kind.folds = append(f.kind.folds, f)
+		k.folds = append(k.folds, f)
+	case when != admitNow:
+		if when == admitIfAlive {
+			fr.probe(b)
+		}
+		k.deferredFolds = append(k.deferredFolds, f)
 	default:
+		fr.crashes.begin(&s, f.crashSubject(), b, &f.trial, func() bool { return !f.finished })
 		return true
 	}
 	return false
 }
 
-// countCrash counts the crash of a process in each of its kinds that still has other processes, for
-// kind.protectsLastProcess.
-func (m *crashMonitor) countCrash(a *Attachment) {
-	for _, b := range a.bindings {
-		if k := b.kind; len(k.bindings) > 0 {
-			k.crashed++
-			k.crashedAt = m.now
-		}
+// probe sends an empty task to a process, unless one is in flight. Its result shows that the process is alive.
+func (fr *foldRunner) probe(b *binding) {
+	if a := b.attachment; a.tasks[a.probeID] == nil {
+		a.probeID = fr.newID()
+		fr.emit(b, &fold{call: &Call{}, kind: b.kind, finished: true}, &Task{ID: a.probeID, Kind: b.kind.name, Base: Cold})
 	}
+}
+
+// requestOf returns the identity of a call's command.
+func requestOf(call *Call) requestID {
+	return requestID{crashSubject{kind: call.Kind, key: call.Key}, event.RequestDigest(call.Command, &call.Payload)}
+}
+
+// CrashCount returns the crash count that the gateway sends along when it forwards a call. It covers only the duration
+// of a first quarantine, because this node may not learn that the command has since succeeded elsewhere.
+func (d *Dispatcher) CrashCount(call *Call) int {
+	now := d.clock.Now()
+	s := d.core.crashes.lookup(crashSubject{kind: call.Kind, key: call.Key}, "", func() [32]byte { return requestOf(call).digest }, now)
+	if now.Sub(s.request.last) >= minQuarantine {
+		return 0
+	}
+	return s.forwarded()
+}
+
+// RecordCrashes records the crash count that another node has reported for a call's command.
+func (d *Dispatcher) RecordCrashes(call *Call, crashes int) {
+	d.core.crashes.raise(requestOf(call), crashes, d.clock.Now())
+}
+
+// ForgetCrashes deletes the evidence against a call's command, which a handler on another node has answered.
+func (d *Dispatcher) ForgetCrashes(call *Call) {
+	id := requestOf(call)
+	d.core.crashes.clear(id.entity, call.Command, func() [32]byte { return id.digest })
 }

@@ -11,29 +11,34 @@ import (
 	"github.com/gesta-db/gesta/internal/base/errs"
 )
 
-// service simulates handler processes that crash on any command whose name starts with "poison".
+// service simulates handler processes that crash on some tasks: by default, on a command whose name starts with "poison".
 type service struct {
 	*harness
-	alive []*Attachment
-	dead  int
+	alive   []*Attachment
+	dead    int
+	crashes func(*Task) bool
 }
 
 func newService(t *testing.T, processes int) *service {
 	s := &service{harness: newHarness(t, &gestav1.EntityKind{})}
 	s.alive = []*Attachment{s.att}
+	s.crashes = func(t *Task) bool {
+		return slices.ContainsFunc(t.Commands, func(c *Command) bool { return strings.HasPrefix(c.Name, "poison") })
+	}
 	for range processes - 1 {
 		s.alive = append(s.alive, s.attach(&gestav1.EntityKind{}))
 	}
 	return s
 }
 
-// work lets the processes execute their tasks until none remain.
+// work lets the processes execute their tasks until none remain and no suspect waits for its trial.
 func (s *service) work() {
-	for len(s.tasks) > 0 {
-		t := s.tasks[0]
-		if !slices.Contains(s.alive, s.handlerByTask[t.ID]) {
+	for k := s.core.entities.kinds["k"]; len(s.tasks)+len(k.deferred)+len(k.suspects)+len(k.deferredFolds) > 0; {
+		if len(s.tasks) == 0 {
+			s.wait(TickInterval)
+		} else if t := s.tasks[0]; !slices.Contains(s.alive, s.handlerByTask[t.ID]) {
 			s.tasks = s.tasks[1:]
-		} else if slices.ContainsFunc(t.Commands, func(c *Command) bool { return strings.HasPrefix(c.Name, "poison") }) {
+		} else if s.crashes(t) {
 			s.crash(s.handlerByTask[t.ID])
 		} else {
 			s.respond(true)
@@ -67,8 +72,8 @@ func (s *service) isServed(key string) {
 	s.failed(c, errs.Rejected, "rejection_code", "no")
 }
 
-// A poison command crashes exactly two processes. The other commands in flight are still decided.
-func TestPoisonCrashesTwoProcesses(t *testing.T) {
+// A poison command crashes two processes after the one that it shared with other commands. Those are still decided.
+func TestPoisonAmongOtherCommands(t *testing.T) {
 	s := newService(t, 4)
 	var others []*Call
 	for i := range 50 {
@@ -92,7 +97,7 @@ func TestPoisonCrashesTwoProcesses(t *testing.T) {
 		s.isServed("a")
 		s.wait(time.Second)
 	}
-	if s.dead != 2 {
+	if s.dead != 3 {
 		t.Errorf("%d processes crashed", s.dead)
 	}
 }
@@ -177,6 +182,7 @@ func TestRollingRestartLosesNothing(t *testing.T) {
 // An entity whose history crashes the handler does not crash all processes, whichever commands it gets.
 func TestPoisonedHistory(t *testing.T) {
 	s := newService(t, 6)
+	s.crashes = func(t *Task) bool { return t.Key == "a" }
 	for i := range 20 {
 		c := &Call{Kind: "k", Key: "a", Command: fmt.Sprint("C", i), Received: s.now, Deadline: s.now.Add(time.Minute)}
 		if i%2 == 1 {
@@ -184,14 +190,12 @@ func TestPoisonedHistory(t *testing.T) {
 		}
 		s.core.Execute(c)
 		s.settle()
-		for len(s.tasks) > 0 {
-			s.crash(s.handlerByTask[s.tasks[0].ID])
-		}
+		s.work()
 		if c.Err == nil {
 			t.Fatal("the call did not fail")
 		}
 	}
-	if s.dead != maxCrashes+1 {
+	if s.dead != maxStrikes+1 {
 		t.Errorf("%d processes crashed", s.dead)
 	}
 }
@@ -216,8 +220,10 @@ func TestHangingCommand(t *testing.T) {
 	for range 5 {
 		c := s.execute("a", "poison", "id")
 		s.settle()
-		work()
-		s.wait(time.Second)
+		for range 10 {
+			work()
+			s.wait(TickInterval)
+		}
 		var others []*Call
 		for i := range 20 {
 			others = append(others, s.execute(fmt.Sprint(i), "C", ""))
@@ -257,4 +263,62 @@ func TestPoisonedName(t *testing.T) {
 	if len(s.alive) < 2 {
 		t.Errorf("%d processes crashed", s.dead)
 	}
+}
+
+// A past state whose fold crashes processes is quarantined like a command. A fold that is lost in several unrelated
+// crashes is not, because each success clears the suspicion.
+func TestPoisonedFold(t *testing.T) {
+	s := newService(t, 3)
+	s.events = [][]byte{nil}
+	fold := func() *Call {
+		c := &Call{Kind: "k", Key: "a", Received: s.now, Deadline: s.now.Add(time.Minute)}
+		s.core.Fold(c, 1)
+		s.settle()
+		return c
+	}
+	for range 5 {
+		c := fold()
+		s.crash(s.handlerByTask[s.tasks[0].ID])
+		s.restart()
+		s.work()
+		s.failed(c, errs.Internal, "reason", "handler_fault") // the harness answers without a state
+	}
+	s.wait(noiseWindow)
+	s.dead, s.crashes = 0, func(t *Task) bool { return t.WantState }
+	c := fold()
+	s.work()
+	if s.failed(c, errs.Internal, "reason", "handler_failed"); s.dead != maxStrikes {
+		t.Errorf("%d processes crashed", s.dead)
+	}
+}
+
+// A command that arrives from a node whose process it crashed is quarantined after one more crash. Commands that were
+// lost there together are not.
+func TestForwardedCrashes(t *testing.T) {
+	for together, want := range map[int]int{0: 1, 3: 2} {
+		s := newService(t, 4)
+		var c *Call
+		for i := range together + 1 {
+			c = &Call{Kind: "k", Key: fmt.Sprint(i), Command: "C", Crashes: 1, Received: s.now, Deadline: s.now.Add(time.Minute)}
+			s.core.Execute(c)
+		}
+		s.crashes = func(t *Task) bool { return t.Key == c.Key }
+		s.work()
+		if s.failed(c, errs.Internal, "reason", "handler_failed"); s.dead != want {
+			t.Errorf("with %d other commands, %d processes crashed", together, s.dead)
+		}
+	}
+}
+
+// The stop of an idle process shows that processes are being stopped, and ends a quarantine that has just begun.
+func TestUnrelatedStopEndsQuarantine(t *testing.T) {
+	s := newService(t, 5)
+	c := s.command("a", "poison")
+	s.work()
+	s.failed(c, errs.Internal, "reason", "handler_failed")
+	s.crash(s.alive[0])
+	s.crashes = func(*Task) bool { return false }
+	c = s.command("a", "poison")
+	s.work()
+	s.failed(c, errs.Rejected, "rejection_code", "no")
 }

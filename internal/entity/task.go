@@ -105,8 +105,8 @@ func (x *executor) fillTask(e *entity, b *binding, t *Task, active *activeTask) 
 		if e.holder == nil && cmd.call.Part != nil || e.holder != nil && e.holder.pending != cmd {
 			return // a transaction's command needs the reservation, and excludes all others
 		}
-		if x.crashes.nonEmpty.Load() && x.crashes.isSuspect(cmd) && e.kind.trial != cmd || active.numCommands > 0 && active.commands.first.suspect {
-			return // a suspect gets its own task
+		if !x.crashes.mayJoin(cmd, active, b) {
+			return
 		}
 		commandType, ok := b.conf.command(cmd.call.Command)
 		if !ok {

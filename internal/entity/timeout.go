@@ -32,11 +32,11 @@ func (p *handlerPool) checkTimeouts() {
 // A hang also counts as a crash.
 func (p *handlerPool) endOverdue(a *Attachment, late []*activeTask) {
 	silent := a.lastResponse <= late[0].startedAt
-	hangs, charges := silent && !a.foldsLongHistory(p.now), crashCharges{}
+	if silent && !a.foldsLongHistory(p.now) {
+		p.crashes.recordCrash(a, late, nil, a.hung)
+		a.hung = true
+	}
 	for _, t := range late {
-		if hangs {
-			p.crashes.recordCrash(t, &charges)
-		}
 		p.timeOutTask(t)
 	}
 	if silent {
@@ -75,8 +75,7 @@ func (p *handlerPool) markUnresponsive(a *Attachment) {
 	p.cfg.Logger.Warn("handler is unresponsive; routing its entities to other handlers until it recovers", "process", a.name)
 	a.unresponsive = true
 	p.reassign(a)
-	b := a.bindings[0]
-	p.folds.emit(b, &fold{call: &Call{}, kind: b.kind, finished: true}, &Task{ID: p.newID(), Kind: b.kind.name, Base: Cold})
+	p.folds.probe(a.bindings[0])
 	for _, t := range a.sortedTasks() {
 		if t.fold == nil && !t.loadOnly && t.binding.hasPeers() {
 			t.remove()

@@ -93,8 +93,11 @@ func EntityFailure(err error) *Failure {
 	case errs.Busy, errs.NoLeader:
 		f.Fault, f.Partial = FaultSink, true
 	case errs.Unavailable:
-		if e.Details["reason"] == "no_handler" {
+		switch e.Details["reason"] {
+		case "no_handler":
 			f.Fault, f.Partial, f.Reason = FaultSink, true, ReasonNoHandler
+		case "handler_lost":
+			f.Fault, f.Partial = FaultSink, true
 		}
 	}
 	return f.CausedBy(err)

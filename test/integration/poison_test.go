@@ -37,11 +37,15 @@ func attachCrashingHandler(t *testing.T, n *node.Node, ended *atomic.Int32) {
 	}
 	taken := make(chan string, 64)
 	s := client.Service{Name: "accounts", Kinds: []client.Kind{a}, OnAttach: func(node string) { taken <- node }}
-	go func() { _ = c.Serve(context.Background(), s) }()
+	ctx, cancel := context.WithCancel(context.Background())
+	served := make(chan error, 1)
+	go func() { served <- c.Serve(ctx, s) }()
+	t.Cleanup(cancel)
 	select {
 	case node := <-taken:
 		if node != n.ID() {
-			_ = c.Close()
+			cancel() // a crash of another cause would delay the quarantine
+			<-served
 			attachCrashingHandler(t, n, ended)
 		}
 	case <-testContext(t).Done():
