@@ -43,6 +43,11 @@ func (d *Dispatcher) Attach(ctx context.Context, h *Hello, handler Handler) (*At
 			for _, b := range a.bindings {
 				b.detectCapabilities(handler)
 			}
+			if d.cfg.PendingCommands != nil {
+				var attached context.Context
+				attached, a.cancel = context.WithCancel(d.ctx)
+				d.group.Go(func() { d.watchMissingCommands(attached, a) })
+			}
 		}
 		got <- answer{a, err}
 	})

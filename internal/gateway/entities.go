@@ -36,10 +36,11 @@ type EntityOptions struct {
 	// OtherMembers returns the replica IDs of the other members by node ID. It may be nil if there are none.
 	OtherMembers func() map[string]uint64
 
-	// The next three functions configure the dispatcher. See the fields of entity.Config with the same names.
-	EveryState func() bool
-	Compaction func(kind string) entity.Compaction
-	Migrations func() entity.Migrations
+	// The next four functions configure the dispatcher. See the fields of entity.Config with the same names.
+	EveryState      func() bool
+	Compaction      func(kind string) entity.Compaction
+	Migrations      func() entity.Migrations
+	PendingCommands func(ctx context.Context, kind string, wanted func(command string) bool) ([]string, error)
 
 	// EnableActions prepares the cluster to deliver actions to the given kinds. If it is nil, actions are not
 	// supported.

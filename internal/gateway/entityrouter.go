@@ -77,6 +77,7 @@ func (er *entityRouter) open(o *EntityOptions, l *limits.Limits, log *entityLog)
 	er.limits = l
 	c := entity.Config{
 		Limits: *l, Logger: o.Logger, Listener: o.Listener, IDPrefix: o.IDs + "c", EveryState: o.EveryState, Compaction: o.Compaction, Migrations: o.Migrations,
+		PendingCommands: o.PendingCommands,
 	}
 	if er.clustered() {
 		c.ServedRemotely, c.Redispatch = er.servedRemotely, er.redispatch
@@ -240,6 +241,9 @@ func (er *entityRouter) onForwardedReply(c *entity.Call, response []byte, err er
 	}
 	switch {
 	case err == nil:
+		if e := r.GetError(); c.Crashes > 0 && er.dispatcher != nil && (e == nil || e.GetCode() == string(errs.Rejected)) {
+			er.dispatcher.ForgetCrashes(c)
+		}
 		completeFromReply(c, r)
 	case errs.CodeOf(err) == errs.Unavailable && er.clock.Now().Add(forwardRetryInterval).Before(c.Deadline) && !er.admission.draining.Load():
 		er.retries.put(c, forwardRetryInterval, er.dispatch)

@@ -63,6 +63,7 @@ func (n *Node) startTimers(o *options) *actionadmin.Server {
 		Router: n.engine.router, Meta: n.engine.host.Meta(), Gateway: n.gateway, Outbox: n.outbox, Subscriptions: n.consumers,
 		Limits: &n.config.Limits, Now: o.clock.Now, TimerNow: n.timerControl.Now, Advance: n.timerControl.Advance,
 	})
+	n.commands = server.NewCommandFinder()
 	gestav1.RegisterActionsServer(n.gateway.Admin(), server)
 	return server
 }

@@ -4,9 +4,11 @@ import asyncio
 import logging
 import socket
 import threading
+import time
+from datetime import timedelta
 
 import pytest
-from gestadb import AsyncClient, Client, Event, GestaError, RetryAfter
+from gestadb import AsyncClient, Client, Decision, Event, GestaError, RetryAfter, Timer
 
 from shared import TIMEOUT, Add, Added, apply, counter, decide
 
@@ -41,6 +43,20 @@ def test_serving_fails_without_a_server():
             db.serving(counter(), service="s", timeout=0.2),
         ):
             pytest.fail("the handler has started")
+
+
+def test_missing_command_is_logged(node, name, caplog):
+    def remind(state, command, ctx):
+        return Decision([Added(1)], actions=[Timer("later", ctx.now + timedelta(days=1), "Add", Add(1))])
+
+    with Client(node.addr, timeout=TIMEOUT) as db:
+        with db.serving(counter(name, decide=remind, sends=[name]), service=name, timeout=TIMEOUT):
+            db.execute(counter(name), "a", Add(1))
+        with db.serving(counter(name, commands={"Increase": Add}), service=name, timeout=TIMEOUT):
+            deadline = time.monotonic() + TIMEOUT
+            while "actions use: Add;" not in caplog.text:
+                assert time.monotonic() < deadline
+                time.sleep(0.02)
 
 
 def test_canceled_decide_fails_only_its_command(node, name):

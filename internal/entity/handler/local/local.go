@@ -111,6 +111,7 @@ func merge(f *handling.Frame, frames []entity.Frame) (parts bool) {
 		f.Evicts = append(f.Evicts, from.Evicts...)
 		f.Tasks = append(f.Tasks, from.Tasks...)
 		f.Faults = append(f.Faults, from.Faults...)
+		f.Warnings = append(f.Warnings, from.Warnings...)
 		if from.Drain != "" {
 			f.Drain = from.Drain
 		}

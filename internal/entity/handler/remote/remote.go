@@ -224,7 +224,7 @@ func (p *process) flush(a *entity.Attached) error {
 			}
 			write(entity.Frame{Tasks: f.Tasks[j : j+1]})
 		}
-		write(entity.Frame{Faults: encodableFaults(f.Faults), Drain: f.Drain})
+		write(entity.Frame{Faults: encodableFaults(f.Faults), Drain: f.Drain, Warnings: f.Warnings})
 	}
 	if err := p.stream.Send(buf); err != nil {
 		return err
