@@ -5,7 +5,7 @@ import time
 from collections import OrderedDict
 from collections.abc import Callable, Iterable, Sequence
 from dataclasses import dataclass
-from typing import Any, TypeAlias
+from typing import Any, TypeAlias, cast
 
 from gestadb import _codec
 from gestadb._entity import TOMBSTONE, Context, Entity
@@ -137,7 +137,7 @@ class Handler:
             self._send(reply.SerializeToString())
         for fault in frame.faults:
             log.error("server rejected a result for %s/%s: %s: %s", fault.kind, fault.key, fault.code, fault.message)
-        for warning in frame.warnings:
+        for warning in cast("Iterable[pb.Warning]", frame.warnings):  # the stub means the built-in class
             log.warning("%s", warning.message)
         if frame.HasField("drain"):
             self._goodbye()
