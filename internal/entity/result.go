@@ -19,10 +19,6 @@ func (x *executor) processResult(t *activeTask, r *Result) {
 	case r.Missing:
 		x.handleMissing(t)
 		return
-	case t.commands.first.suspect && !r.Lost:
-		x.crashes.clear(e.crashSubject(), t.commands.first.call.Command, t.commands.first.contentDigest())
-	}
-	switch {
 	case r.Failed:
 		x.failTask(t, errTaskFailed(r))
 		return

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
+	"github.com/gesta-db/gesta/internal/action/actionadmin"
 	"github.com/gesta-db/gesta/internal/action/outbox"
 	"github.com/gesta-db/gesta/internal/action/timers"
 	"github.com/gesta-db/gesta/internal/auth/authn"
@@ -69,6 +70,7 @@ type Node struct {
 	outbox        *outbox.Outbox
 	timers        *timers.Workers
 	timerControl  *timers.Controller
+	commands      *actionadmin.CommandFinder
 	sources       *source.Sources
 	policies      *retention.Policies
 	retention     *retention.Topics         // set before requests are served
@@ -264,6 +266,9 @@ func (n *Node) openGateway(o *options) {
 			EveryState: func() bool { return n.engine.host.FeatureLevel() >= meta.FeatureResources },
 			Compaction: n.policies.Compaction,
 			Migrations: func() entity.Migrations { return n.engine.schemas.View() },
+			PendingCommands: func(ctx context.Context, kind string, wanted func(string) bool) ([]string, error) {
+				return n.commands.Pending(ctx, kind, wanted)
+			},
 
 			EnableActions: func(ctx context.Context, kinds []string) error {
 				ctx, cancel := context.WithTimeout(ctx, gateway.DefaultTimeout)
