@@ -65,10 +65,11 @@
 //   - A type with both a marshaler and an unmarshaler defines its own precision. It must still keep its strings and its
 //     exported fields.
 //   - Unexported fields and fields tagged json:"-" are not sent. If the state has one, the kind takes no snapshots,
-//     unless an unmarshaler restores the field or it is tagged gesta:"transient", as a cache would be. A query
-//     for a past state can still continue from the JSON of an earlier one, so export the fields that Fold reads.
+//     unless an unmarshaler restores the field, or it or an enclosing field is tagged gesta:"transient", as a cache
+//     would be. Mutexes and the internals of Protobuf messages do not count. A query for a past state can still
+//     continue from the JSON of an earlier one, so export the fields that Fold reads.
 //
-// A snapshot that would change the state is skipped, and [Service.Logger] receives a warning.
+// A snapshot that would change the state is skipped, and [Service.Logger], or else the default logger, receives a warning.
 //
 // # Read models
 //

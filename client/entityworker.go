@@ -87,7 +87,7 @@ func (ew *entityWorker[S, C, E]) recoverPanic(w *scratch, h *entityCopy[S], wher
 // begin implements kindWorker.
 func (ew *entityWorker[S, C, E]) begin(w *scratch, t *handling.Task) (any, error) {
 	if field := ew.state.traits.omitted; field != "" && ew.SnapshotEvery >= 0 && !ew.warned.Load() {
-		ew.warnNoSnapshot(w, refuse(`JSON omits the field %s; export it, or tag it gesta:"transient" if Decide and Fold work without it`, field).under("state"))
+		ew.warnNoSnapshot(w, refuse(`JSON omits the field %s; export it, or tag it or an enclosing field gesta:"transient" if Decide and Fold work without it`, field).under("state"))
 	}
 	h := ew.acquire(t)
 	if h == nil {
@@ -105,8 +105,12 @@ func (ew *entityWorker[S, C, E]) begin(w *scratch, t *handling.Task) (any, error
 
 // warnNoSnapshot logs, once for each attachment, that a state is not stored.
 func (ew *entityWorker[S, C, E]) warnNoSnapshot(w *scratch, reason error) {
-	if w.logger != nil && !ew.warned.Swap(true) {
-		w.logger.Warn("entity snapshots are not stored, so loading replays more events", "kind", ew.Kind, "reason", reason)
+	logger := w.logger
+	if logger == unsetLogger {
+		logger = slog.Default() // the only other symptom is that loads become slow
+	}
+	if logger != nil && !ew.warned.Swap(true) {
+		logger.Warn("entity snapshots are not stored, so loading replays more events", "kind", ew.Kind, "reason", reason)
 	}
 }
 

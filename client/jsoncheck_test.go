@@ -5,16 +5,20 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"log"
 	"math"
 	"math/big"
 	"math/rand/v2"
 	"net"
 	"net/netip"
+	"net/url"
 	"reflect"
 	"strings"
 	"sync"
 	"testing"
 	"time"
+
+	"google.golang.org/protobuf/types/known/timestamppb"
 )
 
 // sendTyped encodes v as an event, and returns what a replay reads.
@@ -239,9 +243,29 @@ func TestStateWithOmittedFieldHasNoSnapshots(t *testing.T) {
 		sync.Mutex
 		At    time.Time
 		Index map[string]int `json:"-" gesta:"transient"`
+		Link  url.URL        `gesta:"transient"`
+		Sum   *big.Int
+		Due   *timestamppb.Timestamp
 	}
-	if takesSnapshots[boxed[[]opaqueCents]]() || takesSnapshots[*secretAdded]() || !takesSnapshots[*cached]() {
+	type embedding struct {
+		*timestamppb.Timestamp
+		state int
+	}
+	if traitsOf(reflect.TypeOf(embedding{state: 1})).omitted == "" || takesSnapshots[boxed[[]opaqueCents]]() || takesSnapshots[*secretAdded]() || !takesSnapshots[*cached]() {
 		t.Error("snapshots must be off exactly if a field would be lost")
+	}
+}
+
+// This test redirects the default logger, so it must not be parallel.
+func TestMissingSnapshotsAreLoggedByDefault(t *testing.T) {
+	var logged bytes.Buffer
+	defer log.SetOutput(log.Writer())
+	log.SetOutput(&logged)
+	m, _ := keeper(func(s int, _ secretAdded) int { return s }).modelOf()
+	worker := &entityWorker[int, add, secretAdded]{model: m}
+	worker.warnNoSnapshot(&scratch{logger: Service{}.withDefaults().Logger}, errors.New("the reason"))
+	if !strings.Contains(logged.String(), "the reason") {
+		t.Errorf("got %q", &logged)
 	}
 }
 

@@ -9,6 +9,8 @@ import (
 	"strings"
 	"sync"
 	"time"
+
+	"google.golang.org/protobuf/proto"
 )
 
 // jsonType describes how encoding/json treats a Go type.
@@ -63,9 +65,13 @@ func jsonTypeOf(t reflect.Type) *jsonType {
 }
 
 // flattenFields lists the fields of the last struct in a chain of embedded structs, which is at index. It leaves out
-// the fields that hold no data: empty types, locks, and omitted fields that are tagged gesta:"transient".
+// the fields that hold no data: empty types, locks, the internals of a Protobuf message, and omitted fields that are
+// tagged gesta:"transient".
 func flattenFields(index []int, chain []reflect.Type) (fields []jsonField) {
-	for f := range chain[len(chain)-1].Fields() {
+	owner := chain[len(chain)-1]
+	// The methods do not identify a generated message, since a struct that embeds one has them too.
+	generated := implements[proto.Message](reflect.PointerTo(owner)) && owner.NumField() > 0 && owner.Field(0).Type.Name() == "MessageState"
+	for f := range owner.Fields() {
 		f.Index = slices.Concat(index, f.Index)
 		tag, target := f.Tag.Get("json"), f.Type
 		if target.Kind() == reflect.Pointer {
@@ -76,8 +82,9 @@ func flattenFields(index []int, chain []reflect.Type) (fields []jsonField) {
 		embedsStruct := f.Anonymous && target.Kind() == reflect.Struct
 		switch {
 		case target == reflect.TypeFor[sync.Mutex]() || target == reflect.TypeFor[sync.RWMutex]():
+		case generated && (f.Name == "state" || f.Name == "sizeCache" || f.Name == "unknownFields"):
 		case tag == "-" || !f.IsExported() && !embedsStruct:
-			if f.Name != "_" && f.Type.Size() > 0 && f.Tag.Get("gesta") != "transient" {
+			if f.Name != "_" && f.Type.Size() > 0 && !field.transient() {
 				field.key, field.role, field.tagged = f.Name, fieldOmitted, field.tagged && tag != "-"
 				fields = append(fields, field)
 			}
@@ -113,6 +120,9 @@ func resolveKeys(fields []jsonField) {
 	}
 }
 
+// transient reports whether the entity works without the field, or without the omitted fields within it.
+func (f *jsonField) transient() bool { return f.Tag.Get("gesta") == "transient" }
+
 // of returns the field's value in the struct v. Behind a nil embedded pointer, that is the zero value.
 func (f *jsonField) of(v reflect.Value) reflect.Value {
 	if field, err := v.FieldByIndexErr(f.Index); err == nil {
@@ -139,7 +149,8 @@ func traitsOf(t reflect.Type) (traits jsonTraits) {
 	return traits
 }
 
-// add adds the traits of t. restored reports whether t is part of a type that has an unmarshaler.
+// add adds the traits of t. restored reports whether t is part of a type that has an unmarshaler, or of a
+// transient field.
 func (traits *jsonTraits) add(t reflect.Type, restored bool, seen map[reflect.Type]bool) {
 	if t == timeType {
 		traits.times = true
@@ -170,7 +181,7 @@ func (traits *jsonTraits) add(t reflect.Type, restored bool, seen map[reflect.Ty
 		unusual := len(f.Index) > 2 || embedded.Anonymous && embedded.Type.Kind() == reflect.Pointer || slices.Contains(f.options, "omitzero")
 		traits.inexact = traits.inexact || unusual || f.role != fieldStored
 		if f.role == fieldStored {
-			traits.add(f.Type, restored, seen)
+			traits.add(f.Type, restored || f.transient(), seen)
 		} else if f.role == fieldOmitted && !restored && traits.omitted == "" {
 			traits.omitted = t.String() + "." + f.Name
 		}

@@ -120,7 +120,7 @@ export class Model {
     try {
       return this.writeCommand(type, data, field);
     } catch (error) {
-      const payload = encode(data, field);
+      const payload = encodeTyped(data, field);
       try {
         decodeReceived(this.#commandSchema(type), payload, field);
       } catch {

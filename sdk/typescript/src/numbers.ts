@@ -14,7 +14,7 @@ export function isLargeInteger(token: string): boolean {
 
 /** Reports whether a JSON number has other digits after it has been parsed and printed. */
 export function isRounded(token: string): boolean {
-  const digits = (text: string) => text.replace(/e.*|\D/gi, "").replace(/^0+|0+$/g, "");
+  const digits = (text: string) => /[1-9](?:\d*[1-9])?/.exec(text.replace(/e.*|\D/gi, ""))?.[0]; // /0+$/ is quadratic
   return digits(token) !== digits(String(Number(token)));
 }
 

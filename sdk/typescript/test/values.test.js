@@ -167,6 +167,16 @@ test("a value that would change is refused with its path and a remedy", () => {
   }
 });
 
+test("a number with a million digits is read as a string", () => {
+  const digits = `1${"0".repeat(1e6)}1`;
+  assert.ok(decode(json(`[${digits}]`))[0] === digits);
+});
+
+test("the test kit rejects a malformed command that has a Set", () => {
+  const kind = box(z.object({ tags: z.set(z.string()), n: z.number() }));
+  given(kind).when({ type: "Put", data: { tags: new Set(["a"]), n: "one" } }).rejects("invalid");
+});
+
 test("conversions that a schema asks for still apply", () => {
   const schema = z.object({ id: z.string().default(() => String(Math.random())), at: z.date(), link: z.string(), days: z.coerce.number().optional() });
   const { decoded } = encodeAs(schema, { at: new Date(5), link: "a:b", days: "3", extra: new Date(0) }, "data");
