@@ -34,7 +34,8 @@ type Service struct {
 	// DrainTimeout is how long Serve may continue after its context is done, to finish the commands in progress and let
 	// its entities move to other processes. The default is 10 seconds.
 	DrainTimeout time.Duration
-	// Logger receives panics, faults, warnings about this build and reconnects. By default, nothing is logged.
+	// Logger receives panics, faults, warnings about this build and reconnects. By default, only a warning that snapshots
+	// are not stored is logged, to [slog.Default].
 	Logger *slog.Logger
 	// OnAttach is called with the node's ID each time a server accepts the handler.
 	OnAttach func(node string)
@@ -61,10 +62,13 @@ func (s Service) withDefaults() Service {
 		s.DrainTimeout = defaultDrainTimeout
 	}
 	if s.Logger == nil {
-		s.Logger = slog.New(slog.DiscardHandler)
+		s.Logger = unsetLogger
 	}
 	return s
 }
+
+// unsetLogger is the Logger of a Service that has none.
+var unsetLogger = slog.New(slog.DiscardHandler)
 
 // protocolVersion is the version of the gesta.v1.Runtime protocol.
 const protocolVersion = 1
