@@ -245,7 +245,7 @@ func (t *crashTracker) prune(now time.Time) {
 	t.nonEmpty.Store(len(t.records) > 0)
 }
 
-// crashStats holds copies of the evidence against one request, its entity and its command name. Only the number of
+// crashStats is a copy of the evidence for one request, its entity and its command name. Only the number of
 // their strikes may be read.
 type crashStats struct{ request, entity, name evidence }
 

@@ -106,7 +106,7 @@ func (m *crashMonitor) recordCrash(a *Attachment, tasks []*activeTask, loads map
 			addCommand(cmd)
 		}
 		if t.entity != nil {
-			m.faults.logFailure(t.entity, errs.New(errs.Internal, "process %s stopped or hung while the task was in flight", a.name))
+			m.faults.logFailure(t.entity, errs.New(errs.Internal, "process %s stopped or hung while the task was in flight", a.name).With("reason", "handler_crashed"))
 		}
 	}
 	for l := range loads {

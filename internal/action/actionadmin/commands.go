@@ -9,6 +9,7 @@ import (
 	"github.com/gesta-db/gesta/api/eventwire"
 	"github.com/gesta-db/gesta/internal/action"
 	"github.com/gesta-db/gesta/internal/action/outbox"
+	"github.com/gesta-db/gesta/internal/action/timers"
 	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/event"
 	"github.com/gesta-db/gesta/internal/resource"
@@ -58,8 +59,8 @@ func (f *CommandFinder) Pending(ctx context.Context, kind string, wanted func(co
 		if err != nil {
 			return nil, err
 		}
-		timers, sent := &storedActions{log: log, shard: shard, topic: event.Timers}, &storedActions{log, shard, event.Outbox, f.o.Outbox, checkpoints}
-		for _, stored := range []*storedActions{timers, sent} {
+		set, sent := &storedActions{log: log, shard: shard, topic: event.Timers}, &storedActions{log, shard, event.Outbox, f.o.Outbox, checkpoints}
+		for _, stored := range []*storedActions{set, sent} {
 			at := shardTopic{shard, stored.topic}
 			if f.indexes[at] == nil {
 				f.indexes[at] = &commandIndex{scanned: stored.endedUpTo(), spans: map[commandUse]*offsetSpan{}}
@@ -77,7 +78,7 @@ func (f *CommandFinder) Pending(ctx context.Context, kind string, wanted func(co
 	return names, nil
 }
 
-// actionLog is a sequence of timers or actions, each of which is pending until it ends for good.
+// actionLog is a sequence of timers or actions, each of which is pending until it ends permanently.
 type actionLog interface {
 	// read calls visit for the entries after an offset, in order, until it returns an error. errStop is not returned.
 	read(ctx context.Context, after uint64, visit func(*outbox.Entry) error) error
@@ -261,7 +262,7 @@ func (s *storedActions) pending(ctx context.Context, entries []*outbox.Entry) (p
 	return pending, nil
 }
 
-// pendingTimers returns the timers that are the newest event of their stream.
+// pendingTimers returns the timers that are the newest event of their stream, and whose senders still exist.
 func (s *storedActions) pendingTimers(ctx context.Context, entries []*outbox.Entry) (pending []*outbox.Entry, err error) {
 	if len(entries) == 0 {
 		return nil, nil
@@ -273,10 +274,15 @@ func (s *storedActions) pendingTimers(ctx context.Context, entries []*outbox.Ent
 	if err := s.log.Lookup(ctx, heads); err != nil {
 		return nil, err
 	}
+	var newest []*timers.Timer
 	for i, e := range entries {
 		if heads[i].Head == e.Sequence.Revision {
-			pending = append(pending, e)
+			newest = append(newest, &timers.Timer{Action: &e.Action, Offset: e.Offset})
 		}
 	}
-	return pending, nil
+	live, err := timers.Live(ctx, s.log, newest)
+	for _, t := range live {
+		pending = append(pending, &outbox.Entry{Action: *t.Action, Offset: t.Offset})
+	}
+	return pending, err
 }
