@@ -19,7 +19,8 @@ const (
 	wipeInterval = 250 * time.Millisecond
 	// wipePauseFactor times the duration of a wipe is the pause after it, because a wipe reads the whole file.
 	wipePauseFactor = 10
-	pagesPerCommit  = 512
+	// pagesPerCommit limits how long a wipe delays a query that waits for the writer.
+	pagesPerCommit = 64
 	// checkpointWait is how long one attempt to truncate the log blocks the writer.
 	checkpointWait = 50 * time.Millisecond
 	// readerTimeout is how long overlapping queries may prevent the truncation before they are ended.
