@@ -40,7 +40,10 @@ func (b *bench) withViews(ctx context.Context) error {
 	steps := []step{b.build, b.results, b.lookups, b.latency("append query", b.appendAndQuery), b.follow}
 	for _, c := range b.counters {
 		definition := fmt.Sprintf("{kind: view, name: %s, topic: %[1]s, with_state: true, columns: {total: state.total}}", c.Kind)
-		steps = append(steps, c.prime, b.apply(definition), b.await(c.Kind, len(c.totals)), b.latency(c.Kind+" query", c.increment(true)), b.drop(c.Kind))
+		steps = append(steps, c.prime, b.apply(definition), b.await(c.Kind, len(c.totals)), b.latency(c.Kind+" query", c.increment(true)))
+	}
+	for _, c := range b.counters { // last, because the file is wiped in the background after a deletion
+		steps = append(steps, b.drop(c.Kind))
 	}
 	defer b.settle()
 	return sequence(ctx, append(steps, b.drop("loans"))...)
