@@ -112,14 +112,15 @@ def test_wait_for_a_write_ignores_other_parked_streams(db, counters, name):
         db.wait_for_subscription(name + "-idle", result, timeout=0.5)
 
 
-def test_wait_for_a_write_falls_back_on_an_older_server(db, name):
+@pytest.mark.parametrize("code", ["unsupported", "too_large"])  # an older server, and too many streams
+def test_wait_for_a_write_falls_back_to_all_streams(db, name, code):
     written = db.append(name, "a", Event("Seen"))
     call, for_all = (db._subscription_wait("s", awaited, None) for awaited in (written, written.position))
-    unsupported = AttemptFailed(GestaError("unsupported", "unknown field"), answered=True)
+    refusal = AttemptFailed(GestaError(code, "refused"), answered=True)
     assert call.request != for_all.request
-    assert (call.failed(unsupported), call.request) == (0, for_all.request)
-    with pytest.raises(GestaError, match="unsupported"):
-        call.failed(unsupported)
+    assert (call.failed(refusal), call.request) == (0, for_all.request)
+    with pytest.raises(GestaError, match=code):
+        call.failed(refusal)
 
 
 def test_wait_for_state(db, counters):

@@ -23,7 +23,7 @@ export function writtenTo<T extends WriteResult>(streams: readonly StreamId[], r
   return result;
 }
 
-/** Makes the call that waits for a write. A server that cannot limit it to some streams is asked to wait for all. */
+/** Makes the call that waits for a write. A server that cannot limit it to some streams, or to so many, is asked to wait for all. */
 export async function waitForWrite(write: WriteResult | string, wait: (request: { position: string; streams: StreamId[] }) => Promise<unknown>): Promise<void> {
   const isResult = typeof write === "object" && (write as unknown) !== null;
   const position = isResult ? checkString(write.position, "write.position") : checkString(write, "write");
@@ -31,7 +31,7 @@ export async function waitForWrite(write: WriteResult | string, wait: (request: 
   try {
     await wait({ position, streams });
   } catch (error) {
-    if (!hasCode(error, "unsupported") || streams.length === 0) throw error;
+    if (!(hasCode(error, "unsupported") || hasCode(error, "too_large")) || streams.length === 0) throw error;
     await wait({ position, streams: [] });
   }
 }

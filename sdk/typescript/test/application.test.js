@@ -125,12 +125,13 @@ test("apply retries a refused connection and concurrent changes, but no other co
 
 test("a server that cannot wait for some streams waits for all", async (t) => {
   const named = [];
+  const refusals = [new GestaError("unsupported", "unknown field"), new GestaError("too_large", "too many streams")];
   const { address } = await fakeServer(
     t,
     [Log.method.append, () => ({ streams: [{}], position: "p" })],
-    [Subscriptions.method.waitForSubscription, ({ streams }) => (named.push(streams.length) && streams.length ? new GestaError("unsupported", "unknown field") : {})],
+    [Subscriptions.method.waitForSubscription, ({ streams }) => (named.push(streams.length) && streams.length ? refusals.shift() : {})],
   );
   const db = connect(t, { address });
-  await db.waitForSubscription("mails", await db.append("counter", "a", added));
-  assert.deepEqual(named, [1, 0]);
+  for (const key of ["a", "b"]) await db.waitForSubscription("mails", await db.append("counter", key, added));
+  assert.deepEqual(named, [1, 0, 1, 0]);
 });

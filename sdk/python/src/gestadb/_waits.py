@@ -25,7 +25,7 @@ def written_to(result: W, streams: Iterable[tuple[str, str]]) -> W:
 
 
 class SubscriptionWait(Call[None]):
-    """A server that cannot limit the wait to some streams is asked to wait for all of them, which includes those."""
+    """A server that cannot limit the wait to some streams, or to so many, is asked to wait for all of them."""
 
     def __init__(self, cluster: Cluster, timeout: float, name: str, write: Write | str | None) -> None:
         if not isinstance(write, Written | str | None):
@@ -39,7 +39,7 @@ class SubscriptionWait(Call[None]):
         super().__init__(cluster, timeout, "read", method, request.SerializeToString(), lambda _: None)
 
     def failed(self, failure: AttemptFailed) -> float:
-        if failure.error.code == "unsupported" and self.request != self._for_all:
+        if failure.error.code in ("unsupported", "too_large") and self.request != self._for_all:
             self.request = self._for_all
             return 0
         return super().failed(failure)
