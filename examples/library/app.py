@@ -144,8 +144,8 @@ async def statistics() -> Response:
 
 @app.exception_handler(GestaError)
 async def gesta_error(request: Request, error: GestaError) -> Response:
-    status = {"invalid": 400, "not_found": 404, "rejected": 409, "gone": 410}.get(error.code, 503)
-    return page("error.html", status, code=error.code, message=error.message)
+    status = {"invalid": 400, "too_large": 400, "not_found": 404, "rejected": 409, "gone": 410}.get(error.code, 503)
+    return page("error.html", status, code=error.code, message=error.message, key=request.path_params.get("key"))
 
 
 @app.exception_handler(RequestValidationError)

@@ -75,7 +75,7 @@ def test_life_of_a_loan(url, node):
 
         for button in ("Lend Emma", "Lend Dracula", "Return Emma", "Return Dracula", "Delete member"):
             fill(desk, button)
-        expect(desk.get_by_role("heading")).to_contain_text("The member has been deleted")
+        expect(desk.locator("h1")).to_contain_text("member has been deleted")  # also if the form was repeated
         screenshot(desk, "receipt")
         visit(desk, "/statistics")
         screenshot(desk, "statistics")

@@ -1,6 +1,8 @@
 """Tests repeated forms, bad input and deletion, against a real node."""
 
+import os
 from concurrent.futures import ThreadPoolExecutor
+from pathlib import Path
 from uuid import uuid4
 
 import httpx
@@ -31,7 +33,8 @@ def files_with(directory, *texts):
         except FileNotFoundError:  # replaced by a rewrite
             return False
 
-    return [file for file in directory.rglob("*") if file.is_file() and contains(file)]
+    files = (Path(parent, name) for parent, _, names in os.walk(directory) for name in names)  # tolerates removals
+    return [file for file in files if file.is_file() and contains(file)]
 
 
 def test_repeated_forms_take_effect_once(http, node):
@@ -61,6 +64,7 @@ def test_bad_input(http):
         (422, "POST", f"/books/{uuid4()}", {"title": "Walden", "author": "Thoreau", "copies": 0}),
         (409, "POST", f"{member}/borrow/missing?id={uuid4()}", {}),
         (409, "POST", f"/members/missing/borrow/emma?id={uuid4()}", {}),
+        (400, "GET", "/members/" + "x" * 2000, {}),
         (404, "POST", "/members/missing/erasure", {}),
         (404, "GET", f"{member}/erasure", {}),
         (200, "GET", '/?q="*(-', {}),
@@ -80,7 +84,8 @@ def test_deletion_leaves_no_trace(http, directory):
     statistics = submit(http, "GET", "/statistics").text
 
     assert submit(http, "POST", f"{member}/erasure").status_code in (303, 410)
-    assert submit(http, "POST", f"{member}/erasure").status_code == 410
+    repeated = submit(http, "POST", f"{member}/erasure")  # a double click shows only this response
+    assert repeated.status_code == 410 and f'href="{member}/erasure"' in repeated.text
     submit(http, "POST", member, name=name, email=email)  # the original form, from the browser's history
     assert name not in submit(http, "GET", "/members").text
     eventually(lambda: "Removed from every disk" in submit(http, "GET", f"{member}/erasure").text)
