@@ -10,7 +10,7 @@ import threading
 import tomllib
 import uuid
 from dataclasses import dataclass, make_dataclass
-from datetime import UTC, date, datetime
+from datetime import UTC, date, datetime, timedelta
 from decimal import Decimal
 from pathlib import Path
 
@@ -166,3 +166,12 @@ def test_fold_gets_the_event_as_it_is_read_back(node, name):
         with pytest.raises(GestaError, match=r"internal: .*data\.amount"):
             db.execute(entity, "k", Add(-1))
         assert db.head(name, "k").revision == 1
+
+
+@pytest.mark.parametrize("duration", [timedelta(seconds=5), timedelta(days=1), "5s"])
+def test_a_duration_that_is_not_a_number_is_refused(duration):
+    with pytest.raises(GestaError, match="timeout must be a number of seconds"):
+        gestadb.Client(timeout=duration)
+    for option in ("idle", "timeout"):
+        with pytest.raises(GestaError, match=f"{option} must be a number of seconds"):
+            gestadb.Entity("k", state=dict, commands={}, events={}, decide=print, fold=print, **{option: duration})

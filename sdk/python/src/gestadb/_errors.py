@@ -91,6 +91,12 @@ def invalid(field: str, message: str) -> GestaError:
     return GestaError("invalid", message, {"field": field})
 
 
+def check_seconds(field: str, value: object) -> None:
+    """Refuse a duration in one of the forms that other parts of Gesta accept."""
+    if isinstance(value, timedelta | str):
+        raise invalid(field, f"{field} must be a number of seconds, such as 1.5, got {value!r}")
+
+
 def truncate(text: object, max_bytes: int) -> str:
     """Return text as valid UTF-8 of at most max_bytes."""
     return str(text).encode(errors="replace")[:max_bytes].decode(errors="ignore")
