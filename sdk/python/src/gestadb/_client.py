@@ -9,7 +9,7 @@ from typing import Any, Generic, Literal, TypeVar
 from gestadb import _erasures
 from gestadb._cluster import Cluster, Driver
 from gestadb._credentials import TLS, Token
-from gestadb._errors import invalid
+from gestadb._errors import check_seconds, invalid
 from gestadb._handler import AnyEntity
 from gestadb._pb import cursors_pb2, entities_pb2, log_pb2
 from gestadb._query import METHOD as QUERY_METHOD
@@ -143,6 +143,7 @@ class BaseClient(ABC, Generic[R]):
     def _limit(self, timeout: float | None) -> float:
         if timeout is None:
             return self._timeout
+        check_seconds("timeout", timeout)
         if not timeout > 0:
             raise invalid("timeout", f"timeout must be a positive number of seconds, got {timeout}")
         return timeout

@@ -9,7 +9,7 @@ from typing import Any, Generic, TypeVar
 from gestadb._actions import Action, write_action
 from gestadb._codec import Changed, codec_for
 from gestadb._compare import difference
-from gestadb._errors import GestaError, Rejected, RetryAfter, invalid
+from gestadb._errors import GestaError, Rejected, RetryAfter, check_seconds, invalid
 from gestadb._pb import entities_pb2, event_pb2, runtime_pb2
 from gestadb._results import RecordedEvent, Snapshot
 from gestadb._writes import set_attributes
@@ -134,8 +134,9 @@ class Entity(Generic[S, C, E]):
             queue=queue,
             entity_queue=entity_queue,
         )
-        for duration, seconds in ((self._kind.idle, idle), (self._kind.timeout, timeout)):
+        for name, duration, seconds in (("idle", self._kind.idle, idle), ("timeout", self._kind.timeout, timeout)):
             if seconds is not None:
+                check_seconds(name, seconds)
                 duration.FromNanoseconds(round(seconds * 1e9))
         for name, versions in events.items():
             self._add_event(name, versions if isinstance(versions, Mapping) else {0: versions})
