@@ -142,7 +142,7 @@ func (a *attachment) next(f *frame) bool {
 		a.service.Logger.Error("server rejected a handler result", "kind", t.Kind, "key", t.Key, "reason", t.Err)
 	}
 	for _, warning := range f.Warnings {
-		a.service.Logger.Warn(strings.Clone(warning)) // the frame's memory is reused
+		warningLogger(a.service.Logger).Warn(strings.Clone(warning)) // the frame's memory is reused
 	}
 	if f.Drain != "" {
 		a.startDrain(false)

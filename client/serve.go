@@ -34,8 +34,8 @@ type Service struct {
 	// DrainTimeout is how long Serve may continue after its context is done, to finish the commands in progress and let
 	// its entities move to other processes. The default is 10 seconds.
 	DrainTimeout time.Duration
-	// Logger receives panics, faults, warnings about this build and reconnects. By default, only a warning that snapshots
-	// are not stored is logged, to [slog.Default].
+	// Logger receives panics, faults, warnings about this build and reconnects. By default, only those warnings are
+	// logged, to [slog.Default]: that snapshots are not stored, or that a command of pending timers or actions is missing.
 	Logger *slog.Logger
 	// OnAttach is called with the node's ID each time a server accepts the handler.
 	OnAttach func(node string)
@@ -69,6 +69,15 @@ func (s Service) withDefaults() Service {
 
 // unsetLogger is the Logger of a Service that has none.
 var unsetLogger = slog.New(slog.DiscardHandler)
+
+// warningLogger returns the logger for warnings about a build, given the Logger of its Service. They are never discarded
+// by default, because the problems have no other symptom until much later.
+func warningLogger(l *slog.Logger) *slog.Logger {
+	if l == unsetLogger {
+		return slog.Default()
+	}
+	return l
+}
 
 // protocolVersion is the version of the gesta.v1.Runtime protocol.
 const protocolVersion = 1

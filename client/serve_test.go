@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log"
 	"log/slog"
 	"slices"
 	"strings"
@@ -343,4 +344,20 @@ func TestStartServing(t *testing.T) {
 			t.Errorf("the log is %s", log.String())
 		}
 	})
+}
+
+// A warning about the build reaches the default logger if the service has none.
+func TestServeWarnsWithoutLogger(t *testing.T) {
+	var text lockedText
+	defer log.SetOutput(log.Writer())
+	log.SetOutput(&text) // the default logger writes there
+	testkit.VirtualTime(t, func(t *testing.T) {
+		_, c := serveRejecting(t, nil, failure(codes.AlreadyExists, "exists", "another service serves it", nil))
+		if err := c.Serve(t.Context(), Service{Name: "s", Kinds: []Kind{counterKind(nil)}}); CodeOf(err) != CodeExists {
+			t.Errorf("got %v", err)
+		}
+	})
+	if !strings.Contains(text.String(), "lacks a command") {
+		t.Errorf("the log is %q", text.String())
+	}
 }

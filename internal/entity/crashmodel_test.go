@@ -248,3 +248,17 @@ func TestPoisonIsContained(t *testing.T) {
 		f.expectServed(20 * time.Second)
 	})
 }
+
+// Poison commands that are retried in turn do not keep delaying a rarely used command of their name or entity.
+func TestRetriedPoisonsDoNotStarveOthers(t *testing.T) {
+	for _, keys := range [][3]string{{"a", "b", "c"}, {"a", "a", "a"}} {
+		f := newFleet(t, 0, 0)
+		f.callers = []*fleetCaller{{key: keys[0], data: "poison", pause: time.Second}, {key: keys[1], data: "venom", pause: time.Second}}
+		f.run(10 * time.Minute)
+		if f.killed > 14 {
+			t.Errorf("with keys %v, %d processes crashed", keys, f.killed)
+		}
+		f.callers = append(f.callers, &fleetCaller{key: keys[2]})
+		f.expectServed(20 * time.Second)
+	}
+}

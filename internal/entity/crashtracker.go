@@ -21,8 +21,9 @@ type crashTracker struct {
 // one entity (kind and key), or the commands of a kind that have one name (kind and command).
 type crashSubject struct{ kind, key, command string }
 
-// crashRecord is the recent history of crashes that involved a group. A request that crashes repeatedly counts for its
-// groups only once in a row, and only its first loss can be a strike for them.
+// crashRecord is the recent history of crashes that involved a group. A request counts for its groups only once in a
+// row, and only up to its first trial, so that a few poison commands cannot delay the rest of a group indefinitely. Only
+// its first loss can be a strike for them.
 type crashRecord struct {
 	evidence
 	culprit  requestID              // the request that was charged last, if it was the only candidate
@@ -124,7 +125,7 @@ func (t *crashTracker) add(c *crash) (sole evidence) {
 			if !slices.Contains(r.builds, c.build) {
 				r.builds = append(r.builds, c.build)
 			}
-			if involve(&r.evidence, by) && r.culprit != by.requestID {
+			if involve(&r.evidence, by) && r.culprit != by.requestID && own.losses <= 2 {
 				if r.addLoss(c.at, alone && own.losses == 1); alone {
 					r.culprit = by.requestID
 				}

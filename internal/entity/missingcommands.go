@@ -65,6 +65,9 @@ func (d *Dispatcher) findMissingCommands(ctx context.Context, k *KindConfig, kno
 
 // warnMissingCommands logs that a process lacks commands of a kind that are in use, and sends it the same warning.
 func (p *handlerPool) warnMissingCommands(a *Attachment, kind string, commands []string) {
+	if a.draining { // it may have left during the search
+		return
+	}
 	const remedy = "they are parked if no other build accepts them; declare the commands again, or end them with gesta timers cancel and gesta actions abandon"
 	names := joinTruncated(commands)
 	p.cfg.Logger.Warn("the handler lacks commands that pending timers or actions use; "+remedy, "kind", kind, "commands", names, "service", a.hello.Service, "build", a.hello.Build, "process", a.name)
