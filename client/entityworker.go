@@ -105,12 +105,8 @@ func (ew *entityWorker[S, C, E]) begin(w *scratch, t *handling.Task) (any, error
 
 // warnNoSnapshot logs, once for each attachment, that a state is not stored.
 func (ew *entityWorker[S, C, E]) warnNoSnapshot(w *scratch, reason error) {
-	logger := w.logger
-	if logger == unsetLogger {
-		logger = slog.Default() // the only other symptom is that loads become slow
-	}
-	if logger != nil && !ew.warned.Swap(true) {
-		logger.Warn("entity snapshots are not stored, so loading replays more events", "kind", ew.Kind, "reason", reason)
+	if w.logger != nil && !ew.warned.Swap(true) {
+		warningLogger(w.logger).Warn("entity snapshots are not stored, so loading replays more events", "kind", ew.Kind, "reason", reason)
 	}
 }
 
