@@ -289,6 +289,11 @@ function parseExact(schema: Schema, text: string, field: string): Result {
   return result.issues && numbers.size > 0 ? parse(schema, parseUntyped(text), field) : result;
 }
 
+/** Is like `validate`, but converts the parts at which the schema expects a type such as bigint. It modifies the value. */
+export function validateDecoded(schema: Schema, value: unknown, field: string): unknown {
+  return outputOf(parse(schema, value, field), field);
+}
+
 /** Returns the schema's output for a value, or throws `invalid` with the path of the first offending field. */
 export function validate(schema: Schema, value: unknown, field: string): unknown {
   return outputOf(run(schema, value, field), field);

@@ -112,7 +112,7 @@ export class Park extends Error {
 }
 
 /** Rejects a command. Return or throw the result in `decide`; the caller gets the error code `rejected`. */
-export function reject(code: string, message: string = code, details: Readonly<Record<string, string | number | boolean>> = {}): Rejection {
+export function reject(code: string, message: string = code, details: Readonly<Record<string, string | number | bigint | boolean>> = {}): Rejection {
   if (typeof code !== "string") throw invalid("code", "must be a string");
   return new Rejection(code, message, Object.fromEntries(Object.entries(details).map(([name, value]) => [name, String(value)])));
 }

@@ -3,7 +3,7 @@ import { timestampFromDate } from "@bufbuild/protobuf/wkt";
 import type { StandardSchemaV1 } from "@standard-schema/spec";
 
 import type { Cluster } from "./cluster.js";
-import { checkDate, checkString, encode, validate } from "./codec.js";
+import { checkDate, checkString, encode, validateDecoded } from "./codec.js";
 import type { Stream } from "./connection.js";
 import { invalid } from "./errors.js";
 import { Queries, type QueryRequest, QueryRequestSchema, type QueryResponse, QueryResponseSchema, type Value, type ValueSchema } from "./gen/gesta/v1/queries_pb.js";
@@ -82,7 +82,7 @@ export class Query<R> {
     });
     const rows = response.rows.map(({ values }, index) => {
       const row = Object.fromEntries(columns.map(({ name }, i) => [name, decodeValue(values[i])]));
-      return (this.#schema ? validate(this.#schema, row, `rows.${index}`) : row) as R;
+      return (this.#schema ? validateDecoded(this.#schema, row, `rows.${index}`) : row) as R;
     });
     return { columns, rows, position: response.position, warnings: response.warnings };
   }

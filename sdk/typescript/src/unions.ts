@@ -6,6 +6,7 @@ import { types } from "node:util";
 import type { StandardSchemaV1 } from "@standard-schema/spec";
 
 import { className, isObject, isPlain, listed, type Members, ownValue } from "./compare.js";
+import { revive } from "./revive.js";
 
 /** Returns the number of properties of a schema's input, at any depth, that its output lacks. */
 export function stripped(input: unknown, output: unknown): number {
@@ -72,12 +73,26 @@ function choose(members: readonly Inspectable[], input: Members, output: unknown
     const shape = shapeOf(member);
     const isWider = shape && best?.declared?.every((name) => Object.hasOwn(shape, name));
     if (best && isPlain(input) && !isWider) continue;
-    const result = member["~standard"].validate(input);
+    let revived: unknown = input;
+    let result = member["~standard"].validate(input);
+    // The union accepted the JSON as an earlier member, so nothing has restored this member's dates and bigints yet.
+    while (isWider && !("then" in result) && result.issues && (revived = revive(copy(revived), result.issues)) !== undefined) {
+      result = member["~standard"].validate(revived);
+    }
     if ("then" in result || result.issues) continue;
-    const value = resolveUnions(member, input, result.value);
+    const value = resolveUnions(member, revived, result.value);
     if (!isPlain(input) && isObject(value) && className(value) === className(input)) return value;
     if (!best) best = { value, declared: shape && Object.keys(shape).filter((name) => name in input) };
-    else if (isWider && stripped(input, value) < stripped(input, best.value)) best.value = value;
+    else if (isWider && stripped(revived, value) < stripped(input, best.value)) best.value = value;
   }
   return best ? best.value : output;
+}
+
+/** Copies the parts of a value that `revive` may modify. */
+function copy(value: unknown): unknown {
+  if (!isObject(value) || types.isDate(value) || ArrayBuffer.isView(value)) return value;
+  if (Array.isArray(value)) return value.map(copy);
+  if (types.isSet(value)) return new Set([...value].map(copy));
+  if (types.isMap(value)) return new Map([...value].map(([key, member]) => [key, copy(member)]));
+  return Object.fromEntries(Object.entries(value).map(([name, member]) => [name, copy(member)]));
 }

@@ -45,6 +45,10 @@ describe("a real node", () => {
 
     const row = z.object({ key: z.string(), due: z.date() });
     assert.deepEqual((await db.query("select * from loans where n = :n", { n: 2n ** 63n - 1n }, { row, after: position })).rows, [{ key: "l-1", due }]);
+    const money = z.object({ small: z.bigint(), large: z.bigint(), digits: z.bigint(), due: z.date(), tags: z.set(z.bigint()) });
+    const converted = await db.query("select 5 as small, n as large, '7' as digits, due, tags from loans", [], { row: money });
+    assert.deepEqual(converted.rows, [{ small: 5n, large: 2n ** 63n - 1n, digits: 7n, due, tags: new Set([9007199254740993n]) }]);
+    await assert.rejects(db.query("select 1.5 as n", [], { row: z.object({ n: z.bigint() }) }), { code: "invalid", details: { field: "rows.0.n" } });
     await assert.rejects(db.query("select key from loans", [], { row }), { code: "invalid", details: { field: "rows.0.due" } });
   });
 

@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 
 import fc from "fast-check";
-import { entity, timer } from "gestadb";
+import { entity, reject, timer } from "gestadb";
 import { given, world } from "gestadb/testing";
 import * as v from "valibot";
 import { z } from "zod";
@@ -186,4 +186,29 @@ test("conversions that a schema asks for still apply", () => {
   for (const at of ["2030-02-30T00:00:00Z", "2030-01-01T00:00:00", "soon", 5]) {
     assert.throws(() => decodeAs(schema, json(JSON.stringify({ at, link: "" })), "data"), { details: { field: "data.at" } });
   }
+});
+
+test("a later member of a union keeps the properties that JSON has no type for", () => {
+  const card = z.object({ card: z.string() });
+  for (const [extra, value] of [
+    [z.bigint(), 5n],
+    [z.date(), new Date(5)],
+    [z.set(z.bigint()), new Set([1n])],
+    [z.map(z.string(), z.date()), new Map([["a", new Date(5)]])],
+    [z.union([card, card.extend({ points: z.bigint() })]), { card: "2", points: 5n }],
+  ]) {
+    const schema = z.array(z.union([card, card.extend({ extra })]));
+    const payments = [{ card: "1" }, { card: "1", extra: value }];
+    assert.deepEqual(encodeAs(schema, payments, "data").decoded, payments);
+  }
+  // A member that fails must not leave its conversions behind.
+  const schema = z.union([card, card.extend({ n: z.bigint(), at: z.date() }), card.extend({ n: z.string() })]);
+  assert.deepEqual(decodeAs(schema, json('{"card":"1","n":"5"}'), "data"), { card: "1", n: "5" });
+});
+
+test("the test kit compares details in the form that reject gives them", () => {
+  const kind = entity({ kind: "till", state: z.object({}), initial: () => ({}), commands: { Pay: z.object({}) }, events: { Paid: z.object({}) }, decide: () => reject("short", "", { cents: 5n }), fold: (state) => state });
+  const outcome = given(kind).when({ type: "Pay" });
+  outcome.rejects("short", { cents: 5n }).rejects("short", { cents: "5" });
+  assert.throws(() => outcome.rejects("short", { cents: 6n }), /unexpected details/);
 });

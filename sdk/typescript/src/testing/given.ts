@@ -6,7 +6,7 @@ import { checkMembers, decode, encode, type Payload } from "../codec.js";
 import { difference } from "../compare.js";
 import type { CommandInput, Context, EventInput } from "../definition.js";
 import { type Entity, modelOf } from "../entity.js";
-import { type Details, GestaError, Rejection, Retry } from "../errors.js";
+import { GestaError, reject, Rejection, Retry } from "../errors.js";
 import type { NewEvent } from "../events.js";
 import type { Event } from "../gen/gesta/v1/event_pb.js";
 import type { Accepted, Model } from "../model.js";
@@ -30,7 +30,7 @@ export interface Outcome<State, C, E> extends Scenario<State, C, E> {
   /** Asserts that the command was accepted with this reply, or with none if it is undefined. */
   replies(reply: unknown): this;
   /** Asserts that the command was rejected with this code and at least these details. Malformed data has the code "invalid". */
-  rejects(code: string, details?: Details): this;
+  rejects(code: string, details?: Parameters<typeof reject>[2]): this;
   /** Asserts that `decide` asked for a retry. */
   retries(): this;
   /** Asserts that the command deleted the entity. */
@@ -141,10 +141,10 @@ export class Step {
     return this;
   }
 
-  rejects(code: string, details: Details = {}): this {
+  rejects(code: string, details?: Parameters<typeof reject>[2]): this {
     const { decided } = this;
     if (!(decided instanceof Rejection) || decided.code !== code) this.#fail(`the rejection ${code}`);
-    assertSame(decided.details, { ...decided.details, ...details }, "unexpected details");
+    assertSame(decided.details, { ...decided.details, ...reject(code, "", details).details }, "unexpected details");
     return this;
   }
 
