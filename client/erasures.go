@@ -93,6 +93,9 @@ type DeletedTopic struct {
 	// UndeliveredActions is the number of pending timers and undelivered commands of the topic's entities, which are
 	// discarded with it.
 	UndeliveredActions uint64 `json:"undelivered_actions,omitempty"`
+	// UndeliveredActionsIncomplete is true if that number is only a lower bound, because counting took too long or a
+	// shard was unavailable.
+	UndeliveredActionsIncomplete bool `json:"undelivered_actions_incomplete,omitempty"`
 }
 
 // DeleteTopicWithEvents deletes a topic and all of its events. Appends do not recreate the topic; use CreateTopic. With
@@ -105,7 +108,7 @@ func (c *Client) DeleteTopicWithEvents(ctx context.Context, name string, dryRun 
 	if err != nil {
 		return DeletedTopic{}, err
 	}
-	return DeletedTopic{m.GetEvents(), m.GetUsedBy(), m.GetDone(), m.GetUndeliveredActions()}, nil
+	return DeletedTopic{m.GetEvents(), m.GetUsedBy(), m.GetDone(), m.GetUndeliveredActions(), m.GetUndeliveredActionsIncomplete()}, nil
 }
 
 // Erasures yields the erasure receipts for up to 1,000 keys of a topic, or for all keys if none is given. It stops

@@ -60,8 +60,12 @@ func (s *Erasures) DeleteTopic(ctx context.Context, q *gestav1.ErasuresDeleteTop
 	if err != nil {
 		return a, err
 	}
-	if n := s.r.o.countDiscarded(ctx, action.Entity{Kind: name}); n > 0 {
+	n, incomplete := s.r.o.countDiscarded(ctx, action.Entity{Kind: name})
+	if n > 0 {
 		a.UndeliveredActions = &n
+	}
+	if incomplete {
+		a.UndeliveredActionsIncomplete = &incomplete
 	}
 	if q.GetDryRun() {
 		return a, nil

@@ -59,15 +59,16 @@ func (w *Worker) countActions(ctx context.Context, sender action.Entity) uint64 
 	if !errors.Is(w.eachActionStream(sender, func(string, event.StreamHead) error { return errFound }), errFound) {
 		return 0
 	}
-	return w.countDiscarded(ctx, sender)
+	n, _ := w.countDiscarded(ctx, sender)
+	return n
 }
 
 // countDiscarded returns the number of pending timers and undelivered actions that are discarded with an entity or, if
-// the key is empty, with its topic. A deletion does not depend on the shards of their targets, so the result is a lower
-// bound if one is unavailable.
-func (o *Options) countDiscarded(ctx context.Context, sender action.Entity) uint64 {
+// the key is empty, with its topic. A deletion does not depend on the shards of their targets, so the count is
+// incomplete if one is unavailable, or if counting takes too long.
+func (o *Options) countDiscarded(ctx context.Context, sender action.Entity) (n uint64, incomplete bool) {
 	if o.CountActions == nil {
-		return 0
+		return 0, false
 	}
 	ctx, cancel := context.WithTimeout(ctx, refreshTimeout)
 	defer cancel()
@@ -75,7 +76,7 @@ func (o *Options) countDiscarded(ctx context.Context, sender action.Entity) uint
 	if err != nil {
 		o.Logger.Warn("cannot count all undelivered actions; the deletion may report too few", "topic", sender.Kind, "error", err)
 	}
-	return n
+	return n, err != nil
 }
 
 // endActionStreams adds the markers for an entity's action streams to the commit of its tombstone. If there are too

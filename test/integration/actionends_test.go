@@ -169,7 +169,7 @@ func TestBulkCancelAndAbandon(t *testing.T) {
 			awaitActions(t, x.db, q, blocked)
 		}
 		x.settle()
-		if preview, err := x.db.DeleteTopicWithEvents(ctx, "writer", true); err != nil || preview.UndeliveredActions != 30*senders+8 {
+		if preview, err := x.db.DeleteTopicWithEvents(ctx, "writer", true); err != nil || preview.UndeliveredActions != 30*senders+8 || preview.UndeliveredActionsIncomplete {
 			t.Errorf("the preview is %+v: %v", preview, err)
 		}
 
@@ -241,6 +241,29 @@ func TestBulkAbandonKeepsEarlierActions(t *testing.T) {
 		if got != (client.AbandonedActions{Abandoned: 1, Skipped: 2}) || len(left.Actions) != 3 || err != nil {
 			t.Errorf("got %+v, and %d actions remain: %v", got, len(left.Actions), err)
 		}
+	})
+}
+
+// TestBulkAbandonKeepsFailureCommands abandons the actions between entities of one kind twice, as a call that is
+// continued does. Their on_failure commands are actions of the same kind, and must be delivered.
+func TestBulkAbandonKeepsFailureCommands(t *testing.T) {
+	testkit.VirtualTime(t, func(t *testing.T) {
+		x, ctx := newErasureFixture(t), t.Context()
+		attachService(t, x.n, client.Service{Name: "relays", Kinds: []client.Kind{relay("order", new(atomic.Bool), "order")}})
+		_, err := sendRelayed(t, x.db, "order", "a", "", relayTo("order", "b", "first"))
+		x.check(err)
+		awaitNotes(t, x.db, "order", "b", "first")
+		x.check(x.db.PauseSubscription(ctx, "@actions.order"))
+		x.settle()
+		_, err = sendRelayed(t, x.db, "order", "a", "", relayTo("order", "b", "second"))
+		x.check(err)
+		for _, want := range []uint64{1, 0} {
+			if got, err := x.db.AbandonActions(ctx, client.ActionFilter{Kind: "order"}, false); err != nil || got.Abandoned != want {
+				t.Errorf("got %+v, want %d abandoned: %v", got, want, err)
+			}
+		}
+		x.check(x.db.ResumeSubscription(ctx, "@actions.order"))
+		awaitNotes(t, x.db, "order", "a", "send", "send", "second to b: abandoned abandoned")
 	})
 }
 

@@ -118,7 +118,7 @@ func (s *Server) CancelTimers(ctx context.Context, q *gestav1.CancelTimersReques
 }
 
 // AbandonActions abandons the matching actions of a kind. It resumes their pairs only afterward, so that a matching
-// action behind a parked one is not delivered meanwhile.
+// action behind a parked one is not delivered meanwhile. It ignores the actions that are sent after it has started.
 func (s *Server) AbandonActions(ctx context.Context, q *gestav1.AbandonActionsRequest) (*gestav1.AbandonActionsResponse, error) {
 	from, err := s.locate(ctx, action.Entity{Kind: q.GetKind(), Key: q.GetKey()})
 	if err != nil {
@@ -129,14 +129,20 @@ func (s *Server) AbandonActions(ctx context.Context, q *gestav1.AbandonActionsRe
 			return nil, errs.As(err).With("field", "target_kind")
 		}
 	}
+	ends, err := s.endOffsets(ctx, from)
+	if err != nil {
+		return nil, err
+	}
 	b, result := bulk{limit: maxBulkChanges, dryRun: q.GetDryRun()}, &gestav1.AbandonActionsResponse{}
 	changed, kept := map[pair]bool{}, map[string]bool{} // kept has the streams with an action that does not match
 	scan, stop := context.WithCancel(ctx)
 	defer stop()
 	err = s.eachUndelivered(scan, from, math.MaxInt, func(e *outbox.Entry) {
 		switch {
-		case !allows(q.GetTargetKind(), e.To.Kind):
+		case !allows(q.GetTargetKind(), e.To.Kind), e.Offset > ends[e.Shard]:
 		case !allows(q.GetCommand(), e.Command), q.GetParked() && !e.Parked:
+			kept[e.Stream] = true
+		case q.GetCommand() == "" && !q.GetParked() && e.ReportsAbandoned(): // possibly of the call that this one continues
 			kept[e.Stream] = true
 		case kept[e.Stream]: // a receipt covers all earlier actions of its pair
 			result.Skipped++
@@ -159,4 +165,21 @@ func (s *Server) AbandonActions(ctx context.Context, q *gestav1.AbandonActionsRe
 	}
 	result.Abandoned, result.Truncated = b.applied, b.truncated
 	return result, b.partly("abandoned actions", err)
+}
+
+// endOffsets returns the last offset of each selected shard.
+func (s *Server) endOffsets(ctx context.Context, from selection) (map[uint32]uint64, error) {
+	ends := map[uint32]uint64{}
+	for _, number := range from.shards {
+		log, err := s.o.Router.Shard(number)
+		if err != nil {
+			return nil, err
+		}
+		_, end, err := log.Head(ctx, []byte(event.Outbox), nil)
+		if err != nil {
+			return nil, err
+		}
+		ends[number] = end.Offset
+	}
+	return ends, nil
 }

@@ -109,13 +109,24 @@ func (s LogStore) Place(ctx context.Context, to Target, from uint32, sent time.T
 		return p, Unavailable(err)
 	case exists && sent.Before(t.Created.Add(creationMargin)) && t.ShardOf([]byte(to.Key)) != from:
 		p.Others = []Store{in(from)}
-	case !exists && s.Meta.WasDropped(to.Kind): // the topic's shards are no longer known
+	case !exists && s.Meta.WasDropped(to.Kind) && !s.hasOlderMember():
 		p.Orphans = in(from)
-		for _, shard := range s.Router.Shards() {
+		for _, shard := range s.Router.Shards() { // the topic's shards are no longer known
 			p.Others = append(p.Others, in(shard))
 		}
 	}
 	return p, nil
+}
+
+// hasOlderMember reports whether a member would miss a receipt in the sender's shard, and deliver its command after the
+// topic is recreated. The feature level is not raised, because that would rule out a downgrade without any request.
+func (s LogStore) hasOlderMember() bool {
+	for _, m := range s.Meta.Members() {
+		if m.Feature < meta.FeatureViews {
+			return true
+		}
+	}
+	return false
 }
 
 // CreatingStore is a LogStore that can store a receipt for any target.

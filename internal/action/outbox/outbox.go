@@ -244,6 +244,12 @@ func outcomeOf(err error) string {
 // codeOf returns the rejection code of a final error, or else its outcome.
 func codeOf(err error) string { return cmp.Or(errs.As(err).Details["rejection_code"], outcomeOf(err)) }
 
+// ReportsAbandoned reports whether the entry is the on_failure command of an abandoned action.
+func (e *Entry) ReportsAbandoned() bool {
+	var f handling.ActionFailure
+	return e.Payload.Type == handling.ActionFailureType && json.Unmarshal(e.Payload.Data, &f) == nil && f.Outcome == handling.OutcomeAbandoned
+}
+
 // failureReport returns the commit that reports a final error to the sender, or nil if the action does not request
 // that. It goes to the receipt's shard, as an action of reporter.
 func (e *Entry) failureReport(reporter action.Entity, err error) *event.Commit {

@@ -102,6 +102,9 @@ func (c *topicsDeleteCmd) withEvents(a *command.App, server *client.Client) erro
 		a.Note("%s references the topic; that resource and the data it has written are not deleted", display.EscapeForTerminal(user))
 	}
 	noteDiscardedCount(a, t.UndeliveredActions)
+	if t.UndeliveredActionsIncomplete {
+		a.Note("not all pending timers and undelivered actions could be counted in time; more may be discarded")
+	}
 	if !c.Yes {
 		return errs.New(errs.Invalid, "topic %s and %s would be permanently deleted; add --yes to confirm", c.Topic, display.Count(t.Events, "event"))
 	}
