@@ -555,8 +555,11 @@ type ErasuresDeleteTopicResponse struct {
 	// The number of pending timers and undelivered commands of the topic's entities, which are discarded with it. Unset
 	// if there are none.
 	UndeliveredActions *uint64 `protobuf:"varint,4,opt,name=undelivered_actions,json=undeliveredActions,proto3,oneof" json:"undelivered_actions,omitempty"`
-	unknownFields      protoimpl.UnknownFields
-	sizeCache          protoimpl.SizeCache
+	// True if undelivered_actions is only a lower bound, because counting took too long or a shard was unavailable.
+	// Otherwise unset.
+	UndeliveredActionsIncomplete *bool `protobuf:"varint,5,opt,name=undelivered_actions_incomplete,json=undeliveredActionsIncomplete,proto3,oneof" json:"undelivered_actions_incomplete,omitempty"`
+	unknownFields                protoimpl.UnknownFields
+	sizeCache                    protoimpl.SizeCache
 }
 
 func (x *ErasuresDeleteTopicResponse) Reset() {
@@ -615,6 +618,13 @@ func (x *ErasuresDeleteTopicResponse) GetUndeliveredActions() uint64 {
 		return *x.UndeliveredActions
 	}
 	return 0
+}
+
+func (x *ErasuresDeleteTopicResponse) GetUndeliveredActionsIncomplete() bool {
+	if x != nil && x.UndeliveredActionsIncomplete != nil {
+		return *x.UndeliveredActionsIncomplete
+	}
+	return false
 }
 
 type ListErasuresRequest struct {
@@ -785,13 +795,15 @@ const file_gesta_v1_erasures_proto_rawDesc = "" +
 	"\x06reason\x18\x03 \x01(\tR\x06reason\"K\n" +
 	"\x1aErasuresDeleteTopicRequest\x12\x14\n" +
 	"\x05topic\x18\x01 \x01(\tR\x05topic\x12\x17\n" +
-	"\adry_run\x18\x02 \x01(\bR\x06dryRun\"\xb0\x01\n" +
+	"\adry_run\x18\x02 \x01(\bR\x06dryRun\"\x9e\x02\n" +
 	"\x1bErasuresDeleteTopicResponse\x12\x16\n" +
 	"\x06events\x18\x01 \x01(\x04R\x06events\x12\x17\n" +
 	"\aused_by\x18\x02 \x03(\tR\x06usedBy\x12\x12\n" +
 	"\x04done\x18\x03 \x01(\bR\x04done\x124\n" +
-	"\x13undelivered_actions\x18\x04 \x01(\x04H\x00R\x12undeliveredActions\x88\x01\x01B\x16\n" +
-	"\x14_undelivered_actions\"k\n" +
+	"\x13undelivered_actions\x18\x04 \x01(\x04H\x00R\x12undeliveredActions\x88\x01\x01\x12I\n" +
+	"\x1eundelivered_actions_incomplete\x18\x05 \x01(\bH\x01R\x1cundeliveredActionsIncomplete\x88\x01\x01B\x16\n" +
+	"\x14_undelivered_actionsB!\n" +
+	"\x1f_undelivered_actions_incomplete\"k\n" +
 	"\x13ListErasuresRequest\x12\x14\n" +
 	"\x05topic\x18\x01 \x01(\tR\x05topic\x12\x12\n" +
 	"\x04keys\x18\x02 \x03(\tR\x04keys\x12\x14\n" +

@@ -93,14 +93,18 @@ class ErasuresDeleteTopicRequest(_message.Message):
     def __init__(self, topic: _Optional[str] = ..., dry_run: bool = ...) -> None: ...
 
 class ErasuresDeleteTopicResponse(_message.Message):
-    __slots__ = ("events", "used_by", "done")
+    __slots__ = ("events", "used_by", "done", "undelivered_actions", "undelivered_actions_incomplete")
     EVENTS_FIELD_NUMBER: _ClassVar[int]
     USED_BY_FIELD_NUMBER: _ClassVar[int]
     DONE_FIELD_NUMBER: _ClassVar[int]
+    UNDELIVERED_ACTIONS_FIELD_NUMBER: _ClassVar[int]
+    UNDELIVERED_ACTIONS_INCOMPLETE_FIELD_NUMBER: _ClassVar[int]
     events: int
     used_by: _containers.RepeatedScalarFieldContainer[str]
     done: bool
-    def __init__(self, events: _Optional[int] = ..., used_by: _Optional[_Iterable[str]] = ..., done: bool = ...) -> None: ...
+    undelivered_actions: int
+    undelivered_actions_incomplete: bool
+    def __init__(self, events: _Optional[int] = ..., used_by: _Optional[_Iterable[str]] = ..., done: bool = ..., undelivered_actions: _Optional[int] = ..., undelivered_actions_incomplete: bool = ...) -> None: ...
 
 class ListErasuresRequest(_message.Message):
     __slots__ = ("topic", "keys", "after", "limit")
