@@ -152,6 +152,21 @@ func Done(ctx context.Context, s Store, c *Command) (bool, error) {
 	return err == nil && c.completedBy(&last), err
 }
 
+// Invalidate makes the command's attempts that are in flight fail in a store, by repeating the pair's receipt. It writes
+// nothing and reports done if the command is complete. Its errors are those of Unavailable.
+func Invalidate(ctx context.Context, s Store, c *Command) (done bool, err error) {
+	key := streamKey(c.Sender, c.To)
+	last, revision, err := newest(ctx, s, c.To, key)
+	if err != nil || c.completedBy(&last) {
+		return err == nil, err
+	}
+	repeated := Command{Sequence: last.Sequence, Fence: last.Fence}
+	if err := s.Append(ctx, c.To, repeated.receipt(key, revision, last.Refused).Commit()); err != nil {
+		return false, Unavailable(err)
+	}
+	return false, nil
+}
+
 // lateKey returns the key of the stream for the late deliveries of one of the pair's commands.
 func (c *Command) lateKey(of Sequence) string {
 	return streamKey(fmt.Appendf(nil, "%x/%d/%d", c.Sender, of.Recorded, of.Revision), c.To)

@@ -91,7 +91,7 @@ func (s LogStore) shardOf(ctx context.Context, to Target) (*router.Shard, error)
 type Placement struct {
 	// Orphans is set if the target's topic has been deleted. It stores receipts in the sender's shard instead.
 	Orphans Store
-	// Others may have a receipt from before the topic was deleted or recreated.
+	// Others are the remaining shards, if one of them may have a receipt from before the topic was deleted or recreated.
 	Others []Store
 }
 
@@ -104,14 +104,19 @@ func (s LogStore) Place(ctx context.Context, to Target, from uint32, sent time.T
 	defer cancel()
 	in := func(shard uint32) Store { return LogStore{Router: s.Router, Meta: s.Meta, shard: shard} }
 	t, exists, err := s.Router.Topic(ctx, []byte(to.Kind))
+	own := from // the shard that stores the next receipt
 	switch {
 	case err != nil:
 		return p, Unavailable(err)
-	case exists && sent.Before(t.Created.Add(creationMargin)) && t.ShardOf([]byte(to.Key)) != from:
-		p.Others = []Store{in(from)}
+	case exists && sent.Before(t.Created.Add(creationMargin)):
+		own = t.ShardOf([]byte(to.Key))
 	case !exists && s.Meta.WasDropped(to.Kind) && !s.hasOlderMember():
 		p.Orphans = in(from)
-		for _, shard := range s.Router.Shards() { // the topic's shards are no longer known
+	default:
+		return p, nil
+	}
+	for _, shard := range s.Router.Shards() { // the shards of a deleted topic are no longer known
+		if shard != own {
 			p.Others = append(p.Others, in(shard))
 		}
 	}

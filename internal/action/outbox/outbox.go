@@ -16,8 +16,11 @@
 // # Deleted topics
 //
 // A target whose topic was deleted has no shard. Unless an earlier receipt is found in any shard, the outcome gone is
-// recorded in the sender's shard. That receipt also applies after the topic is recreated. It cannot fence an attempt that
-// is in flight on another shard at the moment of the deletion or the recreation.
+// recorded in the sender's shard, after the attempts in flight have been invalidated in all others. An action that is
+// older than its target's topic is checked against the receipts of all shards, so its outcome survives a recreation.
+//
+// One race remains, because no commit spans shards. A second deliverer, such as a deposed leader, can start a new attempt
+// after the invalidation if it does not know of the deletion yet, or already knows of the recreation.
 package outbox
 
 import (
@@ -104,21 +107,29 @@ func (e *Entry) command() *inbox.Command {
 // Done reports whether the pair's receipt shows that an action has an outcome. An action whose receipt has been trimmed
 // is not reported as done.
 func (o *Outbox) Done(ctx context.Context, e *Entry) (bool, error) {
-	if orphans, done, err := o.place(ctx, e); orphans != nil || done || err != nil {
+	store, done, err := o.place(ctx, e, inbox.Done)
+	if done || err != nil {
 		return done, err
 	}
-	return inbox.Done(ctx, o.o.Receipts, e.command())
+	if store == nil {
+		store = o.o.Receipts
+	}
+	return inbox.Done(ctx, store, e.command())
 }
 
 // place returns the store for an action's receipt if its target's topic has been deleted, and otherwise nil. It also
-// reports whether a shard other than the target's has recorded an outcome.
-func (o *Outbox) place(ctx context.Context, e *Entry) (orphans inbox.Store, done bool, err error) {
+// reports whether another shard has recorded an outcome. For a deleted topic, it asks each with checkOrphan.
+func (o *Outbox) place(ctx context.Context, e *Entry, checkOrphan func(context.Context, inbox.Store, *inbox.Command) (bool, error)) (orphans inbox.Store, done bool, err error) {
 	if o.o.Place == nil {
 		return nil, false, nil
 	}
 	p, err := o.o.Place(ctx, inbox.Target(e.To), e.Shard, time.Unix(0, e.Sequence.Recorded))
+	check := inbox.Done
+	if p.Orphans != nil {
+		check = checkOrphan
+	}
 	for i := 0; i < len(p.Others) && !done && err == nil; i++ {
-		done, err = inbox.Done(ctx, p.Others[i], e.command())
+		done, err = check(ctx, p.Others[i], e.command())
 	}
 	return p.Orphans, done, err
 }
@@ -159,7 +170,7 @@ func (o *Outbox) Abandon(ctx context.Context, e *Entry) (abandoned bool, err err
 // returns the receipt if it wrote one. assumed, if not nil, replaces the first read of the pair's receipt. If the
 // target's topic has been deleted, the outcome is gone, and execute is not called.
 func (o *Outbox) finish(ctx context.Context, e *Entry, assumed *storedReceipt, execute func(context.Context, *event.Receipt) (bool, error)) (*event.Receipt, error) {
-	orphans, done, err := o.place(ctx, e)
+	orphans, done, err := o.place(ctx, e, inbox.Invalidate)
 	if done || err != nil {
 		return nil, err
 	}

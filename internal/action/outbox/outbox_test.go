@@ -6,6 +6,7 @@ import (
 	"log/slog"
 	"slices"
 	"testing"
+	"time"
 
 	"github.com/gesta-db/gesta/api/eventwire"
 	"github.com/gesta-db/gesta/internal/action"
@@ -118,6 +119,32 @@ func TestDelayedAttemptIsFenced(t *testing.T) {
 		}
 		if err := x.Append(t.Context(), inbox.Target{}, delayed); !event.IsReceiptConflict(err) {
 			t.Errorf("after %v, the delayed commit has the result %v", x.outcomes, err)
+		}
+	}
+}
+
+// An attempt times out and the target's topic is deleted. Its commit arrives before or after the next attempt.
+func TestDelayedAttemptToDeletedTopic(t *testing.T) {
+	for _, arrivesFirst := range []bool{true, false} {
+		x, sender := newTarget(errs.New(errs.UnknownOutcome, "timeout")), newTarget(nil)
+		if err := x.deliver(t, 1); err == nil {
+			t.Fatal("an attempt with an unknown outcome counts as done")
+		}
+		x.o.Place = func(context.Context, inbox.Target, uint32, time.Time) (inbox.Placement, error) {
+			return inbox.Placement{Orphans: sender, Others: []inbox.Store{newTarget(nil), x}}, nil
+		}
+		v := charge(1)
+		e, _ := Read(1, &v)
+		if done, err := x.Done(t.Context(), e); done || err != nil || x.revision != 0 {
+			t.Fatalf("the lookup returned %v, %v and wrote %d receipts", done, err, x.revision)
+		}
+		arrive := func() bool { return x.Append(t.Context(), inbox.Target{}, x.attempts[0].Commit()) == nil }
+		accepted := arrivesFirst && arrive()
+		err := x.deliver(t, 1)
+		accepted = accepted || arrive()
+		done, _ := x.Done(t.Context(), e)
+		if gone := len(sender.reports) == 1; err != nil || !done || accepted != arrivesFirst || gone == accepted {
+			t.Errorf("arrives first: %v, accepted: %v, gone: %v, done: %v, error: %v", arrivesFirst, accepted, gone, done, err)
 		}
 	}
 }
