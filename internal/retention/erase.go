@@ -41,6 +41,7 @@ type eraseRequest struct {
 	duplicate bool     // set if an earlier attempt of this request succeeded
 	reimport  []string // the value for Erasure.Reimport
 	actions   uint64   // the value for Erasure.Actions
+	uncounted bool     // set if there may be more actions than that
 }
 
 // erasesStream reports whether the request erases all events of a stream.
@@ -49,7 +50,9 @@ func (q *eraseRequest) erasesStream() bool { return q.Erase && q.Event == "" && 
 // execute records an erasure in the log and returns it with its offset. The offset is 0 if nothing was written.
 func (w *Worker) execute(ctx context.Context, q *eraseRequest) (e event.Erasure, offset uint64, err error) {
 	if q.Event == "" && !q.Expedite {
-		q.actions = w.countActions(ctx, action.Entity{Kind: q.Topic, Key: q.Key})
+		if err := w.countActions(ctx, q); err != nil {
+			return e, 0, err
+		}
 	}
 	for range maxAppendAttempts {
 		if q.Event != "" {
@@ -90,7 +93,7 @@ func (w *Worker) eraseStream(ctx context.Context, q *eraseRequest) (e event.Eras
 		// only whether any stream of the topic has. A stream that a source may import again needs a receipt. Timers and
 		// actions outlive their sender's events, and are removed with the tombstone.
 		floor := w.Shard.RevisionFloor([]byte(q.Topic))
-		if q.actions == 0 && (floor == 0 && len(q.reimport) == 0 || !q.Erase) {
+		if q.actions == 0 && !q.uncounted && (floor == 0 && len(q.reimport) == 0 || !q.Erase) {
 			return e, 0, nil
 		}
 		e.End = floor + 1

@@ -9,6 +9,7 @@ import (
 
 	"github.com/gesta-db/gesta/api/eventwire"
 	"github.com/gesta-db/gesta/internal/action"
+	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/event"
 	"github.com/gesta-db/gesta/internal/shard"
 )
@@ -53,19 +54,26 @@ func (w *Worker) eachActionStream(sender action.Entity, visit func(topic string,
 	return nil
 }
 
-// countActions returns the number of an entity's pending timers and undelivered actions.
-func (w *Worker) countActions(ctx context.Context, sender action.Entity) uint64 {
-	errFound := errors.New("the entity has actions")
-	if !errors.Is(w.eachActionStream(sender, func(string, event.StreamHead) error { return errFound }), errFound) {
-		return 0
+// countActions sets the number of pending timers and undelivered actions that a request discards. A preview fails rather
+// than report too few.
+func (w *Worker) countActions(ctx context.Context, q *eraseRequest) (err error) {
+	sender, errFound := action.Entity{Kind: q.Topic, Key: q.Key}, errors.New("the entity has actions")
+	if err = w.eachActionStream(sender, func(string, event.StreamHead) error { return errFound }); !errors.Is(err, errFound) {
+		return err
 	}
-	n, _ := w.countDiscarded(ctx, sender)
-	return n
+	if !q.Dry || w.CountActions == nil {
+		q.actions, q.uncounted = w.countDiscarded(ctx, sender)
+		return nil
+	}
+	if q.actions, err = w.CountActions(ctx, sender); err == nil || errs.CodeOf(err) == errs.NoLeader {
+		return err
+	}
+	return errs.New(errs.Unavailable, "cannot count the pending timers and undelivered actions of %s/%s: %w; retry, or delete it without a preview", q.Topic, q.Key, err)
 }
 
 // countDiscarded returns the number of pending timers and undelivered actions that are discarded with an entity or, if
-// the key is empty, with its topic. A deletion does not depend on the shards of their targets, so the count is
-// incomplete if one is unavailable, or if counting takes too long.
+// the key is empty, with its topic. A deletion does not depend on the count, which is incomplete if counting fails or
+// takes too long.
 func (o *Options) countDiscarded(ctx context.Context, sender action.Entity) (n uint64, incomplete bool) {
 	if o.CountActions == nil {
 		return 0, false
@@ -166,12 +174,12 @@ func (w *Worker) dropActions(ctx context.Context, kind string) error {
 			if _, _, data := eventwire.ViewPayload(v.Event); len(data) == 0 { // a marker, a firing or a cancellation
 				return true, nil
 			}
-			a, err := action.Decode(v.Event)
-			if err == nil && a.From.Kind == kind {
-				if keys[string(v.Key)] = true; len(keys) == maxDroppedStreams {
-					err = w.dropStreams(ctx, topic, keys)
-					clear(keys)
-				}
+			if a, err := action.Decode(v.Event); err != nil || a.From.Kind != kind { // an unknown sender must not block the deletion
+				return true, nil
+			}
+			if keys[string(v.Key)] = true; len(keys) == maxDroppedStreams {
+				err = w.dropStreams(ctx, topic, keys)
+				clear(keys)
 			}
 			return true, err
 		})

@@ -14,6 +14,9 @@ import (
 
 	"github.com/gesta-db/gesta/api/handling"
 	"github.com/gesta-db/gesta/client"
+	"github.com/gesta-db/gesta/internal/action"
+	"github.com/gesta-db/gesta/internal/event"
+	"github.com/gesta-db/gesta/internal/node"
 	"github.com/gesta-db/gesta/test/testkit"
 )
 
@@ -98,15 +101,15 @@ func tombstoneID(x *erasureFixture, topic, key string) string {
 }
 
 // TestActionsToDeletedTopic checks that each action keeps its one outcome while its target's topic, which is on another
-// shard, is deleted and recreated, and that the log omits the handler's message.
+// shard, is deleted and recreated on a third, and that the log omits the handler's message.
 func TestActionsToDeletedTopic(t *testing.T) {
 	testkit.Slow(t, "parks an action")
 	testkit.VirtualTime(t, func(t *testing.T) {
 		x, notes, ctx := newErasureFixture(t), newNoteService(), t.Context()
-		shard, err := x.db.AddShard(ctx, 1)
-		x.check(err)
 		createReader := func() {
-			_, err := x.db.CreateTopic(ctx, "reader", client.OnShards(shard.Shard))
+			shard, err := x.db.AddShard(ctx, 1)
+			x.check(err)
+			_, err = x.db.CreateTopic(ctx, "reader", client.OnShards(shard.Shard))
 			x.check(err)
 		}
 		redeliver := func() {
@@ -115,7 +118,7 @@ func TestActionsToDeletedTopic(t *testing.T) {
 			x.settle()
 			awaitActions(t, x.db, client.ActionQuery{}, "")
 		}
-		_, err = x.db.CreateTopic(ctx, "writer", client.OnShards(1))
+		_, err := x.db.CreateTopic(ctx, "writer", client.OnShards(1))
 		x.check(err)
 		createReader()
 		notes.serve(t, x.n, "writer", "reader")
@@ -140,9 +143,138 @@ func TestActionsToDeletedTopic(t *testing.T) {
 		for _, key := range []string{"accepted", "r2", "r4"} {
 			notes.await(t, key)
 		}
+		if s, err := x.db.State(ctx, "reader", "r1"); s.Revision != 0 || err != nil && client.CodeOf(err) != client.CodeNotFound {
+			t.Errorf("an accepted action was repeated in the new topic, which has revision %d: %v", s.Revision, err)
+		}
 		if s, err := x.db.State(ctx, "writer", "later"); err != nil || s.Revision != 4 {
 			t.Errorf("two decisions and two failure commands led to revision %d: %v", s.Revision, err)
 		}
+	})
+}
+
+// interruptDeletions deletes a sender with a timer and the topic of a target, while timers and delivery are paused. It
+// returns the function that resumes both, and checks that the timer never fires and that each action is gone once.
+func interruptDeletions(t *testing.T, n *node.Node) (finish func(*node.Node)) {
+	db, notes, ctx := clientOf(t, n), newNoteService(), t.Context()
+	stop := notes.serve(t, n, "writer", "reader")
+	noError(t, db.PauseTimers(ctx))
+	noError(t, db.PauseSubscription(ctx, "@actions.reader"))
+	<-time.After(3 * time.Second)
+	postNote(t, db, "writer/deleted", postNotes{To: "r", Notes: []string{"never"}, After: time.Second})
+	postNote(t, db, "writer/timer", postNotes{To: "r", Notes: []string{"t"}, After: 2 * time.Second})
+	postNote(t, db, "writer/sent", postNotes{To: "r", Notes: []string{"a"}})
+	_, err := db.DeleteEntity(ctx, client.Deletion{Kind: "writer", Key: "deleted"})
+	noError(t, err)
+	postNote(t, db, "writer/deleted", postNotes{}) // recreated, so that it would receive the timer's failure
+	stop()
+	_, err = db.DeleteTopicWithEvents(ctx, "reader", false)
+	noError(t, err)
+	noError(t, db.Close())
+	return func(n *node.Node) {
+		db := clientOf(t, n)
+		notes.serve(t, n, "writer")
+		noError(t, db.ResumeSubscription(ctx, "@actions.reader"))
+		noError(t, db.ResumeSubscription(ctx, "@actions.writer"))
+		noError(t, db.ResumeTimers(ctx))
+		notes.await(t, "timer", handling.OutcomeGone) // it was due after the deleted entity's
+		notes.await(t, "sent", handling.OutcomeGone)
+		<-time.After(10 * time.Second)
+		awaitActions(t, db, client.ActionQuery{}, "")
+		notes.await(t, "deleted")
+		for _, key := range []string{"timer", "sent"} {
+			if s, err := db.State(ctx, "writer", key); err != nil || s.Revision != 2 {
+				t.Errorf("a decision and a failure command led to revision %d of %s: %v", s.Revision, key, err)
+			}
+		}
+	}
+}
+
+func TestDeletionsEndActionsAfterFailover(t *testing.T) {
+	testkit.Slow(t, "starts a cluster")
+	testkit.VirtualTime(t, func(t *testing.T) {
+		c := unstartedCluster(t, "n1", "n2", "n3")
+		c.start("n1", "n2", "n3")
+		c.addShards("n1", 2, 3)
+		c.pinLeader(2)
+		leader := c.pinLeader(1)
+		<-time.After(10 * time.Second)
+		for i, topic := range []string{"writer", "reader"} {
+			_, err := clientOf(t, c.nodes[leader]).CreateTopic(t.Context(), topic, client.OnShards(uint32(i+1)))
+			noError(t, err)
+		}
+		finish := interruptDeletions(t, c.nodes[leader])
+		c.kill(c.leader(1))
+		<-time.After(15 * time.Second) // for the elections of all groups
+		finish(c.nodes[c.leader(1)])
+	})
+}
+
+func TestDeletionsEndActionsAfterRestore(t *testing.T) {
+	testkit.Slow(t, "restores a node")
+	testkit.VirtualTime(t, func(t *testing.T) {
+		x := newRecoveryFixture(t)
+		finish := interruptDeletions(t, x.n)
+		x.restore(x.copyData(), time.Minute)
+		finish(x.n)
+	})
+}
+
+// TestPreviewCountsActionsToUnavailableShard checks that the preview of an erasure counts the actions whose receipts it
+// cannot read.
+func TestPreviewCountsActionsToUnavailableShard(t *testing.T) {
+	testkit.Slow(t, "starts a cluster")
+	testkit.VirtualTime(t, func(t *testing.T) {
+		c, ctx := unstartedCluster(t, "n1", "n2", "n3"), t.Context()
+		c.start("n1", "n2", "n3")
+		c.addShards("n1", 2, 1)
+		<-time.After(10 * time.Second)
+		lost := c.shardVoters("n1", 2)[0]
+		n := slices.DeleteFunc(c.all(), func(n *node.Node) bool { return n.ID() == lost })[0]
+		db := clientOf(t, n)
+		for i, topic := range []string{"writer", "reader"} {
+			_, err := db.CreateTopic(ctx, topic, client.OnShards(uint32(i+1)))
+			noError(t, err)
+		}
+		newNoteService().serve(t, n, "writer")
+		postNote(t, db, "writer/w", postNotes{To: "r", Notes: []string{"a", "b"}})
+		postNote(t, db, "writer/w", postNotes{To: "s", Notes: []string{"c"}})
+		postNote(t, db, "writer/w", postNotes{To: "r", Notes: []string{"t"}, After: oneDay})
+		c.kill(lost)
+		<-time.After(15 * time.Second)
+		if all, err := db.Erase(ctx, "writer", []string{"w"}, client.EraseOptions{DryRun: true}); err != nil || all[0].UndeliveredActions != 4 {
+			t.Errorf("the preview is %+v, want 4 undelivered actions: %v", all, err)
+		}
+	})
+}
+
+// TestUndecodableTimerBlocksNothing stores such a timer for an entity, and deletes the entity's events in each way.
+func TestUndecodableTimerBlocksNothing(t *testing.T) {
+	testkit.Slow(t, "waits for retention")
+	testkit.VirtualTime(t, func(t *testing.T) {
+		x, notes, ctx := newErasureFixture(t), newNoteService(), t.Context()
+		notes.snapshotEvery = 1
+		notes.serve(t, x.n, "writer", "editor")
+		for _, kind := range []string{"writer", "editor"} {
+			postNote(t, x.db, kind+"/k", postNotes{To: "r", Notes: []string{"t"}, After: oneDay})
+			key := action.TimerKey(action.Entity{Kind: kind, Key: "k"}, "bad")
+			_, err := shardOf(x.n, 1).Append(ctx, event.NewSystem(event.Timers, key, event.Expect{}, &event.Event{ID: kind, Type: action.Set, Data: []byte{0xff}}, nil))
+			x.check(err)
+			if got := listedTimers(t, x.db, client.TimerQuery{Kind: kind, Key: "k"}); got != "k:t0" {
+				t.Errorf("the timers of %s are %q", kind, got)
+			}
+			_, err = x.db.DeleteEntity(ctx, client.Deletion{Kind: kind, Key: "k"})
+			x.check(err)
+		}
+		for range 3 {
+			postNote(t, x.db, "editor/k", postNotes{})
+		}
+		_, err := x.db.Erase(ctx, "editor", []string{"k"}, client.EraseOptions{Events: []string{tombstoneID(x, "editor", "k")}, Now: true})
+		x.check(err)
+		if deleted, err := x.db.DeleteTopicWithEvents(ctx, "editor", false); err != nil || !deleted.Done || deleted.UndeliveredActionsIncomplete {
+			t.Errorf("the deletion of the topic returned %+v: %v", deleted, err)
+		}
+		x.apply("{kind: topic, name: writer, keep: {age: 1m}}")
+		eventuallyEqual(t, "the ID of the tombstone", "", func() string { return tombstoneID(x, "writer", "k") })
 	})
 }
 

@@ -190,8 +190,12 @@ func (s *Server) ReplayTo(ctx context.Context, kind string) error {
 	return err
 }
 
+// countReceiptsTimeout is how long a count looks for receipts in the shards of the targets.
+const countReceiptsTimeout = 2 * time.Second
+
 // CountPending returns the number of pending timers and undelivered actions of an entity or, if the key is empty, of its
-// kind. After an error, it returns those that it has counted so far.
+// kind. It depends only on the senders' shards: an action beyond the checkpoint counts as undelivered if its receipt
+// cannot be read in time. After an error, it returns those that it has counted so far.
 func (s *Server) CountPending(ctx context.Context, sender action.Entity) (n uint64, err error) {
 	from, err := s.locate(ctx, sender)
 	if err == nil {
@@ -201,7 +205,12 @@ func (s *Server) CountPending(ctx context.Context, sender action.Entity) (n uint
 		})
 	}
 	if err == nil {
-		err = s.eachUndelivered(ctx, from, math.MaxInt, func(*outbox.Entry) { n++ })
+		limited, cancel := context.WithTimeout(ctx, countReceiptsTimeout)
+		defer cancel()
+		err = s.scanOutboxes(ctx, from, outboxScan{limit: math.MaxInt, visit: func(*outbox.Entry) { n++ }, done: func(_ context.Context, e *outbox.Entry) (bool, error) {
+			done, err := s.o.Outbox.Done(limited, e)
+			return done && err == nil, nil
+		}})
 	}
 	return n, err
 }
@@ -210,12 +219,17 @@ func (s *Server) CountPending(ctx context.Context, sender action.Entity) (n uint
 // each stream in order and, if one entity is selected, each stream in turn. It may omit an action after it has visited
 // limit older ones.
 func (s *Server) eachUndelivered(ctx context.Context, from selection, limit int, visit func(*outbox.Entry)) error {
+	return s.scanOutboxes(ctx, from, outboxScan{done: s.o.Outbox.Done, limit: limit, visit: visit})
+}
+
+// scanOutboxes runs a scan in each shard of the selected senders.
+func (s *Server) scanOutboxes(ctx context.Context, from selection, scan outboxScan) error {
 	for _, number := range from.shards {
 		log, err := s.o.Router.Shard(number)
 		if err != nil {
 			return err
 		}
-		scan := outboxScan{outbox: s.o.Outbox, log: log, shard: number, includes: from.includes, limit: limit, visit: visit}
+		scan.log, scan.shard, scan.includes = log, number, from.includes
 		if scan.checkpoints, err = s.o.Subscriptions.ActionCheckpoints(ctx, number, log); err != nil {
 			return err
 		}
@@ -229,7 +243,7 @@ func (s *Server) eachUndelivered(ctx context.Context, from selection, limit int,
 // outboxScan finds the undelivered actions of one shard. An action is undelivered if the checkpoint of its subscription
 // does not cover it and it has no receipt. Neither test suffices alone: checkpoints lag, and receipts are trimmed.
 type outboxScan struct {
-	outbox      *outbox.Outbox
+	done        func(context.Context, *outbox.Entry) (bool, error) // reports whether an action has a receipt
 	log         *router.Shard
 	shard       uint32
 	checkpoints map[string]subscription.Checkpoint // by target kind
@@ -301,7 +315,7 @@ func (o *outboxScan) read(ctx context.Context, spec event.ReadSpec, isCandidate 
 			return err
 		}
 		if e.Stream != undelivered {
-			if done, err := o.outbox.Done(ctx, e); done || err != nil {
+			if done, err := o.done(ctx, e); done || err != nil {
 				return err
 			}
 		}

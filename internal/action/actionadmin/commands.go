@@ -219,11 +219,11 @@ func (s *storedActions) read(ctx context.Context, after uint64, visit func(*outb
 		if v.Offset <= after || string(v.Type) == event.Tombstone {
 			return nil
 		}
+		after = v.Offset
 		e, err := outbox.Read(s.shard, v)
 		if err != nil {
-			return err
+			return nil // it never reaches a handler
 		}
-		after = v.Offset
 		return visit(e)
 	}
 	_, at, err := s.log.Head(ctx, spec.Topic, nil) // waits until the replica is current

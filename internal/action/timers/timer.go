@@ -33,8 +33,9 @@ type Timer struct {
 	Recorded               int64
 }
 
-// Decode decodes a recorded event of event.Timers. It returns nil for any type other than action.Set. The result
-// aliases the event.
+// Decode decodes a recorded event of event.Timers. It returns nil for any type other than action.Set, and for a timer
+// whose data cannot be decoded: that can never fire, so it counts as ended and blocks nothing. The worker logs it. The
+// result aliases the event.
 func Decode(recorded []byte) (*Timer, error) {
 	var v eventwire.View
 	if err := eventwire.ViewRecorded(recorded, &v); err != nil || string(v.Type) != action.Set {
@@ -42,7 +43,7 @@ func Decode(recorded []byte) (*Timer, error) {
 	}
 	a, err := action.Decode(v.Event)
 	if err != nil {
-		return nil, errs.New(errs.Internal, "timer at offset %d: %w", v.Offset, err)
+		return nil, nil
 	}
 	return &Timer{Action: a, Stream: string(v.Key), StreamRevision: v.Revision, Offset: v.Offset, Recorded: v.Recorded}, nil
 }

@@ -11,6 +11,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/gesta-db/gesta/api/eventwire"
 	"github.com/gesta-db/gesta/api/position"
 	"github.com/gesta-db/gesta/internal/base/clock"
 	"github.com/gesta-db/gesta/internal/base/errs"
@@ -254,16 +255,16 @@ func (w *worker) backOff(ctx context.Context, blocked *health.Progress, message 
 	_ = retry.Sleep(ctx, retryInterval) // the caller checks ctx
 }
 
-// entries returns the entries of a batch's timers, and the recorded time of the first. It skips a timer that cannot be
-// decoded, which could never fire and must not block the others.
+// entries returns the entries of a batch of set events, and the recorded time of the first. It logs and skips a timer
+// that cannot be decoded.
 func (w *worker) entries(b *event.Batch) (all []entry, recorded int64) {
 	for _, e := range b.Events {
-		if t, err := Decode(e); err != nil {
-			w.logger.Error("skipping a timer that cannot be decoded", "error", err)
-		} else if t != nil {
-			if all = append(all, t.entry()); len(all) == 1 {
-				recorded = t.Recorded
-			}
+		if t, _ := Decode(e); t == nil {
+			var v eventwire.View
+			_ = eventwire.ViewRecorded(e, &v) // the offset is 0 if this fails too
+			w.logger.Error("skipping a timer that cannot be decoded; it never fires, and retention deletes it", "offset", v.Offset)
+		} else if all = append(all, t.entry()); len(all) == 1 {
+			recorded = t.Recorded
 		}
 	}
 	return all, recorded
