@@ -264,6 +264,7 @@ func (p *handlerPool) rebalance(k *kind) {
 		k.conf = k.bindings[n-1].conf
 		p.configured(k.conf)
 	}
+	p.notifyMissingCommands(k)
 	waiting := k.waiting
 	k.waiting = nil
 	for _, e := range waiting {

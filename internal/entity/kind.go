@@ -45,6 +45,7 @@ type binding struct {
 	waiting    []*entity // entities waiting for credit or a concurrency slot
 	folds      []*fold   // likewise for folds
 	background []*fold   // likewise for the folds of calls with Background
+	missing    []string  // the commands that the handler lacks, and that pending timers or actions use
 	breaker
 	streak uint64 // ID of the current run of consecutive failures
 	open   bool   // whether the breaker was last reported as open

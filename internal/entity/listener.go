@@ -19,6 +19,9 @@ type Listener struct {
 	FaultCause func(kind, cause string)
 	// Breaker is called when a circuit breaker opens or closes.
 	Breaker func(kind string, open bool)
+	// MissingCommands is called with the names of the commands that pending timers or actions use and that no attached
+	// handler of a kind supports, whenever those may have changed. commands is empty if there are none.
+	MissingCommands func(kind, commands string)
 	// Attached is called with the number of handlers whenever one attaches, detaches or starts draining.
 	Attached func(n int)
 }

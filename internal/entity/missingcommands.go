@@ -12,44 +12,45 @@ import (
 // A timer or an action can outlive the build that created it. A build that lacks its command is accepted, because the
 // removal may be deliberate, but it is warned. The search runs in the background, so that it never delays an attachment.
 
-// missingCommandDelays are the delays before each search. The later ones find what the previous build has created during
-// a rolling deployment.
-var missingCommandDelays = []time.Duration{0, time.Minute, 10 * time.Minute}
+// A process is checked when it attaches, and then at every missingCommandInterval. The first minMissingCommandSearches
+// find what the previous build creates during a rolling deployment. They continue only while commands are missing.
+const (
+	missingCommandInterval    = time.Minute
+	minMissingCommandSearches = 12
+)
 
 // missingCommandRetryInterval is the delay after a failed search, as when a shard has no leader.
 const missingCommandRetryInterval = 5 * time.Second
 
-// watchMissingCommands warns a process once about each command that it lacks and that pending timers or actions use. It
-// returns early when ctx is done.
+// watchMissingCommands tracks the commands that a process lacks and that pending timers or actions use. It returns early
+// when ctx is done.
 func (d *Dispatcher) watchMissingCommands(ctx context.Context, a *Attachment) {
-	warned := make([][]string, len(a.hello.Kinds))
-	for _, delay := range missingCommandDelays {
-		if retry.Sleep(ctx, delay) != nil {
-			return
-		}
-		for i := range a.hello.Kinds {
-			k := &a.hello.Kinds[i]
-			if k.Commands == nil {
+	for searches := 1; ; searches++ {
+		lacksAny := false
+		for _, b := range a.bindings {
+			if b.conf.Commands == nil {
 				continue
 			}
-			missing, ok := d.findMissingCommands(ctx, k, warned[i])
+			missing, ok := d.findMissingCommands(ctx, b.conf)
 			if !ok {
 				return
 			}
-			if warned[i] = append(warned[i], missing...); len(missing) > 0 {
-				d.runOnLoop(func(c *Core) { c.warnMissingCommands(a, k.Name, missing) })
-			}
+			lacksAny = lacksAny || len(missing) > 0
+			d.runOnLoop(func(c *Core) { c.setMissingCommands(b, missing) })
+		}
+		if !lacksAny && searches >= minMissingCommandSearches || retry.Sleep(ctx, missingCommandInterval) != nil {
+			return
 		}
 	}
 }
 
-// findMissingCommands returns the commands in use that a build lacks, except the known ones. It retries until ctx is
-// done, and then returns false.
-func (d *Dispatcher) findMissingCommands(ctx context.Context, k *KindConfig, known []string) (missing []string, ok bool) {
+// findMissingCommands returns the commands in use that a build lacks. It retries until ctx is done, and then returns
+// false.
+func (d *Dispatcher) findMissingCommands(ctx context.Context, k *KindConfig) (missing []string, ok bool) {
 	for attempt := 1; ; attempt++ {
 		missing, err := d.cfg.PendingCommands(ctx, k.Name, func(command string) bool {
 			_, supported := k.command(command)
-			return !supported && !slices.Contains(known, command)
+			return !supported
 		})
 		if err == nil {
 			return missing, true
@@ -63,11 +64,34 @@ func (d *Dispatcher) findMissingCommands(ctx context.Context, k *KindConfig, kno
 	}
 }
 
-// warnMissingCommands logs that a process lacks commands of a kind that are in use, and sends it the same warning.
-func (p *handlerPool) warnMissingCommands(a *Attachment, kind string, commands []string) {
-	if a.draining { // it may have left during the search
+// setMissingCommands records the result of a search, and warns about the commands that the previous one did not find.
+func (p *handlerPool) setMissingCommands(b *binding, missing []string) {
+	if b.attachment.draining { // it may have left during the search
 		return
 	}
+	added := slices.DeleteFunc(slices.Clone(missing), func(command string) bool { return slices.Contains(b.missing, command) })
+	if b.missing = missing; len(added) > 0 {
+		p.warnMissingCommands(b.attachment, b.kind.name, added)
+	}
+	p.notifyMissingCommands(b.kind)
+}
+
+// notifyMissingCommands reports the commands in use that none of a kind's handlers supports to the listener.
+func (p *handlerPool) notifyMissingCommands(k *kind) {
+	notify := p.cfg.Listener.MissingCommands
+	if notify == nil {
+		return
+	}
+	var missing []string
+	for _, b := range k.bindings {
+		missing = append(missing, b.missing...)
+	}
+	slices.Sort(missing)
+	notify(k.name, joinTruncated(slices.DeleteFunc(slices.Compact(missing), k.supports)))
+}
+
+// warnMissingCommands logs that a process lacks commands of a kind that are in use, and sends it the same warning.
+func (p *handlerPool) warnMissingCommands(a *Attachment, kind string, commands []string) {
 	const remedy = "they are parked if no other build accepts them; declare the commands again, or end them with gesta timers cancel and gesta actions abandon"
 	names := joinTruncated(commands)
 	p.cfg.Logger.Warn("the handler lacks commands that pending timers or actions use; "+remedy, "kind", kind, "commands", names, "service", a.hello.Service, "build", a.hello.Build, "process", a.name)

@@ -63,6 +63,7 @@ const (
 	TimersStalled            Code = "timers_stalled"
 	TimersPaused             Code = "timers_paused"
 	HandlerFailing           Code = "handler_failing"
+	CommandsMissing          Code = "commands_missing"
 	SchemaViolated           Code = "schema_violated"
 	RetentionStalled         Code = "retention_stalled"
 	RetentionPaused          Code = "retention_paused"
@@ -124,6 +125,7 @@ var catalog = map[Code]Definition{
 	TimersStalled:            {"shard", Error, "correct the cause; overdue timers then fire"},
 	TimersPaused:             {"cluster", Warning, "run gesta timers resume"},
 	HandlerFailing:           {"entity", Error, "see the handler's log, and correct it or roll it back"},
+	CommandsMissing:          {"entity", Warning, "deploy a build that declares the commands, or end them with gesta timers cancel and gesta actions abandon"},
 	SchemaViolated:           {"schema", Warning, "correct the producer or the schema; see gesta schemas list"},
 	RetentionStalled:         {"shard", Warning, "correct the cause; retention resumes automatically"},
 	RetentionPaused:          {"cluster", Warning, "check the policies, then run gesta topics resume-retention --all"},

@@ -81,6 +81,9 @@ func (n *Node) entityListener() *entity.Listener {
 		n.breakers.record(kind, open)
 	}
 	l.FaultCause = n.breakers.recordFault
+	missing := new(missingCommands)
+	l.MissingCommands = missing.record
+	n.health.Register(missing.problems)
 	if count := l.Attached; n.engine.peers != nil {
 		l.Attached = func(handlers int) {
 			count(handlers)

@@ -131,6 +131,25 @@ func (b *openBreakers) problems() (problems []health.Problem) {
 	return problems
 }
 
+// missingCommands holds the commands in use that this node's handlers lack.
+type missingCommands struct{ byKind sync.Map }
+
+func (m *missingCommands) record(kind, commands string) {
+	if commands == "" {
+		m.byKind.Delete(kind)
+	} else {
+		m.byKind.Store(kind, commands)
+	}
+}
+
+func (m *missingCommands) problems() (problems []health.Problem) {
+	for kind, commands := range m.byKind.Range {
+		cause := fmt.Sprintf("the attached builds of %s lack commands that pending timers or actions use: %s", kind, commands)
+		problems = append(problems, health.Problem{Code: health.CommandsMissing, Subject: kind.(string), Cause: cause})
+	}
+	return problems
+}
+
 // problemGauge registers the metric from which the alerts derive.
 func (m *metrics) problemGauge(read func() []health.Problem) {
 	m.group([]metricDoc{{

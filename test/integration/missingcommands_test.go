@@ -35,12 +35,32 @@ func warningLog(t *testing.T, pattern string) (*slog.Logger, func(want string)) 
 }
 
 // A build is warned about the commands that it lacks, but only while a timer or an action that uses them is pending.
+// Timers and targets are on different shards. The problem is reported only while no attached build has the command.
 func TestMissingCommandWarnings(t *testing.T) {
 	testkit.VirtualTime(t, func(t *testing.T) {
 		serverLog, serverWarned := warningLog(t, `lacks commands.* kind=(\w+) commands=(\w+) service=writer-reader build=new`)
 		processLog, processWarned := warningLog(t, `entity kind (\w+) lacks commands .* use: (\w+);`)
 		n, notes := start(t, testConfig(t, t.TempDir()), node.WithLogger(serverLog)), newNoteService()
 		db := clientOf(t, n)
+		shard, err := db.AddShard(t.Context(), 1)
+		noError(t, err)
+		for topic, number := range map[string]uint32{"reader": 1, "writer": shard.Shard} {
+			_, err := db.CreateTopic(t.Context(), topic, client.OnShards(number))
+			noError(t, err)
+		}
+		reported := func(want string) {
+			t.Helper()
+			eventuallyEqual(t, "the problems", want, func() (got string) {
+				problems, err := db.Problems(t.Context())
+				noError(t, err)
+				for _, p := range problems {
+					if p.Code == "commands_missing" {
+						got += p.Severity + " " + p.Subject + p.Cause[strings.LastIndex(p.Cause, ":"):]
+					}
+				}
+				return got
+			})
+		}
 		deploy := func(kind string) (stop func()) {
 			return attachService(t, n, client.Service{Name: "writer-reader", Build: "new", Logger: processLog, Kinds: []client.Kind{
 				&client.Entity[struct{}, any, noteHandled]{
@@ -50,15 +70,25 @@ func TestMissingCommandWarnings(t *testing.T) {
 			}})
 		}
 		warned := func(want string) { t.Helper(); serverWarned(want); processWarned(want) }
-		notes.serve(t, n, "writer", "reader")
+		stopPrevious := notes.serve(t, n, "writer", "reader")
 		postNote(t, db, "writer/a", postNotes{To: "a", Notes: []string{"delivered"}})
 		notes.await(t, "a", "delivered")
 		postNote(t, db, "writer/a", postNotes{To: "a", Notes: []string{"t"}, After: 24 * time.Hour})
 		stop := deploy("reader")
 		warned("reader:Take")
+		reported("")
+		stopPrevious()
+		reported("warning reader: Take")
+		stopPrevious = notes.serve(t, n, "writer", "reader")
+		reported("")
+		stopPrevious()
+		<-time.After(15 * time.Minute)
+		reported("warning reader: Take")
+		noError(t, db.CancelTimer(t.Context(), "writer", "a", "t0"))
+		reported("")
 		stop()
 
-		noError(t, db.CancelTimer(t.Context(), "writer", "a", "t0"))
+		notes.serve(t, n, "writer", "reader")
 		stop = deploy("reader")
 		<-time.After(10 * time.Second)
 		stop()
