@@ -120,9 +120,10 @@ func (n *Node) erasedInViews() []retention.ViewProgress {
 	return n.views.Erased()
 }
 
-// viewNodes returns the nodes that may have views. A node that is down may still have those that were deleted meanwhile.
-func (n *Node) viewNodes() (nodes []string) {
-	if group := n.engine.host.Meta(); group.FeatureLevel() >= meta.FeatureViews {
+// viewNodes returns the nodes that may have views of a topic. A node that is down may still have those that were deleted
+// meanwhile.
+func (n *Node) viewNodes(topic string) (nodes []string) {
+	if group := n.engine.host.Meta(); group.HasHadView(topic) {
 		for _, m := range group.Members() {
 			nodes = append(nodes, m.Node)
 		}

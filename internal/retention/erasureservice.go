@@ -78,10 +78,10 @@ type ErasureOptions struct {
 	ErasedUpTo func() map[uint32]uint64
 	// Files returns the sinks' files on this node that may contain erased events.
 	Files func(ctx context.Context) []Holder
-	// Views describes the files of this node's views, and ViewNodes returns the nodes that may have such files. Both may
-	// be nil.
+	// Views describes the files of this node's views, and ViewNodes returns the nodes that may have a view of a topic.
+	// Both may be nil.
 	Views     func() []ViewProgress
-	ViewNodes func() []string
+	ViewNodes func(topic string) []string
 	// Reimports returns the sources of a topic that a recovery or restore has paused, and those among earlier that have
 	// not caught up since. It may be nil.
 	Reimports func(ctx context.Context, topic string, earlier []string) []string

@@ -216,7 +216,7 @@ type clusterState struct {
 	files     map[string]fileProgress // by node
 	replicas  map[uint32][]string
 	removed   []string
-	viewNodes []string // the nodes that may have views
+	viewNodes map[string][]string // the nodes that may have views, by topic
 	readers   []Reader
 	backups   []Backup
 	now       time.Time
@@ -231,8 +231,11 @@ func (s *Erasures) collectClusterState(ctx context.Context, all []eraseResult) *
 	// Readers come first, so that the report on a file is at least as new as the progress of its subscription.
 	readers := s.o.Readers(ctx, slices.Sorted(maps.Keys(shards)))
 	o := &clusterState{files: s.collectFileProgress(ctx), replicas: s.o.Replicas(), removed: s.o.Removed(), readers: readers, now: s.r.o.Clock.Now()}
-	if s.o.ViewNodes != nil {
-		o.viewNodes = s.o.ViewNodes()
+	o.viewNodes = map[string][]string{}
+	for i := range all {
+		if topic := all[i].Topic; s.o.ViewNodes != nil && o.viewNodes[topic] == nil {
+			o.viewNodes[topic] = s.o.ViewNodes(topic)
+		}
 	}
 	if s.o.Backups != nil && len(all) > 0 {
 		o.backups = s.o.Backups(ctx)

@@ -14,7 +14,7 @@ type ViewProgress struct {
 // viewHolders returns the nodes whose views may still contain the erased events, except those that are listed already. A
 // node needs no replica to maintain views.
 func (o *clusterState) viewHolders(f *eraseResult, listed []Holder) (holders []Holder) {
-	for _, node := range o.viewNodes {
+	for _, node := range o.viewNodes[f.Topic] {
 		if slices.ContainsFunc(listed, func(h Holder) bool { return h.Name == node }) {
 			continue
 		}

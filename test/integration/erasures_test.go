@@ -10,7 +10,10 @@ import (
 	"time"
 
 	"github.com/gesta-db/gesta/client"
+	"github.com/gesta-db/gesta/internal/cluster/meta"
+	"github.com/gesta-db/gesta/internal/resource"
 	"github.com/gesta-db/gesta/internal/subscription/sink/sqlite"
+	"github.com/gesta-db/gesta/test/testkit"
 )
 
 // personalData is the personal data that the tests put into every string field of an event.
@@ -55,6 +58,64 @@ func TestErasureOnAllReplicas(t *testing.T) {
 	c.start("n2")
 	c.waitUntil("the receipt is complete after the repair", func() bool { return receipt(t, people).State == "erased" })
 	c.awaitDataOnDisk(false, "n1", "n2", "n3")
+}
+
+// TestErasureAwaitsOnlyNodesWithCopies stops a node that has no replica of two topics. Only the erasure in the topic
+// that once had a view must wait for it.
+func TestErasureAwaitsOnlyNodesWithCopies(t *testing.T) {
+	testkit.Slow(t, "starts a cluster")
+	testkit.VirtualTime(t, func(t *testing.T) {
+		c := unstartedCluster(t, "n1", "n2", "n3")
+		c.start("n1", "n2", "n3")
+		c.waitUntil("all nodes have joined", func() bool { return c.host("n1").Meta().MemberCount() == 3 })
+		c.addShards("n1", 2, 1)
+		holder, stopped := c.leader(2), "n3"
+		if holder == stopped {
+			stopped = "n2"
+		}
+		group, db := c.host(holder).Meta(), clientOf(t, c.nodes[holder])
+		view := resource.Item{Kind: resource.KindView, Name: "v", Spec: []byte(`{"topic":"customers"}`)}
+		c.waitUntil("the view is applied", func() bool {
+			_, _, err := group.ApplyResources(testContext(t), resource.ChangeSet{Items: []resource.Item{view}, Salt: "x"})
+			return err == nil
+		})
+		c.waitUntil("the view is deleted", func() bool {
+			err := db.DeleteResource(testContext(t), resource.KindView, "v")
+			return err == nil || client.CodeOf(err) == client.CodeNotFound
+		})
+		topics := []string{"customers", "visitors"}
+		for _, topic := range topics {
+			c.waitUntil("the topic exists", func() bool {
+				_, err := group.EnsureTopic(testContext(t), topic, meta.Layout{Shards: []uint32{2}})
+				return err == nil
+			})
+			appendTo(t, db, topic, "c-1", 0)
+		}
+		c.kill(stopped)
+		for _, topic := range topics {
+			c.waitUntil("the erasure is accepted", func() bool {
+				_, err := db.Erase(testContext(t), topic, []string{"c-1"}, client.EraseOptions{Now: true})
+				return err == nil
+			})
+		}
+		await := func(topic, state string, nodes ...string) {
+			t.Helper()
+			c.waitUntil("the erasure in "+topic+" is "+state, func() bool {
+				for e, err := range db.Erasures(testContext(t), topic, "c-1") {
+					var holders []string
+					for _, h := range e.Holders {
+						holders = append(holders, h.Name)
+					}
+					return err == nil && e.State == state && slices.Equal(holders, nodes)
+				}
+				return false
+			})
+		}
+		await("visitors", "erased")
+		await("customers", "removed", stopped)
+		c.start(stopped)
+		await("customers", "erased")
+	})
 }
 
 func receipt(t *testing.T, c *client.Client) (found client.Erasure) {

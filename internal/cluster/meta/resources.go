@@ -48,7 +48,10 @@ func listResources(m ordered.Map[resource.Resource], kind string) (all []resourc
 }
 
 // setResource adds or replaces a resource.
-func (s *state) setResource(r resource.Resource) { s.Resources.Set(refOf(&r).key(), r) }
+func (s *state) setResource(r resource.Resource) {
+	s.Resources.Set(refOf(&r).key(), r)
+	s.markViewed(&r)
+}
 
 // MarshalText encodes a ref as its key.
 func (r ref) MarshalText() ([]byte, error) { return []byte(r.key()), nil }

@@ -85,6 +85,7 @@ func (s *state) resourceAt(r resource.Resource, version uint64, was resource.Res
 // putRestored stores a resource, and the settings that a topic takes from it.
 func (s *state) putRestored(key string, r resource.Resource) {
 	s.Resources.Set(key, r)
+	s.markViewed(&r)
 	topic, exists := s.Topics.Get(r.Name)
 	if r.Kind != resource.KindTopic || !exists {
 		return

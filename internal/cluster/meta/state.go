@@ -99,6 +99,8 @@ type state struct {
 	ResourcesIndex  uint64                         `json:"touched,omitempty"`
 	// Dropped holds the topics that were deleted with their events, and the shards that have not removed those yet.
 	Dropped ordered.Map[[]uint32] `json:"dropped,omitzero"`
+	// ViewedTopics holds the topics that have ever had a view. A node that is down may still have its rows.
+	ViewedTopics ordered.Set `json:"viewed,omitzero"`
 	// TopicsIndex is the entry that last created or deleted a topic.
 	TopicsIndex uint64 `json:"placed,omitempty"`
 	// Access is the access-control state, other than the rules, which are resources.

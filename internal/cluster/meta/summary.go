@@ -17,6 +17,7 @@ type summary struct {
 		cursors   ordered.Map[Cursor]
 		resources ordered.Map[resource.Resource]
 		dropped   ordered.Map[[]uint32]
+		viewed    ordered.Set
 		access    authz.State
 	}
 
@@ -42,8 +43,9 @@ func (s *state) summarize() *summary {
 			x.deleting = withEntry(x.deleting, name, *left, sign > 0)
 		}
 	})
+	ordered.Diff(x.of.viewed, s.ViewedTopics, func(name string, _ *struct{}, sign int) { x.bytes += sign * (itemOverhead + len(name)) })
 	x.bytes += s.Access.Growth(x.of.access)
-	x.of.topics, x.of.cursors, x.of.resources, x.of.dropped, x.of.access = s.Topics, s.Cursors, s.Resources, s.Dropped, s.Access
+	x.of.topics, x.of.cursors, x.of.resources, x.of.dropped, x.of.viewed, x.of.access = s.Topics, s.Cursors, s.Resources, s.Dropped, s.ViewedTopics, s.Access
 	return x
 }
 
