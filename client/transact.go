@@ -30,7 +30,7 @@ type TransactionResult struct {
 	// Position is the position of the last event. If there is none, it is at or after the states that were decided on.
 	Position string `json:"position"`
 	// Repeated is true if a transaction with this ID was executed before. The result is then that of the original, but
-	// has no replies if events of one of the entities have been deleted since.
+	// has no replies from entities that it did not change, and none at all if any of its events has been deleted since.
 	Repeated bool `json:"repeated"`
 }
 

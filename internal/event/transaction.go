@@ -142,20 +142,26 @@ func (r *payloadReader) results() []Result {
 	return results
 }
 
-// Record returns the record of a transaction's commit. lastOffset precedes its first event, and base returns the
-// revision that precedes the events of a stream. That is above the expected revision for a new stream in a topic from
-// which whole streams were deleted.
-func (c *Commit) Record(lastOffset uint64, base func(stream int) uint64) TransactionRecord {
+// Record returns the record of a transaction's commit, and the results for its caller. The record omits the replies of
+// the guards: erasure finds an entity's data through its events, and the commit has none of theirs.
+//
+// lastOffset precedes the commit's first event, and base returns the revision that precedes the events of a stream. That
+// is above the expected revision for a new stream in a topic from which whole streams were deleted.
+func (c *Commit) Record(lastOffset uint64, base func(stream int) uint64) (TransactionRecord, []Result) {
 	t := TransactionRecord{ID: c.CommandID, Digest: *c.Request, LastOffset: lastOffset, Results: slices.Clone(c.Transaction.Results)}
 	for i := range c.Streams {
 		if s := &c.Streams[i]; !s.HoldsActions() {
 			t.LastOffset += uint64(len(s.Events))
 		}
 	}
+	results := slices.Clone(t.Results)
 	for i, stream := range c.Transaction.Streams {
-		if r := &t.Results[i]; stream < len(c.Streams) && r.Revision > 0 {
+		if r := &t.Results[i]; stream >= len(c.Streams) {
+			r.Reply = nil
+		} else if r.Revision > 0 {
 			r.Revision += base(stream) - c.Streams[stream].Expect.Revision
+			results[i] = *r
 		}
 	}
-	return t
+	return t, results
 }

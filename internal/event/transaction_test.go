@@ -18,7 +18,7 @@ func sampleTransaction(t testing.TB) *Commit {
 	c.With(NewSystem(Outbox, "o", Expect{}, &Event{ID: "3", Type: "b"}, nil))
 	c.Guards = []Append{{Topic: []byte("b"), Key: []byte("g"), Expect: Expect{Kind: Exact, Revision: 4}, ExpectedID: []byte("x")}}
 	c.CommandID, c.Request = []byte("t"), &[32]byte{7}
-	c.Transaction = &Transaction{Streams: []int{0, 2, 0}, Results: []Result{{}, {Revision: 4, Reply: &Payload{Type: "R", Data: []byte("r")}}, {Revision: 2, Events: 2}}}
+	c.Transaction = &Transaction{Streams: []int{0, 2, 0}, Results: []Result{{}, {Revision: 4, Reply: &Payload{Type: "R", Data: []byte("g")}}, {Revision: 2, Events: 2, Reply: &Payload{Type: "R", Data: []byte("r")}}}}
 	lim := limits.Default()
 	if err := c.MeasureTransaction(&lim); err != nil {
 		t.Fatal(err)
@@ -28,9 +28,12 @@ func sampleTransaction(t testing.TB) *Commit {
 
 func TestTransactionRecord(t *testing.T) {
 	// The stream is new and starts above revision 1.
-	record := sampleTransaction(t).Record(100, func(int) uint64 { return 10 })
+	record, results := sampleTransaction(t).Record(100, func(int) uint64 { return 10 })
+	if results[1].Reply == nil || !cmp.Equal(results[2], record.Results[2]) {
+		t.Errorf("the caller receives %+v", results)
+	}
 	const golden = "\x01\x07\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00" +
-		"\x01t\x66\x03" + "\x00\x00\x00" + "\x04\x00\x01\x00\x01R\x01r" + "\x0c\x02\x00"
+		"\x01t\x66\x03" + "\x00\x00\x00" + "\x04\x00\x00" + "\x0c\x02\x01\x00\x01R\x01r"
 	if got := string(AppendTransaction(nil, &record)); got != golden {
 		t.Fatalf("got %q", got)
 	}
@@ -63,12 +66,12 @@ func TestTransactionCommitCrossesNodes(t *testing.T) {
 
 func FuzzTransaction(f *testing.F) {
 	c, lim := sampleTransaction(f), limits.Default()
-	record := c.Record(0, func(int) uint64 { return 0 })
+	record, _ := c.Record(0, func(int) uint64 { return 0 })
 	f.Add(EncodeTransactionCommit(c))
 	f.Add(AppendTransaction(nil, &record))
 	f.Fuzz(func(t *testing.T, b []byte) {
 		if c, err := DecodeTransactionCommit(b, &lim); err == nil {
-			record := c.Record(0, func(int) uint64 { return 0 })
+			record, _ := c.Record(0, func(int) uint64 { return 0 })
 			if _, err := DecodeTransaction(AppendTransaction(nil, &record)); err != nil {
 				t.Errorf("an accepted commit cannot be read back: %v", err)
 			}

@@ -36,12 +36,12 @@ func (es *entityService) StartTransaction(ctx context.Context, caller Caller, t 
 		c.Received, c.Deadline, c.ClockShift = now, t.Deadline, shift
 	}
 	t.Done = func(*entity.Transaction) {
-		if t.Err != nil || !t.Repeated && !(t.JSON && slices.ContainsFunc(t.Results, hasBinaryReply)) {
+		if t.Err != nil || !t.JSON || !slices.ContainsFunc(t.Results, hasBinaryReply) {
 			done()
 			return
 		}
 		go func() {
-			es.completeReplies(ctx, t)
+			es.convertReplies(ctx, t)
 			done()
 		}()
 	}
@@ -166,39 +166,13 @@ func hasBinaryReply(r event.Result) bool {
 	return r.Reply != nil && r.Reply.ContentType != "" && !jsondata.IsType(r.Reply.ContentType)
 }
 
-// completeReplies prepares the replies of a successful transaction for its caller.
-func (es *entityService) completeReplies(ctx context.Context, t *Transaction) {
+// convertReplies converts the binary replies of a successful transaction to JSON.
+func (es *entityService) convertReplies(ctx context.Context, t *Transaction) {
 	ctx, cancel := context.WithDeadline(ctx, t.Deadline)
 	defer cancel()
-	erased, err := es.hasErasedGuard(ctx, t)
-	if err != nil {
-		t.Err = errs.New(errs.UnknownOutcome, "the transaction was executed, but loading its replies failed; retry with the same ID: %w", err)
-		return
-	}
 	for i, c := range t.Commands {
-		if r := &t.Results[i]; erased {
-			r.Reply = nil
-		} else if t.JSON && hasBinaryReply(*r) {
+		if r := &t.Results[i]; hasBinaryReply(*r) {
 			r.Reply = es.router.replyAsJSON(ctx, c, r.Reply)
 		}
 	}
-}
-
-// hasErasedGuard reports whether t is a duplicate, and the event on which one of its commands without events was
-// decided has been removed since. The shard knows only of the removal of the transaction's own events.
-func (es *entityService) hasErasedGuard(ctx context.Context, t *Transaction) (bool, error) {
-	for i, r := range t.Results {
-		if !t.Repeated || r.Events > 0 || r.Revision == 0 {
-			continue
-		}
-		c := t.Commands[i]
-		l, err := es.log.Load(ctx, event.LoadSpec{Topic: []byte(c.Kind), Key: []byte(c.Key), After: r.Revision, MaxRevision: r.Revision, Barrier: true})
-		if errs.CodeOf(err) == errs.Trimmed || err == nil && l.Position.Offset == 0 {
-			return true, nil
-		}
-		if err != nil {
-			return false, err
-		}
-	}
-	return false, nil
 }

@@ -18,11 +18,11 @@ func transactionHash(id []byte) uint64 {
 // writeTransaction writes the record for a task's transaction, and puts its results in the call's outcome. lastOffset
 // precedes its first event.
 func (b *builder) writeTransaction(t *task, lastOffset uint64) {
-	record := t.call.Commit.Record(lastOffset, t.baseRevision)
+	record, results := t.call.Commit.Record(lastOffset, t.baseRevision)
 	start := len(b.data)
 	b.data = event.AppendTransaction(seglog.BeginRecord(b.data, byte(event.KindTransaction)), &record)
 	seglog.EndRecord(b.data, start, b.shard, b.proposal.index)
-	t.call.Outcome.Reply = event.EncodeResults(record.Results)
+	t.call.Outcome.Reply = event.EncodeResults(results)
 }
 
 // findTransaction records the newest commit with the ID of the task's transaction as the task's prior outcome.

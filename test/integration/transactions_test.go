@@ -139,8 +139,9 @@ func checkTransactions(x transactor) {
 	first := []client.Command{noteOn("ledger/a", memo{Text: "first", Copies: 2}), noteOn("diary/a", one), noteOn("ledger/a", one), noteOn("diary/guard", memo{Text: "first"})}
 	results := []string{"2+2 first0", "1+1 x0", "3+1 x2", "0+0 first0"}
 	original := x.succeeds("t-1", first, results...)
+	results[3] = "0+0"                            // a guard's reply is not stored
 	again := x.succeeds("t-1", first, results...) // it would be rejected now
-	if original.Repeated = true; !reflect.DeepEqual(again, original) {
+	if original.Repeated, original.Results[3].Reply = true, (client.Payload{}); !reflect.DeepEqual(again, original) {
 		x.Errorf("the retry has the result %+v, want %+v", again, original)
 	}
 	x.fails("t-1", client.CodeInvalid, -1, noteOn("diary/other", one))
@@ -164,6 +165,13 @@ func checkTransactions(x transactor) {
 	stale := noteOn("diary/a", one)
 	stale.Expect = client.None()
 	x.fails("t-3", client.CodeConflict, 1, noteOn("ledger/a", one), stale)
+	for expected, lasting := range []string{"true", "", "", ""} { // diary/a is at revision 1
+		stale.Expect = client.Revision(uint64(expected))
+		e := x.fails("t-3", client.CodeConflict, 1, noteOn("diary/a", memo{Copies: 3}), stale)
+		if e.Details["actual_revision"] != "1" || e.Details["lasting"] != lasting || !strings.Contains(e.Message, "to 4") {
+			x.Errorf("expecting revision %d after the entity's own events: got %v with %v", expected, e, e.Details)
+		}
+	}
 	x.fails("t-4", client.CodeGone, 1, noteOn("diary/a", memo{Delete: true}), noteOn("diary/a", one))
 	x.fails("t-5", client.CodeInvalid, 1, noteOn("diary/a", one), client.Command{Kind: "diary", Key: "b", Name: "Unknown"})
 	x.fails("t-6", client.CodeInvalid, 0, noteOn("diary/", one))
@@ -240,8 +248,8 @@ func checkGuards(x transactor) {
 	}
 }
 
-// TestTransactionAfterErasure erases the entity that a transaction wrote first. Before and after the files are rewritten,
-// and after a restart, a retry must succeed without replies and without executing anything.
+// TestTransactionAfterErasure erases an entity that one transaction wrote and another guarded. No file may keep its
+// replies. Before and after the files are rewritten, and after a restart, a retry must succeed without executing anything.
 func TestTransactionAfterErasure(t *testing.T) {
 	testkit.Slow(t, "rewrites log files")
 	testkit.VirtualTime(t, func(t *testing.T) {
@@ -253,15 +261,14 @@ func TestTransactionAfterErasure(t *testing.T) {
 		stop, x := attachService(t, f.n, service), transactor{t, f.db}
 		commands := []client.Command{noteOn("customers/c-1", memo{Text: personalData, Copies: 1}), noteOn("diary/a", memo{Copies: 2})}
 		original := x.succeeds("t", commands, "1+1 "+personalData+"0", "2+2 0")
-		guarded := []client.Command{noteOn("customers/c-1", memo{}), noteOn("customers/c-2", memo{Copies: 1})}
-		x.succeeds("g", guarded, "1+0 1", "1+1 0")
-		x.succeeds("g", guarded, "1+0 1", "1+1 0")
+		guarded := []client.Command{noteOn("customers/c-1", memo{Text: personalData}), noteOn("customers/c-2", memo{}), noteOn("customers/c-2", memo{Copies: 1})}
+		x.succeeds("g", guarded, "1+0 "+personalData+"1", "0+0 0", "1+1 0")
 		retry := func() {
 			t.Helper()
 			if r := x.succeeds("t", commands, "1+1", "2+2"); !r.Repeated || r.Position != original.Position {
 				t.Errorf("the retry has the result %+v, want that of %+v", r, original)
 			}
-			x.succeeds("g", guarded, "1+0", "1+1")
+			x.succeeds("g", guarded, "1+0", "0+0 0", "1+1 0")
 		}
 		_, err := f.db.Erase(ctx, "customers", []string{"c-1"}, client.EraseOptions{Now: true})
 		f.check(err)

@@ -26,7 +26,7 @@ export type TransactionCommands<T extends readonly (AnyEntity | string)[]> = { r
 
 /** The result of a command in a transaction. */
 export interface CommandResult<Reply = unknown> {
-  /** It is undefined in a repeated result if events of one of the transaction's entities have been deleted since. */
+  /** In a repeated result, it is undefined if the entity was only a guard, or if events of the transaction have been deleted since. */
   reply: Reply;
   /** The entity's revision after the command. */
   revision: number;

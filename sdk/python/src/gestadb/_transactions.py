@@ -49,13 +49,14 @@ class CommandResult:
     def reply_as(self, cls: type[T]) -> T:
         """Return the reply as a validated dataclass or pydantic model.
 
-        It raises `not_found` if there is no reply, as in a repeated result after an erasure.
+        It raises `not_found` if there is no reply, as in a repeated result for a guard or after an erasure.
         """
         if not self._reply.content_type and not self._reply.data:
             raise GestaError(
                 "not_found",
                 "the transaction succeeded, but this command has no reply; "
-                "the handler returned none, or events of the transaction have been deleted since",
+                "the handler returned none, or this is a retry and the command is a guard, "
+                "or events of the transaction have been deleted since",
             )
         return _codec.decode(self._reply.content_type, self._reply.data, cls)
 
