@@ -1,7 +1,10 @@
 package entitytest
 
 import (
+	"errors"
 	"slices"
+	"strconv"
+	"strings"
 	"testing"
 	"time"
 
@@ -44,5 +47,58 @@ func TestTransact(t *testing.T) {
 	}
 	if !slices.Equal(b.Events("k"), []string{"sent@0s"}) || len(a.Timers("k")) != 1 {
 		t.Errorf("the actions led to %q and %v", b.Events("k"), a.Timers("k"))
+	}
+}
+
+func TestTransactLimits(t *testing.T) {
+	var targets, timers, merged []client.Action
+	for i := range 51 {
+		targets, timers = append(targets, send("b", strconv.Itoa(i), "sent")), append(timers, timer("", time.Hour, "fired"))
+	}
+	for range 50 {
+		merged = append(merged, send("b", "k", "sent"), timer("t", time.Hour, "fired"))
+	}
+	steps := script{
+		"targets": act(targets...), "timers": act(timers...), "merged": act(merged...),
+		"events": respond(client.Decision[string]{Events: make([]string, 1024)}, nil),
+		"bytes":  respond(client.Decision[string]{Events: []string{strings.Repeat("x", 300<<10)}, Reply: strings.Repeat("x", 200<<10)}, nil),
+	}
+	for _, c := range []struct {
+		step  string
+		fits  int // the most commands that are accepted
+		limit string
+	}{{"plain", 32, "transaction_commands"}, {"merged", 32, "transaction_commands"}, {"targets", 4, "commit_streams"}, {"timers", 4, "commit_streams"}, {"events", 4, "commit_events"}, {"bytes", 8, "commit_bytes"}} {
+		w := NewWorld(t)
+		a := Add(w, scripted("a", steps))
+		Add(w, scripted("b", nil)).Pause()
+		var commands []client.Command
+		for i := range c.fits + 1 {
+			commands = append(commands, a.Command(strconv.Itoa(i), step{c.step}))
+		}
+		var e *client.Error
+		if _, err := w.Transact(commands...); !errors.As(err, &e) || e.Code != client.CodeTooLarge || e.Details["limit"] != c.limit {
+			t.Errorf("%s: got %v, want the limit %s", c.step, err, c.limit)
+		}
+		if len(a.Events("0"))+len(w.outbox)+len(w.timers) > 0 {
+			t.Errorf("%s: the world has changed", c.step)
+		}
+		if _, err := w.Transact(commands[1:]...); err != nil {
+			t.Errorf("%s: %v", c.step, err)
+		}
+	}
+	if _, err := NewWorld(t).Transact(); client.CodeOf(err) != client.CodeInvalid {
+		t.Errorf("an empty transaction has the error %v", err)
+	}
+}
+
+func TestTransactConflictReportsStoredRevision(t *testing.T) {
+	w := NewWorld(t)
+	a := Add(w, scripted("a", nil))
+	a.When("k", step{"stored"})
+	command := a.Command("k", step{"pending"})
+	command.Expect = client.Revision(1)
+	var e *client.Error
+	if _, err := w.Transact(command, command); !errors.As(err, &e) || e.Details["command_index"] != "1" || e.Details["actual_revision"] != "1" {
+		t.Errorf("got %+v", e)
 	}
 }

@@ -57,8 +57,8 @@ type Timer struct {
 type receiver interface {
 	// receive decides the command of an action. It returns errGone, or the error from the handler.
 	receive(m *message, about client.About) error
-	// execute decides a command of a transaction, and reports whether it deleted the entity.
-	execute(c *client.Command, about client.About) (r client.CommandResult, deleted bool, err error)
+	// execute decides a command of a transaction, and adds its decision to the transaction's commit.
+	execute(c *client.Command, about client.About, pending commit) (client.CommandResult, error)
 	// checkpoint returns a function that restores the current history of an entity.
 	checkpoint(key string) (restore func())
 }

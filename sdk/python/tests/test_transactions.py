@@ -2,9 +2,10 @@
 
 import asyncio
 import threading
+from datetime import UTC, datetime
 
 import pytest
-from gestadb import Append, AsyncClient, Command, Decision, Event, GestaError, Guard, Rejected, Send
+from gestadb import Append, AsyncClient, Command, Decision, Event, GestaError, Guard, Rejected, Send, Timer
 from gestadb.testing import World
 
 from shared import TIMEOUT, Add, Added, Counter, counter
@@ -32,6 +33,12 @@ def check_transactions(transact, counters, state):
         with pytest.raises(GestaError) as failed:
             transact([Command(counters, "b", Add(0)), last])
         assert (failed.value.code, failed.value.command_index) == (code, 1)
+    with pytest.raises(GestaError) as failed:
+        transact([Command(counters, "a", Add(1)), Command(counters, "a", Add(1), expect=2)])
+    assert (failed.value.code, failed.value.details["actual_revision"]) == ("conflict", "2")
+    with pytest.raises(GestaError) as failed:
+        transact([])
+    assert failed.value.code == "invalid"
     assert (state("a"), state("b")) == (Counter(3), Counter(1))
 
 
@@ -49,6 +56,38 @@ def test_world_delivers_only_the_actions_of_accepted_transactions():
         world.transact([Command(senders, "s", Add(1)), Command(counters, "a", Add(-1))])
     world.transact([Command(senders, "s", Add(1))])
     assert kind.state("a") == Counter(1)
+
+
+LATER = datetime(2030, 1, 1, tzinfo=UTC)
+MERGED = [Send("counter", "k", "Add", Add(1)), Timer("t", LATER, "Add", Add(1))] * 50
+
+
+@pytest.mark.parametrize(
+    ("decision", "fits", "limit"),
+    [
+        (Decision([Added(1)]), 32, "transaction_commands"),
+        (Decision([Added(1)], actions=MERGED), 32, "transaction_commands"),
+        (
+            Decision([Added(1)], actions=[Send("counter", str(i), "Add", Add(1)) for i in range(51)]),
+            4,
+            "commit_streams",
+        ),
+        (Decision([Added(1)], actions=[Timer("", LATER, "Add", Add(1))] * 51), 4, "commit_streams"),
+        (Decision([Added(1)] * 1024), 4, "commit_events"),
+        (Decision([Added(1)], reply="x" * (250 << 10)), 16, "commit_bytes"),
+    ],
+)
+def test_world_enforces_limits(decision, fits, limit):
+    world, senders = World(), counter("sender", sends=["counter", "sender"], decide=lambda *_: decision)
+    kind = world.add(senders)
+    world.add(counter()).pause()
+    commands = [Command(senders, str(i), Add(1)) for i in range(fits + 1)]
+    with pytest.raises(GestaError) as failed:
+        world.transact(commands)
+    assert (failed.value.code, failed.value.details["limit"], failed.value.command_index) == ("too_large", limit, None)
+    assert not kind.events("0")
+    assert not kind.timers("0")
+    world.transact(commands[1:])
 
 
 @pytest.fixture

@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 
-import { entity, reject, send } from "gestadb";
+import { entity, reject, send, timer } from "gestadb";
 import { server, world } from "gestadb/testing";
 import { z } from "zod";
 
@@ -40,6 +40,8 @@ async function checkTransactions(transact, state) {
     return true;
   });
   await assert.rejects(transact([add("b", 0), add("a", 1, { expect: 1 })]), { code: "conflict", commandIndex: 1 });
+  await assert.rejects(transact([add("a", 1), add("a", 1, { expect: 2 })]), ({ code, details }) => code === "conflict" && details.actual_revision === "2");
+  await assert.rejects(transact([]), { code: "invalid" });
   await assert.rejects(transact([add("b", 0), add("b", 1)]), { code: "gone", commandIndex: 1 });
   await assert.rejects(transact([add("b", 1, { id: "x" })]), { code: "invalid", commandIndex: undefined });
   assert.deepEqual([await state("a"), await state("b")], [{ total: 3 }, { total: 1 }]);
@@ -51,6 +53,30 @@ test("transactions in a world", async () => {
   await checkTransactions(async (commands) => w.transact(commands), kind.state);
   w.transact([add("b", 100)]);
   assert.deepEqual(kind.state("echo"), { total: 1 });
+});
+
+test("a world enforces the limits of a transaction", () => {
+  const times = (n, make) => Array.from({ length: n }, (_, i) => make(i));
+  const [event, command, later] = [{ type: "Added", data: { n: 1 } }, { type: "Add", data: { n: 1 } }, new Date("2030-01-01")];
+  for (const [decision, fits, limit] of [
+    [{}, 32, "transaction_commands"],
+    [{ actions: times(50, () => [send("counter", "k", command), timer("t", later, command)]).flat() }, 32, "transaction_commands"],
+    [{ actions: times(51, (i) => send("counter", String(i), command)) }, 4, "commit_streams"],
+    [{ actions: times(51, () => timer("", later, command)) }, 4, "commit_streams"],
+    [{ events: times(1024, () => event) }, 4, "commit_events"],
+    [{ reply: "x".repeat(250 << 10) }, 16, "commit_bytes"],
+  ]) {
+    const data = z.object({ n: z.number() });
+    const definition = { kind: "sender", state: z.number(), initial: () => 0, commands: { Add: data }, events: { Added: data }, sends: ["counter", "sender"] };
+    const senders = entity({ ...definition, fold: (n) => n + 1, decide: () => ({ events: [event], ...decision }) });
+    const w = world();
+    const kind = w.add(senders);
+    w.add(counters).pause();
+    const commands = times(fits + 1, (i) => add(String(i), 1, { entity: senders }));
+    assert.throws(() => w.transact(commands), ({ code, details }) => code === "too_large" && details.limit === limit);
+    assert.deepEqual([kind.events("0"), kind.timers("0")], [[], []]);
+    w.transact(commands.slice(1));
+  }
 });
 
 test("transactions and guards on a real node", async (t) => {

@@ -9,8 +9,9 @@ from typing import Any, Generic, Literal, TypeVar
 
 from gestadb import _codec
 from gestadb._actions import ActionFailure
+from gestadb._commit import Commit, check_limit
 from gestadb._entity import Decision, Entity
-from gestadb._errors import GestaError, Rejected, RetryAfter, describe
+from gestadb._errors import GestaError, Rejected, RetryAfter, describe, invalid
 from gestadb._given import Given, When, require
 from gestadb._pb import entities_pb2
 from gestadb._pb import runtime_pb2 as pb
@@ -26,7 +27,6 @@ C = TypeVar("C")
 E = TypeVar("E")
 
 MAX_HOPS = 100
-MAX_TRANSACTION_COMMANDS = 32
 NEW_CHAIN_DELAY = timedelta(milliseconds=999)  # a timer with at least this delay starts a new chain of actions
 INHERITED_METADATA = ("actor", "correlation_id", "traceparent")
 
@@ -105,25 +105,34 @@ class World:
         """Decide commands as one transaction, and deliver the resulting actions.
 
         It returns or raises what `Client.transact` does, without a position. After an error, the world is unchanged.
+        The default limits of a commit apply. Only the data of events, actions and replies counts toward its size.
         """
         encoded = [entities_pb2.TransactionCommand(**command_fields(command)) for command in commands]
-        limit = MAX_TRANSACTION_COMMANDS
-        require(0 < len(encoded) <= limit, f"a transaction must have 1 to {limit} commands, not {len(encoded)}")
+        if not encoded:
+            raise invalid("commands", "must contain at least one command")
+        check_limit("transaction_commands", len(encoded))
         actions = list(self._outbox), list(self._timers), dict(self._cancelled)
         entities = {kind: dict(kind._entities) for kind in self._kinds.values()}
-        id, deleted, results = next(self._ids), set[tuple[str, str]](), []
-        for i, c in enumerate(encoded):
-            require(c.kind in self._kinds, f"cannot execute {c.command}: add the kind {c.kind} to the world")
-            try:
-                results.append(self._kinds[c.kind]._execute(c, f"{id}/{i}", deleted))
-            except GestaError as e:
-                self._outbox, self._timers, self._cancelled = actions
-                for kind, before in entities.items():
-                    kind._entities = before
-                e.details.update(command_index=str(i), command_kind=c.kind, command_key=c.key, command_name=c.command)
-                raise
+        id, commit = next(self._ids), Commit()
+        try:
+            results = [self._execute(i, c, id, commit) for i, c in enumerate(encoded)]
+            commit.check_limits()
+        except GestaError:
+            self._outbox, self._timers, self._cancelled = actions
+            for kind, before in entities.items():
+                kind._entities = before
+            raise
         self._settle()
         return TransactionResult(tuple(results), "", repeated=False)
+
+    def _execute(self, i: int, c: entities_pb2.TransactionCommand, id: str, commit: Commit) -> CommandResult:
+        """Decide the command with index `i` of the transaction `id`. An error names the command."""
+        require(c.kind in self._kinds, f"cannot execute {c.command}: add the kind {c.kind} to the world")
+        try:
+            return self._kinds[c.kind]._execute(c, f"{id}/{i}", commit)
+        except GestaError as e:
+            e.details.update(command_index=str(i), command_kind=c.kind, command_key=c.key, command_name=c.command)
+            raise
 
     def _store(self, result: When[Any, Any, Any], cause: str, hops: int) -> None:
         """Store the actions of an accepted command, which followed a chain of `hops` actions."""
@@ -267,24 +276,31 @@ class Kind(Generic[S, C, E]):
     def _given(self, key: str) -> Given[S, C, E]:
         return self._entities.get(key) or Given(self._entity, ())
 
-    def _execute(self, c: entities_pb2.TransactionCommand, id: str, deleted: set[tuple[str, str]]) -> CommandResult:
-        """Decide a command of a transaction, whose earlier commands have deleted the entities in `deleted`."""
-        before = self._given(c.key)
+    def _execute(self, c: entities_pb2.TransactionCommand, id: str, commit: Commit) -> CommandResult:
+        """Decide a command of a transaction, and add its decision to the transaction's commit."""
+        before, own = self._given(c.key), commit.entity(c.kind, c.key)
         revision = before.deleted_at + len(before.events)
-        if before._gone() or (c.kind, c.key) in deleted:
+        if before._gone() or own.deleted:
             raise GestaError("gone", f"entity {c.kind}/{c.key} has been deleted")
         if c.HasField("expected_revision") and c.expected_revision != revision:
-            raise GestaError("conflict", f"entity {c.kind}/{c.key} is at revision {revision}")
-        decision = self._decide(c.key, c.command, c.payload, id, dict(c.metadata), self._world.now, 0)._result
+            stored = revision - own.events
+            message = f"entity {c.kind}/{c.key} is at revision {stored}"
+            if own.events:
+                message += f", and earlier commands of the transaction would advance it to {revision}"
+            raise GestaError("conflict", message, {"actual_revision": str(stored)})
+        decided = self._decide(c.key, c.command, c.payload, id, dict(c.metadata), self._world.now, 0)
+        decision = decided._result
         if isinstance(decision, Rejected):
             raise decision
         if not isinstance(decision, Decision):
             raise GestaError("unavailable", f"entity {c.kind}/{c.key} asked for a retry")
-        if decision.delete:
-            deleted.add((c.kind, c.key))
         events = len(decision.events) + decision.delete
         result = entities_pb2.CommandResult(revision=revision + events, events=events)
         result.reply.content_type, result.reply.data = _codec.encode(decision.reply)
+        own.events += events
+        own.size += len(result.reply.data) + sum(len(self._entity._write_event(e).data) for e in decision.events)
+        own.deleted = decision.delete
+        commit.add_actions(c.kind, c.key, decided._actions)
         return CommandResult(result)
 
     def _decide(
