@@ -124,6 +124,9 @@ func (p *participant) record(call *Call) {
 	case p.answered > 1 && part.Commit.Checked(0).Expect.Revision != p.tx.results[p.commands[p.answered-2]].Revision:
 		p.failure, p.rejected = errRetry(0), false // the entity was reloaded between its commands
 	default:
+		if errs.CodeOf(call.Err) == errs.Conflict && len(p.stream.Events) > 0 {
+			p.failure = p.errOwnConflict(call.Expected)
+		}
 		p.tx.results[i] = event.Result{Reply: call.Outcome.Reply, Revision: call.Outcome.Revision, Events: call.Outcome.Events}
 		p.needsStates = p.needsStates || part.NeedsStates
 		p.merge(part.Commit)
@@ -132,6 +135,18 @@ func (p *participant) record(call *Call) {
 		p.answered++
 		p.failure = errs.New(errs.Gone, "entity %s/%s is deleted by an earlier command of the transaction; nothing was written", p.kind, p.key)
 	}
+}
+
+// errOwnConflict returns the error for an unmet expected revision of a command that follows the entity's own events in
+// the transaction. It replaces the owner's error, whose revision counts those events although they are never stored.
+func (p *participant) errOwnConflict(expected uint64) error {
+	stored := p.stream.Expect.Revision
+	conflict := errs.New(errs.Conflict, "entity %s/%s is at revision %d, and earlier commands of the transaction would advance it to %d, but the command expects revision %d; nothing was written; set the expected revision only on the entity's first command",
+		p.kind, p.key, stored, stored+uint64(len(p.stream.Events)), expected).With("topic", p.kind).With("key", p.key).With("actual_revision", strconv.FormatUint(stored, 10))
+	if stored > expected {
+		conflict = conflict.With("lasting", "true")
+	}
+	return conflict
 }
 
 // merge adds the commit of one decision to those of the entity's earlier commands.

@@ -1447,7 +1447,7 @@ components:
               events: {type: integer, minimum: 0, description: 'The number of events that the command produced. They end at revision.'}
               reply: {$ref: '#/components/schemas/Value'}
         position: {$ref: '#/components/schemas/Position'}
-        repeated: {type: boolean, description: 'True if the ID is a duplicate. The response is then the original result, but has no replies if events of one of the entities have been deleted since.'}
+        repeated: {type: boolean, description: 'True if the ID is a duplicate. The response is then the original result, but has no replies from entities that the transaction did not change, and none at all if any of its events has been deleted since.'}
     EntityState:
       type: object
       required: [kind, key, revision, state]

@@ -4,10 +4,11 @@ import type { ActionFailure } from "../actions.js";
 import { checkInteger, checkMembers, decode, encode, NO_PAYLOAD, type Payload } from "../codec.js";
 import type { CommandInput, Context, EntityEvent } from "../definition.js";
 import { type AnyEntity, type Entity, modelOf } from "../entity.js";
-import { GestaError, messageOf, reject, Rejection, Retry } from "../errors.js";
+import { GestaError, invalid, messageOf, reject, Rejection, Retry } from "../errors.js";
 import type { Accepted, Model } from "../model.js";
 import { type CommandResult, encodeCommands, type TransactionCommand, type TransactionCommands, type TransactionResult } from "../transactions.js";
 import { millisecondsOf } from "./actions.js";
+import { checkLimit, Commit } from "./commit.js";
 import { type Outcome, START_TIME_MS, Step } from "./given.js";
 
 /**
@@ -27,7 +28,8 @@ export interface World {
   advance(ms: number): void;
   /**
    * Decides commands as one transaction, and delivers the resulting actions. It returns or throws what `Client.transact`
-   * does, without a position. After an error, the world is unchanged.
+   * does, without a position. After an error, the world is unchanged. The default limits of a commit apply. Only the data
+   * of events, actions and replies counts toward its size.
    */
   transact<const T extends readonly (AnyEntity | string)[]>(commands: TransactionCommands<T>): TransactionResult<T>;
 }
@@ -68,7 +70,6 @@ export function world(): World {
 }
 
 const MAX_HOPS = 100;
-const MAX_TRANSACTION_COMMANDS = 32;
 /** A timer with at least this delay starts a new chain of actions. */
 const NEW_CHAIN_DELAY_MS = 999;
 const inheritedMetadata = ["actor", "correlation_id", "traceparent"];
@@ -169,30 +170,42 @@ class Simulation implements World {
   transact<const T extends readonly (AnyEntity | string)[]>(commands: TransactionCommands<T>): TransactionResult<T>;
   transact(commands: readonly TransactionCommand[]): TransactionResult {
     const encoded = encodeCommands(commands);
-    if (encoded.length === 0 || encoded.length > MAX_TRANSACTION_COMMANDS) assert.fail(`a transaction must have 1 to ${MAX_TRANSACTION_COMMANDS} commands, not ${encoded.length}`);
+    if (encoded.length === 0) throw invalid("commands", "must contain at least one command");
+    checkLimit("transaction_commands", encoded.length);
     const before = [new Map(this.#entities), [...this.#outbox], [...this.#timers], new Map(this.#cancelled)] as const;
-    const [id, deleted] = [this.#nextId(), new Set<string>()];
-    const results = encoded.map(({ kind, key, command, payload, metadata, expectedRevision }, i) => {
-      const result = this.#execute({ id: `${id}/${i}`, to: { kind, key }, command, payload, metadata, due: this.#now, hops: 0 }, expectedRevision, deleted);
-      if (!(result instanceof GestaError)) return result;
+    const [id, commit] = [this.#nextId(), new Commit()];
+    let results;
+    try {
+      results = encoded.map(({ kind, key, command, payload, metadata, expectedRevision }, i) => {
+        const result = this.#execute({ id: `${id}/${i}`, to: { kind, key }, command, payload, metadata, due: this.#now, hops: 0 }, expectedRevision, commit);
+        if (!(result instanceof GestaError)) return result;
+        throw new GestaError(result.code, result.message, { details: { ...result.details, command_index: String(i), command_kind: kind, command_key: key, command_name: command } });
+      });
+      commit.checkLimits();
+    } catch (error) {
       [this.#entities, this.#outbox, this.#timers, this.#cancelled] = [before[0], [...before[1]], [...before[2]], before[3]];
-      throw new GestaError(result.code, result.message, { details: { ...result.details, command_index: String(i), command_kind: kind, command_key: key, command_name: command } });
-    });
+      throw error;
+    }
     this.#settle();
     return { results, position: "", repeated: false };
   }
 
-  /** Decides a command of a transaction, whose earlier commands have deleted the entities in `deleted`. */
-  #execute(envelope: Envelope, expected: bigint | undefined, deleted: Set<string>): CommandResult | GestaError {
+  /** Decides a command of a transaction, and adds its decision to the transaction's commit. */
+  #execute(envelope: Envelope, expected: bigint | undefined, commit: Commit): CommandResult | GestaError {
     const path = pathOf(envelope.to);
     const { gone, revision } = this.#entity(envelope.to);
-    if (gone || deleted.has(path)) return new GestaError("gone", `entity ${path} has been deleted`);
-    if (expected !== undefined && expected !== BigInt(revision)) return new GestaError("conflict", `entity ${path} is at revision ${revision}`);
+    const own = commit.stream(path);
+    if (gone || own.deleted) return new GestaError("gone", `entity ${path} has been deleted`);
+    if (expected !== undefined && expected !== BigInt(revision)) {
+      const stored = revision - own.events;
+      const pending = own.events ? `, and earlier commands of the transaction would advance it to ${revision}` : "";
+      return new GestaError("conflict", `entity ${path} is at revision ${stored}${pending}`, { details: { actual_revision: String(stored) } });
+    }
     const step = this.#decide(envelope);
     const { decided } = step;
     if (decided instanceof Rejection) return new GestaError("rejected", decided.message, { details: { ...decided.details, rejection_code: decided.code } });
     if (!decided || decided instanceof Retry) return new GestaError("unavailable", `entity ${path} asked for a retry`);
-    if (decided.delete) deleted.add(path);
+    commit.add(path, decided);
     return { reply: decided.reply && decode(decided.reply), revision: step.revision, eventCount: step.revision - revision };
   }
 
