@@ -49,7 +49,10 @@ type fleetEvent struct {
 	do func()
 }
 
-const fleetStep = 10 * time.Millisecond
+const (
+	fleetStep  = 10 * time.Millisecond
+	fleetSeeds = 24
+)
 
 // newFleet returns a fleet with that many callers of healthy commands.
 func newFleet(t *testing.T, seed uint64, callers int) *fleet {
@@ -198,13 +201,13 @@ func (f *fleet) expectServed(within time.Duration) {
 }
 
 func eachFleetSeed(t *testing.T, run func(t *testing.T, seed uint64)) {
-	for seed := range uint64(testkit.Seeds(24)) {
+	for seed := range uint64(testkit.Seeds(fleetSeeds)) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) { run(t, seed) })
 	}
 }
 
 // Processes that stop for unrelated reasons quarantine no command, entity or command name.
-func TestUnrelatedStopsQuarantineNothing(t *testing.T) {
+func TestSimulationOfUnrelatedStops(t *testing.T) {
 	losses := 0
 	eachFleetSeed(t, func(t *testing.T, seed uint64) {
 		f := newFleet(t, seed, []int{2, 8, 30}[seed%3])
@@ -217,14 +220,14 @@ func TestUnrelatedStopsQuarantineNothing(t *testing.T) {
 		f.expectServed(10 * time.Second)
 		losses += f.losses
 	})
-	if losses < 20 {
+	if losses < testkit.Seeds(fleetSeeds)/2 {
 		t.Errorf("only %d processes were stopped during a task", losses)
 	}
 }
 
 // A poison command is quarantined after a few crashes, and the healthy commands that were lost with it are not. Other
 // crashes delay the quarantine, but the damage stays bounded.
-func TestPoisonIsContained(t *testing.T) {
+func TestSimulationOfPoisonCommands(t *testing.T) {
 	eachFleetSeed(t, func(t *testing.T, seed uint64) {
 		f := newFleet(t, seed, []int{0, 8, 30}[seed%3])
 		f.fuse = []time.Duration{0, time.Second}[f.random.IntN(2)]
