@@ -110,7 +110,10 @@ def test_stream_reconnects_without_limit_and_warns_once_per_outage(caplog):
             assert 0 < policy.failed(failure) <= 2
         policy.responded()
     warnings = [record.getMessage() for record in caplog.records if record.levelno == logging.WARNING]
-    assert warnings == ["reader lost its connection; reconnecting: unavailable: connection reset"] * 2
+    assert warnings == [
+        "reader is waiting for a server: unavailable: connection reset",
+        "reader lost its connection; reconnecting: unavailable: connection reset",
+    ]
 
 
 def test_attached_handler_reconnects_after_an_internal_error():

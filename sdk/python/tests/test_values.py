@@ -21,6 +21,7 @@ from gestadb import Command, Decision, Entity, Event, GestaError, Timer, _codec
 from gestadb._pb import event_pb2
 from gestadb.testing import World, given
 from pydantic import AfterValidator, AliasPath, BaseModel, ConfigDict, Field, PlainSerializer, SecretBytes, SecretStr
+from typing_extensions import TypedDict
 
 from shared import TIMEOUT, apply
 
@@ -132,6 +133,15 @@ class Left(enum.StrEnum):
 
 class Right(enum.StrEnum):
     X = "x"
+
+
+class Ledger(TypedDict):
+    line: Credit | Debit
+    parts: "list[Ledger]"
+
+
+class Pair(NamedTuple):
+    line: Credit | Debit
 
 
 class Span(NamedTuple):
@@ -341,6 +351,10 @@ def test_serialization_alias_does_not_change_the_member_of_a_stored_union():
         (Credit | Debit, Debit(1)),
         (Fee | Debit | None | Credit, Debit(1)),
         (dict[str, list[Cat | Dog]] | None, {"a": [Dog(name="a")]}),
+        (Ledger, {"line": Debit(1), "parts": []}),
+        (list[Ledger], [{"line": Debit(1), "parts": []}]),
+        (list[Pair], [Pair(Debit(1))]),
+        (Annotated[Credit | Debit, "a line"], Debit(1)),
     ],
 )
 def test_reader_does_not_guess_the_member_of_a_union(cls, value):
@@ -354,10 +368,32 @@ def test_reader_finds_the_member_of_a_union():
         (noted | Debit, Debit(1)),
         (Debit | Fee, Fee(1, "a")),
         (list[Posted | Cat], [Posted(Credit(1))]),
+        (Pair, Pair(Credit(1))),
     ]:
         assert _codec.decode(*_codec.encode(value), cls) == value
     event = event_pb2.RecordedEvent(event={"type": "Debit", "data": b'{"cents":1}'})
     assert event.data_as(Credit | Debit) == Debit(1)
+
+
+def test_typed_dict_keeps_its_members_if_the_writer_knows_it():
+    entry = {"line": Credit(1), "parts": [{"line": Debit(1), "parts": []}]}
+    assert _codec.codec_for(Ledger).round_trip(entry)[1] == entry
+    assert transfer(holder("dataclass", Ledger, entry)).x == entry
+
+
+@pytest.mark.parametrize(
+    "value",
+    [
+        holder("dataclass", dict[tuple[int, int], str], {(1, 2): "a"}),
+        holder("model", dict[frozenset[int], str], {frozenset([1]): "a"}),
+        holder("dataclass", dict, {(1, 2): "a"}),
+        {"x": {(1, 2): "a"}},
+    ],
+)
+def test_composite_key_is_refused_with_a_remedy(value):
+    with pytest.raises(GestaError, match="cannot be a key in JSON; use string keys") as refused:
+        _codec.encode(value)
+    assert refused.value.details["field"] == "data.x"
 
 
 def test_reader_chooses_the_parameter_of_a_generic_class():

@@ -203,7 +203,8 @@ export class Reconnector {
     if (failure?.error.code === "unauthenticated" && cluster.tokens.renewable) return this.#renewToken(failure, bounded);
     if (failure && ((switchesCluster(cluster, failure) && !anyCluster) || !failure.retryable)) throw failure.error;
     cluster.failed(this.#node);
-    const round = this.#countFailure(bounded ? undefined : `lost its connection; reconnecting: ${failure?.message ?? "closed by the server"}`) / cluster.size;
+    const outage = this.#accepted ? "lost its connection; reconnecting" : "is waiting for a server";
+    const round = this.#countFailure(bounded ? undefined : `${outage}: ${failure?.message ?? "closed by the server"}`) / cluster.size;
     if (!Number.isInteger(round)) return;
     if (bounded && !cluster.everConnected && failure?.error.cause) throw failure.error;
     await this.#sleep(backoff(round, bounded ? MAX_RETRY_DELAY_MS : MAX_RECONNECT_DELAY_MS));

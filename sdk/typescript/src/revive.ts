@@ -53,6 +53,7 @@ export function revive(value: unknown, issues: readonly Issue[], numbers?: Reado
   let changes = 0;
   const toNumber: Convert = (part) => (numbers?.has(part) ? Number(part) : part);
   const done = new Set<string>();
+  const visited = new Map<unknown, string>(); // the members of a recursive zod union share their nested issues
 
   const apply = (part: unknown, path: readonly unknown[], convert: Convert): unknown => {
     // An issue does not identify the element of a Set. Its path has null there, or nothing.
@@ -79,7 +80,9 @@ export function revive(value: unknown, issues: readonly Issue[], numbers?: Reado
     if (convert && !done.has(id)) value = apply(value, path, convert);
     done.add(id);
     const nested = issue.errors ?? issue.issues;
-    if (Array.isArray(nested)) for (const inner of nested.flat() as Issue[]) visit(inner, path);
+    if (!Array.isArray(nested) || visited.get(nested) === id) return;
+    visited.set(nested, id);
+    for (const inner of nested.flat() as Issue[]) visit(inner, path);
   };
 
   for (const issue of issues) visit(issue, []);

@@ -5,7 +5,7 @@ import { types } from "node:util";
 
 import type { StandardSchemaV1 } from "@standard-schema/spec";
 
-import { className, isObject, isPlain, listed, type Members, ownValue } from "./compare.js";
+import { className, difference, isObject, isPlain, listed, type Members, ownValue } from "./compare.js";
 import { revive } from "./revive.js";
 
 /** Returns the number of properties of a schema's input, at any depth, that its output lacks. */
@@ -21,24 +21,35 @@ export function stripped(input: unknown, output: unknown): number {
  * Returns a schema's output, in which each value of a union is parsed by the member that fits it best. It does not
  * look inside transformations, or schemas of other libraries.
  */
-export function resolveUnions(schema: unknown, input: unknown, output: unknown): unknown {
+export function resolveUnions(schema: unknown, input: unknown, output: unknown, memo: Memo = new Map()): unknown {
   if (!isObject(input) || !isObject(output) || !isSchema(schema) || transforms(schema)) return output;
   const d = (schema._def ?? schema) as Members;
-  if (Array.isArray(d.options)) return choose(membersOf(schema), input, output);
-  const wrapped = typeof d.getter === "function" ? (d.getter as (input: unknown) => unknown)(input) : (d.innerType ?? d.wrapped);
-  if (wrapped) return resolveUnions(wrapped, input, output);
+  if (Array.isArray(d.options)) return remember(memo, schema, input, () => choose(membersOf(schema), input, output, memo));
+  // A lazy schema may return a new union each time.
+  const wrapped = typeof d.getter === "function" ? remember(memo, d.getter, input, d.getter as (input: unknown) => unknown) : (d.innerType ?? d.wrapped);
+  if (wrapped) return resolveUnions(wrapped, input, output, memo);
 
   const element = d.element ?? d.item ?? d.valueType ?? d.value ?? d.rest ?? d.type;
-  if (types.isMap(input) && types.isMap(output)) return new Map([...output].map(([key, value]) => [key, resolveUnions(element, input.get(key), value)]));
+  if (types.isMap(input) && types.isMap(output)) return new Map([...output].map(([key, value]) => [key, resolveUnions(element, input.get(key), value, memo)]));
   if (types.isSet(input) && types.isSet(output) && input.size === output.size) {
     const elements = [...input];
-    return new Set([...output].map((value, i) => resolveUnions(element, elements[i], value)));
+    return new Set([...output].map((value, i) => resolveUnions(element, elements[i], value, memo)));
   }
   if (!isPlain(output)) return output;
   const declared = shapeOf(schema) ?? (isObject(d.items) ? d.items : {});
-  const members = Object.entries(output).map(([name, value]) => [name, resolveUnions(ownValue(declared, name) ?? element, input[name], value)] as const);
+  const members = Object.entries(output).map(([name, value]) => [name, resolveUnions(ownValue(declared, name) ?? element, input[name], value, memo)] as const);
   if (members.every(([name, value]) => value === output[name])) return output;
   return Array.isArray(output) ? members.map(([, value]) => value) : Object.fromEntries(members);
+}
+
+/** Results by input and schema. Each member of a recursive union visits the same inputs, which would take exponential time. */
+type Memo = Map<object, Map<unknown, unknown>>;
+
+function remember(memo: Memo, key: unknown, input: object, compute: (input: unknown) => unknown): unknown {
+  const results = memo.get(input) ?? new Map<unknown, unknown>();
+  memo.set(input, results);
+  if (!results.has(key)) results.set(key, compute(input));
+  return results.get(key);
 }
 
 type Inspectable = StandardSchemaV1 & Members;
@@ -67,7 +78,7 @@ function membersOf(schema: Inspectable): Inspectable[] {
  * Returns the output of the member that restores the input's class. Among object schemas, it is the one that strips the
  * least, of those that declare all that the first one keeps.
  */
-function choose(members: readonly Inspectable[], input: Members, output: unknown): unknown {
+function choose(members: readonly Inspectable[], input: Members, output: unknown, memo: Memo): unknown {
   let best: { value: unknown; declared: string[] | undefined } | undefined;
   for (const member of members) {
     const shape = shapeOf(member);
@@ -80,7 +91,7 @@ function choose(members: readonly Inspectable[], input: Members, output: unknown
       result = member["~standard"].validate(revived);
     }
     if ("then" in result || result.issues) continue;
-    const value = resolveUnions(member, revived, result.value);
+    const value = resolveUnions(member, unchangedParts(input, revived), result.value, memo);
     if (!isPlain(input) && isObject(value) && className(value) === className(input)) return value;
     if (!best) best = { value, declared: shape && Object.keys(shape).filter((name) => name in input) };
     else if (isWider && stripped(revived, value) < stripped(input, best.value)) best.value = value;
@@ -95,4 +106,15 @@ function copy(value: unknown): unknown {
   if (types.isSet(value)) return new Set([...value].map(copy));
   if (types.isMap(value)) return new Map([...value].map(([key, member]) => [key, copy(member)]));
   return Object.fromEntries(Object.entries(value).map(([name, member]) => [name, copy(member)]));
+}
+
+/** Replaces the parts of a revived copy that are unchanged by the originals, whose results the memo may have. */
+function unchangedParts(original: unknown, revived: unknown): unknown {
+  if (!difference(original, revived, "data")) return original;
+  if (!isObject(original) || !isObject(revived) || !(isPlain(revived) || types.isSet(revived) || types.isMap(revived))) return revived;
+  const before = types.isMap(revived) && isPlain(original) && !Array.isArray(original) ? Object.entries(original) : listed(original);
+  const members = Object.entries(listed(revived)).map(([name, value]) => [name, unchangedParts(ownValue(before, name), value)] as const);
+  if (isPlain(revived) && !Array.isArray(revived)) return Object.fromEntries(members);
+  const values = members.map(([, value]) => value);
+  return types.isMap(revived) ? new Map(values as [unknown, unknown][]) : types.isSet(revived) ? new Set(values) : values;
 }

@@ -81,7 +81,7 @@ test("a follower resolves its seed again until it can connect, and logs the outa
     assert.deepEqual(batch, { events: [], position: "p", live: true });
     break;
   }
-  assert.match(logger.lines[0], /reconnecting: seed\.test:\d+ cannot be resolved/);
+  assert.match(logger.lines[0], /^a reader is waiting for a server: seed\.test:\d+ cannot be resolved/);
 });
 
 test("without TLS, a token is not sent to a discovered address that is not loopback", async (t) => {

@@ -111,6 +111,23 @@ for (const [name, lib] of Object.entries({ zod: z, valibot: v })) {
     // An object outside the union still strips what it does not declare.
     assert.deepEqual(decodeAs(schema, json(JSON.stringify({ lines, total: lines[1] })), "data"), { lines, total: { cents: 2 } });
   });
+
+  test(`${name}: a recursive union of look-alike members does not take exponential time`, () => {
+    const depth = 30;
+    for (const [extra, value] of [
+      [lib.string(), "a"],
+      [lib.bigint(), 5n],
+    ]) {
+      let visits = 0;
+      const node = lib.lazy(() => {
+        assert.ok(++visits < 20 * depth ** 2, "too many visits");
+        return lib.union([lib.object({ children: lib.array(node) }), lib.object({ children: lib.array(node), extra })]);
+      });
+      let tree = { children: [] };
+      for (let i = 0; i < depth; i++) tree = { children: [tree], extra: value };
+      assert.deepEqual(encodeAs(node, tree, "data").decoded, tree);
+    }
+  });
 }
 
 test("JSON values are stored as JSON.stringify writes them, and read back without a schema", () => {
@@ -186,6 +203,15 @@ test("conversions that a schema asks for still apply", () => {
   for (const at of ["2030-02-30T00:00:00Z", "2030-01-01T00:00:00", "soon", 5]) {
     assert.throws(() => decodeAs(schema, json(JSON.stringify({ at, link: "" })), "data"), { details: { field: "data.at" } });
   }
+});
+
+test("dates in a recursive zod union do not take exponential time", () => {
+  const node = z.lazy(() => union);
+  const plain = z.object({ at: z.date(), children: z.array(node) });
+  const union = z.union([plain, plain.extend({ note: z.string() })]);
+  let tree = { at: new Date(0), children: [] };
+  for (let i = 0; i < 30; i++) tree = { at: new Date(i), children: [tree], note: "a" };
+  assert.deepEqual(encodeAs(node, tree, "data").decoded, tree);
 });
 
 test("a later member of a union keeps the properties that JSON has no type for", () => {

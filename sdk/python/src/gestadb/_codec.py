@@ -8,11 +8,10 @@ import contextlib
 import functools
 import json
 import math
-import operator
-from collections.abc import Callable, Collection, Iterable, Iterator, Mapping
+from collections.abc import Callable, Iterable, Iterator, Mapping
 from collections.abc import Set as AbstractSet
-from types import UnionType
-from typing import Any, Generic, TypeVar, Union, cast, get_args, get_origin
+from enum import Enum
+from typing import Any, Generic, TypeVar, cast
 
 import pydantic
 import pydantic_core
@@ -62,14 +61,23 @@ class Codec(Generic[T]):
         return _schema.Schema(self._adapter.core_schema, lambda cls: codec_for(cls)._schema, self._strict)
 
     @functools.cached_property
+    def _plain(self) -> Any:
+        """pydantic's own validator."""
+        return self._adapter.validator
+
+    @functools.cached_property
     def _validator(self) -> Any:
-        return self._schema.key_reader if self._schema.has_unread_keys else self._adapter.validator
+        return self._schema.key_reader if self._schema.has_unread_keys else self._plain
 
     @functools.cached_property
     def _reordered(self) -> "list[Codec[T]]":
         """The codecs of this type with each other member first in its unions, except for those within classes."""
-        cls = getattr(self._cls, "__value__", self._cls)  # of a type alias
-        return [Codec(_rotate(cls, n)) for n in range(1, _union_size(cls))]
+        codecs = []
+        for schema in self._schema.reordered():
+            codec = Codec(self._cls)
+            codec._schema, codec._plain = schema, schema.validator
+            codecs.append(codec)
+        return codecs
 
     def encode_undeclared(self, value: T) -> bytes:
         """Encode a value whose reader chooses the type, and with it the parameter of a generic class."""
@@ -113,7 +121,7 @@ class Codec(Generic[T]):
         except pydantic.ValidationError as e:
             raise self._invalid(e, "data") from self._cause(e)
         if schema.has_unread_keys and schema.has_unions and _ADDED_KEY not in data:
-            return self._keep_members(value, lambda: self._adapter.validate_json(data or b"{}", strict=self._strict))
+            return self._keep_members(value, lambda: self._plain.validate_json(data or b"{}", strict=self._strict))
         return value
 
     def decode_undeclared(self, content_type: str, data: bytes, event_type: str) -> T:
@@ -131,7 +139,7 @@ class Codec(Generic[T]):
         matches = matches or [other for other in found.values() if _is_encoded_as(other, data)]
         if len(matches) == 1:
             return matches[0]
-        remedy = "read it as one class, give each class a Literal field, or put the union in a field of a class"
+        remedy = "read it as one class, give each class a Literal field, or put the union in a dataclass or a model"
         raise invalid("data", f"cannot decode {self._cls}: the data matches several members of the union; {remedy}")
 
     def decode_row(self, row: dict[str, Any], json_columns: Mapping[str, str], field: str) -> T:
@@ -144,7 +152,7 @@ class Codec(Generic[T]):
         except pydantic.ValidationError as e:
             raise self._invalid(e, field) from self._cause(e)
         if self._schema.has_unread_keys and self._schema.has_unions and not added:
-            return self._keep_members(value, lambda: self._adapter.validate_python(row))
+            return self._keep_members(value, lambda: self._plain.validate_python(row))
         return value
 
     @staticmethod
@@ -236,6 +244,7 @@ class Codec(Generic[T]):
 
     def _changed(self, found: Difference) -> GestaError:
         field = ".".join(["data", *map(str, found.path)])
+        _check_keys(found.written, field)
         written, read = type(found.written).__name__, type(found.read).__name__
         if isinstance(found.written, float) and not math.isfinite(found.written):
             problem = _not_finite(found.written)
@@ -263,30 +272,6 @@ _ANY = pydantic.TypeAdapter[Any](Any)
 
 def _is_class(cls: Any) -> bool:
     return isinstance(cls, type) and fields_of(cls) is not None
-
-
-def _arguments(cls: Any) -> tuple[Any, ...]:
-    """Return the members of a union, or the item types of a collection."""
-    origin = get_origin(cls)
-    collection = isinstance(origin, type) and issubclass(origin, Collection) and not _is_class(origin)
-    return get_args(cls) if collection or origin in (Union, UnionType) else ()
-
-
-def _union_size(cls: Any) -> int:
-    """Return the number of members of the largest union that is not within a class."""
-    members = _arguments(cls)
-    is_choice = get_origin(cls) in (Union, UnionType) and len(set(members) - {type(None)}) > 1
-    return max([len(members) if is_choice else 1, *map(_union_size, members)])
-
-
-def _rotate(cls: Any, n: int) -> Any:
-    if not (members := [_rotate(member, n) for member in _arguments(cls)]):
-        return cls
-    origin: Any = get_origin(cls)
-    if origin not in (Union, UnionType):
-        return origin[tuple(members)]
-    n %= len(members)
-    return functools.reduce(operator.or_, members[n:] + members[:n])
 
 
 def _is_encoded_as(value: object, data: bytes) -> bool:
@@ -338,8 +323,17 @@ def _check_scalars(value: Any, field: str, skip: tuple[type, ...] = (object,)) -
                 remedy = "annotate its type, convert it, or keep it in a private attribute"
                 raise invalid(field, f"{field}: cannot encode this {type(value).__name__}; {remedy}: {e}") from e
         return
+    _check_keys(value, field)
     for step, item in items:
         _check_scalars(item, f"{field}.{step}", skip)
+
+
+def _check_keys(value: Any, field: str) -> None:
+    """Refuse a dict with a key that consists of several values."""
+    for key in value if isinstance(value, Mapping) else ():
+        if type(key) is not str and _parts(key) is not None and not isinstance(key, Enum):
+            remedy = "use string keys, or a list of (key, value) pairs"
+            raise invalid(field, f"{field}: a {type(key).__name__} cannot be a key in JSON; {remedy}")
 
 
 def untyped(value: Any, field: str) -> Any:
@@ -353,6 +347,7 @@ def untyped(value: Any, field: str) -> Any:
     if isinstance(value, Mapping):
         items = {key: untyped(item, f"{field}.{key}") for key, item in value.items()}
         if any(type(key) is not str for key in value):
+            _check_keys(value, field)
             with contextlib.suppress(ValueError, TypeError):  # encoding reports a key that has no JSON
                 keys = pydantic_core.to_jsonable_python(dict.fromkeys(value))
                 if len(keys) < len(value) or any(isinstance(key, SECRETS) for key in value):

@@ -180,7 +180,8 @@ class Reconnect(Policy):
         interrupted = error.code == "internal" and self._accepted and (self._handler or not failure.answered)
         if (self.switched_cluster(error) and not self._handler) or not (error.code in RETRYABLE or interrupted):
             raise error
-        self.log(f"lost its connection; reconnecting: {error}")
+        outage = "lost its connection; reconnecting" if self._accepted else "is waiting for a server"
+        self.log(f"{outage}: {error}")
         return max(self.next_node(MAX_OUTAGE_BACKOFF), MIN_RECONNECT_DELAY)
 
     def ended(self) -> float:

@@ -69,9 +69,19 @@ class Schema:
         return self._variant("reader", SchemaValidator, self._read)
 
     @property
+    def validator(self) -> SchemaValidator:
+        """The validator that pydantic would compile."""
+        return self._variant("validator", SchemaValidator, lambda node, *_: node)
+
+    @property
     def key_reader(self) -> SchemaValidator:
         """pydantic's validator, except that it reads every key that pydantic writes."""
         return self._variant("key_reader", SchemaValidator, lambda node, config, _: self._read_keys(node, config))
+
+    def reordered(self) -> list["Schema"]:
+        """Return this schema with each other member first in its unions, except for those within classes."""
+        _, size = _rotate(self._schema, 0)
+        return [Schema(_rotate(self._schema, n)[0], self._schema_of, self._strict) for n in range(1, size)]
 
     def read(self, data: bytes) -> Any:
         return self.reader.validate_json(data, strict=self._strict)
@@ -224,6 +234,37 @@ def _rewrite(node: Any, visit: Visit, config: Mapping[str, Any]) -> Any:
     ref = copy.pop("ref", None)
     replaced = visit(copy, config)
     return {**replaced, "ref": ref} if ref else replaced
+
+
+def _rotate(schema: Node, n: int) -> tuple[Node, int]:
+    """Move n members to the end of each union outside classes. Also return the size of the largest such union."""
+    root, originals = (schema["schema"], schema["definitions"]) if schema["type"] == "definitions" else (schema, [])
+    by_ref = {node["ref"]: node for node in originals}
+    copies: dict[str, Node] = {}  # of definitions, since classes may refer to the originals
+    sizes = [1]
+
+    def rotate(node: Any) -> Any:
+        if isinstance(node, (list, tuple)):
+            return type(node)(map(rotate, node))
+        if not isinstance(node, dict) or node.get("type") in _CLASSES:
+            return node
+        if not isinstance(node.get("type"), str):
+            return {name: rotate(item) for name, item in node.items()}
+        if node["type"] == "definition-ref" and node["schema_ref"] in by_ref:
+            ref = PREFIX + node["schema_ref"]
+            if ref not in copies:
+                copies[ref] = {}  # ends the recursion
+                copies[ref] = {**rotate(by_ref[node["schema_ref"]]), "ref": ref}
+            return {**node, "schema_ref": ref}
+        copy = {key: rotate(item) if key in _CHILDREN else item for key, item in node.items()}
+        if node["type"] == "union" and node.get("mode") != "left_to_right":
+            choices = copy["choices"]
+            sizes.append(len(choices))
+            copy["choices"] = choices[n % len(choices) :] + choices[: n % len(choices)]
+        return copy
+
+    root = rotate(root)
+    return core_schema.definitions_schema(root, [*originals, *copies.values()]), max(sizes)
 
 
 @contextlib.contextmanager
