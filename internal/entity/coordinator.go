@@ -253,11 +253,14 @@ func (c *coordinator) resumeDelayed() {
 
 // expire fails a transaction whose deadline has passed before its commit was submitted.
 func (c *coordinator) expire(tx *transaction) {
-	if _, again := retryDelay(tx.failure); !again && errs.CodeOf(tx.failure) == errs.Unavailable {
+	switch after, again := retryDelay(tx.failure); {
+	case !again && errs.CodeOf(tx.failure) == errs.Unavailable:
 		c.end(tx, tx.failure)
-		return
+	case after > 0 && errs.As(tx.failure).Details["reason"] == reasonRetry: // the message has the handler's reason
+		c.end(tx, errs.New(errs.Unavailable, "%s", errs.As(tx.failure).Message))
+	default:
+		c.end(tx, errs.New(errs.Unavailable, "deadline exceeded in attempt %d of the transaction; nothing was written; retry later", tx.attempts+1))
 	}
-	c.end(tx, errs.New(errs.Unavailable, "deadline exceeded in attempt %d of the transaction; nothing was written; retry later", tx.attempts+1))
 }
 
 // end answers a transaction, and reports its commands to the metrics.

@@ -122,7 +122,7 @@ func (p *participant) record(call *Call) {
 		p.failure = errs.New(errs.Unavailable, "the handler for %s did not decide the command in time; nothing was written; retry later", p.kind)
 	case part.Commit == nil:
 	case p.answered > 1 && part.Commit.Checked(0).Expect.Revision != p.tx.results[p.commands[p.answered-2]].Revision:
-		p.failure, p.rejected = errRetry(0), false // the entity was reloaded between its commands
+		p.failure, p.rejected = errRetry(), false // the entity was reloaded between its commands
 	default:
 		if errs.CodeOf(call.Err) == errs.Conflict && len(p.stream.Events) > 0 {
 			p.failure = p.errOwnConflict(call.Expected)

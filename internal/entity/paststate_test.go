@@ -366,3 +366,19 @@ func TestSameDataComparesJSONByValue(t *testing.T) {
 		}
 	}
 }
+
+// A kind without snapshots may encode only a part of its state, so its handler never continues from an earlier result.
+func TestPastStateOfKindWithoutSnapshotsFoldsAllEvents(t *testing.T) {
+	for _, stateless := range []bool{false, true} {
+		m := newPastModel(t, 0, stateless)
+		m.write(50)
+		for _, at := range []uint64{10, 11, 40} {
+			if m.expect(at); m.folded != int(at) {
+				t.Errorf("stateless=%t: folded %d events for revision %d", stateless, m.folded, at)
+			}
+		}
+		if m.expect(40); m.folded != 0 && !stateless {
+			t.Errorf("a repeated read folded %d events", m.folded)
+		}
+	}
+}

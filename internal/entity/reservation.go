@@ -21,9 +21,9 @@ const (
 	retryAfterDetail = "retry_after"
 )
 
-// errRetry returns the error for a command of a transaction that must be decided again after a delay.
-func errRetry(after time.Duration) error {
-	return errs.New(errs.Unavailable, "the command must be decided again; nothing was written; retry").With("reason", reasonRetry).With(retryAfterDetail, after.String())
+// errRetry returns the error for a command of a transaction that must be decided again at once.
+func errRetry() error {
+	return errs.New(errs.Unavailable, "the command must be decided again; nothing was written; retry").With("reason", reasonRetry).With(retryAfterDetail, "0s")
 }
 
 // reservation is one attempt's claim on an entity. It blocks the entity's queue for as long as it is the entity's
@@ -78,7 +78,7 @@ func (x *executor) holderOf(kind, key string, id ReservationID) *reservation {
 func (x *executor) continueReservation(call *Call) {
 	r := x.holderOf(call.Kind, call.Key, call.Part.Reservation)
 	if r == nil || r.pending != nil {
-		x.out.complete(call, errRetry(0))
+		x.out.complete(call, errRetry())
 		return
 	}
 	e := r.entity
@@ -197,7 +197,7 @@ func (x *executor) endReservation(r *reservation) {
 	}
 	if cmd := r.pending; cmd != nil && !cmd.responded {
 		cmd.responded = true
-		x.out.complete(cmd.call, errRetry(0))
+		x.out.complete(cmd.call, errRetry())
 	}
 }
 
