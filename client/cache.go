@@ -86,6 +86,8 @@ type entityCopy[S any] struct {
 	state       S
 	stateBytes  int64 // size of the state when it was last encoded or decoded
 	foldedBytes int64 // size of the events folded since then
+	// nextSnapshot is the revision at which to try again after a skipped snapshot. The server asks with every task.
+	nextSnapshot uint64
 }
 
 // copyOverhead is the approximate size of an entityCopy, excluding its key and state.

@@ -55,7 +55,8 @@
 // An entity's events, commands and states are encoded, decoded and compared, unless their type cannot change. Fold
 // receives an event as a replay will read it. The receiver's type of a reply, of a command to another kind, and of
 // [PayloadOf] is unknown, so these are refused only if the JSON itself lacks something: invalid UTF-8, NaN, infinity,
-// fields with the same name, or a struct with only unexported fields.
+// fields with the same name, a struct with only unexported fields, or a struct that loses fields because it inherits the
+// marshaler of an embedded type, such as time.Time.
 //
 //   - An interface field can hold nil, booleans, numbers, strings, and slices and maps of them, which are decoded as by
 //     encoding/json. An integer that a float64 would change becomes an int64, a uint64 or a json.Number. For a union, use
@@ -64,12 +65,13 @@
 //   - An empty slice or map equals a nil one.
 //   - A type with both a marshaler and an unmarshaler defines its own precision. It must still keep its strings and its
 //     exported fields.
-//   - Unexported fields and fields tagged json:"-" are not sent. If the state has one, the kind takes no snapshots,
+//   - Unexported fields and fields tagged json:"-" are not sent. The handler warns of one in an event or in the state,
 //     unless an unmarshaler restores the field, or it or an enclosing field is tagged gesta:"transient", as a cache
-//     would be. Mutexes and the internals of Protobuf messages do not count. A query for a past state can still
-//     continue from the JSON of an earlier one, so export the fields that Fold reads.
+//     would be. Mutexes and the internals of Protobuf messages do not count. Fold receives the zero value of such a field
+//     of an event; only Envelope sees its value. A state with such a field is not stored in snapshots.
 //
-// A snapshot that would change the state is skipped, and [Service.Logger], or else the default logger, receives a warning.
+// A snapshot that would change the state is skipped until the next one is due. Warnings go to [Service.Logger], or else
+// to the default logger.
 //
 // # Read models
 //

@@ -2,6 +2,7 @@ package client
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"fmt"
 	"maps"
@@ -28,6 +29,8 @@ type model[S, C, E any] struct {
 	initialState func() S
 	// inexactEvents reports whether an event can be read back as another Go value, for example without an omitted field.
 	inexactEvents bool
+	// omittedEventField names a field of an event that JSON omits and that is not transient, if there is one.
+	omittedEventField string
 }
 
 // emitted holds the event type, schema version and codec with which a Go type is written.
@@ -112,6 +115,7 @@ func (m *model[S, C, E]) addEvents() error {
 			}
 			m.events[name][version] = &f
 			m.inexactEvents = m.inexactEvents || f.traits.inexact || f.traits.times
+			m.omittedEventField = cmp.Or(m.omittedEventField, f.traits.omitted)
 			if other, taken := m.emitted[f.typ]; taken && other.name != name {
 				return m.invalid("type %v is registered for both events %s and %s; use a separate type for each", f.typ, other.name, name)
 			}

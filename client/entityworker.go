@@ -1,6 +1,7 @@
 package client
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -42,6 +43,8 @@ type entityWorker[S, C, E any] struct {
 	cache  *cache
 	copies map[string]*entityCopy[S] // guarded by the cache's lock
 	warned atomic.Bool               // whether a missing snapshot has been logged
+	// checked limits warnOfOmittedFields to the first task.
+	checked sync.Once
 }
 
 // scratch is the reusable working memory of one runner.
@@ -86,9 +89,7 @@ func (ew *entityWorker[S, C, E]) recoverPanic(w *scratch, h *entityCopy[S], wher
 
 // begin implements kindWorker.
 func (ew *entityWorker[S, C, E]) begin(w *scratch, t *handling.Task) (any, error) {
-	if field := ew.state.traits.omitted; field != "" && ew.SnapshotEvery >= 0 && !ew.warned.Load() {
-		ew.warnNoSnapshot(w, refuse(`JSON omits the field %s; export it, or tag it or an enclosing field gesta:"transient" if Decide and Fold work without it`, field).under("state"))
-	}
+	ew.checked.Do(func() { ew.warnOfOmittedFields(w) })
 	h := ew.acquire(t)
 	if h == nil {
 		return nil, nil
@@ -101,6 +102,18 @@ func (ew *entityWorker[S, C, E]) begin(w *scratch, t *handling.Task) (any, error
 		return nil, err
 	}
 	return h, nil
+}
+
+// warnOfOmittedFields logs a field of the state and a field of an event that JSON omits, unless they are transient.
+// Refusing them would stop the programs that do not read them.
+func (ew *entityWorker[S, C, E]) warnOfOmittedFields(w *scratch) {
+	const problem = `JSON omits the field %s; export it, or tag it or an enclosing field gesta:"transient" if Decide and Fold work without it`
+	if field := ew.state.traits.omitted; field != "" && ew.SnapshotEvery >= 0 {
+		ew.warnNoSnapshot(w, refuse(problem, field).under("state"))
+	}
+	if field := ew.omittedEventField; field != "" && w.logger != nil {
+		warningLogger(w.logger).Warn("a field of an event is not stored, so Fold receives its zero value", "kind", ew.Kind, "reason", refuse(problem, field).under("data"))
+	}
 }
 
 // warnNoSnapshot logs, once for each attachment, that a state is not stored.
@@ -238,12 +251,13 @@ func (ew *entityWorker[S, C, E]) decide(
 		return true
 	}
 	err = ew.apply(w, h, &d, want, a, into)
-	if err == nil && (c.ReturnState || want.wantsFinalState(len(d.Events), h.revision)) {
+	if err == nil && (c.ReturnState || h.revision >= h.nextSnapshot && want.wantsFinalState(len(d.Events), h.revision)) {
 		into.StateRevision = h.revision
 		into.State, err = ew.writeState(w, h, a)
 		if problem, ok := errors.AsType[*valueError](err); ok && !c.ReturnState {
 			ew.warnNoSnapshot(w, problem) // the events are intact, so the command does not have to fail
 			into.EarlierStates, want.budget, err = nil, 0, nil
+			h.nextSnapshot = h.revision + uint64(cmp.Or(max(ew.SnapshotEvery, 0), defaultSnapshotInterval))
 		} else {
 			want.record(into.State, h.revision)
 		}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"strconv"
+	"strings"
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
@@ -181,4 +182,17 @@ func BenchmarkWorker(b *testing.B) {
 		revision++
 	}
 	b.ReportMetric(float64(b.N)*many/b.Elapsed().Seconds(), "commands/s")
+}
+
+func TestCanceledWaitForStateIsNotATimeout(t *testing.T) {
+	_, c := newFakeEntities(t)
+	ctx, cancel := context.WithCancel(t.Context())
+	defer cancel()
+	for _, when := range []string{"during the wait", "before the call"} {
+		_, err := c.WaitForState(ctx, "counter", "k", func(StateResult) (bool, error) { cancel(); return false, nil })
+		e, ok := errors.AsType[*Error](err)
+		if !ok || !errors.Is(err, context.Canceled) || e.Details["reason"] == "timeout" || !strings.Contains(e.Message, "was canceled") {
+			t.Errorf("%s: got %v", when, err)
+		}
+	}
 }

@@ -161,6 +161,9 @@ func dropped(v reflect.Value, depth int) *valueError {
 		}
 		return nil
 	}
+	if problem := displacedField(v, j); problem != nil {
+		return problem
+	}
 	if j.marshals && (v.CanAddr() || hasMarshaler(v.Type())) {
 		return nil
 	}
@@ -197,6 +200,41 @@ func dropped(v reflect.Value, depth int) *valueError {
 		return droppedField(v, j.fields, depth)
 	}
 	return nil
+}
+
+// displacedField returns a non-zero field of a struct that is lost because the struct inherits the marshaler of an
+// embedded field, such as a time.Time.
+func displacedField(v reflect.Value, j *jsonType) *valueError {
+	if !j.marshals || !v.CanInterface() {
+		return nil
+	}
+	for _, embedded := range j.embeddedMarshalers {
+		i := slices.IndexFunc(j.fields, func(f jsonField) bool {
+			within := len(f.Index) >= len(embedded.Index) && slices.Equal(f.Index[:len(embedded.Index)], embedded.Index)
+			return f.role == fieldStored && !within && !f.of(v).IsZero()
+		})
+		if i >= 0 && encodesOnly(v, &embedded) {
+			return refuse("is not stored, because %v is encoded as the %v that it embeds; give that field a name, or implement MarshalJSON", v.Type(), embedded.Type).under(j.fields[i].key)
+		}
+	}
+	return nil
+}
+
+// encodesOnly reports whether the JSON of a struct is that of an embedded field, even if its other fields are cleared.
+// A marshaler of the struct's own may return the same JSON, but depends on them, as on the Valid of a nullable time.
+func encodesOnly(v reflect.Value, embedded *jsonField) (only bool) {
+	data := encoded(v)
+	if data == nil || !bytes.Equal(data, encoded(embedded.of(v))) {
+		return false
+	}
+	bare := reflect.New(v.Type()).Elem()
+	field, err := bare.FieldByIndexErr(embedded.Index)
+	if err != nil { // behind an embedded pointer
+		return true
+	}
+	field.Set(embedded.of(v))
+	defer func() { _ = recover() }() // a marshaler that needs the other fields may panic without them
+	return bytes.Equal(data, encoded(bare))
 }
 
 func isBytes(v reflect.Value) bool {

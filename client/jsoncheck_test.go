@@ -55,7 +55,34 @@ type (
 	}
 	// unixTime stores whole seconds.
 	unixTime struct{ time.Time }
+	// stamped and withInteger inherit a marshaler.
+	stamped struct {
+		time.Time
+		Note string
+	}
+	withInteger struct {
+		big.Int
+		Unit string
+	}
+	// nullTime and zonedTime are encoded like the time that they embed, by marshalers that read their other field.
+	nullTime struct {
+		time.Time
+		Valid bool
+	}
+	zonedTime struct {
+		time.Time
+		Zone *time.Location
+	}
 )
+
+func (n nullTime) MarshalJSON() ([]byte, error) {
+	if !n.Valid {
+		return []byte("null"), nil
+	}
+	return n.Time.MarshalJSON()
+}
+
+func (z zonedTime) MarshalJSON() ([]byte, error) { return z.In(z.Zone).MarshalJSON() }
 
 func (starred) MarshalText() ([]byte, error) { return []byte("***"), nil }
 
@@ -101,7 +128,10 @@ func TestChangedValuesAreRefused(t *testing.T) {
 		{struct {
 			time.Time
 			Amount int
-		}{time.Unix(0, 0).UTC(), 1}, "data.Amount", false},
+		}{time.Unix(0, 0).UTC(), 1}, "data.Amount", true},
+		{boxed[stamped]{stamped{time.Unix(0, 0).UTC(), "a"}}, "data.X.Note", true},
+		{&struct{ stamped }{stamped{Note: "a"}}, "data.Note", true},
+		{withInteger{*big.NewInt(1), "m"}, "data.Unit", true},
 		{boxed[any]{debitLine{"a"}}, "data.X", false},
 		{boxed[any]{map[string]any{"at": time.Unix(0, 0).UTC()}}, "data.X.at", false},
 		{boxed[any]{json.Number("0.12345678901234567891")}, "data.X", false},
@@ -147,6 +177,15 @@ func TestCommonValuesAreAccepted(t *testing.T) {
 		data, read, err := sendTyped(c.value)
 		if err != nil || string(data) != c.json || c.read != nil && !reflect.DeepEqual(read, c.read) {
 			t.Errorf("%s: got %s, %#v, %v", c.json, data, read, err)
+		}
+	}
+}
+
+func TestEmbeddedTimeIsAcceptedIfNothingIsLost(t *testing.T) {
+	at := time.Unix(0, 0).UTC()
+	for _, v := range []any{stamped{Time: at}, nullTime{at, true}, zonedTime{at, time.UTC}} {
+		if p, err := PayloadOf(v); err != nil || string(p.Data) != `"1970-01-01T00:00:00Z"` {
+			t.Errorf("%T: got %s, %v", v, p.Data, err)
 		}
 	}
 }
@@ -281,7 +320,22 @@ func TestLoadedStateHasItsEmptyMaps(t *testing.T) {
 	}
 }
 
-// Fold gets an event as it is stored. A state that would change is no snapshot, and fails only a command that returns it.
+func TestTransientEventFieldIsNotReported(t *testing.T) {
+	type traced struct {
+		At    time.Time
+		Trace string `json:"-" gesta:"transient"`
+	}
+	m, err := newModel(&Entity[int, any, traced]{
+		Events: Events[traced]{"E": {0: {}}},
+		Decide: func(int, any, *About) (d Decision[traced], err error) { return d, nil }, Fold: func(s int, _ traced) int { return s },
+	})
+	if err != nil || m.omittedEventField != "" {
+		t.Errorf("got %+v, %v", m, err)
+	}
+}
+
+// Fold gets an event as it is stored. A state that would change is not stored, and fails only a command that returns it.
+// The next attempt follows after a snapshot interval.
 func TestServeStoresOnlyWhatItCanLoad(t *testing.T) {
 	forEachTransport(t, func(t *testing.T, play scriptRunner) {
 		kind := keeper(func(_ boxed[any], e secretAdded) boxed[any] {
@@ -290,12 +344,13 @@ func TestServeStoresOnlyWhatItCanLoad(t *testing.T) {
 			}
 			return boxed[any]{e.N + e.Bonus}
 		})
+		kind.SnapshotEvery = 2
 		log := play(t, Service{Kinds: []Kind{kind}}, `
-> {"tasks":[{"id":1,"kind":"counter","key":"k","session":1,"base":"TASK_BASE_COLD","state_at":1,"commands":[{"name":"Add"},{"name":"Add","payload":{"data":{"N":1}}},{"name":"Add","return_state":true}]}]}
-< {"task_id":1,"decisions":[{"acceptance":{"events":["*"],"state":false}},{"acceptance":{"state":{"data":{"X":1}}}},{"failure":{"message":"*state.X*"}}]}
+> {"tasks":[{"id":1,"kind":"counter","key":"k","session":1,"base":"TASK_BASE_COLD","state_at":1,"commands":[{"name":"Add"},{"name":"Add","payload":{"data":{"N":2}}},{"name":"Add","payload":{"data":{"N":1}}},{"name":"Add","return_state":true}]}]}
+< {"task_id":1,"decisions":[{"acceptance":{"events":["*"],"state":false}},{"acceptance":{"state":false}},{"acceptance":{"state":{"data":{"X":1}}}},{"failure":{"message":"*state.X*"}}]}
 `)
-		if !strings.Contains(log, "state.X") {
-			t.Errorf("the log lacks the field: %s", log)
+		if !strings.Contains(log, "state.X") || strings.Count(log, "secretAdded.Bonus") != 1 {
+			t.Errorf("the log must name each field once: %s", log)
 		}
 	})
 }

@@ -18,6 +18,8 @@ type jsonType struct {
 	// marshals and unmarshals report whether the type, or a pointer to it, has its own encoding and decoding.
 	marshals, unmarshals bool
 	fields               []jsonField // of a struct, with those of embedded structs
+	// embeddedMarshalers are the exported fields with their own encoding that a struct embeds, at any depth.
+	embeddedMarshalers []jsonField
 }
 
 // jsonField is a field of a struct, or of a struct that it embeds.
@@ -59,6 +61,11 @@ func jsonTypeOf(t reflect.Type) *jsonType {
 	if t.Kind() == reflect.Struct {
 		j.fields = flattenFields(nil, []reflect.Type{t})
 		resolveKeys(j.fields)
+		for _, f := range reflect.VisibleFields(t) {
+			if f.Anonymous && f.IsExported() && (hasMarshaler(f.Type) || hasMarshaler(reflect.PointerTo(f.Type))) {
+				j.embeddedMarshalers = append(j.embeddedMarshalers, jsonField{StructField: f})
+			}
+		}
 	}
 	jsonTypes.Store(t, j)
 	return j

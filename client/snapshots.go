@@ -6,6 +6,9 @@ import "github.com/gesta-db/gesta/api/handling"
 // every event. It equals the default size limit of a commit.
 const maxStateBytes = 4 << 20
 
+// defaultSnapshotInterval is the server's default for Entity.SnapshotEvery.
+const defaultSnapshotInterval = 100
+
 // wantedStates describes the snapshots that the server has asked the handler to return with a task's decisions. States
 // that callers request with Command.ReturnState are separate.
 type wantedStates struct {
