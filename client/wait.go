@@ -37,7 +37,8 @@ func (c *Client) WaitForWrite(ctx context.Context, subscription, position string
 // tests the latest state now and after each new event, so it can miss a state that does not last. The entity need not
 // exist yet. The wait continues across failovers until the deadline of ctx or, without one, for Options.Timeout.
 //
-// Errors: CodeGone if the entity is deleted, CodeUnavailable after the timeout, and those of [Client.State].
+// Errors: CodeGone if the entity is deleted, CodeUnavailable after the timeout or a cancellation, and those of
+// [Client.State].
 func (d *Entity[S, C, E]) WaitForState(ctx context.Context, c *Client, key string, predicate func(S) bool) (s S, revision uint64, err error) {
 	r, err := c.WaitForState(ctx, d.Kind, key, func(r StateResult) (bool, error) {
 		s, err = d.ReadState(r.EntityState)
@@ -62,6 +63,8 @@ func (c *Client) WaitForState(ctx context.Context, kind, key string, predicate f
 				return r, err
 			}
 			seen = r.Revision
+		} else if errors.Is(ctx.Err(), context.Canceled) {
+			return StateResult{}, waitCanceled(kind, key)
 		} else if CodeOf(err) != CodeNotFound {
 			return StateResult{}, err
 		}
@@ -71,6 +74,8 @@ func (c *Client) WaitForState(ctx context.Context, kind, key string, predicate f
 		switch {
 		case err == nil:
 			seen = next.Revision
+		case errors.Is(ctx.Err(), context.Canceled):
+			return StateResult{}, waitCanceled(kind, key)
 		case ctx.Err() != nil, errors.Is(err, context.DeadlineExceeded):
 			return StateResult{}, &Error{
 				Code: CodeUnavailable, cause: errors.Join(ctx.Err(), err), final: true, Details: map[string]string{"reason": "timeout"},
@@ -80,4 +85,8 @@ func (c *Client) WaitForState(ctx context.Context, kind, key string, predicate f
 			return StateResult{}, err
 		}
 	}
+}
+
+func waitCanceled(kind, key string) *Error {
+	return &Error{Code: CodeUnavailable, cause: context.Canceled, final: true, Message: fmt.Sprintf("the wait for the state of %s/%s was canceled", kind, key)}
 }

@@ -1,6 +1,7 @@
 package entity
 
 import (
+	"fmt"
 	"time"
 
 	"github.com/gesta-db/gesta/internal/base/errs"
@@ -45,6 +46,7 @@ type command struct {
 	confirmed bool                 // can be answered without a further confirmation
 	redo      bool                 // not decided; only holds its place in a broken entity's decided queue
 	due       time.Time            // when a delayed command is retried
+	delayedBy string               // describes the handler's last request for a retry, if it has made one
 }
 
 // resetDecision discards the command's decision and counts the attempt, so that the command can be queued and decided
@@ -67,10 +69,25 @@ func (cmd *command) expiryError(now time.Time) error {
 		return errs.New(errs.UnknownOutcome, "deadline exceeded while the handler was executing the command; it may still be committed; retry with the same ID")
 	case cmd.phase == phaseQueued && (cmd.entity.awaitsHandler || len(cmd.entity.kind.bindings) == 0) && (late || now.Sub(cmd.call.Received) >= handlerWaitTimeout):
 		return errNoHandler(cmd.entity.kind, cmd.entity.key, cmd.entity.requiredVersions)
+	case late && cmd.delayedBy != "":
+		return errRetryTimeout(cmd.delayedBy)
 	case late:
 		return errs.New(errs.Unavailable, "deadline exceeded before the command was executed; nothing was written; retry later")
 	}
 	return nil
+}
+
+// describeRetry describes a handler's request to decide a command again after a delay.
+func describeRetry(command, reason string, after time.Duration) string {
+	if reason == "" {
+		return fmt.Sprintf("the handler asked to retry %s after %v", command, after)
+	}
+	return fmt.Sprintf("the handler asked to retry %s after %v (%.500s)", command, after, reason)
+}
+
+// errRetryTimeout returns the error for a call whose deadline has passed after the retry request that request describes.
+func errRetryTimeout(request string) *errs.Error {
+	return errs.New(errs.Unavailable, "deadline exceeded because %s; nothing was written; retry later, or with a longer timeout", request)
 }
 
 // contentDigest returns the hash of the command's name and payload, and caches it. It excludes the ID, so that a

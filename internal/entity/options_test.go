@@ -248,3 +248,22 @@ func TestTimeout(t *testing.T) {
 	s.respond(true)
 	s.failed(c, errs.Rejected, "rejection_code", "no")
 }
+
+// A command or a transaction that its handler delays beyond the deadline fails with the handler's reason.
+func TestDelayedCommandReportsTheReason(t *testing.T) {
+	s := newHarness(t, &gestav1.EntityKind{})
+	c := s.send("a")
+	tx := &Transaction{ID: "t", Commands: []*Call{{Kind: "k", Key: "b", Command: "C", Received: s.now, Deadline: c.Deadline}}}
+	s.core.Transact(tx, tx.Digest())
+	s.settle()
+	for _, task := range s.tasks {
+		s.core.Result(s.att, &Result{TaskID: task.ID, Decisions: []Decision{{Verdict: Later, After: time.Minute, Message: "no rates yet"}}})
+	}
+	s.settle()
+	s.wait(2 * time.Minute)
+	for _, err := range []error{c.Err, tx.Err} {
+		if errs.CodeOf(err) != errs.Unavailable || !strings.Contains(err.Error(), "no rates yet") {
+			t.Errorf("got %v", err)
+		}
+	}
+}

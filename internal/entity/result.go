@@ -104,8 +104,9 @@ func (x *executor) processDecision(b *binding, e *entity, cmd *command, d *Decis
 		e.markDecided(cmd)
 	case Later:
 		after := min(max(d.After, time.Millisecond), maxRetryDelay)
+		cmd.delayedBy = describeRetry(cmd.call.Command, d.Message, after)
 		if cmd.call.Part != nil { // the whole transaction waits, without its reservations
-			cmd.err, cmd.confirmed = errRetry(after), true
+			cmd.err, cmd.confirmed = errRetryTimeout(cmd.delayedBy).With("reason", reasonRetry).With(retryAfterDetail, after.String()), true
 			e.markDecided(cmd)
 			break
 		}
