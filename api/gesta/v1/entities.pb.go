@@ -555,8 +555,8 @@ type TransactResponse struct {
 	Results []*CommandResult `protobuf:"bytes,1,rep,name=results,proto3" json:"results,omitempty"`
 	// The position of the last event. If there is none, a position at or after the states that were decided on.
 	Position string `protobuf:"bytes,2,opt,name=position,proto3" json:"position,omitempty"`
-	// True if the ID is a duplicate. The response is then the original result, but has no replies if events of one of
-	// the entities have been deleted since.
+	// True if the ID is a duplicate. The response is then the original result, but has no replies from entities that
+	// the transaction did not change, and none at all if any of its events has been deleted since.
 	Repeated      bool `protobuf:"varint,3,opt,name=repeated,proto3" json:"repeated,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

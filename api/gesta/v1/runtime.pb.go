@@ -983,7 +983,7 @@ func (x *HandlerLimits) GetReplyBytes() uint64 {
 	return 0
 }
 
-// Task contains commands for one entity and the data needed to decide them. A task without commands requests a state.
+// Task contains commands for one entity and the data to decide them. One without commands requests a state or checks liveness.
 type Task struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The task's ID within this attachment. Return it in Result.task_id.

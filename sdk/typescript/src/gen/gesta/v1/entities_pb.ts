@@ -355,8 +355,8 @@ export type TransactResponse = Message<"gesta.v1.TransactResponse"> & {
   position: string;
 
   /**
-   * True if the ID is a duplicate. The response is then the original result, but has no replies if events of one of
-   * the entities have been deleted since.
+   * True if the ID is a duplicate. The response is then the original result, but has no replies from entities that
+   * the transaction did not change, and none at all if any of its events has been deleted since.
    *
    * @generated from field: bool repeated = 3;
    */

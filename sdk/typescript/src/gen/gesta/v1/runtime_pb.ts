@@ -561,7 +561,7 @@ export const HandlerLimitsSchema: GenMessage<HandlerLimits> = /*@__PURE__*/
   messageDesc(file_gesta_v1_runtime, 9);
 
 /**
- * Task contains commands for one entity and the data needed to decide them. A task without commands requests a state.
+ * Task contains commands for one entity and the data to decide them. One without commands requests a state or checks liveness.
  *
  * @generated from message gesta.v1.Task
  */
