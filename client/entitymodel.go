@@ -246,6 +246,8 @@ func (m *model[S, C, E]) describe() *gestav1.EntityKind {
 		Concurrency: m.Concurrency, Queue: m.Queue, EntityQueue: m.EntityQueue,
 		State: &gestav1.StateType{Name: m.stateType(), Version: m.StateVersion, Reads: slices.Sorted(maps.Keys(m.OldStates))},
 	}
+	// Without snapshots, appendState does not check that the value of an interface can be read back.
+	k.State.Incomplete = m.state.traits.omitted != "" || m.SnapshotEvery < 0 && m.state.traits.dynamic
 	if m.Idle > 0 {
 		k.Idle = durationpb.New(m.Idle)
 	}

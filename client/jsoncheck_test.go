@@ -274,6 +274,9 @@ type secretAdded struct {
 
 func takesSnapshots[S any]() bool {
 	k, _ := keeper(func(s S, _ secretAdded) S { return s }).describe()
+	if k.GetSnapshots().GetNever() != k.GetState().GetIncomplete() {
+		panic("a state without snapshots must be declared incomplete")
+	}
 	return !k.GetSnapshots().GetNever()
 }
 

@@ -106,14 +106,13 @@ func (c *foldCache) updateSize(m *foldCacheEntry) {
 }
 
 // cachedBase returns the cached result of an earlier read of the entity if this read may continue from it, or else the
-// zero value. A kind without snapshots need not be able to restore a state from its encoding, which may omit fields, so
-// its cached result answers only a read of the same revision.
+// zero value. An incomplete state answers only a read of the same revision.
 func (f *fold) cachedBase(now time.Time) foldedState {
 	last, b := f.cacheEntry.last, f.cacheEntry.binding
 	switch {
 	case last.state == nil, last.revision > f.revision, f.skipCached, f.call.FromEvents, f.fromEvents && !last.fromEvents:
 		return foldedState{}
-	case b.conf.SnapshotInterval == 0 && last.revision != f.revision:
+	case b.conf.IncompleteState && last.revision != f.revision:
 		return foldedState{}
 	case b.stateless && (last.revision+1 != f.revision || now.Sub(last.chainStart) >= statelessScanWindow):
 		return foldedState{}
@@ -126,7 +125,7 @@ func (f *fold) cachedBase(now time.Time) foldedState {
 // does not depend on earlier reads.
 func (f *fold) chooseBase(spec *event.LoadSpec, now time.Time) {
 	last, every := f.cachedBase(now), f.cacheEntry.binding.conf.SnapshotInterval
-	if f.fromEvents || f.revision-last.revision <= every || f.noCloserSnapshot {
+	if f.fromEvents || every == 0 || f.revision-last.revision <= every || f.noCloserSnapshot {
 		f.cachedStart, spec.After = last, last.revision
 	}
 }

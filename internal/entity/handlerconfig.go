@@ -61,6 +61,8 @@ type KindConfig struct {
 	State   string
 	Version uint32
 	States  event.SnapshotSelector
+	// IncompleteState is set if the handler may be unable to restore a state from its encoding.
+	IncompleteState bool
 	// SnapshotInterval is the number of events between snapshots. 0 disables snapshots.
 	SnapshotInterval uint64
 	Idle             time.Duration // how long an entity without work stays in memory
@@ -162,7 +164,7 @@ func readKind(m *gestav1.EntityKind, field string) (*KindConfig, error) {
 		return nil, invalidField(field+".name", "%v", err)
 	}
 	k := &KindConfig{Name: m.Name, State: m.GetState().GetName(), Version: m.GetState().GetVersion(),
-		AllowRecreate: m.NewLife, CheckReplay: m.CheckReplay, SnapshotInterval: defaultSnapshotInterval}
+		AllowRecreate: m.NewLife, CheckReplay: m.CheckReplay, IncompleteState: m.GetState().GetIncomplete(), SnapshotInterval: defaultSnapshotInterval}
 	k.States = event.SnapshotSelector{Type: k.State, Versions: append([]uint32{k.Version}, m.GetState().GetReads()...)}
 	if len(k.State) > maxTextBytes || len(k.States.Versions) > maxNames+1 || k.State == event.Tombstone {
 		return nil, invalidField(field+".state", "is invalid: its name is too long or is the reserved type gesta.deleted, or it lists too many versions in reads")

@@ -19,6 +19,7 @@ import (
 // changing the salt changes the fold of every event.
 type pastModel struct {
 	*harness
+	incomplete       bool   // see StateType.incomplete
 	snapshotInterval uint64 // the snapshot interval; 0 means never
 	version          uint32
 	salt             uint64
@@ -49,7 +50,7 @@ func (m *pastModel) reattach() {
 		policy.Policy = &gestav1.SnapshotPolicy_Never{Never: true}
 	}
 	m.core.Detach(m.att, "redeployed")
-	m.att = m.attach(&gestav1.EntityKind{NewLife: true, Snapshots: policy, State: &gestav1.StateType{Name: "S", Version: m.version}})
+	m.att = m.attach(&gestav1.EntityKind{NewLife: true, Snapshots: policy, State: &gestav1.StateType{Name: "S", Version: m.version, Incomplete: m.incomplete}})
 	m.core.entities.kinds["k"].bindings[0].stateless = m.stateless
 }
 
@@ -367,11 +368,17 @@ func TestSameDataComparesJSONByValue(t *testing.T) {
 	}
 }
 
-// A kind without snapshots may encode only a part of its state, so its handler never continues from an earlier result.
-func TestPastStateOfKindWithoutSnapshotsFoldsAllEvents(t *testing.T) {
+// Without snapshots, a read continues from an earlier result, unless the handler encodes only a part of its state.
+func TestIncompleteStateIsFoldedFromEvents(t *testing.T) {
 	for _, stateless := range []bool{false, true} {
 		m := newPastModel(t, 0, stateless)
 		m.write(50)
+		m.expect(5)
+		if m.expect(6); m.folded != 1 {
+			t.Errorf("stateless=%t: folded %d events for the next complete state", stateless, m.folded)
+		}
+		m.incomplete = true
+		m.reattach()
 		for _, at := range []uint64{10, 11, 40} {
 			if m.expect(at); m.folded != int(at) {
 				t.Errorf("stateless=%t: folded %d events for revision %d", stateless, m.folded, at)

@@ -668,7 +668,10 @@ type StateType struct {
 	// The state version that the handler writes.
 	Version uint32 `protobuf:"varint,2,opt,name=version,proto3" json:"version,omitempty"`
 	// Other state versions that the handler can read.
-	Reads         []uint32 `protobuf:"varint,3,rep,packed,name=reads,proto3" json:"reads,omitempty"`
+	Reads []uint32 `protobuf:"varint,3,rep,packed,name=reads,proto3" json:"reads,omitempty"`
+	// Set if an encoded state may lack fields. A read of a past state then never continues from the result of an earlier
+	// one. Such a kind should also disable snapshots.
+	Incomplete    bool `protobuf:"varint,4,opt,name=incomplete,proto3" json:"incomplete,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -722,6 +725,13 @@ func (x *StateType) GetReads() []uint32 {
 		return x.Reads
 	}
 	return nil
+}
+
+func (x *StateType) GetIncomplete() bool {
+	if x != nil {
+		return x.Incomplete
+	}
+	return false
 }
 
 // SnapshotPolicy determines which commits store a snapshot.
@@ -2367,11 +2377,14 @@ const file_gesta_v1_runtime_proto_rawDesc = "" +
 	"\tEventType\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x1a\n" +
 	"\bversions\x18\x02 \x03(\rR\bversions\x12\x12\n" +
-	"\x04type\x18\x03 \x01(\tR\x04type\"O\n" +
+	"\x04type\x18\x03 \x01(\tR\x04type\"o\n" +
 	"\tStateType\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x18\n" +
 	"\aversion\x18\x02 \x01(\rR\aversion\x12\x14\n" +
-	"\x05reads\x18\x03 \x03(\rR\x05reads\"J\n" +
+	"\x05reads\x18\x03 \x03(\rR\x05reads\x12\x1e\n" +
+	"\n" +
+	"incomplete\x18\x04 \x01(\bR\n" +
+	"incomplete\"J\n" +
 	"\x0eSnapshotPolicy\x12\x16\n" +
 	"\x05every\x18\x01 \x01(\rH\x00R\x05every\x12\x16\n" +
 	"\x05never\x18\x02 \x01(\bH\x00R\x05neverB\b\n" +

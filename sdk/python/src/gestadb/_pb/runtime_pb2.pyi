@@ -121,14 +121,16 @@ class EventType(_message.Message):
     def __init__(self, name: _Optional[str] = ..., versions: _Optional[_Iterable[int]] = ..., type: _Optional[str] = ...) -> None: ...
 
 class StateType(_message.Message):
-    __slots__ = ("name", "version", "reads")
+    __slots__ = ("name", "version", "reads", "incomplete")
     NAME_FIELD_NUMBER: _ClassVar[int]
     VERSION_FIELD_NUMBER: _ClassVar[int]
     READS_FIELD_NUMBER: _ClassVar[int]
+    INCOMPLETE_FIELD_NUMBER: _ClassVar[int]
     name: str
     version: int
     reads: _containers.RepeatedScalarFieldContainer[int]
-    def __init__(self, name: _Optional[str] = ..., version: _Optional[int] = ..., reads: _Optional[_Iterable[int]] = ...) -> None: ...
+    incomplete: bool
+    def __init__(self, name: _Optional[str] = ..., version: _Optional[int] = ..., reads: _Optional[_Iterable[int]] = ..., incomplete: bool = ...) -> None: ...
 
 class SnapshotPolicy(_message.Message):
     __slots__ = ("every", "never")
