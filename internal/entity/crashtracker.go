@@ -26,7 +26,7 @@ type crashSubject struct{ kind, key, command string }
 // its first loss can be a strike for them.
 type crashRecord struct {
 	evidence
-	culprit  requestID              // the request that was charged last, if it was the only candidate
+	lastSole requestID              // the request that was charged last, if it was the only candidate
 	builds   []string               // builds of the crashed processes
 	requests map[[32]byte]*evidence // for an entity: its requests, by content digest
 }
@@ -52,8 +52,8 @@ type evidence struct {
 	noisyUntil time.Time   // a process has crashed without it, so no loss is a strike until then
 }
 
-// convicted reports whether the strikes suffice for a quarantine.
-func (e *evidence) convicted() bool { return len(e.strikes) >= maxStrikes }
+// warrantsQuarantine reports whether the strikes suffice for a quarantine.
+func (e *evidence) warrantsQuarantine() bool { return len(e.strikes) >= maxStrikes }
 
 // expired reports whether the evidence is empty or too old to matter.
 func (e *evidence) expired(now time.Time) bool {
@@ -68,11 +68,11 @@ func (e *evidence) addLoss(now time.Time, sole bool) {
 	}
 }
 
-// doubt notes that a process has crashed without the subject, and withdraws the recent strikes. It ends a quarantine
+// discount notes that a process has crashed without the subject, and withdraws the recent strikes. It ends a quarantine
 // that has begun only if the process was idle, because another request may have crashed a busy one.
-func (e *evidence) doubt(now time.Time, idle bool) {
+func (e *evidence) discount(now time.Time, idle bool) {
 	e.noisyUntil = now.Add(noiseWindow)
-	if idle || !e.convicted() || now.Sub(e.last) < settleTime {
+	if idle || !e.warrantsQuarantine() || now.Sub(e.last) < settleTime {
 		e.strikes = slices.DeleteFunc(e.strikes, func(at time.Time) bool { return now.Sub(at) < noiseWindow })
 	}
 }
@@ -98,7 +98,7 @@ type crash struct {
 	known      bool // the process was already hanging, so this is not a further crash
 }
 
-// add charges a crash to its candidates and their groups, and doubts the evidence against all others. It returns the
+// add charges a crash to its candidates and their groups, and discounts the evidence against all others. It returns the
 // resulting evidence against the candidate if there is only one, and otherwise the zero value.
 func (t *crashTracker) add(c *crash) (sole evidence) {
 	t.mu.Lock()
@@ -125,9 +125,9 @@ func (t *crashTracker) add(c *crash) (sole evidence) {
 			if !slices.Contains(r.builds, c.build) {
 				r.builds = append(r.builds, c.build)
 			}
-			if involve(&r.evidence, by) && r.culprit != by.requestID && own.losses <= 2 {
+			if involve(&r.evidence, by) && r.lastSole != by.requestID && own.losses <= 2 {
 				if r.addLoss(c.at, alone && own.losses == 1); alone {
-					r.culprit = by.requestID
+					r.lastSole = by.requestID
 				}
 			}
 		}
@@ -136,29 +136,29 @@ func (t *crashTracker) add(c *crash) (sole evidence) {
 		}
 	}
 	if !c.known {
-		t.doubtOthers(c, involved, sole.convicted())
+		t.discountOthers(c, involved, sole.warrantsQuarantine())
 	}
 	return sole
 }
 
-// doubtOthers notes a crash in the evidence that it did not add to. explained is true if the crash has led to a
+// discountOthers notes a crash in the evidence that it did not add to. explained is true if the crash has led to a
 // quarantine. The caller must hold t.mu.
-func (t *crashTracker) doubtOthers(c *crash, involved map[*evidence]bool, explained bool) {
+func (t *crashTracker) discountOthers(c *crash, involved map[*evidence]bool, explained bool) {
 	for _, kind := range c.kinds {
 		if t.kind(kind).crashedAt = c.at; explained {
 			t.kind(kind).crashedAt = time.Time{}
 		}
 	}
-	doubt := func(e *evidence) {
+	discount := func(e *evidence) {
 		if !involved[e] {
-			e.doubt(c.at, len(c.candidates) == 0)
+			e.discount(c.at, len(c.candidates) == 0)
 		}
 	}
 	for subj, r := range t.records {
 		if slices.Contains(c.kinds, subj.kind) {
-			doubt(&r.evidence)
+			discount(&r.evidence)
 			for _, e := range r.requests {
-				doubt(e)
+				discount(e)
 			}
 		}
 	}
@@ -218,7 +218,7 @@ func (t *crashTracker) record(subj crashSubject, now time.Time) *crashRecord {
 		t.nonEmpty.Store(true)
 	}
 	if r.expired(now) {
-		r.evidence, r.culprit = none, requestID{}
+		r.evidence, r.lastSole = none, requestID{}
 	}
 	return r
 }
@@ -339,7 +339,7 @@ func (s *crashStats) notBefore() (at time.Time) {
 // quarantinedUntil returns the end of the subject's quarantine, which lasts at least shortest, or the zero time if it
 // has none now.
 func (e *evidence) quarantinedUntil(shortest time.Duration, now time.Time) time.Time {
-	if e.convicted() {
+	if e.warrantsQuarantine() {
 		if until := e.last.Add(min(shortest<<min(len(e.strikes)-maxStrikes, maxDoublings), maxQuarantine)); now.Before(until) {
 			return until
 		}

@@ -132,7 +132,7 @@ func (m *crashMonitor) recordCrash(a *Attachment, tasks []*activeTask, loads map
 func (k *kind) countCrash(sole *evidence, now time.Time) {
 	k.crashedAt = now
 	switch {
-	case sole.convicted():
+	case sole.warrantsQuarantine():
 		k.failedTrials = 0
 	case sole.losses > 1:
 		k.failedTrials++
@@ -146,7 +146,7 @@ func (k *kind) protectsLastProcess(s *crashStats, now time.Time) bool {
 		return false
 	}
 	return s.request.losses > 1 && len(s.request.strikes) > 0 || s.request.losses > 0 && k.failedTrials >= maxStrikes ||
-		s.entity.convicted() || s.name.convicted()
+		s.entity.warrantsQuarantine() || s.name.warrantsQuarantine()
 }
 
 // trial is the permission to send a suspect to one process.
