@@ -297,7 +297,7 @@ func changed(sent, got reflect.Value, depth int) *valueError {
 	}
 	var problem *valueError
 	if j.unmarshals {
-		problem = erased(sent, got, j)
+		problem = changedByMarshaler(sent, got, j)
 	} else {
 		problem = changedParts(sent, got, j, depth)
 	}
@@ -314,9 +314,9 @@ func differsUnless(equal bool) *valueError {
 	return refuse("changes when it is encoded and decoded; check the MarshalJSON and UnmarshalJSON methods and the omitempty and omitzero options on its path")
 }
 
-// erased is changed for a type with both a marshaler and an unmarshaler. These define its precision and its internal
+// changedByMarshaler is changed for a type with a marshaler and an unmarshaler. These define its precision and internal
 // form, but must keep its strings, the types in its interfaces, and something of each exported field.
-func erased(sent, got reflect.Value, j *jsonType) *valueError {
+func changedByMarshaler(sent, got reflect.Value, j *jsonType) *valueError {
 	if sent.Kind() == reflect.String {
 		return differsUnless(sent.String() == got.String())
 	}
