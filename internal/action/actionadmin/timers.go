@@ -91,7 +91,7 @@ func (s *Server) eachTimer(ctx context.Context, from selection, f timerFilter, v
 			return more
 		}
 		if from.sender.Key == "" {
-			err = timers.PendingWhere(ctx, log, f.before, matches, next)
+			err = timers.Pending(ctx, log, f.before, matches, next)
 		} else if _, _, err = log.Head(ctx, []byte(event.Timers), nil); err == nil { // waits until the replica is current
 			err = timers.OfSender(ctx, log, log, from.sender, func(page []*timers.Timer) error {
 				live, err := timers.Live(ctx, log, page)

@@ -188,15 +188,10 @@ func readAfter(ctx context.Context, log Reader, spec event.ReadSpec, at position
 	return read(ctx, log, spec, visit)
 }
 
-// Pending calls visit for each pending timer of a shard that is due before a time in Unix nanoseconds, in no particular
-// order, until visit returns false. The caller may retain the timers. A timer can be reported twice if retention copies
-// it meanwhile. The timers of deleted senders are omitted, because they never fire.
-func Pending(ctx context.Context, log Reader, before int64, visit func(*Timer) bool) error {
-	return PendingWhere(ctx, log, before, func(*Timer) bool { return true }, visit)
-}
-
-// PendingWhere is like Pending for the timers that match. It does not look up the state of the others.
-func PendingWhere(ctx context.Context, log Reader, before int64, matches, visit func(*Timer) bool) error {
+// Pending calls visit for each pending timer of a shard that matches and is due before a time in Unix nanoseconds, in no
+// particular order, until visit returns false. The caller may retain the timers. A timer can be reported twice if
+// retention copies it meanwhile. The timers of deleted senders are omitted, because they never fire.
+func Pending(ctx context.Context, log Reader, before int64, matches, visit func(*Timer) bool) error {
 	cp, at, err := readCheckpoint(ctx, log)
 	if err != nil {
 		return err

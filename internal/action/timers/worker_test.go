@@ -304,7 +304,7 @@ func TestUndecodableTimerDoesNotBlockOthers(t *testing.T) {
 // pending returns the sorted IDs of the timers that are due within d.
 func (f *fixture) pending(d time.Duration) (ids []string) {
 	f.Helper()
-	if err := Pending(f.Context(), f.log, f.Now().Add(d).UnixNano(), func(t *Timer) bool {
+	if err := Pending(f.Context(), f.log, f.Now().Add(d).UnixNano(), anyTimer, func(t *Timer) bool {
 		ids = append(ids, t.ID)
 		return true
 	}); err != nil {
@@ -332,7 +332,7 @@ func TestPending(t *testing.T) {
 			}
 		}
 		visits := 0
-		if err := Pending(f.Context(), f.log, f.Now().Add(day).UnixNano(), func(*Timer) bool { visits++; return false }); err != nil || visits != 1 {
+		if err := Pending(f.Context(), f.log, f.Now().Add(day).UnixNano(), anyTimer, func(*Timer) bool { visits++; return false }); err != nil || visits != 1 {
 			f.Errorf("%d visits after a stop: %v", visits, err)
 		}
 	})
@@ -481,3 +481,5 @@ func TestAdvanceDoesNotWaitForPausedTimers(t *testing.T) {
 		f.expect()
 	})
 }
+
+func anyTimer(*Timer) bool { return true }
