@@ -1,6 +1,7 @@
 package compat
 
 import (
+	"maps"
 	"slices"
 	"strings"
 	"testing"
@@ -85,6 +86,7 @@ func (x exchange) mask(name string, v any) any {
 	}
 	switch v := v.(type) {
 	case map[string]any:
+		maps.DeleteFunc(v, func(member string, _ any) bool { return slices.Contains(intermittentMembers, member) })
 		for member := range v {
 			v[member] = x.mask(member, v[member])
 		}
@@ -105,6 +107,10 @@ func (x exchange) mask(name string, v any) any {
 
 // userMembers contain what the user wrote.
 var userMembers = []string{"data", "spec"}
+
+// intermittentMembers are present only if the node's last few load samples saw an append, so a replay cannot expect
+// them. The recorded OpenAPI description covers them.
+var intermittentMembers = []string{"append_latency_seconds"}
 
 // isVolatile reports whether a member is measured, is prose, or gets its final value a moment later.
 func isVolatile(name string) bool {
