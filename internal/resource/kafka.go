@@ -141,6 +141,9 @@ type KafkaSource struct {
 	// DecodeKeys decodes record keys through the schema registry too. A string becomes the stream key itself, and any
 	// other value becomes its JSON text.
 	DecodeKeys bool `json:"decode_keys,omitempty"`
+	// StructuredCloudEvents selects how a CloudEvent in structured mode is stored. `unwrap` stores an event with its type
+	// and data. `keep` stores the unchanged value as a KafkaRecord event. Default: `unwrap`.
+	StructuredCloudEvents string `json:"structured_cloudevents,omitempty" enum:"unwrap,keep"`
 }
 
 // KafkaTopic identifies the Kafka topic that is the source of truth for a Kafka-backed topic.
@@ -157,6 +160,23 @@ type KafkaTopic struct {
 	// writes at a time. When the standby cluster receives an append, it fences the other cluster. It then reads
 	// everything that the other cluster wrote before it writes the append. Default: unique per cluster.
 	TransactionalID string `json:"transactional_id,omitempty"`
+	// StructuredCloudEvents selects how a CloudEvent in structured mode is stored. `unwrap` stores an event with its type
+	// and data. `keep` stores the unchanged value as a KafkaRecord event. Default: `unwrap`.
+	StructuredCloudEvents string `json:"structured_cloudevents,omitempty" enum:"unwrap,keep"`
+}
+
+// KeepStructured is the value of StructuredCloudEvents that disables unwrapping.
+const KeepStructured = "keep"
+
+// KeepsStructuredCloudEvents reports whether an item is a source or topic that does not unwrap structured CloudEvents.
+func KeepsStructuredCloudEvents(item Item) bool {
+	switch body, _ := Parse(item.Kind, item.Spec); body := body.(type) {
+	case *Source:
+		return body.Kafka != nil && body.Kafka.StructuredCloudEvents == KeepStructured
+	case *Topic:
+		return body.Kafka != nil && body.Kafka.StructuredCloudEvents == KeepStructured
+	}
+	return false
 }
 
 // kafkaTopicName matches valid Kafka topic names.
