@@ -47,6 +47,8 @@ func (c *command) requiredLevel() (level uint32, what string) {
 	switch {
 	case c.Access != nil && c.Access.Rotate != nil:
 		return FeatureViews, "rotating a token"
+	case c.ApplyResources != nil && slices.ContainsFunc(c.ApplyResources.Items, resource.KeepsStructuredCloudEvents):
+		return FeatureViews, "structured_cloudevents: keep"
 	case c.ApplyResources != nil && slices.ContainsFunc(c.ApplyResources.Items, isView):
 		return FeatureViews, "a view"
 	case c.ApplyResources != nil && slices.ContainsFunc(c.ApplyResources.Items, resource.GrantsDataManagement):
