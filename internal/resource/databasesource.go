@@ -46,14 +46,6 @@ func (s *Source) ResyncsOnGap() bool {
 	return rows != nil && rows.onGap == OnGapResync
 }
 
-// SplitDatabase splits a MySQL table name into database and table. An empty database means the one in the URL.
-func SplitDatabase(name string) (database, table string) {
-	if database, table, ok := strings.Cut(name, "."); ok {
-		return database, table
-	}
-	return "", name
-}
-
 // checkFrom validates the starting point of a database source.
 func (r *rowSource) checkFrom(s *Source, report reportFunc) {
 	switch {
@@ -145,14 +137,14 @@ func (r *rowSource) checkExcludedColumns(report reportFunc) {
 	selector := r.selector("", false)
 	for i, entry := range r.excludedColumns {
 		field := r.system + ".exclude_columns[" + strconv.Itoa(i) + "]"
-		at := strings.LastIndexByte(entry, '.')
+		table, _ := SplitColumn(entry)
 		switch {
-		case at >= 0 && IsPattern(entry[:at]):
+		case IsPattern(table):
 			// Requiring a pattern in tables also locks out the releases that would misread the entry as a table name.
-			if !slices.ContainsFunc(r.tables, func(pattern string) bool { return IsPattern(pattern) && r.overlap(pattern, entry[:at]) }) {
+			if !slices.ContainsFunc(r.tables, func(pattern string) bool { return IsPattern(pattern) && r.overlap(pattern, table) }) {
 				report(field, "is %.80q, which matches no pattern in tables; list %s.column for each table", entry, r.table)
 			}
-		case at < 0 || !selector.Selects(r.split(entry[:at])):
+		case table == "" || !selector.Selects(r.split(table)):
 			report(field, "is %.80q; expected %s.column for one of the captured tables", entry, r.table)
 		}
 	}

@@ -32,7 +32,8 @@ type PostgresSource struct {
 	// to a connection pooler. Use a secret if it contains a password.
 	URL Text `json:"url"`
 	// Tables lists the tables to capture, as schema.table. An asterisk matches any characters, as in public.*, and such
-	// a pattern also selects tables that are created later. Either tables or outbox is required.
+	// a pattern also selects tables that are created later. Names are case-sensitive, and can be in double quotes.
+	// Either tables or outbox is required.
 	Tables []string `json:"tables,omitempty"`
 	// ExcludeTables lists names or patterns of tables that are not captured although they match a pattern in tables.
 	ExcludeTables []string `json:"exclude_tables,omitempty"`

@@ -143,14 +143,6 @@ func (s *Source) Topics() (all []string) {
 	return all
 }
 
-// SplitTable splits a PostgreSQL table name into schema and table. The default schema is public.
-func SplitTable(name string) (schema, table string) {
-	if schema, table, ok := strings.Cut(name, "."); ok {
-		return schema, table
-	}
-	return "public", name
-}
-
 // slotName matches a valid name of a PostgreSQL replication slot, or no name.
 var slotName = lazy.Regexp(`^[a-z0-9_]{0,63}$`)
 

@@ -117,6 +117,9 @@ type Table struct {
 	// AllowDrop lets a mirror drop the columns and tables that are dropped in the source database. By default, it keeps
 	// them.
 	AllowDrop bool `json:"allow_drop,omitempty"`
+	// Tables renames or casts the copies of single tables in a mirror. Each key is a source table, as schema.table, or
+	// as table if it is in `public` or in the database of a MySQL source's URL.
+	Tables map[string]MirroredTable `json:"tables,omitempty"`
 	// Table is the table name, optionally qualified, as in schema.table. One of table, statements and mirror is
 	// required. Unless upsert is set, each event becomes one row.
 	Table string `json:"table,omitempty"`
@@ -145,6 +148,15 @@ type Table struct {
 	// Statements maps event types to custom SQL. Each value is one statement or a list of statements that run in order.
 	// The key "*" matches any other type without the prefix `gesta.`. This field cannot be combined with table.
 	Statements map[string]Statements `json:"statements,omitempty"`
+}
+
+// MirroredTable describes how the copy of a table differs from its source.
+type MirroredTable struct {
+	// Name is the name of the copy. In PostgreSQL, it can be qualified, as in schema.table. If you change it, the mirror
+	// renames the copy.
+	Name string `json:"name,omitempty"`
+	// Cast maps source columns to their SQL types in the copy. If you change it, the mirror converts the columns.
+	Cast map[string]string `json:"cast,omitempty"`
 }
 
 // Columns holds either one expression per column name (Each), or a single expression that returns an object whose

@@ -236,6 +236,9 @@ func (t *Table) check(at string, report reportFunc) {
 	case t.Mirror && (t.Table != "" || len(t.Statements) > 0 || mapped):
 		report(at+"mirror", "cannot be combined with table, split, upsert, columns, delete, version or statements; a mirror takes them from the source")
 	case t.Mirror:
+		t.checkMirroredTables(at, report)
+	case t.Tables != nil:
+		report(at+"tables", "requires mirror: true")
 	case t.AllowDrop:
 		report(at+"allow_drop", "requires mirror: true")
 	case len(t.Statements) > 0 && (t.Table != "" || mapped || t.NoCreate):
