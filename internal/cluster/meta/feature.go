@@ -53,6 +53,8 @@ func (c *command) requiredLevel() (level uint32, what string) {
 		return FeatureViews, "a view"
 	case c.ApplyResources != nil && slices.ContainsFunc(c.ApplyResources.Items, resource.GrantsDataManagement):
 		return FeatureViews, "an access rule with erase or manage_views"
+	case c.ApplyResources != nil && slices.ContainsFunc(c.ApplyResources.Items, resource.ExtendsTableNames):
+		return FeatureViews, "a mirror with tables, or a source with quoted names"
 	case c.ApplyResources != nil && slices.ContainsFunc(c.ApplyResources.Items, trustsPrivateCA):
 		return FeatureViews, "a backup with to.s3.ca"
 	case c.ApplyResources != nil && slices.ContainsFunc(c.ApplyResources.Items, deliversActions):
