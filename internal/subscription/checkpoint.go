@@ -18,7 +18,7 @@ type Checkpoint struct {
 	Restart int64
 	// Earlier holds the values that Restart had before each history change since the last restart, oldest first.
 	Earlier []EarlierRestart
-	// Rewound is the time of the last restart. It is set only with Settings.Commands; see Event.Rewound.
+	// Rewound is the time of the last restart. It is set only in the mode lane.Commands; see Event.Rewound.
 	Rewound int64
 	// Repeated is the offset up to which events had been delivered before a rewind.
 	Repeated uint64

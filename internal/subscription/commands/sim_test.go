@@ -100,11 +100,13 @@ func newSimulation(t *testing.T, seed uint64, sink *Sink, counts map[string]int)
 		receipts: map[string]storedReceipt{}, effects: map[uint64]int{}, decided: map[uint64]bool{}, done: map[uint64]bool{},
 	}
 	w.settings = lane.Settings{
-		Commands: true, Concurrency: 2, BatchEvents: 1, BatchBytes: 1 << 20, WindowEvents: 100, WindowBytes: 1 << 20,
+		Mode: lane.Commands, Concurrency: 2, BatchEvents: 1, BatchBytes: 1 << 20, WindowEvents: 100, WindowBytes: 1 << 20,
 		Attempts: 1 + w.rand.IntN(2), RetryInterval: 100 * time.Millisecond,
 		OnError: []lane.ErrorPolicy{lane.ParkStream, lane.ParkEvent, lane.SkipEvent}[w.rand.IntN(3)],
 	}
-	w.settings.Strict = w.settings.OnError != lane.ParkStream && w.chance(30)
+	if w.settings.OnError != lane.ParkStream && w.chance(30) {
+		w.settings.Mode = lane.Commands.InStrictOrder()
+	}
 	revisions := map[string]uint64{}
 	for offset := uint64(1); offset <= 6; offset++ {
 		key := strconv.Itoa(w.rand.IntN(2))

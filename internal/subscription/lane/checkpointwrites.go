@@ -99,13 +99,13 @@ func (w *writeScheduler) end(now time.Time, position uint64, stored bool) {
 	}
 }
 
-// makeFinal is called when an event is skipped or parked. With Settings.Commands, it makes the next checkpoint write
+// makeFinal is called when an event is skipped or parked. In the mode Commands, it makes the next checkpoint write
 // mandatory, because the command would otherwise be decided again after a crash.
-func (c *Core) makeFinal() { c.writes.required = c.writes.required || c.settings.Commands }
+func (c *Core) makeFinal() { c.writes.required = c.writes.required || c.mode.Is(Commands) }
 
 // write returns the checkpoint if a write to the log is due, and nil otherwise.
 func (c *Core) write() *Write {
-	if c.settings.Transactional || !c.writes.due(c.now, c.checkpoint.Position.Offset) {
+	if c.mode.IsTransactional() || !c.writes.due(c.now, c.checkpoint.Position.Offset) {
 		return nil
 	}
 	c.seq++

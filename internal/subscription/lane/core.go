@@ -9,72 +9,16 @@ import (
 	"github.com/gesta-db/gesta/internal/subscription"
 )
 
-// ErrorPolicy is the error policy: the action to take on an event that keeps failing through its own fault.
-type ErrorPolicy uint8
-
-// The error policies. The zero value parks the event's stream.
-const (
-	ParkStream ErrorPolicy = iota
-	ParkEvent
-	SkipEvent
-	StopAll
-	// RetryForever retries the event indefinitely. It is the default in strict order.
-	RetryForever
-)
-
-// Settings configures how a lane delivers events.
-type Settings struct {
-	// Name is the subscription's name. It appears in the commands that status messages suggest.
-	Name string
-	// Lane is the lane's number, for the same purpose.
-	Lane int
-	// Transactional is set for a TxSink. One transaction at a time writes the events and advances the checkpoint.
-	Transactional bool
-	// Origin is set for custom statements, which must not be applied twice. It requires Transactional.
-	Origin subscription.Origin
-	// Units is set for a SQL sink, whose events are grouped into units; see Assembler.
-	Units bool
-	// Mirror delivers whole units in log order and never parks a stream. It requires Transactional.
-	Mirror bool
-	// Refusals records gesta.refused events as parked events instead of passing them to the sink. It requires
-	// Transactional.
-	Refusals bool
-	// FromForkProblem is the reason why the sink cannot keep the data of lost events, or empty if it can.
-	FromForkProblem string
-	// Strict delivers one batch at a time, in log order. With Transactional, a batch is one unit.
-	Strict bool
-	// PerCommit makes each commit one batch, which is retried and skipped as a whole. It requires Strict.
-	PerCommit bool
-	OnError   ErrorPolicy
-	// Commands is set for a sink that sends commands to entities. The outcome of a refused command is final once its
-	// event is skipped or parked, so the lane stores that before it delivers anything else.
-	Commands bool
-	// ConsumerGroup is set for a consumer group. Consumers work at their own pace, so one failure does not slow the
-	// others.
-	ConsumerGroup bool
-	// Concurrency limits the deliveries in flight. BatchEvents and BatchBytes limit the size of each.
-	Concurrency             int
-	BatchEvents, BatchBytes int
-	// The error policy applies after an event has failed on its own Attempts times over a period of at least
-	// MinRetryDuration.
-	Attempts         int
-	MinRetryDuration time.Duration
-	// RetryInterval is a fixed retry interval. If it is 0, retries back off exponentially so that together they span
-	// MinRetryDuration.
-	RetryInterval time.Duration
-	// WindowBytes and WindowEvents limit the events that have been read but are not complete.
-	WindowBytes, WindowEvents int
-}
-
 // Core is the state machine of one lane. It schedules deliveries, interprets failures and computes the checkpoint. It
 // has no clock and performs no I/O: its methods receive the time and the results of I/O, and Next returns the actions
 // to perform. It is not safe for concurrent use.
 type Core struct {
 	settings Settings
+	mode     Mode // settings.Mode
 	now      time.Time
 
 	checkpoint subscription.Checkpoint // the checkpoint, including changes that have not been stored yet
-	storedRow  subscription.Row        // with Transactional, the row as of the last transaction
+	storedRow  subscription.Row        // for a TxSink, the row as of the last transaction
 	inDoubt    *inDoubt
 	ahead      *aheadOfLog // nil unless the lane is in the state Ahead
 	unreadable bool        // the log could not be read from this epoch's checkpoint
@@ -127,7 +71,7 @@ type Counts struct {
 
 // NewCore returns a Core that has not yet loaded its checkpoint.
 func NewCore(set Settings) *Core {
-	c := &Core{settings: set}
+	c := &Core{settings: set, mode: set.Mode}
 	c.health = health{batchSize: set.BatchEvents, concurrency: set.Concurrency}
 	c.reset(subscription.Checkpoint{})
 	return c
@@ -257,7 +201,7 @@ func (c *Core) Read(now time.Time, epoch uint64, events []subscription.Event, up
 // streamOf returns the stream state for a new item. A mirror delivers in log order, so its items need not share the
 // state of a stream without a hold.
 func (c *Core) streamOf(key subscription.HoldKey) *stream {
-	if c.settings.Mirror && c.window.streams[key] == nil {
+	if c.mode.Is(Mirror) && c.window.streams[key] == nil {
 		return &stream{key: key}
 	}
 	return c.window.stream(key)
@@ -319,9 +263,9 @@ func (c *Core) deliver() (all []*Delivery) {
 // precede it.
 func (c *Core) mayDeliver() bool {
 	switch {
-	case c.settings.Transactional:
+	case c.mode.IsTransactional():
 		return len(c.deliveries.inFlight) == 0
-	case c.settings.Strict:
+	case c.mode.IsStrict():
 		return len(c.deliveries.inFlight) == 0 && c.writes.settled()
 	}
 	if at := c.nextSlot(); !at.IsZero() && !at.After(c.now) {
@@ -355,16 +299,16 @@ func (c *Core) nextDelivery() *Delivery {
 	c.replayTurn = !c.replayTurn
 	d, mayRetry := &Delivery{failures: c.health.failures}, c.mayRetry()
 	if c.replayTurn {
-		d.items, d.replay = c.retries.pickReplay(c.health.batchSize, c.settings.Strict, mayRetry)
+		d.items, d.replay = c.retries.pickReplay(c.health.batchSize, c.mode.IsStrict(), mayRetry)
 	}
 	// A mirror stores a command's effect on its own, because its next batch may fail indefinitely.
-	if d.items == nil && !(c.settings.Mirror && c.writes.required) {
-		d.items, d.atomic = c.window.pick(&c.settings, &c.health, mayRetry), c.settings.PerCommit
+	if d.items == nil && !(c.mode.Is(Mirror) && c.writes.required) {
+		d.items, d.atomic = c.window.pick(&c.settings, &c.health, mayRetry), c.mode.Is(Commits)
 	}
 	if d.items == nil && !c.replayTurn {
-		d.items, d.replay = c.retries.pickReplay(c.health.batchSize, c.settings.Strict, mayRetry)
+		d.items, d.replay = c.retries.pickReplay(c.health.batchSize, c.mode.IsStrict(), mayRetry)
 	}
-	if d.items == nil && !(c.settings.Transactional && c.writes.due(c.now, c.checkpoint.Position.Offset)) {
+	if d.items == nil && !(c.mode.IsTransactional() && c.writes.due(c.now, c.checkpoint.Position.Offset)) {
 		return nil
 	}
 	c.send(d)
@@ -395,17 +339,17 @@ func (c *Core) send(d *Delivery) {
 	}
 	if len(d.items) > 0 {
 		c.counts.Attempts++
-		if s := c.health.suspect; c.settings.Commands && s != nil && s.key == d.holdKey() {
+		if s := c.health.suspect; c.mode.Is(Commands) && s != nil && s.key == d.holdKey() {
 			s.exempt = true // the event must not be skipped or parked while this attempt can still be accepted
 		}
 	}
 	if d.retry {
 		c.deliveries.retries++
 	}
-	if c.settings.Mirror {
+	if c.mode.Is(Mirror) {
 		moveDefinitionsFirst(d.Events)
 	}
-	if c.settings.Transactional {
+	if c.mode.IsTransactional() {
 		d.Known, d.Next = c.storedRow, c.checkpointAfter(d)
 		c.writes.begin(d.ID)
 	}
@@ -423,7 +367,7 @@ func (c *Core) checkpointAfter(d *Delivery) []byte {
 	}
 	if c.affectsRefusals(d) {
 		next = next.Clone()
-		updateRefusals(&next, d.items, c.settings.Mirror)
+		updateRefusals(&next, d.items, c.mode.Is(Mirror))
 	}
 	return next.Encode()
 }
@@ -457,7 +401,7 @@ func (c *Core) settle(d *Delivery, err error) {
 			c.retries.scheduleRetry(c.now) // the replay of a deferred stream has waited for this delivery
 		}
 	}
-	if c.settings.Transactional {
+	if c.mode.IsTransactional() {
 		c.writes.end(c.now, c.checkpoint.Position.Offset, err == nil)
 	}
 	if d.skipped {
@@ -475,7 +419,7 @@ func (c *Core) settle(d *Delivery, err error) {
 		c.advancePosition() // the position can move past a stream that now has a hold
 		return
 	}
-	if c.settings.Transactional {
+	if c.mode.IsTransactional() {
 		c.storedRow, c.checkpoint.Reached = subscription.Row{Counter: c.storedRow.Counter + 1, Cursor: d.Next}, reachedAfter(&c.checkpoint, d)
 		c.checkpoint.Applied = c.appliedAfter(d)
 	}
@@ -499,14 +443,14 @@ func (c *Core) succeeded(d *Delivery) {
 	}
 	var refused uint64
 	if c.affectsRefusals(d) {
-		refused = updateRefusals(&c.checkpoint, d.items, c.settings.Mirror)
+		refused = updateRefusals(&c.checkpoint, d.items, c.mode.Is(Mirror))
 	}
 	if n := len(d.items); n > 0 {
 		c.checkpoint.Reached = reachedAfter(&c.checkpoint, d)
 		c.counts.Delivered += uint64(n) - refused
 		c.counts.Parked += refused
 		c.rate.add(c.now, n)
-		if !c.settings.Transactional { // a TxSink has already stored its checkpoint with the events
+		if !c.mode.IsTransactional() { // a TxSink has already stored its checkpoint with the events
 			c.writes.addCompleted(c.now, n)
 		}
 		c.markHealthy(d)

@@ -12,7 +12,7 @@ import (
 // Ready reports whether the core can accept an operator command: the checkpoint is loaded, and no transaction that
 // would move it is in flight.
 func (c *Core) Ready() bool {
-	return c.load == ioDone && !(c.settings.Transactional && len(c.deliveries.inFlight) > 0)
+	return c.load == ioDone && !(c.mode.IsTransactional() && len(c.deliveries.inFlight) > 0)
 }
 
 // Settled reports whether the effects of all operator commands have been stored in the checkpoint.
@@ -30,10 +30,10 @@ func (c *Core) Restart(now time.Time, at position.Position) {
 	c.now = now
 	next := subscription.Checkpoint{Position: at, Restart: nextRestart(&c.checkpoint, c.now), Repeated: max(c.checkpoint.Repeated, c.checkpoint.Position.Offset, c.sent),
 		Reached: c.checkpoint.Reached, Applied: c.checkpoint.Applied}
-	if !c.settings.Transactional {
+	if !c.mode.IsTransactional() {
 		next.Reached = at.Offset
 	}
-	if c.settings.Commands {
+	if c.mode.Is(Commands) {
 		next.Rewound = next.Restart
 	}
 	next.Holds = maps.Clone(c.checkpoint.Holds)
@@ -158,7 +158,7 @@ func (c *Core) Skip(now time.Time, p subscription.HoldKey, revision uint64) erro
 
 // skipWaiting skips an event that blocks the whole lane, and reports whether it found one.
 func (c *Core) skipWaiting(p subscription.HoldKey, revision uint64) bool {
-	if c.settings.Mirror {
+	if c.mode.Is(Mirror) {
 		return c.skipInFailingUnit(p, revision)
 	}
 	if c.health.lastFailedStream != p || c.health.lastFailedRevision != revision {
@@ -215,7 +215,7 @@ func (c *Core) Busy() bool { return len(c.deliveries.inFlight) > 0 || c.writes.i
 // FinalWrite returns the checkpoint to write at shutdown. It returns nil if the checkpoint is unchanged or a write is
 // in flight.
 func (c *Core) FinalWrite(now time.Time) *Write {
-	if c.now = now; c.settings.Transactional || c.load != ioDone || c.writes.inFlight != 0 || !c.writes.dirty && !c.writes.required {
+	if c.now = now; c.mode.IsTransactional() || c.load != ioDone || c.writes.inFlight != 0 || !c.writes.dirty && !c.writes.required {
 		return nil
 	}
 	return &Write{Checkpoint: c.checkpoint.Clone()}

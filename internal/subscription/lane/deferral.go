@@ -22,7 +22,7 @@ const (
 // assumes that all possible deliveries have started.
 func (c *Core) deferralTime() time.Time {
 	w := &c.window
-	if c.settings.Transactional || c.settings.Strict || c.settings.Concurrency == 1 || len(w.items) == 0 || len(c.deliveries.skipping) > 0 {
+	if c.mode.IsTransactional() || c.mode.IsStrict() || c.settings.Concurrency == 1 || len(w.items) == 0 || len(c.deliveries.skipping) > 0 {
 		return time.Time{}
 	}
 	first, full := w.items[0], w.outOfMemory || !c.HasRoom()

@@ -6,7 +6,7 @@ import (
 	"github.com/gesta-db/gesta/internal/subscription"
 )
 
-// Delivery is a batch of events for the sink. With Settings.Transactional, Known and Next are the arguments of
+// Delivery is a batch of events for the sink. For a TxSink, Known and Next are the arguments of
 // TxSink.Commit, and Events may be empty.
 type Delivery struct {
 	ID     uint64

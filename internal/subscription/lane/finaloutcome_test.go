@@ -10,9 +10,9 @@ import (
 
 // suspectedCore returns a core that skips an event after one attempt. The first event of streamA has just failed for an
 // unclear reason, and its retry is in flight.
-func suspectedCore(now time.Time, commands bool) (*Core, *Delivery) {
+func suspectedCore(now time.Time, mode Mode) (*Core, *Delivery) {
 	set := coreSettings
-	set.Attempts, set.MinRetryDuration, set.OnError, set.Commands = 1, time.Millisecond, SkipEvent, commands
+	set.Attempts, set.MinRetryDuration, set.OnError, set.Mode = 1, time.Millisecond, SkipEvent, mode
 	c := loadedCore(now, set, subscription.Checkpoint{})
 	c.Read(now, c.epoch, append(eventsOf("b", 1), eventsOf("a", 2, 3)...), position.Position{Offset: 3})
 	first := c.Next(now).Deliver
@@ -27,7 +27,7 @@ func suspectedCore(now time.Time, commands bool) (*Core, *Delivery) {
 // has only met a partial outage.
 func TestOutageIsNotAttributedToRecoveredEvent(t *testing.T) {
 	now := time.Now()
-	c, retry := suspectedCore(now, false)
+	c, retry := suspectedCore(now, Events)
 	now = now.Add(200 * time.Millisecond)
 	c.Delivered(now, retry.ID, nil)
 	c.Delivered(now, c.Next(now).Deliver[0].ID, &subscription.Failure{Fault: subscription.FaultSink, Partial: true})
@@ -39,7 +39,7 @@ func TestOutageIsNotAttributedToRecoveredEvent(t *testing.T) {
 // TestCommandInFlightIsNotSkipped checks that the error policy does not apply while a retry can still be accepted.
 func TestCommandInFlightIsNotSkipped(t *testing.T) {
 	now := time.Now()
-	c, _ := suspectedCore(now, true)
+	c, _ := suspectedCore(now, Commands)
 	now = now.Add(200 * time.Millisecond)
 	c.Read(now, c.epoch, eventsOf("b", 4), position.Position{Offset: 4})
 	if c.Delivered(now, c.Next(now).Deliver[0].ID, nil); c.counts.Skipped > 0 {

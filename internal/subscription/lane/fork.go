@@ -93,7 +93,7 @@ func (c *Core) aheadReason() string {
 		text = fmt.Sprintf("the target has events up to offset %d of a history that this log does not contain, such as that of another restore", a.reached)
 	}
 	var remedies []string
-	if c.settings.Units && !c.settings.Mirror {
+	if c.mode.HasUnits() && !c.mode.Is(Mirror) {
 		remedies = append(remedies, fmt.Sprintf("run `gesta subscriptions rebuild %s`, which removes their rows", name))
 	}
 	if c.fromForkProblem() == "" {
@@ -133,7 +133,7 @@ func (c *Core) ResumeFromFork() error {
 
 // AwaitsRebuild reports whether the lane has stopped at a checkpoint that a rebuild may replace.
 func (c *Core) AwaitsRebuild() bool {
-	return c.ahead != nil || c.settings.Units && c.unreadable && c.health.stopReason != ""
+	return c.ahead != nil || c.mode.HasUnits() && c.unreadable && c.health.stopReason != ""
 }
 
 // StopUnreadable stops a lane because the log cannot be read from its checkpoint.

@@ -94,14 +94,14 @@ func (c *Core) handleFailure(d *Delivery, f *subscription.Failure) {
 	if f.Event.EventRevision != 0 {
 		h.lastFailedStream, h.lastFailedRevision = f.Event.Stream(), f.Event.EventRevision
 	}
-	if c.settings.Units && f.Fault == subscription.FaultUnknown && f.Lost && len(d.items) > 0 && !d.items[0].lost {
+	if c.mode.HasUnits() && f.Fault == subscription.FaultUnknown && f.Lost && len(d.items) > 0 && !d.items[0].lost {
 		d.items[0].lost = true // more likely a database restart than a bad event, and isolating one would split units
 		return
 	}
-	if c.settings.Mirror && len(d.items) > 0 && c.handleMirrorFailure(d, f) {
+	if c.mode.Is(Mirror) && len(d.items) > 0 && c.handleMirrorFailure(d, f) {
 		return
 	}
-	if f.Partial && !c.settings.Strict && !c.settings.Mirror {
+	if f.Partial && !c.mode.IsStrict() && !c.mode.Is(Mirror) {
 		unclear := *f
 		unclear.Fault, f = subscription.FaultUnknown, &unclear
 	}
@@ -165,7 +165,7 @@ func (c *Core) eventFailed(d *Delivery, f *subscription.Failure) {
 	before := it.stream.failed
 	c.seq++
 	it.stream.failed = c.seq
-	if c.settings.Strict {
+	if c.mode.IsStrict() {
 		c.handleStrictFailure(d, f)
 		return
 	}
@@ -237,7 +237,7 @@ func (c *Core) holdAt(p subscription.HoldKey, it *item, f *subscription.Failure)
 // individual events.
 func (c *Core) backOffAtHoldLimit(f *subscription.Failure) {
 	backOff, validFor := c.health.streamsFailed, c.checkpoint.Holds
-	if c.settings.Strict { // no other stream can be tried
+	if c.mode.IsStrict() { // no other stream can be tried
 		backOff = c.health.sinkFailed
 	}
 	backOff(c.now, &subscription.Failure{Fault: subscription.FaultSink, Code: f.Code, Table: f.Table, Column: f.Column,
@@ -261,7 +261,7 @@ func (c *Core) markHealthy(d *Delivery) {
 	if h.sinkDown {
 		h.sinkDown, h.backoffs, h.widenAt, h.retryFailingAt = false, 0, c.now.Add(WidenAfter), time.Time{}
 	}
-	if c.settings.ConsumerGroup && !h.probing() {
+	if c.mode.Is(Consumers) && !h.probing() {
 		h.concurrency = c.settings.Concurrency
 	}
 	h.attempts, h.transient = 0, 0
@@ -364,7 +364,7 @@ func (c *Core) park(p subscription.HoldKey, h subscription.Hold) {
 
 // parkAt parks the delivery's event or stream at the sink's request.
 func (c *Core) parkAt(d *Delivery, f *subscription.Failure) {
-	if c.settings.Strict {
+	if c.mode.IsStrict() {
 		c.parkStrict(d, f)
 		return
 	}

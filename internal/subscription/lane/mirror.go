@@ -14,7 +14,7 @@ import (
 // ForMirror adapts the settings to a mirror. Its batches are large because they mostly matter during the initial load,
 // and the window holds the next batch while one is in flight.
 func (s *Settings) ForMirror() {
-	s.Mirror, s.Strict = true, false
+	s.Mode = Mirror
 	s.BatchEvents, s.BatchBytes = 8192, 8<<20
 	s.WindowEvents, s.WindowBytes = 2*s.BatchEvents, 2*s.BatchBytes
 	if s.OnError != StopAll {
@@ -129,7 +129,7 @@ func (c *Core) Reread(epoch uint64) { c.window.outdated = c.window.outdated || e
 // isPreparing reports whether a mirror has yet to receive its initial definitions.
 func (c *Core) isPreparing() bool {
 	w := &c.window
-	return c.settings.Mirror && (!w.started || len(w.items) > 0 && w.items[0].event.Initial)
+	return c.mode.Is(Mirror) && (!w.started || len(w.items) > 0 && w.items[0].event.Initial)
 }
 
 // MirrorRepairHint describes the alternative to rewinding or rebuilding a mirror.

@@ -7,7 +7,7 @@ import (
 	"github.com/gesta-db/gesta/internal/subscription"
 )
 
-// With Settings.PerCommit, a commit is parked as a whole. Its single hold is on its last event, and Hold.FirstOffset
+// In the mode Commits, a commit is parked as a whole. Its single hold is on its last event, and Hold.FirstOffset
 // records where it starts. A replay reads that range of offsets and delivers it in one call.
 
 // ParkFailing moves the failing event or commit of a lane with strict order to the dead-letter queue, regardless of its
@@ -18,7 +18,7 @@ func (c *Core) ParkFailing(now time.Time) error {
 	}
 	it := c.blockingItem()
 	switch {
-	case !c.settings.Strict || c.settings.OnError != ParkEvent:
+	case !c.mode.IsStrict() || c.settings.OnError != ParkEvent:
 		return errs.New(errs.Invalid, "parking a failing event requires `order: strict` and `on_error: park_event`").With("field", "park")
 	case it == nil:
 		return errs.New(errs.NotFound, "no failing event to park; see `gesta subscriptions describe`")

@@ -57,7 +57,7 @@ func WithoutRefused(events []subscription.Event) []subscription.Event {
 
 // affectsRefusals reports whether the success of d can change the checkpoint's refusals.
 func (c *Core) affectsRefusals(d *Delivery) bool {
-	return c.settings.Refusals && (len(c.checkpoint.Holds) > 0 || slices.ContainsFunc(d.items, func(it *item) bool { return isRefused(it.event) }))
+	return c.mode.ParksRefusals() && (len(c.checkpoint.Holds) > 0 || slices.ContainsFunc(d.items, func(it *item) bool { return isRefused(it.event) }))
 }
 
 // refusalSet indexes the refusals among the holds of a checkpoint.

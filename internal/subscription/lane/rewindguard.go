@@ -13,9 +13,6 @@ import (
 // without a checkpoint takes Reached from the evidence that remains: the log's copy of a lost checkpoint, or the
 // checkpoints that earlier definitions have left in the sink. Core.checkRewind then treats it like a restart.
 
-// HasStatements reports whether the lane runs custom statements.
-func (s *Settings) HasStatements() bool { return s.Origin.Digest != "" }
-
 // succeeds reports whether o would repeat the effects of an earlier subscription by delivering the same events. A
 // rebuild has tables of its own.
 func succeeds(o subscription.Origin, earlier subscription.Origin) bool {
@@ -26,10 +23,10 @@ func succeeds(o subscription.Origin, earlier subscription.Origin) bool {
 
 // appliedAfter returns the value of Checkpoint.Applied, assuming that d succeeds.
 func (c *Core) appliedAfter(d *Delivery) subscription.Applied {
-	if !c.settings.HasStatements() {
+	if !c.mode.HasStatements() {
 		return c.checkpoint.Applied
 	}
-	next := subscription.Applied{Origin: c.settings.Origin, Topics: map[string]uint64{}}
+	next := subscription.Applied{Origin: c.mode.Origin(), Topics: map[string]uint64{}}
 	maps.Copy(next.Topics, c.checkpoint.Applied.Topics)
 	for _, it := range d.items {
 		next.Record(it.stream.key.Topic, it.offset())
@@ -39,7 +36,7 @@ func (c *Core) appliedAfter(d *Delivery) subscription.Applied {
 
 // checkRewind returns an error if delivering the events after an offset would apply custom statements twice.
 func (c *Core) checkRewind(offset uint64) error {
-	if !c.settings.HasStatements() || offset >= c.checkpoint.Reached {
+	if !c.mode.HasStatements() || offset >= c.checkpoint.Reached {
 		return nil
 	}
 	reached := position.Position{Shard: c.checkpoint.Position.Shard, History: c.checkpoint.Position.History, Offset: c.checkpoint.Reached}
@@ -96,7 +93,7 @@ func AppliedEarlier(origin subscription.Origin, checkpoints [][]byte, reads func
 // UpdateOrigin schedules a checkpoint write if the loaded checkpoint names another origin, or none. In the latter case,
 // assume returns the record of the events up to an offset.
 func (c *Core) UpdateOrigin(assume func(offset uint64) subscription.Applied) {
-	if !c.settings.HasStatements() || c.checkpoint.Reached == 0 || c.needsResume() || c.checkpoint.Applied.Origin == c.settings.Origin {
+	if !c.mode.HasStatements() || c.checkpoint.Reached == 0 || c.needsResume() || c.checkpoint.Applied.Origin == c.mode.Origin() {
 		return
 	}
 	if c.writes.required = true; c.checkpoint.Applied.Origin == (subscription.Origin{}) {

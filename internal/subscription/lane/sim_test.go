@@ -80,11 +80,13 @@ const simHistory = 7
 func newSimulation(t *testing.T, seed uint64, exact bool) *simulation {
 	r := rand.New(rand.NewPCG(seed, 1))
 	w := &simulation{t: t, r: r, now: time.Unix(1_700_000_000, 0), poison: map[uint64]bool{}, sinkVersions: map[string]streamVersion{}, effects: map[uint64]int{}, skipped: map[uint64]bool{}}
-	w.settings = Settings{Transactional: exact, Concurrency: 1 + r.IntN(4), BatchEvents: 1 + r.IntN(5), BatchBytes: 1 << 20, Attempts: 4 + r.IntN(2), MinRetryDuration: time.Minute, WindowBytes: 1 << 20, WindowEvents: 4 + r.IntN(20)}
+	w.settings = Settings{Concurrency: 1 + r.IntN(4), BatchEvents: 1 + r.IntN(5), BatchBytes: 1 << 20, Attempts: 4 + r.IntN(2), MinRetryDuration: time.Minute, WindowBytes: 1 << 20, WindowEvents: 4 + r.IntN(20)}
 	w.settings.OnError = []ErrorPolicy{ParkStream, ParkStream, ParkEvent}[r.IntN(3)]
-	w.settings.Strict = r.IntN(6) == 0
-	if w.settings.Strict {
-		w.settings.OnError = RetryForever
+	if exact {
+		w.settings.Mode = Transactions
+	}
+	if r.IntN(6) == 0 {
+		w.settings.Mode, w.settings.OnError = w.settings.Mode.InStrictOrder(), RetryForever
 	}
 	w.grow(6 + r.IntN(30))
 	for range r.IntN(4) {
@@ -234,7 +236,7 @@ func offsets(d *Delivery) (s string) {
 }
 
 func (w *simulation) load(s *simWorker) {
-	if w.outage && w.settings.Transactional || w.chance(20) {
+	if w.outage && w.settings.Mode.IsTransactional() || w.chance(20) {
 		s.core.LoadFailed(w.now, &subscription.Failure{Fault: subscription.FaultSink})
 		return
 	}
@@ -249,7 +251,7 @@ func (w *simulation) load(s *simWorker) {
 
 // checkpoint returns the stored checkpoint.
 func (w *simulation) checkpoint() subscription.Checkpoint {
-	if !w.settings.Transactional {
+	if !w.settings.Mode.IsTransactional() {
 		return w.logCheckpoint.Clone()
 	}
 	var c subscription.Checkpoint
@@ -301,7 +303,7 @@ func (w *simulation) deliver(s *simWorker, d *Delivery) {
 		w.consumers(s, d)
 		return
 	}
-	if w.settings.Transactional {
+	if w.settings.Mode.IsTransactional() {
 		s.core.Delivered(w.now, d.ID, w.commit(d))
 		return
 	}
@@ -407,10 +409,10 @@ func (w *simulation) check() {
 			continue
 		}
 		finished := isComplete(&c, &e)
-		if w.settings.Transactional && w.effects[o] != map[bool]int{true: 1}[finished] {
+		if w.settings.Mode.IsTransactional() && w.effects[o] != map[bool]int{true: 1}[finished] {
 			w.t.Fatalf("step %d: event %d (%s%d) was applied %d times; checkpoint: %s", w.steps, o, e.View.Key, e.View.Revision, w.effects[o], c.Encode())
 		}
-		if !w.settings.Transactional && finished && w.effects[o] == 0 && w.sinkVersions[string(e.View.Key)].restart <= c.Restart {
+		if !w.settings.Mode.IsTransactional() && finished && w.effects[o] == 0 && w.sinkVersions[string(e.View.Key)].restart <= c.Restart {
 			w.t.Fatalf("step %d: the cursor has passed event %d, which has not arrived: %s", w.steps, o, c.Encode())
 		}
 	}
@@ -443,10 +445,10 @@ func (w *simulation) operate(s *simWorker) {
 		w.logf("replays all")
 		w.replayAll(s)
 	case 1:
-		if w.settings.Mirror {
+		if w.settings.Mode.Is(Mirror) {
 			w.skipInMirror(s)
 		}
-		if !w.settings.Transactional && !w.restarted {
+		if !w.settings.Mode.IsTransactional() && !w.restarted {
 			w.restarted = true
 			w.logf("restarts")
 			s.core.Restart(w.now, position.Position{Shard: 1, History: simHistory})

@@ -60,7 +60,7 @@ func (c *simConsumers) finish(a *consumer.Attempts, t *consumer.Attempt) {
 func TestSimulationConsumers(t *testing.T) {
 	for n := uint64(1); n <= uint64(seeds()); n++ {
 		w := newSimulation(t, cmp.Or(*seed, n), false)
-		w.settings.BatchEvents, w.settings.Strict, w.settings.OnError, w.restarted = 1, false, ParkStream, true
+		w.settings.BatchEvents, w.settings.Mode, w.settings.OnError, w.restarted = 1, Events, ParkStream, true
 		w.consumers = (&simConsumers{w, map[*simWorker]*consumer.Attempts{}}).deliver
 		for range cmp.Or(w.r.IntN(600), 1) {
 			w.step()

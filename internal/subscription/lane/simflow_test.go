@@ -36,7 +36,7 @@ type simResponse struct {
 func newFlowSimulation(w *simulation) *flowSimulation {
 	f := &flowSimulation{simulation: w, revisions: map[string]uint64{}, appended: map[uint64]time.Time{}}
 	w.log, w.poison, w.faultsDisabled, w.consumers = nil, nil, true, f.receive
-	w.settings.Strict, w.settings.OnError, w.settings.Concurrency, w.settings.WindowEvents = false, ParkStream, 4+w.r.IntN(5), 128
+	w.settings.Mode.strict, w.settings.OnError, w.settings.Concurrency, w.settings.WindowEvents = false, ParkStream, 4+w.r.IntN(5), 128
 	return f
 }
 
@@ -74,7 +74,7 @@ func (f *flowSimulation) respond() {
 	r := f.responses[0]
 	f.responses = f.responses[1:]
 	if r.err == nil {
-		if f.settings.Transactional {
+		if f.settings.Mode.IsTransactional() {
 			r.err = f.commit(r.delivery)
 		} else {
 			f.arrive(r.delivery)

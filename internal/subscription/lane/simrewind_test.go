@@ -18,7 +18,7 @@ var simStart = position.Position{Shard: 1, History: simHistory}
 // TestSimulationRewinds checks that no sequence of operator actions applies an event twice.
 func TestSimulationRewinds(t *testing.T) {
 	simulate(t, true, func(w *simulation) {
-		w.settings.Origin, w.rewinds = subscription.Origin{Name: "totals", Digest: "1"}, &simRewinds{}
+		w.settings.Mode.origin, w.rewinds = subscription.Origin{Name: "totals", Digest: "1"}, &simRewinds{}
 	})
 }
 
@@ -57,9 +57,9 @@ func (w *simulation) rewind(s *simWorker) {
 func (w *simulation) loadRewound(c *Core) {
 	at, row := w.checkpoint(), w.row
 	if len(row.Cursor) == 0 {
-		at.Reached = max(w.rewinds.lost, AppliedEarlier(w.settings.Origin, w.rewinds.earlier, func(string) bool { return true }))
+		at.Reached = max(w.rewinds.lost, AppliedEarlier(w.settings.Mode.Origin(), w.rewinds.earlier, func(string) bool { return true }))
 		if row.Lost = at.Reached > 0; w.rewinds.lost > 0 {
-			at.Applied = subscription.Applied{Origin: w.settings.Origin, Topics: map[string]uint64{"t": at.Reached}}
+			at.Applied = subscription.Applied{Origin: w.settings.Mode.Origin(), Topics: map[string]uint64{"t": at.Reached}}
 		}
 	}
 	if c.Loaded(w.now, at, row); row.Lost {

@@ -48,7 +48,7 @@ func withSource(w *simulation) {
 		commit: map[uint64]int{}, transaction: map[uint64]int{}, ends: map[string]uint64{}, divisible: map[int]bool{},
 		revisions: map[subscription.HoldKey]uint64{}, tables: map[string]*tabledef.Table{}, lost: map[uint64]bool{}, healthy: w.r.IntN(2) == 0,
 	}
-	w.settings.Units, w.settings.Refusals, w.log = true, true, nil
+	w.settings.Mode.kind, w.log = modeUpserts, nil
 	w.grow(10 + w.r.IntN(40))
 	clear(w.poison)
 	for n := w.r.IntN(4); n > 0 && !w.source.healthy; n-- {
@@ -57,7 +57,7 @@ func withSource(w *simulation) {
 }
 
 func asMirror(w *simulation) {
-	w.settings.Mirror, w.settings.Strict, w.settings.OnError = true, false, RetryForever
+	w.settings.Mode, w.settings.OnError = Mirror, RetryForever
 	w.settings.BatchEvents *= 1 + w.r.IntN(4)
 }
 
@@ -81,7 +81,7 @@ func (w *simulation) writeEvent(transaction int, topic, key string, table *table
 func (w *simulation) writeCommit(transaction, n int, metadata map[string]string) {
 	s := w.source
 	s.commits++
-	for w.settings.Mirror && w.r.IntN(4) == 0 {
+	for w.settings.Mode.Is(Mirror) && w.r.IntN(4) == 0 {
 		name := []string{"a", "b"}[w.r.IntN(2)]
 		s.tables[name] = &tabledef.Table{Name: name, Topic: "t", KeyPrefix: name + "/"}
 		w.writeEvent(0, event.Tables, "t/"+name+"/", s.tables[name], &eventwire.Event{Type: tabledef.EventType})
@@ -175,10 +175,10 @@ func (w *simulation) skipInMirror(s *simWorker) {
 
 // checkBatch checks the state of the sink after it has committed a batch.
 func (w *simulation) checkBatch(batch []subscription.Event) {
-	if w.settings.Mirror {
+	if w.settings.Mode.Is(Mirror) {
 		w.checkMirrorOrder(batch)
 	}
-	if w.settings.Mirror || w.source.healthy {
+	if w.settings.Mode.Is(Mirror) || w.source.healthy {
 		w.checkAtomic(batch)
 		w.checkRefusals()
 	}

@@ -44,8 +44,8 @@ func (c *Core) Blockage() (oldest Blockage) {
 		consider(w.failingSince, "cannot write the checkpoint: "+w.err.Error())
 	}
 	switch since := c.deliveries.oldestInFlight(); {
-	case c.settings.ConsumerGroup: // its deliveries are in flight while they wait for a slow consumer
-	case c.settings.Commands:
+	case c.mode.Is(Consumers): // its deliveries are in flight while they wait for a slow consumer
+	case c.mode.Is(Commands):
 		consider(since, "the target entity does not respond")
 	default:
 		consider(since, "the sink does not respond")

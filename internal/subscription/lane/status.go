@@ -97,13 +97,13 @@ func (c *Core) Status(now time.Time) Status {
 	switch retrying := h.sinkDown || h.attempts > 0 || h.stuck(now); {
 	case c.ahead != nil && s.Loaded:
 		s.State, s.Reason = subscription.Ahead, c.aheadReason()
-	case h.stopReason != "" && c.settings.Mirror && h.attempts > 0:
+	case h.stopReason != "" && c.mode.Is(Mirror) && h.attempts > 0:
 		s.State, s.Reason = subscription.Stopped, h.stopReason+c.mirrorRemedy()
 	case h.stopReason != "":
 		s.State, s.Reason = subscription.Stopped, h.stopReason
 	case c.actionsAtHoldLimit():
 		s.State, s.Reason = subscription.Retrying, fmt.Sprintf("%d actions are parked or failing, which is the maximum, so further failures stall the others; replay or abandon them", MaxHolds)
-	case retrying && c.settings.Mirror:
+	case retrying && c.mode.Is(Mirror):
 		s.State, s.Reason = subscription.Retrying, fmt.Sprintf("delivery is stalled: %s%s", h.lastFailure, c.mirrorRemedy())
 	case retrying:
 		s.State, s.Reason = subscription.Retrying, c.health.stallReason(c.settings.Name)
@@ -116,7 +116,7 @@ func (c *Core) Status(now time.Time) Status {
 	default:
 		if stale := c.writes.stale(now); stale != "" {
 			s.State, s.Reason = subscription.Retrying, stale
-		} else if since := c.deliveries.oldestInFlight(); !since.IsZero() && now.Sub(since) >= slowResponse && !c.settings.ConsumerGroup { // slow consumers are normal
+		} else if since := c.deliveries.oldestInFlight(); !since.IsZero() && now.Sub(since) >= slowResponse && !c.mode.Is(Consumers) { // slow consumers are normal
 			s.Reason = "waiting for the sink to respond since " + since.UTC().Format(time.RFC3339)
 		} else if t := c.stalledTransaction(now); t != nil {
 			s.Reason = t.reason(c.settings.Name)

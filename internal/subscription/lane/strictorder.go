@@ -48,8 +48,8 @@ func (c *Core) applyErrorPolicyStrict(it *item, f *subscription.Failure) bool {
 	return false
 }
 
-// parkSingle parks one event, so that an operator can inspect and replay it, and continues past it. With
-// Settings.PerCommit, it parks the event's whole commit.
+// parkSingle parks one event, so that an operator can inspect and replay it, and continues past it. In
+// the mode Commits, it parks the event's whole commit.
 func (c *Core) parkSingle(first *item, f *subscription.Failure) bool {
 	parked := c.withRestOfCommit(first)
 	it := parked[len(parked)-1]
@@ -64,7 +64,7 @@ func (c *Core) parkSingle(first *item, f *subscription.Failure) bool {
 		since = c.health.failingSince
 	}
 	hold := subscription.Hold{Revision: it.event.View.Revision, Offset: it.offset(), Recorded: it.event.View.Recorded, Attempts: attempts, Since: since.UnixMilli()}
-	if c.settings.PerCommit {
+	if c.mode.Is(Commits) {
 		hold.FirstOffset = first.offset()
 	}
 	c.checkpoint.Holds[at] = hold
@@ -78,9 +78,9 @@ func (c *Core) parkSingle(first *item, f *subscription.Failure) bool {
 	return true
 }
 
-// withRestOfCommit returns an event and, with Settings.PerCommit, the later events of its commit.
+// withRestOfCommit returns an event and, in the mode Commits, the later events of its commit.
 func (c *Core) withRestOfCommit(it *item) []*item {
-	if i := slices.Index(c.window.items, it); c.settings.PerCommit && i >= 0 {
+	if i := slices.Index(c.window.items, it); c.mode.Is(Commits) && i >= 0 {
 		return c.window.pickUnit(i)
 	}
 	return []*item{it}
@@ -120,7 +120,7 @@ func (c *Core) parkStrict(d *Delivery, f *subscription.Failure) {
 	}
 }
 
-// skipFirst skips the first event of a failed delivery. With Settings.PerCommit, it also skips the rest of its commit.
+// skipFirst skips the first event of a failed delivery. In the mode Commits, it also skips the rest of its commit.
 func (c *Core) skipFirst(it *item) {
 	for _, it := range c.withRestOfCommit(it) {
 		c.skipItem(it)
@@ -137,7 +137,7 @@ func (c *Core) skipItem(it *item) {
 // passItem marks an event in the window as complete without delivering it.
 func (c *Core) passItem(it *item) {
 	it.state = itemDone
-	if !c.settings.Transactional { // for a TxSink, Reached counts only committed events
+	if !c.mode.IsTransactional() { // for a TxSink, Reached counts only committed events
 		c.checkpoint.Reached = max(c.checkpoint.Reached, it.offset())
 	}
 	c.health.attempts = 0
@@ -152,15 +152,15 @@ func (c *Core) SkipFailing(now time.Time) error {
 	}
 	it, failing := c.blockingItem(), failingHolds(&c.checkpoint)
 	switch {
-	case c.settings.Mirror && c.skipFailingUnit():
+	case c.mode.Is(Mirror) && c.skipFailingUnit():
 	case it != nil && it.state == itemInFlight:
 		c.deliveries.skipInFlight(it)
 	case it != nil:
 		c.skipFirst(it)
-	case len(failing) == 1 && !c.settings.Strict:
+	case len(failing) == 1 && !c.mode.IsStrict():
 		c.counts.Skipped++
 		c.skipHeld(failing[0])
-	case len(failing) > 1 && !c.settings.Strict:
+	case len(failing) > 1 && !c.mode.IsStrict():
 		return errs.New(errs.Invalid, "%d events or streams are failing; specify which one to skip (see `gesta subscriptions describe`)", len(failing))
 	default:
 		return errs.New(errs.NotFound, "no failing event to skip; see `gesta subscriptions describe`")
@@ -181,10 +181,10 @@ func (c *Core) blockingItem() *item {
 			continue
 		}
 		elapsed, alone := c.deliveries.inFlightFor(c.now, it)
-		if c.health.isLastFailure(it) && (alone || it.state == itemWaiting) || alone && c.settings.Strict && elapsed >= slowResponse {
+		if c.health.isLastFailure(it) && (alone || it.state == itemWaiting) || alone && c.mode.IsStrict() && elapsed >= slowResponse {
 			return it
 		}
-		if c.settings.Strict {
+		if c.mode.IsStrict() {
 			break
 		}
 	}

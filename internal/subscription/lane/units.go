@@ -5,7 +5,7 @@ import (
 	"time"
 )
 
-// The window numbers its items by unit (see Assembler), and a batch consists of whole units. With Settings.PerCommit,
+// The window numbers its items by unit (see Assembler), and a batch consists of whole units. In the mode Commits,
 // a unit is a commit. In any other lane that does not write to a SQL sink, every event is a unit of its own.
 
 // leadingUnit returns the items at the start of a non-empty list that belong to the same unit.

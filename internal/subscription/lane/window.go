@@ -129,13 +129,13 @@ func (w *window) ahead(n int, loaded []uint64) (offsets []uint64) {
 func (w *window) pick(set *Settings, h *health, mayRetry bool) []*item {
 	w.scan++
 	switch {
-	case set.Mirror:
+	case set.Mode.Is(Mirror):
 		return w.pickInOrder(h.batchSize, set.BatchBytes)
-	case set.Strict:
+	case set.Mode.IsStrict():
 		return w.pickFirst(set, h.batchSize)
 	case h.batchSize == 1 && h.probing():
 		// For a SQL sink, an event from another unit would split that unit, so the first witness is the next event.
-		if !h.retryFailingAt.IsZero() || h.suspect != nil && !set.Units {
+		if !h.retryFailingAt.IsZero() || h.suspect != nil && !set.Mode.HasUnits() {
 			if probe := w.pickUntried(h.failures); probe != nil {
 				return probe
 			}
@@ -177,7 +177,7 @@ func (w *window) pickFirst(set *Settings, batchSize int) (picked []*item) {
 		if it.state == itemDone || it.stream.held {
 			continue
 		}
-		if set.Transactional || set.PerCommit {
+		if set.Mode.IsTransactional() || set.Mode.Is(Commits) {
 			return w.pickUnit(i)
 		}
 		if bytes += len(it.event.Recorded); len(picked) > 0 && (len(picked) >= batchSize || bytes > set.BatchBytes) {

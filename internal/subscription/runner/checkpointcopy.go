@@ -37,7 +37,7 @@ func (w *worker) startWithoutRow(ctx context.Context) (at subscription.Checkpoin
 	}
 	const missing = "the sink has no checkpoint for this subscription, which was at %s; the database may have been replaced or restored"
 	switch {
-	case w.set.HasStatements() && copied.Reached > 0:
+	case w.set.Mode.HasStatements() && copied.Reached > 0:
 		at.Reached, at.Applied = copied.Reached, w.assumeApplied(copied.Reached)
 		return at, &subscription.Failure{Fault: subscription.FaultStop, Message: fmt.Sprintf(missing, fmt.Sprintf("offset %d or later", at.Reached))}
 	case found && w.pipeline.CopyCheckpoint && !w.pipeline.Refill: // a deleted SQLite file is recreated

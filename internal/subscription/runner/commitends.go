@@ -14,12 +14,12 @@ func markCommits(b *event.Batch, events []subscription.Event, set *lane.Settings
 	for i := range events {
 		e := &events[i]
 		e.Commit = commitOf(b.Commits, &e.View)
-		e.Joined = set.PerCommit && i > 0 && e.Commit == events[i-1].Commit
+		e.Joined = set.Mode.Is(lane.Commits) && i > 0 && e.Commit == events[i-1].Commit
 	}
 	for len(events) > 0 {
 		commit := lane.LeadingCommit(events)
 		events = events[len(commit):]
-		if commit[len(commit)-1].EndsCommit = true; !set.Strict && len(commit) > 1 {
+		if commit[len(commit)-1].EndsCommit = true; !set.Mode.IsStrict() && len(commit) > 1 {
 			markStreamEnds(commit)
 		}
 	}

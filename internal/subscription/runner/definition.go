@@ -145,53 +145,80 @@ func parseDefinition(r *resource.Resource) (s definition, err error) {
 // defaultBatch is the number of events per transaction or delivery, unless the sink specifies another.
 const defaultBatch = 1000
 
-// settings returns the delivery settings, taking a suspended error policy into account.
-func (s *definition) settings() lane.Settings {
-	set := settingsOf(s.spec)
-	set.Name, set.Origin = s.name, s.origin()
-	if s.policySuspended {
-		set.OnError = lane.RetryForever
-	}
-	return set
-}
-
-// settingsOf returns the delivery settings that a subscription's definition specifies.
-func settingsOf(s *resource.Subscription) lane.Settings {
+// settings returns the delivery settings of a pipeline whose sink is open.
+func (s *definition) settings(pipeline *Pipeline) lane.Settings {
+	spec := s.spec
 	set := lane.Settings{
-		Strict: s.Order == resource.OrderStrict, Concurrency: max(s.Concurrency, 1), BatchEvents: defaultBatch, BatchBytes: 4 << 20,
+		Name: s.name, Mode: s.mode(pipeline), OnError: errorPolicies[spec.OnError], FromForkProblem: fromForkProblem(spec.To.TableMapping()),
+		Concurrency: max(spec.Concurrency, 1), BatchEvents: defaultBatch, BatchBytes: 4 << 20,
 		Attempts: 5, MinRetryDuration: time.Minute, WindowBytes: 4 << 20, WindowEvents: 8192,
 	}
-	if s.Retry != nil {
-		set.Attempts, set.MinRetryDuration, set.RetryInterval = s.Retry.Attempts, time.Duration(s.Retry.AtLeast), time.Duration(s.Retry.Every)
+	if spec.Order == resource.OrderStrict {
+		set.Mode = set.Mode.InStrictOrder()
+	}
+	if r := spec.Retry; r != nil {
+		set.Attempts, set.MinRetryDuration, set.RetryInterval = r.Attempts, time.Duration(r.AtLeast), time.Duration(r.Every)
 	}
 	if set.RetryInterval > 0 {
 		set.MinRetryDuration = 0
 	}
-	if h := s.To.HTTP; h != nil {
-		set.BatchEvents, set.PerCommit = max(h.Batch, 1), h.PerCommit
-	} else if set.Strict { // only a webhook receives the events of a batch in order
+	if s.policySuspended {
+		set.OnError = lane.RetryForever
+	}
+	switch mode := set.Mode; {
+	case mode.Is(lane.Mirror):
+		set.ForMirror()
+	case spec.To.HTTP != nil: // only a webhook receives the events of a batch in order
+		set.BatchEvents = max(spec.To.HTTP.Batch, 1)
+	case mode.IsStrict() || mode.Is(lane.Commands) || mode.Is(lane.Consumers):
 		set.BatchEvents = 1
 	}
-	if s.To.Entity != nil || s.To.Kind() == "" {
-		set.BatchEvents, set.ConsumerGroup, set.Commands = 1, s.To.Entity == nil, s.To.Entity != nil
-	}
-	set.OnError = map[string]lane.ErrorPolicy{
-		resource.OnErrorParkEvent: lane.ParkEvent, resource.OnErrorSkip: lane.SkipEvent, resource.OnErrorStop: lane.StopAll, resource.OnErrorWait: lane.RetryForever,
-	}[s.OnError]
-	if t := s.To.TableMapping(); t != nil {
-		// A subscription that selects only the placeholders stores them on purpose.
-		set.Refusals = (t.Mirror || len(t.Upsert) > 0) && !slices.Equal(s.Types, []string{resource.TypeRefused})
-		if t.Mirror {
-			set.ForMirror()
-		}
-		switch {
-		case t.Version != "":
-			set.FromForkProblem = "its version column would make the table ignore new events that reuse a version"
-		case !t.Mirror && len(t.Upsert) == 0 && len(t.Statements) == 0:
-			set.FromForkProblem = "its table has one row per offset, and new events reuse the offsets of the lost ones"
-		}
-	}
 	return set
+}
+
+// errorPolicies maps the values of on_error to error policies.
+var errorPolicies = map[string]lane.ErrorPolicy{
+	resource.OnErrorPark:      lane.ParkStream,
+	resource.OnErrorParkEvent: lane.ParkEvent,
+	resource.OnErrorSkip:      lane.SkipEvent,
+	resource.OnErrorStop:      lane.StopAll,
+	resource.OnErrorWait:      lane.RetryForever,
+}
+
+// mode returns the delivery mode for the pipeline's sink, regardless of the order.
+func (s *definition) mode(pipeline *Pipeline) lane.Mode {
+	to, table := s.spec.To, s.spec.To.TableMapping()
+	switch {
+	case to.Entity != nil:
+		return lane.Commands
+	case to.Kind() == "":
+		return lane.Consumers
+	case to.HTTP != nil && to.HTTP.PerCommit:
+		return lane.Commits
+	case pipeline.TxSink == nil:
+		return lane.Events
+	case table == nil:
+		return lane.Transactions
+	case table.Mirror:
+		return lane.Mirror
+	case len(table.Statements) > 0:
+		return lane.Statements(s.origin(pipeline.Cluster))
+	case len(table.Upsert) > 0 && !slices.Equal(s.spec.Types, []string{resource.TypeRefused}): // else it stores them on purpose
+		return lane.Upserts
+	}
+	return lane.Rows
+}
+
+// fromForkProblem returns the value of lane.Settings.FromForkProblem for a table mapping, which may be nil.
+func fromForkProblem(t *resource.Table) string {
+	switch {
+	case t == nil:
+	case t.Version != "":
+		return "its version column would make the table ignore new events that reuse a version"
+	case !t.Mirror && len(t.Upsert) == 0 && len(t.Statements) == 0:
+		return "its table has one row per offset, and new events reuse the offsets of the lost ones"
+	}
+	return ""
 }
 
 // newPipeline returns a Pipeline that selects the lane's events. Its sink is not set.

@@ -91,7 +91,7 @@ func TestEventDeletedWhileBuffered(t *testing.T) {
 		_, stop := start(t, ordersPipeline(Pipeline{Sink: sink}), log)
 		defer stop()
 		one := testSettings
-		one.BatchEvents, one.ConsumerGroup = 1, true
+		one.BatchEvents, one.Mode = 1, lane.Consumers
 		_, end := startWithSettings(t, group.source(log), one, log)
 		defer end()
 		<-time.After(time.Minute)
@@ -262,7 +262,7 @@ func TestErasedJustAfterRead(t *testing.T) {
 func TestErasedJustAfterOffer(t *testing.T) {
 	testkit.Bubble(t, func(t *testing.T) {
 		log, group, set := &reportingLog{MemLog: subscriptiontest.NewMemLog()}, newTestGroup(t), testSettings
-		set.BatchEvents, set.ConsumerGroup = 1, true
+		set.BatchEvents, set.Mode = 1, lane.Consumers
 		log.Add("orders", "a", "Paid", 1)
 		_, stop := startWithSettings(t, group.source(log), set, log)
 		defer stop()

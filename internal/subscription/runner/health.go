@@ -195,7 +195,7 @@ func (w *worker) stallCause(s *sample) string {
 		}
 	}
 	switch {
-	case s.Counts.Failures > s.failuresBefore && w.set.ConsumerGroup:
+	case s.Counts.Failures > s.failuresBefore && w.set.Mode.Is(lane.Consumers):
 		return "the consumers return errors: " + s.LastError
 	case s.Counts.Failures > s.failuresBefore, s.State == subscription.Retrying && s.LastError != "":
 		return s.LastError
@@ -203,7 +203,7 @@ func (w *worker) stallCause(s *sample) string {
 		return "cannot load the checkpoint: " + cmp.Or(s.LastError, "no response")
 	case s.waitsForMemory:
 		return overdraftReason
-	case w.set.ConsumerGroup:
+	case w.set.Mode.Is(lane.Consumers):
 		return cmp.Or(s.blockage.Cause, "the consumers acknowledge no events")
 	}
 	return cmp.Or(s.blockage.Cause, s.Reason, "no event has been delivered")

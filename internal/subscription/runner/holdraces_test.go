@@ -28,7 +28,7 @@ type manualGroup struct {
 func withManualGroup(t *testing.T, policy lane.ErrorPolicy, test func(g *manualGroup)) {
 	testkit.Bubble(t, func(t *testing.T) {
 		set := testSettings
-		set.BatchEvents, set.ConsumerGroup, set.OnError, set.Attempts, set.MinRetryDuration, set.RetryInterval = 1, true, policy, 1, 0, 100*time.Millisecond
+		set.BatchEvents, set.Mode, set.OnError, set.Attempts, set.MinRetryDuration, set.RetryInterval = 1, lane.Consumers, policy, 1, 0, 100*time.Millisecond
 		log, group := subscriptiontest.NewMemLog(), newTestGroup(t)
 		w, stop := startWithSettings(t, group.source(log), set, log)
 		defer stop()

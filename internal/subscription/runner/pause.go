@@ -131,5 +131,5 @@ func (m *Subscriptions) idleWorker(r *laneRunner) (w *worker, release func(), er
 		}
 		pipeline.TxSink, pipeline.CopyCheckpoint = to.TxSink, !r.remote
 	}
-	return newWorker(pipeline, of.settings(), r.log, m, m.opts.Logger), to.Close, nil
+	return newWorker(pipeline, of.settings(&pipeline), r.log, m, m.opts.Logger), to.Close, nil
 }

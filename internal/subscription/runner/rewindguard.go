@@ -11,21 +11,18 @@ import (
 	"github.com/gesta-db/gesta/internal/subscription/lane"
 )
 
-// origin returns the subscription's origin without its cluster, or the zero value if it has no custom statements.
-func (s *definition) origin() subscription.Origin {
-	if !s.hasStatements() {
-		return subscription.Origin{}
-	}
+// origin returns the origin of the subscription's custom statements.
+func (s *definition) origin(cluster string) subscription.Origin {
 	definition, _ := json.Marshal([]any{s.spec.To.TableMapping().Statements, s.spec.Types, s.spec.Tags, s.spec.KeyPrefix, s.spec.Where})
 	digest := sha256.Sum256(definition)
-	return subscription.Origin{Name: s.name, Digest: hex.EncodeToString(digest[:8])}
+	return subscription.Origin{Cluster: cluster, Name: s.name, Digest: hex.EncodeToString(digest[:8])}
 }
 
 // checkPredecessors returns a FaultStop failure if an earlier definition of the subscription has applied events after
 // the position of a new lane. It then sets at.Reached.
 func (w *worker) checkPredecessors(ctx context.Context, at *subscription.Checkpoint) error {
 	lister, can := w.pipeline.TxSink.(subscription.CheckpointLister)
-	if !can || !w.set.HasStatements() {
+	if !can || !w.set.Mode.HasStatements() {
 		return nil
 	}
 	all, err := lister.ListCheckpoints(ctx, w.pipeline.Lane.Shard)
@@ -38,7 +35,7 @@ func (w *worker) checkPredecessors(ctx context.Context, at *subscription.Checkpo
 			others = append(others, encoded)
 		}
 	}
-	reached := lane.AppliedEarlier(w.set.Origin, others, w.pipeline.reads)
+	reached := lane.AppliedEarlier(w.set.Mode.Origin(), others, w.pipeline.reads)
 	if reached <= at.Position.Offset {
 		return nil
 	}
@@ -48,7 +45,7 @@ func (w *worker) checkPredecessors(ctx context.Context, at *subscription.Checkpo
 
 // assumeApplied returns the record of a lane that may have applied the events of all its topics up to an offset.
 func (w *worker) assumeApplied(offset uint64) subscription.Applied {
-	a := subscription.Applied{Origin: w.set.Origin, Topics: map[string]uint64{}}
+	a := subscription.Applied{Origin: w.set.Mode.Origin(), Topics: map[string]uint64{}}
 	for topic := range w.pipeline.topics()[w.pipeline.Lane.Shard].All() {
 		if w.pipeline.reads(topic) {
 			a.Record(topic, offset)

@@ -295,11 +295,11 @@ func (m *Subscriptions) openPipeline(s *definition, lane subscription.Lane, log 
 	}
 	if s.spec.To.Entity != nil {
 		pipeline.Sink, err = m.opts.Commands(s.id, s.spec, log)
-		return pipeline, s.settings(), err
+		return pipeline, s.settings(&pipeline), err
 	}
 	if s.spec.To.Kind() == "" {
 		pipeline.Sink = m.groups.NewSink(s.id, existsIn(log))
-		return pipeline, s.settings(), nil
+		return pipeline, s.settings(&pipeline), nil
 	}
 	opened, err := m.open(s)
 	if err != nil {
@@ -308,7 +308,7 @@ func (m *Subscriptions) openPipeline(s *definition, lane subscription.Lane, log 
 	pipeline.Sink, pipeline.TxSink = opened.Sink, opened.TxSink
 	// a SQLite lane may run on a node that cannot write to the shard
 	pipeline.CopyCheckpoint = pipeline.TxSink != nil && s.spec.To.SQLite == nil
-	return pipeline, s.settings(), nil
+	return pipeline, s.settings(&pipeline), nil
 }
 
 // open opens the subscription's sink. For a rebuild, it directs the sink to the shadow table.

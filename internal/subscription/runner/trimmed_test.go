@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/gesta-db/gesta/internal/subscription"
+	"github.com/gesta-db/gesta/internal/subscription/lane"
 	"github.com/gesta-db/gesta/internal/subscription/subscriptiontest"
 	"github.com/gesta-db/gesta/test/testkit"
 )
@@ -17,7 +18,7 @@ import (
 func TestTrimmedWhileBuffered(t *testing.T) {
 	testkit.Bubble(t, func(t *testing.T) {
 		log, one := subscriptiontest.NewMemLog(), testSettings
-		one.BatchEvents, one.ConsumerGroup = 1, true
+		one.BatchEvents, one.Mode = 1, lane.Consumers
 		for range 3 {
 			log.Add("orders", "a", "Paid", 1)
 		}

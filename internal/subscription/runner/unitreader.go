@@ -45,7 +45,7 @@ func newUnitReader(w *worker) *unitReader {
 	w.tables.Store(tables)
 	return &unitReader{
 		Assembler: lane.Assembler{MaxEvents: lane.MaxJoinedEvents, MaxBytes: lane.MaxJoinedBytes},
-		tables:    tables, mirror: w.set.Mirror, topics: w.pipeline.topics,
+		tables:    tables, mirror: w.set.Mode.Is(lane.Mirror), topics: w.pipeline.topics,
 	}
 }
 

@@ -122,8 +122,7 @@ const (
 
 // newWorker returns a worker that has not been started.
 func newWorker(pipeline Pipeline, set lane.Settings, log Log, throttle Throttle, logger *slog.Logger) *worker {
-	set.Transactional, set.Units, set.Lane = pipeline.TxSink != nil, pipeline.TxSink != nil && pipeline.Spec.Commits, pipeline.Lane.Number
-	set.Origin.Cluster = pipeline.Cluster
+	set.Lane = pipeline.Lane.Number
 	if pipeline.memory == nil {
 		pipeline.memory = newMemoryBudget(0)
 	}
@@ -314,7 +313,7 @@ func (w *worker) loadCheckpoint(ctx context.Context) (at subscription.Checkpoint
 // step must also be considered in offerToGroup.
 func (w *worker) deliver(ctx context.Context, d *lane.Delivery) error {
 	defer d.Cancel()
-	if !w.set.Mirror { // the queued appends are usually the changes that a mirror has to keep up with
+	if !w.set.Mode.Is(lane.Mirror) { // the queued appends are usually the changes that a mirror has to keep up with
 		if err := w.throttle.Acquire(ctx, w.pipeline.Lane.Shard); err != nil {
 			return err
 		}
@@ -324,7 +323,7 @@ func (w *worker) deliver(ctx context.Context, d *lane.Delivery) error {
 	if err != nil {
 		return err
 	}
-	if w.set.Refusals {
+	if w.set.Mode.ParksRefusals() {
 		events = lane.WithoutRefused(events)
 	}
 	if err := checkMigrated(events); err != nil {
@@ -355,7 +354,7 @@ func (w *worker) deliver(ctx context.Context, d *lane.Delivery) error {
 }
 
 // isRebuildable reports whether a rebuild may be a remedy for the lane's sink.
-func (w *worker) isRebuildable() bool { return w.pipeline.TxSink != nil && !w.set.Mirror }
+func (w *worker) isRebuildable() bool { return w.pipeline.TxSink != nil && !w.set.Mode.Is(lane.Mirror) }
 
 // write writes a checkpoint to the log and passes the result to the core. It runs outside the worker's loop.
 func (w *worker) write(ctx context.Context, k *lane.Write) {
@@ -374,11 +373,11 @@ func (w *worker) read(ctx context.Context) {
 		ctx, cancel := context.WithCancel(ctx)
 		f := &logReader{w: w, epoch: epoch, at: at, accepted: w.core.Checkpoint().Accepted, room: make(chan struct{}, 1)}
 		w.epoch, w.stopReading, w.reader = epoch, cancel, f
-		if w.set.Units {
+		if w.set.Mode.HasUnits() {
 			f.units = newUnitReader(w)
 		}
 		w.spawn(func() { f.run(ctx) })
-		if w.set.Mirror {
+		if w.set.Mode.Is(lane.Mirror) {
 			w.spawn(func() { f.watchDefinitions(ctx) })
 		}
 	}

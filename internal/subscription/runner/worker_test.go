@@ -37,6 +37,11 @@ func start(t *testing.T, pipeline Pipeline, log Log) (*worker, func()) {
 }
 
 func startWithSettings(t *testing.T, pipeline Pipeline, set lane.Settings, log Log) (*worker, func()) {
+	if pipeline.TxSink != nil && set.Mode == lane.Events {
+		if set.Mode = lane.Transactions; pipeline.Spec.Commits {
+			set.Mode = lane.Rows
+		}
+	}
 	w := newWorker(pipeline, set, log, noThrottle{}, slog.New(slog.DiscardHandler))
 	ctx, cancel := context.WithCancel(t.Context())
 	done := make(chan error)
