@@ -57,6 +57,35 @@ func (c *Codec) Guard(topic, key string, e Expectation) {
 	c.Close()
 }
 
+// QueryItem is a gesta.v1.QueryItem.
+type QueryItem struct{ Types, Tags []string }
+
+// Condition writes a gesta.v1.AppendCondition. after and checkedTo are position tokens, and may be empty.
+func (c *Codec) Condition(topic string, query []QueryItem, after, checkedTo string) {
+	c.Open(6, true)
+	c.Text(1, &topic)
+	c.Open(2, true)
+	for i := range query {
+		c.Open(1, true)
+		c.values(1, query[i].Types)
+		c.values(2, query[i].Tags)
+		c.Close()
+	}
+	c.Close()
+	c.Text(3, &after)
+	c.Text(4, &checkedTo)
+	c.Close()
+}
+
+// values writes a repeated string field. It includes empty strings, so that the server rejects them.
+func (c *Codec) values(number uint32, values []string) {
+	for _, v := range values {
+		c.Open(number, true)
+		c.b = append(c.b, v...)
+		c.Close()
+	}
+}
+
 // EndAppend writes the fields that apply to the whole request.
 func (c *Codec) EndAppend(commandID string, noCreate, newLife bool) {
 	c.Text(2, &commandID)

@@ -85,6 +85,10 @@ type ReadResponse struct {
 	// Unmigrated counts the events whose migration failed, and FirstUnmigrated describes the first of them.
 	Unmigrated      uint64
 	FirstUnmigrated string
+	// Head is the position for an append condition. It is encoded only if HasHead is set. After decoding, its token is
+	// empty if the frame has none.
+	Head    Place
+	HasHead bool
 }
 
 // Append appends the encoded frame to dst.
@@ -114,5 +118,8 @@ func (r *ReadResponse) fields(c *Codec) {
 		}
 		Number(c, 7, &r.Unmigrated)
 		c.Text(8, &r.FirstUnmigrated)
+		if r.HasHead || c.Reading() {
+			r.Head.field(c, 9)
+		}
 	}
 }

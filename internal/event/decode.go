@@ -111,6 +111,9 @@ func (m *builder) decodeNames(b []byte) (err error) {
 		case f.Is(5, wire.Bytes):
 			m.stream = -1
 			err = m.decodeGuard(f.Bytes)
+		case f.Is(6, wire.Bytes):
+			m.stream = -1
+			err = m.decodeCondition(f.Bytes)
 		default:
 			m.stream = -1
 			err = m.reject("", unknownField(&f))

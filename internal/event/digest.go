@@ -7,9 +7,9 @@ import (
 )
 
 // Digest returns a hash of the commit's content: its streams in order, each with topic, key and canonical events,
-// including IDs. It excludes expectations and traceparents, because a retry may change them and still be the same
-// commit. Commits with equal digests are the same. The digest is stored with the command ID, so its definition must
-// never change. If Request is set, it is the digest.
+// including IDs. It excludes expectations, conditions and traceparents, because a retry may change them and still be
+// the same commit. Commits with equal digests are the same. The digest is stored with the command ID, so its definition
+// must never change. If Request is set, it is the digest.
 func (c *Commit) Digest() [32]byte {
 	if c.Request != nil {
 		return *c.Request

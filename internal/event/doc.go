@@ -8,7 +8,8 @@
 //     1, and an offset numbers it in its shard.
 //   - A [Commit] is an atomic append to one or more streams of a shard. An expectation ([Expect]) is a condition on a
 //     stream's newest revision. A [Call] is a commit in flight.
-//     A guard is an expectation on a stream that the commit does not write.
+//     A guard is an expectation on a stream that the commit does not write. A [Condition] fails the commit if a topic
+//     has an event that matches a [Query].
 //   - An entity is a stream whose events a handler decides in response to commands. A decision is the handler's result:
 //     events, a reply and optionally a snapshot. A [Transaction] stores several decisions in one commit.
 //   - A snapshot ([State], [Snapshot]) is an entity's state, stored in the log with an event. A tombstone is the event

@@ -41,10 +41,12 @@ func NewSystem(topic, key string, expect Expect, e *Event, state *State) *Commit
 	return c
 }
 
-// With appends the streams of other to c, so that both are written atomically. other must not have a command ID.
+// With appends the streams and conditions of other to c, so that both are written atomically. other must not have a
+// command ID.
 func (c *Commit) With(other *Commit) *Commit {
 	c.Streams = append(c.Streams, other.Streams...)
 	c.RecreateTopics = append(c.RecreateTopics, other.RecreateTopics...)
+	c.Conditions = append(c.Conditions, other.Conditions...)
 	c.Bytes += other.Bytes
 	c.NotBefore = max(c.NotBefore, other.NotBefore)
 	return c

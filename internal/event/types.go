@@ -20,6 +20,8 @@ type Commit struct {
 	Streams []Append
 	// Guards lists conditions on other streams. They have no events.
 	Guards []Append
+	// Conditions lists conditions on the events of whole topics. They are not stored.
+	Conditions []Condition
 	// Transaction is set if the commit stores the decisions of a transaction. CommandID and Request then identify the
 	// transaction, and Streams may be empty, in which case the commit is validated but writes nothing.
 	Transaction *Transaction
@@ -45,7 +47,8 @@ type Commit struct {
 	// recorded earlier even if this shard's clock is behind, so that a restore to a time never includes an effect
 	// without its cause. It reaches another node only as part of a Receipt.
 	NotBefore int64
-	// Bytes is the total size of the canonical events, reply and snapshots. It counts toward queue and batch limits.
+	// Bytes is the total size of the canonical events, reply, snapshots and conditions. It counts toward queue and
+	// batch limits.
 	Bytes int
 }
 
@@ -278,8 +281,8 @@ type ReadSpec struct {
 	Backwards bool
 	// Follow waits for new events at the end. It cannot be combined with Backwards.
 	Follow bool
-	// ReportEnd returns a Live batch even if the read ends there, so that the caller learns the final position. It
-	// cannot be combined with Backwards.
+	// ReportEnd returns a Live batch even if the read ends there, so that the caller learns the final position. In a
+	// backward read, it requests Batch.Start instead, and an empty batch if the read has no other.
 	ReportEnd bool
 	// Quiet reports progress only with events, or after a large number of skipped events. Without it, a following read
 	// also reports progress once per second.
@@ -296,8 +299,10 @@ type ReadSpec struct {
 	KeyPrefix []byte
 	// Tags, if not empty, selects events that have all of these tags.
 	Tags [][]byte
-	// Removals includes tombstones that erase a stream's history, regardless of Types and Tags. Where still applies to
-	// them.
+	// Query, if not empty, selects events that match one of its items.
+	Query Query
+	// Removals includes tombstones that erase a stream's history, regardless of Types, Tags and Query. Where still
+	// applies to them.
 	Removals bool
 	// Latest, if not nil, migrates the events that pass the filters above before Where is applied. A remote node uses
 	// its own migrator.
@@ -364,6 +369,9 @@ type Batch struct {
 	// Others holds the read's positions in the other shards of a partitioned topic. All events of a batch come from the
 	// shard of Position, so Others is constant within a batch.
 	Others position.List
+	// Start is the position at which a backward read with ReportEnd started. It is nil in other reads, and if the events
+	// come from a node whose version does not report it.
+	Start *position.Position
 	// Live is set once, when the reader has caught up with the committed events. It then follows or, with only
 	// ReportEnd, ends.
 	Live bool

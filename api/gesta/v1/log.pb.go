@@ -143,7 +143,9 @@ type AppendRequest struct {
 	// recreated.
 	NewLife bool `protobuf:"varint,4,opt,name=new_life,json=newLife,proto3" json:"new_life,omitempty"`
 	// Preconditions on streams that the commit does not write. They count toward the 256 streams.
-	Guards        []*Guard `protobuf:"bytes,5,rep,name=guards,proto3" json:"guards,omitempty"`
+	Guards []*Guard `protobuf:"bytes,5,rep,name=guards,proto3" json:"guards,omitempty"`
+	// Up to 8 preconditions on the events of whole topics. All must be met, in addition to the expectations and guards.
+	Conditions    []*AppendCondition `protobuf:"bytes,6,rep,name=conditions,proto3" json:"conditions,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -213,6 +215,192 @@ func (x *AppendRequest) GetGuards() []*Guard {
 	return nil
 }
 
+func (x *AppendRequest) GetConditions() []*AppendCondition {
+	if x != nil {
+		return x.Conditions
+	}
+	return nil
+}
+
+// AppendCondition fails a commit with `conflict` if a topic has an event that matches a query. The commit's own events
+// do not count. The topic must have one partition and be on the commit's shard, and the caller needs the permission to
+// read it. If it does not exist, the commit must create it.
+type AppendCondition struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The topic name.
+	Topic string `protobuf:"bytes,1,opt,name=topic,proto3" json:"topic,omitempty"`
+	// The events that fail the commit. If it is absent or has no items, every event does.
+	FailIfEventsMatch *EventQuery `protobuf:"bytes,2,opt,name=fail_if_events_match,json=failIfEventsMatch,proto3" json:"fail_if_events_match,omitempty"`
+	// Only events after this position count. Use the `head` of the read on which the commit is based. By default, all
+	// retained events count. The commit fails with `trimmed` if the topic has lost an event after this position.
+	After string `protobuf:"bytes,3,opt,name=after,proto3" json:"after,omitempty"`
+	// The position at which to resume the search for a matching event. If the search is too long for one call, the call
+	// fails with `busy` and the details `condition` (an index) and `checked_to`. Retry it with this field set to that
+	// detail. Only AppendStream returns this error; Append resumes the search itself.
+	CheckedTo     string `protobuf:"bytes,4,opt,name=checked_to,json=checkedTo,proto3" json:"checked_to,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *AppendCondition) Reset() {
+	*x = AppendCondition{}
+	mi := &file_gesta_v1_log_proto_msgTypes[1]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *AppendCondition) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*AppendCondition) ProtoMessage() {}
+
+func (x *AppendCondition) ProtoReflect() protoreflect.Message {
+	mi := &file_gesta_v1_log_proto_msgTypes[1]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use AppendCondition.ProtoReflect.Descriptor instead.
+func (*AppendCondition) Descriptor() ([]byte, []int) {
+	return file_gesta_v1_log_proto_rawDescGZIP(), []int{1}
+}
+
+func (x *AppendCondition) GetTopic() string {
+	if x != nil {
+		return x.Topic
+	}
+	return ""
+}
+
+func (x *AppendCondition) GetFailIfEventsMatch() *EventQuery {
+	if x != nil {
+		return x.FailIfEventsMatch
+	}
+	return nil
+}
+
+func (x *AppendCondition) GetAfter() string {
+	if x != nil {
+		return x.After
+	}
+	return ""
+}
+
+func (x *AppendCondition) GetCheckedTo() string {
+	if x != nil {
+		return x.CheckedTo
+	}
+	return ""
+}
+
+// EventQuery selects the events that match any of its items. A query without items matches every event.
+type EventQuery struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// Up to 16 alternatives.
+	Items         []*QueryItem `protobuf:"bytes,1,rep,name=items,proto3" json:"items,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *EventQuery) Reset() {
+	*x = EventQuery{}
+	mi := &file_gesta_v1_log_proto_msgTypes[2]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *EventQuery) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*EventQuery) ProtoMessage() {}
+
+func (x *EventQuery) ProtoReflect() protoreflect.Message {
+	mi := &file_gesta_v1_log_proto_msgTypes[2]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use EventQuery.ProtoReflect.Descriptor instead.
+func (*EventQuery) Descriptor() ([]byte, []int) {
+	return file_gesta_v1_log_proto_rawDescGZIP(), []int{2}
+}
+
+func (x *EventQuery) GetItems() []*QueryItem {
+	if x != nil {
+		return x.Items
+	}
+	return nil
+}
+
+// QueryItem matches an event that has one of its types and all of its tags.
+type QueryItem struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// Up to 256 event types. Empty matches all types.
+	Types []string `protobuf:"bytes,1,rep,name=types,proto3" json:"types,omitempty"`
+	// Up to 32 tags.
+	Tags          []string `protobuf:"bytes,2,rep,name=tags,proto3" json:"tags,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *QueryItem) Reset() {
+	*x = QueryItem{}
+	mi := &file_gesta_v1_log_proto_msgTypes[3]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *QueryItem) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*QueryItem) ProtoMessage() {}
+
+func (x *QueryItem) ProtoReflect() protoreflect.Message {
+	mi := &file_gesta_v1_log_proto_msgTypes[3]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use QueryItem.ProtoReflect.Descriptor instead.
+func (*QueryItem) Descriptor() ([]byte, []int) {
+	return file_gesta_v1_log_proto_rawDescGZIP(), []int{3}
+}
+
+func (x *QueryItem) GetTypes() []string {
+	if x != nil {
+		return x.Types
+	}
+	return nil
+}
+
+func (x *QueryItem) GetTags() []string {
+	if x != nil {
+		return x.Tags
+	}
+	return nil
+}
+
 // Guard is a precondition on a stream that a commit does not write. The stream must be on the commit's shard, and the
 // caller needs the permission to read it. A guard creates no topic; the streams of a missing topic are empty. The commit
 // fails with `conflict` if the expectation is not met, and with `gone` if the stream is deleted.
@@ -230,7 +418,7 @@ type Guard struct {
 
 func (x *Guard) Reset() {
 	*x = Guard{}
-	mi := &file_gesta_v1_log_proto_msgTypes[1]
+	mi := &file_gesta_v1_log_proto_msgTypes[4]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -242,7 +430,7 @@ func (x *Guard) String() string {
 func (*Guard) ProtoMessage() {}
 
 func (x *Guard) ProtoReflect() protoreflect.Message {
-	mi := &file_gesta_v1_log_proto_msgTypes[1]
+	mi := &file_gesta_v1_log_proto_msgTypes[4]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -255,7 +443,7 @@ func (x *Guard) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Guard.ProtoReflect.Descriptor instead.
 func (*Guard) Descriptor() ([]byte, []int) {
-	return file_gesta_v1_log_proto_rawDescGZIP(), []int{1}
+	return file_gesta_v1_log_proto_rawDescGZIP(), []int{4}
 }
 
 func (x *Guard) GetTopic() string {
@@ -303,7 +491,7 @@ type StreamAppend struct {
 
 func (x *StreamAppend) Reset() {
 	*x = StreamAppend{}
-	mi := &file_gesta_v1_log_proto_msgTypes[2]
+	mi := &file_gesta_v1_log_proto_msgTypes[5]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -315,7 +503,7 @@ func (x *StreamAppend) String() string {
 func (*StreamAppend) ProtoMessage() {}
 
 func (x *StreamAppend) ProtoReflect() protoreflect.Message {
-	mi := &file_gesta_v1_log_proto_msgTypes[2]
+	mi := &file_gesta_v1_log_proto_msgTypes[5]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -328,7 +516,7 @@ func (x *StreamAppend) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StreamAppend.ProtoReflect.Descriptor instead.
 func (*StreamAppend) Descriptor() ([]byte, []int) {
-	return file_gesta_v1_log_proto_rawDescGZIP(), []int{2}
+	return file_gesta_v1_log_proto_rawDescGZIP(), []int{5}
 }
 
 func (x *StreamAppend) GetTopic() string {
@@ -387,7 +575,7 @@ type Expectation struct {
 
 func (x *Expectation) Reset() {
 	*x = Expectation{}
-	mi := &file_gesta_v1_log_proto_msgTypes[3]
+	mi := &file_gesta_v1_log_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -399,7 +587,7 @@ func (x *Expectation) String() string {
 func (*Expectation) ProtoMessage() {}
 
 func (x *Expectation) ProtoReflect() protoreflect.Message {
-	mi := &file_gesta_v1_log_proto_msgTypes[3]
+	mi := &file_gesta_v1_log_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -412,7 +600,7 @@ func (x *Expectation) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Expectation.ProtoReflect.Descriptor instead.
 func (*Expectation) Descriptor() ([]byte, []int) {
-	return file_gesta_v1_log_proto_rawDescGZIP(), []int{3}
+	return file_gesta_v1_log_proto_rawDescGZIP(), []int{6}
 }
 
 func (x *Expectation) GetRule() isExpectation_Rule {
@@ -478,7 +666,7 @@ type AppendResponse struct {
 
 func (x *AppendResponse) Reset() {
 	*x = AppendResponse{}
-	mi := &file_gesta_v1_log_proto_msgTypes[4]
+	mi := &file_gesta_v1_log_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -490,7 +678,7 @@ func (x *AppendResponse) String() string {
 func (*AppendResponse) ProtoMessage() {}
 
 func (x *AppendResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_gesta_v1_log_proto_msgTypes[4]
+	mi := &file_gesta_v1_log_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -503,7 +691,7 @@ func (x *AppendResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AppendResponse.ProtoReflect.Descriptor instead.
 func (*AppendResponse) Descriptor() ([]byte, []int) {
-	return file_gesta_v1_log_proto_rawDescGZIP(), []int{4}
+	return file_gesta_v1_log_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *AppendResponse) GetStreams() []*StreamOutcome {
@@ -558,7 +746,7 @@ type StreamOutcome struct {
 
 func (x *StreamOutcome) Reset() {
 	*x = StreamOutcome{}
-	mi := &file_gesta_v1_log_proto_msgTypes[5]
+	mi := &file_gesta_v1_log_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -570,7 +758,7 @@ func (x *StreamOutcome) String() string {
 func (*StreamOutcome) ProtoMessage() {}
 
 func (x *StreamOutcome) ProtoReflect() protoreflect.Message {
-	mi := &file_gesta_v1_log_proto_msgTypes[5]
+	mi := &file_gesta_v1_log_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -583,7 +771,7 @@ func (x *StreamOutcome) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StreamOutcome.ProtoReflect.Descriptor instead.
 func (*StreamOutcome) Descriptor() ([]byte, []int) {
-	return file_gesta_v1_log_proto_rawDescGZIP(), []int{5}
+	return file_gesta_v1_log_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *StreamOutcome) GetFirstRevision() uint64 {
@@ -625,7 +813,7 @@ type AppendStreamRequest struct {
 
 func (x *AppendStreamRequest) Reset() {
 	*x = AppendStreamRequest{}
-	mi := &file_gesta_v1_log_proto_msgTypes[6]
+	mi := &file_gesta_v1_log_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -637,7 +825,7 @@ func (x *AppendStreamRequest) String() string {
 func (*AppendStreamRequest) ProtoMessage() {}
 
 func (x *AppendStreamRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_gesta_v1_log_proto_msgTypes[6]
+	mi := &file_gesta_v1_log_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -650,7 +838,7 @@ func (x *AppendStreamRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AppendStreamRequest.ProtoReflect.Descriptor instead.
 func (*AppendStreamRequest) Descriptor() ([]byte, []int) {
-	return file_gesta_v1_log_proto_rawDescGZIP(), []int{6}
+	return file_gesta_v1_log_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *AppendStreamRequest) GetCalls() []*AppendCall {
@@ -675,7 +863,7 @@ type AppendCall struct {
 
 func (x *AppendCall) Reset() {
 	*x = AppendCall{}
-	mi := &file_gesta_v1_log_proto_msgTypes[7]
+	mi := &file_gesta_v1_log_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -687,7 +875,7 @@ func (x *AppendCall) String() string {
 func (*AppendCall) ProtoMessage() {}
 
 func (x *AppendCall) ProtoReflect() protoreflect.Message {
-	mi := &file_gesta_v1_log_proto_msgTypes[7]
+	mi := &file_gesta_v1_log_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -700,7 +888,7 @@ func (x *AppendCall) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AppendCall.ProtoReflect.Descriptor instead.
 func (*AppendCall) Descriptor() ([]byte, []int) {
-	return file_gesta_v1_log_proto_rawDescGZIP(), []int{7}
+	return file_gesta_v1_log_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *AppendCall) GetCallId() uint64 {
@@ -735,7 +923,7 @@ type AppendStreamResponse struct {
 
 func (x *AppendStreamResponse) Reset() {
 	*x = AppendStreamResponse{}
-	mi := &file_gesta_v1_log_proto_msgTypes[8]
+	mi := &file_gesta_v1_log_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -747,7 +935,7 @@ func (x *AppendStreamResponse) String() string {
 func (*AppendStreamResponse) ProtoMessage() {}
 
 func (x *AppendStreamResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_gesta_v1_log_proto_msgTypes[8]
+	mi := &file_gesta_v1_log_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -760,7 +948,7 @@ func (x *AppendStreamResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AppendStreamResponse.ProtoReflect.Descriptor instead.
 func (*AppendStreamResponse) Descriptor() ([]byte, []int) {
-	return file_gesta_v1_log_proto_rawDescGZIP(), []int{8}
+	return file_gesta_v1_log_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *AppendStreamResponse) GetReplies() []*AppendReply {
@@ -786,7 +974,7 @@ type AppendReply struct {
 
 func (x *AppendReply) Reset() {
 	*x = AppendReply{}
-	mi := &file_gesta_v1_log_proto_msgTypes[9]
+	mi := &file_gesta_v1_log_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -798,7 +986,7 @@ func (x *AppendReply) String() string {
 func (*AppendReply) ProtoMessage() {}
 
 func (x *AppendReply) ProtoReflect() protoreflect.Message {
-	mi := &file_gesta_v1_log_proto_msgTypes[9]
+	mi := &file_gesta_v1_log_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -811,7 +999,7 @@ func (x *AppendReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AppendReply.ProtoReflect.Descriptor instead.
 func (*AppendReply) Descriptor() ([]byte, []int) {
-	return file_gesta_v1_log_proto_rawDescGZIP(), []int{9}
+	return file_gesta_v1_log_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *AppendReply) GetCallId() uint64 {
@@ -879,7 +1067,7 @@ type Error struct {
 
 func (x *Error) Reset() {
 	*x = Error{}
-	mi := &file_gesta_v1_log_proto_msgTypes[10]
+	mi := &file_gesta_v1_log_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -891,7 +1079,7 @@ func (x *Error) String() string {
 func (*Error) ProtoMessage() {}
 
 func (x *Error) ProtoReflect() protoreflect.Message {
-	mi := &file_gesta_v1_log_proto_msgTypes[10]
+	mi := &file_gesta_v1_log_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -904,7 +1092,7 @@ func (x *Error) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Error.ProtoReflect.Descriptor instead.
 func (*Error) Descriptor() ([]byte, []int) {
-	return file_gesta_v1_log_proto_rawDescGZIP(), []int{10}
+	return file_gesta_v1_log_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *Error) GetCode() string {
@@ -973,7 +1161,7 @@ type ReadRequest struct {
 
 func (x *ReadRequest) Reset() {
 	*x = ReadRequest{}
-	mi := &file_gesta_v1_log_proto_msgTypes[11]
+	mi := &file_gesta_v1_log_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -985,7 +1173,7 @@ func (x *ReadRequest) String() string {
 func (*ReadRequest) ProtoMessage() {}
 
 func (x *ReadRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_gesta_v1_log_proto_msgTypes[11]
+	mi := &file_gesta_v1_log_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -998,7 +1186,7 @@ func (x *ReadRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadRequest.ProtoReflect.Descriptor instead.
 func (*ReadRequest) Descriptor() ([]byte, []int) {
-	return file_gesta_v1_log_proto_rawDescGZIP(), []int{11}
+	return file_gesta_v1_log_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *ReadRequest) GetScope() isReadRequest_Scope {
@@ -1150,7 +1338,7 @@ type StreamRef struct {
 
 func (x *StreamRef) Reset() {
 	*x = StreamRef{}
-	mi := &file_gesta_v1_log_proto_msgTypes[12]
+	mi := &file_gesta_v1_log_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1162,7 +1350,7 @@ func (x *StreamRef) String() string {
 func (*StreamRef) ProtoMessage() {}
 
 func (x *StreamRef) ProtoReflect() protoreflect.Message {
-	mi := &file_gesta_v1_log_proto_msgTypes[12]
+	mi := &file_gesta_v1_log_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1175,7 +1363,7 @@ func (x *StreamRef) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StreamRef.ProtoReflect.Descriptor instead.
 func (*StreamRef) Descriptor() ([]byte, []int) {
-	return file_gesta_v1_log_proto_rawDescGZIP(), []int{12}
+	return file_gesta_v1_log_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *StreamRef) GetTopic() string {
@@ -1204,14 +1392,16 @@ type Filter struct {
 	// A CEL expression of up to 4 KiB that must be true for the event; see docs/concepts/reading-and-cursors.md for its
 	// variables. It is evaluated only for events that match the other fields. The read fails with `invalid` if the
 	// expression does not compile, and with `too_large` if it is too expensive.
-	Where         string `protobuf:"bytes,4,opt,name=where,proto3" json:"where,omitempty"`
+	Where string `protobuf:"bytes,4,opt,name=where,proto3" json:"where,omitempty"`
+	// The event must match this query.
+	Query         *EventQuery `protobuf:"bytes,5,opt,name=query,proto3" json:"query,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Filter) Reset() {
 	*x = Filter{}
-	mi := &file_gesta_v1_log_proto_msgTypes[13]
+	mi := &file_gesta_v1_log_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1223,7 +1413,7 @@ func (x *Filter) String() string {
 func (*Filter) ProtoMessage() {}
 
 func (x *Filter) ProtoReflect() protoreflect.Message {
-	mi := &file_gesta_v1_log_proto_msgTypes[13]
+	mi := &file_gesta_v1_log_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1236,7 +1426,7 @@ func (x *Filter) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Filter.ProtoReflect.Descriptor instead.
 func (*Filter) Descriptor() ([]byte, []int) {
-	return file_gesta_v1_log_proto_rawDescGZIP(), []int{13}
+	return file_gesta_v1_log_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *Filter) GetTypes() []string {
@@ -1267,6 +1457,13 @@ func (x *Filter) GetWhere() string {
 	return ""
 }
 
+func (x *Filter) GetQuery() *EventQuery {
+	if x != nil {
+		return x.Query
+	}
+	return nil
+}
+
 // ReadResponse is a batch of events.
 type ReadResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -1289,13 +1486,18 @@ type ReadResponse struct {
 	Unmigrated uint64 `protobuf:"varint,7,opt,name=unmigrated,proto3" json:"unmigrated,omitempty"`
 	// The first event that could not be migrated, and the reason.
 	FirstUnmigrated string `protobuf:"bytes,8,opt,name=first_unmigrated,json=firstUnmigrated,proto3" json:"first_unmigrated,omitempty"`
-	unknownFields   protoimpl.UnknownFields
-	sizeCache       protoimpl.SizeCache
+	// The position to use as AppendCondition.after for a decision that is based on the events received so far. In a
+	// forward read, it is the position up to which the read has examined the log, so use the last value. In a backward
+	// read, it is the position at which the read started; keep the first value if you resume the read. It is empty if the
+	// node that served the read is too old to report it.
+	Head          string `protobuf:"bytes,9,opt,name=head,proto3" json:"head,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *ReadResponse) Reset() {
 	*x = ReadResponse{}
-	mi := &file_gesta_v1_log_proto_msgTypes[14]
+	mi := &file_gesta_v1_log_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1307,7 +1509,7 @@ func (x *ReadResponse) String() string {
 func (*ReadResponse) ProtoMessage() {}
 
 func (x *ReadResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_gesta_v1_log_proto_msgTypes[14]
+	mi := &file_gesta_v1_log_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1320,7 +1522,7 @@ func (x *ReadResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadResponse.ProtoReflect.Descriptor instead.
 func (*ReadResponse) Descriptor() ([]byte, []int) {
-	return file_gesta_v1_log_proto_rawDescGZIP(), []int{14}
+	return file_gesta_v1_log_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *ReadResponse) GetEvents() []*RecordedEvent {
@@ -1379,6 +1581,13 @@ func (x *ReadResponse) GetFirstUnmigrated() string {
 	return ""
 }
 
+func (x *ReadResponse) GetHead() string {
+	if x != nil {
+		return x.Head
+	}
+	return ""
+}
+
 // HeadRequest identifies a stream.
 type HeadRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -1390,7 +1599,7 @@ type HeadRequest struct {
 
 func (x *HeadRequest) Reset() {
 	*x = HeadRequest{}
-	mi := &file_gesta_v1_log_proto_msgTypes[15]
+	mi := &file_gesta_v1_log_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1402,7 +1611,7 @@ func (x *HeadRequest) String() string {
 func (*HeadRequest) ProtoMessage() {}
 
 func (x *HeadRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_gesta_v1_log_proto_msgTypes[15]
+	mi := &file_gesta_v1_log_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1415,7 +1624,7 @@ func (x *HeadRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HeadRequest.ProtoReflect.Descriptor instead.
 func (*HeadRequest) Descriptor() ([]byte, []int) {
-	return file_gesta_v1_log_proto_rawDescGZIP(), []int{15}
+	return file_gesta_v1_log_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *HeadRequest) GetStream() *StreamRef {
@@ -1442,7 +1651,7 @@ type HeadResponse struct {
 
 func (x *HeadResponse) Reset() {
 	*x = HeadResponse{}
-	mi := &file_gesta_v1_log_proto_msgTypes[16]
+	mi := &file_gesta_v1_log_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1454,7 +1663,7 @@ func (x *HeadResponse) String() string {
 func (*HeadResponse) ProtoMessage() {}
 
 func (x *HeadResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_gesta_v1_log_proto_msgTypes[16]
+	mi := &file_gesta_v1_log_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1467,7 +1676,7 @@ func (x *HeadResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HeadResponse.ProtoReflect.Descriptor instead.
 func (*HeadResponse) Descriptor() ([]byte, []int) {
-	return file_gesta_v1_log_proto_rawDescGZIP(), []int{16}
+	return file_gesta_v1_log_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *HeadResponse) GetRevision() uint64 {
@@ -1502,14 +1711,29 @@ var File_gesta_v1_log_proto protoreflect.FileDescriptor
 
 const file_gesta_v1_log_proto_rawDesc = "" +
 	"\n" +
-	"\x12gesta/v1/log.proto\x12\bgesta.v1\x1a\x14gesta/v1/event.proto\x1a\x1egoogle/protobuf/duration.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\xc1\x01\n" +
+	"\x12gesta/v1/log.proto\x12\bgesta.v1\x1a\x14gesta/v1/event.proto\x1a\x1egoogle/protobuf/duration.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\xfc\x01\n" +
 	"\rAppendRequest\x120\n" +
 	"\astreams\x18\x01 \x03(\v2\x16.gesta.v1.StreamAppendR\astreams\x12\x1d\n" +
 	"\n" +
 	"command_id\x18\x02 \x01(\tR\tcommandId\x12\x1b\n" +
 	"\tno_create\x18\x03 \x01(\bR\bnoCreate\x12\x19\n" +
 	"\bnew_life\x18\x04 \x01(\bR\anewLife\x12'\n" +
-	"\x06guards\x18\x05 \x03(\v2\x0f.gesta.v1.GuardR\x06guards\"h\n" +
+	"\x06guards\x18\x05 \x03(\v2\x0f.gesta.v1.GuardR\x06guards\x129\n" +
+	"\n" +
+	"conditions\x18\x06 \x03(\v2\x19.gesta.v1.AppendConditionR\n" +
+	"conditions\"\xa3\x01\n" +
+	"\x0fAppendCondition\x12\x14\n" +
+	"\x05topic\x18\x01 \x01(\tR\x05topic\x12E\n" +
+	"\x14fail_if_events_match\x18\x02 \x01(\v2\x14.gesta.v1.EventQueryR\x11failIfEventsMatch\x12\x14\n" +
+	"\x05after\x18\x03 \x01(\tR\x05after\x12\x1d\n" +
+	"\n" +
+	"checked_to\x18\x04 \x01(\tR\tcheckedTo\"7\n" +
+	"\n" +
+	"EventQuery\x12)\n" +
+	"\x05items\x18\x01 \x03(\v2\x13.gesta.v1.QueryItemR\x05items\"5\n" +
+	"\tQueryItem\x12\x14\n" +
+	"\x05types\x18\x01 \x03(\tR\x05types\x12\x12\n" +
+	"\x04tags\x18\x02 \x03(\tR\x04tags\"h\n" +
 	"\x05Guard\x12\x14\n" +
 	"\x05topic\x18\x01 \x01(\tR\x05topic\x12\x10\n" +
 	"\x03key\x18\x02 \x01(\tR\x03key\x127\n" +
@@ -1579,13 +1803,14 @@ const file_gesta_v1_log_proto_rawDesc = "" +
 	"\x05scope\"3\n" +
 	"\tStreamRef\x12\x14\n" +
 	"\x05topic\x18\x01 \x01(\tR\x05topic\x12\x10\n" +
-	"\x03key\x18\x02 \x01(\tR\x03key\"g\n" +
+	"\x03key\x18\x02 \x01(\tR\x03key\"\x93\x01\n" +
 	"\x06Filter\x12\x14\n" +
 	"\x05types\x18\x01 \x03(\tR\x05types\x12\x1d\n" +
 	"\n" +
 	"key_prefix\x18\x02 \x01(\tR\tkeyPrefix\x12\x12\n" +
 	"\x04tags\x18\x03 \x03(\tR\x04tags\x12\x14\n" +
-	"\x05where\x18\x04 \x01(\tR\x05where\"\x93\x02\n" +
+	"\x05where\x18\x04 \x01(\tR\x05where\x12*\n" +
+	"\x05query\x18\x05 \x01(\v2\x14.gesta.v1.EventQueryR\x05query\"\xa7\x02\n" +
 	"\fReadResponse\x12/\n" +
 	"\x06events\x18\x01 \x03(\v2\x17.gesta.v1.RecordedEventR\x06events\x12\x1a\n" +
 	"\bposition\x18\x02 \x01(\tR\bposition\x12\x12\n" +
@@ -1596,7 +1821,8 @@ const file_gesta_v1_log_proto_rawDesc = "" +
 	"\n" +
 	"unmigrated\x18\a \x01(\x04R\n" +
 	"unmigrated\x12)\n" +
-	"\x10first_unmigrated\x18\b \x01(\tR\x0ffirstUnmigrated\":\n" +
+	"\x10first_unmigrated\x18\b \x01(\tR\x0ffirstUnmigrated\x12\x12\n" +
+	"\x04head\x18\t \x01(\tR\x04head\":\n" +
 	"\vHeadRequest\x12+\n" +
 	"\x06stream\x18\x01 \x01(\v2\x13.gesta.v1.StreamRefR\x06stream\"\x9f\x01\n" +
 	"\fHeadResponse\x12\x1a\n" +
@@ -1632,69 +1858,76 @@ func file_gesta_v1_log_proto_rawDescGZIP() []byte {
 }
 
 var file_gesta_v1_log_proto_enumTypes = make([]protoimpl.EnumInfo, 2)
-var file_gesta_v1_log_proto_msgTypes = make([]protoimpl.MessageInfo, 18)
+var file_gesta_v1_log_proto_msgTypes = make([]protoimpl.MessageInfo, 21)
 var file_gesta_v1_log_proto_goTypes = []any{
 	(StreamState)(0),              // 0: gesta.v1.StreamState
 	(ReadOrder)(0),                // 1: gesta.v1.ReadOrder
 	(*AppendRequest)(nil),         // 2: gesta.v1.AppendRequest
-	(*Guard)(nil),                 // 3: gesta.v1.Guard
-	(*StreamAppend)(nil),          // 4: gesta.v1.StreamAppend
-	(*Expectation)(nil),           // 5: gesta.v1.Expectation
-	(*AppendResponse)(nil),        // 6: gesta.v1.AppendResponse
-	(*StreamOutcome)(nil),         // 7: gesta.v1.StreamOutcome
-	(*AppendStreamRequest)(nil),   // 8: gesta.v1.AppendStreamRequest
-	(*AppendCall)(nil),            // 9: gesta.v1.AppendCall
-	(*AppendStreamResponse)(nil),  // 10: gesta.v1.AppendStreamResponse
-	(*AppendReply)(nil),           // 11: gesta.v1.AppendReply
-	(*Error)(nil),                 // 12: gesta.v1.Error
-	(*ReadRequest)(nil),           // 13: gesta.v1.ReadRequest
-	(*StreamRef)(nil),             // 14: gesta.v1.StreamRef
-	(*Filter)(nil),                // 15: gesta.v1.Filter
-	(*ReadResponse)(nil),          // 16: gesta.v1.ReadResponse
-	(*HeadRequest)(nil),           // 17: gesta.v1.HeadRequest
-	(*HeadResponse)(nil),          // 18: gesta.v1.HeadResponse
-	nil,                           // 19: gesta.v1.Error.DetailsEntry
-	(*Event)(nil),                 // 20: gesta.v1.Event
-	(*CarriedState)(nil),          // 21: gesta.v1.CarriedState
-	(*durationpb.Duration)(nil),   // 22: google.protobuf.Duration
-	(*RecordedEvent)(nil),         // 23: gesta.v1.RecordedEvent
-	(*timestamppb.Timestamp)(nil), // 24: google.protobuf.Timestamp
+	(*AppendCondition)(nil),       // 3: gesta.v1.AppendCondition
+	(*EventQuery)(nil),            // 4: gesta.v1.EventQuery
+	(*QueryItem)(nil),             // 5: gesta.v1.QueryItem
+	(*Guard)(nil),                 // 6: gesta.v1.Guard
+	(*StreamAppend)(nil),          // 7: gesta.v1.StreamAppend
+	(*Expectation)(nil),           // 8: gesta.v1.Expectation
+	(*AppendResponse)(nil),        // 9: gesta.v1.AppendResponse
+	(*StreamOutcome)(nil),         // 10: gesta.v1.StreamOutcome
+	(*AppendStreamRequest)(nil),   // 11: gesta.v1.AppendStreamRequest
+	(*AppendCall)(nil),            // 12: gesta.v1.AppendCall
+	(*AppendStreamResponse)(nil),  // 13: gesta.v1.AppendStreamResponse
+	(*AppendReply)(nil),           // 14: gesta.v1.AppendReply
+	(*Error)(nil),                 // 15: gesta.v1.Error
+	(*ReadRequest)(nil),           // 16: gesta.v1.ReadRequest
+	(*StreamRef)(nil),             // 17: gesta.v1.StreamRef
+	(*Filter)(nil),                // 18: gesta.v1.Filter
+	(*ReadResponse)(nil),          // 19: gesta.v1.ReadResponse
+	(*HeadRequest)(nil),           // 20: gesta.v1.HeadRequest
+	(*HeadResponse)(nil),          // 21: gesta.v1.HeadResponse
+	nil,                           // 22: gesta.v1.Error.DetailsEntry
+	(*Event)(nil),                 // 23: gesta.v1.Event
+	(*CarriedState)(nil),          // 24: gesta.v1.CarriedState
+	(*durationpb.Duration)(nil),   // 25: google.protobuf.Duration
+	(*RecordedEvent)(nil),         // 26: gesta.v1.RecordedEvent
+	(*timestamppb.Timestamp)(nil), // 27: google.protobuf.Timestamp
 }
 var file_gesta_v1_log_proto_depIdxs = []int32{
-	4,  // 0: gesta.v1.AppendRequest.streams:type_name -> gesta.v1.StreamAppend
-	3,  // 1: gesta.v1.AppendRequest.guards:type_name -> gesta.v1.Guard
-	5,  // 2: gesta.v1.Guard.expectation:type_name -> gesta.v1.Expectation
-	5,  // 3: gesta.v1.StreamAppend.expectation:type_name -> gesta.v1.Expectation
-	20, // 4: gesta.v1.StreamAppend.events:type_name -> gesta.v1.Event
-	21, // 5: gesta.v1.StreamAppend.states:type_name -> gesta.v1.CarriedState
-	0,  // 6: gesta.v1.Expectation.state:type_name -> gesta.v1.StreamState
-	7,  // 7: gesta.v1.AppendResponse.streams:type_name -> gesta.v1.StreamOutcome
-	9,  // 8: gesta.v1.AppendStreamRequest.calls:type_name -> gesta.v1.AppendCall
-	2,  // 9: gesta.v1.AppendCall.request:type_name -> gesta.v1.AppendRequest
-	22, // 10: gesta.v1.AppendCall.timeout:type_name -> google.protobuf.Duration
-	11, // 11: gesta.v1.AppendStreamResponse.replies:type_name -> gesta.v1.AppendReply
-	6,  // 12: gesta.v1.AppendReply.response:type_name -> gesta.v1.AppendResponse
-	12, // 13: gesta.v1.AppendReply.error:type_name -> gesta.v1.Error
-	19, // 14: gesta.v1.Error.details:type_name -> gesta.v1.Error.DetailsEntry
-	14, // 15: gesta.v1.ReadRequest.stream:type_name -> gesta.v1.StreamRef
-	15, // 16: gesta.v1.ReadRequest.filter:type_name -> gesta.v1.Filter
-	1,  // 17: gesta.v1.ReadRequest.order:type_name -> gesta.v1.ReadOrder
-	23, // 18: gesta.v1.ReadResponse.events:type_name -> gesta.v1.RecordedEvent
-	14, // 19: gesta.v1.HeadRequest.stream:type_name -> gesta.v1.StreamRef
-	24, // 20: gesta.v1.HeadResponse.recorded_time:type_name -> google.protobuf.Timestamp
-	2,  // 21: gesta.v1.Log.Append:input_type -> gesta.v1.AppendRequest
-	8,  // 22: gesta.v1.Log.AppendStream:input_type -> gesta.v1.AppendStreamRequest
-	13, // 23: gesta.v1.Log.Read:input_type -> gesta.v1.ReadRequest
-	17, // 24: gesta.v1.Log.Head:input_type -> gesta.v1.HeadRequest
-	6,  // 25: gesta.v1.Log.Append:output_type -> gesta.v1.AppendResponse
-	10, // 26: gesta.v1.Log.AppendStream:output_type -> gesta.v1.AppendStreamResponse
-	16, // 27: gesta.v1.Log.Read:output_type -> gesta.v1.ReadResponse
-	18, // 28: gesta.v1.Log.Head:output_type -> gesta.v1.HeadResponse
-	25, // [25:29] is the sub-list for method output_type
-	21, // [21:25] is the sub-list for method input_type
-	21, // [21:21] is the sub-list for extension type_name
-	21, // [21:21] is the sub-list for extension extendee
-	0,  // [0:21] is the sub-list for field type_name
+	7,  // 0: gesta.v1.AppendRequest.streams:type_name -> gesta.v1.StreamAppend
+	6,  // 1: gesta.v1.AppendRequest.guards:type_name -> gesta.v1.Guard
+	3,  // 2: gesta.v1.AppendRequest.conditions:type_name -> gesta.v1.AppendCondition
+	4,  // 3: gesta.v1.AppendCondition.fail_if_events_match:type_name -> gesta.v1.EventQuery
+	5,  // 4: gesta.v1.EventQuery.items:type_name -> gesta.v1.QueryItem
+	8,  // 5: gesta.v1.Guard.expectation:type_name -> gesta.v1.Expectation
+	8,  // 6: gesta.v1.StreamAppend.expectation:type_name -> gesta.v1.Expectation
+	23, // 7: gesta.v1.StreamAppend.events:type_name -> gesta.v1.Event
+	24, // 8: gesta.v1.StreamAppend.states:type_name -> gesta.v1.CarriedState
+	0,  // 9: gesta.v1.Expectation.state:type_name -> gesta.v1.StreamState
+	10, // 10: gesta.v1.AppendResponse.streams:type_name -> gesta.v1.StreamOutcome
+	12, // 11: gesta.v1.AppendStreamRequest.calls:type_name -> gesta.v1.AppendCall
+	2,  // 12: gesta.v1.AppendCall.request:type_name -> gesta.v1.AppendRequest
+	25, // 13: gesta.v1.AppendCall.timeout:type_name -> google.protobuf.Duration
+	14, // 14: gesta.v1.AppendStreamResponse.replies:type_name -> gesta.v1.AppendReply
+	9,  // 15: gesta.v1.AppendReply.response:type_name -> gesta.v1.AppendResponse
+	15, // 16: gesta.v1.AppendReply.error:type_name -> gesta.v1.Error
+	22, // 17: gesta.v1.Error.details:type_name -> gesta.v1.Error.DetailsEntry
+	17, // 18: gesta.v1.ReadRequest.stream:type_name -> gesta.v1.StreamRef
+	18, // 19: gesta.v1.ReadRequest.filter:type_name -> gesta.v1.Filter
+	1,  // 20: gesta.v1.ReadRequest.order:type_name -> gesta.v1.ReadOrder
+	4,  // 21: gesta.v1.Filter.query:type_name -> gesta.v1.EventQuery
+	26, // 22: gesta.v1.ReadResponse.events:type_name -> gesta.v1.RecordedEvent
+	17, // 23: gesta.v1.HeadRequest.stream:type_name -> gesta.v1.StreamRef
+	27, // 24: gesta.v1.HeadResponse.recorded_time:type_name -> google.protobuf.Timestamp
+	2,  // 25: gesta.v1.Log.Append:input_type -> gesta.v1.AppendRequest
+	11, // 26: gesta.v1.Log.AppendStream:input_type -> gesta.v1.AppendStreamRequest
+	16, // 27: gesta.v1.Log.Read:input_type -> gesta.v1.ReadRequest
+	20, // 28: gesta.v1.Log.Head:input_type -> gesta.v1.HeadRequest
+	9,  // 29: gesta.v1.Log.Append:output_type -> gesta.v1.AppendResponse
+	13, // 30: gesta.v1.Log.AppendStream:output_type -> gesta.v1.AppendStreamResponse
+	19, // 31: gesta.v1.Log.Read:output_type -> gesta.v1.ReadResponse
+	21, // 32: gesta.v1.Log.Head:output_type -> gesta.v1.HeadResponse
+	29, // [29:33] is the sub-list for method output_type
+	25, // [25:29] is the sub-list for method input_type
+	25, // [25:25] is the sub-list for extension type_name
+	25, // [25:25] is the sub-list for extension extendee
+	0,  // [0:25] is the sub-list for field type_name
 }
 
 func init() { file_gesta_v1_log_proto_init() }
@@ -1703,15 +1936,15 @@ func file_gesta_v1_log_proto_init() {
 		return
 	}
 	file_gesta_v1_event_proto_init()
-	file_gesta_v1_log_proto_msgTypes[3].OneofWrappers = []any{
+	file_gesta_v1_log_proto_msgTypes[6].OneofWrappers = []any{
 		(*Expectation_Revision)(nil),
 		(*Expectation_State)(nil),
 	}
-	file_gesta_v1_log_proto_msgTypes[9].OneofWrappers = []any{
+	file_gesta_v1_log_proto_msgTypes[12].OneofWrappers = []any{
 		(*AppendReply_Response)(nil),
 		(*AppendReply_Error)(nil),
 	}
-	file_gesta_v1_log_proto_msgTypes[11].OneofWrappers = []any{
+	file_gesta_v1_log_proto_msgTypes[14].OneofWrappers = []any{
 		(*ReadRequest_Stream)(nil),
 		(*ReadRequest_Topic)(nil),
 		(*ReadRequest_Shard)(nil),
@@ -1722,7 +1955,7 @@ func file_gesta_v1_log_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_gesta_v1_log_proto_rawDesc), len(file_gesta_v1_log_proto_rawDesc)),
 			NumEnums:      2,
-			NumMessages:   18,
+			NumMessages:   21,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

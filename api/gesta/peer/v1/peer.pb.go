@@ -1678,7 +1678,9 @@ type ReadRequest struct {
 	// The number of the newest expiry whose events the read skips without failing.
 	AcceptedExpiry uint64 `protobuf:"varint,20,opt,name=accepted_expiry,json=acceptedExpiry,proto3" json:"accepted_expiry,omitempty"`
 	// Include the tombstones that erase a stream's history, regardless of types and tags.
-	Removals      bool `protobuf:"varint,21,opt,name=removals,proto3" json:"removals,omitempty"`
+	Removals bool `protobuf:"varint,21,opt,name=removals,proto3" json:"removals,omitempty"`
+	// Alternatives of which an event must match one.
+	Query         []*QueryItem `protobuf:"bytes,22,rep,name=query,proto3" json:"query,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1860,6 +1862,66 @@ func (x *ReadRequest) GetRemovals() bool {
 	return false
 }
 
+func (x *ReadRequest) GetQuery() []*QueryItem {
+	if x != nil {
+		return x.Query
+	}
+	return nil
+}
+
+// QueryItem matches an event that has one of its types, if there are any, and all of its tags.
+type QueryItem struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Types         [][]byte               `protobuf:"bytes,1,rep,name=types,proto3" json:"types,omitempty"`
+	Tags          [][]byte               `protobuf:"bytes,2,rep,name=tags,proto3" json:"tags,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *QueryItem) Reset() {
+	*x = QueryItem{}
+	mi := &file_gesta_peer_v1_peer_proto_msgTypes[23]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *QueryItem) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*QueryItem) ProtoMessage() {}
+
+func (x *QueryItem) ProtoReflect() protoreflect.Message {
+	mi := &file_gesta_peer_v1_peer_proto_msgTypes[23]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use QueryItem.ProtoReflect.Descriptor instead.
+func (*QueryItem) Descriptor() ([]byte, []int) {
+	return file_gesta_peer_v1_peer_proto_rawDescGZIP(), []int{23}
+}
+
+func (x *QueryItem) GetTypes() [][]byte {
+	if x != nil {
+		return x.Types
+	}
+	return nil
+}
+
+func (x *QueryItem) GetTags() [][]byte {
+	if x != nil {
+		return x.Tags
+	}
+	return nil
+}
+
 // ReadResponse is a batch of events.
 type ReadResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -1872,14 +1934,16 @@ type ReadResponse struct {
 	Unmigrated      uint64 `protobuf:"varint,5,opt,name=unmigrated,proto3" json:"unmigrated,omitempty"`
 	FirstUnmigrated string `protobuf:"bytes,6,opt,name=first_unmigrated,json=firstUnmigrated,proto3" json:"first_unmigrated,omitempty"`
 	// For each commit, the offset of its first event in this batch.
-	Commits       []uint64 `protobuf:"fixed64,7,rep,packed,name=commits,proto3" json:"commits,omitempty"`
+	Commits []uint64 `protobuf:"fixed64,7,rep,packed,name=commits,proto3" json:"commits,omitempty"`
+	// The position at which a backward read started. Set only if the request has tell_end.
+	Start         *Place `protobuf:"bytes,8,opt,name=start,proto3" json:"start,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *ReadResponse) Reset() {
 	*x = ReadResponse{}
-	mi := &file_gesta_peer_v1_peer_proto_msgTypes[23]
+	mi := &file_gesta_peer_v1_peer_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1891,7 +1955,7 @@ func (x *ReadResponse) String() string {
 func (*ReadResponse) ProtoMessage() {}
 
 func (x *ReadResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_gesta_peer_v1_peer_proto_msgTypes[23]
+	mi := &file_gesta_peer_v1_peer_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1904,7 +1968,7 @@ func (x *ReadResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadResponse.ProtoReflect.Descriptor instead.
 func (*ReadResponse) Descriptor() ([]byte, []int) {
-	return file_gesta_peer_v1_peer_proto_rawDescGZIP(), []int{23}
+	return file_gesta_peer_v1_peer_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *ReadResponse) GetEvents() [][]byte {
@@ -1956,6 +2020,13 @@ func (x *ReadResponse) GetCommits() []uint64 {
 	return nil
 }
 
+func (x *ReadResponse) GetStart() *Place {
+	if x != nil {
+		return x.Start
+	}
+	return nil
+}
+
 // FetchRequest identifies a file of a Raft group.
 type FetchRequest struct {
 	state  protoimpl.MessageState `protogen:"open.v1"`
@@ -1971,7 +2042,7 @@ type FetchRequest struct {
 
 func (x *FetchRequest) Reset() {
 	*x = FetchRequest{}
-	mi := &file_gesta_peer_v1_peer_proto_msgTypes[24]
+	mi := &file_gesta_peer_v1_peer_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1983,7 +2054,7 @@ func (x *FetchRequest) String() string {
 func (*FetchRequest) ProtoMessage() {}
 
 func (x *FetchRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_gesta_peer_v1_peer_proto_msgTypes[24]
+	mi := &file_gesta_peer_v1_peer_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1996,7 +2067,7 @@ func (x *FetchRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FetchRequest.ProtoReflect.Descriptor instead.
 func (*FetchRequest) Descriptor() ([]byte, []int) {
-	return file_gesta_peer_v1_peer_proto_rawDescGZIP(), []int{24}
+	return file_gesta_peer_v1_peer_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *FetchRequest) GetGroup() uint32 {
@@ -2042,7 +2113,7 @@ type FetchResponse struct {
 
 func (x *FetchResponse) Reset() {
 	*x = FetchResponse{}
-	mi := &file_gesta_peer_v1_peer_proto_msgTypes[25]
+	mi := &file_gesta_peer_v1_peer_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2054,7 +2125,7 @@ func (x *FetchResponse) String() string {
 func (*FetchResponse) ProtoMessage() {}
 
 func (x *FetchResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_gesta_peer_v1_peer_proto_msgTypes[25]
+	mi := &file_gesta_peer_v1_peer_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2067,7 +2138,7 @@ func (x *FetchResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FetchResponse.ProtoReflect.Descriptor instead.
 func (*FetchResponse) Descriptor() ([]byte, []int) {
-	return file_gesta_peer_v1_peer_proto_rawDescGZIP(), []int{25}
+	return file_gesta_peer_v1_peer_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *FetchResponse) GetSize() uint64 {
@@ -2127,7 +2198,7 @@ type ShardQuestion struct {
 
 func (x *ShardQuestion) Reset() {
 	*x = ShardQuestion{}
-	mi := &file_gesta_peer_v1_peer_proto_msgTypes[26]
+	mi := &file_gesta_peer_v1_peer_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2139,7 +2210,7 @@ func (x *ShardQuestion) String() string {
 func (*ShardQuestion) ProtoMessage() {}
 
 func (x *ShardQuestion) ProtoReflect() protoreflect.Message {
-	mi := &file_gesta_peer_v1_peer_proto_msgTypes[26]
+	mi := &file_gesta_peer_v1_peer_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2152,7 +2223,7 @@ func (x *ShardQuestion) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ShardQuestion.ProtoReflect.Descriptor instead.
 func (*ShardQuestion) Descriptor() ([]byte, []int) {
-	return file_gesta_peer_v1_peer_proto_rawDescGZIP(), []int{26}
+	return file_gesta_peer_v1_peer_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *ShardQuestion) GetShard() uint32 {
@@ -2242,7 +2313,7 @@ type ShardAnswer struct {
 
 func (x *ShardAnswer) Reset() {
 	*x = ShardAnswer{}
-	mi := &file_gesta_peer_v1_peer_proto_msgTypes[27]
+	mi := &file_gesta_peer_v1_peer_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2254,7 +2325,7 @@ func (x *ShardAnswer) String() string {
 func (*ShardAnswer) ProtoMessage() {}
 
 func (x *ShardAnswer) ProtoReflect() protoreflect.Message {
-	mi := &file_gesta_peer_v1_peer_proto_msgTypes[27]
+	mi := &file_gesta_peer_v1_peer_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2267,7 +2338,7 @@ func (x *ShardAnswer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ShardAnswer.ProtoReflect.Descriptor instead.
 func (*ShardAnswer) Descriptor() ([]byte, []int) {
-	return file_gesta_peer_v1_peer_proto_rawDescGZIP(), []int{27}
+	return file_gesta_peer_v1_peer_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *ShardAnswer) GetHeads() []*StreamHead {
@@ -2311,7 +2382,7 @@ type StreamHead struct {
 
 func (x *StreamHead) Reset() {
 	*x = StreamHead{}
-	mi := &file_gesta_peer_v1_peer_proto_msgTypes[28]
+	mi := &file_gesta_peer_v1_peer_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2323,7 +2394,7 @@ func (x *StreamHead) String() string {
 func (*StreamHead) ProtoMessage() {}
 
 func (x *StreamHead) ProtoReflect() protoreflect.Message {
-	mi := &file_gesta_peer_v1_peer_proto_msgTypes[28]
+	mi := &file_gesta_peer_v1_peer_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2336,7 +2407,7 @@ func (x *StreamHead) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StreamHead.ProtoReflect.Descriptor instead.
 func (*StreamHead) Descriptor() ([]byte, []int) {
-	return file_gesta_peer_v1_peer_proto_rawDescGZIP(), []int{28}
+	return file_gesta_peer_v1_peer_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *StreamHead) GetKey() []byte {
@@ -2394,7 +2465,7 @@ type LoadQuestion struct {
 
 func (x *LoadQuestion) Reset() {
 	*x = LoadQuestion{}
-	mi := &file_gesta_peer_v1_peer_proto_msgTypes[29]
+	mi := &file_gesta_peer_v1_peer_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2406,7 +2477,7 @@ func (x *LoadQuestion) String() string {
 func (*LoadQuestion) ProtoMessage() {}
 
 func (x *LoadQuestion) ProtoReflect() protoreflect.Message {
-	mi := &file_gesta_peer_v1_peer_proto_msgTypes[29]
+	mi := &file_gesta_peer_v1_peer_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2419,7 +2490,7 @@ func (x *LoadQuestion) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LoadQuestion.ProtoReflect.Descriptor instead.
 func (*LoadQuestion) Descriptor() ([]byte, []int) {
-	return file_gesta_peer_v1_peer_proto_rawDescGZIP(), []int{29}
+	return file_gesta_peer_v1_peer_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *LoadQuestion) GetShard() uint32 {
@@ -2517,7 +2588,7 @@ type LoadAnswer struct {
 
 func (x *LoadAnswer) Reset() {
 	*x = LoadAnswer{}
-	mi := &file_gesta_peer_v1_peer_proto_msgTypes[30]
+	mi := &file_gesta_peer_v1_peer_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2529,7 +2600,7 @@ func (x *LoadAnswer) String() string {
 func (*LoadAnswer) ProtoMessage() {}
 
 func (x *LoadAnswer) ProtoReflect() protoreflect.Message {
-	mi := &file_gesta_peer_v1_peer_proto_msgTypes[30]
+	mi := &file_gesta_peer_v1_peer_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2542,7 +2613,7 @@ func (x *LoadAnswer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LoadAnswer.ProtoReflect.Descriptor instead.
 func (*LoadAnswer) Descriptor() ([]byte, []int) {
-	return file_gesta_peer_v1_peer_proto_rawDescGZIP(), []int{30}
+	return file_gesta_peer_v1_peer_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *LoadAnswer) GetHead() *StreamHead {
@@ -2613,7 +2684,7 @@ type LookQuestion struct {
 
 func (x *LookQuestion) Reset() {
 	*x = LookQuestion{}
-	mi := &file_gesta_peer_v1_peer_proto_msgTypes[31]
+	mi := &file_gesta_peer_v1_peer_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2625,7 +2696,7 @@ func (x *LookQuestion) String() string {
 func (*LookQuestion) ProtoMessage() {}
 
 func (x *LookQuestion) ProtoReflect() protoreflect.Message {
-	mi := &file_gesta_peer_v1_peer_proto_msgTypes[31]
+	mi := &file_gesta_peer_v1_peer_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2638,7 +2709,7 @@ func (x *LookQuestion) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LookQuestion.ProtoReflect.Descriptor instead.
 func (*LookQuestion) Descriptor() ([]byte, []int) {
-	return file_gesta_peer_v1_peer_proto_rawDescGZIP(), []int{31}
+	return file_gesta_peer_v1_peer_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *LookQuestion) GetShard() uint32 {
@@ -2668,7 +2739,7 @@ type Look struct {
 
 func (x *Look) Reset() {
 	*x = Look{}
-	mi := &file_gesta_peer_v1_peer_proto_msgTypes[32]
+	mi := &file_gesta_peer_v1_peer_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2680,7 +2751,7 @@ func (x *Look) String() string {
 func (*Look) ProtoMessage() {}
 
 func (x *Look) ProtoReflect() protoreflect.Message {
-	mi := &file_gesta_peer_v1_peer_proto_msgTypes[32]
+	mi := &file_gesta_peer_v1_peer_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2693,7 +2764,7 @@ func (x *Look) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Look.ProtoReflect.Descriptor instead.
 func (*Look) Descriptor() ([]byte, []int) {
-	return file_gesta_peer_v1_peer_proto_rawDescGZIP(), []int{32}
+	return file_gesta_peer_v1_peer_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *Look) GetTopic() []byte {
@@ -2727,7 +2798,7 @@ type LookAnswer struct {
 
 func (x *LookAnswer) Reset() {
 	*x = LookAnswer{}
-	mi := &file_gesta_peer_v1_peer_proto_msgTypes[33]
+	mi := &file_gesta_peer_v1_peer_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2739,7 +2810,7 @@ func (x *LookAnswer) String() string {
 func (*LookAnswer) ProtoMessage() {}
 
 func (x *LookAnswer) ProtoReflect() protoreflect.Message {
-	mi := &file_gesta_peer_v1_peer_proto_msgTypes[33]
+	mi := &file_gesta_peer_v1_peer_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2752,7 +2823,7 @@ func (x *LookAnswer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LookAnswer.ProtoReflect.Descriptor instead.
 func (*LookAnswer) Descriptor() ([]byte, []int) {
-	return file_gesta_peer_v1_peer_proto_rawDescGZIP(), []int{33}
+	return file_gesta_peer_v1_peer_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *LookAnswer) GetLooked() []*Looked {
@@ -2773,7 +2844,7 @@ type Looked struct {
 
 func (x *Looked) Reset() {
 	*x = Looked{}
-	mi := &file_gesta_peer_v1_peer_proto_msgTypes[34]
+	mi := &file_gesta_peer_v1_peer_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2785,7 +2856,7 @@ func (x *Looked) String() string {
 func (*Looked) ProtoMessage() {}
 
 func (x *Looked) ProtoReflect() protoreflect.Message {
-	mi := &file_gesta_peer_v1_peer_proto_msgTypes[34]
+	mi := &file_gesta_peer_v1_peer_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2798,7 +2869,7 @@ func (x *Looked) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Looked.ProtoReflect.Descriptor instead.
 func (*Looked) Descriptor() ([]byte, []int) {
-	return file_gesta_peer_v1_peer_proto_rawDescGZIP(), []int{34}
+	return file_gesta_peer_v1_peer_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *Looked) GetRevision() uint64 {
@@ -2829,7 +2900,7 @@ type KnownCommand struct {
 
 func (x *KnownCommand) Reset() {
 	*x = KnownCommand{}
-	mi := &file_gesta_peer_v1_peer_proto_msgTypes[35]
+	mi := &file_gesta_peer_v1_peer_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2841,7 +2912,7 @@ func (x *KnownCommand) String() string {
 func (*KnownCommand) ProtoMessage() {}
 
 func (x *KnownCommand) ProtoReflect() protoreflect.Message {
-	mi := &file_gesta_peer_v1_peer_proto_msgTypes[35]
+	mi := &file_gesta_peer_v1_peer_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2854,7 +2925,7 @@ func (x *KnownCommand) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KnownCommand.ProtoReflect.Descriptor instead.
 func (*KnownCommand) Descriptor() ([]byte, []int) {
-	return file_gesta_peer_v1_peer_proto_rawDescGZIP(), []int{35}
+	return file_gesta_peer_v1_peer_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *KnownCommand) GetPlace() uint32 {
@@ -2992,7 +3063,7 @@ const file_gesta_peer_v1_peer_proto_rawDesc = "" +
 	"\adetails\x18\x03 \x03(\v2#.gesta.peer.v1.Failure.DetailsEntryR\adetails\x1a:\n" +
 	"\fDetailsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xc8\x04\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xf8\x04\n" +
 	"\vReadRequest\x12\x14\n" +
 	"\x05shard\x18\x01 \x01(\rR\x05shard\x12.\n" +
 	"\x05scope\x18\x02 \x01(\x0e2\x18.gesta.peer.v1.ReadScopeR\x05scope\x12\x14\n" +
@@ -3016,7 +3087,11 @@ const file_gesta_peer_v1_peer_proto_rawDesc = "" +
 	"\rneeded_topics\x18\x12 \x03(\tR\fneededTopics\x12'\n" +
 	"\x0funneeded_topics\x18\x13 \x03(\tR\x0eunneededTopics\x12'\n" +
 	"\x0faccepted_expiry\x18\x14 \x01(\x04R\x0eacceptedExpiry\x12\x1a\n" +
-	"\bremovals\x18\x15 \x01(\bR\bremovals\"\xf4\x01\n" +
+	"\bremovals\x18\x15 \x01(\bR\bremovals\x12.\n" +
+	"\x05query\x18\x16 \x03(\v2\x18.gesta.peer.v1.QueryItemR\x05query\"5\n" +
+	"\tQueryItem\x12\x14\n" +
+	"\x05types\x18\x01 \x03(\fR\x05types\x12\x12\n" +
+	"\x04tags\x18\x02 \x03(\fR\x04tags\"\xa0\x02\n" +
 	"\fReadResponse\x12\x16\n" +
 	"\x06events\x18\x01 \x03(\fR\x06events\x12*\n" +
 	"\x05place\x18\x02 \x01(\v2\x14.gesta.peer.v1.PlaceR\x05place\x12\x12\n" +
@@ -3026,7 +3101,8 @@ const file_gesta_peer_v1_peer_proto_rawDesc = "" +
 	"unmigrated\x18\x05 \x01(\x04R\n" +
 	"unmigrated\x12)\n" +
 	"\x10first_unmigrated\x18\x06 \x01(\tR\x0ffirstUnmigrated\x12\x18\n" +
-	"\acommits\x18\a \x03(\x06R\acommits\"l\n" +
+	"\acommits\x18\a \x03(\x06R\acommits\x12*\n" +
+	"\x05start\x18\b \x01(\v2\x14.gesta.peer.v1.PlaceR\x05start\"l\n" +
 	"\fFetchRequest\x12\x14\n" +
 	"\x05group\x18\x01 \x01(\rR\x05group\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x16\n" +
@@ -3133,7 +3209,7 @@ func file_gesta_peer_v1_peer_proto_rawDescGZIP() []byte {
 }
 
 var file_gesta_peer_v1_peer_proto_enumTypes = make([]protoimpl.EnumInfo, 2)
-var file_gesta_peer_v1_peer_proto_msgTypes = make([]protoimpl.MessageInfo, 37)
+var file_gesta_peer_v1_peer_proto_msgTypes = make([]protoimpl.MessageInfo, 38)
 var file_gesta_peer_v1_peer_proto_goTypes = []any{
 	(StreamClass)(0),         // 0: gesta.peer.v1.StreamClass
 	(ReadScope)(0),           // 1: gesta.peer.v1.ReadScope
@@ -3160,20 +3236,21 @@ var file_gesta_peer_v1_peer_proto_goTypes = []any{
 	(*Place)(nil),            // 22: gesta.peer.v1.Place
 	(*Failure)(nil),          // 23: gesta.peer.v1.Failure
 	(*ReadRequest)(nil),      // 24: gesta.peer.v1.ReadRequest
-	(*ReadResponse)(nil),     // 25: gesta.peer.v1.ReadResponse
-	(*FetchRequest)(nil),     // 26: gesta.peer.v1.FetchRequest
-	(*FetchResponse)(nil),    // 27: gesta.peer.v1.FetchResponse
-	(*ShardQuestion)(nil),    // 28: gesta.peer.v1.ShardQuestion
-	(*ShardAnswer)(nil),      // 29: gesta.peer.v1.ShardAnswer
-	(*StreamHead)(nil),       // 30: gesta.peer.v1.StreamHead
-	(*LoadQuestion)(nil),     // 31: gesta.peer.v1.LoadQuestion
-	(*LoadAnswer)(nil),       // 32: gesta.peer.v1.LoadAnswer
-	(*LookQuestion)(nil),     // 33: gesta.peer.v1.LookQuestion
-	(*Look)(nil),             // 34: gesta.peer.v1.Look
-	(*LookAnswer)(nil),       // 35: gesta.peer.v1.LookAnswer
-	(*Looked)(nil),           // 36: gesta.peer.v1.Looked
-	(*KnownCommand)(nil),     // 37: gesta.peer.v1.KnownCommand
-	nil,                      // 38: gesta.peer.v1.Failure.DetailsEntry
+	(*QueryItem)(nil),        // 25: gesta.peer.v1.QueryItem
+	(*ReadResponse)(nil),     // 26: gesta.peer.v1.ReadResponse
+	(*FetchRequest)(nil),     // 27: gesta.peer.v1.FetchRequest
+	(*FetchResponse)(nil),    // 28: gesta.peer.v1.FetchResponse
+	(*ShardQuestion)(nil),    // 29: gesta.peer.v1.ShardQuestion
+	(*ShardAnswer)(nil),      // 30: gesta.peer.v1.ShardAnswer
+	(*StreamHead)(nil),       // 31: gesta.peer.v1.StreamHead
+	(*LoadQuestion)(nil),     // 32: gesta.peer.v1.LoadQuestion
+	(*LoadAnswer)(nil),       // 33: gesta.peer.v1.LoadAnswer
+	(*LookQuestion)(nil),     // 34: gesta.peer.v1.LookQuestion
+	(*Look)(nil),             // 35: gesta.peer.v1.Look
+	(*LookAnswer)(nil),       // 36: gesta.peer.v1.LookAnswer
+	(*Looked)(nil),           // 37: gesta.peer.v1.Looked
+	(*KnownCommand)(nil),     // 38: gesta.peer.v1.KnownCommand
+	nil,                      // 39: gesta.peer.v1.Failure.DetailsEntry
 }
 var file_gesta_peer_v1_peer_proto_depIdxs = []int32{
 	0,  // 0: gesta.peer.v1.ExchangeRequest.stream_class:type_name -> gesta.peer.v1.StreamClass
@@ -3195,33 +3272,35 @@ var file_gesta_peer_v1_peer_proto_depIdxs = []int32{
 	21, // 16: gesta.peer.v1.Outcome.streams:type_name -> gesta.peer.v1.Written
 	22, // 17: gesta.peer.v1.Outcome.place:type_name -> gesta.peer.v1.Place
 	16, // 18: gesta.peer.v1.Outcome.reply:type_name -> gesta.peer.v1.Payload
-	38, // 19: gesta.peer.v1.Failure.details:type_name -> gesta.peer.v1.Failure.DetailsEntry
+	39, // 19: gesta.peer.v1.Failure.details:type_name -> gesta.peer.v1.Failure.DetailsEntry
 	1,  // 20: gesta.peer.v1.ReadRequest.scope:type_name -> gesta.peer.v1.ReadScope
-	22, // 21: gesta.peer.v1.ReadResponse.place:type_name -> gesta.peer.v1.Place
-	30, // 22: gesta.peer.v1.ShardAnswer.heads:type_name -> gesta.peer.v1.StreamHead
-	22, // 23: gesta.peer.v1.ShardAnswer.place:type_name -> gesta.peer.v1.Place
-	30, // 24: gesta.peer.v1.LoadAnswer.head:type_name -> gesta.peer.v1.StreamHead
-	17, // 25: gesta.peer.v1.LoadAnswer.carried:type_name -> gesta.peer.v1.CarriedState
-	22, // 26: gesta.peer.v1.LoadAnswer.place:type_name -> gesta.peer.v1.Place
-	34, // 27: gesta.peer.v1.LookQuestion.looks:type_name -> gesta.peer.v1.Look
-	36, // 28: gesta.peer.v1.LookAnswer.looked:type_name -> gesta.peer.v1.Looked
-	37, // 29: gesta.peer.v1.Looked.known:type_name -> gesta.peer.v1.KnownCommand
-	20, // 30: gesta.peer.v1.KnownCommand.outcome:type_name -> gesta.peer.v1.Outcome
-	3,  // 31: gesta.peer.v1.Peer.Exchange:input_type -> gesta.peer.v1.ExchangeRequest
-	9,  // 32: gesta.peer.v1.Peer.Call:input_type -> gesta.peer.v1.CallRequest
-	11, // 33: gesta.peer.v1.Peer.Forward:input_type -> gesta.peer.v1.ForwardRequest
-	24, // 34: gesta.peer.v1.Peer.Read:input_type -> gesta.peer.v1.ReadRequest
-	26, // 35: gesta.peer.v1.Peer.Fetch:input_type -> gesta.peer.v1.FetchRequest
-	7,  // 36: gesta.peer.v1.Peer.Exchange:output_type -> gesta.peer.v1.ExchangeResponse
-	10, // 37: gesta.peer.v1.Peer.Call:output_type -> gesta.peer.v1.CallResponse
-	18, // 38: gesta.peer.v1.Peer.Forward:output_type -> gesta.peer.v1.ForwardResponse
-	25, // 39: gesta.peer.v1.Peer.Read:output_type -> gesta.peer.v1.ReadResponse
-	27, // 40: gesta.peer.v1.Peer.Fetch:output_type -> gesta.peer.v1.FetchResponse
-	36, // [36:41] is the sub-list for method output_type
-	31, // [31:36] is the sub-list for method input_type
-	31, // [31:31] is the sub-list for extension type_name
-	31, // [31:31] is the sub-list for extension extendee
-	0,  // [0:31] is the sub-list for field type_name
+	25, // 21: gesta.peer.v1.ReadRequest.query:type_name -> gesta.peer.v1.QueryItem
+	22, // 22: gesta.peer.v1.ReadResponse.place:type_name -> gesta.peer.v1.Place
+	22, // 23: gesta.peer.v1.ReadResponse.start:type_name -> gesta.peer.v1.Place
+	31, // 24: gesta.peer.v1.ShardAnswer.heads:type_name -> gesta.peer.v1.StreamHead
+	22, // 25: gesta.peer.v1.ShardAnswer.place:type_name -> gesta.peer.v1.Place
+	31, // 26: gesta.peer.v1.LoadAnswer.head:type_name -> gesta.peer.v1.StreamHead
+	17, // 27: gesta.peer.v1.LoadAnswer.carried:type_name -> gesta.peer.v1.CarriedState
+	22, // 28: gesta.peer.v1.LoadAnswer.place:type_name -> gesta.peer.v1.Place
+	35, // 29: gesta.peer.v1.LookQuestion.looks:type_name -> gesta.peer.v1.Look
+	37, // 30: gesta.peer.v1.LookAnswer.looked:type_name -> gesta.peer.v1.Looked
+	38, // 31: gesta.peer.v1.Looked.known:type_name -> gesta.peer.v1.KnownCommand
+	20, // 32: gesta.peer.v1.KnownCommand.outcome:type_name -> gesta.peer.v1.Outcome
+	3,  // 33: gesta.peer.v1.Peer.Exchange:input_type -> gesta.peer.v1.ExchangeRequest
+	9,  // 34: gesta.peer.v1.Peer.Call:input_type -> gesta.peer.v1.CallRequest
+	11, // 35: gesta.peer.v1.Peer.Forward:input_type -> gesta.peer.v1.ForwardRequest
+	24, // 36: gesta.peer.v1.Peer.Read:input_type -> gesta.peer.v1.ReadRequest
+	27, // 37: gesta.peer.v1.Peer.Fetch:input_type -> gesta.peer.v1.FetchRequest
+	7,  // 38: gesta.peer.v1.Peer.Exchange:output_type -> gesta.peer.v1.ExchangeResponse
+	10, // 39: gesta.peer.v1.Peer.Call:output_type -> gesta.peer.v1.CallResponse
+	18, // 40: gesta.peer.v1.Peer.Forward:output_type -> gesta.peer.v1.ForwardResponse
+	26, // 41: gesta.peer.v1.Peer.Read:output_type -> gesta.peer.v1.ReadResponse
+	28, // 42: gesta.peer.v1.Peer.Fetch:output_type -> gesta.peer.v1.FetchResponse
+	38, // [38:43] is the sub-list for method output_type
+	33, // [33:38] is the sub-list for method input_type
+	33, // [33:33] is the sub-list for extension type_name
+	33, // [33:33] is the sub-list for extension extendee
+	0,  // [0:33] is the sub-list for field type_name
 }
 
 func init() { file_gesta_peer_v1_peer_proto_init() }
@@ -3241,7 +3320,7 @@ func file_gesta_peer_v1_peer_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_gesta_peer_v1_peer_proto_rawDesc), len(file_gesta_peer_v1_peer_proto_rawDesc)),
 			NumEnums:      2,
-			NumMessages:   37,
+			NumMessages:   38,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

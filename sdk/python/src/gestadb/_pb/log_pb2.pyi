@@ -28,18 +28,46 @@ READ_ORDER_UNSPECIFIED: ReadOrder
 READ_ORDER_RECORDED: ReadOrder
 
 class AppendRequest(_message.Message):
-    __slots__ = ("streams", "command_id", "no_create", "new_life", "guards")
+    __slots__ = ("streams", "command_id", "no_create", "new_life", "guards", "conditions")
     STREAMS_FIELD_NUMBER: _ClassVar[int]
     COMMAND_ID_FIELD_NUMBER: _ClassVar[int]
     NO_CREATE_FIELD_NUMBER: _ClassVar[int]
     NEW_LIFE_FIELD_NUMBER: _ClassVar[int]
     GUARDS_FIELD_NUMBER: _ClassVar[int]
+    CONDITIONS_FIELD_NUMBER: _ClassVar[int]
     streams: _containers.RepeatedCompositeFieldContainer[StreamAppend]
     command_id: str
     no_create: bool
     new_life: bool
     guards: _containers.RepeatedCompositeFieldContainer[Guard]
-    def __init__(self, streams: _Optional[_Iterable[_Union[StreamAppend, _Mapping]]] = ..., command_id: _Optional[str] = ..., no_create: bool = ..., new_life: bool = ..., guards: _Optional[_Iterable[_Union[Guard, _Mapping]]] = ...) -> None: ...
+    conditions: _containers.RepeatedCompositeFieldContainer[AppendCondition]
+    def __init__(self, streams: _Optional[_Iterable[_Union[StreamAppend, _Mapping]]] = ..., command_id: _Optional[str] = ..., no_create: bool = ..., new_life: bool = ..., guards: _Optional[_Iterable[_Union[Guard, _Mapping]]] = ..., conditions: _Optional[_Iterable[_Union[AppendCondition, _Mapping]]] = ...) -> None: ...
+
+class AppendCondition(_message.Message):
+    __slots__ = ("topic", "fail_if_events_match", "after", "checked_to")
+    TOPIC_FIELD_NUMBER: _ClassVar[int]
+    FAIL_IF_EVENTS_MATCH_FIELD_NUMBER: _ClassVar[int]
+    AFTER_FIELD_NUMBER: _ClassVar[int]
+    CHECKED_TO_FIELD_NUMBER: _ClassVar[int]
+    topic: str
+    fail_if_events_match: EventQuery
+    after: str
+    checked_to: str
+    def __init__(self, topic: _Optional[str] = ..., fail_if_events_match: _Optional[_Union[EventQuery, _Mapping]] = ..., after: _Optional[str] = ..., checked_to: _Optional[str] = ...) -> None: ...
+
+class EventQuery(_message.Message):
+    __slots__ = ("items",)
+    ITEMS_FIELD_NUMBER: _ClassVar[int]
+    items: _containers.RepeatedCompositeFieldContainer[QueryItem]
+    def __init__(self, items: _Optional[_Iterable[_Union[QueryItem, _Mapping]]] = ...) -> None: ...
+
+class QueryItem(_message.Message):
+    __slots__ = ("types", "tags")
+    TYPES_FIELD_NUMBER: _ClassVar[int]
+    TAGS_FIELD_NUMBER: _ClassVar[int]
+    types: _containers.RepeatedScalarFieldContainer[str]
+    tags: _containers.RepeatedScalarFieldContainer[str]
+    def __init__(self, types: _Optional[_Iterable[str]] = ..., tags: _Optional[_Iterable[str]] = ...) -> None: ...
 
 class Guard(_message.Message):
     __slots__ = ("topic", "key", "expectation")
@@ -190,19 +218,21 @@ class StreamRef(_message.Message):
     def __init__(self, topic: _Optional[str] = ..., key: _Optional[str] = ...) -> None: ...
 
 class Filter(_message.Message):
-    __slots__ = ("types", "key_prefix", "tags", "where")
+    __slots__ = ("types", "key_prefix", "tags", "where", "query")
     TYPES_FIELD_NUMBER: _ClassVar[int]
     KEY_PREFIX_FIELD_NUMBER: _ClassVar[int]
     TAGS_FIELD_NUMBER: _ClassVar[int]
     WHERE_FIELD_NUMBER: _ClassVar[int]
+    QUERY_FIELD_NUMBER: _ClassVar[int]
     types: _containers.RepeatedScalarFieldContainer[str]
     key_prefix: str
     tags: _containers.RepeatedScalarFieldContainer[str]
     where: str
-    def __init__(self, types: _Optional[_Iterable[str]] = ..., key_prefix: _Optional[str] = ..., tags: _Optional[_Iterable[str]] = ..., where: _Optional[str] = ...) -> None: ...
+    query: EventQuery
+    def __init__(self, types: _Optional[_Iterable[str]] = ..., key_prefix: _Optional[str] = ..., tags: _Optional[_Iterable[str]] = ..., where: _Optional[str] = ..., query: _Optional[_Union[EventQuery, _Mapping]] = ...) -> None: ...
 
 class ReadResponse(_message.Message):
-    __slots__ = ("events", "position", "live", "resolved_offset", "shard", "history", "unmigrated", "first_unmigrated")
+    __slots__ = ("events", "position", "live", "resolved_offset", "shard", "history", "unmigrated", "first_unmigrated", "head")
     EVENTS_FIELD_NUMBER: _ClassVar[int]
     POSITION_FIELD_NUMBER: _ClassVar[int]
     LIVE_FIELD_NUMBER: _ClassVar[int]
@@ -211,6 +241,7 @@ class ReadResponse(_message.Message):
     HISTORY_FIELD_NUMBER: _ClassVar[int]
     UNMIGRATED_FIELD_NUMBER: _ClassVar[int]
     FIRST_UNMIGRATED_FIELD_NUMBER: _ClassVar[int]
+    HEAD_FIELD_NUMBER: _ClassVar[int]
     events: _containers.RepeatedCompositeFieldContainer[_event_pb2.RecordedEvent]
     position: str
     live: bool
@@ -219,7 +250,8 @@ class ReadResponse(_message.Message):
     history: int
     unmigrated: int
     first_unmigrated: str
-    def __init__(self, events: _Optional[_Iterable[_Union[_event_pb2.RecordedEvent, _Mapping]]] = ..., position: _Optional[str] = ..., live: bool = ..., resolved_offset: _Optional[int] = ..., shard: _Optional[int] = ..., history: _Optional[int] = ..., unmigrated: _Optional[int] = ..., first_unmigrated: _Optional[str] = ...) -> None: ...
+    head: str
+    def __init__(self, events: _Optional[_Iterable[_Union[_event_pb2.RecordedEvent, _Mapping]]] = ..., position: _Optional[str] = ..., live: bool = ..., resolved_offset: _Optional[int] = ..., shard: _Optional[int] = ..., history: _Optional[int] = ..., unmigrated: _Optional[int] = ..., first_unmigrated: _Optional[str] = ..., head: _Optional[str] = ...) -> None: ...
 
 class HeadRequest(_message.Message):
     __slots__ = ("stream",)

@@ -14,7 +14,7 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file gesta/v1/log.proto.
  */
 export const file_gesta_v1_log: GenFile = /*@__PURE__*/
-  fileDesc("ChJnZXN0YS92MS9sb2cucHJvdG8SCGdlc3RhLnYxIpIBCg1BcHBlbmRSZXF1ZXN0EicKB3N0cmVhbXMYASADKAsyFi5nZXN0YS52MS5TdHJlYW1BcHBlbmQSEgoKY29tbWFuZF9pZBgCIAEoCRIRCglub19jcmVhdGUYAyABKAgSEAoIbmV3X2xpZmUYBCABKAgSHwoGZ3VhcmRzGAUgAygLMg8uZ2VzdGEudjEuR3VhcmQiTwoFR3VhcmQSDQoFdG9waWMYASABKAkSCwoDa2V5GAIgASgJEioKC2V4cGVjdGF0aW9uGAMgASgLMhUuZ2VzdGEudjEuRXhwZWN0YXRpb24itwEKDFN0cmVhbUFwcGVuZBINCgV0b3BpYxgBIAEoCRILCgNrZXkYAiABKAkSKgoLZXhwZWN0YXRpb24YAyABKAsyFS5nZXN0YS52MS5FeHBlY3RhdGlvbhIfCgZldmVudHMYBCADKAsyDy5nZXN0YS52MS5FdmVudBIWCg5maXJzdF9yZXZpc2lvbhgFIAEoBBImCgZzdGF0ZXMYBiADKAsyFi5nZXN0YS52MS5DYXJyaWVkU3RhdGUiUQoLRXhwZWN0YXRpb24SEgoIcmV2aXNpb24YASABKARIABImCgVzdGF0ZRgCIAEoDjIVLmdlc3RhLnYxLlN0cmVhbVN0YXRlSABCBgoEcnVsZSKJAQoOQXBwZW5kUmVzcG9uc2USKAoHc3RyZWFtcxgBIAMoCzIXLmdlc3RhLnYxLlN0cmVhbU91dGNvbWUSEAoIcG9zaXRpb24YAiABKAkSEAoIcmVwZWF0ZWQYAyABKAgSFgoOY3JlYXRlZF90b3BpY3MYBCADKAkSEQoJb3ZlcnRha2VuGAUgASgIImkKDVN0cmVhbU91dGNvbWUSFgoOZmlyc3RfcmV2aXNpb24YASABKAQSFQoNbGFzdF9yZXZpc2lvbhgCIAEoBBIUCgxmaXJzdF9vZmZzZXQYAyABKAQSEwoLbGFzdF9vZmZzZXQYBCABKAQivAIKC1JlYWRSZXF1ZXN0EiUKBnN0cmVhbRgBIAEoCzITLmdlc3RhLnYxLlN0cmVhbVJlZkgAEg8KBXRvcGljGAIgASgJSAASDwoFc2hhcmQYAyABKA1IABIMCgRmcm9tGAQgASgJEhEKCWJhY2t3YXJkcxgFIAEoCBINCgVsaW1pdBgGIAEoBBIOCgZmb2xsb3cYByABKAgSIAoGZmlsdGVyGAggASgLMhAuZ2VzdGEudjEuRmlsdGVyEg0KBXN0YWxlGAkgASgIEiIKBW9yZGVyGAogASgOMhMuZ2VzdGEudjEuUmVhZE9yZGVyEhMKC3dpdGhfc3RhdGVzGAsgASgIEgwKBGpzb24YDCABKAgSDgoGbGF0ZXN0GA0gASgIEhMKC2NvbW1pdF9lbmRzGA4gASgIQgcKBXNjb3BlIicKCVN0cmVhbVJlZhINCgV0b3BpYxgBIAEoCRILCgNrZXkYAiABKAkiSAoGRmlsdGVyEg0KBXR5cGVzGAEgAygJEhIKCmtleV9wcmVmaXgYAiABKAkSDAoEdGFncxgDIAMoCRINCgV3aGVyZRgEIAEoCSK+AQoMUmVhZFJlc3BvbnNlEicKBmV2ZW50cxgBIAMoCzIXLmdlc3RhLnYxLlJlY29yZGVkRXZlbnQSEAoIcG9zaXRpb24YAiABKAkSDAoEbGl2ZRgDIAEoCBIXCg9yZXNvbHZlZF9vZmZzZXQYBCABKAQSDQoFc2hhcmQYBSABKA0SDwoHaGlzdG9yeRgGIAEoBhISCgp1bm1pZ3JhdGVkGAcgASgEEhgKEGZpcnN0X3VubWlncmF0ZWQYCCABKAkiMgoLSGVhZFJlcXVlc3QSIwoGc3RyZWFtGAEgASgLMhMuZ2VzdGEudjEuU3RyZWFtUmVmInUKDEhlYWRSZXNwb25zZRIQCghyZXZpc2lvbhgBIAEoBBIOCgZvZmZzZXQYAiABKAQSMQoNcmVjb3JkZWRfdGltZRgDIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASEAoIcG9zaXRpb24YBCABKAkqcQoLU3RyZWFtU3RhdGUSHAoYU1RSRUFNX1NUQVRFX1VOU1BFQ0lGSUVEEAASFAoQU1RSRUFNX1NUQVRFX0FOWRABEhUKEVNUUkVBTV9TVEFURV9OT05FEAISFwoTU1RSRUFNX1NUQVRFX0VYSVNUUxADKkAKCVJlYWRPcmRlchIaChZSRUFEX09SREVSX1VOU1BFQ0lGSUVEEAASFwoTUkVBRF9PUkRFUl9SRUNPUkRFRBABMrIBCgNMb2cSOwoGQXBwZW5kEhcuZ2VzdGEudjEuQXBwZW5kUmVxdWVzdBoYLmdlc3RhLnYxLkFwcGVuZFJlc3BvbnNlEjcKBFJlYWQSFS5nZXN0YS52MS5SZWFkUmVxdWVzdBoWLmdlc3RhLnYxLlJlYWRSZXNwb25zZTABEjUKBEhlYWQSFS5nZXN0YS52MS5IZWFkUmVxdWVzdBoWLmdlc3RhLnYxLkhlYWRSZXNwb25zZUJSChRpby5naXRodWIuZ2VzdGFkYi52MUIITG9nUHJvdG9QAVouZ2l0aHViLmNvbS9nZXN0YS1kYi9nZXN0YS9hcGkvZ2VzdGEvdjE7Z2VzdGF2MWIGcHJvdG8z", [file_gesta_v1_event, file_google_protobuf_timestamp]);
+  fileDesc("ChJnZXN0YS92MS9sb2cucHJvdG8SCGdlc3RhLnYxIsEBCg1BcHBlbmRSZXF1ZXN0EicKB3N0cmVhbXMYASADKAsyFi5nZXN0YS52MS5TdHJlYW1BcHBlbmQSEgoKY29tbWFuZF9pZBgCIAEoCRIRCglub19jcmVhdGUYAyABKAgSEAoIbmV3X2xpZmUYBCABKAgSHwoGZ3VhcmRzGAUgAygLMg8uZ2VzdGEudjEuR3VhcmQSLQoKY29uZGl0aW9ucxgGIAMoCzIZLmdlc3RhLnYxLkFwcGVuZENvbmRpdGlvbiJ3Cg9BcHBlbmRDb25kaXRpb24SDQoFdG9waWMYASABKAkSMgoUZmFpbF9pZl9ldmVudHNfbWF0Y2gYAiABKAsyFC5nZXN0YS52MS5FdmVudFF1ZXJ5Eg0KBWFmdGVyGAMgASgJEhIKCmNoZWNrZWRfdG8YBCABKAkiMAoKRXZlbnRRdWVyeRIiCgVpdGVtcxgBIAMoCzITLmdlc3RhLnYxLlF1ZXJ5SXRlbSIoCglRdWVyeUl0ZW0SDQoFdHlwZXMYASADKAkSDAoEdGFncxgCIAMoCSJPCgVHdWFyZBINCgV0b3BpYxgBIAEoCRILCgNrZXkYAiABKAkSKgoLZXhwZWN0YXRpb24YAyABKAsyFS5nZXN0YS52MS5FeHBlY3RhdGlvbiK3AQoMU3RyZWFtQXBwZW5kEg0KBXRvcGljGAEgASgJEgsKA2tleRgCIAEoCRIqCgtleHBlY3RhdGlvbhgDIAEoCzIVLmdlc3RhLnYxLkV4cGVjdGF0aW9uEh8KBmV2ZW50cxgEIAMoCzIPLmdlc3RhLnYxLkV2ZW50EhYKDmZpcnN0X3JldmlzaW9uGAUgASgEEiYKBnN0YXRlcxgGIAMoCzIWLmdlc3RhLnYxLkNhcnJpZWRTdGF0ZSJRCgtFeHBlY3RhdGlvbhISCghyZXZpc2lvbhgBIAEoBEgAEiYKBXN0YXRlGAIgASgOMhUuZ2VzdGEudjEuU3RyZWFtU3RhdGVIAEIGCgRydWxlIokBCg5BcHBlbmRSZXNwb25zZRIoCgdzdHJlYW1zGAEgAygLMhcuZ2VzdGEudjEuU3RyZWFtT3V0Y29tZRIQCghwb3NpdGlvbhgCIAEoCRIQCghyZXBlYXRlZBgDIAEoCBIWCg5jcmVhdGVkX3RvcGljcxgEIAMoCRIRCglvdmVydGFrZW4YBSABKAgiaQoNU3RyZWFtT3V0Y29tZRIWCg5maXJzdF9yZXZpc2lvbhgBIAEoBBIVCg1sYXN0X3JldmlzaW9uGAIgASgEEhQKDGZpcnN0X29mZnNldBgDIAEoBBITCgtsYXN0X29mZnNldBgEIAEoBCK8AgoLUmVhZFJlcXVlc3QSJQoGc3RyZWFtGAEgASgLMhMuZ2VzdGEudjEuU3RyZWFtUmVmSAASDwoFdG9waWMYAiABKAlIABIPCgVzaGFyZBgDIAEoDUgAEgwKBGZyb20YBCABKAkSEQoJYmFja3dhcmRzGAUgASgIEg0KBWxpbWl0GAYgASgEEg4KBmZvbGxvdxgHIAEoCBIgCgZmaWx0ZXIYCCABKAsyEC5nZXN0YS52MS5GaWx0ZXISDQoFc3RhbGUYCSABKAgSIgoFb3JkZXIYCiABKA4yEy5nZXN0YS52MS5SZWFkT3JkZXISEwoLd2l0aF9zdGF0ZXMYCyABKAgSDAoEanNvbhgMIAEoCBIOCgZsYXRlc3QYDSABKAgSEwoLY29tbWl0X2VuZHMYDiABKAhCBwoFc2NvcGUiJwoJU3RyZWFtUmVmEg0KBXRvcGljGAEgASgJEgsKA2tleRgCIAEoCSJtCgZGaWx0ZXISDQoFdHlwZXMYASADKAkSEgoKa2V5X3ByZWZpeBgCIAEoCRIMCgR0YWdzGAMgAygJEg0KBXdoZXJlGAQgASgJEiMKBXF1ZXJ5GAUgASgLMhQuZ2VzdGEudjEuRXZlbnRRdWVyeSLMAQoMUmVhZFJlc3BvbnNlEicKBmV2ZW50cxgBIAMoCzIXLmdlc3RhLnYxLlJlY29yZGVkRXZlbnQSEAoIcG9zaXRpb24YAiABKAkSDAoEbGl2ZRgDIAEoCBIXCg9yZXNvbHZlZF9vZmZzZXQYBCABKAQSDQoFc2hhcmQYBSABKA0SDwoHaGlzdG9yeRgGIAEoBhISCgp1bm1pZ3JhdGVkGAcgASgEEhgKEGZpcnN0X3VubWlncmF0ZWQYCCABKAkSDAoEaGVhZBgJIAEoCSIyCgtIZWFkUmVxdWVzdBIjCgZzdHJlYW0YASABKAsyEy5nZXN0YS52MS5TdHJlYW1SZWYidQoMSGVhZFJlc3BvbnNlEhAKCHJldmlzaW9uGAEgASgEEg4KBm9mZnNldBgCIAEoBBIxCg1yZWNvcmRlZF90aW1lGAMgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcBIQCghwb3NpdGlvbhgEIAEoCSpxCgtTdHJlYW1TdGF0ZRIcChhTVFJFQU1fU1RBVEVfVU5TUEVDSUZJRUQQABIUChBTVFJFQU1fU1RBVEVfQU5ZEAESFQoRU1RSRUFNX1NUQVRFX05PTkUQAhIXChNTVFJFQU1fU1RBVEVfRVhJU1RTEAMqQAoJUmVhZE9yZGVyEhoKFlJFQURfT1JERVJfVU5TUEVDSUZJRUQQABIXChNSRUFEX09SREVSX1JFQ09SREVEEAEysgEKA0xvZxI7CgZBcHBlbmQSFy5nZXN0YS52MS5BcHBlbmRSZXF1ZXN0GhguZ2VzdGEudjEuQXBwZW5kUmVzcG9uc2USNwoEUmVhZBIVLmdlc3RhLnYxLlJlYWRSZXF1ZXN0GhYuZ2VzdGEudjEuUmVhZFJlc3BvbnNlMAESNQoESGVhZBIVLmdlc3RhLnYxLkhlYWRSZXF1ZXN0GhYuZ2VzdGEudjEuSGVhZFJlc3BvbnNlQlIKFGlvLmdpdGh1Yi5nZXN0YWRiLnYxQghMb2dQcm90b1ABWi5naXRodWIuY29tL2dlc3RhLWRiL2dlc3RhL2FwaS9nZXN0YS92MTtnZXN0YXYxYgZwcm90bzM", [file_gesta_v1_event, file_google_protobuf_timestamp]);
 
 /**
  * AppendRequest is one atomic commit.
@@ -58,6 +58,13 @@ export type AppendRequest = Message<"gesta.v1.AppendRequest"> & {
    * @generated from field: repeated gesta.v1.Guard guards = 5;
    */
   guards: Guard[];
+
+  /**
+   * Up to 8 preconditions on the events of whole topics. All must be met, in addition to the expectations and guards.
+   *
+   * @generated from field: repeated gesta.v1.AppendCondition conditions = 6;
+   */
+  conditions: AppendCondition[];
 };
 
 /**
@@ -66,6 +73,102 @@ export type AppendRequest = Message<"gesta.v1.AppendRequest"> & {
  */
 export const AppendRequestSchema: GenMessage<AppendRequest> = /*@__PURE__*/
   messageDesc(file_gesta_v1_log, 0);
+
+/**
+ * AppendCondition fails a commit with `conflict` if a topic has an event that matches a query. The commit's own events
+ * do not count. The topic must have one partition and be on the commit's shard, and the caller needs the permission to
+ * read it. If it does not exist, the commit must create it.
+ *
+ * @generated from message gesta.v1.AppendCondition
+ */
+export type AppendCondition = Message<"gesta.v1.AppendCondition"> & {
+  /**
+   * The topic name.
+   *
+   * @generated from field: string topic = 1;
+   */
+  topic: string;
+
+  /**
+   * The events that fail the commit. If it is absent or has no items, every event does.
+   *
+   * @generated from field: gesta.v1.EventQuery fail_if_events_match = 2;
+   */
+  failIfEventsMatch?: EventQuery;
+
+  /**
+   * Only events after this position count. Use the `head` of the read on which the commit is based. By default, all
+   * retained events count. The commit fails with `trimmed` if the topic has lost an event after this position.
+   *
+   * @generated from field: string after = 3;
+   */
+  after: string;
+
+  /**
+   * The position at which to resume the search for a matching event. If the search is too long for one call, the call
+   * fails with `busy` and the details `condition` (an index) and `checked_to`. Retry it with this field set to that
+   * detail. Only AppendStream returns this error; Append resumes the search itself.
+   *
+   * @generated from field: string checked_to = 4;
+   */
+  checkedTo: string;
+};
+
+/**
+ * Describes the message gesta.v1.AppendCondition.
+ * Use `create(AppendConditionSchema)` to create a new message.
+ */
+export const AppendConditionSchema: GenMessage<AppendCondition> = /*@__PURE__*/
+  messageDesc(file_gesta_v1_log, 1);
+
+/**
+ * EventQuery selects the events that match any of its items. A query without items matches every event.
+ *
+ * @generated from message gesta.v1.EventQuery
+ */
+export type EventQuery = Message<"gesta.v1.EventQuery"> & {
+  /**
+   * Up to 16 alternatives.
+   *
+   * @generated from field: repeated gesta.v1.QueryItem items = 1;
+   */
+  items: QueryItem[];
+};
+
+/**
+ * Describes the message gesta.v1.EventQuery.
+ * Use `create(EventQuerySchema)` to create a new message.
+ */
+export const EventQuerySchema: GenMessage<EventQuery> = /*@__PURE__*/
+  messageDesc(file_gesta_v1_log, 2);
+
+/**
+ * QueryItem matches an event that has one of its types and all of its tags.
+ *
+ * @generated from message gesta.v1.QueryItem
+ */
+export type QueryItem = Message<"gesta.v1.QueryItem"> & {
+  /**
+   * Up to 256 event types. Empty matches all types.
+   *
+   * @generated from field: repeated string types = 1;
+   */
+  types: string[];
+
+  /**
+   * Up to 32 tags.
+   *
+   * @generated from field: repeated string tags = 2;
+   */
+  tags: string[];
+};
+
+/**
+ * Describes the message gesta.v1.QueryItem.
+ * Use `create(QueryItemSchema)` to create a new message.
+ */
+export const QueryItemSchema: GenMessage<QueryItem> = /*@__PURE__*/
+  messageDesc(file_gesta_v1_log, 3);
 
 /**
  * Guard is a precondition on a stream that a commit does not write. The stream must be on the commit's shard, and the
@@ -102,7 +205,7 @@ export type Guard = Message<"gesta.v1.Guard"> & {
  * Use `create(GuardSchema)` to create a new message.
  */
 export const GuardSchema: GenMessage<Guard> = /*@__PURE__*/
-  messageDesc(file_gesta_v1_log, 1);
+  messageDesc(file_gesta_v1_log, 4);
 
 /**
  * StreamAppend is the part of a commit for one stream.
@@ -161,7 +264,7 @@ export type StreamAppend = Message<"gesta.v1.StreamAppend"> & {
  * Use `create(StreamAppendSchema)` to create a new message.
  */
 export const StreamAppendSchema: GenMessage<StreamAppend> = /*@__PURE__*/
-  messageDesc(file_gesta_v1_log, 2);
+  messageDesc(file_gesta_v1_log, 5);
 
 /**
  * Expectation is a precondition on a stream. It is checked linearizably.
@@ -196,7 +299,7 @@ export type Expectation = Message<"gesta.v1.Expectation"> & {
  * Use `create(ExpectationSchema)` to create a new message.
  */
 export const ExpectationSchema: GenMessage<Expectation> = /*@__PURE__*/
-  messageDesc(file_gesta_v1_log, 3);
+  messageDesc(file_gesta_v1_log, 6);
 
 /**
  * AppendResponse reports where the commit was written.
@@ -246,7 +349,7 @@ export type AppendResponse = Message<"gesta.v1.AppendResponse"> & {
  * Use `create(AppendResponseSchema)` to create a new message.
  */
 export const AppendResponseSchema: GenMessage<AppendResponse> = /*@__PURE__*/
-  messageDesc(file_gesta_v1_log, 4);
+  messageDesc(file_gesta_v1_log, 7);
 
 /**
  * StreamOutcome is the range written to one stream. Its revisions are consecutive, and its offsets refer to the shard.
@@ -288,7 +391,7 @@ export type StreamOutcome = Message<"gesta.v1.StreamOutcome"> & {
  * Use `create(StreamOutcomeSchema)` to create a new message.
  */
 export const StreamOutcomeSchema: GenMessage<StreamOutcome> = /*@__PURE__*/
-  messageDesc(file_gesta_v1_log, 5);
+  messageDesc(file_gesta_v1_log, 8);
 
 /**
  * ReadRequest selects the events to read.
@@ -416,7 +519,7 @@ export type ReadRequest = Message<"gesta.v1.ReadRequest"> & {
  * Use `create(ReadRequestSchema)` to create a new message.
  */
 export const ReadRequestSchema: GenMessage<ReadRequest> = /*@__PURE__*/
-  messageDesc(file_gesta_v1_log, 6);
+  messageDesc(file_gesta_v1_log, 9);
 
 /**
  * StreamRef identifies a stream.
@@ -444,7 +547,7 @@ export type StreamRef = Message<"gesta.v1.StreamRef"> & {
  * Use `create(StreamRefSchema)` to create a new message.
  */
 export const StreamRefSchema: GenMessage<StreamRef> = /*@__PURE__*/
-  messageDesc(file_gesta_v1_log, 7);
+  messageDesc(file_gesta_v1_log, 10);
 
 /**
  * Filter selects events. An event must match every field that is set.
@@ -481,6 +584,13 @@ export type Filter = Message<"gesta.v1.Filter"> & {
    * @generated from field: string where = 4;
    */
   where: string;
+
+  /**
+   * The event must match this query.
+   *
+   * @generated from field: gesta.v1.EventQuery query = 5;
+   */
+  query?: EventQuery;
 };
 
 /**
@@ -488,7 +598,7 @@ export type Filter = Message<"gesta.v1.Filter"> & {
  * Use `create(FilterSchema)` to create a new message.
  */
 export const FilterSchema: GenMessage<Filter> = /*@__PURE__*/
-  messageDesc(file_gesta_v1_log, 8);
+  messageDesc(file_gesta_v1_log, 11);
 
 /**
  * ReadResponse is a batch of events.
@@ -554,6 +664,16 @@ export type ReadResponse = Message<"gesta.v1.ReadResponse"> & {
    * @generated from field: string first_unmigrated = 8;
    */
   firstUnmigrated: string;
+
+  /**
+   * The position to use as AppendCondition.after for a decision that is based on the events received so far. In a
+   * forward read, it is the position up to which the read has examined the log, so use the last value. In a backward
+   * read, it is the position at which the read started; keep the first value if you resume the read. It is empty if the
+   * node that served the read is too old to report it.
+   *
+   * @generated from field: string head = 9;
+   */
+  head: string;
 };
 
 /**
@@ -561,7 +681,7 @@ export type ReadResponse = Message<"gesta.v1.ReadResponse"> & {
  * Use `create(ReadResponseSchema)` to create a new message.
  */
 export const ReadResponseSchema: GenMessage<ReadResponse> = /*@__PURE__*/
-  messageDesc(file_gesta_v1_log, 9);
+  messageDesc(file_gesta_v1_log, 12);
 
 /**
  * HeadRequest identifies a stream.
@@ -582,7 +702,7 @@ export type HeadRequest = Message<"gesta.v1.HeadRequest"> & {
  * Use `create(HeadRequestSchema)` to create a new message.
  */
 export const HeadRequestSchema: GenMessage<HeadRequest> = /*@__PURE__*/
-  messageDesc(file_gesta_v1_log, 10);
+  messageDesc(file_gesta_v1_log, 13);
 
 /**
  * HeadResponse describes a stream's last event. Its fields are zero for a stream without events.
@@ -624,7 +744,7 @@ export type HeadResponse = Message<"gesta.v1.HeadResponse"> & {
  * Use `create(HeadResponseSchema)` to create a new message.
  */
 export const HeadResponseSchema: GenMessage<HeadResponse> = /*@__PURE__*/
-  messageDesc(file_gesta_v1_log, 11);
+  messageDesc(file_gesta_v1_log, 14);
 
 /**
  * StreamState is a precondition that does not name a revision.
