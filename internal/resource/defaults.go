@@ -68,8 +68,8 @@ func (s *Subscription) setDefaults() {
 	}
 }
 
-// StartingPoint returns the starting point. By default, SQL sinks, Kafka sinks and subscriptions with state need the
-// full history. Others start at the end, so that a new webhook does not receive years of old events.
+// StartingPoint returns the starting point. By default, SQL, Redis and Kafka sinks and subscriptions with state need
+// the full history. Others start at the end, so that a new webhook does not receive years of old events.
 func (s *Subscription) StartingPoint() string {
 	switch {
 	case s.From != "":
