@@ -1,6 +1,6 @@
 package resource
 
-// Subscription delivers events to a sink (a SQL table, a Kafka topic, a webhook or an entity) or to a consumer
+// Subscription delivers events to a sink (a SQL table, Redis, a Kafka topic, a webhook or an entity) or to a consumer
 // group, and stores its checkpoint.
 type Subscription struct {
 	// Topic is the topic to read: a name, a pattern such as invoices-*, or * for all topics. Either topic or topics is
@@ -9,7 +9,7 @@ type Subscription struct {
 	// Topics lists several topic names or patterns to read.
 	Topics []string `json:"topics,omitempty"`
 	// From is the starting point: `start`, `end`, a position (pos:TOKEN), a time such as time:2026-01-31, or a relative
-	// time such as -2h. SQL sinks, Kafka sinks and subscriptions that set with_state default to `start`. All other
+	// time such as -2h. SQL, Redis and Kafka sinks and subscriptions that set with_state default to `start`. All other
 	// subscriptions default to `end`, so they receive only new events. Default: start or end.
 	From string `json:"from,omitempty"`
 
@@ -79,6 +79,8 @@ type To struct {
 	MySQL *MySQL `json:"mysql,omitempty"`
 	// SQLite writes to a SQLite file on a node, with exactly-once delivery. SQLite is built in.
 	SQLite *SQLite `json:"sqlite,omitempty"`
+	// Redis keeps one hash or JSON string per key in Redis or Valkey, with exactly-once delivery.
+	Redis *Redis `json:"redis,omitempty"`
 	// Kafka writes records to a Kafka topic. By default, consumers that use read_committed see each event exactly once.
 	Kafka *Kafka `json:"kafka,omitempty"`
 	// HTTP sends events to a webhook.

@@ -49,7 +49,7 @@ func (s *Subscription) check(report reportFunc) {
 	if s.To.countSinks() > 1 {
 		report("to", "has more than one sink; create a subscription for each")
 	}
-	for _, one := range []sinkConfig{s.To.Postgres, s.To.MySQL, s.To.SQLite, s.To.Kafka, s.To.HTTP, s.To.Entity, s.To.ChiefOfState} {
+	for _, one := range []sinkConfig{s.To.Postgres, s.To.MySQL, s.To.SQLite, s.To.Redis, s.To.Kafka, s.To.HTTP, s.To.Entity, s.To.ChiefOfState} {
 		one.check(s, report)
 	}
 	checkTexts(s, report)
@@ -144,12 +144,12 @@ func (s *Subscription) IsExternal() bool { return s.To.IsExternal() }
 
 // IsExternal reports whether the destination is an external system.
 func (t *To) IsExternal() bool {
-	return t.Postgres != nil || t.MySQL != nil || t.Kafka != nil || t.HTTP != nil || t.ChiefOfState != nil
+	return t.Postgres != nil || t.MySQL != nil || t.Redis != nil || t.Kafka != nil || t.HTTP != nil || t.ChiefOfState != nil
 }
 
 // countSinks returns the number of destinations that are set.
 func (t *To) countSinks() (n int) {
-	for _, is := range []bool{t.Postgres != nil, t.MySQL != nil, t.SQLite != nil, t.Kafka != nil, t.HTTP != nil, t.Entity != nil, t.Consumers != nil, t.ChiefOfState != nil} {
+	for _, is := range []bool{t.Postgres != nil, t.MySQL != nil, t.SQLite != nil, t.Redis != nil, t.Kafka != nil, t.HTTP != nil, t.Entity != nil, t.Consumers != nil, t.ChiefOfState != nil} {
 		if is {
 			n++
 		}
@@ -166,6 +166,8 @@ func (t *To) Kind() string {
 		return "mysql"
 	case t.SQLite != nil:
 		return "sqlite"
+	case t.Redis != nil:
+		return "redis"
 	case t.Kafka != nil:
 		return "kafka"
 	case t.HTTP != nil:
@@ -178,7 +180,7 @@ func (t *To) Kind() string {
 	return ""
 }
 
-// TableMapping returns the table mapping of a SQL sink, or nil for other sinks.
+// TableMapping returns the table mapping of a SQL sink or its equivalent for a Redis sink, or nil for other sinks.
 func (t *To) TableMapping() *Table {
 	switch {
 	case t.Postgres != nil:
@@ -187,6 +189,8 @@ func (t *To) TableMapping() *Table {
 		return &t.MySQL.Table
 	case t.SQLite != nil:
 		return &t.SQLite.Table
+	case t.Redis != nil:
+		return t.Redis.mapping()
 	}
 	return nil
 }

@@ -57,6 +57,8 @@ func (c *command) requiredLevel() (level uint32, what string) {
 		return FeatureViews, "a mirror with tables, or a source with quoted names"
 	case c.ApplyResources != nil && slices.ContainsFunc(c.ApplyResources.Items, trustsPrivateCA):
 		return FeatureViews, "a backup with to.s3.ca"
+	case c.ApplyResources != nil && slices.ContainsFunc(c.ApplyResources.Items, writesToRedis):
+		return FeatureViews, "a Redis sink"
 	case c.ApplyResources != nil && slices.ContainsFunc(c.ApplyResources.Items, deliversActions):
 		return FeatureActions, actionsFeature
 	case c.ApplyResources != nil && c.ApplyResources.HasMirrorOrTablePattern():
@@ -123,6 +125,10 @@ func postsCommits(item resource.Item) bool {
 	webhook := sinkOf(item).HTTP
 	return webhook != nil && webhook.PerCommit
 }
+
+// writesToRedis reports whether an item is a subscription with a Redis sink. An older member would take it for a
+// consumer group.
+func writesToRedis(item resource.Item) bool { return sinkOf(item).Redis != nil }
 
 // tableOf returns the table mapping of an item. It is empty unless the item is a subscription with a SQL sink.
 func tableOf(item resource.Item) resource.Table {
