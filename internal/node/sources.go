@@ -43,13 +43,15 @@ func (n *Node) newSources(o *options) *source.Sources {
 }
 
 // startSources registers the source API, and runs the sources on the shards that this node leads.
-func (n *Node) startSources() {
+func (n *Node) startSources(o *options) {
 	n.health.Register(n.sources.HealthCheck())
 	n.metrics.sourceMetrics(n.sources.Status)
 	n.sourceServer = source.NewServer(n.sources, n.engine.host.Meta(), n.engine.callOthers)
 	gestav1.RegisterSourcesServer(n.gateway.Admin(), n.sourceServer)
 	n.sourceServer.ServePeers(&n.engine.mux)
-	n.engine.router.RegisterWorker(func(ctx context.Context, lead router.LeaderHandle) { n.sources.Lead(ctx, lead.Shard, lead) })
+	if !o.idleConnectors {
+		n.engine.router.RegisterWorker(func(ctx context.Context, lead router.LeaderHandle) { n.sources.Lead(ctx, lead.Shard, lead) })
+	}
 	n.engine.router.RegisterWorker(func(ctx context.Context, lead router.LeaderHandle) { n.engine.backed.Lead(ctx, lead.Shard, lead) })
 }
 

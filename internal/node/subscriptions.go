@@ -63,7 +63,7 @@ func (n *Node) startSubscriptions(o *options) {
 	actions, openEntitySink := n.entitySinks()
 	n.outbox = actions
 	n.subscriptions = runner.NewSubscriptions(runner.Options{
-		Health: n.health, NodeState: n.nodeState, IsLocalNode: n.engine.host.OwnsFiles, IsLeader: n.engine.shards.leads, Secrets: o.secrets,
+		Health: n.health, NodeState: n.nodeState, IsLocalNode: n.engine.host.OwnsFiles, IsLeader: n.engine.shards.leads, Secrets: o.secrets, Migrations: o.migrations,
 		Resources: n.engine.host.Meta().Resources, Topics: n.engine.host.Meta().SubscribedTopics, Factories: o.sinks, ShardState: n.engine.shards.load, Logger: n.log.With("part", "delivery"),
 		Store: n.engine.host.Meta(), Nodes: otherNodes{n.engine}, Memory: n.config.memoryLimit() / deliveryShare,
 		Compile: func(text string) (runner.Condition, error) { return language().Compile(text) },
@@ -80,7 +80,9 @@ func (n *Node) startSubscriptions(o *options) {
 	gestav1.RegisterSubscriptionsServer(n.gateway.Admin(), subscriptionsAPI{server, n.verifier})
 	server.ServePeers(&n.engine.mux)
 	n.verifier.ServePeers(&n.engine.mux)
-	n.engine.router.RegisterWorker(func(ctx context.Context, lead router.LeaderHandle) { n.subscriptions.Lead(ctx, lead.Shard, lead) })
+	if !o.idleConnectors {
+		n.engine.router.RegisterWorker(func(ctx context.Context, lead router.LeaderHandle) { n.subscriptions.Lead(ctx, lead.Shard, lead) })
+	}
 }
 
 // nodeState returns the state of the node with the given ID. Every node counts as up until this one knows the members.

@@ -16,6 +16,14 @@ const (
 // key is the stream key.
 const MetadataEntityKey = "entity_key"
 
+// The metadata entries that keep a scrub from erasing entities that nobody has deleted.
+const (
+	// MetadataReconciled marks the deletion of an entity that a snapshot did not find.
+	MetadataReconciled = "reconciled"
+	// MetadataRowsKept marks the event of a TRUNCATE for which no deletions were generated. Its value is the table.
+	MetadataRowsKept = "rows_kept"
+)
+
 // CommittedRows maps the rows of captured tables to Committed entities. Each change becomes an `upsert` event whose
 // data is the row, or a `delete` event without data.
 type CommittedRows struct {

@@ -9,6 +9,7 @@ import (
 	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/event"
 	"github.com/gesta-db/gesta/internal/mirror/tabledef"
+	"github.com/gesta-db/gesta/internal/resource"
 )
 
 // worker performs the I/O for the Core of one source during one leader term.
@@ -149,6 +150,7 @@ func (w *worker) processMailbox() {
 		w.core.WriteDone(now, done, c.Err)
 	}
 	for i := range got {
+		w.logKeptRows(got[i].Events)
 		w.core.Received(now, got[i])
 	}
 	for _, f := range calls {
@@ -157,6 +159,15 @@ func (w *worker) processMailbox() {
 	if w.observer != nil {
 		for _, one := range w.core.TakeCommitted() {
 			w.observer.Committed(one.Built.(*event.Commit), one.Outcome, one.Marks)
+		}
+	}
+}
+
+// logKeptRows warns of each TRUNCATE whose rows stay in the topic.
+func (w *worker) logKeptRows(events []Event) {
+	for i := range events {
+		if table := events[i].Metadata[resource.MetadataRowsKept]; table != "" {
+			w.logger.Warn("a TRUNCATE is not captured; the table's rows stay in the log and in its copies", "table", table)
 		}
 	}
 }
