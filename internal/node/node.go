@@ -179,7 +179,7 @@ func (n *Node) open(ctx context.Context, o *options) (err error) {
 		}
 	}
 	n.startBackups(o)
-	n.startSources()
+	n.startSources(o)
 	n.startSubscriptions(o) // after sources, which subscriptions wait for
 	actions := n.startTimers(o)
 	if err := n.startViews(o); err != nil { // before retention, which asks them about erasures

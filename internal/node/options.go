@@ -27,6 +27,7 @@ import (
 	"github.com/gesta-db/gesta/internal/source"
 	"github.com/gesta-db/gesta/internal/source/backed"
 	"github.com/gesta-db/gesta/internal/subscription"
+	"github.com/gesta-db/gesta/internal/subscription/runner"
 )
 
 // Option configures a node's dependencies and extensions, as opposed to its settings.
@@ -50,6 +51,9 @@ type options struct {
 	sinks       map[string]subscription.Factory
 	sinkUsage   func() SinkUsage
 	sinkResidue holders.SinkResidue
+	migrations  runner.Migrations
+	// idleConnectors keeps the node from running sources and subscriptions.
+	idleConnectors bool
 	// sources holds the source connectors.
 	sources map[string]source.Factory
 	// backedWriter and backedReader write to and read from the Kafka topics behind Kafka-backed topics.
@@ -94,6 +98,12 @@ func newOptions(opts []Option) *options {
 	o.health = health.NewRegistry(o.clock, o.stallThreshold)
 	return o
 }
+
+// WithIdleConnectors makes the node run no sources and subscriptions on the shards that it leads.
+func WithIdleConnectors() Option { return func(o *options) { o.idleConnectors = true } }
+
+// WithMigrations lets an extension migrate the events of its own subscriptions.
+func WithMigrations(m runner.Migrations) Option { return func(o *options) { o.migrations = m } }
 
 // WithVersion sets the version that the node reports.
 func WithVersion(v string) Option { return func(o *options) { o.version = v } }

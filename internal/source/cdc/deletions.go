@@ -24,10 +24,10 @@ type Streams struct {
 // DeleteTruncated generates a deletion for each row that a TRUNCATE removes. Databases do not report these rows, so
 // they are taken from the log and from pending, the transaction's events so far. The deletions precede the TRUNCATE
 // event in the same transaction. If that transaction is split and interrupted between two parts, the TRUNCATE is
-// replayed and deletes the remaining rows.
+// replayed and deletes the remaining rows. Committed entities outlive a TRUNCATE.
 func (s *Streams) DeleteTruncated(ctx context.Context, rel *Relation, pending []source.Event, add func(*Change) error) error {
 	t := s.Keyed(rel)
-	if t == nil {
+	if t == nil || t.entities != nil {
 		return nil
 	}
 	if err := s.Flush(ctx); err != nil {
@@ -160,6 +160,9 @@ func (s *Streams) delete(ctx context.Context, rel *Relation, streams iter.Seq2[s
 			b.Events = to.Append(b.Events, change, at)
 			e := &b.Events[len(b.Events)-1]
 			e.Revision, e.Table = found.Revision, nil // rel may be older than the table's definition
+			if e.Type == resource.TypeDelete && t.entities != nil {
+				e.Metadata[resource.MetadataReconciled] = "true"
+			}
 			return nil
 		})
 		if err == nil && (len(b.Events) == SnapshotEvents || len(b.Events) == s.MaxEvents) {

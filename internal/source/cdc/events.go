@@ -84,7 +84,11 @@ func NewEvents(s *resource.Source, db *Database) *Events {
 func (r *Events) Append(to []source.Event, c *Change, at Position) []source.Event {
 	t := r.Table(c.Relation)
 	if c.Op == Truncate {
-		return append(to, r.truncated(t, at))
+		e := r.truncated(t, at)
+		if t.entities != nil && len(t.keys) > 0 {
+			e.Metadata = map[string]string{resource.MetadataRowsKept: t.name}
+		}
+		return append(to, e)
 	}
 	c.Complete()
 	switch {

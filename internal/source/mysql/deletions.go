@@ -133,7 +133,7 @@ func (s *snapshotter) checkMassDeletion(ctx context.Context, of *cdc.Relation, s
 		}
 		dropped++
 	}
-	if dropped <= maxUnconfirmedDeletes || s.accepted {
+	if dropped <= maxUnconfirmedDeletes || s.accepted || len(s.connector.resource.Committed) > 0 { // Committed never asks
 		return nil
 	}
 	all, err := queryRows(ctx, s.sql, "select count(*) from (select 1 from "+quoted(of.Schema, of.Table)+" limit "+strconv.Itoa(dropped)+") r")

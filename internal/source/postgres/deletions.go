@@ -137,7 +137,7 @@ func (s *snapshotter) checkMassDeletion(ctx context.Context, rel *Relation, bega
 		}
 		dropped++
 	}
-	if dropped <= maxUnconfirmedDeletes || s.checkpoint.Resume == resumeAccept {
+	if dropped <= maxUnconfirmedDeletes || s.checkpoint.Resume == resumeAccept || s.connector.entities { // Committed never asks
 		return nil
 	}
 	all, err := s.feed.sql.query(ctx, "select count(*) from (select from "+quoted(rel.Schema, rel.Table)+" limit "+strconv.Itoa(dropped)+") r")

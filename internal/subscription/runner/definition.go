@@ -19,6 +19,7 @@ type definition struct {
 	id        string
 	version   uint64
 	appliedAt time.Time
+	appliedBy string
 	// plannedVersion is the resource version at which the lane was planned. It also counts the changes of other
 	// resources.
 	plannedVersion uint64
@@ -134,7 +135,7 @@ func (m *Subscriptions) subscriptions(declared []resource.Resource) (all []defin
 func parseDefinition(r *resource.Resource) (s definition, err error) {
 	s = definition{
 		name: r.Name, id: r.ID, version: r.Version().Change, appliedAt: r.Version().Time, paused: r.Paused, autoPaused: r.AutoPaused,
-		pausedLanes: r.PausedLanes, policySuspended: r.RetryForever,
+		pausedLanes: r.PausedLanes, policySuspended: r.RetryForever, appliedBy: r.Version().Actor,
 	}
 	if s.spec, err = r.Subscription(); err == nil {
 		err = s.parseScopes(r)
@@ -247,6 +248,9 @@ func (m *Subscriptions) newPipeline(s *definition, lane subscription.Lane) (pipe
 			return subscription.LaneOf(v.Key, s.spec.Lanes) == lane.Number%s.spec.Lanes
 		}
 	}
+	if m.opts.Migrations != nil {
+		pipeline.migrate = m.opts.Migrations(s.appliedBy, s.spec)
+	}
 	s.applySchemas(&pipeline, &spec)
 	// These two sinks accept only commands and known event types. In the outbox, a tombstone releases an erased pair.
 	spec.Removals = s.spec.To.Entity == nil && s.spec.To.ChiefOfState == nil || s.deliversActions()
@@ -274,7 +278,7 @@ func (s *definition) applySchemas(pipeline *Pipeline, spec *event.ReadSpec) {
 	if s.schemaFingerprint == 0 {
 		return
 	}
-	if pipeline.json = s.schemaView.DataAsJSON; s.spec.Schema != resource.SchemaStored {
+	if pipeline.json = s.schemaView.DataAsJSON; s.spec.Schema != resource.SchemaStored && pipeline.migrate == nil {
 		pipeline.migrator = &migrator{s.schemaView, spec.Types}
 		spec.Types = s.schemaView.WithAliases(spec.Topic, spec.Types)
 	}

@@ -1,12 +1,20 @@
 package runner
 
 import (
+	"context"
 	"time"
 
 	"github.com/gesta-db/gesta/api/eventwire"
 	"github.com/gesta-db/gesta/internal/event"
+	"github.com/gesta-db/gesta/internal/resource"
 	"github.com/gesta-db/gesta/internal/subscription"
 )
+
+// Migrations returns the function that migrates a subscription's events in place of the schemas, or nil. actor is who
+// applied the subscription. The function runs before each attempt to deliver, and must not modify its argument.
+type Migrations func(actor string, spec *resource.Subscription) migrateFunc
+
+type migrateFunc = func(context.Context, []subscription.Event) ([]subscription.Event, error)
 
 // migrator converts events to their latest schema version. A worker keeps the schema view that it started with, so that
 // it reads all events with schemas of the same resource version as its subscription.
@@ -42,15 +50,18 @@ func (s *Pipeline) copyEvents(recorded [][]byte, before removalMark, keep func(*
 	return events, last, nil
 }
 
-// checkMigrated returns a failure if any of the events could not be migrated.
-func checkMigrated(events []subscription.Event) error {
+// finishMigration returns the events to deliver, or a failure if any of them cannot be migrated.
+func (s *Pipeline) finishMigration(ctx context.Context, events []subscription.Event) ([]subscription.Event, error) {
+	if s.migrate != nil && len(events) > 0 {
+		return s.migrate(ctx, events)
+	}
 	for i := range events {
 		if reason := events[i].MigrateErr; reason != nil {
 			// safe to store: it quotes no event data
-			return (&subscription.Failure{Fault: subscription.FaultEvent, Reason: reason.Error()}).CausedBy(reason)
+			return nil, (&subscription.Failure{Fault: subscription.FaultEvent, Reason: reason.Error()}).CausedBy(reason)
 		}
 	}
-	return nil
+	return events, nil
 }
 
 // copyEvents copies the events that keep accepts out of the reader's buffer, which the reader reuses. A nil keep

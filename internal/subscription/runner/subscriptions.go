@@ -63,6 +63,8 @@ type Options struct {
 	JSON func(*eventwire.View) []byte
 	// SchemaView returns the current schema view. If it is nil, events are read as stored.
 	SchemaView func() event.SchemaView
+	// Migrations may be nil.
+	Migrations Migrations
 	// State computes an entity's state after an event.
 	State StateOf
 	// Commands opens the sink that sends events as commands to entities. id is the subscription's permanent ID,

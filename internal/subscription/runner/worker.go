@@ -44,6 +44,7 @@ type Pipeline struct {
 	reads    func(topic string) bool      // reports whether the lane reads a topic; needed with Spec.Commits
 	topics   func() topicShards           // returns the topics that exist; may be nil
 	migrator *migrator                    // nil if events are delivered as stored
+	migrate  migrateFunc                  // replaces migrator; may be nil
 	totals   *totals                      // the subscription's counters; may be nil
 	memory   *memoryBudget                // the node's budget; if nil, the worker gets its own
 	// copiesOnly reports whether all rows of the sink's table come from a topic. It is nil if the sink deletes no rows.
@@ -326,7 +327,7 @@ func (w *worker) deliver(ctx context.Context, d *lane.Delivery) error {
 	if w.set.Mode.ParksRefusals() {
 		events = lane.WithoutRefused(events)
 	}
-	if err := checkMigrated(events); err != nil {
+	if events, err = w.pipeline.finishMigration(ctx, events); err != nil {
 		return err
 	}
 	if err := w.addStates(ctx, events); err != nil {
