@@ -145,6 +145,7 @@ func (s *Server) newestTypes(ctx context.Context, topic string, seen map[string]
 // to.postgres.statements.OrderPaid[0].args[1].
 func statementOf(field string) string {
 	_, rest, _ := strings.Cut(field, ".statements.")
+	rest = strings.TrimSuffix(rest, ".when")
 	if i := strings.LastIndex(rest, ".args["); i >= 0 {
 		rest = rest[:i]
 	}

@@ -42,6 +42,8 @@ type Result struct {
 	Kind Kind
 	// Computed marks a Number that is a double which the expression computed, as opposed to one that it copied.
 	Computed bool
+	// Verbatim marks a value that a SQL sink passes to the database without checking it. No expression sets it.
+	Verbatim bool
 	Text     string
 }
 

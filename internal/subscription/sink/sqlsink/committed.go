@@ -1,0 +1,98 @@
+package sqlsink
+
+import (
+	"encoding/base64"
+	"encoding/json"
+	"errors"
+	"math"
+	"math/big"
+	"strconv"
+	"strings"
+
+	"github.com/gesta-db/gesta/internal/filter"
+	"github.com/gesta-db/gesta/internal/resource"
+)
+
+// converted is the source of a value that follows Committed's rules. Unlike the sink's own rules, they leave parsing
+// and rounding to the database.
+type converted struct {
+	*filter.Value
+	how resource.CommittedValue
+}
+
+func (c converted) eval(m *mapping) (filter.Result, error) {
+	v, err := c.Eval(&m.scope)
+	switch {
+	case err != nil:
+		return v, err
+	case v.Kind == filter.None && c.how.Missing != "":
+		return v, errors.New(c.how.Missing)
+	case v.Kind == filter.None, c.how.As == "":
+		return v, nil
+	}
+	return convert(v, c.how.As)
+}
+
+// convertColumns applies Committed's conversions to the columns that have one.
+func convertColumns(columns []Column, conversions map[string]resource.CommittedValue) {
+	for i, c := range columns {
+		if how, listed := conversions[c.Name]; listed {
+			e, _ := c.value.(expression) // fails only if the expression is invalid
+			columns[i].value = converted{e.Value, how}
+		}
+	}
+}
+
+func convert(v filter.Result, as string) (_ filter.Result, err error) {
+	switch {
+	case v.Kind == filter.JSON:
+		v.Kind = filter.Text
+		v.Text, err = sortedJSON(v.Text)
+	case as == resource.AsJSON:
+		v = filter.Result{Kind: filter.Text, Text: string(v.AppendJSON(nil))}
+	case v.Kind == filter.Null:
+		return v, nil
+	case as == resource.AsInteger && v.Kind == filter.Number:
+		v.Text = rounded(v.Text)
+	case as == resource.AsBytes && v.Kind == filter.Text:
+		if raw, err := base64.StdEncoding.DecodeString(v.Text); err == nil {
+			v.Text = string(raw)
+		}
+	case as == resource.AsText:
+		v.Kind = filter.Text
+	}
+	if as == resource.AsBytes {
+		return filter.Result{Kind: filter.Bytes, Text: v.Text}, err
+	}
+	v.Verbatim = true
+	return v, err
+}
+
+// sortedJSON returns a document in compact form, with sorted keys and the original digits.
+func sortedJSON(doc string) (string, error) {
+	var value any
+	var out strings.Builder
+	decoder, encoder := json.NewDecoder(strings.NewReader(doc)), json.NewEncoder(&out)
+	decoder.UseNumber()
+	encoder.SetEscapeHTML(false)
+	err := decoder.Decode(&value)
+	if err == nil {
+		err = encoder.Encode(value)
+	}
+	return strings.TrimSuffix(out.String(), "\n"), err
+}
+
+// rounded rounds a number half away from zero, as an assignment to an integer column does. It returns a number that no
+// such column can hold unchanged, and so bounds the cost of exact arithmetic.
+func rounded(number string) string {
+	const maxLength = 1000
+	f, _ := strconv.ParseFloat(number, 64) // infinite if it is out of range
+	switch size := math.Abs(f); {
+	case size < 0.1:
+		return "0"
+	case size > 1e20, len(number) > maxLength, !strings.ContainsAny(number, ".eE"):
+		return number
+	}
+	exact, _ := new(big.Rat).SetString(number) // cannot fail within these bounds
+	return strings.Replace(exact.FloatString(0), "-0", "0", 1)
+}
