@@ -150,6 +150,11 @@ type Table struct {
 	// Statements maps event types to custom SQL. Each value is one statement or a list of statements that run in order.
 	// The key "*" matches any other type without the prefix `gesta.`. This field cannot be combined with table.
 	Statements map[string]Statements `json:"statements,omitempty"`
+	// CommittedColumns maps the names of columns to the conversions of their values. `gesta as committed` sets this field.
+	CommittedColumns map[string]CommittedValue `json:"committed_columns,omitempty"`
+	// CommittedProjection declares that the statements can be repeated from the start, and makes each commit fail as a
+	// whole. It implies strict order. `gesta as committed` sets this field.
+	CommittedProjection bool `json:"committed_projection,omitempty"`
 }
 
 // MirroredTable describes how the copy of a table differs from its source.
@@ -185,6 +190,10 @@ type Statement struct {
 	SQL string `json:"sql"`
 	// Args lists one expression for each parameter.
 	Args []Expression `json:"args,omitempty"`
+	// When is a condition. The statement runs, and its args are evaluated, only if it is true. Default: always.
+	When Expression `json:"when,omitempty"`
+	// Committed has one entry for each of the args. `gesta as committed` sets this field.
+	Committed []CommittedValue `json:"committed,omitempty"`
 }
 
 // HTTP configures a webhook sink.

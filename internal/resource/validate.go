@@ -264,6 +264,7 @@ func (t *Table) check(at string, report reportFunc) {
 	if _, known := t.Columns.Each[t.Version]; t.Version != "" && t.Columns.Members == "" && !known && !IsMonotonic(t.Version) {
 		report(at+"version", "is %.60q, which is not listed in columns%s", t.Version, suggest.DidYouMean(t.Version, keys(t.Columns.Each)))
 	}
+	t.checkCommitted(at, report)
 	for kind, list := range t.Statements {
 		if len(list) == 0 {
 			report(at+"statements."+kind, "has no statement")

@@ -57,6 +57,8 @@ func (c *command) requiredLevel() (level uint32, what string) {
 		return FeatureViews, "a mirror with tables, or a source with quoted names"
 	case c.ApplyResources != nil && slices.ContainsFunc(c.ApplyResources.Items, trustsPrivateCA):
 		return FeatureViews, "a backup with to.s3.ca"
+	case c.ApplyResources != nil && slices.ContainsFunc(c.ApplyResources.Items, hasConditionsOrConversions):
+		return FeatureViews, "a statement with when, or a Committed syncable that fills a table"
 	case c.ApplyResources != nil && slices.ContainsFunc(c.ApplyResources.Items, writesToRedis):
 		return FeatureViews, "a Redis sink"
 	case c.ApplyResources != nil && slices.ContainsFunc(c.ApplyResources.Items, deliversActions):
@@ -129,6 +131,12 @@ func postsCommits(item resource.Item) bool {
 // writesToRedis reports whether an item is a subscription with a Redis sink. An older member would take it for a
 // consumer group.
 func writesToRedis(item resource.Item) bool { return sinkOf(item).Redis != nil }
+
+// hasConditionsOrConversions reports whether an item is a SQL sink with fields that an older member would ignore.
+func hasConditionsOrConversions(item resource.Item) bool {
+	table := tableOf(item)
+	return table.HasConditionsOrConversions()
+}
 
 // tableOf returns the table mapping of an item. It is empty unless the item is a subscription with a SQL sink.
 func tableOf(item resource.Item) resource.Table {

@@ -303,7 +303,7 @@ func (c *Core) nextDelivery() *Delivery {
 	}
 	// A mirror stores a command's effect on its own, because its next batch may fail indefinitely.
 	if d.items == nil && !(c.mode.Is(Mirror) && c.writes.required) {
-		d.items, d.atomic = c.window.pick(&c.settings, &c.health, mayRetry), c.mode.Is(Commits)
+		d.items, d.atomic = c.window.pick(&c.settings, &c.health, mayRetry), c.mode.whole
 	}
 	if d.items == nil && !c.replayTurn {
 		d.items, d.replay = c.retries.pickReplay(c.health.batchSize, c.mode.IsStrict(), mayRetry)

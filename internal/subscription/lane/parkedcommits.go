@@ -7,7 +7,7 @@ import (
 	"github.com/gesta-db/gesta/internal/subscription"
 )
 
-// In the mode Commits, a commit is parked as a whole. Its single hold is on its last event, and Hold.FirstOffset
+// In Commits and WholeUnits, a commit is parked as a whole. Its hold is on its last event, and Hold.FirstOffset
 // records where it starts. A replay reads that range of offsets and delivers it in one call.
 
 // ParkFailing moves the failing event or commit of a lane with strict order to the dead-letter queue, regardless of its

@@ -48,6 +48,7 @@ const (
 type Mode struct {
 	kind   modeKind
 	strict bool
+	whole  bool // a unit is never split
 	origin subscription.Origin
 }
 
@@ -70,7 +71,7 @@ var (
 	// Events delivers batches concurrently, and preserves the order within each stream. It is the zero value.
 	Events = Mode{}
 	// Commits delivers one commit at a time, in log order. A commit is retried, parked and skipped as a whole.
-	Commits = Mode{kind: modeCommits, strict: true}
+	Commits = Mode{kind: modeCommits, strict: true, whole: true}
 	// Consumers delivers to a consumer group. Consumers work at their own pace, so one failure does not slow the
 	// others.
 	Consumers = Mode{kind: modeConsumers}
@@ -85,6 +86,8 @@ var (
 	Transactions = Mode{kind: modeTransactions}
 	// Rows ends a transaction only between units (see Assembler), and passes table definitions to the sink.
 	Rows = Mode{kind: modeRows}
+	// WholeUnits is like Rows in strict order, but a unit is retried, parked and skipped as a whole.
+	WholeUnits = Mode{kind: modeRows, strict: true, whole: true}
 	// Upserts is like Rows, but records gesta.refused events as dead letters instead of passing them to the sink.
 	Upserts = Mode{kind: modeUpserts}
 	// Mirror is like Upserts, but delivers in log order, and never splits a unit or parks a stream.

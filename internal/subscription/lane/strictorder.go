@@ -49,7 +49,7 @@ func (c *Core) applyErrorPolicyStrict(it *item, f *subscription.Failure) bool {
 }
 
 // parkSingle parks one event, so that an operator can inspect and replay it, and continues past it. In
-// the mode Commits, it parks the event's whole commit.
+// a mode with whole units, it parks the event's whole commit.
 func (c *Core) parkSingle(first *item, f *subscription.Failure) bool {
 	parked := c.withRestOfCommit(first)
 	it := parked[len(parked)-1]
@@ -64,7 +64,7 @@ func (c *Core) parkSingle(first *item, f *subscription.Failure) bool {
 		since = c.health.failingSince
 	}
 	hold := subscription.Hold{Revision: it.event.View.Revision, Offset: it.offset(), Recorded: it.event.View.Recorded, Attempts: attempts, Since: since.UnixMilli()}
-	if c.mode.Is(Commits) {
+	if c.mode.whole {
 		hold.FirstOffset = first.offset()
 	}
 	c.checkpoint.Holds[at] = hold
@@ -78,9 +78,9 @@ func (c *Core) parkSingle(first *item, f *subscription.Failure) bool {
 	return true
 }
 
-// withRestOfCommit returns an event and, in the mode Commits, the later events of its commit.
+// withRestOfCommit returns an event and, in a mode with whole units, the later events of its commit.
 func (c *Core) withRestOfCommit(it *item) []*item {
-	if i := slices.Index(c.window.items, it); c.mode.Is(Commits) && i >= 0 {
+	if i := slices.Index(c.window.items, it); c.mode.whole && i >= 0 {
 		return c.window.pickUnit(i)
 	}
 	return []*item{it}
@@ -120,7 +120,7 @@ func (c *Core) parkStrict(d *Delivery, f *subscription.Failure) {
 	}
 }
 
-// skipFirst skips the first event of a failed delivery. In the mode Commits, it also skips the rest of its commit.
+// skipFirst skips the first event of a failed delivery. With whole units, it also skips the rest of its commit.
 func (c *Core) skipFirst(it *item) {
 	for _, it := range c.withRestOfCommit(it) {
 		c.skipItem(it)

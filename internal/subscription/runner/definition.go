@@ -202,6 +202,8 @@ func (s *definition) mode(pipeline *Pipeline) lane.Mode {
 		return lane.Transactions
 	case table.Mirror:
 		return lane.Mirror
+	case table.CommittedProjection:
+		return lane.WholeUnits
 	case len(table.Statements) > 0:
 		return lane.Statements(s.origin(pipeline.Cluster))
 	case len(table.Upsert) > 0 && !slices.Equal(s.spec.Types, []string{resource.TypeRefused}): // else it stores them on purpose

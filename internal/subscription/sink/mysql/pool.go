@@ -52,6 +52,7 @@ var variables = map[string]string{
 	"wait_timeout":             strconv.Itoa(idleTransaction),
 	"innodb_lock_wait_timeout": "10",
 	"lock_wait_timeout":        "10",
+	"group_concat_max_len":     "1073741824", // MySQL would fail a statement that builds a list of more than 1 KiB
 }
 
 // Pools holds one connection pool per database URL. The zero value is ready to use.

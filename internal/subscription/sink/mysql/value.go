@@ -59,6 +59,14 @@ func (c *column) write(dst []byte, v filter.Result) ([]byte, error) {
 	if v.Kind <= filter.Null && !c.jsonNull() {
 		return append(dst, "null"...), nil
 	}
+	switch {
+	case !v.Verbatim, c.class == instant, c.class == date: // the server does not accept RFC 3339
+	case c.class == document && json.Valid([]byte(v.Text)):
+		return c.writeDocument(dst, []byte(v.Text))
+	default:
+		v.Verbatim = false
+		return appendValue(dst, v)
+	}
 	if c.class == document {
 		if c.textual && v.Kind == filter.Text && isDocument(v.Text) {
 			return appendText(dst, v.Text), nil

@@ -57,9 +57,12 @@ func (c *column) write(v filter.Result) (s string, null bool, err error) {
 	if v.Kind <= filter.Null && !c.jsonNull {
 		return "", true, nil
 	}
-	if c.class == array {
+	switch {
+	case v.Verbatim && c.class != bytea:
+		s, err = c.scalar(plain, v)
+	case c.class == array:
 		s, err = c.arrayLiteral(v, c.arrays, c.dimensions)
-	} else {
+	default:
 		s, err = c.scalar(c.class, v)
 	}
 	if err != nil {

@@ -81,6 +81,8 @@ func Compile(t *resource.Table, at string, withState bool) (*Plan, error) {
 		}
 		p.unchanged = c.value("columns", "data.unchanged")
 		c.version(p)
+		convertColumns(p.Keys, t.CommittedColumns)
+		convertColumns(p.Columns, t.CommittedColumns)
 	}
 	return p, c.err
 }

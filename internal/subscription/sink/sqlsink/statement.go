@@ -17,7 +17,8 @@ type Statement struct {
 	// Field is the statement's path in the subscription's definition.
 	Field, SQL string
 	number     int
-	args       []*filter.Value
+	when       *filter.Value // nil if the statement always runs
+	args       []converted
 }
 
 // Call is a statement with its arguments for one event.
@@ -42,8 +43,12 @@ func (c *compiler) statements(p *Plan, from map[string]resource.Statements) {
 				c.errorf(field, "starts with %.40q; only insert, update, delete, merge, or a select that calls a function is allowed", word)
 			}
 			ready := &Statement{number: len(p.all), Field: c.at + "." + field, SQL: s.SQL}
-			for _, arg := range s.Args {
-				ready.args = append(ready.args, c.value(field, arg))
+			ready.when = c.condition(field, s.When)
+			for i, arg := range s.Args {
+				ready.args = append(ready.args, converted{Value: c.value(field, arg)})
+				if i < len(s.Committed) {
+					ready.args[i].how = s.Committed[i]
+				}
 			}
 			p.statements[kind], p.all = append(p.statements[kind], ready), append(p.all, ready)
 		}
@@ -79,9 +84,16 @@ func (p *Plan) Calls(events []subscription.Event) (calls []Call, err error) {
 		}
 		m.setEvent(&events[i])
 		for _, s := range list {
+			if s.when != nil {
+				if runs, err := s.when.IsTrue(&m.scope); err != nil {
+					return nil, MappingFailure("", err)
+				} else if !runs {
+					continue
+				}
+			}
 			call := Call{Statement: s, Args: make([]filter.Result, len(s.args))}
 			for a, arg := range s.args {
-				if call.Args[a], err = arg.Eval(&m.scope); err != nil {
+				if call.Args[a], err = arg.eval(&m); err != nil {
 					return nil, MappingFailure("", err)
 				}
 			}
