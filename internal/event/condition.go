@@ -29,6 +29,14 @@ type Condition struct {
 	CheckedTo *position.Position
 }
 
+// AfterOffset returns the offset of After, or 0 if there is none.
+func (c *Condition) AfterOffset() uint64 {
+	if c.After == nil {
+		return 0
+	}
+	return c.After.Offset
+}
+
 // The details of an error that a condition caused.
 const (
 	// ConditionDetail holds the index of the condition in its commit.

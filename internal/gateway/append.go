@@ -44,6 +44,7 @@ type Call struct {
 	started time.Time
 	epoch   *appendEpoch // epoch in which the call was queued
 	inner   event.Call   // the call as the router sees it
+	resumes bool         // continue an incomplete search for a condition instead of reporting it
 }
 
 // appender authorizes appends, creates their topics if necessary and submits them to the router. It is safe for
@@ -133,7 +134,7 @@ func (a *appender) Append(ctx context.Context, caller Caller, commit *event.Comm
 // append is Append without tracing.
 func (a *appender) append(ctx context.Context, caller Caller, commit *event.Commit) (outcome event.Outcome, created []string, err error) {
 	done := make(chan struct{})
-	c := &Call{Commit: commit, Done: func(*Call) { close(done) }}
+	c := &Call{Commit: commit, Done: func(*Call) { close(done) }, resumes: true}
 	if d, ok := ctx.Deadline(); ok {
 		c.Deadline = InnerDeadline(a.clock.Now(), d)
 	}
@@ -159,12 +160,12 @@ func (a *appender) start(c *Call, now time.Time) {
 }
 
 // onCallDone completes an append when its shard has responded, unless the append must be resubmitted to recreate a
-// deleted entity.
+// deleted entity or to continue a search.
 func (a *appender) onCallDone(inner *event.Call) {
 	c := inner.User.(*Call)
 	c.Outcome = &inner.Outcome
 	c.epoch.done()
-	if errs.CodeOf(inner.Err) == errs.Gone && a.retryAsRecreate(c) {
+	if errs.CodeOf(inner.Err) == errs.Gone && a.retryAsRecreate(c) || c.resumes && a.resumeSearch(c) {
 		return
 	}
 	a.end(c, inner.Err)
@@ -180,7 +181,7 @@ func (a *appender) end(c *Call, err error) {
 }
 
 // check returns an error if the node rejects writes, or if the caller may not append to one of the commit's topics or
-// read a guarded one.
+// read one that has a guard or a condition.
 func (a *appender) check(caller Caller, commit *event.Commit) error {
 	if err := a.admission.admitAppend(); err != nil {
 		return err
@@ -197,6 +198,11 @@ func (a *appender) check(caller Caller, commit *event.Commit) error {
 	}
 	for i := range commit.Guards {
 		if err := a.auth.Authorize(caller, authz.Read, commit.Guards[i].Topic); err != nil {
+			return err
+		}
+	}
+	for i := range commit.Conditions { // a conflict reveals an event
+		if err := a.auth.Authorize(caller, authz.Read, commit.Conditions[i].Topic); err != nil {
 			return err
 		}
 	}
@@ -221,6 +227,9 @@ func (a *appender) refreshGuardedTopics(ctx context.Context, c *Call) error {
 func (a *appender) createTopics(ctx context.Context, c *Call) error {
 	ctx, cancel := context.WithDeadline(ctx, c.Deadline)
 	defer cancel()
+	if err := a.requireConditionTopics(ctx, c.Commit); err != nil {
+		return err
+	}
 	for i := range c.Commit.Streams {
 		if event.IsSystem(c.Commit.Streams[i].Topic) {
 			continue

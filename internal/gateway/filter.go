@@ -4,6 +4,7 @@ import (
 	"strconv"
 
 	"github.com/gesta-db/gesta/api/eventwire"
+	"github.com/gesta-db/gesta/api/wire"
 	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/event"
 )
@@ -19,17 +20,22 @@ type Filter struct {
 	KeyPrefix string
 	// Tags matches events that have all of these tags.
 	Tags []string
+	// Query matches events that match one of its items.
+	Query []wire.QueryItem
 	// Where matches events for which this expression is true. See package filter.
 	Where string
 }
 
-// ApplyFilter validates a filter and adds it to spec. The "field" detail of an error is types, key_prefix, tags or
-// where; servers replace it with their own parameter name.
+// ApplyFilter validates a filter and adds it to spec. The "field" detail of an error is types, key_prefix, tags, where
+// or a path that starts with query; servers replace it with their own parameter name.
 func (s *readService) ApplyFilter(spec *event.ReadSpec, f Filter) (err error) {
 	if spec.Types, err = filterValues("types", f.Types, maxFilterTypes); err != nil {
 		return err
 	}
 	if spec.Tags, err = filterValues("tags", f.Tags, s.limits.Tags); err != nil {
+		return err
+	}
+	if spec.Query, err = event.NewQuery(f.Query, s.limits); err != nil {
 		return err
 	}
 	if f.KeyPrefix != "" {

@@ -8,8 +8,28 @@ type Query struct {
 	HasKey                bool
 	// An event must have one of Types and all of Tags.
 	Types, Tags [][]byte
-	// OrType is a type that matches regardless of Types and Tags.
+	// AnyOf lists alternatives, of which an event must also match one.
+	AnyOf []Terms
+	// OrType is a type that matches regardless of Types, Tags and AnyOf.
 	OrType []byte
+}
+
+// Terms selects the events that have one of Types, if there are any, and all of Tags.
+type Terms struct{ Types, Tags [][]byte }
+
+// termHashes is Terms in the form in which it is indexed.
+type termHashes struct{ types, tags []uint64 }
+
+// hashes returns the hashes of the types and tags.
+func (t Terms) hashes() termHashes {
+	all := make([]uint64, 0, len(t.Types)+len(t.Tags))
+	for _, typ := range t.Types {
+		all = append(all, TypeHash(typ))
+	}
+	for _, tag := range t.Tags {
+		all = append(all, TagHash(tag))
+	}
+	return termHashes{all[:len(t.Types)], all[len(t.Types):]}
 }
 
 // Finder iterates over the candidates for a query. It returns every matching event but may also return others, so the
@@ -19,13 +39,15 @@ type Query struct {
 type Finder struct {
 	ix          *Index
 	q           Query
-	types, tags []uint64
+	terms       termHashes
+	anyOf       []termHashes
 	or          []uint64 // the hash of OrType
 	locator     locator  // finds the segments of the query's stream, if it has one
 	backwards   bool
 	at, scanEnd uint64 // the next offset to examine, and the end of the range left to the caller
 	plan        plan
 	planSegment *segment // the segment that plan is for
+	lookups     int
 }
 
 // Find returns a Finder that starts at offset from or, backward, at the last offset at or before it. The query's slices
@@ -35,11 +57,9 @@ func (ix *Index) Find(q Query, from uint64, backwards bool) *Finder {
 	if q.HasKey {
 		f.locator = locator{ix: ix, hash: streamHash(q.Topic, q.Key), topic: q.Topic, key: q.Key}
 	}
-	for _, t := range q.Types {
-		f.types = append(f.types, TypeHash(t))
-	}
-	for _, t := range q.Tags {
-		f.tags = append(f.tags, TagHash(t))
+	f.terms, f.anyOf = Terms{q.Types, q.Tags}.hashes(), make([]termHashes, len(q.AnyOf))
+	for i, terms := range q.AnyOf {
+		f.anyOf[i] = terms.hashes()
 	}
 	if q.OrType != nil {
 		f.or = []uint64{TypeHash(q.OrType)}
@@ -50,6 +70,9 @@ func (ix *Index) Find(q Query, from uint64, backwards bool) *Finder {
 // At returns the next offset to examine. All earlier candidates (backward: all later ones) have been returned. It is 0
 // at the end of a backward search.
 func (f *Finder) At() uint64 { return f.at }
+
+// Lookups returns the number of types, tags and topics that the Finder has looked up on disk.
+func (f *Finder) Lookups() int { return f.lookups }
 
 // ScanEnd returns, after a call to Next that found nothing, the end of a range that the caller must scan itself. The
 // range starts at the Finder's previous position, and every event in it is a candidate, so listing them would be slower

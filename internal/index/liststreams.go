@@ -74,7 +74,7 @@ func (ix *Index) Streams(topic, prefix, after []byte, hasAfter bool, limit int) 
 		found = found[:limit]
 	}
 	for i := range found {
-		if found[i].Time, err = ix.timeOf(found[i].Offset); err != nil {
+		if found[i].Time, err = ix.TimeOf(found[i].Offset); err != nil {
 			return nil, false, err
 		}
 	}

@@ -46,13 +46,13 @@ func (ix *Index) Head(topic, key []byte) (Head, bool, error) {
 			return Head{}, false, nil
 		}
 		var err error
-		h.Time, err = ix.timeOf(h.Offset)
+		h.Time, err = ix.TimeOf(h.Offset)
 		return h, err == nil, err
 	}
 }
 
-// timeOf returns the recorded time of the event at an offset.
-func (ix *Index) timeOf(offset uint64) (int64, error) {
+// TimeOf returns the recorded time of the event at an offset, or errs.NotFound.
+func (ix *Index) TimeOf(offset uint64) (int64, error) {
 	p, err := ix.location(offset)
 	return p.time, err
 }

@@ -74,10 +74,14 @@ func (p *plan) source() offsetSource {
 func (f *Finder) segmentPlan(c *cursor, s *segment) (plan, error) {
 	p := plan{all: run{s.FirstOffset, s.LastOffset + 1 - s.FirstOffset}}
 	unindexed := run{s.LastOffset + 1 - s.unindexed, s.unindexed}
-	err := f.planFilter(&p, func(p *plan, hashes []uint64) error { return c.planTerms(p, s, hashes, unindexed) })
+	err := f.planFilter(&p, func(p *plan, hashes []uint64) error {
+		f.lookups += len(hashes)
+		return c.planTerms(p, s, hashes, unindexed)
+	})
 	if p.none || err != nil {
 		return p, err
 	}
+	f.lookups++
 	return p, f.planNames(c, &p, s)
 }
 
@@ -95,14 +99,35 @@ func (f *Finder) planFilter(p *plan, require func(p *plan, hashes []uint64) erro
 	return nil
 }
 
-// planTypesAndTags restricts p to the events that have any of the query's types and all of its tags. require restricts
-// a plan to the events that have any of the given terms.
+// planTypesAndTags restricts p to the events that match the query's types and tags, and one of its alternatives. require
+// restricts a plan to the events that have any of the given terms.
 func (f *Finder) planTypesAndTags(p *plan, require func(p *plan, hashes []uint64) error) error {
-	err := require(p, f.types)
-	for i := 0; i < len(f.tags) && !p.none && err == nil; i++ {
-		err = require(p, f.tags[i:i+1])
+	if err := f.terms.plan(p, require); err != nil || p.none || len(f.anyOf) == 0 {
+		return err
 	}
-	return err
+	if len(f.anyOf) == 1 {
+		return f.anyOf[0].plan(p, require)
+	}
+	plans := make([]*plan, len(f.anyOf))
+	for i, terms := range f.anyOf {
+		plans[i] = &plan{all: p.all}
+		if err := terms.plan(plans[i], require); err != nil {
+			return err
+		}
+	}
+	p.requireUnion(plans...)
+	return nil
+}
+
+// plan restricts p to the events that have all the tags and any of the types. It starts with the tags, because a segment
+// is more likely to lack one.
+func (t termHashes) plan(p *plan, require func(p *plan, hashes []uint64) error) error {
+	for i := range t.tags {
+		if err := require(p, t.tags[i:i+1]); err != nil || p.none {
+			return err
+		}
+	}
+	return require(p, t.types)
 }
 
 // requireUnion restricts the plan to the events that match any of the given plans.

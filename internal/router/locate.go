@@ -9,8 +9,8 @@ import (
 	"github.com/gesta-db/gesta/internal/event"
 )
 
-// Locate returns the shard of a commit. known is false if a topic that it writes does not exist. A commit that spans
-// shards is invalid, as is a stream without a key in a partitioned topic.
+// Locate returns the shard of a commit. known is false if a topic that it writes or has a condition on does not exist.
+// A commit that spans shards is invalid, as is a stream without a key in a partitioned topic.
 func (r *Router) Locate(commit *event.Commit) (shard uint32, known bool, err error) {
 	shard, first := FirstShard, -1
 	for i := range commit.NumChecked() {
@@ -34,7 +34,26 @@ func (r *Router) Locate(commit *event.Commit) (shard uint32, known bool, err err
 			return 0, true, errShards(commit, first, i, shard, at)
 		}
 	}
-	return shard, true, nil
+	known, err = r.checkConditions(commit, shard)
+	return shard, known, err
+}
+
+// checkConditions rejects a commit with a condition that its shard cannot check completely. known is false if the topic
+// of a condition does not exist.
+func (r *Router) checkConditions(commit *event.Commit, shard uint32) (known bool, err error) {
+	for i := range commit.Conditions {
+		switch t, ok := r.o.Topics.Topic(commit.Conditions[i].Topic); {
+		case !ok:
+			return false, nil
+		case len(t.Partitions) > 0:
+			return true, event.ConditionError(i, errs.Invalid, "cannot be checked, because topic %s has %d partitions; use a topic with one partition", t.Name, len(t.Partitions)).
+				With("topic", t.Name)
+		case t.Shard != shard:
+			return true, event.ConditionError(i, errs.Invalid, "cannot be checked, because topic %s is in shard %d and the commit is in shard %d; use colocated topics (gesta topics create --colocate)", t.Name, t.Shard, shard).
+				With("topic", t.Name).With("shards", formatShard(shard)+","+formatShard(t.Shard))
+		}
+	}
+	return true, nil
 }
 
 // errNoKey returns the error for an append without a key to a partitioned topic.

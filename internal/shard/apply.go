@@ -61,7 +61,7 @@ func (c *Core) completeProposals(e replica.Entry) {
 	for _, f := range c.inFlight {
 		switch {
 		case f.index == e.Index && f.term == e.Term:
-			c.proposed.applied(f)
+			c.proposed.applied(f, c.lastOffset)
 			c.startLinger(f)
 			c.finish(f, nil)
 		case f.index <= e.Index || f.term < e.Term:

@@ -113,6 +113,9 @@ func (c *Core) write(b *builder, t *task) {
 	b.proposal.undo = slices.Grow(b.proposal.undo, len(commit.Streams))
 	n := 0
 	for i := range commit.Streams {
+		if recent := c.proposed.recent; recent != nil {
+			recent.add(&commit.Streams[i], t.ids[n:])
+		}
 		n += len(commit.Streams[i].Events)
 		o := c.writeStream(b, t, i, pendingHead{id: t.ids[n-1], entry: b.proposal.index}, i == len(commit.Streams)-1)
 		t.call.Outcome.Streams = append(t.call.Outcome.Streams, o)
@@ -226,8 +229,7 @@ func (c *Core) propose(b *builder) {
 	seglog.EndRecord(b.data[:len(head)], b.start, b.shard, b.proposal.index)
 	index, term, err := c.rep.Propose(b.data)
 	if err != nil {
-		c.proposed.rollback(b.proposal)
-		c.proposed.lastOffset, c.proposed.lastTime = b.lastOffset, b.lastTime
+		c.proposed.rollback(b.proposal, b.lastOffset, b.lastTime)
 		for _, t := range b.proposal.tasks {
 			t.call.Outcome = event.Outcome{}
 			c.fail(t, err)

@@ -46,6 +46,8 @@ type Config struct {
 	// CheckSchemas validates a commit against the registered schemas. It uses a schema version at least as new as its
 	// second argument, and waits for that version if necessary. If nil, commits are not checked.
 	CheckSchemas func(c *event.Commit, minSchemas uint64) (event.SchemaCheck, error)
+	// TypeAliases, if set, adds the aliases of event types in a topic, or in all topics if topic is empty.
+	TypeAliases func(topic []byte, types [][]byte) [][]byte
 	// Shared reports whether other shards on this node are busy too. It may be nil.
 	Shared func() bool
 	// NodeName returns the name of a replica's node for log messages. If nil, the replica ID is used.
@@ -135,6 +137,7 @@ func (c *Core) Tick() {
 	c.rep.Tick()
 	c.confirms.retryConfirm()
 	c.expire()
+	c.proposed.dropIdleRecent(c.now)
 	c.beginSegment()
 	if c.termApplied { // Raft may have dropped the settings entry during a leadership transfer.
 		c.startServing()

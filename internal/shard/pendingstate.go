@@ -1,5 +1,7 @@
 package shard
 
+import "time"
+
 // pendingState is the state that a leader has validated but not yet applied: the last assigned offset and time, and the
 // stream heads and IDs of the entries in flight. Readers never see it. It lets validation take those entries into
 // account.
@@ -9,6 +11,7 @@ type pendingState struct {
 	heads      map[string]pendingHead // by streamKey
 	ids        hashSet                // hashes of event and command IDs
 	scratch    []byte                 // buffer for building keys of heads
+	recent     *recentEvents          // nil unless a condition was validated recently
 }
 
 // pendingHead is a stream's newest proposed event: its revision, its ID hash, its entry, and whether it is a tombstone.
@@ -47,8 +50,11 @@ func (p *pendingState) setHead(topic, key []byte, h pendingHead) pendingUndo {
 	return pendingUndo{stream: s, before: before, had: had}
 }
 
-// applied drops an entry's pending state, now that the index has it.
-func (p *pendingState) applied(f *proposal) {
+// applied drops an entry's pending state, now that the index has it. lastOffset is the applied offset.
+func (p *pendingState) applied(f *proposal, lastOffset uint64) {
+	if p.recent != nil {
+		p.recent.trim(lastOffset)
+	}
 	for i := range f.undo {
 		if u := &f.undo[i]; p.heads[u.stream].entry == f.index {
 			delete(p.heads, u.stream)
@@ -57,8 +63,11 @@ func (p *pendingState) applied(f *proposal) {
 	p.forgetIDs(f)
 }
 
-// rollback reverts the newest entry after Raft has rejected it.
-func (p *pendingState) rollback(f *proposal) {
+// rollback reverts the newest entry after Raft has rejected it, and continues from the offset and time before it.
+func (p *pendingState) rollback(f *proposal, lastOffset uint64, lastTime int64) {
+	if p.lastOffset, p.lastTime = lastOffset, lastTime; p.recent != nil {
+		p.recent.truncate(lastOffset)
+	}
 	for i := len(f.undo) - 1; i >= 0; i-- {
 		if u := &f.undo[i]; u.had {
 			p.heads[u.stream] = u.before
@@ -73,5 +82,12 @@ func (p *pendingState) rollback(f *proposal) {
 func (p *pendingState) forgetIDs(f *proposal) {
 	for _, id := range f.ids {
 		p.ids.remove(id)
+	}
+}
+
+// dropIdleRecent releases the recent events once conditions are no longer in use.
+func (p *pendingState) dropIdleRecent(now time.Time) {
+	if p.recent != nil && now.Sub(p.recent.usedAt) > recentIdleTimeout {
+		p.recent = nil
 	}
 }

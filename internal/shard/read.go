@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/gesta-db/gesta/api/eventwire"
+	"github.com/gesta-db/gesta/api/position"
 	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/event"
 	"github.com/gesta-db/gesta/internal/index"
@@ -50,7 +51,8 @@ func (s *Shard) Read(ctx context.Context, spec event.ReadSpec) (event.Reader, er
 		return nil, err
 	}
 	defer s.release()
-	r := &reader{s: &s.store, spec: spec, types: s.typeNames(&spec), remaining: spec.Limit}
+	r := &reader{s: &s.store, spec: spec, remaining: spec.Limit}
+	r.expandTypes()
 	r.end, _, _ = s.tail.end()
 	if err := r.seek(); err != nil {
 		r.Close()
@@ -91,6 +93,7 @@ type reader struct {
 	s         *store
 	spec      event.ReadSpec
 	types     [][]byte       // the types in spec, with their aliases
+	items     event.Query    // the query in spec, with the aliases of its types
 	disk      *seglog.Reader // created on first use
 	remaining uint64         // events remaining until the limit
 
@@ -100,6 +103,9 @@ type reader struct {
 	next     uint64
 	end      uint64 // the newest applied offset known to the reader
 	reported uint64 // the value of next in the last batch returned
+
+	start   *position.Position // see event.Batch.Start
+	started bool               // a batch has been returned
 
 	revision    uint64             // a stream's first revision to read, if the starting point determines it
 	minRevision uint64             // events with a lower revision are skipped
@@ -154,7 +160,7 @@ func (r *reader) Next(ctx context.Context) (event.Batch, error) {
 			}
 			break
 		}
-		unreported := caughtUp && !r.live && (r.spec.Follow || r.spec.ReportEnd)
+		unreported := caughtUp && !r.live && !r.spec.Backwards && (r.spec.Follow || r.spec.ReportEnd)
 		r.done = r.limitReached() || caughtUp && !r.spec.Follow && !unreported
 		switch {
 		case len(r.batch.Events) > 0 || r.batch.Unmigrated.Events > 0 || !caughtUp || r.progressDue():
@@ -168,18 +174,22 @@ func (r *reader) Next(ctx context.Context) (event.Batch, error) {
 			if err := r.wait(ctx); err != nil {
 				return event.Batch{}, err
 			}
-			r.types = r.s.typeNames(&r.spec) // new aliases may have been registered
+			r.expandTypes() // new aliases may have been registered
 		}
 	}
 	if r.failed != nil {
 		return event.Batch{}, r.failed
+	}
+	if r.start != nil && !r.started {
+		r.batch.Live = true
+		return r.finishBatch(), nil
 	}
 	return event.Batch{}, io.EOF
 }
 
 // finishBatch sets the batch's position to the reader's progress, even if the filter skipped every event.
 func (r *reader) finishBatch() event.Batch {
-	r.batch.Position = r.s.position(r.next - 1)
+	r.batch.Position, r.batch.Start, r.started = r.s.position(r.next-1), r.start, true
 	if r.resolved > 0 {
 		r.batch.ResolvedOffset, r.resolved = r.resolved, 0
 	}

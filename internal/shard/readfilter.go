@@ -12,7 +12,7 @@ import (
 
 // filtered reports whether the read filters by event type, tag or key prefix, for which the index has posting lists.
 func (r *reader) filtered() bool {
-	return len(r.spec.Types) > 0 || len(r.spec.Tags) > 0 || r.spec.Scope == event.ScopeTopic && len(r.spec.KeyPrefix) > 0
+	return len(r.spec.Types) > 0 || len(r.spec.Tags) > 0 || len(r.spec.Query) > 0 || r.spec.Scope == event.ScopeTopic && len(r.spec.KeyPrefix) > 0
 }
 
 // usesIndex reports whether the index has any posting list for the read: by stream, topic or filter.
@@ -20,7 +20,7 @@ func (r *reader) usesIndex() bool { return r.spec.Scope != event.ScopeAll || r.f
 
 // query returns the index query for the read's scope and filter.
 func (r *reader) query() index.Query {
-	q := index.Query{Types: r.types, Tags: r.spec.Tags}
+	q := index.Query{Types: r.types, Tags: r.spec.Tags, AnyOf: indexTerms(r.items)}
 	if r.spec.Removals {
 		q.OrType = []byte(event.Tombstone)
 	}
@@ -39,12 +39,8 @@ func (r *reader) match(payload []byte, v *eventwire.View) ([]byte, error) {
 	if !r.inScope(v) || v.Revision < r.minRevision || !bytes.HasPrefix(v.Key, r.spec.KeyPrefix) {
 		return nil, nil
 	}
-	removal := r.spec.Removals && string(v.Type) == event.Tombstone && event.RemovesHistory(v.Event)
-	if !removal && !r.matchesType(v) {
-		return nil, nil
-	}
-	if len(r.spec.Tags) > 0 && !removal {
-		if ok, err := hasTags(v, r.spec.Tags); !ok || err != nil {
+	if removal := r.spec.Removals && string(v.Type) == event.Tombstone && event.RemovesHistory(v.Event); !removal {
+		if ok, err := r.matchesTerms(v); !ok || err != nil {
 			return nil, err
 		}
 	}
@@ -89,16 +85,35 @@ func (r *reader) inScope(v *eventwire.View) bool {
 	return !event.IsSystem(v.Topic)
 }
 
-// matchesType reports whether an event has one of the read's types, or an alias of one in the event's topic. A read
-// without types matches every event.
-func (r *reader) matchesType(v *eventwire.View) bool {
+// matchesTerms reports whether an event matches the read's types, tags and query.
+func (r *reader) matchesTerms(v *eventwire.View) (bool, error) {
+	if !r.hasType(v, r.spec.Types, r.types) {
+		return false, nil
+	}
+	if ok, err := event.HasTags(v.Event, r.spec.Tags); !ok || len(r.items) == 0 {
+		return ok, err
+	}
+	for i, item := range r.spec.Query {
+		if !r.hasType(v, item.Types, r.items[i].Types) {
+			continue
+		}
+		if ok, err := event.HasTags(v.Event, item.Tags); ok || err != nil {
+			return ok, err
+		}
+	}
+	return false, nil
+}
+
+// hasType reports whether an event has one of the given types, or an alias of one in the event's topic. expanded holds
+// the types with their aliases in the read's scope. Without types, every event matches.
+func (r *reader) hasType(v *eventwire.View, types, expanded [][]byte) bool {
 	switch {
-	case len(r.spec.Types) == 0 || containsBytes(r.spec.Types, v.Type):
+	case len(types) == 0 || containsBytes(types, v.Type):
 		return true
-	case len(r.types) == len(r.spec.Types) || !containsBytes(r.types, v.Type):
+	case len(expanded) == len(types) || !containsBytes(expanded, v.Type):
 		return false
 	}
-	return r.spec.Scope != event.ScopeAll || containsBytes(r.s.o.TypeAliases(v.Topic, r.spec.Types), v.Type)
+	return r.spec.Scope != event.ScopeAll || containsBytes(r.s.o.TypeAliases(v.Topic, types), v.Type)
 }
 
 // containsBytes reports whether all has an element equal to one.
@@ -106,32 +121,34 @@ func containsBytes(all [][]byte, one []byte) bool {
 	return slices.ContainsFunc(all, func(other []byte) bool { return bytes.Equal(one, other) })
 }
 
-// typeNames returns the event types of a read with all their aliases. For a read of several topics, this may be a
-// superset.
-func (s *store) typeNames(spec *event.ReadSpec) [][]byte {
-	if len(spec.Types) == 0 || s.o.TypeAliases == nil {
-		return spec.Types
+// expandTypes adds the current aliases to the read's types. For a read of several topics, the result may be a superset.
+func (r *reader) expandTypes() {
+	aliases := r.s.o.TypeAliases
+	if r.types = r.spec.Types; len(r.types) > 0 && aliases != nil {
+		r.types = aliases(r.spec.Topic, r.types)
 	}
-	return s.o.TypeAliases(spec.Topic, spec.Types)
+	r.items = withAliases(aliases, r.spec.Topic, r.spec.Query)
 }
 
-// hasTags reports whether an event has all the wanted tags. Each side has at most 32.
-func hasTags(v *eventwire.View, wanted [][]byte) (bool, error) {
-	for _, tag := range wanted {
-		if ok, err := hasTag(v.Event, tag); !ok || err != nil {
-			return false, err
+// withAliases returns q with the aliases of its types in a topic. aliases is Config.TypeAliases.
+func withAliases(aliases func(topic []byte, types [][]byte) [][]byte, topic []byte, q event.Query) event.Query {
+	if aliases == nil {
+		return q
+	}
+	q = slices.Clone(q)
+	for i := range q {
+		if len(q[i].Types) > 0 {
+			q[i].Types = aliases(topic, slices.Clip(q[i].Types))
 		}
 	}
-	return true, nil
+	return q
 }
 
-// hasTag reports whether an encoded event has a tag.
-func hasTag(event, tag []byte) (bool, error) {
-	has := eventwire.WalkTags(event)
-	for has.Next() {
-		if bytes.Equal(has.Tag(), tag) {
-			return true, nil
-		}
+// indexTerms converts a query to the alternatives of an index.Query.
+func indexTerms(q event.Query) []index.Terms {
+	terms := make([]index.Terms, len(q))
+	for i, item := range q {
+		terms[i] = index.Terms(item)
 	}
-	return false, has.Err()
+	return terms
 }

@@ -30,6 +30,10 @@ func (r *reader) seek() error {
 	if r.spec.Backwards && r.next <= 1 {
 		r.done = true
 	}
+	if r.spec.Backwards && r.spec.ReportEnd {
+		start := r.s.position(r.next - 1)
+		r.start = &start
+	}
 	r.reported = r.next
 	return nil
 }

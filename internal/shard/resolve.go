@@ -20,17 +20,21 @@ type resolver struct {
 	tombstones *tombstoneCache
 	removed    *removalState
 	check      func(c *event.Commit, minSchemas uint64) (event.SchemaCheck, error)
+	aliases    func(topic []byte, types [][]byte) [][]byte
 }
 
 // newResolver returns a resolver that shares a core's log, index and caches.
 func newResolver(c *Core) *resolver {
-	return &resolver{log: c.log, ix: c.ix, tail: c.tail, tombstones: &c.tombstones, removed: c.removed, check: c.cfg.CheckSchemas}
+	return &resolver{log: c.log, ix: c.ix, tail: c.tail, tombstones: &c.tombstones, removed: c.removed, check: c.cfg.CheckSchemas, aliases: c.cfg.TypeAliases}
 }
 
-// resolve looks up a task's stream heads and any earlier uses of its IDs, checks its schemas, and stores the results in
-// the task. Calling it again starts over.
+// resolve looks up a task's stream heads and any earlier uses of its IDs, checks its schemas, searches for events that
+// fail its conditions, and stores the results in the task. Calling it again continues the searches, and repeats the rest.
 func (r *resolver) resolve(t *task) error {
 	if err := r.checkSchemas(t); err != nil {
+		return err
+	}
+	if err := r.searchConditions(t); err != nil {
 		return err
 	}
 	t.generation = r.ix.Generation()

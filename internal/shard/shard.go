@@ -54,8 +54,6 @@ type Options struct {
 	IsKafkaBacked func(topic string) bool
 	// JSON, if set, converts an event's non-JSON payload to JSON for filter expressions.
 	JSON func(*eventwire.View) []byte
-	// TypeAliases, if set, adds the aliases of event types in a topic, or in all topics if topic is empty.
-	TypeAliases func(topic []byte, types [][]byte) [][]byte
 	// LogListener and IndexListener receive notifications from the log and the index.
 	LogListener   *seglog.Listener
 	IndexListener *index.Listener

@@ -31,6 +31,8 @@ type task struct {
 	// schemas is the result of schema validation, which must use at least version minSchemas.
 	schemas    event.SchemaCheck
 	minSchemas uint64
+	// searches has an element for each of the commit's conditions.
+	searches []search
 	// unmarked lists the topics that must be marked as used before the task is accepted.
 	unmarked []string
 	// lookupErr is the error of a repeated lookup. It fails only this task.

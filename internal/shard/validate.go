@@ -239,8 +239,8 @@ func (c *Core) replyDuplicate(t *task, o event.Outcome, same bool) {
 	c.confirms.queueReply(t, func(err error) { t.call.Err = err }, t.call.Deadline)
 }
 
-// validateHeads checks a task's expected revisions, the event on which it depends, its schema validation result, and
-// that none of its streams is deleted. A violation is queued as the reply.
+// validateHeads checks a task's expected revisions, the event on which it depends, its schema validation result,
+// that none of its streams is deleted, and its conditions. A violation is queued as the reply.
 func (c *Core) validateHeads(t *task) verdict {
 	commit := t.call.Commit
 	unmet, changed, permanent := -1, -1, false
@@ -265,15 +265,29 @@ func (c *Core) validateHeads(t *task) verdict {
 	case t.schemas.Err != nil:
 		t.call.Err = t.schemas.Err
 	default:
-		ended, unknown := c.findDeletedStream(t)
-		if unknown || ended < 0 && c.hasUnmarkedTopics(t) {
-			return verdictResolve
-		}
-		if ended < 0 {
-			return verdictAccept
-		}
-		t.call.Err = errStreamDeleted(commit.Checked(ended), t.ends[ended].revision)
+		return c.validateWrite(t)
 	}
+	return c.reply(t, t.call.Err)
+}
+
+// validateWrite is the part of validateHeads that may need further lookups.
+func (c *Core) validateWrite(t *task) verdict {
+	switch ended, unknown := c.findDeletedStream(t); {
+	case unknown:
+		return verdictResolve
+	case ended >= 0:
+		return c.reply(t, errStreamDeleted(t.call.Commit.Checked(ended), t.ends[ended].revision))
+	}
+	v := c.validateConditions(t)
+	if v == verdictAccept && c.hasUnmarkedTopics(t) {
+		return verdictResolve
+	}
+	return v
+}
+
+// reply queues the reply to a task that writes nothing. If err is nil, the reply is the task's outcome.
+func (c *Core) reply(t *task, err error) verdict {
+	t.call.Err = err
 	c.confirms.queueReply(t, func(err error) { t.call.Err = err }, t.call.Deadline)
 	return verdictReply
 }

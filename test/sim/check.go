@@ -18,7 +18,10 @@ import (
 // finalEvent is an event in the log at the end of a run.
 type finalEvent struct {
 	topic, key, id   string
+	typ              string
+	tags             []string
 	data             []byte
+	entry            uint64
 	offset, revision uint64
 	commit           int
 }
@@ -40,6 +43,9 @@ func (w *simulation) check() error {
 		return err
 	}
 	if err := w.checkOutcomes(events); err != nil {
+		return err
+	}
+	if err := w.checkConditions(events); err != nil {
 		return err
 	}
 	if err := w.linearizable(events); err != nil {
@@ -117,7 +123,7 @@ func (w *simulation) finalEvents() ([]finalEvent, error) {
 			if revisions[r.Key]++; r.Revision != revisions[r.Key] {
 				return nil, fmt.Errorf("stream %s has revision %d, want %d", r.Key, r.Revision, revisions[r.Key])
 			}
-			all = append(all, finalEvent{topic: r.Topic, data: r.Data, key: r.Key, id: r.ID, offset: r.Offset, revision: r.Revision, commit: commit})
+			all = append(all, finalEvent{topic: r.Topic, data: r.Data, key: r.Key, id: r.ID, typ: r.Type, tags: r.Tags, entry: e.Index, offset: r.Offset, revision: r.Revision, commit: commit})
 			if event.Kind(walk.Kind()).EndsCommit() {
 				commit++
 			}

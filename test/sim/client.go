@@ -45,6 +45,7 @@ type op struct {
 	actual         uint64 // the revision that a conflict or a read returned
 	outcome        event.StreamOutcome
 	commit         *event.Commit
+	unmet          *errs.Error // the conflict of a condition
 }
 
 func newClient(w *simulation, number int) *client { return &client{w: w, number: number} }
@@ -129,11 +130,18 @@ func (c *client) build(o *op) *event.Commit {
 	size := 0
 	for _, id := range o.ids {
 		e := eventwire.Event{ID: id, Type: "Happened", Data: []byte(`{"n":` + fmt.Sprint(c.w.rng.IntN(1e9)) + `,"pad":"` + strings.Repeat("p", c.w.rng.IntN(350)) + `"}`)}
+		if c.w.cfg.Conditions {
+			e.Type, e.Tags = c.w.randomType(), c.w.randomTags(2)
+		}
 		b := eventwire.AppendEvent(nil, &e)
 		a.Events = append(a.Events, event.Prepared{ID: []byte(id), Type: []byte(e.Type), Bytes: b})
 		size += len(b)
 	}
-	return &event.Commit{Streams: []event.Append{a}, CommandID: []byte(o.command), Bytes: size}
+	commit := &event.Commit{Streams: []event.Append{a}, CommandID: []byte(o.command), Bytes: size}
+	if c.w.cfg.Conditions {
+		commit.Conditions = c.w.randomConditions()
+	}
+	return commit
 }
 
 func (c *client) attempt() error {
@@ -176,6 +184,10 @@ func (c *client) attempt() error {
 }
 
 func (c *client) handleResponse(o *op, call *event.Call) {
+	if e := errs.As(call.Err); e != nil && e.Details[event.ConditionDetail] != "" {
+		c.handleCondition(o, e)
+		return
+	}
 	switch errs.CodeOf(call.Err) {
 	case "":
 		o.acked, o.outcome = true, call.Outcome.Streams[0]

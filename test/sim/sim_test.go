@@ -33,6 +33,9 @@ func removalsConfig(seed uint64) Config {
 func schemasConfig(seed uint64) Config {
 	return Config{Seed: seed, Nodes: 3, Steps: *steps, Schemas: true, Join: seed%3 == 0}
 }
+func conditionsConfig(seed uint64) Config {
+	return Config{Seed: seed, Nodes: 3, Steps: *steps, Conditions: true, Removals: seed%3 == 0, Schemas: seed%3 == 1}
+}
 func metaConfig(seed uint64) Config { return Config{Seed: seed, Nodes: 3, Steps: *steps} }
 
 // singleNodeConfig is shorter, because every crash rebuilds the index from a growing number of segments.
@@ -79,6 +82,17 @@ func TestSchemas(t *testing.T) {
 	runAll(t, count, schemasConfig, Run, total.add)
 	t.Logf("%d seeds: %+v", count, total)
 	if seeds() >= 250 && (total.Acked == 0 || total.SchemaChanges < count/2 || total.Violations < count || total.Duplicates == 0 || total.Installed == 0 || total.Crashes == 0) {
+		t.Fatalf("the runs did not exercise the intended cases: %+v", total)
+	}
+}
+
+// TestConditions simulates appends with conditions, also with removals and with system events between them.
+func TestConditions(t *testing.T) {
+	var total Stats
+	count := max(3, seeds()/20)
+	runAll(t, count, conditionsConfig, Run, total.add)
+	t.Logf("%d seeds: %+v", count, total)
+	if seeds() >= 250 && (total.MetConditions < count || total.UnmetConditions < count || total.Duplicates == 0 || total.Sealed == 0 || total.Crashes == 0) {
 		t.Fatalf("the runs did not exercise the intended cases: %+v", total)
 	}
 }
@@ -149,7 +163,7 @@ func TestSoak(t *testing.T) {
 	}
 	seed := from
 	for ; time.Since(began) < *soak; seed++ {
-		for _, cfg := range []Config{threeNodeConfig(seed), membershipConfig(seed), removalsConfig(seed), schemasConfig(seed), singleNodeConfig(seed)} {
+		for _, cfg := range []Config{threeNodeConfig(seed), membershipConfig(seed), removalsConfig(seed), schemasConfig(seed), conditionsConfig(seed), singleNodeConfig(seed)} {
 			if err := run(cfg); err != nil {
 				replay(t, cfg, err, run)
 			}
@@ -158,7 +172,7 @@ func TestSoak(t *testing.T) {
 			replay(t, metaConfig(seed), err, runMetaSeed)
 		}
 	}
-	t.Logf("seeds %d to %d, each in six scenarios: nothing found", from, seed-1)
+	t.Logf("seeds %d to %d, each in seven scenarios: nothing found", from, seed-1)
 }
 
 func run(cfg Config) error {
@@ -226,6 +240,8 @@ func (s *Stats) add(o Stats) {
 	s.Compacted += o.Compacted
 	s.SchemaChanges += o.SchemaChanges
 	s.Violations += o.Violations
+	s.MetConditions += o.MetConditions
+	s.UnmetConditions += o.UnmetConditions
 }
 
 func (s *MetaStats) add(o MetaStats) {

@@ -28,6 +28,8 @@ type Config struct {
 	Removals bool
 	// Schemas enables schema changes.
 	Schemas bool
+	// Conditions enables append conditions.
+	Conditions bool
 	// Backup enables a continuous backup to a faulty store.
 	Backup bool
 	// Trace, if not nil, receives a log of every action.

@@ -17,6 +17,8 @@ type Stats struct {
 	Removals, Compacted int
 	// Schema changes recorded in the log, and appends rejected by a schema.
 	SchemaChanges, Violations int
+	// Written commits with conditions, and appends rejected by a condition.
+	MetConditions, UnmetConditions int
 	// Backup holds the counts of a run with Config.Backup.
 	Backup BackupStats
 }

@@ -114,6 +114,9 @@ func appendCommit(c *wire.Codec, commit *event.Commit) {
 		g := &commit.Guards[i]
 		c.Guard(unsafeString(g.Topic), unsafeString(g.Key), g.Expect.ToProto())
 	}
+	for i := range commit.Conditions {
+		commit.Conditions[i].Write(c)
+	}
 	c.EndAppend(unsafeString(commit.CommandID), commit.NoCreate, false)
 }
 

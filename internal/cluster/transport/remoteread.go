@@ -6,9 +6,11 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 
 	"google.golang.org/grpc"
 	"google.golang.org/protobuf/encoding/protowire"
+	"google.golang.org/protobuf/proto"
 
 	peerv1 "github.com/gesta-db/gesta/api/gesta/peer/v1"
 	"github.com/gesta-db/gesta/api/wire"
@@ -53,6 +55,9 @@ func readRequest(shard uint32, spec *event.ReadSpec) (*peerv1.ReadRequest, error
 		Latest: spec.Latest != nil, Commits: spec.Commits, Removals: spec.Removals,
 		NeededTopics: spec.Requirements.Topics, UnneededTopics: spec.Requirements.Except, AcceptedExpiry: spec.Requirements.AcceptedExpiry,
 	}
+	for _, item := range spec.Query {
+		q.Query = append(q.Query, &peerv1.QueryItem{Types: item.Types, Tags: item.Tags})
+	}
 	if spec.Where != nil {
 		if text, ok := spec.Where.(fmt.Stringer); ok {
 			q.Where = text.String()
@@ -66,13 +71,16 @@ func readRequest(shard uint32, spec *event.ReadSpec) (*peerv1.ReadRequest, error
 
 // readSpec is the inverse of readRequest.
 func (t *Transport) readSpec(q *peerv1.ReadRequest) (spec event.ReadSpec, err error) {
-	if len(q.ProtoReflect().GetUnknown()) > 0 {
+	if hasUnknown(q) || slices.ContainsFunc(q.GetQuery(), hasUnknown) {
 		return spec, errs.New(errs.Unsupported, "read request has a field that this version does not support; upgrade this node")
 	}
 	spec = event.ReadSpec{
 		Scope: event.Scope(q.GetScope()), Topic: q.GetTopic(), Key: q.GetKey(), Backwards: q.GetBackwards(), Follow: q.GetFollow(), Limit: q.GetLimit(), Stale: q.GetStale(), ReportEnd: q.GetTellEnd(),
 		Types: q.GetTypes(), KeyPrefix: q.GetKeyPrefix(), Tags: q.GetTags(), Commits: q.GetCommits(), Removals: q.GetRemovals(),
 		Requirements: event.ReadRequirements{Topics: q.GetNeededTopics(), Except: q.GetUnneededTopics(), AcceptedExpiry: q.GetAcceptedExpiry()},
+	}
+	for _, item := range q.GetQuery() {
+		spec.Query = append(spec.Query, event.QueryItem{Types: item.GetTypes(), Tags: item.GetTags()})
 	}
 	if s := q.GetScope(); s < peerv1.ReadScope_READ_SCOPE_STREAM || s > peerv1.ReadScope_READ_SCOPE_ALL {
 		return spec, errs.New(errs.Unsupported, "unsupported read scope %d; upgrade this node", s)
@@ -97,6 +105,9 @@ func (t *Transport) readSpec(q *peerv1.ReadRequest) (spec event.ReadSpec, err er
 	spec.Where, err = t.opts.CompileFilter(q.GetWhere())
 	return spec, err
 }
+
+// hasUnknown reports whether a message has fields that this version does not know.
+func hasUnknown[M proto.Message](m M) bool { return len(m.ProtoReflect().GetUnknown()) > 0 }
 
 // Read serves a read of this node's replica.
 func (s server) Read(q *peerv1.ReadRequest, stream grpc.ServerStreamingServer[peerv1.ReadResponse]) error {
@@ -149,6 +160,10 @@ func batchFields(c *wire.Codec, b *event.Batch) {
 		wire.Number(c, 5, &b.Unmigrated.Events)
 		c.Text(6, &b.Unmigrated.First)
 		offsetsField(c, 7, &b.Commits)
+		if c.Open(8, b.Start != nil) {
+			positionFields(c, wire.Made(c, &b.Start))
+			c.Close()
+		}
 	}
 }
 
@@ -167,7 +182,7 @@ func offsetsField(c *wire.Codec, number uint32, offsets *[]uint64) {
 
 // batchFrame encodes a batch as a ReadResponse. Each event's bytes are copied once, unchanged.
 func batchFrame(b *event.Batch) rpc.Encoded {
-	size := 72 + len(b.Unmigrated.First) + 8*len(b.Commits)
+	size := 104 + len(b.Unmigrated.First) + 8*len(b.Commits)
 	for _, e := range b.Events {
 		size += 1 + protowire.SizeBytes(len(e))
 	}

@@ -13,15 +13,19 @@ import (
 
 // positionField encodes or decodes a position.
 func positionField(c *wire.Codec, number uint32, p *position.Position) {
-	if !c.Open(number, true) {
-		return
+	if c.Open(number, true) {
+		positionFields(c, p)
+		c.Close()
 	}
+}
+
+// positionFields encodes or decodes the fields of a position.
+func positionFields(c *wire.Codec, p *position.Position) {
 	for c.Fields("position") {
 		uint32Field(c, 1, &p.Shard)
 		c.Fixed(2, &p.History)
 		wire.Number(c, 3, &p.Offset)
 	}
-	c.Close()
 }
 
 // uint32Field encodes or decodes a uint32, and fails instead of truncating a larger value.

@@ -86,7 +86,7 @@ func TestReadFramesAreProtobuf(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		at := position.Position{Shard: 1, History: rapid.Uint64Min(1).Draw(t, "history"), Offset: rapid.Uint64().Draw(t, "offset")}
 		b := event.Batch{Position: at, Live: rapid.Bool().Draw(t, "live"), ResolvedOffset: rapid.Uint64().Draw(t, "resolved")}
-		want := &gestav1.ReadResponse{Position: at.String(), Live: b.Live, ResolvedOffset: b.ResolvedOffset, Shard: 1, History: at.History}
+		want := &gestav1.ReadResponse{Position: at.String(), Head: at.String(), Live: b.Live, ResolvedOffset: b.ResolvedOffset, Shard: 1, History: at.History}
 		for i := range rapid.IntRange(0, 5).Draw(t, "events") {
 			e := eventwire.AppendEvent(nil, &eventwire.Event{ID: fmt.Sprint(i), Type: "T", Data: make([]byte, rapid.IntRange(0, 300).Draw(t, "size"))})
 			b.Events = append(b.Events, eventwire.AppendRecorded(nil, e, uint64(i+1), 1, []byte("t"), nil, 5))
@@ -96,7 +96,7 @@ func TestReadFramesAreProtobuf(t *testing.T) {
 			}
 			want.Events = append(want.Events, r)
 		}
-		equal(t, appendReadFrame(nil, &b, true), want)
+		equal(t, new(framer).appendFrame(nil, &b), want)
 	})
 }
 

@@ -8,6 +8,7 @@ import (
 	"google.golang.org/grpc"
 
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
+	"github.com/gesta-db/gesta/api/wire"
 	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/event"
 	"github.com/gesta-db/gesta/internal/gateway"
@@ -49,7 +50,7 @@ func (srv *Server) readOne(ctx context.Context, stream grpc.ServerStream, span g
 		return err
 	}
 	defer r.Close()
-	frames := framer{send: stream.SendMsg}
+	frames := framer{send: stream.SendMsg, backwards: spec.Backwards}
 	if q.GetJson() {
 		frames.complete = func(recorded []byte) ([]byte, error) { return srv.gw.AsJSON(recorded), nil }
 	}
@@ -121,7 +122,7 @@ func (srv *Server) readSpec(q *gestav1.ReadRequest) (spec event.ReadSpec, err er
 		return spec, invalid("from", "starting at an event ID requires a stream read; read TOPIC/KEY")
 	}
 	// Report the end position even if no events remain for the last frame, for example because of the filter.
-	spec.ReportEnd = !spec.Backwards && spec.Order == event.ByShard
+	spec.ReportEnd = spec.Backwards || spec.Order == event.ByShard
 	return spec, srv.readFilter(q.GetFilter(), &spec)
 }
 
@@ -141,8 +142,11 @@ func (srv *Server) readScope(q *gestav1.ReadRequest, spec *event.ReadSpec) error
 }
 
 func (srv *Server) readFilter(f *gestav1.Filter, spec *event.ReadSpec) error {
-	err := srv.gw.ApplyFilter(spec, gateway.Filter{Types: f.GetTypes(), KeyPrefix: f.GetKeyPrefix(), Tags: f.GetTags(), Where: f.GetWhere()})
-	if err != nil {
+	filter := gateway.Filter{Types: f.GetTypes(), KeyPrefix: f.GetKeyPrefix(), Tags: f.GetTags(), Where: f.GetWhere()}
+	for _, item := range f.GetQuery().GetItems() {
+		filter.Query = append(filter.Query, wire.QueryItem{Types: item.GetTypes(), Tags: item.GetTags()})
+	}
+	if err := srv.gw.ApplyFilter(spec, filter); err != nil {
 		e := errs.As(err)
 		return e.With("field", "filter."+e.Details["field"])
 	}

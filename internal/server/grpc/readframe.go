@@ -19,9 +19,9 @@ const (
 	// batches fit in one frame. Frames stay below gRPC's default client limit of 4 MiB unless a single event is larger.
 	frameBytes = 512 * limits.KiB
 	// frameTrailer is the space reserved for a frame's fields other than events. bytesPerShard is added for each
-	// additional shard in its position.
-	frameTrailer  = 128
-	bytesPerShard = 32
+	// additional shard in its position and head.
+	frameTrailer  = 208
+	bytesPerShard = 64
 )
 
 // pool holds frame buffers, sized for tailing readers, full batches and the largest frames.
@@ -31,9 +31,10 @@ var pool = buffers.New(4*limits.KiB, 16*limits.KiB, 32*limits.KiB, 320*limits.Ki
 type framer struct {
 	send func(any) error
 	// complete, if not nil, attaches data that the log stores separately, such as the snapshot, to an event.
-	complete func(recorded []byte) ([]byte, error)
-	started  bool
-	shard    uint32 // shard of the previous frame
+	complete  func(recorded []byte) ([]byte, error)
+	backwards bool
+	started   bool
+	shard     uint32 // shard of the previous frame
 }
 
 // batch sends one batch, in several frames if it is large. Each event's bytes are copied once, unchanged.
@@ -44,7 +45,7 @@ func (f *framer) batch(b event.Batch) error {
 			return err
 		}
 		n := len(events)
-		frame := event.Batch{Events: events, Position: b.Position, Others: b.Others,
+		frame := event.Batch{Events: events, Position: b.Position, Others: b.Others, Start: b.Start,
 			ResolvedOffset: b.ResolvedOffset, Unmigrated: b.Unmigrated}
 		b.Events, b.ResolvedOffset, b.Unmigrated = b.Events[n:], 0, event.Unmigrated{}
 		last := len(b.Events) == 0
@@ -113,18 +114,21 @@ func setFramePosition(frame *event.Batch, batchEnd position.Position) error {
 
 func (f *framer) frame(b *event.Batch, size int) error {
 	buffer := pool.Get(size + frameTrailer + bytesPerShard*len(b.Others))
-	*buffer = appendReadFrame((*buffer)[:0], b, !f.started || f.shard != b.Position.Shard)
+	*buffer = f.appendFrame((*buffer)[:0], b)
 	f.started, f.shard = true, b.Position.Shard
 	return f.send(rpc.Encode(buffer, pool))
 }
 
-// appendReadFrame appends a ReadResponse. If named is set, it includes the shard and history.
-func appendReadFrame(dst []byte, b *event.Batch, named bool) []byte {
+// appendFrame appends a ReadResponse. It includes the shard and history if they differ from those of the last frame.
+func (f *framer) appendFrame(dst []byte, b *event.Batch) []byte {
 	r := wire.ReadResponse{
 		Events: b.Events, Place: wire.Place{At: b.Position, Others: b.Others},
 		Live: b.Live, ResolvedOffset: b.ResolvedOffset,
-		Named: named, Shard: b.Position.Shard, History: b.Position.History,
+		Named: !f.started || f.shard != b.Position.Shard, Shard: b.Position.Shard, History: b.Position.History,
 		Unmigrated: b.Unmigrated.Events, FirstUnmigrated: b.Unmigrated.First,
+	}
+	if r.Head, r.HasHead = r.Place, !f.backwards; b.Start != nil {
+		r.Head, r.HasHead = wire.Place{At: *b.Start}, true
 	}
 	return r.Append(dst)
 }

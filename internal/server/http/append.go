@@ -29,11 +29,11 @@ const (
 func (s scope) allows() memberSet {
 	switch s {
 	case scopeCommit:
-		return memberStreams | memberGuards | memberCommandID | memberNoCreate
+		return memberStreams | memberGuards | memberConditions | memberCommandID | memberNoCreate
 	case scopeStream:
-		return memberExpectation | memberEvents | memberGuards | memberCommandID | memberNoCreate
+		return memberExpectation | memberEvents | memberGuards | memberConditions | memberCommandID | memberNoCreate
 	}
-	return memberKey | memberExpectation | memberEvents | memberGuards | memberCommandID | memberNoCreate
+	return memberKey | memberExpectation | memberEvents | memberGuards | memberConditions | memberCommandID | memberNoCreate
 }
 
 // Content types with a special meaning. A body of any other type is event data.
@@ -57,13 +57,14 @@ const (
 // which package event decodes. CloudEvents are parsed into Go values.
 type appendRequest struct {
 	*call
-	scope     scope
-	format    bodyFormat
-	condition condition  // from the headers
-	command   []byte     // command ID; empty if there is none
-	noCreate  bool       // fail instead of creating a missing topic
-	guards    []byte     // the JSON value of "guards"; nil if there is none
-	out       wire.Codec // receives the transcoded native JSON
+	scope      scope
+	format     bodyFormat
+	condition  condition  // from the headers
+	command    []byte     // command ID; empty if there is none
+	noCreate   bool       // fail instead of creating a missing topic
+	guards     []byte     // the JSON value of "guards"; nil if there is none
+	conditions []byte     // likewise for "conditions"
+	out        wire.Codec // receives the transcoded native JSON
 
 	// Indexes of the stream and event being parsed, used in field names of errors; -1 outside a stream or event.
 	stream, event int
@@ -118,7 +119,7 @@ func (srv *Server) append(w http.ResponseWriter, c *call, s scope) error {
 	}
 	outcome, created, err := c.gw.Append(c.Context(), c.caller, commit)
 	if err != nil {
-		if q.condition.header && errs.CodeOf(err) == errs.Conflict && !isGuardConflict(commit, err) {
+		if q.condition.header && errs.CodeOf(err) == errs.Conflict && isStreamConflict(commit, err) {
 			return withStatus(http.StatusPreconditionFailed, "precondition failed", err)
 		}
 		return err
@@ -127,10 +128,10 @@ func (srv *Server) append(w http.ResponseWriter, c *call, s scope) error {
 	return nil
 }
 
-// isGuardConflict reports whether a conflict is that of one of the commit's guards.
-func isGuardConflict(commit *event.Commit, err error) bool {
+// isStreamConflict reports whether a conflict is that of a stream's expectation, and not of a guard or a condition.
+func isStreamConflict(commit *event.Commit, err error) bool {
 	details := errs.As(err).Details
-	return slices.ContainsFunc(commit.Guards, func(g event.Append) bool {
+	return details[event.ConditionDetail] == "" && !slices.ContainsFunc(commit.Guards, func(g event.Append) bool {
 		return string(g.Topic) == details["topic"] && string(g.Key) == details["key"]
 	})
 }
@@ -151,6 +152,9 @@ func (req *appendRequest) decode(body []byte) (*event.Commit, error) {
 		return event.New(req.cloudCommit(traceparent), req.gw.Limits(), rand.Text)
 	}
 	if err := req.nativeGuards(); err != nil {
+		return nil, err
+	}
+	if err := req.nativeConditions(); err != nil {
 		return nil, err
 	}
 	req.out.EndAppend(string(req.command), req.noCreate, false)

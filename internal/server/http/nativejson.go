@@ -16,7 +16,7 @@ import (
 
 // nativeRequest transcodes a body in the native JSON format to req.out. The body of a commit is
 //
-//	{"streams": [{"topic", "key", "expectation", "events"}], "guards", "command_id", "no_create"}
+//	{"streams": [{"topic", "key", "expectation", "events"}], "guards", "conditions", "command_id", "no_create"}
 //
 // An append to a topic or stream has the members of its single stream in place of "streams", except for those that the
 // path provides.
@@ -130,6 +130,10 @@ func (req *appendRequest) nativeMember(m memberSet, value []byte) error {
 func (req *appendRequest) nativeOption(m memberSet, value []byte) error {
 	if m == memberGuards {
 		req.guards = value // transcoded last, outside the stream
+		return nil
+	}
+	if m == memberConditions {
+		req.conditions = value
 		return nil
 	}
 	if m == memberCommandID {
@@ -376,6 +380,7 @@ const (
 	memberMetadata
 	memberTags
 	memberGuards
+	memberConditions
 
 	membersOfEvent = memberID | memberType | memberSchemaVersion | memberContentType | memberData | memberDataBase64 | memberTime |
 		memberSource | memberMetadata | memberTags
@@ -391,6 +396,7 @@ var memberNames = map[string]memberSet{
 	"expectation":    memberExpectation,
 	"events":         memberEvents,
 	"guards":         memberGuards,
+	"conditions":     memberConditions,
 	"id":             memberID,
 	"type":           memberType,
 	"schema_version": memberSchemaVersion,

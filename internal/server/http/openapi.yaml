@@ -81,6 +81,7 @@ paths:
         - {$ref: '#/components/parameters/direction'}
         - {$ref: '#/components/parameters/type'}
         - {$ref: '#/components/parameters/tag'}
+        - {$ref: '#/components/parameters/eventQuery'}
         - {$ref: '#/components/parameters/where'}
         - {$ref: '#/components/parameters/limit'}
         - {$ref: '#/components/parameters/follow'}
@@ -159,6 +160,7 @@ paths:
         - {$ref: '#/components/parameters/direction'}
         - {$ref: '#/components/parameters/type'}
         - {$ref: '#/components/parameters/tag'}
+        - {$ref: '#/components/parameters/eventQuery'}
         - {$ref: '#/components/parameters/where'}
         - {$ref: '#/components/parameters/keyPrefix'}
         - {$ref: '#/components/parameters/limit'}
@@ -1050,6 +1052,11 @@ components:
       style: form
       explode: true
       description: 'Return only events with this tag. If the parameter is repeated, all tags must match.'
+    eventQuery:
+      name: query
+      in: query
+      schema: {type: string, contentMediaType: application/json, contentSchema: {$ref: '#/components/schemas/EventQuery'}}
+      description: 'Return only events that match this EventQuery, in JSON, for example `{"items":[{"types":["Enrolled"],"tags":["course:go"]}]}`.'
     where:
       name: where
       in: query
@@ -1251,6 +1258,29 @@ components:
         topic: {type: string}
         key: {type: [string, 'null']}
         expectation: {oneOf: [{type: integer, minimum: 0}, {enum: [none, exists]}]}
+    EventQuery:
+      description: Selects the events that match any item. An event matches an item if it has one of its types (any type if there are none) and all of its tags. A query without items matches every event.
+      type: [object, 'null']
+      additionalProperties: false
+      properties:
+        items:
+          type: [array, 'null']
+          maxItems: 16
+          items:
+            type: object
+            additionalProperties: false
+            properties:
+              types: {type: [array, 'null'], maxItems: 256, items: {type: string, minLength: 1}}
+              tags: {type: [array, 'null'], maxItems: 32, items: {type: string, minLength: 1}}
+    AppendCondition:
+      description: Fails the commit with 409 if the topic has an event that matches the query. The topic must have one partition and be on the commit's shard. It requires the permission to read the topic.
+      type: object
+      additionalProperties: false
+      required: [topic]
+      properties:
+        topic: {type: string}
+        fail_if_events_match: {$ref: '#/components/schemas/EventQuery'}
+        after: {type: [string, 'null'], description: 'The `head` of a page. Only later events count, and the commit fails with `trimmed` if the topic has lost any of those. By default, all retained events count.'}
     StreamAppend:
       type: object
       additionalProperties: false
@@ -1259,6 +1289,7 @@ components:
         events: &events {type: array, minItems: 1, items: {$ref: '#/components/schemas/NewEvent'}}
         expectation: {$ref: '#/components/schemas/Expectation'}
         guards: &guards {type: [array, 'null'], items: {$ref: '#/components/schemas/Guard'}}
+        conditions: &conditions {type: [array, 'null'], maxItems: 8, items: {$ref: '#/components/schemas/AppendCondition'}}
         command_id: &command {type: [string, 'null'], description: 'The same as Idempotency-Key.'}
         no_create: &create {type: [boolean, 'null'], description: 'Return 404 instead of creating a topic that does not exist.'}
     TopicAppend:
@@ -1270,6 +1301,7 @@ components:
         events: *events
         expectation: {$ref: '#/components/schemas/Expectation'}
         guards: *guards
+        conditions: *conditions
         command_id: *command
         no_create: *create
     Commit:
@@ -1290,6 +1322,7 @@ components:
               expectation: {$ref: '#/components/schemas/Expectation'}
               events: *events
         guards: *guards
+        conditions: *conditions
         command_id: *command
         no_create: *create
     Outcome:
@@ -1345,6 +1378,7 @@ components:
           type: array
           items: {oneOf: [{$ref: '#/components/schemas/Event'}, {$ref: '#/components/schemas/CloudEvent'}]}
         position: {$ref: '#/components/schemas/Position'}
+        head: {type: string, pattern: '^[A-Za-z0-9_-]+$', description: 'The position for the `after` of an append condition. Use that of the last page of a forward read, or of the first page of a backward read.'}
         resolved_offset: {type: integer, minimum: 1, description: 'The first event''s offset, if the starting point fell between events.'}
         unmigrated: {$ref: '#/components/schemas/Unmigrated'}
         next: {type: string, description: 'The URL of the next page. Omitted on the last page.'}

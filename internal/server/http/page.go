@@ -29,6 +29,7 @@ type pageBuilder struct {
 	position       position.Position
 	otherShards    position.List // positions in the other shards
 	hasPosition    bool
+	backwardStart  *position.Position // see event.Batch.Start
 	resolvedOffset uint64             // first retained offset, if the read started between retained events
 	last           eventwire.Recorded // its strings alias the batch; only its numbers are used later
 	emptyCause     string             // reason why the page is empty
@@ -50,7 +51,7 @@ func (srv *Server) servePage(w http.ResponseWriter, c *call, r *readParams) erro
 	if r.search != nil {
 		r.spec.Limit = r.search.readLimit(p.limit)
 	}
-	r.spec.ReportEnd = !r.spec.Backwards && r.spec.Order == event.ByShard
+	r.spec.ReportEnd = r.spec.Backwards || r.spec.Order == event.ByShard
 	ctx, cancel := srv.withResponseTimeout(c.Context())
 	defer cancel()
 	reader, err := c.gw.Read(ctx, c.caller, r.shard, r.spec)
@@ -88,7 +89,7 @@ func (p *pageBuilder) emptyReason(ctx context.Context, c *call) (string, error) 
 		return noEvents, nil
 	}
 	all := p.spec
-	all.Types, all.Tags, all.KeyPrefix, all.Where, all.Limit, all.ReportEnd = nil, nil, nil, nil, 1, false
+	all.Types, all.Tags, all.Query, all.KeyPrefix, all.Where, all.Limit, all.ReportEnd = nil, nil, nil, nil, nil, 1, false
 	reader, err := c.gw.Read(ctx, c.caller, p.shard, all)
 	if isUnknownTopic(err) {
 		return noEvents, nil
@@ -134,6 +135,9 @@ func (p *pageBuilder) collect(ctx context.Context, c *call, reader event.Reader)
 		}
 		if err != nil {
 			return err
+		}
+		if p.backwardStart = b.Start; p.spec.Backwards && b.Live { // it reports only the start
+			return nil
 		}
 		if p.resolvedOffset == 0 {
 			p.resolvedOffset = b.ResolvedOffset
@@ -232,6 +236,11 @@ func (p *pageBuilder) write(w http.ResponseWriter, c *call, dst []byte) ([]byte,
 	dst = append(dst, ']')
 	if p.hasPosition {
 		dst = append(p.appendPosition(append(dst, `,"position":"`...)), '"')
+	}
+	if p.backwardStart != nil {
+		dst = append(p.backwardStart.Append(append(dst, `,"head":"`...)), '"')
+	} else if p.hasPosition && !p.spec.Backwards {
+		dst = append(p.appendPosition(append(dst, `,"head":"`...)), '"')
 	}
 	if p.resolvedOffset > 0 {
 		dst = strconv.AppendUint(append(dst, `,"resolved_offset":`...), p.resolvedOffset, 10)

@@ -1,6 +1,7 @@
 package http
 
 import (
+	"cmp"
 	"net/http"
 	"slices"
 	"strconv"
@@ -36,7 +37,7 @@ func (srv *Server) readStream(w http.ResponseWriter, c *call) error {
 		return err
 	}
 	spec := event.ReadSpec{Scope: event.ScopeStream, Topic: []byte(c.path[0]), Key: []byte(c.path[1])}
-	return srv.read(w, c, readParams{spec: spec}, "from", "direction", "type", "tag", "where", "limit", "follow", "stale", "envelope", "schema", "commit_ends")
+	return srv.read(w, c, readParams{spec: spec}, "from", "direction", "type", "tag", "query", "where", "limit", "follow", "stale", "envelope", "schema", "commit_ends")
 }
 
 // readTopic serves a read of all streams in a topic.
@@ -45,7 +46,7 @@ func (srv *Server) readTopic(w http.ResponseWriter, c *call) error {
 		return err
 	}
 	spec := event.ReadSpec{Scope: event.ScopeTopic, Topic: []byte(c.path[0])}
-	return srv.read(w, c, readParams{spec: spec}, "from", "direction", "type", "tag", "where", "key_prefix", "limit", "follow", "stale", "envelope", "schema",
+	return srv.read(w, c, readParams{spec: spec}, "from", "direction", "type", "tag", "query", "where", "key_prefix", "limit", "follow", "stale", "envelope", "schema",
 		"commit_ends", "order")
 }
 
@@ -55,7 +56,7 @@ func (srv *Server) readShard(w http.ResponseWriter, c *call) error {
 	if err != nil {
 		return invalidField("shard", "invalid shard number %.80q", c.path[0])
 	}
-	return srv.read(w, c, readParams{spec: event.ReadSpec{Scope: event.ScopeAll}, shard: uint32(n)}, "from", "direction", "type", "tag", "where", "key_prefix", "limit", "follow", "stale", "envelope", "schema",
+	return srv.read(w, c, readParams{spec: event.ReadSpec{Scope: event.ScopeAll}, shard: uint32(n)}, "from", "direction", "type", "tag", "query", "where", "key_prefix", "limit", "follow", "stale", "envelope", "schema",
 		"commit_ends", "order")
 }
 
@@ -236,25 +237,30 @@ func (r *readParams) parseFrom(c *call, q query) (err error) {
 	return nil
 }
 
-// parameterOf maps the field names of gateway.Filter errors to query parameters.
+// parameterOf maps the field names of gateway.Filter errors to query parameters. All others are parts of "query".
 var parameterOf = map[string]string{"types": "type", "tags": "tag", "key_prefix": "key_prefix", "where": "where"}
 
-// parseFilter parses the type, tag, key_prefix and where parameters.
-func (r *readParams) parseFilter(c *call, q query) error {
+// parseFilter parses the type, tag, key_prefix, query and where parameters.
+func (r *readParams) parseFilter(c *call, q query) (err error) {
 	if q.has("where") && q.text("where") == "" {
 		return invalidField("where", "where must not be empty; omit it to read all events")
 	}
-	err := c.gw.ApplyFilter(&r.spec, gateway.Filter{Types: q["type"], KeyPrefix: q.text("key_prefix"), Tags: q["tag"], Where: q.text("where")})
-	if err != nil {
+	filter := gateway.Filter{Types: q["type"], KeyPrefix: q.text("key_prefix"), Tags: q["tag"], Where: q.text("where")}
+	if q.has("query") {
+		if filter.Query, err = parseQueryParameter(q.text("query")); err != nil {
+			return err
+		}
+	}
+	if err := c.gw.ApplyFilter(&r.spec, filter); err != nil {
 		e := errs.As(err)
-		return e.With("field", parameterOf[e.Details["field"]])
+		return e.With("field", cmp.Or(parameterOf[e.Details["field"]], "query"))
 	}
 	return nil
 }
 
 // filtered reports whether the read has a filter.
 func (r *readParams) filtered() bool {
-	return len(r.spec.Types) > 0 || len(r.spec.Tags) > 0 || len(r.spec.KeyPrefix) > 0 || r.spec.Where != nil ||
+	return len(r.spec.Types) > 0 || len(r.spec.Tags) > 0 || len(r.spec.Query) > 0 || len(r.spec.KeyPrefix) > 0 || r.spec.Where != nil ||
 		r.search != nil && r.search.filters()
 }
 
