@@ -72,8 +72,8 @@ func (t *Topics) Intercept(calls []*event.Call) (rest []*event.Call) {
 		if rest == nil {
 			rest = append(make([]*event.Call, 0, len(calls)), calls[:i]...)
 		}
-		if c.Commit.Transaction != nil || len(c.Commit.Guards) > 0 {
-			c.Err = errs.New(errs.Unsupported, "topic %s is Kafka-backed, so it cannot be part of a transaction or of a commit with guards; nothing was written; use separate commands or appends", topic).With("topic", topic)
+		if c.Commit.Transaction != nil || len(c.Commit.Guards) > 0 || len(c.Commit.Conditions) > 0 {
+			c.Err = errs.New(errs.Unsupported, "topic %s is Kafka-backed, so it cannot be part of a transaction or of a commit with guards or conditions; nothing was written; use separate commands or appends", topic).With("topic", topic)
 			c.Done(c)
 			continue
 		}
@@ -91,7 +91,7 @@ func (t *Topics) Has(topic string) bool {
 	return is
 }
 
-// backedTopicOf returns the Kafka-backed topic that a call appends to or guards, if any.
+// backedTopicOf returns the Kafka-backed topic that a call appends to, guards or has a condition on, if any.
 func backedTopicOf(c *event.Call, backed map[string]uint32) (string, bool) {
 	if c.FencingToken != nil {
 		return "", false
@@ -99,6 +99,11 @@ func backedTopicOf(c *event.Call, backed map[string]uint32) (string, bool) {
 	for i := range c.Commit.NumChecked() {
 		if _, is := backed[string(c.Commit.Checked(i).Topic)]; is {
 			return string(c.Commit.Checked(i).Topic), true
+		}
+	}
+	for _, condition := range c.Commit.Conditions {
+		if _, is := backed[string(condition.Topic)]; is {
+			return string(condition.Topic), true
 		}
 	}
 	return "", false
