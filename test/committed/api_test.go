@@ -61,7 +61,7 @@ func TestWebhooks(t *testing.T) {
 	if first := hook.deliveries()[0]; first.method != "PUT" || first.header.Get("X-Key") != "$ "+secret || first.header.Get("Content-Type") != "application/json" {
 		t.Errorf("the request is %s with the header %v", first.method, first.header)
 	}
-	s.awaitStatus("syncable/@", `"caughtUp":true,"deadLetters":2,"ownerNode":1}`)
+	s.awaitStatus("syncable/@", `"caughtUp":true,"deadLetters":2,"ownerNode":1,`)
 	s.expectError(t, "POST", "/v1/syncable/orders/deadletter", "", http.StatusConflict, "not_stuck", "")
 	propose("stuck")
 	propose("last")
@@ -81,10 +81,16 @@ func TestWebhooks(t *testing.T) {
 	}
 	replay := func(i int) string { return fmt.Sprint("/v1/syncable/orders/replay/", letters[i].Index) }
 	s.expectError(t, "POST", replay(2), "", http.StatusBadGateway, "replay_failed", "410")
+	for range 2 {
+		s.call(t, http.StatusOK, "POST", fmt.Sprint("/v1/syncable/orders/deadletter/", letters[1].Index, "/acknowledge"), "")
+	}
+	s.expectError(t, "POST", "/v1/syncable/orders/deadletter/1/acknowledge", "", http.StatusNotFound, "not_dead_lettered", "")
+	s.awaitStatus("syncable/@", fmt.Sprint(`"deadLetters":2,"ownerNode":1,"acknowledgedDeadLetters":1,"lastDeadLetterIndex":`, letters[2].Index))
 	hook.reject("poison", 0)
 	s.call(t, http.StatusOK, "POST", replay(1), "")
 	s.expectError(t, "POST", replay(1), "", http.StatusNotFound, "not_dead_lettered", "")
 	hook.expect(t, "upsert  1", "upsert last 1", "upsert other 1; upsert poison 1; upsert shared 1")
+	s.awaitStatus("syncable/@", `"deadLetters":2,"ownerNode":1,"acknowledgedDeadLetters":0`)
 	if key := hook.deliveries()[2].header.Get("Idempotency-Key"); key != fmt.Sprint(letters[1].Index) {
 		t.Errorf("the Idempotency-Key is %s, want the index %d", key, letters[1].Index)
 	}

@@ -79,8 +79,8 @@ func (d *deployment) command(s *server, args ...string) *exec.Cmd {
 	return cmd
 }
 
-// start starts the nodes that are not running, and waits until all are ready.
-func (d *deployment) start() {
+// launch starts the nodes that are not running.
+func (d *deployment) launch() {
 	for _, s := range d.servers {
 		if s.running.Load() {
 			continue
@@ -93,6 +93,11 @@ func (d *deployment) start() {
 		must(d.t, log.Close())
 		s.running.Store(true)
 	}
+}
+
+// start is like launch, but waits until all nodes are ready.
+func (d *deployment) start() {
+	d.launch()
 	for _, s := range d.servers {
 		eventually(d.t, func() (bool, any) {
 			r := d.send(s, "GET", "/ready", "")

@@ -54,10 +54,12 @@ func gap(s *scenario) {
 		logs := s.query("show binary logs")
 		return !strings.Contains(logs, ";"), logs
 	})
-	s.pause() // start
-	s.awaitStatus("ingestable/@", `"reSnapshotRequired":true`)
-	s.call(s.t, http.StatusOK, "DELETE", s.expand("/v1/ingestable/@"), "")
-	s.ingest("@", ingestItems)
+	s.pause()                 // start
+	if s.dialect == "mysql" { // a lost slot is replaced without an operator
+		s.awaitStatus("ingestable/@", `"reSnapshotRequired":true`)
+		s.call(s.t, http.StatusOK, "DELETE", s.expand("/v1/ingestable/@"), "")
+		s.ingest("@", ingestItems)
+	}
 	s.awaitStatus("ingestable/@", `"reSnapshotRequired":false`)
 	s.expect(selectCopy, "1,a;2,b")
 	hook.awaitEntity(s.t, item(2, "b"))
@@ -139,6 +141,44 @@ func scrub(s *scenario) {
 	s.post("syncable/@-log", table("@", "log", "", "id INT"))
 	s.propose(`{"typeId": "@", "key": "1", "data": {"id": 3}}`)
 	s.expect("select distinct id from log", "3")
+	s.awaitStatus("syncable/@-log", `"deadLetters":2,`)
+	var letters []struct{ Index uint64 }
+	if s.get(s.t, s.expand("/v1/syncable/@-log/errors"), &letters); len(letters) != 2 {
+		s.t.Fatalf("the dead letters are %v", letters)
+	}
+	s.expectError(s.t, "POST", s.expand(fmt.Sprint("/v1/syncable/@-log/replay/", letters[0].Index)), "", http.StatusBadGateway, "replay_failed", "sql.primaryKey")
+	s.post(fmt.Sprint("syncable/@-log/deadletter/", letters[1].Index, "/acknowledge"), "")
+	s.awaitStatus("syncable/@-log", `"deadLetters":1,`)
+}
+
+// truncation also covers the columns of mapAllColumns, and an ingestable that replaces one with other tables.
+func truncation(s *scenario) {
+	s.exec("create table items (id int primary key, name varchar(100), twice int generated always as (id * 2) stored)",
+		"create table parts (id int, n int, name varchar(100), primary key (id, n))", "insert into parts values (2, 1, 'part')")
+	s.ingest("@", ingestItems)
+	s.post("syncable/@-copy", copyItems)
+	hook := s.hook("@-hook", "@")
+	s.exec("insert into items (id, name) values (1, 'truncated')")
+	hook.awaitEntity(s.t, item(1, "truncated"))
+	s.exec("truncate table items", "alter table items add column secret int", "insert into items (id, name, secret) values (2, 'b', 7)")
+	hook.awaitEntity(s.t, item(2, "b"))
+	s.expect(selectCopy, "1,truncated;2,b")
+	s.propose(`{"typeId": "@", "key": "3", "data": {"id": 3, "name": "proposed"}}`)
+
+	parts := strings.Replace(ingestItems, "items", "parts", 1)
+	s.expectError(s.t, "POST", s.expand("/v1/ingestable/@-2"), s.expand(s.ingestable("@2", parts)), http.StatusBadRequest, "invalid_ingestable_config", "already writes")
+	s.call(s.t, http.StatusOK, "DELETE", s.expand("/v1/ingestable/@"), "")
+	s.ingest("@2", parts)
+	s.expect(selectCopy, "2,part;3,proposed")
+	s.awaitBody("type/@/pipeline", `}],"caughtUp":true}`)
+
+	// A scrub handles deletions in log order, so it has passed the others once this one has had its effect.
+	s.propose(`{"typeId": "@", "key": "3", "delete": true}`)
+	eventually(s.t, func() (bool, any) {
+		s.call(s.t, http.StatusAccepted, "POST", "/v1/scrub", "")
+		r := s.call(s.t, http.StatusOK, "GET", s.expand("/proposal?type=@&number=100"), "")
+		return !strings.Contains(r.body, "proposed") && strings.Contains(r.body, "truncated"), r
+	})
 }
 
 // tableForms covers a deletion by keyColumn, a rejected row, a rebuild, and the deletion of a syncable.

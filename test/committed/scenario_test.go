@@ -86,6 +86,7 @@ func TestPipelines(t *testing.T) {
 	// A scrub erases events of every type, even before they are delivered, and a gap purges the binary log of every
 	// database. Both would disturb the other scenarios. They run first, while there is little to scrub.
 	disruptive := []testCase{{"scrub", scrub, "mysql", "postgres"}, {"gap", gap, "postgres", "mysql"}}
+	scrubbing := []testCase{{"truncation", truncation, "both", ""}}
 	others := []testCase{
 		{"legacy tour", legacyRoutes, "mysql", "postgres"},
 		{"single changes", singleChanges, "postgres", "mysql"},
@@ -107,6 +108,7 @@ func TestPipelines(t *testing.T) {
 			d := deploy(t, nodes, "POSTGRES_HOST="+engines[0].host, "MYSQL_HOST="+engines[1].host)
 			stop, barrier := func() { d.stop(syscall.SIGTERM) }, func() {}
 			runGroup(t, d, engines, disruptive, d.killLeader, stop, d.start)
+			runGroup(t, d, engines, scrubbing)
 			runGroup(t, d, engines, others, d.killLeader, barrier, stop, d.start, barrier)
 		})
 	}
@@ -255,8 +257,14 @@ func (s *scenario) ingest(id, keys string) {
 // awaitStatus waits until the status of KIND/ID contains a text.
 func (s *scenario) awaitStatus(path, text string) {
 	s.t.Helper()
+	s.awaitBody(path+"/status", text)
+}
+
+// awaitBody waits until the response of a route under /v1 contains a text.
+func (s *scenario) awaitBody(path, text string) {
+	s.t.Helper()
 	eventually(s.t, func() (bool, any) {
-		r := s.call(s.t, http.StatusOK, "GET", "/v1/"+s.expand(path)+"/status", "")
+		r := s.call(s.t, http.StatusOK, "GET", "/v1/"+s.expand(path), "")
 		return strings.Contains(r.body, text), r
 	})
 }

@@ -2,12 +2,14 @@ package compatcmd
 
 import (
 	"os"
+	"slices"
 
 	"github.com/gesta-db/gesta/internal/auth/authn"
 	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/cli/command"
 	"github.com/gesta-db/gesta/internal/cli/servecmd"
 	"github.com/gesta-db/gesta/internal/compat/committed"
+	"github.com/gesta-db/gesta/internal/compat/committed/jq"
 	"github.com/gesta-db/gesta/internal/node"
 )
 
@@ -28,10 +30,16 @@ All "gesta serve" settings are also available. See docs/migration/committed.md.`
 // committedReplacements maps the other commands of Committed to their replacements.
 var committedReplacements = map[string]string{"member": "gesta cluster", "backup": "gesta backup", "restore": "gesta backup restore", "wal": "gesta check"}
 
+// jqWorkerCommand is the command with which a node starts the processes that run jq programs.
+const jqWorkerCommand = "jq-worker"
+
 // Run runs one of Committed's commands.
 func (c *committedCmd) Run(a *command.App) error {
 	if c.Version {
 		return a.PrintJSON(committed.VersionOf(a.Version))
+	}
+	if slices.Equal(c.Command, []string{jqWorkerCommand}) {
+		return jq.Serve(a.In, a.Out)
 	}
 	s, err := committed.ParseSettings(a.Environ)
 	if err == nil {
@@ -61,7 +69,13 @@ func (c *committedCmd) runNode(a *command.App, s *committed.Settings) error {
 		return err
 	}
 	log := config.NewLogger(a.Err)
-	server, err := committed.New(committed.Options{Settings: s, Version: committed.VersionOf(a.Version), Logger: log, Env: os.LookupEnv})
+	binary, err := os.Executable()
+	if err != nil {
+		return err
+	}
+	server, err := committed.New(committed.Options{
+		Settings: s, Version: committed.VersionOf(a.Version), Logger: log, Env: os.LookupEnv, JQWorker: []string{binary, "as", "committed", jqWorkerCommand},
+	})
 	if err != nil {
 		return err
 	}
@@ -76,10 +90,15 @@ func (c *committedCmd) runNode(a *command.App, s *committed.Settings) error {
 		log.Warn("serving Committed clients without authentication; set COMMITTED_API_TOKEN, or restrict the port with --bind or a firewall", "addr", s.Addr)
 	}
 	c.DerivedSecrets = server.Secret
-	return c.Serve(a, config, log, node.WithServer(node.ExtraServer{Name: "committed", Setting: "COMMITTED_API_ADDR", Addr: s.Addr, New: func(p *node.Components) node.Server {
+	options := []node.Option{node.WithMigrations(server.Migrations), node.WithServer(node.ExtraServer{Name: "committed", Setting: "COMMITTED_API_ADDR", Addr: s.Addr, New: func(p *node.Components) node.Server {
 		server.Anonymous, server.CheckHost, server.Memory = p.Caller, p.CheckHost, p.Memory.Requests
 		return server
-	}}))
+	}})}
+	if s.SafeMode {
+		log.Warn("COMMITTED_SAFE_MODE is set, so this node runs no ingestables, syncables or scrubs")
+		options = append(options, node.WithIdleConnectors())
+	}
+	return c.Serve(a, config, log, options...)
 }
 
 // CommittedDefaults returns the settings whose defaults differ from those of gesta serve.

@@ -6,12 +6,14 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"sync"
 
 	"github.com/gesta-db/gesta/api/eventwire"
 	"github.com/gesta-db/gesta/api/position"
 	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/compat/committed/document"
 	"github.com/gesta-db/gesta/internal/event"
+	"github.com/gesta-db/gesta/internal/schema"
 )
 
 // The event types in documentsTopic.
@@ -27,12 +29,19 @@ type version struct {
 	Number   int    `json:"version"`
 	MimeType string `json:"mime_type"`
 	Text     string `json:"text"`
+	// Columns and Inherited are set for an ingestable, by type ID. Columns lists those that mapAllColumns stands for.
+	// Inherited is the offset of the last entity that the type had before the ingestable wrote to it.
+	Columns   map[string][]string `json:"columns,omitempty"`
+	Inherited map[string]uint64   `json:"inherited,omitempty"`
 
 	*document.Document `json:"-"`
+	// message returns the Protobuf message of a type that has one.
+	message func() (*schema.Message, error)
 }
 
 func (v *version) parse(kind document.Kind) (err error) {
 	v.Document, err = document.Parse(kind, []byte(v.Text), v.MimeType == mimeJSON)
+	v.message = sync.OnceValues(func() (*schema.Message, error) { return compileMessage(v.Document) })
 	return err
 }
 

@@ -65,7 +65,7 @@ func (s *session) configure(ctx context.Context, kind document.Kind, id string, 
 	if err != nil {
 		return nil, err
 	}
-	if kind == document.KindIngestable {
+	if kind == document.KindIngestable && !s.Settings.SafeMode {
 		notes = append(notes, s.awaitSnapshot(ctx, id)...)
 	}
 	return &postResponse{ID: id, Version: v.Number, Warnings: append(v.Warnings, notes...)}, nil
@@ -82,6 +82,9 @@ func (s *session) replace(ctx context.Context, c *catalog, e entry, v *version) 
 	if err := checkChange(c, e, v.Document, s.Env); err != nil {
 		return nil, err
 	}
+	if err := s.prepare(ctx, c, e, v); err != nil {
+		return nil, err
+	}
 	if err := s.claimName(ctx, e); err != nil {
 		return nil, err
 	}
@@ -93,6 +96,22 @@ func (s *session) replace(ctx context.Context, c *catalog, e entry, v *version) 
 	}
 	s.updateDependents(ctx, e)
 	return notes, nil
+}
+
+// prepare runs the checks that need more than the documents, and adds to v what it records of the present state.
+func (s *session) prepare(ctx context.Context, c *catalog, e entry, v *version) (err error) {
+	switch {
+	case v.Type != nil:
+		err = s.checkType(ctx, e, v)
+	case v.Ingestable != nil:
+		if v.Columns, err = s.listColumns(ctx, v.Ingestable); err == nil {
+			v.Inherited, err = s.findInherited(ctx, e, v.Ingestable)
+		}
+	}
+	if err != nil {
+		return err
+	}
+	return s.checkMigratable(ctx, c, e, v.Document)
 }
 
 // claimName prepares the name of a new ingestable or syncable. It removes a resource that an interrupted request has

@@ -5,7 +5,6 @@ import (
 	"net/http"
 	"net/url"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 
@@ -24,15 +23,18 @@ type deadLetter struct {
 	Kind      string    `json:"kind"`
 	Message   string    `json:"message"`
 
+	Acknowledged   bool      `json:"acknowledged,omitempty"`
+	AcknowledgedAt time.Time `json:"acknowledgedAt,omitzero"`
+
+	// These are set if the dead letter is parked.
 	held *gestav1.HeldStream
 	key  string            // the entity's key
 	at   position.Position // the position after the entity
 }
 
-// deadLetters returns the parked commits or events of the request's syncable, in log order.
-func (r *request) deadLetters() ([]deadLetter, error) {
-	_, lane, err := r.lane()
-	all := []deadLetter{}
+// parkedLetters returns the parked commits or events of a lane, in log order.
+func (r *request) parkedLetters(lane *gestav1.SubscriptionLane) (all []deadLetter, err error) {
+	all = []deadLetter{}
 	for _, held := range lane.GetHeld() {
 		letter := deadLetter{Timestamp: held.GetSince().AsTime(), Kind: "permanent", Message: held.GetReason(), held: held}
 		if strings.HasPrefix(held.GetReason(), subscription.ParkedByOperator) {
@@ -48,25 +50,59 @@ func (r *request) deadLetters() ([]deadLetter, error) {
 			return false
 		}))
 	}
-	slices.SortFunc(all, func(a, b deadLetter) int { return cmp.Compare(a.Index, b.Index) })
+	slices.SortFunc(all, byIndex)
 	return all, err
 }
 
 func listDeadLetters(r *request) (any, error) {
-	since, err := r.number("since", 0, 0)
-	limit, invalid := r.number("limit", 100, 1)
-	if err = cmp.Or(err, invalid); err != nil {
+	since, limit, err := r.page()
+	if err != nil {
 		return nil, err
 	}
-	all, err := r.deadLetters()
+	e, lane, err := r.lane(r.id())
+	if err != nil {
+		return nil, err
+	}
+	all, err := r.parkedLetters(lane)
 	all = slices.DeleteFunc(all, func(l deadLetter) bool { return l.Index <= since })
-	return all[:min(limit, uint64(len(all)))], err
+	parked := len(all)
+	err = cmp.Or(err, r.scanKeyless(e, lane, since, func(l deadLetter) bool {
+		all = append(all, l)
+		return uint64(len(all)-parked) < limit
+	}))
+	slices.SortFunc(all, byIndex)
+	acknowledged, failed := acknowledgments(e).load(r.ctx, r.session)
+	for i := range all {
+		all[i].AcknowledgedAt, all[i].Acknowledged = acknowledged[all[i].Index]
+	}
+	return all[:min(limit, uint64(len(all)))], cmp.Or(err, failed)
+}
+
+func byIndex(a, b deadLetter) int { return cmp.Compare(a.Index, b.Index) }
+
+// findDeadLetter returns the syncable and the dead letter that the request's path names, and all parked dead letters.
+func (r *request) findDeadLetter() (e entry, letter *deadLetter, parked []deadLetter, err error) {
+	index, err := r.index()
+	var lane *gestav1.SubscriptionLane
+	if err == nil {
+		e, lane, err = r.lane(r.id())
+	}
+	if err == nil {
+		parked, err = r.parkedLetters(lane)
+	}
+	if err == nil {
+		letter, err = r.deadLetterAt(e, lane, parked, index)
+	}
+	if err == nil && letter == nil {
+		err = newProblem(http.StatusNotFound, "not_dead_lettered", "syncable %.80q has no dead letter at index %d", r.id(), index)
+	}
+	return e, letter, parked, err
 }
 
 // parkFailing makes a stuck syncable continue, and records what it was stuck on as a dead letter.
 func parkFailing(r *request) (any, error) {
 	notStuck := newProblem(http.StatusConflict, "not_stuck", "syncable %.80q is not stuck", r.id())
-	status, err := r.syncableStatus()
+	status, err := r.syncableStatus(r.id())
 	if err != nil {
 		return nil, err
 	}
@@ -86,28 +122,23 @@ func parkFailing(r *request) (any, error) {
 
 // replayDeadLetter delivers a dead letter again, and waits for the outcome.
 func replayDeadLetter(r *request) (any, error) {
-	index, err := strconv.ParseUint(r.http.PathValue("index"), 10, 64)
-	if err != nil {
-		return nil, newProblem(http.StatusBadRequest, "invalid_parameter", "index is %.40q; it must be an integer", r.http.PathValue("index"))
-	}
-	all, err := r.deadLetters()
+	_, letter, all, err := r.findDeadLetter()
 	if err != nil {
 		return nil, err
 	}
-	i := slices.IndexFunc(all, func(l deadLetter) bool { return l.Index == index })
-	if i < 0 {
-		return nil, newProblem(http.StatusNotFound, "not_dead_lettered", "syncable %.80q has no dead letter at index %d", r.id(), index)
+	held := letter.held
+	if held == nil {
+		return nil, newProblem(http.StatusBadGateway, "replay_failed", "%s", letter.Message)
 	}
-	if err := r.checkNotSuperseded(all[i], all); err != nil {
+	if err := r.checkNotSuperseded(*letter, all); err != nil {
 		return nil, err
 	}
-	held := all[i].held
 	q := &gestav1.ReplaySubscriptionRequest{Name: nameOf(r.id()), Topic: held.GetTopic(), Key: held.GetKey(), Revision: held.GetRevision()}
 	if _, err := r.subscriptions().ReplaySubscription(r.ctx, q); err != nil {
 		return nil, err
 	}
 	err = poll(r.ctx, func() (bool, error) {
-		_, lane, err := r.lane()
+		_, lane, err := r.lane(r.id())
 		if err != nil || lane.GetState() == subscription.Starting {
 			return false, err
 		}
@@ -177,6 +208,9 @@ func rebuild(r *request) (any, error) {
 		_, err := subscriptions.PauseSubscription(r.ctx, &gestav1.PauseSubscriptionRequest{Name: name, Paused: true})
 		if err == nil || errs.CodeOf(err) == errs.NotFound { // an earlier attempt may have deleted the subscription
 			err = empty()
+		}
+		if err == nil {
+			err = acknowledgments(e).change(r.ctx, r.session, recordChange[time.Time]{Clear: true})
 		}
 		if err == nil {
 			err = r.redeliver(c, e)

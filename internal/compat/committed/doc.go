@@ -16,4 +16,6 @@
 // A new version is first applied as resources, which validates it against the external systems, and is then appended
 // with an expected revision. A crash between the two steps leaves resources that differ from the catalog. The shard's
 // leader therefore reconciles them periodically, and skips those that a request in progress may have changed.
+//
+// The same topic holds the mode's other state as records: acknowledgments, migration errors, and the roles of members.
 package committed

@@ -104,6 +104,9 @@ func (a documentAPI) version(r *request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
+	if a.legacy {
+		return []configuration{configurationOf(r.id(), v)}, nil
+	}
 	return configurationOf(r.id(), v), nil
 }
 
@@ -137,6 +140,22 @@ func (a documentAPI) delete(r *request) (any, error) {
 		return nil, newProblem(http.StatusBadRequest, "invalid_parameter", "keepData is %.40q; it must be true or false", text)
 	}
 	return map[string]any{"id": r.id(), "keepData": keep}, r.remove(r.ctx, a.kind, r.id(), !keep)
+}
+
+// page returns the query parameters of a list that is ordered by index.
+func (r *request) page() (since, limit uint64, err error) {
+	since, err = r.number("since", 0, 0)
+	limit, invalid := r.number("limit", 100, 1)
+	return since, limit, cmp.Or(err, invalid)
+}
+
+// index returns the index in the request's path.
+func (r *request) index() (uint64, error) {
+	index, err := strconv.ParseUint(r.http.PathValue("index"), 10, 64)
+	if err != nil {
+		return 0, newProblem(http.StatusBadRequest, "invalid_parameter", "index is %.40q; it must be an integer", r.http.PathValue("index"))
+	}
+	return index, nil
 }
 
 // number returns the value of an optional numeric query parameter.

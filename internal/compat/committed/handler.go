@@ -87,11 +87,6 @@ func (s *Server) handler() http.Handler {
 	for _, r := range slices.Concat(currentRoutes(), legacyRoutes()) {
 		mux.Handle(r.pattern(), s.authenticated(func(w http.ResponseWriter, q *http.Request) { s.serveRoute(r, w, q) }))
 	}
-	for pattern, instead := range unsupportedRoutes {
-		mux.Handle(pattern, s.authenticated(func(w http.ResponseWriter, _ *http.Request) {
-			respond(w, nil, newProblem(http.StatusNotImplemented, "not_implemented", "Gesta does not implement this route; use %s instead", instead))
-		}))
-	}
 	mux.Handle("/", s.authenticated(func(w http.ResponseWriter, q *http.Request) { respond(w, nil, unknownRoute(mux, q)) }))
 	return http.HandlerFunc(func(w http.ResponseWriter, q *http.Request) {
 		if s.allowsOrigin(q) && handleCORS(w, q) {
@@ -114,6 +109,7 @@ func unknownRoute(mux *http.ServeMux, q *http.Request) error {
 }
 
 func (s *Server) serveRoute(r route, w http.ResponseWriter, q *http.Request) {
+	s.awaitStart(q.Context(), r.path != nodeStatusPath)
 	// A change is completed even if its client disconnects, so that the resources match the documents.
 	ctx := q.Context()
 	if q.Method != http.MethodGet {

@@ -59,6 +59,10 @@ func propose(r *request) (any, error) {
 		e := event.Event{Type: resource.TypeUpsert, SchemaVersion: uint32(typ.current().Number), Data: entity.Data}
 		if entity.Delete {
 			e.Type, e.Data = resource.TypeDelete, nil
+		} else if typ.current().Type.Protobuf {
+			if err := checkProtoJSON(typ.current(), i, entity.Data); err != nil {
+				return nil, err
+			}
 		}
 		stream := [2]string{entity.TypeID, entity.Key}
 		if _, known := indexes[stream]; !known {

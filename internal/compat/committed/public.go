@@ -5,8 +5,6 @@ import (
 	"context"
 	"crypto/tls"
 	_ "embed"
-	"html"
-	"io"
 	"net"
 	"net/http"
 	"runtime"
@@ -14,6 +12,7 @@ import (
 	"time"
 
 	"github.com/gesta-db/gesta/internal/base/errs"
+	"github.com/gesta-db/gesta/internal/server/apidocs"
 )
 
 // Version is the response of GET /version.
@@ -36,7 +35,7 @@ func VersionOf(release string) Version {
 }
 
 //go:embed openapi.yaml
-var openAPI string
+var openAPI []byte
 
 // addPublicRoutes adds the routes that need no token.
 func (s *Server) addPublicRoutes(mux *http.ServeMux) {
@@ -52,14 +51,11 @@ func (s *Server) addPublicRoutes(mux *http.ServeMux) {
 		}
 		respond(w, reply{status: http.StatusServiceUnavailable, body: map[string]string{"status": "not ready"}}, nil)
 	})
-	page := `<!doctype html><html lang="en"><meta charset="utf-8"><title>Committed API</title><h1>Committed API</h1>` +
-		`<p>This is the <a href="/openapi.yaml">OpenAPI description</a> of the routes that Gesta serves.</p><pre>` + html.EscapeString(openAPI) + `</pre></html>`
-	for pattern, file := range map[string]struct{ contentType, text string }{
-		"GET /openapi.yaml": {"application/yaml", openAPI}, "GET /docs": {"text/html; charset=utf-8", page},
-	} {
-		mux.HandleFunc(pattern, func(w http.ResponseWriter, _ *http.Request) {
-			w.Header().Set("Content-Type", file.contentType)
-			_, _ = io.WriteString(w, file.text) // fails only if the client has gone
+	for path, file := range apidocs.Files(func() ([]byte, error) { return openAPI, nil }) {
+		mux.HandleFunc("GET "+path, func(w http.ResponseWriter, _ *http.Request) {
+			if err := file(w); err != nil {
+				respond(w, nil, err)
+			}
 		})
 	}
 }

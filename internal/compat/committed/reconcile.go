@@ -23,7 +23,6 @@ const (
 // runReconciler reconciles the resources at the start and then periodically, while this node is the shard's leader.
 func (s *Server) runReconciler(ctx context.Context) {
 	own, _ := s.newSession(authz.Server()) // cannot fail after Open
-	_ = poll(ctx, func() (bool, error) { return own.leader(ctx) != "", nil })
 	for {
 		if own.isLeader(ctx) {
 			err := errs.Guard(func() error { return own.reconcile(ctx, time.Now().Add(-settleTime)) })

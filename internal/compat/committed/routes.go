@@ -18,6 +18,9 @@ const (
 	configureTimeout = time.Minute
 )
 
+// nodeStatusPath is the only route that is served without a quorum.
+const nodeStatusPath = "/v1/node/status"
+
 // route is an operation of the API.
 type route struct {
 	// path is followed by the names of the query parameters, as in "/errors?since&limit".
@@ -82,25 +85,23 @@ func currentRoutes() []route {
 		route{http.MethodGet, "/v1/syncable/{id}/errors?since&limit", requestTimeout, listDeadLetters},
 		route{http.MethodPost, "/v1/syncable/{id}/deadletter", configureTimeout, parkFailing},
 		route{http.MethodPost, "/v1/syncable/{id}/replay/{index}", configureTimeout, replayDeadLetter},
-		route{http.MethodPost, "/v1/syncable/{id}/rebuild", configureTimeout, rebuild})
+		route{http.MethodPost, "/v1/syncable/{id}/rebuild", configureTimeout, rebuild},
+		route{http.MethodGet, "/v1/syncable/{id}/deadletter", requestTimeout, refuseDeadLetterList},
+		route{http.MethodPost, "/v1/syncable/{id}/deadletter/{index}/acknowledge", requestTimeout, acknowledge},
+		route{http.MethodGet, "/v1/type/{id}/pipeline", requestTimeout, getPipeline},
+		route{http.MethodGet, "/v1/type/{id}/migration-errors?since&limit", requestTimeout, listMigrationErrors},
+		route{http.MethodPost, "/v1/type/{id}/migration-retry/{index}", configureTimeout, retryMigration},
+		route{http.MethodGet, "/v1/cluster/status", requestTimeout, getClusterStatus},
+		route{http.MethodGet, nodeStatusPath, requestTimeout, getNodeStatus},
+		route{http.MethodGet, "/v1/membership", requestTimeout, getMembership},
+		route{http.MethodPost, "/v1/membership", configureTimeout, addMember},
+		route{http.MethodPost, "/v1/membership/{id}/promote", configureTimeout, promoteMember},
+		route{http.MethodDelete, "/v1/membership/{id}", configureTimeout, removeMember})
 }
 
 // legacyRoutes returns the routes of release 0.4.
 func legacyRoutes() []route {
-	return append(documentRoutes(""), route{http.MethodGet, "/proposal?type&number", requestTimeout, listProposals})
-}
-
-// unsupportedRoutes maps the patterns of Committed's remaining routes to their replacements in Gesta.
-var unsupportedRoutes = map[string]string{
-	"/v1/membership":                         "`gesta cluster`",
-	"/v1/membership/":                        "`gesta cluster`",
-	"/v1/node/status":                        "`gesta status`",
-	"/v1/cluster/status":                     "`gesta cluster status`",
-	"/v1/type/{id}/pipeline":                 "`gesta status`",
-	"/v1/type/{id}/migration-errors":         "`migrate` in a Gesta schema",
-	"/v1/type/{id}/migration-retry":          "`migrate` in a Gesta schema",
-	"/v1/type/{id}/migration-retry/":         "`migrate` in a Gesta schema",
-	"/v1/syncable/{id}/acknowledge":          "`gesta subscriptions skip`",
-	"/v1/syncable/{id}/deadletter/{rest...}": "`gesta subscriptions skip`",
-	"GET /type/{id}":                         "GET /v1/topics/{topic}/counts on Gesta's HTTP port",
+	return append(documentRoutes(""),
+		route{http.MethodGet, "/type/{id}?start&end", requestTimeout, graphProposals},
+		route{http.MethodGet, "/proposal?type&number", requestTimeout, listProposals})
 }

@@ -1,6 +1,7 @@
 package committed
 
 import (
+	"cmp"
 	"net"
 	"net/http"
 	"slices"
@@ -9,12 +10,20 @@ import (
 	"github.com/gesta-db/gesta/internal/compat/committed/document"
 )
 
-// checkReferences returns an error if a document refers to a type, database or variable that does not exist.
-func checkReferences(c *catalog, d *document.Document, env document.Lookup) error {
+// checkVariables returns an error if a document refers to a variable that is not set.
+func checkVariables(d *document.Document, env document.Lookup) error {
 	for _, t := range d.Templates {
 		if _, err := t.Expand(env); err != nil {
 			return err
 		}
+	}
+	return nil
+}
+
+// checkReferences returns an error if a document refers to a type, database or variable that does not exist.
+func checkReferences(c *catalog, d *document.Document, env document.Lookup) error {
+	if err := checkVariables(d, env); err != nil {
+		return err
 	}
 	missing := func(kind document.Kind, field, id string) error {
 		return document.FieldError(field, "is %.80q, but there is no %s with that ID; post the %[2]s first", id, kind)
@@ -35,13 +44,9 @@ func checkReferences(c *catalog, d *document.Document, env document.Lookup) erro
 		return missing(document.KindType, delivery.TopicField, delivery.Topic)
 	case d.Table != nil && !c.get(document.KindDatabase, d.Table.Database).exists():
 		return missing(document.KindDatabase, "sql.db", d.Table.Database)
-	case delivery.AlwaysCurrent && slices.ContainsFunc(typ.versions, func(v *version) bool { return v.Type.Transform }):
-		return document.FieldError("syncable.mode", "is always-current, but type %.80s has a transform; %s", typ.id, noTransforms)
 	}
 	return nil
 }
-
-const noTransforms = "Gesta does not run jq programs, so use `migrate` in a Gesta schema instead"
 
 // dependents returns the ingestables and syncables that refer to a type or database.
 func dependents(c *catalog, of entry) []entry {
@@ -81,7 +86,7 @@ func nextNumber(e entry, d *document.Document) (int, error) {
 // another document.
 func checkChange(c *catalog, e entry, d *document.Document, env document.Lookup) error {
 	if d.Ingestable != nil {
-		if err := checkReplicationNames(c, e.id, d.Ingestable, env); err != nil {
+		if err := cmp.Or(checkSoleProducer(c, e.id, d.Ingestable), checkReplicationNames(c, e.id, d.Ingestable, env)); err != nil {
 			return err
 		}
 	}
@@ -89,12 +94,6 @@ func checkChange(c *catalog, e entry, d *document.Document, env document.Lookup)
 		return nil
 	}
 	switch was := e.current(); e.kind {
-	case document.KindType:
-		for _, user := range dependents(c, e) {
-			if delivery := user.current().Delivery(); d.Type.Transform && delivery != nil && delivery.AlwaysCurrent {
-				return document.FieldError("migration.transform", "cannot be used, because syncable %.80s is always-current; %s", user.id, noTransforms)
-			}
-		}
 	case document.KindDatabase:
 		if users := dependents(c, e); len(users) > 0 && !sameDatabase(was.Database, d.Database, env) {
 			return newProblem(http.StatusConflict, "database_in_use_requires_syncable_teardown",
@@ -207,6 +206,17 @@ func locateTable(db *document.Database, name string, env document.Lookup) (l tab
 func (l tableLocation) mayEqual(other tableLocation) bool {
 	return l.server == other.server && strings.EqualFold(l.database, other.database) && strings.EqualFold(l.name, other.name) &&
 		(l.schema == "" || other.schema == "" || strings.EqualFold(l.schema, other.schema))
+}
+
+// checkSoleProducer returns an error if an ingestable would start to write to a type that another one writes to.
+func checkSoleProducer(c *catalog, id string, in *document.Ingestable) error {
+	for _, t := range in.Topics {
+		producers := slices.DeleteFunc(dependents(c, c.get(document.KindType, t.Rows.Topic)), func(e entry) bool { return e.kind != document.KindIngestable })
+		if len(producers) > 0 && !slices.ContainsFunc(producers, func(e entry) bool { return e.id == id }) {
+			return document.FieldError(t.Prefix+"topic", "is %.80q, which ingestable %.80s already writes to; a topic has one ingestable", t.Rows.Topic, producers[0].id)
+		}
+	}
+	return nil
 }
 
 // checkReplicationNames returns an error if another ingestable uses the same slot or publication, as happens when both

@@ -34,7 +34,8 @@ const (
 	typeScrubbed = "scrubbed"
 )
 
-// scrubber erases the entities that precede the last deletion of their key.
+// scrubber erases the entities that precede the last deletion of their key. A deletion that a snapshot has generated
+// does not count, because its row may have been removed by a TRUNCATE.
 type scrubber struct {
 	mu   sync.Mutex
 	next chan struct{} // closed when the next scrub to start has ended
@@ -47,9 +48,15 @@ func newScrubber() *scrubber {
 	return &scrubber{next: make(chan struct{}), wake: make(chan struct{}, 1), done: map[string]position.Position{}}
 }
 
+// deferredScrubs has a record if a scrub was requested in safe mode.
+const deferredScrubs records[bool] = "scrubs/deferred"
+
 func startScrub(r *request) (any, error) {
 	if err := r.gateway.Allow(r.caller, authz.Admin, nil); err != nil {
 		return nil, err
+	}
+	if r.Settings.SafeMode {
+		return reply{status: http.StatusAccepted}, deferredScrubs.put(r.ctx, r.session, 0, true)
 	}
 	r.scrubs.mu.Lock()
 	ended := r.scrubs.next
@@ -72,6 +79,14 @@ func (s *Server) runScrubber(ctx context.Context) {
 	own, _ := s.newSession(authz.Server()) // cannot fail after Open
 	tick := time.Tick(s.Settings.ScrubInterval)
 	var again <-chan time.Time
+	var deferred map[uint64]bool
+	_ = poll(ctx, func() (_ bool, err error) {
+		deferred, err = deferredScrubs.load(ctx, own)
+		return err == nil, nil
+	})
+	if len(deferred) > 0 {
+		again = time.After(0)
+	}
 	for {
 		select {
 		case <-ctx.Done():
@@ -90,6 +105,8 @@ func (s *Server) runScrubber(ctx context.Context) {
 		if err := errs.Guard(func() error { return own.scrub(ctx) }); err != nil && ctx.Err() == nil {
 			s.Logger.Warn("failed to erase deleted entities; retrying", "error", err)
 			again = time.After(scrubRetryInterval)
+		} else if len(deferred) > 0 && deferredScrubs.change(ctx, own, recordChange[bool]{Clear: true}) == nil {
+			deferred = nil
 		}
 		close(ended)
 	}
@@ -120,15 +137,22 @@ type streamErasure struct {
 func (s *session) scrubTopic(ctx context.Context, topic string) (more bool, err error) {
 	deleted, end := map[string]uint64{}, s.scrubs.done[topic]
 	spec := readAfter(topic, end)
-	spec.Types = [][]byte{[]byte(resource.TypeDelete)}
-	err = s.scan(ctx, spec, func(e *eventwire.Recorded, at position.Position) bool {
-		deleted[entityKey(e)], end = e.Offset, at
-		return len(deleted) < maxScrubKeys
-	})
-	if err != nil || len(deleted) == 0 {
+	truncated, err := s.truncations(ctx, spec)
+	if err != nil {
 		return false, err
 	}
-	for from, full := (position.Position{}), true; full; {
+	spec.Types = [][]byte{[]byte(resource.TypeDelete)}
+	err = s.scan(ctx, spec, func(e *eventwire.Recorded, at position.Position) bool {
+		_, captured := e.Metadata[resource.MetadataEntityKey]
+		if end = at; e.Metadata[resource.MetadataReconciled] == "" && !(captured && truncated[e.Time.UnixNano()]) {
+			deleted[entityKey(e)] = e.Offset
+		}
+		return len(deleted) < maxScrubKeys
+	})
+	if err != nil {
+		return false, err
+	}
+	for from, full := (position.Position{}), len(deleted) > 0; full; {
 		erasures, count := map[string]streamErasure{}, 0
 		err := s.scan(ctx, entitiesAfter(topic, from), func(e *eventwire.Recorded, at position.Position) bool {
 			if from = at; e.Offset < deleted[entityKey(e)] {
@@ -145,6 +169,19 @@ func (s *session) scrubTopic(ctx context.Context, topic string) (more bool, err 
 	}
 	s.scrubs.done[topic] = end
 	return len(deleted) == maxScrubKeys, nil
+}
+
+// truncations returns the upstream times of the TRUNCATEs in a read for which an earlier release has generated
+// deletions. Those have the same time.
+func (s *session) truncations(ctx context.Context, spec event.ReadSpec) (map[int64]bool, error) {
+	times := map[int64]bool{}
+	spec.Types = [][]byte{[]byte("TableTruncated")}
+	return times, s.scan(ctx, spec, func(e *eventwire.Recorded, _ position.Position) bool {
+		if e.Metadata[resource.MetadataRowsKept] == "" && !e.Time.IsZero() {
+			times[e.Time.UnixNano()] = true
+		}
+		return true
+	})
 }
 
 // erase erases events, and waits until they can no longer be read.

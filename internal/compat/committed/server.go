@@ -8,14 +8,17 @@ import (
 	"log/slog"
 	"net"
 	"net/http"
+	"slices"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"github.com/gesta-db/gesta/api/secretfile"
 	"github.com/gesta-db/gesta/internal/auth/authz"
 	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/base/limits"
 	"github.com/gesta-db/gesta/internal/compat/committed/document"
+	"github.com/gesta-db/gesta/internal/compat/committed/jq"
 	"github.com/gesta-db/gesta/internal/gateway"
 )
 
@@ -26,6 +29,8 @@ type Options struct {
 	Logger   *slog.Logger
 	// Env looks up the variables that documents refer to.
 	Env document.Lookup
+	// JQWorker is the command of a process that calls jq.Serve.
+	JQWorker []string
 }
 
 // Server serves the Committed API.
@@ -45,6 +50,10 @@ type Server struct {
 	// configuring is a semaphore that serializes this node's changes to documents.
 	configuring chan struct{}
 	scrubs      *scrubber
+	programs    *jq.Runner
+	keyless     sync.Map // the keylessCount of each syncable
+	// opened is closed by Open, started once the shard has had a leader since then, and closing by Close.
+	opened, started, closing chan struct{}
 
 	ctx   context.Context // ends at Close
 	stop  context.CancelFunc
@@ -57,7 +66,8 @@ func New(o Options) (*Server, error) {
 	if err != nil {
 		return nil, err
 	}
-	s := &Server{Options: o, configuring: make(chan struct{}, 1), scrubs: newScrubber()}
+	s := &Server{Options: o, configuring: make(chan struct{}, 1), scrubs: newScrubber(), programs: jq.NewRunner(o.JQWorker)}
+	s.opened, s.started, s.closing = make(chan struct{}), make(chan struct{}), make(chan struct{})
 	s.ctx, s.stop = context.WithCancel(context.Background())
 	s.catalog.Store(&catalog{})
 	s.httpServer = &http.Server{
@@ -65,6 +75,7 @@ func New(o Options) (*Server, error) {
 		ReadHeaderTimeout: o.Settings.ReadHeaderTimeout, ReadTimeout: o.Settings.ReadTimeout,
 		WriteTimeout: o.Settings.WriteTimeout, IdleTimeout: o.Settings.IdleTimeout,
 	}
+	s.httpServer.RegisterOnShutdown(sync.OnceFunc(func() { close(s.closing) }))
 	return s, nil
 }
 
@@ -108,8 +119,41 @@ func (s *Server) Serve(l net.Listener) (err error) {
 // Open starts passing requests to the gateway, and starts the background tasks.
 func (s *Server) Open(g *gateway.Gateway) {
 	s.gw.Store(g)
-	s.tasks.Go(func() { s.runReconciler(s.ctx) })
-	s.tasks.Go(func() { s.runScrubber(s.ctx) })
+	close(s.opened)
+	s.tasks.Go(func() {
+		own, _ := s.newSession(authz.Server()) // cannot fail now
+		_ = poll(s.ctx, func() (bool, error) {
+			_, checks := g.Ready()
+			joined := slices.ContainsFunc(checks, func(c gateway.Check) bool { return c.Name == "cluster" && c.OK })
+			return joined && own.leader(s.ctx) != "", nil
+		})
+		close(s.started)
+		tasks := []func(context.Context){s.runReconciler, s.publishAPIURL}
+		if !s.Settings.SafeMode {
+			tasks = append(tasks, s.runScrubber, s.runSweeper)
+		}
+		for _, run := range tasks {
+			s.tasks.Go(func() { run(s.ctx) })
+		}
+	})
+}
+
+// awaitStart holds a request that arrives while the node starts, because Committed's clients do not retry. It waits
+// longer for the log to be opened than for a quorum, which may not come.
+func (s *Server) awaitStart(ctx context.Context, needsQuorum bool) {
+	wait := func(done <-chan struct{}, timeout time.Duration) bool {
+		select {
+		case <-done:
+			return true
+		case <-time.After(timeout):
+		case <-ctx.Done():
+		case <-s.closing:
+		}
+		return false
+	}
+	if wait(s.opened, configureTimeout) && needsQuorum {
+		wait(s.started, requestTimeout)
+	}
 }
 
 // Close waits for in-flight requests, and aborts them if ctx is done first.
@@ -120,5 +164,6 @@ func (s *Server) Close(ctx context.Context) error {
 	}
 	s.stop()
 	s.tasks.Wait()
+	s.programs.Close()
 	return err
 }

@@ -7,6 +7,7 @@ import (
 	"log/slog"
 	"net/http"
 	"net/http/httptest"
+	"os"
 	"slices"
 	"strings"
 	"sync"
@@ -20,11 +21,20 @@ import (
 	"github.com/gesta-db/gesta/internal/auth/authz"
 	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/compat/committed/document"
+	"github.com/gesta-db/gesta/internal/compat/committed/jq"
 	"github.com/gesta-db/gesta/internal/node"
 	"github.com/gesta-db/gesta/internal/resource"
 	"github.com/gesta-db/gesta/internal/server/admin"
 	"github.com/gesta-db/gesta/test/testkit"
 )
+
+func TestMain(m *testing.M) {
+	if slices.Contains(os.Args, "jq-worker") {
+		_ = jq.Serve(os.Stdin, os.Stdout) // the node reports a failure
+		return
+	}
+	os.Exit(m.Run())
+}
 
 // start runs a node without connectors, so its syncables deliver nothing.
 func start(t *testing.T, variables ...string) *Server {
@@ -33,7 +43,7 @@ func start(t *testing.T, variables ...string) *Server {
 	if err != nil {
 		t.Fatal(err)
 	}
-	s, err := New(Options{Settings: settings, Logger: slog.New(slog.DiscardHandler), Env: func(string) (string, bool) { return "", false }})
+	s, err := New(Options{Settings: settings, Logger: slog.New(slog.DiscardHandler), Env: func(string) (string, bool) { return "", false }, JQWorker: []string{os.Args[0], "jq-worker"}})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -89,12 +99,12 @@ func TestRoutes(t *testing.T) {
 	proposal := func(entities string) string { return `{"entities": [` + entities + `]}` }
 	for _, x := range []exchange{
 		{"GET /health", "", `200 {"status":"ok"}`},
-		{"GET /docs", "", "200 /v1/proposal"},
+		{"GET /docs", "", "200 /docs.js"},
+		{"GET /openapi.json", "", `200 "/v1/proposal"`},
 		{"GET /v1/type", "", "200 []"},
 		{"GET /v1/nothing", "", `404 "code":"not_found"`},
 		{"PUT /v1/type/orders", "", "405 method_not_allowed"},
-		{"GET /v1/membership", "", "501 gesta cluster"},
-		{"GET /type/orders?start=1", "", "501 counts"},
+		{"GET /type/orders?start=1", "", "400 invalid_parameter"},
 
 		{"POST /v1/type/orders", "[type]", `400 "code":"invalid_type_config","message":"type.name is missing"`},
 		{"POST /v1/type/orders", `{"type": {"name": "a"}}`, "400 Content-Type"},
@@ -108,6 +118,7 @@ func TestRoutes(t *testing.T) {
 		{"POST /v1/type/orders", validType, "400 migration is missing"},
 		{"POST /v1/type/orders", validType + "[migration]\ntransform = '.'", `200 "version":2`},
 		{"GET /v1/type/orders/versions/1", "", `200 {"id":"orders","name":"Orders","mimeType":"text/toml","data":"[type]\nname = 'Orders'\n"}`},
+		{"GET /type/orders/versions/1", "", `200 [{"id":"orders",`},
 		{"GET /v1/type/orders/versions/3", "", "404 version_not_found"},
 		{"GET /v1/type/orders/versions/x", "", "400 invalid_version"},
 		{"DELETE /v1/type/orders", "", "405 types_are_version_only"},
@@ -132,7 +143,6 @@ func TestRoutes(t *testing.T) {
 		{"POST /v1/scrub", "", "202"},
 		{"GET /proposal?type=orders&number=0", "", "400 invalid_parameter"},
 
-		{"POST /v1/syncable/hook", strings.Replace(hook, "[http]", "mode = 'always-current'\n[http]", 1), "400 syncable.mode"},
 		{"POST /v1/syncable/hook", strings.Replace(hook, "http://", "ftp://", 1), `400 "message":"http.url`},
 		{"POST /v1/syncable/hook", strings.Replace(hook, "first", "${UNSET}", 1), "400 http.url refers to the environment variable UNSET"},
 		{"POST /v1/syncable/hook", hook, `200 "version":1`},
@@ -164,7 +174,7 @@ func TestToken(t *testing.T) {
 	for _, path := range []string{"/health", "/ready", "/version", "/openapi.yaml", "/docs"} {
 		exchange{"GET " + path, "", "200"}.check(t, s)
 	}
-	for _, r := range slices.Concat(currentRoutes(), legacyRoutes(), []route{{method: "GET", path: "/v1/membership"}, {method: "GET", path: "/other"}}) {
+	for _, r := range slices.Concat(currentRoutes(), legacyRoutes(), []route{{method: "GET", path: "/other"}}) {
 		for _, header := range []string{"", "Bearer secre", "Basic secret"} {
 			exchange{r.method + " " + r.path, "", `401 "code":"unauthorized"`}.check(t, s, "Authorization", header)
 		}
@@ -180,6 +190,7 @@ func TestConcurrentPosts(t *testing.T) {
 	other, _ := New(s.Options)
 	other.CheckHost, other.Memory = s.CheckHost, s.Memory
 	other.gw.Store(s.gw.Load())
+	other.opened, other.started = s.opened, s.started
 	exchange{"POST /v1/type/orders", plainType, "200"}.check(t, s)
 	exchange{"POST /v1/syncable/hook", hook, "200"}.check(t, s)
 	var posts sync.WaitGroup
@@ -269,11 +280,11 @@ func TestDeletionOutlastsElection(t *testing.T) {
 
 func TestOpenAPIListsTheRoutes(t *testing.T) {
 	var description struct{ Paths map[string]map[string]any }
-	if err := yaml.Unmarshal([]byte(openAPI), &description); err != nil {
+	if err := yaml.Unmarshal(openAPI, &description); err != nil {
 		t.Fatal(err)
 	}
-	// The deletion of a type or a database always fails.
-	got, want := []string{"DELETE /v1/type/{id}", "DELETE /v1/database/{id}"}, []string{"GET /health", "GET /ready", "GET /version"}
+	// The deletion of a type or a database always fails, as does GET deadletter.
+	got, want := []string{"DELETE /v1/type/{id}", "DELETE /v1/database/{id}", "GET /v1/syncable/{id}/deadletter"}, []string{"GET /health", "GET /ready", "GET /version"}
 	for path, methods := range description.Paths {
 		for method := range methods {
 			got = append(got, strings.ToUpper(method)+" "+path)

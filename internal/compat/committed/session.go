@@ -46,13 +46,17 @@ func (s *Server) newSession(identity *authz.Identity) (*session, error) {
 
 // leader returns the ID of the node that leads the shard, or "" if it is unknown.
 func (s *session) leader(ctx context.Context) string {
-	status, _ := gestav1.NewNodeClient(s.admin).Status(ctx, &gestav1.StatusRequest{}) // nil after an error
-	for _, shard := range status.GetShards() {
-		if shard.GetShard() == shardNumber {
-			return shard.GetLeader()
-		}
+	if own := s.shardStatus(ctx); own != nil {
+		return own.GetLeader()
 	}
-	return ""
+	status, _ := s.cluster().Status(ctx, &gestav1.ClusterStatusRequest{}) // nil after an error
+	return first(status.GetGroups(), ofShard).GetLeader()
+}
+
+// shardStatus returns the status of this node's replica of the shard, or nil.
+func (s *session) shardStatus(ctx context.Context) *gestav1.ShardStatus {
+	status, _ := gestav1.NewNodeClient(s.admin).Status(ctx, &gestav1.StatusRequest{}) // nil after an error
+	return first(status.GetShards(), ofShard)
 }
 
 // poll calls step until it reports done or fails. If ctx ends first, poll returns nil.
@@ -110,6 +114,17 @@ func (s *session) scan(ctx context.Context, spec event.ReadSpec, visit func(e *e
 		return nil
 	}
 	return err
+}
+
+// endOf returns the position after a topic's last entity, or the zero position if it has none.
+func (s *session) endOf(ctx context.Context, topic string) (end position.Position, err error) {
+	spec := entitiesAfter(topic, end)
+	spec.Backwards, spec.From = true, event.Point{Kind: event.End}
+	err = s.scan(ctx, spec, func(_ *eventwire.Recorded, at position.Position) bool {
+		end = at
+		return false
+	})
+	return end, err
 }
 
 // readAfter returns the read of a topic's events after a position. The zero position is the start of the log.

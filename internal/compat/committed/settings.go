@@ -22,9 +22,10 @@ const variablePrefix = "COMMITTED_"
 
 // Settings is the configuration parsed from Committed's environment variables.
 type Settings struct {
-	Addr  string // HOST:PORT of the API
-	Token string // empty if the API is open
-	Data  string // data directory; empty if unset
+	Addr   string // HOST:PORT of the API
+	APIURL string // the URL at which clients reach this node; may be empty
+	Token  string // empty if the API is open
+	Data   string // data directory; empty if unset
 	// CertFile and KeyFile enable TLS for the API, and ClientCAFile requires client certificates.
 	CertFile, KeyFile, ClientCAFile string
 
@@ -33,6 +34,7 @@ type Settings struct {
 	CORSOrigins   []string
 	ProposalBytes int64
 	ScrubInterval time.Duration // 0 disables the periodic scrub
+	SafeMode      bool          // run no ingestables, syncables or scrubs
 
 	// Node holds the Gesta settings that the variables imply, by name.
 	Node map[string]string
@@ -67,6 +69,15 @@ func (v *variables) duration(name, fallback string) time.Duration {
 	return time.Duration(d)
 }
 
+func (v *variables) boolean(name string) bool {
+	text := cmp.Or(v.take(name), "false")
+	value, err := strconv.ParseBool(text)
+	if err != nil {
+		v.fail(name, "is %.80q; use true or false", text)
+	}
+	return value
+}
+
 // ParseSettings parses variables in the format of os.Environ. An error has code errs.Invalid and names the variable.
 func ParseSettings(vars []string) (*Settings, error) {
 	v := &variables{unread: environ.New(vars)}
@@ -78,7 +89,7 @@ func ParseSettings(vars []string) (*Settings, error) {
 		ReadHeaderTimeout: v.duration("HTTP_READ_HEADER_TIMEOUT", "10s"), ReadTimeout: v.duration("HTTP_READ_TIMEOUT", "30s"),
 		WriteTimeout: v.duration("HTTP_WRITE_TIMEOUT", "90s"), IdleTimeout: v.duration("HTTP_IDLE_TIMEOUT", "2m"),
 		CORSOrigins:   strings.Fields(strings.ReplaceAll(v.take("HTTP_CORS_ORIGINS"), ",", " ")),
-		ScrubInterval: v.duration("SCRUB_INTERVAL", "1h"),
+		ScrubInterval: v.duration("SCRUB_INTERVAL", "1h"), SafeMode: v.boolean("SAFE_MODE"), APIURL: v.take("API_URL"),
 		Node: map[string]string{
 			// Several servers can run on one host, so Gesta's own listeners use free ports.
 			"grpc": "127.0.0.1:0", "http": "127.0.0.1:0", "data": "./data", "insecure": "true", "log.level": level,
@@ -124,10 +135,14 @@ func (s *Settings) readLimits(v *variables) {
 // readPeers derives the cluster settings. Without peers, the node is standalone and has no peer port.
 func (s *Settings) readPeers(v *variables) {
 	id, peers, own := cmp.Or(v.take("NODE_ID"), "1"), v.take("PEERS"), v.take("PEER_URL")
+	join := v.boolean("JOIN")
+	if join && !strings.Contains(peers, ",") {
+		v.fail("JOIN", "requires %sPEERS with this node and the existing members", variablePrefix)
+	}
 	if s.Node["node_id"] = id; peers == "" {
 		return
 	}
-	var members []string
+	var members, others []string
 	for entry := range strings.SplitSeq(peers, ",") {
 		peer, address, _ := strings.Cut(strings.TrimSpace(entry), "=")
 		u, err := url.Parse(address)
@@ -137,7 +152,12 @@ func (s *Settings) readPeers(v *variables) {
 		}
 		if members = append(members, peer+"="+u.Host); peer == id {
 			s.Node["peer_listen"], s.Node["peer_advertise"] = u.Host, u.Host
+		} else {
+			others = append(others, u.Host)
 		}
+	}
+	if join {
+		s.Node["join"], s.Node["join_wait"], members = strings.Join(others, ","), "true", nil
 	}
 	if s.Node["initial_members"] = strings.Join(members, ","); s.Node["peer_listen"] == "" {
 		v.fail("PEERS", "has no entry for this node, whose %sNODE_ID is %.80s", variablePrefix, id)

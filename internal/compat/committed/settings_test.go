@@ -30,7 +30,7 @@ func TestSettings(t *testing.T) {
 			t.Errorf("size %s: commit_bytes is %d", size, c.Limits.CommitBytes)
 		}
 	}
-	for _, variable := range []string{"PEERS=2=http://n2:9022", "PEERS=1=n1", "MAX_PROPOSAL_BYTES=1GB", "SHUTDOWN_TIMEOUT=30", "HTTP_TLS_CERT_FILE=a.pem"} {
+	for _, variable := range []string{"PEERS=2=http://n2:9022", "PEERS=1=n1", "MAX_PROPOSAL_BYTES=1GB", "SHUTDOWN_TIMEOUT=30", "HTTP_TLS_CERT_FILE=a.pem", "SAFE_MODE=yes", "JOIN=true"} {
 		name, _, _ := strings.Cut(variablePrefix+variable, "=")
 		if _, err := ParseSettings([]string{variablePrefix + variable}); errs.CodeOf(err) != errs.Invalid || !strings.Contains(err.Error(), name) {
 			t.Errorf("%s: got %v", variable, err)

@@ -21,7 +21,9 @@ const connectTimeout = 10 * time.Second
 type connection struct {
 	dialect document.Dialect
 	exec    func(ctx context.Context, statement string) error
-	close   func()
+	// query returns the only column of a statement's rows.
+	query func(ctx context.Context, statement string, first, second string) ([]string, error)
+	close func()
 }
 
 // connect connects to a database. An error has code errs.Invalid and names the given field.
@@ -49,7 +51,14 @@ func connectPostgres(ctx context.Context, url string) (*connection, error) {
 		return nil, err
 	}
 	exec := func(ctx context.Context, statement string) error { return conn.Exec(ctx, statement).Close() }
-	return &connection{document.Postgres, exec, func() { _ = conn.Close(context.Background()) }}, nil
+	query := func(ctx context.Context, statement string, first, second string) (all []string, err error) {
+		result := conn.ExecParams(ctx, statement, [][]byte{[]byte(first), []byte(second)}, nil, nil, nil).Read()
+		for _, row := range result.Rows {
+			all = append(all, string(row[0]))
+		}
+		return all, result.Err
+	}
+	return &connection{document.Postgres, exec, query, func() { _ = conn.Close(context.Background()) }}, nil
 }
 
 func connectMySQL(ctx context.Context, url string) (*connection, error) {
@@ -66,6 +75,18 @@ func connectMySQL(ctx context.Context, url string) (*connection, error) {
 	c.exec = func(ctx context.Context, statement string) error {
 		_, err := db.ExecContext(ctx, statement)
 		return err
+	}
+	c.query = func(ctx context.Context, statement string, first, second string) (all []string, err error) {
+		rows, err := db.QueryContext(ctx, statement, first, second)
+		if err != nil {
+			return nil, err
+		}
+		defer rows.Close()
+		for rows.Next() && err == nil {
+			all = append(all, "")
+			err = rows.Scan(&all[len(all)-1])
+		}
+		return all, errors.Join(err, rows.Err())
 	}
 	if err := db.PingContext(ctx); err != nil {
 		c.close()

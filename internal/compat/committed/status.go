@@ -61,7 +61,20 @@ func (s *session) ingestableStatus(ctx context.Context, id string) (*ingestableS
 	if len(list.GetSources()) > 0 {
 		source = list.GetSources()[0]
 	}
-	return ingestableStatusOf(e.current().Ingestable, source), nil
+	status := ingestableStatusOf(e.current().Ingestable, source)
+	if s.runsNoWorkers(ctx) {
+		status.WorkerState, status.Message = workerParked, safeModeMessage
+	}
+	sweeps, err := s.pendingSweeps(ctx, e.current())
+	status.CaughtUp = status.CaughtUp && len(sweeps) == 0
+	return status, err
+}
+
+const safeModeMessage = "the leader runs with COMMITTED_SAFE_MODE"
+
+// runsNoWorkers reports whether this node would run the ingestables and syncables if it were not in safe mode.
+func (s *session) runsNoWorkers(ctx context.Context) bool {
+	return s.Settings.SafeMode && s.isLeader(ctx)
 }
 
 func ingestableStatusOf(in *document.Ingestable, source *gestav1.SourceStatus) *ingestableStatus {
@@ -107,39 +120,53 @@ type syncableStatus struct {
 	CaughtUp        bool   `json:"caughtUp"`
 	DeadLetters     int    `json:"deadLetters"`
 	OwnerNode       uint64 `json:"ownerNode"`
+
+	AcknowledgedDeadLetters int     `json:"acknowledgedDeadLetters"`
+	LastDeadLetterIndex     uint64  `json:"lastDeadLetterIndex,omitempty"`
+	ReadPosition            *uint64 `json:"readPosition,omitempty"`
 	// These are set only if the syncable is stuck or parked.
 	Index   uint64    `json:"index,omitempty"`
 	Since   time.Time `json:"since,omitzero"`
 	Message string    `json:"message,omitempty"`
 }
 
-// lane returns the document of the request's syncable, and the status of its only lane.
-func (r *request) lane() (*version, *gestav1.SubscriptionLane, error) {
-	e, err := r.find(r.ctx, document.KindSyncable, r.id(), "not_found")
+// lane returns a syncable and the status of its only lane.
+func (r *request) lane(id string) (entry, *gestav1.SubscriptionLane, error) {
+	e, err := r.find(r.ctx, document.KindSyncable, id, "not_found")
 	if err != nil {
-		return nil, nil, err
+		return e, nil, err
+	}
+	if r.runsNoWorkers(r.ctx) {
+		return e, &gestav1.SubscriptionLane{State: subscription.Stopped, Reason: safeModeMessage}, nil
 	}
 	list, err := r.subscriptions().ListSubscriptions(r.ctx, &gestav1.ListSubscriptionsRequest{Name: nameOf(e.id)})
 	if err != nil {
-		return nil, nil, err
+		return e, nil, err
 	}
 	if len(list.GetLanes()) == 0 {
-		return nil, nil, errs.New(errs.NoLeader, "no node runs the syncable; retry")
+		return e, nil, errs.New(errs.NoLeader, "no node runs the syncable; retry")
 	}
-	return e.current(), list.GetLanes()[0], nil
+	return e, list.GetLanes()[0], nil
 }
 
 func (r *request) subscriptions() gestav1.SubscriptionsClient {
 	return gestav1.NewSubscriptionsClient(r.admin)
 }
 
-func getSyncableStatus(r *request) (any, error) { return r.syncableStatus() }
+func getSyncableStatus(r *request) (any, error) {
+	status, err := r.syncableStatus(r.id())
+	if wanted, _ := strconv.ParseBool(r.http.URL.Query().Get("readPosition")); wanted && err == nil {
+		status.ReadPosition = &status.CheckpointIndex
+	}
+	return status, err
+}
 
-func (r *request) syncableStatus() (*syncableStatus, error) {
-	v, lane, err := r.lane()
+func (r *request) syncableStatus(id string) (*syncableStatus, error) {
+	e, lane, err := r.lane(id)
 	if err != nil {
 		return nil, err
 	}
+	v := e.current()
 	// The lane's own lag is only an upper bound, so look for the first commit after its checkpoint.
 	checkpoint, _ := position.Parse(lane.GetPosition()) // zero if it is not known yet
 	spec := entitiesAfter(nameOf(v.Delivery().Topic), checkpoint)
@@ -150,8 +177,12 @@ func (r *request) syncableStatus() (*syncableStatus, error) {
 		return !e.EndsCommit
 	})
 	status := syncableStatusOf(lane, &pending, time.Now())
-	status.OwnerNode, _ = strconv.ParseUint(r.leader(r.ctx), 10, 64) // 0 if it is unknown
-	return status, err
+	status.OwnerNode = nodeNumber(r.leader(r.ctx))
+	return status, cmp.Or(err, r.countDeadLetters(e, lane, status))
+}
+
+func isParked(lane *gestav1.SubscriptionLane) bool {
+	return lane.GetState() == subscription.Stopped || lane.GetState() == subscription.Paused
 }
 
 // restartAdvice matches the remedy for a dropped table, which names operations that Committed's API does not have.
@@ -161,17 +192,17 @@ var restartAdvice = regexp.MustCompile(`restart the subscription to populate .* 
 func syncableStatusOf(lane *gestav1.SubscriptionLane, pending *eventwire.Recorded, now time.Time) *syncableStatus {
 	status := &syncableStatus{
 		WorkerState: workerRunning, CheckpointIndex: lane.GetOffset(), HeadIndex: max(lane.GetHead(), lane.GetOffset(), pending.Offset),
-		CaughtUp: pending.Offset == 0, DeadLetters: len(lane.GetHeld()),
+		CaughtUp: pending.Offset == 0,
 	}
 	if status.CaughtUp {
 		status.CheckpointIndex = status.HeadIndex
 	} else {
 		status.Lag = max(lane.GetLag(), 1)
 	}
-	switch lane.GetState() {
-	case subscription.Stopped, subscription.Paused:
+	switch {
+	case isParked(lane):
 		status.WorkerState = workerParked
-	case subscription.Retrying:
+	case lane.GetState() == subscription.Retrying:
 		status.Stuck = !status.CaughtUp && now.Sub(pending.RecordedTime) >= stuckAfter
 	}
 	if status.Stuck || status.WorkerState == workerParked {

@@ -11,6 +11,7 @@ import (
 	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/compat/committed/document"
 	"github.com/gesta-db/gesta/internal/resource"
+	"github.com/gesta-db/gesta/internal/schema"
 )
 
 // resourceKinds maps the kinds of documents that can be deleted to the kinds of their resources.
@@ -27,7 +28,7 @@ func (s *session) translate(ctx context.Context, c *catalog, e entry) ([]*gestav
 	case d.Type != nil:
 		return typeResources(e), nil
 	case d.Ingestable != nil:
-		spec, err = s.source(ctx, c, d.Ingestable)
+		spec, err = s.source(ctx, c, e.current())
 	default:
 		spec, err = s.subscription(ctx, c, d)
 	}
@@ -47,37 +48,38 @@ func resourceFile(kind, id string, spec any) *gestav1.ResourceFile {
 	return &gestav1.ResourceFile{Text: text}
 }
 
-// typeResources returns a type's topic, and its schema if any version validates.
+// typeResources returns a type's topic, and its schema if any version has a JSON Schema to validate.
 func typeResources(e entry) []*gestav1.ResourceFile {
 	files := []*gestav1.ResourceFile{resourceFile(resource.KindTopic, e.id, resource.Topic{})}
-	schema := resource.EventSchema{Topic: nameOf(e.id), Type: resource.TypeUpsert, Mode: resource.Enforce, Versions: map[string]resource.SchemaVersion{}}
+	spec := resource.EventSchema{Topic: nameOf(e.id), Type: resource.TypeUpsert, Mode: resource.Enforce, Versions: map[string]resource.SchemaVersion{}}
 	validates := false
 	for _, v := range e.versions {
 		text := "{}"
-		if v.Type.Validate {
-			text, validates = v.Type.Schema, true
+		if v.Type.Validate && !v.Type.Protobuf {
+			text, validates = string(schema.WithStandardFormats([]byte(v.Type.Schema))), true
 		}
-		schema.Versions[strconv.Itoa(v.Number)] = resource.SchemaVersion{JSON: resource.Document(text)}
+		spec.Versions[strconv.Itoa(v.Number)] = resource.SchemaVersion{JSON: resource.Document(text)}
 	}
 	if validates {
-		files = append(files, resourceFile(resource.KindSchema, e.id, schema))
+		files = append(files, resourceFile(resource.KindSchema, e.id, spec))
 	}
 	return files
 }
 
-func (s *session) source(ctx context.Context, c *catalog, in *document.Ingestable) (*resource.Source, error) {
+func (s *session) source(ctx context.Context, c *catalog, v *version) (*resource.Source, error) {
+	in := v.Ingestable
 	url, err := s.resourceText(ctx, connectionOf(&in.Database))
 	spec := &resource.Source{Topic: nameOf(in.Topics[0].Rows.Topic)}
 	var tables []string
 	for _, t := range in.Topics {
-		rows := t.Rows
+		rows := withColumns(t.Rows, v.Columns[t.Rows.Topic])
 		rows.Topic, rows.SchemaVersion = nameOf(rows.Topic), c.get(document.KindType, rows.Topic).current().Number
 		spec.Committed, tables = append(spec.Committed, rows), append(tables, rows.Tables...)
 	}
 	if in.Dialect == document.MySQL {
 		spec.MySQL = &resource.MySQLSource{URL: url, Tables: tables}
 	} else {
-		spec.Postgres = &resource.PostgresSource{URL: url, Tables: tables, Slot: in.Slot, Publication: in.Publication, ManagePublication: true}
+		spec.Postgres = &resource.PostgresSource{URL: url, Tables: tables, Slot: in.Slot, Publication: in.Publication, ManagePublication: true, OnGap: resource.OnGapResync}
 	}
 	return spec, err
 }
@@ -86,6 +88,9 @@ func (s *session) subscription(ctx context.Context, c *catalog, d *document.Docu
 	spec = &resource.Subscription{
 		Topic: nameOf(d.Delivery().Topic), Types: []string{resource.TypeUpsert, resource.TypeDelete}, Schema: resource.SchemaStored,
 		From: resource.FromStart, Order: resource.OrderStrict, OnError: resource.OnErrorParkEvent, To: &resource.To{},
+	}
+	if d.Delivery().AlwaysCurrent {
+		spec.Schema = "latest" // see Server.Migrations
 	}
 	if d.Webhook != nil {
 		spec.To.HTTP, err = s.webhook(ctx, d.Webhook, c.get(document.KindType, d.Webhook.Topic).current().Name)

@@ -65,8 +65,8 @@ func (srv *Server) routeTable() []route {
 		{pattern: "/v1/topics/{topic}/streams", get: srv.listStreams, head: srv.listStreams, needsGateway: true},
 		{pattern: "/v1/cursors/{name}", get: srv.getCursor, head: srv.getCursor, put: srv.putCursor, del: srv.deleteCursor, needsGateway: true},
 		plain("/", srv.index), plain("/health", srv.health), plain("/ready", srv.ready), plain("/version", srv.version), plain("/metrics", srv.metrics),
-		plain("/openapi.yaml", serveDocument("openapi.yaml", openAPIYAML)), plain("/openapi.json", serveDocument("openapi.json", openAPIJSON)),
-		plain("/docs", serveFile("docs.html")), plain("/docs.js", serveFile("docs.js")), plain("/docs.css", serveFile("docs.css")),
+		plain("/openapi.yaml", serveDocs("/openapi.yaml")), plain("/openapi.json", serveDocs("/openapi.json")),
+		plain("/docs", serveDocs("/docs")), plain("/docs.js", serveDocs("/docs.js")), plain("/docs.css", serveDocs("/docs.css")),
 	}
 	routes = append(srv.adminRoutes(routes), consoleRoutes(srv.opts.Console)...)
 	for i := range routes {

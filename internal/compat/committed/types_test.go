@@ -1,0 +1,124 @@
+package committed
+
+import (
+	"encoding/json"
+	"fmt"
+	"net/http"
+	"net/http/httptest"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/gesta-db/gesta/internal/auth/authz"
+	"github.com/gesta-db/gesta/internal/event"
+	"github.com/gesta-db/gesta/internal/resource"
+	"github.com/gesta-db/gesta/test/testkit"
+)
+
+func TestTypes(t *testing.T) {
+	s := start(t)
+	upsert := func(typ, data string) string {
+		return `{"entities": [{"typeId": "` + typ + `", "data": ` + data + `}]}`
+	}
+	withFormat := func(draft string) string {
+		return plainType + "schemaType = 'JSONSchema'\nvalidate = 1\nschema = '{" + draft + `"properties": {"format": {"type": "string", "format": "date"}}}'`
+	}
+	const proto = `[type]
+name = 'Order'
+schemaType = 'Protobuf'
+validate = 1
+schema = 'syntax = "proto3"; package shop; import "google/protobuf/timestamp.proto"; message Order { int32 order_id = 1; google.protobuf.Timestamp at = 2; }'`
+	const events, migration = plainType + "entityKind = 'event'\n", "[type]\nname = 'Next'\n[migration]\n"
+	for _, x := range []exchange{
+		{"POST /v1/type/new", withFormat(""), "200"},
+		{"POST /v1/proposal", upsert("new", `{"format": "today"}`), "200"},
+		{"POST /v1/proposal", upsert("new", `{"format": 1}`), "400 schema_validation_failed"},
+		{"POST /v1/type/old", withFormat(`"$schema": "http://json-schema.org/draft-07/schema#", `), "200"},
+		{"POST /v1/proposal", upsert("old", `{"format": "today"}`), "400 schema_validation_failed"},
+
+		{"POST /v1/type/kind", plainType + "entityKind = 'delta'", "400 type.entityKind"},
+		{"POST /v1/type/kind", plainType + "discriminator = '$.a'", "400 type.discriminator"},
+		{"POST /v1/type/kind", events + "discriminator = '$..a'", "400 type.discriminator"},
+		{"POST /v1/type/kind", plainType, "200"},
+		{"POST /v1/type/kind", events + "discriminator = '$.a'", `200 "version":1}`},
+		{"POST /v1/type/kind", events + "discriminator = '$.b'", `200 "version":1}`},
+		{"POST /v1/type/kind", plainType, "400 must stay event"},
+
+		{"POST /v1/type/proto", strings.Replace(proto, "int32", "int", 1), "400 type.schema cannot be compiled"},
+		{"POST /v1/type/proto", strings.Replace(proto, "'Order'", "'Other'", 1), "400 type.name"},
+		{"POST /v1/type/qualified", strings.Replace(proto, "'Order'", "'shop.Order'", 1), "200"},
+		{"POST /v1/type/proto", proto, "200"},
+		{"POST /v1/proposal", upsert("proto", `{"orderId": 1, "at": "2026-01-01T00:00:00Z"}`), "200"},
+		{"POST /v1/proposal", upsert("proto", `{"other": 1}`), "400 schema_validation_failed"},
+		{"POST /v1/proposal", upsert("proto", `{"at": "today"}`), "400 schema_validation_failed"},
+		{"GET /proposal?type=proto", "", `200 {\"orderId\": 1,`},
+
+		{"POST /v1/type/jq", plainType, "200"},
+		{"POST /v1/type/jq", migration + "transform = '.a |'", "400 migration.transform is invalid"},
+		{"POST /v1/type/jq", migration + "transform = '.a + 1'\nvalidateAgainst = '{\"a\": []}'", "400 migration.transform fails"},
+		{"POST /v1/type/jq", migration + "transform = '.'\nvalidateAgainst = '{'", "400 migration.validateAgainst"},
+		{"POST /v1/type/jq", migration + "transform = '.a + 1'\nvalidateAgainst = '{\"a\": 1}'", `200 "version":2}`},
+		{"POST /v1/type/jq", migration + "transform = '.a + 2'", `200 "version":2}`},
+		{"POST /v1/type/jq/migration-retry/1", "", "404"},
+		{"GET /v1/type/jq/pipeline", "", `200 {"topic":"jq","headIndex":0,"syncables":[],"caughtUp":true}`},
+
+		{"GET /v1/syncable/any/deadletter", "", "405 errors"},
+		{"POST /v1/membership", `{"id": 0, "url": "http://127.0.0.1:1"}`, "400 invalid_member"},
+		{"POST /v1/membership/x/promote", "", "400 invalid_member_id"},
+		{"POST /v1/membership/9/promote", "", "400 not_a_learner"},
+		{"DELETE /v1/membership/9", "", "204"},
+	} {
+		x.check(t, s)
+	}
+
+	now := time.Now().UTC()
+	query := "?start=" + now.Add(-72*time.Hour).Format(time.RFC3339) + "&end=" + now.Add(4728*time.Hour).Format(time.RFC3339) // intervals of two days
+	var points []graphPoint
+	_ = json.Unmarshal([]byte(exchange{"GET /type/proto" + query, "", "200"}.check(t, s)), &points)
+	if len(points) != 100 || points[0].Y != 0 || points[1].Y != 1 || points[2].Y != 0 || !points[1].X.Equal(now.Truncate(time.Second).Add(24*time.Hour)) {
+		t.Errorf("the graph is %v", points)
+	}
+}
+
+// Earlier releases generated a deletion for each row of a truncated table.
+func TestScrubKeepsRowsOfEarlierTruncations(t *testing.T) {
+	s := start(t)
+	exchange{"POST /v1/type/orders", plainType, "200"}.check(t, s)
+	own, _ := s.newSession(authz.Server())
+	row := func(key string, deleted time.Time) event.AppendSpec {
+		captured := map[string]string{resource.MetadataEntityKey: key}
+		return event.AppendSpec{Topic: "orders", Key: key, Events: []event.Event{
+			{Type: resource.TypeUpsert, Metadata: captured, Data: fmt.Appendf(nil, `"row %s"`, key)}, {Type: resource.TypeDelete, Metadata: captured, Time: deleted},
+		}}
+	}
+	truncation := event.AppendSpec{Topic: "orders", Events: []event.Event{{Type: "TableTruncated", Time: time.Unix(2, 0)}}}
+	if err := own.append(t.Context(), row("deleted", time.Unix(1, 0)), row("truncated", time.Unix(2, 0)), truncation); err != nil {
+		t.Fatal(err)
+	}
+	testkit.Eventually(t, "the scrub", func() bool {
+		exchange{"POST /v1/scrub", "", "202"}.check(t, s)
+		return !strings.Contains(exchange{"GET /proposal?type=orders", "", "200 row truncated"}.check(t, s), "row deleted")
+	})
+}
+
+func TestRequestsWaitForTheStart(t *testing.T) {
+	testkit.VirtualTime(t, func(t *testing.T) {
+		s := &Server{Options: Options{Settings: &Settings{}}, ctx: t.Context(), opened: make(chan struct{}), started: make(chan struct{})}
+		answered := make(chan struct{})
+		go func() {
+			s.serveRoute(route{timeout: requestTimeout}, httptest.NewRecorder(), httptest.NewRequest(http.MethodPost, "/", nil))
+			close(answered)
+		}()
+		for _, stage := range []chan struct{}{s.opened, s.started} {
+			synctest.Wait()
+			select {
+			case <-answered:
+				t.Fatal("the request was answered before the node had started")
+			default:
+				close(stage)
+			}
+		}
+		<-answered
+	})
+}
