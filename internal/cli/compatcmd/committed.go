@@ -92,6 +92,7 @@ func (c *committedCmd) runNode(a *command.App, s *committed.Settings) error {
 	c.DerivedSecrets = server.Secret
 	options := []node.Option{node.WithMigrations(server.Migrations), node.WithServer(node.ExtraServer{Name: "committed", Setting: "COMMITTED_API_ADDR", Addr: s.Addr, New: func(p *node.Components) node.Server {
 		server.Anonymous, server.CheckHost, server.Memory = p.Caller, p.CheckHost, p.Memory.Requests
+		server.RequireFeatureLevel = p.RequireFeatureLevel
 		return server
 	}})}
 	if s.SafeMode {

@@ -39,15 +39,16 @@ func migrationErrors(typ entry) records[migrationError] {
 
 // checkMigratable returns an error if a document would make a syncable run a program that an older node ignores.
 func (s *session) checkMigratable(ctx context.Context, c *catalog, e entry, d *document.Document) error {
+	const feature = "an always-current syncable of a type with a transform"
 	runs := func(syncable *document.Document) bool {
 		return syncable.Delivery() != nil && syncable.Delivery().AlwaysCurrent
 	}
 	transforms := func(v *version) bool { return v.Type.Transform != "" }
 	switch {
 	case d.Type != nil && d.Type.Transform != "" && slices.ContainsFunc(dependents(c, e), func(user entry) bool { return runs(user.current().Document) }):
-		return s.requireUpgraded(ctx, "migration.transform")
+		return s.requireUpgraded(ctx, feature)
 	case runs(d) && slices.ContainsFunc(c.get(document.KindType, d.Delivery().Topic).versions, transforms):
-		return s.requireUpgraded(ctx, "syncable.mode")
+		return s.requireUpgraded(ctx, feature)
 	}
 	return nil
 }

@@ -42,6 +42,8 @@ type Server struct {
 	CheckHost func(*http.Request) error
 	// Memory is the node's budget for request bodies. Set it before Serve.
 	Memory *gateway.Budget
+	// RequireFeatureLevel raises the cluster's feature level. Set it before Serve.
+	RequireFeatureLevel func(ctx context.Context, level uint32, feature string) error
 
 	httpServer *http.Server
 	gw         atomic.Pointer[gateway.Gateway] // nil until Open

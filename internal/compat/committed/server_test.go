@@ -52,7 +52,7 @@ func start(t *testing.T, variables ...string) *Server {
 	c.Limits.CommitBytes, c.Limits.EventBytes, c.Limits.StateBytes, c.Limits.EntryBytes = 128<<10, 64<<10, 64<<10, 128<<10
 	c.Data, c.GRPC, c.HTTP = t.TempDir(), "127.0.0.1:0", "127.0.0.1:0"
 	n, err := node.Start(t.Context(), c, node.WithServer(node.ExtraServer{Name: "committed", Addr: "127.0.0.1:0", New: func(p *node.Components) node.Server {
-		s.CheckHost, s.Memory = p.CheckHost, p.Memory.Requests
+		s.CheckHost, s.Memory, s.RequireFeatureLevel = p.CheckHost, p.Memory.Requests, p.RequireFeatureLevel
 		return s
 	}}))
 	if err != nil {

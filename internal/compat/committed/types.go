@@ -14,9 +14,7 @@ import (
 	"google.golang.org/protobuf/types/descriptorpb"
 
 	"github.com/gesta-db/gesta/api/eventwire"
-	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
 	"github.com/gesta-db/gesta/api/position"
-	"github.com/gesta-db/gesta/internal/auth/authz"
 	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/compat/committed/document"
 	"github.com/gesta-db/gesta/internal/compat/committed/jq"
@@ -59,20 +57,15 @@ func (s *session) checkType(ctx context.Context, e entry, v *version) error {
 	if _, err := v.message(); err != nil {
 		return err
 	}
-	return s.requireUpgraded(ctx, "type.schemaType")
+	return s.requireUpgraded(ctx, "a Protobuf type")
 }
 
 // requiredFeatureLevel is meta.FeatureViews, from which all members understand every document.
 const requiredFeatureLevel = 8
 
-// requireUpgraded returns an error that names a field if a member of the cluster would misread it.
-func (s *session) requireUpgraded(ctx context.Context, field string) error {
-	own, _ := s.newSession(authz.Server()) // cannot fail after Open
-	status, err := gestav1.NewClusterClient(own.admin).Status(ctx, &gestav1.ClusterStatusRequest{})
-	if err == nil && status.GetFeature() < requiredFeatureLevel {
-		return document.FieldError(field, "needs a feature that some nodes lack; finish the upgrade of all nodes first")
-	}
-	return err
+// requireUpgraded keeps the releases that would misread a feature out of the cluster, or fails if one is a member.
+func (s *session) requireUpgraded(ctx context.Context, feature string) error {
+	return s.RequireFeatureLevel(ctx, requiredFeatureLevel, feature)
 }
 
 // compileMessage returns the Protobuf message of a type. Its name may omit the package.
