@@ -131,6 +131,9 @@ func (n *Node) open(ctx context.Context, o *options) (err error) {
 		Starting: n.starting, Limits: &c.Limits, Memory: gateway.NewMemory(c.inFlightLimit(), &c.Limits),
 		TLS: o.certificates.server(true), WebTLS: o.certificates.server(c.Web.ClientCertificates), AllowPlaintext: c.prefersTLS(), Logger: n.log, Caller: c.compatIdentity(),
 		CheckHost: n.newHostCheck(o),
+		RequireFeatureLevel: func(ctx context.Context, level uint32, feature string) error {
+			return n.engine.host.Meta().RequireFeatureLevel(ctx, level, feature)
+		},
 	}
 	n.serve(stageAlways)
 	hooks, err := c.readWebhooks()

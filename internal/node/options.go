@@ -152,6 +152,8 @@ type Components struct {
 	Caller         *authz.Identity // identity of compatibility clients without credentials; may be nil
 	// CheckHost returns an error for an HTTP request that may be a DNS rebinding attack.
 	CheckHost func(*http.Request) error
+	// RequireFeatureLevel raises the cluster's feature level for the named feature. Call it only after Server.Open.
+	RequireFeatureLevel func(ctx context.Context, level uint32, feature string) error
 }
 
 // RPC returns the options for a gRPC server that uses these components.

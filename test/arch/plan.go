@@ -211,9 +211,10 @@ var plan = map[string]rule{
 
 	// A server imports neither another server nor the packages behind the gateway.
 	"internal/server/grpc": {layer: layerServers, imports: []string{"internal/auth/authz", "internal/server/admin", "internal/server/rpc", "internal/gateway", "internal/entity", "internal/event"}},
-	"internal/server/http": {layer: layerServers, imports: []string{"internal/auth/authz", "internal/server/admin", "internal/gateway", "internal/entity", "internal/event"}},
+	"internal/server/http": {layer: layerServers, imports: []string{"internal/server/apidocs", "internal/auth/authz", "internal/server/admin", "internal/gateway", "internal/entity", "internal/event"}},
 
 	// console embeds the web console's files. The binary passes them to the node.
+	"internal/server/apidocs": {layer: layerServers},
 	"internal/server/console": {layer: layerServers},
 
 	// rpc is the protocol-independent base of all gRPC servers.
@@ -221,7 +222,7 @@ var plan = map[string]rule{
 
 	// Each compatibility package translates one other product's protocol. The binary passes them to the node.
 	"internal/compat/...": {layer: layerServers, imports: []string{
-		"internal/compat/...",
+		"internal/compat/...", "internal/server/apidocs", "internal/schema",
 		"internal/auth/authz", "internal/server/admin", "internal/server/rpc", "internal/gateway", "internal/entity", "internal/event", "internal/subscription", "internal/resource", "internal/connector/kafka", "internal/connector/mysql", "internal/base/redact"}},
 
 	// transport carries Raft messages between nodes, independently of their senders and recipients.
@@ -395,8 +396,8 @@ var restrictedImports = map[string][]string{
 	"github.com/prometheus":         {"internal/node", "internal/server/otlp", "internal/server/http", "internal/compat/goethe"},
 	"go.opentelemetry.io":           {"internal/server/otlp"},
 	"github.com/alecthomas/kong":    {"internal/cli", "internal/cli/eventcmd", "internal/cli/servecmd"},
-	"go.yaml.in/yaml/v3":            {"internal/node", "internal/datadir", "internal/cli/resourcecmd", "internal/resource", "internal/server/http", "internal/base/text/yamltext", "internal/compat/..."},
-	"net/http":                      {"client", "internal/entity/handler/webhook", "internal/server/http", "internal/base/tlsmux", "internal/cluster/discovery/kubernetes", "internal/node", "internal/cli/bench", "internal/cli/demo", "internal/subscription/sink/http", "internal/auth/oidc", "internal/connector/kafka", "internal/connector/kafka/confluent/...", "internal/backup/objects/s3", "test/servers", "bench/profile", "internal/compat/...", "test/apps/shop"},
+	"go.yaml.in/yaml/v3":            {"internal/node", "internal/datadir", "internal/cli/resourcecmd", "internal/resource", "internal/server/http", "internal/server/apidocs", "internal/base/text/yamltext", "internal/compat/..."},
+	"net/http":                      {"client", "internal/entity/handler/webhook", "internal/server/http", "internal/server/apidocs", "internal/base/tlsmux", "internal/cluster/discovery/kubernetes", "internal/node", "internal/cli/bench", "internal/cli/demo", "internal/subscription/sink/http", "internal/auth/oidc", "internal/connector/kafka", "internal/connector/kafka/confluent/...", "internal/backup/objects/s3", "test/servers", "bench/profile", "internal/compat/...", "test/apps/shop"},
 	// net/http/pprof would expose profiles and heap dumps on the default mux of programs that embed a node.
 	"net/http/pprof":                  {},
 	"github.com/twmb/franz-go":        {"internal/connector/kafka/...", "internal/subscription/sink/kafka", "internal/source/kafka", "internal/source/backed/writer"},
@@ -409,6 +410,7 @@ var restrictedImports = map[string][]string{
 	"github.com/google/pprof":         {"internal/node", "bench/profile"},
 	"github.com/golang-jwt/jwt":       {"internal/auth/oidc"},
 	"github.com/go-sql-driver/mysql":  {"internal/connector/mysql", "internal/subscription/sink/mysql", "internal/mirror/mysql", "internal/source/mysql", "internal/compat/committed"},
+	"github.com/itchyny":              {"internal/compat/committed/jq"},
 	"github.com/pelletier/go-toml":    {"internal/compat/committed/document"},
 	"github.com/go-mysql-org":         {"internal/source/mysql"},
 	"github.com/jackc/pgx":            {"internal/subscription/sink/postgres", "internal/mirror/postgres", "internal/source/postgres", "internal/compat/...", "test/cosjournal", "test/apps/shop", "bench/viewbench"},

@@ -240,7 +240,11 @@ func CheckEntities(s *resource.Source, all []*Relation) (notes []string, err err
 			columns []string
 		}{{"key", rows.Key}, {"fields", slices.Sorted(maps.Values(rows.Fields))}, {"omit", rows.Omit}, {"json_columns", rows.JSONColumns}} {
 			for _, name := range list.columns {
-				if columnIndex(rel, name) < 0 {
+				// The tables of a topic need not have the same fields.
+				inTopic := func(other *Relation) bool {
+					return list.field == "fields" && s.CommittedRowsOf(other.Schema, other.Table) == rows && columnIndex(other, name) >= 0
+				}
+				if columnIndex(rel, name) < 0 && !slices.ContainsFunc(all, inTopic) {
 					return nil, errs.New(errs.Invalid, "committed.%s names the column %.80q, which table %s does not have", list.field, name, table)
 				}
 			}

@@ -51,7 +51,7 @@ func TestErrorsNameTheField(t *testing.T) {
 		{"type", "'Orders'", "'a'\nNAME = 'b'", "type.name occurs more than once"},
 		{"type", "'Orders'", "Orders", "line 2"},
 		{"type", "Orders", "\xff", "not UTF-8"},
-		{"type", "JSONSchema", "Protobuf", "type.schemaType is Protobuf"},
+		{"type", "JSONSchema", "Avro", "type.schemaType is"},
 		{"type", "'{", "'[{", "type.schema must contain"},
 		{"type", "= 1", "= 1.5", "type.validate must be a whole number"},
 		{"type", "true", "[true]", "migration.none must be true or false"},

@@ -8,20 +8,36 @@ import (
 // Type is the document of a type.
 type Type struct {
 	SchemaType, Schema string
-	// Validate is set if proposals must conform to Schema, which is then a JSON Schema.
-	Validate bool
-	// Migration is set if the document declares how earlier versions relate to this one, and Transform if it does so
-	// with a jq program. Gesta does not run the program.
-	Migration, Transform bool
+	// EntityKind and Discriminator, a JSONPath, are not validated.
+	EntityKind, Discriminator string
+	// Validate is set if proposals must conform to Schema. That is then a .proto file if Protobuf is set, and otherwise a
+	// JSON Schema.
+	Validate, Protobuf bool
+	// Migration is set if the document declares how the previous version relates to this one.
+	Migration bool
+	// Transform is the jq program that converts the previous version's data, and Sample an input that it must accept.
+	Transform, Sample string
 }
+
+// IsPath reports whether a text is a JSONPath that selects at most one value.
+func IsPath(text string) bool { return pathExpression(text) != "" }
 
 func readType(head, migration *section) *Type {
 	head.required("name")
-	head.text("entityKind")
-	head.text("discriminator")
-	t := &Type{SchemaType: head.text("schemaType"), Schema: head.verbatim("schema"), Transform: migration.verbatim("transform") != ""}
+	t := &Type{
+		EntityKind: strings.ToLower(head.text("entityKind")), Discriminator: head.text("discriminator"),
+		SchemaType: head.text("schemaType"), Schema: head.verbatim("schema"), Transform: migration.verbatim("transform"),
+	}
+	switch sample := migration.value("validateAgainst").(type) {
+	case nil:
+	case string:
+		t.Sample = sample
+	default: // a table, which stored documents may have
+		text, _ := json.Marshal(sample)
+		t.Sample = string(text)
+	}
 	none := migration.boolean("none")
-	if t.Migration = none || t.Transform; none && t.Transform {
+	if t.Migration = none || t.Transform != ""; none && t.Transform != "" {
 		migration.fail("none", "cannot be combined with transform")
 	}
 	validate := head.count("validate")
@@ -30,9 +46,8 @@ func readType(head, migration *section) *Type {
 	case validate > 1:
 		head.fail("validate", "is %d; it must be 0 or 1", validate)
 	case !t.Validate:
-	case strings.EqualFold(t.SchemaType, "Protobuf"):
-		head.fail("schemaType", "is Protobuf, which cannot be validated in this mode; apply a Gesta schema with `proto` instead")
-	case head.oneOf("schemaType", "JSONSchema") == "":
+	case head.oneOf("schemaType", "JSONSchema", "Protobuf") == "Protobuf":
+		t.Protobuf = true
 	case json.Unmarshal([]byte(t.Schema), &object) != nil || object == nil:
 		head.fail("schema", "must contain a JSON Schema object, because validate is 1")
 	}
