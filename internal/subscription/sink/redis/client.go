@@ -1,0 +1,174 @@
+package redis
+
+import (
+	"cmp"
+	"context"
+	"crypto/tls"
+	"errors"
+	"fmt"
+	"net"
+	"net/url"
+	"strconv"
+	"strings"
+	"time"
+
+	redigo "github.com/gomodule/redigo/redis"
+
+	"github.com/gesta-db/gesta/internal/base/errs"
+	"github.com/gesta-db/gesta/internal/base/redact"
+	"github.com/gesta-db/gesta/internal/subscription"
+)
+
+const (
+	connectTimeout = 10 * time.Second
+	commandTimeout = 30 * time.Second
+	// minVersion is the first major version with script flags and redis.acl_check_cmd.
+	minVersion = 7
+)
+
+// client connects to one server on demand. It is safe for concurrent use.
+type client struct {
+	address  string
+	database uint64
+	options  []redigo.DialOption
+	secrets  redact.Redactor
+	idle     chan redigo.Conn
+	pinned   redigo.Conn // if set, the only connection to use
+}
+
+// newClient parses a URL. If it is secret, errors contain no part of it, and otherwise no password.
+func newClient(address string, secret bool, config *tls.Config) (*client, error) {
+	invalid := func(problem string) (*client, error) {
+		return nil, errs.New(errs.Invalid, "invalid Redis URL: %s", problem)
+	}
+	u, err := url.Parse(address)
+	if err != nil || u.Hostname() == "" || u.Scheme != "redis" && u.Scheme != "rediss" {
+		return invalid("it must start with redis:// or rediss:// and a host, and special characters in a password must be percent-encoded")
+	}
+	password, hasPassword := u.User.Password()
+	database, err := strconv.ParseUint(cmp.Or(strings.TrimPrefix(u.Path, "/"), "0"), 10, 31)
+	switch {
+	case err != nil || u.RawQuery != "" || u.Fragment != "":
+		return invalid("only a database number may follow the host, as in redis://cache:6379/0")
+	case u.User != nil && (!hasPassword || password == ""):
+		return invalid("the credentials are incomplete; write user:password@, or :password@ for the default user")
+	case config != nil && u.Scheme != "rediss":
+		return invalid("it must start with rediss://, because to.redis.tls is set")
+	}
+	c := &client{
+		address: net.JoinHostPort(u.Hostname(), cmp.Or(u.Port(), "6379")), database: database,
+		secrets: redact.Of(redact.Passwords(address)...), idle: make(chan redigo.Conn, 1),
+		options: []redigo.DialOption{
+			redigo.DialUsername(u.User.Username()), redigo.DialPassword(password),
+			redigo.DialUseTLS(u.Scheme == "rediss"), redigo.DialTLSConfig(config),
+			redigo.DialReadTimeout(commandTimeout), redigo.DialWriteTimeout(commandTimeout),
+		},
+	}
+	if secret {
+		c.secrets = redact.Of(address)
+	}
+	return c, nil
+}
+
+// withConn calls f with a connection, and classifies its error. The connection is closed after any error, so that the
+// next call resolves the host again and finds the new primary after a failover.
+func (c *client) withConn(ctx context.Context, f func(redigo.Conn) error) (err error) {
+	if c.pinned != nil {
+		return c.failure(f(c.pinned))
+	}
+	var conn redigo.Conn
+	select {
+	case conn = <-c.idle:
+	default:
+		if conn, err = c.connect(ctx); err != nil {
+			return c.failure(fmt.Errorf("cannot connect to Redis: %w", err))
+		}
+	}
+	if err = f(conn); err == nil {
+		select {
+		case c.idle <- conn:
+			return nil
+		default:
+		}
+	}
+	_ = conn.Close() // nothing is buffered
+	return c.failure(err)
+}
+
+// do runs one command that writes nothing.
+func (c *client) do(ctx context.Context, command string, args ...any) (reply any, err error) {
+	err = c.withConn(ctx, func(conn redigo.Conn) (err error) {
+		reply, err = redigo.DoContext(conn, ctx, command, args...)
+		return err
+	})
+	return reply, err
+}
+
+// connect opens a connection to a supported server.
+func (c *client) connect(ctx context.Context) (redigo.Conn, error) {
+	ctx, cancel := context.WithTimeout(ctx, connectTimeout)
+	defer cancel()
+	conn, err := redigo.DialContext(ctx, "tcp", c.address, c.options...)
+	if err != nil {
+		return nil, err
+	}
+	hello, err := redigo.Values(redigo.DoContext(conn, ctx, "HELLO", 2)) // unlike INFO, it needs no permission
+	if err == nil {
+		err = checkServer(hello)
+	}
+	if err == nil && c.database != 0 {
+		_, err = redigo.DoContext(conn, ctx, "SELECT", c.database)
+	}
+	if err != nil {
+		_ = conn.Close() // nothing is buffered
+		return nil, err
+	}
+	return conn, nil
+}
+
+// checkServer rejects an unsupported server, given its reply to HELLO.
+func checkServer(hello []any) error {
+	var server struct {
+		Version string `redis:"version"`
+		Mode    string `redis:"mode"`
+		Role    string `redis:"role"`
+	}
+	if err := redigo.ScanStruct(hello, &server); err != nil {
+		return err
+	}
+	major, _, _ := strings.Cut(server.Version, ".")
+	switch n, _ := strconv.Atoi(major); {
+	case server.Mode == "cluster":
+		return errors.New("the server is part of a Redis Cluster, which is not supported because a checkpoint cannot be " +
+			"written atomically with the keys of other slots; use a server with cluster mode disabled")
+	case server.Mode == "sentinel":
+		return errors.New("the server is a Sentinel; use an address that leads to the primary")
+	case server.Role == "replica":
+		return errors.New("the server is a replica; use an address that leads to the primary")
+	case n < minVersion:
+		return fmt.Errorf("the server has version %.20s; upgrade it to version %d or later", server.Version, minVersion)
+	}
+	return nil
+}
+
+// failure classifies an error. No reply depends on an event's values, so each one is a fault of the sink.
+func (c *client) failure(err error) error {
+	if subscription.IsClassified(err) {
+		return err
+	}
+	f := &subscription.Failure{Fault: subscription.FaultSink, Message: c.secrets.Redact(err.Error())}
+	if reply := redigo.Error(""); errors.As(err, &reply) {
+		code, _, _ := strings.Cut(string(reply), " ")
+		f.Code, f.Message = code, strings.Replace(f.Message, code+" ", "", 1)
+	}
+	return f
+}
+
+// Close closes the idle connection.
+func (c *client) Close() {
+	select {
+	case conn := <-c.idle:
+		_ = conn.Close() // nothing is buffered
+	default:
+	}
+}
