@@ -82,7 +82,7 @@ function NoFlows({ clear }: { clear?: () => void }) {
         </Empty>
       ) : (
         <Empty icon={Workflow} title="No flows yet">
-          <p>A source ingests events from a database or Kafka. A subscription delivers them to a SQL table, Kafka, a webhook or a consumer group.</p>
+          <p>A source ingests events from a database or Kafka. A subscription delivers them to a SQL table, Redis, Kafka, a webhook or a consumer group.</p>
           {admin && (
             <LinkButton variant="primary" icon={Plus} href={href(["resources", "new"])}>
               Create a subscription

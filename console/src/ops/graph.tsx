@@ -14,6 +14,7 @@ const icons: Record<string, IconNode> = {
   postgres: Database,
   mysql: Database,
   sqlite: Database,
+  redis: Database,
   kafka: Radio,
   kafka_backed: Radio,
   events: GitBranch,

@@ -145,6 +145,7 @@ const typeNames: Record<string, string> = {
   postgres: "PostgreSQL",
   mysql: "MySQL",
   sqlite: "SQLite",
+  redis: "Redis",
   kafka: "Kafka",
   kafka_backed: "Kafka-backed topic",
   events: "Derived topic",

@@ -156,7 +156,7 @@ function Subscriptions({ subscriptions }: { subscriptions: Subscription[] }) {
   if (subscriptions.length === 0) {
     return (
       <Empty title="No subscriptions yet">
-        <p>A subscription delivers a topic's events to a SQL table, Kafka, a webhook or a consumer group.</p>
+        <p>A subscription delivers a topic's events to a SQL table, Redis, Kafka, a webhook or a consumer group.</p>
       </Empty>
     );
   }

@@ -1,9 +1,11 @@
 package servecmd
 
 import (
+	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/base/redact"
 	"github.com/gesta-db/gesta/internal/compat/chiefofstate"
 	"github.com/gesta-db/gesta/internal/compat/chiefofstate/readside"
+	kafkaconnector "github.com/gesta-db/gesta/internal/connector/kafka"
 	mysqlmirror "github.com/gesta-db/gesta/internal/mirror/mysql"
 	postgresmirror "github.com/gesta-db/gesta/internal/mirror/postgres"
 	sqlitemirror "github.com/gesta-db/gesta/internal/mirror/sqlite"
@@ -14,6 +16,7 @@ import (
 	"github.com/gesta-db/gesta/internal/subscription/sink/kafka"
 	"github.com/gesta-db/gesta/internal/subscription/sink/mysql"
 	"github.com/gesta-db/gesta/internal/subscription/sink/postgres"
+	"github.com/gesta-db/gesta/internal/subscription/sink/redis"
 	"github.com/gesta-db/gesta/internal/subscription/sink/sqlite"
 	"github.com/gesta-db/gesta/internal/view/viewnode"
 )
@@ -61,6 +64,21 @@ func sinkOptions(secrets redact.Store, dir string) []node.Option {
 				open = sqlitemirror.Open
 			}
 			l, err := open(&files, s)
+			if err != nil {
+				return subscription.OpenedSink{}, err
+			}
+			return subscription.OpenedSink{TxSink: l}, nil
+		},
+		"redis": func(s *resource.Subscription) (subscription.OpenedSink, error) {
+			url, err := text(s.To.Redis.URL)
+			if err != nil {
+				return subscription.OpenedSink{}, err
+			}
+			tls, err := kafkaconnector.LoadTLS(s.To.Redis.TLS)
+			if err != nil {
+				return subscription.OpenedSink{}, errs.New(errs.Invalid, "to.redis.%w", err)
+			}
+			l, err := redis.Open(s, url, tls)
 			if err != nil {
 				return subscription.OpenedSink{}, err
 			}

@@ -17,6 +17,8 @@ func residualData(name string, s *resource.Subscription) string {
 	switch {
 	case to == nil:
 		return ""
+	case to.Redis != nil && !identifiesStream(s, to.Redis.Key):
+		return fmt.Sprintf("its Redis keys are not computed from the stream key alone; run \"gesta subscriptions rebuild %s\" to delete keys whose events no longer exist", name)
 	case to.TableMapping() != nil:
 		return residualRows(name, s, to.TableMapping())
 	case to.Kafka != nil && !recordsKeyedByStream(s, to.Kafka):

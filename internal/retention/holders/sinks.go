@@ -74,6 +74,8 @@ func destination(to *resource.To) (name string, address any) {
 		return "PostgreSQL " + tables, to.Postgres.URL
 	case to.MySQL != nil:
 		return "MySQL " + tables, to.MySQL.URL
+	case to.Redis != nil:
+		return "Redis keys " + to.Redis.Prefix + "*", to.Redis.URL
 	case to.Kafka != nil:
 		return "Kafka topic " + to.Kafka.Topic, to.Kafka.Brokers
 	case to.HTTP != nil:

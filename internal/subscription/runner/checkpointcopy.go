@@ -42,6 +42,8 @@ func (w *worker) startWithoutRow(ctx context.Context) (at subscription.Checkpoin
 		return at, &subscription.Failure{Fault: subscription.FaultStop, Message: fmt.Sprintf(missing, fmt.Sprintf("offset %d or later", at.Reached))}
 	case found && w.pipeline.CopyCheckpoint && !w.pipeline.Refill: // a deleted SQLite file is recreated
 		return at, &subscription.Failure{Fault: subscription.FaultStop, Message: fmt.Sprintf(missing+". Resuming restarts it from its configured starting point", copied.Position)}
+	case found && w.pipeline.ConfirmPartialRefill:
+		return at, w.checkRefill(ctx, at.Position)
 	}
 	err = w.checkPredecessors(ctx, &at)
 	return at, err

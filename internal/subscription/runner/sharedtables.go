@@ -11,6 +11,8 @@ import (
 // sameTable reports whether two sinks may write to the same table.
 func sameTable(a, b *resource.To) bool {
 	switch {
+	case a.Redis != nil && b.Redis != nil:
+		return a.Redis.URL == b.Redis.URL && a.Redis.Overlaps(b.Redis.Prefix)
 	case a.Postgres != nil && b.Postgres != nil && a.Postgres.URL == b.Postgres.URL:
 	case a.MySQL != nil && b.MySQL != nil && a.MySQL.URL == b.MySQL.URL:
 	case a.SQLite != nil && b.SQLite != nil && a.SQLite.File == b.SQLite.File && a.SQLite.NodeID == b.SQLite.NodeID:

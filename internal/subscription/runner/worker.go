@@ -35,6 +35,8 @@ type Pipeline struct {
 	CopyCheckpoint bool
 	// Refill restarts a TxSink that has lost its checkpoint from Start. Otherwise, the lane stops for an operator.
 	Refill bool
+	// ConfirmPartialRefill makes such a lane stop nevertheless if retention has deleted some of its events.
+	ConfirmPartialRefill bool
 	// State computes entity states. It is nil unless the subscription requests them.
 	State StateOf
 	// Cluster is the value for Event.Cluster.
