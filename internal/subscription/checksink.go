@@ -30,13 +30,13 @@ func CheckSink(ctx context.Context, open Factory, s *resource.Subscription, time
 	defer cancel()
 	switch remote := opened.(type) {
 	case interface {
-		Reach(ctx context.Context) error
-	}:
-		err = remote.Reach(ctx)
-	case interface {
 		Check(ctx context.Context) ([]string, error)
 	}:
 		notes, err = remote.Check(ctx)
+	case interface {
+		Reach(ctx context.Context) error
+	}:
+		err = remote.Reach(ctx)
 	}
 	if err != nil {
 		return nil, errs.New(errs.Unavailable, "%w", err)

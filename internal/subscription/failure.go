@@ -1,7 +1,9 @@
 package subscription
 
 import (
+	"context"
 	"errors"
+	"net"
 	"strings"
 	"time"
 
@@ -51,6 +53,8 @@ type Failure struct {
 	Category string `json:"-"`
 	// RetryAfter is the delay that the sink requested, or 0. With FaultEvent, it applies only to the event.
 	RetryAfter time.Duration
+	// TimedOut is set if the sink did not respond in time. It is not sent to peers.
+	TimedOut bool `json:"-"`
 
 	// The lane sets the remaining fields, and they are not sent to peers.
 	Quotes   *sensitive.Subject `json:"-"` // the events that Message may quote, or nil
@@ -174,4 +178,12 @@ func (f *Failure) StoredReason() string {
 		return "refused"
 	}
 	return strings.Join(parts, ", ")
+}
+
+// IsTimeout reports whether err means that an external system was too slow or too busy, so that a retry may succeed.
+func IsTimeout(err error) bool {
+	var f *Failure
+	var timeout net.Error
+	return errors.As(err, &f) && (f.TimedOut || f.Fault == FaultTransient) || errors.Is(err, context.DeadlineExceeded) ||
+		errors.As(err, &timeout) && timeout.Timeout()
 }

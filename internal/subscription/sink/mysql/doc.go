@@ -8,7 +8,6 @@
 //   - Any error rolls back the whole transaction, since the server often undoes only the failed statement.
 //   - A row is matched only by its key columns, never by another unique index. Different keys are different rows. If
 //     a column's collation treats two keys as equal, the second is rejected.
-//   - Tables are created before a batch, never within one, because DDL ends the transaction.
 //   - Failures are classified by error number, never by message text.
 //
 // # Writing a batch

@@ -1,15 +1,18 @@
 package mysql
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 
 	driver "github.com/go-sql-driver/mysql"
 
 	"github.com/gesta-db/gesta/internal/subscription"
+	"github.com/gesta-db/gesta/internal/subscription/sink/sqlsink"
 )
 
 // faultByCode classifies server error numbers. All others are FaultUnknown.
@@ -65,13 +68,8 @@ func (d *Dialect) Failure(err error) error {
 	if dbErr.Number == 1054 && d.plan.DynamicColumns { // a single bad event may name an unknown column
 		f.Fault = subscription.FaultUnknown
 	}
-	if f.Fault == subscription.FaultEvent {
-		f.Column = d.columnIn(dbErr.Message)
-	}
-	for _, number := range readOnly {
-		if dbErr.Number == number {
-			d.Pool.Renew()
-		}
+	if slices.Contains(readOnly, dbErr.Number) {
+		d.Pool.Renew()
 	}
 	return f
 }
@@ -94,31 +92,26 @@ func (d *Dialect) hint(e *driver.MySQLError) string {
 // QuotedName matches the quoted names in a server message, in any language.
 var QuotedName = regexp.MustCompile("['`]([^'`]+)['`]")
 
-// columnIn extracts the column name from an error message. The server does not report it in any other way.
-func (d *Dialect) columnIn(words string) (name string) {
-	t := d.known.Load()
-	if t == nil {
-		return ""
+// Diagnose extracts the column name from an error message. The server does not report it in any other way.
+func (*Dialect) Diagnose(_ context.Context, _ *Session, w *sqlsink.Work, f *subscription.Failure) {
+	if f.Fault != subscription.FaultEvent || f.Code == "" {
+		return
 	}
-	for _, at := range QuotedName.FindAllStringSubmatch(words, -1) {
-		if t.find(at[1]) != nil {
-			name = at[1]
+	for _, at := range QuotedName.FindAllStringSubmatch(f.Message, -1) {
+		if w.Table.Find(at[1]) != nil {
+			f.Column = at[1]
 		}
 	}
-	return name
+}
+
+// hasNumber reports whether err is a server error with one of the given numbers.
+func hasNumber(err error, numbers ...uint16) bool {
+	var dbErr *driver.MySQLError
+	return errors.As(err, &dbErr) && slices.Contains(numbers, dbErr.Number)
 }
 
 // outcomeUnknown reports whether err leaves the outcome unknown, because the server did not respond or ended the
 // session.
 func outcomeUnknown(err error) bool {
-	var dbErr *driver.MySQLError
-	if !errors.As(err, &dbErr) {
-		return true
-	}
-	for _, number := range sessionEnded {
-		if dbErr.Number == number {
-			return true
-		}
-	}
-	return false
+	return !errors.As(err, new(*driver.MySQLError)) || hasNumber(err, sessionEnded...)
 }

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"regexp"
 	"strings"
-	"time"
 
 	driver "github.com/go-sql-driver/mysql"
 
@@ -16,7 +15,7 @@ var _ sqlsink.ForeignKeyEnforcer[*Session] = (*Dialect)(nil)
 
 // ForeignKeys returns the foreign keys between the tables of the target table's database.
 func (d *Dialect) ForeignKeys(ctx context.Context, s *Session) (target string, all []sqlsink.ForeignKey, _ error) {
-	results, err := s.Query(ctx, "select table_name from information_schema.tables"+d.whereTable()+`;
+	results, err := s.Query(ctx, "select table_name from information_schema.tables"+d.where(d.plan.Table, "table_schema", "table_name")+`;
 		select constraint_name, table_name, referenced_table_name, delete_rule not in ('RESTRICT', 'NO ACTION'),
 			update_rule not in ('RESTRICT', 'NO ACTION') and not unique_constraint_name <=> 'PRIMARY'
 		from information_schema.referential_constraints
@@ -50,16 +49,4 @@ func (*Dialect) ViolatedForeignKey(err error) string {
 func (*Dialect) SuspendForeignKeys(ctx context.Context, s *Session) error {
 	s.unchecked = true
 	return s.Run(ctx, "set foreign_key_checks = 0")
-}
-
-// restoreForeignKeys reverts SuspendForeignKeys. If that fails, the connection is discarded.
-func (s *Session) restoreForeignKeys() {
-	if !s.unchecked {
-		return
-	}
-	ctx, cancel := context.WithTimeout(context.Background(), 5*time.Second)
-	defer cancel()
-	if s.Run(ctx, "set foreign_key_checks = 1") != nil {
-		s.Discard()
-	}
 }

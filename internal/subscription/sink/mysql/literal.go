@@ -42,7 +42,7 @@ func appendBytes(dst []byte, b []byte) []byte {
 }
 
 // Quote returns a quoted identifier.
-func Quote(name string) string { return "`" + strings.ReplaceAll(name, "`", "``") + "`" }
+func Quote(name string) string { return syntax.Quote(name) }
 
 // Script collects statements into as few packets as possible.
 type Script struct {

@@ -39,7 +39,7 @@ func TestTableReplacedDuringBatch(t *testing.T) {
 	forEachServer(t, func(t *testing.T, db *database) {
 		s := open(t, db.url, orders)
 		s.Write(event{"", "a", `{"total": 1}`})
-		mark := s.dialect.known.Load().mark
+		mark := sqlsinktest.Rows(t, db.DB, "select mark from gesta_cursors")
 		db.exec("alter table orders comment='mine'")
 		c, err := s.dialect.Connect(t.Context())
 		if err != nil {
@@ -267,7 +267,7 @@ func TestLargeBatches(t *testing.T) {
 		for _, into := range []*sink{s, strict} {
 			into.Write(all...)
 			into.Write(all...)
-			db.expect("select count(*), sum(length(v)) from "+into.dialect.name(), "1501 | 2400000")
+			db.expect("select count(*), sum(length(v)) from "+into.dialect.target(), "1501 | 2400000")
 			sqlsinktest.WantFailure(t, into.Try(event{"", "more", `{"v": "` + strings.Repeat("x", 1<<20) + `"}`}), subscription.FaultEvent, "1153")
 		}
 	})
@@ -278,7 +278,6 @@ func TestAlteredColumn(t *testing.T) {
 		s := open(t, db.url, orders)
 		s.Write(event{"", "a", `{"total": 1}`})
 		db.exec("alter table orders modify total text")
-		sqlsinktest.WantFailure(t, s.Try(event{"", "a", `{"total": "none"}`}), subscription.FaultTransient, "")
 		s.Write(event{"", "a", `{"total": "none"}`})
 		db.expect("select total from orders", "none")
 	})

@@ -5,6 +5,7 @@ import (
 	"database/sql"
 	"database/sql/driver"
 	"fmt"
+	"strings"
 	"time"
 
 	"github.com/gesta-db/gesta/internal/subscription"
@@ -37,7 +38,9 @@ func (s *Session) Release() {
 		s.Rollback()
 	}
 	s.releaseLock()
-	s.restoreForeignKeys()
+	if s.unchecked {
+		s.cleanUp("set foreign_key_checks = 1")
+	}
 	if s.generation != s.Pool.renewed.Load() {
 		s.Discard()
 	}
@@ -93,7 +96,49 @@ func (s *Session) Stream(ctx context.Context, statements string) (*sql.Rows, err
 // Result holds the rows of one query.
 type Result [][]sql.NullString
 
-// Query executes statements and returns a result for each one that produces rows.
+// texts returns the rows with "" for NULL.
+func (r Result) texts() [][]string {
+	rows := make([][]string, len(r))
+	for i, row := range r {
+		for _, value := range row {
+			rows[i] = append(rows[i], value.String)
+		}
+	}
+	return rows
+}
+
+// Select sends the queued statements, and returns the rows of a query.
+func (s *Session) Select(ctx context.Context, query string) ([][]string, error) {
+	if err := s.sendQueued(ctx); err != nil {
+		return nil, err
+	}
+	results, err := s.Query(ctx, query)
+	if err != nil {
+		return nil, err
+	}
+	return results[0].texts(), nil
+}
+
+// Exec queues statements.
+func (s *Session) Exec(_ context.Context, statements ...string) error {
+	for _, statement := range statements {
+		s.Script.Add(statement)
+	}
+	return nil
+}
+
+// Begin begins a transaction.
+func (s *Session) Begin(ctx context.Context) error {
+	return s.Run(ctx, strings.TrimSuffix(begin, "; "))
+}
+
+// BeginSnapshot begins a read-only transaction with a single snapshot.
+func (s *Session) BeginSnapshot(ctx context.Context) error {
+	return s.Run(ctx, resetSession+"set transaction isolation level repeatable read; start transaction read only")
+}
+
+// Query executes statements and returns a result for each one that produces rows. If a statement fails before it has
+// produced rows, the earlier results are returned with the error.
 func (s *Session) Query(ctx context.Context, statements string) (all []Result, err error) {
 	found, err := s.Stream(ctx, statements)
 	if err != nil {
@@ -128,13 +173,17 @@ func (s *Session) Query(ctx context.Context, statements string) (all []Result, e
 	return all, found.Err()
 }
 
-// Rollback discards the queued statements and rolls back any open transaction. If that fails, the connection is
-// discarded.
+// Rollback discards the queued statements and rolls back any open transaction.
 func (s *Session) Rollback() {
 	s.Script, s.guarded = Script{Limit: s.Script.Limit}, false
+	s.cleanUp("rollback")
+}
+
+// cleanUp runs a statement that restores the session's state. If that fails, the connection is discarded.
+func (s *Session) cleanUp(statement string) {
 	ctx, cancel := context.WithTimeout(context.Background(), 5*time.Second)
 	defer cancel()
-	if s.Run(ctx, "rollback") != nil {
+	if s.Run(ctx, statement) != nil {
 		s.Discard()
 	}
 }
@@ -156,13 +205,8 @@ func (s *Session) GetLock(ctx context.Context, name string) (locked bool, err er
 
 // releaseLock releases the lock of GetLock, if necessary by closing the connection.
 func (s *Session) releaseLock() {
-	if s.userLock == "" {
-		return
-	}
-	ctx, cancel := context.WithTimeout(context.Background(), 5*time.Second)
-	defer cancel()
-	if s.Run(ctx, "do release_lock("+s.userLock+")") != nil {
-		s.Discard()
+	if s.userLock != "" {
+		s.cleanUp("do release_lock(" + s.userLock + ")")
 	}
 	s.userLock = ""
 }

@@ -4,12 +4,16 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/gesta-db/gesta/internal/mirror/sqltext"
+	"github.com/gesta-db/gesta/internal/connector/sqllex"
 	"github.com/gesta-db/gesta/internal/mirror/tabledef"
 )
 
-// Syntax holds the lexical rules of the catalog's SQL text.
-var Syntax = sqltext.Syntax{MySQL: true, Backslash: true}
+// Syntax holds the lexical rules of the catalog's SQL text, in which executable comments are only comments.
+var Syntax = func() sqllex.Dialect {
+	d := sqllex.MySQL
+	d.Executable = false
+	return d
+}()
 
 // SQLType is a parsed column type.
 type SQLType struct {
@@ -50,9 +54,9 @@ func ParseType(s string) *SQLType {
 	t := &SQLType{Name: strings.Replace(strings.ToLower(tokens.At(0).Text), "geomcollection", "geometrycollection", 1)}
 	arguments, _ := tokens.Group()
 	for _, a := range arguments {
-		if a.Kind == sqltext.String {
+		if a.Kind == sqllex.String {
 			t.Labels = append(t.Labels, a.Text)
-		} else if a.Kind == sqltext.Word {
+		} else if a.Kind == sqllex.Word {
 			t.Sizes = append(t.Sizes, atoi(a.Text))
 		}
 	}

@@ -1,52 +1,48 @@
 package mysql
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"regexp"
 	"slices"
-	"strconv"
 	"strings"
 
-	"github.com/gesta-db/gesta/internal/base/errs"
+	"github.com/gesta-db/gesta/internal/connector/sqllex"
 	"github.com/gesta-db/gesta/internal/subscription/sink/sqlsink"
 )
 
 // MaxNameLength is the maximum length of an identifier, in characters.
 const MaxNameLength = 64
 
-// table is the catalog's description of a user table. It is immutable once read.
+// syntax holds the rules of MySQL and MariaDB. A merge compares bytes, because collations treat some different strings
+// as equal.
+var syntax = &sqlsink.Syntax{
+	Dialect: sqllex.MySQL, MaxName: MaxNameLength, FoldsCase: true,
+	Forbids: func(name string) bool { return strings.HasSuffix(name, " ") },
+	Text:    Text, Bytes: "x'%x'", Hex: "hex(%s)", IgnoreDuplicate: "on duplicate key update lane = lane", Mark: "mark",
+	Delete: "delete t from %s as t", Update: "update %s as t join %s as n on %s set %s where %s",
+	Assign: "t.{} = n.{}", Differs: "not (cast(t.{} as binary) <=> cast(n.{} as binary))", ShowKey: "t.{}",
+}
+
+// table is the Detail of a sqlsink.Table.
 type table struct {
-	exists, view bool
-	engine       string
-	columns      []column
-	// mark is the random identifier of a table that this package created.
-	mark string
-	// managed is set if this package created the table and no column has been dropped since. New event fields are then
-	// added as columns.
-	managed bool
-	// createdColumns is the number of columns that this package has created.
+	view   bool
+	engine string
+	// createdColumns is the number of columns that this package has created. The table is managed until one is dropped.
 	createdColumns int
 	// unique maps the name of each unique index to its columns.
 	unique map[string][]string
-	// strict is set if constraints or triggers check inserted rows beyond their column types.
-	strict bool
-	// otherUnique is set if an insert can conflict on a unique index other than the key. keyIsPrimary is set if the key
-	// is checked first.
-	otherUnique, keyIsPrimary bool
 	// triggers maps trigger names to their bodies.
 	triggers map[string]string
 }
 
+// column holds the rules for the values of a column.
 type column struct {
-	name, declaredType string
-	typ                SQLType // declared, parsed
-	class              class
-	precision          int // fractional second digits of a time column
-	// scale is the number of fractional digits of a managed column that is widened on demand, and -1 otherwise.
-	scale int
-	// required is set if an insert must supply a value. generated is set if the server computes it.
-	required, generated bool
+	name      string
+	typ       SQLType
+	class     class
+	precision int // fractional second digits of a time column
 	// folds is set if the collation treats some different strings as equal.
 	folds bool
 	// notNull is set if the column does not accept NULL, even if it has a default.
@@ -54,102 +50,45 @@ type column struct {
 	// textual is set for a JSON column that is stored as text, as in MariaDB. Values captured from such columns arrive
 	// as strings.
 	textual bool
-	comment string
 }
 
-// find returns the named column, or nil. Like the server, it ignores case.
-func (t *table) find(name string) *column {
-	i := slices.IndexFunc(t.columns, func(c column) bool { return strings.EqualFold(c.name, name) })
-	if i < 0 {
-		return nil
+// columnOf returns the rules for a field, which are those of text if the table lacks it.
+func columnOf(f *sqlsink.Field) *column {
+	if c, exists := f.Detail.(*column); exists {
+		return c
 	}
-	return &t.columns[i]
+	return &column{name: f.Name}
 }
 
 // jsonNull reports whether c is a JSON column that does not accept NULL, and therefore stores a null as the JSON value.
 func (c *column) jsonNull() bool { return c.class == document && c.notNull }
 
-// writesJSONNull reports whether a batch has a null that the table stores as the JSON value. The server would accept
-// that even after NOT NULL has been dropped, so such a batch must not rely on cached catalog data.
-func (t *table) writesJSONNull(b *sqlsink.Batch) bool {
-	return b.HasNull(func(name string) bool { c := t.find(name); return c != nil && c.jsonNull() })
-}
-
-// named returns the columns with the given names. A missing one gets a placeholder, so that the server reports it.
-func (t *table) named(names []string) []*column {
-	columns := make([]*column, len(names))
-	for i, name := range names {
-		if columns[i] = t.find(name); columns[i] == nil {
-			columns[i] = &column{name: name, scale: -1}
-		}
-	}
-	return columns
-}
-
 // Qualified returns the quoted name of a table in the target table's database.
 func (d *Dialect) Qualified(name string) string { return Quote(d.Database) + "." + Quote(name) }
 
-// name returns the name of the target table, without its database.
-func (d *Dialect) name() string {
-	_, name := sqlsink.SplitName(d.plan.Table)
-	return name
+// Quote returns a table's qualified name as SQL.
+func (d *Dialect) Quote(table string) string {
+	database, name := sqlsink.SplitName(table)
+	return Quote(cmp.Or(database, d.Database)) + "." + Quote(name)
 }
 
 // target returns the quoted, qualified name of the target table.
-func (d *Dialect) target() string { return d.Qualified(d.name()) }
+func (d *Dialect) target() string { return d.Quote(d.plan.Table) }
 
-// whereTable returns the WHERE clause that selects the target table in information_schema.
-func (d *Dialect) whereTable() string {
-	return " where table_schema = " + Text(d.Database) + " and table_name = " + Text(d.name())
-}
-
-// checkNames rejects names that are too long or that differ only in case.
-func checkNames(p *sqlsink.Plan, at string) error {
-	refuse := func(field, format string, args ...any) error {
-		field = at + "." + field
-		return errs.New(errs.Invalid, field+" "+format, args...).With("field", field)
-	}
-	database, name := sqlsink.SplitName(p.Table)
-	if longest := max(len([]rune(database)), len([]rune(name))); longest > MaxNameLength {
-		return refuse("table", "has %d characters; names in MySQL have at most %d", longest, MaxNameLength)
-	}
-	seen := map[string]bool{}
-	for _, c := range slices.Concat(p.Keys, p.Columns) {
-		folded := strings.ToLower(c.Name)
-		switch {
-		case len([]rune(c.Name)) > MaxNameLength:
-			return refuse("columns."+c.Name, "has %d characters; names in MySQL have at most %d", len([]rune(c.Name)), MaxNameLength)
-		case seen[folded]:
-			return refuse("columns."+c.Name, "is a duplicate; MySQL column names are case-insensitive")
-		}
-		seen[folded] = true
-	}
-	return nil
-}
-
-// checkFieldNames rejects event fields whose names are not valid column names.
-func checkFieldNames(names []string) error {
-	seen := make(map[string]bool, len(names))
-	for _, name := range names {
-		folded := strings.ToLower(name)
-		if !isName(name) || seen[folded] {
-			return sqlsink.MappingFailure(name, fmt.Errorf("field %.80q cannot be used as a column: "+
-				"MySQL column names have 1 to %d characters and are case-insensitive", name, MaxNameLength))
-		}
-		seen[folded] = true
-	}
-	return nil
-}
-
-func isName(s string) bool {
-	return s != "" && len([]rune(s)) <= MaxNameLength && !strings.Contains(s, "\x00") && !strings.HasSuffix(s, " ")
+// where returns the WHERE clause that selects a table by two columns of information_schema.
+func (d *Dialect) where(table, schemaColumn, nameColumn string) string {
+	database, name := sqlsink.SplitName(table)
+	return fmt.Sprintf(" where %s = %s and %s = %s", schemaColumn, Text(cmp.Or(database, d.Database)), nameColumn, Text(name))
 }
 
 // The comments that identify managed tables and columns.
 var (
 	tableComment  = regexp.MustCompile(`^Made by Gesta as ([A-Z0-9]+), with (\d+) columns`)
-	columnComment = regexp.MustCompile(`^Gesta(?:: (JSON|any number|copy .*))?$`)
+	columnComment = regexp.MustCompile(`^Gesta(?:: (?:JSON|any number|copy .*))?$`)
 )
+
+// The comments of an ordinary managed column, a JSON column, and a numeric column that is widened on demand.
+const plainComment, jsonComment, numberComment = "Gesta", "Gesta: JSON", "Gesta: any number"
 
 func commentOf(mark string, columns int) string {
 	const made = "Made by Gesta as %s, with %d columns; it adds those that events bring until one is removed"
@@ -164,19 +103,21 @@ func markIn(comment string) string {
 	return ""
 }
 
-// describe returns the catalog queries for a table.
-func (d *Dialect) describe(name string, mariaDB bool) string {
-	at := func(schema, table string) string {
-		return fmt.Sprintf(" where %s = %s and %s = %s", schema, Text(d.Database), table, Text(name))
-	}
+// Describe reads a table from the catalog. It first reads a checksum of the columns, so that the guard detects any later
+// change.
+func (d *Dialect) Describe(ctx context.Context, s *Session, name string) (*sqlsink.Table, error) {
+	at := func(schema, table string) string { return d.where(name, schema, table) }
 	usual := at("table_schema", "table_name")
 	checks := "select check_clause from information_schema.check_constraints" + at("constraint_schema", "table_name")
-	if !mariaDB {
+	if !s.Info.MariaDB {
 		checks = `select check_clause from information_schema.table_constraints t
 			join information_schema.check_constraints c using (constraint_schema, constraint_name)` +
 			at("t.table_schema", "t.table_name") + " and t.constraint_type = 'CHECK' and t.enforced = 'YES'"
 	}
-	return strings.Join([]string{
+	checksum := `select sum(crc32(concat_ws(' ', hex(column_name), hex(column_type), hex(collation_name), hex(is_nullable),
+		hex(extra), hex(column_comment)))) from information_schema.columns` + usual
+	results, err := s.Query(ctx, strings.Join([]string{
+		checksum,
 		"select table_type <> 'BASE TABLE', coalesce(engine, ''), table_comment from information_schema.tables" + usual,
 		`select column_name, data_type, column_type, coalesce(datetime_precision, 0), coalesce(collation_name, ''),
 			is_nullable = 'NO' and column_default is null and extra not like '%auto_increment%',
@@ -187,78 +128,52 @@ func (d *Dialect) describe(name string, mariaDB bool) string {
 		"select trigger_name, action_statement from information_schema.triggers" +
 			at("event_object_schema", "event_object_table"),
 		checks,
-	}, "; ")
+	}, "; "))
+	t := syntax.NewTable(name, d.Quote(name))
+	if err == nil && len(results[1]) > 0 {
+		t.Guard = "(" + checksum + ") = " + Text(results[0][0][0].String)
+		parseTable(t, results[1:])
+	}
+	return t, err
 }
 
-// read returns the description of a table in the target table's database.
-func (d *Dialect) read(ctx context.Context, s *Session, name string) (*table, error) {
-	results, err := s.Query(ctx, d.describe(name, s.Info.MariaDB))
-	if err != nil {
-		return nil, err
-	}
-	return parseTable(results), nil
-}
-
-func parseTable(results []Result) *table {
-	t := &table{triggers: map[string]string{}, unique: map[string][]string{}}
-	if len(results[0]) == 0 {
-		return t
-	}
-	yes := func(row Result, i, k int) bool { return row[i][k].String == "1" }
-	t.exists, t.view, t.engine = true, yes(results[0], 0, 0), results[0][0][1].String
-	if at := tableComment.FindStringSubmatch(results[0][0][2].String); at != nil {
-		t.mark = at[1]
-		t.createdColumns, _ = strconv.Atoi(at[2])
+func parseTable(t *sqlsink.Table, results []Result) {
+	own := results[0].texts()[0]
+	more := &table{view: own[0] == "1", engine: own[1], triggers: map[string]string{}, unique: map[string][]string{}}
+	t.Exists, t.Detail = true, more
+	if at := tableComment.FindStringSubmatch(own[2]); at != nil {
+		t.Mark, more.createdColumns = at[1], atoi(at[2])
 	}
 	commented := 0
-	for i, row := range results[1] {
-		c := column{name: row[0].String, declaredType: row[2].String, class: classes[row[1].String], scale: -1}
-		c.required, c.generated, c.notNull = yes(results[1], i, 5), yes(results[1], i, 6), yes(results[1], i, 8)
-		c.precision, _ = strconv.Atoi(row[3].String)
-		c.comment, c.typ = row[7].String, *ParseType(c.declaredType)
-		collation := row[4].String
-		c.folds = collation != "" && collation != "utf8mb4_0900_bin" && collation != "utf8mb4_nopad_bin"
-		if at := columnComment.FindStringSubmatch(row[7].String); at != nil {
+	for _, row := range results[1].texts() {
+		c := &column{name: row[0], typ: *ParseType(row[2]), class: classes[row[1]], precision: atoi(row[3]), notNull: row[8] == "1"}
+		c.folds = row[4] != "" && row[4] != BinaryCollation[false] && row[4] != BinaryCollation[true]
+		f := &sqlsink.Field{Name: c.name, Type: row[2], Comment: row[7], Required: row[5] == "1", Generated: row[6] == "1", Detail: c}
+		if columnComment.MatchString(f.Comment) {
 			commented++
-			c.applyComment(at[1])
 		}
-		t.columns = append(t.columns, c)
-	}
-	t.managed = t.mark != "" && commented >= t.createdColumns
-	for _, row := range results[2] {
-		t.unique[row[0].String] = append(t.unique[row[0].String], row[1].String)
-	}
-	for _, row := range results[3] {
-		t.triggers[row[0].String] = row[1].String
-	}
-	for _, row := range results[4] {
-		t.check(row[0].String)
-	}
-	t.strict = t.strict || len(t.triggers) > 0
-	return t
-}
-
-// applyComment applies the type annotation in a managed column's comment.
-func (c *column) applyComment(annotation string) {
-	switch annotation {
-	case "JSON":
-		c.class = document
-	case "any number":
-		c.scale = 0
-		if _, scale, ok := strings.Cut(c.declaredType, ","); ok {
-			c.scale, _ = strconv.Atoi(strings.TrimRight(scale, ") "))
+		if f.Comment == jsonComment {
+			c.class = document
+		} else if f.Comment == numberComment {
+			f.Width = numberSize{c.typ.Size(1), c.class != integer}.width()
 		}
+		f.Document, f.Number = c.class == document, c.class == integer || c.class == decimal
+		t.Add(f)
 	}
-}
-
-// validJSON matches the check constraint with which MariaDB implements the json type.
-var validJSON = regexp.MustCompile("^\\(?json_valid\\(`([^`]+)`\\)\\)?$")
-
-func (t *table) check(clause string) {
-	at := validJSON.FindStringSubmatch(clause)
-	if at == nil {
-		t.strict = true
-	} else if c := t.find(at[1]); c != nil && c.class != document {
-		c.class, c.textual = document, true
+	t.Managed, t.Strict = t.Mark != "" && commented >= more.createdColumns, len(results[3]) > 0
+	for _, row := range results[2].texts() {
+		more.unique[row[0]] = append(more.unique[row[0]], row[1])
+	}
+	for _, row := range results[3].texts() {
+		more.triggers[row[0]] = row[1]
+	}
+	for _, row := range results[4].texts() {
+		// MariaDB implements the json type with the constraint json_valid(column).
+		check := slices.DeleteFunc(Syntax.Scan(row[0]), func(t sqllex.Token) bool { return t.Is("(", ")") })
+		if len(check) != 2 || !check[0].Is("json_valid") {
+			t.Strict = true
+		} else if f := t.Find(check[1].Text); f != nil && !f.Document {
+			f.Type, f.Document, columnOf(f).class, columnOf(f).textual = "json", true, document, true
+		}
 	}
 }

@@ -170,8 +170,6 @@ func TestIndexAddedLater(t *testing.T) {
 		s.Write(event{"", "a", `{"mail":"ann@example.com"}`})
 		db.exec("alter table t add unique index by_mail (mail(99))")
 		again := event{"", "b", `{"mail":"ann@example.com"}`}
-		sqlsinktest.WantFailure(t, s.Try(again), subscription.FaultTransient, "1690")
-		s.Reload()
 		sqlsinktest.WantFailure(t, s.Try(again), subscription.FaultEvent, "1062")
 		s.Reload()
 		s.Write(event{"", "a", `{"mail":"a@example.com"}`}, again)

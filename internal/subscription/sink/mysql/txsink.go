@@ -20,18 +20,15 @@ var _ subscription.Rebuilder = (*TxSink)(nil)
 
 // Dialect implements sqlsink.Dialect for one subscription.
 type Dialect struct {
+	*sqlsink.Cursors[*Session]
 	Pool     *Pool
 	release  func()
 	Database string
 	plan     *sqlsink.Plan
-	// known caches the catalog's description of the target table.
-	known atomic.Pointer[table]
+	// mariaDB is set if the latest connection was to MariaDB.
+	mariaDB atomic.Bool
 	// mapped caches the column types for the latest captured table.
 	mapped atomic.Pointer[mappedTypes]
-	// calls caches the custom statements after the server has validated them.
-	calls atomic.Pointer[[]call]
-	// live is the name of the live table while the target is a shadow table, and "" otherwise.
-	live string
 }
 
 // Open returns the sink for a subscription that is not a mirror. url is the database URL with its secrets resolved. The
@@ -44,18 +41,15 @@ func (p *Pools) Open(s *resource.Subscription, url string) (subscription.TxSink,
 	if err != nil {
 		return nil, err
 	}
-	return &TxSink{sqlsink.New(d.plan, d), d}, nil
+	return &TxSink{sqlsink.New(d.plan, d, d.Cursors), d}, nil
 }
 
 // OpenDialect is like Open, but returns the dialect, on which a mirror builds. The caller must close it.
 func (p *Pools) OpenDialect(s *resource.Subscription, url string, settings SessionSettings) (*Dialect, error) {
 	const at = "to.mysql"
 	to := s.To.MySQL
-	plan, err := sqlsink.Compile(&to.Table, at, s.WithState)
+	plan, err := syntax.Compile(&to.Table, at, s.WithState)
 	if err != nil {
-		return nil, err
-	}
-	if err := checkNames(plan, at); err != nil {
 		return nil, err
 	}
 	key := settings.Name + " " + url
@@ -77,6 +71,7 @@ func (p *Pools) OpenDialect(s *resource.Subscription, url string, settings Sessi
 		return nil, errs.New(errs.Invalid, field+" does not specify a database; use mysql://user@host/database").
 			With("field", field)
 	}
+	d.Cursors = sqlsink.NewCursors(syntax, d.Qualified, d.createInternalTables)
 	return d, nil
 }
 
@@ -84,7 +79,13 @@ func (p *Pools) OpenDialect(s *resource.Subscription, url string, settings Sessi
 func (d *Dialect) Close() { d.release() }
 
 // Connect acquires a connection from the pool.
-func (d *Dialect) Connect(ctx context.Context) (*Session, error) { return d.Pool.Connect(ctx) }
+func (d *Dialect) Connect(ctx context.Context) (*Session, error) {
+	s, err := d.Pool.Connect(ctx)
+	if err == nil {
+		d.mariaDB.Store(s.Info.MariaDB)
+	}
+	return s, err
+}
 
 // Connect acquires a connection.
 func (p *Pool) Connect(ctx context.Context) (*Session, error) {
@@ -100,12 +101,3 @@ func (p *Pool) Connect(ctx context.Context) (*Session, error) {
 	s.Script.Limit = min(s.Info.maxPacket/2, maxPacketBytes)
 	return s, nil
 }
-
-// ClearCache discards the cached catalog data.
-func (d *Dialect) ClearCache() {
-	d.known.Store(nil)
-	d.calls.Store(nil)
-}
-
-// Name returns the target table's name as configured, and quoted.
-func (d *Dialect) Name() (configured, quoted string) { return d.plan.Table, d.target() }

@@ -4,47 +4,38 @@ import (
 	"context"
 	"fmt"
 	"maps"
-	"regexp"
 	"slices"
 	"strings"
 
+	"github.com/gesta-db/gesta/internal/connector/sqllex"
 	"github.com/gesta-db/gesta/internal/subscription"
+	"github.com/gesta-db/gesta/internal/subscription/sink/sqlsink"
 )
 
-// validateTable rejects a table whose engine, keys or triggers would prevent an event from being applied atomically and
+// Validate rejects a table whose engine, keys or triggers would prevent an event from being applied atomically and
 // exactly once.
-func (d *Dialect) validateTable(ctx context.Context, s *Session, t *table) error {
+func (d *Dialect) Validate(ctx context.Context, s *Session, t *sqlsink.Table) error {
+	more, keys := t.Detail.(*table), d.plan.KeyNames()
 	switch {
-	case !t.exists:
-		return nil
-	case t.view:
-		return d.configFailure("%s is a view; specify the underlying table", d.target())
-	case t.engine != storageEngine:
-		return d.configFailure("%s uses the non-transactional engine %s; run: ALTER TABLE %[1]s ENGINE=InnoDB",
-			d.target(), t.engine)
+	case more.view:
+		return d.configFailure("%s is a view; specify the underlying table", t.Quoted)
+	case more.engine != storageEngine:
+		return d.configFailure("%s uses the non-transactional engine %s; run: ALTER TABLE %[1]s ENGINE=InnoDB", t.Quoted, more.engine)
 	}
-	var keys []string
-	for _, k := range d.plan.Keys {
-		keys = append(keys, strings.ToLower(k.Name))
-		if c := t.find(k.Name); c != nil && (c.class == float || strings.HasPrefix(c.declaredType, "bit")) {
-			return d.configFailure("key column %s has type %s, which does not compare values exactly; "+
-				"use another column or type", Quote(k.Name), c.declaredType)
+	for _, key := range keys {
+		if f := t.Find(key); f != nil && (columnOf(f).class == float || columnOf(f).typ.Name == "bit") {
+			return d.configFailure("key column %s has type %s, which does not compare values exactly; use another column or type", f.Quoted, f.Type)
 		}
 	}
-	t.keyIsPrimary = sameNames(t.unique["PRIMARY"], keys)
-	found := func(index []string) bool { return sameNames(index, keys) }
-	if !slices.ContainsFunc(slices.Collect(maps.Values(t.unique)), found) {
-		return d.configFailure("%s has no unique index on exactly the key columns %s; run: "+
-			"ALTER TABLE %[1]s ADD PRIMARY KEY (%[2]s)",
-			d.target(), strings.Join(keys, ", "))
+	if !slices.ContainsFunc(slices.Collect(maps.Values(more.unique)), func(index []string) bool { return sameNames(index, keys) }) {
+		return d.configFailure("%s has no unique index on exactly the key columns %s; run: ALTER TABLE %[1]s ADD PRIMARY KEY (%[2]s)",
+			t.Quoted, strings.Join(keys, ", "))
 	}
-	t.otherUnique = len(t.unique) > 1
-	for name, trigger := range t.triggers {
-		if err := d.checkTransactional(ctx, s, "trigger "+Quote(name), trigger); err != nil {
-			return err
-		}
+	bodies := map[string]string{}
+	for name, body := range more.triggers {
+		bodies["trigger "+Quote(name)] = body
 	}
-	return nil
+	return d.checkTransactional(ctx, s, bodies)
 }
 
 // configFailure returns a failure that an operator must fix in the definition or on the server.
@@ -56,33 +47,28 @@ func (d *Dialect) configFailure(format string, args ...any) *subscription.Failur
 // applied.
 const storageEngine = "InnoDB"
 
+// sameNames reports whether an index consists of the key columns.
 func sameNames(index, keys []string) bool {
-	if len(index) != len(keys) {
-		return false
-	}
-	for _, name := range index {
-		if !slices.Contains(keys, strings.ToLower(name)) {
-			return false
-		}
-	}
-	return true
+	return len(index) == len(keys) && !slices.ContainsFunc(index, func(name string) bool {
+		return !slices.ContainsFunc(keys, func(key string) bool { return strings.EqualFold(key, name) })
+	})
 }
 
-// checkTransactional rejects a statement that refers to a non-transactional table.
-func (d *Dialect) checkTransactional(ctx context.Context, s *Session, who, statement string) error {
-	results, err := s.Query(ctx, fmt.Sprintf(`select table_name, engine from information_schema.tables
-		where table_schema = %s and table_type = 'BASE TABLE' and engine <> '%s'`, Text(d.Database), storageEngine))
-	if err != nil {
-		return err
+// checkTransactional rejects SQL that refers to a non-transactional table. The keys of the map say where it is from.
+func (d *Dialect) checkTransactional(ctx context.Context, s *Session, statements map[string]string) error {
+	if len(statements) == 0 {
+		return nil
 	}
-	for _, row := range results[0] {
-		name := row[0].String
-		wholeWord := regexp.MustCompile(`(?i)(^|[^\pL\pN_$])` + regexp.QuoteMeta(name) + `($|[^\pL\pN_$])`)
-		if wholeWord.MatchString(statement) {
-			return d.configFailure("%s refers to table %s, which uses the non-transactional engine %s; run: "+
-				"ALTER TABLE %[2]s ENGINE=InnoDB",
-				who, d.Qualified(name), row[1].String)
+	rows, err := s.Select(ctx, fmt.Sprintf(`select table_name, engine from information_schema.tables
+		where table_schema = %s and table_type = 'BASE TABLE' and engine <> '%s'`, Text(d.Database), storageEngine))
+	for _, row := range rows {
+		names := func(t sqllex.Token) bool { return t.IsName() && strings.EqualFold(t.Text, row[0]) }
+		for _, who := range slices.Sorted(maps.Keys(statements)) {
+			if slices.ContainsFunc(syntax.Scan(statements[who]), names) {
+				return d.configFailure("%s refers to table %s, which uses the non-transactional engine %s; run: "+
+					"ALTER TABLE %[2]s ENGINE=InnoDB", who, d.Qualified(row[0]), row[1])
+			}
 		}
 	}
-	return nil
+	return err
 }

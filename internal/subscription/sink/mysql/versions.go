@@ -10,11 +10,6 @@ import (
 	"github.com/gesta-db/gesta/internal/subscription/sink/sqlsink"
 )
 
-// mark returns the table's identifier in gesta_deleted.
-func (w *writer) mark() string { return markOfRows(w.target(), w.table) }
-
-func markOfRows(target string, t *table) string { return target + " " + t.mark }
-
 // hash returns a key's digest as a literal. Long keys do not fit in an index.
 func hash(key string) string {
 	sum := sha256.Sum256([]byte(key))
@@ -24,58 +19,41 @@ func hash(key string) string {
 // Versions reads the versions of existing and deleted rows. It takes a lock that serializes workers until the
 // transaction ends.
 func (w *writer) Versions(ctx context.Context, keys [][]string) (map[string]*sqlsink.Version, error) {
-	if len(keys) == 0 {
-		return nil, nil
-	}
 	hashes := make([]string, len(keys))
 	for i, key := range keys {
 		hashes[i] = hash(sqlsink.KeyText(key))
 	}
-	guard := w.table.find(w.plan.Version)
-	if guard == nil {
-		guard = &column{name: w.plan.Version}
-	}
-	deletedTableName, mark := w.Qualified(deletedTable), Text(w.mark())
+	deletedTableName, mark := w.dialect.Qualified(deletedTable), w.dialect.VersionMark(w.Table.Quoted, w.Table.TableID)
 	// locks until the transaction ends
 	turn := "insert into %s values (%s, %s, '', '') on duplicate key update version = version"
+	if err := w.session.sendQueued(ctx); err != nil {
+		return nil, err
+	}
 	results, err := w.session.Query(ctx, strings.Join([]string{
 		fmt.Sprintf(turn, deletedTableName, mark, hash("")),
-		fmt.Sprintf("select %s, %s from %s where %s", joinColumns(w.keys, "?", ", "), Quote(guard.name), w.target(), w.in(keys)),
+		fmt.Sprintf("select %s, %s from %s where %s", sqlsink.List(w.Keys), Quote(w.Plan.Version), w.Table.Quoted, in(w.Keys, keys)),
 		fmt.Sprintf("select `key`, version from %s where mark = %s and hash in (%s)",
 			deletedTableName, mark, strings.Join(hashes, ", ")),
 	}, "; "))
 	if err != nil {
 		return nil, err
 	}
-	known := map[string]*sqlsink.Version{}
-	for _, row := range results[0] {
-		key := w.keyOf(row)
-		if v := sqlsink.ParseVersion(versionText(row[len(key)].String)); v != nil {
-			known[sqlsink.MapKey(key)] = v
+	existing := results[0].texts()
+	for _, row := range existing {
+		w.canonicalize(row)
+		if t, err := time.Parse(time.DateTime, row[len(w.Keys)]); err == nil {
+			row[len(w.Keys)] = t.Format(time.RFC3339Nano)
 		}
 	}
-	for _, row := range results[1] {
-		if v := sqlsink.ParseVersion(row[1].String); v != nil {
-			known[sqlsink.MapKey(sqlsink.ParseKey(row[0].String))] = v
-		}
-	}
-	return known, nil
-}
-
-// versionText converts a DATETIME value to RFC 3339, and returns other values unchanged.
-func versionText(s string) string {
-	if t, err := time.Parse("2006-01-02 15:04:05", s); err == nil {
-		return t.Format(time.RFC3339Nano)
-	}
-	return s
+	return sqlsink.ParseVersions(existing, results[1].texts()), nil
 }
 
 // recordDeletions stores the versions of deleted rows, and removes the entries of rows that exist again.
 func (w *writer) recordDeletions(changes []*sqlsink.Change) {
-	if w.plan.Version == "" {
+	if w.Plan.Version == "" {
 		return
 	}
-	deletedTableName, mark := w.Qualified(deletedTable), Text(w.mark())
+	deletedTableName, mark := w.dialect.Qualified(deletedTable), w.dialect.VersionMark(w.Table.Quoted, w.Table.TableID)
 	for _, c := range changes {
 		key := sqlsink.KeyText(c.Key)
 		if c.Write {

@@ -7,9 +7,10 @@ import (
 
 	"github.com/gesta-db/gesta/internal/base/lazy"
 	"github.com/gesta-db/gesta/internal/mirror/tabledef"
+	"github.com/gesta-db/gesta/internal/subscription/sink/sqlsink"
 )
 
-// This file maps the types of captured columns to PostgreSQL types, for copied columns (copy.go) and for mirrors.
+// This file maps the types of captured columns to PostgreSQL types, for copied columns and for mirrors.
 
 // PortableType returns the type for a column of another engine.
 func PortableType(t *tabledef.Type) string {
@@ -74,3 +75,16 @@ var (
 	// ObjectReference matches the types whose values name objects of the source database.
 	ObjectReference = regexp.MustCompile(`^reg(?:class|collation|namespace|oper|operator|proc|procedure|role|type)\b`)
 )
+
+// copyType returns the type that a mirror gives to a captured column, except that it uses no user-defined types.
+func copyType(origin sqlsink.Origin) string {
+	t := origin.Type()
+	builtIn := !t.UserDefined && (t.Element == nil || !t.Element.UserDefined)
+	switch {
+	case origin.Table.Engine == tabledef.Postgres && builtIn && TypeSyntax().MatchString(t.Native) && !ObjectReference.MatchString(t.Native):
+		return t.Native
+	case t.Kind == tabledef.Array && t.Element != nil:
+		return PortableType(t.Element) + "[]"
+	}
+	return PortableType(t)
+}

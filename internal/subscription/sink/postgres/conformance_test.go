@@ -56,3 +56,17 @@ func TestRebuildInAnotherSchema(t *testing.T) {
 	db.Exec("create schema shop")
 	db.CheckRebuild("shop.orders", strings.Replace(orders, "orders", "shop.orders", 1))
 }
+
+func TestRebuildKeepsDollarQuotedStrings(t *testing.T) {
+	db := suiteDatabase(t)
+	db.Exec("create table notes (note text, n int)")
+	db.CheckRebuild("notes", `{"statements": {"*": {"sql": "insert into notes select $x$all notes$x$, 1"}}}`)
+}
+
+// TestDeletedVersionsAreDumpedByName checks that the table of an older release is converted.
+func TestDeletedVersionsAreDumpedByName(t *testing.T) {
+	db := suiteDatabase(t)
+	db.Exec("create table gesta_deleted (table_oid oid not null, key text not null, version numeric not null, primary key (table_oid, key))")
+	db.Worker(strings.Replace(orders, "{", `{"version": "paid_at", `, 1), "o").Write(event{"Gone", "a", `{}`})
+	db.Expect("select table_oid::text from gesta_deleted", "orders")
+}

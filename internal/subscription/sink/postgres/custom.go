@@ -2,92 +2,103 @@ package postgres
 
 import (
 	"context"
+	"fmt"
+	"slices"
 
 	"github.com/jackc/pgx/v5/pgconn"
 
 	"github.com/gesta-db/gesta/internal/subscription/sink/sqlsink"
 )
 
-// parameters returns the parameter types of the custom statements, asking the server if they are not cached.
-func (d *Dialect) parameters(ctx context.Context, s *Session) (*[][]column, error) {
-	if known := d.paramTypes.Load(); known != nil {
-		return known, nil
-	}
-	var all [][]uint32
-	for i, statement := range d.Plan.Statements() {
-		of, err := s.Conn.Conn().PgConn().Prepare(ctx, "", statement.SQL, nil)
-		if err != nil {
-			return nil, &failedQuery{err, i + 1}
-		}
-		if len(of.ParamOIDs) != statement.Args() {
-			return nil, &failedQuery{&pgconn.PgError{Code: "08P01", Message: "the number of args does not match the statement; specify one expression for each of $1, $2, …"}, i + 1}
-		}
-		all = append(all, of.ParamOIDs)
-	}
-	paramTypes, err := d.types(ctx, s, all)
-	if err == nil {
-		d.paramTypes.Store(&paramTypes)
-	}
-	return &paramTypes, err
-}
+// writtenTables selects the tables and views that the preceding statement has locked for writing. The second column is
+// true for those that it does not name in $1, unless a rule or view changes them with its owner's privileges.
+const writtenTables = `
+with locked as (select c.* from pg_locks join pg_class c on c.oid = relation where pid = pg_backend_pid() and mode = 'RowExclusiveLock')
+select oid, not exists (select from unnest($1) name where to_regclass(name) = l.oid) and not exists (select from locked
+		where relhasrules and not coalesce(reloptions && '{security_invoker=true,security_invoker=on,security_invoker=1}', false)),
+	oid::regclass
+from locked l order by 1`
 
 const describeType = "select " + typeColumns + ", t.typtype = 'd' from pg_type t" + JoinBaseType + " where t.oid = $1::oid"
 
-// types looks up the encoding class of each parameter type OID.
-func (d *Dialect) types(ctx context.Context, s *Session, all [][]uint32) ([][]column, error) {
-	paramTypes := make([][]column, len(all))
-	for i, oids := range all {
-		paramTypes[i] = make([]column, len(oids))
-		for k, oid := range oids {
-			results, err := s.Run(ctx, Query{SQL: describeType, Params: []Param{number(oid)}})
-			if err != nil {
-				return nil, err
-			}
-			for _, row := range results[0].Rows {
-				c := parseType(row)
-				if c.class == document && string(row[len(row)-1]) == "t" {
-					c.class = plain // a domain over a JSON type receives the value's text unchanged
-				}
-				paramTypes[i][k] = c
+// DescribeStatements has the server parse the custom statements, which shows their parameters and the tables that they
+// write. The Detail holds the rules for each statement's parameters.
+func (d *Dialect) DescribeStatements(ctx context.Context, s *Session) (*sqlsink.Table, error) {
+	var queries []Query
+	for _, statement := range d.Plan.Statements() {
+		named := accessParams(accessesOf(statement.SQL))[:1]
+		queries = append(queries, Query{SQL: statement.SQL, custom: statement, parse: true},
+			Query{SQL: writtenTables, Params: named}, Query{SQL: "rollback to parsed"})
+	}
+	parsed, err := s.send(ctx, []Query{{SQL: "savepoint parsed"}}, queries...)
+	if err != nil {
+		return nil, err
+	}
+	var tables []string
+	var accesses []Access
+	queries = nil
+	for i, statement := range d.Plan.Statements() {
+		if len(parsed[3*i].Rows) != statement.Args() {
+			const mismatch = "the number of args does not match the statement; specify one expression for each of $1, $2, …"
+			return nil, &failedQuery{&pgconn.PgError{Code: "08P01", Message: mismatch}, statement}
+		}
+		for _, oid := range texts(parsed[3*i]) {
+			queries = append(queries, Query{SQL: describeType, Params: []Param{Text(oid[0])}})
+		}
+		named := accessesOf(statement.SQL)
+		accesses = append(accesses, named...)
+		for _, row := range texts(parsed[3*i+1]) {
+			tables = append(tables, row[0])
+			for k := 0; k < len(named) && row[1] == "t"; k++ {
+				accesses = append(accesses, Access{row[2], named[k].Commands})
 			}
 		}
 	}
-	return paramTypes, nil
+	d.accesses.Store(&accesses)
+	version := versionOf(slices.Compact(slices.Sorted(slices.Values(tables)))...)
+	types, err := s.send(ctx, nil, append(queries, Query{SQL: "select " + version})...)
+	if err != nil {
+		return nil, err
+	}
+	params := make([][]column, len(d.Plan.Statements()))
+	for i, statement := range d.Plan.Statements() {
+		for range statement.Args() {
+			params[i], types = append(params[i], parseParameter(types[0])), types[1:]
+		}
+	}
+	return &sqlsink.Table{Guard: version + " = " + Literal(string(types[0].Rows[0][0])), Detail: params}, nil
 }
 
-// PrepareCalls returns the function that queues the custom statements. It reads their parameter types first if they are
-// not cached.
-func (d *Dialect) PrepareCalls(ctx context.Context, s *Session) (_ sqlsink.Caller, ended bool, err error) {
+// parseParameter reads the result of describeType.
+func parseParameter(r *pgconn.Result) (c column) {
+	for _, row := range r.Rows {
+		if c = parseType(row); c.class == document && string(row[len(row)-1]) == "t" {
+			c.class = plain // a domain over a JSON type receives the value's text unchanged
+		}
+	}
+	return c
+}
+
+// Call queues the custom statements, with each argument encoded for its parameter type.
+func (d *Dialect) Call(ctx context.Context, s *Session, w *sqlsink.Work) error {
 	if err := d.checkBatchRowSecurity(ctx, s); err != nil {
-		return nil, false, err
+		return err
 	}
-	paramTypes := d.paramTypes.Load()
-	if ended = paramTypes == nil; ended {
-		s.Rollback()
-		paramTypes, err = d.parameters(ctx, s)
-	}
-	return func(_ context.Context, w *sqlsink.Work) error {
-		s.Queue(Query{SQL: "select pg_advisory_xact_lock(hashtextextended($1, 0))", Params: []Param{Text("gesta statements " + w.Subscription)}})
-		return queueCalls(s, w.Calls, *paramTypes)
-	}, ended, err
-}
-
-// queueCalls queues custom statements, with each argument encoded for its parameter type.
-func queueCalls(s *Session, calls []sqlsink.Call, paramTypes [][]column) error {
-	for _, call := range calls {
-		q := Query{SQL: call.SQL, custom: call.Number() + 1}
+	s.Queue(advisoryLock("gesta statements " + w.Lane.Subscription))
+	for _, call := range w.Calls {
+		q := Query{SQL: call.SQL, custom: call.Statement, Params: make([]Param, len(call.Args))}
 		for i, arg := range call.Args {
-			value, null, err := paramTypes[call.Number()][i].write(arg)
+			value, null, err := w.Table.Detail.([][]column)[call.Number()][i].write(arg)
 			if err != nil {
 				return err
+			} else if !null {
+				q.Params[i].value = []byte(value)
 			}
-			p := Param{}
-			if !null {
-				p.value = []byte(value)
-			}
-			q.Params = append(q.Params, p)
 		}
 		s.Queue(q)
 	}
 	return nil
 }
+
+// advisoryLock returns a statement that takes a lock until the transaction ends.
+func advisoryLock(name string) Query { return Query{SQL: fmt.Sprintf(syntax.Lock, Literal(name))} }

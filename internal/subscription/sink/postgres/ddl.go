@@ -1,6 +1,7 @@
 package postgres
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -10,175 +11,145 @@ import (
 	"github.com/gesta-db/gesta/internal/subscription/sink/sqlsink"
 )
 
-// typeOf returns the type for a new column, or "" if it is not known yet.
-func typeOf(c *sqlsink.Column, seen filter.Kind) string {
-	kind := c.Kind
-	if kind == filter.None {
-		kind = seen
+// kindTypes holds the type for each kind of value.
+var kindTypes = map[filter.Kind]string{filter.Bool: "boolean", filter.Number: "numeric", filter.Text: "text",
+	filter.Time: "timestamptz", filter.Bytes: "bytea", filter.JSON: "jsonb"}
+
+// Define returns a column's configured type, or else that of the captured column that it copies, or else that of its
+// first value. Only copies are converted.
+func (*Dialect) Define(n *sqlsink.Need) (typ, comment string) {
+	origin, copied := n.Origin()
+	if n.Has != nil {
+		origin, copied = n.Retyped(copyType)
 	}
 	switch {
-	case c.Type != "":
-		return c.Type
-	case c.Document:
-		return "json" // accepts values that text and jsonb reject
-	case c.Integer:
-		return "bigint"
+	case n.Has != nil && !copied:
+		return "", ""
+	case n.Has == nil && n.Type != "":
+		return n.Type, ""
+	case copied:
+		return copyType(origin), origin.Mark(copyType(origin))
+	case n.Document:
+		return "json", "" // accepts values that text and jsonb reject
+	case n.Integer:
+		return "bigint", ""
 	}
-	return map[filter.Kind]string{filter.Bool: "boolean", filter.Number: "numeric", filter.Text: "text", filter.Time: "timestamptz",
-		filter.Bytes: "bytea", filter.JSON: "jsonb"}[kind]
+	return kindTypes[n.ValueKind()], ""
+}
+
+// typeAliases maps the other names of built-in types to the words with which the catalog shows them.
+var typeAliases = map[string]string{
+	"int": "integer", "int4": "integer", "serial": "integer", "int2": "smallint", "smallserial": "smallint", "int8": "bigint",
+	"bigserial": "bigint", "decimal": "numeric", "dec": "numeric", "bool": "boolean", "float4": "real", "float": "double precision",
+	"float8": "double precision", "varchar": "character varying", "char": "character", "varbit": "bit varying",
+	"timestamptz": "timestamp with time zone", "timestamp": "timestamp without time zone",
+	"timetz": "time with time zone", "time": "time without time zone",
+}
+
+// canonicalType returns a type without its schema, aliases, default sizes and any constraints that follow it.
+func canonicalType(typ string) string {
+	tokens := syntax.Scan(strings.ToLower(typ))
+	tokens = tokens[:tokens.Find("not", "null", "default", "unique", "primary", "collate", "references", "generated")]
+	sizes, _ := tokens.Group()
+	var words []string
+	for _, t := range tokens {
+		if t.Is(".") {
+			words = nil
+		} else if t.IsName() && !t.Is("array") && !slices.Contains(sizes, t) {
+			words = append(words, t.Text)
+		}
+	}
+	name := strings.Join(words, " ")
+	name = cmp.Or(typeAliases[name], name)
+	for i, t := range sizes {
+		if t.IsName() && !(i > 0 && t.Is("0")) && !(name == "character" && t.Is("1")) {
+			name += " " + t.Text
+		}
+	}
+	return fmt.Sprint(name, " ", tokens.Find("[", "array") < len(tokens))
+}
+
+// SameType compares types by name, which needs no privilege.
+func (*Dialect) SameType(declared string, f *sqlsink.Field) bool {
+	return canonicalType(declared) == canonicalType(f.Type)
 }
 
 // managedComment marks tables that this package created. describe matches its prefix.
 const managedComment = "Made by Gesta, which adds columns as events bring them until one is removed"
 
-// create returns the statements that create the table, with the columns whose types are known. It returns nil if the
-// type of a key column is not known yet.
-func (d *Dialect) create(b *sqlsink.Batch, seen sqlsink.Kinds) []Query {
-	var marks []Query
-	var columns, keys []string
-	for _, c := range d.Plan.Keys {
-		of := d.newType(b, &c, seen[c.Name], &marks)
-		if of == "" {
-			return nil
+// portableFormats makes conversions from and to text independent of the server's settings.
+const portableFormats = `select set_config('datestyle', 'ISO, MDY', true), set_config('intervalstyle', 'postgres', true),
+	set_config('extra_float_digits', '3', true), case when scale(0::money::numeric) = 2 then set_config('lc_monetary', 'C', true) end`
+
+// retypeColumn converts a column directly, or else through text. If its values do not fit the new type, it becomes a
+// text column, which accepts all later values.
+const retypeColumn = `begin
+	alter table %[1]s alter %[2]s type %[3]s using %[2]s::%[3]s;
+exception when cannot_coerce or data_exception or integrity_constraint_violation then
+	begin
+		alter table %[1]s alter %[2]s type %[3]s using %[2]s::text::%[3]s;
+	exception when data_exception or integrity_constraint_violation then
+		alter table %[1]s alter %[2]s type text using %[2]s::text;
+	end;
+end`
+
+// ChangeTable creates a table, or adds and converts its columns.
+func (d *Dialect) ChangeTable(ctx context.Context, s *Session, t *sqlsink.Table, columns []sqlsink.Definition) error {
+	var added, all, comments []string
+	for _, c := range columns {
+		if c.Existing != nil {
+			all = append(all, portableFormats, "do "+Literal(fmt.Sprintf(retypeColumn, t.Quoted, c.Quoted, c.Type)))
+		} else {
+			added = append(added, c.String())
 		}
-		columns, keys = append(columns, Quote(c.Name)+" "+of+" not null"), append(keys, Quote(c.Name))
-	}
-	others := d.Plan.Columns
-	for _, name := range seen.Names() {
-		named := func(c sqlsink.Column) bool { return c.Name == name }
-		if !slices.ContainsFunc(d.Plan.Keys, named) && !slices.ContainsFunc(others, named) {
-			// a column derived from event fields
-			others = append(others[:len(others):len(others)], sqlsink.Column{Name: name})
+		if c.Comment != "" {
+			comments = append(comments, fmt.Sprintf("comment on column %s.%s is %s", t.Quoted, c.Quoted, Literal(c.Comment)))
 		}
 	}
-	for _, c := range others {
-		if of := d.newType(b, &c, seen[c.Name], &marks); of != "" {
-			columns = append(columns, Quote(c.Name)+" "+of)
-		}
+	if !t.Exists {
+		all = append(all, fmt.Sprintf("create table %s (%s, %s)", t.Quoted, strings.Join(added, ", "), sqlsink.PrimaryKey(columns)),
+			fmt.Sprintf("comment on table %s is '%s'", t.Quoted, managedComment))
+	} else if len(added) > 0 {
+		all = append(all, "alter table "+t.Quoted+" add column if not exists "+strings.Join(added, ", add column if not exists "))
 	}
-	return append([]Query{
-		{SQL: fmt.Sprintf("create table %s (%s, primary key (%s))", d.target(), strings.Join(columns, ", "), strings.Join(keys, ", "))},
-		{SQL: fmt.Sprintf("comment on table %s is '%s'", d.target(), managedComment)},
-	}, marks...)
+	return d.runDDL(ctx, s, append(all, comments...)...)
 }
 
-// add returns a statement that adds a batch's new columns. A column without a configured type gets that of the
-// captured column that it copies, or else that of its first value.
-func (d *Dialect) add(t *table, b *sqlsink.Batch, seen sqlsink.Kinds) []Query {
-	var marks []Query
-	var add []string
-	for _, name := range seen.Names() {
-		if c := d.Plan.Column(name); t.find(name) == nil {
-			add = append(add, fmt.Sprintf("add column if not exists %s %s", Quote(name), d.newType(b, &c, seen[name], &marks)))
-		}
-	}
-	if len(add) == 0 {
-		return nil
-	}
-	return append([]Query{{SQL: "alter table " + d.target() + " " + strings.Join(add, ", ")}}, marks...)
+// runDDL sends the queued statements followed by more.
+func (d *Dialect) runDDL(ctx context.Context, s *Session, more ...string) error {
+	_ = s.Exec(ctx, more...) // only queues them
+	_, err := s.Select(ctx, "select")
+	return d.AddGrantHint(err)
 }
 
-// EnsureTable creates a missing table if its types do not depend on events.
-func (d *Dialect) EnsureTable(ctx context.Context, s *Session, loaded *sqlsink.Checkpoint) (err error) {
-	if !loaded.Current.Exists {
-		_, err = d.prepare(ctx, s, nil)
+// Check creates any missing tables and runs an empty batch, so that the server checks types, names, privileges and the
+// key's unique index. It tries new columns in another table, because altering the target would block its readers.
+func (d *Dialect) Check(ctx context.Context, s *Session, t *sqlsink.Table, missing []sqlsink.Definition) error {
+	have, err := s.Flush(ctx, d.InternalTablesQuery())
+	if err != nil {
+		return err
 	}
+	s.Queue(d.InternalDDL(have)...)
+	var trial []string
+	for i := 0; i < len(missing) && t.Exists; i++ {
+		trial = append(trial, fmt.Sprintf("create table %s (%s)", d.qualified(fmt.Sprint("gesta_check_", i)), missing[i]))
+	}
+	if err := d.runDDL(ctx, s, trial...); err != nil {
+		return err
+	}
+	if err := d.CheckRowSecurity(ctx, s, *d.accesses.Load()); err != nil || d.Plan.Custom() {
+		return err
+	}
+	if !t.Exists {
+		if err := d.ChangeTable(ctx, s, t, missing); err != nil {
+			return err
+		}
+		if t, err = d.Describe(ctx, s, t.Name); err != nil {
+			return err
+		}
+	}
+	w := &writer{d, sqlsink.NewRows(d.Plan, t, d.Plan.ColumnNames()), s}
+	shape := w.Trial(filter.Null)
+	_, err = s.send(ctx, w.upsert(shape, newRows(shape.Fields, nil)), w.delete(newRows(w.Keys, nil)))
 	return err
-}
-
-// Prepare returns the writer for a batch. Unless the cached catalog data is sufficient, it ends the transaction first,
-// because DDL runs before a batch, never within one.
-func (d *Dialect) Prepare(ctx context.Context, s *Session, b *sqlsink.Batch) (_ sqlsink.Writer, ended bool, err error) {
-	if err := checkFieldNames(b.Columns[len(d.Plan.Columns):]); err != nil {
-		return nil, false, err
-	}
-	if err := d.checkBatchRowSecurity(ctx, s); err != nil {
-		return nil, false, err
-	}
-	t := d.known.Load()
-	if t != nil && t.writesJSONNull(b) {
-		results, err := s.Run(ctx, d.describe())
-		if err != nil {
-			return nil, false, err
-		}
-		if now := parseTable(results[0]); now.oid == t.oid {
-			t = now
-			d.known.Store(t)
-		}
-	}
-	if ended = t == nil || t.oid == "" || len(d.neededDDL(t, b)) > 0; ended {
-		s.Rollback()
-		if t, err = d.prepare(ctx, s, b); err != nil {
-			return nil, true, err
-		}
-	}
-	return d.writer(s, t, b.Columns), ended, b.ResolveCopies(t.stores)
-}
-
-// prepare creates the table or columns that a batch needs, if permitted, and reads the catalog. If b is nil, it creates
-// the table only if its types do not depend on events.
-func (d *Dialect) prepare(ctx context.Context, s *Session, b *sqlsink.Batch) (*table, error) {
-	t := d.known.Load()
-	if t == nil || t.oid == "" {
-		results, err := s.Run(ctx, d.describe())
-		if err != nil {
-			return nil, err
-		}
-		t = parseTable(results[0])
-	}
-	if change := d.neededDDL(t, b); len(change) > 0 {
-		if err := b.CheckOneType(); err != nil {
-			return nil, err
-		}
-		created, err := d.runDDL(ctx, s, t.oid == "", change)
-		if err != nil {
-			return nil, err
-		}
-		t = created
-	}
-	d.known.Store(t)
-	return t, nil
-}
-
-func (d *Dialect) neededDDL(t *table, b *sqlsink.Batch) []Query {
-	switch {
-	case d.live != "" && t.oid == "":
-		return d.copyTable()
-	case d.Plan.NoCreate || t.oid != "" && b == nil:
-		return nil
-	}
-	absent := func(name string) bool { return t.find(name) == nil }
-	if t.oid != "" {
-		if !t.managed || !slices.ContainsFunc(b.Columns, absent) {
-			return d.retype(t, b)
-		}
-		return append(d.retype(t, b), d.add(t, b, b.Kinds(d.Plan, absent))...)
-	}
-	if b == nil {
-		b = &sqlsink.Batch{}
-	}
-	return d.create(b, b.Kinds(d.Plan, absent))
-}
-
-// runDDL creates or alters the target table in a separate transaction. Workers are serialized, so a later one sees that
-// the table already exists.
-func (d *Dialect) runDDL(ctx context.Context, s *Session, create bool, change []Query) (*table, error) {
-	results, err := s.Run(ctx, append(Begin(), d.tableLock(), d.describe())...)
-	if err != nil {
-		return nil, err
-	}
-	if last := results[len(results)-1]; create && len(last.Rows) > 0 {
-		change = nil
-	}
-	results, err = s.Run(ctx, append(change, d.describe(), Query{SQL: "commit"})...)
-	if err != nil {
-		return nil, d.AddGrantHint(err)
-	}
-	return parseTable(results[len(change)]), nil
-}
-
-// tableLock returns a statement that takes a transaction-level advisory lock. It serializes DDL on the table, and also
-// writes if the table has a version column.
-func (d *Dialect) tableLock() Query {
-	return Query{SQL: "select pg_advisory_xact_lock(hashtextextended($1, 0))", Params: []Param{Text("gesta " + d.target())}}
 }

@@ -6,8 +6,7 @@
 //
 //   - Only the command tag COMMIT is a success. Without a response, the outcome is unknown, and Load waits for the old
 //     session's lock.
-//   - Tables are created before a batch, never within one. A new column has its configured type, or else the type of
-//     its first value.
+//   - A new column has its configured type, or else the type of its first value.
 //   - A batch fails if row-level security could hide one of the rows that it changes; see rowsecurity.go.
 //   - Failures are classified by SQLSTATE, never by message text.
 //   - No session state (prepared statements or settings) outlives a transaction, so transaction poolers are supported.

@@ -60,6 +60,7 @@ func (c *column) write(v filter.Result) (s string, null bool, err error) {
 	switch {
 	case v.Verbatim && c.class != bytea:
 		s, err = c.scalar(plain, v)
+		s = c.localize(s)
 	case c.class == array:
 		s, err = c.arrayLiteral(v, c.arrays, c.dimensions)
 	default:
@@ -91,7 +92,7 @@ func (c *column) scalar(of class, v filter.Result) (string, error) {
 		_, err := sqlsink.ParseNumber(v)
 		return sqlsink.Integer(v), err
 	case decimal, float4, float8, money:
-		return s, c.checkNumber(of, v)
+		return c.localize(s), c.checkNumber(of, v)
 	case instant, zonedInstant, date:
 		if s == "infinity" || s == "-infinity" {
 			return s, nil
@@ -153,6 +154,18 @@ func (c *column) checkNumber(of class, v filter.Result) error {
 		err = n.CheckScale(((c.modifier-typmodHeader)&(2*sign-1) ^ sign) - sign)
 	}
 	return err
+}
+
+// localize rewrites a plain number for a money column, whose input format depends on the server's locale. It returns
+// any other value unchanged.
+func (c *column) localize(s string) string {
+	if c.class != money && c.element != money || c.decimalPoint == "." {
+		return s
+	}
+	if _, err := sqlsink.ParseNumber(filter.Result{Kind: filter.Number, Text: s}); err != nil {
+		return s
+	}
+	return strings.Replace(sqlsink.ShortDecimal(s), ".", cmp.Or(c.decimalPoint, "?"), 1) // the server rejects "?"
 }
 
 func isCurrency(r rune) bool {

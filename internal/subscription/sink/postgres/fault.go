@@ -1,6 +1,7 @@
 package postgres
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"strings"
@@ -56,8 +57,8 @@ func (d *Dialect) Failure(err error) error {
 		d.pool.Reset()
 	}
 	var at *failedQuery
-	if errors.As(err, &at) && at.custom > 0 {
-		f.Message = d.Plan.Statements()[at.custom-1].Field + ": " + f.Message
+	if errors.As(err, &at) && at.custom != nil {
+		return at.custom.Failed(f)
 	}
 	return f
 }
@@ -103,4 +104,39 @@ func (d *Dialect) AddGrantHint(err error) error {
 		dbErr.Hint = fmt.Sprintf("to grant access, run: GRANT USAGE, CREATE ON SCHEMA %s TO %s", Quote(schema), Quote(d.pool.user))
 	}
 	return err
+}
+
+// hasCode reports whether err is a server error with the given SQLSTATE.
+func hasCode(err error, code string) bool {
+	var dbErr *pgconn.PgError
+	return errors.As(err, &dbErr) && dbErr.Code == code
+}
+
+// Diagnose identifies the column that rejected a single event, which the server reports for only a few errors. It has
+// the server convert each value separately.
+func (d *Dialect) Diagnose(ctx context.Context, s *Session, w *sqlsink.Work, f *subscription.Failure) {
+	if f.Code == "57014" && w.Events == 1 {
+		f.Fault = subscription.FaultUnknown // the batch cannot shrink, and the server may be slow in general
+	}
+	if f.Fault != subscription.FaultEvent || f.Code == "" || f.Column != "" || w.Events != 1 || w.Batch == nil || len(w.Batch.Touches) == 0 {
+		return
+	}
+	for i, value := range w.Batch.Touches[0].Values {
+		field := w.Table.Find(w.Batch.Columns[i])
+		if field == nil {
+			continue
+		}
+		written, null, err := columnOf(field).write(value)
+		if err != nil || null {
+			continue
+		}
+		read := Query{SQL: "select jsonb_populate_record(null::" + d.target() + ", jsonb_build_object($1::text, $2::text))", Params: []Param{Text(field.Name), Text(written)}}
+		if field.Document {
+			read = Query{SQL: "select $1::text::" + field.Type, Params: []Param{Text(written)}}
+		}
+		if _, err := s.Run(ctx, read); hasCode(err, f.Code) {
+			f.Column = field.Name
+			return
+		}
+	}
 }

@@ -14,7 +14,7 @@ var _ sqlsink.ForeignKeyEnforcer[*Session] = (*Dialect)(nil)
 
 // ForeignKeys returns the foreign keys of all schemas.
 func (d *Dialect) ForeignKeys(ctx context.Context, s *Session) (target string, all []sqlsink.ForeignKey, _ error) {
-	results, err := s.Run(ctx, Query{SQL: "select to_regclass($1)::text", Params: []Param{Text(d.target())}}, Query{SQL: `
+	results, err := s.send(ctx, nil, Query{SQL: "select to_regclass($1)::text", Params: []Param{Text(d.target())}}, Query{SQL: `
 		select conname, conrelid::regclass::text, confrelid::regclass::text, confdeltype not in ('a', 'r'),
 			(select bool_and(attnotnull) from pg_attribute where attrelid = conrelid and attnum = any(conkey)),
 			confupdtype not in ('a', 'r') and not (select indisprimary from pg_index where indexrelid = conindid)
@@ -47,9 +47,8 @@ func (d *Dialect) SuspendForeignKeys(ctx context.Context, s *Session) error {
 		where not exists (select from pg_trigger where tgrelid = any(oids) and tgenabled in ('O', 'R')
 				and not exists (select from pg_constraint c where c.oid = tgconstraint and c.contype = 'f'))
 			and not exists (select from pg_rewrite where ev_class = any(oids) and ev_enabled in ('O', 'R'))`})
-	var dbErr *pgconn.PgError
 	switch {
-	case errors.As(err, &dbErr) && dbErr.Code == "42501":
+	case hasCode(err, "42501"):
 		return sqlsink.CannotSuspendError(fmt.Sprintf("it lacks the privilege; as a superuser of PostgreSQL 15 or later, run: "+
 			"GRANT SET ON PARAMETER session_replication_role TO %s", Quote(d.pool.user)))
 	case err == nil && len(result.Rows) == 0:

@@ -40,7 +40,6 @@ func TestAlteredColumn(t *testing.T) {
 	s := open(t, db.url, orders)
 	s.Write(event{"", "a", `{"total": 1}`})
 	db.exec("alter table orders alter total type text")
-	sqlsinktest.WantFailure(t, s.Try(event{"", "a", `{"total": "none"}`}), subscription.FaultTransient, "")
 	s.Write(event{"", "a", `{"total": "none"}`})
 	if got := db.rows("select total from orders"); got != `[{"total":"none"}]` {
 		t.Error(got)

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/gesta-db/gesta/internal/base/lazy"
 	"github.com/gesta-db/gesta/internal/subscription"
 )
 
@@ -22,28 +21,17 @@ const (
 	UpdatesAndDeletes = "rwd"
 )
 
-// changedTable matches the table of an UPDATE, DELETE or MERGE. Other uses of these words yield no existing table.
-var changedTable = lazy.Regexp(`(?i)\b(update|delete\s+from|merge\s+into)\s+(?:only\s+)?(` +
-	Identifier + `(?:\s*\.\s*` + Identifier + `)?)`)
-
-// accessesOf returns the tables that a custom statement updates or deletes from.
+// accessesOf returns the tables that a custom statement names as its targets.
 func accessesOf(statement string) (all []Access) {
-	for _, at := range changedTable().FindAllStringSubmatch(statement, -1) {
-		commands := map[string]string{"u": updates, "d": deletes, "m": UpdatesAndDeletes}[strings.ToLower(at[1][:1])]
-		all = append(all, Access{at[2], commands})
+	writes, _ := syntax.Writes(statement)
+	for _, w := range writes {
+		for i, part := range w.Table {
+			w.Table[i] = Quote(part)
+		}
+		commands := map[string]string{"update": updates, "delete": deletes, "merge": UpdatesAndDeletes}[w.Verb]
+		all = append(all, Access{strings.Join(w.Table, "."), commands})
 	}
 	return all
-}
-
-// accesses returns the tables that the plan changes. For a rebuild, that is the live table.
-func (d *Dialect) accesses() []Access {
-	switch {
-	case d.Plan.Table == "":
-		return d.statementAccesses
-	case d.live != "":
-		return []Access{{d.live, UpdatesAndDeletes}}
-	}
-	return []Access{{d.target(), UpdatesAndDeletes}}
 }
 
 func accessParams(all []Access) []Param {
@@ -66,7 +54,7 @@ func RowSecurityActive(all []Access) Query {
 const hidingPolicies = `
 select to_regclass(name), case command when 'r' then 'SELECT' when 'w' then 'UPDATE' else 'DELETE' end
 from unnest($1, $2) t(name, commands), regexp_split_to_table(commands, '') command
-where row_security_active(to_regclass(name)) and (
+where command <> '' and row_security_active(to_regclass(name)) and (
 	select bool_or(polpermissive and always) and bool_and(polpermissive or always)
 	from pg_policy, lateral (select pg_get_expr(polqual, polrelid) = 'true' as always) q
 	where polrelid = to_regclass(name) and polcmd::text in (command, '*') and polqual is not null
@@ -91,5 +79,5 @@ func (d *Dialect) checkBatchRowSecurity(ctx context.Context, s *Session) error {
 	if !s.rowSecurity {
 		return nil
 	}
-	return d.CheckRowSecurity(ctx, s, d.accesses())
+	return d.CheckRowSecurity(ctx, s, *d.accesses.Load())
 }

@@ -51,7 +51,29 @@ func TestRowSecurity(t *testing.T) {
 
 func TestAccessesOf(t *testing.T) {
 	got := accessesOf(`with d as (Delete From only "a b".c returning *) merge into m using d on true when matched then do nothing`)
-	if want := []Access{{`"a b".c`, deletes}, {"m", UpdatesAndDeletes}}; !slices.Equal(got, want) {
+	if want := []Access{{`"a b"."c"`, deletes}, {`"m"`, UpdatesAndDeletes}}; !slices.Equal(got, want) {
 		t.Errorf("got %v, want %v", got, want)
+	}
+}
+
+// TestRowSecurityOfIndirectTables checks that neither comments nor views hide a table from the check.
+func TestRowSecurityOfIndirectTables(t *testing.T) {
+	db := newDatabase(t)
+	role := fmt.Sprint("writer", serial)
+	db.exec(fmt.Sprintf(`create role %s login; grant create on schema public to %[1]s; create table t (n int); create table u (n int);
+		alter table t enable row level security; create view owned as select * from t; grant all on t, u, owned to %[1]s`, role))
+	hides := map[string]bool{
+		"update -- note\n t set n = 1": true, `delete /* /* u */ */ from U&"\0074"`: true, "update owned set n = 1": false,
+		"with i as (insert into t values (1)) update u set n = length($x$ update t set $x$)": false,
+	}
+	if db.rows("select where current_setting('server_version_num')::int >= 150000") != "[]" {
+		db.exec("create view invoked with (security_invoker = on) as select * from t; grant all on invoked to " + role)
+		hides["update invoked set n = 1"] = true
+	}
+	for sql, want := range hides {
+		s := open(t, strings.Replace(db.url, "postgres@", role+"@", 1), fmt.Sprintf(`{"statements": {"A": {"sql": %q}}}`, sql))
+		if err := s.Reach(t.Context()); (err != nil) != want || want && !strings.Contains(err.Error(), "row-level security") {
+			t.Errorf("%s: got %v", sql, err)
+		}
 	}
 }

@@ -5,21 +5,24 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
-	"strconv"
+	"slices"
 	"time"
 
 	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/jackc/pgx/v5/pgxpool"
 
 	"github.com/gesta-db/gesta/internal/subscription"
+	"github.com/gesta-db/gesta/internal/subscription/sink/sqlsink"
 )
 
 // Query is a statement with its parameters.
 type Query struct {
 	SQL    string
 	Params []Param
-	// custom is the 1-based index of the custom statement, or 0 for a generated one.
-	custom int
+	// custom is nil for a generated statement.
+	custom *sqlsink.Statement
+	// parse is set if the statement must not run. Its result then has a row with the OID of each parameter's type.
+	parse bool
 }
 
 // Encode returns the parameters as the driver takes them.
@@ -43,22 +46,11 @@ type Param struct {
 
 // The OIDs of parameter types.
 const (
-	oidBytea, oidInt8, oidText, oidTexts = 17, 20, 25, 1009
+	oidText, oidTexts = 25, 1009
 )
 
 // Text returns a parameter of type text.
 func Text(s string) Param { return Param{value: []byte(s), oid: oidText} }
-
-func number[T int | uint32 | uint64 | int64](n T) Param {
-	return Param{value: strconv.AppendInt(nil, int64(n), 10), oid: oidInt8}
-}
-
-func raw(b []byte) Param {
-	if b == nil {
-		b = []byte{}
-	}
-	return Param{value: b, oid: oidBytea, binary: true}
-}
 
 // TextArray builds a text[] parameter in binary format. Elements may be NULL.
 type TextArray struct {
@@ -113,7 +105,7 @@ type Session struct {
 // failedQuery is an error together with the custom statement that caused it, if any.
 type failedQuery struct {
 	error
-	custom int
+	custom *sqlsink.Statement
 }
 
 func (f *failedQuery) Unwrap() error { return f.error }
@@ -122,6 +114,10 @@ func (f *failedQuery) Unwrap() error { return f.error }
 func (s *Session) Run(ctx context.Context, all ...Query) ([]*pgconn.Result, error) {
 	pipeline := s.Conn.Conn().PgConn().StartPipeline(ctx)
 	for _, q := range all {
+		if q.parse {
+			pipeline.SendPrepare("", q.SQL, nil)
+			continue
+		}
 		values, oids, formats := q.Encode()
 		pipeline.SendQueryParams(q.SQL, values, oids, formats, nil)
 	}
@@ -148,11 +144,18 @@ func collect(pipeline *pgconn.Pipeline, all []Query) ([]*pgconn.Result, error) {
 		if err != nil {
 			return nil, &failedQuery{err, q.custom}
 		}
-		reader, ok := result.(*pgconn.ResultReader)
-		if !ok {
+		switch result := result.(type) {
+		case *pgconn.ResultReader:
+			results[i] = result.Read()
+		case *pgconn.StatementDescription:
+			results[i] = &pgconn.Result{}
+			for _, oid := range result.ParamOIDs {
+				results[i].Rows = append(results[i].Rows, [][]byte{fmt.Append(nil, oid)})
+			}
+		default:
 			return nil, errors.New("the server returned fewer results than expected")
 		}
-		if results[i] = reader.Read(); results[i].Err != nil {
+		if results[i].Err != nil {
 			return nil, &failedQuery{results[i].Err, q.custom}
 		}
 	}
@@ -162,15 +165,61 @@ func collect(pipeline *pgconn.Pipeline, all []Query) ([]*pgconn.Result, error) {
 // Queue adds statements to those that the next Flush or Commit sends.
 func (s *Session) Queue(all ...Query) { s.queued = append(s.queued, all...) }
 
-// Flush sends the queued statements followed by more, and returns the result of the last one.
-func (s *Session) Flush(ctx context.Context, more Query) (*pgconn.Result, error) {
-	all := append(s.queued, more)
+// send sends the queued statements, then first, then more. It returns the results of more.
+func (s *Session) send(ctx context.Context, first []Query, more ...Query) ([]*pgconn.Result, error) {
+	all := slices.Concat(s.queued, first, more)
 	s.queued = nil
 	results, err := s.Run(ctx, all...)
 	if err != nil {
 		return nil, err
 	}
-	return results[len(results)-1], nil
+	return results[len(all)-len(more):], nil
+}
+
+// Flush sends the queued statements followed by more, and returns the result of the last one.
+func (s *Session) Flush(ctx context.Context, more Query) (*pgconn.Result, error) {
+	results, err := s.send(ctx, nil, more)
+	if err != nil {
+		return nil, err
+	}
+	return results[0], nil
+}
+
+// texts returns the rows of a result, which may be nil.
+func texts(r *pgconn.Result) (rows [][]string) {
+	for i := 0; r != nil && i < len(r.Rows); i++ {
+		rows = append(rows, make([]string, len(r.Rows[i])))
+		for k, value := range r.Rows[i] {
+			rows[i][k] = string(value)
+		}
+	}
+	return rows
+}
+
+// Select sends the queued statements, and returns the rows of a query.
+func (s *Session) Select(ctx context.Context, query string) ([][]string, error) {
+	result, err := s.Flush(ctx, Query{SQL: query})
+	return texts(result), err
+}
+
+// Exec queues statements.
+func (s *Session) Exec(_ context.Context, statements ...string) error {
+	for _, statement := range statements {
+		s.Queue(Query{SQL: statement})
+	}
+	return nil
+}
+
+// Begin queues the start of a transaction.
+func (s *Session) Begin(context.Context) error {
+	s.Queue(Begin()...)
+	return nil
+}
+
+// BeginSnapshot queues the start of a read-only transaction with a single snapshot.
+func (s *Session) BeginSnapshot(context.Context) error {
+	s.Queue(Query{SQL: "begin isolation level repeatable read read only"}, Begin()[1])
+	return nil
 }
 
 // Direct sends any queued statements, and returns the driver's connection.

@@ -1,130 +1,86 @@
 package postgres
 
 import (
-	"cmp"
+	"context"
 	"fmt"
 	"slices"
 	"strconv"
 	"strings"
 
-	"github.com/jackc/pgx/v5/pgconn"
-
-	"github.com/gesta-db/gesta/internal/base/errs"
+	"github.com/gesta-db/gesta/internal/connector/sqllex"
 	"github.com/gesta-db/gesta/internal/subscription/sink/sqlsink"
 )
 
 // MaxNameLength is the maximum length of an identifier, in bytes. The server silently truncates longer ones.
 const MaxNameLength = 63
 
-// table is the catalog's description of a user table. It is immutable once read.
-type table struct {
-	oid     string // empty if the table does not exist
-	columns []column
-	// strict is set if constraints or triggers check inserted rows beyond their column types. An update must then not
-	// be attempted as an insert.
-	strict bool
-	// managed is set if this package created the table and no column has been dropped since. New event fields are then
-	// added as columns.
-	managed bool
+// syntax holds the rules of PostgreSQL. A merge compares text, because json has no equality operator.
+var syntax = &sqlsink.Syntax{
+	Dialect: sqllex.Postgres, MaxName: MaxNameLength, InBytes: true,
+	Forbids: func(name string) bool { return slices.Contains(systemColumns, name) },
+	Text:    Literal, Bytes: "decode('%x', 'hex')", Hex: "encode(%s, 'hex')", IgnoreDuplicate: "on conflict do nothing",
+	Lock: "select pg_advisory_xact_lock(hashtextextended(%s, 0))", Mark: "table_oid", MarkIsOID: true,
+	Delete: "delete from %s as t", Update: "update %[1]s as t set %[4]s from %[2]s as n where %[3]s and (%[5]s)",
+	Overriding: "overriding system value", Assign: "{} = n.{}", Differs: "t.{}::text is distinct from n.{}::text", ShowKey: "t.{}",
 }
 
+// column holds the rules for the values of a column or a parameter.
 type column struct {
 	name string
-	// declaredType is the column's type. cast is that type without domains and modifiers.
-	declaredType, cast string
-	class              class
+	// cast is the type without domains and modifiers.
+	cast  string
+	class class
 	// modifier is the length, precision or scale of the base type in the catalog's encoding, or -1.
 	modifier int
-	// groupSeparator separates the thousands of a money value in the server's locale.
-	groupSeparator string
+	// groupSeparator and decimalPoint are those of a money value in the server's locale.
+	groupSeparator, decimalPoint string
 	// element is the class of an array's innermost elements. arrays exceeds 1 for an array of a domain over an array.
 	element   class
 	arrays    int
 	delimiter string
 	// dimensions is the number of array dimensions in the column's declaration, such as 2 for jsonb[][].
 	dimensions int
-	// required is set if an insert must supply a value. generated is set if the server computes it.
-	required, generated bool
-	// identity is set for GENERATED ALWAYS AS IDENTITY. An insert can override the value, but an update cannot set it.
-	identity bool
 	// jsonNull is set for a JSON column that does not accept NULL, and therefore stores a null as the JSON value.
 	jsonNull bool
 	// folds is set if different strings can denote the same value.
-	folds   bool
-	comment string
+	folds bool
 }
 
-func (t *table) find(name string) *column {
-	i := slices.IndexFunc(t.columns, func(c column) bool { return c.name == name })
-	if i < 0 {
-		return nil
+// columnOf returns the rules for a field, which are those of text if the table lacks it.
+func columnOf(f *sqlsink.Field) *column {
+	if c, exists := f.Detail.(*column); exists {
+		return c
 	}
-	return &t.columns[i]
-}
-
-// writesJSONNull reports whether a batch has a null that the table stores as the JSON value. The server would accept
-// that even after NOT NULL has been dropped, so such a batch must not rely on cached catalog data.
-func (t *table) writesJSONNull(b *sqlsink.Batch) bool {
-	return b.HasNull(func(name string) bool { c := t.find(name); return c != nil && c.jsonNull })
-}
-
-// named returns the columns with the given names. A missing one gets a placeholder, so that the server reports it.
-func (t *table) named(names []string) []*column {
-	columns := make([]*column, len(names))
-	for i, name := range names {
-		if columns[i] = t.find(name); columns[i] == nil {
-			columns[i] = &column{name: name, cast: "text", modifier: -1}
-		}
-	}
-	return columns
+	return &column{name: f.Name, cast: "text", modifier: -1}
 }
 
 // Quote returns a quoted identifier.
-func Quote(name string) string { return `"` + strings.ReplaceAll(name, `"`, `""`) + `"` }
+func Quote(name string) string { return syntax.Quote(name) }
 
 var escapeLiteral = strings.NewReplacer(`\`, `\\`, `'`, `''`)
 
 // Literal returns a string literal.
 func Literal(s string) string { return "E'" + escapeLiteral.Replace(s) + "'" }
 
-// qualified returns the quoted name of a table in the target table's schema.
-func (d *Dialect) qualified(name string) string {
-	if schema, _ := sqlsink.SplitName(d.Plan.Table); schema != "" {
+// inSchemaOf returns the quoted name of a table in the same schema as another.
+func inSchemaOf(other, name string) string {
+	if schema, _ := sqlsink.SplitName(other); schema != "" {
 		return Quote(schema) + "." + Quote(name)
 	}
 	return Quote(name)
 }
 
+// qualified returns the quoted name of a table in the target table's schema.
+func (d *Dialect) qualified(name string) string { return inSchemaOf(d.Plan.Live, name) }
+
+// Quote returns a table's name as SQL.
+func (*Dialect) Quote(table string) string {
+	_, name := sqlsink.SplitName(table)
+	return inSchemaOf(table, name)
+}
+
 // target returns the quoted name of the target table.
-func (d *Dialect) target() string {
-	_, name := sqlsink.SplitName(d.Plan.Table)
-	return d.qualified(name)
-}
-
-// checkNames rejects names that the server would truncate.
-func checkNames(p *sqlsink.Plan, at string) error {
-	schema, name := sqlsink.SplitName(p.Table)
-	all := map[string]string{schema: "table", name: "table"}
-	for _, c := range slices.Concat(p.Keys, p.Columns) {
-		all[c.Name] = "columns." + c.Name
-	}
-	for name, field := range all {
-		if len(name) > MaxNameLength {
-			return errs.New(errs.Invalid, "%s.%s has %d bytes; names in PostgreSQL have at most %d", at, field, len(name), MaxNameLength).With("field", at+"."+field)
-		}
-	}
-	return nil
-}
-
-// checkFieldNames rejects event fields whose names are not valid column names.
-func checkFieldNames(names []string) error {
-	for _, name := range names {
-		if name == "" || len(name) > MaxNameLength || strings.Contains(name, "\x00") || slices.Contains(systemColumns, name) {
-			return sqlsink.MappingFailure(name, fmt.Errorf("field %.80q cannot be used as a column: PostgreSQL column names have 1 to %d bytes and must not be system column names", name, MaxNameLength))
-		}
-	}
-	return nil
-}
+func (d *Dialect) target() string { return d.Quote(d.Plan.Table) }
 
 // systemColumns lists the hidden columns that every table has.
 var systemColumns = []string{"tableoid", "xmin", "cmin", "xmax", "cmax", "ctid"}
@@ -170,10 +126,12 @@ const JoinBaseType = `
 // varchar(3) would truncate a string that an assignment rejects. The modifier of money is the scale of its currency.
 const typeColumns = `format_type(base.outer_type, -1), format_type(base.oid, -1), base.arrays, t.typdelim,
 	case when base.oid = 'money'::regtype then scale(0::money::numeric) else base.modifier end,
-	case when base.oid = 'money'::regtype then substring(1000000::money::text from '[0-9]([^0-9]+)[0-9]') end`
+	case when base.oid = 'money'::regtype then substring(1000000::money::text from '[0-9]([^0-9]+)[0-9]') end,
+	case when base.oid = 'money'::regtype then substring(1::money::text from '1([^0-9]+)0') end`
 
 func parseType(row [][]byte) column {
 	c := column{cast: string(row[0]), class: classes[string(row[1])], delimiter: string(row[3]), groupSeparator: string(row[5])}
+	c.decimalPoint = string(row[6])
 	c.modifier, _ = strconv.Atoi(string(row[4]))
 	if c.arrays, _ = strconv.Atoi(string(row[2])); c.arrays > 0 {
 		c.class, c.element = array, c.class
@@ -181,29 +139,50 @@ func parseType(row [][]byte) column {
 	return c
 }
 
-func (d *Dialect) describe() Query { return describeTable(d.target(), cmp.Or(d.live, d.target())) }
+// schemaVersion is the format of an expression that changes with the columns, check constraints and triggers of the
+// tables in an array of OIDs, and with the locale of money. It is cheap enough for every batch.
+const schemaVersion = `(select md5(concat(current_setting('lc_monetary'),
+	string_agg(concat_ws(' ', attname, a.xmin, (select t.xmin from pg_type t where t.oid = atttypid)), ',' order by attrelid, attnum),
+	' ', (select sum(relchecks) from pg_class where oid = any(%[1]s)), ' ', (select count(*) from pg_trigger where tgrelid = any(%[1]s))))
+	from pg_attribute a where attrelid = any(%[1]s) and attnum > 0)`
 
-func describeTable(name, declaredBy string) Query {
-	return Query{SQL: describe, Params: []Param{Text(name), Text(declaredBy)}}
+// versionOf returns the expression for the schema version of tables.
+func versionOf(oids ...string) string {
+	return fmt.Sprintf(schemaVersion, "'{"+strings.Join(oids, ",")+"}'::oid[]")
 }
 
-func parseTable(r *pgconn.Result) *table {
-	t := &table{}
-	for _, row := range r.Rows {
-		yes := func(i int) bool { return string(row[i]) == "t" }
-		t.oid, t.strict, t.managed = string(row[0]), yes(1), yes(2) && !yes(3)
-		if row[4] != nil {
-			c := parseType(row[14:])
-			c.name, c.required, c.generated = string(row[4]), yes(5), yes(6)
-			c.jsonNull, c.identity = c.class == document && yes(8), yes(9)
-			c.dimensions, _ = strconv.Atoi(string(row[10]))
-			c.comment, c.declaredType = string(row[11]), string(row[12])
-			modifier, _ := strconv.Atoi(string(row[13]))
-			c.modifier = max(c.modifier, modifier)
-			c.folds = yes(7) ||
-				!slices.Contains([]class{integer, decimal, uuid}, c.class) && c.cast != "text" && c.cast != "character varying"
-			t.columns = append(t.columns, c)
-		}
+// Describe reads a table from the catalog. It reads the version first, so that the guard detects any later change.
+func (d *Dialect) Describe(ctx context.Context, s *Session, name string) (*sqlsink.Table, error) {
+	t := syntax.NewTable(name, d.Quote(name))
+	names := []Param{Text(t.Quoted), Text(t.Quoted)}
+	if d.Plan.Live != "" {
+		names[1] = Text(d.Quote(d.Plan.Live))
 	}
-	return t
+	results, err := s.send(ctx, nil, Query{SQL: "select " + fmt.Sprintf(schemaVersion, "array[to_regclass($1)::oid]"), Params: names[:1]},
+		Query{SQL: describe, Params: names})
+	if err != nil {
+		return nil, err
+	}
+	for _, row := range results[1].Rows {
+		yes := func(i int) bool { return string(row[i]) == "t" }
+		t.TableID, t.Strict, t.Managed = TableID(row[0]), yes(1), yes(2) && !yes(3)
+		if row[4] == nil {
+			continue
+		}
+		c := parseType(row[14:])
+		c.name, c.jsonNull = string(row[4]), c.class == document && yes(8)
+		c.dimensions, _ = strconv.Atoi(string(row[10]))
+		modifier, _ := strconv.Atoi(string(row[13]))
+		c.modifier = max(c.modifier, modifier)
+		c.folds = yes(7) || !slices.Contains([]class{integer, decimal, uuid}, c.class) && c.cast != "text" && c.cast != "character varying"
+		t.Add(&sqlsink.Field{Name: c.name, Type: string(row[12]), Comment: string(row[11]), Required: yes(5), Generated: yes(6), Identity: yes(9),
+			Document: c.class == document, Array: c.class == array, Number: c.class == integer || c.class == decimal, Detail: &c})
+	}
+	if t.Exists {
+		t.Guard = versionOf(t.Mark) + " = " + Literal(string(results[0].Rows[0][0]))
+	}
+	return t, nil
 }
+
+// Validate accepts every table, because the server rejects the statements for an unsuitable one.
+func (*Dialect) Validate(context.Context, *Session, *sqlsink.Table) error { return nil }

@@ -195,3 +195,17 @@ func TestFieldsNamedLikeSystemColumns(t *testing.T) {
 		t.Error(got)
 	}
 }
+
+func TestCanonicalType(t *testing.T) {
+	for _, same := range [][2]string{{"INT4 not null", "integer"}, {"decimal(8)", "numeric(8,0)"}, {"char", "character(1)"}, {"shop.code", "code"},
+		{"timestamptz(3)", "timestamp(3) with time zone"}, {"timestamp", "timestamp without time zone"}, {"int array", "integer[]"}} {
+		if a, b := canonicalType(same[0]), canonicalType(same[1]); a != b {
+			t.Errorf("%s is %s, but %s is %s", same[0], a, same[1], b)
+		}
+	}
+	for _, other := range []string{"numeric", "numeric(8,3)", "numeric(8,2)[]"} {
+		if canonicalType(other) == canonicalType("numeric(8,2)") {
+			t.Errorf("%s equals numeric(8,2)", other)
+		}
+	}
+}

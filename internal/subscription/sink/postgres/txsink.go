@@ -19,17 +19,12 @@ var _ subscription.Rebuilder = (*TxSink)(nil)
 
 // Dialect implements sqlsink.Dialect for one subscription.
 type Dialect struct {
+	*sqlsink.Cursors[*Session]
 	pool    *pool
 	release func()
 	Plan    *sqlsink.Plan
-	// known caches the catalog's description of the target table.
-	known atomic.Pointer[table]
-	// paramTypes caches the parameter types that the server inferred for the custom statements.
-	paramTypes atomic.Pointer[[][]column]
-	// live is the quoted name of the live table while the target is a shadow table, and "" otherwise.
-	live string
-	// statementAccesses lists the tables that the custom statements change.
-	statementAccesses []Access
+	// accesses lists the live tables that the plan changes. It is nil until custom statements have been described.
+	accesses atomic.Pointer[[]Access]
 }
 
 // Open returns the sink for a subscription that is not a mirror. url is the database URL with its secrets resolved. The
@@ -42,33 +37,30 @@ func (p *Pools) Open(s *resource.Subscription, url string) (subscription.TxSink,
 	if err != nil {
 		return nil, err
 	}
-	return &TxSink{sqlsink.New(d.Plan, d), d}, nil
+	return &TxSink{sqlsink.New(d.Plan, d, d.Cursors), d}, nil
 }
 
 // OpenDialect is like Open, but returns the dialect, on which a mirror builds. The caller must close it.
 func (p *Pools) OpenDialect(s *resource.Subscription, url string) (*Dialect, error) {
-	const at = "to.postgres"
 	to := s.To.Postgres
-	plan, err := sqlsink.Compile(&to.Table, at, s.WithState)
+	plan, err := syntax.Compile(&to.Table, "to.postgres", s.WithState)
 	if err != nil {
-		return nil, err
-	}
-	if err := checkNames(plan, at); err != nil {
 		return nil, err
 	}
 	of, err := p.pools.Acquire(url, func() (*pool, error) { return openPool(url, to.URL.Secret != "") })
 	if err != nil {
 		return nil, err
 	}
-	var accesses []Access
-	for _, statement := range plan.Statements() {
-		accesses = append(accesses, accessesOf(statement.SQL)...)
-	}
-	return &Dialect{pool: of, Plan: plan, statementAccesses: accesses, release: func() {
+	d := &Dialect{pool: of, Plan: plan, release: func() {
 		if p.pools.Release(url) {
 			of.Close()
 		}
-	}}, nil
+	}}
+	d.Cursors = sqlsink.NewCursors(syntax, d.qualified, d.createInternalTables)
+	if !plan.Custom() {
+		d.accesses.Store(&[]Access{{d.target(), UpdatesAndDeletes}})
+	}
+	return d, nil
 }
 
 // Close releases the reference to the connection pool.
@@ -82,12 +74,3 @@ func (d *Dialect) Connect(ctx context.Context) (*Session, error) {
 
 // User returns the role in the URL.
 func (d *Dialect) User() string { return d.pool.user }
-
-// ClearCache discards the cached catalog data.
-func (d *Dialect) ClearCache() {
-	d.known.Store(nil)
-	d.paramTypes.Store(nil)
-}
-
-// Name returns the target table's name as configured, and quoted.
-func (d *Dialect) Name() (configured, quoted string) { return d.Plan.Table, d.target() }

@@ -76,7 +76,6 @@ func TestRejectedValueFitsAfterAlter(t *testing.T) {
 	w, e := db.Worker(`{"table": "t", "upsert": {"id": "key"}, "columns": "data"}`, "o"), event{"", "a", `{"n": 1.005}`}
 	sqlsinktest.WantFailure(t, w.Try(e), subscription.FaultEvent, "")
 	db.Exec("alter table t alter n type numeric(8,3)")
-	sqlsinktest.WantFailure(t, w.Try(e), subscription.FaultTransient, "")
 	w.Write(e)
 	db.Expect("select n from t", "1.005")
 }
@@ -158,4 +157,37 @@ func TestFormattedMoneyInOtherLocales(t *testing.T) {
 			t.Errorf("%s: got %v, want exact = %t", c.amount, err, c.exact)
 		}
 	}
+}
+
+func TestMoneyUsesTheServersDecimalPoint(t *testing.T) {
+	german := column{class: money, modifier: 2, groupSeparator: ".", decimalPoint: ","}
+	list := german
+	list.class, list.element, list.arrays, list.delimiter = array, money, 1, ","
+	for _, c := range []struct {
+		to    column
+		value filter.Result
+		want  string
+	}{
+		{german, filter.Result{Kind: filter.Number, Text: "-19.990"}, "-19,99"},
+		{german, filter.Result{Kind: filter.Text, Text: "1.005 €"}, "1.005 €"},
+		{german, filter.Result{Kind: filter.Number, Text: "1.5", Verbatim: true}, "1,5"},
+		{column{class: money, groupSeparator: "."}, filter.Result{Kind: filter.Number, Text: "19.00"}, "19"},
+		{list, filter.Result{Kind: filter.JSON, Text: "[1.5]"}, `{"1,5"}`},
+		{list, filter.Result{Kind: filter.Text, Text: "{1.5,2}"}, `{"1,5",2}`},
+	} {
+		if got, _, err := c.to.write(c.value); err != nil || got != c.want {
+			t.Errorf("%s: got %s, %v; want %s", c.value.Text, got, err, c.want)
+		}
+	}
+}
+
+// TestAlteredParameterType checks that a statement's argument is encoded for its column's current type.
+func TestAlteredParameterType(t *testing.T) {
+	db := suiteDatabase(t)
+	db.Exec("create table t (v text)")
+	w := db.Worker(`{"statements": {"A": {"sql": "insert into t values ($1)", "args": ["data.v"]}}}`, "o")
+	w.Write(event{"A", "a", `{"v": "1"}`})
+	db.Exec("delete from t", "alter table t alter v type jsonb using v::jsonb")
+	w.Write(event{"A", "a", `{"v": "1"}`})
+	db.Expect("select jsonb_typeof(v) from t", "string")
 }

@@ -60,5 +60,5 @@ func commitFailure(err error) error {
 // one.
 func (d *Dialect) Failure(err error) error { return failure(err, d.plan.DynamicColumns) }
 
-// Diagnose returns err, because the schema cannot have changed during the batch.
-func (*Dialect) Diagnose(_ context.Context, _ *Session, _ *sqlsink.Work, err error) error { return err }
+// Diagnose does nothing, because Failure has already identified the column.
+func (*Dialect) Diagnose(context.Context, *Session, *sqlsink.Work, *subscription.Failure) {}

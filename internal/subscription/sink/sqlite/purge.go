@@ -29,13 +29,10 @@ const (
 // erasingKey is the context key that makes session.Commit request a purge.
 type erasingKey struct{}
 
-// erasing returns a context whose transactions request a purge.
-func erasing(ctx context.Context) context.Context { return context.WithValue(ctx, erasingKey{}, true) }
-
-// ErasingIfRemoves is like erasing, if one of the events deletes a stream.
+// ErasingIfRemoves returns a context whose transactions request a purge, if one of the events deletes a stream.
 func ErasingIfRemoves(ctx context.Context, events []subscription.Event) context.Context {
 	if slices.ContainsFunc(events, func(e subscription.Event) bool { return e.Removes() }) {
-		return erasing(ctx)
+		return context.WithValue(ctx, erasingKey{}, true)
 	}
 	return ctx
 }

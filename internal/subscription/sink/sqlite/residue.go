@@ -58,18 +58,11 @@ func (f *Files) residueOf(ctx context.Context, name string, exists func(subscrip
 
 // orphanedTables describes the tables that a deleted subscription has written and that no current one writes.
 func orphanedTables(ctx context.Context, db *sql.DB, exists func(subscription string) bool) (orphaned []string, err error) {
-	rows, err := db.QueryContext(ctx, `select distinct subscription, table_name from gesta_cursors where cursor <> x'' and (table_name = ''
-		or exists (select 1 from sqlite_schema where name = table_name collate nocase)) order by table_name`)
-	if err != nil {
-		return nil, err
-	}
-	defer rows.Close()
+	rows, err := readRows(db.QueryContext(ctx, `select distinct subscription, table_name from gesta_cursors where cursor <> x'' and (table_name = ''
+		or exists (select 1 from sqlite_schema where name = table_name collate nocase)) order by table_name`))
 	var current []string
-	for rows.Next() {
-		var id, table string
-		if err := rows.Scan(&id, &table); err != nil {
-			return nil, err
-		}
+	for _, row := range rows {
+		id, table := row[0], row[1]
 		switch live := exists(id); {
 		case table == "" && !live: // custom statements, or a mirror
 			orphaned = append(orphaned, "its tables")
@@ -79,5 +72,5 @@ func orphanedTables(ctx context.Context, db *sql.DB, exists func(subscription st
 			orphaned = append(orphaned, "table "+table)
 		}
 	}
-	return slices.DeleteFunc(slices.Compact(orphaned), func(t string) bool { return slices.Contains(current, t) }), rows.Err()
+	return slices.DeleteFunc(slices.Compact(orphaned), func(t string) bool { return slices.Contains(current, t) }), err
 }

@@ -1,10 +1,9 @@
 package sqlite
 
 import (
+	"cmp"
 	"context"
 	"database/sql"
-
-	"github.com/gesta-db/gesta/internal/subscription/sink/sqlsink"
 )
 
 // Session uses the file's only connection. It holds the connection from Begin until Rollback or Release, so that no
@@ -15,8 +14,8 @@ type Session struct {
 	Tx   *sql.Tx
 	// statements caches the transaction's prepared statements.
 	statements map[string]*sql.Stmt
-	// target is the table that the checkpoint will belong to.
-	target sqlsink.TableID
+	// merged is set if the transaction has replaced the rows of a rebuilt table.
+	merged bool
 	// unblock resumes the live subscription that BlockLive has blocked, or is nil.
 	unblock func()
 	// Suspended holds the statements that recreate the triggers that a mirror has dropped in this transaction. It is
@@ -36,23 +35,28 @@ func (s *Session) Begin(ctx context.Context) (err error) {
 	if s.Tx, err = s.Conn.BeginTx(ctx, nil); err != nil {
 		return failure(err, false)
 	}
-	s.statements, s.Suspended = map[string]*sql.Stmt{}, nil
+	s.statements, s.Suspended, s.merged = map[string]*sql.Stmt{}, nil, false
 	_, err = s.Tx.ExecContext(ctx, internalDDL)
 	return err
 }
+
+// BeginSnapshot is the same as Begin, which excludes all other writers.
+func (s *Session) BeginSnapshot(ctx context.Context) error { return s.Begin(ctx) }
 
 // Commit commits the transaction.
 func (s *Session) Commit(ctx context.Context) error {
 	if err := s.RestoreTriggers(ctx); err != nil {
 		return err
 	}
-	if ctx.Value(erasingKey{}) != nil {
+	if s.merged || ctx.Value(erasingKey{}) != nil {
 		if err := s.file.purger.request(ctx, s.Tx); err != nil {
 			return err
 		}
 	}
 	s.file.idle.Reset(idleTimeout)
-	return commitFailure(s.Tx.Commit())
+	tx := s.Tx
+	s.Tx = nil
+	return commitFailure(tx.Commit())
 }
 
 // Rollback rolls back any open transaction, and frees the connection for other sessions.
@@ -85,6 +89,44 @@ func (s *Session) Exec(ctx context.Context, statements ...string) error {
 		}
 	}
 	return nil
+}
+
+// Select returns the rows of a query. If no transaction is open, it uses one of its own.
+func (s *Session) Select(ctx context.Context, query string) ([][]string, error) {
+	if s.Tx == nil {
+		defer s.Rollback()
+		if err := s.Begin(ctx); err != nil {
+			return nil, err
+		}
+	}
+	return s.query(ctx, query)
+}
+
+// query returns the rows of a query with arguments.
+func (s *Session) query(ctx context.Context, query string, args ...any) ([][]string, error) {
+	return readRows(s.Tx.QueryContext(ctx, query, args...))
+}
+
+// readRows returns the rows of a query as text, and closes it.
+func readRows(found *sql.Rows, err error) (rows [][]string, _ error) {
+	if err != nil {
+		return nil, err
+	}
+	defer found.Close()
+	names, err := found.Columns()
+	values, into := make([]sql.NullString, len(names)), make([]any, len(names))
+	for i := range values {
+		into[i] = &values[i]
+	}
+	for err == nil && found.Next() {
+		err = found.Scan(into...)
+		row := make([]string, len(values))
+		for i, value := range values {
+			row[i] = value.String
+		}
+		rows = append(rows, row)
+	}
+	return rows, cmp.Or(err, found.Err())
 }
 
 // RestoreTriggers recreates the suspended triggers.

@@ -22,11 +22,10 @@ var _ subscription.Rebuilder = (*TxSink)(nil)
 
 // Dialect implements sqlsink.Dialect for one subscription.
 type Dialect struct {
+	*sqlsink.Cursors[*Session]
 	files *Files
 	file  *file
 	plan  *sqlsink.Plan
-	// live is the name of the live table while the target is a shadow table, and "" otherwise.
-	live string
 }
 
 // Open returns the sink for a subscription that is not a mirror. An error means that the definition is invalid or the
@@ -39,26 +38,22 @@ func (f *Files) Open(s *resource.Subscription) (subscription.TxSink, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &TxSink{sqlsink.New(d.plan, d), d}, nil
+	return &TxSink{sqlsink.New(d.plan, d, d.Cursors), d}, nil
 }
 
 // OpenDialect is like Open, but returns the dialect, on which a mirror builds. The caller must close it.
 func (f *Files) OpenDialect(s *resource.Subscription) (*Dialect, error) {
 	to := s.To.SQLite
-	plan, err := sqlsink.Compile(&to.Table, "to.sqlite", s.WithState)
+	plan, err := syntax.Compile(&to.Table, "to.sqlite", s.WithState)
 	if err != nil {
 		return nil, err
-	}
-	for _, statement := range plan.Statements() {
-		if err := checkSingleStatement(statement); err != nil {
-			return nil, err
-		}
 	}
 	of, err := f.acquire(to.File)
 	if err != nil {
 		return nil, err
 	}
-	return &Dialect{files: f, file: of, plan: plan}, nil
+	created := func(context.Context, *Session) error { return nil } // by Session.Begin
+	return &Dialect{sqlsink.NewCursors(syntax, Quote, created), f, of, plan}, nil
 }
 
 // Peek returns the lane's row without creating or writing anything. If the file does not exist, the row is empty.
@@ -76,7 +71,7 @@ func (d *Dialect) Peek(ctx context.Context, lane subscription.Lane) (row subscri
 		return row, err
 	}
 	defer db.Close()
-	found := db.QueryRowContext(ctx, "select counter, cursor, paused from gesta_cursors"+whereLane, laneArgs(lane)...)
+	found := db.QueryRowContext(ctx, "select counter, cursor, paused from gesta_cursors"+d.WhereLane(lane))
 	err = found.Scan(&row.Counter, &row.Cursor, &row.Paused)
 	if errors.Is(err, sql.ErrNoRows) {
 		err = nil
@@ -98,31 +93,4 @@ func (d *Dialect) ConnectReader(context.Context) (*Session, error) {
 	}
 	db, err := d.files.Reader(d.file.name)
 	return &Session{file: d.file, Reader: db}, err
-}
-
-// ClearCache does nothing, because the schema is read in every transaction.
-func (*Dialect) ClearCache() {}
-
-// Name returns the target table's name as configured, and quoted.
-func (d *Dialect) Name() (configured, quoted string) { return d.plan.Table, Quote(d.plan.Table) }
-
-// Check creates any missing tables and compiles the statements of a batch, in a transaction that is never committed.
-func (d *Dialect) Check(ctx context.Context, s *Session) error {
-	if err := s.Begin(ctx); err != nil {
-		return err
-	}
-	if d.plan.Custom() {
-		return d.tryCalls(ctx, s)
-	}
-	t, err := d.prepare(ctx, s.Tx, nil)
-	if err != nil {
-		return err
-	}
-	if !t.exists {
-		return sqlsink.MissingTableFailure(d.Name())
-	}
-	if err := d.checkKeys(t); err != nil {
-		return err
-	}
-	return d.tryWrite(ctx, s, t)
 }

@@ -14,21 +14,14 @@ import (
 
 // writer implements sqlsink.Writer. It writes one row at a time, with one prepared statement per set of columns.
 type writer struct {
-	*Dialect
+	dialect *Dialect
+	*sqlsink.Rows
 	session *Session
-	table   *table
-	keys    []*column
-	// columns is parallel to the batch's columns.
-	columns []*column
-	remove  string
-	upserts map[string]*upsert
 }
 
-func (d *Dialect) writer(s *Session, t *table, columns []string) *writer {
-	w := &writer{Dialect: d, session: s, table: t, keys: t.named(d.plan.KeyNames()), columns: t.named(columns)}
-	w.remove = fmt.Sprintf("delete from %s where %s", Quote(d.plan.Table), joinColumns(w.keys, "? = %", " and "))
-	w.upserts = map[string]*upsert{}
-	return w
+// Writer returns the writer for a batch.
+func (d *Dialect) Writer(_ context.Context, s *Session, r *sqlsink.Rows) (sqlsink.Writer, error) {
+	return &writer{d, r, s}, nil
 }
 
 // run executes a statement, preparing it once per transaction.
@@ -45,24 +38,66 @@ func (d *Dialect) run(ctx context.Context, s *Session, text string, args ...any)
 	return result, failure(err, true)
 }
 
-// KeyEncoder returns the function that encodes keys for the given columns.
-func (w *writer) KeyEncoder(names []string) func(int, filter.Result) (string, error) {
-	columns := w.table.named(names)
-	return func(i int, value filter.Result) (string, error) { return columns[i].key(value) }
+// run is like Dialect.run, but only checks ctx, because the driver starts a goroutine for each cancelable statement.
+func (w *writer) run(ctx context.Context, text string, args ...any) (sql.Result, error) {
+	if ctx.Err() != nil {
+		return nil, ctx.Err()
+	}
+	return w.dialect.run(context.WithoutCancel(ctx), w.session, text, args...)
+}
+
+// lookUp runs a query once for each key, which supplies its arguments, and calls found with the index and the rows.
+func (w *writer) lookUp(ctx context.Context, query string, keys [][]string, found func(i int, rows [][]string)) error {
+	statement, err := w.session.Tx.PrepareContext(ctx, query)
+	if err != nil {
+		return err
+	}
+	defer statement.Close()
+	for i, key := range keys {
+		rows, err := readRows(statement.QueryContext(context.WithoutCancel(ctx), anyOf(key)...))
+		if err = cmp.Or(err, ctx.Err()); err != nil {
+			return err
+		}
+		found(i, rows)
+	}
+	return nil
+}
+
+func anyOf(key []string) []any {
+	all := make([]any, len(key))
+	for i, part := range key {
+		all[i] = part
+	}
+	return all
+}
+
+// where returns a clause that compares the columns with parameters.
+func where(columns []*sqlsink.Field) string {
+	return " where " + sqlsink.Join(columns, "{} = ?", " and ")
+}
+
+// remove returns the statement that deletes a row.
+func (w *writer) remove() string { return "delete from " + w.Table.Quoted + where(w.Keys) }
+
+// EncodeKey returns the canonical text of a key value.
+func (*writer) EncodeKey(f *sqlsink.Field, value filter.Result) (string, error) {
+	return columnOf(f).key(value)
+}
+
+// Find returns the keys of the rows that have one of the given keys.
+func (w *writer) Find(ctx context.Context, keys [][]string) (all [][]string, err error) {
+	err = w.lookUp(ctx, w.SelectKeys()+where(w.Keys), keys, func(_ int, rows [][]string) { all = append(all, rows...) })
+	return all, err
 }
 
 // clearBatchSize is the number of streams per DELETE statement. Most tables have no index for this lookup.
 const clearBatchSize = 500
 
 // DeleteMatching deletes the rows with the given values.
-func (w *writer) DeleteMatching(ctx context.Context, names []string, keys [][]string) error {
-	if !w.table.exists {
-		return nil
-	}
-	columns := w.table.named(names)
+func (w *writer) DeleteMatching(ctx context.Context, columns []*sqlsink.Field, keys [][]string) error {
 	for part := range slices.Chunk(keys, clearBatchSize) {
-		one := "(" + joinColumns(columns, "%", ", ") + ")"
-		text := fmt.Sprintf("delete from %s where (%s) in (values %s)", Quote(w.plan.Table), joinColumns(columns, "?", ", "), strings.Repeat(one+", ", len(part)-1)+one)
+		one := "(" + sqlsink.Join(columns, "?", ", ") + ")"
+		text := fmt.Sprintf("delete from %s where (%s) in (values %s)", w.Table.Quoted, sqlsink.List(columns), strings.Repeat(one+", ", len(part)-1)+one)
 		if _, err := w.session.Tx.ExecContext(ctx, text, anyOf(slices.Concat(part...))...); err != nil {
 			return failure(err, true)
 		}
@@ -73,180 +108,71 @@ func (w *writer) DeleteMatching(ctx context.Context, names []string, keys [][]st
 // DeleteSiblings looks up the rows of each parent, and deletes those that it does not keep. A statement could not list
 // the others, because the number of parameters is limited.
 func (w *writer) DeleteSiblings(ctx context.Context, parents []sqlsink.Parent) error {
-	if !w.table.exists {
-		return nil
-	}
-	n := len(parents[0].Key)
-	lookup, err := w.session.Tx.PrepareContext(ctx, fmt.Sprintf("select %s from %s where %s",
-		joinColumns(w.keys[n:], "coalesce(cast(? as text), '')", ", "), Quote(w.plan.Table), joinColumns(w.keys[:n], "? = %", " and ")))
-	if err != nil {
-		return w.Failure(err)
-	}
-	defer lookup.Close()
-	uncanceled := context.WithoutCancel(ctx) // the driver starts a goroutine for each cancelable statement
+	var keys, unlisted [][]string
 	for _, p := range parents {
-		unlisted, err := w.unlisted(uncanceled, lookup, p)
-		if err = cmp.Or(err, ctx.Err()); err != nil {
-			return err
+		keys = append(keys, p.Key)
+	}
+	n := len(keys[0])
+	query := "select " + sqlsink.Join(w.Keys[n:], "cast({} as text)", ", ") + " from " + w.Table.Quoted + where(w.Keys[:n])
+	err := w.lookUp(ctx, query, keys, func(i int, rows [][]string) {
+		for _, row := range rows {
+			key := slices.Concat(keys[i], row)
+			if _, kept := slices.BinarySearchFunc(parents[i].Keep, key, slices.Compare); !kept {
+				unlisted = append(unlisted, key)
+			}
 		}
-		for _, key := range unlisted {
-			if _, err := w.run(uncanceled, w.session, w.remove, anyOf(key)...); err != nil {
+	})
+	if err != nil {
+		return err
+	}
+	return w.delete(ctx, unlisted)
+}
+
+func (w *writer) delete(ctx context.Context, keys [][]string) (err error) {
+	for i, remove := 0, w.remove(); i < len(keys) && err == nil; i++ {
+		_, err = w.run(ctx, remove, anyOf(keys[i])...)
+	}
+	return err
+}
+
+// Apply writes the changes: first the deletes, then the writes.
+func (w *writer) Apply(ctx context.Context, changes []*sqlsink.Change) error {
+	deleted, shapes := w.Shapes(changes)
+	if err := w.delete(ctx, deleted); err != nil {
+		return err
+	}
+	for _, s := range shapes {
+		update, insert := w.upsert(s)
+		for _, c := range s.Changes {
+			if err := w.put(ctx, s, c, update, insert); err != nil {
 				return err
 			}
 		}
 	}
-	return nil
+	return w.recordDeletions(ctx, changes)
 }
 
-// unlisted returns the keys of the rows that a parent has and does not keep. lookup selects their other key columns.
-func (w *writer) unlisted(ctx context.Context, lookup *sql.Stmt, p sqlsink.Parent) (keys [][]string, _ error) {
-	found, err := lookup.QueryContext(ctx, anyOf(p.Key)...)
-	if err != nil {
-		return nil, err
-	}
-	defer found.Close()
-	for found.Next() {
-		key := make([]string, len(w.keys))
-		var into []any
-		for i := copy(key, p.Key); i < len(key); i++ {
-			into = append(into, &key[i])
-		}
-		if err := found.Scan(into...); err != nil {
-			return nil, err
-		}
-		if _, kept := slices.BinarySearchFunc(p.Keep, key, slices.Compare); !kept {
-			keys = append(keys, key)
-		}
-	}
-	return keys, found.Err()
-}
-
-// Apply writes the changes in order.
-func (w *writer) Apply(ctx context.Context, changes []*sqlsink.Change) error {
-	uncanceled := context.WithoutCancel(ctx) // the driver starts a goroutine for each cancelable statement
-	for _, c := range changes {
-		if ctx.Err() != nil {
-			return ctx.Err()
-		}
-		if err := w.change(uncanceled, c); err != nil {
-			return err
-		}
-	}
-	return w.recordDeletions(uncanceled, changes)
-}
-
-// Versions reads the versions of existing and deleted rows.
-func (w *writer) Versions(ctx context.Context, keys [][]string) (map[string]*sqlsink.Version, error) {
-	known := map[string]*sqlsink.Version{}
-	row, err := w.session.Tx.PrepareContext(ctx, fmt.Sprintf("select %s from %s where %s", Quote(w.plan.Version), Quote(w.plan.Table), joinColumns(w.keys, "? = %", " and ")))
-	if err != nil {
-		return nil, err
-	}
-	deleteStmt, err := w.session.Tx.PrepareContext(ctx, "select version from gesta_deleted where mark = ? and key = ?")
-	if err != nil {
-		return nil, err
-	}
-	for _, key := range keys {
-		var text sql.NullString
-		if err := row.QueryRowContext(ctx, anyOf(key)...).Scan(&text); err == sql.ErrNoRows {
-			err = deleteStmt.QueryRowContext(ctx, w.mark(), sqlsink.KeyText(key)).Scan(&text)
-			if err != nil && err != sql.ErrNoRows {
-				return nil, err
-			}
-		} else if err != nil {
-			return nil, err
-		}
-		known[sqlsink.MapKey(key)] = sqlsink.ParseVersion(text.String)
-	}
-	return known, nil
-}
-
-func (w *writer) mark() string { return markOfRows(w.plan.Table, w.table) }
-
-func markOfRows(name string, t *table) string { return name + " " + t.mark }
-
-func anyOf(key []string) []any {
-	all := make([]any, len(key))
-	for i, part := range key {
-		all[i] = part
-	}
-	return all
-}
-
-// recordDeletions stores the versions of deleted rows, and removes the entries of rows that exist again.
-func (w *writer) recordDeletions(ctx context.Context, changes []*sqlsink.Change) (err error) {
-	if w.plan.Version == "" {
-		return nil
-	}
-	for _, c := range changes {
-		if c.Write {
-			_, err = w.run(ctx, w.session, "delete from gesta_deleted where mark = ? and key = ?", w.mark(), sqlsink.KeyText(c.Key))
-		} else {
-			_, err = w.run(ctx, w.session, "insert into gesta_deleted values (?, ?, ?) on conflict (mark, key) do update set version = excluded.version", w.mark(), sqlsink.KeyText(c.Key), c.Version.String())
-		}
-		if err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-// upsert holds the statements that write a set of columns. Their arguments are the values followed by the key.
-type upsert struct {
-	update, insert string
-	// updateFirst is set if an insert would be checked against more than the column types, so that an existing row must
-	// not be written by the insert's ON CONFLICT clause.
-	updateFirst bool
-}
-
-func (w *writer) newUpsert(set []*column) *upsert {
-	table, all := Quote(w.plan.Table), slices.Concat(set, w.keys)
-	conflict, change := "nothing", joinColumns(w.keys, "? = ?", ", ")
+// upsert returns the statements that write a shape. Their arguments are the values followed by the key.
+func (w *writer) upsert(s *sqlsink.Shape) (update, insert string) {
+	set := s.Others()
+	all, conflict, change := slices.Concat(set, w.Keys), "nothing", sqlsink.Join(w.Keys, "{} = {}", ", ")
 	if len(set) > 0 {
-		change = joinColumns(set, "? = %", ", ")
-		conflict = "update set " + joinColumns(set, "? = excluded.?", ", ")
+		change, conflict = sqlsink.Join(set, "{} = ?", ", "), "update set "+sqlsink.Join(set, "{} = excluded.{}", ", ")
 	}
-	return &upsert{
-		update: fmt.Sprintf("update %s set %s where %s", table, change, joinColumns(w.keys, "? = %", " and ")),
-		insert: fmt.Sprintf("insert into %s (%s) values (%s) on conflict (%s) do %s",
-			table, joinColumns(all, "?", ", "), joinColumns(all, "%", ", "), joinColumns(w.keys, "?", ", "), conflict),
-		updateFirst: w.table.strict || w.table.omitsRequired(all),
-	}
-}
-
-func (w *writer) change(ctx context.Context, c *sqlsink.Change) error {
-	if c.Clear {
-		if _, err := w.run(ctx, w.session, w.remove, anyOf(c.Key)...); err != nil {
-			return err
-		}
-	}
-	if !c.Write {
-		return nil
-	}
-	args, set := make([]any, 0, len(c.Key)+len(c.Values)), make([]*column, 0, len(c.Values))
-	name := make([]byte, len(c.Values))
-	for i, v := range c.Values {
-		if v.Kind == filter.None || w.columns[i].generated && w.plan.DynamicColumns {
-			continue
-		}
-		value, err := w.columns[i].write(v)
-		if err != nil {
-			return err
-		}
-		name[i], args, set = 1, append(args, value), append(set, w.columns[i])
-	}
-	u := w.upserts[string(name)]
-	if u == nil {
-		u = w.newUpsert(set)
-		w.upserts[string(name)] = u
-	}
-	return w.put(ctx, u, append(args, anyOf(c.Key)...))
+	return "update " + w.Table.Quoted + " set " + change + where(w.Keys), fmt.Sprintf("insert into %s (%s) values (%s) on conflict (%s) do %s",
+		w.Table.Quoted, sqlsink.List(all), sqlsink.Join(all, "?", ", "), sqlsink.List(w.Keys), conflict)
 }
 
 // put updates a row if it exists and inserts it otherwise.
-func (w *writer) put(ctx context.Context, u *upsert, args []any) error {
-	if u.updateFirst {
-		result, err := w.run(ctx, w.session, u.update, args...)
+func (w *writer) put(ctx context.Context, s *sqlsink.Shape, c *sqlsink.Change, update, insert string) (err error) {
+	args := make([]any, len(s.At), len(s.Fields))
+	for i, f := range s.Others() {
+		if args[i], err = columnOf(f).write(c.Values[s.At[i]]); err != nil {
+			return err
+		}
+	}
+	if args = append(args, anyOf(c.Key)...); s.UpdateFirst {
+		result, err := w.run(ctx, update, args...)
 		if err != nil {
 			return err
 		}
@@ -254,48 +180,43 @@ func (w *writer) put(ctx context.Context, u *upsert, args []any) error {
 			return err
 		}
 	}
-	_, err := w.run(ctx, w.session, u.insert, args...)
+	_, err = w.run(ctx, insert, args...)
 	return err
 }
 
-// omitsRequired reports whether columns omits a column that an insert requires.
-func (t *table) omitsRequired(columns []*column) bool {
-	for _, c := range t.columns {
-		found := !c.required
-		for _, has := range columns {
-			found = found || strings.EqualFold(has.name, c.name)
+// Versions reads the versions of existing and deleted rows.
+func (w *writer) Versions(ctx context.Context, keys [][]string) (map[string]*sqlsink.Version, error) {
+	var existing, missing, deleted [][]string
+	err := w.lookUp(ctx, "select "+Quote(w.Plan.Version)+" from "+w.Table.Quoted+where(w.Keys), keys, func(i int, rows [][]string) {
+		if len(rows) > 0 {
+			existing = append(existing, slices.Concat(keys[i], rows[0]))
+		} else {
+			missing = append(missing, []string{sqlsink.KeyText(keys[i])})
 		}
-		if !found {
-			return true
-		}
+	})
+	if err == nil {
+		query := "select key, version from gesta_deleted where key = ? and mark = " + w.mark()
+		err = w.lookUp(ctx, query, missing, func(_ int, rows [][]string) { deleted = append(deleted, rows...) })
 	}
-	return false
+	return sqlsink.ParseVersions(existing, deleted), err
 }
 
-// joinColumns expands format for each column and joins the results. In format, ? is the column name and % is a
-// parameter.
-func joinColumns(columns []*column, format, between string) string {
-	parts := make([]string, len(columns))
-	for i, c := range columns {
-		name, value, _ := strings.Cut(format, "%")
-		parts[i] = strings.ReplaceAll(name, "?", Quote(c.name))
-		if strings.Contains(format, "%") {
-			parts[i] += "?" + value
-		}
-	}
-	return strings.Join(parts, between)
-}
+func (w *writer) mark() string { return w.dialect.VersionMark(w.Table.Name, w.Table.TableID) }
 
-// tryWrite has SQLite compile the statements of a batch.
-func (d *Dialect) tryWrite(ctx context.Context, s *Session, t *table) error {
-	var names []string
-	for _, c := range d.plan.Columns {
-		names = append(names, c.Name)
+// recordDeletions stores the versions of deleted rows, and removes the entries of rows that exist again.
+func (w *writer) recordDeletions(ctx context.Context, changes []*sqlsink.Change) (err error) {
+	if w.Plan.Version == "" {
+		return nil
 	}
-	w := d.writer(s, t, names)
-	u := w.newUpsert(w.columns)
-	for _, text := range []string{u.update, u.insert, w.remove} {
-		if _, err := s.Tx.PrepareContext(ctx, text); err != nil {
+	forget := "delete from gesta_deleted where key = ? and mark = " + w.mark()
+	record := "insert into gesta_deleted values (" + w.mark() + ", ?, ?) on conflict (mark, key) do update set version = excluded.version"
+	for _, c := range changes {
+		if c.Write {
+			_, err = w.run(ctx, forget, sqlsink.KeyText(c.Key))
+		} else {
+			_, err = w.run(ctx, record, sqlsink.KeyText(c.Key), c.Version.String())
+		}
+		if err != nil {
 			return err
 		}
 	}

@@ -1,6 +1,7 @@
 package sqlsink
 
 import (
+	"encoding/json"
 	"math/big"
 	"slices"
 	"strings"
@@ -155,8 +156,8 @@ func versionOf(t *Touch, guard int, name string) (v *Version, err error) {
 	return v, nil
 }
 
-// ParseVersion parses a stored version, which is a number or a time. It returns nil for anything else.
-func ParseVersion(text string) *Version {
+// parseVersion parses a stored version, which is a number or a time. It returns nil for anything else.
+func parseVersion(text string) *Version {
 	if v, ok := NumberVersion(text); ok {
 		return v
 	}
@@ -164,4 +165,20 @@ func ParseVersion(text string) *Version {
 		return v
 	}
 	return nil
+}
+
+// ParseVersions returns the result of Writer.Versions. A row of existing holds a canonical key followed by its version,
+// and a row of deleted holds the KeyText and the version.
+func ParseVersions(existing, deleted [][]string) map[string]*Version {
+	known := map[string]*Version{}
+	for _, row := range existing {
+		known[MapKey(row[:len(row)-1])] = parseVersion(row[len(row)-1])
+	}
+	for _, row := range deleted {
+		var key []string
+		if v := parseVersion(row[1]); v != nil && json.Unmarshal([]byte(row[0]), &key) == nil {
+			known[MapKey(key)] = v
+		}
+	}
+	return known
 }

@@ -19,6 +19,10 @@ type Checkpoint struct {
 	Stored, Current TableID
 	// Saved is set if the row names a table, as it does after any write but a pause.
 	Saved bool
+	// Guard is the Table.Guard of the description that the batch relies on.
+	Guard string
+
+	label string // the name that the row has for its table
 }
 
 // TableLost reports whether the checkpoint's table has been dropped or replaced.

@@ -63,8 +63,8 @@ func (b *Batch) findOrigins(p *Plan, events []subscription.Event) {
 }
 
 // Origin returns the captured column that determines the type of a new column. ok is false if there is none.
-func (b *Batch) Origin(column string) (o Origin, ok bool) {
-	all := b.origins[column]
+func (n *Need) Origin() (o Origin, ok bool) {
+	all := n.batch.origins[n.Name]
 	if len(all) == 0 {
 		return o, false
 	}
@@ -73,10 +73,10 @@ func (b *Batch) Origin(column string) (o Origin, ok bool) {
 
 var errMixedTypes = errors.New("the captured column's type changes within the batch")
 
-// CheckOneType rejects a batch within which the type of a captured column changes, so that it is split there. A dialect
-// calls it before any DDL, because the earlier rows may not fit the new type. b may be nil.
-func (b *Batch) CheckOneType() error {
-	if b == nil {
+// checkOneType rejects a batch within which the type of a captured column changes, so that it is split there, if one of
+// the columns to define is a copy. The earlier rows may not fit the new type.
+func (b *Batch) checkOneType(columns []Definition) error {
+	if !slices.ContainsFunc(columns, func(c Definition) bool { return strings.HasPrefix(c.Comment, CopyMarkPrefix) }) {
 		return nil
 	}
 	for column, all := range b.origins {
@@ -105,18 +105,19 @@ func (o Origin) Mark(typ string) string {
 
 func hash(s string) uint32 { return crc32.ChecksumIEEE([]byte(s)) }
 
-// Retyped returns the captured column if typeOf has changed for it since a column got the given comment. It ignores
+// Retyped returns the captured column if typeOf has changed for it since the existing column got its comment. It ignores
 // older versions, which a lagging lane or a replay can deliver, and other tables that are copied into the same one.
-func (b *Batch) Retyped(column, comment string, typeOf func(Origin) string) (o Origin, ok bool) {
+func (n *Need) Retyped(typeOf func(Origin) string) (o Origin, ok bool) {
 	var table, typ uint32
 	var version uint64
-	if len(b.origins[column]) == 0 || !strings.HasPrefix(comment, CopyMarkPrefix) {
+	origins, comment := n.batch.origins[n.Name], n.Has.Comment
+	if len(origins) == 0 || !strings.HasPrefix(comment, CopyMarkPrefix) {
 		return o, false
 	}
 	if _, err := fmt.Sscanf(comment, copyMark, &table, &typ, &version); err != nil {
 		return o, false
 	}
-	for _, o := range slices.Backward(b.origins[column]) {
+	for _, o := range slices.Backward(origins) {
 		if o.Table.Version > version && hash(o.Table.StreamKey()) == table && hash(typeOf(o)) != typ {
 			return o, true
 		}
@@ -124,11 +125,8 @@ func (b *Batch) Retyped(column, comment string, typeOf func(Origin) string) (o O
 	return o, false
 }
 
-// Stores reports whether a column of the target table stores JSON documents, PostgreSQL arrays or numbers.
-type Stores struct{ Document, Array, Number bool }
-
-// ResolveCopies replaces the copied values whose JSON form is ambiguous.
-func (b *Batch) ResolveCopies(target func(column string) Stores) error {
+// resolveCopies replaces the copied values whose JSON form is ambiguous. targets is parallel to Columns.
+func (b *Batch) resolveCopies(targets []*Field) error {
 	texts := map[int]map[string]string{} // the column_text entries, by event
 	for i, name := range b.Columns {
 		for _, o := range b.origins[name] {
@@ -136,7 +134,7 @@ func (b *Batch) ResolveCopies(target func(column string) Stores) error {
 			if kind != tabledef.JSON && kind != tabledef.JSONText && kind != tabledef.Array && kind != tabledef.Year {
 				continue
 			}
-			stores := target(name)
+			stores := targets[i]
 			for _, t := range b.Touches {
 				if i >= len(t.Values) || b.events[t.Event].Table != o.Table {
 					continue

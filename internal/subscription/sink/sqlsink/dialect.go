@@ -7,11 +7,25 @@ import (
 	"github.com/gesta-db/gesta/internal/subscription"
 )
 
-// Dialect is the database-specific part of a Sink. It is safe for concurrent use. C is its connection type.
-type Dialect[C Conn] interface {
-	Database[C]
-	Target[C]
-	Rebuilds[C]
+// Dialect is the database-specific part of a Sink. It shares the Sink's Plan, and is safe for concurrent use. Table
+// names have the form of Plan.Table. Unless stated otherwise, methods are called in a transaction.
+type Dialect[S Session] interface {
+	Database[S]
+	Schema[S]
+	// Check validates the plan against t, and the missing columns against the database. It must not commit.
+	Check(ctx context.Context, s S, t *Table, missing []Definition) error
+	// Writer returns the writer for a batch.
+	Writer(ctx context.Context, s S, r *Rows) (Writer, error)
+	// Call runs the custom statements of a batch. It first excludes the subscription's other lanes until the
+	// transaction ends, so that the statements see the effects of all earlier batches.
+	Call(ctx context.Context, s S, w *Work) error
+	// Diagnose completes the failure of a batch, for example with the column. The transaction has been rolled back.
+	Diagnose(ctx context.Context, s S, w *Work, f *subscription.Failure)
+	// BlockLive keeps the live subscription from writing, until s commits or is released. It returns false if another
+	// node is performing the switch. No transaction is open, and it begins one unless the database is embedded.
+	BlockLive(ctx context.Context, s S, r *subscription.Replacement) (blocked bool, err error)
+	// BeforeMerge is called before a rebuild changes the rows of a live table.
+	BeforeMerge(ctx context.Context, s S, m *Merge) error
 }
 
 // Database provides connections and checkpoints.
@@ -37,13 +51,25 @@ type Conn interface {
 	Release()
 }
 
+// Session is a Conn that also runs the portable SQL that this package generates.
+type Session interface {
+	Conn
+	// Begin begins a transaction, and BeginSnapshot one in which all queries see the same rows.
+	Begin(ctx context.Context) error
+	BeginSnapshot(ctx context.Context) error
+	// Exec runs or queues statements in a transaction.
+	Exec(ctx context.Context, statements ...string) error
+	// Select sends the queued statements, and returns the rows of a query as text. NULL becomes "".
+	Select(ctx context.Context, query string) ([][]string, error)
+}
+
 // Checkpoints accesses the table gesta_cursors, which has one row per lane.
 type Checkpoints[C Conn] interface {
 	// LoadCheckpoint creates the internal tables and the lane's row if they are missing, begins a transaction and locks
 	// the row. It waits for another transaction's lock.
 	LoadCheckpoint(ctx context.Context, c C, lane subscription.Lane) (*Checkpoint, error)
 	// LockCheckpoint begins a transaction and locks the lane's row for a batch. It may return
-	// subscription.ErrCheckpointConflict if there is no row. It calls meanwhile exactly once, either before it takes
+	// subscription.ErrCheckpointConflict if there is no row. It calls concurrently exactly once, either before it takes
 	// the lock or while it waits for the server.
 	LockCheckpoint(ctx context.Context, c C, lane subscription.Lane, concurrently func()) (*Checkpoint, error)
 	// SaveCheckpoint stores the next cursor in the locked row, increments its counter, and records the target table.
@@ -56,84 +82,43 @@ type Checkpoints[C Conn] interface {
 	PauseCheckpoint(ctx context.Context, c C, lane subscription.Lane, paused bool) error
 }
 
-// Target is the destination of one Plan: a table, or custom statements. Several targets can write through the same
-// connection, and thus in the same transaction.
-type Target[C Conn] interface {
-	// Name returns the table's name as configured, and quoted as in messages.
-	Name() (configured, quoted string)
-	// EnsureTable creates the table if that is permitted and its types do not depend on events. loaded is the lane's
-	// row. No transaction is open before or after the call.
-	EnsureTable(ctx context.Context, c C, loaded *Checkpoint) error
-	// Prepare creates the table or columns that a batch needs, if permitted, and returns the batch's writer. It is
-	// called in the batch's transaction before any write. If it had to roll that transaction back, ended is true.
-	Prepare(ctx context.Context, c C, b *Batch) (w Writer, ended bool, err error)
-	// PrepareCalls is like Prepare for custom statements.
-	PrepareCalls(ctx context.Context, c C) (run Caller, ended bool, err error)
-	// Diagnose examines the classified error of a failed batch, for example by rereading the catalog, and returns the
-	// error to report.
-	Diagnose(ctx context.Context, c C, w *Work, err error) error
-	// Check validates the plan against the database without leaving anything behind.
-	Check(ctx context.Context, c C) error
-	// ReadKeys begins a transaction in which all queries see the same rows. It returns nil if there is no table.
-	ReadKeys(ctx context.Context, c C) (KeyReader, error)
-	// ClearCache discards cached catalog data.
-	ClearCache()
+// Schema reads and changes the definitions of tables.
+type Schema[S Session] interface {
+	// Quote returns a table's name as SQL.
+	Quote(table string) string
+	// Describe reads a table from the catalog, whether or not it exists.
+	Describe(ctx context.Context, s S, table string) (*Table, error)
+	// DescribeStatements returns what Call needs to know about the custom statements, as a Table without fields.
+	DescribeStatements(ctx context.Context, s S) (*Table, error)
+	// Validate rejects an existing table that cannot be written exactly once. No transaction need be open.
+	Validate(ctx context.Context, s S, t *Table) error
+	// RelationQuery returns a query that has one row if the table exists. Its columns are the fields of relation.
+	RelationQuery(table string) string
+	// Define returns the type and comment for a missing column, or for an existing one that must be converted. The
+	// type is "" if it is not known yet, or need not change.
+	Define(n *Need) (typ, comment string)
+	// SameType reports whether a column has the type that the subscription declares for it.
+	SameType(declared string, f *Field) bool
+	// ChangeTable creates t with the given columns or, if it exists, adds or converts them.
+	ChangeTable(ctx context.Context, s S, t *Table, columns []Definition) error
+	// CopyTable creates an empty shadow table that gains new columns in the same way as the live table. For custom
+	// statements, it must have the live table's keys and defaults.
+	CopyTable(ctx context.Context, s S, live string, shadow *Table) error
 }
 
-// KeyReader reads the keys of a table's rows. It returns them in a form that is comparable only with its other results.
-type KeyReader interface {
-	// KeyEncoder is the same as in Writer.
-	KeyEncoder(columns []string) func(i int, value filter.Result) (string, error)
-	// List returns the keys of up to limit rows.
-	List(ctx context.Context, limit int) ([][]string, error)
-	// Find returns the keys of the rows that have one of the given canonical keys.
-	Find(ctx context.Context, keys [][]string) ([][]string, error)
-}
-
-// Writer applies one batch to one table. Keys are in the canonical text that KeyEncoder produces.
+// Writer applies one batch to one table. Keys are in the canonical text that EncodeKey produces.
 type Writer interface {
-	// KeyEncoder returns a function that encodes a value of the i-th of the given columns, so that values that are
-	// equal in the database have equal text.
-	KeyEncoder(columns []string) func(i int, value filter.Result) (string, error)
+	// EncodeKey encodes a value of a column, so that values that are equal in the database have equal text.
+	EncodeKey(f *Field, value filter.Result) (string, error)
+	// Find returns the keys of the rows that have one of the given keys, as Syntax.ShowKey selects them.
+	Find(ctx context.Context, keys [][]string) ([][]string, error)
 	// Versions returns the versions of the existing and deleted rows among the distinct keys, by MapKey. It excludes
 	// other writers of the table until the transaction ends.
 	Versions(ctx context.Context, keys [][]string) (map[string]*Version, error)
 	// DeleteMatching deletes all rows whose values in the given columns equal one of the keys.
-	DeleteMatching(ctx context.Context, columns []string, keys [][]string) error
+	DeleteMatching(ctx context.Context, columns []*Field, keys [][]string) error
 	// DeleteSiblings deletes the rows of each parent, except those that it keeps. Each keeps at least one.
 	DeleteSiblings(ctx context.Context, parents []Parent) error
 	// Apply writes the changes. With a version column, it also maintains gesta_deleted.
 	Apply(ctx context.Context, changes []*Change) error
-}
-
-// Caller runs the custom statements of a batch. It first excludes the subscription's other lanes until the transaction
-// ends, so that the statements see the effects of all earlier batches.
-type Caller func(ctx context.Context, w *Work) error
-
-// Rebuilds fills a shadow table and copies its rows to the live table.
-type Rebuilds[C Conn] interface {
-	// Inspect describes the live table for a rebuild. It returns nil if there is no such table.
-	Inspect(ctx context.Context, c C) (*Relation, error)
-	// TryShadow checks that a shadow table with the given name can be created. It is called after Inspect.
-	TryShadow(ctx context.Context, c C, name string) error
-	// Syntax returns the lexical rules of custom statements.
-	Syntax() Syntax
-	// StatementTable returns a table that the custom statements write. name has the form of Plan.Table.
-	StatementTable(name string) StatementTable[C]
-	// Shadow redirects the target to a shadow table, which is created like the live table. The following methods are
-	// called only after it.
-	Shadow(name string)
-	// Progress reads the checkpoints of the live subscription and the rebuild. If lock is set, they cannot change until
-	// the transaction ends. Otherwise, the call does not block the rebuild.
-	Progress(ctx context.Context, c C, r *subscription.Replacement, lock bool) (*Progress, error)
-	// BlockLive keeps the live subscription from writing, until c commits or is released. It returns false if another
-	// node is performing the switch.
-	BlockLive(ctx context.Context, c C, r *subscription.Replacement) (blocked bool, err error)
-	// Switch makes the live table equal to the shadow table, transfers the checkpoints, pauses those of the rebuild
-	// and commits. It returns false if the switch must be attempted again. With custom statements, it copies no rows.
-	Switch(ctx context.Context, c C, r *subscription.Replacement) (done bool, err error)
-	// DropShadow rolls back any open transaction, and drops the shadow table if it exists.
-	DropShadow(ctx context.Context, c C) error
-	// Abandon pauses the rebuild's checkpoints and drops the shadow table.
-	Abandon(ctx context.Context, c C, subscription string) error
 }

@@ -1,22 +1,22 @@
 // Package sqlsink implements the transactional sink for SQL databases. Delivery is exactly-once, because the checkpoint
 // is a row in the same database and is updated in the same transaction as the data. Start with Sink.Commit in sink.go.
 //
-// The package generates no SQL and links no driver. The sibling packages postgres, mysql and sqlite each implement
-// Dialect, and package sqlsinktest checks that they behave alike.
+// The package decides what to write and which DDL to run, and generates the SQL that all databases have in common. It
+// links no driver. The sibling packages postgres, mysql and sqlite each implement Dialect, and package sqlsinktest
+// checks that they behave alike.
 //
 // # Writing a batch
 //
 //  1. The dialect begins a transaction and locks the lane's checkpoint. Meanwhile, Plan.Touches maps the events.
-//  2. Target.Prepare runs any DDL. If that ends the transaction, the checkpoint is locked and checked again.
+//  2. Any DDL runs in a transaction of its own, after which the checkpoint is locked and checked again; see ddl.go.
 //  3. Batch.Changes merges the events by row, and a Writer applies the result.
 //  4. The checkpoint is saved, and the Conn sends what it has queued and commits.
-//
-// Only steps 2 and 3 concern a table, and neither commits. They can be repeated for several targets on one connection.
 //
 // # Guarantees
 //
 //   - A batch proceeds only if the checkpoint's counter, table and pause flag are as expected. If two workers compete,
 //     one detects the other, and nothing is written twice.
+//   - A batch commits only if the table is as the sink last read it. Otherwise, it is written again.
 //   - The custom statements of a subscription run in one transaction at a time, across all shards and lanes.
 //   - A batch becomes one change per row, merged column by column in event order, including deletions. Applying the
 //     changes yields the same table as applying the events one by one.

@@ -18,14 +18,6 @@ func KeyText(key []string) string {
 	return string(text)
 }
 
-// ParseKey decodes the result of KeyText. It returns nil for any other input.
-func ParseKey(text string) (key []string) {
-	if json.Unmarshal([]byte(text), &key) != nil {
-		return nil
-	}
-	return key
-}
-
 // FormatTime reformats an RFC 3339 time in UTC, truncated to microseconds as databases store it. It returns other
 // strings unchanged.
 func FormatTime(s, layout string) string {

@@ -26,14 +26,14 @@ type ForeignKey struct {
 }
 
 // ForeignKeyEnforcer is implemented by a Dialect whose database enforces foreign keys on the sink's writes.
-type ForeignKeyEnforcer[C Conn] interface {
+type ForeignKeyEnforcer[S Session] interface {
 	// ForeignKeys returns the database's foreign keys, and the name that the target table has in them.
-	ForeignKeys(ctx context.Context, c C) (target string, all []ForeignKey, err error)
+	ForeignKeys(ctx context.Context, c S) (target string, all []ForeignKey, err error)
 	// ViolatedForeignKey returns the name of the foreign key that caused an unclassified error, or "".
 	ViolatedForeignKey(err error) string
 	// SuspendForeignKeys disables the checks for the rest of the transaction. It returns a CannotSuspendError if that
 	// is not permitted, or would disable anything else.
-	SuspendForeignKeys(ctx context.Context, c C) error
+	SuspendForeignKeys(ctx context.Context, c S) error
 }
 
 // CannotSuspendError explains why foreign key checks cannot be suspended.
@@ -68,8 +68,8 @@ func (k ForeignKey) cycleRemedy(reason CannotSuspendError) string {
 
 // retryOnCycle calls write again without foreign key checks if it has failed because of a foreign key on a cycle.
 // Otherwise, it returns failed.
-func (s *Sink[C]) retryOnCycle(ctx context.Context, c C, b *Batch, failed error, write func(suspend func() error) error) error {
-	db, enforces := s.dialect.(ForeignKeyEnforcer[C])
+func (s *Sink[S]) retryOnCycle(ctx context.Context, c S, b *Batch, failed error, write func(suspend func() error) error) error {
+	db, enforces := s.dialect.(ForeignKeyEnforcer[S])
 	if !enforces || b == nil || !s.plan.copiesTable() {
 		return failed
 	}
@@ -108,12 +108,11 @@ func (b *Batch) deletes() bool {
 
 // checkCycles returns an error if a copy can never receive its first row: it is empty, is on a cycle of required
 // foreign keys with other tables, and their checks cannot be suspended.
-func (s *Sink[C]) checkCycles(ctx context.Context, c C) error {
-	db, enforces := s.dialect.(ForeignKeyEnforcer[C])
+func (s *Sink[S]) checkCycles(ctx context.Context, c S, t *Table) error {
+	db, enforces := s.dialect.(ForeignKeyEnforcer[S])
 	if !enforces || !s.plan.copiesTable() {
 		return nil
 	}
-	c.Rollback()
 	target, all, err := db.ForeignKeys(ctx, c)
 	if err != nil {
 		return err
@@ -123,11 +122,7 @@ func (s *Sink[C]) checkCycles(ctx context.Context, c C) error {
 	if i < 0 {
 		return nil
 	}
-	table, err := s.dialect.ReadKeys(ctx, c)
-	if err != nil || table == nil {
-		return err
-	}
-	if rows, err := table.List(ctx, 1); err != nil || len(rows) > 0 {
+	if rows, err := c.Select(ctx, "select 1 from "+t.Quoted+" limit 1"); err != nil || len(rows) > 0 {
 		return err
 	}
 	var reason CannotSuspendError

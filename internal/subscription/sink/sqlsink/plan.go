@@ -13,8 +13,9 @@ import (
 
 // Plan is a compiled table mapping. It is safe for concurrent use.
 type Plan struct {
-	// Table is the configured table name. It is empty with custom statements.
-	Table string
+	// Table is the table to write, and Live the configured one. They differ only in a rebuild, which writes a shadow
+	// table. Live is empty with custom statements.
+	Table, Live string
 	// Keys identify a row. Columns are the other configured columns, sorted by name. If DynamicColumns is set, events
 	// may add more.
 	Keys, Columns []Column
@@ -58,7 +59,7 @@ type Column struct {
 // the invalid field. Expressions can use the entity state only if withState is set.
 func Compile(t *resource.Table, at string, withState bool) (*Plan, error) {
 	c := compiler{language: filter.NewValues(withState), at: at}
-	p := &Plan{Table: t.Table, Version: t.Version, DynamicColumns: t.Columns.Members != ""}
+	p := &Plan{Table: t.Table, Live: t.Table, Version: t.Version, DynamicColumns: t.Columns.Members != ""}
 	p.NoCreate, p.Refill, p.AllowDrop = t.NoCreate, t.OnLoss == "refill", t.AllowDrop
 	switch {
 	case t.Mirror: // the plan has no table
@@ -88,29 +89,17 @@ func Compile(t *resource.Table, at string, withState bool) (*Plan, error) {
 }
 
 // KeyNames returns the names of the key columns.
-func (p *Plan) KeyNames() []string {
-	names := make([]string, len(p.Keys))
-	for i, c := range p.Keys {
+func (p *Plan) KeyNames() []string { return namesOf(p.Keys) }
+
+// ColumnNames returns the names of the other configured columns.
+func (p *Plan) ColumnNames() []string { return namesOf(p.Columns) }
+
+func namesOf(columns []Column) []string {
+	names := make([]string, len(columns))
+	for i, c := range columns {
 		names[i] = c.Name
 	}
 	return names
-}
-
-// Column returns the configured definition of a column. A column that is derived from an event field has only a name.
-func (p *Plan) Column(name string) Column {
-	for _, c := range slices.Concat(p.Keys, p.Columns) {
-		if c.Name == name {
-			return c
-		}
-	}
-	return Column{Name: name}
-}
-
-// WithTable returns a copy of the plan for another table.
-func (p *Plan) WithTable(name string) *Plan {
-	other := *p
-	other.Table = name
-	return &other
 }
 
 // SplitName splits a table name into its schema (or database) and table parts.

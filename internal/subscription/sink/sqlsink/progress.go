@@ -1,41 +1,57 @@
 package sqlsink
 
 import (
+	"cmp"
 	"context"
+	"fmt"
 	"time"
 
 	"github.com/gesta-db/gesta/internal/subscription"
 )
 
-// Progress compares the checkpoints of a live subscription with those of its rebuild.
-type Progress struct {
-	subscription.Replacement
-	// Table is the live table's name as it appears in checkpoint rows.
-	Table string
-	// Done is set if the switch to the rebuilt table has already happened.
-	Done          bool
-	live, rebuilt map[string][]byte
+// progress compares the checkpoints of a live subscription with those of its rebuild.
+type progress struct {
+	*subscription.Replacement
+	rows map[subscription.Lane]*Checkpoint
+	// started is set if the rebuild has a checkpoint, and done if the switch has already happened.
+	started, done bool
 }
 
-// Add records a checkpoint row: its subscription, lane, encoded cursor and table.
-func (p *Progress) Add(subscription, lane string, cursor []byte, table string) {
-	if p.live == nil {
-		p.live, p.rebuilt = map[string][]byte{}, map[string][]byte{}
+// progress reads the checkpoints. If lock is set, they cannot change until the transaction ends. Otherwise, the call
+// does not block the rebuild.
+func (s *Sink[S]) progress(ctx context.Context, c S, r *subscription.Replacement, lock bool) (p progress, err error) {
+	where := fmt.Sprintf(" where subscription = %s or subscription = %s and lane < %d order by subscription, shard, lane",
+		s.syntax.Text(r.Rebuilt), s.syntax.Text(r.Live), r.Lanes)
+	if lock && !s.syntax.Embedded {
+		where += " for update"
+	} else if lock {
+		if err := c.Begin(ctx); err != nil {
+			return p, err
+		}
 	}
-	if subscription == p.Live {
-		p.live[lane] = cursor
-		return
+	p.Replacement = r
+	if p.rows, err = s.cursors.read(ctx, c, where); err != nil {
+		return p, err
 	}
-	p.rebuilt[lane], p.Done = cursor, p.Done || table == p.Table
+	for lane, row := range p.rows {
+		if lane.Subscription == r.Rebuilt {
+			p.started, p.done = true, p.done || row.label == s.label(s.plan.Live)
+		}
+	}
+	return p, nil
 }
 
 // behind returns the rebuild's largest lag over all lanes, in events.
-func (p *Progress) behind() (maxLag uint64, err error) {
-	if len(p.rebuilt) == 0 {
+func (p progress) behind() (maxLag uint64, err error) {
+	if !p.started {
 		maxLag = 1
 	}
-	for lane, at := range p.live {
-		behind, err := p.Behind(at, p.rebuilt[lane])
+	for lane, live := range p.rows {
+		if lane.Subscription != p.Live {
+			continue
+		}
+		lane.Subscription = p.Rebuilt
+		behind, err := p.Behind(live.Cursor, cmp.Or(p.rows[lane], &Checkpoint{}).Cursor)
 		if err != nil {
 			return 0, err
 		}
@@ -52,10 +68,10 @@ const (
 
 // catchUp polls the progress until the rebuild has caught up or the switch has happened. It returns ErrBehind after
 // replaceTimeout.
-func catchUp(ctx context.Context, poll func() (*Progress, error)) (*Progress, error) {
+func catchUp(ctx context.Context, poll func() (progress, error)) (progress, error) {
 	for until := time.Now().Add(replaceTimeout); ; time.Sleep(replaceInterval) {
 		p, err := poll()
-		if err != nil || p.Done {
+		if err != nil || p.done {
 			return p, err
 		}
 		switch behind, err := p.behind(); {

@@ -10,12 +10,14 @@ import (
 	"testing"
 	"time"
 
+	"pgregory.net/rapid"
+
 	"github.com/gesta-db/gesta/api/eventwire"
+	"github.com/gesta-db/gesta/internal/connector/sqllex"
 	"github.com/gesta-db/gesta/internal/event"
 	"github.com/gesta-db/gesta/internal/filter"
 	"github.com/gesta-db/gesta/internal/resource"
 	"github.com/gesta-db/gesta/internal/subscription"
-	"pgregory.net/rapid"
 )
 
 func compile(t testing.TB, declared string) *Plan {
@@ -24,7 +26,7 @@ func compile(t testing.TB, declared string) *Plan {
 	if err := json.Unmarshal([]byte(declared), &table); err != nil {
 		t.Fatal(err)
 	}
-	p, err := Compile(&table, "to.postgres", true)
+	p, err := (&Syntax{Dialect: sqllex.Postgres}).Compile(&table, "to.postgres", true)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -160,7 +162,7 @@ func TestCompileErrors(t *testing.T) {
 		if err := json.Unmarshal([]byte(declared), &table); err != nil {
 			t.Fatal(err)
 		}
-		if _, err := Compile(&table, "to.postgres", false); err == nil || !strings.Contains(err.Error(), want) {
+		if _, err := (&Syntax{Dialect: sqllex.Postgres}).Compile(&table, "to.postgres", false); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: %v, want %s", declared, err, want)
 		}
 	}

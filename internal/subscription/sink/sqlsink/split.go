@@ -283,7 +283,7 @@ func (b *Batch) mergeLists(p *Plan, keys [][]string, encode keyEncoder) ([][]str
 }
 
 // deleteUnlisted deletes the stored rows of the parents, except those that they keep.
-func (p *Plan) deleteUnlisted(ctx context.Context, to Writer, parents []Parent) error {
+func deleteUnlisted(ctx context.Context, to Writer, parentKeys []*Field, parents []Parent) error {
 	var emptied [][]string
 	var others []Parent
 	for _, parent := range parents {
@@ -294,7 +294,7 @@ func (p *Plan) deleteUnlisted(ctx context.Context, to Writer, parents []Parent) 
 		}
 	}
 	if len(emptied) > 0 {
-		if err := to.DeleteMatching(ctx, p.KeyNames()[:p.split.parentKeys], emptied); err != nil {
+		if err := to.DeleteMatching(ctx, parentKeys, emptied); err != nil {
 			return err
 		}
 	}

@@ -2,10 +2,9 @@ package sqlsink
 
 import (
 	"bytes"
+	"errors"
 	"maps"
-	"regexp"
 	"slices"
-	"strings"
 
 	"github.com/gesta-db/gesta/internal/filter"
 	"github.com/gesta-db/gesta/internal/resource"
@@ -27,21 +26,11 @@ type Call struct {
 	Args []filter.Result
 }
 
-// beforeStatement matches leading comments and parentheses. changesRows matches the allowed first keywords.
-var (
-	beforeStatement = regexp.MustCompile(`^(?:\s+|--[^\n]*(?:\n|$)|(?s:/\*.*?\*/)|\()+`)
-	changesRows     = regexp.MustCompile(`(?i)^(insert|update|delete|merge|with|select|replace|values|call)\b`)
-)
-
 func (c *compiler) statements(p *Plan, from map[string]resource.Statements) {
 	p.statements = map[string][]*Statement{}
 	for _, kind := range slices.Sorted(maps.Keys(from)) {
 		for _, s := range from[kind] {
 			field := "statements." + kind
-			if text := beforeStatement.ReplaceAllString(s.SQL, ""); !changesRows.MatchString(text) {
-				word, _, _ := strings.Cut(strings.TrimSpace(text), " ")
-				c.errorf(field, "starts with %.40q; only insert, update, delete, merge, or a select that calls a function is allowed", word)
-			}
 			ready := &Statement{number: len(p.all), Field: c.at + "." + field, SQL: s.SQL}
 			ready.when = c.condition(field, s.When)
 			for i, arg := range s.Args {
@@ -105,3 +94,11 @@ func (p *Plan) Calls(events []subscription.Event) (calls []Call, err error) {
 
 // Custom reports whether the plan consists of custom statements.
 func (p *Plan) Custom() bool { return p.statements != nil }
+
+// Failed prefixes the message of a classified error with the statement's field.
+func (s *Statement) Failed(err error) error {
+	if f := (*subscription.Failure)(nil); errors.As(err, &f) {
+		f.Message = s.Field + ": " + f.Message
+	}
+	return err
+}

@@ -3,6 +3,8 @@ package sqlsink
 import (
 	"strings"
 	"testing"
+
+	"github.com/gesta-db/gesta/internal/connector/sqllex"
 )
 
 func TestStatementTables(t *testing.T) {
@@ -24,7 +26,7 @@ func TestStatementTables(t *testing.T) {
 		for s := range strings.SplitSeq(sql, ";") {
 			p.all = append(p.all, &Statement{SQL: s})
 		}
-		if got, err := p.statementTables(Syntax{Lowercase: true}); strings.Join(got, " ") != want || (err == nil) != (want != "") {
+		if got, err := p.statementTables(&Syntax{Dialect: sqllex.Postgres}); strings.Join(got, " ") != want || (err == nil) != (want != "") {
 			t.Errorf("%s: got %q, %v; want %q", sql, got, err, want)
 		}
 	}

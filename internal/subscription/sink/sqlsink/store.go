@@ -19,11 +19,15 @@ func (s Store[C]) Close() { s.db.Close() }
 // WithConn calls f with a connection and classifies its error. Whatever f does not commit is rolled back.
 func (s Store[C]) WithConn(ctx context.Context, f func(c C) error) error {
 	c, err := s.db.Connect(ctx)
-	if err != nil {
-		return s.db.Failure(err)
+	if err == nil {
+		defer c.Release()
+		err = f(c)
 	}
-	defer c.Release()
-	return s.db.Failure(f(c))
+	classified := s.db.Failure(err)
+	if failure, is := classified.(*subscription.Failure); is && classified != err {
+		failure.TimedOut = subscription.IsTimeout(err)
+	}
+	return classified
 }
 
 // Pause sets or clears the row's pause flag. Resuming a row that is not paused leaves it unchanged.

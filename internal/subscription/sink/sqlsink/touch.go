@@ -26,6 +26,8 @@ type Batch struct {
 	// origins lists the captured columns that a column copies, one for each table definition in events.
 	origins map[string][]Origin
 	events  []subscription.Event
+	// assumed is the kind of a column without values. It is set only to check a plan before there are events.
+	assumed filter.Kind
 }
 
 // Touch is the effect of one event on a row.
@@ -72,10 +74,7 @@ var errNoVersion = errors.New("the row version must be a number or a time")
 
 // Touches maps events to their effects on rows. An error is a *subscription.Failure.
 func (p *Plan) Touches(lane subscription.Lane, events []subscription.Event) (*Batch, error) {
-	b := &Batch{}
-	for _, c := range p.Columns {
-		b.Columns = append(b.Columns, c.Name)
-	}
+	b := &Batch{Columns: p.ColumnNames()}
 	b.findOrigins(p, events)
 	fill := p.touchEach
 	if p.split != nil {
@@ -211,7 +210,7 @@ func (b *Batch) DeletedStreamKeys(encode keyEncoder) (keys [][]string) {
 	return keys
 }
 
-// keyEncoder is the result of Writer.KeyEncoder.
+// keyEncoder encodes a value of one of several columns; see Writer.EncodeKey.
 type keyEncoder = func(column int, value filter.Result) (string, error)
 
 // encodeKey returns the canonical text of key values. ok is false if one is missing, or if its column cannot represent

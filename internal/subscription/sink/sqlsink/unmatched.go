@@ -2,6 +2,7 @@ package sqlsink
 
 import (
 	"context"
+	"fmt"
 	"iter"
 	"slices"
 
@@ -10,32 +11,40 @@ import (
 	"github.com/gesta-db/gesta/internal/subscription"
 )
 
-var _ subscription.RowMatcher = (*Sink[Conn])(nil)
+var _ subscription.RowMatcher = (*Sink[Session])(nil)
 
 const (
 	// maxMatchedRows limits the rows that UnmatchedRows examines. It exceeds the number of events in a batch.
 	maxMatchedRows = 100_000
-	// matchBatchSize is the number of keys per call of KeyReader.Find.
+	// matchBatchSize is the number of keys per call of Writer.Find.
 	matchBatchSize = 1000
 )
 
 // UnmatchedRows returns how many of up to maxMatchedRows rows have a key that is not that of any of the events. The
 // database compares the keys, so their types and formats do not matter.
-func (s *Sink[C]) UnmatchedRows(ctx context.Context, events iter.Seq2[[]subscription.Event, error]) (int, error) {
+func (s *Sink[S]) UnmatchedRows(ctx context.Context, events iter.Seq2[[]subscription.Event, error]) (int, error) {
 	unmatched := map[string]bool{}
-	err := s.WithConn(ctx, func(c C) error {
-		table, err := s.dialect.ReadKeys(ctx, c)
-		if err != nil || table == nil {
+	err := s.WithConn(ctx, func(c S) error {
+		t, err := s.describe(ctx, c)
+		if err != nil || !t.Exists {
 			return err
 		}
-		rows, err := table.List(ctx, maxMatchedRows)
+		if err := c.BeginSnapshot(ctx); err != nil {
+			return err
+		}
+		r := NewRows(s.plan, t, nil)
+		table, err := s.dialect.Writer(ctx, c, r)
+		if err != nil {
+			return err
+		}
+		rows, err := c.Select(ctx, fmt.Sprint(r.SelectKeys(), "limit ", maxMatchedRows))
 		if err != nil || len(rows) == 0 {
 			return err
 		}
 		for _, row := range rows {
 			unmatched[MapKey(row)] = true
 		}
-		encode := table.KeyEncoder(s.plan.KeyNames())
+		encode := encoderOf(table, r.Keys)
 		for batch, err := range events {
 			if err != nil {
 				return err

@@ -149,6 +149,23 @@ func CheckRoundTrips(t *testing.T, serverURL string, open func(url, mapping stri
 			t.Errorf("%s: a batch takes %d round trips, want %d", mapping, fewest, want)
 		}
 	}
+	check := func(n int) int64 {
+		var pairs []string
+		for i := range n {
+			pairs = append(pairs, fmt.Sprint("T", i), "update orders set total = total")
+		}
+		s, fewest := open(u.String(), statements(pairs...)).sink.(Sink), int64(math.MaxInt64)
+		for range 5 {
+			if trips.Store(0); s.Reach(t.Context()) == nil {
+				fewest = min(fewest, trips.Load())
+			}
+		}
+		return fewest
+	}
+	// A proxy may count a large request twice.
+	if one, many := check(1), check(12); one > 10 || many > one+6 {
+		t.Errorf("the check of one statement takes %d round trips, and that of 12 takes %d", one, many)
+	}
 }
 
 type onWrite func()

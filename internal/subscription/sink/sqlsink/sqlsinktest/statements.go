@@ -71,7 +71,7 @@ func testVerifyAndList(t *testing.T, db *Database) {
 func testRebuildOfStatements(t *testing.T, db *Database) {
 	db.Exec("create table visits (page varchar(9), n int default 0, twice int generated always as (2 * n) stored)",
 		"create unique index by_page on visits (page)", "create table notes (note varchar(9))")
-	mapping := statements("Opened", "insert into visits (page) values ('visits')", "Visited", "update visits set n = visits.n + 1",
+	mapping := statements("Opened", "insert into visits (page) values ('visits')", "Visited", "update /* notes' */ visits -- visits\nset n = visits.n + 1",
 		"Noted", "insert into notes select page from visits")
 	all := []Event{{"Opened", "a", `{}`}, {"Visited", "a", `{}`}, {"Visited", "a", `{}`}, {"Noted", "a", `{}`}}
 	live := db.Worker(mapping, "o")

@@ -14,6 +14,7 @@ import (
 type Sink interface {
 	subscription.Rebuilder
 	Reach(ctx context.Context) error
+	Check(ctx context.Context) (notes []string, err error)
 }
 
 // Database is an empty database that was created for one test.
@@ -55,6 +56,10 @@ func Run(t *testing.T, fresh func(*testing.T) *Database) {
 		{"CopyOfYearZero", testCopyOfYearZero},
 		{"GeneratedColumns", testGeneratedColumns},
 		{"Version", testVersion},
+		{"VersionsOfRestoredTable", testVersionsOfRestoredTable},
+		{"AlteredTable", testAlteredTable},
+		{"DeclaredColumns", testDeclaredColumns},
+		{"RebuildKeepsOtherColumns", testRebuildKeepsOtherColumns},
 		{"TwoWorkers", testTwoWorkers},
 		{"Pause", testPause},
 		{"LostTable", testLostTable},

@@ -1,0 +1,183 @@
+package sqlsink
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/gesta-db/gesta/internal/filter"
+)
+
+// Table is the catalog's description of a table. It is immutable once read.
+type Table struct {
+	// Name has the form of Plan.Table, and Quoted is its SQL.
+	Name, Quoted string
+	TableID
+	Fields []*Field
+	// Managed is set if the sink created the table and adds new columns to it, other than those in Dropped.
+	Managed bool
+	Dropped []string
+	// Strict is set if constraints or triggers check inserted rows beyond their column types.
+	Strict bool
+	// Guard is a SQL condition that becomes false when the table is altered, or "".
+	Guard string
+	// Detail holds whatever else the dialect has read.
+	Detail any
+
+	syntax *Syntax
+}
+
+// Field is a column of a Table.
+type Field struct {
+	Name, Quoted, Type, Comment string
+	// Required is set if an insert must supply a value. Generated is set if the database computes it. Identity is set
+	// if an insert can override the value, but an update cannot set it.
+	Required, Generated, Identity bool
+	// Width ranks the types of a column that is widened on demand. It is 0 for all other columns.
+	Width int
+	// Document, Array and Number are set if the column stores JSON documents, PostgreSQL arrays or numbers.
+	Document, Array, Number bool
+	// Detail holds the dialect's rules for values. It is nil if the table lacks the column.
+	Detail any
+}
+
+// NewTable returns the description of a table that does not exist, for a dialect to complete.
+func (x *Syntax) NewTable(name, quoted string) *Table {
+	return &Table{Name: name, Quoted: quoted, syntax: x}
+}
+
+// Add appends a column.
+func (t *Table) Add(f *Field) {
+	f.Quoted = t.syntax.Quote(f.Name)
+	t.Fields = append(t.Fields, f)
+}
+
+// Find returns the named column, or nil.
+func (t *Table) Find(name string) *Field {
+	for _, f := range t.Fields {
+		if f.Name == name || t.syntax.FoldsCase && strings.EqualFold(f.Name, name) {
+			return f
+		}
+	}
+	return nil
+}
+
+// named returns the columns with the given names. A missing one gets a placeholder, so that the database reports it.
+func (t *Table) named(names []string) []*Field {
+	fields := make([]*Field, len(names))
+	for i, name := range names {
+		if fields[i] = t.Find(name); fields[i] == nil {
+			fields[i] = &Field{Name: name, Quoted: t.syntax.Quote(name)}
+		}
+	}
+	return fields
+}
+
+// Join substitutes each quoted column name for {} in format and joins the results.
+func Join(fields []*Field, format, between string) string {
+	parts := make([]string, len(fields))
+	for i, f := range fields {
+		parts[i] = strings.ReplaceAll(format, "{}", f.Quoted)
+	}
+	return strings.Join(parts, between)
+}
+
+// List returns the quoted column names, separated by commas.
+func List(fields []*Field) string { return Join(fields, "{}", ", ") }
+
+// Same returns the condition that the rows t and n are equal in the given columns.
+func Same(fields []*Field) string { return Join(fields, "t.{} = n.{}", " and ") }
+
+// Updatable returns the columns that an UPDATE can set.
+func Updatable(fields []*Field) []*Field {
+	return slices.DeleteFunc(slices.Clone(fields), func(f *Field) bool { return f.Identity })
+}
+
+// Rows identifies the columns of a table that a batch writes.
+type Rows struct {
+	Plan  *Plan
+	Table *Table
+	// Keys is parallel to Plan.Keys, and Columns to Batch.Columns.
+	Keys, Columns []*Field
+}
+
+// NewRows looks up the plan's keys and the given columns in a table.
+func NewRows(p *Plan, t *Table, columns []string) *Rows {
+	return &Rows{Plan: p, Table: t, Keys: t.named(p.KeyNames()), Columns: t.named(columns)}
+}
+
+// SelectKeys returns the start of a query for the keys of the table t.
+func (r *Rows) SelectKeys() string {
+	return "select " + Join(r.Keys, r.Table.syntax.ShowKey, ", ") + " from " + r.Table.Quoted + " as t "
+}
+
+// Shape is a group of changes that set the same columns and can be written by one statement.
+type Shape struct {
+	// Fields holds the key columns, followed by the others. At holds the index in Batch.Columns of each of the latter.
+	Fields  []*Field
+	At      []int
+	Changes []*Change
+	// UpdateFirst is set if an insert would be checked against constraints that the full row satisfies but a partial
+	// change may not. Existing rows must then not be written by an upsert.
+	UpdateFirst bool
+}
+
+// Others returns the columns that are not part of the key.
+func (s *Shape) Others() []*Field { return s.Fields[len(s.Fields)-len(s.At):] }
+
+// omits reports whether a value is not written, because its column is generated, is a key column whose name differs in
+// case, or is not created until it has a value.
+func (r *Rows) omits(f *Field, kind filter.Kind) bool {
+	return kind == filter.None || f.Generated && r.Plan.DynamicColumns || slices.Contains(r.Keys, f) ||
+		kind == filter.Null && f.Detail == nil && r.Table.Managed
+}
+
+func (r *Rows) newShape(at []int) *Shape {
+	s := &Shape{Fields: slices.Clone(r.Keys), At: slices.Clone(at)}
+	for _, i := range at {
+		s.Fields = append(s.Fields, r.Columns[i])
+	}
+	s.UpdateFirst = r.Table.Strict || slices.ContainsFunc(r.Table.Fields, func(f *Field) bool {
+		return f.Required && !f.Generated && !slices.Contains(s.Fields, f)
+	})
+	return s
+}
+
+// Trial returns a shape without changes that has a value of the given kind for every column.
+func (r *Rows) Trial(kind filter.Kind) *Shape {
+	var at []int
+	for i, f := range r.Columns {
+		if !r.omits(f, kind) {
+			at = append(at, i)
+		}
+	}
+	return r.newShape(at)
+}
+
+// Shapes returns the keys of the rows to delete, and groups the rows to write by the columns that they set.
+func (r *Rows) Shapes(changes []*Change) (deleted [][]string, shapes []*Shape) {
+	byColumns := map[string]*Shape{}
+	var at []int
+	name := make([]byte, len(r.Columns))
+	for _, c := range changes {
+		if c.Clear {
+			deleted = append(deleted, c.Key)
+		}
+		if !c.Write {
+			continue
+		}
+		at = at[:0]
+		clear(name)
+		for i, v := range c.Values {
+			if !r.omits(r.Columns[i], v.Kind) {
+				at, name[i] = append(at, i), 1
+			}
+		}
+		s := byColumns[string(name)]
+		if s == nil {
+			s = r.newShape(at)
+			byColumns[string(name)], shapes = s, append(shapes, s)
+		}
+		s.Changes = append(s.Changes, c)
+	}
+	return deleted, shapes
+}
