@@ -45,11 +45,14 @@ func (s *Server) checkAll(
 		attempts = append(attempts, &connectivityCheck{declaration: d, planned: effects[i].New, effect: resp[i]})
 	}
 	s.runChecks(ctx, attempts, s.schemaViewAfter(effects))
-	var problems resource.Problems
+	var problems, slow resource.Problems
 	for _, a := range attempts {
-		a.report(&problems, opts.dryRun || opts.force)
+		a.report(&problems, &slow, opts.dryRun || opts.force)
 	}
-	return problems.Err()
+	if len(problems) > 0 || len(slow) == 0 {
+		return append(problems, slow...).Err()
+	}
+	return errs.New(errs.Unavailable, "%s", errs.As(slow.Err()).Message) // the resources may be valid
 }
 
 // isExternal reports whether a resource uses an external system through the nodes' network and secrets.
@@ -63,12 +66,12 @@ const checkConcurrency = 16
 
 // runChecks checks the resources concurrently on their nodes, and stores the results in the attempts.
 func (s *Server) runChecks(ctx context.Context, attempts []*connectivityCheck, by event.SchemaView) {
-	slots := make(chan struct{}, checkConcurrency)
+	slots, deadline := make(chan struct{}, checkConcurrency), checkDeadline(ctx)
 	var wg sync.WaitGroup
 	for _, a := range attempts {
 		slots <- struct{}{}
 		wg.Go(func() {
-			a.findings, a.err = s.checkOnNodes(ctx, a.declaration.Body, a.planned, by)
+			a.findings, a.err = s.checkOnNodes(ctx, a.declaration.Body, a.planned, by, deadline)
 			<-slots
 		})
 	}
@@ -88,8 +91,8 @@ func connectionField(body any) string {
 	return body.(*resource.Source).Kind()
 }
 
-// report converts the findings to problems, or to notes if failures are accepted.
-func (a *connectivityCheck) report(problems *resource.Problems, accepted bool) {
+// report converts the findings to problems, or to notes if failures are accepted. Timeouts are added to slow.
+func (a *connectivityCheck) report(problems, slow *resource.Problems, accepted bool) {
 	if a.err != nil {
 		problems.Add(a.declaration.Problem(connectionField(a.declaration.Body), "cannot be used: %s", a.err))
 		return
@@ -104,6 +107,9 @@ func (a *connectivityCheck) report(problems *resource.Problems, accepted bool) {
 		case f.Code == "" && !f.unreachable:
 		case accepted, f.unreachable && isExternal(a.declaration.Body): // other nodes can run the resource
 			a.effect.Notes = append(a.effect.Notes, f.String())
+		case f.Slow:
+			slow.Add(a.declaration.Problem(connectionField(a.declaration.Body),
+				"did not respond in time: %s; retry with a longer --timeout, or pass --force to apply it anyway", f))
 		default:
 			problems.Add(a.declaration.Problem(connectionField(a.declaration.Body),
 				"failed its check: %s; pass --force to apply it anyway", f))

@@ -1,6 +1,7 @@
 package apply
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"slices"
@@ -12,6 +13,7 @@ import (
 	"github.com/gesta-db/gesta/internal/cluster/peer"
 	"github.com/gesta-db/gesta/internal/event"
 	"github.com/gesta-db/gesta/internal/resource"
+	"github.com/gesta-db/gesta/internal/subscription"
 )
 
 // Nodes provides access to the nodes that run resources. Each has its own secrets and network connectivity, so each
@@ -23,20 +25,40 @@ type Nodes interface {
 	Sender(node string) peer.Sender
 }
 
-// checkTimeout is how long an external system may take to respond while a resource is being applied.
-const checkTimeout = 5 * time.Second
+// defaultTimeout is how long an apply is assumed to have if its caller sets no deadline.
+const defaultTimeout = 10 * time.Second
 
-// remoteCheckTimeout is how long another node may take to check a resource.
-const remoteCheckTimeout = checkTimeout + time.Second
+// checkDeadline returns the time by which all nodes must have checked their external systems. It leaves time for the
+// rest of the apply, so that the caller learns which system was slow.
+func checkDeadline(ctx context.Context) time.Time {
+	deadline, limited := ctx.Deadline()
+	if !limited {
+		deadline = time.Now().Add(defaultTimeout)
+	}
+	return deadline.Add(-min(time.Until(deadline)*2/5, 4*time.Second))
+}
+
+// checkTimeout returns how long an external system may take, if the node's result is due at the deadline.
+func checkTimeout(deadline time.Time) time.Duration {
+	left := time.Until(deadline)
+	return max(left-min(left/6, time.Second), time.Millisecond)
+}
 
 // methodCheck is the peer method that checks whether a resource would currently work on a node.
 var methodCheck = peer.NewMethod[json.RawMessage, outcome]("resources.try")
+
+// checkRequest is the body of methodCheck. An older release neither sends nor reads the timeout.
+type checkRequest struct {
+	resource.Resource
+	Timeout time.Duration `json:"check_timeout,omitempty"`
+}
 
 // outcome is the result of one node's check. Code is empty on success.
 type outcome struct {
 	Code    errs.Code `json:"code,omitempty"`
 	Message string    `json:"message,omitempty"`
 	Notes   string    `json:"notes,omitempty"` // notes for the operator, one per line
+	Slow    bool      `json:"slow,omitempty"`  // the external system did not respond in time
 
 	unreachable bool // the node did not respond
 }
@@ -44,34 +66,36 @@ type outcome struct {
 // ServePeers registers the handlers for other nodes' requests.
 func (s *Server) ServePeers(mux *peer.Mux) {
 	methodCheck.Handle(mux, func(ctx context.Context, body json.RawMessage) (outcome, error) {
-		var r resource.Resource
+		var r checkRequest
 		if err := json.Unmarshal(body, &r); err != nil || len(r.Versions) == 0 { // it may be from a later version
 			return outcome{}, errs.New(errs.Unsupported, "this node cannot parse the resource: %w", err)
 		}
-		return s.checkLocal(ctx, &r, nil), nil
+		return s.checkLocal(ctx, &r.Resource, nil, cmp.Or(r.Timeout, defaultTimeout/2)), nil
 	})
 }
 
 // checkLocal checks a resource on this node. by is the schema view to use, or nil for the current one.
-func (s *Server) checkLocal(ctx context.Context, r *resource.Resource, by event.SchemaView) (o outcome) {
+func (s *Server) checkLocal(ctx context.Context, r *resource.Resource, by event.SchemaView, timeout time.Duration) (o outcome) {
+	deadline := time.Now().Add(timeout)
 	var notes []string
 	err := errs.Guard(func() (err error) {
-		notes, err = s.tryConnector(ctx, r, by)
+		notes, err = s.tryConnector(ctx, r, by, timeout)
 		return err
 	})
 	errs.LogPanic(s.Logger.With(r.Kind, r.Name), err)
 	if o.Notes = strings.Join(notes, "\n"); err != nil {
 		// driver errors can span several lines
 		o.Code, o.Message = errs.CodeOf(err), strings.Join(strings.Fields(err.Error()), " ")
+		o.Slow = o.Code != errs.Invalid && (subscription.IsTimeout(err) || !time.Now().Before(deadline))
 	}
 	return o
 }
 
 // tryConnector checks the external system that a resource connects to.
-func (s *Server) tryConnector(ctx context.Context, r *resource.Resource, by event.SchemaView) (notes []string, err error) {
+func (s *Server) tryConnector(ctx context.Context, r *resource.Resource, by event.SchemaView, timeout time.Duration) (notes []string, err error) {
 	switch r.Kind {
 	case resource.KindSource, resource.KindTopic:
-		return s.TrySource(ctx, r, by, checkTimeout)
+		return s.TrySource(ctx, r, by, timeout)
 	case resource.KindIssuer:
 		body, err := resource.Parse(r.Kind, r.Version().Spec)
 		if err != nil {
@@ -83,7 +107,7 @@ func (s *Server) tryConnector(ctx context.Context, r *resource.Resource, by even
 	if err != nil {
 		return nil, err
 	}
-	return s.TrySink(ctx, spec, checkTimeout)
+	return s.TrySink(ctx, spec, timeout)
 }
 
 // finding is an outcome that one or more nodes share.
@@ -131,7 +155,7 @@ func ownerOf(name string, all []string) ([]string, error) {
 }
 
 // checkOnNodes checks a resource concurrently on every node that may run it.
-func (s *Server) checkOnNodes(ctx context.Context, body any, r resource.Resource, by event.SchemaView) ([]*finding, error) {
+func (s *Server) checkOnNodes(ctx context.Context, body any, r resource.Resource, by event.SchemaView, deadline time.Time) ([]*finding, error) {
 	nodes, err := s.nodesFor(body)
 	if err != nil {
 		return nil, err
@@ -142,10 +166,10 @@ func (s *Server) checkOnNodes(ctx context.Context, body any, r resource.Resource
 	for i, node := range nodes {
 		wg.Go(func() {
 			if node == s.Self {
-				found[i] = s.checkLocal(ctx, &r, by)
+				found[i] = s.checkLocal(ctx, &r, by, checkTimeout(deadline))
 				return
 			}
-			found[i] = s.checkRemote(ctx, node, &r)
+			found[i] = s.checkRemote(ctx, node, &r, deadline)
 		})
 	}
 	wg.Wait()
@@ -171,12 +195,12 @@ func groupOutcomes(nodes []string, found []outcome) (all []*finding) {
 }
 
 // checkRemote checks a resource on another node. It ignores nodes of older versions, which lack the method.
-func (s *Server) checkRemote(ctx context.Context, node string, r *resource.Resource) outcome {
-	body, err := json.Marshal(r)
+func (s *Server) checkRemote(ctx context.Context, node string, r *resource.Resource, deadline time.Time) outcome {
+	body, err := json.Marshal(checkRequest{*r, checkTimeout(deadline)})
 	if err != nil {
 		return outcome{Code: errs.Internal, Message: err.Error()}
 	}
-	o, err := methodCheck.Send(ctx, s.Nodes.Sender(node).WithTimeout(remoteCheckTimeout), body)
+	o, err := methodCheck.Send(ctx, s.Nodes.Sender(node).WithTimeout(time.Until(deadline)), body)
 	if err != nil && errs.CodeOf(err) != errs.Unsupported {
 		return outcome{unreachable: true}
 	}

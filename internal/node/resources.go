@@ -11,6 +11,7 @@ import (
 	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/cluster/meta"
 	"github.com/gesta-db/gesta/internal/cluster/peer"
+	"github.com/gesta-db/gesta/internal/event"
 	"github.com/gesta-db/gesta/internal/gateway"
 	"github.com/gesta-db/gesta/internal/resource"
 	"github.com/gesta-db/gesta/internal/router"
@@ -26,6 +27,15 @@ func (n *Node) serveResources(o *options) {
 		TrySource: n.sources.Check, TryIssuer: oidc.CheckIssuer, Logger: n.log,
 		TrySink: func(ctx context.Context, s *resource.Subscription, timeout time.Duration) ([]string, error) {
 			return subscription.CheckSink(ctx, o.sinks[s.To.Kind()], s, timeout)
+		},
+		StateAfter: func(ctx context.Context, kind, key string, revision uint64) (*event.State, error) {
+			l, err := n.engine.router.Load(ctx, event.LoadSpec{Topic: []byte(kind), Key: []byte(key), MaxRevision: revision, SnapshotOnly: true})
+			if err != nil {
+				return nil, err
+			} else if l.Base != revision {
+				l.Snapshot = nil
+			}
+			return n.states.After(ctx, kind, key, revision, l.Snapshot)
 		},
 		AllowExtendedSchema: func(ctx context.Context) error {
 			return n.engine.host.Meta().RequireFeatureLevel(ctx, meta.FeatureMirrors,

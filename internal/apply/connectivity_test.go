@@ -1,0 +1,85 @@
+package apply
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"log/slog"
+	"strings"
+	"testing"
+	"time"
+
+	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
+	"github.com/gesta-db/gesta/internal/base/errs"
+	"github.com/gesta-db/gesta/internal/cluster/peer"
+	"github.com/gesta-db/gesta/internal/event"
+	"github.com/gesta-db/gesta/internal/resource"
+	"github.com/gesta-db/gesta/internal/schema/registry"
+	"github.com/gesta-db/gesta/internal/server/admin"
+	"github.com/gesta-db/gesta/internal/subscription"
+)
+
+// noPeers is the Nodes of a single node.
+type noPeers struct{}
+
+func (noPeers) Peers() []string           { return nil }
+func (noPeers) Sender(string) peer.Sender { return nil }
+
+func TestSlowDatabaseIsUnavailable(t *testing.T) {
+	d := declaration(t, "{kind: subscription, name: s, topic: orders, to: {postgres: {url: 'postgres://db/shop', table: t}}}")
+	planned := resource.Effect{Action: resource.Created, New: resource.Resource{Kind: d.Kind, Versions: []resource.Version{{Spec: d.Spec}}}}
+	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Hour)
+	defer cancel()
+	for failure, want := range map[error]errs.Code{
+		context.DeadlineExceeded: errs.Unavailable, &subscription.Failure{TimedOut: true}: errs.Unavailable, errors.New("no such table"): errs.Invalid,
+	} {
+		s := New(Options{Store: sourceStore{}, Nodes: noPeers{}, Logger: slog.New(slog.DiscardHandler),
+			AuthorizeExternal: func(admin.Caller) error { return nil },
+			TrySink: func(_ context.Context, _ *resource.Subscription, timeout time.Duration) ([]string, error) {
+				if timeout < 9*time.Hour || timeout >= 10*time.Hour {
+					t.Errorf("the check's timeout is %s", timeout)
+				}
+				return nil, errs.New(errs.Unavailable, "%w", failure)
+			}})
+		for force, want := range map[bool]errs.Code{false: want, true: ""} {
+			err := s.checkAll(ctx, []*resource.Declaration{d}, []resource.Effect{planned}, []*gestav1.ResourceEffect{{}}, applyOptions{force: force})
+			if (err == nil) != (want == "") || err != nil && errs.CodeOf(err) != want {
+				t.Errorf("%v, force %t: got %v, want code %q", failure, force, err, want)
+			}
+		}
+	}
+}
+
+func TestCheckRequestIsAResource(t *testing.T) {
+	body, err := json.Marshal(checkRequest{resource.Resource{Name: "s"}, time.Minute})
+	var older resource.Resource
+	var current checkRequest
+	if errors.Join(err, json.Unmarshal(body, &older), json.Unmarshal(body, &current)) != nil || older.Name != "s" || current.Timeout != time.Minute {
+		t.Errorf("%s was read as %+v and %+v", body, older, current)
+	}
+}
+
+// oneShard is a newestLog with a single shard.
+type oneShard struct{ *newestLog }
+
+func (oneShard) Shards() []uint32 { return []uint32{1} }
+
+func TestMisspelledStateField(t *testing.T) {
+	d := declaration(t, `{kind: subscription, name: s, topic: prices, with_state: true,
+		to: {sqlite: {file: f, table: t, upsert: {id: key}, columns: {a: state.total, b: state.totl, c: data.nte}}}}`)
+	for failure, want := range map[error]string{nil: "data.nte state.totl", errors.New("no handler"): "data.nte"} {
+		s := New(Options{Log: oneShard{&newestLog{key: "a", event: &event.Event{ID: "1", Type: "Price", Data: []byte(`{"note": 1}`)}}},
+			StateAfter: func(context.Context, string, string, uint64) (*event.State, error) {
+				return &event.State{Data: []byte(`{"total": 1}`)}, failure
+			}})
+		notes, err := s.runTrial(t.Context(), d, d.Body.(*resource.Subscription), registry.SchemaViewOf(nil), false)
+		var missing []string
+		for _, note := range notes {
+			_, field, _ := strings.Cut(strings.TrimSuffix(note, ", which is missing from all of them"), " is ")
+			missing = append(missing, field)
+		}
+		if err != nil || strings.Join(missing, " ") != want {
+			t.Errorf("got %q, %v; want warnings for %s", notes, err, want)
+		}
+	}
+}
