@@ -9,7 +9,6 @@ import (
 	"os"
 	"os/signal"
 	"path/filepath"
-	"regexp"
 	"strings"
 	"syscall"
 
@@ -18,6 +17,7 @@ import (
 	"golang.org/x/text/transform"
 
 	"github.com/gesta-db/gesta/internal/base/errs"
+	"github.com/gesta-db/gesta/internal/connector/sqllex"
 )
 
 // readStatements runs a shell if standard input is a terminal. Otherwise, it runs the input until the first error.
@@ -85,24 +85,18 @@ func forEachStatement(readLine func(continued bool) (string, error), run func(st
 	}
 }
 
-// sqlToken matches a comment, a quoted string or name, a named parameter, a semicolon, or other text. The first two may
-// be unterminated.
-var sqlToken = regexp.MustCompile("(?s)--[^\n]*|/\\*.*?(?:\\*/|$)|'[^']*'?|\"[^\"]*\"?|`[^`]*`?|\\[[^]]*]?|[:@$][\\pL_]\\w*|\\w+|\\S")
-
 // splitStatements returns the statements of text that end with a semicolon, and the incomplete rest. It omits
 // statements, and a rest, that consist only of comments.
 func splitStatements(text string) (statements []string, rest string) {
 	start, empty := 0, true
-	for _, at := range sqlToken.FindAllStringIndex(text, -1) {
-		switch token := text[at[0]:at[1]]; {
-		case token == ";":
+	for _, t := range sqllex.SQLite.Scan(text) {
+		if t.Is(";") {
 			if !empty {
-				statements = append(statements, strings.TrimSpace(text[start:at[0]]))
+				statements = append(statements, strings.TrimSpace(text[start:t.Start]))
 			}
-			start, empty = at[1], true
-		case !strings.HasPrefix(token, "--") && !(strings.HasPrefix(token, "/*") && strings.HasSuffix(token[2:], "*/")):
-			empty = false
+			start = t.End
 		}
+		empty = t.Is(";")
 	}
 	if empty {
 		return statements, ""

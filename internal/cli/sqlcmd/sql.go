@@ -10,11 +10,13 @@ import (
 	"strconv"
 	"strings"
 	"time"
+	"unicode"
 
 	"github.com/gesta-db/gesta/client"
 	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/cli/command"
 	"github.com/gesta-db/gesta/internal/cli/display"
+	"github.com/gesta-db/gesta/internal/connector/sqllex"
 )
 
 // SQLCmd is "gesta sql".
@@ -144,8 +146,8 @@ func (s *session) runDotCommand(ctx context.Context, line string) error {
 // hasNamedParameters reports whether a statement has a parameter such as :name. If it has none, NAME=VALUE is a positional
 // value that contains an equals sign.
 func hasNamedParameters(sql string) bool {
-	return slices.ContainsFunc(sqlToken.FindAllString(sql, -1), func(token string) bool {
-		return len(token) > 1 && strings.Contains(":@$", token[:1])
+	return slices.ContainsFunc(sqllex.SQLite.Scan(sql), func(t sqllex.Token) bool {
+		return t.Kind == sqllex.Parameter && t.Raw[0] != '?' && !unicode.IsDigit(rune(t.Raw[1]))
 	})
 }
 

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/gesta-db/gesta/internal/connector/sqllex"
 	"github.com/gesta-db/gesta/internal/view/sqlite"
 )
 
@@ -35,17 +36,17 @@ var (
 
 // countable reports whether a statement's text allows it to count hours instead of events. If so, it returns the number of
 // its bounds on recorded, which must all be pushed down, because they may divide an hour.
-func countable(tokens []token) (bounds int, ok bool) {
+func countable(tokens sqllex.Tokens) (bounds int, ok bool) {
 	words := make([]string, len(tokens))
 	for i, t := range tokens {
-		switch words[i] = t.name(); {
-		case i > 0 && tokens[i-1].text == "." && t.text[0] == '\'': // in events.'recorded', the string is a name
+		switch words[i] = nameOf(t); {
+		case i > 0 && tokens[i-1].Is(".") && t.Kind == sqllex.String: // in events.'recorded', the string is a name
 			return 0, false
-		case periodFormat.MatchString(t.raw):
+		case periodFormat.MatchString(t.Raw):
 			words[i] = "'period'"
-		case t.text[0] == '\'' || words[i] != t.text && words[i] != "recorded" && words[i] != "count":
+		case t.Kind == sqllex.String || t.Kind == sqllex.Quoted && words[i] != "recorded" && words[i] != "count":
 			words[i] = "'other'"
-		case i > 0 && slices.Contains([]string{"select", "values", "over", "filter", "or", "union", "intersect", "except"}, t.text):
+		case i > 0 && t.Is("select", "values", "over", "filter", "or", "union", "intersect", "except"):
 			return 0, false
 		}
 	}
@@ -66,17 +67,17 @@ func (x *execution) countByHour() {
 	if !s.events || len(s.views) > 0 || !strings.Contains(strings.ToLower(s.sql), "count") {
 		return
 	}
-	tokens := tokenize(s.sql)
+	tokens := sqllex.SQLite.Scan(s.sql)
 	bounds, ok := countable(tokens)
 	if !ok {
 		return
 	}
 	var edits []edit
 	for i, t := range tokens[:len(tokens)-1] {
-		if t.name() == "count" && tokens[i+1].text == "(" {
-			edits = append(edits, edit{t.start, tokens[i+3].end, "coalesce(sum(" + sqlite.Quote(countName) + "), 0)"})
-		} else if t.text == "from" && tokens[i+1].text == eventsName {
-			edits = append(edits, edit{tokens[i+1].start, tokens[i+1].end, sqlite.Quote(countsName) + " as events"})
+		if nameOf(t) == "count" && tokens[i+1].Is("(") {
+			edits = append(edits, edit{t.Start, tokens[i+3].End, "coalesce(sum(" + sqlite.Quote(countName) + "), 0)"})
+		} else if t.Is("from") && tokens[i+1].Is(eventsName) {
+			edits = append(edits, edit{tokens[i+1].Start, tokens[i+1].End, sqlite.Quote(countsName) + " as events"})
 		}
 	}
 	byType := false

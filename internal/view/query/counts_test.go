@@ -1,6 +1,10 @@
 package query
 
-import "testing"
+import (
+	"testing"
+
+	"github.com/gesta-db/gesta/internal/connector/sqllex"
+)
 
 // test/queries checks the results. This test checks that the usual counts take the fast path.
 func TestCountable(t *testing.T) {
@@ -14,7 +18,7 @@ func TestCountable(t *testing.T) {
 		"select count(*) from events, events":                                                                                   -1,
 		"select recorded as r, count(*) from events where r > ? group by r":                                                     -1,
 	} {
-		if bounds, ok := countable(tokenize(sql)); ok != (want >= 0) || ok && bounds != want {
+		if bounds, ok := countable(sqllex.SQLite.Scan(sql)); ok != (want >= 0) || ok && bounds != want {
 			t.Errorf("%s: got %d, %t", sql, bounds, ok)
 		}
 	}

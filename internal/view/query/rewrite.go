@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/gesta-db/gesta/internal/connector/sqllex"
 	"github.com/gesta-db/gesta/internal/view/sqlite"
 )
 
@@ -21,40 +22,27 @@ var typeColumns = []sqlite.Column{{Name: "decimal", Type: "decimal"}, {Name: "ti
 // maxProbes limits the calls of min and max whose type is determined, because each compiles the statement once more.
 const maxProbes = 32
 
-// token is a word, a quoted string or name, or another character.
-type token struct {
-	raw        string
-	text       string // raw in lower case
-	start, end int
-}
+var typedCalls = regexp.MustCompile(`(?i)decimal_sum|now|min|max`)
 
-var (
-	tokenPattern = regexp.MustCompile(`(?s)--[^\n]*|/\*.*?(?:\*/|$)|(?:'[^']*')+|(?:"[^"]*")+|(?:` + "`[^`]*`" + `)+|\[[^\]]*\]|[:@]?[\w$\x{80}-\x{10FFFF}]+|\S`)
-	typedCalls   = regexp.MustCompile(`(?i)decimal_sum|now|min|max`)
-)
-
-func tokenize(sql string) (tokens []token) {
-	for _, at := range tokenPattern.FindAllStringIndex(sql, -1) {
-		if text := sql[at[0]:at[1]]; !strings.HasPrefix(text, "--") && !strings.HasPrefix(text, "/*") {
-			tokens = append(tokens, token{text, strings.ToLower(text), at[0], at[1]})
-		}
+// nameOf returns a token in lower case, without the quotes of a name.
+func nameOf(t sqllex.Token) string {
+	if t.IsName() {
+		return strings.ToLower(t.Text)
 	}
-	return tokens
+	return strings.ToLower(t.Raw)
 }
-
-func (t token) name() string { return strings.Trim(t.text, "\"`[]") }
 
 // offsetOfName returns the offset of the first use of a name, or -1. SQLite reports no position for a missing table.
 func offsetOfName(sql, name string) int {
-	tokens := tokenize(sql)
+	tokens := sqllex.SQLite.Scan(sql)
 	first := -1
 	for i, t := range tokens {
 		switch {
-		case !strings.EqualFold(t.name(), name):
-		case i > 0 && (tokens[i-1].text == "from" || tokens[i-1].text == "join"):
-			return t.start
+		case !strings.EqualFold(nameOf(t), name):
+		case i > 0 && tokens[i-1].Is("from", "join"):
+			return t.Start
 		case first < 0:
-			first = t.start
+			first = t.Start
 		}
 	}
 	return first
@@ -123,15 +111,15 @@ func applyEdits(sql string, edits []edit, replacement func(edit) string) string 
 
 // findCalls returns the outermost calls that return a decimal or a timestamp, in order.
 func (x *execution) findCalls() (calls []edit) {
-	tokens := tokenize(x.sql)
-	is := func(i int, text string) bool { return i < len(tokens) && tokens[i].text == text }
+	tokens := sqllex.SQLite.Scan(x.sql)
+	is := func(i int, text string) bool { return tokens.At(i).Is(text) }
 	var reads map[sqlite.Access]int
 	for i, probes := 0, 0; i < len(tokens); i++ {
 		if !is(i+1, "(") {
 			continue
 		}
 		var columnType string
-		switch name := tokens[i].name(); {
+		switch name := nameOf(tokens[i]); {
 		case name == "decimal_sum":
 			columnType = "decimal"
 		case name == "now":
@@ -140,7 +128,7 @@ func (x *execution) findCalls() (calls []edit) {
 			if probes++; reads == nil {
 				reads = x.typedReads(x.sql)
 			}
-			columnType = x.typeOfArgument(reads, tokens[i+2].start, tokens[closing(tokens, i+1)].start)
+			columnType = x.typeOfArgument(reads, tokens[i+2].Start, tokens[closing(tokens, i+1)].Start)
 		}
 		if columnType == "" {
 			continue
@@ -152,25 +140,17 @@ func (x *execution) findCalls() (calls []edit) {
 		if is(last+1, "over") && last+2 < len(tokens) {
 			last = closing(tokens, last+2)
 		}
-		calls, i = append(calls, edit{tokens[i].start, tokens[last].end, columnType}), last
+		calls, i = append(calls, edit{tokens[i].Start, tokens[last].End, columnType}), last
 	}
 	return calls
 }
 
 // closing returns the index of the parenthesis that closes the one at i, or i if that is another token.
-func closing(tokens []token, i int) int {
-	for depth := 0; i < len(tokens)-1; i++ {
-		switch tokens[i].text {
-		case "(":
-			depth++
-		case ")":
-			depth--
-		}
-		if depth == 0 {
-			break
-		}
+func closing(tokens sqllex.Tokens, i int) int {
+	if !tokens[i].Is("(") {
+		return i
 	}
-	return i
+	return min(i+1+tokens[i+1:].Find(")"), len(tokens)-1)
 }
 
 // typeOfArgument returns the type of the column that is named between start and end, if it is a decimal or a timestamp.
