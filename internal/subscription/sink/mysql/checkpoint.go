@@ -80,7 +80,9 @@ func (d *Dialect) lock(ctx context.Context, s *Session, lane subscription.Lane, 
 	if err != nil {
 		return nil, err
 	}
-	if r.Current = tableID(results[1]); r.TableLost() {
+	if r.Current = tableID(results[1]); d.plan.Custom() { // custom statements have no single target table
+		r.Stored = sqlsink.TableID{}
+	} else if r.TableLost() {
 		err = d.confirmLost(ctx, s, r)
 	}
 	return r, err
