@@ -70,7 +70,9 @@ func TestMisspelledStateField(t *testing.T) {
 	for failure, want := range map[error]string{nil: "data.nte state.totl", errors.New("no handler"): "data.nte"} {
 		s := New(Options{Log: oneShard{&newestLog{key: "a", event: &event.Event{ID: "1", Type: "Price", Data: []byte(`{"note": 1}`)}}},
 			StateAfter: func(context.Context, string, string, uint64) (*event.State, error) {
-				return &event.State{Data: []byte(`{"total": 1}`)}, failure
+				state := new(event.State)
+				state.Data = []byte(`{"total": 1}`)
+				return state, failure
 			}})
 		notes, err := s.runTrial(t.Context(), d, d.Body.(*resource.Subscription), registry.SchemaViewOf(nil), false)
 		var missing []string

@@ -176,9 +176,13 @@ func TestCalls(t *testing.T) {
 	}
 	var got []string
 	for _, c := range calls {
-		got = append(got, fmt.Sprint(c.SQL[:6], c.Args))
+		var args []string
+		for _, arg := range c.Args {
+			args = append(args, fmt.Sprintf("{%d %s}", arg.Kind, arg.Text))
+		}
+		got = append(got, fmt.Sprint(c.SQL[:6], args))
 	}
-	if want := "[WITH x[] insert[{4 false k} {3 false 1.0}] -- why[] insert[{4 false k} {0 false }] -- why[]]"; fmt.Sprint(got) != want {
+	if want := "[WITH x[] insert[{4 k} {3 1.0}] -- why[] insert[{4 k} {0 }] -- why[]]"; fmt.Sprint(got) != want {
 		t.Errorf("%s", got)
 	}
 	if !p.Custom() || len(p.Statements()) != 3 {
