@@ -21,6 +21,8 @@ import (
 const (
 	// trialEvents is the number of recent events on which a subscription's expressions are tested.
 	trialEvents = 1000
+	// trialStates is the number of those events for which the entity's state is computed, which may call its handler.
+	trialStates = 20
 	// trialTimeout limits the test, because matching events may be rare.
 	trialTimeout = 3 * time.Second
 	// applyTrialTimeout limits how long the tests may delay an apply that is not a dry run.
@@ -37,6 +39,9 @@ type trial struct {
 	values          []*exprResult
 	read, matched   int // events read, and those that passed the filter
 	scope           filter.Scope
+	// stateValues holds the expressions that read the state, and stateEvents the recorded events to test them on.
+	stateValues []*exprResult
+	stateEvents [][]byte
 }
 
 // exprResult holds an expression and its results in a trial.
@@ -64,7 +69,9 @@ func (s *Server) runTrial(ctx context.Context, d *resource.Declaration, spec *re
 	d.Expressions(func(field string, x resource.Expression) {
 		switch v, err := language.Value(string(x), field); {
 		case err != nil, field == "where": // an error here means that the expression uses the item of a list
-		case !spec.WithState: // expressions that may use the state cannot be tested
+		case v.Reads("state"):
+			t.stateValues = append(t.stateValues, &exprResult{Value: v, kind: statementOf(field)})
+		default:
 			t.values = append(t.values, &exprResult{Value: v, kind: statementOf(field)})
 		}
 	})
@@ -75,6 +82,7 @@ func (s *Server) runTrial(ctx context.Context, d *resource.Declaration, spec *re
 			return nil, err
 		}
 	}
+	s.testStates(ctx, t)
 	return append(misspelled, t.notes(dry)...), nil
 }
 
@@ -218,19 +226,50 @@ func (t *trial) testEvent(recorded []byte, types [][]byte) error {
 		}
 	}
 	t.matched++
-	for _, x := range t.values {
+	if len(t.stateValues) > 0 && len(t.stateEvents) < trialStates && string(v.Type) != event.Tombstone {
+		t.stateEvents = append(t.stateEvents, slices.Clone(recorded))
+	}
+	t.evaluate(t.values, &v)
+	return nil
+}
+
+// testStates tests the expressions that read the state. It stops at the first state that is not available, for example
+// because no handler is connected yet.
+func (s *Server) testStates(ctx context.Context, t *trial) {
+	if deadline, limited := ctx.Deadline(); limited { // leave time for the trials of other subscriptions
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(ctx, time.Until(deadline)/2)
+		defer cancel()
+	}
+	for _, recorded := range t.stateEvents {
+		var v eventwire.View
+		if s.StateAfter == nil || eventwire.ViewRecorded(recorded, &v) != nil {
+			return
+		}
+		state, err := s.StateAfter(ctx, string(v.Topic), string(v.Key), v.Revision)
+		if err != nil || state == nil {
+			return
+		}
+		v.JSON = t.schemaView.DataAsJSON
+		t.scope.Set(&v, state.Data)
+		t.evaluate(t.stateValues, &v)
+	}
+}
+
+// evaluate records the results of expressions for event v, which must be in the scope.
+func (t *trial) evaluate(values []*exprResult, v *eventwire.View) {
+	for _, x := range values {
 		if x.kind != "" && x.kind != statementKey(t.spec, string(v.Type)) {
 			continue
 		}
 		x.evaluated++
 		switch result, err := x.Eval(&t.scope); {
 		case err != nil:
-			x.fail(&v, err)
+			x.fail(v, err)
 		case result.Kind == filter.None:
 			x.absent++
 		}
 	}
-	return nil
 }
 
 // fail records that the expression failed on event v.
@@ -254,12 +293,16 @@ func (t *trial) notes(dry bool) (notes []string) {
 	if u := &t.filterErrors; u.failed > 0 {
 		notes = append(notes, fmt.Sprintf("the filter in where cannot be evaluated for %d of them, which would be skipped, for example %s", u.failed, u.firstFailure))
 	}
-	for _, x := range t.values {
+	for _, x := range slices.Concat(t.values, t.stateValues) {
 		if x.failed > 0 {
 			notes = append(notes, fmt.Sprintf("%s cannot be evaluated for %d of them, for example %s", x.Field(), x.failed, x.firstFailure))
 		}
 		if x.absent > 0 && x.absent == x.evaluated {
-			notes = append(notes, fmt.Sprintf("%s is %s, which is missing from all of them", x.Field(), x))
+			note := fmt.Sprintf("%s is %s, which is missing from all of them", x.Field(), x)
+			if x.Reads("state") && x.evaluated < t.matched {
+				note += fmt.Sprintf(" whose state was checked (%d)", x.evaluated)
+			}
+			notes = append(notes, note)
 		}
 	}
 	return notes

@@ -304,7 +304,7 @@ func (d *dialect) columnDefinition(ctx context.Context, s *sink.Session, t *mirr
 		return nil, err
 	}
 	create := results[0][0][1].String
-	items, rest := sink.Syntax.Scan(create).Group()
+	items, rest := sqltext.Syntax{MySQL: true, Backslash: true}.Scan(create).Group()
 	for len(items) > 0 {
 		n := items.Find(",")
 		if items[0].Kind == sqltext.Quoted && items[0].Text == name {

@@ -1,10 +1,10 @@
 package runner
 
 import (
-	"regexp"
 	"slices"
 	"strings"
 
+	"github.com/gesta-db/gesta/internal/connector/sqllex"
 	"github.com/gesta-db/gesta/internal/resource"
 )
 
@@ -22,26 +22,23 @@ func sameTable(a, b *resource.To) bool {
 	if x, y := a.TableMapping().Table, b.TableMapping().Table; x != "" && y != "" {
 		return x == y || a.SQLite != nil && strings.EqualFold(x, y)
 	}
-	others := writtenTables(b.TableMapping())
-	return slices.ContainsFunc(writtenTables(a.TableMapping()), func(name string) bool { return slices.Contains(others, name) })
+	others := writtenTables(b)
+	return slices.ContainsFunc(writtenTables(a), func(name string) bool { return slices.Contains(others, name) })
 }
-
-// writeTarget matches the table that a statement writes. The second group is empty for an UPDATE that names no table.
-var writeTarget = regexp.MustCompile(`(?i)\b(?:(do|for|key|then)\s+update|(?:into|update|delete\s+from)\s+(?:only\s+|ignore\s+|or\s+\w+\s+)?([^\s(]+))`)
 
 // writtenTables returns the unqualified, lower-case names of the tables that a sink writes, as far as its definition
 // shows them.
-func writtenTables(t *resource.Table) (names []string) {
-	add := func(name string) {
-		if name != "" {
-			names = append(names, strings.ToLower(strings.Trim(name[strings.LastIndexByte(name, '.')+1:], "\"`[];")))
-		}
+func writtenTables(to *resource.To) (names []string) {
+	t := to.TableMapping()
+	if t.Table != "" {
+		return []string{strings.ToLower(t.Table[strings.LastIndexByte(t.Table, '.')+1:])}
 	}
-	add(t.Table)
+	dialect := map[string]sqllex.Dialect{"postgres": sqllex.Postgres, "mysql": sqllex.MySQL, "sqlite": sqllex.SQLite}[to.Kind()]
 	for _, list := range t.Statements {
 		for _, s := range list {
-			for _, match := range writeTarget.FindAllStringSubmatch(s.SQL, -1) {
-				add(match[2])
+			writes, _ := dialect.Writes(s.SQL)
+			for _, w := range writes {
+				names = append(names, strings.ToLower(w.Table[len(w.Table)-1]))
 			}
 		}
 	}
