@@ -36,6 +36,9 @@ func residualData(name string, s *resource.Subscription) string {
 }
 
 func residualRows(name string, s *resource.Subscription, t *resource.Table) string {
+	if t.CommittedProjection {
+		return "a Committed projection deletes the rows that have the stream's key; rebuild the syncable to delete the rows that are keyed by event data"
+	}
 	if len(t.Statements) > 0 {
 		if _, has := t.Statements[event.Tombstone]; has {
 			return ""

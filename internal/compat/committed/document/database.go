@@ -7,6 +7,8 @@ import (
 	"net/url"
 	"regexp"
 	"strings"
+
+	"github.com/gesta-db/gesta/internal/connector/sqllex"
 )
 
 // Dialect is a database engine.
@@ -17,6 +19,22 @@ const (
 	Postgres Dialect = "postgres"
 	MySQL    Dialect = "mysql"
 )
+
+// Quote returns a quoted name.
+func (d Dialect) Quote(name string) string {
+	if d == MySQL {
+		return sqllex.MySQL.Quote(name)
+	}
+	return sqllex.Postgres.Quote(name)
+}
+
+// QuoteTable quotes the name of a table, which may be qualified.
+func (d Dialect) QuoteTable(name string) string {
+	if schema, table, qualified := strings.Cut(name, "."); qualified {
+		return d.Quote(schema) + "." + d.Quote(table)
+	}
+	return d.Quote(name)
+}
 
 // Database is the document of a database, or the connection of an ingestable.
 type Database struct {

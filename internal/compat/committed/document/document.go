@@ -38,7 +38,7 @@ type Document struct {
 	Type       *Type
 	Database   *Database
 	Ingestable *Ingestable
-	Table      *Table   // a syncable of type sql
+	Table      *Table   // a syncable of type sql, or a projection
 	Webhook    *Webhook // a syncable of type http
 
 	// Templates lists the fields in which variables are expanded.
@@ -82,10 +82,13 @@ func decode(text []byte, isJSON bool) (values map[string]any, err error) {
 		return nil, errs.New(errs.Invalid, "the document is not UTF-8 text; save it with the encoding UTF-8")
 	}
 	if isJSON {
-		if err := json.Unmarshal(text, &values); err != nil {
+		if err := json.Unmarshal(text, new(map[string]json.RawMessage)); err != nil {
 			return nil, errs.New(errs.Invalid, "the document is not a valid JSON object: %s", err)
 		}
-		return values, nil
+		decoder := json.NewDecoder(bytes.NewReader(text))
+		decoder.UseNumber() // literals keep their digits
+		err = decoder.Decode(&values)
+		return values, err
 	}
 	if err = toml.Unmarshal(text, &values); err == nil {
 		return values, nil

@@ -20,7 +20,8 @@ var samples = map[string]struct {
 		"topic = 'orders'\nprimaryKey = 'id'\n[[sql.mappings]]\njsonName = 'id'\ncolumn = 'id'\n"},
 	"table": {KindSyncable, "[syncable]\nname = 'out'\ntype = 'sql'\n[sql]\ntopic = 'orders'\ndb = 'db'\ntable = 'copy'\nprimaryKey = 'ID'\n" +
 		"indexes = [{name = 'i', index = 'id'}]\n[[sql.mappings]]\njsonPath = '$.id'\ncolumn = 'id'\ntype = 'NUMERIC(12, 2) NOT NULL'\n"},
-	"webhook": {KindSyncable, "[syncable]\nname = 'out'\ntype = 'http'\n[http]\ntopic = 'orders'\nurl = 'http://h'\ntimeout_ms = 100\n"},
+	"projection": {KindSyncable, sampleProjection},
+	"webhook":    {KindSyncable, "[syncable]\nname = 'out'\ntype = 'http'\n[http]\ntopic = 'orders'\nurl = 'http://h'\ntimeout_ms = 100\n"},
 }
 
 func TestEquivalentForms(t *testing.T) {
@@ -63,7 +64,7 @@ func TestErrorsNameTheField(t *testing.T) {
 		{"ingestable", "a,b", "a,*", "sql.tables contains"},
 		{"ingestable", "primaryKey = 'id'", "", "sql.primaryKey is missing"},
 		{"ingestable", "column = 'id'", "", "sql.mappings[0].column is missing"},
-		{"table", "type = 'sql'", "type = 'sql-projection'", "syncable.type is sql-projection"},
+		{"table", "type = 'sql'", "type = 'sql-projection'", "sql-projection.db is missing"},
 		{"table", "$.id", "$..id", "sql.mappings[0].jsonPath"},
 		{"table", "NOT NULL", "); drop table copy; --", "sql.mappings[0].type"},
 		{"table", "'ID'", "'other'", "sql.primaryKey names the column"},

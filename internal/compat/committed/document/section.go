@@ -1,6 +1,7 @@
 package document
 
 import (
+	"encoding/json"
 	"fmt"
 	"maps"
 	"math"
@@ -38,9 +39,8 @@ const maxWarnings = 100
 // unknownKeys returns a warning for each key that was never looked up.
 func (r *reader) unknownKeys() (warnings []string) {
 	for _, s := range r.sections {
-		for _, key := range slices.Sorted(maps.Keys(s.values)) {
-			known := slices.ContainsFunc(s.known, func(k string) bool { return strings.EqualFold(k, key) })
-			if !known && len(warnings) < maxWarnings {
+		for _, key := range s.sortedKeys() {
+			if !containsFold(s.known, key) && len(warnings) < maxWarnings {
 				warnings = append(warnings, fmt.Sprintf("unknown key %s%.80s is ignored%s", s.prefix, key, suggest.DidYouMean(key, s.known)))
 			}
 		}
@@ -170,9 +170,9 @@ func (s *section) count(key string) int {
 		number = float64(value)
 	case float64:
 		number = value
-	case string: // Committed converts it too
+	case json.Number, string: // Committed converts a string too
 		var err error
-		if number, err = strconv.ParseFloat(value, 64); err != nil {
+		if number, err = strconv.ParseFloat(fmt.Sprint(value), 64); err != nil {
 			number = -1
 		}
 	default:
@@ -210,4 +210,54 @@ func (s *section) list(key string) (all []*section) {
 		all = append(all, s.asSection(key+"["+strconv.Itoa(i)+"]", item))
 	}
 	return all
+}
+
+// requiredList is like list, but fails if the list is empty.
+func (s *section) requiredList(key string) []*section {
+	all := s.list(key)
+	if len(all) == 0 {
+		s.fail(key, "is missing")
+	}
+	return all
+}
+
+// exactlyOne returns the one of the keys that is present.
+func (s *section) exactlyOne(keys ...string) (found string) {
+	for _, key := range keys {
+		if s.value(key) == nil {
+			continue
+		}
+		if found != "" {
+			s.fail(key, "cannot be combined with %s", found)
+		}
+		found = key
+	}
+	if found == "" {
+		s.fail(strings.Join(keys, " or "), "is missing")
+	}
+	return found
+}
+
+// refuseUnreleased fails if one of the keys is present.
+func (s *section) refuseUnreleased(keys ...string) {
+	for _, name := range s.sortedKeys() {
+		if containsFold(keys, name) {
+			s.fail(name, "is not supported, because it is not part of a release of Committed; use rules, aggregates and lookups")
+		}
+	}
+}
+
+// refuseUnknown fails if a key was never looked up.
+func (s *section) refuseUnknown() {
+	for _, name := range s.sortedKeys() {
+		if !containsFold(s.known, name) {
+			s.fail(fmt.Sprintf("%.80s", name), "is an unknown key%s", suggest.DidYouMean(name, s.known))
+		}
+	}
+}
+
+func (s *section) sortedKeys() []string { return slices.Sorted(maps.Keys(s.values)) }
+
+func containsFold(keys []string, name string) bool {
+	return slices.ContainsFunc(keys, func(key string) bool { return strings.EqualFold(key, name) })
 }

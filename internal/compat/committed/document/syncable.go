@@ -14,6 +14,8 @@ import (
 type Delivery struct {
 	// Topic is the ID of the type to deliver, and TopicField the name of that field.
 	Topic, TopicField string
+	// Topics lists the IDs of all types to deliver, sorted. Only a projection has others than Topic.
+	Topics []string
 	// AlwaysCurrent is set if the syncable asks for entities to be migrated to their type's latest version.
 	AlwaysCurrent bool
 }
@@ -27,13 +29,8 @@ type Table struct {
 	// Key lists the columns of the primary key. KeyColumn, if set, is the column in which a deletion looks for its key.
 	Key       []string
 	KeyColumn string
-}
-
-// Column maps a part of an entity's data to a column.
-type Column struct {
-	Name, Type string
-	// Value is the CEL expression for the mapping's jsonPath.
-	Value string
+	// Projection is nil for a syncable of type sql.
+	Projection *Projection
 }
 
 // Index is a secondary index.
@@ -63,14 +60,17 @@ func (d *Document) Delivery() *Delivery {
 }
 
 func readSyncable(d *Document, head, root *section) {
-	if typ := strings.ToLower(head.text("type")); typ == "projection" || typ == "sql-projection" {
-		head.fail("type", "is %s, which this mode does not support; use Gesta subscriptions that fill one table, `statements`, or a view", typ)
+	typ := head.oneOf("type", "sql", "http", typeProjection, typeSQLProjection)
+	head.value("checkpointEvery") // these two only tune Committed's checkpoints
+	head.value("checkpointMaxAge")
+	delivery := Delivery{AlwaysCurrent: head.text("mode") != "" && head.oneOf("mode", "as-stored", "always-current") == "always-current"}
+	if typ == typeProjection || typ == typeSQLProjection {
+		d.Table = readProjection(root, typ, delivery)
+		return
 	}
-	typ := head.oneOf("type", "sql", "http")
 	s := root.section(typ)
-	delivery := Delivery{Topic: s.required("topic"), TopicField: s.prefix + "topic"}
-	delivery.AlwaysCurrent = head.text("mode") != "" && head.oneOf("mode", "as-stored", "always-current") == "always-current"
-	if typ == "sql" {
+	delivery.Topic, delivery.TopicField = s.required("topic"), s.prefix+"topic"
+	if delivery.Topics = []string{delivery.Topic}; typ == "sql" {
 		d.Table = readTable(s, delivery)
 	} else {
 		d.Webhook = readWebhook(s, delivery)
@@ -90,13 +90,8 @@ func readWebhook(s *section, delivery Delivery) *Webhook {
 	return w
 }
 
-// columnType matches a SQL type with optional attributes, such as NUMERIC(12,2) NOT NULL or ENUM('a','b'). It keeps
-// anything else out of the generated statement.
-var columnType = regexp.MustCompile(`^[A-Za-z](?:[\w .]|\[\]|\((?:[\w ,]|'[^'\\\x00]*')*\)|'[^'\\\x00]*')*$`)
-
 func readTable(s *section, delivery Delivery) *Table {
 	t := &Table{Delivery: delivery, Database: s.required("db"), Name: s.required("table"), Key: s.names("primaryKey"), KeyColumn: s.text("keyColumn")}
-	mapped := map[string]string{} // the names of the columns, by their lowercase form
 	for _, m := range s.list("mappings") {
 		c, path := Column{Name: m.required("column"), Type: m.required("type")}, m.required("jsonPath")
 		switch c.Value = pathExpression(path); {
@@ -104,16 +99,16 @@ func readTable(s *section, delivery Delivery) *Table {
 			m.fail("jsonPath", "is %.80q; only $, fields and list indexes are supported, as in $.items[0].sku", path)
 		case !columnType.MatchString(c.Type):
 			m.fail("type", "is %.80q, which is not a SQL type such as VARCHAR(128)", c.Type)
-		case mapped[strings.ToLower(c.Name)] != "":
+		case t.Column(c.Name).Name != "":
 			m.fail("column", "is %.80q, which an earlier mapping already uses", c.Name)
 		}
-		t.Columns, mapped[strings.ToLower(c.Name)] = append(t.Columns, c), c.Name
+		t.Columns = append(t.Columns, c)
 	}
 	if len(t.Columns) == 0 {
 		s.fail("mappings", "is missing")
 	}
 	column := func(in *section, key, name string) string {
-		found := mapped[strings.ToLower(strings.TrimSpace(name))]
+		found := t.Column(strings.TrimSpace(name)).Name
 		if found == "" {
 			in.fail(key, "names the column %.80q, which is not in sql.mappings", name)
 		}
@@ -156,7 +151,7 @@ func pathExpression(path string) string {
 	return string(expression)
 }
 
-// SameSchema reports whether two syncables create the same table. It ignores the paths from which columns are filled.
+// SameSchema reports whether two syncables create the same tables. It ignores the paths from which columns are filled.
 func (t *Table) SameSchema(other *Table) bool {
 	definitions := func(t *Table) (all []string) {
 		for _, c := range t.Columns {
@@ -165,6 +160,7 @@ func (t *Table) SameSchema(other *Table) bool {
 		for _, index := range t.Indexes {
 			all = append(all, "index "+strconv.Quote(index.Name)+strings.Join(index.Columns, ","))
 		}
+		all = append(all, t.Projection.definitions()...)
 		slices.Sort(all)
 		return all
 	}
