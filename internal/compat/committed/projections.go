@@ -33,24 +33,25 @@ func projectionMapping(c *catalog, dialect document.Dialect, t *document.Table) 
 	return projection.Mapping(dialect, t, topics)
 }
 
-// checkProjection returns an error if a projection does not fit the other documents, or a type does not fit the
-// projections that read it. e has the new document as its current version.
-func checkProjection(c *catalog, e entry, env document.Lookup) error {
-	lacksDiscriminator := func(s *document.Source, typ entry) bool {
-		_, valid := document.ParsePath(typ.current().Type.Discriminator)
-		return s.Topic == typ.id && s.UsesDiscriminator() && !valid
-	}
-	if e.kind == document.KindType {
-		for _, user := range dependents(c, e) {
-			d := user.current().Document
-			if isProjection(d) && slices.ContainsFunc(d.Table.Projection.Sources, func(s *document.Source) bool { return lacksDiscriminator(s, e) }) {
-				return document.FieldError("type.discriminator", "is required, because syncable %.80s uses it in a condition", user.id)
-			}
+// lacksDiscriminator reports whether a source needs the discriminator of a type that has none.
+func lacksDiscriminator(s *document.Source, typ entry) bool {
+	_, valid := document.ParsePath(typ.current().Type.Discriminator)
+	return s.Topic == typ.id && s.UsesDiscriminator() && !valid
+}
+
+// checkDiscriminatorUsers returns an error if the current version of a type lacks a discriminator that is in use.
+func checkDiscriminatorUsers(c *catalog, typ entry) error {
+	lacks := func(s *document.Source) bool { return lacksDiscriminator(s, typ) }
+	for _, user := range dependents(c, typ) {
+		if d := user.current().Document; isProjection(d) && slices.ContainsFunc(d.Table.Projection.Sources, lacks) {
+			return document.FieldError("type.discriminator", "is required, because syncable %.80s uses it in a condition", user.id)
 		}
 	}
-	if !isProjection(e.current().Document) {
-		return nil
-	}
+	return nil
+}
+
+// checkProjection returns an error if the current version of a projection does not fit the other documents.
+func checkProjection(c *catalog, e entry, env document.Lookup) error {
 	table := e.current().Table
 	for _, s := range table.Projection.Sources {
 		switch typ := c.get(document.KindType, s.Topic); {

@@ -19,9 +19,6 @@ type Type struct {
 	Transform, Sample string
 }
 
-// IsPath reports whether a text is a JSONPath that selects at most one value.
-func IsPath(text string) bool { return pathExpression(text) != "" }
-
 func readType(head, migration *section) *Type {
 	head.required("name")
 	t := &Type{
