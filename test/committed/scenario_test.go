@@ -102,6 +102,9 @@ func TestPipelines(t *testing.T) {
 		{"refused changes", refusedChanges, "both", ""},
 		{"shared entity key", sharedEntityKey, "both", ""},
 		{"repairs", repairs, "both", ""},
+		{"projection model", projectionModel, "both", "postgres"},
+		{"projection lifecycle", projectionLifecycle, "both", ""},
+		{"value rules", valueRules, "both", ""},
 	}
 	for _, nodes := range []int{1, 3} {
 		t.Run(fmt.Sprint("nodes=", nodes), func(t *testing.T) {

@@ -33,6 +33,9 @@ type version struct {
 	// Inherited is the offset of the last entity that the type had before the ingestable wrote to it.
 	Columns   map[string][]string `json:"columns,omitempty"`
 	Inherited map[string]uint64   `json:"inherited,omitempty"`
+	// Converts is set for a SQL syncable that applies Committed's rules for values. It is not set if an older release
+	// stored the document, or was a member at that time.
+	Converts bool `json:"converts,omitempty"`
 
 	*document.Document `json:"-"`
 	// message returns the Protobuf message of a type that has one.

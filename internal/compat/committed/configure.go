@@ -60,6 +60,9 @@ func (s *session) configure(ctx context.Context, kind document.Kind, id string, 
 		})
 	}
 	if errs.CodeOf(err) == errs.Invalid {
+		if isProjection(v.Document) {
+			err = inProjectionTerms(v.Table, err)
+		}
 		return nil, withCode(err, http.StatusBadRequest, "invalid_"+string(kind)+"_config")
 	}
 	if err != nil {
@@ -102,10 +105,21 @@ func (s *session) replace(ctx context.Context, c *catalog, e entry, v *version) 
 func (s *session) prepare(ctx context.Context, c *catalog, e entry, v *version) (err error) {
 	switch {
 	case v.Type != nil:
-		err = s.checkType(ctx, e, v)
+		if err = checkDiscriminatorUsers(c, e.with(v)); err == nil {
+			err = s.checkType(ctx, e, v)
+		}
 	case v.Ingestable != nil:
 		if v.Columns, err = s.listColumns(ctx, v.Ingestable); err == nil {
 			v.Inherited, err = s.findInherited(ctx, e, v.Ingestable)
+		}
+	case isProjection(v.Document):
+		if err = checkProjection(c, e.with(v), s.Env); err == nil {
+			err = s.requireUpgraded(ctx, "a projection")
+		}
+	case v.Table != nil:
+		err = s.requireUpgraded(ctx, "a SQL syncable")
+		if v.Converts = err == nil; errs.CodeOf(err) == errs.Unsupported {
+			err = nil
 		}
 	}
 	if err != nil {
@@ -175,11 +189,14 @@ func (s *session) activateTable(ctx context.Context, c *catalog, e entry) error 
 		return err
 	}
 	defer conn.close()
-	created, err := conn.ensureTable(ctx, table)
-	if err != nil {
-		return err
+	created := false
+	if table.Projection == nil || len(e.versions) == 1 { // only a rebuild may recreate the tables of a running projection
+		created, err = conn.ensureTable(ctx, table)
 	}
-	if _, err = s.apply(ctx, c, e, &gestav1.ApplyResourcesRequest{}); created && errs.CodeOf(err) == errs.Invalid {
+	if err == nil {
+		_, err = s.apply(ctx, c, e, &gestav1.ApplyResourcesRequest{})
+	}
+	if created && errs.CodeOf(err) == errs.Invalid {
 		_ = conn.dropTable(ctx, table) // best effort; the table is empty
 	}
 	return err

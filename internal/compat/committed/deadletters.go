@@ -30,6 +30,8 @@ type deadLetter struct {
 	held *gestav1.HeldStream
 	key  string            // the entity's key
 	at   position.Position // the position after the entity
+
+	recorded time.Time // the time of the commit
 }
 
 // parkedLetters returns the parked commits or events of a lane, in log order.
@@ -45,6 +47,7 @@ func (r *request) parkedLetters(lane *gestav1.SubscriptionLane) (all []deadLette
 		}
 		err = cmp.Or(err, r.scan(r.ctx, spec, func(e *eventwire.Recorded, at position.Position) bool {
 			if letter.Index, letter.key, letter.at = e.Offset, entityKey(e), at; e.Revision == held.GetRevision() { // otherwise, it has been erased
+				letter.recorded = e.RecordedTime
 				all = append(all, letter)
 			}
 			return false
@@ -167,6 +170,8 @@ func (r *request) checkNotSuperseded(letter deadLetter, all []deadLetter) error 
 	}
 	if table := e.current().Table; table == nil || len(table.Key) == 0 && table.KeyColumn == "" {
 		return nil // nothing is overwritten
+	} else if table.Projection != nil {
+		return r.checkCommitNotSuperseded(table, letter, all)
 	}
 	var later uint64
 	err = r.scan(r.ctx, entitiesAfter(letter.held.GetTopic(), letter.at), func(e *eventwire.Recorded, _ position.Position) bool {
@@ -178,8 +183,7 @@ func (r *request) checkNotSuperseded(letter deadLetter, all []deadLetter) error 
 	if later == 0 {
 		return err
 	}
-	return newProblem(http.StatusConflict, "superseded", "a replay would undo the later change of the same key at index %d; "+
-		"rebuild the syncable, or discard the dead letter with `gesta subscriptions skip`", later)
+	return superseded(later)
 }
 
 // rebuild empties a syncable's table, if it has one, and delivers all entities again.
@@ -203,7 +207,7 @@ func rebuild(r *request) (any, error) {
 			if _, err := conn.ensureTable(r.ctx, table); err != nil {
 				return err
 			}
-			empty = func() error { return conn.exec(r.ctx, "delete from "+quoteTable(conn.dialect, table.Name)) }
+			empty = func() error { return conn.forEach(r.ctx, "delete from ", table.Names()) }
 		}
 		_, err := subscriptions.PauseSubscription(r.ctx, &gestav1.PauseSubscriptionRequest{Name: name, Paused: true})
 		if err == nil || errs.CodeOf(err) == errs.NotFound { // an earlier attempt may have deleted the subscription

@@ -5,6 +5,7 @@
 //	database      the URL of the subscriptions that refer to it
 //	ingestable    a source that writes entities
 //	syncable      a subscription with strict order, to a SQL table or a webhook
+//	projection    such a subscription with custom statements, which package projection generates
 //	proposal      a commit of upsert and delete events
 //
 // # Documents

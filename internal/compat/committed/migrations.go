@@ -25,7 +25,7 @@ type migrationError struct {
 	ToVersion   int       `json:"toVersion"`
 	Timestamp   time.Time `json:"timestamp"`
 	Message     string    `json:"message"`
-	// First is the offset of the entity. Index is that of its dead letter, which for a webhook ends the commit.
+	// First is the offset of the entity. Index is that of its dead letter, which may end the commit.
 	First uint64 `json:"first,omitempty"`
 
 	full string // the message with the program's own error
@@ -82,7 +82,7 @@ func (s *Server) Migrations(appliedBy string, spec *resource.Subscription) func(
 	return func(ctx context.Context, events []subscription.Event) ([]subscription.Event, error) {
 		own, err := s.newSession(authz.Server())
 		if err == nil {
-			events, err = own.migrateDelivery(ctx, slices.Clone(events), spec.To.HTTP != nil)
+			events, err = own.migrateDelivery(ctx, slices.Clone(events), spec.To.HTTP != nil || spec.To.TableMapping().CommittedProjection)
 		}
 		if failed, is := errors.AsType[*migrationError](err); is {
 			return nil, &subscription.Failure{Fault: subscription.FaultPark, Code: "migration_failed", Message: failed.full}

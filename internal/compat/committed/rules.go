@@ -59,7 +59,7 @@ func dependents(c *catalog, of entry) []entry {
 		case d.Ingestable != nil:
 			return !slices.ContainsFunc(d.Ingestable.Topics, func(t document.IngestTopic) bool { return t.Rows.Topic == of.id })
 		default:
-			return d.Delivery().Topic != of.id
+			return !slices.Contains(d.Delivery().Topics, of.id)
 		}
 	})
 }
@@ -119,13 +119,15 @@ func mustRecreate(code, what string) error {
 
 func checkSyncableChange(was, now *document.Document) error {
 	switch a, b := was.Table, now.Table; {
-	case was.Delivery().Topic != now.Delivery().Topic:
-		return mustRecreate("config_identity_change_requires_rebuild", now.Delivery().TopicField+" cannot change")
-	case (a == nil) != (b == nil):
+	case !slices.Equal(was.Delivery().Topics, now.Delivery().Topics):
+		return mustRecreate("config_identity_change_requires_rebuild", "the topics in "+now.Delivery().TopicField+" cannot change")
+	case (a == nil) != (b == nil), isProjection(was) != isProjection(now):
 		return mustRecreate("config_identity_change_requires_rebuild", "syncable.type cannot change")
 	case a == nil:
 	case a.Database != b.Database || a.Name != b.Name:
-		return mustRecreate("config_identity_change_requires_rebuild", "sql.db and sql.table cannot change")
+		return mustRecreate("config_identity_change_requires_rebuild", map[bool]string{false: "sql.db and sql.table", true: "db and table"}[isProjection(now)]+" cannot change")
+	case isProjection(now) && !a.SameSchema(b):
+		return mustRecreate("schema_change_requires_rebuild", "columns, primaryKey, aggregates, lookups and the columns that use lookups cannot change")
 	case !a.SameSchema(b):
 		return mustRecreate("schema_change_requires_rebuild", "the columns in sql.mappings, sql.primaryKey, sql.keyColumn and sql.indexes cannot change")
 	}
@@ -158,16 +160,21 @@ func checkIngestableChange(was, now *document.Ingestable, env document.Lookup) e
 // checkSoleUser returns an error if another syncable fills the table of a syncable, or an ingestable captures it, so
 // that emptying or dropping it would destroy their rows.
 func checkSoleUser(c *catalog, e entry, env document.Lookup, remedy string) error {
-	ofSyncable := func(t *document.Table) tableLocation {
-		return locateTable(c.get(document.KindDatabase, t.Database).current().Database, t.Name, env)
+	return checkUnshared(c, e, e.current().Table.Names(), env, remedy)
+}
+
+// checkUnshared is checkSoleUser for some of a syncable's tables.
+func checkUnshared(c *catalog, e entry, tables []string, env document.Lookup, remedy string) error {
+	ofSyncable := func(t *document.Table, name string) tableLocation {
+		return locateTable(c.get(document.KindDatabase, t.Database).current().Database, name, env)
 	}
-	table := e.current().Table
-	own := ofSyncable(table)
 	for _, other := range slices.Concat(c.list(document.KindIngestable), c.list(document.KindSyncable)) {
 		var used []tableLocation
 		switch d := other.current(); {
 		case d.Table != nil && other.id != e.id:
-			used = append(used, ofSyncable(d.Table))
+			for _, name := range d.Table.Names() {
+				used = append(used, ofSyncable(d.Table, name))
+			}
 		case d.Ingestable != nil:
 			for _, topic := range d.Ingestable.Topics {
 				for _, name := range topic.Rows.Tables {
@@ -175,8 +182,10 @@ func checkSoleUser(c *catalog, e entry, env document.Lookup, remedy string) erro
 				}
 			}
 		}
-		if slices.ContainsFunc(used, own.mayEqual) {
-			return newProblem(http.StatusConflict, "table_in_use", "%s %.80s also uses table %.80s; %s", other.kind, other.id, table.Name, remedy)
+		for _, name := range tables {
+			if slices.ContainsFunc(used, ofSyncable(e.current().Table, name).mayEqual) {
+				return newProblem(http.StatusConflict, "table_in_use", "%s %.80s also uses table %.80s; %s", other.kind, other.id, name, remedy)
+			}
 		}
 	}
 	return nil

@@ -100,28 +100,43 @@ func (s *session) connectTable(ctx context.Context, c *catalog, t *document.Tabl
 	return s.connect(ctx, c.get(document.KindDatabase, t.Database).current().Database, "sql.db")
 }
 
-// ensureTable creates a table unless it exists, and reports whether it was missing.
-func (c *connection) ensureTable(ctx context.Context, t *document.Table) (missing bool, err error) {
-	err = c.exec(ctx, "select 1 from "+quoteTable(c.dialect, t.Name)+" where false")
-	if err == nil {
-		return false, nil
+// ensureTable creates a table and its helper tables unless they exist, and reports whether it has created the table.
+func (c *connection) ensureTable(ctx context.Context, t *document.Table) (created bool, err error) {
+	if err = c.exec(ctx, "select 1 from "+c.dialect.QuoteTable(t.Name)+" where false"); err != nil {
+		if created, err = isUnknownTable(err), nil; created {
+			err = c.drop(ctx, t.Names()[1:]...) // their rows belong to a table that was dropped
+		}
+		if err == nil {
+			err = c.exec(ctx, createStatement(c.dialect, t))
+		}
+		if err != nil {
+			return false, document.FieldError("sql.table", "cannot be created from sql.mappings: %s", err)
+		}
 	}
-	missing = isUnknownTable(err)
-	if err = c.exec(ctx, createStatement(c.dialect, t)); err != nil {
-		return false, document.FieldError("sql.table", "cannot be created from sql.mappings: %s", err)
+	if t.Projection != nil {
+		err = c.ensureHelpers(ctx, t)
 	}
-	return missing, nil
+	return created, err
 }
 
 func isUnknownTable(err error) bool {
 	const undefinedTable, noSuchTable = "42P01", 1146
-	if e, is := errors.AsType[*pgconn.PgError](err); is {
-		return e.Code == undefinedTable
-	}
-	e, is := errors.AsType[*driver.MySQLError](err)
-	return is && e.Number == noSuchTable
+	return hasCode(err, undefinedTable, noSuchTable)
 }
 
+// dropTable drops a table and its helper tables.
 func (c *connection) dropTable(ctx context.Context, t *document.Table) error {
-	return c.exec(ctx, "drop table if exists "+quoteTable(c.dialect, t.Name))
+	return c.drop(ctx, t.Names()...)
+}
+
+func (c *connection) drop(ctx context.Context, tables ...string) error {
+	return c.forEach(ctx, "drop table if exists ", tables)
+}
+
+// forEach runs a statement that ends with a table's name for each of the tables, even if it fails for some.
+func (c *connection) forEach(ctx context.Context, statement string, tables []string) (err error) {
+	for _, name := range tables {
+		err = errors.Join(err, c.exec(ctx, statement+c.dialect.QuoteTable(name)))
+	}
+	return err
 }

@@ -3,6 +3,7 @@ package committed
 import (
 	"cmp"
 	"context"
+	"errors"
 	"regexp"
 	"slices"
 	"strconv"
@@ -169,13 +170,7 @@ func (r *request) syncableStatus(id string) (*syncableStatus, error) {
 	v := e.current()
 	// The lane's own lag is only an upper bound, so look for the first commit after its checkpoint.
 	checkpoint, _ := position.Parse(lane.GetPosition()) // zero if it is not known yet
-	spec := entitiesAfter(nameOf(v.Delivery().Topic), checkpoint)
-	spec.Commits = true
-	var pending eventwire.Recorded
-	err = r.scan(r.ctx, spec, func(e *eventwire.Recorded, _ position.Position) bool {
-		pending = *e
-		return !e.EndsCommit
-	})
+	pending, err := r.firstCommitEnd(v.Delivery().Topics, checkpoint)
 	status := syncableStatusOf(lane, &pending, time.Now())
 	status.OwnerNode = nodeNumber(r.leader(r.ctx))
 	return status, cmp.Or(err, r.countDeadLetters(e, lane, status))
@@ -183,6 +178,26 @@ func (r *request) syncableStatus(id string) (*syncableStatus, error) {
 
 func isParked(lane *gestav1.SubscriptionLane) bool {
 	return lane.GetState() == subscription.Stopped || lane.GetState() == subscription.Paused
+}
+
+// firstCommitEnd returns the last entity of the first commit that the types have after a position. Its offset is 0 if
+// there is none.
+func (r *request) firstCommitEnd(types []string, after position.Position) (first eventwire.Recorded, err error) {
+	for _, id := range types {
+		spec := entitiesAfter(nameOf(id), after)
+		spec.Commits = true
+		var end eventwire.Recorded
+		err = errors.Join(err, r.scan(r.ctx, spec, func(e *eventwire.Recorded, _ position.Position) bool {
+			end = *e
+			return !e.EndsCommit
+		}))
+		// The parts of one commit have the same time.
+		if end.Offset != 0 && (first.Offset == 0 || end.RecordedTime.Before(first.RecordedTime) ||
+			end.RecordedTime.Equal(first.RecordedTime) && end.Offset > first.Offset) {
+			first = end
+		}
+	}
+	return first, err
 }
 
 // restartAdvice matches the remedy for a dropped table, which names operations that Committed's API does not have.

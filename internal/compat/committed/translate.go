@@ -30,7 +30,7 @@ func (s *session) translate(ctx context.Context, c *catalog, e entry) ([]*gestav
 	case d.Ingestable != nil:
 		spec, err = s.source(ctx, c, e.current())
 	default:
-		spec, err = s.subscription(ctx, c, d)
+		spec, err = s.subscription(ctx, c, e.current())
 	}
 	if err != nil {
 		return nil, err
@@ -84,7 +84,7 @@ func (s *session) source(ctx context.Context, c *catalog, v *version) (*resource
 	return spec, err
 }
 
-func (s *session) subscription(ctx context.Context, c *catalog, d *document.Document) (spec *resource.Subscription, err error) {
+func (s *session) subscription(ctx context.Context, c *catalog, d *version) (spec *resource.Subscription, err error) {
 	spec = &resource.Subscription{
 		Topic: nameOf(d.Delivery().Topic), Types: []string{resource.TypeUpsert, resource.TypeDelete}, Schema: resource.SchemaStored,
 		From: resource.FromStart, Order: resource.OrderStrict, OnError: resource.OnErrorParkEvent, To: &resource.To{},
@@ -100,7 +100,12 @@ func (s *session) subscription(ctx context.Context, c *catalog, d *document.Docu
 	spec.Retry = &resource.Retry{Attempts: 3, Every: resource.Duration(200 * time.Millisecond)}
 	db := c.get(document.KindDatabase, d.Table.Database).current().Database
 	url, err := s.resourceText(ctx, connectionOf(db))
-	if table := tableMapping(db.Dialect, d.Table); db.Dialect == document.MySQL {
+	if len(d.Table.Topics) > 1 {
+		for _, id := range d.Table.Topics {
+			spec.Topic, spec.Topics = "", append(spec.Topics, nameOf(id))
+		}
+	}
+	if table := tableMapping(c, db.Dialect, d); db.Dialect == document.MySQL {
 		spec.To.MySQL = &resource.MySQL{URL: url, Table: table}
 	} else {
 		spec.To.Postgres = &resource.Postgres{URL: url, Table: table}

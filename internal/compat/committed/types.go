@@ -31,6 +31,7 @@ func (s *session) checkType(ctx context.Context, e entry, v *version) error {
 	if e.exists() {
 		kind = e.current().Type.EntityKind
 	}
+	_, isPath := document.ParsePath(t.Discriminator)
 	switch {
 	case t.EntityKind != "" && !slices.Contains(entityKinds, t.EntityKind):
 		return document.FieldError("type.entityKind", "is %.80q; it must be one of %s", t.EntityKind, strings.Join(entityKinds, ", "))
@@ -38,7 +39,7 @@ func (s *session) checkType(ctx context.Context, e entry, v *version) error {
 		return document.FieldError("type.entityKind", "must stay %s; it cannot be changed or omitted once it is set", kind)
 	case t.Discriminator != "" && t.EntityKind != "event":
 		return document.FieldError("type.discriminator", "requires entityKind = \"event\"")
-	case t.Discriminator != "" && !document.IsPath(t.Discriminator):
+	case t.Discriminator != "" && !isPath:
 		return document.FieldError("type.discriminator", "is %.80q; it must be the path of one value, such as $.kind", t.Discriminator)
 	case t.Sample != "" && (t.Transform == "" || !json.Valid([]byte(t.Sample))):
 		return document.FieldError("migration.validateAgainst", "must be JSON text, and requires migration.transform")
