@@ -173,13 +173,13 @@ func BenchmarkAdd100(b *testing.B) {
 	for range benchEvents / 100 {
 		batches = append(batches, h.batch(100))
 	}
-	t := newTable(1, 0, 0)
+	t := newTable(1, 0, 0, termBytes)
 	b.ReportAllocs()
 	b.ResetTimer()
 	reportCPU(b)
 	for i := range b.N {
 		if i%len(batches) == 0 {
-			t = newTable(1, benchEvents, benchEvents)
+			t = newTable(1, benchEvents, benchEvents, termBytes)
 		}
 		t.add(batches[i%len(batches)])
 	}

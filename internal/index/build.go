@@ -150,7 +150,7 @@ func (b *builder) describe(ids []sortItem) {
 	}
 	b.layout.terms = uint64(b.t.terms.rows.len())
 	if until := b.t.terms.firstUnindexed; until != 0 {
-		b.layout.unindexed = b.layout.LastOffset + 1 - until
+		b.layout.unindexed, b.layout.termBudget = b.layout.LastOffset+1-until, uint64(b.t.terms.budget)
 	}
 }
 

@@ -20,7 +20,7 @@ func (ix *Index) Draft(segment uint64) *Draft {
 	if s := ix.sealed(segment); s != nil { // compaction cannot increase the counts
 		events, streams = int(s.ids), int(s.streams)
 	}
-	return &Draft{ix: ix, t: newTable(segment, events, streams), began: time.Now()}
+	return &Draft{ix: ix, t: newTable(segment, events, streams, ix.o.TermBytes), began: time.Now()}
 }
 
 // NewDraft starts a table for a segment of a log that has no open index. A nil fsys selects the operating system's.
@@ -28,7 +28,7 @@ func NewDraft(fsys vfs.FS, segment uint64) *Draft {
 	if fsys == nil {
 		fsys = vfs.Default
 	}
-	return &Draft{ix: &Index{store: store{fs: fsys}}, t: newTable(segment, 0, 0), began: time.Now()}
+	return &Draft{ix: &Index{store: store{fs: fsys}}, t: newTable(segment, 0, 0, termBytes), began: time.Now()}
 }
 
 // Add is like Index.Add.
@@ -81,9 +81,9 @@ func (st *store) Verify(segment uint64, file string) (*Replacement, error) {
 	return &Replacement{of: s, file: file}, nil
 }
 
-// ReplaceTable replaces a segment's table after compaction. Compaction preserves stream heads, so cached heads and
-// merged tables remain valid. The caller must ensure that WaitLoaded has returned and that no read, merge or ingestion
-// runs concurrently.
+// ReplaceTable replaces a segment's table after compaction or a rebuild. Both preserve stream heads, so cached
+// heads and merged tables remain valid. The caller must ensure that WaitLoaded has returned and that no read, merge or
+// ingestion runs concurrently.
 func (ix *Index) ReplaceTable(r *Replacement) error {
 	ix.ingestMu.Lock()
 	defer ix.ingestMu.Unlock()

@@ -43,6 +43,7 @@ func (s *smallLog) open(fs vfs.FS) (*Index, error) {
 	ix, err := Open(Options{Dir: "index", FS: fs, BlockCacheBytes: 1 << 20, HeadsCacheBytes: 1 << 20})
 	if err == nil {
 		ix.width = 2
+		ix.RequestTagTables()
 	}
 	return ix, err
 }
@@ -125,6 +126,27 @@ func (s *smallLog) check(t testing.TB, ix *Index) {
 	}
 	if n, err := ix.TopicEvents(benchTopic); err != nil || n != uint64(len(s.firsts)*s.events) {
 		t.Fatalf("%d events, %v", n, err)
+	}
+	s.checkType(t, ix, benchTypes[0])
+}
+
+// checkType checks that a search finds every event of a type.
+func (s *smallLog) checkType(t testing.TB, ix *Index, typ []byte) {
+	t.Helper()
+	found, f := map[uint64]bool{}, ix.Find(Query{Types: [][]byte{typ}}, ^uint64(0), true)
+	var at [64]Posting
+	for more := true; more; {
+		n, rest, err := f.Next(at[:])
+		ok(t, err)
+		for _, p := range at[:n] {
+			found[p.Offset] = true
+		}
+		more = rest
+	}
+	for _, e := range slices.Concat(slices.Concat(s.batches...)...) {
+		if string(e.Type) == string(typ) && !found[e.Offset] {
+			t.Fatalf("the type of %d is lost", e.Offset)
+		}
 	}
 }
 

@@ -4,7 +4,6 @@ import (
 	"errors"
 	"io/fs"
 	"slices"
-	"strings"
 )
 
 // Drop immediately hides the segments before first from all readers. front is the offset of the first retained event. A
@@ -18,7 +17,7 @@ func (ix *Index) Drop(first, front uint64) {
 	}
 	sealed := slices.DeleteFunc(slices.Clone(v.sealed), func(s *segment) bool { return s.Segment < first })
 	active := slices.DeleteFunc(slices.Clone(v.active), func(t *table) bool { return t.segment < first })
-	next := newView(sealed, active, v.merged)
+	next := v.withTables(sealed, active)
 	next.first, next.firstOffset = first, front
 	ix.view.Store(next)
 	ix.generation.Add(1)
@@ -41,8 +40,8 @@ func (ix *Index) Free() error {
 	}
 	for _, name := range names {
 		path := ix.fs.PathJoin(ix.o.Dir, name)
-		used := slices.ContainsFunc(v.merged, func(m *mergedTable) bool { return m.path == path })
-		if !strings.HasSuffix(name, mergedExt) || used {
+		used := slices.ContainsFunc(v.allMerged(), func(m *mergedTable) bool { return m.path == path })
+		if !isMergedFile(name) || used {
 			continue
 		}
 		if err := ix.fs.Remove(path); err != nil && !errors.Is(err, fs.ErrNotExist) {

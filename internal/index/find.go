@@ -1,5 +1,7 @@
 package index
 
+import "slices"
+
 // Query selects events. An empty field matches all events.
 type Query struct {
 	// Topic selects a topic. With HasKey, Key selects one of its streams. KeyPrefix selects the streams whose keys
@@ -12,6 +14,11 @@ type Query struct {
 	AnyOf []Terms
 	// OrType is a type that matches regardless of Types, Tags and AnyOf.
 	OrType []byte
+}
+
+// HasTags reports whether the query or one of its alternatives has a tag.
+func (q *Query) HasTags() bool {
+	return len(q.Tags) > 0 || slices.ContainsFunc(q.AnyOf, func(t Terms) bool { return len(t.Tags) > 0 })
 }
 
 // Terms selects the events that have one of Types, if there are any, and all of Tags.
@@ -48,6 +55,9 @@ type Finder struct {
 	plan        plan
 	planSegment *segment // the segment that plan is for
 	lookups     int
+
+	tagTable         *mergedTable
+	tagTableSegments offsetSource // the candidates among the segments that tagTable covers
 }
 
 // Find returns a Finder that starts at offset from or, backward, at the last offset at or before it. The query's slices
@@ -92,7 +102,10 @@ func (f *Finder) Next(dst []Posting) (n int, more bool, err error) {
 	case u.table != nil:
 		n, err = f.inTable(u.table, dst)
 	default:
-		n, err = f.inSegment(u.sealed, dst)
+		var skipped bool
+		if skipped, err = f.skipByTagTable(v, u.sealed); !skipped && err == nil {
+			n, err = f.inSegment(u.sealed, dst)
+		}
 	}
 	return n, err == nil, err
 }

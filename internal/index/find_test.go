@@ -22,11 +22,10 @@ func (m *model) drawQuery(t *rapid.T) (q Query) {
 	case 2:
 		q.Topic = topic
 	}
-	for range rapid.IntRange(0, 2).Draw(t, "types") {
-		q.Types = append(q.Types, []byte{byte('A' + rapid.IntRange(0, 5).Draw(t, "type"))})
-	}
-	for range rapid.IntRange(0, 2).Draw(t, "tags") {
-		q.Tags = append(q.Tags, []byte{byte(rapid.SampledFrom([]int{0, 1, 7, 201}).Draw(t, "tag"))})
+	terms := drawTerms(t)
+	q.Types, q.Tags = terms.Types, terms.Tags
+	for range rapid.SampledFrom([]int{0, 0, 1, 3}).Draw(t, "alternatives") {
+		q.AnyOf = append(q.AnyOf, drawTerms(t))
 	}
 	if rapid.IntRange(0, 2).Draw(t, "or") == 0 {
 		q.OrType = []byte{byte('A' + rapid.IntRange(0, 5).Draw(t, "or type"))}
@@ -41,6 +40,20 @@ func (q *Query) matchesEvent(e *Event) bool {
 	if q.OrType != nil && bytes.Equal(q.OrType, e.Type) {
 		return true
 	}
+	return e.has(Terms{q.Types, q.Tags}) && (len(q.AnyOf) == 0 || slices.ContainsFunc(q.AnyOf, e.has))
+}
+
+func drawTerms(t *rapid.T) (q Terms) {
+	for range rapid.IntRange(0, 2).Draw(t, "types") {
+		q.Types = append(q.Types, []byte{byte('A' + rapid.IntRange(0, 5).Draw(t, "type"))})
+	}
+	for range rapid.IntRange(0, 2).Draw(t, "tags") {
+		q.Tags = append(q.Tags, []byte{byte(rapid.SampledFrom([]int{0, 1, 7, 201}).Draw(t, "tag"))})
+	}
+	return q
+}
+
+func (e *Event) has(q Terms) bool {
 	for _, tag := range q.Tags {
 		if !slices.Contains(e.Tags, TagHash(tag)) {
 			return false

@@ -57,6 +57,8 @@ type Options struct {
 	// IDWindow is the number of recent events whose IDs SealedIDs finds, at about 4.5 bytes of memory each. The default
 	// is 10 million.
 	IDWindow uint64
+	// TermBytes limits the memory for the types and tags of each segment. The default is 128 MiB.
+	TermBytes int
 	// ReadOnly prevents changes to the directory. Open fails on corruption instead of emptying it, and nothing can be
 	// ingested.
 	ReadOnly bool
@@ -95,6 +97,9 @@ type Index struct {
 	ingestMu sync.Mutex // held while Pebble has a table that the view lacks
 	saved    uint64     // the store version that the summary file reflects; see saveSummaries
 	width    int        // number of tables per merge
+
+	wantsTags     atomic.Bool   // Merge maintains tag tables
+	tagsRequested chan struct{} // closed when wantsTags is set
 }
 
 // Generation returns a counter that changes just before an active table is dropped. Earlier results of SealedHead and
@@ -117,7 +122,7 @@ func (ix *Index) Begin(segment uint64) {
 		ix.current.freeze()
 		events, streams = int(ix.current.rows.len()+ix.current.commands.len()), int(ix.current.streams.len())
 	}
-	ix.current = newTable(segment, events, streams)
+	ix.current = newTable(segment, events, streams, ix.o.TermBytes)
 	ix.view.Store(v.withActive(ix.current))
 }
 

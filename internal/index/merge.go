@@ -17,39 +17,48 @@ const (
 	// maxMergeInputs limits the inputs of one merge when an index without merged tables catches up, because each needs
 	// a read buffer.
 	maxMergeInputs = 16
-	mergedExt      = ".merged"
-	mergedTmp      = mergedExt + ".tmp"
 )
 
 // mergeJob describes the inputs of a merge: either unmerged segments or merged tables.
 type mergeJob struct {
+	kind        mergedKind
 	from        int // position of the first segment in view.sealed
 	segments    []*segment
-	at          int // position of the first table in view.merged
+	at          int // position of the first table in its chain
 	tables      []*mergedTable
 	dropped     int    // dropped segments under the first table
 	firstOffset uint64 // offset of the first retained event
 }
 
-// toMerge returns the next merge job, or false if there is none. Unmerged segments have priority, because lookups must
-// check each of them.
-func (v *view) toMerge(width int) (mergeJob, bool) {
-	next := v.sealed[v.covered:]
+// nextMerge returns the next merge job, or false if there is none.
+func (ix *Index) nextMerge() (mergeJob, bool) {
+	v := ix.view.Load()
 	inMemory := func(s *segment) bool { return v.table(s.Segment) != nil }
-	if len(next) >= width && !slices.ContainsFunc(next[:width], inMemory) {
-		return mergeJob{from: v.covered, segments: next[:width], at: len(v.merged)}, true
+	job, ok := v.toMerge(streamTables, ix.width, inMemory)
+	if ok || !ix.wantsTags.Load() {
+		return job, ok
 	}
-	job := mergeJob{dropped: v.dropped, firstOffset: v.firstOffset}
-	for ; job.at < len(v.merged); job.at++ {
-		if job.tables = similarSizedPrefix(v.merged[job.at:]); len(job.tables) >= width {
+	return v.toMerge(tagTables, ix.width, func(s *segment) bool { return inMemory(s) || ix.needsRebuild(s) })
+}
+
+// toMerge returns the next merge job of a kind, or false if there is none. Unmerged segments have priority, because
+// lookups must check each of them. mustWait reports whether a segment cannot be merged yet.
+func (v *view) toMerge(kind mergedKind, width int, mustWait func(*segment) bool) (mergeJob, bool) {
+	c := v.chain(kind)
+	if next := v.sealed[c.covered:]; len(next) >= width && !slices.ContainsFunc(next[:width], mustWait) {
+		return mergeJob{kind: kind, from: c.covered, segments: next[:width], at: len(c.merged)}, true
+	}
+	job := mergeJob{kind: kind, dropped: c.dropped, firstOffset: v.firstOffset}
+	for ; job.at < len(c.merged); job.at++ {
+		if job.tables = similarSizedPrefix(c.merged[job.at:]); len(job.tables) >= width {
 			n := 0
 			for i := range job.tables {
-				n += v.coveredCount(job.at + i)
+				n += c.coveredCount(job.at + i)
 			}
 			job.segments = v.sealed[job.from : job.from+n]
 			return job, true
 		}
-		job.from += v.coveredCount(job.at)
+		job.from += c.coveredCount(job.at)
 		job.dropped = 0
 	}
 	return mergeJob{}, false
@@ -74,16 +83,17 @@ func similarSizedPrefix(tables []*mergedTable) []*mergedTable {
 // It returns errs.NoSpace if the disk is too full and errs.Corrupt if an input is corrupt.
 func (ix *Index) Merge(stop <-chan struct{}) (bool, error) {
 	ix.saveSummaries(summarySaveChanges)
-	if ix.dropOutdated() {
+	ix.dropOutdated(tagTables)
+	if ix.dropOutdated(streamTables) {
 		if err := ix.rebalanceFilters(); err != nil {
 			return false, err
 		}
 	}
-	job, ok := ix.view.Load().toMerge(ix.width)
+	job, ok := ix.nextMerge()
 	if !ok || ix.corrupt.Load() {
 		return false, nil
 	}
-	path := ix.fs.PathJoin(ix.o.Dir, fmt.Sprintf("%020d-%d%s", job.segments[0].Segment, len(job.segments), mergedExt))
+	path := ix.fs.PathJoin(ix.o.Dir, fmt.Sprintf("%020d-%d%s", job.segments[0].Segment, len(job.segments), job.kind))
 	if err := ix.checkSpace(job); err != nil {
 		return false, err
 	}
@@ -105,18 +115,19 @@ func (ix *Index) Merge(stop <-chan struct{}) (bool, error) {
 	return true, ix.rebalanceFilters()
 }
 
-// dropOutdated discards the first merged table in which half of the segments have since been compacted, and all later
-// ones. Such a table points to many segments that no longer contain the stream. Later merges rebuild them.
-func (ix *Index) dropOutdated() bool {
+// dropOutdated discards the first merged table of a kind in which half of the segments have since been compacted, and
+// all later ones. Such a table points to many segments that no longer contain the entry. Later merges rebuild them.
+func (ix *Index) dropOutdated(kind mergedKind) bool {
 	ix.mu.Lock()
 	defer ix.mu.Unlock()
 	v := ix.view.Load()
-	for i, outdated := range v.outdated {
-		if outdated > 0 && 2*outdated >= v.coveredCount(i) {
-			for _, m := range v.merged[i:] {
+	c := v.chain(kind)
+	for i, outdated := range c.outdated {
+		if outdated > 0 && 2*outdated >= c.coveredCount(i) {
+			for _, m := range c.merged[i:] {
 				_ = ix.fs.Remove(m.path) // best effort, as in Merge
 			}
-			ix.view.Store(v.withTables(v.sealed, v.active, v.merged[:i:i]))
+			ix.view.Store(v.withChain(kind, c.merged[:i:i]))
 			return true
 		}
 	}
@@ -131,7 +142,11 @@ func (st *store) checkSpace(job mergeJob) error {
 	}
 	if len(job.tables) == 0 {
 		for _, s := range job.segments {
-			need += s.streams * mergedStreamBytes
+			entries := s.streams
+			if job.kind == tagTables {
+				entries = s.terms
+			}
+			need += entries * mergedStreamBytes
 		}
 	}
 	du, err := st.fs.GetDiskUsage(st.o.Dir)
@@ -146,21 +161,21 @@ func (vh *viewHolder) install(m *mergedTable, job mergeJob) bool {
 	vh.mu.Lock()
 	defer vh.mu.Unlock()
 	v := vh.view.Load()
-	end := job.at + len(job.tables)
-	if end > len(v.merged) || job.from+len(job.segments) > len(v.sealed) || !slices.Equal(v.merged[job.at:end], job.tables) ||
+	c, end := v.chain(job.kind), job.at+len(job.tables)
+	if end > len(c.merged) || job.from+len(job.segments) > len(v.sealed) || !slices.Equal(c.merged[job.at:end], job.tables) ||
 		!slices.Equal(v.sealed[job.from:job.from+len(job.segments)], job.segments) {
 		return false
 	}
-	if len(job.tables) == 0 && v.covered != job.from {
+	if len(job.tables) == 0 && c.covered != job.from {
 		return false
 	}
-	vh.view.Store(v.withTables(v.sealed, v.active, slices.Concat(v.merged[:job.at], []*mergedTable{m}, v.merged[end:])))
+	vh.view.Store(v.withChain(job.kind, slices.Concat(c.merged[:job.at], []*mergedTable{m}, c.merged[end:])))
 	return true
 }
 
-// findMerged opens the widest merged tables that cover the ingested segments from the first on. It removes the others:
-// inputs of a merge that completed before a crash, incomplete files, and tables over segments that have changed.
-func (st *store) findMerged(sealed []*segment) ([]*mergedTable, error) {
+// findMerged opens the widest merged tables of a kind that cover the ingested segments from the first on. It removes the
+// others: inputs of a merge that completed before a crash, incomplete files, and tables over segments that have changed.
+func (st *store) findMerged(kind mergedKind, sealed []*segment) ([]*mergedTable, error) {
 	names, err := st.fs.List(st.o.Dir)
 	if err != nil {
 		return nil, err
@@ -169,10 +184,10 @@ func (st *store) findMerged(sealed []*segment) ([]*mergedTable, error) {
 	var useless []string
 	for _, name := range names {
 		path := st.fs.PathJoin(st.o.Dir, name)
-		if strings.HasSuffix(name, mergedTmp) {
+		if strings.HasSuffix(name, string(kind)+".tmp") {
 			useless = append(useless, path)
 		}
-		if !strings.HasSuffix(name, mergedExt) {
+		if !strings.HasSuffix(name, string(kind)) {
 			continue
 		}
 		if m, err := openMerged(st.fs, path); err == nil {

@@ -3,7 +3,6 @@ package index
 import (
 	"fmt"
 	"path/filepath"
-	"strings"
 	"sync/atomic"
 	"testing"
 
@@ -137,7 +136,7 @@ func TestMergeOnDisk(t *testing.T) {
 	names, err := vfs.Default.List(o.Dir)
 	ok(t, err)
 	for _, name := range names {
-		if strings.HasSuffix(name, mergedExt) {
+		if isMergedFile(name) {
 			path := filepath.Join(o.Dir, name)
 			ok(t, VerifyTable(nil, path))
 			bad := contents(t, vfs.Default, path)

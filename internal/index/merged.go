@@ -14,7 +14,7 @@ import (
 
 // mergedTable summarizes the streams of adjacent ingested segments: each stream's head and the segments that contain
 // it. A lookup therefore checks only a few tables, regardless of the number of segments and of the cache state. A
-// merged table is immutable. DESIGN.md describes its format.
+// merged table is immutable. A tag table (see tagtables.go) is a merged table of terms. DESIGN.md describes its format.
 type mergedTable struct {
 	path string
 	file vfs.File

@@ -89,7 +89,7 @@ func (w *mergeWriter) write(job mergeJob) error {
 	return w.buf.Flush()
 }
 
-// sources returns the merge inputs, oldest first, and sums their topic counts.
+// sources returns the merge inputs, oldest first, and sums their topic counts. A tag table has none.
 func (w *mergeWriter) sources(job mergeJob) ([]*mergeSource, error) {
 	w.footer.topics = map[string]uint64{}
 	var inputs []*mergeSource
@@ -105,7 +105,7 @@ func (w *mergeWriter) sources(job mergeJob) ([]*mergeSource, error) {
 			dropped = job.dropped
 		}
 		covered := job.segments[base:][:len(m.covers)-dropped]
-		if err := w.addTopics(c, m, covered, dropped > 0 || m.outdated(covered) > 0); err != nil {
+		if err := w.addTopics(c, m, covered, job.kind == streamTables && (dropped > 0 || m.outdated(covered) > 0)); err != nil {
 			return nil, err
 		}
 		inputs = append(inputs, &mergeSource{base: base, dropped: uint32(dropped), firstOffset: job.firstOffset, more: m.buckets()})
@@ -114,7 +114,11 @@ func (w *mergeWriter) sources(job mergeJob) ([]*mergeSource, error) {
 	if len(job.tables) > 0 {
 		return inputs, nil
 	}
-	for _, s := range job.segments {
+	for i, s := range job.segments {
+		if job.kind == tagTables {
+			inputs = append(inputs, w.store.termSource(s, uint32(i)))
+			continue
+		}
 		if err := w.stopped(); err != nil {
 			return nil, err
 		}
@@ -122,8 +126,7 @@ func (w *mergeWriter) sources(job mergeJob) ([]*mergeSource, error) {
 		if err != nil {
 			return nil, err
 		}
-		inputs = append(inputs, &mergeSource{base: base, in: decoder{b: b}})
-		base++
+		inputs = append(inputs, &mergeSource{base: uint32(i), in: decoder{b: b}})
 	}
 	return inputs, nil
 }

@@ -4,6 +4,8 @@ package index
 type Metrics struct {
 	// Segments counts the ingested segments and Tables the active tables.
 	Segments, Tables int
+	// OverflowedSegments counts the ingested segments whose terms are not all indexed.
+	OverflowedSegments int
 	// ActiveEvents and ActiveStreams count the contents of the active tables.
 	ActiveEvents, ActiveStreams uint64
 	// DiskBytes is the disk usage of the ingested and merged tables.
@@ -26,6 +28,11 @@ func (ix *Index) Metrics() Metrics {
 		BlockHits: uint64(hits), BlockMisses: uint64(misses),
 	}
 	ix.heads.measure(&m)
+	for _, s := range v.sealed {
+		if s.unindexed > 0 {
+			m.OverflowedSegments++
+		}
+	}
 	for _, t := range v.active {
 		locked := t.rlock()
 		m.ActiveEvents += uint64(t.rows.len())
@@ -38,7 +45,7 @@ func (ix *Index) Metrics() Metrics {
 // Bytes returns the disk usage of the ingested and merged tables.
 func (ix *Index) Bytes() int64 {
 	n := ix.db.tableBytes()
-	for _, m := range ix.view.Load().merged {
+	for _, m := range ix.view.Load().allMerged() {
 		n += m.size
 	}
 	return n

@@ -39,10 +39,11 @@ type modelSnapshot struct {
 type command struct{ hash, offset uint64 }
 
 func (m *model) open() {
-	ix, err := Open(Options{Dir: "index", FS: m.fs, BlockCacheBytes: 1 << 20, HeadsCacheBytes: 1 << 20, IDWindow: m.window})
+	ix, err := Open(Options{Dir: "index", FS: m.fs, BlockCacheBytes: 1 << 20, HeadsCacheBytes: 1 << 20, IDWindow: m.window, TermBytes: 1 << 10})
 	m.must(err)
 	m.ix = ix
 	ix.width = 2
+	ix.RequestTagTables()
 	if m.first > 0 {
 		ix.Drop(m.first, m.front)
 	}
@@ -165,8 +166,8 @@ func (m *model) roll(*rapid.T) {
 // begin starts a table, sometimes with a term budget so small that later events are not indexed by term.
 func (m *model) begin(segment uint64) {
 	m.ix.Begin(segment)
-	if segment%3 == 0 {
-		m.ix.current.terms.budget = 1 << 10
+	if segment%3 != 0 {
+		m.ix.current.terms.budget = termBytes
 	}
 }
 

@@ -1,6 +1,7 @@
 package index
 
 import (
+	"cmp"
 	"errors"
 	"io/fs"
 	"syscall"
@@ -27,7 +28,7 @@ const (
 // listener, because the index can be rebuilt from the log. It fails only if the directory is unusable, for example with
 // errs.Unavailable if another process has it open.
 func Open(o Options) (*Index, error) {
-	ix := &Index{store: store{o: o, fs: o.FS, cursors: make(chan *cursor, idleCursors)}, width: mergeWidth}
+	ix := &Index{store: store{o: o, fs: o.FS, cursors: make(chan *cursor, idleCursors)}, width: mergeWidth, tagsRequested: make(chan struct{})}
 	ix.sealedCaches = sealedCaches{store: &ix.store, views: &ix.viewHolder}
 	if ix.fs == nil {
 		ix.fs = vfs.Default
@@ -35,6 +36,7 @@ func Open(o Options) (*Index, error) {
 	if ix.o.IDWindow == 0 {
 		ix.o.IDWindow = defaultIDWindow
 	}
+	ix.o.TermBytes = cmp.Or(o.TermBytes, termBytes)
 	err := ix.open()
 	if err != nil && isDiscardable(err) && !o.ReadOnly {
 		err = ix.recreate(err)
@@ -60,12 +62,19 @@ func (ix *Index) open() error {
 		return err
 	}
 	ix.heads.partial.Store(len(sealed) > 0)
-	merged, err := ix.findMerged(sealed)
-	if err != nil {
-		_ = ix.closeDB()
-		return err
+	v := newView(sealed, nil, nil, nil)
+	for _, kind := range mergedKinds {
+		merged, err := ix.findMerged(kind, sealed)
+		if err != nil {
+			_ = v.closeMerged()
+			_ = ix.closeDB()
+			return err
+		}
+		v = v.withChain(kind, merged)
 	}
-	ix.view.Store(newView(sealed, nil, merged))
+	if ix.view.Store(v); len(v.tags.merged) > 0 {
+		ix.RequestTagTables()
+	}
 	ix.warmUp(sealed)
 	return nil
 }
@@ -167,9 +176,13 @@ func (ix *Index) Reset() error {
 func (ix *Index) Close() error {
 	ix.warm.close()
 	ix.saveSummaries(1)
-	var err error
-	for _, m := range ix.view.Load().merged {
+	return errors.Join(ix.view.Load().closeMerged(), ix.closeDB())
+}
+
+// closeMerged closes the files of the merged tables.
+func (v *view) closeMerged() (err error) {
+	for _, m := range v.allMerged() {
 		err = errors.Join(err, m.file.Close())
 	}
-	return errors.Join(err, ix.closeDB())
+	return err
 }

@@ -174,7 +174,7 @@ func TestCompactedUnderMerged(t *testing.T) {
 			ix, err = Open(o)
 			ok(t, err)
 		}
-		if outdated := ix.dropOutdated(); outdated != (i == 1) || len(ix.view.Load().merged) != merged {
+		if outdated := ix.dropOutdated(streamTables); outdated != (i == 1) || len(ix.view.Load().merged) != merged {
 			t.Fatalf("%d merged tables are left, %v", len(ix.view.Load().merged), outdated)
 		}
 		ok(t, mergeAll(ix))

@@ -53,6 +53,7 @@ type layout struct {
 	states          uint64 // number of snapshots
 	terms           uint64
 	unindexed       uint64 // number of trailing offsets whose terms are not indexed
+	termBudget      uint64 // the budget that those exceeded, or 0 if the table does not record it
 }
 
 // append appends the encoded summary and layout, which are the value of a table's first key.
@@ -73,6 +74,9 @@ func (l *layout) append(dst []byte) []byte {
 			dst = binary.AppendUvarint(dst, v)
 		}
 	}
+	if l.termBudget > 0 { // older releases ignore trailing bytes
+		dst = binary.AppendUvarint(dst, l.termBudget)
+	}
 	return dst
 }
 
@@ -92,6 +96,9 @@ func (l *layout) decode(segment uint64, value []byte) error {
 	l.states, l.terms, l.unindexed = in.uvarint(), in.uvarint(), in.uvarint()
 	if version == compactedTableVersion {
 		l.RemovalInfo = RemovalInfo{Generation: in.uvarint(), EndOffset: in.uvarint(), EndTime: int64(in.uvarint()), Removal: in.uvarint()}
+	}
+	if len(in.b) > 0 {
+		l.termBudget = in.uvarint()
 	}
 	if l.idBits > 16 || l.idWidth > 8 {
 		return errMalformed

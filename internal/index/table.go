@@ -72,10 +72,10 @@ type topicRow struct {
 
 // newTable returns a table that is sized for the given counts. Callers pass those of the previous table, which is
 // usually similar.
-func newTable(segment uint64, events, streams int) *table {
+func newTable(segment uint64, events, streams, termBudget int) *table {
 	return &table{
 		segment: segment, byStream: newSlots(streams), byID: newSlots(events),
-		byTopic: make(map[string]uint32), terms: terms{budget: termBytes},
+		byTopic: make(map[string]uint32), terms: terms{budget: termBudget},
 	}
 }
 

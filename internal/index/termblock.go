@@ -29,25 +29,30 @@ func (e *termEntry) append(dst []byte, step uint64, offsets []uint64) []byte {
 	return dst
 }
 
+// readTerm decodes the next entry of a block into e, and returns the difference between its hash and the previous one.
+func readTerm(in *decoder, e *termEntry) (step uint64) {
+	step = in.uvarint()
+	tag := in.uvarint()
+	*e = termEntry{count: tag >> 1, external: tag&termExternal != 0}
+	switch {
+	case e.external:
+		e.number = uint32(in.uvarint())
+	case e.count == 0 || e.count > maxInline:
+		in.fail()
+	default:
+		e.offsets = in.b
+		for range e.count {
+			in.uvarint()
+		}
+	}
+	return step
+}
+
 // findTerm searches a block for a hash.
-func findTerm(block []byte, hash uint64) (termEntry, bool, error) {
+func findTerm(block []byte, hash uint64) (e termEntry, ok bool, err error) {
 	in := decoder{b: block}
 	for at := uint64(0); len(in.b) > 0; {
-		at += in.uvarint()
-		tag := in.uvarint()
-		e := termEntry{count: tag >> 1, external: tag&termExternal != 0}
-		switch {
-		case e.external:
-			e.number = uint32(in.uvarint())
-		case e.count == 0 || e.count > maxInline:
-			in.fail()
-		default:
-			e.offsets = in.b
-			for range e.count {
-				in.uvarint()
-			}
-		}
-		if in.malformed || at >= hash {
+		if at += readTerm(&in, &e); in.malformed || at >= hash {
 			return e, at == hash && !in.malformed, in.err()
 		}
 	}
@@ -71,15 +76,20 @@ func appendTermKey(dst []byte, segment, hash uint64) []byte {
 
 // term returns a segment's entry for a type or tag. The entry is valid until the cursor moves.
 func (c *cursor) term(s *segment, hash uint64) (termEntry, bool, error) {
-	if s.terms == 0 {
-		return termEntry{}, false, nil
-	}
-	c.key = appendTermKey(c.key[:0], s.Segment, hash)
-	c.it.SeekGE(c.key)
-	block, ok, err := c.value(c.key[:keyPrefixLen])
+	block, ok, err := c.termBlock(s, hash)
 	if !ok {
 		return termEntry{}, false, err
 	}
 	e, ok, err := findTerm(block, hash)
 	return e, ok, c.readError(err)
+}
+
+// termBlock returns a segment's first block with a term whose hash is at least hash. It is valid until the cursor moves.
+func (c *cursor) termBlock(s *segment, hash uint64) ([]byte, bool, error) {
+	if s.terms == 0 {
+		return nil, false, nil
+	}
+	c.key = appendTermKey(c.key[:0], s.Segment, hash)
+	c.it.SeekGE(c.key)
+	return c.value(c.key[:keyPrefixLen])
 }

@@ -7,10 +7,10 @@ func TypeHash(typ []byte) uint64 { return termHash(hashType, typ) }
 func TagHash(tag []byte) uint64 { return termHash(hashTag, tag) }
 
 const (
-	// termBytes limits the memory for one table's terms, as estimated with the costs below. A limit is needed because
-	// each event can have many unique tags. Terms are not indexed from the event that would exceed it to the end of the
-	// segment.
-	termBytes = 32 << 20
+	// termBytes is the default limit of the memory for one table's terms, as estimated with the costs below. A limit is
+	// needed because each event can have many unique tags. Terms are not indexed from the event that would exceed it to
+	// the end of the segment.
+	termBytes = 128 << 20
 	// termCost is the cost of a term without postings: its row, its hash table word, and growth headroom for both.
 	termCost = 72
 	// postingCost is the cost of one event in a term's list, including growth headroom.

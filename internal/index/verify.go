@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"strings"
 
 	"github.com/cockroachdb/pebble/v2/sstable"
 	"github.com/cockroachdb/pebble/v2/vfs"
@@ -19,7 +18,7 @@ func VerifyTable(fs vfs.FS, file string) error {
 		fs = vfs.Default
 	}
 	var damage error
-	if strings.HasSuffix(file, mergedExt) {
+	if isMergedFile(file) {
 		damage = verifyMerged(fs, file)
 	} else {
 		f, err := fs.Open(file)

@@ -21,34 +21,21 @@ func (s *segment) has(hash uint64) bool {
 
 // view is an immutable snapshot of the readable tables. All its lists are ordered oldest first.
 type view struct {
-	sealed    []*segment              // every ingested segment
-	summaries func() []SegmentSummary // the summaries of sealed, computed on demand
-	readable  []*segment              // sealed segments with events and no active table; a segment briefly has both
-	active    []*table
-	merged    []*mergedTable // cover a prefix of sealed, in consecutive ranges
-	outdated  []int          // per merged table, segments compacted since; if any, its topic counts are wrong
-	covered   int            // number of segments under merged tables; none has an active table
-	// dropped is the number of dropped segments under the first merged table. After a Drop, first is the first retained
-	// segment and front the offset of its first event. Nothing earlier is returned to readers.
-	dropped            int
+	sealed      []*segment              // every ingested segment
+	summaries   func() []SegmentSummary // the summaries of sealed, computed on demand
+	readable    []*segment              // sealed segments with events and no active table; a segment briefly has both
+	active      []*table
+	mergedChain // the merged tables of streams
+	tags        mergedChain
+	// After a Drop, first is the first retained segment and firstOffset the offset of its first event. Nothing earlier is
+	// returned to readers.
 	first, firstOffset uint64
 }
 
-// newView returns a view of the given tables and computes its derived fields. It omits merged tables whose segments
-// have all been dropped.
-func newView(sealed []*segment, active []*table, merged []*mergedTable) *view {
-	for len(merged) > 0 && (len(sealed) == 0 || merged[0].last().Segment < sealed[0].Segment) {
-		merged = merged[1:]
-	}
-	v := &view{sealed: sealed, active: active, merged: merged, summaries: sync.OnceValue(func() []SegmentSummary { return summariesOf(sealed) })}
-	if len(merged) > 0 {
-		v.dropped = merged[0].countBefore(sealed[0].Segment)
-	}
-	for i, m := range merged {
-		n := v.coveredCount(i)
-		v.outdated = append(v.outdated, m.outdated(sealed[v.covered:v.covered+n]))
-		v.covered += n
-	}
+// newView returns a view of the given tables and computes its derived fields.
+func newView(sealed []*segment, active []*table, merged, tags []*mergedTable) *view {
+	v := &view{sealed: sealed, active: active, mergedChain: newChain(sealed, merged), tags: newChain(sealed, tags)}
+	v.summaries = sync.OnceValue(func() []SegmentSummary { return summariesOf(sealed) })
 	v.readable = make([]*segment, 0, len(sealed))
 	for _, s := range sealed {
 		if s.Events > 0 && (len(active) == 0 || s.Segment < active[0].segment || v.table(s.Segment) == nil) {
@@ -67,19 +54,11 @@ func summariesOf(all []*segment) []SegmentSummary {
 	return summaries
 }
 
-// withTables returns a view with the given tables and the same drop boundary.
-func (v *view) withTables(sealed []*segment, active []*table, merged []*mergedTable) *view {
-	next := newView(sealed, active, merged)
+// withTables returns a view with the given tables, and the same merged tables and drop boundary.
+func (v *view) withTables(sealed []*segment, active []*table) *view {
+	next := newView(sealed, active, v.merged, v.tags.merged)
 	next.first, next.firstOffset = v.first, v.firstOffset
 	return next
-}
-
-// coveredCount returns the number of ingested segments that merged table i covers.
-func (v *view) coveredCount(i int) int {
-	if i == 0 {
-		return len(v.merged[0].covers) - v.dropped
-	}
-	return len(v.merged[i].covers)
 }
 
 // mergedFrom returns the merged table that starts at segment if its counts are accurate, or nil.
@@ -90,15 +69,6 @@ func (v *view) mergedFrom(segment uint64) *mergedTable {
 		}
 	}
 	return nil
-}
-
-// mergedBefore returns the merged tables that remain valid when segment changes.
-func (v *view) mergedBefore(segment uint64) []*mergedTable {
-	i := slices.IndexFunc(v.merged, func(m *mergedTable) bool { return m.last().Segment >= segment })
-	if i < 0 {
-		return v.merged
-	}
-	return v.merged[:i:i]
 }
 
 // table returns the active table of a segment, or nil.
@@ -121,7 +91,7 @@ func (v *view) withActive(t *table) *view {
 		next.active = active
 		return &next
 	}
-	return v.withTables(v.sealed, active, v.mergedBefore(t.segment))
+	return v.withoutMerged(t.segment).withTables(v.sealed, active)
 }
 
 // ingested returns a view with segment s, which replaces any segment of the same number.
@@ -132,7 +102,7 @@ func (v *view) ingested(s *segment) *view {
 	sealed := slices.DeleteFunc(slices.Clone(v.sealed), func(o *segment) bool { return o.Segment == s.Segment })
 	sealed = append(sealed, s)
 	slices.SortFunc(sealed, func(a, b *segment) int { return compare(a.Segment, b.Segment) })
-	return v.withTables(sealed, v.active, v.mergedBefore(s.Segment))
+	return v.withoutMerged(s.Segment).withTables(sealed, v.active)
 }
 
 // withReplaced returns a view in which s replaces a segment that had the same streams or more.
@@ -141,12 +111,12 @@ func (v *view) withReplaced(s *segment) *view {
 	if i := slices.IndexFunc(sealed, func(o *segment) bool { return o.Segment == s.Segment }); i >= 0 {
 		sealed[i] = s
 	}
-	return v.withTables(sealed, v.active, v.merged)
+	return v.withTables(sealed, v.active)
 }
 
 // withoutActive returns a view without the active table of a segment.
 func (v *view) withoutActive(segment uint64) *view {
-	return v.withTables(v.sealed, slices.DeleteFunc(slices.Clone(v.active), func(t *table) bool { return t.segment == segment }), v.merged)
+	return v.withTables(v.sealed, slices.DeleteFunc(slices.Clone(v.active), func(t *table) bool { return t.segment == segment }))
 }
 
 // compare returns -1, 0 or 1 if a is less than, equal to or greater than b.
@@ -233,12 +203,6 @@ func (v *view) withTopic(topic []byte, segment uint64, backwards bool) segmentRe
 			segment = m.last().Segment + 1
 		}
 	}
-}
-
-// mergedOver returns the merged table that covers an ingested segment, or nil if there is none yet.
-func (v *view) mergedOver(segment uint64) *mergedTable {
-	i := sort.Search(len(v.merged), func(i int) bool { return v.merged[i].last().Segment >= segment })
-	return at(v.merged, i)
 }
 
 // at returns list[i], or nil if i is out of range.

@@ -57,6 +57,7 @@ func (m *metrics) gauges(s gaugeSources) {
 	})
 	m.gaugeFunc("gesta_index_heads_bytes", "Size in bytes of the cache of current stream revisions (limits.heads_cache_bytes).", func() float64 { return float64(s.index().HeadsBytes) })
 	m.gaugeFunc("gesta_index_block_cache_bytes", "Size of the index block cache in bytes.", func() float64 { return float64(s.index().BlockCacheBytes) })
+	m.gaugeFunc("gesta_index_overflowed_segments", "Sealed segments with more types and tags than the index can hold. Reads by type or tag and append conditions scan part of each.", func() float64 { return float64(s.index().OverflowedSegments) })
 	m.counterFunc("gesta_index_head_hits_total", "Hits in the cache of current stream revisions.", func() float64 { return float64(s.index().HeadHits) })
 	m.counterFunc("gesta_index_head_misses_total", "Misses in the cache of current stream revisions.", func() float64 { return float64(s.index().HeadMisses) })
 	m.counterFunc("gesta_index_block_hits_total", "Index block cache hits.", func() float64 { return float64(s.index().BlockHits) })

@@ -87,11 +87,12 @@ func (s shards) freed() (bytes int64) {
 	return bytes
 }
 
-// index returns the index cache statistics, summed over all local replicas.
+// index returns the index statistics, summed over all local replicas.
 func (s shards) index() (sum index.Metrics) {
 	for _, number := range s.Shards() {
 		if l := s.Local(number); l != nil {
 			m := l.Index()
+			sum.OverflowedSegments += m.OverflowedSegments
 			sum.HeadsBytes += m.HeadsBytes
 			sum.HeadHits += m.HeadHits
 			sum.HeadMisses += m.HeadMisses

@@ -102,7 +102,7 @@ func (r *resolver) search(topic []byte, s *search, end uint64) error {
 	if s.checkedTo >= end {
 		return nil
 	}
-	finder := r.ix.Find(index.Query{Topic: topic, AnyOf: indexTerms(s.query)}, s.checkedTo+1, false)
+	finder := find(r.ix, index.Query{Topic: topic, AnyOf: indexTerms(s.query)}, s.checkedTo+1, false)
 	records := 0
 	// examine compares the next candidate with the query, and reports whether the search continues.
 	examine := func(offset uint64) (more bool, err error) {

@@ -1,6 +1,7 @@
 package shard
 
 import (
+	"errors"
 	"time"
 
 	"github.com/gesta-db/gesta/internal/index"
@@ -19,11 +20,11 @@ func (k *maintainer) merge() {
 	retry := time.NewTimer(mergeRetryInterval)
 	defer retry.Stop()
 	defer k.s.o.Health.Register(k.removalProblems)()
-	for {
+	for tagsRequested := k.s.ix.TagTablesRequested(); ; {
 		k.compactMu.Lock() // tables must not be swapped while they are merged
-		err := mergeAll(k.s.ix, k.stop)
+		err := errors.Join(k.rebuildOverflowed(), mergeAll(k.s.ix, k.stop))
 		k.compactMu.Unlock()
-		if err != nil {
+		if err != nil && !k.stopped() {
 			k.s.o.Logger.Warn("failed to merge index tables; retrying", "error", err)
 		}
 		k.removals.progress.Working("removing deleted events from the files")
@@ -38,9 +39,25 @@ func (k *maintainer) merge() {
 		case <-k.halted:
 			return
 		case <-k.merging:
+		case <-tagsRequested:
+			tagsRequested = nil
 		case <-retry.C:
 		}
 	}
+}
+
+// rebuildOverflowed rebuilds the table of one segment whose terms exceeded an earlier, smaller budget. The next follows
+// in the next round, so that removals do not wait for all of them.
+func (k *maintainer) rebuildOverflowed() error {
+	first, ok := k.s.ix.NextOverflowed()
+	if !ok {
+		return nil
+	}
+	if err := k.newCompactor().rebuildTable(first); err != nil {
+		return err
+	}
+	wake(k.merging)
+	return nil
 }
 
 // mergeAll merges until there is nothing left to merge, or stop is closed.

@@ -152,3 +152,12 @@ func indexTerms(q event.Query) []index.Terms {
 	}
 	return terms
 }
+
+// find starts an index search. The first search of user events by tag makes the index build its tag tables, so that
+// shards without such searches do not pay for them.
+func find(ix *index.Index, q index.Query, from uint64, backwards bool) *index.Finder {
+	if q.HasTags() && !q.HasKey && !event.IsSystem(q.Topic) {
+		ix.RequestTagTables()
+	}
+	return ix.Find(q, from, backwards)
+}

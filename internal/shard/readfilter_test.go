@@ -1,12 +1,14 @@
 package shard
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"testing"
 
 	"github.com/gesta-db/gesta/api/eventwire"
 	"github.com/gesta-db/gesta/internal/event"
+	"github.com/gesta-db/gesta/internal/index"
 )
 
 // sparse appends events to 1,000 topics in turn. One event in 1,000 has a rare type, and another a rare tag.
@@ -118,4 +120,63 @@ func TestPredicateFails(t *testing.T) {
 	if _, err := got.Next(t.Context()); !errors.Is(err, errPredicate) {
 		t.Fatalf("then %v", err)
 	}
+}
+
+// The first search of a user topic by tag rebuilds the tables that exceeded a smaller term budget, and builds tag tables.
+// A search then needs few lookups, also after a restart.
+func TestTagTablesAreBuiltOnDemand(t *testing.T) {
+	r := newFixture(t)
+	tune := r.o.tune
+	r.o.tune = func(o *index.Options) { tune(o); o.TermBytes = 1 << 10 }
+	r.open().mustServe()
+	defer r.close()
+	for i := 0; r.s.Status().Segments < 34; {
+		commit := &event.Commit{}
+		for range 16 {
+			commit.With(tagged("a", fmt.Sprint(i), fmt.Sprint("T own:", i)))
+			i++
+		}
+		r.mustAppend(commit)
+	}
+	r.erase(t, "a", "5")
+	eventually(t, func() bool { return r.s.RemovalStatus().Events == 0 })
+	r.close()
+	r.o.tune = tune
+	r.open().mustServe()
+	byTag := func(topic string) []string {
+		events, err := r.read(event.ReadSpec{Scope: event.ScopeTopic, Topic: []byte(topic), Query: queryOf("own:5", "own:30", "own:1000")})
+		if err != nil {
+			t.Fatal(err)
+		}
+		return idsOf(t, events)
+	}
+	byTag(event.Timers)
+	if _, ok := r.s.ix.NextOverflowed(); ok || r.s.Index().OverflowedSegments < 32 {
+		t.Fatalf("before a search of a user topic, a rebuild is due: %v; %d segments overflow", ok, r.s.Index().OverflowedSegments)
+	}
+	for restart := range 2 {
+		if ids := byTag("a"); fmt.Sprint(ids) != "[30 1000]" {
+			t.Errorf("found %v", ids)
+		}
+		eventually(t, func() bool { return r.s.Index().OverflowedSegments == 0 && r.lookupsFor("absent") < 16 })
+		if r.mustAppend(tagged("a", fmt.Sprint("new", restart), "T", never("a", "x", "y", "z"))); restart == 0 {
+			r.close()
+			r.open().mustServe()
+		}
+	}
+}
+
+// lookupsFor returns the number of index lookups that a search for a tag takes.
+func (r *fixture) lookupsFor(tag string) (n int) {
+	err := r.s.withReadLock(context.Background(), func() (err error) {
+		f := r.s.ix.Find(index.Query{Tags: [][]byte{[]byte(tag)}}, 1, false)
+		for more := true; more; n = f.Lookups() {
+			_, more, err = f.Next(make([]index.Posting, 64))
+		}
+		return err
+	})
+	if err != nil {
+		r.t.Fatal(err)
+	}
+	return n
 }

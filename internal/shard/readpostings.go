@@ -76,7 +76,7 @@ func (r *reader) fetch() (bool, error) {
 // fetchFiltered is fetch for a filtered read. If a part of the log has no match, the reader advances past it.
 func (r *reader) fetchFiltered() (bool, error) {
 	if r.finder == nil {
-		r.finder = r.s.ix.Find(r.query(), r.first(), r.spec.Backwards)
+		r.finder = find(r.s.ix, r.query(), r.first(), r.spec.Backwards)
 	}
 	n, more, err := r.finder.Next(r.at[:])
 	if err != nil {

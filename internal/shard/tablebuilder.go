@@ -1,8 +1,10 @@
 package shard
 
 import (
+	"errors"
 	"slices"
 
+	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/index"
 	"github.com/gesta-db/gesta/internal/seglog"
 )
@@ -43,6 +45,33 @@ func (t *tableBuilder) write(s seglog.Segment) (err error) {
 	removalInfo.Removal = t.removal
 	_, err = t.draft.Write(IndexFile(t.c.dir, s.First), removalInfo)
 	return err
+}
+
+// rebuildTable builds a new index table for the sealed segment that begins at entry first, and switches the index to it.
+func (c *compactor) rebuildTable(first uint64) error {
+	s, ok := c.log.Segment(first)
+	if !ok {
+		return errs.New(errs.NotFound, "cannot rebuild the index table of segment %d, which is not in the log", first)
+	}
+	t, r := c.newTableBuilder(first), c.log.NewReader(readAhead)
+	for i := s.First; i <= s.Last; i++ {
+		e, err := r.Entry(i)
+		if err == nil && e.Type == seglog.TypeRecords && len(e.Data) > 0 {
+			err = errors.Join(c.throttle(len(e.Data)), t.add(e))
+		}
+		if err != nil {
+			return err
+		}
+	}
+	if err := t.write(s); err != nil {
+		return err
+	}
+	table, err := c.ix.Verify(first, IndexFile(c.dir, first))
+	if err != nil {
+		return err
+	}
+	c.ix.WaitLoaded()
+	return c.excludeReads(func() error { return c.ix.ReplaceTable(table) })
 }
 
 // asyncIndexer indexes the remaining entries of a segment concurrently with its rewrite. After the last entry, it
