@@ -396,6 +396,13 @@ func (s *smallLog) readable(ix *Index) bool {
 			}
 		}
 	}
+	f := ix.Find(Query{Types: benchTypes[:1]}, ^uint64(0), true)
+	for more := true; more; {
+		var err error
+		if _, more, err = f.Next(scratch[:]); err != nil {
+			return false
+		}
+	}
 	_, _, err := ix.Streams(benchTopic, nil, nil, false, 1000)
 	return err == nil
 }

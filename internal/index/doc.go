@@ -4,8 +4,8 @@
 //
 // Each unsealed log segment has an active table in memory (table.go). When the segment is sealed, the table is written
 // to an SSTable (build.go) and ingested into Pebble (ingest.go). In the background, merged tables summarize the streams
-// of many segments (merge.go). Start with index.go and view.go. DESIGN.md describes the format, crash safety and
-// performance.
+// or the types and tags of many segments (merge.go). Start with index.go and view.go. DESIGN.md describes the format,
+// crash safety and performance.
 //
 // # Terms
 //
@@ -22,6 +22,7 @@
 //   - A segment's summary holds its offset range, time range and event count; see [SegmentSummary].
 //   - A merged table is a file that maps each stream of several adjacent segments to its head and its segments. Its
 //     streams are grouped in buckets, and each bucket has a line: 64 bytes with its location and a Bloom filter.
+//   - A tag table is a merged table that maps terms, instead of streams, to their segments.
 //   - A view is an immutable list of the tables that readers can see.
 //   - The ID window is an in-memory filter over the IDs of the most recent events, used to detect duplicates.
 //   - Retention drops whole segments from the start of the log; the front is the first offset that remains. Compaction

@@ -3,7 +3,8 @@
 // index for lookups. Package cluster opens the shards of a node.
 //
 // Start with [Shard.Submit] in call.go, then follow an append through resolve.go, validate.go, build.go and apply.go.
-// Reads start in read.go, deletion in remove.go, and background work in maintainer.go.
+// Append conditions start in conditions.go, reads in read.go, deletion in remove.go, and background work in
+// maintainer.go.
 //
 // # Terms
 //
@@ -35,8 +36,8 @@
 //
 //   - An accepted commit is acknowledged only after the Raft group has committed its entry. Offsets and revisions are
 //     assigned without gaps.
-//   - Conditions are validated against all committed entries and all entries that this leader has proposed. A rejection
-//     is always justified; see "Replies that write nothing".
+//   - Expectations and append conditions are validated against all committed entries and all entries that this leader
+//     has proposed. A rejection is always justified; see "Replies that write nothing".
 //   - A retried event ID or command ID within the deduplication window receives the original outcome. With an exact
 //     expected revision, this holds indefinitely.
 //   - Readers see only applied entries, in whole commits and in log order.
@@ -72,6 +73,20 @@
 //   - The entries of one term commit in order or not at all.
 //   - Each entry carries the term and first offset for which it was validated, and Apply rejects a mismatch.
 //   - A change of role or term discards all validation results.
+//
+// # Append conditions
+//
+// An [event.Condition] covers a range of the log that may be long, and that ends in entries that are not committed yet.
+// It is checked in two parts, which meet at search.checkedTo:
+//
+//   - The resolver searches the index up to the applied offset (conditionsearch.go). A search has a budget. If that is
+//     exhausted, the append fails with errs.Busy and a position from which the next attempt continues. The position is
+//     bound to the condition, the aliases of its types and the history; any other value restarts the search.
+//   - The core searches the rest in recentEvents, an index of the newest events that this leader has numbered. If that
+//     does not reach back to checkedTo, the core waits until the missing entries are applied and resolves the task again.
+//
+// Both parts compare each candidate exactly, and report the first match. IDs are checked before conditions, so a retry
+// never conflicts with its own events. Removals are checked in the core, because one may be applied after the search.
 //
 // # Replies that write nothing
 //

@@ -6,6 +6,7 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
+	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/event"
 )
 
@@ -24,6 +25,20 @@ func TestReadRequestCarriesFlags(t *testing.T) {
 		if got, err := new(Transport).readSpec(q); err != nil || !reflect.ValueOf(got).FieldByIndex(field.Index).Bool() {
 			t.Errorf("%s is lost: %v", field.Name, err)
 		}
+	}
+}
+
+// TestReadRequestKeepsQuery checks that no node serves a read without the whole of its query.
+func TestReadRequestKeepsQuery(t *testing.T) {
+	want := event.Query{{Types: [][]byte{[]byte("T")}, Tags: [][]byte{[]byte("x")}}, {}}
+	q, _ := readRequest(1, &event.ReadSpec{Scope: event.ScopeAll, Query: want, Commits: true})
+	clearOptionalFields(q)
+	if got, err := new(Transport).readSpec(q); err != nil || !reflect.DeepEqual(got.Query, want) {
+		t.Errorf("got %s, %v", got.Query, err)
+	}
+	q.GetQuery()[1].ProtoReflect().SetUnknown([]byte{15 << 3, 1})
+	if _, err := new(Transport).readSpec(q); errs.CodeOf(err) != errs.Unsupported {
+		t.Errorf("an item with an unknown field: %v", err)
 	}
 }
 

@@ -210,6 +210,12 @@ var List = []Mutation{
 		New:  "		if h, ok := c.proposed.head(s.Topic, s.Key); false && ok {",
 	},
 	{
+		Rule: "validate: append conditions ignore the events after the resolver's search",
+		File: "internal/shard/conditions.go",
+		Old:  "		m = recent.firstMatch(cond.Topic, s.query, s.checkedTo)\n",
+		New:  "",
+	},
+	{
 		Rule: "validate: ids in memory are not consulted",
 		File: "internal/shard/validate.go",
 		Old:  "	if o, same, any := c.findDuplicate(t); any {",
