@@ -384,15 +384,15 @@ func TestConditionsAndRetries(t *testing.T) {
 			t.Errorf("%s: lasting is not %v", what, lasting)
 		}
 	}
-	rival, late := tagged("a", "4", "Named name:ann", never("a", "name:ann")), tagged("a", "5", "Paid", since(1, "a", "Closed"))
+	second, late := tagged("a", "4", "Named name:ann", never("a", "name:ann")), tagged("a", "5", "Paid", since(1, "a", "Closed"))
 	check("within the window", late, 3, true)
 	r.clock.Advance(2 * r.o.Limits.IDWindow)
-	check("another event is the first match", rival, 1, true)
+	check("another event is the first match", second, 1, true)
 	check("its own event is the first match", unique, 1, false)
 	check("written before the window", dependent, 3, false)
 	check("possibly written before the window", late, 3, false)
 	r.erase(t, "a", "2")
-	check("possibly written and erased", rival, 1, false)
+	check("possibly written and erased", second, 1, false)
 }
 
 // A long search ends with busy, lets later appends proceed, and continues where it stopped.
@@ -431,7 +431,7 @@ func TestSearchBudget(t *testing.T) {
 			if o := r.mustAppend(slow); !o.Duplicate {
 				t.Error("a retry searched again")
 			}
-			_, err := r.appendResuming(tagged("a", "rival", "T", never("a", c.items...)))
+			_, err := r.appendResuming(tagged("a", "second", "T", never("a", c.items...)))
 			wantMatch(t, err, events+2)
 
 			// The progress of one search must not shorten another.
