@@ -161,7 +161,7 @@ func (r *request) awaitMember(id string, wanted bool) error {
 	return err
 }
 
-// adjustFactor gives the members replicas, as they all have in Committed.
+// adjustFactor sets the replication factor for a number of members. In Committed, each member has a replica.
 func (r *request) adjustFactor(members int) error {
 	factor := uint32(smallFactor)
 	if members > smallFactor {

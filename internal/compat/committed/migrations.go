@@ -79,6 +79,8 @@ func (s *Server) Migrations(appliedBy string, spec *resource.Subscription) func(
 	if appliedBy != actor || spec.Schema == resource.SchemaStored {
 		return nil
 	}
+	table := spec.To.TableMapping()
+	wholeCommits := table == nil || table.CommittedProjection
 	return func(ctx context.Context, events []subscription.Event) ([]subscription.Event, error) {
 		own, err := s.newSession(authz.Server())
 		if err == nil {
@@ -93,9 +95,9 @@ func (s *Server) Migrations(appliedBy string, spec *resource.Subscription) func(
 	}
 }
 
-// migrateDelivery migrates events in place, and records a failure for the type. oneCommit is set if they would become
-// a dead letter together.
-func (s *session) migrateDelivery(ctx context.Context, events []subscription.Event, oneCommit bool) ([]subscription.Event, error) {
+// migrateDelivery migrates events in place, and records a failure for the type. wholeCommits is set if a dead letter
+// is a commit, not a single event.
+func (s *session) migrateDelivery(ctx context.Context, events []subscription.Event, wholeCommits bool) ([]subscription.Event, error) {
 	c, err := s.loadCatalog(ctx)
 	if err != nil {
 		return nil, err
@@ -116,8 +118,9 @@ func (s *session) migrateDelivery(ctx context.Context, events []subscription.Eve
 		}
 		err := s.migrate(ctx, typ, &e)
 		if failed, is := errors.AsType[*migrationError](err); is {
-			if failed.First, failed.Index = v.Offset, v.Offset; oneCommit {
-				failed.Index = events[len(events)-1].View.Offset
+			failed.First, failed.Index = v.Offset, v.Offset
+			for j := i + 1; wholeCommits && j < len(events) && events[j].Commit == events[i].Commit; j++ {
+				failed.Index = events[j].View.Offset
 			}
 			if err := s.recordMigrationError(ctx, typ, failed); err != nil {
 				return nil, err
