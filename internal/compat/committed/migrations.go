@@ -79,8 +79,6 @@ func (s *Server) Migrations(appliedBy string, spec *resource.Subscription) func(
 	if appliedBy != actor || spec.Schema == resource.SchemaStored {
 		return nil
 	}
-	table := spec.To.TableMapping()
-	wholeCommits := table == nil || table.CommittedProjection
 	return func(ctx context.Context, events []subscription.Event) ([]subscription.Event, error) {
 		own, err := s.newSession(authz.Server())
 		if err == nil {

@@ -32,7 +32,7 @@ func TestRun(t *testing.T) {
 		{`empty`, `1`, `gives no result`},
 		{`repeat(.)`, `1`, `gives several results`},
 		{`. * 17000000`, `"x"`, `gives a result of more than`},
-		{`. * 2000000000 | length`, `"x"`, `needs more than 512 MiB`},
+		{`(. * 600000000) as $s | {a: last(range(1e18)), b: $s}`, `"x"`, `needs more than 512 MiB`},
 		{`. + 1`, `1`, `2`},
 	} {
 		out, err := r.Run(t.Context(), c.program, []byte(c.input))
