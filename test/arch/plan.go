@@ -213,8 +213,10 @@ var plan = map[string]rule{
 	"internal/server/grpc": {layer: layerServers, imports: []string{"internal/auth/authz", "internal/server/admin", "internal/server/rpc", "internal/gateway", "internal/entity", "internal/event"}},
 	"internal/server/http": {layer: layerServers, imports: []string{"internal/server/apidocs", "internal/auth/authz", "internal/server/admin", "internal/gateway", "internal/entity", "internal/event"}},
 
-	// console embeds the web console's files. The binary passes them to the node.
+	// apidocs is the API page that HTTP servers share.
 	"internal/server/apidocs": {layer: layerServers},
+
+	// console embeds the web console's files. The binary passes them to the node.
 	"internal/server/console": {layer: layerServers},
 
 	// rpc is the protocol-independent base of all gRPC servers.
