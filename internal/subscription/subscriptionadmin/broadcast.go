@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"encoding/binary"
+	"encoding/json"
 	"errors"
 	"slices"
 
@@ -45,10 +46,32 @@ func withCoverage[Q namedRequest, R proto.Message](s *Server, serve func(context
 			timeout = runner.CommandSyncTimeout
 		}
 		s.local.WaitStarted(ctx, q.GetName(), timeout)
-		led := s.local.ShardsOf(q.GetName())
-		response, err := serve(ctx, q)
-		return covered[R]{led, response}, err
+		return serveLocal(ctx, s, q, serve)
 	}
+}
+
+// shardsDetail is the detail of a NotFound error that lists the shards that it covers.
+const shardsDetail = "shards"
+
+// serveLocal serves a request for the lanes on this node. NotFound is also an answer for their shards, for example that
+// no event is failing, so the error lists those that the node has led throughout.
+func serveLocal[Q namedRequest, R proto.Message](ctx context.Context, s *Server, q Q, serve func(context.Context, Q) (R, error)) (covered[R], error) {
+	led := s.local.ShardsOf(q.GetName())
+	response, err := serve(ctx, q)
+	if errs.CodeOf(err) == errs.NotFound {
+		still := s.local.ShardsOf(q.GetName())
+		if led = slices.DeleteFunc(led, func(n uint32) bool { return !slices.Contains(still, n) }); len(led) > 0 {
+			list, _ := json.Marshal(led) // cannot fail: it contains only numbers
+			err = errs.As(err).With(shardsDetail, string(list))
+		}
+	}
+	return covered[R]{led, response}, err
+}
+
+// shardsIn returns the shards that a NotFound error covers.
+func shardsIn(err error) (shards []uint32) {
+	_ = json.Unmarshal([]byte(errs.As(err).Details[shardsDetail]), &shards) // absent if the node leads none, or is older
+	return shards
 }
 
 // tryRefresh briefly waits for this node to see the latest resources. An error is ignored, so that lanes can be managed
@@ -91,20 +114,19 @@ func (c *covered[R]) UnmarshalPeer(b []byte) error {
 }
 
 // broadcast sends a request to every node, including this one, even if some fail. It returns the responses or the first
-// error. A node that leads none of the subscription's shards responds with NotFound, which is an error only if all
-// nodes do. An unreachable node matters only if no other node covers its shards. A shard that no node covers results in
-// NoLeader.
+// error, whichever node leads the shards. NotFound is an error only if all nodes respond with it. An unreachable node
+// matters only if no other node covers its shards. A shard that no node covers results in NoLeader.
 func broadcast[Q namedRequest, R proto.Message](
 	ctx context.Context, s *Server, method peer.Method[Q, covered[R]], q Q, serve func(context.Context, Q) (R, error),
 ) (all []R, err error) {
 	unknown := s.checkExists(ctx, q.GetName())
 	read := s.shardsRead(q.GetName()) // determined first, because a topic that is created later has no lanes yet
 	s.local.WaitStarted(ctx, q.GetName(), runner.CommandSyncTimeout)
-	led := s.local.ShardsOf(q.GetName())
-	here, missing := serve(ctx, q)
+	here, missing := serveLocal(ctx, s, q, serve)
+	led := here.shards
 	switch {
 	case missing == nil:
-		all = append(all, here)
+		all = append(all, here.response)
 	case errs.CodeOf(missing) != errs.NotFound:
 		err = missing
 	}
@@ -112,6 +134,9 @@ func broadcast[Q namedRequest, R proto.Message](
 	for _, o := range method.Broadcast(ctx, s.callPeers, q) {
 		switch errs.CodeOf(o.Err) {
 		case errs.NotFound:
+			if shards := shardsIn(o.Err); len(shards) > 0 {
+				missing, led = o.Err, append(led, shards...)
+			}
 			continue
 		case errs.Unavailable:
 			unreachable = cmp.Or(unreachable, o.Err)

@@ -91,6 +91,9 @@ func (m *management) offsets(ctx context.Context, id string, tag *uint64) ([]*co
 	}
 	var all []*cospb.ReadSideOffset
 	for _, l := range list.GetLanes() {
+		if l.GetLagUnknown() && l.GetPosition() == "" { // no node has reported the lane, so its offset would appear as 0
+			return nil, status.Errorf(codes.Internal, "the offsets of read side %q are unavailable because the shard has no reachable leader; retry", id)
+		}
 		all = append(all, &cospb.ReadSideOffset{ClusterShardNumber: uint64(l.GetLane()), Offset: l.GetNewestHandled()})
 	}
 	return all, nil

@@ -26,6 +26,33 @@ func (noQuorum) GetResource(ctx context.Context, _ *gestav1.GetResourceRequest) 
 	return nil, ctx.Err()
 }
 
+// noLeader simulates a cluster in which no node reports the lanes of a read side.
+type noLeader struct {
+	gestav1.UnimplementedResourcesServer
+	gestav1.UnimplementedSubscriptionsServer
+}
+
+func (noLeader) GetResource(context.Context, *gestav1.GetResourceRequest) (*gestav1.GetResourceResponse, error) {
+	spec := `{"topic":"chief-of-state","to":{"chief_of_state":{"read_side":"a","host":"127.0.0.1","port":1}}}`
+	return &gestav1.GetResourceResponse{Resource: &gestav1.Resource{Kind: "subscription", Name: "a", SpecJson: []byte(spec)}}, nil
+}
+
+func (noLeader) ListSubscriptions(context.Context, *gestav1.ListSubscriptionsRequest) (*gestav1.ListSubscriptionsResponse, error) {
+	return &gestav1.ListSubscriptionsResponse{Lanes: []*gestav1.SubscriptionLane{{Subscription: "a", Shard: 1, LagUnknown: true}}}, nil
+}
+
+func TestUnknownOffsetIsNotReportedAsZero(t *testing.T) {
+	topics := gatewaytest.NewTopics()
+	g := gateway.New(gateway.Options{Log: gatewaytest.Log(topics, gatewaytest.NewShard()), Topics: topics})
+	gestav1.RegisterResourcesServer(g.Admin(), noLeader{})
+	gestav1.RegisterSubscriptionsServer(g.Admin(), noLeader{})
+	m := &management{server: isolatedServer{gateway: g}, timeout: testTimeout}
+	r, err := m.GetLatestOffset(testContext(t), &cospb.GetLatestOffsetRequest{ReadSideId: "a"})
+	if !strings.Contains(status.Convert(err).Message(), "no reachable leader") {
+		t.Errorf("%v, %v", r, err)
+	}
+}
+
 // isolatedServer is the gRPC server of a node in that cluster.
 type isolatedServer struct {
 	grpc.ServiceRegistrar
