@@ -6,6 +6,7 @@ import (
 	"errors"
 	"math"
 	"math/big"
+	"strings"
 
 	"cel.dev/cel-go/common/types"
 
@@ -51,10 +52,11 @@ func DataAsJSON(v *eventwire.View, e *eventwire.Event) ([]byte, error) {
 const frameBytes = 5
 
 // unframed returns the part of a payload that may be JSON, or nil if there is none. Ingested Kafka records keep their
-// schema registry prefix.
+// schema registry prefix. Unless the record is declared to be JSON, digits or whitespace after the prefix are not read
+// as JSON, because they are also how Avro encodes a small integer or the length of a string.
 func unframed(contentType string, data []byte) []byte {
 	isJSON := contentType == "" || jsondata.IsType(contentType)
-	if len(data) > frameBytes && data[0] == 0 && (isJSON || contentType == jsondata.TypeBytes) {
+	if len(data) > frameBytes && data[0] == 0 && (isJSON || contentType == jsondata.TypeBytes && strings.IndexByte(`{["tf`, data[frameBytes]) >= 0) {
 		return data[frameBytes:]
 	}
 	if !isJSON {

@@ -113,6 +113,21 @@ func TestValueSkipsRegistryPrefix(t *testing.T) {
 	}
 }
 
+// TestAvroIsNotReadAsJSON uses Avro values whose encoding happens to be valid JSON.
+func TestAvroIsNotReadAsJSON(t *testing.T) {
+	x, err := values.Value(`data == null`, "c")
+	if err != nil {
+		t.Fatal(err)
+	}
+	for name, payload := range map[string]string{"long": "6", "two ints": "-6", "string of digits": "\x0a12345", "string of JSON": "\x20" + `{"a":"12345678"}`} {
+		e := order()
+		e.ContentType, e.Data = "application/octet-stream", []byte("\x00\x00\x00\x00\x09"+payload)
+		if got, err := x.Eval(scope(t, e, "")); err != nil || got.Text != "true" {
+			t.Errorf("%s: %v, %v", name, got, err)
+		}
+	}
+}
+
 func TestValueEvalErrors(t *testing.T) {
 	s := scope(t, order(), "")
 	for _, text := range []string{`1 / (revision - 7)`, `data.total + "x"`, `data.total ? 1 : 2`, `1.0 / 0.0`, `{1: 2}`, `type(data)`, `int(key)`} {

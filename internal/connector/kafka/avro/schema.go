@@ -86,6 +86,9 @@ func (s *Schema) Name() string {
 	return ""
 }
 
+// IsBytes reports whether the type is bytes, with or without a logical type.
+func (s *Schema) IsBytes() bool { return s.kind == kindBytes }
+
 // Parse parses a schema. references holds the schemas that define the named types it uses, in dependency order.
 func Parse(text string, references ...string) (s *Schema, err error) {
 	p := parser{named: map[string]*Schema{}}

@@ -10,9 +10,11 @@ package confluent
 
 import (
 	"context"
+	"encoding/binary"
 	"encoding/json"
 	"errors"
 	"fmt"
+	"slices"
 	"unicode/utf8"
 
 	"github.com/gesta-db/gesta/internal/connector/kafka/avro"
@@ -60,6 +62,9 @@ func newDecodeFunc(ctx context.Context, d *document, references []file) (decodeF
 	case "", formatAvro:
 		s, err := parseAvro(d, references)
 		return func(payload []byte, limit int) ([]byte, string, error) {
+			if s.IsBytes() { // Confluent's serializers omit the length of a top-level bytes value
+				payload = append(binary.AppendVarint(nil, int64(len(payload))), payload...)
+			}
 			text, err := s.Decode(payload, limit)
 			return text, s.Name(), err
 		}, err
@@ -83,7 +88,14 @@ func newEncodeFunc(ctx context.Context, d *document, references []file, message 
 	switch d.Format {
 	case "", formatAvro:
 		s, err := parseAvro(d, references)
-		return func(dst, text []byte) ([]byte, error) { return s.Encode(dst, text, maxEncodedBytes) }, err
+		return func(dst, text []byte) ([]byte, error) {
+			out, err := s.Encode(dst, text, maxEncodedBytes)
+			if err == nil && s.IsBytes() { // see newDecodeFunc
+				_, size := binary.Varint(out[len(dst):])
+				out = slices.Delete(out, len(dst), len(dst)+size)
+			}
+			return out, err
+		}, err
 	case formatProtobuf:
 		f, err := compileProto(ctx, d, references)
 		if err != nil {

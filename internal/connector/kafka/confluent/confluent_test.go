@@ -410,3 +410,27 @@ func FuzzDecode(f *testing.F) {
 		}
 	})
 }
+
+// TestTopLevelBytesHaveNoLength checks both directions. Bytes within another type keep their length.
+func TestTopLevelBytesHaveNoLength(t *testing.T) {
+	for _, c := range []struct{ schema, payload, text string }{
+		{`"bytes"`, "hello", `"aGVsbG8="`},
+		{`"bytes"`, "\x06abc", `"BmFiYw=="`},
+		{`{"type":"bytes"}`, "", `""`},
+		{`"bytes"`, strings.Repeat("abc", 100), `"` + strings.Repeat("YWJj", 100) + `"`},
+		{`{"type":"bytes","logicalType":"decimal","precision":4,"scale":2}`, "\x04\xd2", `12.34`},
+		{`["null","bytes"]`, "\x02\x06abc", `"YWJj"`},
+	} {
+		d := &document{Schema: c.schema}
+		decode, err := newDecodeFunc(t.Context(), d, nil)
+		must(t, err)
+		if text, _, err := decode([]byte(c.payload), testLimit); err != nil || string(text) != c.text {
+			t.Errorf("%s: %q is decoded as %s, %v", c.schema, c.payload, text, err)
+		}
+		encode, err := newEncodeFunc(t.Context(), d, nil, "")
+		must(t, err)
+		if value, err := encode([]byte(framed(1, "")), []byte(c.text)); err != nil || string(value) != framed(1, c.payload) {
+			t.Errorf("%s: %s is encoded as %q, %v", c.schema, c.text, value, err)
+		}
+	}
+}
