@@ -70,6 +70,8 @@ type Environment struct {
 	// Backing is set if the source is the implicit source of a Kafka-backed topic. Every Kafka record then becomes an
 	// event, regardless of its producer.
 	Backing *resource.KafkaTopic
+	// Resources is Options.Resources. It is nil when the source is only being checked.
+	Resources func(kind string) ([]resource.Resource, uint64, <-chan struct{})
 }
 
 // Checker is implemented by a Connector that can verify its configuration against the upstream system.
@@ -139,12 +141,13 @@ type Batch struct {
 	NotBefore time.Time
 }
 
-// Mark is the end of an aborted transaction in a Kafka partition. A writer that takes over from another leaves a mark
-// in every partition, so all records of the previous writer precede the mark.
+// Mark is the end of a transaction in a Kafka partition. A writer that takes over from another leaves an aborted
+// transaction in every partition, so all records of the previous writer precede its mark.
 type Mark struct {
 	Partition  int32
 	ProducerID int64
 	Epoch      int16
+	Committed  bool
 }
 
 // Observer is notified of the commits of a Kafka-backed topic, in log order and from one goroutine. Its methods must

@@ -280,7 +280,7 @@ func (m *Sources) open(s *source, shard uint32, log Log) (Connector, error) {
 	return factory(Environment{
 		ID: s.id, Name: s.name, Shard: shard, Cluster: m.cluster(), From: s.from, Scopes: s.scopes, Limits: m.opts.Limits, Validate: m.opts.Validate, Encode: m.opts.Encode, JSON: m.opts.JSON, SchemaView: s.schemaView,
 		OwnsStream: func(topic, key string) bool { return m.opts.Topics.Has(topic, key, shard) },
-		Written:    streamLister{log, s.name}, Backing: s.backing,
+		Written:    streamLister{log, s.name}, Backing: s.backing, Resources: m.opts.Resources,
 		BackedUp: func() (checkpoint, backedUp uint64, err error) {
 			heads, _, err := log.Streams([]byte(event.Cursors), []byte(checkpointKey(s.id)), nil, false, 1)
 			if err != nil || len(heads) == 0 || m.opts.BackedUp == nil {

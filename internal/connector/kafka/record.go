@@ -77,7 +77,7 @@ func Value(e *eventwire.Event) []byte {
 }
 
 // IsEvent reports whether a record's headers declare it to be a CloudEvent, in either content mode.
-func IsEvent(r *kgo.Record) bool { return hasHeader(r, specVersionHeader) || isStructured(r) }
+func IsEvent(r *kgo.Record) bool { return hasHeader(r, specVersionHeader) || IsStructured(r) }
 
 func hasHeader(r *kgo.Record, name string) bool {
 	for i := range r.Headers {
@@ -91,11 +91,16 @@ func hasHeader(r *kgo.Record, name string) bool {
 // Event decodes a record for which IsEvent is true. The result's key is the CloudEvent's subject, and its data may
 // alias the record's value. An error means that the record is not a valid CloudEvent.
 func Event(r *kgo.Record) (eventwire.Recorded, error) {
-	if isStructured(r) {
+	if IsStructured(r) {
 		if key, e, err := cloudevents.ParseJSON(r.Value); err == nil {
 			return eventwire.Recorded{Key: key, Event: e}, nil
 		} // otherwise, the headers may still describe an event
 	}
+	return BinaryEvent(r)
+}
+
+// BinaryEvent is like Event, but does not unwrap a CloudEvent in structured mode.
+func BinaryEvent(r *kgo.Record) (eventwire.Recorded, error) {
 	return cloudevents.ParseAttributes(func(yield func(string, string) bool) {
 		for i := range r.Headers {
 			h := &r.Headers[i]

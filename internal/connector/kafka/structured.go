@@ -13,9 +13,9 @@ import (
 // with the attributes and the data.
 const structuredType = "application/cloudevents+json"
 
-// isStructured reports whether a record's headers declare the structured mode. Gesta's own binary-mode records can have
+// IsStructured reports whether a record's headers declare the structured mode. Gesta's own binary-mode records can have
 // the same content type, if an event's data is itself a CloudEvent.
-func isStructured(r *kgo.Record) bool {
+func IsStructured(r *kgo.Record) bool {
 	for i := range r.Headers {
 		if h := &r.Headers[i]; IsContentType(h) {
 			mediaType, _, _ := bytes.Cut(h.Value, []byte(";"))

@@ -20,7 +20,7 @@ type Backend interface {
 type Writer interface {
 	// Write writes the event of each commit in order, in one transaction, and waits without a timeout for the result.
 	// ErrOutcomeUnknown means that the transaction may have been committed. Any other error means that it was not, and
-	// is returned to the appenders.
+	// is returned to the appenders. An error wraps ErrFenced if its cause is another writer.
 	Write(all []*event.Commit) error
 	// Expired reports whether the writer has become unusable.
 	Expired() bool

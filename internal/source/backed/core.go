@@ -40,6 +40,7 @@ type Core struct {
 	backoff    retry.Backoff
 	writeErr   error // latest error that blocks writing, or nil
 	stopped    error // why appends are rejected, or nil
+	turn       turn
 
 	expiry time.Time // earliest caller deadline, or zero if there is none
 	done   []*event.Call
@@ -215,11 +216,15 @@ func (c *Core) advance(l *lane) {
 // Next returns the actions to perform now.
 func (c *Core) Next(now time.Time) (do Actions) {
 	c.expire(now)
+	if c.turn.isOver() {
+		c.retryAt = now
+	}
 	switch {
 	case c.phase == idle && c.callers > 0 && !now.Before(c.retryAt):
 		c.generation++
 		c.phase, do.Acquire = acquiring, c.generation
 		clear(c.passed)
+		c.turn = turn{}
 	case c.phase == idle && c.callers > 0:
 		do.Wake = c.retryAt
 	case c.phase == active:
@@ -265,6 +270,9 @@ func (c *Core) Acquired(now time.Time, generation uint64, marks []source.Mark, e
 		return
 	}
 	c.phase, c.awaited = catchingUp, marks
+	if len(marks) > 0 {
+		c.turn = turn{own: marks[0]}
+	}
 	c.startIfCaughtUp()
 }
 
@@ -276,12 +284,12 @@ func (c *Core) backOff(now time.Time, reason error) {
 
 // MarksIngested reports that the log has all records before the given marks, which may also come from other producers.
 func (c *Core) MarksIngested(marks []source.Mark) {
-	if c.phase != acquiring && c.phase != catchingUp {
-		return
-	}
 	for _, m := range marks {
-		by := source.Mark{Partition: m.Partition, ProducerID: m.ProducerID}
-		c.passed[by] = max(c.passed[by], m.Epoch)
+		c.turn.observe(m)
+		if !m.Committed && (c.phase == acquiring || c.phase == catchingUp) {
+			by := source.Mark{Partition: m.Partition, ProducerID: m.ProducerID}
+			c.passed[by] = max(c.passed[by], m.Epoch)
+		}
 	}
 	c.startIfCaughtUp()
 }
@@ -371,6 +379,9 @@ func (c *Core) WriteDone(now time.Time, err error, over bool) {
 		c.lingerUntil = now.Add(min(now.Sub(c.batchStart), maxLinger))
 	case over || errors.Is(err, ErrOutcomeUnknown):
 		c.abandonWriter(now, err)
+		if c.turn.yielding = errors.Is(err, ErrFenced); c.turn.yielding {
+			c.retryAt = now.Add(maxTurn)
+		}
 	case len(batch) == 1:
 		c.finish(batch[0], event.Outcome{}, err)
 	default: // retry each append separately to find the one that failed

@@ -23,6 +23,8 @@
 // its append is validated again. These rules were derived by exhaustively exploring the states of small models, and
 // each is necessary.
 //
+// A fenced writer does not take the topic back before its successor has committed a transaction; see turn.
+//
 // A crash only disconnects callers, because all durable state is in the log or in Kafka.
 //
 // Start reading at [Core], a state machine without I/O, a clock or any knowledge of Kafka. The worker performs its

@@ -18,11 +18,11 @@ type consumed struct {
 	marks []source.Mark
 }
 
-// addControl records a mark if a control record ends an aborted transaction. The key of a control record is a version
-// followed by a type, and type 0 means abort.
+// addControl records a mark if a control record ends a transaction. The key of a control record is a version followed
+// by a type: 0 for an abort, and 1 for a commit.
 func (p *consumed) addControl(r *kgo.Record) {
-	if len(r.Key) >= 4 && binary.BigEndian.Uint16(r.Key[2:]) == 0 {
-		p.marks = append(p.marks, source.Mark{Partition: r.Partition, ProducerID: r.ProducerID, Epoch: r.ProducerEpoch})
+	if len(r.Key) >= 4 && binary.BigEndian.Uint16(r.Key[2:]) <= 1 {
+		p.marks = append(p.marks, source.Mark{Partition: r.Partition, ProducerID: r.ProducerID, Epoch: r.ProducerEpoch, Committed: r.Key[3] == 1})
 	}
 }
 
@@ -111,6 +111,9 @@ func (g *batchBuilder) add(r *kgo.Record, e source.Event, foreign bool) bool {
 	g.Events, g.size = append(g.Events, e), g.size+size
 	if g.connector.registry == nil && needsRegistry(r) {
 		g.feed.at.Undecoded++
+	}
+	if e.Type != typeRecord && r.Value != nil && kafka.IsStructured(r) {
+		g.connector.unwrapped.Store(true)
 	}
 	return true
 }

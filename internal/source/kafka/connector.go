@@ -2,6 +2,10 @@ package kafka
 
 import (
 	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"sync/atomic"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -34,6 +38,10 @@ type Connector struct {
 	maxEvents  int  // maximum number of events in a batch
 	maxBytes   int
 
+	structured string      // the setting structured_cloudevents
+	unwrapped  atomic.Bool // a structured CloudEvent has been unwrapped
+	resources  func(kind string) ([]resource.Resource, uint64, <-chan struct{})
+
 	refreshInterval time.Duration // overridden only in tests
 
 	// detectedGaps holds, by partition, the gaps that can only be detected while reading. Only one feed uses it at a
@@ -46,7 +54,7 @@ type Connector struct {
 func New(at source.Environment, s *resource.Source, text func(resource.Text) (string, error)) (*Connector, error) {
 	of := s.Kafka
 	if at.Backing != nil {
-		of = &resource.KafkaSource{KafkaCluster: at.Backing.KafkaCluster, Topic: at.Backing.Topic}
+		of = &resource.KafkaSource{KafkaCluster: at.Backing.KafkaCluster, Topic: at.Backing.Topic, StructuredCloudEvents: at.Backing.StructuredCloudEvents}
 	}
 	cluster, err := kafka.New(&of.KafkaCluster, text)
 	if err != nil {
@@ -62,6 +70,7 @@ func New(at source.Environment, s *resource.Source, text func(resource.Text) (st
 	}
 	o := &Connector{
 		cluster: cluster, registry: registry, topic: of.Topic, target: s.Topic, from: from, onGap: of.OnGap, backed: at.Backing != nil,
+		structured: of.StructuredCloudEvents, resources: at.Resources,
 		// Leave room for the checkpoint, which is in the same commit.
 		maxEvents: at.Limits.CommitEvents - 1, maxBytes: at.Limits.CommitBytes / 4 * 3, refreshInterval: refreshInterval, detectedGaps: map[int32]missingRange{},
 	}
@@ -98,3 +107,20 @@ func (o *Connector) brokers(client *kgo.Client) brokers {
 
 // Remove implements source.Connector. The source creates nothing in Kafka.
 func (o *Connector) Remove(context.Context, source.Checkpoint) error { return nil }
+
+// unwrapWarnings names the subscriptions that select KafkaRecord and so miss the CloudEvents that the source unwraps by
+// default. Early releases did not unwrap them, and a stored source does not record which release created it.
+func (o *Connector) unwrapWarnings() (warnings []string) {
+	if o.structured != "" || !o.unwrapped.Load() || o.resources == nil {
+		return nil
+	}
+	all, _, _ := o.resources(resource.KindSubscription)
+	for i := range all {
+		s, err := all[i].Subscription()
+		if err == nil && s.Reads(o.target) && (slices.Contains(s.Types, typeRecord) || strings.Contains(string(s.Where), typeRecord)) {
+			warnings = append(warnings, fmt.Sprintf("subscription %s selects the type %s, but structured CloudEvents are stored with their own type; "+
+				"set kafka.structured_cloudevents to keep, or to unwrap if that is intended", all[i].Name, typeRecord))
+		}
+	}
+	return warnings
+}

@@ -33,13 +33,14 @@ type converter struct {
 	target     string // the target topic in Gesta
 	from       string // the Kafka topic's ID, or else its name; used in event IDs
 	loopOrigin string // records that passed through this topic are skipped; empty to skip none
+	keep       bool   // structured CloudEvents are not unwrapped
 }
 
 // event converts a record. It returns false if the record originated in the source's target topic, which would create a
 // loop.
 func (m *converter) event(r *kgo.Record) (e source.Event, foreign bool) {
 	e.Topic, e.Key = m.target, kafka.StreamKey(r.Key, r.Partition)
-	if ce, is := cloudEvent(r); is {
+	if ce, is := m.cloudEvent(r); is {
 		if kafka.OriginContains(ce.Metadata[kafka.OriginName], m.loopOrigin) {
 			return e, false
 		}
@@ -62,11 +63,15 @@ func (m *converter) defaultID(r *kgo.Record) (id, partition, offset string) {
 
 // cloudEvent returns the event that a record describes as a CloudEvent. A malformed one is treated as an ordinary
 // record.
-func cloudEvent(r *kgo.Record) (ce eventwire.Recorded, is bool) {
+func (m *converter) cloudEvent(r *kgo.Record) (ce eventwire.Recorded, is bool) {
 	if !kafka.IsEvent(r) {
 		return ce, false
 	}
-	ce, err := kafka.Event(r)
+	decode := kafka.Event
+	if m.keep {
+		decode = kafka.BinaryEvent
+	}
+	ce, err := decode(r)
 	return ce, err == nil
 }
 

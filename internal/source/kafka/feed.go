@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/gesta-db/gesta/internal/connector/kafka"
+	"github.com/gesta-db/gesta/internal/resource"
 	"github.com/gesta-db/gesta/internal/source"
 )
 
@@ -53,7 +54,7 @@ func (f *feed) open(ctx context.Context) error {
 	if moved := f.at.patch(&was); string(moved) != "{}" {
 		f.first = &source.Batch{Events: events, Patch: moved, ForceCheckpoint: true}
 	}
-	f.converter = converter{target: f.connector.target, from: cmp.Or(x.id, f.connector.topic), loopOrigin: f.connector.loopOrigin}
+	f.converter = converter{target: f.connector.target, from: cmp.Or(x.id, f.connector.topic), loopOrigin: f.connector.loopOrigin, keep: f.connector.structured == resource.KeepStructured}
 	f.markRefreshed()
 	f.state.begin(&f.at, &x)
 	return f.read()
@@ -220,7 +221,11 @@ func (f *feed) markRefreshed() {
 func (f *feed) Confirm(number uint64) { f.state.confirm(number) }
 
 // Status implements source.Feed.
-func (f *feed) Status() source.FeedStatus { return f.state.status(f.connector.registry != nil) }
+func (f *feed) Status() source.FeedStatus {
+	is := f.state.status(f.connector.registry != nil)
+	is.Warnings = append(is.Warnings, f.connector.unwrapWarnings()...)
+	return is
+}
 
 // Close implements source.Feed.
 func (f *feed) Close() {

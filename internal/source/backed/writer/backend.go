@@ -149,6 +149,9 @@ func (w *writer) Write(all []*event.Commit) error {
 		w.MaxSendBytes = defaultBatchLimit
 		err = w.write(all)
 	}
+	if errors.Is(err, kerr.ProducerFenced) || errors.Is(err, kerr.InvalidProducerEpoch) || errors.Is(err, kerr.InvalidTxnState) {
+		err = fmt.Errorf("%w: %w", backed.ErrFenced, err)
+	}
 	switch {
 	case err == nil:
 		w.Settled() // appends that arrive meanwhile join the next transaction
