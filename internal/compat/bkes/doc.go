@@ -3,7 +3,8 @@
 //
 // Kafka remains the source of truth, even if other producers write to the topic. The server creates a Kafka-backed
 // topic and opens its port once that topic has caught up. All nodes and clusters that use the same topic share one
-// transactional ID, so only one writes at a time. A second instance follows the topic and takes over when it is called.
+// transactional ID, so only one writes at a time. The nodes of a cluster forward writes to the shard's leader. An
+// independent server follows the topic and takes over when it is called.
 //
 // A record's order corresponds to its revision. The server stores no state of its own.
 package bkes

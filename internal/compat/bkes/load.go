@@ -48,8 +48,9 @@ func (d *Server) load(ctx context.Context) error {
 	}
 }
 
-// applyTopic applies the topic resource described by the settings. An existing resource keeps its partitioner. A new
-// one uses BKES's partitioner if the Kafka topic is empty; otherwise the partitioner is inferred from the records.
+// applyTopic applies the topic resource described by the settings. An existing resource keeps its partitioner and its
+// handling of structured CloudEvents. A new one stores every value unchanged. It uses BKES's partitioner if the Kafka
+// topic is empty; otherwise the partitioner is inferred from the records.
 func (d *Server) applyTopic(ctx context.Context) error {
 	if d.applied {
 		return nil
@@ -72,8 +73,9 @@ func (d *Server) applyTopic(ctx context.Context) error {
 		if err := json.Unmarshal(existing.GetResource().GetSpecJson(), &was); err != nil {
 			return fmt.Errorf("cannot decode topic resource: %w", err)
 		}
-		t.Kafka.Partitioner = was.Kafka.Partitioner
+		t.Kafka.Partitioner, t.Kafka.StructuredCloudEvents = was.Kafka.Partitioner, was.Kafka.StructuredCloudEvents
 	case errs.NotFound:
+		t.Kafka.StructuredCloudEvents = resource.KeepStructured
 		if empty, err := cluster.Empty(ctx, d.settings.Topic); err != nil {
 			return err
 		} else if empty {

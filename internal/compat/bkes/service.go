@@ -1,6 +1,7 @@
 package bkes
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"errors"
@@ -12,6 +13,7 @@ import (
 
 	"github.com/gesta-db/gesta/api/eventwire"
 	"github.com/gesta-db/gesta/internal/base/errs"
+	"github.com/gesta-db/gesta/internal/base/retry"
 	"github.com/gesta-db/gesta/internal/compat/bkes/bkespb"
 	"github.com/gesta-db/gesta/internal/connector/kafka"
 	"github.com/gesta-db/gesta/internal/event"
@@ -144,13 +146,26 @@ func (d *Server) commit(key, value []byte, order uint64) (*event.Commit, error) 
 	}}}, d.limits, func() string { return rand.Text() })
 }
 
-// append appends a commit and returns the new revision.
+// append appends a commit and returns the new revision. It retries across a change of leader, which the event's ID makes
+// safe. Clients cannot do that, because their requests have no IDs.
 func (d *Server) append(ctx context.Context, commit *event.Commit) (uint64, error) {
-	o, _, err := d.Gateway().Append(ctx, d.Caller(ctx), commit)
-	if err != nil {
-		return 0, err
+	for unknown := error(nil); ; {
+		o, _, err := d.Gateway().Append(ctx, d.Caller(ctx), commit)
+		switch errs.CodeOf(err) {
+		case "":
+			return o.Streams[0].LastRevision, nil
+		case errs.Conflict: // also rules out that an earlier attempt was written
+			return 0, err
+		case errs.UnknownOutcome:
+			unknown = err
+		case errs.NoLeader:
+		default:
+			return 0, cmp.Or(unknown, err)
+		}
+		if retry.Sleep(ctx, retryInterval) != nil {
+			return 0, cmp.Or(unknown, err)
+		}
 	}
-	return o.Streams[0].LastRevision, nil
 }
 
 // actualRevision returns the key's actual record count if err is a revision conflict.
