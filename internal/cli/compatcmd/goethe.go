@@ -11,6 +11,8 @@ import (
 
 // GoetheCmd is "gesta as goethe".
 type GoetheCmd struct {
+	SharedConsumers []string `name:"shared-consumers" placeholder:"NAME" env:"GESTA_SHARED_CONSUMERS" help:"Consumers whose instances share the events instead of each receiving all of them, separated by commas, or * for all consumers."`
+
 	ModeBinding
 	servecmd.ServeCmd
 }
@@ -41,7 +43,7 @@ func (c *GoetheCmd) Run(a *command.App) error {
 		node.WithServer(node.ExtraServer{Name: "goethe", Setting: "PORT", Addr: s.GRPC, New: func(p *node.Components) node.Server {
 			plain := p.RPC()
 			plain.TLS = nil // plaintext even if Gesta's own listeners use TLS
-			return goethe.New(plain, m)
+			return goethe.New(plain, m, c.SharedConsumers...)
 		}}),
 		node.WithServer(node.ExtraServer{Name: "goethe-metrics", Setting: "PROMETHEUS_PORT", Addr: s.Metrics, New: func(*node.Components) node.Server { return m }}))
 }

@@ -33,6 +33,10 @@ func TestEnforcedMode(t *testing.T) {
 	if status.Code(err) != codes.PermissionDenied {
 		t.Errorf("an event in another topic: %v", err)
 	}
+	if got, err := c.consume(testContext(t), sharedConsumer, "secret", "", 0); status.Code(err) != codes.PermissionDenied || len(got.ids) > 0 {
+		t.Errorf("another topic as a shared consumer: %v, %v", got, err)
+	}
+	c.join(t, "orders").finish(t) // the group needs no extra permission
 	for _, id := range []string{"", "0", "0000000000000000001", "2020-01-01"} {
 		if got, err := c.consume(testContext(t), "one", "secret", id, 0); status.Code(err) != codes.PermissionDenied || len(got.ids) > 0 {
 			t.Errorf("another topic from %q: %v, %v", id, got, err)

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"io"
+	"slices"
 	"time"
 
 	"google.golang.org/grpc/codes"
@@ -36,7 +37,7 @@ type session struct {
 	consumer, topic string
 	checkpoint      *checkpoint
 	feed            feed
-	last            position.Position // position after the last event sent
+	last            position.Position // position after the newest event sent
 }
 
 // message is a cursor received from the client, or the error that ended the stream.
@@ -105,7 +106,12 @@ func (d *Server) serve(ctx context.Context, stream goethepb.Goethe_ConsumeServer
 	t := &session{Server: d, stream: stream, end: end, in: in, caller: d.Caller(ctx), consumer: first.GetConsumer(), topic: first.GetTopic().GetId()}
 	t.checkpoint = d.checkpoints.acquire(cursorOf(t.consumer, t.topic))
 	defer d.checkpoints.release(t.checkpoint)
-	err = t.run(ctx, first.GetCurrentEvent().GetId())
+	defer t.feed.release()
+	run := t.run
+	if slices.Contains(d.shared, t.consumer) || slices.Contains(d.shared, "*") {
+		run = t.runShared
+	}
+	err = run(ctx, first.GetCurrentEvent().GetId())
 	if unsaved := d.checkpoints.save(ctx, t.checkpoint); unsaved != nil && errors.Is(err, errEndOfTopic) {
 		return unsaved // a reconnecting consumer would restart at an earlier event
 	}
@@ -125,6 +131,7 @@ func checkCursor(c *goethepb.Cursor) error {
 	return nil
 }
 
+// run sends every event of the topic, starting at id.
 func (t *session) run(ctx context.Context, id string) error {
 	opened := time.Now()
 	from, err := t.startPoint(ctx, id)
@@ -132,64 +139,80 @@ func (t *session) run(ctx context.Context, id string) error {
 	if err != nil {
 		return err
 	}
-	topic, key := streamOf(t.topic)
-	t.feed = feed{gateway: t.Gateway(), caller: t.caller, spec: event.ReadSpec{
-		Scope: event.ScopeStream, Topic: []byte(topic), Key: []byte(key), From: from, Follow: true, Quiet: true,
-	}}
-	defer t.feed.release()
+	t.seek(from, 0)
 	for first := true; ; first = false {
-		e, err := t.next(ctx)
+		timeout, done := t.beginWait(ctx)
+		e, err := t.feed.next(ctx, timeout)
+		if done(); err != nil {
+			return err
+		}
+		acked, err := t.deliver(ctx, e, first)
 		if err != nil {
 			return err
 		}
-		c := &goethepb.Cursor{Topic: &goethepb.Topic{Id: t.topic}, Consumer: t.consumer}
-		c.CurrentEvent = &goethepb.Event{Id: idOf(e.at.Offset), Topic: c.Topic, Payload: e.data}
-		if err := t.stream.Send(c); err != nil {
-			return err
-		}
-		t.last = e.at
-		if err := t.awaitAck(ctx, first); err != nil {
-			return err
+		if acked > 0 {
+			t.ack(acked)
 		}
 	}
 }
 
-// next waits for an event. The timeout grows with the number of waiting consumers.
-func (t *session) next(ctx context.Context) (feedEvent, error) {
-	timeout := min(max(minWait, time.Duration(t.waiting.Add(1))*waitPerConsumer), maxWait)
-	defer t.waiting.Add(-1)
+// seek makes the feed read up to limit events from a starting point. A limit of 0 means all.
+func (t *session) seek(from event.Point, limit uint64) {
+	topic, key := streamOf(t.topic)
+	t.feed.reset(t.Gateway(), t.caller, event.ReadSpec{
+		Scope: event.ScopeStream, Topic: []byte(topic), Key: []byte(key), From: from, Limit: limit, Follow: true, Quiet: true,
+	})
+}
+
+// beginWait counts the consumer as waiting for an event until done is called. The timeout grows with the number of
+// waiting consumers.
+func (t *session) beginWait(ctx context.Context) (timeout time.Duration, done func()) {
+	timeout = min(max(minWait, time.Duration(t.waiting.Add(1))*waitPerConsumer), maxWait)
 	if until, hasDeadline := ctx.Deadline(); hasDeadline {
-		timeout = min(timeout, time.Until(until)/2)
+		timeout = max(min(timeout, time.Until(until)/2), 0)
 	}
-	return t.feed.next(ctx, timeout)
+	return timeout, func() { t.waiting.Add(-1) }
 }
 
-// awaitAck receives the client's next cursor and acknowledges the event that it names, if any.
-func (t *session) awaitAck(ctx context.Context, first bool) error {
+// deliver sends an event and waits for the client's next cursor. It returns the offset of the event that the cursor
+// acknowledges, or 0 if it names none.
+func (t *session) deliver(ctx context.Context, e feedEvent, first bool) (acked uint64, err error) {
+	c := &goethepb.Cursor{Topic: &goethepb.Topic{Id: t.topic}, Consumer: t.consumer}
+	c.CurrentEvent = &goethepb.Event{Id: idOf(e.at.Offset), Topic: c.Topic, Payload: e.data}
+	if err := t.stream.Send(c); err != nil {
+		return 0, err
+	}
+	if e.at.Offset > t.last.Offset {
+		t.last = e.at
+	}
 	if first {
 		defer t.unacked.add(t.Conn(ctx), t.end)()
 	}
 	busy := time.AfterFunc(idleTimeout, t.feed.release)
-	c, err := nextCursor(ctx, t.in)
+	c, err = nextCursor(ctx, t.in)
 	busy.Stop()
 	if err != nil {
-		return err
+		return 0, err
 	}
 	if c.GetConsumer() != t.consumer || c.GetTopic().GetId() != t.topic {
-		return errs.New(errs.Invalid, "this gRPC stream belongs to consumer %.80q in topic %.80q; open another stream for %.80q in %.80q", t.consumer, t.topic, c.GetConsumer(), c.GetTopic().GetId())
+		return 0, errs.New(errs.Invalid, "this gRPC stream belongs to consumer %.80q in topic %.80q; open another stream for %.80q in %.80q", t.consumer, t.topic, c.GetConsumer(), c.GetTopic().GetId())
 	}
 	id := c.GetCurrentEvent().GetId()
 	if id == "" {
-		return nil
+		return 0, nil
 	}
 	p, err := parseID(id)
 	if err != nil || p.offset == 0 || p.offset > t.last.Offset {
-		return errs.New(errs.Invalid, "current_event.id %.80q was not sent on this stream; acknowledge an event with the cursor that was received", id)
+		return 0, errs.New(errs.Invalid, "current_event.id %.80q was not sent on this stream; acknowledge an event with the cursor that was received", id)
 	}
+	return p.offset, nil
+}
+
+// ack moves the consumer's cursor to the event at an offset.
+func (t *session) ack(offset uint64) {
 	at := t.last
-	at.Offset = p.offset
+	at.Offset = offset
 	t.checkpoint.ack(at)
-	return nil
 }
 
 // startPoint returns where the stream starts. With an ID, that is the event with that ID or the next one. Otherwise it

@@ -8,4 +8,6 @@
 // A consumer's position is stored as a cluster cursor. Acknowledgments are buffered in memory and saved once per second
 // and before a stream ends, so a consumer that reconnects to any node resumes at its last acknowledged event. After a
 // crash, events acknowledged in the last second may be redelivered.
+//
+// The instances of a shared consumer instead take its events from a consumer group; see shared.go.
 package goethe

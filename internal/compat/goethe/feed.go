@@ -133,6 +133,14 @@ func after(at position.Position) event.Point {
 	return event.Point{Kind: event.AtPosition, Position: at}
 }
 
+// reset makes the feed start another read.
+func (f *feed) reset(g *gateway.Gateway, caller gateway.Caller, spec event.ReadSpec) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.drop()
+	f.gateway, f.caller, f.spec = g, caller, spec
+}
+
 // release closes the reader and drops buffered events. The next call to next reads them again.
 func (f *feed) release() {
 	f.mu.Lock()

@@ -55,13 +55,16 @@ func smallSegmentConfig(t testing.TB) node.Config {
 	return c
 }
 
+// sharedConsumer is the only consumer whose instances share their events.
+const sharedConsumer = "Workers"
+
 // run starts a node with the Goethe and metrics servers.
 func run(ctx context.Context, c node.Config) (*client, error) {
 	rpcAt, webAt := make(chan string, 1), make(chan string, 1)
 	m, server := NewMetrics(false), (*Server)(nil)
 	n, err := node.Start(ctx, c,
 		node.WithServer(node.ExtraServer{Name: "goethe", Addr: "127.0.0.1:0", New: func(p *node.Components) node.Server {
-			server = New(p.RPC(), m)
+			server = New(p.RPC(), m, sharedConsumer)
 			return addrReporter{server, rpcAt}
 		}}),
 		node.WithServer(node.ExtraServer{Name: "goethe-metrics", Addr: "127.0.0.1:0", New: func(*node.Components) node.Server { return addrReporter{m, webAt} }}))

@@ -25,13 +25,18 @@ func streamOf(topic string) (name, key string) {
 const cursorPrefix = "goethe."
 
 // cursorOf returns the cursor name for a consumer and topic. It uses a hash if the combined name is too long.
-func cursorOf(consumer, topic string) string {
-	name := cursorPrefix + escape(consumer) + "." + escape(topic)
+func cursorOf(consumer, topic string) string { return nameOf(cursorPrefix, consumer, topic) }
+
+// groupOf returns the name of a shared consumer's subscription, and of the topic and source that feed it.
+func groupOf(consumer, topic string) string { return nameOf("goethe-shared.", consumer, topic) }
+
+func nameOf(prefix, consumer, topic string) string {
+	name := prefix + escape(consumer) + "." + escape(topic)
 	if event.CheckTopic(name) == nil {
 		return name
 	}
 	sum := sha256.Sum256([]byte(strconv.Itoa(len(consumer)) + " " + consumer + topic))
-	return cursorPrefix + hex.EncodeToString(sum[:])
+	return prefix + hex.EncodeToString(sum[:])
 }
 
 // escape keeps lowercase letters, digits and hyphens, and encodes any other byte as an underscore and two hex digits.

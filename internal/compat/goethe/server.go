@@ -28,6 +28,7 @@ type Server struct {
 	*rpc.Server
 	limits      *limits.Limits
 	metrics     *Metrics
+	shared      []string     // names of the consumers whose instances share their events; * stands for all
 	checkpoints *checkpoints // set by Open
 	unacked     unackedStreams
 	waiting     atomic.Int64 // number of consumers waiting for an event
@@ -36,12 +37,13 @@ type Server struct {
 	tasks sync.WaitGroup
 }
 
-// New returns a server that has not been started. It records its metrics in m.
-func New(o rpc.Options, m *Metrics) *Server {
+// New returns a server that has not been started. It records its metrics in m. The instances of each consumer in shared
+// divide its events among them.
+func New(o rpc.Options, m *Metrics, shared ...string) *Server {
 	o.Status = statusOf
 	o.MaxStreams, o.MaxClientStreams = maxStreams, maxStreams
 	o.Window, o.MaxRecvSize = 64*limits.KiB, max(maxMessageBytes, o.Limits.EventBytes+8*limits.KiB)
-	d := &Server{limits: o.Limits, metrics: m, Server: rpc.New(o)}
+	d := &Server{limits: o.Limits, metrics: m, shared: shared, Server: rpc.New(o)}
 	goethepb.RegisterGoetheServer(d, &service{server: d})
 	return d
 }
