@@ -3,6 +3,7 @@ package gateway
 import (
 	"context"
 
+	"github.com/gesta-db/gesta/api/eventwire"
 	"github.com/gesta-db/gesta/internal/event"
 )
 
@@ -13,6 +14,10 @@ type Tracer interface {
 	StartServerSpan(ctx context.Context, name, traceparent string) (context.Context, Span)
 	// StartChildSpan starts a child of the span in ctx.
 	StartChildSpan(ctx context.Context, name string) (context.Context, Span)
+	// StartClientSpan starts the span of an outgoing call, as a child of the span in traceparent.
+	StartClientSpan(ctx context.Context, name, traceparent string) (context.Context, Span)
+	// Traceparent returns the traceparent header that identifies the span in ctx.
+	Traceparent(ctx context.Context) string
 }
 
 // Span is one operation in a trace. It may be ended by a different goroutine than the one that started it.
@@ -41,6 +46,25 @@ func (g *Gateway) StartServerSpan(ctx context.Context, name, traceparent string)
 		return ctx, noopSpan{}
 	}
 	return g.tracer.StartServerSpan(ctx, name, traceparent)
+}
+
+// StartClientSpan starts the span of an outgoing call that belongs to the trace in traceparent, and returns the
+// traceparent to send. If tracing is disabled or traceparent is invalid, it returns that unchanged, with a no-op span.
+// g may be nil.
+func (g *Gateway) StartClientSpan(ctx context.Context, name, traceparent string) (string, Span) {
+	if g == nil || g.tracer == nil || eventwire.CheckTraceparent(traceparent) == "" {
+		return traceparent, noopSpan{}
+	}
+	ctx, span := g.tracer.StartClientSpan(ctx, name, traceparent)
+	return g.tracer.Traceparent(ctx), span
+}
+
+// Traceparent returns the traceparent header for the span in ctx, or "" if there is none or tracing is disabled.
+func (g *Gateway) Traceparent(ctx context.Context) string {
+	if g.tracer == nil {
+		return ""
+	}
+	return g.tracer.Traceparent(ctx)
 }
 
 // StartCallSpan starts the span of a call that is about to be submitted. The span ends before the call's Done is

@@ -111,7 +111,7 @@ func (c *ChiefOfStateCmd) nodeOptions(s *chiefofstate.Settings, log *slog.Logger
 	}
 	gw := readiness.NewImportGate(o)
 	options := []node.Option{
-		node.WithCheck(gw.Check), node.WithSink("chief_of_state", readside.Open(s.Keepalive)),
+		node.WithCheck(gw.Check), node.WithSink("chief_of_state", reads.Sinks(s.Keepalive)),
 		node.WithServer(node.ExtraServer{Name: "probes", Setting: "--probes", Addr: c.Probes, New: func(p *node.Components) node.Server { return readiness.NewProbes(p.Starting) }}),
 	}
 	add := func(name, setting, addr string, newServer func(*node.Components) readiness.Server) {

@@ -22,6 +22,8 @@ const testTraceparent = "00-4bf92f3577b34da6a3ce929d0e0e4736-00f067aa0ba902b7-01
 
 // tracer records "name parent code" for each span that ends.
 type tracer struct {
+	gateway.Tracer // the server makes no outgoing calls
+
 	mu    sync.Mutex
 	ended []string
 }

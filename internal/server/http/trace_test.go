@@ -15,7 +15,11 @@ import (
 const testTraceparent = "00-4bf92f3577b34da6a3ce929d0e0e4736-00f067aa0ba902b7-01"
 
 // tracer records the spans that ended. It is not safe for concurrent use.
-type tracer struct{ ended []string }
+type tracer struct {
+	gateway.Tracer // the server makes no outgoing calls
+
+	ended []string
+}
 
 type span struct {
 	tracer *tracer

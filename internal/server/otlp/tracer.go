@@ -17,10 +17,25 @@ import (
 type tracer struct{ otel trace.Tracer }
 
 func (t tracer) StartServerSpan(ctx context.Context, name, traceparent string) (context.Context, gateway.Span) {
-	if traceparent != "" {
-		ctx = propagation.TraceContext{}.Extract(ctx, propagation.MapCarrier{eventwire.Traceparent: traceparent})
+	return t.start(withParent(ctx, traceparent), name, trace.WithSpanKind(trace.SpanKindServer))
+}
+
+func (t tracer) StartClientSpan(ctx context.Context, name, traceparent string) (context.Context, gateway.Span) {
+	return t.start(withParent(ctx, traceparent), name, trace.WithSpanKind(trace.SpanKindClient))
+}
+
+func (t tracer) Traceparent(ctx context.Context) string {
+	headers := propagation.MapCarrier{}
+	propagation.TraceContext{}.Inject(ctx, headers)
+	return headers[eventwire.Traceparent]
+}
+
+// withParent returns a context with the remote span in traceparent, unless that is empty.
+func withParent(ctx context.Context, traceparent string) context.Context {
+	if traceparent == "" {
+		return ctx
 	}
-	return t.start(ctx, name, trace.WithSpanKind(trace.SpanKindServer))
+	return propagation.TraceContext{}.Extract(ctx, propagation.MapCarrier{eventwire.Traceparent: traceparent})
 }
 
 func (t tracer) StartChildSpan(ctx context.Context, name string) (context.Context, gateway.Span) {

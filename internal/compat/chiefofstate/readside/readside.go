@@ -4,6 +4,7 @@ import (
 	"context"
 	"log/slog"
 	"sync"
+	"sync/atomic"
 
 	"google.golang.org/grpc"
 
@@ -19,6 +20,7 @@ type ReadSides struct {
 	tags     int
 	retained int // events that each entity retains after its oldest one; 0 retains all
 	log      *slog.Logger
+	gateway  atomic.Pointer[gateway.Gateway] // nil until a server has opened
 
 	mu      sync.Mutex
 	servers int // number of open servers
@@ -55,6 +57,7 @@ func (r *ReadSides) open(g *gateway.Gateway) <-chan struct{} {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if r.servers++; r.servers == 1 {
+		r.gateway.Store(g)
 		ctx, stop := context.WithCancel(context.Background())
 		applied := make(chan struct{})
 		r.stop, r.applied = stop, applied

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"strconv"
+	"sync/atomic"
 	"time"
 
 	"github.com/gesta-db/gesta/api/eventwire"
@@ -13,6 +14,7 @@ import (
 	"github.com/gesta-db/gesta/internal/compat/chiefofstate/codec"
 	"github.com/gesta-db/gesta/internal/compat/chiefofstate/cospb"
 	"github.com/gesta-db/gesta/internal/event"
+	"github.com/gesta-db/gesta/internal/gateway"
 	"github.com/gesta-db/gesta/internal/resource"
 	"github.com/gesta-db/gesta/internal/subscription"
 )
@@ -36,10 +38,14 @@ type sink struct {
 	id      string
 	tags    int
 	timeout time.Duration
+	gateway *atomic.Pointer[gateway.Gateway] // records the spans of calls once it is set
 }
 
 // Open returns the subscription.Factory for `to: {chief_of_state: …}`. Its sinks connect on the first delivery.
-func Open(k chiefofstate.Keepalive) subscription.Factory {
+func Open(k chiefofstate.Keepalive) subscription.Factory { return new(ReadSides).Sinks(k) }
+
+// Sinks is like Open, but the sinks' calls are traced once a server has opened.
+func (r *ReadSides) Sinks(k chiefofstate.Keepalive) subscription.Factory {
 	if !k.Enabled {
 		k = defaultKeepalive
 	}
@@ -47,7 +53,7 @@ func Open(k chiefofstate.Keepalive) subscription.Factory {
 	return func(s *resource.Subscription) (subscription.OpenedSink, error) {
 		to := s.To.ChiefOfState
 		at := chiefofstate.Handler{Host: to.Host, Port: to.Port, TLS: to.TLS, HTTP: to.Protocol == "http"}
-		o := &sink{id: to.ReadSide, tags: max(s.Lanes, 1), timeout: time.Duration(to.Timeout)}
+		o := &sink{id: to.ReadSide, tags: max(s.Lanes, 1), timeout: time.Duration(to.Timeout), gateway: &r.gateway}
 		var err error
 		if at.HTTP {
 			o.handler = newHTTPHandler(at)
@@ -74,10 +80,16 @@ func (o *sink) Deliver(ctx context.Context, events []subscription.Event) error {
 	return nil
 }
 
-func (o *sink) deliverOne(ctx context.Context, e *subscription.Event) error {
+func (o *sink) deliverOne(ctx context.Context, e *subscription.Event) (err error) {
 	q, trace, err := o.request(e)
 	if err != nil {
 		return &subscription.Failure{Fault: subscription.FaultEvent, Code: "unreadable", Message: err.Error()}
+	}
+	if len(trace) > 0 && trace[0].name == eventwire.Traceparent {
+		var span gateway.Span
+		trace[0].value, span = o.gateway.Load().StartClientSpan(ctx, cospb.ReadSideHandlerService_HandleReadSide_FullMethodName[1:], trace[0].value)
+		span.SetString("gesta.read_side", o.id)
+		defer func() { chiefofstate.EndSpan(span, err) }()
 	}
 	key := e.View.Key
 	headers := append([]header{

@@ -2,6 +2,7 @@ package writeside
 
 import (
 	"context"
+	"crypto/rand"
 	"errors"
 	"fmt"
 	"io"
@@ -12,8 +13,10 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/metadata"
+	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/proto"
 
+	"github.com/gesta-db/gesta/internal/base/retry"
 	"github.com/gesta-db/gesta/internal/compat/chiefofstate"
 	"github.com/gesta-db/gesta/internal/compat/chiefofstate/cospb"
 	"github.com/gesta-db/gesta/internal/node"
@@ -24,6 +27,19 @@ import (
 type member struct {
 	*grpc.ClientConn
 	node *node.Node
+}
+
+// Invoke retries a call that fails because of a change of leader, as a client would. A command ID makes that safe.
+func (m member) Invoke(ctx context.Context, method string, q, r any, options ...grpc.CallOption) error {
+	if sent, _ := metadata.FromOutgoingContext(ctx); sent[commandIDHeader] == nil {
+		ctx = metadata.AppendToOutgoingContext(ctx, commandIDHeader, rand.Text())
+	}
+	for {
+		err := m.ClientConn.Invoke(ctx, method, q, r, options...)
+		if code := status.Code(err); code != codes.Unavailable && code != codes.DeadlineExceeded || retry.Sleep(ctx, retryInterval) != nil {
+			return err
+		}
+	}
 }
 
 // cluster starts several nodes that share one application.
@@ -49,6 +65,7 @@ func cluster(t *testing.T, a *application, nodes int, change func(*chiefofstate.
 	for _, c := range configs {
 		c.Cluster.Initial = strings.Join(initial, ",")
 		s := settings(host, port)
+		s.CommandTimeout = testTimeout / 4 // leaves time to retry an attempt that a former leader never answers
 		change(s)
 		side, err := New(s, slog.New(slog.DiscardHandler))
 		if err != nil {
@@ -149,7 +166,7 @@ func TestAcrossNodes(t *testing.T) {
 	if m, err := stream.Recv(); !errors.Is(err, io.EOF) {
 		t.Errorf("after its end: %v %v", m, err)
 	}
-	if n := len(a.calls()); n != 2*entities*len(conns) {
+	if n := len(a.calls()); n < 2*entities*len(conns) { // a command is decided again after a change of leader
 		t.Errorf("the handler was called %d times", n)
 	}
 	// Headers, errors and duplicates behave the same regardless of which node runs the entity.

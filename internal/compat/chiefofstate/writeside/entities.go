@@ -33,13 +33,18 @@ func (e *WriteSide) process(
 	if id == "" {
 		return nil, errNoID()
 	}
-	first, err := writehandler.NewCall(id, command, commandHeaders(&e.settings.WriteSide, r))
+	headers, traceparent := commandHeaders(&e.settings.WriteSide, r), eventwire.CheckTraceparent(firstValue(r, eventwire.Traceparent))
+	// The request's span is not part of a B3 trace, so the handler must not become its child.
+	if own := e.gateway.Traceparent(ctx); traceparent != "" || firstValue(r, "b3")+firstValue(r, "x-b3-traceid") == "" {
+		headers.Trace, traceparent = writehandler.WithTraceparent(headers.Trace, own), cmp.Or(traceparent, own)
+	}
+	first, err := writehandler.NewCall(id, command, headers)
 	if err != nil {
 		return nil, status.Error(codes.InvalidArgument, err.Error())
 	}
 	first.ID = firstValue(r, commandIDHeader)
-	if t := eventwire.CheckTraceparent(firstValue(r, eventwire.Traceparent)); t != "" {
-		first.Metadata = []event.Pair{{Name: eventwire.Traceparent, Value: t}}
+	if traceparent != "" {
+		first.Metadata = []event.Pair{{Name: eventwire.Traceparent, Value: traceparent}}
 	}
 	return e.withRetry(ctx, id, func(until time.Time) (entity.Outcome, string, error) {
 		call := &entity.Call{

@@ -13,9 +13,11 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
+	"github.com/gesta-db/gesta/api/eventwire"
 	"github.com/gesta-db/gesta/internal/auth/authz"
 	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/base/limits"
+	"github.com/gesta-db/gesta/internal/compat/chiefofstate"
 	"github.com/gesta-db/gesta/internal/compat/chiefofstate/codec"
 	"github.com/gesta-db/gesta/internal/compat/chiefofstate/cospb"
 	"github.com/gesta-db/gesta/internal/compat/chiefofstate/writehandler"
@@ -38,7 +40,7 @@ func (d *HTTPServer) routes() http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		for _, route := range []struct {
 			method, before, after string
-			call                  func(http.ResponseWriter, *http.Request, string)
+			call                  func(http.ResponseWriter, *http.Request, string) error
 		}{
 			{http.MethodPost, "/v1/commands/", "/process", d.process},
 			{http.MethodGet, "/v1/entities/", "/state", d.state},
@@ -55,7 +57,11 @@ func (d *HTTPServer) routes() http.Handler {
 				writeError(w, http.StatusServiceUnavailable, status.Error(codes.Unavailable, gateway.ErrStarting(checks).Error()))
 				return
 			default:
-				route.call(w, r, id)
+				pattern := route.before + "{id}" + route.after
+				ctx, span := d.writeSide.gateway.StartServerSpan(r.Context(), r.Method+" "+pattern, eventwire.CheckTraceparent(r.Header.Get(eventwire.Traceparent)))
+				span.SetString("http.request.method", r.Method)
+				span.SetString("http.route", pattern)
+				chiefofstate.EndSpan(span, route.call(w, r.WithContext(ctx), id))
 				return
 			}
 		}
@@ -74,32 +80,32 @@ func pathSegment(path, before, after string) (id string, ok bool) {
 	return id, err == nil
 }
 
-func (d *HTTPServer) process(w http.ResponseWriter, r *http.Request, id string) {
+// process serves a command. It returns the error with which it has responded.
+func (d *HTTPServer) process(w http.ResponseWriter, r *http.Request, id string) error {
 	body := &meteredBody{ReadCloser: http.MaxBytesReader(w, r.Body, maxBodyBytes), memory: d.opts.Memory}
 	defer body.free()
 	r.Body = body
 	q := &cospb.ProcessCommandRequest{}
 	if code, err := decodeRequest(r, q); err != nil {
 		http.Error(w, err.Error(), code)
-		return
+		return status.Error(codes.InvalidArgument, err.Error())
 	}
 	caller, err := d.caller(r)
 	if err != nil {
-		writeResponse(w, nil, err)
-		return
+		return writeResponse(w, nil, err)
 	}
 	s, err := d.writeSide.process(r.Context(), caller, id, q.GetCommand(), httpHeaders(r.Header))
-	writeResponse(w, s, err)
+	return writeResponse(w, s, err)
 }
 
-func (d *HTTPServer) state(w http.ResponseWriter, r *http.Request, id string) {
+// state serves a query. It returns the error with which it has responded.
+func (d *HTTPServer) state(w http.ResponseWriter, r *http.Request, id string) error {
 	caller, err := d.caller(r)
 	if err != nil {
-		writeResponse(w, nil, err)
-		return
+		return writeResponse(w, nil, err)
 	}
 	s, err := d.writeSide.state(r.Context(), caller, id)
-	writeResponse(w, s, err)
+	return writeResponse(w, s, err)
 }
 
 // caller authenticates the request. In enforced mode it rejects invalid credentials.
@@ -167,19 +173,20 @@ func decodeRequest(r *http.Request, q *cospb.ProcessCommandRequest) (int, error)
 	return 0, nil
 }
 
-// writeResponse writes the state s, or err if it is not nil.
-func writeResponse(w http.ResponseWriter, s *cospb.StateWrapper, err error) {
+// writeResponse writes the state s, or err if it is not nil. It returns the error that it has written.
+func writeResponse(w http.ResponseWriter, s *cospb.StateWrapper, err error) error {
 	if err != nil {
 		writeError(w, http.StatusInternalServerError, err)
-		return
+		return err
 	}
 	body, err := codec.MarshalJSON(&cospb.GetStateResponse{State: s.GetState(), Meta: s.GetMeta()})
 	if err != nil {
 		writeError(w, http.StatusInternalServerError, err)
-		return
+		return err
 	}
 	w.Header().Set("Content-Type", typeJSON)
 	_, _ = w.Write(body) // a write error means that the client has disconnected
+	return nil
 }
 
 // codeHeader carries the numeric gRPC code, because the HTTP status is 500 for every code.

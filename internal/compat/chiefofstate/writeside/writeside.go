@@ -52,7 +52,7 @@ func (w *WriteSide) open(g *gateway.Gateway) {
 	w.gateway, w.stop = g, stop
 	w.tasks.Go(func() { w.applyTopics(ctx, g) })
 	w.tasks.Go(func() {
-		writehandler.Serve(ctx, w.handler, w.settings, func(ctx context.Context, hello *gestav1.Hello, h entity.Handler) (*entity.Attached, *gestav1.Welcome, error) {
+		writehandler.Serve(ctx, writehandler.Traced(w.handler, g), w.settings, func(ctx context.Context, hello *gestav1.Hello, h entity.Handler) (*entity.Attached, *gestav1.Welcome, error) {
 			return g.Attach(ctx, internalCaller(), hello, h)
 		}, w.log)
 	})
