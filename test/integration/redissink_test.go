@@ -5,7 +5,9 @@ package integration
 import (
 	"fmt"
 	"slices"
+	"strings"
 	"testing"
+	"time"
 
 	redigo "github.com/gomodule/redigo/redis"
 
@@ -17,6 +19,14 @@ import (
 	"github.com/gesta-db/gesta/test/servers"
 	"github.com/gesta-db/gesta/test/testkit"
 )
+
+// redisSinks returns the option that adds the Redis sink.
+func redisSinks() node.Option {
+	return node.WithSinks(map[string]subscription.Factory{"redis": func(s *resource.Subscription) (subscription.OpenedSink, error) {
+		sink, err := redis.Open(s, s.To.Redis.URL.Value, nil)
+		return subscription.OpenedSink{TxSink: sink}, err
+	}})
+}
 
 // A Redis sink must recover from each loss of data although its topic is idle, and must not bring erased keys back.
 func TestRedisSinkRecovers(t *testing.T) {
@@ -39,11 +49,7 @@ func TestRedisSinkRecovers(t *testing.T) {
 		must(err)
 		return reply
 	}
-	open := func(s *resource.Subscription) (subscription.OpenedSink, error) {
-		sink, err := redis.Open(s, s.To.Redis.URL.Value, nil)
-		return subscription.OpenedSink{TxSink: sink}, err
-	}
-	n := start(t, testConfig(t, t.TempDir()), node.WithSinks(map[string]subscription.Factory{"redis": open}))
+	n := start(t, testConfig(t, t.TempDir()), redisSinks())
 	db := clientOf(t, n)
 	expect := func(want ...string) {
 		t.Helper()
@@ -78,4 +84,34 @@ func TestRedisSinkRecovers(t *testing.T) {
 	_, err = db.RebuildSubscription(testContext(t), "cache", false)
 	must(err)
 	expect("order:b", "order:c")
+}
+
+// A refill that retention has made incomplete must wait for an operator.
+func TestRedisRefillAfterRetention(t *testing.T) {
+	server, err := servers.StartRedis(nil)
+	servers.Require(t, err)
+	t.Cleanup(server.Stop)
+	k := newRetentionFixture(t)
+	closeNode(t, k.n)
+	k.opts[0] = redisSinks()
+	k.start().write(0, 50)
+	k.subscribeTo(fmt.Sprintf("{redis: {url: 'redis://%s', prefix: 'beat:', columns: {id: id}}}", server.Addr))
+	k.write(50, 12_000)
+	caughtUp := func() bool { return k.db.WaitForSubscription(testContext(t), "table", "") == nil }
+	testkit.Eventually(t, "the sink has all events", caughtUp)
+	k.now.Advance(2 * time.Minute)
+	k.apply(countLimitedTopic, client.Immediately())
+	testkit.Eventually(t, "delivered events are deleted", func() bool { return k.topic().Events < 9000 })
+
+	closeNode(t, k.n)
+	if err := server.Restart(false); err != nil {
+		t.Fatal(err)
+	}
+	k.start()
+	testkit.Eventually(t, "the subscription stops", func() bool {
+		all, _ := k.db.SubscriptionLanes(testContext(t), "table")
+		return len(all) == 1 && all[0].State == "stopped" && strings.Contains(all[0].Reason, "refill would be incomplete")
+	})
+	k.resume()
+	testkit.Eventually(t, "the sink has the retained events", caughtUp)
 }

@@ -20,6 +20,8 @@ func TestResidualData(t *testing.T) {
 		`to: {kafka: {brokers: ["x:1"], topic: "t-{type}"}}`:                                                        "compaction or retention",
 		`to: {kafka: {brokers: ["x:1"], topic: "t-{data.region}"}}`:                                                 "event data",
 		`to: {kafka: {brokers: ["x:1"], topic: t, key: data.id}}`:                                                   "event data",
+		`to: {redis: {url: "redis://x", prefix: "a:", columns: data}}`:                                              "",
+		`to: {redis: {url: "redis://x", prefix: "a:", columns: data, key: key + data.id}}`:                          "its Redis keys",
 		`to: {http: {url: "http://x"}}`:                                                                             "",
 		`to: {http: {url: "http://x", body: "{'id': key}"}}`:                                                        "",
 		`to: {http: {url: "http://x", body: data.name}}`:                                                            "notify the endpoint",
