@@ -27,6 +27,7 @@ func TestMirrorsAndPatternsNeedFeatureLevel(t *testing.T) {
 		{resource.KindSource, `{"topic":"a","kafka":{"schema_registry":{"url":"http://r"}}}`, FeatureMirrors},
 		{resource.KindSource, `{"topic":"a","kafka":{"structured_cloudevents":"unwrap"}}`, FeatureResources},
 		{resource.KindSource, `{"topic":"a","kafka":{"structured_cloudevents":"keep"}}`, FeatureViews},
+		{resource.KindSubscription, `{"topic":"a","to":{"redis":{"prefix":"a:"}}}`, FeatureViews},
 		{resource.KindTopic, `{"kafka":{"structured_cloudevents":"keep"}}`, FeatureViews},
 		{resource.KindTopic, `{"kafka":{"sasl":{"mechanism":"PLAIN"}}}`, FeatureKafkaBacked},
 		{resource.KindTopic, `{"kafka":{"sasl":{"mechanism":"AWS_MSK_IAM","aws":{}}}}`, FeatureMirrors},

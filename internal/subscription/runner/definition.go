@@ -227,7 +227,9 @@ func fromForkProblem(t *resource.Table) string {
 // newPipeline returns a Pipeline that selects the lane's events. Its sink is not set.
 func (m *Subscriptions) newPipeline(s *definition, lane subscription.Lane) (pipeline Pipeline, err error) {
 	pipeline = Pipeline{Lane: lane, Start: s.start(lane), Refill: s.refills(), json: m.opts.JSON, totals: m.totalsOf(s.id), memory: m.memory}
-	pipeline.ConfirmPartialRefill = s.spec.To.Redis != nil
+	if _, rebuild := subscription.RebuildTarget(s.name); !rebuild { // a rebuild is confirmed when it is requested
+		pipeline.ConfirmPartialRefill = s.spec.To.Redis != nil
+	}
 	if m.opts.Cluster != nil {
 		pipeline.Cluster = m.opts.Cluster()
 	}
