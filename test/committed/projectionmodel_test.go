@@ -12,11 +12,11 @@ import (
 	"strings"
 )
 
-// shelves has two sources with rules, two aggregates of one topic, and a lookup that both kinds use.
-const shelves = `syncable = {name = "shelves", type = "projection"}
+// catalog has two sources with rules, two aggregates of one topic, and a lookup that both kinds use.
+const catalog = `syncable = {name = "catalog", type = "projection"}
 [projection]
 db = "@"
-table = "shelves"
+table = "catalog"
 primaryKey = "id"
 columns = [
   {name = "id", type = "VARCHAR(20)"}, {name = "label", type = "VARCHAR(20)"}, {name = "owner", type = "TEXT"}, {name = "owner_age", type = "INT"},
@@ -55,13 +55,13 @@ lookup = {name = "reader", field = [{field = "name", from = "$.name"}, {field = 
 
 type object = map[string]any
 
-// proposed is an entity of a type of the projection shelves. Its data is nil for a deletion.
+// proposed is an entity of a type of the projection catalog. Its data is nil for a deletion.
 type proposed struct {
 	topic, key string
 	data       object
 }
 
-// library is the model of the projection shelves. It stores only the values that rules write, and which lists a row has.
+// library is the model of the projection catalog. It stores only the values that rules write, and which lists a row has.
 type library struct {
 	rows, readers map[string]object
 	// children holds the loans that each list column contains.
@@ -174,7 +174,7 @@ func projectionModel(s *scenario) {
 	for _, name := range []string{"duty", "loan", "reader"} {
 		s.post("type/@_"+name, "type = {name = '"+name+"'}")
 	}
-	s.post("syncable/@", shelves)
+	s.post("syncable/@", catalog)
 	model := &library{map[string]object{}, map[string]object{}, map[string]map[string]object{"loans": {}, "late": {}}}
 	r := rand.New(rand.NewPCG(uint64(len(s.dialect)), uint64(len(s.servers))))
 	// propose writes random commits. If they are to fail, they end with a loan that lacks a path.
@@ -203,7 +203,7 @@ func projectionModel(s *scenario) {
 		s.t.Helper()
 		s.awaitStatus("syncable/@", `"caughtUp":true`)
 		loans := s.byDialect("loans", "replace(replace(loans, '\": ', '\":'), ', ', ',')")
-		s.expect("select id, label, owner, owner_age, keeper, keeper_name, "+loans+", late from shelves order by id", model.String())
+		s.expect("select id, label, owner, owner_age, keeper, keeper_name, "+loans+", late from catalog order by id", model.String())
 	}
 	for round := range 24 {
 		if propose(5, false); round%12 == 5 {
@@ -223,7 +223,7 @@ func projectionModel(s *scenario) {
 	compare()
 	s.pause() // other scenarios no longer compare the documents
 
-	s.exec("insert into shelves (id) values ('stray')")
+	s.exec("insert into catalog (id) values ('stray')")
 	s.call(s.t, http.StatusAccepted, "POST", s.expand("/v1/syncable/@/rebuild"), "")
 	compare()
 
@@ -236,7 +236,7 @@ func projectionModel(s *scenario) {
 	}
 	s.propose(strings.Join(deletions, ","))
 	compare()
-	s.expect("select 1 from shelves__loans union all select 1 from shelves__late union all select 1 from shelves__lookup_reader", "")
+	s.expect("select 1 from catalog__loans union all select 1 from catalog__late union all select 1 from catalog__lookup_reader", "")
 	s.call(s.t, http.StatusOK, "DELETE", s.expand("/v1/syncable/@"), "")
 	s.expect(selectTables(s), "")
 }

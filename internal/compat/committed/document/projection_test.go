@@ -10,7 +10,7 @@ import (
 const sampleProjection = `syncable = {type = "projection", checkpointEvery = 10, checkpointMaxAge = "1s"}
 [projection]
 db = "db"
-table = "shelves"
+table = "catalog"
 primaryKey = "id"
 columns = [{name = "id", type = "TEXT"}, {name = "owner", type = "INT"}, {name = "name", type = "TEXT"}, {name = "loans", type = "JSONB"}]
 [[projection.source]]
