@@ -76,7 +76,7 @@ func (d *Dialect) lock(ctx context.Context, s *Session, lane subscription.Lane, 
 	} else if err != nil {
 		return nil, err
 	}
-	r, err := sqlsink.ParseCheckpoint(results[0].texts())
+	r, err := sqlsink.ParseCheckpoint(results[0].strings())
 	if err != nil {
 		return nil, err
 	}

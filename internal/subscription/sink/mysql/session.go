@@ -96,8 +96,8 @@ func (s *Session) Stream(ctx context.Context, statements string) (*sql.Rows, err
 // Result holds the rows of one query.
 type Result [][]sql.NullString
 
-// texts returns the rows with "" for NULL.
-func (r Result) texts() [][]string {
+// strings returns the rows with "" for NULL.
+func (r Result) strings() [][]string {
 	rows := make([][]string, len(r))
 	for i, row := range r {
 		for _, value := range row {
@@ -116,7 +116,7 @@ func (s *Session) Select(ctx context.Context, query string) ([][]string, error) 
 	if err != nil {
 		return nil, err
 	}
-	return results[0].texts(), nil
+	return results[0].strings(), nil
 }
 
 // Exec queues statements.

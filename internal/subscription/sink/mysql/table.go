@@ -138,14 +138,14 @@ func (d *Dialect) Describe(ctx context.Context, s *Session, name string) (*sqlsi
 }
 
 func parseTable(t *sqlsink.Table, results []Result) {
-	own := results[0].texts()[0]
+	own := results[0].strings()[0]
 	more := &table{view: own[0] == "1", engine: own[1], triggers: map[string]string{}, unique: map[string][]string{}}
 	t.Exists, t.Detail = true, more
 	if at := tableComment.FindStringSubmatch(own[2]); at != nil {
 		t.Mark, more.createdColumns = at[1], atoi(at[2])
 	}
 	commented := 0
-	for _, row := range results[1].texts() {
+	for _, row := range results[1].strings() {
 		c := &column{name: row[0], typ: *ParseType(row[2]), class: classes[row[1]], precision: atoi(row[3]), notNull: row[8] == "1"}
 		c.folds = row[4] != "" && row[4] != BinaryCollation[false] && row[4] != BinaryCollation[true]
 		f := &sqlsink.Field{Name: c.name, Type: row[2], Comment: row[7], Required: row[5] == "1", Generated: row[6] == "1", Detail: c}
@@ -161,13 +161,13 @@ func parseTable(t *sqlsink.Table, results []Result) {
 		t.Add(f)
 	}
 	t.Managed, t.Strict = t.Mark != "" && commented >= more.createdColumns, len(results[3]) > 0
-	for _, row := range results[2].texts() {
+	for _, row := range results[2].strings() {
 		more.unique[row[0]] = append(more.unique[row[0]], row[1])
 	}
-	for _, row := range results[3].texts() {
+	for _, row := range results[3].strings() {
 		more.triggers[row[0]] = row[1]
 	}
-	for _, row := range results[4].texts() {
+	for _, row := range results[4].strings() {
 		// MariaDB implements the json type with the constraint json_valid(column).
 		check := slices.DeleteFunc(Syntax.Scan(row[0]), func(t sqllex.Token) bool { return t.Is("(", ")") })
 		if len(check) != 2 || !check[0].Is("json_valid") {

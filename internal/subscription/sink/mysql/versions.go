@@ -38,14 +38,14 @@ func (w *writer) Versions(ctx context.Context, keys [][]string) (map[string]*sql
 	if err != nil {
 		return nil, err
 	}
-	existing := results[0].texts()
+	existing := results[0].strings()
 	for _, row := range existing {
 		w.canonicalize(row)
 		if t, err := time.Parse(time.DateTime, row[len(w.Keys)]); err == nil {
 			row[len(w.Keys)] = t.Format(time.RFC3339Nano)
 		}
 	}
-	return sqlsink.ParseVersions(existing, results[1].texts()), nil
+	return sqlsink.ParseVersions(existing, results[1].strings()), nil
 }
 
 // recordDeletions stores the versions of deleted rows, and removes the entries of rows that exist again.

@@ -93,7 +93,7 @@ func (d *Dialect) lock(ctx context.Context, s *Session, lane subscription.Lane, 
 		return nil, err
 	}
 	s.rowSecurity = accesses == nil || len(results[0].Rows) > 0
-	r, err := sqlsink.ParseCheckpoint(texts(results[1]))
+	r, err := sqlsink.ParseCheckpoint(stringsOf(results[1]))
 	if err != nil {
 		return nil, err
 	}

@@ -42,12 +42,12 @@ func (d *Dialect) DescribeStatements(ctx context.Context, s *Session) (*sqlsink.
 			const mismatch = "the number of args does not match the statement; specify one expression for each of $1, $2, …"
 			return nil, &failedQuery{&pgconn.PgError{Code: "08P01", Message: mismatch}, statement}
 		}
-		for _, oid := range texts(parsed[3*i]) {
+		for _, oid := range stringsOf(parsed[3*i]) {
 			queries = append(queries, Query{SQL: describeType, Params: []Param{Text(oid[0])}})
 		}
 		named := accessesOf(statement.SQL)
 		accesses = append(accesses, named...)
-		for _, row := range texts(parsed[3*i+1]) {
+		for _, row := range stringsOf(parsed[3*i+1]) {
 			tables = append(tables, row[0])
 			for k := 0; k < len(named) && row[1] == "t"; k++ {
 				accesses = append(accesses, Access{row[2], named[k].Commands})

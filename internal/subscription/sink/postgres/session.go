@@ -185,8 +185,8 @@ func (s *Session) Flush(ctx context.Context, more Query) (*pgconn.Result, error)
 	return results[0], nil
 }
 
-// texts returns the rows of a result, which may be nil.
-func texts(r *pgconn.Result) (rows [][]string) {
+// stringsOf returns the rows of a result, which may be nil.
+func stringsOf(r *pgconn.Result) (rows [][]string) {
 	for i := 0; r != nil && i < len(r.Rows); i++ {
 		rows = append(rows, make([]string, len(r.Rows[i])))
 		for k, value := range r.Rows[i] {
@@ -199,7 +199,7 @@ func texts(r *pgconn.Result) (rows [][]string) {
 // Select sends the queued statements, and returns the rows of a query.
 func (s *Session) Select(ctx context.Context, query string) ([][]string, error) {
 	result, err := s.Flush(ctx, Query{SQL: query})
-	return texts(result), err
+	return stringsOf(result), err
 }
 
 // Exec queues statements.

@@ -32,7 +32,7 @@ func (w *writer) Versions(ctx context.Context, keys [][]string) (map[string]*sql
 	if err != nil {
 		return nil, err
 	}
-	return sqlsink.ParseVersions(texts(results[0]), texts(results[1])), nil
+	return sqlsink.ParseVersions(stringsOf(results[0]), stringsOf(results[1])), nil
 }
 
 // recordDeletions returns statements that store the versions of deleted rows and remove the entries of rows that exist

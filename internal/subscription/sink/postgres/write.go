@@ -31,7 +31,7 @@ func (*writer) EncodeKey(f *sqlsink.Field, value filter.Result) (string, error) 
 func (w *writer) Find(ctx context.Context, keys [][]string) ([][]string, error) {
 	from, params := newRows(w.Keys, keys).fromClause()
 	result, err := w.session.Flush(ctx, Query{SQL: w.SelectKeys() + "join " + from + " on " + sqlsink.Same(w.Keys), Params: params})
-	return texts(result), err
+	return stringsOf(result), err
 }
 
 // DeleteMatching queues a statement that deletes the rows with the given values.

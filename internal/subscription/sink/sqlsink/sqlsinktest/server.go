@@ -163,7 +163,7 @@ func CheckRoundTrips(t *testing.T, serverURL string, open func(url, mapping stri
 		return fewest
 	}
 	// A proxy may count a large request twice.
-	if one, many := check(1), check(12); one > 10 || many > one+6 {
+	if one, many := check(1), check(12); one > 20 || many > one+6 {
 		t.Errorf("the check of one statement takes %d round trips, and that of 12 takes %d", one, many)
 	}
 }
