@@ -30,6 +30,8 @@ type Checkpoint struct {
 	// Accepted is the newest expiry that preceded the lane's start or restart, if it deleted events after Position. The
 	// lane skips those events; see event.ReadRequirements.
 	Accepted uint64
+	// SkippedDeletion is when a tombstone was last skipped, in Unix milliseconds.
+	SkippedDeletion int64
 	// Synced is set once a rebuild has caught up with the log.
 	Synced bool
 	// Supersedes is set in addition if the live lane cannot continue from its checkpoint, which may lie beyond the log.
@@ -91,6 +93,11 @@ type Hold struct {
 	Reason string `json:"reason,omitempty"`
 	// EncryptedReason is the reason that a consumer gave for parking the event, encrypted with the event as the key.
 	EncryptedReason string `json:"sealed,omitempty"`
+	// Deletion is set if the event is a tombstone, or if the parked commit contains one.
+	Deletion bool `json:"deletion,omitempty"`
+	// Skipped lists the later revisions of an individually parked event's stream that have been skipped, each followed by
+	// a comma. It is set only for a sink with upsert.
+	Skipped string `json:"skipped,omitempty"`
 	// Newest is set only for a deferred stream. It is the stream's newest revision up to the checkpoint position.
 	Newest uint64 `json:"newest,omitempty"`
 	// Refused marks a change that its source could not capture, so that there is nothing to replay. If Unlisted is set,

@@ -26,6 +26,8 @@ type storedCheckpoint struct {
 	Applied    Applied          `json:"applied,omitzero"`
 	Accepted   uint64           `json:"accepted,omitempty"`
 	Holds      []storedHold     `json:"held,omitempty"`
+	// SkippedDeletion is Checkpoint.SkippedDeletion.
+	SkippedDeletion int64 `json:"skipped_deletion,omitempty"`
 	// Released lists the holds that have been released.
 	Released []HoldKey `json:"freed,omitempty"`
 }
@@ -56,7 +58,7 @@ func (c *Checkpoint) EncodeDelta(since *Checkpoint) []byte {
 // encode completes ch with the cursor's fields and with the holds that differ from known, and returns it as JSON.
 func (c *Checkpoint) encode(ch storedCheckpoint, known map[HoldKey]Hold) []byte {
 	ch.Position, ch.Ahead, ch.Restart, ch.Repeated, ch.Reached = c.Position.String(), c.Ahead, c.Restart, c.Repeated, c.Reached
-	ch.Applied, ch.Accepted = c.Applied, c.Accepted
+	ch.Applied, ch.Accepted, ch.SkippedDeletion = c.Applied, c.Accepted, c.SkippedDeletion
 	ch.Rewound, ch.Earlier, ch.Synced, ch.Supersedes = c.Rewound, c.Earlier, c.Synced, c.Supersedes
 	for p, h := range c.Holds {
 		if k, ok := known[p]; !ok || k != h {
@@ -93,7 +95,7 @@ func (c *Checkpoint) Apply(data []byte) error {
 		c.Holds = map[HoldKey]Hold{}
 	}
 	c.Position, c.Ahead, c.Restart, c.Repeated, c.Reached = at, ch.Ahead, ch.Restart, ch.Repeated, ch.Reached
-	c.Applied, c.Accepted = ch.Applied, ch.Accepted
+	c.Applied, c.Accepted, c.SkippedDeletion = ch.Applied, ch.Accepted, ch.SkippedDeletion
 	c.Rewound, c.Earlier, c.Synced, c.Supersedes = ch.Rewound, ch.Earlier, ch.Synced, ch.Supersedes
 	for _, p := range ch.Released {
 		delete(c.Holds, p)

@@ -131,5 +131,5 @@ func (c *Core) Written(now time.Time, w *Write, err error) {
 	}
 	c.writes.failures++
 	c.writes.err = err
-	c.writes.retryAt = now.Add(min(TransientBackoff<<min(c.writes.failures, 10), MaxBackoff))
+	c.writes.retryAt = now.Add(backoff(TransientBackoff, c.writes.failures, MaxBackoff))
 }

@@ -84,7 +84,7 @@ func (c *Core) reset(at subscription.Checkpoint) {
 	}
 	c.checkpoint, c.unreadable = at, false
 	c.epoch++
-	c.window, c.retries = newWindow(&at), retries{holds: at.Holds, messages: map[subscription.HoldKey]string{}}
+	c.window, c.retries = newWindow(&at), retries{holds: at.Holds, notes: map[subscription.HoldKey]failureNote{}}
 	c.deliveries, c.health.suspect = deliveries{inFlight: map[uint64]*Delivery{}}, nil
 }
 
@@ -116,7 +116,7 @@ func (c *Core) Reload() {
 // LoadFailed records a failure to read the checkpoint.
 func (c *Core) LoadFailed(now time.Time, err error) {
 	c.now, c.load, c.loadFailed = now, ioNeeded, true
-	c.health.sinkFailed(c.now, subscription.AsFailure(err), c.checkpoint.Holds)
+	c.sinkFailed(subscription.AsFailure(err))
 }
 
 // ReadPosition returns the position from which to read the log, and the epoch to pass to Read. ok is false until the
@@ -296,17 +296,16 @@ func (c *Core) nextWake() (at time.Time) {
 
 // nextDelivery builds the next delivery from the window or from a replay. It returns nil if there is nothing to send.
 func (c *Core) nextDelivery() *Delivery {
-	c.replayTurn = !c.replayTurn
-	d, mayRetry := &Delivery{failures: c.health.failures}, c.mayRetry()
-	if c.replayTurn {
-		d.items, d.replay = c.retries.pickReplay(c.health.batchSize, c.mode.IsStrict(), mayRetry)
-	}
-	// A mirror stores a command's effect on its own, because its next batch may fail indefinitely.
-	if d.items == nil && !(c.mode.Is(Mirror) && c.writes.required) {
-		d.items, d.atomic = c.window.pick(&c.settings, &c.health, mayRetry), c.mode.whole
-	}
-	if d.items == nil && !c.replayTurn {
-		d.items, d.replay = c.retries.pickReplay(c.health.batchSize, c.mode.IsStrict(), mayRetry)
+	d, mayRetry := &Delivery{failures: c.health.failures, lastSuccess: c.health.lastSuccess}, c.mayRetry()
+	oldest, behind := c.oldestReplay()
+	switch c.replayTurn = !c.replayTurn; {
+	case oldest != nil:
+		d.items, d.replay = oldest.queue[:1:1], oldest
+	case behind:
+	case c.replayTurn && c.pickReplay(d, mayRetry):
+	case c.pickFromWindow(d, mayRetry):
+	case !c.replayTurn:
+		c.pickReplay(d, mayRetry)
 	}
 	if d.items == nil && !(c.mode.IsTransactional() && c.writes.due(c.now, c.checkpoint.Position.Offset)) {
 		return nil
@@ -315,11 +314,41 @@ func (c *Core) nextDelivery() *Delivery {
 	return d
 }
 
+// pickFromWindow fills d with the next batch of the window, and reports whether there is one.
+func (c *Core) pickFromWindow(d *Delivery, mayRetry bool) bool {
+	w, h, inFlight := &c.window, &c.health, len(c.deliveries.inFlight)
+	w.scan++
+	switch {
+	case c.mode.Is(Mirror):
+		if !c.writes.required { // it stores a command's effect on its own, because its next batch may fail indefinitely
+			d.items = w.pickInOrder(h.batchSize, c.settings.BatchBytes)
+		}
+	case c.mode.IsStrict():
+		d.items, d.atomic = c.pickFirst(), c.mode.whole
+	case h.batchSize == 1 && h.probing():
+		// For a SQL sink, an event from another unit would split that unit, so the first witness is the next event.
+		if !h.retryFailingAt.IsZero() || h.suspect != nil && !c.mode.HasUnits() {
+			d.items = w.pickUntried(h.failures + inFlight)
+		}
+		if d.items == nil {
+			d.items = w.pickProbe(h.suspect != nil, mayRetry)
+		}
+	default:
+		if inFlight > 0 && h.timeoutsUntil.After(c.now) { // the next streams in log order may hang too
+			d.items = w.pickUntried(c.settings.Concurrency - inFlight - 1)
+		}
+		if d.items == nil {
+			d.items = w.pick(h.batchSize, c.settings.BatchBytes, mayRetry)
+		}
+	}
+	return d.items != nil
+}
+
 // send marks a delivery as in flight and fills in the fields that the sink needs.
 func (c *Core) send(d *Delivery) {
 	c.seq++
 	d.ID, d.sentAt = c.seq, c.now
-	c.deliveries.inFlight[d.ID], c.deliveries.lastSent = d, c.now
+	c.deliveries.inFlight[d.ID] = d
 	d.Events = slices.Grow(d.Events, len(d.items))
 	for _, it := range d.items {
 		it.state = itemInFlight
@@ -339,12 +368,12 @@ func (c *Core) send(d *Delivery) {
 	}
 	if len(d.items) > 0 {
 		c.counts.Attempts++
-		if s := c.health.suspect; c.mode.Is(Commands) && s != nil && s.key == d.holdKey() {
-			s.exempt = true // the event must not be skipped or parked while this attempt can still be accepted
-		}
 	}
 	if d.retry {
 		c.deliveries.retries++
+	}
+	if d.isLate() {
+		d.Events = append(d.Events, d.replay.newerEvents()...)
 	}
 	if c.mode.Is(Mirror) {
 		moveDefinitionsFirst(d.Events)
@@ -405,7 +434,8 @@ func (c *Core) settle(d *Delivery, err error) {
 		c.writes.end(c.now, c.checkpoint.Position.Offset, err == nil)
 	}
 	if d.skipped {
-		if c.endSkipped(d); d.replay != nil { // the hold already records the outcome
+		c.deliveries.skipping = slices.DeleteFunc(c.deliveries.skipping, func(other *Delivery) bool { return other == d })
+		if c.writes.required = true; d.replay != nil { // the hold already records the outcome
 			c.window.forget(d.items[0].stream)
 			return
 		}
@@ -434,13 +464,14 @@ func (c *Core) succeeded(d *Delivery) {
 		if d.replay == nil && it.stream.held { // deferred while the event was in flight
 			advanceHold(&c.checkpoint, it.stream.key, it)
 		}
-		if c.health.isLastFailure(it) {
-			c.health.lastFailedRevision = 0
+		if it.key() == c.health.lastFailed {
+			c.health.lastFailed.EventRevision = 0
 		}
 	}
 	if d.replay != nil {
-		c.replayed(d)
+		c.replayed(d.replay, len(d.items))
 	}
+	c.collectNewer(d.items)
 	var refused uint64
 	if c.affectsRefusals(d) {
 		refused = updateRefusals(&c.checkpoint, d.items, c.mode.Is(Mirror))

@@ -41,7 +41,7 @@ func (c *Core) Restart(now time.Time, at position.Position) {
 	c.reset(next)
 	c.ahead = nil
 	c.health.resume()
-	c.health.lastFailedRevision = 0
+	c.health.lastFailed.EventRevision = 0
 	c.writes.required = true
 }
 
@@ -125,58 +125,6 @@ func (c *Core) Replay(now time.Time, p subscription.HoldKey) error {
 	c.health.resume()
 	c.writes.required = c.writes.required || found
 	return nil
-}
-
-// Skip skips one failing event. The revision must match, so that only the event that the operator saw is skipped.
-func (c *Core) Skip(now time.Time, p subscription.HoldKey, revision uint64) error {
-	if c.now = now; c.needsResume() {
-		return errNeedsResume
-	}
-	h, held := c.checkpoint.Holds[p]
-	if alone := (subscription.HoldKey{Topic: p.Topic, Key: p.Key, EventRevision: revision}); p.EventRevision == 0 && (!held || c.checkpoint.Holds[alone].Refused) {
-		p = alone
-		h, held = c.checkpoint.Holds[p]
-	}
-	if h.Deferred() { // its next event can be skipped only between two failed attempts
-		held = c.health.lastFailedStream == p && c.health.lastFailedRevision == revision && c.window.stream(p).inFlight == 0
-	}
-	switch {
-	case held && h.Revision == revision:
-		c.counts.Skipped++
-		c.skipHeld(p)
-	case held:
-		return errs.New(errs.Conflict, "cannot skip the event: stream %s is blocked at revision %d, not %d; see `gesta subscriptions describe`",
-			p.Stream(), h.Revision, revision)
-	case !c.skipWaiting(p.Stream(), revision):
-		return errs.New(errs.NotFound, "no failing event at revision %d of %s; see `gesta subscriptions describe`",
-			revision, p.Stream())
-	}
-	c.health.resume()
-	c.writes.required = true
-	return nil
-}
-
-// skipWaiting skips an event that blocks the whole lane, and reports whether it found one.
-func (c *Core) skipWaiting(p subscription.HoldKey, revision uint64) bool {
-	if c.mode.Is(Mirror) {
-		return c.skipInFailingUnit(p, revision)
-	}
-	if c.health.lastFailedStream != p || c.health.lastFailedRevision != revision {
-		return false
-	}
-	for _, it := range c.window.items {
-		if it.stream.key != p || it.event.View.Revision != revision || it.state == itemDone {
-			continue
-		}
-		if it.state != itemInFlight {
-			c.skipFirst(it)
-			return true
-		}
-		c.deliveries.skipInFlight(it)
-		_, alone := c.deliveries.inFlightFor(c.now, it)
-		return alone
-	}
-	return false
 }
 
 // needsResume reports whether the checkpoint row is lost, paused or ahead of the log. Each requires an explicit

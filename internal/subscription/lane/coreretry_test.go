@@ -132,15 +132,18 @@ func TestRetryingEndsWithTheFailingEvent(t *testing.T) {
 		first := c.Next(now).Deliver
 		c.Delivered(now, first[0].ID, nil)
 		c.Delivered(now, first[1].ID, &subscription.Failure{Code: "500"})
+		retry := func(f *subscription.Failure) {
+			c.Replayed(now, c.Next(now).Streams[0], eventsOf("a", 2), true)
+			c.Delivered(now, c.Next(now).Deliver[0].ID, f)
+		}
 		now = now.Add(100 * time.Millisecond) // the retry fails before the first failure is attributed
-		c.Replayed(now, c.Next(now).Streams[0], eventsOf("a", 2), true)
-		c.Delivered(now, c.Next(now).Deliver[0].ID, &subscription.Failure{Code: "500"})
+		retry(&subscription.Failure{Code: "500"})
 		if s := c.Status(now); s.State != subscription.Retrying {
 			t.Fatalf("state of a failing lane is %s", s.State)
 		}
 		if outcome == "parked" {
-			now = now.Add(AttributionTimeout)
-			c.Next(now)
+			now = now.Add(time.Minute)
+			retry(&subscription.Failure{Fault: subscription.FaultEvent})
 		} else if err := c.Skip(now, streamA, 2); err != nil {
 			t.Fatal(err)
 		}

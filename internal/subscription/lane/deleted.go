@@ -13,7 +13,7 @@ const removalDelay = 5 * time.Second
 // unparkDeleted schedules a retry of the parked holds of a deleted stream. The failing events will be gone by then, and
 // the sink must receive the tombstone.
 func (c *Core) unparkDeleted(stream subscription.HoldKey) {
-	maps.DeleteFunc(c.retries.messages, func(p subscription.HoldKey, _ string) bool { return p.Stream() == stream })
+	maps.DeleteFunc(c.retries.notes, func(p subscription.HoldKey, _ failureNote) bool { return p.Stream() == stream })
 	for p, h := range c.checkpoint.Holds {
 		if p.Stream() == stream && h.Parked() && !h.Refused {
 			h.Attempts, h.Since, h.RetryAt = 0, 0, c.now.Add(removalDelay).UnixMilli()

@@ -1,6 +1,7 @@
 package lane
 
 import (
+	"slices"
 	"time"
 
 	"github.com/gesta-db/gesta/internal/subscription"
@@ -16,13 +17,14 @@ type Delivery struct {
 	// Cancel cancels the call to the sink. The worker sets it.
 	Cancel func()
 
-	items    []*item
-	replay   *replay
-	failures int // the lane's failure count when the delivery was sent
-	sentAt   time.Time
-	retry    bool // the delivery includes a failing stream
-	atomic   bool // the items are a commit that must not be split
-	skipped  bool // its first event was skipped or parked while in flight
+	items       []*item
+	replay      *replay
+	failures    int    // the lane's failure count when the delivery was sent
+	lastSuccess uint64 // health.lastSuccess at that time
+	sentAt      time.Time
+	retry       bool // the delivery includes a failing stream
+	atomic      bool // the items are a commit that must not be split
+	skipped     bool // its first event was skipped while in flight
 }
 
 // indivisible reports whether the delivery has events and cannot be split, so that it fails as its first event.
@@ -33,7 +35,15 @@ type deliveries struct {
 	inFlight map[uint64]*Delivery // by ID
 	skipping []*Delivery          // the deliveries in flight that have skipped set
 	retries  int                  // number of deliveries in flight that include a failing stream
-	lastSent time.Time
+}
+
+// startTimes returns the sorted start times of the deliveries in flight.
+func (s *deliveries) startTimes() (all []time.Time) {
+	for _, d := range s.inFlight {
+		all = append(all, d.sentAt)
+	}
+	slices.SortFunc(all, time.Time.Compare)
+	return all
 }
 
 // oldestInFlight returns the start time of the oldest in-flight delivery, or zero if there is none.
@@ -44,33 +54,20 @@ func (s *deliveries) oldestInFlight() (at time.Time) {
 	return at
 }
 
-// inFlightFor returns how long an event has been in flight on its own, and whether it is.
-func (s *deliveries) inFlightFor(now time.Time, it *item) (time.Duration, bool) {
+// sendingAlone returns the delivery in flight that cannot be split and begins with an event, or nil.
+func (s *deliveries) sendingAlone(it *item) *Delivery {
 	for _, d := range s.inFlight {
 		if d.indivisible() && d.items[0] == it {
-			return now.Sub(d.sentAt), true
+			return d
 		}
 	}
-	return 0, false
+	return nil
 }
 
-// skipInFlight cancels an event's delivery. The event then counts as complete regardless of the result.
-func (s *deliveries) skipInFlight(it *item) {
-	s.cancel(func(d *Delivery) bool { return d.indivisible() && d.items[0] == it })
-}
-
-// cancelReplay cancels the retry of a hold that has been skipped or parked. Its result is ignored, because a failure
-// would undo that decision.
-func (s *deliveries) cancelReplay(p subscription.HoldKey) {
-	s.cancel(func(d *Delivery) bool { return d.replay != nil && d.replay.key == p })
-}
-
-// cancel asks the worker to cancel the matching deliveries.
-func (s *deliveries) cancel(matches func(*Delivery) bool) {
-	for _, d := range s.inFlight {
-		if !d.skipped && matches(d) {
-			d.skipped = true
-			s.skipping = append(s.skipping, d)
-		}
+// cancel asks the worker to cancel a delivery whose first event has been skipped. The result of a canceled replay is
+// ignored, because a failure would undo that decision.
+func (s *deliveries) cancel(d *Delivery) {
+	if !d.skipped {
+		d.skipped, s.skipping = true, append(s.skipping, d)
 	}
 }

@@ -1,6 +1,7 @@
 package lane
 
 import (
+	"cmp"
 	"fmt"
 	"time"
 
@@ -9,15 +10,17 @@ import (
 
 // This file attributes failures to the event or the sink by comparing streams. The events of a failed batch are retried
 // one unit at a time, and those of a failed unit one at a time. An event that fails on its own gets a hold and is
-// retried, while other streams continue. If another stream's next event succeeds, the failure is attributed to the
-// first event, and the error policy applies after enough attempts. If that event fails too, the sink is considered
-// down: failures are not counted, and the lane periodically probes with a single unit.
+// retried, while other streams continue. If another stream's next event fails too, the sink is considered down:
+// failures are not counted, and the lane periodically probes with a single unit. Otherwise, the failure is attributed to
+// the event. The error policy applies after enough attempts, provided that another delivery has begun and succeeded
+// between two of them. One outage cannot produce that sequence.
 
 // health is the core's assessment of the sink.
 type health struct {
 	batchSize, concurrency int // current batch size and concurrency, reduced after a failure
 	widenAt                time.Time
 	growAt                 time.Time // when the batch size may grow again after FaultSize
+	timeoutsUntil          time.Time // until when further streams are expected to hang; see pickUntried
 	failures               int
 	suspect                *suspect
 	lastSuccess            uint64 // ID of the newest successful delivery, and the time of the last success
@@ -34,8 +37,7 @@ type health struct {
 	attempts               int       // in strict order, the failure count of the first event
 	failingSince           time.Time // time of the first of those failures
 	lastFailure            *subscription.Failure
-	lastFailedStream       subscription.HoldKey // the stream of the last failure
-	lastFailedRevision     uint64
+	lastFailed             subscription.HoldKey // the event of the last failure; its revision is 0 if that no longer blocks anything
 }
 
 // suspect is an event that failed on its own and whose failure has not been attributed yet.
@@ -43,7 +45,8 @@ type suspect struct {
 	key       subscription.HoldKey
 	seq       uint64    // sequence number of the failure
 	confirmed bool      // another stream succeeded recently or since the previous failure
-	exempt    bool      // the failure does not count: it is a partial outage, or a retry may have taken effect
+	exempt    bool      // the failure does not count, because it is a partial outage
+	final     bool      // the error policy applies if the failure is attributed, so the event is not retried meanwhile
 	deadline  time.Time // deadline for evidence from another stream
 }
 
@@ -83,16 +86,19 @@ func (c *Core) handleFailure(d *Delivery, f *subscription.Failure) {
 	alone := h.failures == d.failures // no other delivery failed in the meantime
 	h.failures++
 	c.counts.Failures++
+	if took := c.now.Sub(d.sentAt); took >= WidenAfter && !d.retry && !c.mode.Is(Consumers) {
+		h.timeoutsUntil = c.now.Add(2 * took)
+	}
 	if d.isLate() && c.checkpoint.Holds[d.replay.key].FirstOffset != 0 { // a parked commit is neither split nor retried
 		c.parkFailedReplay(d, f)
 		return
 	}
 	if h.lastFailure = f; len(d.items) > 0 {
-		v := &d.items[0].event.View
-		h.lastFailedStream, h.lastFailedRevision = d.items[0].stream.key, v.Revision
+		h.lastFailed = d.items[0].key()
+		c.retries.pointAtFailure(d)
 	}
 	if f.Event.EventRevision != 0 {
-		h.lastFailedStream, h.lastFailedRevision = f.Event.Stream(), f.Event.EventRevision
+		h.lastFailed = f.Event
 	}
 	if c.mode.HasUnits() && f.Fault == subscription.FaultUnknown && f.Lost && len(d.items) > 0 && !d.items[0].lost {
 		d.items[0].lost = true // more likely a database restart than a bad event, and isolating one would split units
@@ -116,11 +122,11 @@ func (c *Core) handleFailure(d *Delivery, f *subscription.Failure) {
 		if h.transient == 0 {
 			h.transientSince = c.now
 		}
-		h.backoffUntil = c.now.Add(min(TransientBackoff<<min(h.transient, 10), InitialBackoff))
+		h.backoffUntil = c.now.Add(backoff(TransientBackoff, h.transient, InitialBackoff))
 		h.transient++
 	case f.Fault == subscription.FaultSink || len(d.items) == 0:
-		c.health.sinkFailed(c.now, f, c.checkpoint.Holds)
-		c.retries.postponeReplay(c.now, d, c.health.backoffUntil)
+		c.sinkFailed(f)
+		c.postponeReplay(d)
 	case f.Fault == subscription.FaultPark && d.indivisible():
 		c.parkAt(d, f)
 	case f.Fault == subscription.FaultSize && !d.indivisible():
@@ -134,29 +140,26 @@ func (c *Core) handleFailure(d *Delivery, f *subscription.Failure) {
 	}
 }
 
-// sinkFailed marks the sink as down and backs off exponentially. It corrects the failure count of the suspect in
-// holds.
-func (h *health) sinkFailed(now time.Time, f *subscription.Failure, validFor map[subscription.HoldKey]subscription.Hold) {
-	h.clearSuspect(validFor)
-	if !h.sinkDown {
-		h.downSince = now
+// sinkFailed marks the sink as down and backs off exponentially. It discounts the suspect's last failure.
+func (c *Core) sinkFailed(f *subscription.Failure) {
+	h := &c.health
+	if s := h.suspect; s != nil && c.checkpoint.Holds[s.key].Attempts > 0 {
+		hold := c.checkpoint.Holds[s.key]
+		hold.Attempts--
+		c.checkpoint.Holds[s.key] = hold
 	}
-	h.lastFailure, h.sinkDown, h.retryFailingAt = f, true, time.Time{}
+	if !h.sinkDown {
+		h.downSince = c.now
+	}
+	h.lastFailure, h.sinkDown, h.suspect, h.retryFailingAt = f, true, nil, time.Time{}
 	h.batchSize, h.concurrency = 1, 1
-	wait := min(InitialBackoff<<min(h.backoffs, 10), MaxBackoff)
+	h.backoffUntil = c.now.Add(max(backoff(InitialBackoff, h.backoffs, MaxBackoff), f.RetryAfter))
 	h.backoffs++
-	h.backoffUntil = now.Add(max(wait, f.RetryAfter))
 }
 
-// clearSuspect discounts the suspect's last failure, because the sink is failing other events too.
-func (h *health) clearSuspect(validFor map[subscription.HoldKey]subscription.Hold) {
-	if s := h.suspect; s != nil {
-		h.suspect = nil
-		if hold, ok := validFor[s.key]; ok {
-			hold.Attempts = max(hold.Attempts-1, 0)
-			validFor[s.key] = hold
-		}
-	}
+// backoff returns the delay after n earlier backoffs. It doubles from initial up to limit.
+func backoff(initial time.Duration, n int, limit time.Duration) time.Duration {
+	return min(initial<<min(n, 10), limit)
 }
 
 // eventFailed handles the failure of a delivery with a single event.
@@ -170,8 +173,8 @@ func (c *Core) eventFailed(d *Delivery, f *subscription.Failure) {
 		return
 	}
 	if !certain && (c.health.sinkDown || before == 0 && c.health.isWitness(d)) {
-		c.health.streamsFailed(c.now, f, c.checkpoint.Holds)
-		c.retries.postponeReplay(c.now, d, c.health.backoffUntil)
+		c.streamsFailed(f)
+		c.postponeReplay(d)
 		return
 	}
 	p := d.holdKey()
@@ -179,12 +182,11 @@ func (c *Core) eventFailed(d *Delivery, f *subscription.Failure) {
 		return
 	}
 	if certain {
-		c.attributeFailure(p)
-		c.retries.honorRetryAfter(c.now, p, f.RetryAfter)
+		c.attributeFailure(p, c.isLastAttempt(p))
+		if h, held := c.checkpoint.Holds[p]; held && !h.Parked() && f.RetryAfter > 0 {
+			c.retries.postpone(c.now, p, f.RetryAfter)
+		}
 		return
-	}
-	if before == 0 {
-		before = d.ID
 	}
 	if s := c.health.suspect; s != nil { // two concurrent failures provide no evidence about either
 		if s.key == p { // the stream's newest failure decides, which may be that of a later event
@@ -194,8 +196,17 @@ func (c *Core) eventFailed(d *Delivery, f *subscription.Failure) {
 		c.retries.postpone(c.now, p, max(2*AttributionTimeout, min(c.settings.retryDelay(c.checkpoint.Holds[p].Attempts), MaxBackoff)))
 		return
 	}
-	confirmed := c.health.lastSuccess > before || c.now.Sub(c.health.lastSuccessAt) < recentSuccess
-	c.health.suspect = &suspect{key: p, seq: c.seq, confirmed: confirmed, exempt: f.Partial, deadline: c.now.Add(AttributionTimeout)}
+	c.health.suspect = &suspect{
+		key: p, seq: c.seq, exempt: f.Partial, deadline: c.now.Add(AttributionTimeout),
+		confirmed: c.health.lastSuccess > cmp.Or(before, d.ID) || c.now.Sub(c.health.lastSuccessAt) < recentSuccess,
+		final:     c.isLastAttempt(p) && d.lastSuccess > c.retries.notes[p.Event(it.event.View.Revision)].first,
+	}
+}
+
+// isLastAttempt reports whether the attempts of a hold are exhausted once its newest failure is attributed to it.
+func (c *Core) isLastAttempt(p subscription.HoldKey) bool {
+	h := c.checkpoint.Holds[p]
+	return h.Attributed+1 >= c.settings.Attempts && c.settings.isOverdue(c.now, h)
 }
 
 // isWitness reports whether d started after the suspect failed and belongs to another stream. If so, its result
@@ -212,21 +223,16 @@ func (c *Core) holdAt(p subscription.HoldKey, it *item, f *subscription.Failure)
 		c.backOffAtHoldLimit(f)
 		return false
 	}
-	h.Revision, h.Offset, h.Recorded = it.event.View.Revision, it.offset(), it.event.View.Recorded
-	if h.Attempts++; h.Attempts == 1 {
-		h.Since = c.now.UnixMilli()
-	}
-	h.Newest = 0
-	c.checkpoint.Holds[p] = h
-	c.recordHoldFailure(p, it.event, f)
-	if c.writes.changed(c.now); p.EventRevision == 0 {
-		it.stream.held = true
-	}
+	h.Revision, h.Offset, h.Recorded, h.Newest = it.event.View.Revision, it.offset(), it.event.View.Recorded, 0
+	h.Deletion = it.event.Removes()
+	c.recordHoldFailure(p, h, it.event, f)
+	it.stream.held = it.stream.held || p.EventRevision == 0
+	h = c.checkpoint.Holds[p]
 	switch {
 	case f.Lost && h.Attempts == 1:
 		c.retries.postpone(c.now, p, 0)
 	case f.Partial:
-		c.retries.postpone(c.now, p, min(InitialBackoff<<min(h.Attempts-1, 10), MaxBackoff))
+		c.retries.postpone(c.now, p, backoff(InitialBackoff, h.Attempts-1, MaxBackoff))
 	default:
 		c.retries.postpone(c.now, p, c.settings.retryDelay(h.Attempts))
 	}
@@ -236,12 +242,13 @@ func (c *Core) holdAt(p subscription.HoldKey, it *item, f *subscription.Failure)
 // backOffAtHoldLimit backs off as for an unavailable sink, because so many failures are unlikely to be caused by
 // individual events.
 func (c *Core) backOffAtHoldLimit(f *subscription.Failure) {
-	backOff, validFor := c.health.streamsFailed, c.checkpoint.Holds
+	f = &subscription.Failure{Fault: subscription.FaultSink, Code: f.Code, Table: f.Table, Column: f.Column,
+		Message: fmt.Sprintf("%d streams or events are parked or failing, which is the maximum; fix the cause and replay them, or skip them", len(c.checkpoint.Holds))}
 	if c.mode.IsStrict() { // no other stream can be tried
-		backOff = c.health.sinkFailed
+		c.sinkFailed(f)
+	} else {
+		c.streamsFailed(f)
 	}
-	backOff(c.now, &subscription.Failure{Fault: subscription.FaultSink, Code: f.Code, Table: f.Table, Column: f.Column,
-		Message: fmt.Sprintf("%d streams or events are parked or failing, which is the maximum; fix the cause and replay them, or skip them", len(validFor))}, validFor)
 }
 
 // retryDelay returns the delay after the given number of failures. Unless RetryInterval is set, it doubles each time,
@@ -270,9 +277,7 @@ func (c *Core) markHealthy(d *Delivery) {
 	}
 	h.lastSuccess, h.lastSuccessAt = max(h.lastSuccess, d.ID), c.now
 	if c.health.isWitness(d) {
-		s := h.suspect
-		h.suspect = nil
-		c.resolve(s)
+		c.resolveSuspect()
 	}
 	if h.unattributed {
 		h.unattributed = false
@@ -283,21 +288,22 @@ func (c *Core) markHealthy(d *Delivery) {
 // expireSuspect resolves the suspect if no other stream has provided evidence in time, and reports whether it did.
 func (c *Core) expireSuspect() bool {
 	s := c.health.suspect
-	if s == nil || len(c.deliveries.inFlight) > 0 || s.deadline.After(c.now) {
+	if s == nil || len(c.deliveries.inFlight) > c.deliveries.retries || s.deadline.After(c.now) {
 		return false
 	}
-	c.health.suspect = nil
-	c.resolve(s)
+	c.resolveSuspect()
 	return true
 }
 
-// resolve attributes the failure of a suspect that has not been cleared. If no other stream had succeeded before the
-// failure, the sink may have been down until now. That proves nothing, so the event is retried after the next success.
-func (c *Core) resolve(s *suspect) {
-	switch {
+// resolveSuspect attributes the failure of a suspect that has not been cleared. If no other stream had succeeded before
+// the failure, the sink may have been down until now. That proves nothing, so the event is retried after the next
+// success.
+func (c *Core) resolveSuspect() {
+	s := c.health.suspect
+	switch c.health.suspect = nil; {
 	case s.exempt:
 	case s.confirmed:
-		c.attributeFailure(s.key)
+		c.attributeFailure(s.key, s.final)
 	default:
 		c.health.unattributed = true
 	}
@@ -308,18 +314,17 @@ func (s *Settings) isOverdue(now time.Time, h subscription.Hold) bool {
 	return now.UnixMilli()-h.Since >= s.MinRetryDuration.Milliseconds()
 }
 
-// attributeFailure attributes a failure to the event, and applies the error policy once its attempts are exhausted.
-func (c *Core) attributeFailure(p subscription.HoldKey) {
+// attributeFailure attributes a failure to the event, and applies the error policy if it is final.
+func (c *Core) attributeFailure(p subscription.HoldKey, final bool) {
 	h, ok := c.checkpoint.Holds[p]
 	if !ok || h.Parked() || h.Attempts == 0 { // the hold may have moved on to an event that has not failed
 		return
 	}
 	h.Attributed++
 	c.checkpoint.Holds[p] = h
-	switch old := c.settings.isOverdue(c.now, h); {
-	case old && h.Attributed >= c.settings.Attempts:
+	if final {
 		c.applyErrorPolicy(p, h)
-	case old:
+	} else if c.settings.isOverdue(c.now, h) && c.retries.replayOf(p) == nil {
 		c.retries.postpone(c.now, p, max(overdueRetryDelay, c.settings.RetryInterval))
 	}
 }
@@ -331,19 +336,15 @@ func (c *Core) applyErrorPolicy(p subscription.HoldKey, h subscription.Hold) {
 	case c.settings.OnError == StopAll:
 		c.health.stop(fmt.Sprintf("%s failed at revision %d (attempts: %d): %s%s", p, h.Revision, h.Attempts, h.Reason, ResumeHint))
 	case c.settings.OnError == SkipEvent:
-		c.counts.Skipped++
 		c.skipHeld(p)
 	case c.settings.OnError == ParkEvent && p.EventRevision == 0:
-		alone := subscription.HoldKey{Topic: p.Topic, Key: p.Key, EventRevision: h.Revision}
+		alone := p.Event(h.Revision)
 		if !canHold(&c.checkpoint, alone) {
 			c.backOffAtHoldLimit(c.health.lastFailure)
 			return
 		}
-		h.RetryAt = 0
-		c.checkpoint.Holds[alone] = h
-		c.counts.Parked++
-		c.skipHeld(p)
-		c.unparkIfDeleted(alone)
+		c.passHeldEvent(p)
+		c.park(alone, h)
 		c.writes.required = true // store the hold before delivering later events
 	case c.settings.OnError == RetryForever:
 	default:
@@ -354,7 +355,7 @@ func (c *Core) applyErrorPolicy(p subscription.HoldKey, h subscription.Hold) {
 // park stores a hold without a retry time, so that it waits for an operator.
 func (c *Core) park(p subscription.HoldKey, h subscription.Hold) {
 	c.makeFinal()
-	c.deliveries.cancelReplay(p)
+	c.retries.endReplay(p)
 	h.RetryAt = 0
 	c.checkpoint.Holds[p] = h
 	c.counts.Parked++
@@ -362,22 +363,24 @@ func (c *Core) park(p subscription.HoldKey, h subscription.Hold) {
 	c.unparkIfDeleted(p)
 }
 
-// parkAt parks the delivery's event or stream at the sink's request.
+// parkAt parks the delivery's event or stream at the sink's request. In strict order, the lane stops for an operator
+// unless the error policy skips or parks the event.
 func (c *Core) parkAt(d *Delivery, f *subscription.Failure) {
-	if c.mode.IsStrict() {
-		c.parkStrict(d, f)
-		return
-	}
-	p := d.holdKey()
-	if !c.holdAt(p, d.items[0], f) {
-		return
-	}
-	if c.settings.OnError == ParkEvent {
+	p, it, policy := d.holdKey(), d.items[0], c.settings.OnError
+	switch strict := c.mode.IsStrict(); {
+	case strict && d.isLate():
+		c.parkFailedReplay(d, f)
+	case strict && (policy == SkipEvent || policy == ParkEvent):
+		c.applyErrorPolicyStrict(it, f)
+	case strict:
+		c.health.stop(fmt.Sprintf("revision %d of %s failed permanently (%s) and blocks later events because the order is strict; "+
+			"skip it with %s", it.event.View.Revision, it.stream.key, f, SkipCommand(c.settings.Name, it.key())))
+	case !c.holdAt(p, it, f):
+	case policy == ParkEvent:
 		c.applyErrorPolicy(p, c.checkpoint.Holds[p])
-		return
+	default:
+		c.park(p, c.checkpoint.Holds[p])
 	}
-	c.retries.endReplay(p)
-	c.park(p, c.checkpoint.Holds[p])
 }
 
 // holdKey returns the key of the hold to use if the delivery's first event fails.
@@ -386,20 +389,6 @@ func (d *Delivery) holdKey() subscription.HoldKey {
 		return d.replay.key
 	}
 	return d.items[0].stream.key
-}
-
-// skipHeld lets a held stream continue after the event that blocks it.
-func (c *Core) skipHeld(p subscription.HoldKey) {
-	c.makeFinal()
-	c.retries.endReplay(p)
-	c.deliveries.cancelReplay(p)
-	h := c.checkpoint.Holds[p]
-	if c.writes.changed(c.now); p.EventRevision != 0 {
-		c.releaseHold(p)
-		return
-	}
-	c.checkpoint.Holds[p] = subscription.Hold{Revision: h.Revision + 1, Offset: h.Offset, Recorded: h.Recorded, RetryAt: c.now.UnixMilli(), Newest: h.Newest}
-	c.retries.scheduleRetry(c.now)
 }
 
 // stop halts delivery until an operator resumes the lane. The reason must state the remedy.

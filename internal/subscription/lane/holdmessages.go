@@ -1,6 +1,7 @@
 package lane
 
 import (
+	"cmp"
 	"crypto/aes"
 	"crypto/cipher"
 	"crypto/sha256"
@@ -21,20 +22,17 @@ import (
 // maxHoldMessage is the maximum length of a message, in bytes.
 const maxHoldMessage = 500
 
-// keepMessage records the sink's message about a held event, and drops those of events that are no longer held.
-func (q *retries) keepMessage(event subscription.HoldKey, message string) {
-	maps.DeleteFunc(q.messages, func(p subscription.HoldKey, _ string) bool {
-		return q.holds[p].Revision != p.EventRevision && q.holds[p.Stream()].Revision != p.EventRevision
-	})
-	if len(message) > maxHoldMessage {
-		message = message[:maxHoldMessage] + "…"
-	}
-	q.messages[event] = strings.ToValidUTF8(message, "")
+// failureNote is what only the worker's memory holds about the failures of a held event.
+type failureNote struct {
+	detail string // see Held.Detail
+	first  uint64 // sequence number of the first failure
 }
 
-// recordHoldFailure records the failure of an event in its hold, which must already be stored under p.
-func (c *Core) recordHoldFailure(p subscription.HoldKey, e *subscription.Event, f *subscription.Failure) {
-	h := c.checkpoint.Holds[p]
+// recordHoldFailure stores the hold of an event that has failed, with the reason.
+func (c *Core) recordHoldFailure(p subscription.HoldKey, h subscription.Hold, e *subscription.Event, f *subscription.Failure) {
+	if h.Attempts++; h.Attempts == 1 {
+		h.Since = c.now.UnixMilli()
+	}
 	h.Reason, h.EncryptedReason = TruncateReason(f.StoredReason()), ""
 	if f.Reason == parkedByConsumer {
 		stored := e.Stored
@@ -43,12 +41,25 @@ func (c *Core) recordHoldFailure(p subscription.HoldKey, e *subscription.Event, 
 		}
 		h.EncryptedReason = encryptReason(stored, TruncateReason(f.Message))
 	}
-	c.checkpoint.Holds[p] = h
-	c.retries.keepMessage(p.Event(h.Revision), f.Message)
+	holds, notes := c.checkpoint.Holds, c.retries.notes
+	holds[p] = h
+	c.writes.changed(c.now)
+	maps.DeleteFunc(notes, func(p subscription.HoldKey, _ failureNote) bool {
+		return holds[p].Revision != p.EventRevision && holds[p.Stream()].Revision != p.EventRevision
+	})
+	note := failureNote{first: notes[p.Event(h.Revision)].first}
+	if note.first == 0 || h.Attempts == 1 {
+		note.first = c.seq
+	}
+	if message := f.Message; !strings.Contains(h.Reason, message) {
+		if len(message) > maxHoldMessage {
+			message = message[:maxHoldMessage] + "…"
+		}
+		subject := SubjectOf(&e.View)
+		note.detail = sensitive.Mark(*cmp.Or(f.Quotes, &subject), h.Reason, h.Reason+": "+message)
+	}
+	notes[p.Event(h.Revision)] = note
 }
-
-// HoldMessages returns a copy of the sink's messages about held events.
-func (c *Core) HoldMessages() map[subscription.HoldKey]string { return maps.Clone(c.retries.messages) }
 
 // cipherOf returns the cipher whose key is derived from an encoded event.
 func cipherOf(event []byte) cipher.AEAD {
@@ -88,7 +99,7 @@ func failureOf(f *subscription.Failure, d *Delivery) *subscription.Failure {
 		return f
 	}
 	subject := SubjectOf(&d.items[0].event.View)
-	if len(d.items) > 1 || d.items[0].event.IsDefinition() {
+	if len(d.items) > 1 || len(d.Events) > 1 || d.items[0].event.IsDefinition() {
 		subject = sensitive.Subject{Read: d.sentAt}
 		for _, it := range d.items {
 			topic := string(it.event.View.Topic)

@@ -17,7 +17,7 @@ const (
 
 // holdSize estimates the number of bytes that a hold adds to the encoded checkpoint.
 func holdSize(p subscription.HoldKey, h subscription.Hold) int {
-	return len(p.Topic) + len(p.Key) + len(h.Reason) + len(h.EncryptedReason) + len(h.Source) + 100
+	return len(p.Topic) + len(p.Key) + len(h.Reason) + len(h.EncryptedReason) + len(h.Source) + len(h.Skipped) + 100
 }
 
 // failingHolds returns the holds whose event has failed. It omits deferred streams, and streams that are catching up

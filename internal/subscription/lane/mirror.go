@@ -64,7 +64,7 @@ func moveDefinitionsFirst(events []subscription.Event) {
 func (c *Core) handleMirrorFailure(d *Delivery, f *subscription.Failure) bool {
 	h, multipleUnits := &c.health, d.lastUnitStart() > 0
 	if multipleUnits {
-		h.lastFailedRevision = 0 // the failing unit is unknown, so there is nothing to skip yet
+		h.lastFailed.EventRevision = 0 // the failing unit is unknown, so there is nothing to skip yet
 	}
 	if f.Fault == subscription.FaultTransient || f.Fault == subscription.FaultSink || f.Fault == subscription.FaultSize && multipleUnits || f.Fault == subscription.FaultStop && !multipleUnits {
 		return false
@@ -75,41 +75,9 @@ func (c *Core) handleMirrorFailure(d *Delivery, f *subscription.Failure) bool {
 	return true
 }
 
-// failingUnit returns the remaining items of the unit that blocks a mirror's lane, or nil.
-func (c *Core) failingUnit() []*item {
-	if len(c.window.items) == 0 || !c.health.isLastFailure(c.window.items[0]) {
-		return nil
-	}
-	return slices.DeleteFunc(slices.Clone(leadingUnit(c.window.items)), func(it *item) bool { return it.state == itemDone })
-}
-
-// skipFailingUnit skips the unit that blocks a mirror's lane, and reports whether there is one. If the unit has both
-// changes and definitions, only the changes are skipped, because later rows need the definitions.
-func (c *Core) skipFailingUnit() bool {
-	unit := c.failingUnit()
-	if changes := slices.DeleteFunc(slices.Clone(unit), func(it *item) bool { return it.event.IsDefinition() }); len(changes) > 0 {
-		unit = changes
-	}
-	for _, it := range unit {
-		c.skipItem(it)
-	}
-	return len(unit) > 0
-}
-
-// skipInFailingUnit skips one event of the unit that blocks a mirror's lane, and reports whether the unit has it.
-func (c *Core) skipInFailingUnit(p subscription.HoldKey, revision uint64) bool {
-	for _, it := range c.failingUnit() {
-		if it.stream.key == p && it.event.View.Revision == revision {
-			c.skipItem(it)
-			return true
-		}
-	}
-	return false
-}
-
 // mirrorRemedy returns the end of a blocked mirror's status reason, which describes how to get past the failing unit.
 func (c *Core) mirrorRemedy() string {
-	unit := c.failingUnit()
+	unit := c.failingItems()
 	if len(unit) == 0 || c.health.lastFailure.Fault == subscription.FaultSink || c.health.lastFailure.Fault == subscription.FaultTransient {
 		return ""
 	}

@@ -18,9 +18,10 @@ const (
 )
 
 // streamsFailed marks the sink as down after a failure that need not affect the streams that have not been tried.
-func (h *health) streamsFailed(now time.Time, f *subscription.Failure, validFor map[subscription.HoldKey]subscription.Hold) {
+func (c *Core) streamsFailed(f *subscription.Failure) {
+	h, now := &c.health, c.now
 	repeatAt, backoffs := h.retryFailingAt, h.backoffs
-	if h.sinkFailed(now, f, validFor); f.RetryAfter > 0 {
+	if c.sinkFailed(f); f.RetryAfter > 0 {
 		return
 	}
 	if h.retryFailingAt = h.backoffUntil; repeatAt.After(now) { // a probe does not extend the backoff
@@ -36,18 +37,18 @@ func (c *Core) mayRetry() bool {
 }
 
 // nextSlot returns when another delivery may start although those in flight use up a reduced concurrency, or zero if it
-// may not. Otherwise, one request that gets no response would block the lane until it times out.
+// may not. A request counts toward that limit only for WidenAfter, or it would block the lane until it times out.
 func (c *Core) nextSlot() time.Time {
 	h, n := &c.health, len(c.deliveries.inFlight)
 	if n < h.concurrency || n >= c.settings.Concurrency || h.sinkDown && h.retryFailingAt.IsZero() {
 		return time.Time{}
 	}
-	return c.deliveries.lastSent.Add(WidenAfter)
+	return c.deliveries.startTimes()[n-h.concurrency].Add(WidenAfter)
 }
 
-// pickUntried selects the next event of a stream that is not failing, or returns nil. Bad events tend to be adjacent,
-// so it alternates between the last such stream and positions that are spread evenly over the window. n numbers the
-// probes.
+// pickUntried selects the next event of a stream that is not failing, or returns nil. Events that fail or hang tend to
+// be adjacent, so it selects the last such stream for an even n, and otherwise positions that are spread evenly over the
+// window.
 func (w *window) pickUntried(n int) []*item {
 	var untried []*item
 	for _, it := range w.items {

@@ -11,20 +11,17 @@ import (
 // checkpoint position, and delivered concurrently with the other streams. When it has caught up with the position, it
 // rejoins the window. This preserves its order and does not affect the position.
 
-// StreamRead requests up to one batch of a held stream's matching events, from a revision up to an offset. If the key
-// has EventRevision set, it requests only that event.
+// StreamRead requests up to one batch of a held stream's matching events, from a revision up to an offset.
 type StreamRead struct {
 	HoldKey  subscription.HoldKey
 	Revision uint64
 	UpTo     uint64
 	Epoch    uint64
-
-	Replays  int               // the number of replays that share the lane's memory
-	Retained position.Position // for a deferred stream, the position after which no event may have been trimmed
-	// For a parked commit, Before is the position that precedes it, and Last is the offset of its last event. Last is 0
-	// for any other hold.
-	Before position.Position
-	Last   uint64
+	// Commit is set for a parked commit. It requests all events of any stream between After and UpTo instead.
+	Commit bool
+	// After is set for a parked commit or a deferred stream. It is a position that precedes the first event.
+	After   position.Position
+	Replays int // the number of replays that share the lane's memory
 
 	replay *replay // the replay that requested the read
 }
@@ -41,6 +38,9 @@ func (c *Core) Replayed(now time.Time, req StreamRead, events []subscription.Eve
 	for i := range events {
 		r.queue = append(r.queue, &item{event: &events[i], stream: s})
 	}
+	if r.newer != nil {
+		c.splitOffNewer(r)
+	}
 	if len(r.queue) == 0 {
 		c.continueReplay(r)
 	}
@@ -56,23 +56,18 @@ func (c *Core) ReplayFailed(now time.Time, req StreamRead) {
 // continueReplay handles a replay whose queue is empty. It requests the events that the position has passed in the
 // meantime, or releases the hold if the stream has caught up.
 func (c *Core) continueReplay(r *replay) {
-	if r.more || r.key.EventRevision == 0 && r.upTo < c.window.stream(r.key).passed {
+	if r.key.EventRevision == 0 && (r.more || r.upTo < c.window.stream(r.key).passed) {
 		r.read = ioNeeded
 		return
 	}
 	c.releaseHold(r.key)
 }
 
-// replayed advances a hold past a successful delivery.
-func (c *Core) replayed(d *Delivery) {
-	r, last := d.replay, d.items[len(d.items)-1]
-	r.queue = r.queue[len(d.items):]
-	advanceHold(&c.checkpoint, r.key, last)
-	if c.writes.changed(c.now); r.key.EventRevision != 0 {
-		c.releaseHold(r.key)
-		return
-	}
-	if len(r.queue) == 0 {
+// replayed advances a hold past the first n events of its replay, which have been delivered.
+func (c *Core) replayed(r *replay, n int) {
+	advanceHold(&c.checkpoint, r.key, r.queue[n-1])
+	c.writes.changed(c.now)
+	if r.queue = r.queue[n:]; len(r.queue) == 0 {
 		c.continueReplay(r)
 	}
 }

@@ -1,6 +1,7 @@
 package lane
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 	"time"
@@ -15,8 +16,7 @@ type retries struct {
 	replays []*replay                                  // in progress
 	nextTry time.Time                                  // when to check the holds for due retries
 	awaited uint64                                     // the highest offset that the position must reach for a due retry to start
-	// messages holds the sink's last message about each held event; see holdmessages.go.
-	messages map[subscription.HoldKey]string
+	notes   map[subscription.HoldKey]failureNote       // by held event
 }
 
 // maxReplays limits concurrent replays, because each buffers events in memory.
@@ -27,16 +27,21 @@ type replay struct {
 	key   subscription.HoldKey
 	queue []*item
 	read  ioState
-	upTo  uint64 // the offset limit of the last read
-	more  bool   // the last read did not return all events
+	upTo  uint64                         // the offset limit of the last read
+	more  bool                           // the last read did not return all events
+	newer map[uint64]*subscription.Event // by revision; nil unless Core.reappliesNewer
 }
 
 // replaysDue starts the replays that are due, and returns a read for each replay that needs more events. The
 // checkpoint's position limits the reads.
 func (c *Core) replaysDue() (reads []StreamRead) {
 	q, position := &c.retries, c.checkpoint.Position
-	if len(q.replays) < maxReplays && !q.nextTry.After(c.now) {
-		q.beginReplays(c.now, position.Offset, &c.window)
+	limit := maxReplays
+	if c.mode.IsStrict() { // any of them may have the next event; see oldestReplay
+		limit = len(q.holds)
+	}
+	if len(q.replays) < limit && !q.nextTry.After(c.now) {
+		q.beginReplays(c.now, position.Offset, &c.window, limit)
 	}
 	for _, r := range q.replays {
 		if r.read != ioNeeded {
@@ -45,13 +50,15 @@ func (c *Core) replaysDue() (reads []StreamRead) {
 		h := q.holds[r.key]
 		r.read, r.upTo = ioPending, position.Offset
 		read := StreamRead{HoldKey: r.key, Revision: h.Revision, UpTo: r.upTo, Epoch: c.epoch, replay: r, Replays: len(q.replays)}
-		if h.FirstOffset != 0 {
-			read.Before, read.Last = position, h.Offset
-			read.Before.Offset = h.FirstOffset - 1
+		if r.key.EventRevision != 0 {
+			read.UpTo, read.Commit = h.Offset, h.FirstOffset != 0
 		}
-		if h.Deferred() {
-			read.Retained = position
-			read.Retained.Offset = h.Offset - 1
+		if c.reappliesNewer(r.key) {
+			read.UpTo, r.newer = max(h.Offset, c.checkpoint.Reached), map[uint64]*subscription.Event{}
+		}
+		if read.Commit || h.Deferred() {
+			read.After = position
+			read.After.Offset = cmp.Or(h.FirstOffset, h.Offset) - 1
 		}
 		reads = append(reads, read)
 	}
@@ -75,7 +82,7 @@ func (q *retries) endReplay(p subscription.HoldKey) {
 
 // beginReplays starts the replays that are due and computes when the next one is. A hold cannot be replayed until the
 // position has passed it.
-func (q *retries) beginReplays(now time.Time, position uint64, w *window) {
+func (q *retries) beginReplays(now time.Time, position uint64, w *window, limit int) {
 	q.nextTry, q.awaited = farFuture, 0
 	for _, p := range slices.SortedFunc(maps.Keys(q.holds), subscription.CompareHoldKeys) {
 		h := q.holds[p]
@@ -88,7 +95,7 @@ func (q *retries) beginReplays(now time.Time, position uint64, w *window) {
 		case h.Offset > position:
 			q.awaited = max(q.awaited, h.Offset)
 			q.scheduleRetry(now)
-		case len(q.replays) == maxReplays:
+		case len(q.replays) == limit:
 			q.scheduleRetry(now)
 		default:
 			q.replays = append(q.replays, &replay{key: p})
@@ -112,42 +119,41 @@ func (q *retries) postpone(now time.Time, p subscription.HoldKey, after time.Dur
 	q.scheduleRetry(time.UnixMilli(h.RetryAt))
 }
 
-// pickReplay selects the next batch from the replays, which take turns. An event that has failed before is sent on its
-// own. Failing streams are omitted unless mayRetry is set.
-func (q *retries) pickReplay(batchSize int, strict, mayRetry bool) ([]*item, *replay) {
+// pickReplay fills d with the next batch of the replays, which take turns, and reports whether there is one. An event
+// that has failed before is sent on its own. Failing streams are omitted unless mayRetry is set.
+func (c *Core) pickReplay(d *Delivery, mayRetry bool) bool {
+	q, suspect := &c.retries, c.health.suspect
 	for i, r := range q.replays {
-		if len(r.queue) == 0 || r.queue[0].stream.inFlight > 0 || r.queue[0].stream.failing && !mayRetry {
+		if len(r.queue) == 0 || r.queue[0].stream.inFlight > 0 || r.queue[0].stream.failing && !mayRetry || suspect != nil && suspect.final && suspect.key == r.key {
 			continue
 		}
 		q.replays = append(slices.Delete(q.replays, i, i+1), r)
-		n := min(len(r.queue), batchSize)
-		if q.holds[r.key].Attempts > 0 || strict {
+		n := min(len(r.queue), c.health.batchSize)
+		if h := q.holds[r.key]; h.FirstOffset != 0 {
+			n = len(r.queue)
+		} else if h.Attempts > 0 {
 			n = 1
 		}
-		if q.holds[r.key].FirstOffset != 0 {
-			n = len(r.queue)
-		}
-		return r.queue[:n:n], r
+		d.items, d.replay = r.queue[:n:n], r
+		return true
 	}
-	return nil, nil
+	return false
 }
 
-// postponeReplay postpones the replay that a failed delivery belongs to, if any, until the given time. It moves the
-// hold past filtered events to the one that failed, so that an operator can skip it.
-func (q *retries) postponeReplay(now time.Time, d *Delivery, until time.Time) {
-	if d.replay == nil || q.replayOf(d.replay.key) != d.replay {
-		return
+// pointAtFailure moves the hold of a failed replay past filtered events to the one that failed, so that an operator can
+// skip it.
+func (q *retries) pointAtFailure(d *Delivery) {
+	if d.replay != nil && q.replayOf(d.replay.key) == d.replay {
+		h, e := q.holds[d.replay.key], d.items[0].event
+		h.Revision, h.Offset, h.Recorded, h.Deletion = e.View.Revision, e.View.Offset, e.View.Recorded, e.Removes()
+		q.holds[d.replay.key] = h
 	}
-	h := q.holds[d.replay.key]
-	h.Revision = d.items[0].event.View.Revision
-	q.holds[d.replay.key] = h
-	q.postpone(now, d.replay.key, until.Sub(now))
 }
 
-// honorRetryAfter delays the next retry of an event for as long as the sink requested.
-func (q *retries) honorRetryAfter(now time.Time, p subscription.HoldKey, after time.Duration) {
-	if h, held := q.holds[p]; held && !h.Parked() && after > 0 {
-		q.postpone(now, p, after)
+// postponeReplay postpones the replay that a failed delivery belongs to, if any, until the lane's backoff ends.
+func (c *Core) postponeReplay(d *Delivery) {
+	if d.replay != nil && c.retries.replayOf(d.replay.key) == d.replay {
+		c.retries.postpone(c.now, d.replay.key, c.health.backoffUntil.Sub(c.now))
 	}
 }
 

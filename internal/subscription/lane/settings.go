@@ -52,7 +52,7 @@ type Mode struct {
 	origin subscription.Origin
 }
 
-// modeKind is the part of a Mode that depends on the sink. Each kind from modeTransactions on extends the previous one.
+// modeKind is the part of a Mode that depends on the sink. The methods of Mode depend on the order.
 type modeKind uint8
 
 const (
@@ -63,6 +63,7 @@ const (
 	modeTransactions
 	modeRows
 	modeUpserts
+	modeVersioned
 	modeMirror
 )
 
@@ -88,8 +89,11 @@ var (
 	Rows = Mode{kind: modeRows}
 	// WholeUnits is like Rows in strict order, but a unit is retried, parked and skipped as a whole.
 	WholeUnits = Mode{kind: modeRows, strict: true, whole: true}
-	// Upserts is like Rows, but records gesta.refused events as dead letters instead of passing them to the sink.
+	// Upserts is like Rows, but records gesta.refused events as dead letters instead of passing them to the sink. A
+	// replayed event is delivered together with the newer events of its stream, which the sink applies again.
 	Upserts = Mode{kind: modeUpserts}
+	// VersionedUpserts is like Upserts, but replays an event on its own, because the sink ignores older versions of a row.
+	VersionedUpserts = Mode{kind: modeVersioned}
 	// Mirror is like Upserts, but delivers in log order, and never splits a unit or parks a stream.
 	Mirror = Mode{kind: modeMirror}
 )

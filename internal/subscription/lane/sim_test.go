@@ -56,6 +56,8 @@ type simulation struct {
 	source *simSource
 	// rewinds, if not nil, makes the sink run custom statements.
 	rewinds *simRewinds
+	// omits, if not nil, reports whether an event is hidden from the lane, although the filter selects it.
+	omits func(*subscription.Event) bool
 }
 
 // streamVersion is the per-stream state of a sink that discards stale deliveries.
@@ -117,6 +119,11 @@ func (w *simulation) grow(n int) {
 
 // selects omits some events, like a filter.
 func selects(e *subscription.Event) bool { return e.View.Offset%7 != 3 || e.IsDefinition() }
+
+// reads reports whether the lane reads an event. No filter applies to a tombstone.
+func (w *simulation) reads(e *subscription.Event) bool {
+	return (selects(e) || e.Removes()) && (w.omits == nil || !w.omits(e))
+}
 
 func (w *simulation) logf(format string, args ...any) {
 	if *seed != 0 {
@@ -187,12 +194,17 @@ func (w *simulation) read(s *simWorker) bool {
 	for w.source != nil && upTo < uint64(len(w.log)) && w.source.commit[upTo+1] == w.source.commit[upTo] {
 		upTo++
 	}
+	for upTo < uint64(len(w.log)) && w.log[upTo].Commit != 0 && w.log[upTo].Commit == w.log[upTo-1].Commit && w.source == nil {
+		upTo++
+	}
 	if upTo == s.fed {
 		return false
 	}
 	var events []subscription.Event
 	for _, e := range w.log[s.fed:upTo] {
-		if selects(&e) {
+		if w.reads(&e) {
+			joins := w.source == nil && (w.settings.Mode.Is(Commits) || w.settings.Mode.HasUnits())
+			e.Joined = joins && len(events) > 0 && e.Commit != 0 && e.Commit == events[len(events)-1].Commit
 			events = append(events, e)
 		}
 	}
@@ -216,7 +228,7 @@ func (w *simulation) work(s *simWorker) {
 			s.ops = append(s.ops, func() { w.load(s) })
 		}
 		for _, d := range k.Deliver {
-			w.logf("%d sends%s", s.number, offsets(d))
+			w.logf("%d sends%s", s.number, (*offsetsOf)(d))
 			s.ops = append(s.ops, func() { w.deliver(s, d) })
 		}
 		for _, req := range k.Streams {
@@ -227,6 +239,11 @@ func (w *simulation) work(s *simWorker) {
 		}
 	}
 }
+
+// offsetsOf formats a delivery only if it is logged.
+type offsetsOf Delivery
+
+func (d *offsetsOf) String() string { return offsets((*Delivery)(d)) }
 
 func offsets(d *Delivery) (s string) {
 	for _, e := range d.Events {
@@ -271,10 +288,14 @@ func (w *simulation) stream(s *simWorker, req StreamRead) {
 	var events []subscription.Event
 	more := false
 	for _, e := range w.log[:req.UpTo] {
-		if string(e.View.Key) != req.HoldKey.Key || e.View.Revision < req.Revision || !selects(&e) || req.HoldKey.EventRevision != 0 && e.View.Revision > req.Revision {
+		wanted := string(e.View.Key) == req.HoldKey.Key && e.View.Revision >= req.Revision
+		if req.Commit {
+			wanted = e.View.Offset > req.After.Offset
+		}
+		if !wanted || !w.reads(&e) {
 			continue
 		}
-		if more = len(events) == 3; more {
+		if more = len(events) == 3 && req.HoldKey.EventRevision == 0; more {
 			break
 		}
 		events = append(events, e)
@@ -499,29 +520,30 @@ func (w *simulation) settle() {
 	}
 }
 
-func simulate(t *testing.T, exact bool, prepare ...func(*simulation)) {
-	first, last := uint64(1), uint64(seeds())
-	if len(prepare) > 0 && *seedsFlag == 0 {
-		last = max(last/4, 1) // these logs are longer, and their checks are slower
-	}
-	if *seed != 0 {
-		first, last = *seed, *seed
-	}
-	for n := first; n <= last; n++ {
-		ok := t.Run(fmt.Sprint(n), func(t *testing.T) {
-			w := newSimulation(t, n, exact)
-			for _, f := range prepare {
-				f(w)
-			}
-			for range cmp.Or(w.r.IntN(600), 1) {
-				w.step()
-			}
-			w.settle()
-		})
-		if !ok {
-			t.Fatalf("reproduce with: go test -run '%s' -seed %d", t.Name(), n)
+// forEachSeed runs a test for the seeds from 1 to n, or for the one that the flag -seed selects.
+func forEachSeed(t *testing.T, n int, test func(t *testing.T, seed uint64)) {
+	for i := cmp.Or(*seed, 1); i <= cmp.Or(*seed, uint64(cmp.Or(*seedsFlag, n))); i++ {
+		if !t.Run(fmt.Sprint(i), func(t *testing.T) { test(t, i) }) {
+			t.Errorf("reproduce with: go test -run '%s' -seed %d", t.Name(), i)
 		}
 	}
+}
+
+func simulate(t *testing.T, exact bool, prepare ...func(*simulation)) {
+	n := seeds()
+	if len(prepare) > 0 {
+		n = max(n/4, 1) // these logs are longer, and their checks are slower
+	}
+	forEachSeed(t, n, func(t *testing.T, seed uint64) {
+		w := newSimulation(t, seed, exact)
+		for _, f := range prepare {
+			f(w)
+		}
+		for range cmp.Or(w.r.IntN(600), 1) {
+			w.step()
+		}
+		w.settle()
+	})
 }
 
 func TestSimulationTxSink(t *testing.T) { simulate(t, true) }

@@ -21,13 +21,15 @@ type flowSimulation struct {
 	*simulation
 	worker         *simWorker
 	faultyResponse func() (time.Duration, error)
-	responses      []simResponse // ordered by time
+	onResponse     func(simResponse) error // applies a delivery when its response is due
+	responses      []simResponse           // ordered by time
 	revisions      map[string]uint64
 	appended       map[uint64]time.Time // the healthy events that the sink has not received
 }
 
 // simResponse is the sink's pending response to a delivery.
 type simResponse struct {
+	after    time.Duration
 	at       time.Time
 	delivery *Delivery
 	err      error
@@ -36,6 +38,7 @@ type simResponse struct {
 func newFlowSimulation(w *simulation) *flowSimulation {
 	f := &flowSimulation{simulation: w, revisions: map[string]uint64{}, appended: map[uint64]time.Time{}}
 	w.log, w.poison, w.faultsDisabled, w.consumers = nil, nil, true, f.receive
+	f.onResponse = f.apply
 	w.settings.Mode.strict, w.settings.OnError, w.settings.Concurrency, w.settings.WindowEvents = false, ParkStream, 4+w.r.IntN(5), 128
 	return f
 }
@@ -44,8 +47,8 @@ func newFlowSimulation(w *simulation) *flowSimulation {
 func (f *flowSimulation) append(key string, n int) {
 	for range n {
 		f.revisions[key]++
-		e := subscription.Event{View: eventwire.View{Topic: []byte("t"), Key: []byte(key), Offset: uint64(len(f.log)) + 1, Revision: f.revisions[key]}}
-		if f.log = append(f.log, e); strings.HasPrefix(key, "good") && selects(&e) {
+		e := subscription.Event{View: eventwire.View{Topic: []byte("t"), Key: []byte(key), Offset: uint64(len(f.log)) + 1, Revision: f.revisions[key], Recorded: f.now.UnixNano()}}
+		if f.log = append(f.log, e); strings.HasPrefix(key, "good") && f.reads(&e) {
 			f.appended[e.View.Offset] = f.now
 		}
 	}
@@ -65,25 +68,29 @@ func (f *flowSimulation) receive(_ *simWorker, d *Delivery) {
 	if slices.ContainsFunc(d.Events, func(e subscription.Event) bool { return !strings.HasPrefix(string(e.View.Key), "good") }) {
 		elapsed, err = f.faultyResponse()
 	}
-	f.responses = append(f.responses, simResponse{f.now.Add(elapsed), d, err})
+	f.schedule(simResponse{after: elapsed, delivery: d, err: err})
+}
+
+// schedule adds a pending response.
+func (f *flowSimulation) schedule(r simResponse) {
+	r.at = f.now.Add(r.after)
+	f.responses = append(f.responses, r)
 	slices.SortStableFunc(f.responses, func(a, b simResponse) int { return a.at.Compare(b.at) })
 }
 
-// respond passes the earliest response to the core.
-func (f *flowSimulation) respond() {
-	r := f.responses[0]
-	f.responses = f.responses[1:]
-	if r.err == nil {
-		if f.settings.Mode.IsTransactional() {
-			r.err = f.commit(r.delivery)
-		} else {
-			f.arrive(r.delivery)
-		}
-		for _, e := range r.delivery.Events {
-			delete(f.appended, e.View.Offset)
-		}
+// apply passes a delivery to the sink, unless its response is a failure.
+func (f *flowSimulation) apply(r simResponse) error {
+	if r.err != nil {
+		return r.err
 	}
-	f.worker.core.Delivered(f.now, r.delivery.ID, r.err)
+	for _, e := range r.delivery.Events {
+		delete(f.appended, e.View.Offset)
+	}
+	if f.settings.Mode.IsTransactional() {
+		return f.commit(r.delivery)
+	}
+	f.arrive(r.delivery)
+	return nil
 }
 
 // run advances the clock by d. The core is called only after an input and at the time that it has requested.
@@ -110,7 +117,9 @@ func (f *flowSimulation) run(d time.Duration) {
 			return
 		}
 		if f.now = next; len(f.responses) > 0 && f.responses[0].at.Equal(next) {
-			f.respond()
+			r := f.responses[0]
+			f.responses = f.responses[1:]
+			s.core.Delivered(f.now, r.delivery.ID, f.onResponse(r))
 		}
 	}
 }
@@ -189,19 +198,13 @@ func TestSimulationFlow(t *testing.T) {
 		}},
 	} {
 		t.Run(name, func(t *testing.T) {
-			first, last := uint64(1), uint64(cmp.Or(*seedsFlag, max(seeds()/40, 2)))
-			if *seed != 0 {
-				first, last = *seed, *seed
-			}
-			for n := first; n <= last; n++ {
-				t.Run(fmt.Sprint(n), func(t *testing.T) {
-					f := newFlowSimulation(newSimulation(t, n, scenario.transactional && n%2 == 0))
-					scenario.prepare(f)
-					f.checkFlow()
-					f.consumers = nil
-					f.settle()
-				})
-			}
+			forEachSeed(t, max(seeds()/40, 2), func(t *testing.T, seed uint64) {
+				f := newFlowSimulation(newSimulation(t, seed, scenario.transactional && seed%2 == 0))
+				scenario.prepare(f)
+				f.checkFlow()
+				f.consumers = nil
+				f.settle()
+			})
 		})
 	}
 }

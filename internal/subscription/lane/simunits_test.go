@@ -48,7 +48,7 @@ func withSource(w *simulation) {
 		commit: map[uint64]int{}, transaction: map[uint64]int{}, ends: map[string]uint64{}, divisible: map[int]bool{},
 		revisions: map[subscription.HoldKey]uint64{}, tables: map[string]*tabledef.Table{}, lost: map[uint64]bool{}, healthy: w.r.IntN(2) == 0,
 	}
-	w.settings.Mode.kind, w.log = modeUpserts, nil
+	w.settings.Mode.kind, w.log = modeVersioned, nil
 	w.grow(10 + w.r.IntN(40))
 	clear(w.poison)
 	for n := w.r.IntN(4); n > 0 && !w.source.healthy; n-- {
@@ -152,7 +152,7 @@ func (w *simulation) assemble(s *simWorker, events []subscription.Event) ([]subs
 
 // skipInMirror skips the transaction that blocks a mirror, or one of its events.
 func (w *simulation) skipInMirror(s *simWorker) {
-	unit := s.core.failingUnit()
+	unit := s.core.failingItems()
 	if len(unit) == 0 {
 		return
 	}

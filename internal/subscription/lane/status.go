@@ -46,8 +46,9 @@ type Status struct {
 	// Loaded is set if the worker has loaded its checkpoint. Otherwise, Last is its previous checkpoint, if any.
 	Loaded bool
 	Last   *subscription.Checkpoint
-	// Restart is the time of the last restart. A history change does not count, because it skips no event.
-	Restart int64
+	// MissedDeletions is the last time at which the position may have passed a tombstone that was not delivered, in Unix
+	// milliseconds. That happens in a restart, a skip or a parked commit, but not in a history change.
+	MissedDeletions int64
 	// Pending is the number of incomplete events up to the offset Scanned.
 	Pending, Scanned uint64
 	// Awaiting is set while the lane waits for the rest of a source transaction.
@@ -80,6 +81,9 @@ func (s *Status) Undelivered() time.Time {
 type Held struct {
 	subscription.HoldKey
 	subscription.Hold
+	// Detail is Reason followed by the sink's message, and is marked by package sensitive. It is empty if the message is
+	// not known.
+	Detail string
 }
 
 // Status returns the part of the lane's status that the core knows.
@@ -89,6 +93,9 @@ func (c *Core) Status(now time.Time) Status {
 	if s.SetProgress(&c.checkpoint); !s.Loaded && c.loads > 0 {
 		last := c.checkpoint.Clone()
 		s.Last = &last
+	}
+	for i, h := range s.Held {
+		s.Held[i].Detail = c.retries.notes[h.Event(h.Revision)].detail
 	}
 	h := &c.health
 	if h.lastFailure != nil {
@@ -109,8 +116,8 @@ func (c *Core) Status(now time.Time) Status {
 		s.State, s.Reason = subscription.Retrying, c.health.stallReason(c.settings.Name)
 	case c.load != ioDone:
 		s.State, s.Reason = subscription.Starting, s.LastError
-	case h.lastFailure != nil && h.lastFailure.Partial && c.checkpoint.Holds[h.lastFailedStream].Attempts > 0:
-		s.State, s.Reason = subscription.Retrying, fmt.Sprintf("stream %s is waiting while others continue: %s", h.lastFailedStream, h.lastFailure)
+	case h.lastFailure != nil && h.lastFailure.Partial && c.checkpoint.Holds[h.lastFailed.Stream()].Attempts > 0:
+		s.State, s.Reason = subscription.Retrying, fmt.Sprintf("stream %s is waiting while others continue: %s", h.lastFailed.Stream(), h.lastFailure)
 	case h.unattributed && hasFailingHold(&c.checkpoint): // the event may have been parked or skipped since
 		s.State, s.Reason = subscription.Retrying, c.health.unattributedReason(c.settings.Name)
 	default:
@@ -155,13 +162,17 @@ func hasFailingHold(c *subscription.Checkpoint) bool {
 
 // SetProgress copies the position and holds from a checkpoint.
 func (s *Status) SetProgress(at *subscription.Checkpoint) {
-	s.Position, s.Reached, s.Restart, s.Held = at.Position, at.Reached, restartAt(at, 0), nil
+	s.Position, s.Reached, s.MissedDeletions, s.Held = at.Position, at.Reached, max(restartAt(at, 0), at.SkippedDeletion), nil
 	s.Pending, s.Scanned, s.Oldest = 0, at.Position.Offset, time.Time{}
 	for _, p := range slices.SortedFunc(maps.Keys(at.Holds), subscription.CompareHoldKeys) {
-		if h := at.Holds[p]; h.Deferred() {
+		h := at.Holds[p]
+		if h.Deletion && h.FirstOffset != 0 { // the hold does not name the commit's other streams
+			s.MissedDeletions = max(s.MissedDeletions, time.Unix(0, h.Recorded).UnixMilli())
+		}
+		if h.Deferred() {
 			s.addDeferred(h)
 		} else {
-			s.Held = append(s.Held, Held{p, h})
+			s.Held = append(s.Held, Held{HoldKey: p, Hold: h})
 		}
 	}
 }
@@ -169,8 +180,8 @@ func (s *Status) SetProgress(at *subscription.Checkpoint) {
 // stallReason describes the failure that is being retried. name is the name of the subscription.
 func (h *health) stallReason(name string) string {
 	text := fmt.Sprintf("delivery is stalled: %s", h.lastFailure)
-	if h.lastFailedRevision > 0 && h.lastFailure.Fault != subscription.FaultSink && h.lastFailure.Fault != subscription.FaultTransient && !h.lastFailure.Partial {
-		text += fmt.Sprintf("; the last attempted event was revision %d of %s; if it is the cause, skip it with %s", h.lastFailedRevision, h.lastFailedStream, SkipCommand(name, h.lastFailedStream, h.lastFailedRevision))
+	if h.lastFailed.EventRevision > 0 && h.lastFailure.Fault != subscription.FaultSink && h.lastFailure.Fault != subscription.FaultTransient && !h.lastFailure.Partial {
+		text += fmt.Sprintf("; the last attempted event was revision %d of %s; if it is the cause, skip it with %s", h.lastFailed.EventRevision, h.lastFailed.Stream(), SkipCommand(name, h.lastFailed))
 	}
 	return text
 }
@@ -178,15 +189,15 @@ func (h *health) stallReason(name string) string {
 // unattributedReason describes a failure that cannot be attributed yet. name is the name of the subscription.
 func (h *health) unattributedReason(name string) string {
 	return fmt.Sprintf("revision %d of %s is failing and is being retried; it is not parked, because failures count toward on_error only while other streams succeed, which rules out an outage; check the sink or consumers or, if the event is the cause, skip it with %s",
-		h.lastFailedRevision, h.lastFailedStream, SkipCommand(name, h.lastFailedStream, h.lastFailedRevision))
+		h.lastFailed.EventRevision, h.lastFailed.Stream(), SkipCommand(name, h.lastFailed))
 }
 
 // SkipCommand returns the CLI command that skips an event.
-func SkipCommand(name string, at subscription.HoldKey, revision uint64) string {
+func SkipCommand(name string, at subscription.HoldKey) string {
 	if _, ok := action.KindOf(name); ok {
 		return "`gesta actions abandon`"
 	}
-	return fmt.Sprintf("`gesta subscriptions skip %s %s %d`", name, usertext.ShellWord(at.Stream().String()), revision)
+	return fmt.Sprintf("`gesta subscriptions skip %s %s %d`", name, usertext.ShellWord(at.Stream().String()), at.EventRevision)
 }
 
 // FilterErrors summarizes the events that were not delivered because the filter expression failed on them.

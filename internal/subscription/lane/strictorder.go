@@ -12,6 +12,51 @@ import (
 // In strict order, the first remaining event is part of every delivery, so other streams cannot attribute its failure.
 // The error policy counts the sink's rejections instead.
 
+// oldestReplay returns the replay with the next event in strict order. behind is set if the position has passed events
+// of a stream that is not parked, as after a change to strict order. The window then waits for the replays, and oldest
+// is nil until all of them have been read.
+func (c *Core) oldestReplay() (oldest *replay, behind bool) {
+	if !c.mode.IsStrict() {
+		return nil, false
+	}
+	unread := 0
+	for p, h := range c.checkpoint.Holds {
+		if p.EventRevision == 0 && !h.Parked() && h.Offset <= c.checkpoint.Position.Offset {
+			unread++
+		}
+	}
+	for _, r := range c.retries.replays {
+		if r.key.EventRevision != 0 || len(r.queue) == 0 {
+			continue
+		}
+		if unread--; oldest == nil || r.queue[0].offset() < oldest.queue[0].offset() {
+			oldest = r
+		}
+	}
+	if unread > 0 {
+		return nil, true
+	}
+	return oldest, oldest != nil
+}
+
+// pickFirst selects the first incomplete events of the window, up to one that is left to a replay. It omits parked
+// streams. A transaction or a commit consists of one unit.
+func (c *Core) pickFirst() (picked []*item) {
+	byUnit, bytes := c.mode.IsTransactional() || c.mode.whole, 0
+	for _, it := range c.window.items {
+		if it.state == itemDone || it.stream.held && c.checkpoint.Holds[it.stream.key].Parked() {
+			continue
+		}
+		bytes += len(it.event.Recorded)
+		full := len(picked) >= c.health.batchSize || bytes > c.settings.BatchBytes
+		if it.stream.held || len(picked) > 0 && (byUnit && it.unit != picked[0].unit || !byUnit && full) {
+			break
+		}
+		picked = append(picked, it)
+	}
+	return picked
+}
+
 // handleStrictFailure handles a rejected event in strict order. The lane retries it until the error policy applies.
 func (c *Core) handleStrictFailure(d *Delivery, f *subscription.Failure) {
 	if d.isLate() {
@@ -48,27 +93,25 @@ func (c *Core) applyErrorPolicyStrict(it *item, f *subscription.Failure) bool {
 	return false
 }
 
-// parkSingle parks one event, so that an operator can inspect and replay it, and continues past it. In
-// a mode with whole units, it parks the event's whole commit.
+// parkSingle parks one event, so that an operator can inspect and replay it, and continues past it. If
+// the mode keeps units whole, it parks the whole commit, with one hold on its last event.
 func (c *Core) parkSingle(first *item, f *subscription.Failure) bool {
 	parked := c.withRestOfCommit(first)
 	it := parked[len(parked)-1]
-	at := subscription.HoldKey{Topic: it.stream.key.Topic, Key: it.stream.key.Key, EventRevision: it.event.View.Revision}
+	at := it.key()
 	if !canHold(&c.checkpoint, at) {
 		c.backOffAtHoldLimit(f)
 		return false
 	}
-	attempts := max(c.health.attempts, 1)
-	since := c.now
-	if attempts > 1 {
-		since = c.health.failingSince
+	hold := subscription.Hold{
+		Revision: at.EventRevision, Offset: it.offset(), Recorded: it.event.View.Recorded,
+		Attempts: max(c.health.attempts-1, 0), Since: c.health.failingSince.UnixMilli(), // before the last attempt
 	}
-	hold := subscription.Hold{Revision: it.event.View.Revision, Offset: it.offset(), Recorded: it.event.View.Recorded, Attempts: attempts, Since: since.UnixMilli()}
 	if c.mode.whole {
 		hold.FirstOffset = first.offset()
 	}
-	c.checkpoint.Holds[at] = hold
-	c.recordHoldFailure(at, it.event, f)
+	hold.Deletion = slices.ContainsFunc(parked, func(it *item) bool { return it.event.Removes() })
+	c.recordHoldFailure(at, hold, it.event, f)
 	c.unparkIfDeleted(at)
 	c.counts.Parked++
 	c.writes.required = true // store the hold before delivering later events
@@ -78,7 +121,7 @@ func (c *Core) parkSingle(first *item, f *subscription.Failure) bool {
 	return true
 }
 
-// withRestOfCommit returns an event and, in a mode with whole units, the later events of its commit.
+// withRestOfCommit returns an event and, if the mode keeps units whole, the later events of its commit.
 func (c *Core) withRestOfCommit(it *item) []*item {
 	if i := slices.Index(c.window.items, it); c.mode.whole && i >= 0 {
 		return c.window.pickUnit(i)
@@ -94,110 +137,29 @@ func (c *Core) parkFailedReplay(d *Delivery, f *subscription.Failure) {
 	c.makeFinal()
 	p := d.replay.key
 	h := c.checkpoint.Holds[p]
-	h.Attempts, h.RetryAt = h.Attempts+1, 0
-	if h.Since == 0 {
-		h.Since = c.now.UnixMilli()
-	}
+	h.RetryAt = 0
 	c.retries.endReplay(p)
-	c.checkpoint.Holds[p] = h
-	c.recordHoldFailure(p, d.items[0].event, f)
+	c.recordHoldFailure(p, h, d.items[0].event, f)
 	c.unparkIfDeleted(p)
-	c.writes.changed(c.now)
 }
 
-// parkStrict handles a permanent failure in strict order. Unless the error policy skips or parks the event, the lane
-// stops for an operator.
-func (c *Core) parkStrict(d *Delivery, f *subscription.Failure) {
-	it := d.items[0]
-	switch {
-	case d.isLate():
-		c.parkFailedReplay(d, f)
-	case c.settings.OnError == SkipEvent || c.settings.OnError == ParkEvent:
-		c.applyErrorPolicyStrict(it, f)
-	default:
-		c.health.stop(fmt.Sprintf("revision %d of %s failed permanently (%s) and blocks later events because the order is strict; "+
-			"skip it with %s", it.event.View.Revision, it.stream.key, f, SkipCommand(c.settings.Name, it.stream.key, it.event.View.Revision)))
-	}
-}
-
-// skipFirst skips the first event of a failed delivery. With whole units, it also skips the rest of its commit.
-func (c *Core) skipFirst(it *item) {
-	for _, it := range c.withRestOfCommit(it) {
-		c.skipItem(it)
-	}
-}
-
-// skipItem completes a buffered event without delivering it, and counts it as skipped.
-func (c *Core) skipItem(it *item) {
-	c.makeFinal()
-	c.counts.Skipped++
-	c.passItem(it)
-}
-
-// passItem marks an event in the window as complete without delivering it.
-func (c *Core) passItem(it *item) {
-	it.state = itemDone
-	if !c.mode.IsTransactional() { // for a TxSink, Reached counts only committed events
-		c.checkpoint.Reached = max(c.checkpoint.Reached, it.offset())
-	}
-	c.health.attempts = 0
-	c.writes.changed(c.now)
-	c.advancePosition()
-}
-
-// SkipFailing skips the failing event, or a mirror's failing unit. If a retry is in flight, it is canceled first.
-func (c *Core) SkipFailing(now time.Time) error {
+// ParkFailing moves the failing event or commit of a lane with strict order to the dead-letter queue, regardless of its
+// remaining attempts.
+func (c *Core) ParkFailing(now time.Time) error {
 	if c.now = now; c.needsResume() {
 		return errNeedsResume
 	}
-	it, failing := c.blockingItem(), failingHolds(&c.checkpoint)
+	failing := c.failingItems()
 	switch {
-	case c.mode.Is(Mirror) && c.skipFailingUnit():
-	case it != nil && it.state == itemInFlight:
-		c.deliveries.skipInFlight(it)
-	case it != nil:
-		c.skipFirst(it)
-	case len(failing) == 1 && !c.mode.IsStrict():
-		c.counts.Skipped++
-		c.skipHeld(failing[0])
-	case len(failing) > 1 && !c.mode.IsStrict():
-		return errs.New(errs.Invalid, "%d events or streams are failing; specify which one to skip (see `gesta subscriptions describe`)", len(failing))
-	default:
-		return errs.New(errs.NotFound, "no failing event to skip; see `gesta subscriptions describe`")
+	case !c.mode.IsStrict() || c.settings.OnError != ParkEvent:
+		return errs.New(errs.Invalid, "parking a failing event requires `order: strict` and `on_error: park_event`").With("field", "park")
+	case len(failing) == 0:
+		return errs.New(errs.NotFound, "no failing event to park; see `gesta subscriptions describe`")
+	case failing[0].state == itemInFlight:
+		return errs.New(errs.Busy, "the failing event is being retried; repeat the request when that attempt has ended")
+	case !c.parkSingle(failing[0], &subscription.Failure{Reason: subscription.ParkedByOperator}):
+		return errs.New(errs.Rejected, "the dead-letter queue is full; replay or skip some of its events")
 	}
 	c.health.resume()
-	c.writes.required = true
 	return nil
-}
-
-// slowResponse is how long the sink may take to respond before SkipFailing treats the event as failing and the status
-// reports the delay.
-const slowResponse = 10 * time.Second
-
-// blockingItem returns the event that blocks the lane because it failed or has had no response for too long, or nil.
-func (c *Core) blockingItem() *item {
-	for _, it := range c.window.items {
-		if it.state == itemDone || it.stream.held {
-			continue
-		}
-		elapsed, alone := c.deliveries.inFlightFor(c.now, it)
-		if c.health.isLastFailure(it) && (alone || it.state == itemWaiting) || alone && c.mode.IsStrict() && elapsed >= slowResponse {
-			return it
-		}
-		if c.mode.IsStrict() {
-			break
-		}
-	}
-	return nil
-}
-
-// isLastFailure reports whether it is the event that failed most recently.
-func (h *health) isLastFailure(it *item) bool {
-	return h.lastFailedRevision != 0 && it.event.View.Revision == h.lastFailedRevision && it.stream.key == h.lastFailedStream
-}
-
-// endSkipped records the end of a delivery that was skipped while in flight.
-func (c *Core) endSkipped(d *Delivery) {
-	c.deliveries.skipping = slices.DeleteFunc(c.deliveries.skipping, func(one *Delivery) bool { return one == d })
-	c.writes.required = true
 }

@@ -9,7 +9,7 @@ type window struct {
 	bytes   int     // total size of items
 	read    uint64  // the offset up to which the log has been scanned
 	streams map[subscription.HoldKey]*stream
-	scan    uint64 // number of calls to pick, each of which is one scan of the items
+	scan    uint64 // numbers the scans of the items
 	units   uint64 // the last unit number
 	// notDue is the number of leading items that pick can skip. It is valid during one call of Core.deliver, in which
 	// no item becomes due.
@@ -61,6 +61,9 @@ func (it *item) offset() uint64 {
 	}
 	return it.event.View.Offset
 }
+
+// key returns the key that identifies the event.
+func (it *item) key() subscription.HoldKey { return it.stream.key.Event(it.event.View.Revision) }
 
 // stream is the state of a stream that has a hold or has events in the window.
 type stream struct {
@@ -126,27 +129,11 @@ func (w *window) ahead(n int, loaded []uint64) (offsets []uint64) {
 // pick selects the next batch from the window. It preserves the order of each stream, and omits streams that have a
 // hold or an event in flight. The batch exceeds its limits if that is necessary to complete its last unit. Failing
 // streams are omitted too unless mayRetry is set.
-func (w *window) pick(set *Settings, h *health, mayRetry bool) []*item {
-	w.scan++
-	switch {
-	case set.Mode.Is(Mirror):
-		return w.pickInOrder(h.batchSize, set.BatchBytes)
-	case set.Mode.IsStrict():
-		return w.pickFirst(set, h.batchSize)
-	case h.batchSize == 1 && h.probing():
-		// For a SQL sink, an event from another unit would split that unit, so the first witness is the next event.
-		if !h.retryFailingAt.IsZero() || h.suspect != nil && !set.Mode.HasUnits() {
-			if probe := w.pickUntried(h.failures); probe != nil {
-				return probe
-			}
-		}
-		return w.pickProbe(h.suspect != nil, mayRetry)
-	}
-	var picked []*item
+func (w *window) pick(size, maxBytes int, mayRetry bool) (picked []*item) {
 	bytes := 0
 	for _, it := range w.items[w.notDue:] {
 		mayEnd := len(picked) > 0 && it.unit != picked[len(picked)-1].unit
-		if mayEnd && len(picked) >= h.batchSize {
+		if mayEnd && len(picked) >= size {
 			break
 		}
 		if !it.due() || it.stream.failing && !mayRetry {
@@ -155,7 +142,7 @@ func (w *window) pick(set *Settings, h *health, mayRetry bool) []*item {
 			}
 			continue
 		}
-		if bytes += len(it.event.Recorded); mayEnd && bytes > set.BatchBytes {
+		if bytes += len(it.event.Recorded); mayEnd && bytes > maxBytes {
 			break
 		}
 		picked = append(picked, it)
@@ -167,25 +154,6 @@ func (w *window) pick(set *Settings, h *health, mayRetry bool) []*item {
 func (it *item) due() bool {
 	s := it.stream
 	return it.state == itemWaiting && !s.held && s.inFlight == 0
-}
-
-// pickFirst selects the unit of the first incomplete event of a stream without a hold, for strict order. A sink that is
-// not transactional receives a batch of the first such events, unless it requires whole commits.
-func (w *window) pickFirst(set *Settings, batchSize int) (picked []*item) {
-	bytes := 0
-	for i, it := range w.items {
-		if it.state == itemDone || it.stream.held {
-			continue
-		}
-		if set.Mode.IsTransactional() || set.Mode.Is(Commits) {
-			return w.pickUnit(i)
-		}
-		if bytes += len(it.event.Recorded); len(picked) > 0 && (len(picked) >= batchSize || bytes > set.BatchBytes) {
-			break
-		}
-		picked = append(picked, it)
-	}
-	return picked
 }
 
 // pickProbe selects one event from the stream that failed least recently, to provide evidence about a failure. While
