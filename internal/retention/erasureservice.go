@@ -51,12 +51,12 @@ type Reader struct {
 	Shard      uint32
 	Offset     uint64
 	Reads      func(topic string) bool
-	// HasParked reports whether the reader has parked a stream after a failed event. It is nil if no stream is parked.
+	// HasParked reports whether the reader has parked a stream, or one of its events. It is nil if no stream is parked.
 	HasParked func(topic, key string) bool
 	// Residue describes output of the reader that a stream deletion does not reach, and how to clean it up. It is empty
 	// if no such output is known.
 	Residue string
-	// Restarted is when the reader was last restarted, or zero. A restart can move Offset past an undelivered
+	// Restarted is when the reader was last restarted or skipped a tombstone, or zero. Offset may be past an undelivered
 	// tombstone, and Remedy describes how to remove the stream's data in that case.
 	Restarted time.Time
 	Remedy    string

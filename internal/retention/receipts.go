@@ -294,7 +294,7 @@ func (f *eraseResult) readerCopyReason(r *Reader) string {
 	case !had:
 		return "has not reached the deletion yet; its sink keeps the data until then"
 	case f.precedes(r.Restarted):
-		return "was restarted after the deletion was requested and may have skipped it; " + r.Remedy
+		return "was restarted after the deletion was requested, or has passed an undelivered deletion since, and may have skipped it; " + r.Remedy
 	}
 	return r.Residue
 }

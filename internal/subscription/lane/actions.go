@@ -3,20 +3,14 @@ package lane
 import (
 	"github.com/gesta-db/gesta/api/position"
 	"github.com/gesta-db/gesta/internal/action"
+	"github.com/gesta-db/gesta/internal/subscription"
 )
 
 // actionsAtHoldLimit reports whether the lane delivers actions and cannot hold another pair until an operator resolves
 // the parked ones.
 func (c *Core) actionsAtHoldLimit() bool {
-	if _, ok := action.KindOf(c.settings.Name); !ok || len(c.checkpoint.Holds) < MaxHolds {
-		return false
-	}
-	for _, h := range c.checkpoint.Holds {
-		if h.Parked() {
-			return true
-		}
-	}
-	return false
+	_, ok := action.KindOf(c.settings.Name)
+	return ok && len(c.checkpoint.Holds) >= MaxHolds && countHolds(&c.checkpoint, subscription.Hold.Parked) > 0
 }
 
 // limitRestart returns the position from which a subscription restarts if the given one is requested. A subscription

@@ -143,19 +143,8 @@ func (a *Assembler) joins(first *subscription.Event) bool {
 	if len(a.Pending) == 0 || a.OpenAt(first.View.Offset-1) == nil {
 		return false
 	}
-	return !first.IsDefinition() || !a.hasTable(first.Table)
-}
-
-// hasTable reports whether the pending unit has an event of a table.
-func (a *Assembler) hasTable(table *tabledef.Table) bool {
-	for _, commit := range a.Pending {
-		for i := range commit {
-			if t := commit[i].Table; t != nil && isSameTable(t, table) {
-				return true
-			}
-		}
-	}
-	return false
+	inTable := func(e subscription.Event) bool { return e.Table != nil && isSameTable(e.Table, first.Table) }
+	return !first.IsDefinition() || !slices.ContainsFunc(a.Pending, func(commit []subscription.Event) bool { return slices.ContainsFunc(commit, inTable) })
 }
 
 // isSameTable reports whether two definitions describe the same streams or the same table of a source.

@@ -52,12 +52,6 @@ func (w *writeScheduler) changed(now time.Time) {
 	}
 }
 
-// addCompleted records n completed events that the next write must cover.
-func (w *writeScheduler) addCompleted(now time.Time, n int) {
-	w.completed += n
-	w.changed(now)
-}
-
 // staleAfter is how long checkpoint writes may fail before the status reports it.
 const staleAfter = time.Minute
 

@@ -1,8 +1,10 @@
 package lane
 
 import (
+	"bytes"
 	"errors"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/gesta-db/gesta/api/position"
@@ -19,13 +21,13 @@ type Core struct {
 
 	checkpoint subscription.Checkpoint // the checkpoint, including changes that have not been stored yet
 	storedRow  subscription.Row        // for a TxSink, the row as of the last transaction
-	inDoubt    *inDoubt
-	ahead      *aheadOfLog // nil unless the lane is in the state Ahead
-	unreadable bool        // the log could not be read from this epoch's checkpoint
-	epoch      uint64      // incremented to invalidate earlier reads and deliveries
-	load       ioState     // progress of loading the checkpoint
-	loads      int         // number of times that the checkpoint was replaced by the stored one
-	loadFailed bool        // the last attempt to load the checkpoint failed
+	inDoubt    *Delivery               // a transaction whose commit was not acknowledged; reloading the row reveals the outcome
+	ahead      *aheadOfLog             // nil unless the lane is in the state Ahead
+	unreadable bool                    // the log could not be read from this epoch's checkpoint
+	epoch      uint64                  // incremented to invalidate earlier reads and deliveries
+	load       ioState                 // progress of loading the checkpoint
+	loads      int                     // number of times that the checkpoint was replaced by the stored one
+	loadFailed bool                    // the last attempt to load the checkpoint failed
 
 	window     window
 	retries    retries
@@ -98,8 +100,9 @@ func (c *Core) Loaded(now time.Time, at subscription.Checkpoint, row subscriptio
 	if c.load, c.inDoubt = ioDone, nil; row.Paused {
 		c.health.stop("paused by an operator, according to the checkpoint stored in the sink; resume it with `gesta subscriptions resume`")
 	}
-	if inDoubt != nil && sameRow(&c.storedRow, &row) {
-		c.settle(inDoubt.delivery, inDoubt.failure())
+	unchanged := row.Counter == c.storedRow.Counter && bytes.Equal(row.Cursor, c.storedRow.Cursor) && !row.Paused && !row.Lost
+	if inDoubt != nil && unchanged { // the event may be the cause, for example if it terminates the session every time
+		c.settle(inDoubt, &subscription.Failure{Lost: true, Code: subscription.CodeNoResponse, Message: inDoubt.doubt})
 		return
 	}
 	c.reset(at)
@@ -130,6 +133,14 @@ func (c *Core) Epoch() uint64 { return c.epoch }
 
 // Checkpoint returns a copy of the checkpoint, including changes that have not been stored yet.
 func (c *Core) Checkpoint() subscription.Checkpoint { return c.checkpoint.Clone() }
+
+// LastLoaded is like Checkpoint, but returns nil if no checkpoint has ever been loaded.
+func (c *Core) LastLoaded() *subscription.Checkpoint {
+	if at := c.checkpoint.Clone(); c.loads > 0 {
+		return &at
+	}
+	return nil
+}
 
 // Row returns a TxSink's row as of the last transaction.
 func (c *Core) Row() subscription.Row { return c.storedRow }
@@ -415,7 +426,7 @@ func (c *Core) Delivered(now time.Time, id uint64, err error) {
 	case errors.Is(err, subscription.ErrCheckpointConflict):
 		c.Reload()
 	case errors.Is(err, subscription.ErrOutcomeUnknown):
-		c.load, c.inDoubt = ioNeeded, &inDoubt{d, err}
+		c.load, c.inDoubt, d.doubt = ioNeeded, d, strings.TrimPrefix(err.Error(), subscription.ErrOutcomeUnknown.Error()+": ")
 	default:
 		c.settle(d, err)
 	}
@@ -482,7 +493,8 @@ func (c *Core) succeeded(d *Delivery) {
 		c.counts.Parked += refused
 		c.rate.add(c.now, n)
 		if !c.mode.IsTransactional() { // a TxSink has already stored its checkpoint with the events
-			c.writes.addCompleted(c.now, n)
+			c.writes.completed += n
+			c.writes.changed(c.now)
 		}
 		c.markHealthy(d)
 	}

@@ -24,10 +24,9 @@ func (c *Core) Settled() bool {
 // lost.
 func (c *Core) Loads() int { return c.loads }
 
-// Restart moves the lane to another position and drops its holds, except the refusals up to that position. Events that
+// restart moves the lane to another position and drops its holds, except the refusals up to that position. Events that
 // were delivered before are redelivered and marked as repeated.
-func (c *Core) Restart(now time.Time, at position.Position) {
-	c.now = now
+func (c *Core) restart(at position.Position) {
 	next := subscription.Checkpoint{Position: at, Restart: nextRestart(&c.checkpoint, c.now), Repeated: max(c.checkpoint.Repeated, c.checkpoint.Position.Offset, c.sent),
 		Reached: c.checkpoint.Reached, Applied: c.checkpoint.Applied}
 	if !c.mode.IsTransactional() {
@@ -52,20 +51,32 @@ type Move struct {
 	Accepted uint64
 	// NoRewind, if not nil, is the reason why the sink cannot receive events again.
 	NoRewind error
-	// Emptied and Dry are the arguments of Rewind.
-	Emptied, Dry bool
+	// Emptied is set if the sink's tables have been emptied.
+	Emptied bool
+	// Dry validates the request without performing it.
+	Dry bool
 }
 
-// Move validates an operator's restart and performs it.
+// Move performs an operator's restart. Unless the sink's tables have been emptied, it refuses to apply custom statements
+// twice, and to leave the data of lost events in the sink.
 func (c *Core) Move(now time.Time, m Move) error {
-	if m.NoRewind != nil && c.ahead == nil && m.To.Offset < c.checkpoint.Reached {
+	c.now = now
+	at := c.limitRestart(m.To)
+	switch err := c.checkRewind(at.Offset); {
+	case m.NoRewind != nil && c.ahead == nil && m.To.Offset < c.checkpoint.Reached:
 		return m.NoRewind
+	case c.ahead != nil && !m.Emptied:
+		return c.errAhead("was not restarted, because that would leave the data of lost events in its target")
+	case err != nil && !m.Emptied:
+		return err
+	case m.Dry:
+		return nil
 	}
-	err := c.Rewind(now, c.limitRestart(m.To), m.Emptied, m.Dry)
-	if err == nil && !m.Dry {
-		c.checkpoint.Accepted = m.Accepted
+	c.restart(at)
+	if c.checkpoint.Accepted = m.Accepted; m.Emptied {
+		c.checkpoint.Reached, c.checkpoint.Applied = 0, subscription.Applied{}
 	}
-	return err
+	return nil
 }
 
 // Flush requests a checkpoint write, unless the lane must be resumed first. It never fails.

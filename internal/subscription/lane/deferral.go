@@ -55,7 +55,7 @@ func (c *Core) deferStreams() (some bool) {
 			return some
 		}
 		it := c.window.items[0]
-		if countDeferred(&c.checkpoint) >= maxDeferred || !canHold(&c.checkpoint, it.stream.key) {
+		if countHolds(&c.checkpoint, subscription.Hold.Deferred) >= maxDeferred || !canHold(&c.checkpoint, it.stream.key) {
 			return some
 		}
 		v := &it.event.View
@@ -65,16 +65,6 @@ func (c *Core) deferStreams() (some bool) {
 		c.writes.changed(c.now)
 		c.advancePosition()
 	}
-}
-
-// countDeferred returns the number of deferred streams.
-func countDeferred(c *subscription.Checkpoint) (n int) {
-	for _, h := range c.Holds {
-		if h.Deferred() {
-			n++
-		}
-	}
-	return n
 }
 
 // passHeld records that the position has passed an event of a held stream, which leaves it to the replay.

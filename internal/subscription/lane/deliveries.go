@@ -1,6 +1,7 @@
 package lane
 
 import (
+	"cmp"
 	"slices"
 	"time"
 
@@ -22,9 +23,10 @@ type Delivery struct {
 	failures    int    // the lane's failure count when the delivery was sent
 	lastSuccess uint64 // health.lastSuccess at that time
 	sentAt      time.Time
-	retry       bool // the delivery includes a failing stream
-	atomic      bool // the items are a commit that must not be split
-	skipped     bool // its first event was skipped while in flight
+	doubt       string // why the outcome is unknown, if it is
+	retry       bool   // the delivery includes a failing stream
+	atomic      bool   // the items are a commit that must not be split
+	skipped     bool   // its first event was skipped while in flight
 }
 
 // indivisible reports whether the delivery has events and cannot be split, so that it fails as its first event.
@@ -47,12 +49,7 @@ func (s *deliveries) startTimes() (all []time.Time) {
 }
 
 // oldestInFlight returns the start time of the oldest in-flight delivery, or zero if there is none.
-func (s *deliveries) oldestInFlight() (at time.Time) {
-	for _, d := range s.inFlight {
-		at = subscription.Earliest(at, d.sentAt)
-	}
-	return at
-}
+func (s *deliveries) oldestInFlight() time.Time { return cmp.Or(s.startTimes()...) }
 
 // sendingAlone returns the delivery in flight that cannot be split and begins with an event, or nil.
 func (s *deliveries) sendingAlone(it *item) *Delivery {

@@ -39,7 +39,7 @@ func (c *Core) recordHoldFailure(p subscription.HoldKey, h subscription.Hold, e 
 		if stored == nil {
 			stored = e.View.Event
 		}
-		h.EncryptedReason = encryptReason(stored, TruncateReason(f.Message))
+		h.EncryptedReason = base64.RawStdEncoding.EncodeToString(cipherOf(stored).Seal(nil, nil, []byte(TruncateReason(f.Message)), nil))
 	}
 	holds, notes := c.checkpoint.Holds, c.retries.notes
 	holds[p] = h
@@ -65,26 +65,14 @@ func (c *Core) recordHoldFailure(p subscription.HoldKey, h subscription.Hold, e 
 func cipherOf(event []byte) cipher.AEAD {
 	key := sha256.Sum256(event)
 	block, _ := aes.NewCipher(key[:]) // neither call can fail for this key size
-	gcm, _ := cipher.NewGCM(block)
+	gcm, _ := cipher.NewGCMWithRandomNonce(block)
 	return gcm
 }
 
-// encryptReason encrypts text with an event as the key. The nonce is derived from both, so that the core stays
-// deterministic.
-func encryptReason(event []byte, text string) string {
-	gcm, sum := cipherOf(event), sha256.Sum256(slices.Concat(event, []byte{0}, []byte(text)))
-	nonce := sum[:gcm.NonceSize()]
-	return base64.RawStdEncoding.EncodeToString(gcm.Seal(slices.Clone(nonce), nonce, []byte(text), nil))
-}
-
-// DecryptReason is the inverse of seal. It returns "" if event is not the one that the text was sealed with.
-func DecryptReason(event []byte, sealed string) string {
-	gcm := cipherOf(event)
-	b, err := base64.RawStdEncoding.DecodeString(sealed)
-	if err != nil || len(b) < gcm.NonceSize() {
-		return ""
-	}
-	text, _ := gcm.Open(nil, b[:gcm.NonceSize()], b[gcm.NonceSize():], nil)
+// DecryptReason returns the text of a Hold.EncryptedReason, or "" if event is not the one that it was encrypted with.
+func DecryptReason(event []byte, encrypted string) string {
+	b, _ := base64.RawStdEncoding.DecodeString(encrypted) // malformed input fails authentication
+	text, _ := cipherOf(event).Open(nil, nil, b, nil)
 	return string(text)
 }
 

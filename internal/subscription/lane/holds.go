@@ -31,6 +31,19 @@ func failingHolds(c *subscription.Checkpoint) (failing []subscription.HoldKey) {
 	return failing
 }
 
+// countHolds returns the number of holds that match.
+func countHolds(c *subscription.Checkpoint, matches func(subscription.Hold) bool) (n int) {
+	for _, h := range c.Holds {
+		if matches(h) {
+			n++
+		}
+	}
+	return n
+}
+
+// isRetrying reports whether the event of a hold has failed and will be retried.
+func isRetrying(h subscription.Hold) bool { return h.Attempts > 0 && !h.Parked() }
+
 // canHold reports whether the checkpoint has room for another hold.
 func canHold(c *subscription.Checkpoint, p subscription.HoldKey) bool {
 	bytes := holdSize(p, subscription.Hold{}) + maxReasonBytes
@@ -42,8 +55,5 @@ func canHold(c *subscription.Checkpoint, p subscription.HoldKey) bool {
 
 // TruncateReason limits a failure reason to maxReasonBytes bytes.
 func TruncateReason(reason string) string {
-	if len(reason) > maxReasonBytes {
-		return strings.ToValidUTF8(reason[:maxReasonBytes], "")
-	}
-	return reason
+	return strings.ToValidUTF8(reason[:min(len(reason), maxReasonBytes)], "")
 }

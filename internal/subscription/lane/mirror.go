@@ -11,17 +11,6 @@ import (
 // A mirror's lane delivers whole units in log order. It never splits a unit and never parks a stream, because the
 // target would then show a state that the source never had. A unit that fails blocks the lane.
 
-// ForMirror adapts the settings to a mirror. Its batches are large because they mostly matter during the initial load,
-// and the window holds the next batch while one is in flight.
-func (s *Settings) ForMirror() {
-	s.Mode = Mirror
-	s.BatchEvents, s.BatchBytes = 8192, 8<<20
-	s.WindowEvents, s.WindowBytes = 2*s.BatchEvents, 2*s.BatchBytes
-	if s.OnError != StopAll {
-		s.OnError = RetryForever
-	}
-}
-
 // pickInOrder selects a mirror's next batch. A unit with a definition can follow only definitions of other tables.
 func (w *window) pickInOrder(size, maxBytes int) (picked []*item) {
 	var defined []*tabledef.Table

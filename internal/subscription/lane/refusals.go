@@ -47,12 +47,7 @@ func isRefused(e *subscription.Event) bool { return string(e.View.Type) == resou
 
 // WithoutRefused removes the placeholders from a batch.
 func WithoutRefused(events []subscription.Event) []subscription.Event {
-	for i := range events {
-		if isRefused(&events[i]) {
-			return slices.DeleteFunc(events, func(e subscription.Event) bool { return isRefused(&e) })
-		}
-	}
-	return events
+	return slices.DeleteFunc(events, func(e subscription.Event) bool { return isRefused(&e) })
 }
 
 // affectsRefusals reports whether the success of d can change the checkpoint's refusals.

@@ -2,7 +2,6 @@ package lane
 
 import (
 	"maps"
-	"time"
 
 	"github.com/gesta-db/gesta/api/position"
 	"github.com/gesta-db/gesta/internal/base/errs"
@@ -104,22 +103,4 @@ func (c *Core) UpdateOrigin(assume func(offset uint64) subscription.Applied) {
 // Reached returns Checkpoint.Reached. known is false while the checkpoint is not loaded or is lost.
 func (c *Core) Reached() (offset uint64, known bool) {
 	return c.checkpoint.Reached, c.load == ioDone && !c.storedRow.Lost
-}
-
-// Rewind is like Restart. Unless the sink's tables have been emptied, it refuses to apply custom statements twice, and
-// to leave the data of lost events in the sink.
-func (c *Core) Rewind(now time.Time, at position.Position, emptied, dry bool) error {
-	if c.ahead != nil && !emptied {
-		return c.errAhead("was not restarted, because that would leave the data of lost events in its target")
-	}
-	if err := c.checkRewind(at.Offset); err != nil && !emptied {
-		return err
-	}
-	if dry {
-		return nil
-	}
-	if c.Restart(now, at); emptied {
-		c.checkpoint.Reached, c.checkpoint.Applied = 0, subscription.Applied{}
-	}
-	return nil
 }

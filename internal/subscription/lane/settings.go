@@ -3,6 +3,7 @@ package lane
 import (
 	"time"
 
+	"github.com/gesta-db/gesta/internal/resource"
 	"github.com/gesta-db/gesta/internal/subscription"
 )
 
@@ -30,17 +31,16 @@ type Settings struct {
 	WindowBytes, WindowEvents int
 }
 
-// ErrorPolicy is the error policy: the action to take on an event that keeps failing through its own fault.
-type ErrorPolicy uint8
+// ErrorPolicy is a value of on_error: the action to take on an event that keeps failing through its own fault.
+type ErrorPolicy string
 
-// The error policies. The zero value parks the event's stream.
+// The error policies. The zero value is equivalent to ParkStream.
 const (
-	ParkStream ErrorPolicy = iota
-	ParkEvent
-	SkipEvent
-	StopAll
-	// RetryForever retries the event indefinitely. It is the default in strict order.
-	RetryForever
+	ParkStream   ErrorPolicy = resource.OnErrorPark
+	ParkEvent    ErrorPolicy = resource.OnErrorParkEvent
+	SkipEvent    ErrorPolicy = resource.OnErrorSkip
+	StopAll      ErrorPolicy = resource.OnErrorStop
+	RetryForever ErrorPolicy = resource.OnErrorWait
 )
 
 // Mode is a delivery mode. It determines how events are grouped and ordered, and where the checkpoint is stored. Its

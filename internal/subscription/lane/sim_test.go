@@ -472,7 +472,8 @@ func (w *simulation) operate(s *simWorker) {
 		if !w.settings.Mode.IsTransactional() && !w.restarted {
 			w.restarted = true
 			w.logf("restarts")
-			s.core.Restart(w.now, position.Position{Shard: 1, History: simHistory})
+			s.core.now = w.now
+			s.core.restart(simStart)
 		}
 	case 2:
 		w.grow(w.r.IntN(5))

@@ -44,7 +44,7 @@ func (w *simulation) rewind(s *simWorker) {
 		}
 	case 3:
 		if s.core.Ready() {
-			w.logf("restarts: %v", s.core.Rewind(w.now, simStart, false, false))
+			w.logf("restarts: %v", s.core.Move(w.now, Move{To: simStart}))
 			w.work(s)
 		}
 	default:
@@ -81,7 +81,7 @@ func (w *simulation) restartPaused(emptied bool) {
 		w.skipped[offset+1] = w.effects[offset+1] == 0
 	}
 	w.logf("restarts at %d", at.Offset)
-	if err := c.Rewind(w.now, at, emptied, false); err != nil {
+	if err := c.Move(w.now, Move{To: at, Emptied: emptied}); err != nil {
 		w.t.Fatal(err)
 	}
 	w.row, w.rewinds.lost = subscription.Row{Counter: w.row.Counter + 1, Cursor: c.checkpoint.Encode()}, 0

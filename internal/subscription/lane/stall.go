@@ -3,8 +3,6 @@ package lane
 import (
 	"fmt"
 	"time"
-
-	"github.com/gesta-db/gesta/internal/subscription"
 )
 
 // Blockage is an operation that has not succeeded yet, although other deliveries of the lane may have.
@@ -23,22 +21,16 @@ func (c *Core) Blockage() (oldest Blockage) {
 			oldest = Blockage{since, cause}
 		}
 	}
-	var first subscription.Hold
-	failing := 0
 	for _, h := range c.checkpoint.Holds {
-		if h.Attempts == 0 || h.Parked() {
-			continue
-		}
-		if failing++; failing == 1 || h.Offset < first.Offset {
-			first = h
+		if isRetrying(h) {
+			consider(time.UnixMilli(h.Since), h.Reason)
 		}
 	}
-	if failing > 0 {
-		cause := first.Reason
-		if f := c.health.lastFailure; f != nil {
-			cause = f.Error()
-		}
-		consider(time.UnixMilli(first.Since), fmt.Sprintf("streams that fail and are being retried: %d; last error: %s", failing, cause))
+	if f := c.health.lastFailure; f != nil && !oldest.Since.IsZero() {
+		oldest.Cause = f.Error()
+	}
+	if failing := countHolds(&c.checkpoint, isRetrying); failing > 0 {
+		oldest.Cause = fmt.Sprintf("streams that fail and are being retried: %d; last error: %s", failing, oldest.Cause)
 	}
 	if w := &c.writes; w.failures > 0 {
 		consider(w.failingSince, "cannot write the checkpoint: "+w.err.Error())

@@ -90,9 +90,8 @@ type Held struct {
 func (c *Core) Status(now time.Time) Status {
 	s := Status{State: subscription.Running, Counts: c.counts, Rate: c.rate.valueAt(now), Loaded: c.load == ioDone, Preparing: c.isPreparing(),
 		Awaiting: c.window.awaited != nil}
-	if s.SetProgress(&c.checkpoint); !s.Loaded && c.loads > 0 {
-		last := c.checkpoint.Clone()
-		s.Last = &last
+	if s.SetProgress(&c.checkpoint); !s.Loaded {
+		s.Last = c.LastLoaded()
 	}
 	for i, h := range s.Held {
 		s.Held[i].Detail = c.retries.notes[h.Event(h.Revision)].detail
@@ -118,7 +117,7 @@ func (c *Core) Status(now time.Time) Status {
 		s.State, s.Reason = subscription.Starting, s.LastError
 	case h.lastFailure != nil && h.lastFailure.Partial && c.checkpoint.Holds[h.lastFailed.Stream()].Attempts > 0:
 		s.State, s.Reason = subscription.Retrying, fmt.Sprintf("stream %s is waiting while others continue: %s", h.lastFailed.Stream(), h.lastFailure)
-	case h.unattributed && hasFailingHold(&c.checkpoint): // the event may have been parked or skipped since
+	case h.unattributed && countHolds(&c.checkpoint, isRetrying) > 0: // the event may have been parked or skipped since
 		s.State, s.Reason = subscription.Retrying, c.health.unattributedReason(c.settings.Name)
 	default:
 		if stale := c.writes.stale(now); stale != "" {
@@ -148,16 +147,6 @@ func (c *Core) Status(now time.Time) Status {
 			h.backoffUntil.UTC().Format(time.RFC3339), h.backoffUntil.Sub(now).Round(time.Second), c.settings.Name)
 	}
 	return s
-}
-
-// hasFailingHold reports whether any event has failed and will be retried.
-func hasFailingHold(c *subscription.Checkpoint) bool {
-	for _, h := range c.Holds {
-		if h.Attempts > 0 && !h.Parked() {
-			return true
-		}
-	}
-	return false
 }
 
 // SetProgress copies the position and holds from a checkpoint.

@@ -110,9 +110,6 @@ func (w *window) edge(checkpoint uint64, sent bool) (passed int, offset uint64) 
 // ahead returns the offsets beyond the edge that are complete or in flight: those in the window from index n, and those
 // in loaded, the checkpoint's Checkpoint.Ahead, that have not been read again yet.
 func (w *window) ahead(n int, loaded []uint64) (offsets []uint64) {
-	if n == len(w.items) && len(loaded) == 0 {
-		return nil
-	}
 	for _, it := range w.items[n:] {
 		if it.state != itemWaiting && !it.event.Initial {
 			offsets = append(offsets, it.offset())

@@ -3,7 +3,6 @@ package runner
 import (
 	"context"
 	"errors"
-	"sync"
 	"time"
 
 	"github.com/gesta-db/gesta/api/position"
@@ -29,38 +28,17 @@ type Backlog struct {
 	Held     map[subscription.HoldKey]subscription.Hold
 }
 
-// flushLimiter records when each lane's worker was last asked to write its checkpoint.
-type flushLimiter struct {
-	mu sync.Mutex
-	at map[laneKey]time.Time
-}
-
-// minFlushInterval is the minimum time between such requests. A lagging worker has no newer checkpoint to write.
+// minFlushInterval is the minimum time between two requests that a lane's worker write its checkpoint. A lagging worker
+// has no newer one to write.
 const minFlushInterval = time.Minute
 
-// due reports whether the lane may be asked to write its checkpoint now, and if so, records the request.
-func (n *flushLimiter) due(at laneKey) bool {
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	if time.Since(n.at[at]) < minFlushInterval {
+// flushDue reports whether the lane may be asked to write its checkpoint now, and if so, records the request.
+func (t *totals) flushDue(at laneKey) bool {
+	if last, known := t.flushed.Load(at); known && time.Since(last.(time.Time)) < minFlushInterval {
 		return false
 	}
-	if n.at == nil {
-		n.at = map[laneKey]time.Time{}
-	}
-	n.at[at] = time.Now()
+	t.flushed.Store(at, time.Now())
 	return true
-}
-
-// forget drops the entries of a shard's lanes that are not in want.
-func (n *flushLimiter) forget(shard uint32, want map[laneKey]definition) {
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	for at := range n.at {
-		if _, exists := want[at]; !exists && at.shard == shard {
-			delete(n.at, at)
-		}
-	}
 }
 
 // Backlogs returns the backlog up to offset upTo of every lane that reads the shard. It uses stored checkpoints,
@@ -68,9 +46,7 @@ func (n *flushLimiter) forget(shard uint32, want map[laneKey]definition) {
 func (m *Subscriptions) Backlogs(ctx context.Context, shard uint32, log Log, upTo uint64) (all []Backlog, err error) {
 	declared, _, _ := m.opts.Resources("subscription")
 	topics, _ := m.topics()
-	want := lanesOf(m.subscriptions(declared), topics, map[uint32]Log{shard: log})
-	m.flushLimiter.forget(shard, want)
-	for at, s := range want {
+	for at, s := range lanesOf(m.subscriptions(declared), topics, map[uint32]Log{shard: log}) {
 		lane := subscription.Lane{Subscription: s.id, Shard: shard, Number: at.lane}
 		c, err := m.laneCheckpoint(ctx, at, &s, log, upTo)
 		if err != nil {
@@ -115,18 +91,20 @@ func beforeNextAction(ctx context.Context, log Log, s *definition, at position.P
 // starting position, so that the next leader can tell which events the lane has not received.
 func (m *Subscriptions) laneCheckpoint(ctx context.Context, at laneKey, s *definition, log Log, upTo uint64) (subscription.Checkpoint, error) {
 	lane := subscription.Lane{Subscription: s.id, Shard: at.shard, Number: at.lane}
-	c, found, err := logCheckpoint(ctx, log, lane, s)
+	stored := checkpointsOf(log, lane)
+	stored.noBarrier = true
+	c, found, err := stored.loadOr(ctx, s.start(lane))
 	passed := c.Position.Offset >= upTo && s.spec.To.SQLite == nil // rewinding a SQLite lane does not update this log
-	if err != nil || passed || found && !m.flushLimiter.due(at) {
+	if err != nil || passed || found && !m.totalsOf(s.id).flushDue(at) {
 		return c, err
 	}
 	if s.isTransactional() {
-		if stored, known := m.sinkCheckpoint(ctx, at); known && stored.Position.Offset != c.Position.Offset {
-			return stored, m.copyCheckpoint(ctx, lane, log, stored)
+		if newer, known := m.sinkCheckpoint(ctx, at); known && newer.Position.Offset != c.Position.Offset {
+			return newer, copyCheckpoint(ctx, lane, log, newer)
 		}
 	} else if r := m.lanes.Get(at); r != nil && !s.paused {
 		r.flushCheckpoint(ctx)
-		c, found, err = logCheckpoint(ctx, log, lane, s)
+		c, found, err = stored.loadOr(ctx, s.start(lane))
 	}
 	if found || err != nil {
 		return c, err
@@ -134,25 +112,12 @@ func (m *Subscriptions) laneCheckpoint(ctx context.Context, at laneKey, s *defin
 	if c, err = initialCheckpoint(ctx, log, &Pipeline{Lane: lane, Start: c.Position, Spec: s.readScope(lane)}); err != nil {
 		return c, err
 	}
-	return c, m.copyCheckpoint(ctx, lane, log, c)
-}
-
-// logCheckpoint reads a lane's checkpoint from the log. If there is none, it returns the lane's starting position.
-func logCheckpoint(ctx context.Context, log Log, lane subscription.Lane, s *definition) (c subscription.Checkpoint, found bool, err error) {
-	k := checkpointLog{log: log, key: checkpointKey(lane), noBarrier: true}
-	if c, found, err = k.load(ctx); !found {
-		c.Position = s.start(lane)
-	}
-	return c, found, err
+	return c, copyCheckpoint(ctx, lane, log, c)
 }
 
 // copyCheckpoint writes a copy of a transactional sink's checkpoint to the log.
-func (m *Subscriptions) copyCheckpoint(ctx context.Context, lane subscription.Lane, log Log, at subscription.Checkpoint) error {
-	k := checkpointLog{log: log, key: checkpointKey(lane)}
-	if _, _, err := k.load(ctx); err != nil {
-		return err
-	}
-	if err := k.write(ctx, at); !errors.Is(err, subscription.ErrCheckpointConflict) {
+func copyCheckpoint(ctx context.Context, lane subscription.Lane, log Log, at subscription.Checkpoint) error {
+	if err := checkpointsOf(log, lane).replace(ctx, at); !errors.Is(err, subscription.ErrCheckpointConflict) {
 		return err
 	}
 	return nil // the lane's worker has written a newer checkpoint
@@ -200,11 +165,7 @@ func (m *Subscriptions) localCheckpoint(ctx context.Context, at laneKey) (c subs
 		})
 		return c, known && err == nil
 	}
-	got := make(chan []byte, 1)
-	if !w.post(func() { got <- w.core.StoredCheckpoint() }) {
-		return c, false
-	}
-	checkpoint := <-got
+	checkpoint, _ := ask(ctx, w, func(reply chan<- []byte) { reply <- w.core.StoredCheckpoint() })
 	return c, len(checkpoint) > 0 && c.Apply(checkpoint) == nil
 }
 

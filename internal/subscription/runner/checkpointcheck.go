@@ -2,10 +2,8 @@ package runner
 
 import (
 	"context"
-	"errors"
 	"time"
 
-	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/subscription"
 )
 
@@ -18,50 +16,33 @@ const (
 	verifyTimeout  = 10 * time.Second
 )
 
-// checkpointCheck is the state of a worker's verifications.
-type checkpointCheck struct {
-	running bool      // the core is suspended, because a transaction would compete for the row's lock
-	at      time.Time // when the lane last used the sink
-	waiters []chan<- bool
-}
-
 // verifyCheckpoint starts a verification if one is due. It returns the time at which to call it again.
 func (w *worker) verifyCheckpoint(ctx context.Context) time.Time {
 	sink, can := w.pipeline.TxSink.(subscription.Verifier)
 	if !can {
 		return time.Time{}
 	}
-	c, waiters, now := w.core, w.check.waiters, time.Now()
-	w.check.waiters = nil
-	resp := func(valid bool) {
-		for _, got := range waiters {
-			got <- valid
+	waiters, known := w.verifyWaiters, w.core.Row()
+	w.verifyWaiters = nil
+	respond := func(valid bool) {
+		for _, reply := range waiters {
+			reply <- valid
 		}
 	}
-	if idle, valid := c.Idle(); !valid || !idle {
-		w.check.at = now
-		resp(valid)
+	if idle, valid := w.core.Idle(); !valid || !idle {
+		w.verifying.last = time.Now() // the lane is using the sink
+		respond(valid)
 		return time.Time{}
 	}
-	if next := w.check.at.Add(verifyInterval); len(waiters) == 0 && next.After(now) {
+	if next, due := w.verifying.next(verifyInterval); !due && len(waiters) == 0 {
 		return next
 	}
-	w.check.running = true
-	known := c.Row()
-	w.spawn(func() {
-		limited, cancel := context.WithTimeout(ctx, verifyTimeout)
-		defer cancel()
-		err := sink.Verify(limited, w.pipeline.Lane, known)
-		if errs.Escalate(ctx, err) {
-			return
+	limited, cancel := context.WithTimeout(ctx, verifyTimeout)
+	w.runJob(&w.verifying, func() error { return sink.Verify(limited, w.pipeline.Lane, known) }, func(err error) {
+		if cancel(); err != nil && subscription.AsFailure(err).Fault != subscription.FaultTransient {
+			w.core.Reload() // also reports a sink that is unavailable
 		}
-		w.post(func() {
-			w.check.running, w.check.at = false, time.Now()
-			if f := (*subscription.Failure)(nil); err != nil && !(errors.As(err, &f) && f.Fault == subscription.FaultTransient) {
-				c.Reload() // also reports a sink that is unavailable
-			}
-			resp(err == nil)
-		})
+		respond(err == nil)
 	})
 	return time.Time{}
 }
@@ -75,13 +56,6 @@ func (r *laneRunner) confirm(ctx context.Context) bool {
 	if _, can := w.pipeline.TxSink.(subscription.Verifier); !can {
 		return true
 	}
-	got := make(chan bool, 1)
-	w.post(func() { w.check.waiters = append(w.check.waiters, got) })
-	select {
-	case valid := <-got:
-		return valid
-	case <-w.done:
-	case <-ctx.Done():
-	}
-	return false
+	valid, _ := ask(ctx, w, func(reply chan<- bool) { w.verifyWaiters = append(w.verifyWaiters, reply) })
+	return valid
 }

@@ -30,7 +30,7 @@ func TestCheckpointCopyInFlightSurvivesStop(t *testing.T) {
 		_, stop := start(t, pipeline, slowLog{log})
 		synctest.Wait()
 		stop()
-		copied := checkpointLog{log: log, key: checkpointKey(pipeline.Lane)}
+		copied := checkpointsOf(log, pipeline.Lane)
 		if at, found, err := copied.load(t.Context()); !found || err != nil || at.Reached != 1 {
 			t.Errorf("cursor copy: %+v, found %t, error %v", at, found, err)
 		}

@@ -45,14 +45,44 @@ const (
 	loadBytes = 1 << 20
 )
 
-// checkpointKey returns the key of the stream that stores a lane's checkpoint in its shard.
-func checkpointKey(l subscription.Lane) string { return fmt.Sprintf("%s/%d", l.Subscription, l.Number) }
+// checkpointsOf returns the stream that stores a lane's checkpoint in its shard.
+func checkpointsOf(log Log, l subscription.Lane) *checkpointLog {
+	return &checkpointLog{log: log, key: fmt.Sprintf("%s/%d", l.Subscription, l.Number)}
+}
 
 // LoadCheckpoint reads a lane's checkpoint from the log. It returns the zero value if there is none.
 func LoadCheckpoint(ctx context.Context, log Log, l subscription.Lane) (subscription.Checkpoint, error) {
-	stored := checkpointLog{log: log, key: checkpointKey(l)}
-	at, _, err := stored.load(ctx)
+	at, _, err := checkpointsOf(log, l).load(ctx)
 	return at, err
+}
+
+// loadOr is like load, but returns a checkpoint at start if there is none.
+func (k *checkpointLog) loadOr(ctx context.Context, start position.Position) (at subscription.Checkpoint, found bool, err error) {
+	if at, found, err = k.load(ctx); !found {
+		at.Position = start
+	}
+	return at, found, err
+}
+
+// replace writes a checkpoint after the newest one. It serves for the copy of a TxSink's checkpoint.
+func (k *checkpointLog) replace(ctx context.Context, at subscription.Checkpoint) error {
+	if _, _, err := k.load(ctx); err != nil {
+		return err
+	}
+	return k.write(ctx, at)
+}
+
+// commit returns the commit that appends an event after the known revision. full is a full checkpoint, or nil.
+func (k *checkpointLog) commit(typ string, data, full []byte) *event.Commit {
+	e := event.Event{ID: rand.Text(), Type: typ, ContentType: "application/json", Data: data}
+	var snapshot *event.State
+	if full != nil {
+		snapshot = &event.State{Version: 1}
+		snapshot.Type, snapshot.ContentType, snapshot.Data = checkpointFullType, e.ContentType, full
+	}
+	c := event.NewSystem(event.Cursors, k.key, event.Expect{Kind: event.Exact, Revision: k.revision}, &e, snapshot)
+	c.FreesSpace = true // the write releases delivered events for deletion
+	return c
 }
 
 // load reads the checkpoint. found is false if there is none yet.
@@ -75,7 +105,11 @@ func (k *checkpointLog) load(ctx context.Context) (at subscription.Checkpoint, f
 			}
 		}
 		for _, recorded := range l.Events {
-			if err := applyRecorded(&at, recorded); err != nil {
+			var r eventwire.Recorded
+			if err := eventwire.DecodeRecorded(recorded, &r); err != nil {
+				return at, false, err
+			}
+			if err := at.Apply(r.Data); err != nil {
 				return at, false, err
 			}
 			k.changes++
@@ -90,15 +124,11 @@ func (k *checkpointLog) load(ctx context.Context) (at subscription.Checkpoint, f
 // outcome, and for a limited time after a rejection. It returns ErrCheckpointConflict if another worker has written a
 // checkpoint.
 func (k *checkpointLog) write(ctx context.Context, c subscription.Checkpoint) error {
-	e := event.Event{ID: rand.Text(), Type: checkpointDeltaType, ContentType: "application/json", Data: c.EncodeDelta(&k.last)}
-	expect := event.Expect{Kind: event.Exact, Revision: k.revision}
-	var whole *event.State
+	var full []byte
 	if k.revision == 0 || k.changes >= snapshotInterval {
-		whole = &event.State{Version: 1}
-		whole.Type, whole.ContentType, whole.Data = checkpointFullType, "application/json", c.Encode()
+		full = c.Encode()
 	}
-	commit := event.NewSystem(event.Cursors, k.key, expect, &e, whole)
-	commit.FreesSpace = true // the write releases delivered events for deletion
+	commit := k.commit(checkpointDeltaType, c.EncodeDelta(&k.last), full)
 	began, inDoubt := time.Now(), false
 	for wait := lane.TransientBackoff; ; wait = min(2*wait, time.Second) {
 		_, err := k.log.Append(ctx, commit)
@@ -119,7 +149,7 @@ func (k *checkpointLog) write(ctx context.Context, c subscription.Checkpoint) er
 		if err == nil {
 			k.revision++
 			k.last = c
-			if k.changes++; whole != nil {
+			if k.changes++; full != nil {
 				k.changes = 0
 			}
 		}
@@ -153,20 +183,6 @@ func RewriteCheckpoint(ctx context.Context, log Log, key string) error {
 		return err
 	}
 	data := at.Encode()
-	e := event.Event{ID: rand.Text(), Type: checkpointRewriteType, ContentType: "application/json", Data: data}
-	whole := &event.State{Version: 1}
-	whole.Type, whole.ContentType, whole.Data = checkpointFullType, e.ContentType, data
-	c := event.NewSystem(event.Cursors, key, event.Expect{Kind: event.Exact, Revision: k.revision}, &e, whole)
-	c.FreesSpace = true
-	_, err = log.Append(ctx, c)
+	_, err = log.Append(ctx, k.commit(checkpointRewriteType, data, data))
 	return err
-}
-
-// applyRecorded applies an event of a checkpoint stream to c.
-func applyRecorded(c *subscription.Checkpoint, recorded []byte) error {
-	var r eventwire.Recorded
-	if err := eventwire.DecodeRecorded(recorded, &r); err != nil {
-		return err
-	}
-	return c.Apply(r.Data)
 }

@@ -13,7 +13,7 @@ import (
 // throttling, entity states or a deletion check) or whose migration failed are left to worker.deliver.
 func (w *worker) offerToGroup(ctx context.Context, all []*lane.Delivery) (others []*lane.Delivery) {
 	sink, shared := w.pipeline.Sink.(*consumer.Sink)
-	if !shared || len(all) == 0 || w.pipeline.State != nil || w.throttle.Busy(w.pipeline.Lane.Shard) {
+	if !shared || len(all) == 0 || w.pipeline.State != nil || w.pipeline.busy() {
 		return all
 	}
 	offers, now, last := make([]*consumer.Attempt, 0, len(all)), time.Now(), lastRemoval(w.log)

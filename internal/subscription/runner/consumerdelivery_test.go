@@ -47,24 +47,20 @@ func (g testGroup) respond(d *gestav1.Delivery, f *subscription.Failure) bool {
 	return len(delay) == 0
 }
 
-type busyThrottle struct{ noThrottle }
-
-func (busyThrottle) Busy(uint32) bool { return true }
-
 func TestOfferToGroupLeavesDeliveriesThatMayBlock(t *testing.T) {
 	now := time.Now()
 	for name, c := range map[string]struct {
-		event    subscription.Event
-		throttle Throttle
-		offered  int
+		event   subscription.Event
+		busy    bool
+		offered int
 	}{
-		"fresh":            {subscription.Event{ReadAt: now.Add(time.Hour)}, noThrottle{}, 1},
-		"throttled":        {subscription.Event{ReadAt: now.Add(time.Hour)}, busyThrottle{}, 0},
-		"failed migration": {subscription.Event{ReadAt: now.Add(time.Hour), MigrateErr: errors.New("test")}, noThrottle{}, 0},
-		"possibly deleted": {subscription.Event{ReadAt: now.Add(-time.Hour)}, noThrottle{}, 0},
+		"fresh":            {subscription.Event{ReadAt: now.Add(time.Hour)}, false, 1},
+		"throttled":        {subscription.Event{ReadAt: now.Add(time.Hour)}, true, 0},
+		"failed migration": {subscription.Event{ReadAt: now.Add(time.Hour), MigrateErr: errors.New("test")}, false, 0},
+		"possibly deleted": {subscription.Event{ReadAt: now.Add(-time.Hour)}, false, 0},
 	} {
 		group := newTestGroup(t)
-		w := &worker{pipeline: Pipeline{Sink: group.NewSink(testGroupID, nil)}, throttle: c.throttle}
+		w := &worker{pipeline: Pipeline{Sink: group.NewSink(testGroupID, nil), busy: func() bool { return c.busy }}}
 		left := w.offerToGroup(t.Context(), []*lane.Delivery{{Events: []subscription.Event{c.event}}})
 		if offered := len(group.take(9, time.Minute)); offered != c.offered || len(left) != 1-c.offered {
 			t.Errorf("%s: %d deliveries were offered and %d left, want %d offered", name, offered, len(left), c.offered)

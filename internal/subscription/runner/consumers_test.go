@@ -11,7 +11,6 @@ import (
 	"time"
 
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
-	"github.com/gesta-db/gesta/api/position"
 	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/base/redact/sensitive"
 	"github.com/gesta-db/gesta/internal/subscription"
@@ -30,7 +29,7 @@ func TestRestartReclaimsEvents(t *testing.T) {
 		defer stop()
 		synctest.Wait()
 		before := group.take(5, time.Minute)
-		err := w.execute(t.Context(), func(c *lane.Core) error { c.Restart(time.Now(), position.Position{}); return nil })
+		err := w.execute(t.Context(), func(c *lane.Core) error { return c.Move(time.Now(), lane.Move{}) })
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -4,7 +4,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/gesta-db/gesta/api/eventwire"
 	"github.com/gesta-db/gesta/api/position"
 	"github.com/gesta-db/gesta/internal/event"
 	"github.com/gesta-db/gesta/internal/resource"
@@ -62,9 +61,16 @@ func (s *definition) lanes() int { return max(s.spec.Lanes, 1) * len(s.from) }
 // subscription together and share a starting position. Each scope has spec.Lanes consecutively numbered lanes.
 func (s *definition) scope(l subscription.Lane) int { return l.Number / max(s.spec.Lanes, 1) }
 
+// delivers reports whether a stream's key belongs to a lane.
+func (s *definition) delivers(l subscription.Lane, key []byte) bool {
+	lanes := max(s.spec.Lanes, 1)
+	return subscription.LaneOf(key, lanes) == l.Number%lanes
+}
+
 // start returns the position at which a lane without a checkpoint begins.
 func (s *definition) start(l subscription.Lane) position.Position {
-	return startIn(s.from[s.scope(l)], l.Shard)
+	at, _ := s.from[s.scope(l)].In(l.Shard)
+	return at
 }
 
 // topics returns a function that reports whether the lane reads a topic.
@@ -85,12 +91,9 @@ func (s *definition) parseScopes(r *resource.Resource) error {
 		all = []resource.Scope{{From: r.From}}
 	}
 	for _, scope := range all {
-		var from position.List
-		if scope.From != "" {
-			var err error
-			if from, err = position.ParseList(scope.From); err != nil {
-				return err
-			}
+		from, err := position.ParseList(scope.From)
+		if err != nil && scope.From != "" {
+			return err
 		}
 		s.from = append(s.from, from)
 	}
@@ -111,12 +114,6 @@ func (s *definition) isTransactional() bool {
 
 // deliversActions reports whether this is the built-in subscription that delivers actions to a kind.
 func (s *definition) deliversActions() bool { return s.spec.Topic == event.Outbox }
-
-// refills reports whether a lost table is refilled automatically.
-func (s *definition) refills() bool {
-	t := s.spec.To.TableMapping()
-	return t != nil && t.OnLoss == "refill"
-}
 
 // subscriptions parses subscription resources. It logs and omits any that this version cannot read.
 func (m *Subscriptions) subscriptions(declared []resource.Resource) (all []definition) {
@@ -150,7 +147,7 @@ const defaultBatch = 1000
 func (s *definition) settings(pipeline *Pipeline) lane.Settings {
 	spec := s.spec
 	set := lane.Settings{
-		Name: s.name, Mode: s.mode(pipeline), OnError: errorPolicies[spec.OnError], FromForkProblem: fromForkProblem(spec.To.TableMapping()),
+		Name: s.name, Lane: pipeline.Lane.Number, Mode: s.mode(pipeline), OnError: lane.ErrorPolicy(spec.OnError), FromForkProblem: fromForkProblem(spec.To.TableMapping()),
 		Concurrency: max(spec.Concurrency, 1), BatchEvents: defaultBatch, BatchBytes: 4 << 20,
 		Attempts: 5, MinRetryDuration: time.Minute, WindowBytes: 4 << 20, WindowEvents: 8192,
 	}
@@ -167,23 +164,14 @@ func (s *definition) settings(pipeline *Pipeline) lane.Settings {
 		set.OnError = lane.RetryForever
 	}
 	switch mode := set.Mode; {
-	case mode.Is(lane.Mirror):
-		set.ForMirror()
+	case mode.Is(lane.Mirror): // large batches speed up the initial load, and the window holds the next one
+		set.BatchEvents, set.BatchBytes, set.WindowEvents, set.WindowBytes = 8192, 8<<20, 2*8192, 16<<20
 	case spec.To.HTTP != nil: // only a webhook receives the events of a batch in order
 		set.BatchEvents = max(spec.To.HTTP.Batch, 1)
 	case mode.IsStrict() || mode.Is(lane.Commands) || mode.Is(lane.Consumers):
 		set.BatchEvents = 1
 	}
 	return set
-}
-
-// errorPolicies maps the values of on_error to error policies.
-var errorPolicies = map[string]lane.ErrorPolicy{
-	resource.OnErrorPark:      lane.ParkStream,
-	resource.OnErrorParkEvent: lane.ParkEvent,
-	resource.OnErrorSkip:      lane.SkipEvent,
-	resource.OnErrorStop:      lane.StopAll,
-	resource.OnErrorWait:      lane.RetryForever,
 }
 
 // mode returns the delivery mode for the pipeline's sink, regardless of the order.
@@ -206,10 +194,12 @@ func (s *definition) mode(pipeline *Pipeline) lane.Mode {
 		return lane.WholeUnits
 	case len(table.Statements) > 0:
 		return lane.Statements(s.origin(pipeline.Cluster))
-	case len(table.Upsert) > 0 && !slices.Equal(s.spec.Types, []string{resource.TypeRefused}): // else it stores them on purpose
-		return lane.Upserts
+	case len(table.Upsert) == 0, slices.Equal(s.spec.Types, []string{resource.TypeRefused}): // it stores placeholders on purpose
+		return lane.Rows
+	case table.Version != "":
+		return lane.VersionedUpserts
 	}
-	return lane.Rows
+	return lane.Upserts
 }
 
 // fromForkProblem returns the value of lane.Settings.FromForkProblem for a table mapping, which may be nil.
@@ -226,9 +216,13 @@ func fromForkProblem(t *resource.Table) string {
 
 // newPipeline returns a Pipeline that selects the lane's events. Its sink is not set.
 func (m *Subscriptions) newPipeline(s *definition, lane subscription.Lane) (pipeline Pipeline, err error) {
-	pipeline = Pipeline{Lane: lane, Start: s.start(lane), Refill: s.refills(), json: m.opts.JSON, totals: m.totalsOf(s.id), memory: m.memory}
+	pipeline = Pipeline{Lane: lane, Start: s.start(lane), json: m.opts.JSON, totals: m.totalsOf(s.id), memory: m.memory}
 	if _, rebuild := subscription.RebuildTarget(s.name); !rebuild { // a rebuild is confirmed when it is requested
 		pipeline.ConfirmPartialRefill = s.spec.To.Redis != nil
+	}
+	pipeline.busy = func() bool {
+		_, busy := m.opts.ShardState(lane.Shard)
+		return busy
 	}
 	if m.opts.Cluster != nil {
 		pipeline.Cluster = m.opts.Cluster()
@@ -244,28 +238,28 @@ func (m *Subscriptions) newPipeline(s *definition, lane subscription.Lane) (pipe
 		all, _ := m.topics()
 		return all
 	}
-	if to := s.spec.To; to.TableMapping() != nil && to.TableMapping().Delete != "" {
-		pipeline.copiesOnly = func(topic string) bool { return m.isOnlyInput(topic, to) }
-	}
-	one := spec.Scope == event.ScopeTopic
-	if s.spec.Lanes > 1 {
-		pipeline.Filter = func(v *eventwire.View) bool {
-			return subscription.LaneOf(v.Key, s.spec.Lanes) == lane.Number%s.spec.Lanes
+	if table := s.spec.To.TableMapping(); table != nil {
+		if pipeline.Refill = table.OnLoss == "refill"; table.Delete != "" {
+			pipeline.copiesOnly = func(topic string) bool { return m.isOnlyInput(topic, s.spec.To) }
 		}
 	}
+	one := spec.Scope == event.ScopeTopic
 	if m.opts.Migrations != nil {
 		pipeline.migrate = m.opts.Migrations(s.appliedBy, s.spec)
 	}
 	s.applySchemas(&pipeline, &spec)
 	// These two sinks accept only commands and known event types. In the outbox, a tombstone releases an erased pair.
 	spec.Removals = s.spec.To.Entity == nil && s.spec.To.ChiefOfState == nil || s.deliversActions()
-	where := &condition{topics: pipeline.reads, all: one, laneFilter: pipeline.Filter, migrator: pipeline.migrator, removals: spec.Removals}
+	where := &condition{topics: pipeline.reads, all: one, migrator: pipeline.migrator, removals: spec.Removals}
+	if s.spec.Lanes > 1 {
+		where.inLane = func(key []byte) bool { return s.delivers(lane, key) }
+	}
 	if s.spec.Where != "" {
 		if where.where, err = m.opts.Compile(string(s.spec.Where)); err != nil {
 			return pipeline, err
 		}
 	}
-	if !one || s.spec.Where != "" || len(spec.Types) > len(s.spec.Types) {
+	if !one || s.spec.Lanes > 1 || s.spec.Where != "" || len(spec.Types) > len(s.spec.Types) {
 		spec.Where = where
 	}
 	if s.spec.WithState {
@@ -287,16 +281,6 @@ func (s *definition) applySchemas(pipeline *Pipeline, spec *event.ReadSpec) {
 		pipeline.migrator = &migrator{s.schemaView, spec.Types}
 		spec.Types = s.schemaView.WithAliases(spec.Topic, spec.Types)
 	}
-}
-
-// startIn returns the position of a shard in from, or the zero position if it is not listed.
-func startIn(from position.List, shard uint32) position.Position {
-	for _, p := range from {
-		if p.Shard == shard {
-			return p
-		}
-	}
-	return position.Position{}
 }
 
 // toBytes converts strings to byte slices.

@@ -2,11 +2,8 @@ package runner
 
 import (
 	"context"
-	"errors"
-	"io"
 	"time"
 
-	"github.com/gesta-db/gesta/api/eventwire"
 	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/event"
 	"github.com/gesta-db/gesta/internal/subscription"
@@ -43,17 +40,7 @@ const recheckAfter = time.Second
 
 // needsRecheck reports whether the event may have been deleted since it was read. last is the log's current mark.
 func needsRecheck(e *subscription.Event, now time.Time, last removalMark) bool {
-	return e.Removal != last.entry || !last.exact && now.Sub(e.ReadAt) > recheckAfter
-}
-
-// anyNeedsRecheck reports whether any of the events, other than a table definition, needs a recheck.
-func anyNeedsRecheck(events []subscription.Event, now time.Time, last removalMark) bool {
-	for i := range events {
-		if needsRecheck(&events[i], now, last) && !events[i].IsDefinition() {
-			return true
-		}
-	}
-	return false
+	return (e.Removal != last.entry || !last.exact && now.Sub(e.ReadAt) > recheckAfter) && !e.IsDefinition()
 }
 
 // dropDeleted returns the events that have not been deleted since they were read. It returns an error if retention has
@@ -61,49 +48,57 @@ func anyNeedsRecheck(events []subscription.Event, now time.Time, last removalMar
 // selects the remedy that the error suggests.
 func dropDeleted(ctx context.Context, log Log, events []subscription.Event, table bool) ([]subscription.Event, error) {
 	now, last := time.Now(), lastRemoval(log)
-	if !anyNeedsRecheck(events, now, last) {
+	first := 0
+	for first < len(events) && !needsRecheck(&events[first], now, last) {
+		first++
+	}
+	if first == len(events) {
 		return events, nil
 	}
 	erased, err := firstLocalOffset(ctx, log, event.ReadSpec{
 		Scope: event.ScopeTopic, Topic: []byte(event.Erasures), From: event.Point{Kind: event.End}, Backwards: true,
 	})
-	if err != nil {
-		return nil, existenceUnknown(err)
-	}
 	some := make([]subscription.Event, 0, len(events))
 	// Retention and topic deletion remove a topic's oldest events first, so checks can stop at the first remaining
 	// event.
 	checked := map[string]bool{}
-	for i := range events {
-		e := &events[i]
+	for i := 0; i < len(events) && err == nil; i++ {
+		e, deleted := &events[i], false
 		// An action is also deleted with its sender's topic, which leaves no erasure record.
-		mayBeDeleted := e.View.Offset < erased || string(e.View.Topic) == event.Outbox
-		if needsRecheck(e, now, last) && !e.IsDefinition() && (mayBeDeleted || !checked[string(e.View.Topic)]) {
-			offset, err := firstLocalOffset(ctx, log, event.ReadSpec{
-				Scope: event.ScopeStream, Topic: e.View.Topic, Key: e.View.Key, From: event.Point{Kind: event.Number, Number: e.View.Revision},
-			})
-			if err != nil {
-				return nil, existenceUnknown(err)
-			}
-			if offset != e.View.Offset {
-				deleted := mayBeDeleted
-				if !deleted {
-					if deleted, err = deletedWithTopic(ctx, log, e); err != nil {
-						return nil, existenceUnknown(err)
-					}
-				}
-				if err := checkEventTrimmed(ctx, log, e, table); err != nil {
-					return nil, err
-				}
-				if deleted { // otherwise, compaction removed it
-					continue
-				}
-			}
-			checked[string(e.View.Topic)] = true
+		mayBeErased := e.View.Offset < erased || string(e.View.Topic) == event.Outbox
+		if needsRecheck(e, now, last) && (mayBeErased || !checked[string(e.View.Topic)]) {
+			deleted, err = isDeleted(ctx, log, e, mayBeErased, table)
+			checked[string(e.View.Topic)] = checked[string(e.View.Topic)] || !deleted
 		}
-		some = append(some, *e)
+		if !deleted {
+			some = append(some, *e)
+		}
 	}
-	return some, nil
+	if err == nil {
+		return some, nil
+	}
+	if !subscription.IsClassified(err) {
+		err = &subscription.Failure{Fault: subscription.FaultTransient, Message: "cannot check whether the events still exist: " + err.Error()}
+	}
+	return nil, err
+}
+
+// isDeleted reports whether an event has been deleted, other than by compaction. It returns a failure if it has expired.
+func isDeleted(ctx context.Context, log Log, e *subscription.Event, mayBeErased, table bool) (deleted bool, err error) {
+	offset, err := firstLocalOffset(ctx, log, streamFrom(e.View.Topic, e.View.Key, e.View.Revision))
+	if err != nil || offset == e.View.Offset {
+		return false, err
+	}
+	if deleted = mayBeErased; !deleted {
+		if deleted, err = deletedWithTopic(ctx, log, e); err != nil {
+			return false, err
+		}
+	}
+	err = checkTopicRetained(ctx, log, e.View.Topic, e.View.Offset-1)
+	if errs.CodeOf(err) == errs.Trimmed {
+		err = trimmedFailure(e.View.Offset-1, err, table)
+	}
+	return deleted, err
 }
 
 // existsIn returns a function that applies dropDeleted to one event of a consumer group.
@@ -138,55 +133,4 @@ func deletedWithTopic(ctx context.Context, log Log, e *subscription.Event) (bool
 	}
 	head, _, err := log.Head(ctx, e.View.Topic, e.View.Key) // linearizable: a lagging replica may not have the stream yet
 	return err == nil && head.Revision == 0, err
-}
-
-// checkEventTrimmed returns an error if retention has deleted an event.
-func checkEventTrimmed(ctx context.Context, log Log, e *subscription.Event, table bool) error {
-	_, at, err := log.Head(ctx, e.View.Topic, e.View.Key)
-	if err == nil {
-		at.Offset = e.View.Offset - 1
-		err = checkRetained(ctx, log, &event.ReadSpec{Scope: event.ScopeTopic, Topic: e.View.Topic}, at)
-	}
-	if errs.CodeOf(err) == errs.Trimmed {
-		return trimmedFailure(at.Offset, err, table)
-	}
-	return existenceUnknown(err)
-}
-
-// existenceUnknown converts the error of a check for deleted events into a transient failure. It returns nil for nil.
-func existenceUnknown(err error) error {
-	if err == nil {
-		return nil
-	}
-	return &subscription.Failure{Fault: subscription.FaultTransient, Message: "cannot check whether the events still exist: " + err.Error()}
-}
-
-// firstLocalOffset returns the offset of a read's first event, or 0 if there is none. The result may be stale.
-func firstLocalOffset(ctx context.Context, log Log, spec event.ReadSpec) (uint64, error) {
-	spec.Stale = true
-	return firstOffset(ctx, log, spec)
-}
-
-// firstOffset is like firstLocalOffset, but sees all committed events.
-func firstOffset(ctx context.Context, log Log, spec event.ReadSpec) (uint64, error) {
-	spec.Limit = 1
-	r, err := log.Read(ctx, spec)
-	if err != nil {
-		return 0, err
-	}
-	defer r.Close()
-	for {
-		b, err := r.Next(ctx)
-		if errors.Is(err, io.EOF) {
-			return 0, nil
-		}
-		if err != nil {
-			return 0, err
-		}
-		if len(b.Events) > 0 {
-			var v eventwire.View
-			err := eventwire.ViewRecorded(b.Events[0], &v)
-			return v.Offset, err
-		}
-	}
 }

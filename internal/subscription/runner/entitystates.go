@@ -43,13 +43,6 @@ func (w *worker) addStates(ctx context.Context, events []subscription.Event) err
 		if size > maxStateBytes {
 			return &subscription.Failure{Fault: subscription.FaultSize, Message: "the entity states are too large for one delivery"}
 		}
-		if len(chunk) == 1 {
-			var err error
-			if chunk[0].State, err = w.stateAfter(ctx, &chunk[0].View); err != nil {
-				return err
-			}
-			continue
-		}
 		failures := make([]error, len(chunk))
 		var group sync.WaitGroup
 		for i := range chunk {

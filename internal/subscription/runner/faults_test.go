@@ -277,7 +277,7 @@ func TestParkedEventsAreBounded(t *testing.T) {
 		for i := range uint64(lane.MaxHolds - 10) {
 			before.Holds[subscription.HoldKey{Topic: "orders", Key: "earlier", EventRevision: i + 1}] = subscription.Hold{Revision: i + 1}
 		}
-		k := checkpointLog{log: log, key: checkpointKey(subscription.Lane{Subscription: "mails_1"})}
+		k := checkpointsOf(log, subscription.Lane{Subscription: "mails_1"})
 		if err := k.write(t.Context(), before); err != nil {
 			t.Fatal(err)
 		}
@@ -305,7 +305,7 @@ func TestParkedActionsAtTheLimit(t *testing.T) {
 		for i := range lane.MaxHolds {
 			before.Holds[subscription.HoldKey{Topic: "orders", Key: fmt.Sprint(i)}] = subscription.Hold{Revision: 1}
 		}
-		k := checkpointLog{log: log, key: checkpointKey(subscription.Lane{Subscription: "@actions.payment_1"})}
+		k := checkpointsOf(log, subscription.Lane{Subscription: "@actions.payment_1"})
 		if err := k.write(t.Context(), before); err != nil {
 			t.Fatal(err)
 		}

@@ -18,13 +18,13 @@ type Condition interface {
 	MatchStrict(recorded []byte, v *eventwire.View) (bool, error)
 }
 
-// condition applies the filters that the index cannot evaluate: topic patterns and the subscription's expression. It is
-// safe for concurrent use by several readers. An event on which the expression fails is counted and does not match.
+// condition applies the filters that the index cannot evaluate: topic patterns, lanes and the subscription's expression.
+// It is safe for concurrent use by several readers. An event on which the expression fails is counted and does not match.
 type condition struct {
-	topics     func(topic string) bool    // reports whether the lane reads a topic
-	all        bool                       // the read is already limited to the right topics
-	laneFilter func(*eventwire.View) bool // excludes the events of other lanes; nil if there is only one lane
-	migrator   *migrator                  // nil if events are filtered as stored, without migration
+	topics   func(topic string) bool // reports whether the lane reads a topic
+	all      bool                    // the read is already limited to the right topics
+	inLane   func(key []byte) bool   // reports whether a stream belongs to the lane; nil if there is only one lane
+	migrator *migrator               // nil if events are filtered as stored, without migration
 	// removals makes events that delete a stream's history match regardless of the expression.
 	removals bool
 
@@ -47,16 +47,14 @@ func (c *condition) Match(recorded []byte, v *eventwire.View) (_ bool, err error
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	switch {
-	case !c.all && !c.readsTopic(v.Topic):
+	case !c.all && !c.readsTopic(v.Topic), c.inLane != nil && !c.inLane(v.Key):
 		return false, nil
 	case c.removals && subscription.DeletesHistory(v):
-		return c.laneFilter == nil || c.laneFilter(v), nil
+		return true, nil
 	case c.migrator != nil && !c.migrator.wants(v):
 		return false, nil
 	case c.where == nil:
 		return true, nil
-	case c.laneFilter != nil && !c.laneFilter(v):
-		return false, nil
 	}
 	if c.migrator != nil {
 		newest := *v // copied because the reader still uses v

@@ -211,20 +211,12 @@ func (w *worker) stallCause(s *sample) string {
 
 // parkedProblems reports the holds that wait for an operator.
 func parkedProblems(name string, held []lane.Held) []health.Problem {
-	p, parked := health.Problem{Code: health.SubscriptionParked}, 0
-	var first lane.Held
-	for _, h := range held {
-		if !h.Parked() {
-			continue
-		}
-		if parked++; parked == 1 {
-			first = h
-		}
-	}
-	if parked == 0 {
+	parked := slices.DeleteFunc(slices.Clone(held), func(h lane.Held) bool { return !h.Parked() })
+	if len(parked) == 0 {
 		return nil
 	}
-	if p.Cause = fmt.Sprintf("parked %s: %d; first error: %s", deliveries(name), parked, first.Reason); first.Refused {
+	p := health.Problem{Code: health.SubscriptionParked, Cause: fmt.Sprintf("parked %s: %d; first error: %s", deliveries(name), len(parked), parked[0].Reason)}
+	if parked[0].Refused {
 		p.Remedy = "the source refused the change, so it cannot be replayed; see gesta subscriptions describe"
 	}
 	return []health.Problem{p}
@@ -279,10 +271,7 @@ func (m *monitor) latest() *sample {
 	s := m.last.Load()
 	if s == nil || s.busy || m.active.Load() {
 		m.loop.Working("waiting for the lane's worker")
-		select {
-		case m.requests <- struct{}{}:
-		default:
-		}
+		signal(m.requests)
 	}
 	return s
 }

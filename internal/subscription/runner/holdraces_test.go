@@ -114,9 +114,10 @@ func TestSkipIgnoresStreamThatIsCatchingUp(t *testing.T) {
 	})
 }
 
-// A failure can be attributed to an event after its next retry has been offered.
-func TestErrorPolicyCancelsRetry(t *testing.T) {
-	for policy, validFor := range map[lane.ErrorPolicy]int{lane.ParkStream: 1, lane.ParkEvent: 1, lane.SkipEvent: 0} {
+// A failure can be attributed to an event after its next retry has been offered. The error policy must wait for that
+// retry, which may succeed.
+func TestErrorPolicyWaitsForRetry(t *testing.T) {
+	for _, policy := range []lane.ErrorPolicy{lane.ParkStream, lane.ParkEvent, lane.SkipEvent} {
 		t.Run(fmt.Sprint("policy ", policy), func(t *testing.T) {
 			withManualGroup(t, policy, func(g *manualGroup) {
 				g.log.Add("orders", "good", "Paid", 1)
@@ -127,7 +128,8 @@ func TestErrorPolicyCancelsRetry(t *testing.T) {
 				witness := g.take("good/2")
 				<-time.After(lane.AttributionTimeout / 2)
 				g.respond(witness, nil)
-				g.wantIdle(validFor)
+				g.respond(g.take("bad/1"), nil)
+				g.wantIdle(0)
 			})
 		})
 	}
@@ -136,7 +138,7 @@ func TestErrorPolicyCancelsRetry(t *testing.T) {
 func TestParkedAfterDeletion(t *testing.T) {
 	for _, policy := range []lane.ErrorPolicy{lane.ParkStream, lane.ParkEvent} {
 		for _, fault := range []subscription.Fault{subscription.FaultPark, subscription.FaultEvent} {
-			t.Run(fmt.Sprintf("policy %d, fault %d", policy, fault), func(t *testing.T) {
+			t.Run(fmt.Sprintf("policy %s, fault %d", policy, fault), func(t *testing.T) {
 				withManualGroup(t, policy, func(g *manualGroup) {
 					g.log.Add("orders", "a", "Paid", 1)
 					inFlight := g.take("a/1")

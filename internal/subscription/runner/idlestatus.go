@@ -2,8 +2,6 @@ package runner
 
 import (
 	"context"
-	"errors"
-	"io"
 	"math"
 	"slices"
 	"sync"
@@ -20,11 +18,9 @@ import (
 // unavailable. It lets the status report a growing lag for such a lane too.
 type idleLag struct {
 	mu         sync.Mutex
-	known      bool // checkpoint is valid
-	checkpoint subscription.Checkpoint
-	reads      *event.ReadSpec // resumes after the last event that was scanned
-	filter     func(*eventwire.View) bool
-	oldest     time.Time // recorded time of the first pending event, or zero if none has been found
+	checkpoint *subscription.Checkpoint // nil if it is not known
+	reads      *event.ReadSpec          // resumes after the last event that was scanned
+	oldest     time.Time                // recorded time of the first pending event, or zero if none has been found
 	// pending is the number of pending events up to the offset scanned.
 	pending, scanned uint64
 }
@@ -38,24 +34,18 @@ type peeker interface {
 	Peek(ctx context.Context, lane subscription.Lane) (subscription.Row, error)
 }
 
-// set records the last worker's checkpoint, if it had one.
-func (r *idleLag) set(at subscription.Checkpoint, known bool) {
+// set records a worker's checkpoint, which may be nil, and returns the previous one.
+func (r *idleLag) set(at *subscription.Checkpoint) (previous *subscription.Checkpoint) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.reset(at, known)
+	previous = r.checkpoint
+	r.reset(at)
+	return previous
 }
 
 // reset is set for a caller that holds mu.
-func (r *idleLag) reset(at subscription.Checkpoint, known bool) {
-	r.checkpoint, r.known = at, known
-	r.reads, r.oldest, r.pending, r.scanned = nil, time.Time{}, 0, 0
-}
-
-// get returns the checkpoint that was last recorded or read, if there is one.
-func (r *idleLag) get() (at subscription.Checkpoint, known bool) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	return r.checkpoint, r.known
+func (r *idleLag) reset(at *subscription.Checkpoint) {
+	r.checkpoint, r.reads, r.oldest, r.pending, r.scanned = at, nil, time.Time{}, 0, 0
 }
 
 // idleStatus fills in the progress of a lane whose checkpoint no worker has loaded.
@@ -63,14 +53,14 @@ func (m *Subscriptions) idleStatus(ctx context.Context, r *laneRunner, s *lane.S
 	at := &r.idleLag
 	at.mu.Lock()
 	defer at.mu.Unlock()
-	if !at.known {
+	if at.checkpoint == nil {
 		c, _, err := m.peekCheckpoint(ctx, r)
 		if err != nil {
 			return err
 		}
-		at.known, at.checkpoint = true, c
+		at.checkpoint = &c
 	}
-	s.SetProgress(&at.checkpoint)
+	s.SetProgress(at.checkpoint)
 	return m.addPending(ctx, r, at, s)
 }
 
@@ -79,8 +69,8 @@ func (m *Subscriptions) countUnread(ctx context.Context, r *laneRunner, s *lane.
 	at, from := &r.unreadLag, s.Position
 	at.mu.Lock()
 	defer at.mu.Unlock()
-	if from.Offset = s.Scanned; at.checkpoint.Position != from {
-		at.reset(subscription.Checkpoint{Position: from}, true)
+	if from.Offset = s.Scanned; at.checkpoint == nil || at.checkpoint.Position != from {
+		at.reset(&subscription.Checkpoint{Position: from})
 	}
 	return m.addPending(ctx, r, at, s)
 }
@@ -97,32 +87,24 @@ func (m *Subscriptions) addPending(ctx context.Context, r *laneRunner, at *idleL
 // peekCheckpoint reads a lane's checkpoint without side effects. If there is none, it returns the starting position.
 func (m *Subscriptions) peekCheckpoint(ctx context.Context, r *laneRunner) (at subscription.Checkpoint, found bool, err error) {
 	defer errs.Recover(&err)
-	at = subscription.Checkpoint{Position: r.sub.start(r.lane)}
 	if !r.remote {
-		k := checkpointLog{log: r.log, key: checkpointKey(r.lane)}
-		if c, found, err := k.load(ctx); found || err != nil {
-			return c, found, err
-		}
-		return at, false, nil
+		return checkpointsOf(r.log, r.lane).loadOr(ctx, r.sub.start(r.lane))
 	}
-	open := m.opts.Factories[r.sub.spec.To.Kind()]
-	if open == nil {
-		return at, false, nil
-	}
-	opened, err := open(r.sub.spec)
+	at.Position = r.sub.start(r.lane)
+	opened, err := m.open(&r.sub)
 	if err != nil {
 		return at, false, err
 	}
 	defer opened.Close()
-	if p, can := opened.TxSink.(peeker); can {
-		row, err := p.Peek(ctx, r.lane)
-		if err != nil || len(row.Cursor) == 0 {
-			return at, false, err
-		}
-		err = at.Apply(row.Cursor)
-		return at, true, err
+	p, can := opened.TxSink.(peeker)
+	if !can {
+		return at, false, nil
 	}
-	return at, false, nil
+	row, err := p.Peek(ctx, r.lane)
+	if found = err == nil && len(row.Cursor) > 0; found {
+		err = at.Apply(row.Cursor)
+	}
+	return at, found, err
 }
 
 // findPending searches for the events after at's checkpoint that the lane would deliver. It resumes where the previous
@@ -133,35 +115,24 @@ func (m *Subscriptions) findPending(ctx context.Context, r *laneRunner, at *idle
 		if err != nil {
 			return err
 		}
-		at.reads, at.filter = &pipeline.Spec, pipeline.Filter
+		at.reads = &pipeline.Spec
 		at.reads.Stale, at.reads.ReportEnd = true, true
 		at.reads.Requirements.AcceptedExpiry = math.MaxUint64 // count the events that remain
 		if p := at.checkpoint.Position; p.Offset > 0 {
 			at.reads.From = event.Point{Kind: event.AtPosition, Position: p}
 		}
 	}
-	reader, err := r.log.Read(ctx, *at.reads)
-	if err != nil {
-		return err
+	err := readBatches(ctx, r.log, *at.reads, func(b *event.Batch) (bool, error) {
+		if err := at.scan(b.Events); err != nil {
+			return false, err
+		}
+		at.scanned, at.reads.From = b.Position.Offset, event.Point{Kind: event.AtPosition, Position: b.Position}
+		return !b.Live && at.pending < maxCounted, nil
+	})
+	if ctx.Err() != nil {
+		return nil // the next status request continues the search
 	}
-	defer reader.Close()
-	for at.pending < maxCounted {
-		b, err := reader.Next(ctx)
-		if errors.Is(err, io.EOF) || ctx.Err() != nil {
-			return nil // the next status request continues the search
-		}
-		if err == nil {
-			err = at.scan(b.Events)
-		}
-		if err != nil {
-			return err
-		}
-		at.scanned = b.Position.Offset
-		if at.reads.From = (event.Point{Kind: event.AtPosition, Position: b.Position}); b.Live {
-			return nil
-		}
-	}
-	return nil
+	return err
 }
 
 // scan counts the pending events and records the time of the first. It ignores events that are blocked or already
@@ -173,7 +144,7 @@ func (r *idleLag) scan(recorded [][]byte) error {
 			return err
 		}
 		h, held := r.checkpoint.Holds[subscription.HoldKey{Topic: string(v.Topic), Key: string(v.Key)}]
-		if held && !h.Deferred() || slices.Contains(r.checkpoint.Ahead, v.Offset) || r.filter != nil && !r.filter(&v) {
+		if held && !h.Deferred() || slices.Contains(r.checkpoint.Ahead, v.Offset) {
 			continue
 		}
 		if r.pending++; r.oldest.IsZero() {

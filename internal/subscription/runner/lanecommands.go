@@ -137,27 +137,22 @@ func (m *Subscriptions) Wait(ctx context.Context, name string, upTo position.Lis
 		streams = nil // it delivers the outbox's streams, not those of the write that sent the actions
 	}
 	for _, r := range lanes {
-		want := startIn(upTo, r.lane.Shard).Offset
+		want, _ := upTo.In(r.lane.Shard)
 		if len(upTo) == 0 {
 			var err error
-			if want, err = m.newestOffset(ctx, r); err != nil {
+			if want.Offset, err = m.newestOffset(ctx, r); err != nil {
 				return err
 			}
 		}
-		if len(streams) > 0 && (want == 0 || !slices.ContainsFunc(streams, r.delivers)) {
+		delivers := func(stream subscription.HoldKey) bool { return r.sub.delivers(r.lane, []byte(stream.Key)) }
+		if len(streams) > 0 && (want.Offset == 0 || !slices.ContainsFunc(streams, delivers)) {
 			continue
 		}
-		if err := m.waitFor(ctx, r, want, streams); err != nil {
+		if err := m.waitFor(ctx, r, want.Offset, streams); err != nil {
 			return err
 		}
 	}
 	return nil
-}
-
-// delivers reports whether a stream's key belongs to the lane.
-func (r *laneRunner) delivers(stream subscription.HoldKey) bool {
-	lanes := max(r.sub.spec.Lanes, 1)
-	return subscription.LaneOf([]byte(stream.Key), lanes) == r.lane.Number%lanes
 }
 
 // waitFor blocks until a lane has completed the events of the streams, or of all streams, up to an offset.

@@ -42,13 +42,6 @@ func (r *laneRunner) key() laneKey { return laneKey{r.lane.Subscription, r.lane.
 // name returns the subscription's current name. Renaming a subscription does not restart its lanes.
 func (r *laneRunner) name() string { return *r.currentName.Load() }
 
-// definition returns the lane's subscription, with its current name.
-func (r *laneRunner) definition() definition {
-	s := r.sub
-	s.name = r.name()
-	return s
-}
-
 // adopt takes over the name of the subscription's next definition, and reports whether the lane can continue to run
 // under that definition. A lane that awaits a rebuild reloads its checkpoint after any change of the resources, because
 // the end of a rebuild is such a change.

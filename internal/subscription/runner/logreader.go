@@ -6,6 +6,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/gesta-db/gesta/api/eventwire"
 	"github.com/gesta-db/gesta/api/position"
 	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/base/retry"
@@ -88,7 +89,7 @@ func (f *logReader) requestProgress() {
 // when the reader should be closed to free its memory. epoch is the context for reads that requestProgress must not
 // interrupt.
 func (f *logReader) read(ctx, epoch context.Context) error {
-	if err := f.waitForRoom(ctx, nil); err != nil {
+	if err := f.waitForRoom(ctx, false); err != nil {
 		return err
 	}
 	releaseReader, err := f.w.account.budget.acquireReader(ctx)
@@ -122,7 +123,7 @@ func (f *logReader) read(ctx, epoch context.Context) error {
 		if b.Live && read > 0 || !live && read > turnBytes && f.w.account.budget.hasWaiters() {
 			return errReaderIdle // at the end of the log, a new reader releases the earlier buffers
 		}
-		if err := f.waitForRoom(ctx, f.shouldYield()); err != nil {
+		if err := f.waitForRoom(ctx, true); err != nil {
 			return err
 		}
 	}
@@ -154,7 +155,7 @@ func (f *logReader) forwardBatch(ctx, epoch context.Context, b *event.Batch, liv
 		if left, err = f.forward(epoch, b, left, n, size, live); err != nil || len(left) == 0 {
 			return err
 		}
-		if err := f.waitForRoom(ctx, f.shouldYield()); err != nil {
+		if err := f.waitForRoom(ctx, true); err != nil {
 			return err
 		}
 	}
@@ -172,15 +173,18 @@ func (f *logReader) forward(ctx context.Context, b *event.Batch, left [][]byte, 
 		f.w.account.add(bytes)
 		n, size = n+more, size+bytes
 	}
-	events, last, err := f.w.pipeline.copyEvents(left[:n], f.removal, f.w.pipeline.Filter)
+	events, err := f.w.pipeline.copyEvents(left[:n], f.removal, nil)
 	upTo := b.Position
-	if left = left[n:]; len(left) > 0 {
-		upTo.Offset = last
+	if err == nil && n < len(left) {
+		var last eventwire.View
+		err = eventwire.ViewRecorded(left[n-1], &last)
+		upTo.Offset = last.Offset
 	}
+	left = left[n:]
 	if err == nil && f.units != nil {
 		events, err = f.units.assemble(ctx, b, events, f.at, upTo, live && len(left) == 0)
 	} else if f.w.pipeline.Spec.Commits {
-		markCommits(b, events, &f.w.set)
+		markCommits(b, events, f.w.set.Mode)
 	}
 	if err != nil {
 		f.w.account.add(-size)
@@ -202,7 +206,10 @@ func (f *logReader) postEvents(events []subscription.Event, size int, live bool)
 		size, f.withheld = size+f.withheld-u.Bytes, u.Bytes
 	}
 	taken := f.w.post(func() {
-		f.w.onRead(f.epoch, events, upTo, live, awaited)
+		f.w.core.Await(f.epoch, awaited)
+		if f.w.core.Read(time.Now(), f.epoch, events, upTo); live { // the lane's position is current
+			f.w.respondStatus()
+		}
 		f.w.account.count(f.w.core.Buffered())
 		f.w.account.add(-size)
 	})
@@ -222,30 +229,17 @@ func (f *logReader) overdraw(ctx context.Context, readerOpen bool) error {
 		err = f.w.account.awaitOverdraft(ctx)
 	}
 	if err != nil {
-		f.signalRoom() // for the next attempt, since the worker may be idle
+		signal(f.room) // for the next attempt, since the worker may be idle
 	}
 	return err
 }
 
-// signalRoom permits the log reader to read more events, as far as the node's memory budget allows.
-func (f *logReader) signalRoom() {
-	select {
-	case f.room <- struct{}{}:
-	default:
-	}
-}
-
-// shouldYield returns a function that reports whether a blocked reader should be closed, either because it has waited
-// too long or because other lanes are waiting to read.
-func (f *logReader) shouldYield() func() bool {
-	began := time.Now()
-	return func() bool { return f.w.account.budget.hasWaiters() || time.Since(began) > readerIdleTimeout }
-}
-
-// waitForRoom blocks until the worker can accept more events. It returns errReaderIdle if shouldYield reports true.
-func (f *logReader) waitForRoom(ctx context.Context, shouldYield func() bool) error {
+// waitForRoom blocks until the worker can accept more events. If a reader is open, it returns errReaderIdle once it has
+// waited too long, or other lanes are waiting to read.
+func (f *logReader) waitForRoom(ctx context.Context, readerOpen bool) error {
 	var ticks <-chan time.Time
-	if shouldYield != nil {
+	began := time.Now()
+	if readerOpen {
 		ticker := time.NewTicker(yieldAfter)
 		defer ticker.Stop()
 		ticks = ticker.C
@@ -257,12 +251,12 @@ func (f *logReader) waitForRoom(ctx context.Context, shouldYield func() bool) er
 				return nil
 			}
 			if f.w.account.bytes.Load() <= int64(f.withheld) { // an incomplete unit, so no delivery will free memory
-				return f.overdraw(ctx, shouldYield != nil)
+				return f.overdraw(ctx, readerOpen)
 			}
 		case <-ctx.Done():
 			return ctx.Err()
 		case <-ticks:
-			if shouldYield() {
+			if f.w.account.budget.hasWaiters() || time.Since(began) > readerIdleTimeout {
 				return errReaderIdle
 			}
 		}

@@ -1,6 +1,7 @@
 package runner
 
 import (
+	"cmp"
 	"context"
 	"sync"
 	"sync/atomic"
@@ -34,11 +35,8 @@ const (
 
 // newMemoryBudget returns a budget of total bytes, or of defaultMemory if total is 0.
 func newMemoryBudget(total int64) *memoryBudget {
-	if total == 0 {
-		total = defaultMemory
-	}
 	return &memoryBudget{
-		total: total, readers: make(chan struct{}, maxReaders),
+		total: cmp.Or(total, defaultMemory), readers: make(chan struct{}, maxReaders),
 		overdrafts: make(chan struct{}, maxOverdrafts), overdraftQueue: make(chan struct{}, 1),
 	}
 }
@@ -56,12 +54,7 @@ func (m *memoryBudget) acquireReader(ctx context.Context) (end func(), err error
 	defer m.waiting.Add(-1)
 	select {
 	case m.readers <- struct{}{}:
-		var ended atomic.Bool
-		return func() {
-			if !ended.Swap(true) {
-				<-m.readers
-			}
-		}, nil
+		return sync.OnceFunc(func() { <-m.readers }), nil
 	case <-ctx.Done():
 		return nil, ctx.Err()
 	}
@@ -78,15 +71,6 @@ type memoryAccount struct {
 	known  int // the part of bytes that is in the core's window
 	// overdraft is the state of the lane's permission to exceed the budget; see tryOverdraft.
 	overdraft atomic.Int32
-}
-
-// begin attaches the account to the node's budget. limit is the most that the lane may buffer.
-func (h *memoryAccount) begin(all *memoryBudget, limit int) { h.budget, h.limit = all, limit }
-
-// end returns the window's memory to the budget when the worker stops.
-func (h *memoryAccount) end() {
-	h.count(0)
-	h.setOverdraft(noOverdraft)
 }
 
 // add charges bytes to the lane and to the budget. A negative number releases them.

@@ -2,7 +2,6 @@ package runner
 
 import (
 	"context"
-	"time"
 
 	"github.com/gesta-db/gesta/api/eventwire"
 	"github.com/gesta-db/gesta/internal/event"
@@ -34,20 +33,16 @@ func (l *migrator) migrate(recorded []byte, v *eventwire.View) ([]byte, error) {
 
 // copyEvents copies the lane's events out of the reader's buffer and migrates them. A migration error is stored in the
 // event and reported when it is delivered. before is the log's mark from before the events were read.
-func (s *Pipeline) copyEvents(recorded [][]byte, before removalMark, keep func(*eventwire.View) bool) (events []subscription.Event, last uint64, err error) {
-	events, last, err = copyEvents(recorded, keep)
-	for i := range events {
-		events[i].Removal = before.entry
-	}
-	if err != nil || s.migrator == nil {
-		return events, last, err
-	}
+func (s *Pipeline) copyEvents(recorded [][]byte, before removalMark, keep func(*eventwire.View) bool) ([]subscription.Event, error) {
+	events, err := copyEvents(recorded, keep)
 	for i := range events {
 		e := &events[i]
-		e.Stored = e.View.Event
-		e.Recorded, e.MigrateErr = s.migrator.migrate(e.Recorded, &e.View)
+		if e.Removal = before.entry; s.migrator != nil {
+			e.Stored = e.View.Event
+			e.Recorded, e.MigrateErr = s.migrator.migrate(e.Recorded, &e.View)
+		}
 	}
-	return events, last, nil
+	return events, err
 }
 
 // finishMigration returns the events to deliver, or a failure if any of them cannot be migrated.
@@ -62,52 +57,4 @@ func (s *Pipeline) finishMigration(ctx context.Context, events []subscription.Ev
 		}
 	}
 	return events, nil
-}
-
-// copyEvents copies the events that keep accepts out of the reader's buffer, which the reader reuses. A nil keep
-// accepts all events. last is the offset of the last event in recorded, whether or not it was accepted.
-func copyEvents(recorded [][]byte, keep func(*eventwire.View) bool) (events []subscription.Event, last uint64, err error) {
-	if len(recorded) == 0 {
-		return nil, 0, nil
-	}
-	var v eventwire.View
-	if err := eventwire.ViewRecorded(recorded[len(recorded)-1], &v); err != nil {
-		return nil, 0, err
-	}
-	last = v.Offset
-	if keep != nil {
-		if recorded, err = filterRecorded(recorded, keep); err != nil {
-			return nil, 0, err
-		}
-	}
-	size := 0
-	for _, r := range recorded {
-		size += len(r)
-	}
-	room, now := make([]byte, 0, size), time.Now()
-	events = make([]subscription.Event, len(recorded))
-	for i, r := range recorded {
-		room = append(room, r...)
-		e := &events[i]
-		e.ReadAt = now
-		e.Recorded = room[len(room)-len(r) : len(room) : len(room)]
-		if err := eventwire.ViewRecorded(e.Recorded, &e.View); err != nil {
-			return nil, 0, err
-		}
-	}
-	return events, last, nil
-}
-
-// filterRecorded returns the encoded events that keep accepts.
-func filterRecorded(recorded [][]byte, keep func(*eventwire.View) bool) (kept [][]byte, err error) {
-	for _, r := range recorded {
-		var v eventwire.View
-		if err := eventwire.ViewRecorded(r, &v); err != nil {
-			return nil, err
-		}
-		if keep(&v) {
-			kept = append(kept, r)
-		}
-	}
-	return kept, nil
 }

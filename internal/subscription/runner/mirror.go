@@ -16,12 +16,12 @@ import (
 // rewindProblem returns an error that explains why a mirror cannot apply the events after an offset a second time, or
 // nil if it can. err reports a failure to read the definitions.
 func (w *worker) rewindProblem(ctx context.Context, name string, at position.Position) (problem, err error) {
-	all, err := newTableCatalog(w.log, &w.pipeline).histories(ctx)
-	if err != nil {
+	tables := newTableCatalog(w.log, &w.pipeline)
+	if err := tables.readAll(ctx); err != nil {
 		return nil, err
 	}
 	var causes, sources []string
-	for _, h := range all {
+	for _, h := range tables.histories() {
 		newest := h[len(h)-1]
 		switch {
 		case len(h) > 1 && newest.View.Offset > at.Offset:

@@ -10,6 +10,7 @@ import (
 	"github.com/gesta-db/gesta/internal/event"
 	"github.com/gesta-db/gesta/internal/resource"
 	"github.com/gesta-db/gesta/internal/subscription"
+	"github.com/gesta-db/gesta/internal/subscription/lane"
 	"github.com/gesta-db/gesta/internal/subscription/subscriptiontest"
 	"github.com/gesta-db/gesta/test/testkit"
 )
@@ -103,7 +104,7 @@ func TestMirrorIgnoresDeletedTopics(t *testing.T) {
 		pipeline := Pipeline{Lane: subscription.Lane{Subscription: "copy", Shard: 1}, TxSink: table, reads: func(string) bool { return true }}
 		pipeline.Spec, pipeline.topics = event.ReadSpec{Scope: event.ScopeAll, Commits: true}, func() topicShards { return subscriptiontest.ByShard(map[string][]uint32{"shop.orders": {1}}) }
 		set := testSettings
-		set.ForMirror()
+		set.Mode, set.OnError, set.BatchEvents, set.WindowEvents = lane.Mirror, lane.RetryForever, 8192, 16384
 		_, stop := startWithSettings(t, pipeline, set, log)
 		defer stop()
 		table.want(t, "orders=1 new=1")

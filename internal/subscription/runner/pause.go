@@ -23,14 +23,10 @@ func (m *Subscriptions) Pause(ctx context.Context, name string, lane *uint32) er
 	err := m.setPaused(ctx, name, lane, true)
 	ctx, cancel := context.WithTimeout(ctx, StatusTimeout)
 	defer cancel()
-	for m.pausePending(name, lane) && retry.Sleep(ctx, MinPollInterval) == nil { // the caller may restart the subscription immediately
+	running := func(r *laneRunner) bool { return !r.sub.paused } // the caller may restart the subscription immediately
+	for slices.ContainsFunc(inLane(m.localLanes(name, nil), lane), running) && retry.Sleep(ctx, MinPollInterval) == nil {
 	}
 	return err
-}
-
-// pausePending reports whether any selected lane has not yet applied a pause.
-func (m *Subscriptions) pausePending(name string, lane *uint32) bool {
-	return slices.ContainsFunc(inLane(m.localLanes(name, nil), lane), func(r *laneRunner) bool { return !r.sub.paused })
 }
 
 // Resume reverses Pause, and also continues a subscription that stopped after an error. A subscription that an operator
@@ -108,28 +104,11 @@ func (m *Subscriptions) setPaused(ctx context.Context, name string, lane *uint32
 // withTxSink opens the lane's TxSink outside of its worker and calls f with it. A panic stops the lane.
 func (m *Subscriptions) withTxSink(r *laneRunner, f func(subscription.TxSink) error) error {
 	return r.Guard(func() error {
-		w, release, err := m.idleWorker(r)
+		_, sink, err := m.openWorker(r, false, m.opts.Logger)
 		if err != nil {
 			return err
 		}
-		defer release()
-		return f(w.pipeline.TxSink)
+		defer sink.Close()
+		return f(sink.TxSink)
 	})
-}
-
-// idleWorker returns a worker that is not running, for reading or changing a lane's checkpoint.
-func (m *Subscriptions) idleWorker(r *laneRunner) (w *worker, release func(), err error) {
-	of := r.definition()
-	pipeline, err := m.newPipeline(&of, r.lane)
-	if err != nil {
-		return nil, nil, err
-	}
-	var to subscription.OpenedSink
-	if of.isTransactional() {
-		if to, err = m.open(&of); err != nil {
-			return nil, nil, err
-		}
-		pipeline.TxSink, pipeline.CopyCheckpoint = to.TxSink, !r.remote
-	}
-	return newWorker(pipeline, of.settings(&pipeline), r.log, m, m.opts.Logger), to.Close, nil
 }

@@ -141,11 +141,9 @@ func (m *Subscriptions) ShardsOf(name string) (shards []uint32) {
 		return nil
 	}
 	for _, r := range m.localLanes(name, nil) {
-		if !slices.Contains(shards, r.lane.Shard) {
-			shards = append(shards, r.lane.Shard)
-		}
+		shards = append(shards, r.lane.Shard)
 	}
-	return shards
+	return slices.Compact(shards)
 }
 
 // NodeState is the state of a node that stores SQLite files.

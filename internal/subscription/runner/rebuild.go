@@ -8,12 +8,10 @@ import (
 	"math"
 	"slices"
 	"strings"
-	"sync"
 	"time"
 
 	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/base/retry"
-	"github.com/gesta-db/gesta/internal/event"
 	"github.com/gesta-db/gesta/internal/resource"
 	"github.com/gesta-db/gesta/internal/subscription"
 	"github.com/gesta-db/gesta/internal/subscription/lane"
@@ -26,36 +24,28 @@ func (m *Subscriptions) Rebuildable(ctx context.Context, name string) (events ui
 	if len(lanes) == 0 {
 		return 0, nil, errNoLanes(name)
 	}
-	for i, r := range lanes {
+	for _, r := range inLane(slices.Clone(lanes), new(uint32)) { // lane 0 of each shard
 		newest, err := m.newestOffset(ctx, r)
 		if err != nil {
 			return 0, nil, err
 		}
-		if r.lane.Number == 0 {
-			events += newest - min(r.sub.start(r.lane).Offset, newest)
-		}
-		if i > 0 {
-			continue
-		}
-		err = m.withTxSink(r, func(sink subscription.TxSink) (err error) {
-			of, can := sink.(subscription.Rebuilder)
-			if !can {
-				return errs.New(errs.Invalid, "subscription %s does not write to a table; use `gesta subscriptions restart` to redeliver events", name)
-			}
-			if notes, err = of.Rebuildable(ctx); err == nil {
-				return nil
-			}
-			code := errs.Unavailable
-			if errs.CodeOf(err) == errs.Invalid {
-				code = errs.Invalid
-			}
-			return errs.New(code, "cannot rebuild the table of subscription %s: %w", name, err)
-		})
-		if err != nil {
-			return 0, nil, err
-		}
+		events += newest - min(r.sub.start(r.lane).Offset, newest)
 	}
-	return events, notes, nil
+	err = m.withTxSink(lanes[0], func(sink subscription.TxSink) (err error) {
+		of, can := sink.(subscription.Rebuilder)
+		if !can {
+			return errs.New(errs.Invalid, "subscription %s does not write to a table; use `gesta subscriptions restart` to redeliver events", name)
+		}
+		if notes, err = of.Rebuildable(ctx); err == nil {
+			return nil
+		}
+		code := errs.Unavailable
+		if errs.CodeOf(err) == errs.Invalid {
+			code = errs.Invalid
+		}
+		return errs.New(code, "cannot rebuild the table of subscription %s: %w", name, err)
+	})
+	return events, notes, err
 }
 
 // ExpiredTopics returns the topics of which retention has deleted events that a rebuild of the subscription's lanes on
@@ -68,10 +58,7 @@ func (m *Subscriptions) ExpiredTopics(ctx context.Context, name string) (expired
 			if !reads(topic) || slices.Contains(expired, topic) {
 				continue
 			}
-			_, at, err := r.log.Head(ctx, []byte(topic), nil)
-			if at.Offset = min(at.Offset, r.sub.start(r.lane).Offset); err == nil {
-				err = checkRetained(ctx, r.log, &event.ReadSpec{Scope: event.ScopeTopic, Topic: []byte(topic)}, at)
-			}
+			err := checkTopicRetained(ctx, r.log, []byte(topic), r.sub.start(r.lane).Offset)
 			if errs.CodeOf(err) == errs.Trimmed {
 				expired = append(expired, topic)
 			} else if err != nil {
@@ -161,20 +148,6 @@ const (
 	// flushTimeout limits the checkpoint write that precedes each comparison.
 	flushTimeout = 5 * time.Second
 )
-
-// startReplacing runs replace concurrently with a worker. The returned function stops it.
-func (m *Subscriptions) startReplacing(ctx context.Context, r *laneRunner, w *worker) (end func()) {
-	ctx, cancel := context.WithCancel(ctx)
-	var done sync.WaitGroup
-	done.Go(func() {
-		defer errs.Contain(ctx)
-		m.switchTable(ctx, r, w)
-	})
-	return func() {
-		cancel()
-		done.Wait()
-	}
-}
 
 // switchTable repeatedly tries to switch from the live table to the rebuilt one.
 func (m *Subscriptions) switchTable(ctx context.Context, r *laneRunner, w *worker) {

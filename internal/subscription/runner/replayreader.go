@@ -2,8 +2,6 @@ package runner
 
 import (
 	"context"
-	"errors"
-	"io"
 	"math"
 	"time"
 
@@ -19,7 +17,7 @@ import (
 func (w *worker) replay(ctx context.Context, req lane.StreamRead, units *unitReader, accepted uint64) {
 	events, more, err := w.readStream(ctx, req, units)
 	var trimmed *subscription.Failure
-	if at := req.Retained; err == nil && at.History != 0 && (len(events) == 0 || events[0].View.Revision != req.Revision) {
+	if at := req.After; err == nil && at.History != 0 && !req.Commit && (len(events) == 0 || events[0].View.Revision != req.Revision) {
 		// The read skips deleted events, and no failure has alerted an operator to this stream.
 		spec := w.pipeline.readSpecFor(accepted)
 		if err = checkRetained(ctx, w.log, &spec, at); errs.CodeOf(err) == errs.Trimmed {
@@ -41,92 +39,47 @@ func (w *worker) replay(ctx context.Context, req lane.StreamRead, units *unitRea
 	})
 }
 
-// readStream reads one batch of a held stream's events. more is true if the requested range has further events.
+// readStream reads one batch of a held stream's events, or what remains of a parked commit. more is true if the requested
+// range has further events.
 func (w *worker) readStream(ctx context.Context, req lane.StreamRead, units *unitReader) (events []subscription.Event, more bool, err error) {
-	if req.Last != 0 {
-		events, err = w.readParkedCommit(ctx, req)
-		return events, false, err
+	spec := w.pipeline.readSpecFor(math.MaxUint64) // a replay skips expired events
+	spec.Stale, spec.From = true, event.Point{Kind: event.AtPosition, Position: req.After}
+	if !req.Commit {
+		spec.Scope, spec.Topic, spec.Key, spec.KeyPrefix = event.ScopeStream, []byte(req.HoldKey.Topic), []byte(req.HoldKey.Key), nil
+		spec.From = event.Point{Kind: event.Number, Number: req.Revision}
 	}
-	spec := w.pipeline.Spec
-	spec.Scope, spec.Topic, spec.Key = event.ScopeStream, []byte(req.HoldKey.Topic), []byte(req.HoldKey.Key)
-	spec.KeyPrefix, spec.Stale = nil, true
-	spec.From = event.Point{Kind: event.Number, Number: req.Revision}
+	limit := replayBytes
+	if req.HoldKey.EventRevision == 0 {
+		limit = min(limit, w.account.budget.share()/max(req.Replays, minReplayShares))
+	}
 	releaseReader, err := w.account.budget.acquireReader(ctx)
 	if err != nil {
 		return nil, false, err
 	}
 	defer releaseReader()
-	before := lastRemoval(w.log)
-	r, err := w.log.Read(ctx, spec)
-	if err != nil {
-		return nil, false, err
-	}
-	defer r.Close()
-	limit := min(replayBytes, w.account.budget.share()/max(req.Replays, minReplayShares))
-	beyond := func(v *eventwire.View) bool {
-		return v.Offset > req.UpTo || req.HoldKey.EventRevision != 0 && v.Revision > req.Revision
-	}
-	for size, count, done := 0, 0, false; !done; {
-		b, err := r.Next(ctx)
-		if errors.Is(err, io.EOF) {
-			return events, false, nil
+	before, size, count, done := lastRemoval(w.log), 0, 0, false
+	keep := func(v *eventwire.View) bool {
+		if done = done || v.Offset > req.UpTo; done {
+			return false
 		}
-		if err != nil {
-			return nil, false, err
-		}
-		some, _, err := w.pipeline.copyEvents(b.Events, before, func(v *eventwire.View) bool {
-			if done = done || beyond(v); done {
-				return false
-			}
-			if more = size >= limit || count >= replayEvents; more || w.pipeline.Filter != nil && !w.pipeline.Filter(v) {
-				return false
-			}
-			size, count = size+len(v.Event), count+1
-			return true
-		})
+		more = !req.Commit && (size >= limit || count >= replayEvents)
+		size, count, done = size+len(v.Event), count+1, more
+		return !more
+	}
+	err = readBatches(ctx, w.log, spec, func(b *event.Batch) (bool, error) {
+		some, err := w.pipeline.copyEvents(b.Events, before, keep)
 		if err == nil && units != nil {
-			err = units.describe(ctx, &b, some)
-		} else if err == nil && spec.Commits {
-			err = markReplayed(&b, some, &w.set)
+			err = units.describe(ctx, b, some)
+		} else if n := len(some); n > 0 && spec.Commits {
+			markCommits(b, some, w.set.Mode)
+			if !req.Commit { // the events can end inside a commit
+				var rest int
+				rest, _, err = restOfCommit(b, b.Events, n)
+				some[n-1].EndsCommit = rest == 0
+			}
 		}
-		if err != nil {
-			return nil, false, err
-		}
-		if events = append(events, some...); more {
-			return events, true, nil
-		}
-	}
-	return events, false, nil
-}
-
-// readParkedCommit reads the remaining events of a parked commit.
-func (w *worker) readParkedCommit(ctx context.Context, req lane.StreamRead) (events []subscription.Event, err error) {
-	spec := w.pipeline.readSpecFor(math.MaxUint64) // like any replay, it skips expired events
-	spec.Stale, spec.From = true, event.Point{Kind: event.AtPosition, Position: req.Before}
-	releaseReader, err := w.account.budget.acquireReader(ctx)
-	if err != nil {
-		return nil, err
-	}
-	defer releaseReader()
-	before := lastRemoval(w.log)
-	r, err := w.log.Read(ctx, spec)
-	if err != nil {
-		return nil, err
-	}
-	defer r.Close()
-	for {
-		b, err := r.Next(ctx)
-		if errors.Is(err, io.EOF) {
-			return events, nil
-		}
-		if err != nil {
-			return nil, err
-		}
-		some, _, err := w.pipeline.copyEvents(b.Events, before, func(v *eventwire.View) bool {
-			return v.Offset <= req.Last && (w.pipeline.Filter == nil || w.pipeline.Filter(v))
-		})
-		if events = append(events, some...); err != nil || b.Position.Offset >= req.Last {
-			return events, err
-		}
-	}
+		events = append(events, some...)
+		return !done && !(req.Commit && b.Position.Offset >= req.UpTo), err
+	})
+	return events, more, err
 }

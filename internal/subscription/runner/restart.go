@@ -53,15 +53,15 @@ func (m *Subscriptions) restart(ctx context.Context, r *laneRunner, to RestartOp
 	w, reason := r.state()
 	order := func(do func(*lane.Core) error) error { return w.execute(ctx, do) }
 	if w == nil && (r.sub.paused || r.Panic() != nil) {
-		idle, release, err := m.idleWorker(r)
+		idle, sink, err := m.openWorker(r, false, m.opts.Logger)
 		if err != nil {
 			return 0, err
 		}
-		defer release()
+		defer sink.Close()
 		w, order = idle, func(do func(*lane.Core) error) error {
 			err := idle.runOnce(ctx, do)
 			if err == nil {
-				r.idleLag.set(idle.core.Checkpoint(), true)
+				r.idleLag.set(idle.core.LastLoaded())
 			}
 			return err
 		}
@@ -97,22 +97,17 @@ func (m *Subscriptions) restart(ctx context.Context, r *laneRunner, to RestartOp
 // runOnce executes an operator command for a lane without a running worker. It loads the checkpoint, applies do and
 // stores the result.
 func (w *worker) runOnce(ctx context.Context, do func(*lane.Core) error) error {
-	at, row, err := w.loadCheckpoint(ctx)
-	if err != nil && !row.Lost {
-		return err
-	}
-	fork, err := w.locate(ctx, &at)
+	apply, err := w.load(ctx)
 	if err != nil {
 		return err
 	}
-	w.core.Loaded(time.Now(), at, row)
-	w.core.Forked(time.Now(), fork)
+	apply()
 	if store, err := w.core.Apply(do); err != nil || !store {
 		return err
 	}
 	if next := w.core.Checkpoint(); w.pipeline.TxSink == nil {
 		err = w.checkpointLog.write(ctx, next)
-	} else if err = w.pipeline.TxSink.Commit(ctx, w.pipeline.Lane, row, next.Encode(), nil); err == nil && w.pipeline.CopyCheckpoint {
+	} else if err = w.pipeline.TxSink.Commit(ctx, w.pipeline.Lane, w.core.Row(), next.Encode(), nil); err == nil && w.pipeline.CopyCheckpoint {
 		err = w.writeCopy(ctx, next)
 	}
 	if err != nil {
@@ -121,7 +116,7 @@ func (w *worker) runOnce(ctx context.Context, do func(*lane.Core) error) error {
 	return nil
 }
 
-// RestartTimes holds the time of the latest restart of any lane, by subscription name and shard.
+// RestartTimes holds the latest lane.Status.MissedDeletions of any lane, by subscription name and shard.
 type RestartTimes map[string]map[uint32]time.Time
 
 // Add records a restart, unless a later one is known.
@@ -139,8 +134,8 @@ func (r RestartTimes) Add(name string, shard uint32, at time.Time) {
 func (m *Subscriptions) RestartTimes(ctx context.Context) RestartTimes {
 	all := RestartTimes{}
 	for _, s := range m.statuses(ctx, m.localLanes("", nil)) {
-		if s.Restart != 0 {
-			all.Add(s.Subscription, s.Shard, time.UnixMilli(s.Restart))
+		if s.MissedDeletions != 0 {
+			all.Add(s.Subscription, s.Shard, time.UnixMilli(s.MissedDeletions))
 		}
 	}
 	return all

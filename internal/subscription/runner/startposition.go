@@ -2,8 +2,6 @@ package runner
 
 import (
 	"context"
-	"errors"
-	"io"
 	"math"
 	"strconv"
 
@@ -17,34 +15,23 @@ import (
 
 // resolve returns the position just before the first event that a starting point selects in a shard. For the point
 // "start", this is the position before the first retained event, so that later trimming is detected.
-func resolve(ctx context.Context, log Log, shard uint32, point event.Point) (position.Position, error) {
+func resolve(ctx context.Context, log Log, shard uint32, point event.Point) (before position.Position, err error) {
 	if point.Kind == event.AtPosition {
 		at, ok := point.FullPosition().In(shard)
 		if point.Position, point.Others = at, nil; !ok {
 			point = event.Point{} // the shard was created later
 		}
 	}
-	r, err := log.Read(ctx, event.ReadSpec{Scope: event.ScopeAll, From: point, ReportEnd: true})
-	if err != nil {
-		return position.Position{}, err
-	}
-	defer r.Close()
-	for {
-		b, err := r.Next(ctx)
-		switch {
-		case errors.Is(err, io.EOF):
-			return b.Position, nil
-		case err != nil:
-			return b.Position, err
-		case len(b.Events) > 0:
-			var v eventwire.View
-			err := eventwire.ViewRecorded(b.Events[0], &v)
-			b.Position.Offset = v.Offset - 1
-			return b.Position, err
-		case b.Live:
-			return b.Position, nil
+	err = readBatches(ctx, log, event.ReadSpec{Scope: event.ScopeAll, From: point, ReportEnd: true}, func(b *event.Batch) (bool, error) {
+		if before = b.Position; len(b.Events) == 0 {
+			return !b.Live, nil
 		}
-	}
+		var v eventwire.View
+		err := eventwire.ViewRecorded(b.Events[0], &v)
+		before.Offset = v.Offset - 1
+		return false, err
+	})
+	return before, err
 }
 
 // initialCheckpoint returns the checkpoint of a lane that has none yet.

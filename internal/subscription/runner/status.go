@@ -76,7 +76,7 @@ func (m *Subscriptions) status(ctx context.Context, r *laneRunner) lane.Status {
 		}
 	}
 	if s.Last != nil {
-		r.idleLag.set(*s.Last, true)
+		r.idleLag.set(s.Last)
 	}
 	if !s.Loaded {
 		s.Preparing = r.sub.spec.IsMirror() && !r.sub.paused
@@ -119,16 +119,19 @@ func (m *Subscriptions) status(ctx context.Context, r *laneRunner) lane.Status {
 func (m *Subscriptions) newestOffset(ctx context.Context, r *laneRunner) (newest uint64, err error) {
 	last := event.ReadSpec{Scope: event.ScopeAll, From: event.Point{Kind: event.End}, Backwards: true, Stale: !r.remote}
 	if r.remote {
-		newest, err = firstOffset(ctx, r.log, last)
+		e, err := firstEvent(ctx, r.log, last)
+		if newest = e.View.Offset; err != nil {
+			return 0, err
+		}
 	} else {
 		newest, _ = m.opts.ShardState(r.lane.Shard)
 	}
-	if err != nil || !r.sub.spec.IsMirror() {
-		return newest, err
+	if !r.sub.spec.IsMirror() {
+		return newest, nil
 	}
 	last.Scope, last.Topic = event.ScopeTopic, []byte(event.Tables)
-	definition, err := firstOffset(ctx, r.log, last)
-	return max(newest, definition), err
+	definition, err := firstEvent(ctx, r.log, last)
+	return max(newest, definition.View.Offset), err
 }
 
 // ErrDisabled returns the error for resuming a subscription whose definition disables it.

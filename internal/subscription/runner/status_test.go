@@ -13,7 +13,6 @@ import (
 	"time"
 
 	"github.com/gesta-db/gesta/api/eventwire"
-	"github.com/gesta-db/gesta/api/position"
 	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/base/redact/sensitive"
 	"github.com/gesta-db/gesta/internal/event"
@@ -353,7 +352,7 @@ func TestAbandonedCommand(t *testing.T) {
 		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 		defer cancel()
 		done := false
-		err := w.execute(ctx, func(c *lane.Core) error { done = true; c.Restart(time.Now(), position.Position{}); return nil })
+		err := w.execute(ctx, func(c *lane.Core) error { done = true; return c.Move(time.Now(), lane.Move{}) })
 		table.unreachable.Store(false)
 		<-time.After(time.Hour)
 		if errs.CodeOf(err) != errs.Unavailable || done {

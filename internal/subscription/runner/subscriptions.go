@@ -2,7 +2,6 @@ package runner
 
 import (
 	"context"
-	"fmt"
 	"log/slog"
 	"maps"
 	"slices"
@@ -91,11 +90,10 @@ type Options struct {
 // Subscriptions runs the subscriptions of the shards that this node leads, and executes management commands on their
 // lanes. It is safe for concurrent use.
 type Subscriptions struct {
-	opts         Options
-	memory       *memoryBudget
-	lanes        supervisor.Group[laneKey, definition, *laneRunner]
-	groups       *consumer.Groups
-	flushLimiter flushLimiter
+	opts   Options
+	memory *memoryBudget
+	lanes  supervisor.Group[laneKey, definition, *laneRunner]
+	groups *consumer.Groups
 
 	mu sync.Mutex // acquired before groups.mu
 	// totals holds the counters of every subscription that has had a worker on this node, by ID.
@@ -179,7 +177,7 @@ func (m *Subscriptions) supervise(ctx context.Context, shards func() map[uint32]
 		New: func(at laneKey, s definition, previous *laneRunner) *laneRunner {
 			r := m.newLane(at, s, logs[at.shard])
 			if previous != nil && s.paused {
-				r.idleLag.set(previous.idleLag.get())
+				r.idleLag.set(previous.idleLag.set(nil))
 			}
 			return r
 		},
@@ -265,7 +263,7 @@ func (m *Subscriptions) newLane(at laneKey, s definition, log Log) *laneRunner {
 	r.Task = supervisor.NewTask[worker](supervisor.Config{
 		Kind: "subscription", Logger: logger, Paused: s.paused, Backoff: retry.Backoff{Min: lane.InitialBackoff, Max: lane.MaxBackoff},
 		Work:     func(ctx context.Context) error { return m.runWorker(ctx, r, logger) },
-		Panicked: func(error) { r.idleLag.set(subscription.Checkpoint{}, false) }, // the status now comes from the stored checkpoint
+		Panicked: func(error) { r.idleLag.set(nil) }, // the status now comes from the stored checkpoint
 		Stopped:  func() { m.memory.lanes.Add(-1) },
 	})
 	return r
@@ -273,44 +271,45 @@ func (m *Subscriptions) newLane(at laneKey, s definition, log Log) *laneRunner {
 
 // runWorker opens a lane's sink and runs a worker until ctx is done. It returns an error if the worker cannot start.
 func (m *Subscriptions) runWorker(ctx context.Context, r *laneRunner, logger *slog.Logger) error {
-	of := r.definition()
-	pipeline, set, err := m.openPipeline(&of, r.lane, r.log)
+	w, sink, err := m.openWorker(r, true, logger)
 	if err != nil {
 		return err
 	}
-	defer subscription.OpenedSink{Sink: pipeline.Sink, TxSink: pipeline.TxSink}.Close()
-	w := newWorker(pipeline, set, r.log, m, logger)
+	defer sink.Close()
 	w.monitor.begin(m.opts.Health)
 	r.Set(w, nil)
-	if _, is := subscription.RebuildTarget(of.name); is {
-		defer m.startReplacing(ctx, r, w)()
+	if _, is := subscription.RebuildTarget(r.name()); is {
+		w.group.Go(func() {
+			defer errs.Contain(ctx)
+			m.switchTable(ctx, r, w)
+		})
 	}
 	w.run(ctx)
-	r.idleLag.set(w.core.Checkpoint(), w.core.Loads() > 0)
+	r.idleLag.set(w.core.LastLoaded())
 	return nil
 }
 
-// openPipeline returns a lane's Pipeline, with its sink opened, and its delivery settings.
-func (m *Subscriptions) openPipeline(s *definition, lane subscription.Lane, log Log) (pipeline Pipeline, set lane.Settings, err error) {
-	if pipeline, err = m.newPipeline(s, lane); err != nil {
-		return pipeline, set, err
+// openWorker opens a lane's sink and returns a worker that is not running. Unless delivers is set, the worker serves
+// only to read or change the checkpoint, so only a sink that stores it is opened. The caller must close the sink.
+func (m *Subscriptions) openWorker(r *laneRunner, delivers bool, logger *slog.Logger) (w *worker, sink subscription.OpenedSink, err error) {
+	s := r.sub
+	s.name = r.name()
+	pipeline, err := m.newPipeline(&s, r.lane)
+	switch {
+	case err != nil, !delivers && !s.isTransactional():
+	case s.spec.To.Entity != nil:
+		sink.Sink, err = m.opts.Commands(s.id, s.spec, r.log)
+	case s.spec.To.Kind() == "":
+		sink.Sink = m.groups.NewSink(s.id, existsIn(r.log))
+	default:
+		sink, err = m.open(&s)
 	}
-	if s.spec.To.Entity != nil {
-		pipeline.Sink, err = m.opts.Commands(s.id, s.spec, log)
-		return pipeline, s.settings(&pipeline), err
-	}
-	if s.spec.To.Kind() == "" {
-		pipeline.Sink = m.groups.NewSink(s.id, existsIn(log))
-		return pipeline, s.settings(&pipeline), nil
-	}
-	opened, err := m.open(s)
 	if err != nil {
-		return pipeline, set, err
+		return nil, sink, err
 	}
-	pipeline.Sink, pipeline.TxSink = opened.Sink, opened.TxSink
-	// a SQLite lane may run on a node that cannot write to the shard
-	pipeline.CopyCheckpoint = pipeline.TxSink != nil && s.spec.To.SQLite == nil
-	return pipeline, s.settings(&pipeline), nil
+	// A SQLite lane may run on a node that cannot write to the shard.
+	pipeline.Sink, pipeline.TxSink, pipeline.CopyCheckpoint = sink.Sink, sink.TxSink, sink.TxSink != nil && !r.remote
+	return newWorker(pipeline, s.settings(&pipeline), r.log, logger), sink, nil
 }
 
 // open opens the subscription's sink. For a rebuild, it directs the sink to the shadow table.
@@ -324,31 +323,6 @@ func (m *Subscriptions) open(s *definition) (subscription.OpenedSink, error) {
 		to.TxSink.(subscription.Rebuilder).Shadow(s.id)
 	}
 	return to, err
-}
-
-const (
-	// While appends are queued, a delivery waits for busyWait up to maxBusyWaits times. The limit prevents starvation.
-	busyWait     = 5 * time.Millisecond
-	maxBusyWaits = 10
-)
-
-// Busy implements Throttle.
-func (m *Subscriptions) Busy(shard uint32) bool {
-	_, busy := m.opts.ShardState(shard)
-	return busy
-}
-
-// Acquire implements Throttle. It briefly delays a delivery while appends are queued on the shard.
-func (m *Subscriptions) Acquire(ctx context.Context, shard uint32) error {
-	for range maxBusyWaits {
-		if !m.Busy(shard) {
-			return nil
-		}
-		if retry.Sleep(ctx, busyWait) != nil {
-			return fmt.Errorf("canceled before delivery: %w", ctx.Err())
-		}
-	}
-	return nil
 }
 
 // WaitAllApplied waits until the lanes and the other resource-driven workers on this node run the current resource

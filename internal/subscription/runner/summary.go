@@ -33,7 +33,13 @@ type Summary struct {
 // Summaries returns summaries for the first limit subscriptions by name, so that all nodes choose the same ones. The
 // first element aggregates all other subscriptions.
 func (m *Subscriptions) Summaries(ctx context.Context, limit int) []*Summary {
-	named := m.firstNames(limit)
+	var named []string
+	declared, _, _ := m.opts.Resources(resource.KindSubscription)
+	for i := range declared {
+		named = append(named, declared[i].Name)
+	}
+	slices.Sort(named)
+	named = named[:min(len(named), limit)]
 	lanes := m.localLanes("", nil)
 	all := []*Summary{{Subscription: OtherSubscriptions, States: map[string]int{}}}
 	counted := map[string]bool{}
@@ -52,16 +58,6 @@ func (m *Subscriptions) Summaries(ctx context.Context, limit int) []*Summary {
 		}
 	}
 	return all
-}
-
-// firstNames returns the first limit subscription names in sorted order.
-func (m *Subscriptions) firstNames(limit int) (names []string) {
-	declared, _, _ := m.opts.Resources("subscription")
-	for i := range declared {
-		names = append(names, declared[i].Name)
-	}
-	slices.Sort(names)
-	return names[:min(len(names), limit)]
 }
 
 // add includes a lane's state, lag and parked holds in the summary.
@@ -90,18 +86,15 @@ type totals struct {
 	delivered, attempts, failures, skipped, filterErrors atomic.Uint64
 
 	reached sync.Map // see reachedBy
+	flushed sync.Map // see flushDue
 }
 
 // reachedBy returns the last value of Cursor.Reached that this node has seen for a lane. file is nil unless the sink is
 // SQLite, where each file has its own checkpoints.
 func (t *totals) reachedBy(lane subscription.Lane, file *resource.SQLite) *atomic.Uint64 {
-	key := struct {
-		shard  uint32
-		number int
-		file   string
-	}{shard: lane.Shard, number: lane.Number}
+	key := [3]any{lane.Shard, lane.Number}
 	if file != nil {
-		key.file = file.File
+		key[2] = file.File
 	}
 	reached, _ := t.reached.LoadOrStore(key, new(atomic.Uint64))
 	return reached.(*atomic.Uint64)
@@ -118,7 +111,7 @@ func (w *worker) count() {
 	failed := w.pipeline.filterErrors()
 	now := reportedCounts{w.core.Counts(), failed.Count}
 	t, before := w.pipeline.totals, w.counted
-	if t == nil || now == before {
+	if now == before {
 		return
 	}
 	if before.filterErrors == 0 && failed.Count > 0 { // the counts are lost on a restart, but the log is not

@@ -5,9 +5,8 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
-	"io"
+	"maps"
 	"slices"
 	"strings"
 	"sync"
@@ -116,32 +115,11 @@ func (c *tableCatalog) scan(ctx context.Context, spec event.ReadSpec, progress f
 	return err
 }
 
-// readBatches passes the batches of a read to visit until the read ends or visit returns false.
-func readBatches(ctx context.Context, log Log, spec event.ReadSpec, visit func(*event.Batch) (more bool, err error)) error {
-	r, err := log.Read(ctx, spec)
-	if err != nil {
-		return err
-	}
-	defer r.Close()
-	for {
-		b, err := r.Next(ctx)
-		if errors.Is(err, io.EOF) {
-			return nil
-		}
-		if err != nil {
-			return err
-		}
-		if more, err := visit(&b); !more || err != nil {
-			return err
-		}
-	}
-}
-
 // add adds the definitions of a batch, except those that a concurrent scan has already added.
 func (c *tableCatalog) add(b *event.Batch) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	events, _, err := copyEvents(b.Events, func(v *eventwire.View) bool {
+	events, err := copyEvents(b.Events, func(v *eventwire.View) bool {
 		topic, _, _ := bytes.Cut(v.Key, []byte("/"))
 		return v.Offset > c.scanned.Offset && string(v.Type) == tabledef.EventType && c.reads(string(topic))
 	})
@@ -274,29 +252,28 @@ func (c *tableCatalog) between(after, upTo uint64) []*subscription.Event {
 	return all[all.countUpTo(after):all.countUpTo(max(upTo, after))]
 }
 
-// histories reads the catalog to the end of the log and returns the history of every table, in no particular order.
-func (c *tableCatalog) histories(ctx context.Context) (all []tableHistory, err error) {
-	if err := c.scan(ctx, event.ReadSpec{ReportEnd: true}, func() {}); err != nil {
-		return nil, err
-	}
+// readAll reads the catalog to the end of the log.
+func (c *tableCatalog) readAll(ctx context.Context) error {
+	return c.scan(ctx, event.ReadSpec{ReportEnd: true}, func() {})
+}
+
+// histories returns the history of every table, in no particular order.
+func (c *tableCatalog) histories() (all []tableHistory) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for _, tables := range c.topics {
-		for _, h := range tables {
-			all = append(all, h)
-		}
+		all = slices.AppendSeq(all, maps.Values(tables))
 	}
-	return all, nil
+	return all
 }
 
 // initial returns the definitions that a mirror needs before the events after a position, in log order. These are the
 // definitions in force there, and the earliest definition of a table whose rows precede it.
 func (c *tableCatalog) initial(ctx context.Context, at position.Position) (events []subscription.Event, err error) {
-	all, err := c.histories(ctx)
-	if err != nil {
+	if err := c.readAll(ctx); err != nil {
 		return nil, err
 	}
-	for _, h := range all {
+	for _, h := range c.histories() {
 		n := h.countUpTo(at.Offset)
 		if n == 0 {
 			if early, err := c.hasRowsBefore(ctx, h[0], at); err != nil {
@@ -329,27 +306,19 @@ func (c *tableCatalog) incompleteReason() string {
 	if c == nil {
 		return ""
 	}
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	var first *tabledef.Table
-	count := 0
-	for _, tables := range c.topics {
-		for _, h := range tables {
-			t := h[len(h)-1].Table
-			if !t.Incomplete || t.Dropped {
-				continue
-			}
-			if count++; first == nil || t.QualifiedName() < first.QualifiedName() {
-				first = t
-			}
+	var incomplete []*tabledef.Table
+	for _, h := range c.histories() {
+		if t := h[len(h)-1].Table; t.Incomplete && !t.Dropped {
+			incomplete = append(incomplete, t)
 		}
 	}
-	if first == nil {
+	if len(incomplete) == 0 {
 		return ""
 	}
+	first := slices.MinFunc(incomplete, func(a, b *tabledef.Table) int { return cmp.Compare(a.QualifiedName(), b.QualifiedName()) })
 	others := ""
-	if count > 1 {
-		others = fmt.Sprintf(" (%d tables are affected)", count)
+	if len(incomplete) > 1 {
+		others = fmt.Sprintf(" (%d tables are affected)", len(incomplete))
 	}
 	return fmt.Sprintf("the copy of %s may be incomplete, because an earlier release started to capture the table without "+
 		"a key or replica identity%s; run `gesta sources resync %s`", first.QualifiedName(), others, first.Source)

@@ -19,28 +19,23 @@ const trimCheckInterval = time.Minute
 func (w *worker) checkTrimmed(ctx context.Context) time.Time {
 	c := w.core
 	since, buffered := c.BufferedSince()
-	if w.checkingTrim || !buffered {
+	if !buffered {
 		return time.Time{}
 	}
-	now := time.Now()
-	if w.trimCheckedAt.After(since) {
-		since = w.trimCheckedAt
+	if since.After(w.checkingTrim.last) {
+		w.checkingTrim.last = since
 	}
-	if next := since.Add(trimCheckInterval); next.After(now) {
-		return next
-	}
-	w.trimCheckedAt, w.checkingTrim = now, true
-	at, epoch, _ := c.ReadPosition()
-	spec := w.pipeline.readSpecFor(c.Checkpoint().Accepted)
-	w.spawn(func() {
-		err := checkRetained(ctx, w.log, &spec, at)
-		w.post(func() {
-			if w.checkingTrim = false; errs.CodeOf(err) == errs.Trimmed && c.Epoch() == epoch && c.Checkpoint().Position == at {
+	next, due := w.checkingTrim.next(trimCheckInterval)
+	if due {
+		at, epoch, _ := c.ReadPosition()
+		spec := w.pipeline.readSpecFor(c.Checkpoint().Accepted)
+		w.runJob(&w.checkingTrim, func() error { return checkRetained(ctx, w.log, &spec, at) }, func(err error) {
+			if errs.CodeOf(err) == errs.Trimmed && c.Epoch() == epoch && c.Checkpoint().Position == at {
 				c.StopUnreadable(trimmedFailure(at.Offset, err, w.isRebuildable()))
 			}
 		})
-	})
-	return time.Time{}
+	}
+	return next
 }
 
 // checkRetained returns a Trimmed error if retention has deleted events that follow position at and are in the scope
@@ -48,6 +43,16 @@ func (w *worker) checkTrimmed(ctx context.Context) time.Time {
 func checkRetained(ctx context.Context, log Log, of *event.ReadSpec, at position.Position) error {
 	_, err := firstLocalOffset(ctx, log, retainedSpec(of, at))
 	return err
+}
+
+// checkTopicRetained is checkRetained for the events of one topic after an offset.
+func checkTopicRetained(ctx context.Context, log Log, topic []byte, after uint64) error {
+	_, at, err := log.Head(ctx, topic, nil)
+	if err != nil {
+		return err
+	}
+	at.Offset = min(at.Offset, after)
+	return checkRetained(ctx, log, &event.ReadSpec{Scope: event.ScopeTopic, Topic: topic}, at)
 }
 
 // retainedSpec returns an unfiltered read of the same scope and topics as of, after position at.

@@ -52,7 +52,7 @@ func (w *worker) readNewestFirst(ctx context.Context, topic []byte, yield func([
 		Scope: event.ScopeTopic, Topic: topic, KeyPrefix: w.pipeline.Spec.KeyPrefix, From: event.Point{Kind: event.End}, Backwards: true,
 	}
 	err := readBatches(ctx, w.log, spec, func(b *event.Batch) (bool, error) {
-		events, _, err := copyEvents(b.Events, nil)
+		events, err := copyEvents(b.Events, nil)
 		for i := range events {
 			events[i].View.JSON = w.pipeline.json
 		}
@@ -69,7 +69,7 @@ func (m *Subscriptions) isOnlyInput(topic string, to *resource.To) bool {
 	existing, _ := m.topics()
 	declared, _, _ := m.opts.Resources("subscription")
 	for _, s := range m.subscriptions(declared) {
-		if !isSameTarget(s.spec.To, to) {
+		if !sameTable(s.spec.To, to) {
 			continue
 		}
 		if slices.ContainsFunc(s.spec.Patterns(), func(p string) bool { return p != topic && !strings.Contains(p, "*") }) {
@@ -82,17 +82,4 @@ func (m *Subscriptions) isOnlyInput(topic string, to *resource.To) bool {
 		}
 	}
 	return existing.partitions(topic) <= 1
-}
-
-// isSameTarget reports whether a sink has the same database and table as the SQL sink b.
-func isSameTarget(a, b *resource.To) bool {
-	switch {
-	case a.Kind() != b.Kind() || a.TableMapping().Table != b.TableMapping().Table:
-		return false
-	case a.Postgres != nil:
-		return a.Postgres.URL == b.Postgres.URL
-	case a.MySQL != nil:
-		return a.MySQL.URL == b.MySQL.URL
-	}
-	return a.SQLite.File == b.SQLite.File && a.SQLite.NodeID == b.SQLite.NodeID
 }

@@ -158,10 +158,7 @@ func (u *unitReader) addDefinitions(ctx context.Context, events []subscription.E
 // orphans returns a function that reports whether the topic of a definition has been deleted. A recent definition never
 // counts, because this node may not have learned of its topic yet.
 func (u *unitReader) orphans() func(*subscription.Event) bool {
-	var existing topicShards
-	if u.topics != nil {
-		existing = u.topics()
-	}
+	existing := u.topics()
 	return func(e *subscription.Event) bool {
 		return existing != nil && existing.partitions(e.Table.Topic) == 0 && time.Since(time.Unix(0, e.View.Recorded)) > topicDelay
 	}
@@ -227,12 +224,8 @@ func findEnd(ctx context.Context, t *lane.SplitTransaction, log Log, in position
 	if t.Key == nil {
 		return nil
 	}
-	spec := event.ReadSpec{
-		Scope: event.ScopeStream, Topic: []byte(event.Cursors), Key: t.Key, Stale: true,
-		From: event.Point{Kind: event.Number, Number: t.Revision + 1},
-	}
-	return readBatches(ctx, log, spec, func(b *event.Batch) (bool, error) {
-		events, _, err := copyEvents(b.Events, nil)
+	return readBatches(ctx, log, streamFrom([]byte(event.Cursors), t.Key, t.Revision+1), func(b *event.Batch) (bool, error) {
+		events, err := copyEvents(b.Events, nil)
 		for i := range events {
 			if number, changes := partOf(&events[i]); changes && number <= 1 {
 				t.Last = events[i].View.Offset
@@ -247,21 +240,12 @@ func findEnd(ctx context.Context, t *lane.SplitTransaction, log Log, in position
 // findCheckpoint looks for the checkpoint update in the commit of the transaction's first part.
 func findCheckpoint(ctx context.Context, t *lane.SplitTransaction, log Log, in position.Position) error {
 	in.Offset = t.First
-	spec := event.ReadSpec{
-		Scope: event.ScopeTopic, Topic: []byte(event.Cursors), Stale: true, Backwards: true, Limit: 1,
-		From: event.Point{Kind: event.AtPosition, Position: in},
-	}
-	err := readBatches(ctx, log, spec, func(b *event.Batch) (bool, error) {
-		events, _, err := copyEvents(b.Events, nil)
-		if len(events) == 0 {
-			return true, err
-		}
-		e := &events[0]
-		if number, _ := partOf(e); number > 0 && e.View.Recorded == t.Recorded {
-			t.Key, t.Revision = e.View.Key, e.View.Revision
-		}
-		return false, nil
+	e, err := firstEvent(ctx, log, event.ReadSpec{
+		Scope: event.ScopeTopic, Topic: []byte(event.Cursors), Stale: true, Backwards: true, From: event.Point{Kind: event.AtPosition, Position: in},
 	})
+	if number, _ := partOf(&e); number > 0 && e.View.Recorded == t.Recorded {
+		t.Key, t.Revision = e.View.Key, e.View.Revision
+	}
 	t.Searched = err == nil
 	return err
 }

@@ -1,8 +1,10 @@
 package runner
 
 import (
+	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"log/slog"
 	"slices"
 	"sync"
@@ -12,6 +14,7 @@ import (
 	"github.com/gesta-db/gesta/api/eventwire"
 	"github.com/gesta-db/gesta/api/position"
 	"github.com/gesta-db/gesta/internal/base/errs"
+	"github.com/gesta-db/gesta/internal/base/retry"
 	"github.com/gesta-db/gesta/internal/base/supervisor"
 	"github.com/gesta-db/gesta/internal/event"
 	"github.com/gesta-db/gesta/internal/subscription"
@@ -22,10 +25,9 @@ import (
 // Pipeline describes the events that a lane reads and the sink that receives them.
 type Pipeline struct {
 	Lane subscription.Lane
-	// Spec selects events by scope, topic and filters. Filter, if not nil, filters them further. Spec.Commits is set
-	// for a webhook, and for a SQL sink, which receives whole units and table definitions.
-	Spec   event.ReadSpec
-	Filter func(*eventwire.View) bool
+	// Spec selects events by scope, topic and filters. Spec.Commits is set for a webhook, and for a SQL sink,
+	// which receives whole units and table definitions.
+	Spec event.ReadSpec
 	// Start is the position of a lane that has no checkpoint. Offset 0 means before the first retained event.
 	Start position.Position
 	// Either Sink or TxSink is set. The worker does not close it.
@@ -44,11 +46,12 @@ type Pipeline struct {
 
 	json     func(*eventwire.View) []byte // Options.JSON, or the converter of the schema view
 	reads    func(topic string) bool      // reports whether the lane reads a topic; needed with Spec.Commits
-	topics   func() topicShards           // returns the topics that exist; may be nil
+	topics   func() topicShards           // returns the topics that exist
+	busy     func() bool                  // reports whether appends are queued on the shard
 	migrator *migrator                    // nil if events are delivered as stored
 	migrate  migrateFunc                  // replaces migrator; may be nil
-	totals   *totals                      // the subscription's counters; may be nil
-	memory   *memoryBudget                // the node's budget; if nil, the worker gets its own
+	totals   *totals                      // the subscription's counters
+	memory   *memoryBudget                // the node's budget
 	// copiesOnly reports whether all rows of the sink's table come from a topic. It is nil if the sink deletes no rows.
 	copiesOnly func(topic string) bool
 	// inScope and reached are set for custom statements. inScope reports whether another lane of the subscription reads
@@ -63,15 +66,15 @@ type worker struct {
 	log           Log
 	set           lane.Settings
 	core          *lane.Core
-	checkpointLog checkpointLog
-	throttle      Throttle
+	checkpointLog *checkpointLog
 	logger        *slog.Logger
 
 	supervised context.Context // set by run; identifies the lane to errs.Contain
 
-	in       chan func()   // functions to run on the loop; see post
-	results  resultQueue   // results of deliveries, for the loop
-	done     chan struct{} // closed when the loop has ended
+	in       chan func()       // functions to run on the loop; see post
+	tasks    chan deliveryTask // received by idle delivery goroutines
+	results  resultQueue       // results of deliveries, for the loop
+	done     chan struct{}     // closed when the loop has ended
 	group    sync.WaitGroup
 	commands []*command
 	// reader reads the log for the current epoch until stopReading is called.
@@ -81,27 +84,18 @@ type worker struct {
 	groupCtx      context.Context // context of the current epoch's consumer group deliveries
 	cancelGroup   context.CancelFunc
 	statusWaiters []chan<- lane.Status // pending status requests
-	copies        checkpointCopy
-	check         checkpointCheck
-	counted       reportedCounts // counts already added to the subscription's totals
-	account       memoryAccount
-	pool          deliveryPool
-	trimCheckedAt time.Time // time of the last checkTrimmed
-	checkingTrim  bool
-	postponed     []subscription.PostponedChange // as of the last checkPostponed
+	copied        lane.Counts          // the counters when the log's copy of a TxSink's checkpoint was last written
+	// The core is suspended while verifying runs, because a transaction would compete for the row's lock.
+	copying, verifying, checkingTrim job
+	verifyWaiters                    []chan<- bool
+	counted                          reportedCounts // counts already added to the subscription's totals
+	account                          memoryAccount
+	postponed                        []subscription.PostponedChange // as of the last checkPostponed
 
 	monitor monitor
 	tables  atomic.Pointer[tableCatalog] // the catalog of the latest unitReader, for status reports
 	// awaitsRebuild publishes Core.AwaitsRebuild to other goroutines.
 	awaitsRebuild atomic.Bool
-}
-
-// Throttle prioritizes appends over deliveries.
-type Throttle interface {
-	// Acquire waits briefly while appends are queued on the shard. It returns an error if ctx is done.
-	Acquire(ctx context.Context, shard uint32) error
-	// Busy reports whether Acquire would wait.
-	Busy(shard uint32) bool
 }
 
 // command is an operator request that is queued for a lane's core.
@@ -121,17 +115,17 @@ const (
 	replayBytes, replayEvents = 1 << 20, 1000
 	// One such read uses at most 1/minReplayShares of the lane's share of memory.
 	minReplayShares = 8
+	// While appends are queued, a delivery waits for busyWait up to maxBusyWaits times. The limit prevents starvation.
+	busyWait, maxBusyWaits = 5 * time.Millisecond, 10
 )
 
 // newWorker returns a worker that has not been started.
-func newWorker(pipeline Pipeline, set lane.Settings, log Log, throttle Throttle, logger *slog.Logger) *worker {
-	set.Lane = pipeline.Lane.Number
-	if pipeline.memory == nil {
-		pipeline.memory = newMemoryBudget(0)
-	}
+func newWorker(pipeline Pipeline, set lane.Settings, log Log, logger *slog.Logger) *worker {
 	return &worker{
-		pipeline: pipeline, log: log, set: set, core: lane.NewCore(set), checkpointLog: checkpointLog{log: log, key: checkpointKey(pipeline.Lane)}, throttle: throttle, logger: logger,
-		in: make(chan func()), results: resultQueue{ready: make(chan struct{}, 1)}, done: make(chan struct{}), stopReading: func() {}, cancelGroup: func() {},
+		pipeline: pipeline, log: log, set: set, core: lane.NewCore(set), checkpointLog: checkpointsOf(log, pipeline.Lane), logger: logger,
+		account: memoryAccount{budget: pipeline.memory, limit: set.WindowBytes},
+		in:      make(chan func()), tasks: make(chan deliveryTask), results: resultQueue{ready: make(chan struct{}, 1)}, done: make(chan struct{}),
+		stopReading: func() {}, cancelGroup: func() {},
 	}
 }
 
@@ -141,17 +135,15 @@ func newWorker(pipeline Pipeline, set lane.Settings, log Log, throttle Throttle,
 func (w *worker) run(ctx context.Context) {
 	w.supervised = ctx
 	hardCtx, cancel := context.WithCancel(context.WithoutCancel(ctx))
-	w.account.begin(w.pipeline.memory, w.set.WindowBytes)
 	defer func() {
 		cancel()
 		w.cancelGroupDeliveries()
 		w.count()
 		w.rememberReached()
 		close(w.done)
-		w.pool.stop()
-		w.rejectCommands()
 		w.group.Wait()
-		w.account.end()
+		w.account.count(0)
+		w.account.setOverdraft(noOverdraft)
 	}()
 	defer errs.Contain(ctx)
 	timer := time.NewTimer(0)
@@ -189,7 +181,7 @@ func (w *worker) wait(ctx context.Context, timer <-chan time.Time) {
 
 // step starts the actions that the core requests, and returns the time at which to call it again.
 func (w *worker) step(ctx context.Context) time.Time {
-	if w.check.running {
+	if w.verifying.running {
 		return time.Time{}
 	}
 	w.processCommands()
@@ -203,12 +195,16 @@ func (w *worker) step(ctx context.Context) time.Time {
 		k := w.core.Next(time.Now())
 		w.read(ctx)
 		if k.Load {
-			w.spawn(func() { w.load(ctx) })
+			w.spawn(func() {
+				if apply, err := w.load(ctx); !errs.Escalate(ctx, err) {
+					w.post(apply)
+				}
+			})
 		}
 		for _, d := range w.offerToGroup(ctx, k.Deliver) {
 			deliveryCtx, end := context.WithCancel(w.deliveryContext(ctx))
 			d.Cancel = end
-			w.pool.submit(w, deliveryTask{deliveryCtx, d})
+			w.submit(deliveryTask{deliveryCtx, d})
 		}
 		for _, d := range k.End {
 			d.Cancel()
@@ -218,7 +214,10 @@ func (w *worker) step(ctx context.Context) time.Time {
 			w.spawn(func() { w.replay(ctx, req, reader.units, reader.accepted) })
 		}
 		if k.Write != nil {
-			w.spawn(func() { w.write(ctx, k.Write) })
+			w.spawn(func() {
+				err := w.checkpointLog.write(ctx, k.Write.Checkpoint)
+				w.post(func() { w.core.Written(time.Now(), k.Write, err) })
+			})
 		}
 		if !k.Load && len(k.Deliver)+len(k.Streams) == 0 && k.Write == nil {
 			w.processCommands()
@@ -235,6 +234,33 @@ func (w *worker) spawn(f func()) {
 	})
 }
 
+// job is the state of a recurring operation that runs outside the worker's loop.
+type job struct {
+	running bool
+	last    time.Time // when the last run ended
+}
+
+// next returns when the job is due, given the interval between runs. now is set if it must start now.
+func (j *job) next(interval time.Duration) (at time.Time, now bool) {
+	if at = j.last.Add(interval); j.running || !at.After(time.Now()) {
+		return time.Time{}, !j.running
+	}
+	return at, false
+}
+
+// runJob calls work outside the loop, and then passes its result to finish on the loop.
+func (w *worker) runJob(j *job, work func() error, finish func(error)) {
+	j.running = true
+	w.spawn(func() {
+		if err := work(); !errs.Escalate(w.supervised, err) {
+			w.post(func() {
+				j.running, j.last = false, time.Now()
+				finish(err)
+			})
+		}
+	})
+}
+
 // post runs f on the worker's loop. It returns false, without running f, if the worker has stopped.
 func (w *worker) post(f func()) bool {
 	select {
@@ -245,25 +271,39 @@ func (w *worker) post(f func()) bool {
 	}
 }
 
-// load reads the checkpoint and passes the result to the core. It runs outside the worker's loop.
-func (w *worker) load(ctx context.Context) {
-	at, row, err := w.loadCheckpoint(ctx)
-	if errs.Escalate(ctx, err) {
-		return
+// ask runs f on the worker's loop, and returns the value that is then sent to reply. ok is false if the worker stops or
+// ctx is done first.
+func ask[T any](ctx context.Context, w *worker, f func(reply chan<- T)) (value T, ok bool) {
+	reply := make(chan T, 1)
+	w.post(func() { f(reply) })
+	select {
+	case value = <-reply:
+		return value, true
+	case <-w.done:
+	case <-ctx.Done():
 	}
-	fork, logErr := w.locate(ctx, &at)
-	if logErr != nil || err != nil && !row.Lost {
-		err = errors.Join(err, logErr)
-		w.post(func() { w.core.LoadFailed(time.Now(), err) })
-		return
+	return value, false
+}
+
+// load reads the checkpoint, and returns the function that passes the result to the core. It can run outside the
+// worker's loop.
+func (w *worker) load(ctx context.Context) (apply func(), err error) {
+	at, row, rowErr := w.loadCheckpoint(ctx)
+	var fork lane.Fork
+	if err = rowErr; err == nil || row.Lost && errs.AsPanic(err) == nil {
+		fork, err = w.locate(ctx, &at)
 	}
-	w.post(func() {
+	return func() {
+		if err != nil {
+			w.core.LoadFailed(time.Now(), err)
+			return
+		}
 		w.core.Loaded(time.Now(), at, row)
 		if w.core.Forked(time.Now(), fork); row.Lost {
-			w.core.StopLost(subscription.AsFailure(err))
+			w.core.StopLost(subscription.AsFailure(rowErr))
 		}
 		w.core.UpdateOrigin(w.assumeApplied)
-	})
+	}, err
 }
 
 // locate relates a checkpoint that was just read to the log's current history. A checkpoint without a history gets the
@@ -316,9 +356,10 @@ func (w *worker) loadCheckpoint(ctx context.Context) (at subscription.Checkpoint
 // step must also be considered in offerToGroup.
 func (w *worker) deliver(ctx context.Context, d *lane.Delivery) error {
 	defer d.Cancel()
-	if !w.set.Mode.Is(lane.Mirror) { // the queued appends are usually the changes that a mirror has to keep up with
-		if err := w.throttle.Acquire(ctx, w.pipeline.Lane.Shard); err != nil {
-			return err
+	// Appends take priority, except over a mirror, which usually has to keep up with them.
+	for i := 0; i < maxBusyWaits && !w.set.Mode.Is(lane.Mirror) && w.pipeline.busy(); i++ {
+		if retry.Sleep(ctx, busyWait) != nil {
+			return fmt.Errorf("canceled before delivery: %w", ctx.Err())
 		}
 	}
 	checked := lastRemoval(w.log)
@@ -359,12 +400,6 @@ func (w *worker) deliver(ctx context.Context, d *lane.Delivery) error {
 // isRebuildable reports whether a rebuild may be a remedy for the lane's sink.
 func (w *worker) isRebuildable() bool { return w.pipeline.TxSink != nil && !w.set.Mode.Is(lane.Mirror) }
 
-// write writes a checkpoint to the log and passes the result to the core. It runs outside the worker's loop.
-func (w *worker) write(ctx context.Context, k *lane.Write) {
-	err := w.checkpointLog.write(ctx, k.Checkpoint)
-	w.post(func() { w.core.Written(time.Now(), k, err) })
-}
-
 // read starts a new log reader when the epoch changes, and signals it when the window has room.
 func (w *worker) read(ctx context.Context) {
 	w.account.count(w.core.Buffered())
@@ -385,46 +420,31 @@ func (w *worker) read(ctx context.Context) {
 		}
 	}
 	if ok && w.core.HasRoom() {
-		w.reader.signalRoom()
-	}
-}
-
-// onRead passes the log reader's events to the core. live is set if they reach the end of the log, in which case the
-// lane's position is current and pending status requests are answered. awaited describes what the reader withholds.
-func (w *worker) onRead(epoch uint64, events []subscription.Event, upTo position.Position, live bool, awaited *lane.AwaitedTransaction) {
-	w.core.Await(epoch, awaited)
-	if w.core.Read(time.Now(), epoch, events, upTo); live {
-		w.respondStatus()
+		signal(w.reader.room)
 	}
 }
 
 // status returns the lane's current status, given that the shard ends at head. If the lane appears to lag, it first
 // asks the log reader to report its position.
 func (w *worker) status(ctx context.Context, head uint64) lane.Status {
-	got := make(chan lane.Status, 1)
-	w.post(func() {
-		w.statusWaiters = append(w.statusWaiters, got)
+	ctx, cancel := context.WithTimeout(ctx, StatusTimeout)
+	defer cancel()
+	s, ok := ask(ctx, w, func(reply chan<- lane.Status) {
+		w.statusWaiters = append(w.statusWaiters, reply)
 		if at, _, ok := w.core.ReadPosition(); ok && at.Offset < head && w.core.HasRoom() && w.account.free() > 0 && w.reader != nil {
 			w.reader.requestProgress()
 		} else {
 			w.respondStatus()
 		}
 	})
-	select {
-	case s := <-got:
-		return s
-	case <-w.done:
-		return lane.Status{State: subscription.Starting}
-	case <-time.After(StatusTimeout):
-	case <-ctx.Done():
+	if !ok { // do not wait for the reader any longer
+		s, _ = ask(context.Background(), w, func(reply chan<- lane.Status) {
+			w.statusWaiters = append(w.statusWaiters, reply)
+			w.respondStatus()
+		})
 	}
-	w.post(w.respondStatus)
-	select {
-	case s := <-got:
-		return s
-	case <-w.done:
-		return lane.Status{State: subscription.Starting}
-	}
+	s.State = cmp.Or(s.State, subscription.Starting)
+	return s
 }
 
 // respondStatus responds to all pending status requests.
@@ -451,13 +471,16 @@ func (w *worker) finish(ctx context.Context) {
 		s.End()
 	}
 	w.drainInFlight()
-	w.finalCopy(ctx)
+	ctx, cancel := context.WithTimeout(ctx, shutdownTimeout)
+	defer cancel()
+	var err error
 	if k := w.core.FinalWrite(time.Now()); k != nil {
-		ctx, cancel := context.WithTimeout(ctx, shutdownTimeout)
-		defer cancel()
-		if err := w.checkpointLog.write(ctx, k.Checkpoint); err != nil {
-			w.logger.Info("failed to write the checkpoint at shutdown; some events will be redelivered", "error", err)
-		}
+		err = w.checkpointLog.write(ctx, k.Checkpoint)
+	} else if w.copyDue() || w.copying.running { // the status of a paused lane is based on the copy
+		err = w.writeCopy(ctx, w.core.Checkpoint())
+	}
+	if err != nil {
+		w.logger.Info("failed to write the checkpoint to the log at shutdown; a sink that does not store it will receive some events again", "error", err)
 	}
 }
 
@@ -465,7 +488,7 @@ func (w *worker) finish(ctx context.Context) {
 func (w *worker) drainInFlight() {
 	timer := time.NewTimer(shutdownTimeout)
 	defer timer.Stop()
-	for w.core.Busy() || w.copies.writing {
+	for w.core.Busy() || w.copying.running {
 		select {
 		case f := <-w.in:
 			f()
@@ -481,14 +504,7 @@ func (w *worker) drainInFlight() {
 func (w *worker) execute(ctx context.Context, do func(*lane.Core) error) error {
 	o := &command{run: do, result: make(chan error, 1)}
 	w.post(func() { w.commands = append(w.commands, o) })
-	select {
-	case err := <-o.result:
-		return err
-	case <-w.done:
-		return supervisor.ErrWorkerStopped
-	case <-ctx.Done():
-		w.post(func() { w.withdraw(o, ctx.Err()) })
-	}
+	defer context.AfterFunc(ctx, func() { w.post(func() { w.withdraw(o, ctx.Err()) }) })()
 	select {
 	case err := <-o.result:
 		return err
@@ -537,12 +553,4 @@ func (w *worker) processCommands() {
 		}
 	}
 	w.commands = left
-}
-
-// rejectCommands fails the queued commands when the worker stops.
-func (w *worker) rejectCommands() {
-	for _, o := range w.commands {
-		o.result <- supervisor.ErrWorkerStopped
-	}
-	w.commands = nil
 }

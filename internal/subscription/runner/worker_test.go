@@ -1,6 +1,7 @@
 package runner
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"log/slog"
@@ -9,7 +10,6 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/gesta-db/gesta/api/position"
 	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/event"
 	"github.com/gesta-db/gesta/internal/subscription"
@@ -17,11 +17,6 @@ import (
 	"github.com/gesta-db/gesta/internal/subscription/subscriptiontest"
 	"github.com/gesta-db/gesta/test/testkit"
 )
-
-type noThrottle struct{}
-
-func (noThrottle) Acquire(context.Context, uint32) error { return nil }
-func (noThrottle) Busy(uint32) bool                      { return false }
 
 var testSettings = lane.Settings{Concurrency: 4, BatchEvents: 50, BatchBytes: 1 << 20, Attempts: 5, MinRetryDuration: time.Minute, WindowBytes: 1 << 20, WindowEvents: 1000}
 
@@ -42,7 +37,11 @@ func startWithSettings(t *testing.T, pipeline Pipeline, set lane.Settings, log L
 			set.Mode = lane.Rows
 		}
 	}
-	w := newWorker(pipeline, set, log, noThrottle{}, slog.New(slog.DiscardHandler))
+	pipeline.memory, pipeline.totals = cmp.Or(pipeline.memory, newMemoryBudget(0)), cmp.Or(pipeline.totals, new(totals))
+	if pipeline.busy = func() bool { return false }; pipeline.topics == nil {
+		pipeline.topics = func() topicShards { return nil }
+	}
+	w := newWorker(pipeline, set, log, slog.New(slog.DiscardHandler))
 	ctx, cancel := context.WithCancel(t.Context())
 	done := make(chan error)
 	go func() {
@@ -109,7 +108,7 @@ func TestSinkResumes(t *testing.T) {
 		if log.Writes != 2 || len(hook.Got) != 15 {
 			t.Fatalf("%d writes, %d events", log.Writes, len(hook.Got))
 		}
-		err := w.execute(t.Context(), func(c *lane.Core) error { c.Restart(time.Now(), position.Position{}); return nil })
+		err := w.execute(t.Context(), func(c *lane.Core) error { return c.Move(time.Now(), lane.Move{}) })
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -1,0 +1,85 @@
+package runner
+
+import (
+	"context"
+	"errors"
+	"io"
+	"time"
+
+	"github.com/gesta-db/gesta/api/eventwire"
+	"github.com/gesta-db/gesta/internal/event"
+	"github.com/gesta-db/gesta/internal/subscription"
+)
+
+// readBatches passes the batches of a read to visit until the read ends or visit returns false.
+func readBatches(ctx context.Context, log Log, spec event.ReadSpec, visit func(*event.Batch) (more bool, err error)) error {
+	r, err := log.Read(ctx, spec)
+	if err != nil {
+		return err
+	}
+	defer r.Close()
+	for {
+		b, err := r.Next(ctx)
+		if errors.Is(err, io.EOF) {
+			return nil
+		}
+		if err != nil {
+			return err
+		}
+		if more, err := visit(&b); !more || err != nil {
+			return err
+		}
+	}
+}
+
+// firstEvent returns the first event of a read. Its offset and revision are 0 if there is none.
+func firstEvent(ctx context.Context, log Log, spec event.ReadSpec) (first subscription.Event, err error) {
+	spec.Limit = 1
+	err = readBatches(ctx, log, spec, func(b *event.Batch) (bool, error) {
+		events, err := copyEvents(b.Events, nil)
+		if len(events) > 0 {
+			first = events[0]
+		}
+		return len(events) == 0, err
+	})
+	return first, err
+}
+
+// firstLocalOffset returns the offset of a read's first event, or 0 if there is none. The result may be stale.
+func firstLocalOffset(ctx context.Context, log Log, spec event.ReadSpec) (uint64, error) {
+	spec.Stale = true
+	first, err := firstEvent(ctx, log, spec)
+	return first.View.Offset, err
+}
+
+// streamFrom returns a read of a stream that starts at a revision. Its result may be stale.
+func streamFrom(topic, key []byte, revision uint64) event.ReadSpec {
+	return event.ReadSpec{Scope: event.ScopeStream, Topic: topic, Key: key, From: event.Point{Kind: event.Number, Number: revision}, Stale: true}
+}
+
+// copyEvents copies the events that keep accepts out of the reader's buffer, which the reader reuses. A nil keep
+// accepts all events.
+func copyEvents(recorded [][]byte, keep func(*eventwire.View) bool) ([]subscription.Event, error) {
+	kept, size := make([][]byte, 0, len(recorded)), 0
+	var v eventwire.View
+	for _, r := range recorded {
+		if keep != nil {
+			if err := eventwire.ViewRecorded(r, &v); err != nil {
+				return nil, err
+			}
+		}
+		if keep == nil || keep(&v) {
+			kept, size = append(kept, r), size+len(r)
+		}
+	}
+	events, room, now := make([]subscription.Event, len(kept)), make([]byte, 0, size), time.Now()
+	for i, r := range kept {
+		room = append(room, r...)
+		e := &events[i]
+		e.ReadAt, e.Recorded = now, room[len(room)-len(r):len(room):len(room)]
+		if err := eventwire.ViewRecorded(e.Recorded, &e.View); err != nil {
+			return nil, err
+		}
+	}
+	return events, nil
+}
