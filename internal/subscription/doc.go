@@ -45,7 +45,7 @@
 //   - A batch for a SQL sink consists of whole units, unless a failure is being isolated. A [Mirror] always receives
 //     whole units, in log order.
 //   - A rejected event blocks only its own stream, except in strict order and in a mirror. An ambiguous failure is
-//     attributed to the event only if another stream's event has succeeded in the meantime.
+//     final only if another delivery has succeeded between two attempts.
 //   - Events that are deleted while they are buffered are not delivered. The tombstone that announces the deletion is
 //     delivered regardless of the subscription's filters, even if the stream is parked.
 //   - The checkpoint never passes an incomplete event, unless it records a hold for it.

@@ -152,3 +152,16 @@ func TestRetryingEndsWithTheFailingEvent(t *testing.T) {
 		}
 	}
 }
+
+// TestReplayWithTooManyNewerEvents checks that a dead letter stays parked if its newer events cannot be applied with it.
+func TestReplayWithTooManyNewerEvents(t *testing.T) {
+	now, set, parked := time.Now(), coreSettings, streamA.Event(1)
+	set.Mode = Upserts
+	c := loadedCore(now, set, subscription.Checkpoint{
+		Position: position.Position{Offset: 9}, Reached: 9, Holds: map[subscription.HoldKey]subscription.Hold{parked: {Revision: 1, Offset: 1, RetryAt: 1}},
+	})
+	c.Replayed(now, c.Next(now).Streams[0], eventsOf("a", 1, 2), true)
+	if k, h := c.Next(now), c.checkpoint.Holds[parked]; len(k.Deliver) > 0 || !h.Parked() || !strings.Contains(h.Reason, "too many newer events") {
+		t.Errorf("%d deliveries; hold: %+v", len(k.Deliver), h)
+	}
+}

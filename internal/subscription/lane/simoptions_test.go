@@ -18,7 +18,7 @@ const (
 	// simTimeout is how long a request hangs before it fails.
 	simTimeout = 30 * time.Second
 	// simCalm is the minimum time between outages. An event that meets one outage after another, while others succeed in
-	// between, cannot be told from a bad one.
+	// between, cannot be distinguished from a bad one.
 	simCalm = 3 * time.Minute
 )
 
@@ -145,7 +145,7 @@ func (o *optionSimulation) act() {
 	}
 }
 
-// reject appends a commit with an event that the sink rejects, for a while or for good. Steady traffic may follow, and
+// reject appends a commit with an event that the sink rejects, for a while or permanently. Steady traffic may follow, and
 // then the erasure of that event.
 func (o *optionSimulation) reject() {
 	n := 1 + o.r.IntN(3)

@@ -1,11 +1,17 @@
 package lane
 
 import (
+	"crypto/aes"
+	"crypto/cipher"
+	"crypto/sha256"
+	"encoding/base64"
 	"errors"
+	"slices"
 	"strings"
 	"testing"
 	"time"
 
+	"github.com/gesta-db/gesta/api/position"
 	"github.com/gesta-db/gesta/internal/subscription"
 )
 
@@ -43,7 +49,13 @@ func TestRateMeter(t *testing.T) {
 }
 
 func TestReasonWithoutResponse(t *testing.T) {
-	if got := (&inDoubt{err: subscription.ErrOutcomeUnknown}).failure().StoredReason(); got != "no response" {
+	now, set := time.Now(), coreSettings
+	set.Mode = Transactions
+	c := loadedCore(now, set, subscription.Checkpoint{})
+	c.Read(now, c.epoch, eventsOf("a", 1), position.Position{Offset: 1})
+	c.Delivered(now, c.Next(now).Deliver[0].ID, subscription.ErrOutcomeUnknown)
+	c.Loaded(now, subscription.Checkpoint{}, subscription.Row{})
+	if got := c.checkpoint.Holds[streamA].Reason; got != "no response" {
 		t.Errorf("got reason %q", got)
 	}
 }
@@ -62,5 +74,16 @@ func TestSinkRecovers(t *testing.T) {
 	c.Loaded(now, subscription.Checkpoint{}, subscription.Row{})
 	if s := c.Status(now); s.State != subscription.Running || s.Reason != "" {
 		t.Errorf("%+v", s)
+	}
+}
+
+// TestStoredReasonIsReadable decrypts a reason in the stored format: a nonce of 12 bytes, followed by the ciphertext.
+func TestStoredReasonIsReadable(t *testing.T) {
+	key, nonce := sha256.Sum256([]byte("event")), []byte("twelve bytes")
+	block, _ := aes.NewCipher(key[:])
+	gcm, _ := cipher.NewGCM(block)
+	stored := base64.RawStdEncoding.EncodeToString(gcm.Seal(slices.Clone(nonce), nonce, []byte("no such customer"), nil))
+	if got, other := DecryptReason([]byte("event"), stored), DecryptReason([]byte("other"), stored); got != "no such customer" || other != "" {
+		t.Errorf("got %q with the event, and %q with another", got, other)
 	}
 }
