@@ -79,7 +79,7 @@ func (f *Finder) ErasureReaders(ctx context.Context, shards []uint32) (all []ret
 			Kind: retention.HolderSubscription, Name: r.Name, Shard: l.GetShard(), Offset: l.GetOffset(), Reads: spec.Reads, Residue: residualData(r.Name, spec),
 			Restarted: restarts[r.Name][l.GetShard()], Remedy: skippedDeletionRemedy(r.Name, spec),
 			HasParked: func(topic, key string) bool {
-				return slices.ContainsFunc(l.GetHeld(), func(h *gestav1.HeldStream) bool { return !h.GetAlone() && h.GetTopic() == topic && h.GetKey() == key })
+				return slices.ContainsFunc(l.GetHeld(), func(h *gestav1.HeldStream) bool { return h.GetTopic() == topic && h.GetKey() == key })
 			},
 		})
 	}
