@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/gesta-db/gesta/api/eventwire"
+	"github.com/gesta-db/gesta/api/position"
 	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/event"
 )
@@ -59,6 +60,7 @@ type reader struct {
 	shard     *Shard
 	spec      event.ReadSpec
 	next      uint64
+	start     *position.Position // of a backward read
 	revision  uint64
 	remaining uint64
 	live      bool
@@ -89,6 +91,11 @@ func (r *reader) Next(ctx context.Context) (event.Batch, error) {
 func (r *reader) collect() (b event.Batch, grown <-chan struct{}, ended bool) {
 	r.shard.mu.Lock()
 	defer r.shard.mu.Unlock()
+	if r.start == nil && r.spec.Backwards && r.spec.ReportEnd {
+		start := r.shard.position(r.next)
+		r.start = &start
+	}
+	b.Start = r.start
 	for !r.done && r.inBounds() && len(b.Events) < batchEvents {
 		r.consume(&b)
 	}
@@ -132,20 +139,17 @@ func (r *reader) matches(e recorded) bool {
 	if len(r.spec.Types) > 0 && !slices.ContainsFunc(r.spec.Types, func(t []byte) bool { return string(t) == e.kind }) {
 		return false
 	}
-	return r.matchesTags(e) && r.matchesWhere(e)
+	return r.matchesTagsAndQuery(e) && r.matchesWhere(e)
 }
 
-func (r *reader) matchesTags(e recorded) bool {
-	var decoded eventwire.Recorded
-	if err := eventwire.DecodeRecorded(e.bytes, &decoded); err != nil {
+func (r *reader) matchesTagsAndQuery(e recorded) bool {
+	var v eventwire.View
+	if err := eventwire.ViewRecorded(e.bytes, &v); err != nil {
 		return false
 	}
-	for _, tag := range r.spec.Tags {
-		if !slices.Contains(decoded.Tags, string(tag)) {
-			return false
-		}
-	}
-	return true
+	tagged, _ := event.HasTags(v.Event, r.spec.Tags)
+	item, _ := r.spec.Query.Match(v.Type, v.Event)
+	return tagged && item >= 0
 }
 
 // matchesWhere evaluates the read's where filter for an event. An error ends the read.

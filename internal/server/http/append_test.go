@@ -331,10 +331,10 @@ func TestErrorsNameInvalidField(t *testing.T) {
 func TestFieldsAreListed(t *testing.T) {
 	f := open(t)
 	for _, c := range [][3]string{
-		{"/v1/streams/a/k/events", `{"type":"T"}`, "allowed fields: command_id, events, expectation, guards, no_create"},
-		{"/v1/streams/a/k/events", `[{"type":"T"}]`, "allowed fields: command_id, events, expectation, guards, no_create"},
+		{"/v1/streams/a/k/events", `{"type":"T"}`, "allowed fields: command_id, conditions, events, expectation, guards, no_create"},
+		{"/v1/streams/a/k/events", `[{"type":"T"}]`, "allowed fields: command_id, conditions, events, expectation, guards, no_create"},
 		{"/v1/topics/a/events", `{"events":[{"eventType":"T"}]}`, "allowed fields: content_type, data, data_base64, id, "},
-		{"/v1/commits", `{"events":[]}`, "allowed fields: command_id, guards, no_create, streams"},
+		{"/v1/commits", `{"events":[]}`, "allowed fields: command_id, conditions, guards, no_create, streams"},
 	} {
 		if a := f.do("POST", c[0], c[1], "Content-Type", typeJSON); a.StatusCode != 400 || !strings.Contains(a.body, c[2]) {
 			t.Errorf("%s: %d %s", c[1], a.StatusCode, a.body)

@@ -211,6 +211,8 @@ func (c *contract) rule(word string, rules map[string]any, v any) string {
 		return wantTrue(!isNumber || n <= rule.(float64), "%v is above %v", v, rule)
 	case "minItems":
 		return wantTrue(list == nil || len(list) >= int(rule.(float64)), "a list of %d is too short", len(list))
+	case "maxItems":
+		return wantTrue(len(list) <= int(rule.(float64)), "a list of %d is too long", len(list))
 	case "items":
 		for i, one := range list {
 			if reason := c.valid(rule, one); reason != "" {

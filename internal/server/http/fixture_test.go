@@ -161,6 +161,7 @@ type outcome struct {
 type eventPage struct {
 	Events   []nativeEvent `json:"events"`
 	Position string        `json:"position"`
+	Head     string        `json:"head"`
 	Next     string        `json:"next"`
 	Resolved uint64        `json:"resolved_offset"`
 	Empty    string        `json:"empty"`

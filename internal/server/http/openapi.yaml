@@ -1056,7 +1056,8 @@ components:
       name: query
       in: query
       schema: {type: string, contentMediaType: application/json, contentSchema: {$ref: '#/components/schemas/EventQuery'}}
-      description: 'Return only events that match this EventQuery, in JSON, for example `{"items":[{"types":["Enrolled"],"tags":["course:go"]}]}`.'
+      description: Return only events that match this EventQuery, in JSON.
+      example: '{"items":[{"types":["Enrolled"],"tags":["course:go"]}]}'
     where:
       name: where
       in: query
@@ -1270,8 +1271,8 @@ components:
             type: object
             additionalProperties: false
             properties:
-              types: {type: [array, 'null'], maxItems: 256, items: {type: string, minLength: 1}}
-              tags: {type: [array, 'null'], maxItems: 32, items: {type: string, minLength: 1}}
+              types: {type: [array, 'null'], maxItems: 256, items: {type: string}}
+              tags: {type: [array, 'null'], maxItems: 32, items: {type: string}}
     AppendCondition:
       description: Fails the commit with 409 if the topic has an event that matches the query. The topic must have one partition and be on the commit's shard. It requires the permission to read the topic.
       type: object
