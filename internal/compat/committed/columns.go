@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/gesta-db/gesta/internal/auth/authz"
 	"github.com/gesta-db/gesta/internal/compat/committed/document"
 	"github.com/gesta-db/gesta/internal/resource"
 )
@@ -68,4 +69,22 @@ func withColumns(rows resource.CommittedRows, columns []string) resource.Committ
 		}
 	}
 	return rows
+}
+
+// warnOfUnlistedColumns logs each mapAllColumns that an earlier release has stored.
+func (s *Server) warnOfUnlistedColumns(ctx context.Context) {
+	own, _ := s.newSession(authz.Server()) // cannot fail after Open
+	_ = poll(ctx, func() (bool, error) {
+		c, err := own.loadCatalog(ctx)
+		if err != nil {
+			return false, nil
+		}
+		for _, e := range c.list(document.KindIngestable) {
+			v := e.current()
+			if slices.ContainsFunc(v.Ingestable.Topics, func(t document.IngestTopic) bool { return t.Rows.AllColumns && len(v.Columns[t.Rows.Topic]) == 0 }) {
+				s.Logger.Warn("an ingestable with mapAllColumns also captures columns that are added later; post it again to keep only the present ones", "ingestable", e.id)
+			}
+		}
+		return true, nil
+	})
 }

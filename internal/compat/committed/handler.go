@@ -109,7 +109,7 @@ func unknownRoute(mux *http.ServeMux, q *http.Request) error {
 }
 
 func (s *Server) serveRoute(r route, w http.ResponseWriter, q *http.Request) {
-	s.awaitStart(q.Context(), r.path != nodeStatusPath)
+	s.awaitStart(w, q, r.path != nodeStatusPath)
 	// A change is completed even if its client disconnects, so that the resources match the documents.
 	ctx := q.Context()
 	if q.Method != http.MethodGet {

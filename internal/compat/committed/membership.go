@@ -113,6 +113,9 @@ func getMembership(r *request) (any, error) {
 
 // addMember admits a node that waits to join. Repeating the request continues it.
 func addMember(r *request) (any, error) {
+	if err := r.gateway.Allow(r.caller, authz.Admin, nil); err != nil {
+		return nil, err
+	}
 	body, err := r.body(64*limits.KiB, "request_too_large")
 	if err != nil {
 		return nil, err

@@ -79,10 +79,12 @@ func (s *Server) Migrations(appliedBy string, spec *resource.Subscription) func(
 	if appliedBy != actor || spec.Schema == resource.SchemaStored {
 		return nil
 	}
+	table := spec.To.TableMapping()
+	wholeCommits := table == nil || table.CommittedProjection
 	return func(ctx context.Context, events []subscription.Event) ([]subscription.Event, error) {
 		own, err := s.newSession(authz.Server())
 		if err == nil {
-			events, err = own.migrateDelivery(ctx, slices.Clone(events), spec.To.HTTP != nil || spec.To.TableMapping().CommittedProjection)
+			events, err = own.migrateDelivery(ctx, slices.Clone(events), wholeCommits)
 		}
 		if failed, is := errors.AsType[*migrationError](err); is {
 			return nil, &subscription.Failure{Fault: subscription.FaultPark, Code: "migration_failed", Message: failed.full}

@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"net/http"
+	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -144,7 +146,8 @@ func (s *session) scrubTopic(ctx context.Context, topic string) (more bool, err 
 	spec.Types = [][]byte{[]byte(resource.TypeDelete)}
 	err = s.scan(ctx, spec, func(e *eventwire.Recorded, at position.Position) bool {
 		_, captured := e.Metadata[resource.MetadataEntityKey]
-		if end = at; e.Metadata[resource.MetadataReconciled] == "" && !(captured && truncated[e.Time.UnixNano()]) {
+		isRowOf := func(table string) bool { return captured && e.Key != table && strings.HasPrefix(e.Key, table) }
+		if end = at; e.Metadata[resource.MetadataReconciled] == "" && !slices.ContainsFunc(truncated[e.Time.UnixNano()], isRowOf) {
 			deleted[entityKey(e)] = e.Offset
 		}
 		return len(deleted) < maxScrubKeys
@@ -171,14 +174,14 @@ func (s *session) scrubTopic(ctx context.Context, topic string) (more bool, err 
 	return len(deleted) == maxScrubKeys, nil
 }
 
-// truncations returns the upstream times of the TRUNCATEs in a read for which an earlier release has generated
-// deletions. Those have the same time.
-func (s *session) truncations(ctx context.Context, spec event.ReadSpec) (map[int64]bool, error) {
-	times := map[int64]bool{}
-	spec.Types = [][]byte{[]byte("TableTruncated")}
+// truncations returns the stream keys of the TRUNCATEs in a read for which an earlier release may have generated
+// deletions, by upstream time. Those deletions have the same time, and stream keys that extend the table's.
+func (s *session) truncations(ctx context.Context, spec event.ReadSpec) (map[int64][]string, error) {
+	times := map[int64][]string{}
+	spec.Types = [][]byte{[]byte(resource.TypeTruncated)}
 	return times, s.scan(ctx, spec, func(e *eventwire.Recorded, _ position.Position) bool {
 		if e.Metadata[resource.MetadataRowsKept] == "" && !e.Time.IsZero() {
-			times[e.Time.UnixNano()] = true
+			times[e.Time.UnixNano()] = append(times[e.Time.UnixNano()], e.Key)
 		}
 		return true
 	})

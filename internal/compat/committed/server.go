@@ -130,7 +130,7 @@ func (s *Server) Open(g *gateway.Gateway) {
 			return joined && own.leader(s.ctx) != "", nil
 		})
 		close(s.started)
-		tasks := []func(context.Context){s.runReconciler, s.publishAPIURL}
+		tasks := []func(context.Context){s.runReconciler, s.publishAPIURL, s.warnOfUnlistedColumns}
 		if !s.Settings.SafeMode {
 			tasks = append(tasks, s.runScrubber, s.runSweeper)
 		}
@@ -142,19 +142,32 @@ func (s *Server) Open(g *gateway.Gateway) {
 
 // awaitStart holds a request that arrives while the node starts, because Committed's clients do not retry. It waits
 // longer for the log to be opened than for a quorum, which may not come.
-func (s *Server) awaitStart(ctx context.Context, needsQuorum bool) {
+func (s *Server) awaitStart(w http.ResponseWriter, q *http.Request, needsQuorum bool) {
+	select {
+	case <-s.started:
+		return
+	default:
+	}
 	wait := func(done <-chan struct{}, timeout time.Duration) bool {
 		select {
 		case <-done:
 			return true
 		case <-time.After(timeout):
-		case <-ctx.Done():
+		case <-q.Context().Done():
 		case <-s.closing:
 		}
 		return false
 	}
 	if wait(s.opened, configureTimeout) && needsQuorum {
 		wait(s.started, requestTimeout)
+	}
+	// The wait does not count toward the timeouts. If a deadline cannot be set, the former one applies.
+	deadlines := http.NewResponseController(w)
+	if timeout := s.Settings.ReadTimeout; timeout > 0 && q.ContentLength != 0 {
+		_ = deadlines.SetReadDeadline(time.Now().Add(timeout))
+	}
+	if timeout := s.Settings.WriteTimeout; timeout > 0 {
+		_ = deadlines.SetWriteDeadline(time.Now().Add(timeout))
 	}
 }
 

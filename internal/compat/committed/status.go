@@ -63,7 +63,7 @@ func (s *session) ingestableStatus(ctx context.Context, id string) (*ingestableS
 		source = list.GetSources()[0]
 	}
 	status := ingestableStatusOf(e.current().Ingestable, source)
-	if s.runsNoWorkers(ctx) {
+	if s.runsNoWorkers(ctx) || s.Settings.SafeMode && source.GetPhase() == "" {
 		status.WorkerState, status.Message = workerParked, safeModeMessage
 	}
 	sweeps, err := s.pendingSweeps(ctx, e.current())
@@ -71,7 +71,7 @@ func (s *session) ingestableStatus(ctx context.Context, id string) (*ingestableS
 	return status, err
 }
 
-const safeModeMessage = "the leader runs with COMMITTED_SAFE_MODE"
+const safeModeMessage = "COMMITTED_SAFE_MODE is set"
 
 // runsNoWorkers reports whether this node would run the ingestables and syncables if it were not in safe mode.
 func (s *session) runsNoWorkers(ctx context.Context) bool {
@@ -137,8 +137,9 @@ func (r *request) lane(id string) (entry, *gestav1.SubscriptionLane, error) {
 	if err != nil {
 		return e, nil, err
 	}
+	idle := &gestav1.SubscriptionLane{State: subscription.Stopped, Reason: safeModeMessage}
 	if r.runsNoWorkers(r.ctx) {
-		return e, &gestav1.SubscriptionLane{State: subscription.Stopped, Reason: safeModeMessage}, nil
+		return e, idle, nil
 	}
 	list, err := r.subscriptions().ListSubscriptions(r.ctx, &gestav1.ListSubscriptionsRequest{Name: nameOf(e.id)})
 	if err != nil {
@@ -146,6 +147,9 @@ func (r *request) lane(id string) (entry, *gestav1.SubscriptionLane, error) {
 	}
 	if len(list.GetLanes()) == 0 {
 		return e, nil, errs.New(errs.NoLeader, "no node runs the syncable; retry")
+	}
+	if r.Settings.SafeMode && list.GetLanes()[0].GetPosition() == "" { // no node has reported it
+		return e, idle, nil
 	}
 	return e, list.GetLanes()[0], nil
 }

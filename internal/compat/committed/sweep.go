@@ -1,6 +1,7 @@
 package committed
 
 import (
+	"bytes"
 	"context"
 	"encoding/json"
 	"errors"
@@ -167,8 +168,42 @@ func (s *session) sweepPart(ctx context.Context, topic string, from position.Pos
 		if len(batch) == 0 {
 			continue
 		}
-		if err := s.append(ctx, slices.Collect(maps.Values(batch))...); err != nil && !isConcurrentChange(err) {
+		err := s.append(ctx, slices.Collect(maps.Values(batch))...)
+		if isConcurrentChange(err) {
+			continue
+		}
+		if err = errors.Join(err, s.restoreOvertaken(ctx, topic, from, batch)); err != nil {
 			return done, err
 		}
 	}
+}
+
+// restoreOvertaken repeats each upsert that reached another stream after from, but before the sweep's deletion of its
+// entity. The deletion cannot expect the head of that stream, whose key is not known beforehand.
+func (s *session) restoreOvertaken(ctx context.Context, topic string, from position.Position, deletions map[string]event.AppendSpec) error {
+	upserts, overtaken := map[string]event.AppendSpec{}, map[string]bool{}
+	err := s.scan(ctx, entitiesAfter(topic, from), func(e *eventwire.Recorded, _ position.Position) bool {
+		key := entityKey(e)
+		switch deletion, swept := deletions[key]; {
+		case !swept:
+		case e.Type == resource.TypeUpsert:
+			overtaken[key], upserts[key] = false, event.AppendSpec{
+				Topic: topic, Key: e.Key, Expect: event.Expect{Kind: event.Exact, Revision: e.Revision},
+				Events: []event.Event{{Type: e.Type, SchemaVersion: e.SchemaVersion, Metadata: e.Metadata, Data: bytes.Clone(e.Data)}},
+			}
+		case e.Key == deletion.Key && e.Metadata[resource.MetadataReconciled] != "":
+			overtaken[key] = true
+		default:
+			delete(upserts, key)
+		}
+		return true
+	})
+	for key, upsert := range upserts {
+		if err == nil && overtaken[key] {
+			if err = s.append(ctx, upsert); isConcurrentChange(err) { // a later change has replaced it
+				err = nil
+			}
+		}
+	}
+	return err
 }
