@@ -22,7 +22,7 @@ CHAOS := /test/chaos
 
 # Packages that run without the race detector: single-threaded code, tests of separate processes, and SQLite, which takes
 # minutes to compile for it.
-NO_RACE := /api/|/examples/|/views$$|/internal/(backup/repository|backup/restore|cli|cli/(command|demo|display|[a-z]+cmd)|base/errs|event|filter|inspect|base/limits|schema|mirror/sqlite|subscription/sink/sqlite|base/vfs/crashfs|view)$$
+NO_RACE := /api/|/examples/|/views$$|/internal/(backup/repository|backup/restore|cli|cli/(command|demo|display|[a-z]+cmd)|base/errs|compat/committed/jq|event|filter|inspect|base/limits|schema|mirror/sqlite|subscription/sink/sqlite|base/vfs/crashfs|view)$$
 NO_RACE := $(NO_RACE)|/test/(arch|cdcoracle|committed|compat|doctest|queries|sdk|sim/whole|testrun)$$
 
 # All packages. Tests start in this order, so that no slow package is left to run alone at the end.
