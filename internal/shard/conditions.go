@@ -46,7 +46,8 @@ func (c *Core) validateCondition(t *task, i int) (verdict, error) {
 	switch {
 	case s.query == nil:
 		return verdictResolve, nil
-	case cond.CheckedTo != nil && *cond.CheckedTo != c.resumePosition(cond, s, cond.CheckedTo.Offset):
+	case cond.CheckedTo != nil && *cond.CheckedTo != c.resumePosition(cond, s, min(cond.CheckedTo.Offset, c.proposed.lastOffset)):
+		// The position belongs to another search, or is beyond the end of the log. Start over.
 		return verdictReply, c.errIncomplete(i, cond, s, cond.AfterOffset())
 	case s.exhausted:
 		return verdictReply, c.errIncomplete(i, cond, s, s.checkedTo)

@@ -437,6 +437,12 @@ func TestSearchBudget(t *testing.T) {
 			// The progress of one search must not shorten another.
 			_, err = r.appendResuming(tagged("a", "misplaced", "T", never("a", "p")).Resumed(busy))
 			wantMatch(t, err, 1)
+
+			// Nor can a search have examined offsets that the log does not have.
+			ahead := tagged("a", "ahead", "T", never("a", c.items...)).Resumed(busy)
+			ahead.Conditions[0].CheckedTo.Offset = 2 * events
+			_, err = r.appendResuming(ahead)
+			wantMatch(t, err, events+2)
 		})
 	}
 }

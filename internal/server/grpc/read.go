@@ -82,6 +82,9 @@ func sendAll(ctx context.Context, frames *framer, r event.Reader, follow bool) e
 		if err != nil {
 			return err
 		}
+		if frames.backwards && b.Live {
+			return frames.finishBackwards(b.Start)
+		}
 		b.Live = b.Live && follow // a read without follow gets only its end position
 		if err := frames.batch(b); err != nil {
 			return err

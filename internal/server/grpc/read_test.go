@@ -9,6 +9,7 @@ import (
 
 	"google.golang.org/grpc"
 	"google.golang.org/protobuf/encoding/protowire"
+	"google.golang.org/protobuf/proto"
 
 	"github.com/gesta-db/gesta/api/eventwire"
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
@@ -118,6 +119,23 @@ func TestReadResumesFromFramePosition(t *testing.T) {
 				t.Fatalf("backwards %v: after %v comes %v", backwards, all[:seen], rest)
 			}
 		}
+	}
+}
+
+// A backward read ends with its last event. Without events, it reports its head but no position.
+func TestBackwardReadHasNoEndPosition(t *testing.T) {
+	f := open(t)
+	f.append(t, "orders", "a", "orders", "b")
+	q := topicScope("orders")
+	q.Backwards = true
+	_, frames := f.readAll(t, q)
+	last := frames[len(frames)-1]
+	if len(last.GetEvents()) == 0 || last.GetHead() == "" {
+		t.Fatalf("the last frame is %v", last)
+	}
+	q.Filter = &gestav1.Filter{Tags: []string{"none"}}
+	if _, frames = f.readAll(t, q); len(frames) != 1 || !proto.Equal(frames[0], &gestav1.ReadResponse{Head: last.GetHead()}) {
+		t.Errorf("a read without events sent %v", frames)
 	}
 }
 

@@ -7,6 +7,7 @@ import (
 
 	"github.com/gesta-db/gesta/api/buffers"
 	"github.com/gesta-db/gesta/api/eventwire"
+	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
 	"github.com/gesta-db/gesta/api/position"
 	"github.com/gesta-db/gesta/api/wire"
 	"github.com/gesta-db/gesta/internal/base/limits"
@@ -117,6 +118,15 @@ func (f *framer) frame(b *event.Batch, size int) error {
 	*buffer = f.appendFrame((*buffer)[:0], b)
 	f.started, f.shard = true, b.Position.Shard
 	return f.send(rpc.Encode(buffer, pool))
+}
+
+// finishBackwards sends the head of a backward read that has sent no frame. start may be nil. The frame has no other
+// field, because a program that pages backward may stop at the first read without a position.
+func (f *framer) finishBackwards(start *position.Position) error {
+	if f.started || start == nil {
+		return nil
+	}
+	return f.send(&gestav1.ReadResponse{Head: start.String()})
 }
 
 // appendFrame appends a ReadResponse. It includes the shard and history if they differ from those of the last frame.
