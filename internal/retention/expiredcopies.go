@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"maps"
 	"slices"
 
 	"github.com/gesta-db/gesta/internal/base/errs"
@@ -25,25 +26,31 @@ func (s *Erasures) eraseExpired(ctx context.Context, erasures []eraseResult) err
 	if len(except) == 0 {
 		return nil
 	}
-	ctx, cancel := context.WithTimeout(ctx, leaderTimeout)
-	defer cancel()
-	if _, err := fanOut(ctx, s, methodExpired, except, s.handleExpired); err != nil {
+	others := slices.DeleteFunc(slices.Sorted(maps.Keys(s.o.Replicas())), func(n uint32) bool { return slices.Contains(except, n) })
+	_, missing, err := fanOutToLeaders(ctx, s, methodExpired, except, s.handleExpired, others)
+	if len(missing) > 0 {
+		err = errs.New(errs.NoLeader, "shard %d has no reachable leader", missing[0])
+	}
+	if err != nil {
 		return fmt.Errorf("the events of %s were erased, but expired copies may remain on other shards; repeat the request: %w", erasures[0].Topic, err)
 	}
 	return nil
 }
 
-// handleExpired serves eraseExpired for the shards that this node leads, except the given ones. It returns no results.
-func (s *Erasures) handleExpired(ctx context.Context, except []uint32) (none []eraseResult, err error) {
+// handleExpired serves eraseExpired for the shards that this node leads, except the given ones. Its only result lists
+// the shards that it has covered.
+func (s *Erasures) handleExpired(ctx context.Context, except []uint32) (_ []eraseResult, err error) {
+	covered := []uint32{}
 	for _, w := range s.r.workers.all() {
 		x := shard.Selection{Deferred: true} // rollIfOverdue seals the segment, and limits the number of small ones
-		if w.Shard.SelectExpiredInFiles(&x); x.Len() == 0 || slices.Contains(except, w.Number) {
-			continue
-		}
-		if failed := w.Shard.RemoveSelected(ctx, &x, true); errs.CodeOf(failed) != errs.NoLeader {
+		if w.Shard.SelectExpiredInFiles(&x); x.Len() > 0 && !slices.Contains(except, w.Number) {
+			failed := w.Shard.RemoveSelected(ctx, &x, true)
+			if w.wake(); errs.CodeOf(failed) == errs.NoLeader {
+				continue
+			}
 			err = cmp.Or(err, failed)
 		}
-		w.wake()
+		covered = append(covered, w.Number)
 	}
-	return none, err
+	return []eraseResult{{Listed: covered}}, err
 }

@@ -94,7 +94,10 @@ func TestErasureReachesExpiredCopies(t *testing.T) {
 	t.Run("other shard", func(t *testing.T) {
 		x := newExpiredFixture(t, "b")
 		defer x.w.parent.workers.add(x.w)()
-		s := NewErasures(x.w.parent, ErasureOptions{CallPeers: func(context.Context, string, []byte) []peer.Result[peer.Raw] { return nil }})
+		s := NewErasures(x.w.parent, ErasureOptions{
+			CallPeers: func(context.Context, string, []byte) []peer.Result[peer.Raw] { return nil },
+			Replicas:  func() map[uint32][]string { return map[uint32][]string{x.w.Number: nil} },
+		})
 		other, before := x.w.Number+1, x.s.LastRemoval()
 		for _, e := range []eraseResult{{Shard: other}, {Shard: other, Asked: true, Dry: true}, {Shard: x.w.Number, Asked: true}} {
 			if err := s.eraseExpired(t.Context(), []eraseResult{e}); err != nil || x.s.LastRemoval() != before {

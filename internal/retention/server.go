@@ -51,14 +51,24 @@ func (s *Server) Status(ctx context.Context) []Status {
 	return mergeShards(s.local.Status(), methodStatus.Collect(ctx, s.callPeers, peer.Empty{}), func(a *Status) uint32 { return a.Shard })
 }
 
-// Forecast returns the effect of a policy on each of the topic's shards whose leader responds.
+// Forecast returns the effect of a policy on each of the topic's shards whose leader responds. It fails if a leader
+// does, whichever node that is.
 func (s *Server) Forecast(ctx context.Context, topic string, keep *resource.RetentionPolicy, shards []uint32) ([]Forecast, error) {
 	local, err := s.local.Forecast(ctx, topic, keep, shards)
 	if err != nil || len(local) == len(shards) {
 		return local, err
 	}
-	others := methodForecast.Collect(ctx, s.callPeers, forecastRequest{topic, keep, shards})
-	return mergeShards(local, others, func(a *Forecast) uint32 { return a.Shard }), nil
+	var others [][]Forecast
+	for _, r := range methodForecast.Broadcast(ctx, s.callPeers, forecastRequest{topic, keep, shards}) {
+		if others = append(others, r.Response); !isSilent(r.Err) && ctx.Err() == nil {
+			err = cmp.Or(err, r.Err)
+		}
+	}
+	all := mergeShards(local, others, func(a *Forecast) uint32 { return a.Shard })
+	if err != nil && len(all) < len(shards) {
+		return nil, err
+	}
+	return all, nil
 }
 
 // mergeShards combines this node's results with those of the others, and returns one per shard, sorted by shard.

@@ -97,11 +97,13 @@ func projectionLifecycle(s *scenario) {
 	s.post("syncable/@", family)
 	kid(1, "born")
 	s.expect("select kids from family", `[{"n":1}]`)
+	s.exec("create table clan__kids (name text)") // an application's table
 	edit := func(text, old, new string) string { return strings.Replace(text, old, new, 1) }
 	for _, c := range []struct{ path, text, code, message string }{
 		{"syncable/@", edit(family, "elementKey = '$.n'", "elementKey = '$.id'"), "schema_change_requires_rebuild", "aggregates"},
 		{"syncable/@-pairs", edit(pairs, "topic = '@'", "topic = '@_kid'"), "config_identity_change_requires_rebuild", "projection.topic"},
 		{"syncable/@_new", family, "table_in_use", "family__kids"},
+		{"syncable/@_new", edit(family, "'family'", "'clan'"), "invalid_syncable_config", "clan__kids"},
 		{"syncable/@_new", edit(family, "@_kid", "@"), "invalid_syncable_config", "discriminator"},
 		{"syncable/@_new", edit(pairs, "db = '@'", "db = 'missing'"), "invalid_syncable_config", "projection.db"},
 		{"syncable/@_new", edit(edit(pairs, "'pairs'", "'fresh'"), `"INT"`, `"NO_SUCH_TYPE"`), "invalid_syncable_config", "projection.columns"},

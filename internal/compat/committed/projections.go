@@ -77,6 +77,27 @@ func inProjectionTerms(t *document.Table, err error) error {
 	return renamed
 }
 
+// checkHelperNames returns an error if an application's table has the name of a helper table, which would replace it.
+func (c *connection) checkHelperNames(ctx context.Context, t *document.Table) error {
+	for _, name := range t.Names()[1:] {
+		var columns []string
+		var err error
+		if c.dialect == document.MySQL {
+			columns, err = c.storedColumns(ctx, name)
+		} else { // unlike a source, a syncable follows the search path
+			columns, err = c.query(ctx, "select attname from pg_attribute where attrelid = to_regclass($1) and attname <> $2", c.dialect.QuoteTable(name), "")
+		}
+		if err != nil {
+			return document.FieldError("sql.table", "needs the helper table %s, whose columns cannot be listed: %s", name, err)
+		}
+		if len(columns) > 0 && !slices.ContainsFunc(columns, projection.IsHelperKey) {
+			return document.FieldError("sql.table", "needs the name %s for a helper table, but another table has it; "+
+				"rename that table, or choose another table, column or lookup name", name)
+		}
+	}
+	return nil
+}
+
 // ensureHelpers creates the missing helper tables and indexes of a projection whose table exists. It replaces a helper
 // table that has another form, as those of Committed do.
 func (c *connection) ensureHelpers(ctx context.Context, t *document.Table) error {

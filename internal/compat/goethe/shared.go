@@ -38,10 +38,12 @@ func parseTicket(data []byte) (k ticket, err error) {
 
 // The definitions of a shared consumer's resources. Their arguments are the group's name, the Gesta topic, the filter
 // that selects the stream, and the starting position. An unacknowledged event is offered again almost immediately.
+// Tickets expire, but the subscription's hold keeps those that it has not delivered.
 var groupResources = [...]struct{ kind, text string }{
+	{resource.KindTopic, `{kind: topic, name: %[1]q, keep: {age: 1d}}`},
 	{resource.KindSource, `{kind: source, name: %[1]q, topic: %[1]q, from: %[4]q, events: {topic: %[2]q, schema: stored, where: %[3]q, ` +
 		`key: string(revision), type: GoetheTicket, data: '{"offset": offset, "revision": revision}'}}`},
-	{resource.KindSubscription, `{kind: subscription, name: %[1]q, topic: %[1]q, from: start, retry: {attempts: 1000, every: 100ms}}`},
+	{resource.KindSubscription, `{kind: subscription, name: %[1]q, topic: %[1]q, from: start, hold: 3650d, retry: {attempts: 1000, every: 100ms}}`},
 }
 
 // sharedSession is a Consume stream of a shared consumer.
@@ -114,7 +116,7 @@ func (s *sharedSession) redeem(ctx context.Context, data []byte) (done bool, err
 	}
 	s.seek(event.Point{Kind: event.Number, Number: k.Revision}, 1)
 	e, err := s.feed.next(ctx, minWait)
-	if errors.Is(err, errEndOfTopic) || err == nil && e.at.Offset != k.Offset {
+	if errors.Is(err, errEndOfTopic) || errs.CodeOf(err) == errs.Trimmed || err == nil && e.at.Offset != k.Offset {
 		return true, nil
 	}
 	if err != nil {

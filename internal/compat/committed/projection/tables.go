@@ -21,6 +21,12 @@ type helper struct {
 	columns []helperColumn
 }
 
+// helperKey matches the key column of any helper table: Committed's two kinds, and helper.key.
+var helperKey = regexp.MustCompile(`^(child_key|lookup_key|key_[0-9a-f]{8})$`)
+
+// IsHelperKey reports whether a column's name identifies its table as a helper table of Gesta or of Committed.
+func IsHelperKey(column string) bool { return helperKey.MatchString(column) }
+
 // helperColumn is a column of a helper table, and its value for an upsert.
 type helperColumn struct {
 	name       string

@@ -40,7 +40,10 @@ var errLocked = &subscription.Failure{Fault: subscription.FaultTransient, Messag
 
 func lockKey(id string) string { return resource.RedisNamespace + "lock:" + id }
 
-func shadowOf(id string) string { return resource.RedisNamespace + "rebuild:" + id + ":" }
+// shadows is the prefix of the shadow keys of all rebuilds.
+const shadows = resource.RedisNamespace + "rebuild:"
+
+func shadowOf(id string) string { return shadows + id + ":" }
 
 // setLock adds the write that takes or renews a subscription's lock.
 func (t *transaction) setLock(id string) {
@@ -195,10 +198,16 @@ func (s *Sink) copyShadow(ctx context.Context, id string) error {
 		t.setLock(id)
 		return t
 	}
-	err := s.scan(ctx, shadow+s.prefix, func(keys []string) error {
+	err := s.scan(ctx, shadows, func(keys []string) error {
 		t := step()
 		for _, key := range keys {
-			t.write("COPY", key, key[len(shadow):], "REPLACE")
+			switch owner, live, _ := strings.Cut(key[len(shadows):], ":"); {
+			case !strings.HasPrefix(live, s.prefix):
+			case owner == id:
+				t.write("COPY", key, live, "REPLACE")
+			default: // a failover has restored the key of an earlier rebuild, which may hold erased data
+				t.write("DEL", key)
+			}
 		}
 		return s.run(ctx, t)
 	})

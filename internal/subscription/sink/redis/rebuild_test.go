@@ -21,6 +21,8 @@ func TestRebuild(t *testing.T) {
 	s := start(t, nil)
 	s.do("ACL SETUSER u on >pw " + documentedACL)
 	s.do("HSET order:other a 1")
+	s.do("HSET gesta:rebuild:earlier:order:[o]*1 a 1") // left by a failover
+	s.do("HSET gesta:rebuild:running:order:other a 1") // of another subscription
 	const mapping = `"prefix": "order:[o]*", "columns": "data"`
 	url := "redis://u:pw@" + s.Addr
 	sink, shadow := open(t, url, mapping), shadowSink(t, url, mapping+`, "format": "json"`, "new")
@@ -28,7 +30,7 @@ func TestRebuild(t *testing.T) {
 	must(t, err)
 	live, rebuilt := worker(t, sink, "live"), worker(t, shadow, "new")
 	var before, after []event
-	want := contents{"order:other": {"a": "1"}}
+	want := contents{"order:other": {"a": "1"}, "gesta:rebuild:running:order:other": {"a": "1"}}
 	for i := range 2 * scanCount {
 		before, after = append(before, event{"Set", fmt.Sprint(i), `{"old": 1}`}), append(after, event{"Set", fmt.Sprint(2 * i), `{"new": "x"}`})
 		want[fmt.Sprint("order:[o]*", 2*i)] = map[string]string{"new": `"x"`}
