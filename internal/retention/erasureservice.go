@@ -134,7 +134,7 @@ type eraseResult struct {
 	// Deleted is the recorded time of the tombstone, which precedes Requested if the request was repeated. It is set
 	// only in listings, and only until the tombstone expires.
 	Deleted time.Time `json:",omitzero"`
-	// Listed is not nil in the first result of a listing with Coverage. That result is not an erasure.
+	// Listed is not nil in a first result that only lists the shards that a response covers; see fanOutToLeaders.
 	Listed []uint32 `json:",omitzero"`
 
 	offset uint64 // offset of the request in the log, or 0 if nothing was written
@@ -240,10 +240,11 @@ func (s *Erasures) execute(ctx context.Context, requests []eraseRequest) ([]eras
 		for i, n := range open {
 			some[i] = requests[n]
 		}
-		answers, err := fanOut(ctx, s, methodExecute, some, s.handleRequests)
+		byNode, err := fanOut(ctx, s, methodExecute, some, s.handleRequests)
 		if err != nil {
 			return nil, err
 		}
+		answers := slices.Concat(byNode...)
 		open = slices.DeleteFunc(open, func(n int) bool {
 			i := slices.IndexFunc(answers, func(f eraseResult) bool { return f.Key == requests[n].Key && f.Event == requests[n].Event })
 			if i >= 0 {
@@ -362,22 +363,51 @@ func (s *Erasures) ServePeers(mux *peer.Mux) {
 	methodFiles.Handle(mux, func(ctx context.Context, _ peer.Empty) (fileProgress, error) { return s.localProgress(ctx), nil })
 }
 
-// fanOut runs a request on this node and all others. It skips unreachable nodes; any other error fails the call.
-func fanOut[Q any](ctx context.Context, s *Erasures, method peer.Method[Q, []eraseResult], q Q, serve func(context.Context, Q) ([]eraseResult, error)) ([]eraseResult, error) {
-	answers, err := fanOutByNode(ctx, s, method, q, serve)
-	return slices.Concat(answers...), err
+// fanOutToLeaders repeats fanOut until the responses cover the given shards, and returns their results. If that takes
+// longer than leaderTimeout, it returns the shards that are missing instead.
+func fanOutToLeaders[Q any](
+	ctx context.Context, s *Erasures, method peer.Method[Q, []eraseResult], q Q, serve func(context.Context, Q) ([]eraseResult, error), shards []uint32,
+) (all []eraseResult, missing []uint32, err error) {
+	ctx, cancel := context.WithTimeout(ctx, leaderTimeout)
+	defer cancel()
+	for {
+		answers, err := fanOut(ctx, s, method, q, serve)
+		if err != nil {
+			return nil, nil, err
+		}
+		all, missing = nil, slices.Clone(shards)
+		for _, some := range answers {
+			if len(some) == 0 || some[0].Listed == nil { // an earlier release, which may have covered any shard
+				all, missing = append(all, some...), nil
+				continue
+			}
+			all = append(all, some[1:]...)
+			missing = slices.DeleteFunc(missing, func(n uint32) bool { return slices.Contains(some[0].Listed, n) })
+		}
+		if len(missing) == 0 {
+			return all, nil, nil
+		}
+		if retry.Sleep(ctx, leaderRetryInterval) != nil {
+			return nil, missing, nil
+		}
+	}
 }
 
-// fanOutByNode is like fanOut, but returns each node's results separately.
-func fanOutByNode[Q any](ctx context.Context, s *Erasures, method peer.Method[Q, []eraseResult], q Q, serve func(context.Context, Q) ([]eraseResult, error)) ([][]eraseResult, error) {
+// isSilent reports whether a peer's error only means that it has no answer, as opposed to a failure of the request.
+func isSilent(err error) bool {
+	return slices.Contains([]errs.Code{errs.Unavailable, errs.UnknownOutcome, errs.NoLeader, errs.Unsupported}, errs.CodeOf(err))
+}
+
+// fanOut runs a request on this node and all others, and returns each node's results. It skips unreachable nodes, so
+// the caller must check what the results cover. Any other error fails the call.
+func fanOut[Q any](ctx context.Context, s *Erasures, method peer.Method[Q, []eraseResult], q Q, serve func(context.Context, Q) ([]eraseResult, error)) ([][]eraseResult, error) {
 	local, err := serve(ctx, q)
 	if err != nil {
 		return nil, err
 	}
 	all := [][]eraseResult{local}
 	for _, a := range method.Broadcast(ctx, s.o.CallPeers, q) {
-		switch errs.CodeOf(a.Err) {
-		case errs.Unavailable, errs.UnknownOutcome, errs.NoLeader, errs.Unsupported:
+		if isSilent(a.Err) {
 			continue
 		}
 		if a.Err != nil {

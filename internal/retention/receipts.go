@@ -11,7 +11,6 @@ import (
 
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
 	"github.com/gesta-db/gesta/internal/base/errs"
-	"github.com/gesta-db/gesta/internal/base/retry"
 	"github.com/gesta-db/gesta/internal/base/text/usertext"
 	"github.com/gesta-db/gesta/internal/cluster/peer"
 	"github.com/gesta-db/gesta/internal/event"
@@ -81,33 +80,14 @@ func (s *Erasures) ListErasures(ctx context.Context, q *gestav1.ListErasuresRequ
 	return list, nil
 }
 
-// listShards lists the erasures of all nodes. It retries until the leader of each given shard has responded, because a
-// partial list would deny that an erasure exists.
+// listShards lists the erasures of all nodes. It needs the leader of each given shard, because a partial list would
+// deny that an erasure exists.
 func (s *Erasures) listShards(ctx context.Context, q listRequest, shards []uint32) ([]eraseResult, error) {
-	ctx, cancel := context.WithTimeout(ctx, leaderTimeout)
-	defer cancel()
-	for {
-		answers, err := fanOutByNode(ctx, s, methodList, q, s.handleList)
-		if err != nil {
-			return nil, err
-		}
-		var all []eraseResult
-		missing := slices.Clone(shards)
-		for _, some := range answers {
-			if len(some) == 0 || some[0].Listed == nil { // an earlier release, which may have listed any shard
-				all, missing = append(all, some...), nil
-				continue
-			}
-			all = append(all, some[1:]...)
-			missing = slices.DeleteFunc(missing, func(n uint32) bool { return slices.Contains(some[0].Listed, n) })
-		}
-		if len(missing) == 0 {
-			return all, nil
-		}
-		if retry.Sleep(ctx, leaderRetryInterval) != nil {
-			return nil, errs.New(errs.NoLeader, "cannot list the erasures of topic %s because shard %d has no reachable leader; retry", q.Topic, missing[0])
-		}
+	all, missing, err := fanOutToLeaders(ctx, s, methodList, q, s.handleList, shards)
+	if len(missing) > 0 {
+		err = errs.New(errs.NoLeader, "cannot list the erasures of topic %s because shard %d has no reachable leader; retry", q.Topic, missing[0])
 	}
+	return all, err
 }
 
 // handleList lists the erasures of the shards that this node leads. It returns at least one more than the limit if

@@ -184,7 +184,8 @@ func truncation(s *scenario) {
 // tableForms covers a deletion by keyColumn, a rejected row, a rebuild, and the deletion of a syncable.
 func tableForms(s *scenario) {
 	s.post("syncable/@-copy", copyItems)
-	s.post("syncable/@-named", table("@", "named", "primaryKey = 'id'\nkeyColumn = 'name'", "id INT", "name VARCHAR(100)"))
+	named := table("@", "named", "primaryKey = 'id'\nkeyColumn = 'name'", "id INT", "name VARCHAR(100)")
+	s.post("syncable/@-named", named)
 	s.propose(`{"typeId": "@", "key": "7", "data": {"id": 1, "name": "7"}}, {"typeId": "@", "key": "2", "data": {"id": 2, "name": "b"}}`)
 	s.pause()
 	s.propose(`{"typeId": "@", "key": "7", "delete": true}, {"typeId": "@", "key": "2", "data": {"id": 2, "name": "c"}}`)
@@ -194,6 +195,9 @@ func tableForms(s *scenario) {
 	if want := s.expand("/v1/syncable/@-named/status"); r.header.Get("Location") != want || !strings.Contains(r.body, want) {
 		s.t.Errorf("the rebuild returned %s with the header %v", r, r.header)
 	}
+	s.expect("select id, name from named", "2,c")
+	s.call(s.t, http.StatusOK, "DELETE", s.expand("/v1/syncable/@-named"), "")
+	s.post("syncable/@-named", named) // its predecessor's checkpoint does not stop it
 	s.expect("select id, name from named", "2,c")
 	s.call(s.t, http.StatusOK, "DELETE", s.expand("/v1/syncable/@-named"), "")
 	s.propose(`{"typeId": "@", "key": "x", "data": {"id": "x"}}, {"typeId": "@", "key": "3", "data": {"id": 3}}`)

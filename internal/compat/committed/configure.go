@@ -154,17 +154,39 @@ func (s *session) claimName(ctx context.Context, e entry) error {
 
 // deleteResource deletes a resource if it exists. It retries long enough to outlast an election, because the reconciler
 // takes minutes to make up for a failure.
-func (s *session) deleteResource(ctx context.Context, q *gestav1.DeleteResourceRequest) (err error) {
-	retries, cancel := context.WithTimeout(ctx, requestTimeout)
-	defer cancel()
-	_ = poll(retries, func() (bool, error) {
-		_, err = gestav1.NewResourcesClient(s.admin).DeleteResource(ctx, q)
-		return !slices.Contains([]errs.Code{errs.Busy, errs.NoLeader, errs.Unavailable, errs.UnknownOutcome}, errs.CodeOf(err)), nil
+func (s *session) deleteResource(ctx context.Context, q *gestav1.DeleteResourceRequest) error {
+	err := retryTransient(ctx, func() error {
+		_, err := gestav1.NewResourcesClient(s.admin).DeleteResource(ctx, q)
+		return err
 	})
 	if errs.CodeOf(err) == errs.NotFound {
 		return nil
 	}
 	return err
+}
+
+// retryTransient repeats an idempotent call for up to requestTimeout while its error is transient.
+func retryTransient(ctx context.Context, call func() error) (err error) {
+	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
+	defer cancel()
+	_ = poll(ctx, func() (bool, error) {
+		err = call()
+		return !slices.Contains([]errs.Code{errs.Busy, errs.NoLeader, errs.Unavailable, errs.UnknownOutcome}, errs.CodeOf(err)), nil
+	})
+	return err
+}
+
+// forgetDelivered pauses and rewinds the subscription of a syncable whose table is about to be dropped. Its checkpoint
+// stays in the database, and would otherwise keep a successor from inserting the same rows.
+func (s *session) forgetDelivered(ctx context.Context, id string) error {
+	subscriptions := gestav1.NewSubscriptionsClient(s.admin)
+	return retryTransient(ctx, func() error {
+		_, err := subscriptions.PauseSubscription(ctx, &gestav1.PauseSubscriptionRequest{Name: nameOf(id), Paused: true})
+		if err == nil {
+			_, err = subscriptions.RestartSubscription(ctx, &gestav1.RestartSubscriptionRequest{Name: nameOf(id), Emptied: true})
+		}
+		return err
+	})
 }
 
 // activate checks a document against the systems that it names, creates its table and applies its resources.
@@ -255,6 +277,11 @@ func (s *session) remove(ctx context.Context, kind document.Kind, id string, dro
 		}
 		if err := s.store(ctx, e, nil); err != nil {
 			return err
+		}
+		if conn != nil && usesRowStatements(table) && !s.Settings.SafeMode {
+			if err := s.forgetDelivered(ctx, id); err != nil {
+				s.Logger.Warn("failed to reset the checkpoint of a deleted syncable; if you post it again, rebuild it", "document", e.key(), "error", err)
+			}
 		}
 		if err := s.deleteResource(ctx, &gestav1.DeleteResourceRequest{Kind: resourceKinds[kind], Name: nameOf(id)}); err != nil {
 			s.Logger.Warn("failed to delete the resource of a deleted document; retrying later", "document", e.key(), "error", err)

@@ -102,6 +102,9 @@ func (s *session) connectTable(ctx context.Context, c *catalog, t *document.Tabl
 
 // ensureTable creates a table and its helper tables unless they exist, and reports whether it has created the table.
 func (c *connection) ensureTable(ctx context.Context, t *document.Table) (created bool, err error) {
+	if err := c.checkHelperNames(ctx, t); err != nil {
+		return false, err
+	}
 	if err = c.exec(ctx, "select 1 from "+c.dialect.QuoteTable(t.Name)+" where false"); err != nil {
 		if created, err = isUnknownTable(err), nil; created {
 			err = c.drop(ctx, t.Names()[1:]...) // their rows belong to a table that was dropped

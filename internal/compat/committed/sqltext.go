@@ -27,7 +27,7 @@ func tableMapping(c *catalog, dialect document.Dialect, v *version) resource.Tab
 	if t.Projection != nil {
 		return projectionMapping(c, dialect, t)
 	}
-	if len(t.Key) == 0 || t.KeyColumn != "" && !slices.Equal(t.Key, []string{t.KeyColumn}) {
+	if usesRowStatements(t) {
 		return resource.Table{Statements: rowStatements(dialect, v)}
 	}
 	mapping := resource.Table{Table: t.Name, NoCreate: true, Delete: deleteCondition, Upsert: map[string]resource.Column{}}
@@ -53,7 +53,12 @@ func tableMapping(c *catalog, dialect document.Dialect, v *version) resource.Tab
 	return mapping
 }
 
-// rowStatements returns the statements for a table whose deletions do not use a primary key.
+// usesRowStatements reports whether t is the table of a SQL syncable whose deletions do not use a primary key.
+func usesRowStatements(t *document.Table) bool {
+	return t.Projection == nil && (len(t.Key) == 0 || t.KeyColumn != "" && !slices.Equal(t.Key, []string{t.KeyColumn}))
+}
+
+// rowStatements returns the statements for a table for which usesRowStatements is true.
 func rowStatements(dialect document.Dialect, v *version) map[string]resource.Statements {
 	t := v.Table
 	statements, table := map[string]resource.Statements{}, dialect.QuoteTable(t.Name)
