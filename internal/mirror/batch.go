@@ -20,17 +20,21 @@ const (
 )
 
 // batch holds the row events of one target transaction, by table.
-type batch struct {
-	tables []*tableBatch
-	merged bool
-}
+type batch struct{ tables []*tableBatch }
 
 // tableBatch holds the events of one table, and after merge their net effect.
 type tableBatch struct {
 	*mirrored
-	*layout
 	events []rowEvent
+	// replayFromStart is set if Applied is to be ignored.
+	replayFromStart bool
+	effect
+}
 
+// effect is the result of merging a table's events.
+type effect struct {
+	// layout is that of the rows below. It is nil until the events have been merged.
+	*layout
 	// clear is set if all existing rows must be deleted first.
 	clear bool
 	// changes is used for a table with a key, and updates is set if it stems from an update.
@@ -39,8 +43,6 @@ type tableBatch struct {
 	// added, removed and last are used for a table without a key. last is the position of its last event.
 	added, removed []tabledef.Row
 	last           position
-	// replayFromStart is set if Applied is to be ignored.
-	replayFromStart bool
 
 	obstacles obstacles
 }
@@ -86,7 +88,7 @@ func (l *lane[C]) plan(ctx context.Context, events []subscription.Event) (*batch
 			t.events = append(t.events, rowEvent{e, def})
 		}
 	}
-	return b, l.prepare(ctx, b)
+	return b, nil
 }
 
 // definitionOf returns the definition of the table whose rows an event changes, or nil if it changes none.
@@ -120,26 +122,32 @@ func (b *batch) tableFor(m *mirrored, def *tabledef.Table, e *subscription.Event
 	return b.tables[len(b.tables)-1]
 }
 
-// prepare reads what the batch needs to know about its tables, unless that is cached.
-func (l *lane[C]) prepare(ctx context.Context, b *batch) error {
-	if slices.ContainsFunc(b.tables, func(t *tableBatch) bool { return t.mirrored.layout == nil || t.uncheckedReplay() }) {
-		err := l.fenced(ctx, func(c C) error {
-			for _, t := range b.tables {
-				if err := l.describe(ctx, c, t.mirrored); err != nil {
-					return err
-				}
-				if err := l.resetIfEmpty(ctx, c, t); err != nil {
-					return err
-				}
-			}
-			return nil
-		})
-		if err != nil {
+// prepare keeps the batch's tables from being altered, and merges their events under the layouts that they have now.
+func (l *lane[C]) prepare(ctx context.Context, c C, b *batch) error {
+	if len(b.tables) == 0 {
+		return nil
+	}
+	names := make([]Name, len(b.tables))
+	for i, t := range b.tables {
+		names[i] = t.Name
+	}
+	versions, err := l.dialect.Pin(ctx, c, names)
+	if err != nil {
+		return err
+	}
+	for i, t := range b.tables {
+		if l.unfinished[t.mirrored] = true; t.version != versions[i] {
+			t.cached, t.nullRows, t.version = nil, nil, versions[i]
+		}
+		if err := l.describe(ctx, c, t.mirrored); err != nil {
 			return err
 		}
-	}
-	for _, t := range b.tables {
-		t.layout, l.unfinished[t.mirrored] = t.mirrored.layout, true
+		if err := l.resetIfEmpty(ctx, c, t); err != nil {
+			return err
+		}
+		if err := t.merge(); err != nil {
+			return err
+		}
 	}
 	return nil
 }
@@ -156,7 +164,7 @@ func (l *lane[C]) resetIfEmpty(ctx context.Context, c C, t *tableBatch) error {
 		return nil
 	}
 	t.replayChecked = true
-	y := t.mirrored.layout
+	y := t.cached
 	q := y.query([]Field{{Column: y.table.Columns[0]}}, nil)
 	err := l.dialect.Read(ctx, c, q, func(int, tabledef.Row) error { return errFound })
 	if errors.Is(err, errFound) {

@@ -71,7 +71,6 @@ func (l *lane[C]) removeObstacles(ctx context.Context, b *batch) error {
 		if t.obstacles = (obstacles{}); !o.any() {
 			continue
 		}
-		var altered *Table
 		err := l.alterOwn(ctx, t.mirrored, func(m *migration[C]) error {
 			for _, name := range o.notNull {
 				link := m.linkTo(name)
@@ -88,35 +87,12 @@ func (l *lane[C]) removeObstacles(ctx context.Context, b *batch) error {
 					return err
 				}
 			}
-			altered = m.table
 			return m.save()
 		})
 		if err != nil {
 			return err
 		}
-		if err := t.relayout(altered, &o); err != nil {
-			return err
-		}
 	}
-	return nil
-}
-
-// relayout continues the batch with the altered table. It fails unless the obstacles are gone and the parsed rows still
-// fit, so that a batch cannot be repeated endlessly.
-func (t *tableBatch) relayout(altered *Table, removed *obstacles) error {
-	now, err := newLayout(t.record, altered)
-	if err != nil {
-		return err
-	}
-	usable := slices.EqualFunc(t.fields, now.fields, func(a, b Field) bool {
-		missing := func(label string) bool { return !slices.Contains(b.Labels, label) }
-		return a.Name == b.Name && !(b.NotNull && slices.Contains(removed.notNull, b.Name)) &&
-			!slices.ContainsFunc(removed.labels[b.Name], missing)
-	})
-	if !usable {
-		return blockedFailure(t.Name.String(), "", "table %s was modified concurrently", t.Name)
-	}
-	t.layout, t.mirrored.layout = now, now
 	return nil
 }
 
@@ -131,7 +107,7 @@ func (l *lane[C]) addPendingNotNull(ctx context.Context, t *mirrored) error {
 			if !link.AwaitsNotNull {
 				continue
 			}
-			if found, err := l.hasNull(ctx, c, t, t.layout.table.Column(link.Target)); err != nil {
+			if found, err := l.hasNull(ctx, c, t, t.cached.table.Column(link.Target)); err != nil {
 				return err
 			} else if !found {
 				ready = append(ready, link.Target)
@@ -162,7 +138,7 @@ func (l *lane[C]) addPendingNotNull(ctx context.Context, t *mirrored) error {
 // hasNull reports whether a column is NULL in some row. It first checks the row that it found the last time. That is
 // the one that a snapshot reaches last, so the table is not scanned after every batch.
 func (l *lane[C]) hasNull(ctx context.Context, c C, t *mirrored, column *Column) (found bool, err error) {
-	y := t.layout
+	y := t.cached
 	if key := t.nullRows[column.Name]; key != nil {
 		q := y.query([]Field{{Column: column}}, []tabledef.Row{key})
 		err := l.dialect.Read(ctx, c, q, func(_ int, row tabledef.Row) error {

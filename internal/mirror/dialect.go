@@ -49,8 +49,11 @@ type Schema[C sqlsink.Conn] interface {
 	LockSchema(ctx context.Context, c C) error
 	// Describe reads a table from the catalog. It returns nil if there is no such table.
 	Describe(ctx context.Context, c C, name Name) (*Table, error)
-	// Identify returns the current Table.ID for each name, or the zero value. It runs for every batch.
+	// Identify returns the current Table.ID for each name, or the zero value.
 	Identify(ctx context.Context, c C, names []Name) ([]sqlsink.TableID, error)
+	// Pin keeps tables from being altered until the transaction ends. For each, it returns a version that changes with
+	// the result of Describe. It returns ErrCheckpointConflict if one is missing. It runs for every batch.
+	Pin(ctx context.Context, c C, names []Name) (versions []string, err error)
 	// ColumnTypes returns the SQL type for each column of a definition, and creates the user-defined types among them.
 	// The engine commits before it uses them. It retypes a column whenever the result for that column changes.
 	ColumnTypes(ctx context.Context, c C, def *tabledef.Table) ([]string, error)
@@ -72,7 +75,8 @@ type Data[C sqlsink.Conn] interface {
 	// Upsert inserts rows, or sets the given columns of the rows with the same keys. It is used only if the key is the
 	// table's primary key, and the table has no other unique index and no identity column outside the key.
 	Upsert(ctx context.Context, c C, r *Rows) error
-	// Update is like Upsert, but skips the rows that do not exist.
+	// Update is like Upsert, but skips the rows that do not exist. If r has no key, it has one value, which all rows
+	// receive. That form is a step of a migration, and may commit like Alter.
 	Update(ctx context.Context, c C, r *Rows) error
 	// Delete deletes the rows with the given keys, if they exist. r has only key columns.
 	Delete(ctx context.Context, c C, r *Rows) error
@@ -82,17 +86,6 @@ type Data[C sqlsink.Conn] interface {
 	// Read calls yield for the rows that q selects, with bounded memory. index is the position of the row's key in
 	// q.Keys.Values, or 0 without keys. The row is valid only during the call.
 	Read(ctx context.Context, c C, q *Query, yield func(index int, row tabledef.Row) error) error
-}
-
-// Naming holds a database's rules for the names of tables and columns.
-type Naming struct {
-	// DefaultSchema is the schema for tables of the source's default schema. It is empty if the database has no
-	// schemas, in which case Name.Schema is always empty.
-	DefaultSchema string
-	// MaxBytes and MaxRunes limit the length of a name, unless they are 0.
-	MaxBytes, MaxRunes int
-	// FoldTables and FoldColumns are set if names that differ only in case are equal.
-	FoldTables, FoldColumns bool
 }
 
 // Op is a kind of schema change.
@@ -123,6 +116,8 @@ const (
 	AddLabels
 	// DropTable drops the table.
 	DropTable
+	// RenameTable changes the table's name to Name.
+	RenameTable
 )
 
 // Step is one schema change.
@@ -130,6 +125,9 @@ type Step struct {
 	Op               Op
 	Column, To, Type string
 	Names            []string
+	Name             Name
+	// Exact makes RetypeColumn also return ErrConversion if it might round a value.
+	Exact bool
 }
 
 // ErrConversion reports that the database cannot convert a column's values to another type.

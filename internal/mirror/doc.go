@@ -6,7 +6,8 @@
 //
 //  1. Each definition that the batch refers to is compared with the table's record in gesta_tables (lane.go). A newer
 //     one is applied in a transaction of its own (migrate.go).
-//  2. The events are parsed (parse.go) and merged into one change per row (merge.go).
+//  2. The tables are locked against DDL, and described again if anyone has altered them (batch.go). The events are
+//     parsed (parse.go) and merged into one change per row (merge.go).
 //  3. The changes of all tables and the checkpoint are written in one transaction (write.go). If a constraint or an
 //     enum type would reject a value that the source had, the transaction is rolled back, the table is altered, and the
 //     write is repeated (constraints.go).
@@ -16,8 +17,8 @@
 //
 // MySQL commits each DDL statement, so a migration can be interrupted at any step. The record therefore holds the new
 // definition before the first step, and for each column the state that it has reached. A migration only compares the
-// record with the catalog and performs what is missing, so it can be repeated. The two steps that the catalog alone
-// does not reveal, adding and renaming a column, are noted in the record before they run.
+// record with the catalog and performs what is missing, so it can be repeated. The steps that the catalog alone
+// does not reveal, such as adding a column or renaming a table (settings.go), are noted in the record before they run.
 //
 // Every migration first checks the lane's checkpoint, so a former leader cannot alter a table.
 package mirror

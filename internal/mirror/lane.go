@@ -27,13 +27,16 @@ type lane[C sqlsink.Conn] struct {
 	foreign map[string]bool
 	// unfinished holds the tables that finish must examine.
 	unfinished map[*mirrored]bool
+	// settingsFailure is why Load could not apply the subscription's settings.
+	settingsFailure error
 }
 
 // mirrored is a table's record together with what the lane has derived from it.
 type mirrored struct {
 	*record
-	// layout is nil until it is needed, and after the table has been altered.
-	layout *layout
+	// cached is the table's layout, or nil. It is at least as recent as version, the last result of Pin.
+	cached  *layout
+	version string
 	// nullRows holds, by column name, the key of a row that was last seen to prevent a NOT NULL constraint.
 	nullRows map[string]tabledef.Row
 	// retryAt is when finish may try again, and failure is why its last attempt failed.
@@ -57,22 +60,27 @@ func (l *lane[C]) fenced(ctx context.Context, f func(c C) error) error {
 	})
 }
 
-// open reads the lane's records unless they are cached. It also carries out an operator's decision to continue after
-// tables were lost.
+// open reads the lane's records and applies the settings, unless that has been done. It also carries out an operator's
+// decision to continue after tables were lost.
 func (l *lane[C]) open(ctx context.Context) error {
-	if l.tables != nil {
+	if l.tables != nil && l.settingsFailure == nil {
 		return nil
 	}
-	return l.fenced(ctx, func(c C) error {
+	l.settingsFailure = nil
+	err := l.fenced(ctx, func(c C) error {
 		if err := l.readRecords(ctx, c); err != nil || !l.known.Lost {
 			return err
 		}
-		lost, err := l.lostTables(ctx, c, l.all())
+		lost, err := l.lostTables(ctx, c)
 		if err != nil {
 			return err
 		}
 		return l.acceptLoss(ctx, c, lost)
 	})
+	if err != nil {
+		return err
+	}
+	return l.applySettings(ctx)
 }
 
 func (l *lane[C]) readRecords(ctx context.Context, c C) error {
@@ -104,7 +112,7 @@ func (l *lane[C]) remember(r *record) *mirrored {
 		m = &mirrored{}
 		l.tables[name] = m
 	}
-	m.record, m.layout, m.nullRows = r, nil, nil
+	m.record, m.cached, m.nullRows = r, nil, nil
 	l.unfinished[m] = true
 	return m
 }
@@ -116,8 +124,9 @@ func (l *lane[C]) all() []*mirrored {
 	})
 }
 
-// lostTables returns those of the given tables that were dropped or replaced in the target, but not in the source.
-func (l *lane[C]) lostTables(ctx context.Context, c C, tables []*mirrored) (lost []*mirrored, err error) {
+// lostTables returns the tables that were dropped or replaced in the target, but not in the source.
+func (l *lane[C]) lostTables(ctx context.Context, c C) (lost []*mirrored, err error) {
+	tables := l.all()
 	if len(tables) == 0 {
 		return nil, nil
 	}
@@ -127,7 +136,14 @@ func (l *lane[C]) lostTables(ctx context.Context, c C, tables []*mirrored) (lost
 	}
 	ids, err := l.dialect.Identify(ctx, c, names)
 	for i, id := range ids {
-		if m := tables[i]; m.lost(id) && !m.Definition.Dropped {
+		m := tables[i]
+		if m.lost(id) && m.Renaming != (Name{}) && err == nil {
+			var renamed []sqlsink.TableID
+			if renamed, err = l.dialect.Identify(ctx, c, []Name{m.Renaming}); err == nil {
+				id = renamed[0]
+			}
+		}
+		if m.lost(id) && !m.Definition.Dropped {
 			lost = append(lost, m)
 		}
 	}
@@ -152,7 +168,7 @@ func (l *lane[C]) save(ctx context.Context, c C, r *record) error {
 // define brings a table up to date with the definition that an event refers to, unless it has a later one. It returns
 // nil if there is no copy to write to.
 func (l *lane[C]) define(ctx context.Context, def *tabledef.Table, e *subscription.Event) (*mirrored, error) {
-	name := l.naming.target(def)
+	name := l.target(l.naming, def)
 	key := l.naming.recordName(name)
 	if def.Dropped && l.tables[key] == nil && !l.foreign[key] {
 		return nil, nil // there is no copy to drop or to take over
@@ -164,7 +180,7 @@ func (l *lane[C]) define(ctx context.Context, def *tabledef.Table, e *subscripti
 			return m, nil
 		}
 	}
-	if err := l.naming.check(def); err != nil {
+	if err := l.naming.check(def, name); err != nil {
 		if def.Dropped {
 			return l.tables[key], nil // it was never mirrored
 		}
@@ -176,6 +192,7 @@ func (l *lane[C]) define(ctx context.Context, def *tabledef.Table, e *subscripti
 				return nil
 			}
 			m.record = &record{Name: name, Owner: by, Since: positionOf(e), FirstVersion: def.Version, FormerKeys: def.Version > 1}
+			m.Named = l.settingsOf(def).Name != ""
 			m.advance(def, positionOf(e))
 			return m.run()
 		}
@@ -217,14 +234,16 @@ func (l *lane[C]) alter(ctx context.Context, key string, f func(*migration[C]) e
 		}
 		return sqlsink.CommitRepeatable(ctx, c)
 	})
-	switch {
-	case err != nil:
+	if err != nil {
 		return err
-	case m.record != nil && m.Owner.ID == l.id.Subscription && m.Owner.Shard == l.id.Shard:
-		l.remember(m.record)
-	default:
+	}
+	own := m.record != nil && m.Owner.ID == l.id.Subscription && m.Owner.Shard == l.id.Shard
+	if !own || l.naming.recordName(m.Name) != key {
 		delete(l.unfinished, l.tables[key])
 		delete(l.tables, key)
+	}
+	if own {
+		l.remember(m.record)
 	}
 	return nil
 }
@@ -260,11 +279,14 @@ func (l *lane[C]) finish(ctx context.Context) {
 		if err == nil && m.unfinished() && !m.Definition.Dropped {
 			err = l.addPendingNotNull(ctx, m)
 		}
+		if err == nil && !m.Definition.Dropped {
+			err = l.checkCasts(m)
+		}
 		switch {
 		case errors.Is(err, subscription.ErrCheckpointConflict) || ctx.Err() != nil:
 			return
 		case err != nil:
-			m.layout, m.retryAt, m.failure = nil, time.Now().Add(finishRetry), err
+			m.cached, m.retryAt, m.failure = nil, time.Now().Add(finishRetry), err
 		default:
 			m.failure = nil
 			delete(l.unfinished, m)
@@ -277,6 +299,9 @@ func (l *lane[C]) finish(ctx context.Context) {
 // publishFailures updates the result of Postponed.
 func (l *lane[C]) publishFailures() {
 	var failed []subscription.PostponedChange
+	if l.settingsFailure != nil {
+		failed = append(failed, subscription.PostponedChange{Table: subscription.AsFailure(l.settingsFailure).Table, Cause: l.settingsFailure})
+	}
 	for m := range l.unfinished {
 		if m.failure != nil {
 			failed = append(failed, subscription.PostponedChange{Table: m.Name.String(), Cause: m.failure})

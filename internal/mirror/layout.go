@@ -62,7 +62,7 @@ func newLayout(r *record, t *Table) (*layout, error) {
 
 // describe reads a table's layout unless it is cached.
 func (l *lane[C]) describe(ctx context.Context, c C, m *mirrored) error {
-	if m.layout != nil {
+	if m.cached != nil {
 		return nil
 	}
 	t, err := l.dialect.Describe(ctx, c, m.Name)
@@ -72,7 +72,7 @@ func (l *lane[C]) describe(ctx context.Context, c C, m *mirrored) error {
 	if t == nil || m.lost(t.ID) {
 		return subscription.ErrCheckpointConflict
 	}
-	m.layout, err = newLayout(m.record, t)
+	m.cached, err = newLayout(m.record, t)
 	return err
 }
 

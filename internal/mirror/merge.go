@@ -20,18 +20,22 @@ type change struct {
 	deleted, exists, moved bool
 }
 
-// merge computes the net effect of the batch on each table. Later calls do nothing.
-func (b *batch) merge() error {
-	if b.merged {
-		return nil
-	}
-	b.merged = true
+// mergeEarly merges the tables whose layouts are likely to be known, while the database is busy.
+func (b *batch) mergeEarly() {
 	for _, t := range b.tables {
-		if err := newMerger(t).run(); err != nil {
-			return err
+		if t.cached != nil && !t.uncheckedReplay() && t.merge() != nil {
+			t.effect = effect{} // prepare reports the error
 		}
 	}
-	return nil
+}
+
+// merge computes the net effect of the events under the table's cached layout, unless that has been done.
+func (t *tableBatch) merge() error {
+	if t.layout == t.cached {
+		return nil
+	}
+	t.effect = effect{layout: t.cached}
+	return newMerger(t).run()
 }
 
 // merger holds the state for merging the events of one table.

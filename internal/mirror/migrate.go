@@ -1,6 +1,7 @@
 package mirror
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"slices"
@@ -54,7 +55,7 @@ func (m *migration[C]) step(s Step) error {
 	if err := m.save(); err != nil {
 		return err
 	}
-	if err := m.lane.dialect.Alter(m.ctx, m.conn, m.table, s); err != nil || s.Op == DropTable {
+	if err := m.lane.dialect.Alter(m.ctx, m.conn, m.table, s); err != nil || s.Op == DropTable || s.Op == RenameTable {
 		return m.targetFailure(err)
 	}
 	return m.describe()
@@ -97,13 +98,13 @@ func (m *migration[C]) run() error {
 	}
 	for _, phase := range []func() error{
 		m.describe, m.mapTypes, m.createTable, m.recoverSteps, m.clear, m.dropKey,
-		m.dropColumns, m.renameColumns, m.addColumns, m.alterColumns, m.addKey,
+		m.dropColumns, m.renameColumns, m.addColumns, m.alterColumns, m.fillColumns, m.addKey,
 	} {
 		if err := phase(); err != nil {
 			return err
 		}
 	}
-	m.Incomplete, m.MustRekey = false, false
+	m.Incomplete, m.MustRekey, m.MustFill = false, false, nil
 	return m.save()
 }
 
@@ -126,7 +127,15 @@ func (m *migration[C]) dropTable() error {
 
 func (m *migration[C]) mapTypes() (err error) {
 	m.types, err = m.lane.dialect.ColumnTypes(m.ctx, m.conn, m.Definition)
+	for i := range m.types {
+		m.types[i] = cmp.Or(m.castOf(&m.Definition.Columns[i]), m.types[i])
+	}
 	return err
+}
+
+// castOf returns the type that the subscription sets for a column, or "".
+func (m *migration[C]) castOf(c *tabledef.Column) string {
+	return m.lane.settingsOf(m.Definition).Cast[c.Name]
 }
 
 // createTable creates the table, or adopts an existing one.
@@ -136,18 +145,19 @@ func (m *migration[C]) createTable() error {
 		if m.lane.noCreate {
 			return sqlsink.MissingTableFailure(m.Name.String(), m.Name.String())
 		}
-		t := &Table{Name: m.Name, Key: def.Key}
+		t := &Table{Name: m.Name}
 		m.forgetTable()
 		for i, c := range def.Columns {
-			notNull := c.NotNull || slices.Contains(def.Key, c.Name)
-			t.Columns = append(t.Columns, &Column{Name: c.Name, Type: m.types[i], NotNull: notNull})
-			m.Columns = append(m.Columns, &link{Source: c, Target: c.Name, Type: m.types[i], Adding: true})
+			name, notNull := m.lane.naming.shorten(c.Name), c.NotNull || slices.Contains(def.Key, c.Name)
+			t.Columns = append(t.Columns, &Column{Name: name, Type: m.types[i], NotNull: notNull})
+			m.Columns = append(m.Columns, &link{Source: c, Target: name, Type: m.types[i], Cast: m.castOf(&c), Adding: true})
 		}
+		t.Key = m.targetKey()
 		if err := m.save(); err != nil {
 			return err
 		}
 		if err := m.lane.dialect.CreateTable(m.ctx, m.conn, t); err != nil {
-			return err
+			return m.targetFailure(err)
 		}
 		if err := m.describe(); err != nil {
 			return err
@@ -168,9 +178,10 @@ func (m *migration[C]) recoverSteps() error {
 			l.Target = l.Renaming
 		}
 		now := columnByID(m.Definition, l.Source.ID)
-		if m.table.Column(l.Target) == nil && now != nil && !l.Retained && m.table.Column(now.Name) != nil &&
-			m.linkTo(now.Name) == nil {
-			l.Target = now.Name // an operator has already renamed it
+		if m.table.Column(l.Target) == nil && now != nil && !l.Retained {
+			if name := m.lane.naming.shorten(now.Name); m.table.Column(name) != nil && m.linkTo(name) == nil {
+				l.Target = name // an operator has already renamed it
+			}
 		}
 		switch {
 		case m.table.Column(l.Target) != nil:

@@ -51,14 +51,15 @@ func (m *migration[C]) renameColumns() error {
 			continue
 		}
 		// An adopted column keeps its own spelling until the source renames it.
-		if l.Target != c.Name && (l.Source.Name != c.Name || naming.fold(l.Target) != naming.fold(c.Name)) {
+		name := naming.shorten(c.Name)
+		if l.Target != name && (l.Source.Name != c.Name || naming.fold(l.Target) != naming.fold(name)) {
 			other, err := m.vacate(c.Name)
 			if other != nil {
 				return blockedFailure(m.Name.String(), other.Name, "column %s of table %s cannot be renamed to %s, because the "+
 					"target has its own column with that name; rename or drop that column", l.Target, m.Name, c.Name)
 			}
 			if err == nil {
-				err = m.rename(l, c.Name)
+				err = m.rename(l, name)
 			}
 			if err != nil {
 				return err
@@ -104,13 +105,13 @@ func (m *migration[C]) addColumns() error {
 		if err != nil {
 			return err
 		}
-		l := &link{Source: c, Target: c.Name, Type: m.types[i]}
+		l := &link{Source: c, Target: m.lane.naming.shorten(c.Name), Type: m.types[i]}
 		if m.Columns = append(m.Columns, l); existing != nil {
 			l.Target, l.Adopted = existing.Name, true
 			continue
 		}
-		l.Adding, l.AwaitsNotNull = true, c.NotNull
-		if err := m.step(Step{Op: AddColumn, Column: c.Name, Type: l.Type}); err != nil {
+		l.Adding, l.AwaitsNotNull, l.Cast = true, c.NotNull, m.castOf(&c)
+		if err := m.step(Step{Op: AddColumn, Column: l.Target, Type: l.Type}); err != nil {
 			return err
 		}
 		l.Adding = false
@@ -118,7 +119,7 @@ func (m *migration[C]) addColumns() error {
 	return m.dropColumns()
 }
 
-// alterColumns follows changes of type and nullability. A constraint is only noted here, and added by tighten.
+// alterColumns follows changes of type and nullability. A constraint is only noted here, and added by addPendingNotNull.
 func (m *migration[C]) alterColumns() error {
 	for i, c := range m.Definition.Columns {
 		l := m.link(c.ID)
@@ -136,7 +137,33 @@ func (m *migration[C]) alterColumns() error {
 			}
 			l.AwaitsNotNull = false
 		}
-		l.Source, l.Type = c, m.types[i]
+		l.Source, l.Type, l.Cast = c, m.types[i], m.castOf(&c)
+	}
+	return nil
+}
+
+// fillColumns sets the new columns to their initial values.
+func (m *migration[C]) fillColumns() error {
+	for _, id := range m.MustFill {
+		c := columnByID(m.Definition, id)
+		if c == nil || c.Initial == "" || m.table.Column(m.link(id).Target).Generated {
+			continue
+		}
+		r := &Rows{Table: m.table, Engine: m.Definition.Engine, Columns: []Field{{m.table.Column(m.link(id).Target), &c.Type}},
+			Values: []tabledef.Row{{tabledef.Value(c.Initial)}}}
+		err := m.save()
+		if err == nil {
+			err = m.lane.dialect.SuspendTriggers(m.ctx, m.conn, []*Table{m.table})
+		}
+		if err == nil {
+			err = m.lane.dialect.Update(m.ctx, m.conn, r)
+		}
+		if errors.As(err, new(*ValueError)) {
+			return blockedFailure(m.Name.String(), c.Name, "cannot store the default of the new column %s: %v; or set a cast "+
+				"in the subscription's tables field", c.Name, err)
+		} else if err != nil {
+			return m.targetFailure(err)
+		}
 	}
 	return nil
 }
@@ -144,21 +171,24 @@ func (m *migration[C]) alterColumns() error {
 // retype converts a column. If that is not possible, it discards the values, which the source's snapshot restores.
 // If no snapshot may follow, it never discards values, and it keeps a type that an operator has chosen.
 func (m *migration[C]) retype(l *link, c *tabledef.Column, to string) error {
-	target, inSource := m.table.Column(l.Target), !sameType(&l.Source.Type, &c.Type)
-	if l.Type == to || target.Type == to || target.Generated || l.Adopted && !inSource {
+	target, inSource := m.table.Column(l.Target), !l.Source.Type.Equal(&c.Type)
+	recast, snapshotFollows := l.Cast != m.castOf(c), inSource && !lengthened(&l.Source.Type, &c.Type)
+	switch {
+	case target.Type == to || target.Generated:
+		return nil
+	case recast:
+	case l.Type == to || l.Adopted && !inSource:
+		return nil
+	case !snapshotFollows && (typeName(target.Type) != typeName(l.Type) || inSource && longEnough(target.Type, to)):
 		return nil
 	}
-	snapshotFollows := inSource && !lengthened(&l.Source.Type, &c.Type)
-	if !snapshotFollows && (typeName(target.Type) != typeName(l.Type) || inSource && longEnough(target.Type, to)) {
-		return nil
-	}
-	err := m.step(Step{Op: RetypeColumn, Column: l.Target, Type: to})
+	err := m.step(Step{Op: RetypeColumn, Column: l.Target, Type: to, Exact: recast && !snapshotFollows})
 	switch {
 	case !errors.Is(err, ErrConversion):
 		return err
 	case !snapshotFollows:
-		return blockedFailure(m.Name.String(), l.Target, "column %s of table %s cannot be converted to %s; convert it in the target",
-			l.Target, m.Name, to)
+		return blockedFailure(m.Name.String(), l.Target, "column %s of table %s cannot be converted to %s without changing values; "+
+			"convert it in the target", l.Target, m.Name, to)
 	case slices.Contains(m.Definition.Key, c.Name) || slices.Contains(m.table.Key, l.Target):
 		m.MustClear = true
 		m.discardBefore(m.Defined)

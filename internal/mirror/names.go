@@ -1,28 +1,57 @@
 package mirror
 
 import (
+	"cmp"
 	"fmt"
+	"hash/crc32"
 	"slices"
 	"strings"
 	"unicode/utf8"
 
 	"github.com/gesta-db/gesta/internal/mirror/tabledef"
+	"github.com/gesta-db/gesta/internal/resource"
 )
 
 const recordsTable = "gesta_tables"
 
+const renameRemedy = "choose another name in the subscription's tables field"
+
 // internalTables lists the tables that the SQL sinks maintain.
 var internalTables = []string{"gesta_cursors", "gesta_deleted", "gesta_columns", recordsTable}
 
-// target returns the name of a source table's copy.
-func (n Naming) target(def *tabledef.Table) Name {
-	switch {
-	case def.DefaultSchema:
-		return Name{n.DefaultSchema, def.Name}
-	case n.DefaultSchema != "":
-		return Name{def.Schema, def.Name}
+// Naming holds a database's rules for the names of tables and columns.
+type Naming struct {
+	// DefaultSchema is the schema for tables of the source's default schema. It is empty if the database has no
+	// schemas, in which case Name.Schema is always empty.
+	DefaultSchema string
+	// MaxBytes and MaxRunes limit the length of a name, and MaxRune its characters, unless they are 0.
+	MaxBytes, MaxRunes int
+	MaxRune            rune
+	// FoldTables and FoldColumns are set if names that differ only in case are equal.
+	FoldTables, FoldColumns bool
+}
+
+// settingsOf returns the entry of the subscription's tables field for a source table. It is empty if there is none.
+func (s *Sink[C]) settingsOf(def *tabledef.Table) resource.MirroredTable {
+	table, found := s.settings[resource.TableName{Schema: def.Schema, Table: def.Name}]
+	if !found && def.DefaultSchema {
+		return s.settings[resource.TableName{Table: def.Name}]
 	}
-	return Name{Table: def.Schema + "__" + def.Name}
+	return table
+}
+
+// target returns the name of a source table's copy.
+func (s *Sink[C]) target(n Naming, def *tabledef.Table) Name {
+	name := resource.TableName{Schema: def.Schema, Table: def.Name}
+	if chosen := s.settingsOf(def).Name; chosen != "" {
+		name = resource.ParseTableName(chosen)
+	} else if def.DefaultSchema {
+		name.Schema = ""
+	}
+	if n.DefaultSchema == "" && name.Schema != "" {
+		return Name{Table: n.shorten(name.Schema + "__" + name.Table)}
+	}
+	return Name{n.shorten(cmp.Or(name.Schema, n.DefaultSchema)), n.shorten(name.Table)}
 }
 
 // recordName returns the name of a table's record, which is the same for all names that the database treats as equal.
@@ -40,8 +69,9 @@ func (n Naming) fold(column string) string {
 	return column
 }
 
-// column returns the column of t that a name refers to, or nil.
+// column returns the column of t that has the name of a source column, or nil.
 func (n Naming) column(t *Table, name string) *Column {
+	name = n.shorten(name)
 	if c := t.Column(name); c != nil || !n.FoldColumns {
 		return c
 	}
@@ -51,40 +81,44 @@ func (n Naming) column(t *Table, name string) *Column {
 	return nil
 }
 
-func (n Naming) fits(name string) bool {
-	return (n.MaxBytes == 0 || len(name) <= n.MaxBytes) && (n.MaxRunes == 0 || utf8.RuneCountInString(name) <= n.MaxRunes)
+// withSuffix appends a suffix to a name, which it truncates as necessary.
+func (n Naming) withSuffix(name, suffix string) string {
+	for n.MaxBytes > 0 && len(name+suffix) > n.MaxBytes || n.MaxRunes > 0 && utf8.RuneCountInString(name+suffix) > n.MaxRunes {
+		_, size := utf8.DecodeLastRuneInString(name)
+		name = name[:len(name)-size]
+	}
+	return name + suffix
 }
 
-func (n Naming) limit() string {
-	if n.MaxBytes > 0 {
-		return fmt.Sprint(n.MaxBytes, " bytes")
+// shorten returns a name unchanged if the database allows it. Otherwise, it returns as much of it as fits, and a hash.
+func (n Naming) shorten(name string) string {
+	allowed := name
+	if tooHigh := func(r rune) bool { return n.MaxRune > 0 && r > n.MaxRune }; strings.ContainsFunc(name, tooHigh) {
+		allowed = strings.Join(strings.FieldsFunc(name, tooHigh), "")
 	}
-	return fmt.Sprint(n.MaxRunes, " characters")
+	if n.withSuffix(allowed, "") == name {
+		return name
+	}
+	return n.withSuffix(allowed, fmt.Sprintf("_%08x", crc32.ChecksumIEEE([]byte(name))))
 }
 
 // unusedName returns base with a suffix, shortened and numbered as necessary to be the name of no column in t or def.
 func (n Naming) unusedName(t *Table, def *tabledef.Table, base, suffix string) string {
-	for i, end := 2, suffix; ; i, end = i+1, fmt.Sprint(suffix, "_", i) {
-		for !n.fits(base + end) {
-			_, size := utf8.DecodeLastRuneInString(base)
-			base = base[:len(base)-size]
-		}
-		defined := func(c tabledef.Column) bool { return n.fold(c.Name) == n.fold(base+end) }
-		if n.column(t, base+end) == nil && !slices.ContainsFunc(def.Columns, defined) {
-			return base + end
+	for i, name := 2, n.withSuffix(base, suffix); ; i, name = i+1, n.withSuffix(base, fmt.Sprint(suffix, "_", i)) {
+		defined := func(c tabledef.Column) bool { return n.fold(c.Name) == n.fold(name) }
+		if n.column(t, name) == nil && !slices.ContainsFunc(def.Columns, defined) {
+			return name
 		}
 	}
 }
 
 // check fails if a definition is malformed, or if the database cannot keep its names apart.
-func (n Naming) check(def *tabledef.Table) error {
+func (n Naming) check(def *tabledef.Table, name Name) error {
 	const exclude = "leave the table out of the subscription's topics"
-	name, source := n.target(def), def.QualifiedName()
+	source := def.QualifiedName()
 	switch {
-	case !n.fits(name.Schema) || !n.fits(name.Table):
-		return blockedFailure(source, "", "the name %s exceeds the target's limit of %s; %s", name, n.limit(), exclude)
 	case name.Schema == n.DefaultSchema && slices.Contains(internalTables, strings.ToLower(name.Table)):
-		return blockedFailure(source, "", "the name %s is reserved in the target; %s", name, exclude)
+		return blockedFailure(source, "", "the name %s is reserved in the target; %s", name, renameRemedy)
 	case len(def.Columns) == 0:
 		return blockedFailure(source, "", "table %s has no captured columns; %s", source, exclude)
 	}
@@ -95,9 +129,6 @@ func (n Naming) check(def *tabledef.Table) error {
 		case taken:
 			return blockedFailure(source, c.Name, "the target does not distinguish the columns %s and %s of %s; %s",
 				other, c.Name, source, exclude)
-		case !n.fits(c.Name):
-			return blockedFailure(source, c.Name, "the name of column %s exceeds the target's limit of %s; %s",
-				c.Name, n.limit(), exclude)
 		case !knownType(&c.Type):
 			return blockedFailure(source, c.Name, "column %s has a type of the unknown kind %q; upgrade this node", c.Name, c.Type.Kind)
 		}

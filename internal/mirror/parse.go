@@ -31,7 +31,9 @@ func newBinding(y *layout, def *tabledef.Table) *binding {
 	b.target, b.blank = y.fields, slices.Repeat(tabledef.Row{unchanged}, len(y.fields))
 	byID := make(map[int]int, len(y.sources))
 	for f, source := range y.sources {
-		byID[source.ID] = f
+		if byID[source.ID] = f; source.ID > def.LastID && source.Initial != "" {
+			b.blank[f] = tabledef.Value(source.Initial)
+		}
 	}
 	for i, c := range def.Columns {
 		b.fields[i], b.byName[c.Name] = -1, i

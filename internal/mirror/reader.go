@@ -17,12 +17,12 @@ func (s *Sink[C]) ReadTables(ctx context.Context, subscription string) (tabledef
 		return nil, s.dialect.Failure(err)
 	}
 	c.Release()
-	return &reader[C]{dialect: s.dialect, subscription: subscription}, nil
+	return &reader[C]{Sink: s, subscription: subscription}, nil
 }
 
 // reader takes a connection for each call, so that it holds none of the few that the lanes share while it is idle.
 type reader[C sqlsink.Conn] struct {
-	dialect      Dialect[C]
+	*Sink[C]
 	subscription string
 }
 
@@ -98,7 +98,7 @@ func dropInvalidKey(q *Query, err error) bool {
 func (r *reader[C]) query(ctx context.Context, c C, def *tabledef.Table,
 	keys []tabledef.Row) (q *Query, mismatch string, err error) {
 	naming := r.dialect.Naming(c)
-	name := naming.target(def)
+	name := r.target(naming, def)
 	found, err := r.dialect.ReadRecords(ctx, c, naming.recordName(name))
 	if err != nil {
 		return nil, "", err

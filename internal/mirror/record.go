@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"encoding/json"
 	"fmt"
-	"reflect"
 	"slices"
 	"strings"
 
@@ -20,6 +19,10 @@ type record struct {
 	// Exists and Mark identify the target table. Exists is false until it has been created or adopted.
 	Exists bool   `json:"exists,omitempty"`
 	Mark   string `json:"mark,omitempty"`
+	// Named is set if the subscription has ever chosen the name. Renaming notes a new name that the table may or may
+	// not have received.
+	Named    bool `json:"named,omitempty"`
+	Renaming Name `json:"renaming,omitzero"`
 
 	// Definition is the latest definition, and Defined the position of the event that brought it.
 	Definition *tabledef.Table `json:"definition"`
@@ -41,6 +44,8 @@ type record struct {
 	Incomplete bool `json:"incomplete,omitempty"`
 	MustClear  bool `json:"must_clear,omitempty"`
 	MustRekey  bool `json:"must_rekey,omitempty"`
+	// MustFill lists the IDs of the new columns whose initial value the rows have yet to receive.
+	MustFill []int `json:"must_fill,omitempty"`
 
 	Columns []*link `json:"columns"`
 }
@@ -58,8 +63,10 @@ type link struct {
 	// Source is the source column as far as it has been applied. Its ID is 0 if no definition can refer to it.
 	Source tabledef.Column `json:"source"`
 	Target string          `json:"target"`
-	// Type is the last result of ColumnTypes. An adopted column can have another type.
+	// Type is the last result of ColumnTypes, or else Cast. An adopted column can have another type.
 	Type string `json:"type"`
+	// Cast is the type from the subscription that has been applied, if any.
+	Cast string `json:"cast,omitempty"`
 	// Adopted is set if the mirror found the column in the target. Retained is set if the source has dropped it.
 	Adopted  bool `json:"adopted,omitempty"`
 	Retained bool `json:"kept,omitempty"`
@@ -103,7 +110,7 @@ func (r *record) lost(current sqlsink.TableID) bool { return r.Exists && r.table
 // forgetTable makes the next migration create or adopt the table again.
 func (r *record) forgetTable() {
 	r.Exists, r.Mark, r.Columns = false, "", nil
-	r.Incomplete, r.MustClear, r.MustRekey = true, false, false
+	r.Incomplete, r.MustClear, r.MustRekey, r.MustFill = true, false, false, nil
 }
 
 // link returns the link of the source column with the given ID, or nil.
@@ -124,7 +131,7 @@ func (r *record) unfinished() bool {
 func (r *record) has(def *tabledef.Table) bool {
 	d := r.Definition
 	sameColumn := func(a, b tabledef.Column) bool {
-		return a.ID == b.ID && a.Name == b.Name && a.NotNull == b.NotNull && sameType(&a.Type, &b.Type)
+		return a.ID == b.ID && a.Name == b.Name && a.NotNull == b.NotNull && a.Type.Equal(&b.Type)
 	}
 	return sameTable(d, def) && d.Version == def.Version && d.Dropped == def.Dropped && d.StreamKey() == def.StreamKey() &&
 		slices.Equal(d.Key, def.Key) && slices.EqualFunc(d.Columns, def.Columns, sameColumn)
@@ -152,6 +159,12 @@ func (r *record) advance(def *tabledef.Table, at position) {
 			}
 		}
 		r.discardBefore(at)
+	} else {
+		for _, c := range def.Columns {
+			if c.ID > old.LastID && c.Initial != "" {
+				r.MustFill = append(r.MustFill, c.ID)
+			}
+		}
 	}
 	sameColumns, sameValues := len(old.Key) == len(def.Key), true
 	for _, name := range old.Key {
@@ -160,7 +173,7 @@ func (r *record) advance(def *tabledef.Table, at position) {
 			sameColumns = false
 		} else {
 			sameValues = sameValues && sameFormat(&was.Type, &now.Type)
-			r.FormerKeys = r.FormerKeys || !sameType(&was.Type, &now.Type)
+			r.FormerKeys = r.FormerKeys || !was.Type.Equal(&now.Type)
 		}
 	}
 	if !sameColumns {
@@ -186,13 +199,6 @@ func columnByID(def *tabledef.Table, id int) *tabledef.Column {
 		return &def.Columns[i]
 	}
 	return nil
-}
-
-func sameType(a, b *tabledef.Type) bool {
-	x, y := *a, *b
-	x.Labels, x.Element, y.Labels, y.Element = nil, nil, nil, nil
-	return reflect.DeepEqual(x, y) && slices.Equal(a.Labels, b.Labels) &&
-		(a.Element == b.Element || a.Element != nil && b.Element != nil && sameType(a.Element, b.Element))
 }
 
 // sameFormat reports whether a value that both types can hold looks the same in events of either.
@@ -228,8 +234,8 @@ func (r *record) checkWriter(by owner, def *tabledef.Table) error {
 		return blockedFailure(name, "", "table %s of source %s cannot be mirrored, because %s is the copy of %s of source %s; %s",
 			def.QualifiedName(), def.Source, name, was.QualifiedName(), was.Source, remedy)
 	case !sameTable(was, def):
-		return blockedFailure(name, "", "tables %s and %s would both be mirrored to %s; mirror them to different databases, "+
-			"or leave one out of the subscription's topics", was.QualifiedName(), def.QualifiedName(), name)
+		return blockedFailure(name, "", "tables %s and %s would both be mirrored to %s; %s",
+			was.QualifiedName(), def.QualifiedName(), name, renameRemedy)
 	}
 	return nil
 }

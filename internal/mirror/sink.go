@@ -1,7 +1,6 @@
 package mirror
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -17,6 +16,7 @@ type Sink[C sqlsink.Conn] struct {
 	sqlsink.Store[C]
 	dialect                     Dialect[C]
 	allowDrop, noCreate, refill bool
+	settings                    map[resource.TableName]resource.MirroredTable
 	// idle maps each subscription.Lane to its *lane between calls. A call takes it out, and puts it back only if it
 	// succeeds, so that everything is read again after an error.
 	idle sync.Map
@@ -28,7 +28,11 @@ var _ subscription.Mirror = (*Sink[sqlsink.Conn])(nil)
 
 // New returns the mirror for a subscription with the given settings.
 func New[C sqlsink.Conn](settings *resource.Table, dialect Dialect[C]) *Sink[C] {
-	return &Sink[C]{Store: sqlsink.NewStore[C](dialect), dialect: dialect,
+	tables := map[resource.TableName]resource.MirroredTable{}
+	for name, table := range settings.Tables {
+		tables[resource.ParseTableName(name)] = table
+	}
+	return &Sink[C]{Store: sqlsink.NewStore[C](dialect), dialect: dialect, settings: tables,
 		allowDrop: settings.AllowDrop, noCreate: settings.NoCreate, refill: settings.OnLoss == "refill"}
 }
 
@@ -62,6 +66,7 @@ func (s *Sink[C]) Load(ctx context.Context, id subscription.Lane) (row subscript
 		return err
 	})
 	if l.known = row; err == nil && !row.Paused {
+		l.settingsFailure = l.applySettings(ctx) // the next Commit tries again
 		l.finish(ctx)
 	}
 	return row, err
@@ -71,7 +76,7 @@ func (l *lane[C]) load(ctx context.Context, c C, r *sqlsink.Checkpoint) error {
 	if err := l.readRecords(ctx, c); err != nil {
 		return err
 	}
-	lost, err := l.lostTables(ctx, c, l.all())
+	lost, err := l.lostTables(ctx, c)
 	switch {
 	case err != nil:
 		return err
@@ -112,12 +117,12 @@ func (s *Sink[C]) Commit(ctx context.Context, id subscription.Lane, known subscr
 	if err != nil {
 		return err
 	}
-	for {
+	for attempt := 1; ; attempt++ {
 		err := s.WithConn(ctx, func(c C) error { return l.commit(ctx, c, b, next) })
 		if err == nil {
 			break
 		}
-		if !errors.Is(err, errObstacles) {
+		if !errors.Is(err, errObstacles) || attempt == maxAttempts {
 			return err
 		}
 		if err := l.removeObstacles(ctx, b); err != nil {
@@ -129,18 +134,23 @@ func (s *Sink[C]) Commit(ctx context.Context, id subscription.Lane, known subscr
 	return nil
 }
 
+// maxAttempts limits how often Commit tries to write a batch while someone else keeps altering its tables.
+const maxAttempts = 3
+
 // errObstacles reports that a table must be altered before a batch can be written. It is a Failure so that dialects
 // pass it on unchanged.
 var errObstacles = &subscription.Failure{Fault: subscription.FaultTransient, Message: "a table must be altered first"}
 
 // commit writes a batch and the next checkpoint.
 func (l *lane[C]) commit(ctx context.Context, c C, b *batch, next []byte) error {
-	var invalid error
-	r, err := l.dialect.LockCheckpoint(ctx, c, l.id, func() { invalid = b.merge() })
+	r, err := l.dialect.LockCheckpoint(ctx, c, l.id, b.mergeEarly)
 	if err != nil {
 		return err
 	}
-	if err := cmp.Or(r.Check(l.known, l.events), invalid); err != nil {
+	if err := r.Check(l.known, l.events); err != nil {
+		return err
+	}
+	if err := l.prepare(ctx, c, b); err != nil {
 		return err
 	}
 	if err := l.write(ctx, c, b); err != nil {

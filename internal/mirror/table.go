@@ -98,4 +98,6 @@ type Query struct {
 	// NullIn selects one row in which that column is NULL: the last one in the order of the primary key, if there is a
 	// primary key.
 	NullIn *Column
+	// Lock keeps others from changing the rows that Keys selects until the transaction ends.
+	Lock bool
 }

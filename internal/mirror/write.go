@@ -8,7 +8,6 @@ import (
 	"strings"
 
 	"github.com/gesta-db/gesta/internal/mirror/tabledef"
-	"github.com/gesta-db/gesta/internal/subscription"
 	"github.com/gesta-db/gesta/internal/subscription/sink/sqlsink"
 )
 
@@ -17,14 +16,9 @@ func (l *lane[C]) write(ctx context.Context, c C, b *batch) error {
 	if len(b.tables) == 0 {
 		return nil
 	}
-	records, tables := make([]*mirrored, len(b.tables)), make([]*Table, len(b.tables))
+	tables := make([]*Table, len(b.tables))
 	for i, t := range b.tables {
-		records[i], tables[i] = t.mirrored, t.table
-	}
-	if lost, err := l.lostTables(ctx, c, records); err != nil {
-		return err
-	} else if len(lost) > 0 {
-		return subscription.ErrCheckpointConflict
+		tables[i] = t.table
 	}
 	if err := l.dialect.SuspendTriggers(ctx, c, tables); err != nil {
 		return err
@@ -248,6 +242,7 @@ func (w *writer[C]) readStored(changes []*change, columns []Field) ([]tabledef.R
 		return stored, nil
 	}
 	q := w.query(columns, keys)
+	q.Lock = true
 	err := w.dialect.Read(w.ctx, w.conn, q, func(i int, row tabledef.Row) error {
 		stored[indexes[i]] = cloneRow(row)
 		return nil

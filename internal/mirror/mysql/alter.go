@@ -10,8 +10,9 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/gesta-db/gesta/internal/connector/sqllex"
 	"github.com/gesta-db/gesta/internal/mirror"
-	"github.com/gesta-db/gesta/internal/mirror/sqltext"
+	"github.com/gesta-db/gesta/internal/mirror/tabledef"
 	sink "github.com/gesta-db/gesta/internal/subscription/sink/mysql"
 )
 
@@ -128,6 +129,9 @@ func (d *dialect) applyStep(ctx context.Context, s *sink.Session, t *mirror.Tabl
 	case mirror.RenameColumn:
 		return d.alter(ctx, s, t, "rename column "+column+" to "+sink.Quote(step.To))
 	case mirror.RetypeColumn:
+		if step.Exact && mayRound(typeOf(findColumn(t, step.Column)).SQLType, sink.ParseType(step.Type)) {
+			return mirror.ErrConversion
+		}
 		return d.retype(ctx, s, t, step)
 	case mirror.ResetColumn:
 		return d.reset(ctx, s, t, step)
@@ -147,6 +151,8 @@ func (d *dialect) applyStep(ctx context.Context, s *sink.Session, t *mirror.Tabl
 		return d.alter(ctx, s, t, "add "+key)
 	case mirror.DropTable:
 		return runDDL(ctx, s, "drop table "+d.Qualified(t.Name.Table))
+	case mirror.RenameTable:
+		return d.alter(ctx, s, t, "rename to "+d.Qualified(step.Name.Table))
 	}
 	return fmt.Errorf("schema change %d: %w", step.Op, errors.ErrUnsupported)
 }
@@ -191,6 +197,18 @@ func (d *dialect) dropColumn(ctx context.Context, s *sink.Session, t *mirror.Tab
 		}
 	}
 	return d.alter(ctx, s, t, append(clauses, "drop column "+sink.Quote(name))...)
+}
+
+// mayRound reports whether the server might change a value in a conversion although it is in strict mode.
+func mayRound(from, to *sink.SQLType) bool {
+	exact := func(t *sink.SQLType) bool { return t.Kind() == tabledef.Int || t.Kind() == tabledef.Decimal }
+	switch {
+	case to.IsString():
+		return false
+	case exact(from) && exact(to):
+		return to.Size(1) < from.Size(1)
+	}
+	return to.Kind() != from.Kind() || to.Size(0) < from.Size(0) || to.Kind() == tabledef.Float && to.String() != from.String()
 }
 
 // retype converts a column, keeping its attributes if they suit the new type.
@@ -245,34 +263,60 @@ func (d *dialect) shortenIndexes(ctx context.Context, s *sink.Session, t *mirror
 	return clauses, nil
 }
 
-// reset empties a column and changes its type. It replaces the column if an update would fire triggers, or if the
-// server has no conversion between the types.
+// reset empties a column and changes its type. It replaces the column if the server has no conversion between the types.
 func (d *dialect) reset(ctx context.Context, s *sink.Session, t *mirror.Table, step mirror.Step) error {
-	plan, err := d.triggerPlan(ctx, s, t)
-	if err != nil {
+	if done, err := d.setAll(ctx, s, t, step.Column, "null"); err != nil {
 		return err
-	}
-	column := sink.Quote(step.Column)
-	if len(plan.names) == 0 {
-		set := []string{column + " = null"}
-		for _, c := range t.Columns {
-			if name := typeOf(c).Name; c.Name != step.Column && !c.Generated && (name == "timestamp" || name == "datetime") {
-				set = append(set, sink.Quote(c.Name)+" = "+sink.Quote(c.Name)) // prevents ON UPDATE CURRENT_TIMESTAMP
-			}
-		}
-		update := "update " + d.Qualified(t.Name.Table) + " set " + strings.Join(set, ", ") + " where " + column + " is not null"
-		if err := s.Run(ctx, "commit; "+update); err != nil {
-			return err
-		}
+	} else if done {
 		if err := d.retype(ctx, s, t, step); !errors.Is(err, mirror.ErrConversion) {
 			return err
 		}
 	}
-	i, position := slices.Index(t.Columns, findColumn(t, step.Column)), " first"
+	return d.replaceColumn(ctx, s, t, step, "")
+}
+
+// fill sets a column to the only value of r in all rows.
+func (d *dialect) fill(ctx context.Context, s *sink.Session, r *mirror.Rows) error {
+	row, invalid := (&encoder{fields: r.Columns, engine: r.Engine}).row(r.Values[0])
+	if invalid != nil {
+		return invalid
+	}
+	c, value := r.Columns[0], string(row.values[0])
+	if done, err := d.setAll(ctx, s, r.Table, c.Name, value); done || err != nil {
+		return err
+	}
+	if err := d.replaceColumn(ctx, s, r.Table, mirror.Step{Column: c.Name, Type: c.Type}, " default ("+value+")"); err != nil {
+		return err
+	}
+	return d.alter(ctx, s, r.Table, "modify column "+sink.Quote(c.Name)+" "+c.Type+nullability(c.NotNull))
+}
+
+// setAll sets a column to a literal in all rows, unless that would fire triggers.
+func (d *dialect) setAll(ctx context.Context, s *sink.Session, t *mirror.Table, column, literal string) (done bool, err error) {
+	plan, err := d.triggerPlan(ctx, s, t)
+	if err != nil || len(plan.names) > 0 {
+		return false, err
+	}
+	set := []string{sink.Quote(column) + " = " + literal}
+	for _, c := range t.Columns {
+		if name := typeOf(c).Name; c.Name != column && !c.Generated && (name == "timestamp" || name == "datetime") {
+			set = append(set, sink.Quote(c.Name)+" = "+sink.Quote(c.Name)) // prevents ON UPDATE CURRENT_TIMESTAMP
+		}
+	}
+	update := "update " + d.Qualified(t.Name.Table) + " set " + strings.Join(set, ", ")
+	if literal == "null" {
+		update += " where " + sink.Quote(column) + " is not null"
+	}
+	return true, runDDL(ctx, s, update)
+}
+
+// replaceColumn drops a column and adds it again, with the step's type and the given attributes.
+func (d *dialect) replaceColumn(ctx context.Context, s *sink.Session, t *mirror.Table, step mirror.Step, attributes string) error {
+	column, i, position := sink.Quote(step.Column), slices.Index(t.Columns, findColumn(t, step.Column)), " first"
 	if i > 0 {
 		position = " after " + sink.Quote(t.Columns[i-1].Name)
 	}
-	clauses := []string{"drop column " + column, "add column " + column + " " + step.Type + nullability(t.Columns[i].NotNull) + position}
+	clauses := []string{"drop column " + column, "add column " + column + " " + step.Type + nullability(t.Columns[i].NotNull) + attributes + position}
 	if slices.Contains(t.Key, step.Column) {
 		key, _ := keyClause(d.server.Load(), t.Key, typeIn(t, step))
 		clauses = append(clauses, dropKeyClause(t), "add "+key)
@@ -304,10 +348,10 @@ func (d *dialect) columnDefinition(ctx context.Context, s *sink.Session, t *mirr
 		return nil, err
 	}
 	create := results[0][0][1].String
-	items, rest := sqltext.Syntax{MySQL: true, Backslash: true}.Scan(create).Group()
+	items, rest := scanDefinition(create).Group()
 	for len(items) > 0 {
 		n := items.Find(",")
-		if items[0].Kind == sqltext.Quoted && items[0].Text == name {
+		if items[0].Kind == sqllex.Quoted && items[0].Text == name {
 			def := parseColumn(create[:slices.Concat(items[n:], rest).At(0).Start], items[:n])
 			def.generated = findColumn(t, name).Generated
 			return def, nil
@@ -317,9 +361,16 @@ func (d *dialect) columnDefinition(ctx context.Context, s *sink.Session, t *mirr
 	return nil, fmt.Errorf("table %s has no column %s", t.Name, sink.Quote(name))
 }
 
+// scanDefinition splits a definition from the catalog into tokens, without its versioned comments.
+func scanDefinition(sql string) sqllex.Tokens {
+	lexer := sqllex.MySQL
+	lexer.Executable = false
+	return lexer.Scan(sql)
+}
+
 // parseColumn splits the column definition at the end of create. Versioned comments, such as that for INVISIBLE, stay
 // in place.
-func parseColumn(create string, column sqltext.Tokens) *columnDefinition {
+func parseColumn(create string, column sqllex.Tokens) *columnDefinition {
 	def := &columnDefinition{name: column[0].Text}
 	if i := column.Find("check"); i < len(column) {
 		def.check, create, column = " "+create[column[i].Start:], create[:column[i].Start], column[:i]

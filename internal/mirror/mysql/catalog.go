@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/gesta-db/gesta/internal/mirror"
+	"github.com/gesta-db/gesta/internal/subscription"
 	sink "github.com/gesta-db/gesta/internal/subscription/sink/mysql"
 	"github.com/gesta-db/gesta/internal/subscription/sink/sqlsink"
 )
@@ -108,6 +109,26 @@ func (d *dialect) identify(ctx context.Context, s *sink.Session, names []mirror.
 	return ids, nil
 }
 
+// autoIncrement matches the table option that changes with the rows.
+var autoIncrement = regexp.MustCompile(` AUTO_INCREMENT=\d+`)
+
+// Pin takes the metadata locks that writes take. The version of a table is its definition.
+func (d *dialect) Pin(ctx context.Context, s *sink.Session, names []mirror.Name) (versions []string, err error) {
+	var statements []string
+	for _, name := range names {
+		table := d.Qualified(name.Table)
+		statements = append(statements, "select 1 from "+table+" limit 0 for update", "show create table "+table)
+	}
+	results, err := s.Query(ctx, strings.Join(statements, "; "))
+	if errorNumber(err) == errNoSuchTable {
+		return nil, subscription.ErrCheckpointConflict
+	}
+	for _, row := range slices.Concat(results...) {
+		versions = append(versions, autoIncrement.ReplaceAllString(row[1].String, ""))
+	}
+	return versions, err
+}
+
 // whereName returns the WHERE clause that selects a table in information_schema.
 func (d *dialect) whereName(name mirror.Name) string {
 	return " where table_schema = " + sink.Text(d.Database) + " and table_name = " + sink.Text(name.Table)
@@ -115,9 +136,6 @@ func (d *dialect) whereName(name mirror.Name) string {
 
 // Describe reads a table from the catalog.
 func (d *dialect) Describe(ctx context.Context, s *sink.Session, name mirror.Name) (*mirror.Table, error) {
-	if exceedsUTF8MB3(name.Table) { // no table has such a name, and ColumnTypes rejects it
-		return nil, nil
-	}
 	// Reading from the table waits for any DDL.
 	if _, err := s.Query(ctx, "select 1 from "+d.Qualified(name.Table)+" limit 0"); errorNumber(err) == errNoSuchTable {
 		return nil, nil
@@ -154,7 +172,7 @@ func (d *dialect) Describe(ctx context.Context, s *sink.Session, name mirror.Nam
 	}
 	addIndexes(t, results[2])
 	for _, row := range slices.Concat(results[3:]...) {
-		if check := sink.Syntax.Scan(row[0].String); len(check) == 4 && check[0].Is("json_valid") {
+		if check := scanDefinition(row[0].String); len(check) == 4 && check[0].Is("json_valid") {
 			if c := t.Column(check[2].Text); c != nil && typeOf(c).Name == "longtext" {
 				c.Type, typeOf(c).checkedJSON = "json", true
 			}

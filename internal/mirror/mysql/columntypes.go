@@ -6,15 +6,11 @@ import (
 	"strings"
 
 	"github.com/gesta-db/gesta/internal/mirror/tabledef"
-	"github.com/gesta-db/gesta/internal/subscription"
 	sink "github.com/gesta-db/gesta/internal/subscription/sink/mysql"
 )
 
 // ColumnTypes maps the columns of a definition to types.
 func (d *dialect) ColumnTypes(ctx context.Context, s *sink.Session, def *tabledef.Table) ([]string, error) {
-	if err := checkNameCharacters(def); err != nil {
-		return nil, err
-	}
 	server := d.server.Load()
 	types, err := server.ColumnTypes(def)
 	for i := 0; i < len(types) && err == nil; i++ {
@@ -26,29 +22,6 @@ func (d *dialect) ColumnTypes(ctx context.Context, s *sink.Session, def *tablede
 		}
 	}
 	return types, err
-}
-
-func exceedsUTF8MB3(name string) bool {
-	return strings.ContainsFunc(name, func(r rune) bool { return r > 0xffff })
-}
-
-// checkNameCharacters fails if a name has a character outside of utf8mb3, which MySQL would replace with a question
-// mark.
-func checkNameCharacters(def *tabledef.Table) error {
-	failure := func(column, name string) error {
-		return &subscription.Failure{Fault: subscription.FaultSink, Table: def.QualifiedName(), Column: column,
-			Message: "the name " + name + " has a character above U+FFFF, which the target does not allow in names; " +
-				"leave the table out of the subscription's topics"}
-	}
-	if exceedsUTF8MB3(def.QualifiedName()) {
-		return failure("", def.QualifiedName())
-	}
-	for _, c := range def.Columns {
-		if exceedsUTF8MB3(c.Name) {
-			return failure(c.Name, c.Name)
-		}
-	}
-	return nil
 }
 
 // hasEqualLabels reports whether two labels of an ENUM or SET are equal under its collation. Only a non-strict session

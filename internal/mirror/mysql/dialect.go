@@ -103,7 +103,7 @@ func (d *dialect) connect(ctx context.Context, from *sink.Pool) (*sink.Session, 
 // Naming returns the server's rules for names. A mirror does not use other databases as schemas, because on the
 // source's own server, those would be the captured ones.
 func (d *dialect) Naming(*sink.Session) mirror.Naming {
-	return mirror.Naming{MaxRunes: sink.MaxNameLength, FoldTables: d.server.Load().CaseInsensitiveTables, FoldColumns: true}
+	return mirror.Naming{MaxRunes: sink.MaxNameLength, MaxRune: 0xffff, FoldTables: d.server.Load().CaseInsensitiveTables, FoldColumns: true}
 }
 
 const (

@@ -75,6 +75,8 @@ type rowReader struct {
 	table  string
 	engine tabledef.Engine
 	fields []mirror.Field
+	// lock is the locking clause of a lookup, if any.
+	lock string
 }
 
 // read yields the rows that the clauses select, each with the value of the integer expression index.
@@ -112,7 +114,7 @@ func (r *rowReader) lookup(ctx context.Context, key []mirror.Field, keys []liter
 		for i, row := range group {
 			index = fmt.Appendf(appendMatch(append(index, " when "...), key, row), " then %d", start+i)
 		}
-		if err := r.read(ctx, string(index)+" end", " where "+anyKey(key, group), yield); err != nil {
+		if err := r.read(ctx, string(index)+" end", " where "+anyKey(key, group)+r.lock, yield); err != nil {
 			return err
 		}
 	}
@@ -131,6 +133,8 @@ func (d *dialect) Read(ctx context.Context, s *sink.Session, q *mirror.Query, yi
 		return r.read(ctx, "0", clauses+" limit 1", yield)
 	case q.Keys == nil:
 		return r.read(ctx, "0", "", yield)
+	case q.Lock:
+		r.lock = " for update"
 	}
 	e := &encoder{fields: withFormats(q.Keys.Columns), engine: q.Keys.Engine}
 	var keys []literalRow

@@ -3,6 +3,7 @@ package mysql
 import (
 	"slices"
 
+	"github.com/gesta-db/gesta/internal/connector/sqllex"
 	"github.com/gesta-db/gesta/internal/mirror"
 	"github.com/gesta-db/gesta/internal/mirror/sqltext"
 	"github.com/gesta-db/gesta/internal/mirror/tabledef"
@@ -28,14 +29,14 @@ type binding struct {
 
 // write is an INSERT, REPLACE, UPDATE or DELETE statement.
 type write struct {
-	verb sqltext.Token
+	verb sqllex.Token
 	// tables holds every name that could be a target.
 	tables []string
 	// rest holds the tokens after the target, or is nil unless the target is a single table without an alias.
-	rest sqltext.Tokens
+	rest sqllex.Tokens
 }
 
-func namesIn(tokens sqltext.Tokens) (names []string) {
+func namesIn(tokens sqllex.Tokens) (names []string) {
 	for _, t := range tokens {
 		if t.IsName() {
 			names = append(names, t.Text)
@@ -45,7 +46,7 @@ func namesIn(tokens sqltext.Tokens) (names []string) {
 }
 
 // writesIn returns the statements of a body that write to tables.
-func writesIn(body sqltext.Tokens) (writes []*write) {
+func writesIn(body sqllex.Tokens) (writes []*write) {
 	for i, verb := range body {
 		isFunction := verb.Is("insert", "replace") && body.At(i+1).Is("(")
 		if !verb.Is("insert", "replace", "update", "delete") || isFunction || body.At(i-1).Is(".") ||
@@ -77,7 +78,7 @@ func writesIn(body sqltext.Tokens) (writes []*write) {
 }
 
 // calledProcedures returns the unqualified names in the CALL statements of a body.
-func calledProcedures(body sqltext.Tokens) (names []string) {
+func calledProcedures(body sqllex.Tokens) (names []string) {
 	for i, t := range body {
 		if t.Is("call") && body.At(i+2).Is(".") {
 			names = append(names, body.At(i+3).Text)
@@ -89,12 +90,12 @@ func calledProcedures(body sqltext.Tokens) (names []string) {
 }
 
 // isRow reports whether t is one of the given row aliases of a trigger, which may be quoted.
-func isRow(t sqltext.Token, aliases ...string) bool {
-	return t.IsName() && sqltext.Token{Text: t.Text}.Is(aliases...)
+func isRow(t sqllex.Token, aliases ...string) bool {
+	return t.IsName() && sqllex.Token{Text: t.Text}.Is(aliases...)
 }
 
 // assignedColumns returns the columns of NEW that a trigger may set, also as an argument of a procedure.
-func assignedColumns(body sqltext.Tokens) (columns []string) {
+func assignedColumns(body sqllex.Tokens) (columns []string) {
 	output := false // within the arguments of CALL or the targets of INTO
 	for i, t := range body {
 		switch {
@@ -115,7 +116,7 @@ func assignedColumns(body sqltext.Tokens) (columns []string) {
 // column of the trigger's table, or nil if a trigger may replace its value.
 func (w *write) effect(t *mirror.Table, source func(string) *mirror.Column) *effect {
 	e := &effect{table: t, inserts: w.verb.Is("insert", "replace")}
-	var values map[*mirror.Column]sqltext.Tokens
+	var values map[*mirror.Column]sqllex.Tokens
 	if e.inserts {
 		values = insertedValues(t, w.rest)
 		// Such a statement also changes the row with which it conflicts.
@@ -145,14 +146,14 @@ func (w *write) effect(t *mirror.Table, source func(string) *mirror.Column) *eff
 	return e
 }
 
-func bindingOf(c *mirror.Column, value sqltext.Tokens, source func(string) *mirror.Column) (b binding, ok bool) {
+func bindingOf(c *mirror.Column, value sqllex.Tokens, source func(string) *mirror.Column) (b binding, ok bool) {
 	switch first := value.At(0); {
 	case len(value) == 3 && isRow(first, "new", "old") && value[1].Is("."):
 		from := source(value[2].Text)
 		return binding{column: c, source: from}, from != nil && !from.Generated
-	case len(value) == 1 && first.Kind == sqltext.String:
+	case len(value) == 1 && first.Kind == sqllex.String:
 		return binding{column: c, constant: string(sink.AppendString(nil, []byte(first.Text)))}, true
-	case len(value) == 1 && first.Kind == sqltext.Word && sqltext.IsDecimal([]byte(first.Text)):
+	case len(value) == 1 && first.Kind == sqllex.Word && sqltext.IsDecimal([]byte(first.Text)):
 		return binding{column: c, constant: first.Text}, true
 	}
 	return b, false
@@ -171,8 +172,8 @@ func (b binding) storesExactly() bool {
 
 // insertedValues returns the expressions of an INSERT of one row, given the tokens after the table. It returns nil for
 // any other form.
-func insertedValues(t *mirror.Table, s sqltext.Tokens) map[*mirror.Column]sqltext.Tokens {
-	values := map[*mirror.Column]sqltext.Tokens{}
+func insertedValues(t *mirror.Table, s sqllex.Tokens) map[*mirror.Column]sqllex.Tokens {
+	values := map[*mirror.Column]sqllex.Tokens{}
 	if s = s[:s.Find("on")]; s.At(0).Is("set") {
 		for _, a := range s[1:].Split(",") {
 			if !a.At(1).Is("=") {
@@ -202,13 +203,13 @@ func insertedValues(t *mirror.Table, s sqltext.Tokens) map[*mirror.Column]sqltex
 }
 
 // requiredValues returns the expressions that columns must equal in order to satisfy the WHERE clause in s.
-func requiredValues(t *mirror.Table, s sqltext.Tokens) map[*mirror.Column]sqltext.Tokens {
+func requiredValues(t *mirror.Table, s sqllex.Tokens) map[*mirror.Column]sqllex.Tokens {
 	where := s[min(s.Find("where")+1, len(s)):]
 	where = where[:where.Find("order", "limit")]
 	if where.Find("or", "xor", "|", "between", "case") < len(where) {
 		return nil
 	}
-	values := map[*mirror.Column]sqltext.Tokens{}
+	values := map[*mirror.Column]sqllex.Tokens{}
 	for _, term := range where.Split("and") {
 		if term.At(1).Is(".") && term[0].Text == t.Name.Table {
 			term = term[2:]

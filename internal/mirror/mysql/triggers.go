@@ -7,8 +7,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/gesta-db/gesta/internal/connector/sqllex"
 	"github.com/gesta-db/gesta/internal/mirror"
-	"github.com/gesta-db/gesta/internal/mirror/sqltext"
 	"github.com/gesta-db/gesta/internal/subscription"
 	sink "github.com/gesta-db/gesta/internal/subscription/sink/mysql"
 )
@@ -41,7 +41,7 @@ type program struct {
 	// table and event are set for a trigger. The event is insert, update or delete.
 	table, event string
 	// body is empty if the user may not read it.
-	body sqltext.Tokens
+	body sqllex.Tokens
 }
 
 func (d *dialect) triggerFailure(t *mirror.Table, trigger, problem string) error {
@@ -105,18 +105,16 @@ func (d *dialect) triggerQuery() string {
 // parsePrograms parses rows like those of triggerQuery, and omits the triggers that refer to mirrorVariable.
 func parsePrograms(rows sink.Result) (programs []*program) {
 	for _, row := range rows {
-		lexer := sqltext.Syntax{MySQL: true, Backslash: !strings.Contains(row[3].String, "NO_BACKSLASH_ESCAPES")}
+		lexer := sqllex.MySQL
+		lexer.Backslash = !strings.Contains(row[3].String, "NO_BACKSLASH_ESCAPES")
 		p := &program{kind: row[0].String, name: row[1].String, body: lexer.Scan(row[2].String), table: row[4].String,
 			event: strings.ToLower(row[5].String)}
-		if p.kind != "trigger" || !slices.ContainsFunc(p.body, func(t sqltext.Token) bool { return t.Is(mirrorVariable) }) {
+		if p.kind != "trigger" || !slices.ContainsFunc(p.body, func(t sqllex.Token) bool { return strings.EqualFold(t.Raw, mirrorVariable) }) {
 			programs = append(programs, p)
 		}
 	}
 	return programs
 }
-
-// triggerGrant matches a grant that includes the TRIGGER privilege.
-var triggerGrant = regexp.MustCompile("^GRANT (?:.*, )?(?:TRIGGER|ALL PRIVILEGES)(?:, .*)? ON (\\*|`.*`)\\.(\\*|`.*`) TO ")
 
 // requireTriggerPrivilege fails if the catalog may hide a table's triggers.
 func (d *dialect) requireTriggerPrivilege(ctx context.Context, s *sink.Session, t *mirror.Table) error {
@@ -129,15 +127,17 @@ func (d *dialect) requireTriggerPrivilege(ctx context.Context, s *sink.Session, 
 	}
 	wildcards := strings.NewReplacer(`\\_`, "_", `\\%`, "%", "_", ".", "%", ".*")
 	for _, row := range results[0] {
-		at := triggerGrant.FindStringSubmatch(row[0].String)
-		if at == nil {
+		grant := sqllex.MySQL.Scan(row[0].String)
+		on := grant.Find("on")
+		if !grant.At(0).Is("grant") || grant.Find("trigger", "all") >= on {
 			continue
 		}
-		matches, _ := regexp.MatchString("(?i)^"+wildcards.Replace(regexp.QuoteMeta(at[1]))+"$", sink.Quote(d.Database))
-		if at[1] == "*" || matches && at[2] == "*" {
+		database, table := grant.At(on+1), grant.At(on+3)
+		matches, _ := regexp.MatchString("(?i)^"+wildcards.Replace(regexp.QuoteMeta(database.Text))+"$", d.Database)
+		if database.Is("*") || matches && table.Is("*") {
 			d.triggersVisible.Store(true)
 			return nil
-		} else if matches && strings.EqualFold(at[2], sink.Quote(t.Name.Table)) {
+		} else if matches && strings.EqualFold(table.Text, t.Name.Table) {
 			return nil
 		}
 	}

@@ -68,6 +68,9 @@ func foldsLikeSource(r *mirror.Rows, keys int) bool {
 
 // Update updates the rows that exist.
 func (d *dialect) Update(ctx context.Context, s *sink.Session, r *mirror.Rows) error {
+	if r.Keys == 0 {
+		return d.fill(ctx, s, r)
+	}
 	return d.writeRows(ctx, s, r, (*rowWriter).update, updating)
 }
 

@@ -62,6 +62,9 @@ func alterMirrored(ctx context.Context, s *sink.Session, t *mirror.Table, step m
 	case mirror.RenameColumn:
 		return exec(ctx, s, table+" rename column "+column+" to "+sink.Quote(step.To))
 	case mirror.RetypeColumn:
+		if err := checkConversion(ctx, s, t, step); err != nil {
+			return err
+		}
 		return addHint(convert(ctx, s, alterColumn+" type "+step.Type, " using "+column+"::text::"+step.Type), "0A000",
 			"drop the dependent object in the target, and create it again after the mirror has altered the column")
 	case mirror.ResetColumn:
@@ -92,8 +95,38 @@ func alterMirrored(ctx context.Context, s *sink.Session, t *mirror.Table, step m
 		return nil
 	case mirror.DropTable:
 		return dependentsHint(exec(ctx, s, "drop table "+quoteName(t.Name)))
+	case mirror.RenameTable:
+		return renameTable(ctx, s, t.Name, step.Name)
 	}
 	return fmt.Errorf("unknown schema change %d", step.Op)
+}
+
+// renameTable uses an intermediate name, because PostgreSQL changes the schema and the name separately.
+func renameTable(ctx context.Context, s *sink.Session, from, to mirror.Name) error {
+	if from.Schema != to.Schema {
+		if err := ensureSchema(ctx, s, to.Schema); err != nil {
+			return err
+		}
+		s.Queue(sink.Query{SQL: "alter table " + quoteName(from) + " rename to gesta_renaming"},
+			sink.Query{SQL: "alter table " + sink.Quote(from.Schema) + ".gesta_renaming set schema " + sink.Quote(to.Schema)})
+		from = mirror.Name{Schema: to.Schema, Table: "gesta_renaming"}
+	}
+	return exec(ctx, s, "alter table "+quoteName(from)+" rename to "+sink.Quote(to.Table))
+}
+
+// checkConversion returns ErrConversion if an exact step would change a value, as converting it back shows.
+func checkConversion(ctx context.Context, s *sink.Session, t *mirror.Table, step mirror.Step) error {
+	if !step.Exact {
+		return nil
+	}
+	s.Queue(sink.Query{SQL: "savepoint exact"})
+	changed, err := s.Flush(ctx, sink.Query{SQL: fmt.Sprintf("select from %s where %s::text::%s::text::%s::text <> %[2]s::text limit 1",
+		quoteName(t.Name), sink.Quote(step.Column), step.Type, t.Column(step.Column).Type)})
+	if invalidValue(err) || err == nil && len(changed.Rows) > 0 {
+		s.Queue(sink.Query{SQL: "rollback to savepoint exact"})
+		return mirror.ErrConversion
+	}
+	return err
 }
 
 func dependentsHint(err error) error {

@@ -3,8 +3,10 @@ package postgres
 import (
 	"context"
 	"encoding/json"
+	"strings"
 
 	"github.com/gesta-db/gesta/internal/mirror"
+	"github.com/gesta-db/gesta/internal/subscription"
 	sink "github.com/gesta-db/gesta/internal/subscription/sink/postgres"
 	"github.com/gesta-db/gesta/internal/subscription/sink/sqlsink"
 )
@@ -19,6 +21,8 @@ type columnType struct {
 	// Arrays is the number of array types between the column's type and Base. Delimiter separates their elements.
 	Arrays    int
 	Delimiter string
+	// Zero is the amount 0 in the session's locale, if Base is money.
+	Zero string
 }
 
 func columnTypeOf(c *mirror.Column) *columnType { return c.Detail.(*columnType) }
@@ -44,7 +48,8 @@ select json_build_object('OID', c.oid::text, 'Partitioned', c.relkind = 'p', 'Ru
 			'Labels', case when b.typtype = 'e' then
 				array(select enumlabel from pg_enum where enumtypid = b.oid order by enumsortorder) end,
 			'Cast', format_type(t.oid, -1), 'Base', format_type(b.oid, -1), 'Modifier', greatest(a.atttypmod, t.typtypmod),
-			'Arrays', base.arrays, 'Delimiter', b.typdelim) order by a.attnum)
+			'Arrays', base.arrays, 'Delimiter', b.typdelim,
+			'Zero', case when b.typname = 'money' then 0::money::text end) order by a.attnum)
 		from pg_attribute a join pg_type t on t.oid = a.atttypid` + sink.JoinBaseType + `
 			join pg_type b on b.oid = base.oid
 		where a.attrelid = c.oid and a.attnum > 0 and not a.attisdropped),
@@ -101,11 +106,7 @@ func (*dialect) Describe(ctx context.Context, s *sink.Session, name mirror.Name)
 
 // Identify implements mirror.Schema.
 func (*dialect) Identify(ctx context.Context, s *sink.Session, names []mirror.Name) ([]sqlsink.TableID, error) {
-	quoted := make([]string, len(names))
-	for i, name := range names {
-		quoted[i] = quoteName(name)
-	}
-	result, err := s.Flush(ctx, sink.Query{Params: []sink.Param{texts(quoted)},
+	result, err := s.Flush(ctx, sink.Query{Params: []sink.Param{texts(quoteNames(names))},
 		SQL: "select to_regclass(name)::oid from unnest($1) with ordinality t(name, n) order by n"})
 	if err != nil {
 		return nil, err
@@ -115,4 +116,35 @@ func (*dialect) Identify(ctx context.Context, s *sink.Session, names []mirror.Na
 		ids[i] = sink.TableID(row[0])
 	}
 	return ids, nil
+}
+
+// versionsSQL returns the versions of the catalog rows that describeMirrored depends on.
+const versionsSQL = `
+select concat(o, 0::money, (select relhasrules from pg_class where oid = o),
+	array(select xmin::text from pg_attribute where attrelid = o and attnum > 0 order by attnum),
+	array(select indexrelid || ' ' || xmin::text from pg_index where (indisunique or indisexclusion)
+		and indrelid = any(o || array(select relid::oid from pg_partition_tree(o))) order by 1))
+from unnest($1) with ordinality t(name, n), cast(to_regclass(name) as oid) o order by n`
+
+// Pin implements mirror.Schema. It takes the lock that any write takes.
+func (*dialect) Pin(ctx context.Context, s *sink.Session, names []mirror.Name) (versions []string, err error) {
+	quoted := quoteNames(names)
+	s.Queue(sink.Query{SQL: "lock table only " + strings.Join(quoted, ", only ") + " in row exclusive mode"})
+	result, err := s.Flush(ctx, sink.Query{SQL: versionsSQL, Params: []sink.Param{texts(quoted)}})
+	if code := sqlState(err); code == "42P01" || code == "3F000" {
+		return nil, subscription.ErrCheckpointConflict
+	} else if err != nil {
+		return nil, err
+	}
+	for _, row := range result.Rows {
+		versions = append(versions, string(row[0]))
+	}
+	return versions, nil
+}
+
+func quoteNames(names []mirror.Name) (quoted []string) {
+	for _, name := range names {
+		quoted = append(quoted, quoteName(name))
+	}
+	return quoted
 }

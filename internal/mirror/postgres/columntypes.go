@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/gesta-db/gesta/internal/base/lazy"
+	"github.com/gesta-db/gesta/internal/connector/sqllex"
 	"github.com/gesta-db/gesta/internal/mirror"
 	"github.com/gesta-db/gesta/internal/mirror/tabledef"
 	"github.com/gesta-db/gesta/internal/subscription"
@@ -39,25 +39,16 @@ func (d *dialect) ColumnTypes(ctx context.Context, s *sink.Session, def *tablede
 	return types, nil
 }
 
-var typeName = lazy.Regexp(`^(?:(` + sink.Identifier + `)\.)?(` + sink.Identifier + `)(?:\[\])*$`)
-
-func unquote(name string) string {
-	if !strings.HasPrefix(name, `"`) {
-		return name
-	}
-	return strings.ReplaceAll(name[1:len(name)-1], `""`, `"`)
-}
-
 // nativeType returns the source's type if the target has it or it is an enum, and otherwise text or text[].
 func (d *dialect) nativeType(ctx context.Context, s *sink.Session, t *tabledef.Type) (string, error) {
 	element, suffix := t, ""
 	if t.Kind == tabledef.Array {
 		element, suffix = t.Element, "[]"
 	}
-	if parts := typeName().FindStringSubmatch(t.Native); parts != nil && element.Kind == tabledef.Enum {
-		name := mirror.Name{Schema: unquote(parts[1]), Table: unquote(parts[2])}
-		if name.Schema == "" || name.Schema == "public" {
-			name.Schema = *d.schema.Load()
+	if parts, _ := sqllex.Postgres.Name(sqllex.Postgres.Scan(t.Native)); parts != nil && element.Kind == tabledef.Enum {
+		name := mirror.Name{Schema: *d.schema.Load(), Table: parts[len(parts)-1]}
+		if len(parts) > 1 && parts[0] != "public" {
+			name.Schema = parts[0]
 		}
 		if usable, err := ensureEnum(ctx, s, name, element.Labels); usable || err != nil {
 			return quoteName(name) + suffix, err

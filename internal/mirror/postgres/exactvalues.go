@@ -36,11 +36,12 @@ func changeCondition(f mirror.Field, engine tabledef.Engine) string {
 	if t.Base == "name" || t.Base == `"char"` { // these truncate their input
 		return differsAs("text", "text")
 	}
+	if source.IsMoney() && (t.Base == "money" || t.Base == "numeric") {
+		return "" // the codec checks the scale
+	}
 	switch source.Kind {
 	case tabledef.Int, tabledef.Year, tabledef.Decimal, tabledef.Float:
-		if t.Base == "money" {
-			return differsAs("numeric", "numeric")
-		} else if roundsNumbers(t, source) {
+		if roundsNumbers(t, source) {
 			return differsAs("text", "numeric")
 		}
 	case tabledef.Date, tabledef.Timestamp, tabledef.TimestampTZ:

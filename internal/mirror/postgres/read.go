@@ -17,8 +17,11 @@ func selectRows(q *mirror.Query) (sink.Query, error) {
 	columns := expand(q.Columns, "t.{name}", ", ")
 	if q.Keys != nil {
 		from, params, err := rowParams(q.Keys)
-		return sink.Query{Params: params, SQL: fmt.Sprintf("select n.i - 1, %s from %s join %s t on %s",
-			columns, from, only(q.Table), sameKey(q.Keys))}, err
+		sql := fmt.Sprintf("select n.i - 1, %s from %s join %s t on %s", columns, from, only(q.Table), sameKey(q.Keys))
+		if q.Lock {
+			sql += " for no key update of t"
+		}
+		return sink.Query{SQL: sql, Params: params}, err
 	}
 	sql := fmt.Sprintf("select 0, %s from %s t", columns, only(q.Table))
 	if q.NullIn != nil {

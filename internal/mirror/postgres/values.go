@@ -6,11 +6,13 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"strings"
 	"time"
 	"unicode/utf8"
 
 	"github.com/gesta-db/gesta/api/jsonwalk"
 	"github.com/gesta-db/gesta/internal/mirror"
+	"github.com/gesta-db/gesta/internal/mirror/sqltext"
 	"github.com/gesta-db/gesta/internal/mirror/tabledef"
 	sink "github.com/gesta-db/gesta/internal/subscription/sink/postgres"
 )
@@ -27,6 +29,8 @@ type codec struct {
 	// maxLength limits the characters, and maxFraction the digits after the point, unless they are negative. The server
 	// would silently cut trailing spaces and round.
 	maxLength, maxFraction int
+	// point is the decimal separator of a money column.
+	point string
 }
 
 func newCodec(f mirror.Field, engine tabledef.Engine) *codec {
@@ -45,6 +49,10 @@ func scalarCodec(t *columnType, source *tabledef.Type, engine tabledef.Engine) *
 		c.document = true
 	case "bytea":
 		c.binary = true
+	case "money":
+		if c.maxFraction = strings.Count(t.Zero, "0") - 1; c.maxFraction > 0 {
+			c.point = strings.Split(t.Zero, "0")[1]
+		}
 	case "character varying", "bpchar":
 		c.maxLength = t.Modifier - header
 	case "numeric":
@@ -80,7 +88,14 @@ func (c *codec) encode(v tabledef.Value) ([]byte, error) {
 		return v, nil
 	}
 	s := mirror.Text(v)
+	if amount := c.source.Amount(s); amount != nil && (c.Base == "money" || c.Base == "numeric") {
+		s = amount
+	} else if c.Base == "money" && !isNumber(c.source) {
+		return s, nil // text in the target's own format
+	}
 	switch {
+	case kind == tabledef.JSONText && c.document:
+		return tabledef.Document(s), nil
 	case c.binary && kind != tabledef.Bytes:
 		return hex.AppendEncode([]byte(`\x`), s), nil
 	case len(s) < len(v)-2 && bytes.IndexByte(s, 0) >= 0: // a NUL is always escaped
@@ -96,8 +111,31 @@ func (c *codec) encode(v tabledef.Value) ([]byte, error) {
 	case c.Base == "date" && kind != tabledef.Date && bytes.ContainsAny(s, ":") &&
 		(!bytes.Contains(s, []byte("00:00:00")) || fractionDigits(s) > 0):
 		return nil, errors.New("the value has a time of day; change the column in the target to timestamp")
+	case c.Base == "money":
+		return bytes.Replace(sqltext.TrimFraction(s), []byte("."), []byte(c.point), 1), nil
 	}
 	return s, nil
+}
+
+func isNumber(t *tabledef.Type) bool {
+	return t.Kind == tabledef.Int || t.Kind == tabledef.Year || t.Kind == tabledef.Decimal || t.Kind == tabledef.Float
+}
+
+// decodeAmount returns a money or numeric value as a number. For a source of type money, it has the source's scale.
+func (c *codec) decodeAmount(s []byte) []byte {
+	scale := 2
+	if c.source.MoneyScale != nil {
+		scale = *c.source.MoneyScale
+	}
+	switch {
+	case c.Base == "money" && isNumber(c.source):
+		return tabledef.ParseMoney(s, c.maxFraction)
+	case c.Base == "money" && c.source.IsMoney() && c.maxFraction != scale:
+		s = tabledef.ParseMoney(s, c.maxFraction)
+	case c.Base != "numeric" || !c.source.IsMoney():
+		return s
+	}
+	return sqltext.PadFraction(sqltext.TrimFraction(s), scale)
 }
 
 func validDate(s []byte) bool {
@@ -153,7 +191,7 @@ func (c *codec) decode(s []byte) tabledef.Value {
 	if c.element != nil {
 		return c.decodeArray(s)
 	}
-	kind := c.source.Kind
+	kind, s := c.source.Kind, c.decodeAmount(s)
 	if c.binary && kind != tabledef.Bytes {
 		s, _ = hex.AppendDecode(nil, bytes.TrimPrefix(s, []byte(`\x`)))
 	}

@@ -2,6 +2,7 @@ package postgres
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -240,7 +241,7 @@ func (*dialect) Update(ctx context.Context, s *sink.Session, r *mirror.Rows) err
 	}
 	return execRows(ctx, s, r, func(from string) string {
 		return fmt.Sprintf("update %s t set %s from %s where %s", only(r.Table),
-			expandFrom(r.Columns, r.Keys, "{name} = {value}", ", "), from, sameKey(r))
+			expandFrom(r.Columns, r.Keys, "{name} = {value}", ", "), from, cmp.Or(sameKey(r), "true"))
 	})
 }
 

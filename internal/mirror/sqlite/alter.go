@@ -47,6 +47,11 @@ func (d dialect) Alter(ctx context.Context, s *sink.Session, t *mirror.Table, st
 	case mirror.RenameColumn:
 		return s.Exec(ctx, "alter table "+table+" rename column "+column+" to "+sink.Quote(step.To))
 	case mirror.RetypeColumn:
+		// SQLite parses text and rounds to 15 digits without an error.
+		from, to := sink.AffinityOf(t.Column(step.Column).Type), sink.AffinityOf(step.Type)
+		if step.Exact && from != to && to != sink.Blob && (from == sink.Text || from == sink.Float || to == sink.Float) {
+			return mirror.ErrConversion
+		}
 		err := copyTable(ctx, s, t, ddl.withType(step.Column, step.Type), "")
 		var dbErr *driver.Error
 		if errors.As(err, &dbErr) && (dbErr.Code()&0xff == lib.SQLITE_CONSTRAINT || dbErr.Code() == lib.SQLITE_MISMATCH) {
@@ -65,6 +70,8 @@ func (d dialect) Alter(ctx context.Context, s *sink.Session, t *mirror.Table, st
 		return copyTable(ctx, s, t, ddl.withKey(step.Names), "")
 	case mirror.DropTable:
 		return s.Exec(ctx, "drop table "+table)
+	case mirror.RenameTable:
+		return s.Exec(ctx, "alter table "+table+" rename to "+sink.Quote(step.Name.Table))
 	}
 	return fmt.Errorf("schema change %d: %w", step.Op, errors.ErrUnsupported)
 }

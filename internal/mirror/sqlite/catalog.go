@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/gesta-db/gesta/internal/mirror"
+	"github.com/gesta-db/gesta/internal/subscription"
 	sink "github.com/gesta-db/gesta/internal/subscription/sink/sqlite"
 	"github.com/gesta-db/gesta/internal/subscription/sink/sqlsink"
 )
@@ -45,6 +46,20 @@ func (dialect) Identify(ctx context.Context, s *sink.Session, names []mirror.Nam
 		ids[i] = byName[strings.ToLower(name.Table)]
 	}
 	return ids, err
+}
+
+// Pin returns the definitions of each table and its indexes. The transaction already has the file's write lock.
+func (dialect) Pin(ctx context.Context, s *sink.Session, names []mirror.Name) (versions []string, err error) {
+	list, err := json.Marshal(names)
+	if err != nil {
+		return nil, err
+	}
+	found, err := queryStrings(ctx, s, `select (select coalesce(group_concat(sql), '') from sqlite_schema
+		where type in ('table', 'index') and tbl_name collate nocase = value ->> 'table') from json_each(?) order by key`, string(list))
+	if versions = slices.Concat(found...); slices.Contains(versions, "") {
+		return nil, subscription.ErrCheckpointConflict
+	}
+	return versions, err
 }
 
 // Describe reads a table from the catalog.

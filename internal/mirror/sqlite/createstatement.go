@@ -4,7 +4,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/gesta-db/gesta/internal/mirror/sqltext"
+	"github.com/gesta-db/gesta/internal/connector/sqllex"
 )
 
 // tableDDL is a parsed CREATE TABLE statement. Its editing methods return the new definition from the opening
@@ -13,14 +13,14 @@ type tableDDL struct {
 	sql string
 	// open is the offset of the opening parenthesis.
 	open                 int
-	columns, constraints []sqltext.Tokens
+	columns, constraints []sqllex.Tokens
 	// tail starts with the closing parenthesis, and holds the table's options.
-	tail sqltext.Tokens
+	tail sqllex.Tokens
 }
 
 // parseDDL returns nil unless sql creates an ordinary table.
 func parseDDL(sql string) *tableDDL {
-	tokens := sqltext.Syntax{}.Scan(sql)
+	tokens := sqllex.SQLite.Scan(sql)
 	if !tokens.At(1).Is("table") {
 		return nil
 	}
@@ -37,7 +37,7 @@ func parseDDL(sql string) *tableDDL {
 }
 
 // column returns the definition of a column, or nil.
-func (d *tableDDL) column(name string) sqltext.Tokens {
+func (d *tableDDL) column(name string) sqllex.Tokens {
 	for _, c := range d.columns {
 		if c.At(0).Text == name || asciiLower(c.At(0).Text) == name {
 			return c
@@ -57,12 +57,12 @@ func asciiLower(s string) string {
 
 // option returns the index of a keyword in tail, or -1.
 func (d *tableDDL) option(keyword string) int {
-	return slices.IndexFunc(d.tail, func(t sqltext.Token) bool { return t.Is(keyword) })
+	return slices.IndexFunc(d.tail, func(t sqllex.Token) bool { return t.Is(keyword) })
 }
 
 // has reports whether a column or constraint contains a keyword.
 func (d *tableDDL) has(keyword string) bool {
-	contains := func(item sqltext.Tokens) bool { return item.Find(keyword) < len(item) }
+	contains := func(item sqllex.Tokens) bool { return item.Find(keyword) < len(item) }
 	return slices.ContainsFunc(d.columns, contains) || slices.ContainsFunc(d.constraints, contains)
 }
 
@@ -83,10 +83,10 @@ func (d *tableDDL) apply(edits ...edit) string {
 	return out.String() + d.sql[at:]
 }
 
-func end(item sqltext.Tokens) int { return item.At(len(item) - 1).End }
+func end(item sqllex.Tokens) int { return item.At(len(item) - 1).End }
 
 // removeClause removes the column constraint of n keywords that starts at the i-th token, with its modifiers.
-func removeClause(column sqltext.Tokens, i, n int) edit {
+func removeClause(column sqllex.Tokens, i, n int) edit {
 	for {
 		switch next := column.At(i + n); {
 		case next.Is("asc", "desc", "autoincrement"):
@@ -100,7 +100,7 @@ func removeClause(column sqltext.Tokens, i, n int) edit {
 }
 
 // removeConstraints removes the table constraints for which remove returns true.
-func (d *tableDDL) removeConstraints(remove func(sqltext.Tokens) bool) (edits []edit) {
+func (d *tableDDL) removeConstraints(remove func(sqllex.Tokens) bool) (edits []edit) {
 	previous := d.columns[len(d.columns)-1]
 	for _, c := range d.constraints {
 		if remove(c) {
@@ -132,7 +132,7 @@ func (d *tableDDL) withNotNull(name string, notNull bool) string {
 }
 
 func (d *tableDDL) withoutKey() string {
-	edits := d.removeConstraints(func(c sqltext.Tokens) bool { return c.Find("primary") < len(c) })
+	edits := d.removeConstraints(func(c sqllex.Tokens) bool { return c.Find("primary") < len(c) })
 	for _, c := range d.columns {
 		if i := c.Find("primary"); i < len(c) {
 			edits = append(edits, removeClause(c, i, 2))
@@ -155,10 +155,10 @@ func (d *tableDDL) withKey(names []string) string {
 
 // withoutConstraintsOn removes the unique constraints and the foreign keys that include a column.
 func (d *tableDDL) withoutConstraintsOn(name string) string {
-	edits := d.removeConstraints(func(c sqltext.Tokens) bool {
+	edits := d.removeConstraints(func(c sqllex.Tokens) bool {
 		columns, _ := c.Group()
 		return c.Find("unique", "foreign") < len(c) &&
-			slices.ContainsFunc(columns, func(t sqltext.Token) bool { return asciiLower(t.Text) == asciiLower(name) })
+			slices.ContainsFunc(columns, func(t sqllex.Token) bool { return asciiLower(t.Text) == asciiLower(name) })
 	})
 	c := d.column(name)
 	if i := c.Find("unique"); i < len(c) {

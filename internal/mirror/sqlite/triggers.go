@@ -5,8 +5,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/gesta-db/gesta/internal/connector/sqllex"
 	"github.com/gesta-db/gesta/internal/mirror"
-	"github.com/gesta-db/gesta/internal/mirror/sqltext"
 	sink "github.com/gesta-db/gesta/internal/subscription/sink/sqlite"
 )
 
@@ -30,7 +30,7 @@ func (dialect) SuspendTriggers(ctx context.Context, s *sink.Session, _ []*mirror
 		return slices.ContainsFunc(names, func(row []string) bool { return strings.EqualFold(row[0], table) })
 	}
 	for _, trigger := range triggers {
-		if interferes(sqltext.Syntax{}.Scan(trigger[1]), mirrored(trigger[2]), mirrored) {
+		if interferes(sqllex.SQLite.Scan(trigger[1]), mirrored(trigger[2]), mirrored) {
 			if err := s.Exec(ctx, "drop trigger "+sink.Quote(trigger[0])); err != nil {
 				return err
 			}
@@ -41,7 +41,7 @@ func (dialect) SuspendTriggers(ctx context.Context, s *sink.Session, _ []*mirror
 }
 
 // interferes reports whether a trigger writes to a mirrored table, or skips a write to one.
-func interferes(trigger sqltext.Tokens, onMirrored bool, mirrored func(string) bool) bool {
+func interferes(trigger sqllex.Tokens, onMirrored bool, mirrored func(string) bool) bool {
 	body := trigger[trigger.Find("begin"):]
 	for i, t := range body {
 		table := i + 1

@@ -22,6 +22,9 @@ func joinFields(fields []mirror.Field, first int, format, separator string) stri
 // matching returns the condition that the fields equal the first parameters exactly. The comparison with the column's
 // own collation can use an index.
 func matching(fields []mirror.Field) string {
+	if len(fields) == 0 {
+		return "1"
+	}
 	names, parameters := joinFields(fields, 1, "%[1]s", ", "), joinFields(fields, 1, "?%[2]d", ", ")
 	return fmt.Sprintf("(%s) is (%s) and (%s) is (%[2]s)", names, parameters, joinFields(fields, 1, "%[1]s collate binary", ", "))
 }

@@ -61,6 +61,9 @@ type Column struct {
 	// NotNull is set if the column has a NOT NULL constraint. A source that lags reads it from a newer catalog, so
 	// older rows can still contain NULL.
 	NotNull bool `json:"not_null,omitempty"`
+	// Initial is the Value of the column in the rows that existed when it was added, or empty for NULL. If it is set, no
+	// snapshot need follow.
+	Initial string `json:"initial,omitempty"`
 	// Number is the source database's stable ID of the column, or 0. Only the source uses it.
 	Number int `json:"number,omitempty"`
 	// Formerly is the name of a renamed column in the previous version. The source clears it when it assigns ID.

@@ -1,5 +1,10 @@
 package tabledef
 
+import (
+	"reflect"
+	"slices"
+)
+
 // Kind is a class of column types whose values have the same format in row events.
 type Kind string
 
@@ -49,6 +54,19 @@ type Type struct {
 	Padded  bool     `json:"padded,omitempty"`
 	Labels  []string `json:"labels,omitempty"`
 	Element *Type    `json:"element,omitempty"`
+	// MoneyScale is the number of fractional digits of PostgreSQL's money, if its values are in the format of the
+	// source's locale. It is nil for the format of the C locale.
+	MoneyScale *int `json:"money_scale,omitempty"`
+}
+
+// Equal reports whether two types have the same JSON form, in which an empty list of labels equals none.
+func (t *Type) Equal(other *Type) bool {
+	if t == nil || other == nil {
+		return t == other
+	}
+	x, y := *t, *other
+	x.Labels, y.Labels, x.Element, y.Element = nil, nil, nil, nil
+	return reflect.DeepEqual(&x, &y) && slices.Equal(t.Labels, other.Labels) && t.Element.Equal(other.Element)
 }
 
 // MetadataColumnText is the metadata entry of a row event that resolves ambiguous JSON values. It is a JSON object that
@@ -59,3 +77,12 @@ const MetadataColumnText = "column_text"
 // MetadataColumnTextBefore is like MetadataColumnText, which describes data.after, but describes data.before. Only the
 // events of a table without a key have it.
 const MetadataColumnTextBefore = "column_text_before"
+
+// Document returns the document that the text of a JSONText value stands for. When a NOT NULL column is added, MariaDB
+// fills it with the empty string, where MySQL uses null.
+func Document(text []byte) []byte {
+	if len(text) == 0 {
+		return []byte("null")
+	}
+	return text
+}

@@ -44,7 +44,9 @@ func canonicalizerOf(t *tabledef.Type) (canonicalizer, error) {
 	case tabledef.Float:
 		return scalar(func(dst, s []byte) []byte { return appendFloat(dst, s, t.Bits) }), nil
 	case tabledef.Text, tabledef.Enum, tabledef.Other:
-		if t.Padded {
+		if t.IsMoney() { // a copy has the source's digits, but can have another locale
+			return scalar(func(dst, s []byte) []byte { return appendText(dst, tabledef.ParseMoney(s, 0)) }), nil
+		} else if t.Padded {
 			return scalar(func(dst, s []byte) []byte { return appendText(dst, bytes.TrimRight(s, " ")) }), nil
 		}
 		return scalar(appendText), nil
@@ -55,7 +57,7 @@ func canonicalizerOf(t *tabledef.Type) (canonicalizer, error) {
 	case tabledef.TimestampTZ:
 		return scalar(appendInstant), nil
 	case tabledef.JSONText:
-		return scalar(appendDocument), nil
+		return scalar(func(dst, s []byte) []byte { return appendDocument(dst, tabledef.Document(s)) }), nil
 	case tabledef.Set:
 		return scalar(appendSet), nil
 	}

@@ -1,7 +1,6 @@
 package cdc
 
 import (
-	"reflect"
 	"slices"
 
 	"github.com/gesta-db/gesta/internal/mirror/tabledef"
@@ -54,19 +53,9 @@ func (r *Events) shapeOf(rel *Relation, t *Table) *tabledef.Table {
 func sameShape(a, b *tabledef.Table) bool {
 	return a == b || a.Schema == b.Schema && a.Name == b.Name && a.DefaultSchema == b.DefaultSchema && a.Dropped == b.Dropped &&
 		slices.Equal(a.Key, b.Key) && slices.EqualFunc(a.Columns, b.Columns, func(x, y tabledef.Column) bool {
-		return x.Name == y.Name && x.NotNull == y.NotNull && sameType(&x.Type, &y.Type) &&
+		return x.Name == y.Name && x.NotNull == y.NotNull && x.Type.Equal(&y.Type) &&
 			(x.Number == 0 || y.Number == 0 || x.Number == y.Number && a.SourceID == b.SourceID)
 	})
-}
-
-// sameType reports whether two types have the same JSON form, in which an empty list of labels equals none.
-func sameType(a, b *tabledef.Type) bool {
-	if a == nil || b == nil {
-		return a == b
-	}
-	x, y := *a, *b
-	x.Labels, y.Labels, x.Element, y.Element = nil, nil, nil, nil
-	return reflect.DeepEqual(&x, &y) && slices.Equal(a.Labels, b.Labels) && sameType(a.Element, b.Element)
 }
 
 // addsColumnNumbers reports whether a shape has a column number that an otherwise equal definition lacks.
