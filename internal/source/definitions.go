@@ -4,8 +4,10 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"slices"
 	"strings"
 	"sync"
+	"time"
 
 	"github.com/gesta-db/gesta/api/eventwire"
 	"github.com/gesta-db/gesta/internal/base/errs"
@@ -142,4 +144,34 @@ func definitionsSize(tables []*tabledef.Table) (n int) {
 		n += eventBytes + len(t.Columns)*columnBytes
 	}
 	return n
+}
+
+// featureTimeout limits the wait for the cluster's feature level.
+const featureTimeout = 10 * time.Second
+
+// definitionsSuffice implements Environment.DefinitionsSuffice. Only mirrors apply definitions to existing rows.
+func (m *Sources) definitionsSuffice(topic string) bool {
+	for _, kind := range []string{resource.KindSubscription, resource.KindSource, resource.KindView} {
+		all, _, _ := m.opts.Resources(kind)
+		if slices.ContainsFunc(all, func(r resource.Resource) bool { return needsRows(&r, topic) }) {
+			return false
+		}
+	}
+	ctx, cancel := context.WithTimeout(context.Background(), featureTimeout)
+	defer cancel()
+	return m.opts.AllowInitialValues != nil && m.opts.AllowInitialValues(ctx) == nil
+}
+
+// needsRows reports whether a resource other than a mirror may read a topic.
+func needsRows(r *resource.Resource, topic string) bool {
+	switch r.Kind {
+	case resource.KindSubscription:
+		s, err := r.Subscription()
+		return err != nil || s.Reads(topic) && !s.IsMirror()
+	case resource.KindSource:
+		s, err := r.Source()
+		return err != nil || s.Events != nil && s.Events.Reads(topic)
+	}
+	v, err := r.View()
+	return err != nil || v.Topic == topic
 }

@@ -38,6 +38,8 @@ type Column struct {
 	Number int
 	// Formerly is the column's name in the table's previous definition, if the column has been renamed since.
 	Formerly string
+	// Initial is the text of the column's value in the rows that existed when it was added, if that is known and not NULL.
+	Initial []byte
 }
 
 // The kinds of cells.

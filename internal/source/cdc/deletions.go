@@ -2,10 +2,12 @@ package cdc
 
 import (
 	"context"
+	"fmt"
 	"iter"
 	"maps"
 	"math"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/gesta-db/gesta/internal/resource"
@@ -233,3 +235,30 @@ func (t *Table) KeyTexts(key string) []string {
 }
 
 var keyUnescapes = strings.NewReplacer("%2F", "/", "%25", "%")
+
+// maxUnconfirmedDeletes is the number of rows that a resync may always delete without an operator's confirmation.
+const maxUnconfirmedDeletes = 1000
+
+// CheckMassDeletion stops the source until an operator confirms if DeleteStale would delete more rows than the table
+// contains. table is its quoted name. Committed entities are deleted without a confirmation.
+func (s *Streams) CheckMassDeletion(ctx context.Context, rel *Relation, since uint64, table string, query func(sql string) ([][]string, error)) error {
+	stale := 0
+	for _, err := range s.Stale(ctx, rel, since) {
+		if err != nil {
+			return err
+		}
+		stale++
+	}
+	if stale <= maxUnconfirmedDeletes || len(s.Events.source.Committed) > 0 {
+		return nil
+	}
+	all, err := query(fmt.Sprintf("select count(*) from (select 1 from %s limit %d) r", table, stale))
+	if err != nil {
+		return err
+	}
+	if found, err := strconv.Atoi(all[0][0]); err != nil || found >= stale {
+		return err
+	}
+	return &source.StopError{Message: fmt.Sprintf("the resync of %s.%s found %s rows and would delete %d previously captured rows. If this is expected, "+
+		"resume the source with --accept-history; otherwise check that it connects to the right database", rel.Schema, rel.Table, all[0][0], stale)}
+}

@@ -191,9 +191,9 @@ func (d *Database) Excludes(rel *Relation, column string) bool {
 
 // refersTo reports whether an entry of exclude_columns refers to the given column.
 func (d *Database) refersTo(name string, rel *Relation, column string) bool {
-	at := max(strings.LastIndexByte(name, '.'), 0)
-	schema, table := d.Split(name[:at])
-	return d.matches(schema, rel.Schema) && d.matches(table, rel.Table) && d.sameName(name[at+1:], column)
+	qualified, listed := resource.SplitColumn(name)
+	schema, table := d.Split(qualified)
+	return d.matches(schema, rel.Schema) && d.matches(table, rel.Table) && d.sameName(listed, column)
 }
 
 func (d *Database) sameName(a, b string) bool {
@@ -220,12 +220,12 @@ func (d *Database) isDefaultSchema(schema string) bool {
 func (d *Database) CheckExcluded(all []*Relation) (notes []string, err error) {
 	var unknown source.UnknownColumns
 	for _, name := range d.Excluded {
-		prefix, column := name[:strings.LastIndexByte(name, '.')+1], name[strings.LastIndexByte(name, '.')+1:]
+		_, column := resource.SplitColumn(name)
 		var candidates []string // the columns of the entry's table
 		found := false
 		for _, rel := range all {
 			for _, c := range rel.Columns {
-				if d.refersTo(prefix+c.Name, rel, c.Name) {
+				if d.refersTo(name, rel, column) {
 					candidates = append(candidates, c.Name)
 				}
 				if !d.refersTo(name, rel, c.Name) {

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/gesta-db/gesta/internal/resource"
 	"github.com/gesta-db/gesta/internal/source"
 )
 
@@ -16,7 +17,7 @@ func (d *Database) ExcludedNames(schema, table string) (names []string) {
 	}
 	rel := &Relation{Schema: schema, Table: table}
 	for _, entry := range d.Excluded {
-		name := entry[strings.LastIndexByte(entry, '.')+1:]
+		_, name := resource.SplitColumn(entry)
 		if !d.refersTo(entry, rel, name) {
 			continue
 		}
@@ -125,7 +126,10 @@ func (d *Database) CheckNewColumns(schema, table string, added, renamed []string
 	rel := &Relation{Schema: schema, Table: table}
 	for _, column := range added {
 		same := func(name string) bool { return d.sameName(name, column) }
-		listed := func(entry string) bool { return same(entry[strings.LastIndexByte(entry, '.')+1:]) }
+		listed := func(entry string) bool {
+			_, name := resource.SplitColumn(entry)
+			return same(name)
+		}
 		if (slices.ContainsFunc(d.Excluded, listed) || slices.ContainsFunc(renamed, same)) && !d.Excludes(rel, column) {
 			return &source.StopError{Message: fmt.Sprintf("column %[3]s of %[1]s.%[2]s is new to the source and is named like an "+
 				"excluded column, so it may hold excluded data. Add %[1]s.%[2]s.%[3]s to exclude_columns, or the table to "+

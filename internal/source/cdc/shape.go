@@ -2,6 +2,7 @@ package cdc
 
 import (
 	"slices"
+	"unicode/utf8"
 
 	"github.com/gesta-db/gesta/internal/mirror/tabledef"
 )
@@ -36,7 +37,8 @@ func (r *Events) shapeOf(rel *Relation, t *Table) *tabledef.Table {
 		if t.columns[i].excluded {
 			continue
 		}
-		shape.Columns = append(shape.Columns, tabledef.Column{Name: c.Name, Type: c.SQLType, NotNull: c.NotNull, Number: c.Number, Formerly: c.Formerly})
+		shape.Columns = append(shape.Columns, tabledef.Column{Name: c.Name, Type: c.SQLType, NotNull: c.NotNull, Number: c.Number, Formerly: c.Formerly,
+			Initial: initialValue(c, t.columns[i].codec)})
 		if c.Number != 0 {
 			shape.SourceID = rel.ID
 		}
@@ -46,6 +48,18 @@ func (r *Events) shapeOf(rel *Relation, t *Table) *tabledef.Table {
 	}
 	slices.SortStableFunc(shape.Key, func(a, b string) int { return slices.Index(rel.KeyOrder, a) - slices.Index(rel.KeyOrder, b) })
 	return shape
+}
+
+// maxInitialBytes limits the size of an initial value in a definition.
+const maxInitialBytes = 4096
+
+// initialValue returns the value for tabledef.Column.Initial, or "" if a definition cannot carry it.
+func initialValue(c *Column, codec Codec) string {
+	documents := c.SQLType.Element != nil && c.SQLType.Element.Kind == tabledef.JSON // see MetadataColumnText
+	if c.Initial == nil || len(c.Initial) > maxInitialBytes || !utf8.Valid(c.Initial) || documents {
+		return ""
+	}
+	return string(codec.Append(nil, c.Initial))
 }
 
 // sameShape reports whether two shapes or definitions describe a table in the same way. A column number of 0 is
@@ -92,6 +106,9 @@ func nextVersion(previous, shape *tabledef.Table) *tabledef.Table {
 			if c.ID != 0 || old == nil || taken[old.ID] || sameTable && c.Number != 0 && old.Number != 0 && c.Number != old.Number {
 				continue
 			}
+			if c.Initial = ""; c.Type.Native == old.Type.Native || c.Type.Kind == tabledef.Text && old.Type.Kind == tabledef.Text {
+				c.Initial = old.Initial
+			}
 			if c.ID, taken[old.ID] = old.ID, true; sameTable && c.Number == 0 {
 				c.Number = old.Number
 			}
@@ -105,6 +122,9 @@ func nextVersion(previous, shape *tabledef.Table) *tabledef.Table {
 		if c.Formerly = ""; c.ID == 0 {
 			next.LastID++
 			c.ID = next.LastID
+		}
+		if previous.Version == 0 { // no rows precede the columns
+			c.Initial = ""
 		}
 	}
 	return &next

@@ -1,9 +1,12 @@
 package mysql
 
 import (
+	"cmp"
 	"regexp"
 	"slices"
 	"strings"
+
+	"github.com/gesta-db/gesta/internal/connector/sqllex"
 )
 
 // This file decides whether an ALTER TABLE statement leaves existing rows unchanged. It recognizes only the clauses
@@ -11,69 +14,20 @@ import (
 
 // alteration holds the clauses that leave rows unchanged only under conditions that the statement does not show.
 type alteration struct {
-	added    []string     // nullable columns without a default, in lower case
+	added    []string     // new columns, in lower case
 	modified []definition // columns that are redefined under the same name
 	unique   bool         // a unique index is added
+	// filled lists the new columns that get a value in the existing rows. Like a rename, that needs no snapshot only if
+	// the table's definition can express it; see alterDefinition.
+	filled  []definition
+	renamed bool
 }
 
 // definition is a column definition in a statement.
 type definition struct {
 	name, typ string // in lower case, and typ in the notation of information_schema
 	notNull   bool
-}
-
-// clauses splits the rest of a statement at the commas outside of parentheses.
-func (s *statement) clauses() (all []*statement) {
-	depth, start := 0, 0
-	for i, word := range s.words {
-		switch {
-		case word == "(":
-			depth++
-		case word == ")":
-			depth--
-		case word == "," && depth == 0:
-			all, start = append(all, &statement{s.words[start:i], s.schema}), i+1
-		}
-	}
-	return append(all, &statement{s.words[start:], s.schema})
-}
-
-// acceptAny consumes the next token if it is one of words.
-func (s *statement) acceptAny(words ...string) bool {
-	return slices.ContainsFunc(words, func(word string) bool { return s.accept(word) })
-}
-
-// contains reports whether a keyword occurs in the rest of the statement.
-func (s *statement) contains(keyword string) bool {
-	return slices.ContainsFunc(s.words, func(word string) bool { return strings.EqualFold(word, keyword) })
-}
-
-// next consumes a token and returns it in lower case, or "" at the end.
-func (s *statement) next() (word string) {
-	if len(s.words) > 0 {
-		word, s.words = strings.ToLower(s.words[0]), s.words[1:]
-	}
-	return word
-}
-
-// group consumes a parenthesized group and returns its contents. It returns nil if none follows.
-func (s *statement) group() *statement {
-	if len(s.words) == 0 || s.words[0] != "(" {
-		return nil
-	}
-	depth := 0
-	for i, word := range s.words {
-		if word == "(" {
-			depth++
-		} else if word == ")" {
-			if depth--; depth == 0 {
-				inner := &statement{s.words[1:i], s.schema}
-				s.words = s.words[i+1:]
-				return inner
-			}
-		}
-	}
-	return nil
+	initial   sqllex.Tokens // the default of a new column
 }
 
 // parse records one clause, and reports whether it is known to leave existing rows unchanged.
@@ -97,8 +51,9 @@ func (a *alteration) parse(s *statement) bool {
 	case s.accept("change"):
 		s.accept("column")
 		s.accept("if", "exists")
-		from := s.column()
-		return s.column() == from && a.parseModify(from, s)
+		from, to := s.column(), s.column()
+		a.renamed = a.renamed || from != to
+		return a.parseModify(to, s)
 	case s.accept("alter"):
 		if s.acceptAny("index", "key", "check", "constraint") {
 			return true
@@ -107,6 +62,9 @@ func (a *alteration) parse(s *statement) bool {
 		s.accept("if", "exists")
 		s.column()
 		return s.accept("drop", "default") || s.accept("set") && s.acceptAny("default", "visible", "invisible")
+	case s.accept("rename", "column"):
+		a.renamed = true
+		return true
 	case s.accept("rename"):
 		return s.acceptAny("index", "key")
 	case s.acceptAny("enable", "disable"):
@@ -125,7 +83,7 @@ func (s *statement) harmlessOptions() bool {
 		switch {
 		case s.accept("force"), s.accept("with", "validation"):
 		case s.accept("engine"):
-			if s.accept("="); !s.acceptAny("innodb", "`innodb") {
+			if s.accept("="); !strings.EqualFold(s.next(), "innodb") {
 				return false
 			}
 		case s.acceptAny("algorithm", "lock", "comment", "auto_increment", "row_format", "key_block_size", "compression",
@@ -161,13 +119,16 @@ func (a *alteration) parseAdd(s *statement) bool {
 	if list := s.group(); list != nil {
 		return len(s.words) == 0 && !slices.ContainsFunc(list.clauses(), func(c *statement) bool { return !a.parseAdd(c) })
 	}
-	a.added = append(a.added, s.column())
-	typ, nullable := s.columnType(), false
+	d, nullable := definition{name: s.column(), typ: s.columnType()}, false
 	for len(s.words) > 0 {
 		switch {
+		case s.accept("not", "null"):
+			d.notNull = true
 		case s.accept("null"):
 			nullable = true
 		case s.accept("default", "null"), s.acceptAny("zerofill", "binary", "precision"), s.commonAttribute():
+		case s.accept("default"):
+			d.initial = s.defaultValue()
 		case s.accept("character", "set"), s.acceptAny("charset", "collate", "srid"):
 			s.next()
 		case s.accept("unique"):
@@ -176,8 +137,24 @@ func (a *alteration) parseAdd(s *statement) bool {
 			return false
 		}
 	}
+	if a.added = append(a.added, d.name); d.notNull || d.initial != nil {
+		a.filled = append(a.filled, d)
+	}
 	// SERIAL implies AUTO_INCREMENT. Without explicit_defaults_for_timestamp, TIMESTAMP implies NOT NULL.
-	return typ != "serial" && (nullable || !strings.HasPrefix(typ, "timestamp"))
+	return d.typ != "serial" && (nullable || !strings.HasPrefix(d.typ, "timestamp"))
+}
+
+// defaultValue consumes the value after DEFAULT or ON UPDATE, and returns its tokens.
+func (s *statement) defaultValue() sqllex.Tokens {
+	start := s.words
+	if s.accept("-"); s.group() == nil {
+		s.next()
+		s.group()
+	}
+	if s.accept(".") {
+		s.next()
+	}
+	return start[:len(start)-len(s.words)]
 }
 
 // parseModify parses the new definition of an existing column.
@@ -189,13 +166,7 @@ func (a *alteration) parseModify(name string, s *statement) bool {
 			d.notNull = true
 		case s.accept("null"), s.commonAttribute():
 		case s.accept("default"), s.accept("on", "update"):
-			if s.accept("-"); s.group() == nil {
-				s.next()
-				s.group()
-			}
-			if s.accept(".") {
-				s.next()
-			}
+			s.defaultValue()
 		default:
 			return false
 		}
@@ -207,19 +178,25 @@ func (a *alteration) parseModify(name string, s *statement) bool {
 // commonAttribute consumes a column attribute that never affects values.
 func (s *statement) commonAttribute() bool {
 	if s.acceptAny("comment", "after") {
-		return s.next() != ""
+		s.next()
+		return true
 	}
 	return s.acceptAny("first", "visible", "invisible") || s.accept("check") && s.group() != nil
 }
 
-// columnType consumes a type. The result omits the labels of an ENUM or SET, so it matches no type in the catalog.
+// typeSynonyms maps the names of types to those that the catalog uses.
+var typeSynonyms = map[string]string{"integer": "int", "numeric": "decimal", "bool": "tinyint(1)", "boolean": "tinyint(1)"}
+
+// columnType consumes a type, and returns it in lower case.
 func (s *statement) columnType() string {
-	typ := s.next()
-	if typ == "integer" {
-		typ = "int"
-	}
+	typ := strings.ToLower(s.next())
+	typ = cmp.Or(typeSynonyms[typ], typ)
 	if size := s.group(); size != nil {
-		typ += "(" + strings.Join(size.words, "") + ")"
+		typ += "("
+		for _, t := range size.words {
+			typ += t.Text // labels lose their quotes, so an ENUM or SET matches no type in the catalog
+		}
+		typ += ")"
 	}
 	if s.accept("unsigned") {
 		typ += " unsigned"

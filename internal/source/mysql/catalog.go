@@ -3,11 +3,13 @@ package mysql
 import (
 	"context"
 	"database/sql"
+	"fmt"
 	"maps"
 	"slices"
 	"strconv"
 	"strings"
 
+	"github.com/gesta-db/gesta/internal/connector/sqllex"
 	"github.com/gesta-db/gesta/internal/mirror/tabledef"
 	"github.com/gesta-db/gesta/internal/resource"
 	"github.com/gesta-db/gesta/internal/source/cdc"
@@ -29,6 +31,7 @@ type table struct {
 	problem     error // why the table cannot be captured, if so
 	ignored     bool  // it is a view or a sequence, which patterns do not select
 	partial     bool  // the source's user cannot read some of its columns, which are then missing from columns
+	denied      bool  // the source's user may not see its complete definition
 	mariadb     bool
 	types       declaredTypes
 	foreignKeys []foreignKey
@@ -102,48 +105,40 @@ func (c *catalog) require(found map[string]*table, names []tableName, captured f
 	return nil
 }
 
-// maxNamesPerQuery limits the number of tables in one catalog query.
-const maxNamesPerQuery = 1000
-
 // find looks up selected tables, and returns those that exist by their names in the checkpoint.
 func (c *catalog) find(ctx context.Context, names ...tableName) (map[string]*table, error) {
-	bySchema := map[string][]any{}
-	for _, t := range names {
-		bySchema[t.schema] = append(bySchema[t.schema], t.name)
+	described, err := c.describe(ctx, names)
+	if err != nil {
+		return nil, err
 	}
-	described := map[tableName]*table{}
-	for schema, tables := range bySchema {
-		for some := range slices.Chunk(tables, maxNamesPerQuery) {
-			if err := c.describe(ctx, schema, some, described); err != nil {
-				return nil, err
-			}
-		}
-	}
-	found := map[string]*table{}
+	var tables []*table
+	seen := map[tableName]bool{}
 	for _, name := range names {
-		t, key, listed := described[c.fold(name)], c.nameOf(name), c.lists(name)
-		if other := found[key]; other != nil && c.fold(other.tableName) != c.fold(name) {
-			return nil, stop("tables %s and %s have the same qualified name; add one of them to exclude_tables",
-				quoted(name.schema, name.name), quoted(other.schema, other.name))
-		}
-		if found[key] != nil || t != nil && t.ignored && !listed {
-			continue
-		}
-		visible := t != nil
-		if !visible {
+		t := described[c.fold(name)]
+		if t == nil {
 			t = &table{tableName: name, problem: stop("the source's user cannot read %s; grant select on it", name)}
 		}
-		denied, err := c.inspect(ctx, t)
-		if err != nil {
-			return nil, err
+		if !seen[c.fold(name)] && (!t.ignored || c.lists(name)) {
+			seen[c.fold(name)], tables = true, append(tables, t)
+		}
+	}
+	if err := c.inspect(ctx, tables); err != nil {
+		return nil, err
+	}
+	found := map[string]*table{}
+	for _, t := range tables {
+		key, listed := c.nameOf(t.tableName), c.lists(t.tableName)
+		if other := found[key]; other != nil {
+			return nil, stop("tables %s and %s have the same qualified name; add one of them to exclude_tables",
+				quoted(t.schema, t.name), quoted(other.schema, other.name))
 		}
 		if t.problem == nil && !listed {
 			t.problem = t.checkColumns()
 		}
-		if t.problem == nil && !listed && (denied || t.partial) { // denied also covers invisible columns
+		if t.problem == nil && !listed && (t.denied || t.partial) { // denied also covers invisible columns
 			t.problem = errPartial(t)
 		}
-		if visible || denied && !listed {
+		if described[c.fold(t.tableName)] != nil || t.denied && !listed {
 			found[key] = t
 		}
 	}
@@ -162,25 +157,37 @@ func (c *catalog) findOne(ctx context.Context, name tableName) (*table, error) {
 	return found[c.nameOf(name)], nil
 }
 
-// inspect sets a table's declared types, foreign keys and partial flag, and reports whether the user lacks the
-// privilege to see its complete definition. It uses SHOW CREATE TABLE, because MariaDB's information_schema hides
-// constraints from a user who has only the SELECT privilege. That statement also waits for a DDL statement that is
-// committing, so the server's GTID set afterwards includes every statement that the catalog has shown.
-func (c *catalog) inspect(ctx context.Context, t *table) (denied bool, err error) {
-	all, err := queryRows(ctx, c.sql, "show create table "+quoted(t.schema, t.name))
+// inspect sets the declared types, the foreign keys and the flags denied and partial of tables. It uses SHOW CREATE
+// TABLE, because MariaDB's information_schema hides constraints from a user who has only the SELECT privilege. That
+// statement also waits for a DDL statement that is committing, so the server's GTID set afterwards includes every
+// statement that the catalog has shown.
+func (c *catalog) inspect(ctx context.Context, tables []*table) error {
+	queries := make([]string, len(tables))
+	for i, t := range tables {
+		queries[i] = "show create table " + quoted(t.schema, t.name)
+	}
+	results, err := queryEach(ctx, c.sql, queries)
+	for i := 0; err == nil && i < len(results); i++ {
+		err = c.inspectOne(ctx, tables[i], results[i].rows, results[i].err)
+	}
+	return err
+}
+
+// inspectOne evaluates the result of SHOW CREATE TABLE. It needs further queries only if the user lacks privileges.
+func (c *catalog) inspectOne(ctx context.Context, t *table, all [][]string, err error) error {
 	n := errorNumber(err)
-	if denied = n == errTableDenied || n == errDatabaseDenied; denied { // the user may have privileges on some columns
+	if t.denied = n == errTableDenied || n == errDatabaseDenied; t.denied { // the user may have privileges on some columns
 		all, err = queryRows(ctx, c.sql, foreignKeysSQL, t.schema, t.name)
 	}
 	if err != nil && !tableChanged(err) {
-		return false, err
+		return err
 	}
-	types, incomplete := map[string]string{}, denied
+	types, incomplete := map[string]string{}, t.denied
 	for _, column := range t.columns {
 		types[column.name] = declaredAs(column.typ)
 	}
 	for _, row := range all {
-		s := &statement{tokenize(row[1]), t.schema}
+		s := &statement{sqllex.MySQL.Scan(row[1]), t.schema}
 		s.accept("create", "table")
 		s.table()
 		if s = s.group(); s == nil {
@@ -197,10 +204,10 @@ func (c *catalog) inspect(ctx context.Context, t *table) (denied bool, err error
 	}
 	t.types = newDeclaredTypes(types)
 	if !incomplete || len(t.columns) == 0 {
-		return denied, nil
+		return nil
 	}
 	t.partial, err = c.denies(ctx, t.tableName)
-	return denied, err
+	return err
 }
 
 // foreignKeysSQL returns each foreign key of a table in the form of SHOW CREATE TABLE.
@@ -219,48 +226,68 @@ func (t *table) column(name string) int {
 	return slices.IndexFunc(t.columns, func(c catalogColumn) bool { return strings.EqualFold(c.name, name) })
 }
 
-// describe adds the existing tables among the named ones of a database to into, by folded name.
-func (c *catalog) describe(ctx context.Context, schema string, names []any, into map[tableName]*table) error {
-	where := "table_schema = ? and table_name = ?" // MariaDB reads the whole directory for any other condition
-	if len(names) > 1 {
-		where = "table_schema = ? and table_name in (?" + strings.Repeat(", ?", len(names)-1) + ")"
+// describeSQL lists the tables, columns and unique indexes that match a condition.
+const describeSQL = `select table_schema, table_name, table_type, engine, table_rows from information_schema.tables where %[1]s;
+	select table_schema, table_name, column_name, column_type, data_type, character_set_name, collation_name,
+		column_default is not null and column_default <> 'NULL' or is_nullable = 'NO' or extra like '%%GENERATED%%' and extra not like 'DEFAULT%%' or
+		extra like '%%auto_increment%%', is_nullable = 'YES', column_key = 'PRI' from information_schema.columns where %[1]s order by ordinal_position;
+	select table_schema, table_name, index_name, column_name from information_schema.statistics where non_unique = 0 and %[1]s order by seq_in_index`
+
+// queryCatalog runs describeSQL for tables in one round trip.
+func (c *catalog) queryCatalog(ctx context.Context, names []tableName) (results [3][][]string, err error) {
+	bySchema := map[string][]any{}
+	for _, t := range names {
+		bySchema[t.schema] = append(bySchema[t.schema], t.name)
 	}
-	args := append([]any{schema}, names...)
-	all, err := queryRows(ctx, c.sql, "select table_schema, table_name, table_type, engine, table_rows from information_schema.tables where "+where, args...)
+	var queries []string
+	var args []any
+	for schema, tables := range bySchema {
+		where := "table_schema = ? and table_name = ?" // MariaDB reads the whole directory for any other condition
+		if len(tables) > 1 {
+			where = "table_schema = ? and table_name in (?" + strings.Repeat(", ?", len(tables)-1) + ")"
+		}
+		queries = append(queries, fmt.Sprintf(describeSQL, where))
+		args = append(args, slices.Repeat(append([]any{schema}, tables...), len(results))...)
+	}
+	if len(queries) == 0 {
+		return results, nil
+	}
+	sets, err := querySets(ctx, c.sql, strings.Join(queries, "; "), args...)
+	for i, set := range sets {
+		results[i%len(results)] = append(results[i%len(results)], set...)
+	}
+	return results, err
+}
+
+// describe returns the existing tables among the named ones, by folded name.
+func (c *catalog) describe(ctx context.Context, names []tableName) (map[tableName]*table, error) {
+	results, err := c.queryCatalog(ctx, names)
 	if err != nil {
-		return err
+		return nil, err
 	}
-	found := map[tableName]*table{}
-	for _, row := range all {
+	found, into := map[tableName]*table{}, map[tableName]*table{}
+	for _, row := range results[0] {
 		t := &table{tableName: tableName{row[0], row[1]}, mariadb: c.server.mariadb}
 		t.rows, _ = strconv.ParseUint(row[4], 10, 64)
 		t.problem = t.checkSupported(row[2], row[3])
 		t.ignored = row[2] != "BASE TABLE" && row[2] != "SYSTEM VERSIONED"
 		found[t.tableName] = t
 	}
-	all, err = queryRows(ctx, c.sql, `select table_schema, table_name, column_name, column_type, data_type, character_set_name, collation_name,
-		column_default is not null and column_default <> 'NULL' or is_nullable = 'NO' or extra like '%GENERATED%' and extra not like 'DEFAULT%' or
-		extra like '%auto_increment%', is_nullable = 'YES', column_key = 'PRI' from information_schema.columns where `+where+" order by ordinal_position", args...)
-	if err != nil {
-		return err
-	}
-	for _, row := range all {
-		if t := found[tableName{row[0], row[1]}]; t != nil {
+	for _, row := range results[1] {
+		// Two spellings of a database can return the same column.
+		if t := found[tableName{row[0], row[1]}]; t != nil && !slices.ContainsFunc(t.columns, func(c catalogColumn) bool { return c.name == row[2] }) {
 			t.columns = append(t.columns, catalogColumn{row[2], row[3], strings.ToLower(row[4]), row[5], row[6], row[7] == "1", row[8] == "1", row[9] == "1"})
 		}
 	}
-	all, err = queryRows(ctx, c.sql, "select table_schema, table_name, index_name, column_name from information_schema.statistics "+
-		"where non_unique = 0 and "+where+" order by seq_in_index", args...)
-	if err != nil {
-		return err
-	}
 	indexes := map[tableName]map[string][]string{}
-	for _, row := range all {
+	for _, row := range results[2] {
 		name := tableName{row[0], row[1]}
 		if indexes[name] == nil {
 			indexes[name] = map[string][]string{}
 		}
-		indexes[name][row[2]] = append(indexes[name][row[2]], row[3])
+		if !slices.Contains(indexes[name][row[2]], row[3]) {
+			indexes[name][row[2]] = append(indexes[name][row[2]], row[3])
+		}
 	}
 	for name, t := range found {
 		t.chooseKey(indexes[name])
@@ -272,7 +299,7 @@ func (c *catalog) describe(ctx context.Context, schema string, names []any, into
 			into[c.fold(name)] = t
 		}
 	}
-	return nil
+	return into, nil
 }
 
 // chooseKey sets the table's key from its unique indexes, which map names to columns. Without a primary key, the server

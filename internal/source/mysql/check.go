@@ -30,11 +30,7 @@ func (cn *Connector) Check(ctx context.Context) (notes []string, err error) {
 		}
 		return notes, err
 	}
-	var stopped *source.StopError
-	if err = classify(err, cn.secrets); errors.As(err, &stopped) {
-		return nil, errs.New(errs.Invalid, "%s", stopped.Message)
-	}
-	return notes, err
+	return nil, cdc.CheckError(classify(err, cn.secrets))
 }
 
 // checker runs the checks on a connected feed that has not been opened.

@@ -5,7 +5,6 @@ import (
 	"time"
 
 	"github.com/gesta-db/gesta/internal/base/retry"
-	"github.com/gesta-db/gesta/internal/source"
 	"github.com/gesta-db/gesta/internal/source/cdc"
 )
 
@@ -117,63 +116,19 @@ func (s *snapshotter) write(ctx context.Context, name string, m *tableState, q *
 		return patch{"tables": patch{name: patch{"after": s.streams.ResumeKey(found.rel, key)}}}
 	}
 	w := s.newRowWriter(s.translator)
-	w.progress = func(row []cdc.Cell) patch { return progress(q.keyOf(row)) }
+	w.Progress = func(row []cdc.Cell) patch { return progress(q.keyOf(row)) }
 	for _, row := range found.rows {
-		if err = w.add(ctx, &cdc.Change{Op: cdc.Read, Relation: found.rel, New: row}); err != nil {
+		if err = w.Add(ctx, &cdc.Change{Op: cdc.Read, Relation: found.rel, New: row}); err != nil {
 			return false, err
 		}
 	}
 	s.countRows(name, len(found.rows))
 	if found.last == nil {
-		return true, w.flush(ctx, nil)
+		return true, w.Flush(ctx, nil)
 	}
-	return true, w.flush(ctx, progress(found.last))
+	return true, w.Flush(ctx, progress(found.last))
 }
 
-// rowWriter groups the rows of a snapshot into batches that fit into a commit.
-type rowWriter struct {
-	queue      *cdc.Queue
-	translator cdc.Translator
-	bounds     cdc.Bounds
-	// progress, if set, returns the checkpoint update for a batch that ends with the given row.
-	progress func(row []cdc.Cell) patch
-
-	splitter cdc.Splitter
-	events   []source.Event
-	previous []cdc.Cell
-	at       changePos
-}
-
-func (f *feed) newRowWriter(to cdc.Translator) *rowWriter {
-	commit := f.connector.bounds
-	bounds := cdc.Bounds{Events: min(cdc.SnapshotEvents, commit.Events), Bytes: min(cdc.SnapshotBytes, commit.Bytes)}
-	return &rowWriter{queue: f.queue, translator: to, bounds: bounds}
-}
-
-// add appends the events of a change, and queues the earlier ones if it does not fit into their batch.
-func (w *rowWriter) add(ctx context.Context, c *cdc.Change) (err error) {
-	before := len(w.events)
-	w.events = w.translator.Append(w.events, c, &w.at)
-	if w.splitter.Split(w.events, before, w.bounds) {
-		b := source.Batch{Events: w.events[:before:before]}
-		if w.progress != nil {
-			b.Patch = w.progress(w.previous).Bytes()
-		}
-		w.events = append(make([]source.Event, 0, before+1), w.events[before:]...)
-		_, err = w.queue.Put(ctx, b, 0)
-	}
-	w.previous = c.New
-	return err
-}
-
-// flush queues the remaining events with a checkpoint update, which may be nil.
-func (w *rowWriter) flush(ctx context.Context, update patch) (err error) {
-	b := source.Batch{Events: w.events}
-	if w.events = nil; update != nil {
-		b.ForceCheckpoint, b.Patch = true, update.Bytes()
-	}
-	if len(b.Events) > 0 || b.ForceCheckpoint {
-		_, err = w.queue.Put(ctx, b, 0)
-	}
-	return err
+func (f *feed) newRowWriter(to cdc.Translator) *cdc.RowWriter {
+	return cdc.NewRowWriter(f.queue, to, f.connector.bounds, &changePos{})
 }

@@ -44,7 +44,7 @@ type Connector struct {
 	secrets   redact.Redactor
 	translate func() cdc.Translator
 	written   source.StreamLister // nil if the log cannot be queried
-	failures  repeatedFailure
+	failures  cdc.RepeatedFailure
 }
 
 // New returns the connector for a source.

@@ -46,6 +46,8 @@ func (o *outcome) set(section, name string, value any) {
 type namedEffect struct {
 	effect
 	name string
+	// defined is the result of alterDefinition.
+	defined bool
 }
 
 // applyStatement determines the effect of a statement on the captured tables. The catalog can be ahead of the
@@ -86,13 +88,13 @@ func (s *schemaTracker) selected(all []effect) (named []namedEffect) {
 	for _, e := range all {
 		if name := s.catalog.nameOf(e.table); name != "" {
 			if s.checkpoint.Tables[name] != nil || !e.written && e.kind != tableTruncated {
-				named = append(named, namedEffect{e, name})
+				named = append(named, namedEffect{effect: e, name: name})
 			}
 		} else if database := s.catalog.fold(e.table); e.dropped && database.name == "" {
 			maps.DeleteFunc(s.uncaptured, func(t tableName, _ string) bool { return t.schema == database.schema })
 			for name, t := range s.tracked {
 				if e.table = t.tableName; s.catalog.fold(e.table).schema == database.schema {
-					named = append(named, namedEffect{e, name})
+					named = append(named, namedEffect{effect: e, name: name})
 				}
 			}
 		}
@@ -176,7 +178,9 @@ func (s *schemaTracker) applyNamed(named []namedEffect, found map[string]*table,
 		case t != nil && t.problem != nil:
 			s.uncaptured[s.catalog.fold(e.table)] = t.problem.Error()
 		case t != nil || captured || e.created || e.from.name != "":
-			s.renameColumns(&e, o)
+			if e.defined = s.alterDefinition(&e, t, o); !e.defined && (e.alter.renamed || len(e.alter.filled) > 0) {
+				e.reason = cmp.Or(e.reason, reasonAltered)
+			}
 			s.redefine(&e, t, types[i], o)
 			read.tables = append(read.tables, readTable{e.name, s.generation, t})
 		}
@@ -220,8 +224,12 @@ func (s *schemaTracker) redefine(e *namedEffect, t *table, types declaredTypes, 
 		*now = *was
 	} else {
 		now, tracked.tableName, tracked.rows = s.connector.stateOf(t, s.cascades), t.tableName, t.rows
-		now.inherit(was, slices.Collect(maps.Keys(e.renames)))
-		reason = cmp.Or(reason, e.alter.changesRows(now.Dropped, t), was.changed(now, t))
+		base := was
+		if e.defined {
+			base = was.altered(&e.effect, t)
+		}
+		now.inherit(base, slices.Collect(maps.Keys(e.renames)))
+		reason = cmp.Or(reason, e.alter.changesRows(now.Dropped, t), base.changed(now, t))
 	}
 	now.Types, tracked.version, tracked.described, tracked.describedAt = types, s.generation, t, time.Now()
 	s.tracked[e.name] = tracked

@@ -1,10 +1,8 @@
 package mysql
 
 import (
-	"cmp"
 	"context"
 	"slices"
-	"strings"
 
 	"github.com/gesta-db/gesta/internal/mirror/tabledef"
 	"github.com/gesta-db/gesta/internal/source"
@@ -127,32 +125,4 @@ func (s *schemaTracker) dropListed(ctx context.Context, named []namedEffect) (er
 		_, err = s.queue.Put(ctx, b, 0)
 	}
 	return err
-}
-
-// renameColumns adds to o a table's latest definition with the column renames of a statement. It is committed with the
-// statement's position, so the columns keep their IDs whatever follows. The caller holds merger.mu.
-func (s *schemaTracker) renameColumns(e *namedEffect, o *outcome) {
-	latest := s.latest(e.name)
-	if latest == nil || latest.Dropped || len(e.newNames) == 0 {
-		return
-	}
-	shape, names, taken := *latest, map[string]string{}, map[string]bool{}
-	for _, to := range e.newNames {
-		taken[strings.ToLower(to)] = true
-	}
-	shape.Columns, shape.Key = nil, nil
-	for _, c := range latest.Columns {
-		to, renamed := e.newNames[strings.ToLower(c.Name)]
-		if !renamed && taken[strings.ToLower(c.Name)] {
-			continue // dropped by the same statement
-		}
-		names[c.Name] = cmp.Or(to, c.Name)
-		shape.Columns = append(shape.Columns, tabledef.Column{Name: names[c.Name], Formerly: c.Name, Type: c.Type, NotNull: c.NotNull})
-	}
-	for _, name := range latest.Key {
-		if names[name] != "" {
-			shape.Key = append(shape.Key, names[name])
-		}
-	}
-	o.tables = append(o.tables, &shape)
 }

@@ -3,7 +3,6 @@ package mysql
 import (
 	"context"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 
@@ -75,8 +74,9 @@ func (s *snapshotter) finishSnapshot(ctx context.Context, name string, m *tableS
 		s.merger.mu.Lock()
 		current, explained := s.checkpoint.Tables[name] == m, m.Explained
 		s.merger.mu.Unlock()
-		if err == nil && current && !explained {
-			err = s.checkMassDeletion(ctx, of, since)
+		if err == nil && current && !explained && !s.accepted {
+			query := func(sql string) ([][]string, error) { return queryRows(ctx, s.sql, sql) }
+			err = s.streams.CheckMassDeletion(ctx, of, since, quoted(of.Schema, of.Table), query)
 		}
 		if err == nil && current {
 			err = s.streams.DeleteStale(ctx, of, since, s.translator, &changePos{})
@@ -118,31 +118,4 @@ func (s *snapshotter) finishSnapshot(ctx context.Context, name string, m *tableS
 	}
 	_, err := s.queue.Put(ctx, checkpointBatch(update), 0)
 	return err
-}
-
-// maxUnconfirmedDeletes is the number of rows that a resync may always delete without an operator's confirmation.
-const maxUnconfirmedDeletes = 1000
-
-// checkMassDeletion stops the source until an operator confirms if the resync would delete more rows than the table
-// contains.
-func (s *snapshotter) checkMassDeletion(ctx context.Context, of *cdc.Relation, since uint64) error {
-	dropped := 0
-	for _, err := range s.streams.Stale(ctx, of, since) {
-		if err != nil {
-			return err
-		}
-		dropped++
-	}
-	if dropped <= maxUnconfirmedDeletes || s.accepted || len(s.connector.resource.Committed) > 0 { // Committed never asks
-		return nil
-	}
-	all, err := queryRows(ctx, s.sql, "select count(*) from (select 1 from "+quoted(of.Schema, of.Table)+" limit "+strconv.Itoa(dropped)+") r")
-	if err != nil {
-		return err
-	}
-	if there, err := strconv.Atoi(all[0][0]); err != nil || there >= dropped {
-		return err
-	}
-	return stop("the resync of %s.%s found %s rows and would delete %d previously captured rows. If this is expected, "+
-		"resume the source with --accept-history; otherwise check that it connects to the right database", of.Schema, of.Table, all[0][0], dropped)
 }

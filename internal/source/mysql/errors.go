@@ -12,6 +12,7 @@ import (
 	"github.com/gesta-db/gesta/internal/base/redact"
 	"github.com/gesta-db/gesta/internal/base/redact/sensitive"
 	"github.com/gesta-db/gesta/internal/source"
+	"github.com/gesta-db/gesta/internal/source/cdc"
 )
 
 // gap returns a *source.GapError, which stops the source because changes may have been lost. A resync repairs it.
@@ -75,9 +76,7 @@ var permanentErrors = []int{1044, 1045, 1049, 1095, 1142, 1143, 1227, 1370, 1698
 
 // classify converts an error into a *source.GapError, a *source.StopError or a transient error, with secrets redacted.
 func classify(err error, secrets redact.Redactor) error {
-	var lost *source.GapError
-	var stopped *source.StopError
-	if err == nil || errors.As(err, &lost) || errors.As(err, &stopped) || errors.Is(err, source.ErrReopen) {
+	if cdc.IsClassified(err) {
 		return err
 	}
 	text := secrets.Redact(strings.ReplaceAll(err.Error(), "\n", "; "))
@@ -92,37 +91,10 @@ func classify(err error, secrets redact.Redactor) error {
 	return errors.New(text)
 }
 
-// classify classifies an error for this source. A gap in an outbox cannot be repaired by a resync.
+// classify classifies an error for this source.
 func (cn *Connector) classify(err error) error {
-	var lost *source.GapError
-	if err = classify(err, cn.secrets); cn.outbox && errors.As(err, &lost) {
-		return &source.GapError{Message: lost.Message + ". An outbox cannot be resynced because its earlier rows have been deleted; an operator must resume the source"}
+	if err = classify(err, cn.secrets); cn.outbox {
+		return cdc.ForOutbox(err)
 	}
 	return err
-}
-
-// maxFailures is how often a feed may fail identically at the same position before the source stops.
-const maxFailures = 3
-
-// repeatedFailure tracks how the most recent feeds failed. Only one feed uses it at a time.
-type repeatedFailure struct {
-	position, text string
-	count          int
-}
-
-// check returns a feed's error. It converts the error into a *source.StopError if the server keeps failing to send the
-// binlog at the same position.
-func (f *repeatedFailure) check(at string, err error, number int) error {
-	var lost *source.GapError
-	var stopped *source.StopError
-	if err == nil || number != errBinlogRead || errors.As(err, &lost) || errors.As(err, &stopped) || strings.Contains(err.Error(), "same server") {
-		return err
-	}
-	if f.position != at || f.text != err.Error() {
-		*f = repeatedFailure{position: at, text: err.Error()}
-	}
-	if f.count++; f.count < maxFailures {
-		return err
-	}
-	return stop("the database repeatedly fails to send the changes after %s: %s. Fix the problem upstream, or resync the source to skip them", at, f.text)
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"database/sql"
 	"errors"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -87,7 +88,8 @@ func (f *feed) begin(ctx context.Context, schema *schemaTracker) {
 			err = cause
 		}
 		cancel(err)
-		f.queue.End(f.connector.failures.check(f.position.String(), f.connector.classify(err), errorNumber(err)))
+		streamFailed := errorNumber(err) == errBinlogRead && !strings.Contains(err.Error(), "same server")
+		f.queue.End(f.connector.failures.Check(f.position.String(), f.connector.classify(err), streamFailed))
 	})
 }
 

@@ -114,13 +114,19 @@ func (g *cascadeGraph) update(ctx context.Context, found map[string]*table, outd
 			set(t)
 		}
 	}
-	for i := 0; i < len(outdated); i++ { // set extends the list
-		if t := (&table{tableName: outdated[i]}); !fresh[t.tableName] {
-			denied, err := g.catalog.inspect(ctx, t)
-			if err != nil {
-				return false, err
+	for len(outdated) > 0 { // set extends the list by the next generation of ancestors
+		var tables []*table
+		for _, name := range outdated {
+			if !fresh[name] {
+				fresh[name], tables = true, append(tables, &table{tableName: name})
 			}
-			if set(t); denied {
+		}
+		if err := g.catalog.inspect(ctx, tables); err != nil {
+			return false, err
+		}
+		outdated = nil
+		for _, t := range tables {
+			if set(t); t.denied {
 				g.hidden[t.tableName] = true
 			}
 		}

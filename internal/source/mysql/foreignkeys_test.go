@@ -3,6 +3,8 @@ package mysql
 import (
 	"reflect"
 	"testing"
+
+	"github.com/gesta-db/gesta/internal/connector/sqllex"
 )
 
 func TestForeignKeys(t *testing.T) {
@@ -14,7 +16,7 @@ func TestForeignKeys(t *testing.T) {
 		key + "`p` (`x`, `y`) ON DELETE RESTRICT":                                                                          nil,
 		"`foreign key` timestamp ON UPDATE CURRENT_TIMESTAMP COMMENT 'foreign key (a) references p (x) on delete cascade'": nil,
 	} {
-		if got := (&statement{tokenize("`id` int, " + definition), "shop"}).foreignKeys(); !reflect.DeepEqual(got, want) {
+		if got := (&statement{sqllex.MySQL.Scan("`id` int, " + definition), "shop"}).foreignKeys(); !reflect.DeepEqual(got, want) {
 			t.Errorf("%s: got %v, want %v", definition, got, want)
 		}
 	}

@@ -236,7 +236,7 @@ func (s *snapshotter) writeKeyless(ctx context.Context, name string, session *se
 	read := &cdc.Change{Op: cdc.Read, Relation: rel, New: make([]cdc.Cell, len(rel.Columns))}
 	err := q.scan(ctx, session, s.server.untimed("select "+q.selects+q.from), func(texts [][]byte) error {
 		if count++; count == 1 {
-			if err := w.add(ctx, truncate); err != nil {
+			if err := w.Add(ctx, truncate); err != nil {
 				return err
 			}
 		}
@@ -248,19 +248,19 @@ func (s *snapshotter) writeKeyless(ctx context.Context, name string, session *se
 				read.New[i].Kind = cdc.Null
 			}
 		}
-		return w.add(ctx, read)
+		return w.Add(ctx, read)
 	})
 	if err == nil && count == 0 {
 		var written bool
 		if written, err = s.hasStream(ctx, truncate); written {
-			err = w.add(ctx, truncate)
+			err = w.Add(ctx, truncate)
 		}
 	}
 	if err != nil {
 		return err
 	}
 	s.countRows(name, count%progressRows)
-	return w.flush(ctx, nil)
+	return w.Flush(ctx, nil)
 }
 
 // hasStream reports whether the log may have the stream that a change belongs to.

@@ -77,17 +77,17 @@ func (f *feed) readInOrder(ctx context.Context, to cdc.Translator, newer *newRow
 // emitOutbox emits the events for a chunk's rows, skipping rows inserted after the source started.
 func (f *feed) emitOutbox(ctx context.Context, to cdc.Translator, name string, q *tableQuery, found *chunk, newer *newRows) error {
 	w := f.newRowWriter(to)
-	w.progress = func(row []cdc.Cell) patch { return patch{"tables": patch{name: patch{"after": q.keyOf(row)}}} }
+	w.Progress = func(row []cdc.Cell) patch { return patch{"tables": patch{name: patch{"after": q.keyOf(row)}}} }
 	for _, row := range found.rows {
 		if newer.has(found.rel.RowID(row)) {
 			continue
 		}
-		if err := w.add(ctx, &cdc.Change{Op: cdc.Read, Relation: found.rel, New: row}); err != nil {
+		if err := w.Add(ctx, &cdc.Change{Op: cdc.Read, Relation: found.rel, New: row}); err != nil {
 			return err
 		}
 	}
 	f.state.Update(func(is *source.FeedStatus) { is.Read += uint64(len(found.rows)) })
-	return w.flush(ctx, patch{"tables": patch{name: patch{"after": found.last, "unread": found.last != nil, "read": time.Now().Unix()}}})
+	return w.Flush(ctx, patch{"tables": patch{name: patch{"after": found.last, "unread": found.last != nil, "read": time.Now().Unix()}}})
 }
 
 // orderedBy builds a query that orders a table by the given column and then by its primary key.

@@ -12,6 +12,7 @@ import (
 
 	"github.com/go-mysql-org/go-mysql/mysql"
 
+	"github.com/gesta-db/gesta/internal/connector/sqllex"
 	"github.com/gesta-db/gesta/internal/source/cdc"
 )
 
@@ -141,25 +142,16 @@ func columnOf(c *catalogColumn) column {
 	return column
 }
 
-var labelUnescapes = strings.NewReplacer("''", "'", `\\`, `\`, `\0`, "\x00", `\n`, "\n", `\r`, "\r")
-
 // labelsOf parses the labels of a column type such as enum('a',x'e9'). MySQL shows a label in hexadecimal if it is not
 // valid text.
 func labelsOf(typ string) (labels [][]byte) {
-	_, rest, more := strings.Cut(typ, "(")
-	for more {
-		literal, isHex := strings.CutPrefix(rest, "x")
-		if !strings.HasPrefix(literal, "'") {
-			break
+	list, _ := sqllex.MySQL.Scan(typ).Group()
+	for i, t := range list {
+		if label, err := hex.DecodeString(t.Text); list.At(i-1).Is("x") && err == nil {
+			labels = append(labels, label)
+		} else if t.Kind == sqllex.String {
+			labels = append(labels, []byte(t.Text))
 		}
-		n := skipQuoted(literal)
-		text := literal[1:max(n-1, 1)]
-		label, err := hex.DecodeString(text)
-		if !isHex || err != nil {
-			label = []byte(labelUnescapes.Replace(text))
-		}
-		labels = append(labels, label)
-		rest, more = strings.CutPrefix(literal[n:], ",")
 	}
 	return labels
 }

@@ -52,7 +52,7 @@ func (s *statement) column() string { return strings.ToLower(s.columnAsWritten()
 func (s *statement) columnAsWritten() (name string) {
 	s.accept(".")
 	for more := true; more && len(s.words) > 0; more = s.accept(".") {
-		name, s.words = strings.TrimPrefix(s.words[0], "`"), s.words[1:]
+		name = s.next()
 	}
 	return name
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"database/sql"
 	"fmt"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"time"
@@ -29,6 +30,7 @@ func open(a *address.Address) (*sql.DB, error) {
 	config.Params["sql_big_selects"] = "1"
 	config.Params["wait_timeout"] = "30"
 	config.Params["net_write_timeout"] = "60"
+	config.MultiStatements, config.InterpolateParams = true, true // so that the catalog of many tables takes few round trips
 	config.ReadTimeout, config.WriteTimeout = time.Minute, time.Minute
 	connector, err := driver.NewConnector(config)
 	if err != nil {
@@ -132,12 +134,51 @@ type querier interface {
 }
 
 // queryRows returns a query's result as strings, with NULL as the empty string.
-func queryRows(ctx context.Context, db querier, query string, args ...any) (all [][]string, err error) {
-	rows, err := db.QueryContext(ctx, query, args...)
+func queryRows(ctx context.Context, db querier, query string, args ...any) ([][]string, error) {
+	sets, err := querySets(ctx, db, query, args...)
+	return slices.Concat(sets...), err
+}
+
+// result is the outcome of one statement of queryEach.
+type result struct {
+	rows [][]string
+	err  error // an error of the server
+}
+
+// queryEach runs queries in one round trip, and in one more after each that the server rejects.
+func queryEach(ctx context.Context, db querier, queries []string) (all []result, err error) {
+	for len(all) < len(queries) {
+		sets, err := querySets(ctx, db, strings.Join(queries[len(all):], "; "))
+		for _, rows := range sets {
+			all = append(all, result{rows: rows})
+		}
+		if errorNumber(err) != 0 {
+			all = append(all, result{err: err})
+		} else if err != nil {
+			return nil, err
+		}
+	}
+	return all, nil
+}
+
+// querySets returns the results of the queries in a text, up to the first one that fails.
+func querySets(ctx context.Context, db querier, queries string, args ...any) (sets [][][]string, err error) {
+	rows, err := db.QueryContext(ctx, queries, args...)
 	if err != nil {
 		return nil, err
 	}
 	defer func() { _ = rows.Close() }() // any error is reported by rows.Err
+	for more := true; more; more = rows.NextResultSet() {
+		set, err := scanSet(rows)
+		if err != nil {
+			return sets, err
+		}
+		sets = append(sets, set)
+	}
+	return sets, rows.Err()
+}
+
+func scanSet(rows *sql.Rows) (all [][]string, err error) {
 	names, err := rows.Columns()
 	if err != nil {
 		return nil, err

@@ -3,6 +3,8 @@ package mysql
 import (
 	"slices"
 	"strings"
+
+	"github.com/gesta-db/gesta/internal/connector/sqllex"
 )
 
 // The effects that a statement can have on a table without producing row events.
@@ -12,6 +14,8 @@ const (
 	tableTruncated   = 'e'
 	anyRowsChanged   = '*' // the rows of any table may have changed; the effect names no table
 )
+
+const reasonAltered = "was altered in a way that can change existing rows"
 
 // effect is the effect of a statement on one table.
 type effect struct {
@@ -36,7 +40,7 @@ type effect struct {
 
 // effects returns the effects of a statement on tables, as far as its text shows them.
 func effects(schema, text string) []effect {
-	s := &statement{tokenize(text), schema}
+	s := &statement{sqllex.MySQL.Scan(text), schema}
 	if s.accept("set", "statement") { // MariaDB's SET STATEMENT ... FOR prefix
 		for len(s.words) > 0 && !s.accept("for") {
 			s.words = s.words[1:]
@@ -157,7 +161,7 @@ func (s *statement) altered(reliable bool) []effect {
 	e.cascades = s.after("cascade", "delete", "update") != nil || s.after("set", "delete", "update") != nil
 	for _, clause := range s.clauses() {
 		if !e.alter.parse(clause) || ignore || !reliable {
-			e.reason = "was altered in a way that can change existing rows"
+			e.reason = reasonAltered
 		}
 	}
 	return []effect{e}
@@ -254,7 +258,7 @@ func (s *statement) written() (all []effect) {
 	}
 	s.skip(append(modifiers, "from")...)
 	for len(s.words) > 0 && (until == "" || !s.accept(until)) {
-		if w := s.words[0]; w[0] != '`' && !isLetter(w[0]) && !isDigit(w[0]) {
+		if !s.words[0].IsName() {
 			s.words = s.words[1:]
 			continue
 		}

@@ -1,92 +1,21 @@
 package mysql
 
-import "strings"
+import (
+	"slices"
 
-// tokenize splits a statement into identifiers, keywords, numbers and punctuation. A quoted identifier keeps a leading
-// backquote, and a string becomes a single quote. Comments are dropped, except for the contents of executable ones.
-func tokenize(text string) (all []string) {
-	for i := 0; i < len(text); {
-		rest := text[i:]
-		switch c := text[i]; {
-		case strings.HasPrefix(rest, "/*!"), strings.HasPrefix(rest, "/*M!"):
-			i += strings.IndexByte(rest, '!') + 1
-			for i < len(text) && text[i] >= '0' && text[i] <= '9' {
-				i++
-			}
-		case strings.HasPrefix(rest, "*/") && !strings.HasPrefix(rest, "*/*"): // the end of an executable comment
-			i += 2
-		case strings.HasPrefix(rest, "/*"):
-			i += indexAfter(rest, "*/", 2)
-		case c == '#' || len(rest) > 2 && rest[:2] == "--" && rest[2] <= ' ':
-			i += indexAfter(rest, "\n", 1)
-		case c == '\'':
-			all = append(all, "'")
-			i += skipQuoted(rest)
-		case c == '`' || c == '"':
-			n := skipQuoted(rest)
-			all = append(all, "`"+strings.ReplaceAll(strings.Trim(rest[:n], rest[:1]), rest[:1]+rest[:1], rest[:1]))
-			i += n
-		case isLetter(c) || isDigit(c):
-			n := 1
-			for n < len(rest) && (isLetter(rest[n]) || isDigit(rest[n])) {
-				n++
-			}
-			all = append(all, rest[:n])
-			i += n
-		default:
-			if c > ' ' {
-				all = append(all, rest[:1])
-			}
-			i++
-		}
-	}
-	return all
-}
-
-// isLetter reports whether c is a byte other than a digit that can occur in an unquoted identifier.
-func isLetter(c byte) bool {
-	return c >= 'a' && c <= 'z' || c >= 'A' && c <= 'Z' || c == '_' || c == '$' || c >= 0x80
-}
-
-func isDigit(c byte) bool { return c >= '0' && c <= '9' }
-
-// indexAfter returns the index after the first occurrence of sign at or after from, or len(text) if there is none.
-func indexAfter(text, sign string, from int) int {
-	if at := strings.Index(text[from:], sign); at >= 0 {
-		return from + at + len(sign)
-	}
-	return len(text)
-}
-
-// skipQuoted returns the index after the quoted string at the start of text. A doubled or backslash-escaped quote does
-// not end it.
-func skipQuoted(text string) int {
-	for i := 1; i < len(text); i++ {
-		switch {
-		case text[i] == '\\' && text[0] != '`':
-			i++
-		case text[i] == text[0] && i+1 < len(text) && text[i+1] == text[0]:
-			i++
-		case text[i] == text[0]:
-			return i + 1
-		}
-	}
-	return len(text)
-}
+	"github.com/gesta-db/gesta/internal/connector/sqllex"
+)
 
 // statement is a SQL statement that is consumed token by token.
 type statement struct {
-	words  []string
+	words  sqllex.Tokens
 	schema string
 }
 
 // accept consumes the next tokens if they match words, ignoring case.
 func (s *statement) accept(words ...string) bool {
-	if len(s.words) < len(words) {
-		return false
-	}
 	for i, w := range words {
-		if !strings.EqualFold(s.words[i], w) {
+		if !s.words.At(i).Is(w) {
 			return false
 		}
 	}
@@ -94,12 +23,15 @@ func (s *statement) accept(words ...string) bool {
 	return true
 }
 
+// acceptAny consumes the next token if it is one of words.
+func (s *statement) acceptAny(words ...string) bool {
+	return slices.ContainsFunc(words, func(word string) bool { return s.accept(word) })
+}
+
 // skip consumes any of the given optional words, in any order.
 func (s *statement) skip(words ...string) {
-	for i := 0; i < len(words); i++ {
-		if s.accept(words[i]) {
-			i = -1
-		}
+	for s.words.At(0).Is(words...) {
+		s.words = s.words[1:]
 	}
 }
 
@@ -110,27 +42,60 @@ func (s *statement) skipWait() {
 	}
 }
 
+// next consumes a token and returns it without quotes, or "" at the end. Text in double quotes is taken for a name, in
+// which a backslash is an ordinary character.
+func (s *statement) next() string {
+	t := s.words.At(0)
+	if s.words = s.words[min(1, len(s.words)):]; t.Kind == sqllex.Quoted {
+		return sqllex.SQLite.Scan(t.Raw)[0].Text
+	}
+	return t.Text
+}
+
 // table consumes a table name.
-func (s *statement) table() (t tableName) {
+func (s *statement) table() tableName {
 	if len(s.words) == 0 {
-		return t
+		return tableName{}
 	}
-	t = tableName{s.schema, strings.TrimPrefix(s.words[0], "`")}
-	if s.words = s.words[1:]; len(s.words) > 1 && s.words[0] == "." {
-		t = tableName{t.name, strings.TrimPrefix(s.words[1], "`")}
-		s.words = s.words[2:]
+	first := s.next()
+	if len(s.words) > 1 && s.accept(".") {
+		return tableName{first, s.next()}
 	}
-	return t
+	return tableName{s.schema, first}
+}
+
+// group consumes a parenthesized group and returns its contents. It returns nil if none follows.
+func (s *statement) group() *statement {
+	if !s.words.At(0).Is("(") {
+		return nil
+	}
+	inside, rest := s.words.Group()
+	if len(rest) == 0 {
+		return nil
+	}
+	s.words = rest[1:]
+	return &statement{inside, s.schema}
+}
+
+// clauses splits the rest of a statement at the commas outside of parentheses.
+func (s *statement) clauses() (all []*statement) {
+	for _, clause := range s.words.Split(",") {
+		all = append(all, &statement{clause, s.schema})
+	}
+	return all
+}
+
+// contains reports whether a keyword occurs in the rest of the statement.
+func (s *statement) contains(keyword string) bool {
+	return slices.ContainsFunc(s.words, func(t sqllex.Token) bool { return t.Is(keyword) })
 }
 
 // after returns the rest of the statement after the first occurrence of second that directly follows one of firsts, or
 // nil if there is none.
 func (s *statement) after(second string, firsts ...string) *statement {
-	for i := 1; i < len(s.words); i++ {
-		for _, first := range firsts {
-			if strings.EqualFold(s.words[i], second) && strings.EqualFold(s.words[i-1], first) {
-				return &statement{s.words[i+1:], s.schema}
-			}
+	for i, t := range s.words {
+		if t.Is(second) && s.words.At(i-1).Is(firsts...) {
+			return &statement{s.words[i+1:], s.schema}
 		}
 	}
 	return nil

@@ -96,8 +96,12 @@ func (a *annotator) build(ctx context.Context, t *annotated) error {
 		}
 		rel.Columns = make([]Column, len(t.types))
 		for i, known := range identifyColumns(t.from.Columns, l.rel.Columns, previous.Columns) {
-			rel.Columns[i] = types.column(t.from.Columns[i].Name, t.types[i])
-			rel.Columns[i].Number, rel.Columns[i].NotNull = known.Number, known.NotNull
+			c := types.column(t.from.Columns[i].Name, t.types[i])
+			c.Number, c.NotNull = cmp.Or(known.Number, f.states.state(name.String()).renamedFrom(c.Name)), known.NotNull
+			if j := slices.IndexFunc(l.rel.Columns, func(now Column) bool { return now.Number == c.Number }); j >= 0 && l.types[j] == t.types[i] {
+				c.Initial = l.rel.Columns[j].Initial
+			}
+			rel.Columns[i] = c
 		}
 	}
 	rel.KeyOrder = streamedKey(t.from, &rel, l, previous)

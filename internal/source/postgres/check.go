@@ -41,11 +41,7 @@ func (c *Connector) Check(ctx context.Context) (notes []string, err error) {
 		}
 		return notes, err
 	}
-	var stopped *source.StopError
-	if err = classify(err, c.secrets); errors.As(err, &stopped) {
-		return nil, errs.New(errs.Invalid, "%s", stopped.Message)
-	}
-	return notes, err
+	return nil, cdc.CheckError(classify(err, c.secrets))
 }
 
 // checkTopics returns an error if the events of two tables could not be distinguished.
@@ -87,11 +83,11 @@ func (f *feed) checkPublishable(ctx context.Context) error {
 
 // checkOutbox returns an error if the outbox table lacks a required column.
 func (f *feed) checkOutbox(ctx context.Context) error {
-	rel, err := f.types.relation(ctx, f.sql, f.tables[0], nil)
+	l, err := f.publishedLayout(ctx, f.tables[0])
 	if err != nil {
 		return err
 	}
-	if lacks := cdc.MissingOutboxColumns(rel); len(lacks) > 0 {
+	if lacks := cdc.MissingOutboxColumns(l.rel); len(lacks) > 0 {
 		return stop("%s is not a valid outbox table: missing columns %s", f.tables[0], strings.Join(lacks, ", "))
 	}
 	return nil
@@ -161,7 +157,7 @@ func (f *feed) checkExcluded(ctx context.Context) (notes []string, err error) {
 	var all []*Relation
 	for _, t := range f.names() {
 		rel := &Relation{Schema: t[0], Table: t[1]}
-		if m := states[t[0]+"."+t[1]]; m != nil {
+		if m := states[t.String()]; m != nil {
 			for _, c := range m.Columns {
 				rel.Columns = append(rel.Columns, Column{Name: splitColumnEntry(c)[4], Key: slices.Contains(strings.Fields(m.Key), splitColumnEntry(c)[1])})
 			}

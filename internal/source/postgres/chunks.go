@@ -159,35 +159,22 @@ func (s *snapshotter) write(ctx context.Context, found *chunk) (err error) {
 	if found.rel, err = s.excluded.markExcluded(ctx, found.rel, attnumsOf(found.rel)); err != nil {
 		return err
 	}
-	name := found.table.String()
-	b, size, at := source.Batch{}, 0, &changePos{lsn: s.checkpoint.At}
-	change := &Change{Op: opRead, Relation: found.rel, Refused: found.unsendableReason}
-	for i, row := range found.rows {
-		before := len(b.Events)
-		if before == 0 {
-			b.Events = slices.Grow(b.Events, min(len(found.rows)-i, cdc.SnapshotEvents))
-		}
-		change.New = row
-		b.Events = s.translator.Append(b.Events, change, at)
-		for n := before; n < len(b.Events); n++ {
-			size += cdc.SizeOf(&b.Events[n])
-		}
-		if i < len(found.rows)-1 && s.snapshotBatchFull(b, size) {
-			b.Patch = patch{"tables": patch{name: patch{"after": s.streams.ResumeKey(found.rel, keyTexts(row, found.keys))}}}.Bytes()
-			if _, err := s.queue.Put(ctx, b, 0); err != nil {
-				return err
-			}
-			b, size = source.Batch{}, 0
+	progress := func(key []string) patch {
+		return patch{"tables": patch{found.table.String(): patch{"after": s.streams.ResumeKey(found.rel, key)}}}
+	}
+	w, change := s.newRowWriter(s.translator), &Change{Op: opRead, Relation: found.rel, Refused: found.unsendableReason}
+	w.Progress = func(row []Cell) patch { return progress(keyTexts(row, found.keys)) }
+	for _, change.New = range found.rows {
+		if err := w.Add(ctx, change); err != nil {
+			return err
 		}
 	}
 	s.countRows(found.table, len(found.rows))
-	after := found.last
-	if after == nil && len(found.rows) > 0 {
-		after = keyTexts(found.rows[len(found.rows)-1], found.keys)
+	if found.last != nil {
+		return w.Flush(ctx, progress(found.last))
 	}
-	if after != nil {
-		b.ForceCheckpoint, b.Patch = true, patch{"tables": patch{name: patch{"after": s.streams.ResumeKey(found.rel, after)}}}.Bytes()
-		if _, err := s.queue.Put(ctx, b, 0); err != nil || found.last != nil {
+	if len(found.rows) > 0 {
+		if err := w.Flush(ctx, w.Progress(change.New)); err != nil {
 			return err
 		}
 	}
@@ -198,9 +185,6 @@ func (s *snapshotter) write(ctx context.Context, found *chunk) (err error) {
 	return err
 }
 
-// snapshotBatchFull reports whether a batch of snapshot rows, of the given size in bytes, must be committed. The byte
-// limit leaves room for the row that crosses it.
-func (f *feed) snapshotBatchFull(b source.Batch, size int) bool {
-	bounds := f.connector.bounds
-	return len(b.Events) >= min(cdc.SnapshotEvents, bounds.Events) || size >= min(cdc.SnapshotBytes, bounds.Bytes/3)
+func (f *feed) newRowWriter(to translator) *cdc.RowWriter {
+	return cdc.NewRowWriter(f.queue, to, f.connector.bounds, &changePos{lsn: f.checkpoint.At})
 }

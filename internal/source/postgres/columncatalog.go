@@ -22,10 +22,12 @@ func (f *feed) attributes(ctx context.Context, sql session, oid string) (all []a
 	}
 	var published []string
 	if len(found) > 0 {
-		t := &table{schema: found[0][3], name: found[0][4]}
-		if published, _, _, err = f.connector.publications.lookup(ctx, sql, t, f.server.version); err != nil {
+		name := tableName{found[0][3], found[0][4]}
+		filters, err := f.connector.publications.filters(ctx, sql, []tableName{name}, f.server.version)
+		if err != nil {
 			return nil, 0, err
 		}
+		published = filters[name].columns
 	}
 	for i, row := range found {
 		a := attribute{Number: i + 1, Name: row[0], Dropped: row[1] == "t"}
@@ -48,25 +50,6 @@ func beginLocked(t *table) string {
 	return beginReadOnly + "; lock table only " + t.quoted() + " in access share mode"
 }
 
-// attributeNumbers returns the attribute number that each column name of a relation has now. It fails if a column is
-// missing or the table's name refers to another table.
-func attributeNumbers(ctx context.Context, sql session, t *table, rel *Relation) ([]int, error) {
-	found, err := sql.query(ctx, attributesSQL, oidOf(rel))
-	if err != nil {
-		return nil, err
-	}
-	numbers := make([]int, len(rel.Columns))
-	for i, c := range rel.Columns {
-		numbers[i] = 1 + slices.IndexFunc(found, func(row []string) bool {
-			return row[0] == c.Name && row[3] == rel.Schema && row[4] == rel.Table
-		})
-		if numbers[i] == 0 {
-			return nil, errAltered(t)
-		}
-	}
-	return numbers, nil
-}
-
 // errAltered returns the transient error for a table whose definition changed while it was being read.
 func errAltered(t *table) error {
 	err := fmt.Errorf("table %s was altered, renamed or dropped during its snapshot; restarting the source", t)
@@ -76,19 +59,17 @@ func errAltered(t *table) error {
 	return err
 }
 
-// publishedRelation returns the published columns of a table as it is now, with their attribute numbers and the
-// publication's row filter. The caller holds the lock of beginLocked.
-func (f *feed) publishedRelation(ctx context.Context, sql session, t *table) (rel *Relation, numbers []int, where string, err error) {
-	columns, where, err := f.connector.publications.columnsAndFilter(ctx, sql, t, f.server.version)
-	if err != nil {
-		return nil, nil, "", err
+// publishedLayout returns a table's current layout. It fails if the table has been replaced or is not published.
+func (f *feed) publishedLayout(ctx context.Context, t *table) (*layout, error) {
+	layouts, err := f.readLayouts(ctx, f.sql, []tableName{t.tableName()})
+	switch l := layouts[t.tableName()]; {
+	case err != nil:
+		return nil, err
+	case l == nil || oidOf(l.rel) != t.oid || len(l.rel.Columns) == 0 && !l.unpublished:
+		return nil, errAltered(t)
+	case l.unpublished:
+		return nil, fmt.Errorf("table %s is no longer in publication %s", t, f.connector.publications.name)
+	default:
+		return l, nil
 	}
-	if rel, err = (typeCache{}).relation(ctx, sql, t, columns); err != nil {
-		return nil, nil, "", err
-	}
-	if len(rel.Columns) == 0 {
-		return nil, nil, "", errAltered(t)
-	}
-	numbers, err = attributeNumbers(ctx, sql, t, rel)
-	return rel, numbers, where, err
 }

@@ -56,7 +56,7 @@ type Connector struct {
 	stopped      atomic.Int64           // when the server last reported a shutdown, in Unix nanoseconds
 	serverStart  atomic.Pointer[string] // start time of the server that was last connected
 
-	failures repeatedFailure
+	failures cdc.RepeatedFailure
 
 	// These are overridden only in tests.
 	slotTimeout, watchInterval, tablesInterval, stallTimeout, resnapshotInterval time.Duration

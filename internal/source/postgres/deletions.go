@@ -3,7 +3,6 @@ package postgres
 import (
 	"context"
 	"slices"
-	"strconv"
 
 	"github.com/gesta-db/gesta/internal/source"
 )
@@ -104,9 +103,6 @@ func (s *snapshotter) deleteFormerKeys(ctx context.Context, t *table, rel *Relat
 	return nil
 }
 
-// maxUnconfirmedDeletes is the number of rows that a resync may always delete without an operator's confirmation.
-const maxUnconfirmedDeletes = 1000
-
 // deleteMissing runs at the end of a table's snapshot. It deletes the rows that are in the log but no longer in the
 // table, because they were deleted while the source was not capturing.
 func (s *snapshotter) deleteMissing(ctx context.Context, t *table, rel *Relation) error {
@@ -119,34 +115,11 @@ func (s *snapshotter) deleteMissing(ctx context.Context, t *table, rel *Relation
 	}
 	// A table that is polled, or that is dropped and recreated under a pattern, is expected to lose rows without
 	// streamed deletions.
-	if !s.currentRound().repeated && (s.checkpoint.Guarded || !t.matched && !s.isPolled(t)) {
-		if err := s.checkMassDeletion(ctx, rel, began); err != nil {
+	if !s.currentRound().repeated && (s.checkpoint.Guarded || !t.matched && !s.isPolled(t)) && s.checkpoint.Resume != resumeAccept {
+		query := func(sql string) ([][]string, error) { return s.feed.sql.query(ctx, sql) }
+		if err := s.streams.CheckMassDeletion(ctx, rel, began, t.quoted(), query); err != nil {
 			return err
 		}
 	}
 	return s.streams.DeleteStale(ctx, rel, began, s.translator, &changePos{lsn: s.checkpoint.At})
-}
-
-// checkMassDeletion stops the source until an operator confirms if the resync would delete more rows than the table
-// contains.
-func (s *snapshotter) checkMassDeletion(ctx context.Context, rel *Relation, began uint64) error {
-	dropped := 0
-	for _, err := range s.streams.Stale(ctx, rel, began) {
-		if err != nil {
-			return err
-		}
-		dropped++
-	}
-	if dropped <= maxUnconfirmedDeletes || s.checkpoint.Resume == resumeAccept || s.connector.entities { // Committed never asks
-		return nil
-	}
-	all, err := s.feed.sql.query(ctx, "select count(*) from (select from "+quoted(rel.Schema, rel.Table)+" limit "+strconv.Itoa(dropped)+") r")
-	if err != nil {
-		return err
-	}
-	if there, err := strconv.Atoi(all[0][0]); err != nil || there >= dropped {
-		return err
-	}
-	return stop("the resync of %s.%s found %s rows and would delete %d previously captured rows. If this is expected, "+
-		"resume the source with --accept-history; otherwise check that it connects to the right database", rel.Schema, rel.Table, all[0][0], dropped)
 }

@@ -52,7 +52,8 @@
 //	a table comes to match a pattern                    a new feed takes its snapshot
 //	a table is recreated or published again             a new snapshot; a gap for an outbox
 //	a table is dropped                                  the others are captured; a new snapshot when it returns
-//	a column's values, type or name change              a new snapshot
+//	a column's values or type change                    a new snapshot
+//	a column is renamed, or added with a default        a new snapshot, unless only mirrors read the table
 //	an enum label is renamed, a composite type altered  a new snapshot
 //	a publication's options change, even briefly        a new snapshot, except for an outbox
 //	an outbox's inserts are seen to be unpublished      a gap

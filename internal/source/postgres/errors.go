@@ -9,6 +9,7 @@ import (
 	"github.com/gesta-db/gesta/internal/base/redact"
 	"github.com/gesta-db/gesta/internal/base/redact/sensitive"
 	"github.com/gesta-db/gesta/internal/source"
+	"github.com/gesta-db/gesta/internal/source/cdc"
 )
 
 // errPooler is the error for an address that does not accept replication connections.
@@ -29,20 +30,12 @@ func sqlState(err error) string {
 	return ""
 }
 
-// isGap reports whether err is a *source.GapError.
-func isGap(err error) bool {
-	var lost *source.GapError
-	return errors.As(err, &lost)
-}
-
 // isShuttingDown reports whether err means that the server is shutting down or starting up.
 func isShuttingDown(err error) bool { return strings.HasPrefix(sqlState(err), "57P0") }
 
 // classify converts an error into a *source.GapError, a *source.StopError or a transient error, with secrets redacted.
 func classify(err error, secrets redact.Redactor) error {
-	var lost *source.GapError
-	var stopped *source.StopError
-	if err == nil || errors.As(err, &lost) || errors.As(err, &stopped) || errors.Is(err, source.ErrReopen) {
+	if cdc.IsClassified(err) {
 		return err
 	}
 	streaming := errors.As(err, new(streamError))
@@ -71,11 +64,10 @@ func classify(err error, secrets redact.Redactor) error {
 	return errors.New(text + " (" + pgErr.Code + ")")
 }
 
-// classify classifies an error for this source. A gap in an outbox cannot be repaired by a resync.
+// classify classifies an error for this source.
 func (c *Connector) classify(err error) error {
-	var lost *source.GapError
-	if err = classify(err, c.secrets); c.outbox && errors.As(err, &lost) {
-		return &source.GapError{Message: lost.Message + ". An outbox cannot be resynced because its earlier rows have been deleted; an operator must resume the source"}
+	if err = classify(err, c.secrets); c.outbox {
+		return cdc.ForOutbox(err)
 	}
 	return err
 }
@@ -95,34 +87,9 @@ func withSuffix(more string, err error) error {
 	return errors.New(err.Error() + more)
 }
 
-// maxFailures is how often a feed may fail identically at the same position before the source stops.
-const maxFailures = 3
-
-// repeatedFailure tracks how the most recent feeds failed. Only one feed uses it at a time.
-type repeatedFailure struct {
-	position LSN
-	text     string
-	count    int
-}
-
-// check returns a feed's error. It converts the error into a *source.StopError if the server keeps failing at the same
-// position, for example on a value that it cannot encode or that is too large to send.
-func (f *repeatedFailure) check(at LSN, err error, code string) error {
-	var lost *source.GapError
-	var stopped *source.StopError
-	if err == nil || code == "" || strings.HasPrefix(code, "57") || errors.As(err, &lost) || errors.As(err, &stopped) {
-		return err
-	}
-	if f.position != at || f.text != err.Error() {
-		*f = repeatedFailure{position: at, text: err.Error()}
-	}
-	if f.count++; f.count < maxFailures {
-		return err
-	}
-	return stop("the database repeatedly fails to send the changes after %s: %s. Fix the problem upstream, or resync the source to skip them", at, f.text)
-}
-
-// walRemoved reports whether a required WAL segment has been removed. PostgreSQL has no specific SQLSTATE for that.
+// walRemoved reports whether a required WAL segment has been removed. PostgreSQL has no specific SQLSTATE for that, and
+// the message depends on lc_messages.
 func walRemoved(e *pgconn.PgError) bool {
-	return (e.Code == "58P01" || e.Code == "XX000") && strings.Contains(e.Message, "has already been removed")
+	return e.Code == "58P01" && e.Routine == "WalSndSegmentOpen" || e.Routine == "CheckXLogRemoved" ||
+		(e.Code == "58P01" || e.Code == "XX000") && strings.Contains(e.Message, "has already been removed")
 }

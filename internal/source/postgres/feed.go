@@ -3,6 +3,7 @@ package postgres
 import (
 	"context"
 	"slices"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -77,7 +78,8 @@ func (f *feed) begin(ctx context.Context) {
 		if isShuttingDown(err) {
 			f.connector.stopped.Store(time.Now().UnixNano())
 		}
-		f.queue.End(f.connector.failures.check(f.checkpoint.At, f.connector.classify(err), sqlState(err)))
+		streamFailed := sqlState(err) != "" && !strings.HasPrefix(sqlState(err), "57")
+		f.queue.End(f.connector.failures.Check(f.checkpoint.At.String(), f.connector.classify(err), streamFailed))
 	})
 }
 

@@ -8,6 +8,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"github.com/gesta-db/gesta/internal/mirror/tabledef"
 )
 
 // fingerprint holds the catalog details that reveal a migration which leaves a table's columns looking the same. Many
@@ -38,6 +40,10 @@ type fingerprint struct {
 	Former []string `json:"former"`
 	// FormerKeys lists the table's earlier keys, each as entries of tableState.Columns.
 	FormerKeys [][]string `json:"former_keys"`
+	// Filled lists the attribute numbers of the columns that were added with a default and without a snapshot. Renamed has
+	// the number and the old name for each rename without a snapshot.
+	Filled  []string `json:"filled"`
+	Renamed []string `json:"renamed"`
 	// Unkeyed reports that the table has a key, but had none earlier.
 	Unkeyed bool `json:"unkeyed"`
 	// Added is a WAL position at which all current columns existed.
@@ -49,10 +55,19 @@ type fingerprint struct {
 	members   map[string][]string // the same, and the layout of each composite type as its only member
 	preloaded []string            // OIDs of the leaf partitions whose rows may not all have been streamed
 	included  []string            // attribute numbers of the key index's INCLUDE columns, except generated ones
+	missing   []string            // attribute numbers of the columns that have a missingValue
+	defined   []tabledef.Column   // the columns of the table's latest definition
+
+	definitionsSuffice func() bool // see source.Environment
 }
 
-// fingerprintColumns selects the fingerprint of table t in schema n, its type members, its preloaded partitions and
-// the INCLUDE columns of its key. The parameters are those of tableStatesSQL.
+// lacksInitial reports whether a column has been defined without an initial value.
+func (p *fingerprint) lacksInitial(attnum string) bool {
+	return slices.ContainsFunc(p.defined, func(c tabledef.Column) bool { return strconv.Itoa(c.Number) == attnum && c.Initial == "" })
+}
+
+// fingerprintColumns selects the fingerprint of table t in schema n, its type members, its preloaded partitions,
+// the INCLUDE columns of its key and the columns with a missing value. The parameters are those of tableStatesSQL.
 //
 // ATTACH PARTITION updates all of the partition's pg_attribute rows in the command that writes its pg_inherits row.
 // CREATE TABLE ... PARTITION OF writes them in an earlier command of the same transaction.
@@ -93,13 +108,15 @@ const fingerprintColumns = `(select json_build_object('file', t.relfilenode::tex
 	(select coalesce(json_agg(a.attnum::text), '[]')
 		from pg_index i join pg_attribute a on a.attrelid = t.oid and a.attnum = any(i.indkey[i.indnkeyatts:])
 		where i.indrelid = t.oid and a.attgenerated = '' and a.attnum <> all(i.indkey[:i.indnkeyatts - 1])
-		and case t.relreplident when 'i' then i.indisreplident else i.indisprimary end)`
+		and case t.relreplident when 'i' then i.indisreplident else i.indisprimary end),
+	(select coalesce(json_agg(a.attnum::text), '[]') from pg_attribute a
+		where a.attrelid = t.oid and a.attnum > 0 and not a.attisdropped and ` + missingValue + ` is not null)`
 
 // readFingerprint decodes the values of fingerprintColumns.
 func readFingerprint(values []string) (*fingerprint, error) {
 	p := &fingerprint{}
 	var types struct{ Labels, Layouts map[string][]string }
-	for i, into := range []any{p, &types, &p.preloaded, &p.included} {
+	for i, into := range []any{p, &types, &p.preloaded, &p.included, &p.missing} {
 		if err := json.Unmarshal([]byte(values[i]), into); err != nil {
 			return nil, err
 		}

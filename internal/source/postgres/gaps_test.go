@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/gesta-db/gesta/internal/source"
+	"github.com/gesta-db/gesta/internal/source/cdc"
 )
 
 // The server invalidates the slot while the source is running.
@@ -175,9 +176,9 @@ func TestRepeatedFailureStopsSource(t *testing.T) {
 	j.awaitSlot()
 	run(t, sql, "insert into items values (1, 'one')")
 	var held *source.StopError
-	for n := range maxFailures {
+	for n := range cdc.MaxFailures {
 		err := j.readUntilError()
-		if last := n == maxFailures-1; errors.As(err, &held) != last || !strings.Contains(err.Error(), "cannot display a value") {
+		if last := n == cdc.MaxFailures-1; errors.As(err, &held) != last || !strings.Contains(err.Error(), "cannot display a value") {
 			t.Fatalf("after %d: %v", n, err)
 		}
 		j.close()

@@ -50,11 +50,15 @@ func (s *snapshotter) writeKeyless(ctx context.Context, t *table, streamed []uin
 	if err != nil {
 		return err
 	}
-	b := source.Batch{Events: s.translator.Append(nil, &Change{Op: opTruncate, Relation: rel}, &changePos{lsn: s.checkpoint.At})}
-	b, count, err := s.queueRows(ctx, t, selectSQL(rel, t, l.where, false), rel, s.translator, b)
+	w := s.newRowWriter(s.translator)
+	if err := w.Add(ctx, &Change{Op: opTruncate, Relation: rel}); err != nil {
+		return err
+	}
+	count, err := s.queueRows(ctx, t, selectSQL(rel, t, l.where, false), rel, w)
 	if err != nil {
 		return err
 	}
+	b := source.Batch{Events: w.Pending}
 	if count == 0 && known == nil && s.streams.Written != nil {
 		b.Events = nil
 	}

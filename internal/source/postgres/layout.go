@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"slices"
+	"strings"
 )
 
 // layout describes a table's published columns and its key as they are in the catalog. It is immutable.
@@ -20,11 +21,18 @@ type layout struct {
 	missingKey string
 }
 
+// missingValue is a SQL expression for the default that column a had when it was added to table t, after an equals sign.
+// PostgreSQL keeps it for the older rows of each leaf, until a rewrite stores it in them.
+const missingValue = `case when a.atthasmissing then '=' || array_to_string(a.attmissingval, '') when t.relkind = 'p' then
+	(select min('=' || array_to_string(m.attmissingval, '')) from pg_attribute m
+		where m.attrelid = any(` + leavesSQL + `) and m.attname = a.attname and m.atthasmissing) end`
+
 // layoutsSQL lists the columns of the tables whose names are passed as JSON. $2 is the publication.
-const layoutsSQL = `with found as materialized (select w.place, t.oid, t.relreplident, ` + keysColumn + ` as keys
+const layoutsSQL = `with found as materialized (select w.place, t.oid, t.relkind, t.relreplident, ` + keysColumn + ` as keys
 		from json_array_elements($1::json) with ordinality w(name, place) join pg_namespace n on n.nspname = w.name->>0
 		join pg_class t on t.relnamespace = n.oid and t.relname = w.name->>1 and t.relkind in ('r', 'p'))
-	select t.place - 1, t.oid, t.relreplident, t.keys, a.attnum, a.attname, a.atttypid, a.atttypmod, a.attnotnull, a.attgenerated
+	select t.place - 1, t.oid, t.relreplident, t.keys, a.attnum, a.attname, a.atttypid, a.atttypmod, a.attnotnull, a.attgenerated,
+		` + missingValue + `
 	from found t join pg_attribute a on a.attrelid = t.oid and a.attnum > 0 and not a.attisdropped order by t.place, a.attnum`
 
 // readLayouts returns the layout of each of the given tables that exists. It must run in a REPEATABLE READ transaction.
@@ -73,6 +81,9 @@ func (l *layout) add(row []string, types typeCatalog, sent bool) {
 	attnum, ref := int(parseNumber(row[4])), typeRef{parseNumber(row[6]), parseModifier(row[7])}
 	c := types.column(row[5], ref)
 	c.Key, c.NotNull, c.Number = slices.Contains(l.key, attnum), row[8] == "t", attnum
+	if text, found := strings.CutPrefix(row[10], "="); found {
+		c.Initial = []byte(text)
+	}
 	if sent {
 		l.rel.Columns, l.types = append(l.rel.Columns, c), append(l.types, ref)
 	} else if c.Key {

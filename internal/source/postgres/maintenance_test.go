@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/gesta-db/gesta/internal/source"
+	"github.com/gesta-db/gesta/internal/source/cdc"
 )
 
 func TestClosedDatabaseIsNotAGap(t *testing.T) {
@@ -16,7 +17,7 @@ func TestClosedDatabaseIsNotAGap(t *testing.T) {
 	run(t, sql, "insert into items values (1, 'one')")
 	err := j.open()
 	run(t, admin, allow+"true")
-	if err == nil || isGap(err) || errors.As(err, new(*source.StopError)) {
+	if err == nil || cdc.IsGap(err) || errors.As(err, new(*source.StopError)) {
 		t.Fatalf("got %v, want a transient error", err)
 	}
 	must(t, j.open())

@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"context"
 	"slices"
+
+	"github.com/gesta-db/gesta/internal/source/cdc"
 )
 
 // open connects and determines whether the feed can start or resume.
@@ -153,7 +155,7 @@ func (f *feed) openExisting(ctx context.Context) error {
 	if accepted {
 		f.pending["resume"] = nil
 	}
-	if accepted && (isGap(s.check(f.checkpoint.At)) || isGap(f.server.checkHistory(ctx, f.replication, f.checkpoint))) {
+	if accepted && (cdc.IsGap(s.check(f.checkpoint.At)) || cdc.IsGap(f.server.checkHistory(ctx, f.replication, f.checkpoint))) {
 		f.checkpoint.System, f.checkpoint.Timeline, f.checkpoint.At, f.checkpoint.Part = f.server.system, f.server.timeline, s.confirmed, nil
 		f.pending = patch{"system": f.checkpoint.System, "timeline": f.checkpoint.Timeline, "at": f.checkpoint.At, "part": nil, "resume": nil}
 	}

@@ -1,8 +1,8 @@
 package postgres
 
 import (
+	"cmp"
 	"context"
-	"fmt"
 	"time"
 
 	"github.com/gesta-db/gesta/internal/source"
@@ -63,68 +63,36 @@ func (f *feed) beginSnapshot(ctx context.Context, snapshot string) error {
 
 // readTable queues the events for all rows of the outbox table. It runs in the transaction of beginSnapshot.
 func (f *feed) readTable(ctx context.Context, t *table, to translator) error {
-	columns, where, err := f.connector.publications.columnsAndFilter(ctx, f.sql, t, f.server.version)
+	l, err := f.publishedLayout(ctx, t)
 	if err != nil {
 		return err
 	}
-	rel, err := f.types.relation(ctx, f.sql, t, columns)
-	if err != nil {
-		return err
-	}
-	query := selectSQL(rel, t, where, false)
+	query, w := selectSQL(l.rel, t, l.where, false), f.newRowWriter(to)
 	if f.connector.orderBy != "" {
 		query += " order by " + quoted(f.connector.orderBy)
 	}
-	b, _, err := f.queueRows(ctx, t, query, rel, to, source.Batch{})
-	if err == nil && len(b.Events) > 0 {
-		_, err = f.queue.Put(ctx, b, 0)
+	if _, err := f.queueRows(ctx, t, query, l.rel, w); err != nil {
+		return err
 	}
-	return err
+	return w.Flush(ctx, nil)
 }
 
-// queueRows runs a query for a table's rows, and queues their events after those in b. It returns the last batch, which
-// is not queued yet, and the number of rows.
-func (f *feed) queueRows(ctx context.Context, t *table, query string, rel *Relation, to translator, b source.Batch) (source.Batch, int, error) {
+// queueRows runs a query for a table's rows, adds them to w, and returns their number.
+func (f *feed) queueRows(ctx context.Context, t *table, query string, rel *Relation, w *cdc.RowWriter) (count int, err error) {
 	result := f.sql.ExecParams(ctx, query, nil, nil, nil, nil)
-	at, change := &changePos{lsn: f.checkpoint.At}, Change{Op: opRead, Relation: rel, New: make([]Cell, len(rel.Columns))}
-	size, count, counted := cdc.TotalSize(b.Events), 0, 0
-	for ; result.NextRow(); count++ {
-		if f.snapshotBatchFull(b, size) {
-			if _, err := f.queue.Put(ctx, b, 0); err != nil {
-				_, _ = result.Close()
-				return b, count, err
-			}
-			f.countRows(t, count-counted)
-			b, size, counted = source.Batch{Events: make([]source.Event, 0, len(b.Events))}, 0, count
-		}
+	change := Change{Op: opRead, Relation: rel, New: make([]Cell, len(rel.Columns))}
+	for err == nil && result.NextRow() {
 		for i, value := range result.Values() {
 			change.New[i] = Cell{Kind: cellText, Text: value}
 			if value == nil {
 				change.New[i].Kind = cellNull
 			}
 		}
-		before := len(b.Events)
-		b.Events = to.Append(b.Events, &change, at)
-		size += cdc.TotalSize(b.Events[before:])
+		if count, err = count+1, w.Add(ctx, &change); count%cdc.SnapshotEvents == 0 {
+			f.countRows(t, cdc.SnapshotEvents)
+		}
 	}
-	f.countRows(t, count-counted)
-	_, err := result.Close()
-	return b, count, err
-}
-
-// columnsAndFilter returns a table's published columns and row filter. Both are empty unless the user manages the
-// publication and the server is PostgreSQL 15 or later. version is server_version_num.
-func (p publications) columnsAndFilter(ctx context.Context, sql session, t *table, version int) (columns []string, where string, err error) {
-	columns, where, published, err := p.lookup(ctx, sql, t, version)
-	if err == nil && !published {
-		err = fmt.Errorf("table %s is no longer in publication %s", t, p.name)
-	}
-	return columns, where, err
-}
-
-// lookup is like columnsAndFilter, but reports a table that is not published instead of failing.
-func (p publications) lookup(ctx context.Context, sql session, t *table, version int) (columns []string, where string, published bool, err error) {
-	filters, err := p.filters(ctx, sql, []tableName{t.tableName()}, version)
-	filter, published := filters[t.tableName()]
-	return filter.columns, filter.where, published || filters == nil, err
+	f.countRows(t, count%cdc.SnapshotEvents)
+	_, closeErr := result.Close()
+	return count, cmp.Or(err, closeErr)
 }

@@ -2,6 +2,7 @@ package postgres
 
 import (
 	"context"
+	"errors"
 
 	"github.com/gesta-db/gesta/internal/source"
 )
@@ -85,11 +86,14 @@ func (p *pipeline) prepare(ctx context.Context, c *Change, at changePos) (skip b
 	case c.Op == opUpdate || c.Op == opDelete:
 		return true, lost, nil // the partitions' own keys do not identify a row of the table, so it is polled
 	}
+	if err = p.complete(ctx, c, at); errors.Is(err, errColumnGone) {
+		unreliable, err = true, nil
+	}
 	if unreliable {
 		if name := nameOf(c.Relation).String(); !p.snapshotIncludes(name, at) {
 			lost = name
 			p.lost.Store(&name)
 		}
 	}
-	return false, lost, p.complete(ctx, c, at)
+	return false, lost, err
 }

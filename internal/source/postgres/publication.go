@@ -2,6 +2,7 @@ package postgres
 
 import (
 	"context"
+	"slices"
 	"strconv"
 	"strings"
 )
@@ -115,27 +116,18 @@ func (p publications) permissionError(tables []*table) error {
 // covers returns an error if a user-managed publication lacks one of the tables.
 func (p publications) covers(ctx context.Context, sql session, tables []*table) error {
 	published, err := p.members(ctx, sql)
-	if err != nil {
-		return err
+	if i := slices.IndexFunc(tables, func(t *table) bool { return published[t.tableName()] == nil }); err == nil && i >= 0 {
+		return p.errNotIncluded(tables[i])
 	}
-	apart, err := sql.query(ctx, "select from pg_publication where pubname = $1 and not pubviaroot", p.name)
-	if err != nil {
-		return err
-	}
-	for _, t := range tables {
-		if published[tableName{t.schema, t.name}] == nil {
-			if t.kind == "p" && len(apart) > 0 {
-				return stop("publication %s publishes the rows of %s under its partitions' names; run: alter publication %s set "+
-					"(publish_via_partition_root = true)", p.name, t, quoted(p.name))
-			}
-			return p.errNotIncluded(t)
-		}
-	}
-	return nil
+	return err
 }
 
 // errNotIncluded returns the error for a table that a user-managed publication lacks.
 func (p publications) errNotIncluded(t *table) error {
+	if t.publishedApart {
+		return stop("publication %s publishes the rows of %s under its partitions' names; run: alter publication %s set "+
+			"(publish_via_partition_root = true)", p.name, t, quoted(p.name))
+	}
 	return stop("publication %s does not include table %s; run: alter publication %s add table %s", p.name, t, quoted(p.name), t.quoted())
 }
 

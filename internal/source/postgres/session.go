@@ -10,13 +10,14 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 )
 
-// sessionSettings fix the text format of values, regardless of role and database defaults. They disable timeouts that
-// could end a long snapshot or wait, and they make row-level security fail a snapshot instead of silently hiding rows.
+// sessionSettings override role and database defaults. They fix the text format of values and the kind of transactions,
+// disable timeouts that could end a long snapshot or wait, and make row-level security fail a snapshot instead of silently hiding rows.
 // JIT is off because the planner overestimates the catalog queries, and compiling them takes far longer than running.
 var sessionSettings = map[string]string{
 	"datestyle": "ISO", "intervalstyle": "postgres", "timezone": "UTC", "extra_float_digits": "3", "bytea_output": "hex",
 	"client_encoding": "UTF8", "row_security": "off", "jit": "off",
 	"synchronous_commit": "local", "statement_timeout": "0", "idle_in_transaction_session_timeout": "0", "lock_timeout": "10s",
+	"default_transaction_read_only": "off", "default_transaction_isolation": "read committed",
 }
 
 // monetarySQL selects the C locale for money values, unless that would change them. The type stores an integer, and

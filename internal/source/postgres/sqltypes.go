@@ -21,6 +21,8 @@ type catalogType struct {
 	base    typeRef // the base type of a domain
 	element uint32  // the element type of an array
 	labels  []string
+	// moneyScale is the number of fractional digits in the session's locale.
+	moneyScale int
 }
 
 // typeCatalog holds the types of some columns, and the types that those are built from.
@@ -31,7 +33,8 @@ type typeCatalog map[typeRef]*catalogType
 const typesSQL = `select w.place - 1, y.typtype, y.typbasetype, y.typtypmod, case when y.typcategory = 'A' then y.typelem else 0 end,
 	case when y.oid < 16384 then f.name
 		else concat(quote_ident(n.nspname), '.', quote_ident(y.typname), substring(f.name from '\([^()"]*\)$')) end,
-	(select coalesce(json_agg(e.enumlabel order by e.enumsortorder), 'null') from pg_enum e where e.enumtypid = y.oid)
+	(select coalesce(json_agg(e.enumlabel order by e.enumsortorder), 'null') from pg_enum e where e.enumtypid = y.oid),
+	scale(0::money::numeric)
 	from json_array_elements($1::json) with ordinality w(ref, place) join pg_type y on y.oid = (w.ref->>0)::oid
 	join pg_namespace n on n.oid = y.typnamespace, format_type(y.oid, (w.ref->>1)::int) f(name)`
 
@@ -60,6 +63,7 @@ func readTypes(ctx context.Context, sql session, refs []typeRef) (typeCatalog, e
 			if err := json.Unmarshal([]byte(row[6]), &y.labels); err != nil {
 				return nil, fmt.Errorf("cannot decode the labels of type %s: %w", y.native, err)
 			}
+			y.moneyScale = int(parseNumber(row[7]))
 			if types[ref] = y; y.class == "d" {
 				refs = append(refs, y.base)
 			} else if y.element != 0 {
@@ -131,6 +135,9 @@ func (types typeCatalog) scalar(ref typeRef) tabledef.Type {
 	}
 	if t.Native = y.native; y.class == "e" {
 		t.Kind, t.Labels = tabledef.Enum, y.labels
+	}
+	if t.IsMoney() && y.moneyScale != 2 { // see monetarySQL
+		t.MoneyScale = &y.moneyScale
 	}
 	if ref.modifier < 0 {
 		return t

@@ -212,7 +212,7 @@ func (ts *tableState) hasLeaf(oid uint32) bool {
 func (ts *tableState) hasColumns(rel *Relation) bool {
 	rest := rel.Columns
 	for _, entry := range ts.Columns {
-		if len(rest) > 0 && sameColumn(splitColumnEntry(entry), rest[0]) {
+		if len(rest) > 0 && ts.sameColumn(splitColumnEntry(entry), rest[0]) {
 			rest = rest[1:]
 		}
 	}
@@ -225,7 +225,7 @@ func (ts *tableState) onlyDroppedColumns(rel *Relation, at LSN) bool {
 	rest := rel.Columns
 	for _, entry := range ts.Columns {
 		known := splitColumnEntry(entry)
-		if i := slices.IndexFunc(rest, func(c Column) bool { return sameColumn(known, c) }); i >= 0 {
+		if i := slices.IndexFunc(rest, func(c Column) bool { return ts.sameColumn(known, c) }); i >= 0 {
 			rest = rest[i+1:]
 		} else if !slices.Contains(ts.Fingerprint.Generated, known[1]) {
 			return false
@@ -236,7 +236,19 @@ func (ts *tableState) onlyDroppedColumns(rel *Relation, at LSN) bool {
 
 // sameColumn compares an entry of tableState.Columns, split by column, with a relation's column. A user-defined type is
 // not compared, because the relation has the base type of a domain.
-func sameColumn(entry []string, c Column) bool {
+func (ts *tableState) sameColumn(entry []string, c Column) bool {
 	typ := parseNumber(entry[2])
-	return entry[4] == storedName(c.Name) && (typ == c.Type || typ >= firstUserOID)
+	return (entry[4] == storedName(c.Name) || ts.renamedFrom(c.Name) == int(parseNumber(entry[1]))) && (typ == c.Type || typ >= firstUserOID)
+}
+
+// renamedFrom returns the number of the column that lost a name without a snapshot, or 0. The state may be nil.
+func (ts *tableState) renamedFrom(name string) int {
+	if ts != nil && ts.Fingerprint != nil {
+		for _, entry := range ts.Fingerprint.Renamed {
+			if attnum, former, _ := strings.Cut(entry, " "); former == storedName(name) {
+				return int(parseNumber(attnum))
+			}
+		}
+	}
+	return 0
 }

@@ -12,9 +12,11 @@ type table struct {
 	kind         string // "r" for ordinary, "p" for partitioned
 	matched      bool   // a pattern selects it, and the source does not list it
 	owned        bool
-	key          rowKey
-	declaredKey  bool // the key is the primary key or the replica identity, rather than another unique index
-	deferrable   bool // the key is a deferrable primary key
+	// publishedApart is set for a partitioned table if the publication lacks publish_via_partition_root.
+	publishedApart bool
+	key            rowKey
+	declaredKey    bool // the key is the primary key or the replica identity, rather than another unique index
+	deferrable     bool // the key is a deferrable primary key
 	// hasIdentity means that its updates and deletes can be published, and that they identify their rows.
 	hasIdentity  bool
 	generatedKey string // a generated column of the key, if there is one
@@ -54,7 +56,8 @@ const tablesSQL = `select n.nspname, t.relname, t.oid, t.relkind, t.relpersisten
 		where i.indrelid = t.oid and a.attgenerated <> '' and ` + isDeclaredKey + `),
 	(select i.indimmediate from pg_index i where i.indrelid = t.oid and ` + isDeclaredKey + `),
 	` + keysColumn + `,
-	(select true from pg_attribute a where a.attrelid = t.oid and a.attnum > 0 and not a.attisdropped and a.attgenerated = '' limit 1)
+	(select true from pg_attribute a where a.attrelid = t.oid and a.attnum > 0 and not a.attisdropped and a.attgenerated = '' limit 1),
+	(select t.relkind = 'p' and not pubviaroot from pg_publication where pubname = $2)
 	from json_array_elements($1::json) w join pg_namespace n on n.nspname = w->>0 join pg_class t on t.relnamespace = n.oid and t.relname = w->>1`
 
 // findTables looks up those of the given tables that exist.
@@ -69,7 +72,7 @@ func (f *feed) findTables(ctx context.Context, sql session, names []tableName) (
 			continue
 		}
 		t := &table{schema: row[0], name: row[1], oid: row[2], kind: row[3], owned: row[5] == "t", generatedKey: row[12]}
-		t.declaredKey, t.deferrable = row[13] != "", row[13] == "f"
+		t.declaredKey, t.deferrable, t.publishedApart = row[13] != "", row[13] == "f", row[16] == "t"
 		// Without a declared key, only complete old rows identify a row. Only inserts are published for an outbox.
 		t.hasIdentity = row[8] == "t" && (t.declaredKey || row[9] == "t") && !f.connector.outbox
 		if t.key, err = f.chooseKey(t.tableName(), t.oid, row[14]); err != nil {

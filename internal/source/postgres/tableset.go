@@ -181,9 +181,7 @@ func (f *feed) addNewTables(ctx context.Context, sql session, set *tableSet, add
 		switch {
 		case reason != nil || published[t.tableName()] != nil:
 		case p.userManaged:
-			if reason = p.errNotIncluded(t); t.kind == "p" {
-				reason = cmp.Or(p.covers(ctx, sql, []*table{t}), reason)
-			}
+			reason = p.errNotIncluded(t)
 		case !t.owned:
 			reason = stop("the source's role cannot publish %s because it does not own it. Make the role a member of the table's "+
 				"owner, or configure the source with an existing publication", t)

@@ -42,9 +42,7 @@ const publicationEntry = `pg_publication p left join pg_publication_rel r on r.p
 	where r.oid is not null and p.pubname in ($2, $3) or p.pubname = $2 and $3 = ''`
 
 // columnFilled is a SQL condition that is true if adding column a to table t may have given values to existing rows.
-// A default that has been dropped since remains as the column's missing value, which only leaf partitions store.
-const columnFilled = `a.atthasdef and a.attgenerated = '' or a.attidentity <> '' or a.atthasmissing or t.relkind = 'p' and
-	a.attname in (select m.attname from pg_partition_tree(t.oid) l join pg_attribute m on m.attrelid = l.relid where m.atthasmissing)`
+const columnFilled = `a.atthasdef and a.attgenerated = '' or a.attidentity <> '' or ` + missingValue + ` is not null`
 
 // tableStatesSQL reads the state of the selected tables. A table that was created as a partition started out empty, so
 // its rows are in the stream, whereas an attached table brings its own rows. The query tells them apart by xmin: the
@@ -90,8 +88,13 @@ func (f *feed) readTableStates(ctx context.Context, sql session, tables ...table
 		if m.Fingerprint, err = readFingerprint(row[6:]); err != nil {
 			return nil, err
 		}
+		rel := &Relation{ID: parseNumber(m.OID), Schema: name[0], Table: name[1]}
 		if m.Fingerprint.KeyOrder = key; c.routing != nil {
-			m.setTarget(c.routing, &Relation{Schema: name[0], Table: name[1]})
+			m.setTarget(c.routing, rel)
+		}
+		m.Fingerprint.defined = f.latestDefinition(rel).Columns
+		m.Fingerprint.definitionsSuffice = func() bool {
+			return c.environment.DefinitionsSuffice != nil && c.environment.DefinitionsSuffice(cdc.TopicOf(c.source, rel))
 		}
 		states[name.String()] = m
 	}
@@ -173,24 +176,30 @@ func splitColumnEntry(text string) []string { return strings.SplitN(text, " ", 5
 func (ts *tableState) changedColumn(c []string, now *tableState) string {
 	i := slices.IndexFunc(ts.Columns, func(was string) bool { return splitColumnEntry(was)[1] == c[1] })
 	switch {
-	case i < 0 && !ts.addedEmpty(c, now):
+	case i < 0 && !ts.addedUniformly(c, now):
 		return "has a new column " + c[4] + " that may contain values"
-	case i >= 0 && !slices.Equal(splitColumnEntry(ts.Columns[i])[2:], c[2:]):
+	case i >= 0 && !ts.keepsValues(splitColumnEntry(ts.Columns[i]), c, now):
 		return "has a modified column " + c[4]
+	case ts.Fingerprint != nil && slices.Contains(ts.Fingerprint.Filled, c[1]) && now.Fingerprint.lacksInitial(c[1]):
+		return "has a new column " + c[4] + " whose default is not in its definition"
 	case ts.Fingerprint != nil && slices.Contains(ts.Fingerprint.Generated, c[1]) && !slices.Contains(now.Fingerprint.Generated, c[1]):
 		return "has a column " + c[4] + " that is no longer generated"
 	}
 	return ""
 }
 
-// addedEmpty reports whether a new column is known to be NULL in the existing rows, and absent from their events.
-func (ts *tableState) addedEmpty(c []string, now *tableState) bool {
+// keepsValues reports whether a column is unchanged, or has only been given a name that no events have.
+func (ts *tableState) keepsValues(was, c []string, now *tableState) bool {
+	return slices.Equal(was[2:4], c[2:4]) && (was[4] == c[4] ||
+		ts.Fingerprint != nil && !ts.hasColumn(c[4]) && !slices.Contains(ts.Fingerprint.Former, c[4]) && now.Fingerprint.definitionsSuffice())
+}
+
+// addedUniformly reports whether a new column is absent from the events of the existing rows, and is known to be NULL in
+// them or to have a value that the table's definition can carry.
+func (ts *tableState) addedUniformly(c []string, now *tableState) bool {
 	was := ts.Fingerprint
-	if c[0] == "d" || ts.hasColumn(c[4]) {
-		return false
-	}
-	if was == nil {
-		return true
+	if ts.hasColumn(c[4]) || was == nil {
+		return !ts.hasColumn(c[4]) && c[0] != "d"
 	}
 	added := 0
 	for _, entry := range now.Columns {
@@ -201,7 +210,8 @@ func (ts *tableState) addedEmpty(c []string, now *tableState) bool {
 	// A rewrite stores a default in the rows and leaves no trace of it in the catalog. A column that was dropped since
 	// the last check may have had the same name just before.
 	dropped := was.Attributes+added != now.Fingerprint.Attributes || len(ts.Columns)+added != len(now.Columns)
-	return was.File == now.Fingerprint.File && !dropped && !slices.Contains(was.Former, c[4])
+	return was.File == now.Fingerprint.File && !dropped && !slices.Contains(was.Former, c[4]) &&
+		(c[0] != "d" || now.Fingerprint.definitionsSuffice())
 }
 
 func (ts *tableState) hasColumn(name string) bool {
@@ -222,6 +232,9 @@ func (ts *tableState) inherit(was *tableState) {
 		if ts.OID == was.OID && p.Attributes == ts.Fingerprint.Attributes {
 			ts.Fingerprint.Added = min(ts.Fingerprint.Added, p.Added)
 		}
+		if ts.OID == was.OID {
+			ts.inheritColumns(was)
+		}
 	}
 	for _, c := range was.Columns {
 		ts.addFormer(splitColumnEntry(c)[4])
@@ -230,6 +243,23 @@ func (ts *tableState) inherit(was *tableState) {
 		ts.Fingerprint.FormerKeys = [][]string{ts.keyColumns(ts.Fingerprint.included...)}
 	}
 	ts.addFormerKey(was.keyColumns())
+}
+
+// inheritColumns extends the previous state's Filled and Renamed by the changes since.
+func (ts *tableState) inheritColumns(was *tableState) {
+	p := ts.Fingerprint
+	p.Filled, p.Renamed = slices.Clone(was.Fingerprint.Filled), slices.Clone(was.Fingerprint.Renamed)
+	for _, attnum := range p.missing {
+		if int(parseNumber(attnum)) > was.Fingerprint.Attributes {
+			p.Filled = append(p.Filled, attnum)
+		}
+	}
+	for _, entry := range was.Columns {
+		c := splitColumnEntry(entry)
+		if slices.ContainsFunc(ts.Columns, func(now string) bool { return splitColumnEntry(now)[1] == c[1] && splitColumnEntry(now)[4] != c[4] }) {
+			p.Renamed = append(p.Renamed, c[1]+" "+c[4])
+		}
+	}
 }
 
 // addFormerKey records that events have the given key. A key whose columns have the types of the current one gives its
@@ -311,6 +341,7 @@ func (p *checkpoint) compare(now map[string]*tableState, read func(name string) 
 			}
 			if reason != "" {
 				again = append(again, name+" "+reason)
+				m.Fingerprint.Filled, m.Fingerprint.Renamed = nil, nil
 			} else if was.same(m) {
 				continue
 			}

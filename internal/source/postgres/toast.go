@@ -1,7 +1,9 @@
 package postgres
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -47,18 +49,22 @@ func (f *feed) complete(ctx context.Context, c *Change, at changePos) error {
 	if err == nil {
 		_, err = f.fetchCaptured(ctx, t, c, missing, current)
 	}
-	if err != nil && sqlState(err) != "42P01" {
+	if sqlState(err) == "42P01" {
+		err = nil
+	} else if err != nil && !errors.Is(err, errColumnGone) {
 		return err
 	}
-	_, err = f.sql.run(ctx, "rollback")
-	return err
+	_, ended := f.sql.run(ctx, "rollback")
+	return cmp.Or(ended, err)
 }
+
+// errColumnGone reports that only a snapshot can supply a value, because its column has been renamed or dropped since.
+var errColumnGone = errors.New("the column no longer exists")
 
 // publishedColumns caches which columns of a table are published, so that fetching a TOAST value needs no catalog
 // query.
 type publishedColumns struct {
 	rel         *Relation
-	attnums     []int
 	fingerprint string // the value of fingerprintSQL when the columns were read
 }
 
@@ -77,7 +83,7 @@ func (f *feed) lockColumns(ctx context.Context, t *table) (*publishedColumns, er
 	if _, err := f.sql.run(ctx, beginLocked(t)); err != nil {
 		return nil, err
 	}
-	rel, numbers, _, err := f.publishedRelation(ctx, f.sql, t)
+	l, err := f.publishedLayout(ctx, t)
 	if err != nil {
 		return nil, err
 	}
@@ -88,16 +94,22 @@ func (f *feed) lockColumns(ctx context.Context, t *table) (*publishedColumns, er
 	if f.columnCache == nil {
 		f.columnCache = map[string]*publishedColumns{}
 	}
-	f.columnCache[t.oid] = &publishedColumns{rel, numbers, found[0][0]}
+	f.columnCache[t.oid] = &publishedColumns{l.rel, found[0][0]}
 	return f.columnCache[t.oid], nil
 }
 
 // fetchCaptured is like fetch, but skips the missing columns that are excluded or that are not among the published
 // columns in l. The table can be ahead of the stream, so a name from the stream may by now refer to such a column.
 func (f *feed) fetchCaptured(ctx context.Context, t *table, c *Change, missing []string, l *publishedColumns) (bool, error) {
-	rel, err := f.excluded.markExcluded(ctx, l.rel, l.attnums)
+	rel, err := f.excluded.markExcluded(ctx, l.rel, attnumsOf(l.rel))
 	if err != nil {
 		return false, err
+	}
+	if slices.ContainsFunc(c.Relation.Columns, func(sent Column) bool {
+		return !sent.Excluded && slices.Contains(missing, sent.Name) &&
+			slices.ContainsFunc(rel.Columns, func(now Column) bool { return now.Number == sent.Number && now.Name != sent.Name })
+	}) {
+		return false, errColumnGone
 	}
 	captured := slices.DeleteFunc(slices.Clone(missing), func(name string) bool {
 		return !slices.ContainsFunc(rel.Columns, func(c Column) bool { return c.Name == name && !c.Excluded })
@@ -134,8 +146,10 @@ func (f *feed) fetch(ctx context.Context, t *table, c *Change, missing []string,
 	}
 	result := f.sql.ExecParams(ctx, "select "+strings.Join(names, ", ")+" from "+from+" where "+
 		strings.Join(where, " and "), paramsOf(params), nil, nil, nil).Read()
-	if sqlState(result.Err) == "42703" || sqlState(result.Err) == "42P01" {
-		return false, nil // the stream is behind a change of the table, after which it is read again
+	if sqlState(result.Err) == "42P01" || sqlState(result.Err) == "42703" && l != nil {
+		return false, nil // the stream is behind a change of the table
+	} else if sqlState(result.Err) == "42703" {
+		return false, errColumnGone
 	}
 	if result.Err != nil || len(result.Rows) != 1 {
 		return false, result.Err
