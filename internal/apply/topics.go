@@ -27,6 +27,9 @@ func (s *Server) noteTopics(all []*resource.Declaration, effects []resource.Effe
 			resp[i].Notes = append(resp[i].Notes, "warning: no PostgreSQL or MySQL source captures tables into "+
 				strings.Join(spec.Patterns(), ", ")+"; a mirror copies only such tables")
 		}
+		if out, is := d.Body.(*resource.Subscription); is && out.IsMirror() && effects[i].Old == nil {
+			resp[i].Notes = append(resp[i].Notes, s.expiryNotes(out)...)
+		}
 		for _, name := range spec.Patterns() {
 			expected := func(in *resource.Source) bool { return in.HasPatterns() && in.MayWrite(name) }
 			if !strings.Contains(name, "*") && !known[name] && !slices.ContainsFunc(sources, expected) {
@@ -34,6 +37,18 @@ func (s *Server) noteTopics(all []*resource.Declaration, effects []resource.Effe
 			}
 		}
 	}
+}
+
+// expiryNotes warns if a new mirror reads a topic whose old events may have expired.
+func (s *Server) expiryNotes(mirror *resource.Subscription) []string {
+	topics, _, _ := s.store.Resources(resource.KindTopic)
+	for _, r := range topics {
+		if t, err := r.Topic(); err == nil && t.Keep != nil && t.Keep.Limited() && mirror.Reads(r.Name) {
+			return []string{"warning: the retention policy of topic " + r.Name + " deletes old events, so the copy may lack " +
+				"rows or large values until you run `gesta sources resync`"}
+		}
+	}
+	return nil
 }
 
 // missingTopicNote returns the note for a topic that is not among the known ones.

@@ -206,7 +206,7 @@ func (r *Policy) mode() *shard.CompactionMode {
 	case r == &systemPolicy:
 		return &systemMode
 	case r.Newest:
-		return &shard.CompactionMode{Newest: true}
+		return &shard.CompactionMode{Newest: true, Needs: neededByRow}
 	}
 	return &shard.CompactionMode{States: event.SnapshotSelector{Type: r.State.Type, Versions: []uint32{r.State.Version}}, Spares: r.Spares}
 }

@@ -2,12 +2,16 @@ package holders
 
 import (
 	"context"
+	"errors"
+	"io"
 	"math"
 	"slices"
 	"strings"
 	"time"
 
+	"github.com/gesta-db/gesta/api/eventwire"
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
+	"github.com/gesta-db/gesta/internal/event"
 	"github.com/gesta-db/gesta/internal/resource"
 	"github.com/gesta-db/gesta/internal/retention"
 	"github.com/gesta-db/gesta/internal/source"
@@ -50,12 +54,47 @@ func (f *Finder) PendingReaders(ctx context.Context, shard uint32, log retention
 			return nil, err
 		}
 		for _, scope := range scopes {
-			if scope.offset < upTo {
+			if scope.offset, err = beforeNextInput(ctx, log, scope, upTo); err != nil {
+				return nil, err
+			} else if scope.offset < upTo {
 				all = append(all, retention.LaggingReader{Kind: resource.KindSource, Name: declared[i].Name, Hold: derivedTopicHold, Since: declared[i].Version().Time, Reads: scope.reads, Position: scope.offset})
 			}
 		}
 	}
 	return all, nil
+}
+
+// maxSkippedEvents limits the events of other topics that beforeNextInput reads.
+const maxSkippedEvents = 4096
+
+// beforeNextInput returns an offset up to which a scope has no unread input. An idle derived topic rarely stores its
+// progress over other events.
+func beforeNextInput(ctx context.Context, log retention.Log, scope derivedScope, upTo uint64) (offset uint64, err error) {
+	if scope.offset >= upTo {
+		return scope.offset, nil
+	}
+	r, err := log.Read(ctx, event.ReadSpec{Scope: event.ScopeAll, From: event.Point{Kind: event.Number, Number: scope.offset + 1}})
+	if err != nil {
+		return 0, err
+	}
+	defer r.Close()
+	for skipped := 0; ; {
+		b, err := r.Next(ctx)
+		if errors.Is(err, io.EOF) {
+			return upTo, nil
+		} else if err != nil {
+			return 0, err
+		}
+		for _, recorded := range b.Events {
+			var v eventwire.View
+			if err := eventwire.ViewRecorded(recorded, &v); err != nil {
+				return 0, err
+			}
+			if skipped++; v.Offset > upTo || skipped > maxSkippedEvents || scope.reads(string(v.Topic)) {
+				return v.Offset - 1, nil
+			}
+		}
+	}
 }
 
 // ErasureReaders returns the subscriptions and derived topics that may have read erased events. The list is incomplete
