@@ -181,7 +181,7 @@ func (r *run) compare(ctx context.Context, want map[string]*contents) (outcome, 
 	text, values := r.script.String(), 0
 	for _, table := range slices.Sorted(maps.Keys(want)) {
 		existed := func(column string) bool { return mentions(text, column) && !r.capture.excludes(table, column) }
-		if diff := want[table].diff(r.fold.rows(table), existed); diff != "" {
+		if diff := want[table].diff(r.fold.rows(table), existed); diff != "" && r.hasConsumer() {
 			return differs(table, "the fold of the log", diff)
 		}
 		values += len(want[table].rows) * len(want[table].columns)

@@ -21,6 +21,7 @@
 //	compare_test.go, fold_test.go      the comparison of rows, and the fold of the log
 //	mirror_test.go, mapping_test.go    the comparison of mirrors, and the equivalence of values across engines
 //	ledger_test.go                     checks that mirrors apply transactions atomically
+//	probe_test.go                      alters the targets, and compacts and expires the log
 //	script_test.go, shrink_test.go     the script format, and the reduction of a failing script
 //	summary_test.go                    counts the outcomes
 package cdcoracle

@@ -14,7 +14,9 @@ import (
 // logFold is the copy that a consumer builds by applying each stream's events in order.
 type logFold struct {
 	position string
-	events   int
+	// events counts all events, and reads those of snapshots. names holds their topics.
+	events, reads int
+	names         map[string]bool
 	// topics maps the stem of a table's name to its streams. Only a table without a key has several rows in a stream.
 	topics map[string]map[string][]row
 	// observe is called with each row in the log.
@@ -60,6 +62,9 @@ func (f *logFold) apply(e *client.Recorded) error {
 		return err
 	}
 	f.observe(change.After)
+	if f.names[e.Topic] = true; e.Type == "RowRead" {
+		f.reads++
+	}
 	table := stem(strings.TrimPrefix(e.Topic, topicPrefix))
 	if f.topics[table] == nil {
 		f.topics[table] = map[string][]row{}

@@ -22,6 +22,8 @@ type mirror struct {
 	blockedReason string
 	// columns holds the number of columns that each table had at the previous comparison.
 	columns map[string]int
+	// changes is the number of targetChanges that have been made.
+	changes int
 }
 
 func (m *mirror) String() string { return "the mirror in " + m.engine }
@@ -144,6 +146,9 @@ func (r *run) compareMirror(ctx context.Context, m *mirror, want map[string]*con
 	if err != nil {
 		return "", "", fmt.Errorf("cannot read %s: %w", m, err)
 	}
+	if diff := m.checkOwnColumn(got[probeTable]); diff != "" {
+		return probeTable, diff, nil
+	}
 	columns := map[string]int{}
 	for table, c := range got {
 		columns[table] = len(c.columns)
@@ -166,7 +171,7 @@ func (r *run) compareMirror(ctx context.Context, m *mirror, want map[string]*con
 		}
 	}
 	for _, table := range slices.Sorted(maps.Keys(want)) {
-		if diff := m.diff(want[table], got[table], m.engine == r.engine); diff != "" {
+		if diff := m.diff(want[table], got[table], m.engine == r.engine); diff != "" && table != r.expired {
 			return table, diff, nil
 		}
 	}

@@ -84,7 +84,7 @@ func newGenerator(e engine, seed uint64, excluded []string, do func(step) bool) 
 // generate passes the steps of a seed's script to do, which executes a step and reports whether it succeeded.
 func generate(e engine, seed uint64, excluded []string, do func(step) bool) {
 	g := newGenerator(e, seed, excluded, do)
-	for _, sql := range append(slices.Clone(g.prelude), createLedger) {
+	for _, sql := range append(slices.Clone(g.prelude), createLedger, createProbe()) {
 		do(step{sql: sql})
 	}
 	if g.pattern = choose(g, patterns).value; g.pattern != "" {
@@ -106,9 +106,16 @@ func generate(e engine, seed uint64, excluded []string, do func(step) bool) {
 	for _, a := range choose(g, startups).value {
 		do(step{action: a})
 	}
+	if seed%2 == 1 {
+		do(step{action: onlyMirrors})
+	}
 	do(step{action: applySource})
 
-	const rounds = 10
+	// Aging takes over a minute, so such a script has fewer rounds, and there is only one among the default seeds.
+	rounds, ages := 10, seed%8 == 5 || seed%8 == 1 && g.engine == "postgres"
+	if ages {
+		rounds = 4
+	}
 	// Most mirrors start with the source. The others replay the history of the log.
 	targets, starts := g.targets(), []int{0, 0, 0}
 	if g.IntN(2) == 0 {
@@ -117,7 +124,7 @@ func generate(e engine, seed uint64, excluded []string, do func(step) bool) {
 	checked := false
 	for round := range rounds {
 		for i, target := range targets {
-			if starts[i] == round {
+			if starts[i] == round && !(ages && target == "sqlite") {
 				do(step{action: mirrorInto, argument: target + oneOf(g, "", withAllowDrop)})
 			}
 		}
@@ -125,8 +132,17 @@ func generate(e engine, seed uint64, excluded []string, do func(step) bool) {
 		if g.IntN(5) > 0 {
 			checked = true
 			do(step{action: checkTargets})
+			for _, target := range targets[:min(2, len(targets))] {
+				do(step{action: alterTarget, argument: target})
+			}
 		}
+		do(step{sql: updateProbe, table: probeTable})
 		g.round(targets, checked)
+	}
+	if ages && targets != nil {
+		for _, s := range []step{{action: ageLog}, {action: mirrorInto, argument: "sqlite"}, {action: checkTargets}, {action: resyncSource}} {
+			do(s)
+		}
 	}
 }
 

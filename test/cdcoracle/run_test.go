@@ -61,6 +61,8 @@ type run struct {
 	fold    logFold
 	mirrors []*mirror
 	ledger  *ledgerWatch
+	// expired names a table that a new mirror lacks until a resync, if there is one.
+	expired string
 	// unstorable maps each engine to the columns in which the log has a value that it cannot store.
 	unstorable map[string][]string
 
@@ -73,7 +75,7 @@ type run struct {
 func newRun(b testbed) *run {
 	r := &run{testbed: b, dir: b.t.TempDir(), exits: make(chan error, 1), grace: *grace, outcome: outcome{verdict: equal},
 		ledger: newLedgerWatch(b.t.Context()), unstorable: map[string][]string{}}
-	r.fold = logFold{topics: map[string]map[string][]row{}, observe: r.noteUnstorable}
+	r.fold = logFold{topics: map[string]map[string][]row{}, names: map[string]bool{}, observe: r.noteUnstorable}
 	r.upstream = r.acquire(b.engine)
 	return r
 }
@@ -174,6 +176,13 @@ func (r *run) do(s step) bool {
 		if target, ok := r.mirror(s.argument).db.(server); ok {
 			r.must(target.crash())
 		}
+	case s.action == alterTarget && r.mirror(s.argument) != nil:
+		r.alterTarget(ctx, r.mirror(s.argument))
+	case s.action == ageLog:
+		r.ageLog(ctx)
+	case s.action == resyncSource && r.fleet.Running(r.node()):
+		r.expired = ""
+		r.must(r.client.ResyncSource(ctx, sourceName))
 	case s.action == checkTargets:
 		r.check(ctx)
 	case s.action == startNode:
@@ -236,14 +245,19 @@ func (r *run) apply(ctx context.Context) {
 		}
 		return
 	}
-	r.capture = c
+	if r.capture = c; r.hasConsumer() {
+		r.must(r.applyResource(ctx, `{kind: subscription, name: fold, topic: "`+topicPrefix+`*", disabled: true, to: {consumers: {}}}`))
+	}
 }
+
+// hasConsumer reports whether a subscription stands for the fold, which ignores definitions and so needs every snapshot.
+func (r *run) hasConsumer() bool { return !slices.Contains(r.script, step{action: onlyMirrors}) }
 
 // applyResource returns the error if the node rejects a resource twice in the same way. The preflight check can time
 // out on a busy machine, whereas a refusal is repeatable.
-func (r *run) applyResource(ctx context.Context, text string) (previous error) {
+func (r *run) applyResource(ctx context.Context, text string, opts ...client.ApplyOption) (previous error) {
 	for {
-		_, _, err := r.client.Apply(ctx, []client.Declarations{{Text: []byte(text)}})
+		_, _, err := r.client.Apply(ctx, []client.Declarations{{Text: []byte(text)}}, opts...)
 		r.must(ctx.Err())
 		if err == nil || r.nodeExited() || previous != nil && previous.Error() == err.Error() {
 			return err

@@ -17,6 +17,7 @@ const (
 	excludeTables  action = "exclude tables"  // PATTERN
 	excludeColumn  action = "exclude column"  // TABLE.COLUMN
 	resyncCascades action = "resync cascades" // DURATION; sets cascades_every
+	onlyMirrors    action = "only mirrors"    // add no consumer, so that some migrations cause no snapshot; do not compare the fold
 )
 
 const (
@@ -28,11 +29,14 @@ const (
 	startNode    action = "start node"    // has no effect if the node is running
 	killDatabase action = "kill database" // the upstream restarts immediately
 	killTarget   action = "kill target"   // ENGINE; the target restarts immediately
+	alterTarget  action = "alter target"  // ENGINE; make the next of targetChanges
+	ageLog       action = "age log"       // apply retention policies, and wait until they have deleted events
+	resyncSource action = "resync"
 )
 
 const withAllowDrop = " with allow_drop"
 
-var actions = []action{limitCommits, matchTables, excludeTables, excludeColumn, resyncCascades,
+var actions = []action{limitCommits, matchTables, excludeTables, excludeColumn, resyncCascades, onlyMirrors, alterTarget, ageLog, resyncSource,
 	applySource, mirrorInto, checkTargets, pauseSource, killNode, startNode, killDatabase, killTarget}
 
 // inBackground starts the SQL of a step that runs concurrently with the following steps, at most until the next check.

@@ -1,7 +1,6 @@
 package mirrortest
 
 import (
-	"errors"
 	"fmt"
 	"slices"
 
@@ -123,14 +122,7 @@ func testCrashAtEveryStep(db *Database) {
 		t = Next(t, func(t *tabledef.Table) {
 			t.Columns[1].Name, t.Columns[2].Name, t.Columns[3] = "b", "a", Column("c", Integer)
 		})
-		events := db.Append(Defined(t), Inserted(t, "2", `"A"`, `"B"`, "3"))
-		w.crashIn = point
-		err := w.Deliver(events)
-		if w.crashIn, crashed = 0, errors.Is(err, errCrash); crashed {
-			w.must(w.Load())
-			err = w.Deliver(events)
-		}
-		w.must(err)
+		crashed = w.crashAt(point, db.Append(Defined(t), Inserted(t, "2", `"A"`, `"B"`, "3")))
 		w.ExpectColumns(t, "id!, b, a, c_dropped, c")
 		w.Expect(t, `1, "a", "b", null`, `2, "A", "B", 3`)
 	}

@@ -3,7 +3,6 @@ package mirrortest
 import (
 	"errors"
 	"fmt"
-	"strings"
 	"testing"
 
 	"github.com/gesta-db/gesta/internal/mirror/tabledef"
@@ -32,6 +31,11 @@ func Run(t *testing.T, fresh func(*testing.T) *Database) {
 		{"DroppedTable", testDroppedTable},
 		{"RecreatedSource", testRecreatedSource},
 		{"CrashAtEveryStep", testCrashAtEveryStep},
+		{"AlteredTarget", testAlteredTarget},
+		{"InitialValues", testInitialValues},
+		{"RenamedTable", testRenamedTable},
+		{"Casts", testCasts},
+		{"LongNames", testLongNames},
 		{"Collisions", testCollisions},
 		{"Fencing", testFencing},
 		{"LostTable", testLostTable},
@@ -60,10 +64,8 @@ func testCollisions(db *Database) {
 	w.ExpectFailure(subscription.FaultSink, "", Defined(Define("gesta_cursors", 1, Column("id", Integer))))
 
 	// Each of these pairs is either kept apart or reported.
-	long := strings.Repeat("x", 70)
 	for _, pair := range [][2]*tabledef.Table{
 		{Define("Case", 1, Column("id", Integer)), Define("case", 1, Column("id", Integer))},
-		{Define(long+"1", 1, Column("id", Integer)), Define(long+"2", 1, Column("id", Integer))},
 		{Define("sales__t", 1, Column("id", Integer)), Next(Define("t", 1, Column("id", Integer)), func(t *tabledef.Table) {
 			t.Schema, t.DefaultSchema = "sales", false
 		})},

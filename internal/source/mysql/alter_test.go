@@ -29,7 +29,7 @@ func TestAlterClauses(t *testing.T) {
 	}
 	for _, clauses := range slices.Concat(harmless, harmful) {
 		all := effects("shop", "alter table t "+clauses)
-		if want := slices.Contains(harmful, clauses); len(all) != 1 || (all[0].reason != "") != want {
+		if want := slices.Contains(harmful, clauses); len(all) != 1 || (all[0].reason != "" || all[0].alter.renamed || all[0].alter.filled != nil) != want {
 			t.Errorf("%s: got %+v, want a snapshot: %t", clauses, all, want)
 		}
 	}
@@ -119,5 +119,43 @@ func TestColumnNameIsReusedLater(t *testing.T) {
 		must(t, j.open())
 		d.run("alter table items add N int")
 		j.readUntil("R items >1,n")
+	})
+}
+
+// An initial value that a definition carries must be the one that the server stores.
+func TestInitialValues(t *testing.T) {
+	certain := []string{
+		"int not null", "int default -5", "bool not null default true", "numeric(9,3) default '1.5'", "bigint unsigned default (7)",
+		"varchar(9) not null", "varchar(9) default 'it''s'", "char(4) default ' a'", "date default '2026-01-31'",
+		"datetime(3) not null default '2026-01-31 12:00:00.500'",
+	}
+	uncertain := []string{
+		"int default 1.5", "int default (1 + 1)", "int default 0x10", "decimal(9,1) default 1.25", "bit(8) default '1'", "double default 0.1",
+		"char(4) default 'a '", "varchar(9) default 'é'", `varchar(9) default 'a\n'`, "varchar(40) default (upper('a'))", "year default 5",
+		"datetime default current_timestamp", "datetime default '2026-01-31'", "enum('a','b') not null",
+	}
+	forEachServer(t, func(t *testing.T, d *database) {
+		d.run("create table t (id int primary key)", "insert into t values (1)")
+		var clauses, values []string
+		for i, column := range slices.Concat(certain, uncertain) {
+			clauses, values = append(clauses, fmt.Sprintf("add c%d %s", i, column)), append(values, fmt.Sprint("c", i))
+		}
+		d.run("alter table t " + strings.Join(clauses, ", "))
+		f, err := d.newLog("t").connector.connect(t.Context())
+		must(t, err)
+		defer f.disconnect()
+		table, err := f.catalog.findOne(t.Context(), f.connector.tables[0])
+		must(t, err)
+		stored, err := queryRows(t.Context(), f.sql, "select "+strings.Join(values, ", ")+" from t")
+		must(t, err)
+		for i, clause := range clauses {
+			var got []byte
+			if e := effects("", "alter table t "+clause)[0]; e.reason == "" && e.alter.filled[0].matches(table.columns[i+1]) {
+				got = e.alter.filled[0].initialValue(&queryOf(table).rel.Columns[i+1].SQLType)
+			}
+			if (got != nil) != (i < len(certain)) || got != nil && string(got) != stored[0][i] {
+				t.Errorf("%s: got %q, and the server stores %q", clause, got, stored[0][i])
+			}
+		}
 	})
 }

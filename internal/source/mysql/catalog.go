@@ -2,7 +2,6 @@ package mysql
 
 import (
 	"context"
-	"database/sql"
 	"fmt"
 	"maps"
 	"slices"
@@ -51,7 +50,7 @@ type catalogColumn struct {
 // catalog looks up the selected tables in information_schema.
 type catalog struct {
 	*selection
-	sql    *sql.DB
+	sql    querier
 	server *server
 }
 

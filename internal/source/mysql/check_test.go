@@ -1,6 +1,8 @@
 package mysql
 
 import (
+	"context"
+	"database/sql"
 	"strings"
 	"sync"
 	"testing"
@@ -159,4 +161,32 @@ func TestCascades(t *testing.T) {
 	j.read("parts")
 	d.run("delete from items")
 	j.readUntil("R parts >7,n")
+}
+
+// countingQuerier counts round trips.
+type countingQuerier struct {
+	querier
+	queries int
+}
+
+func (q *countingQuerier) QueryContext(ctx context.Context, query string, args ...any) (*sql.Rows, error) {
+	q.queries++
+	return q.querier.QueryContext(ctx, query, args...)
+}
+
+func TestCatalogTakesFixedRoundTrips(t *testing.T) {
+	forEachServer(t, func(t *testing.T, d *database) {
+		names := []string{"a", "b", "c", "d"}
+		for _, name := range names {
+			d.run("create table " + name + " (id int primary key)")
+		}
+		f, err := d.newLog(names...).connector.connect(t.Context())
+		must(t, err)
+		defer f.disconnect()
+		counter := &countingQuerier{querier: f.catalog.sql}
+		f.catalog.sql = counter
+		if found, err := f.catalog.all(t.Context()); err != nil || len(found) != len(names) || counter.queries != 2 {
+			t.Errorf("found %d tables in %d round trips: %v", len(found), counter.queries, err)
+		}
+	})
 }

@@ -113,8 +113,9 @@ func (r *replica) check() {
 func (r *replica) expectEqual() {
 	r.t.Helper()
 	found := &table{schema: "public", name: "items", kind: "p", oid: run(r.t, r.sql, "select 'items'::regclass::oid")[0][0]}
-	rel, err := typeCache{}.relation(r.t.Context(), r.sql, found, nil)
+	l, err := (&feed{connector: &Connector{}, sql: r.sql}).publishedLayout(r.t.Context(), found)
 	must(r.t, err)
+	rel := l.rel
 	result := r.sql.ExecParams(context.Background(), selectSQL(rel, found, "", false), nil, nil, nil, nil).Read()
 	must(r.t, result.Err)
 	want := &replica{fakeLog: r.fakeLog, rows: map[string]map[string]any{}}
