@@ -53,13 +53,6 @@ func NewQueue() *Queue {
 // SetDefinitions makes Put write the definitions of the tables in its batches. It must be called before the first Put.
 func (q *Queue) SetDefinitions(d *Definitions) { q.definitions = d }
 
-func signal(c chan struct{}) {
-	select {
-	case c <- struct{}{}:
-	default:
-	}
-}
-
 // Put numbers a batch and adds it to the queue, blocking while the queue is full. upTo is the upstream position that
 // may be confirmed once the batch is committed, or 0.
 //
@@ -73,7 +66,7 @@ func (q *Queue) Put(ctx context.Context, b source.Batch, upTo uint64) (uint64, e
 	for {
 		q.mu.Lock()
 		if len(q.waiting) == 0 || q.bytes+size <= maxQueuedBytes {
-			signal(q.taken) // wake any other blocked producer
+			Signal(q.taken) // wake any other blocked producer
 			break
 		}
 		q.mu.Unlock()
@@ -108,7 +101,7 @@ func (q *Queue) add(b source.Batch, size int, upTo uint64) uint64 {
 	q.waiting = append(q.waiting, queued{b, size})
 	q.bytes += size
 	q.unconfirmed = append(q.unconfirmed, batchPosition{q.number, upTo})
-	signal(q.added)
+	Signal(q.added)
 	return q.number
 }
 
@@ -117,7 +110,7 @@ func (q *Queue) End(err error) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	q.err = err
-	signal(q.added)
+	Signal(q.added)
 }
 
 // Take blocks until a batch is available and returns it.
@@ -145,7 +138,7 @@ func (q *Queue) first() (source.Batch, bool, error) {
 	q.waiting[0] = queued{}
 	q.waiting = q.waiting[1:]
 	q.bytes -= b.bytes
-	signal(q.taken)
+	Signal(q.taken)
 	return b.Batch, true, nil
 }
 
@@ -209,4 +202,17 @@ func (q *Queue) Newest() (number uint64, err error) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	return q.number, q.err
+}
+
+// awaitInterval is how often Await tests its condition.
+const awaitInterval = 50 * time.Millisecond
+
+// Await waits until a condition holds or the queue has ended, and returns the result of Newest.
+func (q *Queue) Await(ctx context.Context, condition func() bool) (number uint64, err error) {
+	err = Poll(ctx, awaitInterval, func() (done bool, err error) {
+		done = condition()
+		number, err = q.Newest() // after the condition, so that it covers every earlier batch
+		return done, err
+	})
+	return number, err
 }

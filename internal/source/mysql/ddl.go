@@ -292,16 +292,13 @@ func (s *schemaTracker) hints(name string, redefined bool) *layoutHints {
 // awaitCatalog waits until the catalog reflects transaction g. MySQL writes DDL to the binlog before it commits it to
 // the data dictionary, whereas MariaDB's catalog queries wait for the statement's lock.
 func (s *schemaTracker) awaitCatalog(ctx context.Context, g gtid) error {
-	for !s.server.mariadb {
-		executed, err := s.server.executed(ctx, s.sql)
-		if err != nil || executed.has(g) {
-			return err
-		}
-		if err = retry.Sleep(ctx, visibilityInterval); err != nil {
-			return err
-		}
+	if s.server.mariadb {
+		return nil
 	}
-	return nil
+	return cdc.Poll(ctx, visibilityInterval, func() (bool, error) {
+		executed, err := s.server.executed(ctx, s.sql)
+		return err == nil && executed.has(g), err
+	})
 }
 
 // missingTableTimeout is how long a table may be missing. Restoring a backup drops tables and recreates them right

@@ -1,15 +1,6 @@
 package mysql
 
-import (
-	"context"
-	"time"
-
-	"github.com/gesta-db/gesta/internal/base/retry"
-	"github.com/gesta-db/gesta/internal/source/cdc"
-)
-
-// drainInterval is how often Drain checks the feed's progress.
-const drainInterval = 50 * time.Millisecond
+import "context"
 
 // Drain implements source.Drainer. It reads the server's executed GTID set and waits until the checkpoint covers it.
 // It then waits for the snapshots that are outstanding at that point, and starts the deferred ones immediately. It does
@@ -23,25 +14,12 @@ func (f *feed) Drain(ctx context.Context) (number uint64, err error) {
 			return 0, f.connector.classify(err)
 		}
 		covered := func() bool { return f.drained.Load() != nil && end.within(*f.drained.Load()) }
-		if number, err = pollQueue(ctx, f.queue, covered); err != nil {
+		if number, err = f.queue.Await(ctx, covered); err != nil {
 			return number, err
 		}
 	}
 	targets := f.snapshotTargets()
-	return pollQueue(ctx, f.queue, func() bool { return !f.expediteSnapshots(targets) })
-}
-
-// pollQueue waits until a condition holds or the feed fails, and returns the number of the latest batch.
-func pollQueue(ctx context.Context, q *cdc.Queue, condition func() bool) (number uint64, err error) {
-	for {
-		done := condition()
-		if number, err = q.Newest(); err != nil || done { // read after done, so it covers every earlier batch
-			return number, err
-		}
-		if err = retry.Sleep(ctx, drainInterval); err != nil {
-			return 0, err
-		}
-	}
+	return f.queue.Await(ctx, func() bool { return !f.expediteSnapshots(targets) })
 }
 
 // snapshotTargets returns, for each unread table, the value of f.completed at which its snapshots include every change

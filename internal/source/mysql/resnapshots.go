@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"slices"
 	"time"
+
+	"github.com/gesta-db/gesta/internal/source/cdc"
 )
 
 // The reasons for which the stream cannot deliver a table's changes.
@@ -158,10 +160,7 @@ func (f *feed) onUnseenXA(name string) patch {
 
 // wakeSnapshotter makes the snapshotter check for unread tables.
 func (f *feed) wakeSnapshotter() {
-	select {
-	case f.snapshotWake <- struct{}{}:
-	default:
-	}
+	cdc.Signal(f.snapshotWake)
 }
 
 // resnapshotIfOlder schedules a snapshot of a table whose last one finished before the given time.

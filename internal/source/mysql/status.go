@@ -41,10 +41,7 @@ func (f *feed) watch(ctx context.Context) error {
 
 // wakeWatcher makes watch update the status, because the warnings have changed.
 func (f *feed) wakeWatcher() {
-	select {
-	case f.watchWake <- struct{}{}:
-	default:
-	}
+	cdc.Signal(f.watchWake)
 }
 
 // updateStatus publishes the source's position, lag and warnings. executed is the server's current GTID set.

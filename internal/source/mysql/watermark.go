@@ -119,10 +119,7 @@ func (m *merger) markEmitted(g gtid, at time.Time) {
 	m.emitted.add(g)
 	m.newest, m.unfinished, m.streaming = at, false, false
 	m.mu.Unlock()
-	select {
-	case m.progressed <- struct{}{}:
-	default:
-	}
+	cdc.Signal(m.progressed)
 }
 
 // setPrepared records the unresolved XA transactions for status reports.

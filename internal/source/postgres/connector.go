@@ -150,16 +150,9 @@ func (c *Connector) Open(ctx context.Context, at source.Checkpoint) (source.Feed
 
 // awaitShutdown waits until a server that reported a shutdown has had time to complete it, or has restarted.
 func (c *Connector) awaitShutdown(ctx context.Context) error {
-	tick := time.NewTicker(time.Second)
-	defer tick.Stop()
-	for time.Since(time.Unix(0, c.stopped.Load())) < shutdownGrace && !c.restarted(ctx) {
-		select {
-		case <-tick.C:
-		case <-ctx.Done():
-			return ctx.Err()
-		}
-	}
-	return nil
+	return cdc.Poll(ctx, time.Second, func() (bool, error) {
+		return time.Since(time.Unix(0, c.stopped.Load())) >= shutdownGrace || c.restarted(ctx), nil
+	})
 }
 
 // restarted reports whether the server has restarted since the source last connected.

@@ -3,13 +3,9 @@ package postgres
 import (
 	"context"
 	"errors"
-	"time"
 
 	"github.com/gesta-db/gesta/internal/source"
 )
-
-// drainInterval is how often Drain asks the server for its send position.
-const drainInterval = 50 * time.Millisecond
 
 // Drain implements source.Drainer. It waits until the stream has passed the current end of the WAL and no snapshot is
 // in progress. If a table then needs a new snapshot, it ends the feed and returns source.ErrReopen. Otherwise, it also
@@ -52,22 +48,13 @@ func (f *feed) awaitWALEnd(ctx context.Context, sql session) (number uint64, err
 	if err != nil {
 		return 0, f.connector.classify(err)
 	}
-	tick := time.NewTicker(drainInterval)
-	defer tick.Stop()
-	for {
+	return f.queue.Await(ctx, func() bool {
 		passed := f.state.Status().Phase == "streaming" && LSN(f.passed.Load()) >= end
-		if number, err = f.queue.Newest(); passed || err != nil { // read after passed, so it covers every earlier batch
-			return number, err
-		}
-		if st := f.stream.Load(); st != nil {
+		if st := f.stream.Load(); !passed && st != nil {
 			_ = st.status(true) // an error also ends the stream, and with it the queue
 		}
-		select {
-		case <-tick.C:
-		case <-ctx.Done():
-			return 0, ctx.Err()
-		}
-	}
+		return passed
+	})
 }
 
 // checkTables runs the watcher's comparisons at once.

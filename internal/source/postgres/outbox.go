@@ -43,22 +43,14 @@ func (f *feed) beginSnapshot(ctx context.Context, snapshot string) error {
 	if err != nil {
 		return err
 	}
-	tick := time.NewTicker(100 * time.Millisecond)
-	defer tick.Stop()
-	for {
+	err = cdc.Poll(ctx, 100*time.Millisecond, func() (bool, error) {
 		ended, err := f.sql.query(ctx, "select pg_snapshot_xmin(pg_current_snapshot())::text::numeric >= $1::text::numeric", now[0][0])
-		if err != nil || ended[0][0] == "t" {
-			if err == nil {
-				_, err = f.sql.run(ctx, beginReadOnly)
-			}
-			return err
-		}
-		select {
-		case <-tick.C:
-		case <-ctx.Done():
-			return ctx.Err()
-		}
+		return err == nil && ended[0][0] == "t", err
+	})
+	if err == nil {
+		_, err = f.sql.run(ctx, beginReadOnly)
 	}
+	return err
 }
 
 // readTable queues the events for all rows of the outbox table. It runs in the transaction of beginSnapshot.

@@ -229,18 +229,9 @@ const unreportedSQL = `select from pg_stat_activity where datname = current_data
 // awaitStatistics waits until the statistics include the transactions that have ended, for at most statisticsDelay.
 func awaitStatistics(ctx context.Context, sql session) error {
 	seconds := func(d time.Duration) string { return strconv.FormatFloat(d.Seconds(), 'f', 3, 64) }
-	tick := time.NewTicker(5 * drainInterval)
-	defer tick.Stop()
-	for start := time.Now(); time.Since(start) < statisticsDelay; {
+	start := time.Now()
+	return cdc.Poll(ctx, 250*time.Millisecond, func() (bool, error) {
 		all, err := sql.query(ctx, unreportedSQL, seconds(time.Since(start)), seconds(statisticsDelay))
-		if err != nil || len(all) == 0 {
-			return err
-		}
-		select {
-		case <-tick.C:
-		case <-ctx.Done():
-			return ctx.Err()
-		}
-	}
-	return nil
+		return len(all) == 0 || time.Since(start) >= statisticsDelay, err
+	})
 }

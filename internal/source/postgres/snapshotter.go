@@ -224,24 +224,15 @@ func (f *feed) emit(ctx context.Context, sql session, text string) error {
 // awaitFence waits until all transactions older than the merger's fence have ended. The merger may not have recorded
 // their changes, so the next query must see them.
 func (s *snapshotter) awaitFence(ctx context.Context) error {
-	tick := time.NewTicker(visibilityInterval)
-	defer tick.Stop()
-	for {
+	return cdc.Poll(ctx, visibilityInterval, func() (bool, error) {
 		s.mu.Lock()
 		fencePassed, set := s.merger.fencePassed, s.merger.fence != 0
 		s.mu.Unlock()
 		if fencePassed {
-			return nil
+			return true, nil
 		}
-		if err := s.pollFence(ctx, set); err != nil {
-			return err
-		}
-		select {
-		case <-tick.C:
-		case <-ctx.Done():
-			return ctx.Err()
-		}
-	}
+		return false, s.pollFence(ctx, set)
+	})
 }
 
 // pollFence sets the merger's fence to a new transaction ID unless set is true, and then checks whether all older

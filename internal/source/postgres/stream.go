@@ -11,6 +11,8 @@ import (
 
 	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/jackc/pgx/v5/pgproto3"
+
+	"github.com/gesta-db/gesta/internal/source/cdc"
 )
 
 const (
@@ -149,10 +151,7 @@ func (s *stream) confirm(to LSN) {
 	defer s.mu.Unlock()
 	s.confirmed = max(s.confirmed, to)
 	if s.awaited != 0 && s.confirmed >= s.awaited {
-		select {
-		case s.wake <- struct{}{}:
-		default:
-		}
+		cdc.Signal(s.wake)
 	}
 }
 

@@ -7,10 +7,10 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"time"
 	"unicode/utf8"
 
 	"github.com/gesta-db/gesta/internal/mirror/tabledef"
+	"github.com/gesta-db/gesta/internal/source/cdc"
 )
 
 // complete fetches the unchanged TOAST values that pgoutput omitted from an update and that the row's event stream does
@@ -173,17 +173,8 @@ func fitsColumn(c *Column, typ uint32, value []byte) bool {
 // awaitVisible waits until the writes of the given transactions are visible to other sessions. The replication stream
 // can deliver a transaction before that.
 func (f *feed) awaitVisible(ctx context.Context, xids ...uint32) error {
-	tick := time.NewTicker(visibilityInterval)
-	defer tick.Stop()
-	for {
+	return cdc.Poll(ctx, visibilityInterval, func() (bool, error) {
 		now, err := currentSnapshot(ctx, f.sql)
-		if err != nil || !slices.ContainsFunc(xids, func(xid uint32) bool { return !now.sees(xid) }) {
-			return err
-		}
-		select {
-		case <-tick.C:
-		case <-ctx.Done():
-			return ctx.Err()
-		}
-	}
+		return !slices.ContainsFunc(xids, func(xid uint32) bool { return !now.sees(xid) }), err
+	})
 }
