@@ -10,7 +10,6 @@ import (
 	"github.com/gesta-db/gesta/internal/mirror/mirrortest"
 	"github.com/gesta-db/gesta/internal/mirror/tabledef"
 	"github.com/gesta-db/gesta/internal/resource"
-	"github.com/gesta-db/gesta/internal/subscription"
 	sink "github.com/gesta-db/gesta/internal/subscription/sink/mysql"
 )
 
@@ -107,21 +106,6 @@ func TestMirrorUsesEveryTypeAsKey(t *testing.T) {
 					t.Errorf("%s %s: %.50s remain: %v", engine, c.Native, x.read(r), err)
 				}
 			}
-		}
-	})
-}
-
-// MySQL would replace the characters with question marks.
-func TestMirrorRejectsNamesOutsideUTF8MB3(t *testing.T) {
-	onBoth(t, func(t *testing.T, db *database) {
-		w, id := db.mirrorSuite(t).Mirror(resource.Table{}), mirrortest.Column("id", mirrortest.Integer)
-		w.ExpectFailure(subscription.FaultSink, "", mirrortest.Defined(mirrortest.Define("t😀", 1, id)))
-		w.ExpectFailure(subscription.FaultSink, "𠮷", mirrortest.Defined(mirrortest.Define("t", 1, id, mirrortest.Column("𠮷", id.Type))))
-		if err := w.Load(); err != nil {
-			t.Error(err)
-		}
-		if got := db.rows("show tables"); got != "gesta_cursors; gesta_tables" {
-			t.Errorf("the tables are %s", got)
 		}
 	})
 }

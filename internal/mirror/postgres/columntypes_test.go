@@ -136,7 +136,7 @@ func TestMirrorTypesFromMySQL(t *testing.T) {
 		{mt.Date, `"2024-00-15"`, "text"},
 		{datetime, `"2024-02-30T00:00:00"`, "text"},
 		{mt.JSON, `["\u0000"]`, "json"},
-		{native(tabledef.JSONText, "json"), `""`, "text"},
+		{native(tabledef.JSONText, "json"), `"{"`, "text"},
 	} {
 		def := mt.Define(fmt.Sprint("t", i), 1, mt.Column("id", mt.Integer), mt.Column("v", c.source))
 		def.Engine = tabledef.MariaDB
@@ -148,6 +148,11 @@ func TestMirrorTypesFromMySQL(t *testing.T) {
 		w.Write(events...)
 		w.Expect(def, "1, null", "3, null", "77, "+c.value)
 	}
+
+	added := mt.Define("added", 1, mt.Column("id", mt.Integer), mt.Column("v", native(tabledef.JSONText, "json")))
+	added.Engine = tabledef.MariaDB
+	w.Write(mt.Defined(added), mt.Read(added, "1", `""`))
+	w.Expect(added, `1, "null"`)
 }
 
 func TestMirrorEnumsAndKeys(t *testing.T) {
