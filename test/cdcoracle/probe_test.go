@@ -82,10 +82,12 @@ func (r *run) ageLog(ctx context.Context) {
 			r.must(err)
 		}
 	}
-	waiting, cancel := context.WithTimeout(r.t.Context(), 2*time.Minute+testkit.Timeout)
+	waiting, cancel := context.WithTimeout(r.t.Context(), 3*time.Minute+testkit.Timeout)
 	defer cancel()
 	for r.countEvents(waiting, probeTable) > 2*probeRows || r.countEvents(waiting, expiringTable) > 0 {
-		r.must(retry.Sleep(waiting, time.Second))
+		if retry.Sleep(waiting, time.Second) != nil {
+			r.must(fmt.Errorf("the events of %s and %s have not been deleted%s", probeTable, expiringTable, r.nodeLog()))
+		}
 	}
 	r.expired = expiringTable
 }

@@ -99,6 +99,9 @@ func (r *run) createNode() {
 	if slices.Contains(r.script, step{action: limitCommits}) {
 		o.Args = []string{"--limits-commit-events=20"}
 	}
+	if !r.hasConsumer() {
+		o.Args = append(o.Args, "--limits-id-window=1s") // retention waits for it
+	}
 	var err error
 	r.fleet, err = localcluster.New(o)
 	r.must(err)
