@@ -104,6 +104,15 @@ func (r *run) countEvents(ctx context.Context, table string) (n int) {
 	return n
 }
 
+// awaitStreaming waits until a new row of t2 is in the log. A check can restart the source, and a MySQL source that
+// finds a migration when it starts takes a snapshot.
+func (r *run) awaitStreaming() {
+	r.must(r.fold.advance(r.t.Context(), r.client))
+	before := r.fold.events
+	r.do(step{sql: "insert into t2 values (default)"})
+	testkit.Eventually(r.t, "the row is captured", func() bool { return r.fold.advance(r.t.Context(), r.client) == nil && r.fold.events > before })
+}
+
 // TestMigrationsWithoutSnapshot renames columns and adds them with defaults while only a mirror reads the table.
 func TestMigrationsWithoutSnapshot(t *testing.T) {
 	b := newTestbed(t)
@@ -111,12 +120,15 @@ func TestMigrationsWithoutSnapshot(t *testing.T) {
 		b.subtest(engine, engine, func(b testbed) {
 			r := b.run(func(r *run) {
 				for _, s := range []step{
-					{sql: "create table t1 (id int primary key, a text); insert into t1 values (1, 'x'), (2, 'y')"},
+					{sql: "create table t1 (id int primary key, a text); insert into t1 values (1, 'x'), (2, 'y'); create table t2 (id serial primary key)"},
 					{action: onlyMirrors}, {action: applySource}, {action: mirrorInto, argument: "sqlite"}, {action: checkTargets},
 					{sql: "alter table t1 rename column a to b; update t1 set b = 'z' where id = 1"}, {action: checkTargets},
 					{sql: "alter table t1 add c numeric(5,2) default 1.5 not null; alter table t1 alter c drop default"}, {action: checkTargets},
 					{sql: "alter table t1 rename column id to n; delete from t1 where n = 1"},
 				} {
+					if r.capture != nil && s.sql != "" {
+						r.awaitStreaming()
+					}
 					r.do(s)
 				}
 			})

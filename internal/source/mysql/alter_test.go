@@ -146,7 +146,7 @@ func TestInitialValues(t *testing.T) {
 		defer f.disconnect()
 		table, err := f.catalog.findOne(t.Context(), f.connector.tables[0])
 		must(t, err)
-		stored, err := queryRows(t.Context(), f.sql, "select "+strings.Join(values, ", ")+" from t")
+		stored, err := queryRows(t.Context(), f.sql, "select "+strings.Join(values, ", ")+" from "+quoted(table.schema, table.name))
 		must(t, err)
 		for i, clause := range clauses {
 			var got []byte
