@@ -6,6 +6,7 @@ import (
 
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
 	"github.com/gesta-db/gesta/internal/backup/repository"
+	"github.com/gesta-db/gesta/internal/cluster/meta"
 	"github.com/gesta-db/gesta/internal/event"
 	"github.com/gesta-db/gesta/internal/router"
 	"github.com/gesta-db/gesta/internal/source"
@@ -36,6 +37,9 @@ func (n *Node) newSources(o *options) *source.Sources {
 		BackedUp: func(number uint32) uint64 {
 			s, _ := group.Shard(number)
 			return n.backups.Covered(repository.ChainID{Shard: number, History: s.History})
+		},
+		AllowInitialValues: func(ctx context.Context) error {
+			return group.RequireFeatureLevel(ctx, meta.FeatureViews, "following a schema change without a snapshot")
 		},
 		Cluster: func() string { return event.OriginalCluster(n.dataDir.Identity().ClusterID) }, Logger: n.log.With("part", "capture"),
 		Validate: schemas.Validate, Encode: schemas.EncodeData, JSON: schemas.Data, SchemaView: func() event.SchemaView { return schemas.View() },

@@ -43,6 +43,12 @@ func (x *Selection) add(log *seglog.Log, topic []byte, p index.Posting) {
 	}
 }
 
+// has reports whether an event is selected.
+func (x *Selection) has(log *seglog.Log, p index.Posting) bool {
+	in := x.bySegment[log.SegmentOf(p.Loc.Entry)]
+	return in != nil && in.Has(p.Offset)
+}
+
 // put selects an offset in a segment. It returns false if the offset was already selected.
 func (x *Selection) put(segment, offset uint64) bool {
 	if x.bySegment == nil {

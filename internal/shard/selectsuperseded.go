@@ -5,6 +5,7 @@ import (
 	"context"
 	"slices"
 
+	"github.com/gesta-db/gesta/api/eventwire"
 	"github.com/gesta-db/gesta/internal/event"
 	"github.com/gesta-db/gesta/internal/index"
 )
@@ -14,6 +15,9 @@ type CompactionMode struct {
 	// Newest supersedes everything before the newest event. Events without a key are not updates of one item, and are
 	// kept.
 	Newest bool
+	// Needs, if set with Newest, returns nil for an event that supersedes all earlier ones. For any other, it returns a
+	// function that is called with the earlier events, newest first, and reports whether each must be kept.
+	Needs func(e *eventwire.View) func(earlier *eventwire.View) bool
 	// States, unless Newest is set, selects entity snapshots by type. The newest Spares of them are kept as fallbacks,
 	// and the one before those supersedes all earlier events.
 	States event.SnapshotSelector
@@ -59,17 +63,13 @@ type supersededScan struct {
 
 // selectInTopic selects the superseded events in streams of one topic.
 func (c *supersededScan) selectInTopic(ctx context.Context, all []streamInSegment) error {
-	one := c.selectInStream
 	if !slices.ContainsFunc(all, func(r streamInSegment) bool { return !r.mode.Newest }) {
-		if err := c.selectAllButNewest(ctx, all); err != nil {
-			return err
-		}
-		one = c.selectPrevious
+		return c.selectAllButNewest(ctx, all)
 	}
 	for some := range slices.Chunk(all, streamsPerLock) {
 		if err := c.s.withReadLock(ctx, func() error {
 			for i := range some {
-				if err := one(&some[i]); err != nil {
+				if err := c.selectInStream(&some[i]); err != nil {
 					return err
 				}
 			}
@@ -125,23 +125,59 @@ func (c *supersededScan) selectInStream(r *streamInSegment) (err error) {
 	return c.selectBefore(r, first)
 }
 
-// selectPrevious selects a stream's newest event before the scanned segment. The scans of earlier segments have already
-// selected all older ones.
-func (c *supersededScan) selectPrevious(r *streamInSegment) error {
-	if r.head.Revision <= 1 || c.segment <= 1 || r.isKeyless() {
-		return nil
-	}
-	it := c.s.ix.StreamBefore(c.segment-1, r.topic, r.key, r.head.Revision-1)
+// selectEarlier adds to kept the offsets of a stream's newest event and of those that it needs. It selects the other
+// events before the scanned segment, which starts at the offset first. The scans of earlier segments have already
+// selected everything before an event that needs no others.
+func (c *supersededScan) selectEarlier(ctx context.Context, r *streamInSegment, first uint64, kept *event.Offsets) error {
+	it := c.s.ix.StreamBefore(c.segment, r.topic, r.key, r.head.Revision)
 	defer it.Close()
-	var one [1]index.Posting
-	n, err := it.Next(one[:])
-	if n == 1 && !c.s.removed.load().isRemoved(one[0].Offset) {
-		c.selected.add(c.s.disk.Log, r.topic, one[0])
+	var needs func(*eventwire.View) bool
+	var some [16]index.Posting
+	for found, more := false, true; more; {
+		err := c.s.withReadLock(ctx, func() error {
+			n, err := it.Next(some[:])
+			more = n > 0
+			for _, p := range some[:n] {
+				if found && needs == nil && p.Offset >= first || c.s.removed.load().isRemoved(p.Offset) || c.selected.has(c.s.disk.Log, p) {
+					continue
+				}
+				v, own, err := c.needsOf(r, p)
+				if err != nil {
+					return err
+				}
+				if !found || needs != nil && needs(&v) {
+					kept.Put(p.Offset)
+				} else if p.Offset < first {
+					c.selected.add(c.s.disk.Log, r.topic, p)
+				}
+				if !found || own == nil {
+					found, needs = true, own
+				}
+				if more = own != nil || p.Offset >= first; !more {
+					break
+				}
+			}
+			return err
+		})
+		if err != nil {
+			return err
+		}
 	}
-	return err
+	return nil
 }
 
-// selectAllButNewest selects a topic's events in a segment, except the newest of each stream.
+// needsOf reads an event if the stream's mode depends on that, and returns the result of CompactionMode.Needs.
+func (c *supersededScan) needsOf(r *streamInSegment, p index.Posting) (v eventwire.View, needs func(*eventwire.View) bool, err error) {
+	if r.mode.Needs == nil {
+		return v, nil, nil
+	}
+	if v, err = c.s.resolver.view(p.Offset); err != nil {
+		return v, nil, err
+	}
+	return v, r.mode.Needs(&v), nil
+}
+
+// selectAllButNewest selects a topic's events up to a segment, except the newest of each stream and those that it needs.
 func (c *supersededScan) selectAllButNewest(ctx context.Context, all []streamInSegment) error {
 	var newest event.Offsets
 	first, last := all[0].head.Offset, uint64(0)
@@ -153,10 +189,13 @@ func (c *supersededScan) selectAllButNewest(ctx context.Context, all []streamInS
 		first = m.FirstOffset
 	}
 	for i := range all {
-		if !all[i].isKeyless() {
-			continue
+		var err error
+		if r := &all[i]; r.isKeyless() {
+			err = c.offsetsOf(ctx, r, first, &newest)
+		} else if r.head.Revision > 1 {
+			err = c.selectEarlier(ctx, r, first, &newest)
 		}
-		if err := c.offsetsOf(ctx, &all[i], first, &newest); err != nil {
+		if err != nil {
 			return err
 		}
 	}

@@ -247,7 +247,7 @@ var plan = map[string]rule{
 	"internal/mirror":            {layer: layerServers, imports: []string{"internal/subscription/sink/sqlsink", "internal/subscription", "internal/resource", "internal/mirror/tabledef"}},
 	"internal/mirror/mirrortest": {layer: layerServers, imports: []string{"internal/mirror", "internal/subscription/sink/sqlsink", "internal/subscription/sink/sqlsink/sqlsinktest", "internal/subscription", "internal/resource", "internal/mirror/tabledef"}},
 	// Each dialect of a mirror builds on the sink for the same database.
-	"internal/mirror/postgres": {layer: layerServers, imports: []string{"internal/subscription/sink/postgres", "internal/mirror", "internal/mirror/tabledef", "internal/subscription/sink/sqlsink", "internal/subscription", "internal/resource"}},
+	"internal/mirror/postgres": {layer: layerServers, imports: []string{"internal/mirror/sqltext", "internal/subscription/sink/postgres", "internal/mirror", "internal/mirror/tabledef", "internal/subscription/sink/sqlsink", "internal/subscription", "internal/resource"}},
 	"internal/mirror/mysql":    {layer: layerServers, imports: []string{"internal/subscription/sink/mysql", "internal/mirror", "internal/mirror/sqltext", "internal/mirror/tabledef", "internal/subscription/sink/sqlsink", "internal/subscription", "internal/resource"}},
 	"internal/mirror/sqlite":   {layer: layerServers, imports: []string{"internal/subscription/sink/sqlite", "internal/mirror", "internal/mirror/sqltext", "internal/mirror/tabledef", "internal/subscription/sink/sqlsink", "internal/subscription", "internal/resource"}},
 	// sqltext handles the SQL text that the MySQL and SQLite mirrors have in common.

@@ -7,6 +7,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"maps"
+	"math"
 	"slices"
 	"strings"
 	"sync"
@@ -296,6 +297,8 @@ func (c *tableCatalog) hasRowsBefore(ctx context.Context, definition *subscripti
 	first, err := firstLocalOffset(ctx, c.log, event.ReadSpec{
 		Scope: event.ScopeTopic, Topic: []byte(t.Topic), KeyPrefix: []byte(strings.TrimSuffix(t.KeyPrefix, "/")),
 		From: event.Point{Kind: event.AtPosition, Position: at},
+		// The lane's own read reports any expired events that it needs.
+		Requirements: event.ReadRequirements{AcceptedExpiry: math.MaxUint64},
 	})
 	return first != 0 && first < definition.View.Offset, err
 }
