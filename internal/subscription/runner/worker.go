@@ -504,7 +504,11 @@ func (w *worker) drainInFlight() {
 func (w *worker) execute(ctx context.Context, do func(*lane.Core) error) error {
 	o := &command{run: do, result: make(chan error, 1)}
 	w.post(func() { w.commands = append(w.commands, o) })
-	defer context.AfterFunc(ctx, func() { w.post(func() { w.withdraw(o, ctx.Err()) }) })()
+	stop := context.AfterFunc(ctx, func() {
+		defer errs.Contain(ctx)
+		w.post(func() { w.withdraw(o, ctx.Err()) })
+	})
+	defer stop()
 	select {
 	case err := <-o.result:
 		return err
