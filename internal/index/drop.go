@@ -34,6 +34,12 @@ func (ix *Index) Free() error {
 	if err := ix.guardManifestWrite(func() error { return ix.db.excise(appendKey(nil, 0, 0), appendKey(nil, v.first, 0)) }); err != nil {
 		return wrapNoSpace(err)
 	}
+	return ix.removeUnusedMerged()
+}
+
+// removeUnusedMerged deletes the files of the merged tables that are not in the view.
+func (ix *Index) removeUnusedMerged() error {
+	v := ix.view.Load()
 	names, err := ix.fs.List(ix.o.Dir)
 	if err != nil {
 		return err

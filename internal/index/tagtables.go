@@ -1,6 +1,7 @@
 package index
 
 import (
+	"errors"
 	"io"
 	"math"
 	"math/bits"
@@ -27,6 +28,19 @@ func (ix *Index) RequestTagTables() {
 
 // TagTablesRequested returns a channel that is closed once Merge maintains tag tables.
 func (ix *Index) TagTablesRequested() <-chan struct{} { return ix.tagsRequested }
+
+// DropTagTables durably deletes the tag tables that cover a segment or a later one, so that no file keeps the hashes of
+// tags that are being erased from it. Later merges rebuild them. No merge may run concurrently.
+func (ix *Index) DropTagTables(segment uint64) error {
+	ix.mu.Lock()
+	defer ix.mu.Unlock()
+	v := ix.view.Load()
+	ix.view.Store(v.withChain(tagTables, v.tags.mergedBefore(segment)))
+	if !ix.wantsTags.Load() {
+		return nil
+	}
+	return errors.Join(ix.removeUnusedMerged(), syncDir(ix.fs, ix.o.Dir))
+}
 
 // NextOverflowed returns the oldest segment whose table should be rebuilt and passed to ReplaceTable, because its terms
 // exceeded a smaller budget than the current one. Its tag table is built afterward.

@@ -114,6 +114,11 @@ func (c *compactor) swap(result seglog.Segment, in string) error {
 		return diskError(err, before)
 	}
 	return c.excludeReads(func() error {
+		if c.removed.load().awaitsErasure(result.First) { // first, because a crash must not leave them behind
+			if err := c.ix.DropTagTables(result.First); err != nil {
+				return diskError(err, c.dir)
+			}
+		}
 		if err := c.log.Replace(result.First, in); err != nil {
 			return err
 		}

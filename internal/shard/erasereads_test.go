@@ -3,8 +3,11 @@ package shard
 import (
 	"maps"
 	"slices"
+	"strings"
 	"sync"
 	"testing"
+
+	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/gesta-db/gesta/internal/base/vfs/faultfs"
 	"github.com/gesta-db/gesta/internal/event"
@@ -53,4 +56,40 @@ func TestErasureReadsItsSegments(t *testing.T) {
 	if got := slices.Sorted(maps.Keys(read)); !slices.Equal(got, []string{all[at].Name}) {
 		t.Errorf("read %v of %d segments, to erase an event of %s", got, len(all), all[at].Name)
 	}
+}
+
+// A tag table has the hashes of its segments' tags, so none that was built before an erasure may outlive it.
+func TestErasureDeletesTagTables(t *testing.T) {
+	r := newFixture(t).open().mustServe()
+	defer r.close()
+	r.mustAppend(tagged("a", "1", "T email:ann"))
+	r.fill("behind", 5)
+	until(t, "the segments are sealed", func() bool { return len(unsealed(r.s.disk.Log, r.s.ix)) == 1 })
+	tables := func() (found []vfs.FileInfo) {
+		names, err := r.mem.List(r.o.IndexDir)
+		if err != nil {
+			t.Fatal(err)
+		}
+		for _, name := range names {
+			if info, err := r.mem.Stat(r.mem.PathJoin(r.o.IndexDir, name)); err == nil && strings.HasSuffix(name, ".tags") {
+				found = append(found, info)
+			}
+		}
+		return found
+	}
+	r.s.ix.RequestTagTables()
+	until(t, "a tag table is built", func() bool { return len(tables()) > 0 })
+	before := tables()[0].ModTime()
+
+	r.erase(t, "a", "1")
+	removal := r.s.LastRemoval()
+	until(t, "the event is erased from the files", func() bool {
+		upTo, known, err := r.s.ErasedUpTo()
+		return err == nil && known && upTo >= removal
+	})
+	if slices.ContainsFunc(tables(), func(f vfs.FileInfo) bool { return f.ModTime().Equal(before) }) {
+		t.Error("the tag table still exists")
+	}
+	wake(r.s.maint.merging)
+	until(t, "the tag table is rebuilt", func() bool { return len(tables()) > 0 })
 }
