@@ -6,11 +6,13 @@ import { create, type DescMessage, type DescMethod, fromBinary, type MessageInit
 
 import { Cluster } from "./cluster.js";
 import { checkArray, checkInteger, checkMembers, checkMetadata, checkString, decode, encode, toNumber } from "./codec.js";
+import { type AppendCondition, encodeConditions, type EventQuery } from "./conditions.js";
+import { decide } from "./decide.js";
 import type { CommandInput } from "./definition.js";
 import { type AnyEntity, type Entity, modelOf } from "./entity.js";
 import { type EraseOptions, type Erasure, erasureOf } from "./erasures.js";
 import { GestaError, invalid, messageOf } from "./errors.js";
-import { encodeEvent, type NewEvent } from "./events.js";
+import { encodeEvent, type NewEvent, type RecordedEvent } from "./events.js";
 import { type Cursor as CursorMessage, Cursors } from "./gen/gesta/v1/cursors_pb.js";
 import { Entities, type EntityState } from "./gen/gesta/v1/entities_pb.js";
 import { type Erasure as ErasureMessage, Erasures } from "./gen/gesta/v1/erasures_pb.js";
@@ -48,6 +50,8 @@ export interface Guard {
 export interface CommitOptions extends CallOptions {
   /** Fails with `conflict` unless these streams meet their preconditions, and with `gone` if one is deleted. */
   guards?: readonly Guard[] | undefined;
+  /** Fails with `conflict` if a topic has an event that matches a query. There can be up to 8 conditions. */
+  condition?: AppendCondition | readonly AppendCondition[] | undefined;
   /** An idempotency key for the whole commit, scoped to its first stream. Missing event IDs are derived from it. */
   id?: string | undefined;
   /** Fails with `not_found` instead of creating a topic. */
@@ -154,7 +158,7 @@ const MAX_REQUEST_BYTES = 32 << 20;
 const eventMembers = ["type", "data", "id", "version", "contentType", "time", "source", "metadata", "tags", "topic", "key", "revision", "offset", "recorded"];
 const callOptions = ["signal", "timeoutMs"];
 const watchOptions = ["signal", "row", "after", "stale"];
-const commitOptions = [...callOptions, "id", "noCreate", "newLife", "guards"];
+const commitOptions = [...callOptions, "id", "noCreate", "newLife", "guards", "condition"];
 const appendOptions = [...commitOptions, "expect"];
 const deleteOptions = [...callOptions, "id", "expect", "metadata"];
 const executeOptions = [...deleteOptions, "returnState"];
@@ -189,6 +193,20 @@ export class Client {
     return writtenTo(written, await this.#commit(streams, options, (i) => `streams.${i}.`));
   }
 
+  /**
+   * Passes the events that match a query to `decision`, and commits its result unless more have been written since. After
+   * a conflict, it reads and decides again, until the timeout. If `decision` returns no streams, the result is undefined.
+   */
+  async decide(
+    topic: string,
+    query: EventQuery,
+    decision: (events: RecordedEvent[]) => readonly StreamAppend[] | Promise<readonly StreamAppend[]>,
+    options: CallOptions = {},
+  ): Promise<CommitResult | undefined> {
+    checkMembers(options, callOptions, "options");
+    return decide(this.#cluster, topic, query, decision, options, (streams, attempt) => this.commit(streams, attempt));
+  }
+
   async #commit(streams: readonly StreamAppend[], options: CommitOptions, prefix: (stream: number) => string): Promise<CommitResult> {
     const commandId = checkString(options.id ?? "", "id");
     const ids: string[] = commandId ? [commandId] : [];
@@ -201,6 +219,7 @@ export class Client {
         const { topic, key, expect } = guard;
         return { topic: checkString(topic, `guards.${i}.topic`), key: checkString(key, `guards.${i}.key`), expectation: expectation(expect, `guards.${i}.expect`) };
       }),
+      conditions: encodeConditions(options.condition),
       streams: streams.map(({ topic, key, events, expect = "any" }, s) => ({
         topic: checkString(topic, `${prefix(s)}topic`),
         key: checkString(key, `${prefix(s)}key`),

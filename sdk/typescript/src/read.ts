@@ -2,6 +2,7 @@ import { create, toBinary } from "@bufbuild/protobuf";
 
 import type { Cluster } from "./cluster.js";
 import { checkDate, checkInteger, checkMembers, checkString, checkStrings } from "./codec.js";
+import { encodeQuery, type EventQuery } from "./conditions.js";
 import type { Stream } from "./connection.js";
 import { GestaError, invalid } from "./errors.js";
 import { decodeEvent, MAX_UINT32, type RecordedEvent } from "./events.js";
@@ -34,6 +35,8 @@ export interface ReadOptions extends CallOptions {
   tags?: readonly string[] | undefined;
   /** Selects events for which this CEL expression is true. */
   where?: string | undefined;
+  /** Selects events that match any of these items. */
+  query?: EventQuery | undefined;
   /** Reads the node's local data without contacting the leader, and may miss recent events. */
   stale?: boolean | undefined;
   /** Merges the partitions of a topic by recorded time. */
@@ -46,7 +49,7 @@ export interface ReadOptions extends CallOptions {
   raw?: boolean | undefined;
 }
 
-const readOptions = "from after follow backwards limit types keyPrefix tags where stale byTime latest json raw signal timeoutMs".split(" ");
+const readOptions = "from after follow backwards limit types keyPrefix tags where query stale byTime latest json raw signal timeoutMs".split(" ");
 
 /** Consecutive events and the position after them. */
 export interface Batch {
@@ -60,23 +63,47 @@ export interface Batch {
 
 /** A read. Each iteration starts it anew, and leaving the loop cancels it. */
 export interface Reader extends AsyncIterable<RecordedEvent> {
+  /**
+   * The `after` of a condition for a decision that is based on the events of the latest iteration so far. In a forward
+   * read, it is undefined until a whole batch has been returned. It throws `unsupported` if the server reports none.
+   */
+  readonly head?: string | undefined;
   /** Iterates over batches, whose positions can be stored. */
   batches(): AsyncIterableIterator<Batch>;
   /** Collects the events. With `follow`, this requires a `limit`. */
   toArray(): Promise<RecordedEvent[]>;
 }
 
+/** The heads of one iteration. */
+interface Heads {
+  /** The head after the last batch: undefined before the first, and "" if the server has sent none. */
+  latest?: string | undefined;
+  /** The head before that batch. */
+  previous?: string | undefined;
+  /** The number of events of that batch that the caller has yet to receive. */
+  pending: number;
+}
+
 /** @internal */
 export function reader(cluster: Cluster, scope: Scope, options: ReadOptions): Reader {
   const request = readRequest(scope, options);
   const timeoutMs = checkTimeout(options.timeoutMs ?? cluster.settings.timeoutMs);
-  const batches = () => readBatches(cluster, { ...request }, options, request.follow ? Infinity : timeoutMs);
+  let current: Heads = { pending: 0 };
+  const batches = () => readBatches(cluster, { ...request }, options, request.follow ? Infinity : timeoutMs, (current = { pending: 0 }));
   return {
+    get head() {
+      if (current.latest === "") throw new GestaError("unsupported", "the server reported no head for this read; upgrade it, or read a topic with one partition");
+      return current.pending > 0 && !request.backwards ? current.previous || undefined : current.latest;
+    },
     batches,
     async *[Symbol.asyncIterator]() {
-      for await (const { events } of batches()) {
+      const iteration = batches();
+      const heads = current;
+      for await (const { events } of iteration) {
+        heads.pending = events.length;
         for (const event of events) {
-          if (options.signal?.aborted) break; // the next batch reports it
+          if (options.signal?.aborted) throw interruption(cluster, options.signal) as GestaError;
+          heads.pending--;
           yield event;
         }
       }
@@ -113,12 +140,13 @@ function readRequest(scope: Scope, o: ReadOptions): ReadRequest {
   } else {
     request.scope = { case: "topic", value: checkString(scope.topic, "topic") };
   }
-  if (o.types ?? o.keyPrefix ?? o.tags ?? o.where) {
+  if (o.types ?? o.keyPrefix ?? o.tags ?? o.where ?? o.query) {
     request.filter = create(FilterSchema, {
       types: checkStrings(o.types, "types"),
       keyPrefix: checkString(o.keyPrefix ?? "", "keyPrefix"),
       tags: checkStrings(o.tags, "tags"),
       where: checkString(o.where ?? "", "where"),
+      ...(o.query !== undefined && { query: encodeQuery(o.query, "query") }),
     });
   }
   return request;
@@ -131,10 +159,10 @@ export function startingPoint(point: string | number | Date, field: string): str
 }
 
 /**
- * Yields the batches of a read, and updates `request` after each so that a new stream continues there. `timeoutMs`
- * limits how long the read may go without a server, not how long it takes.
+ * Yields the batches of a read, and updates `request` after each so that a new stream continues there. It also updates
+ * `heads`. `timeoutMs` limits how long the read may go without a server, not how long it takes.
  */
-async function* readBatches(cluster: Cluster, request: ReadRequest, options: ReadOptions, timeoutMs: number): AsyncGenerator<Batch> {
+async function* readBatches(cluster: Cluster, request: ReadRequest, options: ReadOptions, timeoutMs: number, heads: Heads): AsyncGenerator<Batch> {
   const [stop, detach] = linked(options.signal, cluster.closed);
   const reconnector = new Reconnector(cluster, "a reader", stop.signal);
   const checkInterrupted = () => {
@@ -160,7 +188,11 @@ async function* readBatches(cluster: Cluster, request: ReadRequest, options: Rea
           clearTimeout(timer);
           timer = failure = undefined;
           reconnector.responded();
-          const batch = decodeBatch(frame, Boolean(options.raw));
+          const { head, ...batch } = decodeBatch(frame, Boolean(options.raw));
+          if (heads.latest === undefined || !request.backwards) {
+            heads.previous = heads.latest;
+            heads.latest = head || (heads.latest ?? "");
+          }
           batch.position = position = batch.position || position;
           batch.live = live ||= batch.live;
           remaining -= batch.events.length;
@@ -168,6 +200,7 @@ async function* readBatches(cluster: Cluster, request: ReadRequest, options: Rea
           if (remaining > 0 && remaining !== Infinity) request.limit = BigInt(remaining);
           if (position || batch.events.length > 0) yield batch;
         }
+        heads.latest ??= "";
         break;
       } catch (error) {
         const current = asFailure(error);
@@ -194,12 +227,13 @@ function topicMissing(request: ReadRequest, error: GestaError): boolean {
 }
 
 /** Decodes a gesta.v1.ReadResponse. */
-function decodeBatch(frame: Uint8Array, raw: boolean): Batch {
-  const batch: Batch = { events: [], position: "", live: false };
+function decodeBatch(frame: Uint8Array, raw: boolean): Batch & { head: string } {
+  const batch = { events: [] as RecordedEvent[], position: "", live: false, head: "" };
   for (const r = new FieldReader(frame); r.next(); ) {
     if (r.field === 1) batch.events.push(decodeEvent(r.message(), raw));
     else if (r.field === 2) batch.position = r.string();
     else if (r.field === 3) batch.live = r.number !== 0;
+    else if (r.field === 9) batch.head = r.string();
   }
   return batch;
 }

@@ -9,7 +9,7 @@ import { type CallOptions, checkTimeout } from "./options.js";
 import { CLUSTER_HEADER, Failure } from "./status.js";
 import { backoff, sleep, within } from "./time.js";
 
-const MAX_RETRY_DELAY_MS = 500;
+export const MAX_RETRY_DELAY_MS = 500;
 /** The time that a server needs to end a waiting command with its cause rather than with an unknown outcome. */
 const MIN_SLOW_ATTEMPT_MS = 1000;
 const MAX_RECONNECT_DELAY_MS = 2000;

@@ -60,9 +60,10 @@ export async function fakeServer(t, ...routes) {
 }
 
 /** Encodes an error as the server does: a google.rpc.Status with an ErrorInfo. */
-function statusOf({ code, message }) {
-  const info = new BinaryWriter().tag(1, 2).string(code).tag(2, 2).string("gesta").finish();
-  const any = new BinaryWriter().tag(1, 2).string("type.googleapis.com/google.rpc.ErrorInfo").tag(2, 2).bytes(info).finish();
+function statusOf({ code, message, details }) {
+  const info = new BinaryWriter().tag(1, 2).string(code).tag(2, 2).string("gesta");
+  for (const [name, value] of Object.entries(details)) info.tag(3, 2).fork().tag(1, 2).string(name).tag(2, 2).string(value).join();
+  const any = new BinaryWriter().tag(1, 2).string("type.googleapis.com/google.rpc.ErrorInfo").tag(2, 2).bytes(info.finish()).finish();
   const metadata = new grpc.Metadata();
   metadata.set("grpc-status-details-bin", Buffer.from(new BinaryWriter().tag(3, 2).bytes(any).finish()));
   return { code: grpc.status.UNAVAILABLE, details: message, metadata };

@@ -13,6 +13,7 @@ import grpc.aio
 from gestadb import _consumer, _handler, _query, _read
 from gestadb._client import POLL_INTERVAL, BaseClient, check_concurrency
 from gestadb._cluster import PROBE_TIMEOUT, Attempt, Cluster, Discovery, Options, closed_error
+from gestadb._conditions import AppendCondition, Conditions, Decide, EventQuery
 from gestadb._entity import Entity, has_not_run
 from gestadb._erasures import Erasure
 from gestadb._errors import AttemptFailed, GestaError, failure_of, require_response
@@ -197,6 +198,15 @@ class AsyncReader:
         self._iterator = iterator
         return event
 
+    @property
+    def head(self) -> str | None:
+        """The `after` of a condition for a decision that is based on the events returned so far.
+
+        In a forward read, it is None until a whole batch has been returned. It raises `unsupported` if the server
+        reports none.
+        """
+        return self._read.head
+
     async def batches(self) -> AsyncIterator[Batch]:
         """Yield the events in batches, each with a position to store. A batch may have no events."""
         self._iterator = None
@@ -282,6 +292,7 @@ class AsyncClient(BaseClient[AsyncReader]):
         *,
         expect: Expect = "any",
         guards: Iterable[Guard] = (),
+        condition: Conditions = None,
         id: str | None = None,
         no_create: bool = False,
         new_life: bool = False,
@@ -289,24 +300,58 @@ class AsyncClient(BaseClient[AsyncReader]):
     ) -> AppendResult:
         """Append events to one stream, and return when they are durable.
 
-        It fails with `conflict` if `expect` or one of `guards` is not met. `id` is an idempotency key for the whole
-        append. With `no_create`, a missing topic is an error instead of being created. `new_life` allows a deleted
-        stream.
+        It fails with `conflict` if `expect`, one of `guards` or a `condition` is not met. `id` is an idempotency key
+        for the whole append. With `no_create`, a missing topic is an error instead of being created. `new_life` allows
+        a deleted stream.
         """
-        return await self._call(self._append(topic, key, events, expect, guards, id, no_create, new_life, timeout))
+        return await self._call(
+            self._append(topic, key, events, expect, guards, condition, id, no_create, new_life, timeout)
+        )
 
     async def commit(
         self,
         appends: Iterable[Append],
         *,
         guards: Iterable[Guard] = (),
+        condition: Conditions = None,
         id: str | None = None,
         no_create: bool = False,
         new_life: bool = False,
         timeout: float | None = None,
     ) -> CommitResult:
         """Append atomically to several streams of one shard. The options are those of `append`."""
-        return await self._call(self._commit(appends, guards, id, no_create, new_life, timeout))
+        return await self._call(self._commit(appends, guards, condition, id, no_create, new_life, timeout))
+
+    async def decide(
+        self,
+        topic: str,
+        query: EventQuery,
+        function: Callable[[list[RecordedEvent]], Append | Iterable[Append] | Awaitable[Append | Iterable[Append]]],
+        *,
+        timeout: float | None = None,
+    ) -> CommitResult | None:
+        """Pass the events that match a query to `function`, and commit its result unless more have been written since.
+
+        After a conflict, it reads and calls `function` again, until the timeout. An exception from `function` ends the
+        call. If `function` returns an empty list, nothing is written and the result is None.
+        """
+        attempts = Decide(self._limit(timeout), query, function)
+        while True:
+            reader = self.read(topic, query=attempts.query, timeout=attempts.remaining())
+            try:
+                events, head = [event async for event in reader], reader.head
+            except GestaError as error:
+                if not _read.topic_missing(error):
+                    raise
+                events, head = [], None
+            decision = function(events)
+            if not (appends := attempts.appends(await decision if inspect.isawaitable(decision) else decision)):
+                return None
+            condition, remaining = AppendCondition(topic, attempts.query, head), attempts.remaining()
+            try:
+                return await self.commit(appends, condition=condition, timeout=remaining)
+            except GestaError as error:
+                await asyncio.sleep(attempts.failed(error))
 
     async def head(self, topic: str, key: str, *, timeout: float | None = None) -> Head:
         """Return the latest revision of a stream."""

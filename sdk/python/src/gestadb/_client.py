@@ -8,6 +8,7 @@ from typing import Any, Generic, Literal, TypeVar
 
 from gestadb import _erasures
 from gestadb._cluster import Cluster, Driver
+from gestadb._conditions import Conditions, EventQuery, add_conditions, encode_query
 from gestadb._credentials import TLS, Token
 from gestadb._errors import check_seconds, invalid
 from gestadb._handler import AnyEntity
@@ -95,6 +96,7 @@ class BaseClient(ABC, Generic[R]):
         key_prefix: str = "",
         tags: Iterable[str] = (),
         where: str = "",
+        query: EventQuery = (),
         stale: bool = False,
         by_time: bool = False,
         latest: bool = False,
@@ -110,6 +112,7 @@ class BaseClient(ABC, Generic[R]):
             after: A position to resume from. If it is not empty, start is ignored.
             follow: Wait for new events, and reconnect without limit.
             types, key_prefix, tags, where: Filters that an event must all match. where is a CEL expression.
+            query: Alternatives, of which an event must also match one.
             stale: Read from the node's own replica, which may miss recent events.
             by_time: Merge the partitions of a topic by recorded time.
             latest: Apply schema migrations.
@@ -136,6 +139,8 @@ class BaseClient(ABC, Generic[R]):
         only = log_pb2.Filter(
             types=strings("types", types), key_prefix=key_prefix, tags=strings("tags", tags), where=where
         )
+        if (alternatives := encode_query("query", query)).items:
+            only.query.CopyFrom(alternatives)
         if only.ByteSize():
             request.filter.CopyFrom(only)
         return self._reader(Read(self._cluster, request, limit, self._limit(timeout)))
@@ -155,6 +160,7 @@ class BaseClient(ABC, Generic[R]):
         events: Event | Iterable[Event],
         expect: Expect,
         guards: Iterable[Guard],
+        condition: Conditions,
         id: str | None,
         no_create: bool,
         new_life: bool,
@@ -162,6 +168,7 @@ class BaseClient(ABC, Generic[R]):
     ) -> Call[AppendResult]:
         request = log_pb2.AppendRequest(command_id=id, no_create=no_create, new_life=new_life)
         add_guards(request, guards)
+        add_conditions(request, condition)
         ids = add_stream(request, topic, key, events, expect)
 
         def parse(response: bytes) -> AppendResult:
@@ -174,6 +181,7 @@ class BaseClient(ABC, Generic[R]):
         self,
         appends: Iterable[Append],
         guards: Iterable[Guard],
+        condition: Conditions,
         id: str | None,
         no_create: bool,
         new_life: bool,
@@ -181,6 +189,7 @@ class BaseClient(ABC, Generic[R]):
     ) -> Call[CommitResult]:
         request = log_pb2.AppendRequest(command_id=id, no_create=no_create, new_life=new_life)
         add_guards(request, guards)
+        add_conditions(request, condition)
         appends = list(appends)
         ids = [event_id for a in appends for event_id in add_stream(request, a.topic, a.key, a.events, a.expect)]
 

@@ -1,5 +1,6 @@
 """The state of a resumable read. It performs no I/O."""
 
+import operator
 import time
 from collections.abc import Iterator
 from typing import cast
@@ -11,6 +12,10 @@ from gestadb._results import Batch, RecordedEvent
 from gestadb._retry import MAX_BACKOFF, MAX_OUTAGE_BACKOFF, RETRYABLE, Reconnect, backoff
 
 METHOD = "/gesta.v1.Log/Read"
+
+
+def topic_missing(error: GestaError) -> bool:
+    return error.code == "not_found" and "topic" in error.details
 
 
 class Read:
@@ -26,6 +31,9 @@ class Read:
         self._deadline: float | None = None  # set while a read without follow waits for a stream's first frame
         self._last: GestaError | None = None
         self._position = ""
+        # The heads before and after the pending events: None before the first frame, and "" if the server sent none.
+        self._previous_head: str | None = None
+        self._head: str | None = None
         self._live = False
         self._ended = False
         self._topic_waits = 0
@@ -33,6 +41,16 @@ class Read:
     @property
     def done(self) -> bool:
         return self.closed or self._ended or self._remaining == 0
+
+    @property
+    def head(self) -> str | None:
+        """Return the newest head that covers no event which the caller has yet to receive."""
+        if self._head == "" or (self._head is None and self._ended):
+            message = "the server reported no head for this read; upgrade it, or read a topic with one partition"
+            raise GestaError("unsupported", message)
+        if operator.length_hint(self.pending) and not self._request.backwards:
+            return self._previous_head or None
+        return self._head
 
     def request(self) -> bytes:
         """Return the request for the rest of the read."""
@@ -55,7 +73,9 @@ class Read:
         self._deadline = self._last = None
         self._position = frame.position or self._position
         self._live = self._live or frame.live
-        self.pending = cast("Iterator[RecordedEvent]", iter(frame.events))
+        if self._head is None or not self._request.backwards:
+            self._previous_head, self._head = self._head, frame.head or self._head or ""
+        self.pending = cast("Iterator[RecordedEvent]", iter(frame.events[:]))  # a list's iterator reports its length
         if self._remaining is not None:
             self._remaining = max(self._remaining - len(frame.events), 0)
 
@@ -94,7 +114,7 @@ class Read:
 
     def _topic_missing(self, error: GestaError) -> bool:
         resumed = getattr(self._request, "from").startswith(("pos:", "id:")) or self._position
-        return error.code == "not_found" and "topic" in error.details and not resumed
+        return topic_missing(error) and not resumed
 
     def _await_topic(self) -> float:
         if getattr(self._request, "from") == "end":  # every event of the new topic is newer than the read

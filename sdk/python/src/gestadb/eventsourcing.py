@@ -1,0 +1,159 @@
+"""Stores the events of a DCB application of the package `eventsourcing` in one topic.
+
+It requires the extra `gestadb[eventsourcing]`. Set PERSISTENCE_MODULE to `gestadb.eventsourcing`, or use `Recorder`.
+"""
+
+import contextlib
+from collections.abc import Iterator, Sequence
+from typing import Self, TypeVar
+
+from eventsourcing.dcb.api import (
+    DCBAppendCondition,
+    DCBEvent,
+    DCBQuery,
+    DCBReadResponse,
+    DCBRecorder,
+    DCBSequencedEvent,
+    DCBSubscription,
+)
+from eventsourcing.dcb.persistence import DCBInfrastructureFactory
+from eventsourcing.dcb.popo import SimpleDCBReadResponse
+from eventsourcing.persistence import IntegrityError, OperationalError, ProgrammingError, TrackingRecorder
+from eventsourcing.utils import Environment, EnvType
+from gestadb import _position
+from gestadb._conditions import AppendCondition, QueryItem, condition_failed
+from gestadb._errors import GestaError
+from gestadb._read import topic_missing
+from gestadb._results import RecordedEvent
+from gestadb._sync import Client
+from gestadb._writes import Append, Event
+
+__all__ = ["Factory", "Recorder"]
+
+R = TypeVar("R", bound="Recorder")
+
+
+class Recorder(DCBRecorder):
+    """A recorder for a topic with one partition. Its positions are the offsets of the topic's shard."""
+
+    def __init__(self, client: Client, topic: str) -> None:
+        self.client, self.topic = client, topic
+        self._log: bytes | None = None  # identifies the shard and history to which the offsets refer
+
+    def read(
+        self, query: DCBQuery | None = None, *, after: int | None = None, limit: int | None = None
+    ) -> DCBReadResponse:
+        events: list[DCBSequencedEvent] = []
+        head = None
+        with _persistence_errors(), _ignoring_missing_topic():
+            reader = self.client.read(self.topic, query=_items(query), after=self._token(after), limit=limit)
+            events = _sequenced(list(reader), after)
+            head = self._offset(reader.head) if reader.head else None
+        if limit is not None:
+            head = events[-1].position if events else None
+        return SimpleDCBReadResponse(iter(events), head or None)
+
+    def append(self, events: Sequence[DCBEvent], condition: DCBAppendCondition | None = None) -> int:
+        append = Append(self.topic, "", [Event(e.type, e.data, tags=list(dict.fromkeys(e.tags))) for e in events])
+        with _persistence_errors():
+            conditions = []
+            if condition is not None:
+                items, after = _items(condition.fail_if_events_match), self._token(condition.after)
+                conditions.append(AppendCondition(self.topic, items, after))
+            result = self.client.commit([append], condition=conditions)
+        self._log = self._log or _position.split(result.position)[0]
+        return result.streams[0].last_offset
+
+    def subscribe(self, query: DCBQuery | None = None, *, after: int | None = None) -> DCBSubscription[Self]:
+        with _persistence_errors():
+            return _Subscription(self, query, after)
+
+    def _offset(self, token: str) -> int:
+        """Return the offset of a position, if it is comparable with those that the application already has."""
+        log, offset = _position.split(token)
+        self._log = self._log or log
+        if log != self._log:
+            raise OperationalError(
+                f"the positions of topic {self.topic} have changed, because it was restored, recovered or recreated; "
+                "restart the application, and rebuild the projections that store positions"
+            )
+        return offset
+
+    def _token(self, offset: int | None) -> str | None:
+        """Return the position after an offset, or None for the start, which is also the end of a missing topic."""
+        if offset is not None and offset < 0:
+            raise ProgrammingError(f"after must not be negative, got {offset}")
+        if offset and self._log is None:
+            with _ignoring_missing_topic():
+                for batch in self.client.read(self.topic, start="end").batches():
+                    self._offset(batch.position)
+        return _position.join(self._log, offset) if offset and self._log else None
+
+
+class _Subscription(DCBSubscription[R]):
+    def __init__(self, recorder: R, query: DCBQuery | None, after: int | None) -> None:
+        super().__init__(recorder, query, after)
+        self._reader = recorder.client.read(
+            recorder.topic, query=_items(query), after=recorder._token(after), follow=True
+        )
+        self._events = self._follow(after)
+
+    def _follow(self, after: int | None) -> Iterator[DCBSequencedEvent]:
+        with _persistence_errors():
+            for batch in self._reader.batches():
+                if batch.position:
+                    self._recorder._offset(batch.position)
+                yield from _sequenced(batch.events, after)
+
+    def __next__(self) -> DCBSequencedEvent:
+        if self._has_been_stopped:
+            raise StopIteration
+        return next(self._events)
+
+    def stop(self) -> None:
+        super().stop()
+        self._reader.close()
+
+
+class Factory(DCBInfrastructureFactory[TrackingRecorder]):
+    """Connects to GESTA_ADDR with GESTA_TOKEN, and uses GESTA_TOPIC or else the application's name in lower case."""
+
+    def __init__(self, env: Environment | EnvType | None) -> None:
+        super().__init__(env)
+        self.client = Client(self.env.get("GESTA_ADDR") or None, token=self.env.get("GESTA_TOKEN") or None)
+
+    def dcb_recorder(self) -> Recorder:
+        return Recorder(self.client, self.env.get("GESTA_TOPIC") or self.env.name.lower())
+
+    def close(self) -> None:
+        self.client.close()
+
+
+def _items(query: DCBQuery | None) -> list[QueryItem]:
+    return [QueryItem(types=item.types, tags=item.tags) for item in query.items] if query else []
+
+
+def _sequenced(events: list[RecordedEvent], after: int | None) -> list[DCBSequencedEvent]:
+    """Convert the events after an offset. A read of a topic that did not exist yet also returns earlier ones."""
+    return [
+        DCBSequencedEvent(DCBEvent(e.type, e.raw, list(e.tags)), e.offset) for e in events if e.offset > (after or 0)
+    ]
+
+
+@contextlib.contextmanager
+def _ignoring_missing_topic() -> Iterator[None]:
+    try:
+        yield
+    except GestaError as error:
+        if not topic_missing(error):
+            raise
+
+
+@contextlib.contextmanager
+def _persistence_errors() -> Iterator[None]:
+    try:
+        yield
+    except GestaError as error:
+        if condition_failed(error):
+            raise IntegrityError(str(error)) from error
+        raise (ProgrammingError if error.code in ("invalid", "too_large") else OperationalError)(str(error)) from error

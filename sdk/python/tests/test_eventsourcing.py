@@ -1,0 +1,155 @@
+"""Runs the adapter for the package `eventsourcing` against real nodes."""
+
+import json
+from concurrent.futures import ThreadPoolExecutor
+from dataclasses import dataclass
+
+import pytest
+from eventsourcing.dcb import tests as upstream
+from eventsourcing.dcb.api import DCBAppendCondition, DCBEvent
+from eventsourcing.dcb.application import DCBApplication
+from eventsourcing.dcb.domain import Decision, EnduringObject, Group, InitialDecision, Tagged
+from eventsourcing.dcb.persistence import DCBMapper
+from eventsourcing.domain import event
+from eventsourcing.persistence import IntegrityError, OperationalError, ProgrammingError
+from eventsourcing.utils import get_topic, resolve_topic
+from gestadb import Client, Event, _position
+from gestadb.eventsourcing import Recorder
+from gestadb.testing import server
+
+from shared import TIMEOUT
+
+EVENT = DCBEvent("Seen", b"\xff", ["b", "a"])
+
+
+class TestRecorder(upstream.DCBRecorderTestCase):
+    """The package's own tests. They require positions without gaps, so each has a new node."""
+
+    def setUp(self):
+        self.recorder = Recorder(self.enterContext(self.enterContext(server()).client(TIMEOUT)), "events")
+
+    def test_append_read(self):
+        self._test_append_read(self.recorder)
+
+    def test_append_subscribe(self):
+        for _ in range(4):  # it allows one second for a delivery, which a loaded machine can exceed
+            try:
+                return self._test_append_subscribe(self.recorder, self.recorder.read().head or 0)
+            except AssertionError as error:
+                if str(error) != "False is not true":
+                    raise
+        return self.fail("the subscription did not deliver a new event within one second")
+
+
+class Mapper(DCBMapper):
+    def to_dcb_event(self, event):
+        return DCBEvent(get_topic(type(event.decision)), json.dumps(event.decision.as_dict()).encode(), event.tags)
+
+    def to_domain_event(self, event):
+        return Tagged(event.tags, resolve_topic(event.type)(**json.loads(event.data)))
+
+
+@dataclass
+class Joined(Decision):
+    student_id: str
+
+
+class Student(EnduringObject):
+    @dataclass
+    class Registered(InitialDecision):
+        originator_topic: str
+        student_id: str
+
+
+class Course(EnduringObject):
+    @dataclass
+    class Registered(InitialDecision):
+        originator_topic: str
+        course_id: str
+
+    def __init__(self):
+        self.students = []
+
+    @event(Joined)
+    def _(self, student_id):
+        self.students.append(student_id)
+
+
+class Enrollment(Group):
+    def __init__(self, student, course):
+        self.student = student
+
+    def join(self):
+        self.trigger_event(Joined, student_id=self.student.id)
+
+
+class School(DCBApplication):
+    pass
+
+
+@pytest.fixture
+def db(node):
+    with node.client(TIMEOUT) as client:
+        yield client
+
+
+def test_application(node, db, monkeypatch):
+    monkeypatch.setitem(Client.__init__.__kwdefaults__, "timeout", TIMEOUT)
+    env = {"PERSISTENCE_MODULE": "gestadb.eventsourcing", "MAPPER_TOPIC": get_topic(Mapper), "GESTA_ADDR": node.addr}
+    with School(env) as app:
+        ann, bob, course = Student(), Student(), Course()
+        for registered in (ann, bob, course):
+            app.repository.save(registered)
+        first, second = (app.repository.get_group(Enrollment, student.id, course.id) for student in (ann, bob))
+        first.join()
+        second.join()
+        db.append("unrelated", "", Event("Seen"))  # leaves a gap in the positions
+        app.repository.save(first)
+        with pytest.raises(IntegrityError):
+            app.repository.save(second)
+    with School({**env, "GESTA_TOPIC": "school"}) as app:
+        assert app.repository.get(course.id).students == [ann.id]
+
+
+def test_new_recorder_accepts_stored_positions(db, name):
+    assert Recorder(db, name).read(after=5).head is None
+    position = Recorder(db, name).append([EVENT] * 200)  # the offset needs two bytes
+    assert [(e.event, e.position) for e in Recorder(db, name).read(after=position - 1)] == [(EVENT, position)]
+    with pytest.raises(IntegrityError):
+        Recorder(db, name).append([EVENT], DCBAppendCondition(after=position - 1))
+    Recorder(db, name).append([EVENT], DCBAppendCondition(after=position))
+
+
+def test_subscription_waits_for_its_topic_and_stops(db, name):
+    recorder = Recorder(db, name)
+    with ThreadPoolExecutor(1) as pool, recorder.subscribe() as subscription:
+        first = pool.submit(next, subscription)
+        assert recorder.append([EVENT]) == first.result(TIMEOUT).position
+        rest = pool.submit(list, subscription)
+        subscription.stop()
+        assert rest.result(TIMEOUT) == []
+
+
+def test_positions_of_another_history_are_refused(db, name):
+    recorder = Recorder(db, name)
+    position = recorder.append([EVENT])
+    log, _ = _position.split(db.head(name, "").position)
+    recorder._log = log[:-1] + bytes([log[-1] ^ 1])
+    with pytest.raises(OperationalError, match="have changed"):
+        recorder.read()
+    with pytest.raises(OperationalError, match="have changed"), recorder.subscribe() as subscription:
+        next(subscription)
+    with pytest.raises(ProgrammingError, match="history"):
+        recorder.append([EVENT], DCBAppendCondition(after=position))
+
+
+def test_repeated_tag_is_stored_once(db, name):
+    Recorder(db, name).append([DCBEvent("Seen", b"", ["b", "a", "b"])])
+    assert next(Recorder(db, name).read()).event == DCBEvent("Seen", b"", ["b", "a"])
+
+
+def test_invalid_input(db, name):
+    with pytest.raises(ProgrammingError):
+        Recorder(db, name).append([])
+    with pytest.raises(ProgrammingError):
+        Recorder(db, name).read(after=-1)

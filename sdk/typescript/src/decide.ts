@@ -1,0 +1,49 @@
+// The loop that reads events, decides, and appends on the condition that no matching event has been written since.
+
+import type { Cluster } from "./cluster.js";
+import { checkArray } from "./codec.js";
+import type { AppendCondition, EventQuery } from "./conditions.js";
+import { GestaError, invalid } from "./errors.js";
+import type { RecordedEvent } from "./events.js";
+import { type CallOptions, checkTimeout } from "./options.js";
+import { reader } from "./read.js";
+import { MAX_RETRY_DELAY_MS } from "./retry.js";
+import { backoff, sleep } from "./time.js";
+
+/** Implements `Client.decide`. A commit that may have been stored fails with `unknown_outcome`, so it is never decided again. */
+export async function decide<Append, Result>(
+  cluster: Cluster,
+  topic: string,
+  query: EventQuery,
+  decision: (events: RecordedEvent[]) => readonly Append[] | Promise<readonly Append[]>,
+  { signal, timeoutMs = cluster.settings.timeoutMs }: CallOptions,
+  commit: (streams: readonly Append[], options: CallOptions & { condition: AppendCondition }) => Promise<Result>,
+): Promise<Result | undefined> {
+  checkArray(query, "query");
+  if (typeof decision !== "function") throw invalid("decision", "must be a function");
+  const deadline = performance.now() + checkTimeout(timeoutMs);
+  let conflict: GestaError | undefined;
+  const limits = () => {
+    const remaining = deadline - performance.now();
+    if (remaining > Math.min(timeoutMs / 8, 250)) return { signal, timeoutMs: remaining }; // a later commit could only end with an unknown outcome
+    throw conflict ?? new GestaError("unavailable", `reading and deciding took too long for the timeout of ${timeoutMs} ms; nothing was written`, { details: { reason: "timeout" } });
+  };
+  for (let attempt = 1; ; attempt++) {
+    const read = reader(cluster, { topic }, { query, ...limits() });
+    const events = await read.toArray().catch((error: unknown) => {
+      if (error instanceof GestaError && error.code === "not_found" && error.details.topic) return undefined;
+      throw error;
+    });
+    const condition = { topic, failIfEventsMatch: query, after: events && read.head };
+    const streams = checkArray(await decision(events ?? []), "decision");
+    if (streams.length === 0) return undefined;
+    const options = { condition, ...limits() };
+    try {
+      return await commit(streams, options);
+    } catch (error) {
+      if (!(error instanceof GestaError && ["conflict", "trimmed"].includes(error.code) && "condition" in error.details)) throw error;
+      conflict = error;
+    }
+    await sleep(Math.min(backoff(attempt, MAX_RETRY_DELAY_MS), limits().timeoutMs), signal, cluster.closed);
+  }
+}
