@@ -22,6 +22,7 @@ export type {
 export { Client } from "./client.js";
 export type { Encoded, Schema } from "./codec.js";
 export { bytes } from "./codec.js";
+export type { AppendCondition, EventQuery, QueryItem } from "./conditions.js";
 export type {
   Command,
   CommandInput,

@@ -6,6 +6,7 @@ an entity kind with two pure functions, and `gestadb.testing` tests it.
 
 from gestadb._actions import Action, ActionFailure, Cancel, Send, Timer
 from gestadb._async import AsyncClient, AsyncReader
+from gestadb._conditions import AppendCondition, EventQuery, QueryItem
 from gestadb._credentials import TLS
 from gestadb._entity import Context, Decision, Entity, Envelope
 from gestadb._erasures import Erasure, ErasureHolder
@@ -34,6 +35,7 @@ __all__ = [
     "Action",
     "ActionFailure",
     "Append",
+    "AppendCondition",
     "AppendResult",
     "AsyncClient",
     "AsyncReader",
@@ -55,12 +57,14 @@ __all__ = [
     "ErasureHolder",
     "ErrorCode",
     "Event",
+    "EventQuery",
     "Expect",
     "GestaError",
     "Guard",
     "Head",
     "Outcome",
     "Park",
+    "QueryItem",
     "QueryResult",
     "Reader",
     "RecordedEvent",
