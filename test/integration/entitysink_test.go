@@ -75,6 +75,31 @@ func TestEntityStateProjection(t *testing.T) {
 	}
 }
 
+// TestMisspelledStateField checks that apply has the handler compute the states on which it tests expressions.
+func TestMisspelledStateField(t *testing.T) {
+	n := start(t, testConfig(t, t.TempDir()), databaseSinks())
+	conn := connect(t, n)
+	attach(t, conn, counterHello())
+	if _, err := gestav1.NewEntitiesClient(conn).Execute(testContext(t), addRequest("a", "", 1)); err != nil {
+		t.Fatal(err)
+	}
+	const text = `{kind: subscription, name: counters, topic: counter, with_state: true,
+		to: {sqlite: {file: counters.db, table: t, upsert: {id: key}, columns: {a: state.N, b: state.Evnts}}}}`
+	q := &gestav1.ApplyResourcesRequest{Files: []*gestav1.ResourceFile{{Text: []byte(text)}}, DryRun: true}
+	var notes string
+	testkit.Eventually(t, "a trial finishes within its time limit", func() bool {
+		r, err := gestav1.NewResourcesClient(n.Gateway().AdminConn(serverCaller)).ApplyResources(testContext(t), q)
+		if err != nil {
+			t.Fatal(err)
+		}
+		notes = strings.Join(r.GetEffects()[0].GetNotes(), "\n")
+		return strings.Contains(notes, "state.Evnts, which is missing")
+	})
+	if strings.Contains(notes, "state.N") {
+		t.Error(notes)
+	}
+}
+
 // TestSubscriptionsSendCommands has two subscriptions send commands to a counter entity. A rejected command parks only its
 // own stream.
 func TestSubscriptionsSendCommands(t *testing.T) {

@@ -99,8 +99,8 @@ func (w *writer) fits(bytes int) error {
 // upsert writes rows with multi-row INSERT ... ON DUPLICATE KEY UPDATE statements.
 func (w *writer) upsert(s *sqlsink.Shape) error {
 	change := w.sameRow()
-	if others := s.Others(); len(others) > 0 {
-		change += ", " + sqlsink.Join(others, "{} = values({})", ", ")
+	if set := s.Set("{} = values({})", "{} = default"); set != "" {
+		change += ", " + set
 	}
 	return w.insert(s, " on duplicate key update "+change)
 }
@@ -181,11 +181,11 @@ func (w *writer) write(ctx context.Context, s *sqlsink.Shape) error {
 // update writes one UPDATE statement per row.
 func (w *writer) update(s *sqlsink.Shape) (err error) {
 	others := s.Others()
-	if len(others) == 0 {
+	if len(others)+len(s.Reset) == 0 {
 		return nil
 	}
 	for _, c := range s.Changes {
-		set := []byte("update " + w.Table.Quoted + " set ")
+		set := []byte("update " + w.Table.Quoted + " set " + sqlsink.Join(s.Reset, "{} = default,", ""))
 		for i, at := range s.At {
 			set = append(append(set, others[i].Quoted...), " = "...)
 			if set, err = columnOf(others[i]).write(set, c.Values[at]); err != nil {

@@ -27,11 +27,6 @@ func (d *Dialect) InternalDDL(have *pgconn.Result) (all []Query) {
 			all = append(all, Query{SQL: fmt.Sprintf("create table if not exists %s (%s)", d.qualified(t.name), t.columns)})
 		}
 	}
-	if have.Rows[0][2] != nil && d.Plan.Version != "" { // created by an older release, which can also use the new type
-		const convert = "begin alter table %s alter table_oid type regclass; exception when dependent_objects_still_exist " +
-			"or feature_not_supported or lock_not_available then null; end"
-		all = append(all, Query{SQL: "do " + Literal(fmt.Sprintf(convert, d.qualified(internalTables[1].name)))})
-	}
 	return all
 }
 
@@ -42,10 +37,17 @@ func (d *Dialect) InternalTablesQuery() Query {
 		Params: []Param{Text(d.qualified(internalTables[0].name)), Text(d.qualified(internalTables[1].name))}}
 }
 
+// convertDeleted converts the gesta_deleted of an older release. Every release can use either type, so it gives up on any
+// error, and soon if the table is in use: all writers queue behind its lock request.
+const convertDeleted = "begin set local lock_timeout = '100ms'; alter table %s alter table_oid type regclass; exception when others then null; end"
+
 // createInternalTables creates the internal tables. It checks for them first, because an unprivileged user may not run
 // even CREATE TABLE IF NOT EXISTS.
 func (d *Dialect) createInternalTables(ctx context.Context, s *Session) error {
 	results, err := s.Run(ctx, d.InternalTablesQuery())
+	if err == nil && d.Plan.Version != "" && results[0].Rows[0][2] != nil {
+		_, err = s.Run(ctx, Query{SQL: "do " + Literal(fmt.Sprintf(convertDeleted, d.qualified(internalTables[1].name)))})
+	}
 	if err != nil || len(d.InternalDDL(results[0])) == 0 {
 		return err
 	}

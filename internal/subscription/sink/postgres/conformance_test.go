@@ -68,5 +68,8 @@ func TestDeletedVersionsAreDumpedByName(t *testing.T) {
 	db := suiteDatabase(t)
 	db.Exec("create table gesta_deleted (table_oid oid not null, key text not null, version numeric not null, primary key (table_oid, key))")
 	db.Worker(strings.Replace(orders, "{", `{"version": "paid_at", `, 1), "o").Write(event{"Gone", "a", `{}`})
-	db.Expect("select table_oid::text from gesta_deleted", "orders")
+	// the statement of an older release
+	db.Exec(`insert into gesta_deleted select 'orders'::regclass::oid, key, 7 from gesta_deleted where table_oid = 'orders'::regclass::oid
+		on conflict (table_oid, key) do update set version = excluded.version`)
+	db.Expect("select table_oid::text, version from gesta_deleted", "orders | 7")
 }

@@ -137,6 +137,9 @@ func (d *Dialect) Check(ctx context.Context, s *Session, t *sqlsink.Table, missi
 	if err := d.runDDL(ctx, s, trial...); err != nil {
 		return err
 	}
+	if err := d.Validate(ctx, s, t); err != nil {
+		return err
+	}
 	if err := d.CheckRowSecurity(ctx, s, *d.accesses.Load()); err != nil || d.Plan.Custom() {
 		return err
 	}

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/gesta-db/gesta/internal/subscription"
+	"github.com/gesta-db/gesta/internal/subscription/sink/sqlsink"
 )
 
 // An UPDATE or DELETE silently skips the rows that row-level security hides, and its result is the same as if they did
@@ -32,6 +33,26 @@ func accessesOf(statement string) (all []Access) {
 		all = append(all, Access{strings.Join(w.Table, "."), commands})
 	}
 	return all
+}
+
+// Validate accepts every table, because the server rejects the statements for an unsuitable one. If it is a view, the
+// table that it changes with the sink's privileges is added to those whose policies are checked.
+func (d *Dialect) Validate(ctx context.Context, s *Session, t *sqlsink.Table) error {
+	if !t.Strict || t.Name != d.Plan.Live { // every view is strict
+		return nil
+	}
+	accesses := []Access{{t.Quoted, UpdatesAndDeletes}}
+	written, err := s.send(ctx, []Query{{SQL: "delete from " + t.Quoted, parse: true}}, Query{SQL: writtenTables, Params: accessParams(accesses)[:1]})
+	if err != nil {
+		return err
+	}
+	for _, row := range stringsOf(written[0]) {
+		if row[1] == "t" {
+			accesses = append(accesses, Access{row[2], UpdatesAndDeletes})
+		}
+	}
+	d.accesses.Store(&accesses)
+	return nil
 }
 
 func accessParams(all []Access) []Param {

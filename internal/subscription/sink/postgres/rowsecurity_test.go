@@ -60,7 +60,7 @@ func TestAccessesOf(t *testing.T) {
 func TestRowSecurityOfIndirectTables(t *testing.T) {
 	db := newDatabase(t)
 	role := fmt.Sprint("writer", serial)
-	db.exec(fmt.Sprintf(`create role %s login; grant create on schema public to %[1]s; create table t (n int); create table u (n int);
+	db.exec(fmt.Sprintf(`create role %s login; grant create on schema public to %[1]s; create table t (n int, id text primary key); create table u (n int);
 		alter table t enable row level security; create view owned as select * from t; grant all on t, u, owned to %[1]s`, role))
 	hides := map[string]bool{
 		"update -- note\n t set n = 1": true, `delete /* /* u */ */ from U&"\0074"`: true, "update owned set n = 1": false,
@@ -69,6 +69,10 @@ func TestRowSecurityOfIndirectTables(t *testing.T) {
 	if db.rows("select where current_setting('server_version_num')::int >= 150000") != "[]" {
 		db.exec("create view invoked with (security_invoker = on) as select * from t; grant all on invoked to " + role)
 		hides["update invoked set n = 1"] = true
+		url := strings.Replace(db.url, "postgres@", role+"@", 1)
+		s := open(t, url, `{"table": "invoked", "upsert": {"id": "key"}, "columns": "data"}`)
+		sqlsinktest.WantFailure(t, s.Try(event{"gesta.deleted", "a", ""}), subscription.FaultSink, "")
+		sqlsinktest.WantFailure(t, s.Reach(t.Context()), subscription.FaultSink, "")
 	}
 	for sql, want := range hides {
 		s := open(t, strings.Replace(db.url, "postgres@", role+"@", 1), fmt.Sprintf(`{"statements": {"A": {"sql": %q}}}`, sql))

@@ -16,7 +16,7 @@ const MaxNameLength = 63
 
 // syntax holds the rules of PostgreSQL. A merge compares text, because json has no equality operator.
 var syntax = &sqlsink.Syntax{
-	Dialect: sqllex.Postgres, MaxName: MaxNameLength, InBytes: true,
+	Dialect: sqllex.Postgres, MaxName: MaxNameLength, InBytes: true, Denied: []string{"42501"},
 	Forbids: func(name string) bool { return slices.Contains(systemColumns, name) },
 	Text:    Literal, Bytes: "decode('%x', 'hex')", Hex: "encode(%s, 'hex')", IgnoreDuplicate: "on conflict do nothing",
 	Lock: "select pg_advisory_xact_lock(hashtextextended(%s, 0))", Mark: "table_oid", MarkIsOID: true,
@@ -183,6 +183,3 @@ func (d *Dialect) Describe(ctx context.Context, s *Session, name string) (*sqlsi
 	}
 	return t, nil
 }
-
-// Validate accepts every table, because the server rejects the statements for an unsuitable one.
-func (*Dialect) Validate(context.Context, *Session, *sqlsink.Table) error { return nil }

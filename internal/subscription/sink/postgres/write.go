@@ -164,15 +164,14 @@ func (w *writer) delete(s *rows) Query {
 // types, existing rows are updated first.
 func (w *writer) upsert(shape *sqlsink.Shape, s *rows) (all []Query) {
 	from, params := s.fromClause()
-	others := sqlsink.Updatable(shape.Others())
 	same := sqlsink.Same(w.Keys)
 	conflict, only := "nothing", ""
-	if len(others) > 0 {
-		conflict = "update set " + sqlsink.Join(others, "{} = excluded.{}", ", ")
+	if set := shape.Set("{} = excluded.{}", "{} = default"); set != "" {
+		conflict = "update set " + set
 	}
 	if shape.UpdateFirst {
-		if len(others) > 0 {
-			all = append(all, Query{SQL: fmt.Sprintf("update %s as t set %s from %s where %s", w.Table.Quoted, sqlsink.Join(others, "{} = n.{}", ", "), from, same), Params: params})
+		if set := shape.Set("{} = n.{}", "{} = default"); set != "" {
+			all = append(all, Query{SQL: fmt.Sprintf("update %s as t set %s from %s where %s", w.Table.Quoted, set, from, same), Params: params})
 		}
 		only = fmt.Sprintf(" where not exists (select from %s as t where %s)", w.Table.Quoted, same)
 	}

@@ -157,7 +157,10 @@ func (w *writer) upsert(s *sqlsink.Shape) (update, insert string) {
 	set := s.Others()
 	all, conflict, change := slices.Concat(set, w.Keys), "nothing", sqlsink.Join(w.Keys, "{} = {}", ", ")
 	if len(set) > 0 {
-		change, conflict = sqlsink.Join(set, "{} = ?", ", "), "update set "+sqlsink.Join(set, "{} = excluded.{}", ", ")
+		change = sqlsink.Join(set, "{} = ?", ", ")
+	}
+	if assignments := s.Set("{} = excluded.{}", "{} = excluded.{}"); assignments != "" {
+		conflict = "update set " + assignments
 	}
 	return "update " + w.Table.Quoted + " set " + change + where(w.Keys), fmt.Sprintf("insert into %s (%s) values (%s) on conflict (%s) do %s",
 		w.Table.Quoted, sqlsink.List(all), sqlsink.Join(all, "?", ", "), sqlsink.List(w.Keys), conflict)
@@ -171,7 +174,7 @@ func (w *writer) put(ctx context.Context, s *sqlsink.Shape, c *sqlsink.Change, u
 			return err
 		}
 	}
-	if args = append(args, anyOf(c.Key)...); s.UpdateFirst {
+	if args = append(args, anyOf(c.Key)...); s.UpdateFirst && len(s.Reset) == 0 { // only an insert can supply a default
 		result, err := w.run(ctx, update, args...)
 		if err != nil {
 			return err

@@ -3,11 +3,13 @@ package sqlsink
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
 
 	"github.com/gesta-db/gesta/internal/filter"
+	"github.com/gesta-db/gesta/internal/subscription"
 )
 
 // Need is a column that the plan or a batch writes.
@@ -34,6 +36,16 @@ func (n *Need) Values(yield func(filter.Result) bool) {
 			return
 		}
 	}
+}
+
+// hasValue reports whether the batch has a value other than null for the column.
+func (n *Need) hasValue() bool {
+	for v := range n.Values {
+		if v.Kind > filter.Null {
+			return true
+		}
+	}
+	return false
 }
 
 // ValueKind returns the kind that can hold all of the column's values, or None if there are only nulls so far.
@@ -110,7 +122,7 @@ func (s *Sink[S]) definitions(t *Table, b *Batch) (all []Definition) {
 		n := &needs[i]
 		n.Table, n.Has, n.batch = t, t.Find(n.Name), b
 		dropped := slices.ContainsFunc(t.Dropped, func(name string) bool { return strings.EqualFold(name, n.Name) })
-		if t.Exists && n.Has == nil && (n.Key || !t.Managed || dropped) {
+		if t.Exists && n.Has == nil && (n.Key || !t.Managed || dropped || s.denied.Load() && !n.hasValue()) {
 			continue
 		}
 		if typ, comment := s.dialect.Define(n); typ != "" {
@@ -180,12 +192,17 @@ func (s *Sink[S]) ensure(ctx context.Context, c S, b *Batch) (*Table, error) {
 	if err != nil {
 		return nil, err
 	}
+	denied := s.denied.Load()
 	missing := func(t *Table) []Definition { return s.definitions(t, b) }
 	if columns := missing(t); len(columns) > 0 {
 		if err := b.checkOneType(columns); err != nil {
 			return nil, err
 		}
-		if err := s.changeColumns(ctx, c, t.Name, missing); err != nil {
+		if err := s.changeColumns(ctx, c, t.Name, missing); t.Exists && !denied && s.isDenied(err) {
+			c.Rollback()
+			s.denied.Store(true)
+			return s.ensure(ctx, c, b)
+		} else if err != nil {
 			return nil, err
 		}
 		if t, err = s.describe(ctx, c); err != nil {
@@ -199,6 +216,12 @@ func (s *Sink[S]) ensure(ctx context.Context, c S, b *Batch) (*Table, error) {
 	}
 	s.known.Store(t)
 	return t, nil
+}
+
+// isDenied reports whether err shows that the sink's role lacks a privilege.
+func (s *Sink[S]) isDenied(err error) bool {
+	var f *subscription.Failure
+	return errors.As(s.dialect.Failure(err), &f) && slices.Contains(s.syntax.Denied, f.Code)
 }
 
 // typeNotes returns a warning for each existing column whose type is not the declared one. The sink does not convert

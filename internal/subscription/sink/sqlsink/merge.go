@@ -4,8 +4,6 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"strings"
-	"unicode/utf8"
 
 	"github.com/gesta-db/gesta/internal/subscription"
 )
@@ -47,41 +45,6 @@ func (s *Sink[S]) extendLive(ctx context.Context, c S) error {
 	return s.changeColumns(ctx, c, s.plan.Live, func(live *Table) []Definition { return s.planMerge(live, shadow).missing })
 }
 
-// If the columns are derived from event fields, only the events show which of them the subscription writes. A rebuild
-// records each name in a row of gesta_cursors, outside of all shards, so that the switch preserves the other columns.
-const recordedColumn = "/column/"
-
-// recordColumns records the columns that a batch of a rebuild writes. Each lane has its own rows, so none has to wait.
-func (s *Sink[S]) recordColumns(ctx context.Context, c S, w *Work) error {
-	if s.shadow == nil || !s.plan.DynamicColumns {
-		return nil
-	}
-	var rows []subscription.Lane
-	for _, name := range slices.Concat(s.plan.KeyNames(), w.Batch.Columns) {
-		rows = append(rows, subscription.Lane{Subscription: w.Lane.Subscription + recordedColumn + name, Number: int(w.Lane.Shard)<<16 | w.Lane.Number})
-	}
-	return c.Exec(ctx, s.cursors.EnsureLanes(rows...))
-}
-
-func (s *Sink[S]) whereRecordedColumns(rebuild string) string {
-	prefix := rebuild + recordedColumn
-	return fmt.Sprintf(" where shard = 0 and substr(subscription, 1, %d) = %s", utf8.RuneCountInString(prefix), s.syntax.Text(prefix))
-}
-
-// omitUnwritten removes the columns that the rebuild has not written from m. An older release records none, in which
-// case all of them are copied.
-func (s *Sink[S]) omitUnwritten(ctx context.Context, c S, m *Merge, rebuild string) error {
-	rows, err := s.cursors.read(ctx, c, s.whereRecordedColumns(rebuild))
-	written := map[*Field]bool{}
-	for lane := range rows {
-		written[m.Live.Find(strings.TrimPrefix(lane.Subscription, rebuild+recordedColumn))] = true
-	}
-	if len(rows) > 0 {
-		m.Others = slices.DeleteFunc(m.Others, func(f *Field) bool { return !written[f] })
-	}
-	return err
-}
-
 // statements returns the statements that make the rows of the live table equal to those of the shadow table.
 func (m *Merge) statements(x *Syntax) []string {
 	live, shadow, same, columns := m.Live.Quoted, m.Shadow.Quoted, Same(m.Keys), slices.Concat(m.Keys, m.Others)
@@ -114,8 +77,12 @@ func (s *Sink[S]) merge(ctx context.Context, c S, i int, rebuild string) (*Merge
 	case len(m.missing) > 0:
 		return nil, nil
 	case s.plan.DynamicColumns:
-		if err := s.omitUnwritten(ctx, c, m, rebuild); err != nil {
+		names, err := s.recordedColumns(ctx, c, rebuild)
+		if err != nil {
 			return nil, err
+		}
+		if written := live.named(names); len(written) > 0 { // an older release records none
+			m.Others = slices.DeleteFunc(m.Others, func(f *Field) bool { return !slices.Contains(written, f) })
 		}
 	}
 	if err := s.dialect.BeforeMerge(ctx, c, m); err != nil {
@@ -149,6 +116,13 @@ func (s *Sink[S]) switchOver(ctx context.Context, c S, p progress) (done bool, e
 			lane.Subscription = p.Live
 			all = append(all, t.EnsureLanes(lane), t.update(row.Cursor, s.syntax.Text(label), id)+t.WhereLane(lane))
 		}
+	}
+	if s.plan.replacesFields() {
+		names, err := s.recordedColumns(ctx, c, p.Rebuilt)
+		if err != nil {
+			return false, err
+		}
+		all = append(all, "delete from "+t.cursors+s.whereRecordedColumns(p.Live), s.recordColumns(subscription.Lane{Subscription: p.Live}, names))
 	}
 	if err := c.Exec(ctx, append(all, s.retire(p.Rebuilt, label)...)...); err != nil {
 		return false, err

@@ -26,6 +26,8 @@ type Sink[S Session] struct {
 	// known caches the target's description. A batch that relies on it commits only if its Guard is true.
 	known  atomic.Pointer[Table]
 	shadow *shadowTables // nil unless the sink belongs to a rebuild
+	// denied is set once the database has refused to add columns. A column is then not needed until it has a value.
+	denied atomic.Bool
 }
 
 var _ subscription.Rebuilder = (*Sink[Session])(nil)
@@ -49,13 +51,22 @@ func (s *Sink[S]) Check(ctx context.Context) (notes []string, err error) {
 				return MissingTableFailure(t.Name, t.Quoted)
 			}
 		}
-		if err := c.Begin(ctx); err != nil {
+		check := func(missing []Definition) error {
+			c.Rollback()
+			if err := c.Begin(ctx); err != nil {
+				return err
+			}
+			return s.dialect.Check(ctx, c, t, missing)
+		}
+		missing := s.definitions(t, b)
+		if err = check(missing); t.Exists && len(missing) > 0 && s.isDenied(err) {
+			err, notes = check(nil), []string{"warning: the sink's role may not be able to add column " + missing[0].Quoted +
+				" to table " + t.Quoted + "; add it in the database before its first value arrives"}
+		}
+		if err != nil || !t.Exists {
 			return err
 		}
-		if err := s.dialect.Check(ctx, c, t, s.definitions(t, b)); err != nil || !t.Exists {
-			return err
-		}
-		notes = s.typeNotes(t)
+		notes = append(notes, s.typeNotes(t)...)
 		return s.checkCycles(ctx, c, t)
 	})
 	return notes, err
@@ -103,6 +114,11 @@ func (s *Sink[S]) load(ctx context.Context, c S, lane subscription.Lane, r *Chec
 		}
 		r.Counter, r.Cursor = r.Counter+1, nil
 		if err := s.dialect.ResetCheckpoint(ctx, c, lane); err != nil {
+			return err
+		}
+	}
+	if !r.Paused && s.plan.replacesFields() {
+		if err := s.startRecording(ctx, c, lane); err != nil {
 			return err
 		}
 	}

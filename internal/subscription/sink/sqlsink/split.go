@@ -237,7 +237,7 @@ type Parent struct {
 	Keep [][]string
 }
 
-// mergeLists drops the touches whose rows a later list of the same parent deletes. keys is the result of Key, and the
+// mergeLists drops the touches that a later list of the same parent supersedes. keys is the result of Key, and the
 // remaining ones are returned. A stored row is preserved only if every list of its parent has it.
 func (b *Batch) mergeLists(p *Plan, keys [][]string, encode keyEncoder) ([][]string, []Parent, error) {
 	type survivors struct {
@@ -263,13 +263,13 @@ func (b *Batch) mergeLists(p *Plan, keys [][]string, encode keyEncoder) ([][]str
 				const duplicate = "%s: two items have the key %.200q; add a column that tells them apart to upsert, such as index"
 				return nil, nil, MappingFailure(p.Keys[len(parent)].Name, fmt.Errorf(duplicate, p.split.list.Field(), key[len(parent):]))
 			}
-			if listed[name] = true; !replaced || after.rows[name] != nil {
-				first--
-				b.Touches[first], keys[first], rows[name] = t, key, key
+			if listed[name] = true; replaced && after.rows[name] == nil {
+				continue
 			}
-		}
-		if p.DynamicColumns { // the columns that an item lacks are unknown, so only a new row is free of earlier values
-			rows = nil
+			if rows[name] = key; !replaced || !p.replacesFields() {
+				first--
+				b.Touches[first], keys[first] = t, key
+			}
 		}
 		later[MapKey(parent)] = survivors{parent, rows}
 	}

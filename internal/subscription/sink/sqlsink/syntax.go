@@ -25,6 +25,8 @@ type Syntax struct {
 	FoldsCase bool
 	// Forbids reports whether the database rejects a column name for another reason. It may be nil.
 	Forbids func(name string) bool
+	// Denied lists the error codes for a missing privilege.
+	Denied []string
 
 	// Text returns a string literal. Bytes is the format of a binary literal, and Hex that of a column in hexadecimal.
 	Text       func(string) string

@@ -98,6 +98,8 @@ type Rows struct {
 	Table *Table
 	// Keys is parallel to Plan.Keys, and Columns to Batch.Columns.
 	Keys, Columns []*Field
+	// replaced lists the columns that do not keep their value if a change has none.
+	replaced []*Field
 }
 
 // NewRows looks up the plan's keys and the given columns in a table.
@@ -116,6 +118,8 @@ type Shape struct {
 	Fields  []*Field
 	At      []int
 	Changes []*Change
+	// Reset holds further columns, which an update sets to their defaults.
+	Reset []*Field
 	// UpdateFirst is set if an insert would be checked against constraints that the full row satisfies but a partial
 	// change may not. Existing rows must then not be written by an upsert.
 	UpdateFirst bool
@@ -123,6 +127,12 @@ type Shape struct {
 
 // Others returns the columns that are not part of the key.
 func (s *Shape) Others() []*Field { return s.Fields[len(s.Fields)-len(s.At):] }
+
+// Set returns the assignments of an update, or "" if there are none. value and reset are the formats for Join of the
+// columns in Others and in Reset.
+func (s *Shape) Set(value, reset string) string {
+	return strings.Trim(Join(Updatable(s.Others()), value, ", ")+", "+Join(s.Reset, reset, ", "), ", ")
+}
 
 // omits reports whether a value is not written, because its column is generated, is a key column whose name differs in
 // case, or is not created until it has a value.
@@ -136,6 +146,7 @@ func (r *Rows) newShape(at []int) *Shape {
 	for _, i := range at {
 		s.Fields = append(s.Fields, r.Columns[i])
 	}
+	s.Reset = slices.DeleteFunc(slices.Clone(r.replaced), func(f *Field) bool { return slices.Contains(s.Fields, f) })
 	s.UpdateFirst = r.Table.Strict || slices.ContainsFunc(r.Table.Fields, func(f *Field) bool {
 		return f.Required && !f.Generated && !slices.Contains(s.Fields, f)
 	})

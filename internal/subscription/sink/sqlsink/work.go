@@ -54,10 +54,15 @@ func (s *Sink[S]) write(ctx context.Context, c S, w *Work) error {
 	if err != nil {
 		return err
 	}
-	if err := w.Batch.write(ctx, r, to); err != nil {
+	if s.plan.replacesFields() {
+		if r.replaced, err = s.ownColumns(ctx, c, w); err != nil {
+			return err
+		}
+	}
+	if err := w.Batch.write(ctx, r, to); err != nil || !s.plan.DynamicColumns || s.shadow == nil && s.plan.split == nil {
 		return err
 	}
-	return s.recordColumns(ctx, c, w)
+	return c.Exec(ctx, s.recordColumns(w.Lane, w.Batch.Columns))
 }
 
 // encoderOf returns the function that encodes values of the given columns.

@@ -155,6 +155,37 @@ func testSplitVariants(t *testing.T, db *Database) {
 		"1 | 0 | 5 | null; 1 | 1 | 0 | null; 1 | 2 | 6 | null; 2 | 0 | 4 | null")
 }
 
+// testSplitFieldsKeepOtherColumns checks that an item resets the fields of the row's earlier item, but no other column.
+func testSplitFieldsKeepOtherColumns(_ *testing.T, db *Database) {
+	list := func(items string) Event { return Event{"", "a", "[" + items + "]"} }
+	gift, plain := list(`{"n": 2, "note": "gift"}, {"n": 3}`), list(`{}`)
+	for table, check := range map[string]string{"plain": "", "checked": "check (n > 0)"} {
+		db.Exec("create table " + table + " (parent varchar(9), line int, n int not null default 1 " + check +
+			", note varchar(9), other int, primary key (parent, line))")
+		mapping := `{"table": "` + table + `", "split": "data", "columns": "item", "upsert": {"parent": "key", "line": "index"}}`
+		expect := func(want string) { db.Expect("select line, n, note, other from "+table+" order by 1", want) }
+		db.Worker(mapping, table).Advance(gift)
+		db.Exec("update " + table + " set other = 7")
+		w := db.Worker(mapping, table) // a new sink
+		w.Advance(plain)
+		expect("0 | 1 | null | 7")
+		w.Advance(gift, list(`{"n": 4}`))
+		expect("0 | 4 | null | 7")
+
+		w.Advance(gift)
+		db.Exec("delete from gesta_cursors where shard = 0") // as an older release leaves it
+		db.Worker(mapping, table).Advance(plain)
+		expect("0 | 1 | null | null")
+
+		db.Exec("update " + table + " set other = 8")
+		r := db.Rebuild(mapping, table, table+"_rebuild")
+		r.Advance(plain, gift)
+		r.Switch()
+		db.Worker(mapping, table).Advance(plain)
+		expect("0 | 1 | null | 8")
+	}
+}
+
 // testLongestList checks that a list of the maximum length fits into the database's statements.
 func testLongestList(t *testing.T, db *Database) {
 	if testing.Short() {

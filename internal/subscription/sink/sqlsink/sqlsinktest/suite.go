@@ -42,6 +42,7 @@ func Run(t *testing.T, fresh func(*testing.T) *Database) {
 		{"SplitMatchesModel", testSplitMatchesModel},
 		{"SplitRejectsLists", testSplitRejectsLists},
 		{"SplitVariants", testSplitVariants},
+		{"SplitFieldsKeepOtherColumns", testSplitFieldsKeepOtherColumns},
 		{"LongestList", testLongestList},
 		{"UnusualNames", testUnusualNames},
 		{"CapturedRows", testCapturedRows},

@@ -1,0 +1,77 @@
+package sqlsink
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"unicode/utf8"
+
+	"github.com/gesta-db/gesta/internal/subscription"
+)
+
+// If the columns are derived from event fields, only the events show which of them the subscription writes. A rebuild,
+// and a plan with split, record each name in a row of gesta_cursors, outside of all shards, and preserve the other columns.
+const recordedColumn = "/column/"
+
+// replacesFields reports whether a row loses the fields of its earlier item that the current one lacks.
+func (p *Plan) replacesFields() bool { return p.split != nil && p.DynamicColumns }
+
+// recordColumns returns a statement that records the key columns and the given ones. Each lane has its own rows, so none
+// has to wait.
+func (s *Sink[S]) recordColumns(lane subscription.Lane, names []string) string {
+	var rows []subscription.Lane
+	for _, name := range slices.Concat(s.plan.KeyNames(), names) {
+		rows = append(rows, subscription.Lane{Subscription: lane.Subscription + recordedColumn + name, Number: int(lane.Shard)<<16 | lane.Number})
+	}
+	return s.cursors.EnsureLanes(rows...)
+}
+
+func (s *Sink[S]) whereRecordedColumns(sub string) string {
+	prefix := sub + recordedColumn
+	return fmt.Sprintf(" where shard = 0 and substr(subscription, 1, %d) = %s", utf8.RuneCountInString(prefix), s.syntax.Text(prefix))
+}
+
+// recordedColumns returns the names that the lanes of a subscription have recorded.
+func (s *Sink[S]) recordedColumns(ctx context.Context, c S, sub string) (names []string, err error) {
+	rows, err := c.Select(ctx, "select distinct subscription from "+s.cursors.cursors+s.whereRecordedColumns(sub))
+	for _, row := range rows {
+		names = append(names, strings.TrimPrefix(row[0], sub+recordedColumn))
+	}
+	return names, err
+}
+
+// startRecording makes a subscription's first record. If it has made progress without any, as in an older release, it
+// may have written every column.
+func (s *Sink[S]) startRecording(ctx context.Context, c S, lane subscription.Lane) error {
+	// one query, because another lane may record its columns and make progress meanwhile
+	rows, err := s.cursors.read(ctx, c, s.whereRecordedColumns(lane.Subscription)+" or subscription = "+s.syntax.Text(lane.Subscription))
+	if err != nil {
+		return err
+	}
+	started := false
+	for other, row := range rows {
+		if other.Subscription != lane.Subscription {
+			return nil
+		}
+		started = started || len(row.Cursor) > 0
+	}
+	var names []string
+	if started {
+		t, err := s.dialect.Describe(ctx, c, s.plan.Table)
+		if err != nil {
+			return err
+		}
+		for _, f := range t.Fields {
+			names = append(names, f.Name)
+		}
+	}
+	return c.Exec(ctx, s.recordColumns(lane, names))
+}
+
+// ownColumns returns the updatable columns of a batch's table that the subscription has written or is about to write.
+func (s *Sink[S]) ownColumns(ctx context.Context, c S, w *Work) ([]*Field, error) {
+	names, err := s.recordedColumns(ctx, c, w.Lane.Subscription)
+	written := w.Table.named(append(names, w.Batch.Columns...))
+	return slices.DeleteFunc(Updatable(w.Table.Fields), func(f *Field) bool { return f.Generated || !slices.Contains(written, f) }), err
+}
