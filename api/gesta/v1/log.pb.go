@@ -1470,7 +1470,7 @@ type ReadResponse struct {
 	// The events in the requested order, each encoded as in the log.
 	Events []*RecordedEvent `protobuf:"bytes,1,rep,name=events,proto3" json:"events,omitempty"`
 	// The position at the end of this batch. To resume, set from to "pos:" + position. It is set even if the filter
-	// matched no events.
+	// matched no events, except in a backward read without events.
 	Position string `protobuf:"bytes,2,opt,name=position,proto3" json:"position,omitempty"`
 	// True when the read has caught up and starts following new events. Sent once, in a separate response.
 	Live bool `protobuf:"varint,3,opt,name=live,proto3" json:"live,omitempty"`

@@ -66,7 +66,7 @@ var table = []Row{
 	{Exists, grpcAlreadyExists, 409, exitConflict, RetryNo,
 		"the item already exists", "use the existing item, or choose another name"},
 	{Conflict, grpcAborted, 409, exitConflict, RetryAfterRead,
-		"the expected revision differs from the actual one", "read the stream again, then retry with its current revision"},
+		"an expected revision or an append condition is not met", "read again, then retry with the current revision or head"},
 	{Rejected, grpcFailedPrecondition, 422, exitRejected, RetryNo,
 		"the handler rejected the command", "see the handler's rejection code and message"},
 	{TooLarge, grpcInvalidArgument, 413, exitUsage, RetryNo,

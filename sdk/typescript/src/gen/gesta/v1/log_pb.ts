@@ -615,7 +615,7 @@ export type ReadResponse = Message<"gesta.v1.ReadResponse"> & {
 
   /**
    * The position at the end of this batch. To resume, set from to "pos:" + position. It is set even if the filter
-   * matched no events.
+   * matched no events, except in a backward read without events.
    *
    * @generated from field: string position = 2;
    */
