@@ -2,12 +2,11 @@ package tabledef
 
 import (
 	"bytes"
-
-	"github.com/gesta-db/gesta/internal/base/lazy"
+	"regexp"
 )
 
 // cMoney matches an amount in the format of the C locale.
-var cMoney = lazy.Regexp(`^-?\$[\d,]+\.\d\d$`)
+var cMoney = regexp.MustCompile(`^-?\$[\d,]+\.\d\d$`)
 
 // IsMoney reports whether the type is PostgreSQL's money.
 func (t *Type) IsMoney() bool { return t.Kind == Other && t.Native == "money" }
@@ -18,7 +17,7 @@ func (t *Type) Amount(text []byte) []byte {
 	switch {
 	case !t.IsMoney():
 		return nil
-	case cMoney().Match(text):
+	case cMoney.Match(text):
 		return ParseMoney(text, 2)
 	case t.MoneyScale != nil:
 		return ParseMoney(text, *t.MoneyScale)

@@ -1,7 +1,9 @@
 package cdc
 
 import (
+	"context"
 	"errors"
+	"fmt"
 
 	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/source"
@@ -24,13 +26,17 @@ func ForOutbox(err error) error {
 	return &source.GapError{Message: lost.Message + ". An outbox cannot be resynced because its earlier rows have been deleted; an operator must resume the source"}
 }
 
-// CheckError converts a classified error to the result of source.Checker.
-func CheckError(err error) error {
+// CheckError returns the result of source.Checker for an error and its classified form. A timeout remains recognizable.
+func CheckError(err, classified error) error {
 	var stopped *source.StopError
-	if errors.As(err, &stopped) {
+	var timeout interface{ Timeout() bool }
+	switch {
+	case errors.As(classified, &stopped):
 		return errs.New(errs.Invalid, "%s", stopped.Message)
+	case errors.As(err, &timeout) && timeout.Timeout():
+		return fmt.Errorf("%w (%w)", classified, context.DeadlineExceeded)
 	}
-	return err
+	return classified
 }
 
 // MaxFailures is how often a feed may fail identically at the same position before the source stops.

@@ -30,7 +30,7 @@ func (cn *Connector) Check(ctx context.Context) (notes []string, err error) {
 		}
 		return notes, err
 	}
-	return nil, cdc.CheckError(classify(err, cn.secrets))
+	return nil, cdc.CheckError(err, classify(err, cn.secrets))
 }
 
 // checker runs the checks on a connected feed that has not been opened.
@@ -207,7 +207,9 @@ func (f checker) checkDump(ctx context.Context) error {
 		defer errs.Contain(ctx)
 		closeConn(d.Conn)
 	})()
-	if _, err = d.next(); errorNumber(err) == 0 && err != nil {
+	if _, err = d.next(); ctx.Err() != nil {
+		return ctx.Err()
+	} else if errorNumber(err) == 0 && err != nil {
 		return stop("cannot stream the binlog from this address, which may be a proxy (%v); connect to the server directly", err)
 	}
 	if err != nil {

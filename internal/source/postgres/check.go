@@ -41,7 +41,7 @@ func (c *Connector) Check(ctx context.Context) (notes []string, err error) {
 		}
 		return notes, err
 	}
-	return nil, cdc.CheckError(classify(err, c.secrets))
+	return nil, cdc.CheckError(err, classify(err, c.secrets))
 }
 
 // checkTopics returns an error if the events of two tables could not be distinguished.
