@@ -50,10 +50,11 @@ type AppendOption func(*appendOptions)
 
 // appendOptions is the result of applying AppendOptions.
 type appendOptions struct {
-	commandID string
-	noCreate  bool
-	newLife   bool
-	guards    []Append
+	commandID  string
+	noCreate   bool
+	newLife    bool
+	guards     []Append
+	conditions []AppendCondition
 }
 
 // applyAppendOptions returns the result of the options. It allocates only if there are any.
@@ -94,7 +95,7 @@ func Guard(topic, key string, expect Expect) AppendOption {
 // attempt.
 //
 // Errors:
-//   - CodeConflict if the expectation is not met.
+//   - CodeConflict if the expectation, a [Guard] or a [Condition] is not met.
 //   - CodeInvalid or CodeTooLarge if the server rejects the request.
 //   - CodeNotFound if the topic does not exist and NoCreate is given.
 //   - CodeNoSpace if the server is low on disk space.

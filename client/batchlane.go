@@ -81,8 +81,10 @@ func (l *lane) do(ctx context.Context, k *call) (Result, error) {
 		if time.Until(k.deadline) < last {
 			return Result{}, l.failure(k, tried.finalError(err.withDeadlineExceeded()))
 		}
-		if err := l.backOff(ctx, k, tried.n); err != nil {
-			return Result{}, l.failure(k, tried.finalError(err))
+		if !k.resumeSearch(err) {
+			if err := l.backOff(ctx, k, tried.n); err != nil {
+				return Result{}, l.failure(k, tried.finalError(err))
+			}
 		}
 		k.state, k.err = callNew, nil
 	}

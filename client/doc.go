@@ -36,6 +36,12 @@
 // connection breaks before either response arrives. To guarantee the order even then, set an expected revision on each
 // append. Appends to different streams, and concurrent calls from different goroutines, are not ordered.
 //
+// # Append conditions
+//
+// An expected revision protects one stream. For a rule that spans streams, [Client.Decide] reads the events that match
+// an [EventQuery] over types and tags, and commits a decision unless another matching event has been written since.
+// This is known as a dynamic consistency boundary. Its parts are [ReadOptions.Query], [Reader.Head] and [Condition].
+//
 // # Entities
 //
 // An [Entity] consists of two pure functions, Decide and Fold, over your own types, plus settings for the server.

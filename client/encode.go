@@ -34,6 +34,9 @@ func appendRequest(dst []byte, streams []Append, o appendOptions, traceparent st
 	for i := range o.guards {
 		c.Guard(o.guards[i].Topic, o.guards[i].Key, o.guards[i].Expect.toWire())
 	}
+	for _, cond := range o.conditions {
+		c.Condition(cond.Topic, cond.FailIfEventsMatch.toWire(), cond.After, "")
+	}
 	c.EndAppend(o.commandID, o.noCreate, o.newLife)
 	return c.Bytes()
 }

@@ -22,7 +22,7 @@ const (
 	CodeNotFound        Code = "not_found"       // does not exist
 	CodeGone            Code = "gone"            // was deleted
 	CodeExists          Code = "exists"          // already exists
-	CodeConflict        Code = "conflict"        // expectation not met; see the detail "actual_revision"
+	CodeConflict        Code = "conflict"        // expectation or condition not met; see the detail "actual_revision", or ConflictOf
 	CodeRejected        Code = "rejected"        // the handler rejected the command
 	CodeTooLarge        Code = "too_large"       // exceeds the limit named in the error
 	CodeBusy            Code = "busy"            // a queue or quota is full; nothing was written; retried

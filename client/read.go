@@ -65,6 +65,8 @@ type ReadOptions struct {
 	KeyPrefix string
 	// Tags selects events that have all of these tags, up to 32.
 	Tags []string
+	// Query selects events that match any of its items. A server that does not support it returns CodeUnsupported.
+	Query EventQuery
 	// Where selects events for which this CEL expression, of up to 4 KiB, is true. It can use id, type, topic, key,
 	// revision, offset, source, time, recorded, content_type, schema_version, tags, metadata and, for a JSON payload,
 	// data. The server still has to read the events that it excludes, so prefer the other filters where possible.
@@ -119,6 +121,7 @@ type Reader struct {
 	read      uint64
 	resolved  uint64
 	position  string // the frame's position, valid once all of its events are returned
+	head      string // the latest head that the server has reported, or the first in a backward read
 	// For a partitioned topic, others holds the frame's positions in the other shards, before is the position before
 	// the frame, and fresh is true until the frame's first event is returned.
 	others       position.List
@@ -213,6 +216,28 @@ func (r *Reader) Position() string {
 		return ""
 	}
 	return r.at.String()
+}
+
+// Head returns the position to use as [AppendCondition.After] for a decision that is based on the events returned so far.
+// In a forward read, it is the position up to which the read has examined the log, and never covers an event that Next
+// has not returned. In a backward read, it is the position at which the read started. It remains available after Close.
+//
+// Errors:
+//   - CodeInvalid before the first call of Next, and the error of Next if the read failed before any response.
+//   - CodeUnsupported if the server reported no head. It is then too old, or the read is of a partitioned topic or uses
+//     ByTime.
+func (r *Reader) Head() (string, error) {
+	switch {
+	case r.head != "" && len(r.events) > 0 && !r.opts.Backwards:
+		return r.Position(), nil
+	case r.head != "":
+		return r.head, nil
+	case r.accepted || r.err == io.EOF:
+		return "", &Error{Code: CodeUnsupported, Message: "the server reported no head for this read; append conditions need a topic with one partition, a read that is not ordered by time, and nodes that support them"}
+	case r.err != nil:
+		return "", r.err
+	}
+	return "", &Error{Code: CodeInvalid, Message: "the read has no head yet; call Next first"}
 }
 
 // Shard returns the shard of the last returned event or of the next one. It is 0 until the server has responded.

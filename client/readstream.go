@@ -109,6 +109,13 @@ func (r *Reader) accept(frame []byte) error {
 		r.position = strings.Clone(f.Token) // a frame with neither leaves the position unchanged
 		r.updateOtherShards()
 	}
+	switch head := f.Head.Token; {
+	case head == "" || r.opts.Backwards && r.head != "":
+	case head == r.position:
+		r.head = r.position // avoids a copy
+	default:
+		r.head = strings.Clone(head)
+	}
 	if f.Live {
 		r.live = true
 		if r.opts.OnLive != nil {
@@ -285,8 +292,8 @@ func (r *Reader) request() ([]byte, error) {
 	default:
 		m.Scope = &gestav1.ReadRequest_Shard{Shard: r.scope.shard}
 	}
-	if o := r.opts; len(o.Types) > 0 || o.KeyPrefix != "" || len(o.Tags) > 0 || o.Where != "" {
-		m.Filter = &gestav1.Filter{Types: o.Types, KeyPrefix: o.KeyPrefix, Tags: o.Tags, Where: o.Where}
+	if o := r.opts; len(o.Types) > 0 || o.KeyPrefix != "" || len(o.Tags) > 0 || o.Where != "" || len(o.Query.Items) > 0 {
+		m.Filter = &gestav1.Filter{Types: o.Types, KeyPrefix: o.KeyPrefix, Tags: o.Tags, Where: o.Where, Query: o.Query.toProto()}
 	}
 	return proto.Marshal(m)
 }

@@ -335,7 +335,10 @@ func touch(queues map[*streamQueue]bool, p *Pending) {
 
 // hold sets a failed call aside until it is first in its queues and its backoff has elapsed. It is then resent.
 func (l *lane) hold(p *Pending, err *Error) {
-	p.state, p.resent, p.lost, p.backoffDone = pendingHeld, false, false, !err.retryable()
+	weight := p.call.weight()
+	resumed := p.call.resumeSearch(err)
+	l.inFlightBytes += p.call.weight() - weight
+	p.state, p.resent, p.lost, p.backoffDone = pendingHeld, false, false, resumed || !err.retryable()
 	for _, sq := range p.queues {
 		sq.front = min(sq.front, slices.Index(sq.calls, p))
 	}

@@ -24,7 +24,7 @@ before(async () => {
   node = await startNode("--cluster-name", "staging");
   const metadata = { correlation_id: "checkout-17", actor: "ann" };
   await node.append("orders", "order-17", { type: "OrderPlaced", data: { total: 120, items: [{ sku: "kettle", quantity: 1 }] }, metadata });
-  await node.append("orders", "order-52", { type: "OrderPlaced", data: { total: 31, items: [] }, tags: ["gift"] });
+  await node.append("orders", "order-52", { type: "OrderPlaced", data: { total: 31, items: [] }, tags: ["gift", "size=2,5"] });
   await node.append("payments", "p-9", { id: "payment-9", type: "PaymentReceived", data: { amount: 120 }, metadata });
   await node.append("orders", "order-17", { type: "OrderPaid", data: { total: 120, method: "card" }, metadata: { ...metadata, causation_id: "payment-9" }, tags: ["eu"] });
   await node.append("orders", "quote-3", { type: "QuoteSent" });
@@ -36,8 +36,12 @@ test("a search by key, type, tag, expression and time can be shared", async (t) 
   await link(page, "orders").click();
   const keys = column(page, "key");
   await expectTexts(keys, ["quote-3", "order-17", "order-52", "order-17"]);
-  await search(page, "Tag", "gift");
+  await search(page, "Tags", "gift, eu");
+  await see(page, "No matching events");
+  await search(page, "Tags", "gift, size=2\\,5");
   await expectTexts(keys, ["order-52"]);
+  await page.waitForURL(/tag=gift&tag=size%3D2%2C5/);
+  await checkScreen(page, "events-tags");
   await search(page, "Type", "OrderPaid");
   await see(page, "No matching events");
   await checkScreen(page, "events-no-match");

@@ -51,6 +51,8 @@ type config struct {
 	updates      int   // updates written to the compacted topic
 	viewRows     int   // rows in the view
 	viewEvents   int   // events in the log that SQL queries read
+
+	conditionEvents int // events in the log that reads by tag and uniqueness checks search
 }
 
 func main() {
@@ -95,6 +97,7 @@ func parse(args []string) (config, error) {
 	set.IntVar(&c.updates, "updates", 10_000_000, "number of updates in the compaction benchmark")
 	set.IntVar(&c.viewRows, "view-rows", 1_000_000, "number of rows in the view benchmarks")
 	set.IntVar(&c.viewEvents, "view-events", 5_000_000, "number of events in the view benchmarks, including one for each row")
+	set.IntVar(&c.conditionEvents, "condition-events", 20_000_000, "number of events for the reads by tag and the uniqueness checks")
 	set.BoolVar(&c.peers, "peers", true, "also measure the other databases")
 	set.BoolVar(&c.large, "large", false, "run the restart part with 100 million events and the default segment size (needs 45 GB of disk)")
 	set.BoolVar(&c.quick, "quick", false, "smoke test: run one short round")
@@ -106,7 +109,7 @@ func parse(args []string) (config, error) {
 		c.rounds, c.warmup, c.measure, c.probe, c.idle, c.streams = 1, 200*time.Millisecond, time.Second, 200*time.Millisecond, 500*time.Millisecond, 2_000
 		c.growEvents, c.growStreams, c.filterEvents, c.failovers, c.catchUp, c.entities = 300_000, 30_000, 50_000, 1, 96, 2_000
 		c.delivered, c.captured, c.rewritten, c.updates = 5_000, 5_000, 256, 100_000
-		c.viewRows, c.viewEvents = 5_000, 25_000
+		c.viewRows, c.viewEvents, c.conditionEvents = 5_000, 25_000, 20_000
 		c.out = "bin/bench"
 	}
 	if c.rounds < 1 || c.measure <= 0 {

@@ -22,7 +22,7 @@ func (b *bench) views(ctx context.Context) error {
 		if err := s.try(ctx, "queries", s.queries); err != nil {
 			return err
 		}
-		return s.try(ctx, "appends without views", s.appendsWithoutViews)
+		return s.try(ctx, "appends without views", s.appendsAgainstRelease)
 	})
 }
 
@@ -77,8 +77,8 @@ func (s *section) recordOutput(cmd *exec.Cmd) error {
 	return nil
 }
 
-// appendsWithoutViews compares a server that has no views with the last release that did not support them.
-func (s *section) appendsWithoutViews(ctx context.Context) error {
+// appendsAgainstRelease compares plain appends with those of the last release without views and append conditions.
+func (s *section) appendsAgainstRelease(ctx context.Context) error {
 	old := filepath.Join(s.tools, "gesta-"+report.BeforeViews)
 	if _, err := os.Stat(old); err != nil {
 		s.skip("release " + report.BeforeViews + " has not been built")

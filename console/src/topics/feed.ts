@@ -2,12 +2,14 @@ import { ApiError, getUrl, url } from "../api/client";
 import { follow } from "../api/follow";
 import { pollInterval } from "../api/hooks";
 import { Store, tabVisible } from "../lib/store";
+import { parseTags } from "../lib/tags";
 import { previewBytes, type EventPage, type RecordedEvent } from "./events";
 import { startingPoint } from "./timeinput";
 
 export interface Filter {
   prefix?: string;
   type?: string;
+  /** The tags that an event must all have; see parseTags. */
   tag?: string;
   where?: string;
   /** The oldest time: an RFC 3339 time, or a relative one such as -2h. */
@@ -170,7 +172,7 @@ export class Feed {
 
   #url(params: object): string {
     const { prefix, type, tag, where } = this.filter;
-    return url("/v1/topics/{topic}/events", { topic: this.topic, key_prefix: prefix, type, tag, where, max_data_bytes: previewBytes, ...params });
+    return url("/v1/topics/{topic}/events", { topic: this.topic, key_prefix: prefix, type, tag: parseTags(tag), where, max_data_bytes: previewBytes, ...params });
   }
 
   /** Holds a live connection if the tab is visible, and closes it otherwise. */

@@ -3,6 +3,7 @@ import { useLayoutEffect, useState } from "preact/hooks";
 import { useGet } from "../api/hooks";
 import { hrefWith, navigate, topicLink, type Route } from "../lib/router";
 import { timeZone } from "../lib/settings";
+import { formatTags, parseTags } from "../lib/tags";
 import { Button, Suggestions } from "../ui";
 import type { Filter } from "./feed";
 import { formatTimeInput, parseTimeInput, timeHelp } from "./timeinput";
@@ -11,15 +12,18 @@ const fields = [
   { name: "where", label: "Where", example: "e.g. data.total > 100" },
   { name: "prefix", label: "Key prefix", example: "" },
   { name: "type", label: "Type", example: "" },
-  { name: "tag", label: "Tag", example: "" },
+  { name: "tag", label: "Tags", example: "e.g. eu, gift" },
   { name: "from", label: "From", example: "e.g. -2h" },
   { name: "to", label: "To", example: "now" },
 ] as const;
 
 const isTime = (name: string) => name === "from" || name === "to";
 
-/** Returns the filter in a route. */
-export const filterOf = ({ query }: Route): Filter => Object.fromEntries(fields.flatMap(({ name }) => (query.get(name) ? [[name, query.get(name)]] : [])));
+/** Returns the filter in a route, which has a parameter for each tag. */
+export function filterOf({ query }: Route): Filter {
+  const textOf = (name: string) => (name === "tag" ? formatTags(query.getAll(name)) : query.get(name));
+  return Object.fromEntries(fields.flatMap(({ name }) => (textOf(name) ? [[name, textOf(name)]] : [])));
+}
 
 /** Edits the filter in the route. */
 export function Filters({ topic, filter, invalid }: { topic: string; filter: Filter; invalid?: string }) {
@@ -44,7 +48,7 @@ export function Filters({ topic, filter, invalid }: { topic: string; filter: Fil
       if (!blank && changed[name] === undefined) return setBadTime(name);
     }
     setBadTime(undefined);
-    navigate(hrefWith({ ...changed, key: undefined, rev: undefined, tab: undefined }));
+    navigate(hrefWith({ ...changed, tag: parseTags(edits.tag ?? filter.tag), key: undefined, rev: undefined, tab: undefined }));
   };
   const active = Object.keys(filter).length;
   return (

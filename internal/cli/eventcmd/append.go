@@ -20,14 +20,16 @@ type AppendCmd struct {
 	Type   string  `arg:"" name:"type" help:"Event type, for example OrderPlaced."`
 	Data   *string `arg:"" name:"data" optional:"" help:"Event data, as JSON or text. Use @FILE to read a file, - to read standard input, or @@ for a literal leading @."`
 
-	Expect      string   `name:"expect" default:"any" placeholder:"N|none|exists|any" help:"Expected revision, for optimistic concurrency control: append only if the stream is at revision N, is empty (none), or is not empty (exists). The default, any, skips the check."`
-	Guard       []string `name:"guard" sep:"none" placeholder:"TOPIC/KEY=N|none|exists" help:"Append only if another stream on the same shard is at revision N, is empty (none), or is not empty (exists). Repeatable."`
-	ID          string   `name:"id" placeholder:"ID" help:"Event ID, for idempotent appends: a retry with the same ID is deduplicated (default: a random ID)."`
-	Meta        []string `name:"meta" sep:"none" placeholder:"NAME=VALUE" help:"Metadata to store with the event. Repeatable."`
-	Tag         []string `name:"tag" sep:"none" placeholder:"TAG" help:"Tag that readers can filter by. Repeatable."`
-	ContentType string   `name:"content-type" placeholder:"TYPE" help:"Media type of the data (default: application/json for JSON, text/plain for other text)."`
-	Version     uint32   `name:"schema-version" placeholder:"N" help:"Version of the data's format, which selects the version of the event type's schema to validate against (default 0)."`
-	NoCreate    bool     `name:"no-create" help:"Fail if the topic does not exist, instead of creating it."`
+	Expect      string      `name:"expect" default:"any" placeholder:"N|none|exists|any" help:"Expected revision, for optimistic concurrency control: append only if the stream is at revision N, is empty (none), or is not empty (exists). The default, any, skips the check."`
+	Guard       []string    `name:"guard" sep:"none" placeholder:"TOPIC/KEY=N|none|exists" help:"Append only if another stream on the same shard is at revision N, is empty (none), or is not empty (exists). Repeatable."`
+	FailIf      []queryItem `name:"fail-if-events-match" sep:"none" placeholder:"type=TYPE,tag=TAG" help:"Append only if no event in the topic matches this query, which has the syntax of gesta read --query. If repeated, no event may match any of the queries."`
+	After       string      `name:"after" placeholder:"POSITION" help:"With --fail-if-events-match, ignore the events up to this position: the head that gesta read --query printed."`
+	ID          string      `name:"id" placeholder:"ID" help:"Event ID, for idempotent appends: a retry with the same ID is deduplicated (default: a random ID)."`
+	Meta        []string    `name:"meta" sep:"none" placeholder:"NAME=VALUE" help:"Metadata to store with the event. Repeatable."`
+	Tag         []string    `name:"tag" sep:"none" placeholder:"TAG" help:"Tag that readers can filter by. Repeatable."`
+	ContentType string      `name:"content-type" placeholder:"TYPE" help:"Media type of the data (default: application/json for JSON, text/plain for other text)."`
+	Version     uint32      `name:"schema-version" placeholder:"N" help:"Version of the data's format, which selects the version of the event type's schema to validate against (default 0)."`
+	NoCreate    bool        `name:"no-create" help:"Fail if the topic does not exist, instead of creating it."`
 }
 
 // Help returns the detailed help for gesta append.
@@ -36,7 +38,8 @@ func (AppendCmd) Help() string {
 
     gesta append orders/42 OrderPlaced '{"total": 12}' --expect none
     gesta append orders/42 NoteAdded "call back on Monday" --meta actor=ann
-    gesta append orders/42 OrderPaid @payment.json --expect 2 --id payment-981`
+    gesta append orders/42 OrderPaid @payment.json --expect 2 --id payment-981
+    gesta append users Registered --tag name:ann --fail-if-events-match tag=name:ann`
 }
 
 // appendJSON is the JSON output of gesta append.
@@ -70,7 +73,7 @@ func (c *AppendCmd) Run(a *command.App) error {
 	if err != nil {
 		return err
 	}
-	options, err := c.options()
+	options, err := c.options(to.Topic)
 	if err != nil {
 		return err
 	}
@@ -88,9 +91,14 @@ func (c *AppendCmd) Run(a *command.App) error {
 }
 
 // options returns the options that the flags select.
-func (c *AppendCmd) options() (options []client.AppendOption, err error) {
+func (c *AppendCmd) options(topic string) (options []client.AppendOption, err error) {
 	if c.NoCreate {
 		options = append(options, client.NoCreate())
+	}
+	if len(c.FailIf) > 0 {
+		options = append(options, client.Condition(client.AppendCondition{Topic: topic, FailIfEventsMatch: queryOf(c.FailIf), After: c.After}))
+	} else if c.After != "" {
+		return nil, errs.New(errs.Invalid, "--after requires --fail-if-events-match; pass the query of the read that printed the position").With("field", "after")
 	}
 	for _, guard := range c.Guard {
 		split := strings.LastIndexByte(guard, '=') // a key may contain the separator
@@ -130,6 +138,10 @@ func (c *AppendCmd) addHint(a *command.App, server *client.Client, to command.Ta
 	case client.CodeUnknownOutcome:
 		return command.WithHint(err, "the event may have been written; it is safe to retry with "+display.FlagWord("--id", id))
 	case client.CodeConflict:
+		if client.ConflictOf(err) != nil {
+			matching := filterFlags{Query: c.FailIf}
+			return command.WithHint(err, "to see the matching events, run: gesta read "+usertext.ShellWord(to.Topic)+" "+matching.String()+c.Flags(a))
+		}
 		if e := (*client.Error)(nil); errors.As(err, &e) && e.Details["topic"] != "" { // it may be a guarded stream
 			to.Topic, to.Key = e.Details["topic"], e.Details["key"]
 		}
@@ -155,7 +167,7 @@ func (c *AppendCmd) print(a *command.App, to command.Target, e client.Event, r c
 	if r.Overtaken {
 		a.Note("another Kafka producer wrote to this key first: the event was written at revision %d instead of the expected revision", at.LastRevision)
 	}
-	if !to.Stream && at.FirstRevision == 1 && !r.Repeated {
+	if !to.Stream && at.FirstRevision == 1 && !r.Repeated && len(c.FailIf) == 0 {
 		a.Note("the event was appended without a key; to keep one stream per entity, append to %s/KEY", to.Topic)
 	}
 	if c.JSON() {

@@ -32,12 +32,16 @@ type ReadCmd struct {
 
 // Help returns the detailed help for gesta read.
 func (ReadCmd) Help() string {
-	return `Examples:
+	return `With --query and without --follow, the command also prints the read's head to standard error. Pass it to
+gesta append --after.
+
+Examples:
 
     gesta read orders/42
     gesta read orders --from -2h --type OrderPlaced --type OrderPaid
     gesta read orders --tail 20 --follow
     gesta read orders --tag vip --where 'data.total > 100 && !has(data.coupon)'
+    gesta read school --query type=Enrolled,tag=course:go --query tag=student:ann
     gesta read orders --from time:2026-01-01 -o json
     gesta read orders --cursor billing -o json
     gesta read --shard 1 --from 1000`

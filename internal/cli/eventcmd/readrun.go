@@ -84,10 +84,10 @@ func (r *readRun) page(o client.ReadOptions) error {
 	events := r.server.Read(r.Ctx, r.scope, o)
 	defer events.Close()
 	defer noteUnmigrated(r.App, events)
-	var last string // position at the end of the page
+	var last, head string // the position and the head at the end of the page
 	for n := 0; ; n++ {
 		if paged && n == display.PageRows {
-			last = events.Position()
+			last, head = events.Position(), r.headNote(events)
 		}
 		if r.cursor.due() {
 			if err := r.saveCursor(events); err != nil {
@@ -96,15 +96,15 @@ func (r *readRun) page(o client.ReadOptions) error {
 		}
 		e, err := events.Next()
 		switch {
-		case errors.Is(err, io.EOF) && n == 0:
-			r.Note("%s", r.emptyMessage(o))
-			return r.saveCursor(events)
 		case errors.Is(err, io.EOF):
-			return r.saveCursor(events)
+			if n == 0 {
+				r.Note("%s", r.emptyMessage(o))
+			}
+			return command.JoinErrors(r.noteLast(r.headNote(events)), r.saveCursor(events))
 		case err != nil:
 			return command.JoinErrors(err, r.saveCursor(events))
 		case paged && n == display.PageRows:
-			return command.JoinErrors(r.noteMore(last), r.cursor.move(r.App, last))
+			return command.JoinErrors(command.JoinErrors(r.noteMore(last), r.noteLast(head)), r.cursor.move(r.App, last))
 		}
 		if n == 0 {
 			r.noteGap(events)
@@ -163,11 +163,28 @@ func (r *readRun) noteGap(events *client.Reader) {
 
 // noteMore explains how to continue after a full page. last is the position at the end of the page.
 func (r *readRun) noteMore(last string) error {
-	if err := r.printer.flush(); err != nil {
-		return err
+	return r.noteLast("… more events not shown; use --from pos:" + last + " to continue, --limit N, --tail N for the latest, or -o json for all")
+}
+
+// noteLast prints a note, unless it is empty, after the events.
+func (r *readRun) noteLast(note string) error {
+	err := r.printer.flush()
+	if err == nil && note != "" {
+		r.Note("%s", note)
 	}
-	r.Note("… more events not shown; use --from pos:%s to continue, --limit N, --tail N for the latest, or -o json for all", last)
-	return nil
+	return err
+}
+
+// headNote returns the note that reports the head of a read with --query, and "" for other reads.
+func (r *readRun) headNote(events *client.Reader) string {
+	if len(r.cmd.Query) == 0 || r.cmd.Follow {
+		return ""
+	}
+	head, err := events.Head()
+	if err != nil {
+		return err.Error()
+	}
+	return "head: " + head
 }
 
 // follow prints events as they arrive. It waits through server outages, indefinitely unless --timeout was given.
@@ -223,7 +240,7 @@ func (r *readRun) tail() (string, error) {
 		if !r.cmd.Follow {
 			r.Note("%s", r.emptyMessage(client.ReadOptions{Backwards: true}))
 		}
-		return "start", nil
+		return "start", r.noteLast(newest.head)
 	}
 	slices.Reverse(newest.events)
 	for _, e := range newest.events {
@@ -231,13 +248,14 @@ func (r *readRun) tail() (string, error) {
 			return "", err
 		}
 	}
-	return newest.after, r.printer.flush()
+	return newest.after, r.noteLast(newest.head)
 }
 
 // tailResult holds events that were read backward, and the starting point just after the latest of them.
 type tailResult struct {
 	events []shardEvent
 	after  string
+	head   string // see headNote
 }
 
 // shardEvent is an event together with the shard to which its offset refers.
@@ -257,6 +275,7 @@ func (r *readRun) last(n uint64) (tailResult, error) {
 	for {
 		e, err := reader.Next()
 		if errors.Is(err, io.EOF) {
+			t.head = r.headNote(reader)
 			return t, nil
 		}
 		if err != nil {

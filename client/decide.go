@@ -1,0 +1,67 @@
+package client
+
+import (
+	"context"
+	"errors"
+)
+
+// Decide reads the events of a topic that match q, passes them to decide, and commits the events that it returns, on
+// the condition that no matching event has been written since the read. Otherwise it backs off and starts over, so
+// decide can run several times and must not have side effects. A missing topic has no events. If decide returns no
+// appends, nothing is written and the Result is zero.
+//
+// The deadline of ctx, or else Options.Timeout, limits the whole loop. A commit whose response is lost is resent with the
+// same IDs. Decide starts over only when it is certain that the commit was not written, so at most one decision takes
+// effect.
+//
+// Errors:
+//   - Any error from decide, unchanged.
+//   - CodeConflict if the time ran out after a conflict. A conflict with an expected revision, or with a guard or
+//     condition in opts, is returned without a retry. The conditions in opts are numbered from 1.
+//   - CodeUnknownOutcome if the last decision may have been written.
+//   - The errors of [Reader.Next], [Reader.Head], [Client.Commit] and [Condition].
+func (c *Client) Decide(ctx context.Context, topic string, q EventQuery, decide func(past []Recorded) ([]Append, error), opts ...AppendOption) (Result, error) {
+	ctx, cancel := timeout(ctx, c.opts.Timeout)
+	defer cancel()
+	for attempt := 1; ; attempt++ {
+		past, head, err := c.readMatching(ctx, topic, q)
+		if err != nil {
+			return Result{}, err
+		}
+		streams, err := decide(past)
+		if err != nil || len(streams) == 0 {
+			return Result{}, err
+		}
+		unchanged := Condition(AppendCondition{Topic: topic, FailIfEventsMatch: q, After: head})
+		result, err := c.commit(ctx, streams, append([]AppendOption{unchanged}, opts...))
+		var e *Error
+		if !errors.As(err, &e) || !e.outdatesDecision() {
+			return result, err
+		}
+		if err := sleep(ctx, retryDelay(attempt)); err != nil {
+			return Result{}, e.Because(err)
+		}
+	}
+}
+
+// outdatesDecision reports whether e means that the events that Decide read have changed.
+func (e *Error) outdatesDecision() bool {
+	i, ok := e.condition()
+	return ok && i == 0 && (e.Code == CodeConflict || e.Code == CodeTrimmed)
+}
+
+// readMatching returns the events of a topic that match q, and the head of the read. A missing topic has neither.
+func (c *Client) readMatching(ctx context.Context, topic string, q EventQuery) (events []Recorded, head string, err error) {
+	r := c.Read(ctx, TopicScope(topic), ReadOptions{Query: q})
+	for e, err := range r.All() {
+		if CodeOf(err) == CodeNotFound {
+			return nil, "", nil
+		}
+		if err != nil {
+			return nil, "", err
+		}
+		events = append(events, *e)
+	}
+	head, err = r.Head()
+	return events, head, err
+}
