@@ -4,12 +4,11 @@ import (
 	"context"
 	"fmt"
 	"math/rand/v2"
+	"strings"
 	"time"
 
 	"google.golang.org/grpc"
-	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/credentials/insecure"
-	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/encoding/protowire"
 )
 
@@ -44,7 +43,8 @@ func (u umaDB) append(ctx context.Context, tags []string, absent, after string) 
 		request = field(request, 2, condition)
 	}
 	err = u[rand.IntN(len(u))].Invoke(ctx, "/umadb.v1.DCB/Append", request, &position)
-	if status.Code(err) == codes.FailedPrecondition {
+	// UmaDB's error details are not a google.rpc.Status, so gRPC reports the status only in the message.
+	if err != nil && strings.Contains(err.Error(), "integrity error") {
 		return "", errConflict
 	}
 	if _, _, n := protowire.ConsumeField([]byte(position)); err == nil && n != len(position) {
