@@ -368,7 +368,8 @@ var plan = map[string]rule{
 	"bench/profile":  {layer: layerTop, imports: []string{"internal/cli"}},                        // records the profile for the compiler
 	"bench/cosbench": {layer: layerTop, imports: []string{"internal/compat/chiefofstate/cospb"}},  // load generator for Chief of State servers
 
-	"bench/viewbench": {layer: layerTop, imports: []string{"client", "internal/view/sqlite"}}, // load generator for views and SQL
+	"bench/viewbench":      {layer: layerTop, imports: []string{"client", "internal/view/sqlite"}}, // load generator for views and SQL
+	"bench/conditionbench": {layer: layerTop, imports: []string{"client"}},                         // load generator for append conditions
 
 	// The root package embeds a node in a Go program. It combines the node and the client.
 	".": {layer: layerTop, imports: []string{"internal/node", "client"}},
@@ -395,7 +396,7 @@ var connectors = []string{"internal/subscription/sink", "internal/mirror/postgre
 var restrictedImports = map[string][]string{
 	"go.etcd.io/raft/v3":            {"internal/replica", "internal/shard", "internal/cluster/meta", "internal/cluster", "internal/inspect", "test/sim", "internal/cluster/transport", "internal/node"},
 	"github.com/cockroachdb/pebble": {"internal/index", "internal/shard", "test/sim", "test/sim/whole"},
-	"google.golang.org/grpc":        {"api/gesta/v1", "api/gesta/peer/v1", "client", "client/conformance", "internal/server/admin", "internal/server/rpc", "internal/server/grpc", "internal/cluster/transport", "internal/compat/...", "internal/node", "test/apps/...", "bench/cosbench"},
+	"google.golang.org/grpc":        {"api/gesta/v1", "api/gesta/peer/v1", "client", "client/conformance", "internal/server/admin", "internal/server/rpc", "internal/server/grpc", "internal/cluster/transport", "internal/compat/...", "internal/node", "test/apps/...", "bench/cosbench", "bench/conditionbench"},
 	"github.com/prometheus":         {"internal/node", "internal/server/otlp", "internal/server/http", "internal/compat/goethe"},
 	"go.opentelemetry.io":           {"internal/server/otlp"},
 	"github.com/alecthomas/kong":    {"internal/cli", "internal/cli/eventcmd", "internal/cli/servecmd"},
