@@ -123,7 +123,13 @@ func TestStatesAfterEachEvent(t *testing.T) {
 			}
 			defer running.Wait()
 			defer stop()
-			testkit.Eventually(t, "two streams are parked", func() bool { return len(parked(t, n)) == 2 })
+			testkit.Eventually(t, "two streams are parked", func() bool {
+				if len(parked(t, n)) == 2 {
+					return true
+				}
+				moveAll(t, c, "carried", fmt.Sprint("other", len(want)), want) // an ambiguous failure counts only while others succeed
+				return false
+			})
 			f.repair(n)
 			all := gestav1.NewSubscriptionsClient(n.Connect())
 			testkit.Eventually(t, "no stream is parked", func() bool {

@@ -86,7 +86,7 @@ func (c *Core) reset(at subscription.Checkpoint) {
 	}
 	c.checkpoint, c.unreadable = at, false
 	c.epoch++
-	c.window, c.retries = newWindow(&at), retries{holds: at.Holds, notes: map[subscription.HoldKey]failureNote{}}
+	c.window, c.retries = newWindow(&at), retries{holds: at.Holds, notes: map[subscription.HoldKey]failureNote{}, untested: map[subscription.HoldKey]uint64{}}
 	c.deliveries, c.health.suspect = deliveries{inFlight: map[uint64]*Delivery{}}, nil
 }
 
@@ -307,9 +307,11 @@ func (c *Core) nextWake() (at time.Time) {
 
 // nextDelivery builds the next delivery from the window or from a replay. It returns nil if there is nothing to send.
 func (c *Core) nextDelivery() *Delivery {
-	d, mayRetry := &Delivery{failures: c.health.failures, lastSuccess: c.health.lastSuccess}, c.mayRetry()
+	d, mayRetry := &Delivery{failures: c.health.failures, lastSuccess: c.health.lastSuccess, successAt: c.health.lastSuccessAt}, c.mayRetry()
 	oldest, behind := c.oldestReplay()
 	switch c.replayTurn = !c.replayTurn; {
+	case c.guardedReplay() != nil:
+		c.pickReplay(d, mayRetry)
 	case oldest != nil:
 		d.items, d.replay = oldest.queue[:1:1], oldest
 	case behind:

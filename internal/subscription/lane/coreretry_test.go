@@ -165,3 +165,22 @@ func TestReplayWithTooManyNewerEvents(t *testing.T) {
 		t.Errorf("%d deliveries; hold: %+v", len(k.Deliver), h)
 	}
 }
+
+// TestRetryBetweenOutages checks that the first success after an outage causes a retry, so that the event does not wait
+// for the next outage.
+func TestRetryBetweenOutages(t *testing.T) {
+	now, set := time.Now(), coreSettings
+	set.RetryInterval = time.Hour
+	c := loadedCore(now, set, subscription.Checkpoint{})
+	c.Read(now, c.epoch, eventsOf("b", 1), position.Position{Offset: 1})
+	c.Delivered(now, c.Next(now).Deliver[0].ID, nil)
+	c.Read(now, c.epoch, eventsOf("a", 2), position.Position{Offset: 2})
+	c.Delivered(now, c.Next(now).Deliver[0].ID, &subscription.Failure{Code: "500"})
+	now = now.Add(5 * time.Second)
+	c.Next(now)
+	c.Read(now, c.epoch, eventsOf("b", 3), position.Position{Offset: 3})
+	c.Delivered(now, c.Next(now).Deliver[0].ID, nil)
+	if reads := c.Next(now).Streams; len(reads) != 1 || reads[0].HoldKey != streamA {
+		t.Errorf("replays: %+v", reads)
+	}
+}

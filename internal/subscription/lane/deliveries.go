@@ -20,8 +20,9 @@ type Delivery struct {
 
 	items       []*item
 	replay      *replay
-	failures    int    // the lane's failure count when the delivery was sent
-	lastSuccess uint64 // health.lastSuccess at that time
+	failures    int       // the lane's failure count when the delivery was sent
+	lastSuccess uint64    // health.lastSuccess at that time
+	successAt   time.Time // health.lastSuccessAt at that time
 	sentAt      time.Time
 	doubt       string // why the outcome is unknown, if it is
 	retry       bool   // the delivery includes a failing stream

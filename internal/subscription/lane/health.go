@@ -12,8 +12,8 @@ import (
 // one unit at a time, and those of a failed unit one at a time. An event that fails on its own gets a hold and is
 // retried, while other streams continue. If another stream's next event fails too, the sink is considered down:
 // failures are not counted, and the lane periodically probes with a single unit. Otherwise, the failure is attributed to
-// the event. The error policy applies after enough attempts, provided that another delivery has begun and succeeded
-// between two of them. One outage cannot produce that sequence.
+// the event. The error policy applies after enough attempts, provided that one of them has directly followed the
+// success of another delivery; see isTested.
 
 // health is the core's assessment of the sink.
 type health struct {
@@ -188,6 +188,10 @@ func (c *Core) eventFailed(d *Delivery, f *subscription.Failure) {
 		}
 		return
 	}
+	tested := !f.Partial && c.isTested(p, d)
+	if !tested && !f.Partial && c.isLastAttempt(p) {
+		c.health.unattributed = true
+	}
 	if s := c.health.suspect; s != nil { // two concurrent failures provide no evidence about either
 		if s.key == p { // the stream's newest failure decides, which may be that of a later event
 			s.exempt = f.Partial
@@ -199,8 +203,23 @@ func (c *Core) eventFailed(d *Delivery, f *subscription.Failure) {
 	c.health.suspect = &suspect{
 		key: p, seq: c.seq, exempt: f.Partial, deadline: c.now.Add(AttributionTimeout),
 		confirmed: c.health.lastSuccess > cmp.Or(before, d.ID) || c.now.Sub(c.health.lastSuccessAt) < recentSuccess,
-		final:     c.isLastAttempt(p) && d.lastSuccess > c.retries.notes[p.Event(it.event.View.Revision)].first,
+		final:     tested && c.isLastAttempt(p),
 	}
+}
+
+// isTested records an ambiguous failure of a held event. It reports whether the event has failed directly after the
+// success of a delivery that began after its first failure. Until then, such a success causes an immediate retry, so that
+// a valid event is delivered between two outages.
+func (c *Core) isTested(p subscription.HoldKey, d *Delivery) bool {
+	key := p.Event(d.items[0].event.View.Revision)
+	note := c.retries.notes[key]
+	direct := !d.successAt.Before(note.last) || d.sentAt.Sub(d.successAt) < AttributionTimeout
+	note.tested, note.last = note.tested || direct && d.lastSuccess > note.first, c.now
+	c.retries.notes[key] = note
+	if c.retries.untested[p] = note.first; note.tested {
+		delete(c.retries.untested, p)
+	}
+	return note.tested
 }
 
 // isLastAttempt reports whether the attempts of a hold are exhausted once its newest failure is attributed to it.
@@ -283,6 +302,7 @@ func (c *Core) markHealthy(d *Delivery) {
 		h.unattributed = false
 		c.retries.retryOverdue(c.now, &c.settings)
 	}
+	c.retries.retryUntested(c.now, d.ID)
 }
 
 // expireSuspect resolves the suspect if no other stream has provided evidence in time, and reports whether it did.

@@ -9,6 +9,7 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/gesta-db/gesta/api/eventwire"
 	"github.com/gesta-db/gesta/internal/base/redact/sensitive"
@@ -24,8 +25,10 @@ const maxHoldMessage = 500
 
 // failureNote is what only the worker's memory holds about the failures of a held event.
 type failureNote struct {
-	detail string // see Held.Detail
-	first  uint64 // sequence number of the first failure
+	detail string    // see Held.Detail
+	first  uint64    // sequence number of the first failure
+	last   time.Time // time of the last ambiguous failure
+	tested bool      // see Core.isTested
 }
 
 // recordHoldFailure stores the hold of an event that has failed, with the reason.
@@ -47,9 +50,9 @@ func (c *Core) recordHoldFailure(p subscription.HoldKey, h subscription.Hold, e 
 	maps.DeleteFunc(notes, func(p subscription.HoldKey, _ failureNote) bool {
 		return holds[p].Revision != p.EventRevision && holds[p.Stream()].Revision != p.EventRevision
 	})
-	note := failureNote{first: notes[p.Event(h.Revision)].first}
-	if note.first == 0 || h.Attempts == 1 {
-		note.first = c.seq
+	note := notes[p.Event(h.Revision)]
+	if note.detail = ""; note.first == 0 || h.Attempts == 1 {
+		note = failureNote{first: c.seq}
 	}
 	if message := f.Message; !strings.Contains(h.Reason, message) {
 		if len(message) > maxHoldMessage {

@@ -22,6 +22,8 @@ type StreamRead struct {
 	// After is set for a parked commit or a deferred stream. It is a position that precedes the first event.
 	After   position.Position
 	Replays int // the number of replays that share the lane's memory
+	// Applied is set if the events must not overwrite newer ones; see Core.Superseded.
+	Applied *AppliedSince
 
 	replay *replay // the replay that requested the read
 }

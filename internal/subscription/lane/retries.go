@@ -12,11 +12,12 @@ import (
 // retries schedules the retries of a lane's holds, and tracks the replays that perform them. It belongs to a Core, for
 // one epoch.
 type retries struct {
-	holds   map[subscription.HoldKey]subscription.Hold // the same map as in the Core's checkpoint
-	replays []*replay                                  // in progress
-	nextTry time.Time                                  // when to check the holds for due retries
-	awaited uint64                                     // the highest offset that the position must reach for a due retry to start
-	notes   map[subscription.HoldKey]failureNote       // by held event
+	holds    map[subscription.HoldKey]subscription.Hold // the same map as in the Core's checkpoint
+	replays  []*replay                                  // in progress
+	nextTry  time.Time                                  // when to check the holds for due retries
+	awaited  uint64                                     // the highest offset that the position must reach for a due retry to start
+	notes    map[subscription.HoldKey]failureNote       // by held event
+	untested map[subscription.HoldKey]uint64            // the holds that await a success, with failureNote.first; see Core.isTested
 }
 
 // maxReplays limits concurrent replays, because each buffers events in memory.
@@ -41,10 +42,11 @@ func (c *Core) replaysDue() (reads []StreamRead) {
 		limit = len(q.holds)
 	}
 	if len(q.replays) < limit && !q.nextTry.After(c.now) {
-		q.beginReplays(c.now, position.Offset, &c.window, limit)
+		q.beginReplays(c.now, position.Offset, &c.window, limit, c.mode.guarded)
 	}
 	for _, r := range q.replays {
-		if r.read != ioNeeded {
+		guarded := c.mode.guarded && r.key.EventRevision != 0
+		if r.read != ioNeeded || guarded && len(c.deliveries.inFlight) > 0 {
 			continue
 		}
 		h := q.holds[r.key]
@@ -55,6 +57,10 @@ func (c *Core) replaysDue() (reads []StreamRead) {
 		}
 		if c.reappliesNewer(r.key) {
 			read.UpTo, r.newer = max(h.Offset, c.checkpoint.Reached), map[uint64]*subscription.Event{}
+		}
+		if guarded {
+			read.Applied = &AppliedSince{After: position, UpTo: c.checkpoint.Reached, holds: maps.Clone(q.holds)}
+			read.Applied.After.Offset = h.Offset
 		}
 		if read.Commit || h.Deferred() {
 			read.After = position
@@ -81,10 +87,15 @@ func (q *retries) endReplay(p subscription.HoldKey) {
 }
 
 // beginReplays starts the replays that are due and computes when the next one is. A hold cannot be replayed until the
-// position has passed it.
-func (q *retries) beginReplays(now time.Time, position uint64, w *window, limit int) {
+// position has passed it. If guarded is set, parked events are replayed one at a time, oldest first.
+func (q *retries) beginReplays(now time.Time, position uint64, w *window, limit int, guarded bool) {
 	q.nextTry, q.awaited = farFuture, 0
-	for _, p := range slices.SortedFunc(maps.Keys(q.holds), subscription.CompareHoldKeys) {
+	keys := slices.SortedFunc(maps.Keys(q.holds), subscription.CompareHoldKeys)
+	if guarded {
+		slices.SortStableFunc(keys, func(a, b subscription.HoldKey) int { return cmp.Compare(q.holds[a].Offset, q.holds[b].Offset) })
+	}
+	isLate := func(r *replay) bool { return r.key.EventRevision != 0 }
+	for _, p := range keys {
 		h := q.holds[p]
 		at := time.UnixMilli(h.RetryAt)
 		switch {
@@ -95,7 +106,7 @@ func (q *retries) beginReplays(now time.Time, position uint64, w *window, limit 
 		case h.Offset > position:
 			q.awaited = max(q.awaited, h.Offset)
 			q.scheduleRetry(now)
-		case len(q.replays) == limit:
+		case len(q.replays) == limit, guarded && p.EventRevision != 0 && slices.ContainsFunc(q.replays, isLate):
 			q.scheduleRetry(now)
 		default:
 			q.replays = append(q.replays, &replay{key: p})
@@ -122,8 +133,11 @@ func (q *retries) postpone(now time.Time, p subscription.HoldKey, after time.Dur
 // pickReplay fills d with the next batch of the replays, which take turns, and reports whether there is one. An event
 // that has failed before is sent on its own. Failing streams are omitted unless mayRetry is set.
 func (c *Core) pickReplay(d *Delivery, mayRetry bool) bool {
-	q, suspect := &c.retries, c.health.suspect
+	q, suspect, only := &c.retries, c.health.suspect, c.guardedReplay()
 	for i, r := range q.replays {
+		if only != nil && r != only {
+			continue
+		}
 		if len(r.queue) == 0 || r.queue[0].stream.inFlight > 0 || r.queue[0].stream.failing && !mayRetry || suspect != nil && suspect.final && suspect.key == r.key {
 			continue
 		}
@@ -154,6 +168,18 @@ func (q *retries) pointAtFailure(d *Delivery) {
 func (c *Core) postponeReplay(d *Delivery) {
 	if d.replay != nil && c.retries.replayOf(d.replay.key) == d.replay {
 		c.retries.postpone(c.now, d.replay.key, c.health.backoffUntil.Sub(c.now))
+	}
+}
+
+// retryUntested immediately retries the untested events that first failed before the delivery with the given ID began,
+// which has just succeeded.
+func (q *retries) retryUntested(now time.Time, id uint64) {
+	for p, first := range q.untested {
+		if id > first && q.replayOf(p) == nil {
+			if delete(q.untested, p); !q.holds[p].Parked() {
+				q.postpone(now, p, 0)
+			}
+		}
 	}
 }
 

@@ -46,10 +46,11 @@ const (
 // Mode is a delivery mode. It determines how events are grouped and ordered, and where the checkpoint is stored. Its
 // fields are not exported, so that only valid combinations exist.
 type Mode struct {
-	kind   modeKind
-	strict bool
-	whole  bool // a unit is never split
-	origin subscription.Origin
+	kind    modeKind
+	strict  bool
+	whole   bool // a unit is never split
+	guarded bool // see replayguard.go
+	origin  subscription.Origin
 }
 
 // modeKind is the part of a Mode that depends on the sink. The methods of Mode depend on the order.
@@ -105,6 +106,12 @@ func Statements(origin subscription.Origin) Mode { return Mode{kind: modeRows, o
 // one unit. It returns Mirror unchanged.
 func (m Mode) InStrictOrder() Mode {
 	m.strict = m.kind != modeMirror
+	return m
+}
+
+// WithGuardedReplays returns the variant of a TxSink's mode that refuses to replay a parked event over newer rows.
+func (m Mode) WithGuardedReplays() Mode {
+	m.guarded = true
 	return m
 }
 

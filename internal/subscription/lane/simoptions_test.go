@@ -17,9 +17,8 @@ import (
 const (
 	// simTimeout is how long a request hangs before it fails.
 	simTimeout = 30 * time.Second
-	// simCalm is the minimum time between outages. An event that meets one outage after another, while others succeed in
-	// between, cannot be distinguished from a bad one.
-	simCalm = 3 * time.Minute
+	// simCalm is the minimum time between outages. It lets the requests that hang in one outage time out before the next.
+	simCalm = simTimeout + 5*time.Second
 )
 
 // optionSimulation draws all options of a subscription at random, and changes them while the sink goes down, hangs and
@@ -173,11 +172,11 @@ func (o *optionSimulation) commitEvents(n int) {
 	}
 }
 
-// haveOutage fails all requests for a while. In strict order, the lane depends on the sink to recognize an outage.
+// haveOutage fails all requests for a while.
 func (o *optionSimulation) haveOutage() {
 	o.outage = oneOf(o,
 		&simResponse{err: &subscription.Failure{Fault: subscription.FaultSink}},
-		&simResponse{err: &subscription.Failure{Code: "500"}},
+		&simResponse{err: &subscription.Failure{Code: "500", MayBeOutage: true}},
 		&simResponse{err: &subscription.Failure{Code: subscription.CodeNoResponse}, after: simTimeout})
 	o.logf("outage: %v", o.outage.err)
 	for range 1 + o.r.IntN(3) {
@@ -253,9 +252,6 @@ func (o *optionSimulation) receive(_ *simWorker, d *Delivery) {
 		switch key, offset := string(e.View.Key), e.View.Offset; {
 		case o.outage != nil:
 			r.err, r.after = o.outage.err, max(r.after, o.outage.after)
-			if o.settings.Mode.IsStrict() {
-				r.err = &subscription.Failure{Fault: subscription.FaultSink}
-			}
 			continue
 		case o.hanging[key] && len(d.Events) > 1:
 			r.err, r.after = &subscription.Failure{Fault: subscription.FaultSize, Code: subscription.CodeNoResponse}, simTimeout

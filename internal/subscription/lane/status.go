@@ -113,6 +113,9 @@ func (c *Core) Status(now time.Time) Status {
 		s.State, s.Reason = subscription.Retrying, fmt.Sprintf("delivery is stalled: %s%s", h.lastFailure, c.mirrorRemedy())
 	case retrying:
 		s.State, s.Reason = subscription.Retrying, c.health.stallReason(c.settings.Name)
+		if h.attempts > 0 && c.waitsForSink(h.lastFailure) {
+			s.Reason += "; on_error does not apply, because strict order cannot tell this failure from an outage"
+		}
 	case c.load != ioDone:
 		s.State, s.Reason = subscription.Starting, s.LastError
 	case h.lastFailure != nil && h.lastFailure.Partial && c.checkpoint.Holds[h.lastFailed.Stream()].Attempts > 0:
@@ -232,7 +235,11 @@ func (s *Status) Handled(upTo uint64) (bool, error) {
 func (s *Status) WaitReason(upTo uint64) string {
 	for _, h := range s.Held {
 		if h.Offset <= upTo && !h.Refused && s.State != subscription.Ahead {
-			return fmt.Sprintf("%s failed at revision %d (%s) and is being retried", h.HoldKey, h.Revision, h.Reason)
+			reason := fmt.Sprintf("%s failed at revision %d (%s) and is being retried", h.HoldKey, h.Revision, h.Reason)
+			if s.State == subscription.Retrying {
+				reason += "; " + s.Reason
+			}
+			return reason
 		}
 	}
 	if s.Reason != "" {

@@ -10,7 +10,7 @@ import (
 )
 
 // In strict order, the first remaining event is part of every delivery, so other streams cannot attribute its failure.
-// The error policy counts the sink's rejections instead.
+// The error policy counts the sink's rejections instead, and never drops an event for a failure that may be an outage.
 
 // oldestReplay returns the replay with the next event in strict order. behind is set if the position has passed events
 // of a stream that is not parked, as after a change to strict order. The window then waits for the replays, and oldest
@@ -68,7 +68,8 @@ func (c *Core) handleStrictFailure(d *Delivery, f *subscription.Failure) {
 	if h.attempts == 1 {
 		h.failingSince = c.now
 	}
-	if h.attempts >= c.settings.Attempts && c.now.Sub(h.failingSince) >= c.settings.MinRetryDuration && c.applyErrorPolicyStrict(d.items[0], f) {
+	if h.attempts >= c.settings.Attempts && c.now.Sub(h.failingSince) >= c.settings.MinRetryDuration && !c.waitsForSink(f) &&
+		c.applyErrorPolicyStrict(d.items[0], f) {
 		return
 	}
 	wait := c.settings.retryDelay(h.attempts)
@@ -76,6 +77,12 @@ func (c *Core) handleStrictFailure(d *Delivery, f *subscription.Failure) {
 		wait = min(wait, MaxBackoff)
 	}
 	h.backoffUntil = c.now.Add(max(wait, f.RetryAfter))
+}
+
+// waitsForSink reports whether a failure in strict order is exempt from an error policy that would drop the event.
+func (c *Core) waitsForSink(f *subscription.Failure) bool {
+	drops := c.settings.OnError == SkipEvent || c.settings.OnError == ParkEvent
+	return c.mode.IsStrict() && drops && (f.MayBeOutage || f.TimedOut || f.Lost || f.Code == subscription.CodeNoResponse)
 }
 
 // applyErrorPolicyStrict applies the error policy to an event whose attempts are exhausted. It reports whether the lane

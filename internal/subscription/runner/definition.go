@@ -154,6 +154,9 @@ func (s *definition) settings(pipeline *Pipeline) lane.Settings {
 	if spec.Order == resource.OrderStrict {
 		set.Mode = set.Mode.InStrictOrder()
 	}
+	if pipeline.guard != nil && set.Mode.IsTransactional() {
+		set.Mode = set.Mode.WithGuardedReplays()
+	}
 	if r := spec.Retry; r != nil {
 		set.Attempts, set.MinRetryDuration, set.RetryInterval = r.Attempts, time.Duration(r.AtLeast), time.Duration(r.Every)
 	}
@@ -244,6 +247,7 @@ func (m *Subscriptions) newPipeline(s *definition, lane subscription.Lane) (pipe
 		}
 	}
 	one := spec.Scope == event.ScopeTopic
+	pipeline.guard = guardFor(s.spec.To.TableMapping(), one)
 	if m.opts.Migrations != nil {
 		pipeline.migrate = m.opts.Migrations(s.appliedBy, s.spec)
 	}

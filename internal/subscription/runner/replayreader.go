@@ -24,6 +24,10 @@ func (w *worker) replay(ctx context.Context, req lane.StreamRead, units *unitRea
 			trimmed = trimmedFailure(at.Offset, err, w.isRebuildable())
 		}
 	}
+	var overwritten uint64
+	if err == nil && req.Applied != nil && len(events) > 0 {
+		overwritten, err = w.findOverwritten(ctx, req, events)
+	}
 	if errs.Escalate(ctx, err) {
 		return
 	}
@@ -35,7 +39,9 @@ func (w *worker) replay(ctx context.Context, req lane.StreamRead, units *unitRea
 			w.core.ReplayFailed(time.Now(), req)
 			return
 		}
-		w.core.Replayed(time.Now(), req, events, more)
+		if w.core.Replayed(time.Now(), req, events, more); overwritten != 0 {
+			w.core.Superseded(time.Now(), req, overwritten)
+		}
 	})
 }
 

@@ -50,6 +50,7 @@ type Pipeline struct {
 	busy     func() bool                  // reports whether appends are queued on the shard
 	migrator *migrator                    // nil if events are delivered as stored
 	migrate  migrateFunc                  // replaces migrator; may be nil
+	guard    *replayGuard                 // nil if replays need no check
 	totals   *totals                      // the subscription's counters
 	memory   *memoryBudget                // the node's budget
 	// copiesOnly reports whether all rows of the sink's table come from a topic. It is nil if the sink deletes no rows.

@@ -26,20 +26,9 @@ func isTimeout(status int) bool {
 	return status == http.StatusRequestTimeout || status == http.StatusGatewayTimeout
 }
 
-// noResponseFault classifies a request that the receiver did not answer. largeBatch is set if several events timed out.
-// In strict order, no other stream can rule out an outage, so the failure must not cause the event to be dropped.
-func (o *Sink) noResponseFault(largeBatch bool) subscription.Fault {
-	switch {
-	case o.drops && (!largeBatch || o.perCommit):
-		return subscription.FaultSink
-	case largeBatch:
-		return subscription.FaultSize
-	}
-	return subscription.FaultUnknown
-}
-
 func (o *Sink) statusFailure(resp *http.Response, body []byte, events int) error {
 	f := &subscription.Failure{Fault: faultByStatus[resp.StatusCode], Code: itoa(resp.StatusCode), RetryAfter: retryAfter(resp.Header.Get("Retry-After"), time.Now())}
+	f.MayBeOutage = resp.StatusCode >= 500 || isTimeout(resp.StatusCode) || resp.StatusCode == http.StatusNotFound || resp.StatusCode == http.StatusMethodNotAllowed
 	message := resp.Status
 	switch {
 	case resp.StatusCode/100 == 3:
@@ -47,8 +36,8 @@ func (o *Sink) statusFailure(resp *http.Response, body []byte, events int) error
 		message += ": the webhook redirects to " + resp.Header.Get("Location") + ", and redirects are not followed; change the URL, then resume the subscription"
 	case resp.StatusCode == http.StatusGone:
 		message += ": the webhook no longer accepts events; resume the subscription to continue from its checkpoint"
-	case isTimeout(resp.StatusCode) && (events > 1 || o.drops):
-		f.Fault = o.noResponseFault(events > 1)
+	case isTimeout(resp.StatusCode) && events > 1:
+		f.Fault = subscription.FaultSize
 	case o.strict && (resp.StatusCode == http.StatusBadGateway || resp.StatusCode == http.StatusServiceUnavailable):
 		f.Fault = subscription.FaultSink // no other stream can show that this is an outage
 	case f.RetryAfter > 0 && f.Fault == subscription.FaultUnknown:
@@ -94,10 +83,11 @@ func (o *Sink) requestFailure(err error, events int) error {
 	case errors.Is(err, context.DeadlineExceeded), errors.As(err, &wait) && wait.Timeout():
 		o.client.renew()
 		f.Code, f.Category = subscription.CodeNoResponse, "the request timed out (to.http.timeout is "+o.timeout.String()+")"
-		f.Fault = o.noResponseFault(events > 1)
+		if events > 1 {
+			f.Fault = subscription.FaultSize
+		}
 	default: // the message may quote a malformed response
 		f.Code, f.Category = subscription.CodeNoResponse, "the connection was closed, or the TLS or HTTP exchange failed"
-		f.Fault = o.noResponseFault(false)
 	}
 	return f
 }

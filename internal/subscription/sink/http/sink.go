@@ -28,7 +28,6 @@ type Sink struct {
 	perCommit bool // that array is a commit
 	withState bool
 	strict    bool
-	drops     bool // the order is strict, and on_error continues without an event that keeps failing
 	body      *filter.Value
 	committed *resource.CommittedWebhook // nil unless requests have Committed's format
 	signers   []signer
@@ -54,7 +53,6 @@ const (
 func Open(s *resource.Subscription, text func(resource.Text) (string, error)) (*Sink, error) {
 	to := s.To.HTTP
 	o := &Sink{header: http.Header{}, timeout: time.Duration(to.Timeout), withState: s.WithState, strict: s.Order == resource.OrderStrict}
-	o.drops = o.strict && (s.OnError == resource.OnErrorSkip || s.OnError == resource.OnErrorParkEvent)
 	o.batch, o.perCommit, o.committed = to.Batch > 0 || to.PerCommit, to.PerCommit, to.Committed
 	if o.timeout <= 0 {
 		o.timeout = defaultTimeout

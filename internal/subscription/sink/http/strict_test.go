@@ -28,25 +28,20 @@ func TestOutageInStrictOrder(t *testing.T) {
 	}
 }
 
-// In strict order, a request without a response must not cause an event to be skipped or parked.
-func TestNoResponseInStrictOrder(t *testing.T) {
-	for name, handler := range map[string]http.HandlerFunc{
-		"gateway timeout": func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusGatewayTimeout) },
-		"closed":          func(http.ResponseWriter, *http.Request) { panic(http.ErrAbortHandler) },
-	} {
-		server := httptest.NewServer(handler)
+// A response that a broken receiver gives to every event must be distinguishable from a rejection.
+func TestMayBeOutage(t *testing.T) {
+	for status, want := range map[int]bool{400: false, 404: true, 405: true, 408: true, 413: false, 422: false, 500: true, 504: true} {
+		server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(status) }))
 		defer server.Close()
-		for policy, want := range map[string]subscription.Fault{"skip": subscription.FaultSink, "park_event": subscription.FaultSink, "stop": subscription.FaultUnknown} {
-			s := &resource.Subscription{Order: resource.OrderStrict, OnError: policy, To: &resource.To{HTTP: &resource.HTTP{URL: resource.Text{Value: server.URL}}}}
-			sink, err := Open(s, func(t resource.Text) (string, error) { return t.Value, nil })
-			if err != nil {
-				t.Fatal(err)
-			}
-			defer sink.Close()
-			var f *subscription.Failure
-			if err := sink.Deliver(t.Context(), []subscription.Event{eventAt(t, 1, `{}`)}); !errors.As(err, &f) || f.Fault != want {
-				t.Errorf("%s, on_error %s: %+v", name, policy, f)
-			}
+		s := &resource.Subscription{Order: resource.OrderStrict, To: &resource.To{HTTP: &resource.HTTP{URL: resource.Text{Value: server.URL}}}}
+		sink, err := Open(s, func(t resource.Text) (string, error) { return t.Value, nil })
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer sink.Close()
+		var f *subscription.Failure
+		if err := sink.Deliver(t.Context(), []subscription.Event{eventAt(t, 1, `{}`)}); !errors.As(err, &f) || f.MayBeOutage != want {
+			t.Errorf("status %d: %+v", status, f)
 		}
 	}
 }
