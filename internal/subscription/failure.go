@@ -55,6 +55,8 @@ type Failure struct {
 	RetryAfter time.Duration
 	// TimedOut is set if the sink did not respond in time. It is not sent to peers.
 	TimedOut bool `json:"-"`
+	// MayBeOutage is set for a response that a sink also gives to every event while it is broken, such as status 500.
+	MayBeOutage bool `json:"-"`
 
 	// The lane sets the remaining fields, and they are not sent to peers.
 	Quotes   *sensitive.Subject `json:"-"` // the events that Message may quote, or nil

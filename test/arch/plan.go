@@ -149,7 +149,7 @@ var plan = map[string]rule{
 	// consumer implements consumer groups, independently of lanes and the log.
 	"internal/subscription/consumer": {layer: layerServices, imports: []string{"internal/subscription"}},
 	// runner runs the lanes of a node.
-	"internal/subscription/runner": {layer: layerServices, imports: []string{"internal/subscription", "internal/subscription/lane", "internal/subscription/consumer", "internal/action", "internal/resource", "internal/event"}},
+	"internal/subscription/runner": {layer: layerServices, imports: []string{"internal/filter", "internal/subscription", "internal/subscription/lane", "internal/subscription/consumer", "internal/action", "internal/resource", "internal/event"}},
 	// subscriptionadmin serves the Subscriptions service.
 	"internal/subscription/subscriptionadmin": {layer: layerServices, imports: []string{"internal/subscription", "internal/subscription/lane", "internal/subscription/consumer", "internal/subscription/runner", "internal/action", "internal/resource", "internal/event"}},
 	// test fixtures
