@@ -185,15 +185,18 @@ func TestDecide(t *testing.T) {
 		want    Code
 		sent    string // for each attempt: the decision's number, the events that it saw, and its condition's offset
 	}{
-		"conflict":               {growing, []*gestav1.Error{conflict}, "", "[1/1@1 2/2@2]"},
-		"trimmed":                {growing, []*gestav1.Error{refusal(CodeTrimmed, "condition", "0")}, "", "[1/1@1 2/2@2]"},
-		"missing topic":          {missing, nil, "", "[1/0@none]"},
-		"lost response":          {growing, []*gestav1.Error{lost}, "", "[1/1@1 1/1@1]"},
-		"lost, then unwritten":   {growing, []*gestav1.Error{lost, refusal(CodeConflict, "condition", "0", "lasting", "true")}, "", "[1/1@1 1/1@1 2/2@2]"},
-		"lost, possibly written": {growing, []*gestav1.Error{lost, conflict}, CodeUnknownOutcome, "[1/1@1 1/1@1]"},
-		"another condition":      {growing, []*gestav1.Error{refusal(CodeConflict, "condition", "1")}, CodeConflict, "[1/1@1]"},
-		"expected revision":      {growing, []*gestav1.Error{refusal(CodeConflict)}, CodeConflict, "[1/1@1]"},
-		"older server":           {[]scriptedRead{readOf(&gestav1.ReadResponse{Position: tokenAt(1)})}, nil, CodeUnsupported, "[]"},
+		"conflict":                {growing, []*gestav1.Error{conflict}, "", "[1/1@1 2/2@2]"},
+		"trimmed":                 {growing, []*gestav1.Error{refusal(CodeTrimmed, "condition", "0")}, "", "[1/1@1 2/2@2]"},
+		"missing topic":           {missing, nil, "", "[1/0@none]"},
+		"not found, other cause":  {[]scriptedRead{{err: failure(codes.NotFound, "not_found", "no shard", nil)}}, nil, CodeNotFound, "[]"},
+		"lost, then trimmed":      {growing, []*gestav1.Error{lost, refusal(CodeTrimmed, "condition", "0")}, CodeUnknownOutcome, "[1/1@1 1/1@1]"},
+		"lost, then older server": {growing, []*gestav1.Error{lost, refusal(CodeUnsupported)}, CodeUnknownOutcome, "[1/1@1 1/1@1]"},
+		"lost response":           {growing, []*gestav1.Error{lost}, "", "[1/1@1 1/1@1]"},
+		"lost, then unwritten":    {growing, []*gestav1.Error{lost, refusal(CodeConflict, "condition", "0", "lasting", "true")}, "", "[1/1@1 1/1@1 2/2@2]"},
+		"lost, possibly written":  {growing, []*gestav1.Error{lost, conflict}, CodeUnknownOutcome, "[1/1@1 1/1@1]"},
+		"another condition":       {growing, []*gestav1.Error{refusal(CodeConflict, "condition", "1")}, CodeConflict, "[1/1@1]"},
+		"expected revision":       {growing, []*gestav1.Error{refusal(CodeConflict)}, CodeConflict, "[1/1@1]"},
+		"older server":            {[]scriptedRead{readOf(&gestav1.ReadResponse{Position: tokenAt(1)})}, nil, CodeUnsupported, "[]"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			l, decisions := &scriptedLog{reads: c.reads, replies: c.replies}, 0
@@ -217,14 +220,24 @@ func TestDecide(t *testing.T) {
 	}
 }
 
+// Decide sends no commit just before its deadline, and reports the last conflict.
 func TestDecideGivesUpAtTheDeadline(t *testing.T) {
-	testkit.VirtualTime(t, func(t *testing.T) {
-		l := &scriptedLog{reads: []scriptedRead{readOf(frameWithHead(1, 1))}, replies: slices.Repeat([]*gestav1.Error{refusal(CodeConflict, "condition", "0")}, 100)}
-		_, err := l.client(t).Decide(t.Context(), "t", EventQuery{}, func([]Recorded) ([]Append, error) {
-			return []Append{{Topic: "t", Events: []Event{{Type: "T"}}}}, nil
+	for conflicts, want := range []Code{CodeUnavailable, CodeConflict} {
+		testkit.VirtualTime(t, func(t *testing.T) {
+			l := &scriptedLog{reads: []scriptedRead{readOf(frameWithHead(1, 1))}, replies: []*gestav1.Error{refusal(CodeConflict, "condition", "0")}}
+			ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+			defer cancel()
+			almostOver, decisions := time.After(time.Minute-time.Millisecond), 0
+			_, err := l.client(t).Decide(ctx, "t", EventQuery{}, func([]Recorded) ([]Append, error) {
+				if decisions++; decisions == conflicts+1 {
+					<-almostOver
+				}
+				return []Append{{Topic: "t", Events: []Event{{Type: "T"}}}}, nil
+			})
+			sent := l.attempts((*gestav1.AppendRequest).GetCommandId)
+			if CodeOf(err) != want || !errors.Is(err, context.DeadlineExceeded) || len(sent) != conflicts {
+				t.Errorf("got %v after %d commits, want %s after %d", err, len(sent), want, conflicts)
+			}
 		})
-		if !errors.Is(err, context.DeadlineExceeded) {
-			t.Errorf("got %v", err)
-		}
-	})
+	}
 }

@@ -3,6 +3,7 @@ package client
 import (
 	"context"
 	"errors"
+	"time"
 )
 
 // Decide reads the events of a topic that match q, passes them to decide, and commits the events that it returns, on
@@ -16,15 +17,22 @@ import (
 //
 // Errors:
 //   - Any error from decide, unchanged.
-//   - CodeConflict if the time ran out after a conflict. A conflict with an expected revision, or with a guard or
-//     condition in opts, is returned without a retry. The conditions in opts are numbered from 1.
+//   - CodeConflict or CodeTrimmed if the time ran out after a commit failed with it. A conflict with an expected
+//     revision, or with a guard or condition in opts, is returned without a retry. The conditions in opts are numbered
+//     from 1.
 //   - CodeUnknownOutcome if the last decision may have been written.
 //   - The errors of [Reader.Next], [Reader.Head], [Client.Commit] and [Condition].
 func (c *Client) Decide(ctx context.Context, topic string, q EventQuery, decide func(past []Recorded) ([]Append, error), opts ...AppendOption) (Result, error) {
 	ctx, cancel := timeout(ctx, c.opts.Timeout)
 	defer cancel()
+	deadline, _ := ctx.Deadline()
+	margin := deadlineMargin(time.Until(deadline))
+	last := abandonedError(false, context.DeadlineExceeded) // returned when the time runs out; replaced by each conflict
 	for attempt := 1; ; attempt++ {
 		past, head, err := c.readMatching(ctx, topic, q)
+		if err != nil && attempt > 1 && ctx.Err() != nil {
+			return Result{}, last.Because(ctx.Err())
+		}
 		if err != nil {
 			return Result{}, err
 		}
@@ -32,14 +40,16 @@ func (c *Client) Decide(ctx context.Context, topic string, q EventQuery, decide 
 		if err != nil || len(streams) == 0 {
 			return Result{}, err
 		}
+		if time.Until(deadline) < margin { // a commit could only end with an unknown outcome
+			return Result{}, last.Because(context.DeadlineExceeded)
+		}
 		unchanged := Condition(AppendCondition{Topic: topic, FailIfEventsMatch: q, After: head})
 		result, err := c.commit(ctx, streams, append([]AppendOption{unchanged}, opts...))
-		var e *Error
-		if !errors.As(err, &e) || !e.outdatesDecision() {
+		if !errors.As(err, &last) || !last.outdatesDecision() {
 			return result, err
 		}
 		if err := sleep(ctx, retryDelay(attempt)); err != nil {
-			return Result{}, e.Because(err)
+			return Result{}, last.Because(err)
 		}
 	}
 }
@@ -54,10 +64,10 @@ func (e *Error) outdatesDecision() bool {
 func (c *Client) readMatching(ctx context.Context, topic string, q EventQuery) (events []Recorded, head string, err error) {
 	r := c.Read(ctx, TopicScope(topic), ReadOptions{Query: q})
 	for e, err := range r.All() {
-		if CodeOf(err) == CodeNotFound {
-			return nil, "", nil
-		}
 		if err != nil {
+			if failure := (*Error)(nil); errors.As(err, &failure) && failure.Code == CodeNotFound && failure.Details["topic"] != "" {
+				err = nil
+			}
 			return nil, "", err
 		}
 		events = append(events, *e)
