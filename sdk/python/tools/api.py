@@ -10,7 +10,7 @@ import sys
 from collections.abc import Iterator
 from pathlib import Path
 
-PUBLIC_MODULES = ["gestadb", "gestadb.testing"]
+PUBLIC_MODULES = ["gestadb", "gestadb.eventsourcing", "gestadb.testing"]
 # The classes whose constructors are for the SDK only, and the special methods that are not part of the API.
 CREATED_BY_SDK = {"AsyncReader", "Delivery", "Kind", "Outcome", "Reader", "RecordedEvent", "When"}
 INTERNAL_METHODS = {"__post_init__", "__repr__", "__slots__", "__str__"}
@@ -20,7 +20,8 @@ Function = ast.FunctionDef | ast.AsyncFunctionDef
 @functools.cache
 def statements(module: str) -> list[ast.stmt]:
     path = Path(sys.argv[1], *module.split("."))
-    return ast.parse((path / "__init__.py" if path.is_dir() else path.with_suffix(".py")).read_text()).body
+    path = path / "__init__.py" if path.is_dir() else path.with_suffix(".py")
+    return ast.parse(path.read_text() if path.exists() else "__all__ = []").body  # a release may predate the module
 
 
 def name_of(node: ast.stmt) -> str:

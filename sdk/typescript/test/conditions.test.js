@@ -129,6 +129,18 @@ test("decide refuses a server that reports no head", async (t) => {
   await fails(db.decide("t", [], () => assert.fail("decided")), "unsupported");
 });
 
+test("decide reads and decides again after trimmed", async (t) => {
+  const heads = ["a", "b"];
+  const read = (request, call) => frames(heads.shift())[1](request, call);
+  const sent = [];
+  const append = ({ conditions, streams }) =>
+    sent.push([conditions[0].after, streams[0].events[0].type]) === 1 ? new GestaError("trimmed", "deleted", { details: { condition: "0" } }) : { position: "c" };
+  const db = connect(t, { address: (await fakeServer(t, [Log.method.read, read], [Log.method.append, append])).address });
+  let decisions = 0;
+  const result = await db.decide("t", go, () => [{ topic: "t", key: "", events: [{ type: `T${++decisions}` }] }]);
+  assert.deepEqual([result.position, sent], ["c", [["a", "T1"], ["b", "T2"]]]);
+});
+
 test("decide repeats a commit with the same IDs, and does not decide again while its outcome is unknown", async (t) => {
   const ids = [];
   const append = (request) => new GestaError(ids.push(request.streams[0].events[0].id) === 1 ? "unknown_outcome" : "conflict", "failed", { details: { condition: "0" } });
