@@ -2,6 +2,7 @@ package shard
 
 import (
 	"fmt"
+	"math"
 	"testing"
 
 	"github.com/gesta-db/gesta/api/eventwire"
@@ -45,24 +46,25 @@ func TestReadAllocations(t *testing.T) {
 	}
 }
 
-// TestValidationAllocations limits the allocations per event in validation and entry building.
+// TestValidationAllocations limits the allocations per event in validation and entry building. An append
+// without conditions must not allocate for them.
 func TestValidationAllocations(t *testing.T) {
 	r := newFixture(t)
 	r.o.Limits.SegmentBytes, r.o.Limits.EntryBytes = 64<<20, 1<<20
 	r.open().mustServe()
 	defer r.close()
-	const calls = 512
+	const calls, rounds = 256, 10
 	next := 0
 	got := make(chan *event.Call, calls)
 	batch := make([]*event.Call, calls)
-	prepared := make([]event.Prepared, 5*calls)
+	prepared := make([]event.Prepared, 2*rounds*calls)
 	for i := range prepared {
 		id := fmt.Sprintf("%016x", i)
 		b := eventwire.AppendEvent(nil, &eventwire.Event{ID: id, Type: "Happened", Data: make([]byte, 200)})
 		prepared[i] = event.Prepared{ID: []byte(id), Type: []byte("Happened"), Bytes: b}
 	}
-	commits, appends := make([]event.Commit, 5*calls), make([]event.Append, 5*calls)
-	allocs := testing.AllocsPerRun(3, func() {
+	commits, appends := make([]event.Commit, 2*rounds*calls), make([]event.Append, 2*rounds*calls)
+	appendBatch := func() {
 		for i := range batch {
 			appends[next] = event.Append{Topic: []byte("a"), Key: []byte("k"), Events: prepared[next : next+1]}
 			commits[next] = event.Commit{Streams: appends[next : next+1], Bytes: len(prepared[next].Bytes)}
@@ -75,9 +77,14 @@ func TestValidationAllocations(t *testing.T) {
 				t.Fatal(c.Err)
 			}
 		}
-	})
+	}
+	// Background work and growing tables also allocate, so only the lowest count is stable.
+	allocs := math.Inf(1)
+	for range rounds {
+		allocs = min(allocs, testing.AllocsPerRun(1, appendBatch))
+	}
 	// The test itself makes two of them: the call, and its topic and key.
-	if perEvent := allocs / calls; perEvent > 8 {
+	if perEvent := allocs / calls; perEvent >= maxAppendAllocations {
 		t.Errorf("%.1f allocations for each event", perEvent)
 	} else {
 		t.Logf("%.1f allocations for each event", perEvent)

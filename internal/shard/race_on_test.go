@@ -6,4 +6,6 @@ package shard
 const (
 	modelChecks = "10"
 	crashEvery  = 7
+
+	maxAppendAllocations = 8 // the race detector disables optimizations and drops pooled values
 )

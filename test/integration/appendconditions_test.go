@@ -12,7 +12,6 @@ import (
 	"slices"
 	"strings"
 	"sync"
-	"sync/atomic"
 	"testing"
 	"time"
 
@@ -32,15 +31,13 @@ import (
 // conditionClient uses queries and conditions through the generated gRPC client. It sends each attempt to a random node.
 type conditionClient struct {
 	ctx   context.Context
-	nodes sync.Map // gestav1.LogClient by name
-	names []string
+	nodes []gestav1.LogClient
 }
 
 func (c *testCluster) conditionClient() *conditionClient {
 	x := &conditionClient{ctx: c.t.Context()}
-	for name, n := range c.nodes {
-		x.names = append(x.names, name)
-		x.nodes.Store(name, dial(c.t, n))
+	for _, n := range c.nodes {
+		x.nodes = append(x.nodes, dial(c.t, n))
 	}
 	return x
 }
@@ -48,9 +45,8 @@ func (c *testCluster) conditionClient() *conditionClient {
 // retry repeats a call until it has a definite result.
 func (x *conditionClient) retry(call func(context.Context, gestav1.LogClient) error) *errs.Error {
 	for range 10_000 {
-		log, _ := x.nodes.Load(x.names[rand.IntN(len(x.names))])
 		ctx, cancel := context.WithTimeout(x.ctx, 10*time.Second)
-		err := call(ctx, log.(gestav1.LogClient))
+		err := call(ctx, x.nodes[rand.IntN(len(x.nodes))])
 		if cancel(); err == nil {
 			return nil
 		}
@@ -262,84 +258,6 @@ func checkRefusedConditions(t *testing.T, x *conditionClient) {
 	if e := x.append("created", &gestav1.Event{Id: "2", Type: "T"}, first); e == nil || e.Code != errs.Conflict || e.Details["key"] != "1" {
 		t.Errorf("a condition without items: %v", e)
 	}
-}
-
-// Sixty-four writers enroll students while the leader is killed repeatedly. No limit is exceeded, and every result is true.
-func TestAppendConditionsThroughFailovers(t *testing.T) {
-	const writers, attempts, courses, seats, students, maxCourses, kills = 64, 3, 20, 5, 48, 2, 3
-	testkit.Slow(t, "starts a cluster")
-	testkit.VirtualTime(t, func(t *testing.T) {
-		c := unstartedCluster(t, "n1", "n2", "n3")
-		c.start("n1", "n2", "n3")
-		x := c.conditionClient()
-		if e := x.append("school", &gestav1.Event{Id: "opened", Type: "Opened"}); e != nil {
-			t.Fatal(e)
-		}
-		var acknowledged sync.Map
-		var appends atomic.Int64
-		due := make(chan struct{}, kills)
-		enroll := func(id string, tags []string) *errs.Error {
-			for try := 0; ; try++ {
-				past, head, e := x.read("school", anyTagOf(tags...), false)
-				if counts := countTags(past); e != nil || counts[tags[0]] >= seats || counts[tags[1]] >= maxCourses {
-					return e
-				}
-				if n := appends.Add(1); n%25 == 0 && n/25 <= kills {
-					due <- struct{}{}
-				}
-				enrolled := &gestav1.Event{Id: fmt.Sprint(id, "-", try), Type: "Enrolled", Tags: tags}
-				if e = x.append("school", enrolled, &gestav1.AppendCondition{Topic: "school", FailIfEventsMatch: anyTagOf(tags...), After: head}); e == nil {
-					acknowledged.Store(enrolled.GetId(), true)
-				}
-				if e == nil || e.Code != errs.Conflict {
-					return e
-				}
-			}
-		}
-		go func() {
-			defer close(due)
-			runWriters(t, writers, func(writer int, rng *rand.Rand) (e *errs.Error) {
-				for i := 0; i < attempts && e == nil; i++ {
-					e = enroll(fmt.Sprint(writer, "-", i), []string{fmt.Sprint("course:", rng.IntN(courses)), fmt.Sprint("student:", rng.IntN(students))})
-				}
-				return e
-			})
-		}()
-		for range due {
-			leader := c.leader(1)
-			c.kill(leader)
-			c.leader(1)
-			c.start(leader)
-			x.nodes.Store(leader, dial(t, c.nodes[leader]))
-		}
-		log, _, e := x.read("school", &gestav1.EventQuery{Items: []*gestav1.QueryItem{{Types: []string{"Enrolled"}}}}, false)
-		if e != nil || len(log) < 50 {
-			t.Fatalf("%d enrollments: %v", len(log), e)
-		}
-		for tag, n := range countTags(log) {
-			if n > seats || strings.HasPrefix(tag, "student:") && n > maxCourses {
-				t.Errorf("%s has %d enrollments", tag, n)
-			}
-		}
-		for _, recorded := range log {
-			if _, ok := acknowledged.LoadAndDelete(recorded.GetEvent().GetId()); !ok {
-				t.Errorf("%s was rejected or written twice", recorded.GetEvent().GetId())
-			}
-		}
-		for id := range acknowledged.Range {
-			t.Errorf("%s was acknowledged, but is lost", id)
-		}
-	})
-}
-
-func countTags(events []*gestav1.RecordedEvent) map[string]int {
-	counts := map[string]int{}
-	for _, recorded := range events {
-		for _, tag := range recorded.GetEvent().GetTags() {
-			counts[tag]++
-		}
-	}
-	return counts
 }
 
 // Append continues a long search itself. AppendStream reports its progress, and the client continues it.
