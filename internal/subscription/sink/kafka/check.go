@@ -24,7 +24,7 @@ const checkID = "gesta-check-"
 
 // check verifies that the brokers provide everything that delivery needs, without writing records. The checks run
 // concurrently, because the caller of apply is waiting.
-func (c *baseSink) check(ctx context.Context, at configuredCluster) (notes []string, err error) {
+func (c *baseSink) check(ctx context.Context, at *kafka.Cluster) (notes []string, err error) {
 	var checks []func() error
 	var checkpointTopic *kafka.Topic
 	if c.config.IsExactlyOnce() {
@@ -68,7 +68,7 @@ func runChecks(checks []func() error) error {
 }
 
 // checkTransactions initializes an unused transactional ID.
-func checkTransactions(ctx context.Context, at configuredCluster) error {
+func checkTransactions(ctx context.Context, at *kafka.Cluster) error {
 	p, _, err := at.Acquire(ctx, checkID+rand.Text(), nil) // random, because other nodes check concurrently
 	if err == nil {
 		p.Close()
@@ -82,7 +82,7 @@ func checkTransactions(ctx context.Context, at configuredCluster) error {
 
 // checkTopic reports missing permissions on a topic, or the reason why it cannot be created. It returns the topic's
 // metadata if the topic exists.
-func checkTopic(ctx context.Context, at configuredCluster, name string, partitions int, settings map[string]string, permissions ...string) (*kafka.Topic, error) {
+func checkTopic(ctx context.Context, at *kafka.Cluster, name string, partitions int, settings map[string]string, permissions ...string) (*kafka.Topic, error) {
 	found, err := at.Topic(ctx, name)
 	if err != nil {
 		return nil, err

@@ -66,13 +66,13 @@ const readTimeout = 2 * time.Minute
 // takeOver acquires a transactional ID and reads the lane's checkpoint up to the marker, which is the only proof that
 // earlier producers can write nothing more. It also writes markers to the given topics, in which those producers may
 // have written events.
-func (l *TxSink) takeOver(ctx context.Context, id string, lane subscription.Lane, topics ...string) (Producer, *checkpoint, error) {
+func (l *TxSink) takeOver(ctx context.Context, id string, lane subscription.Lane, topics ...string) (*kafka.Producer, *checkpoint, error) {
 	written, err := l.topics.allPartitions(ctx, topics)
 	if err != nil {
 		return nil, nil, err
 	}
 	at := kafka.Partition{Topic: l.config.Cursors, Number: partitionOf(lane)}
-	p, mark, err := l.cluster.TakeOver(ctx, id, append(written, at))
+	p, mark, err := l.cluster.TakeOver(ctx, id, append(written, at), optionsOf(l.config)...)
 	if err != nil {
 		return nil, nil, err
 	}

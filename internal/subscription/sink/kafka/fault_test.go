@@ -33,7 +33,7 @@ func TestFaults(t *testing.T) {
 		{"", errors.New("no route to pa55word"), subscription.FaultSink, "no route to ***"},
 	} {
 		s := k.subscription("topic: t" + c.declared)
-		common, err := newBaseSink(s, configuredCluster{})
+		common, err := newBaseSink(s, nil)
 		if err != nil {
 			t.Fatal(err)
 		}

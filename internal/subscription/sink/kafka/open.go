@@ -18,7 +18,7 @@ type baseSink struct {
 	topics  *topics
 	encoder *confluent.Encoder // nil if there is no schema registry
 	secrets redact.Redactor
-	brokers *configuredCluster // nil if the cluster is simulated
+	brokers *kafka.Cluster // nil if the cluster is simulated
 }
 
 // Open returns the subscription's sink: a TxSink, or a Sink if exactly-once delivery is disabled. text resolves a
@@ -33,28 +33,18 @@ func Open(s *resource.Subscription, text func(resource.Text) (string, error)) (s
 	if err != nil { // a TLS file on this node is unreadable
 		return subscription.OpenedSink{}, errs.New(errs.Unavailable, "to.kafka.%w", err).With("field", "to.kafka.tls")
 	}
-	d := configuredCluster{cluster, optionsOf(to)}
-	c, err := newBaseSink(s, d)
+	c, err := newBaseSink(s, cluster)
 	if err != nil {
 		return subscription.OpenedSink{}, err
 	}
 	if c.encoder, err = newEncoder(to, text); err != nil {
 		return subscription.OpenedSink{}, err
 	}
-	c.secrets, c.brokers = secrets, &d
+	c.secrets, c.brokers = secrets, cluster
 	if to.IsExactlyOnce() {
-		return subscription.OpenedSink{TxSink: newTxSink(c, d)}, nil
+		return subscription.OpenedSink{TxSink: newTxSink(c, cluster)}, nil
 	}
 	return subscription.OpenedSink{Sink: &Sink{baseSink: c, turn: make(chan struct{}, 1)}}, nil
-}
-
-// New returns a TxSink that writes to the given cluster.
-func New(s *resource.Subscription, at Cluster) (*TxSink, error) {
-	c, err := newBaseSink(s, at)
-	if err != nil {
-		return nil, err
-	}
-	return newTxSink(c, at), nil
 }
 
 func newBaseSink(s *resource.Subscription, at Cluster) (c baseSink, err error) {
@@ -67,10 +57,7 @@ func newBaseSink(s *resource.Subscription, at Cluster) (c baseSink, err error) {
 
 // Check verifies that events could be written, without writing any. The notes are warnings for the operator.
 func (c *baseSink) Check(ctx context.Context) (notes []string, err error) {
-	if c.brokers == nil {
-		return nil, nil
-	}
-	if notes, err = c.check(ctx, *c.brokers); err == nil && c.encoder != nil {
+	if notes, err = c.check(ctx, c.brokers); err == nil && c.encoder != nil {
 		var more []string
 		more, err = c.encoder.CheckTopic(ctx, c.builder.topic)
 		notes = append(notes, more...)

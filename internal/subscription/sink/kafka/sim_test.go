@@ -14,6 +14,7 @@ import (
 	"github.com/gesta-db/gesta/api/eventwire"
 	"github.com/gesta-db/gesta/internal/connector/kafka"
 	"github.com/gesta-db/gesta/internal/connector/kafka/kafkatest"
+	"github.com/gesta-db/gesta/internal/resource"
 	"github.com/gesta-db/gesta/internal/subscription"
 	"github.com/gesta-db/gesta/test/testkit"
 )
@@ -27,13 +28,19 @@ func seeds() int { return cmp.Or(*seedsFlag, testkit.Seeds(200)) }
 
 // simulatedCluster is a simulated cluster in which all topics exist.
 type simulatedCluster struct {
-	configuredCluster
+	*kafka.Cluster
 	sim *kafkatest.Simulation
 }
 
 func (m simulatedCluster) Topic(_ context.Context, name string) (*kafka.Topic, error) {
 	settings := map[string]string{"cleanup.policy": "compact"}
 	return &kafka.Topic{ID: [16]byte{1}, Partitions: int(m.sim.Partitions(name)), Settings: settings}, nil
+}
+
+// openOn returns a TxSink that writes to the given cluster.
+func openOn(s *resource.Subscription, at Cluster) (*TxSink, error) {
+	c, err := newBaseSink(s, at)
+	return newTxSink(c, at), err
 }
 
 var simulated = subscription.Lane{Subscription: "orders", Shard: 1}
@@ -53,7 +60,7 @@ type leader struct {
 func (w *simulation) lead(number int) *leader {
 	l := &leader{Process: w.Process(fmt.Sprint("leader ", number)), t: w.t, events: w.events}
 	var err error
-	if l.txSink, err = New(w.k.subscription("topic: "+w.topic), simulatedCluster{configuredCluster{Cluster: l.Cluster()}, w.Simulation}); err != nil {
+	if l.txSink, err = openOn(w.k.subscription("topic: "+w.topic), simulatedCluster{l.Cluster(), w.Simulation}); err != nil {
 		w.t.Fatal(err)
 	}
 	l.Go(l.run)

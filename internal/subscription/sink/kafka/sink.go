@@ -41,7 +41,7 @@ func (s *Sink) deliver(ctx context.Context, events []subscription.Event) (err er
 		return err
 	}
 	if s.writer == nil {
-		if s.writer, err = s.brokers.Write(s.brokers.options...); err != nil {
+		if s.writer, err = s.brokers.Write(optionsOf(s.config)...); err != nil {
 			return err
 		}
 	}

@@ -15,10 +15,7 @@ import (
 
 // topics creates missing destination topics before records are written to them.
 type topics struct {
-	admin interface {
-		Topic(ctx context.Context, name string) (*kafka.Topic, error)
-		Create(ctx context.Context, name string, partitions int, settings map[string]string) error
-	}
+	admin      Cluster
 	partitions int
 	computed   bool // the names come from events
 

@@ -34,11 +34,11 @@ func (restrictedCluster) Create(_ context.Context, name string, _ int, _ map[str
 
 // TestComputedTopicFaults checks that an unusable topic name from an event does not stop the other streams.
 func TestComputedTopicFaults(t *testing.T) {
-	l, err := New((&testBroker{t: t, address: "k:9092"}).subscription(`topic: "{data.to}", cursors: mine`), restrictedCluster{})
+	l, err := openOn((&testBroker{t: t, address: "k:9092"}).subscription(`topic: "{data.to}", cursors: mine`), restrictedCluster{})
 	if err != nil {
 		t.Fatal(err)
 	}
-	*l.lane(simulated) = laneState{producer: struct{ Producer }{}, checkpoint: &checkpoint{}}
+	*l.lane(simulated) = laneState{producer: &kafka.Producer{}, checkpoint: &checkpoint{}}
 	for name, want := range map[string]subscription.Fault{
 		"mine": subscription.FaultEvent, "gesta-cursors": subscription.FaultEvent, "__consumer_offsets": subscription.FaultEvent,
 		"web.app": subscription.FaultEvent, "hidden": subscription.FaultUnknown, "readonly": subscription.FaultUnknown,

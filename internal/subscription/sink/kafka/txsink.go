@@ -34,9 +34,9 @@ func newTxSink(c baseSink, at Cluster) *TxSink {
 // laneState is the state of a lane whose transactional ID this sink has acquired. It is used by one goroutine at a
 // time.
 type laneState struct {
-	producer   Producer    // nil if the ID must be acquired and the checkpoint read
-	checkpoint *checkpoint // as of the last transaction
-	wrote      []string    // the known topics to which the last transaction wrote events
+	producer   *kafka.Producer // nil if the ID must be acquired and the checkpoint read
+	checkpoint *checkpoint     // as of the last transaction
+	wrote      []string        // the known topics to which the last transaction wrote events
 	fencing    fencing
 	lost       bool // an operator must decide how to continue
 }
@@ -165,8 +165,8 @@ func topicsOf(records []*kgo.Record) (names []string) {
 	return names
 }
 
-// write calls p.Commit, and interrupts it if ctx is done. The transaction's outcome is then unknown.
-func write(ctx context.Context, p Producer, records []*kgo.Record) error {
+// write calls p.Commit, and interrupts it by closing p if ctx is done. The transaction's outcome is then unknown.
+func write(ctx context.Context, p *kafka.Producer, records []*kgo.Record) error {
 	defer context.AfterFunc(ctx, func() {
 		defer errs.Contain(ctx)
 		p.Close()
