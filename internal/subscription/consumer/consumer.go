@@ -144,38 +144,30 @@ func (v *Verdict) err() error {
 
 // Settle forwards verdicts to the nodes that own the attempts. It returns the attempts that had already ended.
 func (g *Groups) Settle(ctx context.Context, of string, all []Verdict) (delay []string, err error) {
-	return g.callOwners(ctx, len(all), func(i int) string { return all[i].Attempt }, func(here []int) consumerRequest {
-		q := consumerRequest{Do: opSettle, Subscription: of}
-		for _, i := range here {
-			q.Verdicts = append(q.Verdicts, all[i])
-		}
-		return q
+	return callOwners(ctx, g, all, func(v Verdict) string { return v.Attempt }, func(owned []Verdict) consumerRequest {
+		return consumerRequest{Do: opSettle, Subscription: of, Verdicts: owned}
 	})
 }
 
 // Extend renews the leases of attempts. It returns the attempts that had already ended.
 func (g *Groups) Extend(ctx context.Context, of string, all []string, lease time.Duration) (delay []string, err error) {
-	return g.callOwners(ctx, len(all), func(i int) string { return all[i] }, func(here []int) consumerRequest {
-		q := consumerRequest{Do: opExtend, Subscription: of, Lease: lease}
-		for _, i := range here {
-			q.Attempts = append(q.Attempts, all[i])
-		}
-		return q
+	return callOwners(ctx, g, all, func(name string) string { return name }, func(owned []string) consumerRequest {
+		return consumerRequest{Do: opExtend, Subscription: of, Lease: lease, Attempts: owned}
 	})
 }
 
-// callOwners groups n attempts by the node that owns them and calls those nodes concurrently. name returns the name of
-// the i-th attempt, and req builds the request for the attempts with the given indexes. The result lists the attempts
+// callOwners groups attempts by the node that owns them and calls those nodes concurrently. name returns the name of
+// an attempt, and req builds the request for the attempts of one node. The result lists the attempts
 // that had already ended, and the names that no node has issued.
-func (g *Groups) callOwners(ctx context.Context, n int, name func(int) string, req func([]int) consumerRequest) (delay []string, err error) {
-	owners, nodes := map[uint64][]int{}, g.nodes()
-	for i := range n {
-		owner, ok := attemptOwner(name(i))
+func callOwners[T any](ctx context.Context, g *Groups, all []T, name func(T) string, req func([]T) consumerRequest) (delay []string, err error) {
+	owners, nodes := map[uint64][]T{}, g.nodes()
+	for _, one := range all {
+		owner, ok := attemptOwner(name(one))
 		if !ok || !slices.Contains(nodes, owner) {
-			delay = append(delay, name(i))
+			delay = append(delay, name(one))
 			continue
 		}
-		owners[owner] = append(owners[owner], i)
+		owners[owner] = append(owners[owner], one)
 	}
 	var mu sync.Mutex
 	var asked sync.WaitGroup
