@@ -47,37 +47,22 @@ func (arena *HeaderArena) Take() []kgo.RecordHeader {
 	return all
 }
 
-// headerOf returns the header name for an attribute. Common names are constants, which avoids an allocation.
+// commonHeaders holds the header names of common attributes, which avoids an allocation for each.
+var commonHeaders = func() map[string]string {
+	all := map[string]string{contentTypeName: contentTypeHeader}
+	for _, name := range []string{
+		"specversion", "id", "source", "type", "subject", "time",
+		"gestaschemaversion", "gestatags", "gestatopic", "gestarevision", "gestaoffset", "gestarecorded", OriginName,
+	} {
+		all[name] = attributePrefix + name
+	}
+	return all
+}()
+
+// headerOf returns the header name for an attribute.
 func headerOf(name string) string {
-	switch name {
-	case contentTypeName:
-		return contentTypeHeader
-	case "specversion":
-		return attributePrefix + "specversion"
-	case "id":
-		return attributePrefix + "id"
-	case "source":
-		return attributePrefix + "source"
-	case "type":
-		return attributePrefix + "type"
-	case "subject":
-		return attributePrefix + "subject"
-	case "time":
-		return attributePrefix + "time"
-	case "gestaschemaversion":
-		return attributePrefix + "gestaschemaversion"
-	case "gestatags":
-		return attributePrefix + "gestatags"
-	case "gestatopic":
-		return attributePrefix + "gestatopic"
-	case "gestarevision":
-		return attributePrefix + "gestarevision"
-	case "gestaoffset":
-		return attributePrefix + "gestaoffset"
-	case "gestarecorded":
-		return attributePrefix + "gestarecorded"
-	case OriginName:
-		return attributePrefix + OriginName
+	if header, common := commonHeaders[name]; common {
+		return header
 	}
 	return attributePrefix + name
 }

@@ -1,6 +1,7 @@
 package kafka
 
 import (
+	"cmp"
 	"context"
 	"time"
 
@@ -50,12 +51,9 @@ func (c *Cluster) Empty(ctx context.Context, topic string) (bool, error) {
 	}
 	defer client.Close()
 	ends, err := kadm.NewClient(client).ListEndOffsets(ctx, topic)
-	if err == nil {
-		err = ends.Error()
-	}
 	empty := true
 	ends.Each(func(end kadm.ListedOffset) { empty = empty && end.Offset == 0 })
-	return empty, err
+	return empty, cmp.Or(err, ends.Error())
 }
 
 // countMatches counts the records that the partitioner places in their actual partition, either with the current
@@ -70,9 +68,7 @@ func countMatches(records []*kgo.Record, name, topic string, partitions int) (be
 				n++
 			}
 		}
-		if n > bestCount {
-			bestCount = n
-		}
+		bestCount = max(bestCount, n)
 	}
 	return bestCount
 }

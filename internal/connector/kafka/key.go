@@ -2,6 +2,7 @@ package kafka
 
 import (
 	"bytes"
+	"fmt"
 	"strconv"
 	"strings"
 	"unicode/utf8"
@@ -26,9 +27,7 @@ func StreamKey(key []byte, partition int32) string {
 		r, size := utf8.DecodeRune(key)
 		switch {
 		case r == utf8.RuneError && size == 1:
-			text.WriteString(`\x`)
-			text.WriteByte(hexDigit[key[0]>>4])
-			text.WriteByte(hexDigit[key[0]&15])
+			fmt.Fprintf(&text, `\x%02x`, key[0])
 		case r == escape:
 			text.WriteString(`\\`)
 		default:

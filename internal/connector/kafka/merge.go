@@ -1,7 +1,9 @@
 package kafka
 
 import (
+	"cmp"
 	"context"
+	"slices"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 )
@@ -72,12 +74,7 @@ func (q *mergeQueue) awaited() bool { return len(q.records) == 0 && q.next < q.e
 
 // behind reports whether the next record cannot be chosen without another fetch.
 func (m *Merger) behind() bool {
-	for _, q := range m.queues {
-		if q.awaited() {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(m.queues, (*mergeQueue).awaited)
 }
 
 // take removes and returns the records whose place in the order is certain.
@@ -108,10 +105,7 @@ func precedes(a, b *kgo.Record) bool {
 	if a.Attrs.IsControl() != b.Attrs.IsControl() {
 		return a.Attrs.IsControl()
 	}
-	if !a.Timestamp.Equal(b.Timestamp) {
-		return a.Timestamp.Before(b.Timestamp)
-	}
-	return a.Partition < b.Partition
+	return cmp.Or(a.Timestamp.Compare(b.Timestamp), cmp.Compare(a.Partition, b.Partition)) < 0
 }
 
 func recordSize(r *kgo.Record) int {

@@ -38,6 +38,12 @@ const (
 	TombstoneName = "kafka_tombstone"
 )
 
+// The metadata entries that a source adds: a record's position, and the schema with which a registry decoded its value.
+const (
+	PartitionName, OffsetName    = "kafka_partition", "kafka_offset"
+	SchemaIDName, SchemaTypeName = "kafka_schema_id", "kafka_schema_name"
+)
+
 // OriginContains reports whether an origin list, in the format of OriginName, contains the given entry.
 func OriginContains(origin, entry string) bool { return slices.Contains(strings.Fields(origin), entry) }
 
@@ -80,12 +86,7 @@ func Value(e *eventwire.Event) []byte {
 func IsEvent(r *kgo.Record) bool { return hasHeader(r, specVersionHeader) || IsStructured(r) }
 
 func hasHeader(r *kgo.Record, name string) bool {
-	for i := range r.Headers {
-		if r.Headers[i].Key == name {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(r.Headers, func(h kgo.RecordHeader) bool { return h.Key == name })
 }
 
 // Event decodes a record for which IsEvent is true. The result's key is the CloudEvent's subject, and its data may

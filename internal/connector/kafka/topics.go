@@ -1,6 +1,7 @@
 package kafka
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -100,10 +101,7 @@ func (c *Cluster) create(ctx context.Context, req createFunc, name string, parti
 	}
 	all, err := req(kadm.NewClient(client), ctx, int32(partitions), -1, given, name)
 	resp := all[name]
-	if err == nil {
-		err = resp.Err
-	}
-	if errors.Is(err, kerr.TopicAlreadyExists) {
+	if err = cmp.Or(err, resp.Err); errors.Is(err, kerr.TopicAlreadyExists) {
 		return nil
 	} else if err != nil && resp.ErrMessage != "" {
 		return fmt.Errorf("cannot create topic %s: %w: %s", name, err, resp.ErrMessage)

@@ -1,6 +1,7 @@
 package kafka
 
 import (
+	"cmp"
 	"context"
 	"encoding/base64"
 	"errors"
@@ -38,16 +39,11 @@ func (b brokers) fetchExtent(ctx context.Context) (x extent, err error) {
 		return x, err
 	}
 	starts, err := b.ListStartOffsets(ctx, b.topic)
-	if err == nil {
-		err = starts.Error()
-	}
-	if err != nil {
+	if err = cmp.Or(err, starts.Error()); err != nil {
 		return x, err
 	}
 	ends, err := b.ListEndOffsets(ctx, b.topic)
-	if err == nil {
-		err = ends.Error()
-	}
+	err = cmp.Or(err, ends.Error())
 	for n := range x.spans {
 		first, known := starts.Lookup(b.topic, n)
 		end, too := ends.Lookup(b.topic, n)
@@ -62,12 +58,9 @@ func (b brokers) fetchExtent(ctx context.Context) (x extent, err error) {
 // stableOffsets returns the offset up to which each partition can be read without waiting for an open transaction.
 func (b brokers) stableOffsets(ctx context.Context) (map[int32]int64, error) {
 	listed, err := b.ListCommittedOffsets(ctx, b.topic)
-	if err == nil {
-		err = listed.Error()
-	}
 	ends := map[int32]int64{}
 	listed.Each(func(end kadm.ListedOffset) { ends[end.Partition] = end.Offset })
-	return ends, err
+	return ends, cmp.Or(err, listed.Error())
 }
 
 // describe returns the topic's ID and its partitions, without offsets.
@@ -120,15 +113,12 @@ func (b brokers) startPositions(ctx context.Context, from resource.KafkaFrom, x 
 		return at, nil
 	}
 	found, err := b.ListOffsetsAfterMilli(ctx, since.UnixMilli(), b.topic)
-	if err == nil {
-		err = found.Error()
-	}
 	for n := range at {
 		if o, known := found.Lookup(b.topic, n); known {
 			at[n].Next = o.Offset
 		}
 	}
-	return at, err
+	return at, cmp.Or(err, found.Error())
 }
 
 // epochEnds returns, for each partition, the end offset of the leader epoch of the last record read. No record of that

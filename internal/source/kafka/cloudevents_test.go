@@ -38,8 +38,8 @@ func TestCloudEventConversion(t *testing.T) {
 	} {
 		e, _ := (&converter{}).event(&kgo.Record{Key: []byte("a"), Value: c.value, Headers: c.headers})
 		got := metadataOf(&e)
-		delete(got, metaOffset)
-		delete(got, metaPartition)
+		delete(got, kafka.OffsetName)
+		delete(got, kafka.PartitionName)
 		if e.Key != "a" || e.Type != c.typ || string(e.Data) != c.data || !maps.Equal(got, c.want) {
 			t.Errorf("%s: got %s %s %q with metadata %v", c.name, e.Key, e.Type, e.Data, got)
 		}

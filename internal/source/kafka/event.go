@@ -16,17 +16,8 @@ import (
 // typeRecord is the event type for records without CloudEvents headers.
 const typeRecord = "KafkaRecord"
 
-// The metadata keys for a record's position and trace context.
-const (
-	metaPartition = "kafka_partition"
-	metaOffset    = "kafka_offset"
-	metaTrace     = "traceparent"
-)
-
-const (
-	typeJSON  = "application/json"
-	typeBytes = "application/octet-stream"
-)
+// metaTrace is the metadata key for a record's trace context.
+const metaTrace = "traceparent"
 
 // converter converts records into events.
 type converter struct {
@@ -84,8 +75,8 @@ func (m *converter) fromCloudEvent(e *source.Event, ce *eventwire.Recorded, r *k
 		delete(e.Metadata, kafka.ExpectedRevisionName)
 		id, partition, offset := m.defaultID(r)
 		e.ID = cmp.Or(e.ID, id)
-		if _, ok := e.Metadata[metaOffset]; ok {
-			e.Metadata[metaPartition], e.Metadata[metaOffset] = partition, offset
+		if _, ok := e.Metadata[kafka.OffsetName]; ok {
+			e.Metadata[kafka.PartitionName], e.Metadata[kafka.OffsetName] = partition, offset
 		}
 		return
 	}
@@ -125,9 +116,9 @@ func (m *converter) wrap(e *source.Event, r *kgo.Record) {
 		e.ContentType = declared
 	case len(r.Value) == 0:
 	case jsondata.Valid(r.Value):
-		e.ContentType = typeJSON
+		e.ContentType = jsondata.TypeJSON
 	default:
-		e.ContentType = typeBytes
+		e.ContentType = jsondata.TypeBytes
 	}
 }
 
@@ -145,7 +136,7 @@ func isMediaType(value []byte) bool {
 // the event, as reported by taken.
 func (m *converter) addMetadata(e *source.Event, r *kgo.Record, taken func(*kgo.RecordHeader) bool) {
 	id, partition, offset := m.defaultID(r)
-	e.ID, e.ExtraMetadata = cmp.Or(e.ID, id), []source.Pair{{Name: metaOffset, Value: offset}, {Name: metaPartition, Value: partition}}
+	e.ID, e.ExtraMetadata = cmp.Or(e.ID, id), []source.Pair{{Name: kafka.OffsetName, Value: offset}, {Name: kafka.PartitionName, Value: partition}}
 	var list []byte
 	traced := e.Metadata[metaTrace] != ""
 	for i := range r.Headers {

@@ -8,6 +8,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/gesta-db/gesta/api/jsondata"
 	"github.com/gesta-db/gesta/internal/connector/kafka"
 	"github.com/gesta-db/gesta/internal/resource"
 	"github.com/gesta-db/gesta/internal/source"
@@ -33,31 +34,31 @@ func TestRecordConversion(t *testing.T) {
 		want   source.Event
 		listed string // kafka_headers
 	}{
-		{"JSON", kgo.Record{Key: []byte("a"), Value: []byte(`{"a":1}`)}, source.Event{Key: "a", Type: typeRecord, ContentType: typeJSON}, ""},
-		{"text", kgo.Record{Key: []byte("a"), Value: []byte(`hello`)}, source.Event{Key: "a", Type: typeRecord, ContentType: typeBytes}, ""},
-		{"no text in JSON", kgo.Record{Key: []byte("a"), Value: []byte("\"\xff\"")}, source.Event{Key: "a", Type: typeRecord, ContentType: typeBytes}, ""},
-		{"schema's number", kgo.Record{Key: []byte("a"), Value: []byte(framed)}, source.Event{Key: "a", Type: typeRecord, ContentType: typeBytes}, ""},
+		{"JSON", kgo.Record{Key: []byte("a"), Value: []byte(`{"a":1}`)}, source.Event{Key: "a", Type: typeRecord, ContentType: jsondata.TypeJSON}, ""},
+		{"text", kgo.Record{Key: []byte("a"), Value: []byte(`hello`)}, source.Event{Key: "a", Type: typeRecord, ContentType: jsondata.TypeBytes}, ""},
+		{"no text in JSON", kgo.Record{Key: []byte("a"), Value: []byte("\"\xff\"")}, source.Event{Key: "a", Type: typeRecord, ContentType: jsondata.TypeBytes}, ""},
+		{"schema's number", kgo.Record{Key: []byte("a"), Value: []byte(framed)}, source.Event{Key: "a", Type: typeRecord, ContentType: jsondata.TypeBytes}, ""},
 		{"tombstone", kgo.Record{Key: []byte("a")}, source.Event{Key: "a", Type: kafka.TombstoneType}, ""},
 		{"empty value", kgo.Record{Key: []byte("a"), Value: []byte{}}, source.Event{Key: "a", Type: typeRecord}, ""},
-		{"the text null", kgo.Record{Key: []byte("a"), Value: []byte("null")}, source.Event{Key: "a", Type: typeRecord, ContentType: typeJSON}, ""},
-		{"no key", kgo.Record{Value: []byte("1")}, source.Event{Key: `\N0`, Type: typeRecord, ContentType: typeJSON}, ""},
-		{"empty key", kgo.Record{Key: []byte{}, Value: []byte("1")}, source.Event{Key: "", Type: typeRecord, ContentType: typeJSON}, ""},
-		{"binary key", kgo.Record{Key: []byte{0, 'a', 0xff}, Value: []byte("1")}, source.Event{Key: "\x00a\\xff", Type: typeRecord, ContentType: typeJSON}, ""},
+		{"the text null", kgo.Record{Key: []byte("a"), Value: []byte("null")}, source.Event{Key: "a", Type: typeRecord, ContentType: jsondata.TypeJSON}, ""},
+		{"no key", kgo.Record{Value: []byte("1")}, source.Event{Key: `\N0`, Type: typeRecord, ContentType: jsondata.TypeJSON}, ""},
+		{"empty key", kgo.Record{Key: []byte{}, Value: []byte("1")}, source.Event{Key: "", Type: typeRecord, ContentType: jsondata.TypeJSON}, ""},
+		{"binary key", kgo.Record{Key: []byte{0, 'a', 0xff}, Value: []byte("1")}, source.Event{Key: "\x00a\\xff", Type: typeRecord, ContentType: jsondata.TypeJSON}, ""},
 		{"headers", kgo.Record{Key: []byte("a"), Value: []byte("1"), Headers: append(headers("b", "1", "a", "", "b", "2", "traceparent", trace, "x", "\xff"), kgo.RecordHeader{Key: "n"})},
-			source.Event{Key: "a", Type: typeRecord, ContentType: typeJSON, Metadata: map[string]string{metaTrace: trace}},
+			source.Event{Key: "a", Type: typeRecord, ContentType: jsondata.TypeJSON, Metadata: map[string]string{metaTrace: trace}},
 			`[["b","1"],["a",""],["b","2"],["traceparent","` + trace + `"],["x",{"base64":"/w=="}],["n",null]]`},
 		{"media type", kgo.Record{Key: []byte("a"), Value: []byte("1"), Headers: headers("Content-Type", "text/csv", "content-type", "a/b")},
 			source.Event{Key: "a", Type: typeRecord, ContentType: "text/csv"}, `[["content-type","a/b"]]`},
 		{"no media type", kgo.Record{Key: []byte("a"), Value: []byte("1"), Headers: headers("content-type", "csv")},
-			source.Event{Key: "a", Type: typeRecord, ContentType: typeJSON}, `[["content-type","csv"]]`},
+			source.Event{Key: "a", Type: typeRecord, ContentType: jsondata.TypeJSON}, `[["content-type","csv"]]`},
 		{"microseconds for milliseconds", kgo.Record{Key: []byte("a"), Value: []byte("1"), Timestamp: time.UnixMilli(at.UnixMicro() * 1000)},
-			source.Event{Key: "a", Type: typeRecord, ContentType: typeJSON}, ""},
+			source.Event{Key: "a", Type: typeRecord, ContentType: jsondata.TypeJSON}, ""},
 		{"CloudEvent", kgo.Record{Key: []byte("a"), Value: []byte("1"), Headers: headers("ce_specversion", "1.0", "ce_id", "7", "ce_source", "/shop", "ce_type", "Paid",
 			"ce_time", "2020-01-01T00:00:00Z", "ce_actor", "ada", "content-type", "application/json", "other", "x")},
-			source.Event{Key: "a", ID: "7", Source: "/shop", Type: "Paid", ContentType: typeJSON, Time: time.Date(2020, 1, 1, 0, 0, 0, 0, time.UTC),
+			source.Event{Key: "a", ID: "7", Source: "/shop", Type: "Paid", ContentType: jsondata.TypeJSON, Time: time.Date(2020, 1, 1, 0, 0, 0, 0, time.UTC),
 				Metadata: map[string]string{"actor": "ada"}}, `[["other","x"]]`},
 		{"half a CloudEvent", kgo.Record{Key: []byte("a"), Value: []byte("1"), Headers: headers("ce_specversion", "1.0")},
-			source.Event{Key: "a", Type: typeRecord, ContentType: typeJSON}, `[["ce_specversion","1.0"]]`},
+			source.Event{Key: "a", Type: typeRecord, ContentType: jsondata.TypeJSON}, `[["ce_specversion","1.0"]]`},
 		{"append that comes back", kgo.Record{Key: []byte("a"), Value: []byte("1"), Headers: headers("ce_specversion", "1.0", "ce_id", "8", "ce_source", "/shop", "ce_type", "Paid",
 			"ce_gestaexpects", "3")}, source.Event{Key: "a", ID: "8", Source: "/shop", Type: "Paid"}, "-"},
 	} {
@@ -73,7 +74,7 @@ func TestRecordConversion(t *testing.T) {
 		metadata := metadataOf(&got)
 		want := c.want
 		if want.Topic = "here"; want.ID == "" {
-			want.ID = j.checkpointField("topic").(string) + "/0/" + metadata[metaOffset]
+			want.ID = j.checkpointField("topic").(string) + "/0/" + metadata[kafka.OffsetName]
 		}
 		if want.Time.IsZero() && c.listed != "-" && c.record.Timestamp.IsZero() {
 			want.Time = at
@@ -82,7 +83,7 @@ func TestRecordConversion(t *testing.T) {
 			if len(metadata) > 0 {
 				t.Errorf("%s has metadata: %v", c.name, metadata)
 			}
-		} else if metadata["kafka_headers"] != c.listed || metadata[metaPartition] != "0" || metadata[metaOffset] == "" {
+		} else if metadata["kafka_headers"] != c.listed || metadata[kafka.PartitionName] != "0" || metadata[kafka.OffsetName] == "" {
 			t.Errorf("%s has metadata: %v", c.name, metadata)
 		}
 		for name, value := range c.want.Metadata {
@@ -182,8 +183,8 @@ func TestBackedTopicKeepsOrder(t *testing.T) {
 	for _, b := range j.commits {
 		for i := range b.Events {
 			for later := i; later < len(b.Events); later++ { // in commit order
-				if b.Events[later].Key == b.Events[i].Key && !strings.Contains(order, metadataOf(&b.Events[later])[metaOffset]) {
-					order += metadataOf(&b.Events[later])[metaOffset]
+				if b.Events[later].Key == b.Events[i].Key && !strings.Contains(order, metadataOf(&b.Events[later])[kafka.OffsetName]) {
+					order += metadataOf(&b.Events[later])[kafka.OffsetName]
 				}
 			}
 		}

@@ -16,7 +16,7 @@ func FuzzRecord(f *testing.F) {
 	for _, lines := range []string{
 		"", "content-type=text/csv\ntraceparent=00-4bf92f3577b34da6a3ce929d0e0e4736-00f067aa0ba902b7-01",
 		cloudEvent + "ce_time=2020-01-01T00:00:00Z\nce_actor=ada\nce_subject=orders/1\nother=\xff",
-		cloudEvent + "ce_" + kafka.ExpectedRevisionName + "=1\nce_" + metaOffset + "=\nce_" + kafka.OriginName + "=a b",
+		cloudEvent + "ce_" + kafka.ExpectedRevisionName + "=1\nce_" + kafka.OffsetName + "=\nce_" + kafka.OriginName + "=a b",
 		"content-type=application/cloudevents+json",
 	} {
 		f.Add([]byte("key"), []byte(`{"specversion":"1.0","id":"1","source":"/","type":"T","data":[1]}`), lines, int64(0))

@@ -16,12 +16,6 @@ import (
 	"github.com/gesta-db/gesta/internal/source"
 )
 
-// The metadata keys of an event whose value was decoded through a schema registry.
-const (
-	metaSchemaID   = "kafka_schema_id"
-	metaSchemaName = "kafka_schema_name"
-)
-
 // registryDecoder replaces keys and values in Confluent's wire format with JSON. It outlives feeds, so that its cache
 // does too, and only one feed uses it at a time.
 type registryDecoder struct {
@@ -151,10 +145,10 @@ func (d *registryDecoder) decodeValue(ctx context.Context, e *source.Event, r *k
 	if err != nil {
 		return err
 	}
-	e.Data, e.ContentType = data, typeJSON
-	setMetadata(e, metaSchemaID, id.String())
+	e.Data, e.ContentType = data, jsondata.TypeJSON
+	setMetadata(e, kafka.SchemaIDName, id.String())
 	if name != "" {
-		setMetadata(e, metaSchemaName, name)
+		setMetadata(e, kafka.SchemaTypeName, name)
 	}
 	return nil
 }
@@ -188,7 +182,7 @@ func refuse(e *source.Event, r *kgo.Record, reason error) {
 	if len(r.Value) <= maxRefusedValue {
 		placeholder.Value = r.Value
 	}
-	e.Type, e.SchemaVersion, e.ContentType = source.TypeRefused, 0, typeJSON
+	e.Type, e.SchemaVersion, e.ContentType = source.TypeRefused, 0, jsondata.TypeJSON
 	e.Data, _ = json.Marshal(placeholder) // cannot fail: it contains only strings and numbers
 }
 

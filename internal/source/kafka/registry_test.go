@@ -10,6 +10,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/gesta-db/gesta/api/jsondata"
 	"github.com/gesta-db/gesta/internal/base/limits"
 	"github.com/gesta-db/gesta/internal/connector/kafka"
 	"github.com/gesta-db/gesta/internal/connector/kafka/confluent"
@@ -100,8 +101,8 @@ func TestRegistryRecordsAreDecoded(t *testing.T) {
 		if e.Key != c.key || e.Type != c.typ || string(e.Data) != c.data || f.at.Partitions[0].Checksum != sum || len(f.Status().Warnings) > 0 {
 			t.Errorf("%s: %+v", name, e)
 		}
-		if c.data == decodedOrder && (e.ContentType != typeJSON || extraMetadataOf(e, metaSchemaID) != "1" ||
-			extraMetadataOf(e, metaSchemaName) != "shop.Order" || extraMetadataOf(e, kafka.HeadersName) != "") {
+		if c.data == decodedOrder && (e.ContentType != jsondata.TypeJSON || extraMetadataOf(e, kafka.SchemaIDName) != "1" ||
+			extraMetadataOf(e, kafka.SchemaTypeName) != "shop.Order" || extraMetadataOf(e, kafka.HeadersName) != "") {
 			t.Errorf("%s: attributes %+v", name, e)
 		}
 	}

@@ -5,8 +5,6 @@ import (
 	"sync"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kadm"
-
 	"github.com/gesta-db/gesta/internal/source"
 )
 
@@ -52,12 +50,12 @@ func (s *feedState) idle() {
 
 // progress reports whether records remain before the given end offsets. It also returns the latest batch that must be
 // committed and the number of idle intervals.
-func (s *feedState) progress(ends map[int32]kadm.ListedOffset) (left bool, newest uint64, idles int) {
+func (s *feedState) progress(ends map[int32]int64) (left bool, newest uint64, idles int) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for n, end := range ends {
 		at := s.at.Partitions[n]
-		left = left || end.Offset > 0 && (at == nil || at.Next < end.Offset)
+		left = left || end > 0 && (at == nil || at.Next < end)
 	}
 	return left, s.emitted, s.idlePolls
 }

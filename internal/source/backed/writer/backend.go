@@ -219,8 +219,8 @@ func (w *writer) partition(r *kgo.Record, s *event.Append) (int32, error) {
 		if err != nil {
 			return 0, fmt.Errorf("%w: %w", errPrevious, err)
 		}
-		_, located := previous.Metadata["kafka_offset"] // an appender may have copied kafka_partition from another event
-		if n, err := strconv.Atoi(previous.Metadata["kafka_partition"]); located && err == nil && n >= 0 && n < w.partitions {
+		_, located := previous.Metadata[kafka.OffsetName] // an appender may have copied kafka_partition from another event
+		if n, err := strconv.Atoi(previous.Metadata[kafka.PartitionName]); located && err == nil && n >= 0 && n < w.partitions {
 			return int32(n), nil
 		}
 	}

@@ -15,7 +15,7 @@ import (
 func TestContentModes(t *testing.T) {
 	e := newEvent(t, 7, eventwire.Event{
 		ID: "e-1", Source: "/crm", Type: "Signed", ContentType: "application/json", Data: []byte(`{"n":1.50}`),
-		Metadata: map[string]string{"actor": "ada", kafka.SubjectName: "42.pdf", kafka.HeadersName: `[["x","1"]]`, metaOffset: "3"},
+		Metadata: map[string]string{"actor": "ada", kafka.SubjectName: "42.pdf", kafka.HeadersName: `[["x","1"]]`, kafka.OffsetName: "3"},
 	}, "a")
 	e.Late = true
 	for mode, contentType := range map[string]string{"binary": "application/json", "structured": "application/cloudevents+json; charset=UTF-8"} {

@@ -68,12 +68,6 @@ func newRecordBuilder(to *resource.Kafka, withState bool) (*recordBuilder, error
 	return m, nil
 }
 
-// The metadata entries of an event that was ingested from a Kafka record.
-const (
-	metaPartition = "kafka_partition"
-	metaOffset    = "kafka_offset"
-)
-
 // The delivery attributes, which are the same as for webhooks.
 const (
 	nameRestart  = "gestarestart"
@@ -82,7 +76,10 @@ const (
 )
 
 // droppedMetadata lists the metadata that describes where an event came from. The new record has its own values.
-var droppedMetadata = []string{metaPartition, metaOffset, metaSchemaID, metaSchemaName, kafka.TombstoneName, kafka.OriginName, nameRestart, nameRepeated, nameLate}
+var droppedMetadata = []string{
+	kafka.PartitionName, kafka.OffsetName, kafka.SchemaIDName, kafka.SchemaTypeName, kafka.TombstoneName, kafka.OriginName,
+	nameRestart, nameRepeated, nameLate,
+}
 
 // records returns one record per event, in order, with spare capacity for more records. It omits a tombstone if the
 // expressions need data that it lacks. It fails on the first other event that cannot be converted.

@@ -16,12 +16,6 @@ import (
 	"github.com/gesta-db/gesta/internal/subscription"
 )
 
-// The metadata entries of an event that a source decoded through a schema registry.
-const (
-	metaSchemaID   = "kafka_schema_id"
-	metaSchemaName = "kafka_schema_name"
-)
-
 // newEncoder returns nil if the sink has no schema registry.
 func newEncoder(to *resource.Kafka, text func(resource.Text) (string, error)) (*confluent.Encoder, error) {
 	if to.SchemaRegistry == nil {

@@ -35,7 +35,7 @@ func encoded(t *testing.T, r *registrytest.Registry, declared string, e subscrip
 func TestValuesAreEncoded(t *testing.T) {
 	r := registrytest.Start(t)
 	r.Add(registrytest.Schema{Subject: "orders-value", Text: orderSchema})
-	ingested := map[string]string{metaSchemaID: "7", metaSchemaName: "Old", kafka.HeadersName: `[["` + confluent.ValueHeader + `","old"]]`}
+	ingested := map[string]string{kafka.SchemaIDName: "7", kafka.SchemaTypeName: "Old", kafka.HeadersName: `[["` + confluent.ValueHeader + `","old"]]`}
 	for name, c := range map[string]struct {
 		declared string
 		event    eventwire.Event
