@@ -6,7 +6,9 @@ import (
 	"encoding/base64"
 	"encoding/json"
 	"fmt"
+	"slices"
 	"strconv"
+	"strings"
 	"time"
 	"unicode/utf8"
 
@@ -105,18 +107,8 @@ func (b *commitBuilder) build(w *Write) (*event.Commit, error) {
 	}
 	// Generated IDs are unique, and the checkpoint's revision prevents a repeated write, so the shard need not look
 	// them up.
-	c.AlreadyStored = b.verbatim || !hasUpstreamIDs(w.Events)
+	c.AlreadyStored = b.verbatim || !slices.ContainsFunc(w.Events, func(e Event) bool { return e.ID != "" })
 	return b.addErasures(w, events, c.With(events)), nil
-}
-
-// hasUpstreamIDs reports whether any of the events has an ID of its own.
-func hasUpstreamIDs(events []Event) bool {
-	for i := range events {
-		if events[i].ID != "" {
-			return true
-		}
-	}
-	return false
 }
 
 // addErasures adds to c an erasure for each stream whose tombstone asks for the earlier events to be removed.
@@ -231,14 +223,10 @@ func (b *commitBuilder) placeholder(e *Event, reason error) Event {
 
 // truncate shortens text to at most limit bytes and drops invalid UTF-8 and NUL characters.
 func truncate(text string, limit int) string {
-	if len(text) > limit {
-		text = text[:limit]
-	}
-	valid := make([]byte, 0, len(text))
-	for _, r := range text {
-		if r != utf8.RuneError && r != 0 {
-			valid = utf8.AppendRune(valid, r)
+	return strings.Map(func(r rune) rune {
+		if r == utf8.RuneError || r == 0 {
+			return -1
 		}
-	}
-	return string(valid)
+		return r
+	}, text[:min(len(text), limit)])
 }

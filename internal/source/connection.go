@@ -104,12 +104,6 @@ func (w *worker) disconnect() {
 	}
 }
 
-// closeLateFeed closes a feed that finished opening while the worker was stopping.
-func (w *worker) closeLateFeed() {
-	w.processMailbox()
-	w.disconnect()
-}
-
 // publishFeed makes the open feed, or nil, visible to status reports and drain.
 func (w *worker) publishFeed(f Feed) {
 	w.mu.Lock()

@@ -3,6 +3,7 @@ package source
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"time"
 
 	"github.com/gesta-db/gesta/api/eventwire"
@@ -217,6 +218,11 @@ func (g *GapError) Error() string { return g.Message }
 type StopError struct{ Message string }
 
 func (s *StopError) Error() string { return s.Message }
+
+// NeedsOperator reports whether err is a *GapError or a *StopError.
+func NeedsOperator(err error) bool {
+	return errors.As(err, new(*GapError)) || errors.As(err, new(*StopError))
+}
 
 // FeedStatus describes a feed's progress in the upstream system.
 type FeedStatus struct {

@@ -1,7 +1,7 @@
 package source
 
 import (
-	"encoding/json"
+	"slices"
 	"time"
 
 	"github.com/gesta-db/gesta/internal/base/errs"
@@ -135,7 +135,7 @@ func NewCore(set Settings, writerID string) *Core { return &Core{settings: set, 
 func (c *Core) Next(now time.Time) (do Actions) {
 	if !c.loaded || c.mustReload {
 		switch {
-		case c.loading || c.inFlight():
+		case c.loading || c.Busy():
 		case now.Before(c.reloadAt):
 			do.Wake = c.reloadAt
 		default:
@@ -169,7 +169,7 @@ func (c *Core) reopen(now time.Time, do *Actions) (wake time.Time) {
 	case len(c.writes) > 0:
 	case c.resume.pending():
 		c.discardUnwritten()
-		if c.applyPatch(c.resume.patch()) == nil {
+		if c.checkpoint.apply(c.resume.patch()) == nil {
 			c.enqueue(&Write{resumes: true}, nil)
 		}
 	case now.Before(c.reopenAt):
@@ -180,16 +180,6 @@ func (c *Core) reopen(now time.Time, do *Actions) (wake time.Time) {
 		do.Open = c.checkpoint.connectorState()
 	}
 	return wake
-}
-
-// inFlight reports whether any submitted write has not returned yet.
-func (c *Core) inFlight() bool {
-	for _, w := range c.writes[:c.sent] {
-		if !w.returned {
-			return true
-		}
-	}
-	return false
 }
 
 // Loaded reports the result of reading the checkpoint from the log.
@@ -272,7 +262,9 @@ func (w *Write) amend(err error) bool {
 	switch {
 	case e.Code == errs.Conflict && e.Details["topic"] != event.Cursors:
 		// The stream received new events after its deletion was decided, so the row exists again. Drop the deletion.
-		left := withoutConditional(w.Events, e.Details["topic"], e.Details["key"])
+		left := slices.DeleteFunc(slices.Clone(w.Events), func(one Event) bool {
+			return one.Revision != 0 && one.Topic == e.Details["topic"] && one.Key == e.Details["key"]
+		})
 		if len(left) == len(w.Events) {
 			return false // the topic does not accept writes from this source
 		}
@@ -284,16 +276,6 @@ func (w *Write) amend(err error) bool {
 	}
 	w.Built = nil
 	return true
-}
-
-// withoutConditional returns the events except those for the given stream that expect a revision.
-func withoutConditional(all []Event, topic, key string) (left []Event) {
-	for i := range all {
-		if e := &all[i]; e.Revision == 0 || e.Topic != topic || e.Key != key {
-			left = append(left, *e)
-		}
-	}
-	return left
 }
 
 // dropDone removes the committed writes from the front of the queue.
@@ -358,14 +340,12 @@ func (c *Core) Received(now time.Time, b Batch) {
 			c.written = c.checkpoint.clone()
 		}
 	}
-	if err := c.applyPatch(b.Patch); err != nil {
+	if err := c.checkpoint.apply(b.Patch); err != nil {
 		c.FeedFailed(now, err)
 	} else if write {
 		c.enqueue(&Write{Events: b.Events, Tables: b.Tables, Marks: b.Marks, number: b.Number}, b.Patch)
 	}
 }
-
-func (c *Core) applyPatch(patch json.RawMessage) error { return c.checkpoint.apply(patch) }
 
 // enqueue appends w to the write queue. patch is its checkpoint update; if there are earlier unwritten changes, a
 // combined patch is computed instead.
@@ -400,8 +380,10 @@ func (c *Core) FinalWrites() []*Write {
 	return some
 }
 
-// Busy reports whether any write is still in flight.
-func (c *Core) Busy() bool { return c.inFlight() }
+// Busy reports whether any submitted write has not returned yet.
+func (c *Core) Busy() bool {
+	return slices.ContainsFunc(c.writes[:c.sent], func(w *Write) bool { return !w.returned })
+}
 
 // CommittedBatch returns the number of the feed's latest committed batch.
 func (c *Core) CommittedBatch() uint64 { return c.committedBatch }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"crypto/rand"
 	"errors"
+	"slices"
 	"strings"
 
 	"github.com/gesta-db/gesta/internal/base/errs"
@@ -30,10 +31,10 @@ type condition struct {
 	done chan error
 }
 
-// await runs do on the worker's loop, and then waits until the predicate that do returns is true or fails.
-func (w *worker) await(ctx context.Context, do func() (met func() (bool, error))) error {
+// await waits until a predicate, which runs on the worker's loop, is true or fails.
+func (w *worker) await(ctx context.Context, met func() (bool, error)) error {
 	done := make(chan error, 1)
-	w.post(func() { w.awaited = append(w.awaited, condition{do(), done}) })
+	w.post(func() { w.awaited = append(w.awaited, condition{met, done}) })
 	select {
 	case err := <-done:
 		return err
@@ -46,40 +47,36 @@ func (w *worker) await(ctx context.Context, do func() (met func() (bool, error))
 
 // notifyWaiters completes the conditions that are met or have failed.
 func (w *worker) notifyWaiters() {
-	waiting := w.awaited[:0]
-	for _, c := range w.awaited {
-		if met, err := c.met(); met || err != nil {
+	w.awaited = slices.DeleteFunc(w.awaited, func(c condition) bool {
+		met, err := c.met()
+		if met || err != nil {
 			c.done <- err
-		} else {
-			waiting = append(waiting, c)
 		}
-	}
-	clear(w.awaited[len(waiting):])
-	w.awaited = waiting
+		return met || err != nil
+	})
 }
 
 // resume applies a resume patch such as Resync or Accept, and waits until it is committed. If mode is empty, resume
 // only triggers an immediate retry.
 func (w *worker) resume(ctx context.Context, mode string) error {
-	return w.await(ctx, func() func() (bool, error) {
+	var ticket uint64 // used only on the worker's loop
+	w.post(func() {
 		if mode == "" {
 			w.core.Retry()
-			return func() (bool, error) { return true, nil }
+		} else {
+			ticket = w.core.Resume(mode)
 		}
-		ticket := w.core.Resume(mode)
-		return func() (bool, error) { return w.core.Resumed(ticket), nil }
 	})
+	return w.await(ctx, func() (bool, error) { return w.core.Resumed(ticket), nil })
 }
 
 // drain waits until every change made upstream before the call is committed. If the worker is still connecting for the
 // first time, drain waits for the outcome.
 func (w *worker) drain(ctx context.Context, name string) error {
-	err := w.await(ctx, func() func() (bool, error) {
-		return func() (bool, error) {
-			status := w.core.status()
-			state, _ := status.state(name)
-			return state != Starting, nil
-		}
+	err := w.await(ctx, func() (bool, error) {
+		status := w.core.status()
+		state, _ := status.state(name)
+		return state != Starting, nil
 	})
 	if err != nil {
 		return err
@@ -117,26 +114,22 @@ func (w *worker) drain(ctx context.Context, name string) error {
 	if err != nil {
 		return errs.New(errs.Unavailable, "source %s lost its connection before it was drained: %w", name, err)
 	}
-	return w.await(ctx, func() func() (bool, error) {
-		return func() (bool, error) {
-			if w.feed == nil || w.feed.Feed != feed {
-				return false, errs.New(errs.Unavailable, "source %s lost its connection before it was drained; retry", name)
-			}
-			return w.core.CommittedBatch() >= number, nil
+	return w.await(ctx, func() (bool, error) {
+		if w.feed == nil || w.feed.Feed != feed {
+			return false, errs.New(errs.Unavailable, "source %s lost its connection before it was drained; retry", name)
 		}
+		return w.core.CommittedBatch() >= number, nil
 	})
 }
 
 // awaitNextFeed waits until a feed has been replaced, or the source has stopped.
 func (w *worker) awaitNextFeed(ctx context.Context, feed Feed) error {
-	return w.await(ctx, func() func() (bool, error) {
-		return func() (bool, error) {
-			if w.feed != nil {
-				return w.feed.Feed != feed, nil
-			}
-			status := w.core.status()
-			return status.stopped() != nil, nil
+	return w.await(ctx, func() (bool, error) {
+		if w.feed != nil {
+			return w.feed.Feed != feed, nil
 		}
+		status := w.core.status()
+		return status.stopped() != nil, nil
 	})
 }
 

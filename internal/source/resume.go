@@ -3,6 +3,8 @@ package source
 import (
 	"encoding/json"
 	"errors"
+	"maps"
+	"slices"
 	"time"
 )
 
@@ -30,12 +32,8 @@ func (d document) writer() string { return d.coreState().Writer }
 
 // connectorState returns the members that belong to the Connector. It is empty if there is no checkpoint yet.
 func (d document) connectorState() Checkpoint {
-	others := document{}
-	for name, value := range d {
-		if name != coreMember {
-			others[name] = value
-		}
-	}
+	others := maps.Clone(d)
+	delete(others, coreMember)
 	if len(others) == 0 {
 		return Checkpoint{}
 	}
@@ -99,23 +97,17 @@ func (c *Core) fail(now time.Time, err error) {
 	}
 	c.reopenAt = now.Add(c.upstreamBackoff)
 	var gap *GapError
-	var stop *StopError
 	switch {
 	case errors.As(err, &gap) && gap.Resyncable && c.settings.Resync && c.mayResync(now):
 		c.Resume(Resync)
-	case errors.As(err, &gap), errors.As(err, &stop):
+	case NeedsOperator(err):
 		c.reopenAt = now.Add(maxUpstreamBackoff)
 	}
 }
 
 // mayResync reports whether another automatic resync is allowed, and records it if so.
 func (c *Core) mayResync(now time.Time) bool {
-	recent := []time.Time{}
-	for _, at := range c.checkpoint.coreState().Resyncs {
-		if now.Sub(at) < resyncWindow {
-			recent = append(recent, at)
-		}
-	}
+	recent := slices.DeleteFunc(c.checkpoint.coreState().Resyncs, func(at time.Time) bool { return now.Sub(at) >= resyncWindow })
 	if len(recent) >= maxResyncs {
 		return false
 	}

@@ -107,7 +107,7 @@ func (s *Server) broadcast(ctx context.Context, c command, name string) error {
 		err = cmp.Or(err, a.Err)
 		parts += a.Response
 	}
-	missing := name != "" && parts < s.workerCount(name)
+	missing := name != "" && parts < len(s.shards(name))
 	switch {
 	case err != nil:
 		return err
@@ -118,9 +118,6 @@ func (s *Server) broadcast(ctx context.Context, c command, name string) error {
 	}
 	return nil
 }
-
-// workerCount returns the number of workers that a source should have.
-func (s *Server) workerCount(name string) int { return len(s.shards(name)) }
 
 // shards returns the shards on which a source runs.
 func (s *Server) shards(name string) []uint32 {

@@ -237,9 +237,8 @@ func (m *Sources) runWorker(ctx context.Context, r *sourceRunner, logger *slog.L
 		return err
 	}
 	writerID := strings.ToLower(rand.Text()[:13])
-	set, build := settingsOf(s.spec), newCommitBuilder(checkpointKey(s.id), s.name, fallbackTopicOf(s.spec), m.opts.Limits, writerID)
+	build := newCommitBuilder(checkpointKey(s.id), s.name, fallbackTopicOf(s.spec), m.opts.Limits, writerID)
 	if s.backing != nil {
-		set.Observed = true
 		build.forBackedTopic()
 	}
 	if s.spec.CapturesTables() {
@@ -248,7 +247,7 @@ func (m *Sources) runWorker(ctx context.Context, r *sourceRunner, logger *slog.L
 	}
 	// Each Kafka offset is ingested only once, and producers may reuse an ID, so IDs are not deduplicated.
 	build.verbatim = build.verbatim || s.spec.Kafka != nil
-	w := newWorker(connector, log, NewCore(set, writerID), build, logger)
+	w := newWorker(connector, log, NewCore(Settings{Resync: s.spec.ResyncsOnGap(), Observed: s.backing != nil}, writerID), build, logger)
 	w.ensureTopic = func(ctx context.Context, topic string) error {
 		return m.opts.Topics.Ensure(ctx, topic, shard, !s.multiShard)
 	}
@@ -303,10 +302,6 @@ const CheckpointSuffix = "/source"
 
 // checkpointKey returns the key of the checkpoint stream for a source ID.
 func checkpointKey(id string) string { return id + CheckpointSuffix }
-
-func settingsOf(s *resource.Source) Settings {
-	return Settings{Resync: s.ResyncsOnGap()}
-}
 
 // fallbackTopicOf returns the topic for the placeholders of events whose own topic name is invalid.
 func fallbackTopicOf(s *resource.Source) string {

@@ -46,9 +46,7 @@ func (c *Core) status() coreStatus {
 
 // stopped returns the error that requires an operator's intervention, or nil if there is none.
 func (s *coreStatus) stopped() error {
-	var gap *GapError
-	var stop *StopError
-	if errors.As(s.upstreamErr, &gap) || errors.As(s.upstreamErr, &stop) {
+	if NeedsOperator(s.upstreamErr) {
 		return s.upstreamErr
 	}
 	return nil
@@ -196,12 +194,8 @@ func (s *source) pauseEffect() string {
 }
 
 // local returns the matching sources on this node, sorted by name and shard.
-func (m *Sources) local(name string) (all []*sourceRunner) {
-	for _, r := range m.all.All() {
-		if name == "" || r.def.name == name {
-			all = append(all, r)
-		}
-	}
+func (m *Sources) local(name string) []*sourceRunner {
+	all := slices.DeleteFunc(m.all.All(), func(r *sourceRunner) bool { return name != "" && r.def.name != name })
 	slices.SortFunc(all, func(a, b *sourceRunner) int {
 		return cmp.Or(cmp.Compare(a.def.name, b.def.name), cmp.Compare(a.shard, b.shard))
 	})

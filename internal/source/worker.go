@@ -101,7 +101,8 @@ func (w *worker) run(ctx context.Context) {
 		w.disconnect()
 		end()
 		w.group.Wait()
-		w.closeLateFeed()
+		w.processMailbox() // a feed may have finished opening in the meantime
+		w.disconnect()
 	}()
 	defer errs.Contain(ctx)
 	timer := time.NewTimer(0)

@@ -323,6 +323,7 @@ func (t *Topics) run(ctx context.Context, d *resource.Resource, log Log, logger 
 	backend, err := t.open(ctx, d, log)
 	if err != nil {
 		logger.Error("failed to open Kafka-backed topic for writing", "error", err)
+		backend = unavailableBackend{err}
 	}
 	w := newWorker(backend, log, t.opts.Limits.UncommittedBytes, logger)
 	if d.Paused {
@@ -335,24 +336,18 @@ func (t *Topics) run(ctx context.Context, d *resource.Resource, log Log, logger 
 	w.end(ctx, at.panicked())
 }
 
-// open creates a topic's backend. If that fails or the topic is paused, it returns a backend that reports the reason to
-// every appender.
+// open creates a topic's backend. That of a paused topic reports the pause to every appender.
 func (t *Topics) open(ctx context.Context, d *resource.Resource, log Log) (Backend, error) {
 	spec, err := d.Topic()
 	switch {
 	case err != nil:
-		return unavailableBackend{err}, err
+		return nil, err
 	case d.Paused:
 		return unavailableBackend{errPaused(d.Name)}, nil
 	case t.opts.Open == nil:
-		err = errs.New(errs.Unsupported, "this build does not support Kafka-backed topics")
-		return unavailableBackend{err}, err
+		return nil, errs.New(errs.Unsupported, "this build does not support Kafka-backed topics")
 	}
-	backend, err := t.opts.Open(Target{ID: d.ID, Topic: d.Name, Newest: newestEvents(ctx, log, d.Name)}, spec.Kafka)
-	if err != nil {
-		return unavailableBackend{err}, err
-	}
-	return backend, nil
+	return t.opts.Open(Target{ID: d.ID, Topic: d.Name, Newest: newestEvents(ctx, log, d.Name)}, spec.Kafka)
 }
 
 // unavailableBackend is a Backend that always fails.

@@ -23,10 +23,8 @@ var permanentErrors = []*kerr.Error{
 // classify converts errors that need an operator into a *source.StopError. Gaps and transient errors are returned
 // unchanged.
 func classify(err error) error {
-	var lost *source.GapError
-	var held *source.StopError
 	switch {
-	case err == nil, errors.As(err, &lost), errors.As(err, &held):
+	case err == nil, source.NeedsOperator(err):
 		return err
 	case errors.Is(err, kerr.TopicAuthorizationFailed):
 		return stop("not authorized: %s; grant the Kafka principal READ and DESCRIBE on the topic", err)
