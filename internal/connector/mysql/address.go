@@ -1,6 +1,7 @@
 package mysql
 
 import (
+	"cmp"
 	"crypto/tls"
 	"crypto/x509"
 	"errors"
@@ -44,11 +45,8 @@ func Parse(address string) (*Address, error) {
 	case u.Hostname() == "":
 		return nil, errors.New("the host is missing")
 	}
-	a := &Address{User: u.User.Username(), Host: u.Hostname(), Port: u.Port(), Database: strings.TrimPrefix(u.Path, "/")}
+	a := &Address{User: u.User.Username(), Host: u.Hostname(), Port: cmp.Or(u.Port(), defaultPort), Database: strings.TrimPrefix(u.Path, "/")}
 	a.Password, _ = u.User.Password()
-	if a.Port == "" {
-		a.Port = defaultPort
-	}
 	params, err := url.ParseQuery(u.RawQuery)
 	if err != nil {
 		return nil, errors.New("malformed query parameters")

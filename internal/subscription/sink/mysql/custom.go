@@ -64,7 +64,7 @@ func (d *Dialect) DescribeStatements(ctx context.Context, s *Session) (*sqlsink.
 	var calls []call
 	var texts []string
 	byField := map[string]string{}
-	for _, statement := range d.plan.Statements() {
+	for _, statement := range d.plan.Statements {
 		c := splitAtPlaceholders(statement.SQL)
 		switch n := len(c) - 1; {
 		case n == 0 && statement.Args() > 0 && strings.Contains(statement.SQL, "$1"):
@@ -77,7 +77,7 @@ func (d *Dialect) DescribeStatements(ctx context.Context, s *Session) (*sqlsink.
 		byField[statement.Field] += statement.SQL + "\n;"
 	}
 	if i, err := s.prepare(ctx, texts); err != nil && i >= 0 {
-		return nil, d.plan.Statements()[i].Failed(d.Failure(err))
+		return nil, d.plan.Statements[i].Failed(d.Failure(err))
 	}
 	t := syntax.NewTable("", "")
 	t.Detail = calls
@@ -114,7 +114,7 @@ func (d *Dialect) Call(ctx context.Context, s *Session, w *sqlsink.Work) error {
 	s.Script.Add(savepoint)
 	s.guarded = true
 	for _, c := range w.Calls {
-		statement, err := w.Table.Detail.([]call)[c.Number()].bind(c.Args)
+		statement, err := w.Table.Detail.([]call)[c.Number].bind(c.Args)
 		if err != nil {
 			return c.Failed(err)
 		}

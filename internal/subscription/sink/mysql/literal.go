@@ -12,15 +12,8 @@ func appendText(dst []byte, s string) []byte {
 		dst = hex.AppendEncode(append(dst, "_utf8mb4 x'"...), []byte(s))
 		return append(dst, '\'')
 	}
-	dst = append(dst, '\'')
-	for {
-		before, after, quoted := strings.Cut(s, "'")
-		dst = append(dst, before...)
-		if !quoted {
-			return append(dst, '\'')
-		}
-		dst, s = append(dst, "''"...), after
-	}
+	dst = append(append(dst, '\''), strings.ReplaceAll(s, "'", "''")...)
+	return append(dst, '\'')
 }
 
 // Text returns a string literal, as appendText writes it.

@@ -230,15 +230,10 @@ func (c *column) key(v filter.Result) (string, error) {
 	if err != nil {
 		return "", sqlsink.MappingFailure(c.name, err)
 	}
-	switch c.class {
-	case integer:
+	if c.class == integer {
 		return s, sqlsink.CheckIntegerKey(c.name, s)
-	case decimal:
-		return sqlsink.ShortDecimal(s), nil
-	case binary:
-		return `\x` + hex.EncodeToString([]byte(s)), nil
 	}
-	return s, nil
+	return c.keyFromServer(s), nil
 }
 
 // keyFromServer is like key for a value that the server returned.

@@ -25,7 +25,7 @@ const describeType = "select " + typeColumns + ", t.typtype = 'd' from pg_type t
 // write. The Detail holds the rules for each statement's parameters.
 func (d *Dialect) DescribeStatements(ctx context.Context, s *Session) (*sqlsink.Table, error) {
 	var queries []Query
-	for _, statement := range d.Plan.Statements() {
+	for _, statement := range d.Plan.Statements {
 		named := accessParams(accessesOf(statement.SQL))[:1]
 		queries = append(queries, Query{SQL: statement.SQL, custom: statement, parse: true},
 			Query{SQL: writtenTables, Params: named}, Query{SQL: "rollback to parsed"})
@@ -37,7 +37,7 @@ func (d *Dialect) DescribeStatements(ctx context.Context, s *Session) (*sqlsink.
 	var tables []string
 	var accesses []Access
 	queries = nil
-	for i, statement := range d.Plan.Statements() {
+	for i, statement := range d.Plan.Statements {
 		if len(parsed[3*i].Rows) != statement.Args() {
 			const mismatch = "the number of args does not match the statement; specify one expression for each of $1, $2, …"
 			return nil, &failedQuery{&pgconn.PgError{Code: "08P01", Message: mismatch}, statement}
@@ -60,8 +60,8 @@ func (d *Dialect) DescribeStatements(ctx context.Context, s *Session) (*sqlsink.
 	if err != nil {
 		return nil, err
 	}
-	params := make([][]column, len(d.Plan.Statements()))
-	for i, statement := range d.Plan.Statements() {
+	params := make([][]column, len(d.Plan.Statements))
+	for i, statement := range d.Plan.Statements {
 		for range statement.Args() {
 			params[i], types = append(params[i], parseParameter(types[0])), types[1:]
 		}
@@ -88,7 +88,7 @@ func (d *Dialect) Call(ctx context.Context, s *Session, w *sqlsink.Work) error {
 	for _, call := range w.Calls {
 		q := Query{SQL: call.SQL, custom: call.Statement, Params: make([]Param, len(call.Args))}
 		for i, arg := range call.Args {
-			value, null, err := w.Table.Detail.([][]column)[call.Number()][i].write(arg)
+			value, null, err := w.Table.Detail.([][]column)[call.Number][i].write(arg)
 			if err != nil {
 				return err
 			} else if !null {

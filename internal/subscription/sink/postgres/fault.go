@@ -1,6 +1,7 @@
 package postgres
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -98,10 +99,7 @@ func (d *Dialect) AddGrantHint(err error) error {
 	var dbErr *pgconn.PgError
 	if errors.As(err, &dbErr) && dbErr.Code == "42501" {
 		schema, _ := sqlsink.SplitName(d.Plan.Table)
-		if schema == "" {
-			schema = "public"
-		}
-		dbErr.Hint = fmt.Sprintf("to grant access, run: GRANT USAGE, CREATE ON SCHEMA %s TO %s", Quote(schema), Quote(d.pool.user))
+		dbErr.Hint = fmt.Sprintf("to grant access, run: GRANT USAGE, CREATE ON SCHEMA %s TO %s", Quote(cmp.Or(schema, "public")), Quote(d.pool.user))
 	}
 	return err
 }

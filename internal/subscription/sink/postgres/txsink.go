@@ -10,12 +10,7 @@ import (
 )
 
 // TxSink writes a subscription's events to a database. It may be used by several lanes concurrently.
-type TxSink struct {
-	*sqlsink.Sink[*Session]
-	dialect *Dialect
-}
-
-var _ subscription.Rebuilder = (*TxSink)(nil)
+type TxSink = sqlsink.Sink[*Session]
 
 // Dialect implements sqlsink.Dialect for one subscription.
 type Dialect struct {
@@ -37,7 +32,7 @@ func (p *Pools) Open(s *resource.Subscription, url string) (subscription.TxSink,
 	if err != nil {
 		return nil, err
 	}
-	return &TxSink{sqlsink.New(d.Plan, d, d.Cursors), d}, nil
+	return sqlsink.New(d.Plan, d, d.Cursors), nil
 }
 
 // OpenDialect is like Open, but returns the dialect, on which a mirror builds. The caller must close it.

@@ -30,7 +30,7 @@ func (d *Dialect) Call(ctx context.Context, s *Session, w *sqlsink.Work) (err er
 
 // tryCalls has SQLite compile each custom statement with its number of arguments.
 func (d *Dialect) tryCalls(ctx context.Context, s *Session) error {
-	for _, statement := range d.plan.Statements() {
+	for _, statement := range d.plan.Statements {
 		if _, err := s.query(ctx, "explain "+statement.SQL, make([]any, statement.Args())...); err != nil {
 			return statement.Failed(failure(err, false))
 		}

@@ -3,6 +3,7 @@ package sqlite
 import (
 	"errors"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 	"unicode/utf8"
@@ -28,12 +29,7 @@ const (
 func AffinityOf(declared string) Affinity {
 	declared = strings.ToUpper(declared)
 	has := func(parts ...string) bool {
-		for _, part := range parts {
-			if strings.Contains(declared, part) {
-				return true
-			}
-		}
-		return false
+		return slices.ContainsFunc(parts, func(part string) bool { return strings.Contains(declared, part) })
 	}
 	switch {
 	case has("INT"):

@@ -19,12 +19,7 @@ type Decimal struct {
 }
 
 func isDigits(s string) bool {
-	for i := range len(s) {
-		if s[i] < '0' || s[i] > '9' {
-			return false
-		}
-	}
-	return s != ""
+	return s != "" && strings.TrimLeft(s, "0123456789") == ""
 }
 
 // parseDecimal parses a number in JSON notation.

@@ -27,6 +27,8 @@ type Plan struct {
 	NoCreate, Refill bool
 	// AllowDrop is set if a mirror may drop tables and columns.
 	AllowDrop bool
+	// Statements lists all custom statements.
+	Statements []*Statement
 
 	// stream lists the columns that identify a row's stream, as indexes into Keys followed by Columns.
 	stream     []int
@@ -36,7 +38,6 @@ type Plan struct {
 	delete     *filter.Value
 	unchanged  *filter.Value
 	statements map[string][]*Statement
-	all        []*Statement
 }
 
 // Column is a column whose value is computed from the event.

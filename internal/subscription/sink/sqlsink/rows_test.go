@@ -185,8 +185,8 @@ func TestCalls(t *testing.T) {
 	if want := "[WITH x[] insert[{4 k} {3 1.0}] -- why[] insert[{4 k} {0 }] -- why[]]"; fmt.Sprint(got) != want {
 		t.Errorf("%s", got)
 	}
-	if !p.Custom() || len(p.Statements()) != 3 {
-		t.Errorf("%v", p.Statements())
+	if !p.Custom() || len(p.Statements) != 3 {
+		t.Errorf("%v", p.Statements)
 	}
 }
 

@@ -15,7 +15,7 @@ import (
 type Statement struct {
 	// Field is the statement's path in the subscription's definition.
 	Field, SQL string
-	number     int
+	Number     int           // the index in Plan.Statements
 	when       *filter.Value // nil if the statement always runs
 	args       []converted
 }
@@ -31,7 +31,7 @@ func (c *compiler) statements(p *Plan, from map[string]resource.Statements) {
 	for _, kind := range slices.Sorted(maps.Keys(from)) {
 		for _, s := range from[kind] {
 			field := "statements." + kind
-			ready := &Statement{number: len(p.all), Field: c.at + "." + field, SQL: s.SQL}
+			ready := &Statement{Number: len(p.Statements), Field: c.at + "." + field, SQL: s.SQL}
 			ready.when = c.condition(field, s.When)
 			for i, arg := range s.Args {
 				ready.args = append(ready.args, converted{Value: c.value(field, arg)})
@@ -39,16 +39,10 @@ func (c *compiler) statements(p *Plan, from map[string]resource.Statements) {
 					ready.args[i].how = s.Committed[i]
 				}
 			}
-			p.statements[kind], p.all = append(p.statements[kind], ready), append(p.all, ready)
+			p.statements[kind], p.Statements = append(p.statements[kind], ready), append(p.Statements, ready)
 		}
 	}
 }
-
-// Statements returns all custom statements.
-func (p *Plan) Statements() []*Statement { return p.all }
-
-// Number returns the statement's index in Plan.Statements.
-func (s *Statement) Number() int { return s.number }
 
 // Args returns the statement's number of arguments.
 func (s *Statement) Args() int { return len(s.args) }

@@ -23,7 +23,7 @@ func (s *Sink[S]) redirectStatements(rebuild string) *shadowTables {
 	for i, table := range t.live {
 		t.shadows = append(t.shadows, s.syntax.sibling(table, shadow(i)))
 	}
-	for _, statement := range s.plan.all {
+	for _, statement := range s.plan.Statements {
 		for _, token := range slices.Backward(s.syntax.Scan(statement.SQL)) {
 			isString := token.Raw[0] == '"' && s.syntax.Dialect == sqllex.MySQL
 			if i := indexOfTable(t.live, token.Text); i >= 0 && token.IsName() && !isString {

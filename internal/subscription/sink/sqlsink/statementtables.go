@@ -10,8 +10,8 @@ import (
 // statementTables returns the tables whose rows the custom statements produce. It fails unless these are all that the
 // statements write, because a rebuild would otherwise repeat their effects.
 func (p *Plan) statementTables(x *Syntax) (tables []string, err error) {
-	changedBy := make([][]string, len(p.all))
-	for i, s := range p.all {
+	changedBy := make([][]string, len(p.Statements))
+	for i, s := range p.Statements {
 		writes, complete := x.Writes(s.SQL)
 		for _, w := range writes {
 			if x.Embedded {
@@ -34,7 +34,7 @@ func (p *Plan) statementTables(x *Syntax) (tables []string, err error) {
 	for i, changed := range changedBy {
 		for _, table := range changed {
 			if !slices.Contains(tables, table) {
-				return nil, errs.New(errs.Invalid, "%s changes table %s, into which no statement inserts", p.all[i].Field, table)
+				return nil, errs.New(errs.Invalid, "%s changes table %s, into which no statement inserts", p.Statements[i].Field, table)
 			}
 		}
 	}

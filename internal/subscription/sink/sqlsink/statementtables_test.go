@@ -24,7 +24,7 @@ func TestStatementTables(t *testing.T) {
 	} {
 		p := &Plan{}
 		for s := range strings.SplitSeq(sql, ";") {
-			p.all = append(p.all, &Statement{SQL: s})
+			p.Statements = append(p.Statements, &Statement{SQL: s})
 		}
 		if got, err := p.statementTables(&Syntax{Dialect: sqllex.Postgres}); strings.Join(got, " ") != want || (err == nil) != (want != "") {
 			t.Errorf("%s: got %q, %v; want %q", sql, got, err, want)

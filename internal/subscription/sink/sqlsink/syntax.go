@@ -112,7 +112,7 @@ func (x *Syntax) Compile(t *resource.Table, at string, withState bool) (*Plan, e
 			c.errorf("columns."+name, "%s", err)
 		}
 	}
-	for _, s := range p.all {
+	for _, s := range p.Statements {
 		field, tokens := strings.TrimPrefix(s.Field, at+"."), x.Scan(s.SQL)
 		first := tokens.At(slices.IndexFunc(tokens, func(t sqllex.Token) bool { return !t.Is("(") }))
 		if !first.Is("insert", "update", "delete", "merge", "with", "select", "replace", "values", "call") {
