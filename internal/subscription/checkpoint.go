@@ -98,6 +98,8 @@ type Hold struct {
 	// Skipped lists the later revisions of an individually parked event's stream that have been skipped, each followed by
 	// a comma. It is set only for a sink with upsert.
 	Skipped string `json:"skipped,omitempty"`
+	// WasParked is set from when a stream is parked until it has caught up, if its replay must not overwrite newer rows.
+	WasParked bool `json:"was_parked,omitempty"`
 	// Newest is set only for a deferred stream. It is the stream's newest revision up to the checkpoint position.
 	Newest uint64 `json:"newest,omitempty"`
 	// Refused marks a change that its source could not capture, so that there is nothing to replay. If Unlisted is set,

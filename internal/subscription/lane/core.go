@@ -315,9 +315,9 @@ func (c *Core) nextDelivery() *Delivery {
 	case oldest != nil:
 		d.items, d.replay = oldest.queue[:1:1], oldest
 	case behind:
-	case c.replayTurn && c.pickReplay(d, mayRetry):
+	case c.replayTurn && !c.needsSample() && c.pickReplay(d, mayRetry):
 	case c.pickFromWindow(d, mayRetry):
-	case !c.replayTurn:
+	default:
 		c.pickReplay(d, mayRetry)
 	}
 	if d.items == nil && !(c.mode.IsTransactional() && c.writes.due(c.now, c.checkpoint.Position.Offset)) {
@@ -348,7 +348,7 @@ func (c *Core) pickFromWindow(d *Delivery, mayRetry bool) bool {
 		}
 	default:
 		if inFlight > 0 && h.timeoutsUntil.After(c.now) { // the next streams in log order may hang too
-			d.items = w.pickUntried(c.settings.Concurrency - inFlight - 1)
+			d.items, d.sample = w.pickUntried(c.settings.Concurrency-inFlight-1), true
 		}
 		if d.items == nil {
 			d.items = w.pick(h.batchSize, c.settings.BatchBytes, mayRetry)

@@ -184,3 +184,21 @@ func TestRetryBetweenOutages(t *testing.T) {
 		t.Errorf("replays: %+v", reads)
 	}
 }
+
+// TestRetryLeavesRequestForSample checks that a retry and the request in log order do not use up a concurrency of 2.
+func TestRetryLeavesRequestForSample(t *testing.T) {
+	for _, turn := range []bool{false, true} {
+		now, set := time.Now(), coreSettings
+		set.Concurrency = 2
+		c := loadedCore(now, set, subscription.Checkpoint{
+			Position: position.Position{Offset: 1}, Holds: map[subscription.HoldKey]subscription.Hold{streamA: {Revision: 1, Offset: 1, Attempts: 1, RetryAt: 1}},
+		})
+		c.Read(now, c.epoch, eventsOf("b", 2), position.Position{Offset: 2})
+		c.Replayed(now, c.Next(now).Streams[0], eventsOf("a", 1), false)
+		c.Read(now, c.epoch, append(eventsOf("c", 3), eventsOf("d", 4)...), position.Position{Offset: 4})
+		c.replayTurn, c.health.timeoutsUntil = turn, now.Add(time.Minute)
+		if got := offsets(c.Next(now).Deliver[0]); got != " 4=d4" {
+			t.Errorf("the last free request has%s", got)
+		}
+	}
+}

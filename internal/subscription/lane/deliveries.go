@@ -26,6 +26,7 @@ type Delivery struct {
 	sentAt      time.Time
 	doubt       string // why the outcome is unknown, if it is
 	retry       bool   // the delivery includes a failing stream
+	sample      bool   // it was selected out of log order after a timeout
 	atomic      bool   // the items are a commit that must not be split
 	skipped     bool   // its first event was skipped while in flight
 }

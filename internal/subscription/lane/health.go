@@ -107,7 +107,8 @@ func (c *Core) handleFailure(d *Delivery, f *subscription.Failure) {
 	if c.mode.Is(Mirror) && len(d.items) > 0 && c.handleMirrorFailure(d, f) {
 		return
 	}
-	if f.Partial && !c.mode.IsStrict() && !c.mode.Is(Mirror) {
+	timedOutAlone := f.Fault == subscription.FaultSize && f.MayBeOutage && d.indivisible()
+	if (f.Partial && !c.mode.IsStrict() || timedOutAlone) && !c.mode.Is(Mirror) {
 		unclear := *f
 		unclear.Fault, f = subscription.FaultUnknown, &unclear
 	}
@@ -376,7 +377,7 @@ func (c *Core) applyErrorPolicy(p subscription.HoldKey, h subscription.Hold) {
 func (c *Core) park(p subscription.HoldKey, h subscription.Hold) {
 	c.makeFinal()
 	c.retries.endReplay(p)
-	h.RetryAt = 0
+	h.RetryAt, h.WasParked = 0, c.mode.guarded
 	c.checkpoint.Holds[p] = h
 	c.counts.Parked++
 	c.writes.changed(c.now)

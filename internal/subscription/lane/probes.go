@@ -36,6 +36,17 @@ func (c *Core) mayRetry() bool {
 	return !c.health.retryFailingAt.After(c.now) && c.deliveries.retries < max(c.health.concurrency/2, 1)
 }
 
+// needsSample reports whether the last free request is reserved for sampling the window after a timeout. Otherwise, the
+// request in log order and the retries could occupy all requests with streams that hang.
+func (c *Core) needsSample() bool {
+	for _, d := range c.deliveries.inFlight {
+		if d.sample {
+			return false
+		}
+	}
+	return len(c.deliveries.inFlight) >= max(c.settings.Concurrency-1, 1) && c.health.timeoutsUntil.After(c.now)
+}
+
 // nextSlot returns when another delivery may start although those in flight use up a reduced concurrency, or zero if it
 // may not. A request counts toward that limit only for WidenAfter, or it would block the lane until it times out.
 func (c *Core) nextSlot() time.Time {

@@ -82,7 +82,7 @@ func advanceHold(c *subscription.Checkpoint, p subscription.HoldKey, last *item)
 	}
 	h := c.Holds[p]
 	v := &last.event.View
-	c.Holds[p] = subscription.Hold{Revision: v.Revision + 1, Offset: v.Offset, Recorded: v.Recorded, RetryAt: h.RetryAt, Newest: h.Newest}
+	c.Holds[p] = subscription.Hold{Revision: v.Revision + 1, Offset: v.Offset, Recorded: v.Recorded, RetryAt: h.RetryAt, Newest: h.Newest, WasParked: h.WasParked}
 }
 
 // releaseHold releases a hold, so that its stream rejoins the window.

@@ -13,6 +13,9 @@ import (
 // In a guarded mode, the worker therefore searches the log for an applied event that a dead letter could overwrite, and
 // the lane refuses the replay if there is one. Dead letters are replayed one at a time, in log order, and nothing else
 // is delivered meanwhile, so that the result of the search stays true.
+//
+// The replay of a parked stream can take long, so other streams continue meanwhile. Every newer event in the log
+// therefore counts as applied.
 
 // AppliedSince describes the events that the sink may have applied after a dead letter.
 type AppliedSince struct {
@@ -49,9 +52,12 @@ func (c *Core) guardedReplay() *replay {
 // Replayed.
 func (c *Core) Superseded(now time.Time, req StreamRead, offset uint64) {
 	if r := c.retries.replayOf(req.HoldKey); req.Epoch == c.epoch && r == req.replay && len(r.queue) > 0 {
-		c.now = now
-		c.parkFailedReplay(&Delivery{items: r.queue, replay: r}, &subscription.Failure{
-			Reason: fmt.Sprintf("not replayed, because it could overwrite what the newer event at offset %d has written; rebuild the table, or skip it", offset),
+		d := &Delivery{items: r.queue, replay: r}
+		if c.now = now; !d.isLate() {
+			c.retries.pointAtFailure(d)
+		}
+		c.parkFailedReplay(d, &subscription.Failure{
+			Reason: fmt.Sprintf("not replayed, because it could overwrite what the newer event at offset %d writes; rebuild the table, or skip it", offset),
 		})
 	}
 }

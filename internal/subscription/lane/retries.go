@@ -3,6 +3,7 @@ package lane
 import (
 	"cmp"
 	"maps"
+	"math"
 	"slices"
 	"time"
 
@@ -58,9 +59,11 @@ func (c *Core) replaysDue() (reads []StreamRead) {
 		if c.reappliesNewer(r.key) {
 			read.UpTo, r.newer = max(h.Offset, c.checkpoint.Reached), map[uint64]*subscription.Event{}
 		}
-		if guarded {
-			read.Applied = &AppliedSince{After: position, UpTo: c.checkpoint.Reached, holds: maps.Clone(q.holds)}
-			read.Applied.After.Offset = h.Offset
+		if guarded || c.mode.guarded && h.WasParked {
+			read.Applied = &AppliedSince{After: position, UpTo: math.MaxUint64}
+			if read.Applied.After.Offset = h.Offset; guarded {
+				read.Applied.UpTo, read.Applied.holds = c.checkpoint.Reached, maps.Clone(q.holds)
+			}
 		}
 		if read.Commit || h.Deferred() {
 			read.After = position

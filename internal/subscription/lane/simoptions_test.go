@@ -176,7 +176,7 @@ func (o *optionSimulation) commitEvents(n int) {
 func (o *optionSimulation) haveOutage() {
 	o.outage = oneOf(o,
 		&simResponse{err: &subscription.Failure{Fault: subscription.FaultSink}},
-		&simResponse{err: &subscription.Failure{Code: "500", MayBeOutage: true}},
+		&simResponse{err: &subscription.Failure{Fault: []subscription.Fault{subscription.FaultUnknown, subscription.FaultSize}[len(o.log)%2], Code: "500", MayBeOutage: true}},
 		&simResponse{err: &subscription.Failure{Code: subscription.CodeNoResponse}, after: simTimeout})
 	o.logf("outage: %v", o.outage.err)
 	for range 1 + o.r.IntN(3) {

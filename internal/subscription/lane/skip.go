@@ -155,7 +155,7 @@ func (c *Core) passHeldEvent(p subscription.HoldKey) {
 		return
 	}
 	h := c.checkpoint.Holds[p]
-	c.checkpoint.Holds[p] = subscription.Hold{Revision: h.Revision + 1, Offset: h.Offset, Recorded: h.Recorded, Newest: h.Newest}
+	c.checkpoint.Holds[p] = subscription.Hold{Revision: h.Revision + 1, Offset: h.Offset, Recorded: h.Recorded, Newest: h.Newest, WasParked: h.WasParked}
 	c.retries.postpone(c.now, p, 0)
 	c.writes.changed(c.now)
 }

@@ -266,6 +266,15 @@ func (m *Subscriptions) newPipeline(s *definition, lane subscription.Lane) (pipe
 	if !one || s.spec.Lanes > 1 || s.spec.Where != "" || len(spec.Types) > len(s.spec.Types) {
 		spec.Where = where
 	}
+	if g := pipeline.guard; g != nil && g.exact && s.spec.Lanes > 1 {
+		g.inLane = where.inLane
+		g.allLanes = &condition{topics: where.topics, all: one, migrator: where.migrator, removals: where.removals}
+		if s.spec.Where != "" { // a compiled expression is not safe for concurrent use
+			if g.allLanes.where, err = m.opts.Compile(string(s.spec.Where)); err != nil {
+				return pipeline, err
+			}
+		}
+	}
 	if s.spec.WithState {
 		pipeline.State = m.opts.State
 	}

@@ -20,8 +20,12 @@ type replayGuard struct {
 	// byRow is set for upserts. The lane applies a stream's own newer events again, so only other streams matter.
 	// Otherwise, the rows are unknown, and any newer event of the same stream counts.
 	byRow bool
-	// keys are the upsert expressions that depend only on the event.
-	keys []*filter.Value
+	// keys are the upsert expressions that depend only on the event. exact is set if there are no others.
+	keys  []*filter.Value
+	exact bool
+	// inLane and allLanes are set if the search includes the shard's other lanes. allLanes selects the events.
+	inLane   func(key []byte) bool
+	allLanes *condition
 }
 
 // guardFor returns the guard for a table mapping, or nil if a replay needs none. t may be nil.
@@ -44,6 +48,7 @@ func guardFor(t *resource.Table, oneTopic bool) *replayGuard {
 			g.keys = append(g.keys, key)
 		}
 	}
+	g.exact = len(g.keys) == len(t.Upsert)
 	return g
 }
 
@@ -78,28 +83,41 @@ func (s *Pipeline) rowOf(e subscription.Event) (row string, ok bool) {
 }
 
 // findOverwritten returns the offset of an applied event that the replayed events could overwrite, or 0 if there is
-// none.
-func (w *worker) findOverwritten(ctx context.Context, req lane.StreamRead, replayed []subscription.Event) (found uint64, err error) {
+// none. For a parked stream, safe is then the number of leading events that overwrite nothing.
+func (w *worker) findOverwritten(ctx context.Context, req lane.StreamRead, replayed []subscription.Event) (found uint64, safe int, err error) {
+	g, isStream := w.pipeline.guard, req.HoldKey.EventRevision == 0
+	if isStream && !g.exact { // its rows are unknown, and its own events are in order
+		return 0, 0, nil
+	}
 	release, err := w.account.budget.acquireReader(ctx)
 	if err != nil {
-		return 0, err
+		return 0, 0, err
 	}
 	defer release()
 	spec := w.pipeline.readSpecFor(math.MaxUint64)
-	spec.Stale = true
-	if w.pipeline.guard.byRow {
-		firstWrite := map[string]uint64{}
-		for _, e := range slices.Backward(replayed) {
+	if spec.Stale = true; g.allLanes != nil {
+		spec.Where = g.allLanes
+	}
+	if g.byRow {
+		firstWrite := map[string]int{}
+		for i, e := range slices.Backward(replayed) {
 			if row, ok := w.pipeline.rowOf(e); ok {
-				firstWrite[row] = e.View.Offset
+				firstWrite[row] = i
 			}
 		}
 		spec.From = event.Point{Kind: event.AtPosition, Position: req.Applied.After}
-		return w.findApplied(ctx, spec, req.Applied, func(e subscription.Event) bool {
+		_, err = w.findApplied(ctx, spec, req.Applied, func(e subscription.Event) bool {
 			row, ok := w.pipeline.rowOf(e)
-			first, written := firstWrite[row]
-			return ok && written && first < e.View.Offset && (string(e.View.Key) != req.HoldKey.Key || string(e.View.Topic) != req.HoldKey.Topic)
+			i, written := firstWrite[row]
+			other := string(e.View.Key) != req.HoldKey.Key || string(e.View.Topic) != req.HoldKey.Topic
+			if ok && written && other && replayed[i].View.Offset < e.View.Offset && (found == 0 || i < safe) {
+				if found = e.View.Offset; isStream {
+					safe = i
+				}
+			}
+			return found != 0 && safe == 0
 		})
+		return found, safe, err
 	}
 	for i := 0; i < len(replayed) && found == 0 && err == nil; i++ {
 		v := &replayed[i].View
@@ -107,18 +125,20 @@ func (w *worker) findOverwritten(ctx context.Context, req lane.StreamRead, repla
 		spec.From = event.Point{Kind: event.Number, Number: v.Revision}
 		found, err = w.findApplied(ctx, spec, req.Applied, func(subscription.Event) bool { return true })
 	}
-	return found, err
+	return found, 0, err
 }
 
 // findApplied returns the offset of the first event of a read that has been applied and matches, or 0 if there is none.
+// The progress of other lanes is unknown, so all of their events count as applied.
 func (w *worker) findApplied(ctx context.Context, spec event.ReadSpec, applied *lane.AppliedSince, matches func(subscription.Event) bool) (found uint64, err error) {
+	inLane := w.pipeline.guard.inLane
 	err = readBatches(ctx, w.log, spec, func(b *event.Batch) (bool, error) {
 		events, err := w.pipeline.copyEvents(b.Events, removalMark{}, nil)
 		for _, e := range events {
-			if e.View.Offset > applied.UpTo {
+			if e.View.Offset > applied.UpTo && inLane == nil {
 				return false, err
 			}
-			if applied.Contains(&e.View) && matches(e) {
+			if (e.View.Offset <= applied.UpTo && applied.Contains(&e.View) || inLane != nil && !inLane(e.View.Key)) && matches(e) {
 				found = e.View.Offset
 				return false, err
 			}

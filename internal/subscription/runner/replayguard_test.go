@@ -17,13 +17,14 @@ import (
 )
 
 // TestReplayDoesNotOverwrite parks the events marked with "!", replays all of them, and checks which ones are applied.
-// An event is written as its stream and its row.
+// An event is written as its stream and its row. Stream z belongs to another lane. The cases named "stream" park streams.
 func TestReplayDoesNotOverwrite(t *testing.T) {
 	statement := func(sql string) *resource.Table {
 		return &resource.Table{Statements: map[string]resource.Statements{"*": {{SQL: sql}}}}
 	}
 	updates, inserts := statement("update t set n = 1"), statement("insert into t (updated_at) values (1)")
 	shared := &resource.Table{Upsert: map[string]resource.Column{"id": {Value: "data.row"}}}
+	byState := &resource.Table{Upsert: map[string]resource.Column{"id": {Value: "state.row"}}}
 	for name, c := range map[string]struct {
 		table           *resource.Table
 		mode            lane.Mode
@@ -38,6 +39,12 @@ func TestReplayDoesNotOverwrite(t *testing.T) {
 		"shared row":                {shared, lane.Upserts, "a1! b1 c2!", "c2", 1},
 		"row of a newer event":      {shared, lane.Upserts, "a1! a2 b2", "", 1},
 		"separate rows":             {shared, lane.Upserts, "a1! a1 b2", "a1 a1", 0},
+		"other lane":                {shared, lane.Upserts, "a1! c2! z1", "c2", 1},
+		"stream with shared row":    {shared, lane.Upserts, "a1! a2 a3 a4 b4 b3", "a1 a2", 1},
+		"stream with newest value":  {shared, lane.Upserts, "a1! b2 a2", "a1 a2", 0},
+		"stream and other lane":     {shared, lane.Upserts, "a1! z1", "", 1},
+		"stream with state key":     {byState, lane.Upserts, "a1! a1 b2", "a1 a1", 0},
+		"stream with statements":    {updates, lane.Rows, "a1! a1 b2", "a1 a1", 0},
 	} {
 		t.Run(name, func(t *testing.T) {
 			testkit.Bubble(t, func(t *testing.T) {
@@ -61,6 +68,13 @@ func TestReplayDoesNotOverwrite(t *testing.T) {
 				}
 				set, pipeline := testSettings, ordersPipeline(Pipeline{TxSink: table, guard: guardFor(c.table, true)})
 				set.Mode, set.OnError, pipeline.Spec.Commits = c.mode.InStrictOrder(), lane.ParkEvent, true
+				if strings.HasPrefix(name, "stream") {
+					set.Mode, set.OnError = c.mode, lane.ParkStream
+				}
+				if g := pipeline.guard; strings.Contains(c.events, "z") {
+					g.inLane, g.allLanes = func(key []byte) bool { return key[0] != 'z' }, &condition{all: true}
+					pipeline.Spec.Where = &condition{all: true, inLane: g.inLane}
+				}
 				if pipeline.reads = func(string) bool { return true }; pipeline.guard != nil {
 					set.Mode = set.Mode.WithGuardedReplays()
 				}

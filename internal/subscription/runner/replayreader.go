@@ -26,7 +26,10 @@ func (w *worker) replay(ctx context.Context, req lane.StreamRead, units *unitRea
 	}
 	var overwritten uint64
 	if err == nil && req.Applied != nil && len(events) > 0 {
-		overwritten, err = w.findOverwritten(ctx, req, events)
+		var safe int
+		if overwritten, safe, err = w.findOverwritten(ctx, req, events); safe > 0 {
+			events, more, overwritten = events[:safe], true, 0
+		}
 	}
 	if errs.Escalate(ctx, err) {
 		return
