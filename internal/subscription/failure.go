@@ -22,7 +22,8 @@ const (
 	FaultEvent
 	// FaultSink means that the sink currently accepts no events. Nothing is parked.
 	FaultSink
-	// FaultSize means that a smaller batch may succeed. For a single event, it is equivalent to FaultEvent.
+	// FaultSize means that a smaller batch may succeed. For a single event, it is equivalent to FaultEvent, or
+	// with MayBeOutage to FaultUnknown.
 	FaultSize
 	// FaultTransient means that a retry should succeed, as after a deadlock or a lost prepared statement. It does not
 	// count as an attempt.
@@ -55,7 +56,8 @@ type Failure struct {
 	RetryAfter time.Duration
 	// TimedOut is set if the sink did not respond in time. It is not sent to peers.
 	TimedOut bool `json:"-"`
-	// MayBeOutage is set for a response that a sink also gives to every event while it is broken, such as status 500.
+	// MayBeOutage is set for a response that a sink also gives to every event while it is broken or overloaded, such as
+	// status 500 or a statement timeout.
 	MayBeOutage bool `json:"-"`
 
 	// The lane sets the remaining fields, and they are not sent to peers.
@@ -86,7 +88,7 @@ func EventFailure(err error) *Failure {
 // EntityFailure classifies the error of a call to an entity.
 func EntityFailure(err error) *Failure {
 	e := errs.As(err)
-	f := &Failure{Code: string(e.Code), Message: e.Message, Category: e.Details["reason"]}
+	f := &Failure{Code: string(e.Code), Message: e.Message, Category: e.Details["reason"], MayBeOutage: e.Code == errs.Unavailable}
 	switch e.Code {
 	case errs.Rejected:
 		f.Fault, f.Code = FaultEvent, e.Details["rejection_code"]

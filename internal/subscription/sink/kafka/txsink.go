@@ -191,7 +191,8 @@ func (l *TxSink) commitFailure(h *laneState, err error, elapsed time.Duration, e
 	case !expired:
 		return err
 	case elapsed > slowTransaction && events > 1:
-		return &subscription.Failure{Fault: subscription.FaultSize, Message: "the Kafka transaction failed after " + elapsed.Round(time.Second).String() + ": " + err.Error()}
+		return &subscription.Failure{Fault: subscription.FaultSize, MayBeOutage: true,
+			Message: "the Kafka transaction failed after " + elapsed.Round(time.Second).String() + ": " + err.Error()}
 	case isFenced(err):
 		h.fencing.fenced = true
 		return subscription.ErrCheckpointConflict

@@ -33,6 +33,14 @@ var faultByCode = map[subscription.Fault][]uint16{
 	},
 }
 
+// outageClasses lists the SQLSTATE classes that can describe the state of the server or the transaction. HY is the class
+// of general errors, and a proxy may send none.
+var outageClasses = []string{"08", "25", "40", "70", "HY", "XA", "\x00\x00"}
+
+// rejections lists the errors in those classes that the event causes: it is too large, no partition accepts it, or a
+// trigger signals an error.
+var rejections = []uint16{1153, 1526, 1644}
+
 // readOnly lists the errors of a read-only server. After a failover, an old connection may still lead to one.
 var readOnly = []uint16{1290, 1792, 1836}
 
@@ -65,6 +73,9 @@ func (d *Dialect) Failure(err error) error {
 	}
 	f.Fault, f.Code = faultOf[dbErr.Number], strconv.Itoa(int(dbErr.Number))
 	f.Message = d.Pool.secrets.Redact(dbErr.Message + d.hint(dbErr))
+	if f.Fault != subscription.FaultEvent && !slices.Contains(rejections, dbErr.Number) {
+		f.MayBeOutage = slices.Contains(outageClasses, string(dbErr.SQLState[:2]))
+	}
 	if dbErr.Number == 1054 && d.plan.DynamicColumns { // a single bad event may name an unknown column
 		f.Fault = subscription.FaultUnknown
 	}

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/jackc/pgx/v5/pgconn"
@@ -28,6 +29,9 @@ var faultByCode = map[string]subscription.Fault{
 	"25006": subscription.FaultSink,
 }
 
+// outageClasses lists the SQLSTATE classes that describe the state of the server or the transaction.
+var outageClasses = []string{"25", "40", "55", "57", "72", "F0", "HV", "XX"}
+
 func faultOf(e *pgconn.PgError) subscription.Fault {
 	if e.Code == "0A000" && e.Routine == "RevalidateCachedQuery" {
 		return subscription.FaultTransient
@@ -50,6 +54,7 @@ func (d *Dialect) Failure(err error) error {
 	if errors.As(err, &dbErr) {
 		f.Fault, f.Code, f.Table, f.Column = faultOf(dbErr), dbErr.Code, dbErr.TableName, dbErr.ColumnName
 		f.Message = d.pool.secrets.Redact(ErrorText(dbErr))
+		f.MayBeOutage = slices.ContainsFunc(outageClasses, func(class string) bool { return strings.HasPrefix(f.Code, class) })
 	}
 	if f.Code == "42703" && d.Plan.DynamicColumns { // a single bad event may name an unknown column
 		f.Fault = subscription.FaultUnknown
@@ -113,9 +118,6 @@ func hasCode(err error, code string) bool {
 // Diagnose identifies the column that rejected a single event, which the server reports for only a few errors. It has
 // the server convert each value separately.
 func (d *Dialect) Diagnose(ctx context.Context, s *Session, w *sqlsink.Work, f *subscription.Failure) {
-	if f.Code == "57014" && w.Events == 1 {
-		f.Fault = subscription.FaultUnknown // the batch cannot shrink, and the server may be slow in general
-	}
 	if f.Fault != subscription.FaultEvent || f.Code == "" || f.Column != "" || w.Events != 1 || w.Batch == nil || len(w.Batch.Touches) == 0 {
 		return
 	}

@@ -26,6 +26,11 @@ func TestFaults(t *testing.T) {
 			}
 		}
 	}
+	for code, want := range map[string]bool{"57014": true, "55006": true, "25P04": true, "XX000": true, "P0001": false, "21000": false, "23505": false} {
+		if f := subscription.AsFailure((&Dialect{pool: &pool{}}).Failure(&pgconn.PgError{Code: code})); f.MayBeOutage != want {
+			t.Errorf("%s may be an outage: %v", code, f.MayBeOutage)
+		}
+	}
 	altered := &pgconn.PgError{Code: "0A000", Routine: "RevalidateCachedQuery"}
 	if got := faultOf(altered); got != subscription.FaultTransient {
 		t.Errorf("a column that was altered is fault %d", got)
