@@ -27,7 +27,31 @@ func partialRow(e *eventwire.View) *capturedRow {
 	return &row
 }
 
-// neededByRow implements shard.CompactionMode.Needs. PostgreSQL omits the large values that an update does not change, so
+// lacksRowKey reports whether a CDC event is about a row that no key identifies. All such rows of a table are one stream.
+func lacksRowKey(e *eventwire.View) bool {
+	_, _, data := eventwire.ViewPayload(e.Event)
+	if string(e.Type) == "gesta.refused" {
+		return bytes.HasPrefix(data, []byte(`{"table":`)) && !bytes.Contains(data, []byte(`"key":{"`))
+	}
+	return bytes.HasPrefix(e.Type, []byte("Row")) && bytes.HasPrefix(data, []byte(`{"key":{},`))
+}
+
+// neededInSegment returns shard.CompactionMode.Needs for the segment that starts at the offset first. Only a truncation
+// supersedes the events of a table without a key. Unless the segment has one, the scan of such a stream ends at the
+// segment's start, so that its history is not read again for each segment.
+func neededInSegment(first uint64) func(*eventwire.View) func(*eventwire.View) bool {
+	var truncated string // the key of the last truncation that was scanned
+	return func(e *eventwire.View) func(*eventwire.View) bool {
+		if string(e.Type) == "TableTruncated" {
+			truncated = string(e.Key)
+		} else if lacksRowKey(e) && (e.Offset >= first || string(e.Key) == truncated) {
+			return func(*eventwire.View) bool { return true }
+		}
+		return neededByRow(e)
+	}
+}
+
+// neededByRow is Needs for a row with a key. PostgreSQL omits the large values that an update does not change, so
 // their only copies are in earlier events. A column may have had another name in those, so an event is dispensable only
 // if it omits all the missing values too.
 func neededByRow(e *eventwire.View) func(*eventwire.View) bool {

@@ -52,6 +52,29 @@ func TestCompactionKeepsUnchangedValues(t *testing.T) {
 	}
 }
 
+// In a shared topic, a table without a key is one stream, whose events are all needed until it is truncated.
+func TestCompactionKeepsTableWithoutKey(t *testing.T) {
+	x, want := newFixture(t), 0
+	for round := range 5 {
+		for i := range 20 {
+			e := &event.Event{ID: fmt.Sprint(round, "-", i), Type: "RowInserted", Data: []byte(`{"key":{},"after":{"n":1}}`)}
+			if want++; round == 3 && i == 10 {
+				e.Type, e.Data, want = "TableTruncated", []byte(`{"table":"public.log"}`), 1
+			} else if round == 1 && i == 19 {
+				e.Type, e.Data = "gesta.refused", []byte(`{"table":"public.log","key":{},"reason":"too large"}`)
+			}
+			x.append(event.NewSystem("rows", "log", event.Expect{}, e, nil))
+		}
+		x.w.Rules["rows"] = Policy{Newest: true, ForcedAt: x.clock.Now().Add(time.Second)}
+		for range 4 {
+			x.round(2 * time.Minute)
+		}
+		if _, got := x.foldRow("log"); got != want {
+			t.Fatalf("round %d: %d events remain, want %d", round, got, want)
+		}
+	}
+}
+
 // foldRow applies the retained events of a row.
 func (x *fixture) foldRow(key string) (row map[string]int, events int) {
 	r, err := x.s.Read(x.t.Context(), event.ReadSpec{Scope: event.ScopeStream, Topic: []byte("rows"), Key: []byte(key)})

@@ -194,8 +194,11 @@ func (c *compactor) due(topic string, r *Policy, e *shard.SegmentStats, waiting 
 	if r.ForcedAt.After(c.tracker.JumpedAt) { // an operator has confirmed the clock since the jump
 		ahead = 0
 	}
-	if e.Segment <= at.segment || age < minAge || r.After > 0 && age-ahead < r.After || waiting.anyBlocks(topic, e) {
+	if c.wakeAtMinAge(r, age); e.Segment <= at.segment || age < minAge || r.After > 0 && age-ahead < r.After || waiting.anyBlocks(topic, e) {
 		return nil
+	}
+	if at.mode != &systemMode && r.Newest {
+		at.mode.Needs = neededInSegment(e.FirstOffset)
 	}
 	return at.mode
 }
@@ -206,7 +209,7 @@ func (r *Policy) mode() *shard.CompactionMode {
 	case r == &systemPolicy:
 		return &systemMode
 	case r.Newest:
-		return &shard.CompactionMode{Newest: true, Needs: neededByRow}
+		return &shard.CompactionMode{Newest: true}
 	}
 	return &shard.CompactionMode{States: event.SnapshotSelector{Type: r.State.Type, Versions: []uint32{r.State.Version}}, Spares: r.Spares}
 }

@@ -68,9 +68,17 @@ func (c *compactor) measureOpen(ctx context.Context, topic string, open *shard.S
 // sealing it.
 func (c *compactor) shouldRoll(open *shard.SegmentStats, has *openUsage, r *Policy, threshold int64) bool {
 	now := c.Clock.Now()
+	c.wakeAtMinAge(r, now.Sub(has.since))
 	quiet, age := now.Sub(has.since) >= max(r.After, minAge), now.Sub(time.Unix(0, open.FirstTime))
 	if has.Bytes >= threshold {
 		return quiet || age >= max(r.After, smallCompactDelay)
 	}
 	return quiet && r.ForcedAt.UnixNano() > open.FirstTime || age >= max(r.After, maxOpenAge)
+}
+
+// wakeAtMinAge schedules a round for when events of the given age reach minAge, if an operator has requested compaction.
+func (c *compactor) wakeAtMinAge(r *Policy, age time.Duration) {
+	if age < minAge && !r.ForcedAt.IsZero() {
+		c.ScheduleRound(minAge - age)
+	}
 }
