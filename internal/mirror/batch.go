@@ -43,6 +43,8 @@ type effect struct {
 	// added, removed and last are used for a table without a key. last is the position of its last event.
 	added, removed []tabledef.Row
 	last           position
+	// origins holds, for each row of added, the index in removed of the stored row that it replaces, or -1.
+	origins []int
 
 	obstacles obstacles
 }

@@ -245,7 +245,7 @@ var errNoBefore = errors.New("the table has no key, and the event lacks the old 
 
 // mergeKeyless treats the table as a multiset of rows.
 func (m *merger) mergeKeyless(e rowEvent) error {
-	after, before := m.newRow(), tabledef.Row(nil)
+	after, before, origin := m.newRow(), tabledef.Row(nil), -1
 	p, err := m.binding.parse(e.View.Event, after)
 	if err != nil {
 		return err
@@ -254,7 +254,7 @@ func (m *merger) mergeKeyless(e rowEvent) error {
 		if before, err = m.oldRow(e, p); before == nil {
 			return err
 		}
-		m.remove(before)
+		origin = m.remove(before)
 	}
 	if e.is(typeDeleted) {
 		return nil
@@ -263,7 +263,7 @@ func (m *merger) mergeKeyless(e rowEvent) error {
 		return errMalformed
 	}
 	fillUnchanged(after, before)
-	m.added = append(m.added, nullUnchanged(after))
+	m.added, m.origins = append(m.added, nullUnchanged(after)), append(m.origins, origin)
 	return nil
 }
 
@@ -287,8 +287,8 @@ func (m *merger) oldRow(e rowEvent, p payload) (tabledef.Row, error) {
 	return nullUnchanged(row), nil
 }
 
-// remove cancels an equal row that the batch has added, or else deletes a stored one.
-func (m *merger) remove(row tabledef.Row) {
+// remove cancels an equal row that the batch has added, or else deletes a stored one. It returns the row's origin.
+func (m *merger) remove(row tabledef.Row) (origin int) {
 	for ; m.indexed < len(m.added); m.indexed++ {
 		values := string(appendIdentity(m.identity[:0], m.added[m.indexed]))
 		m.byValues[values] = append(m.byValues[values], m.indexed)
@@ -296,9 +296,10 @@ func (m *merger) remove(row tabledef.Row) {
 	m.identity = appendIdentity(m.identity[:0], row)
 	if equal := m.byValues[string(m.identity)]; len(equal) > 0 {
 		m.added[equal[0]], m.byValues[string(m.identity)] = nil, equal[1:]
-		return
+		return m.origins[equal[0]]
 	}
 	m.removed = append(m.removed, row)
+	return len(m.removed) - 1
 }
 
 // nullUnchanged replaces the unchanged values of a row with NULL, in place.

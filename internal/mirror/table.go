@@ -84,6 +84,7 @@ type Rows struct {
 	// New is a hint that most likely none of the rows exists yet.
 	New bool
 	// Exact makes Delete keep a row whose key is equal but spelled differently, such as A for a, or 7.00 for 7.0.
+	// It makes Read match rows as DeleteOne does.
 	Exact bool
 }
 

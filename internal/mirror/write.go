@@ -81,9 +81,7 @@ func (w *writer[C]) run() error {
 
 func (w *writer[C]) plan() error {
 	if w.keys == 0 {
-		added := slices.DeleteFunc(slices.Clone(w.added), func(row tabledef.Row) bool { return row == nil })
-		w.deletes = append(w.deletes, operation[C]{w.dialect.DeleteOne, w.rows(w.fields, w.removed)})
-		return w.insert(w.fields, added)
+		return w.planKeyless()
 	}
 	var deleted, replaced []tabledef.Row
 	complete := make([]tabledef.Row, 0, len(w.changes))
@@ -121,6 +119,65 @@ func (w *writer[C]) plan() error {
 	r.New = !w.updates
 	w.writes = append(w.writes, operation[C]{w.dialect.Upsert, r})
 	return w.inspect(r)
+}
+
+// planKeyless plans the changes of a table without a key. An updated row is replaced together with the values of the
+// columns that only the target has, which also tell it from its duplicates.
+func (w *writer[C]) planKeyless() error {
+	extra, err := w.readExtra()
+	if err != nil {
+		return err
+	}
+	added, removed := slices.Clone(w.added), slices.Clone(w.removed)
+	var before, after []tabledef.Row
+	for i, origin := range w.origins {
+		if values := extra[i]; values != nil {
+			before, after = append(before, slices.Concat(removed[origin], values)), append(after, slices.Concat(added[i], values))
+			added[i], removed[origin] = nil, nil
+		}
+	}
+	all, isNil := slices.Concat(w.fields, w.extra), func(row tabledef.Row) bool { return row == nil }
+	w.deletes = []operation[C]{{w.dialect.DeleteOne, w.rows(all, before)}, {w.dialect.DeleteOne, w.rows(w.fields, slices.DeleteFunc(removed, isNil))}}
+	if err := w.insert(all, after); err != nil {
+		return err
+	}
+	return w.insert(w.fields, slices.DeleteFunc(added, isNil))
+}
+
+// readExtra assigns a stored row to each update of a table without a key. It returns the values of its extra columns,
+// by the index in added.
+func (w *writer[C]) readExtra() (map[int]tabledef.Row, error) {
+	keys := &Rows{Table: w.table, Engine: w.engine, Columns: w.fields, Keys: len(w.fields), Exact: true}
+	var waiting [][]int // by key, the updates that have no row yet
+	byValues := map[string]int{}
+	for i, origin := range w.origins {
+		if origin < 0 || w.added[i] == nil || len(w.extra) == 0 || w.clear {
+			continue
+		}
+		values := string(appendIdentity(nil, w.removed[origin]))
+		if _, seen := byValues[values]; !seen {
+			byValues[values], keys.Values, waiting = len(waiting), append(keys.Values, w.removed[origin]), append(waiting, nil)
+		}
+		waiting[byValues[values]] = append(waiting[byValues[values]], i)
+	}
+	if waiting == nil {
+		return nil, nil
+	}
+	q := &Query{Table: w.table, Engine: w.engine, Columns: slices.Concat(w.fields, w.extra), Keys: keys, Lock: true}
+	// Different source values can be equal in the target, so several keys can select the same copies of a row.
+	extra, assigned, found := map[int]tabledef.Row{}, map[string]int{}, map[string]int{}
+	err := w.dialect.Read(w.ctx, w.conn, q, func(key int, row tabledef.Row) error {
+		if len(waiting[key]) > 0 {
+			content := string(appendIdentity(nil, row))
+			pair := fmt.Sprint(key, " ", content)
+			if found[pair]++; found[pair] > assigned[content] {
+				assigned[content]++
+				extra[waiting[key][0]], waiting[key] = cloneRow(row[len(w.fields):]), waiting[key][1:]
+			}
+		}
+		return nil
+	})
+	return extra, w.explain(keys, err)
 }
 
 // insert plans an insertion. It leaves out the key columns that the target computes.

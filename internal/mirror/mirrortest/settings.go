@@ -22,6 +22,20 @@ func testAlteredTarget(db *Database) {
 	db.Expect("select id, n, own from t order by id", "1 | 3 | 7; 2 | 1 | 7")
 }
 
+func testAlteredTargetWithoutKey(db *Database) {
+	w, t := db.Mirror(defaults), Define("t", 0, Column("n", Integer))
+	update := func(from, to string) Event { return Change(t, "RowUpdated", []string{from}, []string{to}) }
+	w.Write(Defined(t), Read(t, "1"), Read(t, "2"), Read(t, "null"))
+	db.Exec("alter table t add column own integer")
+	db.Exec("alter table t add column ratio float")
+	db.Exec("update t set own = coalesce(n, 3) * 10, ratio = 0.1")
+	w.Write(update("1", "9"), update("2", "1"), update("9", "2"), update("null", "2"), update("8", "7"))
+	db.Expect("select n, coalesce(own, 0) from t order by 2", "7 | 0; 2 | 10; 1 | 20; 2 | 30")
+	w.Write(update("2", "4")) // either of the duplicates
+	w.Write(update("2", "4"), Deleted(t, "7"))
+	db.Expect("select n, own from t where ratio > 0 or own is null order by own", "4 | 10; 1 | 20; 4 | 30")
+}
+
 func testInitialValues(db *Database) {
 	w := db.Mirror(defaults)
 	for point, crashed := 1, true; crashed; point++ {

@@ -32,6 +32,7 @@ func Run(t *testing.T, fresh func(*testing.T) *Database) {
 		{"RecreatedSource", testRecreatedSource},
 		{"CrashAtEveryStep", testCrashAtEveryStep},
 		{"AlteredTarget", testAlteredTarget},
+		{"AlteredTargetWithoutKey", testAlteredTargetWithoutKey},
 		{"InitialValues", testInitialValues},
 		{"RenamedTable", testRenamedTable},
 		{"Casts", testCasts},

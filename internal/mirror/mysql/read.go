@@ -55,7 +55,7 @@ func groups(s *sink.Session, rows []literalRow, n int) iter.Seq2[int, []literalR
 // anyKey returns the condition that a row has one of the given keys.
 func anyKey(key []mirror.Field, rows []literalRow) string {
 	var condition []byte
-	if t := typeOf(key[0].Column); len(key) == 1 && !t.needsExactComparison() && !t.IsOpaque() {
+	if t := typeOf(key[0].Column); len(key) == 1 && key[0].NotNull && t.Name != "json" && !t.needsExactComparison() && !t.IsOpaque() {
 		condition = append(condition, sink.Quote(key[0].Name)+" in ("...)
 		for _, row := range rows {
 			condition = append(append(condition, row.values[0]...), ',')

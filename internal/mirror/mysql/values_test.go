@@ -156,7 +156,9 @@ func TestMirrorValuesRoundTrip(t *testing.T) {
 				own.Columns = append(own.Columns, mirror.Field{Column: f.Column})
 			}
 			saved := x.read(own)
-			x.exec("delete from " + def.Name)
+			own.Keys = 0
+			x.must(x.commit(func(s *sink.Session) error { return x.d.DeleteOne(t.Context(), s, withValues(own, saved...)) }))
+			expectRows(t, x.read(keyed), nil)
 			x.must(x.insert(own, saved...))
 			expectRows(t, x.read(keyed), rows)
 		}

@@ -17,7 +17,12 @@ func selectRows(q *mirror.Query) (sink.Query, error) {
 	columns := expand(q.Columns, "t.{name}", ", ")
 	if q.Keys != nil {
 		from, params, err := rowParams(q.Keys)
-		sql := fmt.Sprintf("select n.i - 1, %s from %s join %s t on %s", columns, from, only(q.Table), sameKey(q.Keys))
+		match := sameKey(q.Keys)
+		if q.Keys.Exact {
+			match = fmt.Sprintf(`row(%s)::text collate "C" = row(%s)::text collate "C"`,
+				expand(q.Keys.Columns, "t.{name}", ", "), expand(q.Keys.Columns, "{stored}", ", "))
+		}
+		sql := fmt.Sprintf("select n.i - 1, %s from %s join %s t on %s", columns, from, only(q.Table), match)
 		if q.Lock {
 			sql += " for no key update of t"
 		}
