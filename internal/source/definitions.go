@@ -7,7 +7,6 @@ import (
 	"slices"
 	"strings"
 	"sync"
-	"time"
 
 	"github.com/gesta-db/gesta/api/eventwire"
 	"github.com/gesta-db/gesta/internal/base/errs"
@@ -146,20 +145,15 @@ func definitionsSize(tables []*tabledef.Table) (n int) {
 	return n
 }
 
-// featureTimeout limits the wait for the cluster's feature level.
-const featureTimeout = 10 * time.Second
-
 // definitionsSuffice implements Environment.DefinitionsSuffice. Only mirrors apply definitions to existing rows.
-func (m *Sources) definitionsSuffice(topic string) bool {
+func (m *Sources) definitionsSuffice(topic string, filled bool) bool {
 	for _, kind := range []string{resource.KindSubscription, resource.KindSource, resource.KindView} {
 		all, _, _ := m.opts.Resources(kind)
 		if slices.ContainsFunc(all, func(r resource.Resource) bool { return needsRows(&r, topic) }) {
 			return false
 		}
 	}
-	ctx, cancel := context.WithTimeout(context.Background(), featureTimeout)
-	defer cancel()
-	return m.opts.AllowInitialValues != nil && m.opts.AllowInitialValues(ctx) == nil
+	return !filled || m.opts.InitialValues != nil && m.opts.InitialValues()
 }
 
 // needsRows reports whether a resource other than a mirror may read a topic.

@@ -43,6 +43,9 @@ func (r *run) addMirror(ctx context.Context, argument string) {
 		m.db = r.acquire(engine)
 	}
 	sink, location := m.db.sink()
+	if !r.hasConsumer() { // reach the feature level at which a default needs no snapshot
+		location += fmt.Sprintf(", tables: {%s: {name: %[1]s}}", probeTable)
+	}
 	err := r.applyResource(ctx, fmt.Sprintf(`{kind: subscription, name: %s, topic: "%s*", to: {%s: {%s, mirror: true, allow_drop: %t}}}`,
 		engine, topicPrefix, sink, location, allowDrop))
 	if err != nil && !r.ended() {

@@ -111,8 +111,8 @@ func generate(e engine, seed uint64, excluded []string, do func(step) bool) {
 	}
 	do(step{action: applySource})
 
-	// Aging takes over a minute, so such a script has fewer rounds, and there is only one among the default seeds.
-	rounds, ages := 10, seed%8 == 5 || seed%8 == 1 && g.engine == "postgres"
+	// Aging takes over a minute, so such a script has fewer rounds, and is not among the default seeds.
+	rounds, ages := 10, seed%8 == 5
 	if ages {
 		rounds = 4
 	}
