@@ -38,10 +38,8 @@ func (n *Node) newSources(o *options) *source.Sources {
 			s, _ := group.Shard(number)
 			return n.backups.Covered(repository.ChainID{Shard: number, History: s.History})
 		},
-		AllowInitialValues: func(ctx context.Context) error {
-			return group.RequireFeatureLevel(ctx, meta.FeatureViews, "following a schema change without a snapshot")
-		},
-		Cluster: func() string { return event.OriginalCluster(n.dataDir.Identity().ClusterID) }, Logger: n.log.With("part", "capture"),
+		InitialValues: func() bool { return group.FeatureLevel() >= meta.FeatureViews },
+		Cluster:       func() string { return event.OriginalCluster(n.dataDir.Identity().ClusterID) }, Logger: n.log.With("part", "capture"),
 		Validate: schemas.Validate, Encode: schemas.EncodeData, JSON: schemas.Data, SchemaView: func() event.SchemaView { return schemas.View() },
 	})
 }
