@@ -127,6 +127,7 @@ func (s *Server) applyOnce(
 	}
 	s.noteTopics(all, effects, resp)
 	s.noteViews(ctx, all, effects, resp)
+	s.noteCapturedTables(ctx, all, effects, resp)
 	noteEmptyScopes(all, resp)
 	s.noteKafkaLoops(effects, resp)
 	if err := s.checkAccessRules(ctx, effects, resp, opts); err != nil {

@@ -123,9 +123,9 @@ func erasedWith(copies []derivedCopy, e *eraseResult) (holders []Holder) {
 }
 
 // holders returns, for each erasure of a topic, the former derived topics that have or had a copy of its events, and
-// the derived topics in which it may remove other events too.
+// the derived topics in which it may remove other events too. It includes the result of renamedCopies.
 func (l *Lineage) holders(ctx context.Context, input string, erasures []eraseResult) [][]Holder {
-	all := make([][]Holder, len(erasures))
+	all := l.renamedCopies(ctx, input, erasures)
 	if len(erasures) == 0 {
 		return all
 	}

@@ -11,6 +11,7 @@ import (
 	"github.com/gesta-db/gesta/api/position"
 	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/event"
+	"github.com/gesta-db/gesta/internal/mirror/tabledef"
 	"github.com/gesta-db/gesta/internal/resource"
 )
 
@@ -22,6 +23,8 @@ type Lineage struct {
 	Topics  func() []string
 	// Read reads from any shard.
 	Read func(ctx context.Context, spec event.ReadSpec) (event.Reader, error)
+	// Definitions returns the retained definitions of the captured tables in a shard.
+	Definitions func(ctx context.Context, shard uint32) ([]*tabledef.Table, error)
 	// InputOf returns the position of the input of the derived event with the given ID.
 	InputOf func(id string) (position.Position, bool)
 }
