@@ -17,6 +17,7 @@ import (
 	"github.com/gesta-db/gesta/internal/base/text/suggest"
 	"github.com/gesta-db/gesta/internal/base/text/yamltext"
 	"github.com/gesta-db/gesta/internal/event"
+	"github.com/gesta-db/gesta/internal/mirror/tabledef"
 	"github.com/gesta-db/gesta/internal/resource"
 	"github.com/gesta-db/gesta/internal/server/admin"
 )
@@ -53,6 +54,8 @@ type Options struct {
 	Store  Store
 	Log    Log
 	Access Authorizer
+	// Definitions returns the retained definitions of the captured tables in a shard. It may be nil.
+	Definitions func(ctx context.Context, shard uint32) ([]*tabledef.Table, error)
 	// AuthorizeExternal returns an error if the caller may not apply resources that connect to external systems.
 	AuthorizeExternal func(caller admin.Caller) error
 	// CheckRules validates the resulting access rules, and returns notes for the applied ones. Unless force is set, it

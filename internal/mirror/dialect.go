@@ -16,9 +16,9 @@ type Dialect[C sqlsink.Conn] interface {
 	Records[C]
 	Schema[C]
 	Data[C]
-	// CheckMirror verifies that the user may create gesta_cursors and gesta_tables, or that they exist. No transaction
-	// is open, and the call leaves nothing behind.
-	CheckMirror(ctx context.Context, c C) error
+	// CheckMirror verifies that the user may create gesta_cursors and gesta_tables, or that they exist, and that
+	// the database has the given types. No transaction is open, and the call leaves nothing behind.
+	CheckMirror(ctx context.Context, c C, types ...string) error
 	// ConnectReader returns a connection on which Naming, ReadRecords, Describe and Read work without LockCheckpoint,
 	// and without blocking writers.
 	ConnectReader(ctx context.Context) (C, error)

@@ -1,6 +1,7 @@
 package mirror
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"maps"
@@ -302,9 +303,9 @@ func (l *lane[C]) publishFailures() {
 	if l.settingsFailure != nil {
 		failed = append(failed, subscription.PostponedChange{Table: subscription.AsFailure(l.settingsFailure).Table, Cause: l.settingsFailure})
 	}
-	for m := range l.unfinished {
-		if m.failure != nil {
-			failed = append(failed, subscription.PostponedChange{Table: m.Name.String(), Cause: m.failure})
+	for _, m := range l.tables {
+		if cause := cmp.Or(m.checkPartialRows(), m.failure); cause != nil {
+			failed = append(failed, subscription.PostponedChange{Table: m.Name.String(), Cause: cause})
 		}
 	}
 	if len(failed) == 0 {

@@ -18,6 +18,8 @@ type change struct {
 	// deleted is set if the stored row must be deleted, and exists if the row exists after the batch. moved is set if
 	// origin is the key of another row.
 	deleted, exists, moved bool
+	// missing is set if no stored row has the unchanged values.
+	missing bool
 }
 
 // mergeEarly merges the tables whose layouts are likely to be known, while the database is busy.

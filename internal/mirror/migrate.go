@@ -101,7 +101,7 @@ func (m *migration[C]) run() error {
 		m.dropColumns, m.renameColumns, m.addColumns, m.alterColumns, m.fillColumns, m.addKey,
 	} {
 		if err := phase(); err != nil {
-			return err
+			return m.explainCast(err)
 		}
 	}
 	m.Incomplete, m.MustRekey, m.MustFill = false, false, nil
@@ -219,6 +219,9 @@ func (m *migration[C]) clear() error {
 		return err
 	}
 	m.MustClear = false
+	for _, l := range m.Columns {
+		l.Partial = nil
+	}
 	return m.lane.dialect.Clear(m.ctx, m.conn, m.table)
 }
 

@@ -102,6 +102,9 @@ func (m *migration[C]) addColumns() error {
 			continue
 		}
 		existing, err := m.vacate(c.Name)
+		if existing != nil && !existing.Generated && !c.NotNull && c.Initial == "" && slices.Contains(m.MustFill, c.ID) {
+			err = m.checkEmpty(existing)
+		}
 		if err != nil {
 			return err
 		}
@@ -117,6 +120,18 @@ func (m *migration[C]) addColumns() error {
 		l.Adding = false
 	}
 	return m.dropColumns()
+}
+
+// checkEmpty fails if a column of the target has values, which would pass for those of the source's new column.
+func (m *migration[C]) checkEmpty(c *Column) error {
+	q := &Query{Table: m.table, Engine: m.Definition.Engine, Columns: []Field{{Column: c}}}
+	return m.lane.dialect.Read(m.ctx, m.conn, q, func(_ int, row tabledef.Row) error {
+		if row[0] == nil {
+			return nil
+		}
+		return blockedFailure(m.Name.String(), c.Name, "column %s cannot be added to table %s, because the target has its own "+
+			"column with that name; rename or drop that column, or set it to NULL", c.Name, m.Name)
+	})
 }
 
 // alterColumns follows changes of type and nullability. A constraint is only noted here, and added by addPendingNotNull.

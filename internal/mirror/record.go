@@ -44,7 +44,7 @@ type record struct {
 	Incomplete bool `json:"incomplete,omitempty"`
 	MustClear  bool `json:"must_clear,omitempty"`
 	MustRekey  bool `json:"must_rekey,omitempty"`
-	// MustFill lists the IDs of the new columns whose initial value the rows have yet to receive.
+	// MustFill lists the IDs of the new columns. The rows have yet to receive their initial values, if any.
 	MustFill []int `json:"must_fill,omitempty"`
 
 	Columns []*link `json:"columns"`
@@ -75,6 +75,8 @@ type link struct {
 	Renaming string `json:"renaming,omitempty"`
 	// AwaitsNotNull is set if the column must become NOT NULL as soon as its values allow it.
 	AwaitsNotNull bool `json:"awaits_not_null,omitempty"`
+	// Partial holds the hashed keys of rows that have NULL in the column, because their events omit its unchanged value.
+	Partial []uint32 `json:"partial,omitempty"`
 }
 
 // position orders events. The time comes first, because offsets are reused after a forced recovery.
@@ -161,7 +163,7 @@ func (r *record) advance(def *tabledef.Table, at position) {
 		r.discardBefore(at)
 	} else {
 		for _, c := range def.Columns {
-			if c.ID > old.LastID && c.Initial != "" {
+			if c.ID > old.LastID {
 				r.MustFill = append(r.MustFill, c.ID)
 			}
 		}

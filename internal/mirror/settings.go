@@ -5,6 +5,7 @@ import (
 	"errors"
 	"maps"
 	"slices"
+	"strings"
 
 	"github.com/gesta-db/gesta/internal/subscription"
 )
@@ -91,6 +92,20 @@ func (m *migration[C]) moveRecord(to Name) error {
 	}
 	m.Name, m.Renaming = to, Name{}
 	return m.save()
+}
+
+// explainCast names the cast whose type the database quotes in an error. It returns other errors unchanged.
+func (m *migration[C]) explainCast(err error) error {
+	f := subscription.AsFailure(m.lane.dialect.Failure(err))
+	for _, c := range m.Definition.Columns {
+		name := typeName(m.castOf(&c))
+		if name != "" && f.Code != "" && (strings.Contains(f.Message, `"`+name+`"`) || strings.Contains(f.Message, "'"+name)) {
+			f.Table, f.Column = m.Name.String(), c.Name
+			f.Message += "; correct the cast to " + m.castOf(&c) + " in the subscription's tables field"
+			return f
+		}
+	}
+	return err
 }
 
 // checkCasts fails if the subscription casts a column that a table does not have.

@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
+	"slices"
 	"sync"
 
 	"github.com/gesta-db/gesta/internal/resource"
@@ -38,7 +40,18 @@ func New[C sqlsink.Conn](settings *resource.Table, dialect Dialect[C]) *Sink[C] 
 
 // Reach validates the subscription against the database. It leaves nothing behind.
 func (s *Sink[C]) Reach(ctx context.Context) error {
-	return s.WithConn(ctx, func(c C) error { return s.dialect.CheckMirror(ctx, c) })
+	var types []string
+	for _, table := range s.settings {
+		types = slices.AppendSeq(types, maps.Values(table.Cast))
+	}
+	if err := s.WithConn(ctx, func(c C) error { return s.dialect.CheckMirror(ctx, c) }); err != nil || types == nil {
+		return err
+	}
+	err := s.WithConn(ctx, func(c C) error { return s.dialect.CheckMirror(ctx, c, types...) })
+	if err != nil {
+		return fmt.Errorf("cannot use a cast in the tables field: %w", err)
+	}
+	return nil
 }
 
 // Postponed returns the schema changes of a lane that have failed and will be retried, ordered by table.

@@ -1,6 +1,7 @@
 package mirror
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -38,8 +39,8 @@ func (l *lane[C]) write(ctx context.Context, c C, b *batch) error {
 		if err := w.run(); err != nil {
 			return err
 		}
-		if w.keys == 0 && w.last != (position{}) {
-			w.Applied = w.last
+		if w.keys == 0 && w.last != (position{}) || w.trackPartialRows() {
+			w.Applied = cmp.Or(w.last, w.Applied)
 			if err := l.save(ctx, c, w.record); err != nil {
 				return err
 			}
@@ -260,8 +261,8 @@ func (w *writer[C]) planPartial(s *shape) (missing []tabledef.Row, err error) {
 	}
 	var found []tabledef.Row
 	for n, c := range s.changes {
-		switch {
-		case stored[n] == nil:
+		switch c.missing = stored[n] == nil; {
+		case c.missing:
 			missing = append(missing, nullUnchanged(slices.Clone(c.values)))
 		case !s.reinsert:
 			found = append(found, c.values)
@@ -322,6 +323,9 @@ func (t *tableBatch) explain(r *Rows, err error) error {
 	row, column := "a row", r.Columns[invalid.Column].Name
 	if key != nil {
 		row = "the row with " + strings.Join(key, ", ")
+	}
+	if l := t.linkTo(column); l != nil && l.Cast != "" {
+		row += " under the cast to " + l.Cast + " in the subscription's tables field"
 	}
 	return rejectedFailure(t.Name.String(), column, "cannot store the value of %s: %s", row, invalid.Reason)
 }

@@ -38,7 +38,7 @@ const (
 	HolderRemovedNode  = "removed_node"
 	HolderSubscription = "subscription"
 	HolderSource       = "source"
-	HolderTopic        = "topic" // a derived topic to which no source propagates erasures
+	HolderTopic        = "topic" // a topic with copies to which no source propagates erasures
 	HolderSink         = "sink"  // an earlier destination of a subscription
 	HolderBackup       = "backup"
 	HolderFile         = "file" // a SQLite file
@@ -169,9 +169,9 @@ func (s *Erasures) Erase(ctx context.Context, q *gestav1.EraseRequest) (*gestav1
 	if err := s.eraseExpired(ctx, all); err != nil {
 		return nil, err
 	}
-	a := &gestav1.EraseResponse{}
+	a, renamed := &gestav1.EraseResponse{}, s.o.Lineage.renamedCopies(ctx, q.GetTopic(), all)
 	for i := range all {
-		a.Erasures = append(a.Erasures, erasureMessage(&all[i], "", erasedWith(copies, &all[i])))
+		a.Erasures = append(a.Erasures, erasureMessage(&all[i], "", append(erasedWith(copies, &all[i]), renamed[i]...)))
 	}
 	return a, nil
 }

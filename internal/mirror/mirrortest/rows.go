@@ -3,6 +3,7 @@ package mirrortest
 import (
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/gesta-db/gesta/internal/mirror/tabledef"
 	"github.com/gesta-db/gesta/internal/subscription"
@@ -36,7 +37,14 @@ func testUnchangedValues(db *Database) {
 	w := db.Mirror(defaults)
 	w.Write(Defined(t), Read(t, "1", "1", `"\\x00ff"`))
 	w.Write(Updated(t, "1", "2", Unchanged), Updated(t, "2", "2", Unchanged)) // row 2 precedes its snapshot
+	w.must(w.Load())
+	if got := w.Sink.Postponed(w.Lane); len(got) != 1 || !strings.Contains(got[0].Cause.Error(), "resync") {
+		db.T.Fatalf("the status is %v, want the row that lacks a value", got)
+	}
 	w.Write(Read(t, "2", Unchanged, `"\\x"`))
+	if got := w.Sink.Postponed(w.Lane); len(got) != 0 {
+		db.T.Fatalf("the status is %v after the snapshot", got)
+	}
 	w.Expect(t, `1, 2, "\\x00ff"`, `2, 2, "\\x"`)
 	w.ExpectColumns(t, "id!, n, big!")
 	w.Write(Deleted(t, "1"), Inserted(t, "3", "3", Unchanged))
@@ -108,4 +116,6 @@ func testExistingTable(db *Database) {
 	w.ExpectFailure(subscription.FaultSink, "own", Defined(Next(t, func(t *tabledef.Table) { t.Columns[2].Name = "own" })))
 	w.ExpectFailure(subscription.FaultSink, "", Defined(Define("unkeyed", 1, Column("id", Integer))))
 	db.Expect("select count(*) from seats", "3")
+	added := Next(t, func(t *tabledef.Table) { t.Columns = append(t.Columns, Column("own", Text)) })
+	w.ExpectFailure(subscription.FaultSink, "own", Defined(added))
 }

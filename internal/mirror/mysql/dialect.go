@@ -165,13 +165,16 @@ func (d *dialect) missingDDL(ctx context.Context, s *sink.Session) ([]string, er
 }
 
 // CheckMirror has the server prepare the statements that create the internal tables.
-func (d *dialect) CheckMirror(ctx context.Context, s *sink.Session) error {
+func (d *dialect) CheckMirror(ctx context.Context, s *sink.Session, types ...string) error {
 	if err := s.Run(ctx, d.Pool.BeginSQL+"rollback"); err != nil {
 		return err
 	}
 	statements, err := d.missingDDL(ctx, s)
 	if err != nil {
 		return err
+	}
+	for _, t := range types {
+		statements = append(statements, "create table "+d.Qualified("gesta_check")+" (c "+t+")")
 	}
 	return s.PrepareAll(ctx, statements)
 }

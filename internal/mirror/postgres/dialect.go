@@ -143,7 +143,7 @@ func (d *dialect) CreateRecords(ctx context.Context, s *sink.Session) error {
 
 // CheckMirror creates the missing internal tables in a transaction that is never committed. Unless no_create is set, it
 // also tries to create another table.
-func (d *dialect) CheckMirror(ctx context.Context, s *sink.Session) error {
+func (d *dialect) CheckMirror(ctx context.Context, s *sink.Session, types ...string) error {
 	s.Queue(sink.Begin()...)
 	have, err := s.Flush(ctx, d.InternalTablesQuery())
 	if err != nil {
@@ -158,6 +158,9 @@ func (d *dialect) CheckMirror(ctx context.Context, s *sink.Session) error {
 	}
 	if !d.Plan.NoCreate {
 		s.Queue(sink.Query{SQL: "create table gesta_check ()"})
+	}
+	for _, t := range types {
+		s.Queue(sink.Query{SQL: "select null::" + t})
 	}
 	s.Queue(sink.Query{SQL: "update gesta_cursors set counter = counter where false"})
 	return d.AddGrantHint(exec(ctx, s, "update gesta_tables set record = record where false"))

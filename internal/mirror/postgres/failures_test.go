@@ -1,6 +1,7 @@
 package postgres
 
 import (
+	"context"
 	"strings"
 	"testing"
 
@@ -31,5 +32,22 @@ func TestConstraintViolationDoesNotQuoteTheRow(t *testing.T) {
 	f := db.Mirror(resource.Table{}).ExpectFailure(subscription.FaultEvent, "mine", mt.Defined(def), mt.Read(def, "1", `"hunter2"`))
 	if strings.Contains(f.Error(), "hunter2") {
 		t.Error(f)
+	}
+}
+
+func TestFailuresNameTheCast(t *testing.T) {
+	db, def := mirrorDatabase(t), mt.Define("t", 1, mt.Column("id", mt.Integer), mt.Column("v", mt.Text))
+	cast := func(to string) *mt.Worker {
+		return db.Mirror(resource.Table{Tables: map[string]resource.MirroredTable{"t": {Cast: map[string]string{"v": to}}}})
+	}
+	w := cast("nosuchtype")
+	for _, err := range []error{
+		w.Sink.(interface{ Reach(context.Context) error }).Reach(t.Context()),
+		w.ExpectFailure(subscription.FaultSink, "v", mt.Defined(def)),
+		cast("integer").ExpectFailure(subscription.FaultEvent, "v", mt.Defined(def), mt.Read(def, "1", `"x"`)),
+	} {
+		if err == nil || !strings.Contains(err.Error(), "cast") {
+			t.Errorf("got %v, want an error that names the cast", err)
+		}
 	}
 }

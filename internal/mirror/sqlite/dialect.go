@@ -42,7 +42,7 @@ type dialect struct{ *sink.Dialect }
 const recordsDDL = "create table if not exists gesta_tables (name text not null primary key, record text not null) strict"
 
 // CheckMirror creates the internal tables in a transaction that is never committed.
-func (dialect) CheckMirror(ctx context.Context, s *sink.Session) error {
+func (dialect) CheckMirror(ctx context.Context, s *sink.Session, _ ...string) error {
 	if err := s.Begin(ctx); err != nil {
 		return err
 	}

@@ -51,7 +51,7 @@ func (w *worker) checkPostponed() {
 	current := mirror.Postponed(w.pipeline.Lane)
 	for _, c := range current {
 		if !slices.ContainsFunc(w.postponed, func(known subscription.PostponedChange) bool { return known.Table == c.Table }) {
-			w.logger.Warn("failed to complete a schema change in the target; see `gesta subscriptions describe`",
+			w.logger.Warn("a table in the target is incomplete; see `gesta subscriptions describe`",
 				"table", c.Table, "code", subscription.AsFailure(c.Cause).Code)
 		}
 	}
@@ -69,6 +69,8 @@ func postponedReason(changes []subscription.PostponedChange) string {
 	}
 	f := subscription.AsFailure(changes[0].Cause) // a violated constraint quotes rows of any of the lane's topics
 	cause := sensitive.Mark(sensitive.Subject{}, f.Summary(), changes[0].Cause.Error())
-	return fmt.Sprintf("a schema change of table %s%s is incomplete: %s; fix the cause in the target database, then "+
-		"pause and resume the subscription or wait for its next batch", changes[0].Table, others, cause)
+	if f.Code != "" || f.Table == "" { // the mirror's own failures state their remedy
+		cause += "; fix the cause in the target database, then pause and resume the subscription or wait for its next batch"
+	}
+	return fmt.Sprintf("table %s%s is incomplete: %s", changes[0].Table, others, cause)
 }

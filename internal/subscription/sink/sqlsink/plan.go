@@ -103,11 +103,14 @@ func namesOf(columns []Column) []string {
 	return names
 }
 
-// SplitName splits a table name into its schema (or database) and table parts.
+// SplitName splits a table name into its schema (or database) and table parts. Quotes are part of a name, unless
+// it starts with one and has a dot.
 func SplitName(configured string) (schema, name string) {
 	schema, name, ok := strings.Cut(configured, ".")
 	if !ok {
 		return "", configured
+	} else if strings.IndexAny(configured, "\"`") == 0 {
+		return resource.SplitDatabase(configured)
 	}
 	return schema, name
 }

@@ -63,6 +63,9 @@ func (x *Syntax) fold(name string) string {
 // sibling returns the name of a table in the same schema as another.
 func (x *Syntax) sibling(other, name string) string {
 	if schema, _ := SplitName(other); schema != "" && !x.Embedded {
+		if strings.Contains(schema, ".") {
+			schema = x.Quote(schema)
+		}
 		return schema + "." + name
 	}
 	return name

@@ -12,11 +12,13 @@ func testUnusualNames(t *testing.T, db *Database) {
 	for i, rest := range []string{
 		`"version": ` + name("v"),
 		`"split": "[1, 2]"`,
+		`"split": "[1, 2]"`,
 	} {
-		item := []string{"1", "item"}[i]
+		item := []string{"1", "item", "item"}[i]
+		table := []string{name("t0"), name("t1"), quoted(`"t.1"`)}[i]
 		mapping := fmt.Sprintf(`{"table": %s, "upsert": {%s: "key", %s: %q}, "delete": "type == \"Gone\"",
 			"columns": {%s: "data.n", %s: "revision", "sent 0": "key"}, %s}`,
-			name(fmt.Sprint("t", i)), name("a"), name("b"), item, name("n"), name("v"), rest)
+			table, name("a"), name("b"), item, name("n"), name("v"), rest)
 		if err := db.Sink(mapping).Reach(t.Context()); err != nil {
 			t.Fatal(err)
 		}
