@@ -164,6 +164,7 @@ func TestCompileErrors(t *testing.T) {
 		"type ==":                         "line 1, column 8",
 		"type == \"a\" &&\n  foo":         "line 2, column 3 of the expression: undeclared reference to 'foo'",
 		"total > 5":                       "available variables are id, type",
+		"state.n > 5":                     "with_state: true",
 		"type == 5":                       "column 6 of the expression: found no matching overload",
 		"type":                            "returns type string, but must return a boolean",
 		"revision + 1":                    "must return a boolean",

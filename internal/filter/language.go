@@ -161,6 +161,8 @@ func (l *Language) explain(issues *cel.Issues) error {
 
 func (l *Language) advice(message string) string {
 	switch {
+	case strings.Contains(message, "undeclared reference to 'state'"):
+		return "state is available only to the sink of a subscription that has with_state: true; available variables are " + l.names + "; " + l.member
 	case strings.Contains(message, "undeclared reference"):
 		return "if this is a function, it is not supported; available variables are " + l.names + "; " + l.member + ", and put strings in quotes"
 	case strings.Contains(message, "token recognition error at: '="):

@@ -25,6 +25,12 @@ type Rebuilder interface {
 	Abandon(ctx context.Context, subscription string) error
 }
 
+// Peeker is a TxSink that can read the checkpoint of any subscription without preparing for delivery.
+type Peeker interface {
+	// Peek returns a lane's row, which is empty if it has never been written.
+	Peek(ctx context.Context, lane Lane) (Row, error)
+}
+
 // Replacement identifies a rebuild and the live subscription whose table it replaces.
 type Replacement struct {
 	// Live and Rebuilt are subscription IDs, as in Lane.Subscription. Both have Lanes lanes per shard.

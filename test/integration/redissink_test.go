@@ -84,6 +84,19 @@ func TestRedisSinkRecovers(t *testing.T) {
 	_, err = db.RebuildSubscription(testContext(t), "cache", false)
 	must(err)
 	expect("order:b", "order:c")
+
+	for database, shared := range []bool{true, false} { // the move to database 1 leaves a checkpoint behind
+		applySubscription(t, n, "items", fmt.Sprintf(`{"topic": "items",
+			"to": {"redis": {"url": "redis://%s/%d", "prefix": "order:item:", "columns": {"n": "data"}}}}`, server.Addr, database))
+		testkit.Eventually(t, fmt.Sprint("the rebuild is refused: ", shared), func() bool {
+			appendTo(t, db, "items", "a", 1)
+			if db.WaitForSubscription(testContext(t), "items", "") != nil {
+				return false
+			}
+			_, err := db.RebuildSubscription(testContext(t), "cache", false)
+			return !shared && err == nil || shared && strings.Contains(fmt.Sprint(err), `overlaps the prefix "order:item:"`)
+		})
+	}
 }
 
 // A refill that retention has made incomplete must wait for an operator.

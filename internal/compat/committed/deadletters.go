@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"net/http"
 	"net/url"
+	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -34,11 +35,16 @@ type deadLetter struct {
 	recorded time.Time // the time of the commit
 }
 
+var statementField = regexp.MustCompile(`to\.(postgres|mysql)\.statements\.[a-z.]+: `)
+
+// withoutStatement removes the name of a generated statement, which is not in the user's document, from a message.
+func withoutStatement(message string) string { return statementField.ReplaceAllString(message, "") }
+
 // parkedLetters returns the parked commits or events of a lane, in log order.
 func (r *request) parkedLetters(lane *gestav1.SubscriptionLane) (all []deadLetter, err error) {
 	all = []deadLetter{}
 	for _, held := range lane.GetHeld() {
-		letter := deadLetter{Timestamp: held.GetSince().AsTime(), Kind: "permanent", Message: held.GetReason(), held: held}
+		letter := deadLetter{Timestamp: held.GetSince().AsTime(), Kind: "permanent", Message: withoutStatement(held.GetReason()), held: held}
 		if strings.HasPrefix(held.GetReason(), subscription.ParkedByOperator) {
 			letter.Kind = "manual"
 		}
@@ -156,7 +162,7 @@ func replayDeadLetter(r *request) (any, error) {
 		return held.GetParked(), nil
 	})
 	if held != nil && (err == nil || r.ctx.Err() != nil) {
-		return nil, newProblem(http.StatusBadGateway, "replay_failed", "the dead letter was not delivered: %s", held.GetReason())
+		return nil, newProblem(http.StatusBadGateway, "replay_failed", "the dead letter was not delivered: %s", withoutStatement(held.GetReason()))
 	}
 	return nil, err
 }

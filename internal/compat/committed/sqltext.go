@@ -7,6 +7,7 @@ import (
 
 	"github.com/gesta-db/gesta/internal/compat/committed/document"
 	"github.com/gesta-db/gesta/internal/compat/committed/projection"
+	"github.com/gesta-db/gesta/internal/event"
 	"github.com/gesta-db/gesta/internal/resource"
 )
 
@@ -81,6 +82,14 @@ func rowStatements(dialect document.Dialect, v *version) map[string]resource.Sta
 				SQL: "delete from " + table + " where " + name + " = " + first, Args: []resource.Expression{v.expression(c, projection.KeyExpression)},
 				Committed: how,
 			}}
+			// The key of an erased stream may be any text, which another type could reject or convert to another row's key.
+			erase := statements[resource.TypeDelete][0]
+			if as := c.Conversion(); v.Converts && (as == resource.AsInteger || as == resource.AsNumber) {
+				erase.When = `key.matches("^-?[0-9]+$")`
+			}
+			if erase.When != "" || c.IsText() {
+				statements[event.Tombstone] = resource.Statements{erase}
+			}
 		}
 	}
 	insert.SQL = "insert into " + table + " (" + strings.Join(names, ", ") + ") values (" + strings.Join(parameters, ", ") + ")"

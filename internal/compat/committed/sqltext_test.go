@@ -25,3 +25,9 @@ func TestConversionsAreRecordedInTheVersion(t *testing.T) {
 		}
 	}
 }
+
+func TestMessagesOmitGeneratedStatements(t *testing.T) {
+	if got := withoutStatement("code 22001: to.postgres.statements.upsert: value too long"); got != "code 22001: value too long" {
+		t.Error(got)
+	}
+}

@@ -225,7 +225,7 @@ func syncableStatusOf(lane *gestav1.SubscriptionLane, pending *eventwire.Recorde
 		status.Stuck = !status.CaughtUp && now.Sub(pending.RecordedTime) >= stuckAfter
 	}
 	if status.Stuck || status.WorkerState == workerParked {
-		status.Index, status.Since, status.Message = pending.Offset, pending.RecordedTime, restartAdvice.ReplaceAllString(lane.GetReason(), "rebuild the syncable")
+		status.Index, status.Since, status.Message = pending.Offset, pending.RecordedTime, restartAdvice.ReplaceAllString(withoutStatement(lane.GetReason()), "rebuild the syncable")
 	}
 	return status
 }

@@ -3,6 +3,7 @@ package holders
 import (
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/gesta-db/gesta/internal/event"
 	"github.com/gesta-db/gesta/internal/filter"
@@ -38,6 +39,9 @@ func residualData(name string, s *resource.Subscription) string {
 func residualRows(name string, s *resource.Subscription, t *resource.Table) string {
 	if t.CommittedProjection {
 		return "a Committed projection deletes the rows that have the stream's key; rebuild the syncable to delete the rows that are keyed by event data"
+	}
+	if strings.Contains(fmt.Sprint(t.Upsert, t.Statements[event.Tombstone]), "metadata."+resource.MetadataEntityKey) {
+		return "a Committed syncable deletes the row that has the stream's key; rebuild the syncable to delete a row that has another key"
 	}
 	if len(t.Statements) > 0 {
 		if _, has := t.Statements[event.Tombstone]; has {

@@ -10,6 +10,7 @@ import (
 
 	"github.com/gesta-db/gesta/internal/resource"
 	"github.com/gesta-db/gesta/internal/retention"
+	"github.com/gesta-db/gesta/internal/subscription/runner"
 )
 
 // SinkResidue returns the sinks' files on this node that may contain erased data, each with the reason. exists reports
@@ -32,7 +33,7 @@ func (f *Finder) SinkFiles(ctx context.Context) (all []retention.Holder) {
 }
 
 // formerSinks returns a reader for each retained earlier version of a subscription. It reads the topics whose
-// tombstones no longer reach that version's destination.
+// tombstones no longer reach that version's destination or keys.
 func formerSinks(r *resource.Resource, shards []uint32) (all []retention.Reader) {
 	current, err := r.Subscription()
 	if err != nil {
@@ -47,15 +48,34 @@ func formerSinks(r *resource.Resource, shards []uint32) (all []retention.Reader)
 		name, address := destination(former.To)
 		currentName, currentAddress := destination(current.To)
 		moved := name != currentName || !reflect.DeepEqual(address, currentAddress)
+		was, now := tableMapping(former), tableMapping(current)
+		if !moved && len(was.Statements) > 0 {
+			kept := runner.WrittenTables(current.To)
+			moved = slices.ContainsFunc(runner.WrittenTables(former.To), func(table string) bool { return !slices.Contains(kept, table) })
+		}
+		sameKeys := maps.EqualFunc(was.Upsert, now.Upsert, func(a, b resource.Column) bool { return a.Value == b.Value })
+		residue := "an earlier version of the subscription delivered the topic there, and the deletion is not delivered; delete the data manually"
+		if !moved && !sameKeys && residualData(r.Name, current) == "" { // otherwise, the receipt already has a remedy
+			moved, residue = true, "an earlier version of the subscription computed other keys, which the deletion does not reach; "+
+				"unless the subscription has been rebuilt since, "+skippedDeletionRemedy(r.Name, current)
+		}
 		for _, shard := range shards {
 			all = append(all, retention.Reader{
 				Kind: retention.HolderSink, Name: fmt.Sprintf("%s (%s)", r.Name, name), Shard: shard, Offset: math.MaxUint64,
 				Reads:   func(topic string) bool { return former.Reads(topic) && (moved || !current.Reads(topic)) },
-				Residue: "an earlier version of the subscription delivered the topic there, and the deletion is not delivered; delete the data manually",
+				Residue: residue,
 			})
 		}
 	}
 	return all
+}
+
+// tableMapping returns the mapping of a subscription's sink, which is empty if it writes no rows.
+func tableMapping(s *resource.Subscription) resource.Table {
+	if s.To == nil || s.To.TableMapping() == nil {
+		return resource.Table{}
+	}
+	return *s.To.TableMapping()
 }
 
 // destination describes where a subscription delivers. The address distinguishes destinations with the same name. It

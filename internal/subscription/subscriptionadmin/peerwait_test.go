@@ -43,3 +43,17 @@ func TestWaitOnFollower(t *testing.T) {
 		}
 	})
 }
+
+func TestRestartTimesWithFailingPeer(t *testing.T) {
+	testkit.Bubble(t, func(t *testing.T) {
+		s := inLanes(t, subscriptiontest.NewMemLog(), &subscriptiontest.RejectingSink{}, "")
+		for code, want := range map[errs.Code]bool{errs.Unavailable: false, errs.Unsupported: true} {
+			failing := func(context.Context, string, []byte) []peer.Result[peer.Raw] {
+				return []peer.Result[peer.Raw]{{Err: errs.New(code, "failed")}}
+			}
+			if _, complete := NewServer(s.local, s.store, failing).RestartTimes(t.Context()); complete != want {
+				t.Errorf("%s: complete is %t", code, complete)
+			}
+		}
+	})
+}

@@ -3,6 +3,7 @@ package subscriptionadmin
 import (
 	"context"
 
+	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/cluster/peer"
 	"github.com/gesta-db/gesta/internal/subscription/runner"
 )
@@ -10,15 +11,16 @@ import (
 // methodRestartTimes is the peer method that returns the restart times of a node's lanes.
 var methodRestartTimes = peer.NewMethod[peer.Empty, runner.RestartTimes]("subscriptions.restarts")
 
-// RestartTimes returns the restart times of the lanes on all nodes that respond.
-func (s *Server) RestartTimes(ctx context.Context) runner.RestartTimes {
-	all := s.local.RestartTimes(ctx)
-	for _, some := range methodRestartTimes.Collect(ctx, s.callPeers, peer.Empty{}) {
-		for name, shards := range some {
+// RestartTimes returns the restart times of the lanes on all nodes that respond. complete is false if one does not.
+func (s *Server) RestartTimes(ctx context.Context) (all runner.RestartTimes, complete bool) {
+	all, complete = s.local.RestartTimes(ctx), true
+	for _, some := range methodRestartTimes.Broadcast(ctx, s.callPeers, peer.Empty{}) {
+		complete = complete && (some.Err == nil || errs.CodeOf(some.Err) == errs.Unsupported) // an older version records none
+		for name, shards := range some.Response {
 			for shard, at := range shards {
 				all.Add(name, shard, at)
 			}
 		}
 	}
-	return all
+	return all, complete
 }

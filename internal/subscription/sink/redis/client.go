@@ -60,14 +60,41 @@ func newClient(address string, secret bool, config *tls.Config) (*client, error)
 		secrets: redact.Of(redact.Passwords(address)...), idle: make(chan redigo.Conn, 1),
 		options: []redigo.DialOption{
 			redigo.DialUsername(u.User.Username()), redigo.DialPassword(password),
-			redigo.DialUseTLS(u.Scheme == "rediss"), redigo.DialTLSConfig(config),
 			redigo.DialReadTimeout(commandTimeout), redigo.DialWriteTimeout(commandTimeout),
 		},
+	}
+	if u.Scheme == "rediss" {
+		c.options = append(c.options, dialTLS(u.Hostname(), config))
 	}
 	if secret {
 		c.secrets = redact.Of(address)
 	}
 	return c, nil
+}
+
+// dialTLS returns the option for a TLS connection. Unlike the library's own handshake, it ends with the context.
+func dialTLS(host string, config *tls.Config) redigo.DialOption {
+	config = cmp.Or(config.Clone(), &tls.Config{})
+	config.ServerName = cmp.Or(config.ServerName, host)
+	return redigo.DialContextFunc(func(ctx context.Context, network, address string) (net.Conn, error) {
+		plain, err := new(net.Dialer).DialContext(ctx, network, address)
+		if err != nil {
+			return nil, err
+		}
+		// Give up before the caller does, so that an apply reports a wrong URL instead of retrying a slow server.
+		deadline, _ := ctx.Deadline() // set by connect
+		ctx, cancel := context.WithTimeout(ctx, time.Until(deadline)*3/4)
+		defer cancel()
+		conn := tls.Client(plain, config)
+		if err = conn.HandshakeContext(ctx); err == nil {
+			return conn, nil
+		}
+		_ = plain.Close() // nothing is buffered
+		if ctx.Err() != nil {
+			return nil, errors.New("the server did not answer the TLS handshake; if it does not use TLS, change rediss:// to redis://")
+		}
+		return nil, fmt.Errorf("the TLS handshake failed: %w", err)
+	})
 }
 
 // withConn calls f with a connection, and classifies its error. The connection is closed after any error, so that the

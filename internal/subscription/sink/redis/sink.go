@@ -94,6 +94,15 @@ func (s *Sink) Load(ctx context.Context, lane subscription.Lane) (subscription.R
 	return s.decodeRow(found[0])
 }
 
+// Peek implements subscription.Peeker.
+func (s *Sink) Peek(ctx context.Context, lane subscription.Lane) (subscription.Row, error) {
+	found, err := s.fields(ctx, laneField(lane))
+	if err != nil {
+		return subscription.Row{}, err
+	}
+	return s.decodeRow(found[0])
+}
+
 // fence returns a transaction that fails unless the lane's row is the known one.
 func (s *Sink) fence(lane subscription.Lane, known subscription.Row) *transaction {
 	t := new(transaction)

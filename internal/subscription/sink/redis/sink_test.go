@@ -1,6 +1,7 @@
 package redis
 
 import (
+	"context"
 	"crypto/tls"
 	"crypto/x509"
 	"errors"
@@ -192,6 +193,23 @@ func TestInvalidSettings(t *testing.T) {
 	if got := secret.failure(errors.New("carol hunter2 cache.example")).Error(); strings.Contains(got, "hunter2") || strings.Contains(got, "example") {
 		t.Errorf("the error has parts of the secret: %s", got)
 	}
+}
+
+// A server without TLS may wait for the rest of what it takes for a command.
+func TestUnansweredHandshake(t *testing.T) {
+	listener, err := net.Listen("tcp", "127.0.0.1:0")
+	must(t, err)
+	defer listener.Close()
+	ctx, cancel := context.WithCancel(t.Context())
+	go func() {
+		defer cancel()
+		if conn, err := listener.Accept(); err == nil {
+			_, _ = conn.Read(make([]byte, 1))
+			context.AfterFunc(t.Context(), func() { conn.Close() })
+		}
+	}()
+	_, err = open(t, "rediss://"+listener.Addr().String(), orders).Check(ctx)
+	wantError(t, err, "Redis: the server did not answer the TLS handshake")
 }
 
 func TestTLS(t *testing.T) {

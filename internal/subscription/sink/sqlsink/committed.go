@@ -33,6 +33,18 @@ func (c converted) eval(m *mapping) (filter.Result, error) {
 	return convert(v, c.how.As)
 }
 
+// keyedByEntity reports whether t is the mapping of a Committed syncable, which finds the row of a deletion by the
+// entity's key.
+func keyedByEntity(t *resource.Table) bool {
+	for _, c := range t.Upsert {
+		if !strings.HasPrefix(strings.TrimPrefix(string(c.Value), "base64Decode("), string(t.Delete)+" ? dyn(") ||
+			!strings.Contains(string(c.Value), "metadata."+resource.MetadataEntityKey) {
+			return false
+		}
+	}
+	return true
+}
+
 // convertColumns applies Committed's conversions to the columns that have one.
 func convertColumns(columns []Column, conversions map[string]resource.CommittedValue) {
 	for i, c := range columns {

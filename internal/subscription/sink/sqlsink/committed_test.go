@@ -18,6 +18,14 @@ func TestConditionalStatements(t *testing.T) {
 	}
 }
 
+func TestErasureDeletesEntity(t *testing.T) {
+	p := compile(t, `{"table": "t", "delete": "type == \"delete\"", "columns": {"n": "data.n"},
+		"upsert": {"id": "type == \"delete\" ? dyn((\"entity_key\" in metadata ? metadata.entity_key : key)) : data.id"}}`)
+	if got := formatChanges(changes(t, p, nil, eventAt(t, 1, "upsert", "a", `{"id": "a", "n": 1}`), removal(t, 2, "a"))); got != "a: clear" {
+		t.Error(got)
+	}
+}
+
 func TestRounded(t *testing.T) {
 	for number, want := range map[string]string{
 		"2.5": "3", "-0.4": "0", "1e2": "100", "9223372036854775806.5": "9223372036854775807", "1e-999999999": "0", "1e999999999": "1e999999999",
