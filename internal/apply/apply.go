@@ -130,6 +130,7 @@ func (s *Server) applyOnce(
 	s.noteCapturedTables(ctx, all, effects, resp)
 	noteEmptyScopes(all, resp)
 	s.noteKafkaLoops(effects, resp)
+	s.noteRedisPrefixes(effects, resp)
 	if err := s.checkAccessRules(ctx, effects, resp, opts); err != nil {
 		return nil, 0, err
 	}

@@ -17,6 +17,7 @@ import (
 	"github.com/gesta-db/gesta/internal/schema/registry"
 	"github.com/gesta-db/gesta/internal/server/admin"
 	"github.com/gesta-db/gesta/internal/subscription"
+	"github.com/gesta-db/gesta/test/testkit"
 )
 
 // noPeers is the Nodes of a single node.
@@ -48,6 +49,20 @@ func TestSlowDatabaseIsUnavailable(t *testing.T) {
 			}
 		}
 	}
+}
+
+func TestCheckThatIgnoresItsTimeout(t *testing.T) {
+	testkit.Bubble(t, func(t *testing.T) {
+		ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
+		defer cancel()
+		s := New(Options{Logger: slog.New(slog.DiscardHandler), TrySource: func(context.Context, *resource.Resource, event.SchemaView, time.Duration) ([]string, error) {
+			<-ctx.Done()
+			return nil, nil
+		}})
+		if o := s.checkLocal(ctx, &resource.Resource{Kind: resource.KindSource}, nil, time.Second); !o.Slow || ctx.Err() != nil {
+			t.Errorf("got %+v, %v; want a timeout before the caller's", o, ctx.Err())
+		}
+	})
 }
 
 func TestCheckRequestIsAResource(t *testing.T) {

@@ -74,8 +74,25 @@ func (s *Server) ServePeers(mux *peer.Mux) {
 	})
 }
 
-// checkLocal checks a resource on this node. by is the schema view to use, or nil for the current one.
-func (s *Server) checkLocal(ctx context.Context, r *resource.Resource, by event.SchemaView, timeout time.Duration) (o outcome) {
+// checkLocal checks a resource on this node. by is the schema view to use, or nil for the current one. It returns
+// before the caller's deadline even if a driver ignores the timeout, or the caller would see an unknown outcome.
+func (s *Server) checkLocal(ctx context.Context, r *resource.Resource, by event.SchemaView, timeout time.Duration) outcome {
+	var overdue <-chan time.Time
+	if deadline, limited := ctx.Deadline(); limited {
+		overdue = time.After((timeout + time.Until(deadline)) / 2)
+	}
+	done := make(chan outcome, 1)
+	go func() { done <- s.runCheck(ctx, r, by, timeout) }()
+	select {
+	case o := <-done:
+		return o
+	case <-overdue:
+		return outcome{Code: errs.Unavailable, Message: "the check timed out; verify the address and the TLS settings", Slow: true}
+	}
+}
+
+// runCheck is like checkLocal, but waits for the driver.
+func (s *Server) runCheck(ctx context.Context, r *resource.Resource, by event.SchemaView, timeout time.Duration) (o outcome) {
 	deadline := time.Now().Add(timeout)
 	var notes []string
 	err := errs.Guard(func() (err error) {

@@ -104,7 +104,7 @@ func (f *Finder) ErasureReaders(ctx context.Context, shards []uint32) (all []ret
 	if err != nil {
 		f.o.Logger.Warn("cannot list subscriptions; the erasure receipt is incomplete", "error", err)
 	}
-	restarts := f.o.Consumers.RestartTimes(ctx) // after the list, so that it includes any restart that moved a listed lane
+	restarts, complete := f.o.Consumers.RestartTimes(ctx) // after the list, so that it includes any restart that moved a listed lane
 	for _, l := range list.GetLanes() {
 		r, ok := f.meta.Resource(resource.KindSubscription, l.GetSubscription())
 		if !ok {
@@ -114,9 +114,14 @@ func (f *Finder) ErasureReaders(ctx context.Context, shards []uint32) (all []ret
 		if err != nil {
 			continue
 		}
+		residue := residualData(r.Name, spec)
+		restarted, known := restarts[r.Name][l.GetShard()]
+		if !known && !complete && residue == "" {
+			residue = "may have skipped the deletion; a node did not report its restarts, so check again later"
+		}
 		all = append(all, retention.Reader{
-			Kind: retention.HolderSubscription, Name: r.Name, Shard: l.GetShard(), Offset: l.GetOffset(), Reads: spec.Reads, Residue: residualData(r.Name, spec),
-			Restarted: restarts[r.Name][l.GetShard()], Remedy: skippedDeletionRemedy(r.Name, spec),
+			Kind: retention.HolderSubscription, Name: r.Name, Shard: l.GetShard(), Offset: l.GetOffset(), Reads: spec.Reads, Residue: residue,
+			Restarted: restarted, Remedy: skippedDeletionRemedy(r.Name, spec),
 			HasParked: func(topic, key string) bool {
 				return slices.ContainsFunc(l.GetHeld(), func(h *gestav1.HeldStream) bool { return h.GetTopic() == topic && h.GetKey() == key })
 			},

@@ -85,7 +85,7 @@ func (r *Events) Append(to []source.Event, c *Change, at Position) []source.Even
 	t := r.Table(c.Relation)
 	if c.Op == Truncate {
 		e := r.truncated(t, at)
-		if t.entities != nil && len(t.keys) > 0 {
+		if t.entities != nil {
 			e.Metadata = map[string]string{resource.MetadataRowsKept: t.name}
 		}
 		return append(to, e)

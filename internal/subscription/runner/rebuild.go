@@ -37,7 +37,7 @@ func (m *Subscriptions) Rebuildable(ctx context.Context, name string) (events ui
 			return errs.New(errs.Invalid, "subscription %s does not write to a table; use `gesta subscriptions restart` to redeliver events", name)
 		}
 		if notes, err = of.Rebuildable(ctx); err == nil {
-			return nil
+			return m.checkUnshared(ctx, name, lanes[0].sub.spec.To)
 		}
 		code := errs.Unavailable
 		if errs.CodeOf(err) == errs.Invalid {
@@ -123,7 +123,7 @@ func ValidateRebuild(live *resource.Resource, all, sources []resource.Resource) 
 			continue
 		}
 		if sameTable(spec.To, other.To) {
-			return refuse("shares its table with subscription %s, whose rows would be lost: restart both instead", all[i].Name)
+			return errShared(live.Name, spec.To, all[i].Name, other.To)
 		}
 	}
 	return nil

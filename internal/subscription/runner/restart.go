@@ -116,12 +116,13 @@ func (w *worker) runOnce(ctx context.Context, do func(*lane.Core) error) error {
 	return nil
 }
 
-// RestartTimes holds the latest lane.Status.MissedDeletions of any lane, by subscription name and shard.
+// RestartTimes holds the latest lane.Status.MissedDeletions of any lane, by subscription name and shard. The time is
+// zero if no lane has missed any.
 type RestartTimes map[string]map[uint32]time.Time
 
 // Add records a restart, unless a later one is known.
 func (r RestartTimes) Add(name string, shard uint32, at time.Time) {
-	if !at.After(r[name][shard]) {
+	if known, has := r[name][shard]; has && !at.After(known) {
 		return
 	}
 	if r[name] == nil {
@@ -134,7 +135,7 @@ func (r RestartTimes) Add(name string, shard uint32, at time.Time) {
 func (m *Subscriptions) RestartTimes(ctx context.Context) RestartTimes {
 	all := RestartTimes{}
 	for _, s := range m.statuses(ctx, m.localLanes("", nil)) {
-		if s.MissedDeletions != 0 {
+		if all.Add(s.Subscription, s.Shard, time.Time{}); s.MissedDeletions != 0 {
 			all.Add(s.Subscription, s.Shard, time.UnixMilli(s.MissedDeletions))
 		}
 	}

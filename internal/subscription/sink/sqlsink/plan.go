@@ -32,6 +32,7 @@ type Plan struct {
 
 	// stream lists the columns that identify a row's stream, as indexes into Keys followed by Columns.
 	stream     []int
+	entities   bool // the table belongs to a Committed syncable
 	copiesRow  bool // fields is data.after
 	fields     *filter.Value
 	split      *split
@@ -73,7 +74,7 @@ func Compile(t *resource.Table, at string, withState bool) (*Plan, error) {
 		c.beginSplit(p, t.Split, withState)
 		p.Keys = c.columns("upsert", t.Upsert)
 		c.orderSplitKeys(p)
-		p.stream = streamColumns(p.Keys)
+		p.stream, p.entities = streamColumns(p.Keys), keyedByEntity(t)
 		p.Columns = c.columns("columns", t.Columns.Each)
 		p.fields = c.value("columns", t.Columns.Members)
 		p.copiesRow = strings.TrimSpace(string(t.Columns.Members)) == "data.after"

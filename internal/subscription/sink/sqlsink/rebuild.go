@@ -3,6 +3,7 @@ package sqlsink
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"time"
 
@@ -62,6 +63,24 @@ func (s *Sink[S]) createShadow(ctx context.Context, c S, live, shadow string) er
 		}
 		return s.dialect.CopyTable(ctx, c, live, t)
 	})
+}
+
+// Peek implements subscription.Peeker.
+func (s *Sink[S]) Peek(ctx context.Context, lane subscription.Lane) (row subscription.Row, err error) {
+	if errors.Is(s.WithConn(ctx, func(c S) error {
+		_, err := s.dialect.LockCheckpoint(ctx, c, lane, func() {})
+		return err
+	}), subscription.ErrCheckpointConflict) {
+		return row, nil // there is no row, and LoadCheckpoint would create one
+	}
+	err = s.WithConn(ctx, func(c S) error {
+		r, err := s.dialect.LoadCheckpoint(ctx, c, lane)
+		if err == nil {
+			row = r.Row
+		}
+		return err
+	})
+	return row, err
 }
 
 // Rebuildable checks that a rebuild is possible by creating a shadow table, which it does not keep.

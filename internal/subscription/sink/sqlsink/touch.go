@@ -112,7 +112,12 @@ func (p *Plan) touchAll(lane subscription.Lane, b *Batch, events []subscription.
 		}
 		m.setEvent(&events[i])
 		if events[i].Removes() && !p.rowPerEvent() {
-			if len(p.stream) == len(p.Keys) {
+			if p.entities { // compute the key as for a proposed deletion
+				deletion := events[i]
+				deletion.View.Type = []byte(resource.TypeDelete)
+				m.setEvent(&deletion)
+			}
+			if p.entities || len(p.stream) == len(p.Keys) {
 				if b.Touches[i], err = m.streamDeletion(); err != nil {
 					return err
 				}
