@@ -3,6 +3,7 @@ package client
 import (
 	"errors"
 	"strconv"
+	"strings"
 
 	"google.golang.org/protobuf/proto"
 
@@ -37,7 +38,7 @@ type AppendCondition struct {
 //
 // The commit fails with:
 //   - CodeConflict if an event matches. [ConflictOf] identifies it.
-//   - CodeTrimmed if an event of the topic after the condition's position has been deleted. Read again.
+//   - CodeTrimmed if an event of the topic after the condition's position has been deleted. Read again, without a limit.
 //   - CodeInvalid if the topic has several partitions, or if the topic or the position belongs to another shard.
 //   - CodeNotFound if the topic does not exist and the commit does not create it.
 //   - CodeUnsupported for a Kafka-backed topic, or if the server does not support conditions.
@@ -115,4 +116,16 @@ func (q EventQuery) toProto() *gestav1.EventQuery {
 		m.Items = append(m.Items, &gestav1.QueryItem{Types: item.Types, Tags: item.Tags})
 	}
 	return m
+}
+
+// explainUnknownField replaces the messages with which an older node rejects conditions and queries. They name neither
+// the feature nor the node.
+func explainUnknownField(addr, message string) string {
+	switch {
+	case strings.HasPrefix(message, "request has unknown field 6 "):
+		return "node " + addr + " does not support append conditions; upgrade it"
+	case strings.HasPrefix(message, "filter has a field that"):
+		return "node " + addr + " does not support reads with a query; upgrade it"
+	}
+	return message
 }

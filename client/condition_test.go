@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"slices"
+	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -178,6 +179,9 @@ func TestConditionSearchResumes(t *testing.T) {
 func TestDecide(t *testing.T) {
 	growing := []scriptedRead{readOf(frameWithHead(1, 1, 1)), readOf(frameWithHead(2, 2, 1, 2))}
 	missing := []scriptedRead{{err: failure(codes.NotFound, "not_found", "no topic", map[string]string{"topic": "t"})}}
+	erased, partitioned := frameWithHead(2, 2, 1, 2), frameWithHead(1, 1)
+	erased.Events[1].Event.Type = tombstone
+	partitioned.Head = position.List{{Shard: 1, History: 7}, {Shard: 2, History: 7}}.String()
 	conflict, lost := refusal(CodeConflict, "condition", "0"), refusal(CodeUnknownOutcome)
 	for name, c := range map[string]struct {
 		reads   []scriptedRead
@@ -187,6 +191,9 @@ func TestDecide(t *testing.T) {
 	}{
 		"conflict":                {growing, []*gestav1.Error{conflict}, "", "[1/1@1 2/2@2]"},
 		"trimmed":                 {growing, []*gestav1.Error{refusal(CodeTrimmed, "condition", "0")}, "", "[1/1@1 2/2@2]"},
+		"trimmed read":            {[]scriptedRead{{growing[0].frames, failure(codes.OutOfRange, "trimmed", "deleted", nil)}, growing[1]}, nil, "", "[1/2@2]"},
+		"tombstone":               {[]scriptedRead{readOf(erased)}, nil, "", "[1/1@2]"},
+		"partitioned":             {[]scriptedRead{readOf(partitioned)}, nil, CodeInvalid, "[]"},
 		"missing topic":           {missing, nil, "", "[1/0@none]"},
 		"not found, other cause":  {[]scriptedRead{{err: failure(codes.NotFound, "not_found", "no shard", nil)}}, nil, CodeNotFound, "[]"},
 		"lost, then trimmed":      {growing, []*gestav1.Error{lost, refusal(CodeTrimmed, "condition", "0")}, CodeUnknownOutcome, "[1/1@1 1/1@1]"},
@@ -239,5 +246,19 @@ func TestDecideGivesUpAtTheDeadline(t *testing.T) {
 				t.Errorf("got %v after %d commits, want %s after %d", err, len(sent), want, conflicts)
 			}
 		})
+	}
+}
+
+func TestOlderNodeIsNamed(t *testing.T) {
+	c := (&scriptedLog{
+		reads:   []scriptedRead{{err: failure(codes.Unimplemented, "unsupported", "filter has a field that this server version does not support", nil)}},
+		replies: []*gestav1.Error{{Code: "unsupported", Message: "request has unknown field 6 (wire type 2)"}},
+	}).client(t)
+	_, _, readErr := c.readMatching(t.Context(), "t", EventQuery{Items: []QueryItem{{}}})
+	_, appendErr := c.Append(t.Context(), Append{Topic: "t", Events: []Event{{Type: "T"}}}, Condition(AppendCondition{Topic: "t"}))
+	for feature, err := range map[string]error{"reads with a query": readErr, "append conditions": appendErr} {
+		if !strings.Contains(fmt.Sprint(err), c.opts.Addrs[0]+" does not support "+feature) {
+			t.Errorf("%s: %v", feature, err)
+		}
 	}
 }

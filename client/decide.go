@@ -3,13 +3,16 @@ package client
 import (
 	"context"
 	"errors"
+	"slices"
 	"time"
+
+	"github.com/gesta-db/gesta/api/position"
 )
 
 // Decide reads the events of a topic that match q, passes them to decide, and commits the events that it returns, on
 // the condition that no matching event has been written since the read. Otherwise it backs off and starts over, so
 // decide can run several times and must not have side effects. A missing topic has no events. If decide returns no
-// appends, nothing is written and the Result is zero.
+// appends, nothing is written and the Result is zero. Tombstones are passed to decide only if q lists their type.
 //
 // The deadline of ctx, or else Options.Timeout, limits the whole loop. A commit whose response is lost is resent with the
 // same IDs. Decide starts over only when it is certain that the commit was not written, so at most one decision takes
@@ -17,7 +20,7 @@ import (
 //
 // Errors:
 //   - Any error from decide, unchanged.
-//   - CodeConflict or CodeTrimmed if the time ran out after a commit failed with it. A conflict with an expected
+//   - CodeConflict or CodeTrimmed if the time ran out after an attempt failed with it. A conflict with an expected
 //     revision, or with a guard or condition in opts, is returned without a retry. The conditions in opts are numbered
 //     from 1.
 //   - CodeUnknownOutcome if the last decision may have been written.
@@ -32,6 +35,12 @@ func (c *Client) Decide(ctx context.Context, topic string, q EventQuery, decide 
 		past, head, err := c.readMatching(ctx, topic, q)
 		if err != nil && attempt > 1 && ctx.Err() != nil {
 			return Result{}, last.Because(ctx.Err())
+		}
+		if CodeOf(err) == CodeTrimmed && errors.As(err, &last) { // retention overtook the read
+			if err := sleep(ctx, retryDelay(attempt)); err != nil {
+				return Result{}, last.Because(err)
+			}
+			continue
 		}
 		if err != nil {
 			return Result{}, err
@@ -62,6 +71,7 @@ func (e *Error) outdatesDecision() bool {
 
 // readMatching returns the events of a topic that match q, and the head of the read. A missing topic has neither.
 func (c *Client) readMatching(ctx context.Context, topic string, q EventQuery) (events []Recorded, head string, err error) {
+	tombstones := slices.ContainsFunc(q.Items, func(item QueryItem) bool { return slices.Contains(item.Types, tombstone) })
 	r := c.Read(ctx, TopicScope(topic), ReadOptions{Query: q})
 	for e, err := range r.All() {
 		if err != nil {
@@ -70,8 +80,13 @@ func (c *Client) readMatching(ctx context.Context, topic string, q EventQuery) (
 			}
 			return nil, "", err
 		}
-		events = append(events, *e)
+		if tombstones || e.Type != tombstone {
+			events = append(events, *e)
+		}
 	}
 	head, err = r.Head()
+	if _, err := position.Parse(head); errors.Is(err, position.ErrSeveral) {
+		return nil, "", &Error{Code: CodeInvalid, Message: "topic " + topic + " has several partitions; use a topic with one partition", Details: map[string]string{"field": "topic"}}
+	}
 	return events, head, err
 }

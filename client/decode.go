@@ -7,9 +7,9 @@ import (
 )
 
 // outcome converts a reply to the result or error for the caller.
-func outcome(r *wire.Reply, rpc *streamRPC, k *call) (Result, *Error) {
+func outcome(addr string, r *wire.Reply, rpc *streamRPC, k *call) (Result, *Error) {
 	if e := r.Error; e != nil {
-		return Result{}, &Error{Code: Code(e.Code), Message: e.Message, Details: e.Details}
+		return Result{}, &Error{Code: Code(e.Code), Message: explainUnknownField(addr, e.Message), Details: e.Details}
 	}
 	res, err := rpc.read(k, r.Response)
 	if err != nil {

@@ -124,7 +124,7 @@ func errorOf(addr string, err error) (*Error, bool) {
 	}
 	for _, d := range st.Details() {
 		if info, ok := d.(*errdetails.ErrorInfo); ok && info.GetDomain() == "gesta" {
-			return &Error{Code: Code(info.GetReason()), Message: st.Message(), Details: info.GetMetadata()}, true
+			return &Error{Code: Code(info.GetReason()), Message: explainUnknownField(addr, st.Message()), Details: info.GetMetadata()}, true
 		}
 	}
 	e := &Error{Code: codeOfStatus(st.Code()), Message: hint(addr, st, err), cause: causeOf(st.Code(), err)}

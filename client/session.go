@@ -192,7 +192,7 @@ func (l *lane) releaseSlots(s *session, replies []wire.Reply, calls []*call) ([]
 
 // deliver completes a call with its reply, and reports whether the lane should switch to another node.
 func (l *lane) deliver(s *session, k *call, r *wire.Reply) (switchNode bool) {
-	res, err := outcome(r, l.rpc, k)
+	res, err := outcome(s.addr, r, l.rpc, k)
 	if err == nil {
 		l.client.affinity.succeeded()
 	}

@@ -150,17 +150,17 @@ func TestRepliesAreProtobuf(t *testing.T) {
 	if err != nil || len(replies) != 3 || replies[0].ID != 7 || replies[1].ID != 0 {
 		t.Fatalf("%+v %v", replies, err)
 	}
-	res, e := outcome(&replies[0], &appendRPC, nil)
+	res, e := outcome("", &replies[0], &appendRPC, nil)
 	want := Result{
 		Streams: []StreamResult{{1, 2, 3, 4}, {FirstRevision: math.MaxUint64}}, Position: "p", Repeated: true, CreatedTopics: []string{"a", "b"},
 	}
 	if d := cmp.Diff(want, res); d != "" || e != nil {
 		t.Error(d, e)
 	}
-	if _, e := outcome(&replies[1], &appendRPC, nil); e == nil || e.Code != CodeConflict || e.Message != "m" || e.Details["k"] != "v" {
+	if _, e := outcome("", &replies[1], &appendRPC, nil); e == nil || e.Code != CodeConflict || e.Message != "m" || e.Details["k"] != "v" {
 		t.Errorf("%+v", e)
 	}
-	if _, e := outcome(&replies[2], &appendRPC, nil); e != nil {
+	if _, e := outcome("", &replies[2], &appendRPC, nil); e != nil {
 		t.Error(e)
 	}
 }
@@ -177,7 +177,7 @@ func FuzzReplies(f *testing.F) {
 			return
 		}
 		for i := range replies {
-			if res, err := outcome(&replies[i], &appendRPC, nil); err == nil && len(res.Position) > len(b) {
+			if res, err := outcome("", &replies[i], &appendRPC, nil); err == nil && len(res.Position) > len(b) {
 				t.Fatal("a result larger than its frame")
 			}
 		}

@@ -1,6 +1,7 @@
 package node
 
 import (
+	"fmt"
 	"slices"
 	"strings"
 	"time"
@@ -107,9 +108,13 @@ func limitField(row limits.Row) Field {
 	case limits.Duration:
 		kind, parse = Duration, parseDuration
 	}
+	allowed := row.Text(row.Min) + " to " + row.Text(row.Max)
+	if defaults := limits.Default(); row.Name == "segment_bytes" {
+		allowed += fmt.Sprintf(". Less than %dMiB requires a lower limits.commit_bytes or limits.commit_events than the default", (4*defaults.MaxEntryBytes()+limits.MiB-1)/limits.MiB)
+	}
 	return Field{
 		Name: "limits." + row.Name, Kind: kind, Default: row.Text(row.Default),
-		Help: "limit: " + row.Description, Reason: row.Reason, Range: row.Text(row.Min) + " to " + row.Text(row.Max),
+		Help: "limit: " + row.Description, Reason: row.Reason, Range: allowed,
 		Get: func(c *Config) string { return row.Text(row.Get(&c.Limits)) },
 		Set: func(c *Config, s string) error {
 			v, err := parse(s)

@@ -17,8 +17,10 @@ type queryItem struct {
 
 var (
 	// queryTerm matches the text up to the next comma that is not escaped.
-	queryTerm     = regexp.MustCompile(`(?s)^(?:\\.|[^,])*`)
-	unescapeValue = strings.NewReplacer(`\,`, `,`, `\\`, `\`)
+	queryTerm = regexp.MustCompile(`(?s)^(?:\\.|[^,])*`)
+	// joinedTerm matches the start of a term that follows a separator other than a comma.
+	joinedTerm    = regexp.MustCompile(`(?i)[\s&;|+](?:type|tag)s?\s*=`)
+	unescapeValue = strings.NewReplacer(`\,`, `,`, `\=`, `=`, `\\`, `\`)
 )
 
 // UnmarshalText parses a flag's value.
@@ -34,6 +36,8 @@ func (q *queryItem) UnmarshalText(text []byte) error {
 		term := queryTerm.FindString(rest)
 		rest, more = strings.CutPrefix(rest[len(term):], ",")
 		switch name, value, _ := strings.Cut(term, "="); {
+		case joinedTerm.MatchString(value):
+			return fmt.Errorf(`%q looks like several terms; separate them with commas, as in type=TYPE,tag=TAG, or write an equals sign within a value as \=`, term)
 		case name == "type" && value != "":
 			q.item.Types = append(q.item.Types, unescapeValue.Replace(value))
 		case name == "tag" && value != "":

@@ -2,6 +2,7 @@ package transport
 
 import (
 	"errors"
+	"strings"
 
 	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/event"
@@ -77,6 +78,9 @@ func (c *commit) complete(r *reply) {
 	if r.err == nil && len(r.outcome.Streams) != len(c.call.Commit.Streams) {
 		r.err = errMalformedReply()
 	}
+	if len(c.call.Commit.Conditions) > 0 {
+		r.err = c.t.explainUnknownField(r.err, c.to, "append conditions")
+	}
 	if c.call.Err = r.err; r.err == nil {
 		c.call.Outcome = r.outcome
 	}
@@ -84,4 +88,13 @@ func (c *commit) complete(r *reply) {
 		notify(c.to, c.call.Commit.Bytes, r.err)
 	}
 	c.call.Done(c.call)
+}
+
+// explainUnknownField replaces the error with which an older peer rejects the field of a feature. Its own message names
+// neither the feature nor the node.
+func (t *Transport) explainUnknownField(err error, peer uint64, feature string) error {
+	if errs.CodeOf(err) == errs.Unsupported && (strings.Contains(err.Error(), "has unknown field") || strings.Contains(err.Error(), "has a field that")) {
+		return errs.New(errs.Unsupported, "node %s does not support %s; upgrade it", t.nodeOf(peer), feature)
+	}
+	return err
 }

@@ -5,7 +5,19 @@ import time
 from types import SimpleNamespace
 
 import pytest
-from gestadb import Append, AppendCondition, Event, GestaError, QueryItem, _async, _conditions, _sync
+from gestadb import (
+    Append,
+    AppendCondition,
+    Event,
+    GestaError,
+    QueryItem,
+    _async,
+    _conditions,
+    _errors,
+    _position,
+    _read,
+    _sync,
+)
 from gestadb._errors import AttemptFailed
 from gestadb._pb import log_pb2
 from test_client import Threaded, fails, in_loop, take
@@ -106,6 +118,40 @@ def test_decide_reads_again_after_an_erasure(other, name):
 
     other.decide(name, GO, decision, timeout=2 * TIMEOUT)
     assert len(calls) == 2
+
+    limited = other.read(name, limit=1)
+    list(limited)
+    with pytest.raises(GestaError, match=r"trimmed.*without a limit"):
+        other.append(name, "", enrolled(), condition=AppendCondition(name, GO, limited.head))
+    for query in ([], QueryItem(types=["gesta.deleted"])):
+        other.decide(name, query, lambda past: calls.append([event.type for event in past]) or [])
+    assert calls[2:] == [["Enrolled", "Enrolled"], ["gesta.deleted"]]
+
+
+@in_loop
+async def test_decide_reads_again_after_a_trimmed_read(db, name, other, monkeypatch):
+    other.append(name, "", enrolled())
+    received, errors = _read.Read.received, [GestaError("trimmed", "deleted")]
+
+    def fail_once(read, data):
+        if errors:
+            raise errors.pop()
+        received(read, data)
+
+    monkeypatch.setattr(_read.Read, "received", fail_once)
+    assert await db.decide(name, GO, lambda past: Append(name, "", enrolled()))
+    assert not errors
+
+
+def test_decide_refuses_partitions():
+    with pytest.raises(GestaError, match="has 2 partitions"):
+        _conditions.Decide(TIMEOUT, GO, print).past([], _position.join(b"\x01\x02", 0))
+
+
+def test_older_node_is_named(monkeypatch):
+    for message, feature in (("request has unknown field 6 (wire", "append"), ("filter has a field that", "reads")):
+        monkeypatch.setattr(_errors, "_server_error", lambda text: GestaError("unsupported", text))
+        assert f"node a:1 does not support {feature}" in str(_errors.failure_of("a:1", message).error)
 
 
 @in_loop

@@ -139,8 +139,21 @@ def test_positions_of_another_history_are_refused(db, name):
         recorder.read()
     with pytest.raises(OperationalError, match="have changed"), recorder.subscribe() as subscription:
         next(subscription)
-    with pytest.raises(ProgrammingError, match="history"):
+    with pytest.raises(OperationalError, match="have changed"), recorder.subscribe(after=position) as subscription:
+        next(subscription)
+    with pytest.raises(OperationalError, match="have changed"):
         recorder.append([EVENT], DCBAppendCondition(after=position))
+
+
+def test_tombstones_are_skipped(db, name):
+    recorder = Recorder(db, name)
+    db.append(name, "bob", Event("Joined"))
+    db.erase(name, "bob")
+    position = recorder.append([EVENT])
+    assert "gesta.deleted" in [e.type for e in db.read(name)]
+    assert "gesta.deleted" not in [e.event.type for e in recorder.read()]
+    with recorder.subscribe() as subscription:  # the erased event may still be readable
+        assert next(e for e in subscription if e.event.type != "Joined").position == position
 
 
 def test_repeated_tag_is_stored_once(db, name):

@@ -5,6 +5,7 @@ import { checkArray } from "./codec.js";
 import type { AppendCondition, EventQuery } from "./conditions.js";
 import { GestaError, invalid } from "./errors.js";
 import type { RecordedEvent } from "./events.js";
+import { TOMBSTONE } from "./model.js";
 import { type CallOptions, checkTimeout } from "./options.js";
 import { reader } from "./read.js";
 import { MAX_RETRY_DELAY_MS } from "./retry.js";
@@ -28,14 +29,23 @@ export async function decide<Append, Result>(
     if (remaining > Math.min(timeoutMs / 8, 250)) return { signal, timeoutMs: remaining }; // a later commit could only end with an unknown outcome
     throw conflict ?? new GestaError("unavailable", `reading and deciding took too long for the timeout of ${timeoutMs} ms; nothing was written`, { details: { reason: "timeout" } });
   };
-  for (let attempt = 1; ; attempt++) {
+  for (let attempt = 0; ; attempt++) {
+    if (attempt > 0) await sleep(Math.min(backoff(attempt, MAX_RETRY_DELAY_MS), limits().timeoutMs), signal, cluster.closed);
     const read = reader(cluster, { topic }, { query, ...limits() });
     const events = await read.toArray().catch((error: unknown) => {
       if (error instanceof GestaError && error.code === "not_found" && error.details.topic) return undefined;
+      if (error instanceof GestaError && error.code === "trimmed") return error; // retention overtook the read
       throw error;
     });
+    if (events instanceof GestaError) {
+      conflict = events;
+      continue;
+    }
     const condition = { topic, failIfEventsMatch: query, after: events && read.head };
-    const streams = checkArray(await decision(events ?? []), "decision");
+    const [version, shards = 1] = Buffer.from(condition.after ?? "", "base64url"); // the Go package api/position defines the format
+    if (version === 1 && shards > 1) throw invalid("topic", `${topic} has ${shards} partitions; use a topic with one partition`);
+    const tombstones = query.some((item) => item.types?.includes(TOMBSTONE));
+    const streams = checkArray(await decision((events ?? []).filter((event) => tombstones || event.type !== TOMBSTONE)), "decision");
     if (streams.length === 0) return undefined;
     const options = { condition, ...limits() };
     try {
@@ -44,6 +54,5 @@ export async function decide<Append, Result>(
       if (!(error instanceof GestaError && ["conflict", "trimmed"].includes(error.code) && "condition" in error.details)) throw error;
       conflict = error;
     }
-    await sleep(Math.min(backoff(attempt, MAX_RETRY_DELAY_MS), limits().timeoutMs), signal, cluster.closed);
   }
 }

@@ -13,7 +13,7 @@ import type { Event } from "./gen/gesta/v1/event_pb.js";
 import { type EntityKind, EntityKindSchema } from "./gen/gesta/v1/runtime_pb.js";
 
 /** The type of the event that deletes an entity. */
-const TOMBSTONE = "gesta.deleted";
+export const TOMBSTONE = "gesta.deleted";
 
 const definitionMembers = [
   ...["kind", "state", "initial", "commands", "events", "sends", "decide", "fold", "ignored", "stateType", "stateVersion", "oldStates"],

@@ -140,13 +140,14 @@ function readRequest(scope: Scope, o: ReadOptions): ReadRequest {
   } else {
     request.scope = { case: "topic", value: checkString(scope.topic, "topic") };
   }
-  if (o.types ?? o.keyPrefix ?? o.tags ?? o.where ?? o.query) {
+  const query = encodeQuery(o.query ?? [], "query"); // omitted if it is empty, because an older server would refuse it
+  if (o.types ?? o.keyPrefix ?? o.tags ?? o.where ?? query.items[0]) {
     request.filter = create(FilterSchema, {
       types: checkStrings(o.types, "types"),
       keyPrefix: checkString(o.keyPrefix ?? "", "keyPrefix"),
       tags: checkStrings(o.tags, "tags"),
       where: checkString(o.where ?? "", "where"),
-      ...(o.query !== undefined && { query: encodeQuery(o.query, "query") }),
+      ...(query.items.length > 0 && { query }),
     });
   }
   return request;

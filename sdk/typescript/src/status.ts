@@ -41,8 +41,16 @@ const refusals: Partial<Record<Status, ErrorCode>> = {
   [Status.UNIMPLEMENTED]: "unsupported",
 };
 
+/** An older node rejects these features with messages that name neither the feature nor the node. */
+const unknownFields = [
+  ["request has unknown field 6 ", "append conditions"],
+  ["filter has a field that", "reads with a query"],
+] as const;
+
 export function failureOf(address: string, status: StatusObject): Failure {
   const error = serverError(status);
+  const feature = unknownFields.find(([prefix]) => error?.message.startsWith(prefix))?.[1];
+  if (error && feature) error.message = `node ${address} does not support ${feature}; upgrade it`;
   if (error) return new Failure(error, "server");
   // gRPC reports a unary call that ended without a message or an error as unimplemented, although it was handled.
   if (status.details === "No message received") return unavailable(`the call to ${address} ended without a response`, "lost");

@@ -70,6 +70,14 @@ describe("a real node", () => {
     assert.deepEqual([seen, result.streams[0].revision], [[0, 1, 2], 1]);
   });
 
+  test("decide passes tombstones only if the query lists their type", async () => {
+    await db.append("deleted", "a", [enrolled()]);
+    await db.erase("deleted", "a");
+    const seen = [];
+    for (const query of [[], [{ types: ["gesta.deleted"] }]]) await db.decide("deleted", query, (past) => (seen.push(past.some((event) => event.type === "gesta.deleted")), []));
+    assert.deepEqual(seen, [false, true]);
+  });
+
   test("concurrent decisions do not overfill a course", async () => {
     const decision = (past) => (past.length < 3 ? [{ topic: "full", key: "", events: [enrolled()] }] : []);
     const results = await Promise.all(Array.from({ length: 8 }, () => db.decide("full", go, decision)));
@@ -147,4 +155,18 @@ test("decide repeats a commit with the same IDs, and does not decide again while
   const db = connect(t, { address: (await fakeServer(t, frames("a"), [Log.method.append, append])).address });
   await fails(db.decide("t", go, () => [{ topic: "t", key: "", events: [enrolled()] }]), "unknown_outcome");
   assert.deepEqual(ids, [ids[0], ids[0]]);
+});
+
+test("decide reads again after a trimmed read, sends no empty query, and refuses partitions", async (t) => {
+  const filters = [];
+  const read = (request, call) => (filters.push(request.filter) === 1 ? new GestaError("trimmed", "deleted") : frames("AQIB")[1](request, call));
+  const db = connect(t, { address: (await fakeServer(t, [Log.method.read, read])).address });
+  await assert.rejects(db.decide("t", [], () => assert.fail("decided")), /t has 2 partitions/);
+  assert.deepEqual(filters, [undefined, undefined]);
+});
+
+test("an older node is named", async (t) => {
+  const { address } = await fakeServer(t, [Log.method.append, () => new GestaError("unsupported", "request has unknown field 6 (wire type 2)")]);
+  const append = connect(t, { address }).append("t", "", [enrolled()], { condition: { topic: "t", failIfEventsMatch: go } });
+  await assert.rejects(append, { message: `node ${address} does not support append conditions; upgrade it` });
 });

@@ -46,7 +46,8 @@ export async function fakeServer(t, ...routes) {
       `/${method.parent.typeName}/${method.name}`,
       async (call, respond) => {
         const response = await handle(call.request, call);
-        if (response instanceof GestaError) respond(statusOf(response));
+        if (response instanceof GestaError && !unary) call.emit("error", statusOf(response));
+        else if (response instanceof GestaError) respond(statusOf(response));
         else if (unary) respond(null, response);
       },
       (message) => Buffer.from(toBinary(method.output, create(method.output, message))),

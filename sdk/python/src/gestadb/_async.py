@@ -342,9 +342,10 @@ class AsyncClient(BaseClient[AsyncReader]):
                 events, head = [event async for event in reader], reader.head
             except GestaError as error:
                 if not _read.topic_missing(error):
-                    raise
+                    await asyncio.sleep(attempts.failed(error, reading=True))
+                    continue
                 events, head = [], None
-            decision = function(events)
+            decision = function(attempts.past(events, head))
             if not (appends := attempts.appends(await decision if inspect.isawaitable(decision) else decision)):
                 return None
             condition, remaining = AppendCondition(topic, attempts.query, head), attempts.remaining()

@@ -5,8 +5,11 @@ from collections.abc import Iterable, Sequence
 from dataclasses import dataclass
 from typing import Any, TypeAlias, TypeVar
 
+from gestadb import _position
+from gestadb._entity import TOMBSTONE
 from gestadb._errors import GestaError, invalid
 from gestadb._pb import log_pb2
+from gestadb._results import RecordedEvent
 from gestadb._retry import MAX_BACKOFF, backoff
 from gestadb._writes import Append, string, strings
 
@@ -93,15 +96,22 @@ class Decide:
         message = f"reading and deciding took too long for the timeout of {self._timeout:g} s; nothing was written"
         raise GestaError("unavailable", message, {"reason": "timeout"})
 
+    def past(self, events: list[RecordedEvent], head: str | None) -> list[RecordedEvent]:
+        """Return the events for the function. They include tombstones only if the query lists their type."""
+        if head:
+            _position.split(head)  # refuses a partitioned topic
+        tombstones = any(TOMBSTONE in item.types for item in self.query)
+        return [event for event in events if tombstones or event.type != TOMBSTONE]
+
     def appends(self, decision: object) -> list[Append]:
         return listed("decision", decision, Append)
 
-    def failed(self, error: GestaError) -> float:
-        """Return the time to wait before the next attempt, or raise the commit's error.
+    def failed(self, error: GestaError, *, reading: bool = False) -> float:
+        """Return the time to wait before the next attempt, or raise the error of the read or commit.
 
         A commit that may have been stored fails with `unknown_outcome`, so it is never decided again.
         """
-        if not condition_failed(error):
+        if not (condition_failed(error) or (reading and error.code == "trimmed")):
             raise error
         self._conflicts, self._last = self._conflicts + 1, error
         return min(backoff(self._conflicts, MAX_BACKOFF), self.remaining())

@@ -139,6 +139,8 @@ _CODES: dict[grpc.StatusCode, ErrorCode] = {
 # gRPC reports these conditions only in the text of a status.
 _NOT_CONNECTED = ("failed to connect to all addresses", "DNS resolution failed", "errors resolving")
 _INTERRUPTED = ("RST_STREAM", "Stream removed", "http2 header with status", "error from Core", "ping timeout")
+# An older node rejects these features with messages that name neither the feature nor the node.
+_UNKNOWN_FIELDS = {"request has unknown field 6 ": "append conditions", "filter has a field that": "reads with a query"}
 _HINTS = {
     "Connection refused": "check that a server is running there, or start one with `gesta serve`",
     "HTTP/2": "check that this is the gRPC port (7070 by default)",
@@ -149,6 +151,9 @@ _HINTS = {
 def failure_of(addr: str, rpc_error: Any) -> AttemptFailed:
     """Convert the grpc.RpcError of a sync or async call to addr."""
     if error := _server_error(rpc_error):
+        for prefix, feature in _UNKNOWN_FIELDS.items():
+            if error.message.startswith(prefix):
+                error = GestaError(error.code, f"node {addr} does not support {feature}; upgrade it", error.details)
         return AttemptFailed(error, answered=True)
     status, text = rpc_error.code(), rpc_error.details() or ""
     code = _CODES.get(status, "internal")

@@ -13,7 +13,7 @@ def split(token: str) -> tuple[bytes, int]:
     if raw[0] != _VERSION:
         raise GestaError("unsupported", f"the server's positions have version {raw[0]}; upgrade gestadb")
     if raw[1] != 1:
-        raise invalid("topic", f"the topic is on {raw[1]} shards; use a topic with one partition")
+        raise invalid("topic", f"the topic has {raw[1]} partitions; use a topic with one partition")
     end = next(i for i in range(2, len(raw)) if raw[i] < 0x80) + 1 + 8  # the shard as a varint, and the history
     return raw[:end], sum((byte & 0x7F) << 7 * i for i, byte in enumerate(raw[end:]))
 

@@ -333,9 +333,10 @@ class Client(BaseClient[Reader]):
                 events, head = list(reader), reader.head
             except GestaError as error:
                 if not _read.topic_missing(error):
-                    raise
+                    time.sleep(attempts.failed(error, reading=True))
+                    continue
                 events, head = [], None
-            if not (appends := attempts.appends(function(events))):
+            if not (appends := attempts.appends(function(attempts.past(events, head)))):
                 return None
             condition, remaining = AppendCondition(topic, attempts.query, head), attempts.remaining()
             try:

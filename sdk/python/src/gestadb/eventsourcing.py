@@ -22,6 +22,7 @@ from eventsourcing.persistence import IntegrityError, OperationalError, Programm
 from eventsourcing.utils import Environment, EnvType
 from gestadb import _position
 from gestadb._conditions import AppendCondition, QueryItem, condition_failed
+from gestadb._entity import TOMBSTONE
 from gestadb._errors import GestaError
 from gestadb._read import topic_missing
 from gestadb._results import RecordedEvent
@@ -31,6 +32,8 @@ from gestadb._writes import Append, Event
 __all__ = ["Factory", "Recorder"]
 
 R = TypeVar("R", bound="Recorder")
+
+_NO_TOMBSTONES = f'type != "{TOMBSTONE}"'  # the server filters them, so that they do not count toward a limit
 
 
 class Recorder(DCBRecorder):
@@ -45,8 +48,10 @@ class Recorder(DCBRecorder):
     ) -> DCBReadResponse:
         events: list[DCBSequencedEvent] = []
         head = None
-        with _persistence_errors(), _ignoring_missing_topic():
-            reader = self.client.read(self.topic, query=_items(query), after=self._token(after), limit=limit)
+        with self._persistence_errors(), _ignoring_missing_topic():
+            reader = self.client.read(
+                self.topic, query=_items(query), where=_NO_TOMBSTONES, after=self._token(after), limit=limit
+            )
             events = _sequenced(list(reader), after)
             head = self._offset(reader.head) if reader.head else None
         if limit is not None:
@@ -55,7 +60,7 @@ class Recorder(DCBRecorder):
 
     def append(self, events: Sequence[DCBEvent], condition: DCBAppendCondition | None = None) -> int:
         append = Append(self.topic, "", [Event(e.type, e.data, tags=list(dict.fromkeys(e.tags))) for e in events])
-        with _persistence_errors():
+        with self._persistence_errors():
             conditions = []
             if condition is not None:
                 items, after = _items(condition.fail_if_events_match), self._token(condition.after)
@@ -65,7 +70,7 @@ class Recorder(DCBRecorder):
         return result.streams[0].last_offset
 
     def subscribe(self, query: DCBQuery | None = None, *, after: int | None = None) -> DCBSubscription[Self]:
-        with _persistence_errors():
+        with self._persistence_errors():
             return _Subscription(self, query, after)
 
     def _offset(self, token: str) -> int:
@@ -85,21 +90,37 @@ class Recorder(DCBRecorder):
             raise ProgrammingError(f"after must not be negative, got {offset}")
         if offset and self._log is None:
             with _ignoring_missing_topic():
-                for batch in self.client.read(self.topic, start="end").batches():
-                    self._offset(batch.position)
+                self._check_log()
         return _position.join(self._log, offset) if offset and self._log else None
+
+    def _check_log(self) -> None:
+        for batch in self.client.read(self.topic, start="end").batches():
+            self._offset(batch.position)
+
+    @contextlib.contextmanager
+    def _persistence_errors(self) -> Iterator[None]:
+        try:
+            yield
+        except GestaError as error:
+            if condition_failed(error):
+                raise IntegrityError(str(error)) from error
+            if error.code == "invalid" and self._log:  # the cause may be a position from before a restore
+                with contextlib.suppress(GestaError):
+                    self._check_log()
+            kind = ProgrammingError if error.code in ("invalid", "too_large") else OperationalError
+            raise kind(str(error)) from error
 
 
 class _Subscription(DCBSubscription[R]):
     def __init__(self, recorder: R, query: DCBQuery | None, after: int | None) -> None:
         super().__init__(recorder, query, after)
         self._reader = recorder.client.read(
-            recorder.topic, query=_items(query), after=recorder._token(after), follow=True
+            recorder.topic, query=_items(query), where=_NO_TOMBSTONES, after=recorder._token(after), follow=True
         )
         self._events = self._follow(after)
 
     def _follow(self, after: int | None) -> Iterator[DCBSequencedEvent]:
-        with _persistence_errors():
+        with self._recorder._persistence_errors():
             for batch in self._reader.batches():
                 if batch.position:
                     self._recorder._offset(batch.position)
@@ -147,13 +168,3 @@ def _ignoring_missing_topic() -> Iterator[None]:
     except GestaError as error:
         if not topic_missing(error):
             raise
-
-
-@contextlib.contextmanager
-def _persistence_errors() -> Iterator[None]:
-    try:
-        yield
-    except GestaError as error:
-        if condition_failed(error):
-            raise IntegrityError(str(error)) from error
-        raise (ProgrammingError if error.code in ("invalid", "too_large") else OperationalError)(str(error)) from error
