@@ -80,7 +80,7 @@ func (c *Core) checkAfter(i int, cond *event.Condition, lost uint64) error {
 	case at.Offset > c.proposed.lastOffset:
 		return event.ConditionError(i, errs.Invalid, "has a position beyond the end of the shard (its last offset is %d); "+remedy, c.proposed.lastOffset)
 	case lost > at.Offset:
-		return event.ConditionError(i, errs.Trimmed, "cannot be checked, because events of topic %s after offset %d have been deleted; "+remedy, cond.Topic, at.Offset).
+		return event.ConditionError(i, errs.Trimmed, "cannot be checked, because events of topic %s after offset %d have been deleted; read the topic again to its end, without a limit, and use the head of that read", cond.Topic, at.Offset).
 			With("topic", string(cond.Topic))
 	}
 	return nil

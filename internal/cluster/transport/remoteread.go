@@ -31,6 +31,9 @@ func (t *Transport) Read(ctx context.Context, to uint64, shard uint32, spec even
 	if errs.CodeOf(err) == errs.Unsupported && clearOptionalFields(q) {
 		s, err = t.openServerStream(ctx, to, Work, peerv1.Peer_Read_FullMethodName, q)
 	}
+	if len(spec.Query) > 0 {
+		err = t.explainUnknownField(err, to, "reads with a query")
+	}
 	if err != nil {
 		return nil, fmt.Errorf("read shard %d: %w", shard, err)
 	}
