@@ -115,6 +115,7 @@ func TestRedisRefillAfterRetention(t *testing.T) {
 	k.now.Advance(2 * time.Minute)
 	k.apply(countLimitedTopic, client.Immediately())
 	testkit.Eventually(t, "delivered events are deleted", func() bool { return k.topic().Events < 9000 })
+	k.apply("kind: topic\nname: beats\n") // otherwise, retention could delete another segment during the refill
 
 	closeNode(t, k.n)
 	if err := server.Restart(false); err != nil {
