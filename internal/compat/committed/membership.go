@@ -13,6 +13,7 @@ import (
 	"github.com/gesta-db/gesta/internal/auth/authz"
 	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/base/limits"
+	"github.com/gesta-db/gesta/internal/resource"
 )
 
 // Gesta decides by itself which replicas vote, so that their number is odd. The role that a client asks for is only
@@ -60,6 +61,16 @@ func (s *session) cluster() gestav1.ClusterClient { return gestav1.NewClusterCli
 func (r *request) findNode(id string) (*gestav1.ClusterNode, *gestav1.ClusterStatusResponse, error) {
 	status, err := r.cluster().Status(r.ctx, &gestav1.ClusterStatusRequest{})
 	return first(status.GetNodes(), func(n *gestav1.ClusterNode) bool { return n.GetNodeId() == id }), status, err
+}
+
+// findCurrentNode is like findNode, but sees every change of the membership that any node has confirmed.
+func (r *request) findCurrentNode(id string) (*gestav1.ClusterNode, error) {
+	// The status is this node's own view, whereas a listing of resources waits for the cluster's metadata.
+	if _, err := gestav1.NewResourcesClient(r.admin).ListResources(r.ctx, &gestav1.ListResourcesRequest{Kind: resource.KindView}); err != nil {
+		return nil, err
+	}
+	node, _, err := r.findNode(id)
+	return node, err
 }
 
 // first returns the first element that matches, or nil.
@@ -131,14 +142,17 @@ func addMember(r *request) (any, error) {
 		return nil, newProblem(http.StatusBadRequest, "invalid_member", `the body must have a positive id and the peer URL, as in {"id": 4, "url": "http://n4:9022"}`)
 	}
 	id := strconv.FormatUint(q.ID, 10)
-	node, _, err := r.findNode(id)
+	node, err := r.findCurrentNode(id)
+	if err == nil && node == nil { // first, because a repeated request cannot tell a new member from a voter
+		err = learners.put(r.ctx, r.session, q.ID, q.Learner)
+	}
 	if err == nil && node.GetPeerAddress() != peer.Host {
 		_, err = r.cluster().Add(r.ctx, &gestav1.ClusterAddRequest{NodeId: id, PeerAddress: peer.Host})
 	}
 	if code := errs.CodeOf(err); code == errs.Invalid || code == errs.Exists || code == errs.Conflict {
 		return nil, withCode(err, http.StatusBadRequest, "invalid_member")
 	}
-	if err == nil && (node == nil || !q.Learner) { // a voter is never demoted
+	if err == nil && node != nil && !q.Learner { // a voter is never demoted
 		err = learners.put(r.ctx, r.session, q.ID, q.Learner)
 	}
 	if err == nil {
@@ -202,7 +216,7 @@ func promoteMember(r *request) (any, error) {
 		return nil, err
 	}
 	isLearner, err := learners.load(r.ctx, r.session)
-	node, _, failed := r.findNode(id)
+	node, failed := r.findCurrentNode(id)
 	switch err = cmp.Or(err, failed); {
 	case err != nil:
 		return confirmed(err)
