@@ -143,9 +143,10 @@ func scrub(s *scenario) {
 	s.expect("select distinct id from log", "3")
 	s.awaitStatus("syncable/@-log", `"deadLetters":2,`)
 	var letters []struct{ Index uint64 }
-	if s.get(s.t, s.expand("/v1/syncable/@-log/errors"), &letters); len(letters) != 2 {
-		s.t.Fatalf("the dead letters are %v", letters)
-	}
+	eventually(s.t, func() (bool, any) { // a new leader lists none until it has loaded the checkpoint
+		s.get(s.t, s.expand("/v1/syncable/@-log/errors"), &letters)
+		return len(letters) == 2, letters
+	})
 	s.expectError(s.t, "POST", s.expand(fmt.Sprint("/v1/syncable/@-log/replay/", letters[0].Index)), "", http.StatusBadGateway, "replay_failed", "sql.primaryKey")
 	s.post(fmt.Sprint("syncable/@-log/deadletter/", letters[1].Index, "/acknowledge"), "")
 	s.awaitStatus("syncable/@-log", `"deadLetters":1,`)
