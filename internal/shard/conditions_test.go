@@ -140,20 +140,15 @@ func TestConditionsAndQueriesMatchModel(t *testing.T) {
 		}
 		applied := len(log)
 		var calls []*event.Call
-		var want []string
+		var events []taggedEvent
+		var queries [][]string
 		done := make(chan *event.Call, 8)
 		for i := range 1 + rng.IntN(cap(done)) {
 			e := taggedEvent{topics[rng.IntN(2)], fmt.Sprint(round, "-", i), randomTerms(rng, 1, 3)}
 			items, after := randomItems(rng), max(applied-rng.IntN(1+[]int{0, 5, 200}[rng.IntN(3)]), 0)
 			c := since(uint64(after), topics[rng.IntN(2)], items...)
 			calls = append(calls, &event.Call{Commit: tagged(e.topic, e.id, strings.Join(e.terms, " "), c), Done: func(c *event.Call) { done <- c }})
-			at := slices.IndexFunc(log[after:], func(e taggedEvent) bool { return e.topic == string(c.Topic) && e.firstItem(items) >= 0 })
-			if at < 0 {
-				log, want = append(log, e), append(want, fmt.Sprint(len(log)+1))
-				continue
-			}
-			m := &log[after+at]
-			conflicts, want = conflicts+1, append(want, fmt.Sprint(after+at+1, " ", m.topic, "/", m.id, " ", m.terms[0], " ", m.firstItem(items)))
+			events, queries = append(events, e), append(queries, items)
 		}
 		r.s.Submit(calls)
 		for range calls {
@@ -163,10 +158,21 @@ func TestConditionsAndQueriesMatchModel(t *testing.T) {
 			got := fmt.Sprint(c.Outcome.Position.Offset)
 			if c.Err != nil {
 				d := errs.As(c.Err).Details
+				if d[event.CheckedToDetail] != "" { // the cost of a search depends on the tables that have been built so far
+					continue
+				}
 				got = d["offset"] + " " + d["topic"] + "/" + d["key"] + " " + d["type"] + " " + d["item"]
 			}
-			if got != want[i] {
-				t.Fatalf("round %d, call %d with %s: got %s (%v), want %s", round, i, c.Commit.Conditions[0].Query, got, c.Err, want[i])
+			condition, items := &c.Commit.Conditions[0], queries[i]
+			after, want := int(condition.AfterOffset()), fmt.Sprint(len(log)+1)
+			if at := slices.IndexFunc(log[after:], func(e taggedEvent) bool { return e.topic == string(condition.Topic) && e.firstItem(items) >= 0 }); at < 0 {
+				log = append(log, events[i])
+			} else {
+				m := &log[after+at]
+				conflicts, want = conflicts+1, fmt.Sprint(after+at+1, " ", m.topic, "/", m.id, " ", m.terms[0], " ", m.firstItem(items))
+			}
+			if got != want {
+				t.Fatalf("round %d, call %d with %s: got %s (%v), want %s", round, i, condition.Query, got, c.Err, want)
 			}
 		}
 		if round%5 == 0 {

@@ -138,6 +138,7 @@ func TestTagTablesAreBuiltOnDemand(t *testing.T) {
 		}
 		r.mustAppend(commit)
 	}
+	until(t, "the segments are sealed with the small budget", func() bool { return len(unsealed(r.s.disk.Log, r.s.ix)) == 1 })
 	r.erase(t, "a", "5")
 	eventually(t, func() bool { return r.s.RemovalStatus().Events == 0 })
 	r.close()
