@@ -40,7 +40,7 @@ var Kafka = []Mutation{
 	{
 		Rule: "sink kafka: the checkpoint is read before the transactional ID is fenced",
 		File: "internal/subscription/sink/kafka/checkpointtopic.go",
-		Old: `	p, mark, err := l.cluster.TakeOver(ctx, id, append(written, at))
+		Old: `	p, mark, err := l.cluster.TakeOver(ctx, id, append(written, at), optionsOf(l.config)...)
 	if err != nil {
 		return nil, nil, err
 	}
