@@ -46,14 +46,14 @@ var Kafka = []Mutation{
 	}
 	found, err := l.readTo(ctx, at, mark, checkpointKey(lane))
 `,
-		New: `	p, mark, err := l.cluster.TakeOver(ctx, id+"-look", append(written, at))
+		New: `	p, mark, err := l.cluster.TakeOver(ctx, id+"-look", append(written, at), optionsOf(l.config)...)
 	if err != nil {
 		return nil, nil, err
 	}
 	found, err := l.readTo(ctx, at, mark, checkpointKey(lane))
 	if err == nil {
 		p.Close()
-		p, _, err = l.cluster.TakeOver(ctx, id, nil)
+		p, _, err = l.cluster.TakeOver(ctx, id, nil, optionsOf(l.config)...)
 	}
 `,
 		Test: sinks, Reason: kafkaReason,
