@@ -6,7 +6,7 @@
 //
 //  1. Each definition that the batch refers to is compared with the table's record in gesta_tables (lane.go). A newer
 //     one is applied in a transaction of its own (migrate.go).
-//  2. The tables are locked against DDL, and described again if anyone has altered them (batch.go). The events are
+//  2. The tables are locked against DDL, and described again if they have been altered (batch.go). The events are
 //     parsed (parse.go) and merged into one change per row (merge.go).
 //  3. The changes of all tables and the checkpoint are written in one transaction (write.go). If a constraint or an
 //     enum type would reject a value that the source had, the transaction is rolled back, the table is altered, and the

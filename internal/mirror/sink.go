@@ -147,7 +147,7 @@ func (s *Sink[C]) Commit(ctx context.Context, id subscription.Lane, known subscr
 	return nil
 }
 
-// maxAttempts limits how often Commit tries to write a batch while someone else keeps altering its tables.
+// maxAttempts limits how often Commit tries to write a batch while another session keeps altering its tables.
 const maxAttempts = 3
 
 // errObstacles reports that a table must be altered before a batch can be written. It is a Failure so that dialects

@@ -16,7 +16,7 @@ const (
 // key is the stream key.
 const MetadataEntityKey = "entity_key"
 
-// The metadata entries that keep a scrub from erasing entities that nobody has deleted.
+// These metadata entries keep a scrub from erasing entities for which no deletion was proposed or captured.
 const (
 	// MetadataReconciled marks the deletion of an entity that a snapshot did not find.
 	MetadataReconciled = "reconciled"
