@@ -17,9 +17,9 @@ const (
 	sweepInterval = 100 * time.Millisecond
 )
 
-// lane multiplexes the appends or the commands of all callers over one gRPC stream at a time, called a session. Callers
-// add calls to the queue, a sender goroutine batches them into frames, and one receiver goroutine per session completes
-// them. Only the sender opens and closes sessions.
+// lane multiplexes the appends, commands or lookups of all callers over one gRPC stream at a time, called a session.
+// Callers add calls to the queue, a sender goroutine batches them into frames, and one receiver goroutine per session
+// completes them. Only the sender opens and closes sessions.
 type lane struct {
 	client    *Client
 	rpc       *streamRPC

@@ -6,12 +6,13 @@ import (
 	"time"
 )
 
-// call is one commit or command in a lane. The lane's lock guards the fields below request until the call is done.
+// call is one commit, command or lookup in a lane. The lane's lock guards the fields below request until the call is done.
 type call struct {
 	pool        *callPool
-	request     []byte             // an encoded AppendRequest, ExecuteRequest or TransactRequest
+	request     []byte             // an encoded AppendRequest, ExecuteRequest, TransactRequest or lookup
 	into        *Outcome           // receives a command's outcome before done is signaled
 	transaction *TransactionResult // replaces into if request is a TransactRequest
+	query       bool               // request is a QueryRequest
 	done        chan struct{}      // signals the caller of lane.do that the call has completed
 	pending     *Pending           // set for calls made with Start; nil for synchronous calls
 	expires     time.Time          // when sweep abandons the call; zero if the caller's context has a deadline
@@ -20,6 +21,7 @@ type call struct {
 	state callState
 	slot  uint32
 	res   Result
+	found lookupResult // replaces res for a lookup
 	err   *Error
 }
 

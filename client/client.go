@@ -87,6 +87,7 @@ type Client struct {
 	health        *healthChecker
 	appends       *lanes
 	executes      *lane
+	lookups       *lane
 	calls         callPool
 	closeOnce     sync.Once
 }
@@ -148,7 +149,7 @@ func newWithConns(o Options, affinity *clusterAffinity, tokens *tokenCache, conn
 	for i, conn := range conns {
 		c.nodes.addSeed(o.Addrs[i], conn)
 	}
-	c.appends, c.executes = newLanes(c), newLane(c, &executeRPC)
+	c.appends, c.executes, c.lookups = newLanes(c), newLane(c, &executeRPC), newLane(c, &lookupRPC)
 	c.nodes.onLeaderChange = func() { c.appends.wakeSenders(); c.executes.wakeSender() }
 	c.health = newHealthChecker(c)
 	c.background.Go(c.runDiscovery)
@@ -164,6 +165,7 @@ func (c *Client) Close() error {
 		c.stop()
 		c.appends.close()
 		c.executes.close()
+		c.lookups.close()
 		c.background.Wait()
 		c.nodes.close()
 	})

@@ -103,6 +103,8 @@ type Reader struct {
 	stop   context.CancelFunc
 	closed atomic.Bool // all other fields are owned by the caller of Next
 
+	lookedUp  bool     // the read has been attempted as a lookup
+	queued    [][]byte // the lookup's frames that are not yet parsed
 	stream    grpc.ClientStream
 	cancel    context.CancelFunc
 	responded bool // the node has responded on this stream

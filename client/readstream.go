@@ -14,6 +14,7 @@ import (
 	"github.com/gesta-db/gesta/api/eventwire"
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
 	"github.com/gesta-db/gesta/api/position"
+	"github.com/gesta-db/gesta/api/wire"
 )
 
 // fail ends the read with err.
@@ -59,8 +60,17 @@ func (r *Reader) decode(reuse bool) *Recorded {
 
 // fill receives the next frame, opening a new stream if necessary.
 func (r *Reader) fill() error {
-	if r.ended || r.opts.Limit > 0 && r.read >= r.opts.Limit {
+	limitReached := r.opts.Limit > 0 && r.read >= r.opts.Limit
+	if len(r.queued) > 0 && !limitReached {
+		frame := r.queued[0]
+		r.queued = r.queued[1:]
+		return r.accept(frame)
+	}
+	if r.ended || limitReached {
 		return io.EOF
+	}
+	if !r.lookedUp && r.probablyShort() {
+		return r.lookUp()
 	}
 	if r.stream == nil {
 		if err := r.open(); err != nil {
@@ -86,6 +96,33 @@ func (r *Reader) fill() error {
 	}
 	r.attempts, r.quietSince, r.authFailures, r.accepted = attempts{}, time.Time{}, 0, true
 	return r.accept(r.in.data)
+}
+
+// probablyShort reports whether the read selects its events by key or tag, and can do without cancellation. Expressions
+// can be slow.
+func (r *Reader) probablyShort() bool {
+	o := &r.opts
+	return !o.Follow && o.Where == "" && (r.scope.kind == scopeStream || len(o.Tags) > 0 || len(o.Query.Items) > 0)
+}
+
+// lookUp attempts the read as a lookup and queues its frames. If they are incomplete, a stream resumes after them.
+func (r *Reader) lookUp() error {
+	r.lookedUp, r.quietSince = true, time.Now()
+	request, err := r.request()
+	if err != nil {
+		return nil // open reports it
+	}
+	result, complete, e := r.client.lookup(r.ctx, readLookup, request)
+	if e != nil {
+		return e
+	}
+	if r.queued, err = wire.SplitReadResult(result, make([][]byte, 0, 2)); err != nil {
+		return &Error{Code: CodeInternal, Message: "malformed frame from server", cause: err}
+	}
+	if r.ended = complete; len(r.queued) > 0 {
+		r.quietSince, r.accepted = time.Time{}, true
+	}
+	return nil
 }
 
 // accept parses a frame and updates the reader's position and status.

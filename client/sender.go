@@ -75,9 +75,9 @@ func (l *lane) flush(s *session) *session {
 // guaranteed only within one session, so the session must first receive all of its replies. wait is true if the sender
 // must send nothing until then, and left is true if the session was closed.
 func (l *lane) migrate(s *session) (wait, left bool) {
-	targetChanged := l.target() != s.node
+	outdated := l.target() != s.node || l.rpc.readOnly && l.client.tokens.current() != s.token
 	l.mu.Lock()
-	s.migrating = targetChanged || s.staleToken
+	s.migrating = outdated || s.staleToken
 	moving, idle := s.migrating, s.idle()
 	l.mu.Unlock()
 	if !moving || !idle {
@@ -89,7 +89,12 @@ func (l *lane) migrate(s *session) (wait, left bool) {
 }
 
 // target returns the node to which the lane should send.
-func (l *lane) target() *node { return l.client.nodes.writeTarget(l.preferred.Load()) }
+func (l *lane) target() *node {
+	if l.rpc.readOnly {
+		return l.client.nodes.current()
+	}
+	return l.client.nodes.writeTarget(l.preferred.Load())
+}
 
 func (l *lane) queued() bool {
 	l.mu.Lock()
@@ -133,7 +138,7 @@ func (l *lane) send(s *session, calls []*call) error {
 	for _, k := range calls {
 		rest := k.deadline.Sub(now)
 		rest = min(max(rest-deadlineMargin(rest), time.Millisecond), maxServerTimeout)
-		if k.transaction != nil {
+		if k.transaction != nil || k.query {
 			*data = wire.AppendTransaction(*data, uint64(k.slot), k.request, rest)
 		} else {
 			*data = wire.AppendCall(*data, uint64(k.slot), k.request, rest)

@@ -38,7 +38,7 @@ type session struct {
 // abandonedCall occupies the slot of a call whose caller has stopped waiting, until the server responds.
 var abandonedCall = &call{}
 
-// streamRPC describes the streaming RPC that a lane uses. The frames of both RPCs differ only in their request and
+// streamRPC describes the streaming RPC that a lane uses. The frames of these RPCs differ only in their request and
 // response types.
 type streamRPC struct {
 	method string
@@ -46,6 +46,8 @@ type streamRPC struct {
 	// silence is how long a node may leave all calls unanswered before the lane fails over. It must exceed the duration
 	// of an election.
 	silence time.Duration
+	// readOnly is set for lookups, which leave retries and failover to their callers and need none of the fields below.
+	readOnly bool
 	// failsOver reports whether a CodeUnavailable reply should cause a switch to another node.
 	failsOver func(e *Error) bool
 	// read decodes the response to a successful call.
@@ -99,6 +101,9 @@ func (l *lane) open() (*session, *Error) {
 
 // connect opens a session with the first node that accepts one.
 func (l *lane) connect() (*session, *Error) {
+	if l.rpc.readOnly {
+		return l.open()
+	}
 	var e *Error
 	for range l.client.nodes.count() {
 		var s *session
@@ -192,6 +197,10 @@ func (l *lane) releaseSlots(s *session, replies []wire.Reply, calls []*call) ([]
 
 // deliver completes a call with its reply, and reports whether the lane should switch to another node.
 func (l *lane) deliver(s *session, k *call, r *wire.Reply) (switchNode bool) {
+	if l.rpc.readOnly {
+		l.deliverLookup(s, k, r)
+		return false
+	}
 	res, err := outcome(s.addr, r, l.rpc, k)
 	if err == nil {
 		l.client.affinity.succeeded()
@@ -226,7 +235,7 @@ func (l *lane) wakeIfIdle(s *session) {
 // closeSession waits for the receiver to exit and fails the calls that were still in flight. Only the sender calls it.
 func (l *lane) closeSession(s *session) {
 	<-s.ended
-	if !s.migrating && !s.tokenRejected() {
+	if !l.rpc.readOnly && !s.migrating && !s.tokenRejected() {
 		l.client.nodes.markFailed(s.node)
 	}
 	l.mu.Lock()
@@ -240,6 +249,10 @@ func (l *lane) closeSession(s *session) {
 	}
 	queues := l.recall(calls)
 	l.mu.Unlock()
+	if l.rpc.readOnly {
+		l.endLookups(s, calls)
+		return
+	}
 	if len(calls) > 0 {
 		s.err = l.client.affinity.checkError(l.client.ctx, l.rpc.method, s.err)
 	}

@@ -6,13 +6,14 @@ import (
 	"google.golang.org/protobuf/encoding/protowire"
 )
 
-// AppendCall appends a call to a frame of an AppendStream or an ExecuteStream. Their calls differ only in the request
-// type.
+// AppendCall appends a call to a frame of an AppendStream, ExecuteStream or LookupStream. Their calls differ only in the
+// request type.
 func AppendCall(dst []byte, id uint64, request []byte, timeout time.Duration) []byte {
 	return appendCall(dst, id, 2, request, timeout)
 }
 
-// AppendTransaction appends a call with an encoded gesta.v1.TransactRequest to a frame of an ExecuteStream.
+// AppendTransaction appends a call with an encoded gesta.v1.TransactRequest to a frame of an ExecuteStream, or one with
+// a QueryRequest to a frame of a LookupStream.
 func AppendTransaction(dst []byte, id uint64, request []byte, timeout time.Duration) []byte {
 	return appendCall(dst, id, 4, request, timeout)
 }
@@ -30,17 +31,20 @@ func appendCall(dst []byte, id uint64, number byte, request []byte, timeout time
 	return c.Bytes()
 }
 
-// Reply is one reply in a frame of an AppendStream or an ExecuteStream.
+// Reply is one reply in a frame of an AppendStream, ExecuteStream or LookupStream.
 type Reply struct {
 	ID uint64
-	// Error is nil if the call succeeded. In that case, encoding uses Appended, Executed or Transacted, and decoding
-	// sets Response to a slice of the frame.
+	// Error is nil if the call succeeded. In that case, encoding uses Appended, Executed, Transacted or the encoded
+	// Response, and decoding sets Response to a slice of the frame.
 	Error    *Error
 	Appended *AppendResponse
 	Executed *ExecuteResponse
 	Response []byte
 
 	Transacted *TransactResponse
+
+	Queried    bool // encode Response as a QueryResponse instead of a ReadResult
+	Incomplete bool // the lookup must be continued with the ordinary RPC
 }
 
 // Error is a gesta.v1.Error.
@@ -52,7 +56,7 @@ type Error struct {
 // Append adds the reply to a frame.
 func (r *Reply) Append(dst []byte) []byte {
 	c := Write(dst)
-	c.Open(1, true)
+	c.OpenAbout(1, len(r.Response))
 	r.fields(&c)
 	c.Close()
 	return c.Bytes()
@@ -89,12 +93,31 @@ func (r *Reply) fields(c *Codec) {
 		case c.Open(4, r.Transacted != nil):
 			r.Transacted.fields(c)
 			c.Close()
+		case r.Queried:
+			c.Part(4, &r.Response)
+		default:
+			c.Part(2, &r.Response)
 		}
 		if c.Open(3, r.Error != nil) {
 			Made(c, &r.Error).Fields(c)
 			c.Close()
 		}
+		c.Flag(5, &r.Incomplete)
 	}
+}
+
+// AppendReadResult adds an encoded ReadResponse to a gesta.v1.ReadResult.
+func AppendReadResult(dst, response []byte) []byte {
+	return protowire.AppendBytes(append(dst, 1<<3|2), response)
+}
+
+// SplitReadResult appends the encoded responses of a gesta.v1.ReadResult to list. They point into b.
+func SplitReadResult(b []byte, list [][]byte) ([][]byte, error) {
+	c := Read(b, Options{Share: true})
+	for c.Fields("read result") {
+		c.List(1, &list)
+	}
+	return list, c.Err()
 }
 
 // Fields encodes or decodes the message.

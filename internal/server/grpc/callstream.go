@@ -14,8 +14,8 @@ import (
 // decodeChunk is how many calls of a frame are decoded at a time. One chunk is processed while the next is decoded.
 const decodeChunk = 128
 
-// callStream is a bidirectional stream of pipelined calls: an AppendStream or an ExecuteStream. One goroutine receives
-// frames and submits their calls, while the gRPC handler's goroutine sends the accumulated replies.
+// callStream is a bidirectional stream of pipelined calls: an AppendStream, ExecuteStream or LookupStream. One
+// goroutine receives frames and submits their calls, while the gRPC handler's goroutine sends the accumulated replies.
 type callStream struct {
 	replier
 	caller gateway.Caller

@@ -23,7 +23,7 @@ type rawCall struct {
 	request []byte
 	timeout time.Duration // 0 if not set
 	err     error
-	// transaction is set if request is a gesta.v1.TransactRequest.
+	// transaction is set if request is in field 4: a gesta.v1.TransactRequest or, in a LookupStream, a QueryRequest.
 	transaction bool
 }
 

@@ -19,12 +19,16 @@ func (srv *Server) read(stream grpc.ServerStream) error {
 	defer srv.streams.Add(-1)
 	ctx, span := srv.Trace(stream.Context(), gestav1.Log_Read_FullMethodName)
 	err := srv.readOne(ctx, stream, span)
-	if errors.Is(err, context.Canceled) {
-		span.End(nil) // cancellation is the normal end of a follow
-	} else {
-		span.End(err)
-	}
+	endRead(span, err)
 	return err
+}
+
+// endRead ends the span of a read or a query. Cancellation is the normal end of a follow, so it is not an error.
+func endRead(span gateway.Span, err error) {
+	if errors.Is(err, context.Canceled) {
+		err = nil
+	}
+	span.End(err)
 }
 
 func (srv *Server) readOne(ctx context.Context, stream grpc.ServerStream, span gateway.Span) error {
@@ -32,6 +36,14 @@ func (srv *Server) readOne(ctx context.Context, stream grpc.ServerStream, span g
 	if err := stream.RecvMsg(q); err != nil {
 		return err
 	}
+	if err := checkFields(q); err != nil {
+		return err
+	}
+	return srv.serveRead(ctx, srv.Caller(ctx), q, span, stream.SendMsg)
+}
+
+// serveRead passes each response of a read to send, as an rpc.Encoded.
+func (srv *Server) serveRead(ctx context.Context, caller gateway.Caller, q *gestav1.ReadRequest, span gateway.Span, send func(any) error) error {
 	spec, err := srv.readSpec(q)
 	if err != nil {
 		return err
@@ -39,18 +51,18 @@ func (srv *Server) readOne(ctx context.Context, stream grpc.ServerStream, span g
 	if len(spec.Topic) > 0 {
 		span.SetString("gesta.topic", string(spec.Topic))
 	}
-	ctx, cancel := context.WithCancel(ctx)
-	defer cancel()
 	if spec.Follow {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithCancel(ctx)
+		defer cancel()
 		defer context.AfterFunc(srv.Draining(), cancel)()
 	}
-	caller, _ := srv.callerOf(ctx)
 	r, err := srv.gw.Read(ctx, caller, q.GetShard(), spec)
 	if err != nil {
 		return err
 	}
 	defer r.Close()
-	frames := framer{send: stream.SendMsg, backwards: spec.Backwards}
+	frames := framer{send: send, backwards: spec.Backwards}
 	if q.GetJson() {
 		frames.complete = func(recorded []byte) ([]byte, error) { return srv.gw.AsJSON(recorded), nil }
 	}
@@ -94,9 +106,6 @@ func sendAll(ctx context.Context, frames *framer, r event.Reader, follow bool) e
 
 // readSpec validates a request and converts it to an event.ReadSpec.
 func (srv *Server) readSpec(q *gestav1.ReadRequest) (spec event.ReadSpec, err error) {
-	if err := checkFields(q); err != nil {
-		return spec, err
-	}
 	if err := srv.readScope(q, &spec); err != nil {
 		return spec, err
 	}

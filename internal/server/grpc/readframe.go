@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"google.golang.org/protobuf/encoding/protowire"
+	"google.golang.org/protobuf/proto"
 
 	"github.com/gesta-db/gesta/api/buffers"
 	"github.com/gesta-db/gesta/api/eventwire"
@@ -126,7 +127,11 @@ func (f *framer) finishBackwards(start *position.Position) error {
 	if f.started || start == nil {
 		return nil
 	}
-	return f.send(&gestav1.ReadResponse{Head: start.String()})
+	frame, err := proto.Marshal(&gestav1.ReadResponse{Head: start.String()})
+	if err != nil {
+		return err
+	}
+	return f.send(rpc.Encode(&frame, pool))
 }
 
 // appendFrame appends a ReadResponse. It includes the shard and history if they differ from those of the last frame.

@@ -2,6 +2,7 @@ package grpc
 
 import (
 	"context"
+	"runtime"
 	"sync"
 
 	"google.golang.org/grpc"
@@ -27,6 +28,8 @@ type replier struct {
 	grant  *authz.Grant // permission to keep the stream open; each call is also authorized
 	budget *gateway.Budget
 	unsent *gateway.Budget // counts full frames and space reserved for command states
+	// yieldForReplies lets runnable calls finish before a frame is sent. It suits calls that complete one at a time.
+	yieldForReplies bool
 
 	mu         sync.Mutex
 	full       []*[]byte // pooled frames that are full; sent before current
@@ -85,6 +88,9 @@ func (a *replier) sendLoop(ended <-chan error) (err error) {
 	for {
 		select {
 		case <-a.wake:
+			if a.yieldForReplies && a.awaitsReplies() {
+				runtime.Gosched()
+			}
 		case cause := <-ended:
 			if ended = nil; !closing {
 				closing, err = true, cause
@@ -104,6 +110,13 @@ func (a *replier) sendLoop(ended <-chan error) (err error) {
 			return err
 		}
 	}
+}
+
+// awaitsReplies reports whether an accepted call has no reply yet.
+func (a *replier) awaitsReplies() bool {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	return a.open > 0
 }
 
 // flush sends the queued replies, usually as one frame. If closing is set, no more calls are accepted, and done reports

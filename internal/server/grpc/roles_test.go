@@ -31,6 +31,7 @@ var requiredPermissions = map[string]authz.Action{
 	gestav1.Log_AppendStream_FullMethodName:       authz.Append,
 	gestav1.Log_Read_FullMethodName:               authz.Read,
 	gestav1.Log_Head_FullMethodName:               authz.Read,
+	gestav1.Lookups_LookupStream_FullMethodName:   authz.Read,
 	gestav1.Entities_Transact_FullMethodName:      authz.Execute,
 	gestav1.Entities_Execute_FullMethodName:       authz.Execute,
 	gestav1.Entities_ExecuteStream_FullMethodName: authz.Execute,
@@ -51,6 +52,8 @@ var requests = map[string]proto.Message{
 	gestav1.Entities_Execute_FullMethodName:  &gestav1.ExecuteRequest{Kind: "orders", Key: "k", Command: "c"},
 	gestav1.Entities_ExecuteStream_FullMethodName: &gestav1.ExecuteStreamRequest{Calls: []*gestav1.ExecuteCall{
 		{Request: &gestav1.ExecuteRequest{Kind: "orders", Key: "k", Command: "c"}}}},
+	gestav1.Lookups_LookupStream_FullMethodName: &gestav1.LookupStreamRequest{Calls: []*gestav1.LookupCall{
+		{Request: &gestav1.LookupCall_Read{Read: &gestav1.ReadRequest{Scope: &gestav1.ReadRequest_Topic{Topic: "orders"}}}}}},
 	gestav1.Entities_Delete_FullMethodName:       &gestav1.DeleteRequest{Kind: "orders", Key: "k", Id: "i"},
 	gestav1.Entities_State_FullMethodName:        &gestav1.StateRequest{Kind: "orders", Key: "k"},
 	gestav1.Subscriptions_Consume_FullMethodName: &gestav1.ConsumeRequest{Name: "orders", Max: proto.Uint32(1)},
@@ -197,6 +200,8 @@ func firstReplyError(resp proto.Message) error {
 	var e *gestav1.Error
 	switch a := resp.(type) {
 	case *gestav1.AppendStreamResponse:
+		e = a.GetReplies()[0].GetError()
+	case *gestav1.LookupStreamResponse:
 		e = a.GetReplies()[0].GetError()
 	case *gestav1.ExecuteStreamResponse:
 		e = a.GetReplies()[0].GetError()

@@ -58,6 +58,7 @@ func New(o Options) *Server {
 		},
 	})
 	srv.RegisterService(&logService, srv)
+	srv.RegisterService(&lookupsService, srv)
 	srv.RegisterService(entitiesService(), entitiesServer{server: srv})
 	srv.RegisterService(srv.runtimeService(), srv)
 	for _, service := range srv.adminServices() {
@@ -101,7 +102,7 @@ func (srv *Server) admitCallStream(ctx context.Context) (release func(), err err
 	release = func() { c.Waiting.Add(-1) }
 	if c.Waiting.Add(1) > maxAppendStreams {
 		release()
-		return nil, errs.New(errs.Busy, "connection has reached the limit of %d AppendStream and ExecuteStream calls; share one gRPC stream between callers", maxAppendStreams)
+		return nil, errs.New(errs.Busy, "connection has reached the limit of %d AppendStream, ExecuteStream and LookupStream calls; share one gRPC stream between callers", maxAppendStreams)
 	}
 	return release, nil
 }
