@@ -115,11 +115,11 @@ paths:
         '200':
           description: The latest revision, which is also the ETag.
           headers:
-            ETag: {required: true, schema: {type: string, pattern: '^"[0-9]+"$'}}
-            Gesta-Revision: {required: true, schema: {type: string, pattern: '^[0-9]+$'}}
-            Gesta-Offset: {required: true, schema: {type: string, pattern: '^[0-9]+$'}}
-            Gesta-Position: {required: true, schema: {$ref: '#/components/schemas/Position'}}
-            Gesta-Recorded-Time: {schema: {type: string, format: date-time}}
+            ETag: {required: true, schema: {type: string, pattern: '^"[0-9]+"$'}, description: 'The revision of the latest event.'}
+            Gesta-Revision: {required: true, schema: {type: string, pattern: '^[0-9]+$'}, description: 'The revision of the latest event.'}
+            Gesta-Offset: {required: true, schema: {type: string, pattern: '^[0-9]+$'}, description: 'The offset of the latest event.'}
+            Gesta-Position: {required: true, schema: {$ref: '#/components/schemas/Position'}, description: 'The position of the latest event.'}
+            Gesta-Recorded-Time: {schema: {type: string, format: date-time}, description: 'The recorded time of the latest event.'}
         '304': {$ref: '#/components/responses/Unchanged'}
         '412': {$ref: '#/components/responses/Changed'}
         default: {description: 'An error. HEAD responses have no body, so only the status is available.'}
@@ -520,7 +520,8 @@ paths:
       summary: Get an entity's state after each revision in a range
       description: |
         The attached handler computes the states. If there is none, or if it fails, the snapshots that were stored with
-        the events are returned instead. The range has at most 100 revisions and ends at the newest one at the latest.
+        the events are returned instead. The request does not wait for a handler to attach. The range has at most 100
+        revisions and ends at the newest one at the latest.
       parameters:
         - {name: from, in: query, schema: {type: integer, minimum: 1}, description: 'The first revision. The default is 99 before the last.'}
         - {name: to, in: query, schema: {type: integer, minimum: 1}, description: 'The last revision. The default is 99 after the first, or the newest revision.'}
@@ -704,7 +705,7 @@ paths:
               additionalProperties: false
               required: [node_id, peer_address]
               properties:
-                node_id: {type: string}
+                node_id: {type: string, description: 'The new node''s ID.'}
                 peer_address: {type: string, description: 'The HOST:PORT at which other nodes reach this node.'}
       responses:
         '204': {description: 'The node was added and can now join.'}
@@ -782,7 +783,7 @@ paths:
           description: The shards in numeric order.
           content:
             application/json:
-              schema: {type: object, required: [shards], properties: {shards: {type: array, items: {$ref: '#/components/schemas/Shard'}}}}
+              schema: {type: object, required: [shards], properties: {shards: {type: array, items: {$ref: '#/components/schemas/Shard'}, description: 'The shards in numeric order.'}}}
         '400': {$ref: '#/components/responses/Problem'}
         default: {$ref: '#/components/responses/Problem'}
     head:
@@ -822,7 +823,7 @@ paths:
         required: true
         content:
           application/json:
-            schema: {type: object, additionalProperties: false, required: [node_id], properties: {node_id: {type: string}}}
+            schema: {type: object, additionalProperties: false, required: [node_id], properties: {node_id: {type: string, description: 'The new leader.'}}}
       responses: *changed
   /v1/shards/{shard}/move:
     parameters:
@@ -843,7 +844,7 @@ paths:
               type: object
               additionalProperties: false
               required: [from_node_id, to_node_id]
-              properties: {from_node_id: {type: string}, to_node_id: {type: string}}
+              properties: {from_node_id: {type: string, description: 'The node that gives up its replica.'}, to_node_id: {type: string, description: 'The node that receives the replica.'}}
       responses:
         '204': {description: 'The change is committed. The move completes when the new replica has caught up.'}
         '400': {$ref: '#/components/responses/Problem'}
@@ -905,7 +906,7 @@ paths:
       responses:
         '200':
           description: The process is running.
-          content: {application/json: {schema: {type: object, required: [status], properties: {status: {const: ok}}}}}
+          content: {application/json: {schema: {type: object, required: [status], properties: {status: {const: ok, description: 'Always ok.'}}}}}
     head: *health
   /ready:
     get: &ready
@@ -1042,7 +1043,7 @@ components:
         after it), `id:EVENTID` (streams only), `time:2006-01-02T15:04:05Z`, `time:2006-01-02` (UTC), or `-2h`. The
         default is `start`, or `end` when reading backwards.
     direction:
-      {name: direction, in: query, schema: {enum: [forwards, backwards]}, description: 'The read direction. Backwards returns the newest events first.'}
+      {name: direction, in: query, schema: {enum: [forwards, backwards]}, description: 'The read direction, forwards by default. Backwards returns the newest events first.'}
     type:
       {name: type, in: query, schema: {type: array, items: {type: string}}, description: 'Return only events of this type. Repeat the parameter to allow several types.'}
     tag:
@@ -1081,9 +1082,9 @@ components:
     stale:
       {name: stale, in: query, schema: {type: boolean, default: false}, description: 'Read from the local replica without confirming with the leader. A stale read is faster and works without a leader, but may miss recent events. It still returns only committed events.'}
     commitEnds:
-      {name: commit_ends, in: query, schema: {type: boolean, default: false}, description: 'Mark the last matching event of each commit with `ends_commit`, or with `gestacommitend` in a CloudEvent. Not supported for backwards reads.'}
+      {name: commit_ends, in: query, schema: {type: boolean, default: false}, description: 'Mark the last matching event of each commit with `ends_commit`, or with `gestacommitend` in a CloudEvent. Not supported for backwards reads, or for a bounded search with text or where.'}
     envelope:
-      {name: envelope, in: query, schema: {enum: [gesta, cloudevents]}, description: 'The JSON format of each event.'}
+      {name: envelope, in: query, schema: {enum: [gesta, cloudevents]}, description: 'The JSON format of each event. The default is gesta.'}
     schema:
       name: schema
       in: query
@@ -1117,7 +1118,7 @@ components:
         `order=recorded`, and adds `scan` to the page.
       example: '-2h'
     maxScan:
-      {name: max_scan, in: query, schema: {type: integer, minimum: 1}, description: 'Examine at most this many events for the page. Events that type, tag or key_prefix exclude do not count. If more remain, the page has `next`, even if it has no events.'}
+      {name: max_scan, in: query, schema: {type: integer, minimum: 1}, description: 'Examine at most this many events for the page. Events that type, tag, query or key_prefix exclude do not count. If more remain, the page has `next`, even if it has no events.'}
     maxScanMillis:
       {name: max_scan_ms, in: query, schema: {type: integer, minimum: 1, maximum: 5000, default: 5000}, description: 'End the page after about this many milliseconds of scanning. If more may remain, the page has `next`, even if it is empty.'}
     maxDataBytes:
@@ -1168,7 +1169,7 @@ components:
               Retryable errors are always sent as `problem` events with status 200, so that browsers reconnect.
     Unchanged:
       description: Not modified. The ETag matches `If-None-Match`.
-      headers: {ETag: {required: true, schema: {type: string}}}
+      headers: {ETag: {required: true, schema: {type: string}, description: 'The current ETag.'}}
     Changed:
       description: The current ETag does not match `If-Match`.
       headers: {ETag: {required: true, schema: {type: string}, description: 'The current ETag.'}}
@@ -1187,7 +1188,7 @@ components:
       content: {application/problem+json: {schema: {$ref: '#/components/schemas/Problem'}}}
     TryAgain:
       description: A temporary failure. Nothing was changed; retry later.
-      headers: {Retry-After: {required: true, schema: {type: string, pattern: '^[0-9]+$'}}}
+      headers: {Retry-After: {required: true, schema: {type: string, pattern: '^[0-9]+$'}, description: 'The number of seconds to wait before a retry.'}}
       content: {application/problem+json: {schema: {$ref: '#/components/schemas/Problem'}}}
     Problem:
       description: An error. `code` identifies it, `detail` gives the cause and remedy, and `field` names the invalid input.
@@ -1214,16 +1215,18 @@ components:
       required: [columns, rows, position, warnings]
       properties:
         columns:
+          description: 'The columns of the result.'
           type: array
           items:
             type: object
             required: [name, type]
             properties:
-              name: {type: string}
+              name: {type: string, description: 'The column''s name.'}
               type: {type: string, enum: ['', text, integer, real, boolean, timestamp, decimal, json], description: 'Empty if the column has no declared type.'}
               key_of: {type: string, description: 'If the column is the key of a view, the view''s topic.'}
         rows:
           type: array
+          description: The rows, each with one value per column.
           items:
             type: array
             items: {description: 'An integer has all its digits. A timestamp (RFC 3339), a decimal and an infinity are strings. JSON is embedded, and a BLOB is an object with the member base64.'}
@@ -1236,14 +1239,14 @@ components:
       properties:
         id: {type: [string, 'null'], description: 'The event ID, unique within its stream during the deduplication window. It makes retries idempotent. If omitted, the server generates one.'}
         type: {type: string, description: 'The event type, for example OrderPlaced.'}
-        schema_version: {type: [integer, 'null'], minimum: 0, maximum: 4294967295}
+        schema_version: {type: [integer, 'null'], minimum: 0, maximum: 4294967295, description: 'The version of the data''s schema.'}
         content_type: {type: [string, 'null'], description: 'The media type of the data. The default is JSON.'}
         data: {description: 'Any JSON value, stored byte for byte. If a schema describes a Protobuf message, the value is converted to it. If content_type is not JSON, a string value is stored as its text.'}
         data_base64: {type: [string, 'null'], description: 'Base64-encoded binary data, instead of data.'}
         time: {type: [string, 'null'], format: date-time, description: 'The time at which the event occurred, according to the producer.'}
         source: {type: [string, 'null'], description: 'The producer, as a URI reference.'}
         metadata: {type: [object, 'null'], additionalProperties: {type: string}, description: 'Standard names: correlation_id, causation_id, actor, traceparent.'}
-        tags: {type: [array, 'null'], items: {type: string}}
+        tags: {type: [array, 'null'], items: {type: string}, description: 'The labels by which reads and append conditions select the event.'}
     Expectation:
       description: 'The precondition on the stream: an exact revision, none (no events), exists (at least one event) or any (the default).'
       oneOf:
@@ -1256,30 +1259,31 @@ components:
       additionalProperties: false
       required: [topic, expectation]
       properties:
-        topic: {type: string}
-        key: {type: [string, 'null']}
-        expectation: {oneOf: [{type: integer, minimum: 0}, {enum: [none, exists]}]}
+        topic: {type: string, description: 'The topic''s name.'}
+        key: {type: [string, 'null'], description: 'The stream''s key.'}
+        expectation: {oneOf: [{type: integer, minimum: 0}, {enum: [none, exists]}], description: 'An exact revision, none (no events) or exists (at least one event).'}
     EventQuery:
       description: Selects the events that match any item. An event matches an item if it has one of its types (any type if there are none) and all of its tags. A query without items matches every event.
       type: [object, 'null']
       additionalProperties: false
       properties:
         items:
+          description: 'The alternatives, of which any one must match.'
           type: [array, 'null']
           maxItems: 16
           items:
             type: object
             additionalProperties: false
             properties:
-              types: {type: [array, 'null'], maxItems: 256, items: {type: string}}
-              tags: {type: [array, 'null'], maxItems: 32, items: {type: string}}
+              types: {type: [array, 'null'], maxItems: 256, items: {type: string}, description: 'The event must have one of these types. An empty list allows any type.'}
+              tags: {type: [array, 'null'], maxItems: 32, items: {type: string}, description: 'The event must have all of these tags.'}
     AppendCondition:
       description: Fails the commit with 409 if the topic has an event that matches the query. The topic must have one partition and be on the commit's shard. It requires the permission to read the topic.
       type: object
       additionalProperties: false
       required: [topic]
       properties:
-        topic: {type: string}
+        topic: {type: string, description: 'The topic to search.'}
         fail_if_events_match: {$ref: '#/components/schemas/EventQuery'}
         after: {type: [string, 'null'], description: 'The `head` of a page. Only later events count, and the commit fails with `trimmed` if the topic has lost any of those. By default, all retained events count.'}
     StreamAppend:
@@ -1287,10 +1291,10 @@ components:
       additionalProperties: false
       required: [events]
       properties:
-        events: &events {type: array, minItems: 1, items: {$ref: '#/components/schemas/NewEvent'}}
+        events: &events {type: array, minItems: 1, items: {$ref: '#/components/schemas/NewEvent'}, description: 'The events to append, in order.'}
         expectation: {$ref: '#/components/schemas/Expectation'}
-        guards: &guards {type: [array, 'null'], items: {$ref: '#/components/schemas/Guard'}}
-        conditions: &conditions {type: [array, 'null'], maxItems: 8, items: {$ref: '#/components/schemas/AppendCondition'}}
+        guards: &guards {type: [array, 'null'], items: {$ref: '#/components/schemas/Guard'}, description: 'Preconditions on streams that the commit does not write.'}
+        conditions: &conditions {type: [array, 'null'], maxItems: 8, items: {$ref: '#/components/schemas/AppendCondition'}, description: 'Queries that must match no event.'}
         command_id: &command {type: [string, 'null'], description: 'The same as Idempotency-Key.'}
         no_create: &create {type: [boolean, 'null'], description: 'Return 404 instead of creating a topic that does not exist.'}
     TopicAppend:
@@ -1311,6 +1315,7 @@ components:
       required: [streams]
       properties:
         streams:
+          description: 'The streams to append to, which must be on one shard.'
           type: array
           minItems: 1
           items:
@@ -1318,8 +1323,8 @@ components:
             additionalProperties: false
             required: [topic, events]
             properties:
-              topic: {type: string}
-              key: {type: [string, 'null']}
+              topic: {type: string, description: 'The topic''s name.'}
+              key: {type: [string, 'null'], description: 'The stream''s key.'}
               expectation: {$ref: '#/components/schemas/Expectation'}
               events: *events
         guards: *guards
@@ -1331,21 +1336,22 @@ components:
       required: [streams, position, repeated]
       properties:
         streams:
+          description: 'The numbers that were assigned in each stream.'
           type: array
           minItems: 1
           items:
             type: object
             required: [topic, key, first_revision, last_revision, first_offset, last_offset]
             properties:
-              topic: {type: string}
-              key: {type: string}
-              first_revision: {type: integer, minimum: 1}
-              last_revision: {type: integer, minimum: 1}
-              first_offset: {type: integer, minimum: 1}
-              last_offset: {type: integer, minimum: 1}
+              topic: {type: string, description: 'The topic''s name.'}
+              key: {type: string, description: 'The stream''s key.'}
+              first_revision: {type: integer, minimum: 1, description: 'The revision of the first event.'}
+              last_revision: {type: integer, minimum: 1, description: 'The revision of the last event.'}
+              first_offset: {type: integer, minimum: 1, description: 'The offset of the first event.'}
+              last_offset: {type: integer, minimum: 1, description: 'The offset of the last event.'}
         position: {$ref: '#/components/schemas/Position'}
         repeated: {type: boolean, description: 'True if the request is a duplicate of an earlier commit.'}
-        created_topics: {type: array, items: {type: string}}
+        created_topics: {type: array, items: {type: string}, description: 'The topics that this append created.'}
         overtaken: {type: boolean, description: 'True if the topic is Kafka-backed and another producer wrote to the same key concurrently, so the event was written although the expectation was not met. streams has its actual revision.'}
     Event:
       type: object
@@ -1353,18 +1359,18 @@ components:
       properties:
         offset: {type: integer, minimum: 1, description: 'The event''s number in its shard.'}
         revision: {type: integer, minimum: 1, description: 'The event''s number in its stream.'}
-        topic: {type: string}
-        key: {type: string}
-        id: {type: string}
-        type: {type: string}
-        schema_version: {type: integer, minimum: 1}
+        topic: {type: string, description: 'The topic''s name.'}
+        key: {type: string, description: 'The stream''s key.'}
+        id: {type: string, description: 'The event ID.'}
+        type: {type: string, description: 'The event type.'}
+        schema_version: {type: integer, minimum: 1, description: 'The version of the data''s schema.'}
         recorded_time: {type: string, format: date-time, description: 'The time at which the server stored the event.'}
         ends_commit: {type: boolean, description: 'With commit_ends, true for the last matching event of a commit.'}
-        time: {type: string, format: date-time}
-        source: {type: string}
-        metadata: {type: object, additionalProperties: {type: string}}
-        tags: {type: array, items: {type: string}}
-        content_type: {type: string}
+        time: {type: string, format: date-time, description: 'The time at which the event occurred, according to the producer.'}
+        source: {type: string, description: 'The producer, as a URI reference.'}
+        metadata: {type: object, additionalProperties: {type: string}, description: 'Names and values, such as correlation_id.'}
+        tags: {type: array, items: {type: string}, description: 'The labels by which reads and append conditions select the event.'}
+        content_type: {type: string, description: 'The media type of the data.'}
         data: {description: 'JSON data as posted (without line breaks in line-based formats), a Protobuf message converted to JSON by its schema, or a string for other text content types.'}
         data_base64: {type: string, description: 'Base64-encoded data, if it cannot be represented in data.'}
         data_size: {type: integer, minimum: 1, description: 'The size of the data in bytes, if it exceeds max_data_bytes. The event then has a preview instead of data or data_base64.'}
@@ -1376,6 +1382,7 @@ components:
       required: [events]
       properties:
         events:
+          description: 'The events, in the format that envelope selects.'
           type: array
           items: {oneOf: [{$ref: '#/components/schemas/Event'}, {$ref: '#/components/schemas/CloudEvent'}]}
         position: {$ref: '#/components/schemas/Position'}
@@ -1400,7 +1407,7 @@ components:
       required: [events, first]
       description: Events that could not be migrated. They were filtered and returned in their stored form.
       properties:
-        events: {type: integer, minimum: 1}
+        events: {type: integer, minimum: 1, description: 'The number of such events.'}
         first: {type: string, description: 'The first such event, and the reason.'}
     CloudEvent:
       type: object
@@ -1408,15 +1415,15 @@ components:
       required: [specversion, source, type]
       description: A CloudEvent 1.0. Its subject is the stream's key. Other attributes that Gesta does not use become metadata.
       properties:
-        specversion: {const: '1.0'}
-        id: {type: string}
-        source: {type: string}
-        type: {type: string}
-        subject: {type: string}
-        time: {type: string, format: date-time}
-        datacontenttype: {type: string}
+        specversion: {const: '1.0', description: 'The CloudEvents version.'}
+        id: {type: string, description: 'The event ID. If it is omitted in an append, the server generates one.'}
+        source: {type: string, description: 'The producer, as a URI reference.'}
+        type: {type: string, description: 'The event type.'}
+        subject: {type: string, description: 'The stream''s key.'}
+        time: {type: string, format: date-time, description: 'The time at which the event occurred, according to the producer.'}
+        datacontenttype: {type: string, description: 'The media type of the data.'}
         data: {description: 'Any JSON.'}
-        data_base64: {type: string}
+        data_base64: {type: string, description: 'Base64-encoded binary data, instead of data.'}
     CloudEvents: {type: array, items: {$ref: '#/components/schemas/CloudEvent'}}
     Value:
       type: object
@@ -1425,15 +1432,15 @@ components:
       properties:
         type: {type: string, description: 'The name of the data''s type.'}
         version: {type: integer, minimum: 1, description: 'The state''s version. Omitted if it is 0.'}
-        content_type: {type: string}
-        data: {}
-        data_base64: {type: string}
+        content_type: {type: string, description: 'The media type of the data.'}
+        data: {description: 'The data, as JSON.'}
+        data_base64: {type: string, description: 'Base64-encoded data, if it cannot be represented in data.'}
     Executed:
       type: object
       required: [kind, key, revision, events, repeated]
       properties:
-        kind: {type: string}
-        key: {type: string}
+        kind: {type: string, description: 'The entity''s kind.'}
+        key: {type: string, description: 'The entity''s key.'}
         revision: {type: integer, minimum: 0, description: 'The entity''s revision after the command.'}
         position: {$ref: '#/components/schemas/Position'}
         events: {type: integer, minimum: 0, description: 'The number of events that the command produced. They end at revision.'}
@@ -1456,15 +1463,15 @@ components:
             additionalProperties: false
             required: [kind, key, command]
             properties:
-              kind: {type: string}
-              key: {type: string}
-              command: {type: string}
+              kind: {type: string, description: 'The entity''s kind.'}
+              key: {type: string, description: 'The entity''s key.'}
+              command: {type: string, description: 'The command name.'}
               data: {description: 'The command''s data, if it is JSON.'}
               data_base64: {type: [string, 'null'], description: 'The command''s data in base64, in place of data.'}
               content_type: {type: [string, 'null'], description: 'The media type of the data; application/json by default.'}
               type: {type: [string, 'null'], description: 'The name of the data''s type; for Protobuf, the message name.'}
               expected_revision: {type: [integer, 'null'], minimum: 0, description: 'The revision that the entity must have after the earlier commands.'}
-              metadata: {type: [object, 'null'], additionalProperties: {type: string}}
+              metadata: {type: [object, 'null'], additionalProperties: {type: string}, description: 'The command''s metadata, which its events inherit.'}
     Transacted:
       type: object
       required: [results, position, repeated]
@@ -1476,8 +1483,8 @@ components:
             type: object
             required: [kind, key, revision, events]
             properties:
-              kind: {type: string}
-              key: {type: string}
+              kind: {type: string, description: 'The entity''s kind.'}
+              key: {type: string, description: 'The entity''s key.'}
               revision: {type: integer, minimum: 0, description: 'The entity''s revision after the command.'}
               events: {type: integer, minimum: 0, description: 'The number of events that the command produced. They end at revision.'}
               reply: {$ref: '#/components/schemas/Value'}
@@ -1487,8 +1494,8 @@ components:
       type: object
       required: [kind, key, revision, state]
       properties:
-        kind: {type: string}
-        key: {type: string}
+        kind: {type: string, description: 'The entity''s kind.'}
+        key: {type: string, description: 'The entity''s key.'}
         revision: {type: integer, minimum: 1, description: 'The revision of the last event included in the state.'}
         position: {$ref: '#/components/schemas/Position'}
         state: {$ref: '#/components/schemas/Value'}
@@ -1506,16 +1513,18 @@ components:
       required: [entities, scan]
       properties:
         entities:
+          description: 'The matching entities, ordered by key.'
           type: array
           items:
             type: object
             required: [key, revision, match]
             properties:
-              key: {type: string}
+              key: {type: string, description: 'The entity''s key.'}
               revision: {type: integer, minimum: 1, description: 'The revision whose state was searched.'}
               match: {$ref: '#/components/schemas/TextMatch'}
         next: {type: string, description: 'The URL of the next page, if more entities remain. A page without matches can have one.'}
         scan:
+          description: 'The progress of the search.'
           type: object
           required: [examined]
           properties:
@@ -1527,17 +1536,18 @@ components:
       type: object
       required: [kind, key, head, handler, states]
       properties:
-        kind: {type: string}
-        key: {type: string}
+        kind: {type: string, description: 'The entity''s kind.'}
+        key: {type: string, description: 'The entity''s key.'}
         head: {type: integer, minimum: 1, description: 'The entity''s newest revision.'}
         handler: {type: boolean, description: 'True if a handler is attached for the kind.'}
         states:
+          description: 'One entry for each revision, oldest first.'
           type: array
           items:
             type: object
             required: [revision, origin]
             properties:
-              revision: {type: integer, minimum: 1}
+              revision: {type: integer, minimum: 1, description: 'The revision of the last event included in the state.'}
               origin:
                 enum: [handler, snapshot, deleted, unavailable]
                 description: Where the state comes from, or why there is none. A snapshot may have been written by an earlier version of the handler.
@@ -1548,8 +1558,8 @@ components:
       type: object
       required: [name, created, shard, partitions, events]
       properties:
-        name: {type: string}
-        created: {type: string, format: date-time}
+        name: {type: string, description: 'The topic''s name.'}
+        created: {type: string, format: date-time, description: 'The time at which the topic was created.'}
         shard: {type: integer, minimum: 1, description: 'The topic''s first shard.'}
         partitions:
           type: array
@@ -1577,8 +1587,8 @@ components:
       type: object
       required: [topics]
       properties:
-        topics: {type: array, items: {$ref: '#/components/schemas/Topic'}}
-        next: {type: string}
+        topics: {type: array, items: {$ref: '#/components/schemas/Topic'}, description: 'The topics, ordered by name.'}
+        next: {type: string, description: 'The URL of the next page. Omitted on the last page.'}
     Counts:
       type: object
       required: [from, to, width_seconds, counts]
@@ -1586,28 +1596,29 @@ components:
         from: {type: string, format: date-time, description: 'The start of the first bucket.'}
         to: {type: string, format: date-time, description: 'The end of the last bucket. It may be after the requested end, so that all buckets have the same width.'}
         width_seconds: {type: number, description: 'The width of a bucket.'}
-        counts: {type: array, items: {type: integer}}
+        counts: {type: array, items: {type: integer}, description: 'The number of events in each bucket, oldest first.'}
     StreamList:
       type: object
       required: [streams]
       properties:
         streams:
+          description: 'The streams, in byte order of their keys.'
           type: array
           items:
             type: object
             required: [key, revision, offset, recorded_time, events]
             properties:
-              key: {type: string}
-              revision: {type: integer, minimum: 1}
-              offset: {type: integer, minimum: 1}
-              recorded_time: {type: string, format: date-time}
+              key: {type: string, description: 'The stream''s key.'}
+              revision: {type: integer, minimum: 1, description: 'The revision of the latest event.'}
+              offset: {type: integer, minimum: 1, description: 'The offset of the latest event.'}
+              recorded_time: {type: string, format: date-time, description: 'The recorded time of the latest event.'}
               events: {type: string, description: 'The URL of the stream''s events.'}
-        next: {type: string}
+        next: {type: string, description: 'The URL of the next page. Omitted on the last page.'}
     Cursor:
       type: object
       required: [name, position, updated]
       properties:
-        name: {type: string}
+        name: {type: string, description: 'The cursor''s name.'}
         position: {$ref: '#/components/schemas/Position'}
         updated: {type: string, format: date-time, description: 'The time at which the cursor was last set.'}
     CursorMove:
@@ -1623,50 +1634,51 @@ components:
       type: object
       required: [cursors]
       properties:
-        cursors: {type: array, items: {$ref: '#/components/schemas/Cursor'}}
-        next: {type: string}
+        cursors: {type: array, items: {$ref: '#/components/schemas/Cursor'}, description: 'The cursors, ordered by name.'}
+        next: {type: string, description: 'The URL of the next page. Omitted on the last page.'}
     Status:
       type: object
       required: [node_id, cluster_id, version, uptime_seconds, ready, reasons, disk_free_bytes, disk_floor_bytes, topics, shards]
       properties:
-        node_id: {type: string}
-        cluster_id: {type: string}
-        version: {type: string}
-        uptime_seconds: {type: number, minimum: 0}
-        ready: {type: boolean}
+        node_id: {type: string, description: 'The node''s ID.'}
+        cluster_id: {type: string, description: 'The cluster''s ID.'}
+        version: {type: string, description: 'The node''s release.'}
+        uptime_seconds: {type: number, minimum: 0, description: 'The time since the node started.'}
+        ready: {type: boolean, description: 'True if the node is ready.'}
         reasons: {type: array, items: {type: string}, description: 'Reasons why the node is not ready.'}
-        disk_free_bytes: {type: integer, minimum: 0}
-        disk_floor_bytes: {type: integer, minimum: 0}
-        topics: {type: integer, minimum: 0}
+        disk_free_bytes: {type: integer, minimum: 0, description: 'The free space on the data volume.'}
+        disk_floor_bytes: {type: integer, minimum: 0, description: 'The min_free_disk setting, below which appends fail.'}
+        topics: {type: integer, minimum: 0, description: 'The number of topics.'}
         cluster_name: {type: string, description: 'The cluster''s display name, from the node''s cluster_name setting.'}
         cors_any_origin: {type: boolean, description: 'True if the node''s cors_origins setting allows all origins. Otherwise omitted.'}
         shards:
+          description: 'The node''s replicas of shards.'
           type: array
           items:
             type: object
             required: [shard, history, role, leader, term, last_index, commit_index, applied_index, last_offset, segments, unsealed_segments, log_bytes, index_bytes]
             properties:
-              shard: {type: integer, minimum: 1}
-              history: {type: string, pattern: '^[0-9a-f]+$'}
-              role: {enum: [leader, follower, candidate]}
-              leader: {type: string}
-              term: {type: integer, minimum: 0}
-              last_index: {type: integer, minimum: 0}
-              commit_index: {type: integer, minimum: 0}
-              applied_index: {type: integer, minimum: 0}
-              last_offset: {type: integer, minimum: 0}
-              segments: {type: integer, minimum: 0}
-              unsealed_segments: {type: integer, minimum: 0}
-              log_bytes: {type: integer, minimum: 0}
-              index_bytes: {type: integer, minimum: 0}
+              shard: {type: integer, minimum: 1, description: 'The shard number.'}
+              history: {type: string, pattern: '^[0-9a-f]+$', description: 'The ID of the shard''s history, which changes with a forced recovery or a restore.'}
+              role: {enum: [leader, follower, candidate], description: 'The replica''s role in its Raft group.'}
+              leader: {type: string, description: 'The leader''s node ID. Empty if it is unknown.'}
+              term: {type: integer, minimum: 0, description: 'The current Raft term.'}
+              last_index: {type: integer, minimum: 0, description: 'The Raft index of the log''s last entry.'}
+              commit_index: {type: integer, minimum: 0, description: 'The Raft index of the last committed entry.'}
+              applied_index: {type: integer, minimum: 0, description: 'The Raft index of the last applied entry.'}
+              last_offset: {type: integer, minimum: 0, description: 'The offset of the newest event.'}
+              segments: {type: integer, minimum: 0, description: 'The number of segment files.'}
+              unsealed_segments: {type: integer, minimum: 0, description: 'The number of segments that are not sealed yet.'}
+              log_bytes: {type: integer, minimum: 0, description: 'The size of the log.'}
+              index_bytes: {type: integer, minimum: 0, description: 'The size of the index.'}
     Cluster:
       type: object
       required: [cluster_id, node_id, feature, nodes, tolerates, expected, groups]
       properties:
-        cluster_id: {type: string}
+        cluster_id: {type: string, description: 'The cluster''s ID.'}
         node_id: {type: string, description: 'The ID of the responding node.'}
         feature: {type: integer, minimum: 0, description: 'The cluster''s feature level.'}
-        nodes: {type: array, items: {$ref: '#/components/schemas/ClusterNode'}}
+        nodes: {type: array, items: {$ref: '#/components/schemas/ClusterNode'}, description: 'The last known state of each member.'}
         tolerates: {type: integer, minimum: -1, description: 'The number of arbitrary node failures that the cluster can currently tolerate, or -1 if a group has no quorum.'}
         expected:
           type: array
@@ -1675,9 +1687,9 @@ components:
             type: object
             required: [node_id, peer_address, added]
             properties:
-              node_id: {type: string}
-              peer_address: {type: string}
-              added: {type: string, format: date-time}
+              node_id: {type: string, description: 'The node''s ID.'}
+              peer_address: {type: string, description: 'The address at which the node must join.'}
+              added: {type: string, format: date-time, description: 'The time at which the node was added.'}
         groups:
           type: array
           description: The Raft groups as last reported by their leaders, starting with the meta group.
@@ -1687,7 +1699,7 @@ components:
             properties:
               shard: {type: integer, minimum: 0, description: 'The shard number, or 0 for the meta group.'}
               leader: {type: string, description: 'The leader''s node ID. If it is empty, no leader is known and the group''s status is unavailable.'}
-              voters: {type: array, items: {type: string}}
+              voters: {type: array, items: {type: string}, description: 'The IDs of the nodes whose replicas count toward the quorum.'}
               learners: {type: array, items: {type: string}, description: 'Non-voting replicas, which are catching up or would make the number of voters even.'}
               tolerates: {type: integer, minimum: -1, description: 'The number of node failures that the group can currently tolerate, or -1 if it has no quorum.'}
               settled: {type: boolean, description: 'True if the replicas and the number of voters match the desired placement.'}
@@ -1695,85 +1707,88 @@ components:
       type: object
       required: [node_id, zone, version, grpc_address, http_address, peer_address, state, reasons, joined, started, heard, connected, round_trip_seconds, clock_offset_seconds, disk_free_bytes, disk_floor_bytes, memory_bytes, appends_per_second, processors, replicas, feature]
       properties:
-        node_id: {type: string}
-        zone: {type: string}
-        version: {type: string}
-        grpc_address: {type: string}
-        http_address: {type: string}
-        peer_address: {type: string}
-        state: {enum: [ready, not_ready, draining, stopping, silent]}
+        node_id: {type: string, description: 'The node''s ID.'}
+        zone: {type: string, description: 'The node''s zone setting.'}
+        version: {type: string, description: 'The node''s release.'}
+        grpc_address: {type: string, description: 'The advertised gRPC address.'}
+        http_address: {type: string, description: 'The advertised HTTP address.'}
+        peer_address: {type: string, description: 'The address at which other nodes reach this node.'}
+        state: {enum: [ready, not_ready, draining, stopping, silent], description: 'The node''s state. A silent node has not reported for several seconds.'}
         reasons: {type: array, items: {type: string}, description: 'Reasons why the node is not ready, and problems with its shards.'}
-        joined: {type: string, format: date-time}
-        started: {type: [string, 'null'], format: date-time}
+        joined: {type: string, format: date-time, description: 'The time at which the node joined the cluster.'}
+        started: {type: [string, 'null'], format: date-time, description: 'The time at which the node''s process started.'}
         heard: {type: [string, 'null'], format: date-time, description: 'The time of the node''s last health report.'}
-        connected: {type: boolean}
-        round_trip_seconds: {type: number, minimum: 0}
+        connected: {type: boolean, description: 'True if the responding node has a connection to this node.'}
+        round_trip_seconds: {type: number, minimum: 0, description: 'The network round trip from the responding node.'}
         clock_offset_seconds: {type: number, description: 'How far this node''s clock is ahead of the responding node''s.'}
-        disk_free_bytes: {type: integer, minimum: 0}
-        disk_floor_bytes: {type: integer, minimum: 0}
+        disk_free_bytes: {type: integer, minimum: 0, description: 'The free space on the data volume.'}
+        disk_floor_bytes: {type: integer, minimum: 0, description: 'The min_free_disk setting, below which appends fail.'}
         disk_total_bytes: {type: integer, minimum: 0, description: 'The size of the data volume. Omitted if it is unknown.'}
-        memory_bytes: {type: integer, minimum: 0}
+        memory_bytes: {type: integer, minimum: 0, description: 'The memory that the node''s process uses.'}
         append_latency_seconds: {type: number, minimum: 0, description: 'The mean latency of the successful appends that the node received in the last few seconds. Omitted if there were none.'}
         appends_per_second: {type: number, minimum: 0, description: 'Successful appends per second, averaged over the last few seconds.'}
         processors: {type: number, minimum: 0, description: 'CPU usage in cores, averaged over the last few seconds.'}
         feature: {type: integer, minimum: 0, description: 'The highest feature level that the node supports.'}
         replicas:
+          description: 'The node''s replicas.'
           type: array
           items:
             type: object
             required: [shard, role, term, applied_index, lag_entries, leader]
             properties:
               shard: {type: integer, minimum: 0, description: 'The shard number, or 0 for the meta group.'}
-              role: {enum: [leader, follower, candidate, learner]}
-              term: {type: integer, minimum: 0}
-              applied_index: {type: integer, minimum: 0}
-              lag_entries: {type: integer, minimum: 0}
+              role: {enum: [leader, follower, candidate, learner], description: 'The replica''s role in its Raft group.'}
+              term: {type: integer, minimum: 0, description: 'The current Raft term.'}
+              applied_index: {type: integer, minimum: 0, description: 'The Raft index of the last applied entry.'}
+              lag_entries: {type: integer, minimum: 0, description: 'The number of log entries by which the replica is behind.'}
               stopped: {type: string, description: 'The reason why the replica stopped.'}
               leader: {type: string, description: 'The node that this replica considers the leader. Empty if it knows of none.'}
     Shard:
       type: object
       required: [shard, factor, leader, preferred_leader, node_ids, created]
       properties:
-        shard: {type: integer, minimum: 1}
+        shard: {type: integer, minimum: 1, description: 'The shard number.'}
         factor: {type: integer, minimum: 1, description: 'The replication factor: the desired number of replicas, given enough nodes.'}
         leader: {type: string, description: 'The leader''s node ID. Empty if it is unknown.'}
         preferred_leader: {type: string, description: 'The node that leads the shard whenever it is able to.'}
-        node_ids: {type: array, items: {type: string}}
-        created: {type: string, format: date-time}
+        node_ids: {type: array, items: {type: string}, description: 'The nodes to which the replicas are assigned.'}
+        created: {type: string, format: date-time, description: 'The time at which the shard was created.'}
     Readiness:
       type: object
       required: [ready, checks]
       properties:
-        ready: {type: boolean}
+        ready: {type: boolean, description: 'True if all checks pass.'}
         checks:
+          description: 'The result of each check.'
           type: array
           items:
             type: object
             required: [name, ok]
             properties:
-              name: {type: string}
-              ok: {type: boolean}
-              reason: {type: string}
+              name: {type: string, description: 'The check''s name, such as disk.'}
+              ok: {type: boolean, description: 'True if the check passes.'}
+              reason: {type: string, description: 'Why the check fails.'}
     Version:
       type: object
       required: [version, go, os, arch, node_id, cluster_id]
       properties:
-        version: {type: string}
-        commit: {type: string}
-        go: {type: string}
-        os: {type: string}
-        arch: {type: string}
-        node_id: {type: string}
-        cluster_id: {type: string}
+        version: {type: string, description: 'The node''s release.'}
+        commit: {type: string, description: 'The commit from which the binary was built.'}
+        go: {type: string, description: 'The Go version with which the binary was built.'}
+        os: {type: string, description: 'The operating system.'}
+        arch: {type: string, description: 'The CPU architecture.'}
+        node_id: {type: string, description: 'The node''s ID.'}
+        cluster_id: {type: string, description: 'The cluster''s ID.'}
     Problem:
       type: object
       required: [type, title, status, detail, code]
       properties:
         type: {type: string, description: 'The URL of the error code''s documentation.'}
-        title: {type: string}
-        status: {type: integer, minimum: 400, maximum: 599}
+        title: {type: string, description: 'A summary of the error code.'}
+        status: {type: integer, minimum: 400, maximum: 599, description: 'The HTTP status.'}
         detail: {type: string, description: 'The cause of the error and the remedy.'}
         code:
+          description: 'The error code. Match this instead of the wording of detail.'
           enum: [invalid, unauthenticated, forbidden, not_found, gone, exists, conflict, rejected, too_large, busy, no_space, trimmed,
             no_leader, unavailable, unknown_outcome, corrupt, unsupported, internal]
         field: {type: string, description: 'The invalid body field, parameter or header.'}
