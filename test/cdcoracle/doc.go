@@ -1,5 +1,5 @@
 // Package cdcoracle is a seeded differential test of change data capture against real PostgreSQL, MySQL and MariaDB
-// servers. It contains only tests. docs/testing.md describes how to run them.
+// servers. It contains only tests. DESIGN.md describes how to run them.
 //
 // A seed generates a script: tables with random types and keys, then writes, schema changes, and kills of the node and
 // the databases. At each check in the script, every target must equal the upstream tables value by value, unless the
