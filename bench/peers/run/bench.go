@@ -30,7 +30,8 @@ type bench struct {
 // parts returns the parts that can be run independently, in execution order.
 func parts() []part {
 	return []part{
-		{single, (*bench).single}, {report.Releases, (*bench).releases}, {report.Cluster, (*bench).cluster}, {report.Entities, (*bench).entityCommands},
+		{single, (*bench).single}, {report.Releases, (*bench).releases}, {report.Cluster, (*bench).cluster},
+		{report.ScaleOut, (*bench).scaleOut}, {report.Entities, (*bench).entityCommands},
 		{report.Transactions, (*bench).transactions}, {report.Delivery, (*bench).delivery}, {report.Capture, (*bench).capture}, {report.CaptureMySQL, (*bench).captureMySQL},
 		{report.Mirror, (*bench).mirror}, {report.CaptureKafka, (*bench).captureKafka},
 		{report.ChiefOfState, (*bench).chiefOfState},

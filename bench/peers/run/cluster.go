@@ -41,13 +41,13 @@ func (b *bench) cluster(ctx context.Context) error {
 }
 
 // withCluster runs work against a new cluster with the given number of nodes.
-func (s *section) withCluster(ctx context.Context, nodes int, work func(context.Context, *gesta.Cluster) error) error {
+func (s *section) withCluster(ctx context.Context, nodes int, work func(context.Context, *gesta.Cluster) error, flags ...string) error {
 	dir, done, err := s.tempDir()
 	if err != nil {
 		return err
 	}
 	defer done()
-	c, err := gesta.StartCluster(ctx, s.binary, dir, nodes)
+	c, err := gesta.StartCluster(ctx, s.binary, dir, nodes, flags...)
 	if err != nil {
 		return err
 	}

@@ -15,18 +15,18 @@ import (
 )
 
 // withServer runs work against a server with a new data directory.
-func (b *bench) withServer(ctx context.Context, work func(context.Context, *gesta.Server) error) error {
-	return b.withBinary(ctx, b.binary, work)
+func (b *bench) withServer(ctx context.Context, work func(context.Context, *gesta.Server) error, flags ...string) error {
+	return b.withBinary(ctx, b.binary, work, flags...)
 }
 
 // withBinary is like withServer for any gesta binary.
-func (b *bench) withBinary(ctx context.Context, binary string, work func(context.Context, *gesta.Server) error) error {
+func (b *bench) withBinary(ctx context.Context, binary string, work func(context.Context, *gesta.Server) error, flags ...string) error {
 	dir, done, err := b.tempDir()
 	if err != nil {
 		return err
 	}
 	defer done()
-	s, err := gesta.Start(ctx, binary, dir)
+	s, err := gesta.Start(ctx, binary, dir, flags...)
 	if err != nil {
 		return err
 	}

@@ -17,8 +17,8 @@ type Cluster struct {
 	peers []string // peer address of each node
 }
 
-// StartCluster bootstraps a cluster and waits until it has a leader.
-func StartCluster(ctx context.Context, binary, dir string, nodes int) (*Cluster, error) {
+// StartCluster bootstraps a cluster and waits until it has a leader. flags are passed to every node.
+func StartCluster(ctx context.Context, binary, dir string, nodes int, flags ...string) (*Cluster, error) {
 	c := &Cluster{dir: dir}
 	var members []string
 	for i := range nodes {
@@ -27,10 +27,11 @@ func StartCluster(ctx context.Context, binary, dir string, nodes int) (*Cluster,
 		}
 		members = append(members, fmt.Sprintf("n%d=%s", i+1, c.peers[i]))
 	}
+	flags = append([]string{"--initial-members", strings.Join(members, ",")}, flags...)
 	// No node is ready until there is a quorum, so start them concurrently.
 	started := make(chan error, nodes)
 	for i := range nodes {
-		go func() { started <- c.start(ctx, i, "--initial-members", strings.Join(members, ",")) }()
+		go func() { started <- c.start(ctx, i, flags...) }()
 	}
 	var err error
 	for range nodes {
