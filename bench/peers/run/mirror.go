@@ -43,7 +43,9 @@ func (b *bench) mirror(ctx context.Context) error {
 		if err := s.try(ctx, "many tables", m.manyTables); err != nil {
 			return err
 		}
-		return s.try(ctx, "a large transaction", m.largeTransaction)
+		return s.try(ctx, "a large transaction", func(ctx context.Context) error {
+			return errors.Join(m.largeTransaction(ctx, "transaction"), m.largeTransaction(ctx, "limited", report.SmallMemory...))
+		})
 	})
 }
 
@@ -104,13 +106,13 @@ func (m *mirrorBench) manyTables(ctx context.Context) error {
 	})
 }
 
-// largeTransaction measures the memory that a mirror needs for one very large transaction.
-func (m *mirrorBench) largeTransaction(ctx context.Context) error {
-	from, err := m.newSource(ctx, "large", 1, 1)
+// largeTransaction measures the memory that a node with the given flags uses to mirror one very large transaction.
+func (m *mirrorBench) largeTransaction(ctx context.Context, name string, flags ...string) error {
+	from, err := m.newSource(ctx, name, 1, 1)
 	if err != nil {
 		return err
 	}
-	rows := 10 * m.captured
+	rows := 50 * m.captured
 	return m.withMirror(ctx, from, func(ctx context.Context, r *mirrorRun) error {
 		if err := r.await(ctx, 1, 1); err != nil {
 			return err
@@ -120,10 +122,10 @@ func (m *mirrorBench) largeTransaction(ctx context.Context) error {
 		}
 		err := r.await(ctx, 1, 1+rows)
 		if err == nil {
-			m.record(1, "large memory", r.growth())
+			m.record(1, name+" memory", r.growth())
 		}
 		return err
-	})
+	}, flags...)
 }
 
 func mirrorTable(n int) string { return fmt.Sprintf("items_%03d", n) }
@@ -155,7 +157,7 @@ func (m *mirrorBench) withTarget(ctx context.Context, work func(to *peer.Postgre
 }
 
 // withMirror starts a node that mirrors a database into an empty one, and runs work.
-func (m *mirrorBench) withMirror(ctx context.Context, from *peer.PostgresSource, work func(context.Context, *mirrorRun) error) error {
+func (m *mirrorBench) withMirror(ctx context.Context, from *peer.PostgresSource, work func(context.Context, *mirrorRun) error, flags ...string) error {
 	return m.withTarget(ctx, func(to *peer.PostgresSource) error {
 		return m.withServer(ctx, func(ctx context.Context, server *gesta.Server) error {
 			ctx, cancel := context.WithTimeout(ctx, mirrorTimeout)
@@ -179,7 +181,7 @@ to: {postgres: {url: %q, mirror: true}}
 			}
 			_, err := server.Run(ctx, "delete", "source", "shop")
 			return err
-		})
+		}, flags...)
 	})
 }
 

@@ -1,5 +1,7 @@
 package report
 
+import "strings"
+
 // The names of the sections other than the single-node results.
 const (
 	Growth       = "growth"
@@ -25,6 +27,9 @@ const (
 	FirstRelease = "956b377"
 	LastRelease  = "a99c56c"
 )
+
+// SmallMemory holds the flags of a node with small caches.
+var SmallMemory = []string{"--memory-limit=128MiB", "--limits-heads-cache-bytes=8MiB", "--limits-block-cache-bytes=8MiB"}
 
 // layouts lists the sections in display order, each with its targets.
 var layouts = []sectionLayout{
@@ -113,11 +118,13 @@ var layouts = []sectionLayout{
 		"A source and a mirror copy a PostgreSQL database into an empty one on the same server. The time runs from " +
 			"`gesta apply` until the last row is in the target, and includes storing every row in Gesta's log. The " +
 			"baseline copies the same database with `pg_dump | psql`. The memory figures are the node's peak increase " +
-			"over idle. The large transaction has ten times as many rows as one table.", []row{
+			"over idle. The large transaction has 50 times as many rows as one table. It is streamed, but its rows fill " +
+			"the node's caches, so it runs again with `" + strings.Join(SmallMemory, " ") + "`.", []row{
 			{key: "load", workload: "initial load", unit: "rows/s", baseline: "load pg_dump", baselineName: "pg_dump and psql", target: target{lower: 0.4}},
 			{key: "many time", workload: "initial load of 500 tables of 100 rows", unit: "s"},
 			{key: "many memory", workload: "memory for 500 tables", unit: "MiB", target: target{upper: 256}},
-			{key: "large memory", workload: "memory for a large transaction", unit: "MiB", target: target{upper: 256}},
+			{key: "transaction memory", workload: "memory for a large transaction", unit: "MiB", target: target{upper: 128}},
+			{key: "limited memory", workload: "… with small caches", unit: "MiB", target: target{upper: 128}},
 		}},
 	{CaptureKafka, "Kafka source",
 		"A topic with 4 partitions contains 256-byte JSON records for 100,000 keys. Gesta orders, indexes and " +
@@ -182,6 +189,7 @@ var layouts = []sectionLayout{
 			{key: "appends meanwhile", workload: "appends during catch-up, 64 callers", unit: "events/s", baseline: "appends before", baselineName: "appends before catch-up", target: target{lower: 0.6}},
 			{key: "appends before", workload: "appends before catch-up", unit: "events/s"},
 		}},
+	scaleOutLayout,
 	{Entities, "Entities",
 		"Commands go to a handler that is connected by one gRPC stream (`Attach`). Each command produces one " +
 			"256-byte event, which is durable before the reply. Server, handler and callers share the machine. In " +
