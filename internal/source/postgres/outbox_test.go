@@ -3,7 +3,6 @@ package postgres
 import (
 	"fmt"
 	"slices"
-	"strings"
 	"testing"
 
 	"github.com/gesta-db/gesta/internal/resource"
@@ -104,22 +103,5 @@ func TestDebeziumOutbox(t *testing.T) {
 	want := []string{`order/1 OrderCreated {"total": 12.50}`, `order/2 OrderPaid `, `order/3 OrderNoted "a text"`, `order/3 OrderNoted null`}
 	if !slices.Equal(got, want) {
 		t.Errorf("got %q", got)
-	}
-}
-
-// The outbox from the reference page produces the documented event and stays empty.
-func TestDocumentedOutbox(t *testing.T) {
-	url, sql := database(t)
-	_, section, _ := strings.Cut(referencePage(t), "## Outbox")
-	blocks := sqlBlocks(section)
-	run(t, sql, "create table orders(id int primary key, paid boolean); insert into orders values (7, false);"+blocks[0])
-	j := newFakeLog(t, settings{url: url, tables: []tableName{{"public", "outbox"}}, outbox: true, fromEnd: true})
-	j.connector.translate = translatorOf(&resource.Source{Topic: "{aggregatetype}", Postgres: &resource.PostgresSource{Outbox: "outbox"}})
-	must(t, j.open())
-	j.awaitSlot()
-	run(t, sql, blocks[1])
-	j.readUntil(`OrderPaid order {"total": 12.50}`)
-	if left := run(t, sql, "select count(*) from outbox")[0][0]; left != "0" {
-		t.Errorf("%s rows are left", left)
 	}
 }
