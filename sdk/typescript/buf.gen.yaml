@@ -5,11 +5,13 @@ inputs:
   - directory: ../../api
     types:
       - gesta.v1.Log.Append
+      - gesta.v1.Log.AppendStream
       - gesta.v1.Log.Head
       - gesta.v1.Log.Read
       - gesta.v1.Cursors.GetCursor
       - gesta.v1.Cursors.SetCursor
       - gesta.v1.Entities.Execute
+      - gesta.v1.Entities.ExecuteStream
       - gesta.v1.Entities.Transact
       - gesta.v1.Entities.State
       - gesta.v1.Entities.Delete

@@ -4,6 +4,7 @@ import { randomUUID } from "node:crypto";
 
 import { create, type DescMessage, type DescMethod, fromBinary, type MessageInitShape, type MessageShape, toBinary } from "@bufbuild/protobuf";
 
+import { MAX_BATCH_BYTES } from "./batch.js";
 import { Cluster } from "./cluster.js";
 import { checkArray, checkInteger, checkMembers, checkMetadata, checkString, decode, encode, toNumber } from "./codec.js";
 import { type AppendCondition, encodeConditions, type EventQuery } from "./conditions.js";
@@ -20,6 +21,7 @@ import { type ExpectationSchema, Log, StreamState } from "./gen/gesta/v1/log_pb.
 import { Queries } from "./gen/gesta/v1/queries_pb.js";
 import { Resources } from "./gen/gesta/v1/resources_pb.js";
 import { Subscriptions } from "./gen/gesta/v1/subscriptions_pb.js";
+import { decodeMessage, encodeMessage } from "./messages.js";
 import { type CallOptions, type ClientOptions, resolveOptions } from "./options.js";
 import { type Params, Query, type QueryOptions, type QueryResult, requireComplete, type Row, watch, type WatchOptions } from "./query.js";
 import { type Reader, reader, type ReadOptions, type Scope, startingPoint } from "./read.js";
@@ -234,7 +236,9 @@ export class Client {
         }),
       })),
     };
-    const response = await this.#call(Log.method.append, request, options, { ids });
+    // Only in a unary call does the server continue a long search for a condition.
+    const batch = request.conditions.length === 0 ? Log.method.appendStream : undefined;
+    const response = await this.#write(Log.method.append, request, options, ids, batch);
     return {
       streams: response.streams.map((s) => ({
         revision: toNumber(s.lastRevision, "revision"),
@@ -314,8 +318,11 @@ export class Client {
     checkMembers(command, ["type", "data"], "command");
     const name = checkString(command.type, "command.type");
     const payload = typeof entity === "string" ? encode(command.data, "data") : modelOf(entity).writeCommand(name, command.data);
-    const request = { ...entityWrite(entity, key, options), command: name, payload, returnState: Boolean(options.returnState), asJson: typeof entity === "string" };
-    const response = await this.#call(Entities.method.execute, request, options, { ids: [request.id] });
+    // Adding members after a spread is very slow in Node.js 20.
+    const request = Object.assign(entityWrite(entity, key, options), { command: name, payload, returnState: Boolean(options.returnState), asJson: typeof entity === "string" });
+    // On a stream, the server cannot withdraw a canceled command, and one that waits for its state can block the others.
+    const batch = options.signal || request.returnState ? undefined : Entities.method.executeStream;
+    const response = await this.#write(Entities.method.execute, request, options, [request.id], batch);
     return writtenTo([{ topic: request.kind, key }], {
       reply: response.reply && decode(response.reply),
       state: response.state && stateOf(entity, response.state),
@@ -484,18 +491,33 @@ export class Client {
     write?: Write,
     check?: (response: MessageShape<O>) => void,
   ): Promise<MessageShape<O>> {
-    const encoded = toBinary<I>(method.input, create<I>(method.input, request));
-    if (encoded.length > MAX_REQUEST_BYTES) {
-      const details = { limit: String(MAX_REQUEST_BYTES) };
-      throw new GestaError("too_large", `a request of ${encoded.length} bytes exceeds the client's limit of ${MAX_REQUEST_BYTES}; split it`, { details });
-    }
-    const decode = (bytes: Buffer) => {
+    const encoded = checkSize(toBinary<I>(method.input, create<I>(method.input, request)));
+    const decode = (bytes: Uint8Array) => {
       const response = fromBinary<O>(method.output, bytes);
       check?.(response);
       return response;
     };
     return await unary(this.#cluster, method, encoded, decode, options, write);
   }
+
+  /** Is like `#call`, for an append or a command. Unless it is large, it is sent over the streaming method `batch`. */
+  #write<I extends DescMessage, O extends DescMessage>(
+    method: DescMethod & { input: I; output: O },
+    request: NoInfer<MessageInitShape<I>>,
+    options: CallOptions,
+    ids: readonly string[],
+    batch: DescMethod | undefined,
+  ): Promise<MessageShape<O>> {
+    const encoded = checkSize(encodeMessage<I>(method.input, request));
+    const write = { ids, batch: encoded.length <= MAX_BATCH_BYTES ? batch : undefined };
+    return unary(this.#cluster, method, encoded, (bytes) => decodeMessage<O>(method.output, bytes), options, write);
+  }
+}
+
+function checkSize(request: Uint8Array): Uint8Array {
+  if (request.length <= MAX_REQUEST_BYTES) return request;
+  const details = { limit: String(MAX_REQUEST_BYTES) };
+  throw new GestaError("too_large", `a request of ${request.length} bytes exceeds the client's limit of ${MAX_REQUEST_BYTES}; split it`, { details });
 }
 
 function expectation(expect: Exclude<Expect, "any">, field: string): MessageInitShape<typeof ExpectationSchema> {

@@ -1,7 +1,6 @@
 import { fromBinary } from "@bufbuild/protobuf";
-import { Metadata } from "@grpc/grpc-js";
 
-import { Connection, reachable } from "./connection.js";
+import { Connection, type Headers, reachable } from "./connection.js";
 import { Cluster as ClusterService, type ClusterStatusResponse, ClusterStatusResponseSchema } from "./gen/gesta/v1/cluster_pb.js";
 import { Node, StatusResponseSchema } from "./gen/gesta/v1/node_pb.js";
 import { hostOf, isLoopback, type Settings } from "./options.js";
@@ -32,6 +31,7 @@ export class Cluster {
   readonly #discovered = new Map<string, { connection: Connection; verified: boolean }>();
   #current: Connection;
   #id: string | undefined;
+  #headers: { token?: string | undefined; id?: string | undefined; headers: Headers } = { headers: {} };
   #rejectedSince: number | undefined; // the first rejection by another cluster since the last success
   #refreshedAt = -Infinity;
   #refreshing = false;
@@ -72,12 +72,14 @@ export class Cluster {
     return [...this.#seeds, ...[...this.#discovered.values()].filter((d) => d.verified).map((d) => d.connection)];
   }
 
-  /** Returns the headers of a call. */
-  metadata(): Metadata {
-    const metadata = new Metadata();
-    if (this.tokens.current) metadata.set("authorization", `Bearer ${this.tokens.current}`);
-    if (this.#id) metadata.set(CLUSTER_HEADER, this.#id);
-    return metadata;
+  /** Returns the headers of a call. It returns the same object until they change. */
+  headers(): Headers {
+    const token = this.tokens.current;
+    const id = this.#id;
+    if (token !== this.#headers.token || id !== this.#headers.id) {
+      this.#headers = { token, id, headers: { ...(token && { authorization: `Bearer ${token}` }), ...(id && { [CLUSTER_HEADER]: id }) } };
+    }
+    return this.#headers.headers;
   }
 
   /** Records a response, and refreshes the view in the background if that is due. */
@@ -123,7 +125,7 @@ export class Cluster {
   }
 
   async #refresh(node: Connection): Promise<void> {
-    const response = await node.call(ClusterService.method.status, EMPTY, this.metadata(), DISCOVERY_TIMEOUT_MS);
+    const response = await node.call(ClusterService.method.status, EMPTY, this.headers(), DISCOVERY_TIMEOUT_MS);
     const status = fromBinary(ClusterStatusResponseSchema, response);
     this.#id ??= status.clusterId;
     // For a single node, the configured address is more reliable than the advertised one.
@@ -155,7 +157,7 @@ export class Cluster {
     if (!connection || (connection.ready && (seed ?? discovered?.verified))) return connection;
     if (!connection.ready && !(await reachable(address, DISCOVERY_TIMEOUT_MS, this.closed))) return undefined;
     await connection.connect(DISCOVERY_TIMEOUT_MS, this.closed);
-    const status = fromBinary(StatusResponseSchema, await connection.call(Node.method.status, EMPTY, this.metadata(), DISCOVERY_TIMEOUT_MS));
+    const status = fromBinary(StatusResponseSchema, await connection.call(Node.method.status, EMPTY, this.headers(), DISCOVERY_TIMEOUT_MS));
     const verified = status.clusterId === this.#id && status.nodeId === nodeId;
     if (discovered) discovered.verified = verified;
     return verified ? connection : undefined;

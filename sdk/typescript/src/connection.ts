@@ -6,10 +6,12 @@ import { createConnection } from "node:net";
 import type { DescMethod } from "@bufbuild/protobuf";
 import * as grpc from "@grpc/grpc-js";
 
+import { Batcher } from "./batch.js";
 import { messageOf } from "./errors.js";
 import { Node } from "./gen/gesta/v1/node_pb.js";
 import { hostOf, isLoopback, type TlsOptions } from "./options.js";
-import { type Failure, failureOf, unavailable } from "./status.js";
+import { canceled, type Failure, failureOf, unavailable } from "./status.js";
+import { Stream } from "./stream.js";
 import { onAbort, within } from "./time.js";
 import { asciiText } from "./tokens.js";
 
@@ -41,6 +43,9 @@ const serialize = (data: Uint8Array) => Buffer.from(data.buffer, data.byteOffset
 const deserialize = (data: Buffer) => data;
 const pathOf = (method: DescMethod) => `/${method.parent.typeName}/${method.name}`;
 
+/** The headers of a call. */
+export type Headers = Readonly<Record<string, string>>;
+
 /** Ends a call in progress with a failure. */
 type Interrupt = (failure: Failure) => void;
 
@@ -55,6 +60,8 @@ export class Connection {
   readonly #tls: TlsOptions | undefined;
   readonly #canFailOver: () => boolean;
   readonly #calls = new Set<Interrupt>();
+  readonly #batchers = new Map<DescMethod, { batcher: Batcher; client: grpc.Client; headers: Headers }>();
+  #traced = false; // instrumentation of gRPC adds a trace context to calls
   #client: grpc.Client | undefined;
   #connecting: Promise<void> | undefined;
   #watchdog: NodeJS.Timeout | undefined;
@@ -121,8 +128,9 @@ export class Connection {
    * Makes a call on a ready connection. Rejects with a Failure. The responses of a streaming call are concatenated, which
    * Protobuf parses as one merged message.
    */
-  call(method: DescMethod, request: Uint8Array, metadata: grpc.Metadata, timeoutMs: number, signal?: AbortSignal): Promise<Buffer> {
+  call(method: DescMethod, request: Uint8Array, headers: Headers, timeoutMs: number, signal?: AbortSignal): Promise<Buffer> {
     return new Promise((resolve, reject) => {
+      const metadata = metadataOf(headers);
       const options = { deadline: Math.ceil(Date.now() + timeoutMs) };
       const finish = (error: grpc.StatusObject | null, response?: Buffer) => {
         done();
@@ -142,8 +150,31 @@ export class Connection {
     });
   }
 
+  /**
+   * Returns the batcher for calls with these headers on a ready connection. The one that it replaces still completes its
+   * calls. Returns undefined if calls are traced, because a stream has only one trace context. Throws a Failure.
+   */
+  batcher(method: DescMethod, headers: Headers): Batcher | undefined {
+    if (this.#traced) return undefined;
+    const client = this.#readyClient();
+    const current = this.#batchers.get(method);
+    if (current?.client === client && current.headers === headers && current.batcher.open) return current.batcher;
+    const metadata = metadataOf(headers);
+    const batcher = new Batcher(this.address, this.#open(method, metadata));
+    this.#batchers.set(method, { batcher, client, headers });
+    this.#traced = metadata.get("traceparent").length > 0;
+    return this.#traced ? undefined : batcher;
+  }
+
   /** Starts a streaming call, without a deadline, on a ready connection. */
-  stream(method: DescMethod, first: Uint8Array, metadata: grpc.Metadata, signal: AbortSignal): Stream {
+  stream(method: DescMethod, first: Uint8Array, headers: Headers, signal: AbortSignal): Stream {
+    const stream = this.#open(method, metadataOf(headers), signal);
+    stream.send(first);
+    if (method.methodKind === "server_streaming") stream.end();
+    return stream;
+  }
+
+  #open(method: DescMethod, metadata: grpc.Metadata, signal?: AbortSignal): Stream {
     const call = this.#readyClient().makeBidiStreamRequest(pathOf(method), serialize, deserialize, metadata);
     const stream = new Stream(call);
     const done = this.#track(signal, (failure) => stream.cancel(failure));
@@ -152,8 +183,6 @@ export class Connection {
       done();
       stream.finish(status.code === grpc.status.OK ? undefined : this.#failure(status));
     });
-    stream.send(first);
-    if (method.methodKind === "server_streaming") stream.end();
     return stream;
   }
 
@@ -167,7 +196,7 @@ export class Connection {
   #track(signal: AbortSignal | undefined, interrupt: Interrupt): () => void {
     this.#calls.add(interrupt);
     this.#watchdog ??= setInterval(() => void this.#check(), PROBE_INTERVAL_MS).unref();
-    const detach = signal && onAbort(signal, () => interrupt(unavailable("the call was canceled", "lost", signal.reason)));
+    const detach = signal && onAbort(signal, () => interrupt(canceled(signal, "lost")));
     return () => {
       this.#calls.delete(interrupt);
       detach?.();
@@ -222,6 +251,12 @@ export async function reachable(address: string, timeoutMs: number, signal: Abor
   }
 }
 
+function metadataOf(headers: Headers): grpc.Metadata {
+  const metadata = new grpc.Metadata();
+  for (const [name, value] of Object.entries(headers)) metadata.set(name, value);
+  return metadata;
+}
+
 /** Passes the concatenated responses of a call, or its error, to `finish`. */
 function concatenate(call: grpc.ClientReadableStream<Buffer>, finish: (error: grpc.StatusObject | null, response?: Buffer) => void): grpc.ClientReadableStream<Buffer> {
   const frames: Buffer[] = [];
@@ -250,61 +285,5 @@ function credentials(tls: TlsOptions | undefined): grpc.ChannelCredentials {
   } catch (cause) {
     // The files may be in the middle of a rotation, so this is retried like any other failure to connect.
     throw unavailable(`cannot load the TLS certificates: ${messageOf(cause)}`, "refused", cause);
-  }
-}
-
-/** A streaming call. Messages are pulled on demand, so flow control stops the server when the consumer is slow. */
-export class Stream {
-  readonly #call: grpc.ClientDuplexStream<Uint8Array, Buffer>;
-  #wake: (() => void) | undefined;
-  #finished = false;
-  #drained = false;
-  #canceled = false;
-  #failure: Failure | undefined;
-
-  constructor(call: grpc.ClientDuplexStream<Uint8Array, Buffer>) {
-    this.#call = call;
-    call.on("readable", () => this.#wake?.());
-    call.on("end", () => {
-      this.#drained = true;
-      this.#wake?.();
-    });
-    call.on("error", () => undefined); // the status event reports the same error
-  }
-
-  /** Returns the next message, or undefined after the last one. Throws a Failure if the call has failed. */
-  async receive(): Promise<Buffer | undefined> {
-    for (;;) {
-      const message = this.#canceled ? null : (this.#call.read() as Buffer | null);
-      if (message) return message;
-      if (this.#failure) throw this.#failure;
-      if (this.#finished && this.#drained) return undefined;
-      await new Promise<void>((resolve) => (this.#wake = resolve));
-    }
-  }
-
-  /** Sends a message, or drops it if the call has ended. */
-  send(message: Uint8Array): void {
-    if (!this.#finished && !this.#call.writableEnded) this.#call.write(message);
-  }
-
-  /** Closes the client's side. */
-  end(): void {
-    this.#call.end();
-  }
-
-  /** Records the call's result. The first result counts. */
-  finish(failure: Failure | undefined): void {
-    if (!this.#finished) this.#failure = failure;
-    this.#finished = true;
-    this.#wake?.();
-  }
-
-  /** Ends the call and discards the messages that have not been received. */
-  cancel(failure = unavailable("the call was canceled", "lost")): void {
-    this.#canceled = true;
-    this.#failure ??= failure;
-    this.finish(failure);
-    this.#call.cancel();
   }
 }

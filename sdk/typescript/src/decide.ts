@@ -9,7 +9,7 @@ import { TOMBSTONE } from "./model.js";
 import { type CallOptions, checkTimeout } from "./options.js";
 import { reader } from "./read.js";
 import { MAX_RETRY_DELAY_MS } from "./retry.js";
-import { backoff, sleep } from "./time.js";
+import { backoff, deadlineMargin, sleep } from "./time.js";
 
 /** Implements `Client.decide`. A commit that may have been stored fails with `unknown_outcome`, so it is never decided again. */
 export async function decide<Append, Result>(
@@ -26,7 +26,7 @@ export async function decide<Append, Result>(
   let conflict: GestaError | undefined;
   const limits = () => {
     const remaining = deadline - performance.now();
-    if (remaining > Math.min(timeoutMs / 8, 250)) return { signal, timeoutMs: remaining }; // a later commit could only end with an unknown outcome
+    if (remaining > deadlineMargin(timeoutMs)) return { signal, timeoutMs: remaining };
     throw conflict ?? new GestaError("unavailable", `reading and deciding took too long for the timeout of ${timeoutMs} ms; nothing was written`, { details: { reason: "timeout" } });
   };
   for (let attempt = 0; ; attempt++) {

@@ -1,8 +1,7 @@
-import { create } from "@bufbuild/protobuf";
 import { timestampFromDate } from "@bufbuild/protobuf/wkt";
 
 import { checkDate, checkInteger, checkMetadata, checkString, checkStrings, decode, encode, type Payload, toNumber } from "./codec.js";
-import { type Event, EventSchema } from "./gen/gesta/v1/event_pb.js";
+import type { Event } from "./gen/gesta/v1/event_pb.js";
 import type { FieldReader } from "./protobuf.js";
 
 /** The optional attributes of a new event. */
@@ -57,14 +56,17 @@ export const MAX_UINT32 = 2 ** 32 - 1;
  * @internal
  */
 export function encodeEvent(event: NewEvent, prefix: string, payload: Payload = encode(event.data, `${prefix}data`)): Event {
-  const message = create(EventSchema, {
+  const message: Event = {
+    $typeName: "gesta.v1.Event",
     id: checkString(event.id ?? "", `${prefix}id`),
     type: checkString(event.type, `${prefix}type`),
     schemaVersion: checkInteger(event.version ?? 0, `${prefix}version`, 0, MAX_UINT32),
     contentType: checkString(event.contentType ?? payload.contentType, `${prefix}contentType`),
     data: payload.data,
     source: checkString(event.source ?? "", `${prefix}source`),
-  });
+    metadata: {},
+    tags: [],
+  };
   if (event.time !== undefined) message.time = timestampFromDate(checkDate(event.time, `${prefix}time`));
   if (event.metadata !== undefined) message.metadata = checkMetadata(event.metadata, `${prefix}metadata`);
   if (event.tags !== undefined) message.tags = checkStrings(event.tags, `${prefix}tags`);

@@ -184,7 +184,9 @@ export class Model {
     checkMembers(event, eventMembers, field);
     const version = event.version ?? Math.max(0, ...(this.#events.get(event.type)?.keys() ?? []));
     const { payload, decoded } = encodeAs(this.#eventSchema(event.type, version, `${field}.`), event.data, `${field}.data`);
-    return { stored: encodeEvent({ ...event, version }, `${field}.`, payload), decoded: { type: event.type, version, data: decoded } };
+    const stored = encodeEvent(event, `${field}.`, payload);
+    stored.schemaVersion = version;
+    return { stored, decoded: { type: event.type, version, data: decoded } };
   }
 
   #eventSchema(type: string, version: number, prefix: string): Schema {

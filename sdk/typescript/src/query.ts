@@ -4,13 +4,13 @@ import type { StandardSchemaV1 } from "@standard-schema/spec";
 
 import type { Cluster } from "./cluster.js";
 import { checkDate, checkString, encode, validateDecoded } from "./codec.js";
-import type { Stream } from "./connection.js";
 import { invalid } from "./errors.js";
 import { Queries, type QueryRequest, QueryRequestSchema, type QueryResponse, QueryResponseSchema, type Value, type ValueSchema } from "./gen/gesta/v1/queries_pb.js";
 import { isLargeInteger, parseQuoting } from "./numbers.js";
 import type { CallOptions } from "./options.js";
 import { asFailure, interruption, Reconnector } from "./retry.js";
 import { unavailable } from "./status.js";
+import type { Stream } from "./stream.js";
 import { dateOf, linked } from "./time.js";
 
 /**

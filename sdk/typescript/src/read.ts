@@ -3,7 +3,6 @@ import { create, toBinary } from "@bufbuild/protobuf";
 import type { Cluster } from "./cluster.js";
 import { checkDate, checkInteger, checkMembers, checkString, checkStrings } from "./codec.js";
 import { encodeQuery, type EventQuery } from "./conditions.js";
-import type { Stream } from "./connection.js";
 import { GestaError, invalid } from "./errors.js";
 import { decodeEvent, MAX_UINT32, type RecordedEvent } from "./events.js";
 import { FilterSchema, Log, ReadOrder, type ReadRequest, ReadRequestSchema, StreamRefSchema } from "./gen/gesta/v1/log_pb.js";
@@ -11,6 +10,7 @@ import { type CallOptions, checkTimeout } from "./options.js";
 import { FieldReader } from "./protobuf.js";
 import { asFailure, interruption, Reconnector } from "./retry.js";
 import type { Failure } from "./status.js";
+import type { Stream } from "./stream.js";
 import { linked } from "./time.js";
 
 /** What to read: a stream (`topic` and `key`), a topic, or a shard. */

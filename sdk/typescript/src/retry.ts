@@ -3,11 +3,12 @@
 import type { DescMethod } from "@bufbuild/protobuf";
 
 import type { Cluster } from "./cluster.js";
-import type { Connection, Stream } from "./connection.js";
+import type { Connection } from "./connection.js";
 import { GestaError } from "./errors.js";
 import { type CallOptions, checkTimeout } from "./options.js";
 import { CLUSTER_HEADER, Failure } from "./status.js";
-import { backoff, sleep, within } from "./time.js";
+import type { Stream } from "./stream.js";
+import { backoff, deadlineMargin, sleep, within } from "./time.js";
 
 export const MAX_RETRY_DELAY_MS = 500;
 /** The time that a server needs to end a waiting command with its cause rather than with an unknown outcome. */
@@ -20,6 +21,8 @@ const OUTAGE_RESET_MS = 10_000;
 export interface Write {
   /** The IDs that deduplicate the write. Without any, it is not retried after an unknown outcome. */
   ids: readonly string[];
+  /** The streaming method over which the write is batched with others. */
+  batch?: DescMethod | undefined;
 }
 
 /** Accumulates the failed attempts of a call, and determines the error that it ends with. */
@@ -96,12 +99,11 @@ async function tokenRenewed(cluster: Cluster, failure: Failure, used: string | u
  * Makes a unary call and retries it, with the same bytes, until it succeeds, fails permanently or times out. `decode` can
  * fail an attempt by throwing a Failure.
  */
-export async function unary<T>(cluster: Cluster, method: DescMethod, request: Uint8Array, decode: (response: Buffer) => T, options: CallOptions, write?: Write): Promise<T> {
+export async function unary<T>(cluster: Cluster, method: DescMethod, request: Uint8Array, decode: (response: Uint8Array) => T, options: CallOptions, write?: Write): Promise<T> {
   const { signal } = options;
   const timeoutMs = checkTimeout(options.timeoutMs ?? cluster.settings.timeoutMs);
   const deadline = performance.now() + timeoutMs;
-  // An attempt that starts this close to the deadline could only turn a known outcome into an unknown one.
-  const margin = Math.min(timeoutMs / 8, 250);
+  const margin = deadlineMargin(timeoutMs);
   const remaining = () => deadline - performance.now();
   const attempts = new Attempts(write);
   let renewed = false;
@@ -117,7 +119,9 @@ export async function unary<T>(cluster: Cluster, method: DescMethod, request: Ui
       if (!node.ready) await node.connect(remaining(), signal, cluster.closed);
       if (signal?.aborted) continue;
       token = cluster.tokens.current;
-      const response = decode(await node.call(method, request, cluster.metadata(), remaining(), signal));
+      const headers = cluster.headers();
+      const batcher = write?.batch && node.batcher(write.batch, headers);
+      const response = decode(await (batcher ? batcher.call(request, remaining(), signal) : node.call(method, request, headers, remaining(), signal)));
       cluster.succeeded(node);
       return response;
     } catch (error) {
@@ -177,7 +181,7 @@ export class Reconnector {
     await this.#node.connect(Infinity, this.#signal, cancel);
     this.#token = cluster.tokens.current;
     this.#openedAt = performance.now();
-    const stream = this.#node.stream(method, first, cluster.metadata(), cancel);
+    const stream = this.#node.stream(method, first, cluster.headers(), cancel);
     cluster.discover(this.#node); // an idle stream also needs other nodes to fail over to
     return stream;
   }

@@ -1,16 +1,18 @@
-import { create, fromBinary, type MessageInitShape, toBinary } from "@bufbuild/protobuf";
+import { create, type MessageInitShape, toBinary } from "@bufbuild/protobuf";
 
 import type { Cluster } from "./cluster.js";
 import { checkInteger, checkMembers, checkString } from "./codec.js";
-import type { Stream } from "./connection.js";
 import { type AnyEntity, modelOf } from "./entity.js";
 import { GestaError, invalid, messageOf } from "./errors.js";
 import { MAX_UINT32 } from "./events.js";
-import { HandlerFrameSchema, Runtime, type ServerFrame, ServerFrameSchema } from "./gen/gesta/v1/runtime_pb.js";
+import { HandlerFrameSchema, ResultSchema, Runtime, type ServerFrame, ServerFrameSchema } from "./gen/gesta/v1/runtime_pb.js";
+import { decodeMessage, encodeMessage } from "./messages.js";
 import type { Model } from "./model.js";
 import { checkTimeout, type Logger } from "./options.js";
+import { FieldWriter } from "./protobuf.js";
 import { asFailure, Reconnector } from "./retry.js";
 import { type Failure, unavailable } from "./status.js";
+import type { Stream } from "./stream.js";
 import { linked, onAbort, sleep, within } from "./time.js";
 import { Worker } from "./worker.js";
 
@@ -50,7 +52,7 @@ const RESTART_DELAY_MS = 5000;
 export const DRAIN_TIMEOUT_MS = 10_000;
 /** How long the server has to process the last results after Goodbye. */
 const GOODBYE_TIMEOUT_MS = 2000;
-/** The size at which results are sent even if the frame has more tasks. */
+/** The size at which results are sent without waiting for more. */
 const RESULT_FRAME_BYTES = 256 << 10;
 
 const encodeFrame = (frame: MessageInitShape<typeof HandlerFrameSchema>) => toBinary(HandlerFrameSchema, create(HandlerFrameSchema, frame));
@@ -138,6 +140,9 @@ export async function startServing(cluster: Cluster, entities: readonly AnyEntit
 class Attachment {
   welcomed = false;
 
+  readonly #results = new FieldWriter(); // the next HandlerFrame
+  #credit = 0;
+  #writes = 0; // in progress
   #timer: NodeJS.Timeout | undefined;
 
   constructor(
@@ -150,7 +155,7 @@ class Attachment {
     const detach = onAbort(stop, () => this.#drain());
     try {
       for (let data; (data = await this.stream.receive()); ) {
-        const frame = fromBinary(ServerFrameSchema, data);
+        const frame = decodeMessage(ServerFrameSchema, data);
         if (frame.welcome) {
           this.welcomed = true;
           attached(frame.welcome.nodeId);
@@ -166,28 +171,29 @@ class Attachment {
 
   #process({ evicts, tasks, faults, warnings, drain }: ServerFrame): void {
     for (const evict of evicts) this.worker.evict(evict);
-    // Concatenated messages merge, so each result can be encoded on its own.
-    let results: Uint8Array[] = [];
-    let bytes = 0;
-    let credit = 0;
-    const flush = () => {
-      if (results.length > 0) this.stream.send(Buffer.concat([...results, encodeFrame({ credit })]));
-      results = [];
-      bytes = credit = 0;
-    };
     for (const task of tasks) {
       const result = this.worker.process(task);
       if (!result) continue;
-      const encoded = encodeFrame({ results: [result] });
-      results.push(encoded);
-      bytes += encoded.length;
-      credit += Math.max(task.commands.length, 1);
-      if (bytes >= RESULT_FRAME_BYTES) flush();
+      this.#results.bytes(HandlerFrameSchema.field.results.number, encodeMessage(ResultSchema, result));
+      this.#credit += Math.max(task.commands.length, 1);
+      if (this.#results.length >= RESULT_FRAME_BYTES) this.#flush();
     }
-    flush();
+    if (this.#writes === 0) this.#flush();
     for (const { kind, key, code, message } of faults) this.logger.error(`the server rejected a result for ${kind}/${key}: ${code}: ${message}`);
     for (const { message } of warnings) this.logger.warn(message);
     if (drain) this.#goodbye("finished"); // tasks are synchronous, so none is in progress
+  }
+
+  /** Sends the results. Those that are ready before the frame has been written share the next one. */
+  #flush(): void {
+    if (this.#results.length === 0) return;
+    this.#results.varint(HandlerFrameSchema.field.credit.number, this.#credit);
+    this.#writes++;
+    this.stream.send(this.#results.copy(), () => {
+      if (--this.#writes === 0) this.#flush();
+    });
+    this.#results.reset();
+    this.#credit = 0;
   }
 
   #drain(): void {
@@ -197,6 +203,7 @@ class Attachment {
   }
 
   #goodbye(reason: string): void {
+    this.#flush();
     this.stream.send(encodeFrame({ goodbye: { reason } }));
     this.stream.end();
     clearTimeout(this.#timer);

@@ -34,6 +34,10 @@ export function unavailable(message: string, origin: "lost" | "refused", cause?:
   return new Failure(new GestaError("unavailable", message, { cause }), origin);
 }
 
+export function canceled(signal: AbortSignal, origin: "lost" | "refused"): Failure {
+  return unavailable("the call was canceled", origin, signal.reason);
+}
+
 /** The statuses that a proxy or gRPC itself produces before the server's handler runs. */
 const refusals: Partial<Record<Status, ErrorCode>> = {
   [Status.UNAUTHENTICATED]: "unauthenticated",
@@ -47,11 +51,16 @@ const unknownFields = [
   ["filter has a field that", "reads with a query"],
 ] as const;
 
+/** Returns the failure for an error that a node has reported. */
+export function serverFailure(address: string, error: GestaError): Failure {
+  const feature = unknownFields.find(([prefix]) => error.message.startsWith(prefix))?.[1];
+  if (feature) error.message = `node ${address} does not support ${feature}; upgrade it`;
+  return new Failure(error, "server");
+}
+
 export function failureOf(address: string, status: StatusObject): Failure {
   const error = serverError(status);
-  const feature = unknownFields.find(([prefix]) => error?.message.startsWith(prefix))?.[1];
-  if (error && feature) error.message = `node ${address} does not support ${feature}; upgrade it`;
-  if (error) return new Failure(error, "server");
+  if (error) return serverFailure(address, error);
   // gRPC reports a unary call that ended without a message or an error as unimplemented, although it was handled.
   if (status.details === "No message received") return unavailable(`the call to ${address} ended without a response`, "lost");
   const tooLarge = status.code === Status.RESOURCE_EXHAUSTED && status.details.includes("larger than max");

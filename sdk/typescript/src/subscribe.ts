@@ -3,7 +3,6 @@ import { durationFromMs } from "@bufbuild/protobuf/wkt";
 
 import type { Cluster } from "./cluster.js";
 import { checkInteger, checkMembers, checkString, decode } from "./codec.js";
-import type { Stream } from "./connection.js";
 import { messageOf, Park, Retry, stackOf, truncate } from "./errors.js";
 import { decodeEvent, type RecordedEvent } from "./events.js";
 import { ConsumeRequestSchema, ConsumeResponseSchema, type Delivery as DeliveryMessage, type VerdictSchema } from "./gen/gesta/v1/consumers_pb.js";
@@ -13,6 +12,7 @@ import type { Logger } from "./options.js";
 import { FieldReader } from "./protobuf.js";
 import { asFailure, Reconnector } from "./retry.js";
 import type { Failure } from "./status.js";
+import type { Stream } from "./stream.js";
 import { onAbort } from "./time.js";
 
 /** An event that a subscription delivers. */

@@ -56,6 +56,11 @@ export function backoff(n: number, maxMs: number): number {
   return (Math.min(10 * 2 ** (n - 1), maxMs) * (1 + Math.random())) / 2;
 }
 
+/** Returns the last part of a timeout, in which an attempt could only turn a known outcome into an unknown one. */
+export function deadlineMargin(timeoutMs: number): number {
+  return Math.min(timeoutMs / 8, 250);
+}
+
 /** Truncates to milliseconds, as reads do. A time that was rounded up would be later than its event. */
 export function dateOf({ seconds, nanos }: Timestamp): Date {
   return new Date(Number(seconds) * 1000 + Math.floor(nanos / 1e6));

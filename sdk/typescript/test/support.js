@@ -9,6 +9,9 @@ import { BinaryWriter } from "@bufbuild/protobuf/wire";
 import * as grpc from "@grpc/grpc-js";
 import { Client, GestaError } from "gestadb";
 
+import { Entities } from "../dist/gen/gesta/v1/entities_pb.js";
+import { Log } from "../dist/gen/gesta/v1/log_pb.js";
+
 /** Long enough for a loaded machine. No test waits for it to expire. */
 export const timeoutMs = 60_000;
 
@@ -34,13 +37,30 @@ export async function eventually(check) {
   }
 }
 
+const batchMethods = new Map([
+  [Log.method.append, Log.method.appendStream],
+  [Entities.method.execute, Entities.method.executeStream],
+]);
+
+/** Returns the route that passes each call in the batches of a method to the function of its unary route. */
+function batchRoute([method, handle]) {
+  const answer = async ({ callId, request }, stream) => {
+    const value = await handle(request, stream);
+    const outcome = value instanceof GestaError ? { case: "error", value: { code: value.code, message: value.message, details: value.details } } : { case: "response", value };
+    stream.write({ replies: [{ callId, outcome }] });
+  };
+  return [batchMethods.get(method), (_, stream) => void stream.on("data", ({ calls }) => calls.forEach((call) => answer(call, stream)))];
+}
+
 /**
  * Starts a gRPC server until the test ends. Each route is a method and a function of the request and the call. For a
- * unary method, it returns the response or a GestaError. For a streaming one, it writes to the call.
+ * unary method, it returns the response or a GestaError. For a streaming one, it writes to the call. The routes
+ * of Append and Execute also serve batched calls, unless their streaming methods have routes.
  */
 export async function fakeServer(t, ...routes) {
   const server = new grpc.Server();
-  for (const [method, handle] of routes) {
+  const batched = routes.filter(([method]) => batchMethods.has(method)).map(batchRoute);
+  for (const [method, handle] of new Map([...batched, ...routes])) {
     const unary = method.methodKind === "unary";
     server.register(
       `/${method.parent.typeName}/${method.name}`,
@@ -52,7 +72,7 @@ export async function fakeServer(t, ...routes) {
       },
       (message) => Buffer.from(toBinary(method.output, create(method.output, message))),
       (data) => fromBinary(method.input, data),
-      unary ? "unary" : "serverStream",
+      unary ? "unary" : method.methodKind === "server_streaming" ? "serverStream" : "bidi",
     );
   }
   const port = await promisify(server.bindAsync.bind(server))("127.0.0.1:0", grpc.ServerCredentials.createInsecure());
@@ -61,7 +81,7 @@ export async function fakeServer(t, ...routes) {
 }
 
 /** Encodes an error as the server does: a google.rpc.Status with an ErrorInfo. */
-function statusOf({ code, message, details }) {
+export function statusOf({ code, message, details }) {
   const info = new BinaryWriter().tag(1, 2).string(code).tag(2, 2).string("gesta");
   for (const [name, value] of Object.entries(details)) info.tag(3, 2).fork().tag(1, 2).string(name).tag(2, 2).string(value).join();
   const any = new BinaryWriter().tag(1, 2).string("type.googleapis.com/google.rpc.ErrorInfo").tag(2, 2).bytes(info.finish()).finish();

@@ -1,0 +1,166 @@
+// Sends concurrent appends or commands in batches, over AppendStream or ExecuteStream.
+
+import { clearTimeout, setTimeout } from "node:timers";
+
+import { type ErrorCode, GestaError, messageOf } from "./errors.js";
+import { ErrorSchema } from "./gen/gesta/v1/log_pb.js";
+import { decodeMessage } from "./messages.js";
+import { FieldReader, FieldWriter } from "./protobuf.js";
+import { canceled, Failure, serverFailure, unavailable } from "./status.js";
+import type { Stream } from "./stream.js";
+import { deadlineMargin, onAbort } from "./time.js";
+
+/**
+ * The limit on a batched request, and the size at which a batch is full. A batch thus fits the smallest message limit
+ * that a server can have, and a request that may exceed it cannot end the stream of other calls.
+ */
+export const MAX_BATCH_BYTES = 32 << 10;
+/** How long a stream without calls stays open. gRPC keeps the process alive until then. */
+const IDLE_TIMEOUT_MS = 50;
+/** The longest timeout that a server accepts. */
+const MAX_SERVER_TIMEOUT_MS = 3_600_000;
+
+interface Call {
+  request: Uint8Array;
+  deadline: number;
+  sent: boolean;
+  resolve: (response: Uint8Array) => void;
+  reject: (failure: Failure) => void;
+  timer: NodeJS.Timeout | undefined;
+  detach: (() => void) | undefined;
+}
+
+/**
+ * Multiplexes calls over one stream, and closes it when it is idle. Each call is one attempt, with the same outcomes as a
+ * unary call. No call waits for others to arrive: a batch has those that were made while the previous one was written.
+ */
+export class Batcher {
+  readonly #address: string;
+  readonly #stream: Stream;
+  readonly #calls = new Map<number, Call>();
+  readonly #batch = new FieldWriter();
+  readonly #idleTimer = setTimeout(() => this.#closeIfIdle(), IDLE_TIMEOUT_MS).unref();
+  #idleSince = performance.now();
+  #lastId = 0;
+  #lastSentId = 0;
+  #sending = false;
+  #closing = false;
+
+  constructor(address: string, stream: Stream) {
+    this.#address = address;
+    this.#stream = stream;
+    void this.#receive();
+  }
+
+  /** Reports whether the stream takes calls. While the process was blocked, an idle one may have ended unnoticed. */
+  get open(): boolean {
+    return !this.#closing && !this.#stream.finished && (this.#calls.size > 0 || performance.now() - this.#idleSince < IDLE_TIMEOUT_MS);
+  }
+
+  /** Returns the encoded response to a request. Rejects with a Failure. */
+  call(request: Uint8Array, timeoutMs: number, signal: AbortSignal | undefined): Promise<Uint8Array> {
+    return new Promise((resolve, reject) => {
+      const id = ++this.#lastId;
+      const call: Call = { request, deadline: performance.now() + timeoutMs, sent: false, resolve, reject, timer: undefined, detach: undefined };
+      this.#calls.set(id, call);
+      const origin = () => (call.sent ? "lost" : "refused");
+      if (timeoutMs !== Infinity) {
+        call.timer = setTimeout(() => this.#take(id)?.reject(unavailable(`${this.#address} did not respond in time`, origin())), Math.max(Math.ceil(timeoutMs), 1));
+      }
+      if (signal) call.detach = onAbort(signal, () => this.#take(id)?.reject(canceled(signal, origin())));
+      if (this.#sending) return;
+      this.#sending = true;
+      process.nextTick(this.#send); // callers that resumed together share a batch
+    });
+  }
+
+  /** Removes a call, unless it has already ended. */
+  #take(id: number): Call | undefined {
+    const call = this.#calls.get(id);
+    if (!call) return undefined;
+    this.#calls.delete(id);
+    clearTimeout(call.timer);
+    call.detach?.();
+    if (this.#calls.size === 0) {
+      this.#idleSince = performance.now();
+      this.#idleTimer.refresh();
+    }
+    return call;
+  }
+
+  /** Sends the next batch. Only one is written at a time, so calls wait here when flow control blocks the stream. */
+  readonly #send = (): void => {
+    const w = this.#batch;
+    const now = performance.now();
+    while (this.#lastSentId < this.#lastId && w.length < MAX_BATCH_BYTES && !this.#stream.finished) {
+      const call = this.#calls.get(++this.#lastSentId);
+      if (!call) continue;
+      call.sent = true;
+      writeCall(w, this.#lastSentId, call.request, call.deadline - now);
+    }
+    this.#sending = w.length > 0;
+    if (this.#sending) this.#stream.send(w.copy(), this.#send);
+    w.reset();
+  };
+
+  async #receive(): Promise<void> {
+    let failure = unavailable(`the call to ${this.#address} ended without a response`, "lost");
+    try {
+      for (let data; (data = await this.#stream.receive()); ) {
+        for (const replies = new FieldReader(data); replies.next(); ) if (replies.field === 1) this.#complete(replies.message());
+      }
+    } catch (error) {
+      // A server that rejects a stream has executed none of its calls. If it ends the stream later, it first answers all
+      // that it has accepted, but gRPC may discard those replies.
+      failure = error instanceof Failure && !this.#stream.accepted ? error : unavailable(messageOf(error), "lost");
+    }
+    this.#stream.cancel();
+    const { code, message, details, cause } = failure.error;
+    for (const [id, { sent }] of this.#calls) {
+      const origin = !sent && failure.origin === "lost" ? "refused" : failure.origin;
+      this.#take(id)?.reject(new Failure(new GestaError(code, message, { details, cause }), origin));
+    }
+    clearTimeout(this.#idleTimer);
+  }
+
+  /** Completes the call of an AppendReply or an ExecuteReply. */
+  #complete(reply: FieldReader): void {
+    let id = 0;
+    let outcome: Uint8Array | Failure | undefined;
+    while (reply.next()) {
+      if (reply.field === 1) id = reply.number;
+      else if (reply.field === 2) outcome = reply.bytes();
+      else if (reply.field === 3) {
+        const { code, message, details } = decodeMessage(ErrorSchema, reply.bytes());
+        outcome = serverFailure(this.#address, new GestaError(code as ErrorCode, message, { details }));
+      }
+    }
+    const call = this.#take(id);
+    if (outcome === undefined || outcome instanceof Failure) call?.reject(outcome ?? unavailable(`${this.#address} sent a reply without an outcome`, "lost"));
+    else call?.resolve(outcome);
+  }
+
+  /** Ends an idle stream, and cancels it after another timeout if the server has not ended its side. */
+  #closeIfIdle(): void {
+    if (this.#calls.size > 0) return;
+    if (this.#closing) return this.#stream.cancel();
+    this.#closing = true;
+    this.#stream.end();
+    this.#idleTimer.refresh();
+  }
+}
+
+/** Writes an AppendCall or an ExecuteCall. The server's timeout is shorter, so that it can report the cause of a delay. */
+function writeCall(w: FieldWriter, id: number, request: Uint8Array, timeoutMs: number): void {
+  const call = w.begin(1);
+  w.varint(1, id);
+  w.bytes(2, request);
+  if (timeoutMs !== Infinity) {
+    const ms = Math.min(Math.max(Math.floor(timeoutMs - deadlineMargin(timeoutMs)), 1), MAX_SERVER_TIMEOUT_MS);
+    const duration = w.begin(3);
+    w.varint(1, Math.floor(ms / 1000));
+    w.varint(2, (ms % 1000) * 1e6);
+    w.end(duration);
+  }
+  w.end(call);
+}
