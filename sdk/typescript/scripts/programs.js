@@ -1,5 +1,5 @@
 // Builds the package, and then type-checks and compiles everything that uses it into build/: the conformance programs,
-// the examples, test/programs and the code in the documentation.
+// the benchmark application, the examples, test/programs and the code in the documentation.
 
 import { execFileSync } from "node:child_process";
 import { cpSync, mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
@@ -9,6 +9,7 @@ const tsc = (...args) => execFileSync(process.execPath, ["node_modules/typescrip
 
 rmSync("build", { recursive: true, force: true });
 cpSync("conformance", "build/conformance", { recursive: true });
+cpSync("bench/application.ts", "build/bench/application.ts");
 cpSync("test/programs", "build/programs", { recursive: true });
 for (const example of ["typescript", "node-http"]) cpSync(`${root}/examples/${example}/src`, `build/examples/${example}/src`, { recursive: true });
 
