@@ -4,13 +4,17 @@
 
 import type { GenFile, GenMessage, GenService } from "@bufbuild/protobuf/codegenv2";
 import { fileDesc, messageDesc, serviceDesc } from "@bufbuild/protobuf/codegenv2";
+import type { Duration } from "@bufbuild/protobuf/wkt";
+import { file_google_protobuf_duration } from "@bufbuild/protobuf/wkt";
+import type { Error } from "./log_pb.js";
+import { file_gesta_v1_log } from "./log_pb.js";
 import type { Message } from "@bufbuild/protobuf";
 
 /**
  * Describes the file gesta/v1/entities.proto.
  */
 export const file_gesta_v1_entities: GenFile = /*@__PURE__*/
-  fileDesc("ChdnZXN0YS92MS9lbnRpdGllcy5wcm90bxIIZ2VzdGEudjEiOwoHUGF5bG9hZBIUCgxjb250ZW50X3R5cGUYASABKAkSDAoEdHlwZRgCIAEoCRIMCgRkYXRhGAMgASgMImIKC0VudGl0eVN0YXRlEgwKBHR5cGUYASABKAkSDwoHdmVyc2lvbhgCIAEoDRIUCgxjb250ZW50X3R5cGUYAyABKAkSDAoEZGF0YRgEIAEoDBIQCghyZXZpc2lvbhgFIAEoBCK0AgoORXhlY3V0ZVJlcXVlc3QSDAoEa2luZBgBIAEoCRILCgNrZXkYAiABKAkSDwoHY29tbWFuZBgDIAEoCRIiCgdwYXlsb2FkGAQgASgLMhEuZ2VzdGEudjEuUGF5bG9hZBIKCgJpZBgFIAEoCRIeChFleHBlY3RlZF9yZXZpc2lvbhgGIAEoBEgAiAEBEhQKDHJldHVybl9zdGF0ZRgHIAEoCBI4CghtZXRhZGF0YRgIIAMoCzImLmdlc3RhLnYxLkV4ZWN1dGVSZXF1ZXN0Lk1ldGFkYXRhRW50cnkSDwoHYXNfanNvbhgJIAEoCBovCg1NZXRhZGF0YUVudHJ5EgsKA2tleRgBIAEoCRINCgV2YWx1ZRgCIAEoCToCOAFCFAoSX2V4cGVjdGVkX3JldmlzaW9uIrIBCg9FeGVjdXRlUmVzcG9uc2USIAoFcmVwbHkYASABKAsyES5nZXN0YS52MS5QYXlsb2FkEhAKCHJldmlzaW9uGAIgASgEEhAKCHBvc2l0aW9uGAMgASgJEiQKBXN0YXRlGAQgASgLMhUuZ2VzdGEudjEuRW50aXR5U3RhdGUSEAoIcmVwZWF0ZWQYBSABKAgSDgoGZXZlbnRzGAYgASgNEhEKCW92ZXJ0YWtlbhgHIAEoCCJeCg9UcmFuc2FjdFJlcXVlc3QSCgoCaWQYASABKAkSLgoIY29tbWFuZHMYAiADKAsyHC5nZXN0YS52MS5UcmFuc2FjdGlvbkNvbW1hbmQSDwoHYXNfanNvbhgDIAEoCCKJAgoSVHJhbnNhY3Rpb25Db21tYW5kEgwKBGtpbmQYASABKAkSCwoDa2V5GAIgASgJEg8KB2NvbW1hbmQYAyABKAkSIgoHcGF5bG9hZBgEIAEoCzIRLmdlc3RhLnYxLlBheWxvYWQSHgoRZXhwZWN0ZWRfcmV2aXNpb24YBiABKARIAIgBARI8CghtZXRhZGF0YRgIIAMoCzIqLmdlc3RhLnYxLlRyYW5zYWN0aW9uQ29tbWFuZC5NZXRhZGF0YUVudHJ5Gi8KDU1ldGFkYXRhRW50cnkSCwoDa2V5GAEgASgJEg0KBXZhbHVlGAIgASgJOgI4AUIUChJfZXhwZWN0ZWRfcmV2aXNpb24iYAoQVHJhbnNhY3RSZXNwb25zZRIoCgdyZXN1bHRzGAEgAygLMhcuZ2VzdGEudjEuQ29tbWFuZFJlc3VsdBIQCghwb3NpdGlvbhgCIAEoCRIQCghyZXBlYXRlZBgDIAEoCCJTCg1Db21tYW5kUmVzdWx0EiAKBXJlcGx5GAEgASgLMhEuZ2VzdGEudjEuUGF5bG9hZBIQCghyZXZpc2lvbhgCIAEoBBIOCgZldmVudHMYAyABKA0iewoMU3RhdGVSZXF1ZXN0EgwKBGtpbmQYASABKAkSCwoDa2V5GAIgASgJEhIKCHJldmlzaW9uGAMgASgESAASDAoCYXQYBCABKAlIABIPCgdhc19qc29uGAUgASgIEhMKC2Zyb21fZXZlbnRzGAYgASgIQggKBm1vbWVudCJZCg1TdGF0ZVJlc3BvbnNlEiQKBXN0YXRlGAEgASgLMhUuZ2VzdGEudjEuRW50aXR5U3RhdGUSEAoIcmV2aXNpb24YAiABKAQSEAoIcG9zaXRpb24YAyABKAki1gEKDURlbGV0ZVJlcXVlc3QSDAoEa2luZBgBIAEoCRILCgNrZXkYAiABKAkSCgoCaWQYAyABKAkSHgoRZXhwZWN0ZWRfcmV2aXNpb24YBCABKARIAIgBARI3CghtZXRhZGF0YRgFIAMoCzIlLmdlc3RhLnYxLkRlbGV0ZVJlcXVlc3QuTWV0YWRhdGFFbnRyeRovCg1NZXRhZGF0YUVudHJ5EgsKA2tleRgBIAEoCRINCgV2YWx1ZRgCIAEoCToCOAFCFAoSX2V4cGVjdGVkX3JldmlzaW9uIkYKDkRlbGV0ZVJlc3BvbnNlEhAKCHJldmlzaW9uGAEgASgEEhAKCHBvc2l0aW9uGAIgASgJEhAKCHJlcGVhdGVkGAMgASgIMoQCCghFbnRpdGllcxI+CgdFeGVjdXRlEhguZ2VzdGEudjEuRXhlY3V0ZVJlcXVlc3QaGS5nZXN0YS52MS5FeGVjdXRlUmVzcG9uc2USQQoIVHJhbnNhY3QSGS5nZXN0YS52MS5UcmFuc2FjdFJlcXVlc3QaGi5nZXN0YS52MS5UcmFuc2FjdFJlc3BvbnNlEjgKBVN0YXRlEhYuZ2VzdGEudjEuU3RhdGVSZXF1ZXN0GhcuZ2VzdGEudjEuU3RhdGVSZXNwb25zZRI7CgZEZWxldGUSFy5nZXN0YS52MS5EZWxldGVSZXF1ZXN0GhguZ2VzdGEudjEuRGVsZXRlUmVzcG9uc2VCVwoUaW8uZ2l0aHViLmdlc3RhZGIudjFCDUVudGl0aWVzUHJvdG9QAVouZ2l0aHViLmNvbS9nZXN0YS1kYi9nZXN0YS9hcGkvZ2VzdGEvdjE7Z2VzdGF2MWIGcHJvdG8z");
+  fileDesc("ChdnZXN0YS92MS9lbnRpdGllcy5wcm90bxIIZ2VzdGEudjEiOwoHUGF5bG9hZBIUCgxjb250ZW50X3R5cGUYASABKAkSDAoEdHlwZRgCIAEoCRIMCgRkYXRhGAMgASgMImIKC0VudGl0eVN0YXRlEgwKBHR5cGUYASABKAkSDwoHdmVyc2lvbhgCIAEoDRIUCgxjb250ZW50X3R5cGUYAyABKAkSDAoEZGF0YRgEIAEoDBIQCghyZXZpc2lvbhgFIAEoBCK0AgoORXhlY3V0ZVJlcXVlc3QSDAoEa2luZBgBIAEoCRILCgNrZXkYAiABKAkSDwoHY29tbWFuZBgDIAEoCRIiCgdwYXlsb2FkGAQgASgLMhEuZ2VzdGEudjEuUGF5bG9hZBIKCgJpZBgFIAEoCRIeChFleHBlY3RlZF9yZXZpc2lvbhgGIAEoBEgAiAEBEhQKDHJldHVybl9zdGF0ZRgHIAEoCBI4CghtZXRhZGF0YRgIIAMoCzImLmdlc3RhLnYxLkV4ZWN1dGVSZXF1ZXN0Lk1ldGFkYXRhRW50cnkSDwoHYXNfanNvbhgJIAEoCBovCg1NZXRhZGF0YUVudHJ5EgsKA2tleRgBIAEoCRINCgV2YWx1ZRgCIAEoCToCOAFCFAoSX2V4cGVjdGVkX3JldmlzaW9uIrIBCg9FeGVjdXRlUmVzcG9uc2USIAoFcmVwbHkYASABKAsyES5nZXN0YS52MS5QYXlsb2FkEhAKCHJldmlzaW9uGAIgASgEEhAKCHBvc2l0aW9uGAMgASgJEiQKBXN0YXRlGAQgASgLMhUuZ2VzdGEudjEuRW50aXR5U3RhdGUSEAoIcmVwZWF0ZWQYBSABKAgSDgoGZXZlbnRzGAYgASgNEhEKCW92ZXJ0YWtlbhgHIAEoCCJeCg9UcmFuc2FjdFJlcXVlc3QSCgoCaWQYASABKAkSLgoIY29tbWFuZHMYAiADKAsyHC5nZXN0YS52MS5UcmFuc2FjdGlvbkNvbW1hbmQSDwoHYXNfanNvbhgDIAEoCCKJAgoSVHJhbnNhY3Rpb25Db21tYW5kEgwKBGtpbmQYASABKAkSCwoDa2V5GAIgASgJEg8KB2NvbW1hbmQYAyABKAkSIgoHcGF5bG9hZBgEIAEoCzIRLmdlc3RhLnYxLlBheWxvYWQSHgoRZXhwZWN0ZWRfcmV2aXNpb24YBiABKARIAIgBARI8CghtZXRhZGF0YRgIIAMoCzIqLmdlc3RhLnYxLlRyYW5zYWN0aW9uQ29tbWFuZC5NZXRhZGF0YUVudHJ5Gi8KDU1ldGFkYXRhRW50cnkSCwoDa2V5GAEgASgJEg0KBXZhbHVlGAIgASgJOgI4AUIUChJfZXhwZWN0ZWRfcmV2aXNpb24iYAoQVHJhbnNhY3RSZXNwb25zZRIoCgdyZXN1bHRzGAEgAygLMhcuZ2VzdGEudjEuQ29tbWFuZFJlc3VsdBIQCghwb3NpdGlvbhgCIAEoCRIQCghyZXBlYXRlZBgDIAEoCCJTCg1Db21tYW5kUmVzdWx0EiAKBXJlcGx5GAEgASgLMhEuZ2VzdGEudjEuUGF5bG9hZBIQCghyZXZpc2lvbhgCIAEoBBIOCgZldmVudHMYAyABKA0iPAoURXhlY3V0ZVN0cmVhbVJlcXVlc3QSJAoFY2FsbHMYASADKAsyFS5nZXN0YS52MS5FeGVjdXRlQ2FsbCKlAQoLRXhlY3V0ZUNhbGwSDwoHY2FsbF9pZBgBIAEoBBIpCgdyZXF1ZXN0GAIgASgLMhguZ2VzdGEudjEuRXhlY3V0ZVJlcXVlc3QSKgoHdGltZW91dBgDIAEoCzIZLmdvb2dsZS5wcm90b2J1Zi5EdXJhdGlvbhIuCgt0cmFuc2FjdGlvbhgEIAEoCzIZLmdlc3RhLnYxLlRyYW5zYWN0UmVxdWVzdCJAChVFeGVjdXRlU3RyZWFtUmVzcG9uc2USJwoHcmVwbGllcxgBIAMoCzIWLmdlc3RhLnYxLkV4ZWN1dGVSZXBseSKuAQoMRXhlY3V0ZVJlcGx5Eg8KB2NhbGxfaWQYASABKAQSLQoIcmVzcG9uc2UYAiABKAsyGS5nZXN0YS52MS5FeGVjdXRlUmVzcG9uc2VIABIgCgVlcnJvchgDIAEoCzIPLmdlc3RhLnYxLkVycm9ySAASMQoLdHJhbnNhY3Rpb24YBCABKAsyGi5nZXN0YS52MS5UcmFuc2FjdFJlc3BvbnNlSABCCQoHb3V0Y29tZSJ7CgxTdGF0ZVJlcXVlc3QSDAoEa2luZBgBIAEoCRILCgNrZXkYAiABKAkSEgoIcmV2aXNpb24YAyABKARIABIMCgJhdBgEIAEoCUgAEg8KB2FzX2pzb24YBSABKAgSEwoLZnJvbV9ldmVudHMYBiABKAhCCAoGbW9tZW50IlkKDVN0YXRlUmVzcG9uc2USJAoFc3RhdGUYASABKAsyFS5nZXN0YS52MS5FbnRpdHlTdGF0ZRIQCghyZXZpc2lvbhgCIAEoBBIQCghwb3NpdGlvbhgDIAEoCSLWAQoNRGVsZXRlUmVxdWVzdBIMCgRraW5kGAEgASgJEgsKA2tleRgCIAEoCRIKCgJpZBgDIAEoCRIeChFleHBlY3RlZF9yZXZpc2lvbhgEIAEoBEgAiAEBEjcKCG1ldGFkYXRhGAUgAygLMiUuZ2VzdGEudjEuRGVsZXRlUmVxdWVzdC5NZXRhZGF0YUVudHJ5Gi8KDU1ldGFkYXRhRW50cnkSCwoDa2V5GAEgASgJEg0KBXZhbHVlGAIgASgJOgI4AUIUChJfZXhwZWN0ZWRfcmV2aXNpb24iRgoORGVsZXRlUmVzcG9uc2USEAoIcmV2aXNpb24YASABKAQSEAoIcG9zaXRpb24YAiABKAkSEAoIcmVwZWF0ZWQYAyABKAgy2gIKCEVudGl0aWVzEj4KB0V4ZWN1dGUSGC5nZXN0YS52MS5FeGVjdXRlUmVxdWVzdBoZLmdlc3RhLnYxLkV4ZWN1dGVSZXNwb25zZRJUCg1FeGVjdXRlU3RyZWFtEh4uZ2VzdGEudjEuRXhlY3V0ZVN0cmVhbVJlcXVlc3QaHy5nZXN0YS52MS5FeGVjdXRlU3RyZWFtUmVzcG9uc2UoATABEkEKCFRyYW5zYWN0EhkuZ2VzdGEudjEuVHJhbnNhY3RSZXF1ZXN0GhouZ2VzdGEudjEuVHJhbnNhY3RSZXNwb25zZRI4CgVTdGF0ZRIWLmdlc3RhLnYxLlN0YXRlUmVxdWVzdBoXLmdlc3RhLnYxLlN0YXRlUmVzcG9uc2USOwoGRGVsZXRlEhcuZ2VzdGEudjEuRGVsZXRlUmVxdWVzdBoYLmdlc3RhLnYxLkRlbGV0ZVJlc3BvbnNlQlcKFGlvLmdpdGh1Yi5nZXN0YWRiLnYxQg1FbnRpdGllc1Byb3RvUAFaLmdpdGh1Yi5jb20vZ2VzdGEtZGIvZ2VzdGEvYXBpL2dlc3RhL3YxO2dlc3RhdjFiBnByb3RvMw", [file_google_protobuf_duration, file_gesta_v1_log]);
 
 /**
  * Payload is application data: the content of a command, a reply or a state.
@@ -406,6 +410,141 @@ export const CommandResultSchema: GenMessage<CommandResult> = /*@__PURE__*/
   messageDesc(file_gesta_v1_entities, 7);
 
 /**
+ * ExecuteStreamRequest is a batch of calls.
+ *
+ * @generated from message gesta.v1.ExecuteStreamRequest
+ */
+export type ExecuteStreamRequest = Message<"gesta.v1.ExecuteStreamRequest"> & {
+  /**
+   * The calls in this batch.
+   *
+   * @generated from field: repeated gesta.v1.ExecuteCall calls = 1;
+   */
+  calls: ExecuteCall[];
+};
+
+/**
+ * Describes the message gesta.v1.ExecuteStreamRequest.
+ * Use `create(ExecuteStreamRequestSchema)` to create a new message.
+ */
+export const ExecuteStreamRequestSchema: GenMessage<ExecuteStreamRequest> = /*@__PURE__*/
+  messageDesc(file_gesta_v1_entities, 8);
+
+/**
+ * ExecuteCall is one command or transaction in a batch.
+ *
+ * @generated from message gesta.v1.ExecuteCall
+ */
+export type ExecuteCall = Message<"gesta.v1.ExecuteCall"> & {
+  /**
+   * An ID chosen by the caller, unique among the calls in flight on this stream.
+   *
+   * @generated from field: uint64 call_id = 1;
+   */
+  callId: bigint;
+
+  /**
+   * The command.
+   *
+   * @generated from field: gesta.v1.ExecuteRequest request = 2;
+   */
+  request?: ExecuteRequest;
+
+  /**
+   * The call's timeout; 10 s by default. On expiry, the reply is `unavailable` if the command was not decided, or
+   * `unknown_outcome` if its events may have been written.
+   *
+   * @generated from field: google.protobuf.Duration timeout = 3;
+   */
+  timeout?: Duration;
+
+  /**
+   * A transaction, in place of request. It is not ordered with the other calls.
+   *
+   * @generated from field: gesta.v1.TransactRequest transaction = 4;
+   */
+  transaction?: TransactRequest;
+};
+
+/**
+ * Describes the message gesta.v1.ExecuteCall.
+ * Use `create(ExecuteCallSchema)` to create a new message.
+ */
+export const ExecuteCallSchema: GenMessage<ExecuteCall> = /*@__PURE__*/
+  messageDesc(file_gesta_v1_entities, 9);
+
+/**
+ * ExecuteStreamResponse is a batch of replies.
+ *
+ * @generated from message gesta.v1.ExecuteStreamResponse
+ */
+export type ExecuteStreamResponse = Message<"gesta.v1.ExecuteStreamResponse"> & {
+  /**
+   * The replies in this batch, in any order.
+   *
+   * @generated from field: repeated gesta.v1.ExecuteReply replies = 1;
+   */
+  replies: ExecuteReply[];
+};
+
+/**
+ * Describes the message gesta.v1.ExecuteStreamResponse.
+ * Use `create(ExecuteStreamResponseSchema)` to create a new message.
+ */
+export const ExecuteStreamResponseSchema: GenMessage<ExecuteStreamResponse> = /*@__PURE__*/
+  messageDesc(file_gesta_v1_entities, 10);
+
+/**
+ * ExecuteReply is the result of one call.
+ *
+ * @generated from message gesta.v1.ExecuteReply
+ */
+export type ExecuteReply = Message<"gesta.v1.ExecuteReply"> & {
+  /**
+   * The call_id of the call.
+   *
+   * @generated from field: uint64 call_id = 1;
+   */
+  callId: bigint;
+
+  /**
+   * @generated from oneof gesta.v1.ExecuteReply.outcome
+   */
+  outcome: {
+    /**
+     * The result, if the call succeeded.
+     *
+     * @generated from field: gesta.v1.ExecuteResponse response = 2;
+     */
+    value: ExecuteResponse;
+    case: "response";
+  } | {
+    /**
+     * The error, if the call failed.
+     *
+     * @generated from field: gesta.v1.Error error = 3;
+     */
+    value: Error;
+    case: "error";
+  } | {
+    /**
+     * The result, if the call was a transaction and succeeded.
+     *
+     * @generated from field: gesta.v1.TransactResponse transaction = 4;
+     */
+    value: TransactResponse;
+    case: "transaction";
+  } | { case: undefined; value?: undefined };
+};
+
+/**
+ * Describes the message gesta.v1.ExecuteReply.
+ * Use `create(ExecuteReplySchema)` to create a new message.
+ */
+export const ExecuteReplySchema: GenMessage<ExecuteReply> = /*@__PURE__*/
+  messageDesc(file_gesta_v1_entities, 11);
+
+/**
  * StateRequest requests an entity's state.
  *
  * @generated from message gesta.v1.StateRequest
@@ -469,7 +608,7 @@ export type StateRequest = Message<"gesta.v1.StateRequest"> & {
  * Use `create(StateRequestSchema)` to create a new message.
  */
 export const StateRequestSchema: GenMessage<StateRequest> = /*@__PURE__*/
-  messageDesc(file_gesta_v1_entities, 8);
+  messageDesc(file_gesta_v1_entities, 12);
 
 /**
  * StateResponse contains an entity's state.
@@ -504,7 +643,7 @@ export type StateResponse = Message<"gesta.v1.StateResponse"> & {
  * Use `create(StateResponseSchema)` to create a new message.
  */
 export const StateResponseSchema: GenMessage<StateResponse> = /*@__PURE__*/
-  messageDesc(file_gesta_v1_entities, 9);
+  messageDesc(file_gesta_v1_entities, 13);
 
 /**
  * DeleteRequest requests the deletion of an entity.
@@ -553,7 +692,7 @@ export type DeleteRequest = Message<"gesta.v1.DeleteRequest"> & {
  * Use `create(DeleteRequestSchema)` to create a new message.
  */
 export const DeleteRequestSchema: GenMessage<DeleteRequest> = /*@__PURE__*/
-  messageDesc(file_gesta_v1_entities, 10);
+  messageDesc(file_gesta_v1_entities, 14);
 
 /**
  * DeleteResponse reports where the tombstone was written.
@@ -588,7 +727,7 @@ export type DeleteResponse = Message<"gesta.v1.DeleteResponse"> & {
  * Use `create(DeleteResponseSchema)` to create a new message.
  */
 export const DeleteResponseSchema: GenMessage<DeleteResponse> = /*@__PURE__*/
-  messageDesc(file_gesta_v1_entities, 11);
+  messageDesc(file_gesta_v1_entities, 15);
 
 /**
  * Entities executes commands and returns entity states. An entity is a stream whose events are produced by a handler
@@ -610,6 +749,19 @@ export const Entities: GenService<{
     methodKind: "unary";
     input: typeof ExecuteRequestSchema;
     output: typeof ExecuteResponseSchema;
+  },
+  /**
+   * ExecuteStream sends batches of commands over one stream. Each call gets exactly one reply, in any order. Commands
+   * for one entity are decided in the order in which they were sent, through any node. The exception is when an entity
+   * moves to another node because a handler attached or detached: commands in flight may then be decided after later
+   * ones. To prevent that, wait for each reply or set expected_revision.
+   *
+   * @generated from rpc gesta.v1.Entities.ExecuteStream
+   */
+  executeStream: {
+    methodKind: "bidi_streaming";
+    input: typeof ExecuteStreamRequestSchema;
+    output: typeof ExecuteStreamResponseSchema;
   },
   /**
    * Transact executes up to 32 commands for entities on one shard, and stores their results in one commit or not at

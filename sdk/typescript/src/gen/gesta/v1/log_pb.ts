@@ -6,15 +6,15 @@ import type { GenEnum, GenFile, GenMessage, GenService } from "@bufbuild/protobu
 import { enumDesc, fileDesc, messageDesc, serviceDesc } from "@bufbuild/protobuf/codegenv2";
 import type { CarriedState, Event, RecordedEvent } from "./event_pb.js";
 import { file_gesta_v1_event } from "./event_pb.js";
-import type { Timestamp } from "@bufbuild/protobuf/wkt";
-import { file_google_protobuf_timestamp } from "@bufbuild/protobuf/wkt";
+import type { Duration, Timestamp } from "@bufbuild/protobuf/wkt";
+import { file_google_protobuf_duration, file_google_protobuf_timestamp } from "@bufbuild/protobuf/wkt";
 import type { Message } from "@bufbuild/protobuf";
 
 /**
  * Describes the file gesta/v1/log.proto.
  */
 export const file_gesta_v1_log: GenFile = /*@__PURE__*/
-  fileDesc("ChJnZXN0YS92MS9sb2cucHJvdG8SCGdlc3RhLnYxIsEBCg1BcHBlbmRSZXF1ZXN0EicKB3N0cmVhbXMYASADKAsyFi5nZXN0YS52MS5TdHJlYW1BcHBlbmQSEgoKY29tbWFuZF9pZBgCIAEoCRIRCglub19jcmVhdGUYAyABKAgSEAoIbmV3X2xpZmUYBCABKAgSHwoGZ3VhcmRzGAUgAygLMg8uZ2VzdGEudjEuR3VhcmQSLQoKY29uZGl0aW9ucxgGIAMoCzIZLmdlc3RhLnYxLkFwcGVuZENvbmRpdGlvbiJ3Cg9BcHBlbmRDb25kaXRpb24SDQoFdG9waWMYASABKAkSMgoUZmFpbF9pZl9ldmVudHNfbWF0Y2gYAiABKAsyFC5nZXN0YS52MS5FdmVudFF1ZXJ5Eg0KBWFmdGVyGAMgASgJEhIKCmNoZWNrZWRfdG8YBCABKAkiMAoKRXZlbnRRdWVyeRIiCgVpdGVtcxgBIAMoCzITLmdlc3RhLnYxLlF1ZXJ5SXRlbSIoCglRdWVyeUl0ZW0SDQoFdHlwZXMYASADKAkSDAoEdGFncxgCIAMoCSJPCgVHdWFyZBINCgV0b3BpYxgBIAEoCRILCgNrZXkYAiABKAkSKgoLZXhwZWN0YXRpb24YAyABKAsyFS5nZXN0YS52MS5FeHBlY3RhdGlvbiK3AQoMU3RyZWFtQXBwZW5kEg0KBXRvcGljGAEgASgJEgsKA2tleRgCIAEoCRIqCgtleHBlY3RhdGlvbhgDIAEoCzIVLmdlc3RhLnYxLkV4cGVjdGF0aW9uEh8KBmV2ZW50cxgEIAMoCzIPLmdlc3RhLnYxLkV2ZW50EhYKDmZpcnN0X3JldmlzaW9uGAUgASgEEiYKBnN0YXRlcxgGIAMoCzIWLmdlc3RhLnYxLkNhcnJpZWRTdGF0ZSJRCgtFeHBlY3RhdGlvbhISCghyZXZpc2lvbhgBIAEoBEgAEiYKBXN0YXRlGAIgASgOMhUuZ2VzdGEudjEuU3RyZWFtU3RhdGVIAEIGCgRydWxlIokBCg5BcHBlbmRSZXNwb25zZRIoCgdzdHJlYW1zGAEgAygLMhcuZ2VzdGEudjEuU3RyZWFtT3V0Y29tZRIQCghwb3NpdGlvbhgCIAEoCRIQCghyZXBlYXRlZBgDIAEoCBIWCg5jcmVhdGVkX3RvcGljcxgEIAMoCRIRCglvdmVydGFrZW4YBSABKAgiaQoNU3RyZWFtT3V0Y29tZRIWCg5maXJzdF9yZXZpc2lvbhgBIAEoBBIVCg1sYXN0X3JldmlzaW9uGAIgASgEEhQKDGZpcnN0X29mZnNldBgDIAEoBBITCgtsYXN0X29mZnNldBgEIAEoBCK8AgoLUmVhZFJlcXVlc3QSJQoGc3RyZWFtGAEgASgLMhMuZ2VzdGEudjEuU3RyZWFtUmVmSAASDwoFdG9waWMYAiABKAlIABIPCgVzaGFyZBgDIAEoDUgAEgwKBGZyb20YBCABKAkSEQoJYmFja3dhcmRzGAUgASgIEg0KBWxpbWl0GAYgASgEEg4KBmZvbGxvdxgHIAEoCBIgCgZmaWx0ZXIYCCABKAsyEC5nZXN0YS52MS5GaWx0ZXISDQoFc3RhbGUYCSABKAgSIgoFb3JkZXIYCiABKA4yEy5nZXN0YS52MS5SZWFkT3JkZXISEwoLd2l0aF9zdGF0ZXMYCyABKAgSDAoEanNvbhgMIAEoCBIOCgZsYXRlc3QYDSABKAgSEwoLY29tbWl0X2VuZHMYDiABKAhCBwoFc2NvcGUiJwoJU3RyZWFtUmVmEg0KBXRvcGljGAEgASgJEgsKA2tleRgCIAEoCSJtCgZGaWx0ZXISDQoFdHlwZXMYASADKAkSEgoKa2V5X3ByZWZpeBgCIAEoCRIMCgR0YWdzGAMgAygJEg0KBXdoZXJlGAQgASgJEiMKBXF1ZXJ5GAUgASgLMhQuZ2VzdGEudjEuRXZlbnRRdWVyeSLMAQoMUmVhZFJlc3BvbnNlEicKBmV2ZW50cxgBIAMoCzIXLmdlc3RhLnYxLlJlY29yZGVkRXZlbnQSEAoIcG9zaXRpb24YAiABKAkSDAoEbGl2ZRgDIAEoCBIXCg9yZXNvbHZlZF9vZmZzZXQYBCABKAQSDQoFc2hhcmQYBSABKA0SDwoHaGlzdG9yeRgGIAEoBhISCgp1bm1pZ3JhdGVkGAcgASgEEhgKEGZpcnN0X3VubWlncmF0ZWQYCCABKAkSDAoEaGVhZBgJIAEoCSIyCgtIZWFkUmVxdWVzdBIjCgZzdHJlYW0YASABKAsyEy5nZXN0YS52MS5TdHJlYW1SZWYidQoMSGVhZFJlc3BvbnNlEhAKCHJldmlzaW9uGAEgASgEEg4KBm9mZnNldBgCIAEoBBIxCg1yZWNvcmRlZF90aW1lGAMgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcBIQCghwb3NpdGlvbhgEIAEoCSpxCgtTdHJlYW1TdGF0ZRIcChhTVFJFQU1fU1RBVEVfVU5TUEVDSUZJRUQQABIUChBTVFJFQU1fU1RBVEVfQU5ZEAESFQoRU1RSRUFNX1NUQVRFX05PTkUQAhIXChNTVFJFQU1fU1RBVEVfRVhJU1RTEAMqQAoJUmVhZE9yZGVyEhoKFlJFQURfT1JERVJfVU5TUEVDSUZJRUQQABIXChNSRUFEX09SREVSX1JFQ09SREVEEAEysgEKA0xvZxI7CgZBcHBlbmQSFy5nZXN0YS52MS5BcHBlbmRSZXF1ZXN0GhguZ2VzdGEudjEuQXBwZW5kUmVzcG9uc2USNwoEUmVhZBIVLmdlc3RhLnYxLlJlYWRSZXF1ZXN0GhYuZ2VzdGEudjEuUmVhZFJlc3BvbnNlMAESNQoESGVhZBIVLmdlc3RhLnYxLkhlYWRSZXF1ZXN0GhYuZ2VzdGEudjEuSGVhZFJlc3BvbnNlQlIKFGlvLmdpdGh1Yi5nZXN0YWRiLnYxQghMb2dQcm90b1ABWi5naXRodWIuY29tL2dlc3RhLWRiL2dlc3RhL2FwaS9nZXN0YS92MTtnZXN0YXYxYgZwcm90bzM", [file_gesta_v1_event, file_google_protobuf_timestamp]);
+  fileDesc("ChJnZXN0YS92MS9sb2cucHJvdG8SCGdlc3RhLnYxIsEBCg1BcHBlbmRSZXF1ZXN0EicKB3N0cmVhbXMYASADKAsyFi5nZXN0YS52MS5TdHJlYW1BcHBlbmQSEgoKY29tbWFuZF9pZBgCIAEoCRIRCglub19jcmVhdGUYAyABKAgSEAoIbmV3X2xpZmUYBCABKAgSHwoGZ3VhcmRzGAUgAygLMg8uZ2VzdGEudjEuR3VhcmQSLQoKY29uZGl0aW9ucxgGIAMoCzIZLmdlc3RhLnYxLkFwcGVuZENvbmRpdGlvbiJ3Cg9BcHBlbmRDb25kaXRpb24SDQoFdG9waWMYASABKAkSMgoUZmFpbF9pZl9ldmVudHNfbWF0Y2gYAiABKAsyFC5nZXN0YS52MS5FdmVudFF1ZXJ5Eg0KBWFmdGVyGAMgASgJEhIKCmNoZWNrZWRfdG8YBCABKAkiMAoKRXZlbnRRdWVyeRIiCgVpdGVtcxgBIAMoCzITLmdlc3RhLnYxLlF1ZXJ5SXRlbSIoCglRdWVyeUl0ZW0SDQoFdHlwZXMYASADKAkSDAoEdGFncxgCIAMoCSJPCgVHdWFyZBINCgV0b3BpYxgBIAEoCRILCgNrZXkYAiABKAkSKgoLZXhwZWN0YXRpb24YAyABKAsyFS5nZXN0YS52MS5FeHBlY3RhdGlvbiK3AQoMU3RyZWFtQXBwZW5kEg0KBXRvcGljGAEgASgJEgsKA2tleRgCIAEoCRIqCgtleHBlY3RhdGlvbhgDIAEoCzIVLmdlc3RhLnYxLkV4cGVjdGF0aW9uEh8KBmV2ZW50cxgEIAMoCzIPLmdlc3RhLnYxLkV2ZW50EhYKDmZpcnN0X3JldmlzaW9uGAUgASgEEiYKBnN0YXRlcxgGIAMoCzIWLmdlc3RhLnYxLkNhcnJpZWRTdGF0ZSJRCgtFeHBlY3RhdGlvbhISCghyZXZpc2lvbhgBIAEoBEgAEiYKBXN0YXRlGAIgASgOMhUuZ2VzdGEudjEuU3RyZWFtU3RhdGVIAEIGCgRydWxlIokBCg5BcHBlbmRSZXNwb25zZRIoCgdzdHJlYW1zGAEgAygLMhcuZ2VzdGEudjEuU3RyZWFtT3V0Y29tZRIQCghwb3NpdGlvbhgCIAEoCRIQCghyZXBlYXRlZBgDIAEoCBIWCg5jcmVhdGVkX3RvcGljcxgEIAMoCRIRCglvdmVydGFrZW4YBSABKAgiaQoNU3RyZWFtT3V0Y29tZRIWCg5maXJzdF9yZXZpc2lvbhgBIAEoBBIVCg1sYXN0X3JldmlzaW9uGAIgASgEEhQKDGZpcnN0X29mZnNldBgDIAEoBBITCgtsYXN0X29mZnNldBgEIAEoBCI6ChNBcHBlbmRTdHJlYW1SZXF1ZXN0EiMKBWNhbGxzGAEgAygLMhQuZ2VzdGEudjEuQXBwZW5kQ2FsbCJzCgpBcHBlbmRDYWxsEg8KB2NhbGxfaWQYASABKAQSKAoHcmVxdWVzdBgCIAEoCzIXLmdlc3RhLnYxLkFwcGVuZFJlcXVlc3QSKgoHdGltZW91dBgDIAEoCzIZLmdvb2dsZS5wcm90b2J1Zi5EdXJhdGlvbiI+ChRBcHBlbmRTdHJlYW1SZXNwb25zZRImCgdyZXBsaWVzGAEgAygLMhUuZ2VzdGEudjEuQXBwZW5kUmVwbHkieQoLQXBwZW5kUmVwbHkSDwoHY2FsbF9pZBgBIAEoBBIsCghyZXNwb25zZRgCIAEoCzIYLmdlc3RhLnYxLkFwcGVuZFJlc3BvbnNlSAASIAoFZXJyb3IYAyABKAsyDy5nZXN0YS52MS5FcnJvckgAQgkKB291dGNvbWUihQEKBUVycm9yEgwKBGNvZGUYASABKAkSDwoHbWVzc2FnZRgCIAEoCRItCgdkZXRhaWxzGAMgAygLMhwuZ2VzdGEudjEuRXJyb3IuRGV0YWlsc0VudHJ5Gi4KDERldGFpbHNFbnRyeRILCgNrZXkYASABKAkSDQoFdmFsdWUYAiABKAk6AjgBIrwCCgtSZWFkUmVxdWVzdBIlCgZzdHJlYW0YASABKAsyEy5nZXN0YS52MS5TdHJlYW1SZWZIABIPCgV0b3BpYxgCIAEoCUgAEg8KBXNoYXJkGAMgASgNSAASDAoEZnJvbRgEIAEoCRIRCgliYWNrd2FyZHMYBSABKAgSDQoFbGltaXQYBiABKAQSDgoGZm9sbG93GAcgASgIEiAKBmZpbHRlchgIIAEoCzIQLmdlc3RhLnYxLkZpbHRlchINCgVzdGFsZRgJIAEoCBIiCgVvcmRlchgKIAEoDjITLmdlc3RhLnYxLlJlYWRPcmRlchITCgt3aXRoX3N0YXRlcxgLIAEoCBIMCgRqc29uGAwgASgIEg4KBmxhdGVzdBgNIAEoCBITCgtjb21taXRfZW5kcxgOIAEoCEIHCgVzY29wZSInCglTdHJlYW1SZWYSDQoFdG9waWMYASABKAkSCwoDa2V5GAIgASgJIm0KBkZpbHRlchINCgV0eXBlcxgBIAMoCRISCgprZXlfcHJlZml4GAIgASgJEgwKBHRhZ3MYAyADKAkSDQoFd2hlcmUYBCABKAkSIwoFcXVlcnkYBSABKAsyFC5nZXN0YS52MS5FdmVudFF1ZXJ5IswBCgxSZWFkUmVzcG9uc2USJwoGZXZlbnRzGAEgAygLMhcuZ2VzdGEudjEuUmVjb3JkZWRFdmVudBIQCghwb3NpdGlvbhgCIAEoCRIMCgRsaXZlGAMgASgIEhcKD3Jlc29sdmVkX29mZnNldBgEIAEoBBINCgVzaGFyZBgFIAEoDRIPCgdoaXN0b3J5GAYgASgGEhIKCnVubWlncmF0ZWQYByABKAQSGAoQZmlyc3RfdW5taWdyYXRlZBgIIAEoCRIMCgRoZWFkGAkgASgJIjIKC0hlYWRSZXF1ZXN0EiMKBnN0cmVhbRgBIAEoCzITLmdlc3RhLnYxLlN0cmVhbVJlZiJ1CgxIZWFkUmVzcG9uc2USEAoIcmV2aXNpb24YASABKAQSDgoGb2Zmc2V0GAIgASgEEjEKDXJlY29yZGVkX3RpbWUYAyABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wEhAKCHBvc2l0aW9uGAQgASgJKnEKC1N0cmVhbVN0YXRlEhwKGFNUUkVBTV9TVEFURV9VTlNQRUNJRklFRBAAEhQKEFNUUkVBTV9TVEFURV9BTlkQARIVChFTVFJFQU1fU1RBVEVfTk9ORRACEhcKE1NUUkVBTV9TVEFURV9FWElTVFMQAypACglSZWFkT3JkZXISGgoWUkVBRF9PUkRFUl9VTlNQRUNJRklFRBAAEhcKE1JFQURfT1JERVJfUkVDT1JERUQQATKFAgoDTG9nEjsKBkFwcGVuZBIXLmdlc3RhLnYxLkFwcGVuZFJlcXVlc3QaGC5nZXN0YS52MS5BcHBlbmRSZXNwb25zZRJRCgxBcHBlbmRTdHJlYW0SHS5nZXN0YS52MS5BcHBlbmRTdHJlYW1SZXF1ZXN0Gh4uZ2VzdGEudjEuQXBwZW5kU3RyZWFtUmVzcG9uc2UoATABEjcKBFJlYWQSFS5nZXN0YS52MS5SZWFkUmVxdWVzdBoWLmdlc3RhLnYxLlJlYWRSZXNwb25zZTABEjUKBEhlYWQSFS5nZXN0YS52MS5IZWFkUmVxdWVzdBoWLmdlc3RhLnYxLkhlYWRSZXNwb25zZUJSChRpby5naXRodWIuZ2VzdGFkYi52MUIITG9nUHJvdG9QAVouZ2l0aHViLmNvbS9nZXN0YS1kYi9nZXN0YS9hcGkvZ2VzdGEvdjE7Z2VzdGF2MWIGcHJvdG8z", [file_gesta_v1_event, file_google_protobuf_duration, file_google_protobuf_timestamp]);
 
 /**
  * AppendRequest is one atomic commit.
@@ -394,6 +394,160 @@ export const StreamOutcomeSchema: GenMessage<StreamOutcome> = /*@__PURE__*/
   messageDesc(file_gesta_v1_log, 8);
 
 /**
+ * AppendStreamRequest is a batch of calls.
+ *
+ * @generated from message gesta.v1.AppendStreamRequest
+ */
+export type AppendStreamRequest = Message<"gesta.v1.AppendStreamRequest"> & {
+  /**
+   * The calls in this batch.
+   *
+   * @generated from field: repeated gesta.v1.AppendCall calls = 1;
+   */
+  calls: AppendCall[];
+};
+
+/**
+ * Describes the message gesta.v1.AppendStreamRequest.
+ * Use `create(AppendStreamRequestSchema)` to create a new message.
+ */
+export const AppendStreamRequestSchema: GenMessage<AppendStreamRequest> = /*@__PURE__*/
+  messageDesc(file_gesta_v1_log, 9);
+
+/**
+ * AppendCall is one append in a batch.
+ *
+ * @generated from message gesta.v1.AppendCall
+ */
+export type AppendCall = Message<"gesta.v1.AppendCall"> & {
+  /**
+   * An ID chosen by the caller, unique among the calls in flight on this stream.
+   *
+   * @generated from field: uint64 call_id = 1;
+   */
+  callId: bigint;
+
+  /**
+   * The commit.
+   *
+   * @generated from field: gesta.v1.AppendRequest request = 2;
+   */
+  request?: AppendRequest;
+
+  /**
+   * The call's timeout; 10 s by default. On expiry, the reply is `unknown_outcome`.
+   *
+   * @generated from field: google.protobuf.Duration timeout = 3;
+   */
+  timeout?: Duration;
+};
+
+/**
+ * Describes the message gesta.v1.AppendCall.
+ * Use `create(AppendCallSchema)` to create a new message.
+ */
+export const AppendCallSchema: GenMessage<AppendCall> = /*@__PURE__*/
+  messageDesc(file_gesta_v1_log, 10);
+
+/**
+ * AppendStreamResponse is a batch of replies.
+ *
+ * @generated from message gesta.v1.AppendStreamResponse
+ */
+export type AppendStreamResponse = Message<"gesta.v1.AppendStreamResponse"> & {
+  /**
+   * The replies in this batch, in any order.
+   *
+   * @generated from field: repeated gesta.v1.AppendReply replies = 1;
+   */
+  replies: AppendReply[];
+};
+
+/**
+ * Describes the message gesta.v1.AppendStreamResponse.
+ * Use `create(AppendStreamResponseSchema)` to create a new message.
+ */
+export const AppendStreamResponseSchema: GenMessage<AppendStreamResponse> = /*@__PURE__*/
+  messageDesc(file_gesta_v1_log, 11);
+
+/**
+ * AppendReply is the result of one call.
+ *
+ * @generated from message gesta.v1.AppendReply
+ */
+export type AppendReply = Message<"gesta.v1.AppendReply"> & {
+  /**
+   * The call_id of the call.
+   *
+   * @generated from field: uint64 call_id = 1;
+   */
+  callId: bigint;
+
+  /**
+   * @generated from oneof gesta.v1.AppendReply.outcome
+   */
+  outcome: {
+    /**
+     * The result, if the call succeeded.
+     *
+     * @generated from field: gesta.v1.AppendResponse response = 2;
+     */
+    value: AppendResponse;
+    case: "response";
+  } | {
+    /**
+     * The error, if the call failed.
+     *
+     * @generated from field: gesta.v1.Error error = 3;
+     */
+    value: Error;
+    case: "error";
+  } | { case: undefined; value?: undefined };
+};
+
+/**
+ * Describes the message gesta.v1.AppendReply.
+ * Use `create(AppendReplySchema)` to create a new message.
+ */
+export const AppendReplySchema: GenMessage<AppendReply> = /*@__PURE__*/
+  messageDesc(file_gesta_v1_log, 12);
+
+/**
+ * Error is the failure of one call in a batch. It has the same information as the ErrorInfo of a failed RPC.
+ *
+ * @generated from message gesta.v1.Error
+ */
+export type Error = Message<"gesta.v1.Error"> & {
+  /**
+   * The error code (see docs/reference/errors.md).
+   *
+   * @generated from field: string code = 1;
+   */
+  code: string;
+
+  /**
+   * A human-readable description of the cause and the remedy.
+   *
+   * @generated from field: string message = 2;
+   */
+  message: string;
+
+  /**
+   * Machine-readable details, such as field, limit, actual_revision, file and offset.
+   *
+   * @generated from field: map<string, string> details = 3;
+   */
+  details: { [key: string]: string };
+};
+
+/**
+ * Describes the message gesta.v1.Error.
+ * Use `create(ErrorSchema)` to create a new message.
+ */
+export const ErrorSchema: GenMessage<Error> = /*@__PURE__*/
+  messageDesc(file_gesta_v1_log, 13);
+
+/**
  * ReadRequest selects the events to read.
  *
  * @generated from message gesta.v1.ReadRequest
@@ -519,7 +673,7 @@ export type ReadRequest = Message<"gesta.v1.ReadRequest"> & {
  * Use `create(ReadRequestSchema)` to create a new message.
  */
 export const ReadRequestSchema: GenMessage<ReadRequest> = /*@__PURE__*/
-  messageDesc(file_gesta_v1_log, 9);
+  messageDesc(file_gesta_v1_log, 14);
 
 /**
  * StreamRef identifies a stream.
@@ -547,7 +701,7 @@ export type StreamRef = Message<"gesta.v1.StreamRef"> & {
  * Use `create(StreamRefSchema)` to create a new message.
  */
 export const StreamRefSchema: GenMessage<StreamRef> = /*@__PURE__*/
-  messageDesc(file_gesta_v1_log, 10);
+  messageDesc(file_gesta_v1_log, 15);
 
 /**
  * Filter selects events. An event must match every field that is set.
@@ -598,7 +752,7 @@ export type Filter = Message<"gesta.v1.Filter"> & {
  * Use `create(FilterSchema)` to create a new message.
  */
 export const FilterSchema: GenMessage<Filter> = /*@__PURE__*/
-  messageDesc(file_gesta_v1_log, 11);
+  messageDesc(file_gesta_v1_log, 16);
 
 /**
  * ReadResponse is a batch of events.
@@ -681,7 +835,7 @@ export type ReadResponse = Message<"gesta.v1.ReadResponse"> & {
  * Use `create(ReadResponseSchema)` to create a new message.
  */
 export const ReadResponseSchema: GenMessage<ReadResponse> = /*@__PURE__*/
-  messageDesc(file_gesta_v1_log, 12);
+  messageDesc(file_gesta_v1_log, 17);
 
 /**
  * HeadRequest identifies a stream.
@@ -702,7 +856,7 @@ export type HeadRequest = Message<"gesta.v1.HeadRequest"> & {
  * Use `create(HeadRequestSchema)` to create a new message.
  */
 export const HeadRequestSchema: GenMessage<HeadRequest> = /*@__PURE__*/
-  messageDesc(file_gesta_v1_log, 13);
+  messageDesc(file_gesta_v1_log, 18);
 
 /**
  * HeadResponse describes a stream's last event. Its fields are zero for a stream without events.
@@ -744,7 +898,7 @@ export type HeadResponse = Message<"gesta.v1.HeadResponse"> & {
  * Use `create(HeadResponseSchema)` to create a new message.
  */
 export const HeadResponseSchema: GenMessage<HeadResponse> = /*@__PURE__*/
-  messageDesc(file_gesta_v1_log, 14);
+  messageDesc(file_gesta_v1_log, 19);
 
 /**
  * StreamState is a precondition that does not name a revision.
@@ -834,6 +988,17 @@ export const Log: GenService<{
     methodKind: "unary";
     input: typeof AppendRequestSchema;
     output: typeof AppendResponseSchema;
+  },
+  /**
+   * AppendStream sends batches of appends over one gRPC stream. Each call gets exactly one reply, in any order. Calls
+   * for the same topic and key are validated in the order in which they were sent.
+   *
+   * @generated from rpc gesta.v1.Log.AppendStream
+   */
+  appendStream: {
+    methodKind: "bidi_streaming";
+    input: typeof AppendStreamRequestSchema;
+    output: typeof AppendStreamResponseSchema;
   },
   /**
    * Read reads a stream, topic or shard forwards or backwards from a starting point, and can follow new events.
