@@ -1,5 +1,5 @@
-// Command tickets runs the handlers of the ticket shop. The domain logic is in package shop, and
-// docs/getting-started/ticket-shop.md shows how to use it.
+// Command tickets runs the handlers of the ticket shop. The domain logic is in package shop, and README.md shows
+// how to use it.
 //
 // The program connects to the server in GESTA_ADDR.
 package main

@@ -14,6 +14,7 @@ from shared import ROOT, TIMEOUT, apply, background, python, run
 
 OVERVIEW = Path(__file__).with_name("overview.py")
 EXAMPLES = ROOT / "examples"
+README = ROOT / "README.md"
 REFERENCE = ROOT / "docs/reference/python.md"
 QUICKSTART = ROOT / "docs/getting-started/python.md"
 # Runs a program with a longer default timeout, which a loaded machine needs.
@@ -40,6 +41,12 @@ def test_quickstart(node, tmp_path):
     with background(node, "serve.py", cwd=tmp_path):
         output = "".join(python(node, "-c", RUN, file, cwd=tmp_path) for file in ("visits.py", "book.py", "watch.py"))
     assert output == joined(QUICKSTART, "text")
+
+
+def test_readme(tmp_path):
+    (tmp_path / "bank.py").write_text(joined(README, "python"))
+    with gestadb.testing.server() as node:
+        assert python(node, "-c", RUN, tmp_path / "bank.py") == joined(README, "text")
 
 
 def test_overview():
@@ -71,6 +78,7 @@ def test_reference_names_every_export_and_argument():
 def test_overview_and_examples_type_check(tmp_path):
     pytest.importorskip("mypy")
     (tmp_path / "reference.py").write_text(joined(REFERENCE, "python"))
+    (tmp_path / "readme.py").write_text(joined(README, "python"))
     (tmp_path / "mistakes.py").write_text(  # an ignore comment fails if it is unused
         "from gestadb import Client\n"
         "from gestadb.testing import given\n"
@@ -79,7 +87,8 @@ def test_overview_and_examples_type_check(tmp_path):
         "Client().state(shows, 'k').state.taken  # type: ignore\n"
         "given(shows).when(Reserve(1)).emits(Reserve(1))  # type: ignore\n"
     )
-    files = [OVERVIEW, *tmp_path.glob("*.py"), *(EXAMPLES / "python" / name for name in ("account.py", "search.py"))]
+    examples = [EXAMPLES / "python" / name for name in ("account.py", "recipes.py", "search.py")]
+    files = [OVERVIEW, *tmp_path.glob("*.py"), *examples]
     command = [sys.executable, "-m", "mypy", "--strict", "--config-file=", *files]
     done = subprocess.run(command, cwd=tmp_path, capture_output=True, text=True, timeout=5 * TIMEOUT)
     assert done.returncode == 0, done.stdout + done.stderr

@@ -1,4 +1,4 @@
-package courses
+package recipes
 
 import (
 	"errors"

@@ -1,6 +1,4 @@
-// Package courses enforces rules that span courses and students with append conditions. It is the Go code of
-// docs/guides/append-conditions.md.
-package courses
+package recipes
 
 import (
 	"context"

@@ -1,0 +1,65 @@
+"""Tests of the recipes. The last one needs gesta in PATH."""
+
+import threading
+import unittest
+from datetime import timedelta
+
+from gestadb import Delivery, GestaError, Rejected
+from gestadb.testing import World, given, server
+
+import recipes
+from recipes import Add, EmailSet, EmailSetV0, Place, SetEmail
+
+RESOURCES = """{kind: view, name: wallets, topic: wallet, with_state: true, columns: {balance: state.balance}}
+---
+{kind: subscription, name: statements, topic: wallet, from: start}"""
+
+
+class RecipesTest(unittest.TestCase):
+    def test_saga(self) -> None:
+        world = World()
+        orders, wallets = world.add(recipes.orders), world.add(recipes.wallets)
+        wallets.when("ann", Add(50))
+        wallets.pause()
+        orders.when("late", Place("ann", 30))
+        world.advance(timedelta(minutes=15))
+        wallets.resume()
+        orders.when("first", Place("ann", 30))
+        orders.when("second", Place("ann", 30))
+        orders.deliver_cancelled("first", "deadline")
+        statuses = [orders.state(key).status for key in ("late", "first", "second")]
+        self.assertEqual(statuses, ["refunded", "paid", "failed"])
+        self.assertEqual(wallets.state("ann").balance, 20)
+
+    def test_old_event_is_read(self) -> None:
+        member = given(recipes.members, EmailSetV0("a@example.com"))
+        member.when(SetEmail("a@example.com", "b@example.com")).emits(EmailSet("b@example.com"))
+
+    def test_on_a_node(self) -> None:
+        db = self.enterContext(self.enterContext(server()).client(120))
+        kinds = recipes.wallets, recipes.orders, recipes.members, recipes.addresses
+        self.enterContext(db.serving(*kinds, service="recipes", timeout=120))
+        db.apply(RESOURCES)
+        delivered: list[Delivery] = []
+        stop = threading.Event()
+        consumer = threading.Thread(target=lambda: db.subscribe("statements", delivered.append, stop=stop))
+        consumer.start()
+        self.addCleanup(consumer.join)
+        self.addCleanup(stop.set)
+
+        self.assertEqual(recipes.top_up(db, "ann", 50), [{"balance": 50}])
+        self.assertTrue(delivered)
+
+        recipes.transfer(db, "ann", "bob", 30, "t-1")
+        recipes.transfer(db, "ann", "bob", 30, "t-1")  # a retry
+        self.assertRaises(Rejected, recipes.transfer, db, "ann", "bob", 30, "t-2")
+        self.assertEqual(db.state(recipes.wallets, "bob").state.balance, 30)
+
+        recipes.change_email(db, "m-1", "", "a@example.com")
+        self.assertRaises(Rejected, recipes.change_email, db, "m-2", "", "A@example.com")
+        self.assertRaises(Rejected, recipes.change_email, db, "m-2", "a@example.com", "b@example.com")
+        self.assertEqual(recipes.forget(db, "m-1").events, 2)
+        with self.assertRaises(GestaError) as repeated:
+            recipes.forget(db, "m-1")
+        self.assertEqual(repeated.exception.code, "gone")
+        recipes.change_email(db, "m-2", "", "A@example.com")

@@ -1,0 +1,99 @@
+package recipes
+
+import (
+	"context"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/gesta-db/gesta/client"
+	"github.com/gesta-db/gesta/client/entitytest"
+	"github.com/gesta-db/gesta/gestatest"
+	"github.com/gesta-db/gesta/views"
+)
+
+func want[T comparable](t *testing.T, got, expected T) {
+	t.Helper()
+	if got != expected {
+		t.Fatalf("got %v, want %v", got, expected)
+	}
+}
+
+// outcome returns the code of a rejection, the text of another error, or "".
+func outcome(err error) string {
+	if rejection := client.RejectionOf(err); rejection != nil {
+		return rejection.Code
+	} else if err != nil {
+		return err.Error()
+	}
+	return ""
+}
+
+func TestSaga(t *testing.T) {
+	w := entitytest.NewWorld(t)
+	orders, wallets := entitytest.Add(w, Orders), entitytest.Add(w, Wallets)
+	wallets.When("ann", Add{50})
+	wallets.Pause()
+	orders.When("late", Place{"ann", 30})
+	w.Advance(15 * time.Minute)
+	wallets.Resume()
+	want(t, orders.State("late").Status, "refunded")
+
+	orders.When("first", Place{"ann", 30})
+	orders.When("second", Place{"ann", 30})
+	orders.DeliverCancelled("first", "deadline")
+	want(t, orders.State("first").Status, "paid")
+	want(t, orders.State("second").Status, "failed")
+	want(t, wallets.State("ann").Balance, 20)
+}
+
+func TestOldEventIsRead(t *testing.T) {
+	entitytest.For(t, Members).Given(EmailSetV0{"a@example.com"}).
+		When(SetEmail{"a@example.com", "b@example.com"}).Then(EmailSet{"b@example.com"})
+}
+
+const resources = `{kind: view, name: wallets, topic: wallet, with_state: true, columns: {balance: state.balance}}
+---
+{kind: subscription, name: statements, topic: wallet, from: start}`
+
+func TestRecipesOnANode(t *testing.T) {
+	n := gestatest.Open(t, views.Enable)
+	ctx, cancel := context.WithTimeout(t.Context(), 5*time.Minute)
+	var consumer sync.WaitGroup
+	defer consumer.Wait()
+	defer cancel()
+	want(t, n.Handle(ctx, client.Service{Name: "recipes", Kinds: []client.Kind{Wallets, Orders, Members, Addresses}}), nil)
+	db := n.Client()
+	_, err := db.EnsureResources(ctx, resources)
+	want(t, err, nil)
+	var delivered atomic.Bool
+	consumer.Go(func() {
+		handle := func(context.Context, *client.Delivery) error { delivered.Store(true); return nil }
+		if err := db.Subscribe(ctx, "statements", handle, client.SubscribeOptions{}); ctx.Err() == nil {
+			t.Errorf("the consumer stopped: %v", err)
+		}
+	})
+
+	result, err := TopUp(ctx, db, "ann", 50)
+	want(t, err, nil)
+	want(t, delivered.Load(), true)
+	want[any](t, result.Rows[0][0], int64(50))
+
+	want(t, Transfer(ctx, db, "ann", "bob", 30, "t-1"), nil)
+	want(t, Transfer(ctx, db, "ann", "bob", 30, "t-1"), nil) // a retry
+	want(t, outcome(Transfer(ctx, db, "ann", "bob", 30, "t-2")), "insufficient_funds")
+	bob, _, err := Wallets.State(ctx, db, "bob")
+	want(t, err, nil)
+	want(t, bob.Balance, 30)
+
+	want(t, ChangeEmail(ctx, db, "m-1", "", "a@example.com", "e-1"), nil)
+	want(t, outcome(ChangeEmail(ctx, db, "m-2", "", "A@example.com", "e-2")), "taken")
+	want(t, outcome(ChangeEmail(ctx, db, "m-2", "a@example.com", "b@example.com", "e-3")), "changed")
+	receipts, err := Forget(ctx, db, "m-1")
+	want(t, err, nil)
+	want(t, receipts[0].Events, 2)
+	_, err = Forget(ctx, db, "m-1")
+	want(t, client.CodeOf(err), client.CodeGone)
+	want(t, ChangeEmail(ctx, db, "m-2", "", "A@example.com", "e-4"), nil)
+}

@@ -1,0 +1,60 @@
+// Tests of the recipes. The last one needs gesta in PATH.
+
+import assert from "node:assert/strict";
+import { test } from "node:test";
+
+import { given, server, world } from "gestadb/testing";
+
+import { addresses, changeEmail, forget, members, orders, topUp, transfer, wallets } from "./recipes.js";
+
+const resources = `{kind: view, name: wallets, topic: wallet, with_state: true, columns: {balance: state.balance}}
+---
+{kind: subscription, name: statements, topic: wallet, from: start}`;
+
+test("an order is paid, fails, or is refunded", () => {
+  const shop = world();
+  const order = shop.add(orders);
+  const wallet = shop.add(wallets);
+  const place = (key: string) => order.when(key, { type: "Place", data: { wallet: "ann", amount: 30 } });
+  wallet.when("ann", { type: "Add", data: { amount: 50 } });
+  wallet.pause();
+  place("late");
+  shop.advance(15 * 60_000);
+  wallet.resume();
+  place("first");
+  place("second");
+  order.deliverCancelled("first", "deadline");
+  assert.deepEqual(["late", "first", "second"].map((key) => order.state(key).status), ["refunded", "paid", "failed"]);
+  assert.equal(wallet.state("ann").balance, 20);
+});
+
+test("an old event is read", () => {
+  given(members, { type: "EmailSet", version: 0, data: { address: "a@example.com" } })
+    .when({ type: "SetEmail", data: { old: "a@example.com", new: "b@example.com" } })
+    .emits({ type: "EmailSet", data: { email: "b@example.com" } });
+});
+
+test("the recipes run on a node", async (t) => {
+  const node = await server({ client: { timeoutMs: 120_000 } });
+  t.after(() => node.stop());
+  const db = node.client;
+  await db.startServing([wallets, orders, members, addresses], { service: "recipes", timeoutMs: 120_000 });
+  await db.apply(resources);
+  let delivered = false;
+  void db.subscribe("statements", () => void (delivered = true));
+
+  assert.deepEqual((await topUp(db, "ann", 50)).rows, [{ balance: 50 }]);
+  assert.ok(delivered);
+
+  await transfer(db, "ann", "bob", 30, "t-1");
+  await transfer(db, "ann", "bob", 30, "t-1"); // a retry
+  await assert.rejects(transfer(db, "ann", "bob", 30, "t-2"), { rejectionCode: "insufficient_funds", commandIndex: 0 });
+  assert.equal((await db.state(wallets, "bob")).state.balance, 30);
+
+  await changeEmail(db, "m-1", "", "a@example.com");
+  await assert.rejects(changeEmail(db, "m-2", "", "A@example.com"), { rejectionCode: "taken" });
+  await assert.rejects(changeEmail(db, "m-2", "a@example.com", "b@example.com"), { rejectionCode: "changed" });
+  assert.equal((await forget(db, "m-1")).eventCount, 2);
+  await assert.rejects(forget(db, "m-1"), { code: "gone" });
+  await changeEmail(db, "m-2", "", "A@example.com");
+});
